@@ -193,6 +193,9 @@ func TestFailedOnlineChanges(t *testing.T) {
 		}
 		require.Equal(t, want, got, text)
 		c.must(ctx, "ALTER TABLE t DROP CONSTRAINT IF EXISTS x")
+		if strings.Contains(text, "CONCURRENTLY") {
+			c.must(ctx, "DROP INDEX x") // it remains as an invalid index
+		}
 	}
 
 	// Cancel the creation of an index.

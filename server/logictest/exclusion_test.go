@@ -16,18 +16,24 @@ import (
 // each transaction, at all isolation levels. The clients compete for the same room, and then for the next one, which has no
 // bookings yet. In the end, no two bookings may overlap.
 func TestNoRoomIsBookedTwice(t *testing.T) {
+	t.Run("ranges", func(t *testing.T) { bookRooms(t, "int4range", "int4range(%d, %d)") })
+	t.Run("shapes", func(t *testing.T) { bookRooms(t, "box", "box '(%d,0),(%d,1)'") })
+}
+
+// bookRooms runs the test with a type for the time of a booking. format makes a value from its start and end.
+func bookRooms(t *testing.T, typ, format string) {
 	config := threeNodes(t)
 	ctx := t.Context()
 	admin := connect(ctx, t, config)
 	require.NoError(t, exec(ctx, admin, `create extension btree_gist;
-		create table booking (id serial primary key, room int, during int4range, exclude using gist (room with =, during with &&))`))
+		create table booking (id serial primary key, room int, during `+typ+`, exclude using gist (room with =, during with &&))`))
 	var g errgroup.Group
 	var wishes atomic.Int64
 	for client := range 6 {
 		conn := connect(ctx, t, config)
 		rng := rand.New(rand.NewPCG(1, uint64(client)))
 		g.Go(func() error {
-			between := func() string { from := rng.IntN(9); return fmt.Sprintf("int4range(%d, %d)", from, from+1+rng.IntN(8)) }
+			between := func() string { from := rng.IntN(9); return fmt.Sprintf(format, from, from+1+rng.IntN(8)) }
 			for range 50 {
 				level := []string{"read committed", "repeatable read", "serializable"}[rng.IntN(3)]
 				sql := "begin isolation level " + level + ";"

@@ -42,6 +42,7 @@ func (f *formatter) ddl(s Statement) bool {
 	case *AlterDatabase:
 		f.w("ALTER DATABASE ")
 		f.ident(s.Name)
+		f.wIf(s.RefreshCollation, " REFRESH COLLATION VERSION")
 		f.databaseOptions(s.Options)
 	case *DropDatabase:
 		f.w("DROP DATABASE ")

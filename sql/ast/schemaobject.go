@@ -14,6 +14,8 @@ type AlterDatabase struct {
 	Pos
 	Name    string
 	Options []Option
+	// RefreshCollation is REFRESH COLLATION VERSION, which has no options.
+	RefreshCollation bool
 }
 
 // DropDatabase is DROP DATABASE.

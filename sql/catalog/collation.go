@@ -1,11 +1,13 @@
 package catalog
 
 import (
+	"bytes"
 	"context"
 	_ "embed"
 	"strings"
 	"sync"
 
+	"github.com/spanlite/spanlite/sql/collate"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -53,6 +55,46 @@ func (c *Collation) Clone() Descriptor { return clone(c) }
 
 // ByBytes reports whether the collation orders texts by their bytes.
 func (c *Collation) ByBytes() bool { return c.Provider != CollationICU }
+
+// TextOrder is a copy of the rules of a collation, for keys that are compared without access to the catalog. The zero value
+// compares bytes.
+type TextOrder struct {
+	ICU              bool   `d:"1"`
+	Locale           string `d:"2"`
+	Nondeterministic bool   `d:"3"`
+}
+
+// Order returns the rules of the collation. c may be nil.
+func (c *Collation) Order() TextOrder {
+	if c == nil || c.ByBytes() {
+		return TextOrder{}
+	}
+	return TextOrder{ICU: true, Locale: c.Locale, Nondeterministic: c.Nondeterministic}
+}
+
+// Key converts a text, or an array of texts, to a value whose bytes have this order. The result is that of the function
+// spanlite_collation_key, or of spanlite_collation_weights if the order is nondeterministic.
+func (o *TextOrder) Key(d types.Datum) types.Datum {
+	if !o.ICU || d.IsNull() {
+		return d
+	}
+	if d.Family() == types.FamArray {
+		out := *d.Array()
+		out.Elems = make([]types.Datum, len(out.Elems))
+		for i, e := range d.Array().Elems {
+			out.Elems[i] = o.Key(e)
+		}
+		return types.NewArrayDatum(&out)
+	}
+	text := d.Bytes()
+	if d.Family() == types.FamBpchar {
+		text = bytes.TrimRight(text, " ")
+	}
+	if o.Nondeterministic {
+		return types.NewBytes(collate.AppendWeights(nil, o.Locale, string(text)))
+	}
+	return types.NewBytes(collate.AppendKey(nil, o.Locale, string(text)))
+}
 
 // collationsText has the locales of ICU 72 for which PostgreSQL's initdb creates collations, in the order of their OIDs.
 // sql/catalog/system/gen writes it.

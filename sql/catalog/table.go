@@ -195,10 +195,15 @@ const (
 	IndexValidating IndexState = 3
 	// IndexDropping is like IndexDeleteOnly, for an index that is being dropped.
 	IndexDropping IndexState = 4
+	// IndexInvalid is the state after CREATE INDEX CONCURRENTLY has failed. The index has no entries until REINDEX builds it.
+	IndexInvalid IndexState = 5
 )
 
 // Readable reports whether queries may use the index.
 func (s IndexState) Readable() bool { return s == IndexPublic }
+
+// Changing reports whether a job is building or dropping the index.
+func (s IndexState) Changing() bool { return s != IndexPublic && s != IndexInvalid }
 
 // WritesInserts reports whether writers must insert entries for new rows.
 func (s IndexState) WritesInserts() bool {
@@ -244,6 +249,15 @@ type Index struct {
 	ReplicaIdentity bool `d:"22"`
 }
 
+// Weighted reports whether the entries have the weights of a column's texts, because its collation is nondeterministic.
+func (x *Index) Weighted() bool {
+	return slices.ContainsFunc(x.Columns, func(c IndexColumn) bool { return c.Num != 0 && c.Expr != nil })
+}
+
+// CanCluster reports whether the index of a primary key can be the primary index. With a deferrable key, two rows may temporarily
+// have the same key. Weights are not the values of the columns.
+func (x *Index) CanCluster() bool { return !x.Deferrable && !x.Weighted() }
+
 // AsDeclared returns the index with its columns in the declared order, which users see.
 func (x *Index) AsDeclared() *Index {
 	if x.Declared == nil {
@@ -272,26 +286,6 @@ func inOrder[T any](list []T, order []uint32) []T {
 
 // ConstraintExclusion is the value of Index.Constraint for an exclusion constraint, as in pg_constraint.
 const ConstraintExclusion = 'x'
-
-// Excludes reports whether two rows with these index values violate the exclusion constraint. None of the values is NULL.
-func (x *Index) Excludes(a, b []types.Datum) bool {
-	for i, c := range x.Columns {
-		holds := false
-		switch {
-		case a[i].IsNull() || b[i].IsNull():
-		case c.Exclude == "=":
-			holds = types.Equal(a[i], b[i])
-		case c.Exclude == "<>":
-			holds = !types.Equal(a[i], b[i])
-		case c.Exclude == "&&":
-			holds = types.OverlapAny(types.RangesOf(a[i]), types.RangesOf(b[i]))
-		}
-		if !holds {
-			return false
-		}
-	}
-	return true
-}
 
 // The access methods. All except GIN are stored as B-trees, which give the same results.
 const (
@@ -365,10 +359,12 @@ type IndexColumn struct {
 	Extension ID `d:"8"`
 	// Collation is the collation of the key, or 0 for that of the column or expression.
 	Collation ID `d:"12"`
-	// Exclude is the operator in an exclusion constraint: =, <> or &&.
+	// Exclude is the operator in an exclusion constraint.
 	Exclude string `d:"9"`
 	// StatTarget is as in Column.
 	StatTarget int32 `d:"13"`
+	// Order is set if the key does not compare texts by their bytes. Earlier releases did not set it for indexes.
+	Order TextOrder `d:"20"`
 }
 
 // Check is a CHECK constraint.
@@ -419,6 +415,24 @@ type ForeignKey struct {
 	SetColumns []AttNum `d:"14"`
 	// Parent is the OID of the corresponding constraint of the parent, if the table is a partition.
 	Parent ID `d:"15"`
+	// Orders has an element for each column if a referenced column has a nondeterministic collation.
+	Orders []TextOrder `d:"20"`
+}
+
+// Key returns a value of the foreign key's column i as the referenced index has it.
+func (fk *ForeignKey) Key(i int, d types.Datum) types.Datum {
+	if i >= len(fk.Orders) {
+		return d
+	}
+	return fk.Orders[i].Key(d)
+}
+
+// Finds reports whether an index on the foreign key's column i has the same keys as the referenced index.
+func (fk *ForeignKey) Finds(i int, c *IndexColumn) bool {
+	if i >= len(fk.Orders) || !fk.Orders[i].ICU {
+		return c.Expr == nil
+	}
+	return c.Order == fk.Orders[i]
 }
 
 // InboundKey identifies a ForeignKey in the descriptor of the referenced table.
@@ -459,8 +473,8 @@ func (t *Table) Cols() []Column { return t.Columns }
 // HasRowID reports whether the primary key is the hidden row ID.
 func (t *Table) HasRowID() bool { return t.Primary.Hidden }
 
-// PrimaryKey returns the index of the PRIMARY KEY constraint, or nil if there is none. This is t.Primary unless the constraint is
-// deferrable. Rows cannot be clustered by a deferrable key, because two rows may temporarily have the same key.
+// PrimaryKey returns the index of the PRIMARY KEY constraint, or nil if there is none. This is t.Primary if the index can
+// cluster the rows (Index.CanCluster).
 func (t *Table) PrimaryKey() *Index {
 	if !t.Primary.Hidden && t.Primary.ID != 0 {
 		return &t.Primary

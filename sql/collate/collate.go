@@ -33,6 +33,7 @@ func Language(locale string) language.Tag {
 // options are the keys of language tags that have an effect here, by the names that ICU gives them after an @.
 var options = map[string]string{
 	"colstrength": "ks", "colalternate": "ka", "colbackwards": "kb", "colcaselevel": "kc", "colnumeric": "kn",
+	"colcasefirst": "kf", "collation": "co",
 }
 
 // optionTypes has the values of the options in language tags. An empty value means true.
@@ -42,12 +43,13 @@ var optionTypes = map[string][]string{
 	"kb": {"true", "false", ""},
 	"kc": {"true", "false", ""},
 	"kn": {"true", "false", ""},
+	"kf": {"upper", "lower", "false"},
 }
 
 // optionValues translates the values of options after an @.
 var optionValues = map[string]string{
 	"yes": "true", "no": "false", "primary": "level1", "secondary": "level2", "tertiary": "level3", "quaternary": "level4",
-	"identical": "identic", "non-ignorable": "noignore",
+	"identical": "identic", "non-ignorable": "noignore", "phonebook": "phonebk", "traditional": "trad",
 }
 
 // parse reads a locale such as de-AT, de_AT, und-u-ks-level2 or @colStrength=secondary. It returns the root locale if the text is
@@ -72,7 +74,7 @@ func parse(locale string) (language.Tag, bool) {
 			continue
 		}
 		for _, key := range strings.Split(e.String(), "-")[1:] {
-			if len(key) != 2 || key == "va" {
+			if len(key) != 2 || key == "va" || key == "co" && hasVariant(tag) {
 				continue
 			}
 			if !slices.Contains(optionTypes[key], tag.TypeForKey(key)) {
@@ -83,6 +85,26 @@ func parse(locale string) (language.Tag, bool) {
 	return tag, true
 }
 
+// hasVariant reports whether the tables have the variant of a language's order that the key co names, such as phonebk for German.
+func hasVariant(tag language.Tag) bool {
+	base, _ := tag.Base()
+	return slices.ContainsFunc(collate.Supported(), func(known language.Tag) bool {
+		b, _ := known.Base()
+		return b == base && known.TypeForKey("co") == tag.TypeForKey("co")
+	})
+}
+
+// otherCase converts a lower-case letter to upper case, and the reverse. It leaves letters whose conversion is not reversible.
+func otherCase(r rune) rune {
+	if lower := unicode.ToLower(r); lower != r && unicode.ToUpper(lower) == r {
+		return lower
+	}
+	if upper := unicode.ToUpper(r); unicode.ToLower(upper) == r {
+		return upper
+	}
+	return r
+}
+
 // collator computes the keys of one locale. It is not safe for concurrent use.
 type collator struct {
 	collator *collate.Collator
@@ -90,6 +112,8 @@ type collator struct {
 	// baseLetters removes accents from texts before they are compared. golang.org/x/text/collate cannot ignore them if it
 	// distinguishes upper and lower case.
 	baseLetters bool
+	// upperFirst swaps the case of letters before texts are compared, because that package always puts lower case first.
+	upperFirst bool
 }
 
 // keptTextBytes is the length of the longest text after which a collator is used again. It keeps its memory.
@@ -114,7 +138,9 @@ func poolOf(locale string) *sync.Pool {
 		}
 		tag, _ := parse(locale)
 		baseLetters := tag.TypeForKey("ks") == "level1" && tag.TypeForKey("kc") == "true"
-		p = &sync.Pool{New: func() any { return &collator{collator: collate.New(tag), baseLetters: baseLetters} }}
+		p = &sync.Pool{New: func() any {
+			return &collator{collator: collate.New(tag), baseLetters: baseLetters, upperFirst: tag.TypeForKey("kf") == "upper"}
+		}}
 		collators.pools[locale] = p
 	}
 	return p
@@ -145,6 +171,9 @@ func AppendWeights(dst []byte, locale, text string) []byte {
 			}
 			return r
 		}, norm.NFD.String(text))
+	}
+	if c.upperFirst {
+		from = strings.Map(otherCase, from)
 	}
 	dst = append(dst, c.collator.KeyFromString(&c.buffer, from)...)
 	if len(text) <= keptTextBytes {

@@ -131,7 +131,10 @@ func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) ([]type
 			return nil, err
 		}
 		other, err := w.keyValues(i, row, nil)
-		if err != nil || !x.Excludes(values, other) {
+		if err != nil {
+			return nil, err
+		}
+		if ok, err := w.w.Exclusions[i].Conflict(w.r.ec, values, other); !ok {
 			return nil, err
 		}
 		return other, nil

@@ -327,12 +327,12 @@ func (q *fkQueue) hasKey(related map[catalog.ID]*plan.TableWrite, ref *catalog.T
 				if outOfRange(ic.Type, ref, ic.Num, values[j]) != 0 {
 					return false, nil
 				}
-				k = codec.appendKey(k, x, i, values[j])
+				k = codec.appendKey(k, x, i, fk.Key(j, values[j]))
 			}
 		}
 	}
 	if x != &ref.Primary {
-		return q.hasEntry(ref, x, k)
+		return q.hasEntry(ref, x, k, fk, columns)
 	}
 	found := false
 	err = q.r.txn().Newest(func() (err error) {
@@ -344,12 +344,12 @@ func (q *fkQueue) hasKey(related map[catalog.ID]*plan.TableWrite, ref *catalog.T
 
 var keyShare = txn.Locking{Strength: kv.LockKeyShare}
 
-// hasEntry is like hasKey, for a key k of a secondary index.
+// hasEntry is like hasKey, for a key k of a secondary index. columns are the columns of ref that fk references.
 //
 // It first reads the index entry without a lock, and then locks the row. The reverse order could cause a deadlock: a transaction
 // that changes or deletes the key locks the row first, and writes the entry when it commits. If there is no entry, or if the row
 // no longer has the key once it is locked, hasEntry tries again with a lock on the entry.
-func (q *fkQueue) hasEntry(ref *catalog.Table, x *catalog.Index, k []byte) (found bool, err error) {
+func (q *fkQueue) hasEntry(ref *catalog.Table, x *catalog.Index, k []byte, fk *catalog.ForeignKey, columns []catalog.AttNum) (found bool, err error) {
 	codec := codecOf(ref)
 	row := make(types.Row, len(ref.Columns))
 	for _, lock := range []txn.Locking{{}, keyShare} {
@@ -370,7 +370,7 @@ func (q *fkQueue) hasEntry(ref *catalog.Table, x *catalog.Index, k []byte) (foun
 			}
 			now := []byte(keys.IndexPrefix(nil, uint32(ref.ID), x.ID))
 			for i, c := range x.Columns {
-				now = codec.appendKey(now, x, i, row[ref.MustOrdinal(c.Num)])
+				now = codec.appendKey(now, x, i, fk.Key(slices.Index(columns, c.Num), row[ref.MustOrdinal(c.Num)]))
 			}
 			found = bytes.Equal(now, k)
 			return nil
@@ -578,7 +578,7 @@ func (q *fkQueue) eachReference(child *catalog.Table, fk *catalog.ForeignKey, va
 	refers := func(key, value []byte) (bool, error) {
 		err := codec.decodeRow(row, key, value)
 		for i, n := range fk.Columns {
-			if d := row[child.MustOrdinal(n)]; err != nil || d.IsNull() || !types.Equal(d, values[i]) {
+			if d := row[child.MustOrdinal(n)]; err != nil || d.IsNull() || !types.Equal(fk.Key(i, d), fk.Key(i, values[i])) {
 				return false, err
 			}
 		}
@@ -643,7 +643,7 @@ func (q *fkQueue) indexFor(child *catalog.Table, fk *catalog.ForeignKey, values 
 		for i := range fk.Columns {
 			at := -1
 			for j, n := range fk.Columns {
-				if x.Columns[i].Expr == nil && x.Columns[i].Num == n {
+				if x.Columns[i].Num == n && fk.Finds(j, &x.Columns[i]) {
 					at = j
 				}
 			}
@@ -655,7 +655,7 @@ func (q *fkQueue) indexFor(child *catalog.Table, fk *catalog.ForeignKey, values 
 				// The column cannot hold the value, so return a prefix without entries.
 				return x, append(prefix, 0xff)
 			}
-			prefix = codec.appendKey(prefix, x, i, values[at])
+			prefix = codec.appendKey(prefix, x, i, fk.Key(at, values[at]))
 		}
 		if ok {
 			return x, prefix

@@ -316,6 +316,9 @@ func tableError(r *run, t *catalog.Table, e *sqlstate.Error, column, constraint 
 
 // entryWanted reports whether index i has an entry for a row. A partial index does not have entries for all rows.
 func (w *writer) entryWanted(i int, row types.Row) (bool, error) {
+	if w.t.Indexes[i].State == catalog.IndexInvalid {
+		return false, nil
+	}
 	if i >= len(w.w.PartialPredicates) || w.w.PartialPredicates[i] == nil {
 		return true, nil
 	}

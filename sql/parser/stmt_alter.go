@@ -462,6 +462,9 @@ func (p *parser) alterDatabase(pos ast.Pos) ast.Statement {
 		return &ast.Rename{Pos: pos, Kind: ast.ObjectDatabase, Object: object, New: p.colID().Text}
 	case p.accept2(kwOwner, kwTo):
 		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectDatabase, Object: object, Owner: p.roleName()}
+	case p.accept2(kwRefresh, kwCollation):
+		p.expect(kwVersion)
+		return &ast.AlterDatabase{Pos: pos, Name: name.Text, RefreshCollation: true}
 	case p.is(kwSet) && p.peekAt(1).kw == kwTablespace:
 		p.unsupported(pos, "ALTER DATABASE ... SET TABLESPACE")
 	case p.is(kwSet) || p.is(kwReset):

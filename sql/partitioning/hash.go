@@ -3,7 +3,7 @@ package partitioning
 import "github.com/spanlite/spanlite/sql/types"
 
 // The hash function is PostgreSQL's. So the rows of a hash partition that was dumped from PostgreSQL belong to the same partition
-// here.
+// here. Enums and texts with a nondeterministic collation are exceptions.
 
 const hashSeed = 0x7A5B22367996DCFD
 
@@ -20,16 +20,19 @@ func (s *Scheme) hash(key []types.Datum) uint64 {
 
 // InHash reports whether a key belongs to a hash partition of the table.
 func (s *Scheme) InHash(key []types.Datum, modulus, remainder uint64) bool {
-	return s.hash(key)%modulus == remainder
+	return s.hash(s.comparable(key))%modulus == remainder
 }
 
-// Hashable reports whether a type can be part of a hash partition key.
+// Hashable reports whether a type with a hash function can be part of a hash partition key. The hashes of its values must never
+// change. Those of rows change with the attributes of their type, and those of nested enums with the OIDs of their labels.
 func Hashable(t *types.T) bool {
-	switch t.Basic().Family {
-	case types.FamInt, types.FamBool, types.FamFloat, types.FamString, types.FamBpchar, types.FamNumeric:
-		return true
+	switch t = t.Basic(); {
+	case t.Elem != nil:
+		return !t.Elem.Basic().IsEnum() && Hashable(t.Elem)
+	case t.Ranges != nil:
+		return !t.Ranges.Subtype.Basic().IsEnum() && Hashable(t.Ranges.Subtype)
 	}
-	return false
+	return t.Family != types.FamRecord
 }
 
 func hashValue(t *types.T, d types.Datum) uint64 {

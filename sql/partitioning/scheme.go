@@ -25,6 +25,8 @@ type Scheme struct {
 	strategy byte
 	// Types are the types of the partition key's columns.
 	Types []*types.T
+	// orders has an element for each column if one of them is not compared by bytes. The bounds then contain collation keys.
+	orders []catalog.TextOrder
 	// ranges are the bounds of range partitions by position.
 	ranges []span
 	// listed are the values of list partitions in order. null is the position of the partition for NULL.
@@ -45,8 +47,9 @@ type edge struct {
 }
 
 type listedValue struct {
-	value types.Datum
-	at    int
+	value  types.Datum
+	stored catalog.BoundValue
+	at     int
 }
 
 // Of returns the scheme of a partitioned table. It decodes each version of the table once. An error means that the descriptor is
@@ -63,12 +66,46 @@ func Of(t *catalog.Table) (*Scheme, error) {
 	return m.s, m.err
 }
 
-func decode(t *catalog.Table) (*Scheme, error) {
-	p := t.Partitioning
+// withoutBounds returns a scheme that has only the key of a partitioned table.
+func withoutBounds(p *catalog.Partitioning) *Scheme {
 	s := &Scheme{strategy: p.Strategy, null: -1, def: -1, count: len(p.Partitions)}
+	collated := slices.ContainsFunc(p.Keys, func(k catalog.IndexColumn) bool { return k.Order.ICU })
 	for i := range p.Keys {
 		s.Types = append(s.Types, p.Keys[i].Type)
+		if collated {
+			s.orders = append(s.orders, p.Keys[i].Order)
+		}
 	}
+	return s
+}
+
+// collated reports whether column i of the key is not compared by bytes.
+func (s *Scheme) collated(i int) bool { return s.orders != nil && s.orders[i].ICU }
+
+// comparable converts the values of a key to the form that the bounds have.
+func (s *Scheme) comparable(key []types.Datum) []types.Datum {
+	if s.orders == nil {
+		return key
+	}
+	out := make([]types.Datum, len(key))
+	for i, d := range key {
+		out[i] = s.orders[i].Key(d)
+	}
+	return out
+}
+
+// value decodes a value of a bound for column i of the key.
+func (s *Scheme) value(i int, v catalog.BoundValue) (types.Datum, error) {
+	d, err := rowenc.DecodeMissing(s.Types[i], v.Value)
+	if err == nil && s.collated(i) {
+		d = s.orders[i].Key(d)
+	}
+	return d, err
+}
+
+func decode(t *catalog.Table) (*Scheme, error) {
+	p := t.Partitioning
+	s := withoutBounds(p)
 	for i := range p.Partitions {
 		part := &p.Partitions[i]
 		if part.Default {
@@ -88,14 +125,14 @@ func decode(t *catalog.Table) (*Scheme, error) {
 			s.ranges = append(s.ranges, span{from, to})
 		case catalog.PartitionByList:
 			for _, v := range part.Values {
-				d, err := rowenc.DecodeMissing(s.Types[0], v.Value)
+				d, err := s.value(0, v)
 				if err != nil {
 					return nil, err
 				}
 				if d.IsNull() {
 					s.null = i
 				} else {
-					s.listed = append(s.listed, listedValue{d, i})
+					s.listed = append(s.listed, listedValue{d, v, i})
 				}
 			}
 		default:
@@ -112,7 +149,7 @@ func (s *Scheme) edges(values []catalog.BoundValue) ([]edge, error) {
 	}
 	out := make([]edge, len(values))
 	for i, v := range values {
-		d, err := rowenc.DecodeMissing(s.Types[i], v.Value)
+		d, err := s.value(i, v)
 		if err != nil {
 			return nil, err
 		}
@@ -141,7 +178,10 @@ func compare(bound []edge, key []types.Datum) int {
 }
 
 // Find returns the position of the partition for a key, or -1 if there is none.
-func (s *Scheme) Find(key []types.Datum) int {
+func (s *Scheme) Find(key []types.Datum) int { return s.position(s.comparable(key)) }
+
+// position is like Find for a key in the form that the bounds have.
+func (s *Scheme) position(key []types.Datum) int {
 	switch s.strategy {
 	case catalog.PartitionByRange:
 		if slices.ContainsFunc(key, types.Datum.IsNull) {
@@ -186,7 +226,7 @@ func Listed(t *catalog.Table) []catalog.BoundValue {
 	}
 	var out []catalog.BoundValue
 	for _, v := range s.listed {
-		out = append(out, catalog.BoundValue{Value: rowenc.EncodeMissing(s.Types[0], v.value)})
+		out = append(out, v.stored)
 	}
 	if s.null >= 0 {
 		out = append(out, catalog.BoundValue{})
@@ -195,8 +235,9 @@ func Listed(t *catalog.Table) []catalog.BoundValue {
 }
 
 // InOrder reports whether reading the partitions at these ascending positions one after the other returns rows in key order.
+// This order compares texts by bytes.
 func (s *Scheme) InOrder(at []int) bool {
-	return s.strategy == catalog.PartitionByRange && !slices.Contains(at, s.def)
+	return s.strategy == catalog.PartitionByRange && s.orders == nil && !slices.Contains(at, s.def)
 }
 
 // Clash says which existing partition overlaps with a new one.
@@ -242,7 +283,7 @@ func Place(t *catalog.Table, p *catalog.Partition) (at int, clash *Clash, err er
 	case catalog.PartitionByList:
 		least := types.Null
 		for n, v := range p.Values {
-			d, err := rowenc.DecodeMissing(s.Types[0], v.Value)
+			d, err := s.value(0, v)
 			if err != nil {
 				return 0, nil, err
 			}
@@ -312,10 +353,7 @@ func compareEdges(a, b []edge) int {
 // Empty reports whether the bounds of a range partition exclude all rows. value is the index of the value in the lower bound that
 // causes this.
 func Empty(t *catalog.Table, p *catalog.Partition) (empty bool, value int, err error) {
-	s := &Scheme{}
-	for i := range t.Partitioning.Keys {
-		s.Types = append(s.Types, t.Partitioning.Keys[i].Type)
-	}
+	s := withoutBounds(t.Partitioning)
 	from, err := s.edges(p.From)
 	if err != nil {
 		return false, 0, err

@@ -24,6 +24,9 @@ const maxPoints = 1000
 // Select marks the partitions that may contain rows that satisfy all conditions. The result is indexed by position.
 func (s *Scheme) Select(conds []Cond) []bool {
 	out := make([]bool, s.count)
+	if s.orders != nil {
+		conds = s.withKeys(conds)
+	}
 	for i := range conds {
 		c := &conds[i]
 		c.Values = slices.DeleteFunc(slices.Clone(c.Values), types.Datum.IsNull)
@@ -38,6 +41,24 @@ func (s *Scheme) Select(conds []Cond) []bool {
 		s.selectListed(conds, out)
 	default:
 		s.selectHashes(conds, out)
+	}
+	return out
+}
+
+// withKeys converts the values of conditions to collation keys. Conditions compare texts by bytes, so only equalities also hold
+// for the keys.
+func (s *Scheme) withKeys(conds []Cond) (out []Cond) {
+	for _, c := range conds {
+		if s.collated(c.Key) && !c.IsNull {
+			if c.Op != expr.CmpEQ {
+				continue
+			}
+			c.Values = slices.Clone(c.Values)
+			for i, d := range c.Values {
+				c.Values[i] = s.orders[c.Key].Key(d)
+			}
+		}
+		out = append(out, c)
 	}
 	return out
 }
@@ -134,7 +155,7 @@ func (s *Scheme) selectHashes(conds []Cond, out []bool) {
 	s.points(conds, true, func(key []types.Datum) {
 		if len(key) < len(s.Types) {
 			all(out)
-		} else if i := s.Find(key); i >= 0 {
+		} else if i := s.position(key); i >= 0 {
 			out[i] = true
 		}
 	})
@@ -155,7 +176,7 @@ func (s *Scheme) selectRanges(conds []Cond, out []bool) {
 	}
 	s.points(conds, false, func(key []types.Datum) {
 		if len(key) == len(s.Types) {
-			if i := s.Find(key); i >= 0 {
+			if i := s.position(key); i >= 0 {
 				out[i] = true
 			}
 			return

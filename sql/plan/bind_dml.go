@@ -138,7 +138,7 @@ func (b *binder) stored(stored string, c clause, table *catalog.Table, items ...
 	}
 	defer b.hideRoutine()()
 	oldLevel, oldCTEs, oldTrusted, oldUses := b.level, b.ctes, b.trusted, b.uses
-	b.level = &level{clause: c, aggPos: ast.NoPos, items: items}
+	b.level = &level{clause: c, aggPos: ast.NoPos, items: items, stored: table}
 	b.ctes, b.trusted = nil, true
 	x, err := b.expr(e)
 	b.level, b.ctes, b.trusted, b.uses = oldLevel, oldCTEs, oldTrusted, oldUses
@@ -231,32 +231,8 @@ func (b *binder) fillWrite(w *TargetWrite, related map[catalog.ID]*TargetWrite) 
 	}
 	// If several constraints fail, the first by name is reported.
 	slices.SortFunc(w.Checks, func(a, b Check) int { return strings.Compare(a.Name, b.Name) })
-	w.IndexPreds = make([]expr.Expr, len(t.Indexes))
-	w.IndexExprs = make([][]expr.Expr, len(t.Indexes))
-	for i := range t.Indexes {
-		x := &t.Indexes[i]
-		if x.Predicate != nil {
-			p, err := b.stored(x.Predicate.SQL, inIndexPred, t, it)
-			if err != nil {
-				return err
-			}
-			w.IndexPreds[i] = p
-		}
-		for j, ic := range x.Columns {
-			if ic.Expr == nil {
-				continue
-			}
-			e, err := b.stored(ic.Expr.SQL, inIndexPred, t, it)
-			if err != nil {
-				return err
-			}
-			if w.IndexExprs[i] == nil {
-				w.IndexExprs[i] = make([]expr.Expr, len(x.Columns))
-			}
-			if w.IndexExprs[i][j], err = b.assignStored(e, ic.Type, "index"); err != nil {
-				return err
-			}
-		}
+	if err := b.fillIndexes(w, it); err != nil {
+		return err
 	}
 	w.Related = related
 	if related == nil {
@@ -305,6 +281,58 @@ func (b *binder) fillWrite(w *TargetWrite, related map[catalog.ID]*TargetWrite) 
 		}
 	}
 	return nil
+}
+
+// fillIndexes binds the expressions, predicates and operators of the target's indexes. it is the item of the new row.
+func (b *binder) fillIndexes(w *TargetWrite, it *nsItem) error {
+	t := w.Rel.Table
+	w.IndexPreds = make([]expr.Expr, len(t.Indexes))
+	w.IndexExprs = make([][]expr.Expr, len(t.Indexes))
+	for i := range t.Indexes {
+		x := &t.Indexes[i]
+		if x.Constraint == catalog.ConstraintExclusion {
+			if w.Exclusions == nil {
+				w.Exclusions = map[int]expr.Exclusion{}
+			}
+			var err error
+			if w.Exclusions[i], err = b.pc.Exclusion(x); err != nil {
+				return err
+			}
+		}
+		if x.Predicate != nil {
+			p, err := b.stored(x.Predicate.SQL, inIndexPred, t, it)
+			if err != nil {
+				return err
+			}
+			w.IndexPreds[i] = p
+		}
+		for j, ic := range x.Columns {
+			if ic.Expr == nil {
+				continue
+			}
+			e, err := b.stored(ic.Expr.SQL, inIndexPred, t, it)
+			if err != nil {
+				return err
+			}
+			if w.IndexExprs[i] == nil {
+				w.IndexExprs[i] = make([]expr.Expr, len(x.Columns))
+			}
+			if w.IndexExprs[i][j], err = b.assignStored(e, ic.Type, "index"); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Exclusion returns the operators of an exclusion constraint.
+func (pc *Context) Exclusion(x *catalog.Index) (out expr.Exclusion, err error) {
+	for _, c := range x.Columns {
+		if out, err = pc.Registry.Excluding(out, pc.Eval.Settings, c.Exclude, c.Type); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
 }
 
 // declaredKey returns the table on which a foreign key was declared, and the key there. If t is a partition, this may be an

@@ -341,7 +341,7 @@ func checkWidth(have, want int, columns []*ast.InsertColumn, pos ast.Pos) error 
 
 // checkAssignable refuses values for generated and identity columns.
 func (b *binder) checkAssignable(c *catalog.Column, s *ast.Insert, isDefault bool, pos ast.Pos) error {
-	if isDefault {
+	if isDefault && (c.Generated == nil || c.Default == nil) { // a view may give a generated column a default
 		return nil
 	}
 	if c.Generated != nil {

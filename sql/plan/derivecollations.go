@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"strings"
+
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -466,6 +468,10 @@ func (c *collations) call(x *expr.Call, s collation) expr.Expr {
 		return x
 	}
 	c.patterns(x.Op.Name, s)
+	if like, ok := strings.CutSuffix(x.Op.Name, "~~*"); ok && c.err == nil && !c.byBytes(s.id) && x.Args[0].Type().Family == types.FamString {
+		locale := expr.NewConst(types.Text, types.NewString(c.locale(s))) // ILIKE converts to lower case by the rules of the language
+		return c.built(c.b.pc.Registry.Operator(c.b.s, like+"~~", c.function("spanlite_lower", x.Args[0], locale), c.function("spanlite_lower", x.Args[1], locale)))
+	}
 	if x.Op.Compare == expr.CmpNone {
 		return x
 	}

@@ -22,6 +22,8 @@ type TargetWrite struct {
 	// index and column, nil for plain columns.
 	IndexPreds []expr.Expr
 	IndexExprs [][]expr.Expr
+	// Exclusions has the operators of exclusion constraints by position in Table.Indexes.
+	Exclusions map[int]expr.Exclusion
 	// Returning may also refer to columns of the source. It is nil if there is no RETURNING.
 	Returning []Item
 	// Defaults are the default expressions of columns, for SET DEFAULT actions.

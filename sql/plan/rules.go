@@ -530,6 +530,9 @@ func (b *binder) ruleRows(r *ruleRows) (Node, []*nsItem, error) {
 	}
 	if r.rule.Event != catalog.TriggerDelete {
 		items = append(items, item("new", after))
+		if r.stmt != nil {
+			b.regenerate(items[len(items)-1], t)
+		}
 	}
 	node = p
 	if r.rule.When != nil {
@@ -576,6 +579,7 @@ func (b *binder) leaveOut(node Node, t *catalog.Table, old []ColID, after func(o
 		}
 		if after != nil {
 			items = append(items, b.computedItem("new", t, after))
+			b.regenerate(items[len(items)-1], t)
 		}
 		x, err := b.ruleCondition(r, items)
 		if err != nil {
@@ -584,6 +588,25 @@ func (b *binder) leaveOut(node Node, t *catalog.Table, old []ColID, after func(o
 		node = &Filter{Input: node, Conds: []expr.Expr{&expr.IsTruth{Arg: x, Want: expr.IsTrue, Not: true}}}
 	}
 	return node, nil
+}
+
+// regenerate makes the generated columns of the item for a new row of t depend on its other columns.
+func (b *binder) regenerate(it *nsItem, t *catalog.Table) {
+	row := &nsItem{name: t.Name, colsVisible: true, cols: slices.Clone(it.cols)}
+	for i := range it.cols {
+		c, _, _ := t.ColumnByName(it.cols[i].name)
+		if c.Generated == nil {
+			continue
+		}
+		it.cols[i].id = b.newColumn(Column{Name: c.Name, T: c.ValueType()})
+		b.compute(it.cols[i].id, func() (expr.Expr, error) {
+			x, err := b.stored(c.Generated.SQL, inDefault, t, row)
+			if err != nil {
+				return nil, err
+			}
+			return b.assignStored(x, c.Type, c.Name)
+		})
+	}
 }
 
 // computedItem returns a FROM item for a row of a table. value returns the expression for each ordinal, or nil for NULL.

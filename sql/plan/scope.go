@@ -18,6 +18,8 @@ type level struct {
 	items []*nsItem
 	// clause is the clause of the expression that is being bound. It says which functions are allowed.
 	clause clause
+	// stored is the table whose stored expression is being bound, or nil.
+	stored *catalog.Table
 	// aggs, windows and sets collect the aggregate, window and set-returning calls of the query.
 	aggs    []AggItem
 	aggKeys map[string]ColID
@@ -185,6 +187,9 @@ func (b *binder) bindColumnRef(e *ast.ColumnRef) (expr.Expr, error) {
 		if n > 0 {
 			return b.param(&ast.Param{Pos: e.Pos, Number: n})
 		}
+		if c := catalog.SystemColumn(parts[0]); c != nil && c.Num == catalog.TableOIDNum && b.level.stored != nil {
+			return TableOID(b.level.stored), nil
+		}
 		return nil, b.errNoColumn(parts[0], e.Pos)
 	default:
 		if len(parts) > 4 {
@@ -234,6 +239,12 @@ func (b *binder) bindColumnRef(e *ast.ColumnRef) (expr.Expr, error) {
 		}
 		return b.value(id, e.Pos)
 	}
+}
+
+// TableOID returns the value of tableoid in the constraints and generated columns of t. It is constant, because partitions and
+// tables that inherit have their own copies of these.
+func TableOID(t *catalog.Table) expr.Expr {
+	return expr.NewConst(types.Oid, types.NewOID(types.OID(t.ID)))
 }
 
 // attribute binds item.f as f(item), if there is a function f for the rows of the item. Otherwise it returns nil.

@@ -95,6 +95,8 @@ func (b *binder) resolved(e ast.Expr) ast.Expr {
 		case *expr.ColumnRef:
 			if c := b.md.Columns[x.Ordinal]; c.Rel != nil && c.Ord >= 0 {
 				return &ast.RowColumn{Num: int16(c.Rel.Table.Columns[c.Ord].Num)}
+			} else if c.Rel != nil && c.Ord == TableOIDOrd {
+				return &ast.ColumnRef{Parts: []string{c.Name}} // without the name of the table
 			}
 		case *expr.RowExpr:
 			return &ast.RowColumn{}

@@ -578,7 +578,7 @@ func (a *alteration) addColumn(act *ast.AlterAction) error {
 				return err
 			}
 		}
-		if expr.VolatilityOf(e) == expr.Volatile || col.Type.HasConstraints() || col.Default != nil && len(col.Default.DependsOn) > 0 {
+		if expr.VolatilityOf(e) == expr.Volatile || col.Type.HasConstraints() {
 			a.rewrite = true
 			a.compute[num] = e
 			break
@@ -641,7 +641,7 @@ func (a *alteration) addConstraint(k *ast.TableConstraint) error {
 	return nil
 }
 
-// addPrimaryKey adds a primary key. The rows are clustered by the new key unless it is deferrable.
+// addPrimaryKey adds a primary key. The rows are clustered by the new key if that is possible.
 func (a *alteration) addPrimaryKey(k *ast.TableConstraint) error {
 	t := a.t
 	if t.PrimaryKey() != nil {
@@ -660,7 +660,7 @@ func (a *alteration) addPrimaryKey(k *ast.TableConstraint) error {
 			a.check.NotNull = append(a.check.NotNull, c.Num)
 		}
 	}
-	if pk.Deferrable {
+	if !pk.CanCluster() {
 		a.indexes = append(a.indexes, pk.OID)
 		return nil
 	}

@@ -23,6 +23,9 @@ func (h rowHost) EvalContext() *expr.EvalContext { return h.x.s.EvalContext() }
 func (h rowHost) Bind(t *catalog.Table, label string, exprs ...string) ([]expr.Expr, error) {
 	return h.x.bindStored(t, label, exprs...)
 }
+func (h rowHost) Exclusion(ix *catalog.Index) (expr.Exclusion, error) {
+	return h.x.s.PlanContext().Exclusion(ix)
+}
 func (h rowHost) Text(t *catalog.Table, e *catalog.Expr) string { return h.x.text(t, e) }
 func (h rowHost) Maintain(owner catalog.ID, fn func() error) error {
 	return h.x.s.Maintain(owner, fn)

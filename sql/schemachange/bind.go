@@ -58,12 +58,17 @@ func (x *statement) bindOver(t *catalog.Table, what string, exprs ...ast.Expr) (
 	return x.bindIn(x.planContext(bare(t)), t, what, exprs)
 }
 
-func (x *statement) bindIn(pc *plan.Context, t *catalog.Table, what string, exprs []ast.Expr) ([]expr.Expr, error) {
+// selectOver returns a query that computes expressions over the rows of a table.
+func selectOver(t *catalog.Table, exprs ...ast.Expr) *ast.Select {
 	core := &ast.SelectCore{From: []ast.TableExpr{&ast.TableRef{Name: ast.ObjectName{Name: t.Name, Pos: ast.NoPos}}}}
 	for _, e := range exprs {
 		core.Targets = append(core.Targets, &ast.Target{Pos: e.Position(), Expr: e})
 	}
-	l, err := plan.Bind(x.ctx, pc, &ast.Select{Body: core})
+	return &ast.Select{Body: core}
+}
+
+func (x *statement) bindIn(pc *plan.Context, t *catalog.Table, what string, exprs []ast.Expr) ([]expr.Expr, error) {
+	l, err := plan.Bind(x.ctx, pc, selectOver(t, exprs...))
 	if err != nil {
 		return nil, err
 	}
@@ -100,6 +105,9 @@ func (x *statement) bindIn(pc *plan.Context, t *catalog.Table, what string, expr
 			case *expr.ColumnRef:
 				c := *e
 				col := &l.Meta.Columns[e.Ordinal]
+				if col.Rel != nil && col.Ord == plan.TableOIDOrd && (what == "check constraints" || what == "column generation expressions") {
+					return plan.TableOID(t)
+				}
 				if c.Ordinal = col.Ord; col.Rel == nil || col.Ord < 0 {
 					system = col.Name
 				}
@@ -114,8 +122,6 @@ func (x *statement) bindIn(pc *plan.Context, t *catalog.Table, what string, expr
 		switch in := strings.TrimSuffix(what, "s"); {
 		case query:
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in %s", in).At(placeOfFirst[*ast.Subquery](exprs[i]))
-		case system == "tableoid":
-			return nil, sqlstate.Unsupported("tableoid in a %s", in)
 		case system != "" && what == "check constraints":
 			return nil, sqlstate.New(sqlstate.InvalidColumnReference, "system column %q reference in check constraint is invalid", system).At(int(exprs[i].Position()))
 		case system != "" && (what == "index expressions" || what == "index predicates"):

@@ -173,7 +173,7 @@ func (x *statement) indexWeights(t *catalog.Table, k *catalog.IndexColumn) error
 	}
 	stored, _, err := x.analyze(t, &ast.FuncCall{Name: ast.ObjectName{Pos: ast.NoPos, Schema: "pg_catalog", Name: "spanlite_collation_weights"},
 		Args: []ast.Expr{&ast.ColumnRef{Pos: ast.NoPos, Parts: []string{t.Column(k.Num).Name}}, &ast.String{Pos: ast.NoPos, Value: l.Locale}}}, nil)
-	k.Expr, k.Type = &catalog.Expr{SQL: stored, Columns: []catalog.AttNum{k.Num}}, types.Text
+	k.Expr, k.Type, k.Order = &catalog.Expr{SQL: stored, Columns: []catalog.AttNum{k.Num}}, types.Text, l.Order()
 	return err
 }
 

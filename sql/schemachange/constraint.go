@@ -82,9 +82,6 @@ func (x *statement) addKey(t *catalog.Table, k *ast.TableConstraint) error {
 			return err
 		}
 		if primary {
-			if x.nondeterministic(c.ValueType()) {
-				return sqlstate.Unsupported("a primary key with a nondeterministic collation")
-			}
 			c.NotNull = true
 		}
 		ix.Columns = append(ix.Columns, catalog.IndexColumn{Num: n, Type: c.Type})
@@ -120,7 +117,7 @@ func (x *statement) addKey(t *catalog.Table, k *ast.TableConstraint) error {
 		return err
 	}
 	ix.ID = uint32(ix.OID)
-	if primary && !ix.Deferrable {
+	if primary && ix.CanCluster() {
 		t.Primary = ix
 	} else {
 		t.Indexes = append(t.Indexes, ix)
@@ -287,10 +284,7 @@ func (x *statement) addForeignKey(t *catalog.Table, k *ast.TableConstraint) (*ca
 			return nil, sqlstate.New(sqlstate.InvalidForeignKey, "there is no unique constraint matching given keys for referenced table %q", ref.Name)
 		}
 	}
-	if slices.ContainsFunc(target.Columns, func(c catalog.IndexColumn) bool { return c.Expr != nil }) {
-		return nil, sqlstate.Unsupported("a foreign key to a column with a nondeterministic collation")
-	}
-	fk.RefIndex = target.OID
+	fk.RefIndex, fk.Orders = target.OID, x.referenceOrders(ref, target, fk.RefColumns)
 	if k.Name == "" {
 		fk.Name = chooseConstraintName(t, t.Name, columnNames(t, nums), "fkey")
 	} else if constraintNamed(t, k.Name) {
@@ -312,6 +306,20 @@ func (x *statement) addForeignKey(t *catalog.Table, k *ast.TableConstraint) (*ca
 		}
 	}
 	return &t.ForeignKeys[len(t.ForeignKeys)-1], nil
+}
+
+// referenceOrders returns ForeignKey.Orders for a foreign key that references the columns of an index of t.
+func (x *statement) referenceOrders(t *catalog.Table, ix *catalog.Index, columns []catalog.AttNum) []catalog.TextOrder {
+	if !ix.Weighted() {
+		return nil
+	}
+	orders := make([]catalog.TextOrder, len(columns))
+	for _, c := range ix.Columns {
+		if c.Expr != nil {
+			orders[slices.Index(columns, c.Num)] = x.coll.CollationByID(catalog.ID(c.ValueType(t).CollationOf())).Order()
+		}
+	}
+	return orders
 }
 
 // uniqueIndexOver returns a unique index over exactly the given columns, in any order, or nil if there is none. With deferrable,

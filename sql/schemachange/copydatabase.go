@@ -178,7 +178,7 @@ func (c *databaseCopy) renumber(objects []catalog.Descriptor) ([]catalog.Descrip
 
 // finished removes all indexes that are not complete yet from the descriptor of a copied table.
 func finished(t *catalog.Table) {
-	t.Indexes = slices.DeleteFunc(t.Indexes, func(ix catalog.Index) bool { return ix.State != catalog.IndexPublic })
+	t.Indexes = slices.DeleteFunc(t.Indexes, func(ix catalog.Index) bool { return ix.State.Changing() })
 }
 
 // copyData copies rows, index entries, counters and statistics.

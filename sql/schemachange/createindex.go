@@ -48,10 +48,36 @@ func (x *statement) createIndex(stmt *ast.CreateIndex) error {
 		return x.createIndexLocked(stmt)
 	}
 	done, err := x.quickly(t, func(y *statement) error { return y.createIndexLocked(stmt) })
-	if done || err != nil {
-		return err
+	if !done && err == nil {
+		err = x.createIndexOnline(stmt)
 	}
-	return x.createIndexOnline(stmt)
+	if err != nil && stmt.Concurrently && t.Persistence != 't' {
+		x.leaveInvalid(stmt, err)
+	}
+	return err
+}
+
+// leaveInvalid creates an invalid index if the rows of the table have made CREATE INDEX CONCURRENTLY fail. As in PostgreSQL, the
+// user can correct the rows and run REINDEX. Nobody maintains an invalid index, so no schema lock is needed.
+func (x *statement) leaveInvalid(stmt *ast.CreateIndex, cause error) {
+	if code := string(sqlstate.CodeOf(cause)); !strings.HasPrefix(code, "22") && !strings.HasPrefix(code, "23") && !strings.HasPrefix(code, "P0") {
+		return // the classes of data exceptions, violated constraints and errors of PL/pgSQL
+	}
+	// The client gets the first error in any case. If the definition has caused it, this fails again and leaves nothing.
+	_ = x.e.transact(x.ctx, x.s, func(y *statement) error {
+		y.unlocked = true
+		t, err := y.indexTable(stmt)
+		if t == nil || err != nil {
+			return err
+		}
+		ix, err := y.newIndex(t, stmt)
+		if err != nil {
+			return err
+		}
+		ix.State = catalog.IndexInvalid
+		t.Indexes = append(t.Indexes, *ix)
+		return y.coll.Put(y.ctx, t)
+	})
 }
 
 // createIndexLocked builds the index under a schema lock.

@@ -207,6 +207,12 @@ func (x *statement) finishTable(t *catalog.Table, cols []*newColumn, constraints
 		}
 		hideRowID(t, oid)
 	}
+	if slices.ContainsFunc(cols, func(c *newColumn) bool { return c.generated != nil || c.checks != nil }) ||
+		slices.ContainsFunc(constraints, func(k *ast.TableConstraint) bool { return k.Kind == ast.ConstraintCheck }) {
+		if err := x.coll.Put(x.ctx, t); err != nil { // the expressions may name the table, as in 'name'::regclass
+			return err
+		}
+	}
 	for _, c := range cols {
 		if c.generated != nil {
 			t.Column(c.num).Generated = &catalog.Expr{} // a placeholder, so that other generated columns cannot use this one

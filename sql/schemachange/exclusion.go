@@ -6,7 +6,9 @@ import (
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // addExclusion adds an EXCLUDE constraint to t. Its index is appended to t.Indexes.
@@ -54,14 +56,8 @@ func (x *statement) addExclusion(t *catalog.Table, k *ast.TableConstraint) error
 	for i := range ix.Columns {
 		c := &ix.Columns[i]
 		c.Exclude = k.Exclude.Operators[i].Name
-		ranges := c.Type.Basic().Ranges != nil
-		switch {
-		case ranges && c.Exclude == "&&" && ix.Method != catalog.MethodGiST:
-			return sqlstate.New(sqlstate.WrongObjectType, "operator &&(anyrange,anyrange) is not a member of operator family \"range_ops\"").
-				WithDetail("The exclusion operator must be related to the index operator class for the constraint.")
-		case c.Exclude == "=", c.Exclude == "&&" && ranges, c.Exclude == "<>" && ix.Method == catalog.MethodGiST && !ranges:
-		default:
-			return unsupportedAt(k.Pos, "an exclusion constraint with the operator "+c.Exclude+" of type "+c.Type.Plain())
+		if err := checkExcluding(ix, c); err != nil {
+			return err
 		}
 	}
 	equalFirst(ix)
@@ -70,6 +66,41 @@ func (x *statement) addExclusion(t *catalog.Table, k *ast.TableConstraint) error
 		return err
 	}
 	t.Indexes = append(t.Indexes, *ix)
+	return nil
+}
+
+// checkExcluding returns an error unless the operator of an exclusion constraint's column is commutative and belongs to the
+// column's operator class.
+func checkExcluding(ix *catalog.Index, c *catalog.IndexColumn) error {
+	if ix.Inverted() {
+		return sqlstate.Unsupported("an exclusion constraint with an index of words or trigrams")
+	}
+	class := system.OpClassNamed(ix.Method, c.OpClass)
+	if c.OpClass == "" {
+		class = system.DefaultOpClass(ix.Method, c.Type)
+	}
+	takes, family := catalog.IndexedAs(c.Type), ix.Method+"_"+c.Type.Basic().Name+"_ops"
+	if class != nil && c.Extension == 0 {
+		takes, family = class.Takes, class.FamilyName
+	} else if c.Exclude == "=" || c.Exclude == "<>" && ix.Method == catalog.MethodGiST {
+		return nil // all classes of extensions have these operators
+	}
+	op, name := system.OperatorWith(c.Exclude, takes, takes), c.Type.Plain()
+	if op == 0 {
+		return sqlstate.New(sqlstate.UndefinedFunction, "operator does not exist: %s %s %[1]s", name, c.Exclude).
+			WithHint("No operator matches the given name and argument types. You might need to add explicit type casts.")
+	}
+	if t := types.ByOID(takes); t != nil {
+		name = t.Plain()
+	}
+	switch {
+	case !system.Commutative(op):
+		return sqlstate.New(sqlstate.WrongObjectType, "operator %s(%s,%[2]s) is not commutative", c.Exclude, name).
+			WithDetail("Only commutative operators can be used in exclusion constraints.")
+	case class == nil || c.Extension != 0 || !class.Has(op):
+		return sqlstate.New(sqlstate.WrongObjectType, "operator %s(%s,%[2]s) is not a member of operator family %q", c.Exclude, name, family).
+			WithDetail("The exclusion operator must be related to the index operator class for the constraint.")
+	}
 	return nil
 }
 
@@ -99,8 +130,8 @@ func (x *statement) exclusionOf(t *catalog.Table, ix *catalog.Index) (*ast.Table
 	k := &ast.TableConstraint{Pos: ast.NoPos, Kind: ast.ConstraintExclude, Deferral: ast.Deferral{Deferrable: ix.Deferrable, Deferred: ix.Deferred},
 		Exclude: &ast.Exclusion{Method: methodName(ix.Method)}}
 	for _, c := range ix.AsDeclared().Columns {
-		el := &ast.IndexElem{Pos: ast.NoPos}
-		if c.Expr == nil {
+		el := &ast.IndexElem{Pos: ast.NoPos, OpClass: ast.ObjectName{Pos: ast.NoPos, Name: c.OpClass}}
+		if c.Num != 0 {
 			el.Column = t.Column(c.Num).Name
 		} else {
 			var err error

@@ -1,6 +1,7 @@
 package schemachange
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -34,11 +35,8 @@ func (x *statement) partitionBy(t *catalog.Table, spec *ast.PartitionSpec, gener
 	}
 	for _, el := range spec.Keys {
 		k := catalog.IndexColumn{OpClass: el.OpClass.Name}
-		column := el.Column
-		if ref, ok := el.Expr.(*ast.ColumnRef); ok && len(ref.Parts) == 1 {
-			column = ref.Parts[0]
-		}
-		if column != "" {
+		el = plainColumn(el)
+		if column := el.Column; column != "" {
 			if catalog.SystemColumn(column) != nil {
 				return sqlstate.New(sqlstate.InvalidObjectDefinition, "cannot use system column %q in partition key", column).At(int(el.Pos))
 			}
@@ -90,13 +88,8 @@ func (x *statement) partitionBy(t *catalog.Table, spec *ast.PartitionSpec, gener
 		if err := partitionable(strategy, k.Type); err != nil {
 			return err
 		}
-		if x.nondeterministic(k.ValueType(t)) {
-			return sqlstate.Unsupported("a partition key with a nondeterministic collation")
-		}
-		if strategy == catalog.PartitionByRange {
-			if err := x.orderedByBytes("a range partition key", k.ValueType(t)); err != nil {
-				return err
-			}
+		if k.Order, err = x.partitionOrder(t, strategy, &k, el); err != nil {
+			return err
 		}
 		p.Keys = append(p.Keys, k)
 	}
@@ -104,9 +97,31 @@ func (x *statement) partitionBy(t *catalog.Table, spec *ast.PartitionSpec, gener
 	return nil
 }
 
+// partitionOrder returns the rules by which a partition key compares texts. Deterministic collations agree on equality, so they
+// matter only for ranges.
+func (x *statement) partitionOrder(t *catalog.Table, strategy byte, k *catalog.IndexColumn, el *ast.IndexElem) (catalog.TextOrder, error) {
+	id := catalog.ID(k.ValueType(t).CollationOf())
+	if id != 0 && k.Expr != nil && el.Collation.IsZero() {
+		l, err := plan.Bind(x.ctx, x.planContext(bare(t)), selectOver(t, el.Expr))
+		if err != nil {
+			return catalog.TextOrder{}, err
+		}
+		id = cmp.Or(l.Result[0].Collation, id)
+	}
+	order := x.coll.CollationByID(id).Order()
+	if strings.HasSuffix(k.OpClass, "_pattern_ops") || strategy != catalog.PartitionByRange && !order.Nondeterministic {
+		return catalog.TextOrder{}, nil
+	}
+	return order, nil
+}
+
 // partitionable returns an error if a partitioning strategy does not support a type.
 func partitionable(strategy byte, t *types.T) error {
 	if strategy == catalog.PartitionByHash {
+		if !t.Hashable() {
+			return sqlstate.New(sqlstate.UndefinedObject, "data type %s has no default operator class for access method \"hash\"", t.Plain()).
+				WithHint("You must specify a hash operator class or define a default hash operator class for the data type.")
+		}
 		if !partitioning.Hashable(t) {
 			return sqlstate.Unsupported("a hash partition key of type %s", t.Plain())
 		}
@@ -131,7 +146,9 @@ func coversPartitionKey(t *catalog.Table, ix *catalog.Index) error {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "unsupported %s constraint with partition key definition", what).
 				WithDetail("%s constraints cannot be used when partition keys include expressions.", what)
 		}
-		if !slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool { return c.Num == k.Num }) {
+		if !slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool {
+			return c.Num == k.Num && c.ValueType(t).CollationOf() == k.ValueType(t).CollationOf()
+		}) {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "unique constraint on partitioned table must include all partitioning columns").
 				WithDetail("%s constraint on table %q lacks column %q which is part of the partition key.", what, t.Name, t.Column(k.Num).Name)
 		}

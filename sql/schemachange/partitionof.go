@@ -316,6 +316,11 @@ func (x *statement) attachPartition(id catalog.ID, act *ast.AlterAction) error {
 			return sqlstate.New(sqlstate.DuplicateTable, "circular inheritance not allowed").WithDetail("%q is already a child of %q.", parent.Name, old.Name)
 		}
 	}
+	for _, fk := range parent.ForeignKeys {
+		if fk.RefTable == old.ID {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot attach table %q as a partition because it is referenced by foreign key %q", old.Name, fk.Name)
+		}
+	}
 	if err := samePersistence("attach", parent, old.Persistence == 't'); err != nil {
 		return err
 	}

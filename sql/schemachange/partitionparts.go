@@ -123,7 +123,7 @@ func (a *alteration) inheritIndexes(parent, before *catalog.Table) error {
 					a.check.NotNull = append(a.check.NotNull, c.Num)
 				}
 			}
-			if !ix.Deferrable {
+			if ix.CanCluster() {
 				t.Primary = *ix
 				t.Columns = slices.DeleteFunc(t.Columns, func(c catalog.Column) bool { return c.Num == catalog.RowIDNum })
 				a.rewrite = true
@@ -149,7 +149,7 @@ func hasPart(t *catalog.Table, index catalog.ID) bool {
 // samePart returns an index of t that can become the part of the parent's index px, or nil if there is none.
 func samePart(parent *catalog.Table, px *catalog.Index, t *catalog.Table) *catalog.Index {
 	for ix := range t.AllIndexes {
-		if ix.Parent == 0 && ix.State.Readable() && isPart(parent, px, t, ix) {
+		if ix.Parent == 0 && !ix.State.Changing() && isPart(parent, px, t, ix) {
 			return ix
 		}
 	}

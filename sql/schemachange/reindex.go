@@ -14,7 +14,11 @@ import (
 )
 
 // reindexing has the options of REINDEX.
-type reindexing struct{ verbose, concurrently bool }
+type reindexing struct {
+	verbose, concurrently bool
+	// named means that the statement names an index. Only then does CONCURRENTLY rebuild an invalid one.
+	named bool
+}
 
 // reindex rebuilds indexes from the rows of their tables under a schema lock. The old data are deleted after the commit. A
 // primary index contains the rows themselves, so it cannot be rebuilt. Its rows are only read, which detects damaged ones.
@@ -35,6 +39,7 @@ func (x *statement) reindex(stmt *ast.Reindex) error {
 	}
 	switch stmt.Kind {
 	case "INDEX":
+		how.named = true
 		return x.reindexOne(stmt, how)
 	case "TABLE":
 		rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(stmt.Name))
@@ -175,12 +180,12 @@ func (x *statement) rebuild(id catalog.ID, how reindexing, include func(*catalog
 	}
 	var anew []*catalog.Index
 	for i := range t.Indexes {
-		if ix := &t.Indexes[i]; include(ix) && ix.State.Readable() {
+		if ix := &t.Indexes[i]; include(ix) && !ix.State.Changing() {
 			id, err := x.newID()
 			if err != nil {
 				return err
 			}
-			ix.ID = uint32(id)
+			ix.ID, ix.State = uint32(id), catalog.IndexPublic
 			anew = append(anew, ix)
 		}
 	}
@@ -219,8 +224,8 @@ func (x *statement) rebuildOnline(id catalog.ID, how reindexing, include func(*c
 		case ix.Constraint == catalog.ConstraintExclusion:
 			x.warning(sqlstate.FeatureNotSupported, "cannot reindex exclusion constraint index \"%s\" concurrently, skipping", name)
 			continue
-		case !ix.State.Readable():
-			x.warning(sqlstate.IndexCorrupted, "cannot reindex invalid index \"%s\" concurrently, skipping", name)
+		case ix.State.Changing() || ix.State == catalog.IndexInvalid && !how.named:
+			x.warning(sqlstate.FeatureNotSupported, "cannot reindex invalid index \"%s\" concurrently, skipping", name)
 			continue
 		}
 		var copied catalog.ID
@@ -264,7 +269,7 @@ func (x *statement) rebuildOnline(id catalog.ID, how reindexing, include func(*c
 				if old == nil || c == nil {
 					return errIndexGone()
 				}
-				old.ID = c.ID
+				old.ID, old.State = c.ID, catalog.IndexPublic
 				t.Indexes = slices.DeleteFunc(t.Indexes, func(i catalog.Index) bool { return i.OID == copied })
 				return y.coll.Put(y.ctx, t)
 			})

@@ -312,6 +312,9 @@ func (x *statement) renameColumn(rel catalog.Relation, from, to string) error {
 	if slices.ContainsFunc(cols, func(c catalog.Column) bool { return c.Name == to && !c.Dropped }) {
 		return sqlstate.New(sqlstate.DuplicateColumn, "column %q of relation %q already exists", to, h.Name)
 	}
+	if _, table := d.(*catalog.Table); table && catalog.SystemColumn(to) != nil {
+		return sqlstate.New(sqlstate.DuplicateColumn, "column name %q conflicts with a system column name", to)
+	}
 	num := cols[at].Num
 	check, err := x.follow("renaming column \""+from+"\" of "+x.describe(rel), newNames{table: h.ID, column: num, from: from, to: to}, h.ID)
 	if err != nil {

@@ -136,6 +136,10 @@ func (x *statement) alterDatabase(stmt *ast.AlterDatabase) error {
 	if err := x.requireOwner(old); err != nil {
 		return err
 	}
+	if stmt.RefreshCollation { // databases order texts by bytes, and this order has no versions
+		x.notice(sqlstate.SuccessfulCompletion, "version has not changed")
+		return nil
+	}
 	d, err := x.lock(old.ID)
 	if err != nil {
 		return err

@@ -352,6 +352,11 @@ func (x *statement) changeTrigger(table ast.ObjectName, name string, change func
 
 // writtenRelation resolves a table or view and checks that the role owns it.
 func (x *statement) writtenRelation(name ast.ObjectName) (catalog.Relation, error) {
+	if name.Schema != "" && name.Schema != "pg_temp" {
+		if _, err := x.coll.Schema(x.ctx, name.Schema); err != nil {
+			return nil, err
+		}
+	}
 	rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(name))
 	if err != nil {
 		return nil, unplaced(err)

@@ -56,7 +56,7 @@ func (a *alteration) useIndex(k *ast.TableConstraint) error {
 			a.check.NotNull = append(a.check.NotNull, c.Num)
 		}
 	}
-	if !ix.Deferrable {
+	if ix.CanCluster() {
 		pk := *ix
 		t.Indexes = slices.DeleteFunc(t.Indexes, func(i catalog.Index) bool { return i.OID == pk.OID })
 		a.cluster(pk)
@@ -103,7 +103,7 @@ func (a *alteration) keyIndex(k *ast.TableConstraint) (*catalog.Index, error) {
 		return refuse(sqlstate.ObjectNotInPrereqState, "index %q is not valid", name)
 	case !ix.Unique:
 		return refuse(sqlstate.WrongObjectType, "%q is not a unique index", name)
-	case slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool { return c.Expr != nil }):
+	case slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 }):
 		return refuse(sqlstate.WrongObjectType, "index %q contains expressions", name)
 	case ix.Predicate != nil:
 		return refuse(sqlstate.WrongObjectType, "%q is a partial index", name)

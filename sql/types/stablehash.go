@@ -42,6 +42,8 @@ func StableHash(t *T, d Datum, seed uint64) uint64 {
 		return hashRaw(binary.LittleEndian.AppendUint64(nil, bits), seed)
 	case FamBpchar:
 		return hashRaw(trimBlanks(d.Bytes()), seed)
+	case FamCitext:
+		return hashRaw(AppendFolded(nil, d.Bytes()), seed)
 	case FamNumeric:
 		return hashNumeric(appendBinary(nil, t, d), seed)
 	case FamTimeTZ:

@@ -116,22 +116,7 @@ func IndexDef(ctx context.Context, c *catalog.Collection, d Definer, t *catalog.
 		if i > 0 {
 			b.WriteString(", ")
 		}
-		col := &x.Columns[i]
-		b.WriteString(IndexColumnDef(ctx, c, d, t, x, i+1, pretty))
-		if id := col.ValueType(t).CollationOf(); id != col.Source(t).CollationOf() {
-			b.WriteString(" COLLATE " + CollationName(ctx, c, catalog.ID(id)))
-		}
-		if col.OpClass != "" {
-			b.WriteString(" " + opClassName(ctx, c, col))
-		}
-		if col.Desc {
-			b.WriteString(" DESC")
-			if !col.NullsFirst {
-				b.WriteString(" NULLS LAST")
-			}
-		} else if col.NullsFirst {
-			b.WriteString(" NULLS FIRST")
-		}
+		b.WriteString(indexElement(ctx, c, d, t, x, i, pretty))
 	}
 	b.WriteByte(')')
 	if len(x.Include) > 0 {
@@ -156,6 +141,28 @@ func IndexDef(ctx context.Context, c *catalog.Collection, d Definer, t *catalog.
 	}
 	if x.Predicate != nil {
 		b.WriteString(" WHERE " + d.Expr(ctx, c, t, x.Predicate.SQL, nil, pretty))
+	}
+	return b.String()
+}
+
+// indexElement returns column i of an index with its collation, operator class and order.
+func indexElement(ctx context.Context, c *catalog.Collection, d Definer, t *catalog.Table, x *catalog.Index, i int, pretty bool) string {
+	var b strings.Builder
+	col := &x.Columns[i]
+	b.WriteString(IndexColumnDef(ctx, c, d, t, x, i+1, pretty))
+	if id := col.ValueType(t).CollationOf(); id != col.Source(t).CollationOf() {
+		b.WriteString(" COLLATE " + CollationName(ctx, c, catalog.ID(id)))
+	}
+	if col.OpClass != "" {
+		b.WriteString(" " + opClassName(ctx, c, col))
+	}
+	if col.Desc {
+		b.WriteString(" DESC")
+		if !col.NullsFirst {
+			b.WriteString(" NULLS LAST")
+		}
+	} else if col.NullsFirst {
+		b.WriteString(" NULLS FIRST")
 	}
 	return b.String()
 }
@@ -212,7 +219,7 @@ func ExclusionDef(ctx context.Context, c *catalog.Collection, d Definer, t *cata
 		if extension := types.OfExtension(x.Columns[i].Type); extension != "" {
 			op = OperatorName(ctx, c, op, extension)
 		}
-		b.WriteString(IndexColumnDef(ctx, c, d, t, x, i+1, pretty) + " WITH " + op)
+		b.WriteString(indexElement(ctx, c, d, t, x, i, pretty) + " WITH " + op)
 	}
 	b.WriteByte(')')
 	if len(x.Include) > 0 {

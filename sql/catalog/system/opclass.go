@@ -44,6 +44,22 @@ func eachStatic(catalog string, fn func(field func(column string) string)) {
 	}
 }
 
+// Has reports whether indexes with the family of a built-in class can search by an operator.
+func (c *OpClass) Has(operator types.OID) (found bool) {
+	eachStatic("pg_amop", func(field func(string) string) {
+		found = found || oidOf(field("amopopr")) == operator && catalog.ID(oidOf(field("amopfamily"))) == c.Family && field("amoppurpose") == "s"
+	})
+	return found
+}
+
+// Commutative reports whether a built-in operator is its own commutator.
+func Commutative(operator types.OID) (found bool) {
+	eachStatic("pg_operator", func(field func(string) string) {
+		found = found || oidOf(field("oid")) == operator && oidOf(field("oprcom")) == operator
+	})
+	return found
+}
+
 // OpClassNamed returns the built-in operator class of an access method with this name, or nil. The method can be empty, as in
 // catalog.Index.
 func OpClassNamed(method, name string) *OpClass {

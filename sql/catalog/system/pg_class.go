@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/rowenc"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -155,7 +157,10 @@ func classRow(r *reader, rel catalog.Relation) {
 		r.set("relhasrules", boolean(d.Materialized() || len(d.Rules) > 0))
 		r.set("relrowsecurity", boolean(d.RowSecurity))
 		r.set("relforcerowsecurity", boolean(d.ForceRowSecurity))
-		r.set("reloptions", optionsOf(d.Options))
+		// PostgreSQL shows the options with the prefix "toast." for the TOAST table.
+		r.set("reloptions", optionsOf(slices.DeleteFunc(slices.Clone(d.Options), func(o catalog.Param) bool {
+			return strings.HasPrefix(o.Name, "toast.")
+		})))
 	case *catalog.View:
 		r.set("reltype", oid(d.TypeOID))
 		r.set("relhasrules", boolean(true))
@@ -279,6 +284,11 @@ func attributeRow(r *reader, relation catalog.ID, h *catalog.Header, c *catalog.
 	}
 	r.set("attnotnull", boolean(c.NotNull))
 	r.set("atthasdef", boolean(c.Default != nil && c.Identity == 0 || c.Generated != nil))
+	if d, err := rowenc.DecodeMissing(t, c.Missing); err == nil && !d.IsNull() {
+		r.set("atthasmissing", boolean(true))
+		value := types.NewArrayDatum(types.NewArray(types.Text, []types.Datum{text(types.TextOf(t, d, types.DefaultSettings()))}))
+		r.set("attmissingval", text(types.TextOf(types.ArrayOf(types.Text), value, types.DefaultSettings())))
+	}
 	if c.Identity != 0 {
 		r.set("attidentity", char(c.Identity))
 	}

@@ -286,8 +286,7 @@ func comparison(name string, t *types.T) catalog.ID {
 	return catalog.ID(OperatorWith(name, of, of))
 }
 
-// usedColumns returns the columns on which the key of an index or of partitions depends. It returns 0, the whole table, if there are
-// none. predicate may be nil.
+// usedColumns returns the columns on which the key of an index or of partitions depends. predicate may be nil.
 func usedColumns(key []catalog.IndexColumn, predicate *catalog.Expr) []catalog.AttNum {
 	var nums []catalog.AttNum
 	for i := range key {
@@ -300,10 +299,8 @@ func usedColumns(key []catalog.IndexColumn, predicate *catalog.Expr) []catalog.A
 	if predicate != nil {
 		nums = append(nums, predicate.Columns...)
 	}
-	if len(nums) == 0 {
-		return []catalog.AttNum{0}
-	}
-	return nums
+	slices.Sort(nums)
+	return slices.Compact(nums)
 }
 
 // pgDepend returns the dependencies that clients need: of objects on their schemas, of sequences on the columns that own them, of
@@ -559,7 +556,11 @@ func pgDepend(r *reader) error {
 					}
 					continue
 				}
-				for _, num := range usedColumns(x.Columns, x.Predicate) {
+				nums := usedColumns(x.Columns, x.Predicate)
+				if !slices.ContainsFunc(x.Columns, func(c catalog.IndexColumn) bool { return c.Num != 0 }) {
+					nums = append(nums, 0) // an index of expressions depends on the whole table
+				}
+				for _, num := range nums {
 					if err := emit(classPgClass, x.OID, classPgClass, d.ID, num, 'a'); err != nil {
 						return err
 					}

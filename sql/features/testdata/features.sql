@@ -268,7 +268,7 @@ insert into child (id, e) values (100, 5);
 update t set id = id + 1 where id = 100 returning tableoid::regclass, *;
 alter table child no inherit t;
 alter table child inherit t;
--- ## exclusion constraints of other operators: 0A000
+-- ## exclusion constraints of other operators
 create table x (during int4range, exclude using gist (during with -|-));
 -- ## ALTER TABLE: columns, types, defaults, constraints, in one statement
 alter table t add column e int default 5, drop column d, alter column a type bigint using a * 2, alter id set default 7, alter c drop default, add unique (b);

@@ -27,6 +27,8 @@ type Host interface {
 	// Bind binds expressions from descriptors over a row of t. label describes such expressions in error messages, for example
 	// "check constraints".
 	Bind(t *catalog.Table, label string, exprs ...string) ([]expr.Expr, error)
+	// Exclusion returns the operators of an exclusion constraint.
+	Exclusion(ix *catalog.Index) (expr.Exclusion, error)
 	// Text returns an expression from a descriptor as SQL, for error messages.
 	Text(t *catalog.Table, e *catalog.Expr) string
 	// Maintain calls fn as the owner of a table and in a security-restricted operation.

@@ -98,9 +98,11 @@ type Rewrite struct {
 // Run writes the rows and all index entries. It sets New.ValidFrom.
 func (r *Rewrite) Run(ctx context.Context, h BuildHost) error {
 	t := r.New
-	indexes := make([]*catalog.Index, len(t.Indexes))
+	var indexes []*catalog.Index
 	for i := range t.Indexes {
-		indexes[i] = &t.Indexes[i]
+		if t.Indexes[i].State != catalog.IndexInvalid {
+			indexes = append(indexes, &t.Indexes[i])
+		}
 	}
 	b, err := newBuilder(ctx, h, t, indexes)
 	if err != nil {

@@ -36,6 +36,12 @@ type indexEncoder struct {
 
 func newIndexEncoder(h Host, t *catalog.Table, codec *rowenc.Codec, ix *catalog.Index) (*indexEncoder, error) {
 	w := &indexEncoder{h: h, t: t, codec: codec, ix: ix, values: make([]types.Datum, len(ix.Columns)), exprs: make([]expr.Expr, len(ix.Columns))}
+	if ix.Constraint == catalog.ConstraintExclusion {
+		var err error
+		if w.exclusions.operators, err = h.Exclusion(ix); err != nil {
+			return nil, err
+		}
+	}
 	w.computes = ix.Predicate != nil || slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool { return c.Expr != nil })
 	if !w.computes {
 		return w, nil

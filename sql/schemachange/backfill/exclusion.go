@@ -3,14 +3,16 @@ package backfill
 import (
 	"slices"
 
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 // exclusions are the rows of a table to which an exclusion constraint is added, grouped by the columns that are compared with =.
 type exclusions struct {
-	groups map[string][][]types.Datum
-	rows   int
+	operators expr.Exclusion
+	groups    map[string][][]types.Datum
+	rows      int
 }
 
 // exclusionsMax is the maximum number of rows of a table to which an exclusion constraint can be added, because the rows are held
@@ -45,7 +47,11 @@ func (e *exclusions) add(w *indexEncoder) error {
 		look = group[max(at-1, 0):min(at+1, len(group))]
 	}
 	for _, other := range look {
-		if w.ix.Excludes(values, other) {
+		conflict, err := e.operators.Conflict(w.h.EvalContext(), values, other)
+		if err != nil {
+			return err
+		}
+		if conflict {
 			s, columns := w.h.EvalContext().Settings, w.ix.AsDeclared().Columns
 			names, has := indexKeyText(w.h, w.t, columns, w.ix.ValuesAsDeclared(values), s)
 			_, had := indexKeyText(w.h, w.t, columns, w.ix.ValuesAsDeclared(other), s)

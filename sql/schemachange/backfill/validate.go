@@ -74,7 +74,7 @@ func ValidateForeignKey(ctx context.Context, h Host, t *catalog.Table, fk *catal
 	ix := ref.IndexByOID(fk.RefIndex)
 	codec := rowenc.Of(ref)
 	type part struct {
-		ord      int
+		at, ord  int // the positions in the foreign key and in the table
 		from, to *types.T
 		cast     bool
 	}
@@ -82,7 +82,7 @@ func ValidateForeignKey(ctx context.Context, h Host, t *catalog.Table, fk *catal
 	for i, c := range ix.Columns {
 		j := slices.Index(fk.RefColumns, c.Num)
 		col := t.Column(fk.Columns[j])
-		parts[i] = part{ord: t.MustOrdinal(fk.Columns[j]), from: col.Type, to: ref.Column(c.Num).Type}
+		parts[i] = part{at: j, ord: t.MustOrdinal(fk.Columns[j]), from: col.Type, to: ref.Column(c.Num).Type}
 		parts[i].cast = parts[i].from.Family != parts[i].to.Family
 	}
 	s := h.EvalContext().Settings
@@ -104,10 +104,10 @@ func ValidateForeignKey(ctx context.Context, h Host, t *catalog.Table, fk *catal
 					return err
 				}
 			}
-			if key, err = codec.AppendKeyColumn(key, ix, i, d); err != nil {
+			if key, err = codec.AppendKeyColumn(key, ix, i, fk.Key(p.at, d)); err != nil {
 				return err
 			}
-			values[slices.Index(fk.RefColumns, ix.Columns[i].Num)] = d
+			values[p.at] = d
 		}
 		if nulls > 0 && (!fk.MatchFull || nulls == len(parts)) {
 			return nil
@@ -149,7 +149,8 @@ func hasKey(ctx context.Context, h Host, t *catalog.Table, ix *catalog.Index, fk
 		codec := rowenc.Of(part)
 		key = codec.AppendPrefix(nil, px)
 		for i, c := range px.Columns {
-			if key, err = codec.AppendKeyColumn(key, px, i, values[slices.Index(columns, c.Num)]); err != nil {
+			at := slices.Index(columns, c.Num)
+			if key, err = codec.AppendKeyColumn(key, px, i, fk.Key(at, values[at])); err != nil {
 				return false, err
 			}
 		}

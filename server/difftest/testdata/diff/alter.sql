@@ -119,3 +119,12 @@ SELECT indexrelid::regclass FROM pg_index WHERE indrelid = 'seat'::regclass ORDE
 CREATE TABLE fare (amt numeric, cur text CHECK ((amt IS NULL) = (cur IS NULL)), n int CHECK (n > 0), m int CHECK (n > 1), CHECK (amt > 0), CHECK (true));
 ALTER TABLE fare ADD COLUMN o int CHECK (o > n), ADD COLUMN p int CHECK (p > 0);
 SELECT conname FROM pg_constraint WHERE conrelid = 'fare'::regclass ORDER BY 1;
+
+-- A default that is not volatile is stored once for the existing rows.
+create function greeting() returns text language plpgsql stable as $$ begin return 'good day'; end $$;
+create table greeted (n int) with (fillfactor = 50, toast.autovacuum_enabled = off);
+insert into greeted values (1);
+alter table greeted add word text default greeting(), add list int[] default '{1,2}', add nothing int;
+select attname, atthasmissing, attmissingval::text || '' as missing from pg_attribute where attrelid = 'greeted'::regclass and attnum > 0 order by attnum;
+drop function greeting cascade;
+select *, (select reloptions from pg_class where relname = 'greeted') from greeted;

@@ -183,8 +183,7 @@ create collation icu_numeric (provider = icu, locale = 'en-u-kn-true');
 select x from unnest(array['a10', 'a9', 'ä1', 'b']) x order by x collate icu_own;
 select x from unnest(array['a10', 'a9', 'ä1', 'b']) x order by x collate icu_numeric;
 -- @differs ICU has the option, and the library of Spanlite does not
-create collation icu_upper (provider = icu, locale = 'en-u-kf-upper');
--- @differs the bounds of partitions are in the order of the bytes
+create collation icu_digits_last (provider = icu, locale = 'en-u-kr-latn-digit');
 create table icu_range (a text collate "en-x-icu") partition by range (a);
 create table icu_list (a text collate "en-x-icu") partition by list (a);
 drop collation icu_own, icu_numeric;

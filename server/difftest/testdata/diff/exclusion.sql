@@ -105,3 +105,25 @@ create unique index on booking using gist (during);
 create index on booking using gist (during, room);
 select id from booking where during && '[2020-01-01 11:10,2020-01-01 11:20)' order by id;
 select extname, extversion from pg_extension order by 1;
+
+-- Any commutative operator of the operator class.
+create table plot (id int, area box, exclude using gist (area with &&));
+insert into plot values (1, '(0,0),(2,2)'), (2, '(3,3),(4,4)'), (3, null);
+insert into plot values (4, '(1,1),(2.5,2.5)');
+insert into plot values (4, '(7,7),(9,9)'), (5, '(7,7),(9,9)');
+insert into plot values (4, '(1,1),(5,5)'), (5, '(8,8),(10,10)') on conflict do nothing returning id;
+update plot set area = '(0,0),(3,3)' where id = 1;
+update plot set area = '(0,0),(1,1)' where id = 1;
+create table lease (net inet, span int4range, spot point, zone polygon);
+insert into lease values ('10.0.0.0/8', '[1,3)', '(1,1)', '((0,0),(0,2),(2,0))'), ('10.1.0.0/16', '[3,5)', '(1,1)', '((0,0),(1,1),(1,0))');
+-- @each by = gist (net inet_ops with &&) | spgist (net with &&) | spgist (span with &&) | gist (spot with ~=) | gist (zone with &&) | gist (zone with ~=) | gist (span with @>) | gist (span with <>) | btree (net with &&) | btree (net with <>) | gist (spot with &&)
+alter table lease add exclude using {by};
+alter table lease add exclude using gist (span with -|-);
+create table subnet (net cidr, exclude using gist (net inet_ops with &&));
+create table subnet_copy (like subnet including indexes);
+insert into subnet_copy values ('192.168.0.0/16'), ('192.169.0.0/16');
+insert into subnet_copy values ('192.168.4.0/24');
+select pg_get_constraintdef(oid), conexclop from pg_constraint where conrelid in ('plot'::regclass, 'subnet_copy'::regclass) order by 1;
+create table late (n int, exclude (n with =) initially deferred);
+insert into late values (1);
+insert into late values (1);

@@ -80,3 +80,16 @@ update gt set a = 1;
 insert into gt values (1, 5) on conflict (a) do update set b = excluded.b returning *;
 merge into gt using (values (1)) s (a) on gt.a = s.a when matched then update set b = 7;
 select * from gt;
+
+-- Rules see the new values of generated columns.
+create table priced (net int, gross int generated always as (net + net / 5) stored);
+create table price_log (was int, now int);
+create rule noted as on update to priced do also insert into price_log values (old.gross, new.gross);
+create rule too_dear as on insert to priced where new.gross > 100 do instead nothing;
+insert into priced values (10), (90);
+update priced set net = (select max(gross) + 8 from priced);
+select * from priced, price_log;
+create view priced_view as select * from priced;
+alter view priced_view alter gross set default 1;
+drop rule too_dear on priced;
+insert into priced_view values (5, default);

@@ -100,6 +100,3 @@ select n from va where x = 'DEF';
 prepare p as select i from a where x = $1;
 execute p('ABC');
 drop table a, b, u, u2 cascade;
--- @each by = list | hash | range
--- @differs equal texts could be in different partitions
-create table parted (x text collate ci) partition by {by} (x);

@@ -74,3 +74,26 @@ insert into rp values (1);
 reindex index concurrently rp_a;
 reindex table concurrently rp;
 select * from rp where a = 1;
+
+-- If rows make CREATE INDEX CONCURRENTLY fail, the index remains and is invalid. Writers ignore it until REINDEX builds it.
+create table twice (a int, b int);
+insert into twice values (1, 0), (1, 1);
+create unique index concurrently twice_a on twice (a);
+create index concurrently twice_ratio on twice ((a / b));
+create index concurrently twice_never on twice ((a + 'x'));
+create unique index twice_plain on twice (a);
+select indexrelid::regclass::text, indisvalid, indisready from pg_index where indrelid = 'twice'::regclass order by 1;
+insert into twice values (1, 0);
+select count(*) from twice where a = 1;
+insert into twice values (1, 2) on conflict (a) do nothing;
+alter table twice add unique using index twice_a;
+reindex index twice_a;
+delete from twice where b = 0;
+create index twice_b on twice (b);
+reindex table concurrently twice;
+reindex index concurrently twice_a;
+select indexrelid::regclass::text, indisvalid from pg_index where indrelid = 'twice'::regclass order by 1;
+reindex table twice;
+select indexrelid::regclass::text, indisvalid from pg_index where indrelid = 'twice'::regclass order by 1;
+insert into twice values (1, 2);
+select * from twice where a / b = 1;

@@ -75,3 +75,16 @@ select xmin = xmin from pg_catalog.pg_namespace limit 1;
 select age(xmin) >= 0 from k limit 1;
 select '(0,1)'::tid < '(0,2)'::tid, '(1,0)'::tid > '(0,65535)'::tid, max(t), min(t) from (values ('(0,300)'::tid), ('(0,2)')) v(t);
 select '(0,65536)'::tid;
+
+-- Constraints and generated columns may use tableoid.
+create table only_below (n int, home regclass generated always as (only_below.tableoid) stored, constraint below check (tableoid <> 'only_below'::regclass));
+create table is_below () inherits (only_below);
+insert into only_below values (1);
+insert into is_below values (2);
+alter table only_below rename to above;
+alter table above add here bool generated always as (tableoid = 'is_below'::regclass) stored;
+alter table is_below add constraint nowhere check (tableoid = 0);
+select n, home::text, here from above;
+select pg_get_constraintdef(oid) from pg_constraint where conname = 'below';
+create index on above ((tableoid::int8));
+alter table above rename n to xmin;
