@@ -13,8 +13,8 @@ import (
 // upgradePause is the time between two attempts to upgrade the catalog.
 const upgradePause = 10 * time.Second
 
-// upgradeCatalog replaces the expressions and queries that release 0.1 has stored as SQL by syntax trees. Nodes of that release
-// cannot read the trees, so it waits until all nodes have the present release.
+// upgradeCatalog converts the expressions and queries that earlier releases have stored. Nodes of these releases
+// cannot read the new format, so it waits until all nodes have the present release.
 func (n *Node) upgradeCatalog(ctx context.Context) {
 	pause := time.NewTicker(upgradePause)
 	defer pause.Stop()
@@ -26,7 +26,7 @@ func (n *Node) upgradeCatalog(ctx context.Context) {
 		if n.upgradedEverywhere(ctx) {
 			for _, name := range old {
 				if err := n.sql.Maintain(ctx, name, "REINDEX SYSTEM "+types.QuoteIdent(name)); err != nil && ctx.Err() == nil {
-					n.log.Warn("some definitions are still stored in the format of release 0.1", "database", name, "error", err)
+					n.log.Warn("some definitions are still stored in the format of an earlier release", "database", name, "error", err)
 				}
 			}
 		}
@@ -38,13 +38,13 @@ func (n *Node) upgradeCatalog(ctx context.Context) {
 	}
 }
 
-// oldDatabases returns the names of the databases that have expressions or queries stored as SQL.
+// oldDatabases returns the names of the databases that have expressions or queries in the format of an earlier release.
 func (n *Node) oldDatabases() (names []string) {
 	s := n.catalog.Snapshot()
 	seen := map[catalog.ID]bool{}
 	for d := range s.All {
 		id := d.Head().Database
-		if seen[id] || !schemachange.HasTexts(d) {
+		if seen[id] || !schemachange.IsOutdated(d) {
 			continue
 		}
 		seen[id] = true

@@ -22,7 +22,7 @@ import (
 // FormatVersion is the version of everything that this program writes into an engine: the key order, MVCC values, range-local
 // items, and the rows of the SQL catalog. It increases with each change that an older program would misread. This program reads all
 // versions since 1, and Open sets the version of an older engine to FormatVersion. docs/upgrade.md lists the versions.
-const FormatVersion = 2
+const FormatVersion = 3
 
 // pebbleFormat is the version of Pebble's own files. It is a constant here, so that an upgrade of the library does not change
 // existing files.

@@ -19,8 +19,10 @@ import (
 //	+---+-----------------------------------------------------------+
 //
 // No SQL expression or statement begins with a brace. Positions are not encoded.
+//
+// Trees of version 1 refer to relations, to their columns and to the fields of composite types by their present names.
 
-const treeVersion = 1
+const treeVersion = 2
 
 // nodes are the types of nodes in a tree. The index of a type is stored, so it must not change.
 var nodes = []any{
@@ -60,9 +62,24 @@ type root struct {
 // IsTree reports whether a stored text is an encoded tree. Otherwise it is SQL, as earlier releases stored it.
 func IsTree(stored string) bool { return strings.HasPrefix(stored, "{") }
 
+// IsOutdated reports whether an earlier release has stored a text: it is SQL, or a tree of an earlier version.
+func IsOutdated(stored string) bool { return stored != "" && versionOf(stored) < treeVersion }
+
+// versionOf returns the version of an encoded tree, or 0 for other texts.
+func versionOf(stored string) byte {
+	if !IsTree(stored) {
+		return 0
+	}
+	var b [3]byte
+	_, _ = base64.RawStdEncoding.Decode(b[:], []byte(stored[1:min(5, len(stored))])) // the version is 0 after an error
+	return b[0]
+}
+
 // Encode returns the encoded tree of an expression, a query or a statement that changes rows.
-func Encode(n Node) string {
-	b := codec.Append([]byte{treeVersion}, reflect.ValueOf(root{n}))
+func Encode(n Node) string { return encode(treeVersion, n) }
+
+func encode(version byte, n Node) string {
+	b := codec.Append([]byte{version}, reflect.ValueOf(root{n}))
 	return "{" + base64.RawStdEncoding.EncodeToString(b)
 }
 
@@ -79,8 +96,8 @@ func DecodeWith(tree string, visit func(node any) any) (Node, error) {
 	if len(b) == 0 {
 		return nil, errors.New("ast: a stored tree is empty")
 	}
-	if b[0] != treeVersion {
-		return nil, fmt.Errorf("ast: a stored tree has version %d, this release reads %d", b[0], treeVersion)
+	if b[0] == 0 || b[0] > treeVersion {
+		return nil, fmt.Errorf("ast: a stored tree has version %d, this release reads up to %d", b[0], treeVersion)
 	}
 	var r root
 	if err := codec.Decode(b[1:], reflect.ValueOf(&r).Elem(), visit); err != nil {

@@ -16,11 +16,15 @@ func TestEncodedTree(t *testing.T) {
 	back, err := Decode(stored)
 	require.NoError(t, err)
 	require.Equal(t, tree, back)
-	require.Equal(t, stored, Encode(tree))
+	require.Equal(t, "{AgMWDQMDBQE+BQgKAwVwcmljZQcEAwMBMA", Encode(tree))
+	require.True(t, IsOutdated(stored))
+	require.True(t, IsOutdated("price > 0"))
+	require.False(t, IsOutdated(Encode(tree)))
+	require.Equal(t, stored, MapStored(stored, func(id OID) OID { return id }, nil), "a copy must keep the version")
 	for text, want := range map[string]string{
 		"{":            "empty",
 		"{AQ":          "empty",
-		"{Ag":          "version 2",
+		"{Aw":          "version 3",
 		"{AQMJAQ":      "malformed",
 		"{AQMBfg":      "unknown node type",
 		"{AQMDASgB":    "unknown field",

@@ -24,6 +24,15 @@ type Insert struct {
 	Returning  []*Target   `d:"7"`
 }
 
+// Values returns the VALUES list of the statement, or nil if it has another source.
+func (s *Insert) Values() *Values {
+	if s.Source == nil || s.Source.With != nil || len(s.Source.OrderBy) > 0 || s.Source.Limit != nil || s.Source.Offset != nil {
+		return nil
+	}
+	v, _ := s.Source.Body.(*Values)
+	return v
+}
+
 // InsertColumn is a column in INSERT's column list or on the left side of SET. Indirection is set for c.field and c[i].
 type InsertColumn struct {
 	Pos
@@ -35,6 +44,8 @@ type InsertColumn struct {
 type Indirection struct {
 	Field string `d:"1"`
 	Index Index  `d:"2"`
+	// Attribute identifies Field in a stored tree.
+	Attribute *Attribute `d:"3"`
 }
 
 // OnConflict is the ON CONFLICT clause.
@@ -49,6 +60,8 @@ type OnConflict struct {
 	DoUpdate    bool          `d:"4"`
 	Set         []*Assignment `d:"5"`
 	UpdateWhere Expr          `d:"6"`
+	// Index identifies the index of Constraint in a stored tree.
+	Index OID `d:"7"`
 }
 
 // Assignment is column = value, or (columns) = value. The Value for several columns is a *Row, a *Subquery or another expression

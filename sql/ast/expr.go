@@ -5,6 +5,8 @@ package ast
 type ColumnRef struct {
 	Pos
 	Parts []string `d:"1"`
+	// Attribute identifies the last part in a stored tree, if it is a field of a parameter or of the row old or new.
+	Attribute *Attribute `d:"2"`
 }
 
 // Star is * or parts.*. It occurs in select lists, in RETURNING, and as an argument for the whole row, as in f(t.*).
@@ -222,6 +224,8 @@ type Field struct {
 	Pos
 	X    Expr   `d:"1"`
 	Name string `d:"2"`
+	// Attribute replaces Name in a stored tree, unless X is an anonymous record.
+	Attribute *Attribute `d:"3"`
 }
 
 // FieldStar is (x).*, the expansion of a composite value.

@@ -1,9 +1,6 @@
 package ast
 
-import (
-	"strconv"
-	"strings"
-)
+import "strings"
 
 // Alias is the alias of a FROM item: AS name (columns). The zero value means that there is none.
 type Alias struct {
@@ -19,6 +16,8 @@ type TableRef struct {
 	Only   bool         `d:"2"` // ONLY t, without its child tables
 	Alias  Alias        `d:"3"`
 	Sample *TableSample `d:"4"` // nil if there is none
+	// Source identifies the relation in a stored tree. It is nil for a WITH query.
+	Source *Source `d:"5"`
 }
 
 // TableSample is TABLESAMPLE method (args) [REPEATABLE (seed)].
@@ -54,6 +53,8 @@ type FuncTable struct {
 type FuncTableItem struct {
 	Func       Expr         `d:"1"`
 	ColumnDefs []ColumnType `d:"2"`
+	// Source has the names of the result's columns in a stored tree.
+	Source *Source `d:"3"`
 }
 
 // ColumnType is a column name and its type.
@@ -91,14 +92,10 @@ type Join struct {
 	Alias Alias `d:"8"`
 }
 
-// hiddenPrefix begins the names of joins that have a name only in stored queries. Users cannot write it.
+// hiddenPrefix begins the names that occur only in stored trees. Users cannot write it.
 const hiddenPrefix = "\x00"
 
-// SetHiddenAlias gives the merged columns of a join a name that no text shows. Expressions can then refer to them even if another
-// FROM item gets a column with the same name. n must be different for each join of a statement.
-func (j *Join) SetHiddenAlias(n int) { j.UsingAlias = hiddenPrefix + strconv.Itoa(n) }
-
-// IsHidden reports whether SetHiddenAlias has made a name.
+// IsHidden reports whether a name occurs only in stored trees. Trees of version 1 have such names for joins.
 func IsHidden(name string) bool { return strings.HasPrefix(name, hiddenPrefix) }
 
 func (*TableRef) tableExprNode()      {}

@@ -25,6 +25,56 @@ type Const struct {
 	SQL string
 }
 
+// Attribute identifies a field of a composite type, which can be the row type of a relation. The zero value identifies nothing.
+type Attribute struct {
+	Type OID   `d:"1"`
+	Num  int16 `d:"2"`
+}
+
+// Source identifies the relation or function result from which a FROM item gets its columns. It also has the names that the
+// source and its columns had when the query was stored. The query continues to use these labels, so no later change of the source
+// can change the meaning of a name. PostgreSQL's RangeTblEntry.eref has the same purpose.
+type Source struct {
+	// OID is that of the relation, or of the composite type that the function returns. It is 0 for a system catalog, and for a
+	// function with another result.
+	OID     OID        `d:"1"`
+	Label   ObjectName `d:"2"`
+	Columns []Label    `d:"3"`
+}
+
+// Label is the name by which a stored query refers to a column of a Source.
+type Label struct {
+	// Num is the number of the column. It is 0 in a system catalog, whose columns are identified by their names.
+	Num  int16  `d:"1"`
+	Name string `d:"2"`
+	// Used says that the query reads the column. It is only set for the result of a function.
+	Used bool `d:"3"`
+}
+
+// Num returns the number of the column with a label, or 0 if there is none.
+func (s *Source) Num(label string) int16 {
+	for _, c := range s.Columns {
+		if c.Name == label {
+			return c.Num
+		}
+	}
+	return 0
+}
+
+// ItemName returns the name by which a query refers to the FROM item.
+func (t *TableRef) ItemName() string {
+	switch {
+	case t.Alias.Name != "":
+		return t.Alias.Name
+	case t.Source != nil:
+		return t.Source.Label.Name
+	}
+	return t.Name.Name
+}
+
+// OwnFunction replaces the name of a function where it qualifies a parameter in the stored body of this function.
+const OwnFunction = hiddenPrefix + "function"
+
 func (*RowColumn) exprNode() {}
 func (*Const) exprNode()     {}
 
@@ -41,7 +91,7 @@ func MapStored(stored string, object func(OID) OID, column func(int16) int16) st
 			return stored
 		}
 		mapTree(tree, object, column)
-		out = append(out, Encode(tree))
+		out = append(out, encode(versionOf(one), tree))
 	}
 	return JoinTrees(out)
 }
@@ -69,6 +119,68 @@ func mapTree(tree Node, object func(OID) OID, column func(int16) int16) {
 			if n.Num != 0 {
 				n.Num = column(n.Num)
 			}
+		case *Attribute:
+			n.Type = object(n.Type)
+		case *Source:
+			n.OID = object(n.OID)
+		case *OnConflict:
+			n.Index = object(n.Index)
 		}
 	})
+}
+
+// Attributes returns the fields of composite types that a stored tree uses. It does not include the columns of relations in FROM.
+func Attributes(stored string) (used []Attribute) {
+	for one := range Trees(stored) {
+		tree, _ := Decode(one) // a text that is no tree uses nothing
+		EachNode(tree, func(n any) {
+			switch n := n.(type) {
+			case *Attribute:
+				used = append(used, *n)
+			case *Source:
+				for _, c := range n.Columns {
+					if c.Used {
+						used = append(used, Attribute{Type: n.OID, Num: c.Num})
+					}
+				}
+			}
+		})
+	}
+	return used
+}
+
+// TargetColumns returns the target of an INSERT, UPDATE or MERGE, and nil for other nodes. columns points to the names of the
+// target's columns that the statement writes or lists in ON CONFLICT.
+func TargetColumns(node any) (target *TableRef, columns []*string) {
+	add := func(list []*InsertColumn) {
+		for _, c := range list {
+			columns = append(columns, &c.Name)
+		}
+	}
+	assigned := func(set []*Assignment) {
+		for _, a := range set {
+			add(a.Columns)
+		}
+	}
+	switch n := node.(type) {
+	case *Insert:
+		target = n.Table
+		add(n.Columns)
+		if n.OnConflict != nil {
+			assigned(n.OnConflict.Set)
+			for _, e := range n.OnConflict.Elems {
+				columns = append(columns, &e.Column)
+			}
+		}
+	case *Update:
+		target = n.Table
+		assigned(n.Set)
+	case *Merge:
+		target = n.Table
+		for _, w := range n.Whens {
+			_, more := TargetColumns(w.Action)
+			columns = append(columns, more...)
+		}
+	}
+	return target, columns
 }

@@ -332,8 +332,8 @@ type EnumLabel struct {
 type View struct {
 	Header  `d:"1"`
 	Columns []Column `d:"2"`
-	// Query is the defining SELECT in its stored form (see Expr). Unqualified names of relations in it resolve with SearchPath,
-	// not with the session's search path.
+	// Query is the defining SELECT in its stored form (see Expr). SearchPath is only set if an earlier release has stored
+	// the query. Unqualified names in the query then resolve with it.
 	Query      string       `d:"3"`
 	SearchPath []string     `d:"4"`
 	DependsOn  []Dependency `d:"5"`

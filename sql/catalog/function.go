@@ -33,8 +33,8 @@ type Function struct {
 	// Settings are the SET clauses. They apply during a call.
 	Settings []Param `d:"13"`
 	// Body contains the statements. Standard is the form of the body: 'r' for RETURN, where Body is a SELECT, 'a' for BEGIN
-	// ATOMIC, and 0 for a string. The first two forms are stored as syntax trees (see Expr). The names of relations in them
-	// resolve with SearchPath, and the function depends on their objects. The names in a string are resolved at each call.
+	// ATOMIC, and 0 for a string. The first two forms are stored as syntax trees (see Expr). The function depends on their
+	// objects, and SearchPath is as in View. The names in a string are resolved at each call.
 	Body       string       `d:"14"`
 	Standard   byte         `d:"15"`
 	SearchPath []string     `d:"16"`

@@ -16,7 +16,7 @@ type Rule struct {
 	// When is the condition over the rows old and new, or nil. Actions are the commands. They are empty for DO NOTHING.
 	When    *Expr    `d:"5"`
 	Actions []string `d:"6"`
-	// Names in When and Actions are qualified, except those in pg_catalog. DependsOn contains the dependencies of Actions.
+	// DependsOn contains the dependencies of Actions.
 	DependsOn []Dependency `d:"7"`
 	Firing    Firing       `d:"8"`
 	Comment   string       `d:"9"`

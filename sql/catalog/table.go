@@ -54,7 +54,7 @@ type Table struct {
 	GCTTLSeconds int32 `d:"14"`
 	// OnCommit is what happens to a temporary table at commit. 0 means nothing.
 	OnCommit byte `d:"15"`
-	// Query makes the table a materialized view. It is a SELECT whose names resolve with QueryPath, and QueryDeps are its
+	// Query makes the table a materialized view. It is a SELECT, QueryPath is like View.SearchPath, and QueryDeps are its
 	// dependencies. The table contains its result as of the last refresh.
 	Query     string       `d:"16"`
 	QueryPath []string     `d:"17"`

@@ -50,12 +50,7 @@ func (p *printer) call(e *ast.FuncCall) {
 				p.w(" => ")
 				p.expr(operand{e: a.Value, implicit: true}, inCall)
 			case *ast.Star:
-				if len(a.Parts) == 0 {
-					p.fail("star")
-					return
-				}
-				p.ident(p.itemName(a.Parts[len(a.Parts)-1]))
-				p.w(".*")
+				p.row(a)
 			default:
 				p.expr(arg(i), inCall)
 			}

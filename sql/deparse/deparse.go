@@ -72,13 +72,12 @@ type printer struct {
 	indent int
 	// qualify means that column names are printed with the name of their FROM item.
 	qualify bool
-	// function is the name of the function whose body is printed.
-	function string
+	// function is the function whose body is printed, or nil.
+	function *catalog.Function
 	// value means that the only column is printed as VALUE, as in a CHECK constraint of a domain.
 	value bool
-	// scopes has a map for each enclosing query, the outermost first. It maps the names of the query's FROM items to their
-	// printed names.
-	scopes []map[string]string
+	// scopes has the FROM items of each enclosing query, the outermost first.
+	scopes [][]scopeItem
 	// columns has the printed names of the columns of FROM items.
 	columns map[ast.TableExpr]*plan.ItemNames
 	err     error
@@ -109,9 +108,13 @@ func (c rowCatalog) ResolveRelation(ctx context.Context, name catalog.Name) (cat
 // Expr prints a stored expression over a row of t, which may be nil. If to is set, the expression is converted to that type by
 // assignment, like a default.
 func (p *Printer) Expr(ctx context.Context, t *catalog.Table, text string, to *types.T) (string, error) {
-	e, err := plan.Tree(ctx, p.Plan, t, text)
+	tree, err := plan.Decode(ctx, p.Plan, t, text)
 	if err != nil {
 		return "", err
+	}
+	e, ok := tree.(ast.Expr)
+	if !ok {
+		return p.policy(ctx, tree)
 	}
 	pc := *p.Plan
 	out := p.start(ctx, &pc)
@@ -125,7 +128,7 @@ func (p *Printer) Expr(ctx context.Context, t *catalog.Table, text string, to *t
 			row.Columns = append(row.Columns, c)
 		}
 		pc.Catalog = rowCatalog{pc.Catalog, row}
-		core.From = []ast.TableExpr{&ast.TableRef{Name: ast.ObjectName{Name: scratchName, Pos: ast.NoPos}}}
+		core.From = []ast.TableExpr{&ast.TableRef{Name: ast.ObjectName{Name: scratchName, Pos: ast.NoPos}, Alias: ast.Alias{Name: t.Name}}}
 	}
 	if _, err := plan.Bind(ctx, &pc, &ast.Select{Body: core}); err != nil {
 		return "", err
@@ -134,6 +137,29 @@ func (p *Printer) Expr(ctx context.Context, t *catalog.Table, text string, to *t
 		to = to.WithTypmod(-1)
 	}
 	out.expr(operand{e: e, to: to}, nil)
+	return string(out.buf), out.err
+}
+
+// policy prints the condition of a policy (see plan.RowsWhere).
+func (p *Printer) policy(ctx context.Context, tree ast.Node) (string, error) {
+	q, _ := tree.(*ast.Select)
+	if q == nil {
+		return "", &unknownError{"a statement as an expression"}
+	}
+	core, _ := q.Body.(*ast.SelectCore)
+	if core == nil || core.Where == nil || len(core.Targets) > 0 {
+		return "", &unknownError{"a query as an expression"}
+	}
+	pc := *p.Plan
+	if pc.Policy = true; pc.ViewCatalog != nil {
+		pc.Catalog = pc.ViewCatalog(nil)
+	}
+	out := p.start(ctx, &pc)
+	if _, err := plan.Bind(ctx, &pc, q); err != nil {
+		return "", err
+	}
+	out.pushScope(core.From)
+	out.expr(operand{e: core.Where, to: types.Bool}, nil)
 	return string(out.buf), out.err
 }
 
@@ -179,7 +205,7 @@ func (p *Printer) TriggerCondition(ctx context.Context, t *catalog.Table, q *ast
 func (p *Printer) Body(ctx context.Context, f *catalog.Function, st ast.Statement) (string, error) {
 	pc := *plan.RoutineContext(p.Plan, f, f.InputTypes())
 	pc.Notes, pc.Privileges = plan.NewNotes(), nil
-	out := &printer{Printer: p, notes: pc.Notes, function: f.Name, qualify: true, indent: 1}
+	out := &printer{Printer: p, notes: pc.Notes, function: f, qualify: true, indent: 1}
 	if _, err := plan.Bind(ctx, &pc, st); err != nil {
 		return "", err
 	}

@@ -115,9 +115,14 @@ func (p *printer) expr(o operand, outer *place) {
 	case *ast.Subscript:
 		p.subscript(e)
 	case *ast.Star: // a whole row
-		p.ident(p.itemName(e.Parts[len(e.Parts)-1]))
-		p.w(".*")
+		p.row(e)
+	case *ast.Param:
+		p.param(e.Number)
 	case *ast.Field:
+		if len(p.notes.Columns[e]) == 1 {
+			p.noted(p.notes.Columns[e][0])
+			return
+		}
 		switch e.X.(type) {
 		case *ast.Field, *ast.Subscript:
 			p.expr(operand{e: e.X, implicit: true}, &place{form: formField})
@@ -289,50 +294,73 @@ func (p *printer) number(e *ast.Number, label bool) {
 }
 
 func (p *printer) column(e *ast.ColumnRef) {
-	n := p.notes.Columns[e]
-	if _, ok := p.notes.Exprs[e].(*expr.Param); ok {
-		// This is a parameter of the function. Qualify it if the query has FROM items, because a column could have the same name.
-		if len(p.scopes) > 0 && len(p.scopes[len(p.scopes)-1]) > 0 {
-			p.ident(p.function)
-			p.w(".")
-		}
-		p.ident(e.Parts[len(e.Parts)-1])
+	if n := p.notes.Columns[e]; len(n) == 1 {
+		p.noted(n[0])
 		return
 	}
-	if f, ok := p.notes.Exprs[e].(*expr.FieldSelect); ok && len(n) != 1 && len(e.Parts) == 2 {
-		if _, ok := f.Arg.(*expr.Param); ok { // a field of the record old or new
-			p.ident(e.Parts[0])
-			p.w(".")
-			p.ident(e.Parts[1])
+	if f, ok := p.notes.Exprs[e].(*expr.FieldSelect); ok {
+		if param, ok := f.Arg.(*expr.Param); ok {
+			p.paramField(param, e.Parts[len(e.Parts)-1])
 			return
 		}
 	}
-	if len(n) != 1 {
-		if p.isWholeRow(e) {
-			p.ident(p.itemName(e.Parts[0]))
-			p.w(".*")
-			return
-		}
-		p.fail("column %s", strings.Join(e.Parts, "."))
+	p.row(e)
+}
+
+// row prints a reference to a whole row, or to a parameter by its name.
+func (p *printer) row(e ast.Expr) {
+	if param, ok := p.notes.Exprs[e].(*expr.Param); ok {
+		p.param(param.N)
 		return
 	}
-	p.noted(n[0])
+	row, ok := p.notes.Rows[e]
+	if !ok {
+		p.fail("a name that is no column")
+		return
+	}
+	if x := p.notes.Exprs[e]; x != nil && x.Type().Family != types.FamRecord { // a function in FROM with a single column
+		p.noted(row)
+		return
+	}
+	p.ident(p.qualifier(row))
+	p.w(".*")
+}
+
+// param prints the parameter $n of a function, or the row new or old in the condition of a trigger.
+func (p *printer) param(n int) {
+	if p.function == nil {
+		p.w(plan.TriggerScope().Params[n-1], ".*")
+		return
+	}
+	name := p.function.Inputs()[n-1].Name
+	if name == "" {
+		p.w("$", strconv.Itoa(n))
+		return
+	}
+	if p.findItem(func(scopeItem) bool { return true }) != nil { // a column could have the same name
+		p.ident(p.function.Name)
+		p.w(".")
+	}
+	p.ident(name)
+}
+
+func (p *printer) paramField(param *expr.Param, field string) {
+	if p.function == nil {
+		p.w(plan.TriggerScope().Params[param.N-1])
+	} else {
+		p.w("(")
+		p.param(param.N)
+		p.w(")")
+	}
+	p.w(".")
+	p.ident(field)
 }
 
 // isWholeRow reports whether e is the name of a FROM item, which represents its row.
 func (p *printer) isWholeRow(e ast.Expr) bool {
-	switch c := e.(type) {
-	case *ast.Star:
-	case *ast.ColumnRef:
-		if len(c.Parts) != 1 || len(p.notes.Columns[e]) == 1 {
-			return false
-		}
-	default:
-		return false
-	}
+	_, row := p.notes.Rows[e]
 	x := p.notes.Exprs[e]
-	_, param := x.(*expr.Param)
-	return x != nil && !param && x.Type().Family == types.FamRecord
+	return row && x != nil && x.Type().Family == types.FamRecord
 }
 
 // wholeRow writes a cast after item.*, so that it means the row rather than its columns.
@@ -350,8 +378,8 @@ func (p *printer) noted(c plan.NotedColumn) {
 		p.w("VALUE")
 		return
 	}
-	if p.qualify && c.Item != "" && !ast.IsHidden(c.Item) {
-		p.ident(p.itemName(c.Item))
+	if item := p.qualifier(c); p.qualify && item != "" {
+		p.ident(item)
 		p.w(".")
 	}
 	p.ident(p.columnName(c))
@@ -372,7 +400,7 @@ func (p *printer) infix(op ast.Operator, l, r operand) {
 	if left == nil || right == nil {
 		left, right = p.typeOf(l.e), p.typeOf(r.e)
 	}
-	if comparesDates(op.Name, p.typeOf(l.e), p.typeOf(r.e)) {
+	if comparesMixed(op.Name, p.typeOf(l.e), p.typeOf(r.e)) {
 		l.to, r.to = nil, nil
 	}
 	p.paren("(")
@@ -400,11 +428,12 @@ func (p *printer) operatorName(op ast.Operator, l, r *types.T) string {
 	return p.Names.OperatorName(op.Name, extension, l, r)
 }
 
-// comparesDates reports whether op compares dates and timestamps of different types. PostgreSQL has operators for these. Here the
-// operands have implicit conversions, which are not printed.
-func comparesDates(op string, l, r *types.T) bool {
-	date := func(t *types.T) bool { return oneOf(t.OID, types.OIDDate, types.OIDTimestamp, types.OIDTimestampTZ) }
-	return l.OID != r.OID && date(l) && date(r) && oneOf(op, "=", "<>", "!=", "<", "<=", ">", ">=")
+// comparesMixed reports whether op compares dates and timestamps of different types, or text and name. PostgreSQL has operators
+// for these. Here the operands have implicit conversions, which are not printed.
+func comparesMixed(op string, l, r *types.T) bool {
+	both := func(oids ...types.OID) bool { return oneOf(l.OID, oids...) && oneOf(r.OID, oids...) }
+	return l.OID != r.OID && oneOf(op, "=", "<>", "!=", "<", "<=", ">", ">=") &&
+		(both(types.OIDDate, types.OIDTimestamp, types.OIDTimestampTZ) || both(types.OIDText, types.OIDName))
 }
 
 func (p *printer) logical(word string, f form, args []ast.Expr) {
@@ -446,7 +475,7 @@ func (p *printer) isDistinct(e *ast.IsDistinct) {
 		return
 	}
 	l, r := p.operator("=", p.typeOf(e.L), p.typeOf(e.R))
-	if comparesDates("=", p.typeOf(e.L), p.typeOf(e.R)) {
+	if comparesMixed("=", p.typeOf(e.L), p.typeOf(e.R)) {
 		l, r = nil, nil
 	}
 	print := func() {
@@ -761,16 +790,21 @@ func (p *printer) subscript(e *ast.Subscript) {
 		index = types.Text
 	}
 	for _, ix := range e.Indexes {
-		p.w("[")
-		if ix.Lower != nil {
-			p.expr(operand{e: ix.Lower, to: index}, inCall)
-		}
-		if ix.Slice {
-			p.w(":")
-		}
-		if ix.Upper != nil {
-			p.expr(operand{e: ix.Upper, to: index}, inCall)
-		}
-		p.w("]")
+		p.index(ix, index)
 	}
+}
+
+// index prints a subscript or a slice. t is the type of subscripts, or nil if it is not known.
+func (p *printer) index(ix ast.Index, t *types.T) {
+	p.w("[")
+	if ix.Lower != nil {
+		p.expr(operand{e: ix.Lower, to: t}, inCall)
+	}
+	if ix.Slice {
+		p.w(":")
+	}
+	if ix.Upper != nil {
+		p.expr(operand{e: ix.Upper, to: t}, inCall)
+	}
+	p.w("]")
 }

@@ -39,7 +39,11 @@ func (p *printer) query(q *ast.Select, form queryForm) {
 		return
 	}
 	core, _ := q.Body.(*ast.SelectCore)
-	p.pushScope(core)
+	var from []ast.TableExpr
+	if core != nil {
+		from = core.From
+	}
+	p.pushScope(from)
 	defer p.popScope()
 	if q.With != nil {
 		p.with(q.With)
@@ -71,17 +75,13 @@ func (p *printer) query(q *ast.Select, form queryForm) {
 		p.expr(operand{e: q.Limit, to: types.Int8}, nil)
 	}
 	for _, l := range q.Locking {
-		var of []string
-		for _, n := range l.Of {
-			of = append(of, n.Name)
-		}
-		if of == nil && core != nil {
-			of = itemNames(core.From)
-		}
-		for _, name := range of {
+		for _, it := range p.scopes[len(p.scopes)-1] {
+			if len(l.Of) > 0 && !slices.ContainsFunc(l.Of, func(n ast.ObjectName) bool { return n.Name == it.name }) {
+				continue
+			}
 			p.line([...]string{ast.ForKeyShare: " FOR KEY SHARE", ast.ForShare: " FOR SHARE", ast.ForNoKeyUpdate: " FOR NO KEY UPDATE", ast.ForUpdate: " FOR UPDATE"}[l.Strength], -stepStd, stepStd, 0)
 			p.w(" OF ")
-			p.ident(p.itemName(name))
+			p.ident(it.printed)
 			switch l.Wait {
 			case ast.LockSkipLocked:
 				p.w(" SKIP LOCKED")
@@ -115,14 +115,13 @@ func (p *printer) with(w *ast.With) {
 		case ast.MaterializeNever:
 			p.w("NOT MATERIALIZED ")
 		}
-		q, ok := c.Statement.(*ast.Select)
-		if !ok {
-			p.fail("data-modifying WITH")
-			return
-		}
 		p.w("(")
 		p.line("", 0, 0, 0)
-		p.query(q, queryForm{visible: true})
+		if q, ok := c.Statement.(*ast.Select); ok {
+			p.query(q, queryForm{visible: true})
+		} else {
+			p.change(c.Statement)
+		}
 		p.line("", 0, 0, 0)
 		p.w(")")
 		p.traversal(c)
@@ -289,8 +288,8 @@ func (p *printer) bodyTypes(b ast.QueryBody) []*types.T {
 		var out []*types.T
 		for _, t := range b.Targets {
 			if cols, ok := p.notes.Columns[t.Expr]; ok && isStar(t.Expr) {
-				for range cols {
-					out = append(out, types.Unknown)
+				for _, c := range cols {
+					out = append(out, c.T)
 				}
 				continue
 			}
@@ -334,7 +333,7 @@ func (p *printer) core(c *ast.SelectCore, form queryForm) {
 		p.w(" DISTINCT")
 	}
 	p.targets(c, form)
-	p.from(c.From)
+	p.from(" FROM ", c.From)
 	if c.Where != nil {
 		p.line(" WHERE ", -stepStd, stepStd, 1)
 		p.expr(operand{e: c.Where, to: types.Bool}, nil)
@@ -425,8 +424,6 @@ func (p *printer) expand(c *ast.SelectCore) []target {
 			for i := range cols {
 				out = append(out, target{noted: &cols[i], name: cols[i].Name})
 			}
-		case *ast.FieldStar:
-			p.fail("(x).*")
 		default:
 			name := t.As
 			if name == "" {
@@ -451,16 +448,10 @@ func (p *printer) targets(c *ast.SelectCore, form queryForm) {
 		}
 		own := "" // the name that the column would have without AS
 		text := p.aside(func() {
-			switch e := p.unwrapTarget(t); {
-			case t.noted != nil:
-				p.noted(*t.noted)
-				own = p.columnName(*t.noted)
-			case e != nil:
-				p.column(e)
-				if n := p.notes.Columns[e]; len(n) == 1 {
-					own = p.columnName(n[0])
-				}
-			default:
+			if c := p.columnOf(t); c != nil {
+				p.noted(*c)
+				own = p.columnName(*c)
+			} else {
 				o := operand{e: t.e, implicit: true}
 				if i < len(form.types) && isLiteral(t.e) {
 					o.to = form.types[i]
@@ -489,16 +480,15 @@ func (p *printer) targets(c *ast.SelectCore, form queryForm) {
 	}
 }
 
-// unwrapTarget returns the column of a select list item, or nil if the item is another expression.
-func (p *printer) unwrapTarget(t target) *ast.ColumnRef {
-	if t.e == nil {
-		return nil
+// columnOf returns the column of a select list item, or nil if the item is another expression.
+func (p *printer) columnOf(t target) *plan.NotedColumn {
+	if t.noted != nil {
+		return t.noted
 	}
-	ref, ok := p.unwrap(t.e).(*ast.ColumnRef)
-	if !ok || len(p.notes.Columns[ref]) != 1 {
-		return nil
+	if cols := p.notes.Columns[p.unwrap(t.e)]; len(cols) == 1 && !isStar(p.unwrap(t.e)) {
+		return &cols[0]
 	}
-	return ref
+	return nil
 }
 
 // selectItem resolves a position or an output name in GROUP BY or ORDER BY. It returns the expression in the select list.
@@ -531,7 +521,7 @@ func (p *printer) asExpr(t target) ast.Expr {
 		return t.e
 	}
 	ref := &ast.ColumnRef{Parts: []string{t.noted.Item, t.noted.Name}}
-	p.notes.Columns[ref] = []plan.NotedColumn{*t.noted}
+	p.notes.Columns[ref], p.notes.Exprs[ref] = []plan.NotedColumn{*t.noted}, &expr.ColumnRef{T: t.noted.T}
 	return ref
 }
 
@@ -592,10 +582,10 @@ func (p *printer) positions(keys []*ast.SortBy, b ast.QueryBody, form queryForm)
 	})
 }
 
-func (p *printer) from(items []ast.TableExpr) {
+func (p *printer) from(keyword string, items []ast.TableExpr) {
 	for i, it := range items {
 		if i == 0 {
-			p.line(" FROM ", -stepStd, stepStd, 2)
+			p.line(keyword, -stepStd, stepStd, 2)
 			p.item(it)
 			continue
 		}
@@ -622,11 +612,7 @@ func (p *printer) item(te ast.TableExpr) {
 			}
 			p.w(p.Names.RelationName(rel))
 		}
-		name := t.Alias.Name
-		if name == "" {
-			name = t.Name.Name
-		}
-		if printed := p.itemName(name); t.Alias.Name != "" || printed != name || p.columns[t] != nil && p.columns[t].Listed {
+		if printed := p.printedName(t); t.Alias.Name != "" || printed != t.Name.Name || p.columns[t] != nil && p.columns[t].Listed {
 			p.w(" ")
 			p.ident(printed)
 		}
@@ -641,7 +627,7 @@ func (p *printer) item(te ast.TableExpr) {
 		p.w("(")
 		p.query(t.Query, queryForm{visible: true})
 		p.w(") ")
-		p.ident(p.itemName(t.Alias.Name))
+		p.ident(p.printedName(t))
 		p.aliasColumns(t)
 	case *ast.FuncTable:
 		p.funcTable(t)
@@ -690,8 +676,7 @@ func (p *printer) usesItems(e ast.Expr) (uses bool) {
 	scope := p.scopes[len(p.scopes)-1]
 	ast.EachNode(e, func(n any) {
 		if c, ok := n.(*ast.ColumnRef); ok && len(p.notes.Columns[c]) == 1 {
-			_, own := scope[p.notes.Columns[c][0].Item]
-			uses = uses || own
+			uses = uses || slices.ContainsFunc(scope, func(it scopeItem) bool { return it.te == p.notes.Columns[c][0].From })
 		}
 	})
 	return uses
@@ -736,18 +721,17 @@ func (p *printer) funcTable(t *ast.FuncTable) {
 	if t.Ordinality {
 		p.w(" WITH ORDINALITY")
 	}
-	name := t.Alias.Name
-	if name == "" {
-		name = plan.OutputName(t.Funcs[0].Func)
-	}
 	p.w(" ")
-	p.ident(p.itemName(name))
+	p.ident(p.printedName(t))
 	if single && len(funcs[0].ColumnDefs) > 0 {
 		p.columnDefs(funcs[0].ColumnDefs)
 		return
 	}
 	p.w("(")
 	cols := p.columns[t].Columns
+	for labels := p.notes.Items[t].Labels; len(cols) > 1 && labels[len(cols)-1] == ""; {
+		cols = cols[:len(cols)-1] // the column is newer than the query
+	}
 	p.list(len(cols), func(i int) { p.ident(cols[i]) })
 	p.w(")")
 }
@@ -839,7 +823,7 @@ func (p *printer) join(j *ast.Join) {
 	}
 	if alias {
 		p.w(" ")
-		p.ident(p.itemName(j.Alias.Name))
+		p.ident(p.printedName(j))
 		p.aliasColumns(j)
 	}
 }

@@ -2,6 +2,7 @@ package deparse
 
 import (
 	"maps"
+	"slices"
 	"strconv"
 
 	"github.com/spanlite/spanlite/sql/ast"
@@ -11,78 +12,78 @@ import (
 // The printed names of FROM items are unique. If an item of an inner query has the same name as one of an outer query, it gets a
 // number, as in c_1. PostgreSQL does the same.
 
-// itemNames returns the names of FROM items, including those in joins.
-func itemNames(items []ast.TableExpr) []string {
-	var names []string
-	for _, te := range items {
-		switch t := te.(type) {
-		case *ast.TableRef:
-			if t.Alias.Name != "" {
-				names = append(names, t.Alias.Name)
-			} else {
-				names = append(names, t.Name.Name)
-			}
-		case *ast.SubqueryTable:
-			names = append(names, t.Alias.Name)
-		case *ast.FuncTable:
-			switch {
-			case t.Alias.Name != "":
-				names = append(names, t.Alias.Name)
-			case len(t.Funcs) > 0:
-				names = append(names, plan.OutputName(t.Funcs[0].Func))
-			}
-		case *ast.Join:
-			names = append(names, itemNames([]ast.TableExpr{t.Left, t.Right})...)
-			if t.Alias.Name != "" {
-				names = append(names, t.Alias.Name)
-			}
-		}
-	}
-	return names
+// scopeItem is a FROM item of a query that is being printed.
+type scopeItem struct {
+	te ast.TableExpr
+	// name is the name by which the stored query refers to the item.
+	name, printed string
 }
 
-// pushScope enters a query. core is nil if the query has no FROM clause of its own.
-func (p *printer) pushScope(core *ast.SelectCore) {
-	scope := map[string]string{}
-	p.scopes = append(p.scopes, scope)
-	if core == nil {
-		return
+// namedItems returns the FROM items that have a name, including those in joins.
+func namedItems(items []ast.TableExpr) (named []ast.TableExpr) {
+	for _, te := range items {
+		if j, ok := te.(*ast.Join); ok {
+			named = append(named, namedItems([]ast.TableExpr{j.Left, j.Right})...)
+		}
+		if plan.ItemName(te) != "" {
+			named = append(named, te)
+		}
 	}
+	return named
+}
+
+// pushScope enters a query with the given FROM items.
+func (p *printer) pushScope(from []ast.TableExpr) {
 	if p.columns == nil {
 		p.columns = map[ast.TableExpr]*plan.ItemNames{}
 	}
-	maps.Copy(p.columns, plan.ColumnNames(core.From, p.notes))
-	for _, name := range itemNames(core.From) {
-		printed := name
-		for i := 1; p.printedOutside(printed); i++ {
-			printed = name + "_" + strconv.Itoa(i)
+	maps.Copy(p.columns, plan.ColumnNames(from, p.notes))
+	p.scopes = append(p.scopes, nil)
+	scope := &p.scopes[len(p.scopes)-1]
+	for _, te := range namedItems(from) {
+		it := scopeItem{te: te, name: plan.ItemName(te)}
+		present := it.name
+		if t, ok := te.(*ast.TableRef); ok && t.Alias.Name == "" {
+			present = t.Name.Name
 		}
-		scope[name] = printed
+		it.printed = present
+		for i := 1; p.findItem(func(o scopeItem) bool { return o.printed == it.printed }) != nil; i++ {
+			it.printed = present + "_" + strconv.Itoa(i)
+		}
+		*scope = append(*scope, it)
 	}
 }
 
 func (p *printer) popScope() { p.scopes = p.scopes[:len(p.scopes)-1] }
 
-// printedOutside reports whether an enclosing query has an item with this printed name.
-func (p *printer) printedOutside(name string) bool {
-	for _, scope := range p.scopes[:len(p.scopes)-1] {
-		for _, printed := range scope {
-			if printed == name {
-				return true
-			}
+// findItem returns the matching item of the innermost query that has one, or nil.
+func (p *printer) findItem(matches func(scopeItem) bool) *scopeItem {
+	for _, scope := range slices.Backward(p.scopes) {
+		if i := slices.IndexFunc(scope, matches); i >= 0 {
+			return &scope[i]
 		}
 	}
-	return false
+	return nil
 }
 
-// itemName returns the printed name of a FROM item.
-func (p *printer) itemName(name string) string {
-	for i := len(p.scopes) - 1; i >= 0; i-- {
-		if printed, ok := p.scopes[i][name]; ok {
-			return printed
+// printedName returns the printed name of a FROM item.
+func (p *printer) printedName(te ast.TableExpr) string {
+	return p.qualifier(plan.NotedColumn{From: te, Item: plan.ItemName(te)})
+}
+
+// qualifier returns the printed name of the FROM item to which a column or a whole row belongs. It is empty for a column that a
+// join has merged.
+func (p *printer) qualifier(c plan.NotedColumn) string {
+	if c.From == nil || c.Item != "" && c.Item != plan.ItemName(c.From) { // old, new, excluded, or USING (...) AS name
+		if ast.IsHidden(c.Item) {
+			return ""
 		}
+		return c.Item
 	}
-	return name
+	if it := p.findItem(func(it scopeItem) bool { return it.te == c.From }); it != nil {
+		return it.printed
+	}
+	return c.Item
 }
 
 // columnName returns the printed name of a column.

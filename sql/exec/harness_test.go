@@ -486,3 +486,7 @@ func (*testDB) Functions(context.Context, string, string) ([]*catalog.Function, 
 }
 
 func (*testDB) SchemaName(catalog.ID) string { return "public" }
+
+func (*testDB) ByID(catalog.ID) catalog.Descriptor { return nil }
+
+func (*testDB) Owner(catalog.ID) catalog.Descriptor { return nil }

@@ -22,6 +22,10 @@ type Catalog interface {
 	LookupType(ctx context.Context, name catalog.Name) (*types.T, error)
 	// TypeByOID returns a type, nil if there is none.
 	TypeByOID(oid types.OID) *types.T
+	// ByID returns an object of the current database, and Owner the object that has a part such as an index. They return nil if
+	// there is none.
+	ByID(id catalog.ID) catalog.Descriptor
+	Owner(part catalog.ID) catalog.Descriptor
 	// Table returns a table by id, nil if there is none.
 	Table(id catalog.ID) *catalog.Table
 	// OtherTemp reports whether a table is a temporary table of another session.

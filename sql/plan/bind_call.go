@@ -66,6 +66,9 @@ func (b *binder) apply(e *ast.FuncCall, args []expr.Expr, opt expr.CallOptions) 
 	if sqlstate.CodeOf(err) == sqlstate.UndefinedFunction && len(args) == 1 && e.Name.Schema == "" && args[0].Type().Family == types.FamRecord {
 		// In PostgreSQL's functional notation, f(row) is the column row.f.
 		if field, err := b.fieldSelect(args[0], e.Name.Name, e.Pos); err == nil {
+			if len(e.Args) == 1 {
+				b.noteMeaning(e, &ast.Field{Pos: e.Pos, X: e.Args[0], Name: e.Name.Name, Attribute: attributeOf(args[0].Type(), e.Name.Name)})
+			}
 			return field, nil
 		}
 	}
@@ -85,8 +88,10 @@ func (b *binder) apply(e *ast.FuncCall, args []expr.Expr, opt expr.CallOptions) 
 }
 
 // fieldFunction binds row.f as f(row), if there is a user-defined function f for such rows. Otherwise it returns nil.
-func (b *binder) fieldFunction(row expr.Expr, name string, pos ast.Pos) (expr.Expr, error) {
-	e := &ast.FuncCall{Pos: pos, Name: ast.ObjectName{Pos: pos, Name: name}}
+func (b *binder) fieldFunction(row expr.Expr, f *ast.Field) (expr.Expr, error) {
+	pos := f.X.Position()
+	e := &ast.FuncCall{Pos: pos, Name: ast.ObjectName{Pos: pos, Name: f.Name}, Args: []ast.Expr{f.X}}
+	b.noteMeaning(f, e)
 	fns, _, err := b.userFunctions(e)
 	if err != nil || len(fns) == 0 {
 		return nil, err
@@ -138,7 +143,7 @@ func (b *binder) callArgs(e *ast.FuncCall) ([]expr.Expr, expr.CallOptions, error
 			if len(a.Parts) == 0 {
 				return nil, opt, errorf(sqlstate.SyntaxError, a.Pos, "syntax error at or near \"*\"")
 			}
-			row, err := b.wholeStar(a)
+			row, err := b.expr(a)
 			if err != nil {
 				return nil, opt, err
 			}

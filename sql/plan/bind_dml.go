@@ -122,7 +122,7 @@ func rowItem(t *catalog.Table, name string, cols []ColID, r *Relation) *nsItem {
 	it := &nsItem{name: name, table: t.Name, schema: t.Schema, rel: r, relVisible: true, colsVisible: true}
 	for i := range t.Columns {
 		if c := &t.Columns[i]; !c.Dropped && !c.Hidden {
-			it.cols = append(it.cols, nsCol{name: c.Name, id: cols[i]})
+			it.cols = append(it.cols, nsCol{name: c.Name, id: cols[i], num: int16(c.Num)})
 		}
 	}
 	return it
@@ -136,6 +136,11 @@ func (b *binder) stored(stored string, c clause, table *catalog.Table, items ...
 	if err != nil {
 		return nil, err
 	}
+	return b.storedTree(e, c, table, items...)
+}
+
+// storedTree is like stored for an expression that has been decoded.
+func (b *binder) storedTree(e ast.Expr, c clause, table *catalog.Table, items ...*nsItem) (expr.Expr, error) {
 	defer b.hideRoutine()()
 	oldLevel, oldCTEs, oldTrusted, oldUses := b.level, b.ctes, b.trusted, b.uses
 	b.level = &level{clause: c, aggPos: ast.NoPos, items: items, stored: table}
@@ -406,7 +411,7 @@ func (b *binder) returning(w *TargetWrite, list []*ast.Target, items []*nsItem) 
 			if err != nil {
 				return err
 			}
-			it, err := w.item(b, w.called(r.change.table), cols, nil)
+			it, err := w.item(b, r.change.table, cols, nil)
 			if err != nil {
 				return err
 			}
@@ -594,7 +599,7 @@ func (b *binder) update(s *ast.Update) (*boundQuery, error) {
 		return nil, err
 	}
 	b.guardWrites(&up.TargetWrite, &up.Source, nil)
-	now, err := w.item(b, w.called(s.Table), up.New, r)
+	now, err := w.item(b, s.Table, up.New, r)
 	if err != nil {
 		return nil, err
 	}

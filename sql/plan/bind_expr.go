@@ -145,7 +145,7 @@ func (b *binder) bindExpr(e ast.Expr) (expr.Expr, error) {
 		}
 		f, err := b.fieldSelect(x, e.Name, location(e.X))
 		if sqlstate.CodeOf(err) == sqlstate.UndefinedColumn {
-			if f, err := b.fieldFunction(x, e.Name, e.X.Position()); f != nil || err != nil {
+			if f, err := b.fieldFunction(x, e); f != nil || err != nil {
 				return f, err
 			}
 		}

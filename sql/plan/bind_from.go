@@ -176,10 +176,8 @@ func (b *binder) newRelation(rel catalog.Relation, te *ast.TableRef) (*Relation,
 	r := &Relation{ID: len(b.md.Relations), Source: rel, Alias: h.Name}
 	r.Table, _ = rel.(*catalog.Table)
 	r.only = te.Only
-	it := &nsItem{name: h.Name, schema: h.Schema, table: h.Name, rel: r, relVisible: true, colsVisible: true}
-	if te.Alias.Name != "" {
-		r.Alias, it.name = te.Alias.Name, te.Alias.Name
-	}
+	r.Alias = cmp.Or(te.Alias.Name, h.Name)
+	it := &nsItem{schema: h.Schema, table: h.Name, rel: r, relVisible: true, colsVisible: true}
 	cols := rel.Cols()
 	r.Cols = make([]ColID, len(cols))
 	for i := range cols {
@@ -191,9 +189,10 @@ func (b *binder) newRelation(rel catalog.Relation, te *ast.TableRef) (*Relation,
 		r.Cols[i] = b.newColumn(Column{Name: c.Name, T: c.Type, Rel: r, Ord: i, NotNull: c.NotNull || c.Hidden})
 		b.collated = b.collated || r.Table != nil && (c.Collation != 0 || c.Type.IsDomain() && c.Type.CollationOf() > types.CollationDefault)
 		if !c.Hidden {
-			it.cols = append(it.cols, nsCol{name: c.Name, id: r.Cols[i]})
+			it.cols = append(it.cols, nsCol{name: c.Name, id: r.Cols[i], num: int16(c.Num)})
 		}
 	}
+	b.nameItem(it, te)
 	b.md.Relations = append(b.md.Relations, r)
 	b.indexExprs(r)
 	return r, it
@@ -253,11 +252,14 @@ func (b *binder) hidden(r *Relation, ord int) ColID {
 
 // aliasColumns renames the columns of an item.
 func (b *binder) aliasColumns(it *nsItem, a ast.Alias) error {
-	if len(a.Columns) > len(it.cols) {
-		return errorf(sqlstate.InvalidColumnReference, ast.NoPos, "table %q has %d columns available but %d columns specified", it.name, len(it.cols), len(a.Columns))
+	names := a.Columns
+	for i := 0; i < len(it.cols) && len(names) > 0; i++ {
+		if c := &it.cols[i]; !c.added {
+			c.name, c.present, names = names[0].Text, "", names[1:]
+		}
 	}
-	for i, n := range a.Columns {
-		it.cols[i].name = n.Text
+	if len(names) > 0 {
+		return errorf(sqlstate.InvalidColumnReference, ast.NoPos, "table %q has %d columns available but %d columns specified", it.name, len(it.cols), len(a.Columns))
 	}
 	return nil
 }
@@ -293,7 +295,7 @@ func (b *binder) viewRef(v *catalog.View, te *ast.TableRef, access *Access) (Nod
 		return nil, nil, err
 	}
 	var bq *boundQuery
-	locks := b.itemLocks(cmp.Or(te.Alias.Name, v.Name))
+	locks := b.itemLocks(te.ItemName())
 	if len(locks) > 0 {
 		access.needs(catalog.PrivUpdate)
 	}
@@ -312,18 +314,16 @@ func (b *binder) viewRef(v *catalog.View, te *ast.TableRef, access *Access) (Nod
 		node = &Filter{Input: node, Barrier: true}
 	}
 	it.locked = len(locks) > 0 && (!bq.merged || len(bq.locks) > 0)
-	it.name, it.table, it.schema, it.source = v.Name, v.Name, v.Schema, v
-	// A star in the query may produce more columns now than when the view was created.
+	it.table, it.schema, it.source = v.Name, v.Schema, v
+	// A star in a query of an earlier release may produce more columns now than when the view was created.
 	it.cols = it.cols[:min(len(it.cols), len(v.Columns))]
 	for i := range it.cols {
-		it.cols[i].name = v.Columns[i].Name
+		it.cols[i].name, it.cols[i].num = v.Columns[i].Name, int16(v.Columns[i].Num)
 		col := &b.md.Columns[it.cols[i].id]
 		col.View, col.ViewNum = v.ID, v.Columns[i].Num
 		b.showsAs(it.cols[i].id, access, v.Columns[i].Num)
 	}
-	if te.Alias.Name != "" {
-		it.name = te.Alias.Name
-	}
+	b.nameItem(it, te)
 	return node, []*nsItem{it}, b.aliasColumns(it, te.Alias)
 }
 
@@ -392,7 +392,8 @@ func (b *binder) funcTable(te *ast.FuncTable, preceding []*nsItem) (Node, []*nsI
 	// Functions in FROM are always lateral.
 	err := b.withLateral(true, preceding, func() error {
 		return b.in(inFrom, func() error {
-			for _, f := range te.Funcs {
+			for i := range te.Funcs {
+				f, first := &te.Funcs[i], len(it.cols)
 				defs := f.ColumnDefs
 				if defs == nil {
 					defs = te.ColumnDefs
@@ -400,6 +401,8 @@ func (b *binder) funcTable(te *ast.FuncTable, preceding []*nsItem) (Node, []*nsI
 				if err := b.funcItem(fs, it, f.Func, defs, te); err != nil {
 					return err
 				}
+				b.noteResult(f, it.cols[first:])
+				it.cols = append(it.cols[:first], labelled(it.cols[first:], f.Source)...)
 			}
 			return nil
 		})
@@ -412,14 +415,9 @@ func (b *binder) funcTable(te *ast.FuncTable, preceding []*nsItem) (Node, []*nsI
 		it.cols = append(it.cols, nsCol{name: "ordinality", id: fs.Ordinality})
 		it.scalar = false
 	}
-	if it.name == "" {
-		it.name = outputName(te.Funcs[0].Func)
-	}
-	if te.Alias.Name != "" {
-		if len(te.Funcs) == 1 && len(fs.Funcs) == 1 && len(fs.Funcs[0].Cols) == 1 && isScalarFunc(fs.Funcs[0]) {
-			it.cols[0].name = te.Alias.Name
-		}
-		it.name = te.Alias.Name
+	it.name = ItemName(te)
+	if te.Alias.Name != "" && len(te.Funcs) == 1 && len(fs.Funcs) == 1 && len(fs.Funcs[0].Cols) == 1 && isScalarFunc(fs.Funcs[0]) {
+		it.cols[0].name, it.cols[0].present = te.Alias.Name, ""
 	}
 	it.table = it.name
 	fs.Alias = it.name
@@ -486,6 +484,10 @@ func (b *binder) funcItem(fs *FuncScan, it *nsItem, e ast.Expr, defs []ast.Colum
 			if err != nil {
 				return err
 			}
+			b.useType(ct)
+			if b.pc.QualifyTypes {
+				resolveType(d.Type, ct)
+			}
 			fields[i] = types.Field{Name: d.Name, Type: ct}
 			add(d.Name, ct)
 		}
@@ -503,6 +505,10 @@ func (b *binder) funcItem(fs *FuncScan, it *nsItem, e ast.Expr, defs []ast.Colum
 	case t.Family == types.FamRecord && len(t.Fields) > 0:
 		for _, f := range t.Fields {
 			add(f.Name, f.Type)
+			if a := attributeOf(t, f.Name); a != nil {
+				c := &it.cols[len(it.cols)-1]
+				c.rowType, c.num = types.OID(a.Type), a.Num
+			}
 		}
 		if len(te.Funcs) == 1 {
 			it.row = t
@@ -597,7 +603,7 @@ func (b *binder) join(te *ast.Join, preceding []*nsItem) (Node, []*nsItem, error
 			}
 		}
 		if b.pc.Notes != nil {
-			b.pc.Notes.Merged[te] = using
+			b.pc.Notes.merged[te] = using
 		}
 	}
 	if len(using) > 0 || te.Natural {
@@ -788,7 +794,7 @@ func (b *binder) wholeStar(s *ast.Star) (expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b.wholeRow(it, s.Pos)
+	return b.wholeRow(it, s)
 }
 
 // expandStar returns the columns of * or t.*.
@@ -798,21 +804,20 @@ func (b *binder) expandStar(s *ast.Star) ([]nsCol, error) {
 		if err != nil {
 			return nil, err
 		}
-		b.noteStar(s, it.cols)
-		return withoutHidden(it.cols), nil
+		return b.starColumns(s, it.cols), nil
 	}
 	if len(b.level.items) == 0 {
 		return nil, errorf(sqlstate.SyntaxError, s.Pos, "SELECT * with no tables specified is not valid")
 	}
-	cols := visibleCols(b.level.items)
-	b.noteStar(s, cols)
-	return withoutHidden(cols), nil
+	return b.starColumns(s, visibleCols(b.level.items)), nil
 }
 
-func withoutHidden(cols []nsCol) []nsCol {
-	hidden := func(c nsCol) bool { return c.hidden }
-	if !slices.ContainsFunc(cols, hidden) {
-		return cols
+// starColumns returns those of the columns that a star stands for.
+func (b *binder) starColumns(s *ast.Star, cols []nsCol) []nsCol {
+	omitted := func(c nsCol) bool { return c.hidden || c.added }
+	if slices.ContainsFunc(cols, omitted) {
+		cols = slices.DeleteFunc(slices.Clone(cols), omitted)
 	}
-	return slices.DeleteFunc(slices.Clone(cols), hidden)
+	b.noteStar(s, cols)
+	return cols
 }

@@ -71,7 +71,7 @@ func (b *binder) insert(s *ast.Insert) (*boundQuery, error) {
 		access.updates(t, ins.Conflict.Set)
 	}
 	b.guardWrites(&ins.TargetWrite, nil, ins.Conflict)
-	it, err := w.item(b, w.called(s.Table), ins.New, r)
+	it, err := w.item(b, s.Table, ins.New, r)
 	if err != nil {
 		return nil, err
 	}
@@ -162,19 +162,10 @@ func (b *binder) wholeColumns(t *catalog.Table, s *ast.Insert, targets []int, va
 	return whole, out, nil
 }
 
-// valuesOf returns the VALUES list of an INSERT, nil if it has another source.
-func valuesOf(s *ast.Insert) *ast.Values {
-	if s.Source == nil || s.Source.With != nil || len(s.Source.OrderBy) > 0 || s.Source.Limit != nil || s.Source.Offset != nil {
-		return nil
-	}
-	v, _ := s.Source.Body.(*ast.Values)
-	return v
-}
-
 // withSelect replaces VALUES by SELECT if it has a single row that calls a set-returning function. As in PostgreSQL, the function
 // then determines the number of rows. withSelect returns other statements as they are.
 func (b *binder) withSelect(s *ast.Insert) (*ast.Insert, error) {
-	v := valuesOf(s)
+	v := s.Values()
 	if v == nil || len(v.Rows) > 1 {
 		return s, nil
 	}
@@ -208,6 +199,9 @@ func (b *binder) partOf(c *catalog.Column, col *ast.InsertColumn, container, val
 		}
 		steps = append(steps, expr.AssignStep{Index: index})
 	}
+	if b.pc.QualifyTypes {
+		identifyParts(col, c.Type)
+	}
 	x, err := expr.NewPartAssign(b.s, container, value, steps, c.Name)
 	return x, at(err, col.Pos)
 }
@@ -224,7 +218,7 @@ func (b *binder) insertSource(ins *Insert, w *writeTarget, s *ast.Insert, target
 	var rows [][]expr.Expr
 	if s.Source == nil {
 		rows = [][]expr.Expr{{}}
-	} else if v := valuesOf(s); v != nil {
+	} else if v := s.Values(); v != nil {
 		v = b.expandValues(v)
 		err := w.writesFirst(s, len(v.Rows[0]))
 		if err != nil {
@@ -250,6 +244,9 @@ func (b *binder) insertSource(ins *Insert, w *writeTarget, s *ast.Insert, target
 			return err
 		}
 		given = targets[:len(source.cols)]
+		if b.pc.Notes != nil {
+			b.pc.Notes.widths[s.Table] = len(given)
+		}
 	}
 	ins.Rel.Access.inserts(t, given)
 	// Add the defaults of the columns without a value.
@@ -431,6 +428,9 @@ func (b *binder) onConflict(ins *Insert, w *writeTarget, s *ast.Insert) error {
 					return errorf(sqlstate.WrongObjectType, ast.NoPos, "ON CONFLICT DO UPDATE not supported with exclusion constraints")
 				}
 				c.Arbiters = append(c.Arbiters, x)
+				if b.pc.QualifyTypes {
+					oc.Index = ast.OID(x.OID)
+				}
 				for _, k := range x.Columns {
 					if k.Expr == nil {
 						b.selects(ins.New[t.MustOrdinal(k.Num)])
@@ -451,7 +451,7 @@ func (b *binder) onConflict(ins *Insert, w *writeTarget, s *ast.Insert) error {
 			WithHint("For example, ON CONFLICT (column_name).")
 	}
 	if oc.DoUpdate {
-		if w.called(s.Table) == excludedName {
+		if s.Table.ItemName() == excludedName {
 			if ref := refersTo(excludedName, oc.Set, oc.UpdateWhere); ref != nil {
 				return errorf(sqlstate.AmbiguousAlias, ref.Pos, "table reference %q is ambiguous", excludedName)
 			}
@@ -459,15 +459,15 @@ func (b *binder) onConflict(ins *Insert, w *writeTarget, s *ast.Insert) error {
 		c.Existing = b.newRow(ins.Rel)
 		lv := b.level
 		old := lv.items
-		existing, err := w.item(b, w.called(s.Table), c.Existing, ins.Rel)
+		existing, err := w.item(b, s.Table, c.Existing, ins.Rel)
 		if err != nil {
 			return err
 		}
-		excluded, err := w.item(b, excludedName, ins.New, nil)
+		excluded, err := w.item(b, s.Table, ins.New, nil)
 		if err != nil {
 			return err
 		}
-		excluded.colsVisible = false // an unqualified name refers to the target
+		excluded.name, excluded.colsVisible = excludedName, false // an unqualified name refers to the target
 		lv.items = []*nsItem{existing, excluded}
 		err = b.in(inUpdate, func() (err error) {
 			if c.Set, err = b.assignments(w, c.Existing, oc.Set); err != nil {
@@ -518,7 +518,7 @@ func (b *binder) inferArbiters(ins *Insert, w *writeTarget, s *ast.Insert) ([]*c
 		}
 		return err
 	}
-	it, err := w.item(b, w.called(s.Table), ins.New, nil)
+	it, err := w.item(b, s.Table, ins.New, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -538,7 +538,7 @@ func (b *binder) targets(list []*ast.Target) ([]target, error) {
 					if err != nil {
 						return nil, err
 					}
-					out = append(out, target{name: f.Parts[1], x: x, pos: e.Pos})
+					out = append(out, target{name: outputName(f), x: x, pos: e.Pos})
 				}
 				continue
 			}

@@ -17,7 +17,7 @@ type CastLookup interface {
 }
 
 // User-defined casts apply without being written only in the statements of clients and in function bodies that are strings
-// (Context.ImplicitCasts). Stored trees have all of them: WriteCasts adds those that the statement did not write. In a stored tree,
+// (Context.ImplicitCasts). Stored trees have all of them: writeCasts adds those that the statement did not write. In a stored tree,
 // an ast.Cast has the method and the function of its user-defined cast, or is built in. So neither a new cast nor DROP CAST changes
 // the meaning of a view or default.
 
@@ -69,9 +69,9 @@ func typeName(t *types.T) *ast.TypeName {
 	return n
 }
 
-// WriteCasts adds the user-defined casts to a syntax tree that the statement did not write. The tree must have been bound with
-// notes. If there is no place for a cast in the tree, WriteCasts returns an error.
-func WriteCasts(notes *Notes, tree ast.Node) error {
+// writeCasts adds the user-defined casts to a syntax tree that the statement did not write. The tree must have been bound with
+// notes. If there is no place for a cast in the tree, writeCasts returns an error.
+func writeCasts(notes *Notes, tree ast.Node) error {
 	if len(notes.casts) == 0 {
 		return nil
 	}

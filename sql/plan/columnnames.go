@@ -10,7 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// A stored query refers to columns by their names in FROM items. Its text must show unique names, even if columns were added or
+// The text of a stored query has the present names of columns. They must be unique, even if columns were added or
 // renamed since. PostgreSQL then renames columns in the aliases of FROM items, as in t(a, b_1). ColumnNames chooses the same names
 // as the functions set_using_names and set_relation_column_names in PostgreSQL's ruleutils.c.
 
@@ -78,8 +78,8 @@ func (n *columnNamer) inputs(j *ast.Join) (left, right []int) {
 		return nil, nil
 	}
 	for _, u := range j.Using {
-		left = append(left, slices.Index(l.Columns, u.Text))
-		right = append(right, slices.Index(r.Columns, u.Text))
+		left = append(left, slices.Index(l.Labels, u.Text))
+		right = append(right, slices.Index(r.Labels, u.Text))
 	}
 	for i := range l.Columns {
 		if !slices.Contains(left[:len(j.Using)], i) {
@@ -148,7 +148,8 @@ func (n *columnNamer) name(te ast.TableExpr) {
 	if own == nil {
 		return
 	}
-	now := n.notes.Items[te].Columns
+	noted := n.notes.Items[te]
+	now := slices.Clone(noted.Columns)
 	from := 0
 	var alias ast.Alias
 	switch te := te.(type) {
@@ -169,8 +170,13 @@ func (n *columnNamer) name(te ast.TableExpr) {
 			copy(own.Columns[from:], inner[from:])
 			return
 		}
-		for i := len(te.Alias.Columns); i < len(inner); i++ {
-			now[i] = inner[i]
+		aliased := noted.Aliased
+		for i := range inner {
+			if noted.Labels[i] != "" && aliased > 0 {
+				aliased--
+			} else {
+				now[i] = inner[i]
+			}
 		}
 		defer func() { own.Listed = !slices.Equal(own.Columns[from:], inner[from:]) }()
 	case *ast.TableRef:
@@ -184,9 +190,11 @@ func (n *columnNamer) name(te ast.TableExpr) {
 		alias = te.Alias
 		defer func() { own.Listed = len(alias.Columns) > 0 || !slices.Equal(own.Columns, now) }()
 	}
-	for i := from; i < len(own.Columns); i++ {
-		if own.Columns[i] == "" {
-			own.Columns[i] = n.uniqueName(now[i], own)
+	for _, added := range []bool{false, true} { // the columns that the query knows keep their names if possible
+		for i := from; i < len(own.Columns); i++ {
+			if own.Columns[i] == "" && added == (noted.Labels[i] == "") {
+				own.Columns[i] = n.uniqueName(now[i], own)
+			}
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -245,13 +246,20 @@ func (b *binder) checks(g *guard, row []ColID, sets []policySet) ([]Check, error
 // policy binds the condition of a policy over a row. Subqueries run with the privileges of the role that uses the table. Names
 // are resolved as they were when the policy was created.
 func (b *binder) policy(g *guard, sql string, row []ColID) (expr.Expr, error) {
+	q, err := PolicyQuery(b.ctx, b.pc, g.rel.Table, sql)
+	if err != nil {
+		return nil, err
+	}
+	core := q.Body.(*ast.SelectCore)
+	cond, it := core.Where, rowItem(g.rel.Table, "", row, g.rel)
+	b.nameItem(it, core.From[0].(*ast.TableRef))
 	cat, role := b.cat, b.role
 	b.role = g.role
 	if b.pc.ViewCatalog != nil {
 		b.cat = b.pc.ViewCatalog(nil)
 	}
 	b.viewDepth++
-	x, err := b.stored(sql, inPolicy, g.rel.Table, rowItem(g.rel.Table, g.rel.Table.Name, row, g.rel))
+	x, err := b.storedTree(cond, inPolicy, g.rel.Table, it)
 	b.viewDepth--
 	b.cat, b.role = cat, role
 	if err != nil {

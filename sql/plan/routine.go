@@ -40,7 +40,7 @@ func (r *RoutineScope) param(qualifier, name string) int {
 		return 0
 	}
 	for i := len(r.Params) - 1; i >= 0; i-- {
-		if r.Params[i] == name && (qualifier == "" || r.Labels[i] == qualifier) {
+		if r.Params[i] == name && (qualifier == "" || qualifier == r.Labels[i] || qualifier == ast.OwnFunction) {
 			return i + 1
 		}
 	}
@@ -107,6 +107,9 @@ func (b *binder) fieldsOfVariable(s *ast.Star) []*ast.ColumnRef {
 	var out []*ast.ColumnRef
 	for _, f := range b.params.Types[n-1].Fields {
 		out = append(out, &ast.ColumnRef{Pos: s.Pos, Parts: append(slices.Clone(s.Parts), f.Name)})
+	}
+	if b.pc.Notes != nil {
+		b.pc.Notes.fields[s] = b.params.Types[n-1]
 	}
 	return out
 }

@@ -92,7 +92,7 @@ func (b *binder) insertedRows(s *ast.Insert, w *writeTarget) (*rowChange, error)
 	if c := s.OnConflict; c != nil && (c.DoUpdate || len(c.Elems) > 0 || c.Constraint != "") { // DO NOTHING without a conflict target has no effect on a view
 		return nil, sqlstate.Unsupported("ON CONFLICT for view %q, which has INSTEAD OF triggers,", w.table.Name)
 	}
-	r := &Relation{ID: len(b.md.Relations), Source: w.table, Table: w.table, Alias: w.called(s.Table), Access: w.access}
+	r := &Relation{ID: len(b.md.Relations), Source: w.table, Table: w.table, Alias: s.Table.ItemName(), Access: w.access}
 	b.md.Relations = append(b.md.Relations, r)
 	ins := &Insert{TargetWrite: TargetWrite{Rel: r}}
 	targets, err := insertColumns(w, s)
@@ -173,7 +173,7 @@ func (b *binder) insteadOf(stmt ast.Statement, v *catalog.View) (*boundQuery, er
 	if err := b.checkOption(w, &n.TargetWrite); err != nil {
 		return nil, err
 	}
-	it, err := w.item(b, w.called(c.table), n.New, rc.rel)
+	it, err := w.item(b, c.table, n.New, rc.rel)
 	if err != nil {
 		return nil, err
 	}

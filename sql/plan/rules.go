@@ -321,7 +321,7 @@ func withRows(pc *Context, command ast.Statement, rows *ruleRows) []ast.Statemen
 		c.Using = first(s.Using)
 		return []ast.Statement{&c}
 	case *ast.Insert:
-		if v := valuesOf(s); v != nil && len(v.Rows) > 1 {
+		if v := s.Values(); v != nil && len(v.Rows) > 1 {
 			if source := severalRows(pc, s, v); source != nil {
 				c := *s
 				c.Source = source
@@ -329,7 +329,7 @@ func withRows(pc *Context, command ast.Statement, rows *ruleRows) []ast.Statemen
 				return []ast.Statement{&c}
 			}
 		}
-		if v := valuesOf(s); v != nil {
+		if v := s.Values(); v != nil {
 			var out []ast.Statement
 			for _, row := range v.Rows {
 				out = append(out, rows.insertRow(pc, s, row, &ast.SelectCore{Pos: v.Pos, From: first(nil)}))
@@ -512,7 +512,7 @@ func (b *binder) ruleRows(r *ruleRows) (Node, []*nsItem, error) {
 	}
 	p := &Project{Input: node}
 	item := func(name string, values []expr.Expr) *nsItem {
-		it := &nsItem{name: name, relVisible: true, colsVisible: r.unqualified}
+		it := &nsItem{name: name, relVisible: true, colsVisible: r.unqualified, row: catalog.RowType(r.rel)}
 		for ord, col := range t.Live {
 			x := values[ord]
 			if x == nil {
@@ -520,7 +520,7 @@ func (b *binder) ruleRows(r *ruleRows) (Node, []*nsItem, error) {
 			}
 			id := b.newColumn(Column{Name: col.Name, T: col.ValueType()})
 			p.Items = append(p.Items, Item{ID: id, Expr: x})
-			it.cols = append(it.cols, nsCol{name: col.Name, id: id})
+			it.cols = append(it.cols, nsCol{name: col.Name, id: id, num: int16(col.Num), rowType: it.row.OID})
 		}
 		return it
 	}

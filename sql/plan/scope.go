@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -109,6 +110,8 @@ func (b *binder) push() (*level, func()) {
 type nsItem struct {
 	name, table string
 	schema      catalog.ID // of the table or view
+	// schemaLabel is the name of the schema in a stored query, or empty.
+	schemaLabel string
 	cols        []nsCol
 	rel         *Relation
 	// relVisible says that the item's name can be used as a qualifier. colsVisible says that its columns can be used without a
@@ -149,7 +152,19 @@ type nsCol struct {
 	id   ColID
 	// hidden columns are not part of *.
 	hidden bool
+	// num is the number of the column in its relation or composite type, or 0. rowType is the OID of this type if the column
+	// belongs to the result of a function, or to the row old or new.
+	num     int16
+	rowType types.OID
+	// present is the name that the catalog now has for a column with a label (see ast.Source). It is empty if there is no label,
+	// or if an alias has replaced it.
+	present string
+	// added says that the column is newer than the stored query. It has no name, and is only part of the whole row.
+	added bool
 }
+
+// shown returns the name of the column in the text of a stored query.
+func (c *nsCol) shown() string { return cmp.Or(c.present, c.name) }
 
 // find returns a column with the given name, and the number of columns with that name.
 func (it *nsItem) find(name string) (id ColID, n int) {
@@ -182,7 +197,7 @@ func (b *binder) bindColumnRef(e *ast.ColumnRef) (expr.Expr, error) {
 			return b.value(id, e.Pos)
 		}
 		if it := b.findItem("", parts[0]); it != nil && (n == 0 || b.pc.Routine.Conflicts == ColumnsFirst) {
-			return b.wholeRow(it, e.Pos)
+			return b.wholeRow(it, e)
 		}
 		if n > 0 {
 			return b.param(&ast.Param{Pos: e.Pos, Number: n})
@@ -256,7 +271,9 @@ func (b *binder) attribute(e *ast.ColumnRef, name string) (expr.Expr, error) {
 		return nil, err
 	}
 	row := &ast.Star{Pos: e.Pos, Parts: e.Parts[:len(e.Parts)-1]}
-	return b.call(&ast.FuncCall{Pos: e.Pos, Name: ast.ObjectName{Pos: e.Pos, Name: name}, Args: []ast.Expr{row}})
+	call := &ast.FuncCall{Pos: e.Pos, Name: ast.ObjectName{Pos: e.Pos, Name: name}, Args: []ast.Expr{row}}
+	b.noteMeaning(e, call)
+	return b.call(call)
 }
 
 // findUnqualified finds a column in the current level or else in the nearest enclosing level.
@@ -322,12 +339,14 @@ func (b *binder) isIn(it *nsItem, schema string) bool {
 	if it.schema == 0 {
 		return false
 	}
-	name := b.cat.SchemaName(it.schema)
+	name := cmp.Or(it.schemaLabel, b.cat.SchemaName(it.schema))
 	return name == schema || schema == "pg_temp" && strings.HasPrefix(name, catalog.TempSchemaPrefix)
 }
 
 // wholeRow binds the name of a FROM item that is used as a value. The result is a record of the item's columns.
-func (b *binder) wholeRow(it *nsItem, pos ast.Pos) (expr.Expr, error) {
+func (b *binder) wholeRow(it *nsItem, name ast.Expr) (expr.Expr, error) {
+	pos := name.Position()
+	b.noteRow(name, it)
 	if it.scalar && len(it.cols) >= 1 {
 		return b.ref(it.cols[0].id, pos), nil
 	}
@@ -336,7 +355,7 @@ func (b *binder) wholeRow(it *nsItem, pos ast.Pos) (expr.Expr, error) {
 	row := &expr.RowExpr{}
 	var fields []types.Field
 	for _, c := range it.cols {
-		if c.hidden {
+		if c.hidden || c.added && it.kind == "join" {
 			continue
 		}
 		x, err := b.value(c.id, pos)
@@ -344,7 +363,7 @@ func (b *binder) wholeRow(it *nsItem, pos ast.Pos) (expr.Expr, error) {
 			return nil, err
 		}
 		row.Fields = append(row.Fields, x)
-		fields = append(fields, types.Field{Name: c.name, Type: x.Type()})
+		fields = append(fields, types.Field{Name: cmp.Or(c.name, c.present), Type: x.Type()})
 	}
 	row.T = types.NewRecord(fields)
 	if t := it.rowType(); t != nil && t.Kind == 'c' && len(t.Fields) == len(fields) {

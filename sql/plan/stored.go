@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/ast"
@@ -22,10 +23,11 @@ import (
 // So an expression does not change its meaning with the search path, the settings of a session, or the names of objects. Analyze
 // makes such a tree. Tree is the inverse and inserts the present names, for the binder and for package deparse.
 //
-// Queries, rules, policies and bodies in standard SQL are stored in the same way, but relations and columns keep their names (see
-// Resolve, Statements and Query). Package schemachange updates them when a name changes.
+// Queries, rules, policies and bodies in standard SQL are stored in the same way (see Resolve, Statements and Query). Their FROM
+// items have the OID of the relation and the numbers of its columns (see labels.go).
 //
-// Release 0.1 stored SQL. Tree accepts it until package schemachange has replaced it (see schemachange.HasTexts).
+// Earlier releases stored SQL, or trees with names. Tree accepts them until package schemachange has replaced them (see
+// schemachange.IsOutdated).
 
 // Analyze returns the stored form of an expression. The expression may refer to the columns of table, which can be nil. to is the
 // type to which the context converts the expression by assignment, or nil. e is not modified. uses are the user-defined functions
@@ -53,34 +55,19 @@ func Analyze(ctx context.Context, pc *Context, table *catalog.Table, e ast.Expr,
 	if _, isNull := e.(*ast.Null); isNull && to != nil && to.Basic().Kind != 'p' {
 		return ast.Encode(&ast.Const{Type: ast.OID(to.Basic().OID), Typmod: -1}), b.uses, nil
 	}
-	root := &ast.Target{Expr: e}
-	if err := WriteCasts(in.Notes, root); err != nil {
+	if e, err = b.resolved(e); err != nil {
 		return "", nil, err
 	}
-	return ast.Encode(b.resolved(root.Expr)), b.uses, nil
+	return ast.Encode(e), b.uses, nil
 }
 
 // resolved replaces the names and literals in a bound expression over a row. It modifies the tree.
-func (b *binder) resolved(e ast.Expr) ast.Expr {
-	ast.EachNode(e, func(n any) {
-		switch n := n.(type) {
-		case *ast.TypeName:
-			if n.OID != 0 {
-				n.Name = ast.ObjectName{}
-			}
-		case *ast.Collate:
-			if n.OID != 0 {
-				n.Collation = ast.ObjectName{}
-			}
-		case *ast.FuncCall:
-			if n.OID != 0 {
-				n.Name.Schema = "" // the OID determines the schema
-			}
-		}
-	})
+func (b *binder) resolved(e ast.Expr) (ast.Expr, error) {
 	root, whole := &ast.Target{Expr: e}, b.pc.Notes.Exprs[e]
-	Resolve(b.pc, root)
-	if c, ok := whole.(*expr.Const); ok && c.Converted != nil {
+	if err := Resolve(b.pc, root); err != nil {
+		return nil, err
+	}
+	if c, ok := whole.(*expr.Const); ok && c.Converted != nil && !isCast(root.Expr) {
 		// Text constants are usually stored as string literals without a type. But if the whole expression is a text constant,
 		// store its type too, because the type of the column can change.
 		if k := constOf(c.Converted); k != nil {
@@ -88,76 +75,34 @@ func (b *binder) resolved(e ast.Expr) ast.Expr {
 		}
 	}
 	ast.ReplaceExprs(root, func(e ast.Expr) ast.Expr {
-		if _, ok := e.(*ast.ColumnRef); !ok {
+		switch e := e.(type) {
+		case *ast.ColumnRef, *ast.Star:
+		case *ast.Field:
+			if c, ok := e.X.(*ast.RowColumn); ok && c.Num == 0 && e.Attribute != nil { // (t).c is the column c
+				return &ast.RowColumn{Num: e.Attribute.Num}
+			}
+			return e
+		default:
 			return e
 		}
-		switch x := b.pc.Notes.Exprs[e].(type) {
-		case *expr.ColumnRef:
+		if _, row := b.pc.Notes.Rows[e]; row {
+			return &ast.RowColumn{}
+		}
+		if x, ok := b.pc.Notes.Exprs[e].(*expr.ColumnRef); ok {
 			if c := b.md.Columns[x.Ordinal]; c.Rel != nil && c.Ord >= 0 {
 				return &ast.RowColumn{Num: int16(c.Rel.Table.Columns[c.Ord].Num)}
 			} else if c.Rel != nil && c.Ord == TableOIDOrd {
 				return &ast.ColumnRef{Parts: []string{c.Name}} // without the name of the table
 			}
-		case *expr.RowExpr:
-			return &ast.RowColumn{}
 		}
 		return e
 	})
-	return root.Expr
+	return root.Expr, nil
 }
 
-// Resolve replaces the literals in a syntax tree by constants, and identifies its functions. The tree must have been bound with
-// pc, which needs Notes and QualifyTypes. The result can be stored with ast.Encode. Relations and columns keep their names, and
-// the names of relations get a schema.
-func Resolve(pc *Context, tree ast.Node) {
-	for ref, rel := range pc.Notes.Relations {
-		if ref.Name.Schema == "" {
-			ref.Name.Schema = pc.Catalog.SchemaName(rel.Head().Schema)
-		}
-	}
-	ast.EachNode(tree, func(n any) {
-		switch n := n.(type) {
-		case *ast.FuncCall:
-			if n.OID == 0 && len(pc.Registry.Functions(n.Name.Name)) > 0 {
-				n.Name.Schema = catalog.PgCatalogName
-			}
-		case *ast.Target: // keep the name of the result column when the function is renamed
-			if f, ok := n.Expr.(*ast.FuncCall); ok && f.OID != 0 && n.As == "" {
-				n.As = f.Name.Name
-			}
-		case *ast.FuncTable:
-			if f, ok := n.Funcs[0].Func.(*ast.FuncCall); ok && f.OID != 0 && n.Alias.Name == "" && len(n.Funcs) == 1 {
-				n.Alias.Name = f.Name.Name
-			}
-		}
-	})
-	eachOperator(tree, func(op *ast.Operator) { op.Schema = "" })
-	ast.ReplaceExprs(tree, func(e ast.Expr) ast.Expr {
-		if _, ok := e.(*ast.String); !ok {
-			return e
-		}
-		if c, ok := pc.Notes.Exprs[e].(*expr.Const); ok && c.Converted != nil && c.Converted.T.Category != types.CatString {
-			if k := constOf(c.Converted); k != nil {
-				return k
-			}
-		}
-		return e
-	})
-}
-
-// constOf returns the stored form of a constant, or nil if its type is not known.
-func constOf(c *expr.Const) *ast.Const {
-	t := c.T.Basic()
-	k := &ast.Const{Type: ast.OID(t.OID), Typmod: t.Typmod}
-	switch {
-	case t.OID == types.OIDUnknown || t.Kind == 'p':
-		return nil
-	case t.IsReg():
-		k.Object = ast.OID(c.Value.Int())
-	default:
-		k.Value = rowenc.EncodeMissing(t, c.Value)
-	}
-	return k
+func isCast(e ast.Expr) bool {
+	c, ok := e.(*ast.Cast)
+	return ok && c.Method != 0
 }
 
 // storedConst binds a constant of a stored tree.
@@ -214,14 +159,7 @@ func (pc *Context) extensionByID(ctx context.Context, id catalog.ID) (name strin
 // Tree returns a stored expression as a syntax tree with the present names of all objects. The expression may refer to the
 // columns of table, which can be nil. The caller may modify the tree.
 func Tree(ctx context.Context, pc *Context, table *catalog.Table, stored string) (ast.Expr, error) {
-	if !ast.IsTree(stored) {
-		e, err := pc.Parser.ParseExpr(stored)
-		if err == nil {
-			useBuiltins(e)
-		}
-		return e, err
-	}
-	n, err := decode(ctx, pc, table, stored)
+	n, err := Decode(ctx, pc, table, stored)
 	if err != nil {
 		return nil, err
 	}
@@ -243,7 +181,7 @@ func Statements(ctx context.Context, pc *Context, stored string) ([]ast.Statemen
 	}
 	var out []ast.Statement
 	for tree := range ast.Trees(stored) {
-		n, err := decode(ctx, pc, nil, tree)
+		n, err := Decode(ctx, pc, nil, tree)
 		if err != nil {
 			return nil, err
 		}
@@ -306,57 +244,48 @@ func Query(ctx context.Context, pc *Context, stored string) (*ast.Select, error)
 	return nil, sqlstate.New(sqlstate.DataCorrupted, "stored query is no SELECT")
 }
 
+// RowsWhere returns the query for the rows of a table that satisfy a condition. The condition of a policy is stored as this query.
+func RowsWhere(pc *Context, t *catalog.Table, cond ast.Expr) *ast.Select {
+	from := &ast.TableRef{Pos: ast.NoPos, Name: ast.ObjectName{Pos: ast.NoPos, Schema: pc.Catalog.SchemaName(t.Schema), Name: t.Name}}
+	return &ast.Select{Pos: ast.NoPos, Body: &ast.SelectCore{Pos: ast.NoPos, From: []ast.TableExpr{from}, Where: cond}}
+}
+
+// PolicyQuery returns the stored condition of a policy of t in the form of RowsWhere.
+func PolicyQuery(ctx context.Context, pc *Context, t *catalog.Table, stored string) (*ast.Select, error) {
+	if !ast.IsOutdated(stored) {
+		return Query(ctx, pc, stored)
+	}
+	cond, err := Tree(ctx, pc, t, stored) // earlier releases stored only the condition
+	return RowsWhere(pc, t, cond), err
+}
+
 func errNoTree(cause error) error {
 	return sqlstate.New(sqlstate.DataCorrupted, "a stored expression cannot be read").WithDetail("%v", cause)
 }
 
-// decode returns a stored tree with the present names.
-func decode(ctx context.Context, pc *Context, table *catalog.Table, stored string) (ast.Node, error) {
+// Decode is like Tree, but the stored tree can also be a statement.
+func Decode(ctx context.Context, pc *Context, table *catalog.Table, stored string) (ast.Node, error) {
+	if !ast.IsTree(stored) {
+		e, err := pc.Parser.ParseExpr(stored)
+		if err == nil {
+			useBuiltins(e)
+		}
+		return e, err
+	}
 	var invalid error
 	n, err := ast.DecodeWith(stored, func(n any) any {
-		switch n := n.(type) {
-		case *ast.RowColumn:
-			if table == nil {
-				return n
-			}
-			name := table.Name
-			if n.Num != 0 {
-				c := table.Column(catalog.AttNum(n.Num))
-				if c == nil {
-					invalid = sqlstate.New(sqlstate.DataCorrupted, "column %d, to which a stored expression refers, does not exist", n.Num)
-					return n
-				}
-				name = c.Name
-			}
-			return &ast.ColumnRef{Parts: []string{name}}
-		case *ast.TypeName:
-			if n.OID != 0 {
-				if t := pc.Catalog.TypeByOID(types.OID(n.OID)); t != nil {
-					n.Name = ast.ObjectName{Schema: t.Schema, Name: t.Name}
-				} else {
-					invalid = errNoObject(n.OID)
-				}
-			}
-		case *ast.Collate:
-			if n.OID != 0 {
-				if c := pc.Catalog.CollationByID(catalog.ID(n.OID)); c != nil {
-					n.Collation = ast.ObjectName{Schema: pc.Catalog.SchemaName(c.Schema), Name: c.Name}
-				} else {
-					invalid = errNoObject(n.OID)
-				}
-			}
-		case *ast.FuncCall:
-			if n.OID != 0 && invalid == nil {
-				n.Name, invalid = pc.nameOfCalled(ctx, n)
-			}
-		case *ast.Cast:
-			n.Builtin = n.Method == 0
-		case *ast.Unary:
-			invalid = cmp.Or(invalid, pc.nameOperator(&n.Op))
-		case *ast.Binary:
-			invalid = cmp.Or(invalid, pc.nameOperator(&n.Op))
-		case *ast.Quantified:
-			invalid = cmp.Or(invalid, pc.nameOperator(&n.Op))
+		c, ok := n.(*ast.RowColumn)
+		switch {
+		case invalid != nil:
+		case !ok:
+			invalid = pc.nameNode(ctx, n)
+		case table == nil:
+		case c.Num == 0:
+			return &ast.ColumnRef{Parts: []string{table.Name}}
+		case table.Column(catalog.AttNum(c.Num)) == nil:
+			invalid = errNoColumn(c.Num)
+		default:
+			return &ast.ColumnRef{Parts: []string{table.Column(catalog.AttNum(c.Num)).Name}}
 		}
 		return n
 	})
@@ -364,6 +293,123 @@ func decode(ctx context.Context, pc *Context, table *catalog.Table, stored strin
 		invalid = errNoTree(err)
 	}
 	return n, invalid
+}
+
+func errNoColumn(num int16) error {
+	return sqlstate.New(sqlstate.DataCorrupted, "column %d, to which a stored expression refers, does not exist", num)
+}
+
+// nameNode inserts the present names into a node of a stored tree.
+func (pc *Context) nameNode(ctx context.Context, node any) (err error) {
+	switch n := node.(type) {
+	case *ast.TypeName:
+		if n.OID != 0 {
+			t := pc.Catalog.TypeByOID(types.OID(n.OID))
+			if t == nil {
+				return errNoObject(n.OID)
+			}
+			n.Name = ast.ObjectName{Schema: t.Schema, Name: t.Name}
+		}
+	case *ast.Collate:
+		if n.OID != 0 {
+			c := pc.Catalog.CollationByID(catalog.ID(n.OID))
+			if c == nil {
+				return errNoObject(n.OID)
+			}
+			n.Collation = ast.ObjectName{Schema: pc.Catalog.SchemaName(c.Schema), Name: c.Name}
+		}
+	case *ast.FuncCall:
+		if n.OID != 0 {
+			n.Name, err = pc.nameOfCalled(ctx, n)
+		}
+	case *ast.TableRef:
+		return pc.nameRelation(n)
+	case *ast.Field:
+		return pc.nameAttribute(&n.Name, n.Attribute)
+	case *ast.ColumnRef:
+		if len(n.Parts) > 0 {
+			return pc.nameAttribute(&n.Parts[len(n.Parts)-1], n.Attribute)
+		}
+	case *ast.InsertColumn:
+		for i, part := range n.Indirection {
+			err = cmp.Or(err, pc.nameAttribute(&n.Indirection[i].Field, part.Attribute))
+		}
+	case *ast.Insert, *ast.Update, *ast.Merge:
+		pc.nameTargetColumns(n)
+	case *ast.OnConflict:
+		pc.nameConstraint(n)
+	case *ast.Cast:
+		n.Builtin = n.Method == 0
+	case *ast.Unary:
+		return pc.nameOperator(&n.Op)
+	case *ast.Binary:
+		return pc.nameOperator(&n.Op)
+	case *ast.Quantified:
+		return pc.nameOperator(&n.Op)
+	}
+	return err
+}
+
+func (pc *Context) nameRelation(te *ast.TableRef) error {
+	switch s := te.Source; {
+	case s == nil:
+	case s.OID == 0:
+		te.Name = s.Label
+	default:
+		rel, ok := pc.Catalog.ByID(catalog.ID(s.OID)).(catalog.Relation)
+		if !ok {
+			return errNoObject(s.OID)
+		}
+		te.Name = ast.ObjectName{Schema: pc.Catalog.SchemaName(rel.Head().Schema), Name: rel.Head().Name}
+	}
+	return nil
+}
+
+// nameAttribute sets name to the present name of a field. It does nothing if a is nil.
+func (pc *Context) nameAttribute(name *string, a *ast.Attribute) error {
+	if a == nil {
+		return nil
+	}
+	t := pc.Catalog.TypeByOID(types.OID(a.Type))
+	if t == nil {
+		return errNoObject(a.Type)
+	}
+	for _, f := range t.Fields {
+		if f.Num == a.Num {
+			*name = f.Name
+			return nil
+		}
+	}
+	return errNoColumn(a.Num)
+}
+
+// nameTargetColumns replaces the labels of the columns that a statement writes by their present names.
+func (pc *Context) nameTargetColumns(stmt any) {
+	target, names := ast.TargetColumns(stmt)
+	if target == nil || target.Source == nil {
+		return
+	}
+	rel, ok := pc.Catalog.ByID(catalog.ID(target.Source.OID)).(catalog.Relation)
+	if !ok {
+		return
+	}
+	for _, name := range names {
+		num := catalog.AttNum(target.Source.Num(*name))
+		if i := slices.IndexFunc(rel.Cols(), func(c catalog.Column) bool { return c.Num == num }); i >= 0 && num != 0 {
+			*name = rel.Cols()[i].Name
+		}
+	}
+}
+
+func (pc *Context) nameConstraint(c *ast.OnConflict) {
+	if c.Index == 0 {
+		return
+	}
+	if t, ok := pc.Catalog.Owner(catalog.ID(c.Index)).(*catalog.Table); ok {
+		if index := t.IndexByOID(catalog.ID(c.Index)); index != nil {
+			c.Constraint = index.Name
+		}
+	}
 }
 
 // nameOperator sets the schema of an operator in a stored tree.
@@ -402,7 +448,7 @@ func StoredText(ctx context.Context, pc *Context, table *catalog.Table, stored s
 	}
 	var texts []string
 	for tree := range ast.Trees(stored) {
-		n, err := decode(ctx, pc, table, tree)
+		n, err := Decode(ctx, pc, table, tree)
 		if err != nil {
 			return "", err
 		}
@@ -424,6 +470,14 @@ func (pc *Context) format(ctx context.Context, tree ast.Node) (string, error) {
 		case *ast.FuncCall:
 			if n.Name.Schema == catalog.PgCatalogName {
 				n.Name.Schema = ""
+			}
+		case *ast.ColumnRef:
+			if n.Parts[0] == ast.OwnFunction {
+				n.Parts = n.Parts[1:]
+			}
+		case *ast.TableRef:
+			if name := n.ItemName(); name != n.Name.Name {
+				n.Alias.Name = name
 			}
 		case *ast.Const:
 			var c *expr.Const

@@ -44,6 +44,7 @@ type viewAbove struct {
 // viewColumn is a column of a view.
 type viewColumn struct {
 	name string
+	num  catalog.AttNum
 	// ord is the ordinal of the table column, or -1 if the view column cannot be written.
 	ord int
 	// readOnlyView is the view that makes the column read-only, and readOnlyColumn is the column's name in that view. why is the
@@ -91,9 +92,11 @@ func (b *binder) viewTarget(v *catalog.View, te *ast.TableRef, privileges uint32
 	below := t.columns()
 	from := &nsItem{}
 	for i, c := range below {
-		from.cols = append(from.cols, nsCol{name: c.name, id: ColID(i)})
+		from.cols = append(from.cols, nsCol{name: c.name, id: ColID(i), num: int16(c.num)})
 	}
-	if err := b.aliasColumns(from, core.From[0].(*ast.TableRef).Alias); err != nil {
+	ref := core.From[0].(*ast.TableRef)
+	from.cols = labelled(from.cols, ref.Source)
+	if err := b.aliasColumns(from, ref.Alias); err != nil {
 		return nil, err
 	}
 	t.cols = nil
@@ -113,7 +116,7 @@ func (b *binder) viewTarget(v *catalog.View, te *ast.TableRef, privileges uint32
 		if c.Default != nil {
 			col.byDefault = c.Default
 		}
-		if col.name = c.Name; col.ord >= 0 {
+		if col.name, col.num = c.Name, c.Num; col.ord >= 0 {
 			if n := &t.names.Columns[col.ord]; n.Hidden {
 				n.Name, n.Hidden = c.Name, false
 				if col.byDefault != nil {
@@ -191,9 +194,10 @@ func (b *binder) updatableEvents(rel catalog.Relation, triggers bool, cols []cat
 		from := &nsItem{}
 		for _, c := range below.Cols() {
 			if !c.Dropped && !c.Hidden {
-				from.cols = append(from.cols, nsCol{name: c.Name, id: ColID(c.Num)})
+				from.cols = append(from.cols, nsCol{name: c.Name, id: ColID(c.Num), num: int16(c.Num)})
 			}
 		}
+		from.cols = labelled(from.cols, te.Source)
 		if err := b.aliasColumns(from, te.Alias); err != nil {
 			return err
 		}
@@ -253,6 +257,7 @@ func (b *binder) updatable(q *ast.Select) (core *ast.SelectCore, why string, err
 			}
 			rel, err := b.cat.ResolveRelation(b.ctx, ObjectName(te.Name))
 			if t, isTable := rel.(*catalog.Table); err != nil || rel.DescKind() != catalog.KindSequence && !(isTable && t.Materialized()) {
+				core.Targets = withoutStars(core.Targets, te)
 				return core, "", err
 			}
 		}
@@ -306,7 +311,7 @@ func (t *writeTarget) columns() []viewColumn {
 	}
 	var out []viewColumn
 	for i, c := range t.table.Live {
-		out = append(out, viewColumn{name: c.Name, ord: i})
+		out = append(out, viewColumn{name: c.Name, num: c.Num, ord: i})
 	}
 	return out
 }
@@ -367,19 +372,11 @@ func (t *writeTarget) needs(privileges uint32) {
 	}
 }
 
-// called returns the name of the target in the statement: its alias, or else its name.
-func (t *writeTarget) called(te *ast.TableRef) string {
-	if te.Alias.Name != "" {
-		return te.Alias.Name
-	}
-	return t.names.Name
-}
-
-// item returns a FROM item for a row of the table, with the columns and names that the statement sees.
-func (t *writeTarget) item(b *binder, name string, cols []ColID, r *Relation) (*nsItem, error) {
+// item returns a FROM item for a row of the table, with the columns and names that the statement sees. te is the target.
+func (t *writeTarget) item(b *binder, te *ast.TableRef, cols []ColID, r *Relation) (*nsItem, error) {
 	it, err := b.through(t, cols, r, nil)
 	if err == nil {
-		it.name = name
+		b.nameItem(it, te)
 	}
 	return it, err
 }
@@ -392,10 +389,8 @@ func (b *binder) through(t *writeTarget, cols []ColID, r *Relation, visit func(v
 		v := &t.views[i]
 		ref := v.core.From[0].(*ast.TableRef)
 		from := *it
-		from.name, from.table, from.cols = ref.Name.Name, ref.Name.Name, slices.Clone(it.cols)
-		if ref.Alias.Name != "" {
-			from.name = ref.Alias.Name
-		}
+		from.table, from.cols = ref.Name.Name, slices.Clone(it.cols)
+		b.nameItem(&from, ref)
 		if err := b.aliasColumns(&from, ref.Alias); err != nil {
 			return nil, err
 		}
@@ -406,7 +401,7 @@ func (b *binder) through(t *writeTarget, cols []ColID, r *Relation, visit func(v
 		}
 		it = &nsItem{table: v.view.Name, schema: v.view.Schema, source: v.view, rel: r, view: true, relVisible: true, colsVisible: true}
 		for j, c := range v.view.Columns {
-			it.cols = append(it.cols, nsCol{name: c.Name, id: b.shownColumn(v, j, &from, it)})
+			it.cols = append(it.cols, nsCol{name: c.Name, id: b.shownColumn(v, j, &from, it), num: int16(c.Num)})
 		}
 	}
 	return it, nil
@@ -509,7 +504,7 @@ func (b *binder) shownRows(t *writeTarget, te *ast.TableRef, r *Relation, node N
 	if err != nil {
 		return nil, nil, err
 	}
-	it.name = t.called(te)
+	b.nameItem(it, te)
 	return it, node, nil
 }
 

@@ -549,9 +549,6 @@ func (a *alteration) addColumn(act *ast.AlterAction) error {
 	if err != nil {
 		return err
 	}
-	if err := x.fitLists(t, 0, act.Column.Name); err != nil {
-		return err
-	}
 	col, _, _ := t.ColumnByName(act.Column.Name)
 	num := col.Num
 	if nc.generated != nil || col.Default != nil || col.Type.HasConstraints() || col.Type.IsDomain() && col.Type.Domain.Default != "" {

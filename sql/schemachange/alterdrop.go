@@ -128,9 +128,6 @@ func (a *alteration) dropColumn(act *ast.AlterAction) error {
 			a.dropped = append(a.dropped, seq)
 		}
 	}
-	if err := x.fitLists(t, num, ""); err != nil {
-		return err
-	}
 	t.DropStatisticsOf(num)
 	t.Grants = slices.DeleteFunc(t.Grants, func(g catalog.Grant) bool { return g.Column == num })
 	// The dropped column keeps its position, so that existing rows can still be decoded.

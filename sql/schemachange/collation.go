@@ -280,9 +280,6 @@ func (x *statement) renameInSchema(d catalog.Descriptor, name, schema string, cl
 	if err := claim(to, name); err != nil {
 		return err
 	}
-	if err := x.analyzeTexts(usersOf(h.ID)); err != nil {
-		return err
-	}
 	d, err := x.lock(h.ID)
 	if err != nil {
 		return err

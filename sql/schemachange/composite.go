@@ -184,10 +184,7 @@ func (x *statement) attributeTypeChange(t *catalog.Type, act *ast.AlterAction) e
 	if where := x.storedRow(types.OID(t.ID)); where != "" {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type %q because column \"%s\" uses it", t.Name, where)
 	}
-	users, err := x.attributeUsers(t, c)
-	if err != nil {
-		return err
-	}
+	users := x.attributeUsers(t, c)
 	for _, u := range users {
 		if u.kind == wholeObject {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a view or rule").
@@ -317,9 +314,6 @@ func (x *statement) renameAttribute(stmt *ast.Rename) error {
 	}
 	tables, err := x.typedTables(t, stmt.Cascade)
 	if err != nil {
-		return err
-	}
-	if err := x.followAttribute(t, c.Name, stmt.New); err != nil {
 		return err
 	}
 	c.Name = stmt.New

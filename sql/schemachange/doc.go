@@ -54,6 +54,5 @@
 // A statement that rewrites a table blocks all other users of it. So does every statement in a transaction block that changes a
 // table. A cycle of such waits is a deadlock, which the transactions' deadlock detector ends.
 //
-// A view stores its query with the names of relations and columns. The query is updated when one of them is renamed (follow.go).
-// The rename is refused if the query is no longer valid with the new name.
+// Stored expressions and queries identify objects by number, so a rename changes only the renamed object (stored.go).
 package schemachange

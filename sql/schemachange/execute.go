@@ -36,6 +36,8 @@ type statement struct {
 	// watched means that event triggers fire for the statement. They belong to the session's transaction, so the statement must not
 	// commit parts of its work separately.
 	watched bool
+	// upgraded means that the statement has converted outdated definitions in the session's transaction.
+	upgraded bool
 	// authorized means that the privileges on the named objects have been checked.
 	authorized bool
 }
@@ -55,6 +57,11 @@ func (e *Executor) Execute(ctx context.Context, s Session, stmt ast.Statement) e
 			return err
 		}
 	}
+	if changesNames(stmt) {
+		if err := x.upgradeAll(); err != nil {
+			return err
+		}
+	}
 	before := changes(x.coll)
 	if err := x.execute(stmt); err != nil {
 		return err
@@ -69,7 +76,7 @@ func (e *Executor) Execute(ctx context.Context, s Session, stmt ast.Statement) e
 }
 
 // alone reports whether the statement may commit parts of its work separately.
-func (x *statement) alone() bool { return !x.watched && x.s.Alone() }
+func (x *statement) alone() bool { return !x.watched && !x.upgraded && x.s.Alone() }
 
 func (x *statement) execute(stmt ast.Statement) error {
 	switch stmt := stmt.(type) {

@@ -92,9 +92,6 @@ func (x *statement) moveExtension(stmt *ast.AlterSchema) error {
 		return err
 	}
 	e := d.(*catalog.Extension)
-	if err := x.analyzeTexts(usersOf(e.ID)); err != nil {
-		return err
-	}
 	e.Schema = to.ID
 	return x.coll.Put(x.ctx, e)
 }

@@ -347,7 +347,8 @@ func (x *statement) functionBody(f *catalog.Function, stmt *ast.CreateFunction) 
 		if polymorphic {
 			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "SQL function with unquoted function body cannot have polymorphic arguments")
 		}
-		f.SearchPath = slices.Clone(x.coll.Path.Schemas)
+		f.SearchPath = x.coll.Path.Schemas
+		defer func() { f.SearchPath = nil }() // the stored body has no names to resolve
 	}
 	in := plan.RoutineContext(&pc, f, args)
 	in.QualifyTypes, in.ImplicitCasts = f.Standard != 0, true
@@ -375,9 +376,7 @@ func (x *statement) functionBody(f *catalog.Function, stmt *ast.CreateFunction) 
 		}
 		last = l
 		texts = append(texts, text)
-		for _, d := range deps {
-			f.DependsOn = dependOn(f.DependsOn, d.ID, d.Columns...)
-		}
+		f.DependsOn = withDependencies(f.DependsOn, deps)
 	}
 	if f.Standard != 0 {
 		f.Body = ast.JoinTrees(texts)

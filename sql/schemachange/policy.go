@@ -125,7 +125,7 @@ func (x *statement) policyCondition(t *catalog.Table, e ast.Expr) (*catalog.Expr
 	pc := *x.s.PlanContext()
 	pc.Privileges, pc.ParamTypes = nil, nil // defining a condition requires no privileges on the objects in it
 	pc.Policy, pc.QualifyTypes = true, true
-	l, text, deps, err := x.bindKept(&pc, x.rowsWhere(t, e))
+	l, text, deps, err := x.bindKept(&pc, plan.RowsWhere(&pc, t, e))
 	if err != nil {
 		return nil, err
 	}
@@ -135,24 +135,8 @@ func (x *statement) policyCondition(t *catalog.Table, e ast.Expr) (*catalog.Expr
 	if slices.ContainsFunc(l.Meta.Columns, func(c plan.Column) bool { return c.Rel == l.Meta.Relations[0] && c.Ord < 0 }) {
 		return nil, sqlstate.Unsupported("a policy with system columns") // new rows have no system columns
 	}
-	q, err := plan.Query(x.ctx, &pc, text)
-	if err != nil {
-		return nil, err
-	}
-	k := &catalog.Expr{SQL: ast.Encode(conditionOf(q)), DependsOn: deps}
-	_, err = x.bindAgain(keptText{text: &k.SQL, row: t})
-	return k, err
+	return &catalog.Expr{SQL: text, DependsOn: deps}, nil
 }
-
-// rowsWhere returns the query for the rows of a table that satisfy a condition. The conditions of policies are bound in this
-// query, because they may contain the same expressions as WHERE.
-func (x *statement) rowsWhere(t *catalog.Table, cond ast.Expr) *ast.Select {
-	from := &ast.TableRef{Pos: ast.NoPos, Name: ast.ObjectName{Pos: ast.NoPos, Schema: x.coll.SchemaName(t.Schema), Name: t.Name}}
-	return &ast.Select{Pos: ast.NoPos, Body: &ast.SelectCore{Pos: ast.NoPos, From: []ast.TableExpr{from}, Where: cond}}
-}
-
-// conditionOf returns the condition of a query that rowsWhere has returned.
-func conditionOf(st ast.Statement) ast.Expr { return st.(*ast.Select).Body.(*ast.SelectCore).Where }
 
 // changePolicy calls change for a policy that a statement names.
 func (x *statement) changePolicy(table ast.ObjectName, name string, change func(*catalog.Table, *catalog.Policy) error) error {

@@ -143,7 +143,7 @@ func (x *statement) reindexMany(stmt *ast.Reindex, how reindexing) error {
 		}
 	}
 	if stmt.Kind == "SYSTEM" {
-		return x.replaceTexts() // system catalogs are computed and have no indexes
+		return x.upgradeEach() // system catalogs are computed and have no indexes
 	}
 	var tables []catalog.ID
 	for d := range x.coll.All {

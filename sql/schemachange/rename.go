@@ -8,7 +8,6 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 func (x *statement) rename(stmt *ast.Rename) error {
@@ -129,9 +128,6 @@ func (x *statement) rename(stmt *ast.Rename) error {
 		return x.renameRole(stmt)
 	case ast.ObjectFunction, ast.ObjectProcedure, ast.ObjectRoutine, ast.ObjectAggregate:
 		return x.changeFunction(stmt.Kind, stmt.Object, ast.FuncArgs{Given: stmt.HasArgs, Args: stmt.Args}, func(f *catalog.Function) error {
-			if err := x.analyzeTexts(usersOf(f.ID)); err != nil {
-				return err
-			}
 			f.Name = stmt.New
 			return nil
 		})
@@ -149,9 +145,6 @@ func (x *statement) rename(stmt *ast.Rename) error {
 			return err
 		}
 		if _, err := x.claimName(d.Schema, stmt.New, false); err != nil {
-			return err
-		}
-		if err := x.analyzeTexts(usersOf(d.ID)); err != nil {
 			return err
 		}
 		return x.setName(d.ID, stmt.New)
@@ -184,27 +177,12 @@ func (x *statement) renameRelation(rel catalog.Relation, stmt *ast.Rename) error
 	if _, err := x.claimName(h.Schema, stmt.New, false); err != nil {
 		return err
 	}
-	if err := x.analyzeTexts(usersOf(h.ID)); err != nil {
-		return err
-	}
-	check, err := x.follow("renaming "+x.describe(rel), newNames{relation: func(r catalog.Relation) (string, string, bool) {
-		return x.coll.SchemaName(h.Schema), stmt.New, r.Head().ID == h.ID
-	}}, h.ID)
-	if err != nil {
-		return err
-	}
 	d, err := x.mutable(h.ID)
 	if err != nil {
 		return err
 	}
-	if err := x.analyzeTextsOf(d); err != nil {
-		return err
-	}
 	d.Head().Name = stmt.New
-	if err := x.coll.Put(x.ctx, d); err != nil {
-		return err
-	}
-	return check()
+	return x.coll.Put(x.ctx, d)
 }
 
 func (x *statement) renameIndex(old *catalog.Table, oid catalog.ID, name string) error {
@@ -315,27 +293,8 @@ func (x *statement) renameColumn(rel catalog.Relation, from, to string) error {
 	if _, table := d.(*catalog.Table); table && catalog.SystemColumn(to) != nil {
 		return sqlstate.New(sqlstate.DuplicateColumn, "column name %q conflicts with a system column name", to)
 	}
-	num := cols[at].Num
-	check, err := x.follow("renaming column \""+from+"\" of "+x.describe(rel), newNames{table: h.ID, column: num, from: from, to: to}, h.ID)
-	if err != nil {
-		return err
-	}
-	if d, err = x.mutable(h.ID); err != nil { // read it again, because follow has changed it if a policy uses the column
-		return err
-	}
-	if err := x.analyzeTextsOf(d); err != nil {
-		return err
-	}
-	d.(catalog.Relation).Cols()[at].Name = to
-	for _, k := range keptBy(d) {
-		if k.rule != nil || k.trigger != nil {
-			renameInRows(k.text, from, to)
-		}
-	}
-	if err := x.coll.Put(x.ctx, d); err != nil {
-		return err
-	}
-	return check()
+	cols[at].Name = to
+	return x.coll.Put(x.ctx, d)
 }
 
 func (x *statement) renameSchema(stmt *ast.Rename) error {
@@ -368,17 +327,6 @@ func (x *statement) renameSchema(stmt *ast.Rename) error {
 			members = append(members, d.Head().ID)
 		}
 	}
-	names := newNames{oldSchema: sc.Name, schema: stmt.New, relation: func(r catalog.Relation) (string, string, bool) {
-		return stmt.New, r.Head().Name, r.Head().Schema == sc.ID
-	}}
-	prefix := types.QuoteIdent(sc.Name) + "."
-	if err := x.analyzeTexts(func(text string, _ []catalog.Dependency) bool { return strings.Contains(text, prefix) }); err != nil {
-		return err
-	}
-	check, err := x.follow("renaming "+x.describe(sc), names, members...)
-	if err != nil {
-		return err
-	}
 	if err := x.setName(sc.ID, stmt.New); err != nil {
 		return err
 	}
@@ -393,7 +341,7 @@ func (x *statement) renameSchema(stmt *ast.Rename) error {
 			}
 		}
 	}
-	return check()
+	return nil
 }
 
 // setSchema executes ALTER ... SET SCHEMA.
@@ -429,9 +377,6 @@ func (x *statement) setSchema(stmt *ast.AlterSchema) error {
 	if isRoutine(stmt.Kind) {
 		return x.changeFunction(stmt.Kind, stmt.Object, ast.FuncArgs{Given: stmt.HasArgs, Args: stmt.Args}, func(f *catalog.Function) error {
 			if err := x.mayMove(f.Schema, to); err != nil {
-				return err
-			}
-			if err := x.analyzeTexts(usersOf(f.ID)); err != nil {
 				return err
 			}
 			f.Schema = to.ID
@@ -475,21 +420,7 @@ func (x *statement) setSchema(stmt *ast.AlterSchema) error {
 	if target.Head().Schema == to.ID {
 		return nil
 	}
-	check := func() error { return nil }
-	if d, ok := target.(*catalog.Type); ok {
-		err = x.analyzeTexts(usersOf(d.ID))
-	} else {
-		check, err = x.follow("moving "+x.describe(target), newNames{relation: func(r catalog.Relation) (string, string, bool) {
-			return to.Name, r.Head().Name, r.Head().ID == target.Head().ID
-		}}, target.Head().ID)
-	}
-	if err != nil {
-		return err
-	}
 	move := func(id catalog.ID) error {
-		if err := x.analyzeTexts(usersOf(id)); err != nil {
-			return err
-		}
 		d, err := x.mutable(id)
 		if err != nil {
 			return err
@@ -530,5 +461,5 @@ func (x *statement) setSchema(stmt *ast.AlterSchema) error {
 			return err
 		}
 	}
-	return check()
+	return nil
 }

@@ -30,14 +30,14 @@ func (x *statement) createRule(stmt *ast.CreateRule) error {
 	}
 	r := catalog.Rule{Name: stmt.Name, Event: triggerEvents[stmt.Event], Instead: stmt.Instead}
 	if stmt.When != nil {
-		l, cond, deps, err := x.bindRule(rel, &r, ruleCondition(stmt.When), true)
+		l, cond, deps, err := x.bindRule(x.s.PlanContext(), rel, r.Event, stmt.When, true)
 		if err != nil {
 			return err
 		}
 		if got := l.Result[0].T; got.OID != types.OIDBool && got.OID != types.OIDUnknown {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "argument of WHERE must be type boolean, not type %s", got.Plain()).At(int(stmt.When.Position()))
 		}
-		r.When = &catalog.Expr{SQL: ast.Encode(cond.(*ast.Select).Body.(*ast.SelectCore).Targets[0].Expr), DependsOn: deps}
+		r.When = &catalog.Expr{SQL: cond, DependsOn: deps}
 	}
 	returns := false
 	for _, action := range stmt.Actions {
@@ -60,7 +60,7 @@ func (x *statement) createRule(stmt *ast.CreateRule) error {
 		default:
 			return sqlstate.Unsupported("%s as the command of a rule", action.Tag())
 		}
-		l, command, deps, err := x.bindRule(rel, &r, action, false)
+		l, command, deps, err := x.bindRule(x.s.PlanContext(), rel, r.Event, action, false)
 		if err != nil {
 			return err
 		}
@@ -73,10 +73,8 @@ func (x *statement) createRule(stmt *ast.CreateRule) error {
 				return err
 			}
 		}
-		r.Actions = append(r.Actions, ast.Encode(command))
-		for _, d := range deps {
-			r.DependsOn = dependOn(r.DependsOn, d.ID, d.Columns...)
-		}
+		r.Actions = append(r.Actions, command)
+		r.DependsOn = withDependencies(r.DependsOn, deps)
 	}
 	return x.changeWritten(old.ID, func(t *catalog.Table) (err error) {
 		if there := t.RuleByName(r.Name); there != nil {
@@ -122,57 +120,32 @@ func mayReturn(t *catalog.Table, r *catalog.Rule, list []plan.ResultColumn) erro
 	return nil
 }
 
-// ruleCondition returns the query in which the condition of a rule is bound.
-func ruleCondition(cond ast.Expr) *ast.Select {
-	return &ast.Select{Pos: ast.NoPos, Body: &ast.SelectCore{Pos: ast.NoPos, Targets: []*ast.Target{{Pos: cond.Position(), Expr: cond}}}}
-}
-
 func duplicateRule(t *catalog.Table, name string) error {
 	return sqlstate.New(sqlstate.DuplicateObject, "rule %q for relation %q already exists", name, t.Name)
 }
 
-// bindRule binds a part of a rule. It returns the part as it is stored: names are qualified with their schemas and stars are
-// expanded, so that later changes do not alter the meaning of the rule.
-func (x *statement) bindRule(rel catalog.Relation, r *catalog.Rule, part ast.Statement, condition bool) (*plan.Logical, ast.Statement, []catalog.Dependency, error) {
-	if err := rowsOfRule(r.Event, part); err != nil {
-		return nil, nil, nil, err
+// bindRule is like bindKept for a command of a rule, or for its condition, which is an expression. If unqualified is set, the
+// columns of old and new need no prefix.
+func (x *statement) bindRule(pc *plan.Context, rel catalog.Relation, event catalog.TriggerType, part ast.Node, unqualified bool) (*plan.Logical, string, []catalog.Dependency, error) {
+	if err := rowsOfRule(event, part); err != nil {
+		return nil, "", nil, err
 	}
 	part = ast.Clone(part)
-	pc := *x.s.PlanContext()
-	pc.ParamTypes, pc.Policies, pc.QualifyTypes, pc.Notes = nil, nil, true, plan.NewNotes()
-	var l *plan.Logical
-	var deps []catalog.Dependency
-	for _, st := range plan.WithRuleRows(&pc, part, rel, r.Event, condition) {
-		var err error
-		var more []catalog.Dependency
-		if l, more, err = x.bindUses(&pc, st); err != nil {
-			return nil, nil, nil, err
-		}
-		if len(l.Params) > 0 {
-			return nil, nil, nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $1")
-		}
-		for _, d := range more {
-			deps = dependOn(deps, d.ID, d.Columns...)
-		}
+	command, ok := part.(ast.Statement)
+	if !ok {
+		command = &ast.Select{Pos: ast.NoPos, Body: &ast.SelectCore{Pos: ast.NoPos, Targets: []*ast.Target{{Pos: part.Position(), Expr: part.(ast.Expr)}}}}
 	}
-	writeOut(part, pc.Notes)
-	cols := rel.Cols()
-	ast.EachNode(part, func(n any) {
-		if ref, ok := n.(*ast.ColumnRef); ok && len(ref.Parts) == 2 && (ref.Parts[0] == "old" || ref.Parts[0] == "new") {
-			if i := slices.IndexFunc(cols, func(c catalog.Column) bool { return c.Name == ref.Parts[1] && !c.Dropped }); i >= 0 {
-				deps = dependOn(deps, rel.Head().ID, cols[i].Num)
-			}
-		}
-	})
-	if err := plan.WriteCasts(pc.Notes, part); err != nil {
-		return nil, nil, nil, err
+	in := *pc
+	in.ParamTypes, in.Policies = nil, nil
+	l, stored, deps, err := x.bindParts(&in, part, plan.WithRuleRows(&in, command, rel, event, unqualified)...)
+	if err == nil && len(l.Params) > 0 {
+		err = sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $1")
 	}
-	plan.Resolve(&pc, part)
-	return l, part, deps, nil
+	return l, stored, deps, err
 }
 
 // rowsOfRule returns an error if a rule ON INSERT uses old, or a rule ON DELETE uses new.
-func rowsOfRule(event catalog.TriggerType, part ast.Statement) (err error) {
+func rowsOfRule(event catalog.TriggerType, part ast.Node) (err error) {
 	row, command := "", ""
 	switch event {
 	case catalog.TriggerInsert:
@@ -193,20 +166,6 @@ func rowsOfRule(event catalog.TriggerType, part ast.Statement) (err error) {
 		}
 	})
 	return err
-}
-
-// renameInRows renames a column of the rows old and new in a stored tree.
-func renameInRows(stored *string, from, to string) {
-	tree, err := ast.Decode(*stored)
-	if err != nil {
-		return // binding the tree later returns the error
-	}
-	ast.EachNode(tree, func(n any) {
-		if ref, ok := n.(*ast.ColumnRef); ok && len(ref.Parts) == 2 && (ref.Parts[0] == "old" || ref.Parts[0] == "new") && ref.Parts[1] == from {
-			ref.Parts[1] = to
-		}
-	})
-	*stored = ast.Encode(tree)
 }
 
 // changeRule calls change for a rule that a statement names.

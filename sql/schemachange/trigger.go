@@ -247,14 +247,18 @@ func (x *statement) triggerFunction(name ast.ObjectName) (catalog.ID, error) {
 	return 0, sqlstate.New(sqlstate.UndefinedFunction, "function %s() does not exist", nameText(name))
 }
 
+// bindTrigger is like bindKept for the query that computes the condition of a trigger on t. The dependencies do not include t.
+func (x *statement) bindTrigger(pc *plan.Context, t *catalog.Table, query ast.Statement) (*plan.Logical, string, []catalog.Dependency, error) {
+	in, row := *pc, catalog.RowType(t)
+	in.Privileges, in.Routine, in.ParamTypes = nil, plan.TriggerScope(), []*types.T{row, row}
+	l, stored, deps, err := x.bindKept(&in, query)
+	return l, stored, slices.DeleteFunc(deps, func(d catalog.Dependency) bool { return d.ID == t.ID }), err
+}
+
 // triggerCondition binds a WHEN condition over the records old and new, and returns its stored form.
 func (x *statement) triggerCondition(t *catalog.Table, when catalog.TriggerType, cond ast.Expr) (*catalog.Expr, error) {
-	pc := *x.s.PlanContext()
-	pc.Privileges, pc.QualifyTypes = nil, true
-	row := catalog.RowType(t)
-	pc.Routine, pc.ParamTypes = plan.TriggerScope(), []*types.T{row, row}
 	st := &ast.Select{Pos: ast.NoPos, Body: &ast.SelectCore{Pos: ast.NoPos, Targets: []*ast.Target{{Pos: ast.NoPos, Expr: cond}}}}
-	l, text, deps, err := x.bindKept(&pc, st)
+	l, text, deps, err := x.bindTrigger(x.s.PlanContext(), t, st)
 	if err != nil {
 		return nil, err
 	}

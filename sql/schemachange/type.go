@@ -132,10 +132,6 @@ func (x *statement) alterEnum(stmt *ast.AlterEnum) error {
 		if find(stmt.New) >= 0 {
 			return sqlstate.New(sqlstate.DuplicateObject, "enum label %q already exists", stmt.New)
 		}
-		label := ast.QuoteString(stmt.Old)
-		if err := x.analyzeTexts(func(text string, _ []catalog.Dependency) bool { return strings.Contains(text, label) }); err != nil {
-			return err
-		}
 		t.Labels[i].Name = stmt.New
 		return x.coll.Put(x.ctx, t)
 	}

@@ -103,7 +103,7 @@ func (x *statement) createView(stmt *ast.CreateView) error {
 	if err := x.usableColumns(q.cols); err != nil {
 		return err
 	}
-	v := &catalog.View{Columns: q.cols, Query: q.text, SearchPath: slices.Clone(x.coll.Path.Schemas), Options: params(stmt.With), DependsOn: q.deps}
+	v := &catalog.View{Columns: q.cols, Query: q.text, Options: params(stmt.With), DependsOn: q.deps}
 	if stmt.Check != "" {
 		v.Options = append(v.Options, catalog.Param{Name: "check_option", Value: stmt.Check})
 	}
@@ -281,7 +281,7 @@ func (x *statement) createTableAs(stmt *ast.CreateTableAs) error {
 		return err
 	}
 	if stmt.Materialized {
-		t.Query, t.QueryPath, t.QueryDeps = bound.text, slices.Clone(x.coll.Path.Schemas), bound.deps
+		t.Query, t.QueryDeps = bound.text, bound.deps
 		t.Populated = !stmt.NoData
 		if err := x.coll.Put(x.ctx, t); err != nil || stmt.NoData {
 			return err

@@ -3,6 +3,7 @@ package sysfunc
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/ast"
@@ -108,10 +109,14 @@ func (d Definitions) body(ctx context.Context, coll *catalog.Collection, u *cata
 		return u.Body
 	}
 	var b strings.Builder
-	for _, st := range statements {
+	stored := slices.Collect(ast.Trees(u.Body))
+	for i, st := range statements {
 		text, err := p.Body(ctx, u, st)
 		if err != nil {
-			text = " " + d.stored(ctx, coll, ast.Encode(st))
+			text = " " + ast.Format(st)
+			if ast.IsTree(u.Body) {
+				text = " " + d.stored(ctx, coll, stored[i])
+			}
 		}
 		if u.Standard == 'r' {
 			return text

@@ -161,3 +161,13 @@ create database other;
 begin;
 insert into log values (77, 'prepared');
 prepare transaction 'pending';
+
+-- Queries whose meaning depends on the names and positions of columns (since release 0.2.0)
+create type public.span as (low int, high int);
+create table public.lefts (id int, spare int, x int, s public.span check ((s).low < (s).high));
+create table public.rights (id int, y int);
+insert into public.lefts values (1, 0, 10, (1, 2)), (2, 0, 20, (3, 4));
+insert into public.rights values (1, 100), (3, 300);
+create view public.both_sides as select id, x, y, (s).high from public.lefts full join public.rights using (id);
+create view public.renamed_sides as select one, three from public.lefts l(one, two, three);
+create rule copy_right as on insert to public.rights do also insert into public.lefts values (new.id, 0, new.y);
