@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -87,8 +86,8 @@ func pgpFunctions() []*expr.Function {
 		})
 	}
 	headers := setRecords("pgp_armor_headers", []types.Field{{Name: "key", Type: text}, {Name: "value", Type: text}}, args(text),
-		func(_ *ctx, _ *expr.Call, a []datum) (expr.SetIter, error) {
-			m, err := readArmor(a[0].Str(), false)
+		func(c *ctx, _ *expr.Call, a []datum) (expr.SetIter, error) {
+			m, err := readArmor(c.Settings.Meter, a[0].Str(), false)
 			if err != nil {
 				return nil, err
 			}
@@ -103,8 +102,8 @@ func pgpFunctions() []*expr.Function {
 		})
 	return append(fs, headers,
 		fn1("pgp_key_id", text, bytea, pgpKeyID),
-		fn1("dearmor", bytea, text, func(_ *ctx, a datum) (datum, error) {
-			m, err := readArmor(a.Str(), true)
+		fn1("dearmor", bytea, text, func(c *ctx, a datum) (datum, error) {
+			m, err := readArmor(c.Settings.Meter, a.Str(), true)
 			if err != nil {
 				return null, err
 			}
@@ -399,39 +398,45 @@ type armorMessage struct {
 	headers [][2]string
 }
 
-var (
-	// armorFrame matches the first armored message in a text.
-	armorFrame = regexp.MustCompile(`(?s)(?:^|\n)-----BEGIN [^\n-]*-----[ \t]*\r?\n(.*?\n)-----END [^\n-]*-----`)
-	// armorParts matches the headers, the data and the checksum of an armored message.
-	armorParts = regexp.MustCompile(`(?ms)\A((?:[^\n]*\S[^\n]*\n)*)[ \t\r]*\n(.*?)(?:^|\n)[ \t]*=([0-9A-Za-z+/]{4})\s*\z`)
-	armorSpace = regexp.MustCompile(`\s+`)
-)
-
 // readArmor decodes the first message in a text. If whole is false, it reads only the headers.
-func readArmor(s string, whole bool) (armorMessage, error) {
-	var m armorMessage
+func readArmor(meter *types.Meter, s string, whole bool) (m armorMessage, err error) {
+	const outside, inHeaders, inData = 0, 1, 2
 	corrupt := errPGP("Corrupt ascii-armor")
-	frame := armorFrame.FindStringSubmatch(s)
-	if frame == nil {
-		return m, corrupt
-	}
-	parts := armorParts.FindStringSubmatch(frame[1])
-	if parts == nil {
-		return m, corrupt
-	}
-	for line := range strings.Lines(parts[1]) {
-		key, value, ok := strings.Cut(strings.TrimRight(line, "\r\n"), ": ")
-		if !ok {
-			return m, corrupt
+	var data []byte
+	state, sum := outside, ""
+	for line := range strings.Lines(s) {
+		if err := meter.Step(len(line)); err != nil {
+			return m, err
 		}
-		m.headers = append(m.headers, [2]string{key, value})
+		text := strings.TrimSpace(line)
+		switch {
+		case state == outside:
+			if strings.HasPrefix(line, "-----BEGIN ") && strings.HasSuffix(text, "-----") {
+				state = inHeaders
+			}
+		case state == inHeaders && text == "":
+			state = inData
+		case state == inHeaders:
+			key, value, ok := strings.Cut(strings.TrimRight(line, "\r\n"), ": ")
+			if !ok {
+				return m, corrupt
+			}
+			m.headers = append(m.headers, [2]string{key, value})
+		case strings.HasPrefix(line, "-----END "):
+			if !whole {
+				return m, nil
+			}
+			if m.body, err = base64.StdEncoding.AppendDecode(nil, data); err != nil || "="+armorSum(m.body) != sum {
+				return m, corrupt
+			}
+			return m, nil
+		case len(text) == len("=CRC4") && text[0] == '=':
+			sum = text
+		default:
+			for word := range strings.FieldsSeq(text) {
+				data = append(data, word...)
+			}
+		}
 	}
-	if !whole {
-		return m, nil
-	}
-	var err error
-	if m.body, err = base64.StdEncoding.DecodeString(armorSpace.ReplaceAllString(parts[2], "")); err != nil || armorSum(m.body) != parts[3] {
-		return m, corrupt
-	}
-	return m, nil
+	return m, corrupt
 }
