@@ -90,7 +90,9 @@ func (s *Session) rewriteTextSearch(ec *expr.EvalContext, args []types.Datum) (t
 		if len(columns) != 2 || !isQuery(columns[0]) || !isQuery(columns[1]) {
 			return sqlstate.New(sqlstate.InvalidParameterValue, "ts_rewrite query must return two tsquery columns")
 		}
-		r = textsearch.NewRewriter(q)
+		if r, err = textsearch.NewRewriter(q, ec); err != nil {
+			return err
+		}
 		for {
 			row, err := next()
 			if row == nil || err != nil {
@@ -107,7 +109,7 @@ func (s *Session) rewriteTextSearch(ec *expr.EvalContext, args []types.Datum) (t
 			if err != nil {
 				return err
 			}
-			if err := r.Replace(target, substitute, ec.Step); err != nil {
+			if err := r.Replace(target, substitute); err != nil {
 				return err
 			}
 			r.Continue()

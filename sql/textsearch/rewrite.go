@@ -3,11 +3,27 @@ package textsearch
 import (
 	"cmp"
 	"slices"
+
+	"github.com/spanlite/spanlite/sql/stackdepth"
 )
 
 // Rewriter replaces parts of a query by others. It is a tree in which And and Or have any number of arguments in a fixed order, so that
 // 'a & b' is also found in 'b & c & a'.
-type Rewriter struct{ root *part }
+type Rewriter struct {
+	root   *part
+	limits Limits
+	// bytes is an upper bound for the memory of the tree and of the query that it becomes.
+	bytes int64
+}
+
+// Limits bounds the time and the memory of a computation. Room returns an error unless n bytes are available.
+type Limits interface {
+	Step(n int) error
+	Room(n int64) error
+}
+
+// partBytes is the memory of a part and of its node in the result, without the word.
+const partBytes = 160
 
 type part struct {
 	*Query // without its arguments
@@ -21,11 +37,13 @@ type part struct {
 }
 
 // NewRewriter returns a Rewriter for a query.
-func NewRewriter(q *Query) *Rewriter {
-	if q == nil {
-		return &Rewriter{}
+func NewRewriter(q *Query, limits Limits) (*Rewriter, error) {
+	r := &Rewriter{limits: limits}
+	var err error
+	if r.root, err = r.insert(q); r.root != nil {
+		r.root.normal()
 	}
-	return &Rewriter{newPart(q).normal()}
+	return r, err
 }
 
 // Query returns the query with all replacements.
@@ -133,41 +151,59 @@ func (p *part) query() *Query {
 }
 
 // Replace replaces target by substitute. If substitute is nil, it removes target. Call Continue before the next replacement.
-func (r *Rewriter) Replace(target, substitute *Query, step Step) error {
+func (r *Rewriter) Replace(target, substitute *Query) error {
 	if r.root == nil || target == nil {
 		return nil
 	}
 	var err error
-	r.root, err = r.root.replace(newPart(target).normal(), substitute, step)
+	r.root, err = r.replace(r.root, newPart(target).normal(), substitute)
 	return err
 }
 
 // Continue makes the results of earlier replacements part of the query.
 func (r *Rewriter) Continue() {
 	if r.root != nil {
-		r.root.normal()
+		r.bytes = r.root.normal().bytes()
 	}
 }
 
-func substitutePart(q *Query) *part {
+func (p *part) bytes() int64 {
+	n := partBytes + int64(len(p.Word))
+	for _, a := range p.args {
+		n += a.bytes()
+	}
+	return n
+}
+
+// insert returns a new part for a query, or nil for an empty query. It accounts for the memory.
+func (r *Rewriter) insert(q *Query) (*part, error) {
 	if q == nil {
-		return nil
+		return nil, nil
+	}
+	nodes := 0
+	for n := range q.Nodes() {
+		nodes++
+		r.bytes += partBytes + int64(len(n.Word))
+	}
+	if err := cmp.Or(r.limits.Step(nodes), r.limits.Room(r.bytes)); err != nil {
+		return nil, err
 	}
 	p := newPart(q)
 	p.done = true
-	return p
+	return p, nil
 }
 
-func (p *part) replace(target *part, substitute *Query, step Step) (*part, error) {
-	if err := step(1 + len(p.args)); err != nil {
+func (r *Rewriter) replace(p, target *part, substitute *Query) (*part, error) {
+	if err := cmp.Or(r.limits.Step(1+len(p.args)), stackdepth.Check()); err != nil {
 		return nil, err
 	}
-	if p = p.match(target, substitute); p == nil || p.done || p.Op == Operand {
-		return p, nil
+	p, err := r.match(p, target, substitute)
+	if p == nil || p.done || p.Op == Operand {
+		return p, err
 	}
 	args := p.args[:0]
 	for _, a := range p.args {
-		a, err := a.replace(target, substitute, step)
+		a, err := r.replace(a, target, substitute)
 		if err != nil {
 			return nil, err
 		}
@@ -186,15 +222,15 @@ func (p *part) replace(target *part, substitute *Query, step Step) (*part, error
 }
 
 // match replaces p itself, or some of its arguments if target has fewer.
-func (p *part) match(target *part, substitute *Query) *part {
+func (r *Rewriter) match(p, target *part, substitute *Query) (*part, error) {
 	if p.signature&target.signature != target.signature || p.Op != target.Op || p.done {
-		return p
+		return p, nil
 	}
 	if len(p.args) == len(target.args) {
 		if p.signature == target.signature && compareParts(p, target) == 0 {
-			return substitutePart(substitute)
+			return r.insert(substitute)
 		}
-		return p
+		return p, nil
 	}
 	var rest []*part
 	wanted := target.args
@@ -206,12 +242,16 @@ func (p *part) match(target *part, substitute *Query) *part {
 		}
 	}
 	if len(wanted) > 0 {
-		return p
+		return p, nil
 	}
-	if s := substitutePart(substitute); s != nil {
+	s, err := r.insert(substitute)
+	if err != nil {
+		return nil, err
+	}
+	if s != nil {
 		rest = append(rest, s)
 	}
 	p.args = rest
 	p.sortAll()
-	return p
+	return p, nil
 }

@@ -1,6 +1,7 @@
 package textsearch
 
 import (
+	"errors"
 	"strings"
 	"testing"
 )
@@ -222,12 +223,40 @@ func TestRewrite(t *testing.T) {
 		target, _ := ParseQuery(test.target)
 		substitute, _ := ParseQuery(test.substitute)
 		want, _ := ParseQuery(test.want)
-		r := NewRewriter(q)
-		if err := r.Replace(target, substitute, func(int) error { return nil }); err != nil {
+		r, _ := NewRewriter(q, room(1<<30))
+		if err := r.Replace(target, substitute); err != nil {
 			t.Fatal(err)
 		}
 		if got := r.Query().String(); got != want.String() {
 			t.Errorf("%.20s: got %.40s, want %.40s", test.query, got, want)
 		}
+	}
+}
+
+// room limits the memory to a number of bytes.
+type room int64
+
+var errNoRoom = errors.New("no room")
+
+func (room) Step(int) error { return nil }
+
+func (r room) Room(n int64) error {
+	if n > int64(r) {
+		return errNoRoom
+	}
+	return nil
+}
+
+// TestRewriteMemory doubles a query with each replacement, until the memory is exhausted.
+func TestRewriteMemory(t *testing.T) {
+	a, _ := ParseQuery("a")
+	twice, _ := ParseQuery("a <-> a")
+	r, err := NewRewriter(a, room(1<<20))
+	for i := 0; i < 20 && err == nil; i++ {
+		err = r.Replace(a, twice)
+		r.Continue()
+	}
+	if !errors.Is(err, errNoRoom) {
+		t.Errorf("got %v, want %v", err, errNoRoom)
 	}
 }

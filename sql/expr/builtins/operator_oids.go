@@ -724,6 +724,8 @@ const operatorOIDTable = `
 3680 &&(3615,3615) 3669 tsquery_and
 3681 ||(3615,3615) 3670 tsquery_or
 3682 !!(0,3615) 3671 tsquery_not
+3762 @@(25,25) 3760 ts_match_tt
+3763 @@(25,3615) 3761 ts_match_tq
 3693 @>(3615,3615) 3691 tsq_mcontains
 3694 <@(3615,3615) 3692 tsq_mcontained
 3825 /(790,790) 3822 cash_div_cash

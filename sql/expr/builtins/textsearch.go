@@ -245,8 +245,11 @@ func rewriteQuery(ec *ctx, a []datum) (datum, error) {
 	if qs[0] == nil || qs[1] == nil {
 		return a[0], nil
 	}
-	r := textsearch.NewRewriter(qs[0])
-	if err := r.Replace(qs[1], qs[2], ec.Step); err != nil {
+	r, err := textsearch.NewRewriter(qs[0], ec)
+	if err != nil {
+		return null, err
+	}
+	if err := r.Replace(qs[1], qs[2]); err != nil {
 		return null, err
 	}
 	return types.NewTSQuery(r.Query()), nil
@@ -383,5 +386,5 @@ func textSearchOperators() []*expr.Operator {
 	for _, name := range []string{"@@", "@@@"} {
 		ops = append(ops, op2(name, tsvector, tsquery, boolean, matchVector), op2(name, tsquery, tsvector, boolean, matchQuery))
 	}
-	return ops
+	return append(ops, matchTextOperators()...)
 }

@@ -35,6 +35,46 @@ func withConfig(name string, ret *types.T, as []*types.T, f func(ec *ctx, c *lan
 	return []*expr.Function{named, byDefault}
 }
 
+// makeVector returns the tsvector of the parts that add gives to a document. source is the value that they come from.
+func makeVector(ec *ctx, c *language.Config, source datum, add func(*language.Document) error) (datum, error) {
+	if err := ec.Room(4 * int64(len(source.Bytes()))); err != nil {
+		return null, err
+	}
+	d := c.NewDocument(ec.Step)
+	if err := add(d); err != nil {
+		return null, err
+	}
+	v, err := d.Vector()
+	if err != nil {
+		return null, err
+	}
+	return types.NewTSVector(v), nil
+}
+
+// matchTextOperators returns text @@ tsquery and text @@ text. They read texts like to_tsvector and plainto_tsquery.
+func matchTextOperators() []*expr.Operator {
+	match := func(ec *ctx, c *language.Config, document, query datum) (datum, error) {
+		v, err := makeVector(ec, c, document, func(d *language.Document) error { return d.Add(document.Str()) })
+		if err != nil {
+			return null, err
+		}
+		return matchVector(ec, v, query)
+	}
+	operator := func(right *types.T, f func(ec *ctx, c *language.Config, a []datum) (datum, error)) *expr.Operator {
+		return &expr.Operator{Name: "@@", Left: text, Right: right, Fn: withConfig("@@", boolean, args(text, right), f)[1]}
+	}
+	return []*expr.Operator{
+		operator(tsquery, func(ec *ctx, c *language.Config, a []datum) (datum, error) { return match(ec, c, a[0], a[1]) }),
+		operator(text, func(ec *ctx, c *language.Config, a []datum) (datum, error) {
+			q, err := c.Interpreter(textsearch.And, ec.Step)(&textsearch.Query{Word: a[1].Str()})
+			if err != nil {
+				return null, err
+			}
+			return match(ec, c, a[0], types.NewTSQuery(q))
+		}),
+	}
+}
+
 // documentFunctions returns the functions that make documents and queries from texts.
 func documentFunctions() []*expr.Function {
 	query := func(name string, parse func(text string, c *language.Config, step textsearch.Step) (*textsearch.Query, error)) []*expr.Function {
@@ -59,18 +99,7 @@ func documentFunctions() []*expr.Function {
 	}
 	document := func(name string, as []*types.T, each func(ec *ctx, a []datum, d *language.Document) error) []*expr.Function {
 		return withConfig(name, tsvector, as, func(ec *ctx, c *language.Config, a []datum) (datum, error) {
-			if err := ec.Room(4 * int64(len(a[0].Bytes()))); err != nil {
-				return null, err
-			}
-			d := c.NewDocument(ec.Step)
-			if err := each(ec, a, d); err != nil {
-				return null, err
-			}
-			v, err := d.Vector()
-			if err != nil {
-				return null, err
-			}
-			return types.NewTSVector(v), nil
+			return makeVector(ec, c, a[0], func(d *language.Document) error { return each(ec, a, d) })
 		})
 	}
 	return concat(

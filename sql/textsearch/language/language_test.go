@@ -131,3 +131,24 @@ func TestDictionaryOptions(t *testing.T) {
 		require.Equal(t, c.code, sqlstate.CodeOf(err), "%v", c)
 	}
 }
+
+// TestParserIsLinear parses texts in which each token begins a long attempt that fails.
+func TestParserIsLinear(t *testing.T) {
+	work := func(text string) (steps int) {
+		p := NewParser(text, func(n int) error { steps += n; return nil })
+		for {
+			token, err := p.Next()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if token.Type == 0 {
+				return steps
+			}
+		}
+	}
+	for _, piece := range []string{"a_", "1-", "1_", "a1_", "a-1_", "<!-- ", "<a '", "<a \"é", "a_a@", "a.1_", "&a_", "/~", "../"} {
+		if short, long := work(strings.Repeat(piece, 2000)), work(strings.Repeat(piece, 20_000)); long > 12*short {
+			t.Errorf("%q: %d steps, but %d for a tenth of the text", piece, long, short)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package language
 
 import (
+	"math"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -79,6 +80,9 @@ type Parser struct {
 	// hostOnly says that the next host ends before its path, because the whole URL has been a token.
 	hostOnly bool
 	tries    []try
+	// deadEnds are places from which an earlier attempt has found no token. Without them, each word of a_a_a... would read the rest of
+	// the text. Only the first character of each block can be a dead end.
+	deadEnds map[place]bool
 }
 
 // try is a place to which the parser returns if an attempt fails.
@@ -87,6 +91,18 @@ type try struct {
 	state state
 	rule  uint8
 }
+
+// place is a position in the text with the state of the parser.
+type place struct {
+	at    int
+	state state
+}
+
+// passed is the rule of a try that only records a place. If the parser returns to it, the place is a dead end.
+const passed = math.MaxUint8
+
+// blockBytes is the distance of the positions that can be dead ends.
+const blockBytes = 64
 
 // triesMax limits the attempts within each other, and so the memory of the parser.
 const triesMax = 1 << 20
@@ -109,6 +125,7 @@ func (p *Parser) Next() (Token, error) {
 				return Token{}, err
 			}
 		}
+		block := at / blockBytes
 		char, size := utf8.DecodeRuneInString(p.text[at:])
 		rules := machine[p.state]
 		var r *rule
@@ -124,9 +141,7 @@ func (p *Parser) Next() (Token, error) {
 			}
 		}
 		if r == nil {
-			last := len(p.tries) - 1
-			t := p.tries[last]
-			p.tries = p.tries[:last]
+			t := p.back()
 			at, p.state, next = t.at, t.state, int(t.rule)+1
 			continue
 		}
@@ -158,7 +173,40 @@ func (p *Parser) Next() (Token, error) {
 			return token, nil
 		}
 		p.state, next = r.next, 0
+		if at/blockBytes != block && p.isDeadEnd(at) {
+			next = len(machine[p.state])
+		}
 	}
+}
+
+// back ends the failed attempt and returns the place at which it began.
+func (p *Parser) back() try {
+	for {
+		last := len(p.tries) - 1
+		t := p.tries[last]
+		p.tries = p.tries[:last]
+		if t.rule != passed {
+			return t
+		}
+		if p.deadEnds == nil {
+			p.deadEnds = map[place]bool{}
+		}
+		p.deadEnds[place{t.at, t.state}] = true
+	}
+}
+
+// isDeadEnd reports whether an attempt has already failed from here. If not, it records that the current attempt has passed.
+func (p *Parser) isDeadEnd(at int) bool {
+	if len(p.tries) == 0 || p.hostOnly { // hostOnly changes which rules apply
+		return false
+	}
+	if p.deadEnds[place{at, p.state}] {
+		return true
+	}
+	if len(p.tries) < triesMax/2 {
+		p.tries = append(p.tries, try{at, p.state, passed})
+	}
+	return false
 }
 
 // in reports whether a class contains the character at a position. The size of the character is 0 at the end of the text. skipped
