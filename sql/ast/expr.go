@@ -23,6 +23,20 @@ type Operator struct {
 	OID OID `d:"3"`
 }
 
+// Implied is part of the nodes that apply operators without naming them, such as BETWEEN.
+type Implied struct {
+	// Operators are the user-defined operators that the node of a stored tree applies.
+	Operators []OID `d:"1"`
+	// Stored says that the node is part of a stored tree. Apart from Operators, it then applies only built-in operators.
+	Stored bool
+}
+
+// Implies returns i.
+func (i *Implied) Implies() *Implied { return i }
+
+// Implying is a node that contains an Implied.
+type Implying interface{ Implies() *Implied }
+
 // Unary is a prefix operator. Pos is the position of the operator.
 type Unary struct {
 	Pos
@@ -85,9 +99,10 @@ type IsBool struct {
 // IsDistinct is l IS [NOT] DISTINCT FROM r.
 type IsDistinct struct {
 	Pos
-	L   Expr `d:"1"`
-	R   Expr `d:"2"`
-	Not bool `d:"3"`
+	L       Expr `d:"1"`
+	R       Expr `d:"2"`
+	Not     bool `d:"3"`
+	Implied `d:"4"`
 }
 
 // Between is x [NOT] BETWEEN [SYMMETRIC] low AND high.
@@ -98,6 +113,7 @@ type Between struct {
 	High      Expr `d:"3"`
 	Not       bool `d:"4"`
 	Symmetric bool `d:"5"`
+	Implied   `d:"6"`
 }
 
 // In is x [NOT] IN (list) or x [NOT] IN (query). Exactly one of List and Query is set.
@@ -108,7 +124,10 @@ type In struct {
 	Query *Select `d:"3"`
 	Not   bool    `d:"4"`
 	// OpPos is the position of [NOT] IN. It is only set for a query.
-	OpPos Pos `d:"5"`
+	OpPos Pos
+	// Obsolete is not used. Earlier trees contain OpPos under its number.
+	Obsolete int32 `d:"5"`
+	Implied  `d:"6"`
 }
 
 // LikeKind is the kind of a pattern.
@@ -129,6 +148,7 @@ type Match struct {
 	Pattern Expr     `d:"3"`
 	Escape  Expr     `d:"4"` // nil if there is none
 	Not     bool     `d:"5"`
+	Implied `d:"6"`
 }
 
 // Quantified is x op ANY (...) or, if All is set, x op ALL (...). SOME means ANY. Exactly one of Array and Query is set. For LIKE
@@ -155,6 +175,7 @@ type Case struct {
 	Operand Expr   `d:"1"` // nil for a searched CASE
 	Whens   []When `d:"2"`
 	Else    Expr   `d:"3"` // nil if there is none
+	Implied `d:"4"`
 }
 
 // Coalesce is COALESCE(...).
@@ -166,8 +187,9 @@ type Coalesce struct {
 // NullIf is NULLIF(l, r).
 type NullIf struct {
 	Pos
-	L Expr `d:"1"`
-	R Expr `d:"2"`
+	L       Expr `d:"1"`
+	R       Expr `d:"2"`
+	Implied `d:"3"`
 }
 
 // MinMax is GREATEST(...) or LEAST(...).

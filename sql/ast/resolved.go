@@ -113,6 +113,10 @@ func mapTree(tree Node, object func(OID) OID, column func(int16) int16) {
 			n.Op.OID = object(n.Op.OID)
 		case *Quantified:
 			n.Op.OID = object(n.Op.OID)
+		case Implying:
+			for i, id := range n.Implies().Operators {
+				n.Implies().Operators[i] = object(id)
+			}
 		case *Const:
 			n.Type, n.Object = object(n.Type), object(n.Object)
 		case *RowColumn:

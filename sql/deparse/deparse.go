@@ -70,6 +70,8 @@ type printer struct {
 	buf   []byte
 	// indent is the indentation of the current clause in columns.
 	indent int
+	// flat means that the text has no line breaks and no indentation.
+	flat bool
 	// qualify means that column names are printed with the name of their FROM item.
 	qualify bool
 	// function is the function whose body is printed, or nil.
@@ -214,6 +216,7 @@ func (p *Printer) Body(ctx context.Context, f *catalog.Function, st ast.Statemen
 	case !isQuery:
 		out.change(st)
 	case f.Standard == 'r':
+		out.flat = true
 		out.w("RETURN ")
 		out.expr(operand{e: q.Body.(*ast.SelectCore).Targets[0].Expr, to: f.Result}, nil)
 	default:
@@ -256,6 +259,10 @@ const (
 // line begins a new line with s. The indentation changes by step before this line, and by nextStep after it. plus is additional
 // indentation of this line only.
 func (p *printer) line(s string, step, nextStep, plus int) {
+	if p.flat {
+		p.w(s)
+		return
+	}
 	p.indent += step
 	p.buf = []byte(strings.TrimRight(string(p.buf), " "))
 	n := max(p.indent, 0)
@@ -264,6 +271,15 @@ func (p *printer) line(s string, step, nextStep, plus int) {
 	}
 	p.w("\n", strings.Repeat(" ", n+plus), s)
 	p.indent = max(p.indent+nextStep, 0)
+}
+
+// space writes the first text if there are line breaks, and else the second one.
+func (p *printer) space(indented, flat string) {
+	if p.flat {
+		p.w(flat)
+	} else {
+		p.w(indented)
+	}
 }
 
 // aside returns the output of print instead of writing it.

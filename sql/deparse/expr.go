@@ -94,7 +94,7 @@ func (p *printer) expr(o operand, outer *place) {
 		}
 		p.variadic(name, e.Args, p.typeOf(e))
 	case *ast.NullIf:
-		l, r := p.operator("=", p.typeOf(e.L), p.typeOf(e.R))
+		_, l, r := p.implied(&e.Implied, "=", p.typeOf(e.L), p.typeOf(e.R))
 		p.w("NULLIF(")
 		p.expr(operand{e.L, l, true}, inCall)
 		p.w(", ")
@@ -474,7 +474,7 @@ func (p *printer) isDistinct(e *ast.IsDistinct) {
 		p.test(operand{e: e.R, implicit: true}, " IS NULL", " IS NOT NULL", !e.Not)
 		return
 	}
-	l, r := p.operator("=", p.typeOf(e.L), p.typeOf(e.R))
+	_, l, r := p.implied(&e.Implied, "=", p.typeOf(e.L), p.typeOf(e.R))
 	if comparesMixed("=", p.typeOf(e.L), p.typeOf(e.R)) {
 		l, r = nil, nil
 	}
@@ -492,9 +492,35 @@ func (p *printer) isDistinct(e *ast.IsDistinct) {
 	}
 }
 
-func (p *printer) compare(op string, l, r ast.Expr) {
-	lt, rt := p.operator(op, p.typeOf(l), p.typeOf(r))
-	p.infix(ast.Operator{Name: op}, operand{l, lt, true}, operand{r, rt, true})
+// implied returns the operator that a node applies without naming it, and the types to which it converts its operands.
+func (p *printer) implied(in *ast.Implied, name string, left, right *types.T) (op ast.Operator, l, r *types.T) {
+	var users []*expr.Operator
+	for _, id := range in.Operators {
+		if o := p.notes.Operators[id]; o != nil && o.Name == name {
+			users = append(users, o)
+		}
+	}
+	if users != nil {
+		if o, _ := p.Plan.Registry.FindUserOperator(p.Plan.Eval.Settings, name, users, false, left, right); o != nil {
+			l, r = operandTypes(o, left, right)
+			return ast.Operator{Name: name, OID: ast.OID(o.OID)}, l, r
+		}
+	}
+	l, r = p.operator(name, left, right)
+	return ast.Operator{Name: name}, l, r
+}
+
+// onlyImplied returns the operator of a node that applies only one.
+func onlyImplied(in *ast.Implied, name string) ast.Operator {
+	if len(in.Operators) == 1 {
+		return ast.Operator{Name: name, OID: in.Operators[0]}
+	}
+	return ast.Operator{Name: name}
+}
+
+func (p *printer) compare(in *ast.Implied, name string, l, r ast.Expr) {
+	op, lt, rt := p.implied(in, name, p.typeOf(l), p.typeOf(r))
+	p.infix(op, operand{l, lt, true}, operand{r, rt, true})
 }
 
 // between prints BETWEEN as two comparisons.
@@ -502,13 +528,13 @@ func (p *printer) between(e *ast.Between) {
 	within := func(lo, hi ast.Expr) {
 		p.paren("(")
 		if e.Not {
-			p.compare("<", e.X, lo)
+			p.compare(&e.Implied, "<", e.X, lo)
 			p.w(" OR ")
-			p.compare(">", e.X, hi)
+			p.compare(&e.Implied, ">", e.X, hi)
 		} else {
-			p.compare(">=", e.X, lo)
+			p.compare(&e.Implied, ">=", e.X, lo)
 			p.w(" AND ")
-			p.compare("<=", e.X, hi)
+			p.compare(&e.Implied, "<=", e.X, hi)
 		}
 		p.paren(")")
 	}
@@ -568,7 +594,7 @@ func (p *printer) in(e *ast.In) {
 		print := func() {
 			p.w("(")
 			p.expr(operand{e: e.X, implicit: true}, nil)
-			op := p.operatorName(ast.Operator{Name: "="}, p.typeOf(e.X), p.typeOf(e.X))
+			op := p.operatorName(onlyImplied(&e.Implied, "="), p.typeOf(e.X), p.typeOf(e.X))
 			if op == "=" {
 				op = "IN"
 			} else {
@@ -591,9 +617,9 @@ func (p *printer) in(e *ast.In) {
 	}
 	parts := p.inParts(e)
 	array := func() {
-		l, r := p.operator(op, p.typeOf(e.X), parts.elem)
+		o, l, r := p.implied(&e.Implied, op, p.typeOf(e.X), parts.elem)
 		arr := &ast.Array{Elems: parts.array}
-		p.scalarArray(ast.Operator{Name: op}, quantifier, operand{e.X, l, true}, func() {
+		p.scalarArray(o, quantifier, operand{e.X, l, true}, func() {
 			t := types.ArrayOf(parts.elem)
 			if r != nil && r.OID != parts.elem.OID {
 				p.paren("(")
@@ -630,7 +656,7 @@ func (p *printer) in(e *ast.In) {
 		if i > 0 {
 			p.w(word)
 		}
-		p.compare(op, e.X, x)
+		p.compare(&e.Implied, op, e.X, x)
 	}
 	if n > 1 {
 		p.paren(")")
@@ -694,7 +720,7 @@ func (p *printer) match(e *ast.Match) {
 	}
 	left := operand{e.X, l, true}
 	if e.Kind != ast.SimilarTo && e.Escape == nil {
-		p.infix(ast.Operator{Name: op}, left, operand{e.Pattern, r, true})
+		p.infix(onlyImplied(&e.Implied, op), left, operand{e.Pattern, r, true})
 		return
 	}
 	fn := "like_escape"
@@ -703,7 +729,7 @@ func (p *printer) match(e *ast.Match) {
 	}
 	p.paren("(")
 	p.inner(left, &place{form: formOperator})
-	p.w(" ", p.operatorName(ast.Operator{Name: op}, l, r), " ", fn, "(")
+	p.w(" ", p.operatorName(onlyImplied(&e.Implied, op), l, r), " ", fn, "(")
 	p.expr(operand{e.Pattern, types.Text, true}, inCall)
 	if e.Escape != nil {
 		p.w(", ")
@@ -721,9 +747,10 @@ func (p *printer) caseExpr(e *ast.Case) {
 		p.expr(operand{e: e.Operand, implicit: true}, inCall)
 	}
 	for _, when := range e.Whens {
+		p.space("", " ")
 		p.line("WHEN ", 0, 0, 0)
 		if e.Operand != nil {
-			_, r := p.operator("=", p.typeOf(e.Operand), p.typeOf(when.Cond))
+			_, _, r := p.implied(&e.Implied, "=", p.typeOf(e.Operand), p.typeOf(when.Cond))
 			p.expr(operand{when.Cond, r, true}, inCall)
 		} else {
 			p.expr(operand{e: when.Cond, to: types.Bool}, inCall)
@@ -731,12 +758,14 @@ func (p *printer) caseExpr(e *ast.Case) {
 		p.w(" THEN ")
 		p.expr(operand{when.Result, t, true}, inCall)
 	}
+	p.space("", " ")
 	p.line("ELSE ", 0, 0, 0)
 	if e.Else != nil {
 		p.expr(operand{e.Else, t, true}, inCall)
 	} else {
 		p.w("NULL::", p.typeName(t))
 	}
+	p.space("", " ")
 	p.line("END", -stepVar, 0, 0)
 }
 

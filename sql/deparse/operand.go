@@ -296,6 +296,11 @@ func (p *printer) operator(name string, left, right *types.T) (l, r *types.T) {
 	if err != nil {
 		return left, right
 	}
+	return operandTypes(op, left, right)
+}
+
+// operandTypes is like operator for a given operator.
+func operandTypes(op *expr.Operator, left, right *types.T) (l, r *types.T) {
 	l, r = op.Left, op.Right
 	if l == nil || l.IsPolymorphic() || l.Kind == 'p' {
 		l = nil

@@ -94,7 +94,7 @@ func (p *printer) query(q *ast.Select, form queryForm) {
 
 func (p *printer) with(w *ast.With) {
 	p.indent += stepStd
-	p.w(" ")
+	p.space(" ", "")
 	word := "WITH "
 	if w.Recursive {
 		word = "WITH RECURSIVE "
@@ -127,6 +127,7 @@ func (p *printer) with(w *ast.With) {
 		p.traversal(c)
 	}
 	p.indent -= stepStd
+	p.space("", " ")
 	p.line("", 0, 0, 0)
 }
 
@@ -175,7 +176,7 @@ func (p *printer) body(b ast.QueryBody, form queryForm, top bool) {
 		p.core(b, form)
 	case *ast.Values:
 		p.indent += stepStd
-		p.w(" ")
+		p.space(" ", "")
 		p.values(b)
 	case *ast.SetOp:
 		if form.types == nil {
@@ -215,6 +216,7 @@ func (p *printer) setOp(b *ast.SetOp, form queryForm) {
 	if need {
 		p.line(") ", -step, 0, 0)
 	} else {
+		p.space("", " ")
 		p.line("", 0, 0, 0)
 	}
 	p.w([...]string{ast.Union: "UNION ", ast.Intersect: "INTERSECT ", ast.Except: "EXCEPT "}[b.Kind])
@@ -323,7 +325,8 @@ func (p *printer) values(v *ast.Values) {
 
 func (p *printer) core(c *ast.SelectCore, form queryForm) {
 	p.indent += stepStd
-	p.w(" SELECT")
+	p.space(" ", "")
+	p.w("SELECT")
 	switch {
 	case len(c.DistinctOn) > 0:
 		p.w(" DISTINCT ON (")

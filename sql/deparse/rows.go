@@ -17,7 +17,7 @@ func splitRows(e ast.Expr) ast.Expr {
 		if l == nil {
 			return e
 		}
-		distinct := combine(false, len(l), func(i int) ast.Expr { return &ast.IsDistinct{L: l[i], R: r[i]} })
+		distinct := combine(false, len(l), func(i int) ast.Expr { return &ast.IsDistinct{L: l[i], R: r[i], Implied: e.Implied} })
 		if e.Not {
 			return &ast.Not{X: distinct}
 		}
@@ -35,7 +35,13 @@ func splitRows(e ast.Expr) ast.Expr {
 		if e.Query != nil {
 			return e
 		}
-		return combine(e.Not, len(e.List), func(i int) ast.Expr { return splitRows(&ast.Binary{Op: op, L: e.X, R: e.List[i]}) })
+		return combine(e.Not, len(e.List), func(i int) ast.Expr {
+			if len(e.Operators) == 0 {
+				return splitRows(&ast.Binary{Op: op, L: e.X, R: e.List[i]})
+			}
+			l, r := rowsOf(e.X, e.List[i])
+			return combine(!e.Not, len(l), func(j int) ast.Expr { return &ast.In{X: l[j], List: r[j : j+1], Not: e.Not, Implied: e.Implied} })
+		})
 	}
 	return e
 }

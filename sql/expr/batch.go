@@ -69,12 +69,29 @@ func fill(out *types.Vec, t *types.T, in *types.Batch, d types.Datum) {
 	}
 }
 
+// testsOperand reports whether e is the condition of a simple CASE, or the part of it that contains the operand.
+func testsOperand(e Expr) bool {
+	switch e := e.(type) {
+	case *CaseOperand:
+		return true
+	case *Cast:
+		return testsOperand(e.Arg)
+	case *Call:
+		return len(e.Args) > 0 && testsOperand(e.Args[0])
+	}
+	return false
+}
+
 // eachRow evaluates e row by row.
 func eachRow(ec *EvalContext, e Expr, in *types.Batch, out *types.Vec) error {
 	prepare(out, e.Type(), in)
 	base := len(ec.stack)
 	defer func() { ec.stack = ec.stack[:base] }()
 	used := columnsOf(e)
+	var operand *types.Vec
+	if testsOperand(e) {
+		operand = ec.operandVecs[len(ec.operandVecs)-1]
+	}
 	for range in.Cols {
 		ec.stack = append(ec.stack, types.Null)
 	}
@@ -90,7 +107,12 @@ func eachRow(ec *EvalContext, e Expr, in *types.Batch, out *types.Vec) error {
 				row[c] = in.Cols[c].Get(i)
 			}
 		}
+		depth := len(ec.operands)
+		if operand != nil {
+			ec.operands = append(ec.operands, operand.Get(i))
+		}
 		d, err := e.Eval(ec, row)
+		ec.operands = ec.operands[:depth]
 		if err != nil {
 			return err
 		}
@@ -272,12 +294,9 @@ func (e *Call) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error
 func repeatable(e Expr) bool {
 	ok := true
 	Walk(e, func(e Expr) bool {
-		switch e := e.(type) {
-		case *Subquery:
-			ok = false
-		case *Call:
-			ok = ok && e.Fn.Volatility != Volatile
-		}
+		_, isQuery := e.(*Subquery)
+		f := FunctionOf(e)
+		ok = ok && !isQuery && (f == nil || f.Volatility != Volatile)
 		return ok
 	})
 	return ok

@@ -84,13 +84,14 @@ func (r *Registry) NewCase(s *types.Settings, operand Expr, whens []When, els Ex
 		results = append(results, NewNull())
 	}
 	for _, w := range whens {
-		var cond Expr
+		cond := w.Cond
 		var err error
 		if operand != nil {
-			cond, err = r.Operator(s, "=", &CaseOperand{T: operand.Type()}, w.Cond)
-		} else {
-			cond, err = ToBool(s, w.Cond, "CASE/WHEN")
+			if cond, err = r.Operator(s, "=", &CaseOperand{T: operand.Type()}, cond); err != nil {
+				return nil, err
+			}
 		}
+		cond, err = ToBool(s, cond, "CASE/WHEN")
 		if err != nil {
 			return nil, err
 		}
@@ -155,11 +156,24 @@ func newMinMax(s *types.Settings, name string, greatest bool, args []Expr) (Expr
 
 // NewNullIf returns NULLIF(a, b).
 func (r *Registry) NewNullIf(s *types.Settings, a, b Expr) (Expr, error) {
-	eq, err := r.Operator(s, "=", a, b)
+	eq, err := r.equality(s, "NULLIF", a, b)
 	if err != nil {
 		return nil, err
 	}
-	return &NullIf{Eq: eq.(*Call), A: eq.(*Call).Args[0]}, nil
+	return &NullIf{Eq: eq, A: eq.Args[0]}, nil
+}
+
+// equality returns a = b as a part of the given construct.
+func (r *Registry) equality(s *types.Settings, construct string, a, b Expr) (*Call, error) {
+	e, err := r.Operator(s, "=", a, b)
+	if err != nil {
+		return nil, err
+	}
+	eq := e.(*Call)
+	if eq.T.OID != types.OIDBool || eq.Fn.Kind != ScalarFunction {
+		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "%s requires = operator to yield boolean", construct)
+	}
+	return eq, nil
 }
 
 // NewIsDistinct returns a IS [NOT] DISTINCT FROM b.
@@ -183,11 +197,11 @@ func (r *Registry) NewIsDistinct(s *types.Settings, a, b Expr, not bool) (Expr, 
 		}
 		return NewOr(s, parts...)
 	}
-	eq, err := r.Operator(s, "=", a, b)
+	eq, err := r.equality(s, "IS DISTINCT FROM", a, b)
 	if err != nil {
 		return nil, err
 	}
-	return &IsDistinct{Eq: eq.(*Call), Not: not}, nil
+	return &IsDistinct{Eq: eq, Not: not}, nil
 }
 
 // constructedRow returns e if it is ROW(...). Such rows are compared field by field, and comparing a NULL field gives NULL. A row
@@ -296,7 +310,7 @@ func (r *Registry) NewIn(s *types.Settings, arg Expr, list []Expr, not bool) (Ex
 	return join(s, parts...)
 }
 
-// inConstants returns an InList if all items are literals that can have one common type. Otherwise it returns nil.
+// inConstants returns one test for the whole list if all items are literals that can have one common type. Otherwise it returns nil.
 func (r *Registry) inConstants(s *types.Settings, arg Expr, list []Expr, not bool) (Expr, error) {
 	for _, item := range list {
 		switch c := item.(type) {
@@ -313,6 +327,27 @@ func (r *Registry) inConstants(s *types.Settings, arg Expr, list []Expr, not boo
 	if err != nil || t == nil {
 		return nil, nil
 	}
+	name, right := "=", t
+	if not {
+		name = "<>"
+	}
+	if len(list) == 1 {
+		right = list[0].Type()
+	}
+	if op, err := r.userOperator(name, arg.Type(), right); err != nil || op != nil && (len(list) == 1 || types.ArrayOf(t) == nil) {
+		return nil, err
+	} else if op != nil {
+		array, err := NewArrayOf(s, types.ArrayOf(t), list)
+		if err != nil {
+			return nil, err
+		}
+		return ScalarArrayOf(s, op, arg, array, not)
+	}
+	return r.inList(s, arg, t, list, not)
+}
+
+// inList returns an InList if the built-in = of type t compares values by their order. Otherwise it returns nil.
+func (r *Registry) inList(s *types.Settings, arg Expr, t *types.T, list []Expr, not bool) (Expr, error) {
 	if arg.Type().OID == types.OIDUnknown {
 		if _, isParam := arg.(*Param); !isParam {
 			arg = ToKnown(s, arg)
@@ -417,7 +452,10 @@ func (r *Registry) NewScalarArray(s *types.Settings, op string, left, right Expr
 	if err != nil {
 		return nil, err
 	}
-	o, err := findOperator(s, r.operators[op], op, left.Type().Basic(), elem)
+	o, err := r.userOperator(op, left.Type(), elem)
+	if o == nil && err == nil {
+		o, err = findOperator(s, r.operators[op], op, left.Type().Basic(), elem)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -209,18 +209,22 @@ func (e *MinMax) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 }
 
 // compareArgs evaluates both arguments of a comparison. If neither is NULL, it also evaluates the comparison.
-func compareArgs(ec *EvalContext, c *Call, row types.Row) (a, b types.Datum, equal bool, err error) {
+func compareArgs(ec *EvalContext, c *Call, row types.Row) (a, b, equal types.Datum, err error) {
 	if a, err = c.Args[0].Eval(ec, row); err != nil {
-		return a, b, false, err
+		return a, b, types.Null, err
 	}
 	if b, err = c.Args[1].Eval(ec, row); err != nil || a.IsNull() || b.IsNull() {
-		return a, b, false, err
+		return a, b, types.Null, err
 	}
-	if c.Op.Compare == CmpEQ {
-		return a, b, types.Equal(a, b), nil
+	switch {
+	case c.Op.Compare == CmpEQ:
+		equal = types.NewBool(types.Equal(a, b))
+	case c.Fn.Routine != nil && c.Fn.FnN != nil:
+		equal, err = c.Fn.FnN(ec, c, []types.Datum{a, b})
+	default:
+		equal, err = callOperator(ec, c.Op, a, b)
 	}
-	d, err := callOperator(ec, c.Op, a, b)
-	return a, b, d.Bool(), err
+	return a, b, equal, err
 }
 
 // callOperator applies a binary operator to values that are not NULL.
@@ -237,7 +241,7 @@ func callOperator(ec *EvalContext, op *Operator, a, b types.Datum) (types.Datum,
 // Eval implements Expr.
 func (e *NullIf) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 	_, _, equal, err := compareArgs(ec, e.Eq, row)
-	if err != nil || equal {
+	if err != nil || !equal.IsNull() && equal.Bool() {
 		return types.Null, err
 	}
 	return e.A.Eval(ec, row)
@@ -249,11 +253,12 @@ func (e *IsDistinct) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 	if err != nil {
 		return types.Null, err
 	}
-	distinct := !equal
 	if a.IsNull() || b.IsNull() {
-		distinct = a.IsNull() != b.IsNull()
+		equal = types.NewBool(a.IsNull() == b.IsNull())
+	} else if equal.IsNull() {
+		return equal, nil
 	}
-	return types.NewBool(distinct != e.Not), nil
+	return types.NewBool(equal.Bool() == e.Not), nil
 }
 
 // Eval implements Expr.

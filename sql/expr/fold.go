@@ -100,6 +100,10 @@ func foldable(e Expr) bool {
 		if e.large || e.Fn.Kind != ScalarFunction || e.Fn.Volatility != Immutable {
 			return false
 		}
+	case *ScalarArray, *IsDistinct, *NullIf:
+		if FunctionOf(e).Volatility != Immutable {
+			return false
+		}
 	case *Cast:
 		if e.large || castIsStable(e.Arg.Type(), e.T) && e.fn != nil {
 			return false

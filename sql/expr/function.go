@@ -202,6 +202,22 @@ type Registry struct {
 	// Extensions has the functions and operators of each extension by its name. Callers search them as well if the database has
 	// the extension.
 	Extensions map[string]*Registry
+	// user is the argument of WithUserOperators, or nil.
+	user func(name string, left, right *types.T) (*Operator, error)
+}
+
+// WithUserOperators returns a registry that calls find before it resolves a binary operator. find returns nil for built-in operators.
+func (r *Registry) WithUserOperators(find func(name string, left, right *types.T) (*Operator, error)) *Registry {
+	with := *r
+	with.user = find
+	return &with
+}
+
+func (r *Registry) userOperator(name string, left, right *types.T) (*Operator, error) {
+	if r.user == nil {
+		return nil, nil
+	}
+	return r.user(name, left, right)
 }
 
 // NewRegistry returns a registry of the given functions and operators.

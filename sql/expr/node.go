@@ -352,6 +352,10 @@ func FunctionOf(e Expr) *Function {
 		return e.Fn
 	case *ScalarArray:
 		return e.Op.Fn
+	case *IsDistinct:
+		return e.Eq.Fn
+	case *NullIf:
+		return e.Eq.Fn
 	}
 	return nil
 }

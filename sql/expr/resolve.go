@@ -708,6 +708,13 @@ func (r *Registry) Operator(s *types.Settings, name string, left, right Expr) (E
 	if name == "!=" {
 		name = "<>"
 	}
+	if left != nil {
+		if op, err := r.userOperator(name, left.Type(), right.Type()); err != nil {
+			return nil, err
+		} else if op != nil {
+			return makeOperatorCall(s, op, left, right)
+		}
+	}
 	right = Undomained(right)
 	var lt *types.T
 	if left != nil {

@@ -21,8 +21,8 @@ func (o *optimizer) estimated(e expr.Expr) (types.Datum, bool) {
 			known, o.guessed = false, true
 		case *expr.ColumnRef, *expr.OuterRef, *expr.Subquery, *expr.CaseOperand:
 			known = false
-		case *expr.Call:
-			if e.Fn.Volatility == expr.Volatile || e.Fn.Routine != nil || e.Fn.AsksSession || e.Fn.Kind != expr.ScalarFunction {
+		default:
+			if f := expr.FunctionOf(e); f != nil && (f.Volatility == expr.Volatile || f.Routine != nil || f.AsksSession || f.Kind != expr.ScalarFunction) {
 				known = false
 			}
 		}

@@ -170,7 +170,7 @@ func partition(es []expr.Expr, pred func(expr.Expr) bool) (yes, no []expr.Expr) 
 func volatile(e expr.Expr) bool {
 	v := false
 	expr.Walk(e, func(e expr.Expr) bool {
-		if c, ok := e.(*expr.Call); ok && c.Fn.Volatility == expr.Volatile {
+		if f := expr.FunctionOf(e); f != nil && f.Volatility == expr.Volatile {
 			v = true
 		}
 		return !v

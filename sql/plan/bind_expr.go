@@ -306,14 +306,14 @@ func (b *binder) binary(e *ast.Binary) (expr.Expr, error) {
 	return b.operator(&e.Op, l, r, e.Pos)
 }
 
-// op resolves a built-in binary operator. It turns a comparison of rows into comparisons of their columns.
-func (b *binder) op(name string, l, r expr.Expr, pos ast.Pos) (expr.Expr, error) {
+// op resolves a binary operator of a registry or of an extension. It turns a comparison of rows into comparisons of their columns.
+func (b *binder) op(registry *expr.Registry, name string, l, r expr.Expr, pos ast.Pos) (expr.Expr, error) {
 	var x expr.Expr
 	var err error
 	if isComparison(name) {
-		x, err = b.pc.Registry.Compare(b.s, name, l, r)
+		x, err = registry.Compare(b.s, name, l, r)
 	} else {
-		x, err = b.pc.Registry.Operator(b.s, name, l, r)
+		x, err = registry.Operator(b.s, name, l, r)
 	}
 	if code := sqlstate.CodeOf(err); code == sqlstate.UndefinedFunction || code == sqlstate.AmbiguousFunction {
 		if y, err := b.extensionOp(name, l, r); y != nil || err != nil {
@@ -366,7 +366,7 @@ func (b *binder) isDistinct(e *ast.IsDistinct) (expr.Expr, error) {
 	if isNullLiteral(l) && r.Type().Family != types.FamRecord {
 		return &expr.IsNull{Arg: expr.ToKnown(b.s, r), Not: !e.Not}, nil
 	}
-	x, err := b.pc.Registry.NewIsDistinct(b.s, l, r, e.Not)
+	x, err := b.implied(&e.Implied).NewIsDistinct(b.s, l, r, e.Not)
 	return x, at(err, e.Pos)
 }
 
@@ -388,32 +388,30 @@ func (b *binder) between(e *ast.Between) (expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
+	registry, from, to, both, either := b.implied(&e.Implied), ">=", "<=", expr.NewAnd, expr.NewOr
+	if e.Not {
+		from, to, both, either = "<", ">", expr.NewOr, expr.NewAnd
+	}
 	within := func(lo, hi expr.Expr) (expr.Expr, error) {
-		l, err := b.op(">=", x, lo, e.Pos)
+		l, err := b.op(registry, from, x, lo, e.Pos)
 		if err != nil {
 			return nil, err
 		}
-		h, err := b.op("<=", x, hi, e.Pos)
+		h, err := b.op(registry, to, x, hi, e.Pos)
 		if err != nil {
 			return nil, err
 		}
-		return &expr.BoolOp{Op: expr.And, Args: []expr.Expr{l, h}}, nil
+		return both(b.s, l, h)
 	}
 	r, err := within(lo, hi)
+	if err != nil || !e.Symmetric {
+		return r, at(err, e.Pos)
+	}
+	other, err := within(hi, lo)
 	if err != nil {
 		return nil, err
 	}
-	if e.Symmetric {
-		other, err := within(hi, lo)
-		if err != nil {
-			return nil, err
-		}
-		r = &expr.BoolOp{Op: expr.Or, Args: []expr.Expr{r, other}}
-	}
-	if e.Not {
-		r = &expr.BoolOp{Op: expr.Not, Args: []expr.Expr{r}}
-	}
-	return r, nil
+	return either(b.s, r, other)
 }
 
 func (b *binder) match(e *ast.Match) (expr.Expr, error) {
@@ -446,7 +444,7 @@ func (b *binder) match(e *ast.Match) (expr.Expr, error) {
 	if e.Not {
 		op = "!" + op
 	}
-	return b.op(op, x, p, e.Pos)
+	return b.op(b.implied(&e.Implied), op, x, p, e.Pos)
 }
 
 // withoutSets forbids set-returning functions until the returned function is called.
@@ -484,7 +482,7 @@ func (b *binder) case_(e *ast.Case) (expr.Expr, error) {
 			return nil, err
 		}
 	}
-	x, err := b.pc.Registry.NewCase(b.s, operand, whens, els)
+	x, err := b.implied(&e.Implied).NewCase(b.s, operand, whens, els)
 	if branch, ok := errors.AsType[*expr.BranchError](err); ok && branch.Branch > 0 {
 		return nil, at(err, location(e.Whens[branch.Branch-1].Result)) // ELSE is branch 0
 	}
@@ -537,7 +535,7 @@ func (b *binder) nullIf(e *ast.NullIf) (expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	x, err := b.pc.Registry.NewNullIf(b.s, l, r)
+	x, err := b.implied(&e.Implied).NewNullIf(b.s, l, r)
 	return x, at(err, e.Pos)
 }
 

@@ -720,7 +720,7 @@ func (b *binder) joinUsing(j *Join, using []ast.Name, litems, ritems []*nsItem, 
 		if err != nil {
 			return nil, at(err, n.Pos)
 		}
-		eq, err := b.op("=", l, r, n.Pos)
+		eq, err := b.op(b.pc.Registry, "=", l, r, n.Pos)
 		if err != nil {
 			return nil, err
 		}

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"github.com/spanlite/spanlite/sql/ast"
-	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -42,10 +41,7 @@ func (b *binder) scalarSubquery(e *ast.Subquery) (expr.Expr, error) {
 // in_ binds [NOT] IN.
 func (b *binder) in_(e *ast.In) (expr.Expr, error) {
 	if e.Query != nil {
-		if e.Not {
-			return b.quantifiedQuery(&ast.Operator{Schema: catalog.PgCatalogName, Name: "<>"}, true, e.X, e.Query, e.OpPos)
-		}
-		return b.quantifiedQuery(&ast.Operator{Schema: catalog.PgCatalogName, Name: "="}, false, e.X, e.Query, e.OpPos)
+		return b.quantifiedQuery(e.Not, e.X, e.Query, e.OpPos, func(l, r expr.Expr) (expr.Expr, error) { return b.inTest(e, l, r) })
 	}
 	x, err := b.expr(e.X)
 	if err != nil {
@@ -63,16 +59,38 @@ func (b *binder) in_(e *ast.In) (expr.Expr, error) {
 			}
 		}
 	}
-	if r, err := b.inArray(x, list, e.Not); r != nil || err != nil {
+	registry := b.implied(&e.Implied)
+	if r, err := b.inArray(registry, x, list, e.Not); r != nil || err != nil {
 		return r, at(err, e.Pos)
 	}
-	r, err := b.pc.Registry.NewIn(b.s, x, list, e.Not)
+	r, err := registry.NewIn(b.s, x, list, e.Not)
 	return r, at(err, e.Pos)
+}
+
+// inTest compares l with a row of the query of [NOT] IN. The result must be true for any row, or for all rows with NOT.
+func (b *binder) inTest(e *ast.In, l, r expr.Expr) (expr.Expr, error) {
+	user := false
+	registry := b.pc.Registry.WithUserOperators(func(name string, left, right *types.T) (*expr.Operator, error) {
+		o, err := b.impliedOperator(&e.Implied, name, left, right)
+		user = user || o != nil
+		return o, err
+	})
+	test, err := b.op(registry, "=", l, r, e.OpPos)
+	switch {
+	case err != nil || !e.Not:
+		return test, err
+	case user: // <> need not be the opposite of a user-defined =
+		if test, err = expr.ToBool(b.s, test, "NOT"); err != nil {
+			return nil, at(err, e.OpPos)
+		}
+		return &expr.BoolOp{Op: expr.Not, Args: []expr.Expr{test}}, nil
+	}
+	return b.op(b.pc.Registry, "<>", l, r, e.OpPos)
 }
 
 // inArray turns x IN ($1, f(), ...) into a comparison with an array, which an index scan can use. It returns nil for rows and for
 // lists of literals, which NewIn handles.
-func (b *binder) inArray(x expr.Expr, list []expr.Expr, not bool) (expr.Expr, error) {
+func (b *binder) inArray(registry *expr.Registry, x expr.Expr, list []expr.Expr, not bool) (expr.Expr, error) {
 	if len(list) < 2 {
 		return nil, nil
 	}
@@ -113,13 +131,13 @@ func (b *binder) inArray(x expr.Expr, list []expr.Expr, not bool) (expr.Expr, er
 	if not {
 		op = "<>"
 	}
-	return b.pc.Registry.NewScalarArray(b.s, op, x, arr, not)
+	return registry.NewScalarArray(b.s, op, x, arr, not)
 }
 
 // quantified binds op ANY / op ALL.
 func (b *binder) quantified(e *ast.Quantified) (expr.Expr, error) {
 	if e.Query != nil {
-		return b.quantifiedQuery(&e.Op, e.All, e.X, e.Query, e.Pos)
+		return b.quantifiedQuery(e.All, e.X, e.Query, e.Pos, func(l, r expr.Expr) (expr.Expr, error) { return b.operator(&e.Op, l, r, e.Pos) })
 	}
 	x, err := b.expr(e.X)
 	if err != nil {
@@ -138,11 +156,8 @@ func (b *binder) quantified(e *ast.Quantified) (expr.Expr, error) {
 		return nil, at(err, e.Pos)
 	}
 	if o != nil {
-		if f, ok := o.Fn.Routine.(*catalog.Function); ok {
-			if err := b.mayExecute(f); err != nil {
-				return nil, err
-			}
-			b.callsMayWrite = b.callsMayWrite || f.Volatility == 'v'
+		if err := b.mayApply(o); err != nil {
+			return nil, err
 		}
 		r, err := expr.ScalarArrayOf(b.s, o, x, arr, e.All)
 		return r, at(err, e.Pos)
@@ -154,7 +169,7 @@ func (b *binder) quantified(e *ast.Quantified) (expr.Expr, error) {
 // quantifiedQuery binds x op ANY|ALL (query). In the logical plan, Left of the expr.Subquery is empty, and Test compares ColIDs
 // of the enclosing query with those of the subquery. So the optimizer can use Test as a join condition without changes. Lowering
 // the plan fills in Left.
-func (b *binder) quantifiedQuery(op *ast.Operator, all bool, x ast.Expr, q *ast.Select, pos ast.Pos) (expr.Expr, error) {
+func (b *binder) quantifiedQuery(all bool, x ast.Expr, q *ast.Select, pos ast.Pos, compare func(l, r expr.Expr) (expr.Expr, error)) (expr.Expr, error) {
 	var left []expr.Expr
 	var err error
 	if row, ok := x.(*ast.Row); ok {
@@ -184,9 +199,12 @@ func (b *binder) quantifiedQuery(op *ast.Operator, all bool, x ast.Expr, q *ast.
 	for i, c := range bq.cols {
 		right[i] = b.ref(c.id, ast.NoPos)
 	}
-	test, err := b.operator(op, rowOf(left), rowOf(right), pos)
+	test, err := compare(rowOf(left), rowOf(right))
 	if err != nil {
 		return nil, err
+	}
+	if t := test.Type(); t.OID != types.OIDBool {
+		return nil, errorf(sqlstate.DatatypeMismatch, pos, "row comparison operator must yield type boolean, not type %s", t.Plain())
 	}
 	kind := expr.SubAny
 	if all {

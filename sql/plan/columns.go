@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -428,14 +429,20 @@ func writeKey(b *strings.Builder, e expr.Expr) {
 	case *expr.IsTruth:
 		fmt.Fprintf(b, "T%d%v", e.Want, e.Not)
 	case *expr.IsDistinct:
-		fmt.Fprintf(b, "D%v", e.Not)
+		fmt.Fprintf(b, "D%d%v", e.Eq.Op.OID, e.Not)
+	case *expr.NullIf:
+		fmt.Fprintf(b, "U%d", e.Eq.Op.OID)
 	case *expr.InList:
 		fmt.Fprintf(b, "I%v%v", e.Not, e.HasNull)
 		for _, d := range e.List {
 			writeConstKey(b, e.ElemT, d)
 		}
 	case *expr.ScalarArray:
-		fmt.Fprintf(b, "A%p%v", e.Op, e.All)
+		if catalog.ID(e.Op.OID) >= catalog.FirstUserID { // each use of a user-defined operator has its own expr.Operator
+			fmt.Fprintf(b, "A%d%v", e.Op.OID, e.All)
+		} else {
+			fmt.Fprintf(b, "A%p%v", e.Op, e.All)
+		}
 	case *expr.ArrayExpr:
 		fmt.Fprintf(b, "R%d", e.T.OID)
 	case *expr.MinMax:

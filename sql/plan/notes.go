@@ -24,6 +24,8 @@ type Notes struct {
 	Relations map[*ast.TableRef]catalog.Relation
 	// Items has the columns of each FROM item, including those of joins.
 	Items map[ast.TableExpr]*NotedItem
+	// Operators has the user-defined operators that nodes apply without naming them (see ast.Implied).
+	Operators map[ast.OID]*expr.Operator
 	// casts has the user-defined casts that the statement does not write, by the expressions that they convert.
 	casts map[expr.Expr]*ast.Cast
 	// merged has the join columns of each NATURAL JOIN.
@@ -69,6 +71,7 @@ func NewNotes() *Notes {
 		Rows: map[ast.Expr]NotedColumn{}, meanings: map[ast.Expr]ast.Expr{}, fields: map[*ast.Star]*types.T{},
 		results: map[*ast.FuncTableItem][]nsCol{}, widths: map[*ast.TableRef]int{},
 		merged: map[*ast.Join][]ast.Name{}, Items: map[ast.TableExpr]*NotedItem{}, casts: map[expr.Expr]*ast.Cast{},
+		Operators: map[ast.OID]*expr.Operator{},
 	}
 }
 

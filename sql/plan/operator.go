@@ -2,6 +2,7 @@ package plan
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -20,9 +21,8 @@ type OperatorLookup interface {
 
 // operator binds an operator that the statement names. l is nil for a prefix operator.
 //
-// Only the node types of package ast with an ast.Operator can have a user-defined operator. Others, such as BETWEEN, use the
-// built-in operators. So no role can change the meaning of stored expressions by defining an operator: a stored tree has the OIDs
-// of user-defined operators, and the schema pg_catalog for all others (see Tree).
+// No role can change the meaning of stored expressions by defining an operator. A stored tree has the OIDs of user-defined
+// operators, and the schema pg_catalog for all others (see Tree).
 func (b *binder) operator(op *ast.Operator, l, r expr.Expr, pos ast.Pos) (expr.Expr, error) {
 	o, err := b.userOperator(op, l, r.Type())
 	if err != nil {
@@ -50,9 +50,58 @@ func (b *binder) operator(op *ast.Operator, l, r expr.Expr, pos ast.Pos) (expr.E
 	if l == nil {
 		x, err = b.pc.Registry.Operator(b.s, op.Name, nil, r)
 	} else {
-		x, err = b.op(op.Name, l, r, pos)
+		x, err = b.op(b.pc.Registry, op.Name, l, r, pos)
 	}
 	return x, at(b.inSchema(op, x, err, l, r.Type()), pos)
+}
+
+// implied returns the registry for a node that applies operators without naming them. The registry also finds user-defined operators.
+func (b *binder) implied(in *ast.Implied) *expr.Registry {
+	return b.pc.Registry.WithUserOperators(func(name string, left, right *types.T) (*expr.Operator, error) {
+		return b.impliedOperator(in, name, left, right)
+	})
+}
+
+// impliedOperator returns the user-defined operator that a node applies to two operands, or nil if the operator is not user-defined.
+func (b *binder) impliedOperator(in *ast.Implied, name string, left, right *types.T) (o *expr.Operator, err error) {
+	if in.Stored && len(in.Operators) == 0 || b.hasBuiltin(name, left, right) {
+		return nil, nil
+	}
+	op, l := &ast.Operator{Name: name}, &expr.Const{T: left}
+	if in.Stored {
+		var found []*catalog.Operator
+		for _, id := range in.Operators {
+			if o := b.cat.OperatorByID(catalog.ID(id)); o == nil {
+				return nil, errNoObject(id)
+			} else if o.Name == name {
+				found = append(found, o)
+			}
+		}
+		o, err = b.chooseOperator(op, found, l, right)
+	} else {
+		o, err = b.userOperator(op, l, right)
+	}
+	if o == nil || err != nil {
+		return nil, err
+	}
+	id := ast.OID(o.OID)
+	if b.pc.QualifyTypes && !slices.Contains(in.Operators, id) {
+		in.Operators = append(in.Operators, id)
+	}
+	if b.pc.Notes != nil {
+		b.pc.Notes.Operators[id] = o
+	}
+	return o, b.mayApply(o)
+}
+
+// mayApply checks the privilege to execute the function of a user-defined operator that is not inlined.
+func (b *binder) mayApply(o *expr.Operator) error {
+	f, ok := o.Fn.Routine.(*catalog.Function)
+	if !ok {
+		return nil
+	}
+	b.callsMayWrite = b.callsMayWrite || f.Volatility == 'v'
+	return b.mayExecute(f)
 }
 
 // Captures reports whether the name of a built-in operator, without a schema, finds a user-defined operator instead. left is nil for
@@ -72,10 +121,6 @@ func Captures(ctx context.Context, pc *Context, name string, left, right *types.
 // userOperator returns the user-defined operator that a statement names, or nil if the operator is not user-defined. r is the type
 // of the right operand.
 func (b *binder) userOperator(op *ast.Operator, l expr.Expr, r *types.T) (*expr.Operator, error) {
-	var left *types.T
-	if l != nil {
-		left = l.Type()
-	}
 	var found []*catalog.Operator
 	switch {
 	case op.OID != 0:
@@ -84,7 +129,7 @@ func (b *binder) userOperator(op *ast.Operator, l expr.Expr, r *types.T) (*expr.
 			return nil, errNoObject(op.OID)
 		}
 		found = []*catalog.Operator{o}
-	case op.Schema == catalog.PgCatalogName, op.Schema == "" && b.hasBuiltin(op.Name, left, r):
+	case op.Schema == catalog.PgCatalogName, op.Schema == "" && b.hasBuiltin(op.Name, typeOfOperand(l), r):
 		return nil, nil
 	default:
 		var err error
@@ -92,6 +137,20 @@ func (b *binder) userOperator(op *ast.Operator, l expr.Expr, r *types.T) (*expr.
 			return nil, err
 		}
 	}
+	return b.chooseOperator(op, found, l, r)
+}
+
+// typeOfOperand returns nil for the missing operand of a prefix operator.
+func typeOfOperand(e expr.Expr) *types.T {
+	if e == nil {
+		return nil
+	}
+	return e.Type()
+}
+
+// chooseOperator is like userOperator for given candidates.
+func (b *binder) chooseOperator(op *ast.Operator, found []*catalog.Operator, l expr.Expr, r *types.T) (*expr.Operator, error) {
+	left := typeOfOperand(l)
 	var users []*expr.Operator
 	for _, o := range found {
 		switch {

@@ -205,8 +205,11 @@ func Body(ctx context.Context, pc *Context, f *catalog.Function) ([]ast.Statemen
 // useBuiltins prevents user-defined operators and casts from changing the meaning of a text that the first release has stored.
 func useBuiltins(tree ast.Node) {
 	ast.EachNode(tree, func(n any) {
-		if c, ok := n.(*ast.Cast); ok {
-			c.Builtin = true
+		switch n := n.(type) {
+		case *ast.Cast:
+			n.Builtin = true
+		case ast.Implying:
+			n.Implies().Stored = true
 		}
 	})
 	eachOperator(tree, func(op *ast.Operator) {
@@ -340,6 +343,8 @@ func (pc *Context) nameNode(ctx context.Context, node any) (err error) {
 		pc.nameConstraint(n)
 	case *ast.Cast:
 		n.Builtin = n.Method == 0
+	case ast.Implying:
+		n.Implies().Stored = true
 	case *ast.Unary:
 		return pc.nameOperator(&n.Op)
 	case *ast.Binary:
