@@ -308,6 +308,7 @@ func (s *Session) optimizeOne(pc *plan.Context, logical *plan.Logical) (*plan.Ph
 func (s *Session) planContext(coll *catalog.Collection, declared []*types.T) *plan.Context {
 	s.eval.ec.SearchPath = s.vars.SearchPath
 	return &plan.Context{
+		OpClass:    system.BtreeClass,
 		Catalog:    planCatalog{coll},
 		Registry:   s.srv.cfg.Registry,
 		Parser:     catalogParser{},

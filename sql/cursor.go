@@ -59,7 +59,7 @@ func (c *cursor) close() {
 
 // declareCursor executes DECLARE.
 func (s *Session) declareCursor(p *portal, st *ast.DeclareCursor) error {
-	if s.txn.block != blockOpen && !st.Hold {
+	if !s.txn.inBlock() && !st.Hold {
 		return sqlstate.New(sqlstate.NoActiveSQLTransaction, "DECLARE CURSOR can only be used in transaction blocks")
 	}
 	if st.Query.ModifiesData() {

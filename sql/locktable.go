@@ -9,7 +9,7 @@ import (
 
 // lockTables executes LOCK TABLE.
 func (s *Session) lockTables(st *ast.Lock) error {
-	if s.txn.block != blockOpen {
+	if !s.txn.inBlock() {
 		return sqlstate.New(sqlstate.NoActiveSQLTransaction, "LOCK TABLE can only be used in transaction blocks")
 	}
 	s.ensureTxn()

@@ -235,7 +235,7 @@ func (s *Session) runSimple(st *parser.Statement, alone, last bool) error {
 		return err
 	}
 	if s.txn.block == blockNone && !alone && !controlsTransaction(st.AST) {
-		s.txn.block = blockImplicit
+		s.txn.block, s.txn.oneMessage = blockImplicit, true
 	}
 	p := &s.unnamedPortal
 	if err := s.bindDirect(p, st); err != nil {

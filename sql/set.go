@@ -14,7 +14,7 @@ import (
 
 // set executes SET.
 func (s *Session) set(st *ast.Set) error {
-	if st.Local && s.txn.block != blockOpen {
+	if st.Local && !s.txn.inBlock() {
 		s.warning(sqlstate.NoActiveSQLTransaction, "SET LOCAL can only be used in transaction blocks")
 	}
 	if err := s.mayAssign(st.Name); err != nil {

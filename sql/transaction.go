@@ -36,6 +36,8 @@ const (
 // txnState is the state of a session's transaction.
 type txnState struct {
 	block blockState
+	// oneMessage says in the state blockImplicit that the statements are those of one Query message.
+	oneMessage bool
 	// heldBytes is the part of Session.retained that the transaction's savepoints and notifications use.
 	heldBytes int64
 	// kv is the underlying transaction. It is nil until a statement needs one.
@@ -114,6 +116,11 @@ func (s *Session) startModes() {
 	s.txn.deferrable = s.vars.DefaultDeferrable
 	s.txn.started = time.Now()
 	s.txn.statements, s.txn.queried, s.txn.apart = 0, false, false
+}
+
+// inBlock reports whether statements such as LOCK TABLE are permitted, which have no effect after the end of the transaction.
+func (t *txnState) inBlock() bool {
+	return t.block == blockOpen || t.block == blockImplicit && t.oneMessage
 }
 
 // ensureTxn opens the underlying transaction if there is none yet.

@@ -227,3 +227,19 @@ func (c *Collection) ResolveFunction(f *Function) (*Function, error) {
 	}
 	return &r, nil
 }
+
+// Dependencies returns the dependencies of the body and of the defaults of parameters.
+func (f *Function) Dependencies() []Dependency {
+	deps := slices.Clip(f.DependsOn)
+	for _, p := range f.Params {
+		if p.Default == nil {
+			continue
+		}
+		for _, dep := range p.Default.DependsOn {
+			if !slices.ContainsFunc(deps, func(d Dependency) bool { return d.ID == dep.ID }) {
+				deps = append(deps, dep)
+			}
+		}
+	}
+	return deps
+}

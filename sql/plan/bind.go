@@ -79,6 +79,9 @@ type Context struct {
 	// is set, f is an aggregate that uses the function part, and the owner of f needs the privilege on part. If MayExecute is
 	// nil, everything is allowed.
 	MayExecute func(f, part *catalog.Function) error
+	// OpClass returns the operator family and the input type of a class of B-trees, or of the default class of t if name is empty.
+	// If OpClass is nil, the classes in ON CONFLICT are not compared. The statement must then not be executed.
+	OpClass func(name string, t *types.T) (family catalog.ID, takes types.OID, exists bool)
 	// Routine is set for a statement in the body of a function.
 	Routine *RoutineScope
 	// Replica says that session_replication_role is replica. It selects the rules that apply.

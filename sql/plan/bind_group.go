@@ -198,6 +198,14 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 			return nil, err
 		}
 		x = expr.ToKnown(b.s, x)
+		if i := sameSubqueries(e, x, targets); i >= 0 {
+			x = targets[i].x
+			for j := i + 1; j < len(targets); j++ {
+				if sameSubqueries(e, x, targets[j:j+1]) == 0 {
+					targets[j].x = x
+				}
+			}
+		}
 	}
 	aggs := false
 	FreeOf(x, func(id ColID) {
@@ -228,6 +236,24 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 		return out, nil
 	}
 	return []int{g.key(x)}, nil
+}
+
+// sameSubqueries returns the first target that is written like e, if e has a subquery. Otherwise it returns -1. x is the bound form
+// of e. ExprKey does not find such targets, because each subquery has its own plan.
+func sameSubqueries(e ast.Expr, x expr.Expr, targets []target) int {
+	has := func(x expr.Expr) (found bool) {
+		expr.Walk(x, func(x expr.Expr) bool {
+			_, is := x.(*expr.Subquery)
+			found = found || is
+			return !found
+		})
+		return found
+	}
+	if !has(x) {
+		return -1
+	}
+	tree := ast.Encode(e)
+	return slices.IndexFunc(targets, func(t target) bool { return t.source != nil && has(t.x) && ast.Encode(t.source) == tree })
 }
 
 func (g *grouping) key(x expr.Expr) int {

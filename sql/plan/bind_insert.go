@@ -496,26 +496,55 @@ func (b *binder) onConflict(ins *Insert, w *writeTarget, s *ast.Insert) error {
 	return nil
 }
 
-// inferArbiters returns the unique indexes on exactly the columns and expressions in ON CONFLICT, with the collations given there.
+// conflictKey is a column or an expression in ON CONFLICT. The collation and the operator class are optional.
+type conflictKey struct {
+	num       catalog.AttNum
+	expr      string
+	collation types.OID
+	class     string
+}
+
+// conflictOptions sets the collation and the operator class of k.
+func (b *binder) conflictOptions(e *ast.IndexElem, k *conflictKey) error {
+	if !e.Collation.IsZero() {
+		c, err := LookupCollation(b.ctx, b.cat, e.Collation)
+		if err != nil {
+			return err
+		}
+		k.collation = types.OID(c.ID)
+	}
+	if e.OpClass.IsZero() || b.pc.OpClass == nil {
+		return nil
+	}
+	k.class = e.OpClass.Name
+	if _, _, exists := b.pc.OpClass(k.class, nil); !exists {
+		return sqlstate.New(sqlstate.UndefinedObject, "operator class %q does not exist for access method \"btree\"", ObjectName(e.OpClass).String())
+	}
+	return nil
+}
+
+// hasOptions reports whether an index column has the collation of k, and an operator class that is equivalent to that of k.
+func (b *binder) hasOptions(t *catalog.Table, c *catalog.IndexColumn, k conflictKey) bool {
+	if k.collation != 0 && c.ValueType(t).CollationOf() != k.collation {
+		return false
+	}
+	if k.class == "" {
+		return true
+	}
+	family, takes, _ := b.pc.OpClass(k.class, nil)
+	ownFamily, ownTakes, _ := b.pc.OpClass(c.OpClass, c.ValueType(t))
+	return family == ownFamily && takes == ownTakes
+}
+
+// inferArbiters returns the unique indexes on exactly the columns and expressions in ON CONFLICT, with the options given there.
 func (b *binder) inferArbiters(ins *Insert, w *writeTarget, s *ast.Insert) ([]*catalog.Index, error) {
 	t, oc := w.table, s.OnConflict
 	columns, cols := w.columns(), map[catalog.AttNum]bool{}
 	exprs := map[string]bool{}
-	type collated struct {
-		num       catalog.AttNum
-		expr      string
-		collation types.OID
-	}
-	var collations []collated
-	collate := func(e *ast.IndexElem, as collated) error {
-		if e.Collation.IsZero() {
-			return nil
-		}
-		c, err := LookupCollation(b.ctx, b.cat, e.Collation)
-		if err == nil {
-			as.collation = types.OID(c.ID)
-			collations = append(collations, as)
-		}
+	var keys []conflictKey
+	key := func(e *ast.IndexElem, k conflictKey) error {
+		err := b.conflictOptions(e, &k)
+		keys = append(keys, k)
 		return err
 	}
 	it, err := w.item(b, s.Table, ins.New, nil)
@@ -533,7 +562,7 @@ func (b *binder) inferArbiters(ins *Insert, w *writeTarget, s *ast.Insert) ([]*c
 			}
 			c := &t.Columns[columns[at].ord]
 			cols[c.Num] = true
-			if err := collate(e, collated{num: c.Num}); err != nil {
+			if err := key(e, conflictKey{num: c.Num}); err != nil {
 				return nil, err
 			}
 			b.selects(ins.New[columns[at].ord]) // a conflict reveals the value, so SELECT is required
@@ -548,7 +577,7 @@ func (b *binder) inferArbiters(ins *Insert, w *writeTarget, s *ast.Insert) ([]*c
 			return nil, err
 		}
 		exprs[ExprKey(x)] = true
-		if err := collate(e, collated{expr: ExprKey(x)}); err != nil {
+		if err := key(e, conflictKey{expr: ExprKey(x)}); err != nil {
 			return nil, err
 		}
 	}
@@ -586,11 +615,11 @@ func (b *binder) inferArbiters(ins *Insert, w *writeTarget, s *ast.Insert) ([]*c
 			}
 			n++
 		}
-		for _, k := range collations {
+		for _, k := range keys {
 			found := false
 			for j := range x.Columns {
 				ic := &x.Columns[j]
-				found = found || ic.Num == k.num && ic.ValueType(t).CollationOf() == k.collation &&
+				found = found || ic.Num == k.num && b.hasOptions(t, ic, k) &&
 					(k.num != 0 || ExprKey(ins.IndexExprs[i][j]) == k.expr)
 			}
 			if !found {

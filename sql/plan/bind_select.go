@@ -524,6 +524,8 @@ type target struct {
 	x    expr.Expr
 	pos  ast.Pos
 	id   ColID
+	// source is the expression as it is written. It is nil for the columns of a star.
+	source ast.Expr
 }
 
 // targets binds a select or RETURNING list.
@@ -579,7 +581,7 @@ func (b *binder) targets(list []*ast.Target) ([]target, error) {
 		if name == "" {
 			name = outputName(t.Expr)
 		}
-		out = append(out, target{name: name, x: x, pos: t.Expr.Position()})
+		out = append(out, target{name: name, x: x, pos: t.Expr.Position(), source: t.Expr})
 	}
 	return out, nil
 }
@@ -747,7 +749,7 @@ func (lv *level) projectAllSets(node Node) Node {
 func (b *binder) orderBy(list []*ast.SortBy, targets []target) ([]sortItem, error) {
 	var out []sortItem
 	for _, o := range list {
-		it := sortItem{target: -1, pos: o.Expr.Position(), id: NoCol}
+		it := sortItem{target: -1, pos: location(o.Expr), id: NoCol}
 		var err error
 		if it.desc, it.first, err = sortDirection(o); err != nil {
 			return nil, err
@@ -784,10 +786,9 @@ func (b *binder) orderBy(list []*ast.SortBy, targets []target) ([]sortItem, erro
 			}
 			it.x = expr.ToKnown(b.s, it.x)
 			key := ExprKey(it.x)
-			for i := range targets {
-				if ExprKey(targets[i].x) == key {
-					it.target = i
-					break
+			if it.target = slices.IndexFunc(targets, func(t target) bool { return ExprKey(t.x) == key }); it.target < 0 {
+				if it.target = sameSubqueries(o.Expr, it.x, targets); it.target >= 0 {
+					it.x = targets[it.target].x
 				}
 			}
 		}

@@ -316,7 +316,7 @@ func (b *binder) callError(e *ast.FuncCall, err error) error {
 		return at(err, e.Args[len(e.Args)-1].Position())
 	}
 	se, ok := err.(*sqlstate.Error)
-	if !ok || se.Code != sqlstate.UndefinedFunction {
+	if !ok || se.Code != sqlstate.UndefinedFunction && se.Code != sqlstate.AmbiguousFunction {
 		return err
 	}
 	c := *se

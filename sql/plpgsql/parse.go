@@ -404,6 +404,9 @@ func (p *parse) span(ends ...string) (from, to int) {
 		case (isSymbol(t, ")") || isSymbol(t, "]") || isWord(t, "end")) && depth > 0:
 			depth--
 		case isSymbol(t, ";"):
+			if i := slices.IndexFunc(ends, func(end string) bool { return end == "loop" || end == "then" }); i >= 0 && depth == 0 {
+				panic(failure{sqlstate.New(sqlstate.SyntaxError, "missing \"%s\" at end of SQL expression", strings.ToUpper(ends[i])).At(t.Pos)})
+			}
 			p.fail()
 		}
 	}

@@ -88,7 +88,7 @@ func setOpClass(method string, c *catalog.IndexColumn) error {
 	std := ""
 	if class := system.DefaultOpClass(method, c.Type); class != nil && rowenc.Indexable(c.Type) {
 		std = class.Name
-	} else if types.OfExtension(c.Type) != "" && c.Type.Elem == nil && (method == "" || method == catalog.MethodHash) {
+	} else if t := c.Type.Basic(); types.OfExtension(t) != "" && t.Elem == nil && (method == "" || method == catalog.MethodHash) {
 		std = c.Type.Basic().Name + "_ops"
 	}
 	switch class := system.OpClassNamed(method, c.OpClass); {

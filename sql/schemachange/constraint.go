@@ -144,7 +144,7 @@ func (x *statement) addCheck(t *catalog.Table, name string, e ast.Expr, noInheri
 		if len(nums) == 1 {
 			col = t.Column(nums[0]).Name
 		}
-		name = chooseConstraintName(t, t.Name, col, "check")
+		name = x.chooseConstraintName(t, col, "check")
 	}
 	have := slices.IndexFunc(t.Checks, func(k catalog.Check) bool { return k.Name == name })
 	if have < 0 && constraintNamed(t, name) {
@@ -286,7 +286,7 @@ func (x *statement) addForeignKey(t *catalog.Table, k *ast.TableConstraint) (*ca
 	}
 	fk.RefIndex, fk.Orders = target.OID, x.referenceOrders(ref, target, fk.RefColumns)
 	if k.Name == "" {
-		fk.Name = chooseConstraintName(t, t.Name, columnNames(t, nums), "fkey")
+		fk.Name = x.chooseConstraintName(t, columnNames(t, nums), "fkey")
 	} else if constraintNamed(t, k.Name) {
 		return nil, duplicateConstraint(t, k.Name)
 	}

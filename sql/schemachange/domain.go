@@ -3,7 +3,6 @@ package schemachange
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -94,15 +93,9 @@ func (x *statement) setDomainDefault(t *catalog.Type, e ast.Expr) error {
 // column.
 func (x *statement) addDomainCheck(t *catalog.Type, name string, e ast.Expr, notValid bool) (expr.Expr, error) {
 	d := t.Domain
-	taken := func(n string) bool {
-		return slices.ContainsFunc(d.Checks, func(k catalog.Check) bool { return k.Name == n })
-	}
 	if name == "" {
-		name = makeName(t.Name, "", "check")
-		for pass := 1; taken(name); pass++ {
-			name = makeName(t.Name, "", "check"+strconv.Itoa(pass))
-		}
-	} else if taken(name) {
+		name = x.chooseConstraintName(t, "", "check")
+	} else if domainCheckNamed(t, name) {
 		return nil, sqlstate.New(sqlstate.DuplicateObject, "constraint %q for domain %q already exists", name, t.Name)
 	}
 	pc := *x.s.PlanContext()

@@ -183,17 +183,46 @@ func constraintNamed(t *catalog.Table, name string) bool {
 		slices.ContainsFunc(t.ForeignKeys, func(f catalog.ForeignKey) bool { return f.Name == name })
 }
 
-// chooseConstraintName returns an unused name for a constraint that has no index.
-func chooseConstraintName(t *catalog.Table, name1, name2, label string) string {
-	for pass := 0; ; pass++ {
-		l := label
-		if pass > 0 {
-			l += strconv.Itoa(pass)
+func domainCheckNamed(t *catalog.Type, name string) bool {
+	return t.Domain != nil && slices.ContainsFunc(t.Domain.Checks, func(k catalog.Check) bool { return k.Name == name })
+}
+
+// chooseConstraintName returns a name for a constraint of a table or domain that has no index. No constraint in the schema has it.
+func (x *statement) chooseConstraintName(owner catalog.Descriptor, columns, label string) string {
+	h := owner.Head()
+	has := func(d catalog.Descriptor, name string) bool {
+		switch d := d.(type) {
+		case *catalog.Table:
+			return d.Schema == h.Schema && constraintNamed(d, name)
+		case *catalog.Type:
+			return d.Schema == h.Schema && domainCheckNamed(d, name)
 		}
-		if name := makeName(name1, name2, l); !constraintNamed(t, name) {
-			return name
-		}
+		return false
 	}
+	taken := func(name string) bool {
+		if has(owner, name) {
+			return true
+		}
+		for d := range x.coll.All {
+			// The statement may have dropped a constraint of owner that the catalog and its children still have.
+			if has(d, name) && !x.isOrInherits(d.Head().ID, h.ID) {
+				return true
+			}
+		}
+		return false
+	}
+	name := makeName(h.Name, columns, label)
+	for pass := 1; taken(name); pass++ {
+		name = makeName(h.Name, columns, label+strconv.Itoa(pass))
+	}
+	return name
+}
+
+// isOrInherits reports whether an object is the ancestor, one of its partitions, or a table that inherits from it.
+func (x *statement) isOrInherits(id, ancestor catalog.ID) bool {
+	t := x.coll.Table(id)
+	below := func(parent catalog.ID) bool { return x.isOrInherits(parent, ancestor) }
+	return id == ancestor || t != nil && (below(t.Parent) || slices.ContainsFunc(t.InheritsFrom, below))
 }
 
 // columnNames joins the names of columns for a generated name.

@@ -310,7 +310,7 @@ func (a *alteration) addForeignKeyPart(fk catalog.ForeignKey) error {
 		return err
 	}
 	if constraintNamed(t, fk.Name) {
-		fk.Name = chooseConstraintName(t, t.Name, columnNames(t, fk.Columns), "fkey")
+		fk.Name = x.chooseConstraintName(t, columnNames(t, fk.Columns), "fkey")
 	}
 	ref := t
 	if fk.RefTable != t.ID {

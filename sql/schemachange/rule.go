@@ -208,7 +208,7 @@ func (x *statement) createViewRule(stmt *ast.CreateRule, rel catalog.Relation) e
 	if err := x.requireOwner(rel); err != nil {
 		return err
 	}
-	q, err := x.bindQuery(query, nil)
+	q, err := x.bindQuery(query, nil, true)
 	if err != nil {
 		return err
 	}

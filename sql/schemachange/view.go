@@ -21,8 +21,8 @@ type boundQuery struct {
 	temporary bool
 }
 
-// bindQuery binds a query and returns its result columns as columns of a relation.
-func (x *statement) bindQuery(q ast.Statement, names []ast.Name) (*boundQuery, error) {
+// bindQuery binds a query and returns its result columns as columns of a view or of a table.
+func (x *statement) bindQuery(q ast.Statement, names []ast.Name, view bool) (*boundQuery, error) {
 	pc := *x.s.PlanContext()
 	pc.ParamTypes = nil
 	l, text, deps, err := x.bindKept(&pc, q)
@@ -45,8 +45,11 @@ func (x *statement) bindQuery(q ast.Statement, names []ast.Name) (*boundQuery, e
 			c.Type = types.Text
 		}
 		if r.NoCollation {
-			return nil, sqlstate.New(sqlstate.IndeterminateCollation, "no collation was derived for column \"%s\" with collatable type %s", c.Name, c.Type.Plain()).
-				WithHint("Use the COLLATE clause to set the collation explicitly.")
+			message := "no collation was derived for column \"" + c.Name + "\" with collatable type " + c.Type.Plain()
+			if view {
+				message = "could not determine which collation to use for view column \"" + c.Name + "\""
+			}
+			return nil, sqlstate.New(sqlstate.IndeterminateCollation, "%s", message).WithHint("Use the COLLATE clause to set the collation explicitly.")
 		}
 		if types.OID(r.Collation) != c.Type.CollationOf() {
 			c.Collation = r.Collation
@@ -54,7 +57,10 @@ func (x *statement) bindQuery(q ast.Statement, names []ast.Name) (*boundQuery, e
 		out.cols = append(out.cols, c)
 	}
 	temp := x.coll.Path.TempSchema
-	out.temporary = temp != 0 && slices.ContainsFunc(l.Relations, func(r catalog.Relation) bool { return r.Head().Schema == temp })
+	out.temporary = temp != 0 && slices.ContainsFunc(l.Relations, func(r catalog.Relation) bool {
+		// A table that the query only reads through its parent is no dependency.
+		return r.Head().Schema == temp && slices.ContainsFunc(deps, func(d catalog.Dependency) bool { return d.ID == r.Head().ID })
+	})
 	return out, nil
 }
 
@@ -85,7 +91,7 @@ func (x *statement) createView(stmt *ast.CreateView) error {
 	if stmt.Query.ModifiesData() {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "views must not contain data-modifying statements in WITH")
 	}
-	q, err := x.bindQuery(stmt.Query, stmt.Columns)
+	q, err := x.bindQuery(stmt.Query, stmt.Columns, true)
 	if err != nil {
 		return err
 	}
@@ -245,7 +251,7 @@ func (x *statement) createTableAs(stmt *ast.CreateTableAs) error {
 	if ok, err := x.claimName(schema.ID, stmt.Name.Name, stmt.IfNotExists); !ok {
 		return err
 	}
-	bound, err := x.bindQuery(q, stmt.Columns)
+	bound, err := x.bindQuery(q, stmt.Columns, false)
 	if err != nil {
 		return err
 	}
@@ -356,7 +362,7 @@ func dependencies(d catalog.Descriptor) []catalog.Dependency {
 	case *catalog.Table:
 		return d.QueryDeps
 	case *catalog.Function:
-		return d.DependsOn
+		return d.Dependencies()
 	case *catalog.Operator:
 		return d.Dependencies()
 	case *catalog.Cast:

@@ -216,7 +216,7 @@ func ExclusionDef(ctx context.Context, c *catalog.Collection, d Definer, t *cata
 			b.WriteString(", ")
 		}
 		op := x.Columns[i].Exclude
-		if extension := types.OfExtension(x.Columns[i].Type); extension != "" {
+		if extension := types.OfExtension(x.Columns[i].Type.Basic()); extension != "" {
 			op = OperatorName(ctx, c, op, extension)
 		}
 		b.WriteString(indexElement(ctx, c, d, t, x, i, pretty) + " WITH " + op)

@@ -72,6 +72,21 @@ func DefaultOpClass(method string, t *types.T) *OpClass {
 	return findOpClass(method, func(c *OpClass) bool { return c.Default && c.Takes == takes })
 }
 
+// BtreeClass implements plan.Context.OpClass. The class of citext has the family 0.
+func BtreeClass(name string, t *types.T) (family catalog.ID, takes types.OID, exists bool) {
+	class := OpClassNamed("", name)
+	if name == "" {
+		class = DefaultOpClass("", t)
+	}
+	switch {
+	case class != nil:
+		return class.Family, class.Takes, true
+	case name == "":
+		return 0, t.Basic().OID, true
+	}
+	return 0, types.OIDCitext, name == types.Citext.Name+"_ops"
+}
+
 func findOpClass(method string, is func(*OpClass) bool) *OpClass {
 	id := methodID(method)
 	for _, c := range opClasses() {

@@ -318,7 +318,7 @@ func pgDepend(r *reader) error {
 	uses := func(class, obj catalog.ID, deps []catalog.Dependency) error {
 		for _, dep := range deps {
 			if len(dep.Columns) == 0 {
-				if err := emit(class, obj, classOf(r.cat.ByID(dep.ID)), dep.ID, 0, 'n'); err != nil {
+				if err := emit(class, obj, r.classOfID(dep.ID), dep.ID, 0, 'n'); err != nil {
 					return err
 				}
 			}
@@ -374,7 +374,9 @@ func pgDepend(r *reader) error {
 	}
 	r.cat.All(func(d catalog.Descriptor) bool {
 		if f, ok := d.(*catalog.Function); ok && r.here(d) {
-			err = uses(classPgProc, f.ID, f.DependsOn)
+			err = uses(classPgProc, f.ID, slices.DeleteFunc(slices.Clone(f.Dependencies()), func(dep catalog.Dependency) bool {
+				return slices.Contains(typesOf(f), dep.ID)
+			}))
 			for _, t := range typesOf(f) {
 				if err == nil {
 					err = emit(classPgProc, f.ID, classPgType, t, 0, 'n')
@@ -382,6 +384,9 @@ func pgDepend(r *reader) error {
 			}
 		}
 		if t, ok := d.(*catalog.Type); ok && r.here(d) && t.Domain != nil {
+			if e := t.Domain.Default; e != nil {
+				err = uses(classPgType, t.ID, e.DependsOn)
+			}
 			for i := range t.Domain.Checks {
 				k := &t.Domain.Checks[i]
 				if err == nil {
@@ -408,7 +413,7 @@ func pgDepend(r *reader) error {
 				return err
 			}
 			for _, dep := range e.DependsOn {
-				if err := emit(classPgAttrdef, c.DefaultOID, classOf(r.cat.ByID(dep.ID)), dep.ID, 0, 'n'); err != nil {
+				if err := emit(classPgAttrdef, c.DefaultOID, r.classOfID(dep.ID), dep.ID, 0, 'n'); err != nil {
 					return err
 				}
 			}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // classOf returns the OID of the catalog that contains an object. Without an object, it is pg_constraint: the OID belongs to a
@@ -38,6 +39,15 @@ func classOf(d catalog.Descriptor) catalog.ID {
 		return classPgConstraint
 	}
 	return classPgClass
+}
+
+// classOfID is like classOf, but also knows the types that have no descriptor, such as row types and array types.
+func (r *reader) classOfID(id catalog.ID) catalog.ID {
+	d := r.cat.ByID(id)
+	if d == nil && r.cat.TypeByOID(types.OID(id)) != nil {
+		return classPgType
+	}
+	return classOf(d)
 }
 
 // pgShdepend returns the dependencies on roles: of objects on their owners and on the roles in their access control lists, and of

@@ -227,6 +227,9 @@ func regexpFunctions() []*expr.Function {
 	}
 	replace := func(ec *ctx, a []datum) (datum, error) {
 		re, f, err := reArgs(ec, "regexp_replace()", a, 1, 3, true)
+		if e, ok := err.(*sqlstate.Error); ok && len(a) == 4 && len(a[3].Str()) > 0 && '0' <= a[3].Str()[0] && a[3].Str()[0] <= '9' {
+			return null, e.WithHint("If you meant to use regexp_replace() with a start parameter, cast the fourth argument to integer explicitly.")
+		}
 		if err != nil {
 			return null, err
 		}
