@@ -233,7 +233,7 @@ func runFile(t *testing.T, p *pair, path string, how protocol) {
 				d = "binary " + d
 			}
 		}
-		if d == "" && !p.postgres.failed && how == simple && s.differs == "" {
+		if d == "" && !p.postgres.failed && how == simple && s.differs == "" && !s.direct {
 			d = p.otherWays(t.Context(), s.sql)
 		}
 		switch {

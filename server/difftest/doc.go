@@ -25,7 +25,7 @@
 //
 // Bugs often involve several features. So TestFiles runs each query again in another way (ways_test.go): prepared, through a
 // cursor, in a view, a function or a subquery, with parameters instead of literals, and so on. The text of the query determines
-// the way. With SPANLITE_DIFFTEST_WAYS=all, each query runs in all ways.
+// the way. With SPANLITE_DIFFTEST_WAYS=all, each query runs in all ways. The directive @direct exempts a query.
 //
 // TestCluster runs some of the files on three nodes while ranges are split and leases move (cluster_test.go). With
 // SPANLITE_DIFFTEST_CLUSTER=n, it runs all files with n seeds.

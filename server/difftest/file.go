@@ -13,6 +13,7 @@ import (
 //	-- @each x = 0 | 1 | null    replaces {x} in the following statements by each of these values,
 //	                             and {x.2} by each of them independently of {x}
 //	-- @differs why              the answers to the next statement are meant to differ
+//	-- @direct why               the next query differs in one of the other ways (ways_test.go), so it runs in none
 //
 // A statement with placeholders runs with all combinations.
 
@@ -24,6 +25,8 @@ type statement struct {
 	template int
 	// differs is the reason why the answers are meant to differ, or empty.
 	differs string
+	// direct means that the statement does not run in other ways.
+	direct bool
 }
 
 var placeholder = regexp.MustCompile(`\{([a-z_]+[0-9]*)(?:\.[0-9])?\}`)
@@ -38,6 +41,7 @@ func parseFile(path string) ([]statement, error) {
 	lists := map[string][]string{}
 	var sql []string
 	var differs string
+	var direct bool
 	start, template := 0, 0
 	for i, line := range strings.Split(string(raw), "\n") {
 		if directive, ok := strings.CutPrefix(line, "-- @"); ok && len(sql) == 0 {
@@ -51,6 +55,8 @@ func parseFile(path string) ([]statement, error) {
 				lists[name] = strings.Split(values, " | ")
 			case "differs":
 				differs = rest
+			case "direct":
+				direct = true
 			default:
 				return nil, fmt.Errorf("%s:%d: unknown directive @%s", path, i+1, word)
 			}
@@ -71,9 +77,9 @@ func parseFile(path string) ([]statement, error) {
 		text = strings.TrimSuffix(strings.TrimRight(text, " \t"), ";")
 		template++
 		for _, s := range expand(text, lists) {
-			out = append(out, statement{line: start, sql: s, template: template, differs: differs})
+			out = append(out, statement{line: start, sql: s, template: template, differs: differs, direct: direct})
 		}
-		sql, differs = nil, ""
+		sql, differs, direct = nil, "", false
 	}
 	if len(sql) > 0 {
 		return nil, fmt.Errorf("%s:%d: statement without an end", path, start)

@@ -40,7 +40,10 @@ var ways = []way{
 	{name: "PL/pgSQL", steps: []string{
 		"CREATE FUNCTION way() RETURNS SETOF text LANGUAGE plpgsql AS $way$ DECLARE way record; BEGIN FOR way IN %s\n LOOP RETURN NEXT way::text; END LOOP; END $way$",
 		"SELECT * FROM way()", "DROP FUNCTION way"}},
-	{name: "REPEATABLE READ", steps: []string{"BEGIN ISOLATION LEVEL REPEATABLE READ", "%s", "COMMIT"}},
+	{name: "lower isolation levels", steps: []string{
+		"BEGIN ISOLATION LEVEL READ UNCOMMITTED", "%s", "COMMIT",
+		"BEGIN ISOLATION LEVEL READ COMMITTED", "%s", "COMMIT",
+		"BEGIN ISOLATION LEVEL REPEATABLE READ", "%s", "COMMIT"}},
 	{name: "SERIALIZABLE", steps: []string{"BEGIN ISOLATION LEVEL SERIALIZABLE", "%s", "COMMIT"}},
 	{name: "parameters", parameters: true},
 }

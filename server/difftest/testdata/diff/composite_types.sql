@@ -43,6 +43,7 @@ select ROW(1,2,3) < ROW(1,3,null) as true;
 select ROW(11,'ABC') < ROW(11,'DEF') as true;
 select ROW(12,'ABC') > ROW(11,'DEF') as true;
 select ROW(1,2) = ROW(1,2::int8);
+-- @direct with parameters, both servers fail with different errors
 select ROW(1,2) in (ROW(3,4), ROW(1,2::int8));
 select ROW(1,2) in (ROW(3,4), ROW(1,2));
 select array[ row(1,2), row(3,4), row(5,6) ];

@@ -88,6 +88,7 @@ select * from generate_series(timestamptz '2008-03-30 00:00+00', timestamptz '20
 select * from generate_series(date '2001-01-31', date '2001-05-01', '1 month');
 select * from generate_series(timestamp '2008-03-01', timestamp '2008-03-02', '0 s');
 select now() = current_timestamp, current_date = now()::date, localtimestamp = now()::timestamp, current_time = now()::timetz, pg_typeof(current_timestamp(2)), pg_typeof(localtime(1)), transaction_timestamp() = now(), statement_timestamp() >= now(), clock_timestamp() >= now(), pg_typeof(timeofday()), pg_typeof(current_date), pg_typeof(localtime);
+-- @direct PostgreSQL reads 'now' when it prepares a statement, Spanlite when it executes it
 select 'today'::date = current_date, 'tomorrow'::date - 'today'::date, 'yesterday'::date < 'today', 'now'::timestamptz = now(), 'today 10:00'::timestamp::time;
 set timezone = 'Europe/Berlin';
 select timestamptz '2021-03-28 01:59:59+01', timestamptz '2021-03-28 02:30:00', timestamptz '2021-10-31 02:30:00', timestamp '2021-07-01' ::timestamptz, timestamptz '1890-01-01 00:00:00', extract(timezone from timestamptz '2021-07-01'), timestamptz '2021-03-28 00:00' + interval '1 day', timestamptz '2021-03-28 00:00' + interval '24 hours', timestamptz '2021-03-29' - timestamptz '2021-03-28', date_trunc('day', timestamptz '2021-03-28 13:00');

@@ -29,6 +29,7 @@ rollback;
 select * from json_populate_recordset(row(1000000000::int, 50::int), '[{"b":"2"},{"a":"3"}]') q (a text, b text);
 select * from jsonb_populate_recordset(row(1000000000::int, 50::int), '[{"b":"2"},{"a":"3"}]') q (a text, b text);
 select * from jsonb_populate_recordset(row(1, 50), '[{"b":"2"},{"a":"3"}]') q (a int);
+-- @direct with parameters, both servers fail with different errors
 select * from jsonb_populate_recordset(row(1, 50), '[{"b":"2"},{"a":"3"}]') q (a int, b int);
 
 create function of_ranges(x anyrange) returns anyarray as 'select array[lower(x), upper(x)]' language sql;

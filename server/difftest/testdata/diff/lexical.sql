@@ -19,6 +19,7 @@ select U&'lone: \de0a';
 select U&'lone: \d83d';
 select "no such column";
 select 1 as äöü, 2 as ÄÖÜ;
+-- @direct the body of a function gets no notice about a truncated name
 select 1 as aaaaaaaaaabbbbbbbbbbccccccccccddddddddddeeeeeeeeeeffffffffffgggggggggghhhh;
 
 -- String constants.

@@ -99,6 +99,7 @@ select '{lsn}'::pg_lsn + 16, 1.5 + '{lsn}'::pg_lsn, '{lsn}'::pg_lsn - '0/16AE7F8
 select '{lsn}'::pg_lsn - 1::numeric;
 select '{lsn}'::pg_lsn + 'nan'::numeric;
 select '{lsn}'::pg_lsn - 'inf'::numeric;
+-- @direct Spanlite also takes type($1) for a cast
 select pg_lsn(23783416::numeric), pg_lsn(0.4), pg_lsn('0/5');
 select pg_lsn(-1::numeric);
 select pg_lsn(18446744073709551616::numeric);

@@ -123,6 +123,7 @@ select name, trial_ends_at at time zone 'UTC' at time zone time_zone as local fr
 select string_agg(distinct features[1], ',' order by features[1]), array_agg(distinct f order by f) from accounts, unnest(features) f;
 select host(current_sign_in_ip), network(set_masklen(current_sign_in_ip, 24)), count(*) over (partition by network(set_masklen(current_sign_in_ip, 24))) from users where current_sign_in_ip << inet '10.0.1.0/24' order by id limit 3;
 select u.id, u.full_name, similarity(u.full_name, 'Ann L1') > 0.5 from users u where u.full_name % 'Ann L1' order by u.full_name <-> 'Ann L1', u.id limit 3;
+-- @direct with parameters, the statement has two errors, and the servers report different ones
 select coalesce(role::text, 'all') as role, coalesce(to_char(created_at, 'YYYY-MM'), 'all') as m, count(*) from users group by rollup(role, to_char(created_at, 'YYYY-MM')) order by grouping(role), role, grouping(to_char(created_at, 'YYYY-MM')), 2;
 select email from users where lower(email) = lower('USER1@example.com');
 insert into users (email, created_at, updated_at) values ('USER1@EXAMPLE.COM', now(), now());
