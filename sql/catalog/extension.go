@@ -22,10 +22,12 @@ var AvailableExtensions = []AvailableExtension{
 	{"btree_gin", "1.3", "support for indexing common datatypes in GIN"},
 	{"btree_gist", "1.7", "support for indexing common datatypes in GiST"},
 	{"citext", "1.6", "data type for case-insensitive character strings"},
+	{"fuzzystrmatch", "1.1", "determine similarities and distance between strings"},
 	{"pg_stat_statements", "1.10", "track planning and execution statistics of all SQL statements executed"},
 	{"pg_trgm", "1.6", "text similarity measurement and index searching based on trigrams"},
 	{"pgcrypto", "1.3", "cryptographic functions"},
 	{"plpgsql", "1.0", "PL/pgSQL procedural language"},
+	{Unaccent, "1.1", "text search dictionary that removes accents"},
 	{"uuid-ossp", "1.1", "generate universally unique identifiers (UUIDs)"},
 }
 
@@ -35,6 +37,9 @@ var BuiltinExtensions = []*Extension{builtinExtension(13559, "plpgsql")}
 // StatementStatistics is the extension for statistics about statements. These are always collected, and their views are in
 // pg_catalog. Installing the extension makes the views visible in its schema, too.
 const StatementStatistics = "pg_stat_statements"
+
+// Unaccent is the extension that removes accents. It creates a text search dictionary with the same name.
+const Unaccent = "unaccent"
 
 func builtinExtension(id ID, name string) *Extension {
 	i := slices.IndexFunc(AvailableExtensions, func(a AvailableExtension) bool { return a.Name == name })

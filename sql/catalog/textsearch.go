@@ -31,10 +31,15 @@ type TextSearchDict struct {
 	// Template is a key of TextSearchTemplates.
 	Template ID      `d:"2"`
 	Options  []Param `d:"3"`
+	// Extension is the extension that has created the dictionary, or 0.
+	Extension ID `d:"4"`
 }
 
 // TextSearchTemplates are the supported kinds of dictionaries, by their OIDs.
-var TextSearchTemplates = map[ID]string{textSearchSimple: "simple", textSearchSnowball: "snowball"}
+var TextSearchTemplates = map[ID]string{textSearchSimple: "simple", textSearchSnowball: "snowball", TextSearchUnaccent: Unaccent}
+
+// TextSearchUnaccent is the template of the extension unaccent. It has no fixed OID in PostgreSQL.
+const TextSearchUnaccent = FirstUserID - 1
 
 // The OIDs that initdb gives to the objects of full-text search. After textSearchSnowball come the dictionary and the configuration of
 // the first language, then those of the next.

@@ -495,7 +495,9 @@ func (d *dropper) dependentsOn(id catalog.ID, of part) {
 			continue
 		}
 		if h.Schema == id { // the object is a schema that contains m; m may be unreadable
-			if h.OwnedBy.Table == 0 { // owned sequences are dropped with their table
+			if dict, ok := m.(*catalog.TextSearchDict); ok && dict.Extension != 0 {
+				add(part{obj: d.x.coll.ByID(dict.Extension), id: dict.Extension})
+			} else if h.OwnedBy.Table == 0 { // owned sequences are dropped with their table
 				t, _ := m.(*catalog.Table)
 				up := (*catalog.Table)(nil)
 				if t != nil {
@@ -541,6 +543,10 @@ func (d *dropper) dependentsOn(id catalog.ID, of part) {
 						typed(c.Type, p)
 					}
 				}
+			}
+		case *catalog.TextSearchDict:
+			if m.Extension == id {
+				add(part{obj: m, id: m.ID, silent: true})
 			}
 		case *catalog.TextSearchConfig:
 			if slices.Contains(m.UserDictionaries(), id) {

@@ -147,12 +147,12 @@ func (x *statement) newTextSearchDict(options []ast.Option) (catalog.Descriptor,
 		}
 		n := nameOption(o)
 		for id, name := range catalog.TextSearchTemplates {
-			if builtinNamed(n, name) {
+			if builtinNamed(n, name) && id != catalog.TextSearchUnaccent {
 				d.Template = id
 			}
 		}
 		if d.Template == 0 {
-			for _, name := range []string{"synonym", "ispell", "thesaurus"} {
+			for _, name := range []string{"synonym", "ispell", "thesaurus", catalog.Unaccent} {
 				if builtinNamed(n, name) {
 					return nil, sqlstate.Unsupported("the text search template %q", name).WithDetail("It needs files on the server.")
 				}
@@ -281,6 +281,11 @@ func (x *statement) dropTextSearchTarget(kind catalog.Kind, n ast.ObjectName) (c
 			return nil, err
 		}
 		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s because it is required by the database system", x.describe(d))
+	}
+	if dict, ok := d.(*catalog.TextSearchDict); ok && dict.Extension != 0 {
+		extension := x.describe(x.coll.ByID(dict.Extension))
+		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s because %s requires it", x.describe(d), extension).
+			WithHint("You can drop %s instead.", extension)
 	}
 	return d, nil
 }

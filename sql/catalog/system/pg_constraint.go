@@ -444,6 +444,14 @@ func pgDepend(r *reader) error {
 	if err := typeDepends(r, emit); err != nil {
 		return err
 	}
+	if err := each(r, func(d *catalog.TextSearchDict) error {
+		if d.Extension == 0 {
+			return nil
+		}
+		return emit(classPgTSDict, d.ID, classPgExtension, d.Extension, 0, 'e')
+	}); err != nil {
+		return err
+	}
 	if err := each(r, func(c *catalog.TextSearchConfig) error {
 		var deps []catalog.Dependency
 		for _, id := range c.UserDictionaries() {

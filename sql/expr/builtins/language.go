@@ -1,6 +1,7 @@
 package builtins
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
@@ -87,6 +88,35 @@ func languageFunctions() []*expr.Function {
 				return nil, err
 			}
 			return debug(ec, config, a[0])
+		})),
+	)
+}
+
+// unaccentFunctions returns the functions of the extension unaccent.
+func unaccentFunctions() []*expr.Function {
+	const growthMax = 2 // of the length in bytes
+	room := func(ec *ctx, a datum) error {
+		return cmp.Or(ec.Step(len(a.Bytes())), ec.Room(growthMax*int64(len(a.Bytes()))))
+	}
+	return extension("unaccent",
+		stable(fn1("unaccent", text, text, func(ec *ctx, a datum) (datum, error) {
+			if err := room(ec, a); err != nil {
+				return null, err
+			}
+			return str(language.Unaccent(a.Str())), nil
+		})),
+		stable(fn2("unaccent", text, types.Regdictionary, text, func(ec *ctx, a, b datum) (datum, error) {
+			if ec.TextSearch == nil {
+				return null, errNoSystem("unaccent")
+			}
+			d, err := ec.TextSearch.Dictionary(a.OID())
+			if err = cmp.Or(err, room(ec, b)); err != nil {
+				return null, err
+			}
+			if lexeme, answer := d.Lookup(b.Str()); answer == language.Changed || answer == language.Known {
+				return str(lexeme), nil
+			}
+			return b, nil
 		})),
 	)
 }

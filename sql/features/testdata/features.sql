@@ -388,7 +388,7 @@ alter table t enable row level security;
 create policy p on t for update to current_user using (a > 0) with check (a > 1);
 drop policy p on t;
 alter table t disable row level security;
--- ## extensions citext, pg_trgm, pgcrypto, uuid-ossp and pg_stat_statements
+-- ## extensions citext, fuzzystrmatch, pg_trgm, pgcrypto, unaccent, uuid-ossp and pg_stat_statements
 create extension citext;
 create table people (mail citext unique);
 insert into people values ('Ann@x'), ('ANN@X') on conflict do nothing;
@@ -399,6 +399,10 @@ create extension if not exists pgcrypto with schema public;
 select similarity('word', 'words'), 'word' % 'ward', crypt('secret', gen_salt('bf', 4)) is not null;
 create index on t using gin (b gin_trgm_ops);
 drop extension pg_trgm cascade;
+create extension unaccent;
+create extension fuzzystrmatch;
+select levenshtein(unaccent('é'), 'e');
+drop extension unaccent, fuzzystrmatch;
 -- ## other extensions: 0A000
 create extension hstore;
 -- ## extended statistics

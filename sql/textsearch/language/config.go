@@ -10,7 +10,9 @@ type Config [len(TokenTypes) + 1][]*Dictionary
 // Lookup returns the lexeme of a token.
 func (c *Config) Lookup(t Token) (lexeme string, a Answer) {
 	for _, d := range c[t.Type] {
-		if lexeme, a = d.Lookup(t.Text); a != Unknown {
+		if lexeme, a = d.Lookup(t.Text); a == Changed {
+			t.Text = lexeme
+		} else if a != Unknown {
 			return lexeme, a
 		}
 	}

@@ -37,7 +37,9 @@ type Dictionary struct {
 	ignored map[string]bool
 	// open says that the dictionary leaves all other words to the next dictionary.
 	open bool
-	stem func(*snowballstem.Env) bool
+	// unaccent says that the dictionary only removes accents.
+	unaccent bool
+	stem     func(*snowballstem.Env) bool
 }
 
 // Answer says what a dictionary makes of a word.
@@ -47,6 +49,7 @@ const (
 	Unknown Answer = iota // The next dictionary decides.
 	Ignored               // The word is not searched.
 	Known                 // The word has become a lexeme.
+	Changed               // The next dictionary decides about the changed word.
 )
 
 // Option is a parameter of a dictionary, such as stopwords = english. Names are in lower case.
@@ -57,6 +60,12 @@ const stemBytesMax = 1000
 
 // Lookup returns the lexeme of a word.
 func (d *Dictionary) Lookup(word string) (lexeme string, a Answer) {
+	if d.unaccent {
+		if lexeme = Unaccent(word); lexeme == word {
+			return "", Unknown
+		}
+		return lexeme, Changed
+	}
 	lexeme = strings.ToLower(word)
 	switch {
 	case lexeme == "" || d.ignored[lexeme]:
@@ -73,14 +82,20 @@ func (d *Dictionary) Lookup(word string) (lexeme string, a Answer) {
 	return lexeme, Known
 }
 
-// NewDictionary returns a dictionary of the template "simple" or "snowball".
+// NewDictionary returns a dictionary of the template "simple", "snowball" or "unaccent".
 func NewDictionary(template string, options []Option) (*Dictionary, error) {
-	d := &Dictionary{}
+	d := &Dictionary{unaccent: template == "unaccent"}
 	given := map[string]bool{}
 	for _, o := range options {
 		var err error
 		name := o.Name
 		switch {
+		case d.unaccent && name == "rules":
+			if name = "Rules"; o.Value != "unaccent" {
+				err = sqlstate.New(sqlstate.ConfigFileError, "could not open unaccent file %q", o.Value+".rules")
+			}
+		case d.unaccent:
+			err = sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized Unaccent parameter: %q", o.Name)
 		case name == "stopwords":
 			name = "StopWords"
 			if d.ignored = stopWords()[o.Value]; d.ignored == nil {
