@@ -242,7 +242,13 @@ func (e *SnapshotEdit) derive(id ID, done map[ID]bool) {
 
 // resolveTypes resolves the types of a descriptor as the transaction sees them.
 func (c *Collection) resolveTypes(d Descriptor) error {
-	if err := resolveTypes(d, c.typeAnywhere); err != nil {
+	err := resolveTypes(d, func(oid types.OID) *types.T {
+		if t, ok := d.(*Table); ok && t.TypeOID == ID(oid) { // a key may have the row type of its table, which may be new
+			return typeOf(t, t.TypeOID, c.SchemaName)
+		}
+		return c.typeAnywhere(oid)
+	})
+	if err != nil {
 		return err
 	}
 	if t, ok := d.(*Type); ok {

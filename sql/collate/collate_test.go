@@ -39,7 +39,7 @@ func TestSupports(t *testing.T) {
 		"@colStrength=primary;colCaseLevel=yes", "@colNumeric=yes"} {
 		require.True(t, Supports(l), l)
 	}
-	for _, l := range []string{"@colNumeric=lower", "en-u-kf-upper", "de-u-co-phonebk", "de@collation=phonebook", "@colStrength=none"} {
+	for _, l := range []string{"@colNumeric=lower", "en-u-kr-latn-digit", "en-u-co-phonebk", "de@collation=unknown", "@colStrength=none"} {
 		require.False(t, Supports(l), l)
 	}
 }

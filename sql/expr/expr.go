@@ -73,7 +73,9 @@ type Call struct {
 	T    *types.T
 	// Variadic says that the last argument was written as VARIADIC array.
 	Variadic bool
-	large    bool // the value is too large for a plan, so Fold skips the call
+	// Collation is the collation of the texts in the body of a user-defined function, or 0 for that of their types.
+	Collation types.OID
+	large     bool // the value is too large for a plan, so Fold skips the call
 }
 
 // BoolOp is AND, OR or NOT in three-valued logic.

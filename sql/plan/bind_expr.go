@@ -268,6 +268,9 @@ func (b *binder) param(e *ast.Param) (expr.Expr, error) {
 	for len(b.params.Types) < e.Number {
 		b.params.Types = append(b.params.Types, nil)
 	}
+	if t := b.params.Types[e.Number-1]; t != nil && t.Collation != 0 {
+		b.collated = true
+	}
 	if e.Number <= len(b.pc.ParamValues) {
 		return &expr.Const{T: b.params.Types[e.Number-1], Value: b.pc.ParamValues[e.Number-1]}, nil
 	}
@@ -336,8 +339,12 @@ func (b *binder) extensionOp(name string, l, r expr.Expr) (expr.Expr, error) {
 		if x == nil {
 			continue
 		}
+		call, err := ops.Operator(b.s, name, l, r)
+		if code := sqlstate.CodeOf(err); code == sqlstate.UndefinedFunction || code == sqlstate.AmbiguousFunction {
+			continue // another extension may have an operator with this name
+		}
 		b.use(x.ID)
-		return ops.Operator(b.s, name, l, r)
+		return call, err
 	}
 	return nil, nil
 }

@@ -436,10 +436,14 @@ func (g *grouping) rewrite(e expr.Expr) (expr.Expr, error) {
 // it adds the column to the keys.
 func (g *grouping) dependent(id ColID) bool {
 	c := &g.b.md.Columns[id]
-	if c.Rel == nil || c.Rel.Table == nil || c.Rel.Table.HasRowID() || g.b.owner[id] != g.b.level {
+	if c.Rel == nil || c.Rel.Table == nil || g.b.owner[id] != g.b.level {
 		return false
 	}
-	for _, pc := range c.Rel.Table.Primary.Columns {
+	pk := c.Rel.Table.PrimaryKey()
+	if pk == nil || pk.Deferrable {
+		return false
+	}
+	for _, pc := range pk.Columns {
 		ord := c.Rel.Table.MustOrdinal(pc.Num)
 		key := c.Rel.Cols[ord]
 		if !g.plain.Has(key) || slices.ContainsFunc(g.sets, func(set []int) bool {
@@ -448,7 +452,7 @@ func (g *grouping) dependent(id ColID) bool {
 			return false
 		}
 	}
-	g.b.use(c.Rel.Table.Primary.ConstraintOID) // without the primary key, the query would be invalid
+	g.b.use(pk.ConstraintOID) // without the primary key, the query would be invalid
 	at := g.key(g.b.md.Ref(id))
 	for i := range g.sets {
 		g.sets[i] = union(g.sets[i], []int{at})

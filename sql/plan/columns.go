@@ -413,7 +413,7 @@ func writeKey(b *strings.Builder, e expr.Expr) {
 		return
 	case *expr.Call:
 		if e.Fn.Routine != nil { // each call of a user-defined function has its own expr.Function
-			fmt.Fprintf(b, "%s%d", e.Fn.Name, e.Fn.OID)
+			fmt.Fprintf(b, "%s%d.%d", e.Fn.Name, e.Fn.OID, e.Collation)
 		} else {
 			fmt.Fprintf(b, "%s%p", e.Fn.Name, e.Fn)
 		}

@@ -448,6 +448,11 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 }
 
 func (c *collations) call(x *expr.Call, s collation) expr.Expr {
+	if x.Fn.Routine != nil && s.strength != conflictingCollations && s.id > types.CollationDefault {
+		call := *x
+		call.Collation = s.id
+		x = &call
+	}
 	if len(x.Args) == 0 || x.Args[0].Type().CollationOf() == 0 && x.Args[0].Type().Family != types.FamRecord {
 		return x
 	}

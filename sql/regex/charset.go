@@ -92,7 +92,9 @@ func (s *charSet) contains(r rune) bool {
 	}
 	in := s.lists(r)
 	if !in && s.fold {
-		in = s.lists(unicode.ToLower(r)) || s.lists(unicode.ToUpper(r))
+		// A letter matches only if it is a case of the listed one. For example, the dotless i is not a case of I.
+		lower, upper := unicode.ToLower(r), unicode.ToUpper(r)
+		in = s.lists(lower) && unicode.ToUpper(lower) == r || s.lists(upper) && unicode.ToLower(upper) == r
 	}
 	return in != s.negated
 }

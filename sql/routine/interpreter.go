@@ -39,6 +39,8 @@ type interpreter struct {
 	// name is used in messages. function is nil for a DO block.
 	name     string
 	function *catalog.Function
+	// collation is that of the call. It applies to the variables without a COLLATE clause.
+	collation types.OID
 	// vars are the visible variables. The innermost ones are last.
 	vars  []binding
 	found *variable
@@ -97,7 +99,7 @@ func (r *Runner) interpret(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 		return types.Null, err
 	}
 	name, _ := ec.Settings.Names.RegName(types.Regprocedure, types.OID(f.ID))
-	x := &interpreter{Runner: r, ec: ec, program: p, name: name, function: f, rows: rows}
+	x := &interpreter{Runner: r, ec: ec, program: p, name: name, function: f, rows: rows, collation: c.Collation}
 	if c.T.OID != types.OIDVoid {
 		x.result = c.T
 	}
@@ -131,6 +133,9 @@ func (r *Runner) interpret(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 	}
 	for _, v := range x.outputs {
 		x.vars = append(x.vars, binding{v.declared, f.Name, v})
+	}
+	for _, v := range x.vars {
+		v.t = collated(v.t, c.Collation)
 	}
 	return x.run()
 }

@@ -38,10 +38,11 @@ const cacheMax = 128
 
 // bodyKey identifies the plans of a body. They depend on the types of the arguments and on settings.
 type bodyKey struct {
-	id      catalog.ID
-	version uint32
-	args    string
-	plan    string
+	id        catalog.ID
+	version   uint32
+	args      string
+	collation types.OID
+	plan      string
 }
 
 // keyOf returns the key of the plans for a call, and the types of its arguments.
@@ -51,7 +52,7 @@ func (r *Runner) keyOf(f *catalog.Function, c *expr.Call) (key bodyKey, args []*
 		if f.Procedure && len(c.Args) > len(f.Inputs()) && !f.Params[i].Input() {
 			continue
 		}
-		args = append(args, a.Type())
+		args = append(args, collated(a.Type(), c.Collation))
 		names.WriteString(a.Type().String() + ",")
 	}
 	names.WriteString(c.T.String())
@@ -60,7 +61,15 @@ func (r *Runner) keyOf(f *catalog.Function, c *expr.Call) (key bodyKey, args []*
 			names.WriteString("," + f.Type.String())
 		}
 	}
-	return bodyKey{id: f.ID, version: f.Version, args: names.String(), plan: r.host.PlanKey()}, args
+	return bodyKey{id: f.ID, version: f.Version, args: names.String(), collation: c.Collation, plan: r.host.PlanKey()}, args
+}
+
+// collated returns t with a collation, unless that is 0 or the type has no texts. t may be nil.
+func collated(t *types.T, collation types.OID) *types.T {
+	if collation == 0 || t == nil || t.CollationOf() == 0 {
+		return t
+	}
+	return t.WithCollation(collation)
 }
 
 // CallRoutine implements expr.Routines. The result of an SQL body is the first row of its last statement.

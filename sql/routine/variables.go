@@ -48,9 +48,14 @@ func (x *interpreter) declare(d *plpgsql.Variable) (*variable, error) {
 		if v.t, err = x.declaredType(d); err != nil {
 			return nil, err
 		}
-		if _, err := plan.Collation(x.ec.Ctx, x.host.Catalog(), d.Collation, v.t); err != nil {
+		if d.LikeColumn == nil {
+			v.t = collated(v.t, x.collation)
+		}
+		own, err := plan.Collation(x.ec.Ctx, x.host.Catalog(), d.Collation, v.t)
+		if err != nil {
 			return nil, err
 		}
+		v.t = collated(v.t, types.OID(own))
 	}
 	if d.Default != nil {
 		value, t, err := x.evaluate(d.Default)
@@ -93,7 +98,7 @@ func (x *interpreter) declaredType(d *plpgsql.Variable) (*types.T, error) {
 		}
 		for i := range rel.Cols() {
 			if c := &rel.Cols()[i]; c.Name == d.LikeColumn[n-1] && !c.Hidden {
-				return c.Type, nil
+				return c.ValueType(), nil
 			}
 		}
 		return nil, sqlstate.New(sqlstate.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", d.LikeColumn[n-1], d.LikeColumn[n-2])

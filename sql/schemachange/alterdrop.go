@@ -107,6 +107,9 @@ func (a *alteration) dropColumn(act *ast.AlterAction) error {
 			if err := x.dropReferences(t, ix.OID, what, what, act.Cascade); err != nil {
 				return err
 			}
+			if err := x.dropGroupings(&ix, what, act.Cascade); err != nil {
+				return err
+			}
 			t.Indexes = slices.DeleteFunc(t.Indexes, func(i catalog.Index) bool { return i.OID == ix.OID })
 		}
 	}
@@ -148,7 +151,7 @@ func (a *alteration) dropPrimaryKey(what, on string, cascade bool) error {
 	if err := a.x.dropReferences(a.t, a.t.Primary.OID, what, on, cascade); err != nil {
 		return err
 	}
-	if err := a.x.dropGroupings(a.t, what, cascade); err != nil {
+	if err := a.x.dropGroupings(&a.t.Primary, what, cascade); err != nil {
 		return err
 	}
 	oid, err := a.x.newID()
@@ -160,11 +163,14 @@ func (a *alteration) dropPrimaryKey(what, on string, cascade bool) error {
 	return nil
 }
 
-// dropGroupings drops the views and functions that group by the primary key of t and use its other columns.
-func (x *statement) dropGroupings(t *catalog.Table, what string, cascade bool) error {
+// dropGroupings drops the views and functions that group by a primary key and use other columns of its table.
+func (x *statement) dropGroupings(key *catalog.Index, what string, cascade bool) error {
+	if key.Constraint != 'p' {
+		return nil
+	}
 	var users []part
 	for d := range x.coll.All {
-		if dependsOn(d, t.Primary.ConstraintOID) {
+		if dependsOn(d, key.ConstraintOID) {
 			users = append(users, part{obj: d, id: d.Head().ID, on: what})
 		}
 	}
@@ -207,6 +213,9 @@ func (a *alteration) dropConstraint(act *ast.AlterAction) error {
 	for _, ix := range t.Indexes {
 		if ix.Name == act.Name && ix.Constraint != 0 {
 			if err := a.x.dropReferences(t, ix.OID, what, a.x.describeIndex(t, &ix), act.Cascade); err != nil {
+				return err
+			}
+			if err := a.x.dropGroupings(&ix, what, act.Cascade); err != nil {
 				return err
 			}
 			t.Indexes = slices.DeleteFunc(t.Indexes, func(i catalog.Index) bool { return i.OID == ix.OID })

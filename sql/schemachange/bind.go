@@ -33,6 +33,22 @@ func (c scratchCatalog) Table(id catalog.ID) *catalog.Table {
 	return c.Catalog.Table(id)
 }
 
+func (c scratchCatalog) LookupType(ctx context.Context, name catalog.Name) (*types.T, error) {
+	t, err := c.Catalog.LookupType(ctx, name)
+	if t == nil && err == nil && name.Name == c.t.Name && (name.Schema == "" || name.Schema == c.SchemaName(c.t.Schema)) {
+		t = c.TypeByOID(types.OID(c.t.TypeOID))
+	}
+	return t, err
+}
+
+func (c scratchCatalog) TypeByOID(oid types.OID) *types.T {
+	t := c.Catalog.TypeByOID(oid)
+	if t == nil && oid != 0 && oid == types.OID(c.t.TypeOID) {
+		return catalog.RowType(c.t)
+	}
+	return t
+}
+
 func (x *statement) planContext(t *catalog.Table) *plan.Context {
 	pc := *x.s.PlanContext()
 	pc.Catalog = scratchCatalog{pc.Catalog, t}

@@ -241,13 +241,16 @@ func (x *statement) rowsNotStored(t *catalog.Table) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter table %q because column \"%s\" uses its row type", t.Name, where)
 }
 
-// notInKeys returns an error if the keys of an index contain values of a row type. Dropping an attribute could change their
+// notInKeys returns an error if the keys of an index or of partitions contain values of a row type. Dropping an attribute could change their
 // order.
 func (x *statement) notInKeys(rows types.OID) error {
 	for d := range x.coll.All {
 		t, ok := d.(*catalog.Table)
 		if !ok {
 			continue
+		}
+		if p := t.Partitioning; p != nil && slices.ContainsFunc(p.Keys, func(k catalog.IndexColumn) bool { return k.Type.Contains(rows) }) {
+			return sqlstate.Unsupported("dropping a column of a type whose values are the partition key of table %q", t.Name)
 		}
 		for ix := range t.AllIndexes {
 			for i := range ix.Columns {

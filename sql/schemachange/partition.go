@@ -35,7 +35,9 @@ func (x *statement) partitionBy(t *catalog.Table, spec *ast.PartitionSpec, gener
 	}
 	for _, el := range spec.Keys {
 		k := catalog.IndexColumn{OpClass: el.OpClass.Name}
-		el = plainColumn(el)
+		if plain := plainColumn(el); !isRowOf(t, plain, el) {
+			el = plain
+		}
 		if column := el.Column; column != "" {
 			if catalog.SystemColumn(column) != nil {
 				return sqlstate.New(sqlstate.InvalidObjectDefinition, "cannot use system column %q in partition key", column).At(int(el.Pos))
@@ -95,6 +97,13 @@ func (x *statement) partitionBy(t *catalog.Table, spec *ast.PartitionSpec, gener
 	}
 	t.Partitioning = p
 	return nil
+}
+
+// isRowOf reports whether a key is written as the name of its table in parentheses, and no column has this name. plain is the result
+// of plainColumn for el.
+func isRowOf(t *catalog.Table, plain, el *ast.IndexElem) bool {
+	_, _, column := t.ColumnByName(plain.Column)
+	return el.Expr != nil && plain.Column == t.Name && !column
 }
 
 // partitionOrder returns the rules by which a partition key compares texts. Deterministic collations agree on equality, so they

@@ -207,18 +207,23 @@ func (x *statement) finder(parent, t *catalog.Table) (func(types.Row) (int, erro
 	keys := make([]expr.Expr, len(parent.Partitioning.Keys))
 	for i, k := range parent.Partitioning.Keys {
 		if k.Expr == nil {
-			_, ord, _ := t.ColumnByName(parent.Column(k.Num).Name)
-			keys[i] = &expr.ColumnRef{Ordinal: ord, T: k.Type}
+			keys[i] = &expr.ColumnRef{Ordinal: parent.MustOrdinal(k.Num), T: k.Type}
 			continue
 		}
-		bound, err := x.bindStored(t, "partition key expressions", moved(k.Expr, parent, t).SQL)
+		bound, err := x.bindStored(parent, "partition key expressions", k.Expr.SQL)
 		if err != nil {
 			return nil, err
 		}
 		keys[i] = bound[0]
 	}
 	ec, key := x.s.EvalContext(), make([]types.Datum, len(keys))
-	return func(row types.Row) (int, error) {
+	ords, row := t.ColumnsIn(parent), make(types.Row, len(parent.Columns))
+	return func(own types.Row) (int, error) {
+		for i, ord := range ords {
+			if ord >= 0 {
+				row[i] = own[ord]
+			}
+		}
 		for i, k := range keys {
 			var err error
 			if key[i], err = k.Eval(ec, row); err != nil {

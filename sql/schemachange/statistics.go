@@ -46,7 +46,13 @@ func (x *statement) createStatistics(stmt *ast.CreateStatistics) error {
 		}
 		return sqlstate.New(sqlstate.DuplicateObject, "statistics object %q already exists", s.Name)
 	}
+	if len(stmt.Exprs) > statisticsColumnsMax {
+		return sqlstate.New(sqlstate.TooManyColumns, "cannot have more than %d columns in statistics", statisticsColumnsMax)
+	}
 	for _, e := range stmt.Exprs {
+		if ref, ok := e.Expr.(*ast.ColumnRef); ok && len(ref.Parts) == 1 {
+			e = plainColumn(e)
+		}
 		if e.Column == "" {
 			return unsupportedAt(e.Pos, "statistics of an expression")
 		}
@@ -62,11 +68,8 @@ func (x *statement) createStatistics(stmt *ast.CreateStatistics) error {
 		}
 		s.Columns = append(s.Columns, c.Num)
 	}
-	switch {
-	case len(s.Columns) < 2:
+	if len(s.Columns) < 2 {
 		return sqlstate.New(sqlstate.InvalidObjectDefinition, "extended statistics require at least 2 columns")
-	case len(s.Columns) > statisticsColumnsMax:
-		return sqlstate.New(sqlstate.TooManyColumns, "cannot have more than %d columns in statistics", statisticsColumnsMax)
 	}
 	slices.Sort(s.Columns)
 	for _, k := range []struct{ name, letter string }{{"ndistinct", "d"}, {"dependencies", "f"}, {"mcv", "m"}} {

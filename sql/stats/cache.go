@@ -143,6 +143,7 @@ func (c *Cache) Mark(id catalog.ID) Mark {
 // Put replaces the statistics of a table by t, which includes the changes up to m.
 func (c *Cache) Put(t *Table, m Mark) {
 	e := c.entry(t.ID)
+	defer e.loaded.Store(true)
 	if old := e.collected.Load(); old != nil && old.CollectedAt >= t.CollectedAt {
 		return
 	}
@@ -259,7 +260,6 @@ func (c *Cache) take(table *catalog.Table, stored []byte) error {
 		return err
 	}
 	c.Put(t, c.Mark(table.ID))
-	c.entry(table.ID).loaded.Store(true)
 	return nil
 }
 

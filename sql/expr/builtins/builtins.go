@@ -42,6 +42,7 @@ var Registry = sync.OnceValue(func() *expr.Registry {
 		comparisonOperators(), arithmeticOperators(), datetimeOperators(), stringOperators(), likeOperators(),
 		regexpOperators(), arrayOperators(), jsonOperators(), jsonPathOperators(), bitOperators(), networkOperators(), macaddrOperators(), moneyOperators(), lsnOperators(), shapeOperators(), textSearchOperators(), trigramOperators(), citextOperators(), rangeOperators(),
 	)
+	operators = append(operators, distanceOperators(operators)...)
 	oids := functionOIDs()
 	for _, f := range functions {
 		f.OID = oids[Signature(f)]

@@ -86,9 +86,10 @@ func (h *host) Table(id catalog.ID) *catalog.Table {
 	}
 	return nil
 }
-func (h *host) SchemaName(catalog.ID) string                  { return "public" }
-func (h *host) EvalContext() *expr.EvalContext                { return h.ec }
-func (h *host) Text(_ *catalog.Table, e *catalog.Expr) string { return e.SQL }
+func (h *host) SchemaName(catalog.ID) string                     { return "public" }
+func (h *host) EvalContext() *expr.EvalContext                   { return h.ec }
+func (h *host) Exclusion(*catalog.Index) (expr.Exclusion, error) { return nil, nil }
+func (h *host) Text(_ *catalog.Table, e *catalog.Expr) string    { return e.SQL }
 func (h *host) Bind(*catalog.Table, string, ...string) ([]expr.Expr, error) {
 	return nil, errors.New("the tables have no expressions")
 }

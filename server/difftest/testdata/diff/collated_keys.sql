@@ -86,3 +86,26 @@ create collation directory (provider = icu, locale = 'de-u-co-phonebk');
 select array_agg(s order by s collate capitals) from unnest('{b,A,a,B,ab,Ab,aB}'::text[]) s;
 select array_agg(s order by s collate directory) from unnest('{Muff,Müller,Mueller,Mudd}'::text[]) s;
 select 'ILIK' ilike 'ılık' collate "tr-x-icu", 'ILIK' not ilike 'ilik' collate "tr-x-icu", 'ÄB_' ilike 'ä%\_' collate "de-x-icu";
+
+-- The body of a function uses the collation of the arguments.
+create function first_of(a text, b text) returns text language sql as $$ select s from (values (a), (b)) v (s) order by s limit 1 $$;
+create function both_of(a text, b text) returns setof text language sql as $$ select s from (values (a), (b)) v (s) order by s $$;
+create function alike(a text, b text) returns bool language plpgsql as $$ declare c text := b; begin return a = c; end $$;
+create function nested(n int, a text) returns text language plpgsql as $$ begin return first_of(a, 'B') || upper(a); end $$;
+create function own(a text) returns text language plpgsql as $$
+  declare mine text collate "en-x-icu" := 'a'; like_column member.mail%type := 'x'; begin return (like_column = 'X') || ' ' || (mine < a); end $$;
+select first_of('a', 'B'), first_of('a', 'B' collate "en-x-icu"), first_of('a' collate "C", 'B');
+select array(select both_of('a', 'B' collate "en-x-icu")), array(select * from both_of('a', 'B' collate "en-x-icu")), array(select both_of('a', 'B'));
+select alike('x', 'X'), alike('x', 'X' collate any_case), (select count(*) from shelf where alike(label, 'a'));
+select nested(1, 'a'), nested(1, 'ä' collate "de-x-icu");
+select own('B');
+select own('B' collate "C");
+select 'ı' ~* 'I' collate "en-x-icu", 'ä' ~* 'Ä' collate "en-x-icu", 'Ä' ~* '[ä]' collate "en-x-icu";
+
+-- Other columns depend on such a primary key.
+create table tag (name text collate any_case primary key, uses int);
+insert into tag values ('Go', 1);
+create view tag_uses as select name, uses from tag group by name;
+select * from tag_uses;
+alter table tag drop constraint tag_pkey;
+alter table tag drop constraint tag_pkey cascade;

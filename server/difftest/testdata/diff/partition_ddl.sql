@@ -185,3 +185,29 @@ alter index po_v attach partition po1_mine;
 create index po2_mine on po2 (v);
 alter index po_v attach partition po2_mine;
 select relname, indisvalid from pg_class join pg_index on oid = indexrelid where relname like 'po%' order by 1;
+
+-- The partition key is the whole row.
+create table pairs (a int, b text) partition by range ((pairs));
+create table pairs_low partition of pairs for values from ('(0,a)') to ('(5,m)');
+create table pairs_high (b text, a int);
+insert into pairs_high values ('z', 5), ('a', 5);
+alter table pairs attach partition pairs_high for values from ('(5,m)') to (maxvalue);
+delete from pairs_high where b = 'a';
+alter table pairs attach partition pairs_high for values from ('(5,m)') to (maxvalue);
+insert into pairs values (5, 'b'), (6, 'b');
+insert into pairs values (-1, 'b');
+insert into pairs_high values ('b', 1);
+select tableoid::regclass::text, * from pairs where pairs > '(1,a)'::pairs order by a, b;
+select pg_get_partkeydef('pairs'::regclass), pg_get_expr(relpartbound, oid) from pg_class where relname = 'pairs_low';
+alter table pairs rename to couples;
+alter table couples add c int;
+insert into couples values (1, 'x', 3), (7, 'x', 3);
+select tableoid::regclass::text, * from couples order by a, b;
+-- @differs the bounds would no longer describe the rows
+alter table couples drop b;
+drop table couples;
+create table typed_pairs (a int, b int) partition by list ((row(b, a)::typed_pairs));
+create table typed_pairs_1 partition of typed_pairs for values in ('(1,2)'::typed_pairs);
+insert into typed_pairs values (2, 1);
+insert into typed_pairs values (1, 2);
+drop table typed_pairs;

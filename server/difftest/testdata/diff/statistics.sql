@@ -17,3 +17,10 @@ select attname from pg_stats where tablename = 'sales' order by 1;
 reset role;
 drop owned by st_r;
 drop role st_r;
+
+-- ANALYZE counts the rows of a table that the transaction has created.
+begin;
+create table just_made as select generate_series(1, 7) n;
+analyze just_made;
+select reltuples from pg_class where oid = 'just_made'::regclass;
+commit;

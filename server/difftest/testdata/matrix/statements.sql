@@ -307,6 +307,7 @@ create database mx_new;
 create database mx_new template elsewhere;
 create database mx_new owner mx_owner;
 alter database matrix connection limit 5;
+alter database matrix refresh collation version;
 alter database matrix rename to renamed;
 alter database elsewhere rename to renamed;
 alter database matrix owner to mx_other;

@@ -1,0 +1,45 @@
+package builtins
+
+import (
+	"math"
+
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// distanceNames has the names of the functions behind the operator <-> of the extension btree_gist, by the type of their operands.
+var distanceNames = map[types.OID]string{
+	types.OIDInt2: "int2_dist", types.OIDInt4: "int4_dist", types.OIDInt8: "int8_dist", types.OIDFloat4: "float4_dist",
+	types.OIDFloat8: "float8_dist", types.OIDMoney: "cash_dist", types.OIDOid: "oid_dist", types.OIDDate: "date_dist",
+	types.OIDTime: "time_dist", types.OIDTimestamp: "ts_dist", types.OIDTimestampTZ: "tstz_dist", types.OIDInterval: "interval_dist",
+}
+
+// distanceOperators returns the operators <-> of btree_gist. Each subtracts the lesser operand from the greater one, with the
+// operator - among builtin.
+func distanceOperators(builtin []*expr.Operator) []*expr.Operator {
+	out := []*expr.Operator{distance(op2("-", types.Oid, types.Oid, types.Oid, func(_ *ctx, a, b datum) (datum, error) {
+		return types.NewInt(a.Int() - b.Int()), nil
+	}))}
+	for _, o := range builtin {
+		if o.Name == "-" && o.Left != nil && o.Left.OID == o.Right.OID && distanceNames[o.Left.OID] != "" {
+			out = append(out, distance(o))
+		}
+	}
+	return out
+}
+
+func distance(minus *expr.Operator) *expr.Operator {
+	t := minus.Left
+	infinite := func(d datum) bool { return d.Int() == math.MinInt64 || d.Int() == math.MaxInt64 }
+	o := op2("<->", t, t, minus.Fn.Ret, func(ec *ctx, a, b datum) (datum, error) {
+		if types.Compare(a, b) < 0 {
+			a, b = b, a
+		}
+		if (t.OID == types.OIDTimestamp || t.OID == types.OIDTimestampTZ) && (infinite(a) || infinite(b)) {
+			return types.NewInterval(types.Interval{Months: math.MaxInt32, Days: math.MaxInt32, Micros: math.MaxInt64}), nil
+		}
+		return minus.Fn.Fn2(ec, a, b)
+	})
+	o.Fn.Name, o.Fn.Extension = distanceNames[t.OID], "btree_gist"
+	return o
+}
