@@ -345,7 +345,7 @@ var (
 	// transactionControl matches the statements before which a savepoint would be an error or would change their meaning.
 	transactionControl = regexp.MustCompile(`(?is)^\s*(begin|start|commit|end|rollback|abort|savepoint|release|prepare\s+transaction|set\s+(local\s+|session\s+)?transaction)\b`)
 	// ownTransaction matches statements that do not run in a transaction block.
-	ownTransaction = regexp.MustCompile(`(?i)\b(concurrently|database|tablespace|subscription|system|call)\b`)
+	ownTransaction = regexp.MustCompile(`(?i)\b(concurrently|database|tablespace|subscription|system|call)\b|;\s*(commit|rollback)\b`)
 	// setting matches a change of a setting.
 	setting = regexp.MustCompile(`(?is)^\s*set\s+(?:session\s+|(local)\s+)?(time\s+zone|[a-z_.]+)`)
 	// sessionSetting matches the statements to repeat after a lost connection.
@@ -400,7 +400,7 @@ func (r *regressRun) statement(q template, line int) (want, got answer) {
 // if sql does not change a setting.
 func (r *regressRun) settingBefore(sql string) string {
 	m := setting.FindStringSubmatch(sql)
-	if m == nil {
+	if m == nil || transactionControl.MatchString(sql) { // a query before SET TRANSACTION would make it fail
 		return ""
 	}
 	name := m[2]
