@@ -746,6 +746,11 @@ func makeOperatorCall(s *types.Settings, op *Operator, left, right Expr) (Expr, 
 		return e, nil
 	}
 	e.(*Call).Op = op
+	for i, a := range e.(*Call).Args {
+		if c, ok := a.(*Cast); ok && op.Compare != 0 && c.Arg == args[i] && c.Arg.Type().OID == types.OIDDate && c.fn != nil {
+			c.fn = types.Saturated(c.fn)
+		}
+	}
 	return e, nil
 }
 

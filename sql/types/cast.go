@@ -635,6 +635,17 @@ func TimestampToDate(ts int64) int64 {
 	return d
 }
 
+// Saturated returns a cast from dates to timestamps for comparisons. A date that is too late becomes a value between the last
+// timestamp and infinity.
+func Saturated(cast CastFunc) CastFunc {
+	return func(s *Settings, d Datum, from, to *T, explicit bool) (Datum, error) {
+		if d.n != DateInfinity && d.n >= endTimestamp/MicrosPerDay {
+			return NewInt(endTimestamp), nil
+		}
+		return cast(s, d, from, to, explicit)
+	}
+}
+
 func castDateToTimestamp(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
 	ts, err := DateToTimestamp(d.n)
 	return NewInt(ts), err

@@ -475,12 +475,14 @@ func parseNumber(m *types.Meter, s, f string) (types.Numeric, error) {
 			i++
 		}
 	}
-	spaces()
+	if len(t.toks) > 0 && t.toks[0][0] != '"' { // text in the template skips characters itself
+		spaces()
+	}
 	for _, tok := range t.toks {
 		switch tok {
 		case "9", "0":
 			spaces()
-			if len(digits) == 0 {
+			if len(digits) == 0 || string(digits) == "." {
 				sign()
 				spaces()
 			}
@@ -495,7 +497,7 @@ func parseNumber(m *types.Meter, s, f string) (types.Numeric, error) {
 				}
 			}
 		case ".":
-			if i < len(s) && s[i] == '.' {
+			if spaces(); i < len(s) && s[i] == '.' {
 				i++
 			}
 			digits = append(digits, '.')

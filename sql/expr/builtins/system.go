@@ -331,7 +331,8 @@ func systemFunctions() []*expr.Function {
 				}
 				return str(sizePretty(n)), nil
 			}
-			return null, errInt8Range
+			petabytes, err := a.Numeric().Div(types.NumericFromInt(1 << 50))
+			return str(petabytes.Round(0).String() + " PB"), err
 		}),
 		fn1("pg_size_bytes", int8, text, func(_ *ctx, a datum) (datum, error) {
 			n, err := sizeBytes(a.Str())
