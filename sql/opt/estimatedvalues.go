@@ -35,13 +35,17 @@ func (o *optimizer) estimated(e expr.Expr) (types.Datum, bool) {
 	return d, err == nil
 }
 
-// skewed is the factor by which the most common value of a column must exceed the average for a plan to depend on the value.
+// skewed is the factor by which the frequency of a value must differ from the average for a plan to depend on the value.
 const skewed = 10
 
-// guessEqual marks the plan as guessed if a column is compared with a parameter and some of its values are much more common than
-// others.
+// guessEqual marks the plan as guessed if a column is compared with a parameter and some of its values are much more or much less
+// common than others.
 func (o *optimizer) guessEqual(id plan.ColID, value expr.Expr) {
-	if st, _ := o.column(id); st != nil && len(st.Common) > 0 && st.Common[0].Freq > skewed*st.EqualUnknown() {
+	st, _ := o.column(id)
+	if st == nil || len(st.Common) == 0 {
+		return
+	}
+	if average := st.EqualUnknown(); st.Common[0].Freq > skewed*average || st.EqualRarest()*skewed < average {
 		o.estimated(value)
 	}
 }

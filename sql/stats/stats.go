@@ -67,6 +67,19 @@ func (c *Column) Equal(v types.Datum) float64 {
 			return m.Freq
 		}
 	}
+	return c.equalUncommon()
+}
+
+// EqualRarest estimates the fraction of rows that have the least common value.
+func (c *Column) EqualRarest() float64 {
+	if n := len(c.Common); n > 0 && c.Distinct <= float64(n) {
+		return c.Common[n-1].Freq
+	}
+	return c.equalUncommon()
+}
+
+// equalUncommon estimates the fraction of rows that have a value that is not among the common ones.
+func (c *Column) equalUncommon() float64 {
 	rest := 1 - c.NullFrac - c.commonFreq()
 	n := c.Distinct - float64(len(c.Common))
 	if n < 1 {
