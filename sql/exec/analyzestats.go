@@ -1,6 +1,7 @@
 package exec
 
 import (
+	"math"
 	"time"
 
 	"github.com/spanlite/spanlite/sql/plan"
@@ -22,10 +23,28 @@ type NodeStats struct {
 	SortMethod string
 	SortBytes  int64
 	SortDisk   bool
+	// Hash describes the hash table of a join.
+	Hash HashStats
 	// Memo is set for a cache node.
 	Memo *MemoStats
 	// Merge is set for MERGE.
 	Merge *MergeStats
+}
+
+// HashStats has the maximum sizes of the hash table of a join. A join begins with one batch, and is divided into more when the
+// table exceeds work_mem.
+type HashStats struct {
+	Buckets, Batches int
+	Bytes            int64
+}
+
+// measure records the size of the hash table after it has been filled or has become too large.
+func (h *hashJoinOp) measure() {
+	if st := h.r.stat(h.n); st != nil && h.table != nil {
+		s := &st.Hash
+		s.Buckets, s.Bytes = max(s.Buckets, len(h.table.heads)), max(s.Bytes, h.right.held)
+		s.Batches = max(s.Batches, int(math.Pow(spillParts, float64(h.level))))
+	}
 }
 
 // stat returns the statistics of a node, or nil if none are collected.

@@ -473,6 +473,7 @@ func (h *hashJoinOp) build() error {
 			return err
 		}
 	}
+	h.measure()
 	if h.kind == plan.FullJoin {
 		h.used = make([]bool, h.right.len())
 	}

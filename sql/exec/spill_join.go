@@ -28,6 +28,7 @@ type spilledJoin struct {
 
 // spill moves the right rows read so far to files.
 func (h *hashJoinOp) spill(width int) error {
+	h.measure()
 	h.spilled = &spilledJoin{h: h}
 	for i, hash := range h.table.hashes {
 		c, k := h.right.at(i)

@@ -260,6 +260,14 @@ func (e *explainer) hashJoin(n *plan.PHashJoin, at int, label string) {
 	h := *n.Right.Phys()
 	h.Startup = h.Total
 	e.head(&hashNode{PhysBase: h}, body(at), "", "Hash")
+	if e.opt.Stats != nil && e.opt.Stats[n.ID].Hash.Batches > 0 {
+		st := e.opt.Stats[n.ID].Hash
+		batches := strconv.Itoa(st.Batches)
+		if st.Batches > 1 {
+			batches += " (originally 1)"
+		}
+		e.line(body(at), "Buckets: %d  Batches: %s  Memory Usage: %dkB", st.Buckets, batches, (st.Bytes+1023)>>10)
+	}
 	e.node(n.Right, body(body(at)), "", false)
 }
 

@@ -162,6 +162,7 @@ var (
 	explainCost  = regexp.MustCompile(`^(.*?)(?:  \(cost=([0-9.]+)\.\.([0-9.]+) rows=(\d+) width=(\d+)\))?(?: \(actual (?:time=([0-9.]+)\.\.([0-9.]+) )?rows=(\d+) loops=(\d+)\))?( \(never executed\))?$`)
 	explainScan  = regexp.MustCompile(`^(.*?)( Backward)?(?: using (\S+))? on (\S+)(?: (\S+))?$`)
 	memoCounts   = regexp.MustCompile(`^Hits: (\d+)  Misses: (\d+)  Evictions: (\d+)  Overflows: (\d+)  Memory Usage: (\d+)kB$`)
+	hashCounts   = regexp.MustCompile(`^Buckets: (\d+)  Batches: (\d+).*: (\d+)kB$`)
 	explainJoin  = regexp.MustCompile(`^(Hash|Merge|Nested Loop) ?(Left|Right|Full|Semi|Anti)?(?: Join)?$`)
 )
 
@@ -243,6 +244,12 @@ func (n *node) property(text string) {
 		for i, name := range []string{"Cache Hits", "Cache Misses", "Cache Evictions", "Cache Overflows", "Peak Memory Usage"} {
 			n.set(name, json.Number(counts[i+1]))
 		}
+	case "Buckets":
+		counts := hashCounts.FindStringSubmatch(text)
+		n.set("Hash Buckets", json.Number(counts[1]))
+		n.set("Hash Batches", json.Number(counts[2]))
+		n.set("Original Hash Batches", json.Number("1"))
+		n.set("Peak Memory Usage", json.Number(counts[3]))
 	case "Sort Method":
 		method, space, _ := strings.Cut(value, "  ")
 		kind, size, _ := strings.Cut(space, ": ")
