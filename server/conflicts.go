@@ -36,6 +36,7 @@ func (n *Node) registerConflictCalls() {
 		return nil, nil
 	})
 	handle(n, callTxnOutcome, n.localOutcome)
+	handle(n, callNumberedTxn, n.numberedTxn)
 	handle(n, callCommitter, func(_ context.Context, ts hlc.Timestamp) ([]sql.TxnInfo, error) {
 		if n.stage.Load() < stageSQL {
 			return nil, errStarting

@@ -62,7 +62,7 @@ func TestConflictsExplained(t *testing.T) {
 	blocked := make(chan error, 1)
 	go func() { blocked <- c[1].exec(ctx, "BEGIN; UPDATE t SET v = 2 WHERE id = 1") }()
 	require.Eventually(t, func() bool {
-		waits, err := c[2].query(ctx, "SELECT w.pid = ANY (pg_blocking_pids(l.pid)) FROM pg_locks w JOIN pg_locks l ON w.granted AND NOT l.granted")
+		waits, err := c[2].query(ctx, "SELECT w.pid = ANY (pg_blocking_pids(l.pid)) FROM pg_locks w JOIN pg_locks l ON w.granted AND NOT l.granted AND w.locktype = l.locktype")
 		return err == nil && len(waits) == 1 && waits[0] == "[t]"
 	}, 10*time.Second, 10*time.Millisecond)
 	c[0].must(ctx, "COMMIT")
@@ -130,7 +130,12 @@ func TestTxnOutcome(t *testing.T) {
 	}
 	id := begin("INSERT INTO t VALUES (1)")
 	require.Equal(t, "[in progressfalse]", outcome(id))
+	number, err := c[0].query(ctx, "SELECT txid_current()")
+	require.NoError(t, err)
 	c[0].must(ctx, "COMMIT")
+	status, err := c[1].query(ctx, "SELECT txid_status("+strings.Trim(number[0], "[]")+"), txid_status(3) IS NULL")
+	require.NoError(t, err)
+	require.Equal(t, []string{"[committed t]"}, status)
 	require.Equal(t, "[committedtrue]", outcome(id))
 	id = begin("INSERT INTO t VALUES (2)")
 	c[0].must(ctx, "ROLLBACK")

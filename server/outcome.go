@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/spanlite/spanlite/kv"
@@ -61,4 +62,20 @@ func (c *cluster) TxnOutcome(ctx context.Context, h txn.Handle) (sql.TxnOutcome,
 	}
 	out.Outcome, out.TS, err = n.db.RangesOutcome(ctx, h, ranges, err == nil)
 	return out, err
+}
+
+// callNumberedTxn asks a gateway for its transaction with a number: int64 -> *txn.Handle.
+const callNumberedTxn = "txn.numbered"
+
+func (n *Node) numberedTxn(_ context.Context, number int64) (*txn.Handle, error) {
+	if n.stage.Load() < stageSQL {
+		return nil, errStarting
+	}
+	return n.sql.NumberedTxn(number), nil
+}
+
+// NumberedTxn implements sql.Cluster.
+func (c *cluster) NumberedTxn(ctx context.Context, number int64) (found *txn.Handle) {
+	askOthers(ctx, (*Node)(c), callNumberedTxn, number, func(h *txn.Handle) { found = cmp.Or(found, h) })
+	return found
 }

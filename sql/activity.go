@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,7 +43,11 @@ type Activity struct {
 	QueryID          int64 `json:",omitempty"`
 	// DatabaseID is the session's database, and UserID the role that has logged in.
 	DatabaseID, UserID catalog.ID
-	// TableLocks are the locks acquired by LOCK TABLE.
+	// Txn is the short ID of the open transaction. XID is its 32-bit number. It is 0 if the transaction only reads and
+	// has not asked for its number.
+	Txn string `json:",omitempty"`
+	XID uint32 `json:",omitempty"`
+	// TableLocks are the transaction's locks on relations.
 	TableLocks []catalog.TableLockInfo `json:",omitempty"`
 	// AdvisoryLocks are the advisory locks that the session holds.
 	AdvisoryLocks []AdvisoryLock `json:",omitempty"`
@@ -106,14 +111,19 @@ func (s *Session) endActivity() {
 func (s *Session) Activity() Activity {
 	a := &s.activity
 	var locks []catalog.TableLockInfo
+	id, xid := "", uint32(s.number.Load())
 	if c := s.view.Load(); c != nil {
-		locks = c.TableLocks()
+		holder := c.Holder().ID
+		locks, id = c.RelationLocks(), holder.Short()
+		if slices.ContainsFunc(locks, func(k catalog.TableLockInfo) bool { return k.Mode != "AccessShareLock" }) {
+			xid = holder.XID()
+		}
 	}
 	advisory := s.advisoryShown()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return Activity{
-		TableLocks: locks, AdvisoryLocks: advisory,
+		Txn: id, XID: xid, TableLocks: locks, AdvisoryLocks: advisory,
 		PID: s.args.PID, User: s.args.User, Database: s.args.Database, RemoteAddr: s.args.RemoteAddr,
 		BackendStart: a.started, QueryStart: a.queryStart, StateChange: a.changed,
 		State: a.state, Query: a.query, SessionID: s.id,

@@ -22,6 +22,8 @@ type Cluster interface {
 	DescribeTxn(ctx context.Context, node keys.NodeID, id kv.TxnID) (*TxnInfo, error)
 	// TxnOutcome finds out how a transaction has ended.
 	TxnOutcome(ctx context.Context, h txn.Handle) (TxnOutcome, error)
+	// NumberedTxn returns the transaction of another node that has a number, or nil if no node remembers one.
+	NumberedTxn(ctx context.Context, number int64) *txn.Handle
 	// Committer returns the transaction that committed at ts, or nil if no node remembers it.
 	Committer(ctx context.Context, ts hlc.Timestamp) (*TxnInfo, error)
 	// Conflicts returns the last conflicts, oldest first. They come from all nodes that answer.

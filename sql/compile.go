@@ -289,6 +289,9 @@ func (s *Session) planOf(pc *plan.Context, st ast.Statement) (*plan.Physical, er
 			return nil, err
 		}
 		whole.Add(p, step.Tagged)
+		if step.Shown {
+			whole.Shown = p
+		}
 	}
 	whole.Params = params
 	return whole, nil

@@ -127,7 +127,7 @@ func (s *Session) becomeCursor(p *portal) error {
 		if err := s.enterPortal(p); err != nil {
 			return err
 		}
-		if err := s.openPortal(p); err != nil {
+		if err := s.openPortal(p, nil); err != nil {
 			return err
 		}
 	}

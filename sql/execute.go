@@ -138,7 +138,15 @@ func (s *Session) startPortal(p *portal, rowsMax int64, x execution) error {
 			return s.callOutside(p, call, x)
 		}
 	}
-	if err := s.openPortal(p); err != nil {
+	var shown exec.Sink
+	if step := p.compiled.plan.Shown; step != nil && p.columns == nil && !x.extended {
+		// As in PostgreSQL, only the simple protocol can send rows that the statement does not describe.
+		if err := s.client.BeginRows(resultColumns(step.Result), nil); err != nil {
+			return err
+		}
+		shown = &clientSink{c: s.client, rows: true}
+	}
+	if err := s.openPortal(p, shown); err != nil {
 		return err
 	}
 	if p.columns != nil {
@@ -154,10 +162,8 @@ func (s *Session) enterPortal(p *portal) error {
 	if err := s.srv.refused(); err != nil {
 		return err
 	}
-	if !p.compiled.plan.ReadOnly {
-		if err := s.checkWritable(p.stmt.AST); err != nil {
-			return err
-		}
+	if err := s.mayWritePlan(p.compiled.plan, p.stmt.AST); err != nil {
+		return err
 	}
 	if q := asOfQuery(p.stmt.AST); q != nil {
 		if err := s.openAsOf(p, q); err != nil {
@@ -192,10 +198,12 @@ func (s *Session) enterPortal(p *portal) error {
 	}
 }
 
-// openPortal opens the cursor of a portal. The caller must have called enterPortal.
-func (s *Session) openPortal(p *portal) error {
+// openPortal opens the cursor of a portal. The caller must have called enterPortal. shown is exec.Context.Shown.
+func (s *Session) openPortal(p *portal, shown exec.Sink) error {
 	mem := exec.NewMonitor(s.memory, 0)
-	cursor, err := exec.Open(&s.ctx, p.compiled.plan, s.execContext(p.params, mem))
+	c := s.execContext(p.params, mem)
+	c.Shown = shown
+	cursor, err := exec.Open(&s.ctx, p.compiled.plan, c)
 	if err != nil {
 		mem.Close()
 		return err
@@ -333,10 +341,23 @@ func (s *Session) nestedExecContext(ec *expr.EvalContext, params []types.Datum, 
 
 // checkWritable returns an error if the statement writes and the transaction is read-only.
 func (s *Session) checkWritable(st ast.Statement) error {
-	if s.readOnly() {
+	if _, isDo := st.(*ast.Do); s.readOnly() && !isDo { // the statements in a DO block are checked when they run
 		return readOnlyError(ast.CommandName(st))
 	}
 	return nil
+}
+
+// mayWritePlan is like checkWritable, but for a statement with a plan. A read-only transaction may write temporary tables, unless
+// it reads the past.
+func (s *Session) mayWritePlan(p *plan.Physical, st ast.Statement) error {
+	if p.ReadOnly || !s.readOnly() {
+		return nil
+	}
+	past := s.txn.asOf != 0 || s.txn.block != blockNone && s.txn.deferrable || s.txn.block == blockNone && s.vars.DefaultDeferrable
+	if !past && p.WritesOnlyTemporary() {
+		return nil
+	}
+	return s.checkWritable(st)
 }
 
 // recompile renews the plan of a portal.

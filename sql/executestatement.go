@@ -31,10 +31,8 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (Tag, error) {
 	if err != nil {
 		return Tag{}, err
 	}
-	if !ps.compiled.plan.ReadOnly {
-		if err := s.checkWritable(ps.stmt.AST); err != nil {
-			return Tag{}, err
-		}
+	if err := s.mayWritePlan(ps.compiled.plan, ps.stmt.AST); err != nil {
+		return Tag{}, err
 	}
 	c := ps.compiled
 	if q := asOfQuery(ps.stmt.AST); q != nil {

@@ -120,6 +120,7 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 	c, err := s.bindAndOptimize(st.Statement, declared)
 	if err == nil && executed {
 		c = p.ps.compiled // which counts the custom plans
+		p.ps.executions++
 	}
 	if err == nil {
 		c, err = s.planFor(p.ps, st.Statement, c, p.params)
@@ -235,10 +236,8 @@ func explainRuled(pl *plan.Physical, x *explainOptions) ([]types.Row, error) {
 // explainAnalyze executes the plan and returns what this has cost in the cluster.
 func (s *Session) explainAnalyze(p *portal, pl *plan.Physical, x *explainOptions) (kv.TraceCounts, error) {
 	trace := &kv.Trace{}
-	if !pl.ReadOnly {
-		if err := s.checkWritable(p.stmt.AST); err != nil {
-			return kv.TraceCounts{}, err
-		}
+	if err := s.mayWritePlan(pl, p.stmt.AST); err != nil {
+		return kv.TraceCounts{}, err
 	}
 	mem := exec.NewMonitor(s.memory, 0)
 	defer mem.Close()

@@ -35,6 +35,8 @@ type frame struct {
 	mayEndTransaction bool
 	// firing are the tables whose triggers are running. The innermost is last.
 	firing []catalog.ID
+	// event is the event of the innermost running event trigger, or nil.
+	event *catalog.Event
 }
 
 // identity contains the session's database and roles.

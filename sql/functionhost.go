@@ -2,6 +2,7 @@ package sql
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -25,6 +26,7 @@ func (h *functionHost) Catalog() *catalog.Collection    { return (*Session)(h).c
 func (h *functionHost) Registry() *expr.Registry        { return h.srv.cfg.Registry }
 func (h *functionHost) Settings() *types.Settings       { return &h.vars.Conversion }
 func (h *functionHost) Role() catalog.ID                { return h.userID }
+func (h *functionHost) Event() *catalog.Event           { return h.event }
 func (h *functionHost) HidesRows(t *catalog.Table) bool { return (*Session)(h).hidesRows(t) }
 
 func (h *functionHost) PlanContext(coll *catalog.Collection) *plan.Context {
@@ -62,6 +64,13 @@ func (f systemFunctions) CallSystemSet(ec *expr.EvalContext, fn *expr.Function, 
 	case "spanlite_txn_outcome":
 		rows, err := f.s.txnOutcome(ec.Ctx, args[0])
 		return &expr.RowSet{Rows: rows}, err
+	case "pg_show_all_settings":
+		return f.s.systemView(ec, "pg_settings")
+	case "pg_timezone_names", "pg_timezone_abbrevs":
+		return f.s.systemView(ec, fn.Name)
+	case "pg_event_trigger_dropped_objects":
+		rows, err := sysfunc.New((*functionHost)(f.s)).DroppedObjects(ec)
+		return &expr.RowSet{Rows: rows}, err
 	case "ts_stat":
 		return f.s.textSearchStatistics(ec, args)
 	case "pg_listening_channels":
@@ -71,6 +80,16 @@ func (f systemFunctions) CallSystemSet(ec *expr.EvalContext, fn *expr.Function, 
 		return &expr.RowSet{Rows: rows}, nil
 	}
 	return nil, sqlstate.Unsupported("function %s()", fn.Name)
+}
+
+// systemView returns the rows of a system view, for the function on which PostgreSQL defines the view.
+func (s *Session) systemView(ec *expr.EvalContext, name string) (expr.SetIter, error) {
+	coll, set := s.collection(), &expr.RowSet{}
+	v, _ := coll.Source().Virtual().Relation(catalog.SchemaPgCatalog, name)
+	return set, v.Scan(ec.Ctx, &catalog.VirtualEnv{Catalog: coll, Host: (*viewHost)(s)}, catalog.Lookup{}, func(row types.Row) error {
+		set.Rows = append(set.Rows, slices.Clone(row))
+		return nil
+	})
 }
 
 // sessionFunctions are the functions that use the session's state or ask other nodes.
@@ -98,8 +117,10 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 	},
 	"txid_current":                   (*Session).currentTransaction,
 	"pg_current_xact_id":             (*Session).currentTransaction,
-	"txid_current_if_assigned":       (*Session).writingTransaction,
-	"pg_current_xact_id_if_assigned": (*Session).writingTransaction,
+	"txid_current_if_assigned":       (*Session).assignedTransaction,
+	"pg_current_xact_id_if_assigned": (*Session).assignedTransaction,
+	"txid_status":                    (*Session).transactionStatus,
+	"pg_xact_status":                 (*Session).transactionStatus,
 	"pg_export_snapshot":             (*Session).exportSnapshot,
 	"pg_settings_get_flags": func(_ *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		names, ok := settings.Flags(args[0].Str())
@@ -146,18 +167,6 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 
 func (s *Session) startTime(*expr.EvalContext, []types.Datum) (types.Datum, error) {
 	return types.NewInt(postgresMicros(s.srv.started)), nil
-}
-
-func (s *Session) currentTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	return s.transactionNumber(), nil
-}
-
-// writingTransaction returns the number of the current transaction if it has written something, and NULL otherwise.
-func (s *Session) writingTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	if !s.ensureTxn().HasWrites() {
-		return types.Null, nil
-	}
-	return s.transactionNumber(), nil
 }
 
 // resetStatements implements pg_stat_statements_reset([role, database, statement]).

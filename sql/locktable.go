@@ -37,7 +37,7 @@ type relationLocker struct {
 	views map[catalog.ID]bool
 }
 
-// lock locks a table with its partitions, or all relations that a view reads. role must have a privilege that permits the lock.
+// lock locks a table with its partitions, or a view and all relations that it reads. role must have a privilege that permits the lock.
 // For the relations that a view reads, role is the view's owner, or the current role if the view has security_invoker.
 func (l *relationLocker) lock(rel catalog.Relation, only bool, role catalog.ID) error {
 	coll := l.s.txn.coll
@@ -60,6 +60,12 @@ func (l *relationLocker) lock(rel catalog.Relation, only bool, role catalog.ID) 
 			return nil
 		}
 		l.views[r.ID] = true
+		if err := l.s.srv.cfg.Schema.LockTable(&l.s.ctx, coll, r.ID, l.st.Mode, l.st.NoWait); err != nil {
+			return err
+		}
+		if r, _ = coll.ByID(r.ID).(*catalog.View); r == nil { // the view may have changed during the wait
+			return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", rel.Head().Name)
+		}
 		if role = r.OwnerID(); r.IsSet("security_invoker") {
 			role = l.s.userID
 		}

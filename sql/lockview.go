@@ -70,12 +70,12 @@ func (h *viewHost) Locks(ctx context.Context, emit func(system.Lock) error) erro
 		if d, ok := catalog.DescriptorOfKey(w.Key); ok {
 			table, whole = uint32(d), true
 		}
-		if whole && listed[tableLockOf{w.Waiter.PID, catalog.ID(table)}] {
+		if whole && listed[tableLockOf{w.Waiter.PID, catalog.ID(table), false}] {
 			continue
 		}
 		for _, b := range w.Blockers {
 			k := holder{string(w.Key), b.ID}
-			if b.Waiting || seen[k] || whole && listed[tableLockOf{b.PID, catalog.ID(table)}] {
+			if b.Waiting || seen[k] || whole && listed[tableLockOf{b.PID, catalog.ID(table), true}] {
 				continue
 			}
 			seen[k] = true
@@ -94,8 +94,9 @@ func (h *viewHost) Locks(ctx context.Context, emit func(system.Lock) error) erro
 
 // tableLockOf identifies a session and a table that it has locked or wants to lock.
 type tableLockOf struct {
-	pid   uint32
-	table catalog.ID
+	pid     uint32
+	table   catalog.ID
+	granted bool
 }
 
 // sessionLocks emits the advisory locks and table locks of all sessions, including table locks for which sessions wait. It
@@ -107,6 +108,11 @@ func (s *Session) sessionLocks(ctx context.Context, emit func(system.Lock) error
 		all = append(all, c.Sessions(ctx)...)
 	}
 	for i := range all {
+		if a := &all[i]; a.XID != 0 {
+			if err := emit(system.Lock{XID: a.XID, Txn: a.Txn, PID: int64(a.PID), Mode: "ExclusiveLock", Granted: true}); err != nil {
+				return nil, err
+			}
+		}
 		for _, k := range all[i].AdvisoryLocks {
 			err := emit(system.Lock{Advisory: &k.Key, PID: int64(all[i].PID), Mode: advisoryLockMode(k.Shared), Granted: true})
 			if err != nil {
@@ -114,8 +120,8 @@ func (s *Session) sessionLocks(ctx context.Context, emit func(system.Lock) error
 			}
 		}
 		for _, k := range all[i].TableLocks {
-			listed[tableLockOf{all[i].PID, k.Table}] = true
-			err := emit(system.Lock{Relation: k.Table, Whole: true, PID: int64(all[i].PID), Mode: k.Mode, Granted: k.Granted})
+			listed[tableLockOf{all[i].PID, k.Table, k.Granted}] = true
+			err := emit(system.Lock{Relation: k.Table, Whole: true, Txn: all[i].Txn, PID: int64(all[i].PID), Mode: k.Mode, Granted: k.Granted})
 			if err != nil {
 				return nil, err
 			}

@@ -19,14 +19,6 @@ func (s *Session) transactionName() types.Datum {
 	return types.NewString(t.Handle().String())
 }
 
-// transactionNumber returns a 64-bit number for the current transaction, like PostgreSQL's pg_current_xact_id. The lower half
-// equals the xmin of the transaction's rows. The upper half is the second in which the transaction began, so later transactions
-// have greater numbers.
-func (s *Session) transactionNumber() types.Datum {
-	h := s.ensureTxn().Handle()
-	return types.NewInt(h.StartTS.Micros()/1e6<<32 | int64(h.ID.XID()))
-}
-
 // nameUnknown adds the transaction's ID and a hint to the error e if err leaves the outcome of the transaction unknown.
 func nameUnknown(err error, e *sqlstate.Error) *sqlstate.Error {
 	u, ok := errors.AsType[*txn.UnknownOutcomeError](err)
@@ -49,17 +41,22 @@ func (s *Session) txnOutcome(ctx context.Context, name types.Datum) ([]types.Row
 		return nil, sqlstate.New(sqlstate.InvalidParameterValue, "%v", err).
 			WithHint("spanlite_txn_id() returns the id of the present transaction.")
 	}
-	var out TxnOutcome
-	if s.srv.cfg.Cluster != nil {
-		if out, err = s.srv.cfg.Cluster.TxnOutcome(ctx, h); err != nil {
-			return nil, err
-		}
-	} else {
-		out.Outcome, out.TS = s.srv.cfg.DB.LocalOutcome(h.ID)
+	out, err := s.outcomeOf(ctx, h)
+	if err != nil {
+		return nil, err
 	}
 	row := types.Row{types.NewString(out.Outcome.String()), types.Null}
 	if out.Outcome == txn.Committed {
 		row[1] = types.NewInt(postgresMicros(out.TS.Time()))
 	}
 	return []types.Row{row}, nil
+}
+
+// outcomeOf finds out how a transaction has ended.
+func (s *Session) outcomeOf(ctx context.Context, h txn.Handle) (out TxnOutcome, err error) {
+	if c := s.srv.cfg.Cluster; c != nil {
+		return c.TxnOutcome(ctx, h)
+	}
+	out.Outcome, out.TS = s.srv.cfg.DB.LocalOutcome(h.ID)
+	return out, nil
 }

@@ -157,6 +157,9 @@ func (s *Session) executeSchemaChange(st ast.Statement) (Tag, error) {
 			}
 			filled := *c
 			filled.Query, st = q, &filled
+			if c.NoData {
+				tag = Tag{Name: "SELECT", HasCount: true}
+			}
 		}
 	}
 	s.routines.Forget()

@@ -75,7 +75,7 @@ func (h *routineHost) Show(st *parser.Statement) (fields []types.Field, rows []t
 	return fields, rows, err
 }
 
-func (h *routineHost) Utility(st *parser.Statement) error {
+func (h *routineHost) Utility(st *parser.Statement, params []types.Datum, ts []*types.T) error {
 	s := (*Session)(h)
 	if v, ok := st.AST.(*ast.Vacuum); ok && !v.AnalyzeOnly {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "VACUUM cannot be executed from a function")
@@ -92,7 +92,7 @@ func (h *routineHost) Utility(st *parser.Statement) error {
 			return err
 		}
 	}
-	_, err := s.utility(&portal{stmt: st, text: st.Text})
+	_, err := s.utility(&portal{stmt: st, text: st.Text, params: params, ps: &preparedStatement{declared: ts}})
 	return err
 }
 
@@ -131,7 +131,9 @@ func (h *routineHost) Use(p routine.Plan) (ok bool, err error) {
 	return h.txn.coll.UseAs(&h.ctx, p.Physical().Uses, p.Physical().Tables)
 }
 
-func (h *routineHost) CheckWritable(st ast.Statement) error { return (*Session)(h).checkWritable(st) }
+func (h *routineHost) CheckWritable(p *plan.Physical, st ast.Statement) error {
+	return (*Session)(h).mayWritePlan(p, st)
+}
 
 func (h *routineHost) ExecContext(ec *expr.EvalContext, params []types.Datum, mem *exec.Monitor) *exec.Context {
 	return (*Session)(h).nestedExecContext(ec, params, mem)

@@ -106,7 +106,9 @@ func (s *schemaSession) Fire(t *catalog.Table, g *catalog.Trigger, event catalog
 // FireEvent implements schemachange.Session.
 func (s *schemaSession) FireEvent(f *catalog.Function, e *catalog.Event) error {
 	(*Session)(s).evalContext(nil)
-	return (*Session)(s).routines.FireEvent(f, e)
+	in := s.frame
+	in.event = e
+	return (*Session)(s).within(in, nil, func() error { return s.routines.FireEvent(f, e) })
 }
 
 // query runs a statement with a plan in the session's transaction and discards its rows.

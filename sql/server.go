@@ -63,6 +63,7 @@ type Server struct {
 	conflicts conflictLog
 	// commits are the most recent transactions of this node that have written something.
 	commits commitLog
+	numbers numberLog
 	notify  *notify.Hub
 	// roleShares divides cfg.Memory between roles.
 	roleShares roleShares

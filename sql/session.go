@@ -49,6 +49,8 @@ type Session struct {
 	// view is txn.coll, or nil outside of a transaction. Other goroutines may read it, for example to find out which session blocks
 	// their transaction.
 	view atomic.Pointer[catalog.Collection]
+	// number is the last result of pg_current_xact_id in the transaction, or 0. Other goroutines may read it.
+	number atomic.Int64
 }
 
 // NewSession opens a session. It ends when ctx is cancelled. Errors have severity FATAL.

@@ -311,6 +311,7 @@ func (s *Session) transactionEnded(committed bool) {
 	s.releaseTxnAdvisory(0)
 	s.txn.kv, s.txn.coll = nil, nil
 	s.view.Store(nil)
+	s.number.Store(0)
 	s.txn.asOf = 0
 	s.txn.deferred.Reset()
 	s.srv.cfg.Stats.Record(&s.txn.changes, committed, s.usage)

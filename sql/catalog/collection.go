@@ -66,13 +66,15 @@ type Collection struct {
 	Waits       Waits
 	LockTimeout time.Duration
 
-	// mu protects used, locks, id and began. Other sessions read these fields to find out for which transactions they wait. Only
+	// mu protects used, locks, altered, id and began. Other sessions read these fields to find out for which transactions they wait. Only
 	// the session's own goroutine changes the fields, so it may read them without the lock.
 	mu    sync.Mutex
 	used  []tableUse
 	locks []HeldTableLock
-	id    kv.TxnID
-	began hlc.Timestamp
+	// altered are the relations that the transaction changes (see noteAltered).
+	altered map[ID]bool
+	id      kv.TxnID
+	began   hlc.Timestamp
 
 	changed map[ID]*change
 	// growth is the number of bytes by which the changes make the catalog larger.
@@ -345,7 +347,7 @@ func (c *Collection) Release() {
 		u.t.rt.end(u.mode)
 		c.used[i] = tableUse{}
 	}
-	c.used = c.used[:0]
+	c.used, c.altered = c.used[:0], nil
 	c.mu.Unlock()
 	if len(c.schemaLocked) > 0 {
 		for _, t := range c.schemaLocked {

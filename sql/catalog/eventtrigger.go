@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 )
 
@@ -69,4 +70,108 @@ func (c *Collection) EventTriggers() []*EventTrigger {
 type Event struct {
 	// Name is a value of EventTrigger.Event, and Tag is the tag of the command that causes the event.
 	Name, Tag string
+	// Dropped are the objects of sql_drop. Before is the catalog before the command, which still contains them.
+	Dropped []DroppedObject
+	Before  *Collection
+	// Table is the table of table_rewrite.
+	Table  ID
+	Reason RewriteReason
+}
+
+// RewriteReason says why a table is rewritten, with the bits of pg_event_trigger_table_rewrite_reason.
+type RewriteReason uint8
+
+// The reasons.
+const (
+	RewriteDefault RewriteReason = 2 // a new column has a computed value
+	RewriteType    RewriteReason = 4 // a column gets another type
+)
+
+// Address identifies an object as pg_depend does. Catalog is the name of its system catalog. Column is 0 except for columns.
+type Address struct {
+	Catalog string
+	ID      ID
+	Column  AttNum
+}
+
+// DroppedObject is an object that a command has dropped. Original means that the command names it. Normal means that CASCADE has
+// dropped it. If neither is set, it was a part of another dropped object.
+type DroppedObject struct {
+	Address
+	Original, Normal, Temporary bool
+}
+
+// Frozen returns a copy of c for reading, which later changes of the transaction do not affect.
+func (c *Collection) Frozen() *Collection {
+	f := c.WithPath(c.Path)
+	f.changed, f.names, f.parts = make(map[ID]*change, len(c.changed)), maps.Clone(c.names), maps.Clone(c.parts)
+	for id, ch := range c.changed {
+		f.changed[id] = new(*ch)
+	}
+	return f
+}
+
+// Addresses calls yield for the object of a descriptor, and then for its parts with their names.
+func Addresses(d Descriptor, yield func(a Address, name string)) {
+	h := d.Head()
+	add := func(catalog string, id ID, name string) {
+		if id != 0 && catalog != "" {
+			yield(Address{Catalog: catalog, ID: id}, name)
+		}
+	}
+	add(catalogsOfKinds[d.DescKind()], h.ID, h.Name)
+	switch d := d.(type) {
+	case *Type:
+		add("pg_type", d.ArrayOID, "")
+		if d.Domain != nil {
+			for _, k := range d.Domain.Checks {
+				add("pg_constraint", k.OID, k.Name)
+			}
+		}
+	case *View:
+		add("pg_type", d.TypeOID, "")
+		add("pg_type", d.TypeArray, "")
+	case *Table:
+		add("pg_type", d.TypeOID, "")
+		add("pg_type", d.TypeArray, "")
+	}
+	t := Written(d)
+	if t == nil {
+		return
+	}
+	for _, c := range t.Live {
+		yield(Address{"pg_class", h.ID, c.Num}, c.Name)
+		add("pg_attrdef", c.DefaultOID, c.Name)
+	}
+	for _, k := range t.Checks {
+		add("pg_constraint", k.OID, k.Name)
+	}
+	for x := range t.AllIndexes {
+		if !x.Hidden {
+			add("pg_constraint", x.ConstraintOID, x.Name)
+			add("pg_class", x.OID, x.Name)
+		}
+	}
+	for _, k := range t.ForeignKeys {
+		add("pg_constraint", k.OID, k.Name)
+	}
+	for _, g := range t.Triggers {
+		add("pg_trigger", g.OID, g.Name)
+	}
+	for _, r := range t.Rules {
+		add("pg_rewrite", r.OID, r.Name)
+	}
+	for _, p := range t.Policies {
+		add("pg_policy", p.OID, p.Name)
+	}
+	for _, s := range t.Statistics {
+		add("pg_statistic_ext", s.OID, s.Name)
+	}
+}
+
+// catalogsOfKinds has the system catalogs of the objects for which event triggers fire.
+var catalogsOfKinds = map[Kind]string{
+	KindSchema: "pg_namespace", KindTable: "pg_class", KindView: "pg_class", KindSequence: "pg_class", KindType: "pg_type",
+	KindFunction: "pg_proc", KindExtension: "pg_extension", KindCollation: "pg_collation", KindOperator: "pg_operator", KindCast: "pg_cast",
+	KindTextSearchConfig: "pg_ts_config", KindTextSearchDict: "pg_ts_dict",
 }

@@ -252,6 +252,47 @@ func (c *Collection) TableLocks() (out []TableLockInfo) {
 	return out
 }
 
+// useNames are the names of the modes of use in pg_locks.
+var useNames = [useModes]string{UseRead: "AccessShareLock", UseLock: "RowShareLock", UseWrite: "RowExclusiveLock"}
+
+// RelationLocks returns the rows of pg_locks for the transaction: those of LOCK TABLE, of schema changes and of the tables that it
+// uses. It is safe for concurrent use.
+func (c *Collection) RelationLocks() []TableLockInfo {
+	out := c.TableLocks()
+	seen := map[TableLockInfo]bool{}
+	for _, k := range out {
+		seen[k] = true
+	}
+	add := func(id ID, mode string) {
+		if k := (TableLockInfo{Table: id, Mode: mode, Granted: true}); mode != "" && !seen[k] {
+			out, seen[k] = append(out, k), true
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, u := range c.used {
+		add(u.t.ID, useNames[u.mode])
+	}
+	for id, exclusive := range c.altered {
+		if exclusive {
+			add(id, "AccessExclusiveLock")
+		} else {
+			add(id, "ShareUpdateExclusiveLock") // the lock on the descriptor
+		}
+	}
+	return out
+}
+
+// noteAltered records that the transaction changes a relation. exclusive means that no other transaction can use the relation.
+func (c *Collection) noteAltered(id ID, exclusive bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.altered == nil {
+		c.altered = map[ID]bool{}
+	}
+	c.altered[id] = c.altered[id] || exclusive
+}
+
 // Holder identifies the transaction by its ID and start time. It is safe for concurrent use.
 func (c *Collection) Holder() kv.TxnMeta {
 	c.mu.Lock()

@@ -269,6 +269,9 @@ func (c *Collection) setChange(id ID, ch *change) {
 		c.parts = map[ID]ID{}
 	}
 	c.changed[id] = ch
+	if _, ok := ch.desc.(Relation); ok {
+		c.noteAltered(id, ch.orig == nil)
+	}
 }
 
 // putNames replaces the names and parts of an old version by those of a new one. Either version may be nil.
@@ -426,7 +429,10 @@ func (c *Collection) Original(id ID) Descriptor {
 }
 
 // SetSchemaLocked records that the transaction has a schema lock on the table version. Release releases it.
-func (c *Collection) SetSchemaLocked(t *Table) { c.schemaLocked = append(c.schemaLocked, t) }
+func (c *Collection) SetSchemaLocked(t *Table) {
+	c.schemaLocked = append(c.schemaLocked, t)
+	c.noteAltered(t.ID, true)
+}
 
 // SchemaLocked reports whether the transaction has a schema lock on the table version.
 func (c *Collection) SchemaLocked(t *Table) bool { return slices.Contains(c.schemaLocked, t) }

@@ -78,6 +78,8 @@ type Context struct {
 	Remote *RemoteScans
 	// ScanPageBytes is the maximum size of the first page of a scan. 0 means 64 kB.
 	ScanPageBytes int64
+	// Shown receives the rows of the step plan.Physical.Shown. If it is nil, they are discarded.
+	Shown Sink
 	// Analyze enables statistics for each plan node (EXPLAIN ANALYZE).
 	Analyze bool
 }
@@ -306,6 +308,11 @@ func (c *Cursor) steps() error {
 		cur.Wants(0)
 		b, err := cur.Next()
 		for ; b != nil && err == nil && !step.Returns(); b, err = cur.Next() {
+			if sink := c.run.c.Shown; sink != nil && step.Physical == c.run.plan.Shown {
+				if err = sink.Rows(b); err != nil {
+					break
+				}
+			}
 		}
 		if step.Tagged {
 			c.run.affected += cur.Affected()

@@ -185,6 +185,12 @@ func (q *fkQueue) late(ctx context.Context, c *Context) error {
 	r.ec.Ctx = ctx
 	r.writes.init(r)
 	q.r = r
+	if c.Virtual != nil && c.Virtual.Catalog.HasChanges() {
+		q.checks = slices.DeleteFunc(slices.Clone(q.checks), func(k fkCheck) bool { // the key may have been dropped since
+			t := c.Virtual.Catalog.Table(k.table.ID)
+			return t != nil && t.ForeignKeyByOID(k.fk.OID) == nil
+		})
+	}
 	r.writes.fk = *q
 	return r.writes.fk.run()
 }

@@ -195,6 +195,21 @@ func (o *insertOp) row(b *types.Batch, i, j int) (insertInto, error) {
 	return to, to.w.assignRowID(row)
 }
 
+// stays returns an error if a trigger that a partition has from its parent has changed the partition of a new row.
+func (o *insertOp) stays(w *writer, row types.Row) error {
+	for g := range w.t.TriggersFor(catalog.TriggerBefore|catalog.TriggerRow|catalog.TriggerInsert, o.r.c.Replica) {
+		if g.Parent == 0 {
+			continue
+		}
+		if ok, err := w.belongs(row); ok || err != nil || o.parts == nil {
+			return err
+		}
+		return sqlstate.New(sqlstate.FeatureNotSupported, "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported").
+			WithDetail("Before executing trigger %q, the row was to be in partition \"%s.%s\".", g.Name, o.r.c.SchemaName(w.t.Schema), w.t.Name)
+	}
+	return nil
+}
+
 // chunk inserts rows k..k+m-1 of the batch.
 func (o *insertOp) chunk(b *types.Batch, k, m int) error {
 	for len(o.rows) < m {
@@ -209,6 +224,9 @@ func (o *insertOp) chunk(b *types.Batch, k, m int) error {
 		row := o.rows[j]
 		if ok, err := to.w.beforeRow(catalog.TriggerInsert, nil, row); !ok {
 			return err // there is no other row in the chunk
+		}
+		if err := o.stays(to.w, row); err != nil {
+			return err
 		}
 		if err := to.w.complete(row, to.n.RowChecks); err != nil {
 			return err

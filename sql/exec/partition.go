@@ -246,6 +246,11 @@ func (w *writer) leave(top *writer, old, row types.Row, part func(catalog.ID) *w
 		return nil, nil, err
 	}
 	if ok, err := to.beforeRow(catalog.TriggerInsert, nil, now); !ok {
+		if err == nil { // the trigger prevents only the insertion, as in PostgreSQL
+			if err = w.unchanged(nil, old, key); err == nil {
+				err = w.remove(old, key)
+			}
+		}
 		return nil, nil, err
 	}
 	return to, now, nil

@@ -47,6 +47,8 @@ type Point struct {
 
 	write  *plan.TableWrite
 	insert *plan.PInsert
+	// order has the ordinals of the inserted values. Volatile ones come last, so that an invalid value uses up no sequence numbers.
+	order  []int
 	values []expr.Expr // by table ordinal; nil for NULL
 	update *plan.PUpdate
 	delete *plan.PDelete
@@ -217,9 +219,16 @@ func (pt *Point) setInsert(n *plan.PInsert) bool {
 		return false
 	}
 	pt.values = make([]expr.Expr, len(n.From))
+	early := 0
 	for ord, c := range n.From {
 		if c >= 0 {
 			pt.values[ord] = v.Rows[0][c]
+			if expr.VolatilityOf(pt.values[ord]) == expr.Volatile {
+				pt.order = append(pt.order, ord)
+			} else {
+				pt.order = slices.Insert(pt.order, early, ord)
+				early++
+			}
 		}
 	}
 	return true
@@ -532,11 +541,8 @@ func (pt *Point) runDelete(st *PointState, sink Sink) (int64, error) {
 func (pt *Point) runInsert(st *PointState, sink Sink) (int64, error) {
 	r := &st.run
 	st.row = sizedRow(st.row, len(pt.table.Columns))
-	for ord, e := range pt.values {
-		if e == nil {
-			continue
-		}
-		d, err := e.Eval(r.ec, nil)
+	for _, ord := range pt.order {
+		d, err := pt.values[ord].Eval(r.ec, nil)
 		if err != nil {
 			return 0, err
 		}

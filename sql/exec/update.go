@@ -235,6 +235,7 @@ func (o *updateOp) execute() error {
 	t.tables = targetTables(o.parts, func(p updateOf) (*writer, []int) { return p.w, p.n.Old })
 	var full, row types.Row
 	var moving []pendingUpdate
+	late := o.n.KeyChanged || o.setReadsTables()
 	err := t.each(func(in, old types.Row, key []byte) error {
 		of := updateOf{o.w, o.n}
 		if o.parts != nil {
@@ -275,7 +276,7 @@ func (o *updateOp) execute() error {
 				return err
 			}
 		}
-		if o.n.KeyChanged || to.w != of.w {
+		if late || to.w != of.w {
 			// Write this row later, because the old keys of all rows must be deleted before new ones are written.
 			p := pendingUpdate{old: cloneRow(old), row: cloneRow(now), key: bytes.Clone(key), from: of, to: to}
 			moving = append(moving, p)
@@ -293,6 +294,26 @@ func (o *updateOp) execute() error {
 		return err
 	}
 	return o.move(moving)
+}
+
+// setReadsTables reports whether the new values may come from stable functions. These must see the table as it was before the
+// statement, so all rows are computed before the first is written. Volatile functions and triggers must see each write at once.
+func (o *updateOp) setReadsTables() (reads bool) {
+	if !o.r.plan.CallsStable || o.r.plan.CallsMayWrite {
+		return false
+	}
+	for _, s := range o.n.Set {
+		expr.Walk(s.Expr, func(e expr.Expr) bool {
+			switch e := e.(type) {
+			case *expr.Call:
+				reads = reads || e.Fn.Routine != nil
+			case *expr.Subquery:
+				reads = true
+			}
+			return !reads
+		})
+	}
+	return reads
 }
 
 // place returns the partition to which an updated row belongs, and the row with the columns of that partition. The row is nil if

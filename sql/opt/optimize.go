@@ -123,7 +123,7 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 	}
 	p.CTEs, p.SkipsLocked = o.cteList, o.skipsLocked
 	o.number(p)
-	if !p.CallsMayWrite {
+	if !p.CallsMayWrite && !p.CallsStable {
 		o.writeInPlace(p.Root)
 	}
 	p.Uses = make([]catalog.UseMode, len(p.Tables))
@@ -189,6 +189,7 @@ func (o *optimizer) number(p *plan.Physical) {
 	o.reads = make(map[catalog.ID]int)
 	calls := func(f *expr.Function) {
 		p.TakesNumbers = p.TakesNumbers || f.Name == "nextval" || f.Name == "setval"
+		p.CallsStable = p.CallsStable || f.Routine != nil && f.Volatility == expr.Stable
 		p.AsksSession = p.AsksSession || f.Routine != nil || f.AsksSession || f.Volatility == expr.Volatile
 	}
 	var visit func(n plan.PhysNode)

@@ -125,8 +125,13 @@ func (p *parser) rwQueryTerm() {
 			}
 			p.fail()
 		}
+		if p.i++; p.isPunct('(') && p.peek().match+1 == t.match { // the grammar does not accept double parentheses everywhere
+			p.deeper()
+			p.rwQueryTerm()
+			p.expectPunct(')')
+			return
+		}
 		p.emit("(", at)
-		p.i++
 		p.rwQuery()
 		p.emit(")", p.i)
 		p.expectPunct(')')

@@ -310,6 +310,8 @@ type binder struct {
 	computed map[ColID]func() (expr.Expr, error)
 	// shown maps an expression that computed has returned to its view column.
 	shown map[expr.Expr]shownAs
+	// defining says that the statement is part of a definition, and is not executed.
+	defining bool
 	// trusted says that the expression being bound is part of the schema.
 	trusted bool
 	// guards are the uses of tables with policies. guarding is the guard whose policies are being bound.
@@ -366,7 +368,7 @@ func newBinder(ctx context.Context, pc *Context) *binder {
 		}
 		b.params.Types = append(b.params.Types, t)
 	}
-	b.declared = len(pc.ParamTypes)
+	b.declared, b.defining = len(pc.ParamTypes), pc.Notes != nil
 	if pc.ImplicitCasts && pc.Catalog.HasCasts() {
 		s := *b.s
 		s.Casts = implicitCasts{b}

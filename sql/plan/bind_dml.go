@@ -55,8 +55,9 @@ func (b *binder) dml(stmt ast.Statement) (*boundQuery, error) {
 			if b.pc.Notes == nil {
 				rel = b.changed(rel, c.event)
 			}
-			if err := b.withoutRules(rel, c.event); err != nil {
-				return nil, err
+			if rules := b.pendingRules(rel, c.event); len(rules) > 0 {
+				b.addRelation(rel)
+				return b.replaced(stmt, rules)
 			}
 			if v, ok := rel.(*catalog.View); ok && (hasInstead(v, c.event) || b.pc.Notes != nil) {
 				return b.insteadOf(stmt, v)

@@ -285,6 +285,9 @@ func (b *binder) within(v *catalog.View, fn func() error) error {
 
 // viewRef binds the view's query as a subquery.
 func (b *binder) viewRef(v *catalog.View, te *ast.TableRef, access *Access) (Node, []*nsItem, error) {
+	if b.defining && slices.Contains(b.expanding, v.ID) {
+		return b.viewColumnsOnly(v, te) // a definition may refer to a view that reads itself
+	}
 	done, err := b.expandView(v, te.Pos)
 	if err != nil {
 		return nil, nil, err
@@ -324,6 +327,17 @@ func (b *binder) viewRef(v *catalog.View, te *ast.TableRef, access *Access) (Nod
 		b.showsAs(it.cols[i].id, access, v.Columns[i].Num)
 	}
 	b.nameItem(it, te)
+	return node, []*nsItem{it}, b.aliasColumns(it, te.Alias)
+}
+
+// viewColumnsOnly binds a reference to a view as a FROM item without rows.
+func (b *binder) viewColumnsOnly(v *catalog.View, te *ast.TableRef) (Node, []*nsItem, error) {
+	it := &nsItem{name: cmp.Or(te.Alias.Name, v.Name), table: v.Name, schema: v.Schema, source: v, relVisible: true, colsVisible: true}
+	node := &Values{}
+	for _, c := range v.Columns {
+		id := b.newColumn(Column{Name: c.Name, T: c.ValueType(), View: v.ID, ViewNum: c.Num})
+		node.Cols, it.cols = append(node.Cols, id), append(it.cols, nsCol{name: c.Name, id: id})
+	}
 	return node, []*nsItem{it}, b.aliasColumns(it, te.Alias)
 }
 

@@ -364,6 +364,9 @@ func (g *grouping) apply(node Node, targets []target, order, on []sortItem, havi
 	// Binding ORDER BY may have added aggregates to the list.
 	g.agg.Aggs, g.agg.Keys = lv.aggs, g.keys
 	node = g.agg
+	if len(g.keys)+len(lv.aggs) == 0 && g.sets == nil { // the result is one row, whatever the tables contain
+		g.agg.Input = &Limit{Input: g.agg.Input, Count: expr.NewConst(types.Int8, types.NewInt(0))}
+	}
 	if len(below) > 0 {
 		for _, id := range g.agg.Columns(nil) {
 			below = append(below, Item{ID: id, Expr: b.md.Ref(id)})

@@ -34,16 +34,18 @@ func (b *binder) operator(op *ast.Operator, l, r expr.Expr, pos ast.Pos) (expr.E
 			return nil, at(err, pos)
 		}
 		f, ok := c.Fn.Routine.(*catalog.Function)
-		if !ok {
-			return c, nil
+		if ok {
+			if err := b.mayExecute(f); err != nil {
+				return nil, err
+			}
+			if x := b.inline(f, c); x != nil {
+				return x, nil
+			}
+			b.callsMayWrite = b.callsMayWrite || f.Volatility == 'v'
 		}
-		if err := b.mayExecute(f); err != nil {
-			return nil, err
+		if c.Fn.Kind == expr.SetFunction {
+			return b.setCall(c, pos)
 		}
-		if x := b.inline(f, c); x != nil {
-			return x, nil
-		}
-		b.callsMayWrite = b.callsMayWrite || f.Volatility == 'v'
 		return c, nil
 	}
 	var x expr.Expr

@@ -33,6 +33,8 @@ type Physical struct {
 	AsOf     expr.Expr
 	// CallsMayWrite is copied from Logical. If it is set, operators read a table completely before they return its first row.
 	CallsMayWrite bool
+	// CallsStable says that the statement calls user-defined stable functions. They must not see the writes of the statement.
+	CallsStable bool
 	// TakesNumbers says that the statement itself calls nextval or setval.
 	TakesNumbers bool
 	// AsksSession says that an expression may use the transaction through the session. Examples are user-defined functions, some
@@ -49,6 +51,8 @@ type Physical struct {
 	// empty.
 	Ruled bool
 	Steps []PhysStep
+	// Shown is the last step that is a SELECT in a rule, or nil.
+	Shown *Physical
 }
 
 // Writes reports whether the statement is INSERT, UPDATE, DELETE or MERGE, or contains one in WITH. It returns false for SELECT
@@ -57,14 +61,26 @@ func (p *Physical) Writes() bool {
 	return p.Kind != KindSelect || slices.ContainsFunc(p.CTEs, func(c *PCTE) bool { return c.Modifies })
 }
 
+// WritesOnlyTemporary reports whether the statement writes or locks tables, and all of them are temporary.
+func (p *Physical) WritesOnlyTemporary() (temporary bool) {
+	for i, t := range p.Tables {
+		if p.Uses[i] > catalog.UseRead {
+			if temporary = t.Persistence == 't'; !temporary {
+				break
+			}
+		}
+	}
+	return temporary
+}
+
 // PhysStep is one of the statements that rules have produced. Tagged says that its row count is reported to the client.
 type PhysStep struct {
 	*Physical
 	Tagged bool
 }
 
-// Returns reports whether the client receives the rows of the step. This is the case for a command with RETURNING. The client does
-// not expect rows from a SELECT that a rule adds to its INSERT, UPDATE or DELETE.
+// Returns reports whether the client receives the rows of the step. This is the case for a command with RETURNING. The rows of
+// a SELECT that a rule adds are not part of the statement's result (see Shown).
 func (p *Physical) Returns() bool { return p.Result != nil && p.Kind != KindSelect }
 
 // NewSequence returns an empty plan for a statement with rules. Add then adds the steps.

@@ -145,6 +145,31 @@ func (b *binder) expandValues(v *ast.Values) *ast.Values {
 	return out
 }
 
+// expandStars replaces item.* in the rows of VALUES by the columns of the item. A tree that will be stored is changed in place.
+func (b *binder) expandStars(v *ast.Values) *ast.Values {
+	for i, r := range v.Rows {
+		for k := len(r) - 1; k >= 0; k-- {
+			star, ok := r[k].(*ast.Star)
+			if !ok || len(star.Parts) == 0 {
+				continue
+			}
+			row, err := b.wholeStar(star)
+			if err != nil || len(row.Type().Fields) == 0 {
+				continue // binding the row returns the error
+			}
+			var refs []ast.Expr
+			for _, f := range row.Type().Fields {
+				refs = append(refs, &ast.ColumnRef{Pos: star.Pos, Parts: append(slices.Clip(star.Parts), f.Name)})
+			}
+			if !b.pc.QualifyTypes {
+				v = &ast.Values{Pos: v.Pos, Rows: slices.Clone(v.Rows)}
+			}
+			v.Rows[i] = slices.Concat(v.Rows[i][:k], refs, v.Rows[i][k+1:])
+		}
+	}
+	return v
+}
+
 // functions returns the overloads that a call may refer to, both built-in and user-defined. callArgs passes the same functions to
 // the registry.
 func (b *binder) functions(e *ast.FuncCall) []*expr.Function {

@@ -24,6 +24,8 @@ type Step struct {
 	Stmt ast.Statement
 	// Tagged says that the client receives the row count of this step.
 	Tagged bool
+	// Shown says that the step is a SELECT in a rule. The simple protocol sends its rows to the client.
+	Shown bool
 	// instead says that the step is a command of a DO INSTEAD rule.
 	instead bool
 	scope   *ruleScope
@@ -46,6 +48,8 @@ type ruleScope struct {
 	unless []*ruleRows
 	// returning is set if the command's RETURNING list provides the rows for the RETURNING list of the original statement.
 	returning *returningRule
+	// ctes are the WITH queries that a statement in WITH can read.
+	ctes *cteScope
 }
 
 type returningRule struct {
@@ -63,6 +67,8 @@ type ruleRows struct {
 	rule *catalog.Rule
 	// unqualified says that columns can be named without the prefix old or new, as in the condition of a new rule.
 	unqualified bool
+	// once says that the command runs once instead of once for each row (see runsOnce).
+	once bool
 	// outer is the scope of stmt. inner is the scope of the rule's commands.
 	outer, inner *ruleScope
 }
@@ -231,7 +237,9 @@ func (w *rewriter) rewrite(s *Step) ([]*Step, error) {
 			if err != nil {
 				return nil, err
 			}
-			for _, command := range withRows(w.pc, commands[0], rows) {
+			own := *rows
+			own.once = r.When == nil && runsOnce(s.Stmt, commands[0])
+			for _, command := range withRows(w.pc, commands[0], &own) {
 				scope := inner
 				if list := returningOf(command); *list != nil {
 					if r.Instead && r.When == nil && c.returning != nil && !returns {
@@ -242,7 +250,8 @@ func (w *rewriter) rewrite(s *Step) ([]*Step, error) {
 						*list = nil
 					}
 				}
-				more, err := w.rewrite(&Step{Stmt: command, instead: r.Instead, scope: scope})
+				_, shown := commands[0].(*ast.Select)
+				more, err := w.rewrite(&Step{Stmt: command, Shown: shown, instead: r.Instead, scope: scope})
 				if err != nil {
 					return nil, err
 				}
@@ -269,6 +278,28 @@ func (w *rewriter) rewrite(s *Step) ([]*Step, error) {
 		return append([]*Step{original}, out...), nil
 	}
 	return append(out, original), nil
+}
+
+// runsOnce reports whether a command is not joined with the rows of an UPDATE or DELETE. As in PostgreSQL, this is so if neither the
+// command nor a condition of the statement uses the rows.
+func runsOnce(stmt, command ast.Statement) (once bool) {
+	switch s := stmt.(type) {
+	case *ast.Update:
+		once = s.Where == nil && len(s.From) == 0
+	case *ast.Delete:
+		once = s.Where == nil && len(s.Using) == 0
+	}
+	ast.EachNode(command, func(n any) {
+		var parts []string
+		switch n := n.(type) {
+		case *ast.ColumnRef:
+			parts = n.Parts
+		case *ast.Star:
+			parts = n.Parts
+		}
+		once = once && (len(parts) == 0 || parts[0] != "old" && parts[0] != "new")
+	})
+	return once
 }
 
 func (c *change) verb() string {
@@ -467,6 +498,9 @@ func severalRows(pc *Context, s *ast.Insert, v *ast.Values) *ast.Select {
 func (b *binder) enterScope(s *ruleScope) (leave func()) {
 	cat, role, ctes, scope := b.cat, b.role, b.ctes, b.scope
 	b.cat, b.role, b.ctes, b.scope = b.pc.catalogOf(s), 0, nil, s
+	if s != nil {
+		b.ctes = s.ctes
+	}
 	if s != nil && s.command {
 		b.role = s.owner
 	}
@@ -506,7 +540,8 @@ func (b *binder) ruleRows(r *ruleRows) (Node, []*nsItem, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-	} else {
+	}
+	if r.stmt == nil || r.once {
 		node = &Values{Rows: [][]expr.Expr{{}}}
 		before, after = make([]expr.Expr, len(t.Columns)), make([]expr.Expr, len(t.Columns))
 	}
@@ -698,24 +733,46 @@ func (b *binder) ruleReturns(r *returningRule, list []*ast.Target) ([]ColID, err
 	return cols, nil
 }
 
-// withoutRules returns an error if a relation has rules for the event. Rules are not supported for a statement in WITH.
-func (b *binder) withoutRules(rel catalog.Relation, event catalog.TriggerType) error {
+// pendingRules returns the rules for an event that have not been applied to the statement being bound.
+func (b *binder) pendingRules(rel catalog.Relation, event catalog.TriggerType) []*catalog.Rule {
 	t := catalog.Written(rel)
-	if t == nil || b.pc.NoRules || b.pc.Notes != nil || len(b.pc.rulesFor(t, event)) == 0 || b.scope != nil && slices.Contains(b.scope.applied, ruledEvent{t.ID, event}) {
+	if t == nil || b.pc.NoRules || b.pc.Notes != nil || b.scope != nil && slices.Contains(b.scope.applied, ruledEvent{t.ID, event}) {
 		return nil
 	}
-	kind := ""
-	for _, r := range b.pc.rulesFor(t, event) {
+	return b.pc.rulesFor(t, event)
+}
+
+// replaced binds a statement in WITH that has rules. They must replace it by exactly one INSERT, UPDATE or DELETE.
+func (b *binder) replaced(stmt ast.Statement, rules []*catalog.Rule) (*boundQuery, error) {
+	refuse := func(kind string) error {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "%s rules are not supported for data-modifying statements in WITH", kind)
+	}
+	for _, r := range rules {
 		switch {
 		case !r.Instead:
-			kind = "DO ALSO"
+			return nil, refuse("DO ALSO")
 		case r.When != nil:
-			kind = "conditional DO INSTEAD"
-		case len(r.Actions) == 0:
-			kind = "DO INSTEAD NOTHING"
-		case kind == "":
-			kind = "DO INSTEAD"
+			return nil, refuse("conditional DO INSTEAD")
 		}
 	}
-	return sqlstate.New(sqlstate.FeatureNotSupported, "%s rules are not supported for data-modifying statements in WITH", kind)
+	scope := &ruleScope{ctes: b.ctes}
+	if s := b.scope; s != nil {
+		scope.applied, scope.command, scope.owner = s.applied, s.command, s.owner
+	}
+	steps, err := (&rewriter{ctx: b.ctx, pc: b.pc}).rewrite(&Step{Stmt: stmt, scope: scope})
+	switch {
+	case err != nil:
+		return nil, err
+	case len(steps) == 0:
+		return nil, refuse("DO INSTEAD NOTHING")
+	case len(steps) > 1:
+		return nil, refuse("multi-statement DO INSTEAD")
+	}
+	if _, ok := changeOf(steps[0].Stmt); !ok {
+		return nil, refuse("DO INSTEAD SELECT and NOTIFY")
+	}
+	defer func(lv *level) { b.level = lv }(b.level)
+	b.level = nil // the command is bound like a statement at the top level
+	defer b.enterScope(steps[0].scope)()
+	return b.dml(steps[0].Stmt)
 }

@@ -35,7 +35,7 @@ type Host interface {
 	// Show runs a statement that describes something, such as SHOW and EXPLAIN. It returns no columns for other statements.
 	Show(st *parser.Statement) (columns []types.Field, rows []types.Row, err error)
 	// Utility runs a statement without a plan. It returns an error if the statement is not allowed in a function.
-	Utility(st *parser.Statement) error
+	Utility(st *parser.Statement, params []types.Datum, ts []*types.T) error
 }
 
 // Plan is a planned statement. It stays valid while Planner.Fresh reports true.
@@ -56,7 +56,7 @@ type Planner interface {
 	// Use registers the transaction as a user of the plan's tables. It returns false if the plan is outdated.
 	Use(p Plan) (ok bool, err error)
 	// CheckWritable returns an error if a statement writes and the transaction is read-only.
-	CheckWritable(st ast.Statement) error
+	CheckWritable(p *plan.Physical, st ast.Statement) error
 	// ExecContext returns the context for a plan that runs while an expression is evaluated with ec.
 	ExecContext(ec *expr.EvalContext, params []types.Datum, mem *exec.Monitor) *exec.Context
 	// UpdateNested copies the current role and search path, and the start of the transaction, to a nested evaluation context.

@@ -1,6 +1,7 @@
 package routine
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -187,7 +188,11 @@ type source struct {
 func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, error) {
 	if q.Static != nil {
 		if !plan.Handles(q.Static.AST) {
-			return nil, sqlstate.New(sqlstate.SyntaxError, "%s does not return rows", q.Static.AST.Tag())
+			r, err := x.show(&parser.Statement{AST: q.Static.AST})
+			if err != nil || r == nil {
+				return nil, cmp.Or(err, error(sqlstate.New(sqlstate.SyntaxError, "%s does not return rows", q.Static.AST.Tag())))
+			}
+			return r, read(r)
 		}
 		p, params, err := x.compile(q.Static, false)
 		if err != nil {
@@ -268,7 +273,7 @@ func (x *interpreter) start(p Plan, st ast.Statement, params []types.Datum, read
 		if x.function != nil && x.function.Volatility != 'v' {
 			return nil, notVolatile(st)
 		}
-		if err := x.host.CheckWritable(st); err != nil {
+		if err := x.host.CheckWritable(physical, st); err != nil {
 			return nil, err
 		}
 	}
@@ -445,7 +450,7 @@ func (x *interpreter) utility(st *parser.Statement) error {
 	if r, err := x.show(st); r != nil || err != nil {
 		return err // the routine ignores the rows
 	}
-	return x.host.Utility(st)
+	return x.host.Utility(st, nil, nil)
 }
 
 // Query runs a query for the built-in function name. It passes the columns and an iterator over the rows to read. If the statement

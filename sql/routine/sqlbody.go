@@ -47,7 +47,7 @@ func (r *Runner) runStatements(ec *expr.EvalContext, c *expr.Call, f *catalog.Fu
 	}
 	for i := range b.statements {
 		if b.statements[i] == nil {
-			if err := r.runUtility(f, b.asts[i]); err != nil {
+			if err := r.runUtility(f, c, b.asts[i], args); err != nil {
 				return err
 			}
 			continue
@@ -56,7 +56,7 @@ func (r *Runner) runStatements(ec *expr.EvalContext, c *expr.Call, f *catalog.Fu
 			if f.Volatility != 'v' {
 				return notVolatile(b.asts[i])
 			}
-			if err := r.host.CheckWritable(b.asts[i]); err != nil {
+			if err := r.host.CheckWritable(p, b.asts[i]); err != nil {
 				return err
 			}
 		}
@@ -85,7 +85,7 @@ func (r *Runner) runStatements(ec *expr.EvalContext, c *expr.Call, f *catalog.Fu
 }
 
 // runUtility runs a statement without a plan. Its rows are ignored.
-func (r *Runner) runUtility(f *catalog.Function, st ast.Statement) error {
+func (r *Runner) runUtility(f *catalog.Function, c *expr.Call, st ast.Statement, args []types.Datum) error {
 	if f.Volatility != 'v' {
 		return notVolatile(st)
 	}
@@ -102,7 +102,12 @@ func (r *Runner) runUtility(f *catalog.Function, st ast.Statement) error {
 	if columns, _, err := r.host.Show(s); columns != nil || err != nil {
 		return err
 	}
-	return r.host.Utility(s)
+	_, ts := r.keyOf(f, c)
+	params := make([]types.Datum, len(args)) // a cursor keeps them after the call
+	for i, a := range args {
+		params[i] = a.Clone()
+	}
+	return r.host.Utility(s, params, ts)
 }
 
 // notVolatile returns the error for a statement that writes, or may write, if the function is declared STABLE or IMMUTABLE.

@@ -23,6 +23,7 @@ type alteration struct {
 	schema *catalog.Schema
 	// rewrite means that all rows must be written again.
 	rewrite   bool
+	reason    catalog.RewriteReason // 0 if only the order of the rows changes
 	compute   map[catalog.AttNum]expr.Expr
 	generated []catalog.AttNum
 	check     backfill.Conditions
@@ -80,7 +81,20 @@ func (x *statement) alterTable(stmt *ast.AlterTable) error {
 		}
 		return x.alterOnline(stmt, id)
 	}
+	if !slices.ContainsFunc(stmt.Actions, needsSchemaLock) {
+		defer func(was bool) { x.unlocked = was }(x.unlocked)
+		x.unlocked = true
+	}
 	return x.alterLocked(stmt, rel.Head().ID)
+}
+
+// needsSchemaLock reports whether an action must wait for the users of the table. Hints for ANALYZE and CLUSTER need not.
+func needsSchemaLock(act *ast.AlterAction) bool {
+	switch act.Kind {
+	case ast.AlterColumnStatistics, ast.AlterColumnSetOptions, ast.ClusterOn, ast.SetWithoutCluster:
+		return false
+	}
+	return true
 }
 
 // alterLocked executes the actions of ALTER TABLE under a schema lock.
@@ -562,6 +576,7 @@ func (a *alteration) addColumn(act *ast.AlterAction) error {
 			return unplaced(err)
 		}
 		a.rewrite, a.generated = true, append(a.generated, num)
+		a.reason |= catalog.RewriteDefault
 	case col.Default != nil || col.Type.HasConstraints() || col.Type.IsDomain() && col.Type.Domain.Default != "":
 		e := nc.deflt
 		if e == nil {
@@ -576,7 +591,7 @@ func (a *alteration) addColumn(act *ast.AlterAction) error {
 			}
 		}
 		if expr.VolatilityOf(e) == expr.Volatile || col.Type.HasConstraints() {
-			a.rewrite = true
+			a.rewrite, a.reason = true, a.reason|catalog.RewriteDefault
 			a.compute[num] = e
 			break
 		}
@@ -680,6 +695,9 @@ func multiplePrimaryKeys(t *catalog.Table) *sqlstate.Error {
 func (a *alteration) finish() error {
 	x, t := a.x, a.t
 	if a.rewrite {
+		if err := a.fireRewrite(); err != nil {
+			return err
+		}
 		if err := a.rewriteRows(); err != nil {
 			return err
 		}
@@ -923,7 +941,7 @@ func (a *alteration) columnType(act *ast.AlterAction) error {
 			}
 		}
 	}
-	a.rewrite = true
+	a.rewrite, a.reason = true, a.reason|catalog.RewriteType
 	if c.NotNull {
 		a.check.NotNull = append(a.check.NotNull, c.Num)
 	}

@@ -760,6 +760,7 @@ func (d *dropper) run(cascade bool, name string) error {
 }
 
 func (d *dropper) removeAll() error {
+	d.record()
 	for _, p := range d.parts {
 		if p.kind != wholeObject && !d.seen[partKey{id: p.obj.Head().ID}] {
 			if err := d.removePart(p); err != nil {

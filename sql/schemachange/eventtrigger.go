@@ -1,6 +1,7 @@
 package schemachange
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -192,6 +193,104 @@ func (x *statement) fire(e *catalog.Event) error {
 		if err := x.s.FireEvent(f, e); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// droppedPart is a part that a dropper has removed. target means that the statement names it.
+type droppedPart struct {
+	part
+	target bool
+}
+
+// record keeps the parts for the event sql_drop. Each comes before the parts that depend on it.
+func (d *dropper) record() {
+	if !d.x.watched {
+		return
+	}
+	for _, p := range slices.Backward(d.parts) {
+		target := p.kind == wholeObject && slices.ContainsFunc(d.targets, func(t catalog.Descriptor) bool { return t.Head().ID == p.id })
+		d.x.dropped = append(d.x.dropped, droppedPart{p, target})
+	}
+}
+
+// fireDrop fires sql_drop if the statement has dropped objects. It finds them by a comparison with the catalog before the statement.
+func (x *statement) fireDrop(stmt ast.Statement, before *catalog.Collection) error {
+	switch stmt.(type) {
+	case *ast.Drop, *ast.DropOwned, *ast.AlterTable, *ast.AlterDomain:
+	default:
+		return nil // other statements only replace parts
+	}
+	var ids, others []catalog.ID
+	causes := map[partKey]droppedPart{}
+	for _, p := range x.dropped {
+		key := partKey{id: p.id}
+		if p.kind == columnPart {
+			key.column = p.column
+		}
+		ids, causes[key] = append(ids, p.obj.Head().ID), p
+	}
+	x.coll.EachChange(func(was, is catalog.Descriptor) bool {
+		others = append(others, cmp.Or(was, is).Head().ID)
+		return true
+	})
+	slices.Sort(others)
+	e := &catalog.Event{Name: objectDrop, Tag: x.tag, Before: before}
+	seen := map[catalog.Address]bool{}
+	for _, id := range append(ids, others...) {
+		was, is := before.ByID(id), x.coll.ByID(id)
+		if was == nil || was == is {
+			continue
+		}
+		if is != nil {
+			catalog.Addresses(is, func(a catalog.Address, _ string) { seen[a] = true })
+		}
+		catalog.Addresses(was, func(a catalog.Address, name string) {
+			if seen[a] || a.Column != 0 && is == nil {
+				return
+			}
+			seen[a] = true
+			o := catalog.DroppedObject{Address: a, Temporary: was.Head().Schema != 0 && was.Head().Schema == x.coll.Path.TempSchema}
+			if p, ok := causes[partKey{id: a.ID, column: a.Column}]; ok {
+				o.Original, o.Normal = p.target, !p.silent
+			} else {
+				o.Original = is != nil && namesPart(stmt, a, name)
+			}
+			e.Dropped = append(e.Dropped, o)
+		})
+	}
+	if len(e.Dropped) == 0 {
+		return nil
+	}
+	return x.fire(e)
+}
+
+// namesPart reports whether a statement names a part of a table or domain as the object to drop.
+func namesPart(stmt ast.Statement, a catalog.Address, name string) bool {
+	switch stmt := stmt.(type) {
+	case *ast.Drop:
+		return slices.ContainsFunc(stmt.Names, func(n ast.ObjectName) bool { return n.Name == name })
+	case *ast.AlterTable:
+		return slices.ContainsFunc(stmt.Actions, func(act *ast.AlterAction) bool {
+			return act.Name == name && (act.Kind == ast.DropColumn && a.Column != 0 || act.Kind == ast.DropConstraint && a.Catalog == "pg_constraint" ||
+				act.Kind == ast.AlterColumnDropDefault && a.Catalog == "pg_attrdef")
+		})
+	}
+	return a.Catalog == "pg_constraint"
+}
+
+// fireRewrite fires table_rewrite before the rows of a table are written again.
+func (a *alteration) fireRewrite() error {
+	x := a.x
+	if !x.watched || a.reason == 0 || a.t.Partitioned() || !slices.Contains(rewriteTags, x.tag) {
+		return nil
+	}
+	before := x.coll.ByID(a.t.ID)
+	if err := x.fire(&catalog.Event{Name: tableRewrite, Tag: x.tag, Table: a.t.ID, Reason: a.reason}); err != nil {
+		return err
+	}
+	if x.coll.ByID(a.t.ID) != before {
+		return sqlstate.New(sqlstate.ObjectInUse, "an event trigger has changed table %q while it is being rewritten", a.t.Name)
 	}
 	return nil
 }

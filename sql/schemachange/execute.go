@@ -31,6 +31,8 @@ type statement struct {
 	unlocked bool
 	// inheriting means that a partition is changed because its parent is.
 	inheriting bool
+	// replacesTrigger means that the statement is CREATE OR REPLACE TRIGGER, which also replaces the triggers of partitions.
+	replacesTrigger bool
 	// retyping means that a typed table is changed because its type is.
 	retyping bool
 	// watched means that event triggers fire for the statement. They belong to the session's transaction, so the statement must not
@@ -38,6 +40,9 @@ type statement struct {
 	watched bool
 	// upgraded means that the statement has converted outdated definitions in the session's transaction.
 	upgraded bool
+	// tag is the tag of the statement for event triggers. dropped has the objects that DROP has removed, if the statement is watched.
+	tag     string
+	dropped []droppedPart
 	// authorized means that the privileges on the named objects have been checked.
 	authorized bool
 }
@@ -51,11 +56,13 @@ func (e *Executor) Execute(ctx context.Context, s Session, stmt ast.Statement) e
 	x := &statement{e: e, s: s, coll: s.Catalog(), ctx: ctx}
 	t, ok := x.coll.Txn().(snapshotKeeper)
 	x.direct = ok && !t.KeepsSnapshot()
-	tag := eventTag(stmt)
-	if x.watched = tag != "" && x.watches(tag); x.watched {
-		if err := x.fire(&catalog.Event{Name: commandStart, Tag: tag}); err != nil {
+	var frozen *catalog.Collection
+	x.tag = eventTag(stmt)
+	if x.watched = x.tag != "" && x.watches(x.tag); x.watched {
+		if err := x.fire(&catalog.Event{Name: commandStart, Tag: x.tag}); err != nil {
 			return err
 		}
+		frozen = x.coll.Frozen()
 	}
 	if changesNames(stmt) {
 		if err := x.upgradeAll(); err != nil {
@@ -72,7 +79,10 @@ func (e *Executor) Execute(ctx context.Context, s Session, stmt ast.Statement) e
 	if err := x.retype(); err != nil || !x.watched {
 		return err
 	}
-	return x.fire(&catalog.Event{Name: commandEnd, Tag: tag})
+	if err := x.fireDrop(stmt, frozen); err != nil {
+		return err
+	}
+	return x.fire(&catalog.Event{Name: commandEnd, Tag: x.tag})
 }
 
 // alone reports whether the statement may commit parts of its work separately.

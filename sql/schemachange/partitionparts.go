@@ -337,8 +337,11 @@ func (a *alteration) inheritTriggers(parent *catalog.Table) error {
 		if g.Type&catalog.TriggerRow == 0 || slices.ContainsFunc(t.Triggers, func(o catalog.Trigger) bool { return o.Parent == g.OID }) {
 			continue
 		}
-		if t.TriggerByName(g.Name) != nil {
-			return duplicateTrigger(t, g.Name)
+		if there := t.TriggerByName(g.Name); there != nil {
+			if !a.x.replacesTrigger || there.Constraint != nil {
+				return duplicateTrigger(t, g.Name)
+			}
+			t.Triggers = slices.DeleteFunc(t.Triggers, func(o catalog.Trigger) bool { return o.Name == g.Name })
 		}
 		part := g
 		part.Parent, part.Comment = g.OID, ""
@@ -501,6 +504,9 @@ func (x *statement) partAction(act *ast.AlterAction, dropped func(column string)
 		}
 		return &own, nil
 	case ast.TriggerSwitch:
+		if g := parent.TriggerByName(act.Name); g != nil && g.Type&catalog.TriggerRow == 0 {
+			return nil, nil // partitions have no parts of statement triggers
+		}
 		return &own, nil
 	}
 	return nil, nil

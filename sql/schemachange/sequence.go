@@ -35,8 +35,8 @@ func (x *statement) sequenceOptions(seq *catalog.Sequence, opts []ast.Option, cr
 		return 0, sqlstate.New(sqlstate.NumericOutOfRange, "value %q is out of range for type bigint", ast.Format(o.Value)).At(int(o.Pos))
 	}
 	oldLo, oldHi := typeBounds(seq.Type)
-	defaultMax := seq.Max == oldHi || create
-	defaultMin := seq.Min == oldLo || create
+	atMin, atMax := seq.Min == oldLo, seq.Max == oldHi
+	defaultMin, defaultMax := atMin || create, atMax || create
 	for _, o := range opts {
 		if given[o.Name] {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options").At(int(o.Pos))
@@ -105,16 +105,16 @@ func (x *statement) sequenceOptions(seq *catalog.Sequence, opts []ast.Option, cr
 		}
 	}
 	lo, hi := typeBounds(seq.Type)
-	if create || given["as"] || given["maxvalue"] || given["minvalue"] {
-		if defaultMax && (create || given["maxvalue"] || given["as"]) {
-			if seq.Max = hi; seq.Increment < 0 {
-				seq.Max = -1
-			}
+	// A bound that was the limit of the old type becomes the limit of the new one, in both directions.
+	retyped := given["as"] && !create
+	if defaultMax && (create || given["maxvalue"] || retyped) {
+		if seq.Max = hi; seq.Increment < 0 && !(retyped && atMax) {
+			seq.Max = -1
 		}
-		if defaultMin && (create || given["minvalue"] || given["as"]) {
-			if seq.Min = 1; seq.Increment < 0 {
-				seq.Min = lo
-			}
+	}
+	if defaultMin && (create || given["minvalue"] || retyped) {
+		if seq.Min = lo; seq.Increment > 0 && !(retyped && atMin) {
+			seq.Min = 1
 		}
 	}
 	if seq.Max < lo || seq.Max > hi {

@@ -49,19 +49,26 @@ type locker interface {
 }
 
 // LockTable locks a table until the transaction of coll ends or rolls back to an earlier savepoint. mode is a mode of LOCK TABLE.
-// With noWait, it returns 55P03 instead of waiting.
+// With noWait, it returns 55P03 instead of waiting. The strong modes also lock a view, against changes and other strong locks. The
+// caller must lock the view's tables to block its readers.
 func (e *Executor) LockTable(ctx context.Context, coll *catalog.Collection, id catalog.ID, mode string, noWait bool) error {
 	m, ok := tableModes[mode]
 	if !ok {
 		return sqlstate.Unsupported("LOCK TABLE ... IN %s MODE", mode)
 	}
-	t := coll.Table(id)
-	if t == nil {
+	rel := coll.ByID(id)
+	t, _ := rel.(*catalog.Table)
+	if rel == nil {
 		return sqlstate.New(sqlstate.UndefinedTable, "relation with OID %d does not exist", id)
 	}
 	txn, ok := coll.Txn().(locker)
 	if !ok || coll.Original(id) == nil {
 		return nil // created by this transaction, so nobody else sees it
+	}
+	if t == nil {
+		if m.excludes = false; m.descriptor == kv.LockNone {
+			return nil
+		}
 	}
 	seq := txn.Meta().Seq
 	if m.descriptor != kv.LockNone {
@@ -75,7 +82,12 @@ func (e *Executor) LockTable(ctx context.Context, coll *catalog.Collection, id c
 		}
 	}
 	coll.AddTableLock(held)
-	err := e.lockTable(ctx, coll, t, txn, &m, noWait, &undo)
+	var err error
+	if t == nil {
+		err = e.lockDescriptor(ctx, rel, txn, &m, noWait)
+	} else {
+		err = e.lockTable(ctx, coll, t, txn, &m, noWait, &undo)
+	}
 	if err != nil {
 		coll.ReleaseTableLocks(seq)
 		return err
@@ -84,20 +96,24 @@ func (e *Executor) LockTable(ctx context.Context, coll *catalog.Collection, id c
 	return nil
 }
 
+// lockDescriptor acquires the lock on the descriptor of a relation that a strong mode needs.
+func (e *Executor) lockDescriptor(ctx context.Context, rel catalog.Descriptor, txn locker, m *tableMode, noWait bool) error {
+	wait := kv.WaitBlock
+	if noWait {
+		wait = kv.WaitError
+	}
+	if err := txn.LockKey(ctx, catalog.DescriptorKey(rel.Head().ID), m.descriptor, wait); err != nil {
+		if _, busy := err.(*kv.LockNotAvailableError); busy && noWait {
+			return relationBusy(rel)
+		}
+		return err
+	}
+	return e.cfg.Source.Refresh(ctx) // a previous holder of the lock may have changed the relation
+}
+
 func (e *Executor) lockTable(ctx context.Context, coll *catalog.Collection, t *catalog.Table, txn locker, m *tableMode, noWait bool, undo *[]func()) error {
 	if m.descriptor != kv.LockNone {
-		wait := kv.WaitBlock
-		if noWait {
-			wait = kv.WaitError
-		}
-		if err := txn.LockKey(ctx, catalog.DescriptorKey(t.ID), m.descriptor, wait); err != nil {
-			if _, busy := err.(*kv.LockNotAvailableError); busy && noWait {
-				return relationBusy(t)
-			}
-			return err
-		}
-		// A previous holder of the lock on the descriptor may have changed the table.
-		if err := e.cfg.Source.Refresh(ctx); err != nil {
+		if err := e.lockDescriptor(ctx, t, txn, m, noWait); err != nil {
 			return err
 		}
 	}
@@ -182,6 +198,6 @@ func (e *Executor) lockElsewhere(ctx context.Context, coll *catalog.Collection, 
 // unlockWait limits how long the end of a transaction waits for other nodes to release its locks.
 const unlockWait = time.Second
 
-func relationBusy(t *catalog.Table) error {
-	return sqlstate.New(sqlstate.LockNotAvailable, "could not obtain lock on relation %q", t.Name)
+func relationBusy(rel catalog.Descriptor) error {
+	return sqlstate.New(sqlstate.LockNotAvailable, "could not obtain lock on relation %q", rel.Head().Name)
 }

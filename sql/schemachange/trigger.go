@@ -69,6 +69,9 @@ func (x *statement) createTrigger(stmt *ast.CreateTrigger) error {
 			if !stmt.OrReplace {
 				return duplicateTrigger(t, g.Name)
 			}
+			if there.Parent != 0 {
+				return sqlstate.New(sqlstate.DuplicateObject, "trigger %q for relation %q is an internal or a child trigger", g.Name, t.Name)
+			}
 			if there.Constraint != nil {
 				return sqlstate.New(sqlstate.DuplicateObject, "trigger %q for relation %q is a constraint trigger", g.Name, t.Name)
 			}
@@ -88,6 +91,7 @@ func (x *statement) createTrigger(stmt *ast.CreateTrigger) error {
 	if err := x.dropTriggerPartsOf(old.ID, g.OID); err != nil { // the parts of the trigger that is replaced
 		return err
 	}
+	x.replacesTrigger = stmt.OrReplace
 	return x.passDown(old)
 }
 

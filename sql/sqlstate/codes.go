@@ -88,6 +88,7 @@ const (
 	InvalidTransactionTermination Code = "2D000"
 	InvalidCursorName             Code = "34000"
 	ExternalRoutineInvocation     Code = "39000"
+	EventTriggerProtocolViolated  Code = "39P03"
 	InvalidSavepointSpecification Code = "3B001"
 	InvalidCatalogName            Code = "3D000"
 	InvalidSchemaName             Code = "3F000"

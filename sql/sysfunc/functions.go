@@ -99,6 +99,9 @@ var functions = map[string]func(*call) (types.Datum, error){
 		}
 		return types.NewArrayDatum(types.NewArray(types.Name, elems)), nil
 	},
+	"pg_event_trigger_table_rewrite_oid":    (*call).tableRewrite,
+	"pg_event_trigger_table_rewrite_reason": (*call).tableRewrite,
+	"pg_sequence_parameters":                (*call).sequenceParameters,
 	"row_security_active": func(c *call) (types.Datum, error) {
 		d, _, err := c.privilegeObject(c.ec, c.coll, "table", c.args[0])
 		t, ok := d.(*catalog.Table)
@@ -350,4 +353,24 @@ func (f Functions) serialSequence(ec *expr.EvalContext, coll *catalog.Collection
 		return true
 	})
 	return found, nil
+}
+
+// sequenceParameters implements pg_sequence_parameters.
+func (c *call) sequenceParameters() (types.Datum, error) {
+	seq, ok := c.coll.ByID(c.id(0)).(*catalog.Sequence)
+	if !ok {
+		return null, sqlstate.New(sqlstate.InternalError, "cache lookup failed for sequence %d", c.id(0))
+	}
+	if have, _ := c.coll.Privileges(c.host.Role(), seq); have&(catalog.PrivSelect|catalog.PrivUpdate|catalog.PrivUsage) == 0 {
+		return null, catalog.PermissionDenied(seq)
+	}
+	r := &types.Record{}
+	r.Append("start_value", types.Int8, types.NewInt(seq.Start))
+	r.Append("minimum_value", types.Int8, types.NewInt(seq.Min))
+	r.Append("maximum_value", types.Int8, types.NewInt(seq.Max))
+	r.Append("increment", types.Int8, types.NewInt(seq.Increment))
+	r.Append("cycle_option", types.Bool, types.NewBool(seq.Cycle))
+	r.Append("cache_size", types.Int8, types.NewInt(seq.Cache))
+	r.Append("data_type", types.Oid, types.NewOID(seq.Type.OID))
+	return types.NewRecordDatum(r), nil
 }

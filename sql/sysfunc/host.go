@@ -24,6 +24,8 @@ type Host interface {
 	PlanContext(*catalog.Collection) *plan.Context
 	// HidesRows reports whether row-level security restricts the current role's access to a table.
 	HidesRows(*catalog.Table) bool
+	// Event returns the event of the running event trigger, or nil.
+	Event() *catalog.Event
 	// TableStats returns the statistics of a table, or nil if there are none.
 	TableStats(ctx context.Context, table catalog.ID) *stats.Table
 }

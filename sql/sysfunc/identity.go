@@ -85,6 +85,8 @@ type identity struct {
 	kind string
 	// schema and name are quoted. name is empty if the name and schema do not identify the object.
 	schema, name string
+	// rawSchema and rawName are not quoted. The schema of a part of a relation is that of the relation.
+	rawSchema, rawName string
 	// text identifies the object, in the syntax of SQL if there is one. It is empty if the object does not exist.
 	text string
 	// names and args are the arguments with which pg_get_object_address finds the object.
@@ -186,11 +188,11 @@ func (c *call) identify(class, id catalog.ID, sub int64) (identity, error) {
 		if shown = name; kinds.unique {
 			o.name = ast.QuoteIdent(name)
 		}
-		o.names, o.text = []string{name}, ast.QuoteIdent(name)
+		o.names, o.text, o.rawName = []string{name}, ast.QuoteIdent(name), name
 	}
 	if kinds.schema != "" {
 		schema := c.coll.SchemaName(r.id(kinds.schema))
-		o.schema, o.names = ast.QuoteIdent(schema), []string{schema, name}
+		o.schema, o.names, o.rawSchema = ast.QuoteIdent(schema), []string{schema, name}, schema
 		o.text = o.schema + "." + o.text
 		shown = o.text
 		if c.nameVisible(from.Name, id) {
@@ -251,6 +253,7 @@ func (c *call) identify(class, id catalog.ID, sub int64) (identity, error) {
 	case "pg_attrdef":
 		var column identity
 		column, err = c.identify(c.systemCatalog("pg_class").ID, r.id("adrelid"), r.get("adnum").Int())
+		o.rawSchema = column.rawSchema
 		o.names, o.text, o.description = column.names, "for "+column.text, "default value for "+column.description
 	case "pg_opclass", "pg_opfamily":
 		var method *systemRow
@@ -310,7 +313,7 @@ func (c *call) identifyRelation(o *identity, r *systemRow, sub int64) error {
 // identifyPart completes the names of an object that belongs to a relation.
 func (c *call) identifyPart(o *identity, relation catalog.ID, name string) error {
 	rel, err := c.identify(c.systemCatalog("pg_class").ID, relation, 0)
-	o.names = append(rel.names, name)
+	o.names, o.rawSchema = append(rel.names, name), rel.rawSchema
 	o.text = ast.QuoteIdent(name) + " on " + rel.text
 	kind := o.kind[strings.LastIndexByte(o.kind, ' ')+1:] // messages have "constraint" for a table constraint
 	o.description = kind + " " + name + " on " + rel.description

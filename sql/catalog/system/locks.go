@@ -25,6 +25,8 @@ type Lock struct {
 	Since time.Time
 	// Advisory is set for advisory locks.
 	Advisory *AdvisoryKey
+	// XID is set for the lock of a transaction on its own number.
+	XID uint32
 }
 
 // AdvisoryKey identifies an advisory lock as pg_locks does.
@@ -54,6 +56,9 @@ func pgLocks(r *reader) error {
 			r.set("classid", oid(catalog.ID(a.ClassID)))
 			r.set("objid", oid(catalog.ID(a.ObjID)))
 			r.set("objsubid", number(int64(a.ObjSubID)))
+		} else if k.XID != 0 {
+			r.set("locktype", text("transactionid"))
+			r.set("transactionid", number(int64(k.XID)))
 		} else {
 			r.set("relation", oid(k.Relation))
 		}

@@ -202,6 +202,9 @@ int4 pg_relation_is_updatable(regclass, bool)
 int8 pg_relation_size(regclass) v
 int8 pg_relation_size(regclass, text) v
 bool pg_reload_conf() v
+record pg_event_trigger_dropped_objects() set: classid oid, objid oid, objsubid int4, original bool, normal bool, is_temporary bool, object_type text, schema_name text, object_name text, object_identity text, address_names _text, address_args _text
+oid pg_event_trigger_table_rewrite_oid()
+int4 pg_event_trigger_table_rewrite_reason()
 _int4 pg_safe_snapshot_blocking_pids(int4) v
 int8 pg_sequence_last_value(regclass) v
 record pg_sequence_parameters(oid): start_value int8, minimum_value int8, maximum_value int8, increment int8, cycle_option bool, cache_size int8, data_type oid
@@ -242,6 +245,8 @@ text spanlite_txn_id() v
 record spanlite_txn_outcome(text) v set: outcome text, committed_at timestamptz
 int8 txid_current()
 int8 txid_current_if_assigned()
+text txid_status(int8) v
+text pg_xact_status(xid8) v
 `
 
 // visibilitySignatures declares the functions that report whether an object can be named without its schema.

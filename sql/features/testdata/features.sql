@@ -362,6 +362,12 @@ create function note() returns event_trigger language plpgsql as 'begin raise no
 create event trigger tr on ddl_command_start when tag in ('CREATE TABLE') execute function note();
 create table n (a int);
 drop event trigger tr;
+-- ## event triggers: the dropped objects and the rewritten table
+create function gone() returns event_trigger language plpgsql as 'begin perform * from pg_event_trigger_dropped_objects(); end';
+create event trigger tr on sql_drop execute function gone();
+create table n (a int);
+drop table n;
+drop event trigger tr;
 -- ## triggers INSTEAD OF changes of views, triggers on TRUNCATE
 create function nothing() returns trigger language plpgsql as 'begin return null; end';
 create view w as select a, count(*) from t group by a;

@@ -121,6 +121,10 @@ select pg_advisory_lock_token(1);
 select spanlite_current_of('c', $elsewhere_table), spanlite_current_partition('c', $elsewhere_table);
 -- @differs only Spanlite has it; the id of a transaction is known to its session only
 select spanlite_txn_outcome(spanlite_txn_id());
+select pg_xact_status(pg_current_xact_id()), txid_status(txid_current());
+select * from pg_event_trigger_dropped_objects();
+select pg_event_trigger_table_rewrite_oid();
+select pg_event_trigger_table_rewrite_reason();
 -- @differs PostgreSQL has it in an extension, for superusers too
 select pg_stat_statements_reset();
 

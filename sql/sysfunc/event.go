@@ -1,0 +1,73 @@
+package sysfunc
+
+import (
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// This file has the functions that tell an event trigger what a command has changed.
+
+// event returns the event of the running event trigger. It is an error if the event has another name.
+func (f Functions) event(name, function string) (*catalog.Event, error) {
+	if e := f.host.Event(); e != nil && e.Name == name {
+		return e, nil
+	}
+	return nil, sqlstate.New(sqlstate.EventTriggerProtocolViolated, "%s() can only be called in a %s event trigger function", function, name)
+}
+
+// tableRewrite implements pg_event_trigger_table_rewrite_oid and pg_event_trigger_table_rewrite_reason.
+func (c *call) tableRewrite() (types.Datum, error) {
+	e, err := c.event("table_rewrite", c.name)
+	switch {
+	case err != nil:
+		return null, err
+	case c.name == "pg_event_trigger_table_rewrite_oid":
+		return types.NewOID(types.OID(e.Table)), nil
+	}
+	return types.NewInt(int64(e.Reason)), nil
+}
+
+// earlierHost is a session with an earlier state of its catalog.
+type earlierHost struct {
+	Host
+	coll *catalog.Collection
+}
+
+func (h earlierHost) Catalog() *catalog.Collection { return h.coll }
+
+// DroppedObjects implements pg_event_trigger_dropped_objects.
+func (f Functions) DroppedObjects(ec *expr.EvalContext) (rows []types.Row, err error) {
+	e, err := f.event("sql_drop", "pg_event_trigger_dropped_objects")
+	if err != nil {
+		return nil, err
+	}
+	c := &call{Functions: New(earlierHost{f.host, e.Before}), ec: ec, coll: e.Before}
+	for _, d := range e.Dropped {
+		class := c.systemCatalog(d.Catalog)
+		o, err := c.identify(class.ID, d.ID, int64(d.Column))
+		if err != nil {
+			return nil, err
+		}
+		if o.text == "" {
+			continue
+		}
+		schema, name := null, null
+		if o.rawSchema != "" {
+			schema = textDatum(o.rawSchema)
+		}
+		if d.Temporary {
+			schema = textDatum("pg_temp")
+		}
+		if o.name != "" && d.Column == 0 {
+			name = textDatum(o.rawName)
+		}
+		rows = append(rows, types.Row{
+			types.NewOID(types.OID(class.ID)), types.NewOID(types.OID(d.ID)), types.NewInt(int64(d.Column)),
+			types.NewBool(d.Original), types.NewBool(d.Normal), types.NewBool(d.Temporary),
+			textDatum(o.kind), schema, name, textDatum(o.text), textArray(o.names), textArray(o.args),
+		})
+	}
+	return rows, nil
+}

@@ -1,0 +1,93 @@
+package sql
+
+import (
+	"sync"
+
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// This file implements pg_current_xact_id, pg_xact_status and their older names. The number of a transaction has 64 bits. The
+// lower half equals the xmin of its rows. The upper half is the second in which it began, so later transactions have greater
+// numbers. A number is too short to find the transaction, so the gateway remembers the numbers that it has given to clients.
+
+// numbersKept is the capacity of a numberLog.
+const numbersKept = 1 << 15
+
+// numberLog is a ring buffer with the last transactions of this node whose numbers clients have asked for.
+type numberLog struct {
+	mu   sync.Mutex
+	ring []txn.Handle
+	next int
+}
+
+func (l *numberLog) add(h txn.Handle) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.ring) < numbersKept {
+		l.ring = append(l.ring, h)
+		return
+	}
+	l.ring[l.next] = h
+	l.next = (l.next + 1) % numbersKept
+}
+
+func numberOf(h txn.Handle) int64 { return h.StartTS.Micros()/1e6<<32 | int64(h.ID.XID()) }
+
+// NumberedTxn returns the transaction of this node that has a number, or nil if the node does not remember one.
+func (srv *Server) NumberedTxn(number int64) *txn.Handle {
+	l := &srv.numbers
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, h := range l.ring {
+		if numberOf(h) == number {
+			return &h
+		}
+	}
+	return nil
+}
+
+// currentTransaction implements pg_current_xact_id.
+func (s *Session) currentTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
+	t := s.ensureTxn()
+	h := t.Handle()
+	if n := numberOf(h); s.number.Swap(n) != n {
+		t.Announce()
+		s.srv.numbers.add(h)
+	}
+	return types.NewInt(numberOf(h)), nil
+}
+
+// assignedTransaction implements pg_current_xact_id_if_assigned. It returns NULL unless the transaction has written something or
+// has asked for its number.
+func (s *Session) assignedTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
+	if t := s.ensureTxn(); !t.HasWrites() && s.number.Load() != numberOf(t.Handle()) {
+		return types.Null, nil
+	}
+	return s.currentTransaction(nil, nil)
+}
+
+// transactionStatus implements pg_xact_status. It returns NULL if the transaction is forgotten.
+func (s *Session) transactionStatus(ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	number, clock := args[0].Int(), s.srv.cfg.DB.Clock()
+	switch {
+	case number == 1, number == 2: // PostgreSQL reserves these numbers for rows that all transactions see
+		return types.NewString(txn.Committed.String()), nil
+	case uint64(number)>>32 > uint64(clock.Now().Add(clock.MaxOffset()).Micros()/1e6):
+		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "transaction ID %d is in the future", uint64(number))
+	}
+	h := s.srv.NumberedTxn(number)
+	if c := s.srv.cfg.Cluster; h == nil && c != nil {
+		h = c.NumberedTxn(ec.Ctx, number)
+	}
+	if h == nil {
+		return types.Null, nil
+	}
+	out, err := s.outcomeOf(ec.Ctx, *h)
+	if err != nil || out.Outcome == txn.Forgotten {
+		return types.Null, err
+	}
+	return types.NewString(out.Outcome.String()), nil
+}
