@@ -255,6 +255,9 @@ func (s *Session) beginStatement() {
 	}
 	s.ctx.begin(timeout, cause)
 	s.eval.startStatement(time.Now())
+	if s.txn.coll != nil {
+		s.txn.coll.BeginStatement()
+	}
 }
 
 // failed converts an error to its final form. It also changes the state of the transaction: an implicit transaction ends, and a

@@ -87,6 +87,8 @@ type Collection struct {
 	shared []ID
 	// reshaped are objects whose row types have changed since the last call of HoldersOfChanged.
 	reshaped []ID
+	// noUserSchema is the name of a role for which the current statement has found no schema "$user".
+	noUserSchema string
 	// handedOver is set by HandOver.
 	handedOver bool
 	// atRelease are functions that Release calls.
@@ -602,10 +604,7 @@ func (c *Collection) SearchSchemas(ctx context.Context, implicit bool) ([]*Schem
 		}
 	}
 	for _, name := range c.Path.Schemas {
-		if name == "$user" {
-			name = c.Path.User
-		}
-		sc, err := c.LookupSchema(ctx, name)
+		sc, err := c.schemaInPath(ctx, name)
 		if err != nil {
 			return nil, err
 		}
@@ -615,6 +614,28 @@ func (c *Collection) SearchSchemas(ctx context.Context, implicit bool) ([]*Schem
 	}
 	return out, nil
 }
+
+// schemaInPath returns the schema for an element of the search path, or nil. "$user" is in the default path and usually does not
+// exist. A statement asks the key space for it only once, because each call of a function would otherwise wait for the network.
+func (c *Collection) schemaInPath(ctx context.Context, name string) (*Schema, error) {
+	if name != "$user" {
+		return c.LookupSchema(ctx, name)
+	}
+	name = c.Path.User
+	if k := (nameKey{c.Path.Database, classSchema, name}); name == c.noUserSchema && c.names[k].id == 0 {
+		if _, ok := c.snapshot().name(k); !ok {
+			return nil, nil
+		}
+	}
+	sc, err := c.LookupSchema(ctx, name)
+	if sc == nil && err == nil && c.txn != nil {
+		c.noUserSchema = name
+	}
+	return sc, err
+}
+
+// BeginStatement makes the collection forget which names the last statement has not found.
+func (c *Collection) BeginStatement() { c.noUserSchema = "" }
 
 // mayUse reports whether the role may look up names in a schema.
 func (c *Collection) mayUse(sc *Schema) bool {

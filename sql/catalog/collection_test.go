@@ -412,6 +412,34 @@ func TestLookupBeyondSnapshot(t *testing.T) {
 	require.ErrorContains(t, err, `relation "public.no" does not exist`)
 }
 
+// countingTxn counts the reads of a transaction.
+type countingTxn struct {
+	*memTxn
+	reads int
+}
+
+func (t *countingTxn) Get(ctx context.Context, key []byte, lock kv.LockStrength) ([]byte, bool, error) {
+	t.reads++
+	return t.memTxn.Get(ctx, key, lock)
+}
+
+// TestUserSchemaIsReadOnce checks that each statement asks the key space once for a missing schema "$user".
+func TestUserSchemaIsReadOnce(t *testing.T) {
+	h := newHarness(t, 1)
+	txn := &countingTxn{memTxn: h.store.begin()}
+	c := NewCollection(h.src, h.store, txn)
+	c.Path = SearchPath{Database: DatabaseDefault, Schemas: []string{"$user", "public"}, User: "ann"}
+	for statements := 1; statements <= 2; statements++ {
+		c.BeginStatement()
+		for range 3 {
+			path, err := c.SearchSchemas(t.Context(), false)
+			require.NoError(t, err)
+			require.Len(t, path, 1)
+		}
+		require.Equal(t, statements, txn.reads)
+	}
+}
+
 func tableFor(h *harness, id ID) *Table {
 	h.put(&Table{Header: Header{ID: id, Name: "t", Database: DatabaseDefault, Schema: SchemaPublic},
 		Columns: []Column{{Num: 1, Name: "k", Type: types.Int4}},

@@ -96,3 +96,11 @@ select {e}, count(*), {e} as again from page p group by {e} order by {e};
 select distinct {e} from page p order by {e} desc;
 create view grouped as select {e} as e, count(*) from page p group by 1; do $$ begin execute 'create view restored as ' || pg_get_viewdef('grouped'); end $$; table restored; drop view grouped, restored;
 do $$ begin perform (select count(*) from note n where n.page = p.id) from page p group by (select count(*) from note n where n.page < p.id); end $$;
+
+-- The schema "$user" is found as soon as it exists.
+do $$ begin
+  raise notice '%', current_schemas(false);
+  create schema authorization current_user;
+  create table own (a int);
+  raise notice '% %', current_schemas(false), (select relnamespace::regnamespace from pg_class where relname = 'own');
+end $$;
