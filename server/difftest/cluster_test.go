@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/server/testcluster"
 )
 
@@ -35,7 +36,9 @@ func TestCluster(t *testing.T) {
 	}
 	for seed := range uint64(seeds) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
-			c := testcluster.Start(t, testcluster.Options{Seed: seed})
+			c := testcluster.Start(t, testcluster.Options{Seed: seed, Config: func(_ int, cfg *server.Config) {
+				cfg.SQLMemoryBytes = 256 << 20 // endless recursion must exhaust the stack first
+			}})
 			defer c.Disturb(seed)()
 			rng := rand.New(rand.NewPCG(seed, 0x64696666))
 			rng.Shuffle(len(paths), func(i, j int) { paths[i], paths[j] = paths[j], paths[i] })
