@@ -275,7 +275,11 @@ const hashInMin = 4
 
 // NewIn returns arg [NOT] IN (list...).
 func (r *Registry) NewIn(s *types.Settings, arg Expr, list []Expr, not bool) (Expr, error) {
-	if t := arg.Type(); t.Kind == 'c' { // literals are rows of this type
+	op, join := "=", NewOr
+	if not {
+		op, join = "<>", NewAnd
+	}
+	if t := arg.Type(); t.Kind == 'c' && !r.takesLiteral(op, t, list) { // literals are rows of this type
 		list = slices.Clone(list)
 		for i, item := range list {
 			if item.Type().OID != types.OIDUnknown {
@@ -295,10 +299,6 @@ func (r *Registry) NewIn(s *types.Settings, arg Expr, list []Expr, not bool) (Ex
 			return e, err
 		}
 	}
-	op, join := "=", NewOr
-	if not {
-		op, join = "<>", NewAnd
-	}
 	parts := make([]Expr, len(list))
 	for i, item := range list {
 		p, err := r.Compare(s, op, arg, item)
@@ -308,6 +308,23 @@ func (r *Registry) NewIn(s *types.Settings, arg Expr, list []Expr, not bool) (Ex
 		parts[i] = p
 	}
 	return join(s, parts...)
+}
+
+// takesLiteral reports whether a user-defined operator determines the type of a literal in the list of IN. As in PostgreSQL, several
+// constants get the type of the left side instead.
+func (r *Registry) takesLiteral(op string, left *types.T, list []Expr) bool {
+	constants, literal := 0, false
+	for _, item := range list {
+		if IsRowIndependent(item) {
+			constants++
+			literal = item.Type().OID == types.OIDUnknown
+		}
+	}
+	if constants != 1 || !literal {
+		return false
+	}
+	o, err := r.userOperator(op, left, types.Unknown)
+	return o != nil || err != nil // the comparison reports the error
 }
 
 // inConstants returns one test for the whole list if all items are literals that can have one common type. Otherwise it returns nil.

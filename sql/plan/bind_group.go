@@ -401,19 +401,7 @@ func (g *grouping) rewrite(e expr.Expr) (expr.Expr, error) {
 		}
 		return nil, g.errUngrouped(id, b.refPos[e], false)
 	case *expr.Subquery:
-		for id := range UsedBy(e) {
-			if b.owner[id] != b.level || g.made.Has(id) || g.dependent(id) {
-				continue
-			}
-			pos := ast.NoPos
-			for ref, p := range b.refPos {
-				if ColID(ref.Ordinal) == id && p > pos {
-					pos = p
-				}
-			}
-			return nil, g.errUngrouped(id, pos, true)
-		}
-		return e, nil
+		return g.rewriteSubquery(e)
 	}
 	children := e.Children()
 	if len(children) == 0 {
@@ -433,6 +421,35 @@ func (g *grouping) rewrite(e expr.Expr) (expr.Expr, error) {
 		return e, nil
 	}
 	return e.WithChildren(out), nil
+}
+
+// rewriteSubquery is rewrite for a subquery. The query itself may only use grouped columns. The left side of IN, ANY or ALL may also
+// use grouped expressions.
+func (g *grouping) rewriteSubquery(e *expr.Subquery) (expr.Expr, error) {
+	b := g.b
+	if e.Test != nil {
+		test, err := g.rewrite(e.Test)
+		if err != nil {
+			return nil, err
+		}
+		if test != e.Test {
+			changed := *e
+			changed.Test, e = test, &changed
+		}
+	}
+	for id := range FreeColumns(e.Plan.(*Subplan).Root) {
+		if b.owner[id] != b.level || g.made.Has(id) || g.dependent(id) {
+			continue
+		}
+		pos := ast.NoPos
+		for ref, p := range b.refPos {
+			if ColID(ref.Ordinal) == id && p > pos {
+				pos = p
+			}
+		}
+		return nil, g.errUngrouped(id, pos, true)
+	}
+	return e, nil
 }
 
 // dependent reports whether a column functionally depends on the keys, because they include the primary key of its table. If so,

@@ -16,7 +16,7 @@ create operator = (leftarg = json, rightarg = json, function = json_same);
 create function price_like(a price, b text) returns bool language sql immutable as 'select a.unit like b';
 create operator ~~ (leftarg = price, rightarg = text, function = price_like);
 
--- @each e = p in (5) | p in (5, 7.0) | p not in (5, n) | p between 6 and 8 | p not between 6 and n | p between symmetric 8 and 6 | p not between symmetric 8 and 6 | case p when 5 then 'five' when n then 'n' end | nullif(p, 5) | p is distinct from n | p is not distinct from 7 | p in (select n from offer o) | p not in (select 5.0) | j in ('1', '3') | j in ('1') | j not in (select '2'::json) | nullif(j, '1')::text | j is distinct from '1' | (id, j) is distinct from (1, '1'::json) | p like 'E%' | p like 'E_R' escape '!'
+-- @each e = p in (5) | p in ('5') | p in (5, 7.0) | p not in (5, n) | p between 6 and 8 | p not between 6 and n | p between symmetric 8 and 6 | p not between symmetric 8 and 6 | case p when 5 then 'five' when n then 'n' end | nullif(p, 5) | p is distinct from n | p is not distinct from 7 | p in (select n from offer o) | p not in (select 5.0) | j in ('1', '3') | j in ('1') | j not in (select '2'::json) | nullif(j, '1')::text | j is distinct from '1' | (id, j) is distinct from (1, '1'::json) | p like 'E%' | p like 'E_R' escape '!'
 select id, {e} from offer order by id;
 select {e}, count(*) from offer group by {e};
 create view shown as select id, {e} as e from offer; select pg_get_viewdef('shown'); drop view shown;
@@ -68,6 +68,7 @@ grant select on offer to implied_guest;
 set role implied_guest;
 -- @each e = j in ('1', '2') | nullif(j, '1') | j is distinct from '1' | case j when '1' then 1 end
 do $$ begin perform {e} from offer; end $$;
+-- @direct PostgreSQL runs the query again when a cursor returns to its start
 select id from offer where id is not distinct from true;
 reset role;
 drop owned by implied_guest;

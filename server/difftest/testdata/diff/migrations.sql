@@ -96,6 +96,10 @@ select {e}, count(*), {e} as again from page p group by {e} order by {e};
 select distinct {e} from page p order by {e} desc;
 create view grouped as select {e} as e, count(*) from page p group by 1; do $$ begin execute 'create view restored as ' || pg_get_viewdef('grouped'); end $$; table restored; drop view grouped, restored;
 do $$ begin perform (select count(*) from note n where n.page = p.id) from page p group by (select count(*) from note n where n.page < p.id); end $$;
+-- @each e = id % 2 in (select page from note) | (id % 2, count(*)) not in (select page, 2 from note) | id % 2 < all (select page from note) | id in (select page from note)
+-- @each by = id % 2 | rollup (id % 2)
+select id % 2, {e} from page group by {by};
+select count(*) from page group by {by} having {e};
 
 -- The schema "$user" is found as soon as it exists.
 do $$ begin
