@@ -12,7 +12,7 @@ create text search configuration plain_french (copy = french);
 alter text search configuration plain_french alter mapping for word, hword, hword_part with unaccent, french_stem;
 select to_tsvector('plain_french', 'Les hôtels à Besançon-Été'), to_tsquery('plain_french', 'Hôtel & mer'),
   ts_headline('plain_french', 'Les Hôtels de la mer', to_tsquery('plain_french', 'hotel'));
-select token, dictionaries, dictionary, lexemes from ts_debug('plain_french', 'Hôtels 東京');
+select token, dictionaries::text, dictionary::text, lexemes from ts_debug('plain_french', 'Hôtels 東京');
 create function bare(text) returns text language sql immutable return lower(unaccent('unaccent', $1));
 create table city (name text);
 create unique index on city (bare(name));
