@@ -13,10 +13,12 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/opt"
 	"github.com/spanlite/spanlite/sql/opt/rule"
 	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plpgsql"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -387,10 +389,18 @@ type catalogParser struct{}
 // ParseExpr implements plan.Parser.
 func (catalogParser) ParseExpr(text string) (ast.Expr, error) { return parser.ParseExpr(text) }
 
-// CheckProcedure returns an error if the body of a PL/pgSQL function has a syntax error.
-func CheckProcedure(f *catalog.Function) error {
-	_, err := routine.Parse(f)
-	return err
+// CheckProcedure implements schemachange.Config.CheckProcedure.
+func CheckProcedure(f *catalog.Function, ec *expr.EvalContext, warn func(*sqlstate.Error)) error {
+	code, err := routine.Parse(f)
+	if err != nil || ec.Session == nil {
+		return err
+	}
+	for _, e := range code.Shadowed {
+		if err := plpgsql.CheckNamed(ec.Session, "shadowed_variables").Report(e, warn); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ParseStatements implements plan.Parser.

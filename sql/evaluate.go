@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/lexicon"
+	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/sysfunc"
 	"github.com/spanlite/spanlite/sql/types"
@@ -73,6 +74,9 @@ type sessionVariables Session
 
 // Setting implements expr.Session.
 func (v *sessionVariables) Setting(name string) (string, bool) {
+	if _, known := settings.Lookup(name); !known && strings.Contains(name, ".") {
+		return v.vars.Custom(name)
+	}
 	value, err := (*Session)(v).setting(name)
 	return value, err == nil
 }

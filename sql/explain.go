@@ -62,6 +62,17 @@ func readExplainOptions(st *ast.Explain) (*explainOptions, error) {
 	return x, nil
 }
 
+// planExplained plans the statement of EXPLAIN. In a routine, it can use the parameters of EXECUTE and transition tables.
+func (s *Session) planExplained(p *portal, st ast.Statement, declared []*types.T) (*compiled, error) {
+	if p.routine == nil || len(p.routine.Types) == 0 {
+		return s.bindAndOptimize(st, declared)
+	}
+	coll := s.collection()
+	pc := s.planContext(coll, p.routine.Types)
+	pc.ImplicitCasts, pc.Routine = true, p.routine.Scope
+	return s.optimize(coll, pc, st)
+}
+
 // explain returns the rows of EXPLAIN.
 func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 	x, err := readExplainOptions(st)
@@ -117,7 +128,7 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 	s.ensureTxn()
 	s.setPath(s.txn.coll)
 	begin := time.Now()
-	c, err := s.bindAndOptimize(st.Statement, declared)
+	c, err := s.planExplained(p, st.Statement, declared)
 	if err == nil && executed {
 		c = p.ps.compiled // which counts the custom plans
 		p.ps.executions++

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -53,6 +54,8 @@ type portal struct {
 	cursor *cursor
 	// savepoints is the number of open savepoints when the portal was created. Rolling back to one of them closes the portal.
 	savepoints int
+	// routine has the parameters if a routine runs the statement.
+	routine *routine.Arguments
 }
 
 // Bind handles the Bind message. It creates a portal from a prepared statement and parameters. It does not keep its arguments.

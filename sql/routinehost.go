@@ -59,7 +59,7 @@ func (h *routineHost) Enter(f *catalog.Function, e *exec.TriggerEvent, body func
 	return s.within(in, f.Settings, body)
 }
 
-func (h *routineHost) Show(st *parser.Statement) (fields []types.Field, rows []types.Row, err error) {
+func (h *routineHost) Show(st *parser.Statement, args routine.Arguments) (fields []types.Field, rows []types.Row, err error) {
 	s := (*Session)(h)
 	var columns []Column
 	switch a := st.AST.(type) {
@@ -67,7 +67,7 @@ func (h *routineHost) Show(st *parser.Statement) (fields []types.Field, rows []t
 		columns, rows, err = s.show(a)
 	case *ast.Explain:
 		columns = explainColumns(a)
-		rows, err = s.explain(&portal{stmt: st}, a)
+		rows, err = s.explain(&portal{stmt: st, params: args.Values, routine: &args}, a)
 	}
 	for _, c := range columns {
 		fields = append(fields, types.Field{Name: c.Name, Type: c.Type})

@@ -123,6 +123,11 @@ func (f *formatter) ddl(s Statement) bool {
 			f.typeName(s.Subtype)
 			sep = ", "
 		}
+		if !s.Diff.IsZero() {
+			f.w(sep, "subtype_diff = ")
+			f.name(s.Diff)
+			sep = ", "
+		}
 		if !s.Multirange.IsZero() {
 			f.w(sep, "multirange_type_name = ")
 			f.name(s.Multirange)
@@ -237,6 +242,17 @@ func (f *formatter) ddl(s Statement) bool {
 		f.object(ObjectOperator, s.Name, FuncArgs{})
 		f.w(" ")
 		f.definition(s.Options)
+	case *CreateBaseType:
+		f.w("CREATE TYPE ")
+		f.name(s.Name)
+		if s.Options != nil {
+			f.w(" ")
+			f.definition(s.Options)
+		}
+	case *CreateOperatorGroup:
+		f.createOperatorGroup(s)
+	case *AlterOperatorGroup:
+		f.alterOperatorGroup(s)
 	case *CreateCast:
 		f.createCast(s)
 	case *AlterOperator:
@@ -659,6 +675,10 @@ func (f *formatter) comment(s *Comment) {
 		f.w(" ON ")
 		f.wIf(s.Kind == ObjectDomainConstraint, "DOMAIN ")
 		f.name(s.Object)
+	case ObjectOperatorClass, ObjectOperatorFamily:
+		f.name(s.Object)
+		f.w(" USING ")
+		f.ident(s.Part)
 	case ObjectLargeObject:
 		f.w(s.Object.Name)
 	default:
@@ -677,11 +697,20 @@ func (f *formatter) funcArgs(a FuncArgs) {
 		return
 	}
 	f.w("(")
-	f.list(len(a.Args), func(i int) { f.funcArg(a.Args[i]) })
+	for i, arg := range a.Args {
+		if arg.Sorted && (i == 0 || !a.Args[i-1].Sorted) {
+			f.wIf(i > 0, " ")
+			f.w("ORDER BY ")
+		} else if i > 0 {
+			f.w(", ")
+		}
+		f.funcArg(arg)
+	}
 	f.w(")")
 }
 
 func (f *formatter) funcArg(a FuncArg) {
+	f.wIf(a.HasMode && a.Mode == ArgIn, "IN ")
 	f.w([...]string{"", "OUT ", "INOUT ", "VARIADIC ", ""}[a.Mode])
 	if a.Name != "" {
 		f.ident(a.Name)

@@ -15,10 +15,14 @@ const (
 // FuncArg is a parameter of a function.
 type FuncArg struct {
 	Pos
-	Mode    ArgMode
+	Mode ArgMode
+	// HasMode means that the mode is written.
+	HasMode bool
 	Name    string
 	Type    *TypeName
 	Default Expr
+	// Sorted means that the parameter of an aggregate follows ORDER BY.
+	Sorted bool
 }
 
 // CreateFunction is CREATE FUNCTION or PROCEDURE. The names of Options are language, volatility, strict, security, parallel,

@@ -108,6 +108,13 @@ type AlterComposite struct {
 	Actions []*AlterAction
 }
 
+// CreateBaseType is CREATE TYPE name (...). Without options, it declares a shell type.
+type CreateBaseType struct {
+	Pos
+	Name    ObjectName
+	Options []DefinitionItem
+}
+
 // CreateRange is CREATE TYPE name AS RANGE (...).
 type CreateRange struct {
 	Pos
@@ -115,6 +122,8 @@ type CreateRange struct {
 	// Subtype and Multirange may be omitted. Subtype is then nil.
 	Subtype    *TypeName
 	Multirange ObjectName
+	// Diff is the function SUBTYPE_DIFF, or zero.
+	Diff ObjectName
 	// Options are the other options in the order of the source.
 	Options []Option
 }

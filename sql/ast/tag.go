@@ -42,6 +42,9 @@ func (*CreateComposite) Tag() string { return "CREATE TYPE" }
 
 func (*AlterComposite) Tag() string { return "ALTER TYPE" }
 
+func (*CreateBaseType) Tag() string { return "CREATE TYPE" }
+
+// Tag implements Statement.
 func (*CreateRange) Tag() string { return "CREATE TYPE" }
 
 func (*CreateDomain) Tag() string { return "CREATE DOMAIN" }

@@ -10,7 +10,7 @@ import (
 // none.
 type Aggregate struct {
 	AggregateState `d:"1"`
-	// Moving is the state for moving window frames. pg_aggregate shows it, but window functions do not use it.
+	// Moving is the state for moving window frames.
 	Moving *AggregateState `d:"2"`
 	// Inverse is the function that removes a row from the state Moving.
 	Inverse ID `d:"3"`
@@ -18,6 +18,15 @@ type Aggregate struct {
 	// SortOperator is the OID of an operator, or 0. If the values are sorted by this operator, the first one is the result, as
 	// for min and max.
 	SortOperator ID `d:"5"`
+	// Builtin is set if the state has the type internal. It is the built-in aggregate with the same functions, which computes the result.
+	Builtin ID `d:"6"`
+	// Kind is 'o' for an ordered-set aggregate, 'h' for a hypothetical-set aggregate, and 0 otherwise. Direct is the number of
+	// parameters before ORDER BY.
+	Kind   byte  `d:"7"`
+	Direct int32 `d:"8"`
+	// Serial and Deserial convert a state of the type internal to bytes and back. They are never called.
+	Serial   ID `d:"9"`
+	Deserial ID `d:"10"`
 }
 
 // AggregateState describes a state and the function that updates it for each row.
@@ -38,7 +47,7 @@ type AggregateState struct {
 
 // functions returns the functions that an aggregate uses.
 func (a *Aggregate) functions() []ID {
-	ids := []ID{a.Step, a.Final, a.Combine, a.Inverse}
+	ids := []ID{a.Step, a.Final, a.Combine, a.Inverse, a.Serial, a.Deserial}
 	if a.Moving != nil {
 		ids = append(ids, a.Moving.Step, a.Moving.Final)
 	}

@@ -24,6 +24,9 @@ func (*Cast) DescKind() Kind { return KindCast }
 // Clone returns a modifiable deep copy.
 func (k *Cast) Clone() Descriptor { return clone(k) }
 
+// Types returns the source and the target type.
+func (k *Cast) Types() []ID { return []ID{k.Source, k.Target} }
+
 // Dependencies returns the user-defined function and types that the cast needs.
 func (k *Cast) Dependencies() []Dependency {
 	return dependOnObjects(k.Source, k.Target, k.Function)

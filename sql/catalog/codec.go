@@ -91,6 +91,8 @@ func newDescriptor(k Kind) Descriptor {
 		return new(Collation)
 	case KindOperator:
 		return new(Operator)
+	case KindOperatorClass, KindOperatorFamily:
+		return new(OperatorGroup)
 	case KindCast:
 		return new(Cast)
 	case KindEventTrigger:

@@ -938,6 +938,9 @@ func (c *Collection) Visible(ctx context.Context, id ID) (bool, error) {
 	case *Collation:
 		found, err := c.LookupCollation(ctx, Name{Name: d.Name, Offset: -1})
 		return found != nil && found.ID == id, err
+	case *OperatorGroup:
+		found, err := c.LookupOperatorGroup(ctx, d.DescKind(), "", d.Name, d.Method)
+		return found != nil && found.ID == id, err
 	case *TextSearchConfig, *TextSearchDict:
 		found, err := c.LookupTextSearch(ctx, d.DescKind(), Name{Name: d.Head().Name, Offset: -1})
 		return err == nil && found.Head().ID == id, err

@@ -44,6 +44,9 @@ const (
 	KindEventTrigger Kind = 18
 	// KindLanguage is the kind of a LanguageGrants.
 	KindLanguage Kind = 19
+	// KindOperatorClass and KindOperatorFamily are the kinds of an OperatorGroup.
+	KindOperatorClass  Kind = 20
+	KindOperatorFamily Kind = 21
 )
 
 // String returns the name of the kind in PostgreSQL's messages.
@@ -71,6 +74,10 @@ func (k Kind) String() string {
 		return "collation"
 	case KindOperator:
 		return "operator"
+	case KindOperatorClass:
+		return "operator class"
+	case KindOperatorFamily:
+		return "operator family"
 	case KindCast:
 		return "cast"
 	case KindEventTrigger:
@@ -100,7 +107,7 @@ func SystemSetting(d Descriptor, name string) string {
 }
 
 // Descriptor is a *Database, *Schema, *Table, *View, *Sequence, *Type, *Function, *Extension, *Collation, *TextSearchConfig,
-// *TextSearchDict, *Operator, *Cast, *EventTrigger, *LanguageGrants, *LargeObject, *Role or *Cluster.
+// *TextSearchDict, *Operator, *OperatorGroup, *Cast, *EventTrigger, *LanguageGrants, *LargeObject, *Role or *Cluster.
 type Descriptor interface {
 	// Head returns the common fields of all descriptors.
 	Head() *Header
@@ -273,7 +280,7 @@ type Param struct {
 }
 
 // Type is a user-defined type. It is a domain if Domain is set, a composite type if Composite is set, a range type if Range is
-// set, and an enum otherwise.
+// set, a base type if Base is set, and an enum otherwise.
 type Type struct {
 	Header    `d:"1"`
 	ArrayOID  ID          `d:"2"`
@@ -281,6 +288,7 @@ type Type struct {
 	Domain    *Domain     `d:"4"`
 	Composite *Composite  `d:"5"`
 	Range     *Range      `d:"6"`
+	Base      *Base       `d:"7"`
 
 	t *types.T // derived from the fields above when the descriptor is added to a snapshot
 }
@@ -316,6 +324,31 @@ type Range struct {
 	Collation       ID       `d:"8"`
 }
 
+// Base is a type whose input and output functions are those of a built-in type.
+type Base struct {
+	// Like is the built-in type. It is nil for a shell type, which has only a name.
+	Like *types.T `d:"1"`
+	// Input, Output, Receive and Send are functions in the language internal. The last two may be 0.
+	Input   ID `d:"2"`
+	Output  ID `d:"3"`
+	Receive ID `d:"4"`
+	Send    ID `d:"5"`
+	// Length, ByValue, Align and Storage are the declared values for pg_type. Like determines how values are stored.
+	Length  int32 `d:"6"`
+	ByValue bool  `d:"7"`
+	Align   byte  `d:"8"`
+	Storage byte  `d:"9"`
+}
+
+// Dependencies returns the functions of a base type.
+func (t *Type) Dependencies() []Dependency {
+	b := t.Base
+	if b == nil {
+		return nil
+	}
+	return dependOnObjects(b.Input, b.Output, b.Receive, b.Send)
+}
+
 // EnumLabelGap determines the sort keys in a new enum: those of successive labels differ by 1 << EnumLabelGap.
 const EnumLabelGap = 32
 
@@ -349,6 +382,12 @@ type View struct {
 type Dependency struct {
 	ID      ID       `d:"1"`
 	Columns []AttNum `d:"2"`
+}
+
+// Dependent is a descriptor that refers to functions, operators or types by their IDs.
+type Dependent interface {
+	// Dependencies returns the user-defined objects among them.
+	Dependencies() []Dependency
 }
 
 // Sequence is a sequence generator. Its counter is not part of the descriptor. See package sequence.
@@ -453,6 +492,12 @@ func (t *Type) makeSQLType(schema string) *types.T {
 		rt, _ := types.NewRange(r.Subtype, false, types.T{OID: types.OID(t.ID), ArrayOID: types.OID(t.ArrayOID), Schema: schema, Name: t.Name},
 			types.T{OID: types.OID(r.MultirangeOID), ArrayOID: types.OID(r.MultirangeArray), Schema: schema, Name: r.Multirange})
 		return rt
+	}
+	if b := t.Base; b != nil {
+		if b.Like == nil {
+			return types.NewShell(types.OID(t.ID), schema, t.Name)
+		}
+		return types.NewBase(types.OID(t.ID), types.OID(t.ArrayOID), schema, t.Name, b.Like)
 	}
 	labels := make([]types.EnumLabel, len(t.Labels))
 	for i, l := range t.Labels {

@@ -45,6 +45,8 @@ type Function struct {
 	Aggregate *Aggregate `d:"19"`
 	// Internal is the OID of the built-in function that a function in the language internal calls.
 	Internal ID `d:"20"`
+	// Window marks a window function.
+	Window bool `d:"21"`
 }
 
 // Language is a programming language for functions.
@@ -72,7 +74,7 @@ type FunctionParam struct {
 // Input reports whether callers pass a value for the parameter.
 func (p *FunctionParam) Input() bool { return p.Mode == 'i' || p.Mode == 'b' || p.Mode == 'v' }
 
-// RoutineKind returns function, procedure or aggregate. The first letters are the values of pg_proc.prokind.
+// RoutineKind returns function, procedure or aggregate.
 func (f *Function) RoutineKind() string {
 	switch {
 	case f.Aggregate != nil:
@@ -81,6 +83,22 @@ func (f *Function) RoutineKind() string {
 		return "procedure"
 	}
 	return "function"
+}
+
+// DefaultCost returns the cost of a function that declares none.
+func (f *Function) DefaultCost() string {
+	if f.Language == LanguageInternal {
+		return "1"
+	}
+	return "100"
+}
+
+// ProKind returns pg_proc.prokind.
+func (f *Function) ProKind() byte {
+	if f.Window {
+		return 'w'
+	}
+	return f.RoutineKind()[0]
 }
 
 // Output reports whether the parameter is part of the result.
@@ -222,6 +240,13 @@ func (c *Collection) ResolveFunction(f *Function) (*Function, error) {
 		a := *f.Aggregate
 		if err := resolveType(&a.Type, c.typeAnywhere); err != nil {
 			return nil, fmt.Errorf("aggregate %q: %w", f.Name, err)
+		}
+		if a.Moving != nil {
+			moving := *a.Moving
+			if err := resolveType(&moving.Type, c.typeAnywhere); err != nil {
+				return nil, fmt.Errorf("aggregate %q: %w", f.Name, err)
+			}
+			a.Moving = &moving
 		}
 		r.Aggregate = &a
 	}

@@ -158,6 +158,9 @@ const (
 	classCast      nameClass = 'k' // source and target type; parent is the database
 	classLanguage  nameClass = 'l' // parent is the database
 
+	classOperatorClass  nameClass = 'P' // name and access method; parent is the schema
+	classOperatorFamily nameClass = 'F' // likewise
+
 	classEventTrigger nameClass = 'g' // parent is the database
 
 	classTextSearchConfig nameClass = 's' // parent is the schema

@@ -32,6 +32,9 @@ func (*Operator) DescKind() Kind { return KindOperator }
 // Clone returns a modifiable deep copy.
 func (o *Operator) Clone() Descriptor { return clone(o) }
 
+// Types returns the types of the operands and of the result. Some may be 0.
+func (o *Operator) Types() []ID { return []ID{o.Left, o.Right, o.Result} }
+
 // Dependencies returns the user-defined functions and types that the operator needs.
 func (o *Operator) Dependencies() []Dependency {
 	return dependOnObjects(o.Left, o.Right, o.Result, o.Function, o.Restrict, o.Join)

@@ -252,6 +252,11 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 		names = append(names, nameItem{nameKey{h.Schema, classTextSearchDict, h.Name}, self})
 	case *Operator:
 		names = append(names, nameItem{d.nameKey(), self})
+	case *OperatorGroup:
+		names = append(names, nameItem{groupKey(d.DescKind(), h.Schema, h.Name, d.Method), self})
+		for _, m := range d.Members {
+			part(m.OID)
+		}
 	case *Cast:
 		names = append(names, nameItem{castKey(h.Database, d.Source, d.Target), self})
 	case *EventTrigger:

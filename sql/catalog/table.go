@@ -355,6 +355,9 @@ type IndexColumn struct {
 	// CollationName is as in Column.
 	CollationName string `d:"6"`
 	OpClass       string `d:"7"`
+	// UserClass is the user-defined operator class of a partition key, or 0. Support is its function that compares or hashes values.
+	UserClass ID `d:"30"`
+	Support   ID `d:"31"`
 	// Extension is the extension that OpClass belongs to, or 0.
 	Extension ID `d:"8"`
 	// Collation is the collation of the key, or 0 for that of the column or expression.

@@ -134,7 +134,7 @@ func (u *Unreadable) setName(k nameKey) {
 	switch k.class {
 	case classRelation, classCollation, classTextSearchConfig, classTextSearchDict:
 		u.Schema, u.Name = k.parent, k.name
-	case classFunction, classOperator:
+	case classFunction, classOperator, classOperatorClass, classOperatorFamily:
 		u.Schema, u.Name = k.parent, nameOfSignature(k.name)
 	case classSchema:
 		u.Database, u.Name = k.parent, k.name

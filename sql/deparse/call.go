@@ -33,9 +33,13 @@ func (p *printer) call(e *ast.FuncCall) {
 	case e.Star:
 		p.w("*")
 	case e.WithinGroup:
-		p.list(len(e.Args), func(i int) { p.expr(arg(i), inCall) })
+		first := 0 // a hypothetical-set aggregate may have the sort directions as an additional argument
+		if c != nil {
+			first = max(len(c.Args)-len(e.Args)-len(e.OrderBy), 0)
+		}
+		p.list(len(e.Args), func(i int) { p.expr(operand{e.Args[i], argType(c, first+i), true}, inCall) })
 		p.w(") WITHIN GROUP (ORDER BY ")
-		p.sortKeysAs(e.OrderBy, nil, func(i int) *types.T { return argType(c, len(e.Args)+i) })
+		p.sortKeysAs(e.OrderBy, nil, func(i int) *types.T { return argType(c, first+len(e.Args)+i) })
 	default:
 		if e.Distinct {
 			p.w("DISTINCT ")
@@ -239,7 +243,12 @@ func (p *printer) sortKeysAs(keys []*ast.SortBy, core *ast.SelectCore, keyType f
 					p.w(" NULLS FIRST")
 				}
 			default:
-				p.fail("ORDER BY USING")
+				p.w(" USING ", k.Using.Name)
+				if k.Nulls == ast.NullsFirst || k.Nulls == ast.NullsDefault && k.Using.Name == "~>~" {
+					p.w(" NULLS FIRST")
+				} else {
+					p.w(" NULLS LAST")
+				}
 			}
 		default:
 			if k.Nulls == ast.NullsFirst {

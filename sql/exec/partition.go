@@ -46,7 +46,7 @@ func (r *run) partitionAt(lv *plan.PartitionLevel, row types.Row) (int, error) {
 	scheme := r.schemes[lv.Table]
 	if scheme == nil {
 		var err error
-		if scheme, err = partitioning.Of(lv.Table); err != nil {
+		if scheme, err = partitioning.Router(lv.Table, r.ec); err != nil {
 			return 0, err
 		}
 		if r.schemes == nil {
@@ -58,7 +58,7 @@ func (r *run) partitionAt(lv *plan.PartitionLevel, row types.Row) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return scheme.Find(key), nil
+	return scheme.Route(key)
 }
 
 func evalKeys(ec *expr.EvalContext, lv *plan.PartitionLevel, row types.Row) ([]types.Datum, error) {

@@ -16,6 +16,8 @@ type setFunc struct {
 	values bool
 	// columns are the column types that the query expects for the fields of a record. They are nil if no check is necessary.
 	columns []*types.T
+	// kept has the result of a Fixed function that computes all rows at once, as user-defined functions do.
+	kept *expr.RowSet
 }
 
 // start evaluates the arguments for a row and starts the set. An expression that is not a set-returning function yields one row.
@@ -31,6 +33,10 @@ func (f *setFunc) start(ec *expr.EvalContext, row types.Row) error {
 		return nil
 	}
 	f.values = c.Fn.SetOfValues || c.T.Family != types.FamRecord
+	if f.kept != nil {
+		f.iter = &expr.RowSet{Rows: f.kept.Rows}
+		return nil
+	}
 	args := make([]types.Datum, len(c.Args))
 	for i, a := range c.Args {
 		d, err := a.Eval(ec, row)
@@ -44,6 +50,9 @@ func (f *setFunc) start(ec *expr.EvalContext, row types.Row) error {
 		args[i] = d
 	}
 	iter, err := c.Fn.Set(ec, c, args)
+	if set, ok := iter.(*expr.RowSet); ok && f.n.Fixed && err == nil {
+		f.kept = &expr.RowSet{Rows: set.Rows}
+	}
 	f.iter = iter
 	f.done = iter == nil
 	return err

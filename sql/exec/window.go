@@ -306,12 +306,16 @@ func (f *windowFunc) value(row int) (types.Datum, error) {
 }
 
 // aggregate computes an aggregate over the frame. If the frame has only grown since the previous row, it adds only the new rows.
+// A moving state also follows the start of the frame.
 func (f *windowFunc) aggregate() (types.Datum, error) {
+	args := make([]types.Datum, len(f.argT))
+	if err := f.retreat(args); err != nil {
+		return types.Null, err
+	}
 	if f.start != f.aggStart || f.end < f.aggEnd || f.exclStart < f.exclEnd {
 		f.state.Reset(0)
 		f.aggStart, f.aggEnd = f.start, f.start
 	}
-	args := make([]types.Datum, len(f.argT))
 	for i := f.aggEnd; i < f.end; i++ {
 		if f.excluded(i) || f.n.Call.Filter != nil && !f.filter[i] {
 			continue
@@ -328,6 +332,26 @@ func (f *windowFunc) aggregate() (types.Datum, error) {
 		f.aggStart = -1 // the state lacks the excluded rows, so compute the next row from the start
 	}
 	return f.state.Result(f.w.r.ec, 0)
+}
+
+// retreat removes the rows before the frame from a moving state, as far as it can. args is room for the arguments of a row.
+func (f *windowFunc) retreat(args []types.Datum) error {
+	state, ok := f.state.(expr.MovingState)
+	if !ok || f.aggStart < 0 || f.aggEnd <= f.start {
+		return nil
+	}
+	for ; f.aggStart < f.start; f.aggStart++ {
+		if f.n.Call.Filter != nil && !f.filter[f.aggStart] {
+			continue
+		}
+		for a := range args {
+			args[a] = f.args.get(f.aggStart, a)
+		}
+		if ok, err := state.Remove(f.w.r.ec, 0, args); !ok {
+			return err
+		}
+	}
+	return nil
 }
 
 func (f *windowFunc) excluded(i int) bool {

@@ -1,6 +1,8 @@
 package expr
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -16,10 +18,18 @@ type UserAggregate struct {
 	Strict bool
 	// Final computes the result from the state. If it is nil, the state is the result.
 	Final Expr
+	// Inverse undoes Step for the oldest row of a moving frame. It returns NULL if it cannot. It is nil for other states.
+	Inverse Expr
 }
 
 // States implements Function.Agg.
-func (a *UserAggregate) States(*Call) AggState { return &userStates{a: a, appends: a.appends()} }
+func (a *UserAggregate) States(*Call) AggState {
+	s := &userStates{a: a, appends: a.appends()}
+	if a.Inverse != nil {
+		return movingStates{s}
+	}
+	return s
+}
 
 // appends reports whether the step only appends an element to an array. Such a state grows in place. Copying it for each row
 // would take quadratic time.
@@ -38,6 +48,8 @@ type userState struct {
 	// begun is set once value holds a state.
 	begun bool
 	size  int64
+	// rows counts the rows that were not skipped.
+	rows int
 }
 
 type userStates struct {
@@ -84,13 +96,10 @@ func (s *userStates) AddBatch(ec *EvalContext, groups []uint32, args []*types.Ve
 
 func (s *userStates) Add(ec *EvalContext, group int, args []types.Datum) error {
 	g := &s.groups[group]
-	if s.a.Strict {
-		for _, d := range args {
-			if d.IsNull() {
-				return nil
-			}
-		}
+	if s.skips(args) {
+		return nil
 	}
+	g.rows++
 	if !g.begun {
 		d, err := s.a.Initial.Eval(ec, nil)
 		if err != nil {
@@ -114,8 +123,37 @@ func (s *userStates) Add(ec *EvalContext, group int, args []types.Datum) error {
 	if err != nil {
 		return err
 	}
+	if d.IsNull() && s.a.Inverse != nil {
+		return sqlstate.New(sqlstate.NullValueNotAllowed, "moving-aggregate transition function must not return null")
+	}
 	s.set(g, d.Clone())
 	return nil
+}
+
+func (s *userStates) skips(args []types.Datum) bool {
+	return s.a.Strict && slices.ContainsFunc(args, types.Datum.IsNull)
+}
+
+// movingStates implements MovingState.
+type movingStates struct{ *userStates }
+
+func (s movingStates) Remove(ec *EvalContext, group int, args []types.Datum) (bool, error) {
+	g := &s.groups[group]
+	switch {
+	case s.skips(args):
+		return true, nil
+	case g.rows == 1:
+		s.Reset(group)
+		return true, nil
+	}
+	s.row = append(append(s.row[:0], g.value), args...)
+	d, err := evalWith(ec, s.a.Inverse, s.row)
+	if err != nil || d.IsNull() {
+		return false, err
+	}
+	g.rows--
+	s.set(g, d.Clone())
+	return true, nil
 }
 
 // push appends to the state's array in place, which is safe because the state owns it. Earlier results share the array but do not
@@ -166,7 +204,7 @@ func (s *userStates) Reset(group int) {
 	s.groups[group] = userState{}
 }
 
-func (s *userStates) Size() int64 { return s.held + int64(cap(s.groups))*56 }
+func (s *userStates) Size() int64 { return s.held + int64(cap(s.groups))*64 }
 
 // AppendPartial implements AggState. There are no partial states, because user-defined functions run only on the gateway.
 func (s *userStates) AppendPartial(dst []byte, _ int) ([]byte, bool) { return dst, false }
@@ -177,6 +215,7 @@ func (s *userStates) MergePartial(*EvalContext, int, []byte) ([]byte, error) {
 
 // Find returns the function that a call with these argument types resolves to. Polymorphic argument types match only themselves.
 func (r *Registry) Find(name string, args []*types.T, opt CallOptions) (*Function, error) {
+	opt.declared = true
 	best, ambiguous := selectCandidate(nil, r.candidates(name, args, opt), args)
 	if ambiguous != nil {
 		return nil, ambiguous.function(name, args, CallOptions{})

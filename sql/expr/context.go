@@ -103,6 +103,23 @@ type System interface {
 type Routines interface {
 	CallRoutine(ec *EvalContext, c *Call, args []types.Datum) (types.Datum, error)
 	CallRoutineSet(ec *EvalContext, c *Call, args []types.Datum) (SetIter, error)
+	// BindCall returns a call of the function with an OID. Its arguments are $1, $2 and so on, with the given types.
+	BindCall(ec *EvalContext, id types.OID, args []*types.T) (Expr, error)
+}
+
+// Support returns the function of an operator class for arguments of the types a and b.
+func (ec *EvalContext) Support(id types.OID, a, b *types.T) (func(a, b types.Datum) (types.Datum, error), error) {
+	if ec.Routines == nil {
+		return nil, sqlstate.Unsupported("a user-defined operator class here")
+	}
+	call, err := ec.Routines.BindCall(ec, id, []*types.T{a, b})
+	return func(a, b types.Datum) (types.Datum, error) {
+		d, err := evalWith(ec, call, []types.Datum{a, b})
+		if err == nil && d.IsNull() {
+			err = sqlstate.New(sqlstate.InternalError, "function %d returned NULL", id)
+		}
+		return d, err
+	}, err
 }
 
 // RowSet is a SetIter over rows that exist already.

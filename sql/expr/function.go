@@ -1,6 +1,8 @@
 package expr
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -68,6 +70,8 @@ type Function struct {
 	SetOfValues bool
 	// Agg returns the states of an aggregate for the resolved call.
 	Agg func(c *Call) AggState
+	// MovingAgg is like Agg but returns a MovingState. It is nil unless a user has defined functions for moving frames.
+	MovingAgg func(c *Call) AggState
 	// Window returns the evaluator of a window function.
 	Window func(c *Call) WindowEval
 }
@@ -168,6 +172,13 @@ type AggState interface {
 	Reset(group int)
 	// Size returns the memory of all states in bytes.
 	Size() int64
+}
+
+// MovingState is an AggState that can follow the start of a window frame.
+type MovingState interface {
+	AggState
+	// Remove removes the oldest row of a group. If ok is false, the caller must compute the group again.
+	Remove(ec *EvalContext, group int, args []types.Datum) (ok bool, err error)
 }
 
 // WindowFrame gives a window function access to its partition. Rows are numbered from 0 in the order of the window.
@@ -272,26 +283,28 @@ func CallRoutineSet(ec *EvalContext, c *Call, args []types.Datum) (SetIter, erro
 }
 
 // CallInternal makes fn, a function in the language internal, call a built-in function. source is the name of the built-in function.
-func (r *Registry) CallInternal(fn *Function, id types.OID, source string) {
+// If the types of the two functions do not fit, the error says so.
+func (r *Registry) CallInternal(fn *Function, id types.OID, source string) error {
 	of := r.byOID[id]
-	fits := of != nil && of.Kind == ScalarFunction && fn.Kind == ScalarFunction && len(of.Args) == len(fn.Args) && !of.Variadic && sameValues(fn.Ret, of.Ret)
-	for i := 0; fits && i < len(fn.Args); i++ {
-		fits = sameValues(fn.Args[i], of.Args[i])
+	if of == nil || of.Kind != fn.Kind || of.Kind == SetFunction || of.Kind == AggregateFunction || of.Variadic ||
+		!sameValues(fn.Ret, of.Ret) || !slices.EqualFunc(fn.Args, of.Args, sameValues) {
+		return sqlstate.Unsupported("a call of internal function %s with these types", source)
 	}
-	if !fits {
-		fn.FnN = func(*EvalContext, *Call, []types.Datum) (types.Datum, error) {
-			return types.Null, sqlstate.Unsupported("a call of internal function %s with these types", source)
-		}
-		return
-	}
-	fn.Fn1, fn.Fn2, fn.FnN = of.Fn1, of.Fn2, of.FnN
-	fn.NotStrict = fn.NotStrict && of.NotStrict // others expect no NULL
+	fn.Fn1, fn.Fn2, fn.FnN, fn.Window = of.Fn1, of.Fn2, of.FnN, of.Window
+	fn.NotStrict = of.NotStrict && (fn.NotStrict || of.Kind == WindowFunction) // others expect no NULL
+	return nil
 }
 
-// sameValues reports whether a value of the first type can be used as one of the second without a conversion.
+// sameValues reports whether each value of one type is a valid value of the other one without a conversion.
 func sameValues(a, b *types.T) bool {
-	a, b = a.Basic(), b.Basic()
-	return a.OID == b.OID || a.Family == b.Family && a.Kind == 'b' && b.Kind == 'b' && !a.IsArray() && a.Len == b.Len
+	a, b = a.Form(), b.Form()
+	switch {
+	case a.OID == b.OID:
+		return true
+	case a.Family != b.Family || a.Kind != 'b' || b.Kind != 'b' || a.Len != b.Len:
+		return false
+	}
+	return a.Family == types.FamInt || a.Category == b.Category && (a.Category == types.CatString || a.Category == types.CatBitString || a.Category == types.CatNetwork)
 }
 
 // Functions returns the overloads of a name.

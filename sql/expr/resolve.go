@@ -20,6 +20,8 @@ type CallOptions struct {
 	Star bool
 	// OnlyAggregates restricts the search to aggregates.
 	OnlyAggregates bool
+	// declared says that the arguments correspond to the declared parameters, so a variadic parameter takes an array.
+	declared bool
 	// Users has the user-defined functions with this name. If the call names their schema, UsersOnly is set, and built-in
 	// functions are ignored.
 	Users     []*Function
@@ -176,7 +178,7 @@ func layout(f *Function, n int, opt CallOptions) (candidate, bool) {
 		return c, true
 	}
 	switch {
-	case f.Variadic && !opt.Variadic && n >= np:
+	case f.Variadic && !opt.Variadic && !opt.declared && n >= np:
 		last := f.Args[np-1]
 		elem := variadicElem(last)
 		c.args = append(c.args, f.Args[:np-1]...)
@@ -240,7 +242,9 @@ func bestCandidate(s *types.Settings, cands []candidate, args []*types.T) (*cand
 	if slices.ContainsFunc(args, (*types.T).IsDomain) {
 		args = slices.Clone(args)
 		for i, t := range args {
-			args[i] = t.Basic()
+			if !slices.ContainsFunc(args, func(r *types.T) bool { return rangeOver(r, t) }) {
+				args[i] = t.Basic()
+			}
 		}
 	}
 	var fit []candidate
@@ -264,6 +268,9 @@ func bestCandidate(s *types.Settings, cands []candidate, args []*types.T) (*cand
 	}
 	return nil, &resolveError{}
 }
+
+// rangeOver reports whether r is a range or multirange of t. If t is a domain, it must stay one to match anyelement.
+func rangeOver(r, t *types.T) bool { return r.Ranges != nil && r.Ranges.Subtype.Same(t) }
 
 // fitsAll returns nil if the arguments can be converted to the parameter types. Callers distinguish only the errors
 // errUnknownGeneric, errUnknownRange and errUnknownMultirange.
@@ -556,6 +563,9 @@ func resolveGenerics(params, args []*types.T) (generics, error) {
 		if g.compatRanges != nil && g.compatRanges.Subtype.OID != t.OID { // ranges cannot be converted
 			return g, sqlstate.New(sqlstate.DatatypeMismatch, "anycompatiblerange type %s does not match anycompatible type %s", g.compatRanges.Range.Plain(), t.Plain())
 		}
+		if t.IsArray() && slices.ContainsFunc(params, types.AnyCompatibleNonArray.Same) {
+			return g, sqlstate.New(sqlstate.DatatypeMismatch, "type matched to anycompatiblenonarray is an array type: %s", t.Plain())
+		}
 		g.compatible = t.WithTypmod(-1)
 		g.compatArray = types.ArrayOf(g.compatible)
 	}
@@ -715,10 +725,14 @@ func (r *Registry) Operator(s *types.Settings, name string, left, right Expr) (E
 			return makeOperatorCall(s, op, left, right)
 		}
 	}
-	right = Undomained(right)
+	if left == nil || !rangeOver(left.Type(), right.Type()) {
+		right = Undomained(right)
+	}
 	var lt *types.T
 	if left != nil {
-		left = Undomained(left)
+		if !rangeOver(right.Type(), left.Type()) {
+			left = Undomained(left)
+		}
 		lt = left.Type()
 	}
 	op, err := findOperator(s, r.operators[name], name, lt, right.Type())

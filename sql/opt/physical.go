@@ -500,6 +500,10 @@ func (o *optimizer) lowerFuncs(items []plan.FuncItem, lay layout) []plan.PFunc {
 
 func (o *optimizer) planFuncScan(n *plan.FuncScan) *phys {
 	node := &plan.PFuncScan{Funcs: o.lowerFuncs(n.Funcs, layout{}), Ordinality: n.Ordinality != plan.NoCol, Alias: n.Alias}
+	for i, f := range n.Funcs {
+		node.Funcs[i].Fixed = len(n.Funcs) > 1
+		plan.FreeOf(f.Call, func(plan.ColID) { node.Funcs[i].Fixed = false })
+	}
 	node.PhysBase = o.baseOf(o.physCols(n.Columns(nil)), 100, 0, 1)
 	return &phys{node: node}
 }

@@ -43,6 +43,8 @@ func (p *parser) alter() ast.Statement {
 		return p.alterPolicy(pos)
 	case ast.ObjectOperator:
 		return p.alterOperator(pos)
+	case ast.ObjectOperatorClass, ast.ObjectOperatorFamily:
+		return p.alterOperatorGroup(pos, kind)
 	case ast.ObjectEventTrigger:
 		return p.alterEventTrigger(pos)
 	case ast.ObjectTrigger, ast.ObjectRule:

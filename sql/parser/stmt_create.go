@@ -91,7 +91,7 @@ func (p *parser) create() ast.Statement {
 		return p.createTextSearch(pos)
 	case kwOperator:
 		if n := p.peekAt(1).kw; n == kwClass || n == kwFamily {
-			p.unsupported(pos, "CREATE OPERATOR %s", upper(p.peekAt(1).text))
+			return p.createOperatorGroup(pos)
 		}
 		return p.createOperator(pos)
 	case kwCast:
@@ -337,7 +337,11 @@ func (p *parser) createType(pos ast.Pos) ast.Statement {
 	p.expect(kwType)
 	name := p.objectName()
 	if !p.accept(kwAs) {
-		p.unsupported(pos, "CREATE TYPE of a base type")
+		s := &ast.CreateBaseType{Pos: pos, Name: name}
+		if p.isPunct('(') {
+			s.Options = p.definition()
+		}
+		return s
 	}
 	switch {
 	case p.accept(kwEnum):
@@ -654,12 +658,10 @@ func (p *parser) funcArg(defaults bool) ast.FuncArg {
 		}
 		return true
 	}
-	given := mode()
+	a.HasMode = mode()
 	if p.isParamName() {
 		a.Name = p.paramName()
-		if !given {
-			mode()
-		}
+		a.HasMode = a.HasMode || mode()
 	}
 	a.Type = p.typeName()
 	if defaults && (p.accept(kwDefault) || p.acceptOp("=")) {
@@ -710,6 +712,8 @@ func (p *parser) createRange(pos ast.Pos, name ast.ObjectName) ast.Statement {
 		switch o.Name {
 		case "subtype":
 			s.Subtype = p.typeName()
+		case "subtype_diff":
+			s.Diff = p.definedFunction()
 		case "multirange_type_name":
 			s.Multirange = p.objectName()
 		default:

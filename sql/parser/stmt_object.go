@@ -176,8 +176,7 @@ func (p *parser) drop() ast.Statement {
 		p.expect(kwOn)
 		s.On = p.objectName()
 	case ast.ObjectOperatorClass, ast.ObjectOperatorFamily:
-		p.expect(kwUsing)
-		s.Using = p.colID().Text
+		s.Using = p.usingMethod()
 	}
 	s.Cascade = p.dropBehavior()
 	return s
@@ -218,7 +217,10 @@ func (p *parser) comment() ast.Statement {
 	case ast.ObjectOperator:
 		s.Object = p.operatorName()
 		s.Args = p.operatorArgs()
-	case ast.ObjectOperatorClass, ast.ObjectOperatorFamily, ast.ObjectCast:
+	case ast.ObjectOperatorClass, ast.ObjectOperatorFamily:
+		s.Object = p.objectName()
+		s.Part = p.usingMethod()
+	case ast.ObjectCast:
 		p.unsupported(s.Pos, "COMMENT ON %s", kind)
 	case ast.ObjectLargeObject:
 		s.Object = ast.ObjectName{Pos: p.pos(), Name: p.number().Text}

@@ -12,15 +12,16 @@ func (s *Scheme) hash(key []types.Datum) uint64 {
 	var h uint64
 	for i, d := range key {
 		if !d.IsNull() {
-			h ^= hashValue(s.Types[i], d) + 0x49a0f4dd15e5a8e3 + h<<54 + h>>7
+			h ^= s.hashValue(i, d) + 0x49a0f4dd15e5a8e3 + h<<54 + h>>7
 		}
 	}
 	return h
 }
 
 // InHash reports whether a key belongs to a hash partition of the table.
-func (s *Scheme) InHash(key []types.Datum, modulus, remainder uint64) bool {
-	return s.hash(s.comparable(key))%modulus == remainder
+func (s *Scheme) InHash(key []types.Datum, modulus, remainder uint64) (bool, error) {
+	h := s.hash(s.comparable(key))
+	return h%modulus == remainder, s.failure
 }
 
 // Hashable reports whether a type with a hash function can be part of a hash partition key. The hashes of its values must never
@@ -32,10 +33,14 @@ func Hashable(t *types.T) bool {
 	case t.Ranges != nil:
 		return !t.Ranges.Subtype.Basic().IsEnum() && Hashable(t.Ranges.Subtype)
 	}
-	return t.Family != types.FamRecord
+	return t.Family != types.FamRecord && t.Like == nil
 }
 
-func hashValue(t *types.T, d types.Datum) uint64 {
+func (s *Scheme) hashValue(key int, d types.Datum) uint64 {
+	if s.support != nil && s.support[key] != nil {
+		return uint64(s.call(key, d, types.NewInt(hashSeed)))
+	}
+	t := s.Types[key]
 	if t.Basic().IsEnum() {
 		t = types.Int4 // the order of a label, which is the same in a restored database, unlike its OID
 	}

@@ -44,7 +44,7 @@ func randomTable(t *testing.T, rnd *rand.Rand, strategy byte, keys int) *catalog
 		switch strategy {
 		case catalog.PartitionByRange:
 			part.From, part.To = end(catalog.BoundIsMin), end(catalog.BoundIsMax)
-			if empty, _, err := Empty(table, &part); empty || err != nil {
+			if empty, _, err := Empty(table, &part, nil); empty || err != nil {
 				require.NoError(t, err)
 				continue
 			}
@@ -56,7 +56,7 @@ func randomTable(t *testing.T, rnd *rand.Rand, strategy byte, keys int) *catalog
 			part.Modulus = 4
 			part.Remainder = rnd.Int32N(4)
 		}
-		at, clash, err := Place(table, &part)
+		at, clash, err := Place(table, &part, nil)
 		require.NoError(t, err)
 		if clash == nil {
 			p.Partitions = append(p.Partitions[:at:at], append([]catalog.Partition{part}, p.Partitions[at:]...)...)

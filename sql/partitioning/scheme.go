@@ -20,7 +20,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// Scheme describes the partitions of a table. It is immutable.
+// Scheme describes the partitions of a table. It is immutable, unless it is the result of Router.
 type Scheme struct {
 	strategy byte
 	// Types are the types of the partition key's columns.
@@ -35,6 +35,12 @@ type Scheme struct {
 	hashes []catalog.Partition
 	// def is the position of the default partition. def and null are -1 if there is no such partition.
 	def, count int
+	// custom means that a key has a user-defined operator class. support has the functions of these classes by key. It is set only
+	// in the result of Router.
+	custom  bool
+	support []Support
+	// failure is the first error of a function in support.
+	failure error
 }
 
 // span holds the bounds of a range partition. from is inclusive, and to is exclusive.
@@ -75,6 +81,7 @@ func withoutBounds(p *catalog.Partitioning) *Scheme {
 		if collated {
 			s.orders = append(s.orders, p.Keys[i].Order)
 		}
+		s.custom = s.custom || p.Keys[i].Support != 0
 	}
 	return s
 }
@@ -162,7 +169,7 @@ func (s *Scheme) edges(values []catalog.BoundValue) ([]edge, error) {
 func (s *Scheme) Default() int { return s.def }
 
 // compare compares a bound with key, which may have fewer values.
-func compare(bound []edge, key []types.Datum) int {
+func (s *Scheme) compare(bound []edge, key []types.Datum) int {
 	for i, d := range key {
 		switch bound[i].kind {
 		case catalog.BoundIsMin:
@@ -170,14 +177,15 @@ func compare(bound []edge, key []types.Datum) int {
 		case catalog.BoundIsMax:
 			return 1
 		}
-		if c := types.Compare(bound[i].value, d); c != 0 {
+		if c := s.compareValues(i, bound[i].value, d); c != 0 {
 			return c
 		}
 	}
 	return 0
 }
 
-// Find returns the position of the partition for a key, or -1 if there is none.
+// Find returns the position of the partition for a key, or -1 if there is none. If the table may have user-defined operator
+// classes, use Route instead.
 func (s *Scheme) Find(key []types.Datum) int { return s.position(s.comparable(key)) }
 
 // position is like Find for a key in the form that the bounds have.
@@ -188,11 +196,11 @@ func (s *Scheme) position(key []types.Datum) int {
 			return s.def
 		}
 		// Find the last partition that begins at or before the key.
-		n, equal := slices.BinarySearchFunc(s.ranges, key, func(r span, key []types.Datum) int { return compare(r.from, key) })
+		n, equal := slices.BinarySearchFunc(s.ranges, key, func(r span, key []types.Datum) int { return s.compare(r.from, key) })
 		if !equal {
 			n--
 		}
-		if n >= 0 && compare(s.ranges[n].to, key) > 0 {
+		if n >= 0 && s.compare(s.ranges[n].to, key) > 0 {
 			return n
 		}
 	case catalog.PartitionByList:
@@ -237,7 +245,7 @@ func Listed(t *catalog.Table) []catalog.BoundValue {
 // InOrder reports whether reading the partitions at these ascending positions one after the other returns rows in key order.
 // This order compares texts by bytes.
 func (s *Scheme) InOrder(at []int) bool {
-	return s.strategy == catalog.PartitionByRange && s.orders == nil && !slices.Contains(at, s.def)
+	return s.strategy == catalog.PartitionByRange && s.orders == nil && !s.custom && !slices.Contains(at, s.def)
 }
 
 // Clash says which existing partition overlaps with a new one.
@@ -251,11 +259,19 @@ type Clash struct {
 
 // Place returns the position at which a new partition must be inserted, or the partition with which it overlaps. p must not be
 // the default partition.
-func Place(t *catalog.Table, p *catalog.Partition) (at int, clash *Clash, err error) {
+func Place(t *catalog.Table, p *catalog.Partition, functions Functions) (at int, clash *Clash, err error) {
 	s, err := decode(t)
+	if err == nil {
+		err = s.resolve(t, functions)
+	}
 	if err != nil {
 		return 0, nil, err
 	}
+	at, clash, err = s.place(p)
+	return at, clash, cmp.Or(s.failure, err)
+}
+
+func (s *Scheme) place(p *catalog.Partition) (at int, clash *Clash, err error) {
 	at = s.count
 	if s.def >= 0 {
 		at--
@@ -271,14 +287,14 @@ func Place(t *catalog.Table, p *catalog.Partition) (at int, clash *Clash, err er
 			return 0, nil, err
 		}
 		at = 0
-		for at < len(s.ranges) && compareEdges(s.ranges[at].to, from) <= 0 {
+		for at < len(s.ranges) && s.compareEdges(s.ranges[at].to, from) <= 0 {
 			at++
 		}
-		if at < len(s.ranges) && compareEdges(s.ranges[at].from, to) < 0 {
-			if compareEdges(s.ranges[at].from, from) > 0 {
-				return 0, &Clash{With: at, Value: decides(s.ranges[at].from, to), Upper: true}, nil
+		if at < len(s.ranges) && s.compareEdges(s.ranges[at].from, to) < 0 {
+			if s.compareEdges(s.ranges[at].from, from) > 0 {
+				return 0, &Clash{With: at, Value: s.decides(s.ranges[at].from, to), Upper: true}, nil
 			}
-			return 0, &Clash{With: at, Value: decides(s.ranges[at].to, from)}, nil
+			return 0, &Clash{With: at, Value: s.decides(s.ranges[at].to, from)}, nil
 		}
 	case catalog.PartitionByList:
 		least := types.Null
@@ -323,16 +339,16 @@ func Place(t *catalog.Table, p *catalog.Partition) (at int, clash *Clash, err er
 }
 
 // decides returns the index of the first value in which two bounds differ, or of the last value.
-func decides(a, b []edge) int {
+func (s *Scheme) decides(a, b []edge) int {
 	n := 0
-	for n < len(a)-1 && compareEdges(a[n:n+1], b[n:n+1]) == 0 && a[n].kind == catalog.BoundIsValue {
+	for n < len(a)-1 && s.compareEdges(a[:n+1], b[:n+1]) == 0 && a[n].kind == catalog.BoundIsValue {
 		n++
 	}
 	return n
 }
 
 // compareEdges compares two bounds. Values after MINVALUE or MAXVALUE are ignored.
-func compareEdges(a, b []edge) int {
+func (s *Scheme) compareEdges(a, b []edge) int {
 	rank := func(e edge) int {
 		return map[catalog.BoundKind]int{catalog.BoundIsMin: -1, catalog.BoundIsMax: 1}[e.kind]
 	}
@@ -343,7 +359,7 @@ func compareEdges(a, b []edge) int {
 		if a[i].kind != catalog.BoundIsValue {
 			return 0
 		}
-		if c := types.Compare(a[i].value, b[i].value); c != 0 {
+		if c := s.compareValues(i, a[i].value, b[i].value); c != 0 {
 			return c
 		}
 	}
@@ -352,15 +368,19 @@ func compareEdges(a, b []edge) int {
 
 // Empty reports whether the bounds of a range partition exclude all rows. value is the index of the value in the lower bound that
 // causes this.
-func Empty(t *catalog.Table, p *catalog.Partition) (empty bool, value int, err error) {
+func Empty(t *catalog.Table, p *catalog.Partition, functions Functions) (empty bool, value int, err error) {
 	s := withoutBounds(t.Partitioning)
+	if err := s.resolve(t, functions); err != nil {
+		return false, 0, err
+	}
 	from, err := s.edges(p.From)
 	if err != nil {
 		return false, 0, err
 	}
 	to, err := s.edges(p.To)
-	if err != nil || compareEdges(from, to) < 0 {
-		return false, 0, err
+	if err != nil || s.compareEdges(from, to) < 0 {
+		return false, 0, cmp.Or(err, s.failure)
 	}
-	return true, decides(from, to), nil
+	value = s.decides(from, to)
+	return true, value, s.failure
 }

@@ -34,6 +34,10 @@ func (s *Scheme) Select(conds []Cond) []bool {
 			return out // a comparison with NULL is never true
 		}
 	}
+	if s.custom { // the conditions use other operators than the key
+		all(out)
+		return out
+	}
 	switch s.strategy {
 	case catalog.PartitionByRange:
 		s.selectRanges(conds, out)
@@ -203,7 +207,7 @@ func (s *Scheme) selectRanges(conds []Cond, out []bool) {
 			}
 		}
 		for i := range s.ranges {
-			out[i] = out[i] || s.ranges[i].meets(low, high)
+			out[i] = out[i] || s.meets(s.ranges[i], low, high)
 		}
 		if s.def >= 0 && !out[s.def] {
 			out[s.def] = !s.covered(low, high)
@@ -212,14 +216,14 @@ func (s *Scheme) selectRanges(conds []Cond, out []bool) {
 }
 
 // meets reports whether a partition may contain rows between low and high.
-func (r *span) meets(low, high end) bool {
-	if c := compare(r.from, high.key); c > 0 || c == 0 && !high.inclusive {
+func (s *Scheme) meets(r span, low, high end) bool {
+	if c := s.compare(r.from, high.key); c > 0 || c == 0 && !high.inclusive {
 		return false
 	}
 	if len(low.key) == 0 {
 		return true
 	}
-	c := compare(r.to, low.key)
+	c := s.compare(r.to, low.key)
 	if c == 0 {
 		// r.to begins with low.key. Rows that begin with low.key are in r if their further columns are below those of r.to.
 		n := len(low.key)
@@ -234,12 +238,12 @@ func (s *Scheme) covered(low, high end) bool {
 	if len(low.key) == 0 || len(high.key) == 0 || max(len(low.key), len(high.key)) < len(s.Types) {
 		return false // the default partition may contain NULLs
 	}
-	i := slices.IndexFunc(s.ranges, func(r span) bool { return r.meets(low, end{inclusive: true}) })
-	if i < 0 || !s.ranges[i].begins(low) {
+	i := slices.IndexFunc(s.ranges, func(r span) bool { return s.meets(r, low, end{inclusive: true}) })
+	if i < 0 || !s.begins(s.ranges[i], low) {
 		return false
 	}
-	for !s.ranges[i].ends(high) {
-		if i++; i == len(s.ranges) || compareEdges(s.ranges[i-1].to, s.ranges[i].from) != 0 {
+	for !s.ends(s.ranges[i], high) {
+		if i++; i == len(s.ranges) || s.compareEdges(s.ranges[i-1].to, s.ranges[i].from) != 0 {
 			return false
 		}
 	}
@@ -247,13 +251,13 @@ func (s *Scheme) covered(low, high end) bool {
 }
 
 // begins reports whether a partition begins at or before low.
-func (r *span) begins(low end) bool {
-	c, n := compare(r.from, low.key), len(low.key)
+func (s *Scheme) begins(r span, low end) bool {
+	c, n := s.compare(r.from, low.key), len(low.key)
 	return c < 0 || c == 0 && (n == len(r.from) || r.from[n].kind == catalog.BoundIsMin)
 }
 
 // ends reports whether a partition ends after high.
-func (r *span) ends(high end) bool {
-	c, n := compare(r.to, high.key), len(high.key)
+func (s *Scheme) ends(r span, high end) bool {
+	c, n := s.compare(r.to, high.key), len(high.key)
 	return c > 0 || c == 0 && (!high.inclusive || n < len(r.to) && r.to[n].kind == catalog.BoundIsMax)
 }

@@ -11,11 +11,11 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// userAggregate finishes the call of a user-defined aggregate. It checks the privilege to execute it, records the dependency, and
-// resolves the aggregate's functions for the argument types.
+// userAggregate finishes the call of a user-defined aggregate or window function. It checks the privilege to execute it, records the
+// dependency, and resolves the aggregate's functions for the argument types.
 func (b *binder) userAggregate(e *ast.FuncCall, c *expr.Call) error {
 	f, ok := c.Fn.Routine.(*catalog.Function)
-	if !ok || f.Aggregate == nil {
+	if !ok || f.Aggregate == nil && !f.Window {
 		return nil
 	}
 	b.use(f.ID)
@@ -26,58 +26,120 @@ func (b *binder) userAggregate(e *ast.FuncCall, c *expr.Call) error {
 	}
 	b.resolveCall(e, f.ID, b.cat.SchemaName(f.Schema))
 	a := f.Aggregate
-	if e.Over != nil && a.FinalModify != 'r' {
+	switch {
+	case a == nil:
+		return nil
+	case e.Over != nil && a.FinalModify != 'r':
 		return sqlstate.New(sqlstate.FeatureNotSupported, "aggregate function %s does not support use as a window function", signatureOf(catalog.Name{Name: f.Name}, f))
+	case a.Builtin != 0:
+		if c.Fn = b.pc.Registry.FunctionByOID(types.OID(a.Builtin)); c.Fn == nil {
+			return errNoObject(ast.OID(a.Builtin))
+		}
+		return nil
 	}
+	fn := *c.Fn
+	plain, err := b.aggregateState(f, &a.AggregateState, 0, c)
+	if err != nil {
+		return err
+	}
+	c.Fn, fn.Agg = &fn, plain.States
+	if e.Over != nil && a.Moving != nil && a.Moving.FinalModify == 'r' {
+		moving, err := b.aggregateState(f, a.Moving, a.Inverse, c)
+		if err != nil {
+			return err
+		}
+		fn.MovingAgg = moving.States
+	}
+	return nil
+}
+
+// useMovingState makes a window aggregate use its functions for moving frames. As in PostgreSQL, the start of the frame must move, and
+// the arguments must be neither volatile nor subqueries.
+func useMovingState(item *WindowItem) {
+	c := item.Call.Call
+	if c.Fn.MovingAgg == nil || ast.BoundKind(item.Frame.Start) == ast.UnboundedPreceding {
+		return
+	}
+	repeatable := true
+	item.Call.eachExpr(func(arg expr.Expr) {
+		expr.Walk(arg, func(e expr.Expr) bool {
+			_, query := e.(*expr.Subquery)
+			repeatable = repeatable && !query
+			return repeatable
+		})
+		repeatable = repeatable && expr.VolatilityOf(arg) != expr.Volatile
+	})
+	if repeatable {
+		c.Fn.Agg = c.Fn.MovingAgg // userAggregate has copied Fn
+	}
+}
+
+// aggregateState resolves the functions of one state of the aggregate f for a call. inverse is 0 unless it is the moving state.
+func (b *binder) aggregateState(f *catalog.Function, s *catalog.AggregateState, inverse catalog.ID, c *expr.Call) (*expr.UserAggregate, error) {
 	var args []*types.T
 	for _, x := range c.Args {
 		args = append(args, x.Type())
 	}
-	state, err := expr.ActualType(a.Type, f.InputTypes(), args)
+	if len(args) != len(c.Fn.Args) {
+		return nil, sqlstate.Unsupported("a call of aggregate %s with a variable number of arguments of any type", f.Name)
+	}
+	state, err := expr.ActualType(s.Type, f.InputTypes(), args)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	of := &expr.UserAggregate{}
-	ts := &expr.ParamTypes{Types: append([]*types.T{state}, args...)}
-	var params []expr.Expr
-	for i := range ts.Types {
-		params = append(params, &expr.Param{N: i + 1, Types: ts})
+	of := &expr.UserAggregate{Initial: expr.NewConst(state, types.Null)}
+	params := paramsOf(append([]*types.T{state}, args...))
+	if of.Step, of.Strict, err = b.callByID(f, s.Step, params); err != nil {
+		return nil, err
 	}
-	if of.Step, of.Strict, err = b.aggregatePart(f, a.Step, params); err != nil {
-		return err
+	if inverse != 0 {
+		if of.Inverse, _, err = b.callByID(f, inverse, params); err != nil {
+			return nil, err
+		}
 	}
-	if a.Final != 0 {
-		params = params[:1]
+	if s.Final != 0 {
+		params = slices.Clone(params[:1])
 		for _, t := range args {
-			if a.FinalExtra {
+			if s.FinalExtra {
 				params = append(params, expr.NewConst(t, types.Null))
 			}
 		}
-		if of.Final, _, err = b.aggregatePart(f, a.Final, params); err != nil {
-			return err
+		if of.Final, _, err = b.callByID(f, s.Final, params); err != nil {
+			return nil, err
 		}
 	}
-	of.Initial = expr.NewConst(state, types.Null)
-	if a.HasInitial {
-		if of.Initial, err = expr.NewCast(b.s, expr.NewConst(types.Unknown, types.NewString(a.Initial)), state); err != nil {
-			return err
-		}
+	if s.HasInitial {
+		of.Initial, err = expr.NewCast(b.s, expr.NewConst(types.Unknown, types.NewString(s.Initial)), state)
 	}
-	fn := *c.Fn
-	fn.Agg = of.States
-	c.Fn = &fn
-	return nil
+	return of, err
 }
 
-// aggregatePart returns the call of one of an aggregate's functions, or its inlined body, and whether the function is strict.
-func (b *binder) aggregatePart(of *catalog.Function, id catalog.ID, args []expr.Expr) (expr.Expr, bool, error) {
+// paramsOf returns $1, $2 and so on with the given types.
+func paramsOf(of []*types.T) []expr.Expr {
+	ts, params := &expr.ParamTypes{Types: of}, make([]expr.Expr, len(of))
+	for i := range of {
+		params[i] = &expr.Param{N: i + 1, Types: ts}
+	}
+	return params
+}
+
+// BindCall returns a call of the function of an operator class, with parameters of the given types. As in PostgreSQL, it needs no
+// privilege.
+func BindCall(ctx context.Context, pc *Context, id catalog.ID, args []*types.T) (expr.Expr, error) {
+	call, _, err := newBinder(ctx, pc).callByID(nil, id, paramsOf(args))
+	return call, err
+}
+
+// callByID returns the call of a function, or its inlined body, and whether the function is strict. If the function is part of an
+// aggregate, the owner of that must have the privilege to execute it.
+func (b *binder) callByID(of *catalog.Function, id catalog.ID, args []expr.Expr) (expr.Expr, bool, error) {
 	fn := b.pc.Registry.FunctionByOID(types.OID(id))
 	f, err := b.cat.FunctionByID(id)
 	if err != nil {
 		return nil, false, err
 	}
 	if f != nil {
-		if b.pc.MayExecute != nil {
+		if b.pc.MayExecute != nil && of != nil {
 			if err := b.pc.MayExecute(of, f); err != nil {
 				return nil, false, err
 			}
@@ -88,6 +150,9 @@ func (b *binder) aggregatePart(of *catalog.Function, id catalog.ID, args []expr.
 	}
 	if fn == nil {
 		return nil, false, sqlstate.New(sqlstate.UndefinedFunction, "function with OID %d does not exist", id)
+	}
+	if fn.Kind != expr.ScalarFunction || len(fn.Args) != len(args) {
+		return nil, false, sqlstate.New(sqlstate.InvalidFunctionDefinition, "function %s cannot be called with these arguments", fn.Name)
 	}
 	c, err := expr.CallOf(b.s, fn, args)
 	if err != nil || f == nil {

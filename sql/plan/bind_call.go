@@ -362,7 +362,7 @@ func (b *binder) aggCall(e *ast.FuncCall) (*AggCall, error) {
 		}
 	}
 	if e.WithinGroup {
-		if hypothetical[e.Name.Name] {
+		if hypothetical[e.Name.Name] || slices.ContainsFunc(opt.Users, isHypothetical) {
 			if args, err = b.hypotheticalArgs(e, args, order); err != nil {
 				return nil, err
 			}
@@ -470,6 +470,11 @@ func (b *binder) aggCall(e *ast.FuncCall) (*AggCall, error) {
 // hypothetical are the hypothetical-set aggregates. Their direct arguments form a row that is ranked within the group.
 var hypothetical = map[string]bool{"rank": true, "dense_rank": true, "percent_rank": true, "cume_dist": true}
 
+func isHypothetical(user *expr.Function) bool {
+	f, ok := user.Routine.(*catalog.Function)
+	return ok && f.Aggregate != nil && f.Aggregate.Kind == 'h'
+}
+
 // hypotheticalArgs converts each direct argument and the ORDER BY expression that it is compared with to a common type.
 func (b *binder) hypotheticalArgs(e *ast.FuncCall, args []expr.Expr, order []SortExpr) ([]expr.Expr, error) {
 	if len(args) != len(order) {
@@ -566,6 +571,7 @@ func (b *binder) windowCall(e *ast.FuncCall) (expr.Expr, error) {
 	if err := b.frame(spec, &item); err != nil {
 		return nil, err
 	}
+	useMovingState(&item)
 	item.ID = b.newColumn(Column{Name: e.Name.Name, T: ac.Call.T})
 	lv.windows = append(lv.windows, windowUse{spec: spec, item: item})
 	return b.ref(item.ID, ast.NoPos), nil

@@ -79,6 +79,9 @@ func (b *binder) dml(stmt ast.Statement) (*boundQuery, error) {
 
 // target resolves the table or view that a statement writes.
 func (b *binder) target(te *ast.TableRef, privileges uint32) (*writeTarget, error) {
+	if te.Name.Schema == "" && b.viewDepth == 0 && b.scope == nil && b.tableParam(te) != nil {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "relation %q cannot be the target of a modifying statement", te.Name.Name)
+	}
 	rel, err := b.cat.ResolveRelation(b.ctx, ObjectName(te.Name))
 	if err != nil {
 		return nil, at(err, te.Pos)

@@ -262,7 +262,7 @@ func parseInt(s string) (int64, bool) {
 const maxParams = 65535
 
 func (b *binder) param(e *ast.Param) (expr.Expr, error) {
-	if e.Number < 1 || e.Number > maxParams {
+	if e.Number < 1 || e.Number > maxParams || b.pc.Routine != nil && e.Number > len(b.params.Types) {
 		return nil, errorf(sqlstate.UndefinedParameter, e.Pos, "there is no parameter $%d", e.Number)
 	}
 	for len(b.params.Types) < e.Number {

@@ -492,6 +492,9 @@ func (b *binder) funcItem(fs *FuncScan, it *nsItem, e ast.Expr, defs []ast.Colum
 		if t.OID != types.OIDRecord {
 			return errorf(sqlstate.SyntaxError, te.Pos, "a column definition list is only allowed for functions returning \"record\"")
 		}
+		if c, ok := x.(*expr.Call); ok && len(c.Fn.RetFields) > 1 {
+			return errorf(sqlstate.SyntaxError, defs[0].Position(), "a column definition list is redundant for a function with OUT parameters")
+		}
 		fields := make([]types.Field, len(defs))
 		for i, d := range defs {
 			ct, err := ResolveType(b.ctx, b.cat, d.Type)

@@ -282,6 +282,8 @@ type PFunc struct {
 	Call  expr.Expr
 	Width int
 	Whole bool
+	// Fixed marks a function of ROWS FROM that uses no outer row. It need not run again when the others do.
+	Fixed bool
 }
 
 // PFilter returns the rows for which all conditions are true.

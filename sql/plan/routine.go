@@ -237,7 +237,11 @@ func (b *binder) userFunction(f *catalog.Function) (*expr.Function, error) {
 	}
 	switch {
 	case f.Aggregate != nil: // userAggregate adds the rest
-		fn.Kind, fn.FnN, fn.NotStrict = expr.AggregateFunction, nil, true
+		fn.Kind, fn.FnN, fn.NotStrict, fn.OrderedSet = expr.AggregateFunction, nil, true, f.Aggregate.Kind != 0
+	case f.Window && f.Language != catalog.LanguageInternal:
+		return nil, sqlstate.Unsupported("a window function in language %s", f.Language)
+	case f.Window:
+		fn.Kind = expr.WindowFunction
 	case f.ReturnsSet:
 		fn.Kind, fn.FnN, fn.Set = expr.SetFunction, nil, expr.CallRoutineSet
 	}
@@ -262,7 +266,9 @@ func (b *binder) userFunction(f *catalog.Function) (*expr.Function, error) {
 		fn.Defaults, fn.DefaultExprs = append(fn.Defaults, types.Null), append(fn.DefaultExprs, x)
 	}
 	if f.Language == catalog.LanguageInternal {
-		b.pc.Registry.CallInternal(fn, types.OID(f.Internal), f.Body)
+		if err := b.internalFunction(fn, f); err != nil {
+			return nil, err
+		}
 	}
 	for i, p := range f.Outputs() {
 		name := p.Name
@@ -272,6 +278,22 @@ func (b *binder) userFunction(f *catalog.Function) (*expr.Function, error) {
 		fn.RetFields = append(fn.RetFields, types.Field{Name: name, Type: p.Type})
 	}
 	return fn, nil
+}
+
+// internalFunction completes fn for a function in the language internal. If a scalar function does not fit its built-in function, only
+// its calls fail, because it may be one of several overloads.
+func (b *binder) internalFunction(fn *expr.Function, f *catalog.Function) error {
+	for _, t := range f.Types() {
+		if t.Shell {
+			return errShell(t)
+		}
+	}
+	err := b.pc.Registry.CallInternal(fn, types.OID(f.Internal), f.Body)
+	if err == nil || fn.Kind != expr.ScalarFunction {
+		return err
+	}
+	fn.FnN = func(*expr.EvalContext, *expr.Call, []types.Datum) (types.Datum, error) { return types.Null, err }
+	return nil
 }
 
 // userCall finishes a call of a user-defined function. It checks the privilege to execute it, records the dependency, and inlines
@@ -502,7 +524,7 @@ func RoutineCasts(f *catalog.Function, result *types.T, cols []ResultColumn) (ca
 			WithDetail(format, args...)
 	}
 	casts = make([]types.CastFunc, len(cols))
-	if result.Family != types.FamRecord {
+	if result.Family != types.FamRecord || result.IsDomain() {
 		if len(cols) != 1 {
 			return mismatch("Final statement must return exactly one column.")
 		}
@@ -511,7 +533,7 @@ func RoutineCasts(f *catalog.Function, result *types.T, cols []ResultColumn) (ca
 			return mismatch("Actual return type is %s.", cols[0].T.Plain())
 		}
 		casts[0] = fn
-		return casts, false, nil
+		return casts, result.Family == types.FamRecord, nil
 	}
 	whole = !f.Procedure && len(cols) == 1 && cols[0].T.Same(result)
 	if whole || len(result.Fields) == 0 {

@@ -465,7 +465,11 @@ func severalRows(pc *Context, s *ast.Insert, v *ast.Values) *ast.Select {
 	typeOf := func(i int) *ast.TypeName {
 		for k, c := range cols {
 			if len(s.Columns) == 0 && k == i || i < len(s.Columns) && s.Columns[i].Name == c.Name {
-				e, err := pc.Parser.ParseExpr("NULL::" + types.FormatType(c.Type, -1, true))
+				t := c.Type
+				if len(s.Columns) > 0 {
+					t = partType(t, s.Columns[i].Indirection)
+				}
+				e, err := pc.Parser.ParseExpr("NULL::" + types.FormatType(t, -1, true))
 				if cast, ok := e.(*ast.Cast); ok && err == nil {
 					return cast.Type
 				}
@@ -492,6 +496,22 @@ func severalRows(pc *Context, s *ast.Insert, v *ast.Values) *ast.Select {
 	item := &ast.SubqueryTable{Pos: s.Pos, Query: &ast.Select{Pos: v.Pos, Body: typed}, Lateral: true, Alias: ast.Alias{Pos: s.Pos, Name: "commands"}}
 	all := &ast.Target{Pos: s.Pos, Expr: &ast.Star{Pos: s.Pos, Parts: []string{"commands"}}}
 	return &ast.Select{Pos: v.Pos, Body: &ast.SelectCore{Pos: v.Pos, Targets: []*ast.Target{all}, From: []ast.TableExpr{item}}}
+}
+
+// partType returns the type of the field or element that an assignment with a path sets in a value of type t.
+func partType(t *types.T, path []ast.Indirection) *types.T {
+	sliced := false
+	for i, step := range path {
+		if f := slices.IndexFunc(t.Fields, func(f types.Field) bool { return f.Name == step.Field }); f >= 0 {
+			t, sliced = t.Fields[f].Type, false
+			continue
+		}
+		sliced = sliced || step.Index.Slice
+		if last := i+1 == len(path) || path[i+1].Field != ""; step.Field == "" && last && !sliced && t.IsArray() {
+			t = t.Elem
+		}
+	}
+	return t
 }
 
 // enterScope switches the binder to another scope until leave is called.

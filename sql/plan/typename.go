@@ -24,6 +24,19 @@ var refusedTypes = map[string]bool{
 
 // ResolveType returns the type for a type name, with its modifiers and array dimensions.
 func ResolveType(ctx context.Context, cat TypeLookup, n *ast.TypeName) (*types.T, error) {
+	t, err := ResolveTypeOrShell(ctx, cat, n)
+	if err == nil && t.Shell {
+		return nil, at(errShell(t), n.Pos)
+	}
+	return t, err
+}
+
+func errShell(t *types.T) error {
+	return sqlstate.New(sqlstate.UndefinedObject, "type %q is only a shell", t.Name)
+}
+
+// ResolveTypeOrShell is like ResolveType but also accepts a type that has not been defined yet.
+func ResolveTypeOrShell(ctx context.Context, cat TypeLookup, n *ast.TypeName) (*types.T, error) {
 	name := n.Name
 	var t *types.T
 	switch {

@@ -123,14 +123,14 @@ type (
 		Query   Rows
 		Body    []Stmt
 	}
-	// ForEach is FOREACH target [SLICE n] IN ARRAY value.
+	// ForEach is FOREACH targets [SLICE n] IN ARRAY value.
 	ForEach struct {
 		at
-		Label  string
-		Target Target
-		Slice  int
-		Array  *SQL
-		Body   []Stmt
+		Label   string
+		Targets []Target
+		Slice   int
+		Array   *SQL
+		Body    []Stmt
 	}
 	// Exit is EXIT or CONTINUE.
 	Exit struct {

@@ -18,6 +18,8 @@ type Routine struct {
 	// ColumnsFirst and VariablesFirst are the values of #variable_conflict. They resolve a name that is both a column and a
 	// variable.
 	ColumnsFirst, VariablesFirst bool
+	// Shadowed has an error for each variable that hides another one. They matter only with the check shadowed_variables.
+	Shadowed []*sqlstate.Error
 }
 
 // Returns says which forms of RETURN a routine accepts.
@@ -313,7 +315,11 @@ func (p *parse) stateCode() string {
 }
 
 func (p *parse) declaration() Variable {
+	pos := p.tok().Pos
 	v := Variable{Line: int(p.here()), Name: p.name()}
+	if k := p.known(v.Name); k != nil && !k.label {
+		p.r.Shadowed = append(p.r.Shadowed, sqlstate.New(sqlstate.DuplicateAlias, "variable \"%s\" shadows a previously defined variable", v.Name).At(pos))
+	}
 	if p.accept("alias") {
 		p.expect("for")
 		if t := p.tok(); t.Kind == parser.TokenOther && strings.HasPrefix(t.Text, "$") {

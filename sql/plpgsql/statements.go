@@ -317,7 +317,7 @@ func (p *parse) rangeStart() (from, to int, ok bool) {
 
 func (p *parse) forEach(line at, label string) Stmt {
 	p.i++
-	st := &ForEach{at: line, Label: label, Target: p.target()}
+	st := &ForEach{at: line, Label: label, Targets: p.targets()}
 	if p.accept("slice") {
 		n, err := strconv.Atoi(p.next().Text)
 		if err != nil || n < 0 {

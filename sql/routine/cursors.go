@@ -57,6 +57,9 @@ func (x *interpreter) openCursor(v *variable, scroll *bool, q *plpgsql.Rows, arg
 		Name: name, Text: st.Text, Plan: p, Rows: rows.cursor, Mem: rows.mem,
 		Locks: locks, NoScroll: scroll != nil && !*scroll || scroll == nil && locks, Loop: loop,
 	})
+	if !v.value.IsNull() {
+		return c, nil
+	}
 	return c, x.set(v, types.NewString(name), types.Text)
 }
 

@@ -33,9 +33,17 @@ type Host interface {
 	Enter(f *catalog.Function, e *exec.TriggerEvent, body func() error) error
 
 	// Show runs a statement that describes something, such as SHOW and EXPLAIN. It returns no columns for other statements.
-	Show(st *parser.Statement) (columns []types.Field, rows []types.Row, err error)
+	Show(st *parser.Statement, args Arguments) (columns []types.Field, rows []types.Row, err error)
 	// Utility runs a statement without a plan. It returns an error if the statement is not allowed in a function.
 	Utility(st *parser.Statement, params []types.Datum, ts []*types.T) error
+}
+
+// Arguments are the parameters of a statement in EXECUTE.
+type Arguments struct {
+	Values []types.Datum
+	Types  []*types.T
+	// Scope names the parameters that are transition tables. It is nil if there are none.
+	Scope *plan.RoutineScope
 }
 
 // Plan is a planned statement. It stays valid while Planner.Fresh reports true.

@@ -188,7 +188,7 @@ type source struct {
 func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, error) {
 	if q.Static != nil {
 		if !plan.Handles(q.Static.AST) {
-			r, err := x.show(&parser.Statement{AST: q.Static.AST})
+			r, err := x.show(&parser.Statement{AST: q.Static.AST}, Arguments{})
 			if err != nil || r == nil {
 				return nil, cmp.Or(err, error(sqlstate.New(sqlstate.SyntaxError, "%s does not return rows", q.Static.AST.Tag())))
 			}
@@ -205,7 +205,7 @@ func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, 
 		return nil, err
 	}
 	if len(statements) == 1 && !plan.Handles(statements[0].AST) {
-		if r, err := x.show(&statements[0]); r != nil || err != nil {
+		if r, err := x.show(&statements[0], Arguments{params, ts, scope}); r != nil || err != nil {
 			if err == nil {
 				err = read(r)
 			}
@@ -224,11 +224,11 @@ func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, 
 
 // show runs EXPLAIN or SHOW. It returns nil for other statements without a plan, and an error if the function may not run such
 // statements.
-func (x *interpreter) show(st *parser.Statement) (*source, error) {
+func (x *interpreter) show(st *parser.Statement, args Arguments) (*source, error) {
 	if x.function != nil && x.function.Volatility != 'v' {
 		return nil, notVolatile(st.AST)
 	}
-	columns, rows, err := x.host.Show(st)
+	columns, rows, err := x.host.Show(st, args)
 	if columns == nil || err != nil {
 		return nil, err
 	}
@@ -389,7 +389,7 @@ func (r *source) close() {
 func (x *interpreter) perform(q *plpgsql.Rows) (int64, error) {
 	if q.Static != nil {
 		if !plan.Handles(q.Static.AST) {
-			return 0, x.utility(&q.Static.Statement)
+			return 0, x.utility(&q.Static.Statement, Arguments{})
 		}
 		if _, call := q.Static.AST.(*ast.Call); call {
 			return 0, x.call(q.Static)
@@ -408,7 +408,7 @@ func (x *interpreter) perform(q *plpgsql.Rows) (int64, error) {
 	for i := range statements {
 		st := &statements[i]
 		if !plan.Handles(st.AST) {
-			n, err = 0, x.utility(st)
+			n, err = 0, x.utility(st, Arguments{params, ts, scope})
 		} else {
 			var p Plan
 			if p, err = x.plan(st.AST, ts, scope, false); err == nil {
@@ -445,9 +445,9 @@ func (x *interpreter) finish(p Plan, st ast.Statement, params []types.Datum) (n 
 }
 
 // utility runs a statement without a plan.
-func (x *interpreter) utility(st *parser.Statement) error {
+func (x *interpreter) utility(st *parser.Statement, args Arguments) error {
 	defer x.host.EvalContext().Suspend()()
-	if r, err := x.show(st); r != nil || err != nil {
+	if r, err := x.show(st, args); r != nil || err != nil {
 		return err // the routine ignores the rows
 	}
 	return x.host.Utility(st, nil, nil)

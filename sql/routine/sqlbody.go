@@ -99,7 +99,7 @@ func (r *Runner) runUtility(f *catalog.Function, c *expr.Call, st ast.Statement,
 	defer r.host.EvalContext().Suspend()()
 	defer r.host.EnterBlock()()
 	s := &parser.Statement{AST: st, Text: f.Body}
-	if columns, _, err := r.host.Show(s); columns != nil || err != nil {
+	if columns, _, err := r.host.Show(s, Arguments{}); columns != nil || err != nil {
 		return err
 	}
 	_, ts := r.keyOf(f, c)
@@ -238,7 +238,7 @@ func (r *Runner) planBody(f *catalog.Function, c *expr.Call, argTypes []*types.T
 	for i, col := range result {
 		to := col.T
 		switch {
-		case c.T.Family != types.FamRecord:
+		case c.T.Family != types.FamRecord, c.T.IsDomain():
 			to = c.T
 		case !b.whole && i < len(c.T.Fields):
 			to = c.T.Fields[i].Type

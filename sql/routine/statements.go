@@ -2,6 +2,7 @@ package routine
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/ast"
@@ -268,11 +269,11 @@ func (x *interpreter) forEach(st *plpgsql.ForEach) (flow, error) {
 	if st.Slice > len(a.Dims) {
 		return flow{}, sqlstate.New(sqlstate.ArraySubscriptError, "slice dimension (%d) is out of the valid range 0..%d", st.Slice, len(a.Dims))
 	}
-	v, err := x.variable(st.Target.Variable)
+	v, err := x.variable(st.Targets[0].Variable)
 	if err != nil {
 		return flow{}, err
 	}
-	if target := v.t; len(st.Target.Path) == 0 && target != nil {
+	if target := v.t; len(st.Targets) == 1 && len(st.Targets[0].Path) == 0 && target != nil {
 		switch {
 		case st.Slice > 0 && !target.IsArray():
 			return flow{}, sqlstate.New(sqlstate.DatatypeMismatch, "FOREACH ... SLICE loop variable must be of an array type")
@@ -291,10 +292,23 @@ func (x *interpreter) forEach(st *plpgsql.ForEach) (flow, error) {
 		}
 		value := elems[0]
 		elems = elems[1:]
-		return true, x.assign(&st.Target, value, of)
+		return true, x.assignElement(st.Targets, value, of)
 	}, st.Body)
 	x.found.value = types.NewBool(any)
 	return end, err
+}
+
+// assignElement assigns an element of an array to one variable, or its fields to several.
+func (x *interpreter) assignElement(targets []plpgsql.Target, d types.Datum, t *types.T) error {
+	switch {
+	case len(targets) == 1:
+		return x.assign(&targets[0], d, t)
+	case d.IsNull():
+		return x.assignRow(targets, nil, nil)
+	case d.Family() != types.FamRecord:
+		return sqlstate.New(sqlstate.DatatypeMismatch, "cannot assign non-composite value to a row variable")
+	}
+	return x.assignRow(targets, d.Record().Fields, recordType(d.Record()).Fields)
 }
 
 // slicesOf splits an array into slices with n dimensions.
@@ -457,15 +471,27 @@ func (x *interpreter) execute(st *plpgsql.Execute) error {
 		if first, err = rows.next(); err != nil {
 			return err
 		}
-		for more := first != nil && (st.Into.Strict || rows.writes); more; {
+		check := plpgsql.Check("")
+		if st.Statement.Dynamic == nil && !st.Into.Strict {
+			check = plpgsql.CheckNamed(x.ec.Session, "too_many_rows")
+		}
+		for more := first != nil && (st.Into.Strict || rows.writes || check != ""); more; {
 			second, err := rows.next()
 			if err != nil {
 				return err
 			}
-			if more = second != nil; more && (st.Into.Strict || rows.kind != plan.KindSelect && st.Statement.Dynamic == nil) {
-				return sqlstate.New(sqlstate.TooManyRows, "query returned more than one row").
-					WithHint("Make sure the query returns a single row, or use LIMIT 1.")
+			if second == nil {
+				break
 			}
+			tooMany := sqlstate.New(sqlstate.TooManyRows, "query returned more than one row").
+				WithHint("Make sure the query returns a single row, or use LIMIT 1.")
+			if st.Into.Strict || rows.kind != plan.KindSelect && st.Statement.Dynamic == nil {
+				return tooMany
+			}
+			if err := check.Report(tooMany, x.host.Notice); err != nil {
+				return err
+			}
+			check, more = "", rows.writes
 		}
 		return nil
 	})
@@ -490,6 +516,7 @@ func (x *interpreter) execute(st *plpgsql.Execute) error {
 
 // assignRow assigns the columns of a row to variables, or the whole row to a record. A nil row means NULL in all columns.
 func (x *interpreter) assignRow(targets []plpgsql.Target, row types.Row, columns []types.Field) error {
+	sources := len(row)
 	if row == nil {
 		row = make(types.Row, len(columns))
 	}
@@ -499,6 +526,11 @@ func (x *interpreter) assignRow(targets []plpgsql.Target, row types.Row, columns
 			return err
 		}
 		if v.dynamic || v.t != nil && v.t.Family == types.FamRecord && !(len(columns) == 1 && columns[0].Type.Family == types.FamRecord) {
+			if !v.dynamic {
+				if err := x.checkFieldCount(sources, len(v.t.Fields)); err != nil {
+					return err
+				}
+			}
 			t := types.NewRecord(columns)
 			rec := &types.Record{Fields: row}
 			for _, c := range columns {
@@ -506,6 +538,9 @@ func (x *interpreter) assignRow(targets []plpgsql.Target, row types.Row, columns
 			}
 			return x.set(v, types.NewRecordDatum(rec), t)
 		}
+	}
+	if err := x.checkFieldCount(sources, len(targets)); err != nil {
+		return err
 	}
 	for i := range targets {
 		d, t := types.Null, types.Text
@@ -517,6 +552,17 @@ func (x *interpreter) assignRow(targets []plpgsql.Target, row types.Row, columns
 		}
 	}
 	return nil
+}
+
+// checkFieldCount implements the check strict_multi_assignment. sources is 0 if there is no row.
+func (x *interpreter) checkFieldCount(sources, targets int) error {
+	if sources == 0 || sources == targets {
+		return nil
+	}
+	check := plpgsql.CheckNamed(x.ec.Session, "strict_multi_assignment")
+	return check.Report(sqlstate.New(sqlstate.DatatypeMismatch, "number of source and target fields in assignment does not match").
+		WithDetail("strict_multi_assignment check of %s is active.", check).
+		WithHint("Make sure the query returns the exact list of columns."), x.host.Notice)
 }
 
 // text evaluates an expression as text.
@@ -552,10 +598,14 @@ func (x *interpreter) raise(st *plpgsql.Raise) error {
 		}
 		e.Message = message
 	}
-	for _, o := range st.Options {
+	for i, o := range st.Options {
 		text, null, err := x.text(o.Value)
 		if err != nil {
 			return err
+		}
+		if o.Name == "errcode" && st.Condition != "" || o.Name == "message" && st.HasFormat ||
+			slices.ContainsFunc(st.Options[:i], func(p plpgsql.RaiseOption) bool { return p.Name == o.Name }) {
+			return sqlstate.New(sqlstate.SyntaxError, "RAISE option already specified: %s", strings.ToUpper(o.Name))
 		}
 		if null {
 			return sqlstate.New(sqlstate.NullValueNotAllowed, "RAISE statement option cannot be null")
@@ -574,9 +624,7 @@ func (x *interpreter) raise(st *plpgsql.Raise) error {
 		default:
 			field := map[string]*string{"message": &e.Message, "detail": &e.Detail, "hint": &e.Hint, "column": &e.Column, "constraint": &e.Constraint,
 				"datatype": &e.DataType, "table": &e.Table, "schema": &e.Schema}[o.Name]
-			if *field = text; o.Name == "message" && st.HasFormat {
-				return sqlstate.New(sqlstate.SyntaxError, "RAISE option already specified: MESSAGE")
-			}
+			*field = text
 		}
 	}
 	if st.Level == "exception" {

@@ -51,7 +51,7 @@ const (
 
 // kindOf returns the encoding of a type, or keyNone if keys cannot preserve the order of its values.
 func kindOf(t *types.T) keyKind {
-	t = t.Basic()
+	t = t.Form()
 	switch t.Family {
 	case types.FamBool:
 		return keyBool

@@ -11,7 +11,7 @@ import (
 
 // fixedWidth returns the size of a value in the fixed section, or 0 for variable types.
 func fixedWidth(t *types.T) int {
-	t = t.Basic()
+	t = t.Form()
 	switch t.Family {
 	case types.FamBool:
 		return 1
@@ -51,7 +51,7 @@ func LikeStored(t *types.T) *types.T {
 	case t.IsEnum():
 		return types.Int8
 	}
-	return LikeStored(t.Basic()) // a domain
+	return LikeStored(t.Form())
 }
 
 // putFixed writes a value of fixed width.

@@ -1,11 +1,13 @@
 package schemachange
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -33,25 +35,7 @@ func (x *statement) createAggregate(stmt *ast.CreateAggregate) error {
 	if err != nil {
 		return err
 	}
-	opts := aggregateOptions{}
-	for i := range stmt.Options {
-		o := &stmt.Options[i]
-		name := map[string]string{"sfunc1": "sfunc", "stype1": "stype", "initcond1": "initcond"}[o.Name]
-		if name == "" {
-			name = o.Name
-		}
-		switch name {
-		case "sfunc", "stype", "initcond", "sspace", "finalfunc", "finalfunc_extra", "finalfunc_modify", "combinefunc", "parallel", "sortop", "basetype",
-			"msfunc", "minvfunc", "mstype", "minitcond", "msspace", "mfinalfunc", "mfinalfunc_extra", "mfinalfunc_modify":
-			opts[name] = o
-		case "hypothetical":
-			return unsupportedAt(o.Pos, "a hypothetical-set aggregate")
-		case "serialfunc", "deserialfunc":
-			return badAggregate("serialization functions may be specified only when the aggregate transition data type is internal")
-		default:
-			x.warning(sqlstate.SyntaxError, "aggregate attribute %q not recognized", o.Name)
-		}
-	}
+	opts := x.aggregateOptions(stmt.Options)
 	f := &catalog.Function{Volatility: 'i', Parallel: 'u'}
 	f.Header = x.header(0, stmt.Name.Name, schema)
 	if err := x.aggregateParams(f, stmt, opts); err != nil {
@@ -64,19 +48,27 @@ func (x *statement) createAggregate(stmt *ast.CreateAggregate) error {
 		}
 		f.Parallel = p[0]
 	}
-	a := &catalog.Aggregate{}
-	if f.Result, err = x.aggregateState(f, opts, "", &a.AggregateState); err != nil {
+	t, err := x.stateType(f, opts, "")
+	if err != nil {
 		return err
 	}
-	if opts["msfunc"] != nil || opts["minvfunc"] != nil || opts["mstype"] != nil {
-		if err := x.movingAggregate(f, opts, a); err != nil {
-			return err
-		}
+	a := &catalog.Aggregate{AggregateState: catalog.AggregateState{Type: t}}
+	if first := slices.IndexFunc(stmt.Args.Args, func(p ast.FuncArg) bool { return p.Sorted }); first >= 0 {
+		a.Kind, a.Direct = 'o', int32(first)
 	}
-	if o := opts["combinefunc"]; o != nil {
-		if a.Combine, err = x.aggregateFunction(o.Func, []*types.T{a.Type, a.Type}, a.Type, "combine", nil); err != nil {
-			return err
+	if opts["hypothetical"] != nil {
+		if a.Kind == 0 {
+			return badAggregate("only ordered-set aggregates can be hypothetical")
 		}
+		a.Kind = 'h'
+	}
+	if t.OID == types.OIDInternal {
+		err = x.borrowedAggregate(f, opts, a)
+	} else {
+		err = x.ownAggregate(f, opts, a)
+	}
+	if err != nil {
+		return err
 	}
 	if o := opts["sortop"]; o != nil {
 		in := f.InputTypes()
@@ -91,6 +83,99 @@ func (x *statement) createAggregate(stmt *ast.CreateAggregate) error {
 	}
 	f.SetAggregate(a)
 	return x.putFunction(f, stmt.OrReplace)
+}
+
+func (x *statement) aggregateOptions(items []ast.DefinitionItem) aggregateOptions {
+	opts := aggregateOptions{}
+	for i := range items {
+		o := &items[i]
+		switch o.Name {
+		case "sfunc1", "stype1", "initcond1":
+			opts[strings.TrimSuffix(o.Name, "1")] = o
+		case "sfunc", "stype", "initcond", "sspace", "finalfunc", "finalfunc_extra", "finalfunc_modify", "combinefunc", "parallel", "sortop", "basetype",
+			"msfunc", "minvfunc", "mstype", "minitcond", "msspace", "mfinalfunc", "mfinalfunc_extra", "mfinalfunc_modify",
+			"hypothetical", "serialfunc", "deserialfunc":
+			opts[o.Name] = o
+		default:
+			x.warning(sqlstate.SyntaxError, "aggregate attribute %q not recognized", o.Name)
+		}
+	}
+	return opts
+}
+
+// ownAggregate completes an aggregate whose state is an ordinary value.
+func (x *statement) ownAggregate(f *catalog.Function, opts aggregateOptions, a *catalog.Aggregate) (err error) {
+	if opts["serialfunc"] != nil || opts["deserialfunc"] != nil {
+		return badAggregate("serialization functions may be specified only when the aggregate transition data type is internal")
+	}
+	if a.Kind != 0 {
+		return sqlstate.Unsupported("an ordered-set aggregate with a state of type %s", a.Type.Plain())
+	}
+	if f.Result, err = x.aggregateState(f, opts, "", &a.AggregateState); err != nil {
+		return err
+	}
+	if opts["msfunc"] != nil || opts["minvfunc"] != nil || opts["mstype"] != nil {
+		if err := x.movingAggregate(f, opts, a); err != nil {
+			return err
+		}
+	}
+	if o := opts["combinefunc"]; o != nil {
+		a.Combine, err = x.aggregateFunction(o.Func, []*types.T{a.Type, a.Type}, a.Type, "combine", nil)
+	}
+	return err
+}
+
+// borrowedAggregate completes an aggregate whose state has the type internal. Such a state is private to the functions of one built-in
+// aggregate, so the definition must have the functions and the parameters of that aggregate.
+func (x *statement) borrowedAggregate(f *catalog.Function, opts aggregateOptions, a *catalog.Aggregate) (err error) {
+	if (opts["serialfunc"] == nil) != (opts["deserialfunc"] == nil) {
+		return badAggregate("must specify both or neither of serialization and deserialization functions")
+	}
+	for _, part := range []struct {
+		option string
+		id     *catalog.ID
+		args   []types.OID
+	}{
+		{"combinefunc", &a.Combine, []types.OID{types.OIDInternal, types.OIDInternal}},
+		{"serialfunc", &a.Serial, []types.OID{types.OIDInternal}},
+		{"deserialfunc", &a.Deserial, []types.OID{types.OIDBytea, types.OIDInternal}},
+	} {
+		if o := opts[part.option]; o != nil {
+			if *part.id, _, err = x.functionWith(o.Func, part.args); err != nil {
+				return err
+			}
+		}
+	}
+	builtin := func(o *ast.DefinitionItem) string {
+		if o == nil || o.Func.Schema != "" && o.Func.Schema != catalog.PgCatalogName {
+			return ""
+		}
+		return o.Func.Name
+	}
+	var fn *expr.Function
+	of := system.AggregateWith(builtin(opts["sfunc"]), builtin(opts["finalfunc"]), typeOIDs(f.InputTypes()))
+	if of != nil && of.Kind == a.Kind && of.Direct == a.Direct && opts["mstype"] == nil && opts["initcond"] == nil {
+		fn = x.s.PlanContext().Registry.FunctionByOID(types.OID(of.Builtin))
+	}
+	if fn == nil {
+		return sqlstate.Unsupported("this aggregate with a state of type internal").
+			WithDetail("Its functions and parameters must be those of a built-in aggregate.")
+	}
+	f.Result, a.Builtin, a.Step, a.Final = fn.Ret, of.Builtin, of.Step, of.Final
+	if err = opts.stateOptions("", &a.AggregateState); a.Kind != 0 && opts["finalfunc_modify"] == nil {
+		a.FinalModify = 'w'
+	}
+	a.FinalExtra = of.FinalExtra
+	return err
+}
+
+// declaredArgs returns the parameters in the signature of a routine. In an aggregate (VARIADIC t ORDER BY VARIADIC t), one parameter
+// stands for both lists.
+func declaredArgs(args []ast.FuncArg) []ast.FuncArg {
+	if n := len(args); n > 1 && args[n-1].Sorted && !args[n-2].Sorted && args[n-1].Mode == ast.ArgVariadic && args[n-2].Mode == ast.ArgVariadic {
+		return args[:n-1]
+	}
+	return args
 }
 
 func (x *statement) aggregateParams(f *catalog.Function, stmt *ast.CreateAggregate, opts aggregateOptions) error {
@@ -119,15 +204,7 @@ func (x *statement) aggregateParams(f *catalog.Function, stmt *ast.CreateAggrega
 			return badAggregate("aggregates cannot accept set arguments")
 		}
 	}
-	if err := x.functionParams(f, args); err != nil {
-		return err
-	}
-	for _, p := range f.Params {
-		if p.Type.OID == types.OIDAny {
-			return sqlstate.Unsupported("an aggregate with a parameter of type \"any\"")
-		}
-	}
-	return nil
+	return x.functionParams(f, declaredArgs(args))
 }
 
 // definedType resolves an option whose value is a type, or a string that contains one.
@@ -151,9 +228,8 @@ func (x *statement) definedType(o *ast.DefinitionItem) (*types.T, error) {
 	return t.WithTypmod(-1), nil
 }
 
-// aggregateState reads the functions and the type of an aggregate's state, and returns the result type. The names of the options
-// begin with prefix, which is "m" for moving frames.
-func (x *statement) aggregateState(f *catalog.Function, opts aggregateOptions, prefix string, s *catalog.AggregateState) (*types.T, error) {
+// stateType returns the type of an aggregate's state. The names of the options begin with prefix, which is "m" for moving frames.
+func (x *statement) stateType(f *catalog.Function, opts aggregateOptions, prefix string) (*types.T, error) {
 	if opts[prefix+"stype"] == nil {
 		return nil, badAggregate("aggregate %sstype must be specified", prefix)
 	}
@@ -164,21 +240,38 @@ func (x *statement) aggregateState(f *catalog.Function, opts aggregateOptions, p
 	if err != nil {
 		return nil, err
 	}
-	in := f.InputTypes()
-	generic := false
-	for _, p := range in {
-		generic = generic || p.IsPolymorphic()
+	if e, ok := checkPolymorphicResult(f, t).(*sqlstate.Error); ok {
+		return nil, badAggregate("cannot determine transition data type").WithDetail("%s", e.Detail)
 	}
-	switch {
-	case t.IsPolymorphic() && !generic:
-		return nil, badAggregate("cannot determine transition data type").
-			WithDetail("A result of type %s requires at least one input of type anyelement, anyarray, anynonarray, anyenum, anyrange, or anymultirange.", t.Plain())
-	case t.OID == types.OIDInternal:
-		return nil, sqlstate.Unsupported("an aggregate with a state of type internal")
-	case t.Kind == 'p' && !t.IsPolymorphic():
+	if t.Kind == 'p' && !t.IsPolymorphic() && (t.OID != types.OIDInternal || prefix != "" || !x.superuser()) {
 		return nil, badAggregate("aggregate transition data type cannot be %s", t.Plain())
 	}
-	s.Type = t
+	return t, nil
+}
+
+// stateOptions reads the options of a state that are not functions or values.
+func (o aggregateOptions) stateOptions(prefix string, s *catalog.AggregateState) error {
+	if space := o.text(prefix + "sspace"); space != "" {
+		n, err := strconv.ParseInt(space, 10, 32)
+		if err != nil {
+			return sqlstate.New(sqlstate.SyntaxError, "%s requires an integer value", prefix+"sspace")
+		}
+		s.Space = int32(n)
+	}
+	_, s.FinalExtra = o[prefix+"finalfunc_extra"]
+	s.FinalModify = 'r'
+	if m := o.text(prefix + "finalfunc_modify"); m != "" {
+		letters := map[string]byte{"read_only": 'r', "shareable": 's', "read_write": 'w'}
+		if s.FinalModify = letters[strings.ToLower(m)]; s.FinalModify == 0 {
+			return sqlstate.New(sqlstate.SyntaxError, "parameter %q must be READ_ONLY, SHAREABLE, or READ_WRITE", prefix+"finalfunc_modify")
+		}
+	}
+	return nil
+}
+
+// aggregateState reads the functions and the initial value of a state whose type is set, and returns the result type.
+func (x *statement) aggregateState(f *catalog.Function, opts aggregateOptions, prefix string, s *catalog.AggregateState) (_ *types.T, err error) {
+	t, in := s.Type, f.InputTypes()
 	if o := opts[prefix+"initcond"]; o != nil {
 		s.Initial, s.HasInitial = optionText(o.Value), true
 		if !t.IsPolymorphic() {
@@ -195,20 +288,8 @@ func (x *statement) aggregateState(f *catalog.Function, opts aggregateOptions, p
 	if strict && !s.HasInitial && len(in) > 0 && !relabels(in[0], t) {
 		return nil, badAggregate("must not omit initial value when transition function is strict and transition type is not compatible with input type")
 	}
-	if space := opts.text(prefix + "sspace"); space != "" {
-		n, err := strconv.ParseInt(space, 10, 32)
-		if err != nil {
-			return nil, sqlstate.New(sqlstate.SyntaxError, "%s requires an integer value", prefix+"sspace")
-		}
-		s.Space = int32(n)
-	}
-	_, s.FinalExtra = opts[prefix+"finalfunc_extra"]
-	s.FinalModify = 'r'
-	if m := opts.text(prefix + "finalfunc_modify"); m != "" {
-		letters := map[string]byte{"read_only": 'r', "shareable": 's', "read_write": 'w'}
-		if s.FinalModify = letters[strings.ToLower(m)]; s.FinalModify == 0 {
-			return nil, sqlstate.New(sqlstate.SyntaxError, "parameter %q must be READ_ONLY, SHAREABLE, or READ_WRITE", prefix+"finalfunc_modify")
-		}
+	if err := opts.stateOptions(prefix, s); err != nil {
+		return nil, err
 	}
 	o := opts[prefix+"finalfunc"]
 	if o == nil {
@@ -225,11 +306,7 @@ func (x *statement) aggregateState(f *catalog.Function, opts aggregateOptions, p
 	if s.Final, err = x.aggregatePart(fn, finalArgs); err != nil {
 		return nil, err
 	}
-	if result.IsPolymorphic() && !generic {
-		return nil, badAggregate("cannot determine result data type").
-			WithDetail("A result of type %s requires at least one input of type anyelement, anyarray, anynonarray, anyenum, anyrange, or anymultirange.", result.Plain())
-	}
-	return result, nil
+	return result, checkPolymorphicResult(f, result)
 }
 
 // movingAggregate reads the options for moving frames.
@@ -240,7 +317,11 @@ func (x *statement) movingAggregate(f *catalog.Function, opts aggregateOptions, 
 	if opts["mstype"] == nil {
 		return badAggregate("aggregate msfunc must not be specified without mstype")
 	}
-	a.Moving = &catalog.AggregateState{}
+	t, err := x.stateType(f, opts, "m")
+	if err != nil {
+		return err
+	}
+	a.Moving = &catalog.AggregateState{Type: t}
 	result, err := x.aggregateState(f, opts, "m", a.Moving)
 	if err != nil {
 		return err
@@ -248,8 +329,14 @@ func (x *statement) movingAggregate(f *catalog.Function, opts aggregateOptions, 
 	if result.OID != f.Result.OID {
 		return badAggregate("moving-aggregate implementation returns type %s, but plain implementation returns type %s", result.Plain(), f.Result.Plain())
 	}
-	t := a.Moving.Type
-	a.Inverse, err = x.aggregateFunction(opts["minvfunc"].Func, append([]*types.T{t}, f.InputTypes()...), t, "inverse transition", nil)
+	args := append([]*types.T{t}, f.InputTypes()...)
+	var forward, inverse bool
+	if _, err = x.aggregateFunction(opts["msfunc"].Func, args, t, "transition", &forward); err == nil {
+		a.Inverse, err = x.aggregateFunction(opts["minvfunc"].Func, args, t, "inverse transition", &inverse)
+	}
+	if err == nil && forward != inverse {
+		return badAggregate("strictness of aggregate's forward and inverse transition functions must match")
+	}
 	return err
 }
 
@@ -286,7 +373,12 @@ func (x *statement) aggregatePart(fn *expr.Function, args []*types.T) (catalog.I
 		return 0, sqlstate.Unsupported("an aggregate with function %s of extension %s", fn.Name, fn.Extension)
 	}
 	for i, t := range fn.Args {
-		if i >= len(args) || !t.IsPolymorphic() && !relabels(args[i], t) {
+		if len(args) == len(fn.Args) && !slices.ContainsFunc(args, (*types.T).IsPolymorphic) {
+			if actual, err := expr.ActualType(t, fn.Args, args); err == nil && actual != nil {
+				t = actual
+			}
+		}
+		if i >= len(args) || !t.IsPolymorphic() && t.OID != types.OIDAny && !relabels(args[i], t) {
 			return 0, sqlstate.New(sqlstate.DatatypeMismatch, "function %s requires run-time type coercion", signature)
 		}
 	}

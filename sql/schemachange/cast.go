@@ -128,7 +128,7 @@ func (x *statement) checkBinaryCast(from, to *types.T) error {
 			return badCast("array data types are not binary-compatible")
 		}
 	}
-	if from.OID != to.OID && !expr.SameValues(from, to) {
+	if from.OID != to.OID && !expr.SameBits(from, to) {
 		return sqlstate.Unsupported("a cast from %s to %s WITHOUT FUNCTION", from.Plain(), to.Plain())
 	}
 	return nil

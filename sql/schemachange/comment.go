@@ -125,6 +125,12 @@ func (x *statement) commentOn(stmt *ast.Comment) error {
 		}
 		return nil // dumps set the comment that the extension already has
 	}
+	if stmt.Kind == ast.ObjectOperatorClass || stmt.Kind == ast.ObjectOperatorFamily {
+		return x.changeOperatorGroup(stmt.Kind, stmt.Object, stmt.Part, func(g *catalog.OperatorGroup) error {
+			g.Comment = text
+			return nil
+		})
+	}
 	if stmt.Kind == ast.ObjectOperator {
 		return x.changeOperator(stmt.Object, stmt.Args, func(o *catalog.Operator) error {
 			o.Comment = text

@@ -208,6 +208,9 @@ func (x *statement) newIndex(t *catalog.Table, stmt *ast.CreateIndex) (*catalog.
 		if err := x.indexWeights(t, &c); err != nil {
 			return nil, err
 		}
+		if err := x.refuseUserClass(ix.Method, el.OpClass); err != nil {
+			return nil, err
+		}
 		if err := x.setOpClass(ix.Method, &c); err != nil {
 			return nil, err
 		}

@@ -110,7 +110,7 @@ func (x *statement) drop(stmt *ast.Drop) error {
 			return err
 		}
 		switch obj.(type) {
-		case *catalog.Type, *catalog.Schema, *catalog.Collation, *catalog.TextSearchConfig, *catalog.TextSearchDict:
+		case *catalog.Type, *catalog.Schema, *catalog.Collation, *catalog.TextSearchConfig, *catalog.TextSearchDict, *catalog.OperatorGroup:
 			// Mutable waits for statements that are about to use the object. The objects that they create are then found as
 			// dependents.
 			if _, err := x.coll.Mutable(x.ctx, obj.Head().ID); err != nil {
@@ -147,6 +147,8 @@ func (x *statement) describe(d catalog.Descriptor) string {
 		return "operator " + x.operatorSignature(d)
 	case *catalog.Cast:
 		return "cast " + x.describeCast(d)
+	case *catalog.OperatorGroup:
+		return d.DescKind().String() + " " + x.coll.QualifiedName(x.ctx, &d.Header) + " for access method " + d.Method
 	case *catalog.LanguageGrants:
 		return "language " + d.Name
 	case *catalog.LargeObject:
@@ -194,6 +196,10 @@ func droppedKind(k ast.ObjectKind) catalog.Kind {
 		return catalog.KindCollation
 	case ast.ObjectOperator:
 		return catalog.KindOperator
+	case ast.ObjectOperatorClass:
+		return catalog.KindOperatorClass
+	case ast.ObjectOperatorFamily:
+		return catalog.KindOperatorFamily
 	case ast.ObjectCast:
 		return catalog.KindCast
 	case ast.ObjectEventTrigger:
@@ -310,6 +316,10 @@ func (x *statement) findTarget(stmt *ast.Drop, n ast.ObjectName) (catalog.Descri
 		return g, nil
 	case ast.ObjectOperator:
 		return x.droppedOperator(stmt, n)
+	case ast.ObjectOperatorClass, ast.ObjectOperatorFamily:
+		if g, err := x.coll.LookupOperatorGroup(x.ctx, droppedKind(stmt.Kind), n.Schema, n.Name, stmt.Using); g != nil || err != nil {
+			return g, err
+		}
 	case ast.ObjectCast:
 		return x.droppedCast(stmt)
 	case ast.ObjectCollation:
@@ -490,7 +500,7 @@ func (d *dropper) dependentsOn(id catalog.ID, of part) {
 		}
 	}
 	for m := range d.x.coll.All {
-		h := m.Head()
+		h, whole := m.Head(), part{obj: m, id: m.Head().ID}
 		if h.ID == id || database != 0 && h.Database != database {
 			continue
 		}
@@ -508,7 +518,8 @@ func (d *dropper) dependentsOn(id catalog.ID, of part) {
 			continue
 		}
 		if dependsOn(m, id) {
-			add(part{obj: m, id: h.ID})
+			g, _ := m.(*catalog.OperatorGroup)
+			add(part{obj: m, id: h.ID, silent: g != nil && g.Family == id})
 			continue
 		}
 		switch m := m.(type) {
@@ -552,15 +563,9 @@ func (d *dropper) dependentsOn(id catalog.ID, of part) {
 			if slices.Contains(m.UserDictionaries(), id) {
 				add(part{obj: m, id: m.ID})
 			}
-		case *catalog.Cast:
-			for _, id := range []catalog.ID{m.Source, m.Target} {
-				if typed(d.x.coll.TypeByOID(types.OID(id)), part{obj: m, id: m.ID}) {
-					break
-				}
-			}
-		case *catalog.Operator:
-			for _, id := range []catalog.ID{m.Left, m.Right, m.Result} {
-				if id != 0 && typed(d.x.coll.TypeByOID(types.OID(id)), part{obj: m, id: m.ID}) {
+		case interface{ Types() []catalog.ID }: // a cast, an operator or a group of operators
+			for _, id := range m.Types() {
+				if id != 0 && typed(d.x.coll.TypeByOID(types.OID(id)), whole) {
 					break
 				}
 			}
@@ -672,8 +677,14 @@ func domainParts(t *catalog.Type, id catalog.ID, add func(part)) {
 
 // tableParts calls add for the parts of a table that depend on an object.
 func tableParts(t *catalog.Table, id catalog.ID, typed func(*types.T, part) bool, add func(part)) {
-	if p := t.Partitioning; p != nil && slices.ContainsFunc(p.Keys, func(k catalog.IndexColumn) bool { return k.Collation == id || needs(k.Expr, id) }) {
+	if p := t.Partitioning; p != nil && slices.ContainsFunc(p.Keys, func(k catalog.IndexColumn) bool {
+		return k.Collation == id || k.UserClass == id || needs(k.Expr, id)
+	}) {
 		add(part{obj: t, id: t.ID})
+		return
+	}
+	if p := t.Partitioning; p != nil && slices.ContainsFunc(p.Keys, func(k catalog.IndexColumn) bool { return k.Support == id }) {
+		add(part{obj: t, id: t.ID, order: 1}) // last, because it usually follows from the operator class
 		return
 	}
 	for i := range t.Columns {

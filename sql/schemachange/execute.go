@@ -180,6 +180,12 @@ func (x *statement) execute(stmt ast.Statement) error {
 		return unplaced(x.policy(stmt))
 	case *ast.CreateCollation:
 		return x.createCollation(stmt)
+	case *ast.CreateBaseType:
+		return unplaced(x.createBaseType(stmt))
+	case *ast.CreateOperatorGroup:
+		return unplaced(x.createOperatorGroup(stmt))
+	case *ast.AlterOperatorGroup:
+		return unplaced(x.alterOperatorGroup(stmt))
 	case *ast.CreateCast:
 		return unplaced(x.createCast(stmt))
 	case *ast.CreateOperator:
@@ -246,7 +252,7 @@ func (e *Executor) AfterCommit(ctx context.Context, coll *catalog.Collection) er
 func replaces(coll *catalog.Collection) (is bool) {
 	coll.EachChange(func(was, now catalog.Descriptor) bool {
 		switch now.(type) {
-		case *catalog.Function, *catalog.Operator, *catalog.Cast, *catalog.EventTrigger:
+		case *catalog.Function, *catalog.Operator, *catalog.OperatorGroup, *catalog.Cast, *catalog.EventTrigger:
 			is = true
 		default:
 			is = was != nil

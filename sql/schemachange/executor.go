@@ -28,8 +28,9 @@ type Config struct {
 	Registry *expr.Registry
 	// Parser parses the texts in descriptors, for work without a session.
 	Parser plan.Parser
-	// CheckProcedure returns the syntax errors in the body of a PL/pgSQL function.
-	CheckProcedure func(f *catalog.Function) error
+	// CheckProcedure returns the syntax errors in the body of a PL/pgSQL function. It also applies the additional checks that the
+	// session of ec has turned on.
+	CheckProcedure func(f *catalog.Function, ec *expr.EvalContext, warn func(*sqlstate.Error)) error
 	Postgres       Postgres
 	// Peers are the other nodes of the cluster, or nil for a single node.
 	Peers  Peers
@@ -41,7 +42,7 @@ type Postgres interface {
 	// FunctionWith and OperatorWith return 0 if there is nothing with exactly these argument types.
 	FunctionWith(name string, args []types.OID) (id, result types.OID)
 	OperatorWith(name string, left, right types.OID) types.OID
-	// FunctionOf returns the function with the given source (pg_proc.prosrc) and number of arguments, or 0 if there is none.
+	// FunctionOf returns the function with the given source (pg_proc.prosrc), or 0. It prefers one with the number of arguments.
 	FunctionOf(source string, args int) types.OID
 	// HasObject reports whether a system catalog has an object with the name.
 	HasObject(catalog, name string) bool
@@ -180,7 +181,7 @@ func Handles(stmt ast.Statement) bool {
 		*ast.RefreshMaterializedView, *ast.CreateEnum, *ast.AlterEnum, *ast.CreateComposite, *ast.AlterComposite, *ast.CreateRange,
 		*ast.CreateDomain, *ast.AlterDomain, *ast.CreateFunction, *ast.AlterFunction, *ast.CreateAggregate, *ast.CreateExtension, *ast.CreatePolicy, *ast.CreateTrigger, *ast.CreateEventTrigger, *ast.AlterEventTrigger, *ast.CreateRule, *ast.CreateCollation, *ast.AlterCollation, *ast.CreateStatistics,
 		*ast.CreateTextSearch, *ast.AlterTextSearchDict, *ast.AlterTextSearchConfig,
-		*ast.CreateOperator, *ast.AlterOperator, *ast.CreateCast,
+		*ast.CreateOperator, *ast.AlterOperator, *ast.CreateCast, *ast.CreateBaseType, *ast.CreateOperatorGroup, *ast.AlterOperatorGroup,
 		*ast.Drop, *ast.Truncate, *ast.Comment, *ast.AlterTable, *ast.Rename, *ast.AlterSchema, *ast.AlterOwner,
 		*ast.CreateRole, *ast.AlterRole, *ast.DropRole, *ast.Grant, *ast.GrantRole, *ast.AlterDefaultPrivileges,
 		*ast.ReassignOwned, *ast.DropOwned, *ast.AlterSetting, *ast.Reindex, *ast.Cluster:

@@ -1,6 +1,7 @@
 package schemachange
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -44,7 +45,7 @@ func (x *statement) createFunction(stmt *ast.CreateFunction) error {
 	if err := x.functionParams(f, stmt.Args); err != nil {
 		return err
 	}
-	if err := x.functionResult(f, stmt); err != nil {
+	if err := cmp.Or(x.functionResult(f, stmt), checkPseudoParams(f)); err != nil {
 		return err
 	}
 	if err := x.functionOptions(f, stmt.Options); err != nil {
@@ -54,6 +55,12 @@ func (x *statement) createFunction(stmt *ast.CreateFunction) error {
 		return err
 	}
 	if stmt.Return != nil || stmt.Atomic != nil {
+		if stmt.Body != "" {
+			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "duplicate function body specified")
+		}
+		if f.Language != catalog.LanguageSQL {
+			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "inline SQL function body only valid for language SQL")
+		}
 		if err := x.functionBody(f, stmt); err != nil {
 			return err
 		}
@@ -61,7 +68,8 @@ func (x *statement) createFunction(stmt *ast.CreateFunction) error {
 	}
 	if f.Language == catalog.LanguagePLpgSQL {
 		if f.Body = stmt.Body; x.checksBodies() {
-			if err := x.s.With(f.Settings, func() error { return x.e.cfg.CheckProcedure(f) }); err != nil {
+			warn := func(e *sqlstate.Error) { x.warning(e.Code, "%s", e.Message) }
+			if err := x.s.With(f.Settings, func() error { return x.e.cfg.CheckProcedure(f, x.s.EvalContext(), warn) }); err != nil {
 				return placed(err, stmt.BodyPos)
 			}
 		}
@@ -121,11 +129,11 @@ func (x *statement) putFunction(f *catalog.Function, replace bool) error {
 	kind := old.RoutineKind()
 	hint := "Use DROP " + strings.ToUpper(kind) + " " + x.signature(old) + " first."
 	switch {
-	case kind != f.RoutineKind():
+	case old.ProKind() != f.ProKind() || old.Aggregate != nil && old.Aggregate.Kind != f.Aggregate.Kind:
 		return sqlstate.New(sqlstate.WrongObjectType, "cannot change routine kind").WithDetail("%q is %s.", f.Name, kindInWords[kind])
 	case old.Result.OID != f.Result.OID || old.ReturnsSet != f.ReturnsSet:
 		return sqlstate.New(sqlstate.InvalidFunctionDefinition, "cannot change return type of existing function").WithHint("%s", hint)
-	case !slices.EqualFunc(old.Outputs(), f.Outputs(), func(a, b catalog.FunctionParam) bool { return a.Name == b.Name && a.Type.OID == b.Type.OID }):
+	case f.Result.OID == types.OIDRecord && !slices.EqualFunc(old.Outputs(), f.Outputs(), func(a, b catalog.FunctionParam) bool { return a.Name == b.Name && a.Type.OID == b.Type.OID }):
 		return sqlstate.New(sqlstate.InvalidFunctionDefinition, "cannot change return type of existing function").
 			WithDetail("Row type defined by OUT parameters is different.").WithHint("%s", hint)
 	}
@@ -149,7 +157,7 @@ func (x *statement) functionParams(f *catalog.Function, args []ast.FuncArg) erro
 	for _, a := range args {
 		p := catalog.FunctionParam{Name: a.Name, Mode: modes[a.Mode]}
 		var err error
-		if p.Type, err = x.usableType(a.Type); err != nil {
+		if p.Type, err = x.routineType(f, a.Type, false); err != nil {
 			return unplaced(err)
 		}
 		p.Type = p.Type.WithTypmod(-1) // functions ignore the modifiers of their parameters
@@ -160,11 +168,16 @@ func (x *statement) functionParams(f *catalog.Function, args []ast.FuncArg) erro
 				return sqlstate.New(sqlstate.InvalidFunctionDefinition, "parameter name %q used more than once", p.Name)
 			}
 		}
-		if p.Mode == 'v' && p.Type.Family != types.FamArray {
+		if p.Mode == 'v' && p.Type.Family != types.FamArray && p.Type.OID != types.OIDAny {
 			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "VARIADIC parameter must be an array")
 		}
-		if n := len(f.Params); p.Input() && n > 0 && slices.ContainsFunc(f.Params, func(q catalog.FunctionParam) bool { return q.Mode == 'v' }) {
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "VARIADIC parameter must be the last input parameter")
+		if slices.ContainsFunc(f.Params, func(q catalog.FunctionParam) bool { return q.Mode == 'v' }) {
+			if p.Input() {
+				return sqlstate.New(sqlstate.InvalidFunctionDefinition, "VARIADIC parameter must be the last input parameter")
+			}
+			if f.Procedure {
+				return sqlstate.New(sqlstate.InvalidFunctionDefinition, "VARIADIC parameter must be the last parameter")
+			}
 		}
 		switch {
 		case a.Default != nil && !p.Input():
@@ -180,8 +193,24 @@ func (x *statement) functionParams(f *catalog.Function, args []ast.FuncArg) erro
 			}
 		case defaults && p.Input():
 			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "input parameters after one with a default value must also have defaults")
+		case defaults && f.Procedure:
+			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "procedure OUT parameters cannot appear after one with a default value")
 		}
 		f.Params = append(f.Params, p)
+	}
+	return nil
+}
+
+// checkPseudoParams returns an error if the language of f cannot handle the type of a parameter.
+func checkPseudoParams(f *catalog.Function) error {
+	for _, t := range f.InputTypes() {
+		switch {
+		case t.Kind != 'p' || t.IsPolymorphic():
+		case f.Language == catalog.LanguageSQL:
+			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "SQL functions cannot have arguments of type %s", t.Plain())
+		case f.Language == catalog.LanguagePLpgSQL && t.OID != types.OIDRecord:
+			return sqlstate.New(sqlstate.FeatureNotSupported, "PL/pgSQL functions cannot accept type %s", t.Plain())
+		}
 	}
 	return nil
 }
@@ -215,7 +244,7 @@ func (x *statement) functionResult(f *catalog.Function, stmt *ast.CreateFunction
 		}
 		return nil
 	}
-	result, err := x.usableType(stmt.Returns)
+	result, err := x.routineType(f, stmt.Returns, true)
 	if err != nil {
 		return unplaced(err)
 	}
@@ -243,20 +272,25 @@ func (x *statement) functionResult(f *catalog.Function, stmt *ast.CreateFunction
 
 // checkPolymorphicResult returns an error if the inputs of f do not determine the type of a polymorphic result.
 func checkPolymorphicResult(f *catalog.Function, result *types.T) error {
-	if result.Family == types.FamRange || result.Family == types.FamMultirange {
-		isRange := func(p catalog.FunctionParam) bool {
-			return p.Type.Family == types.FamRange || p.Type.Family == types.FamMultirange
-		}
-		if result.IsPolymorphic() && !slices.ContainsFunc(f.Inputs(), isRange) {
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "cannot determine result data type").
-				WithDetail("A result of type %s requires at least one input of type anyrange or anymultirange.", result.Plain())
-		}
+	isRange := func(t *types.T) bool { return t.Family == types.FamRange || t.Family == types.FamMultirange }
+	compatible := func(t *types.T) bool { return strings.HasPrefix(t.Name, "anycompatible") }
+	determines := func(t *types.T) bool {
+		return t.IsPolymorphic() && compatible(t) == compatible(result) && (isRange(t) || !isRange(result))
 	}
-	if result.IsPolymorphic() && !slices.ContainsFunc(f.Inputs(), func(p catalog.FunctionParam) bool { return p.Type.IsPolymorphic() }) {
-		return sqlstate.New(sqlstate.InvalidFunctionDefinition, "cannot determine result data type").
-			WithDetail("A result of type %s requires at least one input of type anyelement, anyarray, anynonarray, anyenum, anyrange, or anymultirange.", result.Plain())
+	if !result.IsPolymorphic() || slices.ContainsFunc(f.InputTypes(), determines) {
+		return nil
 	}
-	return nil
+	needed := "anyelement, anyarray, anynonarray, anyenum, anyrange, or anymultirange"
+	switch {
+	case isRange(result) && compatible(result):
+		needed = "anycompatiblerange or anycompatiblemultirange"
+	case isRange(result):
+		needed = "anyrange or anymultirange"
+	case compatible(result):
+		needed = "anycompatible, anycompatiblearray, anycompatiblenonarray, anycompatiblerange, or anycompatiblemultirange"
+	}
+	return sqlstate.New(sqlstate.InvalidFunctionDefinition, "cannot determine result data type").
+		WithDetail("A result of type %s requires at least one input of type %s.", result.Plain(), needed)
 }
 
 // functionOptions applies the options of CREATE and ALTER FUNCTION.
@@ -272,7 +306,9 @@ func (x *statement) functionOptions(f *catalog.Function, opts []ast.Option) erro
 			value = optionText(o.Value)
 		}
 		switch o.Name {
-		case "language", "link_symbol":
+		case "language":
+		case "link_symbol":
+			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "only one AS item needed for language %q", f.Language)
 		case "volatility":
 			f.Volatility = value[0]
 		case "strict":
@@ -298,12 +334,12 @@ func (x *statement) functionOptions(f *catalog.Function, opts []ast.Option) erro
 			}
 			f.Rows = value
 		case "window":
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "SQL functions cannot be window functions")
+			f.Window = true
 		default:
 			return unsupportedAt(o.Pos, "%s of a function", strings.ToUpper(o.Name))
 		}
 	}
-	if f.Procedure && (f.Strict || seen["volatility"]) {
+	if f.Procedure && (f.Strict || f.Window || seen["volatility"]) {
 		return sqlstate.New(sqlstate.InvalidFunctionDefinition, "invalid attribute in procedure definition")
 	}
 	return nil
@@ -366,6 +402,9 @@ func (x *statement) functionBody(f *catalog.Function, stmt *ast.CreateFunction) 
 			l, err := plan.BindRuled(x.ctx, in, st)
 			if err != nil {
 				return placed(err, stmt.BodyPos)
+			}
+			if _, call := st.(*ast.Call); call && len(l.Result) > 0 && l.Result[0].T.OID != types.OIDVoid {
+				return sqlstate.New(sqlstate.FeatureNotSupported, "calling procedures with output arguments is not supported in SQL functions")
 			}
 			last = l
 			continue
@@ -465,17 +504,19 @@ func (x *statement) function(kind ast.ObjectKind, n ast.ObjectName, args ast.Fun
 		return nil, sqlstate.New(sqlstate.AmbiguousFunction, "%s name %q is not unique", what, nameText(n)).
 			WithHint("Specify the argument list to select the %s unambiguously.", what)
 	}
-	var want []types.OID
+	inputs, err := x.argumentTypes(args)
+	if err != nil {
+		return nil, err
+	}
+	want := typeOIDs(inputs)
 	var names []string
-	for _, a := range args.Args {
-		if a.Mode == ast.ArgOut {
-			continue
+	for _, t := range inputs {
+		names = append(names, t.Plain())
+	}
+	if kind == ast.ObjectProcedure || kind == ast.ObjectRoutine {
+		if f, err := procedureWith(found, args, want); f != nil || err != nil {
+			return f, err
 		}
-		t, err := plan.ResolveType(x.ctx, x.coll, a.Type)
-		if err != nil {
-			return nil, err
-		}
-		want, names = append(want, t.OID), append(names, t.Plain())
 	}
 	for _, f := range found {
 		if slices.EqualFunc(f.Inputs(), want, func(p catalog.FunctionParam, id types.OID) bool { return p.Type.OID == id }) {
@@ -495,6 +536,50 @@ func (x *statement) function(kind ast.ObjectKind, n ast.ObjectName, args ast.Fun
 		return nil, sqlstate.New(sqlstate.UndefinedFunction, "aggregate %s(*) does not exist", nameText(n))
 	}
 	return nil, sqlstate.New(sqlstate.UndefinedFunction, "%s %s(%s) does not exist", what, nameText(n), strings.Join(names, ", "))
+}
+
+// argumentTypes returns the types of the input parameters in the signature of an existing function.
+func (x *statement) argumentTypes(args ast.FuncArgs) ([]*types.T, error) {
+	var out []*types.T
+	for _, a := range declaredArgs(args.Args) {
+		if a.Mode == ast.ArgOut {
+			continue
+		}
+		t, err := plan.ResolveTypeOrShell(x.ctx, x.coll, a.Type)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, t)
+	}
+	return out, nil
+}
+
+func typeOIDs(list []*types.T) []types.OID {
+	out := make([]types.OID, len(list))
+	for i, t := range list {
+		out[i] = t.OID
+	}
+	return out
+}
+
+// procedureWith returns the procedure with OUT parameters whose parameters have the types want, or nil. The SQL standard identifies
+// a procedure in this way. It applies only to a signature without modes.
+func procedureWith(found []*catalog.Function, args ast.FuncArgs, want []types.OID) (*catalog.Function, error) {
+	if slices.ContainsFunc(args.Args, func(a ast.FuncArg) bool { return a.HasMode }) {
+		return nil, nil
+	}
+	same := func(p catalog.FunctionParam, id types.OID) bool { return p.Type.OID == id }
+	var match *catalog.Function
+	for _, f := range found {
+		if !f.Procedure || !slices.EqualFunc(f.Params, want, same) && !slices.EqualFunc(f.Inputs(), want, same) {
+			continue
+		}
+		if match != nil {
+			return nil, sqlstate.New(sqlstate.AmbiguousFunction, "procedure name %q is not unique", f.Name)
+		}
+		match = f
+	}
+	return match, nil
 }
 
 // builtinFunction is the error for a statement that would change a built-in function.

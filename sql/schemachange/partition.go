@@ -87,7 +87,7 @@ func (x *statement) partitionBy(t *catalog.Table, spec *ast.PartitionSpec, gener
 		if k.Collation, err = plan.Collation(x.ctx, x.coll, el.Collation, k.Source(t)); err != nil {
 			return err
 		}
-		if err := partitionable(strategy, k.Type); err != nil {
+		if err := x.setKeyClass(strategy, &k, el.OpClass); err != nil {
 			return err
 		}
 		if k.Order, err = x.partitionOrder(t, strategy, &k, el); err != nil {
@@ -118,6 +118,9 @@ func (x *statement) partitionOrder(t *catalog.Table, strategy byte, k *catalog.I
 		id = cmp.Or(l.Result[0].Collation, id)
 	}
 	order := x.coll.CollationByID(id).Order()
+	if k.UserClass != 0 && order.ICU {
+		return order, sqlstate.Unsupported("a partition key with a user-defined operator class and the collation of a language")
+	}
 	if strings.HasSuffix(k.OpClass, "_pattern_ops") || strategy != catalog.PartitionByRange && !order.Nondeterministic {
 		return catalog.TextOrder{}, nil
 	}
@@ -151,6 +154,9 @@ func coversPartitionKey(t *catalog.Table, ix *catalog.Index) error {
 	}
 	what := map[byte]string{'p': "PRIMARY KEY", 'u': "UNIQUE", 0: "UNIQUE"}[ix.Constraint]
 	for _, k := range t.Partitioning.Keys {
+		if k.UserClass != 0 {
+			return sqlstate.Unsupported("a %s constraint on a table whose partition key has a user-defined operator class", what)
+		}
 		if k.Expr != nil {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "unsupported %s constraint with partition key definition", what).
 				WithDetail("%s constraints cannot be used when partition keys include expressions.", what)
@@ -302,7 +308,7 @@ func (x *statement) partitionBound(parent *catalog.Table, name string, b *ast.Pa
 		if p.To, err = x.rangeBound(parent, b.To); err != nil {
 			return p, 0, err
 		}
-		empty, value, err := partitioning.Empty(parent, &p)
+		empty, value, err := partitioning.Empty(parent, &p, x.s.EvalContext())
 		if err != nil {
 			return p, 0, err
 		}
@@ -312,7 +318,7 @@ func (x *statement) partitionBound(parent *catalog.Table, name string, b *ast.Pa
 				WithDetail("Specified lower bound %s is greater than or equal to upper bound %s.", from, to).At(int(b.From[value].Position()))
 		}
 	}
-	at, clash, err := partitioning.Place(parent, &p)
+	at, clash, err := partitioning.Place(parent, &p, x.s.EvalContext())
 	if err != nil || clash == nil {
 		return p, at, err
 	}

@@ -200,7 +200,7 @@ func (x *statement) eachLeaf(t *catalog.Table, fn func(*catalog.Table) error) er
 
 // finder returns a function that finds the partition of parent for a row of t.
 func (x *statement) finder(parent, t *catalog.Table) (func(types.Row) (int, error), error) {
-	scheme, err := partitioning.Of(parent)
+	scheme, err := partitioning.Router(parent, x.s.EvalContext())
 	if err != nil {
 		return nil, err
 	}
@@ -230,7 +230,7 @@ func (x *statement) finder(parent, t *catalog.Table) (func(types.Row) (int, erro
 				return 0, err
 			}
 		}
-		return scheme.Find(key), nil
+		return scheme.Route(key)
 	}, nil
 }
 

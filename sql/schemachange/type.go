@@ -1,6 +1,7 @@
 package schemachange
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -110,6 +111,9 @@ func (x *statement) alterEnum(stmt *ast.AlterEnum) error {
 	if old == nil {
 		return sqlstate.New(sqlstate.UndefinedObject, "type %q does not exist", nameText(stmt.Name))
 	}
+	if !typ.IsEnum() {
+		return sqlstate.New(sqlstate.WrongObjectType, "%s is not an enum", typ.Plain())
+	}
 	if err := x.requireOwner(old); err != nil {
 		return err
 	}
@@ -185,7 +189,6 @@ func (x *statement) createRange(stmt *ast.CreateRange) error {
 		switch o.Name {
 		case "collation":
 			collation = ast.ObjectName{Pos: o.Pos, Name: optionText(o.Value)}
-		case "subtype_diff": // ignored, because no index uses distances
 		case "canonical", "subtype_opclass":
 			if stmt.Subtype != nil {
 				return unsupportedAt(o.Pos, o.Name+" of a range type")
@@ -207,6 +210,9 @@ func (x *statement) createRange(stmt *ast.CreateRange) error {
 	case !hasOpClass("", subtype):
 		return sqlstate.New(sqlstate.UndefinedObject, "data type %s has no default operator class for access method \"btree\"", subtype.Plain()).
 			WithHint("You must specify an operator class for the range type or define a default operator class for the subtype.")
+	}
+	if err := cmp.Or(x.checkSubtypeDiff(stmt.Diff, subtype), x.checkMultirangeSchema(t, stmt.Multirange)); err != nil {
+		return err
 	}
 	t.Range = &catalog.Range{Subtype: subtype.WithTypmod(-1), Multirange: stmt.Multirange.Name}
 	if t.Range.Collation, err = plan.Collation(x.ctx, x.coll, collation, subtype); err != nil {
@@ -236,6 +242,30 @@ func (x *statement) createRange(stmt *ast.CreateRange) error {
 		}
 	}
 	return x.coll.Put(x.ctx, t)
+}
+
+// checkSubtypeDiff checks the function for the distance of two values, which may be zero. No index calls it.
+func (x *statement) checkSubtypeDiff(name ast.ObjectName, subtype *types.T) error {
+	if name.IsZero() {
+		return nil
+	}
+	_, result, err := x.functionWith(name, []types.OID{subtype.OID, subtype.OID})
+	if err == nil && result != types.OIDFloat8 {
+		return sqlstate.New(sqlstate.InvalidObjectDefinition, "range subtype diff function %s(%s, %[2]s) must return type double precision", nameText(name), subtype.Plain())
+	}
+	return unplaced(err)
+}
+
+// checkMultirangeSchema returns an error if the name of a multirange type has another schema than its range type t.
+func (x *statement) checkMultirangeSchema(t *catalog.Type, name ast.ObjectName) error {
+	if name.Schema == "" {
+		return nil
+	}
+	schema, err := x.targetSchema(name)
+	if err == nil && schema.ID != t.Schema {
+		return sqlstate.Unsupported("a multirange type in another schema than its range type")
+	}
+	return unplaced(err)
 }
 
 // multirangeName returns the default name of a range type's multirange type.

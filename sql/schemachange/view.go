@@ -361,11 +361,7 @@ func dependencies(d catalog.Descriptor) []catalog.Dependency {
 		return d.DependsOn
 	case *catalog.Table:
 		return d.QueryDeps
-	case *catalog.Function:
-		return d.Dependencies()
-	case *catalog.Operator:
-		return d.Dependencies()
-	case *catalog.Cast:
+	case catalog.Dependent:
 		return d.Dependencies()
 	case *catalog.EventTrigger:
 		return []catalog.Dependency{{ID: d.Function}}

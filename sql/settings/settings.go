@@ -125,6 +125,12 @@ func (s *Set) Get(name string) (string, error) {
 	return v.show(s.raw(key, v)), nil
 }
 
+// Custom returns the value of a variable that Lookup does not know. Unlike Get, it is cheap if the variable has not been set.
+func (s *Set) Custom(name string) (value string, ok bool) {
+	value, ok = s.byName[canonicalName(name)]
+	return value, ok
+}
+
 // Raw returns the value of a variable in its base unit, as in pg_settings.
 func (s *Set) Raw(v *Variable) string { return s.raw(strings.ToLower(v.Name), v) }
 

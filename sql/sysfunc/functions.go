@@ -151,7 +151,7 @@ var functions = map[string]func(*call) (types.Datum, error){
 		for _, t := range c.args[4].Array().Elems {
 			of = append(of, t.OID())
 		}
-		is, err := system.InHashPartition(c.coll, c.id(0), c.args[1].Int(), c.args[2].Int(), c.flag(3), of, c.args[5:])
+		is, err := system.InHashPartition(c.ec, c.coll, c.id(0), c.args[1].Int(), c.args[2].Int(), c.flag(3), of, c.args[5:])
 		return types.NewBool(is), err
 	},
 	"pg_partition_root": func(c *call) (types.Datum, error) {

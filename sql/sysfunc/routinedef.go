@@ -67,6 +67,7 @@ func (f Functions) functionDef(ctx context.Context, coll *catalog.Collection, u 
 			line += " " + what
 		}
 	}
+	add(u.Window, "WINDOW")
 	add(u.Volatility == 'i', "IMMUTABLE")
 	add(u.Volatility == 's', "STABLE")
 	add(u.Parallel == 's', "PARALLEL SAFE")
@@ -74,7 +75,7 @@ func (f Functions) functionDef(ctx context.Context, coll *catalog.Collection, u 
 	add(u.Strict, "STRICT")
 	add(u.SecurityDefiner, "SECURITY DEFINER")
 	add(u.Leakproof, "LEAKPROOF")
-	add(u.Cost != "" && u.Cost != "100", "COST "+u.Cost)
+	add(u.Cost != "" && u.Cost != u.DefaultCost(), "COST "+u.Cost)
 	add(u.Rows != "" && u.Rows != "1000", "ROWS "+u.Rows)
 	if line != "" {
 		b.WriteString(line + "\n")

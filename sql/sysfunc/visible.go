@@ -47,6 +47,11 @@ func (f Functions) visible(ec *expr.EvalContext, coll *catalog.Collection, name 
 			found, err := coll.Functions(ec.Ctx, "", u.Name)
 			return types.NewBool(slices.ContainsFunc(found, func(o *catalog.Function) bool { return o.ID == id })), err
 		}
+	case "pg_opclass_is_visible", "pg_opfamily_is_visible":
+		if _, ok := d.(*catalog.OperatorGroup); ok {
+			ok, err := coll.Visible(ec.Ctx, id)
+			return types.NewBool(ok), err
+		}
 	case "pg_operator_is_visible":
 		if o, ok := d.(*catalog.Operator); ok {
 			return types.NewBool(operatorVisible(f.host, coll, o)), nil

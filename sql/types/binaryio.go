@@ -58,8 +58,8 @@ func appendBinary(dst []byte, t *T, d Datum) []byte {
 		return appendTextSearchBinary(dst, t, d)
 	}
 	switch {
-	case t.Domain != nil:
-		return appendBinary(dst, t.Basic(), d)
+	case t.Domain != nil, t.Like != nil:
+		return appendBinary(dst, t.Form(), d)
 	case t.IsReg():
 		return be.AppendUint32(dst, uint32(d.n))
 	case t.IsEnum():
@@ -327,8 +327,8 @@ func errBinaryLength(t *T, n int) error {
 }
 
 func parseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
-	if t.Domain != nil {
-		d, err := parseBinary(t.Basic(), buf, s)
+	if t.Domain != nil || t.Like != nil {
+		d, err := parseBinary(t.Form(), buf, s)
 		if err != nil {
 			return Null, err
 		}

@@ -51,7 +51,7 @@ func (t *T) isPlainText() bool {
 	if t.Family != FamString || t.Len >= 0 || t.Category == CatGeometric {
 		return false
 	}
-	oid := t.Basic().OID
+	oid := t.Form().OID
 	return oid != OIDBytea && oid != OIDTSVector && oid != OIDTSQuery
 }
 

@@ -127,7 +127,7 @@ func (t *T) every(f func(*T) bool) bool {
 }
 
 func (t *T) ordered() bool {
-	if t.Category == CatGeometric {
+	if t.Category == CatGeometric || t.Like != nil {
 		return false
 	}
 	switch t.OID {

@@ -11,7 +11,7 @@ import (
 // StableHash returns PostgreSQL's hash of a value, as hashint4extended and similar functions compute it. It never changes, unlike
 // Hash. The lower half for the seed 0 is the result of the functions with 32 bits, such as hashint4. The type must be Hashable.
 func StableHash(t *T, d Datum, seed uint64) uint64 {
-	t = t.Basic()
+	t = t.Form()
 	if t.Elem != nil {
 		return hashElems(t, d, seed)
 	}

@@ -1,9 +1,11 @@
 package types
 
 import (
+	"bytes"
 	"encoding/hex"
 	"errors"
 	"math"
+	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,8 +77,8 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 		return dst
 	}
 	switch {
-	case t.Domain != nil:
-		return appendText(dst, t.Basic(), d, s)
+	case t.Domain != nil, t.Like != nil:
+		return appendText(dst, t.Form(), d, s)
 	case t.Category == CatGeometric:
 		return appendShape(dst, t, d, s)
 	case t.IsReg():
@@ -168,8 +170,11 @@ func AppendFloat(dst []byte, f float64, bitSize, extraDigits int) []byte {
 	var e []byte
 	if extraDigits > 0 {
 		e = strconv.AppendFloat(tmp[:0], f, 'e', -1, bitSize)
-		if bitSize == 32 && math.Abs(f) >= 1<<24 {
-			e = offMidpoint(tmp[:0], e, f)
+		if fraction, _ := math.Frexp(f); len(e) > 12 && math.Abs(fraction) == 0.5 {
+			e = nearestText(e, f, bitSize)
+		}
+		if a := math.Abs(f); a >= 1<<24 && (bitSize == 32 || a >= 1<<53) && a < midpointsEnd {
+			e = offMidpoint(tmp[:0], e, f, bitSize)
 		}
 	} else {
 		digits = max(digits+extraDigits, 1)
@@ -233,25 +238,43 @@ func AppendFloat(dst []byte, f float64, bitSize, extraDigits int) []byte {
 	return append(dst, d[exp+1:]...)
 }
 
-// offMidpoint returns a text for the float4 f that does not lie exactly between two float4 values. The result of reading such a
+// nearestText returns the correctly rounded text of f that is as long as the shortest text e, or e if that text is not exact enough.
+// They can differ only for a power of two.
+func nearestText(e []byte, f float64, bitSize int) []byte {
+	digits := bytes.IndexByte(e, 'e') - bytes.IndexByte(e, '.') - 1
+	nearest := strconv.FormatFloat(f, 'e', digits, 64)
+	if x, err := strconv.ParseFloat(nearest, bitSize); err != nil || x != f {
+		return e
+	}
+	return append(e[:0], nearest...)
+}
+
+// From midpointsEnd on, no number with at most 17 digits lies exactly between two floats.
+const midpointsEnd = 1e41
+
+// offMidpoint returns a text for the large number f that does not lie exactly between two floats. The result of reading such a
 // text depends on the rule for ties, so PostgreSQL avoids it. e is the shortest text for f. offMidpoint returns e if possible,
 // and otherwise a longer text.
-func offMidpoint(dst, e []byte, f float64) []byte {
-	x, err := strconv.ParseFloat(string(e), 64)
-	if err != nil {
-		return e
-	}
-	next := float64(math.Nextafter32(float32(f), float32(math.Inf(sign(cmpFloat(x, f))))))
-	if x == f || x-f != next-x {
-		return e
-	}
-	for digits := 1; digits < 8; digits++ {
-		e = strconv.AppendFloat(dst[:0], f, 'e', digits, 64)
-		if y, err := strconv.ParseFloat(string(e), 64); err == nil && y-f != next-y && float32(y) == float32(f) {
-			return e
+func offMidpoint(dst, e []byte, f float64, bitSize int) []byte {
+	const exactBits = 256
+	// inside reports whether the text is nearer to f than to the next float.
+	inside := func(text []byte) bool {
+		x, _, _ := big.ParseFloat(string(text), 10, exactBits, big.ToNearestEven)
+		side := x.Cmp(big.NewFloat(f))
+		next := math.Nextafter(f, math.Inf(side))
+		if bitSize == 32 {
+			next = float64(math.Nextafter32(float32(f), float32(math.Inf(side))))
 		}
+		if side == 0 || math.IsInf(next, 0) {
+			return true
+		}
+		midpoint := new(big.Float).SetPrec(exactBits).Add(big.NewFloat(f/2), big.NewFloat(next/2))
+		return x.Cmp(midpoint) == -side
 	}
-	return strconv.AppendFloat(dst[:0], f, 'e', 8, 64)
+	for digits := 1; digits <= 17 && !inside(e); digits++ {
+		e = strconv.AppendFloat(dst[:0], f, 'e', digits, 64)
+	}
+	return e
 }
 
 func appendBytea(dst, b []byte, s *Settings) []byte {
@@ -302,8 +325,8 @@ func appendReg(dst []byte, t *T, oid OID, s *Settings) []byte {
 }
 
 func parseText(t *T, text string, s *Settings) (Datum, error) {
-	if t.Domain != nil {
-		d, err := parseText(t.Basic(), text, s)
+	if t.Domain != nil || t.Like != nil {
+		d, err := parseText(t.Form(), text, s)
 		if err != nil {
 			return Null, err
 		}

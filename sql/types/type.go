@@ -75,6 +75,10 @@ type T struct {
 	// Domain is set if the type is a domain. Family, Category, Len, Elem, Labels, Fields and Ranges are then those of the base
 	// type.
 	Domain *Domain
+	// Like is set for a user-defined base type. It is the built-in type whose values, text and binary form the type shares.
+	Like *T
+	// Shell means that the type has been declared but not defined yet. It has no values.
+	Shell bool
 	// Collation is the collation of a text, or of the texts in an array or range. 0 means that of the type (see CollationOf).
 	Collation OID
 	// names and fieldTypes have the names and types of Fields. Rows of a named composite type share them.

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"sync"
@@ -107,4 +108,73 @@ func opClassOf(x *catalog.Index, name string, t *types.T) catalog.ID {
 		return 0
 	}
 	return class.OID
+}
+
+// groupRow sets the columns that pg_opclass and pg_opfamily have in common. Their names begin with prefix.
+func groupRow(r *reader, prefix string, g *catalog.OperatorGroup) {
+	r.set("oid", oid(g.ID))
+	r.set(prefix+"method", oid(methodID(g.Method)))
+	r.set(prefix+"name", text(g.Name))
+	r.set(prefix+"namespace", oid(g.Schema))
+	r.set(prefix+"owner", oid(g.OwnerID()))
+}
+
+func userOpClasses(r *reader) error {
+	return each(r, func(g *catalog.OperatorGroup) error {
+		if g.Family == 0 {
+			return nil
+		}
+		groupRow(r, "opc", g)
+		r.set("opcfamily", oid(g.Family))
+		r.set("opcintype", oid(g.Type))
+		r.set("opcdefault", boolean(g.Default))
+		r.set("opckeytype", oid(g.Storage))
+		return r.emit()
+	})
+}
+
+func userOpFamilies(r *reader) error {
+	return each(r, func(g *catalog.OperatorGroup) error {
+		if g.Family != 0 {
+			return nil
+		}
+		groupRow(r, "opf", g)
+		return r.emit()
+	})
+}
+
+// userMembers returns the rowsFunc for the user-defined rows of pg_amop or pg_amproc. The names of the columns begin with prefix.
+func userMembers(prefix string) rowsFunc {
+	return func(r *reader) error {
+		return eachMember(r, func(g *catalog.OperatorGroup, m *catalog.Member) error {
+			if m.Function != (prefix == "amproc") {
+				return nil
+			}
+			r.set("oid", oid(m.OID))
+			r.set(prefix+"family", oid(cmp.Or(g.Family, g.ID)))
+			r.set(prefix+"lefttype", oid(m.Left))
+			r.set(prefix+"righttype", oid(m.Right))
+			if m.Function {
+				r.set("amprocnum", number(int64(m.Number)))
+				r.set("amproc", oid(m.Object))
+				return r.emit()
+			}
+			r.set("amopstrategy", number(int64(m.Number)))
+			r.set("amoppurpose", char('s'))
+			r.set("amopopr", oid(m.Object))
+			r.set("amopmethod", oid(methodID(g.Method)))
+			return r.emit()
+		})
+	}
+}
+
+func eachMember(r *reader, fn func(*catalog.OperatorGroup, *catalog.Member) error) error {
+	return each(r, func(g *catalog.OperatorGroup) error {
+		for i := range g.Members {
+			if err := fn(g, &g.Members[i]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }

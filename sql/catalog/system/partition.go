@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -67,7 +68,7 @@ func partitioned(c *catalog.Collection, id catalog.ID) bool {
 }
 
 // InHashPartition implements satisfies_hash_partition. of are the types of the key. list says that the key was given as an array.
-func InHashPartition(c *catalog.Collection, parent catalog.ID, modulus, remainder int64, list bool, of []types.OID, key []types.Datum) (bool, error) {
+func InHashPartition(functions partitioning.Functions, c *catalog.Collection, parent catalog.ID, modulus, remainder int64, list bool, of []types.OID, key []types.Datum) (bool, error) {
 	invalid := func(format string, args ...any) error {
 		return sqlstate.New(sqlstate.InvalidParameterValue, format, args...)
 	}
@@ -118,11 +119,11 @@ func InHashPartition(c *catalog.Collection, parent catalog.ID, modulus, remainde
 	if err := count(); err != nil {
 		return false, err
 	}
-	s, err := partitioning.Of(t)
+	s, err := partitioning.Router(t, functions)
 	if err != nil {
 		return false, err
 	}
-	return s.InHash(key, uint64(modulus), uint64(remainder)), nil
+	return s.InHash(key, uint64(modulus), uint64(remainder))
 }
 
 // PartitionAncestors implements pg_partition_ancestors. It returns the relation and its ancestors.
@@ -202,7 +203,7 @@ func pgPartitionedTable(r *reader) error {
 			if p.Strategy == catalog.PartitionByHash {
 				x.Method = catalog.MethodHash
 			}
-			classes = append(classes, oid(opClassOf(x, k.OpClass, k.Type)))
+			classes = append(classes, oid(cmp.Or(k.UserClass, opClassOf(x, k.OpClass, k.Type))))
 			collations = append(collations, types.NewOID(k.ValueType(t).CollationOf()))
 			if k.Expr != nil {
 				exprs = append(exprs, k.Expr.SQL)
@@ -249,7 +250,9 @@ func PartitionKeyDef(ctx context.Context, c *catalog.Collection, d Definer, id c
 		if id := k.ValueType(t).CollationOf(); id != k.Source(t).CollationOf() {
 			keys[i] += " COLLATE " + CollationName(ctx, c, catalog.ID(id))
 		}
-		if k.OpClass != "" {
+		if g, ok := c.ByID(k.UserClass).(*catalog.OperatorGroup); ok && !g.Default {
+			keys[i] += " " + c.QualifiedName(ctx, &g.Header)
+		} else if k.OpClass != "" {
 			keys[i] += " " + opClassName(ctx, c, k)
 		}
 	}

@@ -33,6 +33,10 @@ const (
 	classPgExtension    catalog.ID = 3079
 	classPgCollation    catalog.ID = 3456
 	classPgOperator     catalog.ID = 2617
+	classPgOpclass      catalog.ID = 2616
+	classPgOpfamily     catalog.ID = 2753
+	classPgAmop         catalog.ID = 2602
+	classPgAmproc       catalog.ID = 2603
 	classPgCast         catalog.ID = 2605
 	classPgEventTrigger catalog.ID = 3466
 	classPgAuthid       catalog.ID = 1260

@@ -358,11 +358,22 @@ func pgDepend(r *reader) error {
 	if err != nil {
 		return err
 	}
-	err = each(r, func(o *catalog.Operator) error { return uses(classPgOperator, o.ID, o.Dependencies()) })
+	err = each(r, func(d catalog.Descriptor) error {
+		if user, ok := d.(catalog.Dependent); ok && d.DescKind() != catalog.KindFunction {
+			return uses(classOf(d), d.Head().ID, user.Dependencies())
+		}
+		return nil
+	})
 	if err != nil {
 		return err
 	}
-	err = each(r, func(k *catalog.Cast) error { return uses(classPgCast, k.ID, k.Dependencies()) })
+	err = eachMember(r, func(g *catalog.OperatorGroup, m *catalog.Member) error {
+		class := classPgAmop
+		if m.Function {
+			class = classPgAmproc
+		}
+		return emit(class, m.OID, classOf(g), g.ID, 0, 'i')
+	})
 	if err != nil {
 		return err
 	}

@@ -235,8 +235,8 @@ func pgDescription(r *reader) error {
 			err = emit(h.ID, classPgTSConfig, 0, h.Comment)
 		case *catalog.TextSearchDict:
 			err = emit(h.ID, classPgTSDict, 0, h.Comment)
-		case *catalog.Operator:
-			err = emit(h.ID, classPgOperator, 0, h.Comment)
+		case *catalog.Operator, *catalog.OperatorGroup:
+			err = emit(h.ID, classOf(d), 0, h.Comment)
 		case *catalog.EventTrigger:
 			err = emit(h.ID, classPgEventTrigger, 0, h.Comment)
 		case catalog.Relation:

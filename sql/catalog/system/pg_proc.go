@@ -1,6 +1,8 @@
 package system
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -32,7 +34,7 @@ func procRow(r *reader, f *catalog.Function) {
 	r.set("pronamespace", oid(f.Schema))
 	r.set("proowner", oid(f.OwnerID()))
 	r.set("prolang", oid(f.Language.OID()))
-	r.set("procost", float(numberOr(f.Cost, 100)))
+	r.set("procost", float(numberOr(cmp.Or(f.Cost, f.DefaultCost()), 0)))
 	r.set("prosrc", text(f.Body))
 	if f.Aggregate != nil {
 		r.set("prolang", oid(catalog.LanguageInternal.OID()))
@@ -44,7 +46,7 @@ func procRow(r *reader, f *catalog.Function) {
 		rows = numberOr(f.Rows, 1000)
 	}
 	r.set("prorows", float(rows))
-	r.set("prokind", char(f.RoutineKind()[0]))
+	r.set("prokind", char(f.ProKind()))
 	r.set("prosecdef", boolean(f.SecurityDefiner))
 	r.set("proleakproof", boolean(f.Leakproof))
 	r.set("proisstrict", boolean(f.Strict))
@@ -194,4 +196,61 @@ func isParameters(r *reader) error {
 		}
 		return nil
 	})
+}
+
+// isRoutineUsage returns the rowsFunc of the view that lists the objects of one kind on which functions depend. The kind is routine,
+// sequence, table or column.
+func isRoutineUsage(kind string) rowsFunc {
+	return func(r *reader) error {
+		return each(r, func(f *catalog.Function) error {
+			for _, dep := range f.Dependencies() {
+				if d := r.cat.ByID(dep.ID); d != nil && f.Aggregate == nil && r.hasRightsOf(d.Head().OwnerID()) {
+					if err := routineUsageRows(r, kind, f, d, dep.Columns); err != nil {
+						return err
+					}
+				}
+			}
+			return nil
+		})
+	}
+}
+
+func routineUsageRows(r *reader, kind string, f *catalog.Function, used catalog.Descriptor, columns []catalog.AttNum) error {
+	set := func(prefix string, h *catalog.Header, name string) {
+		r.set(prefix+"_catalog", catalogName(r))
+		r.set(prefix+"_schema", text(r.cat.SchemaName(h.Schema)))
+		r.set(prefix+"_name", text(name))
+	}
+	h := used.Head()
+	row := func(prefix, name, column string) error {
+		routineNames(r, f)
+		set("routine", &f.Header, f.Name)
+		set(prefix, h, name)
+		if column != "" {
+			r.set("column_name", text(column))
+		}
+		return r.emit()
+	}
+	switch used.DescKind() {
+	case catalog.KindFunction:
+		if kind == "routine" {
+			return row(kind, h.Name+"_"+itoa(int(h.ID)), "")
+		}
+	case catalog.KindSequence:
+		if kind == "sequence" {
+			return row(kind, h.Name, "")
+		}
+	case catalog.KindTable, catalog.KindView:
+		if kind == "table" {
+			return row(kind, h.Name, "")
+		}
+		for _, c := range used.(catalog.Relation).Cols() {
+			if kind == "column" && slices.Contains(columns, c.Num) {
+				if err := row("table", h.Name, c.Name); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
 }

@@ -25,6 +25,11 @@ func classOf(d catalog.Descriptor) catalog.ID {
 		return classPgExtension
 	case *catalog.Operator:
 		return classPgOperator
+	case *catalog.OperatorGroup:
+		if d.DescKind() == catalog.KindOperatorFamily {
+			return classPgOpfamily
+		}
+		return classPgOpclass
 	case *catalog.Cast:
 		return classPgCast
 	case *catalog.EventTrigger:

@@ -66,6 +66,9 @@ func userTypes(r *reader, wanted func(catalog.ID, string) bool, ids []catalog.ID
 			if d.Range != nil {
 				return rangeTypes(r, wanted, d)
 			}
+			if d.Base != nil {
+				return baseTypes(r, wanted, d)
+			}
 			if wanted(d.ID, d.Name) && d.Domain != nil {
 				domainRow(r, d)
 				if err := r.emit(); err != nil {
@@ -113,6 +116,37 @@ func userTypes(r *reader, wanted func(catalog.ID, string) bool, ids []catalog.ID
 		return err == nil
 	})
 	return err
+}
+
+// baseTypes emits a shell type, or a base type and its array.
+func baseTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type) error {
+	b := t.Base
+	if wanted(t.ID, t.Name) {
+		if b.Like == nil {
+			typeRow(r, t.ID, &t.Header, t.Name, 'p', types.CatPseudo, 4)
+			r.set("typisdefined", boolean(false))
+			r.set("typinput", oid(2398))
+			r.set("typoutput", oid(2399))
+			return r.emit()
+		}
+		typeRow(r, t.ID, &t.Header, t.Name, 'b', types.CatUser, int16(b.Length))
+		r.set("typarray", oid(t.ArrayOID))
+		r.set("typbyval", boolean(b.ByValue))
+		r.set("typalign", char(b.Align))
+		r.set("typstorage", char(b.Storage))
+		r.set("typinput", oid(b.Input))
+		r.set("typoutput", oid(b.Output))
+		r.set("typreceive", oid(b.Receive))
+		r.set("typsend", oid(b.Send))
+		if err := r.emit(); err != nil {
+			return err
+		}
+	}
+	if b.Like == nil || !wanted(t.ArrayOID, "_"+t.Name) {
+		return nil
+	}
+	arrayTypeRow(r, t.ArrayOID, &t.Header, t.Name, t.ID)
+	return r.emit()
 }
 
 // rangeTypes emits a range type, its multirange type and their arrays.

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,6 +23,9 @@ type proc struct {
 	defaultText  string
 	// defaultTexts are the elements of defaultText.
 	defaultTexts []string
+	// ordered marks a user-defined ordered-set aggregate. direct is the number of its parameters before ORDER BY.
+	ordered bool
+	direct  int
 }
 
 // UserFunction describes a user-defined function for pg_get_function_arguments and similar functions.
@@ -30,6 +34,9 @@ type UserFunction struct{ p proc }
 // NewUserFunction returns the description of f. defaults are the texts of its default values.
 func NewUserFunction(f *catalog.Function, defaults []string) *UserFunction {
 	p := proc{name: f.Name, kind: f.RoutineKind()[:1], set: f.ReturnsSet, result: f.Result.OID, defaults: len(defaults), defaultTexts: defaults}
+	if a := f.Aggregate; a != nil {
+		p.ordered, p.direct = a.Kind != 0, int(a.Direct)
+	}
 	for _, a := range f.Params {
 		p.all, p.modes, p.names = append(p.all, a.Type.OID), append(p.modes, string(a.Mode)), append(p.names, a.Name)
 		if a.Input() {
@@ -185,6 +192,9 @@ func (p *proc) arguments(identity bool, typeName func(types.OID) string) string 
 		}
 		out = append(out, b.String())
 	}
+	if p.ordered { // one variadic parameter stands on both sides
+		return strings.TrimSpace(strings.Join(out[:p.direct], ", ") + " ORDER BY " + strings.Join(out[min(p.direct, len(out)-1):], ", "))
+	}
 	return strings.Join(out, ", ")
 }
 
@@ -297,15 +307,20 @@ var procNames = sync.OnceValue(func() map[string][]types.OID {
 // clients use array_in and similar functions to identify types.
 func FunctionsNamed(name string) []types.OID { return procNames()[name] }
 
-// FunctionOf returns the built-in function with the given source (pg_proc.prosrc) and number of arguments, or 0 if there is none.
+// FunctionOf returns the built-in function with the given source (pg_proc.prosrc), or 0 if there is none. It prefers one with the
+// given number of arguments.
 func FunctionOf(source string, args int) types.OID {
-	found := types.OID(0)
+	var found, other types.OID
 	for id, p := range procs() {
-		if p.source == source && len(p.args) == args && (found == 0 || id < found) {
-			found = id
+		switch {
+		case p.source != source:
+		case len(p.args) == args:
+			found = min(cmp.Or(found, id), id)
+		default:
+			other = min(cmp.Or(other, id), id)
 		}
 	}
-	return found
+	return cmp.Or(found, other)
 }
 
 // Keywords returns the rows of pg_get_keywords: word, catcode, barelabel, catdesc and baredesc.

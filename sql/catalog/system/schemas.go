@@ -150,6 +150,10 @@ func sources() map[string]source {
 		"information_schema.tables":                            {rows: isTables, keys: []string{"table_name"}},
 		"information_schema.columns":                           {rows: isColumns, keys: []string{"table_name"}},
 		"information_schema.table_constraints":                 {rows: isTableConstraints, keys: []string{"table_name"}},
+		"information_schema.routine_routine_usage":             {rows: isRoutineUsage("routine")},
+		"information_schema.routine_sequence_usage":            {rows: isRoutineUsage("sequence")},
+		"information_schema.routine_table_usage":               {rows: isRoutineUsage("table")},
+		"information_schema.routine_column_usage":              {rows: isRoutineUsage("column")},
 		"information_schema.key_column_usage":                  {rows: isKeyColumnUsage, keys: []string{"table_name", "constraint_name"}},
 		"information_schema.constraint_column_usage":           {rows: isConstraintColumnUsage, keys: []string{"table_name"}},
 		"information_schema.referential_constraints":           {rows: isReferentialConstraints},
@@ -184,12 +188,15 @@ func sources() map[string]source {
 	}
 	m["information_schema.collation_character_set_applicability"] = source{rows: isCollationCharacterSets}
 	for _, name := range []string{
-		"pg_am", "pg_amop", "pg_amproc", "pg_conversion",
-		"pg_opclass", "pg_opfamily", "pg_tablespace",
+		"pg_am", "pg_conversion", "pg_tablespace",
 		"pg_ts_parser", "pg_ts_template",
 	} {
 		m[name] = source{rows: fromStatic(nil)}
 	}
+	m["pg_opclass"] = source{rows: afterStatic(userOpClasses)}
+	m["pg_opfamily"] = source{rows: afterStatic(userOpFamilies)}
+	m["pg_amop"] = source{rows: afterStatic(userMembers("amop"))}
+	m["pg_amproc"] = source{rows: afterStatic(userMembers("amproc"))}
 	m["pg_range"] = source{rows: pgRange()}
 	return m
 }

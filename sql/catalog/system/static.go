@@ -121,3 +121,14 @@ func fromStatic(keep func(r *reader, row types.Row) bool) rowsFunc {
 		return nil
 	}
 }
+
+// afterStatic returns a rowsFunc for the rows in static.gz, followed by those of user-defined objects.
+func afterStatic(users rowsFunc) rowsFunc {
+	builtin := fromStatic(nil)
+	return func(r *reader) error {
+		if err := builtin(r); err != nil {
+			return err
+		}
+		return users(r)
+	}
+}

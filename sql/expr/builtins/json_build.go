@@ -12,6 +12,9 @@ func appendJSON(ec *ctx, dst []byte, t *types.T, d datum, pretty bool) ([]byte, 
 	if d.IsNull() {
 		return append(dst, "null"...), nil
 	}
+	if t.Like != nil { // JSON has the text of a user-defined type
+		t, d = text, types.NewString(types.TextOf(t, d, ec.Settings))
+	}
 	switch d.Family() {
 	case types.FamBool:
 		if d.Bool() {
@@ -136,6 +139,9 @@ func toJSONB(ec *ctx, t *types.T, d datum) (types.JSONValue, error) {
 	t = t.Basic()
 	if d.IsNull() {
 		return types.JSONScalar(types.JSONNull), nil
+	}
+	if t.Like != nil {
+		t, d = text, types.NewString(types.TextOf(t, d, ec.Settings))
 	}
 	switch d.Family() {
 	case types.FamBool:

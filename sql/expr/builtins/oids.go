@@ -188,6 +188,7 @@ const functionOIDTable = `
 1219 int8inc(20)
 1236 int8larger(20,20)
 1237 int8smaller(20,20)
+1257 textlen(25)
 1264 pg_char_to_encoding(19)
 1268 parse_ident(25,16)
 1269 pg_column_size(2276)

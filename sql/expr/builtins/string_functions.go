@@ -49,7 +49,7 @@ func stringFunctions() []*expr.Function {
 	}
 	f := []*expr.Function{
 		fn1("length", int4, text, length), fn1("length", int4, bpchar, bpLength), fn1("length", int4, bytea, octets),
-		fn1("char_length", int4, text, length), fn1("char_length", int4, bpchar, bpLength),
+		fn1("textlen", int4, text, length), fn1("char_length", int4, text, length), fn1("char_length", int4, bpchar, bpLength),
 		fn1("character_length", int4, text, length), fn1("character_length", int4, bpchar, bpLength),
 		fn1("octet_length", int4, text, octets), fn1("octet_length", int4, bpchar, octets), fn1("octet_length", int4, bytea, octets),
 		fn1("bit_length", int4, text, bits), fn1("bit_length", int4, bytea, bits),

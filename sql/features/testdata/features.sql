@@ -190,15 +190,28 @@ create aggregate total (int) (sfunc = int4pl, stype = int, initcond = 0);
 create function keep (anyelement, anyelement) returns anyelement language sql immutable strict as 'select $1';
 create aggregate first (anyelement) (sfunc = keep, stype = anyelement);
 select total(a) filter (where a > 0), first(b order by id desc), total(a) over (order by id) from t group by a, id;
--- ## user-defined ordered-set aggregates: 0A000
+-- ## user-defined aggregates with the functions of a built-in one
 create aggregate middle (float8 order by anyelement) (sfunc = ordered_set_transition, stype = internal, finalfunc = percentile_disc_final, finalfunc_extra);
+select middle(0.5) within group (order by a) from t;
+-- ## other user-defined ordered-set aggregates: 0A000
+create aggregate sorted_sum (order by int) (sfunc = int4pl, stype = int);
+-- ## base types with the input and output functions of a built-in type
+create type ticket;
+create function ticket_in(cstring) returns ticket language internal immutable strict as 'int4in';
+create function ticket_out(ticket) returns cstring language internal immutable strict as 'int4out';
+create type ticket (input = ticket_in, output = ticket_out, like = int4);
+select '1'::ticket;
 -- ## user-defined operators and casts
 create operator === (leftarg = int, rightarg = int, function = int4eq);
 select id from t where a === 1;
 create cast (text as int) with inout as implicit;
 select abs(text '1');
--- ## user-defined operator classes and families: 0A000
-create operator class int_ops for type int using btree as storage int;
+-- ## user-defined operator classes in hash and range partition keys
+create operator class int_ops for type int using hash as operator 1 =, function 2 hashint4extended(int, bigint);
+create table spread (a int) partition by hash (a int_ops);
+-- ## user-defined operator classes in indexes: 0A000
+create operator class int_ops for type int using btree as operator 1 <;
+create index on t (a int_ops);
 
 -- # Tables
 -- ## identity columns

@@ -376,6 +376,17 @@ create conversion open.new for 'UTF8' to 'LATIN1' from utf8_to_iso8859_1;
 create text search configuration vault.new (copy = simple);
 create operator class vault.new for type int using btree as storage int;
 create operator family vault.new using btree;
+-- @each group = class vault.nearby using hash | family vault.nearby using hash
+alter operator {group} rename to new;
+alter operator {group} owner to mx_other;
+alter operator {group} owner to current_user;
+alter operator {group} set schema open;
+comment on operator {group} is 'x';
+drop operator {group};
+alter operator family vault.nearby using hash add operator 1 = (int, bigint);
+create table open.new (a int) partition by hash (a vault.nearby);
+create type open.new;
+create aggregate open.new (numeric) (stype = internal, sfunc = numeric_avg_accum, finalfunc = numeric_avg);
 alter large object 1 owner to mx_owner;
 
 -- Comments
