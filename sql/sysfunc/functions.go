@@ -357,12 +357,16 @@ func (f Functions) serialSequence(ec *expr.EvalContext, coll *catalog.Collection
 
 // sequenceParameters implements pg_sequence_parameters.
 func (c *call) sequenceParameters() (types.Datum, error) {
-	seq, ok := c.coll.ByID(c.id(0)).(*catalog.Sequence)
+	rel, ok := c.coll.ByID(c.id(0)).(catalog.Relation)
+	if !ok {
+		return null, sqlstate.New(sqlstate.UndefinedTable, "relation with OID %d does not exist", c.id(0))
+	}
+	if have, _ := c.coll.Privileges(c.host.Role(), rel); have&(catalog.PrivSelect|catalog.PrivUpdate|catalog.PrivUsage) == 0 {
+		return null, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for sequence %s", rel.Head().Name)
+	}
+	seq, ok := rel.(*catalog.Sequence)
 	if !ok {
 		return null, sqlstate.New(sqlstate.InternalError, "cache lookup failed for sequence %d", c.id(0))
-	}
-	if have, _ := c.coll.Privileges(c.host.Role(), seq); have&(catalog.PrivSelect|catalog.PrivUpdate|catalog.PrivUsage) == 0 {
-		return null, catalog.PermissionDenied(seq)
 	}
 	r := &types.Record{}
 	r.Append("start_value", types.Int8, types.NewInt(seq.Start))

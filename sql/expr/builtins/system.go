@@ -331,7 +331,11 @@ func systemFunctions() []*expr.Function {
 				}
 				return str(sizePretty(n)), nil
 			}
-			petabytes, err := a.Numeric().Div(types.NumericFromInt(1 << 50))
+			perByte, err := types.ParseNumeric("8.8817841970012523233890533447265625e-16") // exactly 2^-50; a division would round
+			if err != nil {
+				return null, err
+			}
+			petabytes, err := a.Numeric().Mul(perByte)
 			return str(petabytes.Round(0).String() + " PB"), err
 		}),
 		fn1("pg_size_bytes", int8, text, func(_ *ctx, a datum) (datum, error) {
