@@ -13,18 +13,12 @@ import (
 // analyze returns an expression in its stored form, and the user-defined functions and types that it depends on. t is the table
 // whose columns the expression can use, or nil. If to is not nil, the expression's value will be converted to this type.
 func (x *statement) analyze(t *catalog.Table, e ast.Expr, to *types.T) (stored string, uses []catalog.ID, err error) {
-	return x.analyzeAs(true, t, e, to)
-}
-
-// analyzeAs is like analyze. The argument written says whether the expression is from the statement, and not from the catalog. Only
-// then user-defined casts apply without being written.
-func (x *statement) analyzeAs(written bool, t *catalog.Table, e ast.Expr, to *types.T) (stored string, uses []catalog.ID, err error) {
 	pc := x.s.PlanContext()
 	if t != nil {
 		t = bare(t)
 		pc = x.planContext(t)
 	}
-	pc.ImplicitCasts = written
+	pc.ImplicitCasts = true
 	return plan.Analyze(x.ctx, pc, t, e, to)
 }
 

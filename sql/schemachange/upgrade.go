@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -92,14 +91,15 @@ func (x *statement) outdated() (ids []catalog.ID) {
 	return ids
 }
 
-// upgradeAll converts the outdated objects of the current database in the statement's transaction. It skips objects that refer to
-// missing names, because they have no meaning to keep.
+// upgradeAll converts the outdated objects of the current database in the statement's transaction. It skips objects that cannot be
+// bound. They have no meaning to keep, and must not prevent changes of other objects.
 func (x *statement) upgradeAll() error {
 	for _, id := range x.outdated() {
+		if x.convert(x.coll.ByID(id).Clone()) != nil && x.ctx.Err() == nil {
+			continue
+		}
 		x.upgraded = true
-		err := x.upgrade(id)
-		code := sqlstate.CodeOf(err)
-		if err != nil && (!strings.HasPrefix(string(code), "42") || code == sqlstate.InsufficientPrivilege) {
+		if err := x.upgrade(id); err != nil {
 			return err
 		}
 	}
@@ -131,6 +131,14 @@ func (x *statement) upgrade(id catalog.ID) error {
 	if err != nil || !IsOutdated(d) {
 		return err
 	}
+	if err := x.convert(d); err != nil {
+		return fmt.Errorf("%s %q: %w", d.DescKind(), d.Head().Name, err)
+	}
+	return x.coll.Put(x.ctx, d)
+}
+
+// convert is like upgrade, but only modifies d.
+func (x *statement) convert(d catalog.Descriptor) (err error) {
 	eachRowExpr(d, func(e *catalog.Expr, row *catalog.Table, to *types.T) {
 		if err == nil && ast.IsOutdated(e.SQL) {
 			err = x.upgradeExpr(e, row, to)
@@ -141,10 +149,18 @@ func (x *statement) upgrade(id catalog.ID) error {
 			err = x.upgradeKept(k)
 		}
 	}
-	if err != nil {
-		return fmt.Errorf("%s %q: %w", d.DescKind(), d.Head().Name, err)
+	return err
+}
+
+// upgradeContext returns the context in which outdated texts are bound. It checks no privileges, because the texts belong to other
+// roles and are not executed.
+func (x *statement) upgradeContext(searchPath []string) *plan.Context {
+	pc := *x.s.PlanContext()
+	pc.ImplicitCasts, pc.Privileges, pc.Policies, pc.MayExecute, pc.ParamTypes = false, nil, nil, nil, nil
+	if pc.ViewCatalog != nil {
+		pc.Catalog = pc.ViewCatalog(searchPath)
 	}
-	return x.coll.Put(x.ctx, d)
+	return &pc
 }
 
 func (x *statement) upgradeExpr(e *catalog.Expr, row *catalog.Table, to *types.T) error {
@@ -157,7 +173,10 @@ func (x *statement) upgradeExpr(e *catalog.Expr, row *catalog.Table, to *types.T
 			to = now.WithTypmod(to.Typmod)
 		}
 	}
-	stored, uses, err := x.analyzeAs(false, row, tree, to)
+	if row != nil {
+		row = bare(row)
+	}
+	stored, uses, err := plan.Analyze(x.ctx, x.upgradeContext(x.coll.Path.Schemas), row, tree, to)
 	if err == nil {
 		e.SQL, e.DependsOn = stored, dependOnAll(e.DependsOn, uses) // release 0.1 did not record all dependencies
 	}
@@ -165,21 +184,17 @@ func (x *statement) upgradeExpr(e *catalog.Expr, row *catalog.Table, to *types.T
 }
 
 func (x *statement) upgradeKept(k keptText) error {
-	pc := *x.s.PlanContext()
-	pc.ImplicitCasts, pc.Privileges, pc.Policies, pc.MayExecute, pc.ParamTypes = false, nil, nil, nil, nil
 	if k.path == nil {
 		k.path = new([]string)
 	}
-	if pc.ViewCatalog != nil {
-		pc.Catalog = pc.ViewCatalog(*k.path)
-	}
-	trees, err := x.keptTrees(&pc, k)
+	pc := x.upgradeContext(*k.path)
+	trees, err := x.keptTrees(pc, k)
 	if err != nil {
 		return err
 	}
 	var texts []string
 	for _, tree := range trees {
-		stored, deps, err := x.bindAgain(&pc, k, tree)
+		stored, deps, err := x.bindAgain(pc, k, tree)
 		if err != nil {
 			return err
 		}
