@@ -415,6 +415,9 @@ func (b *binder) returning(w *TargetWrite, list []*ast.Target, items []*nsItem) 
 			if err != nil {
 				return err
 			}
+			for ord, c := range w.table.Live { // the client needs the privilege to read the columns that it gets
+				b.showsAs(cols[ord], w.access, c.Num)
+			}
 			it, err := w.item(b, r.change.table, cols, nil)
 			if err != nil {
 				return err

@@ -735,16 +735,18 @@ func (b *binder) ruleReturns(r *returningRule, list []*ast.Target) ([]ColID, err
 	cols := make([]ColID, len(t.Columns))
 	i := 0
 	for ord, c := range t.Live {
-		if i == len(ts) {
-			return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "RETURNING list has too few entries")
+		id := b.newColumn(Column{Name: c.Name, T: c.ValueType(), View: t.ID, ViewNum: c.Num})
+		if cols[ord] = id; i == len(ts) { // the column is newer than the rule
+			b.compute(id, func() (expr.Expr, error) {
+				return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "RETURNING list has too few entries")
+			})
+			continue
 		}
 		x, err := expr.NewAssignment(b.s, ts[i].x, c.Type, c.Name)
 		if err != nil {
 			return nil, err
 		}
-		id := b.newColumn(Column{Name: c.Name, T: c.ValueType(), View: t.ID, ViewNum: c.Num})
 		b.compute(id, func() (expr.Expr, error) { return x, nil })
-		cols[ord] = id
 		i++
 	}
 	if i < len(ts) {

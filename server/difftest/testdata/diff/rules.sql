@@ -199,3 +199,25 @@ create schema opt_s create temp view v as select 1;
 create schema opt_s create view public.v as select 1;
 create schema opt_s create view opt_s.v as select 1 create table t(a int);
 drop schema opt_s cascade;
+
+-- RETURNING needs the privilege to read, also if a rule provides the rows.
+create table vault (id int, secret text);
+insert into vault values (1, 'one'), (2, 'two'), (3, 'three');
+create view vault_view as select * from vault;
+create view vault_outer as select * from vault_view;
+create rule removes as on delete to vault_view do instead delete from vault where id = old.id returning vault.*;
+create rule adds as on insert to vault_view do instead update vault set id = id where id = new.id returning vault.*;
+drop role if exists vault_clerk;
+create role vault_clerk;
+grant insert, delete, select (id) on vault_view, vault_outer to vault_clerk;
+set role vault_clerk;
+-- @each v = vault_view | vault_outer
+insert into {v} values (1) returning *;
+insert into {v} values (1) returning {v};
+insert into {v} values (1) returning id + 1;
+delete from {v} where id = 2 returning length(secret);
+reset role;
+create or replace view vault_view as select *, 1 as newer from vault;
+insert into vault_view values (3) returning upper(secret);
+drop owned by vault_clerk;
+drop role vault_clerk;
