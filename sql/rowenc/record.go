@@ -22,16 +22,27 @@ import (
 //	| dimensions, uvarint | length, first subscript: varint    | bytes + 1 or 0 for NULL: uvarint, value    |
 //	|                     | (for each dimension)               | (for each element)                         |
 //	+---------------------+------------------------------------+--------------------------------------------+
-
+//
+// Ranges and multiranges of such values have this format:
+//
+//	+------+---------------------------+-------------------------------------------------+
+//	| 0xff | flags u8 (for each range) | lower and upper bound, like elements of arrays  |
+//	+------+---------------------------+-------------------------------------------------+
 //
 // PostgreSQL's binary format has the names of attributes and labels, so a value would become unreadable when one is renamed.
 
-// ownArrayFormat reports whether the arrays of a type have the format above.
-func ownArrayFormat(t *types.T) bool {
-	return t.Elem != nil && (t.Elem.Family == types.FamRecord || t.Elem.Basic().IsEnum())
+// hasNames reports whether values of a type contain attributes or labels.
+func hasNames(t *types.T) bool {
+	switch t = t.Basic(); t.Family {
+	case types.FamArray:
+		return t.Elem != nil && hasNames(t.Elem)
+	case types.FamRange, types.FamMultirange:
+		return t.Ranges != nil && hasNames(t.Ranges.Subtype)
+	}
+	return t.Family == types.FamRecord || t.IsEnum()
 }
 
-// isBinaryArray reports whether an array of enums is in PostgreSQL's binary format, as earlier releases stored it. It begins with
+// isBinaryArray reports whether an array is in PostgreSQL's binary format, as earlier releases stored it. It begins with
 // the number of dimensions as a big-endian int32.
 func isBinaryArray(b []byte, t *types.T) bool {
 	return len(b) >= 12 && b[0] == 0 && t.Elem.Family != types.FamRecord
@@ -87,16 +98,33 @@ func appendArray(dst []byte, t *types.T, a *types.Array) []byte {
 	for _, d := range a.Dims {
 		dst = binary.AppendVarint(binary.AppendVarint(dst, int64(d.Len)), int64(d.Lower))
 	}
+	return appendElements(dst, t.Elem, a.Elems...)
+}
+
+func appendElements(dst []byte, t *types.T, elems ...types.Datum) []byte {
 	var buf []byte
-	for _, e := range a.Elems {
+	for _, e := range elems {
 		if e.IsNull() {
 			dst = append(dst, 0)
 			continue
 		}
-		buf = appendAny(buf[:0], t.Elem.Basic(), e)
+		buf = appendAny(buf[:0], t.Basic(), e)
 		dst = longbytes.Append(binary.AppendUvarint(dst, uint64(len(buf))+1), buf)
 	}
 	return dst
+}
+
+// getElement decodes the first element in b.
+func getElement(b []byte, t *types.T) (e types.Datum, rest []byte, err error) {
+	size, n := binary.Uvarint(b)
+	if n <= 0 || size > uint64(len(b)-n)+1 {
+		return types.Null, nil, errRecord
+	}
+	if b = b[n:]; size == 0 {
+		return types.Null, b, nil
+	}
+	e, err = getAny(b[:size-1:size-1], t.Basic())
+	return e, b[size-1:], err
 }
 
 func getArray(b []byte, t *types.T) (types.Datum, error) {
@@ -120,20 +148,11 @@ func getArray(b []byte, t *types.T) (types.Datum, error) {
 		a.Dims = append(a.Dims, types.ArrayDim{Len: int32(size), Lower: int32(lower)})
 	}
 	for len(b) > 0 {
-		size, n := binary.Uvarint(b)
-		if n <= 0 || size > uint64(len(b)-n)+1 {
-			return types.Null, errRecord
+		e, rest, err := getElement(b, t.Elem)
+		if err != nil {
+			return types.Null, err
 		}
-		b = b[n:]
-		e := types.Null
-		if size > 0 {
-			var err error
-			if e, err = getAny(b[:size-1:size-1], t.Elem.Basic()); err != nil {
-				return types.Null, err
-			}
-			b = b[size-1:]
-		}
-		a.Elems = append(a.Elems, e)
+		a.Elems, b = append(a.Elems, e), rest
 	}
 	if dims == 0 {
 		want = 0
@@ -142,4 +161,51 @@ func getArray(b []byte, t *types.T) (types.Datum, error) {
 		return types.Null, errRecord
 	}
 	return types.NewArrayDatum(a), nil
+}
+
+// ownRanges is the first byte of the format above. Earlier releases stored PostgreSQL's binary format, which has other first bytes.
+const ownRanges = 0xff
+
+// The flags of a range.
+const (
+	flagEmpty = 1 << iota
+	flagLowerInc
+	flagUpperInc
+)
+
+func appendRanges(dst []byte, t *types.T, ranges ...types.Range) []byte {
+	dst = append(dst, ownRanges)
+	flag := func(set bool, bit byte) byte {
+		if set {
+			return bit
+		}
+		return 0
+	}
+	for _, r := range ranges {
+		dst = append(dst, flag(r.Empty, flagEmpty)|flag(r.LowerInc, flagLowerInc)|flag(r.UpperInc, flagUpperInc))
+		dst = appendElements(dst, t.Basic().Ranges.Subtype, r.Lower, r.Upper)
+	}
+	return dst
+}
+
+func getRanges(b []byte, t *types.T) (_ types.Datum, err error) {
+	var ranges []types.Range
+	subtype := t.Basic().Ranges.Subtype
+	for b = b[1:]; len(b) > 0; {
+		r := types.Range{Empty: b[0]&flagEmpty != 0, LowerInc: b[0]&flagLowerInc != 0, UpperInc: b[0]&flagUpperInc != 0}
+		if r.Lower, b, err = getElement(b[1:], subtype); err != nil {
+			return types.Null, err
+		}
+		if r.Upper, b, err = getElement(b, subtype); err != nil {
+			return types.Null, err
+		}
+		ranges = append(ranges, r)
+	}
+	switch {
+	case t.Family == types.FamMultirange:
+		return types.NewMultirange(&types.Multirange{Ranges: ranges}), nil
+	case len(ranges) != 1:
+		return types.Null, errRecord
+	}
+	return types.NewRangeDatum(&ranges[0]), nil
 }

@@ -148,8 +148,16 @@ func appendVariable(dst []byte, t *types.T, d types.Datum) []byte {
 	case types.FamRecord:
 		return appendRecord(dst, t, d.Record())
 	case types.FamArray:
-		if ownArrayFormat(t) {
+		if hasNames(t) {
 			return appendArray(dst, t, d.Array())
+		}
+	case types.FamRange:
+		if hasNames(t) {
+			return appendRanges(dst, t, *d.Range())
+		}
+	case types.FamMultirange:
+		if hasNames(t) {
+			return appendRanges(dst, t, d.Multirange().Ranges...)
 		}
 	}
 	return types.AppendBinary(dst, t, d)
@@ -177,8 +185,12 @@ func getVariable(b []byte, t *types.T) (types.Datum, error) {
 	case types.FamRecord:
 		return getRecord(b, t)
 	case types.FamArray:
-		if ownArrayFormat(t) && !isBinaryArray(b, t) {
+		if hasNames(t) && !isBinaryArray(b, t) {
 			return getArray(b, t)
+		}
+	case types.FamRange, types.FamMultirange:
+		if len(b) > 0 && b[0] == ownRanges {
+			return getRanges(b, t)
 		}
 	}
 	return types.ParseBinary(t, b, types.DefaultSettings())
