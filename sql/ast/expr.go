@@ -285,6 +285,8 @@ type Row struct {
 	Pos
 	Elems    []Expr `d:"1"`
 	Explicit bool   `d:"2"`
+	// Source identifies the field of each element in a stored tree, if the row is converted to a composite type.
+	Source *Source `d:"3"`
 }
 
 // SessionValueKind identifies a function that is called without parentheses.

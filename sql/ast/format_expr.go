@@ -624,10 +624,15 @@ func (f *formatter) window(w *Window) {
 		sep = " "
 	}
 	if fr := w.Frame; fr != nil {
-		f.w(sep, [...]string{"RANGE", "ROWS", "GROUPS"}[fr.Mode], " BETWEEN ")
-		f.bound(fr.Start)
-		f.w(" AND ")
-		f.bound(fr.End)
+		f.w(sep, [...]string{"RANGE", "ROWS", "GROUPS"}[fr.Mode], " ")
+		if fr.Short {
+			f.bound(fr.Start)
+		} else {
+			f.w("BETWEEN ")
+			f.bound(fr.Start)
+			f.w(" AND ")
+			f.bound(fr.End)
+		}
 		f.w([...]string{"", " EXCLUDE CURRENT ROW", " EXCLUDE GROUP", " EXCLUDE TIES"}[fr.Exclude])
 	}
 	f.w(")")

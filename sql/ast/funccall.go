@@ -114,6 +114,8 @@ type Frame struct {
 	Start   FrameBound     `d:"2"`
 	End     FrameBound     `d:"3"`
 	Exclude FrameExclusion `d:"4"`
+	// Short says that the frame is written without BETWEEN. It ends with the current row.
+	Short bool `d:"5"`
 }
 
 // SortDirection is ASC, DESC or the default.

@@ -17,7 +17,9 @@ func (p *printer) call(e *ast.FuncCall) {
 	arg := func(i int) operand {
 		o := operand{e: e.Args[i], implicit: true}
 		if c != nil {
-			o.to = p.argTarget(c, i)
+			if o.to = p.argTarget(c, i); e.Variadic {
+				o.to = argType(c, i)
+			}
 		}
 		return o
 	}
@@ -44,9 +46,12 @@ func (p *printer) call(e *ast.FuncCall) {
 		if e.Distinct {
 			p.w("DISTINCT ")
 		}
+		packed := packedFrom(e, c)
 		p.list(len(e.Args), func(i int) {
 			if e.Variadic && i == len(e.Args)-1 {
 				p.w("VARIADIC ")
+			} else if i == packed {
+				p.w("VARIADIC ARRAY[")
 			}
 			switch a := e.Args[i].(type) {
 			case *ast.NamedArg:
@@ -59,6 +64,9 @@ func (p *printer) call(e *ast.FuncCall) {
 				p.expr(arg(i), inCall)
 			}
 		})
+		if packed < len(e.Args) {
+			p.w("]")
+		}
 		if len(e.OrderBy) > 0 {
 			p.w(" ORDER BY ")
 			p.sortKeys(e.OrderBy, nil)
@@ -313,10 +321,15 @@ func (p *printer) window(w *ast.Window) {
 	}
 	if f := w.Frame; f != nil {
 		p.w(space, [...]string{ast.FrameRange: "RANGE", ast.FrameRows: "ROWS", ast.FrameGroups: "GROUPS"}[f.Mode])
-		p.w(" BETWEEN ")
-		p.bound(f, f.Start)
-		p.w(" AND ")
-		p.bound(f, f.End)
+		if f.Short {
+			p.w(" ")
+			p.bound(f, f.Start)
+		} else {
+			p.w(" BETWEEN ")
+			p.bound(f, f.Start)
+			p.w(" AND ")
+			p.bound(f, f.End)
+		}
 		switch f.Exclude {
 		case ast.ExcludeCurrentRow:
 			p.w(" EXCLUDE CURRENT ROW")
@@ -345,4 +358,17 @@ func (p *printer) bound(f *ast.Frame, b ast.FrameBound) {
 		ast.UnboundedPreceding: "UNBOUNDED PRECEDING", ast.OffsetPreceding: "PRECEDING", ast.CurrentRow: "CURRENT ROW",
 		ast.OffsetFollowing: "FOLLOWING", ast.UnboundedFollowing: "UNBOUNDED FOLLOWING",
 	}[b.Kind], " "))
+}
+
+// packedFrom returns the position of the first argument that the call passes in the array of a variadic parameter. It returns the
+// number of arguments if there is none. c can be nil.
+func packedFrom(e *ast.FuncCall, c *expr.Call) int {
+	if c != nil && c.Variadic && !e.Variadic {
+		if last := len(c.Fn.Args) - 1; last >= 0 && last < len(c.Args) && c.Fn.Args[last].OID != types.OIDAny {
+			if _, ok := c.Args[last].(*expr.ArrayExpr); ok {
+				return last
+			}
+		}
+	}
+	return len(e.Args)
 }

@@ -80,6 +80,8 @@ type printer struct {
 	value bool
 	// scopes has the FROM items of each enclosing query, the outermost first.
 	scopes [][]scopeItem
+	// ctes has the names of the WITH queries that have been printed. Relations with these names need their schema.
+	ctes []string
 	// columns has the printed names of the columns of FROM items.
 	columns map[ast.TableExpr]*plan.ItemNames
 	err     error

@@ -148,12 +148,7 @@ func (p *printer) expr(o operand, outer *place) {
 	case *ast.Array:
 		p.array(e, p.arrayType(e, o.to))
 	case *ast.Row:
-		p.w("ROW(")
-		p.list(len(e.Elems), func(i int) {
-			p.expr(operand{e: e.Elems[i], implicit: true}, inCall)
-			p.wholeRow(e.Elems[i])
-		})
-		p.w(")")
+		p.rowConstructor(e)
 	case *ast.SessionValue:
 		p.w(strings.ToUpper(e.Kind.String()))
 		if e.Precision >= 0 && e.Kind <= ast.LocalTimestamp && e.Kind != ast.CurrentDate {
@@ -305,6 +300,23 @@ func (p *printer) column(e *ast.ColumnRef) {
 		}
 	}
 	p.row(e)
+}
+
+func (p *printer) rowConstructor(e *ast.Row) {
+	var fields []types.Field
+	if x, ok := p.notes.Exprs[e].(*expr.RowExpr); ok && x.Converted != nil && len(x.Fields) == len(e.Elems) {
+		fields = x.Converted.Fields
+	}
+	p.w("ROW(")
+	p.list(len(e.Elems), func(i int) {
+		o := operand{e: e.Elems[i], implicit: true}
+		if fields != nil {
+			o.to = fields[i].Type.WithTypmod(-1)
+		}
+		p.expr(o, inCall)
+		p.wholeRow(o.e)
+	})
+	p.w(")")
 }
 
 // row prints a reference to a whole row, or to a parameter by its name.

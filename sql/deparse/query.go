@@ -100,6 +100,9 @@ func (p *printer) with(w *ast.With) {
 		word = "WITH RECURSIVE "
 	}
 	for _, c := range w.CTEs {
+		p.ctes = append(p.ctes, c.Name)
+	}
+	for _, c := range w.CTEs {
 		p.w(word)
 		word = ", "
 		p.ident(c.Name)
@@ -613,7 +616,11 @@ func (p *printer) item(te ast.TableExpr) {
 			if t.Only {
 				p.w("ONLY ")
 			}
-			p.w(p.Names.RelationName(rel))
+			name := p.Names.RelationName(rel)
+			if name == ast.QuoteIdent(t.Name.Name) && slices.Contains(p.ctes, t.Name.Name) {
+				p.w(ast.QuoteIdent(t.Name.Schema), ".")
+			}
+			p.w(name)
 		}
 		if printed := p.printedName(t); t.Alias.Name != "" || printed != t.Name.Name || p.columns[t] != nil && p.columns[t].Listed {
 			p.w(" ")

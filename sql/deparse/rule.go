@@ -16,7 +16,7 @@ func (p *Printer) Rule(ctx context.Context, rel catalog.Relation, name string, r
 		pc.Catalog = pc.ViewCatalog(nil)
 	}
 	out := p.start(ctx, &pc)
-	out.qualify = true
+	out.qualify, out.scopes = true, [][]scopeItem{{{printed: "old"}, {printed: "new"}}}
 	event := ""
 	for _, e := range catalog.TriggerEvents {
 		if e.Type == r.Event {

@@ -203,6 +203,7 @@ func coerceRow(s *types.Settings, row *RowExpr, to *types.T, context types.CastC
 	if len(fields) < len(to.Fields) {
 		return nil, refused("Input has too few columns.")
 	}
+	row.Converted = to
 	return &RowExpr{Fields: fields, T: to}, nil
 }
 

@@ -199,6 +199,8 @@ type ArrayExpr struct {
 type RowExpr struct {
 	Fields []Expr
 	T      *types.T
+	// Converted is the composite type to which Coerce has converted the row, or nil. Stored expressions need it.
+	Converted *types.T
 }
 
 // Subscript is an array element or slice, or a jsonb member.

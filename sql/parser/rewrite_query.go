@@ -460,7 +460,7 @@ func (p *parser) rwFrame() {
 			}
 			n |= 2
 		}
-	} else if p.rwBound(&frame.Start) {
+	} else if frame.Short = true; p.rwBound(&frame.Start) {
 		n |= 1
 	}
 	p.emit(")", p.i)

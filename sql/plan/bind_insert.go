@@ -430,6 +430,7 @@ func (b *binder) onConflict(ins *Insert, w *writeTarget, s *ast.Insert) error {
 				c.Arbiters = append(c.Arbiters, x)
 				if b.pc.QualifyTypes {
 					oc.Index = ast.OID(x.OID)
+					b.use(x.ConstraintOID)
 				}
 				for _, k := range x.Columns {
 					if k.Expr == nil {

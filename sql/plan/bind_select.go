@@ -335,7 +335,7 @@ func (b *binder) limit(q *ast.Select, node Node, keys []SortKey) (Node, error) {
 // values binds a VALUES list.
 func (b *binder) values(v *ast.Values, opt queryOptions) (*boundQuery, error) {
 	out := &Values{}
-	v = b.expandStars(b.expandValues(v))
+	v = b.expandValues(v)
 	width := len(v.Rows[0])
 	for _, r := range v.Rows {
 		if len(r) != width {

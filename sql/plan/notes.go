@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"math"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/ast"
@@ -48,6 +49,7 @@ type NotedColumn struct {
 	From  ast.TableExpr
 	Place int
 	T     *types.T
+	id    ColID
 	// attribute identifies a column in the result of a function, or in the row old or new. It is nil for other columns.
 	attribute *ast.Attribute
 }
@@ -160,15 +162,18 @@ func (b *binder) noteCall(e *ast.FuncCall, c *expr.Call) {
 // named returns the names of a column in the current query. Item is also empty for a column of an outer query if an inner item
 // has the same name as the column's item.
 func (b *binder) named(id ColID) NotedColumn {
-	merged := NotedColumn{Name: b.md.Columns[id].Name, T: b.md.Columns[id].T}
+	merged := NotedColumn{Name: b.md.Columns[id].Name, T: b.md.Columns[id].T, id: id}
 	var inner []string
 	for l := b.level; l != nil; l = l.parent {
 		items := l.items
 		for _, it := range items {
+			if c := &b.md.Columns[id]; c.Ord < 0 && c.Rel != nil && c.Rel == it.rel { // a system column
+				return NotedColumn{Item: it.name, Name: c.Name, From: it.te, Place: math.MaxInt, T: c.T, id: id}
+			}
 			place := 0
 			for _, c := range it.cols {
 				if c.id == id {
-					noted := NotedColumn{Name: c.name, From: it.te, Place: place, T: merged.T}
+					noted := NotedColumn{Name: c.name, From: it.te, Place: place, T: merged.T, id: id}
 					if c.rowType != 0 {
 						noted.attribute = &ast.Attribute{Type: ast.OID(c.rowType), Num: c.num}
 					}

@@ -59,7 +59,7 @@ func (r resolver) meaning(e ast.Expr) ast.Expr {
 	return e
 }
 
-// writeOut replaces NATURAL, and the stars for fields of values. The stars of FROM items can stay, because they have labels.
+// writeOut replaces NATURAL, and the stars for fields of values. A select list keeps the stars of FROM items.
 func (r resolver) writeOut(node any) {
 	switch n := node.(type) {
 	case *ast.SelectCore:
@@ -101,13 +101,30 @@ func (r resolver) targets(list []*ast.Target) (out []*ast.Target) {
 
 func (r resolver) list(list []ast.Expr) (out []ast.Expr) {
 	for _, e := range list {
-		if fields := r.fieldsOf(e); fields != nil {
-			out = append(out, fields...)
-		} else {
-			out = append(out, e)
+		fields := r.fieldsOf(e)
+		if star, ok := e.(*ast.Star); ok && fields == nil {
+			fields = r.columnsOf(star)
 		}
+		if fields == nil {
+			fields = []ast.Expr{e}
+		}
+		out = append(out, fields...)
 	}
 	return out
+}
+
+// columnsOf returns the columns that t.* stands for. It returns nil if two of them have the same name.
+func (r resolver) columnsOf(star *ast.Star) (refs []ast.Expr) {
+	seen := map[string]bool{}
+	for _, c := range r.Columns[star] {
+		if seen[c.Name] {
+			return nil
+		}
+		ref := &ast.ColumnRef{Pos: star.Pos, Parts: append(slices.Clone(star.Parts), c.Name)}
+		r.Columns[ref], r.Exprs[ref] = []NotedColumn{c}, &expr.ColumnRef{Ordinal: int(c.id), T: c.T}
+		refs, seen[c.Name] = append(refs, ref), true
+	}
+	return refs
 }
 
 // fieldsOf returns the fields that (x).*, parameter.*, old.* or new.* stands for. It returns nil for other expressions.
@@ -156,6 +173,13 @@ func (r resolver) identify(node any) {
 	case *ast.FuncTable:
 		for i := range n.Funcs {
 			r.identifyResult(&n.Funcs[i])
+		}
+	case *ast.Row:
+		if x, ok := r.Exprs[n].(*expr.RowExpr); ok && x.Converted != nil && len(n.Elems) == len(x.Fields) && catalog.ID(x.Converted.OID) >= catalog.FirstUserID {
+			n.Source = &ast.Source{OID: ast.OID(x.Converted.OID)}
+			for _, f := range x.Converted.Fields {
+				n.Source.Columns = append(n.Source.Columns, ast.Label{Num: f.Num})
+			}
 		}
 	case *ast.FuncCall:
 		if n.OID == 0 && len(r.pc.Registry.Functions(n.Name.Name)) > 0 {

@@ -133,41 +133,37 @@ func (b *binder) expandVariables(list []ast.Expr) []ast.Expr {
 	return out
 }
 
-// expandValues calls expandVariables for each row of VALUES.
+// expandValues replaces the stars in the rows of VALUES by the fields of record variables, or by the columns of FROM items.
 func (b *binder) expandValues(v *ast.Values) *ast.Values {
-	if b.pc.Routine == nil {
+	isStar := func(e ast.Expr) bool { _, ok := e.(*ast.Star); return ok }
+	if !slices.ContainsFunc(v.Rows, func(row []ast.Expr) bool { return slices.ContainsFunc(row, isStar) }) {
 		return v
 	}
 	out := &ast.Values{Pos: v.Pos}
 	for _, r := range v.Rows {
-		out.Rows = append(out.Rows, b.expandVariables(r))
+		var row []ast.Expr
+		for _, e := range b.expandVariables(r) {
+			row = append(row, b.columnRefs(e)...)
+		}
+		out.Rows = append(out.Rows, row)
 	}
 	return out
 }
 
-// expandStars replaces item.* in the rows of VALUES by the columns of the item. A tree that will be stored is changed in place.
-func (b *binder) expandStars(v *ast.Values) *ast.Values {
-	for i, r := range v.Rows {
-		for k := len(r) - 1; k >= 0; k-- {
-			star, ok := r[k].(*ast.Star)
-			if !ok || len(star.Parts) == 0 {
-				continue
-			}
-			row, err := b.wholeStar(star)
-			if err != nil || len(row.Type().Fields) == 0 {
-				continue // binding the row returns the error
-			}
-			var refs []ast.Expr
-			for _, f := range row.Type().Fields {
-				refs = append(refs, &ast.ColumnRef{Pos: star.Pos, Parts: append(slices.Clip(star.Parts), f.Name)})
-			}
-			if !b.pc.QualifyTypes {
-				v = &ast.Values{Pos: v.Pos, Rows: slices.Clone(v.Rows)}
-			}
-			v.Rows[i] = slices.Concat(v.Rows[i][:k], refs, v.Rows[i][k+1:])
-		}
+// columnRefs returns the columns that e stands for if it has the form t.*, and otherwise e.
+func (b *binder) columnRefs(e ast.Expr) (refs []ast.Expr) {
+	star, ok := e.(*ast.Star)
+	if !ok || len(star.Parts) == 0 {
+		return []ast.Expr{e}
 	}
-	return v
+	cols, err := b.expandStar(star)
+	if err != nil {
+		return []ast.Expr{e} // binding it returns the error
+	}
+	for _, c := range cols {
+		refs = append(refs, &ast.ColumnRef{Pos: star.Pos, Parts: append(slices.Clone(star.Parts), c.name)})
+	}
+	return refs
 }
 
 // functions returns the overloads that a call may refer to, both built-in and user-defined. callArgs passes the same functions to
@@ -405,7 +401,13 @@ func (b *binder) useType(t *types.T) {
 		t = t.Elem
 	}
 	b.collated = b.collated || t.IsDomain() && t.CollationOf() > types.CollationDefault
-	b.use(catalog.ID(t.OID))
+	id := catalog.ID(t.OID)
+	if id >= catalog.FirstUserID {
+		if owner := b.cat.Owner(id); owner != nil { // the relation of a row type, or the range type of a multirange
+			id = owner.Head().ID
+		}
+	}
+	b.use(id)
 }
 
 // inlineArgMax is the maximum size of an argument that an inlined body may evaluate more than once.

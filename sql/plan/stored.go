@@ -327,6 +327,8 @@ func (pc *Context) nameNode(ctx context.Context, node any) (err error) {
 		}
 	case *ast.TableRef:
 		return pc.nameRelation(n)
+	case *ast.Row:
+		return pc.fitRow(n)
 	case *ast.Field:
 		return pc.nameAttribute(&n.Name, n.Attribute)
 	case *ast.ColumnRef:
@@ -367,6 +369,26 @@ func (pc *Context) nameRelation(te *ast.TableRef) error {
 		}
 		te.Name = ast.ObjectName{Schema: pc.Catalog.SchemaName(rel.Head().Schema), Name: rel.Head().Name}
 	}
+	return nil
+}
+
+// fitRow gives a row of a composite type an element for each field that the type has now. New fields are NULL.
+func (pc *Context) fitRow(row *ast.Row) error {
+	if row.Source == nil {
+		return nil
+	}
+	t := pc.Catalog.TypeByOID(types.OID(row.Source.OID))
+	if t == nil {
+		return errNoObject(row.Source.OID)
+	}
+	elems := make([]ast.Expr, len(t.Fields))
+	for i, f := range t.Fields {
+		elems[i] = &ast.Null{}
+		if at := slices.IndexFunc(row.Source.Columns, func(c ast.Label) bool { return c.Num == f.Num }); at >= 0 && at < len(row.Elems) {
+			elems[i] = row.Elems[at]
+		}
+	}
+	row.Elems, row.Explicit = elems, true
 	return nil
 }
 

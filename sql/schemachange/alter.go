@@ -36,7 +36,7 @@ type alteration struct {
 	references []*ast.TableConstraint
 	// parts are a partition's copies of its parent's foreign keys. They are added after references.
 	parts   []catalog.ForeignKey
-	dropped []catalog.Descriptor
+	dropped []droppedSequence
 }
 
 func (x *statement) alterTable(stmt *ast.AlterTable) error {
@@ -466,7 +466,7 @@ func (a *alteration) action(act *ast.AlterAction) error {
 			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is not an identity column", c.Name, t.Name)
 		}
 		if seq := x.coll.ByID(c.Sequence); seq != nil {
-			a.dropped = append(a.dropped, seq)
+			a.dropped = append(a.dropped, droppedSequence{seq: seq, what: x.describe(seq)})
 		}
 		c.Identity, c.Sequence, c.Default, c.DefaultOID = 0, 0, nil, 0
 	case ast.AlterColumnDropExpr:
@@ -737,14 +737,8 @@ func (a *alteration) finish() error {
 		return err
 	}
 	for _, d := range a.dropped {
-		m, err := x.coll.Mutable(x.ctx, d.Head().ID)
-		if err != nil {
+		if err := x.dropOwnedSequence(d); err != nil {
 			return err
-		}
-		if m != nil {
-			if err := x.coll.Remove(x.ctx, m); err != nil {
-				return err
-			}
 		}
 	}
 	return nil

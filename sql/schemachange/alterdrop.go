@@ -61,6 +61,11 @@ func (a *alteration) dropColumn(act *ast.AlterAction) error {
 			users = append(users, part{obj: t, kind: triggerPart, id: g.OID, name: g.Name, on: what})
 		}
 	}
+	for _, p := range x.attributeUsers(t, t.TypeOID, c) {
+		if p.obj.Head().ID != t.ID && p.kind != triggerPart { // the triggers of partitions follow those of their parent
+			users = append(users, p)
+		}
+	}
 	slices.SortStableFunc(users, newestFirst)
 	others := x.newDropper()
 	for _, p := range users {
@@ -107,7 +112,7 @@ func (a *alteration) dropColumn(act *ast.AlterAction) error {
 			if err := x.dropReferences(t, ix.OID, what, what, act.Cascade); err != nil {
 				return err
 			}
-			if err := x.dropGroupings(&ix, what, act.Cascade); err != nil {
+			if err := x.dropKeyUsers(t, &ix, what, act.Cascade); err != nil {
 				return err
 			}
 			t.Indexes = slices.DeleteFunc(t.Indexes, func(i catalog.Index) bool { return i.OID == ix.OID })
@@ -128,7 +133,7 @@ func (a *alteration) dropColumn(act *ast.AlterAction) error {
 	}
 	for d := range x.coll.All {
 		if seq, ok := d.(*catalog.Sequence); ok && seq.OwnedBy == (catalog.ColumnRef{Table: t.ID, Column: num}) {
-			a.dropped = append(a.dropped, seq)
+			a.dropped = append(a.dropped, droppedSequence{seq, what, act.Cascade})
 		}
 	}
 	t.DropStatisticsOf(num)
@@ -141,6 +146,20 @@ func (a *alteration) dropColumn(act *ast.AlterAction) error {
 	return nil
 }
 
+// droppedSequence is a sequence that is dropped with its column or identity. what names the dropped object for messages.
+type droppedSequence struct {
+	seq     catalog.Descriptor
+	what    string
+	cascade bool
+}
+
+// dropOwnedSequence drops a sequence and, with CASCADE, the objects that depend on it.
+func (x *statement) dropOwnedSequence(s droppedSequence) error {
+	d := x.newDropper()
+	d.visit(part{obj: s.seq, id: s.seq.Head().ID, silent: true})
+	return d.run(s.cascade, s.what)
+}
+
 // droppedName returns the name of a dropped column.
 func droppedName(num catalog.AttNum) string {
 	return "........pg.dropped." + itoa(int(num)) + "........"
@@ -151,7 +170,7 @@ func (a *alteration) dropPrimaryKey(what, on string, cascade bool) error {
 	if err := a.x.dropReferences(a.t, a.t.Primary.OID, what, on, cascade); err != nil {
 		return err
 	}
-	if err := a.x.dropGroupings(&a.t.Primary, what, cascade); err != nil {
+	if err := a.x.dropKeyUsers(a.t, &a.t.Primary, what, cascade); err != nil {
 		return err
 	}
 	oid, err := a.x.newID()
@@ -163,15 +182,19 @@ func (a *alteration) dropPrimaryKey(what, on string, cascade bool) error {
 	return nil
 }
 
-// dropGroupings drops the views and functions that group by a primary key and use other columns of its table.
-func (x *statement) dropGroupings(key *catalog.Index, what string, cascade bool) error {
-	if key.Constraint != 'p' {
-		return nil
-	}
+// dropKeyUsers drops the objects that depend on a key of t. They group by the primary key and use other columns, or they name the
+// key in ON CONFLICT.
+func (x *statement) dropKeyUsers(t *catalog.Table, key *catalog.Index, what string, cascade bool) error {
 	var users []part
+	add := func(p part) {
+		p.on = what
+		users = append(users, p)
+	}
 	for d := range x.coll.All {
 		if dependsOn(d, key.ConstraintOID) {
-			users = append(users, part{obj: d, id: d.Head().ID, on: what})
+			add(part{obj: d, id: d.Head().ID})
+		} else if rel, ok := d.(catalog.Relation); ok && catalog.Written(d) != nil && d.Head().ID != t.ID {
+			writtenParts(rel, key.ConstraintOID, add)
 		}
 	}
 	slices.SortStableFunc(users, newestFirst)
@@ -179,12 +202,7 @@ func (x *statement) dropGroupings(key *catalog.Index, what string, cascade bool)
 	for _, p := range users {
 		drop.visit(p)
 	}
-	details, because := drop.reasons()
-	if len(details) > 0 && !cascade {
-		return dependents(what, details)
-	}
-	x.noteCascade(because)
-	return drop.removeAll()
+	return drop.run(cascade, what)
 }
 
 func (a *alteration) dropForeignKey(fk *catalog.ForeignKey) error {
@@ -215,7 +233,7 @@ func (a *alteration) dropConstraint(act *ast.AlterAction) error {
 			if err := a.x.dropReferences(t, ix.OID, what, a.x.describeIndex(t, &ix), act.Cascade); err != nil {
 				return err
 			}
-			if err := a.x.dropGroupings(&ix, what, act.Cascade); err != nil {
+			if err := a.x.dropKeyUsers(t, &ix, what, act.Cascade); err != nil {
 				return err
 			}
 			t.Indexes = slices.DeleteFunc(t.Indexes, func(i catalog.Index) bool { return i.OID == ix.OID })

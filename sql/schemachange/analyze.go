@@ -54,10 +54,18 @@ func (x *statement) namedIn(deps []catalog.Dependency, stored string) []catalog.
 			_, ok = d.(*catalog.TextSearchConfig)
 		case types.OIDRegdictionary:
 			_, ok = d.(*catalog.TextSearchDict)
+		case types.OIDRegproc, types.OIDRegprocedure:
+			_, ok = d.(*catalog.Function)
+		case types.OIDRegoper, types.OIDRegoperator:
+			_, ok = d.(*catalog.Operator)
+		case types.OIDRegtype:
+			if ok = x.coll.TypeByOID(types.OID(k.Object)) != nil; d == nil {
+				d = x.coll.Owner(catalog.ID(k.Object))
+			}
 		default:
 			return
 		}
-		if ok {
+		if ok && d != nil {
 			deps = dependOn(deps, d.Head().ID)
 		}
 	})

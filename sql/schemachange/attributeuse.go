@@ -32,10 +32,21 @@ func eachStored(d catalog.Descriptor, fn func(stored string, p part)) {
 	case *catalog.Type:
 		if d.Domain != nil {
 			checks(d.Domain.Checks)
+			one(d.Domain.Default, part{id: d.ID})
+		}
+	case *catalog.Function:
+		for _, p := range d.Params {
+			one(p.Default, part{id: d.ID})
 		}
 	case *catalog.Table:
 		checks(d.Checks)
+		if d.Partitioning != nil {
+			for _, k := range d.Partitioning.Keys {
+				one(k.Expr, part{id: d.ID})
+			}
+		}
 		for _, c := range d.Columns {
+			one(c.Default, part{kind: defaultPart, id: c.DefaultOID, column: c.Num, name: c.Name})
 			one(c.Generated, part{kind: columnPart, id: d.ID, column: c.Num, name: c.Name, order: c.DefaultOID})
 		}
 		for _, ix := range d.Indexes {
@@ -56,13 +67,17 @@ func eachStored(d catalog.Descriptor, fn func(stored string, p part)) {
 	}
 }
 
-// attributeUsers returns the objects that depend on an attribute.
-func (x *statement) attributeUsers(t *catalog.Type, c *catalog.Column) (out []part) {
-	attribute := ast.Attribute{Type: ast.OID(t.ID), Num: int16(c.Num)}
+// attributeUsers returns the objects that depend on an attribute of a composite type, or of the row type of a table. of is this
+// type or table, and id is the OID of the type.
+func (x *statement) attributeUsers(of catalog.Descriptor, id catalog.ID, c *catalog.Column) (out []part) {
+	attribute := ast.Attribute{Type: ast.OID(id), Num: int16(c.Num)}
 	for d := range x.coll.All {
+		if d.Head().Database != of.Head().Database {
+			continue
+		}
 		eachStored(d, func(stored string, p part) {
 			if slices.Contains(ast.Attributes(stored), attribute) {
-				p.on = x.describeColumn(t, c.Name)
+				p.on = x.describeColumn(of, c.Name)
 				out = append(out, p)
 			}
 		})
@@ -74,7 +89,7 @@ func (x *statement) attributeUsers(t *catalog.Type, c *catalog.Column) (out []pa
 // dropAttributeUsers drops the objects that depend on an attribute. Without cascade, it returns an error if there are any.
 func (x *statement) dropAttributeUsers(t *catalog.Type, c *catalog.Column, cascade bool) error {
 	d := x.newDropper()
-	for _, p := range x.attributeUsers(t, c) {
+	for _, p := range x.attributeUsers(t, t.ID, c) {
 		d.visit(p)
 	}
 	return d.run(cascade, x.describeColumn(t, c.Name))

@@ -184,7 +184,7 @@ func (x *statement) attributeTypeChange(t *catalog.Type, act *ast.AlterAction) e
 	if where := x.storedRow(types.OID(t.ID)); where != "" {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type %q because column \"%s\" uses it", t.Name, where)
 	}
-	users := x.attributeUsers(t, c)
+	users := x.attributeUsers(t, t.ID, c)
 	for _, u := range users {
 		if u.kind == wholeObject {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a view or rule").

@@ -64,8 +64,10 @@ func (e *Executor) Execute(ctx context.Context, s Session, stmt ast.Statement) e
 		}
 		frozen = x.coll.Frozen()
 	}
+	var broken []catalog.Descriptor
 	if changesNames(stmt) {
-		if err := x.upgradeAll(); err != nil {
+		var err error
+		if broken, err = x.upgradeAll(); err != nil {
 			return err
 		}
 	}
@@ -74,6 +76,9 @@ func (e *Executor) Execute(ctx context.Context, s Session, stmt ast.Statement) e
 		return err
 	}
 	if err := x.checkChanges(before); err != nil {
+		return err
+	}
+	if err := x.keepsNames(broken, before); err != nil {
 		return err
 	}
 	if err := x.retype(); err != nil || !x.watched {

@@ -91,16 +91,39 @@ func (x *statement) outdated() (ids []catalog.ID) {
 	return ids
 }
 
-// upgradeAll converts the outdated objects of the current database in the statement's transaction. It skips objects that cannot be
-// bound. They have no meaning to keep, and must not prevent changes of other objects.
-func (x *statement) upgradeAll() error {
+// upgradeAll converts the outdated objects of the current database in the statement's transaction. It returns those that cannot be
+// bound. They must not prevent changes of unrelated objects.
+func (x *statement) upgradeAll() (broken []catalog.Descriptor, err error) {
 	for _, id := range x.outdated() {
-		if x.convert(x.coll.ByID(id).Clone()) != nil && x.ctx.Err() == nil {
+		if d := x.coll.ByID(id); x.convert(d.Clone()) != nil && x.ctx.Err() == nil {
+			broken = append(broken, d)
 			continue
 		}
 		x.upgraded = true
 		if err := x.upgrade(id); err != nil {
-			return err
+			return nil, err
+		}
+	}
+	return broken, nil
+}
+
+// keepsNames returns an error if the statement has changed an object to which one of the broken ones still refers by name. before
+// has the changes that the transaction made before the statement.
+func (x *statement) keepsNames(broken []catalog.Descriptor, before map[catalog.ID]catalog.Descriptor) error {
+	for _, d := range broken {
+		after := changes(x.coll)
+		for _, k := range keptBy(d) {
+			for _, dep := range *k.deps {
+				used := x.coll.ByID(dep.ID)
+				if _, ok := used.(catalog.Relation); !ok {
+					continue
+				}
+				if schema := used.Head().Schema; after[dep.ID] != before[dep.ID] || after[schema] != before[schema] {
+					return sqlstate.Unsupported("this change of %s while %s depends on it", x.describe(used), x.describe(d)).
+						WithDetail("An earlier release has stored the definition of %s, and it is no longer valid.", x.describe(d)).
+						WithHint("Drop the invalid definition and create it again.")
+				}
+			}
 		}
 	}
 	return nil

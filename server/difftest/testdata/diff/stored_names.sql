@@ -218,3 +218,57 @@ alter table copies drop column code;
 alter table archive drop column amount;
 drop owned by label_reader;
 drop role label_reader;
+
+-- A row of a composite type follows the attributes of the type.
+create type point3 as (x int, y int);
+create table figure (id int, origin point3 default row(1, null), check (row(figure.*)::text <> '(1,)'));
+create view origin_y as select (row(1, 2)::point3).y, row(figure.*)::figure as whole, z.* from figure, lateral (values (figure.*)) z;
+alter type point3 add attribute z text;
+alter table figure add column label text;
+insert into figure (id) values (2);
+insert into figure values (1, null, 'refused');
+alter type point3 drop attribute x;
+alter type point3 add attribute x text;
+select * from origin_y;
+create view row_text as select row(figure.*)::text, figure.tableoid::regclass, sum(id) over (rows 1 preceding) from figure;
+alter table figure add column later int;
+select pg_get_viewdef('row_text'), pg_get_constraintdef(oid) from pg_constraint where conrelid = 'figure'::regclass;
+
+-- Ranges of an enum follow its labels.
+create type grade as enum ('a', 'b', 'c');
+create type grades as range (subtype = grade);
+create table report (r grades, m grades_multirange, list grades[]);
+insert into report values ('[a,b]', '{[a,a],(b,)}', '{"[a,c)",empty,null}'), ('empty', '{}', '{}');
+create view best as select '(,a]'::grades;
+alter type grade rename value 'a' to 'top';
+select *, (select grades from best) from report order by 1;
+
+-- Other things that a stored expression depends on.
+create table shape (sides int, corners int, id serial, constraint one_shape unique (sides));
+create table drawing (s shape check ((s).corners > 0), n int default nextval('shape_id_seq'));
+alter table shape drop column corners;
+alter table shape drop column corners cascade;
+alter table shape drop column id;
+alter table shape drop column id cascade;
+insert into drawing default values returning *;
+create function add_shape() returns void language sql begin atomic insert into shape values (3) on conflict on constraint one_shape do nothing; end;
+alter table shape drop constraint one_shape;
+create view function_name as select 'add_shape'::regproc;
+drop function add_shape;
+create table blank (a int);
+create view blank_row as select null::blank;
+-- @differs the message names the table instead of its row type
+drop table blank;
+select * from blank_row;
+create table numbered (n int default (null::point3).y);
+alter type point3 drop attribute y;
+
+-- The text must mean the same when it is read again.
+create function total(variadic int[]) returns int language sql as 'select 1';
+create table first_name (a int);
+create view texts as with named as (select 9 as a) select total(1, 2), total(variadic array[a]) as t, jsonb_extract_path('{}', 'a', 'b') from first_name;
+create rule clears as on delete to blank do also delete from first_name where a = old.a;
+alter table first_name rename to named;
+select pg_get_viewdef('texts');
+alter table named rename to old;
+select pg_get_ruledef(oid) from pg_rewrite where rulename = 'clears';
