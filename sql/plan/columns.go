@@ -397,6 +397,15 @@ func writeConstKey(b *strings.Builder, t *types.T, d types.Datum) {
 	fmt.Fprintf(b, "#%d.%d:%d:%s", t.OID, t.Typmod, len(text), text)
 }
 
+// writeFunctionKey writes the function of a call.
+func writeFunctionKey(b *strings.Builder, c *expr.Call) {
+	if c.Fn.Routine != nil { // each call of a user-defined function has its own expr.Function
+		fmt.Fprintf(b, "%s%d.%d", c.Fn.Name, c.Fn.OID, c.Collation)
+	} else {
+		fmt.Fprintf(b, "%s%p", c.Fn.Name, c.Fn)
+	}
+}
+
 func writeKey(b *strings.Builder, e expr.Expr) {
 	switch e := e.(type) {
 	case *expr.Const:
@@ -412,11 +421,7 @@ func writeKey(b *strings.Builder, e expr.Expr) {
 		fmt.Fprintf(b, "$%d", e.N)
 		return
 	case *expr.Call:
-		if e.Fn.Routine != nil { // each call of a user-defined function has its own expr.Function
-			fmt.Fprintf(b, "%s%d.%d", e.Fn.Name, e.Fn.OID, e.Collation)
-		} else {
-			fmt.Fprintf(b, "%s%p", e.Fn.Name, e.Fn)
-		}
+		writeFunctionKey(b, e)
 	case *expr.Cast:
 		fmt.Fprintf(b, "::%d.%d", e.T.OID, e.T.Typmod)
 		if e.Collation != 0 {
@@ -429,9 +434,11 @@ func writeKey(b *strings.Builder, e expr.Expr) {
 	case *expr.IsTruth:
 		fmt.Fprintf(b, "T%d%v", e.Want, e.Not)
 	case *expr.IsDistinct:
-		fmt.Fprintf(b, "D%d%v", e.Eq.Op.OID, e.Not)
+		fmt.Fprintf(b, "D%v", e.Not)
+		writeFunctionKey(b, e.Eq)
 	case *expr.NullIf:
-		fmt.Fprintf(b, "U%d", e.Eq.Op.OID)
+		b.WriteString("U")
+		writeFunctionKey(b, e.Eq)
 	case *expr.InList:
 		fmt.Fprintf(b, "I%v%v", e.Not, e.HasNull)
 		for _, d := range e.List {
