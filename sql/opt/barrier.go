@@ -46,7 +46,7 @@ func leakproof(e expr.Expr) bool {
 			return false
 		}
 	case *expr.IsDistinct:
-		if e.Eq.Op.Compare == expr.CmpNone || !plain(e.Eq.Args[0].Type()) || !plain(e.Eq.Args[1].Type()) {
+		if e.Eq.Op == nil || e.Eq.Op.Compare == expr.CmpNone || !plain(e.Eq.Args[0].Type()) || !plain(e.Eq.Args[1].Type()) {
 			return false
 		}
 	case *expr.InList:
