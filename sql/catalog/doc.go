@@ -11,7 +11,7 @@
 //	Source       the node's current Snapshot and its generation; package lease
 //	             implements it for a cluster
 //	Collection   the catalog as one transaction sees it: a Snapshot plus the
-//	             transaction's own uncommitted changes (collection.go)
+//	             transaction's own uncommitted changes (collection.go, names.go)
 //
 // Every node has the whole catalog in memory. Ten thousand tables need about 20 MB. In return, name resolution, dependency
 // searches and pg_catalog never read the key space. Snapshots share their structure (copy-on-write B-trees), so the cost of a
