@@ -271,17 +271,33 @@ func (c *cursor) enter(s *Session) (leave func()) {
 	}
 }
 
-// settle reads the remaining rows, so that later statements of the transaction cannot change them. It runs the query as the role
-// that opened the cursor, because the role that will fetch the rows is unknown.
+// settle reads the remaining rows, so that later statements of the transaction cannot change them. A query that locks rows still
+// locks each when it is fetched.
 func (c *cursor) settle(s *Session) error {
 	if c.active || c.kept || c.rows.Settled() {
 		return nil
 	}
+	return c.readAhead(s, c.rows.Hold)
+}
+
+// keep reads and locks the remaining rows, so that the cursor can outlive its transaction.
+func (c *cursor) keep(s *Session) error {
+	if !c.active {
+		if err := c.readAhead(s, c.rows.Settle); err != nil {
+			return err
+		}
+	}
+	c.held, c.kept = true, true
+	return nil
+}
+
+// readAhead calls read as the role that opened the cursor, because the role that will fetch the rows is unknown.
+func (c *cursor) readAhead(s *Session, read func() error) error {
 	f := s.frame
 	f.user, f.userID, f.limits = c.opener.user, c.opener.userID, c.opener.limits|fixedRole
 	return s.within(f, nil, func() error {
 		defer c.enter(s)()
-		return c.rows.Hold()
+		return read()
 	})
 }
 

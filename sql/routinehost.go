@@ -192,10 +192,9 @@ func (h *routineHost) End(commit, chain bool) error {
 	s := (*Session)(h)
 	for _, p := range s.portals {
 		if p.cursor != nil && p.cursor.looped && !p.cursor.kept {
-			if err := p.cursor.settle(s); err != nil {
+			if err := p.cursor.keep(s); err != nil {
 				return err
 			}
-			p.cursor.held, p.cursor.kept = true, true
 		}
 	}
 	s.endedInside = true

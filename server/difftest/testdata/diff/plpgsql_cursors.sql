@@ -243,3 +243,11 @@ do $$ declare x int; begin foreach x slice 1 in array array[[1, 2]] loop null; e
 do $$ declare a text collate "C" := 'b'; b text collate pg_catalog."C" := 'a'; begin raise notice '%', a > b; end $$;
 -- @differs types of variables are resolved when their block is entered
 do $$ declare a int collate "C"; begin null; end $$;
+
+-- A loop that locks rows continues after the end of its transaction.
+create table locked_loop (id int primary key, n int);
+insert into locked_loop select i, 0 from generate_series(1, 300) i;
+-- @each ending = commit | rollback
+do $$ declare c cursor for select id from locked_loop order by id for update; begin for r in c loop update locked_loop set n = n + 1 where id = r.id; {ending}; end loop; end $$;
+do $$ declare r record; begin for r in select id from locked_loop order by id for share loop update locked_loop set n = n + 1 where id = r.id; {ending}; end loop; end $$;
+select sum(n) from locked_loop;
