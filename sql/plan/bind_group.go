@@ -352,13 +352,8 @@ func (g *grouping) apply(node Node, targets []target, order, on []sortItem, havi
 		return nil, err
 	}
 	for _, a := range lv.aggs {
-		for _, x := range a.Call.Call.Args[:a.Call.Direct] {
-			if _, err := g.rewrite(x); err != nil {
-				if e, ok := errors.AsType[*sqlstate.Error](err); ok {
-					err = e.WithDetail("Direct arguments of an ordered-set aggregate must use only grouped columns.")
-				}
-				return nil, err
-			}
+		if err := g.checkDirectArgs(a.Call); err != nil {
+			return nil, err
 		}
 	}
 	// Binding ORDER BY may have added aggregates to the list.
@@ -525,4 +520,23 @@ func (g *grouping) groupingValue(u groupingUse) (expr.Expr, error) {
 		out = op("|", op("<<", out, int4(1)), bit)
 	}
 	return out, nil
+}
+
+// checkDirectArgs checks that the direct arguments of an ordered-set aggregate have one value in each group.
+func (g *grouping) checkDirectArgs(c *AggCall) error {
+	for _, arg := range c.Call.Args[:c.Direct] {
+		x, err := g.rewrite(arg)
+		if e, ok := errors.AsType[*sqlstate.Error](err); ok {
+			return e.WithDetail("Direct arguments of an ordered-set aggregate must use only grouped columns.")
+		} else if err != nil {
+			return err
+		}
+		used := UsedBy(x)
+		for i, key := range g.keys {
+			if used.Has(key.ID) && slices.ContainsFunc(g.sets, func(set []int) bool { return !slices.Contains(set, i) }) {
+				return sqlstate.Unsupported("a direct argument of an ordered-set aggregate that a grouping set omits")
+			}
+		}
+	}
+	return nil
 }

@@ -160,3 +160,7 @@ select x, count(*) from lockrow group by x order by x::text;
 select count(distinct x) from lockrow;
 select count(*) from (select distinct x from lockrow) q;
 select x from lockrow union select x from lockrow order by 1;
+
+select a, rank(a) within group (order by b) from (values (1, 1, 1), (3, 2, 2)) v(a, b, c) group by a, rollup (c) order by 1, 2;
+-- @differs the argument would have to be NULL in the total
+select a, rank(a) within group (order by b) from (values (1, 1), (3, 2)) v(a, b) group by rollup (a) order by 1;
