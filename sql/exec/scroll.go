@@ -12,11 +12,16 @@ import (
 // kept is the part of the last batch that the caller has not used yet, or nil. Next returns it again. If Settle fails, later
 // calls of Next return the same error.
 func (c *Cursor) Settle(kept *types.Batch) error {
+	if l := c.lockRows(); l != nil && c.err == nil && (!c.done || kept != nil) {
+		return c.hold(l, kept)
+	}
+	return c.Detach(kept)
+}
+
+// Detach is like Settle, but it also locks the remaining rows at once. The Cursor can then outlive its transaction.
+func (c *Cursor) Detach(kept *types.Batch) error {
 	if c.settled || c.err != nil || c.done && kept == nil {
 		return c.err
-	}
-	if l := c.lockRows(); l != nil {
-		return c.hold(l, kept)
 	}
 	rest := newPagedStore(&c.run, c.types())
 	var err error
@@ -36,9 +41,12 @@ func (c *Cursor) Settle(kept *types.Batch) error {
 		return err
 	}
 	c.release()
-	c.root, c.rows, c.settled, c.done = nil, &storeReader{s: rest}, true, false
+	c.root, c.rows, c.settled, c.held, c.done = nil, &storeReader{s: rest}, true, false, false
 	return nil
 }
+
+// Locking reports whether Next may still lock rows after Settle.
+func (c *Cursor) Locking() bool { return c.held && !c.done }
 
 // lockRows returns the operator that locks the rows of the result as they are fetched, or nil if there is none.
 func (c *Cursor) lockRows() *lockRowsOp {

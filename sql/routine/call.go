@@ -16,8 +16,13 @@ func (x *interpreter) endTransaction(st *plpgsql.EndTransaction) error {
 	if err := x.host.MayEnd(st.Commit); err != nil {
 		return err
 	}
-	if x.writingLoops > 0 {
-		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot perform transaction commands inside a cursor loop that is not read-only")
+	for _, rows := range x.loops {
+		if rows.writes {
+			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot perform transaction commands inside a cursor loop that is not read-only")
+		}
+		if err := rows.detach(); err != nil {
+			return err
+		}
 	}
 	x.simple = nil
 	return x.host.End(st.Commit, st.Chain)

@@ -378,6 +378,20 @@ func (r *source) settle() error {
 	return r.cursor.Settle(nil)
 }
 
+// detach locks the rows that a loop has not reached yet, so that it can continue after the end of the transaction.
+func (r *source) detach() error {
+	if r.cursor == nil || !r.cursor.Locking() {
+		return nil
+	}
+	var kept *types.Batch
+	if r.batch != nil && r.at < r.batch.Len() {
+		kept = r.batch.From(r.at)
+	}
+	r.batch = nil
+	defer r.host.KeepSnapshot(r.reads)()
+	return r.cursor.Detach(kept)
+}
+
 func (r *source) close() {
 	if r.cursor != nil {
 		r.cursor.Close()

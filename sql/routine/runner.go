@@ -16,8 +16,8 @@ type Runner struct {
 	bodies   map[bodyKey]*sqlBody
 	programs map[bodyKey]*program
 	triggers map[triggerKey]*triggerProgram
-	// writingLoops counts the running loops over rows of a statement that writes.
-	writingLoops int
+	// loops has the rows of the running loops over the result of a statement.
+	loops []*source
 	// unnamedCursors counts the cursors that were opened without a name.
 	unnamedCursors int
 }

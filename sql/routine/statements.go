@@ -230,10 +230,8 @@ func (x *interpreter) forRows(st *plpgsql.ForRows) (flow, error) {
 		return flow{}, err
 	}
 	defer rows.close()
-	if rows.writes {
-		x.writingLoops++
-		defer func() { x.writingLoops-- }()
-	}
+	x.loops = append(x.loops, rows)
+	defer func() { x.loops = slices.Delete(x.loops, len(x.loops)-1, len(x.loops)) }()
 	if rows.cursor != nil {
 		defer rows.cursor.Activate()()
 	}
