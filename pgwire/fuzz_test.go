@@ -380,7 +380,7 @@ create sequence
 create sequence s increment 0
 create sequence s minvalue 5 maxvalue 1
 create type x as enum ('a', 'a')
-create type x
+create type x as
 create schema
 create schema pg_x
 create database

@@ -95,6 +95,7 @@ var endPoints = map[string]audience{
 	"call txn.conflicts":        administrators,
 	"call txn.describe":         administrators,
 	"call txn.locks":            administrators,
+	"call txn.numbered":         administrators,
 	"call txn.outcome":          administrators,
 }
 
