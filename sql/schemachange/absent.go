@@ -9,9 +9,9 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// onlyBuiltin are the kinds of objects that users cannot create, and operator classes and families. The value is the system catalog
-// with the built-in objects of the kind, or empty if there are none.
-// DROP has nothing to do, but scripts use it with IF EXISTS.
+// onlyBuiltin are the kinds of objects that users cannot create. DROP has nothing to do, but scripts use it with IF EXISTS. The
+// value is the system catalog with the built-in objects of the kind, or empty if there are none. Operator classes and families are
+// listed for the names that match no user-defined one.
 var onlyBuiltin = map[ast.ObjectKind]string{
 	ast.ObjectAccessMethod: "pg_am", ast.ObjectLanguage: "pg_language", ast.ObjectConversion: "pg_conversion",
 	ast.ObjectOperatorClass: "pg_opclass", ast.ObjectOperatorFamily: "pg_opfamily",

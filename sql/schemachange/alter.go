@@ -73,7 +73,7 @@ func (x *statement) alterTable(stmt *ast.AlterTable) error {
 	case ast.DetachPartition:
 		return x.detachPartition(rel.Head().ID, act)
 	}
-	if t := rel.(*catalog.Table); x.alone() && len(stmt.Actions) == 1 && runsOnline(t, stmt.Actions[0]) {
+	if t := rel.(*catalog.Table); x.mayCommitInSteps() && len(stmt.Actions) == 1 && runsOnline(t, stmt.Actions[0]) {
 		id := t.ID
 		done, err := x.quickly(t, func(y *statement) error { return y.alterLocked(stmt, id) })
 		if done || err != nil {

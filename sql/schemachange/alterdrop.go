@@ -73,7 +73,7 @@ func (a *alteration) dropColumn(act *ast.AlterAction) error {
 	}
 	details, because := others.reasons()
 	if len(details) > 0 && !act.Cascade {
-		return dependents(what, details)
+		return errDependents(what, details)
 	}
 	x.noteCascade(because)
 	// The alteration removes this table's own columns, policies and triggers itself.

@@ -146,9 +146,9 @@ func (x *statement) baseTypeFunctions(t *catalog.Type, opts map[string]*ast.Defi
 			continue
 		}
 		id, result, err := x.functionWith(o.Func, []types.OID{io.arg.OID})
-		if err != nil && io.arg != self {
-			if long, its, longErr := x.functionWith(o.Func, []types.OID{io.arg.OID, types.OIDOid, types.OIDInt4}); longErr == nil {
-				id, result, err = long, its, nil
+		if err != nil && io.arg != self { // input and receive functions may also take an element type and a modifier
+			if long, longResult, longErr := x.functionWith(o.Func, []types.OID{io.arg.OID, types.OIDOid, types.OIDInt4}); longErr == nil {
+				id, result, err = long, longResult, nil
 			}
 		}
 		if err != nil {

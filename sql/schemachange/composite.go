@@ -241,8 +241,8 @@ func (x *statement) rowsNotStored(t *catalog.Table) error {
 	return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter table %q because column \"%s\" uses its row type", t.Name, where)
 }
 
-// notInKeys returns an error if the keys of an index or of partitions contain values of a row type. Dropping an attribute could change their
-// order.
+// notInKeys returns an error if the keys of an index or of partitions contain values of a row type. Dropping an attribute could
+// change their order.
 func (x *statement) notInKeys(rows types.OID) error {
 	for d := range x.coll.All {
 		t, ok := d.(*catalog.Table)

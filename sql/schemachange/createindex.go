@@ -21,7 +21,7 @@ func (x *statement) createIndex(stmt *ast.CreateIndex) error {
 	if stmt.Concurrently && !x.s.MayCommit() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "CREATE INDEX CONCURRENTLY cannot run inside a transaction block")
 	}
-	if !stmt.Concurrently && !x.alone() {
+	if !stmt.Concurrently && !x.mayCommitInSteps() {
 		return x.createIndexLocked(stmt)
 	}
 	rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(stmt.Table))
@@ -63,7 +63,7 @@ func (x *statement) leaveInvalid(stmt *ast.CreateIndex, cause error) {
 	if code := string(sqlstate.CodeOf(cause)); !strings.HasPrefix(code, "22") && !strings.HasPrefix(code, "23") && !strings.HasPrefix(code, "P0") {
 		return // the classes of data exceptions, violated constraints and errors of PL/pgSQL
 	}
-	// The client gets the first error in any case. If the definition has caused it, this fails again and leaves nothing.
+	// The client gets cause in any case. If the definition of the index is at fault, this transaction fails too and leaves nothing.
 	_ = x.e.transact(x.ctx, x.s, func(y *statement) error {
 		y.unlocked = true
 		t, err := y.indexTable(stmt)

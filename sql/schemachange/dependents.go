@@ -65,7 +65,7 @@ func (d *dropper) dependentsOn(id catalog.ID, of part) {
 		}
 		found = append(found, p)
 	}
-	// typed visits p if t is a type of the object.
+	// typed adds p if t is a type of the object, and reports whether it is.
 	typed := func(t *types.T, p part) bool {
 		if p.through = own.of(t); p.through == noType && !own.is(t) {
 			return false
@@ -121,36 +121,14 @@ func (d *dropper) dependentsOn(id catalog.ID, of part) {
 				add(part{obj: m, id: m.ID, silent: true})
 			}
 		case *catalog.Type:
-			switch {
-			case m.Domain != nil:
-				if m.Domain.Collation == id {
-					add(part{obj: m, id: m.ID})
-				} else if !typed(m.Domain.Base, part{obj: m, id: m.ID}) {
-					domainParts(m, id, add)
-				}
-			case m.Range != nil:
-				if m.Range.Collation == id {
-					add(part{obj: m, id: m.ID})
-				} else {
-					typed(m.Range.Subtype, part{obj: m, id: m.ID})
-				}
-			case m.Composite != nil:
-				for i := range m.Composite.Columns {
-					c := &m.Composite.Columns[i]
-					if p := (part{obj: m, kind: columnPart, id: m.ID, column: c.Num, name: c.Name}); c.Collation == id && !c.Dropped {
-						add(p)
-					} else if !c.Dropped {
-						typed(c.Type, p)
-					}
-				}
-			}
+			typeParts(m, id, typed, add)
 		case *catalog.TextSearchDict:
 			if m.Extension == id {
 				add(part{obj: m, id: m.ID, silent: true})
 			}
 		case *catalog.TextSearchConfig:
 			if slices.Contains(m.UserDictionaries(), id) {
-				add(part{obj: m, id: m.ID})
+				add(whole)
 			}
 		case interface{ Types() []catalog.ID }: // a cast, an operator or a group of operators
 			for _, id := range m.Types() {
@@ -160,7 +138,7 @@ func (d *dropper) dependentsOn(id catalog.ID, of part) {
 			}
 		case *catalog.Function:
 			for _, t := range m.Types() {
-				if typed(t, part{obj: m, id: m.ID}) {
+				if typed(t, whole) {
 					break
 				}
 			}
@@ -177,7 +155,7 @@ func (d *dropper) dependentsOn(id catalog.ID, of part) {
 				}
 			}
 			if m.OfType == id {
-				add(part{obj: m, id: m.ID})
+				add(whole)
 				continue
 			}
 			tableParts(m, id, typed, add)
@@ -249,6 +227,33 @@ func (p *part) sortID() catalog.ID {
 // needs reports whether a stored expression depends on an object.
 func needs(e *catalog.Expr, id catalog.ID) bool {
 	return e != nil && slices.ContainsFunc(e.DependsOn, func(dep catalog.Dependency) bool { return dep.ID == id })
+}
+
+// typeParts calls add for a type, or for its parts, if they depend on an object.
+func typeParts(t *catalog.Type, id catalog.ID, typed func(*types.T, part) bool, add func(part)) {
+	switch {
+	case t.Domain != nil:
+		if t.Domain.Collation == id {
+			add(part{obj: t, id: t.ID})
+		} else if !typed(t.Domain.Base, part{obj: t, id: t.ID}) {
+			domainParts(t, id, add)
+		}
+	case t.Range != nil:
+		if t.Range.Collation == id {
+			add(part{obj: t, id: t.ID})
+		} else {
+			typed(t.Range.Subtype, part{obj: t, id: t.ID})
+		}
+	case t.Composite != nil:
+		for i := range t.Composite.Columns {
+			c := &t.Composite.Columns[i]
+			if p := (part{obj: t, kind: columnPart, id: t.ID, column: c.Num, name: c.Name}); c.Collation == id && !c.Dropped {
+				add(p)
+			} else if !c.Dropped {
+				typed(c.Type, p)
+			}
+		}
+	}
 }
 
 // domainParts calls add for the parts of a domain that depend on an object: a CHECK constraint or, for the default, the domain.

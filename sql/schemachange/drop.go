@@ -9,7 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// dropper finds everything that a DROP statement removes, and then removes it.
+// dropper finds everything that a DROP statement removes (dependents.go), and then removes it.
 type dropper struct {
 	x *statement
 	// targets are the objects that the statement names.
@@ -210,13 +210,13 @@ func (d *dropper) reasons() (details, because []string) {
 	return details, because
 }
 
-// run removes everything. Without CASCADE, it returns an error if other objects depend on the targets. name is the name of the
-// first target.
+// run removes everything. Without CASCADE, it returns an error if other objects depend on the targets. name describes the
+// target, and is empty if the statement names several.
 func (d *dropper) run(cascade bool, name string) error {
 	x := d.x
 	details, because := d.reasons()
 	if len(details) > 0 && !cascade {
-		return dependents(name, details)
+		return errDependents(name, details)
 	}
 	x.noteCascade(because)
 	return d.removeAll()
@@ -235,7 +235,7 @@ func (d *dropper) removeAll() error {
 		if p.kind != wholeObject {
 			continue
 		}
-		if err := d.forgetKeys(p.obj); err != nil {
+		if err := d.unlinkTable(p.obj); err != nil {
 			return err
 		}
 	}
@@ -316,8 +316,8 @@ func (d *dropper) removePart(p part) error {
 	return x.coll.Put(x.ctx, t)
 }
 
-// forgetKeys removes the inbound keys of a dropped table from the tables that its foreign keys reference.
-func (d *dropper) forgetKeys(obj catalog.Descriptor) error {
+// unlinkTable removes the references to a dropped table from its parents, and from the tables that its foreign keys reference.
+func (d *dropper) unlinkTable(obj catalog.Descriptor) error {
 	var referenced []catalog.ID
 	id := obj.Head().ID
 	switch obj := obj.(type) {
@@ -411,9 +411,9 @@ func (x *statement) noteCascade(because []string) {
 	}
 }
 
-// dependents returns the error for a DROP without CASCADE. name is the name of the object, or empty if the statement names
+// errDependents returns the error for a DROP without CASCADE. name is the name of the object, or empty if the statement names
 // several.
-func dependents(name string, details []string) error {
+func errDependents(name string, details []string) error {
 	if name == "" {
 		return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop desired object(s) because other objects depend on them").
 			WithDetail("%s", strings.Join(details, "\n")).WithHint("Use DROP ... CASCADE to drop the dependent objects too.")

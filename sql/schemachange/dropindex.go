@@ -97,7 +97,7 @@ func (x *statement) dropReferences(t *catalog.Table, index catalog.ID, what, on 
 		}
 	}
 	if len(doomed) > 0 && !cascade {
-		return dependents(what, details)
+		return errDependents(what, details)
 	}
 	x.noteCascade(because)
 	for _, in := range doomed {

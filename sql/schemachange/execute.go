@@ -78,7 +78,7 @@ func (e *Executor) Execute(ctx context.Context, s Session, stmt ast.Statement) e
 	if err := x.checkChanges(before); err != nil {
 		return err
 	}
-	if err := x.keepsNames(broken, before); err != nil {
+	if err := x.checkBrokenUsers(broken, before); err != nil {
 		return err
 	}
 	if err := x.retype(); err != nil || !x.watched {
@@ -90,8 +90,8 @@ func (e *Executor) Execute(ctx context.Context, s Session, stmt ast.Statement) e
 	return x.fire(&catalog.Event{Name: commandEnd, Tag: x.tag})
 }
 
-// alone reports whether the statement may commit parts of its work separately.
-func (x *statement) alone() bool { return !x.watched && !x.upgraded && x.s.Alone() }
+// mayCommitInSteps reports whether the statement may commit parts of its work separately.
+func (x *statement) mayCommitInSteps() bool { return !x.watched && !x.upgraded && x.s.Alone() }
 
 func (x *statement) execute(stmt ast.Statement) error {
 	switch stmt := stmt.(type) {

@@ -15,7 +15,7 @@ import (
 )
 
 // memberLimits are the highest numbers of the operators and of the support functions of each access method.
-var memberLimits = map[string][2]int{
+var memberLimits = map[string]struct{ operators, functions int }{
 	methodBtree: {5, 5}, catalog.MethodHash: {1, 3}, catalog.MethodGiST: {math.MaxInt16, 11}, catalog.MethodGIN: {math.MaxInt16, 7},
 	catalog.MethodSPGiST: {math.MaxInt16, 7}, catalog.MethodBRIN: {math.MaxInt16, 15},
 }
@@ -38,7 +38,7 @@ func (x *statement) createOperatorGroup(stmt *ast.CreateOperatorGroup) error {
 		return err
 	}
 	if !x.superuser() {
-		return denied("must be superuser to create an %s", droppedKind(stmt.Kind))
+		return denied("must be superuser to create an %s", descriptorKind(stmt.Kind))
 	}
 	g := &catalog.OperatorGroup{Header: x.header(0, stmt.Name.Name, schema), Method: stmt.Using}
 	if stmt.Kind == ast.ObjectOperatorFamily {
@@ -96,8 +96,8 @@ func (x *statement) putGroup(g *catalog.OperatorGroup) error {
 	return x.coll.Put(x.ctx, g)
 }
 
-// familyOfClass returns the family of a new class. Without a name, it is the family with the name of the class. That one is created
-// if necessary.
+// familyOfClass returns the family of a new class. If name is zero, the family has the name of the class, and is created if it
+// does not exist.
 func (x *statement) familyOfClass(class *catalog.OperatorGroup, name ast.ObjectName) (catalog.ID, error) {
 	if !name.IsZero() {
 		family, err := x.operatorGroup(ast.ObjectOperatorFamily, name, class.Method)
@@ -213,9 +213,9 @@ func (x *statement) memberTypes(m catalog.Member) string {
 
 // memberPlace returns a member with the kind and number of an item, and with the types that follow the number.
 func (x *statement) memberPlace(g *catalog.OperatorGroup, item ast.GroupMember) (catalog.Member, error) {
-	m, limit := catalog.Member{Function: item.Kind == ast.ObjectFunction, Number: int32(item.Number)}, memberLimits[g.Method][0]
+	m, limit := catalog.Member{Function: item.Kind == ast.ObjectFunction, Number: int32(item.Number)}, memberLimits[g.Method].operators
 	if m.Function {
-		limit = memberLimits[g.Method][1]
+		limit = memberLimits[g.Method].functions
 	}
 	if item.Number < 1 || item.Number > limit {
 		return m, badMember("invalid %s number %d, must be between 1 and %d", memberKind(m), item.Number, limit)
@@ -243,7 +243,8 @@ func (x *statement) memberOperator(g *catalog.OperatorGroup, m *catalog.Member, 
 		return badMember("index operators must be binary")
 	}
 	o, id, err := x.operatorWith(item.Name, m.Left, m.Right)
-	switch m.Object = id; {
+	m.Object = id
+	switch {
 	case err != nil:
 		return err
 	case id == 0:
@@ -289,11 +290,13 @@ func (x *statement) memberFunction(g *catalog.OperatorGroup, m *catalog.Member, 
 		if result != want.result.OID {
 			return badMember("%s must return %s", want.name, want.result.Plain())
 		}
-		if left, right = catalog.ID(args[0].OID), catalog.ID(args[0].OID); g.Method == methodBtree {
+		left, right = catalog.ID(args[0].OID), catalog.ID(args[0].OID)
+		if g.Method == methodBtree {
 			right = catalog.ID(args[1].OID)
 		}
 	}
-	if m.Left, m.Right = cmp.Or(m.Left, left), cmp.Or(m.Right, right); m.Left == 0 {
+	m.Left, m.Right = cmp.Or(m.Left, left), cmp.Or(m.Right, right)
+	if m.Left == 0 {
 		return badMember("associated data types must be specified for index support function")
 	}
 	return nil
@@ -301,7 +304,7 @@ func (x *statement) memberFunction(g *catalog.OperatorGroup, m *catalog.Member, 
 
 // operatorGroup returns the user-defined class or family with a name.
 func (x *statement) operatorGroup(kind ast.ObjectKind, n ast.ObjectName, method string) (*catalog.OperatorGroup, error) {
-	what := droppedKind(kind)
+	what := descriptorKind(kind)
 	g, err := x.coll.LookupOperatorGroup(x.ctx, what, n.Schema, n.Name, method)
 	switch err = cmp.Or(checkGroupMethod(method), err); {
 	case g != nil || err != nil:
@@ -312,7 +315,7 @@ func (x *statement) operatorGroup(kind ast.ObjectKind, n ast.ObjectName, method 
 	return nil, sqlstate.New(sqlstate.UndefinedObject, "%s %q does not exist for access method %q", what, nameText(n), method)
 }
 
-// changeOperatorGroup locks a class or family of the role, calls change and writes the result.
+// changeOperatorGroup locks a class or family, calls change and writes the result. The current role must own it.
 func (x *statement) changeOperatorGroup(kind ast.ObjectKind, n ast.ObjectName, method string, change func(*catalog.OperatorGroup) error) error {
 	found, err := x.operatorGroup(kind, n, method)
 	if err != nil {

@@ -117,7 +117,7 @@ func dependsOnColumn(d catalog.Descriptor, table catalog.ID, num catalog.AttNum)
 	})
 }
 
-// keptText is the stored text of a view, function, policy or rule.
+// keptText is the stored form of a view's query, a function's body, a policy, a rule or a trigger's condition.
 type keptText struct {
 	text *string
 	// path is the search path with which an outdated text is bound, or nil.

@@ -13,7 +13,8 @@ import (
 )
 
 // Earlier releases stored expressions and queries with the names of objects (ast.IsOutdated). REINDEX SYSTEM converts them, and a
-// node runs it after an upgrade. A statement that could change the meaning of such a name converts those that remain first.
+// node runs it after an upgrade. Until then, a rename could change their meaning. So a statement that changes names first converts
+// all outdated objects.
 
 // changesNames reports whether a statement can rename something, or change the columns of a relation or type.
 func changesNames(stmt ast.Statement) bool {
@@ -28,7 +29,7 @@ func changesNames(stmt ast.Statement) bool {
 	return false
 }
 
-// eachRowExpr calls fn for the stored expressions of d that are not queries. row and to are the arguments t and to of analyze.
+// eachRowExpr calls fn for the stored expressions of d that are not queries. row and to are as in plan.Analyze.
 func eachRowExpr(d catalog.Descriptor, fn func(e *catalog.Expr, row *catalog.Table, to *types.T)) {
 	one := func(e *catalog.Expr, row *catalog.Table, to *types.T) {
 		if e != nil {
@@ -107,9 +108,9 @@ func (x *statement) upgradeAll() (broken []catalog.Descriptor, err error) {
 	return broken, nil
 }
 
-// keepsNames returns an error if the statement has changed an object to which one of the broken ones still refers by name. before
-// has the changes that the transaction made before the statement.
-func (x *statement) keepsNames(broken []catalog.Descriptor, before map[catalog.ID]catalog.Descriptor) error {
+// checkBrokenUsers returns an error if the statement has changed a relation to which a broken object still refers by name.
+// broken is the result of upgradeAll. before has the changes that the transaction made before the statement.
+func (x *statement) checkBrokenUsers(broken []catalog.Descriptor, before map[catalog.ID]catalog.Descriptor) error {
 	for _, d := range broken {
 		after := changes(x.coll)
 		for _, k := range keptBy(d) {
@@ -160,7 +161,7 @@ func (x *statement) upgrade(id catalog.ID) error {
 	return x.coll.Put(x.ctx, d)
 }
 
-// convert is like upgrade, but only modifies d.
+// convert is like upgrade, but modifies d in memory and does not write it.
 func (x *statement) convert(d catalog.Descriptor) (err error) {
 	eachRowExpr(d, func(e *catalog.Expr, row *catalog.Table, to *types.T) {
 		if err == nil && ast.IsOutdated(e.SQL) {
