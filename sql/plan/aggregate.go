@@ -131,7 +131,7 @@ func BindCall(ctx context.Context, pc *Context, id catalog.ID, args []*types.T) 
 }
 
 // callByID returns the call of a function, or its inlined body, and whether the function is strict. If the function is part of an
-// aggregate, the owner of that must have the privilege to execute it.
+// aggregate, the aggregate's owner must have the privilege to execute the function.
 func (b *binder) callByID(of *catalog.Function, id catalog.ID, args []expr.Expr) (expr.Expr, bool, error) {
 	fn := b.pc.Registry.FunctionByOID(types.OID(id))
 	f, err := b.cat.FunctionByID(id)

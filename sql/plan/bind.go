@@ -22,9 +22,9 @@ type Catalog interface {
 	LookupType(ctx context.Context, name catalog.Name) (*types.T, error)
 	// TypeByOID returns a type, nil if there is none.
 	TypeByOID(oid types.OID) *types.T
-	// ByID returns an object of the current database, and Owner the object that has a part such as an index. They return nil if
-	// there is none.
+	// ByID returns an object of the current database, or nil.
 	ByID(id catalog.ID) catalog.Descriptor
+	// Owner returns the object to which a part such as an index belongs, or nil.
 	Owner(part catalog.ID) catalog.Descriptor
 	// Table returns a table by id, nil if there is none.
 	Table(id catalog.ID) *catalog.Table

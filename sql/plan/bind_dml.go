@@ -57,7 +57,7 @@ func (b *binder) dml(stmt ast.Statement) (*boundQuery, error) {
 			}
 			if rules := b.pendingRules(rel, c.event); len(rules) > 0 {
 				b.addRelation(rel)
-				return b.replaced(stmt, rules)
+				return b.replaceByRule(stmt, rules)
 			}
 			if v, ok := rel.(*catalog.View); ok && (hasInstead(v, c.event) || b.pc.Notes != nil) {
 				return b.insteadOf(stmt, v)

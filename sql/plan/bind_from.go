@@ -480,7 +480,7 @@ func (b *binder) funcItem(fs *FuncScan, it *nsItem, e ast.Expr, defs []ast.Colum
 		return err
 	}
 	item := FuncItem{Call: x}
-	name := outputName(e)
+	name := OutputName(e)
 	add := func(name string, t *types.T) {
 		id := b.newColumn(Column{Name: name, T: t})
 		item.Cols = append(item.Cols, id)

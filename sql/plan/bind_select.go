@@ -211,7 +211,7 @@ func armWith(body ast.QueryBody, name string) int {
 		case *ast.SelectCore:
 			n++
 			for _, t := range q.Targets {
-				if found == 0 && (t.As == name || t.As == "" && outputName(t.Expr) == name) {
+				if found == 0 && (t.As == name || t.As == "" && OutputName(t.Expr) == name) {
 					found = n
 				}
 			}
@@ -428,7 +428,7 @@ func (b *binder) targets(list []*ast.Target) ([]target, error) {
 					if err != nil {
 						return nil, err
 					}
-					out = append(out, target{name: outputName(f), x: x, pos: e.Pos})
+					out = append(out, target{name: OutputName(f), x: x, pos: e.Pos})
 				}
 				continue
 			}
@@ -467,7 +467,7 @@ func (b *binder) targets(list []*ast.Target) ([]target, error) {
 		}
 		name := t.As
 		if name == "" {
-			name = outputName(t.Expr)
+			name = OutputName(t.Expr)
 		}
 		out = append(out, target{name: name, x: x, pos: t.Expr.Position(), source: t.Expr})
 	}

@@ -142,7 +142,7 @@ func (n *columnNamer) nameUsing(te ast.TableExpr, outer []string) {
 	}
 }
 
-// name chooses the names of the other columns.
+// name chooses the names of the columns that are not merged, and decides whether the alias lists them.
 func (n *columnNamer) name(te ast.TableExpr) {
 	own := n.items[te]
 	if own == nil {
@@ -151,13 +151,12 @@ func (n *columnNamer) name(te ast.TableExpr) {
 	noted := n.notes.Items[te]
 	now := slices.Clone(noted.Columns)
 	from := 0
-	var alias ast.Alias
-	switch te := te.(type) {
-	case *ast.Join:
+	var inner []string // the names of a join's columns in the joined items
+	if te, ok := te.(*ast.Join); ok {
 		n.name(te.Left)
 		n.name(te.Right)
 		left, right := n.inputs(te)
-		inner := make([]string, len(own.Columns)) // the names of the columns in the joined items
+		inner = make([]string, len(own.Columns))
 		for i := range inner {
 			if i < len(left) && left[i] >= 0 {
 				inner[i] = n.items[te.Left].Columns[left[i]]
@@ -178,17 +177,6 @@ func (n *columnNamer) name(te ast.TableExpr) {
 				now[i] = inner[i]
 			}
 		}
-		defer func() { own.Listed = !slices.Equal(own.Columns[from:], inner[from:]) }()
-	case *ast.TableRef:
-		alias = te.Alias
-		if rel := n.notes.Relations[te]; rel != nil {
-			defer func() { own.Listed = !slices.Equal(own.Columns, visibleNames(rel)) }()
-			break
-		}
-		defer func() { own.Listed = len(alias.Columns) > 0 || !slices.Equal(own.Columns, now) }()
-	case *ast.SubqueryTable:
-		alias = te.Alias
-		defer func() { own.Listed = len(alias.Columns) > 0 || !slices.Equal(own.Columns, now) }()
 	}
 	for _, added := range []bool{false, true} { // the columns that the query knows keep their names if possible
 		for i := from; i < len(own.Columns); i++ {
@@ -196,6 +184,18 @@ func (n *columnNamer) name(te ast.TableExpr) {
 				own.Columns[i] = n.uniqueName(now[i], own)
 			}
 		}
+	}
+	switch te := te.(type) {
+	case *ast.Join:
+		own.Listed = !slices.Equal(own.Columns[from:], inner[from:])
+	case *ast.TableRef:
+		if rel := n.notes.Relations[te]; rel != nil {
+			own.Listed = !slices.Equal(own.Columns, visibleNames(rel))
+		} else {
+			own.Listed = len(te.Alias.Columns) > 0 || !slices.Equal(own.Columns, now)
+		}
+	case *ast.SubqueryTable:
+		own.Listed = len(te.Alias.Columns) > 0 || !slices.Equal(own.Columns, now)
 	}
 }
 

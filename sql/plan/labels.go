@@ -26,12 +26,12 @@ func ItemName(te ast.TableExpr) string {
 		if f := te.Funcs[0]; f.Source != nil {
 			return cmp.Or(te.Alias.Name, f.Source.Label.Name)
 		}
-		return cmp.Or(te.Alias.Name, outputName(te.Funcs[0].Func))
+		return cmp.Or(te.Alias.Name, OutputName(te.Funcs[0].Func))
 	}
 	return ""
 }
 
-// nameItem gives the FROM item of a relation the names that the query uses. it has the present columns of the relation.
+// nameItem gives the FROM item of a relation the names that the query uses. The item must have the relation's present columns.
 func (b *binder) nameItem(it *nsItem, te *ast.TableRef) {
 	it.name = te.ItemName()
 	if s := te.Source; s != nil {

@@ -210,6 +210,3 @@ func resolveType(n *ast.TypeName, t *types.T) {
 		n.Name.Schema = t.Schema
 	}
 }
-
-// OutputName returns the column name of a select list item without AS.
-func OutputName(e ast.Expr) string { return outputName(e) }

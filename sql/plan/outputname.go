@@ -2,8 +2,8 @@ package plan
 
 import "github.com/spanlite/spanlite/sql/ast"
 
-// outputName returns the name that PostgreSQL gives to a select list item without AS (FigureColname in parse_target.c).
-func outputName(e ast.Expr) string {
+// OutputName returns the name that PostgreSQL gives to a select list item without AS (FigureColname in parse_target.c).
+func OutputName(e ast.Expr) string {
 	name, _ := figureName(e)
 	if name == "" {
 		return "?column?"

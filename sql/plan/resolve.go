@@ -19,7 +19,7 @@ func Resolve(pc *Context, tree ast.Node) error {
 		return err
 	}
 	ast.ReplaceExprs(tree, r.meaning)
-	ast.EachNode(tree, r.writeOut)
+	ast.EachNode(tree, r.expandShorthands)
 	ast.EachNode(tree, r.identify)
 	ast.EachNode(tree, r.listColumns)
 	r.markUsed(tree)
@@ -35,7 +35,7 @@ type resolver struct {
 	*Notes
 }
 
-// nameOutput keeps the name of a result column when the function, type or field is renamed from which it has its name.
+// nameOutput gives a result column an alias. Its name may come from a function, type or field, and must survive a rename of these.
 func (r resolver) nameOutput(node any) {
 	if t, ok := node.(*ast.Target); ok && t.As == "" {
 		if _, star := t.Expr.(*ast.Star); !star {
@@ -59,22 +59,22 @@ func (r resolver) meaning(e ast.Expr) ast.Expr {
 	return e
 }
 
-// writeOut replaces NATURAL, and the stars for fields of values. A select list keeps the stars of FROM items.
-func (r resolver) writeOut(node any) {
+// expandShorthands replaces NATURAL by USING, and stars by their fields or columns. A select list keeps the stars of FROM items.
+func (r resolver) expandShorthands(node any) {
 	switch n := node.(type) {
 	case *ast.SelectCore:
-		n.Targets = r.targets(n.Targets)
+		n.Targets = r.expandTargets(n.Targets)
 	case *ast.Insert:
-		n.Returning = r.targets(n.Returning)
+		n.Returning = r.expandTargets(n.Returning)
 	case *ast.Update:
-		n.Returning = r.targets(n.Returning)
+		n.Returning = r.expandTargets(n.Returning)
 	case *ast.Delete:
-		n.Returning = r.targets(n.Returning)
+		n.Returning = r.expandTargets(n.Returning)
 	case *ast.Row:
-		n.Elems = r.list(n.Elems)
+		n.Elems = r.expandList(n.Elems)
 	case *ast.Values:
 		for i := range n.Rows {
-			n.Rows[i] = r.list(n.Rows[i])
+			n.Rows[i] = r.expandList(n.Rows[i])
 		}
 	case *ast.Join:
 		if n.Natural {
@@ -86,20 +86,20 @@ func (r resolver) writeOut(node any) {
 	}
 }
 
-func (r resolver) targets(list []*ast.Target) (out []*ast.Target) {
+func (r resolver) expandTargets(list []*ast.Target) (out []*ast.Target) {
 	for _, t := range list {
 		fields := r.fieldsOf(t.Expr)
 		if fields == nil {
 			out = append(out, t)
 		}
 		for _, f := range fields {
-			out = append(out, &ast.Target{Pos: t.Pos, Expr: f, As: outputName(f)})
+			out = append(out, &ast.Target{Pos: t.Pos, Expr: f, As: OutputName(f)})
 		}
 	}
 	return out
 }
 
-func (r resolver) list(list []ast.Expr) (out []ast.Expr) {
+func (r resolver) expandList(list []ast.Expr) (out []ast.Expr) {
 	for _, e := range list {
 		fields := r.fieldsOf(e)
 		if star, ok := e.(*ast.Star); ok && fields == nil {
@@ -199,7 +199,7 @@ func (r resolver) identify(node any) {
 }
 
 func (r resolver) identifyResult(f *ast.FuncTableItem) {
-	f.Source = &ast.Source{Label: ast.ObjectName{Name: outputName(f.Func)}}
+	f.Source = &ast.Source{Label: ast.ObjectName{Name: OutputName(f.Func)}}
 	for _, c := range r.results[f] {
 		f.Source.OID = ast.OID(c.rowType)
 		f.Source.Columns = append(f.Source.Columns, ast.Label{Num: c.num, Name: c.name})
@@ -272,7 +272,10 @@ func (r resolver) markUsed(tree ast.Node) {
 	})
 	ast.EachNode(tree, func(node any) {
 		t, ok := node.(*ast.FuncTable)
-		for i := 0; ok && i < len(t.Funcs); i++ {
+		if !ok {
+			return
+		}
+		for i := range t.Funcs {
 			s := t.Funcs[i].Source
 			for j, c := range s.Columns {
 				s.Columns[j].Used = s.OID != 0 && (joined[c.Name] || used[ast.Attribute{Type: s.OID, Num: c.Num}])

@@ -764,8 +764,8 @@ func (b *binder) pendingRules(rel catalog.Relation, event catalog.TriggerType) [
 	return b.pc.rulesFor(t, event)
 }
 
-// replaced binds a statement in WITH that has rules. They must replace it by exactly one INSERT, UPDATE or DELETE.
-func (b *binder) replaced(stmt ast.Statement, rules []*catalog.Rule) (*boundQuery, error) {
+// replaceByRule binds a statement in WITH that has rules. They must replace it by exactly one INSERT, UPDATE or DELETE.
+func (b *binder) replaceByRule(stmt ast.Statement, rules []*catalog.Rule) (*boundQuery, error) {
 	refuse := func(kind string) error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "%s rules are not supported for data-modifying statements in WITH", kind)
 	}
