@@ -22,13 +22,12 @@ type address struct {
 // addressFinder finds the objects of one kind for pg_get_object_address.
 type addressFinder struct {
 	find func(c *call, kind string, names, args []string) (address, error)
-	// names is the number of names that are necessary, and orMore permits more. args is the number of arguments, or 0 if they do not
-	// matter.
+	// names is the required number of names, and orMore permits more. args is the required number of arguments, or 0 for any.
 	names, args int
 	orMore      bool
 }
 
-// addressFinders has the kinds of objects that have an address, apart from the classes of objects that are found by their name only.
+// addressFinders has the finders by kind of object. It omits the kinds that a name alone identifies (see classOfKind).
 var addressFinders = map[string]addressFinder{
 	"table":             {find: (*call).relationAddress, names: 1, orMore: true},
 	"index":             {find: (*call).relationAddress, names: 1, orMore: true},

@@ -185,7 +185,8 @@ func (c *call) identify(class, id catalog.ID, sub int64) (identity, error) {
 	name, shown := "", ""
 	if kinds.name != "" {
 		name = r.text(kinds.name)
-		if shown = name; kinds.unique {
+		shown = name
+		if kinds.unique {
 			o.name = ast.QuoteIdent(name)
 		}
 		o.names, o.text, o.rawName = []string{name}, ast.QuoteIdent(name), name
@@ -204,31 +205,9 @@ func (c *call) identify(class, id catalog.ID, sub int64) (identity, error) {
 	case "pg_class":
 		err = c.identifyRelation(&o, r, sub)
 	case "pg_proc":
-		switch r.get("prokind").Int() {
-		case 'a':
-			o.kind = "aggregate"
-		case 'p':
-			o.kind = "procedure"
-		default:
-			o.kind = "function"
-		}
-		for _, t := range r.get("proargtypes").Array().Elems {
-			o.args = append(o.args, c.qualifiedType(t.OID()))
-		}
-		o.text += "(" + strings.Join(o.args, ",") + ")"
-		shown, _ = c.names().RegName(types.Regprocedure, types.OID(id))
-		o.description = "function " + shown
+		c.identifyRoutine(&o, r)
 	case "pg_operator":
-		operands := []string{"NONE", "NONE"}
-		for i, column := range []string{"oprleft", "oprright"} {
-			if t := r.get(column).OID(); t != 0 {
-				operands[i] = c.qualifiedType(t)
-				o.args = append(o.args, operands[i])
-			}
-		}
-		o.text = o.schema + "." + name + "(" + strings.Join(operands, ",") + ")"
-		shown, _ = c.names().RegName(types.Regoperator, types.OID(id))
-		o.description = "operator " + shown
+		c.identifyOperator(&o, r, name)
 	case "pg_type":
 		o.text = c.qualifiedType(types.OID(id))
 		o.names = []string{o.text}
@@ -268,23 +247,60 @@ func (c *call) identify(class, id catalog.ID, sub int64) (identity, error) {
 	case "pg_amproc":
 		err = c.identifyMember(&o, r, "function", "amprocfamily", "amproclefttype", "amprocrighttype", "amprocnum", types.Regprocedure, "amproc")
 	case "pg_default_acl":
-		role, kind := "", byte(r.get("defaclobjtype").Int())
-		if d := c.coll.ByID(r.id("defaclrole")); d != nil {
-			role = d.Head().Name
-		}
-		of := defaultACLKinds[kind]
-		o.names, o.args = []string{role}, []string{string(kind)}
-		o.text = "for role " + ast.QuoteIdent(role)
-		o.description = "default privileges on new " + strings.Replace(of, "tables", "relations", 1) + " belonging to role " + role
-		if id := r.id("defaclnamespace"); id != 0 {
-			schema := c.coll.SchemaName(id)
-			o.names = append(o.names, schema)
-			o.text += " in schema " + ast.QuoteIdent(schema)
-			o.description += " in schema " + schema
-		}
-		o.text += " on " + of
+		c.identifyDefaultACL(&o, r)
 	}
 	return o, err
+}
+
+// identifyRoutine completes the names of a function, procedure or aggregate.
+func (c *call) identifyRoutine(o *identity, r *systemRow) {
+	switch r.get("prokind").Int() {
+	case 'a':
+		o.kind = "aggregate"
+	case 'p':
+		o.kind = "procedure"
+	default:
+		o.kind = "function"
+	}
+	for _, t := range r.get("proargtypes").Array().Elems {
+		o.args = append(o.args, c.qualifiedType(t.OID()))
+	}
+	o.text += "(" + strings.Join(o.args, ",") + ")"
+	shown, _ := c.names().RegName(types.Regprocedure, r.get("oid").OID())
+	o.description = "function " + shown
+}
+
+// identifyOperator completes the names of an operator.
+func (c *call) identifyOperator(o *identity, r *systemRow, name string) {
+	operands := []string{"NONE", "NONE"}
+	for i, column := range []string{"oprleft", "oprright"} {
+		if t := r.get(column).OID(); t != 0 {
+			operands[i] = c.qualifiedType(t)
+			o.args = append(o.args, operands[i])
+		}
+	}
+	o.text = o.schema + "." + name + "(" + strings.Join(operands, ",") + ")"
+	shown, _ := c.names().RegName(types.Regoperator, r.get("oid").OID())
+	o.description = "operator " + shown
+}
+
+// identifyDefaultACL completes the names of default privileges.
+func (c *call) identifyDefaultACL(o *identity, r *systemRow) {
+	role, kind := "", byte(r.get("defaclobjtype").Int())
+	if d := c.coll.ByID(r.id("defaclrole")); d != nil {
+		role = d.Head().Name
+	}
+	of := defaultACLKinds[kind]
+	o.names, o.args = []string{role}, []string{string(kind)}
+	o.text = "for role " + ast.QuoteIdent(role)
+	o.description = "default privileges on new " + strings.Replace(of, "tables", "relations", 1) + " belonging to role " + role
+	if id := r.id("defaclnamespace"); id != 0 {
+		schema := c.coll.SchemaName(id)
+		o.names = append(o.names, schema)
+		o.text += " in schema " + ast.QuoteIdent(schema)
+		o.description += " in schema " + schema
+	}
+	o.text += " on " + of
 }
 
 // identifyRelation completes the names of a relation, or of one of its columns.
