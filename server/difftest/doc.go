@@ -32,9 +32,10 @@
 //
 // # PostgreSQL's regression suite
 //
-// TestRegress runs the regression suites of PostgreSQL 15, PL/pgSQL and the extensions (regress_test.go). testdata/pgregress/source.sh obtains the suite from
-// the package sources of the distribution. The comparison is less strict: rows, command tags and SQLSTATEs. To run one file, set
-// SPANLITE_PGREGRESS to the folder that the script prints, and use -run TestRegress/int4.
+// TestRegress runs the regression suites of PostgreSQL 15, PL/pgSQL and the extensions (regress_test.go).
+// testdata/pgregress/source.sh obtains them from the package sources of the distribution. The comparison is less strict: rows,
+// command tags and SQLSTATEs. To run one file, set SPANLITE_PGREGRESS to the folder that the script prints, and use
+// -run TestRegress/int4.
 //
 // # Intended differences
 //

@@ -125,7 +125,7 @@ type In struct {
 	Not   bool    `d:"4"`
 	// OpPos is the position of [NOT] IN. It is only set for a query.
 	OpPos Pos
-	// Obsolete is not used. Earlier trees contain OpPos under its number.
+	// Obsolete keeps the field number 5 readable, under which earlier releases stored OpPos. Its value is not used.
 	Obsolete int32 `d:"5"`
 	Implied  `d:"6"`
 }

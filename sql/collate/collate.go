@@ -112,7 +112,7 @@ type collator struct {
 	// baseLetters removes accents from texts before they are compared. golang.org/x/text/collate cannot ignore them if it
 	// distinguishes upper and lower case.
 	baseLetters bool
-	// upperFirst swaps the case of letters before texts are compared, because that package always puts lower case first.
+	// upperFirst swaps the case of letters before texts are compared, because x/text always puts lower case first.
 	upperFirst bool
 }
 

@@ -275,7 +275,7 @@ func (p *printer) line(s string, step, nextStep, plus int) {
 	p.indent = max(p.indent+nextStep, 0)
 }
 
-// space writes the first text if there are line breaks, and else the second one.
+// space writes indented if the text has line breaks, and flat otherwise.
 func (p *printer) space(indented, flat string) {
 	if p.flat {
 		p.w(flat)

@@ -195,8 +195,9 @@ func (o *insertOp) row(b *types.Batch, i, j int) (insertInto, error) {
 	return to, to.w.assignRowID(row)
 }
 
-// stays returns an error if a trigger that a partition has from its parent has changed the partition of a new row.
-func (o *insertOp) stays(w *writer, row types.Row) error {
+// checkNotMoved returns an error if a BEFORE trigger has moved a new row out of its partition. It considers only the triggers that
+// the partition has from its parent.
+func (o *insertOp) checkNotMoved(w *writer, row types.Row) error {
 	for g := range w.t.TriggersFor(catalog.TriggerBefore|catalog.TriggerRow|catalog.TriggerInsert, o.r.c.Replica) {
 		if g.Parent == 0 {
 			continue
@@ -225,7 +226,7 @@ func (o *insertOp) chunk(b *types.Batch, k, m int) error {
 		if ok, err := to.w.beforeRow(catalog.TriggerInsert, nil, row); !ok {
 			return err // there is no other row in the chunk
 		}
-		if err := o.stays(to.w, row); err != nil {
+		if err := o.checkNotMoved(to.w, row); err != nil {
 			return err
 		}
 		if err := to.w.complete(row, to.n.RowChecks); err != nil {

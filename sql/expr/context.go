@@ -10,8 +10,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// EvalContext holds everything on which an expression may depend, except for the row. It belongs to one goroutine. A parallel
-// operator calls Fork for each worker. Ctx is the context of the statement, so an EvalContext must not outlive the statement.
+// EvalContext holds everything on which an expression may depend, except for the row. It belongs to one goroutine. Ctx is the
+// context of the statement, so an EvalContext must not outlive the statement.
 type EvalContext struct {
 	Ctx context.Context
 	// Settings has the session's settings. Its field Now is the start of the transaction.
@@ -161,18 +161,6 @@ func (ec *EvalContext) Step(n int) error {
 
 // Room returns an error if there is not enough memory for a value of n bytes.
 func (ec *EvalContext) Room(n int64) error { return ec.Meter.Room(n) }
-
-// Fork returns a context for another goroutine of the same statement.
-func (ec *EvalContext) Fork() *EvalContext {
-	c := *ec
-	c.scratch = scratch{}
-	s := *ec.Settings
-	if s.Meter != nil {
-		s.Meter = &types.Meter{Interrupted: c.Canceled, Memory: s.Meter.Memory}
-	}
-	c.Settings = &s
-	return &c
-}
 
 // Nested returns a context for a statement with its own parameters that runs during the evaluation of ec.
 func (ec *EvalContext) Nested(params []types.Datum) *EvalContext {

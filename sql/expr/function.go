@@ -283,7 +283,7 @@ func CallRoutineSet(ec *EvalContext, c *Call, args []types.Datum) (SetIter, erro
 }
 
 // CallInternal makes fn, a function in the language internal, call a built-in function. source is the name of the built-in function.
-// If the types of the two functions do not fit, the error says so.
+// It returns an error if the kinds or the types of the two functions differ.
 func (r *Registry) CallInternal(fn *Function, id types.OID, source string) error {
 	of := r.byOID[id]
 	if of == nil || of.Kind != fn.Kind || of.Kind == SetFunction || of.Kind == AggregateFunction || of.Variadic ||

@@ -11,8 +11,8 @@ import (
 
 // This file has the functions of PostgreSQL's extension citext, and its operators except for the ordinary comparisons.
 
-// citextOperators returns LIKE, the regular expression operators, and those of the operator class citext_pattern_ops. They are defined even if the extension is not installed.
-// This does no harm, because there are then no values of type citext.
+// citextOperators returns LIKE, the regular expression operators, and those of the operator class citext_pattern_ops.
+// They are defined even if the extension is not installed. This does no harm, because there are then no values of type citext.
 func citextOperators() []*expr.Operator {
 	var ops []*expr.Operator
 	for _, c := range citextPatternComparisons {
