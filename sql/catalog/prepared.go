@@ -341,7 +341,9 @@ func (c *Collection) PreparedTables() []PreparedTable {
 		}
 	}
 	for _, id := range c.shared {
-		byID[id] = PreparedTable{ID: id}
+		if _, ok := byID[id]; !ok {
+			byID[id] = PreparedTable{ID: id}
+		}
 	}
 	out := make([]PreparedTable, 0, len(byID))
 	for _, t := range byID {

@@ -88,11 +88,32 @@ func (c *Collection) LockShared(ctx context.Context, id ID) (bool, error) {
 	if builtinSchema(id) != nil {
 		return true, nil
 	}
-	_, ok, err := c.txn.Get(ctx, DescriptorKey(id), kv.LockShare)
+	_, ok, err := c.lockShared(ctx, id)
+	return ok, err
+}
+
+func (c *Collection) lockShared(ctx context.Context, id ID) (row []byte, ok bool, err error) {
+	row, ok, err = c.txn.Get(ctx, DescriptorKey(id), kv.LockShare)
 	if ok && !slices.Contains(c.shared, id) {
 		c.shared = append(c.shared, id)
 	}
-	return ok, err
+	return row, ok, err
+}
+
+// Shared is like LockShared for a stored descriptor that the transaction has not changed. It returns the newest version, or nil if
+// the object has been dropped. The catalog snapshot is then at least as new as the lock.
+func (c *Collection) Shared(ctx context.Context, id ID) (Descriptor, error) {
+	row, ok, err := c.lockShared(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if d := c.src.Snapshot().ByID(id); ok && d != nil && d.Head().Version == decodeOrSalvage(id, row).Head().Version {
+		return d, nil
+	}
+	if err := c.src.Refresh(ctx); err != nil || !ok {
+		return nil, err
+	}
+	return c.src.Snapshot().ByID(id), nil
 }
 
 // NameTaken returns the ID of the object with the name in a schema, or 0 if there is none. It locks the name, so the result is up

@@ -20,7 +20,8 @@
 // No row can change between the first scan and the publication of the new version. A new index therefore misses no write, and a
 // verified constraint stays valid. When the commit is acknowledged, all other nodes use the new version.
 //
-// Changes of comments, privileges and owners need only the lock on the descriptor.
+// Changes of comments, privileges and owners need only the lock on the descriptor. A statement that makes an object depend on
+// another one locks the descriptor of that one in shared mode (concurrent.go).
 //
 // # Writing data
 //

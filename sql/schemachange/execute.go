@@ -71,7 +71,7 @@ func (e *Executor) Execute(ctx context.Context, s Session, stmt ast.Statement) e
 			return err
 		}
 	}
-	before := changes(x.coll)
+	start, before := e.cfg.Source.Snapshot(), changes(x.coll)
 	if err := x.execute(stmt); err != nil {
 		return err
 	}
@@ -79,6 +79,9 @@ func (e *Executor) Execute(ctx context.Context, s Session, stmt ast.Statement) e
 		return err
 	}
 	if err := x.checkBrokenUsers(broken, before); err != nil {
+		return err
+	}
+	if err := x.verifyDependencies(stmt, start, before); err != nil {
 		return err
 	}
 	if err := x.retype(); err != nil || !x.watched {
