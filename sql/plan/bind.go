@@ -102,6 +102,8 @@ type Context struct {
 	ImplicitCasts bool
 	// Notes, if set, receives what each node of the syntax tree was bound to.
 	Notes *Notes
+	// Unplanned says that the statement is only checked. Like a statement with Notes, it does not need the keys of ON CONFLICT yet.
+	Unplanned bool
 	// NoRules ignores the rules of the tables that the statement writes. Where, if set, is a condition on the inserted rows, over
 	// their columns. COPY uses both.
 	NoRules bool

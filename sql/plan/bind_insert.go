@@ -490,7 +490,7 @@ func (b *binder) onConflict(ins *Insert, w *writeTarget, s *ast.Insert) error {
 			return sqlstate.Unsupported("xmin and ctid in ON CONFLICT DO UPDATE")
 		}
 	}
-	if len(oc.Elems) > 0 && len(c.Arbiters) == 0 {
+	if len(oc.Elems) > 0 && len(c.Arbiters) == 0 && !b.pc.Unplanned && b.pc.Notes == nil {
 		return errorf(sqlstate.InvalidColumnReference, ast.NoPos, "there is no unique or exclusion constraint matching the ON CONFLICT specification")
 	}
 	ins.Conflict = c

@@ -455,8 +455,10 @@ func (pc *Context) nameOperator(op *ast.Operator) error {
 
 // nameOfCalled returns the present name of the function that a stored call refers to.
 func (pc *Context) nameOfCalled(ctx context.Context, e *ast.FuncCall) (ast.ObjectName, error) {
-	if f, err := pc.Catalog.FunctionByID(catalog.ID(e.OID)); f != nil || err != nil {
-		return ast.ObjectName{Schema: pc.Catalog.SchemaName(f.Schema), Name: f.Name}, err
+	if f, err := pc.Catalog.FunctionByID(catalog.ID(e.OID)); err != nil {
+		return ast.ObjectName{}, err
+	} else if f != nil {
+		return ast.ObjectName{Schema: pc.Catalog.SchemaName(f.Schema), Name: f.Name}, nil
 	}
 	if t := pc.Catalog.TypeByOID(types.OID(e.OID)); t != nil {
 		return ast.ObjectName{Schema: t.Schema, Name: t.Name}, nil

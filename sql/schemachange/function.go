@@ -387,7 +387,7 @@ func (x *statement) functionBody(f *catalog.Function, stmt *ast.CreateFunction) 
 		defer func() { f.SearchPath = nil }() // the stored body has no names to resolve
 	}
 	in := plan.RoutineContext(&pc, f, args)
-	in.QualifyTypes, in.ImplicitCasts = f.Standard != 0, true
+	in.QualifyTypes, in.ImplicitCasts, in.Unplanned = f.Standard != 0, true, true
 	var texts []string
 	var last *plan.Logical
 	for _, st := range body {

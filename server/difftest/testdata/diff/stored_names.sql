@@ -272,3 +272,14 @@ alter table first_name rename to named;
 select pg_get_viewdef('texts');
 alter table named rename to old;
 select pg_get_ruledef(oid) from pg_rewrite where rulename = 'clears';
+
+-- A dump creates keys after the functions that need them.
+create table keyless (k text);
+create procedure add_key() language sql begin atomic insert into keyless values ('a') on conflict (k) do nothing; end;
+create function add_other() returns void language sql as $$ insert into keyless values ('b') on conflict (k) do nothing $$;
+select pg_get_functiondef('add_key'::regproc);
+alter table keyless add primary key (k);
+call add_key();
+call add_key();
+select add_other();
+select * from keyless order by 1;
