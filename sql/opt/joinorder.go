@@ -59,11 +59,7 @@ func orderJoins(n int, leaf func(i int) *alternatives, join func(into, l, r *alt
 				if best[s] == nil {
 					best[s] = empty(s)
 				}
-				if pass == 0 {
-					join(best[s], best[l], best[r])
-				} else {
-					join(best[s], best[r], best[l]) // if the costs are equal, a cross product has the order of the statement
-				}
+				join(best[s], best[l], best[r])
 			}
 		}
 	}
