@@ -3,6 +3,7 @@ package builtins
 import (
 	"cmp"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -103,7 +104,20 @@ func unaccentFunctions() []*expr.Function {
 			if err := room(ec, a); err != nil {
 				return null, err
 			}
-			return str(language.Unaccent(a.Str())), nil
+			const pieceBytes = 1 << 14
+			var out strings.Builder
+			for s := a.Str(); s != ""; {
+				n := min(pieceBytes, len(s))
+				for n < len(s) && !utf8.RuneStart(s[n]) {
+					n++
+				}
+				if err := ec.Step(n); err != nil {
+					return null, err
+				}
+				out.WriteString(language.Unaccent(s[:n]))
+				s = s[n:]
+			}
+			return str(out.String()), nil
 		})),
 		stable(fn2("unaccent", text, types.Regdictionary, text, func(ec *ctx, a, b datum) (datum, error) {
 			if ec.TextSearch == nil {

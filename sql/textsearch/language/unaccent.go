@@ -14,9 +14,11 @@ func Unaccent(s string) string {
 	var b strings.Builder
 	b.Grow(len(s))
 	for _, r := range s {
-		switch spelled := spellings[r]; {
-		case spelled != "":
-			b.WriteString(spelled)
+		switch {
+		case r <= unicode.MaxASCII:
+			b.WriteByte(byte(r))
+		case spellings[r] != "":
+			b.WriteString(spellings[r])
 		case unicode.Is(decomposed, r):
 			b.WriteString(strings.Map(withoutMark, norm.NFKD.String(string(r))))
 		default:
