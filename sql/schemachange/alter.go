@@ -152,6 +152,11 @@ func (x *statement) alterLocked(stmt *ast.AlterTable, id catalog.ID) error {
 			return err
 		}
 	}
+	for _, d := range a.dropped { // only now, because the defaults of partitions and children have used them
+		if err := x.dropOwnedSequence(d); err != nil {
+			return err
+		}
+	}
 	return a.recheckForeignKeys()
 }
 
@@ -735,11 +740,6 @@ func (a *alteration) finish() error {
 	}
 	if err := x.coll.Put(x.ctx, t); err != nil {
 		return err
-	}
-	for _, d := range a.dropped {
-		if err := x.dropOwnedSequence(d); err != nil {
-			return err
-		}
 	}
 	return nil
 }

@@ -160,6 +160,10 @@ func (x *statement) createDatabase(stmt *ast.CreateDatabase) error {
 			if v := strings.ToLower(strings.ReplaceAll(value, "-", "")); v != "utf8" && v != "unicode" && v != "default" {
 				return unsupportedAt(o.Pos, "encoding %q", value)
 			}
+		case "locale", "lc_collate", "icu_locale":
+			if language, _, _ := strings.Cut(value, "."); o.Value != nil && language != "C" && language != "POSIX" {
+				x.warning(sqlstate.FeatureNotSupported, "locale %q is ignored; texts without a collation sort by bytes", value)
+			}
 		case "template":
 			if o.Value != nil {
 				template = value
