@@ -25,7 +25,9 @@ func (n *Node) upgradeCatalog(ctx context.Context) {
 		}
 		if n.upgradedEverywhere(ctx) {
 			for _, name := range old {
-				if err := n.sql.Maintain(ctx, name, "REINDEX SYSTEM "+types.QuoteIdent(name)); err != nil && ctx.Err() == nil {
+				if err := n.sql.Maintain(ctx, name, "REINDEX SYSTEM "+types.QuoteIdent(name)); err == nil {
+					n.log.Info("definitions converted to the format of this release", "database", name)
+				} else if ctx.Err() == nil {
 					n.log.Warn("some definitions are still stored in the format of an earlier release", "database", name, "error", err)
 				}
 			}

@@ -210,7 +210,7 @@ select abs(text '1');
 create operator class int_ops for type int using hash as operator 1 =, function 2 hashint4extended(int, bigint);
 create table spread (a int) partition by hash (a int_ops);
 -- ## user-defined operator classes in indexes: 0A000
-create operator class int_ops for type int using btree as operator 1 <;
+create operator class int_ops for type int using btree as operator 1 <, function 1 btint4cmp(int, int);
 create index on t (a int_ops);
 
 -- # Tables

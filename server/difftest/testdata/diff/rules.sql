@@ -206,7 +206,7 @@ insert into vault values (1, 'one'), (2, 'two'), (3, 'three');
 create view vault_view as select * from vault;
 create view vault_outer as select * from vault_view;
 create rule removes as on delete to vault_view do instead delete from vault where id = old.id returning vault.*;
-create rule adds as on insert to vault_view do instead update vault set id = id where id = new.id returning vault.*;
+create rule adds as on insert to vault_view do instead insert into vault values (new.id + 10, 'made') returning vault.*;
 drop role if exists vault_clerk;
 create role vault_clerk;
 grant insert, delete, select (id) on vault_view, vault_outer to vault_clerk;

@@ -72,7 +72,6 @@ explain (costs off, analyze, timing off, summary off) execute w(3);
 explain execute w('x');
 explain execute w;
 explain execute missing(1);
--- @differs a plan that does not depend on the parameters is made only once
 select generic_plans > 0, custom_plans > 0 from pg_prepared_statements where name = 'w';
 -- The order of joins
 create table a1(a int);
