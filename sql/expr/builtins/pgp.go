@@ -2,16 +2,13 @@ package builtins
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"encoding/base64"
-	"errors"
-	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/ProtonMail/go-crypto/openpgp"
 	"github.com/ProtonMail/go-crypto/openpgp/packet"
 	"github.com/ProtonMail/go-crypto/openpgp/s2k"
 
@@ -20,7 +17,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// This file has the OpenPGP functions of pgcrypto (RFC 9580). Messages can be exchanged with PostgreSQL and GnuPG.
+// This file has the OpenPGP functions of pgcrypto (RFC 4880). Messages can be exchanged with PostgreSQL and GnuPG.
 
 func errPGP(why string) error { return errf(sqlstate.ExternalRoutineInvocation, "%s", why) }
 
@@ -50,31 +47,20 @@ func pgpFunctions() []*expr.Function {
 			if err != nil {
 				return null, err
 			}
-			return o.encrypt(ec, a[0].Bytes(), func(w io.Writer, hints *openpgp.FileHints) (io.WriteCloser, error) {
-				return openpgp.SymmetricallyEncrypt(w, a[1].Bytes(), hints, &o.config)
-			})
+			return o.encrypt(ec, a[0].Bytes(), func(w io.Writer) ([]byte, error) { return o.writePasswordSession(w, a[1].Bytes()) })
 		})
 		add("pgp_pub_encrypt"+suffix, bytea, args(data, bytea, text), 1, func(ec *ctx, a []datum) (datum, error) {
 			o, err := parsePGPOptions(a[2:], isText)
 			if err != nil {
 				return null, err
 			}
-			keys, err := readPGPKeys(a[1].Bytes())
-			if err != nil {
-				return null, err
-			}
-			if keys[0].PrivateKey != nil {
-				return null, errPGP("Refusing to encrypt with secret key")
-			}
-			return o.encrypt(ec, a[0].Bytes(), func(w io.Writer, hints *openpgp.FileHints) (io.WriteCloser, error) {
-				return openpgp.Encrypt(w, keys[:1], nil, hints, &o.config)
-			})
+			return o.encryptFor(ec, a[0].Bytes(), a[1].Bytes())
 		})
 		add("pgp_sym_decrypt"+suffix, data, args(bytea, text, text), 1, func(ec *ctx, a []datum) (datum, error) {
 			return decryptPGP(ec, a[0].Bytes(), nil, a[1].Bytes(), a[2:], isText)
 		})
 		add("pgp_pub_decrypt"+suffix, data, args(bytea, bytea, text, text), 2, func(ec *ctx, a []datum) (datum, error) {
-			keys, err := readPGPKeys(a[1].Bytes())
+			subkey, err := readSubkey(ec, a[1].Bytes())
 			if err != nil {
 				return null, err
 			}
@@ -82,7 +68,11 @@ func pgpFunctions() []*expr.Function {
 			if len(a) > 2 {
 				password = a[2].Bytes()
 			}
-			return decryptPGP(ec, a[0].Bytes(), keys, password, a[min(3, len(a)):], isText)
+			key, err := subkey.unlock(password)
+			if err != nil {
+				return null, err
+			}
+			return decryptPGP(ec, a[0].Bytes(), key, nil, a[min(3, len(a)):], isText)
 		})
 	}
 	headers := setRecords("pgp_armor_headers", []types.Field{{Name: "key", Type: text}, {Name: "value", Type: text}}, args(text),
@@ -115,15 +105,23 @@ func pgpFunctions() []*expr.Function {
 
 // pgpOptions are the options of an encryption or decryption.
 type pgpOptions struct {
-	config packet.Config
-	isText bool
+	cipher      packet.CipherFunction
+	compression packet.CompressionAlgo
+	level       int
+	// sessionKey means that the key from a password encrypts a random key with s2kCipher, instead of the data.
+	sessionKey bool
+	s2kCipher  packet.CipherFunction
+	s2kMode    s2k.Mode
+	s2kDigest  crypto.Hash
+	s2kCount   int
+	isText     bool
 	// crlf converts the ends of lines to those of the Internet.
 	crlf bool
 }
 
-// pgpCountMin is the smallest number of bytes to hash for a key from a password. PostgreSQL chooses a random number between this one
-// and four times as much.
-const pgpCountMin = 65536
+// pgpCountDefault is the number of bytes to hash for a key from a password. PostgreSQL chooses a random number between half and twice
+// as much.
+const pgpCountDefault = 1 << 17
 
 var (
 	pgpCiphers = map[string]packet.CipherFunction{"aes": packet.CipherAES128,
@@ -137,10 +135,8 @@ var (
 
 // parsePGPOptions reads the options in the last argument of a function, which may be missing.
 func parsePGPOptions(a []datum, isText bool) (*pgpOptions, error) {
-	derive := &s2k.Config{S2KMode: s2k.IteratedSaltedS2K, Hash: crypto.SHA256, S2KCount: 2 * pgpCountMin, PassphraseIsHighEntropy: true}
-	o := &pgpOptions{isText: isText}
-	o.config = packet.Config{DefaultCipher: packet.CipherAES128, S2KConfig: derive, InsecureAllowUnauthenticatedMessages: true,
-		InsecureAllowAllKeyFlagsWhenMissing: true, CompressionConfig: &packet.CompressionConfig{Level: 6}}
+	o := &pgpOptions{isText: isText, cipher: packet.CipherAES128, level: 6, s2kMode: s2k.IteratedSaltedS2K, s2kDigest: crypto.SHA256,
+		s2kCount: pgpCountDefault}
 	if len(a) == 0 {
 		return o, nil
 	}
@@ -158,7 +154,9 @@ func parsePGPOptions(a []datum, isText bool) (*pgpOptions, error) {
 				return nil, errf(sqlstate.InvalidParameterValue, "Unsupported cipher algorithm")
 			}
 			if name == "cipher-algo" {
-				o.config.DefaultCipher = c
+				o.cipher = c
+			} else {
+				o.s2kCipher = c
 			}
 			continue
 		case name == "s2k-digest-algo":
@@ -166,165 +164,99 @@ func parsePGPOptions(a []datum, isText bool) (*pgpOptions, error) {
 			if !known {
 				return nil, errf(sqlstate.InvalidParameterValue, "Unsupported digest algorithm")
 			}
-			derive.Hash = h
+			o.s2kDigest = h
 			continue
 		}
 		limits, known := pgpNumbers[name]
 		n, err := strconv.Atoi(value)
-		if !known || err != nil || n < limits[0] || n > limits[1] {
-			return nil, errf(sqlstate.InvalidParameterValue, "Illegal argument to function")
+		if !known || err != nil || n < limits[0] || n > limits[1] || name == "s2k-mode" && n == 2 {
+			return nil, errPGP("Illegal argument to function")
 		}
 		switch name {
 		case "compress-algo":
-			o.config.DefaultCompressionAlgo = packet.CompressionAlgo(n)
+			o.compression = packet.CompressionAlgo(n)
 		case "compress-level":
-			o.config.CompressionConfig.Level = n
+			o.level = n
 		case "convert-crlf":
 			o.crlf = n == 1
 		case "disable-mdc":
 			if n == 1 {
 				return nil, sqlstate.Unsupported("the PGP option disable-mdc, which permits undetected changes of a message,")
 			}
+		case "sess-key":
+			o.sessionKey = n == 1
 		case "s2k-mode":
-			derive.S2KMode = s2k.Mode(n)
+			o.s2kMode = s2k.Mode(n)
 		case "s2k-count":
-			derive.S2KCount = n
+			o.s2kCount = n
 		}
 	}
 	return o, nil
 }
 
-// encrypt returns data as a message. start begins the message.
-func (o *pgpOptions) encrypt(ec *ctx, data []byte, start func(io.Writer, *openpgp.FileHints) (io.WriteCloser, error)) (datum, error) {
-	if err := ec.Room(2 * int64(len(data))); err != nil {
-		return null, err
-	}
+// encrypt returns data as a message. start writes the packet for the session key, and returns that key.
+func (o *pgpOptions) encrypt(ec *ctx, data []byte, start func(io.Writer) ([]byte, error)) (datum, error) {
 	if o.isText && o.crlf {
+		if err := ec.Room(2 * int64(len(data))); err != nil {
+			return null, err
+		}
 		data = bytes.ReplaceAll(data, []byte("\n"), []byte("\r\n"))
 	}
-	var out bytes.Buffer
-	w, err := start(&out, &openpgp.FileHints{IsBinary: !o.isText})
-	if err == nil {
-		_, err = w.Write(data)
+	if err := ec.Room(3 * int64(len(data))); err != nil {
+		return null, err
 	}
+	var out bytes.Buffer
+	key, err := start(&out)
 	if err == nil {
-		err = w.Close()
+		err = o.writeData(ec, &out, key, data)
 	}
 	if err != nil {
-		return null, errPGP(err.Error())
+		return null, cmp.Or(ec.Canceled(), errPGP(err.Error()))
 	}
 	return types.NewBytes(out.Bytes()), nil
 }
 
-// readPGPKeys reads a public or secret key.
-func readPGPKeys(b []byte) (openpgp.EntityList, error) {
-	keys, err := openpgp.ReadKeyRing(bytes.NewReader(b))
-	if err != nil || len(keys) == 0 {
-		return nil, errPGP("No encryption key found")
+// encryptFor returns data as a message for the owner of a public key.
+func (o *pgpOptions) encryptFor(ec *ctx, data, publicKey []byte) (datum, error) {
+	subkey, err := readSubkey(ec, publicKey)
+	if err != nil {
+		return null, err
 	}
-	return keys, nil
+	if subkey.Tag == pgpSecretSubkey {
+		return null, errPGP("Refusing to encrypt with secret key")
+	}
+	to, err := subkey.public()
+	if err != nil {
+		return null, err
+	}
+	return o.encrypt(ec, data, func(w io.Writer) ([]byte, error) {
+		key := pgpRandom(o.cipher.KeySize())
+		return key, packet.SerializeEncryptedKeyAEAD(w, to, o.cipher, false, key, nil)
+	})
 }
 
-// decryptPGP returns the content of a message. If keys is not nil, the password is that of the secret key.
-func decryptPGP(ec *ctx, message []byte, keys openpgp.EntityList, password []byte, options []datum, isText bool) (datum, error) {
+// decryptPGP returns the content of a message. It uses the password if key is nil.
+func decryptPGP(ec *ctx, message []byte, key *packet.PrivateKey, password []byte, options []datum, isText bool) (datum, error) {
 	o, err := parsePGPOptions(options, isText)
 	if err != nil {
 		return null, err
 	}
-	asked := false
-	md, err := openpgp.ReadMessage(bytes.NewReader(message), keys, func(locked []openpgp.Key, _ bool) ([]byte, error) {
-		if asked {
-			return nil, errWrongKey
-		}
-		asked = true
-		if keys != nil && password == nil {
-			return nil, errPGP("Need password for secret key")
-		}
-		for _, k := range locked {
-			if k.PrivateKey.Decrypt(password) != nil {
-				return nil, errWrongKey
-			}
-		}
-		return password, nil
-	}, &o.config)
-	if _, known := errors.AsType[*sqlstate.Error](err); known {
-		return null, err
-	}
-	if err != nil {
-		return null, errWrongKey
-	}
-	if !md.IsEncrypted {
-		return null, errWrongKey
-	}
-	data, err := readWithin(ec, md.UnverifiedBody)
+	data, isBinary, err := readPGPMessage(ec, message, key, password)
 	switch {
 	case err != nil:
 		return null, err
-	case isText && md.LiteralData.Format == 'b':
-		return null, errPGP("Not text data")
 	case !isText:
 		return types.NewBytes(data), nil
+	case isBinary:
+		return null, errPGP("Not text data")
+	}
+	if err := ec.Room(2 * int64(len(data))); err != nil {
+		return null, err
 	}
 	if o.crlf {
 		data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
 	}
 	return str(string(data)), sqlstate.CheckUTF8(data)
-}
-
-// readWithin reads a decrypted message. It asks for memory as it reads, because a compressed message can be much longer than its
-// source.
-func readWithin(ec *ctx, r io.Reader) ([]byte, error) {
-	var out []byte
-	for size := 4096; ; size *= 2 {
-		if err := ec.Room(int64(2 * size)); err != nil {
-			return nil, err
-		}
-		out = slices.Grow(out, size-len(out))
-		for len(out) < size {
-			n, err := r.Read(out[len(out):size])
-			out = out[:len(out)+n]
-			if err == io.EOF {
-				return out, nil
-			}
-			if err != nil {
-				return nil, errWrongKey
-			}
-		}
-		if err := ec.Canceled(); err != nil {
-			return nil, err
-		}
-	}
-}
-
-// pgpKeyID returns the ID of the key for which a message is encrypted, or of the encryption key in a key.
-func pgpKeyID(_ *ctx, a datum) (datum, error) {
-	id := func(n uint64) (datum, error) {
-		if n == 0 {
-			return str("ANYKEY"), nil
-		}
-		return str(fmt.Sprintf("%016X", n)), nil
-	}
-	for packets := packet.NewReader(bytes.NewReader(a.Bytes())); ; {
-		p, err := packets.Next()
-		if err != nil {
-			break
-		}
-		switch p := p.(type) {
-		case *packet.SymmetricKeyEncrypted:
-			return str("SYMKEY"), nil
-		case *packet.EncryptedKey:
-			return id(p.KeyId)
-		case *packet.PublicKey:
-			if p.IsSubkey {
-				return id(p.KeyId)
-			}
-		case *packet.PrivateKey:
-			if p.IsSubkey {
-				return id(p.KeyId)
-			}
-		}
-	}
-	return null, errPGP("No encryption key found")
 }
 
 // armorColumns is the length of a line in an armored message.
