@@ -10,8 +10,9 @@ import (
 )
 
 // This file implements pg_current_xact_id, pg_xact_status and their older names. The number of a transaction has 64 bits. The
-// lower half equals the xmin of its rows. The upper half is the second in which it began, so later transactions have greater
-// numbers. A number is too short to find the transaction, so the gateway remembers the numbers that it has given to clients.
+// lower half equals the xmin of its rows. That half is random. The upper half is the second in which the transaction began. So numbers
+// grow from second to second, but have no order within a second. A number is too short to find the transaction, so the gateway
+// remembers the numbers that it has given to clients.
 
 // numbersKept is the capacity of a numberLog.
 const numbersKept = 1 << 15

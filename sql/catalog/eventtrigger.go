@@ -128,6 +128,13 @@ func Addresses(d Descriptor, yield func(a Address, name string)) {
 				add("pg_constraint", k.OID, k.Name)
 			}
 		}
+		if d.Composite != nil {
+			for _, c := range d.Composite.Columns {
+				if !c.Dropped {
+					yield(Address{"pg_class", d.Composite.RelOID, c.Num}, c.Name)
+				}
+			}
+		}
 	case *View:
 		add("pg_type", d.TypeOID, "")
 		add("pg_type", d.TypeArray, "")

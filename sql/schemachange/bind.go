@@ -78,6 +78,9 @@ func (x *statement) bindOver(t *catalog.Table, what string, exprs ...ast.Expr) (
 func selectOver(t *catalog.Table, exprs ...ast.Expr) *ast.Select {
 	core := &ast.SelectCore{From: []ast.TableExpr{&ast.TableRef{Name: ast.ObjectName{Name: t.Name, Pos: ast.NoPos}}}}
 	for _, e := range exprs {
+		if star, ok := e.(*ast.Star); ok { // t.* is the whole row here, which a select list would expand
+			e = &ast.Coalesce{Pos: star.Pos, Args: []ast.Expr{star}}
+		}
 		core.Targets = append(core.Targets, &ast.Target{Pos: e.Position(), Expr: e})
 	}
 	return &ast.Select{Body: core}

@@ -261,7 +261,7 @@ func (x *statement) addForeignKey(t *catalog.Table, k *ast.TableConstraint) (*ca
 	}
 	var target *catalog.Index
 	if len(r.Columns) == 0 {
-		if target = ref.PrimaryKey(); target == nil {
+		if target = ref.PrimaryKey(); target == nil || !catalog.IndexValid(x.coll.Table, ref, target) {
 			return nil, sqlstate.New(sqlstate.UndefinedObject, "there is no primary key for referenced table %q", ref.Name)
 		}
 		if target.Deferrable {
@@ -277,8 +277,8 @@ func (x *statement) addForeignKey(t *catalog.Table, k *ast.TableConstraint) (*ca
 		return nil, sqlstate.New(sqlstate.InvalidForeignKey, "number of referencing and referenced columns for foreign key disagree")
 	}
 	if target == nil {
-		if target = uniqueIndexOver(ref, fk.RefColumns, false); target == nil {
-			if uniqueIndexOver(ref, fk.RefColumns, true) != nil {
+		if target = x.uniqueIndexOver(ref, fk.RefColumns, false); target == nil {
+			if x.uniqueIndexOver(ref, fk.RefColumns, true) != nil {
 				return nil, sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot use a deferrable unique constraint for referenced table %q", ref.Name)
 			}
 			return nil, sqlstate.New(sqlstate.InvalidForeignKey, "there is no unique constraint matching given keys for referenced table %q", ref.Name)
@@ -322,14 +322,15 @@ func (x *statement) referenceOrders(t *catalog.Table, ix *catalog.Index, columns
 	return orders
 }
 
-// uniqueIndexOver returns a unique index over exactly the given columns, in any order, or nil if there is none. With deferrable,
+// uniqueIndexOver returns a valid unique index over exactly the given columns, in any order, or nil if there is none. With deferrable,
 // it returns the index of a deferrable constraint instead.
-func uniqueIndexOver(t *catalog.Table, nums []catalog.AttNum, deferrable bool) *catalog.Index {
+func (x *statement) uniqueIndexOver(t *catalog.Table, nums []catalog.AttNum, deferrable bool) *catalog.Index {
 	for ix := range t.AllIndexes {
-		if !ix.Unique && !ix.Deferrable || !ix.State.Readable() || ix.Hidden || ix.Predicate != nil || ix.Deferrable != deferrable || len(ix.Columns) != len(nums) {
+		if !ix.Unique && !ix.Deferrable || ix.Hidden || ix.Predicate != nil || ix.Deferrable != deferrable || len(ix.Columns) != len(nums) {
 			continue
 		}
-		if !slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 || !slices.Contains(nums, c.Num) }) {
+		if !slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 || !slices.Contains(nums, c.Num) }) &&
+			catalog.IndexValid(x.coll.Table, t, ix) {
 			return ix
 		}
 	}

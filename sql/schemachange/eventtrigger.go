@@ -217,7 +217,7 @@ func (d *dropper) record() {
 // fireDrop fires sql_drop if the statement has dropped objects. It finds them by a comparison with the catalog before the statement.
 func (x *statement) fireDrop(stmt ast.Statement, before *catalog.Collection) error {
 	switch stmt.(type) {
-	case *ast.Drop, *ast.DropOwned, *ast.AlterTable, *ast.AlterDomain:
+	case *ast.Drop, *ast.DropOwned, *ast.AlterTable, *ast.AlterDomain, *ast.AlterComposite:
 	default:
 		return nil // other statements only replace parts
 	}
@@ -251,7 +251,11 @@ func (x *statement) fireDrop(stmt ast.Statement, before *catalog.Collection) err
 			}
 			seen[a] = true
 			o := catalog.DroppedObject{Address: a, Temporary: was.Head().Schema != 0 && was.Head().Schema == x.coll.Path.TempSchema}
-			if p, ok := causes[partKey{id: a.ID, column: a.Column}]; ok {
+			key := partKey{id: a.ID, column: a.Column}
+			if a.Column != 0 {
+				key.id = id // the address of an attribute has the OID of a relation, not that of its type
+			}
+			if p, ok := causes[key]; ok {
 				o.Original, o.Normal = p.target, !p.silent
 			} else {
 				o.Original = is != nil && namesPart(stmt, a, name)
@@ -275,6 +279,8 @@ func namesPart(stmt ast.Statement, a catalog.Address, name string) bool {
 			return act.Name == name && (act.Kind == ast.DropColumn && a.Column != 0 || act.Kind == ast.DropConstraint && a.Catalog == "pg_constraint" ||
 				act.Kind == ast.AlterColumnDropDefault && a.Catalog == "pg_attrdef")
 		})
+	case *ast.AlterComposite:
+		return a.Column != 0
 	}
 	return a.Catalog == "pg_constraint"
 }

@@ -1,9 +1,13 @@
 package schemachange
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // createExtension executes CREATE EXTENSION.
@@ -43,6 +47,9 @@ func (x *statement) createExtension(stmt *ast.CreateExtension) error {
 		return err
 	}
 	e.Schema = sc.ID
+	if f := x.extensionClash(e); f != nil {
+		return errFunctionExists(f)
+	}
 	if e.ID, err = x.newID(); err != nil {
 		return err
 	}
@@ -50,6 +57,42 @@ func (x *statement) createExtension(stmt *ast.CreateExtension) error {
 		return err
 	}
 	return x.createUnaccent(e, sc)
+}
+
+// extensionClash returns a user-defined function with the schema and signature of a function of e, or nil.
+func (x *statement) extensionClash(e *catalog.Extension) *catalog.Function {
+	for d := range x.coll.All {
+		if f, ok := d.(*catalog.Function); ok && x.extensionHas(e, f) {
+			return f
+		}
+	}
+	return nil
+}
+
+// extensionHas reports whether e has a function with the schema and signature of f.
+func (x *statement) extensionHas(e *catalog.Extension, f *catalog.Function) bool {
+	functions := x.s.PlanContext().Registry.Extensions[e.Name]
+	return f.Schema == e.Schema && functions != nil && slices.ContainsFunc(functions.Functions(f.Name), func(own *expr.Function) bool {
+		return slices.EqualFunc(own.Args, f.InputTypes(), func(a, b *types.T) bool { return a.OID == b.OID })
+	})
+}
+
+// signatureTaken locks the signature of f. It returns the function or extension that has it in the schema of f, or 0.
+func (x *statement) signatureTaken(f *catalog.Function) (catalog.ID, error) {
+	if id, err := x.coll.FunctionTaken(x.ctx, f); id != 0 || err != nil {
+		return id, err
+	}
+	for name, functions := range x.s.PlanContext().Registry.Extensions {
+		if len(functions.Functions(f.Name)) == 0 {
+			continue
+		}
+		if e, err := x.coll.LookupExtension(x.ctx, name); err != nil {
+			return 0, err
+		} else if e != nil && x.extensionHas(e, f) {
+			return e.ID, nil
+		}
+	}
+	return 0, nil
 }
 
 // createUnaccent creates the dictionary of the extension unaccent.
@@ -135,6 +178,10 @@ func (x *statement) moveExtension(stmt *ast.AlterSchema) error {
 	if err := x.moveDictionary(e, to); err != nil {
 		return err
 	}
+	moves := e.Schema != to.ID
 	e.Schema = to.ID
+	if f := x.extensionClash(e); f != nil && moves {
+		return x.errFunctionInSchema(f)
+	}
 	return x.coll.Put(x.ctx, e)
 }

@@ -103,9 +103,19 @@ func (x *statement) functionSettings(f *catalog.Function, clauses []*ast.AlterSe
 	return nil
 }
 
+func errFunctionExists(f *catalog.Function) error {
+	return sqlstate.New(sqlstate.DuplicateFunction, "function %q already exists with same argument types", f.Name)
+}
+
+func (x *statement) errFunctionInSchema(f *catalog.Function) error {
+	schema := x.coll.SchemaName(f.Schema)
+	return sqlstate.New(sqlstate.DuplicateFunction, "function %s already exists in schema %q",
+		strings.TrimPrefix(x.signature(f), types.QuoteIdent(schema)+"."), schema)
+}
+
 // putFunction writes a new function. With replace, it may replace a function with the same signature.
 func (x *statement) putFunction(f *catalog.Function, replace bool) error {
-	id, err := x.coll.FunctionTaken(x.ctx, f)
+	id, err := x.signatureTaken(f)
 	if err != nil {
 		return err
 	}
@@ -115,8 +125,8 @@ func (x *statement) putFunction(f *catalog.Function, replace bool) error {
 		}
 		return x.coll.Put(x.ctx, f)
 	}
-	if !replace {
-		return sqlstate.New(sqlstate.DuplicateFunction, "function %q already exists with same argument types", f.Name)
+	if _, builtIn := x.coll.ByID(id).(*catalog.Extension); !replace || builtIn {
+		return errFunctionExists(f)
 	}
 	d, err := x.mutable(id)
 	if err != nil {
@@ -634,10 +644,10 @@ func (x *statement) changeFunction(kind ast.ObjectKind, n ast.ObjectName, args a
 		return err
 	}
 	if f.Name != name || f.Schema != schema {
-		if id, err := x.coll.FunctionTaken(x.ctx, f); err != nil {
+		if id, err := x.signatureTaken(f); err != nil {
 			return err
 		} else if id != 0 {
-			return sqlstate.New(sqlstate.DuplicateFunction, "function %s already exists in schema %q", x.signature(f), x.coll.SchemaName(f.Schema))
+			return x.errFunctionInSchema(f)
 		}
 	}
 	return x.coll.Put(x.ctx, f)

@@ -370,7 +370,9 @@ func (x *statement) dependentOnRole(role catalog.ID) (details []string, err erro
 			}
 			of = append(of, g.Column)
 			column := ""
-			if rel, ok := d.(catalog.Relation); ok && g.Column != 0 {
+			if rel, ok := d.(catalog.Relation); ok && g.Column < 0 {
+				column = "column " + catalog.SystemColumns[-g.Column-1].Name + " of "
+			} else if ok && g.Column > 0 {
 				column = "column " + rel.Cols()[g.Column-1].Name + " of "
 			}
 			note(d, "privileges for "+column+x.describe(d))

@@ -328,7 +328,8 @@ func (x *statement) refresh(stmt *ast.RefreshMaterializedView) error {
 		case !old.Populated:
 			return sqlstate.New(sqlstate.FeatureNotSupported, "CONCURRENTLY cannot be used when the materialized view is not populated")
 		case !slices.ContainsFunc(old.Indexes, func(ix catalog.Index) bool {
-			return ix.Unique && ix.Predicate == nil && !slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 })
+			return ix.Unique && ix.State.Readable() && ix.Predicate == nil &&
+				!slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 })
 		}):
 			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot refresh materialized view %q concurrently", x.coll.SchemaName(old.Schema)+"."+old.Name).
 				WithHint("Create a unique index with no WHERE clause on one or more columns of the materialized view.")

@@ -273,6 +273,28 @@ func (w *dependWriter) hierarchy(t *catalog.Table) {
 		for _, num := range usedColumns(t.Partitioning.Keys, nil) {
 			w.emitColumn(t.ID, num, classPgClass, t.ID, dependInternal)
 		}
+		for i := range t.Partitioning.Keys {
+			w.partitionKey(t, &t.Partitioning.Keys[i])
+		}
+	}
+}
+
+// partitionKey makes a table depend on the objects that a column of its partition key uses.
+func (w *dependWriter) partitionKey(t *catalog.Table, k *catalog.IndexColumn) {
+	for _, id := range []catalog.ID{k.UserClass, k.Collation} {
+		if id >= catalog.FirstUserID {
+			w.usesID(classPgClass, t.ID, id)
+		}
+	}
+	w.exprOver(t, classPgClass, t.ID, k.Expr)
+}
+
+// exprOver makes obj depend on what an expression over t uses, except t as a whole. e may be nil.
+func (w *dependWriter) exprOver(t *catalog.Table, class, obj catalog.ID, e *catalog.Expr) {
+	if e != nil {
+		w.uses(class, obj, slices.DeleteFunc(slices.Clone(e.DependsOn), func(dep catalog.Dependency) bool {
+			return dep.ID == t.ID && len(dep.Columns) == 0
+		}))
 	}
 }
 
@@ -297,11 +319,13 @@ func (w *dependWriter) triggersAndRules(t *catalog.Table) {
 		if g.Function >= catalog.FirstUserID { // every database has the built-in functions
 			w.usesID(classPgTrigger, g.OID, g.Function)
 		}
+		w.exprOver(t, classPgTrigger, g.OID, g.When)
 	}
 	for i := range t.Rules {
 		u := &t.Rules[i]
 		w.emit(classPgRewrite, u.OID, classPgClass, t.ID, 0, dependAuto)
 		w.uses(classPgRewrite, u.OID, u.DependsOn)
+		w.exprOver(t, classPgRewrite, u.OID, u.When)
 	}
 }
 
@@ -316,9 +340,7 @@ func (w *dependWriter) policies(t *catalog.Table) {
 		p := &t.Policies[i]
 		w.emit(classPgPolicy, p.OID, classPgClass, t.ID, 0, dependAuto)
 		for e := range p.Exprs {
-			w.uses(classPgPolicy, p.OID, slices.DeleteFunc(slices.Clone(e.DependsOn), func(dep catalog.Dependency) bool {
-				return dep.ID == t.ID && len(dep.Columns) == 0
-			}))
+			w.exprOver(t, classPgPolicy, p.OID, e)
 		}
 	}
 }

@@ -60,3 +60,16 @@ execute noted;
 alter table precious add chance float default random();
 select pg_event_trigger_table_rewrite_oid();
 drop event trigger rewrites;
+
+-- Attributes of composite types.
+create type parcel as (a int, b int, c int);
+create table parcels of parcel;
+execute noted;
+alter type parcel drop attribute b cascade;
+execute noted;
+alter type parcel add attribute d int cascade, drop attribute if exists nosuch cascade;
+execute noted;
+create domain grams as int;
+create type load as (a int, weight grams);
+drop domain grams cascade;
+execute noted;
