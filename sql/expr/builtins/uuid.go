@@ -39,14 +39,14 @@ var uuidClock struct {
 // start.
 const uuidEpoch = 0x01b21dd213814000
 
-// timeUUID returns a UUID of version 1. Its node is a random number with the multicast bit set (RFC 4122, 4.5), which does not
+// timeUUID returns a UUID of version 1. Its node is a random number with the multicast and local bits set (RFC 4122, 4.5). It does not
 // reveal the machine's address.
 func timeUUID(*ctx) (datum, error) {
 	b := make([]byte, 16)
 	if _, err := crand.Read(b[8:]); err != nil {
 		return null, err
 	}
-	b[10] |= 1
+	b[10] |= 3
 	uuidClock.mu.Lock()
 	t := max(uint64(time.Now().UnixNano()/100)+uuidEpoch, uuidClock.last+1)
 	uuidClock.last = t
