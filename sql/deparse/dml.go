@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -163,24 +164,10 @@ func (p *printer) assigned(e ast.Expr, rel catalog.Relation, column *ast.InsertC
 	if rel != nil {
 		cols := rel.Cols()
 		if i := slices.IndexFunc(cols, func(c catalog.Column) bool { return c.Name == column.Name && !c.Dropped }); i >= 0 {
-			o.to = partType(cols[i].Type, column.Indirection).WithTypmod(-1)
+			o.to = plan.PartType(cols[i].Type, column.Indirection).WithTypmod(-1)
 		}
 	}
 	p.expr(o, nil)
-}
-
-// partType returns the type of a part of a value of type t.
-func partType(t *types.T, parts []ast.Indirection) *types.T {
-	for i, part := range parts {
-		whole := t.Basic()
-		switch at := slices.IndexFunc(whole.Fields, func(f types.Field) bool { return f.Name == part.Field }); {
-		case part.Field != "" && at >= 0:
-			t = whole.Fields[at].Type
-		case whole.IsArray() && !part.Index.Slice && (i == 0 || !parts[i-1].Index.Slice):
-			t = whole.Elem
-		}
-	}
-	return t
 }
 
 func (p *printer) onConflict(c *ast.OnConflict, rel catalog.Relation) {

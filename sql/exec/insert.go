@@ -99,6 +99,9 @@ type insertInto struct {
 
 func newInsert(r *run, in operator, n *plan.PInsert) (*insertOp, error) {
 	o := &insertOp{n: n, changeOp: changeOp{r: r, in: in, w: r.writer(&n.TableWrite), ret: newReturning(r, n.Returning, n.Types())}}
+	if c := n.Conflict; c != nil && c.DoUpdate && r.mayDelayWrites() || r.readsAfterWrites(nil, n.ViewChecks) && !o.skipsExcluded() {
+		r.writes.hold = true
+	}
 	if n.Table.Partitioned() {
 		o.parts = make(map[catalog.ID]insertInto, len(n.Parts))
 		for _, p := range n.Parts {
@@ -106,6 +109,14 @@ func newInsert(r *run, in operator, n *plan.PInsert) (*insertOp, error) {
 		}
 	}
 	return o, nil
+}
+
+// skipsExcluded reports whether ON CONFLICT DO NOTHING may search an exclusion constraint. The search does not find held writes.
+func (o *insertOp) skipsExcluded() bool {
+	excludes := func(n *plan.PInsert) bool {
+		return slices.ContainsFunc(n.Table.Indexes, func(x catalog.Index) bool { return x.Constraint == catalog.ConstraintExclusion })
+	}
+	return o.n.Conflict != nil && (excludes(o.n) || slices.ContainsFunc(o.n.Parts, excludes))
 }
 
 // triggered reports whether the table or one of its partitions has triggers.

@@ -235,7 +235,7 @@ func (o *updateOp) execute() error {
 	t.tables = targetTables(o.parts, func(p updateOf) (*writer, []int) { return p.w, p.n.Old })
 	var full, row types.Row
 	var moving []pendingUpdate
-	late := o.n.KeyChanged || o.setReadsTables()
+	late := o.n.KeyChanged || o.r.readsAfterWrites(o.n.Set, o.n.ViewChecks)
 	err := t.each(func(in, old types.Row, key []byte) error {
 		of := updateOf{o.w, o.n}
 		if o.parts != nil {
@@ -296,24 +296,17 @@ func (o *updateOp) execute() error {
 	return o.move(moving)
 }
 
-// setReadsTables reports whether the new values may come from stable functions. These must see the table as it was before the
-// statement, so all rows are computed before the first is written. Volatile functions and triggers must see each write at once.
-func (o *updateOp) setReadsTables() (reads bool) {
-	if !o.r.plan.CallsStable || o.r.plan.CallsMayWrite {
-		return false
-	}
-	for _, s := range o.n.Set {
-		expr.Walk(s.Expr, func(e expr.Expr) bool {
-			switch e := e.(type) {
-			case *expr.Call:
-				reads = reads || e.Fn.Routine != nil
-			case *expr.Subquery:
-				reads = true
-			}
-			return !reads
-		})
-	}
-	return reads
+// readsAfterWrites reports whether new values or the checks of views may read the table. They must see it as it was
+// before the statement, so all rows are computed before the first is written.
+func (r *run) readsAfterWrites(set []plan.Computed, views []plan.Check) bool {
+	return r.mayDelayWrites() && (slices.ContainsFunc(set, func(s plan.Computed) bool { return readsTables(s.Expr) }) ||
+		slices.ContainsFunc(views, func(k plan.Check) bool { return readsTables(k.Expr) }))
+}
+
+// mayDelayWrites reports whether the statement must hide its writes from stable functions or subqueries, and can do so.
+// Volatile functions and triggers must see each write at once.
+func (r *run) mayDelayWrites() bool {
+	return (r.plan.CallsStable || r.plan.RereadsWritten) && !r.plan.CallsMayWrite
 }
 
 // place returns the partition to which an updated row belongs, and the row with the columns of that partition. The row is nil if

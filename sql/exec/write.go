@@ -89,7 +89,7 @@ func (s *writeSet) put(key, value []byte) error {
 		return s.r.txn().Put(s.r.ctx, key, value)
 	}
 	s.keep(key, longbytes.Concat(value))
-	return nil
+	return s.r.c.Mem.Grow(int64(len(key) + len(value)))
 }
 
 func (s *writeSet) delete(key []byte) error {

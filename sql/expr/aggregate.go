@@ -23,12 +23,27 @@ type UserAggregate struct {
 }
 
 // States implements Function.Agg.
-func (a *UserAggregate) States(*Call) AggState {
+func (a *UserAggregate) States(c *Call) AggState {
+	if c.Collation != 0 {
+		a = a.collated(c.Collation)
+	}
 	s := &userStates{a: a, appends: a.appends()}
 	if a.Inverse != nil {
 		return movingStates{s}
 	}
 	return s
+}
+
+// collated returns a copy that calls its user-defined functions with a collation.
+func (a UserAggregate) collated(collation types.OID) *UserAggregate {
+	for _, e := range []*Expr{&a.Step, &a.Final, &a.Inverse} {
+		if c, ok := (*e).(*Call); ok && c.Fn.Routine != nil {
+			call := *c
+			call.Collation = collation
+			*e = &call
+		}
+	}
+	return &a
 }
 
 // appends reports whether the step only appends an element to an array. Such a state grows in place. Copying it for each row

@@ -160,7 +160,7 @@ func (r *Registry) NewNullIf(s *types.Settings, a, b Expr) (Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &NullIf{Eq: eq, A: eq.Args[0]}, nil
+	return &NullIf{Eq: eq}, nil
 }
 
 // equality returns a = b as a part of the given construct.

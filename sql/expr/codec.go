@@ -247,9 +247,7 @@ func (w *Encoder) Expr(e Expr) {
 		w.Bool(e.Greatest)
 		w.Exprs(e.Args)
 	case *NullIf:
-		w.Buf = append(w.Buf, codeNullIf)
-		w.Expr(e.Eq)
-		w.Expr(e.A)
+		w.nullIf(e)
 	case *IsNull:
 		w.Buf = append(w.Buf, codeIsNull)
 		w.Bool(e.Not)
@@ -507,7 +505,7 @@ func (d *Decoder) any() Expr {
 	case codeMinMax:
 		return &MinMax{T: d.Type(), Greatest: d.Bool(), Args: d.Exprs()}
 	case codeNullIf:
-		return &NullIf{Eq: d.Call(), A: d.Expr()}
+		return d.nullIf()
 	case codeIsNull:
 		return &IsNull{Not: d.Bool(), Arg: d.Expr()}
 	case codeIsTruth:
@@ -530,4 +528,27 @@ func (d *Decoder) any() Expr {
 	}
 	d.fail(ErrCode)
 	return NewNull()
+}
+
+// nullIf encodes NULLIF. The format has the first argument twice, so it would double in size with each nested NULLIF.
+func (w *Encoder) nullIf(e *NullIf) {
+	Walk(e.Eq.Args[0], func(x Expr) bool {
+		_, nested := x.(*NullIf)
+		w.OK = w.OK && !nested
+		return w.OK
+	})
+	if w.OK = w.OK && e.Test == nil; w.OK {
+		w.Buf = append(w.Buf, codeNullIf)
+		w.Expr(e.Eq)
+		w.Expr(e.Eq.Args[0])
+	}
+}
+
+// nullIf decodes NULLIF as a CASE, because earlier releases send a result that may differ from the compared argument.
+func (d *Decoder) nullIf() Expr {
+	eq, result := d.Call(), d.Expr()
+	if result == nil {
+		return nil
+	}
+	return &Case{Whens: []When{{Cond: eq, Result: &Const{T: result.Type()}}}, Else: result, T: result.Type()}
 }

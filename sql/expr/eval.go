@@ -240,11 +240,14 @@ func callOperator(ec *EvalContext, op *Operator, a, b types.Datum) (types.Datum,
 
 // Eval implements Expr.
 func (e *NullIf) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
-	_, _, equal, err := compareArgs(ec, e.Eq, row)
+	a, b, equal, err := compareArgs(ec, e.Eq, row)
+	if e.Test != nil && err == nil {
+		equal, err = evalWith(ec, e.Test, []types.Datum{a, b})
+	}
 	if err != nil || !equal.IsNull() && equal.Bool() {
 		return types.Null, err
 	}
-	return e.A.Eval(ec, row)
+	return a, nil
 }
 
 // Eval implements Expr.
@@ -340,7 +343,7 @@ func (e *ScalarArray) test(ec *EvalContext, l, r types.Datum) (types.Datum, erro
 	}
 	var call *Call // of a user-defined function
 	if e.Op.Fn.Routine != nil && e.Op.Fn.FnN != nil {
-		call = &Call{Fn: e.Op.Fn, Op: e.Op, T: types.Bool, Args: []Expr{&Const{T: e.Left.Type()}, &Const{T: e.Right.Type().Elem}}}
+		call = &Call{Fn: e.Op.Fn, Op: e.Op, T: types.Bool, Collation: e.Collation, Args: []Expr{&Const{T: e.Left.Type()}, &Const{T: e.Right.Type().Elem}}}
 	}
 	null := false
 	for _, el := range elems {

@@ -138,7 +138,8 @@ type MinMax struct {
 // NullIf is NULLIF(a, b).
 type NullIf struct {
 	Eq *Call // the comparison a = b with converted arguments
-	A  Expr  // a without conversion
+	// Test replaces the operator of Eq if a collation decides on equality. $1 and $2 are the values of the arguments.
+	Test Expr
 }
 
 // IsNull is IS [NOT] NULL. For a row, the condition must hold for every field.
@@ -186,6 +187,7 @@ type ScalarArray struct {
 	Left, Right Expr // converted to the operator's left type and to an array of its right type
 	Op          *Operator
 	All         bool
+	Collation   types.OID // as in Call
 }
 
 // ArrayExpr is ARRAY[...]. If Nested is set, the elements are arrays with one dimension less.

@@ -53,7 +53,7 @@ func (e *Coalesce) Type() *types.T { return e.T }
 func (e *MinMax) Type() *types.T { return e.T }
 
 // Type returns the type of the first argument.
-func (e *NullIf) Type() *types.T { return e.A.Type() }
+func (e *NullIf) Type() *types.T { return e.Eq.Args[0].Type() }
 
 // Type returns boolean.
 func (e *IsNull) Type() *types.T { return types.Bool }
@@ -130,8 +130,8 @@ func (e *Coalesce) Children() []Expr { return e.Args }
 // Children returns the arguments.
 func (e *MinMax) Children() []Expr { return e.Args }
 
-// Children returns the compared arguments and the unconverted first argument.
-func (e *NullIf) Children() []Expr { return []Expr{e.Eq.Args[0], e.Eq.Args[1], e.A} }
+// Children returns the compared arguments.
+func (e *NullIf) Children() []Expr { return e.Eq.Args }
 
 // Children returns the argument.
 func (e *IsNull) Children() []Expr { return []Expr{e.Arg} }
@@ -231,7 +231,7 @@ func (e *MinMax) WithChildren(c []Expr) Expr { return &MinMax{Args: c, Greatest:
 
 // WithChildren implements Expr.
 func (e *NullIf) WithChildren(c []Expr) Expr {
-	return &NullIf{Eq: e.Eq.WithChildren(c[:2:2]).(*Call), A: c[2]}
+	return &NullIf{Eq: e.Eq.WithChildren(c).(*Call), Test: e.Test}
 }
 
 // WithChildren implements Expr.
@@ -254,7 +254,7 @@ func (e *InList) WithChildren(c []Expr) Expr {
 
 // WithChildren implements Expr.
 func (e *ScalarArray) WithChildren(c []Expr) Expr {
-	return &ScalarArray{Left: c[0], Right: c[1], Op: e.Op, All: e.All}
+	return &ScalarArray{Left: c[0], Right: c[1], Op: e.Op, All: e.All, Collation: e.Collation}
 }
 
 // WithChildren implements Expr.

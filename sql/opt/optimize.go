@@ -192,6 +192,12 @@ func (o *optimizer) number(p *plan.Physical) {
 		p.CallsStable = p.CallsStable || f.Routine != nil && f.Volatility == expr.Stable
 		p.AsksSession = p.AsksSession || f.Routine != nil || f.AsksSession || f.Volatility == expr.Volatile
 	}
+	depth := 0 // of subqueries
+	read := func(id catalog.ID) {
+		o.reads[id]++
+		_, written := o.uses[id] // a node that writes is visited before its subqueries
+		p.RereadsWritten = p.RereadsWritten || written && depth > 0
+	}
 	var visit func(n plan.PhysNode)
 	visit = func(n plan.PhysNode) {
 		o.noteUses(n)
@@ -199,9 +205,9 @@ func (o *optimizer) number(p *plan.Physical) {
 		o.nodes++
 		switch n := n.(type) {
 		case *plan.PTableScan:
-			o.reads[n.Table.ID]++
+			read(n.Table.ID)
 		case *plan.PLookupJoin:
-			o.reads[n.Table.ID]++
+			read(n.Table.ID)
 		case *plan.PVirtualScan:
 			p.AsksSession = true
 		case *plan.PLockRows:
@@ -222,7 +228,9 @@ func (o *optimizer) number(p *plan.Physical) {
 			expr.Walk(e, func(e expr.Expr) bool {
 				p.AsksSession = p.AsksSession || asksSession(e.Type())
 				if q, ok := e.(*expr.Subquery); ok {
+					depth++
 					visit(q.Plan.(*plan.Subplan).Phys)
+					depth--
 				}
 				if f := expr.FunctionOf(e); f != nil {
 					calls(f)
@@ -232,6 +240,7 @@ func (o *optimizer) number(p *plan.Physical) {
 		})
 	}
 	visit(p.Root)
+	depth++ // a subquery may be the first to read a WITH query
 	for _, c := range p.CTEs {
 		visit(c.Plan)
 		if c.Rec != nil {

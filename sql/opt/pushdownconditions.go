@@ -16,6 +16,24 @@ func (o *optimizer) pushesDown(n plan.Node) bool {
 	return o.applies(rule.PushDownConditions)
 }
 
+// maxSubstituted is the number of nodes that may replace the columns of a condition. Without a limit, a condition would double in
+// size below each subquery that uses a column twice.
+const maxSubstituted = 10_000
+
+// staysSmall reports whether the items may replace their columns in e.
+func staysSmall(e expr.Expr, items map[plan.ColID]expr.Expr) bool {
+	size := 0
+	plan.FreeOf(e, func(id plan.ColID) {
+		if _, renames := items[id].(*expr.ColumnRef); !renames {
+			expr.Walk(items[id], func(expr.Expr) bool {
+				size++
+				return size <= maxSubstituted
+			})
+		}
+	})
+	return size <= maxSubstituted
+}
+
 func (o *optimizer) normalizeProject(n *plan.Project, conds []expr.Expr) plan.Node {
 	items := make(map[plan.ColID]expr.Expr, len(n.Items))
 	for _, it := range n.Items {
@@ -24,7 +42,7 @@ func (o *optimizer) normalizeProject(n *plan.Project, conds []expr.Expr) plan.No
 	subst := func(id plan.ColID) expr.Expr { return items[id] }
 	// Do not push down conditions on volatile or expensive items, which would then be computed twice.
 	below, above := partition(conds, func(e expr.Expr) bool {
-		ok := !volatile(e)
+		ok := !volatile(e) && staysSmall(e, items)
 		plan.FreeOf(e, func(id plan.ColID) {
 			if x := items[id]; x != nil && (volatile(x) || hasSubquery(x)) {
 				ok = false
@@ -58,7 +76,7 @@ func (o *optimizer) normalizeAggregate(n *plan.Aggregate, conds []expr.Expr) pla
 		if len(keys) == 0 || volatile(e) || !cheap(e) { // testing e for each group is cheaper, as there are fewer groups than rows
 			return false
 		}
-		ok := true
+		ok := staysSmall(e, keys)
 		plan.FreeOf(e, func(id plan.ColID) {
 			if own.Has(id) && keys[id] == nil {
 				ok = false

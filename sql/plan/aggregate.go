@@ -158,8 +158,10 @@ func (b *binder) callByID(of *catalog.Function, id catalog.ID, args []expr.Expr)
 	if err != nil || f == nil {
 		return c, !fn.NotStrict, err
 	}
-	if x := b.inline(f, c); x != nil {
-		return x, f.Strict, nil
+	if !b.mayCollate(args) { // otherwise the body gets the collation from the call
+		if x := b.inline(f, c); x != nil {
+			return x, f.Strict, nil
+		}
 	}
 	b.callsMayWrite = b.callsMayWrite || f.Volatility == 'v'
 	return c, f.Strict, nil

@@ -294,6 +294,7 @@ type binder struct {
 	expanding []catalog.ID
 	// expansions counts the views and functions that the statement has expanded.
 	expansions *int
+	size       sizeLimit
 	locks      bool
 	// unlockableRel is the error for a locking clause on a relation without lockable rows. It is returned after the privilege
 	// check.

@@ -18,7 +18,14 @@ func (b *binder) expr(e ast.Expr) (expr.Expr, error) {
 	if err := b.pc.Eval.Step(100); err != nil {
 		return nil, err
 	}
+	start := b.size.enter()
 	x, err := b.bindExpr(e)
+	if err != nil {
+		x = nil
+	}
+	if !b.size.leave(start, x) {
+		return nil, errTooLarge(e.Position())
+	}
 	if err == nil && b.pc.Notes != nil {
 		b.noteExpr(e, x)
 	}

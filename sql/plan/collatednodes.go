@@ -221,6 +221,9 @@ func (c *collations) aggCall(a *AggCall) *AggCall {
 		}
 	}
 	out.Call = a.Call.WithChildren(args).(*expr.Call)
+	if a.Call.Fn.Routine != nil {
+		out.Call.Collation = c.inputs(a.Call).ofCall(a.Call.Fn)
+	}
 	out.Filter = c.expr(a.Filter)
 	return &out
 }

@@ -438,7 +438,9 @@ func writeKey(b *strings.Builder, e expr.Expr) {
 		writeFunctionKey(b, e.Eq)
 	case *expr.NullIf:
 		b.WriteString("U")
-		writeFunctionKey(b, e.Eq)
+		if writeFunctionKey(b, e.Eq); e.Test != nil {
+			writeKey(b, e.Test)
+		}
 	case *expr.InList:
 		fmt.Fprintf(b, "I%v%v", e.Not, e.HasNull)
 		for _, d := range e.List {
@@ -446,7 +448,7 @@ func writeKey(b *strings.Builder, e expr.Expr) {
 		}
 	case *expr.ScalarArray:
 		if catalog.ID(e.Op.OID) >= catalog.FirstUserID { // each use of a user-defined operator has its own expr.Operator
-			fmt.Fprintf(b, "A%d%v", e.Op.OID, e.All)
+			fmt.Fprintf(b, "A%d%v%d", e.Op.OID, e.All, e.Collation)
 		} else {
 			fmt.Fprintf(b, "A%p%v", e.Op, e.All)
 		}

@@ -422,6 +422,11 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 			}
 		}
 	case *expr.ScalarArray:
+		if id := s.ofCall(x.Op.Fn); id != 0 {
+			call := *x
+			call.Collation = id
+			e = &call
+		}
 		if x.Left.Type().CollationOf() == 0 {
 			break
 		}
@@ -440,17 +445,28 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 		out.Eq = c.equality(x.Eq, s)
 		return &out
 	case *expr.NullIf:
-		out := *x
-		out.Eq = c.equality(x.Eq, s)
-		return &out
+		params := paramsOf([]*types.T{x.Eq.Args[0].Type(), x.Eq.Args[1].Type()})
+		eq := c.equality(x.Eq.WithChildren(params).(*expr.Call), s)
+		if eq.Args[0] != params[0] { // it compares keys, but the result is the argument itself
+			return &expr.NullIf{Eq: x.Eq, Test: eq}
+		}
+		return &expr.NullIf{Eq: eq.WithChildren(x.Eq.Args).(*expr.Call)}
 	}
 	return e
 }
 
+// ofCall returns expr.Call.Collation for a call of f whose arguments have the collation s.
+func (s collation) ofCall(f *expr.Function) types.OID {
+	if f.Routine == nil || s.strength == conflictingCollations || s.id <= types.CollationDefault {
+		return 0
+	}
+	return s.id
+}
+
 func (c *collations) call(x *expr.Call, s collation) expr.Expr {
-	if x.Fn.Routine != nil && s.strength != conflictingCollations && s.id > types.CollationDefault {
+	if id := s.ofCall(x.Fn); id != 0 {
 		call := *x
-		call.Collation = s.id
+		call.Collation = id
 		x = &call
 	}
 	if len(x.Args) == 0 || x.Args[0].Type().CollationOf() == 0 && x.Args[0].Type().Family != types.FamRecord {

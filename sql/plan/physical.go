@@ -35,6 +35,8 @@ type Physical struct {
 	CallsMayWrite bool
 	// CallsStable says that the statement calls user-defined stable functions. They must not see the writes of the statement.
 	CallsStable bool
+	// RereadsWritten says that a subquery reads a table that the statement changes or locks.
+	RereadsWritten bool
 	// TakesNumbers says that the statement itself calls nextval or setval.
 	TakesNumbers bool
 	// AsksSession says that an expression may use the transaction through the session. Examples are user-defined functions, some

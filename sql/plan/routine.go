@@ -420,6 +420,9 @@ func (b *binder) inline(f *catalog.Function, c *expr.Call) expr.Expr {
 		f.Result.Family == types.FamRecord || f.Result.OID == types.OIDVoid || slices.Contains(b.expanding, f.ID) || *b.expansions >= maxInlinings {
 		return nil
 	}
+	if f.Standard != 0 && b.mayCollate(c.Args) {
+		return nil // the collation of the arguments does not apply in such a body
+	}
 	st, err := Body(b.ctx, b.pc, f)
 	if err != nil || len(st) != 1 {
 		return nil
@@ -503,6 +506,11 @@ func (b *binder) inline(f *catalog.Function, c *expr.Call) expr.Expr {
 		}
 		return e
 	})
+}
+
+// mayCollate reports whether an argument may have a collation other than the default.
+func (b *binder) mayCollate(args []expr.Expr) bool {
+	return b.collated && slices.ContainsFunc(args, func(a expr.Expr) bool { return a.Type().CollationOf() != 0 })
 }
 
 // RoutineContext returns the context for binding the statements in f's body. args are the types of the arguments.

@@ -467,7 +467,7 @@ func severalRows(pc *Context, s *ast.Insert, v *ast.Values) *ast.Select {
 			if len(s.Columns) == 0 && k == i || i < len(s.Columns) && s.Columns[i].Name == c.Name {
 				t := c.Type
 				if len(s.Columns) > 0 {
-					t = partType(t, s.Columns[i].Indirection)
+					t = PartType(t, s.Columns[i].Indirection)
 				}
 				e, err := pc.Parser.ParseExpr("NULL::" + types.FormatType(t, -1, true))
 				if cast, ok := e.(*ast.Cast); ok && err == nil {
@@ -498,10 +498,12 @@ func severalRows(pc *Context, s *ast.Insert, v *ast.Values) *ast.Select {
 	return &ast.Select{Pos: v.Pos, Body: &ast.SelectCore{Pos: v.Pos, Targets: []*ast.Target{all}, From: []ast.TableExpr{item}}}
 }
 
-// partType returns the type of the field or element that an assignment with a path sets in a value of type t.
-func partType(t *types.T, path []ast.Indirection) *types.T {
+// PartType returns the type of the field or element that an assignment with a path sets in a value of type t. Adjacent subscripts
+// select one element, or a slice if one of them is a slice. A slice of a domain has the type of the underlying array.
+func PartType(t *types.T, path []ast.Indirection) *types.T {
 	sliced := false
 	for i, step := range path {
+		t = t.Basic()
 		if f := slices.IndexFunc(t.Fields, func(f types.Field) bool { return f.Name == step.Field }); f >= 0 {
 			t, sliced = t.Fields[f].Type, false
 			continue

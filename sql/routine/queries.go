@@ -250,6 +250,7 @@ func (x *interpreter) dynamic(q *plpgsql.Rows) (statements []parser.Statement, p
 		if params[i], ts[i], err = x.evaluate(u); err != nil {
 			return nil, nil, nil, nil, err
 		}
+		ts[i] = ts[i].WithCollation(0) // USING passes only the value
 	}
 	for _, v := range x.vars {
 		if v.table == "" {

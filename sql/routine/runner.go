@@ -53,7 +53,11 @@ func (r *Runner) keyOf(f *catalog.Function, c *expr.Call) (key bodyKey, args []*
 		if f.Procedure && len(c.Args) > len(f.Inputs()) && !f.Params[i].Input() {
 			continue
 		}
-		args = append(args, collated(a.Type(), c.Collation))
+		if f.Standard != 0 { // CREATE FUNCTION has determined the collations of such a body
+			args = append(args, a.Type().WithCollation(0))
+		} else {
+			args = append(args, collated(a.Type(), c.Collation))
+		}
 		names.WriteString(a.Type().String() + ",")
 	}
 	names.WriteString(c.T.String())

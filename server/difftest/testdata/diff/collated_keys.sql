@@ -109,3 +109,21 @@ create view tag_uses as select name, uses from tag group by name;
 select * from tag_uses;
 alter table tag drop constraint tag_pkey;
 alter table tag drop constraint tag_pkey cascade;
+
+-- The collation of a call reaches aggregates and op ANY. It does not reach RETURN bodies or the parameters of EXECUTE.
+create function lesser(a text, b text) returns text strict language plpgsql as $$ begin return least(a, b); end $$;
+create function lesser_sql(a text, b text) returns text language sql as $$ select case when a < b then a else b end $$;
+create aggregate lowest(text) (sfunc = lesser, stype = text);
+create aggregate lowest_sql(text) (sfunc = lesser_sql, stype = text);
+select lowest(s), lowest(s collate directory), lowest_sql(s), lowest_sql(s collate directory) from (values ('a'), ('B')) v (s);
+select lowest(s collate directory) over (), lowest(s) over () from (values ('a'), ('B')) v (s);
+create function before(a text, b text) returns bool language plpgsql as $$ begin return a < b; end $$;
+create operator <<< (leftarg = text, rightarg = text, function = before);
+select 'a' <<< any (array['B']), 'a' collate directory <<< any (array['B']), 'a' <<< all (array['B' collate directory]);
+create function returned(a text) returns bool return a < 'B';
+create function atomic_body(a text) returns bool begin atomic select a < 'B' from (values (1)) v; end;
+create function executed(a text) returns bool language plpgsql as $$ declare r bool; begin execute $q$select $1 < 'B'$q$ into r using a; return r; end $$;
+select returned('a' collate directory), atomic_body('a' collate directory), executed('a' collate directory);
+create sequence letters;
+select nullif(chr(64 + nextval('letters')::int) collate any_case, 'b') from generate_series(1, 3);
+select nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(s collate any_case, 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b') from (values ('A'), ('B')) v (s);

@@ -91,3 +91,45 @@ begin;
 insert into pet values (5);
 drop table owner cascade;
 commit;
+
+-- Stable functions do not see the writes of MERGE, of ON CONFLICT, or of a statement that a view checks.
+create table pot (id int primary key, coins int);
+insert into pot values (1, 1), (2, 2);
+create function all_coins() returns bigint stable language sql as 'select sum(coins) from pot';
+merge into pot using (values (1), (2), (3)) s (x) on id = x when matched then update set coins = all_coins() when not matched then insert values (x, all_coins());
+select * from pot order by id;
+insert into pot values (4, 7), (1, 0), (2, 0) on conflict (id) do update set coins = all_coins() where all_coins() = 9;
+select * from pot order by id;
+insert into pot values (1, 0), (1, 0) on conflict (id) do update set coins = all_coins();
+merge into pot using (values (8), (8)) s (x) on id = x when not matched then insert values (x, all_coins());
+create view small_pot as select * from pot where all_coins() < 100 with check option;
+update small_pot set coins = 200;
+update pot set coins = 1;
+insert into small_pot values (5, 200), (6, 200);
+update pot set coins = 1;
+insert into small_pot values (7, 200), (1, 200), (8, 200) on conflict do nothing;
+select * from pot order by id;
+insert into pot values (1, 0), (2, 0) on conflict (id) do update set coins = (select sum(p.coins) from pot p where p.id <> excluded.id);
+merge into pot using (values (1), (2)) s (x) on id = x when matched then update set coins = (select sum(p.coins) from pot p where p.id <> x);
+select * from pot order by id;
+update pot set coins = (select sum(p.coins) from pot p where p.id <> pot.id) returning id, coins;
+
+-- NULLIF evaluates its first argument once.
+create sequence ticket;
+create function spells(text, int) returns bool language plpgsql as 'begin return $1 = $2::text; end';
+create operator = (leftarg = text, rightarg = int, function = spells);
+select nullif(nextval('ticket')::text, 5), nullif(nextval('ticket'), 5), nextval('ticket');
+drop operator = (text, int);
+select nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(id::text, '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5'), '5') from pot order by id;
+
+-- Assignments to parts of domains and to slices in rules.
+create domain numbers as int[];
+create type duo as (n int, list numbers);
+create domain checked_duo as duo;
+create table parts (list numbers, grid int[], duo checked_duo);
+create table source (n int);
+create rule spread as on insert to source do also insert into parts (list[1], grid[1][1:2], duo.n, duo.list[1:1]) values ('1', '{{2,3}}', '4', '{5}'), ('6', '{{7,8}}', '9', '{10}');
+create rule change as on update to source do also update parts set list[1:1] = '{0}', grid[1:1][1:2] = '{{0,0}}', duo.list[1] = '0';
+insert into source values (1);
+select * from parts order by 1;
+select pg_get_ruledef(oid) from pg_rewrite where rulename = 'change';
