@@ -15,7 +15,7 @@ select v.* from score s, lateral (values (s.*, 'x')) v order by 1;
 create view spread as select v.* from score s, lateral (values (s.*, 'x')) v;
 select * from spread order by 1;
 select pg_get_viewdef('spread');
-select array_agg(a * 10 + b) from generate_series(1, 2) a, generate_series(3, 4) b;
+select array_agg(a * 10 + b order by a, b) from generate_series(1, 2) a, generate_series(3, 4) b;
 
 create function spells(int, text) returns bool language sql as 'select $1::text = $2';
 create operator = (function = spells, leftarg = int, rightarg = text);
