@@ -6,6 +6,7 @@ import (
 	"crypto"
 	"encoding/base64"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -99,7 +100,7 @@ func pgpFunctions() []*expr.Function {
 			}
 			return types.NewBytes(m.body), nil
 		}),
-		fn1("armor", text, bytea, func(_ *ctx, a datum) (datum, error) { return str(armored(a.Bytes(), nil)), nil }),
+		fn1("armor", text, bytea, func(ec *ctx, a datum) (datum, error) { return armored(ec, a.Bytes(), nil) }),
 		fnN("armor", text, args(bytea, types.TextArray, types.TextArray), armorWithHeaders))
 }
 
@@ -263,37 +264,51 @@ func decryptPGP(ec *ctx, message []byte, key *packet.PrivateKey, password []byte
 const armorColumns = 76
 
 // armored returns a message as text with a checksum (RFC 9580, section 6). headers are lines such as "Comment: x".
-func armored(b []byte, headers []string) string {
+func armored(ec *ctx, b []byte, headers []string) (datum, error) {
+	const lineBytes = armorColumns / 4 * 3
+	if err := ec.Room(int64(len(b)) * 3 / 2); err != nil {
+		return null, err
+	}
 	var out strings.Builder
+	out.Grow(len(b)/lineBytes*(armorColumns+1) + 256)
 	out.WriteString("-----BEGIN PGP MESSAGE-----\n")
 	for _, h := range headers {
 		out.WriteString(h + "\n")
 	}
 	out.WriteString("\n")
-	for lines := base64.StdEncoding.EncodeToString(b); lines != ""; {
-		n := min(armorColumns, len(lines))
-		out.WriteString(lines[:n] + "\n")
-		lines = lines[n:]
+	var line []byte
+	for piece := range slices.Chunk(b, lineBytes) {
+		if err := ec.Step(len(piece)); err != nil {
+			return null, err
+		}
+		line = append(base64.StdEncoding.AppendEncode(line[:0], piece), '\n')
+		out.Write(line)
 	}
-	out.WriteString("=" + armorSum(b) + "\n-----END PGP MESSAGE-----\n")
-	return out.String()
+	sum, err := armorSum(ec.Settings.Meter, b)
+	out.WriteString(sum + "\n-----END PGP MESSAGE-----\n")
+	return str(out.String()), err
 }
 
-// armorSum returns the checksum CRC-24 in base64.
-func armorSum(b []byte) string {
+// armorSum returns the line with the checksum CRC-24.
+func armorSum(meter *types.Meter, b []byte) (string, error) {
 	crc := uint32(0xb704ce)
-	for _, c := range b {
-		crc ^= uint32(c) << 16
-		for range 8 {
-			if crc <<= 1; crc&0x1000000 != 0 {
-				crc ^= 0x1864cfb
+	for piece := range slices.Chunk(b, 1<<12) {
+		if err := meter.Step(len(piece)); err != nil {
+			return "", err
+		}
+		for _, c := range piece {
+			crc ^= uint32(c) << 16
+			for range 8 {
+				if crc <<= 1; crc&0x1000000 != 0 {
+					crc ^= 0x1864cfb
+				}
 			}
 		}
 	}
-	return base64.StdEncoding.EncodeToString([]byte{byte(crc >> 16), byte(crc >> 8), byte(crc)})
+	return "=" + base64.StdEncoding.EncodeToString([]byte{byte(crc >> 16), byte(crc >> 8), byte(crc)}), nil
 }
 
-func armorWithHeaders(_ *ctx, a []datum) (datum, error) {
+func armorWithHeaders(ec *ctx, a []datum) (datum, error) {
 	keys, values := a[1].Array(), a[2].Array()
 	if len(keys.Dims) > 1 || len(values.Dims) > 1 {
 		return null, errf(sqlstate.ArraySubscriptError, "wrong number of array subscripts")
@@ -321,7 +336,7 @@ func armorWithHeaders(_ *ctx, a []datum) (datum, error) {
 		}
 		headers = append(headers, keys.Elems[i].Str()+": "+values.Elems[i].Str())
 	}
-	return str(armored(a[0].Bytes(), headers)), nil
+	return armored(ec, a[0].Bytes(), headers)
 }
 
 // armorMessage is a decoded message. Each header has a key and a value.
@@ -358,10 +373,14 @@ func readArmor(meter *types.Meter, s string, whole bool) (m armorMessage, err er
 			if !whole {
 				return m, nil
 			}
-			if m.body, err = base64.StdEncoding.AppendDecode(nil, data); err != nil || "="+armorSum(m.body) != sum {
+			if m.body, err = base64.StdEncoding.AppendDecode(nil, data); err != nil {
 				return m, corrupt
 			}
-			return m, nil
+			want, err := armorSum(meter, m.body)
+			if err == nil && sum != want {
+				err = corrupt
+			}
+			return m, err
 		case len(text) == len("=CRC4") && text[0] == '=':
 			sum = text
 		default:
