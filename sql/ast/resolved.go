@@ -25,7 +25,7 @@ type Const struct {
 	SQL string
 }
 
-// Attribute identifies a field of a composite type, which can be the row type of a relation. The zero value identifies nothing.
+// Attribute identifies a field of a composite type, which can be the row type of a relation.
 type Attribute struct {
 	Type OID   `d:"1"`
 	Num  int16 `d:"2"`
@@ -34,6 +34,8 @@ type Attribute struct {
 // Source identifies the relation or function result from which a FROM item gets its columns. It also has the names that the
 // source and its columns had when the query was stored. The query continues to use these labels, so no later change of the source
 // can change the meaning of a name. PostgreSQL's RangeTblEntry.eref has the same purpose.
+//
+// The Source of a Row only has the OID of the composite type and the numbers of its fields.
 type Source struct {
 	// OID is that of the relation, or of the composite type that the function returns. It is 0 for a system catalog, and for a
 	// function with another result.

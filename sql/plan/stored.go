@@ -67,7 +67,7 @@ func (b *binder) resolved(e ast.Expr) (ast.Expr, error) {
 	if err := Resolve(b.pc, root); err != nil {
 		return nil, err
 	}
-	if c, ok := whole.(*expr.Const); ok && c.Converted != nil && !isCast(root.Expr) {
+	if c, ok := whole.(*expr.Const); ok && c.Converted != nil && !isUserCast(root.Expr) {
 		// Text constants are usually stored as string literals without a type. But if the whole expression is a text constant,
 		// store its type too, because the type of the column can change.
 		if k := constOf(c.Converted); k != nil {
@@ -100,7 +100,8 @@ func (b *binder) resolved(e ast.Expr) (ast.Expr, error) {
 	return root.Expr, nil
 }
 
-func isCast(e ast.Expr) bool {
+// isUserCast reports whether e applies a user-defined cast.
+func isUserCast(e ast.Expr) bool {
 	c, ok := e.(*ast.Cast)
 	return ok && c.Method != 0
 }
@@ -255,11 +256,17 @@ func RowsWhere(pc *Context, t *catalog.Table, cond ast.Expr) *ast.Select {
 
 // PolicyQuery returns the stored condition of a policy of t in the form of RowsWhere.
 func PolicyQuery(ctx context.Context, pc *Context, t *catalog.Table, stored string) (*ast.Select, error) {
-	if !ast.IsOutdated(stored) {
-		return Query(ctx, pc, stored)
+	tree, err := Decode(ctx, pc, t, stored)
+	if err != nil {
+		return nil, err
 	}
-	cond, err := Tree(ctx, pc, t, stored) // earlier releases stored only the condition
-	return RowsWhere(pc, t, cond), err
+	switch tree := tree.(type) {
+	case *ast.Select:
+		return tree, nil
+	case ast.Expr: // earlier releases stored only the condition
+		return RowsWhere(pc, t, tree), nil
+	}
+	return nil, errNoTree(nil)
 }
 
 func errNoTree(cause error) error {
