@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -51,6 +52,7 @@ type Node struct {
 	descriptors descriptors
 	identity    storage.Identity
 	clock       *hlc.Clock
+	version     *clusterversion.Gate
 
 	logs      // audit log; see audit.go
 	security  // see certificates.go
@@ -275,7 +277,7 @@ func (n *Node) openEngine(context.Context) error {
 	if err != nil {
 		return fmt.Errorf("--store=%s: %w", n.dir, err)
 	}
-	n.engine = engine
+	n.engine, n.version = engine, clusterversion.NewGate(clusterversion.Latest)
 	n.clock = hlc.NewClock(n.cfg.ClockSource, 0)
 	n.clock.KeepSteady()
 	if n.onDisk() {

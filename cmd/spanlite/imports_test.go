@@ -20,10 +20,11 @@ import (
 const module = "github.com/spanlite/spanlite"
 
 // leaves may be imported by all packages. They import only the standard library and each other.
-var leaves = []string{"kv/hlc", "kv/keys", "kv/invariant", "kv/longbytes"}
+var leaves = []string{"kv/clusterversion", "kv/hlc", "kv/keys", "kv/invariant", "kv/longbytes"}
 
 // mayImport lists the packages of this project that each package may import, besides the leaves. The root package is ".".
 var mayImport = []struct{ pkg, may string }{
+	{"kv/clusterversion", ""},
 	{"kv/hlc", ""},
 	{"kv/invariant", ""},
 	{"kv/keys", ""},

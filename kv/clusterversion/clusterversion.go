@@ -1,0 +1,68 @@
+// Package clusterversion says which formats and messages the nodes of a cluster may use.
+//
+// Nodes of two neighbouring releases can run in one cluster. The cluster version is that of the older release until an operator
+// finalises the upgrade. Until then, no node writes or sends anything that the older release cannot read, so each node can go back.
+//
+// # Adding a format or a message
+//
+//  1. Add a Feature with the number of the next release.
+//  2. Write or send the new form only if Gate.Active says so.
+//  3. Always accept both forms. Another node may learn of the finalisation first.
+//
+// When Previous reaches the number of a feature, delete the feature and the code that writes the old form.
+//
+// The idea is that of CockroachDB's cluster versions.
+package clusterversion
+
+import "sync/atomic"
+
+// Version numbers the formats of the releases. docs/upgrade.md has the list.
+type Version uint32
+
+const (
+	// Previous is the lowest cluster version with which this release runs.
+	Previous Version = 3
+	// Latest is the version of this release, and of the clusters that it creates.
+	Latest Version = 4
+)
+
+// Feature is a format or a message. Its value is the first Version that has it.
+type Feature Version
+
+// The features.
+const (
+	// Recovery is the repair of ranges that have lost their quorum.
+	Recovery Feature = 4
+)
+
+// Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe
+// for concurrent use.
+type Gate struct{ version atomic.Uint32 }
+
+// NewGate returns a Gate with the version v.
+func NewGate(v Version) *Gate {
+	g := new(Gate)
+	g.Raise(v)
+	return g
+}
+
+// Version returns the cluster version.
+func (g *Gate) Version() Version {
+	if g == nil {
+		return Latest
+	}
+	return Version(g.version.Load())
+}
+
+// Active reports whether all nodes understand f, and none can go back to a release that does not.
+func (g *Gate) Active(f Feature) bool { return g.Version() >= Version(f) }
+
+// Raise sets the version to v, unless it is already higher. The caller must have stored v durably.
+func (g *Gate) Raise(v Version) {
+	for {
+		old := g.version.Load()
+		if old >= uint32(v) || g.version.CompareAndSwap(old, uint32(v)) {
+			return
+		}
+	}
+}
