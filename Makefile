@@ -6,8 +6,12 @@ FUZZTIME ?= 10m
 COMMIT ?= $(shell git rev-parse --short=10 HEAD 2>/dev/null)
 SIM_SEED ?= 1000
 SIM_RUNS ?= 200
+KILLS ?= 1000
+KILLS_RATE ?= 100
+STARVE ?= 0
+RANGES ?= 10000
 
-.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak metamorphic mutations bench clients generate clean
+.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills ranges metamorphic mutations bench clients generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -46,6 +50,12 @@ fuzz:             ## every fuzz target for FUZZTIME
 soak: build       ## long random runs: simulated clusters (SIM_RUNS seeds of a minute), processes with kill -9
 	SPANLITE_SIM_SEED=$(SIM_SEED) SPANLITE_SIM_RUNS=$(SIM_RUNS) SPANLITE_SIM_SECONDS=60 $(GO) test -count=1 -timeout 6h -run TestRandom ./server/sim
 	SPANLITE_SOAK_ROUNDS=20 $(GO) test -count=1 -timeout 60m -v ./server/crashtest
+
+kills:            ## KILLS random kills at KILLS_RATE transactions a second, beside STARVE busy threads for each core
+	SPANLITE_KILLS=$(KILLS) SPANLITE_KILLS_RATE=$(KILLS_RATE) SPANLITE_STARVE=$(STARVE) $(GO) test -count=1 -timeout 6h -v -run '^TestRandomKills$$' ./server/crashtest
+
+ranges:           ## RANGES ranges on three nodes: processor time at rest, and the time to full service after a cold start
+	SPANLITE_RANGES=$(RANGES) $(GO) test -count=1 -timeout 2h -v -run '^TestManyRanges$$' ./server/crashtest
 
 metamorphic:      ## SQL on clusters whose ranges, pages and memory change at random: the answers must not
 	SPANLITE_METAMORPHIC=20 $(GO) test -count=1 -timeout 60m -run TestMetamorphic ./server/logictest

@@ -225,13 +225,16 @@ func (n *Node) handleRange(ctx context.Context, req rangeRequest) (*store.AdminR
 		return nil, err
 	}
 	var desc *kv.RangeDescriptor
-	err = n.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
-		if req.Range == 0 && d.Contains(req.Key) || d.RangeID == req.Range {
-			found := *d
-			desc = &found
-		}
-		return desc == nil
-	})
+	if req.Range == 0 {
+		desc, err = n.store.DirectoryRow(ctx, req.Key)
+	} else {
+		err = n.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
+			if d.RangeID == req.Range {
+				desc = d
+			}
+			return desc == nil
+		})
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -147,6 +147,11 @@ func (s *Store) readDirectoryRow(ctx context.Context, key keys.Key) (*kv.RangeDe
 	return found, err
 }
 
+// DirectoryRow returns the descriptor of the range that has key, or nil if the directory has none.
+func (s *Store) DirectoryRow(ctx context.Context, key keys.Key) (*kv.RangeDescriptor, error) {
+	return s.readDirectoryRow(ctx, key)
+}
+
 // Directory calls fn for each range in the range directory, in key order, until fn returns false.
 func (s *Store) Directory(ctx context.Context, fn func(*kv.RangeDescriptor) bool) error {
 	return s.scanDirectory(ctx, keys.MetaMin, keys.MetaMax, 0, func(d *kv.RangeDescriptor, _ []byte) bool { return fn(d) })

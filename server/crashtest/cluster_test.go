@@ -45,13 +45,16 @@ func TestMain(m *testing.M) {
 }
 
 // rounds returns how often a test repeats its faults.
-func rounds(t *testing.T) int {
-	s := os.Getenv("SPANLITE_SOAK_ROUNDS")
+func rounds(t *testing.T) int { return envNumber(t, "SPANLITE_SOAK_ROUNDS", 1) }
+
+// envNumber returns the number in an environment variable, or otherwise if the variable is not set.
+func envNumber(t *testing.T, name string, otherwise int) int {
+	s := os.Getenv(name)
 	if s == "" {
-		return 1
+		return otherwise
 	}
 	n, err := strconv.Atoi(s)
-	require.NoError(t, err, "SPANLITE_SOAK_ROUNDS")
+	require.NoError(t, err, name)
 	return n
 }
 

@@ -35,11 +35,14 @@ type load struct {
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 	workers []*worker
+	// every is the mean time between two statements or transactions of one client. If it is 0, clients do not pause.
+	every time.Duration
 	// ackedAt is the time of the last acknowledged insert of all workers. gap is the longest time without one since the last call
 	// of resetGap.
-	mu      sync.Mutex
-	ackedAt time.Time
-	gap     time.Duration
+	// clientGap is the longest such time of a single worker.
+	mu             sync.Mutex
+	ackedAt        time.Time
+	gap, clientGap time.Duration
 
 	inserted           atomic.Int64 // acknowledged inserts
 	transfers, retries atomic.Int64
@@ -53,6 +56,8 @@ type worker struct {
 	// firstAck is the time of the first acknowledged insert that began after the last call of arm, as Unix time in ns.
 	firstAck atomic.Int64
 	armed    atomic.Int64
+	// ackedAt is the time of the last acknowledged insert. Guarded by load.mu.
+	ackedAt time.Time
 }
 
 // schema creates the tables. The table, its index and the accounts are in separate ranges.
@@ -81,7 +86,15 @@ func schema(t *testing.T, c *cluster) (table string) {
 
 // startLoad starts inserters and bankers, distributed over the nodes.
 func startLoad(c *cluster, inserters, bankers int) *load {
+	return startPacedLoad(c, inserters, bankers, 0)
+}
+
+// startPacedLoad is like startLoad, but all clients together begin at most about rate transactions in a second. 0 means no limit.
+func startPacedLoad(c *cluster, inserters, bankers, rate int) *load {
 	l := &load{c: c}
+	if rate > 0 {
+		l.every = time.Duration(inserters+bankers) * time.Second / time.Duration(rate)
+	}
 	for i := range inserters {
 		l.workers = append(l.workers, &worker{id: i})
 	}
@@ -128,6 +141,17 @@ func pause(ctx context.Context) {
 	}
 }
 
+// pace waits until the next transaction of a client is due. The previous one started at began.
+func (l *load) pace(ctx context.Context, began time.Time) {
+	if l.every == 0 {
+		return
+	}
+	select {
+	case <-ctx.Done():
+	case <-time.After(l.every/2 + rand.N(l.every) - time.Since(began)):
+	}
+}
+
 func (l *load) insert(ctx context.Context, w *worker) {
 	for ctx.Err() == nil {
 		conn, err := l.connect(ctx, w.id)
@@ -148,6 +172,7 @@ func (l *load) insert(ctx context.Context, w *worker) {
 			} else {
 				l.judge(err)
 			}
+			l.pace(ctx, began)
 		}
 		closeConn(conn)
 	}
@@ -190,20 +215,33 @@ func detail(err error) string {
 
 func (l *load) note(w *worker, began time.Time) {
 	l.inserted.Add(1)
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	now := time.Now()
 	if at := w.armed.Load(); at != 0 && began.UnixNano() >= at {
 		w.firstAck.CompareAndSwap(0, now.UnixNano())
 	}
-	l.mu.Lock()
-	l.gap = max(l.gap, now.Sub(l.ackedAt))
-	l.ackedAt = now
-	l.mu.Unlock()
+	l.gap, l.clientGap = max(l.gap, now.Sub(l.ackedAt)), max(l.clientGap, now.Sub(w.ackedAt))
+	l.ackedAt, w.ackedAt = now, now
 }
 
 func (l *load) resetGap() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.gap, l.ackedAt = 0, time.Now()
+	l.gap, l.clientGap, l.ackedAt = 0, 0, time.Now()
+	for _, w := range l.workers {
+		w.ackedAt = l.ackedAt
+	}
+}
+
+// takeGaps returns the longest times between two acknowledged inserts, of all workers together and of a single one. It considers
+// the gaps that have ended since its last call.
+func (l *load) takeGaps() (all, single time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	all, single = l.gap, l.clientGap
+	l.gap, l.clientGap = 0, 0
+	return all, single
 }
 
 // longestGap returns the longest time in which no insert was acknowledged.
@@ -227,12 +265,19 @@ func (l *load) awaitInserts(n int64) {
 
 // arm starts to measure how long it takes until each worker writes again.
 func (l *load) arm() {
+	l.armWorkers()
+	l.resetGap()
+}
+
+// armWorkers is like arm, but the present gaps continue.
+func (l *load) armWorkers() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	now := time.Now().UnixNano()
 	for _, w := range l.workers {
 		w.firstAck.Store(0)
 		w.armed.Store(now)
 	}
-	l.resetGap()
 }
 
 // awaitAll waits until each worker has written since the last call of arm. It returns how long the first and the last worker
@@ -263,6 +308,7 @@ func (l *load) bank(ctx context.Context, i int) {
 			continue
 		}
 		for ctx.Err() == nil && !conn.IsClosed() {
+			began := time.Now()
 			qctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 			err := pgx.BeginFunc(qctx, conn, func(tx pgx.Tx) error {
 				from, to := 1+rand.IntN(accounts), 1+rand.IntN(accounts)
@@ -280,6 +326,7 @@ func (l *load) bank(ctx context.Context, i int) {
 				l.retries.Add(1)
 				l.judge(err)
 			}
+			l.pace(ctx, began)
 		}
 		closeConn(conn)
 	}

@@ -1,0 +1,128 @@
+package crashtest
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os/exec"
+	"runtime"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	// gapGoal limits the 99th percentile of the gaps after kills.
+	gapGoal = 3 * time.Second
+	// checkEvery is the number of kills between two checks of the data.
+	checkEvery = 100
+	// patience limits the waits of the long measurements. They report slow steps and do not stop at them.
+	patience = 2 * time.Minute
+)
+
+// TestRandomKills kills one of three nodes at random, again and again, under load. No row may be lost or doubled. The gap of a
+// kill is the longest time without an acknowledged insert until the next node is killed. Its 99th percentile must be below gapGoal.
+//
+// SPANLITE_KILLS is the number of kills, and SPANLITE_KILLS_RATE the number of transactions in a second. SPANLITE_STARVE is the
+// number of busy threads that compete with the nodes for each core.
+func TestRandomKills(t *testing.T) {
+	kills := envNumber(t, "SPANLITE_KILLS", 0)
+	if kills == 0 {
+		t.Skip("SPANLITE_KILLS is not set")
+	}
+	c := newCluster(t, 3)
+	c.awaitReplicas(c.nodes[0], 3, "", patience)
+	schema(t, c)
+	c.awaitReplicas(c.nodes[0], 3, "", patience)
+	starve(t, envNumber(t, "SPANLITE_STARVE", 0)*runtime.NumCPU())
+	const inserters, bankers = 6, 2
+	l := startPacedLoad(c, inserters, bankers, envNumber(t, "SPANLITE_KILLS_RATE", 100))
+	defer l.stop()
+	l.awaitInserts(50)
+	l.takeGaps()
+
+	var gaps, clientGaps durations
+	for began := time.Now(); len(gaps) < kills && !t.Failed(); {
+		before, victim := len(gaps), c.nodes[rand.IntN(len(c.nodes))]
+		at := time.Now()
+		n, story := killAndRestart(l, victim)
+		gap, clientGap := l.takeGaps()
+		for range n {
+			gaps, clientGaps = append(gaps, gap), append(clientGaps, clientGap)
+		}
+		if clientGap >= gapGoal {
+			t.Logf("%s: n%d %s: gap %s, of one client %s", at.Format("15:04:05.000"), victim.i, story, gap, clientGap)
+		}
+		if len(gaps)/20 > before/20 || len(gaps) >= kills {
+			t.Logf("%d kills in %s; gaps: %s; of one client: %s", len(gaps), time.Since(began).Round(time.Second), gaps, clientGaps)
+		}
+		if len(gaps)/checkEvery > before/checkEvery && len(gaps) < kills {
+			l.stop()
+			l.check(t, victim)
+			l.resume(bankers)
+		}
+	}
+	l.stop()
+	for _, p := range c.nodes {
+		l.check(t, p)
+	}
+	ok, open, no := l.counts()
+	t.Logf("%d inserts acknowledged, %d ambiguous, %d refused; %d transfers, %d failed", ok, open, no, l.transfers.Load(), l.retries.Load())
+	require.Less(t, gaps.percentile(99), gapGoal)
+}
+
+// killAndRestart kills a node and starts it again, at once or after the other nodes have taken over. Sometimes it kills the node
+// again during its start. It returns when the node answers queries and each client has written. The node may still be catching up,
+// so the next kill can hit it in this state, or make the cluster depend on it.
+func killAndRestart(l *load, p *process) (kills int, story string) {
+	require.Truef(l.c.t, p.running(), "n%d has ended by itself: %v", p.i, p.err)
+	p.kill()
+	kills, story = 1, "killed"
+	if rand.IntN(3) > 0 {
+		l.armWorkers()
+		l.awaitAll(patience)
+		story += ", left down"
+	}
+	p.start()
+	for rand.IntN(5) == 0 {
+		after := rand.N(time.Second).Round(time.Millisecond)
+		time.Sleep(after)
+		require.Truef(l.c.t, p.running(), "n%d has ended by itself: %v", p.i, p.err)
+		p.kill()
+		p.start()
+		kills, story = kills+1, fmt.Sprintf("%s, killed %s after its start", story, after)
+	}
+	p.awaitSQL(patience)
+	time.Sleep(rand.N(500 * time.Millisecond))
+	l.armWorkers()
+	l.awaitAll(patience)
+	return kills, story
+}
+
+// starve runs n processes that only use the processor, until the end of the test.
+func starve(t *testing.T, n int) {
+	for range n {
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", "while :; do :; done")
+		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+		require.NoError(t, cmd.Start())
+		t.Cleanup(func() { _ = cmd.Wait() })
+	}
+}
+
+// durations is a list of measurements.
+type durations []time.Duration
+
+// percentile returns the smallest value that p percent of the values do not exceed.
+func (d durations) percentile(p int) time.Duration {
+	if len(d) == 0 {
+		return 0
+	}
+	return slices.Sorted(slices.Values(d))[(len(d)*p+99)/100-1]
+}
+
+func (d durations) String() string {
+	at := func(p int) time.Duration { return d.percentile(p).Round(time.Millisecond) }
+	return fmt.Sprintf("p50 %s, p90 %s, p99 %s, max %s", at(50), at(90), at(99), at(100))
+}
