@@ -11,20 +11,27 @@
 //     ones.
 //  4. Disks that are nearly full.
 //  5. Surplus replicas.
-//  6. Balance: first the distribution over localities, then the number of ranges, then leases and load.
+//  6. The policy of the range: first the localities of the replicas, then that of the lease.
+//  7. Balance: first the distribution over localities, then the number of ranges, then leases and load.
 //
 // There are no moves while a range has no quorum or is in a joint configuration.
 //
 // # Redundancy
 //
-// A range has three voters if there are at least three stores. Ranges with system data, which every statement needs, have five if
-// there are five stores. If two stores are lost, only ranges that had two of their three replicas there stop. The function Wanted
+// A range has three voters, or the number in its Policy, if there are enough stores. Ranges with system data, which every statement
+// needs, have at least five if there are five stores. If two stores are lost, only ranges that had two of their three replicas there stop. The function Wanted
 // returns these numbers for moves, refusals, alarms and the simulator's checks.
 //
 // No move leaves a range with fewer voters than wanted, or with fewer healthy voters than wanted. If there are too few healthy
 // voters already, no move reduces their number. CheckRemoval defines this rule. Plan follows it, and kv/store checks it for every
 // change of replicas, including those of administrators. So a store that is being decommissioned keeps its replicas until other
 // stores have received them. If no other store can take them, CheckDecommission tells the operator in advance.
+//
+// # Policies
+//
+// A Policy comes from SQL (docs/placement.md). The function misfit measures how badly a set of stores violates it. Each choice of a
+// store takes the lowest misfit, so repairs follow the policy where they can, and violate it where they must. Moves for the policy
+// reduce the misfit, and moves for balance never raise it. Likewise, balance moves a lease only among the most preferred voters.
 //
 // # No endless moves
 //
@@ -39,7 +46,6 @@ package placement
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -140,6 +146,7 @@ func (s *Store) leaving() bool {
 // Range is the range for which Plan decides.
 type Range struct {
 	Desc        *kv.RangeDescriptor
+	Policy      Policy
 	Leaseholder keys.StoreID
 	Bytes       int64
 	// QPS is the number of batches per second that the leaseholder serves. If UnknownQPS is set, there is no recent figure, and
@@ -206,6 +213,7 @@ type plan struct {
 	stores map[keys.StoreID]*Store
 	list   []Store
 	r      Range
+	quotas []quota
 	moves  []Move
 }
 
@@ -231,10 +239,21 @@ func Plan(c Config, stores []Store, r Range) []Move {
 	}
 	p.planSafety(voters, p.planLearners())
 	p.planDrain()
-	// Move for balance only if all replicas of the range are healthy.
-	if len(p.moves) == 0 && learners == 0 && !p.c.NoBalance && p.healthy() == voters {
+	if len(p.moves) > 0 || learners > 0 || r.Policy.Unknown {
+		return p.moves
+	}
+	// Replicas move for the policy or for balance only if all of them are healthy.
+	healthy := p.healthy() == voters
+	if healthy {
+		p.conformReplicas()
+	}
+	if len(p.moves) == 0 {
+		p.conformLease()
+	}
+	if len(p.moves) == 0 && healthy && !p.c.NoBalance {
 		p.balanceReplicas()
 		p.balanceLeases()
+		p.moves = slices.DeleteFunc(p.moves, p.fightsPolicy)
 	}
 	return p.moves
 }
@@ -244,18 +263,24 @@ func newPlan(c Config, stores []Store, r Range) *plan {
 	for i := range stores {
 		p.stores[stores[i].Store] = &stores[i]
 	}
+	p.c.Replicas = cmp.Or(r.Policy.replicas, p.c.Replicas)
+	p.quotas = p.expandQuotas()
 	return p
 }
 
 func (p *plan) add(m Move) { p.moves = append(p.moves, m) }
 
 // wantedVoters returns the number of voters that the range should have: Config.Replicas, or Config.SystemReplicas if it has
-// system data.
+// system data. If the policy is unknown, it may demand all present voters.
 func (p *plan) wantedVoters() int {
-	if !keys.HoldsSystemData(p.r.Desc.Start) {
-		return p.minVoters()
+	n := p.minVoters()
+	if keys.HoldsSystemData(p.r.Desc.Start) {
+		n = max(n, p.maxVoters())
 	}
-	return max(p.minVoters(), p.maxVoters())
+	if p.r.Policy.Unknown {
+		n = max(n, len(p.voters()))
+	}
+	return n
 }
 
 // minVoters returns the number of voters that the range must always keep. This is Config.Replicas. If there are fewer stores, it
@@ -360,16 +385,16 @@ func CheckRemoval(c Config, stores []Store, r Range, removed, added keys.StoreID
 	return newPlan(c, stores, r).checkRemoval(removed, added)
 }
 
-// Wanted returns the number of voters that the range d should have.
-func Wanted(c Config, stores []Store, d *kv.RangeDescriptor) int {
-	return newPlan(c, stores, Range{Desc: d}).wantedVoters()
+// Wanted returns the number of voters that a range should have.
+func Wanted(c Config, stores []Store, r Range) int {
+	return newPlan(c, stores, r).wantedVoters()
 }
 
 // UnderReplicated reports whether the range has fewer live voters than it should have.
-func UnderReplicated(c Config, stores []Store, d *kv.RangeDescriptor) bool {
-	p := newPlan(c, stores, Range{Desc: d})
+func UnderReplicated(c Config, stores []Store, r Range) bool {
+	p := newPlan(c, stores, r)
 	alive := 0
-	for _, rd := range d.Replicas {
+	for _, rd := range r.Desc.Replicas {
 		if rd.Role != kv.Learner && p.alive(rd.Store) {
 			alive++
 		}
@@ -378,12 +403,15 @@ func UnderReplicated(c Config, stores []Store, d *kv.RangeDescriptor) bool {
 }
 
 // CheckDecommission returns an error if a store cannot be decommissioned, because too few other stores could hold the replicas.
-// Stores that do not answer or are about to leave do not count.
-func CheckDecommission(c Config, stores []Store, id keys.StoreID) error {
+// Stores that do not answer or are about to leave do not count. Constraints never prevent a decommission, but the numbers of
+// replicas in the policies do.
+func CheckDecommission(c Config, stores []Store, policies *Policies, id keys.StoreID) error {
 	if invariant.Mutated(invariant.ForgetReplicas) {
 		return nil
 	}
 	p := newPlan(c, stores, Range{Desc: new(kv.RangeDescriptor)})
+	usual := p.minVoters()
+	p.c.Replicas = max(p.c.Replicas, policies.MaxReplicas())
 	staying := 0
 	var missing []string
 	for i := range stores {
@@ -400,6 +428,9 @@ func CheckDecommission(c Config, stores []Store, id keys.StoreID) error {
 	lacking := p.minVoters() - staying
 	if lacking <= 0 {
 		return nil
+	}
+	if p.minVoters() > usual {
+		missing = append(missing, fmt.Sprintf("a placement policy demands %d replicas", p.c.Replicas))
 	}
 	because := ""
 	if len(missing) > 0 {
@@ -448,8 +479,10 @@ func (p *plan) planSafety(voters, hopeful int) {
 		if hopeful >= wanted-voters {
 			return
 		}
-		if to := p.candidate(0); to != nil {
-			p.add(Move{Kind: Add, To: to.Store, ToNode: to.Node, Urgent: true,
+		if to := p.substitute(0); to != nil {
+			// Additional replicas that a user has asked for must not delay the repair of other ranges.
+			urgent := voters < 3 || keys.HoldsSystemData(p.r.Desc.Start)
+			p.add(Move{Kind: Add, To: to.Store, ToNode: to.Node, Urgent: urgent,
 				Reason: fmt.Sprintf("%d voters of %d", voters, wanted)})
 		}
 		return
@@ -463,7 +496,7 @@ func (p *plan) planSafety(voters, hopeful int) {
 			p.add(Move{Kind: Remove, From: u.store, Urgent: u.urgent, Reason: u.reason})
 			return
 		}
-		to := p.candidate(u.store)
+		to := p.substitute(u.store)
 		if to == nil || hopeful > 0 {
 			continue
 		}
@@ -544,17 +577,29 @@ func (p *plan) voters() []kv.ReplicaDescriptor {
 	return v
 }
 
-// spread returns how far apart the stores are: the sum of the distances of all pairs.
+// spread returns how far apart the stores are: the sum of the distances of all pairs. One pair in different regions outweighs
+// all pairs in different zones. So the largest spread has as few replicas in one region as possible.
 func (p *plan) spread(stores []keys.StoreID) int {
 	sum := 0
 	for i, a := range stores {
 		for _, b := range stores[:i] {
 			if x, y := p.stores[a], p.stores[b]; x != nil && y != nil {
-				sum += x.Locality.Distance(y.Locality)
+				sum += distance(x.Locality, y.Locality)
 			}
 		}
 	}
 	return sum
+}
+
+// distance returns the weight of the largest tier in which two localities differ, or 0 if they are equal. A tier weighs 32 times as
+// much as the next, because a range has fewer pairs of replicas than that.
+func distance(a, b liveness.Locality) int {
+	for i := range max(len(a), len(b)) {
+		if i >= len(a) || i >= len(b) || a[i] != b[i] {
+			return 1 << (5 * max(4-i, 0))
+		}
+	}
+	return 0
 }
 
 // storesExcept returns the stores of the range's replicas, except one.
@@ -573,23 +618,43 @@ func (p *plan) holds(s keys.StoreID) bool {
 	return ok
 }
 
-// candidate returns the best store for a new replica. replaced is the store whose replica will be removed in exchange, or 0. The
-// best store has the largest spread, and then the fewest ranges.
+// candidate is like substitute, for a move that is not necessary. It returns nil if the move would violate the policy.
 func (p *plan) candidate(replaced keys.StoreID) *Store {
+	if s := p.substitute(replaced); s != nil && p.keepsPolicy(replaced, s.Store) {
+		return s
+	}
+	return nil
+}
+
+// substitute returns the best store for a new replica. replaced is the store whose replica will be removed in exchange, or 0. The
+// best store has the lowest misfit, then the largest spread, and then the fewest ranges.
+func (p *plan) substitute(replaced keys.StoreID) *Store {
 	rest := p.storesExcept(replaced)
 	var best *Store
-	bestSpread := 0
+	var bestFit fit
 	for i := range p.list {
 		s := &p.list[i]
 		if !s.takes(&p.c) || p.holds(s.Store) || p.nodeHolds(s.Node, replaced) {
 			continue
 		}
-		spread := p.spread(append(slices.Clip(rest), s.Store))
-		if best == nil || spread > bestSpread || spread == bestSpread && lessLoaded(s, best) {
-			best, bestSpread = s, spread
+		f := p.fit(append(slices.Clip(rest), s.Store))
+		if best == nil || f.better(bestFit) || f == bestFit && lessLoaded(s, best) {
+			best, bestFit = s, f
 		}
 	}
 	return best
+}
+
+// fit says how well a set of stores suits the range.
+type fit struct{ misfit, spread int }
+
+func (p *plan) fit(stores []keys.StoreID) fit {
+	misfit, _ := p.misfit(stores)
+	return fit{misfit, p.spread(stores)}
+}
+
+func (f fit) better(o fit) bool {
+	return f.misfit < o.misfit || f.misfit == o.misfit && f.spread > o.spread
 }
 
 // nodeHolds reports whether node n has a replica of the range on a store other than except.
@@ -610,18 +675,18 @@ func lessLoaded(a, b *Store) bool {
 }
 
 // surplus returns the voter to remove if there are too many. It never returns the leaseholder. It prefers the voter that
-// contributes least to the spread, and among equal ones the voter on the store with the most ranges.
+// contributes least to the fit, and among equal ones the voter on the store with the most ranges.
 func (p *plan) surplus() keys.StoreID {
 	var worst *Store
-	worstSpread := math.MinInt
+	var worstFit fit
 	for _, rd := range p.voters() {
 		s := p.stores[rd.Store]
 		if rd.Store == p.r.Leaseholder || s == nil || p.checkRemoval(rd.Store, 0) != nil {
 			continue
 		}
-		left := p.spread(p.storesExcept(rd.Store))
-		if worst == nil || left > worstSpread || left == worstSpread && lessLoaded(worst, s) {
-			worst, worstSpread = s, left
+		left := p.fit(p.storesExcept(rd.Store))
+		if worst == nil || left.better(worstFit) || left == worstFit && lessLoaded(worst, s) {
+			worst, worstFit = s, left
 		}
 	}
 	if worst == nil {
@@ -630,8 +695,15 @@ func (p *plan) surplus() keys.StoreID {
 	return worst.Store
 }
 
-// takesLease reports whether the store of a voter may get the lease: it must be alive, up to date, and not about to leave.
+// takesLease reports whether the store of a voter may get the lease for balance: it must be able to lead, and the policy must like it
+// no less than the leaseholder.
 func (p *plan) takesLease(s *Store) bool {
+	from := p.stores[p.r.Leaseholder]
+	return p.canLead(s) && (from == nil || p.leaseRank(s) <= p.leaseRank(from))
+}
+
+// canLead reports whether the store of a voter is alive, up to date, and not about to leave.
+func (p *plan) canLead(s *Store) bool {
 	return s.Alive && s.State == liveness.Live && !p.r.behind(s.Store)
 }
 
@@ -639,18 +711,28 @@ func fewerLeases(a, b *Store) bool {
 	return a.Load.Leases < b.Load.Leases || a.Load.Leases == b.Load.Leases && a.Store < b.Store
 }
 
-// leaseTarget returns the store that gets a lease that must move. It is the one with the fewest leases. Stores that have just
-// started are the last choice.
+// leaseTarget returns the store that gets a lease that must move. Stores that have just started are the last choice. Of the
+// others, it takes those that the policy prefers, and of these the one with the fewest leases.
 func (p *plan) leaseTarget() *Store {
 	var best *Store
 	for _, rd := range p.voters() {
 		s := p.stores[rd.Store]
-		if s == nil || rd.Store == p.r.Leaseholder || !p.takesLease(s) {
+		if s == nil || rd.Store == p.r.Leaseholder || !p.canLead(s) {
 			continue
 		}
-		if best == nil || best.Settling && !s.Settling || best.Settling == s.Settling && fewerLeases(s, best) {
+		if best == nil || p.leadsBetter(s, best) {
 			best = s
 		}
 	}
 	return best
+}
+
+func (p *plan) leadsBetter(a, b *Store) bool {
+	switch {
+	case a.Settling != b.Settling:
+		return b.Settling
+	case p.leaseRank(a) != p.leaseRank(b):
+		return p.leaseRank(a) < p.leaseRank(b)
+	}
+	return fewerLeases(a, b)
 }

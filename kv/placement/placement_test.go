@@ -170,7 +170,7 @@ func TestCheckDecommission(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := ""
-			if err := CheckDecommission(Config{}, c.stores, 1); err != nil {
+			if err := CheckDecommission(Config{}, c.stores, new(Policies), 1); err != nil {
 				got = err.Error()
 			}
 			require.Equal(t, c.want, got)
@@ -189,9 +189,9 @@ func TestCheckRemoval(t *testing.T) {
 	require.EqualError(t, CheckRemoval(Config{}, three, rng(1, 2, 3, 4), 3, 0), "r1 would have 2 healthy replicas of 3 without the one on s3")
 	require.NoError(t, CheckRemoval(Config{}, three, rng(1, 2, 3, 4), 2, 0))
 	require.NoError(t, CheckRemoval(Config{}, three, rng(1, 2, 3), 3, 4), "as many as before")
-	require.True(t, UnderReplicated(Config{}, three, rng(1, 2, 3).Desc))
-	require.False(t, UnderReplicated(Config{}, three, rng(1, 3, 4).Desc))
-	require.False(t, UnderReplicated(Config{}, three[:2], rng(1).Desc), "two stores are no better than one")
+	require.True(t, UnderReplicated(Config{}, three, rng(1, 2, 3)))
+	require.False(t, UnderReplicated(Config{}, three, rng(1, 3, 4)))
+	require.False(t, UnderReplicated(Config{}, three[:2], rng(1)), "two stores are no better than one")
 }
 
 // TestStoresOf checks a store whose last heartbeat is recent, but which no longer supports this store. It must receive nothing,
@@ -246,7 +246,7 @@ func TestConvergence(t *testing.T) {
 		require.LessOrEqual(t, float64(high-low), max(2, 0.15*float64(high)), "%s: ranges", what)
 		require.LessOrEqual(t, float64(highL-lowL), max(3, 0.3*float64(highL)), "%s: leases", what)
 		for _, r := range all {
-			require.Len(t, r.Desc.Replicas, Wanted(Config{}, stores, r.Desc), what)
+			require.Len(t, r.Desc.Replicas, Wanted(Config{}, stores, r), what)
 		}
 	}
 	stores = append(stores, store(2), store(3))

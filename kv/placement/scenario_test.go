@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,6 +19,8 @@ import (
 //
 //	join n...                    stores start, or come back
 //	silent|dead|leaving|gone n...  changes the state of stores
+//	locate                       starts stores; each line of the input has a locality and its stores
+//	policy                       sets the policy of the user's range; see scenarioPolicy
 //	settle                       carries out the first move of each plan until nothing is planned
 //
 // Each command prints the moves of both ranges. Then it prints their voters, how many they should have, and how many further
@@ -29,6 +32,15 @@ func TestScenarios(t *testing.T) {
 		system.Desc.Start = keys.KeyMin
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			var out strings.Builder
+			switch d.Cmd {
+			case "locate":
+				stores = append(stores, located(d.Input)...)
+			case "policy":
+				user.Policy = scenarioPolicy(t, d.Input)
+				if err := CheckPolicy(Config{}, stores, user.Policy, system.Policy); err != nil {
+					fmt.Fprintln(&out, "unsatisfiable:", err)
+				}
+			}
 			for _, arg := range d.CmdArgs {
 				var n keys.StoreID
 				if _, err := fmt.Sscan(arg.Key, &n); err != nil {
@@ -41,7 +53,7 @@ func TestScenarios(t *testing.T) {
 				}
 				switch s := &stores[i]; d.Cmd {
 				case "join":
-					*s = store(n)
+					*s = store(n, in(s.Locality.String()))
 				case "silent":
 					s.Alive = false
 				case "dead":
@@ -101,5 +113,8 @@ func describe(name string, r *Range, stores []Store) string {
 	if alive <= len(voters)/2 {
 		state = "unavailable"
 	}
-	return fmt.Sprintf("%s on %s, wanted %d, %s", name, strings.Join(voters, " "), Wanted(Config{}, stores, r.Desc), state)
+	if !r.Policy.empty() {
+		state += fmt.Sprintf(", lease on %s: %s", r.Leaseholder, cmp.Or(Violation(Config{}, stores, *r), "conforms"))
+	}
+	return fmt.Sprintf("%s on %s, wanted %d, %s", name, strings.Join(voters, " "), Wanted(Config{}, stores, *r), state)
 }

@@ -30,6 +30,9 @@ func (s *Store) processReplicate(ctx context.Context, id keys.RangeID, h *handle
 	r := s.placementRange(h, d)
 	moves := placement.Plan(s.cfg.Placement, s.stores(), r)
 	if len(moves) == 0 {
+		if key := s.policies().Boundary(d.Start, d.End); key != nil {
+			return s.splitByPolicy(ctx, d, key)
+		}
 		return s.lookAgain(h, r), nil
 	}
 	m := moves[0]
@@ -102,7 +105,7 @@ func (s *Store) stores() []placement.Store {
 func (s *Store) placementRange(h *handle, d *kv.RangeDescriptor) placement.Range {
 	qps, recent := h.qps()
 	r := placement.Range{
-		Desc: d, Leaseholder: s.id.Store, Bytes: rangeStats(h.r), QPS: qps, UnknownQPS: !recent,
+		Desc: d, Policy: s.policies().Of(d.Start, d.End), Leaseholder: s.id.Store, Bytes: rangeStats(h.r), QPS: qps, UnknownQPS: !recent,
 		LeaseAge: time.Duration(time.Now().UnixMicro()-h.leasedAt.Load()) * time.Microsecond,
 	}
 	if g := h.g.Load(); g != nil && len(d.Replicas) > 1 {

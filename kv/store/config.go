@@ -56,6 +56,9 @@ type Config struct {
 	Protected func(*kv.RangeDescriptor) hlc.Timestamp
 	// Placement configures how replicas and leases are distributed.
 	Placement placement.Config
+	// Policies returns the placement policies, or nil while the node cannot be sure that it has the current ones. It must not block,
+	// and returns the same pointer until they change. If it is nil, no range has a policy.
+	Policies func() *placement.Policies
 	// BalanceInterval is the minimum time between two moves for balance. Default 1 s.
 	BalanceInterval time.Duration
 	// PulseInterval is how often the store updates its load figures and checks whether other stores are silent. Default 1 s.
@@ -113,6 +116,10 @@ func (c Config) withDefaults() Config {
 	c.CatchUpTimeout = cmp.Or(c.CatchUpTimeout, 10*time.Minute)
 	if c.GCTTL == nil {
 		c.GCTTL = func(*kv.RangeDescriptor) time.Duration { return 4 * time.Hour }
+	}
+	if c.Policies == nil {
+		none := new(placement.Policies)
+		c.Policies = func() *placement.Policies { return none }
 	}
 	if c.NewHost == nil {
 		c.NewHost = newHost

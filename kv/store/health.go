@@ -11,19 +11,21 @@ import (
 	"github.com/spanlite/spanlite/kv/placement"
 )
 
-// Health counts ranges with too few live replicas.
+// Health counts ranges with too few live replicas, or with replicas in the wrong places.
 type Health struct {
 	// UnderReplicated counts ranges with fewer live replicas than they should have.
 	UnderReplicated int
 	// Unavailable counts ranges without a live majority. They are also under-replicated.
 	Unavailable int
+	// Misplaced counts ranges that violate their placement policy, or still have to split because of it.
+	Misplaced int
 }
 
 // Health counts the ranges for which this store is responsible. Each range is counted by one store of the cluster: its
 // leaseholder or, if there is none, the first live store with a replica. Health counts at each call. Counters that are updated by
 // events could be wrong just when stores fail.
 func (s *Store) Health() (health Health) {
-	stores := s.stores()
+	stores, policies := s.stores(), s.policies()
 	alive := make(map[keys.StoreID]bool, len(stores))
 	for _, st := range stores {
 		alive[st.Store] = st.Alive
@@ -33,8 +35,15 @@ func (s *Store) Health() (health Health) {
 		if d == nil || !h.leased.Load() && !s.speaksFor(h, d, alive) {
 			return true
 		}
-		if placement.UnderReplicated(s.cfg.Placement, stores, d) {
+		r := placement.Range{Desc: d, Policy: policies.Of(d.Start, d.End)}
+		if placement.UnderReplicated(s.cfg.Placement, stores, r) {
 			health.UnderReplicated++
+		}
+		if h.leased.Load() {
+			r.Leaseholder = s.id.Store
+		}
+		if policies.Boundary(d.Start, d.End) != nil || placement.Violation(s.cfg.Placement, stores, r) != "" {
+			health.Misplaced++
 		}
 		if !d.HasQuorum(alive) {
 			health.Unavailable++
@@ -64,7 +73,11 @@ func (s *Store) speaksFor(h *handle, d *kv.RangeDescriptor, alive map[keys.Store
 
 // CheckDecommission returns an error if the other stores cannot take over the replicas of a store.
 func (s *Store) CheckDecommission(id keys.StoreID) error {
-	return placement.CheckDecommission(s.cfg.Placement, s.stores(), id)
+	policies := s.policies()
+	if policies == nil {
+		return errPoliciesUnknown
+	}
+	return placement.CheckDecommission(s.cfg.Placement, s.stores(), policies, id)
 }
 
 // CheckStop returns an error if the cluster needs this store, because no other store can take its leases, or because ranges would

@@ -159,6 +159,9 @@ func (s *Store) fetchNeighbour(ctx context.Context, left *kv.RangeDescriptor) (*
 		if right == nil {
 			return nil, errors.New("store: no neighbour in the directory")
 		}
+		if err := s.checkOnePolicy(left, right); err != nil {
+			return nil, err
+		}
 		h, err := s.leader(right.RangeID)
 		if err == nil {
 			if d := h.r.Desc(); !bytes.Equal(d.Start, left.End) {
@@ -244,7 +247,7 @@ func (s *Store) giveToNeighbour(ctx context.Context, h *handle) error {
 	}
 	d := h.r.Desc()
 	left, err := s.leftOf(ctx, d)
-	if err != nil || left == nil || left.RangeID == keys.MetaRangeID {
+	if err != nil || left == nil || left.RangeID == keys.MetaRangeID || s.checkOnePolicy(left, d) != nil {
 		return err
 	}
 	for _, rd := range slices.Concat(left.Replicas, d.Replicas) {

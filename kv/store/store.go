@@ -44,6 +44,8 @@ type Store struct {
 	merges chan struct{}
 	// absorbing is the start key of the range that the current merge joins to its left neighbour, or nil.
 	absorbing atomic.Pointer[keys.Key]
+	// followed has the policies for which followPolicies has checked all ranges, or nil.
+	followed atomic.Pointer[placement.Policies]
 	// lastBalance is the time of the last move that was not urgent, as Unix time in µs.
 	lastBalance atomic.Int64
 
@@ -73,6 +75,7 @@ func Open(cfg Config) (*Store, error) {
 	}
 	s := &Store{cfg: cfg, id: id, opened: cfg.Clock.Now(), merges: make(chan struct{}, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.followed.Store(cfg.Policies())
 	s.directoryQ = newQueue("directory", 1, s.processDirectory)
 	s.splitQ = newQueue("split", 1, s.processSplit)
 	s.replicateQ = newQueue("replicate", 3, s.processReplicate)
@@ -441,6 +444,7 @@ func (s *Store) pulse(ctx context.Context) {
 		case <-t.C:
 		}
 		s.gossip.refresh(s)
+		s.followPolicies()
 		now := placement.StoresOf(s.cfg.Registry.Snapshot(), s.cfg.Placement)
 		switch {
 		case !sameHealth(last, now):

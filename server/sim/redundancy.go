@@ -104,7 +104,7 @@ func (w *redundancy) wanted(d *kv.RangeDescriptor) int {
 		}
 		stores = append(stores, placement.Store{Store: store, Node: node, State: state, Alive: true})
 	}
-	return placement.Wanted(placement.Config{}, stores, d)
+	return placement.Wanted(placement.Config{}, stores, placement.Range{Desc: d})
 }
 
 // lostVoter reports whether a voter of the older descriptor is no longer a voter in the newer one.

@@ -1,0 +1,66 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/placement"
+)
+
+var (
+	errPoliciesUnknown = errors.New("the node does not know the current placement policies")
+	errPoliciesDiffer  = errors.New("the ranges have different placement policies")
+)
+
+// policies returns the placement policies, or nil if they are unknown. In this case, callers leave work undone, so followPolicies
+// will check all ranges again.
+func (s *Store) policies() *placement.Policies {
+	m := s.cfg.Policies()
+	if m == nil {
+		s.followed.Store(nil)
+	}
+	return m
+}
+
+// followPolicies adds the ranges whose policies have changed to the queue. pulse calls it.
+func (s *Store) followPolicies() {
+	now := s.cfg.Policies()
+	before := s.followed.Swap(now)
+	if now == nil || now == before {
+		return
+	}
+	s.table.each(func(id keys.RangeID, h *handle) bool {
+		if d := h.r.Desc(); d != nil && h.leased.Load() {
+			if was, is := before.Of(d.Start, d.End), now.Of(d.Start, d.End); is.Unknown || !is.Equal(&was) {
+				s.replicateQ.add(id)
+			}
+		}
+		return true
+	})
+}
+
+// splitByPolicy splits a range at a key where the policy changes. It returns the time after which to check the range again.
+func (s *Store) splitByPolicy(ctx context.Context, d *kv.RangeDescriptor, key keys.Key) (time.Duration, error) {
+	for _, rd := range d.Replicas {
+		if rd.Role != kv.Voter {
+			return time.Second, nil // wait for the end of the membership change
+		}
+	}
+	_, _, err := s.AdminSplit(ctx, d.RangeID, key)
+	return 10 * time.Millisecond, err
+}
+
+// checkOnePolicy returns an error unless two neighbouring ranges are known to have the same policy, so that they may merge.
+func (s *Store) checkOnePolicy(left, right *kv.RangeDescriptor) error {
+	m := s.policies()
+	switch {
+	case m == nil:
+		return errPoliciesUnknown
+	case m.Boundary(left.Start, right.End) != nil:
+		return errPoliciesDiffer
+	}
+	return nil
+}
