@@ -86,6 +86,10 @@ func Start(ctx context.Context, opts Options) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("spanlite: %w", err)
 	}
+	// No operator finalises the upgrade of an embedded node.
+	if err := node.FinalizeUpgrade(ctx); err != nil {
+		return nil, fmt.Errorf("spanlite: %w", errors.Join(err, node.Stop()))
+	}
 	return &Server{node: node}, nil
 }
 

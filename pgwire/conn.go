@@ -49,6 +49,8 @@ type conn struct {
 	// pipelining means that the last message belongs to the extended protocol. The client then requests the answers with Sync or
 	// Flush.
 	pipelining bool
+	// busy means that the client has sent a message since the last ReadyForQuery. An implicit transaction may then be open.
+	busy bool
 	// rowColumns and rowFormats describe the current result set.
 	rowColumns []sql.Column
 	rowFormats []int16
@@ -100,6 +102,21 @@ func (c *conn) serve() {
 		err = c.run()
 	}
 	c.fail(err)
+	if errors.Is(err, errDrained) {
+		c.linger()
+	}
+}
+
+// lingerTime is how long a drained connection waits for the client to close it.
+const lingerTime = 500 * time.Millisecond
+
+// linger discards input until the client closes the connection. To close a socket with unread input resets the connection. A
+// proxy could then drop the last answers, and the client would not know whether its transaction has committed.
+func (c *conn) linger() {
+	if half, ok := c.nc.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+		c.raw.SetReadDeadline(time.Now().Add(lingerTime))
+		_, _ = io.Copy(io.Discard, c.raw)
+	}
 }
 
 // fail sends the client the error with which the connection ends, if the client is still connected.
@@ -216,8 +233,11 @@ func (c *conn) interrupted(session Session) error {
 	if err := session.Ended(); err != nil {
 		return err
 	}
-	if c.killed.Load() || c.draining.Load() && session.TxnStatus() == sql.TxnIdle {
+	switch {
+	case c.killed.Load():
 		return errShutdown
+	case c.draining.Load() && !c.busy && session.TxnStatus() == sql.TxnIdle:
+		return errDrained
 	}
 	return nil
 }
@@ -238,6 +258,7 @@ func (c *conn) run() error {
 		if c.skipToSync && typ != 'S' && typ != 'X' {
 			continue
 		}
+		c.busy = c.busy || typ != 'd' && typ != 'c' && typ != 'f' // no ReadyForQuery follows the rest of a failed COPY
 		c.watchClient(session.ClientCheckInterval())
 		switch {
 		case isRefused && (typ == 'Q' || typ == 'F'):
@@ -368,7 +389,7 @@ func (c *conn) ready(session Session) {
 	for _, r := range c.reports {
 		c.wr.parameterStatus(r.Name, r.Value)
 	}
-	c.reports = c.reports[:0]
+	c.reports, c.busy = c.reports[:0], false
 	c.wr.readyForQuery(session.TxnStatus())
 }
 

@@ -205,7 +205,7 @@ func (s *Server) cancel(pid, secret uint32) {
 }
 
 // Drain refuses new connections and closes idle ones. Other connections are closed at the end of their transaction. It returns
-// when no connection is left or ctx ends.
+// when no connection is left. If ctx ends before, Drain cancels the remaining sessions and returns without waiting for them.
 func (s *Server) Drain(ctx context.Context) error {
 	s.stopOnce.Do(func() { close(s.stopping) })
 	s.mu.Lock()
@@ -226,8 +226,13 @@ func (s *Server) Drain(ctx context.Context) error {
 	case <-done:
 		return nil
 	case <-ctx.Done():
-		return ctx.Err()
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.mu.conns {
+		c.kill()
+	}
+	return ctx.Err()
 }
 
 // Close closes every connection, cancels the running statements, and waits for all goroutines. It may be called several times.
@@ -268,4 +273,11 @@ func (s *Server) decoyCredentials(user string) scram.StoredCredentials {
 var errShutdown = &sqlstate.Error{
 	Code: sqlstate.AdminShutdown, Severity: "FATAL",
 	Message: "terminating connection due to administrator command",
+}
+
+// errDrained ends a session between two transactions.
+var errDrained = &sqlstate.Error{
+	Code: sqlstate.AdminShutdown, Severity: "FATAL", Message: errShutdown.Message,
+	Detail: "The node is draining. No transaction was open, and nothing that was sent after the last one has run.",
+	Hint:   "Connect to another node.",
 }

@@ -27,12 +27,12 @@ type nodeReply struct {
 	// Replicas and Leases are the numbers of replicas and leases that the node still has.
 	Replicas int `json:"replicas"`
 	Leases   int `json:"leases"`
-	// Waiting says why a decommission cannot continue. It is empty if it can.
+	// Waiting says what a drain or a decommission waits for. It is empty if there is no obstacle.
 	Waiting string `json:"waiting,omitempty"`
 }
 
-// drainCallTimeout limits the duration of a drain that a call requests.
-const drainCallTimeout = 30 * time.Second
+// drainCallTimeout limits one call of a drain. Callers repeat the call until the drain is complete.
+const drainCallTimeout = 10 * time.Second
 
 // handleDrain drains a node, which keeps running until it is stopped. It refuses the drain if the cluster would not survive the
 // stop that follows.
@@ -43,8 +43,9 @@ func (n *Node) handleDrain(ctx context.Context, req nodeRequest) (nodeReply, err
 		}
 		return call[nodeReply](ctx, n.dialer, req.Node, callNodeDrain, req)
 	}
-	ctx, cancel := context.WithTimeout(ctx, drainCallTimeout)
-	defer cancel()
+	if !n.ready.Load() {
+		return nodeReply{}, errStarting
+	}
 	if !n.alone() && !n.draining.Load() {
 		if err := n.registry.Refresh(ctx, n.dist); err != nil {
 			return nodeReply{}, err
@@ -56,8 +57,14 @@ func (n *Node) handleDrain(ctx context.Context, req nodeRequest) (nodeReply, err
 	if err := n.registry.SetState(ctx, n.dist, n.identity.Node, liveness.Draining); err != nil {
 		return nodeReply{}, err
 	}
-	n.Drain(ctx)
-	return n.nodeReply(ctx, n.identity.Node)
+	waitCtx, cancel := context.WithTimeout(ctx, drainCallTimeout)
+	defer cancel()
+	unfinished := n.Drain(waitCtx)
+	reply, err := n.nodeReply(ctx, n.identity.Node)
+	if unfinished != nil {
+		reply.Waiting = fmt.Sprintf("%d sessions and %d leases are left", n.wire.Connections(), reply.Leases)
+	}
+	return reply, err
 }
 
 // handleDecommission starts to move all replicas away from a node. Callers repeat the call. When the node has no replicas left,

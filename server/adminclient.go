@@ -80,7 +80,7 @@ func (c *AdminClient) JoinToken(ctx context.Context) (string, error) {
 	return adminCall[string](ctx, c, callJoinToken, none{})
 }
 
-// Drain drains a node. 0 means the node to which the client is connected.
+// Drain drains a node. 0 means the node to which the client is connected. Callers repeat the call until Waiting is empty.
 func (c *AdminClient) Drain(ctx context.Context, node uint32) (NodeState, error) {
 	return adminCall[nodeReply](ctx, c, callNodeDrain, nodeRequest{keys.NodeID(node)})
 }

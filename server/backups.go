@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
@@ -34,15 +35,18 @@ type backupRequest struct {
 	At   hlc.Timestamp `json:"at"`
 	From keys.Key      `json:"from"`
 	Done bool          `json:"done"`
+	// Supported is the highest version that the client supports. Releases before 0.4.0 send none.
+	Supported clusterversion.Version `json:"supported"`
 }
 
 type backupPage struct {
-	Cluster string        `json:"cluster"`
-	Version string        `json:"version"`
-	At      hlc.Timestamp `json:"at"`
-	Rows    []byte        `json:"rows"` // encoded with backup.AppendRow
-	Count   int           `json:"count"`
-	Next    keys.Key      `json:"next"` // nil after the last page
+	Cluster string                 `json:"cluster"`
+	Version string                 `json:"version"`
+	Format  clusterversion.Version `json:"format"`
+	At      hlc.Timestamp          `json:"at"`
+	Rows    []byte                 `json:"rows"` // encoded with backup.AppendRow
+	Count   int                    `json:"count"`
+	Next    keys.Key               `json:"next"` // nil after the last page
 }
 
 // handleBackup returns a page of a backup.
@@ -50,7 +54,10 @@ func (n *Node) handleBackup(ctx context.Context, req backupRequest) (p backupPag
 	if req.Done {
 		return p, liveness.Unprotect(ctx, n.dist, req.Name)
 	}
-	p = backupPage{Cluster: n.identity.Cluster.String(), Version: release, At: req.At}
+	p = backupPage{Cluster: n.identity.Cluster.String(), Version: release, Format: n.engine.Format(), At: req.At}
+	if max(req.Supported, clusterversion.Previous) < p.Format {
+		return p, fmt.Errorf("the cluster has version %d: make the backup with release %s", p.Format, release)
+	}
 	if p.At == 0 {
 		if p.At, err = n.laterThanAll(ctx); err != nil {
 			return p, err
@@ -153,7 +160,7 @@ func (c *AdminClient) Backup(ctx context.Context, dir string, progress func(rows
 	pages := make(chan result, 1) // the next page is read while this one is written
 	go func() {
 		defer close(pages)
-		for req := (backupRequest{Name: name}); ; {
+		for req := (backupRequest{Name: name, Supported: clusterversion.Latest}); ; {
 			p, err := adminCall[backupPage](ctx, c, callBackup, req)
 			select {
 			case pages <- result{p, err}:
@@ -182,7 +189,7 @@ func (c *AdminClient) Backup(ctx context.Context, dir string, progress func(rows
 		if err := w.Add(p.Rows, p.Count); err != nil {
 			return m, err
 		}
-		m.Cluster, m.Version, m.Time = p.Cluster, p.Version, time.UnixMicro(p.At.Micros()).UTC()
+		m.Cluster, m.Version, m.Format, m.Time = p.Cluster, p.Version, p.Format, time.UnixMicro(p.At.Micros()).UTC()
 		rows, bytes = rows+int64(p.Count), bytes+int64(len(p.Rows))
 		if progress != nil {
 			progress(rows, bytes)

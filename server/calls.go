@@ -42,6 +42,10 @@ const (
 
 	callJoinToken = "join.token" // -> string
 
+	callNodeVersion     = "node.version"   // clusterversion.Version -> NodeVersion
+	callUpgradeStatus   = "upgrade.status" // -> []NodeVersion
+	callUpgradeFinalize = "upgrade.finalize"
+
 	callNodeStatus       = "node.status"       // -> []sql.NodeInfo
 	callNodeDrain        = "node.drain"        // nodeRequest -> nodeReply
 	callNodeDecommission = "node.decommission" // nodeRequest -> nodeReply
@@ -128,6 +132,7 @@ func (n *Node) registerCalls() {
 	})
 	handle(n, callLocks, n.handleLocks)
 	n.registerConflictCalls()
+	n.registerUpgradeCalls()
 	handle(n, callSessions, func(context.Context, none) (all []sql.Activity, err error) {
 		if n.stage.Load() >= stageSQL {
 			all = n.sql.Activities()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 )
 
@@ -72,6 +73,16 @@ type Config struct {
 	// TimeUntilStoreDead is how long a node may be silent before its replicas are replaced. Default 1 min.
 	TimeUntilStoreDead time.Duration
 
+	// DrainWait is how long a draining node continues to serve clients after /health has begun to fail. It gives load balancers
+	// time to notice. Default 0.
+	DrainWait time.Duration
+	// DrainTimeout is how long a draining node then waits for open transactions. Default 15 s.
+	DrainTimeout time.Duration
+
+	// MaxVersion is the highest cluster version that the node supports. Tests lower it to simulate the previous release. Default
+	// clusterversion.Latest.
+	MaxVersion clusterversion.Version
+
 	Logger *slog.Logger
 }
 
@@ -130,6 +141,12 @@ func (c Config) withDefaults() Config {
 	if c.TimeUntilStoreDead == 0 {
 		c.TimeUntilStoreDead = time.Minute
 	}
+	if c.DrainTimeout == 0 {
+		c.DrainTimeout = 15 * time.Second
+	}
+	if c.MaxVersion == 0 {
+		c.MaxVersion = clusterversion.Latest
+	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -182,6 +199,9 @@ func (c Config) Validate() error {
 		if err := checkLocal(path.value); err != nil {
 			return fmt.Errorf("%s=%w", path.flag, err)
 		}
+	}
+	if c.DrainWait < 0 || c.DrainTimeout < 0 {
+		return errors.New("--drain-wait and --drain-timeout must not be negative")
 	}
 	if c.CertsDir != "" && c.Insecure {
 		return errors.New("--certs-dir and --insecure exclude each other")

@@ -81,6 +81,7 @@ var endPoints = map[string]audience{
 	"call node.records":         administrators,
 	"call node.report":          administrators,
 	"call node.status":          administrators,
+	"call node.version":         administrators,
 	"call ping":                 administrators,
 	"call range.admin":          administrators,
 	"call range.list":           administrators,
@@ -97,6 +98,8 @@ var endPoints = map[string]audience{
 	"call txn.locks":            administrators,
 	"call txn.numbered":         administrators,
 	"call txn.outcome":          administrators,
+	"call upgrade.finalize":     administrators,
+	"call upgrade.status":       administrators,
 }
 
 // caller is a client with the certificate of a role, or without a certificate if role is "".

@@ -43,6 +43,9 @@ func (n *Node) identify(ctx context.Context) error {
 // bootstrap makes this node the first one of a new cluster.
 func (n *Node) bootstrap() error {
 	id, err := store.Bootstrap(n.engine, n.clock)
+	if err == nil {
+		err = n.engine.RaiseClusterVersion(n.cfg.MaxVersion)
+	}
 	if err != nil {
 		return fmt.Errorf("initialise the cluster: %w", err)
 	}
@@ -95,7 +98,7 @@ func (n *Node) tryJoin(ctx context.Context) (joined bool, problems []string, err
 			continue
 		}
 		callCtx, cancel := context.WithTimeout(ctx, joinTimeout)
-		reply, err := n.dialer.Join(callCtx, addr, rpc.JoinRequest{Record: n.record(locality)})
+		reply, err := n.dialer.Join(callCtx, addr, store.JoinRequest{Record: n.record(locality), Supported: n.cfg.MaxVersion})
 		cancel()
 		if ctx.Err() != nil {
 			return false, nil, ctx.Err()
@@ -104,7 +107,7 @@ func (n *Node) tryJoin(ctx context.Context) (joined bool, problems []string, err
 			problems = append(problems, describeJoinError(addr, err))
 			continue
 		}
-		if err := n.engine.SetIdentity(reply.Identity); err != nil {
+		if err := n.storeAdmission(reply); err != nil {
 			return false, nil, fmt.Errorf("--store=%s: %w", n.dir, err)
 		}
 		n.identity, n.peers = reply.Identity, reply.Nodes
@@ -112,6 +115,18 @@ func (n *Node) tryJoin(ctx context.Context) (joined bool, problems []string, err
 		return true, nil, nil
 	}
 	return false, problems, nil
+}
+
+// storeAdmission writes the versions of the cluster and the identity of this node to the engine. The identity comes last, because
+// it marks the engine as complete.
+func (n *Node) storeAdmission(reply store.JoinReply) error {
+	if err := n.engine.RaiseFormat(reply.Format); err != nil {
+		return err
+	}
+	if err := n.engine.RaiseClusterVersion(reply.Active); err != nil {
+		return err
+	}
+	return n.engine.SetIdentity(reply.Identity)
 }
 
 // describeJoinError says briefly why the node at addr did not accept this node.

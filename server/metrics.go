@@ -33,6 +33,9 @@ func (n *Node) metricsHandler() http.Handler {
 		}
 		return 0
 	}))
+	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "spanlite_cluster_version", Help: "The cluster version that the node uses.",
+	}, func() float64 { return float64(n.version.Version()) }))
 	r.MustRegister(
 		newCounters("store", n.store.Metrics(), "Ranges", "Leases", "Uninitialized", "FailedReplicas"),
 		newCounters("txn", n.db.Metrics()),

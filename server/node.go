@@ -135,6 +135,12 @@ type lifecycle struct {
 
 	ready    atomic.Bool
 	draining atomic.Bool
+	// drained is closed when the drain is complete.
+	drained chan struct{}
+	// finalizing is true once a goroutine finalises the upgrade. It closes finalized when it is done.
+	finalizing atomic.Bool
+	finalized  chan struct{}
+
 	failure  chan error
 	stopOnce sync.Once
 	stopErr  error
@@ -177,13 +183,15 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 func newNode(cfg Config) *Node {
 	n := &Node{cfg: cfg, log: cfg.Logger, descriptors: shareDescriptors(descriptorLimit())}
 	n.failure, n.initialise, n.identified = make(chan error, 1), make(chan struct{}), make(chan struct{})
+	n.drained, n.finalized = make(chan struct{}), make(chan struct{})
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	return n
 }
 
 func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
-		n.openListeners, n.openCertificates, n.greetClients, n.openEngine, n.serveRPC, n.openClock, n.identify, n.openStore, n.joinCluster, n.openSQL, n.admitClients,
+		n.openListeners, n.openCertificates, n.greetClients, n.openEngine, n.serveRPC, n.openClock, n.identify, n.openStore,
+		n.joinCluster, n.checkVersion, n.openSQL, n.admitClients,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -229,7 +237,7 @@ func (n *Node) openListeners(context.Context) error {
 // openEngine opens the folder and the engine, and creates the clock.
 func (n *Node) openEngine(context.Context) error {
 	n.fs, n.dir = n.cfg.FS, n.cfg.StoreDir
-	opts := storage.Options{CacheBytes: n.cfg.CacheBytes, MaxOpenFiles: n.descriptors.tables, Log: n.log}
+	opts := storage.Options{CacheBytes: n.cfg.CacheBytes, MaxOpenFiles: n.descriptors.tables, MaxVersion: n.cfg.MaxVersion, Log: n.log}
 	switch {
 	case n.fs == nil && n.dir == "":
 		n.fs, n.dir = vfs.NewMem(), "store"
@@ -277,7 +285,7 @@ func (n *Node) openEngine(context.Context) error {
 	if err != nil {
 		return fmt.Errorf("--store=%s: %w", n.dir, err)
 	}
-	n.engine, n.version = engine, clusterversion.NewGate(clusterversion.Latest)
+	n.engine, n.version = engine, engine.ClusterVersion()
 	n.clock = hlc.NewClock(n.cfg.ClockSource, 0)
 	n.clock.KeepSteady()
 	if n.onDisk() {

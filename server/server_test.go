@@ -55,7 +55,7 @@ func TestHTTP(t *testing.T) {
 		require.Equal(t, http.StatusOK, code, path)
 		require.Contains(t, body, want, path)
 	}
-	n.Drain(t.Context())
+	require.NoError(t, n.Drain(t.Context()))
 	code, body := get("/health")
 	require.Equal(t, http.StatusServiceUnavailable, code)
 	require.Contains(t, body, "draining")

@@ -17,30 +17,56 @@ import (
 const (
 	// cutOffPatience is how long a draining node without a quorum waits for the other nodes to return.
 	cutOffPatience = 1500 * time.Millisecond
+	// leasesPatience is how long a draining node tries to transfer its leases.
+	leasesPatience = 15 * time.Second
 	// stopPatience is how long the upper layers may take to finish their work. After that, the lower layers stop anyway.
 	stopPatience = 5 * time.Second
 )
 
 var errCutOff = errors.New("most other nodes are gone")
 
-// Drain drains the node. The node then accepts no new clients, disconnects its clients after their transactions, and moves its
-// leases to other nodes. Drain returns early when ctx ends, or when most other nodes cannot be reached.
-func (n *Node) Drain(ctx context.Context) {
-	if n.draining.Swap(true) {
-		return
+// Drain takes the node out of service. It returns when the drain is complete or ctx ends. The drain itself continues until the node
+// stops. Its steps are:
+//
+//  1. /health fails, but the node still serves clients for Config.DrainWait.
+//  2. The node refuses new clients, and ends each session after its transaction. After Config.DrainTimeout, it ends the others.
+//  3. The node transfers its leases.
+//
+// The drain ends early if most other nodes cannot be reached.
+func (n *Node) Drain(ctx context.Context) error {
+	if !n.draining.Swap(true) {
+		n.spawn(n.drain)
 	}
+	select {
+	case <-n.drained:
+		return nil
+	case <-n.ctx.Done():
+		return n.ctx.Err()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (n *Node) drain(ctx context.Context) {
+	defer close(n.drained)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	n.spawn(func(context.Context) { n.watchPeers(ctx, cancel) })
-	if n.wire != nil {
-		if err := n.wire.Drain(ctx); err != nil {
-			n.log.Warn("clients did not finish in time", "connections", n.wire.Connections(), "cause", context.Cause(ctx))
-		}
+	n.log.Info("draining", "wait", n.cfg.DrainWait, "connections", n.wire.Connections())
+	_ = kv.Sleep(ctx, n.cfg.DrainWait)
+
+	clientsCtx, done := context.WithTimeout(ctx, n.cfg.DrainTimeout)
+	defer done()
+	if err := n.wire.Drain(clientsCtx); err != nil {
+		n.log.Warn("sessions with open transactions were ended", "connections", n.wire.Connections(), "cause", context.Cause(clientsCtx))
 	}
-	if n.store != nil && !n.alone() {
-		if err := n.store.Drain(ctx); err != nil {
-			n.log.Warn("some leases were not transferred", "error", err, "cause", context.Cause(ctx))
-		}
+	if n.alone() {
+		return
+	}
+	leasesCtx, done := context.WithTimeout(ctx, leasesPatience)
+	defer done()
+	if err := n.store.Drain(leasesCtx); err != nil {
+		n.log.Warn("some leases were not transferred", "error", err, "cause", context.Cause(leasesCtx))
 	}
 }
 

@@ -21,7 +21,7 @@ func TestStopOfTheLast(t *testing.T) {
 	require.NoError(t, nodes[1].Stop())
 	committed := make(chan error, 1)
 	go func() { committed <- c.exec(ctx, "COMMIT") }()
-	nodes[2].Drain(ctx)
+	require.NoError(t, nodes[2].Drain(ctx))
 	require.NoError(t, nodes[2].Stop())
 	require.NoError(t, ctx.Err(), "it did not wait for the time it was given")
 	require.Error(t, <-committed)

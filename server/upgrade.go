@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/types"
@@ -14,8 +13,15 @@ import (
 const upgradePause = 10 * time.Second
 
 // upgradeCatalog converts the expressions and queries that earlier releases have stored. Nodes of these releases
-// cannot read the new format, so it waits until all nodes have the present release.
+// cannot read the new format, so it waits until the upgrade is finalised.
 func (n *Node) upgradeCatalog(ctx context.Context) {
+	if n.version.Version() < n.cfg.MaxVersion {
+		select {
+		case <-n.finalized:
+		case <-ctx.Done():
+			return
+		}
+	}
 	pause := time.NewTicker(upgradePause)
 	defer pause.Stop()
 	for {
@@ -23,13 +29,11 @@ func (n *Node) upgradeCatalog(ctx context.Context) {
 		if len(old) == 0 {
 			return
 		}
-		if n.upgradedEverywhere(ctx) {
-			for _, name := range old {
-				if err := n.sql.Maintain(ctx, name, "REINDEX SYSTEM "+types.QuoteIdent(name)); err == nil {
-					n.log.Info("definitions converted to the format of this release", "database", name)
-				} else if ctx.Err() == nil {
-					n.log.Warn("some definitions are still stored in the format of an earlier release", "database", name, "error", err)
-				}
+		for _, name := range old {
+			if err := n.sql.Maintain(ctx, name, "REINDEX SYSTEM "+types.QuoteIdent(name)); err == nil {
+				n.log.Info("definitions converted to the format of this release", "database", name)
+			} else if ctx.Err() == nil {
+				n.log.Warn("some definitions are still stored in the format of an earlier release", "database", name, "error", err)
 			}
 		}
 		select {
@@ -55,17 +59,4 @@ func (n *Node) oldDatabases() (names []string) {
 		}
 	}
 	return names
-}
-
-// upgradedEverywhere reports whether all nodes of the cluster have the present release.
-func (n *Node) upgradedEverywhere(ctx context.Context) bool {
-	if n.registry.Refresh(ctx, n.dist) != nil {
-		return false
-	}
-	for _, s := range n.registry.Snapshot() {
-		if s.State != liveness.Decommissioned && s.Version != release {
-			return false
-		}
-	}
-	return true
 }

@@ -44,6 +44,7 @@ func TestUpgrade(t *testing.T) {
 			cfg.StoreDir = t.TempDir()
 			unpackStore(t, archive, cfg.StoreDir)
 			n := startNode(t, cfg)
+			require.NoError(t, n.FinalizeUpgrade(t.Context()))
 			require.Eventually(t, func() bool { return len(n.oldDatabases()) == 0 }, time.Minute, 10*time.Millisecond)
 			answerStatements(t, name+".test", n.URL())
 			answerStatements(t, upgradeFolder+"/changes.test", n.URL())

@@ -9,7 +9,7 @@ import (
 )
 
 // release is the version of this source tree.
-const release = "0.3.0"
+const release = "0.4.0"
 
 // commit is set by the Makefile, for builds without version control information.
 var commit string

@@ -106,7 +106,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"pgwire", "sql sql/settings sql/sqlstate sql/types"},
 
 	// A node and its users. The server connects the layers, so it imports all of them.
-	{"server/backup", "kv/storage"},
+	{"server/backup", ""},
 	{"server", "server/backup kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
 	{".", "server"},
 	{"spanlitetest", "."},

@@ -76,10 +76,11 @@ func newNodeDrain(a *admin) *cobra.Command {
 	return &cobra.Command{
 		Use:   "drain [NODE]",
 		Short: "Take a node out of service, before it is stopped",
-		Long: `Take a node out of service: it refuses new clients, ends sessions after their
-transactions, and transfers its leases to other nodes. The node keeps running; a restart
-brings it back. Without NODE it is the one at --host. The command is refused if ranges
-would be unavailable without the node.`,
+		Long: `Take a node out of service. First /health fails, and the node waits for its --drain-wait.
+Then it refuses new clients, ends sessions after their transactions with 57P01, and
+transfers its leases to other nodes. The node keeps running; a restart brings it back.
+Without NODE it is the one at --host. The command is refused if ranges would be
+unavailable without the node. Without --timeout it waits for an hour.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var node uint32
@@ -89,18 +90,28 @@ would be unavailable without the node.`,
 					return err
 				}
 			}
-			return a.run(func(ctx context.Context, c *server.AdminClient) error {
-				s, err := c.Drain(ctx, node)
-				if err != nil {
-					return err
-				}
-				if s.Leases > 0 {
-					return fmt.Errorf("%s is draining but still holds %d leases", s.Node, s.Leases)
-				}
-				fmt.Printf("%s is drained\n", s.Node)
-				return nil
-			})
+			if !cmd.Flags().Changed("timeout") {
+				a.timeout = time.Hour
+			}
+			return a.run(func(ctx context.Context, c *server.AdminClient) error { return drain(ctx, c, node) })
 		},
+	}
+}
+
+func drain(ctx context.Context, c *server.AdminClient, node uint32) error {
+	for {
+		s, err := c.Drain(ctx, node)
+		switch {
+		case err != nil:
+			return err
+		case s.Waiting != "":
+			fmt.Printf("waiting: %s\n", s.Waiting)
+		case s.Leases > 0:
+			return fmt.Errorf("%s is draining but still holds %d leases", s.Node, s.Leases)
+		default:
+			fmt.Printf("%s is drained\n", s.Node)
+			return nil
+		}
 	}
 }
 

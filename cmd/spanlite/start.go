@@ -12,15 +12,11 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/spanlite/spanlite/server"
 )
-
-// drainTimeout limits a graceful stop. Transactions that have not ended by then are aborted.
-const drainTimeout = 15 * time.Second
 
 func newStart() *cobra.Command {
 	var cfg server.Config
@@ -73,6 +69,8 @@ SIGTERM and SIGINT drain the node and end it; a second one ends it at once.`,
 	f.Var((*byteSize)(&cfg.RangeMaxBytes), "range-max-bytes", "size at which a range splits (default 512 MB)")
 	f.DurationVar(&cfg.GCTTL, "gc-ttl", 0, "how long old versions of rows are kept (default 4h)")
 	f.DurationVar(&cfg.TimeUntilStoreDead, "time-until-store-dead", 0, "time after which the replicas of a silent node are copied to other nodes (default 1m)")
+	f.DurationVar(&cfg.DrainWait, "drain-wait", 0, "how long a draining node serves clients after /health has begun to fail, so that load balancers notice")
+	f.DurationVar(&cfg.DrainTimeout, "drain-timeout", 0, "how long a draining node then waits for open transactions (default 15s)")
 	f.DurationVar(&cfg.MaxOffset, "max-offset", 0, "greatest difference of two nodes' clocks (default 250ms)")
 	f.StringVar(&logLevel, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&logFormat, "log-format", "text", "text or json")
@@ -159,9 +157,7 @@ func runNode(cfg server.Config) error {
 	select {
 	case <-stopping:
 		fmt.Fprintln(os.Stderr, "spanlite: draining; a second signal stops at once")
-		drain, done := context.WithTimeout(context.Background(), drainTimeout)
-		defer done()
-		node.Drain(drain)
+		_ = node.Drain(context.Background()) // each step has a time limit
 		return node.Stop()
 	case err := <-node.Fatal():
 		// The store can no longer be trusted. Do not flush anything: the log has all acknowledged writes.

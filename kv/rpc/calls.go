@@ -9,8 +9,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/kv/liveness"
-	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
 )
 
@@ -22,7 +20,7 @@ const callVersion = 1
 const (
 	callFirstRange = "first-range" // returns the descriptor of range 1, or nothing if it is unknown
 	callAdmin      = "admin"       // takes a store.AdminRequest and returns a store.AdminReply, as JSON
-	callJoin       = "join"        // takes a JoinRequest and returns a JoinReply, as JSON
+	callJoin       = "join"        // takes a store.JoinRequest and returns a store.JoinReply, as JSON
 	callPing       = "ping"        // returns the physical clock in µs, u64
 )
 
@@ -62,18 +60,6 @@ func decodeResult(c kv.Codec, b []byte) ([]byte, error) {
 	return nil, result
 }
 
-// JoinRequest is the request of a new node to join the cluster.
-type JoinRequest struct {
-	// Record is the record of the new node. Its fields Node and Store are empty.
-	Record liveness.Record `json:"record"`
-}
-
-// JoinReply has the identity of the new node.
-type JoinReply struct {
-	Identity storage.Identity  `json:"identity"`
-	Nodes    []liveness.Record `json:"nodes"`
-}
-
 // builtinCalls returns the calls of this package.
 func (s *Service) builtinCalls() map[string]Handler {
 	return map[string]Handler{
@@ -85,11 +71,7 @@ func (s *Service) builtinCalls() map[string]Handler {
 			return handleJSON(ctx, s, "admin", payload, Backend.Admin)
 		},
 		callJoin: func(ctx context.Context, payload []byte) ([]byte, error) {
-			return handleJSON(ctx, s, "join", payload, func(st Backend, ctx context.Context, req *JoinRequest) (reply *JoinReply, err error) {
-				reply = new(JoinReply)
-				reply.Identity, reply.Nodes, err = st.Admit(ctx, req.Record)
-				return reply, err
-			})
+			return handleJSON(ctx, s, "join", payload, Backend.Admit)
 		},
 	}
 }
@@ -147,7 +129,7 @@ func (d *Dialer) Admin(ctx context.Context, node keys.NodeID, req *store.AdminRe
 }
 
 // Join asks the node at addr to add this node to the cluster.
-func (d *Dialer) Join(ctx context.Context, addr string, req JoinRequest) (reply JoinReply, err error) {
+func (d *Dialer) Join(ctx context.Context, addr string, req store.JoinRequest) (reply store.JoinReply, err error) {
 	payload, err := json.Marshal(&req)
 	if err != nil {
 		return reply, err

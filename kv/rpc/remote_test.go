@@ -51,7 +51,7 @@ func TestRemoteClient(t *testing.T) {
 		Resolve:  func(keys.NodeID) (string, bool) { return lis.Addr().String(), true },
 	})
 	defer d.Close()
-	_, err = d.Join(ctx, lis.Addr().String(), JoinRequest{})
+	_, err = d.Join(ctx, lis.Addr().String(), store.JoinRequest{})
 	require.ErrorContains(t, err, ErrNotReady.Error())
 
 	reg, err := liveness.NewRegistry(liveness.Config{Self: id.Node, Clock: clock, Engine: eng})
@@ -90,7 +90,7 @@ func TestRemoteClient(t *testing.T) {
 	require.True(t, ok)
 	require.Equal(t, "value 1", string(cf.Actual))
 
-	joined, err := d.Join(ctx, lis.Addr().String(), JoinRequest{Record: liveness.Record{Addr: "127.0.0.1:9"}})
+	joined, err := d.Join(ctx, lis.Addr().String(), store.JoinRequest{Record: liveness.Record{Addr: "127.0.0.1:9"}})
 	require.NoError(t, err)
 	require.Equal(t, keys.NodeID(2), joined.Identity.Node)
 	require.Equal(t, id.Cluster, joined.Identity.Cluster)

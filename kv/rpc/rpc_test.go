@@ -70,10 +70,10 @@ func (e *echo) Admin(_ context.Context, req *store.AdminRequest) (*store.AdminRe
 	}
 	return &store.AdminReply{Versions: int(req.Index), Checksum: []byte{1, 2}}, nil
 }
-func (e *echo) Admit(_ context.Context, rec liveness.Record) (storage.Identity, []liveness.Record, error) {
+func (e *echo) Admit(_ context.Context, req *store.JoinRequest) (*store.JoinReply, error) {
 	id := e.id
 	id.Node, id.Store = 9, 9
-	return id, []liveness.Record{rec}, nil
+	return &store.JoinReply{Identity: id, Nodes: []liveness.Record{req.Record}}, nil
 }
 
 type pair struct {
@@ -340,7 +340,7 @@ func TestCalls(t *testing.T) {
 	_, err = p.d.Admin(ctx, 2, &store.AdminRequest{Verb: store.VerbSplit, Range: 3})
 	_, ok := errors.AsType[*kv.NotLeaseholderError](err)
 	require.True(t, ok, "errors keep their types")
-	joined, err := p.d.Join(ctx, p.addr, JoinRequest{Record: liveness.Record{Addr: "here"}})
+	joined, err := p.d.Join(ctx, p.addr, store.JoinRequest{Record: liveness.Record{Addr: "here"}})
 	require.NoError(t, err)
 	require.EqualValues(t, 9, joined.Identity.Node)
 	require.Equal(t, p.echo.id.Cluster, joined.Identity.Cluster)

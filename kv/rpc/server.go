@@ -21,7 +21,6 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
 )
@@ -57,7 +56,7 @@ type Backend interface {
 	Identity() storage.Identity
 	FirstRange() *kv.RangeDescriptor
 	Admin(ctx context.Context, req *store.AdminRequest) (*store.AdminReply, error)
-	Admit(ctx context.Context, rec liveness.Record) (storage.Identity, []liveness.Record, error)
+	Admit(ctx context.Context, req *store.JoinRequest) (*store.JoinReply, error)
 }
 
 var _ Backend = (*store.Store)(nil)

@@ -2,7 +2,6 @@ package storage
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -16,20 +15,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 )
-
-// FormatVersion is the version of everything that this program writes into an engine: the key order, MVCC values, range-local
-// items, and the rows of the SQL catalog. It increases with each change that an older program would misread. This program reads all
-// versions since 1, and Open sets the version of an older engine to FormatVersion. docs/upgrade.md lists the versions.
-const FormatVersion = 3
 
 // pebbleFormat is the version of Pebble's own files. It is a constant here, so that an upgrade of the library does not change
 // existing files.
 const pebbleFormat = pebble.FormatValueSeparation
-
-// formatKey is the key of the format record. Its value is FormatVersion as 4 bytes, big-endian.
-var formatKey = keys.StoreLocal("format")
 
 // Engine is an open state engine. All methods are safe for concurrent use.
 type Engine struct {
@@ -50,6 +42,9 @@ type Engine struct {
 	rangeKeys atomic.Bool
 
 	dead deadSpans
+
+	// format and clusterVersion are copies of the records in format.go.
+	format, clusterVersion *clusterversion.Gate
 }
 
 // Open opens the engine in o.Dir. It creates one if the folder is missing or empty. The errors of this package say why a folder
@@ -70,7 +65,10 @@ func Open(o Options) (*Engine, error) {
 		return nil, openError(&o, err)
 	}
 	e.db = db
-	if err := e.checkFormat(); err != nil {
+	if err := e.checkFormat(o.MaxVersion); err != nil {
+		return nil, errors.Join(err, e.Close())
+	}
+	if err := e.noteRangeKeys(); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}
 	return e, nil
@@ -123,48 +121,6 @@ func openError(o *Options, err error) error {
 		return &LockedError{Dir: o.Dir, Cause: err}
 	}
 	return fmt.Errorf("storage: open %s: %w", o.Dir, err)
-}
-
-// checkFormat checks the format record, or writes it into a new engine. It also finds out whether there are range tombstones.
-func (e *Engine) checkFormat() error {
-	value, ok, err := e.Get(nil, formatKey)
-	switch {
-	case err != nil:
-		return err
-	case ok && len(value) != 4:
-		return &CorruptionError{Path: e.dir, Cause: fmt.Errorf("format record %x", value)}
-	case ok:
-		v := binary.BigEndian.Uint32(value)
-		if v > FormatVersion {
-			return &NewerFormatError{Dir: e.dir, Found: v, Known: FormatVersion}
-		}
-		if v < FormatVersion {
-			if err := e.writeFormat(); err != nil {
-				return err
-			}
-		}
-	default:
-		if empty, err := e.empty(); err != nil {
-			return err
-		} else if !empty {
-			return &ForeignFolderError{Dir: e.dir, Reason: "it has data but no format record"}
-		}
-		if err := e.writeFormat(); err != nil {
-			return err
-		}
-	}
-	return e.noteRangeKeys()
-}
-
-// writeFormat writes the format record. It is durable before any other data can be, for example by ingestion.
-func (e *Engine) writeFormat() error {
-	b := e.NewBatch()
-	defer b.Close()
-	b.Put(formatKey, binary.BigEndian.AppendUint32(nil, FormatVersion))
-	if err := b.Commit(); err != nil {
-		return err
-	}
-	return e.Flush()
 }
 
 // noteRangeKeys sets rangeKeys if the engine has range tombstones. This is fast, because Pebble knows which tables have them.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
 )
 
 // Options configures an engine.
@@ -17,6 +19,8 @@ type Options struct {
 	Dir string
 	// MustExist makes Open return fs.ErrNotExist if Dir has no engine.
 	MustExist bool
+	// MaxVersion is the highest format that Open accepts. Default clusterversion.Latest.
+	MaxVersion clusterversion.Version
 
 	// CacheBytes is the maximum size of the block cache. Default 64 MiB. On a machine that only runs one node, use a quarter of
 	// the memory. The cache is outside of Go's heap and grows as it is used. Memtables need additional memory.
@@ -44,6 +48,9 @@ type Options struct {
 
 func (o *Options) withDefaults() Options {
 	c := *o
+	if c.MaxVersion == 0 {
+		c.MaxVersion = clusterversion.Latest
+	}
 	if c.CacheBytes == 0 {
 		c.CacheBytes = 64 << 20
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -200,7 +201,7 @@ func TestOpenErrors(t *testing.T) {
 	t.Run("newer", func(t *testing.T) {
 		mem := vfs.NewMem()
 		e := open(t, mem)
-		commit(t, e, func(b *Batch) { b.Put(formatKey, binary.BigEndian.AppendUint32(nil, FormatVersion+1)) })
+		commit(t, e, func(b *Batch) { b.Put(formatKey, binary.BigEndian.AppendUint32(nil, uint32(clusterversion.Latest+1))) })
 		require.NoError(t, e.Flush())
 		require.NoError(t, e.Close())
 		_, err := Open(Options{FS: mem, Dir: "state"})
@@ -209,13 +210,15 @@ func TestOpenErrors(t *testing.T) {
 	t.Run("older", func(t *testing.T) {
 		mem := vfs.NewMem()
 		e := open(t, mem)
-		commit(t, e, func(b *Batch) { b.Put(formatKey, binary.BigEndian.AppendUint32(nil, FormatVersion-1)) })
+		commit(t, e, func(b *Batch) {
+			b.Put(formatKey, binary.BigEndian.AppendUint32(nil, uint32(clusterversion.Previous-1)))
+		})
 		require.NoError(t, e.Flush())
 		require.NoError(t, e.Close())
 		e = open(t, mem)
 		value, _, err := e.GetDurable(nil, formatKey)
 		require.NoError(t, err)
-		require.Equal(t, binary.BigEndian.AppendUint32(nil, FormatVersion), value)
+		require.Equal(t, binary.BigEndian.AppendUint32(nil, uint32(clusterversion.Previous)), value)
 		require.NoError(t, e.Close())
 	})
 	t.Run("locked", func(t *testing.T) {

@@ -3,35 +3,69 @@ package store
 import (
 	"context"
 	"errors"
+	"fmt"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/storage"
 )
 
-// Admit adds a new node to the cluster. It allocates ids, writes the node's record, and returns its identity and the records of
-// all nodes. The new node stores the identity in its engine (storage.Engine.SetIdentity) and opens its store. If the answer is
-// lost, the ids are never used, and the node asks again.
-func (s *Store) Admit(ctx context.Context, rec liveness.Record) (id storage.Identity, nodes []liveness.Record, err error) {
+// JoinRequest is the request of a new node to join the cluster. It is sent as JSON.
+type JoinRequest struct {
+	// Record is the record of the new node. Its fields Node and Store are empty.
+	Record liveness.Record `json:"record"`
+	// Supported is the highest version that the node supports. Releases before 0.4.0 send none.
+	Supported clusterversion.Version `json:"supported"`
+}
+
+// JoinReply has what a new node stores in its engine, and the records of all nodes.
+type JoinReply struct {
+	Identity storage.Identity       `json:"identity"`
+	Format   clusterversion.Version `json:"format"`
+	Active   clusterversion.Version `json:"active"` // the cluster version
+	Nodes    []liveness.Record      `json:"nodes"`
+}
+
+// Admit adds a new node to the cluster. It allocates ids and writes the node's record. If the answer is lost, the ids are never
+// used, and the node asks again. Admit refuses a node that does not support the format of this store.
+func (s *Store) Admit(ctx context.Context, req *JoinRequest) (*JoinReply, error) {
 	c := s.cluster.Load()
 	if c == nil {
-		return id, nil, errors.New("store: not started")
+		return nil, errors.New("store: not started")
+	}
+	if err := req.checkFormat(s.cfg.Engine.Format()); err != nil {
+		return nil, err
 	}
 	node, err := liveness.Allocate(ctx, c.Sender, liveness.NodeIDs, 1)
 	if err != nil {
-		return id, nil, err
+		return nil, err
 	}
 	st, err := liveness.Allocate(ctx, c.Sender, liveness.StoreIDs, 1)
 	if err != nil {
-		return id, nil, err
+		return nil, err
 	}
-	id = storage.Identity{Cluster: s.id.Cluster, Node: keys.NodeID(node), Store: keys.StoreID(st)}
-	rec.Node, rec.Store, rec.State = id.Node, id.Store, liveness.Live
+	rec := req.Record
+	rec.Node, rec.Store, rec.State = keys.NodeID(node), keys.StoreID(st), liveness.Live
 	if err := s.cfg.Registry.Register(ctx, c.Sender, rec); err != nil {
-		return id, nil, err
+		return nil, err
+	}
+	// An upgrade raises the format and then reads the records. So either it finds the new record, or this check finds the format.
+	reply := &JoinReply{Identity: storage.Identity{Cluster: s.id.Cluster, Node: rec.Node, Store: rec.Store}}
+	reply.Active, reply.Format = s.cfg.Engine.ClusterVersion().Version(), s.cfg.Engine.Format()
+	if err := req.checkFormat(reply.Format); err != nil {
+		return nil, errors.Join(err, s.cfg.Registry.SetState(ctx, c.Sender, rec.Node, liveness.Decommissioned))
 	}
 	for _, n := range s.cfg.Registry.Snapshot() {
-		nodes = append(nodes, n.Record)
+		reply.Nodes = append(reply.Nodes, n.Record)
 	}
-	return id, nodes, nil
+	return reply, nil
+}
+
+func (r *JoinRequest) checkFormat(format clusterversion.Version) error {
+	if max(r.Supported, clusterversion.Previous) < format {
+		return fmt.Errorf("the cluster has version %d, which release %s does not support: start the node with the release of the others",
+			format, r.Record.Version)
+	}
+	return nil
 }

@@ -121,8 +121,9 @@ func (c *cluster) add() *node {
 	} else {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		id, _, err := c.live()[0].store.Admit(ctx, liveness.Record{Addr: "?"})
+		joined, err := c.live()[0].store.Admit(ctx, &JoinRequest{Record: liveness.Record{Addr: "?"}})
 		require.NoError(c.t, err)
+		id := joined.Identity
 		require.NoError(c.t, n.eng.SetIdentity(id))
 		n.id = id
 	}

@@ -31,13 +31,13 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 )
 
 // Manifest describes a backup.
 type Manifest struct {
-	// Format is storage.FormatVersion of the program that has written the backup.
-	Format int `json:"format"`
+	// Format is the version that a release must support to restore the backup. It is at least clusterversion.Previous.
+	Format clusterversion.Version `json:"format"`
 	// Cluster is the id of the cluster, and Version its release.
 	Cluster string `json:"cluster"`
 	Version string `json:"version"`
@@ -88,7 +88,7 @@ func Create(dir string) (*Writer, error) {
 	if len(entries) > 0 {
 		return nil, fmt.Errorf("%s is not empty", dir)
 	}
-	return &Writer{dir: dir, m: Manifest{Format: storage.FormatVersion}}, nil
+	return &Writer{dir: dir}, nil
 }
 
 // AppendRow appends a row to dst in the format for Add.
@@ -150,6 +150,7 @@ func (w *Writer) Finish(m Manifest) (Manifest, error) {
 			return m, err
 		}
 	}
+	w.m.Format = max(m.Format, clusterversion.Previous)
 	w.m.Cluster, w.m.Version, w.m.Time = m.Cluster, m.Version, m.Time
 	text, err := json.MarshalIndent(w.m, "", "  ")
 	if err != nil {
@@ -209,8 +210,8 @@ func Open(dir string) (*Manifest, error) {
 	if err := json.Unmarshal(text, m); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", filepath.Join(dir, manifestName), err)
 	}
-	if m.Format < 1 || m.Format > storage.FormatVersion {
-		return nil, fmt.Errorf("the backup in %s has format %d, and this release reads up to %d", dir, m.Format, storage.FormatVersion)
+	if m.Format < 1 || m.Format > clusterversion.Latest {
+		return nil, fmt.Errorf("the backup in %s has format %d, and this release reads up to %d", dir, m.Format, clusterversion.Latest)
 	}
 	return m, nil
 }

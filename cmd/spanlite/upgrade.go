@@ -1,0 +1,74 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/spanlite/spanlite/server"
+)
+
+func newUpgrade() *cobra.Command {
+	var a admin
+	cmd := group("upgrade", "Show the state of an upgrade, and finalise it", newUpgradeStatus(&a), newUpgradeFinalize(&a))
+	a.addFlags(cmd)
+	return cmd
+}
+
+func newUpgradeStatus(a *admin) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "List the releases of the nodes",
+		Long:  "List the releases of the nodes. The node at --host must have the new release.",
+		Args:  noArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.run(func(ctx context.Context, c *server.AdminClient) error {
+				nodes, err := c.Versions(ctx)
+				if err != nil {
+					return err
+				}
+				t := &table{columns: []string{"node", "release", "cluster_version", "state"}}
+				for _, v := range nodes {
+					active := ""
+					if v.Active != 0 {
+						active = fmt.Sprint(v.Active)
+					}
+					t.rows = append(t.rows, []string{v.Node.String(), v.Release, active, upgradeState(v)})
+				}
+				return t.print(os.Stdout, a.format)
+			})
+		},
+	}
+	addFormat(cmd, &a.format)
+	return cmd
+}
+
+func upgradeState(v server.NodeVersion) string {
+	switch {
+	case v.Obstacle != "":
+		return v.Obstacle
+	case v.Format < v.Supported:
+		return "upgraded, can go back"
+	case v.Active < v.Format:
+		return "finalising"
+	}
+	return "finalised"
+}
+
+func newUpgradeFinalize(a *admin) *cobra.Command {
+	return &cobra.Command{
+		Use:   "finalize",
+		Short: "Turn on the features of the new release, for good",
+		Long: `Raise the cluster version to that of the new release. This turns on its features. No node
+can go back to the earlier release afterwards. The command is refused unless all nodes
+run the new release.`,
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.change(func(ctx context.Context, c *server.AdminClient) (string, error) {
+				return "", c.FinalizeUpgrade(ctx)
+			}, "the upgrade is finalised")
+		},
+	}
+}

@@ -1,0 +1,93 @@
+package storage
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// An engine has two records with a clusterversion.Version, each as 4 bytes, big-endian. An upgrade raises the format of all
+// stores first, and then their cluster version.
+var (
+	// formatKey has the lowest version that a release must support to open the engine.
+	formatKey = keys.StoreLocal("format")
+	// clusterVersionKey has the cluster version. If it is missing, the version is clusterversion.Previous.
+	clusterVersionKey = keys.StoreLocal("cluster-version")
+)
+
+// Format returns the lowest version that a release must support to open the engine.
+func (e *Engine) Format() clusterversion.Version { return e.format.Version() }
+
+// RaiseFormat durably excludes releases that do not support v.
+func (e *Engine) RaiseFormat(v clusterversion.Version) error { return e.raise(formatKey, e.format, v) }
+
+// ClusterVersion returns the gate with the cluster version that the engine has stored.
+func (e *Engine) ClusterVersion() *clusterversion.Gate { return e.clusterVersion }
+
+// RaiseClusterVersion stores the cluster version durably, and then raises the gate. All other stores of the cluster must have the
+// format v.
+func (e *Engine) RaiseClusterVersion(v clusterversion.Version) error {
+	if err := e.RaiseFormat(v); err != nil {
+		return err
+	}
+	return e.raise(clusterVersionKey, e.clusterVersion, v)
+}
+
+// raise writes v to a record and then to its copy in memory. It needs no mutex, because there is only one version to which an open
+// engine can be raised.
+func (e *Engine) raise(key keys.Key, copied *clusterversion.Gate, v clusterversion.Version) error {
+	if v <= copied.Version() {
+		return nil
+	}
+	b := e.NewBatch()
+	defer b.Close()
+	b.Put(key, binary.BigEndian.AppendUint32(nil, uint32(v)))
+	if err := b.Commit(); err != nil {
+		return err
+	}
+	if err := e.Flush(); err != nil {
+		return err
+	}
+	copied.Raise(v)
+	return nil
+}
+
+// readVersion returns the version in a record, or 0 if the record is missing.
+func (e *Engine) readVersion(key keys.Key) (clusterversion.Version, error) {
+	value, ok, err := e.Get(nil, key)
+	switch {
+	case err != nil || !ok:
+		return 0, err
+	case len(value) != 4:
+		return 0, &CorruptionError{Path: e.dir, Cause: fmt.Errorf("version record %x", value)}
+	}
+	return clusterversion.Version(binary.BigEndian.Uint32(value)), nil
+}
+
+// checkFormat reads the version records and refuses a format above supported. A new engine, or one with an older format, gets the
+// format clusterversion.Previous before any other data is written.
+func (e *Engine) checkFormat(supported clusterversion.Version) error {
+	format, err := e.readVersion(formatKey)
+	if err != nil {
+		return err
+	}
+	if format > supported {
+		return &NewerFormatError{Dir: e.dir, Found: uint32(format), Known: uint32(supported)}
+	}
+	if format == 0 {
+		if empty, err := e.empty(); err != nil {
+			return err
+		} else if !empty {
+			return &ForeignFolderError{Dir: e.dir, Reason: "it has data but no format record"}
+		}
+	}
+	active, err := e.readVersion(clusterVersionKey)
+	if err != nil {
+		return err
+	}
+	e.format, e.clusterVersion = clusterversion.NewGate(format), clusterversion.NewGate(cmp.Or(active, clusterversion.Previous))
+	return e.RaiseFormat(clusterversion.Previous)
+}
