@@ -128,6 +128,8 @@ var (
 		"Ranges with fewer live replicas than they should have. Each is counted by one node.", nil, nil)
 	descUnavailable = prometheus.NewDesc("spanlite_store_ranges_unavailable",
 		"Ranges without a live majority of replicas. Each is counted by one node.", nil, nil)
+	descMisplaced = prometheus.NewDesc("spanlite_store_ranges_misplaced",
+		"Ranges that violate their placement policy. Each is counted by one node.", nil, nil)
 
 	descExpiry = prometheus.NewDesc("spanlite_certificate_expiry_seconds", "Unix time at which the certificate of the node or of its authority expires.",
 		[]string{"certificate"}, nil)
@@ -160,6 +162,7 @@ func (c *liveCollector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- descClockOffset
 	ch <- descUnderReplicated
 	ch <- descUnavailable
+	ch <- descMisplaced
 	ch <- descExpiry
 	for _, d := range engineDescs {
 		ch <- d.desc
@@ -184,6 +187,7 @@ func (c *liveCollector) Collect(ch chan<- prometheus.Metric) {
 	health := c.store.Health()
 	ch <- prometheus.MustNewConstMetric(descUnderReplicated, prometheus.GaugeValue, float64(health.UnderReplicated))
 	ch <- prometheus.MustNewConstMetric(descUnavailable, prometheus.GaugeValue, float64(health.Unavailable))
+	ch <- prometheus.MustNewConstMetric(descMisplaced, prometheus.GaugeValue, float64(health.Misplaced))
 	for _, o := range c.dialer.Offsets() {
 		ch <- prometheus.MustNewConstMetric(descClockOffset, prometheus.GaugeValue, o.Offset.Seconds(), o.Node.String())
 	}

@@ -111,6 +111,7 @@ type sqlLayer struct {
 	memory      *exec.Pool
 	scans       *exec.RemoteScans
 	catalog     *lease.Source
+	policies    policyCache
 	schemaLocks schemaLocks
 	schema      *schemachange.Executor
 	sql         *sql.Server
@@ -410,6 +411,7 @@ func (n *Node) openStore(context.Context) error {
 		Disk:                disk,
 		Essential:           catalog.IsSystemKey,
 		Placement:           placement.Config{TimeUntilDead: n.cfg.TimeUntilStoreDead},
+		Policies:            n.Policies,
 		Events:              n.storeEvents(),
 	})
 	if err != nil {
@@ -534,7 +536,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 		return err
 	}
 	registry := builtins.Registry()
-	n.schema = schemachange.New(schemachange.Config{DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure, Postgres: sql.PostgresNames{}, Peers: (*schemaLockPeers)(n), Logger: n.log})
+	n.schema = schemachange.New(schemachange.Config{DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure, Postgres: sql.PostgresNames{}, Peers: (*schemaLockPeers)(n), Placer: (*cluster)(n), Logger: n.log})
 	n.sql = sql.NewServer(sql.Config{
 		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Node: n.identity.Node,
 		Memory: n.memory, Scans: n.scans, Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -55,10 +56,11 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 		if err != nil {
 			return err
 		}
+		tableOf := onlyTable(c.catalog.Snapshot())
 		for _, r := range list {
 			err := emit(types.Row{
 				types.NewInt(int64(r.Range)), types.NewString(KeyString(r.Start)), types.NewString(KeyString(r.End)),
-				textOrNull(tableName(env, r.Table())), intOrNull(int64(r.Leaseholder)), nodeArray(r.Replicas), nodeArray(r.Learners),
+				textOrNull(tableName(env, cmp.Or(r.Table(), tableOf(&r)))), intOrNull(int64(r.Leaseholder)), nodeArray(r.Replicas), nodeArray(r.Learners),
 				types.NewInt(r.Bytes), types.NewInt(r.Keys), types.NewInt(r.Intents), types.NewInt(int64(r.Locks)),
 				types.NewFloat(r.QPS), types.NewInt(int64(r.Generation)), textOrNull(r.Error),
 			})
@@ -71,7 +73,7 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 	conflicts := conflictsView(c)
 	// Both views show keys, and spanlite_conflicts also shows statements of other users.
 	ranges.Readers, conflicts.Readers = catalog.RoleReadAllStats, catalog.RoleReadAllStats
-	return []*catalog.Virtual{nodes, ranges, c.jobsView(), conflicts, featuresView()}
+	return []*catalog.Virtual{nodes, ranges, c.jobsView(), conflicts, featuresView(), c.placementView()}
 }
 
 // postgresEpochMicros is 2000-01-01 as Unix time in µs. SQL timestamps count from there.

@@ -100,8 +100,13 @@ func (s *schemaSession) Setting(stmt *ast.AlterSetting) (name, value string, err
 		return "", "", err
 	}
 	if v, ok := settings.Lookup(name); ok && v.Context == settings.Sighup && !stmt.System {
-		return "", "", sqlstate.New(sqlstate.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed now", v.Name).
-			WithHint("Use ALTER SYSTEM.")
+		err := sqlstate.New(sqlstate.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed now", v.Name)
+		if !v.PerDatabase {
+			return "", "", err.WithHint("Use ALTER SYSTEM.")
+		}
+		if stmt.Database == "" || stmt.Role != nil {
+			return "", "", err.WithHint("Use ALTER DATABASE or ALTER SYSTEM.")
+		}
 	}
 	if stmt.Reset != nil || stmt.Set.Default {
 		if v, ok := settings.Lookup(name); ok {
@@ -163,6 +168,19 @@ func (s *Session) checkOwnAccess(text string) error {
 	}
 	return sqlstate.New(sqlstate.InvalidParameterValue, "the rules would keep you out").
 		WithDetail("No rule lets user \"%s\" in to database \"%s\" from %s.", s.args.User, s.args.Database, from.Addr())
+}
+
+// clusterSetting returns the value of a variable that is stored in the catalog, and not in the session.
+func (s *Session) clusterSetting(v *settings.Variable) string {
+	coll := s.collection()
+	if db, ok := coll.ByID(s.database).(*catalog.Database); ok && v.PerDatabase {
+		for _, p := range db.Settings {
+			if p.Name == v.Name {
+				return p.Value
+			}
+		}
+	}
+	return catalog.SystemSetting(coll.ByID(catalog.ClusterSettings), v.Name)
 }
 
 // readsAllSettings reports whether the session may see private settings.

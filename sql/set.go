@@ -162,7 +162,7 @@ func (s *Session) setting(name string) (string, error) {
 			return "", sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser or have privileges of pg_read_all_settings to examine \"%s\"", v.Name)
 		}
 		if v.Cluster {
-			return catalog.SystemSetting(s.collection().ByID(catalog.ClusterSettings), v.Name), nil
+			return s.clusterSetting(v), nil
 		}
 	}
 	return s.vars.Get(name)

@@ -35,6 +35,10 @@ func (h *viewHost) Settings(emit func(system.Setting) error) error {
 			Context: string(v.Context), Kind: string(v.Kind), Boot: v.Boot, EnumValues: v.Values,
 		}
 		out.Source, out.Reset = s.vars.Origin(v)
+		if v.PerDatabase {
+			out.Value = s.clusterSetting(v)
+			out.Reset = out.Value
+		}
 		out.Min, out.Max = v.Limits()
 		if err := emit(out); err != nil {
 			return err

@@ -31,6 +31,8 @@ type Feature Version
 
 // The features.
 const (
+	// Placement is the placement policies of tables and databases.
+	Placement Feature = 4
 	// Recovery is the repair of ranges that have lost their quorum.
 	Recovery Feature = 4
 )

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"math"
 	"sync"
 	"time"
 
@@ -25,7 +26,12 @@ type redundancy struct {
 	stores map[keys.StoreID]keys.NodeID
 	// leavingUntil is the time until which a node may be in the process of being decommissioned.
 	leavingUntil map[keys.NodeID]time.Time
+	// policies has the placement policies that nodes have followed, with the last time at which one did.
+	policies map[*placement.Policies]time.Time
 }
+
+// policyMemory is how long a change of replicas may take effect after it was planned with the policies of that time.
+const policyMemory = time.Minute
 
 type replicaID struct {
 	r       keys.RangeID
@@ -36,7 +42,7 @@ func newRedundancy(r *run) *redundancy {
 	return &redundancy{
 		r: r, newest: make(map[keys.RangeID]*kv.RangeDescriptor), filled: make(map[replicaID]bool),
 		decommissioned: make(map[keys.NodeID]bool), stores: make(map[keys.StoreID]keys.NodeID),
-		leavingUntil: make(map[keys.NodeID]time.Time),
+		leavingUntil: make(map[keys.NodeID]time.Time), policies: make(map[*placement.Policies]time.Time),
 	}
 }
 
@@ -61,6 +67,9 @@ func (w *redundancy) look() {
 		}
 		id := keys.NodeID(n.ID())
 		running[id] = true
+		if m := n.Policies(); m != nil {
+			w.policies[m] = time.Now()
+		}
 		for _, d := range n.RangeDescriptors() {
 			for _, rd := range d.Replicas {
 				w.stores[rd.Store] = rd.Node
@@ -91,7 +100,7 @@ func (w *redundancy) look() {
 	}
 }
 
-// wanted returns the number of voters that a range should have.
+// wanted returns the number of voters that a range should have. If its policy has changed recently, the lower number counts.
 func (w *redundancy) wanted(d *kv.RangeDescriptor) int {
 	var stores []placement.Store
 	for store, node := range w.stores {
@@ -104,7 +113,17 @@ func (w *redundancy) wanted(d *kv.RangeDescriptor) int {
 		}
 		stores = append(stores, placement.Store{Store: store, Node: node, State: state, Alive: true})
 	}
-	return placement.Wanted(placement.Config{}, stores, placement.Range{Desc: d})
+	least := math.MaxInt
+	for policies, seen := range w.policies {
+		if time.Since(seen) > policyMemory {
+			continue
+		}
+		least = min(least, placement.Wanted(placement.Config{}, stores, placement.Range{Desc: d, Policy: policies.Of(d.Start, d.End)}))
+	}
+	if least == math.MaxInt {
+		return placement.Wanted(placement.Config{}, stores, placement.Range{Desc: d})
+	}
+	return least
 }
 
 // lostVoter reports whether a voter of the older descriptor is no longer a voter in the newer one.

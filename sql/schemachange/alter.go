@@ -246,6 +246,12 @@ func (x *statement) alterOther(rel catalog.Relation, stmt *ast.AlterTable) error
 			}
 			continue
 		}
+		if _, ok := rel.(*catalog.Table); ok && (act.Kind == ast.SetStorageOptions || act.Kind == ast.ResetStorageOptions) {
+			if err := x.alterMaterializedOptions(rel.Head().ID, act); err != nil {
+				return err
+			}
+			continue
+		}
 		if v, ok := rel.(*catalog.View); ok && (act.Kind == ast.AlterColumnSetDefault || act.Kind == ast.AlterColumnDropDefault) {
 			if err := x.changeWritten(v.ID, func(t *catalog.Table) error {
 				c, _, ok := t.ColumnByName(act.Name) // t has the columns of the view
@@ -336,9 +342,7 @@ func (a *alteration) action(act *ast.AlterAction) error {
 		passOn(&t.Header, role.ID)
 		return a.x.passOnSequences(t.ID, role.ID)
 	case ast.SetStorageOptions, ast.ResetStorageOptions:
-		options, err := alteredOptions(tableOptions, t.Options, act)
-		t.Options = options
-		return err
+		return x.setTableOptions(t, act)
 	case ast.SetLogged, ast.SetUnlogged:
 		if err := a.x.mayChangeLogged(t); err != nil {
 			return err

@@ -42,6 +42,7 @@ func (x *statement) copyDatabase(template string, to *catalog.Database) error {
 	if !from.Template && !x.superuser() && !x.coll.IsMember(x.s.UserID(), from.Owner) {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to copy database %q", template)
 	}
+	copyPlacement(from, to)
 	c := &databaseCopy{x: x, from: from, to: to}
 	objects, err := c.objects()
 	if err != nil {

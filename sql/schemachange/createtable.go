@@ -70,6 +70,9 @@ func (x *statement) createTable(stmt *ast.CreateTable) error {
 	if parent != nil {
 		return x.createPartition(t, parent, stmt)
 	}
+	if err := x.checkPlacement(nil, t); err != nil {
+		return err
+	}
 	if stmt.Partition != nil && len(stmt.Inherits) > 0 {
 		return sqlstate.New(sqlstate.InvalidObjectDefinition, "cannot create partitioned table as inheritance child")
 	}

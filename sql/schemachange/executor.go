@@ -33,7 +33,9 @@ type Config struct {
 	CheckProcedure func(f *catalog.Function, ec *expr.EvalContext, warn func(*sqlstate.Error)) error
 	Postgres       Postgres
 	// Peers are the other nodes of the cluster, or nil for a single node.
-	Peers  Peers
+	Peers Peers
+	// Placer checks placement policies. If it is nil, they are refused.
+	Placer Placer
 	Logger *slog.Logger
 }
 

@@ -147,6 +147,9 @@ func (x *statement) createPartition(t, parent *catalog.Table, stmt *ast.CreateTa
 		}
 	}
 	t.Parent = parent.ID
+	if err := x.checkPlacement(nil, t); err != nil {
+		return err
+	}
 	a := &alteration{x: x, t: t, old: t}
 	if err := a.inherit(parent, nil); err != nil {
 		return err
@@ -350,6 +353,7 @@ func (x *statement) attachPartition(id catalog.ID, act *ast.AlterAction) error {
 		return err // another partition has been added in the meantime
 	}
 	a.t.Parent = id
+	x.warnOfPlacement(x.placements(a.t), a.t)
 	if err := a.inherit(parent, nil); err != nil {
 		return err
 	}
@@ -486,6 +490,7 @@ func (x *statement) detach(parentID, id catalog.ID) error {
 	if err := x.coll.Put(x.ctx, parent); err != nil {
 		return err
 	}
+	x.keepPlacement(t)
 	t.Parent = 0
 	for ix := range t.AllIndexes {
 		ix.Parent = 0

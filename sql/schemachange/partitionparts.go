@@ -581,12 +581,15 @@ func (a *alteration) ofChild(act *ast.AlterAction) error {
 	return nil
 }
 
-// noStorageOptions returns an error for storage options of a partitioned table, because it stores no rows.
+// noStorageOptions returns an error for storage options of a partitioned table, because it stores no rows. It may have a
+// placement policy, which its partitions inherit.
 func noStorageOptions(options []ast.Option) error {
-	if len(options) == 0 {
-		return nil
+	for _, o := range options {
+		if !isPlacementOption(o.Name) {
+			return sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized parameter %q", o.Name)
+		}
 	}
-	return sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized parameter %q", options[0].Name)
+	return nil
 }
 
 // ofPartitioned returns an error if an action is not possible on a partitioned table.

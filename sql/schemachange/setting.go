@@ -45,7 +45,11 @@ func (x *statement) alterSetting(stmt *ast.AlterSetting) error {
 	if err != nil {
 		return err
 	}
+	was := d.Clone()
 	if err := x.changeSettings(stmt, &d.(*catalog.Database).Settings); err != nil {
+		return err
+	}
+	if err := x.checkPlacement(was, d); err != nil {
 		return err
 	}
 	return x.coll.Put(x.ctx, d)
@@ -98,7 +102,11 @@ func (x *statement) clusterSettings(stmt *ast.AlterSetting, list func(*catalog.C
 	if !ok {
 		c = &catalog.Cluster{Header: catalog.Header{ID: catalog.ClusterSettings}}
 	}
+	was := c.Clone()
 	if err := x.changeSettings(stmt, list(c)); err != nil {
+		return err
+	}
+	if err := x.checkPlacement(was, c); err != nil {
 		return err
 	}
 	return x.coll.Put(x.ctx, c)

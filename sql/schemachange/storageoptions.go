@@ -21,6 +21,8 @@ type storageOption struct {
 	words   []string
 	// toast means that the parameter also exists for TOAST tables, with the prefix "toast.".
 	toast bool
+	// placement means that the parameter is part of a placement policy. It does have an effect, and checkPlacement checks it.
+	placement bool
 }
 
 const maxInt32 = math.MaxInt32
@@ -49,6 +51,11 @@ var tableOptions = map[string]storageOption{
 	"autovacuum_multixact_freeze_max_age":   {lo: 10000, hi: 2e9, toast: true},
 	"autovacuum_multixact_freeze_table_age": {hi: 2e9, toast: true},
 	"log_autovacuum_min_duration":           {lo: -1, hi: maxInt32, toast: true},
+
+	"replicas":          {placement: true},
+	"constraints":       {placement: true},
+	"lease_preferences": {placement: true},
+	"survive":           {placement: true},
 }
 
 // checkOptions returns an error for parameters that PostgreSQL refuses. known has the permitted ones.
@@ -107,6 +114,27 @@ func alteredOptions(known map[string]storageOption, options []catalog.Param, act
 	return options, nil
 }
 
+// setTableOptions applies SET or RESET to the options of a table.
+func (x *statement) setTableOptions(t *catalog.Table, act *ast.AlterAction) (err error) {
+	was := t.Clone()
+	if t.Options, err = alteredOptions(tableOptions, t.Options, act); err != nil {
+		return err
+	}
+	return x.checkPlacement(was, t)
+}
+
+// alterMaterializedOptions executes SET or RESET for a materialized view.
+func (x *statement) alterMaterializedOptions(id catalog.ID, act *ast.AlterAction) error {
+	t, err := x.mutableTable(id)
+	if err != nil {
+		return err
+	}
+	if err := x.setTableOptions(t, act); err != nil {
+		return err
+	}
+	return x.coll.Put(x.ctx, t)
+}
+
 // check returns an error for a value that the parameter cannot have.
 func (k *storageOption) check(name, value string) error {
 	invalid := func(kind string) *sqlstate.Error {
@@ -117,6 +145,8 @@ func (k *storageOption) check(name, value string) error {
 		if _, err := types.ParseText(types.Bool, value, types.DefaultSettings()); err != nil {
 			return invalid("boolean")
 		}
+		return nil
+	case k.placement:
 		return nil
 	case k.words != nil:
 		if !slices.Contains(k.words, strings.ToLower(value)) {

@@ -277,6 +277,9 @@ func (x *statement) createTableAs(stmt *ast.CreateTableAs) error {
 	if t.Options, err = newTableOptions(stmt.With); err != nil {
 		return err
 	}
+	if err := x.checkPlacement(nil, t); err != nil {
+		return err
+	}
 	if stmt.Persistence == ast.Unlogged {
 		t.Persistence = 'u'
 	}

@@ -59,6 +59,8 @@ type Variable struct {
 	Private bool
 	// Cluster means that the variable has one value for the whole cluster, which is in the catalog. ALTER SYSTEM sets it.
 	Cluster bool
+	// PerDatabase means that ALTER DATABASE can override the value of the cluster for a database.
+	PerDatabase bool
 	// fixed means that Boot is the only permitted value.
 	fixed    bool
 	Category string
@@ -98,6 +100,11 @@ var table = func() []Variable {
 	slices.SortFunc(all, func(a, b Variable) int { return strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)) })
 	return all
 }()
+
+// placementVariable returns the variable for an option of placement policies. Package schemachange checks the values.
+func placementVariable(option, desc string) Variable {
+	return Variable{Name: "spanlite." + option, Kind: String, Context: Sighup, Cluster: true, PerDatabase: true, Category: "Replication", Desc: desc}
+}
 
 // effective contains the variables that have an effect.
 var effective = []Variable{
@@ -200,6 +207,10 @@ var effective = []Variable{
 		apply: func(v *Values, s string) { v.SessionUser = s }},
 	{Name: "session_replication_role", Kind: Enum, Context: Superuser, Boot: "origin", Values: []string{"origin", "replica", "local"}, Category: catClient, Desc: "Sets the session's behavior for triggers and rewrite rules.",
 		apply: func(v *Values, s string) { v.Planner.Replica = s == "replica" }},
+	placementVariable("constraints", "Sets the localities of the replicas of tables."),
+	placementVariable("lease_preferences", "Sets the preferred localities of the leases of tables."),
+	placementVariable("replicas", "Sets the number of replicas of tables."),
+	placementVariable("survive", "Sets the level of localities, such as region, of which tables survive the loss of one."),
 	{Name: "spanlite.disabled_rules", Kind: String, Context: User, Category: catPlanner, Desc: "Sets a comma-separated list of optimizer rules to disable.",
 		parse: parseRules,
 		apply: func(v *Values, s string) { v.Planner.DisabledRules, _ = rule.Parse(s) }},

@@ -504,5 +504,8 @@ select * from t as of system time '-1us';
 -- ## what the cluster does: nodes, ranges, jobs, conflicts
 select count(*) from spanlite_nodes, spanlite_ranges;
 select * from spanlite_jobs, spanlite_conflicts;
+-- ## placement policies
+alter table t set (lease_preferences = '');
+select table_name, conforms from spanlite_placement;
 -- ## this table
 select feature_name, sub_feature_name from spanlite_features where is_supported = 'NO';

@@ -1,0 +1,241 @@
+package server
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"sort"
+	"strconv"
+	"sync"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/placement"
+	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// policyCache has the placement policies of the last catalog snapshot for which they were needed.
+type policyCache struct {
+	mu         sync.Mutex
+	generation uint64
+	policies   *placement.Policies
+	// none applies until the upgrade is finalised. Nodes of the earlier release store any setting whose name has a dot, and ignore it.
+	none placement.Policies
+}
+
+// Policies returns the placement policies. It returns nil while the node starts or has no catalog lease, because they may have
+// changed without its knowledge.
+func (n *Node) Policies() *placement.Policies {
+	if n.stage.Load() < stageSQL || n.catalog.Check() != nil {
+		return nil
+	}
+	c := &n.policies
+	if !n.version.Active(clusterversion.Placement) {
+		return &c.none
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if g := n.catalog.Generation(); g != c.generation {
+		if m := policiesOf(n.catalog.Snapshot()); c.policies == nil || !m.Equal(c.policies) {
+			c.policies = m
+		}
+		c.generation = g
+	}
+	return c.policies
+}
+
+// policiesOf assigns the policies in a catalog to keys. The keys between two tables get the policy of the first, so that they need no
+// range of their own. The system data and the keys after the last table get the policy of the cluster. New tables begin there, and
+// must not depend on the nodes that the owner of another table has chosen.
+func policiesOf(s *catalog.Snapshot) *placement.Policies {
+	m, ps := new(placement.Policies), schemachange.NewPlacements(s.ByID)
+	cluster := ps.OfID(catalog.ClusterSettings)
+	m.Append(keys.KeyMin, storedPolicy(cluster))
+	var last *catalog.Table
+	current := cluster
+	for d := range s.All {
+		if t, ok := d.(*catalog.Table); ok && !t.Partitioned() {
+			if p := ps.Of(t); p != current {
+				m.Append(t.Span().Start, storedPolicy(p))
+				current = p
+			}
+			last = t
+		}
+	}
+	if current != cluster {
+		m.Append(keys.TablePrefix(nil, uint32(last.ID)+1), storedPolicy(cluster))
+	}
+	return m
+}
+
+// storedPolicy parses a policy from the catalog. An invalid one demands nothing. It can only be a setting from an earlier release.
+func storedPolicy(p schemachange.Placement) placement.Policy {
+	policy, _ := placement.ParsePolicy(placement.PolicyText(p))
+	return policy
+}
+
+// placementInput returns the configuration of placement and the stores, as this node sees them.
+func (c *cluster) placementInput() (placement.Config, []placement.Store) {
+	cfg := placement.Config{TimeUntilDead: c.cfg.TimeUntilStoreDead}
+	return cfg, placement.StoresOf(c.registry.Snapshot(), cfg)
+}
+
+// CheckPlacement implements schemachange.Placer.
+func (c *cluster) CheckPlacement(ctx context.Context, p, cluster schemachange.Placement) error {
+	if !c.version.Active(clusterversion.Placement) {
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "placement policies need a finalised upgrade").
+			WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+	}
+	policy, err := placement.ParsePolicy(placement.PolicyText(p))
+	if err != nil {
+		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid placement policy: %v", err)
+	}
+	check := func() error {
+		cfg, stores := c.placementInput()
+		return placement.CheckPolicy(cfg, stores, policy, storedPolicy(cluster))
+	}
+	if err = check(); err != nil && c.registry.Refresh(ctx, c.dist) == nil {
+		err = check() // nodes may have joined a moment ago
+	}
+	if err != nil {
+		return sqlstate.New(sqlstate.InsufficientResources, "the nodes cannot satisfy the placement policy: %v", err).
+			WithDetail("With inherited options, the policy is replicas = %s, constraints = '%s', lease_preferences = '%s', survive = '%s'.",
+				cmp.Or(p.Replicas, "3"), p.Constraints, p.LeasePreferences, p.Survive).
+			WithHint("The view spanlite_nodes shows the localities of the nodes.")
+	}
+	return nil
+}
+
+const placementViewID catalog.ID = 15920
+
+// placementView returns spanlite_placement. It has the effective policy of each table of the database, and says whether its ranges
+// conform. The row without a table is about the ranges with system data.
+func (c *cluster) placementView() *catalog.Virtual {
+	v := view(placementViewID, "spanlite_placement",
+		column("table_id", types.Oid), column("table_name", types.Text), column("replicas", types.Int8), column("constraints", types.Text),
+		column("lease_preferences", types.Text), column("survive", types.Text), column("ranges", types.Int8),
+		column("conforms", types.Bool), column("violation", types.Text))
+	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
+		ps := schemachange.NewPlacements(env.Catalog.ByID)
+		r, err := c.newConformance(ctx, storedPolicy(ps.OfID(catalog.ClusterSettings)))
+		if err != nil {
+			return err
+		}
+		row := func(id types.Datum, name string, p schemachange.Placement, ranges int, violation string) error {
+			replicas, _ := strconv.ParseInt(p.Replicas, 10, 64)
+			return emit(types.Row{
+				id, textOrNull(name), intOrNull(replicas), textOrNull(p.Constraints), textOrNull(p.LeasePreferences),
+				textOrNull(p.Survive), types.NewInt(int64(ranges)), types.NewBool(violation == ""), textOrNull(violation),
+			})
+		}
+		ranges, violation := r.check(systemSpan, r.system)
+		if err := row(types.Null, "", ps.OfID(catalog.ClusterSettings), ranges, violation); err != nil {
+			return err
+		}
+		for d := range env.Catalog.All {
+			t, ok := d.(*catalog.Table)
+			if !ok || t.Database != env.Catalog.Path.Database {
+				continue
+			}
+			ranges, violation := r.checkTable(env.Catalog, ps, t)
+			if err := row(types.NewInt(int64(t.ID)), t.Name, ps.Of(t), ranges, violation); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return v
+}
+
+// systemSpan has the range directory, the system rows and the catalog.
+var systemSpan = keys.Span{Start: keys.KeyMin, End: keys.TablePrefix(nil, keys.FirstUserTable)}
+
+// conformance compares the ranges of one moment with policies.
+type conformance struct {
+	cfg      placement.Config
+	stores   []placement.Store
+	policies *placement.Policies
+	system   placement.Policy
+	// ranges are in the order of their keys. They have no policies.
+	ranges []placement.Range
+}
+
+func (c *cluster) newConformance(ctx context.Context, system placement.Policy) (*conformance, error) {
+	r := &conformance{policies: (*Node)(c).Policies(), system: system}
+	r.cfg, r.stores = c.placementInput()
+	figures := c.leaderFigures(ctx)
+	err := c.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
+		r.ranges = append(r.ranges, placement.Range{Desc: d, Leaseholder: figures[d.RangeID].Store})
+		return true
+	})
+	return r, err
+}
+
+// overlapping returns the ranges that have keys of a span.
+func (c *conformance) overlapping(s keys.Span) []placement.Range {
+	from := sort.Search(len(c.ranges), func(i int) bool { return bytes.Compare(c.ranges[i].Desc.End, s.Start) > 0 })
+	to := sort.Search(len(c.ranges), func(i int) bool { return bytes.Compare(c.ranges[i].Desc.Start, s.End) >= 0 })
+	return c.ranges[from:max(from, to)]
+}
+
+// checkTable is like check, for a table or for all partitions of it.
+func (c *conformance) checkTable(coll *catalog.Collection, ps *schemachange.Placements, t *catalog.Table) (ranges int, violation string) {
+	if !t.Partitioned() {
+		return c.check(t.Span(), storedPolicy(ps.Of(t)))
+	}
+	for _, p := range t.Partitioning.Partitions {
+		if part := coll.Table(p.Table); part != nil {
+			n, v := c.checkTable(coll, ps, part)
+			ranges, violation = ranges+n, cmp.Or(violation, v)
+		}
+	}
+	return ranges, violation
+}
+
+// check returns the number of ranges with keys of a span, and the first violation of a policy by one of them.
+func (c *conformance) check(span keys.Span, policy placement.Policy) (ranges int, violation string) {
+	own := c.overlapping(span)
+	for _, r := range own {
+		r.Policy = policy
+		v := placement.Violation(c.cfg, c.stores, r)
+		if c.policies.Boundary(r.Desc.Start, r.Desc.End) != nil {
+			v = "it has not split from tables with other policies yet"
+		} else if v == "" && r.Leaseholder == 0 {
+			v = "no leaseholder answers"
+		}
+		if v != "" {
+			return len(own), fmt.Sprintf("range %d: %s", r.Desc.RangeID, v)
+		}
+	}
+	for _, r := range c.overlapping(systemSpan) {
+		r.Policy = policy.ForSystem(c.system)
+		if v := placement.Violation(c.cfg, c.stores, r); v != "" {
+			return len(own), fmt.Sprintf("range %d of the catalog: %s", r.Desc.RangeID, v)
+		}
+	}
+	return len(own), ""
+}
+
+// onlyTable returns a function that finds the table of a range, or 0 if the range has keys of several tables or of none.
+func onlyTable(s *catalog.Snapshot) func(*sql.RangeInfo) uint32 {
+	var ids []uint32
+	for d := range s.All {
+		if t, ok := d.(*catalog.Table); ok && !t.Partitioned() {
+			ids = append(ids, uint32(t.ID))
+		}
+	}
+	return func(r *sql.RangeInfo) uint32 {
+		from := sort.Search(len(ids), func(i int) bool { return bytes.Compare(keys.TablePrefix(nil, ids[i]+1), r.Start) > 0 })
+		to := sort.Search(len(ids), func(i int) bool { return bytes.Compare(keys.TablePrefix(nil, ids[i]), r.End) >= 0 })
+		if to != from+1 || keys.HoldsSystemData(r.Start) {
+			return 0
+		}
+		return ids[from]
+	}
+}

@@ -1,0 +1,232 @@
+package schemachange
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// A placement policy (docs/placement.md) consists of options of a table, or of settings of a database or of the cluster. So it is
+// stored, dumped and backed up like other options and settings. This file has the inheritance and the privileges. The server parses
+// the values and gives the policies to the store.
+
+// Placement has the values of the options of a placement policy. Options that are not set are empty.
+type Placement struct{ Replicas, Constraints, LeasePreferences, Survive string }
+
+// Placer compares placement policies with the cluster.
+type Placer interface {
+	// CheckPlacement returns an error if a policy is invalid. The code is 53000 if it is valid, but the present nodes cannot
+	// satisfy it. cluster is the policy of the cluster, which applies to the catalog.
+	CheckPlacement(ctx context.Context, p, cluster Placement) error
+}
+
+// placementPrefix makes the name of a setting from the name of an option.
+const placementPrefix = "spanlite."
+
+// option returns the field for an option, or nil if the option is not about placement.
+func (p *Placement) option(name string) *string {
+	switch name {
+	case "replicas":
+		return &p.Replicas
+	case "constraints":
+		return &p.Constraints
+	case "lease_preferences":
+		return &p.LeasePreferences
+	case "survive":
+		return &p.Survive
+	}
+	return nil
+}
+
+func isPlacementOption(name string) bool { return new(Placement).option(name) != nil }
+
+// placementOptions returns the placement options in a list in which their names have a prefix.
+func placementOptions(list []catalog.Param, prefix string) (options []catalog.Param) {
+	for _, o := range list {
+		if name, ok := strings.CutPrefix(o.Name, prefix); ok && isPlacementOption(name) {
+			options = append(options, catalog.Param{Name: name, Value: o.Value})
+		}
+	}
+	return options
+}
+
+// ownPlacement returns the placement options that a table, a database or the cluster has itself, and the ID of the object from which
+// it inherits the others. d may be nil.
+func ownPlacement(d catalog.Descriptor) (options []catalog.Param, parent catalog.ID) {
+	switch d := d.(type) {
+	case *catalog.Table:
+		return placementOptions(d.Options, ""), cmp.Or(d.Parent, d.Database)
+	case *catalog.Database:
+		return placementOptions(d.Settings, placementPrefix), catalog.ClusterSettings
+	case *catalog.Cluster:
+		return placementOptions(d.System, placementPrefix), 0
+	}
+	return nil, 0
+}
+
+// Placements computes the effective policies in one state of the catalog.
+type Placements struct {
+	byID      func(catalog.ID) catalog.Descriptor
+	inherited map[catalog.ID]Placement
+}
+
+// NewPlacements returns the policies of the objects that byID finds.
+func NewPlacements(byID func(catalog.ID) catalog.Descriptor) *Placements {
+	return &Placements{byID, map[catalog.ID]Placement{0: {}}}
+}
+
+// Of returns the effective policy of a table, a database or the cluster. Each option comes from the nearest object that has it.
+func (ps *Placements) Of(d catalog.Descriptor) Placement {
+	options, parent := ownPlacement(d)
+	p := ps.OfID(parent)
+	for _, o := range options {
+		*p.option(o.Name) = o.Value
+	}
+	return p
+}
+
+// OfID is like Of, and remembers the result.
+func (ps *Placements) OfID(id catalog.ID) Placement {
+	p, ok := ps.inherited[id]
+	if !ok {
+		p = ps.Of(ps.byID(id))
+		ps.inherited[id] = p
+	}
+	return p
+}
+
+// placements returns the policies as the transaction sees them, with d in place of its stored version.
+func (x *statement) placements(d catalog.Descriptor) *Placements {
+	return NewPlacements(func(id catalog.ID) catalog.Descriptor {
+		if id == d.Head().ID {
+			return d
+		}
+		if found := x.coll.ByID(id); found != nil {
+			return found
+		}
+		return x.e.cfg.Source.Snapshot().ByID(id) // an object of another database
+	})
+}
+
+// checkPlacement checks the policy of a table, a database or the cluster if the statement has changed its options. was is the
+// descriptor before the statement, or nil.
+//
+// A policy that the nodes cannot satisfy is only a warning after RESET, and while check_function_bodies is off. pg_dump turns this
+// off, because the objects of a dump are not complete until the end: a partition is created before it gets its parent's options.
+func (x *statement) checkPlacement(was, d catalog.Descriptor) error {
+	before, _ := ownPlacement(was)
+	options, parent := ownPlacement(d)
+	if slices.Equal(before, options) {
+		return nil
+	}
+	if x.e.cfg.Placer == nil {
+		return sqlstate.Unsupported("a placement policy")
+	}
+	ps := x.placements(d)
+	p, old, minimum := ps.Of(d), ps.OfID(parent), x.minimumPlacement(ps, d)
+	if was != nil {
+		old = ps.Of(was)
+	}
+	sets := slices.ContainsFunc(options, func(o catalog.Param) bool { return !slices.Contains(before, o) })
+	if slices.Contains(options, catalog.Param{Name: "replicas"}) {
+		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid placement policy: replicas must not be empty")
+	}
+	err := x.e.cfg.Placer.CheckPlacement(x.ctx, p, ps.OfID(catalog.ClusterSettings))
+	if err != nil && sets && sqlstate.From(err).Code != sqlstate.InsufficientResources {
+		return err
+	}
+	if err := checkMinimum(old, p, minimum); err != nil {
+		return err
+	}
+	if err != nil {
+		// Constraints outweigh survive. So a role that must keep survive must not add constraints that contradict it.
+		if sets && (x.checksBodies() || minimum.Survive != "") {
+			return err
+		}
+		x.tell("WARNING", sqlstate.From(err))
+	}
+	x.warnOfHeirs(ps, d)
+	return nil
+}
+
+// minimumPlacement returns the policy of the nearest object around d that the role does not control.
+func (x *statement) minimumPlacement(ps *Placements, d catalog.Descriptor) Placement {
+	if x.superuser() {
+		return Placement{}
+	}
+	if db := x.coll.ByID(d.Head().Database); db != nil && !x.coll.Owns(x.s.UserID(), db.Head()) {
+		return ps.Of(db)
+	}
+	return ps.OfID(catalog.ClusterSettings)
+}
+
+// checkMinimum returns an error if a change from old to p reduces the redundancy below a minimum.
+func checkMinimum(old, p, minimum Placement) error {
+	replicas := func(p Placement) int {
+		n, _ := strconv.Atoi(p.Replicas)
+		return max(n, 3)
+	}
+	switch {
+	case replicas(p) < min(replicas(old), replicas(minimum)):
+		return denied("permission denied to have fewer than the %s replicas of the database or cluster", minimum.Replicas)
+	case minimum.Survive != "" && p.Survive != minimum.Survive && p.Survive != old.Survive:
+		return denied("permission denied to override survive = %q of the database or cluster", minimum.Survive)
+	}
+	return nil
+}
+
+// warnOfHeirs warns of objects below d whose own options do not agree with those that they inherit. This is no error, because the
+// owner of such an object could otherwise block the owner of d.
+func (x *statement) warnOfHeirs(ps *Placements, d catalog.Descriptor) {
+	if t, ok := d.(*catalog.Table); ok && !t.Partitioned() {
+		return
+	}
+	checked := map[Placement]bool{ps.Of(d): true}
+	for heir := range x.coll.All {
+		options, up := ownPlacement(heir)
+		if len(options) == 0 {
+			continue
+		}
+		for up != 0 && up != d.Head().ID {
+			_, up = ownPlacement(ps.byID(up))
+		}
+		if p := ps.Of(heir); up != 0 && !checked[p] {
+			checked[p] = true
+			x.warnOfPlacement(ps, heir)
+		}
+	}
+}
+
+// warnOfPlacement sends a warning if an object has options of its own, and the nodes cannot satisfy its effective policy.
+func (x *statement) warnOfPlacement(ps *Placements, d catalog.Descriptor) {
+	if options, _ := ownPlacement(d); len(options) == 0 || x.e.cfg.Placer == nil {
+		return
+	}
+	if err := x.e.cfg.Placer.CheckPlacement(x.ctx, ps.Of(d), ps.OfID(catalog.ClusterSettings)); err != nil {
+		e := sqlstate.From(err)
+		x.warning(e.Code, "%s %q: %s", d.DescKind(), d.Head().Name, e.Message)
+	}
+}
+
+// keepPlacement gives a partition the options that it inherits from its parents, so that its rows stay in place after DETACH.
+func (x *statement) keepPlacement(t *catalog.Table) {
+	for up := x.coll.Table(t.Parent); up != nil; up = x.coll.Table(up.Parent) {
+		for _, o := range placementOptions(up.Options, "") {
+			if !slices.ContainsFunc(t.Options, func(own catalog.Param) bool { return own.Name == o.Name }) {
+				t.Options = append(t.Options, o)
+			}
+		}
+	}
+}
+
+// copyPlacement gives a new database the policy of its template. Other settings are not copied, as in PostgreSQL.
+func copyPlacement(from, to *catalog.Database) {
+	for _, o := range placementOptions(from.Settings, placementPrefix) {
+		to.Settings = append(to.Settings, catalog.Param{Name: placementPrefix + o.Name, Value: o.Value})
+	}
+}
