@@ -193,7 +193,7 @@ func (r *Replica) Freeze(ctx context.Context) (Frozen, error) {
 	if err != nil {
 		return Frozen{}, err
 	}
-	return Frozen{Index: p.proposal.Index, Stats: r.Stats(), locks: locks}, nil
+	return Frozen{Index: p.proposal.Index, Stats: r.Stats(), locks: locks, gcThreshold: r.GCThreshold()}, nil
 }
 
 // Frozen is the information about the right range that Merge needs.
@@ -201,7 +201,9 @@ type Frozen struct {
 	// Index is the index that every replica must have applied before Merge is called.
 	Index raftgroup.Index
 	Stats Stats
-	locks []byte
+
+	locks       []byte
+	gcThreshold hlc.Timestamp
 }
 
 // Unfreeze lets the range serve requests again.
@@ -221,6 +223,10 @@ func (r *Replica) Unfreeze(ctx context.Context) error {
 // term is the term of this range's lease before the freeze. In a later term Merge fails, because a later leaseholder may have
 // unfrozen right.
 func (r *Replica) Merge(ctx context.Context, term raftgroup.Term, right *kv.RangeDescriptor, frozen Frozen) (*kv.RangeDescriptor, error) {
+	// The merged range must refuse reads that would miss versions which right has removed.
+	if err := r.SetGCThreshold(ctx, frozen.gcThreshold); err != nil {
+		return nil, err
+	}
 	p, err := r.runExclusive(ctx, 0, true, func(d *kv.RangeDescriptor, now hlc.Timestamp) (*command, error) {
 		if l := r.Lease(); l.Term != term {
 			return nil, r.notLeaseholder(l)
