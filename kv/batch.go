@@ -74,6 +74,10 @@ type Header struct {
 	// of the log can serve them all. Parts is not sent over the network.
 	Parts bool
 
+	// AnyReplica permits a replica without the lease to serve the batch, if it consists of plain reads of a transaction without
+	// writes and without an uncertainty interval. The results are the same as at the leaseholder.
+	AnyReplica bool
+
 	// Inconsistent reads ignore the lease, latches, locks and intents. They are only for the range directory and for inspection.
 	Inconsistent bool
 
@@ -215,6 +219,10 @@ const (
 	// OpPutRows writes the pairs in Value, which has the format of Rows.Buf, outside of transactions. Their keys ascend from Key to
 	// EndKey (exclusive). No other request may be able to reach these keys yet.
 	OpPutRows
+	// OpClose closes the batch's ReadTS, or an earlier timestamp, for the keys from Key to EndKey (exclusive). They must be in one
+	// range. Results: TS, the closed timestamp, and Result, an index of the range's log. No later entry writes the keys at or below
+	// TS, except to resolve intents.
+	OpClose
 )
 
 // Op is one operation with its results. OpKind says which fields are used. It is a struct and not an interface, so that a batch

@@ -15,7 +15,8 @@ import (
 //	+--------+---------+---------+------------+---------------+-----------+--------+-------------+-------------+
 //	| lockTimeout u64 | maxRows u64 | maxBytes u64 | [TxnMeta as bytes] | op count u32 | ops ... |
 //	+-----------------+-------------+--------------+--------------------+--------------+---------+
-//	flags: bit 0 a transaction follows, bit 1 inconsistent, bit 2 the reply shall have the lock waits, bit 3 fresh
+//	flags: bit 0 a transaction follows, bit 1 inconsistent, bit 2 the reply shall have the lock waits, bit 3 fresh,
+//	bit 4 any replica (clusterversion.FollowerReads)
 //
 //	Op:
 //	+---------+---------+------------+----------------------------------------+
@@ -46,6 +47,7 @@ const (
 	batchInconsistent = 1 << 1
 	batchTraced       = 1 << 2
 	batchFresh        = 1 << 3
+	batchAnyReplica   = 1 << 4
 )
 
 // These bits say which fields of an Op are present. The first bits are flags without further data.
@@ -116,6 +118,9 @@ func (c Codec) AppendBatch(dst []byte, b *Batch) []byte {
 	if b.Fresh {
 		flags |= batchFresh
 	}
+	if b.AnyReplica {
+		flags |= batchAnyReplica
+	}
 	dst = append(dst, batchVersion, flags, uint8(b.Wait))
 	dst = appendU64(dst, uint64(b.RangeID))
 	dst = appendU64(dst, b.RangeGeneration)
@@ -142,12 +147,13 @@ func (c Codec) DecodeBatch(src []byte, b *Batch) error {
 	r := wireReader{b: src}
 	r.version(batchVersion, "batch")
 	flags := r.u8()
-	if flags&^(batchHasTxn|batchInconsistent|batchTraced|batchFresh) != 0 {
+	if flags&^(batchHasTxn|batchInconsistent|batchTraced|batchFresh|batchAnyReplica) != 0 {
 		r.fail("unknown batch flag")
 	}
 	b.Header = Header{
 		Inconsistent:      flags&batchInconsistent != 0,
 		Fresh:             flags&batchFresh != 0,
+		AnyReplica:        flags&batchAnyReplica != 0,
 		Wait:              WaitPolicy(r.enum(uint8(WaitSkipLocked), "wait policy")),
 		RangeID:           keys.RangeID(r.u64()),
 		RangeGeneration:   r.u64(),
@@ -293,7 +299,7 @@ func putU32(b []byte, v uint32) {
 func (c Codec) decodeOp(r *wireReader, o *Op) error {
 	rows := o.Rows
 	*o = Op{
-		Kind: OpKind(r.enum(uint8(OpPutRows), "operation")),
+		Kind: OpKind(r.enum(uint8(OpClose), "operation")),
 		Lock: LockStrength(r.enum(uint8(LockUpdate), "lock strength")),
 	}
 	if o.Kind == OpInvalid {

@@ -420,7 +420,7 @@ func (n *Node) openStore(context.Context) error {
 	n.registry.SetStoreAlive(n.store.Host().StoreAlive)
 	n.dist = dist.New(dist.Config{
 		Clock: n.clock, LocalStore: n.identity.Store, Local: n.store, LocalFirstRange: n.store.FirstRange,
-		Transport: n.dialer, Nodes: n.registry.Nodes, Distance: n.registry.Distance,
+		Transport: n.dialer, Nodes: n.registry.Nodes, Distance: n.registry.Distance, Version: n.version,
 	})
 	n.sender.s.Store(n.dist)
 	n.stage.Store(stageStore)
@@ -536,7 +536,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 		return err
 	}
 	registry := builtins.Registry()
-	n.schema = schemachange.New(schemachange.Config{DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure, Postgres: sql.PostgresNames{}, Peers: (*schemaLockPeers)(n), Placer: (*cluster)(n), Logger: n.log})
+	n.schema = schemachange.New(schemachange.Config{Version: n.version, DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure, Postgres: sql.PostgresNames{}, Peers: (*schemaLockPeers)(n), Placer: (*cluster)(n), Logger: n.log})
 	n.sql = sql.NewServer(sql.Config{
 		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Node: n.identity.Node,
 		Memory: n.memory, Scans: n.scans, Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),

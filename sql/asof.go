@@ -33,16 +33,16 @@ func (s *Session) setAsOf(e ast.Expr) error {
 	if err != nil {
 		return err
 	}
-	return s.openPast(ts)
+	return s.openPast(ts, true)
 }
 
-// openPast opens a read-only transaction at a timestamp in the past.
-func (s *Session) openPast(ts hlc.Timestamp) error {
+// openPast opens a read-only transaction at a timestamp in the past. anyReplica permits follower reads.
+func (s *Session) openPast(ts hlc.Timestamp, anyReplica bool) error {
 	s.dropPast() // safe, because an open transaction has not read anything yet
 	if s.txn.block == blockNone || s.txn.started.IsZero() {
 		s.startModes()
 	}
-	s.txn.asOf, s.txn.readOnly = ts, true
+	s.txn.asOf, s.txn.readOnly, s.txn.anyReplica = ts, true, anyReplica
 	t := s.ensureTxn()
 	coll, err := catalog.NewHistorical(&s.ctx, s.srv.cfg.Catalog, catalogTxn{t})
 	if err != nil {
@@ -65,7 +65,7 @@ func (s *Session) dropPast() {
 	s.txn.kv.Rollback(&s.ctx)
 	s.txn.coll.Release()
 	s.txn.kv.Close()
-	s.txn.kv, s.txn.coll, s.txn.asOf = nil, nil, 0
+	s.txn.kv, s.txn.coll, s.txn.asOf, s.txn.anyReplica = nil, nil, 0, false
 }
 
 // compileAsOf compiles a query with AS OF SYSTEM TIME. The plan is used only to describe the result. openAsOf compiles the query
@@ -111,7 +111,7 @@ func (s *Session) beginAsOf(q *ast.Select) error {
 	if err != nil {
 		return err
 	}
-	return s.openPast(ts)
+	return s.openPast(ts, true)
 }
 
 // asOfTimestamp evaluates the time in AS OF SYSTEM TIME: a timestamp, or an interval that is added to the current time.

@@ -36,6 +36,8 @@ type compiled struct {
 	// generation is the generation of the catalog for which the plan was made. statistics is the generation of the planner's
 	// statistics.
 	generation, statistics uint64
+	// staleness is the lowest max_staleness of the plan's tables.
+	staleness time.Duration
 	// call means that the statement is a CALL of a procedure.
 	call bool
 	// private means that the plan depends on uncommitted DDL, so it is valid only in this transaction.
@@ -259,6 +261,7 @@ func (s *Session) optimize(coll *catalog.Collection, pc *plan.Context, st ast.St
 	c := &compiled{
 		plan: physical, point: exec.CompilePoint(physical), generation: generation, statistics: statistics, private: coll.HasChanges() || s.txn.asOf != 0, user: s.userID, noRowSecurity: s.vars.NoRowSecurity, replica: s.vars.Planner.Replica,
 		searchPath: s.vars.SearchPath, params: physical.Params, columns: resultColumns(physical.Result),
+		staleness: tableStaleness(coll, physical.Tables),
 	}
 	if c.params == nil {
 		c.params = []*types.T{}

@@ -175,9 +175,9 @@ func (s *Session) enterPortal(p *portal) error {
 		return err
 	}
 	p.compiled = c
-	t := s.ensureTxn()
+	s.ensureTxn()
 	s.txn.queried = true
-	t.StepStatement()
+	s.takeSnapshot(c)
 	for attempt := 0; ; attempt++ {
 		ok, err := s.txn.coll.UseAs(&s.ctx, p.compiled.plan.Uses, p.compiled.plan.Tables)
 		if err != nil {
@@ -194,7 +194,7 @@ func (s *Session) enterPortal(p *portal) error {
 		if err := s.recompile(p); err != nil {
 			return err
 		}
-		t.StepStatement()
+		s.takeSnapshot(p.compiled)
 	}
 }
 
@@ -674,6 +674,9 @@ func (s *Session) endLeased(t *txn.Txn, end func() error) error {
 // afterCommit publishes committed schema changes and completes them.
 func (s *Session) afterCommit(coll *catalog.Collection, wrote bool) error {
 	defer coll.Release()
+	if wrote || s.txn.apart {
+		defer s.noteWrite()
+	}
 	if coll.HasChanges() {
 		if err := s.srv.cfg.Schema.AfterCommit(&s.ctx, coll); err != nil {
 			return err

@@ -43,12 +43,12 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (Tag, error) {
 			return Tag{}, err
 		}
 	}
-	t := s.ensureTxn()
+	s.ensureTxn()
 	s.setPath(s.txn.coll)
 	if c, err = s.planFor(ps, ps.stmt.AST, c, args); err != nil {
 		return Tag{}, err
 	}
-	t.StepStatement()
+	s.takeSnapshot(c)
 	if ok, err := s.txn.coll.UseAs(&s.ctx, c.plan.Uses, c.plan.Tables); err != nil || !ok {
 		if err == nil {
 			err = errTableChanging(false)

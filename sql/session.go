@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/parser"
@@ -44,6 +45,8 @@ type Session struct {
 	notices       *notify.Session
 	routines      *routine.Runner
 
+	// lastWrite is a timestamp after the last commit of the session that has written. See noteWrite.
+	lastWrite hlc.Timestamp
 	// usage contains the statistics of the database, which all its sessions update.
 	usage *stats.DatabaseActivity
 	// view is txn.coll, or nil outside of a transaction. Other goroutines may read it, for example to find out which session blocks

@@ -66,7 +66,7 @@ func (s *Session) importSnapshot(st *ast.SetTransaction) error {
 	if err := s.waitUntil(ts); err != nil {
 		return err
 	}
-	return s.openPast(ts)
+	return s.openPast(ts, false)
 }
 
 // waitUntil waits until the clock of this node has reached ts.

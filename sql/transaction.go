@@ -60,6 +60,8 @@ type txnState struct {
 	savepoints []savepoint
 	// asOf is the timestamp of AS OF SYSTEM TIME, or 0.
 	asOf hlc.Timestamp
+	// anyReplica says that the nearest replica may serve the reads at asOf.
+	anyReplica bool
 	// deferred contains the checks that run at the end of the transaction.
 	deferred exec.Deferred
 	// changes contains the numbers of written rows.
@@ -130,11 +132,12 @@ func (s *Session) ensureTxn() *txn.Txn {
 			s.startModes()
 		}
 		s.txn.kv = s.srv.cfg.DB.Begin(txn.Options{
-			Isolation: s.txn.isolation,
-			Name:      s.vars.ApplicationName,
-			Session:   s.id,
-			AsOf:      s.safeSnapshot(),
-			Reserve:   s.reserveWrites,
+			Isolation:  s.txn.isolation,
+			Name:       s.vars.ApplicationName,
+			Session:    s.id,
+			AsOf:       s.safeSnapshot(),
+			AnyReplica: s.txn.anyReplica,
+			Reserve:    s.reserveWrites,
 		})
 		if s.txn.isolation == kv.RepeatableRead && s.txn.block != blockNone {
 			s.txn.kv.SettleNext() // the snapshot cannot move once the client has received results
@@ -312,7 +315,7 @@ func (s *Session) transactionEnded(committed bool) {
 	s.txn.kv, s.txn.coll = nil, nil
 	s.view.Store(nil)
 	s.number.Store(0)
-	s.txn.asOf = 0
+	s.txn.asOf, s.txn.anyReplica = 0, false
 	s.txn.deferred.Reset()
 	s.srv.cfg.Stats.Record(&s.txn.changes, committed, s.usage)
 	if committed {

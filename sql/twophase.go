@@ -159,6 +159,7 @@ func (s *Session) finishPrepared(gid string, commit bool) error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "prepared transaction belongs to another database").
 			WithHint("Connect to the database where the transaction was prepared to finish it.")
 	}
+	defer s.noteWrite()
 	if err := s.srv.cfg.DB.FinishPrepared(&s.ctx, rec, commit); err != nil {
 		if _, decided := errors.AsType[*kv.TxnAbortedError](err); decided {
 			return unknown // another session has decided the transaction in the opposite way

@@ -23,6 +23,8 @@ type Options struct {
 	Session uint64
 	// AsOf, if set, is the timestamp of all reads. The transaction is then read-only.
 	AsOf hlc.Timestamp
+	// AnyReplica lets the nearest replica serve the reads at AsOf.
+	AnyReplica bool
 	// LockTimeout limits each wait for a lock. 0 means no limit.
 	LockTimeout time.Duration
 	// Reserve is called before the buffered writes need n more bytes. The memory is reserved until the end of the transaction. If
@@ -78,6 +80,8 @@ type Txn struct {
 	observing *kv.Observations
 	// used is true if the transaction has read or locked something at ReadTS, so that ReadTS cannot move freely.
 	used bool
+	// stale is true if StepStale has taken the snapshot.
+	stale bool
 	// settleNext makes the next read call Settle first.
 	settleNext bool
 	// spilled has the keys of intents that were written before the commit.
@@ -180,7 +184,7 @@ func (t *Txn) reset() {
 	t.spilled.reset()
 	t.mem.reset()
 	t.stepMem.reset()
-	t.used, t.settleNext, t.hasLocks, t.registered, t.aside = false, false, false, false, false
+	t.used, t.settleNext, t.hasLocks, t.registered, t.aside, t.stale = false, false, false, false, false, false
 	t.savepoints, t.writes = 0, 0
 	t.fences, t.trace, t.deadline, t.locksGood, t.locksFrom = nil, nil, 0, 0, 0
 	t.commitTS = 0
@@ -265,14 +269,27 @@ func (t *Txn) SetWindow(from, until hlc.Timestamp) {
 
 // StepStatement starts a new statement. At READ COMMITTED, it takes a new snapshot. At other levels, it does so only if nothing
 // was read yet, because the snapshot is taken by the first statement and not by BEGIN.
-func (t *Txn) StepStatement() {
-	if t.status == statusOpen && t.opts.AsOf.IsZero() && (t.meta.Isolation == kv.ReadCommitted || !t.used) {
-		t.setReadTS(t.db.cfg.Clock.Now())
-		t.used = false
-		if t.meta.Isolation != kv.Serializable {
-			t.reads.reset()
-			t.stepMem.reset()
-		}
+func (t *Txn) StepStatement() { t.step() }
+
+// step implements StepStatement, and reports whether it has taken a snapshot.
+func (t *Txn) step() bool {
+	if t.status != statusOpen || !t.opts.AsOf.IsZero() || t.meta.Isolation != kv.ReadCommitted && t.used {
+		return false
+	}
+	t.setReadTS(t.db.cfg.Clock.Now())
+	t.used, t.stale = false, false
+	if t.meta.Isolation != kv.Serializable {
+		t.reads.reset()
+		t.stepMem.reset()
+	}
+	return true
+}
+
+// StepStale is like StepStatement, but a new snapshot is at ts, which is in the past. Its reads are never uncertain, and the nearest
+// replica may serve them. A transaction with writes or locks takes a snapshot of the present instead.
+func (t *Txn) StepStale(ts hlc.Timestamp) {
+	if t.step() && !t.Used() {
+		t.meta.ReadTS, t.meta.UncertaintyLimit, t.stale = ts, ts, true
 	}
 }
 
@@ -391,7 +408,8 @@ func (t *Txn) send(ctx context.Context, b *kv.Batch) error {
 	if rows != nil {
 		base = *rows
 	}
-	b.Fresh = !t.used && t.opts.AsOf.IsZero() && plainReads(b.Ops)
+	b.AnyReplica = (t.stale || t.opts.AnyReplica) && t.meta.UncertaintyLimit <= t.meta.ReadTS && t.spilled.empty() && plainReads(b.Ops)
+	b.Fresh = !t.used && !t.stale && t.opts.AsOf.IsZero() && plainReads(b.Ops)
 	for range uncertainRetriesMax {
 		b.Observed = 0
 		err := t.db.cfg.Sender.Send(ctx, b)

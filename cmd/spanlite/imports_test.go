@@ -96,7 +96,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/sequence", "kv sql/catalog sql/sqlstate sql/types"},
 	{"sql/schemachange/job", "kv sql/catalog"},
 	{"sql/schemachange/backfill", "kv sql/catalog sql/expr sql/inverted sql/partitioning sql/rowenc sql/schemachange/job sql/sqlstate sql/types"},
-	{"sql/schemachange", "kv sql/ast sql/catalog sql/catalog/lease sql/catalog/system sql/collate sql/expr sql/inverted sql/lexicon sql/partitioning sql/plan sql/rowenc sql/schemachange/backfill sql/schemachange/job sql/sequence sql/sqlstate sql/textsearch/language sql/types"},
+	{"sql/schemachange", "kv sql/ast sql/catalog sql/catalog/lease sql/catalog/system sql/collate sql/expr sql/inverted sql/lexicon sql/partitioning sql/plan sql/rowenc sql/schemachange/backfill sql/schemachange/job sql/sequence sql/settings sql/sqlstate sql/textsearch/language sql/types"},
 	{"sql/exec", "kv sql/ast sql/catalog sql/expr sql/inverted sql/partitioning sql/plan sql/rowenc sql/sqlstate sql/stats sql/types txn"},
 	{"sql/explain", "sql/catalog sql/exec sql/expr sql/plan sql/types"},
 	{"sql/routine", "sql/ast sql/catalog sql/exec sql/expr sql/parser sql/plan sql/plpgsql sql/sqlstate sql/types txn"},

@@ -35,6 +35,8 @@ const (
 	Placement Feature = 4
 	// Recovery is the repair of ranges that have lost their quorum.
 	Recovery Feature = 4
+	// FollowerReads is kv.Header.AnyReplica, kv.OpClose, and the table option max_staleness.
+	FollowerReads Feature = 4
 )
 
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe

@@ -26,6 +26,8 @@ func (s *Sender) divide(ctx context.Context, b *kv.Batch, began time.Time) error
 			}
 		case kv.OpGet:
 			reads = true
+		case kv.OpClose:
+			return &kv.CrossRangeError{}
 		case kv.OpEndTxn:
 			if o.End != nil && o.End.OnePhase {
 				return &kv.CrossRangeError{}

@@ -8,6 +8,9 @@
 //	     -> several ranges        -> parts: in parallel, or one after the other when
 //	                                 there are limits
 //
+// A read of the past (kv.Header.AnyReplica) goes to the nearest replica first. If that one cannot serve it, it names the
+// leaseholder, like any replica without the lease.
+//
 // # The range cache
 //
 // The cache (rangemap.go) maps keys to range descriptors. Readers take no lock: a writer replaces a small part of an immutable

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -52,6 +53,8 @@ type Config struct {
 	// Distance returns how far away a node is. If any replica may serve a request, the Sender prefers the nearest one. If
 	// Distance is nil, all nodes are equally near.
 	Distance func(keys.NodeID) int
+	// Version says which messages other nodes understand. May be nil.
+	Version *clusterversion.Gate
 
 	// MaxWait limits how long the Sender retries after routing errors. Then it returns kv.UnavailableError. The time in which
 	// replicas work on a batch does not count. Default 10 s.
@@ -138,6 +141,7 @@ func (s *Sender) Send(ctx context.Context, b *kv.Batch) error {
 		s.learn(e, err)
 	}
 	s.metrics.Batches.Add(1)
+	b.AnyReplica = b.AnyReplica && s.cfg.Version.Active(clusterversion.FollowerReads)
 	return s.route(ctx, b, time.Time{})
 }
 
@@ -332,7 +336,7 @@ func (s *Sender) route(ctx context.Context, b *kv.Batch, began time.Time) error 
 			}
 		}
 		if err == nil {
-			if !b.Inconsistent {
+			if !b.Inconsistent && !b.AnyReplica {
 				e.setLease(target.Store)
 			}
 			return nil
@@ -402,32 +406,37 @@ func (s *Sender) pause(ctx context.Context, a *attempt, id keys.RangeID) error {
 	}
 }
 
-// choose returns the replica to try next: the probable leaseholder, then the one in this process, then the nearest. ok is false
-// if all have failed in this round.
+// choose returns the replica to try next: the probable leaseholder, then the one in this process, then the nearest. If any replica
+// may serve the batch, the first attempt goes to one that is nearer than the leaseholder. ok is false if all have failed in this
+// round.
 func (s *Sender) choose(e *entry, b *kv.Batch, a *attempt) (best kv.ReplicaDescriptor, ok bool) {
 	if lease, known := e.lease(); known && !b.Inconsistent && !a.hasFailed(lease.Store) && s.reachable(lease) {
-		return lease, true
+		if !b.AnyReplica || a.cause != nil {
+			return lease, true
+		}
+		best, ok = lease, true
 	}
-	bestRank := 0
 	for _, r := range e.desc.Replicas {
-		if a.hasFailed(r.Store) || !s.reachable(r) {
-			continue
-		}
-		rank := 1
-		switch {
-		case r.Store == s.cfg.LocalStore:
-			rank = -1
-		case s.cfg.Distance != nil:
-			rank += s.cfg.Distance(r.Node)
-		}
-		if r.Role == kv.Learner || r.Role == kv.VoterOutgoing {
-			rank += 1 << 20 // the replica has no lease, or will lose it soon
-		}
-		if !ok || rank < bestRank {
-			best, bestRank, ok = r, rank, true
+		if !a.hasFailed(r.Store) && s.reachable(r) && (!ok || s.rank(r) < s.rank(best)) {
+			best, ok = r, true
 		}
 	}
 	return best, ok
+}
+
+// rank returns a number that is lower for a replica that should be tried earlier.
+func (s *Sender) rank(r kv.ReplicaDescriptor) int {
+	rank := 1
+	switch {
+	case r.Store == s.cfg.LocalStore:
+		rank = -1
+	case s.cfg.Distance != nil:
+		rank += s.cfg.Distance(r.Node)
+	}
+	if r.Role == kv.Learner || r.Role == kv.VoterOutgoing {
+		rank += 1 << 20 // the replica has no lease, or will lose it soon
+	}
+	return rank
 }
 
 func (s *Sender) reachable(r kv.ReplicaDescriptor) bool {

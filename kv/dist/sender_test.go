@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -535,4 +536,34 @@ func TestDirectoryBehindSplit(t *testing.T) {
 			require.Equal(t, 4, rows.Count)
 		}
 	})
+}
+
+// TestAnyReplica checks the order in which replicas receive a read of the past. The leaseholder is on node 2.
+func TestAnyReplica(t *testing.T) {
+	for name, tc := range map[string]struct {
+		distance [3]int
+		version  clusterversion.Version
+		want     []keys.NodeID
+	}{
+		"a follower is nearer":  {[3]int{2, 3, 1}, clusterversion.Latest, []keys.NodeID{3, 2}},
+		"all are equally near":  {[3]int{1, 1, 1}, clusterversion.Latest, []keys.NodeID{2}},
+		"upgrade not finalised": {[3]int{2, 3, 1}, clusterversion.Version(clusterversion.FollowerReads) - 1, []keys.NodeID{2}},
+	} {
+		c := newFakeCluster()
+		s := c.sender(func(cfg *Config) {
+			cfg.Distance, cfg.Version = func(n keys.NodeID) int { return tc.distance[n-1] }, clusterversion.NewGate(tc.version)
+		})
+		require.NoError(t, put(s, tkey("a"), "1"))
+		var asked []keys.NodeID
+		c.fail = func(node keys.NodeID, b *kv.Batch, sent bool) error {
+			if !sent {
+				asked = append(asked, node)
+				require.Equal(t, tc.version == clusterversion.Latest, b.AnyReplica, name)
+			}
+			return nil
+		}
+		b := kv.Batch{Header: kv.Header{AnyReplica: true}, Ops: []kv.Op{{Kind: kv.OpGet, Key: keys.Key(tkey("a"))}}}
+		require.NoError(t, s.Send(t.Context(), &b))
+		require.Equal(t, tc.want, asked, name)
+	}
 }

@@ -29,6 +29,10 @@ const (
 	IgnoreIntents Mutation = "ignore-intents"
 	// IgnoreUncertainty lets reads assume that no other node's clock is ahead.
 	IgnoreUncertainty Mutation = "ignore-uncertainty"
+	// ForgetClosed lets writes ignore the timestamps that the leaseholder has closed (I15).
+	ForgetClosed Mutation = "forget-closed"
+	// IgnoreClosed lets a follower serve reads above its closed timestamp (I15).
+	IgnoreClosed Mutation = "ignore-closed"
 	// ForgetReplicas reduces the wanted number of replicas when nodes are about to leave, and removes replicas without checking
 	// how many remain.
 	ForgetReplicas Mutation = "forget-replicas"
@@ -37,5 +41,5 @@ const (
 // Mutations has all mutations.
 var Mutations = []Mutation{
 	SkipRefresh, SkipTimestampCache, ForgetReads, EternalLease, WholeLease, IgnoreTerm, ForgetLocks, SkipSync, EarlyAck, IgnoreIntents, IgnoreUncertainty,
-	ForgetReplicas,
+	ForgetClosed, IgnoreClosed, ForgetReplicas,
 }

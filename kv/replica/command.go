@@ -20,8 +20,7 @@ import (
 //	2      2     zero
 //	4      4     n, length of the trigger
 //	8      8     term of the lease under which it was evaluated (I9)
-//	16     8     closed timestamp: no later command writes at or below it;
-//	             0 = none (reserved for follower reads)
+//	16     8     reserved, 0
 //	24     8     id, to recognise the command after its proposer has stopped waiting
 //	32     65    change of the statistics (mvcc.Stats)
 //	97     n     trigger, by kind
@@ -74,7 +73,6 @@ func (k commandKind) String() string {
 type command struct {
 	kind    commandKind
 	term    raftgroup.Term
-	closed  hlc.Timestamp
 	id      uint64
 	stats   Stats
 	trigger []byte
@@ -92,7 +90,6 @@ func (c *command) encode(dst []byte) []byte {
 	h[0], h[1] = commandVersion, byte(c.kind)
 	binary.LittleEndian.PutUint32(h[4:], uint32(len(c.trigger)))
 	binary.LittleEndian.PutUint64(h[8:], uint64(c.term))
-	binary.LittleEndian.PutUint64(h[16:], uint64(c.closed))
 	binary.LittleEndian.PutUint64(h[24:], c.id)
 	dst = append(dst, h[:]...)
 	dst = c.stats.Encode(dst)
@@ -117,7 +114,6 @@ func (c *command) decode(b []byte) error {
 		return fmt.Errorf("command trigger of %d bytes does not fit a command of %d bytes", n, len(b))
 	}
 	c.term = raftgroup.Term(binary.LittleEndian.Uint64(b[8:]))
-	c.closed = hlc.Timestamp(binary.LittleEndian.Uint64(b[16:]))
 	c.id = binary.LittleEndian.Uint64(b[24:])
 	var err error
 	if c.stats, err = mvcc.DecodeStats(b[32:commandHeaderLen]); err != nil {

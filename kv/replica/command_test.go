@@ -17,7 +17,7 @@ func testDesc(id keys.RangeID, start, end string) kv.RangeDescriptor {
 }
 
 func TestCommandRoundTrip(t *testing.T) {
-	c := command{kind: cmdSplit, term: 7, closed: 9, id: 11, stats: mvcc.Stats{Keys: 1, Intents: -2, ValueBytes: 1 << 40},
+	c := command{kind: cmdSplit, term: 7, id: 11, stats: mvcc.Stats{Keys: 1, Intents: -2, ValueBytes: 1 << 40},
 		trigger: []byte("trigger"), writes: []byte("writes")}
 	b := c.encode(nil)
 	require.Len(t, b, commandHeaderLen+13)
@@ -48,7 +48,7 @@ func TestTriggerRoundTrip(t *testing.T) {
 }
 
 func TestStateRoundTrip(t *testing.T) {
-	s := state{frozen: true, index: 5, term: 6, gcThreshold: 7, closed: 8, floor: 9, stats: mvcc.Stats{Versions: 10}}
+	s := state{frozen: true, index: 5, term: 6, gcThreshold: 7, floor: 9, stats: mvcc.Stats{Versions: 10}}
 	var buf [stateLen]byte
 	s.encode(&buf)
 	var d state

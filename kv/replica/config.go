@@ -116,4 +116,11 @@ type Hooks struct {
 	// Checksum is called when a checksum command is applied. snap is a snapshot of the engine at exactly this index, which the
 	// hook must close. The store calls ComputeChecksum on its own goroutine.
 	Checksum func(r *Replica, id uint64, at raftgroup.Index, desc *kv.RangeDescriptor, snap *storage.Snapshot)
+
+	// Requests call the hooks below, at any time.
+
+	// FollowerRead is called for each batch that the replica has served without the lease.
+	FollowerRead func()
+	// Background runs f on a goroutine of the store, with a sender that reaches all ranges. It must not block.
+	Background func(f func(context.Context, kv.Sender))
 }

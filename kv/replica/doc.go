@@ -77,8 +77,12 @@
 // Locks move to the right-hand side of a split on the same store (Handover). In a planned lease transfer, they move
 // to the next leaseholder in a command of their own.
 //
+// # Follower reads
+//
+// A replica without the lease serves reads at or below a closed timestamp (follower.go, I15). It asks the leaseholder to
+// close one when such reads arrive. DESIGN.md has the protocol and its proof.
+//
 // # Not here
 //
-// Package kv/store decides where replicas belong and when ranges split, and removes old replicas and versions. Only
-// leaseholders serve reads. The command has a field for closed timestamps, which reads from followers would need.
+// Package kv/store decides where replicas belong and when ranges split, and removes old replicas and versions.
 package replica

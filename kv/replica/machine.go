@@ -168,7 +168,6 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 		return nil
 	}
 	a.state.stats.Add(c.stats)
-	a.state.closed = max(a.state.closed, c.closed)
 	if c.kind == cmdWrite {
 		if len(c.trigger) > 0 {
 			if err := remember(&r.outcomes, c.trigger); err != nil {
@@ -264,6 +263,7 @@ func (a *applier) split(c *command, p *pending) error {
 	if err := s.decode(c.trigger); err != nil {
 		return err
 	}
+	defer r.reshape()()
 	keep := true
 	a.open()
 	if f := r.cfg.Hooks.PrepareSplit; f != nil {

@@ -39,6 +39,9 @@ type Replica struct {
 	// command that may have moved keys to another range.
 	refuse atomic.Pointer[refusal]
 
+	// shape is odd while a split or a Raft snapshot changes which data the replica has. See reshape.
+	shape atomic.Uint64
+
 	// leaseTerm is the term of the lease with which the timestamp cache starts. Requests under another lease wait for
 	// LeaseChanged, which sets leaseTerm.
 	leaseTerm atomic.Uint64
@@ -71,6 +74,8 @@ type Replica struct {
 		// Their proposers are about to call addLost.
 		orphans    [64]uint64
 		nextOrphan int
+		// closed has the closed timestamps by table id. It is nil until the replica is asked to read without the lease.
+		closed map[uint32]*closedTable
 	}
 
 	// applyBuf is the scratch memory of the goroutine that applies entries.

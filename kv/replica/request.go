@@ -29,7 +29,7 @@ type Request struct {
 	Batch   *kv.Batch
 	// Lease is the lease under which the request is served. The group accepts the proposal only in its Term (I9).
 	Lease raftgroup.Lease
-	// Cache is the timestamp cache of that lease.
+	// Cache is the timestamp cache of that lease. It is nil for a read without the lease, which has no latches and never waits.
 	Cache *tscache.Cache
 	// Now is the time of the clock when the request arrived. It is zero for plain transactional reads, which do not need it.
 	Now hlc.Timestamp
@@ -50,6 +50,7 @@ type Request struct {
 
 	// sequenced says that the participant has received the request.
 	sequenced bool
+	snapshot  *storage.Snapshot
 	writes    *storage.Batch
 	latches   []latch.Latch
 	guard     *latch.Guard
@@ -82,6 +83,14 @@ func (req *Request) recycle() {
 	*req = Request{State: req.State, latches: req.latches[:0], keyBuf: req.keyBuf[:0], ReadSpans: req.ReadSpans[:0],
 		Outcomes: req.Outcomes[:0], trigger: req.trigger[:0]}
 	requestPool.Put(req)
+}
+
+// Reader returns the state that the request reads.
+func (req *Request) Reader() storage.Reader {
+	if req.snapshot != nil {
+		return req.snapshot
+	}
+	return req.Replica.cfg.Engine
 }
 
 // Writes returns the batch for the request's writes. It is empty when Evaluate is called.
@@ -125,7 +134,7 @@ func (req *Request) declare(write bool) {
 			if o.EndKey != nil {
 				continue // the operation concerns a transaction and not single intents
 			}
-		case kv.OpGet, kv.OpScan, kv.OpRefresh, kv.OpVerifyLock, kv.OpQueryIntent, kv.OpUnlock:
+		case kv.OpGet, kv.OpScan, kv.OpRefresh, kv.OpVerifyLock, kv.OpQueryIntent, kv.OpUnlock, kv.OpClose:
 		case kv.OpPut, kv.OpDelete, kv.OpIncrement, kv.OpCompareAndPut, kv.OpDeleteRange, kv.OpClear, kv.OpResolveIntent, kv.OpKeepLock:
 			l.Write = true
 		case kv.OpPutRows:

@@ -26,6 +26,9 @@ func (r *Replica) Send(ctx context.Context, b *kv.Batch) error {
 	if b.Now != 0 {
 		r.cfg.Clock.Update(b.Now)
 	}
+	if followerMayServe(b) && !r.Lease().Held {
+		return r.readAsFollower(ctx, b)
+	}
 	if write {
 		r.load.writes.Add(1)
 		if r.cfg.Admit != nil {

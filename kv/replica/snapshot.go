@@ -113,6 +113,7 @@ func (r *Replica) ApplySnapshot(meta raftgroup.SnapshotMeta, files []string) err
 			return err
 		}
 	}
+	defer r.reshape()()
 	old := r.desc.Load()
 	if err := r.cfg.Engine.Replace(context.Background(), files, keys.Span{Start: d.Start, End: d.End}); err != nil {
 		return fmt.Errorf("replica: snapshot of %s: %w", r.cfg.RangeID, err)

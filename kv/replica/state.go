@@ -37,7 +37,7 @@ const (
 //	8      8     applied index
 //	16     8     applied term
 //	24     8     GC threshold
-//	32     8     closed timestamp
+//	32     8     reserved, 0
 //	40     8     floor: the timestamp cache of any lease starts at or above it
 //	48     65    statistics (mvcc.Stats)
 type state struct {
@@ -45,7 +45,6 @@ type state struct {
 	index       raftgroup.Index
 	term        raftgroup.Term
 	gcThreshold hlc.Timestamp
-	closed      hlc.Timestamp
 	floor       hlc.Timestamp
 	stats       Stats
 }
@@ -63,7 +62,6 @@ func (s *state) encode(b *[stateLen]byte) {
 	binary.LittleEndian.PutUint64(b[8:], uint64(s.index))
 	binary.LittleEndian.PutUint64(b[16:], uint64(s.term))
 	binary.LittleEndian.PutUint64(b[24:], uint64(s.gcThreshold))
-	binary.LittleEndian.PutUint64(b[32:], uint64(s.closed))
 	binary.LittleEndian.PutUint64(b[40:], uint64(s.floor))
 	s.stats.Encode(b[:48])
 }
@@ -76,7 +74,6 @@ func (s *state) decode(b []byte) error {
 	s.index = raftgroup.Index(binary.LittleEndian.Uint64(b[8:]))
 	s.term = raftgroup.Term(binary.LittleEndian.Uint64(b[16:]))
 	s.gcThreshold = hlc.Timestamp(binary.LittleEndian.Uint64(b[24:]))
-	s.closed = hlc.Timestamp(binary.LittleEndian.Uint64(b[32:]))
 	s.floor = hlc.Timestamp(binary.LittleEndian.Uint64(b[40:]))
 	var err error
 	s.stats, err = mvcc.DecodeStats(b[48:])

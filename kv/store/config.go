@@ -163,6 +163,7 @@ type Peers interface {
 // Metrics has counters and gauges that are updated continuously.
 type Metrics struct {
 	Reads             atomic.Uint64 `help:"Read batches that replicas of this store have executed."`
+	FollowerReads     atomic.Uint64 `help:"Read batches that replicas of this store have executed without the lease."`
 	Writes            atomic.Uint64 `help:"Write batches that replicas of this store have executed."`
 	WriteBytes        atomic.Uint64 `help:"Approximate size of the values in write batches, in bytes."`
 	Ranges            atomic.Int64  `help:"Replicas on this store that have data."`

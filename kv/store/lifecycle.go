@@ -45,6 +45,15 @@ func (s *Store) hooks(h *handle) replica.Hooks {
 		Removed:      func(r *replica.Replica) { s.removeQ.addUrgent(r.RangeID()) },
 		LeaseChanged: func(r *replica.Replica, l raftgroup.Lease) { s.leaseChanged(h, r, l) },
 		Checksum:     s.onChecksum,
+		FollowerRead: func() { s.metrics.FollowerReads.Add(1) },
+		Background: func(f func(context.Context, kv.Sender)) {
+			// Other nodes can send reads just before Start.
+			var sender kv.Sender = s
+			if c := s.cluster.Load(); c != nil {
+				sender = c.Sender
+			}
+			s.background(func(ctx context.Context) { f(ctx, sender) })
+		},
 	}
 }
 

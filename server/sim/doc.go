@@ -8,12 +8,13 @@
 //	                           stalled disks, slow links, lease moves, splits, merges,
 //	                           replica moves, decommissions and drains
 //
-//	             ──> clients   of five workloads, at one isolation level
+//	             ──> clients   of six workloads, at one isolation level
 //	                           lists      dependency cycles (G0 to G2)
 //	                           registers  linearizability of single rows
 //	                           bank       a sum that must not change, and an index
 //	                           groups     predicates (phantoms), acknowledged rows
 //	                           marks      sequential and monotonic reads on any nodes
+//	                           stale      follower reads: consistent, recent, repeatable
 //
 // Meanwhile, the replicas of all ranges are watched (redundancy). No change may reduce the replicas of a range below the number
 // that it should have.

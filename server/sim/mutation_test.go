@@ -26,6 +26,8 @@ var mutants = map[invariant.Mutation]struct {
 	invariant.SkipSync:           {history.Serializable, []Fault{CrashAll}},
 	invariant.EarlyAck:           {history.Serializable, []Fault{Crash, Isolate}},
 	invariant.IgnoreIntents:      {history.Serializable, []Fault{Split, SlowLink}},
+	invariant.ForgetClosed:       {history.ReadCommitted, []Fault{Split}},
+	invariant.IgnoreClosed:       {history.ReadCommitted, []Fault{Isolate, Split}},
 	invariant.ForgetReplicas:     {history.Serializable, []Fault{Decommission}},
 }
 

@@ -82,7 +82,7 @@ func Run(t *testing.T, cfg Config) *Result {
 	if cfg.Faults == nil {
 		cfg.Faults = AllFaults
 	}
-	r := &run{cfg: cfg, workloads: []workload{new(lists), new(registers), new(bank), new(groups), new(marks)}}
+	r := &run{cfg: cfg, workloads: []workload{new(lists), new(registers), new(bank), new(groups), new(marks), new(stale)}}
 	testcluster.Simulate(t, r.simulate)
 	for _, w := range r.workloads {
 		r.result.Anomalies = append(r.result.Anomalies, w.check(cfg.Level)...)

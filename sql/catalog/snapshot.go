@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"sync/atomic"
 
 	"github.com/google/btree"
 
@@ -25,6 +26,8 @@ type Snapshot struct {
 	rowTypeUsers []ID
 	// bytes is the sum of the sizes of all descriptors.
 	bytes int
+	// tablesFrom is the result of TablesValidFrom, or zero before its first call. Snapshots with the same tables share it.
+	tablesFrom *atomic.Uint64
 }
 
 type nameItem struct {
@@ -42,6 +45,8 @@ const btreeDegree = 32
 // NewSnapshot returns an empty snapshot.
 func NewSnapshot() *Snapshot {
 	return &Snapshot{
+		tablesFrom: new(atomic.Uint64),
+
 		byID: btree.NewG(btreeDegree, func(a, b Descriptor) bool { return a.Head().ID < b.Head().ID }),
 		names: btree.NewG(btreeDegree, func(a, b nameItem) bool {
 			return a.nameKey.less(b.nameKey)
@@ -78,6 +83,16 @@ func (s *Snapshot) All(yield func(Descriptor) bool) {
 	s.byID.Ascend(func(d Descriptor) bool { return yield(d) })
 }
 
+// TablesValidFrom returns a timestamp at which all tables, except temporary ones, already had their definitions in s. Earlier rows
+// may violate their constraints, or be missing from their indexes.
+func (s *Snapshot) TablesValidFrom(clock *hlc.Clock) hlc.Timestamp {
+	if s.tablesFrom.Load() == 0 {
+		// The node has read or committed all descriptors, so its clock has passed their commits.
+		s.tablesFrom.CompareAndSwap(0, uint64(clock.Now()))
+	}
+	return hlc.Timestamp(s.tablesFrom.Load())
+}
+
 // Len returns the number of descriptors.
 func (s *Snapshot) Len() int { return s.byID.Len() }
 
@@ -107,6 +122,7 @@ func (s *Snapshot) Edit() *SnapshotEdit {
 			unreadable:   s.unreadable,
 			rowTypeUsers: s.rowTypeUsers,
 			bytes:        s.bytes,
+			tablesFrom:   s.tablesFrom,
 		},
 		put: map[ID]bool{},
 	}
@@ -125,6 +141,9 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 	}
 	if t, ok := d.(*Table); ok {
 		t.rt = newTableRuntime()
+		if t.Persistence != 't' {
+			e.s.tablesFrom = new(atomic.Uint64)
+		}
 		if old, ok := old.(*Table); ok {
 			t.setPrevious(old)
 		}

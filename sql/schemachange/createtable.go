@@ -58,7 +58,7 @@ func (x *statement) createTable(stmt *ast.CreateTable) error {
 	if err != nil {
 		return err
 	}
-	if t.Options, err = newTableOptions(stmt.With); err != nil {
+	if t.Options, err = x.newTableOptions(stmt.With); err != nil {
 		return err
 	}
 	if t.Persistence = 'p'; stmt.Persistence == ast.Unlogged {

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -37,6 +38,8 @@ type Config struct {
 	// Placer checks placement policies. If it is nil, they are refused.
 	Placer Placer
 	Logger *slog.Logger
+	// Version says what all nodes understand. May be nil.
+	Version *clusterversion.Gate
 }
 
 // Postgres finds the built-in objects of PostgreSQL, including those that Spanlite lacks.

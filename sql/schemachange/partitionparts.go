@@ -582,10 +582,10 @@ func (a *alteration) ofChild(act *ast.AlterAction) error {
 }
 
 // noStorageOptions returns an error for storage options of a partitioned table, because it stores no rows. It may have a
-// placement policy, which its partitions inherit.
+// placement policy and max_staleness, which its partitions inherit.
 func noStorageOptions(options []ast.Option) error {
 	for _, o := range options {
-		if !isPlacementOption(o.Name) {
+		if !isPlacementOption(o.Name) && !tableOptions[o.Name].staleness {
 			return sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized parameter %q", o.Name)
 		}
 	}

@@ -6,8 +6,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -19,6 +21,8 @@ type storageOption struct {
 	number  bool // else an integer
 	boolean bool
 	words   []string
+	// staleness means that the value is a time, for max_staleness. This parameter does have an effect (sql/staleness.go).
+	staleness bool
 	// toast means that the parameter also exists for TOAST tables, with the prefix "toast.".
 	toast bool
 	// placement means that the parameter is part of a placement policy. It does have an effect, and checkPlacement checks it.
@@ -30,6 +34,7 @@ const maxInt32 = math.MaxInt32
 // tableOptions are the storage parameters of tables.
 var tableOptions = map[string]storageOption{
 	"fillfactor":                            {lo: 10, hi: 100},
+	settings.StalenessOption:                {staleness: true},
 	"toast_tuple_target":                    {lo: 128, hi: 8160},
 	"parallel_workers":                      {hi: 1024},
 	"user_catalog_table":                    {boolean: true},
@@ -85,7 +90,7 @@ func checkOptions(known map[string]storageOption, options []catalog.Param) error
 }
 
 // newTableOptions returns the parameters of a new table. Dumps of old PostgreSQL versions contain oids = false.
-func newTableOptions(with []ast.Option) ([]catalog.Param, error) {
+func (x *statement) newTableOptions(with []ast.Option) ([]catalog.Param, error) {
 	options := slices.DeleteFunc(params(with), func(o catalog.Param) bool {
 		b, err := types.ParseText(types.Bool, o.Value, types.DefaultSettings())
 		return o.Name == "oids" && err == nil && !b.Bool()
@@ -93,7 +98,20 @@ func newTableOptions(with []ast.Option) ([]catalog.Param, error) {
 	if slices.ContainsFunc(options, func(o catalog.Param) bool { return o.Name == "oids" }) {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "tables declared WITH OIDS are not supported")
 	}
-	return options, checkOptions(tableOptions, options)
+	if err := checkOptions(tableOptions, options); err != nil {
+		return nil, err
+	}
+	return options, x.checkStaleness(options)
+}
+
+// checkStaleness refuses the option max_staleness while nodes of a release without it may be in the cluster.
+func (x *statement) checkStaleness(options []catalog.Param) error {
+	if x.e.cfg.Version.Active(clusterversion.FollowerReads) ||
+		!slices.ContainsFunc(options, func(o catalog.Param) bool { return o.Name == settings.StalenessOption }) {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "parameter %q needs a finalised upgrade", settings.StalenessOption).
+		WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
 }
 
 // alteredOptions returns the options after SET or RESET.
@@ -120,6 +138,9 @@ func (x *statement) setTableOptions(t *catalog.Table, act *ast.AlterAction) (err
 	if t.Options, err = alteredOptions(tableOptions, t.Options, act); err != nil {
 		return err
 	}
+	if err := x.checkStaleness(t.Options); err != nil {
+		return err
+	}
 	return x.checkPlacement(was, t)
 }
 
@@ -141,6 +162,9 @@ func (k *storageOption) check(name, value string) error {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for %s option %q: %s", kind, name, value)
 	}
 	switch {
+	case k.staleness:
+		_, err := settings.ParseStaleness(value)
+		return err
 	case k.boolean:
 		if _, err := types.ParseText(types.Bool, value, types.DefaultSettings()); err != nil {
 			return invalid("boolean")

@@ -274,7 +274,7 @@ func (x *statement) createTableAs(stmt *ast.CreateTableAs) error {
 		return err
 	}
 	t.Columns = bound.cols
-	if t.Options, err = newTableOptions(stmt.With); err != nil {
+	if t.Options, err = x.newTableOptions(stmt.With); err != nil {
 		return err
 	}
 	if err := x.checkPlacement(nil, t); err != nil {

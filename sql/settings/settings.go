@@ -599,6 +599,16 @@ func atoi(s string) int64 {
 
 func millis(s string) time.Duration { return time.Duration(atoi(s)) * time.Millisecond }
 
+// StalenessOption is the name of the table option that corresponds to the setting spanlite.max_staleness.
+const StalenessOption = "max_staleness"
+
+// ParseStaleness parses a value of the table option max_staleness, which has the syntax of the setting.
+func ParseStaleness(value string) (time.Duration, error) {
+	v := Variable{Name: StalenessOption, Kind: Integer, Unit: "ms", Max: 1<<31 - 1}
+	ms, err := v.number(value)
+	return time.Duration(ms) * time.Millisecond, err
+}
+
 func onOff(b bool) string {
 	if b {
 		return "on"

@@ -217,6 +217,8 @@ var effective = []Variable{
 	{Name: "spanlite.fence", Kind: String, Context: User, Category: catLock, Desc: "Sets a fencing token (key:token). Transactions fail to commit if the advisory lock has been granted again since.",
 		parse: parseFence,
 		apply: func(v *Values, s string) { v.Fence, _ = readFence(s) }},
+	{Name: "spanlite." + StalenessOption, Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets how old the data of read-only transactions and single queries may be, so that the nearest replica can serve them.",
+		apply: func(v *Values, s string) { v.MaxStaleness = millis(s) }},
 	{Name: "spanlite.push_down", Kind: Bool, Context: User, Boot: "on", Category: catPlanner, Desc: "Enables filtering and partial aggregation of rows on the leaseholders of their ranges.",
 		apply: func(v *Values, s string) { v.PushDown = s == "on" }},
 	{Name: "spanlite.scan_page_size", Kind: Integer, Context: User, Unit: "B", Boot: "65536", Min: 1, Max: 16 << 20, Category: catPlanner, Desc: "Sets the size of the first page of a scan. Later pages are up to 32 times as large.",
@@ -289,6 +291,7 @@ type Values struct {
 	IdleSessionTimeout       time.Duration
 	KeepAlive                KeepAlive
 	LockTimeout              time.Duration
+	MaxStaleness             time.Duration
 	StatementTimeout         time.Duration
 	TransactionTimeout       time.Duration
 	// NoRowSecurity makes queries fail if row-level security would filter their rows.

@@ -587,6 +587,20 @@ func (t *Table) Export(span keys.Span) []Lock {
 	return out
 }
 
+// OldestSerializable returns the lowest ReadTS of the SERIALIZABLE transactions with locks in span, or hlc.Max.
+func (t *Table) OldestSerializable(span keys.Span) hlc.Timestamp {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	oldest := hlc.Max
+	for _, s := range t.mu.txns {
+		if s.meta.Isolation == kv.Serializable && s.meta.ReadTS < oldest &&
+			slices.ContainsFunc(s.held, func(k *keyState) bool { return span.Contains(k.key) }) {
+			oldest = s.meta.ReadTS
+		}
+	}
+	return oldest
+}
+
 // Import adds exported locks. They come from the previous leaseholder after a planned transfer, or from the other half of a split
 // or merge. Locks that conflict with existing ones are dropped, as if they were lost with the lease (I13).
 func (t *Table) Import(locks []Lock) {

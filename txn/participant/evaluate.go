@@ -64,7 +64,7 @@ func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error 
 			e.w, e.indexed = req.IndexedWrites(), true
 			e.c = p.cursor(e.w)
 		} else {
-			e.c = p.cursor(p.r.Engine())
+			e.c = p.cursor(req.Reader())
 			err = e.survey()
 		}
 		for i := range b.Ops {
@@ -121,7 +121,7 @@ func mixed(b *kv.Batch) bool {
 // conflict adds the request to the queue for the first intent in its way.
 func (e *evaluation) conflict(ie *kv.IntentError) error {
 	st, req := e.st, e.req
-	if e.b.Inconsistent {
+	if req.Cache == nil {
 		return ie
 	}
 	for i := range ie.Intents {
@@ -224,11 +224,11 @@ func (p *Participant) pointGet(req *replica.Request, o *kv.Op) error {
 		opt.UncertaintyLimit = p.r.Uncertain(req)
 		id = t.ID
 	}
-	c := p.cursor(p.r.Engine())
+	c := p.cursor(req.Reader())
 	res, err := c.Get(o.Key, opt)
 	if err == nil {
 		setValue(o, res)
-		if !b.Inconsistent {
+		if req.Cache != nil {
 			e := evaluation{p: p, req: req, b: b, st: st}
 			req.Cache.AddPoint(o.Key, e.readUpTo(), id)
 		}
@@ -312,6 +312,8 @@ func (e *evaluation) op(i int) error {
 		return e.clear(o)
 	case kv.OpKeepLock:
 		return e.keepLock(o)
+	case kv.OpClose:
+		return e.closeSpan(o)
 	}
 	return fmt.Errorf("participant: unknown operation %d", o.Kind)
 }
@@ -345,7 +347,7 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 	}
 	setValue(o, res)
 	if !locking {
-		if !e.b.Inconsistent {
+		if e.req.Cache != nil {
 			e.req.Cache.AddPoint(o.Key, e.readUpTo(), e.reader())
 		}
 		return nil
@@ -467,7 +469,7 @@ func (e *evaluation) plainScan(o *kv.Op, s *mvcc.ScanOptions) error {
 		return err
 	}
 	o.Resume = cloneKey(resume)
-	if !e.b.Inconsistent {
+	if e.req.Cache != nil {
 		e.noteScan(o, e.readUpTo())
 	}
 	return nil
@@ -750,7 +752,7 @@ func (e *evaluation) blindWrite(o *kv.Op, value []byte, deleted bool) error {
 // look-up.
 func (e *evaluation) survey() error {
 	ops := e.b.Ops
-	if len(ops) < mvcc.SurveyMin || e.b.Inconsistent {
+	if len(ops) < mvcc.SurveyMin || e.req.Cache == nil {
 		return nil // without latches, the result could change at any time
 	}
 	if ops[len(ops)-1].Kind == kv.OpEndTxn {

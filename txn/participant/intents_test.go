@@ -487,7 +487,7 @@ func TestMissedCommitLeavesOthersLocked(t *testing.T) {
 	p.markLargeCommitted(done)
 
 	b := kv.Batch{Header: kv.Header{Txn: c.begin(kv.ReadCommitted)}}
-	e := evaluation{p: p, req: &replica.Request{Batch: &b}, b: &b, st: &request{pushTS: c.clock.Now()}}
+	e := evaluation{p: p, req: &replica.Request{Batch: &b, Cache: p.r.TimestampCache()}, b: &b, st: &request{pushTS: c.clock.Now()}}
 	err = e.conflict(&kv.IntentError{Intents: []kv.Conflict{{Key: key("a"), Holder: *done}, {Key: key("b"), Holder: *open}}})
 	require.ErrorIs(t, err, replica.ErrConflict)
 	require.False(t, e.st.waiting)
