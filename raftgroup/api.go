@@ -201,6 +201,7 @@ type Status struct {
 	Applied   Index
 	First     Index // first entry in the log
 	Last      Index
+	LastTerm  Term // term of the last entry
 	LogBytes  int64
 	Members   []Member
 	Followers []FollowerStatus // set on the leader only

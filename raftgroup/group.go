@@ -120,12 +120,15 @@ func newGroup(h *Host, o OpenOptions) (*Group, error) {
 	//
 	// The log can also have a different entry at the applied index. This entry was never committed, and the Raft snapshot has
 	// replaced it. The log restarts in this case, too.
+	//
+	// Finally, the log can belong to an earlier replica, if the process crashed during the removal of this replica.
+	earlier := st.Replica != 0 && st.Replica < g.replica
 	switch logged, err := g.log.Term(uint64(applied)); {
 	case st.Replica > g.replica:
 		return nil, fmt.Errorf("%s: %w: the log knows replica %d", g.id, ErrReplicaRemoved, st.Replica)
-	case errors.Is(err, logstore.ErrTruncated):
+	case errors.Is(err, logstore.ErrTruncated) && !earlier:
 		return nil, fmt.Errorf("raftgroup: %s: state at %d is behind the log, which begins at %d", g.id, applied, st.TruncatedIndex+1)
-	case err != nil || logged != uint64(appliedTerm):
+	case err != nil || logged != uint64(appliedTerm) || earlier:
 		st.Replica = g.replica
 		st.TruncatedIndex, st.TruncatedTerm = uint64(applied), uint64(appliedTerm)
 		st.Hard.Commit = uint64(applied)

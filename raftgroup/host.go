@@ -56,19 +56,6 @@ type Host struct {
 // livenessBlob is the key of the liveness state in the log.
 const livenessBlob = 1
 
-// GroupState is the state of a group in the log, for recovery.
-type GroupState struct {
-	Group   GroupID
-	Replica ReplicaID
-	Term    Term
-	Vote    ReplicaID
-	Commit  Index
-	// Truncated is the position before the first entry.
-	Truncated     Index
-	TruncatedTerm Term
-	Last          Index
-}
-
 // OpenOptions describes the replica to open.
 type OpenOptions struct {
 	Group   GroupID
@@ -273,23 +260,17 @@ func (h *Host) tickAwake() {
 	m.MailboxBytes.Store(h.inbox.Load())
 }
 
-// LoggedGroups returns the state of all groups in the log, open or not, ordered by id. After a crash, the log can contain groups
-// that are missing in the state engine. One case is the right side of a split whose batch was not flushed: the replay of the left
-// side's log creates it again. The other case is an uninitialised replica. Its vote must be kept, and it is opened again when a
-// message arrives.
-func (h *Host) LoggedGroups() []GroupState {
-	var out []GroupState
-	for _, g := range h.log.Groups() {
-		st := g.State()
-		if st.Replica == 0 {
-			continue
+// CommitLogs declares all entries of the groups as committed, durably. The groups must not be open. This breaks the guarantees of
+// Raft, so it is only for the last replicas of groups that have lost their quorum.
+func (h *Host) CommitLogs(ids []GroupID) error {
+	for _, id := range ids {
+		if lg, ok := h.log.Lookup(id); ok {
+			st := lg.State()
+			st.Hard.Commit = lg.Last()
+			lg.SetState(st)
 		}
-		out = append(out, GroupState{
-			Group: g.ID(), Replica: st.Replica, Term: Term(st.Hard.Term), Vote: ReplicaID(st.Hard.Vote), Commit: Index(st.Hard.Commit),
-			Truncated: Index(st.TruncatedIndex), TruncatedTerm: Term(st.TruncatedTerm), Last: Index(g.Last()),
-		})
 	}
-	return out
+	return h.log.Sync(h.log.Appended())
 }
 
 // Open starts a replica. If the log does not reach the machine's applied index, it restarts empty at that position. This happens

@@ -479,3 +479,18 @@ func TestCrashOfAllStores(t *testing.T) {
 	}
 	c.requireAppliedOnce(acked)
 }
+
+// TestLogOfRemovedReplica opens a new replica after a crash has kept the log of its removed predecessor.
+func TestLogOfRemovedReplica(t *testing.T) {
+	fs := vfs.NewMem()
+	m := &listMachine{fs: fs}
+	h, err := NewHost(soloConfig(fs, func(GroupID) *listMachine { return m }))
+	require.NoError(t, err)
+	defer h.Close()
+	require.NoError(t, h.Prepare(testGroup, 1))
+	lg := h.log.Group(testGroup)
+	lg.Append(logstore.HardState{Term: 7, Commit: 11}, []raftpb.Entry{{Index: 11, Term: 7}})
+	_, err = h.Open(OpenOptions{Group: testGroup, Replica: 4, Machine: m})
+	require.NoError(t, err)
+	require.Zero(t, lg.Last())
+}

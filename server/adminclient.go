@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
 	"github.com/spanlite/spanlite/kv"
@@ -33,33 +34,42 @@ type NodeState = nodeReply
 // NewAdminClient returns a client for the node at addr. If certsDir is empty, the connection is not encrypted. The caller must
 // close the client.
 func NewAdminClient(addr, certsDir string) (*AdminClient, error) {
-	cfg := rpc.Config{
-		Clock:          hlc.NewClock(hlc.WallSource, 0),
-		Identity:       func() storage.Identity { return storage.Identity{} },
-		Resolve:        func(keys.NodeID) (string, bool) { return "", false },
-		OffsetInterval: -1,
-		CallTimeout:    time.Minute,
-	}
+	var creds credentials.TransportCredentials
 	if certsDir != "" {
 		var err error
-		if cfg.Credentials, err = adminCredentials(certsDir); err != nil {
+		if creds, err = adminCredentials(certsDir); err != nil {
 			return nil, err
 		}
 	}
-	return &AdminClient{addr: addr, secure: certsDir != "", dialer: rpc.NewDialer(cfg)}, nil
+	return &AdminClient{addr: addr, secure: certsDir != "", dialer: anonymousDialer(tcp{}, creds)}, nil
 }
 
-// Admin returns an AdminClient for this node, for programs that embed a node. It uses the node's own network. The caller must
-// close it.
+// NewAdminClientOn returns a client without encryption that uses the given network. The caller must close it.
+func NewAdminClientOn(network Network, addr string) *AdminClient {
+	return &AdminClient{addr: addr, dialer: anonymousDialer(network, nil)}
+}
+
+// Admin returns an AdminClient for this node, for programs that embed a node. It uses the node's own network and certificate. The
+// caller must close it.
 func (n *Node) Admin() *AdminClient {
-	return &AdminClient{addr: n.ListenAddr(), dialer: rpc.NewDialer(rpc.Config{
-		Clock:          hlc.NewClock(n.cfg.ClockSource, 0),
+	var creds credentials.TransportCredentials
+	if n.certs != nil {
+		creds = newCallerCredentials(n.certs.nodeClient)
+	}
+	return &AdminClient{addr: n.ListenAddr(), secure: n.certs != nil, dialer: anonymousDialer(n.cfg.Network, creds)}
+}
+
+// anonymousDialer returns a dialer that belongs to no cluster. It can only call addresses.
+func anonymousDialer(network Network, creds credentials.TransportCredentials) *rpc.Dialer {
+	return rpc.NewDialer(rpc.Config{
+		Clock:          hlc.NewClock(hlc.WallSource, 0),
 		Identity:       func() storage.Identity { return storage.Identity{} },
 		Resolve:        func(keys.NodeID) (string, bool) { return "", false },
-		Dial:           n.cfg.Network.Dial,
+		Dial:           network.Dial,
+		Credentials:    creds,
 		OffsetInterval: -1,
 		CallTimeout:    time.Minute,
-	})}
+	})
 }
 
 // Close closes the connection.

@@ -46,6 +46,11 @@ const (
 	callUpgradeStatus   = "upgrade.status" // -> []NodeVersion
 	callUpgradeFinalize = "upgrade.finalize"
 
+	callRecoverySurvey  = "recovery.survey"  // -> survey
+	callRecoveryLast    = "recovery.last"    // -> store.Recovery
+	callRecoveryStage   = "recovery.stage"   // recovery.Plan
+	callRecoveryRestart = "recovery.restart" // restarts the node if it has a staged plan
+
 	callNodeStatus       = "node.status"       // -> []sql.NodeInfo
 	callNodeDrain        = "node.drain"        // nodeRequest -> nodeReply
 	callNodeDecommission = "node.decommission" // nodeRequest -> nodeReply
@@ -133,6 +138,7 @@ func (n *Node) registerCalls() {
 	handle(n, callLocks, n.handleLocks)
 	n.registerConflictCalls()
 	n.registerUpgradeCalls()
+	n.registerRecoveryCalls()
 	handle(n, callSessions, func(context.Context, none) (all []sql.Activity, err error) {
 		if n.stage.Load() >= stageSQL {
 			all = n.sql.Activities()

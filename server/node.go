@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -142,7 +143,10 @@ type lifecycle struct {
 	finalizing atomic.Bool
 	finalized  chan struct{}
 
-	failure  chan error
+	failure chan error
+	// abortStart makes Start return an error. It is nil during a restore.
+	abortStart context.CancelCauseFunc
+
 	stopOnce sync.Once
 	stopErr  error
 }
@@ -166,14 +170,19 @@ func (l *lazySender) Send(ctx context.Context, b *kv.Batch) error {
 }
 
 // Start starts a node. It returns when the node serves SQL. If the node has join addresses, it first waits until its cluster is
-// initialised. ctx limits only the start.
+// initialised. ctx limits only the start. If the error is ErrRestart, the caller must call Start again.
 func Start(ctx context.Context, cfg Config) (*Node, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
 	n := newNode(cfg)
+	ctx, n.abortStart = context.WithCancelCause(ctx)
+	defer n.abortStart(nil)
 	if err := n.start(ctx); err != nil {
+		if errors.Is(err, context.Canceled) {
+			err = cmp.Or(context.Cause(ctx), err)
+		}
 		n.cancel()
 		return nil, errors.Join(n.damaged(err), n.Stop())
 	}
@@ -192,7 +201,7 @@ func newNode(cfg Config) *Node {
 func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		n.openListeners, n.openCertificates, n.greetClients, n.openEngine, n.serveRPC, n.openClock, n.identify, n.openStore,
-		n.joinCluster, n.checkVersion, n.openSQL, n.admitClients,
+		n.checkMembership, n.joinCluster, n.checkVersion, n.openSQL, n.admitClients,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -566,7 +575,16 @@ func (n *Node) fatal(err error) {
 	}
 }
 
-// Fatal returns a channel with the error after which the process must end without flushing anything.
+// end makes the owner of the node stop it, whether or not Start has returned.
+func (n *Node) end(cause error) {
+	n.abortStart(cause)
+	select {
+	case n.failure <- cause:
+	default:
+	}
+}
+
+// Fatal returns a channel with the error after which the process must end without flushing anything. The exception is ErrRestart.
 func (n *Node) Fatal() <-chan error { return n.failure }
 
 // ID returns the node's id.

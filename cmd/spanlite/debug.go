@@ -16,7 +16,8 @@ import (
 
 func newDebug() *cobra.Command {
 	var a admin
-	cmd := group("debug", "Find out what is wrong with a cluster", newDebugZip(&a), newDebugCheck(&a))
+	cmd := group("debug", "Find out what is wrong with a cluster, and recover from a lost quorum",
+		newDebugZip(&a), newDebugCheck(&a), newDebugRecover(&a))
 	a.addFlags(cmd)
 	return cmd
 }

@@ -45,10 +45,11 @@ var mayImport = []struct{ pkg, may string }{
 	{"kv/mvcc", "kv kv/storage"},
 	{"kv/liveness", "kv kv/storage"},
 	{"kv/placement", "kv kv/liveness"},
+	{"kv/recovery", "kv kv/storage"},
 	{"kv/replica", "kv kv/latch kv/mvcc kv/outcome kv/storage kv/tscache raftgroup"},
-	{"kv/store", "kv kv/liveness kv/mvcc kv/placement kv/replica kv/storage raftgroup"},
+	{"kv/store", "kv kv/liveness kv/mvcc kv/placement kv/recovery kv/replica kv/storage raftgroup"},
 	{"kv/dist", "kv"},
-	{"kv/rpc", "kv kv/dist kv/liveness kv/storage kv/store"},
+	{"kv/rpc", "kv kv/dist kv/storage kv/store"},
 
 	// Transactions. The coordinator only knows a kv.Sender. The participant runs on the leaseholder, behind interfaces of
 	// kv/replica.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -121,10 +122,8 @@ func runNode(cfg server.Config) error {
 	signal.Notify(signals, syscall.SIGTERM, os.Interrupt)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	stopping := make(chan struct{})
 	go func() {
 		<-signals
-		close(stopping)
 		cancel()
 		<-signals
 		fmt.Fprintln(os.Stderr, "spanlite: second signal: stopping at once")
@@ -135,6 +134,16 @@ func runNode(cfg server.Config) error {
 	defer tuner.Wait()
 	defer stopTuning()
 	tuner.Go(func() { tuneGC(tuning, server.MemoryLimit()) })
+	for {
+		if err := serve(ctx, cfg); !errors.Is(err, server.ErrRestart) {
+			return err
+		}
+	}
+}
+
+// serve starts a node and runs it. When ctx ends, it drains and stops the node.
+func serve(ctx context.Context, cfg server.Config) error {
+	stopping := ctx.Done()
 	node, err := server.Start(ctx, cfg)
 	if err != nil {
 		select {
@@ -160,6 +169,9 @@ func runNode(cfg server.Config) error {
 		_ = node.Drain(context.Background()) // each step has a time limit
 		return node.Stop()
 	case err := <-node.Fatal():
+		if errors.Is(err, server.ErrRestart) {
+			return errors.Join(err, node.Stop())
+		}
 		// The store can no longer be trusted. Do not flush anything: the log has all acknowledged writes.
 		return err
 	}

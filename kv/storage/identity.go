@@ -14,8 +14,8 @@ type ClusterID [16]byte
 // String returns the id in hexadecimal.
 func (c ClusterID) String() string { return hex.EncodeToString(c[:]) }
 
-// Identity says to which cluster, node and store an engine belongs. It is written once, when the node is initialised or joins a
-// cluster.
+// Identity says to which cluster, node and store an engine belongs. It is written when the node is initialised or joins a
+// cluster. Only a recovery from a lost quorum changes it.
 type Identity struct {
 	Cluster ClusterID
 	Node    keys.NodeID
@@ -78,9 +78,12 @@ func (e *Engine) SetIdentity(id Identity) error {
 	}
 	b := e.NewBatch()
 	defer b.Close()
-	b.Put(identityKey, id.encode())
+	b.PutIdentity(id)
 	if err := b.Commit(); err != nil {
 		return err
 	}
 	return e.Flush()
 }
+
+// PutIdentity replaces the identity of the engine.
+func (b *Batch) PutIdentity(id Identity) { b.Put(identityKey, id.encode()) }

@@ -582,3 +582,5 @@ func (n *fakeNet) elect() {
 		}
 	}
 }
+
+func (h *fakeHost) CommitLogs([]keys.RangeID) error { return errors.ErrUnsupported }

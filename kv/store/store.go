@@ -107,27 +107,44 @@ func Open(cfg Config) (*Store, error) {
 	if s.host, err = cfg.NewHost(rc); err != nil {
 		return nil, err
 	}
+	if err := s.openReplicas(); err != nil {
+		return nil, errors.Join(fmt.Errorf("open store %s: %w", id.Store, err), s.Close())
+	}
+	return s, nil
+}
+
+// openReplicas opens all replicas in the engine, and carries out a staged recovery.
+func (s *Store) openReplicas() error {
+	last, err := s.LastRecovery()
+	if err == nil && last.Step == RecoveryStaged {
+		err = s.commitSourceLogs(&last.Plan)
+	}
+	if err != nil {
+		return err
+	}
 	var summaries []replica.Summary
-	err = replica.List(cfg.Engine, func(sum replica.Summary) error {
+	err = replica.List(s.cfg.Engine, func(sum replica.Summary) error {
 		summaries = append(summaries, sum)
 		return nil
 	})
+	if err != nil {
+		return err
+	}
 	// Open ranges from right to left, because the replay of a merge needs the right range.
 	slices.SortFunc(summaries, func(a, b replica.Summary) int { return bytes.Compare(b.Desc.Start, a.Desc.Start) })
 	for _, sum := range summaries {
-		if err != nil {
-			break
-		}
 		// The replay of another range's log may have split, merged or removed this one.
 		if s.table.get(sum.Desc.RangeID) != nil {
 			continue
 		}
-		err = s.openFound(sum)
+		if err := s.openFound(sum); err != nil {
+			return err
+		}
 	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open store %s: %w", id.Store, err), s.Close())
+	if last.Step == RecoveryStaged {
+		return s.applyRecovery(&last.Plan)
 	}
-	return s, nil
+	return nil
 }
 
 // openFound opens a replica that the store has found in the engine.
@@ -220,11 +237,7 @@ func (s *Store) Start(c Cluster) error {
 		if err = s.host.Start(); err != nil {
 			return
 		}
-		for _, q := range s.queues() {
-			for range q.workers {
-				s.wg.Go(func() { q.run(s.ctx, s) })
-			}
-		}
+		s.wg.Go(func() { s.runQueues(s.ctx, c.Sender) })
 		s.wg.Go(func() { s.pulse(s.ctx) })
 		s.wg.Go(func() { s.scan(s.ctx) })
 		if s.cfg.Disk != nil {
@@ -238,6 +251,18 @@ func (s *Store) Start(c Cluster) error {
 		})
 	})
 	return err
+}
+
+// runQueues starts the workers of the queues. After a recovery, it waits until the allocator of range ids is safe to use.
+func (s *Store) runQueues(ctx context.Context, sender kv.Sender) {
+	if !s.awaitRecovery(ctx, sender) {
+		return
+	}
+	for _, q := range s.queues() {
+		for range q.workers {
+			s.wg.Go(func() { q.run(ctx, s) })
+		}
+	}
 }
 
 func (s *Store) queues() []*queue {

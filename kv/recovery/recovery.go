@@ -1,0 +1,228 @@
+// Package recovery plans how the surviving nodes of a cluster serve again after ranges have lost their quorum for good. It does no
+// I/O. kv/store carries out the plan, and kv/store/DESIGN.md describes the whole protocol.
+//
+// For each key, the newest descriptor that a survivor has decides. If the survivors are a quorum of it, the range is healthy and
+// stays as it is. All other keys get new ranges with one replica. This replica takes its data from the surviving replica with the
+// newest log. If no replica of a key has survived, the new range is empty.
+//
+// The rule is that of CockroachDB's loss-of-quorum recovery.
+package recovery
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/storage"
+)
+
+// margin separates new generations and ids from all that the lost nodes may have used without the knowledge of the survivors.
+const margin = 1000
+
+// Replica describes a replica of a surviving store.
+type Replica struct {
+	Desc kv.RangeDescriptor `json:"desc"`
+	ID   keys.ReplicaID     `json:"id"`
+	// LastTerm and LastIndex are the position of the last entry in the log.
+	LastTerm  uint64 `json:"last_term"`
+	LastIndex uint64 `json:"last_index"`
+	// Leader is true if the replica was the leader of the last term that it knows.
+	Leader bool  `json:"leader"`
+	Bytes  int64 `json:"bytes"`
+}
+
+// Survivor describes a surviving store.
+type Survivor struct {
+	Identity storage.Identity `json:"identity"`
+	// Replicas has the initialised replicas that have not failed.
+	Replicas []Replica `json:"replicas"`
+	// HighestRange is the highest range id of which the store has a replica or a tombstone.
+	HighestRange keys.RangeID `json:"highest_range"`
+}
+
+// Range is a new range that replaces keys without a quorum.
+type Range struct {
+	// Desc has one replica.
+	Desc kv.RangeDescriptor `json:"desc"`
+	// Source is the replica on the same store that has the data. It is nil if no replica has survived.
+	Source *Replica `json:"source"`
+}
+
+// Store returns the store of the range's replica.
+func (r *Range) Store() keys.StoreID { return r.Desc.Replicas[0].Store }
+
+// Plan describes a recovery. It is stored and sent as JSON.
+type Plan struct {
+	// Ranges has the new ranges in key order. All replicas that overlap them are removed.
+	Ranges []Range `json:"ranges"`
+	// Lost has all nodes that do not take part, including those that were decommissioned earlier.
+	Lost []keys.NodeID `json:"lost"`
+	// The survivors get the new cluster id To, so that no lost node can talk to them again. From has their earlier ids, oldest
+	// first.
+	From []storage.ClusterID `json:"from"`
+	To   storage.ClusterID   `json:"to"`
+	// The allocators of ids may have lost their last writes. They must not return ids up to these.
+	LastRange keys.RangeID `json:"last_range"`
+	LastNode  keys.NodeID  `json:"last_node"`
+	LastStore keys.StoreID `json:"last_store"`
+}
+
+// Overlaps reports whether one of the new ranges has a key of d.
+func (p *Plan) Overlaps(d *kv.RangeDescriptor) bool {
+	i, _ := slices.BinarySearchFunc(p.Ranges, d.Start, func(r Range, start keys.Key) int {
+		return cmp.Or(bytes.Compare(r.Desc.End, start), -1) // finds the first range that ends after start
+	})
+	return i < len(p.Ranges) && bytes.Compare(p.Ranges[i].Desc.Start, d.End) < 0
+}
+
+// candidate is a replica with its store.
+type candidate struct {
+	*Replica
+	on storage.Identity
+}
+
+// NewPlan returns a plan with the fields Ranges and LastRange. Ranges is empty if all ranges have a quorum. survivors must not be
+// empty. NewPlan returns an error if system data has no surviving replica, or if a healthy range is in the middle of a change.
+func NewPlan(survivors []Survivor) (*Plan, error) {
+	p := new(Plan)
+	var all []candidate
+	holders := make(map[keys.RangeID][]candidate)
+	var generation uint64
+	for _, s := range survivors {
+		p.LastRange = max(p.LastRange, s.HighestRange)
+		for i := range s.Replicas {
+			c := candidate{&s.Replicas[i], s.Identity}
+			all, holders[c.Desc.RangeID] = append(all, c), append(holders[c.Desc.RangeID], c)
+			generation = max(generation, c.Desc.Generation)
+		}
+	}
+	slices.SortFunc(all, newestFirst)
+
+	var members []candidate // of healthy ranges
+	open := []keys.Span{{Start: keys.KeyMin, End: keys.KeyMax}}
+	for _, c := range all {
+		var taken []keys.Span
+		if taken, open = cut(open, c.Desc.Start, c.Desc.End); len(taken) == 0 {
+			continue
+		}
+		if m := survivingMembers(&c.Desc, holders[c.Desc.RangeID]); hasQuorum(&c.Desc, m) {
+			members = append(members, m...)
+			continue
+		}
+		for _, span := range taken {
+			p.add(span, c.on, c.Replica)
+		}
+	}
+	for _, span := range open {
+		if keys.HoldsSystemData(span.Start) {
+			return nil, fmt.Errorf("no replica of the system data from key %x on has survived: restore a backup", []byte(span.Start))
+		}
+		p.add(span, survivors[0].Identity, nil)
+	}
+	p.number(generation + margin)
+	// A member of a healthy range must keep its state. It overlaps a new range only until it has applied a split.
+	for _, c := range members {
+		if p.Overlaps(&c.Desc) {
+			return nil, fmt.Errorf("the replica of %s on %s is still catching up: try again in a moment", c.Desc.RangeID, c.on.Node)
+		}
+	}
+	return p, nil
+}
+
+func newestFirst(a, b candidate) int {
+	return cmp.Or(
+		cmp.Compare(b.Desc.Generation, a.Desc.Generation),
+		cmp.Compare(b.LastTerm, a.LastTerm),
+		cmp.Compare(b.LastIndex, a.LastIndex),
+		cmp.Compare(a.on.Store, b.on.Store),
+	)
+}
+
+// cut divides sorted spans into the parts within [start, end) and the rest. It may reuse the memory of spans.
+func cut(spans []keys.Span, start, end keys.Key) (within, rest []keys.Span) {
+	first, _ := slices.BinarySearchFunc(spans, start, func(s keys.Span, start keys.Key) int {
+		return cmp.Or(bytes.Compare(s.End, start), -1)
+	})
+	var outside []keys.Span
+	for _, s := range spans[first:] {
+		if bytes.Compare(s.Start, end) >= 0 {
+			break
+		}
+		if bytes.Compare(s.Start, start) < 0 {
+			outside, s.Start = append(outside, keys.Span{Start: s.Start, End: start}), start
+		}
+		if bytes.Compare(end, s.End) < 0 {
+			outside, s.End = append(outside, keys.Span{Start: end, End: s.End}), end
+		}
+		within = append(within, s)
+	}
+	return within, slices.Replace(spans, first, first+len(within), outside...)
+}
+
+// survivingMembers returns those replicas that d names.
+func survivingMembers(d *kv.RangeDescriptor, replicas []candidate) (members []candidate) {
+	for _, c := range replicas {
+		if rd, ok := d.Replica(c.on.Store); ok && rd.Replica == c.ID {
+			members = append(members, c)
+		}
+	}
+	return members
+}
+
+// hasQuorum reports whether the members can elect a leader. A joint configuration needs a majority of its old voters and one of
+// its new voters.
+func hasQuorum(d *kv.RangeDescriptor, members []candidate) bool {
+	for _, other := range []kv.ReplicaRole{kv.VoterIncoming, kv.VoterOutgoing} {
+		voters, alive := 0, 0
+		for _, rd := range d.Replicas {
+			if rd.Role == kv.Learner || rd.Role == other {
+				continue
+			}
+			voters++
+			if slices.ContainsFunc(members, func(c candidate) bool { return c.on.Store == rd.Store }) {
+				alive++
+			}
+		}
+		if alive <= voters/2 {
+			return false
+		}
+	}
+	return true
+}
+
+func (p *Plan) add(span keys.Span, on storage.Identity, source *Replica) {
+	p.Ranges = append(p.Ranges, Range{Source: source, Desc: kv.RangeDescriptor{
+		Start: span.Start, End: span.End, Replicas: []kv.ReplicaDescriptor{{Node: on.Node, Store: on.Store, Role: kv.Voter}},
+	}})
+}
+
+// number sorts the new ranges and gives them their ids. Range 1 must keep its id, so its replica gets a new id instead.
+func (p *Plan) number(generation uint64) {
+	slices.SortFunc(p.Ranges, func(a, b Range) int { return bytes.Compare(a.Desc.Start, b.Desc.Start) })
+	p.LastRange += margin
+	for i := range p.Ranges {
+		d, source := &p.Ranges[i].Desc, p.Ranges[i].Source
+		if source != nil && source.Desc.RangeID == keys.MetaRangeID {
+			d.RangeID, d.Replicas[0].Replica = keys.MetaRangeID, source.Desc.NextReplicaID+margin
+		} else {
+			p.LastRange++
+			d.RangeID, d.Replicas[0].Replica = p.LastRange, 1
+		}
+		d.NextReplicaID, d.Generation = d.Replicas[0].Replica+1, generation
+	}
+}
+
+// Obsolete returns the parts of d whose data a store must delete when it removes its replica of d. These are all parts except the
+// new ranges that take their data from this store.
+func (p *Plan) Obsolete(store keys.StoreID, d *kv.RangeDescriptor) []keys.Span {
+	spans := []keys.Span{{Start: d.Start, End: d.End}}
+	for _, r := range p.Ranges {
+		if r.Source != nil && r.Store() == store {
+			_, spans = cut(spans, r.Desc.Start, r.Desc.End)
+		}
+	}
+	return spans
+}

@@ -1,0 +1,290 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/recovery"
+	"github.com/spanlite/spanlite/kv/rpc"
+	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/sql/catalog"
+)
+
+// This file recovers a cluster whose ranges have lost their quorum for good. Such a cluster cannot coordinate anything, so the
+// administrator's client talks to each survivor. kv/store/DESIGN.md, "Recovery", describes the protocol.
+
+// ErrRestart arrives from Node.Fatal if the node must be stopped and started again, to carry out a recovery.
+var ErrRestart = errors.New("the node restarts for a recovery")
+
+var errLost = errors.New("the other nodes were recovered without this node ('spanlite debug recover'), so its data is obsolete: " +
+	"start it as a new node with an empty --store")
+
+const (
+	// surveyTimeout is how long a node may take to describe itself. A node that takes longer counts as unreachable.
+	surveyTimeout = 10 * time.Second
+	// lostCheckInterval is the time between two questions whether silent nodes were recovered without this one.
+	lostCheckInterval = 5 * time.Second
+)
+
+// survey describes a running node. It needs no other node.
+type survey struct {
+	recovery.Survivor
+	Nodes []liveness.Record `json:"nodes"`
+	// Tables is empty if the node has not been able to read the catalog since its start.
+	Tables []namedTable `json:"tables"`
+}
+
+type namedTable struct {
+	ID   catalog.ID `json:"id"`
+	Name string     `json:"name"`
+}
+
+func (n *Node) registerRecoveryCalls() {
+	handle(n, callRecoverySurvey, running(n, n.handleSurvey))
+	handle(n, callRecoveryLast, running(n, func(context.Context, none) (store.Recovery, error) { return n.store.LastRecovery() }))
+	handle(n, callRecoveryStage, running(n, func(_ context.Context, plan recovery.Plan) (none, error) {
+		return none{}, n.store.StageRecovery(&plan)
+	}))
+	handle(n, callRecoveryRestart, running(n, func(context.Context, none) (none, error) {
+		last, err := n.store.LastRecovery()
+		if last.Step == store.RecoveryStaged {
+			n.log.Warn("restarting for a recovery from a lost quorum", "lost", last.Plan.Lost, "new_ranges", len(last.Plan.Ranges))
+			n.end(ErrRestart)
+		}
+		return none{}, err
+	}))
+}
+
+func (n *Node) handleSurvey(context.Context, none) (sv survey, err error) {
+	for _, s := range n.registry.Snapshot() {
+		sv.Nodes = append(sv.Nodes, s.Record)
+	}
+	if n.stage.Load() >= stageSQL {
+		for d := range n.catalog.Snapshot().All {
+			if t, ok := d.(*catalog.Table); ok {
+				sv.Tables = append(sv.Tables, namedTable{t.ID, t.Name})
+			}
+		}
+	}
+	sv.Survivor, err = n.store.Survey()
+	return sv, err
+}
+
+// checkMembership starts watchForRecovery.
+func (n *Node) checkMembership(context.Context) error {
+	if n.listen != nil {
+		n.spawn(n.watchForRecovery)
+	}
+	return nil
+}
+
+// watchForRecovery ends this node if the others were recovered without it. Otherwise, lost nodes that come back together would have
+// a quorum of the old ranges, and serve obsolete data.
+func (n *Node) watchForRecovery(ctx context.Context) {
+	admin := n.Admin() // the survivors refuse calls with this node's cluster id
+	defer admin.Close()
+	for {
+		for _, s := range n.registry.Snapshot() {
+			if s.Alive || s.State == liveness.Decommissioned {
+				continue
+			}
+			callCtx, cancel := context.WithTimeout(ctx, peerTimeout)
+			last, err := callAddr[store.Recovery](callCtx, admin.dialer, s.Addr, callRecoveryLast, none{})
+			cancel()
+			if err == nil && slices.Contains(last.Plan.From, n.identity.Cluster) && slices.Contains(last.Plan.Lost, n.identity.Node) {
+				n.end(errLost)
+				return
+			}
+		}
+		if kv.Sleep(ctx, lostCheckInterval) != nil {
+			return
+		}
+	}
+}
+
+// Recovery is a plan for the recovery from a lost quorum.
+type Recovery struct {
+	// Losses describes the keys without a quorum, in order. If it is empty, there is nothing to recover.
+	Losses []Loss
+	// Resumed is true if an earlier, interrupted command has already stored the plan on some nodes.
+	Resumed bool
+
+	plan      *recovery.Plan
+	survivors map[keys.NodeID]string // addresses
+}
+
+// Loss describes keys that have lost their quorum.
+type Loss struct {
+	From, To string
+	// Tables has the names of the tables with such keys, as far as a survivor knows them.
+	Tables []string
+	// System is true if the keys include the catalog or other system data.
+	System bool
+	// Survivor is the node whose replica is used, and Range the id of this replica's range. Both are 0 if no replica has survived.
+	Survivor keys.NodeID
+	Range    keys.RangeID
+	// Leader is true if the replica was the leader of the last term that it knows.
+	Leader bool
+	Bytes  int64
+}
+
+// PlanRecovery plans how the cluster continues without the lost nodes. It changes nothing. It returns an error if one of the lost
+// nodes answers, or if another node does not.
+func (c *AdminClient) PlanRecovery(ctx context.Context, lost []keys.NodeID) (*Recovery, error) {
+	surveys, records, err := c.surveyAll(ctx, lost)
+	if err != nil {
+		return nil, err
+	}
+	r := &Recovery{survivors: make(map[keys.NodeID]string)}
+	var survivors []recovery.Survivor
+	var earlier []storage.ClusterID
+	for _, sv := range surveys {
+		node := sv.Identity.Node
+		survivors, r.survivors[node] = append(survivors, sv.Survivor), records[node].Addr
+		last, err := callAddr[store.Recovery](ctx, c.dialer, r.survivors[node], callRecoveryLast, none{})
+		if err != nil {
+			return nil, c.describe(err)
+		}
+		if slices.ContainsFunc(surveys, func(o survey) bool { return slices.Contains(last.Plan.From, o.Identity.Cluster) }) {
+			r.plan, r.Resumed = &last.Plan, true
+		}
+		if len(last.Plan.From) > len(earlier) {
+			earlier = last.Plan.From
+		}
+	}
+	if !r.Resumed {
+		if r.plan, err = newRecoveryPlan(survivors, records, earlier); err != nil {
+			return nil, err
+		}
+	}
+	r.Losses = describeLosses(r.plan, surveys)
+	return r, nil
+}
+
+// surveyAll asks the node of c, and all nodes that an answer names. It returns the answers, and the records of all nodes.
+func (c *AdminClient) surveyAll(ctx context.Context, lost []keys.NodeID) (surveys []survey, records map[keys.NodeID]liveness.Record, err error) {
+	first, err := adminCall[survey](ctx, c, callRecoverySurvey, none{})
+	if err != nil {
+		return nil, nil, err
+	}
+	records = make(map[keys.NodeID]liveness.Record)
+	for pending := first.Nodes; len(pending) > 0; pending = pending[1:] {
+		rec := pending[0]
+		if _, seen := records[rec.Node]; seen {
+			continue
+		}
+		if records[rec.Node] = rec; rec.State == liveness.Decommissioned {
+			continue
+		}
+		callCtx, cancel := context.WithTimeout(ctx, surveyTimeout)
+		sv, err := callAddr[survey](callCtx, c.dialer, rec.Addr, callRecoverySurvey, none{})
+		cancel()
+		answers := err == nil && sv.Identity.Node == rec.Node
+		switch isLost := slices.Contains(lost, rec.Node); {
+		case isLost && answers:
+			return nil, nil, fmt.Errorf("%s is not lost: it answers at %s", rec.Node, rec.Addr)
+		case answers:
+			surveys, pending = append(surveys, sv), append(pending, sv.Nodes...)
+		case !isLost:
+			return nil, nil, fmt.Errorf("%s does not answer at %s: start it with release %s, or name it as lost, too", rec.Node, rec.Addr, release)
+		}
+	}
+	for _, id := range lost {
+		if _, ok := records[id]; !ok {
+			return nil, nil, fmt.Errorf("%s: %w", id, liveness.ErrUnknownNode)
+		}
+	}
+	if len(surveys) == 0 {
+		return nil, nil, errors.New("no node has survived")
+	}
+	return surveys, records, nil
+}
+
+// newRecoveryPlan returns a complete plan. earlier has the cluster ids before earlier recoveries.
+func newRecoveryPlan(survivors []recovery.Survivor, records map[keys.NodeID]liveness.Record, earlier []storage.ClusterID) (*recovery.Plan, error) {
+	cluster := survivors[0].Identity.Cluster
+	if i := slices.IndexFunc(survivors, func(s recovery.Survivor) bool { return s.Identity.Cluster != cluster }); i >= 0 {
+		return nil, fmt.Errorf("%s and %s belong to different clusters", survivors[0].Identity.Node, survivors[i].Identity.Node)
+	}
+	plan, err := recovery.NewPlan(survivors)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range slices.Sorted(maps.Keys(records)) {
+		plan.LastNode, plan.LastStore = id, max(plan.LastStore, records[id].Store)
+		if !slices.ContainsFunc(survivors, func(s recovery.Survivor) bool { return s.Identity.Node == id }) {
+			plan.Lost = append(plan.Lost, id)
+		}
+	}
+	plan.From = append(earlier, cluster)
+	_, err = rand.Read(plan.To[:])
+	return plan, err
+}
+
+func describeLosses(plan *recovery.Plan, surveys []survey) []Loss {
+	var tables []*catalog.Table
+	for _, name := range slices.MaxFunc(surveys, func(a, b survey) int { return len(a.Tables) - len(b.Tables) }).Tables {
+		t := new(catalog.Table)
+		t.ID, t.Name = name.ID, name.Name
+		tables = append(tables, t)
+	}
+	slices.SortFunc(tables, func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
+	var losses []Loss
+	for _, r := range plan.Ranges {
+		l := Loss{From: KeyString(r.Desc.Start), To: KeyString(r.Desc.End), System: keys.HoldsSystemData(r.Desc.Start)}
+		for _, t := range tablesBetween(tables, r.Desc.Start, r.Desc.End) {
+			l.Tables = append(l.Tables, t.Name)
+		}
+		if s := r.Source; s != nil {
+			l.Survivor, l.Range, l.Leader, l.Bytes = r.Desc.Replicas[0].Node, s.Desc.RangeID, s.Leader, s.Bytes
+		}
+		losses = append(losses, l)
+	}
+	return losses
+}
+
+// SameLosses reports whether two plans give up the same keys, and use the same replicas.
+func (r *Recovery) SameLosses(o *Recovery) bool {
+	return slices.EqualFunc(r.Losses, o.Losses, func(a, b Loss) bool {
+		return a.From == b.From && a.To == b.To && a.Survivor == b.Survivor
+	})
+}
+
+// Recover carries out a plan that PlanRecovery has just returned. All survivors restart. It returns when all of them have finished
+// the recovery. After an error, PlanRecovery returns the same plan again as long as a node has not carried it out.
+func (c *AdminClient) Recover(ctx context.Context, r *Recovery) error {
+	nodes := slices.Sorted(maps.Keys(r.survivors))
+	for _, id := range nodes {
+		if _, err := callAddr[none](ctx, c.dialer, r.survivors[id], callRecoveryStage, r.plan); err != nil {
+			return fmt.Errorf("store the plan on %s: %w", id, err)
+		}
+	}
+	for len(nodes) > 0 {
+		nodes = slices.DeleteFunc(nodes, func(id keys.NodeID) bool { return finishesRecovery(ctx, c.dialer, r.survivors[id]) })
+		if err := kv.Sleep(ctx, joinInterval); err != nil {
+			return fmt.Errorf("the plan is stored, but the nodes %v have not finished it: %w", nodes, err)
+		}
+	}
+	return nil
+}
+
+// finishesRecovery asks the node at addr to restart if it has not done so. It reports whether the node has finished the recovery.
+func finishesRecovery(ctx context.Context, d *rpc.Dialer, addr string) bool {
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	if _, err := callAddr[none](ctx, d, addr, callRecoveryRestart, none{}); err != nil {
+		return false
+	}
+	last, err := callAddr[store.Recovery](ctx, d, addr, callRecoveryLast, none{})
+	return err == nil && last.Step == store.RecoveryFinished
+}
