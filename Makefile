@@ -30,7 +30,8 @@ pgregress:        ## the regression suite of PostgreSQL 15, whose source comes f
 	SPANLITE_PGREGRESS=$$(./testdata/pgregress/source.sh) && export SPANLITE_PGREGRESS && \
 	$(GO) test -count=1 -timeout 5h -v -run '^TestRegress$$' ./server/difftest -regress-report $(CURDIR)/bin/pgregress.txt
 
-upgradetest:      ## difftest on a store that the program EARLIER has begun: the answers must not change
+upgradetest:      ## a rolling upgrade from the program EARLIER under load; difftest on a store that it has begun
+	$(GO) test -count=1 -timeout 20m -v -run '^TestRollingUpgrade$$' ./server/crashtest -earlier $(EARLIER)
 	$(GO) test -count=1 -timeout 60m -v -run '^TestEarlierRelease$$' ./server/difftest -earlier $(EARLIER)
 
 fixture: build    ## a store of this release for the test of upgrades; before each release

@@ -84,6 +84,11 @@ type process struct {
 func newCluster(t *testing.T, n int, flags ...string) *cluster {
 	bin, err := binary()
 	require.NoError(t, err)
+	return newClusterOf(t, bin, n, flags...)
+}
+
+// newClusterOf is newCluster with the program bin.
+func newClusterOf(t *testing.T, bin string, n int, flags ...string) *cluster {
 	c := &cluster{t: t, bin: bin, dir: t.TempDir(), flags: flags}
 	t.Cleanup(func() {
 		if t.Failed() {
