@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/raftgroup/transport"
@@ -27,6 +28,8 @@ type Config struct {
 	SnapshotDir string
 	// Transport connects this store with the others. It is nil if the cluster has only one store. The Host starts and closes it.
 	Transport transport.Transport
+	// Version is the cluster version.
+	Version *clusterversion.Gate
 	// Seed is the seed of the random election delays. Default: derived from Store and the clock.
 	Seed uint64
 
@@ -54,9 +57,11 @@ type Config struct {
 	// SupportInterval is the time between two renewals of support. Default SupportDuration/6.
 	SupportInterval time.Duration
 
-	// StallTime is how long a sync of the log may take before the store stops asking for support. If the disk does not answer
-	// within a further SupportDuration, other stores get its leases. Default 600 ms.
+	// StallTime is how long a sync of the log may take, or the state engine may be stalled, before the store stops asking for
+	// support. If the disk does not answer within a further SupportDuration, other stores get its leases. Default 600 ms.
 	StallTime time.Duration
+	// StateStalled returns for how long the state engine has kept its callers waiting. It must not block. May be nil.
+	StateStalled func() time.Duration
 
 	// SegmentSize is the size of a log segment in bytes. Default 64 MB. 1 MB is suitable for an in-memory store.
 	SegmentSize int64
@@ -78,7 +83,8 @@ type Config struct {
 	MaxStoreInflightBytes int
 	// SnapshotSends and SnapshotReceives limit how many Raft snapshots are sent and received at the same time. Default 2 each.
 	SnapshotSends, SnapshotReceives int
-	// SnapshotRate limits the bytes per second of outgoing Raft snapshots. Default 64 MB/s. A negative value means no limit.
+	// SnapshotRate is the highest rate at which the store sends Raft snapshots, receives them, or sends old entries, in bytes per
+	// second. The rate falls to a sixteenth if the clients suffer. Default 128 MB/s. A negative value means no limit.
 	SnapshotRate int64
 
 	// DurableApplied sets applied[i] to the applied index of groups[i] that is durable in the state engine, or 0 if it is
@@ -161,7 +167,7 @@ func (c Config) withDefaults() Config {
 	c.MaxStoreInflightBytes = cmp.Or(c.MaxStoreInflightBytes, 4*c.MaxInflightBytes)
 	c.SnapshotSends = cmp.Or(c.SnapshotSends, 2)
 	c.SnapshotReceives = cmp.Or(c.SnapshotReceives, 2)
-	c.SnapshotRate = cmp.Or(c.SnapshotRate, 64<<20)
+	c.SnapshotRate = cmp.Or(c.SnapshotRate, 128<<20)
 	if c.Metrics == nil {
 		c.Metrics = NewMetrics()
 	}

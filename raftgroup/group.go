@@ -32,7 +32,7 @@ type Group struct {
 		messages  []inbound
 		bytes     int // total size of messages
 		calls     []boxCall
-		ticks     int
+		tick      bool
 		// queued is true if busy is set but the group still waits for a worker.
 		queued bool
 		// closed is the error for new work after the group has stopped or failed. The first call of stop sets stopping, and sets
@@ -136,7 +136,10 @@ func newGroup(h *Host, o OpenOptions) (*Group, error) {
 		if err := h.log.Sync(g.log.Reset(st)); err != nil {
 			return nil, err
 		}
-	case st.Replica != g.replica || st.Hard.Commit < uint64(applied):
+	case st.Replica == g.replica:
+		// The commit index need not be durable, because the next start finds it in the same way.
+		g.log.SetCommit(max(st.Hard.Commit, uint64(applied)))
+	default:
 		st.Replica = g.replica
 		st.Hard.Commit = max(st.Hard.Commit, uint64(applied))
 		if err := h.log.Sync(g.log.SetState(st)); err != nil {

@@ -37,7 +37,9 @@ type Host struct {
 	// inflight limits the bytes of proposals in flight, for all groups together.
 	inflight budget
 	// inbox is the size of the messages in all mailboxes, in bytes.
-	inbox atomic.Int64
+	inbox    atomic.Int64
+	disk     diskWatch
+	throttle throttle
 
 	sends, receives chan struct{}
 	nextSnapshot    atomic.Uint64
@@ -77,6 +79,7 @@ func NewHost(cfg Config) (*Host, error) {
 	h.mu.groups = map[GroupID]*Group{}
 	h.mu.disowned = map[GroupID]disowned{}
 	h.inflight.limit = int64(cfg.MaxStoreInflightBytes)
+	h.throttle.rateMax, h.throttle.steps = cfg.SnapshotRate, firstSteps
 	h.ready.cond = sync.NewCond(&h.ready.mu)
 	h.sends = make(chan struct{}, cfg.SnapshotSends)
 	h.receives = make(chan struct{}, cfg.SnapshotReceives)
@@ -89,7 +92,7 @@ func NewHost(cfg Config) (*Host, error) {
 	}
 	log, err := logstore.Open(logstore.Options{
 		FS: cfg.FS, Dir: cfg.Dir, SegmentSize: cfg.SegmentSize, CacheBytes: cfg.CacheBytes,
-		Fatal: h.onFatal, SlowSync: cfg.Events.SlowSync, Synced: cfg.Metrics.noteSync,
+		Fatal: h.onFatal, SlowSync: cfg.Events.SlowSync, Synced: h.noteSync,
 	})
 	if err != nil {
 		return nil, err
@@ -97,13 +100,13 @@ func NewHost(cfg Config) (*Host, error) {
 	h.log = log
 	if cfg.Transport != nil {
 		h.liveness, err = storeliveness.New(storeliveness.Config{
-			Store: cfg.Store, Clock: cfg.Clock, Duration: cfg.SupportDuration,
+			Store: cfg.Store, Clock: cfg.Clock, Duration: cfg.SupportDuration, Interval: cfg.SupportInterval, Version: cfg.Version,
 			Send:      func(to StoreID, m *storeliveness.Message) { _ = cfg.Transport.Send(to, transport.Liveness, m) },
 			Persist:   func(state []byte) error { return log.Sync(log.SetBlob(livenessBlob, state)) },
 			Withdrawn: h.supportWithdrawn,
 			Lost:      h.supportLost, Gained: h.supportGained,
-			Impaired: h.impaired,
-			Payload:  cfg.LivenessPayload, OnPayload: cfg.OnLivenessPayload,
+			Impaired: h.impaired, DiskDelay: h.disk.reported,
+			Payload: cfg.LivenessPayload, OnPayload: cfg.OnLivenessPayload,
 			Fatal: h.onFatal,
 		}, log.Blobs()[livenessBlob])
 		if err != nil {
@@ -113,10 +116,17 @@ func NewHost(cfg Config) (*Host, error) {
 	return h, nil
 }
 
-// impaired reports whether leaders on this store cannot work, because the log's disk does not answer, or because the clock has
-// jumped and no other store has confirmed the time yet.
+// impaired reports whether leaders on this store cannot work, because the log or the state engine does not answer, or because the
+// clock has jumped and no other store has confirmed the time yet.
 func (h *Host) impaired() bool {
-	return h.log.Syncing() > h.cfg.StallTime || h.cfg.Clock.Unsure()
+	return h.log.Syncing() > h.cfg.StallTime || h.cfg.StateStalled != nil && h.cfg.StateStalled() > h.cfg.StallTime ||
+		h.cfg.Clock.Unsure()
+}
+
+func (h *Host) noteSync(took time.Duration, entries int) {
+	h.cfg.Metrics.noteSync(took, entries)
+	h.disk.syncs.note(took)
+	h.throttle.syncs.note(took)
 }
 
 func (h *Host) onFatal(err error) {
@@ -130,7 +140,7 @@ func (h *Host) onFatal(err error) {
 // Start starts the transport and the timers.
 func (h *Host) Start() error {
 	if t := h.cfg.Transport; t != nil {
-		if err := t.Start(transport.Handler{Frame: h.receiveFrame, Stream: h.serveStream}); err != nil {
+		if err := t.Start(transport.Handler{Frame: h.receiveFrame, Stream: h.serveStream, Disconnected: h.disconnected}); err != nil {
 			return err
 		}
 	}
@@ -154,15 +164,21 @@ func (h *Host) keepTime() {
 	defer ticker.Stop()
 	perBeat := max(1, int(h.cfg.SupportInterval/h.cfg.TickInterval))
 	perTruncate := max(1, int(time.Second/h.cfg.TickInterval))
+	appended := h.log.Appended()
 	for n := 1; ; n++ {
 		select {
-		case <-ticker.C:
+		case due := <-ticker.C:
+			h.throttle.timers.note(time.Since(due))
 		case <-h.closing:
 			return
 		}
 		h.tickAwake()
 		if n%perBeat == 0 {
 			h.letGoOfDisowned()
+			h.shedLeases()
+			before := appended
+			appended = h.log.Appended()
+			h.cfg.Metrics.CatchUpRate.Store(h.throttle.adjust(int64(float64(appended-before) / h.cfg.SupportInterval.Seconds())))
 		}
 		if n%perTruncate == 0 {
 			h.truncateAsNeeded()
@@ -175,6 +191,7 @@ func (h *Host) keepAlive() {
 	ticker := time.NewTicker(h.cfg.SupportInterval)
 	defer ticker.Stop()
 	for {
+		h.disk.sample(h.log.Syncing())
 		h.liveness.Beat()
 		select {
 		case <-ticker.C:
@@ -248,10 +265,12 @@ func (h *Host) letGoOfDisowned() {
 	}
 }
 
+// tickAwake gives a tick to each group that is awake. Ticks do not pile up while a group waits for a worker. So the timeouts of an
+// overloaded store grow with the delay of its messages, and elections still end.
 func (h *Host) tickAwake() {
 	awake := h.awake.snapshot()
 	for _, g := range awake {
-		g.enqueue(func() { g.box.ticks++ })
+		g.enqueue(func() { g.box.tick = true })
 	}
 	m := h.cfg.Metrics
 	m.Ticks.Add(int64(len(awake)))
@@ -313,7 +332,7 @@ func (h *Host) Open(o OpenOptions) (*Group, error) {
 	} else {
 		g.membersChanged()
 	}
-	g.step(nil, 0, nil)
+	g.step(nil, false, nil)
 	g.runTurn(nil)
 	g.settle()
 	if err := g.failure(); err != nil {
@@ -422,7 +441,7 @@ func (h *Host) supportLost(store StoreID) {
 	}
 }
 
-// supportGained wakes the leaders on this store, so that they can fortify their followers again.
+// supportGained wakes the groups with a member on a store. Leaders fortify their followers again, and other replicas may campaign.
 func (h *Host) supportGained(store StoreID) {
 	if f := h.cfg.Events.SupportGained; f != nil {
 		f(store)
@@ -433,6 +452,13 @@ func (h *Host) supportGained(store StoreID) {
 				h.wake(g)
 			}
 		})
+	}
+}
+
+// disconnected implements transport.Handler.Disconnected.
+func (h *Host) disconnected(from StoreID, class transport.Class) {
+	if class == transport.Liveness {
+		h.liveness.Disconnected(from)
 	}
 }
 

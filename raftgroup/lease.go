@@ -209,7 +209,7 @@ func (g *Group) releaseSuperseded() {
 }
 
 // askForSupport asks every member for its promise, unless it has given one at the current epoch. It returns true if all voters
-// have given theirs.
+// have given theirs, except those that it cannot reach.
 func (g *Group) askForSupport() (complete bool) {
 	if g.h.liveness == nil {
 		return true
@@ -223,7 +223,7 @@ func (g *Group) askForSupport() (complete bool) {
 		if g.fortify.followers[m.Replica] == epoch {
 			continue
 		}
-		complete = complete && !m.isVoter()
+		complete = complete && !(m.isVoter() && g.reaches(m))
 		g.sendFortify(m, fortifyMessage{term: g.term, epoch: epoch})
 	}
 	return complete
@@ -317,9 +317,35 @@ func (g *Group) tick() {
 		}
 	case g.alone() && g.state == raft.StateFollower && g.selfVoter():
 		_ = g.rn.Campaign()
+	case g.fortify.failover == 0 && !g.reachesQuorum():
+		// An election could not give this replica a lease.
+		g.h.sleep(g)
 	default:
 		g.rn.Tick()
 	}
+}
+
+// reaches reports whether a member is on this store or on one that supports it. A group may sleep although it has work for other
+// members, because Host.supportGained wakes it.
+func (g *Group) reaches(m Member) bool {
+	return m.Replica == g.replica || g.h.liveness == nil || g.h.liveness.Supported(m.Store)
+}
+
+// reachesQuorum reports whether this replica reaches most voters. In a joint configuration, it always returns true.
+func (g *Group) reachesQuorum() bool {
+	balance := 0
+	for _, m := range g.members {
+		switch {
+		case m.Kind > Learner:
+			return true
+		case m.Kind == Learner:
+		case g.reaches(m):
+			balance++
+		default:
+			balance--
+		}
+	}
+	return balance > 0
 }
 
 // selfVoter reports whether this replica is a voter.
@@ -330,7 +356,7 @@ func (g *Group) selfVoter() bool {
 // alone reports whether this replica is the only member.
 func (g *Group) alone() bool { return len(g.members) == 1 }
 
-// caughtUp reports whether every member has the whole log.
+// caughtUp reports whether every member that this replica reaches has the whole log.
 func (g *Group) caughtUp() bool {
 	if len(g.pending) > 0 {
 		return false
@@ -338,7 +364,7 @@ func (g *Group) caughtUp() bool {
 	last := g.log.Last()
 	ok := true
 	g.rn.WithProgress(func(id uint64, _ raft.ProgressType, pr trackerProgress) {
-		if id != uint64(g.replica) && pr.Match < last {
+		if id != uint64(g.replica) && pr.Match < last && g.reaches(g.leader(id)) {
 			ok = false
 		}
 	})

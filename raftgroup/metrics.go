@@ -16,6 +16,7 @@ type Metrics struct {
 	Campaigns         atomic.Int64 `help:"Elections that replicas of this store have started."`
 	ElectionsWon      atomic.Int64 `help:"Elections that replicas of this store have won."`
 	LeasesLost        atomic.Int64 `help:"Leases that have ended without a transfer."`
+	LeasesShed        atomic.Int64 `help:"Lease transfers that this store has started because its disk is slow."`
 	SupportWithdrawn  atomic.Int64 `help:"How often this store has stopped supporting another."`
 	SupportLost       atomic.Int64 `help:"How often another store has stopped supporting this one."`
 	SnapshotsSent     atomic.Int64 `help:"Raft snapshots sent completely."`
@@ -28,13 +29,14 @@ type Metrics struct {
 	InflightBytes atomic.Int64 `help:"Size of the proposals that are not applied yet, in bytes."`
 	MailboxBytes  atomic.Int64 `help:"Size of the messages that wait to be processed, in bytes."`
 	GroupsAwake   atomic.Int64 `help:"Raft groups with a running timer."`
+	CatchUpRate   atomic.Int64 `help:"Present limit for Raft snapshots and old entries, in bytes per second."`
 
 	// SyncSeconds is the duration of each sync of the log. SyncEntries is the number of entries that each sync has made durable.
 	SyncSeconds, SyncEntries Histogram
 }
 
 // MetricsGauges names the fields of Metrics that are gauges. All other numbers are counters.
-var MetricsGauges = []string{"InflightBytes", "MailboxBytes", "GroupsAwake"}
+var MetricsGauges = []string{"InflightBytes", "MailboxBytes", "GroupsAwake", "CatchUpRate"}
 
 var (
 	syncSecondsBounds = []float64{50e-6, 100e-6, 200e-6, 500e-6, 1e-3, 2e-3, 5e-3, 10e-3, 20e-3, 50e-3, 100e-3, 200e-3, 500e-3, 1, 2, 5}

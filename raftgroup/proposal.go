@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -75,7 +76,15 @@ type pendingProposal struct {
 // After *NotLeaderError, ErrDropped, ErrTooLarge, ErrStopped or the context's error, the command was not applied and never will
 // be. After *AmbiguousError, the outcome is unknown, and p must not be reused.
 func (g *Group) Propose(ctx context.Context, p *Proposal) error {
-	return g.submit(ctx, p, nil)
+	if g.lease.Load().configs == nil {
+		return g.submit(ctx, p, nil) // a single node does not pay for the measurement
+	}
+	began := time.Now()
+	err := g.submit(ctx, p, nil)
+	if err == nil {
+		g.h.throttle.proposals.note(time.Since(began))
+	}
+	return err
 }
 
 // ChangeMembers changes the configuration and waits until this replica has applied the change. p has the term, as with Propose,

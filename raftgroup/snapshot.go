@@ -30,6 +30,10 @@ import (
 
 const snapshotChunk = 256 << 10
 
+// snapshotSyncBytes is the number of received bytes after which the disk begins to write them. One sync of a whole file would delay
+// the syncs of the log.
+const snapshotSyncBytes = 512 << 10
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // startSnapshot creates a Raft snapshot for a follower that is too far behind, and sends it in the background. Called in the
@@ -83,11 +87,12 @@ func (h *Host) sendSnapshot(ctx context.Context, src SnapshotSource, meta *Snaps
 	if err := s.Send(appendSnapshotMeta([]byte{'M'}, meta, from, to.Replica, term)); err != nil {
 		return 0, 0, err
 	}
+	pace := func(n int) error { return h.throttle.pace(ctx, snapshotsOut, n, h.degraded(meta.Members)) }
 	for ; ; files++ {
 		if err := s.Send([]byte{'F'}); err != nil {
 			return files, n, err
 		}
-		w := &snapshotWriter{ctx: ctx, s: s, rate: h.cfg.SnapshotRate, began: time.Now(), buf: make([]byte, 1, snapshotChunk)}
+		w := &snapshotWriter{s: s, pace: pace, buf: make([]byte, 1, snapshotChunk)}
 		w.buf[0] = 'D'
 		err := src.WriteFile(files, w)
 		if errors.Is(err, io.EOF) {
@@ -116,13 +121,11 @@ func (h *Host) sendSnapshot(ctx context.Context, src SnapshotSource, meta *Snaps
 
 // snapshotWriter splits a file into chunks and limits the rate.
 type snapshotWriter struct {
-	ctx   context.Context
-	s     transport.Stream
-	rate  int64
-	began time.Time
-	buf   []byte
-	crc   uint32
-	size  int64
+	s    transport.Stream
+	pace func(bytes int) error
+	buf  []byte
+	crc  uint32
+	size int64
 }
 
 // Write implements io.Writer.
@@ -150,22 +153,9 @@ func (w *snapshotWriter) flush() error {
 	if err := w.s.Send(w.buf); err != nil {
 		return err
 	}
+	n := len(w.buf)
 	w.buf = w.buf[:1]
-	if w.rate <= 0 {
-		return nil
-	}
-	ahead := time.Duration(float64(w.size)/float64(w.rate)*float64(time.Second)) - time.Since(w.began)
-	if ahead < time.Millisecond {
-		return nil
-	}
-	t := time.NewTimer(ahead)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-w.ctx.Done():
-		return w.ctx.Err()
-	}
+	return w.pace(n)
 }
 
 func (w *snapshotWriter) finish() error {
@@ -256,7 +246,7 @@ func (h *Host) serveStream(ctx context.Context, from StoreID, s transport.Stream
 	}
 	defer h.cfg.FS.RemoveAll(dir)
 	ev := SnapshotEvent{Group: r.meta.Group, Peer: r.from, Index: r.meta.Index}
-	ev.Bytes, err = h.receiveFiles(s, dir, r)
+	ev.Bytes, err = h.receiveFiles(ctx, s, dir, r)
 	ev.Files = len(r.files)
 	if err == nil {
 		err = h.deliverSnapshot(ctx, r)
@@ -270,7 +260,7 @@ func (h *Host) serveStream(ctx context.Context, from StoreID, s transport.Stream
 }
 
 // receiveFiles writes, checks and syncs the files of a Raft snapshot.
-func (h *Host) receiveFiles(s transport.Stream, dir string, r *receivedSnapshot) (total int64, err error) {
+func (h *Host) receiveFiles(ctx context.Context, s transport.Stream, dir string, r *receivedSnapshot) (total int64, err error) {
 	var file vfs.File
 	var name string
 	var crc uint32
@@ -302,6 +292,7 @@ func (h *Host) receiveFiles(s transport.Stream, dir string, r *receivedSnapshot)
 			if file, err = h.cfg.FS.Create(name, "raft-snapshot"); err != nil {
 				return total, err
 			}
+			file = vfs.NewSyncingFile(file, vfs.SyncingFileOptions{BytesPerSync: snapshotSyncBytes})
 			crc, size = 0, 0
 		case 'D':
 			if file == nil {
@@ -310,6 +301,9 @@ func (h *Host) receiveFiles(s transport.Stream, dir string, r *receivedSnapshot)
 			crc = crc32.Update(crc, castagnoli, chunk[1:])
 			size += int64(len(chunk) - 1)
 			if _, err := file.Write(chunk[1:]); err != nil {
+				return total, err
+			}
+			if err := h.throttle.pace(ctx, snapshotsIn, len(chunk), h.degraded(r.meta.Members)); err != nil {
 				return total, err
 			}
 		case 'E':

@@ -55,7 +55,7 @@ func (g *Group) stop() {
 		close(g.gone)
 	}
 	waiting, messages, calls := g.box.proposals, g.box.messages, g.box.calls
-	g.box.proposals, g.box.messages, g.box.calls, g.box.ticks = nil, nil, nil, 0
+	g.box.proposals, g.box.messages, g.box.calls, g.box.tick = nil, nil, nil, false
 	g.h.inbox.Add(-int64(g.box.bytes))
 	g.box.bytes = 0
 	if g.box.queued && g.h.ready.remove(g) {

@@ -23,9 +23,23 @@ func (s groupStorage) InitialState() (raftpb.HardState, raftpb.ConfState, error)
 	return raftpb.HardState{Term: st.Hard.Term, Vote: st.Hard.Vote, Commit: st.Hard.Commit}, confStateOf(s.g.members), nil
 }
 
-// Entries implements raft.Storage.
+// Entries implements raft.Storage. Raft reads applied entries only for a follower that is behind. Entries returns none of them while
+// the throttle demands a pause. Raft asks again with the next proposal or heartbeat.
 func (s groupStorage) Entries(lo, hi, maxSize uint64) ([]raftpb.Entry, error) {
-	ents, err := s.g.log.Entries(nil, lo, hi, maxSize)
+	g := s.g
+	applied, _ := g.machine.AppliedIndex()
+	throttled := lo <= uint64(applied) && g.lettingGo != g.term && !g.h.degraded(g.members)
+	if throttled && g.h.throttle.charge(oldEntries, 0, false) > 0 {
+		return nil, nil
+	}
+	ents, err := g.log.Entries(nil, lo, hi, maxSize)
+	if throttled {
+		size := 0
+		for i := range ents {
+			size += ents[i].Size()
+		}
+		g.h.throttle.charge(oldEntries, size, false)
+	}
 	return ents, storageError(err)
 }
 

@@ -71,10 +71,10 @@ func (g *Group) takeTurn(mine *Proposal) (pos logstore.Pos, sync bool) {
 		g.messages, g.box.messages = g.box.messages, g.messages[:0]
 		g.h.inbox.Add(-int64(g.box.bytes))
 		g.box.bytes = 0
-		calls, ticks, err := g.box.calls, g.box.ticks, g.box.syncErr
-		g.box.calls, g.box.ticks, g.box.synced = nil, 0, false
+		calls, tick, err := g.box.calls, g.box.tick, g.box.syncErr
+		g.box.calls, g.box.tick, g.box.synced = nil, false, false
 		g.box.Unlock()
-		g.step(calls, ticks, err)
+		g.step(calls, tick, err)
 	}
 }
 
@@ -137,7 +137,7 @@ func (g *Group) settle() {
 
 // hasWork reports whether the mailbox has work. Called with box locked.
 func (g *Group) hasWork() bool {
-	return len(g.box.proposals) > 0 || len(g.box.messages) > 0 || len(g.box.calls) > 0 || g.box.ticks > 0 || g.box.synced
+	return len(g.box.proposals) > 0 || len(g.box.messages) > 0 || len(g.box.calls) > 0 || g.box.tick || g.box.synced
 }
 
 // enqueue runs put, which adds work to the mailbox. If no goroutine has the turn, a worker gets it. enqueue returns false if the
@@ -178,9 +178,9 @@ func drop(calls []boxCall, messages []inbound, err error) {
 	}
 }
 
-// step does one round of a turn. It sends what waited for a sync, processes messages, calls, ticks and proposals, and then
+// step does one round of a turn. It sends what waited for a sync, processes messages, calls, a tick and proposals, and then
 // carries out what raft requests.
-func (g *Group) step(calls []boxCall, ticks int, syncErr error) {
+func (g *Group) step(calls []boxCall, tick bool, syncErr error) {
 	defer func() {
 		clear(g.taken)
 		clear(g.messages)
@@ -211,7 +211,7 @@ func (g *Group) step(calls []boxCall, ticks int, syncErr error) {
 		}
 		return
 	}
-	for range ticks {
+	if tick {
 		g.tick()
 	}
 	g.propose()

@@ -380,7 +380,7 @@ func (n *Node) openStore(context.Context) error {
 	n.raftMetrics = raftgroup.NewMetrics()
 	raft := raftgroup.Config{
 		FS: n.fs, Dir: n.fs.PathJoin(n.dir, "log"), SnapshotDir: n.fs.PathJoin(n.dir, "snapshots"), Metrics: n.raftMetrics,
-		SupportDuration: supportDuration(n.cfg.MaxOffset), SupportInterval: supportInterval,
+		SupportDuration: supportDuration(n.cfg.MaxOffset), SupportInterval: supportInterval, Version: n.version,
 		Events: raftgroup.EventListener{
 			Fatal:    n.fatal,
 			SlowSync: func(d time.Duration) { n.log.Warn("slow sync of the log", "took", d) },

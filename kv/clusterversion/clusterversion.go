@@ -33,6 +33,8 @@ type Feature Version
 const (
 	// Placement is the placement policies of tables and databases.
 	Placement Feature = 4
+	// HeartbeatReports is the report of delays in the heartbeats of stores.
+	HeartbeatReports Feature = 4
 	// Recovery is the repair of ranges that have lost their quorum.
 	Recovery Feature = 4
 	// FollowerReads is kv.Header.AnyReplica, kv.OpClose, and the table option max_staleness.

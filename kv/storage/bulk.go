@@ -28,6 +28,7 @@ func (e *Engine) IngestWrites(repr []byte, path string) bool {
 	if !ok || !e.emptyBetween(first, last) {
 		return false
 	}
+	defer e.stalls.wait()()
 	err := e.writeTable(repr, path)
 	if err == nil {
 		err = e.db.Ingest(context.Background(), []string{path})

@@ -41,7 +41,8 @@ type Engine struct {
 	// it is set before a batch with a range tombstone is committed, and never reset while the engine is open.
 	rangeKeys atomic.Bool
 
-	dead deadSpans
+	dead   deadSpans
+	stalls stalls
 
 	// format and clusterVersion are copies of the records in format.go.
 	format, clusterVersion *clusterversion.Gate
@@ -151,7 +152,7 @@ func (e *Engine) pebbleOptions(o *Options) *pebble.Options {
 	// Pebble takes the memory for memtables from the cache. Add the size of two of them, because the current one and one that is
 	// being flushed could otherwise use up the cache.
 	e.cache = pebble.NewCache(o.CacheBytes + 2*o.MemTableBytes)
-	fsys := o.FS
+	var fsys vfs.FS = progressFS{o.FS, &e.stalls}
 	if o.Events.DiskFull != nil {
 		fsys = vfs.OnDiskFull(fsys, o.Events.DiskFull)
 	}
@@ -208,7 +209,7 @@ func (e *Engine) pebbleOptions(o *Options) *pebble.Options {
 	// Ingested tables must be durable when the call returns. Without a write-ahead log, they cannot wait in the queue of
 	// memtables.
 	p.Experimental.DisableIngestAsFlushable = func() bool { return true }
-	listener := eventListener(o)
+	listener := eventListener(o, &e.stalls)
 	p.EventListener = &listener
 	return p
 }
@@ -235,6 +236,7 @@ func (e *Engine) Close() error {
 // Flush makes everything durable that was committed before the call. If the disk is full, it waits until there is space or
 // Abandon is called.
 func (e *Engine) Flush() error {
+	defer e.stalls.wait()()
 	done, err := e.FlushAsync()
 	if err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 const flushDelay = 10 * time.Second
 
 // eventListener converts Pebble's events to Events.
-func eventListener(o *Options) pebble.EventListener {
+func eventListener(o *Options, s *stalls) pebble.EventListener {
 	ev := o.Events
 	var l pebble.EventListener
 	if ev.Flushed != nil {
@@ -24,10 +24,14 @@ func eventListener(o *Options) pebble.EventListener {
 	if ev.Compacted != nil {
 		l.CompactionEnd = func(i pebble.CompactionInfo) { ev.Compacted(i.TotalDuration) }
 	}
-	if ev.WriteStall != nil {
-		l.WriteStallBegin = func(i pebble.WriteStallBeginInfo) { ev.WriteStall(true, i.Reason) }
-		l.WriteStallEnd = func() { ev.WriteStall(false, "") }
+	stall := func(begin bool, reason string) {
+		s.commitsWait(begin)
+		if ev.WriteStall != nil {
+			ev.WriteStall(begin, reason)
+		}
 	}
+	l.WriteStallBegin = func(i pebble.WriteStallBeginInfo) { stall(true, i.Reason) }
+	l.WriteStallEnd = func() { stall(false, "") }
 	if ev.LowDisk != nil {
 		l.LowDiskSpace = func(i pebble.LowDiskSpaceInfo) { ev.LowDisk(i.AvailBytes, i.TotalBytes) }
 	}

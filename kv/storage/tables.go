@@ -214,6 +214,7 @@ func (x *exporter) rangeTombstones(r Reader, start, end []byte) error {
 // In exciseSpan, Pebble removes whole files, which is cheaper than the range deletions in the tables. So this should be the span
 // with most of the data. No goroutine may read the exported spans before Replace returns.
 func (e *Engine) Replace(ctx context.Context, paths []string, exciseSpan keys.Span) error {
+	defer e.stalls.wait()()
 	kr := pebble.KeyRange{Start: AppendKey(nil, exciseSpan.Start), End: AppendKey(nil, exciseSpan.End)}
 	if _, err := e.db.IngestAndExcise(ctx, paths, nil, nil, kr); err != nil {
 		return fmt.Errorf("storage: replace: %w", err)
@@ -225,6 +226,7 @@ func (e *Engine) Replace(ctx context.Context, paths []string, exciseSpan keys.Sp
 // Ingest adds sorted tables to the engine, atomically and durably. They must not overlap each other. Pebble moves their files
 // into the engine's folder. No goroutine may read their spans before Ingest returns.
 func (e *Engine) Ingest(ctx context.Context, paths []string) error {
+	defer e.stalls.wait()()
 	if err := e.db.Ingest(ctx, paths); err != nil {
 		return fmt.Errorf("storage: ingest: %w", err)
 	}
@@ -234,6 +236,7 @@ func (e *Engine) Ingest(ctx context.Context, paths []string) error {
 
 // Excise removes everything in span, atomically and durably. It writes no tombstones.
 func (e *Engine) Excise(ctx context.Context, span keys.Span) error {
+	defer e.stalls.wait()()
 	kr := pebble.KeyRange{Start: AppendKey(nil, span.Start), End: AppendKey(nil, span.End)}
 	if err := e.db.Excise(ctx, kr); err != nil {
 		return fmt.Errorf("storage: excise: %w", err)

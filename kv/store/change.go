@@ -90,6 +90,8 @@ func (s *Store) stores() []placement.Store {
 	list := placement.StoresOf(s.cfg.Registry.Snapshot(), s.cfg.Placement)
 	for i := range list {
 		if list[i].Store != s.id.Store {
+			// A store with a slow disk would pass its leases on at once.
+			list[i].Settling = list[i].Settling || s.host.StoreSlow(list[i].Store)
 			continue
 		}
 		list[i].Alive, list[i].Dead, list[i].Settling = true, false, false

@@ -36,7 +36,7 @@ type Config struct {
 	// Clock is the node's clock. Required.
 	Clock *hlc.Clock
 	// Raft configures the Raft groups. The caller sets FS, Dir, Transport, the timing and Events. The store sets Store, Clock,
-	// DurableApplied, FlushState, OnUnknownGroup, OnReplicaGone and the liveness payload.
+	// DurableApplied, FlushState, StateStalled, OnUnknownGroup, OnReplicaGone and the liveness payload.
 	Raft raftgroup.Config
 	// NewHost creates the Raft host. If it is nil, the store uses a raftgroup.Host.
 	NewHost func(raftgroup.Config) (Host, error)

@@ -129,6 +129,7 @@ func (h *fakeHost) TruncateLog(bool) error { return nil }
 
 func (h *fakeHost) StoreSilent(keys.StoreID) bool             { return false }
 func (h *fakeHost) StoreImpaired(keys.StoreID) bool           { return false }
+func (h *fakeHost) StoreSlow(keys.StoreID) bool               { return false }
 func (h *fakeHost) SupportBy(keys.StoreID) *raftgroup.Support { return nil }
 func (h *fakeHost) Withdrew(keys.StoreID, uint64) bool        { return false }
 

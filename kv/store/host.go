@@ -17,6 +17,7 @@ type Host interface {
 	StoreAlive(id keys.StoreID) bool
 	StoreSilent(id keys.StoreID) bool
 	StoreImpaired(id keys.StoreID) bool
+	StoreSlow(id keys.StoreID) bool
 	SupportBy(id keys.StoreID) *raftgroup.Support
 	Withdrew(id keys.StoreID, epoch uint64) bool
 	LogBytes() int64

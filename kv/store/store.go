@@ -92,7 +92,7 @@ func Open(cfg Config) (*Store, error) {
 	rc.DurableApplied = func(ids []keys.RangeID, applied []raftgroup.Index) error {
 		return replica.DurableApplied(cfg.Engine, ids, applied)
 	}
-	rc.FlushState = cfg.Engine.Flush
+	rc.FlushState, rc.StateStalled = cfg.Engine.Flush, cfg.Engine.Stalled
 	rc.OnUnknownGroup = s.onUnknownGroup
 	rc.OnReplicaGone = s.onReplicaGone
 	rc.LivenessPayload = s.gossipPayload

@@ -15,6 +15,7 @@
 //   - A store gets support only if it receives the messages of the other store. Each heartbeat contains the time of the last
 //     heartbeat from the other side. If this time is too old, the other side grants nothing. So a leader loses its support if
 //     the network works in one direction only.
+//   - A store keeps an expired promise for some time if heartbeats have recently been late, unless their connection has ended.
 //
 // The idea of "fortified" leaders, which rely on support between stores, comes from CockroachDB's technical note on store
 // liveness. The epochs come from CockroachDB's node liveness.
@@ -29,6 +30,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -39,6 +41,10 @@ type Config struct {
 	Clock *hlc.Clock
 	// Duration is the duration of a promise.
 	Duration time.Duration
+	// Interval is the time between two calls of Beat. If it is 0, no heartbeat counts as late.
+	Interval time.Duration
+	// Version is the cluster version.
+	Version *clusterversion.Gate
 	// Send sends a message to a store. The message may be lost.
 	Send func(to keys.StoreID, m *Message)
 	// Persist makes the manager's state durable before it returns.
@@ -51,6 +57,8 @@ type Config struct {
 	// Impaired reports whether this store cannot do the work of a leader at the moment. It then asks for no support if another
 	// store could do this work. May be nil.
 	Impaired func() bool
+	// DiskDelay returns Report.DiskDelay. May be nil.
+	DiskDelay func() time.Duration
 	// Payload returns additional bytes for the next heartbeat to a store. On that store, OnPayload receives them. Both may be
 	// nil.
 	Payload   func(to keys.StoreID) []byte
@@ -92,7 +100,7 @@ type promise struct {
 	// disk. The support counts until then.
 	withdrawing, withdrawn bool
 	until                  hlc.Timestamp
-	// excused is the time by which Excuse has extended the promise since the last grant.
+	// excused is the time by which the promise was extended since the last grant.
 	excused time.Duration
 }
 
@@ -105,6 +113,9 @@ type Manager struct {
 	mu struct {
 		sync.Mutex
 		peers map[keys.StoreID]*peerState
+		// beaten is the time of the last call of Beat, as Unix time in µs. pause has the delays of these calls.
+		beaten int64
+		pause  peak
 	}
 	// persist contains an element while the state is being written, so that only one goroutine writes it. It is not a mutex,
 	// because no mutex may be held during I/O.
@@ -124,6 +135,14 @@ type peerState struct {
 	// impaired means that the peer's last heartbeat said that it is impaired.
 	impaired bool
 	watched  bool
+
+	// arrived is the time at which the peer's last heartbeat arrived, as Unix time in µs. late has the delays of its heartbeats.
+	arrived int64
+	late    peak
+	// report is the report in the last heartbeat, or nil. asks means that this heartbeat asked for support. disconnected means
+	// that its connection has ended.
+	report             *Report
+	asks, disconnected bool
 }
 
 // New returns a Manager with a new epoch. state is what Config.Persist last wrote, or nil for a new store.
@@ -200,6 +219,28 @@ func (m *Manager) Alive(store keys.StoreID) bool {
 	return p != nil && !p.impaired && p.Until(p.own.Load()) > m.cfg.Clock.Peek()
 }
 
+// Supported reports whether a store supports this one, as Gained and Lost have last reported it. So if the answer is false, a call
+// of Gained announces its change.
+func (m *Manager) Supported(store keys.StoreID) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	p := m.mu.peers[store]
+	return p != nil && p.supported
+}
+
+// DiskDelays returns Report.DiskDelay of each store that supports this one, is not impaired, and sends reports.
+func (m *Manager) DiskDelays() map[keys.StoreID]time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delays := make(map[keys.StoreID]time.Duration)
+	for id, p := range m.mu.peers {
+		if p.supported && !p.impaired && p.report != nil {
+			delays[id] = p.report.DiskDelay
+		}
+	}
+	return delays
+}
+
 // Supports reports whether this store supports another one at epoch. An expired promise counts until it has been withdrawn.
 func (m *Manager) Supports(store keys.StoreID, epoch uint64) bool {
 	m.mu.Lock()
@@ -248,6 +289,7 @@ func (m *Manager) Beat() {
 		m  Message
 	}
 	impaired := m.cfg.Impaired != nil && m.cfg.Impaired()
+	report := m.report()
 	now := m.cfg.Clock.Now()
 	var beats []beat
 	var lost []keys.StoreID
@@ -263,7 +305,7 @@ func (m *Manager) Beat() {
 		p := m.mu.peers[id]
 		epoch := p.own.Load()
 		if p.watched {
-			beats = append(beats, beat{id, Message{Kind: kind, Epoch: epoch, Until: until, Stamp: now, Echo: p.lastHeard}})
+			beats = append(beats, beat{id, Message{Kind: kind, Epoch: epoch, Until: until, Stamp: now, Echo: p.lastHeard, Report: report}})
 		}
 		if p.supported && p.Peer.Until(epoch) <= now {
 			p.supported = false
@@ -284,6 +326,23 @@ func (m *Manager) Beat() {
 	}
 }
 
+// report returns the report for the present heartbeats, or nil if the other stores may not understand it.
+func (m *Manager) report() *Report {
+	if !m.cfg.Version.Active(clusterversion.HeartbeatReports) {
+		return nil
+	}
+	r := new(Report)
+	if m.cfg.DiskDelay != nil {
+		r.DiskDelay = m.cfg.DiskDelay()
+	}
+	now := m.cfg.Clock.Physical()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.mu.pause.note(now, m.lateness(m.mu.beaten, now))
+	m.mu.beaten, r.Pause = now, m.mu.pause.get(now)
+	return r
+}
+
 // replaceableLocked reports whether any other store could take over leases: it sends heartbeats and is not impaired. If all disks
 // are slow, moving leases would only make it worse.
 func (m *Manager) replaceableLocked(now hlc.Timestamp) bool {
@@ -293,20 +352,6 @@ func (m *Manager) replaceableLocked(now hlc.Timestamp) bool {
 		}
 	}
 	return false
-}
-
-// Excuse extends all promises after this process has not run for some time, because heartbeats of other stores may be waiting to
-// be read. Without a heartbeat, a promise is extended by at most twice Config.Duration. So a dead store is also noticed on a busy
-// machine.
-func (m *Manager) Excuse(pause time.Duration) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, p := range m.mu.peers {
-		if d := min(pause, 2*m.cfg.Duration-p.given.excused); d > 0 && p.given.epoch != 0 && !p.given.withdrawing {
-			p.given.excused += d
-			p.given.until = p.given.until.Add(d)
-		}
-	}
 }
 
 // Expire withdraws expired support, which includes a write to disk. It returns the time until the next promise can expire, which
@@ -320,6 +365,11 @@ func (m *Manager) Expire() time.Duration {
 		p := m.mu.peers[id]
 		if p.given.epoch == 0 || p.given.withdrawing {
 			continue
+		}
+		if now > p.given.until {
+			// Extend in steps, so that the end of the connection is noticed soon.
+			behind := time.Duration(now.Micros()-p.given.until.Micros()) * time.Microsecond
+			p.given.extend(behind+m.cfg.Interval, m.patienceLocked(p))
 		}
 		if now > p.given.until {
 			ended = append(ended, id)
@@ -389,11 +439,12 @@ func (m *Manager) heartbeat(from keys.StoreID, msg *Message) {
 	p.lastHeard = msg.Stamp
 	p.lastEcho = max(p.lastEcho, msg.Echo)
 	p.impaired = msg.Kind == Impaired
+	m.noteArrivalLocked(p, msg)
 	if msg.Until == 0 {
 		m.mu.Unlock()
 		return // without a new grant, the promise expires
 	}
-	mutual := max(p.lastEcho, p.first.Add(m.cfg.Duration)).Add(m.cfg.Duration) > now
+	mutual := max(p.lastEcho, p.first.Add(m.cfg.Duration)).Add(m.cfg.Duration+m.patienceLocked(p)) > now
 	var ended uint64
 	save := false
 	switch {

@@ -265,6 +265,12 @@ func (t *GRPC) frames(st grpc.ServerStream) error {
 		}
 	}()
 	heard := t.heardFrom(from)
+	class := numClasses // unknown before the first frame
+	defer func() {
+		if class != numClasses && h.Disconnected != nil {
+			h.Disconnected(from, class)
+		}
+	}()
 	for {
 		select {
 		case <-t.ctx.Done():
@@ -284,6 +290,7 @@ func (t *GRPC) frames(st grpc.ServerStream) error {
 			}
 			t.cfg.Clock.Update(f.Time)
 			heard.Store(time.Now().UnixNano())
+			class = f.Class
 			h.Frame(&f)
 		}
 	}

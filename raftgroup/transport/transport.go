@@ -81,6 +81,8 @@ type Handler struct {
 	Frame func(f *Frame)
 	// Stream handles an incoming stream until it returns. The sender receives its error. Each call has its own goroutine.
 	Stream func(ctx context.Context, from keys.StoreID, s Stream) error
+	// Disconnected is called when a connection that has carried frames from a store has ended. May be nil.
+	Disconnected func(from keys.StoreID, class Class)
 	// Unreachable is called when messages that were queued for a store may have been lost, at most once for each lost connection.
 	// May be nil.
 	Unreachable func(to keys.StoreID, class Class)

@@ -1,0 +1,99 @@
+package storeliveness
+
+import (
+	"time"
+
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// This file tells a starved store from a dead one. A store may always keep a promise for longer than it was asked to. So none of
+// this affects safety.
+
+const (
+	// lateMemory is how long a late heartbeat is remembered, at least.
+	lateMemory = 30 * time.Second
+	// lateFactor is the ratio between the delay that a store tolerates and the longest one that it has seen recently.
+	lateFactor = 8
+)
+
+// peak is the greatest duration of the last one or two periods of lateMemory. Times are Unix times in µs.
+type peak struct {
+	began         int64
+	present, last time.Duration
+}
+
+func (p *peak) note(now int64, d time.Duration) {
+	p.get(now)
+	p.present = max(p.present, d)
+}
+
+func (p *peak) get(now int64) time.Duration {
+	switch age := time.Duration(now-p.began) * time.Microsecond; {
+	case age >= 2*lateMemory:
+		*p = peak{began: now}
+	case age >= lateMemory:
+		*p = peak{began: p.began + lateMemory.Microseconds(), last: p.present}
+	}
+	return max(p.present, p.last)
+}
+
+// lateness returns by how much an event at the time now is late, if it is due every Config.Interval and last happened at before.
+func (m *Manager) lateness(before, now int64) time.Duration {
+	if before == 0 || m.cfg.Interval == 0 {
+		return 0
+	}
+	return max(0, time.Duration(now-before)*time.Microsecond-m.cfg.Interval)
+}
+
+// noteArrivalLocked records a heartbeat. A silence that has ended the support does not count as a delay, because a partition of the
+// network has the same effect. If the sender was starved, its report says so.
+func (m *Manager) noteArrivalLocked(p *peerState, msg *Message) {
+	now := m.cfg.Clock.Physical()
+	if !p.disconnected && !p.given.withdrawing {
+		p.late.note(now, m.lateness(p.arrived, now))
+	}
+	p.arrived, p.disconnected, p.asks, p.report = now, false, msg.Until != 0, msg.Report
+}
+
+// patienceLocked returns for how long this store keeps an expired promise, because heartbeats have recently been late.
+func (m *Manager) patienceLocked(p *peerState) time.Duration {
+	if p.disconnected || !p.asks {
+		return 0
+	}
+	late := p.late.get(m.cfg.Clock.Physical())
+	if p.report != nil {
+		late = max(late, p.report.Pause)
+	}
+	return min(max(0, lateFactor*late-m.cfg.Duration), 2*m.cfg.Duration)
+}
+
+// extend keeps the promise for d longer, but for no more than limit since the last grant.
+func (p *promise) extend(d, limit time.Duration) {
+	if d = min(d, limit-p.excused); d > 0 && p.epoch != 0 && !p.withdrawing {
+		p.excused += d
+		p.until = p.until.Add(d)
+	}
+}
+
+// Excuse extends promises after this process has not run for some time, because heartbeats of other stores may be waiting to be
+// read. Without a heartbeat, a promise is extended by at most twice Config.Duration. So a silent store is also noticed on a busy
+// machine.
+func (m *Manager) Excuse(pause time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, p := range m.mu.peers {
+		if !p.disconnected {
+			p.given.extend(pause, 2*m.cfg.Duration)
+		}
+	}
+}
+
+// Disconnected says that the connection with the heartbeats of a store has ended, as it does when the process dies. Until the next
+// heartbeat, the promise to this store is not extended.
+func (m *Manager) Disconnected(store keys.StoreID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p := m.mu.peers[store]; p != nil {
+		p.disconnected = true
+	}
+}

@@ -1,0 +1,176 @@
+package testcluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/sql"
+)
+
+// tardyDisks are the disks of three nodes. Each sync of a node's log takes the time in syncs, in ns. While stuck is set, writes of
+// its state engine wait.
+type tardyDisks struct {
+	syncs [4]atomic.Int64
+	stuck [4]atomic.Bool
+}
+
+// start starts a cluster on the disks, with a table t whose leaseholder is node 3. It returns a session on node 1.
+func (d *tardyDisks) start(t *testing.T) (c *Cluster, s *Session, table uint64) {
+	c = Start(t, Options{Config: func(node int, cfg *server.Config) {
+		cfg.FS = errorfs.Wrap(cfg.FS, errorfs.InjectorFunc(func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpFileSyncData && strings.Contains(op.Path, "/log/") {
+				time.Sleep(time.Duration(d.syncs[node].Load()))
+			}
+			for op.Kind == errorfs.OpFileWrite && strings.HasSuffix(op.Path, ".sst") && d.stuck[node].Load() {
+				time.Sleep(50 * time.Millisecond)
+			}
+			return nil
+		}))
+	}})
+	t.Cleanup(func() { d.stuck[3].Store(false) })
+	s = connect(t, c, 1)
+	exec(t, s, "CREATE TABLE t (id serial PRIMARY KEY, v text); CREATE TABLE u (id int PRIMARY KEY)")
+	replicated(t, c, 1)
+	table = splitBefore(t, c, "t")
+	moveLease(t, c, table, 3)
+	return c, s, table
+}
+
+// slowestInsert inserts rows into the table t for the time d, and returns the longest duration of a statement.
+func slowestInsert(t *testing.T, s *Session, d time.Duration) (longest time.Duration) {
+	for began := time.Now(); time.Since(began) < d; time.Sleep(50 * time.Millisecond) {
+		sent := time.Now()
+		exec(t, s, "INSERT INTO t DEFAULT VALUES")
+		longest = max(longest, time.Since(sent))
+	}
+	return longest
+}
+
+// leasesOn returns the ranges of which a node is the leaseholder.
+func leasesOn(t *testing.T, c *Cluster, node keys.NodeID) (ids []uint64) {
+	ranges, err := c.Ranges(t.Context(), 1)
+	require.NoError(t, err)
+	for _, r := range slices.DeleteFunc(ranges, func(r sql.RangeInfo) bool { return r.Leaseholder != node }) {
+		ids = append(ids, uint64(r.Range))
+	}
+	return ids
+}
+
+// TestSlowDisk delays each sync of the leaseholder. After 3 s, clients must not notice, not even those of the slow node.
+func TestSlowDisk(t *testing.T) {
+	for _, delay := range []time.Duration{150 * time.Millisecond, 500 * time.Millisecond, time.Second} {
+		t.Run(delay.String(), func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				var d tardyDisks
+				c, s, _ := d.start(t)
+				moveLease(t, c, 1, 3)
+				own := connect(t, c, 3)
+				d.syncs[3].Store(int64(delay))
+				require.Less(t, slowestInsert(t, s, 3*time.Second), 3*delay+time.Second)
+				require.Empty(t, leasesOn(t, c, 3))
+				require.Less(t, slowestInsert(t, s, 40*time.Second), 100*time.Millisecond)
+				if delay < time.Second {
+					require.Less(t, slowestInsert(t, own, 2*time.Second), 100*time.Millisecond)
+				}
+				d.syncs[3].Store(0)
+			})
+		})
+	}
+}
+
+// TestAllDisksSlow delays the syncs of all nodes. To move a lease would not help.
+func TestAllDisksSlow(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		var d tardyDisks
+		c, s, table := d.start(t)
+		for node, ms := range []int64{90, 120, 300} {
+			d.syncs[node+1].Store(ms * int64(time.Millisecond))
+		}
+		for range 10 {
+			slowestInsert(t, s, time.Second)
+			require.Contains(t, leasesOn(t, c, 3), table)
+		}
+	})
+}
+
+// TestStuckStateEngine blocks only the files of the leaseholder's state engine. The engine stops to apply entries when its memtables
+// are full, or at a split, which needs a flush.
+func TestStuckStateEngine(t *testing.T) {
+	for _, cause := range []string{"writes", "split"} {
+		t.Run(cause, func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				var d tardyDisks
+				c, s, table := d.start(t)
+				d.stuck[3].Store(true)
+				if cause == "split" {
+					go func() {
+						_ = c.Admin(1, func(a *server.AdminClient) error {
+							_, err := a.Split(t.Context(), table, keys.TablePrefix(nil, 1<<30))
+							return err
+						})
+					}()
+				}
+				for i := 0; cause == "writes" && i < 150; i++ {
+					sent := time.Now()
+					exec(t, s, fmt.Sprintf("INSERT INTO t (v) VALUES (repeat('%d', 500000))", i%10))
+					if time.Since(sent) > time.Second {
+						require.Less(t, time.Since(sent), 3*time.Second)
+						break
+					}
+				}
+				require.Less(t, slowestInsert(t, s, 5*time.Second), 3*time.Second)
+				d.stuck[3].Store(false)
+				within(t, 3*time.Second, func() bool { return try(t, c, 3, "INSERT INTO t DEFAULT VALUES") == nil })
+				require.NotContains(t, leasesOn(t, c, 3), table)
+			})
+		})
+	}
+}
+
+// TestLateSurvivors delays the messages between the two survivors of three nodes again and again, as a starved machine does. The
+// delays grow beyond the duration of a promise. The leaseholder must stay.
+func TestLateSurvivors(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		var d tardyDisks
+		c, s, table := d.start(t)
+		c.Crash(2, CrashMode{})
+		slowestInsert(t, s, 3*time.Second)
+		for _, ms := range []time.Duration{500, 1400, 300, 2000, 1600, 1200} {
+			c.Net.Slow(HostName(3), HostName(1), ms*time.Millisecond)
+			time.Sleep(400 * time.Millisecond)
+			c.Net.Slow(HostName(3), HostName(1), 0)
+			slowestInsert(t, s, 3*time.Second)
+			require.Contains(t, leasesOn(t, c, 3), table)
+		}
+	})
+}
+
+// TestReturnIsSmooth restarts a node that no client uses. No statement may wait for it, and no lease may move soon.
+func TestReturnIsSmooth(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		var d tardyDisks
+		c, s, _ := d.start(t)
+		c.Crash(3, CrashMode{})
+		slowestInsert(t, s, 3*time.Second)
+		for range 40 {
+			exec(t, s, "INSERT INTO t (v) VALUES (repeat('x', 200000))")
+		}
+		usual, leases := slowestInsert(t, s, 5*time.Second), leasesOn(t, c, 1)
+		d.syncs[3].Store(int64(20 * time.Millisecond))
+		started := make(chan error, 1)
+		go func() { started <- c.Restart(t.Context(), 3) }()
+		require.LessOrEqual(t, slowestInsert(t, s, 20*time.Second), 2*usual+time.Millisecond)
+		require.NoError(t, <-started)
+		require.Equal(t, leases, leasesOn(t, c, 1))
+		require.Empty(t, leasesOn(t, c, 3))
+	})
+}
