@@ -1,6 +1,7 @@
 package store
 
 import (
+	"container/heap"
 	"context"
 	"sync"
 	"time"
@@ -22,11 +23,33 @@ type queue struct {
 		queued map[keys.RangeID]bool
 		urgent []keys.RangeID
 		normal []keys.RangeID
-		later  map[keys.RangeID]time.Time
-		fails  map[keys.RangeID]int
-		busy   map[keys.RangeID]bool
+		// later has the time at which each waiting range is due. due has the same, ordered by time, and outdated elements.
+		later map[keys.RangeID]time.Time
+		due   dueHeap
+		fails map[keys.RangeID]int
+		busy  map[keys.RangeID]bool
 	}
 	wake chan struct{}
+}
+
+// dueRange is a range that waits until a time.
+type dueRange struct {
+	id keys.RangeID
+	at time.Time
+}
+
+// dueHeap implements heap.Interface. The earliest time comes first.
+type dueHeap []dueRange
+
+func (h dueHeap) Len() int           { return len(h) }
+func (h dueHeap) Less(i, j int) bool { return h[i].at.Before(h[j].at) }
+func (h dueHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *dueHeap) Push(x any)        { *h = append(*h, x.(dueRange)) }
+
+func (h *dueHeap) Pop() any {
+	last := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
+	return last
 }
 
 const (
@@ -77,23 +100,26 @@ func (q *queue) signal() {
 func (q *queue) take(now time.Time) (id keys.RangeID, ok bool, wait time.Duration) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for id, at := range q.mu.later {
-		if d := at.Sub(now); d <= 0 {
-			delete(q.mu.later, id)
-			if !q.mu.queued[id] {
-				q.mu.queued[id] = true
-				q.mu.normal = append(q.mu.normal, id)
+	for len(q.mu.due) > 0 {
+		next := q.mu.due[0]
+		if q.mu.later[next.id].Equal(next.at) {
+			if next.at.After(now) {
+				wait = next.at.Sub(now)
+				break
 			}
-		} else if wait == 0 || d < wait {
-			wait = d
+			delete(q.mu.later, next.id)
+			q.mu.queued[next.id] = true
+			q.mu.normal = append(q.mu.normal, next.id)
 		}
+		heap.Pop(&q.mu.due)
 	}
 	for _, list := range []*[]keys.RangeID{&q.mu.urgent, &q.mu.normal} {
 		for i, id := range *list {
 			if q.mu.busy[id] {
 				continue // another worker is processing this range, so it stays in the queue
 			}
-			*list = append((*list)[:i], (*list)[i+1:]...)
+			copy((*list)[1:], (*list)[:i]) // close the gap from the front, because i is small
+			*list = (*list)[1:]
 			delete(q.mu.queued, id)
 			q.mu.busy[id] = true
 			if len(q.mu.urgent)+len(q.mu.normal) > 0 {
@@ -118,6 +144,7 @@ func (q *queue) done(id keys.RangeID, now time.Time, retryAfter time.Duration, e
 	}
 	if retryAfter > 0 && !q.mu.queued[id] {
 		q.mu.later[id] = now.Add(retryAfter)
+		heap.Push(&q.mu.due, dueRange{id, q.mu.later[id]})
 	}
 	q.mu.Unlock()
 	q.signal()
