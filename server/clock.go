@@ -55,11 +55,17 @@ func (n *Node) openClock(ctx context.Context) error {
 	if err := n.passClockBound(ctx, bound); err != nil {
 		return err
 	}
-	if err := n.raiseClockBound(); err != nil {
+	if err := writeClockBound(n.fs, n.dir, n.clock.Peek()); err != nil {
 		return fmt.Errorf("--store=%s: %w", n.dir, err)
 	}
-	n.wg.Add(1)
-	go n.keepClockBound()
+	f, err := n.fs.OpenReadWrite(n.fs.PathJoin(n.dir, clockFile), vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return fmt.Errorf("--store=%s: %w", n.dir, err)
+	}
+	if err := n.raiseClockBound(f); err != nil {
+		return fmt.Errorf("--store=%s: %w", n.dir, errors.Join(err, f.Close()))
+	}
+	n.wg.Go(func() { n.keepClockBound(f) })
 	return nil
 }
 
@@ -148,25 +154,29 @@ func makeDir(fs vfs.FS, dir string) error {
 	return syncDir(fs, parent)
 }
 
-// raiseClockBound stores a bound that is clockAhead in the future.
-func (n *Node) raiseClockBound() error {
+// raiseClockBound stores a bound that is clockAhead in the future. It overwrites the open file f, which costs much less than a new
+// file. A crash leaves the old or the new bytes, because they are in one sector.
+func (n *Node) raiseClockBound(f vfs.File) error {
 	bound := n.clock.Peek().Add(clockAhead)
-	err := writeClockBound(n.fs, n.dir, bound)
-	if err == nil {
-		n.clock.SetBound(bound)
+	if _, err := f.WriteAt(binary.LittleEndian.AppendUint64(nil, uint64(bound)), 0); err != nil {
+		return err
 	}
-	return err
+	if err := f.SyncData(); err != nil {
+		return err
+	}
+	n.clock.SetBound(bound)
+	return nil
 }
 
-// keepClockBound updates the stored bound until the node stops.
-func (n *Node) keepClockBound() {
-	defer n.wg.Done()
+// keepClockBound updates the stored bound until the node stops. Then it closes f.
+func (n *Node) keepClockBound(f vfs.File) {
+	defer f.Close()
 	ticker := time.NewTicker(clockEvery)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
-			if err := n.raiseClockBound(); err != nil {
+			if err := n.raiseClockBound(f); err != nil {
 				n.fatal(fmt.Errorf("store the clock bound: %w", err))
 				return
 			}

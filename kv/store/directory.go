@@ -20,11 +20,28 @@ func (s *Store) processDirectory(ctx context.Context, id keys.RangeID, h *handle
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	if err := s.publish(ctx, d); err != nil {
-		return 0, err
+	if !s.seemsPublished(ctx, d) {
+		if err := s.publish(ctx, d); err != nil {
+			return 0, err
+		}
 	}
 	h.published.Store(d.Generation)
 	return 0, nil
+}
+
+// seemsPublished reports whether the nearest replica of the range directory has d, and no other row for its keys. This is the usual
+// case for a new leaseholder. The replica may be behind, but a row is never replaced by an older one.
+func (s *Store) seemsPublished(ctx context.Context, d *kv.RangeDescriptor) bool {
+	var rows kv.Rows
+	b := kv.Batch{Ops: []kv.Op{{
+		Kind: kv.OpScan, Key: keys.Next(keys.Meta(d.Start)), EndKey: keys.Next(keys.Meta(d.End)), MaxRows: 1, Rows: &rows,
+	}}}
+	b.Inconsistent = true
+	if s.cluster.Load().Sender.Send(ctx, &b) != nil {
+		return false
+	}
+	_, first, _, _, ok := rows.Next(0)
+	return ok && bytes.Equal(first, d.Encode(nil))
 }
 
 // publish updates the range directory with d. It does nothing if the directory has a newer descriptor for one of d's keys. See

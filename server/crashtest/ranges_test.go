@@ -105,25 +105,22 @@ func retry(ctx context.Context, f func() error) error {
 	}
 }
 
-// idleShare returns the share of a core that the busiest node uses in 20 s without clients. Background work may follow the last
-// event, so idleShare repeats the measurement for some time while it is above idleGoal.
+// idleShare returns the share of a core that the busiest node uses without clients. It first waits for the background work that
+// follows the last event. The measurement lasts two minutes, because the Go runtime collects garbage once in this time.
 func idleShare(t *testing.T, when string, nodes []*process) float64 {
-	for began := time.Now(); ; {
-		used := make([]time.Duration, len(nodes))
-		for i, p := range nodes {
-			used[i] = -p.cpu()
-		}
-		const window = 20 * time.Second
-		time.Sleep(window)
-		for i, p := range nodes {
-			used[i] += p.cpu()
-		}
-		share := float64(slices.Max(used)) / float64(window)
-		t.Logf("%s, %s at rest: the nodes use %v in %s, at most %.2f %% of a core", when, time.Since(began).Round(time.Second), used, window, 100*share)
-		if share < idleGoal || time.Since(began) > patience {
-			return share
-		}
+	const settle, window = time.Minute, 2 * time.Minute
+	time.Sleep(settle)
+	used := make([]time.Duration, len(nodes))
+	for i, p := range nodes {
+		used[i] = -p.cpu()
 	}
+	time.Sleep(window)
+	for i, p := range nodes {
+		used[i] += p.cpu()
+	}
+	share := float64(slices.Max(used)) / float64(window)
+	t.Logf("at rest %s: the nodes use %v in %s, at most %.2f %% of a core", when, used, window, 100*share)
+	return share
 }
 
 // coldStart starts all nodes, and returns the time until each of n ranges has answered a read and taken a write.
