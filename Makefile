@@ -10,8 +10,9 @@ KILLS ?= 1000
 KILLS_RATE ?= 100
 STARVE ?= 0
 RANGES ?= 10000
+SPREAD_RATE ?= 1000
 
-.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills ranges metamorphic mutations bench clients generate clean
+.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills ranges spread metamorphic mutations bench clients generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -57,6 +58,9 @@ kills:            ## KILLS random kills at KILLS_RATE transactions a second, bes
 
 ranges:           ## RANGES ranges on three nodes: processor time at rest, and the time to full service after a cold start
 	SPANLITE_RANGES=$(RANGES) $(GO) test -count=1 -timeout 2h -v -run '^TestManyRanges$$' ./server/crashtest
+
+spread:           ## SPREAD_RATE statements a second on one table: the share of each node, with three nodes and then six
+	SPANLITE_SPREAD_RATE=$(SPREAD_RATE) $(GO) test -count=1 -timeout 15m -v -run '^TestLoadSpreads$$' ./server/crashtest
 
 metamorphic:      ## SQL on clusters whose ranges, pages and memory change at random: the answers must not
 	SPANLITE_METAMORPHIC=20 $(GO) test -count=1 -timeout 60m -run TestMetamorphic ./server/logictest

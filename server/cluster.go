@@ -29,7 +29,7 @@ func (c *cluster) Nodes(context.Context) ([]sql.NodeInfo, error) {
 			Node: s.Node, Addr: s.Addr, SQLAddr: s.SQLAddr, HTTPAddr: s.HTTPAddr, Locality: s.Locality.String(),
 			State: s.State.String(), Version: s.Version, Started: time.UnixMicro(s.StartedMicros).UTC(),
 			Live: s.Alive, Silent: s.Silent, Capacity: s.Load.CapacityBytes, Available: s.Load.AvailableBytes,
-			Used: s.Load.UsedBytes, Ranges: s.Load.Ranges, Leases: s.Load.Leases, QPS: s.Load.QPS,
+			Used: s.Load.UsedBytes, Ranges: s.Load.Ranges, Leases: s.Load.Leases, QPS: s.Load.QPS, Load: s.Load.CPU,
 		}
 		if s.Node == c.identity.Node {
 			m := c.store.Metrics()
@@ -39,7 +39,7 @@ func (c *cluster) Nodes(context.Context) ([]sql.NodeInfo, error) {
 			case liveness.Live:
 				info.State = "silent"
 			case liveness.Decommissioned:
-				info.Ranges, info.Leases, info.QPS = 0, 0, 0 // its last figures are older than the moves of its replicas
+				info.Ranges, info.Leases, info.QPS, info.Load = 0, 0, 0, 0 // its last figures are older than the moves of its replicas
 			}
 		}
 		list = append(list, info)
@@ -67,6 +67,7 @@ func (c *cluster) Ranges(ctx context.Context) ([]sql.RangeInfo, error) {
 		if f, ok := figures[d.RangeID]; ok {
 			r.Leaseholder = nodes[f.Store]
 			r.Bytes, r.Keys, r.Intents, r.Locks, r.QPS, r.Error = f.Bytes, f.Keys, f.Intents, f.Locks, f.QPS, f.Error
+			r.Load, r.LastChange = f.Load, f.LastChange
 		}
 		list = append(list, r)
 		return true

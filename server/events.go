@@ -33,6 +33,9 @@ func (n *Node) storeEvents() store.Events {
 		Moved: func(r keys.RangeID, m placement.Move) {
 			log.Info("replica moved", "range", r, "move", m)
 		},
+		BoundsChanged: func(r keys.RangeID, reason string) {
+			log.Info("range bounds changed", "range", r, "reason", reason)
+		},
 		ReplicaFailed: func(r keys.RangeID, id keys.ReplicaID, err error) {
 			log.Error("replica failed and was stopped", "range", r, "replica", id, "error", err)
 		},

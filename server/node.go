@@ -421,6 +421,7 @@ func (n *Node) openStore(context.Context) error {
 		Essential:           catalog.IsSystemKey,
 		Placement:           placement.Config{TimeUntilDead: n.cfg.TimeUntilStoreDead},
 		Policies:            n.Policies,
+		Version:             n.version,
 		Events:              n.storeEvents(),
 	})
 	if err != nil {

@@ -25,7 +25,8 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 		column("node", types.Int8), column("addr", types.Text), column("sql_addr", types.Text), column("http_addr", types.Text),
 		column("locality", types.Text), column("state", types.Text), column("live", types.Bool), column("version", types.Text),
 		column("started", types.TimestampTZ), column("silent_ms", types.Int8), column("ranges", types.Int8), column("leases", types.Int8),
-		column("used_bytes", types.Int8), column("available_bytes", types.Int8), column("capacity_bytes", types.Int8), column("qps", types.Float8))
+		column("used_bytes", types.Int8), column("available_bytes", types.Int8), column("capacity_bytes", types.Int8), column("qps", types.Float8),
+		column("load", types.Float8))
 	nodes.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
 		list, err := c.Nodes(ctx)
 		if err != nil {
@@ -37,7 +38,7 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 				types.NewString(n.Locality), types.NewString(n.State), types.NewBool(n.Live), types.NewString(n.Version),
 				types.NewInt(n.Started.UnixMicro() - postgresEpochMicros), types.NewInt(int64(n.Silent / time.Millisecond)),
 				types.NewInt(int64(n.Ranges)), types.NewInt(int64(n.Leases)),
-				types.NewInt(n.Used), types.NewInt(n.Available), types.NewInt(n.Capacity), types.NewFloat(n.QPS),
+				types.NewInt(n.Used), types.NewInt(n.Available), types.NewInt(n.Capacity), types.NewFloat(n.QPS), types.NewFloat(n.Load),
 			})
 			if err != nil {
 				return err
@@ -50,7 +51,8 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 		column("range_id", types.Int8), column("start_key", types.Text), column("end_key", types.Text), column("table_name", types.Text),
 		column("leaseholder", types.Int8), column("replicas", types.ArrayOf(types.Int8)), column("learners", types.ArrayOf(types.Int8)),
 		column("bytes", types.Int8), column("keys", types.Int8), column("intents", types.Int8), column("locks", types.Int8),
-		column("qps", types.Float8), column("generation", types.Int8), column("error", types.Text))
+		column("qps", types.Float8), column("generation", types.Int8), column("error", types.Text),
+		column("load", types.Float8), column("last_change", types.Text))
 	ranges.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
 		list, err := c.Ranges(ctx)
 		if err != nil {
@@ -63,6 +65,7 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 				textOrNull(tableName(env, cmp.Or(r.Table(), tableOf(&r)))), intOrNull(int64(r.Leaseholder)), nodeArray(r.Replicas), nodeArray(r.Learners),
 				types.NewInt(r.Bytes), types.NewInt(r.Keys), types.NewInt(r.Intents), types.NewInt(int64(r.Locks)),
 				types.NewFloat(r.QPS), types.NewInt(int64(r.Generation)), textOrNull(r.Error),
+				types.NewFloat(r.Load), textOrNull(r.LastChange),
 			})
 			if err != nil {
 				return err

@@ -134,6 +134,8 @@ type NodeInfo struct {
 	Ranges    int32   `json:"ranges"`
 	Leases    int32   `json:"leases"`
 	QPS       float64 `json:"qps"`
+	// Load is the estimated CPU time of the requests that the node serves as a leaseholder, in ms per second.
+	Load float64 `json:"load"`
 }
 
 // RangeInfo is a row of spanlite_ranges.
@@ -153,6 +155,9 @@ type RangeInfo struct {
 	Locks       int         `json:"locks"`
 	QPS         float64     `json:"qps"`
 	Error       string      `json:"error,omitempty"`
+	// Load is the estimated CPU time of the requests, in ms per second. LastChange is the last move or split, with its reason.
+	Load       float64 `json:"load"`
+	LastChange string  `json:"last_change,omitempty"`
 }
 
 // Table returns the ID of the table to which all keys of the range belong, or 0 if there is none.

@@ -41,11 +41,12 @@ func newNodeStatus(a *admin) *cobra.Command {
 }
 
 func nodeTable(nodes []sql.NodeInfo) *table {
-	t := &table{columns: []string{"node", "live", "state", "address", "sql", "locality", "ranges", "leases", "used_bytes", "available_bytes", "started", "version"}}
+	t := &table{columns: []string{"node", "live", "state", "address", "sql", "locality", "ranges", "leases", "load", "used_bytes", "available_bytes", "started", "version"}}
 	for _, n := range nodes {
 		t.rows = append(t.rows, []string{
 			n.Node.String(), strconv.FormatBool(n.Live), n.State, n.Addr, n.SQLAddr, n.Locality,
-			strconv.Itoa(int(n.Ranges)), strconv.Itoa(int(n.Leases)), strconv.FormatInt(n.Used, 10), strconv.FormatInt(n.Available, 10),
+			strconv.Itoa(int(n.Ranges)), strconv.Itoa(int(n.Leases)), strconv.FormatFloat(n.Load, 'f', 1, 64),
+			strconv.FormatInt(n.Used, 10), strconv.FormatInt(n.Available, 10),
 			n.Started.Local().Format(time.DateTime), n.Version,
 		})
 	}

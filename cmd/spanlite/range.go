@@ -41,7 +41,7 @@ func newRangeList(a *admin) *cobra.Command {
 }
 
 func rangeTable(ranges []sql.RangeInfo) *table {
-	t := &table{columns: []string{"range", "from", "to", "leaseholder", "replicas", "learners", "bytes", "keys", "qps", "locks", "error"}}
+	t := &table{columns: []string{"range", "from", "to", "leaseholder", "replicas", "learners", "bytes", "keys", "qps", "load", "locks", "error", "last_change"}}
 	for _, r := range ranges {
 		leaseholder := ""
 		if r.Leaseholder != 0 {
@@ -49,7 +49,8 @@ func rangeTable(ranges []sql.RangeInfo) *table {
 		}
 		t.rows = append(t.rows, []string{
 			r.Range.String(), server.KeyString(r.Start), server.KeyString(r.End), leaseholder, nodeList(r.Replicas), nodeList(r.Learners),
-			strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Keys, 10), strconv.FormatFloat(r.QPS, 'f', 1, 64), strconv.Itoa(r.Locks), r.Error,
+			strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Keys, 10), strconv.FormatFloat(r.QPS, 'f', 1, 64),
+			strconv.FormatFloat(r.Load, 'f', 1, 64), strconv.Itoa(r.Locks), r.Error, r.LastChange,
 		})
 	}
 	return t
@@ -68,7 +69,8 @@ func newRangeSplit(a *admin) *cobra.Command {
 		Use:   "split KEY",
 		Short: "Split the range that holds a key, at the key",
 		Long: `Split the range that holds a key, at the key. Keys are written as 'spanlite range
-list' shows them: /Table/104, or /Table/104/1/8a01 for a row of index 1.`,
+list' shows them: /Table/104, or /Table/104/1/8a01 for a row of index 1. The
+boundary stays when the ranges are idle.`,
 		Args: exactArgs("KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			key, err := server.ParseKey(args[0])

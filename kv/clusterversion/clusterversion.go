@@ -39,6 +39,8 @@ const (
 	Recovery Feature = 4
 	// FollowerReads is kv.Header.AnyReplica, kv.OpClose, and the table option max_staleness.
 	FollowerReads Feature = 4
+	// LoadBalance is the load in heartbeats, the offer of a lease, and the mark of ranges that stores have split.
+	LoadBalance Feature = 4
 )
 
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe

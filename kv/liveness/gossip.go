@@ -13,9 +13,11 @@ type Load struct {
 	AvailableBytes int64
 	UsedBytes      int64 // used by the store
 	Ranges, Leases int32
-	// QPS is the number of batches per second that the store's leaseholders serve. WriteBPS is the number of bytes per second
-	// that they write.
-	QPS, WriteBPS float64
+	// QPS is the number of batches per second that the store's replicas serve.
+	QPS float64
+	// CPU is the estimated CPU time of the requests that the store serves as a leaseholder, in ms per second. It is 0 before
+	// clusterversion.LoadBalance.
+	CPU float64
 	// L0Sublevels is the store's read amplification, a sign of overload.
 	L0Sublevels int32
 }
@@ -33,7 +35,7 @@ type Gossip struct {
 //	+--------+--------------+-------------+-----------+----------+-----------+-----------+
 //	| ver u8 | capacity u64 | avail u64   | used u64  | ranges u32 | leases u32 | qps f64 |
 //	+--------+--------------+-------------+-----------+----------+-----------+-----------+
-//	| writeBPS f64 | l0 u32 | record: u32 length, bytes | first range: u32 length, bytes  |
+//	| cpu f64      | l0 u32 | record: u32 length, bytes | first range: u32 length, bytes  |
 //	+--------------+--------+---------------------------+---------------------------------+
 const gossipVersion = 1
 
@@ -46,7 +48,7 @@ func (g *Gossip) Encode(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(g.Load.Ranges))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(g.Load.Leases))
 	dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(g.Load.QPS))
-	dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(g.Load.WriteBPS))
+	dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(g.Load.CPU))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(g.Load.L0Sublevels))
 	rec := g.Record.Encode(nil)
 	dst = append(binary.LittleEndian.AppendUint32(dst, uint32(len(rec))), rec...)
@@ -62,7 +64,7 @@ func (g *Gossip) Decode(src []byte) error {
 	*g = Gossip{Load: Load{
 		CapacityBytes: int64(d.u64()), AvailableBytes: int64(d.u64()), UsedBytes: int64(d.u64()),
 		Ranges: int32(d.u32()), Leases: int32(d.u32()),
-		QPS: math.Float64frombits(d.u64()), WriteBPS: math.Float64frombits(d.u64()),
+		QPS: math.Float64frombits(d.u64()), CPU: math.Float64frombits(d.u64()),
 		L0Sublevels: int32(d.u32()),
 	}}
 	rec := d.bytes()

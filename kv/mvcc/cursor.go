@@ -19,6 +19,8 @@ type Cursor struct {
 	// Committed, if set, returns the transaction of an unresolved intent if it is known to have committed, and nil otherwise. Its
 	// WriteTS is the commit timestamp. Reads treat such an intent as a version.
 	Committed func(*Intent) *kv.TxnMeta
+	// Filtered counts the rows that scans have passed to filters.
+	Filtered int
 
 	r  storage.Reader
 	it *pebble.Iterator
@@ -82,7 +84,7 @@ func (c *Cursor) Close() error {
 	c.dead.view = storage.DeadView{}
 	clear(c.vacant)
 	c.vacant = c.vacant[:0]
-	c.bounded, c.rangeKeys = false, false
+	c.bounded, c.rangeKeys, c.Filtered = false, false, 0
 	c.forgetIntents()
 	if cap(c.intentMem) > maxScratch {
 		c.intentMem = nil

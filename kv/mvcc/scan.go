@@ -420,6 +420,7 @@ func (s *scan) emit(key keys.Key, value []byte, ts hlc.Timestamp) (done bool, er
 			return true, nil
 		}
 		s.examinedLimit--
+		s.c.Filtered++
 	} else {
 		s.rows.Append(key, value, ts)
 	}

@@ -12,7 +12,7 @@
 //  4. Disks that are nearly full.
 //  5. Surplus replicas.
 //  6. The policy of the range: first the localities of the replicas, then that of the lease.
-//  7. Balance: first the distribution over localities, then the number of ranges, then leases and load.
+//  7. Balance: first load and the way to clients, then the distribution over localities, the number of ranges, and that of leases.
 //
 // There are no moves while a range has no quorum or is in a joint configuration.
 //
@@ -40,7 +40,19 @@
 // no move makes the opposite move worthwhile (TestConvergence).
 //
 // Each node decides alone about its leases, with figures that are some seconds old. The caller limits the rate of moves. There is
-// no move for balance to or from a store that has just started, or of a lease that has just moved (Config.SettleTime).
+// no move for balance to or from a store that has just started, or of a lease that has just moved (Config.SettleTime). Several nodes
+// may choose the same target at the same time. So each move for balance has a Limit, and the target refuses it beyond that.
+//
+// # Load
+//
+// The load of a store is the estimated CPU time of the requests that it serves as a leaseholder. Four rules spread it:
+//
+//   - A lease moves to a store with clearly less load, if this store has no more than the other afterwards. If no voter is such a store,
+//     a replica moves first. The larger the range, the longer its load must have lasted for this.
+//   - A range splits if its store should give load away and the range is too large a piece (ShouldSplit, SplitKey).
+//   - A lease moves to the locality of its clients, unless this makes a store busy. It moves to their node, unless this gives the
+//     first rule a reason to move it back.
+//   - Small neighbours merge after they have been idle for some time (ShouldMerge).
 package placement
 
 import (
@@ -68,18 +80,21 @@ type Config struct {
 	// RangeThreshold and LeaseThreshold limit how far the numbers of ranges and leases of a store may be from the mean, as a
 	// fraction of the mean. Beyond that, moves for balance begin. A difference below 2 is ignored. Defaults 0.05 and 0.1.
 	RangeThreshold, LeaseThreshold float64
-	// The load of a store is the number of batches per second for its leases. Leases move away if the load exceeds the mean by
-	// more than QPSThreshold, a fraction of the mean, and by more than MinQPSDifference. Defaults 0.25 and 100.
-	QPSThreshold, MinQPSDifference float64
+	// A load is in ms of CPU time per second. A store with at least MinLoad gives load to one that has less by LoadThreshold, a
+	// fraction of its own load. From BusyLoad on, it does so even if this takes leases away from the locality of their clients.
+	// Defaults 2, 0.15 and 500.
+	MinLoad, LoadThreshold, BusyLoad float64
+	// IdleTime is how long small neighbours must be idle before they merge. Default 5 min.
+	IdleTime time.Duration
 	// FullFraction is the used fraction of its disk above which a store receives no replicas. Halfway between FullFraction and 1,
 	// it begins to give replicas away. Default 0.92.
 	FullFraction float64
 	// MaxL0Sublevels is the read amplification at which a store receives no more replicas. Default 12.
 	MaxL0Sublevels int32
 	// SettleTime is how long a store must be up before it receives replicas or leases for balance. It is also the minimum time
-	// between two moves of a lease for balance. Default 30 s.
+	// between two moves of a lease for balance. A store with too much load waits only a third of it. Default 30 s.
 	SettleTime time.Duration
-	// NoBalance disables moves for balance.
+	// NoBalance disables moves for balance, splits by load and merges of idle ranges.
 	NoBalance bool
 }
 
@@ -90,8 +105,10 @@ func (c Config) WithDefaults() Config {
 	c.TimeUntilDead = cmp.Or(c.TimeUntilDead, time.Minute)
 	c.RangeThreshold = cmp.Or(c.RangeThreshold, 0.05)
 	c.LeaseThreshold = cmp.Or(c.LeaseThreshold, 0.1)
-	c.QPSThreshold = cmp.Or(c.QPSThreshold, 0.25)
-	c.MinQPSDifference = cmp.Or(c.MinQPSDifference, 100)
+	c.MinLoad = cmp.Or(c.MinLoad, 2)
+	c.LoadThreshold = cmp.Or(c.LoadThreshold, 0.15)
+	c.BusyLoad = cmp.Or(c.BusyLoad, 500)
+	c.IdleTime = cmp.Or(c.IdleTime, 5*time.Minute)
 	c.FullFraction = cmp.Or(c.FullFraction, 0.92)
 	c.MaxL0Sublevels = cmp.Or(c.MaxL0Sublevels, 12)
 	c.SettleTime = cmp.Or(c.SettleTime, 30*time.Second)
@@ -149,10 +166,12 @@ type Range struct {
 	Policy      Policy
 	Leaseholder keys.StoreID
 	Bytes       int64
-	// QPS is the number of batches per second that the leaseholder serves. If UnknownQPS is set, there is no recent figure, and
-	// the lease does not move for balance.
-	QPS        float64
-	UnknownQPS bool
+	// Load is the estimated CPU time of the range's requests, in ms per second. Steady is how long it has lasted without a pause.
+	// Clients says where it comes from, according to Samples batches.
+	Load    float64
+	Steady  time.Duration
+	Clients []Client
+	Samples int
 	// LeaseAge is how long the leaseholder has had the lease.
 	LeaseAge time.Duration
 	// Behind reports whether the replica on a store is too far behind to get the lease or to be promoted. If it is nil, all
@@ -177,9 +196,11 @@ const (
 	Remove
 	// TransferLease transfers the lease from Move.From to Move.To.
 	TransferLease
+	// ReplaceAndTransfer is a Replace after which Move.To also gets the lease.
+	ReplaceAndTransfer
 )
 
-var kindNames = [...]string{"add", "promote", "replace", "remove", "transfer-lease"}
+var kindNames = [...]string{"add", "promote", "replace", "remove", "transfer-lease", "replace-and-transfer"}
 
 // String returns the kind's name.
 func (k Kind) String() string { return kindNames[k] }
@@ -191,9 +212,23 @@ type Move struct {
 	ToNode   keys.NodeID
 	// Urgent is set if the move restores safety. It should not wait behind moves for balance.
 	Urgent bool
-	// Balance is set if a lease moves only for balance.
-	Balance bool
-	Reason  string
+	// Limit is set if the move is only for balance.
+	Limit  Limit
+	Reason string
+}
+
+// Limit has the highest figures of the target with which a move for balance is still useful. Only one field is set.
+type Limit struct {
+	// Load is the load before the move.
+	Load float64 `json:"load,omitempty"`
+	// Ranges and Leases are the numbers after the move.
+	Ranges int32 `json:"ranges,omitempty"`
+	Leases int32 `json:"leases,omitempty"`
+}
+
+// Permits reports whether a store with the figures l may be the target.
+func (m Limit) Permits(l liveness.Load) bool {
+	return (m.Load == 0 || l.CPU <= m.Load) && (m.Ranges == 0 || l.Ranges < m.Ranges) && (m.Leases == 0 || l.Leases < m.Leases)
 }
 
 // String describes the move, for events.
@@ -251,8 +286,7 @@ func Plan(c Config, stores []Store, r Range) []Move {
 		p.conformLease()
 	}
 	if len(p.moves) == 0 && healthy && !p.c.NoBalance {
-		p.balanceReplicas()
-		p.balanceLeases()
+		p.balance()
 		p.moves = slices.DeleteFunc(p.moves, p.fightsPolicy)
 	}
 	return p.moves

@@ -34,7 +34,7 @@ func state(st liveness.State) func(*Store) {
 }
 func ranges(n int32) func(*Store) { return func(s *Store) { s.Load.Ranges = n } }
 func leases(n int32) func(*Store) { return func(s *Store) { s.Load.Leases = n } }
-func qps(n float64) func(*Store)  { return func(s *Store) { s.Load.QPS = n } }
+func cpu(n float64) func(*Store)  { return func(s *Store) { s.Load.CPU = n } }
 func disk(used float64) func(*Store) {
 	return func(s *Store) { s.Load.CapacityBytes, s.Load.AvailableBytes = 1000, int64(1000*(1-used)) }
 }
@@ -63,10 +63,11 @@ func TestPlan(t *testing.T) {
 	lagging.Behind = behind(3)
 	surplusLagging := rng(1, 2, 3, 4)
 	surplusLagging.Behind = behind(2)
-	fresh, unknown, busy := rng(1, 2, 3), rng(1, 2, 3), rng(1, 2, 3)
-	fresh.LeaseAge, unknown.UnknownQPS, busy.QPS = time.Second, true, 390
-	hot := rng(1, 2, 3)
-	hot.QPS = 300
+	fresh, busy, hot := rng(1, 2, 3), rng(1, 2, 3), rng(1, 2, 3)
+	fresh.LeaseAge, busy.Load, busy.Steady, hot.Load, hot.Steady = time.Second, 390, time.Minute, 300, time.Minute
+	burst, arrived, large := hot, hot, hot
+	large.Bytes = 500 << 20
+	burst.Steady, arrived.LeaseAge = time.Second, 8*time.Second
 	for _, c := range []struct {
 		name   string
 		stores []Store
@@ -114,8 +115,9 @@ func TestPlan(t *testing.T) {
 		{"nothing for a store that has just started", []Store{store(1, leases(10), ranges(9)), store(2, ranges(9), settling), store(3, ranges(9), settling), store(4, settling)},
 			rng(1, 2, 3), "[]"},
 		{"a lease that has just come stays", []Store{store(1, leases(10)), store(2), store(3)}, fresh, "[]"},
-		{"a load that is not known", []Store{store(1, leases(10), qps(1000)), store(2), store(3)}, unknown, "[]"},
-		{"numbers do not move the busy range", []Store{store(1, leases(2), qps(400)), store(2), store(3)}, busy, "[]"},
+		{"a burst", []Store{store(1, leases(10), cpu(1000)), store(2), store(3)}, burst, "[]"},
+		{"a lease with load that has just come stays", []Store{store(1, cpu(1000)), store(2), store(3)}, arrived, "[]"},
+		{"numbers do not move the busy range", []Store{store(1, leases(2), cpu(400)), store(2), store(3)}, busy, "[]"},
 		{"draining", []Store{store(1, state(liveness.Draining)), store(2, leases(5)), store(3)}, rng(1, 2, 3),
 			"[transfer-lease s1 by s3: store is draining]"},
 		{"surplus", []Store{store(1), store(2, ranges(1)), store(3, ranges(4)), store(4, ranges(2))}, rng(1, 2, 3, 4),
@@ -133,8 +135,13 @@ func TestPlan(t *testing.T) {
 			"[replace s1 by s4: 9 ranges against 0, mean 7.0]"},
 		{"leases", []Store{store(1, leases(10)), store(2, leases(2)), store(3)}, rng(1, 2, 3), "[transfer-lease s1 by s3: 10 leases against 0]"},
 		{"leases about even", []Store{store(1, leases(10)), store(2, leases(9)), store(3, leases(10))}, rng(1, 2, 3), "[]"},
-		{"load", []Store{store(1, qps(1000)), store(2, qps(100)), store(3, qps(200))}, hot, "[transfer-lease s1 by s2: 1000 batches/s against 100]"},
-		{"load that would merely move", []Store{store(1, qps(310)), store(2), store(3)}, hot, "[]"},
+		{"load", []Store{store(1, cpu(1000)), store(2, cpu(100)), store(3, cpu(200))}, hot, "[transfer-lease s1 by s2: load 1000.0 ms/s against 100.0, of which the range has 300.0]"},
+		{"load needs a new replica", []Store{store(1, cpu(1000)), store(2, cpu(1000)), store(3, cpu(1000), ranges(1)), store(4)}, hot,
+			"[replace-and-transfer s3 by s4: load 1000.0 ms/s against 0.0, of which the range has 300.0]"},
+		{"a large range waits for its load to last", []Store{store(1, cpu(1000)), store(2, cpu(1000)), store(3, cpu(1000)), store(4)}, large, "[]"},
+		{"load keeps zones", []Store{store(1, in("z=a"), cpu(1000)), store(2, in("z=b"), cpu(1000)), store(3, in("z=c"), cpu(1000)), store(4, in("z=a"))}, hot, "[]"},
+		{"no load for a full disk", []Store{store(1, cpu(1000)), store(2, disk(0.97)), store(3, cpu(1000))}, hot, "[]"},
+		{"load that would merely move", []Store{store(1, cpu(310)), store(2), store(3)}, hot, "[]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			require.Equal(t, c.want, fmt.Sprint(Plan(Config{}, c.stores, c.r)))

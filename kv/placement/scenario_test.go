@@ -27,6 +27,10 @@ import (
 // failures each survives.
 func TestScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
+		if strings.Contains(path, "/load/") {
+			runLoadScenario(t, path)
+			return
+		}
 		var stores []Store
 		system, user := rng(1), rng(1)
 		system.Desc.Start = keys.KeyMin

@@ -45,7 +45,7 @@ func (r *Replica) propose(ctx context.Context, req *Request) error {
 		req.trigger = appendOutcomes(req.trigger[:0], req.Outcomes)
 		c.trigger = req.trigger
 	}
-	r.load.writeBytes.Add(uint64(len(c.writes)))
+	req.proposed = len(c.writes)
 	err := r.run(ctx, p, &c, req.Lease.Term, req.guard, nil)
 	if _, ambiguous := err.(*kv.AmbiguousError); ambiguous {
 		req.keep = true

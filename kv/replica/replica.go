@@ -25,7 +25,6 @@ type Replica struct {
 	desc    atomic.Pointer[kv.RangeDescriptor]
 	latches latch.Manager
 	tsc     atomic.Pointer[tscache.Cache]
-	load    loadCounters
 	// outcomes has the transactions whose commits this replica has applied since it was opened, as far back as the memory
 	// reaches. Earlier commits may be missing: their writes are in the state or in a Raft snapshot, but not their ids.
 	outcomes outcome.Memory

@@ -45,6 +45,8 @@ type Request struct {
 	// Outcomes has the transactions that the writes commit here. The participant sets it, and all replicas remember them. It may
 	// be set only if there are writes.
 	Outcomes []outcome.Outcome
+	// Filtered is the number of rows that scans have passed to filters. The participant sets it.
+	Filtered int
 	// State is the participant's state for the request. It remains when the Request is reused.
 	State any
 
@@ -56,6 +58,8 @@ type Request struct {
 	guard     *latch.Guard
 	keyBuf    []byte
 	trigger   []byte
+	// proposed is the size of the proposed writes in bytes.
+	proposed int
 	// keep says that a command in the log still refers to the request's memory.
 	keep bool
 }

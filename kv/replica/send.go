@@ -29,15 +29,10 @@ func (r *Replica) Send(ctx context.Context, b *kv.Batch) error {
 	if followerMayServe(b) && !r.Lease().Held {
 		return r.readAsFollower(ctx, b)
 	}
-	if write {
-		r.load.writes.Add(1)
-		if r.cfg.Admit != nil {
-			if err := r.cfg.Admit(r.desc.Load(), b); err != nil {
-				return err
-			}
+	if write && r.cfg.Admit != nil {
+		if err := r.cfg.Admit(r.desc.Load(), b); err != nil {
+			return err
 		}
-	} else {
-		r.load.reads.Add(1)
 	}
 	req := newRequest(r, b)
 	defer req.recycle()
@@ -53,20 +48,17 @@ func (r *Replica) Send(ctx context.Context, b *kv.Batch) error {
 	if req.Now != 0 {
 		b.Now = req.Now
 	}
-	if err == nil {
-		r.load.keysRead.Add(keysRead(b))
+	if f := r.cfg.Hooks.Served; f != nil && err == nil && !followerMayServe(b) {
+		f(b, req.Filtered+rowsReturned(b), req.proposed)
 	}
 	return err
 }
 
-// keysRead returns the number of keys that the batch's reads have returned.
-func keysRead(b *kv.Batch) (n uint64) {
+// rowsReturned returns the number of rows that the batch's scans have returned.
+func rowsReturned(b *kv.Batch) (n int) {
 	for i := range b.Ops {
-		switch o := &b.Ops[i]; o.Kind {
-		case kv.OpGet:
-			n++
-		case kv.OpScan:
-			n += uint64(o.Rows.Count)
+		if o := &b.Ops[i]; o.Kind == kv.OpScan {
+			n += o.Rows.Count
 		}
 	}
 	return n
@@ -154,7 +146,6 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 		if err != nil {
 			return err
 		}
-		r.load.lockWaits.Add(1)
 		if b.Trace != nil {
 			b.Trace.Waited(1)
 		}
@@ -189,11 +180,7 @@ func (req *Request) resetWrites() {
 // the wait is limited.
 func (r *Replica) latch(ctx context.Context, latches []latch.Latch) (*latch.Guard, error) {
 	if r.lostCount.Load() == 0 {
-		g, err := r.latches.Acquire(ctx, latches)
-		if err == nil && g.Waited {
-			r.load.latchWaits.Add(1)
-		}
-		return g, err
+		return r.latches.Acquire(ctx, latches)
 	}
 	start := time.Now()
 	bounded, cancel := context.WithTimeout(ctx, r.cfg.LeaseWait)

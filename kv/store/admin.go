@@ -45,6 +45,8 @@ const (
 
 	// VerbRelocate moves the replicas of Range to exactly Stores, and its lease to Store.
 	VerbRelocate Verb = "relocate"
+	// VerbOffer asks the store to accept Offer, a move of Range to this store.
+	VerbOffer Verb = "offer"
 	// VerbWaitApplied waits until the replica of Range has durably applied Index.
 	VerbWaitApplied Verb = "wait-applied"
 	// VerbSettleMerge asks the leaseholder of Range whether it has merged the range that begins at Key.
@@ -63,12 +65,14 @@ type AdminRequest struct {
 	Stores []keys.StoreID `json:"stores,omitempty"`
 	Index  uint64         `json:"index,omitempty"`
 	ID     uint64         `json:"id,omitempty"`
+	Offer  *Offer         `json:"offer,omitempty"`
 }
 
 // AdminReply is the answer to an AdminRequest. The verb determines which fields are set.
 type AdminReply struct {
 	Ranges   []RangeInfo    `json:"ranges,omitempty"`
 	Merged   bool           `json:"merged,omitempty"`
+	Refused  bool           `json:"refused,omitempty"`
 	Checksum []byte         `json:"checksum,omitempty"`
 	Bad      []keys.StoreID `json:"bad,omitempty"`
 	Silent   []keys.StoreID `json:"silent,omitempty"`
@@ -94,6 +98,12 @@ type RangeInfo struct {
 	Applied     uint64       `json:"applied"`
 	Frozen      bool         `json:"frozen,omitempty"`
 	Error       string       `json:"error,omitempty"`
+
+	// Only the leaseholder sets the following fields. Load is the estimated CPU time in ms per second. Idle is how long the range has
+	// had almost none. LastChange is the last move or split with its reason.
+	Load       float64       `json:"load,omitempty"`
+	Idle       time.Duration `json:"idle_ns,omitempty"`
+	LastChange string        `json:"last_change,omitempty"`
 }
 
 // Admin executes a request on this store. If another store is the leaseholder, it returns *kv.NotLeaseholderError or
@@ -165,6 +175,9 @@ func (s *Store) Admin(ctx context.Context, req *AdminRequest) (*AdminReply, erro
 			return nil, err
 		}
 		return reply, s.transferLease(ctx, h, req.Store)
+	case VerbOffer:
+		reply.Refused = req.Offer == nil || !s.acceptOffer(req.Range, *req.Offer)
+		return reply, nil
 	case VerbWaitApplied:
 		return reply, s.waitAppliedHere(ctx, req.Range, raftgroup.Index(req.Index))
 	case VerbSettleMerge:
@@ -214,15 +227,21 @@ func (s *Store) Infos() []RangeInfo {
 func (s *Store) info(h *handle) RangeInfo {
 	d, st, l := h.r.Desc(), h.r.Stats(), h.r.Lease()
 	applied, _ := h.r.AppliedIndex()
-	qps, _ := h.qps()
+	rate := s.loads.rate(h)
 	i := RangeInfo{
 		Desc: *d, Store: s.id.Store, Leads: h.holdsLease(), Bytes: st.Bytes(), Keys: st.Keys, Versions: st.Versions,
-		Intents: st.Intents, Locks: h.r.Load().Locks, QPS: qps, Applied: uint64(applied), Frozen: h.r.Frozen(),
+		Intents: st.Intents, Locks: h.r.LockCount(), QPS: rate.qps, Load: rate.load, Applied: uint64(applied), Frozen: h.r.Frozen(),
 	}
 	for _, rd := range d.Replicas {
 		if rd.Replica == l.Leader.Replica {
 			i.Leaseholder = rd.Store
 		}
+	}
+	if i.Leads {
+		i.Idle = h.idleTime()
+	}
+	if change := h.lastChange.Load(); change != nil {
+		i.LastChange = *change
 	}
 	if err := h.failed.Load(); err != nil {
 		i.Error = (*err).Error()

@@ -36,26 +36,48 @@ func (s *Store) processReplicate(ctx context.Context, id keys.RangeID, h *handle
 		return s.lookAgain(h, r), nil
 	}
 	m := moves[0]
-	if !m.Urgent && m.Kind != placement.Remove && !s.draining.Load() {
-		// Limit the rate of moves for balance, because the load figures behind them are some seconds old. Leases move even more
-		// slowly: several stores may choose the same target, so its new figures must arrive before the next move.
-		interval := s.cfg.BalanceInterval
-		if m.Balance {
-			interval *= 4
-		}
-		now := time.Now().UnixMicro()
-		if wait := s.lastBalance.Load() + interval.Microseconds() - now; wait > 0 {
-			return time.Duration(wait) * time.Microsecond, nil
-		}
-		s.lastBalance.Store(now)
+	if wait := s.pace(m); wait > 0 {
+		return wait, nil
 	}
-	if err := s.carryOut(ctx, id, h, m); err != nil {
+	err := s.carryOut(ctx, id, h, m)
+	if errors.Is(err, errRefused) {
+		return s.cfg.PulseInterval, nil // until the new figures of the target have arrived
+	}
+	if err != nil {
 		return 0, fmt.Errorf("%s: %w", m, err)
+	}
+	if m.Limit.Load > 0 {
+		s.metrics.LoadMoves.Add(1)
+	}
+	if h.leased.Load() {
+		h.noteChange(m.String())
 	}
 	if f := s.cfg.Events.Moved; f != nil {
 		f(id, m)
 	}
 	return 10 * time.Millisecond, nil // there may be more to do
+}
+
+// pace limits the rate of moves that are not urgent, because the figures behind them are some seconds old. It returns the time that
+// m must wait, or 0 if it may start now.
+func (s *Store) pace(m placement.Move) time.Duration {
+	if m.Urgent || m.Kind == placement.Remove || s.draining.Load() {
+		return 0
+	}
+	last, interval := &s.lastBalance, s.cfg.BalanceInterval
+	if m.Kind == placement.TransferLease && m.Limit != (placement.Limit{}) && !s.sharesLoad() {
+		interval *= 4 // the target cannot refuse, so its new figures must arrive before the next move
+	} else if m.Limit.Load > 0 {
+		last = &s.lastLoadMove // these moves do not wait behind thousands of idle ranges
+	}
+	now, before := time.Now().UnixMicro(), last.Load()
+	if wait := before + interval.Microseconds() - now; wait > 0 {
+		return time.Duration(wait) * time.Microsecond
+	}
+	if !last.CompareAndSwap(before, now) {
+		return interval
+	}
+	return 0
 }
 
 // lookAgain returns the time after which to check a range again, if no move is planned for it now. This finds changes that no
@@ -78,9 +100,6 @@ func (s *Store) lookAgain(h *handle, r placement.Range) time.Duration {
 	if wait := s.cfg.Placement.SettleTime - r.LeaseAge; wait > 0 {
 		return wait
 	}
-	if r.UnknownQPS {
-		return qpsWindow / 4
-	}
 	return 0
 }
 
@@ -89,6 +108,11 @@ func (s *Store) lookAgain(h *handle, r placement.Range) time.Duration {
 func (s *Store) stores() []placement.Store {
 	list := placement.StoresOf(s.cfg.Registry.Snapshot(), s.cfg.Placement)
 	for i := range list {
+		if !s.sharesLoad() {
+			list[i].Load.CPU = loadOfBatches(list[i].Load.QPS)
+		} else if list[i].Store == s.id.Store {
+			list[i].Load.CPU = s.loads.total()
+		}
 		if list[i].Store != s.id.Store {
 			// A store with a slow disk would pass its leases on at once.
 			list[i].Settling = list[i].Settling || s.host.StoreSlow(list[i].Store)
@@ -105,11 +129,7 @@ func (s *Store) stores() []placement.Store {
 
 // placementRange describes a range for kv/placement. This store must be the leaseholder.
 func (s *Store) placementRange(h *handle, d *kv.RangeDescriptor) placement.Range {
-	qps, recent := h.qps()
-	r := placement.Range{
-		Desc: d, Policy: s.policies().Of(d.Start, d.End), Leaseholder: s.id.Store, Bytes: rangeStats(h.r), QPS: qps, UnknownQPS: !recent,
-		LeaseAge: time.Duration(time.Now().UnixMicro()-h.leasedAt.Load()) * time.Microsecond,
-	}
+	r := s.describeLoad(h, d)
 	if g := h.g.Load(); g != nil && len(d.Replicas) > 1 {
 		st := g.Status()
 		r.Behind = func(store keys.StoreID) bool { return behind(&st, store) }
@@ -117,31 +137,18 @@ func (s *Store) placementRange(h *handle, d *kv.RangeDescriptor) placement.Range
 	return r
 }
 
-// qpsWindow is the longest time over which the load of a range is averaged to decide about its lease. A longer average would not
-// show that a range has just become busy.
-const qpsWindow = 8 * time.Second
-
-// qps returns the number of batches per second that the range has served since the last call. recent is false if the last call
-// was more than qpsWindow ago.
-func (h *handle) qps() (qps float64, recent bool) {
-	l := h.r.Load()
-	n, now := l.Reads+l.Writes, time.Now().UnixMicro()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if dt := now - h.mu.lastMicro; dt > 1e6 {
-		h.mu.qps = float64(n-h.mu.lastLoad) / (float64(dt) / 1e6)
-		h.mu.qpsRecent = dt <= qpsWindow.Microseconds()
-		h.mu.lastLoad, h.mu.lastMicro = n, now
+// describeLoad is like placementRange, but assumes that all replicas are up to date. So it does not wait for the Raft group.
+func (s *Store) describeLoad(h *handle, d *kv.RangeDescriptor) placement.Range {
+	rate := s.loads.rate(h)
+	r := placement.Range{
+		Desc: d, Policy: s.policies().Of(d.Start, d.End), Leaseholder: s.id.Store, Bytes: rangeStats(h.r), LeaseAge: h.leaseAge(),
+		Load: rate.load, Steady: rate.steady,
 	}
-	return h.mu.qps, h.mu.qpsRecent
-}
-
-// resetQPS starts a new window, because the replica has become the leaseholder.
-func (h *handle) resetQPS() {
-	l := h.r.Load()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.mu.lastLoad, h.mu.lastMicro, h.mu.qpsRecent = l.Reads+l.Writes, time.Now().UnixMicro(), false
+	r.Clients, r.Samples = h.meter.clients()
+	if !s.sharesLoad() {
+		r.Load = loadOfBatches(rate.qps)
+	}
+	return r
 }
 
 // behind reports whether the replica on a store lags, according to the leader. A replica that the leader does not know counts as
@@ -157,6 +164,11 @@ func behind(st *raftgroup.Status, store keys.StoreID) bool {
 
 // carryOut executes one move. It stops waiting when ctx ends.
 func (s *Store) carryOut(ctx context.Context, id keys.RangeID, h *handle, m placement.Move) error {
+	if m.Limit != (placement.Limit{}) {
+		if err := s.offerMove(ctx, h, m); err != nil {
+			return err
+		}
+	}
 	switch m.Kind {
 	case placement.Add:
 		return s.addReplica(ctx, id, h, m.To, m.ToNode, 0)
@@ -170,6 +182,16 @@ func (s *Store) carryOut(ctx context.Context, id keys.RangeID, h *handle, m plac
 		}
 		s.metrics.ReplicasRemoved.Add(1)
 		return nil
+	case placement.ReplaceAndTransfer:
+		if err := s.addReplica(ctx, id, h, m.To, m.ToNode, m.From); err != nil {
+			return err
+		}
+		// The copy may have taken long, so make the offer again. It is too late for a refusal.
+		m.Limit = placement.Limit{}
+		if err := s.offerMove(ctx, h, m); err != nil {
+			return err
+		}
+		return s.transferLease(ctx, h, m.To)
 	case placement.TransferLease:
 		return s.transferLease(ctx, h, m.To)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
@@ -46,6 +47,8 @@ type Config struct {
 	Registry *liveness.Registry
 	// Record is this node's own record, which it sends to others.
 	Record liveness.Record
+	// Version is the cluster version. If it is nil, it is the latest.
+	Version *clusterversion.Gate
 
 	// RangeMaxBytes is the size in bytes above which a range splits. Default 512 MB.
 	RangeMaxBytes int64
@@ -100,6 +103,8 @@ type Events struct {
 	GarbageCollected   func(r keys.RangeID, versions int, bytes int64)
 	ReplicasDiffer     func(r keys.RangeID, bad []keys.StoreID)
 	ConsistencyChecked func(r keys.RangeID)
+	// BoundsChanged is called when this store has split a range, or has had it merged into its left neighbour, by its own decision.
+	BoundsChanged func(r keys.RangeID, reason string)
 	// DiskNearlyFull is called when the free space of the store's disk has fallen below the reserve.
 	DiskNearlyFull func(available int64)
 	// QueueFailed is called when background work has failed. It will be retried.
@@ -165,15 +170,18 @@ type Metrics struct {
 	Reads             atomic.Uint64 `help:"Read batches that replicas of this store have executed."`
 	FollowerReads     atomic.Uint64 `help:"Read batches that replicas of this store have executed without the lease."`
 	Writes            atomic.Uint64 `help:"Write batches that replicas of this store have executed."`
-	WriteBytes        atomic.Uint64 `help:"Approximate size of the values in write batches, in bytes."`
+	WriteBytes        atomic.Uint64 `help:"Size of the writes that replicas of this store have proposed, in bytes."`
+	LeaseCPUMicros    atomic.Uint64 `help:"Estimated CPU time of the batches that this store has executed as a leaseholder, in microseconds."`
 	Ranges            atomic.Int64  `help:"Replicas on this store that have data."`
 	Leases            atomic.Int64  `help:"Ranges of which this store is the leaseholder."`
 	Uninitialized     atomic.Int64  `help:"Replicas on this store that have not received any data yet."`
 	Splits            atomic.Uint64 `help:"Splits that replicas of this store have applied."`
+	LoadSplits        atomic.Uint64 `help:"Splits that this store has started because of load."`
 	Merges            atomic.Uint64 `help:"Merges that replicas of this store have applied."`
 	ReplicasAdded     atomic.Uint64 `help:"Replicas that this store has added to its ranges as their leaseholder."`
 	ReplicasRemoved   atomic.Uint64 `help:"Replicas that this store has removed from its ranges as their leaseholder."`
 	LeaseTransfers    atomic.Uint64 `help:"Lease transfers that this store has started."`
+	LoadMoves         atomic.Uint64 `help:"Leases that this store has given away because of load, or to bring them to their clients."`
 	ReplicasDestroyed atomic.Uint64 `help:"Replicas whose data was deleted from this store."`
 	GCVersions        atomic.Uint64 `help:"Old versions that garbage collection has removed."`
 	GCBytes           atomic.Uint64 `help:"Size of the old versions that garbage collection has removed, in bytes."`

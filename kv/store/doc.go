@@ -10,15 +10,16 @@
 //
 //	events ──> queues (by range; few workers each) ──> admin operations
 //	             directory  publish descriptors          directory.go
-//	             split      ranges that are too large    split.go
+//	             split      too large or too busy ranges split.go
 //	             replicate  moves of kv/placement        change.go
 //	             gc         versions, abandoned intents  gc.go
-//	             merge      empty ranges, frozen ranges  merge.go
+//	             merge      empty, idle, frozen ranges   merge.go
 //	             consistency compare replicas            consistency.go
 //	             remove     replicas without a range     lifecycle.go
 //
 // Events announce work, for example a new lease, a changed descriptor, a number of writes, or a silent store. In addition, a slow
 // scan over all ranges (Config.ScanInterval) finds work that was missed. An idle range costs only an entry in the table.
+// Ranges with requests have their load measured (load.go, meter.go).
 //
 // # Protocols
 //

@@ -57,6 +57,9 @@ func (g *gossip) refresh(s *Store) {
 		load.QPS = float64(batches-g.lastBatches) / dt
 	}
 	g.lastBatches, g.lastMicros = batches, now
+	if s.sharesLoad() {
+		load.CPU = s.loads.total()
+	}
 	m := s.cfg.Engine.Metrics()
 	load.UsedBytes, load.L0Sublevels = int64(m.DiskBytes), int32(m.L0Sublevels)
 	if s.cfg.Disk != nil {

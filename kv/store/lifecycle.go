@@ -44,6 +44,7 @@ func (s *Store) hooks(h *handle) replica.Hooks {
 		},
 		Removed:      func(r *replica.Replica) { s.removeQ.addUrgent(r.RangeID()) },
 		LeaseChanged: func(r *replica.Replica, l raftgroup.Lease) { s.leaseChanged(h, r, l) },
+		Served:       func(b *kv.Batch, rows, writeBytes int) { s.served(h, b, rows, writeBytes) },
 		Checksum:     s.onChecksum,
 		FollowerRead: func() { s.metrics.FollowerReads.Add(1) },
 		Background: func(f func(context.Context, kv.Sender)) {
@@ -64,7 +65,7 @@ func (s *Store) leaseChanged(h *handle, r *replica.Replica, l raftgroup.Lease) {
 	id := r.RangeID()
 	if l.Held {
 		h.leasedAt.Store(time.Now().UnixMicro())
-		h.resetQPS()
+		s.loads.leaseGained(id, h)
 	}
 	h.leased.Store(l.Held)
 	if l.Held {
@@ -78,6 +79,8 @@ func (s *Store) leaseChanged(h *handle, r *replica.Replica, l raftgroup.Lease) {
 		return
 	}
 	s.metrics.Leases.Add(-1)
+	s.loads.forget(h)
+	h.lastChange.Store(nil)
 	if f := s.cfg.Events.LeaseLost; f != nil {
 		f(id, l)
 	}
@@ -309,6 +312,9 @@ func (s *Store) afterSplit(left *replica.Replica, t *replica.SplitTrigger, kept 
 	unlock := s.locks.lock(id)
 	defer unlock()
 	s.splitting.Delete(id)
+	if lh := s.table.get(left.RangeID()); lh != nil && lh.leased.Load() {
+		s.loads.split(lh, id, fmt.Sprintf("split from %s", left.RangeID()))
+	}
 	h, err := s.openLocked(id, rd.Replica, func(r *replica.Replica, h *handle) {
 		r.Seed(t.Handover)
 		if len(t.Right.Replicas) > 1 {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/placement"
 	"github.com/spanlite/spanlite/raftgroup"
 )
 
@@ -80,6 +82,7 @@ func (s *Store) AdminMerge(ctx context.Context, id keys.RangeID) (*kv.RangeDescr
 		return merged, fmt.Errorf("merge is made but not in the directory yet: %w", err)
 	}
 	h.published.Store(merged.Generation)
+	_ = s.setAutomatic(ctx, right.RangeID, false) // a mark that stays is harmless, because ids are never reused
 	return merged, nil
 }
 
@@ -223,28 +226,54 @@ func (s *Store) waitAppliedHere(ctx context.Context, id keys.RangeID, index raft
 	}
 }
 
-// processMerge unfreezes ranges whose merge was interrupted, and merges ranges that have become empty into their left neighbours.
+// processMerge unfreezes ranges whose merge was interrupted, and merges empty and idle ranges into their left neighbours.
 func (s *Store) processMerge(ctx context.Context, id keys.RangeID, h *handle) (time.Duration, error) {
 	if ok, retryAfter := h.mayAct(); !ok {
 		return retryAfter, nil
 	}
-	switch {
-	case h.r.Frozen():
+	if h.r.Frozen() {
 		return s.settleFrozen(ctx, id, h)
-	case h.emptied.Load():
+	}
+	if st := h.r.Stats(); !st.Empty() {
+		h.emptied.Store(false)
+	}
+	if h.emptied.Load() || s.mayMergeIdle(h) {
 		return 0, s.giveToNeighbour(ctx, h)
 	}
 	return 0, nil
 }
 
-// giveToNeighbour merges an emptied range into its left neighbour, so that a dropped table leaves no ranges behind. It keeps
-// ranges that never had data, because somebody has split them on purpose. If one of the stores is down, it does nothing, and the
-// next scan tries again.
-func (s *Store) giveToNeighbour(ctx context.Context, h *handle) error {
-	if st := h.r.Stats(); !st.Empty() {
-		h.emptied.Store(false)
-		return nil
+// mayMergeIdle reports whether a range is small and idle enough to be merged away, as far as this store knows.
+func (s *Store) mayMergeIdle(h *handle) bool {
+	return s.sharesLoad() && !h.pinned.Load() && placement.ShouldMerge(s.cfg.Placement, s.cfg.RangeMaxBytes, h.asNeighbour())
+}
+
+func (h *handle) asNeighbour() placement.Neighbour {
+	return placement.Neighbour{Bytes: rangeStats(h.r), Idle: h.idleTime()}
+}
+
+// shouldMergeIdle reports whether an idle range should be merged into left. A store must have made the boundary between them.
+func (s *Store) shouldMergeIdle(ctx context.Context, left *kv.RangeDescriptor, h *handle) (bool, error) {
+	automatic, err := liveness.IsAutomatic(ctx, s.cluster.Load().Sender, h.r.RangeID())
+	if err != nil {
+		return false, err
 	}
+	if !automatic {
+		h.pinned.Store(true)
+		return false, nil
+	}
+	reply, err := s.askLeader(ctx, left, &AdminRequest{Verb: VerbInfo, Range: left.RangeID})
+	if err != nil || len(reply.Ranges) != 1 {
+		return false, err
+	}
+	other := placement.Neighbour{Bytes: reply.Ranges[0].Bytes, Idle: reply.Ranges[0].Idle}
+	return placement.ShouldMerge(s.cfg.Placement, s.cfg.RangeMaxBytes, other, h.asNeighbour()), nil
+}
+
+// giveToNeighbour merges an emptied or idle range into its left neighbour. So a dropped table leaves no ranges behind, and neither
+// does a load that has ended. It keeps ranges that an operator has split, unless they had data and have lost it. If one of the
+// stores is down, it does nothing, and the next scan tries again.
+func (s *Store) giveToNeighbour(ctx context.Context, h *handle) error {
 	d := h.r.Desc()
 	left, err := s.leftOf(ctx, d)
 	if err != nil || left == nil || left.RangeID == keys.MetaRangeID || s.checkOnePolicy(left, d) != nil {
@@ -255,8 +284,20 @@ func (s *Store) giveToNeighbour(ctx context.Context, h *handle) error {
 			return nil
 		}
 	}
-	_, err = s.askLeader(ctx, left, &AdminRequest{Verb: VerbMerge, Range: left.RangeID, Key: d.Start})
-	return err
+	reason := "merge: the range is empty"
+	if !h.emptied.Load() {
+		reason = "merge: both ranges are small and idle"
+		if ok, err := s.shouldMergeIdle(ctx, left, h); !ok {
+			return err
+		}
+	}
+	if _, err := s.askLeader(ctx, left, &AdminRequest{Verb: VerbMerge, Range: left.RangeID, Key: d.Start}); err != nil {
+		return err
+	}
+	if f := s.cfg.Events.BoundsChanged; f != nil {
+		f(d.RangeID, reason)
+	}
+	return nil
 }
 
 // leftOf returns the range that ends where d begins, according to the range directory, or nil if there is none.

@@ -49,7 +49,7 @@ func (s *Store) splitByPolicy(ctx context.Context, d *kv.RangeDescriptor, key ke
 			return time.Second, nil // wait for the end of the membership change
 		}
 	}
-	_, _, err := s.AdminSplit(ctx, d.RangeID, key)
+	_, _, err := s.split(ctx, d.RangeID, key, true)
 	return 10 * time.Millisecond, err
 }
 

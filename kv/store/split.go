@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/placement"
 	"github.com/spanlite/spanlite/kv/replica"
 )
 
@@ -34,7 +35,14 @@ func (s *Store) leader(id keys.RangeID) (*handle, error) {
 
 // AdminSplit splits the range id at key. This store must be the leaseholder. AdminSplit returns after the range directory is
 // updated. If only this update fails, it returns both descriptors and an error, and the update is retried in the background.
+//
+// The boundary stays when the ranges are idle, even if the store has made it before.
 func (s *Store) AdminSplit(ctx context.Context, id keys.RangeID, key keys.Key) (left, right *kv.RangeDescriptor, err error) {
+	return s.split(ctx, id, key, false)
+}
+
+// split implements AdminSplit. automatic says that the store has chosen the key, so that an idle right range may be merged away.
+func (s *Store) split(ctx context.Context, id keys.RangeID, key keys.Key, automatic bool) (left, right *kv.RangeDescriptor, err error) {
 	h, err := s.leader(id)
 	if err != nil {
 		return nil, nil, err
@@ -42,16 +50,24 @@ func (s *Store) AdminSplit(ctx context.Context, id keys.RangeID, key keys.Key) (
 	if bytes.Compare(key, keys.SystemEnd) <= 0 {
 		return nil, nil, ErrUnsupportedSplit
 	}
-	if d := h.r.Desc(); !d.Contains(key) {
-		return nil, nil, &kv.RangeMismatchError{RangeID: id, Descs: []*kv.RangeDescriptor{d}}
-	} else if bytes.Equal(d.Start, key) {
-		return d, d, nil // there is a boundary at key already
-	}
 	c := s.cluster.Load()
 	if c == nil {
 		return nil, nil, errors.New("store: not started")
 	}
+	if d := h.r.Desc(); !d.Contains(key) {
+		return nil, nil, &kv.RangeMismatchError{RangeID: id, Descs: []*kv.RangeDescriptor{d}}
+	} else if bytes.Equal(d.Start, key) { // there is a boundary at key already
+		if !automatic {
+			if err := s.setAutomatic(ctx, id, false); err != nil {
+				return nil, nil, err
+			}
+		}
+		return d, d, nil
+	}
 	newID, err := liveness.Allocate(ctx, c.Sender, liveness.RangeIDs, 1)
+	if err == nil && automatic {
+		err = s.setAutomatic(ctx, keys.RangeID(newID), true)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -77,6 +93,14 @@ func (s *Store) AdminSplit(ctx context.Context, id keys.RangeID, key keys.Key) (
 	return left, right, nil
 }
 
+// setAutomatic writes or removes the mark of a range whose start the store has chosen. The store must have started.
+func (s *Store) setAutomatic(ctx context.Context, id keys.RangeID, automatic bool) error {
+	if automatic && !s.sharesLoad() {
+		return nil
+	}
+	return liveness.SetAutomatic(ctx, s.cluster.Load().Sender, id, automatic)
+}
+
 // splittable returns the size that decides about a split. It counts only versions, because FindSplitKey divides only these. If
 // intents counted, a large transaction would cause one split after another in a range with few versions.
 func splittable(r *replica.Replica) int64 {
@@ -84,7 +108,7 @@ func splittable(r *replica.Replica) int64 {
 	return st.KeyBytes + st.ValueBytes
 }
 
-// processSplit splits a range that is too large.
+// processSplit splits a range that is too large, or has too much load.
 func (s *Store) processSplit(ctx context.Context, id keys.RangeID, h *handle) (time.Duration, error) {
 	if id == keys.MetaRangeID {
 		return 0, nil
@@ -98,29 +122,45 @@ func (s *Store) processSplit(ctx context.Context, id keys.RangeID, h *handle) (t
 			return time.Second, nil // wait for the end of the membership change
 		}
 	}
-	if splittable(h.r) <= s.cfg.RangeMaxBytes {
-		return 0, nil
-	}
-	key, err := h.r.FindSplitKey(ctx)
+	key, reason, err := s.chooseSplit(ctx, h, d)
 	if err != nil || key == nil {
 		return 0, err
 	}
-	if _, _, err := s.AdminSplit(ctx, id, key); err != nil {
+	_, right, err := s.split(ctx, id, key, true)
+	if err != nil {
 		if _, ok := errors.AsType[*kv.NotLeaseholderError](err); ok {
 			return 0, nil
 		}
 		return 0, err
 	}
+	h.noteChange("split: " + reason)
+	if f := s.cfg.Events.BoundsChanged; f != nil {
+		f(id, "split: "+reason)
+	}
 	// Each half may still be too large.
 	s.checkSize(id, h)
-	s.table.each(func(other keys.RangeID, oh *handle) bool {
-		if od := oh.r.Desc(); od != nil && bytes.Equal(od.Start, key) {
-			s.checkSize(other, oh)
-			return false
-		}
-		return true
-	})
+	if rh := s.table.get(right.RangeID); rh != nil {
+		s.checkSize(right.RangeID, rh)
+	}
 	return 0, nil
+}
+
+// chooseSplit returns the key at which a range should split, or nil if it should not.
+func (s *Store) chooseSplit(ctx context.Context, h *handle, d *kv.RangeDescriptor) (key keys.Key, reason string, err error) {
+	if size := splittable(h.r); size > s.cfg.RangeMaxBytes {
+		key, err = h.r.FindSplitKey(ctx)
+		return key, fmt.Sprintf("%d bytes", size), err
+	}
+	reason, ok := placement.ShouldSplit(s.cfg.Placement, s.stores(), s.placementRange(h, d), s.loads.pieces())
+	if !ok || s.mergesWith(h) {
+		return nil, "", nil
+	}
+	key = placement.SplitKey(h.meter.samples())
+	if key == nil || !d.Contains(key) || bytes.Equal(key, d.Start) {
+		return nil, "", nil
+	}
+	s.metrics.LoadSplits.Add(1)
+	return key, reason, nil
 }
 
 // rangeStats returns the size of a range for kv/placement, in bytes.

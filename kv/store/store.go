@@ -32,6 +32,7 @@ type Store struct {
 	cluster  atomic.Pointer[Cluster]
 	draining atomic.Bool
 	gossip   gossip
+	loads    loads
 	// scarce has the stores that cannot accept new data, or nil if no disk is nearly full.
 	scarce atomic.Pointer[scarceSpace]
 	// splitting has the ids of right ranges between prepareSplit and afterSplit.
@@ -46,8 +47,9 @@ type Store struct {
 	absorbing atomic.Pointer[keys.Key]
 	// followed has the policies for which followPolicies has checked all ranges, or nil.
 	followed atomic.Pointer[placement.Policies]
-	// lastBalance is the time of the last move that was not urgent, as Unix time in µs.
-	lastBalance atomic.Int64
+	// lastLoadMove is the time of the last move by load, and lastBalance that of the last other move that was not urgent, as Unix
+	// time in µs.
+	lastLoadMove, lastBalance atomic.Int64
 
 	ctx    context.Context // canceled when Close begins
 	cancel context.CancelFunc
@@ -76,6 +78,7 @@ func Open(cfg Config) (*Store, error) {
 	s := &Store{cfg: cfg, id: id, opened: cfg.Clock.Now(), merges: make(chan struct{}, 1)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.followed.Store(cfg.Policies())
+	s.loads.init()
 	s.directoryQ = newQueue("directory", 1, s.processDirectory)
 	s.splitQ = newQueue("split", 1, s.processSplit)
 	s.replicateQ = newQueue("replicate", 3, s.processReplicate)
@@ -457,7 +460,8 @@ func (s *Store) ClusterChanged() {
 	})
 }
 
-// pulse detects changes that no event announces, such as stores that become silent or come back. It checks stores, not ranges.
+// pulse detects changes that no event announces, such as stores that become silent or come back. It checks stores, and ranges
+// that have load.
 func (s *Store) pulse(ctx context.Context) {
 	t := time.NewTicker(s.cfg.PulseInterval)
 	defer t.Stop()
@@ -468,6 +472,7 @@ func (s *Store) pulse(ctx context.Context) {
 			return
 		case <-t.C:
 		}
+		s.reviewLoad()
 		s.gossip.refresh(s)
 		s.followPolicies()
 		now := placement.StoresOf(s.cfg.Registry.Snapshot(), s.cfg.Placement)
@@ -557,7 +562,7 @@ func (s *Store) offer(id keys.RangeID, h *handle) {
 		s.directoryQ.add(id)
 	}
 	s.gcQ.add(id)
-	if h.emptied.Load() || h.r.Frozen() {
+	if h.emptied.Load() || h.r.Frozen() || s.mayMergeIdle(h) {
 		s.mergeQ.add(id)
 	}
 	if s.cfg.ConsistencyInterval > 0 {

@@ -1001,19 +1001,3 @@ func TestCrashes(t *testing.T) {
 		})
 	}
 }
-
-// TestLoadOfNewRange checks that the load of a new range is known at the first measurement after the split.
-func TestLoadOfNewRange(t *testing.T) {
-	c := newCluster(t, 1)
-	_, right := c.split(tkey(50))
-	for i := range 100 {
-		require.NoError(t, c.nodes[0].put(50+i, "v"))
-	}
-	h := c.nodes[0].store.table.get(right.RangeID)
-	h.mu.Lock()
-	h.mu.lastMicro -= 10e6 // as if ten seconds had passed
-	h.mu.Unlock()
-	qps, recent := h.qps()
-	require.InDelta(t, 10, qps, 5)
-	require.False(t, recent)
-}

@@ -33,6 +33,12 @@ type handle struct {
 	relocating atomic.Int32
 	// failed is the error that has stopped the replica.
 	failed atomic.Pointer[error]
+	// meter measures the load while the store has the lease.
+	meter meter
+	// lastChange describes the last move or split that the leaseholder has planned, or that has brought the lease here.
+	lastChange atomic.Pointer[string]
+	// pinned is true if the range is known to lack the mark of liveness.SetAutomatic. It can never get one.
+	pinned atomic.Bool
 
 	mu struct {
 		sync.Mutex
@@ -40,12 +46,6 @@ type handle struct {
 		// unknown, or 0.
 		merging  bool
 		doubtful raftgroup.Term
-		// qps is the load between the last two measurements. qpsRecent is true if less than qpsWindow lay between them. lastLoad
-		// and lastMicro are the counter and the time of the last measurement.
-		lastLoad  uint64
-		lastMicro int64
-		qps       float64
-		qpsRecent bool
 		// lastChecked and lastGC are the times of the last consistency check and the last garbage collection, as Unix time in µs.
 		lastChecked, lastGC int64
 		// vainUntil is the time until which most garbage is probably too young to be removed, as Unix time in µs.
@@ -53,11 +53,7 @@ type handle struct {
 	}
 }
 
-func newHandle() *handle {
-	h := &handle{gone: make(chan struct{})}
-	h.mu.lastMicro = time.Now().UnixMicro() // the first measurement of the load begins now
-	return h
-}
+func newHandle() *handle { return &handle{gone: make(chan struct{})} }
 
 func (h *handle) leave() { h.once.Do(func() { close(h.gone) }) }
 

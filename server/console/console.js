@@ -101,6 +101,7 @@ function draw(self, nodes, ranges, sessions) {
     ["status", (n) => (n.live || left(n) ? n.state : `silent ${(n.silent_ns / 1e9).toFixed(0)} s`), (n) => (left(n) ? "" : n.live ? "good" : "bad")],
     ["address", (n) => n.addr], ["SQL", (n) => n.sql_addr], ["locality", (n) => n.locality],
     ["ranges", said((n) => n.ranges), "n"], ["leases", said((n) => n.leases), "n"], ["batches/s", said((n) => n.qps.toFixed(1)), "n"],
+    ["load ms/s", said((n) => n.load.toFixed(1)), "n"],
     ["used", said((n) => bytes(n.used_bytes)), "n"], ["free", said((n) => bytes(n.available_bytes)), "n"],
     ["up", said((n) => age(n.started)), "n"], ["version", (n) => n.version],
   ], nodes);
@@ -115,7 +116,7 @@ function draw(self, nodes, ranges, sessions) {
     ["replicas", (r) => [...(r.replicas ?? []).map((n) => `n${n}${silent.has(n) ? " (silent)" : ""}`), ...(r.learners ?? []).map((n) => `n${n} (learner)`)].join(", "),
       (r) => ((r.replicas ?? []).some((n) => silent.has(n)) ? "bad" : "")],
     ["size", (r) => bytes(r.bytes), "n"], ["keys", (r) => r.keys, "n"], ["batches/s", (r) => r.qps.toFixed(1), "n"],
-    ["locks", (r) => r.locks, "n"], ["error", (r) => r.error, "bad"],
+    ["load ms/s", (r) => r.load.toFixed(1), "n"], ["locks", (r) => r.locks, "n"], ["error", (r) => r.error, "bad"],
   ], ranges.filter((r) => !wanted || `${r.tables.join(" ")} ${r.from} ${r.to}`.toLowerCase().includes(wanted)));
 }
 

@@ -22,6 +22,6 @@
 // # Running it
 //
 // `go test ./server/crashtest` runs one short round of each test. SPANLITE_SOAK_ROUNDS is the number of rounds (see `make soak`).
-// TestRandomKills and TestManyRanges are long measurements, which `make kills` and `make ranges` run.
+// TestRandomKills, TestManyRanges and TestLoadSpreads are long measurements, which `make kills`, `make ranges` and `make spread` run.
 // -short skips the long tests. With -v, the log has the measured times, such as gaps and recovery times.
 package crashtest

@@ -81,14 +81,24 @@ func Start(tb testing.TB, opts Options) *Cluster {
 	}
 	c := &Cluster{Net: NewNetwork(opts.Seed), tb: tb, opts: opts, rng: rand.New(rand.NewPCG(opts.Seed, 0x6e6f6465))}
 	tb.Cleanup(c.Close)
-	for i := range opts.Nodes {
-		c.nodes = append(c.nodes, &member{clock: new(Clock), fs: vfs.NewCrashableMem()})
-		c.clients = append(c.clients, c.Net.Host(fmt.Sprintf("client%d", i+1)))
+	for range opts.Nodes {
+		c.addMember()
 	}
 	for i := range opts.Nodes {
 		require.NoError(tb, c.Restart(context.Background(), i+1))
 	}
 	return c
+}
+
+func (c *Cluster) addMember() {
+	c.nodes = append(c.nodes, &member{clock: new(Clock), fs: vfs.NewCrashableMem()})
+	c.clients = append(c.clients, c.Net.Host(ClientName(len(c.nodes))))
+}
+
+// Add starts another node, which joins the cluster. No other goroutine may call methods of c meanwhile.
+func (c *Cluster) Add(ctx context.Context) error {
+	c.addMember()
+	return c.Restart(ctx, len(c.nodes))
 }
 
 // HostName returns the name of a node's host in the network. The node's clients have another host, ClientName.

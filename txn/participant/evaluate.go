@@ -82,6 +82,7 @@ func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error 
 			}
 		}
 	}
+	req.Filtered += e.c.Filtered
 	if closeErr := e.c.Close(); err == nil {
 		err = closeErr
 	}

@@ -1,0 +1,228 @@
+package placement
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// This file moves leases by load, and towards clients. A load is the estimated CPU time of the requests that leaseholders serve,
+// in ms per second (liveness.Load.CPU).
+
+// Client is a gateway with its share of the load of a range. The shares of a range add up to 1.
+type Client struct {
+	Node  keys.NodeID
+	Share float64
+}
+
+const (
+	// gapShare is the largest load that moves, as a fraction of the difference between the two stores. Up to 1, a move would reduce
+	// the difference. With 1/2, the target never ends up with more than the source, so noise does not move the load back.
+	gapShare = 0.5
+	// nodeShare is the part of a range's load with which a node attracts the lease.
+	nodeShare = 0.6
+	// nearerBy is how much nearer to the clients a store must be to attract a lease, in tiers of locality. A locality with 60 % of
+	// the load reaches it against one with 20 %. Half of it is enough to keep a lease.
+	nearerBy = 1.0 / 3
+	// headroom is the part of a limit that a move towards clients may fill. The rest keeps the lease from being sent away again.
+	headroom = 0.75
+	// copyRate is the size of a range that one second of steady load pays for, in bytes, if a replica must be copied.
+	copyRate = 8 << 20
+)
+
+// ActiveLoad returns the load from which a range follows its clients and may split.
+func (c Config) ActiveLoad() float64 { return c.MinLoad / 10 }
+
+// IdleLoad returns the load below which a range may merge, and may move to even out the numbers of leases. It is far below
+// ActiveLoad, so that these steps do not undo those for load.
+func (c Config) IdleLoad() float64 { return c.MinLoad / 40 }
+
+// steadyTime is how long a load must last before it causes a move or a split.
+func (c Config) steadyTime() time.Duration { return c.SettleTime / 8 }
+
+// moveByLoad plans a move of the lease to a store with less load, or to one that is nearer to the clients.
+func (p *plan) moveByLoad() {
+	from := p.stores[p.r.Leaseholder]
+	if from == nil || p.r.Load < p.c.IdleLoad() || p.r.Steady < p.c.steadyTime() || p.r.LeaseAge < p.c.SettleTime/3 {
+		return
+	}
+	targets := slices.DeleteFunc(p.leaseTargets(from), func(t target) bool { return t.Settling })
+	if !p.followClients(from, targets) {
+		p.shedLoad(from, targets)
+	}
+}
+
+// target is a store that could get the lease. If it has no replica yet, it would replace the one on the store replaces.
+type target struct {
+	*Store
+	replaces keys.StoreID
+}
+
+// leaseTargets returns the stores that could get the lease. Those with a replica come first, and then those with less load.
+func (p *plan) leaseTargets(from *Store) []target {
+	var voters, others []target
+	for i := range p.list {
+		switch s := &p.list[i]; {
+		case s == from:
+		case p.holds(s.Store):
+			// planSafety would take the lease away from an unwanted voter again.
+			if p.takesLease(s) && !slices.ContainsFunc(p.unwanted(), func(u unwanted) bool { return u.store == s.Store }) {
+				voters = append(voters, target{Store: s})
+			}
+		default:
+			if replaced := p.replacedFor(s); replaced != 0 {
+				others = append(others, target{s, replaced})
+			}
+		}
+	}
+	slices.SortStableFunc(voters, byLoad)
+	slices.SortStableFunc(others, byLoad)
+	return append(voters, others...)
+}
+
+func byLoad(a, b target) int { return cmp.Compare(a.Load.CPU, b.Load.CPU) }
+
+// replacedFor returns the follower that can give its replica to s, so that s gets the lease afterwards. It returns 0 if there is
+// none. The replicas must stay as far apart as they are.
+func (p *plan) replacedFor(s *Store) keys.StoreID {
+	only := *p
+	only.list = []Store{*s}
+	spread := p.spread(p.storesExcept(0))
+	var best *Store
+	for _, rd := range p.voters() {
+		old := p.stores[rd.Store]
+		if old == nil || rd.Store == p.r.Leaseholder || best != nil && lessLoaded(old, best) {
+			continue
+		}
+		if only.candidate(rd.Store) != nil && p.spread(append(p.storesExcept(rd.Store), s.Store)) >= spread &&
+			p.checkRemoval(rd.Store, s.Store) == nil && p.afterReplace(rd.Store, s).takesLease(s) {
+			best = old
+		}
+	}
+	if best == nil {
+		return 0
+	}
+	return best.Store
+}
+
+// afterReplace returns the state after s has received the replica of the store old.
+func (p *plan) afterReplace(old keys.StoreID, s *Store) *plan {
+	d := *p.r.Desc
+	d.Replicas = slices.Clone(d.Replicas)
+	for i := range d.Replicas {
+		if d.Replicas[i].Store == old {
+			d.Replicas[i] = kv.ReplicaDescriptor{Node: s.Node, Store: s.Store}
+		}
+	}
+	r := p.r
+	r.Desc, r.Behind = &d, nil
+	return newPlan(p.c, p.list, r)
+}
+
+// cooler returns the targets that should take load from the store from, and the mean load of all that could. A lease does not
+// leave the locality of its clients for this, unless its store is busy.
+func (p *plan) cooler(from *Store, targets []target) (cool []target, mean float64) {
+	if from.Load.CPU < p.c.MinLoad {
+		return nil, 0
+	}
+	sum, n := from.Load.CPU, 1.0
+	for _, t := range targets {
+		if from.Load.CPU < p.c.BusyLoad && p.distance(t.Store)-p.distance(from) > nearerBy/2 {
+			continue
+		}
+		sum, n = sum+t.Load.CPU, n+1
+		if t.Load.CPU < from.Load.CPU*(1-p.c.LoadThreshold) {
+			cool = append(cool, t)
+		}
+	}
+	if from.Load.CPU <= sum/n {
+		return nil, 0
+	}
+	return cool, sum / n
+}
+
+// shedLoad plans a move of the lease to a store with less load.
+func (p *plan) shedLoad(from *Store, targets []target) {
+	cool, mean := p.cooler(from, targets)
+	for _, to := range cool {
+		gap := from.Load.CPU - to.Load.CPU
+		// A move makes clients wait, so it must close a noticeable part of the gap. If all ranges are small, the larger ones move.
+		small := p.r.Load < gap/50 && p.r.Load*float64(from.Load.Leases) < from.Load.CPU/2
+		if small || p.r.Load > gap*gapShare {
+			continue
+		}
+		if to.replaces != 0 && p.r.Steady < p.c.steadyTime()+time.Duration(p.r.Bytes/copyRate)*time.Second {
+			continue
+		}
+		// The target may have received other load meanwhile, as long as it stays below the mean.
+		limit := max(to.Load.CPU+from.Load.CPU*p.c.LoadThreshold/5, min(mean-p.r.Load, from.Load.CPU-p.r.Load/gapShare))
+		p.moveTo(from, to, limit, p.describeGap(from, to.Store))
+		return
+	}
+}
+
+func (p *plan) describeGap(from, to *Store) string {
+	return fmt.Sprintf("load %.1f ms/s against %.1f, of which the range has %.1f", from.Load.CPU, to.Load.CPU, p.r.Load)
+}
+
+// followClients plans a transfer of the lease to the locality or the node from which most of the load comes. It reports whether it
+// has.
+func (p *plan) followClients(from *Store, targets []target) bool {
+	if p.r.Load < p.c.ActiveLoad() || p.r.Samples < samplesMin || p.r.LeaseAge < p.c.SettleTime {
+		return false
+	}
+	// Up to the load neutral, the target has no reason to give the lease away again.
+	neutral := max(p.c.MinLoad*headroom, from.Load.CPU*(1+p.c.LoadThreshold/5))
+	remoteness := func(s *Store) float64 { return p.distance(s) - p.share(s)/10 }
+	var best target
+	var bestLimit float64
+	var reason string
+	for _, to := range targets {
+		if to.replaces != 0 || best.Store != nil && remoteness(to.Store) >= remoteness(best.Store) {
+			continue
+		}
+		nearer := p.distance(from) - p.distance(to.Store)
+		if limit := max(neutral, p.c.BusyLoad*headroom) - p.r.Load; nearer >= nearerBy && to.Load.CPU < limit {
+			best, bestLimit, reason = to, limit, fmt.Sprintf("the clients are nearer to %s", to.Locality)
+		} else if limit := neutral - p.r.Load; nearer >= 0 && p.share(to.Store) >= nodeShare && to.Load.CPU < limit {
+			best, bestLimit, reason = to, limit, fmt.Sprintf("%.0f %% of the load comes from %s", 100*p.share(to.Store), to.Node)
+		}
+	}
+	if best.Store != nil {
+		p.moveTo(from, best, bestLimit, reason)
+	}
+	return best.Store != nil
+}
+
+// moveTo plans a move of the lease, provided that the load of the target is at most limit.
+func (p *plan) moveTo(from *Store, to target, limit float64, reason string) {
+	m := Move{Kind: TransferLease, From: from.Store, To: to.Store.Store, ToNode: to.Node, Limit: Limit{Load: limit}, Reason: reason}
+	if to.replaces != 0 {
+		m.Kind, m.From = ReplaceAndTransfer, to.replaces
+	}
+	p.add(m)
+}
+
+// distance returns the mean distance between s and the clients of the range, in tiers of locality.
+func (p *plan) distance(s *Store) (tiers float64) {
+	for _, c := range p.r.Clients {
+		if i := slices.IndexFunc(p.list, func(o Store) bool { return o.Node == c.Node }); i >= 0 {
+			tiers += c.Share * float64(s.Locality.Distance(p.list[i].Locality))
+		}
+	}
+	return tiers
+}
+
+// share returns the fraction of the range's load that comes from the node of s.
+func (p *plan) share(s *Store) float64 {
+	for _, c := range p.r.Clients {
+		if c.Node == s.Node {
+			return c.Share
+		}
+	}
+	return 0
+}

@@ -1,0 +1,303 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/placement"
+)
+
+// loads has the load of the store's leases. See DESIGN.md, "Load".
+type loads struct {
+	mu struct {
+		sync.Mutex
+		// active has the ranges that have served requests recently. Other ranges cost no periodic work.
+		active map[*handle]struct{}
+		// expected has the offers that the store has accepted, until their leases arrive.
+		expected map[keys.RangeID]expectation
+		// total is the load of the active ranges and of the expected leases.
+		total float64
+	}
+}
+
+// Offer announces a move for balance to its target.
+type Offer struct {
+	// Lease is true if the target gets the lease, with Load. Otherwise, it only gets a replica.
+	Lease bool    `json:"lease,omitempty"`
+	Load  float64 `json:"load,omitempty"`
+	// The target refuses the offer if it is beyond Limit.
+	Limit  placement.Limit `json:"limit"`
+	Reason string          `json:"reason,omitempty"`
+}
+
+// expectation is an accepted offer, or the lease that a split is about to create.
+type expectation struct {
+	Offer
+	until time.Time
+}
+
+const (
+	// expectTime is how long an accepted offer counts if nothing arrives.
+	expectTime = 10 * time.Second
+	// inheritedWeight is the length of the measurement that an inherited load counts as.
+	inheritedWeight = 4 * time.Second
+	// negligibleLoad is the load below which a range is no longer active. It is one read in 20 s.
+	negligibleLoad = 0.001
+	// reviewMax is the number of ranges, those with the most load, that each pulse considers for a move or a split. The scan
+	// considers the others.
+	reviewMax = 64
+)
+
+func (l *loads) init() {
+	l.mu.active = make(map[*handle]struct{})
+	l.mu.expected = make(map[keys.RangeID]expectation)
+}
+
+// served implements replica.Hooks.Served.
+func (s *Store) served(h *handle, b *kv.Batch, rows, writeBytes int) {
+	if writeBytes > 0 {
+		s.metrics.WriteBytes.Add(uint64(writeBytes))
+	}
+	if !h.leased.Load() {
+		return // the load of a follower does not move with the lease
+	}
+	m := &h.meter
+	if !m.active.Load() {
+		s.loads.activate(h)
+	}
+	c := cost(b, rows, writeBytes)
+	m.batches.Add(1)
+	nanos := m.nanos.Add(int64(c))
+	if sp := m.sampler.Load(); sp != nil && nanos >= sp.next.Load() {
+		sp.record(b, c, nanos)
+	}
+}
+
+func (l *loads) activate(h *handle) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !h.meter.active.Load() {
+		// The weight keeps a single request just before a pulse from looking like a high rate.
+		l.restartLocked(h, 0, time.Second)
+	}
+}
+
+// restartLocked begins a new measurement of a range with an assumed load, which counts like a measurement of the given length.
+func (l *loads) restartLocked(h *handle, load float64, weight time.Duration) {
+	m := &h.meter
+	l.mu.total += load - m.rate.load
+	m.rate = rate{load: load, weight: weight, at: time.Now(), batches: m.batches.Load(), nanos: m.nanos.Load()}
+	m.sampler.Store(nil)
+	m.active.Store(true)
+	l.mu.active[h] = struct{}{}
+}
+
+// forget ends the measurement of a range, because it is idle or its lease is gone.
+func (l *loads) forget(h *handle) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.forgetLocked(h)
+}
+
+func (l *loads) forgetLocked(h *handle) {
+	m := &h.meter
+	l.mu.total -= m.rate.load
+	m.rate = rate{}
+	m.sampler.Store(nil)
+	m.active.Store(false)
+	delete(l.mu.active, h)
+}
+
+// acceptOffer reports whether the store is within the limit of an offer, together with all that it expects already. If so, it
+// expects this move too. So stores that choose the same target at the same time cannot overload it.
+func (s *Store) acceptOffer(id keys.RangeID, o Offer) bool {
+	l, m := &s.loads, &s.metrics
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := liveness.Load{
+		CPU: l.mu.total - l.mu.expected[id].Load, Ranges: int32(m.Ranges.Load() + m.Uninitialized.Load()), Leases: int32(m.Leases.Load()),
+	}
+	for other, e := range l.mu.expected {
+		if other != id && s.table.get(other) == nil {
+			now.Ranges++
+		}
+		if other != id && e.Lease {
+			now.Leases++
+		}
+	}
+	if !o.Limit.Permits(now) {
+		return false
+	}
+	l.expectLocked(id, o)
+	return true
+}
+
+func (l *loads) expectLocked(id keys.RangeID, o Offer) {
+	l.mu.total += o.Load - l.mu.expected[id].Load
+	l.mu.expected[id] = expectation{o, time.Now().Add(expectTime)}
+}
+
+// leaseGained begins the measurement of a range with the load that was announced for it, if any.
+func (l *loads) leaseGained(id keys.RangeID, h *handle) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	e := l.mu.expected[id]
+	if !e.Lease {
+		return
+	}
+	delete(l.mu.expected, id)
+	l.mu.total -= e.Load
+	l.restartLocked(h, e.Load, inheritedWeight)
+	h.noteChange(e.Reason)
+}
+
+// split assumes that both sides of a split have half of the load, until they are measured.
+func (l *loads) split(left *handle, right keys.RangeID, reason string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	half := left.meter.rate.load / 2
+	l.restartLocked(left, half, inheritedWeight)
+	l.expectLocked(right, Offer{Lease: true, Load: half, Reason: reason})
+}
+
+// pieces returns the loads of the active ranges and of the expected leases.
+func (l *loads) pieces() []float64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var list []float64
+	for h := range l.mu.active {
+		list = append(list, h.meter.rate.load)
+	}
+	for _, e := range l.mu.expected {
+		list = append(list, e.Load)
+	}
+	return list
+}
+
+// total returns the load of the store.
+func (l *loads) total() float64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return max(l.mu.total, 0)
+}
+
+// rate returns the load of a range.
+func (l *loads) rate(h *handle) rate {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return h.meter.rate
+}
+
+// update updates the averages of the active ranges. It returns the CPU time since the last call, and the ranges that are not idle,
+// those with the most load first. Ranges are sampled only if sample is set.
+func (l *loads) update(c placement.Config, sample bool) (work time.Duration, busy []*handle) {
+	now := time.Now()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.mu.expected, func(_ keys.RangeID, e expectation) bool { return now.After(e.until) })
+	total := 0.0
+	for _, e := range l.mu.expected {
+		total += e.Load
+	}
+	for h := range l.mu.active {
+		m := &h.meter
+		work += m.update(now)
+		if m.rate.load < negligibleLoad || !h.leased.Load() {
+			l.forgetLocked(h)
+			continue
+		}
+		total += m.rate.load
+		if m.rate.load < c.IdleLoad() {
+			m.sampler.Store(nil)
+			continue
+		}
+		m.busyAt.Store(now.UnixMicro())
+		busy = append(busy, h)
+	}
+	l.mu.total = total
+	for _, h := range busy {
+		if m := &h.meter; sample {
+			m.sampler.CompareAndSwap(nil, newSampler(m.rate.nanos))
+			// A range with a small part of the store's load never needs to split.
+			m.sampler.Load().adjust(m.rate.load, m.rate.load > total*c.LoadThreshold/3)
+		}
+	}
+	slices.SortFunc(busy, func(a, b *handle) int {
+		return cmp.Or(cmp.Compare(b.meter.rate.load, a.meter.rate.load), cmp.Compare(a.r.RangeID(), b.r.RangeID()))
+	})
+	return work, busy
+}
+
+// sharesLoad reports whether all stores report their load and answer VerbOffer. Until then, the number of batches stands for the
+// load, no range splits by load, and no lease follows its clients.
+func (s *Store) sharesLoad() bool { return s.cfg.Version.Active(clusterversion.LoadBalance) }
+
+// loadOfBatches returns the load of a number of simple reads per second.
+func loadOfBatches(qps float64) float64 { return qps * (batchCost + opCost).Seconds() * 1000 }
+
+// reviewLoad updates the load figures, and queues the ranges that should move or split because of them. pulse calls it.
+func (s *Store) reviewLoad() {
+	balance := len(s.cfg.Registry.Nodes()) > 1 && !s.cfg.Placement.NoBalance
+	work, busy := s.loads.update(s.cfg.Placement, balance && s.sharesLoad())
+	s.metrics.LeaseCPUMicros.Add(uint64(work.Microseconds()))
+	if !balance || len(busy) == 0 {
+		return
+	}
+	stores, pieces := s.stores(), s.loads.pieces()
+	var split []keys.RangeID
+	for _, h := range busy[:min(len(busy), reviewMax)] {
+		d := h.r.Desc()
+		r := s.describeLoad(h, d)
+		if len(placement.Plan(s.cfg.Placement, stores, r)) > 0 {
+			s.replicateQ.add(d.RangeID)
+		}
+		if _, ok := placement.ShouldSplit(s.cfg.Placement, stores, r, pieces); ok {
+			split = append(split, d.RangeID)
+		}
+	}
+	// The smallest range comes first, because its halves may be enough.
+	for _, id := range slices.Backward(split) {
+		s.splitQ.add(id)
+	}
+}
+
+// errRefused means that the target of a move is beyond the limit of the move.
+var errRefused = errors.New("store: the target has received other leases or replicas")
+
+// offerMove asks the target of a move for balance to accept it.
+func (s *Store) offerMove(ctx context.Context, h *handle, m placement.Move) error {
+	if !s.sharesLoad() {
+		return nil
+	}
+	o := &Offer{Limit: m.Limit, Reason: m.String()}
+	if m.Kind != placement.Replace {
+		o.Lease, o.Load = true, s.loads.rate(h).load
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	reply, err := s.ask(ctx, m.ToNode, &AdminRequest{Verb: VerbOffer, Range: h.r.RangeID(), Offer: o})
+	if err == nil && reply.Refused {
+		return errRefused
+	}
+	return err
+}
+
+// leaseAge returns how long the store has had the lease of a range.
+func (h *handle) leaseAge() time.Duration { return time.Since(time.UnixMicro(h.leasedAt.Load())) }
+
+// idleTime returns how long the range has been idle on this leaseholder.
+func (h *handle) idleTime() time.Duration {
+	return min(h.leaseAge(), time.Since(time.UnixMicro(h.meter.busyAt.Load())))
+}
+
+// noteChange remembers the last move or split of a range, for operators.
+func (h *handle) noteChange(text string) { h.lastChange.Store(&text) }

@@ -1,0 +1,174 @@
+package crashtest
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+const (
+	spreadRows    = 100_000
+	spreadClients = 12
+	spreadPeriod  = 10 * time.Second
+)
+
+// TestLoadSpreads puts a uniform load on one table, with one update for four reads. Each of three nodes must serve a third of it
+// within a minute, within 20 %. Then three more nodes join and must get their share. Meanwhile, no period of ten seconds may lose
+// a tenth of the throughput or double the 99th percentile of the latency.
+//
+// SPANLITE_SPREAD_RATE is the number of statements per second. The machine must be able to run six nodes at this rate.
+func TestLoadSpreads(t *testing.T) {
+	rate := envNumber(t, "SPANLITE_SPREAD_RATE", 0)
+	if rate == 0 {
+		t.Skip("SPANLITE_SPREAD_RATE is not set")
+	}
+	c := newCluster(t, 3)
+	c.awaitReplicas(c.nodes[0], 3, "", 30*time.Second)
+	l := startUniformLoad(c, rate)
+	var before spreadFigures
+	for range time.Minute / spreadPeriod {
+		before = l.observe(c)
+	}
+	assert.True(t, before.even(), "shares after a minute")
+
+	for range 3 {
+		p := c.add()
+		p.join = c.nodes[0].join
+		p.start()
+	}
+	even := 0
+	for i := 0; i < 18 && even < 2; i++ {
+		now := l.observe(c)
+		assert.GreaterOrEqual(t, now.rate, 0.9*before.rate, "throughput")
+		assert.Less(t, now.p99, 2*before.p99, "p99")
+		if even++; !now.even() {
+			even = 0
+		}
+	}
+	assert.Equal(t, 2, even, "periods with even shares")
+	for _, command := range [][]string{{"node", "status"}, {"range", "list"}} {
+		out, err := c.admin(c.nodes[0], command...)
+		require.NoError(t, err)
+		t.Logf("\n%s", out)
+	}
+}
+
+// uniformLoad has the latencies of the statements since the last call of observe.
+type uniformLoad struct {
+	mu        sync.Mutex
+	latencies durations
+}
+
+// startUniformLoad fills a table and starts clients on all nodes. They stop at the end of the test.
+func startUniformLoad(c *cluster, rate int) *uniformLoad {
+	t, l := c.t, new(uniformLoad)
+	ctx, cancel := context.WithCancel(context.Background())
+	var wg sync.WaitGroup
+	t.Cleanup(func() { cancel(); wg.Wait() })
+	for i := range spreadClients {
+		conn, err := pgx.Connect(ctx, c.nodes[i%len(c.nodes)].url())
+		require.NoError(t, err)
+		setUp := "SET default_transaction_isolation = 'read committed'"
+		if i == 0 {
+			setUp += fmt.Sprintf("; CREATE TABLE kv (k int PRIMARY KEY, v int); INSERT INTO kv SELECT generate_series(0, %d), 0", spreadRows-1)
+		}
+		_, err = conn.Exec(ctx, setUp)
+		require.NoError(t, err)
+		wg.Go(func() {
+			defer closeConn(conn)
+			if err := l.run(ctx, conn, spreadClients*time.Second/time.Duration(rate)); ctx.Err() == nil {
+				t.Errorf("client %d: %v", i, err)
+			}
+		})
+	}
+	return l
+}
+
+// run starts a statement in each interval. It does not make up for intervals that it has missed, so stalls reduce the throughput.
+func (l *uniformLoad) run(ctx context.Context, conn *pgx.Conn, interval time.Duration) error {
+	time.Sleep(rand.N(interval)) // the clients must not start their statements at the same time
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	for {
+		<-tick.C
+		text := "SELECT v FROM kv WHERE k = $1"
+		if rand.IntN(5) == 0 {
+			text = "UPDATE kv SET v = v + 1 WHERE k = $1"
+		}
+		began := time.Now()
+		if _, err := conn.Exec(ctx, text, rand.IntN(spreadRows)); err != nil {
+			return err
+		}
+		l.mu.Lock()
+		l.latencies = append(l.latencies, time.Since(began))
+		l.mu.Unlock()
+	}
+}
+
+// spreadFigures describes one period.
+type spreadFigures struct {
+	rate float64
+	p99  time.Duration
+	// shares has the fraction of all batches that each node has served.
+	shares []float64
+}
+
+func (f spreadFigures) even() bool {
+	n := float64(len(f.shares))
+	return slices.Min(f.shares)*n >= 0.8 && slices.Max(f.shares)*n <= 1.2
+}
+
+// observe waits for one period, and logs its figures.
+func (l *uniformLoad) observe(c *cluster) (f spreadFigures) {
+	for _, p := range c.nodes {
+		f.shares = append(f.shares, -p.batchesServed())
+	}
+	began := time.Now()
+	l.mu.Lock()
+	l.latencies = nil
+	l.mu.Unlock()
+	time.Sleep(spreadPeriod)
+	l.mu.Lock()
+	latencies := slices.Clone(l.latencies)
+	l.mu.Unlock()
+	f.rate, f.p99 = float64(len(latencies))/time.Since(began).Seconds(), latencies.percentile(99)
+	total := 0.0
+	for i, p := range c.nodes {
+		f.shares[i] += p.batchesServed()
+		total += f.shares[i]
+	}
+	for i := range f.shares {
+		f.shares[i] /= total
+	}
+	c.t.Logf("%.0f statements/s, p99 %s, shares %.2f", f.rate, f.p99.Round(10*time.Microsecond), f.shares)
+	return f
+}
+
+// batchesServed returns the number of batches that the node's replicas have executed, according to its metrics. It is 0 for a node
+// that is still starting.
+func (p *process) batchesServed() (sum float64) {
+	reply, err := (&http.Client{Timeout: 5 * time.Second}).Get("http://" + p.web + "/metrics")
+	if err != nil {
+		return 0
+	}
+	defer reply.Body.Close()
+	for lines := bufio.NewScanner(reply.Body); lines.Scan(); {
+		var name string
+		var value float64
+		_, _ = fmt.Sscan(lines.Text(), &name, &value) // comments have no value
+		if name == "spanlite_store_reads_total" || name == "spanlite_store_writes_total" {
+			sum += value
+		}
+	}
+	return sum
+}
