@@ -195,7 +195,7 @@ func Violation(c Config, stores []Store, r Range) string {
 		return worst
 	}
 	if s := p.stores[r.Leaseholder]; s != nil && p.leaseRank(s) > 0 {
-		return fmt.Sprintf("the lease is on %s, which the policy does not prefer", s.Node)
+		return fmt.Sprintf("the lease is on %s, which is not the first choice of the policy", s.Node)
 	}
 	return ""
 }
