@@ -64,13 +64,20 @@ func (p *plan) balanceReplicas() {
 	if gain == 0 {
 		return
 	}
-	if best.From == p.r.Leaseholder {
-		if p.r.LeaseAge >= p.c.SettleTime {
-			p.moveLease("before: " + best.Reason)
-		}
+	if best.From != p.r.Leaseholder {
+		p.add(best)
 		return
 	}
-	p.add(best)
+	if p.r.LeaseAge < p.c.SettleTime {
+		return
+	}
+	if to := p.leaseTarget(); to != nil && !p.takesLease(to) {
+		// The policy wants the lease on none of the other voters, so it goes with the replica.
+		best.Kind = ReplaceAndTransfer
+		p.add(best)
+		return
+	}
+	p.moveLease("before: " + best.Reason)
 }
 
 // balanceLeases plans the transfer of an idle lease if the leaseholder's store has many more leases than the store of another

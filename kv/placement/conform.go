@@ -169,6 +169,8 @@ func (p *plan) fightsPolicy(m Move) bool {
 	switch m.Kind {
 	case Replace:
 		return !p.keepsPolicy(m.From, m.To)
+	case ReplaceAndTransfer:
+		return !p.keepsPolicy(m.From, m.To) || !p.afterReplace(m.From, p.stores[m.To]).takesLease(p.stores[m.To])
 	case TransferLease:
 		return !p.takesLease(p.stores[m.To])
 	}

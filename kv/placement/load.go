@@ -86,27 +86,31 @@ func (p *plan) leaseTargets(from *Store) []target {
 
 func byLoad(a, b target) int { return cmp.Compare(a.Load.CPU, b.Load.CPU) }
 
-// replacedFor returns the follower that can give its replica to s, so that s gets the lease afterwards. It returns 0 if there is
-// none. The replicas must stay as far apart as they are.
+// replacedFor returns the voter that can give its replica to s, so that s gets the lease afterwards. It returns 0 if there is
+// none. The replicas must stay as far apart as they are. The leaseholder is the last choice. It is needed if it has the only replica
+// in the locality of s.
 func (p *plan) replacedFor(s *Store) keys.StoreID {
 	only := *p
 	only.list = []Store{*s}
 	spread := p.spread(p.storesExcept(0))
+	fits := func(old keys.StoreID) bool {
+		return only.candidate(old) != nil && p.spread(append(p.storesExcept(old), s.Store)) >= spread &&
+			p.checkRemoval(old, s.Store) == nil && p.afterReplace(old, s).takesLease(s)
+	}
 	var best *Store
 	for _, rd := range p.voters() {
 		old := p.stores[rd.Store]
-		if old == nil || rd.Store == p.r.Leaseholder || best != nil && lessLoaded(old, best) {
-			continue
-		}
-		if only.candidate(rd.Store) != nil && p.spread(append(p.storesExcept(rd.Store), s.Store)) >= spread &&
-			p.checkRemoval(rd.Store, s.Store) == nil && p.afterReplace(rd.Store, s).takesLease(s) {
+		if old != nil && rd.Store != p.r.Leaseholder && (best == nil || !lessLoaded(old, best)) && fits(rd.Store) {
 			best = old
 		}
 	}
-	if best == nil {
-		return 0
+	switch {
+	case best != nil:
+		return best.Store
+	case len(p.voters()) > 1 && fits(p.r.Leaseholder):
+		return p.r.Leaseholder
 	}
-	return best.Store
+	return 0
 }
 
 // afterReplace returns the state after s has received the replica of the store old.

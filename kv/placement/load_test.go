@@ -188,10 +188,6 @@ func (m *loadModel) carryOut(r *modelRange, move Move) bool {
 		return false
 	}
 	before := r.Leaseholder
-	if move.Kind == ReplaceAndTransfer {
-		apply(&r.Range, Move{Kind: Replace, From: move.From, To: move.To, ToNode: move.ToNode})
-		move.Kind = TransferLease
-	}
 	if apply(&r.Range, move); r.Leaseholder != before {
 		r.LeaseAge, r.Steady = 0, 0
 	}

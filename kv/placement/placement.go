@@ -196,7 +196,8 @@ const (
 	Remove
 	// TransferLease transfers the lease from Move.From to Move.To.
 	TransferLease
-	// ReplaceAndTransfer is a Replace after which Move.To also gets the lease.
+	// ReplaceAndTransfer is a Replace after which Move.To also gets the lease. If Move.From is the leaseholder, its replica stays
+	// at first, and the new leaseholder removes it as a surplus.
 	ReplaceAndTransfer
 )
 

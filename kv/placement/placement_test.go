@@ -139,7 +139,7 @@ func TestPlan(t *testing.T) {
 		{"load needs a new replica", []Store{store(1, cpu(1000)), store(2, cpu(1000)), store(3, cpu(1000), ranges(1)), store(4)}, hot,
 			"[replace-and-transfer s3 by s4: load 1000.0 ms/s against 0.0, of which the range has 300.0]"},
 		{"a large range waits for its load to last", []Store{store(1, cpu(1000)), store(2, cpu(1000)), store(3, cpu(1000)), store(4)}, large, "[]"},
-		{"load keeps zones", []Store{store(1, in("z=a"), cpu(1000)), store(2, in("z=b"), cpu(1000)), store(3, in("z=c"), cpu(1000)), store(4, in("z=a"))}, hot, "[]"},
+		{"load keeps zones", []Store{store(1, in("z=a"), cpu(1000)), store(2, in("z=b"), cpu(1000)), store(3, in("z=c"), cpu(1000)), store(4, in("z=a"))}, hot, "[replace-and-transfer s1 by s4: load 1000.0 ms/s against 0.0, of which the range has 300.0]"},
 		{"no load for a full disk", []Store{store(1, cpu(1000)), store(2, disk(0.97)), store(3, cpu(1000))}, hot, "[]"},
 		{"load that would merely move", []Store{store(1, cpu(310)), store(2), store(3)}, hot, "[]"},
 	} {
@@ -302,7 +302,7 @@ func count(stores []Store, all []Range) {
 func apply(r *Range, m Move) {
 	d := *r.Desc
 	d.Replicas = append([]kv.ReplicaDescriptor(nil), d.Replicas...)
-	if m.Kind == Remove || m.Kind == Replace {
+	if m.Kind == Remove || m.Kind == Replace || m.Kind == ReplaceAndTransfer && m.From != r.Leaseholder {
 		for i, rd := range d.Replicas {
 			if rd.Store == m.From {
 				d.Replicas = append(d.Replicas[:i], d.Replicas[i+1:]...)
@@ -310,10 +310,10 @@ func apply(r *Range, m Move) {
 			}
 		}
 	}
-	if m.Kind == Add || m.Kind == Replace {
+	if m.Kind == Add || m.Kind == Replace || m.Kind == ReplaceAndTransfer {
 		d.Replicas = append(d.Replicas, kv.ReplicaDescriptor{Node: m.ToNode, Store: m.To})
 	}
-	if m.Kind == TransferLease {
+	if m.Kind == TransferLease || m.Kind == ReplaceAndTransfer {
 		r.Leaseholder = m.To
 	}
 	r.Desc = &d

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -95,6 +96,38 @@ func TestPolicyAndFullDisk(t *testing.T) {
 	r := rng(2, 1, 3)
 	r.Policy = scenarioPolicy(t, "lease_preferences region=eu")
 	require.Empty(t, Plan(Config{}, []Store{store(1, in("region=eu"), disk(0.99)), store(2), store(3)}, r))
+}
+
+// TestBalanceWithinPreference checks that leases spread over the preferred region, although each range has only one replica there.
+func TestBalanceWithinPreference(t *testing.T) {
+	stores := located("region=eu 1 2 3\nregion=us 4\nregion=ap 5")
+	all := make([]Range, 30)
+	for i := range all {
+		all[i] = rng(1, 4, 5)
+		all[i].Policy = scenarioPolicy(t, "survive region\nlease_preferences region=eu")
+	}
+	hot := all[0]
+	for range 10 {
+		for i := range all {
+			count(stores, all)
+			if moves := Plan(Config{}, stores, all[i]); len(moves) > 0 {
+				apply(&all[i], moves[0])
+			}
+			require.LessOrEqual(t, all[i].Leaseholder, keys.StoreID(3))
+		}
+	}
+	count(stores, all)
+	for _, s := range stores[:3] {
+		require.InDelta(t, 10, s.Load.Leases, 1, "%s", s.Store)
+	}
+
+	stores = located("region=eu 1 2\nregion=us 4\nregion=ap 5")
+	stores[0].Load.CPU, hot.Load, hot.Steady = 100, 30, time.Minute
+	moves := Plan(Config{}, stores, hot)
+	require.Len(t, moves, 1)
+	require.Contains(t, moves[0].String(), "replace-and-transfer s1 by s2: load")
+	apply(&hot, moves[0])
+	require.Equal(t, "[remove s1: 4 voters of 3]", fmt.Sprint(Plan(Config{}, stores, hot)))
 }
 
 func randomPolicy(rnd *rand.Rand) PolicyText {

@@ -183,7 +183,11 @@ func (s *Store) carryOut(ctx context.Context, id keys.RangeID, h *handle, m plac
 		s.metrics.ReplicasRemoved.Add(1)
 		return nil
 	case placement.ReplaceAndTransfer:
-		if err := s.addReplica(ctx, id, h, m.To, m.ToNode, m.From); err != nil {
+		replaced := m.From
+		if replaced == s.id.Store {
+			replaced = 0 // a leaseholder never removes itself
+		}
+		if err := s.addReplica(ctx, id, h, m.To, m.ToNode, replaced); err != nil {
 			return err
 		}
 		// The copy may have taken long, so make the offer again. It is too late for a refusal.

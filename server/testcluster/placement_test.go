@@ -44,7 +44,7 @@ func regionsOf(t *testing.T, s *Session, table string) string {
 	return rows[0][0]
 }
 
-// TestLossOfRegion runs the three examples of docs/placement.md, and then loses the region with the most nodes.
+// TestLossOfRegion creates tables as in docs/placement.md, and then loses the region with the most nodes.
 func TestLossOfRegion(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := inRegions(t, "eu", "eu", "eu", "us", "us", "ap")
@@ -83,6 +83,58 @@ func TestLossOfRegion(t *testing.T) {
 		}
 		inPlace()
 		require.Equal(t, [][]string{{"2", "2", "1"}}, exec(t, s, "SELECT (SELECT count(*) FROM orders), (SELECT count(*) FROM prices), count(*) FROM people"))
+	})
+}
+
+// TestReadLocallyEverywhere checks that no query of such a table waits for another region, also on a node without a replica.
+func TestReadLocallyEverywhere(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		regions := []string{"eu", "eu", "us", "ap"}
+		const far = 50 * time.Millisecond
+		c := inRegions(t, regions...)
+		s := connect(t, c, 1)
+		exec(t, s, "CREATE TABLE prices (item text PRIMARY KEY, price int) WITH (constraints = 'region=*:1', max_staleness = '10s')")
+		exec(t, s, "INSERT INTO prices VALUES ('tea', 3)")
+		conforming(t, s)
+		for from := range regions {
+			for to := range regions {
+				if regions[from] != regions[to] {
+					c.Net.Slow(HostName(from+1), HostName(to+1), far)
+				}
+			}
+		}
+		const query = "SELECT price FROM prices WHERE item = 'tea'"
+		for node := 1; node <= len(regions); node++ {
+			s := connect(t, c, node)
+			for range 15 { // a snapshot is never older than the last schema change that the node knows
+				exec(t, s, query)
+				time.Sleep(time.Second)
+			}
+			for range 5 {
+				began := time.Now()
+				require.Equal(t, [][]string{{"3"}}, exec(t, s, query))
+				require.Less(t, time.Since(began), far, "node %d", node)
+				time.Sleep(time.Second)
+			}
+		}
+	})
+}
+
+// TestLeasesSpreadInRegion checks that both nodes of the preferred region get leases, although each range has one replica there.
+func TestLeasesSpreadInRegion(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := inRegions(t, "eu", "us", "ap", "eu")
+		s := connect(t, c, 1)
+		require.NoError(t, c.Stop(4))
+		for i := range 6 { // neighbours have different policies, so each table has a range
+			exec(t, s, fmt.Sprintf("CREATE TABLE t%d (id int) WITH (constraints = 'region=*:1', lease_preferences = 'region=eu%s')",
+				i, []string{"", ", region=us"}[i%2]))
+		}
+		conforming(t, s)
+		require.NoError(t, c.Restart(t.Context(), 4))
+		time.Sleep(time.Minute)
+		conforming(t, s)
+		require.Equal(t, [][]string{{"1"}, {"4"}}, exec(t, s, "SELECT DISTINCT leaseholder FROM spanlite_ranges WHERE table_name LIKE 't_' ORDER BY 1"))
 	})
 }
 
