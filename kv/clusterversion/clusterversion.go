@@ -35,8 +35,6 @@ const (
 	Placement Feature = 4
 	// HeartbeatReports is the report of delays in the heartbeats of stores.
 	HeartbeatReports Feature = 4
-	// Recovery is the repair of ranges that have lost their quorum.
-	Recovery Feature = 4
 	// FollowerReads is kv.Header.AnyReplica, kv.OpClose, and the table option max_staleness.
 	FollowerReads Feature = 4
 	// LoadBalance is the load in heartbeats, the offer of a lease, and the mark of ranges that stores have split.
