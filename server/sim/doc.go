@@ -44,6 +44,7 @@
 //	ignore-uncertainty                                 not linearizable (seed 4)
 //	whole-lease                                        reads that go back (seed 7)
 //	ignore-term                                        lost write
+//	forget-closed, ignore-closed                       a stale read that cannot be repeated (seeds 0 and 2)
 //	forget-replicas                                    lost redundancy
 //
 // The mutation ignore-term does more than disable a check: if a command is lost because a lease has ended, it is proposed again

@@ -18,7 +18,7 @@ const (
 	// The ids of the entries are spread over staleSlots parts of the table.
 	staleSlots, staleSlotIDs = 8, 1_000_000
 	// staleRereads is the maximum number of snapshots that are read again at the end.
-	staleRereads = 60
+	staleRereads = 200
 
 	staleQuery = "SELECT client, count(*), sum(amount) FROM stale GROUP BY client ORDER BY client"
 )
@@ -52,7 +52,8 @@ func (w *stale) setup(s *testcluster.Session) error {
 }
 
 func (w *stale) step(cl *client) {
-	if cl.rng.IntN(3) == 0 {
+	// A client has one role, because a session that has just written reads from the leaseholders.
+	if cl.id%2 == 0 {
 		w.write(cl)
 	} else {
 		w.read(cl)
