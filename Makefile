@@ -11,8 +11,9 @@ KILLS_RATE ?= 100
 STARVE ?= 0
 RANGES ?= 10000
 SPREAD_RATE ?= 1000
+READS ?= 64000
 
-.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills ranges spread metamorphic mutations bench clients generate clean
+.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills ranges spread reads metamorphic mutations bench clients generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -61,6 +62,9 @@ ranges:           ## RANGES ranges on three nodes: processor time at rest, and t
 
 spread:           ## SPREAD_RATE statements a second on one table: the share of each node, with three nodes and then six
 	SPANLITE_SPREAD_RATE=$(SPREAD_RATE) $(GO) test -count=1 -timeout 15m -v -run '^TestLoadSpreads$$' ./server/crashtest
+
+reads:            ## processor time of a local, a remote and a follower read, in rounds of READS statements
+	SPANLITE_READS=$(READS) $(GO) test -count=1 -timeout 60m -v -run '^TestCostOfReads$$' ./server/crashtest
 
 metamorphic:      ## SQL on clusters whose ranges, pages and memory change at random: the answers must not
 	SPANLITE_METAMORPHIC=20 $(GO) test -count=1 -timeout 60m -run TestMetamorphic ./server/logictest

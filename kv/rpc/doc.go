@@ -10,7 +10,7 @@
 // are queued meanwhile. A unary call costs five times as much CPU, so only rare requests use it.
 //
 //	caller ──> register id, append record ──> frame ──────────> server: decode,
-//	   ^                                                        one goroutine per request,
+//	   ^                                                        one worker per request,
 //	   └── reader goroutine <── frame <── append reply record <── Store.Send
 //
 // The frame (frame.go) has the sender's clock, and the receiver moves its own clock forward to it. Deadlines travel as remaining

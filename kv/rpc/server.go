@@ -229,8 +229,11 @@ type serverStream struct {
 	st Backend
 	w  *writer
 
-	mu      sync.Mutex
-	cancels map[uint64]context.CancelFunc
+	mu sync.Mutex
+	// busy has the workers by the id of their request.
+	busy map[uint64]*worker
+	// idle has the other workers. The last one has worked most recently.
+	idle []*worker
 }
 
 // batches handles a stream until one side ends it. It returns after the last request is done, because the server waits for its
@@ -239,7 +242,7 @@ func (s *Service) batches(g grpc.ServerStream) error {
 	if err := s.admit(g.Context(), true); err != nil {
 		return err
 	}
-	ss := &serverStream{s: s, st: s.backend(), cancels: make(map[uint64]context.CancelFunc)}
+	ss := &serverStream{s: s, st: s.backend(), busy: make(map[uint64]*worker)}
 	if ss.st == nil {
 		return status.Error(codes.Unavailable, ErrNotReady.Error())
 	}
@@ -251,6 +254,7 @@ func (s *Service) batches(g grpc.ServerStream) error {
 	ctx, cancel := context.WithCancel(g.Context())
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	defer ss.dismiss()
 	defer cancel()
 	defer ss.w.fail(errors.New("rpc: stream ended"))
 	for {
@@ -293,73 +297,6 @@ func forward(c *hlc.Clock, maxJump time.Duration, ts hlc.Timestamp) error {
 	}
 	c.Update(ts)
 	return nil
-}
-
-// served is the reusable memory of one request.
-type served struct{ batch kv.Batch }
-
-var servedPool = sync.Pool{New: func() any { return new(served) }}
-
-// request executes a request on its own goroutine, because it may wait for a lock.
-func (ss *serverStream) request(ctx context.Context, wg *sync.WaitGroup, r record) {
-	var cancel context.CancelFunc
-	if r.arg != 0 {
-		ctx, cancel = context.WithTimeout(ctx, time.Duration(min(r.arg, 1<<50))*time.Microsecond)
-	} else {
-		ctx, cancel = context.WithCancel(ctx)
-	}
-	ss.mu.Lock()
-	full := len(ss.cancels) >= ss.s.cfg.MaxInFlight
-	if !full {
-		ss.cancels[r.id] = cancel
-	}
-	ss.mu.Unlock()
-	if full {
-		cancel()
-		var b kv.Batch
-		ss.reply(r.id, &b, &kv.UnavailableError{Cause: errors.New("too many requests in flight")})
-		return
-	}
-	wg.Go(func() {
-		defer cancel()
-		q := servedPool.Get().(*served)
-		b := &q.batch
-		err := ss.s.cfg.Codec.DecodeBatch(r.payload, b)
-		if err == nil {
-			ss.s.requests.Add(1)
-			err = ss.st.Send(ctx, b)
-		}
-		b.Now = max(b.Now, ss.s.cfg.Clock.Peek())
-		ss.cancel(r.id)
-		ss.reply(r.id, b, err)
-		q.release()
-	})
-}
-
-// release returns the memory for reuse and clears its references.
-func (q *served) release() {
-	for i := range q.batch.Ops {
-		rows := q.batch.Ops[i].Rows
-		if rows != nil && cap(rows.Buf) > 256<<10 {
-			rows = nil
-		}
-		q.batch.Ops[i] = kv.Op{Rows: rows}
-	}
-	q.batch.Header = kv.Header{}
-	if cap(q.batch.Ops) > 256 {
-		q.batch.Ops = nil
-	}
-	servedPool.Put(q)
-}
-
-func (ss *serverStream) cancel(id uint64) {
-	ss.mu.Lock()
-	cancel := ss.cancels[id]
-	delete(ss.cancels, id)
-	ss.mu.Unlock()
-	if cancel != nil {
-		cancel()
-	}
 }
 
 func (ss *serverStream) reply(id uint64, b *kv.Batch, err error) {

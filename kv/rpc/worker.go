@@ -1,0 +1,125 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+)
+
+// idleWorkersMax is the number of workers that a stream keeps while they have no request.
+const idleWorkersMax = 64
+
+// worker is a goroutine that executes requests of a stream, one at a time. Each request needs a goroutine, because it may wait for
+// a lock. Workers are reused, because growing a new stack costs a third as much as the read of a row.
+type worker struct {
+	// next has the worker's next request.
+	next  chan record
+	batch kv.Batch
+	// cancel cancels the request and ends the worker.
+	cancel context.CancelFunc
+}
+
+// request passes a request to a worker. It starts one if none is idle. The workers end with ctx.
+func (ss *serverStream) request(ctx context.Context, wg *sync.WaitGroup, r record) {
+	ss.mu.Lock()
+	if len(ss.busy) >= ss.s.cfg.MaxInFlight {
+		ss.mu.Unlock()
+		ss.reply(r.id, new(kv.Batch), &kv.UnavailableError{Cause: errors.New("too many requests in flight")})
+		return
+	}
+	var w *worker
+	if n := len(ss.idle); n > 0 {
+		w, ss.idle = ss.idle[n-1], ss.idle[:n-1]
+	} else {
+		w = &worker{next: make(chan record, 1)}
+		ctx, w.cancel = context.WithCancel(ctx)
+		wg.Go(func() { ss.work(ctx, w) })
+	}
+	ss.busy[r.id] = w
+	ss.mu.Unlock()
+	w.next <- r
+}
+
+// work is the goroutine of a worker.
+func (ss *serverStream) work(ctx context.Context, w *worker) {
+	defer w.cancel()
+	for r := range w.next {
+		err := ss.execute(ctx, r, &w.batch)
+		// Leave busy before the reply, so that the caller's next request does not count as one too many.
+		ss.mu.Lock()
+		delete(ss.busy, r.id)
+		ss.mu.Unlock()
+		ss.reply(r.id, &w.batch, err)
+		forget(&w.batch)
+		if !ss.rest(ctx, w) {
+			return
+		}
+	}
+}
+
+func (ss *serverStream) execute(ctx context.Context, r record, b *kv.Batch) error {
+	if r.arg != 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Duration(min(r.arg, 1<<50))*time.Microsecond)
+		defer cancel()
+	}
+	err := ss.s.cfg.Codec.DecodeBatch(r.payload, b)
+	if err == nil {
+		ss.s.requests.Add(1)
+		err = ss.st.Send(ctx, b)
+	}
+	b.Now = max(b.Now, ss.s.cfg.Clock.Peek())
+	return err
+}
+
+// rest makes a worker idle. It returns false if the worker must end instead.
+func (ss *serverStream) rest(ctx context.Context, w *worker) bool {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	if ctx.Err() != nil || len(ss.idle) >= idleWorkersMax {
+		return false
+	}
+	ss.idle = append(ss.idle, w)
+	return true
+}
+
+// dismiss ends the idle workers. The caller has cancelled the context of all workers, so no other one becomes idle.
+func (ss *serverStream) dismiss() {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	for _, w := range ss.idle {
+		close(w.next)
+	}
+	ss.idle = nil
+}
+
+// cancel cancels a request if it still runs.
+func (ss *serverStream) cancel(id uint64) {
+	ss.mu.Lock()
+	defer ss.mu.Unlock()
+	if w := ss.busy[id]; w != nil {
+		w.cancel() // with the mutex, so that the worker has not accepted another request
+		delete(ss.busy, id)
+	}
+}
+
+// forget clears the references of a batch. It keeps a little memory for the next one, because an idle worker may live for long.
+func forget(b *kv.Batch) {
+	b.Header = kv.Header{}
+	if cap(b.Ops) > 64 {
+		b.Ops = nil
+	}
+	room, ops := 128<<10, b.Ops[:cap(b.Ops)]
+	for i := range ops {
+		rows := ops[i].Rows
+		if rows != nil {
+			if room -= cap(rows.Buf); room < 0 {
+				rows = nil
+			}
+		}
+		ops[i] = kv.Op{Rows: rows}
+	}
+}
