@@ -28,7 +28,7 @@ func (p *plan) balanceReplicas() {
 		return
 	}
 	mean /= float64(n)
-	now := p.spread(p.storesExcept(0))
+	now, loaded := p.spread(p.storesExcept(0)), p.r.Load >= p.c.IdleLoad()
 	var best Move
 	gain := 0.0
 	for _, rd := range p.voters() {
@@ -51,14 +51,14 @@ func (p *plan) balanceReplicas() {
 				continue
 			}
 			// A move disturbs the clients of a range with load, so it needs a larger difference, and leaves the lease alone.
-			if p.r.Load >= p.c.IdleLoad() && (diff < 4 || rd.Store == p.r.Leaseholder) {
+			if loaded && (diff < 4 || rd.Store == p.r.Leaseholder) {
 				continue
 			}
 			better, limit.Ranges = float64(diff), to.Load.Ranges+diff/2
 		}
 		if better > gain {
 			gain = better
-			best = Move{Kind: Replace, From: rd.Store, To: to.Store, ToNode: to.Node, Limit: limit, Reason: reason}
+			best = Move{Kind: Replace, From: rd.Store, To: to.Store, ToNode: to.Node, Limit: limit, Costly: loaded, Reason: reason}
 		}
 	}
 	if gain == 0 {

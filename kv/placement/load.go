@@ -206,7 +206,7 @@ func (p *plan) followClients(from *Store, targets []target) bool {
 func (p *plan) moveTo(from *Store, to target, limit float64, reason string) {
 	m := Move{Kind: TransferLease, From: from.Store, To: to.Store.Store, ToNode: to.Node, Limit: Limit{Load: limit}, Reason: reason}
 	if to.replaces != 0 {
-		m.Kind, m.From = ReplaceAndTransfer, to.replaces
+		m.Kind, m.From, m.Costly = ReplaceAndTransfer, to.replaces, true
 	}
 	p.add(m)
 }

@@ -214,7 +214,9 @@ type Move struct {
 	// Urgent is set if the move restores safety. It should not wait behind moves for balance.
 	Urgent bool
 	// Limit is set if the move is only for balance.
-	Limit  Limit
+	Limit Limit
+	// Costly is set if a move for balance copies a range that has load. Such moves should be rarer than others.
+	Costly bool
 	Reason string
 }
 

@@ -70,6 +70,9 @@ func (s *Store) pace(m placement.Move) time.Duration {
 	} else if m.Limit.Load > 0 {
 		last = &s.lastLoadMove // these moves do not wait behind thousands of idle ranges
 	}
+	if m.Costly {
+		interval *= 3
+	}
 	now, before := time.Now().UnixMicro(), last.Load()
 	if wait := before + interval.Microseconds() - now; wait > 0 {
 		return time.Duration(wait) * time.Microsecond

@@ -130,8 +130,10 @@ func (f spreadFigures) even() bool {
 
 // observe waits for one period, and logs its figures.
 func (l *uniformLoad) observe(c *cluster) (f spreadFigures) {
+	cpu := 0.0
 	for _, p := range c.nodes {
-		f.shares = append(f.shares, -p.batchesServed())
+		batches, seconds := p.work()
+		f.shares, cpu = append(f.shares, -batches), cpu-seconds
 	}
 	began := time.Now()
 	l.mu.Lock()
@@ -144,31 +146,36 @@ func (l *uniformLoad) observe(c *cluster) (f spreadFigures) {
 	f.rate, f.p99 = float64(len(latencies))/time.Since(began).Seconds(), latencies.percentile(99)
 	total := 0.0
 	for i, p := range c.nodes {
-		f.shares[i] += p.batchesServed()
-		total += f.shares[i]
+		batches, seconds := p.work()
+		f.shares[i] += batches
+		total, cpu = total+f.shares[i], cpu+seconds
 	}
 	for i := range f.shares {
 		f.shares[i] /= total
 	}
-	c.t.Logf("%.0f statements/s, p99 %s, shares %.2f", f.rate, f.p99.Round(10*time.Microsecond), f.shares)
+	c.t.Logf("%.0f statements/s, p99 %s, %.2f cores, shares %.2f",
+		f.rate, f.p99.Round(10*time.Microsecond), cpu/time.Since(began).Seconds(), f.shares)
 	return f
 }
 
-// batchesServed returns the number of batches that the node's replicas have executed, according to its metrics. It is 0 for a node
-// that is still starting.
-func (p *process) batchesServed() (sum float64) {
+// work returns the number of batches that the node's replicas have executed, and its CPU time in seconds, according to its metrics.
+// Both are 0 for a node that is still starting.
+func (p *process) work() (batches, cpu float64) {
 	reply, err := (&http.Client{Timeout: 5 * time.Second}).Get("http://" + p.web + "/metrics")
 	if err != nil {
-		return 0
+		return 0, 0
 	}
 	defer reply.Body.Close()
 	for lines := bufio.NewScanner(reply.Body); lines.Scan(); {
 		var name string
 		var value float64
 		_, _ = fmt.Sscan(lines.Text(), &name, &value) // comments have no value
-		if name == "spanlite_store_reads_total" || name == "spanlite_store_writes_total" {
-			sum += value
+		switch name {
+		case "spanlite_store_reads_total", "spanlite_store_writes_total":
+			batches += value
+		case "process_cpu_seconds_total":
+			cpu = value
 		}
 	}
-	return sum
+	return batches, cpu
 }

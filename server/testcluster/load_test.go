@@ -109,9 +109,9 @@ func TestLoadSpreads(t *testing.T) {
 			}
 			return fmt.Sprintf("UPDATE kv SET v = v + 1 WHERE k = %d", rnd.IntN(2000))
 		})
-		time.Sleep(50 * time.Second)
-		before := load.observe(t, c)
-		requireEven(t, before)
+		time.Sleep(40 * time.Second)
+		earlier, before := load.observe(t, c), load.observe(t, c)
+		requireEven(t, earlier, before)
 
 		for range 3 {
 			require.NoError(t, c.Add(t.Context()))
