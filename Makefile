@@ -12,8 +12,15 @@ STARVE ?= 0
 RANGES ?= 10000
 SPREAD_RATE ?= 1000
 READS ?= 64000
+SIM_SECONDS ?= 60
+SIM_HOURS ?= 1000
+SIM_MINUTES ?= 0
+SIM_QUIET ?= 1780
+SIM_REPEATS ?= 100
+# Tests in a runtime whose choices the seed determines (server/sim/overlay).
+SEEDED_TEST = $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills ranges spread reads metamorphic mutations bench clients generate clean
+.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills ranges spread reads overlay sim simlong reproduce metamorphic mutations bench clients generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -50,8 +57,19 @@ fuzz:             ## every fuzz target for FUZZTIME
 	    echo "== $$pkg $$target"; $(GO) test -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) $$pkg || exit 1; \
 	  done; done
 
-soak: build       ## long random runs: simulated clusters (SIM_RUNS seeds of a minute), processes with kill -9
-	SPANLITE_SIM_SEED=$(SIM_SEED) SPANLITE_SIM_RUNS=$(SIM_RUNS) SPANLITE_SIM_SECONDS=60 $(GO) test -count=1 -timeout 6h -run TestRandom ./server/sim
+overlay:
+	$(GO) run ./server/sim/overlay bin/overlay
+
+sim: overlay      ## simulated clusters that a seed reproduces: SIM_RUNS seeds from SIM_SEED, of SIM_SECONDS each
+	SPANLITE_SIM_SEED=$(SIM_SEED) SPANLITE_SIM_RUNS=$(SIM_RUNS) SPANLITE_SIM_SECONDS=$(SIM_SECONDS) $(SEEDED_TEST) -tags seeded -run TestRandom ./server/sim
+
+simlong: overlay  ## SIM_HOURS of bursts with SIM_QUIET seconds between them, on one core; ends after SIM_MINUTES of real time, if set
+	GOGC=400 SPANLITE_SIM_SEED=$(SIM_SEED) SPANLITE_SIM_HOURS=$(SIM_HOURS) SPANLITE_SIM_MINUTES=$(SIM_MINUTES) SPANLITE_SIM_QUIET=$(SIM_QUIET) $(SEEDED_TEST) -tags seeded -run TestLong ./server/sim
+
+reproduce: overlay ## how often a seed repeats its run: the failing seed of each mutation, SIM_REPEATS times
+	SPANLITE_SIM_REPEATS=$(SIM_REPEATS) $(SEEDED_TEST) -tags seeded,mutation -run 'TestSameCourse|TestMutations' ./server/sim
+
+soak: build sim   ## long random runs: simulated clusters, processes with kill -9
 	SPANLITE_SOAK_ROUNDS=20 $(GO) test -count=1 -timeout 60m -v ./server/crashtest
 
 kills:            ## KILLS random kills at KILLS_RATE transactions a second, beside STARVE busy threads for each core
@@ -70,8 +88,8 @@ metamorphic:      ## SQL on clusters whose ranges, pages and memory change at ra
 	SPANLITE_METAMORPHIC=20 $(GO) test -count=1 -timeout 60m -run TestMetamorphic ./server/logictest
 	SPANLITE_DIFFTEST_CLUSTER=1 $(GO) test -count=1 -timeout 60m -run TestCluster ./server/difftest
 
-mutations:        ## builds that lack one protection each: the checkers must notice
-	$(GO) test -count=1 -timeout 60m -tags mutation -run TestMutations -v ./server/sim
+mutations: overlay ## builds that lack one protection each: the checkers must notice
+	$(SEEDED_TEST) -tags seeded,mutation -run TestMutations ./server/sim
 
 bench: build      ## pgbench against spanlite and, if installed, PostgreSQL in turn; commits on three nodes
 	./testdata/bench/pgbench.sh

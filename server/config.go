@@ -68,6 +68,8 @@ type Config struct {
 
 	// RangeMaxBytes is the size in bytes above which a range splits. Default 512 MB.
 	RangeMaxBytes int64
+	// LogSegmentBytes is the size of a file of the Raft log, for simulation. By default, it depends on the size of the disk.
+	LogSegmentBytes int64
 	// GCTTL is how long old versions are kept. Default 4 h.
 	GCTTL time.Duration
 	// TimeUntilStoreDead is how long a node may be silent before its replicas are replaced. Default 1 min.

@@ -398,6 +398,7 @@ func (n *Node) openStore(context.Context) error {
 	} else if capacity, _ := diskSpace(n.dir); capacity > 0 && capacity < 4<<30 {
 		raft.SegmentSize = max(1<<20, capacity/64) // use a small log on a small disk
 	}
+	raft.SegmentSize = cmp.Or(n.cfg.LogSegmentBytes, raft.SegmentSize)
 	if n.listen != nil {
 		n.transport.Identify(n.identity.Store, n.identity.Cluster.String())
 		raft.Transport = n.transport

@@ -12,8 +12,9 @@ import (
 const (
 	// opTimeout is how long a client waits for one statement before it closes its connection.
 	opTimeout = 20 * time.Second
-	// thinkTime is the maximum pause between two transactions of a client.
-	thinkTime = 60 * time.Millisecond
+	// thinkTime is the maximum pause between two transactions of a client in a burst, and thinkTimeQuiet that in a quiet period.
+	thinkTime      = 60 * time.Millisecond
+	thinkTimeQuiet = 2 * time.Minute
 )
 
 // client is a client of the simulated cluster. Only one goroutine uses it.
@@ -46,7 +47,7 @@ func (cl *client) run(ctx context.Context, w workload) {
 		if cl.s.Broken() || cl.rng.IntN(50) == 0 {
 			cl.disconnect()
 		}
-		pause(ctx, time.Duration(cl.rng.Int64N(int64(thinkTime))))
+		cl.r.pace(ctx, upTo(cl.rng, thinkTime), upTo(cl.rng, thinkTimeQuiet))
 	}
 	cl.disconnect()
 }
@@ -113,6 +114,9 @@ func outcome(err error) history.Outcome {
 	}
 	return history.Unknown
 }
+
+// upTo returns a random duration below d.
+func upTo(rng *rand.Rand, d time.Duration) time.Duration { return time.Duration(rng.Int64N(int64(d))) }
 
 // now returns the time for histories.
 func now() int64 { return time.Now().UnixNano() }

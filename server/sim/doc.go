@@ -6,7 +6,8 @@
 //	Config{Seed} ──> nemesis   partitions, one-way cuts, crashes with loss of unsynced data,
 //	                           power cuts, clock jumps within the bound and far beyond it,
 //	                           stalled disks, slow links, lease moves, splits, merges,
-//	                           replica moves, decommissions and drains
+//	                           replica moves, decommissions, drains, upgrades,
+//	                           placement policies, hot spots that split ranges
 //
 //	             ──> clients   of six workloads, at one isolation level
 //	                           lists      dependency cycles (G0 to G2)
@@ -25,8 +26,19 @@
 //
 // # The seed
 //
-// The seed determines all random decisions. A failure prints the command that repeats the run. Package testcluster explains what
-// can and cannot be reproduced.
+// A failure prints the command that repeats the run. Under make sim, the seed determines the whole course, including the order of
+// goroutines. Equal fingerprints show this, and make reproduce measures it. Under a plain go test, goroutines run in parallel,
+// and the seed determines only the faults and the clients. Package testcluster lists what remains random.
+//
+// To study a failure, repeat it with SPANLITE_SIM_LOG=file for the logs of the nodes, or SPANLITE_SIM_TRACE=file for all traffic.
+// Added print statements do not change the course. If two runs of a seed differ, the first difference in their traces shows why.
+//
+// # Long runs
+//
+// A run of make simlong is one cluster hour. It has two bursts of 20 s, each followed by a quiet period. In a quiet period, each
+// client has a transaction about once a minute, and a node may be away for minutes. Old versions expire, dead stores are replaced,
+// and idle ranges merge. The totals show the hours in bursts apart from the quiet ones, and count faults and their effects. To use
+// several cores, start several commands with distant seeds.
 //
 // # Can it fail?
 //

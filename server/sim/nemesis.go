@@ -58,12 +58,20 @@ const (
 	Decommission Fault = "decommission"
 	// Drain drains a node before it is stopped.
 	Drain Fault = "drain"
+	// Upgrade restarts a node with the new release or with the previous one, or finalises the upgrade. It needs Config.Previous.
+	Upgrade Fault = "upgrade"
+	// Placement changes the placement policy of a table.
+	Placement Fault = "placement"
+	// Hotspot adds load to one table, so that its ranges split and their leases move.
+	Hotspot Fault = "hot spot"
+	// Outage crashes or isolates a node for minutes, so that the others replace its replicas. It occurs only in quiet periods.
+	Outage Fault = "outage"
 )
 
-// AllFaults has all faults. Frequent ones appear several times.
+// AllFaults has the faults for a burst, except Upgrade. Frequent ones appear several times.
 var AllFaults = []Fault{
 	Isolate, OneWay, Bridge, Crash, Crash, CrashAll, StopNode, JumpClock, JumpClock, WrongClock, StallDisk, SlowLink, ResetConns,
-	MoveLease, MoveLease, MoveLease, Split, Split, Merge, MoveReplica, Decommission, Decommission, Drain,
+	MoveLease, MoveLease, MoveLease, Split, Split, Merge, MoveReplica, Decommission, Decommission, Drain, Placement, Placement, Hotspot,
 }
 
 // nemesis causes the faults. Its schedule depends only on the seed. The effect of its administrative calls depends on the state
@@ -71,7 +79,7 @@ var AllFaults = []Fault{
 type nemesis struct {
 	r        *run
 	rng      *rand.Rand
-	began    time.Time
+	counts   map[Fault]int
 	logging  sync.Mutex
 	schedule []string // guarded by logging
 
@@ -83,7 +91,7 @@ type nemesis struct {
 
 func newNemesis(r *run) *nemesis {
 	return &nemesis{
-		r: r, rng: rand.New(rand.NewPCG(r.cfg.Seed, 0xfa17)), began: time.Now(),
+		r: r, rng: rand.New(rand.NewPCG(r.cfg.Seed, 0xfa17)), counts: make(map[Fault]int),
 		pending: make(map[int]bool), decommissioned: make(map[int]uint32),
 	}
 }
@@ -91,19 +99,62 @@ func newNemesis(r *run) *nemesis {
 // run causes faults until ctx ends.
 func (n *nemesis) run(ctx context.Context) {
 	for {
-		pause(ctx, 300*time.Millisecond+time.Duration(n.rng.Int64N(int64(1700*time.Millisecond))))
+		pause(ctx, 300*time.Millisecond+upTo(n.rng, 1700*time.Millisecond))
 		if ctx.Err() != nil {
 			return
 		}
 		n.replaceDecommissioned()
-		n.act(ctx, n.r.cfg.Faults[n.rng.IntN(len(n.r.cfg.Faults))])
+		if n.r.quietLeft() > 0 {
+			n.rest(ctx)
+			continue
+		}
+		f := n.r.cfg.Faults[n.rng.IntN(len(n.r.cfg.Faults))]
+		n.counts[f]++
+		n.act(ctx, f)
 	}
+}
+
+// outageMax is the maximum duration of an Outage. It is several times server.Config.TimeUntilStoreDead.
+const outageMax = 4 * time.Minute
+
+// rest waits until the quiet period ends. Half of these periods have an Outage.
+func (n *nemesis) rest(ctx context.Context) {
+	end := time.Now().Add(n.r.quietLeft())
+	if n.rng.IntN(2) == 0 {
+		pause(ctx, upTo(n.rng, time.Until(end)))
+		n.counts[Outage]++
+		n.outage(ctx, min(upTo(n.rng, outageMax), time.Until(end)))
+	}
+	pause(ctx, time.Until(end))
+}
+
+func (n *nemesis) outage(ctx context.Context, hold time.Duration) {
+	node := n.node()
+	if n.rng.IntN(2) == 0 {
+		n.isolate(ctx, node, hold)
+	} else {
+		n.crash(node, hold)
+	}
+}
+
+func (n *nemesis) isolate(ctx context.Context, node int, hold time.Duration) {
+	n.log("isolate %s for %s", testcluster.HostName(node), hold)
+	n.r.c.Net.Partition([]string{testcluster.HostName(node)}, n.others(node))
+	pause(ctx, hold)
+	n.r.c.Net.Heal()
+}
+
+func (n *nemesis) crash(node int, down time.Duration) {
+	mode := n.crashMode()
+	n.log("crash %s %+v for %s", testcluster.HostName(node), mode, down)
+	n.r.c.Crash(node, mode)
+	n.restart(node, down)
 }
 
 func (n *nemesis) log(format string, args ...any) {
 	n.logging.Lock()
 	defer n.logging.Unlock()
-	n.schedule = append(n.schedule, fmt.Sprintf("%8.3fs ", time.Since(n.began).Seconds())+fmt.Sprintf(format, args...))
+	n.schedule = append(n.schedule, fmt.Sprintf("%8.3fs ", time.Since(n.r.began).Seconds())+fmt.Sprintf(format, args...))
 }
 
 // node returns a random node.
@@ -123,30 +174,14 @@ func (n *nemesis) others(node int) []string {
 // act causes one fault. Faults of the network last from 0.5 s to 6 s.
 func (n *nemesis) act(ctx context.Context, f Fault) {
 	c, node := n.r.c, n.node()
-	name, others := testcluster.HostName(node), n.others(node)
-	hold := 500*time.Millisecond + time.Duration(n.rng.Int64N(int64(5500*time.Millisecond)))
+	name, hold := testcluster.HostName(node), 500*time.Millisecond+upTo(n.rng, 5500*time.Millisecond)
 	switch f {
 	case Isolate:
-		n.log("isolate %s for %s", name, hold)
-		c.Net.Partition([]string{name}, others)
-		pause(ctx, hold)
-		c.Net.Heal()
-	case OneWay:
-		n.log("cut %s to %s for %s", name, others[0], hold)
-		c.Net.Cut(name, others[0])
-		pause(ctx, hold)
-		c.Net.Heal()
-	case Bridge:
-		n.log("cut %s from %s for %s", name, others[0], hold)
-		c.Net.Partition([]string{name}, others[:1])
-		pause(ctx, hold)
-		c.Net.Heal()
+		n.isolate(ctx, node, hold)
+	case OneWay, Bridge, SlowLink, ResetConns:
+		n.disturbLink(ctx, f, name, n.others(node)[0], hold)
 	case Crash:
-		mode := n.crashMode()
-		down := time.Duration(n.rng.Int64N(int64(4 * time.Second)))
-		n.log("crash %s %+v for %s", name, mode, down)
-		c.Crash(node, mode)
-		n.restart(node, down)
+		n.crash(node, upTo(n.rng, 4*time.Second))
 	case CrashAll:
 		mode := n.crashMode()
 		n.log("crash all %+v", mode)
@@ -154,15 +189,10 @@ func (n *nemesis) act(ctx context.Context, f Fault) {
 			c.Crash(node+1, mode)
 		}
 		for node := range n.r.cfg.Nodes {
-			n.restart(node+1, time.Duration(n.rng.Int64N(int64(time.Second))))
+			n.restart(node+1, upTo(n.rng, time.Second))
 		}
 	case StopNode:
-		down := time.Duration(n.rng.Int64N(int64(2 * time.Second)))
-		n.log("stop %s for %s", name, down)
-		if err := c.Stop(node); err != nil {
-			n.log("stop: %v", err)
-		}
-		n.restart(node, down)
+		n.stop(node, upTo(n.rng, 2*time.Second))
 	case JumpClock:
 		// The clocks of two nodes can then differ by up to maxOffset. A node whose clock differs that much from most others
 		// refuses requests.
@@ -183,34 +213,64 @@ func (n *nemesis) act(ctx context.Context, f Fault) {
 		c.Stall(node)
 		pause(ctx, hold)
 		c.Unstall(node)
-	case SlowLink:
-		d := time.Duration(n.rng.Int64N(int64(300 * time.Millisecond)))
-		n.log("slow %s to %s by %s for %s", name, others[0], d, hold)
-		c.Net.Slow(name, others[0], d)
-		pause(ctx, hold)
-		c.Net.Heal()
-	case ResetConns:
-		n.log("reset %s and %s", name, others[0])
-		c.Net.Reset(name, others[0])
 	case MoveLease, Split, Merge, MoveReplica:
 		n.admin(ctx, f, node)
 	case Decommission:
 		n.decommission(ctx, node)
 	case Drain:
-		n.log("drain %s", name)
-		drainCtx, cancel := context.WithTimeout(ctx, adminTimeout)
-		defer cancel()
-		if err := c.Admin(node, func(a *server.AdminClient) error {
-			_, err := a.Drain(drainCtx, 0)
-			return err
-		}); err != nil {
-			n.log("drain: %v", err)
-		}
-		if err := c.Stop(node); err != nil {
-			n.log("stop: %v", err)
-		}
-		n.restart(node, hold/4)
+		n.drain(ctx, node)
+		n.stop(node, hold/4)
+	case Upgrade:
+		n.upgrade(ctx, node)
+	case Placement:
+		n.place(ctx, node)
+	case Hotspot:
+		n.hotspot(ctx, node)
 	}
+}
+
+// disturbLink causes a fault between two hosts.
+func (n *nemesis) disturbLink(ctx context.Context, f Fault, from, to string, hold time.Duration) {
+	net := n.r.c.Net
+	switch f {
+	case OneWay:
+		n.log("cut %s to %s for %s", from, to, hold)
+		net.Cut(from, to)
+	case Bridge:
+		n.log("cut %s from %s for %s", from, to, hold)
+		net.Partition([]string{from}, []string{to})
+	case SlowLink:
+		d := upTo(n.rng, 300*time.Millisecond)
+		n.log("slow %s to %s by %s for %s", from, to, d, hold)
+		net.Slow(from, to, d)
+	case ResetConns:
+		n.log("reset %s and %s", from, to)
+		net.Reset(from, to)
+		return
+	}
+	pause(ctx, hold)
+	net.Heal()
+}
+
+func (n *nemesis) drain(ctx context.Context, node int) {
+	n.log("drain %s", testcluster.HostName(node))
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
+	defer cancel()
+	if err := n.r.c.Admin(node, func(a *server.AdminClient) error {
+		_, err := a.Drain(ctx, 0)
+		return err
+	}); err != nil {
+		n.log("drain: %v", err)
+	}
+}
+
+// stop stops a node gracefully, and restarts it later.
+func (n *nemesis) stop(node int, down time.Duration) {
+	n.log("stop %s for %s", testcluster.HostName(node), down)
+	if err := n.r.c.Stop(node); err != nil {
+		n.log("stop: %v", err)
+	}
+	n.restart(node, down)
 }
 
 func (n *nemesis) crashMode() testcluster.CrashMode {
@@ -259,12 +319,10 @@ const adminTimeout = 10 * time.Second
 
 // admin changes a range with a call to a node.
 func (n *nemesis) admin(ctx context.Context, f Fault, node int) {
-	table, count := n.r.workloads[n.rng.IntN(len(n.r.workloads))].tables()
+	table, count := n.table()
 	row, pick, to := n.rng.IntN(count), n.rng.IntN(1<<20), uint32(n.node())
 	n.log("%s by n%d: %s %d, to n%d", f, node, table, row, to)
-	n.work.Go(func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), adminTimeout)
-		defer cancel()
+	n.background(ctx, func(ctx context.Context) {
 		_ = n.r.c.Admin(node, func(a *server.AdminClient) error {
 			if f == Split {
 				key, err := n.rowKey(ctx, node, table, row)

@@ -50,7 +50,7 @@ func newRedundancy(r *run) *redundancy {
 func (w *redundancy) watch(ctx context.Context) {
 	for ctx.Err() == nil {
 		w.look()
-		pause(ctx, 5*time.Millisecond)
+		w.r.pace(ctx, watchEvery, watchEveryQuiet)
 	}
 }
 

@@ -3,10 +3,13 @@ package sim
 import (
 	"context"
 	"fmt"
+	"io"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,16 +26,26 @@ type Config struct {
 	Seed uint64
 	// Nodes is the number of nodes. Default 3.
 	Nodes int
-	// Duration is the virtual time during which clients and faults are active. Default 30 s.
+	// Duration is the virtual time of a burst, in which clients are busy and faults follow each other. Default 30 s.
 	Duration time.Duration
+	// Bursts is the number of bursts. Default 1.
+	Bursts int
+	// Quiet is the virtual time after each burst. It has a few transactions, and at most one fault, which lasts for minutes.
+	Quiet time.Duration
 	// Clients is the number of clients for each workload. Default 3.
 	Clients int
 	// Level is the isolation level of the transactions.
 	Level history.Level
 	// Faults has the kinds of faults to choose from. Default: AllFaults.
 	Faults []Fault
+	// Regions is the number of regions in which the nodes are. With 0, they have no localities.
+	Regions int
+	// Previous starts all nodes as the previous release, so that Upgrade has an effect.
+	Previous bool
 	// Node changes the configuration of a node.
 	Node func(node int, cfg *server.Config)
+	// Log receives the logs of the nodes, and Trace all traffic in the network. They may be nil, and do not change the course.
+	Log, Trace io.Writer
 }
 
 // maxOffset is the maximum clock offset in the nodes' configuration. JumpClock respects it.
@@ -43,19 +56,26 @@ type Result struct {
 	Anomalies []history.Anomaly
 	// Committed, Aborted and Unknown count transactions.
 	Committed, Aborted, Unknown int
-	// Schedule has the faults in order.
+	// Faults counts the faults that were attempted, by kind.
+	Faults map[Fault]int
+	// Events counts some things that the cluster has done, such as splits by load.
+	Events map[string]int
+	// Fingerprint identifies the course of the run: see testcluster.Network.Fingerprint.
+	Fingerprint uint64
+	// Schedule has the faults in order, and their results.
 	Schedule []string
 	// Replicas describes all replicas and their Raft groups. It is set only if a failure was found during the run, before the
 	// histories are checked.
 	Replicas []string
-	// LongestGap is the longest time without any commit.
+	// LongestGap is the longest time in a burst without any commit.
 	LongestGap time.Duration
 }
 
 // String describes the run in a few lines.
 func (r *Result) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d committed, %d aborted, %d unknown, %d faults, longest gap %s", r.Committed, r.Aborted, r.Unknown, len(r.Schedule), r.LongestGap)
+	fmt.Fprintf(&b, "%d committed, %d aborted, %d unknown, %d faults, longest gap %s, fingerprint %016x",
+		r.Committed, r.Aborted, r.Unknown, sum(r.Faults), r.LongestGap, r.Fingerprint)
 	for i, a := range r.Anomalies {
 		if i == 5 {
 			fmt.Fprintf(&b, "\nand %d more", len(r.Anomalies)-i)
@@ -64,6 +84,13 @@ func (r *Result) String() string {
 		fmt.Fprintf(&b, "\n%s", a)
 	}
 	return b.String()
+}
+
+func sum(faults map[Fault]int) (n int) {
+	for _, count := range faults {
+		n += count
+	}
+	return n
 }
 
 // Run creates a cluster, runs clients and faults, and checks the observations of the clients. It also reports failures that no
@@ -76,6 +103,9 @@ func Run(t *testing.T, cfg Config) *Result {
 	if cfg.Duration == 0 {
 		cfg.Duration = 30 * time.Second
 	}
+	if cfg.Bursts == 0 {
+		cfg.Bursts = 1
+	}
 	if cfg.Clients == 0 {
 		cfg.Clients = 3
 	}
@@ -83,7 +113,8 @@ func Run(t *testing.T, cfg Config) *Result {
 		cfg.Faults = AllFaults
 	}
 	r := &run{cfg: cfg, workloads: []workload{new(lists), new(registers), new(bank), new(groups), new(marks), new(stale)}}
-	testcluster.Simulate(t, r.simulate)
+	r.releases.previous = slices.Repeat([]bool{cfg.Previous}, cfg.Nodes)
+	testcluster.SimulateSeed(t, cfg.Seed, &r.progress, r.simulate)
 	for _, w := range r.workloads {
 		r.result.Anomalies = append(r.result.Anomalies, w.check(cfg.Level)...)
 	}
@@ -96,6 +127,10 @@ type run struct {
 	c         *testcluster.Cluster
 	members   *redundancy
 	workloads []workload
+	events    events
+	releases  releases
+	progress  atomic.Bool // set while virtual time passes, until the clients end
+	began     time.Time   // start of the first burst
 
 	mu         sync.Mutex
 	result     Result
@@ -120,8 +155,13 @@ type workload interface {
 const setupTimeout = 2 * time.Minute
 
 func (r *run) simulate(t *testing.T) {
+	log := slog.DiscardHandler
+	if r.cfg.Log != nil {
+		log = slog.NewTextHandler(r.cfg.Log, &slog.HandlerOptions{Level: slog.LevelDebug})
+	}
 	r.c = testcluster.Start(t, testcluster.Options{
-		Nodes: r.cfg.Nodes, Seed: r.cfg.Seed, MaxOffset: maxOffset, Config: r.cfg.Node,
+		Nodes: r.cfg.Nodes, Seed: r.cfg.Seed, MaxOffset: maxOffset, Config: r.configure,
+		Logger: slog.New(logHandler{log, r}), Trace: r.cfg.Trace,
 		Fatal: func(node int, err error) { r.fail("node %d: %v", node, err) },
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), setupTimeout)
@@ -132,7 +172,7 @@ func (r *run) simulate(t *testing.T) {
 		require.NoError(t, w.setup(s))
 	}
 	s.Close(ctx)
-	r.lastCommit = time.Now()
+	r.began = time.Now()
 
 	r.members = newRedundancy(r)
 	watched, unwatch := context.WithCancel(t.Context())
@@ -141,7 +181,7 @@ func (r *run) simulate(t *testing.T) {
 	defer watch.Wait()
 	defer unwatch()
 
-	until, stop := context.WithTimeout(t.Context(), r.cfg.Duration)
+	until, stop := context.WithTimeout(t.Context(), time.Duration(r.cfg.Bursts)*(r.cfg.Duration+r.cfg.Quiet))
 	defer stop()
 	var clients sync.WaitGroup
 	for i, w := range r.workloads {
@@ -158,14 +198,43 @@ func (r *run) simulate(t *testing.T) {
 	nem.run(until)
 	nem.calm(t)
 	clients.Wait()
-	r.result.Schedule = nem.schedule
+	r.result.Schedule, r.result.Faults = nem.schedule, nem.counts
 	r.final(t)
+	r.result.Fingerprint, r.result.Events = r.c.Net.Fingerprint(), r.events.all()
 }
+
+// sinceBurst returns the time since the start of the latest burst.
+func (r *run) sinceBurst() time.Duration {
+	if r.cfg.Quiet == 0 {
+		return time.Since(r.began)
+	}
+	return time.Since(r.began) % (r.cfg.Duration + r.cfg.Quiet)
+}
+
+// quietLeft returns the time until the next burst, or 0 during a burst.
+func (r *run) quietLeft() time.Duration {
+	if since := r.sinceBurst(); r.cfg.Quiet > 0 && since >= r.cfg.Duration {
+		return r.cfg.Duration + r.cfg.Quiet - since
+	}
+	return 0
+}
+
+// pace waits for busy during a burst. Otherwise, it waits for quiet or until the next burst.
+func (r *run) pace(ctx context.Context, busy, quiet time.Duration) {
+	pause(ctx, max(busy, min(quiet, r.quietLeft())))
+}
+
+// The times between two checks of clocks and replicas.
+const (
+	watchEvery      = 5 * time.Millisecond
+	watchEveryQuiet = time.Second
+)
 
 // watchClocks checks whether a node issues timestamps that are ahead of all clocks. After a commit on such a node, a transaction
 // on a node whose clock is behind could miss the commit.
 func (r *run) watchClocks(ctx context.Context) {
 	for ctx.Err() == nil {
+		r.progress.Store(true)
 		for _, node := range r.c.Running() {
 			n := r.c.Node(node)
 			if n == nil {
@@ -177,7 +246,7 @@ func (r *run) watchClocks(ctx context.Context) {
 				return
 			}
 		}
-		pause(ctx, 5*time.Millisecond)
+		r.pace(ctx, watchEvery, watchEveryQuiet)
 	}
 }
 
@@ -242,7 +311,9 @@ func (r *run) note(o history.Outcome) {
 	switch o {
 	case history.Committed:
 		r.result.Committed++
-		r.result.LongestGap = max(r.result.LongestGap, time.Since(r.lastCommit))
+		if r.quietLeft() == 0 {
+			r.result.LongestGap = max(r.result.LongestGap, min(time.Since(r.lastCommit), r.sinceBurst()))
+		}
 		r.lastCommit = time.Now()
 	case history.Aborted:
 		r.result.Aborted++

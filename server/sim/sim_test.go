@@ -2,13 +2,19 @@ package sim
 
 import (
 	"fmt"
+	"io"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/server/sim/history"
+	"github.com/spanlite/spanlite/server/testcluster"
 )
 
 // number returns the value of an environment variable, or defaultValue if it is not set.
@@ -24,6 +30,69 @@ func number(t *testing.T, name string, defaultValue int) int {
 	return n
 }
 
+// randomConfig returns the cluster for a seed. The periods have no common divisor, so all combinations occur.
+func randomConfig(seed int, burst time.Duration) Config {
+	cfg := Config{Seed: uint64(seed), Level: history.Level(seed % 3), Duration: burst}
+	if seed%4 == 3 {
+		cfg.Nodes = 5
+	}
+	if seed%5 == 4 {
+		cfg.Previous, cfg.Faults = true, slices.Concat(AllFaults, slices.Repeat([]Fault{Upgrade}, len(AllFaults)*2/3))
+	}
+	if seed%7 > 2 {
+		cfg.Regions = 3
+	}
+	// Old versions expire during a long quiet period.
+	cfg.Node = func(_ int, c *server.Config) { c.GCTTL = 10 * time.Minute }
+	return cfg
+}
+
+// observed makes a run append the logs of its nodes to the file SPANLITE_SIM_LOG, and its traffic to SPANLITE_SIM_TRACE.
+func observed(t *testing.T, cfg Config) Config {
+	for name, w := range map[string]*io.Writer{"SPANLITE_SIM_LOG": &cfg.Log, "SPANLITE_SIM_TRACE": &cfg.Trace} {
+		if path := os.Getenv(name); path != "" {
+			f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o666)
+			require.NoError(t, err)
+			t.Cleanup(func() { require.NoError(t, f.Close()) })
+			*w = f
+		}
+	}
+	return cfg
+}
+
+// report logs the result of a run. After a failure, it adds the details and the command that repeats the run.
+func report(t *testing.T, r *Result, command string) {
+	t.Helper()
+	if len(r.Anomalies) == 0 && !t.Failed() {
+		t.Log(r, r.Events)
+		return
+	}
+	t.Log("\n" + strings.Join(slices.Concat(r.Schedule, r.Replicas), "\n"))
+	if !testcluster.Reproducible {
+		command += " (the same faults; this build has not used the seed for the order of goroutines)"
+	}
+	t.Errorf("%s\n%s", command, r)
+}
+
+// TestSameCourse runs each of some seeds twice. The runs must be equal to the last byte. It uses the variables of
+// TestRandom.
+func TestSameCourse(t *testing.T) {
+	if !testcluster.Reproducible {
+		t.Skip("needs the seeded runtime: make reproduce")
+	}
+	first, runs := number(t, "SPANLITE_SIM_SEED", 1), number(t, "SPANLITE_SIM_RUNS", 4)
+	for seed := first; seed < first+runs; seed++ {
+		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			cfg := observed(t, randomConfig(seed, time.Duration(number(t, "SPANLITE_SIM_SECONDS", 20))*time.Second))
+			cfg.Quiet = 2 * time.Minute
+			one, other := Run(t, cfg), Run(t, cfg)
+			t.Log(one)
+			require.Equal(t, one.Schedule, other.Schedule)
+			require.Equal(t, one.String(), other.String())
+		})
+	}
+}
+
 // TestRandom runs random faults and random clients. Three environment variables configure it. SPANLITE_SIM_SEED is the first
 // seed, SPANLITE_SIM_RUNS the number of runs, and SPANLITE_SIM_SECONDS the virtual time of each run.
 func TestRandom(t *testing.T) {
@@ -35,24 +104,9 @@ func TestRandom(t *testing.T) {
 	runs = number(t, "SPANLITE_SIM_RUNS", runs)
 	seconds := number(t, "SPANLITE_SIM_SECONDS", 20)
 	for seed := first; seed < first+runs; seed++ {
-		level := history.Level(seed % 3)
-		t.Run(fmt.Sprintf("seed=%d/%s", seed, level), func(t *testing.T) {
-			cfg := Config{Seed: uint64(seed), Level: level, Duration: time.Duration(seconds) * time.Second}
-			if seed%4 == 3 {
-				cfg.Nodes = 5
-			}
-			r := Run(t, cfg)
-			if len(r.Anomalies) > 0 || t.Failed() {
-				for _, line := range r.Schedule {
-					t.Log(line)
-				}
-				for _, line := range r.Replicas {
-					t.Log(line)
-				}
-				t.Errorf("SPANLITE_SIM_SEED=%d SPANLITE_SIM_RUNS=%s SPANLITE_SIM_SECONDS=%d go test -run TestRandom ./server/sim\n%s", seed, os.Getenv("SPANLITE_SIM_RUNS"), seconds, r)
-			} else {
-				t.Log(r)
-			}
+		cfg := randomConfig(seed, time.Duration(seconds)*time.Second)
+		t.Run(fmt.Sprintf("seed=%d/%s", seed, cfg.Level), func(t *testing.T) {
+			report(t, Run(t, observed(t, cfg)), fmt.Sprintf("make sim SIM_SEED=%d SIM_RUNS=1 SIM_SECONDS=%d", seed, seconds))
 		})
 	}
 }

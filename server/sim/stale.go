@@ -19,6 +19,8 @@ const (
 	staleSlots, staleSlotIDs = 8, 1_000_000
 	// staleRereads is the maximum number of snapshots that are read again at the end.
 	staleRereads = 200
+	// staleRereadAge is the age at which a long run reads snapshots again, because they expire before its end.
+	staleRereadAge = 2 * time.Minute
 
 	staleQuery = "SELECT client, count(*), sum(amount) FROM stale GROUP BY client ORDER BY client"
 )
@@ -39,6 +41,7 @@ type stale struct {
 
 // staleRead is a read with a known timestamp.
 type staleRead struct {
+	at       time.Time
 	snapshot string
 	rows     [][]string
 }
@@ -52,6 +55,9 @@ func (w *stale) setup(s *testcluster.Session) error {
 }
 
 func (w *stale) step(cl *client) {
+	if w.reread(cl.ctx, cl.s, w.takeOldReads()) != nil {
+		return
+	}
 	// A client has one role, because a session that has just written reads from the leaseholders.
 	if cl.id%2 == 0 {
 		w.write(cl)
@@ -109,7 +115,7 @@ func (w *stale) read(cl *client) {
 	if snapshot, err := cl.s.Exec(cl.ctx, "SELECT pg_export_snapshot()"); err == nil {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.reads = append(w.reads, staleRead{snapshot[0][0], rows})
+		w.reads = append(w.reads, staleRead{time.Now(), snapshot[0][0], rows})
 	}
 }
 
@@ -136,22 +142,36 @@ func (w *stale) failLocked(name, format string, args ...any) {
 	w.wrong = append(w.wrong, history.Anomaly{Name: name, Detail: fmt.Sprintf(format, args...)})
 }
 
-// finish repeats reads at their timestamps. Only leaseholders serve an imported snapshot.
-func (w *stale) finish(s *testcluster.Session) error {
+// takeOldReads removes and returns all reads if the first one has reached staleRereadAge.
+func (w *stale) takeOldReads() (reads []staleRead) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for i := 0; i < len(w.reads); i += 1 + len(w.reads)/staleRereads {
-		r := w.reads[i]
-		rows, err := s.Exec(context.Background(),
+	if len(w.reads) > 0 && time.Since(w.reads[0].at) >= staleRereadAge {
+		reads, w.reads = w.reads, nil
+	}
+	return reads
+}
+
+func (w *stale) finish(s *testcluster.Session) error {
+	return w.reread(context.Background(), s, w.reads)
+}
+
+// reread repeats reads at their timestamps. Only leaseholders serve an imported snapshot.
+func (w *stale) reread(ctx context.Context, s *testcluster.Session, reads []staleRead) error {
+	for i := 0; i < len(reads); i += 1 + len(reads)/staleRereads {
+		r := reads[i]
+		rows, err := s.Exec(ctx,
 			fmt.Sprintf("BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY; SET TRANSACTION SNAPSHOT '%s'; %s", r.snapshot, staleQuery))
 		if err == nil {
-			_, err = s.Exec(context.Background(), "COMMIT")
+			_, err = s.Exec(ctx, "COMMIT")
 		}
 		if err != nil {
 			return err
 		}
 		if !slices.EqualFunc(rows, r.rows, slices.Equal) {
-			w.failLocked("stale-changed", "snapshot %s had %v, and in the end it has %v", r.snapshot, r.rows, rows)
+			w.mu.Lock()
+			w.failLocked("stale-changed", "snapshot %s had %v, and later it has %v", r.snapshot, r.rows, rows)
+			w.mu.Unlock()
 		}
 	}
 	return nil

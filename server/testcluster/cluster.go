@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"sync"
@@ -32,6 +33,8 @@ type Options struct {
 	Fatal func(node int, err error)
 	// Logger receives the logs of the nodes. By default, they are discarded.
 	Logger *slog.Logger
+	// Trace receives a line for each write to the network, if it is not nil.
+	Trace io.Writer
 }
 
 // Cluster has several nodes in this process, with the numbers 1 to Nodes. It is safe for concurrent use, but only one goroutine
@@ -80,6 +83,7 @@ func Start(tb testing.TB, opts Options) *Cluster {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
 	c := &Cluster{Net: NewNetwork(opts.Seed), tb: tb, opts: opts, rng: rand.New(rand.NewPCG(opts.Seed, 0x6e6f6465))}
+	c.Net.trace = opts.Trace
 	tb.Cleanup(c.Close)
 	for range opts.Nodes {
 		c.addMember()

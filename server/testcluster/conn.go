@@ -145,6 +145,7 @@ func (p *pipe) append(s segment) {
 	if n := len(p.segments); n > 0 && p.segments[n-1].at.After(s.at) {
 		s.at = p.segments[n-1].at
 	}
+	p.net.record(p.link, s)
 	p.segments = append(p.segments, s)
 	p.bytes += len(s.data)
 	p.cond.Broadcast()

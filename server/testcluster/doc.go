@@ -39,9 +39,26 @@
 //
 // Stall blocks all writes of a node until Unstall, while the node runs.
 //
-// # What is not reproducible
+// # What a seed reproduces
 //
-// The seed determines delays, the data that survives crashes, and the faults and clients of package sim. It does not determine
-// the order in which Go runs goroutines. So a failing seed always repeats its faults, but not always the failure. Package
-// crashtest tests paused processes and full disks.
+// Options.Seed determines delays and the data that survives crashes. In an ordinary build, Go still decides the order of
+// goroutines. So a failing seed repeats its faults, but not always the failure.
+//
+// The command in server/sim/overlay prepares a runtime for builds with the tag "seeded". In these, SimulateSeed also determines:
+//
+//   - which goroutine runs next, on one processor and without visible preemption,
+//   - the choice of a select, and the order of timers that are due at the same time,
+//   - the order of maps and of sync.Map, the hashes of hash/maphash, and the contents of a sync.Pool,
+//   - the numbers of math/rand and crypto/rand.
+//
+// A seed belongs to one program: a change of the code or another release of Go gives another course. These things remain random,
+// and a run is reproducible only if it does not depend on them:
+//
+//   - Addresses. They affect the order of a sync.Map with pointers as keys, and that of such a map with more than 896 entries.
+//   - The time of garbage collections, and so finalizers, weak pointers and statistics of memory.
+//   - The machine: real files and sockets, its memory and its CPU time. Hashes differ between kinds of processors.
+//   - Global state that an earlier simulation in the process has left, such as a cache.
+//
+// The seeded runtime switches goroutines only where they block or yield. So it cannot find a race between two steps that do not
+// block. Ordinary builds and the race detector look for those. Package crashtest tests paused processes and full disks.
 package testcluster

@@ -3,6 +3,8 @@ package testcluster
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
+	"io"
 	"math/rand/v2"
 	"net"
 	"sync"
@@ -27,6 +29,10 @@ type Network struct {
 	pipes  map[link]map[*pipe]struct{}
 	// changed is closed and replaced when hosts that wait to connect should try again.
 	changed chan struct{}
+	// fingerprint is a hash of all segments so far.
+	fingerprint uint64
+	// trace receives a line for each segment, if it is not nil.
+	trace io.Writer
 }
 
 // link is one direction between two hosts.
@@ -145,6 +151,26 @@ func (n *Network) travel(l link) time.Duration {
 		d += time.Duration(n.rng.Int64N(int64(n.jitter)))
 	}
 	return d
+}
+
+// Fingerprint returns a hash of all bytes that hosts have sent, with their order and times. It covers all that clients have
+// observed. Two runs with the same fingerprint have taken the same course.
+func (n *Network) Fingerprint() uint64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.fingerprint
+}
+
+// record adds a segment to the fingerprint, in the way of FNV.
+func (n *Network) record(l link, s segment) {
+	const prime = 1099511628211
+	sum := crc32.ChecksumIEEE(s.data)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.fingerprint = ((n.fingerprint^uint64(s.at.UnixNano()))*prime ^ uint64(sum)) * prime
+	if n.trace != nil {
+		fmt.Fprintf(n.trace, "%s %s to %s %q\n", s.at.UTC().Format("15:04:05.000000000"), l.from, l.to, s.data)
+	}
 }
 
 // Host adds a host. It replaces an earlier one with the same name, which must be dead.

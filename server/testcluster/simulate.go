@@ -5,26 +5,60 @@ import (
 	"os"
 	"runtime"
 	"runtime/pprof"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/cryptotest"
 	"testing/synctest"
 	"time"
 )
 
-// stuckAfter is the real time after which a simulation counts as hung.
+// stuckAfter is the real time without progress after which a simulation counts as hung.
 const stuckAfter = 5 * time.Minute
 
 // Simulate runs f in virtual time. The clock stands still while any goroutine runs, and jumps to the next timer when all of them
 // wait. Everything that f uses must be created in f and end with it.
 func Simulate(t *testing.T, f func(t *testing.T)) {
 	t.Helper()
+	simulate(t, new(atomic.Bool), f)
+}
+
+// SimulateSeed is like Simulate, but seed also determines the numbers of crypto/rand. If Reproducible is true, it determines all
+// choices of Go's runtime too. The simulation does not count as hung while f keeps setting progress. The test must not be parallel.
+func SimulateSeed(t *testing.T, seed uint64, progress *atomic.Bool, f func(t *testing.T)) {
+	t.Helper()
+	cryptotest.SetGlobalRandom(t, seed)
+	simulate(t, progress, func(t *testing.T) {
+		seedBubble(seed)
+		f(t)
+	})
+}
+
+func simulate(t *testing.T, progress *atomic.Bool, f func(t *testing.T)) {
+	t.Helper()
 	// Pools can have objects with channels of an earlier simulation, which must not be used in another one. Two garbage
 	// collections empty the pools.
 	runtime.GC()
 	runtime.GC()
-	watchdog := time.AfterFunc(stuckAfter, func() {
-		_ = pprof.Lookup("goroutine").WriteTo(os.Stderr, 2)
-		panic(fmt.Sprintf("testcluster: %s hangs", t.Name()))
-	})
-	defer watchdog.Stop()
+	done := make(chan struct{})
+	var watchdog sync.WaitGroup
+	watchdog.Go(func() { watch(t.Name(), progress, done) })
+	defer watchdog.Wait()
+	defer close(done)
 	synctest.Test(t, f)
+}
+
+// watch prints all goroutines and ends the process if a simulation hangs.
+func watch(name string, progress *atomic.Bool, done <-chan struct{}) {
+	for {
+		select {
+		case <-done:
+			return
+		case <-time.After(stuckAfter):
+		}
+		if !progress.Swap(false) {
+			_ = pprof.Lookup("goroutine").WriteTo(os.Stderr, 2)
+			panic(fmt.Sprintf("testcluster: %s hangs", name))
+		}
+	}
 }

@@ -1,0 +1,76 @@
+package sim
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"strings"
+	"sync"
+)
+
+// events counts what the cluster has done, from the logs of its nodes. The counts show that the faults have an effect.
+type events struct {
+	mu     sync.Mutex
+	counts map[string]int
+}
+
+func (e *events) count(name string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.counts == nil {
+		e.counts = make(map[string]int)
+	}
+	e.counts[name]++
+}
+
+func (e *events) all() map[string]int {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return maps.Clone(e.counts)
+}
+
+// logHandler is the slog.Handler of all nodes. It passes the records on to the embedded handler, if that is enabled.
+type logHandler struct {
+	slog.Handler
+	r *run
+}
+
+// Enabled implements slog.Handler.
+func (logHandler) Enabled(context.Context, slog.Level) bool { return true }
+
+// WithAttrs implements slog.Handler.
+func (h logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return logHandler{h.Handler.WithAttrs(attrs), h.r}
+}
+
+// Handle implements slog.Handler.
+func (h logHandler) Handle(ctx context.Context, record slog.Record) error {
+	switch record.Message {
+	case "lease acquired", "replica moved", "old versions collected", "replicas compared", "upgrade finalised":
+		h.r.events.count(record.Message)
+	case "range bounds changed":
+		switch reason := attribute(record, "reason"); {
+		case strings.HasPrefix(reason, "split: load"):
+			h.r.events.count("split by load")
+		case strings.HasPrefix(reason, "merge"):
+			h.r.events.count("merge of idle ranges")
+		}
+	case "replicas differ":
+		h.r.fail("the replicas of %s differ", attribute(record, "range"))
+	case "replica failed and was stopped":
+		h.r.events.count("replica failed")
+	}
+	if !h.Handler.Enabled(ctx, record.Level) {
+		return nil
+	}
+	return h.Handler.Handle(ctx, record)
+}
+
+func attribute(record slog.Record, key string) string {
+	for a := range record.Attrs {
+		if a.Key == key {
+			return a.Value.String()
+		}
+	}
+	return ""
+}
