@@ -106,8 +106,8 @@ func (c *AdminClient) Recommission(ctx context.Context, node uint32) (NodeState,
 }
 
 // Ranges returns all ranges in key order.
-func (c *AdminClient) Ranges(ctx context.Context) ([]sql.RangeInfo, error) {
-	return adminCall[[]sql.RangeInfo](ctx, c, callRangeList, none{})
+func (c *AdminClient) Ranges(ctx context.Context) ([]ListedRange, error) {
+	return adminCall[[]ListedRange](ctx, c, callRangeList, none{})
 }
 
 // Split splits a range at a key. With id 0, it splits the range that has the key.
@@ -161,6 +161,9 @@ func adminCall[Reply any](ctx context.Context, c *AdminClient, name string, req 
 // describe converts an error of the connection to one that tells operators what to do.
 func (c *AdminClient) describe(err error) error {
 	if remote, ok := errors.AsType[*kv.RemoteError](err); ok {
+		if strings.HasPrefix(remote.Message, "rpc: unknown call") {
+			return fmt.Errorf("the node at %s has an earlier release without this command: use --host to name another node", c.addr)
+		}
 		return errors.New(remote.Message)
 	}
 	e, ok := errors.AsType[*rpc.CallError](err)

@@ -59,7 +59,7 @@ const (
 	callNodesChanged     = "node.changed"      // reads the states of the nodes
 	callNodeReport       = "node.report"       // nodeRequest -> []ReportFile
 	callBackup           = "backup"            // backupRequest -> backupPage
-	callRangeList        = "range.list"        // -> []sql.RangeInfo
+	callRangeList        = "range.list"        // -> []ListedRange
 	callRangeAdmin       = "range.admin"       // rangeRequest -> store.AdminReply
 )
 
@@ -197,9 +197,7 @@ func (n *Node) registerCalls() {
 	handle(n, callNodesChanged, running(n, n.handleNodesChanged))
 	handle(n, callNodeReport, running(n, n.handleReport))
 	handle(n, callBackup, running(n, n.handleBackup))
-	handle(n, callRangeList, running(n, func(ctx context.Context, _ none) ([]sql.RangeInfo, error) {
-		return (*cluster)(n).Ranges(ctx)
-	}))
+	handle(n, callRangeList, running(n, func(ctx context.Context, _ none) ([]ListedRange, error) { return n.listRanges(ctx) }))
 	handle(n, callRangeAdmin, running(n, n.handleRange))
 	handle(n, callUnreadable, running(n, func(context.Context, none) ([]string, error) {
 		var objects []string

@@ -68,6 +68,8 @@ func (c *cluster) Ranges(ctx context.Context) ([]sql.RangeInfo, error) {
 			r.Leaseholder = nodes[f.Store]
 			r.Bytes, r.Keys, r.Intents, r.Locks, r.QPS, r.Error = f.Bytes, f.Keys, f.Intents, f.Locks, f.QPS, f.Error
 			r.Load, r.LastChange = f.Load, f.LastChange
+		} else {
+			r.Error = "no leaseholder answers"
 		}
 		list = append(list, r)
 		return true

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"crypto/tls"
 	"embed"
@@ -14,15 +12,12 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
-	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/sql"
-	"github.com/spanlite/spanlite/sql/catalog"
 )
 
 //go:embed console
@@ -76,7 +71,7 @@ func (n *Node) consolePages() map[string]http.Handler {
 		"/api/nodes": serveJSON(func(ctx context.Context) (any, error) {
 			return (*cluster)(n).Nodes(ctx)
 		}),
-		"/api/ranges": serveJSON(n.rangesForConsole),
+		"/api/ranges": serveJSON(func(ctx context.Context) (any, error) { return n.listRanges(ctx) }),
 		"/api/sessions": serveJSON(func(context.Context) (any, error) {
 			return n.sql.Activities(), nil
 		}),
@@ -206,54 +201,6 @@ func (n *Node) health(ctx context.Context) error {
 		return fmt.Errorf("range 1 cannot be read: %w", err)
 	}
 	return nil
-}
-
-// consoleRange describes a range for the console.
-type consoleRange struct {
-	sql.RangeInfo
-	From string `json:"from"`
-	To   string `json:"to"`
-	// Tables has the names of the tables with rows in the range.
-	Tables []string `json:"tables"`
-}
-
-func (n *Node) rangesForConsole(ctx context.Context) (any, error) {
-	ranges, err := (*cluster)(n).Ranges(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var tables []*catalog.Table
-	n.catalog.Snapshot().All(func(d catalog.Descriptor) bool {
-		if t, ok := d.(*catalog.Table); ok {
-			tables = append(tables, t)
-		}
-		return true
-	})
-	slices.SortFunc(tables, func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
-	list := make([]consoleRange, len(ranges))
-	for i, r := range ranges {
-		list[i] = consoleRange{RangeInfo: r, From: KeyString(r.Start), To: KeyString(r.End), Tables: []string{}}
-		for _, t := range tablesBetween(tables, r.Start, r.End) {
-			list[i].Tables = append(list[i].Tables, t.Name)
-		}
-	}
-	return list, nil
-}
-
-// tablesBetween returns the tables with keys between start and end. tables must be ordered by id.
-func tablesBetween(tables []*catalog.Table, start, end keys.Key) []*catalog.Table {
-	at := func(k keys.Key) int {
-		i, _ := slices.BinarySearchFunc(tables, k, func(t *catalog.Table, k keys.Key) int {
-			return bytes.Compare(keys.TablePrefix(nil, uint32(t.ID)), k)
-		})
-		return i
-	}
-	first := at(start)
-	// The previous table may begin before start and end after it.
-	if id, _, ok := keys.DecodeTable(start); ok && first > 0 && uint32(tables[first-1].ID) == id {
-		first--
-	}
-	return tables[first:max(first, at(end))]
 }
 
 // apiTimeout limits a request of the console.

@@ -26,9 +26,9 @@ func (n *Node) metricsHandler() http.Handler {
 		Name: "spanlite_sql_connections", Help: "Open connections of SQL clients.",
 	}, func() float64 { return float64(n.wire.Connections()) }))
 	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "spanlite_ready", Help: "1 if the node serves clients, otherwise 0.",
+		Name: "spanlite_ready", Help: "1 if the node serves clients, as /health reports it, otherwise 0.",
 	}, func() float64 {
-		if n.ready.Load() && !n.draining.Load() {
+		if n.health(n.ctx) == nil {
 			return 1
 		}
 		return 0

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -17,7 +16,6 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
-	"github.com/spanlite/spanlite/sql/catalog"
 )
 
 // This file recovers a cluster whose ranges have lost their quorum for good. Such a cluster cannot coordinate anything, so the
@@ -44,11 +42,6 @@ type survey struct {
 	Tables []namedTable `json:"tables"`
 }
 
-type namedTable struct {
-	ID   catalog.ID `json:"id"`
-	Name string     `json:"name"`
-}
-
 func (n *Node) registerRecoveryCalls() {
 	handle(n, callRecoverySurvey, running(n, n.handleSurvey))
 	handle(n, callRecoveryLast, running(n, func(context.Context, none) (store.Recovery, error) { return n.store.LastRecovery() }))
@@ -69,13 +62,7 @@ func (n *Node) handleSurvey(context.Context, none) (sv survey, err error) {
 	for _, s := range n.registry.Snapshot() {
 		sv.Nodes = append(sv.Nodes, s.Record)
 	}
-	if n.stage.Load() >= stageSQL {
-		for d := range n.catalog.Snapshot().All {
-			if t, ok := d.(*catalog.Table); ok {
-				sv.Tables = append(sv.Tables, namedTable{t.ID, t.Name})
-			}
-		}
-	}
+	sv.Tables = n.namedTables()
 	sv.Survivor, err = n.store.Survey()
 	return sv, err
 }
@@ -232,19 +219,11 @@ func newRecoveryPlan(survivors []recovery.Survivor, records map[keys.NodeID]live
 }
 
 func describeLosses(plan *recovery.Plan, surveys []survey) []Loss {
-	var tables []*catalog.Table
-	for _, name := range slices.MaxFunc(surveys, func(a, b survey) int { return len(a.Tables) - len(b.Tables) }).Tables {
-		t := new(catalog.Table)
-		t.ID, t.Name = name.ID, name.Name
-		tables = append(tables, t)
-	}
-	slices.SortFunc(tables, func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
+	tables := slices.MaxFunc(surveys, func(a, b survey) int { return len(a.Tables) - len(b.Tables) }).Tables
 	var losses []Loss
 	for _, r := range plan.Ranges {
 		l := Loss{From: KeyString(r.Desc.Start), To: KeyString(r.Desc.End), System: keys.HoldsSystemData(r.Desc.Start)}
-		for _, t := range tablesBetween(tables, r.Desc.Start, r.Desc.End) {
-			l.Tables = append(l.Tables, t.Name)
-		}
+		l.Tables = tablesBetween(tables, r.Desc.Start, r.Desc.End)
 		if s := r.Source; s != nil {
 			l.Survivor, l.Range, l.Leader, l.Bytes = r.Desc.Replicas[0].Node, s.Desc.RangeID, s.Leader, s.Bytes
 		}

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv/liveness"
-	"github.com/spanlite/spanlite/sql/catalog"
 )
 
 func inMemory() Config {
@@ -160,26 +160,16 @@ func TestStartIsInterrupted(t *testing.T) {
 }
 
 func TestTablesBetween(t *testing.T) {
-	var tables []*catalog.Table
-	for _, id := range []catalog.ID{10, 12, 14} {
-		tables = append(tables, &catalog.Table{Header: catalog.Header{ID: id}})
-	}
-	for _, c := range []struct {
-		start, end string
-		want       []catalog.ID
-	}{
-		{"/Min", "/Max", []catalog.ID{10, 12, 14}}, {"/Min", "/Table", nil}, {"/Table/10", "/Table/11", []catalog.ID{10}}, {"/Table/10", "/Table/12", []catalog.ID{10}},
-		{"/Table/12/1/80", "/Max", []catalog.ID{12, 14}}, {"/Table/12/1/80", "/Table/12/1/90", []catalog.ID{12}}, {"/Table/11", "/Table/12/1/80", []catalog.ID{12}}, {"/Table/13", "/Table/14", nil},
+	tables := []namedTable{{10, "a"}, {12, "b"}, {14, "c"}}
+	for _, c := range []struct{ start, end, want string }{
+		{"/Min", "/Max", "abc"}, {"/Min", "/Table", ""}, {"/Table/10", "/Table/11", "a"}, {"/Table/10", "/Table/12", "a"},
+		{"/Table/12/1/80", "/Max", "bc"}, {"/Table/12/1/80", "/Table/12/1/90", "b"}, {"/Table/11", "/Table/12/1/80", "b"}, {"/Table/13", "/Table/14", ""},
 	} {
 		start, err := ParseKey(c.start)
 		require.NoError(t, err)
 		end, err := ParseKey(c.end)
 		require.NoError(t, err)
-		var got []catalog.ID
-		for _, table := range tablesBetween(tables, start, end) {
-			got = append(got, table.ID)
-		}
-		require.Equal(t, c.want, got, "%s to %s", c.start, c.end)
+		require.Equal(t, c.want, strings.Join(tablesBetween(tables, start, end), ""), "%s to %s", c.start, c.end)
 	}
 }
 

@@ -54,7 +54,7 @@ func (a *admin) run(f func(context.Context, *server.AdminClient) error) error {
 func exactArgs(names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) != len(names) {
-			return usageError{fmt.Errorf("usage: %s %s", cmd.CommandPath(), strings.Join(names, " "))}
+			return usageError{fmt.Errorf("usage: %s", cmd.UseLine())}
 		}
 		return nil
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"strconv"
 	"strings"
@@ -10,7 +11,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
-	"github.com/spanlite/spanlite/sql"
 )
 
 func newRange() *cobra.Command {
@@ -40,15 +40,16 @@ func newRangeList(a *admin) *cobra.Command {
 	return cmd
 }
 
-func rangeTable(ranges []sql.RangeInfo) *table {
-	t := &table{columns: []string{"range", "from", "to", "leaseholder", "replicas", "learners", "bytes", "keys", "qps", "load", "locks", "error", "last_change"}}
+func rangeTable(ranges []server.ListedRange) *table {
+	t := &table{columns: []string{"range", "from", "to", "tables", "leaseholder", "replicas", "learners", "bytes", "keys", "qps", "load", "locks", "error", "last_change"}}
 	for _, r := range ranges {
 		leaseholder := ""
 		if r.Leaseholder != 0 {
 			leaseholder = r.Leaseholder.String()
 		}
 		t.rows = append(t.rows, []string{
-			r.Range.String(), server.KeyString(r.Start), server.KeyString(r.End), leaseholder, nodeList(r.Replicas), nodeList(r.Learners),
+			r.Range.String(), server.KeyString(r.Start), server.KeyString(r.End), firstNames(r.Tables), leaseholder,
+			nodeList(r.Replicas), nodeList(r.Learners),
 			strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Keys, 10), strconv.FormatFloat(r.QPS, 'f', 1, 64),
 			strconv.FormatFloat(r.Load, 'f', 1, 64), strconv.Itoa(r.Locks), r.Error, r.LastChange,
 		})
@@ -148,4 +149,13 @@ func newRangeTransferLease(a *admin) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&to, "to", "", "node that gets the lease")
 	return cmd
+}
+
+// firstNames returns the first names of a list, and the number of the others.
+func firstNames(names []string) string {
+	const shown = 3
+	if len(names) <= shown {
+		return strings.Join(names, ",")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ","), len(names)-shown)
 }

@@ -280,8 +280,11 @@ func (c *Cluster) Close() {
 // Ranges returns all ranges that a node knows.
 func (c *Cluster) Ranges(ctx context.Context, node int) ([]sql.RangeInfo, error) {
 	var list []sql.RangeInfo
-	err := c.Admin(node, func(a *server.AdminClient) (err error) {
-		list, err = a.Ranges(ctx)
+	err := c.Admin(node, func(a *server.AdminClient) error {
+		listed, err := a.Ranges(ctx)
+		for _, r := range listed {
+			list = append(list, r.RangeInfo)
+		}
 		return err
 	})
 	return list, err
