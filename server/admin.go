@@ -87,7 +87,7 @@ func (n *Node) handleDecommission(ctx context.Context, req nodeRequest) (reply n
 	if rec.State == liveness.Decommissioned {
 		return n.nodeReply(ctx, id)
 	}
-	obstacle := n.store.CheckDecommission(rec.Store)
+	obstacle := n.checkDecommission(rec.Store)
 	if rec.State != liveness.Decommissioning {
 		if obstacle == nil {
 			// Another node may be decommissioned at the same time. Write the state first and then check, so that each sees the
@@ -95,7 +95,7 @@ func (n *Node) handleDecommission(ctx context.Context, req nodeRequest) (reply n
 			if err := n.setState(ctx, id, liveness.Decommissioning); err != nil {
 				return reply, err
 			}
-			if obstacle = n.store.CheckDecommission(rec.Store); obstacle != nil {
+			if obstacle = n.checkDecommission(rec.Store); obstacle != nil {
 				if err := n.setState(ctx, id, rec.State); err != nil {
 					return reply, err
 				}

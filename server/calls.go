@@ -46,10 +46,9 @@ const (
 	callUpgradeStatus   = "upgrade.status" // -> []NodeVersion
 	callUpgradeFinalize = "upgrade.finalize"
 
-	callRecoverySurvey  = "recovery.survey"  // -> survey
-	callRecoveryLast    = "recovery.last"    // -> store.Recovery
-	callRecoveryStage   = "recovery.stage"   // recovery.Plan
-	callRecoveryRestart = "recovery.restart" // restarts the node if it has a staged plan
+	callRecoverySurvey = "recovery.survey" // -> survey
+	callRecoveryLast   = "recovery.last"   // -> store.Recovery
+	callRecoveryStart  = "recovery.start"  // recovery.Plan
 
 	callNodeStatus       = "node.status"       // -> []sql.NodeInfo
 	callNodeDrain        = "node.drain"        // nodeRequest -> nodeReply

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sort"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/spanlite/spanlite/kv"
@@ -54,7 +55,7 @@ func (n *Node) Policies() *placement.Policies {
 // range of their own. The system data and the keys after the last table get the policy of the cluster. New tables begin there, and
 // must not depend on the nodes that the owner of another table has chosen.
 func policiesOf(s *catalog.Snapshot) *placement.Policies {
-	m, ps := new(placement.Policies), schemachange.NewPlacements(s.ByID)
+	m, ps := new(placement.Policies), validPlacements(s.ByID)
 	cluster := ps.OfID(catalog.ClusterSettings)
 	m.Append(keys.KeyMin, storedPolicy(cluster))
 	var last *catalog.Table
@@ -74,7 +75,44 @@ func policiesOf(s *catalog.Snapshot) *placement.Policies {
 	return m
 }
 
-// storedPolicy parses a policy from the catalog. An invalid one demands nothing. It can only be a setting from an earlier release.
+// validPlacements returns the effective policies of the objects that byID finds, without invalid settings.
+func validPlacements(byID func(catalog.ID) catalog.Descriptor) *schemachange.Placements {
+	ps := schemachange.NewPlacements(byID)
+	ps.Valid = func(p schemachange.Placement) bool {
+		_, err := placement.ParsePolicy(placement.PolicyText(p))
+		return err == nil
+	}
+	return ps
+}
+
+// checkDecommission returns an error if the other stores cannot take over the replicas of a store. The error names some objects
+// that demand more replicas than usual, because an operator can change these instead of adding a node.
+func (n *Node) checkDecommission(id keys.StoreID) error {
+	const namesMax = 5
+	err := n.store.CheckDecommission(id)
+	if cfg, stores := (*cluster)(n).placementInput(); err == nil || n.Policies() == nil ||
+		placement.CheckDecommission(cfg, stores, new(placement.Policies), id) != nil {
+		return err
+	}
+	var names []string
+	s := n.catalog.Snapshot()
+	for d := range s.All {
+		if len(names) == namesMax || !schemachange.SetsReplicas(d) {
+			continue
+		}
+		name := fmt.Sprintf("%s %q", d.DescKind(), d.Head().Name)
+		if db := s.ByID(d.Head().Database); db != nil && db != d {
+			name += fmt.Sprintf(" in database %q", db.Head().Name)
+		}
+		names = append(names, name)
+	}
+	if len(names) > 0 {
+		return fmt.Errorf("%w, or lower the option replicas of %s", err, strings.Join(names, ", "))
+	}
+	return err
+}
+
+// storedPolicy parses a policy from the catalog. An invalid one demands nothing.
 func storedPolicy(p schemachange.Placement) placement.Policy {
 	policy, _ := placement.ParsePolicy(placement.PolicyText(p))
 	return policy
@@ -122,7 +160,7 @@ func (c *cluster) placementView() *catalog.Virtual {
 		column("lease_preferences", types.Text), column("survive", types.Text), column("ranges", types.Int8),
 		column("conforms", types.Bool), column("violation", types.Text))
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		ps := schemachange.NewPlacements(env.Catalog.ByID)
+		ps := validPlacements(env.Catalog.ByID)
 		r, err := c.newConformance(ctx, storedPolicy(ps.OfID(catalog.ClusterSettings)))
 		if err != nil {
 			return err

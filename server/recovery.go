@@ -45,17 +45,20 @@ type survey struct {
 func (n *Node) registerRecoveryCalls() {
 	handle(n, callRecoverySurvey, running(n, n.handleSurvey))
 	handle(n, callRecoveryLast, running(n, func(context.Context, none) (store.Recovery, error) { return n.store.LastRecovery() }))
-	handle(n, callRecoveryStage, running(n, func(_ context.Context, plan recovery.Plan) (none, error) {
-		return none{}, n.store.StageRecovery(&plan)
-	}))
-	handle(n, callRecoveryRestart, running(n, func(context.Context, none) (none, error) {
-		last, err := n.store.LastRecovery()
-		if last.Step == store.RecoveryStaged {
-			n.log.Warn("restarting for a recovery from a lost quorum", "lost", last.Plan.Lost, "new_ranges", len(last.Plan.Ranges))
-			n.end(ErrRestart)
-		}
+	handle(n, callRecoveryStart, running(n, n.handleRecoveryStart))
+}
+
+// handleRecoveryStart stores a plan and restarts the node at once. If the node continued in the old cluster, a later restart would
+// carry out an outdated plan.
+func (n *Node) handleRecoveryStart(_ context.Context, plan recovery.Plan) (none, error) {
+	if err := n.store.StageRecovery(&plan); err != nil {
 		return none{}, err
-	}))
+	}
+	if n.identity.Cluster != plan.To {
+		n.log.Warn("restarting for a recovery from a lost quorum", "lost", plan.Lost, "new_ranges", len(plan.Ranges))
+		n.end(ErrRestart)
+	}
+	return none{}, nil
 }
 
 func (n *Node) handleSurvey(context.Context, none) (sv survey, err error) {
@@ -103,8 +106,10 @@ func (n *Node) watchForRecovery(ctx context.Context) {
 type Recovery struct {
 	// Losses describes the keys without a quorum, in order. If it is empty, there is nothing to recover.
 	Losses []Loss
-	// Resumed is true if an earlier, interrupted command has already stored the plan on some nodes.
+	// Resumed is true if an earlier, interrupted command has already started the plan on some nodes.
 	Resumed bool
+	// Unfenced has the lost nodes of other releases. They may not notice the recovery if they come back.
+	Unfenced []keys.NodeID
 
 	plan      *recovery.Plan
 	survivors map[keys.NodeID]string // addresses
@@ -152,6 +157,11 @@ func (c *AdminClient) PlanRecovery(ctx context.Context, lost []keys.NodeID) (*Re
 	if !r.Resumed {
 		if r.plan, err = newRecoveryPlan(survivors, records, earlier); err != nil {
 			return nil, err
+		}
+	}
+	for _, id := range lost {
+		if records[id].Version != release {
+			r.Unfenced = append(r.Unfenced, id)
 		}
 	}
 	r.Losses = describeLosses(r.plan, surveys)
@@ -243,27 +253,34 @@ func (r *Recovery) SameLosses(o *Recovery) bool {
 // the recovery. After an error, PlanRecovery returns the same plan again as long as a node has not carried it out.
 func (c *AdminClient) Recover(ctx context.Context, r *Recovery) error {
 	nodes := slices.Sorted(maps.Keys(r.survivors))
-	for _, id := range nodes {
-		if _, err := callAddr[none](ctx, c.dialer, r.survivors[id], callRecoveryStage, r.plan); err != nil {
-			return fmt.Errorf("store the plan on %s: %w", id, err)
-		}
-	}
 	for len(nodes) > 0 {
-		nodes = slices.DeleteFunc(nodes, func(id keys.NodeID) bool { return finishesRecovery(ctx, c.dialer, r.survivors[id]) })
-		if err := kv.Sleep(ctx, joinInterval); err != nil {
-			return fmt.Errorf("the plan is stored, but the nodes %v have not finished it: %w", nodes, err)
+		var unfinished []keys.NodeID
+		for _, id := range nodes {
+			if done, err := advanceRecovery(ctx, c.dialer, r.survivors[id], r.plan); err != nil {
+				return fmt.Errorf("%s refuses the plan: %w", id, err)
+			} else if !done {
+				unfinished = append(unfinished, id)
+			}
+		}
+		if nodes = unfinished; len(nodes) > 0 && kv.Sleep(ctx, joinInterval) != nil {
+			return fmt.Errorf("the recovery has begun, but the nodes %v have not finished it: %w", nodes, ctx.Err())
 		}
 	}
 	return nil
 }
 
-// finishesRecovery asks the node at addr to restart if it has not done so. It reports whether the node has finished the recovery.
-func finishesRecovery(ctx context.Context, d *rpc.Dialer, addr string) bool {
+// advanceRecovery sends the plan to the node at addr, unless the node has it. done is true if the node has finished the recovery.
+// A node that does not answer is no error, because it restarts.
+func advanceRecovery(ctx context.Context, d *rpc.Dialer, addr string, plan *recovery.Plan) (done bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
-	if _, err := callAddr[none](ctx, d, addr, callRecoveryRestart, none{}); err != nil {
-		return false
-	}
 	last, err := callAddr[store.Recovery](ctx, d, addr, callRecoveryLast, none{})
-	return err == nil && last.Step == store.RecoveryFinished
+	if err != nil || last.Plan.To == plan.To {
+		return err == nil && last.Step == store.RecoveryFinished, nil
+	}
+	_, err = callAddr[none](ctx, d, addr, callRecoveryStart, plan)
+	if _, refused := errors.AsType[*kv.RemoteError](err); refused {
+		return false, err
+	}
+	return false, nil
 }

@@ -35,10 +35,15 @@ func (s *Session) stalenessOf(c *compiled) time.Duration {
 	switch {
 	case s.txn.block == blockNone && onlyReadsTables(c.plan):
 		return max(s.vars.MaxStaleness, c.staleness)
-	case s.vars.MaxStaleness > 0 && s.readOnly():
+	case s.vars.MaxStaleness > 0 && s.staysReadOnly():
 		return s.vars.MaxStaleness
 	}
 	return 0
+}
+
+// staysReadOnly reports whether the transaction is read-only until its end. The end of a savepoint restores the earlier mode.
+func (s *Session) staysReadOnly() bool {
+	return s.readOnly() && (len(s.txn.savepoints) == 0 || s.txn.savepoints[0].readOnly)
 }
 
 // onlyReadsTables reports whether a statement reads the tables of its plan, and neither reads nor changes anything else.

@@ -87,7 +87,7 @@ func (s *Store) CheckStop(ctx context.Context) error {
 	takesLeases := false
 	for _, st := range s.stores() {
 		if st.Store != s.id.Store {
-			alive[st.Store] = st.Alive
+			alive[st.Store] = st.Alive && st.State != liveness.Draining // a drained node is about to stop
 			takesLeases = takesLeases || st.Alive && st.State == liveness.Live
 		}
 	}
@@ -102,7 +102,7 @@ func (s *Store) CheckStop(ctx context.Context) error {
 		return true
 	})
 	if err == nil && lost > 0 {
-		err = fmt.Errorf("%d ranges would have no majority of replicas without it: start the nodes that are down, or add nodes, first", lost)
+		err = fmt.Errorf("%d ranges would have no majority of replicas without it: restart the nodes that are down or drained, or add nodes, first", lost)
 	}
 	return err
 }

@@ -155,8 +155,7 @@ func TestDrainInTurn(t *testing.T) {
 		require.ErrorContains(t, drain(t, c, 2), "no majority of replicas")
 		require.NoError(t, c.Restart(t.Context(), 1))
 		eventually(t, func() bool { return drain(t, c, 1) == nil })
-		require.NoError(t, drain(t, c, 2))
-		require.ErrorContains(t, drain(t, c, 3), "all other nodes are down or drained")
+		require.ErrorContains(t, drain(t, c, 2), "no majority of replicas")
 		require.ErrorContains(t, c.Admin(3, func(a *server.AdminClient) error {
 			_, err := a.Recommission(t.Context(), 1)
 			return err

@@ -107,6 +107,14 @@ func TestFollowerReadsOfTransactions(t *testing.T) {
 		require.False(t, isLocal(t, far, "SELECT v FROM t", "10"))
 		exec(t, far, "SET spanlite.max_staleness = '3s'")
 		staysLocal(t, far, "SELECT v FROM t", "10")
+
+		// The transaction may write again after the savepoint, so its snapshot must be of the present.
+		exec(t, connect(t, c, 1), "INSERT INTO t VALUES (2, 20)")
+		exec(t, far, "BEGIN ISOLATION LEVEL REPEATABLE READ; SAVEPOINT a; SET TRANSACTION READ ONLY")
+		require.Equal(t, "2", exec(t, far, "SELECT count(*) FROM t")[0][0])
+		exec(t, far, "RELEASE a; DELETE FROM t WHERE id = 2; COMMIT")
+		staysLocal(t, far, "SELECT v FROM t", "10")
+
 		for _, level := range []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"} {
 			for _, mode := range []string{"READ ONLY", "READ WRITE"} {
 				eventually(t, func() bool { return isLocal(t, far, "SELECT v FROM t", "10") })

@@ -158,6 +158,7 @@ func TestPolicyIsKept(t *testing.T) {
 		}), "different placement policies")
 		_, err = decommission(t, c, 1, 5)
 		require.ErrorContains(t, err, "a placement policy demands 5 replicas")
+		require.Regexp(t, `lower the option replicas of table "\w+" in database "defaultdb"`, err)
 
 		// After a start of all nodes, ranges have leaseholders before any node has read the catalog.
 		for node := 1; node <= 5; node++ {

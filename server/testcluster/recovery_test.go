@@ -159,6 +159,38 @@ func TestRecoverTwoOfFive(t *testing.T) {
 	})
 }
 
+// TestRecoverInterrupted ends the command at different moments. No survivor may keep a plan for later, and a second command must
+// finish the recovery.
+func TestRecoverInterrupted(t *testing.T) {
+	for delay := time.Millisecond; delay < 30*time.Millisecond; delay *= 3 {
+		Simulate(t, func(t *testing.T) {
+			r := startRecovering(t, 5, 1)
+			cluster, lost := r.Node(1).ClusterID(), []keys.NodeID{3, 4, 5}
+			for _, node := range lost {
+				r.Crash(int(node), CrashMode{})
+			}
+			plan, err := r.admin.PlanRecovery(t.Context(), lost)
+			require.NoError(t, err)
+			ctx, cancel := context.WithTimeout(t.Context(), delay)
+			defer cancel()
+			require.Error(t, r.admin.Recover(ctx, plan))
+			time.Sleep(10 * time.Second)
+
+			plan, err = r.admin.PlanRecovery(t.Context(), lost)
+			require.NoError(t, err)
+			if n := r.Node(1); n != nil && n.ClusterID() == cluster {
+				require.False(t, plan.Resumed, "a node runs with a plan that it has not carried out")
+			}
+			if len(plan.Losses) > 0 {
+				r.recoverWithout(lost...)
+			}
+			r.starting.Wait()
+			exec(t, connect(t, r.Cluster, 2), "CREATE TABLE t (id int)")
+			exec(t, connect(t, r.Cluster, 1), "INSERT INTO t VALUES (1)")
+		})
+	}
+}
+
 // moveReplicasTo moves the three replicas of a range to the nodes.
 func moveReplicasTo(t *testing.T, c *Cluster, id uint64, nodes []keys.NodeID) {
 	t.Helper()

@@ -71,21 +71,36 @@ func ownPlacement(d catalog.Descriptor) (options []catalog.Param, parent catalog
 
 // Placements computes the effective policies in one state of the catalog.
 type Placements struct {
+	// Valid, if set, checks each option of a database or of the cluster. An invalid one is ignored. Earlier releases have stored any
+	// setting whose name has a dot.
+	Valid func(Placement) bool
+
 	byID      func(catalog.ID) catalog.Descriptor
 	inherited map[catalog.ID]Placement
 }
 
 // NewPlacements returns the policies of the objects that byID finds.
 func NewPlacements(byID func(catalog.ID) catalog.Descriptor) *Placements {
-	return &Placements{byID, map[catalog.ID]Placement{0: {}}}
+	return &Placements{byID: byID, inherited: map[catalog.ID]Placement{0: {}}}
+}
+
+// SetsReplicas reports whether a table, a database or the cluster has its own option for more than three replicas.
+func SetsReplicas(d catalog.Descriptor) bool {
+	options, _ := ownPlacement(d)
+	return slices.ContainsFunc(options, func(o catalog.Param) bool { return o.Name == "replicas" && o.Value != "3" })
 }
 
 // Of returns the effective policy of a table, a database or the cluster. Each option comes from the nearest object that has it.
 func (ps *Placements) Of(d catalog.Descriptor) Placement {
 	options, parent := ownPlacement(d)
 	p := ps.OfID(parent)
+	_, isTable := d.(*catalog.Table)
 	for _, o := range options {
-		*p.option(o.Name) = o.Value
+		next := p
+		*next.option(o.Name) = o.Value
+		if isTable || ps.Valid == nil || ps.Valid(next) {
+			p = next
+		}
 	}
 	return p
 }
