@@ -42,14 +42,14 @@ func simulate(t *testing.T, progress *atomic.Bool, f func(t *testing.T)) {
 	runtime.GC()
 	done := make(chan struct{})
 	var watchdog sync.WaitGroup
-	watchdog.Go(func() { watch(t.Name(), progress, done) })
+	watchdog.Go(func() { watchForHang(t.Name(), progress, done) })
 	defer watchdog.Wait()
 	defer close(done)
 	synctest.Test(t, f)
 }
 
-// watch prints all goroutines and ends the process if a simulation hangs.
-func watch(name string, progress *atomic.Bool, done <-chan struct{}) {
+// watchForHang prints all goroutines and ends the process if a simulation hangs.
+func watchForHang(name string, progress *atomic.Bool, done <-chan struct{}) {
 	for {
 		select {
 		case <-done:
