@@ -71,9 +71,13 @@ func (s *Store) split(ctx context.Context, id keys.RangeID, key keys.Key, automa
 	if err != nil {
 		return nil, nil, err
 	}
+	began := time.Now()
 	left, right, err = h.r.Split(ctx, key, keys.RangeID(newID), 0)
 	if err != nil {
 		return nil, nil, err
+	}
+	if took, rid := time.Since(began), right.RangeID; len(right.Replicas) > 1 {
+		s.background(func(ctx context.Context) { s.campaignAgain(ctx, rid, took) })
 	}
 	if c.Learn != nil {
 		c.Learn(left)
@@ -91,6 +95,23 @@ func (s *Store) split(ctx context.Context, id keys.RangeID, key keys.Key, automa
 		}
 	}
 	return left, right, nil
+}
+
+// campaignAgain repeats the campaign for the right side of a split while it has no leader. Followers lose requests for votes that
+// arrive while they apply the split, and the range would wait for an election timeout.
+//
+// took is the duration of the split, which includes a round trip and a sync. An election needs two of each, and must not be
+// interrupted.
+func (s *Store) campaignAgain(ctx context.Context, id keys.RangeID, took time.Duration) {
+	for pause := max(3*took, 10*time.Millisecond); pause < time.Second && kv.Sleep(ctx, pause) == nil; pause *= 2 {
+		h := s.table.get(id)
+		if h == nil || h.r.Lease().Leader.Replica != 0 {
+			return
+		}
+		if g := h.g.Load(); g != nil {
+			g.Campaign()
+		}
+	}
 }
 
 // setAutomatic writes or removes the mark of a range whose start the store has chosen. The store must have started.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
 )
 
@@ -142,5 +143,28 @@ func TestLeaseFollowsClients(t *testing.T) {
 		require.Len(t, rows, 1)
 		require.Equal(t, []string{"3", "t"}, rows[0][:2])
 		require.Regexp(t, `transfer-lease s\d by s3: \d+ % of the load comes from n3`, rows[0][2])
+	})
+}
+
+// TestSplitPausesBriefly checks that the right side of a split does not wait for an election timeout. Followers lose the requests
+// for their votes if these arrive while they apply the split.
+func TestSplitPausesBriefly(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		s := connect(t, c, 1)
+		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
+		replicated(t, c, 1)
+		for i := range uint32(100) {
+			began := time.Now()
+			require.NoError(t, c.Admin(1, func(a *server.AdminClient) error {
+				_, err := a.Split(t.Context(), 0, keys.TablePrefix(nil, keys.FirstUserTable+1000+i))
+				return err
+			}))
+			eventually(t, func() bool {
+				ranges, err := c.Ranges(t.Context(), 1)
+				return err == nil && ranges[len(ranges)-1].Leaseholder != 0
+			})
+			require.Less(t, time.Since(began), 200*time.Millisecond, "split %d", i)
+		}
 	})
 }
