@@ -77,7 +77,7 @@ func (p *plan) balanceReplicas() {
 		p.add(best)
 		return
 	}
-	p.moveLease("before: " + best.Reason)
+	p.moveLease("the replica will move: " + best.Reason)
 }
 
 // balanceLeases plans the transfer of an idle lease if the leaseholder's store has many more leases than the store of another

@@ -141,7 +141,7 @@ func (p *plan) conformReplicas() {
 	}
 	_, reason := p.misfit(p.storesExcept(0))
 	if from == p.r.Leaseholder {
-		p.moveLease("before: " + reason)
+		p.moveLease("the replica will move: " + reason)
 		return
 	}
 	p.add(Move{Kind: Replace, From: from, To: to.Store, ToNode: to.Node, Reason: reason})

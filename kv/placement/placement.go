@@ -241,8 +241,10 @@ func (m Move) String() string {
 		return fmt.Sprintf("%s %s: %s", m.Kind, m.To, m.Reason)
 	case Remove:
 		return fmt.Sprintf("%s %s: %s", m.Kind, m.From, m.Reason)
+	case TransferLease:
+		return fmt.Sprintf("%s from %s to %s: %s", m.Kind, m.From, m.To, m.Reason)
 	}
-	return fmt.Sprintf("%s %s by %s: %s", m.Kind, m.From, m.To, m.Reason)
+	return fmt.Sprintf("%s %s with %s: %s", m.Kind, m.From, m.To, m.Reason)
 }
 
 // plan is the state of one call of Plan.
@@ -520,7 +522,7 @@ func (p *plan) planSafety(voters, hopeful int) {
 			// Additional replicas that a user has asked for must not delay the repair of other ranges.
 			urgent := voters < 3 || keys.HoldsSystemData(p.r.Desc.Start)
 			p.add(Move{Kind: Add, To: to.Store, ToNode: to.Node, Urgent: urgent,
-				Reason: fmt.Sprintf("%d voters of %d", voters, wanted)})
+				Reason: fmt.Sprintf("%d voters, %d wanted", voters, wanted)})
 		}
 		return
 	}
@@ -549,7 +551,7 @@ func (p *plan) planSafety(voters, hopeful int) {
 	}
 	if voters > wanted {
 		if from := p.surplus(); from != 0 {
-			p.add(Move{Kind: Remove, From: from, Reason: fmt.Sprintf("%d voters of %d", voters, wanted)})
+			p.add(Move{Kind: Remove, From: from, Reason: fmt.Sprintf("%d voters, %d wanted", voters, wanted)})
 		}
 	}
 }

@@ -125,9 +125,9 @@ func TestBalanceWithinPreference(t *testing.T) {
 	stores[0].Load.CPU, hot.Load, hot.Steady = 100, 30, time.Minute
 	moves := Plan(Config{}, stores, hot)
 	require.Len(t, moves, 1)
-	require.Contains(t, moves[0].String(), "replace-and-transfer s1 by s2: load")
+	require.Contains(t, moves[0].String(), "replace-and-transfer s1 with s2: load")
 	apply(&hot, moves[0])
-	require.Equal(t, "[remove s1: 4 voters of 3]", fmt.Sprint(Plan(Config{}, stores, hot)))
+	require.Equal(t, "[remove s1: 4 voters, 3 wanted]", fmt.Sprint(Plan(Config{}, stores, hot)))
 }
 
 func randomPolicy(rnd *rand.Rand) PolicyText {

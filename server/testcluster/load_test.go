@@ -142,7 +142,7 @@ func TestLeaseFollowsClients(t *testing.T) {
 		rows := exec(t, s, "SELECT leaseholder, load > 2, last_change FROM spanlite_ranges WHERE range_id > 1")
 		require.Len(t, rows, 1)
 		require.Equal(t, []string{"3", "t"}, rows[0][:2])
-		require.Regexp(t, `transfer-lease s\d by s3: \d+ % of the load comes from n3`, rows[0][2])
+		require.Regexp(t, `transfer-lease from s\d to s3: \d+ % of the load comes from n3`, rows[0][2])
 	})
 }
 
