@@ -44,6 +44,7 @@ func (s *Session) initEvaluation() {
 	s.eval.names = sysfunc.NamesOf((*functionHost)(s))
 	s.vars.Conversion.Names = s.eval.names
 	s.vars.Conversion.Domains = sessionDomains{s}
+	s.eval.ec.Yielders = s.srv.yielders
 }
 
 // startTransaction sets the result of now(). This time is not later than the start of the transaction's first statement. inside says

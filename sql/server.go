@@ -59,6 +59,7 @@ type Server struct {
 	statements *statementRegistry
 	metrics    Metrics
 	started    time.Time
+	yielders   expr.Yielders
 	// conflicts are the most recent conflicts of this node's clients.
 	conflicts conflictLog
 	// commits are the most recent transactions of this node that have written something.
@@ -140,6 +141,7 @@ func NewServer(cfg Config) *Server {
 		cfg.Stats = stats.NewCache()
 	}
 	srv := &Server{cfg: cfg, plans: newPlanCache(planCacheSize), statements: newStatementRegistry(), started: time.Now()}
+	srv.yielders = expr.NewYielders()
 	srv.mu.sessions = map[uint64]*Session{}
 	hub := notify.Config{DB: cfg.DB, Logger: cfg.Logger}
 	if cfg.Cluster != nil {

@@ -20,6 +20,8 @@ type EvalContext struct {
 	TxnTime, StmtTime int64
 	// Turn is the time when the statement last yielded the processor. If it is zero, the statement never yields.
 	Turn time.Time
+	// Yielders limits the statements of a node that wait in the queue of the Go scheduler. If it is nil, there is no limit.
+	Yielders Yielders
 	// Clock reads the wall clock for clock_timestamp and timeofday. If it is nil, they return StmtTime.
 	Clock func() time.Time
 	// Random returns a uniformly distributed number in [0,1). setseed sets its seed through Session.
@@ -194,9 +196,25 @@ const turnMax = time.Millisecond
 
 func (ec *EvalContext) giveWay() {
 	if !ec.Turn.IsZero() && time.Since(ec.Turn) > turnMax {
-		runtime.Gosched()
+		ec.Yielders.yield()
 		ec.Turn = time.Now()
 	}
+}
+
+// Yielders is a semaphore for statements that yield the processor. The Go scheduler has no priorities, so each step of a heartbeat
+// or a commit waits for all goroutines in its queue. The semaphore keeps this queue short, however many statements compute.
+type Yielders chan struct{}
+
+// NewYielders returns a semaphore that keeps all processors busy.
+func NewYielders() Yielders { return make(Yielders, runtime.GOMAXPROCS(0)) }
+
+// yield lets other goroutines run. It needs no context, because a slot is held only until its goroutine is scheduled again.
+func (y Yielders) yield() {
+	if y != nil {
+		y <- struct{}{}
+		defer func() { <-y }()
+	}
+	runtime.Gosched()
 }
 
 // BorrowVec returns a scratch vector of type t. The caller gives it back with ReturnVec.
