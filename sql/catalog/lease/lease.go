@@ -563,6 +563,13 @@ func (s *Source) renew(ctx context.Context) error {
 		}
 		s.awaited.Store(g.Awaited)
 		if g.Quorum > 0 {
+			if s.lasts(old, g, &r) {
+				s.extend(old) // wakes the callers of Await, because the support may have been interrupted
+				return nil
+			}
+			// The witnesses end the lease if the node dies. So it can be longer, and an idle node rarely writes.
+			next.expires = next.expires.Add(s.cfg.Duration / 3)
+			r.expires = next.expires
 			r.quorum, r.witnesses = g.Quorum, g.Witnesses
 			next.promises = []Guarantee{g}
 			// During the write, other nodes may see either row. Respect the limits of both.
@@ -589,6 +596,14 @@ func (s *Source) renew(ctx context.Context) error {
 	}
 	s.extend(next)
 	return nil
+}
+
+// lasts reports whether the lease t needs no renewal: it lasts as long as the row r would, it depends on the support g, and its row
+// has the same snapshot. The caller holds renewal.
+func (s *Source) lasts(t *term, g Guarantee, r *row) bool {
+	written, ok := decodeRow(s.written)
+	return ok && s.tried == nil && written.asOf == r.asOf && t.expires != hlc.Max && t.expires > r.expires &&
+		len(t.promises) == 1 && t.with(g) == t
 }
 
 // extend sets the node's lease and wakes the goroutines that wait for it.

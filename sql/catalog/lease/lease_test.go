@@ -282,3 +282,23 @@ func TestClose(t *testing.T) {
 	require.True(t, ended(t, a, 2))
 	require.Equal(t, []keys.NodeID{1}, holders(t, a))
 }
+
+// TestIdleRenewal checks that a lease with witnesses is written only if it gets short, or if the snapshot or the support has changed.
+func TestIdleRenewal(t *testing.T) {
+	s, p := newStore(), &promises{}
+	p.promise(1, s.Now().Add(time.Hour))
+	a, b := open(t, s, 1, false), openSupported(t, s, 2, false, p)
+	writes := func() bool {
+		before := string(b.written)
+		s.Advance(time.Second)
+		require.NoError(t, b.step(t.Context()))
+		require.GreaterOrEqual(t, b.term.Load().expires, s.Now().Add(b.cfg.Duration-time.Millisecond))
+		return string(b.written) != before
+	}
+	require.True(t, writes(), "the first step reads the catalog again")
+	require.Equal(t, []bool{false, false, true}, []bool{writes(), writes(), writes()})
+	a.addSchema(t, "x")
+	require.True(t, writes())
+	p.promise(2, s.Now().Add(time.Hour))
+	require.True(t, writes())
+}
