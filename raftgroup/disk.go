@@ -16,6 +16,8 @@ const (
 	// A store is slow if its syncs take at least slowSyncTime, and slowFactor times as long as those of another store.
 	slowSyncTime = 100 * time.Millisecond
 	slowFactor   = 4
+	// starvedFactor is the ratio between the delays that starvation may cause for a sync and for a heartbeat.
+	starvedFactor = 4
 	// slowMemory is how long a store reports a delay of its disk. So leases do not return between two slow periods.
 	slowMemory = 10 * time.Second
 )
@@ -30,14 +32,17 @@ type diskWatch struct {
 	raised  time.Time
 }
 
-// sample updates the estimate before a heartbeat. running is the duration of the present sync.
-func (w *diskWatch) sample(running time.Duration) {
+// sample updates the estimate before a heartbeat. running is the duration of the present sync. Delays below excused do not
+// make the store slow.
+func (w *diskWatch) sample(running, excused time.Duration) {
 	var lasting time.Duration
 	if mean, ok := w.syncs.take(); ok || running > 0 {
 		copy(w.samples[1:], w.samples[:])
 		w.samples[0] = max(mean, running)
 		w.latest.Store(int64(slices.Max(w.samples[:])))
-		lasting = slices.Min(w.samples[:])
+		if least := slices.Min(w.samples[:]); least > excused {
+			lasting = least
+		}
 	}
 	if lasting >= time.Duration(w.delay.Load()) || time.Since(w.raised) > slowMemory {
 		w.delay.Store(int64(lasting))
@@ -46,7 +51,13 @@ func (w *diskWatch) sample(running time.Duration) {
 }
 
 // reported returns the delay for other stores. It rises at once: if all disks become slow, no store must seem to be fast.
-func (w *diskWatch) reported() time.Duration { return time.Duration(max(w.delay.Load(), w.latest.Load())) }
+func (w *diskWatch) reported() time.Duration {
+	return time.Duration(max(w.delay.Load(), w.latest.Load()))
+}
+
+// starvation returns the longest delay of the disk that a lack of processor time may explain. A goroutine that returns from a sync
+// waits for a processor, as a heartbeat does.
+func (h *Host) starvation() time.Duration { return starvedFactor * h.liveness.Lateness() }
 
 // slower reports whether syncs that take a are slow in comparison with syncs that take b.
 func slower(a, b time.Duration) bool { return a >= slowSyncTime && a >= slowFactor*b }

@@ -80,6 +80,9 @@ func NewHost(cfg Config) (*Host, error) {
 	h.mu.disowned = map[GroupID]disowned{}
 	h.inflight.limit = int64(cfg.MaxStoreInflightBytes)
 	h.throttle.rateMax, h.throttle.steps = cfg.SnapshotRate, firstSteps
+	if !cfg.Manual {
+		h.awake.ticker, h.awake.interval, h.awake.ticking = time.NewTicker(cfg.TickInterval), cfg.TickInterval, true
+	}
 	h.ready.cond = sync.NewCond(&h.ready.mu)
 	h.sends = make(chan struct{}, cfg.SnapshotSends)
 	h.receives = make(chan struct{}, cfg.SnapshotReceives)
@@ -119,8 +122,11 @@ func NewHost(cfg Config) (*Host, error) {
 // impaired reports whether leaders on this store cannot work, because the log or the state engine does not answer, or because the
 // clock has jumped and no other store has confirmed the time yet.
 func (h *Host) impaired() bool {
-	return h.log.Syncing() > h.cfg.StallTime || h.cfg.StateStalled != nil && h.cfg.StateStalled() > h.cfg.StallTime ||
-		h.cfg.Clock.Unsure()
+	stalled := h.log.Syncing()
+	if h.cfg.StateStalled != nil {
+		stalled = max(stalled, h.cfg.StateStalled())
+	}
+	return stalled > h.cfg.StallTime && stalled > h.starvation() || h.cfg.Clock.Unsure()
 }
 
 func (h *Host) noteSync(took time.Duration, entries int) {
@@ -158,29 +164,32 @@ func (h *Host) Start() error {
 	return nil
 }
 
-// keepTime runs the timers of the groups.
+// keepTime runs the timers of the groups, and the periodic work of the store.
 func (h *Host) keepTime() {
-	ticker := time.NewTicker(h.cfg.TickInterval)
-	defer ticker.Stop()
-	perBeat := max(1, int(h.cfg.SupportInterval/h.cfg.TickInterval))
-	perTruncate := max(1, int(time.Second/h.cfg.TickInterval))
+	defer h.awake.ticker.Stop()
+	beat := time.NewTicker(h.cfg.SupportInterval)
+	defer beat.Stop()
+	perTruncate := max(1, int(time.Second/h.cfg.SupportInterval))
 	appended := h.log.Appended()
-	for n := 1; ; n++ {
+	for n := 1; ; {
 		select {
-		case due := <-ticker.C:
+		case due := <-h.awake.ticker.C:
 			h.throttle.timers.note(time.Since(due))
+			h.tickAwake()
+			continue
+		case <-beat.C:
 		case <-h.closing:
 			return
 		}
-		h.tickAwake()
-		if n%perBeat == 0 {
-			h.letGoOfDisowned()
-			h.shedLeases()
-			before := appended
-			appended = h.log.Appended()
-			h.cfg.Metrics.CatchUpRate.Store(h.throttle.adjust(int64(float64(appended-before) / h.cfg.SupportInterval.Seconds())))
-		}
-		if n%perTruncate == 0 {
+		h.letGoOfDisowned()
+		h.shedLeases()
+		before := appended
+		appended = h.log.Appended()
+		m := h.cfg.Metrics
+		m.CatchUpRate.Store(h.throttle.adjust(int64(float64(appended-before) / h.cfg.SupportInterval.Seconds())))
+		m.InflightBytes.Store(h.inflight.used.Load())
+		m.MailboxBytes.Store(h.inbox.Load())
+		if n++; n%perTruncate == 0 {
 			h.truncateAsNeeded()
 		}
 	}
@@ -191,7 +200,7 @@ func (h *Host) keepAlive() {
 	ticker := time.NewTicker(h.cfg.SupportInterval)
 	defer ticker.Stop()
 	for {
-		h.disk.sample(h.log.Syncing())
+		h.disk.sample(h.log.Syncing(), h.starvation())
 		h.liveness.Beat()
 		select {
 		case <-ticker.C:
@@ -268,15 +277,13 @@ func (h *Host) letGoOfDisowned() {
 // tickAwake gives a tick to each group that is awake. Ticks do not pile up while a group waits for a worker. So the timeouts of an
 // overloaded store grow with the delay of its messages, and elections still end.
 func (h *Host) tickAwake() {
-	awake := h.awake.snapshot()
+	awake := h.awake.tick()
 	for _, g := range awake {
 		g.enqueue(func() { g.box.tick = true })
 	}
 	m := h.cfg.Metrics
 	m.Ticks.Add(int64(len(awake)))
 	m.GroupsAwake.Store(int64(len(awake)))
-	m.InflightBytes.Store(h.inflight.used.Load())
-	m.MailboxBytes.Store(h.inbox.Load())
 }
 
 // CommitLogs declares all entries of the groups as committed, durably. The groups must not be open. This breaks the guarantees of

@@ -195,6 +195,9 @@ func (g *Group) fortified() bool {
 	return store != 0 && g.h.liveness.Supports(store, f.Epoch)
 }
 
+// follows reports whether this replica knows the leader and is fortified, so that it needs no timer.
+func (g *Group) follows() bool { return g.state == raft.StateFollower && g.lead != 0 && g.fortified() }
+
 // releaseSuperseded ends the promise to a leader once this replica knows of a later leader, either directly or because a later
 // leader wrote the last entry of the log. A quorum has elected that leader, so the earlier lease has ended.
 func (g *Group) releaseSuperseded() {

@@ -66,7 +66,9 @@ func (g *Group) receive(in *inbound) {
 	}
 	switch m.Type {
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgVote, raftpb.MsgPreVote:
-		g.h.wake(g)
+		if !g.follows() {
+			g.h.wake(g)
+		}
 	}
 }
 

@@ -25,7 +25,7 @@ type Metrics struct {
 	MessagesReceived  atomic.Int64 `help:"Messages received from other replicas."`
 	MessagesDropped   atomic.Int64 `help:"Messages dropped because a mailbox was full."`
 
-	// The following fields are gauges, which are updated with every tick.
+	// The following fields are gauges, which are updated several times a second.
 	InflightBytes atomic.Int64 `help:"Size of the proposals that are not applied yet, in bytes."`
 	MailboxBytes  atomic.Int64 `help:"Size of the messages that wait to be processed, in bytes."`
 	GroupsAwake   atomic.Int64 `help:"Raft groups with a running timer."`

@@ -131,7 +131,7 @@ func (g *Group) noteState() {
 		g.releaseSuperseded()
 		g.publish()
 	}
-	if changed || !g.alone() {
+	if changed || !g.alone() && !g.follows() {
 		g.h.wake(g)
 	}
 }

@@ -3,6 +3,7 @@ package raftgroup
 import (
 	"slices"
 	"sync"
+	"time"
 )
 
 // readyQueue holds the groups that have work and need a worker. A group is in it at most once: the goroutine that adds it has set
@@ -76,6 +77,10 @@ const (
 type awakeSet struct {
 	mu     sync.Mutex
 	groups []*Group
+	// ticker runs at interval while ticking is true. It is nil with Config.Manual.
+	ticker   *time.Ticker
+	interval time.Duration
+	ticking  bool
 }
 
 func (s *awakeSet) add(g *Group) {
@@ -84,6 +89,10 @@ func (s *awakeSet) add(g *Group) {
 	if g.awakeIndex == notAwake {
 		g.awakeIndex = len(s.groups)
 		s.groups = append(s.groups, g)
+		if !s.ticking && s.ticker != nil {
+			s.ticking = true
+			s.ticker.Reset(s.interval)
+		}
 	}
 }
 
@@ -109,9 +118,14 @@ func (s *awakeSet) retire(g *Group) {
 	}
 }
 
-func (s *awakeSet) snapshot() []*Group {
+// tick returns the groups that get a tick. If there are none, it stops the ticker, so that an idle process sleeps.
+func (s *awakeSet) tick() []*Group {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(s.groups) == 0 && s.ticking {
+		s.ticking = false
+		s.ticker.Stop()
+	}
 	return slices.Clone(s.groups)
 }
 

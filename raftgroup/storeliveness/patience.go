@@ -67,6 +67,20 @@ func (m *Manager) patienceLocked(p *peerState) time.Duration {
 	return min(max(0, lateFactor*late-m.cfg.Duration), 2*m.cfg.Duration)
 }
 
+// Lateness returns the longest recent delay of heartbeats from the most punctual store that this one supports. If the heartbeats of
+// all stores are late, this process is probably starved.
+func (m *Manager) Lateness() (least time.Duration) {
+	now, found := m.cfg.Clock.Physical(), false
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, p := range m.mu.peers {
+		if late := p.late.get(now); p.arrived != 0 && !p.disconnected && !p.given.withdrawing && (!found || late < least) {
+			least, found = late, true
+		}
+	}
+	return least
+}
+
 // extend keeps the promise for d longer, but for no more than limit since the last grant.
 func (p *promise) extend(d, limit time.Duration) {
 	if d = min(d, limit-p.excused); d > 0 && p.epoch != 0 && !p.withdrawing {

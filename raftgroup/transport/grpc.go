@@ -245,25 +245,19 @@ func (t *GRPC) frames(st grpc.ServerStream) error {
 	if err := st.SendHeader(nil); err != nil {
 		return err
 	}
-	received := make(chan []byte)
-	failed := make(chan error, 1)
-	go func() {
-		// This goroutine ends when the handler returns, because that ends the stream, and RecvMsg then fails.
-		for {
-			var b []byte
-			if err := st.RecvMsg(&b); err != nil {
-				failed <- err
-				return
-			}
-			select {
-			case received <- b:
-			case <-st.Context().Done():
-				return
-			case <-t.ctx.Done():
-				return
-			}
-		}
-	}()
+	ended := make(chan error, 1)
+	// This goroutine ends when the handler returns, because that ends the stream, and RecvMsg then fails.
+	t.wg.Go(func() { ended <- t.receiveFrames(st, from, h) })
+	select {
+	case <-t.ctx.Done():
+		return status.Error(codes.Unavailable, "store is closing")
+	case err := <-ended:
+		return err
+	}
+}
+
+// receiveFrames passes the frames of a stream to the handler until the stream ends.
+func (t *GRPC) receiveFrames(st grpc.ServerStream, from keys.StoreID, h *Handler) error {
 	heard := t.heardFrom(from)
 	class := numClasses // unknown before the first frame
 	defer func() {
@@ -271,29 +265,26 @@ func (t *GRPC) frames(st grpc.ServerStream) error {
 			h.Disconnected(from, class)
 		}
 	}()
-	for {
-		select {
-		case <-t.ctx.Done():
-			return status.Error(codes.Unavailable, "store is closing")
-		case err := <-failed:
-			if errors.Is(err, io.EOF) {
-				return nil
-			}
+	for t.ctx.Err() == nil {
+		var b []byte
+		if err := st.RecvMsg(&b); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
 			return err
-		case b := <-received:
-			f, err := decodeFrame(b)
-			if err != nil || f.From != from || f.To != t.cfg.Store {
-				return status.Error(codes.InvalidArgument, "bad frame")
-			}
-			if f.Time.Micros() > t.cfg.Clock.Physical()+t.cfg.MaxClockJump.Microseconds() {
-				return status.Errorf(codes.FailedPrecondition, "clock of %s is %s ahead", from, time.Duration(f.Time.Micros()-t.cfg.Clock.Physical())*time.Microsecond)
-			}
-			t.cfg.Clock.Update(f.Time)
-			heard.Store(time.Now().UnixNano())
-			class = f.Class
-			h.Frame(&f)
 		}
+		f, err := decodeFrame(b)
+		if err != nil || f.From != from || f.To != t.cfg.Store {
+			return status.Error(codes.InvalidArgument, "bad frame")
+		}
+		if f.Time.Micros() > t.cfg.Clock.Physical()+t.cfg.MaxClockJump.Microseconds() {
+			return status.Errorf(codes.FailedPrecondition, "clock of %s is %s ahead", from, time.Duration(f.Time.Micros()-t.cfg.Clock.Physical())*time.Microsecond)
+		}
+		t.cfg.Clock.Update(f.Time)
+		heard.Store(time.Now().UnixNano())
+		class = f.Class
+		h.Frame(&f)
 	}
+	return status.Error(codes.Unavailable, "store is closing")
 }
 
 func (t *GRPC) heardFrom(id keys.StoreID) *atomic.Int64 {
