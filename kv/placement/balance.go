@@ -80,6 +80,17 @@ func (p *plan) balanceReplicas() {
 	p.moveLease("the replica will move: " + best.Reason)
 }
 
+// voterStarts reports whether the store of a voter has just started. It will soon get its share of leases, and its start adds load
+// that does not last.
+func (p *plan) voterStarts() bool {
+	for _, rd := range p.voters() {
+		if s := p.stores[rd.Store]; s != nil && s.Settling && !s.Slow {
+			return true
+		}
+	}
+	return false
+}
+
 // balanceLeases plans the transfer of an idle lease if the leaseholder's store has many more leases than the store of another
 // voter. The leaseholder's store must also be above the mean. Only the range's own stores count for the mean, because no other
 // store can get the lease.
@@ -88,18 +99,15 @@ func (p *plan) balanceReplicas() {
 // no lease moves while one of the stores has just started.
 func (p *plan) balanceLeases() {
 	from := p.stores[p.r.Leaseholder]
-	if from == nil || p.r.Load >= p.c.IdleLoad() || p.r.LeaseAge < p.c.SettleTime {
+	if from == nil || p.r.Load >= p.c.IdleLoad() || p.r.LeaseAge < p.c.SettleTime || p.voterStarts() {
 		return
 	}
 	var leases, n float64
 	var fewest *Store
 	for _, rd := range p.voters() {
 		s := p.stores[rd.Store]
-		if s == nil {
+		if s == nil || s.Slow {
 			continue
-		}
-		if s.Settling {
-			return // this store will soon get its share of leases
 		}
 		leases += float64(s.Load.Leases)
 		n++

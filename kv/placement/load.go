@@ -47,7 +47,8 @@ func (c Config) steadyTime() time.Duration { return c.SettleTime / 8 }
 // moveByLoad plans a move of the lease to a store with less load, or to one that is nearer to the clients.
 func (p *plan) moveByLoad() {
 	from := p.stores[p.r.Leaseholder]
-	if from == nil || p.r.Load < p.c.IdleLoad() || p.r.Steady < p.c.steadyTime() || p.r.LeaseAge < p.c.SettleTime/3 {
+	if from == nil || p.r.Load < p.c.IdleLoad() || p.r.Steady < p.c.steadyTime() || p.r.LeaseAge < p.c.SettleTime/3 ||
+		p.voterStarts() {
 		return
 	}
 	targets := slices.DeleteFunc(p.leaseTargets(from), func(t target) bool { return t.Settling })

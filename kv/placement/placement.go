@@ -125,9 +125,11 @@ type Store struct {
 	// a store that sent one a second ago may already be dead, and a lease transfer to it would make the range unavailable. Dead
 	// is true if the store has been silent for longer than TimeUntilDead. Both can be false.
 	Alive, Dead bool
-	// Settling is true if the store has been up for less than SettleTime.
+	// Settling is true if the store gets no leases or replicas for balance. It has been up for less than SettleTime, or it is Slow.
 	Settling bool
-	Load     liveness.Load
+	// Slow is true if the store's disk is much slower than that of another store. The store would pass leases on at once.
+	Slow bool
+	Load liveness.Load
 }
 
 // StoresOf converts the known nodes to stores.

@@ -37,11 +37,11 @@ func (s *Store) processReplicate(ctx context.Context, id keys.RangeID, h *handle
 	}
 	m := moves[0]
 	if wait := s.pace(m); wait > 0 {
-		return wait, nil
+		return wait + s.crowdDelay(id, m), nil
 	}
 	err := s.carryOut(ctx, id, h, m)
 	if errors.Is(err, errRefused) {
-		return s.cfg.PulseInterval, nil // until the new figures of the target have arrived
+		return s.cfg.PulseInterval + s.crowdDelay(id, m), nil // until the new figures of the target have arrived
 	}
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", m, err)
@@ -83,6 +83,16 @@ func (s *Store) pace(m placement.Move) time.Duration {
 	return 0
 }
 
+// crowdDelay returns an additional wait for a range whose move must wait. Thousands of idle ranges may want the same move, and only
+// one can make it in each BalanceInterval. The delays spread their attempts, to about twenty in each interval.
+func (s *Store) crowdDelay(id keys.RangeID, m placement.Move) time.Duration {
+	if m.Limit.Load > 0 {
+		return 0
+	}
+	crowd := uint64(s.replicateQ.waiting() + 1)
+	return time.Duration((uint64(id)+uint64(time.Now().UnixMicro()))%crowd) * s.cfg.BalanceInterval / 10
+}
+
 // lookAgain returns the time after which to check a range again, if no move is planned for it now. This finds changes that no
 // event announces. 0 means that no check is needed.
 func (s *Store) lookAgain(h *handle, r placement.Range) time.Duration {
@@ -117,8 +127,9 @@ func (s *Store) stores() []placement.Store {
 			list[i].Load.CPU = s.loads.total()
 		}
 		if list[i].Store != s.id.Store {
-			// A store with a slow disk would pass its leases on at once.
-			list[i].Settling = list[i].Settling || s.host.StoreSlow(list[i].Store)
+			if s.host.StoreSlow(list[i].Store) {
+				list[i].Settling, list[i].Slow = true, true
+			}
 			continue
 		}
 		list[i].Alive, list[i].Dead, list[i].Settling = true, false, false

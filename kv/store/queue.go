@@ -89,6 +89,13 @@ func (q *queue) push(id keys.RangeID, urgent bool) {
 	q.signal()
 }
 
+// waiting returns the number of ranges that wait for a retry.
+func (q *queue) waiting() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.mu.later)
+}
+
 func (q *queue) signal() {
 	select {
 	case q.wake <- struct{}{}:

@@ -106,9 +106,10 @@ func retry(ctx context.Context, f func() error) error {
 }
 
 // idleShare returns the share of a core that the busiest node uses without clients. It first waits for the background work that
-// follows the last event. The measurement lasts two minutes, because the Go runtime collects garbage once in this time.
+// follows writes, such as new statistics. The measurement lasts two minutes, because the Go runtime collects garbage once in this
+// time.
 func idleShare(t *testing.T, when string, nodes []*process) float64 {
-	const settle, window = time.Minute, 2 * time.Minute
+	const settle, window = 2 * time.Minute, 2 * time.Minute
 	time.Sleep(settle)
 	used := make([]time.Duration, len(nodes))
 	for i, p := range nodes {
