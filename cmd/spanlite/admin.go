@@ -50,14 +50,12 @@ func (a *admin) run(f func(context.Context, *server.AdminClient) error) error {
 	return f(ctx, client)
 }
 
-// exactArgs returns a check that a command has one argument for each of the names.
-func exactArgs(names ...string) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		if len(args) != len(names) {
-			return usageError{fmt.Errorf("usage: %s", cmd.UseLine())}
-		}
-		return nil
+// oneArg checks that a command has exactly one argument.
+func oneArg(cmd *cobra.Command, args []string) error {
+	if len(args) != 1 {
+		return usageError{fmt.Errorf("usage: %s", cmd.UseLine())}
 	}
+	return nil
 }
 
 // group returns a command that does nothing itself, but has subcommands.

@@ -22,7 +22,7 @@ func newBackup() *cobra.Command {
 settings as of one moment. Clients can continue. 'spanlite restore' creates a new cluster from it.
 
 The backup does not contain prepared transactions (PREPARE TRANSACTION) that are not decided yet.`,
-		Args: exactArgs("DIR"),
+		Args: oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.run(func(ctx context.Context, c *server.AdminClient) error {
 				p := progress{}
@@ -52,7 +52,7 @@ func newRestore() *cobra.Command {
 		Short: "Restore a backup as the first node of a new cluster",
 		Long: `Restore a backup as the first node of a new cluster. It is started like any other
 afterwards ('spanlite start --store=FOLDER'), and other nodes join it.`,
-		Args: exactArgs("DIR"),
+		Args: oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cfg.StoreDir == "" {
 				return usageError{fmt.Errorf("--store is missing: the folder that the node's data go to")}

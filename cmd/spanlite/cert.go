@@ -40,7 +40,7 @@ func newCert() *cobra.Command {
 		&cobra.Command{
 			Use:   "create-client ROLE",
 			Short: "Create a certificate for the log-in of a role",
-			Args:  exactArgs("ROLE"),
+			Args:  oneArg,
 			RunE:  func(_ *cobra.Command, args []string) error { return c.createClient(args[0]) },
 		},
 		&cobra.Command{

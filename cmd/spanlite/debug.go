@@ -28,7 +28,7 @@ func newDebugZip(a *admin) *cobra.Command {
 		Short: "Collect metrics and stacks of all nodes in a file",
 		Long: `Write a zip archive with the metrics, replicas, goroutines and memory profile of every
 node that answers. It holds no rows, keys, texts of statements, or secrets.`,
-		Args: exactArgs("FILE"),
+		Args: oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.run(func(ctx context.Context, c *server.AdminClient) error {
 				f, err := os.OpenFile(args[0], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)

@@ -99,6 +99,7 @@ unavailable without the node. Without --timeout it waits for an hour.`,
 	}
 }
 
+// drain repeats the call until the node is drained, and prints what the node waits for.
 func drain(ctx context.Context, c *server.AdminClient, node uint32) error {
 	for {
 		s, err := c.Drain(ctx, node)
@@ -131,7 +132,7 @@ Every range keeps three replicas all the time. The command is refused if fewer t
 three live nodes would remain; start another node first. If a node fails later, the
 replicas that have no other place stay, and the command says what it waits for. In a
 cluster of two nodes, each range has one replica, which moves.`,
-		Args: exactArgs("NODE"),
+		Args: oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			node, err := parseNode(args[0])
 			if err != nil {
@@ -180,7 +181,7 @@ func newNodeRecommission(a *admin) *cobra.Command {
 	return &cobra.Command{
 		Use:   "recommission NODE",
 		Short: "Take back a decommission that has not finished",
-		Args:  exactArgs("NODE"),
+		Args:  oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			node, err := parseNode(args[0])
 			if err != nil {
@@ -208,7 +209,7 @@ func newNodeRebuild(a *admin) *cobra.Command {
 set aside. The next start makes the node a new one, with a new id, and the others fill it.
 
 Nothing is changed if the live nodes do not have a quorum of all ranges without NODE.`,
-		Args: exactArgs("NODE"),
+		Args: oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			node, err := parseNode(args[0])
 			if err != nil {

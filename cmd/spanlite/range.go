@@ -65,6 +65,15 @@ func nodeList(nodes []keys.NodeID) string {
 	return strings.Join(names, ",")
 }
 
+// firstNames returns the first names of a list, and the number of the others.
+func firstNames(names []string) string {
+	const shown = 3
+	if len(names) <= shown {
+		return strings.Join(names, ",")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ","), len(names)-shown)
+}
+
 func newRangeSplit(a *admin) *cobra.Command {
 	return &cobra.Command{
 		Use:   "split KEY",
@@ -72,7 +81,7 @@ func newRangeSplit(a *admin) *cobra.Command {
 		Long: `Split the range that holds a key, at the key. Keys are written as 'spanlite range
 list' shows them: /Table/104, or /Table/104/1/8a01 for a row of index 1. The
 boundary stays when the ranges are idle.`,
-		Args: exactArgs("KEY"),
+		Args: oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			key, err := server.ParseKey(args[0])
 			if err != nil {
@@ -87,7 +96,7 @@ func newRangeMerge(a *admin) *cobra.Command {
 	return &cobra.Command{
 		Use:   "merge RANGE",
 		Short: "Join a range with its right neighbour",
-		Args:  exactArgs("RANGE"),
+		Args:  oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := parseID("r", args[0])
 			if err != nil {
@@ -103,7 +112,7 @@ func newRangeMove(a *admin) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "move RANGE --from=NODE --to=NODE",
 		Short: "Move a replica from one node to another",
-		Args:  exactArgs("RANGE"),
+		Args:  oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := parseID("r", args[0])
 			if err != nil {
@@ -132,7 +141,7 @@ func newRangeTransferLease(a *admin) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "transfer-lease RANGE --to=NODE",
 		Short: "Transfer a range's lease to another of its nodes",
-		Args:  exactArgs("RANGE"),
+		Args:  oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := parseID("r", args[0])
 			if err != nil {
@@ -149,13 +158,4 @@ func newRangeTransferLease(a *admin) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&to, "to", "", "node that gets the lease")
 	return cmd
-}
-
-// firstNames returns the first names of a list, and the number of the others.
-func firstNames(names []string) string {
-	const shown = 3
-	if len(names) <= shown {
-		return strings.Join(names, ",")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ","), len(names)-shown)
 }

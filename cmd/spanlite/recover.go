@@ -49,6 +49,7 @@ confirm. Then the surviving nodes restart. The lost nodes can never come back.`,
 	return cmd
 }
 
+// recoverCluster shows what may be lost, asks for a confirmation, and carries out the recovery.
 func recoverCluster(a *admin, lost []keys.NodeID, confirmed bool) error {
 	var shown *server.Recovery
 	err := a.run(func(ctx context.Context, c *server.AdminClient) (err error) {

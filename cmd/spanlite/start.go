@@ -143,15 +143,12 @@ func runNode(cfg server.Config) error {
 
 // serve starts a node and runs it. When ctx ends, it drains and stops the node.
 func serve(ctx context.Context, cfg server.Config) error {
-	stopping := ctx.Done()
 	node, err := server.Start(ctx, cfg)
 	if err != nil {
-		select {
-		case <-stopping:
+		if ctx.Err() != nil {
 			return nil // the node was stopped before it was ready
-		default:
-			return err
 		}
+		return err
 	}
 	fmt.Printf("%s\n\n", server.Version())
 	fmt.Printf("node:    n%d of cluster %s\n", node.ID(), node.ClusterID())
@@ -164,7 +161,7 @@ func serve(ctx context.Context, cfg server.Config) error {
 		fmt.Printf("join:    spanlite start --store=DIR --certs-dir=DIR --join=%s --join-token=%s\n", node.ListenAddr(), token)
 	}
 	select {
-	case <-stopping:
+	case <-ctx.Done():
 		fmt.Fprintln(os.Stderr, "spanlite: draining; a second signal stops at once")
 		_ = node.Drain(context.Background()) // each step has a time limit
 		return node.Stop()
