@@ -74,8 +74,8 @@ type Header struct {
 	// of the log can serve them all. Parts is not sent over the network.
 	Parts bool
 
-	// AnyReplica permits a replica without the lease to serve the batch, if it consists of plain reads of a transaction without
-	// writes and without an uncertainty interval. The results are the same as at the leaseholder.
+	// AnyReplica permits a follower read. The batch must consist of plain reads, and its transaction must have no writes and no
+	// uncertainty interval. The results are the same as at the leaseholder.
 	AnyReplica bool
 
 	// Inconsistent reads ignore the lease, latches, locks and intents. They are only for the range directory and for inspection.

@@ -8,8 +8,8 @@
 //	     -> several ranges        -> parts: in parallel, or one after the other when
 //	                                 there are limits
 //
-// A read of the past (kv.Header.AnyReplica) goes to the nearest replica first. If that one cannot serve it, it names the
-// leaseholder, like any replica without the lease.
+// A read of the past (kv.Header.AnyReplica) goes to the nearest replica first. If this replica cannot serve the read, it
+// names the leaseholder, like any replica without the lease.
 //
 // # The range cache
 //

@@ -138,8 +138,6 @@ type Guard struct {
 	released   bool
 	// wake receives a value when blockers becomes zero while the owner waits.
 	wake chan struct{}
-	// Waited is true if the request had to wait.
-	Waited bool
 }
 
 // Acquire acquires all latches of a request and waits until it may run. The keys must not change until Release. If ctx ends
@@ -170,7 +168,6 @@ func (m *Manager) Acquire(ctx context.Context, latches []Latch) (*Guard, error) 
 		m.mu.Unlock()
 		return g, nil
 	}
-	g.Waited = true
 	m.mu.waiting++
 	m.mu.Unlock()
 

@@ -77,7 +77,6 @@ func TestFIFO(t *testing.T) {
 			go func() {
 				g, err := m.Acquire(t.Context(), []Latch{l})
 				require.NoError(t, err)
-				require.True(t, g.Waited)
 				mu.Lock()
 				order = append(order, name)
 				mu.Unlock()

@@ -67,6 +67,6 @@ func IsOwnRow(key keys.Key) bool {
 		return false
 	}
 	name := string(key[1:])
-	return strings.HasPrefix(name, nodePrefix) || strings.HasPrefix(name, allocatorPrefix) || strings.HasPrefix(name, protectionPrefix) ||
-		strings.HasPrefix(name, automaticPrefix)
+	return strings.HasPrefix(name, nodePrefix) || strings.HasPrefix(name, allocatorPrefix) ||
+		strings.HasPrefix(name, protectionPrefix) || strings.HasPrefix(name, automaticPrefix)
 }

@@ -18,7 +18,7 @@ const (
 	weightLease      = 1
 )
 
-// expandQuotas returns the quotas of the policy. One such as region=*:1 becomes a quota for each region that has stores.
+// expandQuotas returns the quotas of the policy. A quota such as region=*:1 becomes one for each region that has stores.
 func (p *plan) expandQuotas() []quota {
 	var list []quota
 	for _, q := range p.r.Policy.quotas {
@@ -156,8 +156,7 @@ func (p *plan) conformLease() {
 	if from == nil || to == nil || to.Settling || p.leaseRank(to) >= p.leaseRank(from) {
 		return
 	}
-	// planSafety would take the lease away from an unwanted voter again.
-	if !slices.ContainsFunc(p.unwanted(), func(u unwanted) bool { return u.store == to.Store }) {
+	if !p.isUnwanted(to) {
 		p.moveLease("the policy prefers " + selector(to.Locality).String())
 	}
 }
@@ -202,8 +201,8 @@ func Violation(c Config, stores []Store, r Range) string {
 	return ""
 }
 
-// ForSystem returns what a table with this policy needs of the ranges with system data, whose own policy is system. No statement can
-// run without them, so they must survive the same failures.
+// ForSystem returns the policy that a table with the policy p demands of the ranges with system data. No statement can run without
+// these ranges, so they must survive the same failures. system is their own policy.
 func (p *Policy) ForSystem(system Policy) Policy {
 	if p.text.Survive == "" {
 		return Policy{}

@@ -30,7 +30,7 @@ const (
 	nearerBy = 1.0 / 3
 	// headroom is the part of a limit that a move towards clients may fill. The rest keeps the lease from being sent away again.
 	headroom = 0.75
-	// copyRate is the size of a range that one second of steady load pays for, in bytes, if a replica must be copied.
+	// copyRate delays a move that copies a replica. The load must last for one more second for each copyRate bytes of the range.
 	copyRate = 8 << 20
 )
 
@@ -57,9 +57,10 @@ func (p *plan) moveByLoad() {
 	}
 }
 
-// target is a store that could get the lease. If it has no replica yet, it would replace the one on the store replaces.
+// target is a store that could get the lease.
 type target struct {
 	*Store
+	// replaces is the store whose replica the target would get, or 0 if the target has a replica.
 	replaces keys.StoreID
 }
 
@@ -70,8 +71,7 @@ func (p *plan) leaseTargets(from *Store) []target {
 		switch s := &p.list[i]; {
 		case s == from:
 		case p.holds(s.Store):
-			// planSafety would take the lease away from an unwanted voter again.
-			if p.takesLease(s) && !slices.ContainsFunc(p.unwanted(), func(u unwanted) bool { return u.store == s.Store }) {
+			if p.takesLease(s) && !p.isUnwanted(s) {
 				voters = append(voters, target{Store: s})
 			}
 		default:
@@ -175,12 +175,12 @@ func (p *plan) describeGap(from, to *Store) string {
 }
 
 // followClients plans a transfer of the lease to the locality or the node from which most of the load comes. It reports whether it
-// has.
+// has planned one.
 func (p *plan) followClients(from *Store, targets []target) bool {
 	if p.r.Load < p.c.ActiveLoad() || p.r.Samples < samplesMin || p.r.LeaseAge < p.c.SettleTime {
 		return false
 	}
-	// Up to the load neutral, the target has no reason to give the lease away again.
+	// neutral is the highest load with which the target has no reason to give the lease away again.
 	neutral := max(p.c.MinLoad*headroom, from.Load.CPU*(1+p.c.LoadThreshold/5))
 	remoteness := func(s *Store) float64 { return p.distance(s) - p.share(s)/10 }
 	var best target

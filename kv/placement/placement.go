@@ -18,9 +18,9 @@
 //
 // # Redundancy
 //
-// A range has three voters, or the number in its Policy, if there are enough stores. Ranges with system data, which every statement
-// needs, have at least five if there are five stores. If two stores are lost, only ranges that had two of their three replicas there stop. The function Wanted
-// returns these numbers for moves, refusals, alarms and the simulator's checks.
+// A range has three voters, or the number in its Policy, if there are enough stores. Ranges with system data, which every
+// statement needs, have at least five if there are five stores. If two stores are lost, only ranges that had two of their three
+// replicas there stop. The function Wanted returns these numbers for moves, refusals, alarms and the simulator's checks.
 //
 // No move leaves a range with fewer voters than wanted, or with fewer healthy voters than wanted. If there are too few healthy
 // voters already, no move reduces their number. CheckRemoval defines this rule. Plan follows it, and kv/store checks it for every
@@ -41,15 +41,16 @@
 //
 // Each node decides alone about its leases, with figures that are some seconds old. The caller limits the rate of moves. There is
 // no move for balance to or from a store that has just started, or of a lease that has just moved (Config.SettleTime). Several nodes
-// may choose the same target at the same time. So each move for balance has a Limit, and the target refuses it beyond that.
+// may choose the same target at the same time. So a move that evens out load or numbers has a Limit, and a target above it refuses
+// the move.
 //
 // # Load
 //
 // The load of a store is the estimated CPU time of the requests that it serves as a leaseholder. Four rules spread it:
 //
-//   - A lease moves to a store with clearly less load, if this store has no more than the other afterwards. If no voter is such a store,
-//     a replica moves first. The larger the range, the longer its load must have lasted for this.
-//   - A range splits if its store should give load away and the range is too large a piece (ShouldSplit, SplitKey).
+//   - A lease moves to a store with clearly less load, unless the target would then have more than the source. If no voter is such
+//     a store, a replica moves first. The larger the range, the longer its load must have lasted for this.
+//   - A range splits if its store should give load away, and the range has too much load to move (ShouldSplit, SplitKey).
 //   - A lease moves to the locality of its clients, unless this makes a store busy. It moves to their node, unless this gives the
 //     first rule a reason to move it back.
 //   - Small neighbours merge after they have been idle for some time (ShouldMerge).
@@ -80,10 +81,12 @@ type Config struct {
 	// RangeThreshold and LeaseThreshold limit how far the numbers of ranges and leases of a store may be from the mean, as a
 	// fraction of the mean. Beyond that, moves for balance begin. A difference below 2 is ignored. Defaults 0.05 and 0.1.
 	RangeThreshold, LeaseThreshold float64
-	// A load is in ms of CPU time per second. A store with at least MinLoad gives load to one that has less by LoadThreshold, a
-	// fraction of its own load. From BusyLoad on, it does so even if this takes leases away from the locality of their clients.
-	// Defaults 2, 0.15 and 500.
-	MinLoad, LoadThreshold, BusyLoad float64
+	// MinLoad is the load from which a store gives load away, in ms of CPU time per second. Default 2.
+	MinLoad float64
+	// LoadThreshold is how much less load the target of a move must have, as a fraction of the source's load. Default 0.15.
+	LoadThreshold float64
+	// BusyLoad is the load from which a store gives leases away even to stores that are further from their clients. Default 500.
+	BusyLoad float64
 	// IdleTime is how long small neighbours must be idle before they merge. Default 5 min.
 	IdleTime time.Duration
 	// FullFraction is the used fraction of its disk above which a store receives no replicas. Halfway between FullFraction and 1,
@@ -215,7 +218,7 @@ type Move struct {
 	ToNode   keys.NodeID
 	// Urgent is set if the move restores safety. It should not wait behind moves for balance.
 	Urgent bool
-	// Limit is set if the move is only for balance.
+	// Limit is set if the move evens out load, ranges or leases, or follows the clients.
 	Limit Limit
 	// Costly is set if a move for balance copies a range that has load. Such moves should be rarer than others.
 	Costly bool
@@ -231,9 +234,11 @@ type Limit struct {
 	Leases int32 `json:"leases,omitempty"`
 }
 
-// Permits reports whether a store with the figures l may be the target.
-func (m Limit) Permits(l liveness.Load) bool {
-	return (m.Load == 0 || l.CPU <= m.Load) && (m.Ranges == 0 || l.Ranges < m.Ranges) && (m.Leases == 0 || l.Leases < m.Leases)
+// Permits reports whether a store with the given figures may be the target.
+func (l Limit) Permits(target liveness.Load) bool {
+	return (l.Load == 0 || target.CPU <= l.Load) &&
+		(l.Ranges == 0 || target.Ranges < l.Ranges) &&
+		(l.Leases == 0 || target.Leases < l.Leases)
 }
 
 // String describes the move, for events.
@@ -625,16 +630,16 @@ func (p *plan) spread(stores []keys.StoreID) int {
 	for i, a := range stores {
 		for _, b := range stores[:i] {
 			if x, y := p.stores[a], p.stores[b]; x != nil && y != nil {
-				sum += distance(x.Locality, y.Locality)
+				sum += separation(x.Locality, y.Locality)
 			}
 		}
 	}
 	return sum
 }
 
-// distance returns the weight of the largest tier in which two localities differ, or 0 if they are equal. A tier weighs 32 times as
-// much as the next, because a range has fewer pairs of replicas than that.
-func distance(a, b liveness.Locality) int {
+// separation returns the weight of the largest tier in which two localities differ, or 0 if they are equal. A tier weighs 32 times
+// as much as the next, because a range has fewer pairs of replicas than that.
+func separation(a, b liveness.Locality) int {
 	for i := range max(len(a), len(b)) {
 		if i >= len(a) || i >= len(b) || a[i] != b[i] {
 			return 1 << (5 * max(4-i, 0))
@@ -736,8 +741,13 @@ func (p *plan) surplus() keys.StoreID {
 	return worst.Store
 }
 
-// takesLease reports whether the store of a voter may get the lease for balance: it must be able to lead, and the policy must like it
-// no less than the leaseholder.
+// isUnwanted reports whether the voter on s should leave. planSafety would take a lease away from it again.
+func (p *plan) isUnwanted(s *Store) bool {
+	return slices.ContainsFunc(p.unwanted(), func(u unwanted) bool { return u.store == s.Store })
+}
+
+// takesLease reports whether the store of a voter may get the lease for balance: it must be able to lead, and the policy must not
+// prefer the leaseholder to it.
 func (p *plan) takesLease(s *Store) bool {
 	from := p.stores[p.r.Leaseholder]
 	return p.canLead(s) && (from == nil || p.leaseRank(s) <= p.leaseRank(from))
@@ -768,6 +778,7 @@ func (p *plan) leaseTarget() *Store {
 	return best
 }
 
+// leadsBetter reports whether leaseTarget prefers a to b.
 func (p *plan) leadsBetter(a, b *Store) bool {
 	switch {
 	case a.Settling != b.Settling:

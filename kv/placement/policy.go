@@ -142,9 +142,6 @@ func domain(l liveness.Locality, key string) selector {
 	return selector(l[:slices.IndexFunc(l, func(t liveness.Tier) bool { return t.Key == key })+1])
 }
 
-// Text returns the text from which the policy was parsed.
-func (p *Policy) Text() PolicyText { return p.text }
-
 // Equal reports whether two policies have the same text, or are both unknown.
 func (p *Policy) Equal(o *Policy) bool { return p.Unknown == o.Unknown && p.text == o.text }
 

@@ -11,7 +11,7 @@ import (
 // This file decides about splits by load, and about merges of idle ranges.
 
 // ShouldSplit reports whether the load of a range calls for a split, and why. pieces has the loads of the leaseholder's ranges. A
-// range splits if its store should give load away, the range is too large a piece for that, and the smaller pieces are not enough.
+// range splits if its store should give load away, the range has too much load to move, and the other ranges have too little.
 // So nothing splits on a single node or in a balanced cluster.
 //
 // Stores that have just started count, so that the pieces are ready when these stores may receive them.
@@ -27,7 +27,7 @@ func ShouldSplit(c Config, stores []Store, r Range, pieces []float64) (reason st
 		return "", false
 	}
 	coolest := slices.MinFunc(cool, byLoad).Store
-	// Pieces of a third of the mean are small enough for most of the way, and few must move.
+	// Pieces of a third of the mean can close most of the gap with few moves.
 	largest := min(mean/3, (from.Load.CPU-coolest.Load.CPU)*gapShare)
 	movable := 0.0
 	for _, load := range pieces {
@@ -55,8 +55,10 @@ const (
 	samplesMin = 64
 	// candidatesMax limits the number of keys that SplitKey tries.
 	candidatesMax = 64
-	// After a split, the busier side may have sideMax of the former load, and both sides together may have extraMax more.
-	sideMax, extraMax = 0.8, 0.25
+	// sideMax limits the load of the busier side after a split, as a fraction of the load before.
+	sideMax = 0.8
+	// extraMax limits the load that a split adds, as a fraction of the load before.
+	extraMax = 0.25
 )
 
 // SplitKey returns the key that divides the load of the samples best. The samples must be in the order of time. The key is the

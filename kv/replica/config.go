@@ -113,15 +113,15 @@ type Hooks struct {
 	Removed func(r *Replica)
 	// LeaseChanged is called at each change of the lease. It must not block.
 	LeaseChanged func(r *Replica, l raftgroup.Lease)
-	// Served is called by Send, unlike the others, after a batch that needs the lease has succeeded. rows is the number of rows that
-	// its scans have read, and writeBytes the size of its writes. It must be fast.
-	Served func(b *kv.Batch, rows, writeBytes int)
 	// Checksum is called when a checksum command is applied. snap is a snapshot of the engine at exactly this index, which the
 	// hook must close. The store calls ComputeChecksum on its own goroutine.
 	Checksum func(r *Replica, id uint64, at raftgroup.Index, desc *kv.RangeDescriptor, snap *storage.Snapshot)
 
 	// Requests call the hooks below, at any time.
 
+	// Served is called after a batch that needs the lease has succeeded. rows is the number of rows that its scans have read, and
+	// writeBytes the size of its writes. It must be fast.
+	Served func(b *kv.Batch, rows, writeBytes int)
 	// FollowerRead is called for each batch that the replica has served without the lease.
 	FollowerRead func()
 	// Background runs f on a goroutine of the store, with a sender that reaches all ranges. It must not block.

@@ -13,7 +13,7 @@ import (
 	"github.com/spanlite/spanlite/raftgroup"
 )
 
-// This file serves reads of the past without the lease. DESIGN.md shows why their results are right (I15).
+// This file serves reads of the past without the lease. DESIGN.md shows why their results are correct (I15).
 
 const (
 	// closeLagMin is the least age of a timestamp that is closed. Shorter transactions never notice closed timestamps.
@@ -22,7 +22,7 @@ const (
 	closeStep = 250 * time.Millisecond
 	// closeTimeout limits a request to close a timestamp.
 	closeTimeout = 5 * time.Second
-	// closedTablesMax is the number of tables for which a replica remembers closed timestamps. Above it, it starts anew.
+	// closedTablesMax is the number of tables for which a replica remembers closed timestamps. Beyond it, it forgets all.
 	closedTablesMax = 1024
 )
 
@@ -69,7 +69,7 @@ func (r *Replica) readAsFollower(ctx context.Context, b *kv.Batch) (err error) {
 	defer req.recycle()
 	req.ReadTS, req.NoIntents = b.Txn.ReadTS, noIntents
 	if !noIntents {
-		// Without latches, an intent could become a version between the look-up of the one and that of the other.
+		// Without latches, an intent could become a version between the look-up of intents and that of versions.
 		req.snapshot = r.cfg.Engine.NewSnapshot()
 		defer req.snapshot.Close()
 	}

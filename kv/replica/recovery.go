@@ -25,8 +25,8 @@ func WriteRemoval(b *storage.Batch, id keys.RangeID, minID keys.ReplicaID, spans
 	}
 }
 
-// WriteRecoveredState adds a new range to b that takes over the data which e has between its bounds. It reads all of this data.
-// Reads at or below gcThreshold are refused.
+// WriteRecoveredState adds a new range to b. The range takes over the data in e between its bounds, and refuses reads at or below
+// gcThreshold. WriteRecoveredState reads all of this data.
 func WriteRecoveredState(b *storage.Batch, e storage.Reader, desc *kv.RangeDescriptor, gcThreshold hlc.Timestamp) error {
 	stats, err := mvcc.ComputeStats(e, desc.Start, desc.End)
 	if err != nil {

@@ -106,7 +106,7 @@ func (ss *serverStream) cancel(id uint64) {
 	}
 }
 
-// forget clears the references of a batch. It keeps a little memory for the next one, because an idle worker may live for long.
+// forget clears the references of a batch. It keeps a little memory for the next one, because an idle worker may live long.
 func forget(b *kv.Batch) {
 	b.Header = kv.Header{}
 	if cap(b.Ops) > 64 {

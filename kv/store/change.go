@@ -143,7 +143,7 @@ func (s *Store) stores() []placement.Store {
 
 // placementRange describes a range for kv/placement. This store must be the leaseholder.
 func (s *Store) placementRange(h *handle, d *kv.RangeDescriptor) placement.Range {
-	r := s.describeLoad(h, d)
+	r := s.roughPlacementRange(h, d)
 	if g := h.g.Load(); g != nil && len(d.Replicas) > 1 {
 		st := g.Status()
 		r.Behind = func(store keys.StoreID) bool { return behind(&st, store) }
@@ -151,8 +151,8 @@ func (s *Store) placementRange(h *handle, d *kv.RangeDescriptor) placement.Range
 	return r
 }
 
-// describeLoad is like placementRange, but assumes that all replicas are up to date. So it does not wait for the Raft group.
-func (s *Store) describeLoad(h *handle, d *kv.RangeDescriptor) placement.Range {
+// roughPlacementRange is like placementRange, but assumes that all replicas are up to date. So it does not wait for the Raft group.
+func (s *Store) roughPlacementRange(h *handle, d *kv.RangeDescriptor) placement.Range {
 	rate := s.loads.rate(h)
 	r := placement.Range{
 		Desc: d, Policy: s.policies().Of(d.Start, d.End), Leaseholder: s.id.Store, Bytes: rangeStats(h.r), LeaseAge: h.leaseAge(),

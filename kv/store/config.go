@@ -103,7 +103,7 @@ type Events struct {
 	GarbageCollected   func(r keys.RangeID, versions int, bytes int64)
 	ReplicasDiffer     func(r keys.RangeID, bad []keys.StoreID)
 	ConsistencyChecked func(r keys.RangeID)
-	// BoundsChanged is called when this store has split a range, or has had it merged into its left neighbour, by its own decision.
+	// BoundsChanged is called when this store has split a range by size or load, or has given it to its left neighbour.
 	BoundsChanged func(r keys.RangeID, reason string)
 	// DiskNearlyFull is called when the free space of the store's disk has fallen below the reserve.
 	DiskNearlyFull func(available int64)

@@ -152,8 +152,8 @@ func (s *Store) scanDirectory(ctx context.Context, start, end keys.Key, maxRows 
 	return nil
 }
 
-// readDirectoryRow returns the descriptor of the range that has key, or nil if the directory has none.
-func (s *Store) readDirectoryRow(ctx context.Context, key keys.Key) (*kv.RangeDescriptor, error) {
+// DirectoryRow returns the descriptor of the range that has key, or nil if the directory has none.
+func (s *Store) DirectoryRow(ctx context.Context, key keys.Key) (*kv.RangeDescriptor, error) {
 	var found *kv.RangeDescriptor
 	err := s.scanDirectory(ctx, keys.Next(keys.Meta(key)), keys.MetaMax, 1, func(d *kv.RangeDescriptor, _ []byte) bool {
 		if d.Contains(key) {
@@ -162,11 +162,6 @@ func (s *Store) readDirectoryRow(ctx context.Context, key keys.Key) (*kv.RangeDe
 		return false
 	})
 	return found, err
-}
-
-// DirectoryRow returns the descriptor of the range that has key, or nil if the directory has none.
-func (s *Store) DirectoryRow(ctx context.Context, key keys.Key) (*kv.RangeDescriptor, error) {
-	return s.readDirectoryRow(ctx, key)
 }
 
 // Directory calls fn for each range in the range directory, in key order, until fn returns false.

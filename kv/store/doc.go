@@ -19,7 +19,7 @@
 //
 // Events announce work, for example a new lease, a changed descriptor, a number of writes, or a silent store. In addition, a slow
 // scan over all ranges (Config.ScanInterval) finds work that was missed. An idle range costs only an entry in the table.
-// Ranges with requests have their load measured (load.go, meter.go).
+// The store measures the load of the other ranges (load.go, meter.go).
 //
 // # Protocols
 //

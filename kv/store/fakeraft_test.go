@@ -127,6 +127,8 @@ func (h *fakeHost) LogBytes() int64                                 { return 0 }
 
 func (h *fakeHost) TruncateLog(bool) error { return nil }
 
+func (h *fakeHost) CommitLogs([]keys.RangeID) error { return errors.ErrUnsupported }
+
 func (h *fakeHost) StoreSilent(keys.StoreID) bool             { return false }
 func (h *fakeHost) StoreImpaired(keys.StoreID) bool           { return false }
 func (h *fakeHost) StoreSlow(keys.StoreID) bool               { return false }
@@ -583,5 +585,3 @@ func (n *fakeNet) elect() {
 		}
 	}
 }
-
-func (h *fakeHost) CommitLogs([]keys.RangeID) error { return errors.ErrUnsupported }

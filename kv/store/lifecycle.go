@@ -229,7 +229,7 @@ func (s *Store) processRemove(ctx context.Context, id keys.RangeID, h *handle) (
 	}
 	next := keys.ReplicaID(0)
 	if rd, member := d.Replica(s.id.Store); member && rd.Replica == h.r.ReplicaID() {
-		now, err := s.readDirectoryRow(ctx, d.Start)
+		now, err := s.DirectoryRow(ctx, d.Start)
 		if err != nil {
 			return 0, err
 		}

@@ -101,7 +101,7 @@ func (l *loads) restartLocked(h *handle, load float64, weight time.Duration) {
 	l.mu.active[h] = struct{}{}
 }
 
-// forget ends the measurement of a range, because it is idle or its lease is gone.
+// forget ends the measurement of a range.
 func (l *loads) forget(h *handle) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -256,7 +256,7 @@ func (s *Store) reviewLoad() {
 	var split []keys.RangeID
 	for _, h := range busy[:min(len(busy), reviewMax)] {
 		d := h.r.Desc()
-		r := s.describeLoad(h, d)
+		r := s.roughPlacementRange(h, d)
 		if len(placement.Plan(s.cfg.Placement, stores, r)) > 0 {
 			s.replicateQ.add(d.RangeID)
 		}

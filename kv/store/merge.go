@@ -155,7 +155,7 @@ func (s *Store) fetchNeighbour(ctx context.Context, left *kv.RangeDescriptor) (*
 		stores = append(stores, rd.Store)
 	}
 	for range 10 {
-		right, err := s.readDirectoryRow(ctx, left.End)
+		right, err := s.DirectoryRow(ctx, left.End)
 		if err != nil {
 			return nil, err
 		}

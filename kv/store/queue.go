@@ -23,7 +23,8 @@ type queue struct {
 		queued map[keys.RangeID]bool
 		urgent []keys.RangeID
 		normal []keys.RangeID
-		// later has the time at which each waiting range is due. due has the same, ordered by time, and outdated elements.
+		// later has the time at which each waiting range is due. due has these times in order. It may also have
+		// outdated ones, which take skips.
 		later map[keys.RangeID]time.Time
 		due   dueHeap
 		fails map[keys.RangeID]int

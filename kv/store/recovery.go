@@ -46,7 +46,8 @@ func (s *Store) LastRecovery() (r Recovery, err error) {
 	if err != nil || !ok {
 		return r, err
 	}
-	return r, json.Unmarshal(value, &r)
+	err = json.Unmarshal(value, &r)
+	return r, err
 }
 
 // commitRecovery adds the record of a step to b, and commits b durably.
@@ -159,7 +160,7 @@ func (s *Store) applyRecovery(plan *recovery.Plan) error {
 // recoveryPause is the time between two attempts to finish a recovery.
 const recoveryPause = 200 * time.Millisecond
 
-// awaitRecovery finishes an applied recovery. It tries again until range 1 is available. It returns false if ctx ends before.
+// awaitRecovery finishes an applied recovery. It tries again until range 1 is available. It returns false if ctx ends first.
 func (s *Store) awaitRecovery(ctx context.Context, sender kv.Sender) bool {
 	for {
 		if last, err := s.LastRecovery(); err == nil && (last.Step != RecoveryApplied || s.finishRecovery(ctx, sender, &last.Plan) == nil) {

@@ -537,15 +537,15 @@ func (s *Store) scan(ctx context.Context) {
 		n := max(1, (len(round)*int(step)+int(s.cfg.ScanInterval)-1)/int(s.cfg.ScanInterval))
 		for ; n > 0 && at < len(round); n-- {
 			if h := s.table.get(round[at]); h != nil {
-				s.offer(round[at], h)
+				s.enqueue(round[at], h)
 			}
 			at++
 		}
 	}
 }
 
-// offer adds a range to the queues that may have work for it.
-func (s *Store) offer(id keys.RangeID, h *handle) {
+// enqueue adds a range to the queues that may have work for it.
+func (s *Store) enqueue(id keys.RangeID, h *handle) {
 	if !h.r.Initialized() {
 		return
 	}
