@@ -110,7 +110,7 @@ func (c *conn) serve() {
 // lingerTime is how long a drained connection waits for the client to close it.
 const lingerTime = 500 * time.Millisecond
 
-// linger discards input until the client closes the connection. To close a socket with unread input resets the connection. A
+// linger discards input until the client closes the connection. Closing a socket with unread input resets the connection. A
 // proxy could then drop the last answers, and the client would not know whether its transaction has committed.
 func (c *conn) linger() {
 	if half, ok := c.nc.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {

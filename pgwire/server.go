@@ -205,7 +205,7 @@ func (s *Server) cancel(pid, secret uint32) {
 }
 
 // Drain refuses new connections and closes idle ones. Other connections are closed at the end of their transaction. It returns
-// when no connection is left. If ctx ends before, Drain cancels the remaining sessions and returns without waiting for them.
+// when no connection is left. If ctx ends first, Drain cancels the remaining sessions and returns without waiting for them.
 func (s *Server) Drain(ctx context.Context) error {
 	s.stopOnce.Do(func() { close(s.stopping) })
 	s.mu.Lock()

@@ -84,7 +84,7 @@ type Config struct {
 	// SnapshotSends and SnapshotReceives limit how many Raft snapshots are sent and received at the same time. Default 2 each.
 	SnapshotSends, SnapshotReceives int
 	// SnapshotRate is the highest rate at which the store sends Raft snapshots, receives them, or sends old entries, in bytes per
-	// second. The rate falls to a sixteenth if the clients suffer. Default 128 MB/s. A negative value means no limit.
+	// second. The rate can fall to a sixteenth while it delays clients. Default 128 MB/s. A negative value means no limit.
 	SnapshotRate int64
 
 	// DurableApplied sets applied[i] to the applied index of groups[i] that is durable in the state engine, or 0 if it is

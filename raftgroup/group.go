@@ -121,7 +121,7 @@ func newGroup(h *Host, o OpenOptions) (*Group, error) {
 	// The log can also have a different entry at the applied index. This entry was never committed, and the Raft snapshot has
 	// replaced it. The log restarts in this case, too.
 	//
-	// Finally, the log can belong to an earlier replica, if the process crashed during the removal of this replica.
+	// Finally, the log can belong to an earlier replica, if the process crashed while that replica was being removed.
 	earlier := st.Replica != 0 && st.Replica < g.replica
 	switch logged, err := g.log.Term(uint64(applied)); {
 	case st.Replica > g.replica:

@@ -30,7 +30,7 @@ type NodeVersion struct {
 	Node    keys.NodeID `json:"node"`
 	Release string      `json:"release"`
 	// Supported is the highest version that the release supports, Format that of the store, and Active the cluster version. All
-	// are 0 if the node has not told them.
+	// are 0 if the node has not reported them.
 	Supported clusterversion.Version `json:"supported"`
 	Format    clusterversion.Version `json:"format"`
 	Active    clusterversion.Version `json:"active"`
@@ -99,7 +99,7 @@ func (n *Node) ClusterVersion() clusterversion.Version { return n.version.Versio
 
 // FinalizeUpgrade raises the cluster version to that of this node's release. No node can go back to the earlier release afterwards.
 // It returns an error and changes nothing if a node has an earlier release or does not answer. Otherwise it returns when all nodes
-// use the new version. If ctx ends before, the nodes finish the work in the background.
+// use the new version. If ctx ends first, the nodes finish the work in the background.
 func (n *Node) FinalizeUpgrade(ctx context.Context) error {
 	target := n.cfg.MaxVersion
 	all, err := n.nodeVersions(ctx, 0)

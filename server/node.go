@@ -201,7 +201,7 @@ func newNode(cfg Config) *Node {
 func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		n.openListeners, n.openCertificates, n.greetClients, n.openEngine, n.serveRPC, n.openClock, n.identify, n.openStore,
-		n.checkMembership, n.joinCluster, n.checkVersion, n.openSQL, n.admitClients,
+		n.startRecoveryWatch, n.joinCluster, n.checkVersion, n.openSQL, n.admitClients,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -547,7 +547,10 @@ func (n *Node) openSQL(ctx context.Context) error {
 		return err
 	}
 	registry := builtins.Registry()
-	n.schema = schemachange.New(schemachange.Config{Version: n.version, DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure, Postgres: sql.PostgresNames{}, Peers: (*schemaLockPeers)(n), Placer: (*cluster)(n), Logger: n.log})
+	n.schema = schemachange.New(schemachange.Config{
+		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure,
+		Postgres: sql.PostgresNames{}, Peers: (*schemaLockPeers)(n), Placer: (*cluster)(n), Logger: n.log, Version: n.version,
+	})
 	n.sql = sql.NewServer(sql.Config{
 		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Node: n.identity.Node,
 		Memory: n.memory, Scans: n.scans, Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),

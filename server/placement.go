@@ -26,7 +26,8 @@ type policyCache struct {
 	mu         sync.Mutex
 	generation uint64
 	policies   *placement.Policies
-	// none applies until the upgrade is finalised. Nodes of the earlier release store any setting whose name has a dot, and ignore it.
+	// none applies until the upgrade is finalised. The catalog may have policies before that, because the previous release
+	// stores any setting whose name has a dot.
 	none placement.Policies
 }
 
@@ -85,6 +86,12 @@ func validPlacements(byID func(catalog.ID) catalog.Descriptor) *schemachange.Pla
 	return ps
 }
 
+// storedPolicy parses a policy from the catalog. An invalid one demands nothing.
+func storedPolicy(p schemachange.Placement) placement.Policy {
+	policy, _ := placement.ParsePolicy(placement.PolicyText(p))
+	return policy
+}
+
 // checkDecommission returns an error if the other stores cannot take over the replicas of a store. The error names some objects
 // that demand more replicas than usual, because an operator can change these instead of adding a node.
 func (n *Node) checkDecommission(id keys.StoreID) error {
@@ -110,12 +117,6 @@ func (n *Node) checkDecommission(id keys.StoreID) error {
 		return fmt.Errorf("%w, or lower the option replicas of %s", err, strings.Join(names, ", "))
 	}
 	return err
-}
-
-// storedPolicy parses a policy from the catalog. An invalid one demands nothing.
-func storedPolicy(p schemachange.Placement) placement.Policy {
-	policy, _ := placement.ParsePolicy(placement.PolicyText(p))
-	return policy
 }
 
 // placementInput returns the configuration of placement and the stores, as this node sees them.

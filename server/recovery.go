@@ -21,7 +21,7 @@ import (
 // This file recovers a cluster whose ranges have lost their quorum for good. Such a cluster cannot coordinate anything, so the
 // administrator's client talks to each survivor. kv/store/DESIGN.md, "Recovery", describes the protocol.
 
-// ErrRestart arrives from Node.Fatal if the node must be stopped and started again, to carry out a recovery.
+// ErrRestart means that the node must be stopped and started again, to carry out a recovery. It comes from Start or Node.Fatal.
 var ErrRestart = errors.New("the node restarts for a recovery")
 
 var errLost = errors.New("the other nodes were recovered without this node ('spanlite debug recover'), so its data is obsolete: " +
@@ -30,7 +30,7 @@ var errLost = errors.New("the other nodes were recovered without this node ('spa
 const (
 	// surveyTimeout is how long a node may take to describe itself. A node that takes longer counts as unreachable.
 	surveyTimeout = 10 * time.Second
-	// lostCheckInterval is the time between two questions whether silent nodes were recovered without this one.
+	// lostCheckInterval is how often a node asks its silent peers whether they were recovered without it.
 	lostCheckInterval = 5 * time.Second
 )
 
@@ -70,8 +70,8 @@ func (n *Node) handleSurvey(context.Context, none) (sv survey, err error) {
 	return sv, err
 }
 
-// checkMembership starts watchForRecovery.
-func (n *Node) checkMembership(context.Context) error {
+// startRecoveryWatch starts watchForRecovery, unless the node cannot have peers.
+func (n *Node) startRecoveryWatch(context.Context) error {
 	if n.listen != nil {
 		n.spawn(n.watchForRecovery)
 	}
@@ -270,7 +270,7 @@ func (c *AdminClient) Recover(ctx context.Context, r *Recovery) error {
 }
 
 // advanceRecovery sends the plan to the node at addr, unless the node has it. done is true if the node has finished the recovery.
-// A node that does not answer is no error, because it restarts.
+// It is not an error if the node does not answer, because it may be restarting.
 func advanceRecovery(ctx context.Context, d *rpc.Dialer, addr string, plan *recovery.Plan) (done bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()

@@ -62,7 +62,8 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 		for _, r := range list {
 			err := emit(types.Row{
 				types.NewInt(int64(r.Range)), types.NewString(KeyString(r.Start)), types.NewString(KeyString(r.End)),
-				textOrNull(tableName(env, cmp.Or(r.Table(), tableOf(&r)))), intOrNull(int64(r.Leaseholder)), nodeArray(r.Replicas), nodeArray(r.Learners),
+				textOrNull(tableName(env, cmp.Or(r.Table(), tableOf(&r)))),
+				intOrNull(int64(r.Leaseholder)), nodeArray(r.Replicas), nodeArray(r.Learners),
 				types.NewInt(r.Bytes), types.NewInt(r.Keys), types.NewInt(r.Intents), types.NewInt(int64(r.Locks)),
 				types.NewFloat(r.QPS), types.NewInt(int64(r.Generation)), textOrNull(r.Error),
 				types.NewFloat(r.Load), textOrNull(r.LastChange),

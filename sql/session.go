@@ -45,7 +45,7 @@ type Session struct {
 	notices       *notify.Session
 	routines      *routine.Runner
 
-	// lastWrite is a timestamp after the last commit of the session that has written. See noteWrite.
+	// lastWrite is a timestamp after the session's last commit with writes. See noteWrite.
 	lastWrite hlc.Timestamp
 	// usage contains the statistics of the database, which all its sessions update.
 	usage *stats.DatabaseActivity

@@ -51,7 +51,7 @@ func onlyReadsTables(p *plan.Physical) bool {
 	return p.Kind == plan.KindSelect && len(p.Tables) > 0 && !mayWrite(p) && !p.AsksSession
 }
 
-// tableStaleness returns the lowest max_staleness of the tables.
+// tableStaleness returns the lowest max_staleness of the tables. The result is meaningless if there are none.
 func tableStaleness(coll *catalog.Collection, tables []*catalog.Table) time.Duration {
 	least := time.Duration(math.MaxInt64)
 	for _, t := range tables {

@@ -219,8 +219,8 @@ func (m *Manager) Alive(store keys.StoreID) bool {
 	return p != nil && !p.impaired && p.Until(p.own.Load()) > m.cfg.Clock.Peek()
 }
 
-// Supported reports whether a store supports this one, as Gained and Lost have last reported it. So if the answer is false, a call
-// of Gained announces its change.
+// Supported reports whether a store supports this one, as Config.Gained and Config.Lost have last reported it. So after the
+// answer false, Gained is called when the support returns.
 func (m *Manager) Supported(store keys.StoreID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

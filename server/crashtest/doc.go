@@ -22,6 +22,8 @@
 // # Running it
 //
 // `go test ./server/crashtest` runs one short round of each test. SPANLITE_SOAK_ROUNDS is the number of rounds (see `make soak`).
-// TestRandomKills, TestManyRanges and TestLoadSpreads are long measurements, which `make kills`, `make ranges` and `make spread` run.
 // -short skips the long tests. With -v, the log has the measured times, such as gaps and recovery times.
+//
+// Some tests run only on request: TestRandomKills (`make kills`), TestManyRanges (`make ranges`), TestLoadSpreads (`make spread`),
+// TestCostOfReads (`make reads`) and TestRollingUpgrade (`make upgradetest`).
 package crashtest

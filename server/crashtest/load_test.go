@@ -38,8 +38,7 @@ type load struct {
 	// every is the mean time between two statements or transactions of one client. If it is 0, clients do not pause.
 	every time.Duration
 	// ackedAt is the time of the last acknowledged insert of all workers. gap is the longest time without one since the last call
-	// of resetGap.
-	// clientGap is the longest such time of a single worker.
+	// of resetGap. clientGap is the longest such time of a single worker.
 	mu             sync.Mutex
 	ackedAt        time.Time
 	gap, clientGap time.Duration

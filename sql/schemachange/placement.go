@@ -195,8 +195,8 @@ func checkMinimum(old, p, minimum Placement) error {
 	return nil
 }
 
-// warnOfHeirs warns of objects below d whose own options do not agree with those that they inherit. This is no error, because the
-// owner of such an object could otherwise block the owner of d.
+// warnOfHeirs warns of objects below d whose own options do not agree with those that they inherit. This is not an error, because
+// the owner of such an object could otherwise block the owner of d.
 func (x *statement) warnOfHeirs(ps *Placements, d catalog.Descriptor) {
 	if t, ok := d.(*catalog.Table); ok && !t.Partitioned() {
 		return

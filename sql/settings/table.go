@@ -210,7 +210,7 @@ var effective = []Variable{
 	placementVariable("constraints", "Sets the localities of the replicas of tables."),
 	placementVariable("lease_preferences", "Sets the preferred localities of the leases of tables."),
 	placementVariable("replicas", "Sets the number of replicas of tables."),
-	placementVariable("survive", "Sets the level of localities, such as region, of which tables survive the loss of one."),
+	placementVariable("survive", "Sets the level of localities, such as region, at which tables survive the loss of one locality."),
 	{Name: "spanlite.disabled_rules", Kind: String, Context: User, Category: catPlanner, Desc: "Sets a comma-separated list of optimizer rules to disable.",
 		parse: parseRules,
 		apply: func(v *Values, s string) { v.Planner.DisabledRules, _ = rule.Parse(s) }},
