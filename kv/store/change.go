@@ -84,13 +84,13 @@ func (s *Store) pace(m placement.Move) time.Duration {
 }
 
 // crowdDelay returns an additional wait for a range whose move must wait. Thousands of idle ranges may want the same move, and only
-// one can make it in each BalanceInterval. The delays spread their attempts, to about twenty in each interval.
+// one can make it in each BalanceInterval. The delays spread their attempts to one group of about eight in each interval.
 func (s *Store) crowdDelay(id keys.RangeID, m placement.Move) time.Duration {
 	if m.Limit.Load > 0 {
 		return 0
 	}
 	crowd := uint64(s.replicateQ.waiting() + 1)
-	return time.Duration((uint64(id)+uint64(time.Now().UnixMicro()))%crowd) * s.cfg.BalanceInterval / 10
+	return time.Duration((uint64(id)+uint64(time.Now().UnixMicro()))%crowd/4) * s.cfg.BalanceInterval
 }
 
 // lookAgain returns the time after which to check a range again, if no move is planned for it now. This finds changes that no
