@@ -166,9 +166,19 @@ func (w *redundancy) leave(id keys.NodeID) {
 	w.decommissioned[id] = true
 	for _, d := range w.newest {
 		for _, rd := range d.Replicas {
-			if rd.Node == id && rd.Role != kv.Learner {
+			if rd.Node == id && rd.Role != kv.Learner && !w.mergedLocked(d) {
 				w.r.anomaly("lost redundancy", "%s is decommissioned and has a replica of %s", id, d)
 			}
 		}
 	}
+}
+
+// mergedLocked reports whether a range has ended in a merge. Then a later descriptor of another range covers its start.
+func (w *redundancy) mergedLocked(d *kv.RangeDescriptor) bool {
+	for _, other := range w.newest {
+		if other.Generation > d.Generation && other.Contains(d.Start) {
+			return true
+		}
+	}
+	return false
 }
