@@ -66,8 +66,8 @@ sim: overlay      ## simulated clusters that a seed reproduces: SIM_RUNS seeds f
 simlong: overlay  ## SIM_HOURS of bursts with SIM_QUIET seconds between them, on one core; ends after SIM_MINUTES of real time, if set
 	GOGC=400 SPANLITE_SIM_SEED=$(SIM_SEED) SPANLITE_SIM_HOURS=$(SIM_HOURS) SPANLITE_SIM_MINUTES=$(SIM_MINUTES) SPANLITE_SIM_QUIET=$(SIM_QUIET) $(SEEDED_TEST) -tags seeded -run TestLong ./server/sim
 
-reproduce: overlay ## how often a seed repeats its run: the failing seed of each mutation, SIM_REPEATS times
-	SPANLITE_SIM_REPEATS=$(SIM_REPEATS) $(SEEDED_TEST) -tags seeded,mutation -run 'TestSameCourse|TestMutations' ./server/sim
+reproduce: overlay ## how often a seed repeats its run: the failing seed of each mutation that matches MUTATIONS, SIM_REPEATS times
+	SPANLITE_SIM_REPEATS=$(SIM_REPEATS) $(SEEDED_TEST) -tags seeded,mutation -run 'TestSameCourse|TestMutations/$(MUTATIONS)' ./server/sim
 
 soak: build sim   ## long random runs: simulated clusters, processes with kill -9
 	SPANLITE_SOAK_ROUNDS=20 $(GO) test -count=1 -timeout 60m -v ./server/crashtest

@@ -104,7 +104,8 @@ func (s *Session) join() error {
 			return sqlstate.New(sqlstate.TooManyConnections, "too many connections for database \"%s\"", db.Name)
 		}
 	}
-	s.id = nextSessionID.Add(1)
+	srv.mu.lastSessionID++
+	s.id = srv.mu.lastSessionID
 	srv.mu.sessions[s.id] = s
 	return nil
 }

@@ -74,7 +74,8 @@ type Server struct {
 
 	mu struct {
 		sync.Mutex
-		sessions map[uint64]*Session
+		sessions      map[uint64]*Session
+		lastSessionID uint64
 	}
 }
 

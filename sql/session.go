@@ -319,6 +319,3 @@ func onOff(b bool) string {
 	}
 	return "off"
 }
-
-// nextSessionID is the last session ID of this process.
-var nextSessionID atomic.Uint64

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -174,7 +175,7 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 				return err
 			}
 		}
-		if bulk && r.cfg.Engine.IngestWrites(c.writes, r.tempFile("bulk", tempSeq.Add(1), 0)) {
+		if bulk && r.cfg.Engine.IngestWrites(c.writes, r.tempFile("bulk", rand.Uint64(), 0)) {
 			// A crash can now lose the applied index but not the writes. The group then applies the entry again, with the same
 			// result.
 			return nil

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync/atomic"
+	"math/rand/v2"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -18,10 +18,7 @@ import (
 // snapshotBytes is the size of a sorted table of a Raft snapshot. It is small enough to be sent again after an interruption.
 const snapshotBytes = 16 << 20
 
-// tempSeq makes the names of temporary files unique within the process.
-var tempSeq atomic.Uint64
-
-// tempFile returns the path of a temporary sorted table.
+// tempFile returns the path of a temporary sorted table. A random seq makes it unique.
 func (r *Replica) tempFile(kind string, seq uint64, n int) string {
 	return r.cfg.Engine.FS().PathJoin(r.cfg.TempDir, fmt.Sprintf("%s-%d-%d.sst", kind, seq, n))
 }
@@ -44,7 +41,7 @@ func (r *Replica) CreateSnapshot() (raftgroup.SnapshotSource, error) {
 	if d == nil {
 		return nil, fmt.Errorf("replica: cannot create a snapshot of %s, which has no state", r.cfg.RangeID)
 	}
-	s := &snapshotSource{r: r, snap: r.cfg.Engine.NewSnapshot(), seq: tempSeq.Add(1)}
+	s := &snapshotSource{r: r, snap: r.cfg.Engine.NewSnapshot(), seq: rand.Uint64()}
 	// No entry is being applied during this call, so the engine and the fields agree.
 	r.mu.Lock()
 	s.meta = raftgroup.SnapshotMeta{Group: r.cfg.RangeID, Index: r.mu.state.index, Term: r.mu.state.term,

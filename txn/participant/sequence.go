@@ -3,8 +3,8 @@ package participant
 import (
 	"context"
 	"encoding/binary"
+	"math/rand/v2"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -141,9 +141,6 @@ func (st *request) rewind(b *kv.Batch) {
 	}
 }
 
-// selfCounter provides the ids of non-transactional requests.
-var selfCounter atomic.Uint64
-
 // identity returns the transaction that represents the request in queues. For a non-transactional request, it creates one.
 func (st *request) identity(req *replica.Request) *kv.TxnMeta {
 	if t := req.Batch.Txn; t != nil {
@@ -152,7 +149,7 @@ func (st *request) identity(req *replica.Request) *kv.TxnMeta {
 	if !st.hasSelf {
 		st.hasSelf = true
 		st.self = kv.TxnMeta{StartTS: req.Now, ReadTS: req.ReadTS, WriteTS: req.ReadTS}
-		binary.BigEndian.PutUint64(st.self.ID[8:], selfCounter.Add(1))
+		binary.BigEndian.PutUint64(st.self.ID[8:], rand.Uint64())
 		binary.BigEndian.PutUint64(st.self.ID[:8], ^uint64(0))
 	}
 	return &st.self
