@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -222,4 +223,26 @@ func TestAllocateAndSettings(t *testing.T) {
 	m, err = Settings(ctx, db)
 	require.NoError(t, err)
 	require.Empty(t, m)
+}
+
+// unanswered is a sender that loses all answers at once.
+type unanswered struct{ sent int }
+
+func (u *unanswered) Send(context.Context, *kv.Batch) error {
+	if u.sent++; u.sent > 1000 {
+		return context.Canceled
+	}
+	return &kv.AmbiguousError{Cause: context.Canceled}
+}
+
+// TestAllocatePauses checks that Allocate does not keep a processor busy while the answers are lost.
+func TestAllocatePauses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		var u unanswered
+		_, err := Allocate(ctx, &u, RangeIDs, 1)
+		require.Error(t, err)
+		require.Less(t, u.sent, 200)
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -21,6 +22,9 @@ const (
 // AllocatorKey returns the key with the last allocated id of a kind, in decimal.
 func AllocatorKey(kind string) keys.Key { return keys.System(allocatorPrefix + kind) }
 
+// allocatePause is the time before Allocate tries again.
+const allocatePause = 10 * time.Millisecond
+
 // Allocate allocates n ids of a kind and returns the first one. Ids are never reused. If an answer is lost, its ids are never
 // used.
 func Allocate(ctx context.Context, s kv.Sender, kind string, n int64) (first uint64, err error) {
@@ -31,7 +35,7 @@ func Allocate(ctx context.Context, s kv.Sender, kind string, n int64) (first uin
 			return uint64(b.Ops[0].Result - n + 1), nil
 		}
 		// Unlike most operations, this one may be repeated after an ambiguous error.
-		if !kv.IsAmbiguous(err) || ctx.Err() != nil {
+		if !kv.IsAmbiguous(err) || kv.Sleep(ctx, allocatePause) != nil {
 			return 0, fmt.Errorf("allocate a %s id: %w", kind, err)
 		}
 	}

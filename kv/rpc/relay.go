@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"google.golang.org/grpc/connectivity"
+
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -46,8 +48,9 @@ func (d *Dialer) relay(ctx context.Context, to keys.NodeID, class byte, fill fun
 		if asked++; asked > relaysMax {
 			break
 		}
+		// A call on a failed connection ends at once, with an error that does not tell whether the message was sent.
 		c, err := d.conn(via, ClassMeta)
-		if err != nil {
+		if err != nil || c.cc.GetState() == connectivity.TransientFailure {
 			continue
 		}
 		reply, err := d.invoke(ctx, c.cc, via, via.String(), CallRelay, payload)

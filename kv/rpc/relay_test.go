@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"errors"
+	"net"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -54,4 +55,18 @@ func TestRelay(t *testing.T) {
 	_, err = p.d.FirstRange(ctx, 3)
 	_, ok = errors.AsType[*CallError](err)
 	require.True(t, ok)
+}
+
+// TestRelayIsDown checks that a message does not count as sent if the relaying node is known to refuse connections.
+func TestRelayIsDown(t *testing.T) {
+	p := newPair(t, func(c *Config) {
+		c.Silent = func(n keys.NodeID) bool { return n == 3 }
+		c.Nodes = func() []keys.NodeID { return []keys.NodeID{1, 2, 3} }
+		c.Dial = func(context.Context, string) (net.Conn, error) { return nil, errors.New("refused") }
+	})
+	require.Error(t, p.d.Send(t.Context(), 3, get("x"))) // the first attempt to connect fails
+	require.Eventually(t, func() bool {
+		se, ok := errors.AsType[*dist.SendError](p.d.Send(t.Context(), 3, get("x")))
+		return ok && !se.Sent
+	}, 20*time.Second, time.Millisecond)
 }
