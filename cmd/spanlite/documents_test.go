@@ -290,6 +290,9 @@ func (r *repository) spanExists(folder, span string) bool {
 	}
 	if span = strings.TrimSuffix(span, "/..."); filePath.MatchString(span) {
 		first, _, _ := strings.Cut(span, "/")
+		if first == "bin" {
+			return true // its contents depend on the targets that make has built
+		}
 		return first == "" || first != span && !r.exists(first) && !r.exists(path.Join(folder, first)) || r.exists(span) || r.exists(path.Join(folder, span))
 	}
 	name := strings.NewReplacer("(*", "", ")", "", "()", "").Replace(span)

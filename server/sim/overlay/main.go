@@ -4,7 +4,7 @@
 //	go run ./server/sim/overlay bin/overlay
 //	go test -overlay bin/overlay/overlay.json -tags seeded ./server/sim
 //
-// The file runtime.go.txt has the new code and explains it. Package testcluster lists what remains random. The runtime has
+// The file runtime.txt has the new code and explains it. Package testcluster lists what remains random. The runtime has
 // predictable hashes and random numbers, so it is only for tests.
 package main
 
@@ -20,9 +20,9 @@ import (
 
 // The code that the overlay adds to Go.
 var (
-	//go:embed runtime.go.txt
+	//go:embed runtime.txt
 	runtimeCode string
-	//go:embed maps.go.txt
+	//go:embed maps.txt
 	mapsCode string
 )
 
