@@ -211,17 +211,14 @@ func (n *Node) watchClock() {
 		case <-n.ctx.Done():
 			return
 		}
-		readings := n.dialer.Offsets()
-		if !n.clock.Follows() {
-			// Measure again, because earlier measurements refer to the clock before its jump.
-			readings = n.readClocks(n.ctx, n.otherAddrs(), clockWatchEvery, nil)
-		}
-		c := compareClocks(readings, n.clock.Wall(), n.cfg.MaxOffset)
+		c, current := n.compareWithOthers()
 		e := c.refusal(n.cfg.MaxOffset)
 		n.sql.Refuse(e)
 		switch {
 		case e != nil:
-			c.correct(n.clock)
+			if current {
+				c.correct(n.clock)
+			}
 			if !stopped {
 				n.log.Error("stopped serving", "reason", e.Message, "detail", e.Detail)
 			}
@@ -245,6 +242,23 @@ func (n *Node) watchClock() {
 			}
 		}
 	}
+}
+
+// compareWithOthers compares the machine's clock with those of the other nodes. current is true if the clock has not jumped since
+// the measurements. Only then may they correct it, because a correction is added to the present time of the machine.
+func (n *Node) compareWithOthers() (c clockComparison, current bool) {
+	earlier := compareClocks(n.dialer.Offsets(), n.clock.Wall(), n.cfg.MaxOffset)
+	if n.clock.Follows() && earlier.refusal(n.cfg.MaxOffset) == nil {
+		return earlier, false
+	}
+	// Measure again, because the earlier measurements may refer to the clock before a jump.
+	began, wall := time.Now(), n.clock.Wall()
+	c = compareClocks(n.readClocks(n.ctx, n.otherAddrs(), clockWatchEvery, nil), n.clock.Wall(), n.cfg.MaxOffset)
+	if c.fresh == 0 && n.clock.Follows() {
+		return earlier, false
+	}
+	jump := time.Duration(n.clock.Wall()-wall)*time.Microsecond - time.Since(began)
+	return c, jump.Abs() <= n.cfg.MaxOffset-allowedOffset(n.cfg.MaxOffset)
 }
 
 // otherAddrs returns the addresses of the other nodes of the cluster.

@@ -87,3 +87,19 @@ func TestAbsurdClockBound(t *testing.T) {
 		exec(t, connect(t, c, 1), "INSERT INTO t VALUES (2)")
 	})
 }
+
+// TestClockSetRight checks that a node does not correct its clock by measurements from the time when the machine's clock was wrong.
+func TestClockSetRight(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		for hold := 4 * time.Second; hold < 6*time.Second; hold += 250 * time.Millisecond {
+			c.Clock(1).Set(-1200 * time.Millisecond)
+			time.Sleep(hold)
+			c.Clock(1).Set(0)
+			for range 120 {
+				time.Sleep(100 * time.Millisecond)
+				require.Less(t, time.Until(c.Node(1).Clock().Peek().Time()), 100*time.Millisecond, "after %s with a wrong clock", hold)
+			}
+		}
+	})
+}
