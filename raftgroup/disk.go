@@ -27,9 +27,10 @@ type diskWatch struct {
 	syncs meter
 	// delay is the estimate and latest the longest of the last samples, in ns.
 	delay, latest atomic.Int64
-	// samples has the last samples, and raised is the time at which delay was last set. Only sample uses them.
-	samples [5]time.Duration
-	raised  time.Time
+	// samples has the last samples, and sampled is the time of the newest. raised is the time at which delay was last set. Only
+	// sample uses them.
+	samples         [5]time.Duration
+	sampled, raised time.Time
 }
 
 // sample updates the estimate before a heartbeat. running is the duration of the present sync. Delays below excused do not
@@ -38,11 +39,15 @@ func (w *diskWatch) sample(running, excused time.Duration) {
 	var lasting time.Duration
 	if mean, ok := w.syncs.take(); ok || running > 0 {
 		copy(w.samples[1:], w.samples[:])
-		w.samples[0] = max(mean, running)
+		w.samples[0], w.sampled = max(mean, running), time.Now()
 		w.latest.Store(int64(slices.Max(w.samples[:])))
 		if least := slices.Min(w.samples[:]); least > excused {
 			lasting = least
 		}
+	} else if time.Since(w.sampled) > slowMemory {
+		// An idle store gets no new samples that could replace a slow one.
+		clear(w.samples[:])
+		w.latest.Store(0)
 	}
 	if lasting >= time.Duration(w.delay.Load()) || time.Since(w.raised) > slowMemory {
 		w.delay.Store(int64(lasting))

@@ -554,7 +554,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	n.sql = sql.NewServer(sql.Config{
 		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Node: n.identity.Node,
 		Memory: n.memory, Scans: n.scans, Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
-		Cluster: (*cluster)(n), Logger: n.log, Audit: n.audit,
+		GCTTL: n.cfg.GCTTL, Cluster: (*cluster)(n), Logger: n.log, Audit: n.audit,
 		Waits: (*tableWaits)(n),
 	})
 	n.stage.Store(stageSQL)

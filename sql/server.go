@@ -40,6 +40,8 @@ type Config struct {
 	Temp *exec.TempSpace
 	// MaxConnections is the maximum number of sessions of this node. 0 means no limit.
 	MaxConnections int
+	// GCTTL is how long old versions are kept. 0 means that it is unknown.
+	GCTTL time.Duration
 	// Settings contains the values of parameters that the configuration of the node determines, such as port.
 	Settings map[string]string
 	// Cluster provides the data for the spanlite_* views and functions. It may be nil.

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -12,14 +13,14 @@ import (
 // This file implements the setting and the table option max_staleness. A stale statement is an ordinary statement with an older
 // snapshot, so that the nearest replica can serve it. In contrast to AS OF SYSTEM TIME, it uses the present catalog and cached plans.
 
-// staleAgeMax limits the age of a stale snapshot, whatever max_staleness permits. Older versions may have been removed.
+// staleAgeMax limits the age of a stale snapshot, whatever max_staleness permits. Half of Config.GCTTL is another limit.
 const staleAgeMax = time.Minute
 
 // takeSnapshot starts a statement in the open transaction. Its snapshot is as old as max_staleness permits.
 func (s *Session) takeSnapshot(c *compiled) {
 	t, clock := s.txn.kv, s.srv.cfg.DB.Clock()
 	// The clock of a writer may be ahead of this one, so its commit may look more recent than it is.
-	age := min(s.stalenessOf(c), staleAgeMax) - clock.MaxOffset()
+	age := min(s.stalenessOf(c), staleAgeMax, cmp.Or(s.srv.cfg.GCTTL/2, staleAgeMax)) - clock.MaxOffset()
 	if age <= 0 {
 		t.StepStatement()
 		return

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -167,7 +168,7 @@ func serve(ctx context.Context, cfg server.Config) error {
 		return node.Stop()
 	case err := <-node.Fatal():
 		if errors.Is(err, server.ErrRestart) {
-			return errors.Join(err, node.Stop())
+			return cmp.Or(node.Stop(), err)
 		}
 		// The store can no longer be trusted. Do not flush anything: the log has all acknowledged writes.
 		return err

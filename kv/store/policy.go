@@ -49,8 +49,11 @@ func (s *Store) splitByPolicy(ctx context.Context, d *kv.RangeDescriptor, key ke
 			return time.Second, nil // wait for the end of the membership change
 		}
 	}
-	_, _, err := s.split(ctx, d.RangeID, key, true)
-	return 10 * time.Millisecond, err
+	if _, _, err := s.split(ctx, d.RangeID, key, true); err != nil {
+		return 0, err
+	}
+	s.noteSplit(d.RangeID, "its tables have different placement policies")
+	return 10 * time.Millisecond, nil
 }
 
 // checkOnePolicy returns an error unless two neighbouring ranges are known to have the same policy, so that they may merge.

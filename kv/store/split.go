@@ -74,6 +74,9 @@ func (s *Store) split(ctx context.Context, id keys.RangeID, key keys.Key, automa
 	began := time.Now()
 	left, right, err = h.r.Split(ctx, key, keys.RangeID(newID), 0)
 	if err != nil {
+		if automatic && !kv.IsAmbiguous(err) {
+			_ = s.setAutomatic(ctx, keys.RangeID(newID), false) // a mark that stays is harmless
+		}
 		return nil, nil, err
 	}
 	if took, rid := time.Since(began), right.RangeID; len(right.Replicas) > 1 {
@@ -154,16 +157,23 @@ func (s *Store) processSplit(ctx context.Context, id keys.RangeID, h *handle) (t
 		}
 		return 0, err
 	}
-	h.noteChange("split: " + reason)
-	if f := s.cfg.Events.BoundsChanged; f != nil {
-		f(id, "split: "+reason)
-	}
+	s.noteSplit(id, reason)
 	// Each half may still be too large.
 	s.checkSize(id, h)
 	if rh := s.table.get(right.RangeID); rh != nil {
 		s.checkSize(right.RangeID, rh)
 	}
 	return 0, nil
+}
+
+// noteSplit tells operators why the store has split a range.
+func (s *Store) noteSplit(id keys.RangeID, reason string) {
+	if h := s.table.get(id); h != nil {
+		h.noteChange("split: " + reason)
+	}
+	if f := s.cfg.Events.BoundsChanged; f != nil {
+		f(id, "split: "+reason)
+	}
 }
 
 // chooseSplit returns the key at which a range should split, or nil if it should not.
