@@ -84,16 +84,21 @@ func splitRows(t *testing.T, c *cluster, n int) {
 		}
 		require.NoError(t, g.Wait())
 	}
-	list, err := admin.Ranges(ctx)
-	require.NoError(t, err)
-	used := 0
-	for _, r := range list {
-		if of, _, ok := keys.DecodeTable(r.Start); ok && of == table && r.Bytes > 0 {
-			used++
+	t.Logf("%d splits in %s", n, time.Since(began))
+	// The list has no size for a range whose lease is just moving, so use all ranges that it has shown with a row.
+	used := make(map[keys.RangeID]bool)
+	c.eventually(patience, "ranges with a row", func() error {
+		list, err := admin.Ranges(ctx)
+		for _, r := range list {
+			if of, _, ok := keys.DecodeTable(r.Start); ok && of == table && r.Bytes > 0 {
+				used[r.Range] = true
+			}
 		}
-	}
-	require.Equal(t, n, used, "ranges with a row")
-	t.Logf("%d ranges made in %s", len(list), time.Since(began))
+		if err == nil && len(used) != n {
+			err = fmt.Errorf("%d of %d", len(used), n)
+		}
+		return err
+	})
 }
 
 // retry calls f until it succeeds, for at most the time patience.
