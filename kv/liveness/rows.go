@@ -22,21 +22,43 @@ const (
 // AllocatorKey returns the key with the last allocated id of a kind, in decimal.
 func AllocatorKey(kind string) keys.Key { return keys.System(allocatorPrefix + kind) }
 
-// allocatePause is the time before Allocate tries again.
+// allocatePause is the time before an allocation is tried again.
 const allocatePause = 10 * time.Millisecond
 
 // Allocate allocates n ids of a kind and returns the first one. Ids are never reused. If an answer is lost, its ids are never
 // used.
 func Allocate(ctx context.Context, s kv.Sender, kind string, n int64) (first uint64, err error) {
+	last, err := increment(ctx, s, n, kind)
+	if err != nil {
+		return 0, err
+	}
+	return uint64(last[0].Result - n + 1), nil
+}
+
+// AllocateNode allocates the ids of a new node and of its store. It does this in one batch, so that both get the same number even if
+// several nodes join at once.
+func AllocateNode(ctx context.Context, s kv.Sender) (keys.NodeID, keys.StoreID, error) {
+	last, err := increment(ctx, s, 1, NodeIDs, StoreIDs)
+	if err != nil {
+		return 0, 0, err
+	}
+	return keys.NodeID(last[0].Result), keys.StoreID(last[1].Result), nil
+}
+
+// increment adds n to the allocators of the kinds, and returns the operations with their results.
+func increment(ctx context.Context, s kv.Sender, n int64, kinds ...string) ([]kv.Op, error) {
 	for {
-		b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpIncrement, Key: AllocatorKey(kind), Delta: n}}}
+		var b kv.Batch
+		for _, kind := range kinds {
+			b.Ops = append(b.Ops, kv.Op{Kind: kv.OpIncrement, Key: AllocatorKey(kind), Delta: n})
+		}
 		err := s.Send(ctx, &b)
 		if err == nil {
-			return uint64(b.Ops[0].Result - n + 1), nil
+			return b.Ops, nil
 		}
 		// Unlike most operations, this one may be repeated after an ambiguous error.
 		if !kv.IsAmbiguous(err) || kv.Sleep(ctx, allocatePause) != nil {
-			return 0, fmt.Errorf("allocate a %s id: %w", kind, err)
+			return nil, fmt.Errorf("allocate a %s id: %w", kinds[0], err)
 		}
 	}
 }

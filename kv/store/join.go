@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
-	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/storage"
 )
@@ -37,16 +36,12 @@ func (s *Store) Admit(ctx context.Context, req *JoinRequest) (*JoinReply, error)
 	if err := req.checkFormat(s.cfg.Engine.Format()); err != nil {
 		return nil, err
 	}
-	node, err := liveness.Allocate(ctx, c.Sender, liveness.NodeIDs, 1)
-	if err != nil {
-		return nil, err
-	}
-	st, err := liveness.Allocate(ctx, c.Sender, liveness.StoreIDs, 1)
+	node, st, err := liveness.AllocateNode(ctx, c.Sender)
 	if err != nil {
 		return nil, err
 	}
 	rec := req.Record
-	rec.Node, rec.Store, rec.State = keys.NodeID(node), keys.StoreID(st), liveness.Live
+	rec.Node, rec.Store, rec.State = node, st, liveness.Live
 	if err := s.cfg.Registry.Register(ctx, c.Sender, rec); err != nil {
 		return nil, err
 	}

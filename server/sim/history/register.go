@@ -74,7 +74,10 @@ func CheckRegisters(ops []RegisterOp) []Anomaly {
 			}
 			history = append(history, porcupine.Operation{ClientId: o.Client, Input: o, Call: o.Begin, Return: end})
 		}
-		if porcupine.CheckOperationsTimeout(registerModel, history, linearizeWithin) == porcupine.Illegal {
+		switch porcupine.CheckOperationsTimeout(registerModel, history, linearizeWithin) {
+		case porcupine.Unknown:
+			found = append(found, Anomaly{"unchecked", fmt.Sprintf("register %d: no order was found within %s", key, linearizeWithin)})
+		case porcupine.Illegal:
 			slices.SortFunc(list, func(a, b RegisterOp) int { return cmp.Compare(a.Begin, b.Begin) })
 			var b strings.Builder
 			for _, o := range list {
