@@ -3,7 +3,6 @@ package history
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -64,13 +63,20 @@ func CheckRegisters(ops []RegisterOp) []Anomaly {
 	}
 	for key, list := range byKey {
 		var history []porcupine.Operation
+		firstRead := firstReads(list)
 		for _, o := range list {
 			if w, ok := aborted[o.Value]; ok && !o.Write {
 				found = append(found, Anomaly{"G1a", fmt.Sprintf("%s, of %s", o, w)})
 			}
 			end := o.End
 			if o.Outcome == Unknown {
-				end = math.MaxInt64 // the write can take effect at any time after Begin
+				// The write can take effect at any time after Begin. If nobody has read its value, it may as well never do so.
+				// Otherwise it precedes these reads. Without these two rules, each such write would double the search.
+				read, ok := firstRead[o.Value]
+				if !ok {
+					continue
+				}
+				end = max(read, o.Begin)
 			}
 			history = append(history, porcupine.Operation{ClientId: o.Client, Input: o, Call: o.Begin, Return: end})
 		}
@@ -87,4 +93,15 @@ func CheckRegisters(ops []RegisterOp) []Anomaly {
 		}
 	}
 	return found
+}
+
+// firstReads returns for each value the earliest end of a read that has returned it.
+func firstReads(ops []RegisterOp) map[int]int64 {
+	ends := make(map[int]int64)
+	for _, o := range ops {
+		if end, ok := ends[o.Value]; !o.Write && (!ok || o.End < end) {
+			ends[o.Value] = o.End
+		}
+	}
+	return ends
 }

@@ -36,3 +36,19 @@ func TestRegisters(t *testing.T) {
 		})
 	}
 }
+
+// TestManyUnknownWrites checks a history whose search would not end if each unknown write could take effect anywhere.
+func TestManyUnknownWrites(t *testing.T) {
+	var ops []RegisterOp
+	for i := 1; i <= 200; i++ {
+		at := int64(10 * i)
+		ops = append(ops, RegisterOp{Client: i, Write: true, Value: i, Outcome: Unknown, Begin: at, End: at + 1})
+		if i%2 == 0 {
+			ops = append(ops, RegisterOp{Value: i, Outcome: Committed, Begin: at + 2, End: at + 3})
+		}
+	}
+	require.Empty(t, CheckRegisters(ops))
+	anomalies := CheckRegisters(append(ops, RegisterOp{Value: 100, Outcome: Committed, Begin: 5000, End: 5001}))
+	require.Len(t, anomalies, 1)
+	require.Equal(t, "not linearizable", anomalies[0].Name)
+}
