@@ -44,19 +44,18 @@
 //
 // A build with the tag "mutation" (make mutations) can disable one protection at a time. Package invariant lists them, for
 // example refreshes, the timestamp cache, and syncs. TestMutations requires that each missing protection is detected. When you
-// add a protection to the protocol, add a mutation too. In the last full run, each was detected, with the first seed unless
-// another one is given:
+// add a protection to the protocol, add a mutation too. These anomalies are typical:
 //
 //	skip-refresh, skip-timestamp-cache, forget-reads   G-single
-//	eternal-lease                                      not linearizable (seed 1)
+//	eternal-lease                                      not linearizable
 //	forget-locks                                       the bank's sum
 //	skip-sync                                          a failure that no history shows
 //	early-ack                                          lost write
 //	ignore-intents                                     incompatible order
-//	ignore-uncertainty                                 not linearizable (seed 4)
-//	whole-lease                                        reads that go back (seed 7)
+//	ignore-uncertainty                                 not linearizable
+//	whole-lease                                        reads that go back
 //	ignore-term                                        lost write
-//	forget-closed, ignore-closed                       a stale read that cannot be repeated (seeds 0 and 2)
+//	forget-closed, ignore-closed                       a stale read that cannot be repeated
 //	forget-replicas                                    lost redundancy
 //
 // The mutation ignore-term does more than disable a check: if a command is lost because a lease has ended, it is proposed again
