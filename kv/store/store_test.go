@@ -892,8 +892,9 @@ func TestGarbageCollection(t *testing.T) {
 // TestEmptiedRangeIsMerged checks that a range is merged away after all its keys were deleted and their history has expired. A
 // range that never had keys must stay.
 func TestEmptiedRangeIsMerged(t *testing.T) {
+	var ttl atomic.Int64
 	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.GCTTL = func(*kv.RangeDescriptor) time.Duration { return 0 }
+		cfg.GCTTL = func(*kv.RangeDescriptor) time.Duration { return time.Duration(ttl.Load()) }
 		cfg.ScanInterval = 100 * time.Millisecond
 	})
 	for i := range 60 {
@@ -909,9 +910,12 @@ func TestEmptiedRangeIsMerged(t *testing.T) {
 		c.split(tkey(at))
 	}
 	drop(20, 40)
-	n, d := c.leaderOf(tkey(20))
-	_, _, err := n.store.AdminGC(context.Background(), d.RangeID)
-	require.NoError(t, err)
+	c.eventually("garbage collection", func() bool {
+		// This fails while the range is frozen, if the scan has collected its garbage first.
+		n, d := c.leaderOf(tkey(20))
+		_, _, err := n.store.AdminGC(context.Background(), d.RangeID)
+		return err == nil
+	})
 	starts := func() (out []string) {
 		for _, d := range c.directory()[1:] {
 			out = append(out, string(d.Start))
@@ -920,6 +924,7 @@ func TestEmptiedRangeIsMerged(t *testing.T) {
 	}
 	c.eventually("the empty range is merged", func() bool { return len(starts()) == 3 })
 	require.Equal(t, []string{string(tkey(40)), string(tkey(80))}, starts()[1:])
+	ttl.Store(int64(time.Hour)) // otherwise a collection could overtake one of the following reads
 	for i := range 60 {
 		v, err := c.nodes[1].get(i)
 		require.NoError(t, err)

@@ -1,5 +1,5 @@
-// Overlay prepares a Go runtime in which a seed determines the whole course of a simulation. It reads the installed Go, changes a
-// few lines, and writes the changed files and overlay.json to a folder. The installed Go stays as it is.
+// Command overlay prepares a Go runtime in which a seed determines the whole course of a simulation. It reads the installed Go,
+// changes a few lines, and writes the changed files and overlay.json to a folder. The installed Go stays as it is.
 //
 //	go run ./server/sim/overlay bin/overlay
 //	go test -overlay bin/overlay/overlay.json -tags seeded ./server/sim
