@@ -16,7 +16,11 @@ func TestLostQuorum(t *testing.T) {
 	c.awaitReplicas(survivor, 3, "", time.Minute)
 	schema(t, c)
 	c.awaitReplicas(survivor, 3, "", time.Minute)
-	_, err := c.admin(survivor, command...)
+	// The survivor must know the table, and its replicas must have all rows.
+	require.NoError(t, survivor.query("SELECT count(*) FROM accounts", new(int64)))
+	_, err := c.admin(survivor, "debug", "check")
+	require.NoError(t, err)
+	_, err = c.admin(survivor, command...)
 	require.ErrorContains(t, err, "is not lost")
 	c.nodes[0].kill()
 	c.nodes[1].kill()
