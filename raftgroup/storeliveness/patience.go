@@ -55,7 +55,8 @@ func (m *Manager) noteArrivalLocked(p *peerState, msg *Message) {
 	p.arrived, p.disconnected, p.asks, p.report = now, false, msg.Until != 0, msg.Report
 }
 
-// patienceLocked returns for how long this store keeps an expired promise, because heartbeats have recently been late.
+// patienceLocked returns for how long this store keeps an expired promise, because heartbeats have recently been late. A
+// short partition also makes them late, so the limit keeps the failover in the next partition below three seconds.
 func (m *Manager) patienceLocked(p *peerState) time.Duration {
 	if p.disconnected || !p.asks {
 		return 0
@@ -64,7 +65,7 @@ func (m *Manager) patienceLocked(p *peerState) time.Duration {
 	if p.report != nil {
 		late = max(late, p.report.Pause)
 	}
-	return min(max(0, lateFactor*late-m.cfg.Duration), 2*m.cfg.Duration)
+	return min(max(0, lateFactor*late-m.cfg.Duration), m.cfg.Duration)
 }
 
 // Lateness returns the longest recent delay of heartbeats from the most punctual store that this one supports. If the heartbeats of

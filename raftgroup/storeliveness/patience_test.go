@@ -28,8 +28,8 @@ func TestPatience(t *testing.T) {
 	}{
 		{"punctual", clusterversion.Latest, 0, duration, false},
 		{"late before", clusterversion.Latest, duration / 5, 8 * duration / 5, false},
-		{"very late before", clusterversion.Previous, 3 * duration / 5, 3 * duration, false},
-		{"reports a pause that has ended the support", clusterversion.Latest, 2 * duration, 3 * duration, false},
+		{"very late before", clusterversion.Previous, 3 * duration / 5, 2 * duration, false},
+		{"reports a pause that has ended the support", clusterversion.Latest, 2 * duration, 2 * duration, false},
 		{"cannot report it", clusterversion.Previous, 2 * duration, duration, false},
 		{"late before, then dead", clusterversion.Latest, 3 * duration / 5, duration, true},
 	} {
