@@ -29,6 +29,8 @@ const (
 	functionTime = 10 * time.Millisecond
 	// functionGapMax is the maximum time between two checks for cancellation.
 	functionGapMax = 100 * time.Millisecond
+	// functionRepeats is how often a call is repeated if it exceeds functionGapMax.
+	functionRepeats = 3
 	// functionWaitMax is the real time after which the test stops waiting for a function.
 	functionWaitMax = 20 * time.Second
 	// functionHeapBytes is the maximum growth of the heap during a call, including garbage.
@@ -203,6 +205,50 @@ func subjects(t *testing.T, settings *types.Settings) (out []subject) {
 	return out
 }
 
+// measurement is the result of one call.
+type measurement struct {
+	err error
+	// gap is the longest time without a check for cancellation. It is functionWaitMax if the call has not returned.
+	gap time.Duration
+	// heap is the greatest growth of the heap, in bytes.
+	heap int64
+}
+
+// measure calls the function in a session with little memory and little time.
+func (f subject) measure(settings *types.Settings, args []expr.Expr) measurement {
+	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	inUse := func() int64 {
+		metrics.Read(heap)
+		return int64(heap[0].Value.Uint64())
+	}
+	own, before := *settings, inUse()
+	returned := make(chan measurement, 1)
+	go func() {
+		runtime.LockOSThread()
+		defer runtime.UnlockOSThread()
+		ctx := newCancelling()
+		ec := expr.NewEvalContext(ctx, &own)
+		own.Meter = &types.Meter{Interrupted: ec.Canceled, Memory: exec.NewPool(functionPoolBytes).RoleShare().SessionShare()}
+		err := f.call(ec, args)
+		_ = ctx.Err()
+		returned <- measurement{err: err, gap: ctx.gap}
+	}()
+	sample := time.NewTicker(5 * time.Millisecond)
+	defer sample.Stop()
+	var growth int64
+	for timeout := time.After(functionWaitMax); ; {
+		select {
+		case <-sample.C:
+			growth = max(growth, inUse()-before)
+		case m := <-returned:
+			m.heap = growth
+			return m
+		case <-timeout:
+			return measurement{gap: functionWaitMax, heap: growth}
+		}
+	}
+}
+
 // TestFunctionLimits calls every function, operator and cast with arguments that cause as much work and memory use as possible.
 // The session has little memory and little time. Each call must check for cancellation often, end soon after it is cancelled, and
 // stay within the memory limit. New functions are tested automatically.
@@ -211,11 +257,6 @@ func TestFunctionLimits(t *testing.T) {
 		t.Skip("takes half a minute with the race detector")
 	}
 	large, small := largeTexts(), smallTexts()
-	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
-	inUse := func() int64 {
-		metrics.Read(heap)
-		return int64(heap[0].Value.Uint64())
-	}
 	settings := types.DefaultSettings()
 	values := map[string]types.Datum{}
 	value := func(ty *types.T, text string) types.Datum {
@@ -247,47 +288,15 @@ func TestFunctionLimits(t *testing.T) {
 				args[i] = &expr.Const{T: ty, Value: d}
 			}
 			calls++
-			own := *settings
-			var most int64
-			stop, stopped := make(chan bool), make(chan bool)
-			before := inUse()
-			go func() {
-				defer close(stopped)
-				tick := time.NewTicker(5 * time.Millisecond)
-				defer tick.Stop()
-				for {
-					select {
-					case <-stop:
-						return
-					case <-tick.C:
-						most = max(most, inUse())
-					}
-				}
-			}()
-			type result struct {
-				err error
-				gap time.Duration
+			got := f.measure(settings, args)
+			// The garbage collector and page faults can add to the time of one call, but a missing check shows in each.
+			for i := 0; i < functionRepeats && got.gap > functionGapMax && got.gap < functionWaitMax; i++ {
+				runtime.GC()
+				got.gap = min(got.gap, f.measure(settings, args).gap)
 			}
-			returned := make(chan result, 1)
-			go func() {
-				runtime.LockOSThread()
-				defer runtime.UnlockOSThread()
-				ctx := newCancelling()
-				ec := expr.NewEvalContext(ctx, &own)
-				own.Meter = &types.Meter{Interrupted: ec.Canceled, Memory: exec.NewPool(functionPoolBytes).RoleShare().SessionShare()}
-				err := f.call(ec, args)
-				_ = ctx.Err()
-				returned <- result{err, ctx.gap}
-			}()
-			var got result
-			select {
-			case got = <-returned:
-			case <-time.After(functionWaitMax):
-				got.gap = functionWaitMax
+			if got.gap == functionWaitMax {
 				stuck++
 			}
-			close(stop)
-			<-stopped
 			shown := make([]string, len(texts))
 			for i, x := range texts {
 				shown[i] = fmt.Sprintf("%.12s (%d)", x, len(x))
@@ -296,9 +305,9 @@ func TestFunctionLimits(t *testing.T) {
 				bad = true
 				t.Errorf("%s of %s did not check for cancellation for %v (%v)", f.name, strings.Join(shown, "; "), got.gap, sqlstate.CodeOf(got.err))
 			}
-			if most-before > functionHeapBytes {
+			if got.heap > functionHeapBytes {
 				bad = true
-				t.Errorf("%s of %s took %d MB (%v)", f.name, strings.Join(shown, "; "), (most-before)>>20, sqlstate.CodeOf(got.err))
+				t.Errorf("%s of %s took %d MB (%v)", f.name, strings.Join(shown, "; "), got.heap>>20, sqlstate.CodeOf(got.err))
 			}
 		}
 		// First each argument in turn is large, with every kind of large text, while the others are small. Then all arguments are

@@ -25,6 +25,9 @@ type Limits interface {
 // partBytes is the memory of a part and of its node in the result, without the word.
 const partBytes = 160
 
+// sortSteps is the work of sorting the arguments of a large part, for each argument.
+const sortSteps = 16
+
 type part struct {
 	*Query // without its arguments
 	args   []*part
@@ -39,11 +42,12 @@ type part struct {
 // NewRewriter returns a Rewriter for a query.
 func NewRewriter(q *Query, limits Limits) (*Rewriter, error) {
 	r := &Rewriter{limits: limits}
-	var err error
-	if r.root, err = r.insert(q); r.root != nil {
-		r.root.normal()
+	root, err := r.insert(q)
+	if root == nil {
+		return r, err
 	}
-	return r, err
+	r.root = root.normal()
+	return r, limits.Step(sortSteps * len(root.args))
 }
 
 // Query returns the query with all replacements.
@@ -98,7 +102,7 @@ func (p *part) appendArgs(dst []*part, op Op) []*part {
 
 func (p *part) sort() {
 	if p.Op == And || p.Op == Or {
-		slices.SortStableFunc(p.args, compareParts)
+		slices.SortFunc(p.args, compareParts)
 	}
 }
 
