@@ -176,19 +176,23 @@ func (d *RangeDescriptor) Replica(s keys.StoreID) (ReplicaDescriptor, bool) {
 	return ReplicaDescriptor{}, false
 }
 
-// HasQuorum reports whether a majority of the voters is on live stores.
+// HasQuorum reports whether the replicas on live stores can elect a leader. A joint configuration needs a majority of its old
+// voters and a majority of its new voters.
 func (d *RangeDescriptor) HasQuorum(live map[keys.StoreID]bool) bool {
-	voters, alive := 0, 0
-	for _, r := range d.Replicas {
-		if r.Role == Learner {
-			continue
+	majorityWithout := func(role ReplicaRole) bool {
+		voters, alive := 0, 0
+		for _, r := range d.Replicas {
+			if r.Role == Learner || r.Role == role {
+				continue
+			}
+			voters++
+			if live[r.Store] {
+				alive++
+			}
 		}
-		voters++
-		if live[r.Store] {
-			alive++
-		}
+		return alive > voters/2
 	}
-	return alive > voters/2
+	return majorityWithout(VoterIncoming) && majorityWithout(VoterOutgoing)
 }
 
 // String returns "r7:{start-end} [n1,n2,n3] gen 4".

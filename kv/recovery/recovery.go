@@ -108,7 +108,7 @@ func NewPlan(survivors []Survivor) (*Plan, error) {
 		if taken, open = cut(open, c.Desc.Start, c.Desc.End); len(taken) == 0 {
 			continue
 		}
-		if m := survivingMembers(&c.Desc, holders[c.Desc.RangeID]); hasQuorum(&c.Desc, m) {
+		if m := survivingMembers(&c.Desc, holders[c.Desc.RangeID]); c.Desc.HasQuorum(storesOf(m)) {
 			members = append(members, m...)
 			continue
 		}
@@ -172,25 +172,13 @@ func survivingMembers(d *kv.RangeDescriptor, replicas []candidate) (members []ca
 	return members
 }
 
-// hasQuorum reports whether the members can elect a leader. A joint configuration needs a majority of its old voters and one of
-// its new voters.
-func hasQuorum(d *kv.RangeDescriptor, members []candidate) bool {
-	for _, other := range []kv.ReplicaRole{kv.VoterIncoming, kv.VoterOutgoing} {
-		voters, alive := 0, 0
-		for _, rd := range d.Replicas {
-			if rd.Role == kv.Learner || rd.Role == other {
-				continue
-			}
-			voters++
-			if slices.ContainsFunc(members, func(c candidate) bool { return c.on.Store == rd.Store }) {
-				alive++
-			}
-		}
-		if alive <= voters/2 {
-			return false
-		}
+// storesOf returns the set of the stores that hold the replicas.
+func storesOf(replicas []candidate) map[keys.StoreID]bool {
+	stores := make(map[keys.StoreID]bool, len(replicas))
+	for _, c := range replicas {
+		stores[c.on.Store] = true
 	}
-	return true
+	return stores
 }
 
 func (p *Plan) add(span keys.Span, on storage.Identity, source *Replica) {
