@@ -55,8 +55,8 @@ func (p *pipe) wake() {
 	p.cond.Broadcast()
 }
 
-// wait waits for a change, or until t. The reader and the writer use separate timers.
-func (p *pipe) wait(timer **time.Timer, t time.Time) {
+// wakeAt wakes the reader and the writer at t, unless t is zero. They use separate timers.
+func (p *pipe) wakeAt(timer **time.Timer, t time.Time) {
 	switch {
 	case t.IsZero():
 	case *timer == nil:
@@ -64,6 +64,11 @@ func (p *pipe) wait(timer **time.Timer, t time.Time) {
 	default:
 		(*timer).Reset(time.Until(t))
 	}
+}
+
+// wait waits for a change, or until t.
+func (p *pipe) wait(timer **time.Timer, t time.Time) {
+	p.wakeAt(timer, t)
 	p.cond.Wait()
 }
 
@@ -148,7 +153,10 @@ func (p *pipe) append(s segment) {
 	p.net.record(p.link, s)
 	p.segments = append(p.segments, s)
 	p.bytes += len(s.data)
-	p.cond.Broadcast()
+	// Wake the reader when the segment arrives. If earlier ones are on their way, it is already waiting for them.
+	if len(p.segments) == 1 {
+		p.wakeAt(&p.readTimer, earlier(p.readBy, s.at))
+	}
 }
 
 // push adds the segment that ends the stream.
