@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/raftgroup/logstore"
 	"github.com/spanlite/spanlite/raftgroup/storeliveness"
 	"github.com/spanlite/spanlite/raftgroup/transport"
@@ -167,17 +168,17 @@ func (h *Host) Start() error {
 // keepTime runs the timers of the groups, and the periodic work of the store.
 func (h *Host) keepTime() {
 	defer h.awake.ticker.Stop()
-	beat := time.NewTicker(h.cfg.SupportInterval)
-	defer beat.Stop()
-	perTruncate := max(1, int(time.Second/h.cfg.SupportInterval))
+	beat := tick.After(h.cfg.SupportInterval)
 	appended := h.log.Appended()
-	for n := 1; ; {
+	var truncation truncationPace
+	for {
 		select {
 		case due := <-h.awake.ticker.C:
 			h.throttle.timers.note(time.Since(due))
 			h.tickAwake()
 			continue
-		case <-beat.C:
+		case <-beat:
+			beat = tick.After(h.cfg.SupportInterval)
 		case <-h.closing:
 			return
 		}
@@ -189,21 +190,17 @@ func (h *Host) keepTime() {
 		m.CatchUpRate.Store(h.throttle.adjust(int64(float64(appended-before) / h.cfg.SupportInterval.Seconds())))
 		m.InflightBytes.Store(h.inflight.used.Load())
 		m.MailboxBytes.Store(h.inbox.Load())
-		if n++; n%perTruncate == 0 {
-			h.truncateAsNeeded()
-		}
+		h.truncateAsNeeded(&truncation)
 	}
 }
 
 // keepAlive sends the heartbeats of the store. It has its own goroutine, so that no other work delays them.
 func (h *Host) keepAlive() {
-	ticker := time.NewTicker(h.cfg.SupportInterval)
-	defer ticker.Stop()
 	for {
 		h.disk.sample(h.log.Syncing(), h.starvation())
 		h.liveness.Beat()
 		select {
-		case <-ticker.C:
+		case <-tick.After(h.cfg.SupportInterval):
 		case <-h.closing:
 			return
 		}
@@ -216,7 +213,7 @@ const starvedAfter = 20 * time.Millisecond
 // keepPromises withdraws support when it expires. It has its own goroutine because it waits for the disk.
 func (h *Host) keepPromises() {
 	for {
-		wait := h.liveness.Expire()
+		wait := min(h.liveness.Expire(), tick.Until(h.cfg.SupportDuration/2))
 		due := time.Now().Add(wait)
 		timer := time.NewTimer(wait)
 		select {

@@ -3,6 +3,7 @@ package raftgroup
 import (
 	"context"
 	"sync"
+	"time"
 
 	"go.etcd.io/raft/v3"
 )
@@ -14,15 +15,36 @@ import (
 // the end of the log.
 const stragglerShare = 0.25
 
-// truncateAsNeeded starts a truncation if the log is large. It runs about once a second.
-func (h *Host) truncateAsNeeded() {
+// The limits of the time between two truncations.
+const truncatePauseMin, truncatePauseMax = time.Second, 10 * time.Minute
+
+// truncationPace spaces the truncations of a log. Each one visits all groups, and frees little until the state engine has been
+// flushed. So the pause doubles while the size of the log hardly changes.
+type truncationPace struct {
+	last  time.Time
+	pause time.Duration
+	size  int64 // of the log at the last truncation
+}
+
+// due reports whether a log of the given size should be truncated now. If so, it begins the next pause.
+func (p *truncationPace) due(now time.Time, size, segmentSize int64) bool {
+	if size < p.size || size > p.size+segmentSize/16 {
+		p.pause = truncatePauseMin
+	}
+	if size < 2*segmentSize || now.Sub(p.last) < p.pause {
+		return false
+	}
+	*p = truncationPace{last: now, pause: min(2*p.pause, truncatePauseMax), size: size}
+	return true
+}
+
+// truncateAsNeeded starts a truncation if one is due and none is running.
+func (h *Host) truncateAsNeeded(pace *truncationPace) {
 	size := h.log.Size()
-	if size < 2*h.cfg.SegmentSize {
+	if h.truncating.Load() || !pace.due(time.Now(), size, h.cfg.SegmentSize) {
 		return
 	}
-	if !h.truncating.CompareAndSwap(false, true) {
-		return
-	}
+	h.truncating.Store(true)
 	if !h.background(func(context.Context) {
 		defer h.truncating.Store(false)
 		_ = h.TruncateLog(size > h.cfg.MaxLogBytes)

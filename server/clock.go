@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/rpc"
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -26,8 +27,8 @@ const clockFile = "clock-bound"
 // Every clockEvery, the node stores a bound that is clockAhead in the future. Both times are short, because a restart after a
 // crash waits until the bound has passed.
 const (
-	clockAhead = 800 * time.Millisecond
-	clockEvery = 300 * time.Millisecond
+	clockAhead = 900 * time.Millisecond
+	clockEvery = 400 * time.Millisecond
 )
 
 // supportDuration returns how long a store's promise of support lasts (raftgroup.Config). A lease lasts as long, but it is not
@@ -171,11 +172,9 @@ func (n *Node) raiseClockBound(f vfs.File) error {
 // keepClockBound updates the stored bound until the node stops. Then it closes f.
 func (n *Node) keepClockBound(f vfs.File) {
 	defer f.Close()
-	ticker := time.NewTicker(clockEvery)
-	defer ticker.Stop()
 	for {
 		select {
-		case <-ticker.C:
+		case <-tick.After(clockEvery):
 			if err := n.raiseClockBound(f); err != nil {
 				n.fatal(fmt.Errorf("store the clock bound: %w", err))
 				return
@@ -201,12 +200,10 @@ const (
 // to other nodes.
 func (n *Node) watchClock() {
 	defer n.wg.Done()
-	ticker := time.NewTicker(clockWatchEvery)
-	defer ticker.Stop()
 	stopped := false
 	for {
 		select {
-		case <-ticker.C:
+		case <-tick.After(clockWatchEvery):
 		case <-n.clock.Jumped():
 		case <-n.ctx.Done():
 			return

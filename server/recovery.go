@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/kv/tick"
 )
 
 // This file recovers a cluster whose ranges have lost their quorum for good. Such a cluster cannot coordinate anything, so the
@@ -96,7 +97,7 @@ func (n *Node) watchForRecovery(ctx context.Context) {
 				return
 			}
 		}
-		if kv.Sleep(ctx, lostCheckInterval) != nil {
+		if kv.Sleep(ctx, tick.Until(lostCheckInterval)) != nil {
 			return
 		}
 	}

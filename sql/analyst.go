@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -70,8 +71,7 @@ func (a *analyst) announce() { a.unannounced.Store(true) }
 
 func (a *analyst) run(ctx context.Context) {
 	defer close(a.done)
-	poll := time.NewTicker(analystPoll)
-	defer poll.Stop()
+	poll := tick.After(analystPoll)
 	for {
 		var err error
 		select {
@@ -82,7 +82,8 @@ func (a *analyst) run(ctx context.Context) {
 				return
 			}
 			err = a.serve(ctx, a.srv.cfg.Stats.Due())
-		case <-poll.C:
+		case <-poll:
+			poll = tick.After(analystPoll)
 			err = a.exchange(ctx)
 		}
 		if err != nil && ctx.Err() == nil {

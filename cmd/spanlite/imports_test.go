@@ -20,7 +20,7 @@ import (
 const module = "github.com/spanlite/spanlite"
 
 // leaves may be imported by all packages. They import only the standard library and each other.
-var leaves = []string{"kv/clusterversion", "kv/hlc", "kv/keys", "kv/invariant", "kv/longbytes"}
+var leaves = []string{"kv/clusterversion", "kv/hlc", "kv/keys", "kv/invariant", "kv/longbytes", "kv/tick"}
 
 // mayImport lists the packages of this project that each package may import, besides the leaves. The root package is ".".
 var mayImport = []struct{ pkg, may string }{
@@ -29,6 +29,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"kv/invariant", ""},
 	{"kv/keys", ""},
 	{"kv/longbytes", ""},
+	{"kv/tick", ""},
 
 	// Raft groups. They know bytes and members, not keys.
 	{"raftgroup/logstore", ""},

@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/kv/tick"
 )
 
 // Errors of Register and SetState.
@@ -195,14 +196,11 @@ func (r *Registry) Run(ctx context.Context, s kv.Sender) {
 		readCtx, cancel := context.WithTimeout(ctx, r.cfg.RefreshInterval)
 		_ = r.Refresh(readCtx, s) // range 1 may be unavailable; then the records stay as they are
 		cancel()
-		t := time.NewTimer(r.cfg.RefreshInterval)
 		select {
 		case <-ctx.Done():
-			t.Stop()
 			return
 		case <-r.kick:
-			t.Stop()
-		case <-t.C:
+		case <-tick.After(r.cfg.RefreshInterval):
 		}
 	}
 }

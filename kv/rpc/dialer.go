@@ -24,6 +24,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/kv/tick"
 )
 
 // Class is a traffic class. Each class has its own connection, so that large replies do not delay small ones.
@@ -412,21 +413,21 @@ func (d *Dialer) measureOffset(ping func() ([]byte, error)) (Offset, error) {
 
 // monitor checks the connections and measures clock offsets.
 func (d *Dialer) monitor() {
-	t := time.NewTicker(d.probeEvery())
-	defer t.Stop()
-	offsetsAt := time.Now()
+	var measure <-chan time.Time
+	if d.cfg.OffsetInterval > 0 {
+		measure = tick.After(d.cfg.OffsetInterval)
+	}
 	for {
 		select {
 		case <-d.ctx.Done():
 			return
-		case <-t.C:
+		case <-tick.After(d.probeEvery()):
+			d.probe(time.Now())
 		case <-d.suspect:
-		}
-		now := time.Now()
-		nodes := d.probe(now)
-		if d.cfg.OffsetInterval > 0 && now.Sub(offsetsAt) >= d.cfg.OffsetInterval {
-			offsetsAt = now
-			for n := range nodes {
+			d.probe(time.Now())
+		case <-measure:
+			measure = tick.After(d.cfg.OffsetInterval)
+			for n := range d.probe(time.Now()) {
 				d.wg.Go(func() {
 					ctx, cancel := context.WithTimeout(d.ctx, d.cfg.OffsetInterval)
 					defer cancel()
@@ -439,7 +440,7 @@ func (d *Dialer) monitor() {
 
 // probeEvery returns how long a stream may be silent before it is probed, if requests wait on it. A healthy node answers within
 // little more than twice this time.
-func (d *Dialer) probeEvery() time.Duration { return max(d.cfg.SilentAfter/16, time.Millisecond) }
+func (d *Dialer) probeEvery() time.Duration { return max(d.cfg.SilentAfter/20, time.Millisecond) }
 
 // probe checks all connections, cancels requests that wait for silent nodes, and returns the connected nodes.
 func (d *Dialer) probe(now time.Time) map[keys.NodeID]bool {

@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/tick"
 )
 
 // This file keeps a reserve on each disk, because a database on a full disk cannot recover: deletions are writes, and so are the
@@ -54,7 +55,7 @@ func (s *Store) watchSpace(ctx context.Context) {
 		if available < 8*spaceReserve(capacity) {
 			wait = spaceWatchMin
 		}
-		t.Reset(min(wait, s.cfg.PulseInterval))
+		t.Reset(tick.Until(min(wait, s.cfg.PulseInterval)))
 	}
 }
 

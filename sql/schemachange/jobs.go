@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/schemachange/job"
@@ -166,14 +167,12 @@ func (e *Executor) finishJobs(jobs []*job.Job) {
 
 // sweepLoop calls Sweep periodically until Close.
 func (e *Executor) sweepLoop() {
-	ticker := time.NewTicker(sweepInterval)
-	defer ticker.Stop()
 	for {
 		if err := e.Sweep(e.ctx); err != nil && e.ctx.Err() == nil {
 			e.log.Warn("cannot run schema change jobs", "error", err)
 		}
 		select {
-		case <-ticker.C:
+		case <-tick.After(sweepInterval):
 		case <-e.ctx.Done():
 			return
 		}

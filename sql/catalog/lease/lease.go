@@ -73,6 +73,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -433,7 +434,7 @@ func (s *Source) poll(ctx context.Context) {
 		if s.awaited.Load() {
 			pause = min(pause, s.cfg.PollInterval/5)
 		}
-		timer.Reset(pause)
+		timer.Reset(tick.Until(pause))
 	}
 }
 
