@@ -38,7 +38,7 @@ func (p *plan) balanceReplicas() {
 		}
 		// Any difference in distance matters more than the number of ranges.
 		better := float64(p.spread(append(p.storesExcept(rd.Store), to.Store))-now) * 1e9
-		reason, limit := "spread over localities", Limit{}
+		reason, limit, surplus := "spread over localities", Limit{}, int32(0)
 		if better < 0 {
 			continue
 		}
@@ -50,15 +50,16 @@ func (p *plan) balanceReplicas() {
 			if diff < 2 || !high && !low {
 				continue
 			}
-			// A move disturbs the clients of a range with load, so it needs a larger difference, and leaves the lease alone.
-			if loaded && (diff < 4 || rd.Store == p.r.Leaseholder) {
+			// A move disturbs the clients of a range with load, so it needs a larger difference. It leaves the lease alone, and does
+			// not follow a move by load at once.
+			if loaded && (diff < 4 || rd.Store == p.r.Leaseholder || p.r.LeaseAge < p.c.SettleTime) {
 				continue
 			}
-			better, limit.Ranges = float64(diff), to.Load.Ranges+diff/2
+			better, limit.Ranges, surplus = float64(diff), to.Load.Ranges+diff/2, diff/2
 		}
 		if better > gain {
 			gain = better
-			best = Move{Kind: Replace, From: rd.Store, To: to.Store, ToNode: to.Node, Limit: limit, Costly: loaded, Reason: reason}
+			best = Move{Kind: Replace, From: rd.Store, To: to.Store, ToNode: to.Node, Limit: limit, Costly: loaded, Surplus: surplus, Reason: reason}
 		}
 	}
 	if gain == 0 {
@@ -117,7 +118,8 @@ func (p *plan) balanceLeases() {
 	}
 	if fewest != nil && from.Load.Leases-fewest.Load.Leases >= 2 && float64(from.Load.Leases) > leases/n*(1+p.c.LeaseThreshold) {
 		p.add(Move{Kind: TransferLease, From: from.Store, To: fewest.Store, ToNode: fewest.Node,
-			Limit:  Limit{Leases: (from.Load.Leases + fewest.Load.Leases) / 2},
-			Reason: fmt.Sprintf("%d leases against %d", from.Load.Leases, fewest.Load.Leases)})
+			Limit:   Limit{Leases: (from.Load.Leases + fewest.Load.Leases) / 2},
+			Surplus: (from.Load.Leases - fewest.Load.Leases) / 2,
+			Reason:  fmt.Sprintf("%d leases against %d", from.Load.Leases, fewest.Load.Leases)})
 	}
 }

@@ -222,7 +222,9 @@ type Move struct {
 	Limit Limit
 	// Costly is set if a move for balance copies a range that has load. Such moves should be rarer than others.
 	Costly bool
-	Reason string
+	// Surplus is set if the move evens out ranges or leases. It is the number of such moves after which both stores are even.
+	Surplus int32
+	Reason  string
 }
 
 // Limit has the highest figures of the target with which a move for balance is still useful. Only one field is set.

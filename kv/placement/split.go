@@ -27,6 +27,10 @@ func ShouldSplit(c Config, stores []Store, r Range, pieces []float64) (reason st
 		return "", false
 	}
 	coolest := slices.MinFunc(cool, byLoad).Store
+	// A split costs more than a move, so it needs a store that is clearly off the mean.
+	if from.Load.CPU < mean*(1+p.c.LoadThreshold) && coolest.Load.CPU > mean*(1-p.c.LoadThreshold) {
+		return "", false
+	}
 	// Pieces of a third of the mean can close most of the gap with few moves.
 	largest := min(mean/3, (from.Load.CPU-coolest.Load.CPU)*gapShare)
 	movable := 0.0

@@ -30,8 +30,8 @@ func (s *Store) processReplicate(ctx context.Context, id keys.RangeID, h *handle
 	r := s.placementRange(h, d)
 	moves := placement.Plan(s.cfg.Placement, s.stores(), r)
 	if len(moves) == 0 {
-		if key := s.policies().Boundary(d.Start, d.End); key != nil {
-			return s.splitByPolicy(ctx, d, key)
+		if s.policies().Boundary(d.Start, d.End) != nil {
+			s.splitQ.add(id)
 		}
 		return s.lookAgain(h, r), nil
 	}
@@ -64,33 +64,40 @@ func (s *Store) pace(m placement.Move) time.Duration {
 	if m.Urgent || m.Kind == placement.Remove || s.draining.Load() {
 		return 0
 	}
-	last, interval := &s.lastBalance, s.cfg.BalanceInterval
+	lane, pause := s.pacer().Move(m)
 	if m.Kind == placement.TransferLease && m.Limit != (placement.Limit{}) && !s.sharesLoad() {
-		interval *= 4 // the target cannot refuse, so its new figures must arrive before the next move
-	} else if m.Limit.Load > 0 {
-		last = &s.lastLoadMove // these moves do not wait behind thousands of idle ranges
+		// The target cannot refuse, so its new figures must arrive before the next move.
+		lane, pause = placement.LeaseLane, 4*s.cfg.BalanceInterval
 	}
-	if m.Costly {
-		interval *= 3
-	}
+	return s.enterLane(lane, pause)
+}
+
+func (s *Store) pacer() placement.Pacer {
+	return placement.Pacer{Interval: s.cfg.BalanceInterval, Busy: s.loads.total() >= s.cfg.Placement.BusyLoad}
+}
+
+// enterLane records a change and returns 0 if the last one in the lane was at least pause ago. Otherwise, it returns the time to wait.
+func (s *Store) enterLane(lane placement.Lane, pause time.Duration) time.Duration {
+	last := &s.lastChange[lane]
 	now, before := time.Now().UnixMicro(), last.Load()
-	if wait := before + interval.Microseconds() - now; wait > 0 {
+	if wait := before + pause.Microseconds() - now; wait > 0 {
 		return time.Duration(wait) * time.Microsecond
 	}
 	if !last.CompareAndSwap(before, now) {
-		return interval
+		return pause
 	}
 	return 0
 }
 
 // crowdDelay returns an additional wait for a range whose move must wait. Thousands of idle ranges may want the same move, and only
-// one can make it in each BalanceInterval. The delays spread their attempts to one group of about eight in each interval.
+// one can make it after each pause. The delays spread their attempts to about eight for each pause.
 func (s *Store) crowdDelay(id keys.RangeID, m placement.Move) time.Duration {
 	if m.Limit.Load > 0 {
 		return 0
 	}
+	_, pause := s.pacer().Move(m)
 	crowd := uint64(s.replicateQ.waiting() + 1)
-	return time.Duration((uint64(id)+uint64(time.Now().UnixMicro()))%crowd/4) * s.cfg.BalanceInterval
+	return time.Duration((uint64(id)+uint64(time.Now().UnixMicro()))%crowd/4) * min(pause, s.cfg.BalanceInterval)
 }
 
 // lookAgain returns the time after which to check a range again, if no move is planned for it now. This finds changes that no

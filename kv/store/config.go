@@ -62,7 +62,7 @@ type Config struct {
 	// Policies returns the placement policies, or nil while the node cannot be sure that it has the current ones. It must not block,
 	// and returns the same pointer until they change. If it is nil, no range has a policy.
 	Policies func() *placement.Policies
-	// BalanceInterval is the minimum time between two moves for balance. Default 1 s.
+	// BalanceInterval is the usual time between two moves for balance (placement.Pacer). Default 1 s.
 	BalanceInterval time.Duration
 	// PulseInterval is how often the store updates its load figures and checks whether other stores are silent. Default 1 s.
 	PulseInterval time.Duration

@@ -1,9 +1,7 @@
 package store
 
 import (
-	"context"
 	"errors"
-	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -40,20 +38,6 @@ func (s *Store) followPolicies() {
 		}
 		return true
 	})
-}
-
-// splitByPolicy splits a range at a key where the policy changes. It returns the time after which to check the range again.
-func (s *Store) splitByPolicy(ctx context.Context, d *kv.RangeDescriptor, key keys.Key) (time.Duration, error) {
-	for _, rd := range d.Replicas {
-		if rd.Role != kv.Voter {
-			return time.Second, nil // wait for the end of the membership change
-		}
-	}
-	if _, _, err := s.split(ctx, d.RangeID, key, true); err != nil {
-		return 0, err
-	}
-	s.noteSplit(d.RangeID, "its tables have different placement policies")
-	return 10 * time.Millisecond, nil
 }
 
 // checkOnePolicy returns an error unless two neighbouring ranges are known to have the same policy, so that they may merge.

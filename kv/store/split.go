@@ -132,7 +132,7 @@ func splittable(r *replica.Replica) int64 {
 	return st.KeyBytes + st.ValueBytes
 }
 
-// processSplit splits a range that is too large, or has too much load.
+// processSplit splits a range that is too large, has too much load, or has tables with different placement policies.
 func (s *Store) processSplit(ctx context.Context, id keys.RangeID, h *handle) (time.Duration, error) {
 	if id == keys.MetaRangeID {
 		return 0, nil
@@ -157,7 +157,10 @@ func (s *Store) processSplit(ctx context.Context, id keys.RangeID, h *handle) (t
 		}
 		return 0, err
 	}
-	s.noteSplit(id, reason)
+	h.noteChange("split: " + reason)
+	if f := s.cfg.Events.BoundsChanged; f != nil {
+		f(id, "split: "+reason)
+	}
 	// Each half may still be too large.
 	s.checkSize(id, h)
 	if rh := s.table.get(right.RangeID); rh != nil {
@@ -166,18 +169,11 @@ func (s *Store) processSplit(ctx context.Context, id keys.RangeID, h *handle) (t
 	return 0, nil
 }
 
-// noteSplit tells operators why the store has split a range.
-func (s *Store) noteSplit(id keys.RangeID, reason string) {
-	if h := s.table.get(id); h != nil {
-		h.noteChange("split: " + reason)
-	}
-	if f := s.cfg.Events.BoundsChanged; f != nil {
-		f(id, "split: "+reason)
-	}
-}
-
 // chooseSplit returns the key at which a range should split, or nil if it should not.
 func (s *Store) chooseSplit(ctx context.Context, h *handle, d *kv.RangeDescriptor) (key keys.Key, reason string, err error) {
+	if key := s.policies().Boundary(d.Start, d.End); key != nil {
+		return key, "its tables have different placement policies", nil
+	}
 	if size := splittable(h.r); size > s.cfg.RangeMaxBytes {
 		key, err = h.r.FindSplitKey(ctx)
 		return key, fmt.Sprintf("%d bytes", size), err
@@ -189,6 +185,9 @@ func (s *Store) chooseSplit(ctx context.Context, h *handle, d *kv.RangeDescripto
 	key = placement.SplitKey(h.meter.samples())
 	if key == nil || !d.Contains(key) || bytes.Equal(key, d.Start) {
 		return nil, "", nil
+	}
+	if s.enterLane(s.pacer().Split()) > 0 {
+		return nil, "", nil // the next pulse asks again
 	}
 	s.metrics.LoadSplits.Add(1)
 	return key, reason, nil

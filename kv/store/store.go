@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv/placement"
 	"github.com/spanlite/spanlite/kv/replica"
 	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/raftgroup"
 )
 
@@ -47,9 +48,8 @@ type Store struct {
 	absorbing atomic.Pointer[keys.Key]
 	// followed has the policies for which followPolicies has checked all ranges, or nil.
 	followed atomic.Pointer[placement.Policies]
-	// lastLoadMove is the time of the last move by load, and lastBalance that of the last other move that was not urgent, as Unix
-	// time in µs.
-	lastLoadMove, lastBalance atomic.Int64
+	// lastChange has the time of the last move or split in each lane, as Unix time in µs.
+	lastChange [placement.Lanes]atomic.Int64
 
 	ctx    context.Context // canceled when Close begins
 	cancel context.CancelFunc
@@ -463,14 +463,15 @@ func (s *Store) ClusterChanged() {
 // pulse detects changes that no event announces, such as stores that become silent or come back. It checks stores, and ranges
 // that have load.
 func (s *Store) pulse(ctx context.Context) {
-	t := time.NewTicker(s.cfg.PulseInterval)
-	defer t.Stop()
+	// Stores take turns, so that they do not start their moves and splits at the same moment.
+	const turns = 5
+	delay := time.Duration(s.id.Store%turns) * s.cfg.PulseInterval / turns
 	var last []placement.Store
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-t.C:
+		case <-time.After(tick.Until(s.cfg.PulseInterval) + delay):
 		}
 		s.reviewLoad()
 		s.gossip.refresh(s)
@@ -517,14 +518,12 @@ func sameHealth(a, b []placement.Store) bool {
 // scan adds all ranges to the queues, a few at a time. One round takes ScanInterval.
 func (s *Store) scan(ctx context.Context) {
 	step := max(s.cfg.ScanInterval/600, 10*time.Millisecond)
-	t := time.NewTicker(step)
-	defer t.Stop()
 	var round []keys.RangeID
 	for at := 0; ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-t.C:
+		case <-tick.After(step):
 		}
 		if at >= len(round) {
 			round, at = round[:0], 0

@@ -24,7 +24,8 @@ const (
 
 // TestLoadSpreads puts a uniform load on one table, with one update for four reads. Each of three nodes must serve a third of it
 // within a minute, within 20 %. Then three more nodes join and must get their share. Meanwhile, no period of ten seconds may lose
-// a tenth of the throughput or double the 99th percentile of the latency.
+// a tenth of the throughput. The 99th percentile of the latency, from the start of the nodes until the shares are even, must be
+// less than twice that of the time before. Single periods are only logged: on a shared machine, they differ by more without a cause.
 //
 // SPANLITE_SPREAD_RATE is the number of statements per second. The machine must be able to run six nodes at this rate.
 func TestLoadSpreads(t *testing.T) {
@@ -35,11 +36,16 @@ func TestLoadSpreads(t *testing.T) {
 	c := newCluster(t, 3)
 	c.awaitReplicas(c.nodes[0], 3, "", 30*time.Second)
 	l := startUniformLoad(c, rate)
-	var before spreadFigures
+	var last spreadFigures
 	for range time.Minute / spreadPeriod {
-		before = l.observe(c)
+		last = l.observe(c)
 	}
-	assert.True(t, before.even(), "shares after a minute")
+	assert.True(t, last.even(), "shares after a minute")
+	var before, during durations
+	for range 4 {
+		last = l.observe(c)
+		before = append(before, last.latencies...)
+	}
 
 	for range 3 {
 		p := c.add()
@@ -49,13 +55,17 @@ func TestLoadSpreads(t *testing.T) {
 	even := 0
 	for i := 0; i < 18 && even < 2; i++ {
 		now := l.observe(c)
-		assert.GreaterOrEqual(t, now.rate, 0.9*before.rate, "throughput")
-		assert.Less(t, now.p99, 2*before.p99, "p99")
+		assert.GreaterOrEqual(t, now.rate, 0.9*last.rate, "throughput")
+		if even == 0 {
+			during = append(during, now.latencies...)
+		}
 		if even++; !now.even() {
 			even = 0
 		}
 	}
 	assert.Equal(t, 2, even, "periods with even shares")
+	t.Logf("p99 %s before, %s while the load spread", before.percentile(99), during.percentile(99))
+	assert.Less(t, during.percentile(99), 2*before.percentile(99), "p99")
 	for _, command := range [][]string{{"node", "status"}, {"range", "list"}} {
 		out, err := c.admin(c.nodes[0], command...)
 		require.NoError(t, err)
@@ -117,8 +127,8 @@ func (l *uniformLoad) run(ctx context.Context, conn *pgx.Conn, interval time.Dur
 
 // spreadFigures describes one period.
 type spreadFigures struct {
-	rate float64
-	p99  time.Duration
+	rate      float64
+	latencies durations
 	// shares has the fraction of all batches that each node has served.
 	shares []float64
 }
@@ -141,9 +151,9 @@ func (l *uniformLoad) observe(c *cluster) (f spreadFigures) {
 	l.mu.Unlock()
 	time.Sleep(spreadPeriod)
 	l.mu.Lock()
-	latencies := slices.Clone(l.latencies)
+	f.latencies = slices.Clone(l.latencies)
 	l.mu.Unlock()
-	f.rate, f.p99 = float64(len(latencies))/time.Since(began).Seconds(), latencies.percentile(99)
+	f.rate = float64(len(f.latencies)) / time.Since(began).Seconds()
 	total := 0.0
 	for i, p := range c.nodes {
 		batches, seconds := p.work()
@@ -154,7 +164,7 @@ func (l *uniformLoad) observe(c *cluster) (f spreadFigures) {
 		f.shares[i] /= total
 	}
 	c.t.Logf("%.0f statements/s, p99 %s, %.2f cores, shares %.2f",
-		f.rate, f.p99.Round(10*time.Microsecond), cpu/time.Since(began).Seconds(), f.shares)
+		f.rate, f.latencies.percentile(99).Round(10*time.Microsecond), cpu/time.Since(began).Seconds(), f.shares)
 	return f
 }
 

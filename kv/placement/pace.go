@@ -1,0 +1,75 @@
+package placement
+
+import "time"
+
+// Lane is a class of changes that are not urgent. A store spaces the changes of each lane separately, so that a few important ones
+// do not wait behind thousands of others.
+type Lane int
+
+// The lanes.
+const (
+	// LoadLane has the lease transfers that even out load or follow clients.
+	LoadLane Lane = iota
+	// LoadCopyLane has the moves that copy a range to even out load.
+	LoadCopyLane
+	// CostlyLane has the other moves that copy a range with load.
+	CostlyLane
+	// SplitLane has the splits by load.
+	SplitLane
+	// LeaseLane has the transfers that even out the numbers of leases.
+	LeaseLane
+	// OtherLane has all other moves.
+	OtherLane
+	// Lanes is the number of lanes.
+	Lanes
+)
+
+// The following times are multiples of Pacer.Interval.
+const (
+	// copyPause is the shortest pause before a copy of a range with load.
+	copyPause = 3
+	// calmCopyPause and calmSplitPause are the pauses before a copy and a split by load, if the store is not busy.
+	calmCopyPause, calmSplitPause = 9, 3
+	// costlyHorizon and leaseHorizon are the times in which the present rate of moves would remove their surplus.
+	costlyHorizon, leaseHorizon = 180, 16
+)
+
+// leasesMax is the greatest number of leases that move in one Pacer.Interval.
+const leasesMax = 50
+
+// Pacer decides how much time must have passed since a store's last change in a lane. Splits and copies of ranges with load delay
+// some requests, so they are frequent only if they relieve a busy store or remove a large surplus.
+type Pacer struct {
+	// Interval is the pause before an ordinary move.
+	Interval time.Duration
+	// Busy is true if the store's load is at least Config.BusyLoad.
+	Busy bool
+}
+
+// Move returns the lane of a move that is not urgent, and the pause before it.
+func (p Pacer) Move(m Move) (Lane, time.Duration) {
+	surplus := time.Duration(m.Surplus)
+	switch {
+	case m.Limit.Load > 0 && !m.Costly:
+		return LoadLane, p.Interval
+	case m.Limit.Load > 0 && p.Busy:
+		return LoadCopyLane, copyPause * p.Interval
+	case m.Limit.Load > 0:
+		return LoadCopyLane, calmCopyPause * p.Interval
+	case m.Costly && surplus > 0:
+		return CostlyLane, max(copyPause*p.Interval, costlyHorizon*p.Interval/surplus)
+	case m.Costly:
+		return CostlyLane, copyPause * p.Interval
+	case m.Limit.Leases > 0:
+		return LeaseLane, p.Interval / min(max(surplus/leaseHorizon, 1), leasesMax)
+	}
+	return OtherLane, p.Interval
+}
+
+// Split returns the lane of a split by load, and the pause before it.
+func (p Pacer) Split() (Lane, time.Duration) {
+	if p.Busy {
+		return SplitLane, 0
+	}
+	return SplitLane, calmSplitPause * p.Interval
+}
