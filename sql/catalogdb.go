@@ -41,7 +41,7 @@ type catalogTxn struct{ *txn.Txn }
 // Get implements catalog.Txn.
 func (t catalogTxn) Get(ctx context.Context, key []byte, lock kv.LockStrength) (value []byte, ok bool, err error) {
 	err = t.Newest(func() error {
-		value, ok, err = t.Txn.Get(ctx, key, txn.Locking{Strength: lock})
+		value, ok, err = t.AtSnapshot().Get(ctx, key, lock)
 		return err
 	})
 	return value, ok, err
@@ -55,7 +55,7 @@ func (t catalogTxn) LockKey(ctx context.Context, key []byte, lock kv.LockStrengt
 // ScanPage implements catalog.Txn.
 func (t catalogTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) (resume []byte, err error) {
 	err = t.Newest(func() error {
-		resume, err = t.Txn.Scan(ctx, start, end, txn.ScanOptions{MaxRows: maxRows}, dst)
+		resume, err = t.AtSnapshot().ScanPage(ctx, start, end, maxRows, dst)
 		return err
 	})
 	return resume, err
@@ -84,6 +84,22 @@ func (t catalogTxn) mayReplace(ctx context.Context, key []byte) error {
 		return nil
 	}
 	return t.LockKey(ctx, key, kv.LockUpdate, kv.WaitBlock)
+}
+
+// AtSnapshot implements catalog.Txn.
+func (t catalogTxn) AtSnapshot() catalog.Txn { return snapshotTxn{t} }
+
+// snapshotTxn is a catalogTxn that reads at the transaction's snapshot.
+type snapshotTxn struct{ catalogTxn }
+
+// Get implements catalog.Txn.
+func (t snapshotTxn) Get(ctx context.Context, key []byte, lock kv.LockStrength) (value []byte, ok bool, err error) {
+	return t.Txn.Get(ctx, key, txn.Locking{Strength: lock})
+}
+
+// ScanPage implements catalog.Txn.
+func (t snapshotTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) (resume []byte, err error) {
+	return t.Txn.Scan(ctx, start, end, txn.ScanOptions{MaxRows: maxRows}, dst)
 }
 
 // catalogDB returns the transactional store for the packages catalog and schemachange.

@@ -126,6 +126,31 @@ func TestFollowerReadsOfTransactions(t *testing.T) {
 	})
 }
 
+// TestLargeObjectsOfSnapshot replaces a large object after a reader has taken its snapshot. The reader must still see the old row, the
+// old object and its data, as pg_dump does.
+func TestLargeObjectsOfSnapshot(t *testing.T) {
+	const query = `SELECT o, encode(lo_get(o), 'escape'), (SELECT array_agg(oid) FROM pg_largeobject_metadata),
+		(SELECT array_agg(loid) FROM pg_largeobject), obj_description(o, 'pg_largeobject') FROM doc`
+	for _, begin := range []string{
+		"BEGIN ISOLATION LEVEL REPEATABLE READ", "BEGIN ISOLATION LEVEL SERIALIZABLE", "BEGIN ISOLATION LEVEL READ COMMITTED, READ ONLY",
+	} {
+		Simulate(t, func(t *testing.T) {
+			c := Start(t, Options{Nodes: 1})
+			writer, reader := connect(t, c, 1), connect(t, c, 1)
+			exec(t, writer, "CREATE TABLE doc (o oid); INSERT INTO doc VALUES (lo_from_bytea(900, 'old')); COMMENT ON LARGE OBJECT 900 IS 'first'")
+			exec(t, reader, "SET spanlite.max_staleness = '30s'") // applies to the read-only transaction
+			exec(t, reader, begin)
+			want := [][]string{{"900", "old", "{900}", "{900}", "first"}}
+			require.Equal(t, want, exec(t, reader, query), begin)
+			time.Sleep(time.Second)
+			exec(t, writer, "UPDATE doc SET o = lo_from_bytea(901, 'new'); SELECT lo_unlink(900)")
+			require.Equal(t, want, exec(t, reader, query), begin)
+			_, err := reader.Exec(t.Context(), "SELECT lo_get(901)")
+			require.Equal(t, "42704", SQLState(err), begin)
+		})
+	}
+}
+
 // TestClosedTimestampsSpareWriters runs a long SERIALIZABLE transaction that fails if its commit moves, while a follower reads
 // other rows. The transaction writes one table early, and a table without follower reads late.
 func TestClosedTimestampsSpareWriters(t *testing.T) {

@@ -21,6 +21,8 @@ type Txn interface {
 	Delete(ctx context.Context, key []byte) error
 	// ReadTimestamp is the timestamp of the transaction's reads.
 	ReadTimestamp() hlc.Timestamp
+	// AtSnapshot returns the same transaction, with reads that see its snapshot instead of the newest values.
+	AtSnapshot() Txn
 }
 
 // DB is the part of the transactional store that the catalog and schema changes need in addition to the user's transaction.

@@ -39,8 +39,9 @@ func LargeObjectSpan(db, id ID) keys.Span {
 	return keys.Span{Start: p, End: keys.PrefixEnd(p)}
 }
 
-// LargeObject returns a large object of the session's database. With a lock, nobody else can change or delete the object until the
-// transaction ends.
+// LargeObject returns a large object of the session's database. Without a lock, it reads the transaction's snapshot, so that the
+// object agrees with its data and with the rows that refer to it. With a lock, it reads the newest version, and nobody else can
+// change or delete the object until the transaction ends.
 func (c *Collection) LargeObject(ctx context.Context, id ID, lock kv.LockStrength) (*LargeObject, error) {
 	o, err := c.LookupLargeObject(ctx, id, lock)
 	if err == nil && o == nil {
@@ -54,7 +55,11 @@ func (c *Collection) LookupLargeObject(ctx context.Context, id ID, lock kv.LockS
 	if c.txn == nil {
 		return nil, nil
 	}
-	value, ok, err := c.txn.Get(ctx, largeObjectKey(c.Path.Database, id), lock)
+	txn := c.txn
+	if lock == kv.LockNone {
+		txn = txn.AtSnapshot()
+	}
+	value, ok, err := txn.Get(ctx, largeObjectKey(c.Path.Database, id), lock)
 	if err != nil || !ok {
 		return nil, err
 	}
@@ -112,17 +117,29 @@ func (c *Collection) RemoveLargeObject(ctx context.Context, o *LargeObject) erro
 	})
 }
 
-// LargeObjects calls f for every large object of a database, or of all databases if db is 0, in order of ID.
+// LargeObjects calls f for the newest version of every large object of a database, or of all databases if db is 0, in order of ID.
 func (c *Collection) LargeObjects(ctx context.Context, db ID, f func(*LargeObject) error) error {
+	if c.txn == nil {
+		return nil
+	}
+	return scanLargeObjects(ctx, c.txn, db, f)
+}
+
+// VisibleLargeObjects is like LargeObjects, but reads the transaction's snapshot.
+func (c *Collection) VisibleLargeObjects(ctx context.Context, db ID, f func(*LargeObject) error) error {
+	if c.txn == nil {
+		return nil
+	}
+	return scanLargeObjects(ctx, c.txn.AtSnapshot(), db, f)
+}
+
+func scanLargeObjects(ctx context.Context, txn Txn, db ID, f func(*LargeObject) error) error {
 	span := SystemSpan(sysLargeObjects)
 	if db != 0 {
 		span.Start = SystemKey(sysLargeObjects, uint64(db))
 		span.End = keys.PrefixEnd(span.Start)
 	}
-	if c.txn == nil {
-		return nil
-	}
-	return ScanAll(ctx, c.txn, span, func(_, value []byte) error {
+	return ScanAll(ctx, txn, span, func(_, value []byte) error {
 		o, err := decodeLargeObject(value)
 		if err != nil {
 			return err
@@ -131,8 +148,8 @@ func (c *Collection) LargeObjects(ctx context.Context, db ID, f func(*LargeObjec
 	})
 }
 
-// LargeObjectPages calls f for every page of a large object, or of all large objects of the session's database if id is 0. data is
-// valid only during the call.
+// LargeObjectPages calls f for every page of a large object, or of all large objects of the session's database if id is 0. It reads
+// the transaction's snapshot. data is valid only during the call.
 func (c *Collection) LargeObjectPages(ctx context.Context, id ID, f func(id ID, page int32, data []byte) error) error {
 	span := LargeObjectSpan(c.Path.Database, id)
 	if id == 0 {
@@ -142,7 +159,7 @@ func (c *Collection) LargeObjectPages(ctx context.Context, id ID, f func(id ID, 
 	if c.txn == nil {
 		return nil
 	}
-	return ScanAll(ctx, c.txn, span, func(key, data []byte) error {
+	return ScanAll(ctx, c.txn.AtSnapshot(), span, func(key, data []byte) error {
 		n := len(key)
 		return f(ID(binary.BigEndian.Uint64(key[n-16:])), int32(binary.BigEndian.Uint64(key[n-8:])), data)
 	})

@@ -129,3 +129,5 @@ func (m *memSource) take(now *Snapshot, gone []*Table) {
 	}
 	m.generation++
 }
+
+func (t *memTxn) AtSnapshot() Txn { return t }

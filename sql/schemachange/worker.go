@@ -87,6 +87,9 @@ func (t snapshotTxn) Get(ctx context.Context, key []byte, _ kv.LockStrength) ([]
 	return b.Ops[0].Value, b.Ops[0].Found, err
 }
 
+// AtSnapshot implements catalog.Txn.
+func (t snapshotTxn) AtSnapshot() catalog.Txn { return t }
+
 func (t snapshotTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) ([]byte, error) {
 	b := kv.Batch{Header: kv.Header{ReadTS: t.at}, Ops: []kv.Op{{Kind: kv.OpScan, Key: start, EndKey: end, MaxRows: maxRows, Rows: dst}}}
 	if maxRows == 0 {

@@ -194,6 +194,9 @@ func (t *Txn) Get(_ context.Context, key []byte, _ kv.LockStrength) ([]byte, boo
 // pageRows is the size of a page if the caller does not choose it. It is small, so that scans have several pages.
 const pageRows = 7
 
+// AtSnapshot implements catalog.Txn.
+func (t *Txn) AtSnapshot() catalog.Txn { return t }
+
 // ScanPage implements catalog.Txn.
 func (t *Txn) ScanPage(_ context.Context, start, end []byte, maxRows int64, dst *kv.Rows) ([]byte, error) {
 	t.s.mu.Lock()

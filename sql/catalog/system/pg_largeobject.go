@@ -8,7 +8,7 @@ import (
 )
 
 func pgLargeobjectMetadata(r *reader) error {
-	return r.cat.LargeObjects(r.ctx, r.database(), func(o *catalog.LargeObject) error {
+	return r.cat.VisibleLargeObjects(r.ctx, r.database(), func(o *catalog.LargeObject) error {
 		r.set("oid", oid(o.ID))
 		r.set("lomowner", oid(o.OwnerID()))
 		r.set("lomacl", aclOf(r, &o.Header))

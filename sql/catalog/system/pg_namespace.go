@@ -278,7 +278,7 @@ func pgDescription(r *reader) error {
 	if r.cat.All(visit); err != nil {
 		return err
 	}
-	return r.cat.LargeObjects(r.ctx, r.database(), ofLargeObject)
+	return r.cat.VisibleLargeObjects(r.ctx, r.database(), ofLargeObject)
 }
 
 // builtinComments are the comments on PostgreSQL's own objects.

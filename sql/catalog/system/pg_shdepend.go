@@ -129,7 +129,7 @@ func pgShdepend(r *reader) error {
 	if err != nil {
 		return err
 	}
-	return r.cat.LargeObjects(r.ctx, r.database(), func(o *catalog.LargeObject) error {
+	return r.cat.VisibleLargeObjects(r.ctx, r.database(), func(o *catalog.LargeObject) error {
 		return owned(r.database(), classPgLargeobject, o.ID, o.OwnerID(), o.Grants)
 	})
 }
