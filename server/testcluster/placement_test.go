@@ -236,6 +236,9 @@ var placementSteps = [][2]string{
 	{"CREATE TABLE t (a int) WITH (constraints = 'eu')", `"eu" is not a locality`},
 	{"CREATE TABLE t (a int) WITH (replicas = 7)", "7 replicas need as many nodes, and only 5 nodes can hold one (SQLSTATE 53000)"},
 	{"CREATE TABLE t WITH (lease_preferences = 'region=mars') AS SELECT 1", "no node is in region=mars"},
+	{"CREATE TEMP TABLE t (a int) WITH (replicas = 5)", "0A000"},
+	{"CREATE TABLE pg_temp.t WITH (replicas = 5) AS SELECT 1", "0A000"},
+	{"CREATE TEMP TABLE t (a int); ALTER TABLE t SET (constraints = 'region=*:1')", "0A000"},
 	{"CREATE TABLE t (a int) WITH (toast.replicas = 3)", "unrecognized parameter"},
 	{"CREATE TABLE t (a int) WITH (fillfactor = 50, replicas = 5) PARTITION BY LIST (a)", "42601"},
 	{"CREATE TABLE t (a int) PARTITION BY LIST (a) WITH (replicas = 5, fillfactor = 50)", `unrecognized parameter "fillfactor"`},
@@ -276,7 +279,23 @@ var placementSteps = [][2]string{
 
 	// An ordinary user cannot go below the redundancy of the database or the cluster.
 	{"CREATE ROLE ann; GRANT CREATE ON SCHEMA public TO ann; ALTER DATABASE copy OWNER TO ann", ""},
-	{"ALTER DATABASE defaultdb SET spanlite.survive = 'region'", ""},
+	{"CREATE TABLE par (a int) PARTITION BY LIST (a) WITH (replicas = 5, survive = 'region')", ""},
+	{"CREATE TABLE par1 PARTITION OF par DEFAULT; ALTER TABLE par1 OWNER TO ann; SET ROLE ann", ""},
+	{"ALTER TABLE par1 SET (replicas = 3)", "42501"},
+	{"ALTER TABLE par1 SET (survive = '')", "42501"},
+	{"ALTER TABLE par1 SET (lease_preferences = 'region=eu'); RESET ROLE", ""},
+
+	// Nor can the user evade survive with options that are only unsatisfiable together.
+	{"ALTER DATABASE defaultdb SET spanlite.survive = 'region'; SET ROLE ann", ""},
+	{"CREATE TABLE narrow (a int) PARTITION BY LIST (a) WITH (constraints = 'not zone=z1')", ""},
+	{"CREATE TABLE five (a int) WITH (replicas = 5)", ""},
+	{"ALTER TABLE narrow ATTACH PARTITION five DEFAULT", "53000"},
+	{"ALTER TABLE five SET (constraints = ''); ALTER TABLE narrow ATTACH PARTITION five DEFAULT", ""},
+	{"ALTER TABLE five RESET (constraints)", "53000"},
+	{"ALTER TABLE narrow RESET (constraints); ALTER TABLE five RESET (constraints)", ""},
+	{"ALTER TABLE narrow SET (constraints = 'not zone=z1')", "53000"},
+	{"RESET ROLE", ""},
+
 	{"ALTER SYSTEM SET spanlite.replicas = 5", ""},
 	{"SET ROLE ann", ""},
 	{"ALTER SYSTEM SET spanlite.replicas = 3", "42501"},

@@ -353,7 +353,9 @@ func (x *statement) attachPartition(id catalog.ID, act *ast.AlterAction) error {
 		return err // another partition has been added in the meantime
 	}
 	a.t.Parent = id
-	x.warnOfPlacement(x.placements(a.t), a.t)
+	if err := x.checkHeirs(old, a.t, true); err != nil {
+		return err
+	}
 	if err := a.inherit(parent, nil); err != nil {
 		return err
 	}

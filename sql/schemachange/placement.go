@@ -142,6 +142,10 @@ func (x *statement) checkPlacement(was, d catalog.Descriptor) error {
 	if x.e.cfg.Placer == nil {
 		return sqlstate.Unsupported("a placement policy")
 	}
+	// All roles may create temporary tables, and no operator can alter them. So they must not split ranges or block a decommission.
+	if t, ok := d.(*catalog.Table); ok && t.Persistence == 't' && len(options) > 0 {
+		return sqlstate.Unsupported("a placement policy for a temporary table")
+	}
 	ps := x.placements(d)
 	p, old, minimum := ps.Of(d), ps.OfID(parent), x.minimumPlacement(ps, d)
 	if was != nil {
@@ -159,14 +163,18 @@ func (x *statement) checkPlacement(was, d catalog.Descriptor) error {
 		return err
 	}
 	if err != nil {
-		// Constraints outweigh survive. So a role that must keep survive must not add constraints that contradict it.
-		if sets && (x.checksBodies() || minimum.Survive != "") {
+		if sets && (x.checksBodies() || minimum.Survive != "") || x.evadesSurvive(ps, old, minimum) {
 			return err
 		}
 		x.tell("WARNING", sqlstate.From(err))
 	}
-	x.warnOfHeirs(ps, d)
-	return nil
+	return x.checkHeirs(was, d, false)
+}
+
+// evadesSurvive reports whether a role must not replace the policy old with one that the nodes cannot satisfy. Constraints outweigh
+// survive, so a role that must keep survive could otherwise evade it.
+func (x *statement) evadesSurvive(ps *Placements, old, minimum Placement) bool {
+	return minimum.Survive != "" && x.e.cfg.Placer.CheckPlacement(x.ctx, old, ps.OfID(catalog.ClusterSettings)) == nil
 }
 
 // minimumPlacement returns the policy of the nearest object around d that the role does not control.
@@ -174,8 +182,13 @@ func (x *statement) minimumPlacement(ps *Placements, d catalog.Descriptor) Place
 	if x.superuser() {
 		return Placement{}
 	}
-	if db := x.coll.ByID(d.Head().Database); db != nil && !x.coll.Owns(x.s.UserID(), db.Head()) {
-		return ps.Of(db)
+	_, up := ownPlacement(d)
+	for up != 0 && up != catalog.ClusterSettings {
+		outer := ps.byID(up)
+		if outer != nil && !x.coll.Owns(x.s.UserID(), outer.Head()) {
+			return ps.OfID(up)
+		}
+		_, up = ownPlacement(outer)
 	}
 	return ps.OfID(catalog.ClusterSettings)
 }
@@ -188,20 +201,48 @@ func checkMinimum(old, p, minimum Placement) error {
 	}
 	switch {
 	case replicas(p) < min(replicas(old), replicas(minimum)):
-		return denied("permission denied to have fewer than the %s replicas of the database or cluster", minimum.Replicas)
+		return denied("permission denied to have fewer than the %s replicas of the parent, database or cluster", minimum.Replicas)
 	case minimum.Survive != "" && p.Survive != minimum.Survive && p.Survive != old.Survive:
-		return denied("permission denied to override survive = %q of the database or cluster", minimum.Survive)
+		return denied("permission denied to override survive = %q of the parent, database or cluster", minimum.Survive)
 	}
 	return nil
 }
 
-// warnOfHeirs warns of objects below d whose own options do not agree with those that they inherit. This is not an error, because
-// the owner of such an object could otherwise block the owner of d.
-func (x *statement) warnOfHeirs(ps *Placements, d catalog.Descriptor) {
-	if t, ok := d.(*catalog.Table); ok && !t.Partitioned() {
-		return
+// checkHeirs warns of objects whose own options do not agree with those that they inherit after a change from was to d. It checks
+// the objects below d, and d itself if attached is set. This is an error only if the role would evade survive. Otherwise, the owner
+// of such an object could block the owner of d.
+func (x *statement) checkHeirs(was, d catalog.Descriptor, attached bool) error {
+	if was == nil || x.e.cfg.Placer == nil {
+		return nil
 	}
-	checked := map[Placement]bool{ps.Of(d): true}
+	before, ps := x.placements(was), x.placements(d)
+	minimum := x.minimumPlacement(ps, d)
+	checked := map[[2]Placement]bool{}
+	for _, heir := range x.heirs(ps, d) {
+		old, p := before.OfID(heir.Head().ID), ps.Of(heir)
+		if heir == d && !attached || old == p || checked[[2]Placement{old, p}] {
+			continue
+		}
+		checked[[2]Placement{old, p}] = true
+		if err := x.e.cfg.Placer.CheckPlacement(x.ctx, p, ps.OfID(catalog.ClusterSettings)); err != nil {
+			e := sqlstate.From(err)
+			if x.evadesSurvive(ps, old, minimum) {
+				return sqlstate.New(e.Code, "%s %q: %s", heir.DescKind(), heir.Head().Name, e.Message)
+			}
+			x.warning(e.Code, "%s %q: %s", heir.DescKind(), heir.Head().Name, e.Message)
+		}
+	}
+	return nil
+}
+
+// heirs returns those of d and the objects below it that have placement options of their own.
+func (x *statement) heirs(ps *Placements, d catalog.Descriptor) (list []catalog.Descriptor) {
+	if options, _ := ownPlacement(d); len(options) > 0 {
+		list = append(list, d)
+	}
+	if t, ok := d.(*catalog.Table); ok && !t.Partitioned() {
+		return list
+	}
 	for heir := range x.coll.All {
 		options, up := ownPlacement(heir)
 		if len(options) == 0 {
@@ -210,23 +251,13 @@ func (x *statement) warnOfHeirs(ps *Placements, d catalog.Descriptor) {
 		for up != 0 && up != d.Head().ID {
 			_, up = ownPlacement(ps.byID(up))
 		}
-		if p := ps.Of(heir); up != 0 && !checked[p] {
-			checked[p] = true
-			x.warnOfPlacement(ps, heir)
+		if up != 0 {
+			list = append(list, heir)
 		}
 	}
+	return list
 }
 
-// warnOfPlacement sends a warning if an object has options of its own, and the nodes cannot satisfy its effective policy.
-func (x *statement) warnOfPlacement(ps *Placements, d catalog.Descriptor) {
-	if options, _ := ownPlacement(d); len(options) == 0 || x.e.cfg.Placer == nil {
-		return
-	}
-	if err := x.e.cfg.Placer.CheckPlacement(x.ctx, ps.Of(d), ps.OfID(catalog.ClusterSettings)); err != nil {
-		e := sqlstate.From(err)
-		x.warning(e.Code, "%s %q: %s", d.DescKind(), d.Head().Name, e.Message)
-	}
-}
 
 // keepPlacement gives a partition the options that it inherits from its parents, so that its rows stay in place after DETACH.
 func (x *statement) keepPlacement(t *catalog.Table) {

@@ -277,13 +277,13 @@ func (x *statement) createTableAs(stmt *ast.CreateTableAs) error {
 	if t.Options, err = x.newTableOptions(stmt.With); err != nil {
 		return err
 	}
-	if err := x.checkPlacement(nil, t); err != nil {
-		return err
-	}
 	if stmt.Persistence == ast.Unlogged {
 		t.Persistence = 'u'
 	}
 	if err := makeTemp(t, schema.ID == x.coll.Path.TempSchema, stmt.OnCommit); err != nil {
+		return err
+	}
+	if err := x.checkPlacement(nil, t); err != nil {
 		return err
 	}
 	if err := x.finishTable(t, nil, nil); err != nil {
