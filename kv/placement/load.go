@@ -30,6 +30,12 @@ const (
 	nearerBy = 1.0 / 3
 	// headroom is the part of a limit that a move towards clients may fill. The rest keeps the lease from being sent away again.
 	headroom = 0.75
+	// slack is the part of Config.LoadThreshold by which a target may end up above a limit, because all figures are noisy.
+	slack = 1.0 / 5
+	// gapShareMin is the smallest load that moves, as a fraction of the difference between the two stores.
+	gapShareMin = 1.0 / 50
+	// shareWeight converts a node's share of the load to tiers of locality. It is small, so it only decides between equal distances.
+	shareWeight = 1.0 / 10
 	// copyRate delays a move that copies a replica. The load must last for one more second for each copyRate bytes of the range.
 	copyRate = 8 << 20
 )
@@ -156,7 +162,7 @@ func (p *plan) shedLoad(from *Store, targets []target) {
 	for _, to := range cool {
 		gap := from.Load.CPU - to.Load.CPU
 		// A move makes clients wait, so it must close a noticeable part of the gap. If all ranges are small, the larger ones move.
-		small := p.r.Load < gap/50 && p.r.Load*float64(from.Load.Leases) < from.Load.CPU/2
+		small := p.r.Load < gap*gapShareMin && p.r.Load*float64(from.Load.Leases) < from.Load.CPU/2
 		if small || p.r.Load > gap*gapShare {
 			continue
 		}
@@ -164,7 +170,7 @@ func (p *plan) shedLoad(from *Store, targets []target) {
 			continue
 		}
 		// The target may have received other load meanwhile, as long as it stays below the mean.
-		limit := max(to.Load.CPU+from.Load.CPU*p.c.LoadThreshold/5, min(mean-p.r.Load, from.Load.CPU-p.r.Load/gapShare))
+		limit := max(to.Load.CPU+from.Load.CPU*p.c.LoadThreshold*slack, min(mean-p.r.Load, from.Load.CPU-p.r.Load/gapShare))
 		p.moveTo(from, to, limit, p.describeGap(from, to.Store))
 		return
 	}
@@ -181,8 +187,8 @@ func (p *plan) followClients(from *Store, targets []target) bool {
 		return false
 	}
 	// neutral is the highest load with which the target has no reason to give the lease away again.
-	neutral := max(p.c.MinLoad*headroom, from.Load.CPU*(1+p.c.LoadThreshold/5))
-	remoteness := func(s *Store) float64 { return p.distance(s) - p.share(s)/10 }
+	neutral := max(p.c.MinLoad*headroom, from.Load.CPU*(1+p.c.LoadThreshold*slack))
+	remoteness := func(s *Store) float64 { return p.distance(s) - p.share(s)*shareWeight }
 	var best target
 	var bestLimit float64
 	var reason string
