@@ -501,6 +501,9 @@ create publication pub for table t;
 -- # Beyond PostgreSQL
 -- ## queries of the past
 select * from t as of system time '-1us';
+-- ## reads from the nearest replica
+alter table t set (max_staleness = '5s');
+set spanlite.max_staleness = '5s';
 -- ## what the cluster does: nodes, ranges, jobs, conflicts
 select count(*) from spanlite_nodes, spanlite_ranges;
 select * from spanlite_jobs, spanlite_conflicts;
