@@ -280,9 +280,10 @@ var placementSteps = [][2]string{
 	// An ordinary user cannot go below the redundancy of the database or the cluster.
 	{"CREATE ROLE ann; GRANT CREATE ON SCHEMA public TO ann; ALTER DATABASE copy OWNER TO ann", ""},
 	{"CREATE TABLE par (a int) PARTITION BY LIST (a) WITH (replicas = 5, survive = 'region')", ""},
-	{"CREATE TABLE par1 PARTITION OF par DEFAULT; ALTER TABLE par1 OWNER TO ann; SET ROLE ann", ""},
+	{"CREATE TABLE par1 PARTITION OF par DEFAULT PARTITION BY LIST (a); ALTER TABLE par1 OWNER TO ann; SET ROLE ann", ""},
 	{"ALTER TABLE par1 SET (replicas = 3)", "42501"},
 	{"ALTER TABLE par1 SET (survive = '')", "42501"},
+	{"CREATE TABLE three (a int) WITH (replicas = 3); ALTER TABLE par1 ATTACH PARTITION three DEFAULT", "42501"},
 	{"ALTER TABLE par1 SET (lease_preferences = 'region=eu'); RESET ROLE", ""},
 
 	// Nor can the user evade survive with options that are only unsatisfiable together.

@@ -209,8 +209,8 @@ func checkMinimum(old, p, minimum Placement) error {
 }
 
 // checkHeirs warns of objects whose own options do not agree with those that they inherit after a change from was to d. It checks
-// the objects below d, and d itself if attached is set. This is an error only if the role would evade survive. Otherwise, the owner
-// of such an object could block the owner of d.
+// the objects below d, and d itself if attached is set. This is an error only if the role would evade its minimum, because the
+// owner of such an object can then block the owner of d.
 func (x *statement) checkHeirs(was, d catalog.Descriptor, attached bool) error {
 	if was == nil || x.e.cfg.Placer == nil {
 		return nil
@@ -220,10 +220,18 @@ func (x *statement) checkHeirs(was, d catalog.Descriptor, attached bool) error {
 	checked := map[[2]Placement]bool{}
 	for _, heir := range x.heirs(ps, d) {
 		old, p := before.OfID(heir.Head().ID), ps.Of(heir)
+		if attached {
+			// The table was outside of the parent's minimum until now, so it counts like a new partition.
+			_, parent := ownPlacement(d)
+			old = ps.OfID(parent)
+		}
 		if heir == d && !attached || old == p || checked[[2]Placement{old, p}] {
 			continue
 		}
 		checked[[2]Placement{old, p}] = true
+		if err := checkMinimum(old, p, minimum); err != nil && attached {
+			return err
+		}
 		if err := x.e.cfg.Placer.CheckPlacement(x.ctx, p, ps.OfID(catalog.ClusterSettings)); err != nil {
 			e := sqlstate.From(err)
 			if x.evadesSurvive(ps, old, minimum) {
@@ -257,7 +265,6 @@ func (x *statement) heirs(ps *Placements, d catalog.Descriptor) (list []catalog.
 	}
 	return list
 }
-
 
 // keepPlacement gives a partition the options that it inherits from its parents, so that its rows stay in place after DETACH.
 func (x *statement) keepPlacement(t *catalog.Table) {
