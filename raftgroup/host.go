@@ -197,10 +197,11 @@ func (h *Host) keepTime() {
 // keepAlive sends the heartbeats of the store. It has its own goroutine, so that no other work delays them.
 func (h *Host) keepAlive() {
 	for {
+		next := tick.After(h.cfg.SupportInterval)
 		h.disk.sample(h.log.Syncing(), h.starvation())
 		h.liveness.Beat()
 		select {
-		case <-tick.After(h.cfg.SupportInterval):
+		case <-next:
 		case <-h.closing:
 			return
 		}

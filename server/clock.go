@@ -172,9 +172,10 @@ func (n *Node) raiseClockBound(f vfs.File) error {
 // keepClockBound updates the stored bound until the node stops. Then it closes f.
 func (n *Node) keepClockBound(f vfs.File) {
 	defer f.Close()
-	for {
+	for next := tick.After(clockEvery); ; {
 		select {
-		case <-tick.After(clockEvery):
+		case <-next:
+			next = tick.After(clockEvery) // before the sync, so that the next one follows a slow one at once
 			if err := n.raiseClockBound(f); err != nil {
 				n.fatal(fmt.Errorf("store the clock bound: %w", err))
 				return
