@@ -26,7 +26,7 @@ import (
 //	clients n...                all load comes from these nodes from now on
 //	run seconds=N [quiet]       prints the moves and splits, or only their numbers, and then the load of each store
 func runLoadScenario(t *testing.T, path string) {
-	m := &loadModel{rnd: rand.New(rand.NewPCG(1, 2)), started: map[keys.StoreID]int{}}
+	m := &loadModel{rnd: rand.New(rand.NewPCG(1, 2)), started: map[keys.StoreID]int{}, changed: map[storeLane]int{}}
 	datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 		var ids []int
 		for _, arg := range d.CmdArgs {
@@ -67,10 +67,17 @@ type loadModel struct {
 	stores  []Store
 	started map[keys.StoreID]int
 	ranges  []*modelRange
+	// changed has the time of the last move or split in each lane of each store.
+	changed map[storeLane]int
 	// history has the figures of the last two seconds.
 	history       [][]Store
 	log           []string
 	moves, splits int
+}
+
+type storeLane struct {
+	store keys.StoreID
+	lane  Lane
 }
 
 type modelRange struct {
@@ -149,7 +156,7 @@ func (m *loadModel) run(seconds int, quiet bool) string {
 	return strings.Join(m.log, "\n")
 }
 
-// decide makes the splits of a store and at most one move, as kv/store does in a second.
+// decide makes the splits and moves of a store in one second, with at most one move in each lane.
 func (m *loadModel) decide(id keys.StoreID, view []Store) {
 	order := slices.DeleteFunc(slices.Clone(m.ranges), func(r *modelRange) bool { return r.Leaseholder != id })
 	slices.SortStableFunc(order, func(a, b *modelRange) int { return cmp.Compare(b.Load, a.Load) })
@@ -160,8 +167,14 @@ func (m *loadModel) decide(id keys.StoreID, view []Store) {
 	note := func(r *modelRange, what string) {
 		m.log = append(m.log, fmt.Sprintf("%3d s: r%d %s", m.now, slices.Index(m.ranges, r)+1, what))
 	}
+	pacer := Pacer{Interval: time.Second, Busy: view[id-1].Load.CPU >= Config{}.WithDefaults().BusyLoad}
+	isOpen := func(lane Lane, pause time.Duration) bool {
+		last, ok := m.changed[storeLane{id, lane}]
+		return !ok || time.Duration(m.now-last)*time.Second >= pause
+	}
 	for i, r := range slices.Backward(order) {
-		if reason, ok := ShouldSplit(Config{}, view, r.Range, pieces); ok && !r.hot {
+		if reason, ok := ShouldSplit(Config{}, view, r.Range, pieces); ok && !r.hot && isOpen(pacer.Split()) {
+			m.changed[storeLane{id, SplitLane}] = m.now
 			right := *r
 			r.Load, r.Steady = r.Load*(0.45+0.1*m.rnd.Float64()), 0
 			right.Load, right.Steady, right.LeaseAge = right.Load-r.Load, 0, 0
@@ -172,12 +185,15 @@ func (m *loadModel) decide(id keys.StoreID, view []Store) {
 		}
 	}
 	for _, r := range order {
-		if moves := Plan(Config{}, view, r.Range); len(moves) > 0 {
-			if m.carryOut(r, moves[0]) {
-				m.moves++
-				note(r, moves[0].String())
-			}
-			return
+		moves := Plan(Config{}, view, r.Range)
+		if len(moves) == 0 {
+			continue
+		}
+		if lane, pause := pacer.Move(moves[0]); isOpen(lane, pause) && m.carryOut(r, moves[0]) {
+			m.changed[storeLane{id, lane}] = m.now
+			m.moves++
+			note(r, moves[0].String())
+			view[id-1] = m.figures(0.04)[id-1]
 		}
 	}
 }

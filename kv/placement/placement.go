@@ -85,7 +85,8 @@ type Config struct {
 	MinLoad float64
 	// LoadThreshold is how much less load the target of a move must have, as a fraction of the source's load. Default 0.15.
 	LoadThreshold float64
-	// BusyLoad is the load from which a store gives leases away even to stores that are further from their clients. Default 500.
+	// BusyLoad is the load from which a store gives leases away even to stores that are further from their clients. It then
+	// also splits and copies ranges faster (Pacer). Default 500.
 	BusyLoad float64
 	// IdleTime is how long small neighbours must be idle before they merge. Default 5 min.
 	IdleTime time.Duration

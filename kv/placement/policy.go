@@ -209,7 +209,7 @@ func (m *Policies) Of(start, end keys.Key) Policy {
 }
 
 // Boundary returns a key inside of [start, end) at which the policy changes, or nil if none is known. Of several, it returns the
-// middle one, so that both halves can continue to split at the same time.
+// middle one, so that the leaseholders of both halves can share the remaining splits.
 func (m *Policies) Boundary(start, end keys.Key) keys.Key {
 	if m != nil {
 		if from, to := m.inside(start, end); from < to {

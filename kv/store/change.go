@@ -41,6 +41,8 @@ func (s *Store) processReplicate(ctx context.Context, id keys.RangeID, h *handle
 	}
 	err := s.carryOut(ctx, id, h, m)
 	if errors.Is(err, errRefused) {
+		lane, pause := s.laneOf(m)
+		s.lanes.shorten(lane, pause-s.cfg.BalanceInterval)    // nothing has moved
 		return s.cfg.PulseInterval + s.crowdDelay(id, m), nil // until the new figures of the target have arrived
 	}
 	if err != nil {
@@ -56,48 +58,6 @@ func (s *Store) processReplicate(ctx context.Context, id keys.RangeID, h *handle
 		f(id, m)
 	}
 	return 10 * time.Millisecond, nil // there may be more to do
-}
-
-// pace limits the rate of moves that are not urgent, because the figures behind them are some seconds old. It returns the time that
-// m must wait, or 0 if it may start now.
-func (s *Store) pace(m placement.Move) time.Duration {
-	if m.Urgent || m.Kind == placement.Remove || s.draining.Load() {
-		return 0
-	}
-	lane, pause := s.pacer().Move(m)
-	if m.Kind == placement.TransferLease && m.Limit != (placement.Limit{}) && !s.sharesLoad() {
-		// The target cannot refuse, so its new figures must arrive before the next move.
-		lane, pause = placement.LeaseLane, 4*s.cfg.BalanceInterval
-	}
-	return s.enterLane(lane, pause)
-}
-
-func (s *Store) pacer() placement.Pacer {
-	return placement.Pacer{Interval: s.cfg.BalanceInterval, Busy: s.loads.total() >= s.cfg.Placement.BusyLoad}
-}
-
-// enterLane records a change and returns 0 if the last one in the lane was at least pause ago. Otherwise, it returns the time to wait.
-func (s *Store) enterLane(lane placement.Lane, pause time.Duration) time.Duration {
-	last := &s.lastChange[lane]
-	now, before := time.Now().UnixMicro(), last.Load()
-	if wait := before + pause.Microseconds() - now; wait > 0 {
-		return time.Duration(wait) * time.Microsecond
-	}
-	if !last.CompareAndSwap(before, now) {
-		return pause
-	}
-	return 0
-}
-
-// crowdDelay returns an additional wait for a range whose move must wait. Thousands of idle ranges may want the same move, and only
-// one can make it after each pause. The delays spread their attempts to about eight for each pause.
-func (s *Store) crowdDelay(id keys.RangeID, m placement.Move) time.Duration {
-	if m.Limit.Load > 0 {
-		return 0
-	}
-	_, pause := s.pacer().Move(m)
-	crowd := uint64(s.replicateQ.waiting() + 1)
-	return time.Duration((uint64(id)+uint64(time.Now().UnixMicro()))%crowd/4) * min(pause, s.cfg.BalanceInterval)
 }
 
 // lookAgain returns the time after which to check a range again, if no move is planned for it now. This finds changes that no

@@ -186,7 +186,7 @@ func (s *Store) chooseSplit(ctx context.Context, h *handle, d *kv.RangeDescripto
 	if key == nil || !d.Contains(key) || bytes.Equal(key, d.Start) {
 		return nil, "", nil
 	}
-	if s.enterLane(s.pacer().Split()) > 0 {
+	if s.lanes.enter(s.pacer().Split()) > 0 {
 		return nil, "", nil // the next pulse asks again
 	}
 	s.metrics.LoadSplits.Add(1)

@@ -48,8 +48,7 @@ type Store struct {
 	absorbing atomic.Pointer[keys.Key]
 	// followed has the policies for which followPolicies has checked all ranges, or nil.
 	followed atomic.Pointer[placement.Policies]
-	// lastChange has the time of the last move or split in each lane, as Unix time in µs.
-	lastChange [placement.Lanes]atomic.Int64
+	lanes    lanes
 
 	ctx    context.Context // canceled when Close begins
 	cancel context.CancelFunc

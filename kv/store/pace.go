@@ -1,0 +1,67 @@
+package store
+
+import (
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/placement"
+)
+
+// lanes has the time of the store's last move or split in each lane. It is safe for concurrent use.
+type lanes struct {
+	mu   sync.Mutex
+	last [placement.Lanes]time.Time
+}
+
+// enter records a change and returns 0 if the last one in the lane was at least pause ago. Otherwise, it returns the time to wait.
+func (l *lanes) enter(lane placement.Lane, pause time.Duration) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if since := time.Since(l.last[lane]); since < pause {
+		return pause - since
+	}
+	l.last[lane] = time.Now()
+	return 0
+}
+
+// shorten makes the present pause of a lane shorter by d, if d is positive.
+func (l *lanes) shorten(lane placement.Lane, d time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.last[lane] = l.last[lane].Add(-max(d, 0))
+}
+
+func (s *Store) pacer() placement.Pacer {
+	return placement.Pacer{Interval: s.cfg.BalanceInterval, Busy: s.loads.total() >= s.cfg.Placement.BusyLoad}
+}
+
+// laneOf returns the lane of a move that is not urgent, and the pause before it.
+func (s *Store) laneOf(m placement.Move) (placement.Lane, time.Duration) {
+	if m.Kind == placement.TransferLease && m.Limit != (placement.Limit{}) && !s.sharesLoad() {
+		// The target cannot refuse, so its new figures must arrive before the next move.
+		return placement.LeaseLane, 4 * s.cfg.BalanceInterval
+	}
+	return s.pacer().Move(m)
+}
+
+// pace limits the rate of moves that are not urgent, because the figures behind them are some seconds old. It returns the time that
+// m must wait, or 0 if it may start now.
+func (s *Store) pace(m placement.Move) time.Duration {
+	if m.Urgent || m.Kind == placement.Remove || s.draining.Load() {
+		return 0
+	}
+	return s.lanes.enter(s.laneOf(m))
+}
+
+// crowdDelay returns an additional wait for a range whose move must wait. Thousands of idle ranges may want the same move, and only
+// one can make it after each pause. The delays spread their attempts to about eight for each pause, or for each BalanceInterval if
+// the pause is longer.
+func (s *Store) crowdDelay(id keys.RangeID, m placement.Move) time.Duration {
+	if m.Limit.Load > 0 {
+		return 0
+	}
+	_, pause := s.laneOf(m)
+	crowd := uint64(s.replicateQ.waiting() + 1)
+	return time.Duration((uint64(id)+uint64(time.Now().UnixMicro()))%crowd/4) * min(pause, s.cfg.BalanceInterval)
+}
