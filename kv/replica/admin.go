@@ -12,6 +12,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/latch"
 	"github.com/spanlite/spanlite/kv/mvcc"
@@ -122,6 +123,9 @@ func (r *Replica) Split(ctx context.Context, key keys.Key, newRange keys.RangeID
 	})
 	if err != nil {
 		return nil, nil, err
+	}
+	if invariant.Mutated(invariant.EarlyAck) && p.right == nil {
+		return nil, nil, errors.New("replica: the split is not applied yet")
 	}
 	return p.desc, p.right, nil
 }

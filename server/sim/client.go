@@ -15,6 +15,9 @@ const (
 	// thinkTime is the maximum pause between two transactions of a client in a burst, and thinkTimeQuiet that in a quiet period.
 	thinkTime      = 60 * time.Millisecond
 	thinkTimeQuiet = 2 * time.Minute
+	// One of slowCommits transactions waits for up to holdMax before it commits. So faults often hit locks for which others wait.
+	slowCommits = 10
+	holdMax     = 300 * time.Millisecond
 )
 
 // client is a client of the simulated cluster. Only one goroutine uses it.
@@ -99,6 +102,9 @@ func (cl *client) tryTransact(level history.Level, body func() error) history.Ou
 	}
 	if body() != nil {
 		return history.Aborted
+	}
+	if cl.rng.IntN(slowCommits) == 0 {
+		pause(cl.ctx, upTo(cl.rng, holdMax))
 	}
 	_, err := cl.s.Exec(cl.ctx, "COMMIT")
 	return outcome(err)

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/txn/locktable"
 )
@@ -27,7 +28,7 @@ func (s *lockSearch) end() { s.once.Do(func() { close(s.over) }) }
 // findLocks starts a search at the start of a lease.
 func (p *Participant) findLocks() {
 	d := p.r.Desc()
-	if p.cfg.FindLocks == nil || len(d.Replicas) < 2 {
+	if p.cfg.FindLocks == nil || len(d.Replicas) < 2 || invariant.Mutated(invariant.ForgetLocks) {
 		return
 	}
 	s := &lockSearch{over: make(chan struct{})}
