@@ -76,7 +76,7 @@ func (e *evaluation) lockStatus(l *kv.LockedKey, seq uint32) (locktable.Status, 
 			return s, err
 		}
 	}
-	return s, lockLost(l.Key, max(l.ReadTS, l.Until))
+	return s, lockLost(l.Key, 0)
 }
 
 // sameLock reports whether an existing lock is certainly the one that was guaranteed to the transaction until the given time. In
@@ -86,6 +86,8 @@ func (p *Participant) sameLock(s *locktable.Status, until hlc.Timestamp) bool {
 	return until > s.Since.Add(lockGood+p.r.Clock().MaxOffset())
 }
 
+// lockLost returns the error for a lost lock. since is the timestamp of a newer version of the row, or 0 if none is known. It must
+// not be in the future, because the coordinator moves its clock there.
 func lockLost(key keys.Key, since hlc.Timestamp) error {
 	return &kv.RetryError{Reason: kv.RetryLockLost, RetryTS: since, Conflict: kv.Conflict{Key: keys.Clone(key), Since: since}}
 }

@@ -219,6 +219,26 @@ func TestLockLostWithLease(t *testing.T) {
 	}
 }
 
+// TestLostLockKeepsClock loses a lock to another transaction while it is still guaranteed. The coordinator moves its clock to the
+// timestamp in the error, so this timestamp must not be the end of the guarantee.
+func TestLostLockKeepsClock(t *testing.T) {
+	c := newCluster(t)
+	c.put("a", "0")
+	tx := c.begin(kv.Serializable)
+	_, l, err := c.lock(bg, tx, "a", kv.LockUpdate)
+	require.NoError(t, err)
+	c.ranges[0].newLease(c)
+	l.Until = c.clock.Now().Add(lockGood / 2) // as if the new lease had begun early
+	_, _, err = c.lock(bg, c.begin(kv.Serializable), "a", kv.LockUpdate)
+	require.NoError(t, err)
+	end := reads()
+	end.Locks = []kv.LockedKey{l}
+	var retry *kv.RetryError
+	require.ErrorAs(t, c.commit(bg, tx, end, "b", "1"), &retry)
+	require.Equal(t, kv.RetryLockLost, retry.Reason)
+	require.LessOrEqual(t, retry.RetryTS, c.clock.Now())
+}
+
 // TestNewLeaseCoversReads checks that a new lease treats every key as read at its start (I8).
 func TestNewLeaseCoversReads(t *testing.T) {
 	c := newCluster(t)
