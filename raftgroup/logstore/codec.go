@@ -129,6 +129,11 @@ func decodeFrame(b []byte, generation uint32) (f frame, size int64, ok bool) {
 	if len(b) < frameHeaderSize {
 		return f, 0, false
 	}
+	// An entry has the same checksum as a frame, and its term is in the place of the generation and the kind. So an old entry in a
+	// recycled file can look like a frame of kind 0.
+	if b[12] == 0 {
+		return f, 0, false
+	}
 	n := int64(binary.LittleEndian.Uint32(b[4:]))
 	if binary.LittleEndian.Uint32(b[8:]) != generation || n > int64(len(b)-frameHeaderSize) {
 		return f, 0, false
