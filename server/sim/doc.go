@@ -37,9 +37,9 @@
 //
 // A run of make simlong is one cluster hour. It has two bursts of 20 s, each followed by a quiet period. In a quiet period, each
 // client has a transaction about once a minute, and a node may be away for minutes. Old versions expire, and dead stores are
-// replaced. The totals show the hours in bursts apart from the quiet ones, and count faults and their effects. An hour
-// of three nodes needs about 25 s of CPU time, or 12 s with SIM_QUIET=43180, which makes a run last a day. To use several
-// cores, start several commands with distant seeds.
+// replaced. The totals show the hours in bursts apart from the quiet ones, and count faults and their effects. A quiet
+// hour of three nodes needs about 11 s of CPU time. To use several cores, start several commands with distant seeds. In the same
+// time, the short runs of make sim cause many more faults, so run them first.
 //
 // # Can it fail?
 //
