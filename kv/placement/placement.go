@@ -431,6 +431,9 @@ func CheckRemoval(c Config, stores []Store, r Range, removed, added keys.StoreID
 	if rd, ok := r.Desc.Replica(removed); !ok || rd.Role != kv.Voter {
 		return nil
 	}
+	if rd, ok := r.Desc.Replica(added); ok && rd.Role != kv.Learner {
+		added = 0 // another move has promoted the replica meanwhile, so the range gains no voter
+	}
 	return newPlan(c, stores, r).checkRemoval(removed, added)
 }
 

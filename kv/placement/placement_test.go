@@ -190,6 +190,7 @@ func TestCheckRemoval(t *testing.T) {
 	three := []Store{store(1), store(2), store(3), store(4)}
 	require.EqualError(t, CheckRemoval(Config{}, three, rng(1, 2, 3), 3, 0), "r1 would have 2 of 3 replicas without the one on s3")
 	require.NoError(t, CheckRemoval(Config{}, three, rng(1, 2, 3), 3, 4))
+	require.Error(t, CheckRemoval(Config{}, three, rng(1, 2, 3), 3, 2), "the new replica is a voter already")
 	require.NoError(t, CheckRemoval(Config{}, three, rng(1, 2, 3, 4), 3, 0))
 	require.NoError(t, CheckRemoval(Config{}, three, rng(1, 2, 3, -4), 4, 0), "a learner")
 	three[1].Alive = false
