@@ -102,6 +102,10 @@ type Config struct {
 	// OnReplicaGone is called when another store says that this replica may have been removed from its group. This is only a
 	// hint: the callback should check the range descriptor. It must not block. May be nil.
 	OnReplicaGone func(group GroupID, replica ReplicaID)
+	// ReserveSnapshot decides whether a Raft snapshot can be installed now. If so, this must remain true until the Host calls
+	// release. An error refuses the snapshot, and the leader sends another one later. ReserveSnapshot must not block. The Host calls
+	// it before it receives the files, and again for the installation. Default: all snapshots are accepted.
+	ReserveSnapshot func(meta SnapshotMeta) (release func(), err error)
 
 	// LivenessPayload returns data to send with the next heartbeat to a store, or nil for none. OnLivenessPayload receives it on
 	// the other side. Neither may block. At most 32 kB. May be nil.
@@ -170,6 +174,9 @@ func (c Config) withDefaults() Config {
 	c.SnapshotRate = cmp.Or(c.SnapshotRate, 128<<20)
 	if c.Metrics == nil {
 		c.Metrics = NewMetrics()
+	}
+	if c.ReserveSnapshot == nil {
+		c.ReserveSnapshot = func(SnapshotMeta) (func(), error) { return func() {}, nil }
 	}
 	if c.FS != nil && c.SnapshotDir == "" {
 		c.SnapshotDir = c.FS.PathJoin(c.Dir, "snapshots")

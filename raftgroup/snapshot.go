@@ -240,6 +240,12 @@ func (h *Host) serveStream(ctx context.Context, from StoreID, s transport.Stream
 	if err != nil {
 		return err
 	}
+	// An early refusal saves the transfer.
+	release, err := h.cfg.ReserveSnapshot(r.meta)
+	if err != nil {
+		return err
+	}
+	release()
 	dir := h.cfg.FS.PathJoin(h.cfg.SnapshotDir, fmt.Sprintf("r%d-%d-%d", uint64(r.meta.Group), uint64(r.meta.Index), h.nextSnapshot.Add(1)))
 	if err := h.cfg.FS.MkdirAll(dir, 0o755); err != nil {
 		return err
@@ -354,8 +360,14 @@ func (h *Host) deliverSnapshot(ctx context.Context, r *receivedSnapshot) error {
 // receiveSnapshot passes a received Raft snapshot to raft. Called in the group's turn.
 func (g *Group) receiveSnapshot(in *inbound) {
 	r := in.snap
+	release, err := g.h.cfg.ReserveSnapshot(r.meta)
+	if err != nil {
+		r.done <- err
+		return
+	}
+	defer release()
 	g.incoming = r
-	err := g.rn.Step(raftpb.Message{
+	err = g.rn.Step(raftpb.Message{
 		Type: raftpb.MsgSnap, From: uint64(r.from.Replica), To: uint64(g.replica), Term: r.term,
 		Snapshot: &raftpb.Snapshot{Metadata: raftpb.SnapshotMetadata{
 			ConfState: confStateOf(r.meta.Members), Index: uint64(r.meta.Index), Term: uint64(r.meta.Term),

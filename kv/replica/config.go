@@ -102,8 +102,8 @@ type Hooks struct {
 	// AfterMerge is called once the batch is committed. The store removes the right replica from its tables and the right group
 	// from the host.
 	AfterMerge func(left *Replica, m *MergeTrigger) error
-	// BeforeSnapshot is called before a received Raft snapshot replaces the replica's state. The store ensures that no other
-	// replica overlaps desc. An error stops the replica.
+	// BeforeSnapshot is called before a received Raft snapshot replaces the replica's state. The store removes the replicas
+	// that were merged into desc. An error stops the replica.
 	BeforeSnapshot func(r *Replica, desc *kv.RangeDescriptor) error
 	// DescriptorChanged is called after a batch that changes the descriptor is committed. The cause is a change of the members or
 	// the span, or a Raft snapshot.

@@ -386,6 +386,11 @@ func (g *fakeGroup) receive(from *fakeGroup) error {
 	if g.stopped {
 		return nil
 	}
+	release, err := g.h.cfg.ReserveSnapshot(meta)
+	if err != nil {
+		return nil // the next pump tries again
+	}
+	defer release()
 	err = g.m.ApplySnapshot(meta, files)
 	if err != nil {
 		g.stopped = true

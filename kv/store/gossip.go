@@ -1,7 +1,6 @@
 package store
 
 import (
-	"sync"
 	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv"
@@ -17,35 +16,9 @@ type gossip struct {
 	// dirty is true if the descriptor of range 1 has changed since the payload was encoded.
 	dirty atomic.Bool
 
-	descChanged broadcast
-
 	// lastBatches and the following fields are the counters at the last refresh, to compute rates. Only pulse uses them.
 	lastBatches uint64
 	lastMicros  int64
-}
-
-// broadcast wakes all goroutines that wait for an event.
-type broadcast struct {
-	mu sync.Mutex
-	ch chan struct{}
-}
-
-func (b *broadcast) wait() <-chan struct{} {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.ch == nil {
-		b.ch = make(chan struct{})
-	}
-	return b.ch
-}
-
-func (b *broadcast) broadcast() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.ch != nil {
-		close(b.ch)
-		b.ch = nil
-	}
 }
 
 // refresh updates the load figures. pulse calls it.

@@ -38,7 +38,7 @@ func (s *Store) hooks(h *handle) replica.Hooks {
 		AfterSplit:     s.afterSplit,
 		PrepareMerge:   s.prepareMerge,
 		AfterMerge:     s.afterMerge,
-		BeforeSnapshot: func(r *replica.Replica, d *kv.RangeDescriptor) error { return s.beforeSnapshot(h, r, d) },
+		BeforeSnapshot: s.beforeSnapshot,
 		DescriptorChanged: func(r *replica.Replica, d *kv.RangeDescriptor) {
 			s.descriptorChanged(h, r, d)
 		},
@@ -94,7 +94,6 @@ func (s *Store) descriptorChanged(h *handle, r *replica.Replica, d *kv.RangeDesc
 	if id == keys.MetaRangeID {
 		s.gossip.dirty.Store(true)
 	}
-	s.gossip.descChanged.broadcast()
 	if h.leased.Load() {
 		s.directoryQ.addUrgent(id)
 		s.replicateQ.add(id)
@@ -163,6 +162,17 @@ func (s *Store) onGroupFailed(id keys.RangeID, replicaID keys.ReplicaID, err err
 	}
 }
 
+// destroy locks the range and calls destroyLocked, unless the replica has been removed meanwhile.
+func (s *Store) destroy(h *handle, minID keys.ReplicaID, keepData bool) error {
+	id := h.r.RangeID()
+	unlock := s.locks.lock(id)
+	defer unlock()
+	if s.table.get(id) != h {
+		return nil
+	}
+	return s.destroyLocked(id, h, minID, keepData)
+}
+
 // destroyLocked stops a replica and removes its data, unless keepData is true. It leaves a tombstone, which forbids replicas with
 // ids below minID (I5 in ARCHITECTURE.md). The caller must have locked the range, and must not run in the turn of its Raft group.
 //
@@ -173,10 +183,10 @@ func (s *Store) destroyLocked(id keys.RangeID, h *handle, minID keys.ReplicaID, 
 	if g := h.g.Load(); g != nil {
 		g.Stop()
 	}
-	s.forget(id, h)
 	if err := h.r.Destroy(minID, keepData); err != nil {
 		return err
 	}
+	s.forget(id, h) // only now may a Raft snapshot of another range use the span
 	if err := s.cfg.Engine.Flush(); err != nil {
 		return err
 	}
@@ -249,12 +259,7 @@ func (s *Store) processRemove(ctx context.Context, id keys.RangeID, h *handle) (
 	} else {
 		next = d.NextReplicaID
 	}
-	unlock := s.locks.lock(id)
-	defer unlock()
-	if s.table.get(id) != h {
-		return 0, nil
-	}
-	return 0, s.destroyLocked(id, h, next, false)
+	return 0, s.destroy(h, next, false)
 }
 
 // prepareSplit is called before the batch of a split is committed.
@@ -278,9 +283,6 @@ func (s *Store) prepareSplit(left *replica.Replica, t *replica.SplitTrigger, _ *
 			return false, fmt.Errorf("store: split of %s makes %s, which is here already", left.RangeID(), id)
 		}
 		// The replica has no state, but it may have voted. Its vote and its promise of support stay in the log.
-		//
-		// Call leave before Stop. Stop waits for the group's turn, and the turn may wait in beforeSnapshot until this split is
-		// complete or leave is called.
 		h.leave()
 		if g := h.g.Load(); g != nil {
 			g.Stop()
@@ -293,7 +295,7 @@ func (s *Store) prepareSplit(left *replica.Replica, t *replica.SplitTrigger, _ *
 		}
 		return false, fmt.Errorf("prepare %s: %w", id, err)
 	}
-	s.splitting.Store(id, struct{}{})
+	s.splitting.Store(id, s.reserved.add(&t.Right))
 	return true, nil
 }
 
@@ -311,7 +313,8 @@ func (s *Store) afterSplit(left *replica.Replica, t *replica.SplitTrigger, kept 
 	rd, _ := t.Right.Replica(s.id.Store)
 	unlock := s.locks.lock(id)
 	defer unlock()
-	s.splitting.Delete(id)
+	release, _ := s.splitting.LoadAndDelete(id)
+	defer release.(func())()
 	if lh := s.table.get(left.RangeID()); lh != nil && lh.leased.Load() {
 		s.loads.split(lh, id, fmt.Sprintf("split from %s", left.RangeID()))
 	}
@@ -375,56 +378,4 @@ func (s *Store) afterMerge(left *replica.Replica, m *replica.MergeTrigger) error
 		f(&m.Left, &m.Right)
 	}
 	return nil
-}
-
-// snapshotConflictWait limits how long a received Raft snapshot waits for the removal of another replica.
-const snapshotConflictWait = 10 * time.Second
-
-// beforeSnapshot waits until no other replica of this store overlaps the range of a Raft snapshot that is about to be installed.
-// There are three cases:
-//
-//   - A neighbour was merged into the range, and the snapshot includes the merge. The neighbour is frozen and has a lower
-//     generation. beforeSnapshot removes it, and the snapshot replaces its data.
-//   - The range was created by a split that the left replica on this store has not applied yet. beforeSnapshot waits.
-//     prepareSplit then stops this replica and creates it again.
-//   - A replica was removed from its range, and this store has not learned of this yet. beforeSnapshot adds it to the remove
-//     queue, and waits.
-func (s *Store) beforeSnapshot(h *handle, r *replica.Replica, d *kv.RangeDescriptor) error {
-	deadline := time.NewTimer(snapshotConflictWait)
-	defer deadline.Stop()
-	initialized := r.Initialized()
-	for {
-		changed := s.gossip.descChanged.wait()
-		oid, oh := s.overlap(r.RangeID(), d.Start, d.End)
-		if oh == nil {
-			if !initialized {
-				s.metrics.Uninitialized.Add(-1)
-				s.metrics.Ranges.Add(1)
-			}
-			return nil
-		}
-		od := oh.r.Desc()
-		if oh.r.Frozen() && string(od.Start) >= string(d.Start) && string(od.End) <= string(d.End) && od.Generation < d.Generation {
-			unlock := s.locks.lock(oid)
-			err := s.destroyLocked(oid, oh, ^keys.ReplicaID(0), true)
-			unlock()
-			if err != nil {
-				return err
-			}
-			continue
-		}
-		s.removeQ.add(oid)
-		retry := time.NewTimer(100 * time.Millisecond)
-		select {
-		case <-changed:
-		case <-retry.C:
-		case <-h.gone:
-			retry.Stop()
-			return fmt.Errorf("store: snapshot of %s refused: the replica is being replaced", r.RangeID())
-		case <-deadline.C:
-			retry.Stop()
-			return fmt.Errorf("store: snapshot of %s overlaps %s", r.RangeID(), oid)
-		}
-		retry.Stop()
-	}
 }

@@ -36,7 +36,9 @@ type Store struct {
 	loads    loads
 	// scarce has the stores that cannot accept new data, or nil if no disk is nearly full.
 	scarce atomic.Pointer[scarceSpace]
-	// splitting has the ids of right ranges between prepareSplit and afterSplit.
+	// reserved has the spans of the splits and Raft snapshots that are being applied.
+	reserved reservations
+	// splitting has the ids of right ranges between prepareSplit and afterSplit. Each value is a func() that releases the span.
 	splitting sync.Map
 
 	directoryQ, splitQ, replicateQ, gcQ, mergeQ, consistencyQ, removeQ *queue
@@ -96,6 +98,7 @@ func Open(cfg Config) (*Store, error) {
 	}
 	rc.FlushState, rc.StateStalled = cfg.Engine.Flush, cfg.Engine.Stalled
 	rc.OnUnknownGroup = s.onUnknownGroup
+	rc.ReserveSnapshot = s.reserveSnapshot
 	rc.OnReplicaGone = s.onReplicaGone
 	rc.LivenessPayload = s.gossipPayload
 	rc.OnLivenessPayload = s.onGossip
@@ -590,19 +593,4 @@ func (s *Store) emptyTempDir() error {
 		return fmt.Errorf("empty %s: %w", dir, err)
 	}
 	return fs.MkdirAll(dir, 0o755)
-}
-
-// overlap returns a replica other than id whose range overlaps [start, end).
-func (s *Store) overlap(id keys.RangeID, start, end keys.Key) (keys.RangeID, *handle) {
-	var oid keys.RangeID
-	var oh *handle
-	s.table.each(func(other keys.RangeID, h *handle) bool {
-		d := h.r.Desc()
-		if other != id && d != nil && bytes.Compare(d.Start, end) < 0 && bytes.Compare(start, d.End) < 0 {
-			oid, oh = other, h
-			return false
-		}
-		return true
-	})
-	return oid, oh
 }
