@@ -371,6 +371,13 @@ func (h *Host) Prepare(group GroupID, replica ReplicaID) error {
 	return h.log.Sync(lg.Reset(st))
 }
 
+// RecordCommit writes a group's commit index to the log. If any later write of the store survives a crash, Open applies the group's
+// entries up to this index again, without the help of a leader. RecordCommit must be called from StateMachine.Apply of the group.
+func (h *Host) RecordCommit(group GroupID) {
+	lg := h.log.Group(group)
+	lg.SetState(lg.State())
+}
+
 // Group returns an open group.
 func (h *Host) Group(id GroupID) (*Group, bool) {
 	h.mu.RLock()

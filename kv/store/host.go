@@ -11,6 +11,7 @@ type Host interface {
 	Start() error
 	Open(o raftgroup.OpenOptions) (Group, error)
 	Prepare(group keys.RangeID, replica keys.ReplicaID) error
+	RecordCommit(id keys.RangeID)
 	Remove(id keys.RangeID) error
 	CommitLogs(ids []keys.RangeID) error
 	WatchStore(id keys.StoreID)

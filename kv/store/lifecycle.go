@@ -289,6 +289,8 @@ func (s *Store) prepareSplit(left *replica.Replica, t *replica.SplitTrigger, _ *
 		}
 		s.forget(id, h)
 	}
+	// A crash can lose the batch and keep log entries of the right range. The restart must then repeat the split on its own.
+	s.host.RecordCommit(left.RangeID())
 	if err := s.host.Prepare(id, rd.Replica); err != nil {
 		if errors.Is(err, raftgroup.ErrReplicaRemoved) {
 			return false, nil
@@ -299,15 +301,11 @@ func (s *Store) prepareSplit(left *replica.Replica, t *replica.SplitTrigger, _ *
 	return true, nil
 }
 
-// afterSplit is called after the batch of a split is committed. It flushes the engine before the right group writes its first
-// entry. So the log never has entries of a range whose state is missing in the engine.
+// afterSplit is called after the batch of a split is committed. It opens the right replica, whose state is not durable yet.
 func (s *Store) afterSplit(left *replica.Replica, t *replica.SplitTrigger, kept bool) error {
 	s.metrics.Splits.Add(1)
 	if !kept {
 		return nil
-	}
-	if err := s.cfg.Engine.Flush(); err != nil {
-		return err
 	}
 	id := t.Right.RangeID
 	rd, _ := t.Right.Replica(s.id.Store)

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/replica"
 )
 
 func TestRealSingleNode(t *testing.T) {
@@ -134,5 +135,31 @@ func TestRealCrashes(t *testing.T) {
 				require.Empty(t, bad, d.String())
 			}
 		})
+	}
+}
+
+// A crash loses splits that the engine has not flushed. A store must repeat them without its peers, because the right ranges have
+// acknowledged entries.
+func TestRealSplitsAreReplayed(t *testing.T) {
+	c := newRealCluster(t, 3)
+	require.NoError(t, c.nodes[0].put(0, "first"))
+	c.eventually("three replicas", func() bool { return c.settled(3) })
+	for i := 10; i < 50; i += 10 {
+		c.split(tkey(i))
+		require.NoError(t, c.nodes[0].put(i, fmt.Sprint(i)))
+	}
+	c.eventually("split everywhere", func() bool { return c.settled(3) })
+	want := len(c.directory())
+	for _, n := range c.nodes {
+		n.crash(rand.New(rand.NewPCG(1, 2)))
+	}
+	for _, n := range c.nodes {
+		n.openEngine()
+		stored := 0
+		require.NoError(t, replica.List(n.eng, func(replica.Summary) error { stored++; return nil }))
+		require.Less(t, stored, want, "splits do not flush")
+		n.open()
+		require.Len(t, n.store.Descriptors(), want)
+		n.stop()
 	}
 }

@@ -163,7 +163,8 @@ func (l lateSender) Send(ctx context.Context, b *kv.Batch) error {
 	return errDown
 }
 
-func (n *node) start() {
+// open opens the store, but does not start it.
+func (n *node) open() {
 	t := n.c.t
 	rec := liveness.Record{Node: n.id.Node, Store: n.id.Store, Addr: n.id.Node.String(), StartedMicros: n.clock.Physical()}
 	var err error
@@ -207,9 +208,13 @@ func (n *node) start() {
 		cfg.Raft.SegmentSize = 1 << 20
 	}
 	n.c.mutate(&cfg)
-	s, err := Open(cfg)
+	n.store, err = Open(cfg)
 	require.NoError(t, err)
-	n.store = s
+}
+
+func (n *node) start() {
+	n.open()
+	t, s := n.c.t, n.store
 	n.sender = dist.New(dist.Config{
 		Clock: n.clock, LocalStore: n.id.Store, Local: s, LocalFirstRange: s.FirstRange, Transport: wire{n}, Nodes: n.reg.Nodes,
 		MaxBackoff: 20 * time.Millisecond,
@@ -220,7 +225,7 @@ func (n *node) start() {
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	n.c.net.elect()
-	require.NoError(t, n.reg.Register(ctx, n.sender, rec))
+	require.NoError(t, n.reg.Register(ctx, n.sender, s.cfg.Record))
 	for _, o := range n.c.live() {
 		require.NoError(t, o.reg.Refresh(ctx, o.sender))
 	}
@@ -616,7 +621,7 @@ func TestSplitUnderWritesOnThreeStores(t *testing.T) {
 	counts := make([]int, 3)
 	for w := range 3 {
 		wg.Go(func() {
-			for i := 0; ctx.Err() == nil; i++ {
+			for i := 0; i == 0 || ctx.Err() == nil; i++ {
 				if err := c.nodes[w].put(w*1000+i%1000, fmt.Sprint(i)); err != nil {
 					t.Errorf("put: %v", err)
 					return
