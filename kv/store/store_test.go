@@ -44,6 +44,8 @@ type node struct {
 	up     bool
 	// serving has the parts of the node that goroutines other than the test's may use. It is nil while the node is down.
 	serving atomic.Pointer[serving]
+	// requests is read-locked by each request of another node, so that stop can wait before it closes the engine.
+	requests sync.RWMutex
 }
 
 type serving struct {
@@ -235,6 +237,8 @@ func (n *node) stop() {
 	n.up = false
 	n.serving.Store(nil)
 	require.NoError(n.c.t, n.store.Close())
+	n.requests.Lock()
+	defer n.requests.Unlock()
 	require.NoError(n.c.t, n.eng.Close())
 }
 
@@ -264,21 +268,26 @@ type wire struct{ from *node }
 
 var errDown = errors.New("node is down")
 
-// node returns a node if it is up, and what it serves.
-func (w wire) node(id keys.NodeID) (*node, *serving) {
+// enter begins a request to a node. It returns nil if the node is down. Otherwise, the caller must call n.requests.RUnlock.
+func (w wire) enter(id keys.NodeID) (n *node, s *serving) {
 	for _, n := range w.from.c.members() {
+		if !n.requests.TryRLock() {
+			continue
+		}
 		if s := n.serving.Load(); s != nil && s.store.Identity().Node == id {
 			return n, s
 		}
+		n.requests.RUnlock()
 	}
 	return nil, nil
 }
 
 func (w wire) Send(ctx context.Context, id keys.NodeID, b *kv.Batch) error {
-	n, srv := w.node(id)
+	n, srv := w.enter(id)
 	if n == nil {
 		return &dist.SendError{Node: id, Cause: errDown}
 	}
+	defer n.requests.RUnlock()
 	var c kv.Codec
 	var remote kv.Batch
 	if err := c.DecodeBatch(c.AppendBatch(nil, b), &remote); err != nil {
@@ -295,14 +304,16 @@ func (w wire) Send(ctx context.Context, id keys.NodeID, b *kv.Batch) error {
 }
 
 func (w wire) FirstRange(_ context.Context, id keys.NodeID) (*kv.RangeDescriptor, error) {
-	if _, s := w.node(id); s != nil {
+	if n, s := w.enter(id); n != nil {
+		defer n.requests.RUnlock()
 		return s.store.FirstRange(), nil
 	}
 	return nil, errDown
 }
 
 func (w wire) Admin(ctx context.Context, id keys.NodeID, req *AdminRequest) (*AdminReply, error) {
-	if _, s := w.node(id); s != nil {
+	if n, s := w.enter(id); n != nil {
+		defer n.requests.RUnlock()
 		return s.store.Admin(ctx, req)
 	}
 	return nil, &dist.SendError{Node: id, Cause: errDown}

@@ -31,7 +31,7 @@ var _ Session = (*worker)(nil)
 func (e *Executor) work(ctx context.Context, at hlc.Timestamp) *statement {
 	var txn catalog.Txn
 	if at != 0 {
-		txn = snapshotTxn{e.cfg.DB, at}
+		txn = historicalTxn{e.cfg.DB, at}
 	}
 	w := &worker{e: e, coll: catalog.NewCollection(e.cfg.Source, e.cfg.DB, txn), ec: expr.NewEvalContext(ctx, types.DefaultSettings())}
 	w.ec.TextSearch = lexicon.New(w.Catalog)
@@ -75,22 +75,22 @@ func (w *worker) Fill(context.Context, *catalog.Table, string) error {
 	return sqlstate.Unsupported("queries in the background")
 }
 
-// snapshotTxn reads committed data at one timestamp, without locks. It does not write.
-type snapshotTxn struct {
+// historicalTxn reads committed data at one timestamp, without locks. It does not write.
+type historicalTxn struct {
 	db catalog.DB
 	at hlc.Timestamp
 }
 
-func (t snapshotTxn) Get(ctx context.Context, key []byte, _ kv.LockStrength) ([]byte, bool, error) {
+func (t historicalTxn) Get(ctx context.Context, key []byte, _ kv.LockStrength) ([]byte, bool, error) {
 	b := kv.Batch{Header: kv.Header{ReadTS: t.at}, Ops: []kv.Op{{Kind: kv.OpGet, Key: key}}}
 	err := t.db.Send(ctx, &b)
 	return b.Ops[0].Value, b.Ops[0].Found, err
 }
 
 // AtSnapshot implements catalog.Txn.
-func (t snapshotTxn) AtSnapshot() catalog.Txn { return t }
+func (t historicalTxn) AtSnapshot() catalog.Txn { return t }
 
-func (t snapshotTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) ([]byte, error) {
+func (t historicalTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) ([]byte, error) {
 	b := kv.Batch{Header: kv.Header{ReadTS: t.at}, Ops: []kv.Op{{Kind: kv.OpScan, Key: start, EndKey: end, MaxRows: maxRows, Rows: dst}}}
 	if maxRows == 0 {
 		b.Ops[0].MaxBytes = scanPageBytes
@@ -102,8 +102,8 @@ func (t snapshotTxn) ScanPage(ctx context.Context, start, end []byte, maxRows in
 // scanPageBytes is the size of a page of rows in bytes.
 const scanPageBytes = 1 << 20
 
-func (t snapshotTxn) Put(context.Context, []byte, []byte) error { return errSnapshot }
-func (t snapshotTxn) Delete(context.Context, []byte) error      { return errSnapshot }
-func (t snapshotTxn) ReadTimestamp() hlc.Timestamp              { return t.at }
+func (t historicalTxn) Put(context.Context, []byte, []byte) error { return errSnapshot }
+func (t historicalTxn) Delete(context.Context, []byte) error      { return errSnapshot }
+func (t historicalTxn) ReadTimestamp() hlc.Timestamp              { return t.at }
 
 var errSnapshot = sqlstate.New(sqlstate.ReadOnlySQLTransaction, "cannot write to the past")
