@@ -95,7 +95,7 @@ func NewHost(cfg Config) (*Host, error) {
 		return nil, err
 	}
 	log, err := logstore.Open(logstore.Options{
-		FS: cfg.FS, Dir: cfg.Dir, SegmentSize: cfg.SegmentSize, CacheBytes: cfg.CacheBytes,
+		FS: cfg.FS, Dir: cfg.Dir, Version: cfg.Version, SegmentSize: cfg.SegmentSize, CacheBytes: cfg.CacheBytes,
 		Fatal: h.onFatal, SlowSync: cfg.Events.SlowSync, Synced: h.noteSync,
 	})
 	if err != nil {

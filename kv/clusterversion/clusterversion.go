@@ -39,6 +39,8 @@ const (
 	FollowerReads Feature = 4
 	// LoadBalance is the load in heartbeats, the offer of a lease, and the mark of ranges that stores have split.
 	LoadBalance Feature = 4
+	// RandomLogGenerations is version 2 of the files of the Raft log.
+	RandomLogGenerations Feature = 4
 )
 
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe

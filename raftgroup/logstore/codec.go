@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"crypto/rand"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -11,8 +12,15 @@ import (
 	"github.com/spanlite/spanlite/kv/longbytes"
 )
 
+// The versions of the file format.
 const (
-	formatVersion     = 1
+	// versionNumbered has the number of the segment as its generation.
+	versionNumbered = 1
+	// versionRandom has a random generation.
+	versionRandom = 2
+)
+
+const (
 	segmentHeaderSize = 32
 	frameHeaderSize   = 32
 	entryHeaderSize   = 32
@@ -78,26 +86,53 @@ func (e *CorruptionError) Error() string {
 
 func align(n int64) int64 { return (n + frameAlign - 1) &^ (frameAlign - 1) }
 
-func encodeSegmentHeader(number uint64) []byte {
+// segmentHeader identifies a segment.
+type segmentHeader struct {
+	version uint32
+	number  uint64
+	// generation is in each frame of the segment. It distinguishes them from the earlier contents of a recycled file.
+	generation uint64
+}
+
+// numberedHeader returns the header of a segment of versionNumbered.
+func numberedHeader(number uint64) segmentHeader {
+	return segmentHeader{version: versionNumbered, number: number, generation: uint64(uint32(number))}
+}
+
+// randomHeader returns the header of a new segment of versionRandom.
+func randomHeader(number uint64) segmentHeader {
+	var b [8]byte
+	rand.Read(b[:])
+	return segmentHeader{version: versionRandom, number: number, generation: binary.LittleEndian.Uint64(b[:])}
+}
+
+func (h segmentHeader) encode() []byte {
 	b := make([]byte, segmentHeaderSize)
 	copy(b, segmentMagic[:])
-	binary.LittleEndian.PutUint32(b[8:], formatVersion)
-	binary.LittleEndian.PutUint64(b[12:], number)
+	binary.LittleEndian.PutUint32(b[8:], h.version)
+	binary.LittleEndian.PutUint64(b[12:], h.number)
+	if h.version != versionNumbered {
+		binary.LittleEndian.PutUint64(b[20:], h.generation)
+	}
 	binary.LittleEndian.PutUint32(b[28:], crc32.Checksum(b[:28], castagnoli))
 	return b
 }
 
-// decodeSegmentHeader returns the number in the header. ok is false if b has no valid header. An unknown version is an error,
-// because such a file must not be overwritten.
-func decodeSegmentHeader(b []byte) (number uint64, ok bool, err error) {
+// decodeSegmentHeader decodes the header of a file. ok is false if b has no valid header. An unknown version is an error, because
+// such a file must not be overwritten.
+func decodeSegmentHeader(b []byte) (h segmentHeader, ok bool, err error) {
 	if len(b) < segmentHeaderSize || [8]byte(b[:8]) != segmentMagic ||
 		binary.LittleEndian.Uint32(b[28:]) != crc32.Checksum(b[:28], castagnoli) {
-		return 0, false, nil
+		return h, false, nil
 	}
-	if v := binary.LittleEndian.Uint32(b[8:]); v != formatVersion {
-		return 0, false, fmt.Errorf("logstore: format version %d, this program knows %d", v, formatVersion)
+	switch version, number := binary.LittleEndian.Uint32(b[8:]), binary.LittleEndian.Uint64(b[12:]); version {
+	case versionNumbered:
+		return numberedHeader(number), true, nil
+	case versionRandom:
+		return segmentHeader{version: version, number: number, generation: binary.LittleEndian.Uint64(b[20:])}, true, nil
+	default:
+		return h, false, fmt.Errorf("logstore: format version %d, this release reads up to %d", version, versionRandom)
 	}
-	return binary.LittleEndian.Uint64(b[12:]), true, nil
 }
 
 // frame is a decoded frame header with its payload.
@@ -109,13 +144,14 @@ type frame struct {
 }
 
 // finishFrame fills in the header of the frame that starts at b[0] and pads it.
-func finishFrame(b []byte, kind frameKind, group uint64, generation, synced uint32) []byte {
+func finishFrame(b []byte, kind frameKind, group, generation uint64, synced uint32) []byte {
 	n := len(b) - frameHeaderSize
 	binary.LittleEndian.PutUint32(b[4:], uint32(n))
-	binary.LittleEndian.PutUint32(b[8:], generation)
+	binary.LittleEndian.PutUint32(b[8:], uint32(generation))
 	b[12] = byte(kind)
 	binary.LittleEndian.PutUint64(b[16:], group)
 	binary.LittleEndian.PutUint32(b[24:], synced)
+	binary.LittleEndian.PutUint32(b[28:], uint32(generation>>32))
 	binary.LittleEndian.PutUint32(b, crc32.Checksum(b[4:], castagnoli))
 	for len(b)%frameAlign != 0 {
 		b = append(b, 0)
@@ -123,9 +159,14 @@ func finishFrame(b []byte, kind frameKind, group uint64, generation, synced uint
 	return b
 }
 
+// generationAt returns the generation of the frame header at the start of b.
+func generationAt(b []byte) uint64 {
+	return uint64(binary.LittleEndian.Uint32(b[8:])) | uint64(binary.LittleEndian.Uint32(b[28:]))<<32
+}
+
 // decodeFrame decodes the frame at the start of b and returns its padded size. ok is false if there is no valid frame of this
 // generation.
-func decodeFrame(b []byte, generation uint32) (f frame, size int64, ok bool) {
+func decodeFrame(b []byte, generation uint64) (f frame, size int64, ok bool) {
 	if len(b) < frameHeaderSize {
 		return f, 0, false
 	}
@@ -135,7 +176,7 @@ func decodeFrame(b []byte, generation uint32) (f frame, size int64, ok bool) {
 		return f, 0, false
 	}
 	n := int64(binary.LittleEndian.Uint32(b[4:]))
-	if binary.LittleEndian.Uint32(b[8:]) != generation || n > int64(len(b)-frameHeaderSize) {
+	if generationAt(b) != generation || n > int64(len(b)-frameHeaderSize) {
 		return f, 0, false
 	}
 	if binary.LittleEndian.Uint32(b) != crc32.Checksum(b[4:frameHeaderSize+n], castagnoli) {

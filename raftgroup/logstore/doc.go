@@ -14,24 +14,25 @@
 //
 // # Files
 //
-// A segment is a file NNNNNNNNNN.log of Options.SegmentSize bytes, preallocated and recycled. Numbers are consecutive. Every
-// frame of a file has the file's number as its generation. So old frames in a recycled file are never mistaken for new ones. All
-// integers are little-endian.
+// A segment is a file NNNNNNNNNN.log of Options.SegmentSize bytes, preallocated and recycled. Numbers are consecutive. Each
+// segment has a random generation, which is in all of its frames. So the old contents of a recycled file are not mistaken for
+// frames, even if a user has chosen them. Version 1 of the format has 0 in the header, and uses the low half of the number as the
+// generation. All integers are little-endian.
 //
 //	segment:  header(32) frame* seal          (the newest has no seal)
 //
 //	header:
-//	 0         8         12          16           24       28      32
-//	+---------+---------+-----------+------------+--------+-------+
-//	| "SPANLOG\n"       | version 1 | number     | 0      | CRC   |   CRC32C of bytes 0..27
-//	+---------+---------+-----------+------------+--------+-------+
-//	  magic 8            4 (at 8)    8 (at 12)    8 (at 20)
+//	 0             8           12       20           28    32
+//	+-------------+-----------+--------+------------+-----+
+//	| "SPANLOG\n" | version 2 | number | generation | CRC |   CRC32C of bytes 0..27
+//	+-------------+-----------+--------+------------+-----+
 //
 //	frame, at a multiple of 8, padded with zeros to one:
-//	 0     4        8            12     13      16        24        28    32
-//	+-----+--------+------------+------+-------+---------+---------+-----+---------
-//	| CRC | length | generation | kind | 0     | group   | synced  | 0   | payload
-//	+-----+--------+------------+------+-------+---------+---------+-----+---------
+//	 0     4        8            12     13  16      24       28           32
+//	+-----+--------+------------+------+---+-------+--------+------------+---------
+//	| CRC | length | generation | kind | 0 | group | synced | generation | payload
+//	|     |        | (low half) |      |   |       |        | (high)     |
+//	+-----+--------+------------+------+---+-------+--------+------------+---------
 //	CRC covers everything from offset 4 to the end of the payload (CRC32C).
 //	length is the size of the payload. synced is the size of the part of this
 //	file that was known to be durable when the frame was encoded.

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -26,6 +27,8 @@ const maxFramePayload = 1 << 20
 type Options struct {
 	FS  vfs.FS
 	Dir string
+	// Version is the cluster version, which selects the format of new segments.
+	Version *clusterversion.Gate
 	// SegmentSize is the size of a segment in bytes. A segment is larger if a single frame needs more. Default 64 MB.
 	SegmentSize int64
 	// CacheBytes limits the memory for recently appended frames. Default 32 MB.
@@ -100,7 +103,7 @@ type blob struct {
 // segment is one file. Its fields are guarded by Log.mu, except file. The goroutine that syncs sets file before any reader can
 // need it.
 type segment struct {
-	number uint64
+	segmentHeader
 	size   int64 // capacity, which includes room for the seal
 	file   vfs.File
 	name   string
@@ -152,7 +155,7 @@ func (l *Log) appendFrame(kind frameKind, group uint64, size int, payload func(d
 		}
 		c.buf = b
 	}
-	end := finishFrame(c.buf[start:], kind, group, uint32(seg.number), synced)
+	end := finishFrame(c.buf[start:], kind, group, seg.generation, synced)
 	c.buf = c.buf[:start+len(end)]
 	l.mu.tail += int64(len(end))
 	l.mu.appended += Pos(len(end))
@@ -173,10 +176,14 @@ func (l *Log) tailFor(size int64) *segment {
 			l.seal(tail)
 		}
 	}
+	header := numberedHeader(number)
+	if l.opts.Version.Active(clusterversion.RandomLogGenerations) {
+		header = randomHeader(number)
+	}
 	seg := &segment{
-		number: number,
-		size:   max(l.opts.SegmentSize, segmentHeaderSize+size+frameHeaderSize),
-		name:   l.segmentName(number),
+		segmentHeader: header,
+		size:          max(l.opts.SegmentSize, segmentHeaderSize+size+frameHeaderSize),
+		name:          l.segmentName(number),
 	}
 	l.mu.segments = append(l.mu.segments, seg)
 	l.mu.tail = segmentHeaderSize
@@ -195,7 +202,7 @@ func (l *Log) seal(seg *segment) {
 	start := len(c.buf)
 	c.buf = c.buf[:start+frameHeaderSize]
 	clear(c.buf[start:])
-	finishFrame(c.buf[start:], kindSeal, 0, uint32(seg.number), 0)
+	finishFrame(c.buf[start:], kindSeal, 0, seg.generation, 0)
 	l.mu.tail += frameHeaderSize
 	l.mu.appended += frameHeaderSize
 }
@@ -400,7 +407,7 @@ func (l *Log) createSegment(seg *segment) error {
 		// Ignore the error: if a file system cannot preallocate, the file grows as it is written.
 		_ = f.Preallocate(0, seg.size)
 	}
-	if _, err = f.Write(encodeSegmentHeader(seg.number)); err == nil {
+	if _, err = f.Write(seg.encode()); err == nil {
 		err = f.Sync()
 	}
 	if err == nil {

@@ -398,23 +398,24 @@ func FuzzDecodeFrame(f *testing.F) {
 	l := open(f, vfs.NewMem(), 64<<10)
 	l.Group(1).Append(HardState{1, 2, 3}, []raftpb.Entry{ent(1, 1, "abc"), ent(2, 1, "")})
 	f.Add(append([]byte(nil), l.mu.chunk.buf...))
-	f.Add(finishFrame(make([]byte, frameHeaderSize), kindSeal, 0, 1, 0))
+	generation := l.mu.chunk.seg.generation
+	f.Add(finishFrame(make([]byte, frameHeaderSize), kindSeal, 0, generation, 0))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r := replayer{log: &Log{}, groups: map[keys.RangeID]*replayedGroup{}, maxHole: 1000}
 		r.log.mu.blobs = map[uint64]blob{}
 		r.log.mu.groups = map[keys.RangeID]*Group{}
 		for off := int64(0); ; {
-			fr, n, ok := decodeFrame(b[min(off, int64(len(b))):], 1)
+			fr, n, ok := decodeFrame(b[min(off, int64(len(b))):], generation)
 			if !ok {
 				break
 			}
-			_ = r.apply(fr, &segment{number: 1}, off)
+			_ = r.apply(fr, &segment{segmentHeader: numberedHeader(1)}, off)
 			off += n
 		}
 		_ = r.finish()
 		// Recompute the checksum, so that invalid payloads reach the decoders too.
 		for k := kindAppend; k < kindEnd; k++ {
-			_ = r.apply(frame{kind: k, group: 2, payload: b}, &segment{number: 1}, 0)
+			_ = r.apply(frame{kind: k, group: 2, payload: b}, &segment{segmentHeader: numberedHeader(1)}, 0)
 		}
 	})
 }

@@ -1,7 +1,6 @@
 package logstore
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -109,7 +108,7 @@ func (l *Log) recover() error {
 
 // recoverSegment replays one file and seals it if necessary.
 func (l *Log) recoverSegment(r *replayer, number uint64, newest bool) error {
-	seg := &segment{number: number, name: l.segmentName(number)}
+	seg := &segment{name: l.segmentName(number)}
 	path := l.path(seg.name)
 	f, err := l.opts.FS.OpenReadWrite(path, diskCategory)
 	if err != nil {
@@ -127,18 +126,15 @@ func (l *Log) recoverSegment(r *replayer, number uint64, newest bool) error {
 	}
 	seg.size = max(int64(len(b)), l.opts.SegmentSize)
 
-	n, ok, err := decodeSegmentHeader(b)
+	header, ok, err := decodeSegmentHeader(b)
 	if err != nil {
 		return fmt.Errorf("%w (%s)", err, path)
 	}
-	generation := uint32(number)
-	if !ok || n != number {
-		// The header is synced before the first frame is written. So after a crash during creation, the file has no frame of this
-		// generation.
+	if !ok || header.number != number {
 		if !newest {
 			return &CorruptionError{File: path, Reason: "bad segment header"}
 		}
-		if off, _ := findFrame(b, segmentHeaderSize, generation); off >= 0 {
+		if lostHeader(b, header, ok) {
 			return &CorruptionError{File: path, Reason: "bad segment header before valid frames"}
 		}
 		// The file is not a segment yet. The next new segment gets its number.
@@ -149,6 +145,8 @@ func (l *Log) recoverSegment(r *replayer, number uint64, newest bool) error {
 		return f.Close()
 	}
 
+	seg.segmentHeader = header
+	generation := header.generation
 	off := int64(segmentHeaderSize)
 	for {
 		fr, size, ok := decodeFrame(b[min(off, int64(len(b))):], generation)
@@ -189,10 +187,27 @@ func (l *Log) recoverSegment(r *replayer, number uint64, newest bool) error {
 	return nil
 }
 
+// lostHeader reports whether a file without the right header has been a segment already. The header is synced before the first
+// frame is written. So after a crash during its creation, a new file has no frames. A recycled file has the header old, for which
+// hasOld is true, and begins with the frames of this header.
+func lostHeader(b []byte, old segmentHeader, hasOld bool) bool {
+	for off := segmentHeaderSize; off+frameHeaderSize <= len(b); off += frameAlign {
+		generation := generationAt(b[off:])
+		_, _, valid := decodeFrame(b[off:], generation)
+		if hasOld {
+			return valid && generation != old.generation
+		}
+		if valid {
+			return true
+		}
+	}
+	return false
+}
+
 // findFrame returns the offset of the first valid frame at or after off, or -1. It also returns the field synced of this frame.
-func findFrame(b []byte, off int64, generation uint32) (int64, uint32) {
+func findFrame(b []byte, off int64, generation uint64) (int64, uint32) {
 	for ; off+frameHeaderSize <= int64(len(b)); off += frameAlign {
-		if binary.LittleEndian.Uint32(b[off+8:]) != generation {
+		if generationAt(b[off:]) != generation {
 			continue
 		}
 		if f, _, ok := decodeFrame(b[off:], generation); ok {

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -127,10 +128,11 @@ func change(t *testing.T, fs vfs.FS, name string, f func(b []byte) []byte) {
 }
 
 // frameOffsets returns the offsets of the valid frames of a segment, and its end.
-func frameOffsets(b []byte, generation uint32) (offs []int64) {
+func frameOffsets(b []byte) (offs []int64) {
+	header, _, _ := decodeSegmentHeader(b)
 	off := int64(segmentHeaderSize)
 	for {
-		_, n, ok := decodeFrame(b[off:], generation)
+		_, n, ok := decodeFrame(b[off:], header.generation)
 		if !ok {
 			return append(offs, off)
 		}
@@ -144,7 +146,7 @@ func TestTornTailOfNewestSegment(t *testing.T) {
 	name := writeSome(t, fs)
 	var last int64
 	change(t, fs, name, func(b []byte) []byte {
-		offs := frameOffsets(b, 2)
+		offs := frameOffsets(b)
 		last = offs[len(offs)-2]
 		b[last+40] ^= 1
 		return b
@@ -168,17 +170,17 @@ func TestDamageIsReported(t *testing.T) {
 		damage func(b []byte) ([]byte, int64)
 	}{
 		{"frame that was durable in the newest segment", "log/0000000002.log", func(b []byte) ([]byte, int64) {
-			off := frameOffsets(b, 2)[3]
+			off := frameOffsets(b)[3]
 			b[off+50] ^= 0x10
 			return b, off
 		}},
 		{"frame in a sealed segment", "log/0000000001.log", func(b []byte) ([]byte, int64) {
-			off := frameOffsets(b, 1)[5]
+			off := frameOffsets(b)[5]
 			b[off] ^= 0x80
 			return b, off
 		}},
 		{"no seal", "log/0000000001.log", func(b []byte) ([]byte, int64) {
-			offs := frameOffsets(b, 1)
+			offs := frameOffsets(b)
 			return b[:offs[len(offs)-2]], offs[len(offs)-2]
 		}},
 		{"header of a sealed segment", "log/0000000001.log", func(b []byte) ([]byte, int64) {
@@ -187,6 +189,14 @@ func TestDamageIsReported(t *testing.T) {
 		}},
 		{"header before frames", "log/0000000002.log", func(b []byte) ([]byte, int64) {
 			b[3] ^= 1
+			return b, 0
+		}},
+		{"first block before frames", "log/0000000002.log", func(b []byte) ([]byte, int64) {
+			clear(b[:4096])
+			return b, 0
+		}},
+		{"old header before new frames", "log/0000000002.log", func(b []byte) ([]byte, int64) {
+			copy(b, randomHeader(1).encode())
 			return b, 0
 		}},
 	} {
@@ -275,6 +285,47 @@ func TestReclaimAndRecycle(t *testing.T) {
 	idle, _ = l.Lookup(2)
 	busy, _ = l.Lookup(1)
 	check()
+	require.NoError(t, l.Close())
+}
+
+// TestForgedFrames checks that a user's data in a recycled file cannot pass for frames of a later segment.
+func TestForgedFrames(t *testing.T) {
+	var forged []byte
+	for number := range uint64(20) {
+		forged = append(forged, finishFrame(make([]byte, frameHeaderSize), kindRemove, 1, number, testSegment)...)
+	}
+	fs := vfs.NewMem()
+	l := openSmall(t, fs)
+	g := newGroupIn(l, 1)
+	for i := range uint64(400) {
+		require.NoError(t, l.Sync(g.Append(HardState{Term: 6}, []raftpb.Entry{{Term: 6, Index: 11 + i, Data: forged}})))
+		g.Truncate(10 + i)
+		_, err := l.Reclaim(0.25)
+		require.NoError(t, err)
+	}
+	require.NoError(t, l.Close())
+	l = openSmall(t, fs)
+	g, _ = l.Lookup(1)
+	require.Equal(t, uint64(410), g.Last())
+	require.NoError(t, l.Close())
+}
+
+// TestFormatFollowsClusterVersion checks that the previous release can read the log until the upgrade is finalised.
+func TestFormatFollowsClusterVersion(t *testing.T) {
+	fs, gate := vfs.NewMem(), clusterversion.NewGate(clusterversion.Previous)
+	l, err := Open(Options{FS: fs, Dir: "log", SegmentSize: testSegment, Version: gate})
+	require.NoError(t, err)
+	g := newGroupIn(l, 1)
+	gate.Raise(clusterversion.Latest)
+	for i := range uint64(90) {
+		require.NoError(t, l.Sync(g.Append(HardState{Term: 6}, fillers(11+i, 1, 6, 1000))))
+	}
+	require.NoError(t, l.Close())
+	l = openSmall(t, fs)
+	require.Equal(t, numberedHeader(1), l.mu.segments[0].segmentHeader)
+	require.EqualValues(t, versionRandom, l.mu.segments[1].version)
+	g, _ = l.Lookup(1)
+	require.Equal(t, fillers(11, 90, 6, 1000), entriesIn(t, g))
 	require.NoError(t, l.Close())
 }
 
@@ -530,7 +581,7 @@ func TestUnknownVersionIsNotOverwritten(t *testing.T) {
 	fs := vfs.NewMem()
 	writeSome(t, fs)
 	change(t, fs, "log/0000000002.log", func(b []byte) []byte {
-		h := encodeSegmentHeader(2)
+		h := numberedHeader(2).encode()
 		binary.LittleEndian.PutUint32(h[8:], 9)
 		binary.LittleEndian.PutUint32(h[28:], crc32.Checksum(h[:28], castagnoli))
 		copy(b, h)
@@ -559,7 +610,7 @@ func FuzzSegment(f *testing.F) {
 		require.NoError(t, fs.MkdirAll("log", 0o755))
 		file, err := fs.Create("log/0000000001.log", "test")
 		require.NoError(t, err)
-		_, err = file.Write(append(encodeSegmentHeader(1), body...))
+		_, err = file.Write(append(b[:segmentHeaderSize:segmentHeaderSize], body...))
 		require.NoError(t, err)
 		require.NoError(t, file.Close())
 		l, err := Open(Options{FS: fs, Dir: "log", SegmentSize: testSegment})
@@ -582,7 +633,7 @@ func FuzzPayload(f *testing.F) {
 	f.Fuzz(func(t *testing.T, kind byte, payload []byte) {
 		fs := vfs.NewMem()
 		require.NoError(t, fs.MkdirAll("log", 0o755))
-		b := encodeSegmentHeader(1)
+		b := numberedHeader(1).encode()
 		state := finishFrame(append(make([]byte, frameHeaderSize), appendState(nil, State{Replica: 1, TruncatedIndex: 10}, false)...), kindState, 1, 1, 0)
 		b = append(b, state...)
 		b = append(b, finishFrame(append(make([]byte, frameHeaderSize), payload...), frameKind(kind), 1, 1, 0)...)
