@@ -371,8 +371,8 @@ func (h *Host) Prepare(group GroupID, replica ReplicaID) error {
 	return h.log.Sync(lg.Reset(st))
 }
 
-// RecordCommit writes a group's commit index to the log. If any later write of the store survives a crash, Open applies the group's
-// entries up to this index again, without the help of a leader. RecordCommit must be called from StateMachine.Apply of the group.
+// RecordCommit writes a group's commit index to the log. It does not sync. If any later write to the log survives a crash, Open
+// applies the group's entries up to this index, without a leader. RecordCommit must be called from StateMachine.Apply of the group.
 func (h *Host) RecordCommit(group GroupID) {
 	lg := h.log.Group(group)
 	lg.SetState(lg.State())

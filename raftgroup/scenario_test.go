@@ -635,7 +635,7 @@ func (t *scriptTransport) OpenStream(ctx context.Context, to StoreID) (transport
 	if dst.host == nil || s.cut[[2]StoreID{t.id, to}] {
 		return nil, transport.ErrUnreachable
 	}
-	p := &scriptStream{ctx: ctx, chunks: make(chan []byte, 1024), done: make(chan error, 1)}
+	p := &scriptStream{ctx: ctx, chunks: make(chan []byte, 1024), answers: make(chan []byte, 1), done: make(chan error, 1)}
 	go func() {
 		p.done <- dst.handler.Stream(ctx, t.id, (*scriptStreamServer)(p))
 	}()
@@ -643,9 +643,9 @@ func (t *scriptTransport) OpenStream(ctx context.Context, to StoreID) (transport
 }
 
 type scriptStream struct {
-	ctx    context.Context
-	chunks chan []byte
-	done   chan error
+	ctx             context.Context
+	chunks, answers chan []byte
+	done            chan error
 }
 
 func (p *scriptStream) Send(chunk []byte) error {
@@ -655,6 +655,8 @@ func (p *scriptStream) Send(chunk []byte) error {
 
 func (p *scriptStream) Recv() ([]byte, error) {
 	select {
+	case answer := <-p.answers:
+		return answer, nil
 	case err := <-p.done:
 		if err != nil {
 			return nil, err
@@ -672,8 +674,12 @@ func (p *scriptStream) CloseSend() error {
 
 type scriptStreamServer scriptStream
 
-func (p *scriptStreamServer) Send([]byte) error { return nil }
-func (p *scriptStreamServer) CloseSend() error  { return nil }
+func (p *scriptStreamServer) Send(chunk []byte) error {
+	p.answers <- slices.Clone(chunk)
+	return nil
+}
+
+func (p *scriptStreamServer) CloseSend() error { return nil }
 
 func (p *scriptStreamServer) Recv() ([]byte, error) {
 	select {

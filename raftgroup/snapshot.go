@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/raftgroup/logstore"
 	"github.com/spanlite/spanlite/raftgroup/transport"
 )
@@ -21,6 +22,8 @@ import (
 //
 //	'M' group(8) from replica(4) store(4) to replica(4) raft term(8)
 //	    index(8) term(8) members: count(4), each replica(4) store(4) kind(1); data
+//	'O' like 'M', but an offer: the files follow after the receiver's answer
+//	'A' the answer to an offer; the receiver ends the stream to refuse it
 //	'F' a file begins
 //	'D' data of the file
 //	'E' CRC32C(4) size(8): the file ends
@@ -84,8 +87,18 @@ func (h *Host) sendSnapshot(ctx context.Context, src SnapshotSource, meta *Snaps
 	if err != nil {
 		return 0, 0, err
 	}
-	if err := s.Send(appendSnapshotMeta([]byte{'M'}, meta, from, to.Replica, term)); err != nil {
+	kind := byte('M')
+	if h.cfg.Version.Active(clusterversion.SnapshotOffers) {
+		kind = 'O'
+	}
+	if err := s.Send(appendSnapshotMeta([]byte{kind}, meta, from, to.Replica, term)); err != nil {
 		return 0, 0, err
+	}
+	if kind == 'O' {
+		// The source reads the whole range before it writes the first file. A refusal must come before this work.
+		if _, err := s.Recv(); err != nil {
+			return 0, 0, fmt.Errorf("offer a Raft snapshot: %w", err)
+		}
 	}
 	pace := func(n int) error { return h.throttle.pace(ctx, snapshotsOut, n, h.degraded(meta.Members)) }
 	for ; ; files++ {
@@ -233,19 +246,24 @@ func (h *Host) serveStream(ctx context.Context, from StoreID, s transport.Stream
 	if err != nil {
 		return err
 	}
-	if len(chunk) == 0 || chunk[0] != 'M' {
+	if len(chunk) == 0 || chunk[0] != 'M' && chunk[0] != 'O' {
 		return errors.New("raftgroup: a Raft snapshot does not begin with its description")
 	}
 	r, err := decodeSnapshotMeta(chunk[1:])
 	if err != nil {
 		return err
 	}
-	// An early refusal saves the transfer.
+	// Refuse the snapshot before its files are sent, if possible.
 	release, err := h.cfg.ReserveSnapshot(r.meta)
 	if err != nil {
 		return err
 	}
 	release()
+	if chunk[0] == 'O' {
+		if err := s.Send([]byte{'A'}); err != nil {
+			return err
+		}
+	}
 	dir := h.cfg.FS.PathJoin(h.cfg.SnapshotDir, fmt.Sprintf("r%d-%d-%d", uint64(r.meta.Group), uint64(r.meta.Index), h.nextSnapshot.Add(1)))
 	if err := h.cfg.FS.MkdirAll(dir, 0o755); err != nil {
 		return err

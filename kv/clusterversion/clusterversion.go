@@ -39,6 +39,8 @@ const (
 	FollowerReads Feature = 4
 	// LoadBalance is the load in heartbeats, the offer of a lease, and the mark of ranges that stores have split.
 	LoadBalance Feature = 4
+	// SnapshotOffers is the question whether a store accepts a Raft snapshot, before the files are sent.
+	SnapshotOffers Feature = 4
 	// RandomLogGenerations is version 2 of the files of the Raft log.
 	RandomLogGenerations Feature = 4
 )

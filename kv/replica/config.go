@@ -93,8 +93,7 @@ type Hooks struct {
 	// store. If there is a tombstone with a higher replica id, it may not, and the same batch deletes its data. PrepareSplit
 	// makes the initial hard state of the right group durable (raftgroup.Host.Prepare). It may add writes to batch.
 	PrepareSplit func(left *Replica, s *SplitTrigger, batch *storage.Batch) (keep bool, err error)
-	// AfterSplit is called once the batch is committed in memory. The store flushes if necessary. If kept is set, it creates and
-	// opens the right replica.
+	// AfterSplit is called once the batch is committed in memory. If kept is set, the store opens the right replica.
 	AfterSplit func(left *Replica, s *SplitTrigger, kept bool) error
 	// PrepareMerge is called before the batch of a merge is committed. The store stops the right replica, which must be frozen
 	// and have applied everything up to m.FrozenIndex. An error stops the left replica.
@@ -102,9 +101,10 @@ type Hooks struct {
 	// AfterMerge is called once the batch is committed. The store removes the right replica from its tables and the right group
 	// from the host.
 	AfterMerge func(left *Replica, m *MergeTrigger) error
-	// BeforeSnapshot is called before a received Raft snapshot replaces the replica's state. The store removes the replicas
-	// that were merged into desc. An error stops the replica.
-	BeforeSnapshot func(r *Replica, desc *kv.RangeDescriptor) error
+	// AroundSnapshot is called for a received Raft snapshot with the descriptor desc. It must call install, which replaces the
+	// state in the engine. subsumed has the ranges that were merged into desc and still have a replica on this store. These must
+	// be stopped, and install deletes their state.
+	AroundSnapshot func(r *Replica, desc *kv.RangeDescriptor, install func(subsumed []*kv.RangeDescriptor) error) error
 	// DescriptorChanged is called after a batch that changes the descriptor is committed. The cause is a change of the members or
 	// the span, or a Raft snapshot.
 	DescriptorChanged func(r *Replica, desc *kv.RangeDescriptor)

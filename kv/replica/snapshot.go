@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -105,14 +106,15 @@ func (r *Replica) ApplySnapshot(meta raftgroup.SnapshotMeta, files []string) err
 	if d.RangeID != r.cfg.RangeID {
 		return fmt.Errorf("replica: snapshot of %s was sent to a replica of %s", d.RangeID, r.cfg.RangeID)
 	}
-	if f := r.cfg.Hooks.BeforeSnapshot; f != nil {
-		if err := f(r, d); err != nil {
-			return err
-		}
-	}
 	defer r.reshape()()
-	old := r.desc.Load()
-	if err := r.cfg.Engine.Replace(context.Background(), files, keys.Span{Start: d.Start, End: d.End}); err != nil {
+	install := func(subsumed []*kv.RangeDescriptor) error { return r.ingestSnapshot(d, files, subsumed) }
+	var err error
+	if f := r.cfg.Hooks.AroundSnapshot; f != nil {
+		err = f(r, d, install)
+	} else {
+		err = install(nil)
+	}
+	if err != nil {
 		return fmt.Errorf("replica: snapshot of %s: %w", r.cfg.RangeID, err)
 	}
 	loaded, members, s, ok, err := load(r.cfg.Engine, r.cfg.RangeID)
@@ -125,23 +127,61 @@ func (r *Replica) ApplySnapshot(meta raftgroup.SnapshotMeta, files []string) err
 	if err != nil {
 		return fmt.Errorf("replica: snapshot of %s: %w", r.cfg.RangeID, err)
 	}
-	// The replica's span was larger. The part after its new end was split off before the Raft snapshot was made. No other replica
-	// on this store has that part, because the store allows no replica that overlaps this one.
-	if old != nil && string(old.End) > string(loaded.End) {
-		b := r.cfg.Engine.NewBatch()
-		defer b.Close()
-		for _, span := range replicatedData(loaded.End, old.End) {
-			b.ClearSpan(span)
-		}
-		if err := b.Commit(); err != nil {
-			return err
-		}
-	}
 	r.install(loaded, members, s)
 	if f := r.cfg.Hooks.DescriptorChanged; f != nil {
 		f(r, loaded)
 	}
 	return nil
+}
+
+// ingestSnapshot writes the files of a Raft snapshot to the engine. The same ingestion removes the subsumed replicas. If a crash
+// could separate the two, the replica might have to apply a merge without the right side.
+func (r *Replica) ingestSnapshot(d *kv.RangeDescriptor, files []string, subsumed []*kv.RangeDescriptor) error {
+	e, end := r.cfg.Engine, d.End
+	if old := r.desc.Load(); old != nil {
+		end = old.End
+	}
+	files = slices.Clone(files)
+	for _, right := range subsumed {
+		path := r.tempFile("subsumed", rand.Uint64(), 0)
+		defer e.FS().Remove(path) // the ingestion moves the file, unless it fails
+		if err := r.writeRemovalTable(path, right.RangeID); err != nil {
+			return err
+		}
+		files = append(files, path)
+		if string(right.Start) < string(d.End) {
+			end = right.End
+		}
+	}
+	if err := e.Replace(context.Background(), files, keys.Span{Start: d.Start, End: d.End}); err != nil {
+		return err
+	}
+	if string(end) <= string(d.End) {
+		return nil
+	}
+	// The rest of the old spans was split off before the Raft snapshot was made. No other replica on this store has it, because
+	// replicas do not overlap.
+	b := e.NewBatch()
+	defer b.Close()
+	for _, span := range replicatedData(d.End, end) {
+		b.ClearSpan(span)
+	}
+	return b.Commit()
+}
+
+// writeRemovalTable writes a sorted table that replaces the state of a merged range with a tombstone.
+func (r *Replica) writeRemovalTable(path string, id keys.RangeID) error {
+	e := r.cfg.Engine
+	if err := e.FS().MkdirAll(r.cfg.TempDir, 0o755); err != nil {
+		return err
+	}
+	w, err := e.NewTableWriter(e.FS(), path)
+	if err != nil {
+		return err
+	}
+	local := keys.RangeLocalPrefix(nil, id)
+	key, value := tombstoneItem(id, ^keys.ReplicaID(0))
+	return errors.Join(w.ClearSpan(keys.Span{Start: local, End: keys.PrefixEnd(local)}), w.Set(storage.AppendKey(nil, key), value), w.Close())
 }
 
 // replicatedData returns the engine spans with the data of the keys in [start, end).

@@ -152,7 +152,11 @@ func Tombstone(e storage.Reader, id keys.RangeID) (keys.ReplicaID, error) {
 }
 
 func putTombstone(b *storage.Batch, id keys.RangeID, next keys.ReplicaID) {
-	b.Put(keys.RangeLocal(id, suffixTombstone), binary.LittleEndian.AppendUint32([]byte{1}, uint32(next)))
+	b.Put(tombstoneItem(id, next))
+}
+
+func tombstoneItem(id keys.RangeID, next keys.ReplicaID) (key keys.Key, value []byte) {
+	return keys.RangeLocal(id, suffixTombstone), binary.LittleEndian.AppendUint32([]byte{1}, uint32(next))
 }
 
 // load reads a replica's items. If there are none, ok is false.

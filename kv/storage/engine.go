@@ -207,7 +207,7 @@ func (e *Engine) pebbleOptions(o *Options) *pebble.Options {
 	}
 	p.Experimental.FileCacheShards = 2
 	// Ingested tables must be durable when the call returns. Without a write-ahead log, they cannot wait in the queue of
-	// memtables.
+	// memtables. An ingestion thus flushes the memtables that it overlaps, on which the replay of splits depends (kv/store).
 	p.Experimental.DisableIngestAsFlushable = func() bool { return true }
 	listener := eventListener(o, &e.stalls)
 	p.EventListener = &listener

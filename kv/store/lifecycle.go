@@ -38,7 +38,7 @@ func (s *Store) hooks(h *handle) replica.Hooks {
 		AfterSplit:     s.afterSplit,
 		PrepareMerge:   s.prepareMerge,
 		AfterMerge:     s.afterMerge,
-		BeforeSnapshot: s.beforeSnapshot,
+		AroundSnapshot: s.aroundSnapshot,
 		DescriptorChanged: func(r *replica.Replica, d *kv.RangeDescriptor) {
 			s.descriptorChanged(h, r, d)
 		},
@@ -108,8 +108,8 @@ func (s *Store) onUnknownGroup(id keys.RangeID, to keys.ReplicaID, from raftgrou
 	}
 	unlock := s.locks.lock(id)
 	defer unlock()
-	if _, ok := s.splitting.Load(id); ok {
-		return errSplitUnderWay // a split is creating the replica
+	if s.reserved.has(id) {
+		return fmt.Errorf("store: %s is being changed", id) // for example, a split is creating the replica
 	}
 	least, err := replica.Tombstone(s.cfg.Engine, id)
 	if err != nil {
@@ -162,27 +162,13 @@ func (s *Store) onGroupFailed(id keys.RangeID, replicaID keys.ReplicaID, err err
 	}
 }
 
-// destroy locks the range and calls destroyLocked, unless the replica has been removed meanwhile.
-func (s *Store) destroy(h *handle, minID keys.ReplicaID, keepData bool) error {
-	id := h.r.RangeID()
-	unlock := s.locks.lock(id)
-	defer unlock()
-	if s.table.get(id) != h {
-		return nil
-	}
-	return s.destroyLocked(id, h, minID, keepData)
-}
-
 // destroyLocked stops a replica and removes its data, unless keepData is true. It leaves a tombstone, which forbids replicas with
 // ids below minID (I5 in ARCHITECTURE.md). The caller must have locked the range, and must not run in the turn of its Raft group.
 //
 // destroyLocked stops the group, removes the data and writes the tombstone in one batch, makes the batch durable, and removes the
 // group from the log. After a crash before the last step, the store finds the replica at the next start and removes it again.
 func (s *Store) destroyLocked(id keys.RangeID, h *handle, minID keys.ReplicaID, keepData bool) error {
-	h.leave()
-	if g := h.g.Load(); g != nil {
-		g.Stop()
-	}
+	h.stop()
 	if err := h.r.Destroy(minID, keepData); err != nil {
 		return err
 	}
@@ -251,15 +237,24 @@ func (s *Store) processRemove(ctx context.Context, id keys.RangeID, h *handle) (
 				return 0, nil
 			}
 			next = now.NextReplicaID
-		} else if s.table.get(now.RangeID) != nil {
-			return 0, nil // the range was merged, and the left neighbour's replica on this store will apply the merge
 		} else {
+			// The range was merged. This replica has taken part only if it is frozen.
+			if h.r.Frozen() {
+				if awaits, err := s.awaitsMerge(ctx, d); err != nil || awaits {
+					return time.Second, err
+				}
+			}
 			next = ^keys.ReplicaID(0)
 		}
 	} else {
 		next = d.NextReplicaID
 	}
-	return 0, s.destroy(h, next, false)
+	unlock := s.locks.lock(id)
+	defer unlock()
+	if s.table.get(id) != h {
+		return 0, nil
+	}
+	return 0, s.destroyLocked(id, h, next, false)
 }
 
 // prepareSplit is called before the batch of a split is committed.
@@ -283,13 +278,10 @@ func (s *Store) prepareSplit(left *replica.Replica, t *replica.SplitTrigger, _ *
 			return false, fmt.Errorf("store: split of %s makes %s, which is here already", left.RangeID(), id)
 		}
 		// The replica has no state, but it may have voted. Its vote and its promise of support stay in the log.
-		h.leave()
-		if g := h.g.Load(); g != nil {
-			g.Stop()
-		}
+		h.stop()
 		s.forget(id, h)
 	}
-	// A crash can lose the batch and keep log entries of the right range. The restart must then repeat the split on its own.
+	// A crash can lose the split's batch and keep log entries of the right range. The restart must repeat the split without a leader.
 	s.host.RecordCommit(left.RangeID())
 	if err := s.host.Prepare(id, rd.Replica); err != nil {
 		if errors.Is(err, raftgroup.ErrReplicaRemoved) {
@@ -297,7 +289,7 @@ func (s *Store) prepareSplit(left *replica.Replica, t *replica.SplitTrigger, _ *
 		}
 		return false, fmt.Errorf("prepare %s: %w", id, err)
 	}
-	s.splitting.Store(id, s.reserved.add(&t.Right))
+	s.reserved.add(&t.Right)
 	return true, nil
 }
 
@@ -311,8 +303,7 @@ func (s *Store) afterSplit(left *replica.Replica, t *replica.SplitTrigger, kept 
 	rd, _ := t.Right.Replica(s.id.Store)
 	unlock := s.locks.lock(id)
 	defer unlock()
-	release, _ := s.splitting.LoadAndDelete(id)
-	defer release.(func())()
+	defer s.reserved.release(&t.Right)
 	if lh := s.table.get(left.RangeID()); lh != nil && lh.leased.Load() {
 		s.loads.split(lh, id, fmt.Sprintf("split from %s", left.RangeID()))
 	}
@@ -352,12 +343,14 @@ func (s *Store) prepareMerge(left *replica.Replica, m *replica.MergeTrigger, _ *
 		return fmt.Errorf("store: merge of %s of generation %d, frozen at %d; it is at %d, generation %d, frozen %t",
 			m.Right.RangeID, m.Right.Generation, m.FrozenIndex, at, gen, h.r.Frozen())
 	}
+	s.reserved.add(&m.Right)
 	return nil
 }
 
 // afterMerge is called after the batch of a merge is committed. It flushes the engine before it removes the right range from the
 // log, so that a replay of the merge always finds the right range.
 func (s *Store) afterMerge(left *replica.Replica, m *replica.MergeTrigger) error {
+	defer s.reserved.release(&m.Right)
 	s.metrics.Merges.Add(1)
 	id := m.Right.RangeID
 	if err := s.cfg.Engine.Flush(); err != nil {

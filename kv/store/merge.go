@@ -50,6 +50,10 @@ func (s *Store) AdminMerge(ctx context.Context, id keys.RangeID) (*kv.RangeDescr
 	if err != nil {
 		return nil, fmt.Errorf("merge into %s: %w", id, err)
 	}
+	// A store keeps the frozen replica only for the sake of a left replica that has state.
+	if err := s.awaitApplied(ctx, left, raftgroup.InitialIndex); err != nil {
+		return nil, fmt.Errorf("merge into %s: %w", id, err)
+	}
 	frozen, err := rh.r.Freeze(ctx)
 	if err != nil {
 		if kv.IsAmbiguous(err) {
@@ -188,7 +192,7 @@ func (s *Store) fetchNeighbour(ctx context.Context, left *kv.RangeDescriptor) (*
 	return nil, errors.New("store: the neighbour's lease does not stay here")
 }
 
-// awaitApplied waits until all replicas of a frozen range have durably applied the entries up to index.
+// awaitApplied waits until all replicas of a range have durably applied the entries up to index.
 func (s *Store) awaitApplied(ctx context.Context, d *kv.RangeDescriptor, index raftgroup.Index) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()

@@ -122,9 +122,7 @@ func (s *Store) applyRecovery(plan *recovery.Plan) error {
 			continue
 		}
 		h := s.table.get(d.RangeID)
-		h.leave()
-		h.g.Load().Stop()
-		h.r.Shut()
+		h.stop()
 		s.forget(d.RangeID, h)
 		minID := d.NextReplicaID
 		if d.RangeID == keys.MetaRangeID {

@@ -36,10 +36,8 @@ type Store struct {
 	loads    loads
 	// scarce has the stores that cannot accept new data, or nil if no disk is nearly full.
 	scarce atomic.Pointer[scarceSpace]
-	// reserved has the spans of the splits and Raft snapshots that are being applied.
+	// reserved has the spans of the splits, merges and Raft snapshots that are being applied.
 	reserved reservations
-	// splitting has the ids of right ranges between prepareSplit and afterSplit. Each value is a func() that releases the span.
-	splitting sync.Map
 
 	directoryQ, splitQ, replicateQ, gcQ, mergeQ, consistencyQ, removeQ *queue
 

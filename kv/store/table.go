@@ -57,6 +57,15 @@ func newHandle() *handle { return &handle{gone: make(chan struct{})} }
 
 func (h *handle) leave() { h.once.Do(func() { close(h.gone) }) }
 
+// stop ends the replica for good: it waits for the turn of the Raft group, and makes all requests fail.
+func (h *handle) stop() {
+	h.leave()
+	if g := h.g.Load(); g != nil {
+		g.Stop()
+	}
+	h.r.Shut()
+}
+
 // holdsLease reports whether this store can serve requests of the range now.
 func (h *handle) holdsLease() bool { return h.r.Initialized() && h.r.IsLeaseholder() }
 

@@ -234,7 +234,7 @@ func (l *Local) OpenStream(ctx context.Context, to keys.StoreID) (Stream, error)
 		return nil, ErrUnreachable
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	p := &pipe{chunks: make(chan []byte, 4), done: make(chan struct{}), ctx: ctx, net: l.net, from: l.id, to: to}
+	p := &pipe{chunks: make(chan []byte, 4), answers: make(chan []byte), done: make(chan struct{}), ctx: ctx, net: l.net, from: l.id, to: to}
 	go func() {
 		defer dst.wg.Done()
 		defer cancel()
@@ -273,6 +273,7 @@ func (l *Local) Close() error {
 // pipe is the sender's end of an in-memory stream.
 type pipe struct {
 	chunks   chan []byte
+	answers  chan []byte // from the receiver
 	ctx      context.Context
 	done     chan struct{}
 	err      error // set before done is closed
@@ -301,6 +302,8 @@ func (p *pipe) Send(chunk []byte) error {
 // Recv implements Stream.
 func (p *pipe) Recv() ([]byte, error) {
 	select {
+	case c := <-p.answers:
+		return c, nil
 	case <-p.done:
 		if p.err != nil {
 			return nil, p.err
@@ -320,8 +323,15 @@ func (p *pipe) CloseSend() error {
 // pipeServer is the receiver's end of a pipe.
 type pipeServer pipe
 
-// Send implements Stream. The receiver of a Raft snapshot never sends.
-func (p *pipeServer) Send([]byte) error { return ErrClosed }
+// Send implements Stream.
+func (p *pipeServer) Send(chunk []byte) error {
+	select {
+	case p.answers <- append([]byte(nil), chunk...):
+		return nil
+	case <-p.ctx.Done():
+		return p.ctx.Err()
+	}
+}
 
 // Recv implements Stream.
 func (p *pipeServer) Recv() ([]byte, error) {

@@ -1,0 +1,151 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/replica"
+	"github.com/spanlite/spanlite/raftgroup"
+)
+
+// This file keeps Raft snapshots and removals away from data that other replicas of the store need. See DESIGN.md, "Overlaps".
+
+// reservations has the ranges whose spans are changing their replica. While mu is held, each span that is in use belongs to a
+// reservation or to a replica that stays in the table.
+type reservations struct {
+	mu     sync.Mutex
+	ranges []*kv.RangeDescriptor
+}
+
+// add reserves the right side of a split or merge. It checks nothing, because the caller owns the span already.
+func (r *reservations) add(d *kv.RangeDescriptor) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ranges = append(r.ranges, d)
+}
+
+// release ends the reservation that was made with the pointer d.
+func (r *reservations) release(d *kv.RangeDescriptor) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.ranges = slices.DeleteFunc(r.ranges, func(other *kv.RangeDescriptor) bool { return other == d })
+}
+
+func (r *reservations) has(id keys.RangeID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.ranges, func(d *kv.RangeDescriptor) bool { return d.RangeID == id })
+}
+
+// subsumes reports whether the range other was merged into d, given that they overlap. The start of a range never changes. So a
+// newer range can cover it only after a merge.
+func subsumes(d, other *kv.RangeDescriptor) bool {
+	return bytes.Compare(d.Start, other.Start) < 0 && d.Generation > other.Generation
+}
+
+// reserveSnapshot implements raftgroup.Config.ReserveSnapshot. It refuses a snapshot that overlaps a reservation, or a replica that
+// it does not subsume. Such a replica has yet to apply a split or merge, or is no longer part of its range. The remove queue decides.
+func (s *Store) reserveSnapshot(meta raftgroup.SnapshotMeta) (release func(), err error) {
+	d := new(kv.RangeDescriptor)
+	if err := d.Decode(meta.Data); err != nil {
+		return nil, fmt.Errorf("store: snapshot of %s: %w", meta.Group, err)
+	}
+	s.reserved.mu.Lock()
+	defer s.reserved.mu.Unlock()
+	for _, other := range s.reserved.ranges {
+		if overlaps(d, other) {
+			return nil, fmt.Errorf("store: snapshot of %s overlaps %s, which is being changed", d.RangeID, other.RangeID)
+		}
+	}
+	for _, h := range s.replicasUnder(d) {
+		if other := h.r.Desc(); !subsumes(d, other) {
+			s.removeQ.add(other.RangeID)
+			return nil, fmt.Errorf("store: snapshot of %s overlaps %s", d.RangeID, other.RangeID)
+		}
+	}
+	s.reserved.ranges = append(s.reserved.ranges, d)
+	return func() { s.reserved.release(d) }, nil
+}
+
+// replicasUnder returns the replicas of other ranges that overlap d, in key order.
+func (s *Store) replicasUnder(d *kv.RangeDescriptor) (found []*handle) {
+	s.table.each(func(id keys.RangeID, h *handle) bool {
+		if other := h.r.Desc(); id != d.RangeID && other != nil && overlaps(d, other) {
+			found = append(found, h)
+		}
+		return true
+	})
+	slices.SortFunc(found, func(a, b *handle) int { return bytes.Compare(a.r.Desc().Start, b.r.Desc().Start) })
+	return found
+}
+
+// aroundSnapshot implements replica.Hooks.AroundSnapshot. It locks and stops the subsumed replicas, and removes them after install.
+func (s *Store) aroundSnapshot(r *replica.Replica, d *kv.RangeDescriptor, install func(subsumed []*kv.RangeDescriptor) error) error {
+	var stopped []*handle
+	var subsumed []*kv.RangeDescriptor
+	// A replica can apply splits and merges until it is stopped. So go from left to right, and search again after each one.
+	for {
+		rest := slices.DeleteFunc(s.replicasUnder(d), func(h *handle) bool { return slices.Contains(stopped, h) })
+		if len(rest) == 0 {
+			break
+		}
+		h, id := rest[0], rest[0].r.RangeID()
+		if !subsumes(d, h.r.Desc()) {
+			return fmt.Errorf("store: snapshot of %s overlaps %s in spite of its reservation", d.RangeID, id)
+		}
+		unlock := s.locks.lock(id)
+		if s.table.get(id) != h {
+			unlock()
+			continue
+		}
+		defer unlock()
+		h.stop()
+		stopped, subsumed = append(stopped, h), append(subsumed, h.r.Desc())
+	}
+	if err := install(subsumed); err != nil {
+		return err
+	}
+	for _, h := range stopped {
+		if err := s.destroyLocked(h.r.RangeID(), h, ^keys.ReplicaID(0), true); err != nil {
+			return err
+		}
+	}
+	if !r.Initialized() {
+		s.metrics.Uninitialized.Add(-1)
+		s.metrics.Ranges.Add(1)
+	}
+	return nil
+}
+
+// awaitsMerge reports whether the left neighbour of a frozen replica may still apply their merge. The caller has learned that the
+// range d no longer exists.
+func (s *Store) awaitsMerge(ctx context.Context, d *kv.RangeDescriptor) (bool, error) {
+	adjoins := func(left *kv.RangeDescriptor) bool {
+		return left != nil && bytes.Compare(left.Start, d.Start) < 0 && bytes.Compare(d.Start, left.End) <= 0
+	}
+	var left *kv.RangeDescriptor
+	s.reserved.mu.Lock()
+	changing := slices.ContainsFunc(s.reserved.ranges, func(r *kv.RangeDescriptor) bool { return adjoins(r) || overlaps(r, d) })
+	s.table.each(func(_ keys.RangeID, h *handle) bool {
+		if other := h.r.Desc(); adjoins(other) {
+			left = other
+		}
+		return left == nil
+	})
+	s.reserved.mu.Unlock()
+	if changing || left == nil {
+		return changing, nil
+	}
+	s.removeQ.add(left.RangeID) // the neighbour may be obsolete, too
+	// The range directory may not have the merge yet, but the leaseholder has applied it.
+	reply, err := s.askLeader(ctx, left, &AdminRequest{Verb: VerbInfo, Range: left.RangeID})
+	if err != nil {
+		return false, fmt.Errorf("compare %s with its leaseholder: %w", left.RangeID, err)
+	}
+	return reply.Ranges[0].Desc.Generation != left.Generation, nil
+}
