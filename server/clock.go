@@ -270,10 +270,16 @@ func (n *Node) otherAddrs() []string {
 	return addrs
 }
 
-// latestClock implements txn.Config.LatestClock. It ignores nodes that are not alive: when a node is considered dead, the clocks
-// of all other nodes are already ahead of its clock.
+// latestClock implements txn.Config.LatestClock. It ignores a silent node only if the node has no catalog lease. Silence alone proves
+// nothing: this node may be cut off, or may have just started.
 func (n *Node) latestClock(ctx context.Context) (hlc.Timestamp, error) {
 	others := n.addLive(nil)
+	if len(others) < len(n.registry.Nodes())-1 {
+		var err error
+		if others, err = n.catalogUsers(ctx, n.catalog); err != nil {
+			return 0, err
+		}
+	}
 	readings := make([]hlc.Timestamp, len(others))
 	g, ctx := errgroup.WithContext(ctx)
 	for i, to := range others {

@@ -22,8 +22,8 @@ type Config struct {
 	Sender kv.Sender
 	// Clock is the node's clock. Required. Its MaxOffset determines the uncertainty interval of reads.
 	Clock *hlc.Clock
-	// LatestClock asks the other nodes for the time on their clocks, and returns the latest one. It is nil if there are no other
-	// nodes.
+	// LatestClock asks all other nodes that may serve clients for the time on their clocks, and returns the latest one. It is nil
+	// if there are no other nodes.
 	LatestClock func(context.Context) (hlc.Timestamp, error)
 	Node        keys.NodeID
 	// BufferBytesMax is the size of a write buffer above which its writes become intents before the commit. Default 16 MB.

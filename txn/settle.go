@@ -14,8 +14,8 @@ import (
 // For this, Settle may move the snapshot to the latest time of all clocks. If an earlier read is not valid there, it returns an
 // error for which Uncertain is true.
 //
-// The latest clock is late enough. Before a commit ends, the clock of some node has reached its timestamp (I6, kv/replica "Real
-// time"). So no commit that ended before the clocks were read has a later timestamp than the latest of them.
+// The latest clock is late enough. Before a client learns of a commit, the clock of its node has reached the commit's timestamp.
+// So no commit that ended before the clocks were read has a later timestamp than the latest of them.
 func (t *Txn) Settle(ctx context.Context) error {
 	t.settleNext = false
 	if t.status != statusOpen || t.meta.Isolation == kv.Serializable || t.meta.UncertaintyLimit <= t.meta.ReadTS {

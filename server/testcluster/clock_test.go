@@ -103,3 +103,28 @@ func TestClockSetRight(t *testing.T) {
 		}
 	})
 }
+
+// TestSnapshotWithSilentNodes checks that a snapshot has the commits of nodes whose clocks are ahead, although the session's node
+// has just started and has had no heartbeat from them.
+func TestSnapshotWithSilentNodes(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		replicated(t, c, 1)
+		writer := connect(t, c, 2)
+		exec(t, writer, "CREATE TABLE t (n int); INSERT INTO t VALUES (0)")
+		moveLease(t, c, splitBefore(t, c, "t"), 2)
+		c.Clock(2).Set(100 * time.Millisecond)
+		for round := 1; round <= 20; round++ {
+			c.Crash(1, CrashMode{})
+			time.Sleep(3*time.Second + time.Duration(round)*110*time.Millisecond) // the others wait longer before they connect again
+			require.NoError(t, c.Restart(t.Context(), 1))
+			reader := connect(t, c, 1)
+			exec(t, reader, "SELECT n FROM t")
+			time.Sleep(10 * time.Millisecond)
+			exec(t, writer, fmt.Sprintf("UPDATE t SET n = %d", round))
+			exec(t, reader, "BEGIN ISOLATION LEVEL REPEATABLE READ")
+			require.Equal(t, [][]string{{fmt.Sprint(round)}}, exec(t, reader, "SELECT n FROM t"))
+			exec(t, reader, "COMMIT")
+		}
+	})
+}
