@@ -162,13 +162,14 @@ func (l *Log) appendFrame(kind frameKind, group uint64, size int, payload func(d
 	return seg, c.off + int64(start) + frameHeaderSize
 }
 
-// tailFor returns the tail segment. If size more bytes and the seal do not fit into it, tailFor creates a new one. The caller
-// holds mu.
+// tailFor returns the tail segment. If size more bytes and the seal do not fit into it, or if its format is outdated, tailFor
+// creates a new one. The caller holds mu.
 func (l *Log) tailFor(size int64) *segment {
 	var number uint64 = 1
+	random := l.opts.Version.Active(clusterversion.RandomLogGenerations)
 	if n := len(l.mu.segments); n > 0 {
 		tail := l.mu.segments[n-1]
-		if l.mu.tail+size+frameHeaderSize <= tail.size {
+		if l.mu.tail+size+frameHeaderSize <= tail.size && (tail.version == versionRandom || !random) {
 			return tail
 		}
 		number = tail.number + 1
@@ -177,7 +178,7 @@ func (l *Log) tailFor(size int64) *segment {
 		}
 	}
 	header := numberedHeader(number)
-	if l.opts.Version.Active(clusterversion.RandomLogGenerations) {
+	if random {
 		header = randomHeader(number)
 	}
 	seg := &segment{
@@ -407,11 +408,12 @@ func (l *Log) createSegment(seg *segment) error {
 		// Ignore the error: if a file system cannot preallocate, the file grows as it is written.
 		_ = f.Preallocate(0, seg.size)
 	}
-	if _, err = f.Write(seg.encode()); err == nil {
-		err = f.Sync()
+	// The name is durable first, so that a crash leaves no free file with a new header.
+	if err = l.dir.Sync(); err == nil {
+		_, err = f.Write(seg.encode())
 	}
 	if err == nil {
-		err = l.dir.Sync()
+		err = f.Sync()
 	}
 	if err != nil {
 		return errors.Join(err, f.Close())

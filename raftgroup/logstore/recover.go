@@ -131,10 +131,12 @@ func (l *Log) recoverSegment(r *replayer, number uint64, newest bool) error {
 		return fmt.Errorf("%w (%s)", err, path)
 	}
 	if !ok || header.number != number {
+		// The header is synced before the first frame is written. So after a crash during creation, a new file has no frames, and a
+		// recycled file is still the complete segment of its old header.
 		if !newest {
 			return &CorruptionError{File: path, Reason: "bad segment header"}
 		}
-		if lostHeader(b, header, ok) {
+		if ok && !isSealed(b, header) || !ok && hasAnyFrame(b) {
 			return &CorruptionError{File: path, Reason: "bad segment header before valid frames"}
 		}
 		// The file is not a segment yet. The next new segment gets its number.
@@ -187,17 +189,21 @@ func (l *Log) recoverSegment(r *replayer, number uint64, newest bool) error {
 	return nil
 }
 
-// lostHeader reports whether a file without the right header has been a segment already. The header is synced before the first
-// frame is written. So after a crash during its creation, a new file has no frames. A recycled file has the header old, for which
-// hasOld is true, and begins with the frames of this header.
-func lostHeader(b []byte, old segmentHeader, hasOld bool) bool {
-	for off := segmentHeaderSize; off+frameHeaderSize <= len(b); off += frameAlign {
-		generation := generationAt(b[off:])
-		_, _, valid := decodeFrame(b[off:], generation)
-		if hasOld {
-			return valid && generation != old.generation
+// isSealed reports whether the frames of the file b lead from its header to a seal.
+func isSealed(b []byte, header segmentHeader) bool {
+	for off := int64(segmentHeaderSize); ; {
+		f, size, ok := decodeFrame(b[min(off, int64(len(b))):], header.generation)
+		if !ok || f.kind == kindSeal {
+			return ok
 		}
-		if valid {
+		off += size
+	}
+}
+
+// hasAnyFrame reports whether the file b has a valid frame of any generation.
+func hasAnyFrame(b []byte) bool {
+	for off := segmentHeaderSize; off+frameHeaderSize <= len(b); off += frameAlign {
+		if _, _, ok := decodeFrame(b[off:], generationAt(b[off:])); ok {
 			return true
 		}
 	}

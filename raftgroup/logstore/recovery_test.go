@@ -195,8 +195,9 @@ func TestDamageIsReported(t *testing.T) {
 			clear(b[:4096])
 			return b, 0
 		}},
-		{"old header before new frames", "log/0000000002.log", func(b []byte) ([]byte, int64) {
-			copy(b, randomHeader(1).encode())
+		{"lost write of the first block", "log/0000000002.log", func(b []byte) ([]byte, int64) {
+			old := randomHeader(1)
+			copy(b, append(old.encode(), finishFrame(make([]byte, frameHeaderSize), kindRemove, 7, old.generation, 0)...))
 			return b, 0
 		}},
 	} {
