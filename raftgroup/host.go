@@ -378,6 +378,15 @@ func (h *Host) RecordCommit(group GroupID) {
 	lg.SetState(lg.State())
 }
 
+// Logged returns the replica of each group in the log, whether the group is open or not.
+func (h *Host) Logged() map[GroupID]ReplicaID {
+	replicas := make(map[GroupID]ReplicaID)
+	for _, lg := range h.log.Groups() {
+		replicas[lg.ID()] = lg.State().Replica
+	}
+	return replicas
+}
+
 // Group returns an open group.
 func (h *Host) Group(id GroupID) (*Group, bool) {
 	h.mu.RLock()

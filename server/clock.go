@@ -270,8 +270,8 @@ func (n *Node) otherAddrs() []string {
 	return addrs
 }
 
-// latestClock implements txn.Config.LatestClock. It ignores a silent node only if the node has no catalog lease. Silence alone proves
-// nothing: this node may be cut off, or may have just started.
+// latestClock implements txn.Config.LatestClock. It ignores a silent node only if the node has no catalog lease, without which it
+// cannot commit. Silence alone proves nothing: this node may be cut off, or may have just started.
 func (n *Node) latestClock(ctx context.Context) (hlc.Timestamp, error) {
 	others := n.addLive(nil)
 	if len(others) < len(n.registry.Nodes())-1 {

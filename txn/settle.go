@@ -37,8 +37,8 @@ func (t *Txn) Settle(ctx context.Context) error {
 // SettleNext makes the next read call Settle first.
 func (t *Txn) SettleNext() { t.settleNext = true }
 
-// latestClock returns the latest time of the other nodes' clocks. If a node does not answer, latestClock waits until all clocks
-// are past limit.
+// latestClock returns the latest time of the other nodes' clocks. If a node does not answer, latestClock waits until this node's
+// clock is past limit.
 func (db *DB) latestClock(ctx context.Context, limit hlc.Timestamp) (hlc.Timestamp, error) {
 	if db.cfg.LatestClock == nil {
 		return 0, nil

@@ -102,8 +102,8 @@ type Hooks struct {
 	// from the host.
 	AfterMerge func(left *Replica, m *MergeTrigger) error
 	// AroundSnapshot is called for a received Raft snapshot with the descriptor desc. It must call install, which replaces the
-	// state in the engine. subsumed has the ranges that were merged into desc and still have a replica on this store. These must
-	// be stopped, and install deletes their state.
+	// state in the engine. subsumed has the ranges that were merged into desc and still have a replica on this store, in key
+	// order. These must be stopped, and install deletes their state.
 	AroundSnapshot func(r *Replica, desc *kv.RangeDescriptor, install func(subsumed []*kv.RangeDescriptor) error) error
 	// DescriptorChanged is called after a batch that changes the descriptor is committed. The cause is a change of the members or
 	// the span, or a Raft snapshot.

@@ -148,10 +148,7 @@ func (r *Replica) ingestSnapshot(d *kv.RangeDescriptor, files []string, subsumed
 		if err := r.writeRemovalTable(path, right.RangeID); err != nil {
 			return err
 		}
-		files = append(files, path)
-		if string(right.Start) < string(d.End) {
-			end = right.End
-		}
+		files, end = append(files, path), right.End
 	}
 	if err := e.Replace(context.Background(), files, keys.Span{Start: d.Start, End: d.End}); err != nil {
 		return err

@@ -12,6 +12,7 @@ type Host interface {
 	Open(o raftgroup.OpenOptions) (Group, error)
 	Prepare(group keys.RangeID, replica keys.ReplicaID) error
 	RecordCommit(id keys.RangeID)
+	Logged() map[keys.RangeID]keys.ReplicaID
 	Remove(id keys.RangeID) error
 	CommitLogs(ids []keys.RangeID) error
 	WatchStore(id keys.StoreID)

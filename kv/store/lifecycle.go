@@ -166,7 +166,7 @@ func (s *Store) onGroupFailed(id keys.RangeID, replicaID keys.ReplicaID, err err
 // ids below minID (I5 in ARCHITECTURE.md). The caller must have locked the range, and must not run in the turn of its Raft group.
 //
 // destroyLocked stops the group, removes the data and writes the tombstone in one batch, makes the batch durable, and removes the
-// group from the log. After a crash before the last step, the store finds the replica at the next start and removes it again.
+// group from the log. After a crash, the next start finds the replica and removes it again, or finishes with removeOrphanedLogs.
 func (s *Store) destroyLocked(id keys.RangeID, h *handle, minID keys.ReplicaID, keepData bool) error {
 	h.stop()
 	if err := h.r.Destroy(minID, keepData); err != nil {
@@ -204,6 +204,23 @@ func (s *Store) destroyUnopened(id keys.RangeID, minID keys.ReplicaID) error {
 	return s.host.Remove(id)
 }
 
+// removeOrphanedLogs removes the log entries of replicas that have a tombstone. They would keep the log from being truncated.
+func (s *Store) removeOrphanedLogs() error {
+	for id, replicaID := range s.host.Logged() {
+		if s.table.get(id) != nil {
+			continue
+		}
+		least, err := replica.Tombstone(s.cfg.Engine, id)
+		if err == nil && replicaID < least {
+			err = s.host.Remove(id)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // processRemove removes a replica that is no longer part of its range. The range directory decides: the replica is removed only
 // if the directory has a descriptor with a higher generation than the replica's own.
 func (s *Store) processRemove(ctx context.Context, id keys.RangeID, h *handle) (time.Duration, error) {
@@ -232,19 +249,22 @@ func (s *Store) processRemove(ctx context.Context, id keys.RangeID, h *handle) (
 		if now == nil || now.Generation <= d.Generation {
 			return 0, nil // the directory has nothing newer, so the replica stays
 		}
-		if now.RangeID == id {
-			if rd, still := now.Replica(s.id.Store); still && rd.Replica == h.r.ReplicaID() {
-				return 0, nil
-			}
-			next = now.NextReplicaID
-		} else {
-			// The range was merged. This replica has taken part only if it is frozen.
+		current, member := now.Replica(s.id.Store)
+		switch {
+		case now.RangeID != id:
+			// The range was merged. If this replica is not frozen, it was removed before the merge.
 			if h.r.Frozen() {
-				if awaits, err := s.awaitsMerge(ctx, d); err != nil || awaits {
+				if needed, err := s.checkNeededForMerge(ctx, d, now); err != nil || needed {
 					return time.Second, err
 				}
 			}
 			next = ^keys.ReplicaID(0)
+		case !member:
+			next = now.NextReplicaID
+		case current.Replica != h.r.ReplicaID():
+			next = current.Replica // the range has added this store again, and the tombstone must permit the new replica
+		default:
+			return 0, nil
 		}
 	} else {
 		next = d.NextReplicaID

@@ -50,7 +50,7 @@ func (s *Store) AdminMerge(ctx context.Context, id keys.RangeID) (*kv.RangeDescr
 	if err != nil {
 		return nil, fmt.Errorf("merge into %s: %w", id, err)
 	}
-	// A store keeps the frozen replica only for the sake of a left replica that has state.
+	// A store removes a merged replica that has no left neighbour, so each left replica needs state first.
 	if err := s.awaitApplied(ctx, left, raftgroup.InitialIndex); err != nil {
 		return nil, fmt.Errorf("merge into %s: %w", id, err)
 	}

@@ -15,8 +15,8 @@ import (
 
 // This file keeps Raft snapshots and removals away from data that other replicas of the store need. See DESIGN.md, "Overlaps".
 
-// reservations has the ranges whose spans are changing their replica. While mu is held, each span that is in use belongs to a
-// reservation or to a replica that stays in the table.
+// reservations has the ranges of splits, merges and Raft snapshots that are being applied. While mu is held, each span that is in
+// use belongs to a reservation or to a replica that stays in the table.
 type reservations struct {
 	mu     sync.Mutex
 	ranges []*kv.RangeDescriptor
@@ -43,7 +43,7 @@ func (r *reservations) has(id keys.RangeID) bool {
 }
 
 // subsumes reports whether the range other was merged into d, given that they overlap. The start of a range never changes. So a
-// newer range can cover it only after a merge.
+// newer range can contain this key only after a merge.
 func subsumes(d, other *kv.RangeDescriptor) bool {
 	return bytes.Compare(d.Start, other.Start) < 0 && d.Generation > other.Generation
 }
@@ -122,30 +122,45 @@ func (s *Store) aroundSnapshot(r *replica.Replica, d *kv.RangeDescriptor, instal
 	return nil
 }
 
-// awaitsMerge reports whether the left neighbour of a frozen replica may still apply their merge. The caller has learned that the
-// range d no longer exists.
-func (s *Store) awaitsMerge(ctx context.Context, d *kv.RangeDescriptor) (bool, error) {
-	adjoins := func(left *kv.RangeDescriptor) bool {
-		return left != nil && bytes.Compare(left.Start, d.Start) < 0 && bytes.Compare(d.Start, left.End) <= 0
-	}
-	var left *kv.RangeDescriptor
-	s.reserved.mu.Lock()
-	changing := slices.ContainsFunc(s.reserved.ranges, func(r *kv.RangeDescriptor) bool { return adjoins(r) || overlaps(r, d) })
-	s.table.each(func(_ keys.RangeID, h *handle) bool {
-		if other := h.r.Desc(); adjoins(other) {
-			left = other
+// checkNeededForMerge reports whether a replica on this store may still apply the merge of the frozen range d. The range directory
+// has the newer range now in its place. checkNeededForMerge may ask another node, and queues the left neighbour for removal.
+func (s *Store) checkNeededForMerge(ctx context.Context, d, now *kv.RangeDescriptor) (bool, error) {
+	// A leaseholder of release 0.3 can merge before the left replica has state.
+	if rd, member := now.Replica(s.id.Store); member && subsumes(now, d) {
+		if h := s.table.get(now.RangeID); h != nil && h.r.ReplicaID() == rd.Replica {
+			return true, nil
 		}
-		return left == nil
-	})
-	s.reserved.mu.Unlock()
-	if changing || left == nil {
+	}
+	h, changing := s.leftNeighbour(d)
+	if changing || h == nil {
 		return changing, nil
 	}
-	s.removeQ.add(left.RangeID) // the neighbour may be obsolete, too
+	left := h.r.Desc()
+	s.removeQ.add(left.RangeID)
+	if h.r.Frozen() {
+		return true, nil // the neighbour may have been merged too, and then its lease means nothing
+	}
 	// The range directory may not have the merge yet, but the leaseholder has applied it.
 	reply, err := s.askLeader(ctx, left, &AdminRequest{Verb: VerbInfo, Range: left.RangeID})
 	if err != nil {
 		return false, fmt.Errorf("compare %s with its leaseholder: %w", left.RangeID, err)
 	}
-	return reply.Ranges[0].Desc.Generation != left.Generation, nil
+	return reply.Ranges[0].Desc.Generation != left.Generation || overlaps(left, d), nil
+}
+
+// leftNeighbour returns the replica that ends at the start of d, or nil. changing reports that a reservation touches d, so that the
+// answer is not certain.
+func (s *Store) leftNeighbour(d *kv.RangeDescriptor) (left *handle, changing bool) {
+	adjoins := func(other *kv.RangeDescriptor) bool {
+		return other != nil && bytes.Compare(other.Start, d.Start) < 0 && bytes.Compare(d.Start, other.End) <= 0
+	}
+	s.reserved.mu.Lock()
+	defer s.reserved.mu.Unlock()
+	s.table.each(func(_ keys.RangeID, h *handle) bool {
+		if adjoins(h.r.Desc()) {
+			left = h
+		}
+		return left == nil
+	})
+	return left, slices.ContainsFunc(s.reserved.ranges, func(r *kv.RangeDescriptor) bool { return adjoins(r) || overlaps(r, d) })
 }

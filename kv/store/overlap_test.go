@@ -10,6 +10,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/replica"
 	"github.com/spanlite/spanlite/raftgroup"
 )
 
@@ -119,4 +120,35 @@ func (c *cluster) truncateLogs(stopped *node) {
 		c.eventually("the store is missed", func() bool { return !n.store.host.StoreAlive(stopped.id.Store) })
 		require.NoError(c.t, n.store.host.TruncateLog(true))
 	}
+}
+
+// A store can miss the removal of its replica, and find the next one in the range directory.
+func TestTombstonePermitsTheNextReplica(t *testing.T) {
+	c := newCluster(t, 1)
+	_, right := c.split(tkey(10))
+	s := c.nodes[0].store
+	now := *right
+	now.Replicas = []kv.ReplicaDescriptor{{Node: s.id.Node, Store: s.id.Store, Replica: 5}}
+	now.NextReplicaID, now.Generation = 6, right.Generation+2
+	require.NoError(t, s.publish(t.Context(), &now))
+	_, err := s.processRemove(t.Context(), right.RangeID, s.table.get(right.RangeID))
+	require.NoError(t, err)
+	least, err := replica.Tombstone(s.cfg.Engine, right.RangeID)
+	require.NoError(t, err)
+	require.EqualValues(t, 5, least)
+}
+
+// A crash can come between the tombstone of a replica and the removal of its log.
+func TestOrphanedLogIsRemoved(t *testing.T) {
+	c := newRealCluster(t, 1)
+	n := c.nodes[0]
+	_, right := c.split(tkey(10))
+	h := n.store.table.get(right.RangeID)
+	h.stop()
+	require.NoError(t, h.r.Destroy(0, false))
+	require.NoError(t, n.eng.Flush())
+	require.Contains(t, n.store.host.Logged(), right.RangeID)
+	n.crash(rand.New(rand.NewPCG(1, 2)))
+	n.restart()
+	require.NotContains(t, n.store.host.Logged(), right.RangeID)
 }

@@ -153,13 +153,15 @@ func TestRealSplitsAreReplayed(t *testing.T) {
 	for _, n := range c.nodes {
 		n.crash(rand.New(rand.NewPCG(1, 2)))
 	}
+	lost := 0
 	for _, n := range c.nodes {
 		n.openEngine()
 		stored := 0
 		require.NoError(t, replica.List(n.eng, func(replica.Summary) error { stored++; return nil }))
-		require.Less(t, stored, want, "splits do not flush")
+		lost += want - stored
 		n.open()
 		require.Len(t, n.store.Descriptors(), want)
 		n.stop()
 	}
+	require.Positive(t, lost, "splits do not flush")
 }

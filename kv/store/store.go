@@ -144,6 +144,9 @@ func (s *Store) openReplicas() error {
 			return err
 		}
 	}
+	if err := s.removeOrphanedLogs(); err != nil {
+		return err
+	}
 	if last.Step == RecoveryStaged {
 		return s.applyRecovery(&last.Plan)
 	}
