@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
@@ -36,8 +37,17 @@ func randomConfig(seed int, burst time.Duration) Config {
 	if seed%4 == 3 {
 		cfg.Nodes = 5
 	}
+	cfg.Faults = AllFaults
+	if seed%11 > 6 {
+		// With few kinds of faults, each combination of them is frequent (Groce et al., "Swarm Testing", 2012).
+		rng := rand.New(rand.NewPCG(uint64(seed), 0))
+		cfg.Faults = []Fault{Crash}
+		for range 3 {
+			cfg.Faults = append(cfg.Faults, AllFaults[rng.IntN(len(AllFaults))])
+		}
+	}
 	if seed%5 == 4 {
-		cfg.Previous, cfg.Faults = true, slices.Concat(AllFaults, slices.Repeat([]Fault{Upgrade}, len(AllFaults)*2/3))
+		cfg.Previous, cfg.Faults = true, slices.Concat(cfg.Faults, slices.Repeat([]Fault{Upgrade}, len(cfg.Faults)*2/3))
 	}
 	if seed%7 > 2 {
 		cfg.Regions = 3
