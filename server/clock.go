@@ -210,7 +210,7 @@ func (n *Node) watchClock() {
 			return
 		}
 		c, current := n.compareWithOthers()
-		e := c.refusal(n.cfg.MaxOffset)
+		e, follows := c.refusal(n.cfg.MaxOffset), n.clock.Follows()
 		n.sql.Refuse(e)
 		switch {
 		case e != nil:
@@ -225,9 +225,9 @@ func (n *Node) watchClock() {
 			ctx, cancel := context.WithTimeout(n.ctx, clockWatchEvery)
 			_ = n.store.Drain(ctx)
 			cancel()
-		case c.fresh == 0 && len(n.otherAddrs()) > 0: // no other node has answered
+		case len(n.otherAddrs()) > 0 && (c.fresh == 0 || !follows && !(current && c.confirms())): // no answer, or no certain one
 		default:
-			if !n.clock.Follows() {
+			if !follows {
 				n.log.Warn("the machine's clock has jumped, and so have those of the other nodes")
 				n.clock.Follow()
 			}
@@ -304,13 +304,21 @@ func (n *Node) readClocks(ctx context.Context, addrs []string, timeout time.Dura
 	var wg sync.WaitGroup
 	for _, addr := range addrs {
 		wg.Go(func() {
-			if o, err := n.dialer.MeasureOffsetAt(ctx, addr); err == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				readings = append(readings, o)
-				if enough != nil && enough(o) {
-					cancel()
+			o, err := n.dialer.MeasureOffsetAt(ctx, addr)
+			if err != nil {
+				return
+			}
+			// A slow measurement is inexact. It may have waited for the connection, and then a second one is better.
+			if o.RoundTrip > n.cfg.MaxOffset {
+				if again, err := n.dialer.MeasureOffsetAt(ctx, addr); err == nil {
+					o = again
 				}
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			readings = append(readings, o)
+			if enough != nil && enough(o) {
+				cancel()
 			}
 		})
 	}
@@ -400,8 +408,8 @@ func (n *Node) clusterAddrs() ([]string, error) {
 // clockComparison compares the machine's clock with those of other nodes.
 type clockComparison struct {
 	// fresh counts the measurements that are recent enough. stray counts those of them that differ by more than the allowed
-	// offset.
-	fresh, stray int
+	// offset, and near those that are within Config.MaxOffset. An inexact measurement may be neither.
+	fresh, stray, near int
 	// worst is how far this clock is ahead of the clock that differs most from it. middle is how far it is ahead of the median. A
 	// negative value means that it is behind.
 	worst, middle time.Duration
@@ -412,8 +420,7 @@ type clockComparison struct {
 // allowedOffset returns the largest difference of two clocks at which their nodes serve requests.
 func allowedOffset(bound time.Duration) time.Duration { return bound * clockStrayPercent / 100 }
 
-// compareClocks evaluates measurements of other clocks. It assumes the smallest difference that the round-trip time of a
-// measurement permits.
+// compareClocks evaluates measurements of other clocks. Each is exact to half of its round-trip time.
 func compareClocks(readings []rpc.Offset, nowMicros int64, bound time.Duration) (c clockComparison) {
 	allowed := allowedOffset(bound)
 	var leads []time.Duration
@@ -428,6 +435,8 @@ func compareClocks(readings []rpc.Offset, nowMicros int64, bound time.Duration) 
 			if r.Offset.Abs() > c.worst.Abs() {
 				c.worst = -r.Offset
 			}
+		} else if r.Offset.Abs()+r.RoundTrip/2 <= bound {
+			c.near++
 		}
 	}
 	if c.fresh > 0 {
@@ -441,6 +450,9 @@ func compareClocks(readings []rpc.Offset, nowMicros int64, bound time.Duration) 
 	}
 	return c
 }
+
+// confirms reports whether the other clocks show that the machine's clock is right.
+func (c *clockComparison) confirms() bool { return c.near > 0 && c.near >= c.stray }
 
 // correct sets the clock to the time of the other nodes if most of them, and at least two, agree with each other and differ from
 // this clock. It reports whether it has done so.

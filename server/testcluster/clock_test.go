@@ -128,3 +128,21 @@ func TestSnapshotWithSilentNodes(t *testing.T) {
 		}
 	})
 }
+
+// TestLateAnswerConfirmsNoJump checks that a node does not follow the jump of its clock because of an inexact measurement. Here,
+// the answer of the third node is delayed by as much as the clock has jumped.
+func TestLateAnswerConfirmsNoJump(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		replicated(t, c, 1)
+		c.Net.Cut(HostName(1), HostName(2))
+		c.Net.Cut(HostName(3), HostName(2))
+		c.Clock(1).Set(850 * time.Millisecond)
+		time.Sleep(900 * time.Millisecond)
+		c.Net.Heal()
+		for range 30 {
+			time.Sleep(100 * time.Millisecond)
+			require.Less(t, time.Until(c.Node(1).Clock().Peek().Time()), 100*time.Millisecond)
+		}
+	})
+}

@@ -103,18 +103,22 @@ func TestAllDisksSlow(t *testing.T) {
 }
 
 // TestStuckStateEngine blocks only the files of the leaseholder's state engine. The engine stops to apply entries when its memtables
-// are full, or at a split, which needs a flush.
+// are full, or at a merge, which needs a flush.
 func TestStuckStateEngine(t *testing.T) {
-	for _, cause := range []string{"writes", "split"} {
+	for _, cause := range []string{"writes", "merge"} {
 		t.Run(cause, func(t *testing.T) {
 			Simulate(t, func(t *testing.T) {
 				var d tardyDisks
 				c, s, table := d.start(t)
+				require.NoError(t, c.Admin(1, func(a *server.AdminClient) error {
+					_, err := a.Split(t.Context(), table, keys.TablePrefix(nil, 1<<30))
+					return err
+				}))
 				d.stuck[3].Store(true)
-				if cause == "split" {
+				if cause == "merge" {
 					go func() {
 						_ = c.Admin(1, func(a *server.AdminClient) error {
-							_, err := a.Split(t.Context(), table, keys.TablePrefix(nil, 1<<30))
+							_, err := a.Merge(t.Context(), table)
 							return err
 						})
 					}()
