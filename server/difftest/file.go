@@ -37,13 +37,18 @@ func parseFile(path string) ([]statement, error) {
 	if err != nil {
 		return nil, err
 	}
+	return parseStatements(path, string(raw))
+}
+
+// parseStatements parses the content of a file. path is for error messages.
+func parseStatements(path, content string) ([]statement, error) {
 	var out []statement
 	lists := map[string][]string{}
 	var sql []string
 	var differs string
 	var direct bool
 	start, template := 0, 0
-	for i, line := range strings.Split(string(raw), "\n") {
+	for i, line := range strings.Split(content, "\n") {
 		if directive, ok := strings.CutPrefix(line, "-- @"); ok && len(sql) == 0 {
 			word, rest, _ := strings.Cut(directive, " ")
 			switch word {

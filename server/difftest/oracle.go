@@ -27,8 +27,8 @@ type oracle struct {
 	cmd *exec.Cmd
 }
 
-// findPostgres returns the folder of PostgreSQL 15's programs.
-func findPostgres() (string, error) {
+// FindPostgres returns the folder of PostgreSQL 15's programs.
+func FindPostgres() (string, error) {
 	candidates := []string{os.Getenv("PGBINDIR"), "/usr/lib/postgresql/15/bin", "/usr/local/pgsql/bin", "/opt/homebrew/opt/postgresql@15/bin"}
 	if path, err := exec.LookPath("postgres"); err == nil {
 		candidates = append(candidates, filepath.Dir(path))
@@ -47,7 +47,7 @@ func findPostgres() (string, error) {
 
 // startOracle creates a database cluster and starts a server on it. It returns errNoOracle if PostgreSQL is not installed.
 func startOracle(ctx context.Context) (*oracle, error) {
-	bin, err := findPostgres()
+	bin, err := FindPostgres()
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func startOracle(ctx context.Context) (*oracle, error) {
 }
 
 func (o *oracle) start(ctx context.Context, bin string) error {
-	attr, err := unprivileged(o.dir)
+	attr, err := Unprivileged(o.dir)
 	if err != nil {
 		return err
 	}
@@ -99,9 +99,9 @@ func (o *oracle) start(ctx context.Context, bin string) error {
 	}
 }
 
-// unprivileged returns the attributes for a process that may run PostgreSQL, which refuses to run as root. If this process is
+// Unprivileged returns the attributes for a process that may run PostgreSQL, which refuses to run as root. If this process is
 // root, it gives the folder to another user and returns the attributes for that user.
-func unprivileged(dir string) (*syscall.SysProcAttr, error) {
+func Unprivileged(dir string) (*syscall.SysProcAttr, error) {
 	attr := &syscall.SysProcAttr{}
 	if os.Geteuid() != 0 {
 		return attr, nil

@@ -1,9 +1,10 @@
 package difftest
 
 import (
+	"cmp"
 	"fmt"
 	"os"
-	"strings"
+	"strconv"
 	"testing"
 	"time"
 
@@ -20,29 +21,23 @@ const slowFactor = 20
 // TestTPCH compares the answers to the queries of TPC-H and prints the times.
 func TestTPCH(t *testing.T) {
 	p := newPair(t, "diff_tpch")
-	suppliers := tpchSuppliers
-	if s := os.Getenv("SPANLITE_DIFFTEST_TPCH"); s != "" {
-		suppliers = s
-	}
-	schema, err := parseFile("testdata/tpch/schema.sql")
+	suppliers, err := strconv.Atoi(cmp.Or(os.Getenv("SPANLITE_DIFFTEST_TPCH"), tpchSuppliers))
 	require.NoError(t, err)
-	for _, s := range schema {
-		sql := strings.ReplaceAll(s.sql, "{sf}", suppliers)
+	schema, queries := TPCH(suppliers)
+	for _, sql := range schema {
 		require.Empty(t, p.differ(t.Context(), sql, simple), sql)
 	}
-	queries, err := parseFile("testdata/tpch/queries.sql")
-	require.NoError(t, err)
 	require.Len(t, queries, 22)
 	for i, q := range queries {
 		t.Run(fmt.Sprint("q", i+1), func(t *testing.T) {
 			start := time.Now()
-			want := p.postgres.run(t.Context(), q.sql, extended)
+			want := p.postgres.run(t.Context(), q, extended)
 			postgres := time.Since(start)
 			start = time.Now()
-			got := p.spanlite.run(t.Context(), q.sql, extended)
+			got := p.spanlite.run(t.Context(), q, extended)
 			spanlite := time.Since(start)
-			if d := compare(q.sql, want, got); d != "" {
-				t.Errorf("%s\n   %s", q.sql, d)
+			if d := compare(q, want, got); d != "" {
+				t.Errorf("%s\n   %s", q, d)
 			}
 			slow := ""
 			if spanlite > slowFactor*postgres {
