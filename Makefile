@@ -17,6 +17,8 @@ SIM_HOURS ?= 1000
 SIM_MINUTES ?= 0
 SIM_QUIET ?= 1780
 SIM_REPEATS ?= 100
+# Only the command line sets LINES. In the environment, it is the height of the terminal.
+LINES =
 # Tests in a runtime whose choices the seed determines (server/sim/overlay).
 SEEDED_TEST = $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
@@ -91,9 +93,9 @@ metamorphic:      ## SQL on clusters whose ranges, pages and memory change at ra
 mutations: overlay ## builds that lack one protection each: the checkers must notice
 	$(SEEDED_TEST) -tags seeded,mutation -run TestMutations ./server/sim
 
-bench: build      ## pgbench against spanlite and, if installed, PostgreSQL in turn; commits on three nodes
-	./testdata/bench/pgbench.sh
-	./testdata/bench/commits.sh
+bench: $(if $(SPANLITE),,build) ## Spanlite and PostgreSQL in turn, on the lines that match LINES (docs/benchmarks.md)
+	@$(GO) build -o bin/bench ./server/bench
+	@bin/bench -spanlite '$(or $(SPANLITE),bin/spanlite)' -lines '$(value LINES)' $(BENCHFLAGS)
 
 clients:          ## drivers, ORMs and tools of other languages against a node (those that are installed)
 	@if command -v npm >/dev/null; then for d in node prisma liquibase; do [ -d testdata/clients/$$d/node_modules ] || npm install --prefix testdata/clients/$$d --no-audit --no-fund; done; fi

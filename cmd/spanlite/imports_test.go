@@ -117,7 +117,7 @@ var mayImport = []struct{ pkg, may string }{
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.
-var testTrees = []string{"server/clienttest", "server/crashtest", "server/difftest", "server/logictest", "server/sim", "server/testcluster", "testdata"}
+var testTrees = []string{"server/bench", "server/clienttest", "server/crashtest", "server/difftest", "server/logictest", "server/sim", "server/testcluster", "testdata"}
 
 // doors lists for each external package the only packages that may import it. The longest matching entry counts.
 var doors = []struct {

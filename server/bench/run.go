@@ -1,0 +1,192 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/HdrHistogram/hdrhistogram-go"
+)
+
+// suite is a list of trials that share servers and data.
+type suite struct {
+	nodes   int
+	prepare func(context.Context, *system) error // loads the data, if not nil
+	trials  []trial
+}
+
+// trial is the work of one turn. It takes the samples for its lines.
+type trial struct {
+	lines []line
+	once  bool // the trial has only one round
+	run   func(context.Context, *turn) error
+}
+
+// line is a row of the table.
+type line struct {
+	name   string
+	metric metric
+	goal   float64 // the lowest acceptable ratio, or 0 if there is none
+}
+
+// selected returns the suites, trials and lines that a pattern selects.
+func selected(suites []suite, pattern *regexp.Regexp) []suite {
+	for i := range suites {
+		s := &suites[i]
+		for j := range s.trials {
+			t := &s.trials[j]
+			t.lines = slices.DeleteFunc(t.lines, func(l line) bool { return !pattern.MatchString(l.name) })
+		}
+		s.trials = slices.DeleteFunc(s.trials, func(t trial) bool { return len(t.lines) == 0 })
+	}
+	return slices.DeleteFunc(suites, func(s suite) bool { return len(s.trials) == 0 })
+}
+
+// sample is the result of one measurement.
+type sample struct {
+	operations int64
+	elapsed    time.Duration
+	cpu        time.Duration           // of the servers, for all operations
+	latency    *hdrhistogram.Histogram // in µs; nil if it was not recorded
+	earlyRate  float64                 // operations per second at the start of a sustained line
+}
+
+func (s sample) rate() float64 { return float64(s.operations) / s.elapsed.Seconds() }
+
+func newLatency() *hdrhistogram.Histogram { return hdrhistogram.New(1, time.Hour.Microseconds(), 3) }
+
+// turn is one round of a trial on one system.
+type turn struct {
+	*system
+	config  *config
+	lines   []line // the selected lines of the trial
+	round   int    // from 0
+	samples map[string]sample
+}
+
+func (t *turn) wants(name string) bool {
+	return slices.ContainsFunc(t.lines, func(l line) bool { return l.name == name })
+}
+
+// measure runs work and keeps its sample under the name of a line. It adds the processor time of the servers.
+func (t *turn) measure(ctx context.Context, name string, work func() (sample, error)) error {
+	var profiles []profile
+	for _, addr := range t.httpAddrs {
+		p, err := startProfile(ctx, addr)
+		if err != nil {
+			return fmt.Errorf("start a profile: %w", err)
+		}
+		defer p.conn.Close()
+		profiles = append(profiles, p)
+	}
+	before := t.cpu()
+	s, err := work()
+	if err != nil {
+		return err
+	}
+	if s.operations == 0 {
+		return errors.New("no operation has ended")
+	}
+	s.cpu = t.cpu() - before
+	t.samples[name] = s
+	fmt.Fprintf(t.config.progress, "%s, round %d, %s: %d in %s, CPU %s\n", name, t.round+1, t.name, s.operations,
+		formatSeconds(s.elapsed.Seconds()), formatSeconds(s.cpu.Seconds()))
+	for i, p := range profiles {
+		if err := p.save(filepath.Join(t.config.profiles, fmt.Sprintf("%s.round%d.node%d.pprof", name, t.round+1, i+1))); err != nil {
+			return fmt.Errorf("save a profile: %w", err)
+		}
+	}
+	return nil
+}
+
+// measureOnce measures work as a single operation.
+func (t *turn) measureOnce(ctx context.Context, name string, work func() error) error {
+	return t.measure(ctx, name, func() (sample, error) {
+		start := time.Now()
+		err := work()
+		return sample{operations: 1, elapsed: time.Since(start)}, err
+	})
+}
+
+// runSuite starts both systems, runs the trials, prints their lines, and removes the systems.
+func (c *config) runSuite(ctx context.Context, s suite, out io.Writer) (err error) {
+	other, ours := &system{name: c.otherName(), isPostgres: c.against == ""}, &system{name: "Spanlite"}
+	for _, sys := range []*system{other, ours} {
+		if sys.dir, err = os.MkdirTemp("", "spanlite-bench-"); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, sys.stop()) }()
+		start := time.Now()
+		if err := c.setUp(ctx, s, sys, sys == ours); err != nil {
+			return fmt.Errorf("prepare %s: %w", s.trials[0].lines[0].name, sys.explain(err))
+		}
+		fmt.Fprintf(c.progress, "%s is ready after %s\n", sys.name, formatSeconds(time.Since(start).Seconds()))
+	}
+	for _, t := range s.trials {
+		if err := c.runTrial(ctx, t, [2]*system{other, ours}, out); err != nil {
+			return fmt.Errorf("%s: %w", t.lines[0].name, err)
+		}
+	}
+	return nil
+}
+
+// setUp starts the servers of a system and loads the data of a suite.
+func (c *config) setUp(ctx context.Context, s suite, sys *system, ours bool) (err error) {
+	switch {
+	case ours:
+		var httpAddrs []string
+		if httpAddrs, err = sys.startSpanlite(ctx, c.spanlite, s.nodes); c.profiles != "" {
+			sys.httpAddrs = httpAddrs
+		}
+	case sys.isPostgres:
+		err = sys.startPostgres(ctx, c.postgres, s.nodes)
+	default:
+		_, err = sys.startSpanlite(ctx, c.against, s.nodes)
+	}
+	if err != nil || s.prepare == nil {
+		return err
+	}
+	if err := s.prepare(ctx, sys); err != nil {
+		return err
+	}
+	if err := sys.maintain(ctx); err != nil {
+		return err
+	}
+	sys.settle(ctx)
+	return nil
+}
+
+func (c *config) runTrial(ctx context.Context, t trial, systems [2]*system, out io.Writer) error {
+	rounds := c.rounds
+	if t.once {
+		rounds = 1
+	}
+	samples := [2]map[string][]sample{{}, {}}
+	for round := range rounds {
+		for i, sys := range systems {
+			turn := &turn{system: sys, config: c, lines: t.lines, round: round, samples: map[string]sample{}}
+			if err := t.run(ctx, turn); err != nil {
+				return sys.explain(err)
+			}
+			for name, s := range turn.samples {
+				samples[i][name] = append(samples[i][name], s)
+			}
+			sys.settle(ctx)
+		}
+	}
+	for _, l := range t.lines {
+		if c.against != "" && l.metric != retention {
+			l.goal = 0 // the goals are relative to PostgreSQL
+		}
+		if err := printRow(out, l.cells(samples[0][l.name], samples[1][l.name])); err != nil {
+			return err
+		}
+	}
+	return nil
+}
