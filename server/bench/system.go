@@ -142,9 +142,9 @@ func (s *system) startPostgres(ctx context.Context, bin string, nodes int) error
 		for _, setting := range postgresSettings {
 			args = append(args, "-c", setting)
 		}
-		create := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "-D", data, "-U", "root", "-A", "trust", "-E", "UTF8", "--locale=C")
+		create := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "-D", data, "-U", "root", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync")
 		if i > 0 {
-			create = exec.CommandContext(ctx, filepath.Join(bin, "pg_basebackup"), "-D", data, "-R", "-c", "fast", "-d", url(addrs[0], "postgres"))
+			create = exec.CommandContext(ctx, filepath.Join(bin, "pg_basebackup"), "-D", data, "-R", "-c", "fast", "--no-sync", "-d", url(addrs[0], "postgres"))
 			args = append(args, "-c", fmt.Sprint("cluster_name=standby", i))
 		} else if nodes > 1 {
 			args = append(args, "-c", quorumOfStandbys)
@@ -153,6 +153,7 @@ func (s *system) startPostgres(ctx context.Context, bin string, nodes int) error
 		if _, err := output(create); err != nil {
 			return err
 		}
+		syscall.Sync() // much faster than a sync of each of the thousand new files
 		if err := s.start(attr, filepath.Join(bin, "postgres"), args...); err != nil {
 			return err
 		}
