@@ -132,6 +132,9 @@ func DecodeTable(k Key) (tableID uint32, rest Key, ok bool) {
 	return binary.BigEndian.Uint32(k[1:5]), k[5:], true
 }
 
+// Intents is the engine span of all intents.
+var Intents = Span{Key{regionIntent}, Key{regionIntent + 1}}
+
 // Intent appends the engine key of the durable intent on key to dst.
 func Intent(dst []byte, key Key) Key { return appendEscaped(append(dst, regionIntent), key) }
 

@@ -175,10 +175,14 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 				return err
 			}
 		}
-		if bulk && r.cfg.Engine.IngestWrites(c.writes, r.tempFile("bulk", rand.Uint64(), 0)) {
-			// A crash can now lose the applied index but not the writes. The group then applies the entry again, with the same
-			// result.
-			return nil
+		if bulk {
+			a.open()
+			if r.cfg.Engine.IngestWrites(c.writes, r.tempFile("bulk", rand.Uint64(), 0), a.batch) {
+				// A crash can now lose the applied index but not the writes. The group then applies the entry again, with the
+				// same result.
+				return nil
+			}
+			a.drop()
 		}
 		if alone && p != nil && p.batch != nil && a.batch == nil {
 			if invariant.Expensive && string(p.batch.Repr()) != string(c.writes) {

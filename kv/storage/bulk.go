@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/batchrepr"
@@ -14,17 +15,18 @@ func (e *Engine) IsBulk(repr []byte) bool { return len(repr) >= e.bulkBytes }
 // IngestWrites adds the writes of a batch, whose bytes are repr, to the engine as one sorted table. This costs much less than
 // Apply and Commit, which write the data to a memtable, then to a table in level 0, and then to tables in lower levels.
 //
-// The batch must be large and consist of versions in ascending order, and the engine must have nothing between the first and the
-// last of them. Otherwise, IngestWrites returns false and does nothing. It also returns false if the table cannot be written, for
-// example to a full disk. path is the name of a temporary file.
+// The batch must be large and set keys in ascending order, and the engine must have nothing between the first and the last of
+// them. It may also clear a few keys and spans elsewhere, as the resolution of intents does. IngestWrites adds these deletions to
+// rest. For other batches, it returns false and does nothing. It also returns false if the table cannot be written, for example to
+// a full disk. path is the name of a temporary file.
 //
-// Unlike the writes of Commit, these writes are durable at once. So after a crash, they can be present although earlier commits
-// are lost.
-func (e *Engine) IngestWrites(repr []byte, path string) bool {
+// Unlike the writes of Commit, the table is durable at once. So after a crash, it can be present although earlier commits are
+// lost.
+func (e *Engine) IngestWrites(repr []byte, path string, rest *Batch) bool {
 	if !e.IsBulk(repr) {
 		return false
 	}
-	first, last, ok := ascendingVersions(repr)
+	first, last, deletions, ok := ascendingSets(repr)
 	if !ok || !e.emptyBetween(first, last) {
 		return false
 	}
@@ -39,49 +41,73 @@ func (e *Engine) IngestWrites(repr []byte, path string) bool {
 		return false
 	}
 	e.dead.cut(repr)
+	for _, d := range deletions {
+		if d.end == nil {
+			must(rest.b.Delete(d.start, nil))
+		} else {
+			must(rest.b.DeleteRange(d.start, d.end, nil))
+		}
+	}
 	return true
 }
 
-// writeTable writes the versions of a batch to a sorted table.
+// writeTable writes the keys that a batch sets to a sorted table.
 func (e *Engine) writeTable(repr []byte, path string) error {
 	w, err := e.NewTableWriter(e.fs, path)
 	if err != nil {
 		return err
 	}
 	for r := batchrepr.Read(repr); err == nil; {
-		_, ek, value, ok, readErr := r.Next()
+		kind, ek, value, ok, readErr := r.Next()
 		if !ok {
 			err = readErr
 			break
 		}
-		err = w.Set(ek, value)
+		if kind == pebble.InternalKeyKindSet {
+			err = w.Set(ek, value)
+		}
 	}
 	return errors.Join(err, w.Close())
 }
 
-// ascendingVersions reports whether a batch only sets versions, in ascending order. It returns the first and the last engine key.
-func ascendingVersions(repr []byte) (first, last []byte, ok bool) {
+// deletion clears the engine keys in [start, end), or only start if end is nil.
+type deletion struct{ start, end []byte }
+
+// deletionsMax is the maximum number of deletions in a batch that is ingested.
+const deletionsMax = 1000
+
+// ascendingSets returns the first and the last engine key that a batch sets, and its deletions. ok is true if the keys ascend, and
+// if the batch otherwise has only deletions below the first key.
+func ascendingSets(repr []byte) (first, last []byte, deletions []deletion, ok bool) {
 	for r := batchrepr.Read(repr); ; {
-		kind, ek, _, more, err := r.Next()
-		if !more {
-			return first, last, err == nil && first != nil
+		kind, ek, value, more, err := r.Next()
+		switch {
+		case !more:
+			reaches := func(d deletion) bool {
+				return compare(d.start, first) >= 0 || d.end != nil && compare(d.end, first) > 0
+			}
+			return first, last, deletions, err == nil && first != nil && !slices.ContainsFunc(deletions, reaches)
+		case kind == pebble.InternalKeyKindSet && first == nil:
+			first, last = ek, ek
+		case kind == pebble.InternalKeyKindSet && compare(last, ek) < 0:
+			last = ek
+		case (kind == pebble.InternalKeyKindDelete || kind == pebble.InternalKeyKindRangeDelete) && len(deletions) < deletionsMax:
+			deletions = append(deletions, deletion{ek, value})
+		default:
+			return nil, nil, nil, false
 		}
-		if kind != pebble.InternalKeyKindSet || split(ek) == len(ek) || last != nil && compare(last, ek) >= 0 {
-			return nil, nil, false
-		}
-		if first == nil {
-			first = ek
-		}
-		last = ek
 	}
 }
 
 // emptyBetween reports whether the engine has nothing from first to last, which are engine keys.
 func (e *Engine) emptyBetween(first, last []byte) bool {
-	it, err := e.db.NewIter(&pebble.IterOptions{LowerBound: first[:split(first)], KeyTypes: pebble.IterKeyTypePointsAndRanges})
+	it, err := e.db.NewIter(&pebble.IterOptions{
+		LowerBound: first[:split(first)], UpperBound: Comparer.ImmediateSuccessor(nil, last[:split(last)]),
+		KeyTypes: pebble.IterKeyTypePointsAndRanges,
+	})
 	if err != nil {
 		return false
 	}
-	empty := !it.First() || compare(it.Key(), last) > 0
+	empty := !it.First()
 	return it.Close() == nil && empty
 }

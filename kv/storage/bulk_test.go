@@ -40,11 +40,21 @@ func TestIngestWrites(t *testing.T) {
 				version(b, fmt.Sprintf("k%03d", i/2), 8)
 			}
 		}, false},
-		{"unversioned", func(b *Batch) { b.Put(keys.Key("k0"), make([]byte, 2000)) }, false},
-		{"deletion", func(b *Batch) {
-			b.ClearVersion(keys.Key("k0"), 3)
+		{"unversioned", func(b *Batch) { b.Put(keys.Key("i0"), make([]byte, 2000)) }, true},
+		{"unversioned again", func(b *Batch) { b.Put(keys.Key("i0"), make([]byte, 2000)) }, false},
+		{"deletion of a new key", func(b *Batch) {
 			b.PutVersion(keys.Key("k1"), 3, 0, make([]byte, 2000))
+			b.ClearVersion(keys.Key("k1"), 3)
 		}, false},
+		{"cleared span around a new key", func(b *Batch) {
+			b.PutVersion(keys.Key("k1"), 3, 0, make([]byte, 2000))
+			b.ClearUnversioned(keys.Span{Start: keys.Key("j"), End: keys.Key("k2")})
+		}, false},
+		{"resolution", func(b *Batch) {
+			b.Clear(keys.Key("h"))
+			b.PutVersion(keys.Key("k1"), 3, 0, make([]byte, 2000))
+			b.ClearUnversioned(keys.Span{Start: keys.Key("i"), End: keys.Key("j")})
+		}, true},
 		{"around existing data", func(b *Batch) {
 			for i := range 20 {
 				version(b, fmt.Sprintf("k%03d", 490+i), 8)
@@ -64,7 +74,10 @@ func TestIngestWrites(t *testing.T) {
 	} {
 		b := e.NewBatch()
 		test.write(b)
-		require.Equal(t, test.want, e.IngestWrites(b.Repr(), "bulk.sst"), test.name)
+		commit(t, e, func(rest *Batch) { require.Equal(t, test.want, e.IngestWrites(b.Repr(), "bulk.sst", rest), test.name) })
+		if test.name == "resolution" {
+			require.NoError(t, e.Flush()) // only the table is durable at once
+		}
 		if test.want {
 			commit(t, other, func(o *Batch) { require.NoError(t, o.Apply(b.Repr())) })
 		}

@@ -209,6 +209,11 @@ func (e *Engine) pebbleOptions(o *Options) *pebble.Options {
 	// Ingested tables must be durable when the call returns. Without a write-ahead log, they cannot wait in the queue of
 	// memtables. An ingestion thus flushes the memtables that it overlaps, on which the replay of splits depends (kv/store).
 	p.Experimental.DisableIngestAsFlushable = func() bool { return true }
+	// A table that spans unrelated keys makes compactions rewrite all ingested tables in between. So ingestion splits such tables,
+	// and intents, which are short-lived, never share a table with other keys.
+	p.Experimental.IngestSplit = func() bool { return true }
+	intents := pebble.KeyRange{Start: AppendKey(nil, keys.Intents.Start), End: AppendKey(nil, keys.Intents.End)}
+	p.Experimental.SpanPolicyFunc = pebble.MakeStaticSpanPolicyFunc(compare, intents, pebble.SpanPolicy{})
 	listener := eventListener(o, &e.stalls)
 	p.EventListener = &listener
 	return p

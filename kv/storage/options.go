@@ -29,7 +29,7 @@ type Options struct {
 	// double.
 	MemTableBytes int64
 	// BulkBytes is the size from which IngestWrites accepts the writes of a batch. A sorted table has a fixed cost, which includes
-	// a sync of the file. Default 1 MiB.
+	// a sync of the file. Default 512 KiB.
 	BulkBytes int
 	// MaxCompactions is the maximum number of compactions at the same time. Default 2.
 	MaxCompactions int
@@ -58,7 +58,7 @@ func (o *Options) withDefaults() Options {
 		c.MemTableBytes = 64 << 20
 	}
 	if c.BulkBytes == 0 {
-		c.BulkBytes = 1 << 20
+		c.BulkBytes = 512 << 10
 	}
 	if c.MaxCompactions == 0 {
 		c.MaxCompactions = 2
