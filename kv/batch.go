@@ -140,6 +140,9 @@ const (
 	OpScan
 	// OpPut writes Value at Key. In a transaction, it writes a durable intent, unless the batch also has an OpEndTxn. Results:
 	// Found, which is true if it has written an intent and other transactions wait for the lock on Key.
+	//
+	// With IfAbsent, it writes no intent if the key has a value. The results are then Exists and TS, the timestamp of this value.
+	// TS is zero if the transaction itself has written the value.
 	OpPut
 	// OpDelete is like OpPut, but writes a tombstone.
 	OpDelete
@@ -228,11 +231,13 @@ const (
 // Op is one operation with its results. OpKind says which fields are used. It is a struct and not an interface, so that a batch
 // needs at most one allocation and can be passed between layers by pointer.
 type Op struct {
-	Kind    OpKind
-	Reverse bool
-	Commit  bool
-	Found   bool // result
-	Lock    LockStrength
+	Kind     OpKind
+	Reverse  bool
+	Commit   bool
+	Found    bool // result
+	Lock     LockStrength
+	IfAbsent bool
+	Exists   bool // result
 
 	Key, EndKey keys.Key
 	Value       []byte // argument of writes; result of OpGet, valid until the batch is reused

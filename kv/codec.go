@@ -74,6 +74,7 @@ const (
 	opPushedTS
 	opUntil
 	opAhead
+	opIfAbsent    // a flag; clusterversion.ConditionalWrites
 	opFieldsKnown = 1<<iota - 1
 )
 
@@ -89,6 +90,7 @@ const (
 	resTxnStatus
 	resRecord
 	resUntil
+	resExists
 	resFieldsKnown = 1<<iota - 1
 )
 
@@ -202,6 +204,9 @@ func appendOp(dst []byte, o *Op) []byte {
 	}
 	if o.Commit {
 		f |= opCommit
+	}
+	if o.IfAbsent {
+		f |= opIfAbsent
 	}
 	if o.Key != nil {
 		f |= opKey
@@ -317,7 +322,7 @@ func (c Codec) decodeOp(r *wireReader, o *Op) error {
 		r.fail("unknown operation field")
 	}
 	has := func(bit uint32) bool { return f&bit != 0 && r.err == nil }
-	o.Reverse, o.Commit = has(opReverse), has(opCommit)
+	o.Reverse, o.Commit, o.IfAbsent = has(opReverse), has(opCommit), has(opIfAbsent)
 	if has(opKey) {
 		o.Key = r.bytes()
 	}
@@ -486,6 +491,9 @@ func appendOpResult(dst []byte, o *Op) []byte {
 	if o.Found {
 		f |= resFound
 	}
+	if o.Exists {
+		f |= resExists
+	}
 	if o.Kind == OpGet {
 		if o.Value != nil {
 			f |= resValue
@@ -567,7 +575,7 @@ func (r *wireReader) opResult(o *Op) error {
 		r.fail("unknown result field")
 	}
 	has := func(bit uint32) bool { return f&bit != 0 && r.err == nil }
-	o.Found = has(resFound)
+	o.Found, o.Exists = has(resFound), has(resExists)
 	if o.Kind == OpGet {
 		o.Value = nil
 	}

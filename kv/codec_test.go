@@ -191,7 +191,7 @@ func TestErrorRoundTrip(t *testing.T) {
 // TestEveryFieldIsEncoded finds fields that were added to a struct but not to the codec. It sets one field at a time by
 // reflection.
 func TestEveryFieldIsEncoded(t *testing.T) {
-	opResults := map[string]bool{"Found": true, "Result": true, "Rows": true, "Resume": true, "Record": true, "Filter": true}
+	opResults := map[string]bool{"Found": true, "Exists": true, "Result": true, "Rows": true, "Resume": true, "Record": true, "Filter": true}
 	local := map[string]bool{"AnyOrder": true, "Rest": true, "Trace": true, "Nearby": true, "Parts": true, "Observations": true} // not sent over the network
 	opType := reflect.TypeFor[Op]()
 	for i := range opType.NumField() {

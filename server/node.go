@@ -531,7 +531,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	if err := n.openAudit(); err != nil {
 		return err
 	}
-	n.db = txn.NewDB(txn.Config{Sender: n.dist, Clock: n.clock, LatestClock: n.latestClock, Node: n.identity.Node, Logger: n.log})
+	n.db = txn.NewDB(txn.Config{Sender: n.dist, Clock: n.clock, LatestClock: n.latestClock, Node: n.identity.Node, Version: n.version, Logger: n.log})
 	catalogDB := sql.CatalogDB(n.db)
 	var err error
 	n.catalog, err = lease.Open(ctx, lease.Config{

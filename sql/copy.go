@@ -211,8 +211,7 @@ type copyInserter struct {
 	rows               int
 	total              int64
 	bulk               *bulkTxn
-	// load is set if the table has triggers.
-	load *exec.Load
+	load               *exec.Load
 }
 
 // prepare compiles the plans. Their statement is INSERT INTO t (columns) VALUES ($1, $2, ...), ...
@@ -234,9 +233,7 @@ func (c *copyInserter) prepare() error {
 		return errors.Join(err, errTableChanging(ok))
 	}
 	c.bulk = c.s.bulkFor(c.table)
-	if len(c.table.Triggers) > 0 {
-		c.load = &exec.Load{Mem: exec.NewMonitor(c.s.memory, 0)}
-	}
+	c.load = &exec.Load{Mem: exec.NewMonitor(c.s.memory, 0)}
 	return nil
 }
 
@@ -330,7 +327,11 @@ func (c *copyInserter) place(line int) string {
 
 func (c *copyInserter) where(err error, line int) error {
 	e := *sqlstate.From(err)
-	if e.Where == "" {
+	switch {
+	case e.Where != "":
+	case e.Code == sqlstate.UniqueViolation && c.load.ChecksLate():
+		e.Where = "COPY " + c.rel.Head().Name // the line is unknown
+	default:
 		e.Where = c.place(line)
 	}
 	return &e
@@ -373,22 +374,24 @@ func (c *copyInserter) run(plan *compiled, params []types.Datum) error {
 	return nil
 }
 
-// finish completes a bulk load, or runs the triggers that fire after all rows.
+// finish completes a bulk load, or the checks and triggers that follow all rows.
 func (c *copyInserter) finish() error {
-	switch {
-	case c.bulk != nil:
-		return c.bulk.finish(&c.s.ctx)
-	case c.load != nil:
-		return c.load.Finish(c.s.execContext(nil, nil))
+	if c.bulk != nil {
+		return c.bulk.loader.Finish()
 	}
-	return nil
+	err := c.load.Finish(c.s.execContext(nil, nil))
+	if c.load.ChecksLate() && err != nil {
+		return c.where(err, int(c.total))
+	}
+	return err
 }
 
-// close releases the memory of pending triggers.
+// close waits for bulk writes and releases the memory of pending triggers.
 func (c *copyInserter) close() {
-	if c.load != nil {
-		c.load.Mem.Close()
+	if c.bulk != nil {
+		c.bulk.loader.Close()
 	}
+	c.load.Mem.Close()
 }
 
 // copyTo executes COPY ... TO STDOUT.

@@ -2,7 +2,9 @@ package sql
 
 import (
 	"context"
+	"slices"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -81,7 +83,7 @@ func (s *schemaSession) Fill(ctx context.Context, t *catalog.Table, text string)
 		outer := s.filling
 		s.filling = t.ID
 		defer func() { s.filling = outer }()
-		return s.query(ctx, text)
+		return s.insert(ctx, t, text)
 	}
 	if t.Materialized() {
 		return s.Maintain(t.OwnerID(), fill)
@@ -111,28 +113,36 @@ func (s *schemaSession) FireEvent(f *catalog.Function, e *catalog.Event) error {
 	return (*Session)(s).within(in, nil, func() error { return s.routines.FireEvent(f, e) })
 }
 
-// query runs a statement with a plan in the session's transaction and discards its rows.
-func (s *schemaSession) query(ctx context.Context, text string) error {
+// insert runs the INSERT that fills a new table.
+func (s *schemaSession) insert(ctx context.Context, t *catalog.Table, text string) error {
 	session := (*Session)(s)
 	statements, err := parser.Parse(text)
 	if err != nil {
 		return err
 	}
-	for i := range statements {
-		if !plan.Handles(statements[i].AST) {
-			return sqlstate.Unsupported("%s within a schema change", statements[i].AST.Tag())
-		}
-		c, err := session.bindAndOptimize(statements[i].AST, nil)
-		if err != nil {
-			return err
-		}
-		mem := exec.NewMonitor(session.memory, 0)
-		n, err := exec.Run(ctx, c.plan, session.execContext(nil, mem), nil)
-		mem.Close()
-		if err != nil {
-			return err
-		}
-		session.filled = &n
+	c, err := session.bindAndOptimize(statements[0].AST, nil)
+	if err != nil {
+		return err
+	}
+	mem := exec.NewMonitor(session.memory, 0)
+	defer mem.Close()
+	x := session.execContext(nil, mem)
+	// At SERIALIZABLE, a bulk load would fail whenever others write the tables that the query reads.
+	var bulk *bulkTxn
+	if s.txn.isolation == kv.ReadCommitted && !c.plan.CallsMayWrite && !slices.ContainsFunc(c.plan.CTEs, func(w *plan.PCTE) bool { return w.Modifies }) {
+		bulk = session.bulkFor(t)
+	}
+	if bulk != nil {
+		defer bulk.loader.Close()
+		x.Txn = bulk
+	}
+	n, err := exec.Run(ctx, c.plan, x, nil)
+	if err != nil {
+		return err
+	}
+	session.filled = &n
+	if bulk != nil {
+		return bulk.loader.Finish()
 	}
 	return nil
 }

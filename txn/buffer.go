@@ -12,9 +12,11 @@ import (
 
 // writeBuffer has a transaction's writes in key order. While there is a savepoint, overwritten entries are kept in an undo list.
 //
-// Invariant: size is the sum of entryOverhead and the lengths of key and value over all entries in the tree.
+// Invariant: size is the sum of entryOverhead and the lengths of key and value over all entries in tree and tail.
 type writeBuffer struct {
 	tree *btree.BTreeG[bufferedWrite]
+	// tail has the latest writes, as long as each has a greater key than all writes before it. So ascending keys need no search.
+	tail []bufferedWrite
 	size int64
 	undo []undoEntry
 	// undoSize is the memory of the entries in undo.
@@ -28,6 +30,8 @@ type bufferedWrite struct {
 	key   []byte
 	value []byte
 	seq   uint32
+	// ifAbsent means that the leaseholder must verify that the key does not exist.
+	ifAbsent bool
 }
 
 // undoEntry restores the previous state of a key: an earlier entry, or none. seq is the sequence number of the write that it
@@ -47,30 +51,78 @@ func lessWrite(a, b bufferedWrite) bool { return bytes.Compare(a.key, b.key) < 0
 
 func (b *writeBuffer) len() int {
 	if b.tree == nil {
-		return 0
+		return len(b.tail)
 	}
-	return b.tree.Len()
+	return b.tree.Len() + len(b.tail)
 }
 
-// put sets key to value, or deletes it if value is nil. It copies both. With keepUndo, the previous entry can be restored.
-func (b *writeBuffer) put(key, value []byte, seq uint32, keepUndo bool) {
+// after reports whether key is greater than all keys in the buffer.
+func (b *writeBuffer) after(key []byte) bool {
+	if n := len(b.tail); n > 0 {
+		return bytes.Compare(b.tail[n-1].key, key) < 0
+	}
+	if b.len() == 0 {
+		return true
+	}
+	last, _ := b.tree.Max()
+	return bytes.Compare(last.key, key) < 0
+}
+
+// index moves the tail to the tree and returns the tree.
+func (b *writeBuffer) index() *btree.BTreeG[bufferedWrite] {
 	if b.tree == nil {
 		b.tree = btree.NewG(16, lessWrite)
 	}
-	w := bufferedWrite{key: b.mem.copy(key), seq: seq}
-	if value != nil {
-		w.value = b.mem.copy(value)
+	for _, w := range b.tail {
+		b.tree.ReplaceOrInsert(w)
 	}
-	b.size += entryOverhead + int64(len(key)+len(value))
-	old, replaced := b.tree.ReplaceOrInsert(w)
-	if replaced {
+	clear(b.tail)
+	b.tail = b.tail[:0]
+	return b.tree
+}
+
+// all returns the writes in key order.
+func (b *writeBuffer) all(yield func(bufferedWrite) bool) {
+	more := true
+	if b.tree != nil {
+		b.tree.Ascend(func(w bufferedWrite) bool {
+			more = yield(w)
+			return more
+		})
+	}
+	for i := 0; more && i < len(b.tail); i++ {
+		more = yield(b.tail[i])
+	}
+}
+
+// clearWrites removes all writes, but not the undo list.
+func (b *writeBuffer) clearWrites() {
+	if b.tree != nil {
+		b.tree.Clear(true)
+	}
+	clear(b.tail)
+	b.tail, b.size = b.tail[:0], 0
+}
+
+// put adds a write. It copies the key and the value. With keepUndo, the previous entry can be restored.
+func (b *writeBuffer) put(w bufferedWrite, keepUndo bool) {
+	w.key = b.mem.copy(w.key)
+	if w.value != nil {
+		w.value = b.mem.copy(w.value)
+	}
+	b.size += entryOverhead + int64(len(w.key)+len(w.value))
+	var old bufferedWrite
+	var replaced bool
+	if b.after(w.key) {
+		b.tail = append(b.tail, w)
+	} else if old, replaced = b.index().ReplaceOrInsert(w); replaced {
 		b.size -= entryOverhead + int64(len(old.key)+len(old.value))
 	}
 	if keepUndo {
 		if !replaced {
 			old = bufferedWrite{key: w.key}
 		}
-		u := undoEntry{write: old, seq: seq, exists: replaced}
+		u := undoEntry{write: old, seq: w.seq, exists: replaced}
 		b.undo = append(b.undo, u)
 		b.undoSize += u.size()
 	}
@@ -78,10 +130,10 @@ func (b *writeBuffer) put(key, value []byte, seq uint32, keepUndo bool) {
 
 // get returns the write of key, if there is one.
 func (b *writeBuffer) get(key []byte) (bufferedWrite, bool) {
-	if b.len() == 0 {
+	if b.after(key) {
 		return bufferedWrite{}, false
 	}
-	return b.tree.Get(bufferedWrite{key: key})
+	return b.index().Get(bufferedWrite{key: key})
 }
 
 // rollback undoes all writes after the sequence number seq.
@@ -90,7 +142,7 @@ func (b *writeBuffer) rollback(seq uint32) {
 	for ; n > 0 && b.undo[n-1].seq > seq; n-- {
 		u := b.undo[n-1]
 		b.undoSize -= u.size()
-		if now, ok := b.tree.Get(bufferedWrite{key: u.write.key}); ok {
+		if now, ok := b.index().Get(bufferedWrite{key: u.write.key}); ok {
 			b.size -= entryOverhead + int64(len(now.key)+len(now.value))
 		}
 		if u.exists {
@@ -124,8 +176,8 @@ func (b *writeBuffer) anyOf(ks [][]byte) bool {
 
 // ascend calls f for the writes in [start, end) in key order until it returns false.
 func (b *writeBuffer) ascend(start, end []byte, f func(bufferedWrite) bool) {
-	if b.len() > 0 {
-		b.tree.AscendRange(bufferedWrite{key: start}, bufferedWrite{key: end}, f)
+	if !b.after(start) {
+		b.index().AscendRange(bufferedWrite{key: start}, bufferedWrite{key: end}, f)
 	}
 }
 
@@ -134,7 +186,7 @@ func (b *writeBuffer) descend(start, end []byte, f func(bufferedWrite) bool) {
 	if b.len() == 0 {
 		return
 	}
-	b.tree.DescendLessOrEqual(bufferedWrite{key: end}, func(w bufferedWrite) bool {
+	b.index().DescendLessOrEqual(bufferedWrite{key: end}, func(w bufferedWrite) bool {
 		if bytes.Compare(w.key, end) >= 0 {
 			return true
 		}
@@ -147,10 +199,7 @@ func (b *writeBuffer) descend(start, end []byte, f func(bufferedWrite) bool) {
 
 // reset removes all writes. It keeps only a small amount of memory.
 func (b *writeBuffer) reset() {
-	if b.tree != nil {
-		b.tree.Clear(true)
-	}
-	b.size = 0
+	b.clearWrites()
 	b.clearUndo()
 	b.mem.reset()
 }
@@ -158,13 +207,13 @@ func (b *writeBuffer) reset() {
 func (b *writeBuffer) clearUndo() {
 	clear(b.undo)
 	b.undo, b.undoSize = b.undo[:0], 0
-	if cap(b.undo) > undoEntriesKept {
+	if cap(b.undo) > entriesKept {
 		b.undo = nil
 	}
 }
 
-// undoEntriesKept is the maximum capacity of an undo list that is reused.
-const undoEntriesKept = 1 << 10
+// entriesKept is the maximum capacity of a list of writes that the next transaction reuses.
+const entriesKept = 1 << 10
 
 // arena allocates byte slices that are valid until reset.
 type arena struct {

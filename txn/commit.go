@@ -24,7 +24,9 @@ const (
 	// onePhaseLocksMax is the maximum number of locks that a one-phase commit sends along for verification.
 	onePhaseLocksMax = 1000
 	// intentBatchOps is the maximum number of intents in one batch.
-	intentBatchOps = 2000
+	intentBatchOps = 8000
+	// intentBatchBytes is the size of keys and values at which a batch of intents ends.
+	intentBatchBytes = 2 << 20
 )
 
 // Commit makes the transaction's writes durable and visible. Afterwards, CommitTimestamp returns the commit timestamp. After a
@@ -33,6 +35,9 @@ const (
 func (t *Txn) Commit(ctx context.Context) error {
 	if t.status != statusOpen {
 		return ErrFinished
+	}
+	if err := t.VerifyInserts(ctx); err != nil {
+		return err
 	}
 	if !t.HasWrites() && len(t.fences) == 0 {
 		if err := t.verifyLocks(ctx, nil, 0); err != nil {
@@ -181,18 +186,14 @@ func (t *Txn) splitLocks(r *kv.RangeDescriptor) (foreign []keys.Span) {
 // fillWrites stores the buffered writes in ops, in key order. The elements of ops must be zero.
 func (t *Txn) fillWrites(ops []kv.Op) {
 	i := 0
-	if t.buf.len() == 0 {
-		return
-	}
-	t.buf.tree.Ascend(func(w bufferedWrite) bool {
+	for w := range t.buf.all {
 		op := &ops[i]
-		op.Kind, op.Key, op.Value, op.Seq = kv.OpPut, w.key, w.value, w.seq
+		op.Kind, op.Key, op.Value, op.Seq, op.IfAbsent = kv.OpPut, w.key, w.value, w.seq, w.ifAbsent
 		if w.value == nil {
 			op.Kind = kv.OpDelete
 		}
 		i++
-		return true
-	})
+	}
 }
 
 // endTxn makes op the OpEndTxn of this transaction. If the transaction has no anchor yet, the first key in ops becomes its
@@ -284,7 +285,7 @@ func (t *Txn) commitParallel(ctx context.Context, late hlc.Timestamp) error {
 			t.finish(max(staged, t.meta.WriteTS))
 			t.db.metrics.ParallelCommits.Add(1)
 			untold := t.passOn(ctx, contended, false)
-			t.finishAsync(n > 0, append(untold, t.passOn(ctx, rest, true)...))
+			t.finishAsync(ctx, n > 0, append(untold, t.passOn(ctx, rest, true)...))
 			return nil
 		}
 		// The timestamp of a write is above that of the record. Verify the reads at the later timestamp and write the STAGING

@@ -17,7 +17,8 @@
 //	                  later timestamp than the record, which becomes COMMITTED in
 //	                  the background
 //
-// If the buffer gets too large, its writes become intents before the commit (spill.go).
+// If the buffer gets too large, its writes become intents before the commit (spill.go). A large INSERT lets the
+// leaseholders check its keys at that moment, and does not wait for them (insert.go).
 //
 // # Timestamps
 //

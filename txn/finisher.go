@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -73,6 +75,8 @@ type job struct {
 	undone bool
 	// untold has the spans of intents whose leaseholders do not know of the commit yet.
 	untold []keys.Span
+	// resolved is not nil if the client waits for the job. It is closed when the job ends.
+	resolved chan struct{}
 }
 
 func (f *finisher) start(db *DB) {
@@ -245,7 +249,7 @@ func (db *DB) completeAll(ctx context.Context, jobs []job) {
 	var together, alone []*job
 	for i := range jobs {
 		j := &jobs[i]
-		if j.status != kv.TxnCommitted || len(j.unlock) > 0 || len(j.intents) > resolveBatchKeys || len(jobs) == 1 {
+		if j.status != kv.TxnCommitted || len(j.unlock) > 0 || len(j.intents) > resolveBatchKeys || j.resolved != nil || len(jobs) == 1 {
 			alone = append(alone, j)
 		} else if len(j.intents) > 0 {
 			together = append(together, j)
@@ -293,7 +297,7 @@ func (db *DB) settleAll(ctx context.Context, jobs []*job) error {
 	for _, j := range jobs {
 		ops = appendResolve(ops, j)
 	}
-	if err := db.resolveOps(ctx, ops); err != nil {
+	if err := db.resolveOps(ctx, ops, true); err != nil {
 		return err
 	}
 	return db.decideAll(ctx, jobs, &kv.EndTxn{Commit: true})
@@ -325,6 +329,9 @@ func (db *DB) decideAll(ctx context.Context, jobs []*job, end *kv.EndTxn) error 
 
 // complete processes one job.
 func (db *DB) complete(ctx context.Context, j *job) {
+	if j.resolved != nil {
+		defer close(j.resolved)
+	}
 	if len(j.unlock) > 0 {
 		if err := db.unlock(ctx, &j.meta, j.unlock, j.undone); err != nil {
 			db.cfg.Logger.Debug("release of locks", "txn", j.meta.ID.Short(), "error", err)
@@ -386,7 +393,15 @@ const (
 // resolve resolves all intents of a job. It returns nil only if none is left. This matters because the record is removed
 // afterwards, and an intent without a record counts as aborted.
 func (db *DB) resolve(ctx context.Context, j *job) error {
-	return db.resolveOps(ctx, appendResolve(make([]kv.Op, 0, len(j.intents)), j))
+	ops := appendResolve(make([]kv.Op, 0, len(j.intents)), j)
+	if j.resolved == nil {
+		return db.resolveOps(ctx, ops, true)
+	}
+	var group errgroup.Group
+	for part := range slices.Chunk(ops, len(ops)/spillersMax+1) {
+		group.Go(func() error { return db.resolveOps(ctx, part, false) })
+	}
+	return group.Wait()
 }
 
 // appendResolve appends operations that resolve a job's intents.
@@ -397,8 +412,8 @@ func appendResolve(ops []kv.Op, j *job) []kv.Op {
 	return ops
 }
 
-// resolveOps sends the operations in requests of limited size.
-func (db *DB) resolveOps(ctx context.Context, rest []kv.Op) error {
+// resolveOps sends the operations in requests of limited size. With pause, it leaves time to other requests.
+func (db *DB) resolveOps(ctx context.Context, rest []kv.Op, pause bool) error {
 	var ops []kv.Op
 	for len(rest) > 0 {
 		ops = ops[:0]
@@ -422,7 +437,7 @@ func (db *DB) resolveOps(ctx context.Context, rest []kv.Op) error {
 					left = append(left, kv.Op{Kind: kv.OpResolveIntent, Key: o.Resume, EndKey: o.EndKey, PushTxn: o.PushTxn, TxnStatus: o.TxnStatus})
 				}
 			}
-			if ops = left; len(ops) > 0 {
+			if ops = left; len(ops) > 0 && pause {
 				// Pause for as long as the request took, so that readers of the rows get half of the time.
 				if err := kv.Sleep(ctx, time.Since(began)); err != nil {
 					return err
@@ -513,6 +528,7 @@ func (t *Txn) holdsLocks() bool { return len(t.locks)+len(t.lockedSpans) > 0 }
 
 // release releases locks and removes intents, after a rollback or a commit without writes. The transaction's status is final.
 func (t *Txn) release(ctx context.Context) {
+	t.abandonLoad()
 	t.stopHeartbeat()
 	interrupted := ctx.Err() != nil
 	if t.spilled.empty() && !(interrupted && (len(t.locks) > unlockNow || len(t.lockedSpans) > 0)) {
@@ -532,6 +548,7 @@ func (t *Txn) release(ctx context.Context) {
 
 // releaseAsync leaves the work of release to the finisher.
 func (t *Txn) releaseAsync() {
+	t.abandonLoad()
 	t.stopHeartbeat()
 	j := job{meta: t.detachedMeta(), status: kv.TxnAborted, undone: t.status == statusAborted}
 	if t.status == statusAborted && !t.spilled.empty() {
@@ -549,8 +566,8 @@ func (t *Txn) releaseAsync() {
 }
 
 // finishAsync leaves the remaining work of a parallel commit to the finisher. explicit says that the record is still STAGING. The
-// leaseholders of the keys in untold do not know of the commit yet.
-func (t *Txn) finishAsync(explicit bool, untold []keys.Key) {
+// leaseholders of the keys in untold do not know of the commit yet. After many writes, finishAsync waits for the job.
+func (t *Txn) finishAsync(ctx context.Context, explicit bool, untold []keys.Key) {
 	t.stopHeartbeat()
 	j := job{meta: t.detachedMeta(), status: kv.TxnCommitted, intents: cloneSpans(t.spilled.spans), explicit: explicit}
 	j.meta.WriteTS = t.commitTS
@@ -573,13 +590,35 @@ func (t *Txn) finishAsync(explicit bool, untold []keys.Key) {
 		for i := range j.untold {
 			j.untold[i].End = endOf(j.untold[i])
 		}
-		t.db.submit(j)
+		if t.spilled.count >= awaitedIntents {
+			t.completeAndWait(ctx, j)
+		} else {
+			t.db.submit(j)
+		}
 		return
 	}
 	for _, key := range untold {
 		j.untold = append(j.untold, keys.Span{Start: keys.Clone(key)})
 	}
 	t.db.enqueue(t.db.finisher.resting, j)
+}
+
+// awaitedIntents is the number of intents from which a commit waits for their resolution. Otherwise, the next query would take
+// several times as long, and loads could outrun the resolution.
+const awaitedIntents = 100_000
+
+// completeAndWait submits j and waits for it. The transaction has committed in any case. So the wait also ends with ctx, or when it
+// has taken as long as the transaction itself.
+func (t *Txn) completeAndWait(ctx context.Context, j job) {
+	j.intents, j.resolved = joinSpans(j.intents, len(j.intents)), make(chan struct{})
+	t.db.submit(j)
+	timer := time.NewTimer(t.db.Now().Sub(t.meta.StartTS))
+	defer timer.Stop()
+	select {
+	case <-j.resolved:
+	case <-timer.C:
+	case <-ctx.Done():
+	}
 }
 
 // untoldSpansMax is the maximum length of job.untold for a large transaction.

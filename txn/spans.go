@@ -85,6 +85,8 @@ type intentSet struct {
 	spans []keys.Span
 	// sorted is true if the spans are in key order and do not overlap.
 	sorted bool
+	// count is the number of writes that have spilled.
+	count int
 }
 
 func (s *intentSet) empty() bool { return len(s.spans) == 0 }
@@ -100,7 +102,7 @@ func (s *intentSet) covers(key []byte) bool {
 
 func (s *intentSet) reset() {
 	clear(s.spans)
-	s.spans = s.spans[:0]
+	s.spans, s.count = s.spans[:0], 0
 }
 
 // add adds keys or spans with intents. The set keeps ks.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"sort"
 	"sync"
 	"time"
 
@@ -15,13 +16,35 @@ import (
 // spill writes the buffered writes as intents and empties the buffer. The transaction then has an anchor, and heartbeats keep its
 // record alive.
 func (t *Txn) spill(ctx context.Context) error {
+	ops, err := t.beginSpill(ctx)
+	if len(ops) == 0 || err != nil {
+		return err
+	}
+	writeTS, err := t.db.layIntents(ctx, t.meta, t.lockTimeout, ops)
+	if err := t.endSpill(ctx, ops, writeTS, err); err != nil {
+		return err
+	}
+	// A rollback to a savepoint now undoes intents by their sequence numbers. If the savepoint is older than the spill, the
+	// rollback must also restore earlier writes of the same keys. So forgetWrites keeps these in the undo list.
+	t.buf.forgetWrites()
+	t.load.alone = t.load.first != 0
+	return nil
+}
+
+// beginSpill returns the operations for the buffered writes, after the previous spill has ended.
+func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
+	if err := t.finishSpill(ctx); err != nil {
+		return nil, err
+	}
 	n := t.buf.len()
 	if n == 0 {
-		return nil
+		return nil, nil
 	}
 	t.db.metrics.Spills.Add(1)
 	t.forgetWritten() // while the buffer still has the writes
-	ops := make([]kv.Op, n)
+	t.spillOps = slices.Grow(t.spillOps[:0], n)[:n]
+	ops := t.spillOps
+	clear(ops)
 	t.fillWrites(ops)
 	t.relyOnLocks(ops)
 	if t.meta.Anchor == nil {
@@ -29,19 +52,22 @@ func (t *Txn) spill(ctx context.Context) error {
 	}
 	t.db.registry.add(t)
 	if err := t.startHeartbeat(ctx); err != nil {
-		return err
+		return nil, err
 	}
-	for part := range slices.Chunk(ops, intentBatchOps) {
-		spans := make([]keys.Span, len(part))
-		for i := range part {
-			// Copy the key, because the buffer's memory is about to be reused.
-			spans[i] = keys.Span{Start: keys.Clone(part[i].Key)}
-		}
-		// Remember the keys first, because a request that fails may have written some intents.
-		t.spilled.add(spans, t.db.cfg.IntentsMax)
-	}
-	if err := t.layIntents(ctx, ops); err != nil {
+	// Remember the keys first, because a request that fails may have written some intents.
+	t.spilled.add(spansOf(ops), t.db.cfg.IntentsMax)
+	t.spilled.count += n
+	return ops, nil
+}
+
+// endSpill processes the results of DB.layIntents.
+func (t *Txn) endSpill(ctx context.Context, ops []kv.Op, writeTS hlc.Timestamp, err error) error {
+	t.meta.WriteTS = max(t.meta.WriteTS, writeTS)
+	if err != nil {
 		return t.failed(err)
+	}
+	if err := t.checkInserted(ctx, ops); err != nil {
+		return err
 	}
 	// A key with an intent needs no lock. The write has verified that the lock was not lost before.
 	written := writeFinder{writes: ops}
@@ -51,23 +77,41 @@ func (t *Txn) spill(ctx context.Context) error {
 			return ok
 		})
 	})
-	// A rollback to a savepoint now undoes intents by their sequence numbers. If the savepoint is older than the spill, the
-	// rollback must also restore earlier writes of the same keys. So forgetWrites keeps these in the undo list.
-	t.buf.forgetWrites()
 	return nil
+}
+
+// spanOps is the number of consecutive writes of a large spill that are remembered as one span.
+const spanOps = 2000
+
+// spansOf returns spans that contain the keys of ops, which are in key order. The spans have their own memory. If there are few
+// keys, each is a span.
+func spansOf(ops []kv.Op) []keys.Span {
+	run := 1
+	if len(ops) >= bufferWritesSpilled {
+		run = spanOps
+	}
+	spans := make([]keys.Span, 0, len(ops)/run+1)
+	for len(ops) > 0 {
+		n := sort.Search(min(run, len(ops)), func(i int) bool { return i > 0 && !sameTable(ops[0].Key, ops[i].Key) })
+		s := keys.Span{Start: keys.Clone(ops[0].Key)}
+		if n > 1 {
+			s.End = keys.Next(ops[n-1].Key)
+		}
+		spans, ops = append(spans, s), ops[n:]
+	}
+	return spans
 }
 
 // spillersMax is the number of batches of intents that are sent at the same time. While one is replicated, the next is evaluated.
 const spillersMax = 4
 
-// layIntents sends writes in batches. They become intents.
-func (t *Txn) layIntents(ctx context.Context, ops []kv.Op) error {
+// layIntents sends writes in batches. They become intents. It returns the latest timestamp of an intent, also with an error.
+func (db *DB) layIntents(ctx context.Context, txn kv.TxnMeta, lockTimeout int64, ops []kv.Op) (writeTS hlc.Timestamp, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	var first error // later errors may be consequences of the first
-	start := t.meta
 	slots := make(chan struct{}, spillersMax)
 	for part := range intentBatches(ops) {
 		slots <- struct{}{}
@@ -75,12 +119,12 @@ func (t *Txn) layIntents(ctx context.Context, ops []kv.Op) error {
 			break
 		}
 		wg.Go(func() {
-			meta := start
-			b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: t.db.cfg.Node, LockTimeoutMicros: t.lockTimeout}, Ops: part}
-			err := t.db.layIntents(ctx, &b)
+			meta := txn
+			b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: db.cfg.Node, LockTimeoutMicros: lockTimeout}, Ops: part}
+			err := db.layBatch(ctx, &b)
 			mu.Lock()
 			defer mu.Unlock()
-			t.meta.WriteTS = max(t.meta.WriteTS, meta.WriteTS)
+			writeTS = max(writeTS, meta.WriteTS)
 			if err != nil && first == nil {
 				first = err
 				cancel() // do not wait for the locks of the other batches
@@ -90,9 +134,9 @@ func (t *Txn) layIntents(ctx context.Context, ops []kv.Op) error {
 	}
 	wg.Wait()
 	if first == nil && ctx.Err() != nil {
-		return context.Cause(ctx)
+		return writeTS, context.Cause(ctx)
 	}
-	return first
+	return writeTS, first
 }
 
 // intentBatches divides writes into batches. Each fits into one command.
@@ -102,7 +146,7 @@ func intentBatches(ops []kv.Op) iter.Seq[[]kv.Op] {
 			n, size := 0, 0
 			for n < len(ops) && n < intentBatchOps {
 				size += len(ops[n].Key) + len(ops[n].Value)
-				if n > 0 && size > rowBytesMax {
+				if n > 0 && size > intentBatchBytes {
 					break
 				}
 				n++
@@ -115,10 +159,10 @@ func intentBatches(ops []kv.Op) iter.Seq[[]kv.Op] {
 	}
 }
 
-// layIntents sends one batch, and sends it again if the answer is lost. This is safe before the coordinator tries to commit: no
+// layBatch sends one batch, and sends it again if the answer is lost. This is safe before the coordinator tries to commit: no
 // other transaction can have turned the intents into versions. If another transaction has aborted this one, the range refuses the
 // batch.
-func (db *DB) layIntents(ctx context.Context, b *kv.Batch) error {
+func (db *DB) layBatch(ctx context.Context, b *kv.Batch) error {
 	for attempt := 0; ; attempt++ {
 		err := db.cfg.Sender.Send(ctx, b)
 		if !kv.IsAmbiguous(err) || attempt == attemptsMax {
@@ -139,8 +183,8 @@ func (b *writeBuffer) forgetWrites() {
 		b.reset()
 		return
 	}
-	b.tree.Clear(true)
-	b.size, b.undoSize = 0, 0
+	b.clearWrites()
+	b.undoSize = 0
 	for i := range b.undo {
 		b.undoSize += b.undo[i].size()
 	}

@@ -86,6 +86,7 @@ type Txn struct {
 	settleNext bool
 	// spilled has the keys of intents that were written before the commit.
 	spilled  intentSet
+	load     load
 	hasLocks bool
 	// registered is true if the transaction is in the registry.
 	registered  bool
@@ -103,11 +104,12 @@ type Txn struct {
 	commitTS  hlc.Timestamp
 
 	// batch is reused by every request of the transaction.
-	batch kv.Batch
-	rows  kv.Rows   // reused by scans that must be merged with the buffer
-	parts []kv.Rows // reused by ScanMany
-	value []byte    // value of the last Get
-	mem   arena     // memory for the keys of locks and reads
+	batch    kv.Batch
+	spillOps []kv.Op   // reused by spill
+	rows     kv.Rows   // reused by scans that must be merged with the buffer
+	parts    []kv.Rows // reused by ScanMany
+	value    []byte    // value of the last Get
+	mem      arena     // memory for the keys of locks and reads
 	// stepMem has the keys of reads that only matter for one snapshot, at levels below SERIALIZABLE.
 	stepMem arena
 	end     kv.EndTxn
@@ -179,6 +181,9 @@ func (t *Txn) Close() {
 
 func (t *Txn) reset() {
 	t.buf.reset()
+	if cap(t.buf.tail) > entriesKept {
+		t.buf.tail = nil
+	}
 	t.forgetLocks()
 	t.reads.reset()
 	t.spilled.reset()
@@ -189,7 +194,7 @@ func (t *Txn) reset() {
 	t.fences, t.trace, t.deadline, t.locksGood, t.locksFrom = nil, nil, 0, 0, 0
 	t.commitTS = 0
 	t.end = kv.EndTxn{}
-	t.batch = kv.Batch{Ops: t.batch.Ops[:0]}
+	t.batch, t.spillOps = kv.Batch{Ops: t.batch.Ops[:0]}, nil
 	if cap(t.rows.Buf) > 1<<20 {
 		t.rows = kv.Rows{}
 	}
@@ -317,6 +322,9 @@ func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
+	if s.seq < t.load.first {
+		t.abandonLoad()
+	}
 	t.buf.rollback(s.seq)
 	if t.meta.Seq == s.seq {
 		return nil
@@ -338,24 +346,27 @@ func (t *Txn) Put(ctx context.Context, key, value []byte) error {
 	if value == nil {
 		value = []byte{}
 	}
-	return t.write(ctx, key, value)
+	return t.write(ctx, bufferedWrite{key: key, value: value})
 }
 
 // Delete adds a deletion to the buffer.
-func (t *Txn) Delete(ctx context.Context, key []byte) error { return t.write(ctx, key, nil) }
+func (t *Txn) Delete(ctx context.Context, key []byte) error {
+	return t.write(ctx, bufferedWrite{key: key})
+}
 
-func (t *Txn) write(ctx context.Context, key, value []byte) error {
+func (t *Txn) write(ctx context.Context, w bufferedWrite) error {
+	size := int64(len(w.key) + len(w.value))
 	switch {
 	case t.status != statusOpen:
 		return ErrFinished
 	case t.opts.ReadOnly:
 		return ErrReadOnly
-	case len(key)+len(value) > rowBytesMax:
-		return &kv.TooLargeError{What: "row", Size: int64(len(key) + len(value)), Limit: rowBytesMax}
+	case size > rowBytesMax:
+		return &kv.TooLargeError{What: "row", Size: size, Limit: rowBytesMax}
 	}
 	t.writes++
 	if t.opts.Reserve != nil {
-		need := t.buf.size + t.buf.undoSize + int64(len(key)+len(value)) - t.reserved
+		need := t.buf.size + t.buf.undoSize + size - t.reserved
 		if need > reserveBytes {
 			if err := t.opts.Reserve(need); err != nil {
 				return err
@@ -363,20 +374,28 @@ func (t *Txn) write(ctx context.Context, key, value []byte) error {
 			t.reserved += need
 		}
 	}
-	t.buf.put(key, value, t.nextSeq(), t.savepoints > 0)
-	if t.buf.size > t.db.cfg.BufferBytesMax || t.buf.len() > bufferWritesMax || !t.spilled.empty() && t.buf.len() >= bufferWritesSpilled {
-		return t.spill(ctx)
+	w.seq = t.nextSeq()
+	t.buf.put(w, t.savepoints > 0)
+	limit := bufferWritesMax
+	if !t.spilled.empty() || t.load.first != 0 {
+		limit = bufferWritesSpilled
 	}
-	return nil
+	switch {
+	case t.buf.size <= t.db.cfg.BufferBytesMax && t.buf.len() < limit:
+		return nil
+	case t.load.alone:
+		return t.spillInBackground(ctx)
+	}
+	return t.spill(ctx)
 }
 
-// bufferWritesMax is the number of writes above which the buffer spills, however small they are. Until then, each updated row
+// bufferWritesMax is the number of writes at which the buffer spills, however small they are. Until then, each updated row
 // also takes a lock in the memory of its leaseholder.
 const bufferWritesMax = 50_000
 
 // bufferWritesSpilled is the same limit for a transaction that already has intents. A large buffer has no further benefit then,
 // and a small one stays in the processor's cache.
-const bufferWritesSpilled = 2 * spillersMax * intentBatchOps
+const bufferWritesSpilled = spillersMax * intentBatchOps
 
 // rowBytesMax is the maximum size of a key-value pair, because it must fit into a log entry.
 const rowBytesMax = 16 << 20
@@ -396,6 +415,9 @@ func (t *Txn) newBatch(n int) *kv.Batch {
 
 // send executes a batch of the transaction. If a read is uncertain, it moves the snapshot forward and tries again.
 func (t *Txn) send(ctx context.Context, b *kv.Batch) error {
+	if err := t.awaitSpill(ctx); err != nil {
+		return err
+	}
 	if t.settleNext && t.observing == nil && t.reads.empty() {
 		if err := t.Settle(ctx); err != nil {
 			return err
@@ -485,6 +507,7 @@ func (t *Txn) Restart(ctx context.Context, cause error) error {
 	_, deadlock := errors.AsType[*kv.DeadlockError](cause)
 	if t.status == statusOpen && !deadlock {
 		// The transaction keeps its id. Its locks stay, and intents of the earlier epoch are void.
+		t.abandonLoad()
 		t.buf.reset()
 		t.reads.reset()
 		for i := range t.locks {

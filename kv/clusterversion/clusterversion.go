@@ -43,6 +43,8 @@ const (
 	SnapshotOffers Feature = 4
 	// RandomLogGenerations is version 2 of the files of the Raft log.
 	RandomLogGenerations Feature = 4
+	// ConditionalWrites is kv.Op.IfAbsent.
+	ConditionalWrites Feature = 4
 )
 
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe

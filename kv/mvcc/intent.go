@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -230,7 +231,12 @@ type IntentRequest struct {
 	// has found this out, and the transaction's lock has prevented changes since.
 	Bare   bool
 	Newest Newest
+	// IfAbsent makes WriteIntent fail with ErrExists if the key has a value. It excludes Bare.
+	IfAbsent bool
 }
+
+// ErrExists means that the key of an IntentRequest with IfAbsent has a value. Nothing was written.
+var ErrExists = errors.New("mvcc: key exists")
 
 // WriteIntent writes an intent and returns its timestamp. This is the lowest timestamp that is above the newest version and not
 // below Txn.WriteTS and MinTS. If it is above Txn.WriteTS, the transaction must move its commit timestamp up to it.
@@ -240,6 +246,8 @@ type IntentRequest struct {
 // transaction is added to Passed.
 //
 // An intent of an older epoch of the same transaction is replaced. Repeating a write changes nothing.
+//
+// Together with ErrExists, WriteIntent returns the timestamp of the value, or zero if the transaction itself has written it.
 func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc.Timestamp, error) {
 	var old *Intent
 	oldLen, newest := 0, req.Newest
@@ -250,6 +258,11 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 		}
 		if newest, err = c.Newest(req.Key); err != nil {
 			return 0, err
+		}
+	}
+	if req.IfAbsent {
+		if ts, ok := c.exists(req, old, newest); ok {
+			return ts, ErrExists
 		}
 	}
 	next := Intent{Key: req.Key, Txn: *req.Txn}
@@ -297,6 +310,24 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 	next.Writes = slices.Insert(next.Writes, at, IntentWrite{Seq: req.Seq, Deleted: req.Deleted, Value: req.Value})
 	c.put(w, &next, oldLen, d)
 	return next.Txn.WriteTS, nil
+}
+
+// exists reports whether the key of req has a value, given its intent and its newest version. It returns false if req has been
+// applied before, or if it must wait for another transaction.
+func (c *Cursor) exists(req *IntentRequest, i *Intent, newest Newest) (hlc.Timestamp, bool) {
+	switch {
+	case i == nil || len(i.Writes) == 0:
+	case i.Txn.ID != req.Txn.ID:
+		w, ts := c.committedWrite(i)
+		if ts == 0 || w != nil {
+			return ts, w != nil && !w.Deleted
+		}
+	case i.Txn.Epoch == req.Txn.Epoch:
+		if w := i.Current(req.Txn); w != nil {
+			return 0, w.Seq < req.Seq && !w.Deleted
+		}
+	}
+	return newest.TS, newest.Live
 }
 
 // put writes an intent. oldLen is the size of the engine key and value that it replaces, or zero if there is none.

@@ -58,7 +58,7 @@ type Context struct {
 	Active *[]*plan.Physical
 	// Restricted forbids deferring checks and triggers to the end of the transaction, where they would run as another role.
 	Restricted bool
-	// Load is set if several executions count as one statement for triggers.
+	// Load is set if several executions count as one statement.
 	Load *Load
 	// HidesRows reports whether row-level security hides rows of a table from the current role. Error details then show no
 	// values.

@@ -165,12 +165,12 @@ func (o *insertOp) each(next func() (*types.Batch, error)) error {
 	for {
 		b, err := next()
 		if b == nil || err != nil {
-			return err
+			return o.finishKeys(err)
 		}
 		for k, n := 0, b.Len(); k < n; {
 			m := min(n-k, size)
 			if err := o.chunk(b, k, m); err != nil {
-				return err
+				return o.finishKeys(err)
 			}
 			k += m
 		}
@@ -228,6 +228,7 @@ func (o *insertOp) chunk(b *types.Batch, k, m int) error {
 		o.rows, o.into = append(o.rows, nil), append(o.into, insertInto{})
 	}
 	o.keys = o.keys[:0]
+	late := o.checksLate()
 	for j := range m {
 		to, err := o.row(b, b.RowAt(k+j), j)
 		if err != nil {
@@ -247,6 +248,9 @@ func (o *insertOp) chunk(b *types.Batch, k, m int) error {
 			if err := o.upsert(to, row); err != nil {
 				return err
 			}
+			continue
+		}
+		if late {
 			continue
 		}
 		if o.keys, err = to.w.uniqueKeys(o.keys, j, row, nil); err != nil {

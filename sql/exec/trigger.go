@@ -165,17 +165,6 @@ func (w *writer) afterRow(event catalog.TriggerType, old, row types.Row) error {
 	return nil
 }
 
-// Load combines several executions of an INSERT into one statement for triggers. COPY uses it.
-type Load struct {
-	// Mem accounts for the rows that the queued triggers need.
-	Mem           *Monitor
-	rows          map[tableEvent]*ChangedRows
-	events, ended []TriggerEvent
-}
-
-// Finish runs the AFTER triggers of all executions.
-func (l *Load) Finish(ctx *Context) error { return fire(ctx, append(l.events, l.ended...)) }
-
 // begun returns the ChangedRows that already exist for a table and kind of change, or nil if there are none. For example, there
 // are none for a partitioned table if the statement writes to a partition by name.
 func (s *writeSet) begun(t *catalog.Table, event catalog.TriggerType) *ChangedRows {

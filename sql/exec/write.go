@@ -43,6 +43,8 @@ type writeSet struct {
 	// deferred is the number of events that the transaction had deferred before the statement. It is set only if the context is
 	// restricted.
 	deferred int
+	// late is the transaction if unique keys are checked late (load.go). Otherwise it is nil.
+	late insertingTxn
 }
 
 // countingTxn is a transaction that counts its writes.
@@ -90,6 +92,15 @@ func (s *writeSet) put(key, value []byte) error {
 	}
 	s.keep(key, longbytes.Concat(value))
 	return s.r.c.Mem.Grow(int64(len(key) + len(value)))
+}
+
+// insert writes a key of a new row. unique says that the key must not exist.
+func (s *writeSet) insert(key, value []byte, unique bool) error {
+	if s.late == nil || !unique {
+		return s.put(key, value)
+	}
+	s.ownWrites++
+	return s.late.Insert(s.r.ctx, key, value)
 }
 
 func (s *writeSet) delete(key []byte) error {
@@ -506,7 +517,7 @@ func (w *writer) valuesText(x *catalog.Index, vals []types.Datum) string {
 	return b.String()
 }
 
-// insert writes a new row. The caller must have checked that its keys do not exist.
+// insert writes a new row. The caller must have checked that its keys do not exist, unless they are checked late.
 func (w *writer) insert(row types.Row) error {
 	if err := w.putRow(row); err != nil {
 		return err
@@ -533,7 +544,7 @@ func (w *writer) putRow(row types.Row) error {
 		return err
 	}
 	w.encode(row)
-	if err := w.r.writes.put(w.key, w.value); err != nil {
+	if err := w.r.writes.insert(w.key, w.value, !w.t.HasRowID()); err != nil {
 		return err
 	}
 	for i := range w.t.Indexes {
@@ -560,7 +571,7 @@ func (w *writer) putRow(row types.Row) error {
 			}
 		}
 		if ok {
-			if err := w.r.writes.put(key, value); err != nil {
+			if err := w.r.writes.insert(key, value, exclusive && w.t.Indexes[i].Unique); err != nil {
 				return err
 			}
 		}

@@ -48,6 +48,9 @@ func (x *statement) createIndex(stmt *ast.CreateIndex) error {
 		return x.createIndexLocked(stmt)
 	}
 	done, err := x.quickly(t, func(y *statement) error { return y.createIndexLocked(stmt) })
+	if !done && err == nil && !stmt.Concurrently {
+		done, err = x.createIndexOptimistically(stmt)
+	}
 	if !done && err == nil {
 		err = x.createIndexOnline(stmt)
 	}

@@ -39,7 +39,8 @@
 //
 // CREATE INDEX, and adding a constraint, run without a schema lock if the table is not small and the statement is not in a
 // transaction block. They use several transactions while others read and write the table (online.go). A job records
-// the progress. If its process ends, another one continues.
+// the progress. If its process ends, another one continues. Without CONCURRENTLY, CREATE INDEX first tries a faster build, which
+// succeeds only if nobody writes the table meanwhile.
 //
 // # Partitioned tables
 //

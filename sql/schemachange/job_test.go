@@ -69,9 +69,9 @@ func TestResume(t *testing.T) {
 				return errRefused
 			})
 			n.alone = true
-			text := "CREATE INDEX i ON t (v)"
+			text := "CREATE INDEX CONCURRENTLY i ON t (v)"
 			if unique {
-				text = "CREATE UNIQUE INDEX i ON t (v)"
+				text = "CREATE UNIQUE INDEX CONCURRENTLY i ON t (v)"
 			}
 			require.ErrorIs(t, n.try(text), errRefused)
 			n.db.OnCommit(nil)

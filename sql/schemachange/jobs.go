@@ -40,6 +40,9 @@ func (e *Executor) BeforeCommit(ctx context.Context, coll *catalog.Collection) e
 	if err != nil {
 		return err
 	}
+	if err := e.dateNewIndexes(ctx, coll); err != nil {
+		return err
+	}
 	spans := garbage(coll)
 	for _, t := range dropped {
 		spans = append(spans, t.Span())
@@ -53,6 +56,33 @@ func (e *Executor) BeforeCommit(ctx context.Context, coll *catalog.Collection) e
 	}
 	e.jobs.Attach(coll, j)
 	return coll.Txn().Put(ctx, j.Key(), j.Encode())
+}
+
+// dateNewIndexes sets Table.ValidFrom for indexes that a transaction with a fixed snapshot has built. Their entries are writes of
+// the transaction, so older snapshots lack them. The statement could not set it, because the snapshot of the transaction is older
+// too.
+func (e *Executor) dateNewIndexes(ctx context.Context, coll *catalog.Collection) error {
+	if t, ok := coll.Txn().(snapshotKeeper); !ok || !t.KeepsSnapshot() {
+		return nil
+	}
+	var indexed []*catalog.Table
+	coll.EachChange(func(was, is catalog.Descriptor) bool {
+		old, _ := was.(*catalog.Table)
+		t, _ := is.(*catalog.Table)
+		if old != nil && t != nil && old.Primary.ID == t.Primary.ID && slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool {
+			return !slices.ContainsFunc(old.Indexes, func(y catalog.Index) bool { return x.ID == y.ID })
+		}) {
+			indexed = append(indexed, t.Clone().(*catalog.Table))
+		}
+		return true
+	})
+	for _, t := range indexed {
+		t.ValidFrom = e.cfg.DB.Now()
+		if err := coll.Put(ctx, t); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Guard ensures that data in spans are deleted if the transaction does not commit. These data are written outside of the

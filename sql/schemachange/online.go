@@ -1,12 +1,14 @@
 package schemachange
 
 import (
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/job"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -31,11 +33,17 @@ func (x *statement) quickly(t *catalog.Table, fn func(x *statement) error) (done
 		y.schemaLockWait = smallSchemaLockWait
 		return fn(y)
 	})
-	switch sqlstate.CodeOf(err) {
-	case sqlstate.LockNotAvailable, sqlstate.CannotConnectNow:
-		return false, nil // the table is in use or a node does not answer; an online change can wait
+	if tableInUse(err) {
+		return false, nil
 	}
 	return true, err
+}
+
+// tableInUse reports whether a schema lock has failed because the table is in use or a node does not answer. An online change can
+// wait in both cases.
+func tableInUse(err error) bool {
+	code := sqlstate.CodeOf(err)
+	return code == sqlstate.LockNotAvailable || code == sqlstate.CannotConnectNow
 }
 
 // small reports whether a table has at most smallRows rows.
@@ -45,6 +53,49 @@ func (x *statement) small(t *catalog.Table) (bool, error) {
 	b.Ops = []kv.Op{{Kind: kv.OpScan, Key: span.Start, EndKey: span.End, MaxRows: smallRows + 1, Rows: new(kv.Rows)}}
 	err := x.e.cfg.DB.Send(x.ctx, &b)
 	return err == nil && b.Ops[0].Rows.Count <= smallRows, err
+}
+
+// errNotOptimistic ends an optimistic build of an index.
+var errNotOptimistic = errors.New("schemachange: the index needs an online build")
+
+// createIndexOptimistically builds an index as if nobody wrote the table, which is the case after a load. This is several times
+// faster than an online build. It takes the schema lock only at the end, and then verifies that the rows have not changed. It
+// returns done = false if they have, or if the table stays in use. The caller then builds the index online.
+func (x *statement) createIndexOptimistically(stmt *ast.CreateIndex) (done bool, err error) {
+	attempts := 0
+	err = x.e.transact(x.ctx, x.s, func(y *statement) error {
+		if attempts++; attempts > 1 {
+			return errNotOptimistic
+		}
+		y.unlocked = true
+		t, err := y.indexTable(stmt)
+		if t == nil || err != nil {
+			return err
+		}
+		ix, err := y.newIndex(t, stmt)
+		if err != nil {
+			return err
+		}
+		if y.callsRoutines {
+			return errNotOptimistic
+		}
+		t.Indexes = append(t.Indexes, *ix)
+		if err := backfill.Build(y.ctx, y.rows(), t, &t.Indexes[len(t.Indexes)-1]); err != nil {
+			return err
+		}
+		y.unlocked, y.schemaLockWait = false, smallSchemaLockWait
+		if _, err := y.mutableTable(t.ID); err != nil {
+			if tableInUse(err) {
+				return errNotOptimistic
+			}
+			return err
+		}
+		return y.coll.Put(y.ctx, t)
+	})
+	if err == errNotOptimistic {
+		return false, nil
+	}
+	return true, err
 }
 
 // begin runs fn, which executes the first step of a job and returns the job. Then it runs the job.

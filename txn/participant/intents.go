@@ -11,7 +11,7 @@ import (
 	"github.com/spanlite/spanlite/txn/locktable"
 )
 
-var errOnePhaseOps = errors.New("participant: a one-phase commit holds only writes")
+var errOnePhaseOps = errors.New("participant: a one-phase commit holds only unconditional writes")
 
 // putIntent evaluates an OpPut or OpDelete of a transaction that the same batch does not commit. The timestamp of the intent is
 // above all reads that were served and above the newest version. Txn.WriteTS moves to this timestamp too.
@@ -31,8 +31,13 @@ func (e *evaluation) putIntent(i int, o *kv.Op) error {
 	ts, err := mvcc.WriteIntent(e.c, e.write(), &mvcc.IntentRequest{
 		Key: o.Key, Value: o.Value, Deleted: o.Kind == kv.OpDelete, Seq: o.Seq, Txn: t,
 		MinTS: above(e.req.Cache, o.Key, t.WriteTS, t.ID),
-		Bare:  lock.Bare, Newest: mvcc.Newest{TS: lock.ReadTS, HasVersions: lock.ReadTS != 0},
+		Bare:  lock.Bare && !o.IfAbsent, Newest: mvcc.Newest{TS: lock.ReadTS, HasVersions: lock.ReadTS != 0},
+		IfAbsent: o.IfAbsent,
 	}, &e.req.Stats)
+	if o.Exists = err == mvcc.ErrExists; o.Exists {
+		o.TS = ts
+		return nil
+	}
 	if err != nil {
 		return e.withNext(i, err)
 	}
@@ -127,7 +132,7 @@ func (e *evaluation) queryIntent(o *kv.Op) error {
 
 // maxResolve is the maximum number of intents that the spans of one batch resolve, because they cannot be read in the meantime.
 // Resume says where to continue.
-const maxResolve = 5000
+const maxResolve = 16_000
 
 // resolveIntent evaluates an OpResolveIntent. The sender guarantees that the status is the one that the record has decided (I11).
 func (e *evaluation) resolveIntent(o *kv.Op) error {

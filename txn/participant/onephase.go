@@ -46,7 +46,7 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 	newest := e.st.newest[:0]
 	for i := range e.b.Ops[:last] {
 		o := &e.b.Ops[i]
-		if o.Kind != kv.OpPut && o.Kind != kv.OpDelete {
+		if o.Kind != kv.OpPut && o.Kind != kv.OpDelete || o.IfAbsent {
 			return errOnePhaseOps
 		}
 		var n mvcc.Newest

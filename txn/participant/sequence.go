@@ -350,7 +350,7 @@ func (p *Participant) supersede(h *kv.Header, ops []kv.Op) {
 
 // hasIntent reports whether o has written an intent on a locked key. o has been applied.
 func hasIntent(o *kv.Op) bool {
-	return o.Lock != kv.LockNone && (o.Kind == kv.OpPut || o.Kind == kv.OpDelete)
+	return o.Lock != kv.LockNone && !o.Exists && (o.Kind == kv.OpPut || o.Kind == kv.OpDelete)
 }
 
 // applied wakes the requests that wait for intents which were resolved.

@@ -38,17 +38,23 @@ type Host interface {
 // Scan reads a table in a transaction and calls fn for each row. The row's columns are in the order of the table. The row is
 // valid only during the call.
 func Scan(ctx context.Context, txn catalog.Txn, t *catalog.Table, fn func(row types.Row) error) error {
-	ords := make([]int, len(t.Columns))
-	for i := range ords {
-		ords[i] = i
+	return scanColumns(ctx, txn, t, func(catalog.AttNum) bool { return true }, fn)
+}
+
+// scanColumns is like Scan, but decodes only the wanted columns. The others are NULL.
+func scanColumns(ctx context.Context, txn catalog.Txn, t *catalog.Table, wanted func(catalog.AttNum) bool, fn func(row types.Row) error) error {
+	var ords []int
+	row := make(types.Row, len(t.Columns))
+	for i := range t.Columns {
+		row[i] = types.Null
+		if c := &t.Columns[i]; !c.Dropped && wanted(c.Num) {
+			ords = append(ords, i)
+		}
 	}
 	dec := rowenc.Of(t).NewDecoder(&t.Primary, ords)
-	row := make(types.Row, len(ords))
 	return catalog.ScanAll(ctx, txn, t.IndexSpan(&t.Primary), func(key, value []byte) (err error) {
-		for i := range ords {
-			if t.Columns[i].Dropped {
-				row[i] = types.Null
-			} else if row[i], err = dec.Datum(i, key, value); err != nil {
+		for i, ord := range ords {
+			if row[ord], err = dec.Datum(i, key, value); err != nil {
 				return fmt.Errorf("table %q: %w", t.Name, err)
 			}
 		}

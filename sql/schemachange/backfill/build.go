@@ -2,6 +2,7 @@ package backfill
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -26,13 +27,33 @@ type BuildHost interface {
 	RowID(ctx context.Context, t *catalog.Table) (int64, error)
 }
 
+// firstCheckRows is the number of rows after which Build first checks that they have not changed.
+const firstCheckRows = 4096
+
 // Build writes the entries of new indexes for the existing rows of t. It sets t.ValidFrom.
+//
+// Without a schema lock, the transaction must be SERIALIZABLE. If others write the table, Build then fails with a *kv.RetryError.
+// It checks this whenever the number of rows has doubled, so that it wastes little work.
 func Build(ctx context.Context, h BuildHost, t *catalog.Table, indexes ...*catalog.Index) error {
 	b, err := newBuilder(ctx, h, t, indexes)
 	if err != nil {
 		return err
 	}
-	return b.finish(ctx, Scan(ctx, h.Txn(), t, func(row types.Row) error { return b.add(ctx, row) }))
+	rows, check := 0, firstCheckRows
+	return b.finish(ctx, scanColumns(ctx, h.Txn(), t, b.uses, func(row types.Row) error {
+		if rows++; rows == check && h.Direct() != nil {
+			if err := h.CatchUp(h.Direct().Now()); err != nil {
+				return err
+			}
+			check *= 2
+		}
+		return b.add(ctx, row)
+	}))
+}
+
+// uses reports whether the entries may depend on a column.
+func (b *builder) uses(num catalog.AttNum) bool {
+	return b.t.Primary.Uses(num) || slices.ContainsFunc(b.encoders, func(e *indexEncoder) bool { return e.computes || e.ix.Uses(num) })
 }
 
 // builder writes several indexes of a table at once.
@@ -40,7 +61,7 @@ type builder struct {
 	h        BuildHost
 	t        *catalog.Table
 	encoders []*indexEncoder
-	out      *bulkWriter
+	out      *Writer
 }
 
 func newBuilder(ctx context.Context, h BuildHost, t *catalog.Table, indexes []*catalog.Index) (*builder, error) {
@@ -53,7 +74,7 @@ func newBuilder(ctx context.Context, h BuildHost, t *catalog.Table, indexes []*c
 		}
 		b.encoders = append(b.encoders, enc)
 	}
-	b.out = newBulkWriter(ctx, h, t, indexes...)
+	b.out = NewWriter(ctx, h, t, indexes...)
 	return b, nil
 }
 
@@ -69,12 +90,14 @@ func (b *builder) add(ctx context.Context, row types.Row) error {
 // finish completes the indexes after all rows have been added, or stops after an error.
 func (b *builder) finish(ctx context.Context, err error) error {
 	if err != nil {
-		b.out.abandon()
+		b.out.Close()
 		return err
 	}
-	if err := b.out.finish(ctx, b.t); err != nil {
+	validFrom, err := b.out.Finish(ctx)
+	if err != nil {
 		return err
 	}
+	b.t.ValidFrom = max(b.t.ValidFrom, validFrom)
 	for _, enc := range b.encoders {
 		if err := enc.unique.verify(ctx, b.h, b.t, enc.ix); err != nil {
 			return err
@@ -132,7 +155,7 @@ func (r *Rewrite) Run(ctx context.Context, h BuildHost) error {
 			}
 			return duplicateKey(h, t, &t.Primary, values)
 		}
-		if err := b.out.put(ctx, &t.Primary, key, value); err != nil {
+		if err := b.out.Put(ctx, &t.Primary, key, value); err != nil {
 			return err
 		}
 		return b.add(ctx, row)

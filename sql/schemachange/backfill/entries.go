@@ -130,7 +130,7 @@ func (w *indexEncoder) entries(row types.Row, fn func() error) error {
 }
 
 // add writes the entries of a row.
-func (w *indexEncoder) add(ctx context.Context, out *bulkWriter, row types.Row) error {
+func (w *indexEncoder) add(ctx context.Context, out *Writer, row types.Row) error {
 	return w.entries(row, func() error {
 		if w.exclusive && !w.unique.add(w.key) {
 			return w.duplicate(w.values)
@@ -144,7 +144,7 @@ func (w *indexEncoder) add(ctx context.Context, out *bulkWriter, row types.Row) 
 				return err
 			}
 		}
-		return out.put(ctx, w.ix, w.key, w.value)
+		return out.Put(ctx, w.ix, w.key, w.value)
 	})
 }
 

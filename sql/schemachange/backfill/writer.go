@@ -2,37 +2,43 @@ package backfill
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
 const (
-	// writeBytes is the size at which rows of new data are sent. The leaseholder writes them as one sorted table.
+	// writeBytes is the size at which rows of new data are sent. The leaseholder writes them as one sorted table, unless they
+	// overlap earlier ones.
 	writeBytes = 2 << 20
+	// sortBytes is the maximum size of the pairs that one statement collects in order to sort them.
+	sortBytes = 32 << 20
 	// writesInFlight is the maximum number of concurrent writes of one statement.
 	writesInFlight = 4
 )
 
-// bulkWriter writes the data of new indexes. Nobody else can access these indexes yet.
-type bulkWriter struct {
+// Writer writes the data of new indexes. Nobody else can access these indexes yet. One goroutine at a time may use it.
+type Writer struct {
 	h       BuildHost
 	db      catalog.DB
 	buffers map[*catalog.Index]*sortBuffer
 	group   *errgroup.Group
 	ctx     context.Context // ends when a write has failed
-	written int64
+	// buffered is the size of all buffers. room is the size for which the session has memory.
+	buffered, room int
 	// spans are the spans to write. They are nil once Guard protects them.
 	spans []keys.Span
 }
 
-func newBulkWriter(ctx context.Context, h BuildHost, t *catalog.Table, indexes ...*catalog.Index) *bulkWriter {
-	w := &bulkWriter{h: h, db: h.Direct(), buffers: map[*catalog.Index]*sortBuffer{}}
+// NewWriter returns a Writer for indexes of t. The caller must close it.
+func NewWriter(ctx context.Context, h BuildHost, t *catalog.Table, indexes ...*catalog.Index) *Writer {
+	w := &Writer{h: h, db: h.Direct(), buffers: map[*catalog.Index]*sortBuffer{}, room: writeBytes}
 	for _, ix := range indexes {
 		w.spans = append(w.spans, t.IndexSpan(ix))
 	}
@@ -41,8 +47,8 @@ func newBulkWriter(ctx context.Context, h BuildHost, t *catalog.Table, indexes .
 	return w
 }
 
-// put writes an entry of ix. It copies key and value.
-func (w *bulkWriter) put(ctx context.Context, ix *catalog.Index, key, value []byte) error {
+// Put writes an entry of ix. It copies key and value.
+func (w *Writer) Put(ctx context.Context, ix *catalog.Index, key, value []byte) error {
 	if w.db == nil {
 		return w.h.Txn().Put(ctx, bytes.Clone(key), bytes.Clone(value))
 	}
@@ -52,114 +58,74 @@ func (w *bulkWriter) put(ctx context.Context, ix *catalog.Index, key, value []by
 		w.buffers[ix] = b
 	}
 	b.add(key, value)
-	w.written++
-	if len(b.rows.Buf) >= writeBytes {
+	w.buffered += len(key) + len(value) + pairOverhead
+	if !b.unsorted && len(b.rows.Buf) >= writeBytes {
 		return w.flush(ctx, b)
 	}
-	return nil
+	if w.buffered <= w.room || w.grow() {
+		return nil
+	}
+	for _, other := range w.buffers {
+		if len(other.rows.Buf) > len(b.rows.Buf) {
+			b = other
+		}
+	}
+	return w.flush(ctx, b)
 }
 
-func (w *bulkWriter) flush(ctx context.Context, b *sortBuffer) error {
+// grow doubles the room for the buffers, if the limits permit it.
+func (w *Writer) grow() bool {
+	// The order of the pairs and the spare capacity of the buffers need about as much memory as the pairs.
+	if w.room >= sortBytes || w.h.EvalContext().Settings.Meter.Room(4*int64(w.room)) != nil {
+		return false
+	}
+	w.room *= 2
+	return true
+}
+
+// flush starts to write the pairs of b, and empties it.
+func (w *Writer) flush(ctx context.Context, b *sortBuffer) error {
 	if w.spans != nil {
 		if err := w.h.Guard(ctx, w.spans); err != nil {
 			return w.startOver(err)
 		}
 		w.spans = nil
 	}
-	if err := w.ctx.Err(); err != nil {
-		return w.group.Wait()
+	for op := range b.ops() {
+		if w.ctx.Err() != nil {
+			return cmp.Or(w.group.Wait(), context.Cause(w.ctx))
+		}
+		batch := &kv.Batch{Ops: []kv.Op{op}}
+		w.group.Go(func() error { return w.startOver(w.db.Send(w.ctx, batch)) })
 	}
-	batch := &kv.Batch{Ops: []kv.Op{b.take()}}
-	w.group.Go(func() error { return w.startOver(w.db.Send(w.ctx, batch)) })
+	w.buffered -= len(b.rows.Buf)
+	*b = sortBuffer{rows: kv.Rows{Buf: make([]byte, 0, min(len(b.rows.Buf), writeBytes)+writeBytes/8)}}
 	return nil
 }
 
 // startOver converts an ambiguous write error to an error that retries the transaction. This is safe because the transaction has
 // not committed, and the next attempt uses new index IDs.
-func (w *bulkWriter) startOver(err error) error {
+func (w *Writer) startOver(err error) error {
 	if kv.IsAmbiguous(err) {
 		return &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: w.db.Now()}
 	}
 	return err
 }
 
-// finish waits for all writes. It records in t the timestamp from which the data can be read, and moves the transaction's
-// snapshot to it.
-func (w *bulkWriter) finish(ctx context.Context, t *catalog.Table) error {
-	var err error
+// Finish completes the writes, so that the transaction sees them. It returns the timestamp for Table.ValidFrom, or zero if nothing
+// was written outside of the transaction.
+func (w *Writer) Finish(ctx context.Context) (validFrom hlc.Timestamp, err error) {
 	for _, b := range w.buffers {
 		if b.rows.Count > 0 && err == nil {
 			err = w.flush(ctx, b)
 		}
 	}
-	if werr := w.group.Wait(); err == nil {
-		err = werr
+	if err = cmp.Or(err, w.group.Wait()); err != nil || len(w.buffers) == 0 {
+		return 0, err
 	}
-	if err != nil || w.written == 0 {
-		return err
-	}
-	t.ValidFrom = w.db.Now()
-	return w.h.CatchUp(t.ValidFrom)
+	validFrom = w.db.Now()
+	return validFrom, w.h.CatchUp(validFrom)
 }
 
-// abandon waits for the writes in progress after an error.
-func (w *bulkWriter) abandon() { _ = w.group.Wait() }
-
-// sortBuffer collects pairs for an OpPutRows. The zero value is empty.
-type sortBuffer struct {
-	rows kv.Rows
-	// last is the offset of the last pair.
-	last int
-	// unsorted is set if the keys do not ascend.
-	unsorted bool
-}
-
-// add adds a copy of a pair.
-func (b *sortBuffer) add(key, value []byte) {
-	if b.rows.Buf == nil {
-		b.rows.Buf = make([]byte, 0, writeBytes+writeBytes/8)
-	}
-	if b.rows.Count > 0 && !b.unsorted {
-		last, _, _, _, _ := b.rows.Next(b.last)
-		b.unsorted = bytes.Compare(last, key) > 0
-	}
-	b.last = len(b.rows.Buf)
-	b.rows.Append(key, value, 0)
-}
-
-// take returns the operation that writes the pairs in key order. Afterwards the buffer is empty.
-func (b *sortBuffer) take() kv.Op {
-	rows := b.rows
-	if b.unsorted {
-		rows = sorted(&rows)
-	}
-	*b = sortBuffer{}
-	return putRows(rows.Buf)
-}
-
-// sorted returns a copy of rows in key order.
-func sorted(rows *kv.Rows) kv.Rows {
-	type pair struct{ key, value []byte }
-	pairs := make([]pair, 0, rows.Count)
-	for pos := 0; pos < len(rows.Buf); {
-		key, value, _, next, _ := rows.Next(pos)
-		pairs, pos = append(pairs, pair{key, value}), next
-	}
-	slices.SortFunc(pairs, func(x, y pair) int { return bytes.Compare(x.key, y.key) })
-	out := kv.Rows{Buf: make([]byte, 0, len(rows.Buf))}
-	for _, p := range pairs {
-		out.Append(p.key, p.value, 0)
-	}
-	return out
-}
-
-// putRows returns the operation that writes the pairs in buf, which are in key order.
-func putRows(buf []byte) kv.Op {
-	rows := kv.Rows{Buf: buf}
-	first, _, _, next, _ := rows.Next(0)
-	last := first
-	for next < len(buf) {
-		last, _, _, next, _ = rows.Next(next)
-	}
-	return kv.Op{Kind: kv.OpPutRows, Key: first, EndKey: keys.Next(last), Value: buf}
-}
+// Close waits for the writes in progress.
+func (w *Writer) Close() { _ = w.group.Wait() }

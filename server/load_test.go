@@ -1,0 +1,79 @@
+package server
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/require"
+)
+
+// numbers returns the data of a COPY with the numbers from first to last.
+func numbers(first, last int) string {
+	var b strings.Builder
+	for i := first; i <= last; i++ {
+		fmt.Fprintln(&b, i)
+	}
+	return b.String()
+}
+
+// TestLargeCopy copies enough rows that their keys are checked late, through a node that does not have the lease.
+func TestLargeCopy(t *testing.T) {
+	ctx := t.Context()
+	c := connectTo(t, ctx, threeNodes(t)[2])
+	c.must(ctx, "CREATE TABLE t (id int PRIMARY KEY)")
+	for _, data := range []string{numbers(1, 20_000) + "7\n", numbers(1, 55_000) + "7\n" + numbers(55_001, 120_000)} {
+		_, err := c.c.CopyFrom(ctx, strings.NewReader(data), "COPY t FROM STDIN")
+		var e *pgconn.PgError
+		require.ErrorAs(t, err, &e)
+		require.Equal(t, []string{"23505", "Key (id)=(7) already exists.", "COPY t"}, []string{e.Code, e.Detail, e.Where})
+	}
+	_, err := c.c.CopyFrom(ctx, strings.NewReader(numbers(1, 110_000)), "COPY t FROM STDIN")
+	require.NoError(t, err)
+	rows, err := c.query(ctx, "SELECT count(*), max(id) FROM t")
+	require.NoError(t, err)
+	require.Equal(t, []string{"[110000 110000]"}, rows)
+}
+
+// TestSnapshotDuringLoad takes a snapshot while a COPY writes outside of its transaction. The snapshot must not show a part of the
+// rows after the commit.
+func TestSnapshotDuringLoad(t *testing.T) {
+	ctx := t.Context()
+	n := startNode(t, inMemory())
+	loader, reader := connectTo(t, ctx, n), connectTo(t, ctx, n)
+	loader.must(ctx, "CREATE TABLE other (id int)")
+	loader.must(ctx, "BEGIN; CREATE TABLE t (id int)")
+	load := func(data io.Reader) {
+		_, err := loader.c.CopyFrom(ctx, data, "COPY t FROM STDIN")
+		require.NoError(t, err)
+	}
+	load(strings.NewReader(numbers(1, 2000)))
+	reader.must(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM other")
+	load(strings.NewReader(numbers(2001, 4000)))
+	loader.must(ctx, "COMMIT")
+	rows, err := reader.query(ctx, "SELECT count(*) FROM t")
+	if code(err) != "40001" {
+		require.Equal(t, []string{"[0]"}, rows)
+	}
+}
+
+// TestOldSnapshotAndNewIndex reads an index that was built after the snapshot, at each isolation level of the build.
+func TestOldSnapshotAndNewIndex(t *testing.T) {
+	ctx := t.Context()
+	n := startNode(t, inMemory())
+	ddl, reader := connectTo(t, ctx, n), connectTo(t, ctx, n)
+	makeTable(t, ctx, ddl)
+	ddl.must(ctx, "CREATE TABLE other (id int)")
+	for _, level := range []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"} {
+		reader.must(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM other")
+		ddl.must(ctx, "BEGIN ISOLATION LEVEL "+level+"; SELECT FROM other; CREATE INDEX t_u ON t (u); COMMIT")
+		rows, err := reader.query(ctx, "SELECT k FROM t WHERE u = 7")
+		if code(err) != "40001" {
+			require.Equal(t, []string{"[7]"}, rows, level)
+		}
+		reader.must(ctx, "ROLLBACK")
+		ddl.must(ctx, "DROP INDEX t_u")
+	}
+}

@@ -1,0 +1,116 @@
+package exec
+
+import (
+	"context"
+	"errors"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// An INSERT checks its unique keys with locking reads before it writes them. For many rows, this is half of the cost. So a large
+// INSERT or COPY writes its keys with txn.Txn.Insert, and learns of duplicates later, but before the end of the statement.
+
+// lateCheckRows is the number of rows after which a statement checks its keys late. Smaller statements can commit in one phase.
+const lateCheckRows = 16384
+
+// insertingTxn lists the methods of a transaction that late checks need. *txn.Txn implements it.
+type insertingTxn interface {
+	CanInsert() bool
+	Insert(ctx context.Context, key, value []byte) error
+	VerifyInserts(ctx context.Context) error
+}
+
+// Load combines several executions of an INSERT into one statement. COPY uses it.
+type Load struct {
+	// Mem accounts for the rows that the queued triggers need.
+	Mem           *Monitor
+	rows          map[tableEvent]*ChangedRows
+	events, ended []TriggerEvent
+	// inserted is the number of rows of the earlier executions.
+	inserted int64
+	// late is the last execution that has checked keys late, or nil.
+	late *insertOp
+}
+
+// ChecksLate reports whether a unique violation may concern a row of an earlier execution.
+func (l *Load) ChecksLate() bool { return l.late != nil }
+
+// Finish completes the checks of unique keys, and runs the AFTER triggers of all executions.
+func (l *Load) Finish(ctx *Context) error {
+	if l.late != nil {
+		if err := l.late.verifyKeys(); err != nil {
+			return err
+		}
+	}
+	return fire(ctx, append(l.events, l.ended...))
+}
+
+// checksLate reports whether the keys of the next rows are checked late. Nothing else may write during the statement, because it
+// could depend on a row that turns out to be a duplicate.
+func (o *insertOp) checksLate() bool {
+	r, rows := o.r, o.affected
+	if r.c.Load != nil {
+		rows += r.c.Load.inserted
+	}
+	if r.writes.late == nil && rows >= lateCheckRows && o.n.Conflict == nil && !r.writes.hold && !r.plan.CallsMayWrite && !o.triggered() {
+		if t, ok := r.txn().(insertingTxn); ok && t.CanInsert() {
+			r.writes.late = t
+			if r.c.Load != nil {
+				r.c.Load.late = o
+			}
+		}
+	}
+	return r.writes.late != nil
+}
+
+// finishKeys is called after the last row of an execution, or with its error.
+func (o *insertOp) finishKeys(err error) error {
+	switch {
+	case err != nil:
+		return o.explain(err)
+	case o.r.c.Load != nil:
+		o.r.c.Load.inserted += o.affected
+	case o.r.writes.late != nil:
+		return o.verifyKeys()
+	}
+	return nil
+}
+
+func (o *insertOp) verifyKeys() error { return o.explain(o.r.writes.late.VerifyInserts(o.r.ctx)) }
+
+// explain converts a *txn.ExistsError to a unique violation. It returns other errors unchanged.
+func (o *insertOp) explain(err error) error {
+	e, ok := errors.AsType[*txn.ExistsError](err)
+	if !ok {
+		return err
+	}
+	w := o.w
+	if o.parts != nil {
+		w = o.parts[tableOf(e.Key)].w
+	}
+	for x := range w.t.AllIndexes {
+		if w.t.IndexSpan(x).Contains(e.Key) {
+			return w.duplicateEntry(x, e.Key, e.Value)
+		}
+	}
+	return internalError("%v, but is in no index of %q", e, w.t.Name)
+}
+
+// duplicateEntry returns the unique violation error for an entry of a row that the statement has written.
+func (w *writer) duplicateEntry(x *catalog.Index, key, value []byte) (err error) {
+	if x != &w.t.Primary {
+		if key, err = w.codec.rowKeyOfEntry(nil, x, key, value); err != nil {
+			return err
+		}
+		if value, _, err = w.r.txn().Get(w.r.ctx, key, txn.Locking{}); err != nil {
+			return err
+		}
+	}
+	row := make(types.Row, len(w.t.Columns))
+	if err := w.codec.decodeRow(row, key, value); err != nil {
+		return err
+	}
+	return w.duplicate(x, row)
+}

@@ -1,0 +1,108 @@
+package backfill
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"iter"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// sortBuffer collects the pairs of one index. The zero value is empty.
+type sortBuffer struct {
+	rows kv.Rows
+	// last is the offset of the last pair.
+	last int
+	// unsorted is set if the keys do not ascend.
+	unsorted bool
+}
+
+// add adds a copy of a pair.
+func (b *sortBuffer) add(key, value []byte) {
+	if b.rows.Count > 0 && !b.unsorted {
+		b.unsorted = bytes.Compare(b.keyAt(b.last), key) > 0
+	}
+	b.last = len(b.rows.Buf)
+	if cap(b.rows.Buf)-b.last < len(key)+len(value)+pairOverhead {
+		b.rows.Buf = slices.Grow(b.rows.Buf, b.last) // double the size, because append would copy the rows more often
+	}
+	b.rows.Append(key, value, 0)
+}
+
+// pairOverhead is the memory of a pair in a kv.Rows besides its key and value, in bytes.
+const pairOverhead = 16
+
+func (b *sortBuffer) keyAt(pos int) []byte {
+	key, _, _, _, _ := b.rows.Next(pos)
+	return key
+}
+
+// ops returns the operations that write the pairs in key order. Unless the keys ascend already, each has about writeBytes.
+func (b *sortBuffer) ops() iter.Seq[kv.Op] {
+	return func(yield func(kv.Op) bool) {
+		if !b.unsorted {
+			yield(putRows(b.rows.Buf))
+			return
+		}
+		var out []byte
+		order := b.sorted()
+		for i, p := range order {
+			if out == nil {
+				out = make([]byte, 0, min(len(b.rows.Buf), writeBytes+writeBytes/8))
+			}
+			_, _, _, end, _ := b.rows.Next(p.pos)
+			if out = append(out, b.rows.Buf[p.pos:end]...); len(out) >= writeBytes || i == len(order)-1 {
+				if !yield(putRows(out)) {
+					return
+				}
+				out = nil
+			}
+		}
+	}
+}
+
+// sortKey stands for the pair at offset pos. head has the first eight bytes of its key after the prefix that all keys share. So
+// most comparisons need not read the keys.
+type sortKey struct {
+	head uint64
+	pos  int
+}
+
+// sorted returns the pairs in key order.
+func (b *sortBuffer) sorted() []sortKey {
+	order := make([]sortKey, 0, b.rows.Count)
+	prefix := b.keyAt(0)
+	for pos := 0; pos < len(b.rows.Buf); {
+		key, _, _, next, _ := b.rows.Next(pos)
+		for !bytes.HasPrefix(key, prefix) {
+			prefix = prefix[:min(len(prefix)-1, len(key))]
+		}
+		order, pos = append(order, sortKey{pos: pos}), next
+	}
+	for i := range order {
+		var head [8]byte
+		copy(head[:], b.keyAt(order[i].pos)[len(prefix):])
+		order[i].head = binary.BigEndian.Uint64(head[:])
+	}
+	slices.SortFunc(order, func(x, y sortKey) int {
+		if x.head != y.head {
+			return cmp.Compare(x.head, y.head)
+		}
+		return bytes.Compare(b.keyAt(x.pos), b.keyAt(y.pos))
+	})
+	return order
+}
+
+// putRows returns the operation that writes the pairs in buf, which are in key order.
+func putRows(buf []byte) kv.Op {
+	rows := kv.Rows{Buf: buf}
+	first, _, _, next, _ := rows.Next(0)
+	last := first
+	for next < len(buf) {
+		last, _, _, next, _ = rows.Next(next)
+	}
+	return kv.Op{Kind: kv.OpPutRows, Key: first, EndKey: keys.Next(last), Value: buf}
+}

@@ -1,0 +1,150 @@
+package txn
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/hlc"
+)
+
+// A load is the writes from a call of Insert to the next call of VerifyInserts. They succeed or are rolled back together. So a
+// buffer that has only writes of the load can spill in the background, while the statement fills the next one.
+
+// load is the state of a load. The zero value means that there is none.
+type load struct {
+	// first is the sequence number of the first write.
+	first uint32
+	// alone is true if the buffer has no writes from before the load.
+	alone bool
+	// spilling is the spill in the background, or nil.
+	spilling *backgroundSpill
+}
+
+// backgroundSpill is a goroutine that sends the writes of a buffer. It sets writeTS and err before it closes done.
+type backgroundSpill struct {
+	ops     []kv.Op
+	cancel  context.CancelFunc
+	done    chan struct{}
+	writeTS hlc.Timestamp
+	err     error
+}
+
+// ExistsError means that a key passed to Insert already has a value. Value is the value that Insert should have written.
+type ExistsError struct{ Key, Value []byte }
+
+func (e *ExistsError) Error() string { return fmt.Sprintf("txn: key %x exists", e.Key) }
+
+// CanInsert reports whether all nodes support Insert.
+func (t *Txn) CanInsert() bool { return t.db.cfg.Version.Active(clusterversion.ConditionalWrites) }
+
+// Insert is like Put, for a key that must not exist. It is for statements that write many rows, because it needs neither a read
+// nor a lock: the leaseholder checks the key when it writes the intent.
+//
+// So the *ExistsError for a key can come from a later write, or from VerifyInserts. After any error, the caller must roll back to
+// a savepoint before the first unverified Insert. It must not overwrite or delete an inserted key before VerifyInserts.
+func (t *Txn) Insert(ctx context.Context, key, value []byte) error {
+	own, buffered := t.buf.get(key)
+	if buffered && own.value != nil {
+		return &ExistsError{bytes.Clone(key), bytes.Clone(value)}
+	}
+	if value == nil {
+		value = []byte{}
+	}
+	if t.load.first == 0 {
+		t.load.first = t.meta.Seq + 1
+	}
+	return t.write(ctx, bufferedWrite{key: key, value: value, ifAbsent: !buffered})
+}
+
+// VerifyInserts returns an *ExistsError if a key passed to Insert exists.
+func (t *Txn) VerifyInserts(ctx context.Context) error {
+	if t.load.first == 0 {
+		return nil
+	}
+	if err := t.spill(ctx); err != nil {
+		return err
+	}
+	t.load = load{}
+	return nil
+}
+
+// checkInserted returns the error for the earliest write in ops whose key exists, or nil if there is none.
+func (t *Txn) checkInserted(ctx context.Context, ops []kv.Op) error {
+	var first *kv.Op
+	for i := range ops {
+		if o := &ops[i]; o.Exists && (first == nil || o.Seq < first.Seq) {
+			first = o
+		}
+	}
+	if first == nil {
+		return nil
+	}
+	// The error reveals the row, so the isolation level decides as for a locking read.
+	if err := t.catchUp(ctx, first.TS, first.Key); err != nil {
+		return err
+	}
+	return &ExistsError{bytes.Clone(first.Key), bytes.Clone(first.Value)}
+}
+
+// spillInBackground is like spill, but does not wait for the answers.
+func (t *Txn) spillInBackground(ctx context.Context) error {
+	ops, err := t.beginSpill(ctx)
+	if err != nil {
+		return err
+	}
+	t.buf.mem = arena{} // ops refers to the old memory
+	t.buf.forgetWrites()
+	// The spill may outlive the statement and its context, until the rollback.
+	ctx, cancel := context.WithCancel(context.Background())
+	s := &backgroundSpill{ops: ops, cancel: cancel, done: make(chan struct{})}
+	t.load.spilling = s
+	db, meta, lockTimeout := t.db, t.detachedMeta(), t.lockTimeout
+	go func() {
+		defer close(s.done)
+		defer cancel()
+		s.writeTS, s.err = db.layIntents(ctx, meta, lockTimeout, ops)
+	}()
+	return nil
+}
+
+// awaitSpill waits for the spill in the background, if there is one. Reads need this to see its writes. It does not return the
+// error of the spill, because a function could catch the error of a read.
+func (t *Txn) awaitSpill(ctx context.Context) error {
+	s := t.load.spilling
+	if s == nil {
+		return nil
+	}
+	select {
+	case <-s.done:
+		return nil
+	case <-ctx.Done():
+		s.cancel()
+		return context.Cause(ctx)
+	}
+}
+
+// finishSpill waits for the spill in the background, if there is one, and returns its error. Later calls return the error again.
+func (t *Txn) finishSpill(ctx context.Context) error {
+	s := t.load.spilling
+	if err := t.awaitSpill(ctx); s == nil || err != nil {
+		return err
+	}
+	if err := t.endSpill(ctx, s.ops, s.writeTS, s.err); err != nil {
+		return err
+	}
+	t.load.spilling = nil
+	return nil
+}
+
+// abandonLoad ends a load whose writes are rolled back.
+func (t *Txn) abandonLoad() {
+	if s := t.load.spilling; s != nil {
+		s.cancel()
+		<-s.done
+		t.meta.WriteTS = max(t.meta.WriteTS, s.writeTS)
+	}
+	t.load = load{}
+}
