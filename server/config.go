@@ -103,6 +103,18 @@ func (tcp) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", addr)
 }
 
+// dialSocket returns a function that dials like network, but returns TCP connections as sockets. The Raft transport does not use
+// it, because gRPC sets the timeout for unacknowledged data only on a *net.TCPConn.
+func dialSocket(network Network) func(context.Context, string) (net.Conn, error) {
+	return func(ctx context.Context, addr string) (net.Conn, error) {
+		c, err := network.Dial(ctx, addr)
+		if plain, ok := c.(*net.TCPConn); ok {
+			return newSocket(plain), nil
+		}
+		return c, err
+	}
+}
+
 const defaultMaxConnections = 10000
 
 // noSocket is the address with which a node opens no socket.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -89,7 +90,7 @@ func (l *boundedListener) Close() (err error) {
 // other connection takes the room that it has made.
 func (l *boundedListener) admit(nc net.Conn) *boundedConn {
 	c := &boundedConn{listener: l, since: time.Now()}
-	c.TCPConn, _ = nc.(*net.TCPConn)
+	c.tcpConn = newSocket(nc.(*net.TCPConn))
 	for !l.enter(c) {
 		l.mu.Lock()
 		oldest := l.mu.pending.Front()
@@ -135,9 +136,17 @@ func (l *boundedListener) enter(c *boundedConn) bool {
 	return true
 }
 
+// tcpConn has the methods of a *net.TCPConn that the servers use.
+type tcpConn interface {
+	net.Conn
+	syscall.Conn
+	CloseWrite() error
+	SetKeepAliveConfig(net.KeepAliveConfig) error
+}
+
 // boundedConn is a connection that a boundedListener counts.
 type boundedConn struct {
-	*net.TCPConn
+	tcpConn
 	listener *boundedListener
 	since    time.Time // when it was accepted
 
@@ -153,7 +162,7 @@ func (c *boundedConn) SetDeadline(t time.Time) error {
 		c.settleLocked()
 		c.listener.mu.Unlock()
 	}
-	return c.TCPConn.SetDeadline(t)
+	return c.tcpConn.SetDeadline(t)
 }
 
 func (c *boundedConn) settleLocked() {
@@ -165,7 +174,7 @@ func (c *boundedConn) settleLocked() {
 
 // Close implements net.Conn. It returns after the file descriptor has been released.
 func (c *boundedConn) Close() error {
-	err := c.TCPConn.Close()
+	err := c.tcpConn.Close()
 	c.listener.mu.Lock()
 	defer c.listener.mu.Unlock()
 	if !c.closed {

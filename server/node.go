@@ -333,7 +333,7 @@ func (n *Node) serveRPC(context.Context) error {
 		},
 	})
 	n.dialer = rpc.NewDialer(rpc.Config{
-		Clock: n.clock, Credentials: clientCreds, Dial: n.cfg.Network.Dial, Codec: n.scans.Codec(),
+		Clock: n.clock, Credentials: clientCreds, Dial: dialSocket(n.cfg.Network), Codec: n.scans.Codec(),
 		Identity: func() storage.Identity { return n.identity }, Silent: n.silent, Impaired: n.impaired, Nodes: n.otherNodes,
 		Resolve: func(id keys.NodeID) (string, bool) {
 			if n.registry == nil {

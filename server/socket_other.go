@@ -1,0 +1,7 @@
+//go:build !linux || race
+
+package server
+
+import "net"
+
+func newSocket(c *net.TCPConn) tcpConn { return c }
