@@ -77,3 +77,31 @@ func TestOldSnapshotAndNewIndex(t *testing.T) {
 		ddl.must(ctx, "DROP INDEX t_u")
 	}
 }
+
+// TestLoadOfLargeIntents writes intents that are much larger than their keys and values, and a row above the limit.
+func TestLoadOfLargeIntents(t *testing.T) {
+	ctx := t.Context()
+	cfg := inMemory()
+	cfg.SQLMemoryBytes = 1 << 30
+	c := connectTo(t, ctx, startNode(t, cfg))
+	c.must(ctx, "CREATE TABLE anchor (id text PRIMARY KEY); CREATE TABLE t (id int PRIMARY KEY)")
+	c.must(ctx, "INSERT INTO anchor VALUES (repeat('x', 3200)); INSERT INTO t SELECT generate_series(1, 17000)")
+	err := c.exec(ctx, "CREATE TABLE wide AS SELECT repeat('x', CASE g WHEN 1500 THEN 20000000 ELSE 1 END) FROM generate_series(1, 2000) g")
+	require.Equal(t, "54000", code(err))
+}
+
+// TestWriteDuringCopy lets the check of a domain update a row that is a duplicate, before COPY has checked its key.
+func TestWriteDuringCopy(t *testing.T) {
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, `CREATE FUNCTION touch(n int) RETURNS bool LANGUAGE plpgsql AS $$
+		BEGIN
+			IF n = 19000 THEN UPDATE t SET v = 1 WHERE id = 18000; END IF;
+			RETURN true;
+		END $$;
+		CREATE DOMAIN touching AS int CHECK (touch(value));
+		CREATE TABLE t (id touching PRIMARY KEY, v int);
+		INSERT INTO t VALUES (18000, 0)`)
+	_, err := c.c.CopyFrom(ctx, strings.NewReader(numbers(1, 20_000)), "COPY t (id) FROM STDIN")
+	require.Equal(t, "23505", code(err))
+}

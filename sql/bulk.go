@@ -38,9 +38,12 @@ func (s *Session) bulkFor(t *catalog.Table) *bulkTxn {
 // bulkRowsMin is the number of rows that the transaction writes itself. So a small table needs no job that guards its rows.
 const bulkRowsMin = 1000
 
+// bulkRowBytesMax is the maximum size of a row for the loader. The transaction writes larger rows, and refuses those above its limit.
+const bulkRowBytesMax = 1 << 20
+
 // Put implements exec.Txn.
 func (b *bulkTxn) Put(ctx context.Context, key, value []byte) error {
-	if b.rows++; b.rows <= bulkRowsMin {
+	if b.rows++; b.rows <= bulkRowsMin || len(value) > bulkRowBytesMax {
 		return b.Txn.Put(ctx, key, value)
 	}
 	return b.loader.Put(key, value)

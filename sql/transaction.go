@@ -279,8 +279,11 @@ func (s *Session) commitTransaction() error {
 	}
 	coll := s.txn.coll
 	s.transactionEnded(true)
+	resolution := t.Resolution()
 	t.Close()
-	return s.afterCommit(coll, wrote)
+	err = s.afterCommit(coll, wrote)
+	resolution.Await(&s.ctx)
+	return err
 }
 
 // abortTransaction rolls back the open transaction. It never fails. Locks that it cannot release now are released later.

@@ -285,7 +285,7 @@ func (t *Txn) commitParallel(ctx context.Context, late hlc.Timestamp) error {
 			t.finish(max(staged, t.meta.WriteTS))
 			t.db.metrics.ParallelCommits.Add(1)
 			untold := t.passOn(ctx, contended, false)
-			t.finishAsync(ctx, n > 0, append(untold, t.passOn(ctx, rest, true)...))
+			t.finishAsync(n > 0, append(untold, t.passOn(ctx, rest, true)...))
 			return nil
 		}
 		// The timestamp of a write is above that of the record. Verify the reads at the later timestamp and write the STAGING

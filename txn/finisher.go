@@ -566,8 +566,8 @@ func (t *Txn) releaseAsync() {
 }
 
 // finishAsync leaves the remaining work of a parallel commit to the finisher. explicit says that the record is still STAGING. The
-// leaseholders of the keys in untold do not know of the commit yet. After many writes, finishAsync waits for the job.
-func (t *Txn) finishAsync(ctx context.Context, explicit bool, untold []keys.Key) {
+// leaseholders of the keys in untold do not know of the commit yet.
+func (t *Txn) finishAsync(explicit bool, untold []keys.Key) {
 	t.stopHeartbeat()
 	j := job{meta: t.detachedMeta(), status: kv.TxnCommitted, intents: cloneSpans(t.spilled.spans), explicit: explicit}
 	j.meta.WriteTS = t.commitTS
@@ -591,10 +591,10 @@ func (t *Txn) finishAsync(ctx context.Context, explicit bool, untold []keys.Key)
 			j.untold[i].End = endOf(j.untold[i])
 		}
 		if t.spilled.count >= awaitedIntents {
-			t.completeAndWait(ctx, j)
-		} else {
-			t.db.submit(j)
+			j.intents, j.resolved = joinSpans(j.intents, len(j.intents)), make(chan struct{})
+			t.resolution = Resolution{j.resolved, t.db.Now().Sub(t.meta.StartTS)}
 		}
+		t.db.submit(j)
 		return
 	}
 	for _, key := range untold {
@@ -603,19 +603,29 @@ func (t *Txn) finishAsync(ctx context.Context, explicit bool, untold []keys.Key)
 	t.db.enqueue(t.db.finisher.resting, j)
 }
 
-// awaitedIntents is the number of intents from which a commit waits for their resolution. Otherwise, the next query would take
+// awaitedIntents is the number of intents from which the client waits for their resolution. Otherwise, its next query would take
 // several times as long, and loads could outrun the resolution.
 const awaitedIntents = 100_000
 
-// completeAndWait submits j and waits for it. The transaction has committed in any case. So the wait also ends with ctx, or when it
-// has taken as long as the transaction itself.
-func (t *Txn) completeAndWait(ctx context.Context, j job) {
-	j.intents, j.resolved = joinSpans(j.intents, len(j.intents)), make(chan struct{})
-	t.db.submit(j)
-	timer := time.NewTimer(t.db.Now().Sub(t.meta.StartTS))
+// Resolution is the resolution of the intents of a committed transaction. The zero value has nothing to wait for.
+type Resolution struct {
+	done    <-chan struct{}
+	waitMax time.Duration
+}
+
+// Resolution returns the resolution for which the client should wait after Commit. It stays valid after Close.
+func (t *Txn) Resolution() Resolution { return t.resolution }
+
+// Await waits for the resolution. The transaction has committed in any case. So the wait also ends with ctx, or when it has taken as
+// long as the transaction itself.
+func (r Resolution) Await(ctx context.Context) {
+	if r.done == nil {
+		return
+	}
+	timer := time.NewTimer(r.waitMax)
 	defer timer.Stop()
 	select {
-	case <-j.resolved:
+	case <-r.done:
 	case <-timer.C:
 	case <-ctx.Done():
 	}

@@ -21,6 +21,8 @@ type load struct {
 	alone bool
 	// spilling is the spill in the background, or nil.
 	spilling *backgroundSpill
+	// spillingBytes is the size of the last buffer that has spilled in the background.
+	spillingBytes int64
 }
 
 // backgroundSpill is a goroutine that sends the writes of a buffer. It sets writeTS and err before it closes done.
@@ -44,7 +46,7 @@ func (t *Txn) CanInsert() bool { return t.db.cfg.Version.Active(clusterversion.C
 // nor a lock: the leaseholder checks the key when it writes the intent.
 //
 // So the *ExistsError for a key can come from a later write, or from VerifyInserts. After any error, the caller must roll back to
-// a savepoint before the first unverified Insert. It must not overwrite or delete an inserted key before VerifyInserts.
+// a savepoint before the first unverified Insert.
 func (t *Txn) Insert(ctx context.Context, key, value []byte) error {
 	own, buffered := t.buf.get(key)
 	if buffered && own.value != nil {
@@ -95,6 +97,7 @@ func (t *Txn) spillInBackground(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	t.load.spillingBytes = t.buf.size
 	t.buf.mem = arena{} // ops refers to the old memory
 	t.buf.forgetWrites()
 	// The spill may outlive the statement and its context, until the rollback.

@@ -41,7 +41,7 @@ func (t *Txn) recover(ctx context.Context, cause error) error {
 			for i, s := range t.spilled.spans {
 				untold[i] = s.Start
 			}
-			t.finishAsync(ctx, false, untold)
+			t.finishAsync(false, untold)
 			return nil
 		case out.status == kv.TxnAborted:
 			t.abandon()

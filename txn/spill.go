@@ -2,6 +2,7 @@ package txn
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"slices"
 	"sort"
@@ -165,6 +166,15 @@ func intentBatches(ops []kv.Op) iter.Seq[[]kv.Op] {
 func (db *DB) layBatch(ctx context.Context, b *kv.Batch) error {
 	for attempt := 0; ; attempt++ {
 		err := db.cfg.Sender.Send(ctx, b)
+		if _, large := errors.AsType[*kv.TooLargeError](err); large && len(b.Ops) > 1 {
+			// Intents also contain the anchor and earlier writes of their keys, so only the leaseholder knows their size.
+			first, second := *b, *b
+			first.Ops, second.Ops = b.Ops[:len(b.Ops)/2], b.Ops[len(b.Ops)/2:]
+			if err := db.layBatch(ctx, &first); err != nil {
+				return err
+			}
+			return db.layBatch(ctx, &second)
+		}
 		if !kv.IsAmbiguous(err) || attempt == attemptsMax {
 			return err
 		}

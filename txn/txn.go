@@ -100,8 +100,9 @@ type Txn struct {
 	// locksGood is the time until which locks are guaranteed, except those that the commit itself verifies. verifyLocks sets it.
 	locksGood hlc.Timestamp
 	// locksFrom is the time at which all locks were verified (verifyEach), or zero.
-	locksFrom hlc.Timestamp
-	commitTS  hlc.Timestamp
+	locksFrom  hlc.Timestamp
+	commitTS   hlc.Timestamp
+	resolution Resolution
 
 	// batch is reused by every request of the transaction.
 	batch    kv.Batch
@@ -192,7 +193,7 @@ func (t *Txn) reset() {
 	t.used, t.settleNext, t.hasLocks, t.registered, t.aside, t.stale = false, false, false, false, false, false
 	t.savepoints, t.writes = 0, 0
 	t.fences, t.trace, t.deadline, t.locksGood, t.locksFrom = nil, nil, 0, 0, 0
-	t.commitTS = 0
+	t.commitTS, t.resolution = 0, Resolution{}
 	t.end = kv.EndTxn{}
 	t.batch, t.spillOps = kv.Batch{Ops: t.batch.Ops[:0]}, nil
 	if cap(t.rows.Buf) > 1<<20 {
@@ -366,7 +367,7 @@ func (t *Txn) write(ctx context.Context, w bufferedWrite) error {
 	}
 	t.writes++
 	if t.opts.Reserve != nil {
-		need := t.buf.size + t.buf.undoSize + size - t.reserved
+		need := t.buf.size + t.buf.undoSize + t.load.spillingBytes + size - t.reserved
 		if need > reserveBytes {
 			if err := t.opts.Reserve(need); err != nil {
 				return err

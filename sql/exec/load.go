@@ -1,8 +1,10 @@
 package exec
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
@@ -99,9 +101,10 @@ func (o *insertOp) explain(err error) error {
 }
 
 // duplicateEntry returns the unique violation error for an entry of a row that the statement has written.
-func (w *writer) duplicateEntry(x *catalog.Index, key, value []byte) (err error) {
+func (w *writer) duplicateEntry(x *catalog.Index, entry, value []byte) (err error) {
+	key := entry
 	if x != &w.t.Primary {
-		if key, err = w.codec.rowKeyOfEntry(nil, x, key, value); err != nil {
+		if key, err = w.codec.rowKeyOfEntry(nil, x, entry, value); err != nil {
 			return err
 		}
 		if value, _, err = w.r.txn().Get(w.r.ctx, key, txn.Locking{}); err != nil {
@@ -111,6 +114,13 @@ func (w *writer) duplicateEntry(x *catalog.Index, key, value []byte) (err error)
 	row := make(types.Row, len(w.t.Columns))
 	if err := w.codec.decodeRow(row, key, value); err != nil {
 		return err
+	}
+	ks, err := w.uniqueKeys(nil, 0, row, nil)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(ks, func(k uniqueKey) bool { return bytes.Equal(k.key, entry) }) {
+		x = &w.t.Primary // a later row with the same primary key has replaced the row
 	}
 	return w.duplicate(x, row)
 }
