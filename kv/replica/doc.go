@@ -28,7 +28,7 @@
 // statistics in one engine batch, and then calls the hooks of the store. The engine has no log of its own. After a
 // crash, the group applies its log from the applied index that survived.
 //
-// A large command that writes new keys in order becomes a sorted table of the engine directly (storage.IngestWrites). Such a
+// A large command that writes new keys in order becomes a sorted table of the engine directly (storage.BulkWrite). Such a
 // table is durable at once. So after a crash, the engine can have the writes of later entries than its applied index says. This
 // is harmless, because nothing reads them before the group has applied these entries again.
 //

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -25,6 +26,8 @@ type pending struct {
 	// batch holds the writes of buf, so that the proposing process need not decode them. It is nil for some administrative
 	// commands.
 	batch *storage.Batch
+	// bulk has the same writes as a sorted table, or is nil. The goroutine that swaps it out must ingest or discard it.
+	bulk atomic.Pointer[storage.BulkWrite]
 	// locks is command.locks.
 	locks []byte
 
@@ -177,7 +180,7 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 		}
 		if bulk {
 			a.open()
-			if r.cfg.Engine.IngestWrites(c.writes, r.tempFile("bulk", rand.Uint64(), 0), a.batch) {
+			if r.takeBulkWrite(p, c.writes).Ingest(a.batch) {
 				// A crash can now lose the applied index but not the writes. The group then applies the entry again, with the
 				// same result.
 				return nil
@@ -194,6 +197,22 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 		return a.writes(c.writes)
 	}
 	return a.applyTrigger(e, &c, p)
+}
+
+// newBulkWrite returns the writes of a command as a sorted table, or nil if they are not suitable.
+func (r *Replica) newBulkWrite(repr []byte) *storage.BulkWrite {
+	if !r.cfg.Engine.IsBulk(repr) {
+		return nil
+	}
+	return r.cfg.Engine.NewBulkWrite(repr, r.tempFile("bulk", rand.Uint64(), 0))
+}
+
+// takeBulkWrite is like newBulkWrite, but returns the proposer's table if the command was proposed here.
+func (r *Replica) takeBulkWrite(p *pending, repr []byte) *storage.BulkWrite {
+	if p != nil {
+		return p.bulk.Swap(nil)
+	}
+	return r.newBulkWrite(repr)
 }
 
 func (a *applier) writes(repr []byte) error {

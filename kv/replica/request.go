@@ -100,9 +100,20 @@ func (req *Request) Reader() storage.Reader {
 // Writes returns the batch for the request's writes. It is empty when Evaluate is called.
 func (req *Request) Writes() *storage.Batch {
 	if req.writes == nil {
-		req.writes = req.Replica.cfg.Engine.NewBatch()
+		req.writes = req.Replica.cfg.Engine.NewSizedBatch(writeBytes(req.Batch))
 	}
 	return req.writes
+}
+
+// writeBytes estimates the size of the writes of b, so that a large batch need not be copied as it grows.
+func writeBytes(b *kv.Batch) (n int) {
+	const overhead = 96 // of an intent
+	for i := range b.Ops {
+		if o := &b.Ops[i]; o.Kind.IsWrite() {
+			n += len(o.Key) + len(o.Value) + overhead
+		}
+	}
+	return n
 }
 
 // IndexedWrites is like Writes, but later operations can read the writes of earlier ones. It must be called before Writes.

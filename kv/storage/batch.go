@@ -27,6 +27,14 @@ type Batch struct {
 // NewBatch returns an empty batch that cannot be read. The caller must close it.
 func (e *Engine) NewBatch() *Batch { return &Batch{b: e.db.NewBatch(), e: e} }
 
+// NewSizedBatch is like NewBatch, for writes of about size bytes.
+func (e *Engine) NewSizedBatch(size int) *Batch {
+	if size < e.bulkBytes {
+		return e.NewBatch() // reuses memory
+	}
+	return &Batch{b: e.db.NewBatchWithSize(size), e: e}
+}
+
 // NewIndexedBatch returns an empty batch that can be read. It shows its own writes on top of the engine. Writing to it costs
 // about twice as much.
 func (e *Engine) NewIndexedBatch() *Batch { return &Batch{b: e.db.NewIndexedBatch(), e: e} }

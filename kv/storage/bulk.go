@@ -9,39 +9,60 @@ import (
 	"github.com/cockroachdb/pebble/v2/batchrepr"
 )
 
-// IsBulk reports whether the writes of a batch are large enough for IngestWrites.
+// IsBulk reports whether the writes of a batch are large enough for NewBulkWrite.
 func (e *Engine) IsBulk(repr []byte) bool { return len(repr) >= e.bulkBytes }
 
-// IngestWrites adds the writes of a batch, whose bytes are repr, to the engine as one sorted table. This costs much less than
-// Apply and Commit, which write the data to a memtable, then to a table in level 0, and then to tables in lower levels.
+// BulkWrite has the writes of a batch as a sorted table. Its ingestion costs much less than Apply and Commit, which write the data
+// to a memtable, then to a table in level 0, and then to tables in lower levels.
+type BulkWrite struct {
+	e         *Engine
+	repr      []byte
+	path      string
+	deletions []deletion
+}
+
+// NewBulkWrite writes a batch, whose bytes are repr, to a temporary file at path. It does not change the engine. The caller must
+// call Ingest or Discard, and keep repr unchanged until then.
 //
 // The batch must be large and set keys in ascending order, and the engine must have nothing between the first and the last of
-// them. It may also clear a few keys and spans elsewhere, as the resolution of intents does. IngestWrites adds these deletions to
-// rest. For other batches, it returns false and does nothing. It also returns false if the table cannot be written, for example to
-// a full disk. path is the name of a temporary file.
-//
-// Unlike the writes of Commit, the table is durable at once. So after a crash, it can be present although earlier commits are
-// lost.
-func (e *Engine) IngestWrites(repr []byte, path string, rest *Batch) bool {
+// them. It may also clear a few lower keys and spans, as the resolution of intents does. For other batches, NewBulkWrite returns
+// nil. It also returns nil if the table cannot be written, for example to a full disk.
+func (e *Engine) NewBulkWrite(repr []byte, path string) *BulkWrite {
 	if !e.IsBulk(repr) {
-		return false
+		return nil
 	}
 	first, last, deletions, ok := ascendingSets(repr)
 	if !ok || !e.emptyBetween(first, last) {
-		return false
+		return nil
 	}
 	defer e.stalls.wait()()
-	err := e.writeTable(repr, path)
-	if err == nil {
-		err = e.db.Ingest(context.Background(), []string{path})
+	w := &BulkWrite{e, repr, path, deletions}
+	if err := e.writeTable(repr, path); err != nil {
+		e.opts.Logger.Errorf("storage: write bulk table: %v", err)
+		w.Discard()
+		return nil
 	}
-	if err != nil {
-		e.opts.Logger.Errorf("storage: ingest writes: %v", err)
-		_ = e.fs.Remove(path)
+	return w
+}
+
+// Ingest adds the table to the engine, and the deletions of the batch to rest. If this fails or w is nil, it returns false and
+// changes nothing.
+//
+// Unlike the writes of Commit, the table is durable at once. So after a crash, it can be present although earlier commits are
+// lost.
+func (w *BulkWrite) Ingest(rest *Batch) bool {
+	if w == nil {
 		return false
 	}
-	e.dead.cut(repr)
-	for _, d := range deletions {
+	e := w.e
+	defer e.stalls.wait()()
+	if err := e.db.Ingest(context.Background(), []string{w.path}); err != nil {
+		e.opts.Logger.Errorf("storage: ingest bulk table: %v", err)
+		w.Discard()
+		return false
+	}
+	e.dead.cut(w.repr)
+	for _, d := range w.deletions {
 		if d.end == nil {
 			must(rest.b.Delete(d.start, nil))
 		} else {
@@ -49,6 +70,13 @@ func (e *Engine) IngestWrites(repr []byte, path string, rest *Batch) bool {
 		}
 	}
 	return true
+}
+
+// Discard removes the file. It does nothing if w is nil.
+func (w *BulkWrite) Discard() {
+	if w != nil {
+		_ = w.e.fs.Remove(w.path) // the next start removes it otherwise
+	}
 }
 
 // writeTable writes the keys that a batch sets to a sorted table.

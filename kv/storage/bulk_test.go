@@ -11,9 +11,9 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// TestIngestWrites compares IngestWrites with Apply and Commit. It also checks which batches IngestWrites refuses, and that the
+// TestBulkWrite compares an ingestion with Apply and Commit. It also checks which batches NewBulkWrite refuses, and that the
 // writes are durable at once.
-func TestIngestWrites(t *testing.T) {
+func TestBulkWrite(t *testing.T) {
 	mem := vfs.NewCrashableMem()
 	options := Options{FS: mem, Dir: "state", BulkBytes: 1000}
 	e, err := Open(options)
@@ -74,7 +74,9 @@ func TestIngestWrites(t *testing.T) {
 	} {
 		b := e.NewBatch()
 		test.write(b)
-		commit(t, e, func(rest *Batch) { require.Equal(t, test.want, e.IngestWrites(b.Repr(), "bulk.sst", rest), test.name) })
+		commit(t, e, func(rest *Batch) {
+			require.Equal(t, test.want, e.NewBulkWrite(b.Repr(), "bulk.sst").Ingest(rest), test.name)
+		})
 		if test.name == "resolution" {
 			require.NoError(t, e.Flush()) // only the table is durable at once
 		}

@@ -28,7 +28,7 @@ type Options struct {
 	// MemTableBytes is the size of one memtable. Default 64 MiB. There are at most four memtables. They start with 256 KiB and
 	// double.
 	MemTableBytes int64
-	// BulkBytes is the size from which IngestWrites accepts the writes of a batch. A sorted table has a fixed cost, which includes
+	// BulkBytes is the size from which NewBulkWrite accepts the writes of a batch. A sorted table has a fixed cost, which includes
 	// a sync of the file. Default 512 KiB.
 	BulkBytes int
 	// MaxCompactions is the maximum number of compactions at the same time. Default 2.

@@ -76,7 +76,7 @@ func (s *Store) onChecksum(r *replica.Replica, id uint64, _ raftgroup.Index, d *
 	}
 	if hlc.Timestamp(id) <= s.opened {
 		// The check was requested before this store was opened, and its entry is applied again after a crash. The engine can
-		// already have the writes of later entries (storage.Engine.IngestWrites).
+		// already have the writes of later entries (storage.BulkWrite).
 		e.err = errors.New("the store has restarted during the check")
 		close(e.ready)
 		_ = snap.Close()
