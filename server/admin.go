@@ -109,7 +109,7 @@ func (n *Node) handleDecommission(ctx context.Context, req nodeRequest) (reply n
 	known := n.tellNodes(ctx)
 	held := true
 	if known == nil {
-		if held, err = n.store.Holds(ctx, id, !n.isAlive(id)); err != nil {
+		if held, err = n.store.Holds(ctx, id, n.isDead(id)); err != nil {
 			return reply, err
 		}
 	}
@@ -131,8 +131,8 @@ func (n *Node) handleDecommission(ctx context.Context, req nodeRequest) (reply n
 	return reply, err
 }
 
-func (n *Node) isAlive(id keys.NodeID) bool {
-	return id == n.identity.Node || slices.Contains(n.addLive(nil), id)
+func (n *Node) isDead(id keys.NodeID) bool {
+	return slices.ContainsFunc(n.registry.Snapshot(), func(s liveness.Status) bool { return s.Node == id && s.Dead })
 }
 
 // setState writes the wanted state of a node, and then refreshes this node's registry.
@@ -143,16 +143,19 @@ func (n *Node) setState(ctx context.Context, id keys.NodeID, st liveness.State) 
 	return n.registry.Refresh(ctx, n.dist)
 }
 
-// tellNodes makes all live nodes refresh their registries, so that they know a new state. It returns an error if one does not
-// answer.
+// tellNodes makes the other nodes refresh their registries, so that they know a new state. It returns an error if one does not
+// answer, unless it is dead.
 func (n *Node) tellNodes(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	group, ctx := errgroup.WithContext(ctx)
-	for _, to := range n.addLive(nil) {
+	for _, s := range n.registry.Snapshot() {
+		if s.Node == n.identity.Node || s.Dead || s.State == liveness.Decommissioned {
+			continue
+		}
 		group.Go(func() error {
-			if _, err := call[none](ctx, n.dialer, to, callNodesChanged, none{}); err != nil {
-				return fmt.Errorf("%s does not answer", to)
+			if _, err := call[none](ctx, n.dialer, s.Node, callNodesChanged, none{}); err != nil {
+				return fmt.Errorf("%s does not answer", s.Node)
 			}
 			return nil
 		})

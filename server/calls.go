@@ -276,6 +276,9 @@ func (n *Node) coordinatorAlive(t *kv.TxnMeta, lock keys.Key) (alive, known bool
 	if err == nil {
 		return alive, true
 	}
+	if _, ok := n.registry.Node(t.GatewayNode); !ok && n.registry.Refresh(ctx, n.dist) != nil {
+		return false, false // the gateway may have just joined
+	}
 	// If the gateway is silent, the call was sent through other nodes (kv/rpc), and they could not reach the gateway either.
 	return false, n.silent(t.GatewayNode) && !catalog.IsAdvisoryKey(lock) || n.registry.SilentFor(t.GatewayNode) > advisoryPatience
 }

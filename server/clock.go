@@ -212,6 +212,7 @@ func (n *Node) watchClock() {
 		c, current := n.compareWithOthers()
 		e, follows := c.refusal(n.cfg.MaxOffset), n.clock.Follows()
 		n.sql.Refuse(e)
+		unconfirmedJump := !follows && !(current && c.confirms())
 		switch {
 		case e != nil:
 			if current {
@@ -225,7 +226,7 @@ func (n *Node) watchClock() {
 			ctx, cancel := context.WithTimeout(n.ctx, clockWatchEvery)
 			_ = n.store.Drain(ctx)
 			cancel()
-		case len(n.otherAddrs()) > 0 && (c.fresh == 0 || !follows && !(current && c.confirms())): // no answer, or no certain one
+		case len(n.otherAddrs()) > 0 && (c.fresh == 0 || unconfirmedJump): // wait for the next measurement
 		default:
 			if !follows {
 				n.log.Warn("the machine's clock has jumped, and so have those of the other nodes")

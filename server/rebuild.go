@@ -44,8 +44,8 @@ func (n *Node) handleRebuild(ctx context.Context, req nodeRequest) (reply rebuil
 	live := map[keys.StoreID]bool{n.identity.Store: true}
 	for _, s := range n.registry.Snapshot() {
 		switch {
-		case s.Node == req.Node && s.Alive:
-			return reply, fmt.Errorf("%s was heard a moment ago: stop it, and try again after some seconds", s.Node)
+		case s.Node == req.Node && !s.Dead:
+			return reply, fmt.Errorf("%s was heard a moment ago, or may still run: stop it, and try again after some seconds", s.Node)
 		case s.Node != req.Node && s.Supports:
 			live[s.Store] = true
 			reply.Join = append(reply.Join, s.Addr)

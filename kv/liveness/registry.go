@@ -384,6 +384,9 @@ type Status struct {
 	// Alive is true if a heartbeat has arrived from the node's store recently (Config.HeardWithin), or if the store supports this
 	// node's store.
 	Alive bool
+	// Dead is true if the node is not alive, although this node has listened for Config.HeardWithin. Just after a start, nodes are
+	// neither alive nor dead.
+	Dead bool
 	// Supports is true if the node's store supports this node's store (raftgroup/storeliveness). It becomes false little more
 	// than a second after the last heartbeat. Only such a store can take a lease from this one, or help it to commit. Without
 	// Config.StoreAlive, it is equal to Alive.
@@ -432,6 +435,7 @@ func (r *Registry) Snapshot() []Status {
 				st.Supports = r.mu.alive(rec.Store)
 				st.Alive = st.Alive || st.Supports
 			}
+			st.Dead = !st.Alive && st.Silent > r.cfg.HeardWithin
 		}
 		list = append(list, st)
 	}
