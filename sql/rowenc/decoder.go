@@ -252,75 +252,62 @@ func extraColumn(value []byte, k int, t *types.T) (types.Datum, error) {
 // values[j]. Byte slices refer to the memory of the rows.
 func (d *Decoder) Fill(i int, ks, values [][]byte, vec *types.Vec) error {
 	s := &d.srcs[i]
-	if s.kind == fromRow {
-		l := &d.c.columns[s.index]
-		if l.width > 0 && l.width <= 8 {
-			switch l.t.Family {
-			case types.FamInt, types.FamBool:
-				return d.fillInts(s.index, l, values, vec)
-			case types.FamFloat:
-				return d.fillFloats(s.index, l, values, vec)
+	for j := 0; j < len(values); j++ {
+		if s.kind == fromRow {
+			n, err := d.c.fillAlike(s.index, values, j, vec)
+			if j += n; err != nil || j == len(values) {
+				return err
 			}
 		}
-	}
-	for j := range values {
 		v, err := d.read(s, ks[j], values[j])
 		if err != nil {
 			return err
 		}
-		if v.IsNull() {
-			vec.SetNull(j)
-		} else {
-			vec.Set(j, v)
-		}
+		vec.Set(j, v)
 	}
 	return nil
 }
 
-func (d *Decoder) fillInts(col int, l *columnLayout, values [][]byte, vec *types.Vec) error {
-	out := vec.Ints[:len(values)]
-	for j, value := range values {
-		h, err := d.c.header(value)
-		if err != nil {
-			return err
-		}
+// fillAlike is the fast path of Fill for a column of the row's value. It starts at values[from] and stops before the first row that
+// has another number of columns or needs the general decoder. So the position of the column is computed once. It returns the number
+// of decoded rows.
+func (c *Codec) fillAlike(col int, values [][]byte, from int, vec *types.Vec) (int, error) {
+	l := &c.columns[col]
+	family := l.t.Family
+	number := l.width > 0 && (family == types.FamInt || family == types.FamBool || family == types.FamFloat)
+	if !number && (l.width > 0 || family != types.FamString && family != types.FamBpchar && family != types.FamNumeric) {
+		return 0, nil
+	}
+	h, err := c.header(values[from])
+	if err != nil || col >= h.n {
+		return 0, err
+	}
+	nullAt, nullBit := h.bitmap+col/8, byte(1)<<(col%8)
+	at := h.fixed + l.offset
+	for j := from; j < len(values); j++ {
+		value := values[j]
 		switch {
-		case col >= h.n:
-			if l.missing.IsNull() {
-				vec.SetNull(j)
-			} else {
-				out[j] = l.missing.Int()
-			}
-		case value[h.bitmap+col/8]&(1<<(col%8)) != 0:
+		case len(value) < h.data || value[0] != rowVersion || int(binary.LittleEndian.Uint16(value[1:])) != h.n:
+			return j - from, nil
+		case value[nullAt]&nullBit != 0:
 			vec.SetNull(j)
+		case family == types.FamFloat:
+			vec.Floats[j] = fixedFloat(value[at : at+l.width])
+		case number:
+			vec.Ints[j] = fixedInt(value[at : at+l.width])
 		default:
-			at := h.fixed + l.offset
-			out[j] = fixedInt(value[at : at+l.width])
+			b, err := h.variable(value, l.offset)
+			if err != nil {
+				return 0, err
+			}
+			if family != types.FamNumeric {
+				vec.Bytes[j] = b
+			} else if v, ok := getSmallNumeric(b); ok {
+				vec.Datums[j] = types.NewNumeric(v)
+			} else {
+				return j - from, nil
+			}
 		}
 	}
-	return nil
-}
-
-func (d *Decoder) fillFloats(col int, l *columnLayout, values [][]byte, vec *types.Vec) error {
-	out := vec.Floats[:len(values)]
-	for j, value := range values {
-		h, err := d.c.header(value)
-		if err != nil {
-			return err
-		}
-		switch {
-		case col >= h.n:
-			if l.missing.IsNull() {
-				vec.SetNull(j)
-			} else {
-				out[j] = l.missing.Float()
-			}
-		case value[h.bitmap+col/8]&(1<<(col%8)) != 0:
-			vec.SetNull(j)
-		default:
-			at := h.fixed + l.offset
-			out[j] = fixedFloat(value[at : at+l.width])
-		}
-	}
-	return nil
+	return len(values) - from, nil
 }

@@ -448,6 +448,16 @@ func TestRowsOfEarlierVersions(t *testing.T) {
 		for i, d := range missing {
 			requireSame(t, next.Columns[n+i].Type, d, got[n+i])
 		}
+		// A batch may have rows of both versions.
+		for i := range next.Columns {
+			vec := newVec(next.Columns[i].Type, 4)
+			require.NoError(t, c.NewDecoder(&next.Primary, []int{i}).Fill(0, [][]byte{key, key, key, key}, [][]byte{again, value, value, again}, vec))
+			for j := range 4 {
+				if !next.Columns[i].Dropped {
+					requireSame(t, next.Columns[i].Type, got[i], vec.Get(j))
+				}
+			}
+		}
 		// An earlier version must return an error for a row of a later one.
 		if _, err := old.rowColumn(0, again); err == nil {
 			t.Fatal("row of a later version was read")

@@ -169,15 +169,10 @@ func getVariable(b []byte, t *types.T) (types.Datum, error) {
 	case types.FamString, types.FamBpchar, types.FamJSONB, types.FamInet, types.FamCitext:
 		return types.NewBytesOf(t.Family, b), nil
 	case types.FamNumeric:
-		if len(b) > 0 && b[0] == numericSmall {
-			scale, n := binary.Uvarint(b[1:])
-			if n > 0 && scale <= math.MaxInt32 {
-				coef, m := binary.Varint(b[1+n:])
-				if m > 0 && 1+n+m == len(b) {
-					return types.NewNumeric(types.NumericFromParts(coef, int32(scale))), nil
-				}
-			}
-		} else if len(b) > 1 && b[0] == numericText {
+		if v, ok := getSmallNumeric(b); ok {
+			return types.NewNumeric(v), nil
+		}
+		if len(b) > 1 && b[0] == numericText {
 			v, err := types.ParseNumeric(string(b[1:]))
 			return types.NewNumeric(v), err
 		}
@@ -194,6 +189,19 @@ func getVariable(b []byte, t *types.T) (types.Datum, error) {
 		}
 	}
 	return types.ParseBinary(t, b, types.DefaultSettings())
+}
+
+// getSmallNumeric decodes a numeric that begins with numericSmall. It returns false for all other bytes.
+func getSmallNumeric(b []byte) (types.Numeric, bool) {
+	if len(b) == 0 || b[0] != numericSmall {
+		return types.Numeric{}, false
+	}
+	scale, n := binary.Uvarint(b[1:])
+	if n <= 0 || scale > math.MaxInt32 {
+		return types.Numeric{}, false
+	}
+	coef, m := binary.Varint(b[1+n:])
+	return types.NumericFromParts(coef, int32(scale)), m > 0 && 1+n+m == len(b)
 }
 
 // appendAny appends a value of any type. The length must be stored separately.
