@@ -369,10 +369,9 @@ func (e *BoolOp) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) err
 	}
 	open := ec.borrowSel()
 	defer func() { ec.returnSel(open) }()
-	for k, n := 0, in.Len(); k < n; k++ {
-		i := in.RowAt(k)
+	open = append(open, Selected(in.Sel, in.N)...)
+	for _, i := range open {
 		out.Ints[i] = 1 - decides
-		open = append(open, uint16(i))
 	}
 	sub := ec.borrowView(in)
 	defer ec.returnView(sub)
@@ -385,19 +384,21 @@ func (e *BoolOp) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) err
 		if err != nil {
 			return err
 		}
-		kept := open[:0]
+		kept, stride := 0, step(v)
 		for _, i := range open {
+			open[kept] = i
 			switch {
 			case v.IsNull(int(i)):
 				out.SetNull(int(i))
-				kept = append(kept, i)
-			case v.Ints[constIndex(v, int(i))] == decides:
-				out.Set(int(i), types.NewBool(decides == 1))
+				kept++
+			case v.Ints[int(i)*stride] == decides:
+				out.Ints[i] = decides
+				out.Nulls.Unset(int(i))
 			default:
-				kept = append(kept, i)
+				kept++
 			}
 		}
-		open = kept
+		open = open[:kept]
 		if owned {
 			ec.ReturnVec(v)
 		}

@@ -30,8 +30,56 @@ func CompareKernel(op CompareOp, fam types.Family) BatchFn {
 			compareBytes(op, a[0], a[1], sel, n, out)
 			return nil
 		}
+	case types.FamBpchar:
+		return func(_ *EvalContext, a []*types.Vec, sel []uint16, n int, out *types.Vec) error {
+			comparePadded(op, a[0], a[1], sel, n, out)
+			return nil
+		}
+	case types.FamNumeric:
+		return func(_ *EvalContext, a []*types.Vec, sel []uint16, n int, out *types.Vec) error {
+			compareNumerics(op, a[0], a[1], sel, n, out)
+			return nil
+		}
 	}
 	return nil
+}
+
+// everyRow lists all positions of a batch. It does not change.
+var everyRow = func() (all [types.BatchSize]uint16) {
+	for i := range all {
+		all[i] = uint16(i)
+	}
+	return all
+}()
+
+// Selected returns the positions that sel selects among n rows. The caller must not change them.
+func Selected(sel []uint16, n int) []uint16 {
+	if sel == nil {
+		return everyRow[:n]
+	}
+	return sel
+}
+
+// comparePadded compares values of character(n), whose trailing blanks do not count.
+func comparePadded(op CompareOp, a, b *types.Vec, sel []uint16, n int, out *types.Vec) {
+	as, bs := step(a), step(b)
+	for _, i := range Selected(sel, n) {
+		x, y := a.Bytes[int(i)*as], b.Bytes[int(i)*bs]
+		if op == CmpEQ || op == CmpNE {
+			out.Ints[i] = b2i(types.EqualPadded(x, y) == (op == CmpEQ))
+		} else {
+			out.Ints[i] = b2i(op.Holds(types.Compare(types.NewBytesOf(types.FamBpchar, x), types.NewBytesOf(types.FamBpchar, y))))
+		}
+	}
+}
+
+func compareNumerics(op CompareOp, a, b *types.Vec, sel []uint16, n int, out *types.Vec) {
+	as, bs := step(a), step(b)
+	for _, i := range Selected(sel, n) {
+		if !out.IsNull(int(i)) {
+			out.Ints[i] = b2i(op.Holds(a.Datums[int(i)*as].Numeric().Cmp(b.Datums[int(i)*bs].Numeric())))
+		}
+	}
 }
 
 func compareOrdered[E ordered](op CompareOp, a, b []E, aConst, bConst bool, sel []uint16, n int, out []int64) {
@@ -359,6 +407,26 @@ func FloatKernel(op ArithOp, exact func(a, b float64) (float64, error)) BatchFn 
 				}
 			}
 			out.Floats[i] = r
+		}
+		return nil
+	}
+}
+
+// NumericKernel returns the batch kernel of an operation on numerics.
+func NumericKernel(f func(a, b types.Numeric) (types.Numeric, error)) BatchFn {
+	return func(_ *EvalContext, args []*types.Vec, sel []uint16, n int, out *types.Vec) error {
+		a, b := args[0], args[1]
+		as, bs := step(a), step(b)
+		for _, i := range Selected(sel, n) {
+			if out.IsNull(int(i)) {
+				out.Datums[i] = types.Null
+				continue
+			}
+			r, err := f(a.Datums[int(i)*as].Numeric(), b.Datums[int(i)*bs].Numeric())
+			if err != nil {
+				return err
+			}
+			out.Datums[i] = types.NewNumeric(r)
 		}
 		return nil
 	}

@@ -52,8 +52,18 @@ func Equal(a, b Datum) bool {
 		return a.n == b.n
 	case FamString:
 		return a.n == b.n && a.Str() == b.Str()
+	case FamBpchar:
+		return EqualPadded(a.Bytes(), b.Bytes())
 	}
 	return Compare(a, b) == 0
+}
+
+// EqualPadded reports whether two values of FamBpchar are equal.
+func EqualPadded(a, b []byte) bool {
+	if len(a) > len(b) {
+		a, b = b, a
+	}
+	return string(a) == string(b[:len(a)]) && len(trimBlanks(b[len(a):])) == 0
 }
 
 // Identical reports whether no expression can tell two values of a type apart. Equal values can differ: 1.0 and 1.00, or 0 and -0.

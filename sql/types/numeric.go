@@ -234,6 +234,13 @@ func (v Numeric) CheckRange() (Numeric, error) {
 // Add returns the exact sum v + w.
 func (v Numeric) Add(w Numeric) (Numeric, error) { return v.AddWide(w).CheckRange() }
 
+// AddSmall is a fast path of Add that the compiler inlines. It returns false unless both numbers have the same scale, and they
+// and their sum fit an int64.
+func (v Numeric) AddSmall(w Numeric) (Numeric, bool) {
+	c := v.coef + w.coef
+	return Numeric{coef: c, scale: v.scale}, v.big == nil && w.big == nil && v.scale == w.scale && (c > v.coef) == (w.coef > 0)
+}
+
 // AddWide is like Add, but for intermediate results, which may be beyond the limits of the type.
 func (v Numeric) AddWide(w Numeric) Numeric {
 	if v.big == nil && w.big == nil {

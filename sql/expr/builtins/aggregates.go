@@ -346,12 +346,19 @@ func (s *numericSumState) Add(_ *ctx, g int, a []datum) error {
 
 func (s *numericSumState) AddBatch(_ *ctx, groups []uint32, a []*types.Vec, sel []uint16, n int) error {
 	v := a[0]
-	return rowsOf(sel, n, func(i int) error {
-		if v.IsNull(i) {
-			return nil
+	for _, i := range expr.Selected(sel, n) {
+		if v.IsNull(int(i)) {
+			continue
 		}
-		return s.add(groupOf(groups, i), v.Get(i).Numeric(), 1)
-	})
+		g, x := groupOf(groups, int(i)), v.Datums[i].Numeric()
+		if sum, ok := s.sum[g].AddSmall(x); ok {
+			s.sum[g] = sum
+			s.counts[g]++
+		} else if err := s.add(g, x, 1); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *numericSumState) Result(_ *ctx, g int) (datum, error) {

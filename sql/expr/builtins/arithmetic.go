@@ -145,6 +145,13 @@ func numericFn(f func(a, b types.Numeric) (types.Numeric, error)) func(*ctx, dat
 	}
 }
 
+// numericOperator returns an operator on numerics that has a batch kernel.
+func numericOperator(name string, f func(a, b types.Numeric) (types.Numeric, error)) *expr.Operator {
+	op := op2(name, numeric, numeric, numeric, numericFn(f))
+	op.Fn.Batch = expr.NumericKernel(f)
+	return op
+}
+
 // numericFnM is like numericFn, but for functions that can take long.
 func numericFnM(f func(a, b types.Numeric, m *types.Meter) (types.Numeric, error)) func(*ctx, datum, datum) (datum, error) {
 	return func(ec *ctx, a, b datum) (datum, error) {
@@ -187,9 +194,9 @@ func arithmeticOperators() []*expr.Operator {
 			op1("+", l, l, identity),
 			op1("@", l, l, func(_ *ctx, a datum) (datum, error) { return types.NewFloat(math.Abs(a.Float())), nil }))
 	}
-	add(op2("+", numeric, numeric, numeric, numericFn(types.Numeric.Add)),
-		op2("-", numeric, numeric, numeric, numericFn(types.Numeric.Sub)),
-		op2("*", numeric, numeric, numeric, numericFn(types.Numeric.Mul)),
+	add(numericOperator("+", types.Numeric.Add),
+		numericOperator("-", types.Numeric.Sub),
+		numericOperator("*", types.Numeric.Mul),
 		op2("/", numeric, numeric, numeric, numericFn(types.Numeric.Div)),
 		op2("%", numeric, numeric, numeric, numericFn(modNumeric)),
 		op2("^", numeric, numeric, numeric, numericFnM(types.Numeric.Power)),

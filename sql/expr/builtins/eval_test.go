@@ -14,12 +14,12 @@ import (
 )
 
 // columnTypes are the types of the columns in the test batches. Each column has NULLs.
-var columnTypes = []*types.T{types.Int4, types.Int8, types.Float8, types.Text, types.Bool, types.NumericT, types.Timestamp}
+var columnTypes = []*types.T{types.Int4, types.Int8, types.Float8, types.Text, types.Bool, types.NumericT, types.Timestamp, types.Bpchar}
 
 func testColumns() map[string]*expr.ColumnRef {
 	m := make(map[string]*expr.ColumnRef)
 	for i, t := range columnTypes {
-		n := []string{"i", "b", "f", "t", "l", "n", "ts"}[i]
+		n := []string{"i", "b", "f", "t", "l", "n", "ts", "c"}[i]
 		m[n] = &expr.ColumnRef{Ordinal: i, T: t, Name: n}
 	}
 	return m
@@ -37,6 +37,7 @@ func testBatch(r *rand.Rand, n int) *types.Batch {
 		row[4] = types.NewBool(r.IntN(2) == 0)
 		row[5] = types.NewNumeric(types.NumericFromParts(int64(r.IntN(1000)), 2))
 		row[6] = types.NewInt(int64(r.IntN(100)) * types.MicrosPerDay)
+		row[7] = types.NewBytesOf(types.FamBpchar, []byte(words[r.IntN(len(words))]+"   "[r.IntN(4):]))
 		for i := range row {
 			if r.IntN(8) == 0 {
 				row[i] = types.Null
@@ -65,6 +66,8 @@ func TestBatchAgainstRows(t *testing.T) {
 		"i::float8", "b::text", "i::numeric", "n::int4", "ts::date", "ts + interval '1 day'", "extract(year from ts)", "i = any(array[1,2,3])", "i <> all(array[1,2,3])",
 		"array[i, 1]", "concat(t, i, b)", "round(n, 1)", "null::int4 + i", "i + null", "i = null", "coalesce(nullif(t, ''), 'empty')", "l and null",
 		"i > 5::int8", "5 > i and t >= 'a'", "length(t) * 2 + i", "case when t = 'a' then 1 end is null",
+		"c = 'abc'", "c = 'abc '", "'a' <> c", "c = ''", "c < 'abd'", "c >= c", "c = t::bpchar", "c in ('a', 'zz ')",
+		"1 - n", "n * 9223372036854775807", "n + 'NaN'", "n * 1e30 > n", "n <= i", "n <> 'NaN'", "(i > 0 and n > 5) or (c = 'a' and l) or f > 10",
 	} {
 		e, err := parseExpr(text, s, cols)
 		if err != nil {
