@@ -60,6 +60,7 @@ func (e *evaluation) startTransaction(t time.Time, inside bool) {
 func (e *evaluation) startStatement(t time.Time) {
 	e.ec.StmtTime, e.ec.Turn = postgresMicros(t), t
 	e.ec.Params = nil
+	e.ec.ForgetArrays()
 	e.ec.Outer = e.ec.Outer[:0]
 }
 

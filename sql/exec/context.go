@@ -397,6 +397,7 @@ func (c *Cursor) release() {
 }
 
 func (r *run) close() {
+	r.ec.ForgetArrays()
 	for _, s := range r.subs {
 		if s != nil {
 			s.close()

@@ -14,6 +14,8 @@ type subState struct {
 	// index finds the rows of store for an IN or a similar comparison. It is nil if the comparison has no keys.
 	index   *subIndex
 	indexed bool // whether index has been determined
+	// array is the value of ARRAY(query), once it has been built from store.
+	array types.Datum
 	// busy is set while op is running.
 	busy bool
 }
@@ -26,6 +28,7 @@ func (s *subState) close() {
 	if s.store != nil {
 		s.store.reset()
 	}
+	s.array = types.Null
 }
 
 // RunSubquery implements expr.SubqueryRunner. It runs an uncorrelated query only once and stores the result.
@@ -47,6 +50,9 @@ func (r *run) RunSubquery(ec *expr.EvalContext, sq *expr.Subquery, outer types.R
 	}
 	return nil
 }
+
+// ArrayOf implements expr.SubqueryRunner.
+func (r *run) ArrayOf(sq *expr.Subquery) *types.Datum { return &r.subState(sq).array }
 
 func (r *run) subState(sq *expr.Subquery) *subState {
 	s := r.subs[sq.ID]

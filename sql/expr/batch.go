@@ -30,6 +30,15 @@ func sameForAll(e Expr) bool {
 		return true
 	case *Cast:
 		return sameForAll(e.Arg)
+	case *Subquery:
+		return !e.Correlated && e.Kind != SubAny && e.Kind != SubAll
+	case *ArrayExpr:
+		for _, a := range e.Elems {
+			if !sameForAll(a) {
+				return false
+			}
+		}
+		return true
 	case *Call:
 		for _, a := range e.Args {
 			if !sameForAll(a) {

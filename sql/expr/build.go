@@ -411,26 +411,16 @@ func (r *Registry) inList(s *types.Settings, arg Expr, t *types.T, list []Expr, 
 
 // add adds a value to the list unless the list already has it.
 func (e *InList) add(d types.Datum) {
-	if len(e.List) < hashInMin && slices.ContainsFunc(e.List, func(x types.Datum) bool { return types.Equal(x, d) }) {
+	if e.contains(d) {
 		return
 	}
-	if e.set == nil && len(e.List) >= hashInMin {
-		e.set = make(map[uint64][]types.Datum)
-		for _, x := range e.List {
-			h := types.Hash(0, x)
-			e.set[h] = append(e.set[h], x)
-		}
-	}
-	if e.set != nil {
-		h := types.Hash(0, d)
-		for _, x := range e.set[h] {
-			if types.Equal(x, d) {
-				return
-			}
-		}
-		e.set[h] = append(e.set[h], d)
-	}
 	e.List = append(e.List, d)
+	switch n := len(e.List); {
+	case 2*n <= len(e.set):
+		*e.set.slot(e.List, d) = int32(n)
+	case n > hashInMin:
+		e.set = newValueSet(e.List, n)
+	}
 }
 
 // NewInList returns an InList of values that are not NULL. The optimiser uses it.
@@ -452,12 +442,7 @@ func (e *InList) contains(d types.Datum) bool {
 		}
 		return false
 	}
-	for _, x := range e.set[types.Hash(0, d)] {
-		if types.Equal(x, d) {
-			return true
-		}
-	}
-	return false
+	return *e.set.slot(e.List, d) != 0
 }
 
 // NewScalarArray returns the expression "left op ANY (right)" or, if all is set, "left op ALL (right)". right is an array.

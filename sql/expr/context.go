@@ -65,6 +65,8 @@ type scratch struct {
 	// operands and operandVecs hold the operands of the simple CASE expressions being evaluated.
 	operands    []types.Datum
 	operandVecs []*types.Vec
+	// arrays has the long arrays that ANY and ALL have last searched.
+	arrays map[*ScalarArray]*searchedArray
 }
 
 // Session reads and writes session settings.
@@ -145,6 +147,8 @@ type SubqueryRunner interface {
 	// CompareSubquery is RunSubquery for SubAny and SubAll. left has the values of sq.Left. It may omit rows that do not affect
 	// the result: those whose test is false for SubAny, or true for SubAll.
 	CompareSubquery(ec *EvalContext, sq *Subquery, outer, left types.Row, fn func(types.Row) (bool, error)) error
+	// ArrayOf returns the place that holds the value of an uncorrelated SubArray during the execution. It is NULL at first.
+	ArrayOf(sq *Subquery) *types.Datum
 }
 
 // NewEvalContext returns a context for the settings. The caller sets the other fields.

@@ -341,6 +341,16 @@ func (e *ScalarArray) test(ec *EvalContext, l, r types.Datum) (types.Datum, erro
 	if l.IsNull() && !e.Op.Fn.NotStrict {
 		return types.Null, nil
 	}
+	if s := e.hashed(ec, r.Array()); s != nil && !l.IsNull() {
+		found := *s.set.slot(elems, l) != 0
+		if !found && s.hasNull {
+			return types.Null, nil
+		}
+		return types.NewBool(found != e.All), nil
+	}
+	if err := ec.Step(len(elems)); err != nil {
+		return types.Null, err
+	}
 	var call *Call // of a user-defined function
 	if e.Op.Fn.Routine != nil && e.Op.Fn.FnN != nil {
 		call = &Call{Fn: e.Op.Fn, Op: e.Op, T: types.Bool, Collation: e.Collation, Args: []Expr{&Const{T: e.Left.Type()}, &Const{T: e.Right.Type().Elem}}}
@@ -525,23 +535,38 @@ func (e *Subquery) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 	case SubScalar, SubRow:
 		return e.evalScalar(ec, row)
 	case SubArray:
-		var elems []types.Datum
-		var size int64
-		err := ec.Subqueries.RunSubquery(ec, e, row, func(r types.Row) (bool, error) {
-			size += r[0].Size()
-			elems = append(elems, r[0].Clone())
-			return true, ec.Room(size)
-		})
-		if err != nil {
-			return types.Null, err
+		if e.Correlated {
+			return e.evalArray(ec, row)
 		}
-		if len(elems) > 0 && elems[0].Family() == types.FamArray && e.T.Elem.Family != types.FamArray {
-			return nestArrays(e.T.Elem, elems)
+		kept := ec.Subqueries.ArrayOf(e)
+		if kept.IsNull() {
+			d, err := e.evalArray(ec, row)
+			if err != nil {
+				return types.Null, err
+			}
+			*kept = d
 		}
-		d := types.NewArrayDatum(types.NewArray(e.T.Elem, elems))
-		return d, ec.Meter.Keep(d)
+		return *kept, nil
 	}
 	return e.evalQuantified(ec, row)
+}
+
+func (e *Subquery) evalArray(ec *EvalContext, row types.Row) (types.Datum, error) {
+	var elems []types.Datum
+	var size int64
+	err := ec.Subqueries.RunSubquery(ec, e, row, func(r types.Row) (bool, error) {
+		size += r[0].Size()
+		elems = append(elems, r[0].Clone())
+		return true, ec.Room(size)
+	})
+	if err != nil {
+		return types.Null, err
+	}
+	if len(elems) > 0 && elems[0].Family() == types.FamArray && e.T.Elem.Family != types.FamArray {
+		return nestArrays(e.T.Elem, elems)
+	}
+	d := types.NewArrayDatum(types.NewArray(e.T.Elem, elems))
+	return d, ec.Meter.Keep(d)
 }
 
 func (e *Subquery) evalScalar(ec *EvalContext, row types.Row) (types.Datum, error) {

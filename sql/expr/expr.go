@@ -179,7 +179,7 @@ type InList struct {
 	HasNull bool
 	Not     bool
 	ElemT   *types.T
-	set     map[uint64][]types.Datum
+	set     valueSet
 }
 
 // ScalarArray is left op ANY (array) or left op ALL (array).

@@ -1,0 +1,52 @@
+-- Long lists and arrays are searched by hash. Each query tests enough rows for that.
+create table item (id int primary key, k int, s text, c char(6), n numeric, f float8, v int[]);
+insert into item select i, nullif(i % 60, 7), 's' || i % 60, 'c' || i % 60, i % 60 / 4.0, (i % 60 - 20) * -0.5,
+	array(select generate_series(i, i + 20 + i % 3)) from generate_series(1, 1500) i;
+create table wanted (k int);
+insert into wanted select generate_series(2, 50, 2);
+analyze item;
+
+select k = any ('{1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,16,16}'), count(*) from item group by 1 order by 1;
+select k = any ('{1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,null}'), count(*) from item group by 1 order by 1;
+select k <> all ('{1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17}'::int8[]), count(*) from item group by 1 order by 1;
+select k <> all ('{{1,2,3,4,5,6,7,8,9},{10,11,12,13,14,15,16,17,null}}'), count(*) from item group by 1 order by 1;
+select k <> any (array_fill(3, array[20])), k = all (array_fill(3, array[20])), count(*) from item group by 1, 2 order by 1, 2;
+select k = any (array_fill(null::int, array[20])), count(*) from item group by 1 order by 1;
+select count(*) from item where k = any (array(select k from wanted));
+select count(*) from item where s <> all (array(select 's' || k from wanted));
+select count(*) from item where c = any (array(select ('c' || k)::char(9) from wanted));
+select count(*) from item where n = any (array(select round(k / 2.0, 7) from wanted));
+select count(*) from item where f = any (array(select k - 2::float8 from wanted));
+select count(*) from item where k = any (array(select k from wanted where false)) or k > (select avg(k) from wanted);
+select count(*) from item where date '2020-01-01' + k = any (array(select timestamp '2020-01-01' + k * interval '12 hours' from wanted));
+
+-- The array differs from row to row, or from one outer row to the next.
+select count(*) from item where id + 21 = any (v);
+select id, (select count(*) from wanted w where w.k + 21 = any (i.v)) from item i where id < 80 order by id;
+select id, (select count(*) from item j where j.k = any (array(select k + i.id from wanted))) from item i where id < 20 order by id;
+
+-- A subquery that no row needs does not run.
+select count(*) from item where id < 0 and k = (select k from wanted);
+select count(*) from item where id > 0 or k = (select k from wanted);
+select count(*) from item where k = (select k from wanted);
+
+-- A variable changes between searches.
+create function members() returns int language plpgsql as $$
+declare
+	a int[] := array(select generate_series(1, 20));
+	hits int := 0;
+begin
+	for i in 1..200 loop
+		if i % 30 = any (a) then
+			hits := hits + 1;
+		end if;
+		if i % 10 = 0 then
+			a[i / 10] := 20 + i / 10;
+		end if;
+	end loop;
+	return hits;
+end $$;
+select members();
+
+select k in (1,2,3,4,5,5,6,7,8,9,10,11,12,13,14,15,16,17,18,19,20,21,22,23,24,25,26,27,28,29,30,31,32,33,1), count(*) from item group by 1 order by 1;
+select count(*) from item where n not in (1.0, 1.00, 2, 3, 4, 5, 6.250, 7, 8, 9);
