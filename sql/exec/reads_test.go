@@ -3,10 +3,13 @@ package exec_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/stats"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -82,5 +85,21 @@ func BenchmarkSmall(b *testing.B) {
 				}
 			}
 		})
+	}
+}
+
+// TestLongListUsesIndex checks that a query reads only the listed rows, however long the list is, unless they are much of the table.
+func TestLongListUsesIndex(t *testing.T) {
+	db := newOrders(t, 10)
+	ids := make([]string, 5000)
+	for i := range ids {
+		ids[i] = fmt.Sprint(3 * i)
+	}
+	for rows, want := range map[float64]bool{1e8: true, 1e4: false} {
+		db.stats[db.tables["orders"].ID] = &stats.Table{Rows: rows}
+		p, _, _ := db.prepare(t, "select * from orders where id in ("+strings.Join(ids, ",")+")")
+		if got := p.Root.(*plan.PTableScan).Bounds != nil; got != want {
+			t.Errorf("%g rows: the scan has bounds: %t, want %t", rows, got, want)
+		}
 	}
 }

@@ -134,6 +134,10 @@ func (o *optimizer) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 		case *expr.BoolOp:
 			switch e.Op {
 			case expr.Or:
+				if implied := o.listedValues(rel, e, i); implied != nil {
+					out = append(out, implied...)
+					return
+				}
 				// Treat x = 1 OR x = 2 as x IN (1, 2).
 				n := len(out)
 				for _, a := range e.Args {
@@ -224,7 +228,7 @@ func (o *optimizer) paths(rel *plan.Relation, conds []expr.Expr, need plan.ColSe
 	t := rel.Table
 	ss := o.sargs(rel, conds)
 	rows := o.tableRows(rel)
-	var out []*path
+	var out, matched []*path
 	for x := range t.AllIndexes {
 		if !x.State.Readable() {
 			continue
@@ -239,6 +243,12 @@ func (o *optimizer) paths(rel *plan.Relation, conds []expr.Expr, need plan.ColSe
 			continue
 		}
 		p := o.matchIndex(rel, x, ss)
+		if matched = append(matched, p); x == &t.Primary && p.points > maxPointRanges {
+			matched = append(matched, o.matchIndex(rel, x, nil)) // reading all rows may be cheaper than finding so many
+		}
+	}
+	for _, p := range matched {
+		x := p.index
 		p.covering = x == &t.Primary || covers(t, x, rel, need)
 		if p.bounds == nil && x != &t.Primary && len(order) == 0 && !p.covering && x.Predicate == nil {
 			continue
@@ -364,7 +374,7 @@ func (o *optimizer) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sarg) 
 				n = 1
 				allEqual = false
 			}
-			if p.points*n > maxPointRanges {
+			if p.points > 1 && n > 1 && p.points*n > maxPointRanges {
 				allEqual = false
 				break
 			}

@@ -83,3 +83,42 @@ func (o *optimizer) scanEach(n *plan.Scan, conds, sides []expr.Expr, req *reques
 	node.PhysBase = o.baseOf(cols, rows, 0, cost)
 	return &phys{node: node}
 }
+
+// listedValues derives lists of values from an OR with too many sides for a scan each. For example, (a, b) IN ((1, 2), (3, 4), ...)
+// implies a IN (1, 3, ...) and b IN (2, 4, ...). cond is the number of the condition, which must still be tested.
+func (o *optimizer) listedValues(rel *plan.Relation, or *expr.BoolOp, cond int) []sarg {
+	if len(or.Args) <= disjunctsMax || len(expr.Conjuncts(or.Args[0])) < 2 || !o.applies(rule.DisjunctiveScans) {
+		return nil
+	}
+	var lists []sarg
+	type listed struct {
+		ord   int
+		value string
+	}
+	seen := map[listed]bool{}
+	for i, side := range or.Args {
+		o.step(100)
+		own := slices.DeleteFunc(o.sargs(rel, expr.Conjuncts(side)), func(s sarg) bool { return s.op != expr.CmpEQ || s.values == nil })
+		if i == 0 {
+			for _, s := range own {
+				if bestEqual(lists, s.ord) == nil {
+					lists = append(lists, sarg{ord: s.ord, op: expr.CmpEQ, cond: cond, values: []expr.Expr{}})
+				}
+			}
+		}
+		lists = slices.DeleteFunc(lists, func(l sarg) bool { return bestEqual(own, l.ord) == nil })
+		if len(lists) == 0 {
+			return nil
+		}
+		for k := range lists {
+			l := &lists[k]
+			for _, v := range bestEqual(own, l.ord).values {
+				if key := (listed{l.ord, plan.ExprKey(v)}); !seen[key] {
+					seen[key] = true
+					l.values = append(l.values, v)
+				}
+			}
+		}
+	}
+	return lists
+}
