@@ -11,27 +11,50 @@ import (
 
 // filterOp keeps the rows for which all conditions are true.
 type filterOp struct {
-	r     *run
-	in    operator
-	conds []expr.Expr
-	stats *NodeStats
+	r       *run
+	in      operator
+	n       *plan.PFilter
+	stats   *NodeStats
+	rescans rescans
 }
 
-func (f *filterOp) Open() error { return f.in.Open() }
-func (f *filterOp) Close()      { f.in.Close() }
+func (f *filterOp) Open() error {
+	if err := f.rescans.open(f.r, f.n); f.rescans.active || err != nil {
+		return err
+	}
+	return f.in.Open()
+}
+
+func (f *filterOp) Close() {
+	f.rescans.close()
+	f.in.Close()
+}
+
+// batch returns the next rows that satisfy the conditions, or nil at the end. The batch may be empty.
+func (f *filterOp) batch() (*types.Batch, error) {
+	if f.rescans.active {
+		return f.rescans.stored.next()
+	}
+	b, err := f.in.Next()
+	if b == nil || err != nil {
+		return nil, err
+	}
+	before := b.Len()
+	f.rescans.examined += int64(before)
+	if err := filterBatch(f.r.ec, f.n.Conds, b); err != nil {
+		return nil, err
+	}
+	if f.stats != nil {
+		f.stats.Removed += int64(before - b.Len())
+	}
+	return b, nil
+}
 
 func (f *filterOp) Next() (*types.Batch, error) {
 	for {
-		b, err := f.in.Next()
+		b, err := f.batch()
 		if b == nil || err != nil {
 			return nil, err
-		}
-		before := b.Len()
-		if err := filterBatch(f.r.ec, f.conds, b); err != nil {
-			return nil, err
-		}
-		if f.stats != nil {
-			f.stats.Removed += int64(before - b.Len())
 		}
 		if b.Len() > 0 {
 			return b, nil

@@ -39,7 +39,8 @@
 //
 // Two things always stay in memory: the input of aggregates with DISTINCT or ORDER BY within one group, and the keys of a hash
 // table. If they exceed the limit of the query or the node, the statement fails with 53200. Results of correlated queries are
-// cached up to work_mem (memoize.go).
+// cached up to work_mem (memoize.go). A scan or a filter that runs for many outer rows hashes its input, if that fits in work_mem
+// (rescan.go).
 //
 // # Pushdown
 //

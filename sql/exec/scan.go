@@ -76,6 +76,7 @@ type scanOp struct {
 	found   rowSet
 	from    []byte
 	planned *plan.PTableScan
+	rescans rescans
 }
 
 func newScan(r *run, n *plan.PTableScan) (*scanOp, error) {
@@ -103,12 +104,14 @@ func (s *scanOp) count() {
 	if s.opened {
 		s.r.c.Changes.Scan(stats.Index{Table: s.n.Table.ID, Index: s.n.Index.ID}, s.n.Bounds == nil && s.n.Index == &s.n.Table.Primary, 1, s.read)
 	}
+	s.rescans.examined += s.read
 	s.opened, s.read = false, 0
 }
 
 func (s *scanOp) Close() {
 	s.dropAhead()
 	s.count()
+	s.rescans.close()
 	for _, p := range []**kv.Rows{&s.page, &s.look, &s.spare} {
 		if *p != nil {
 			(*p).Reset()
@@ -159,6 +162,12 @@ func (s *scanOp) fetchFound() (bool, error) {
 func (s *scanOp) Open() error {
 	s.dropAhead()
 	s.count()
+	s.skip = 0
+	if !s.planned.Aside {
+		if err := s.rescans.open(s.r, s.planned); s.rescans.active || err != nil {
+			return err
+		}
+	}
 	s.opened = true
 	if s.page == nil {
 		s.page = pages.Get().(*kv.Rows)
@@ -168,7 +177,7 @@ func (s *scanOp) Open() error {
 		s.aside = s.r.c.Txn.(lockingTxn)
 	}
 	s.page.Reset()
-	s.pos, s.skip = 0, 0
+	s.pos = 0
 	s.first = s.r.c.ScanPageBytes
 	if s.first <= 0 {
 		s.first = pageBytesFirst
@@ -205,7 +214,7 @@ func (s *scanOp) Next() (*types.Batch, error) {
 		if b == nil || err != nil {
 			return nil, err
 		}
-		if s.skip > 0 { // only results of a leaseholder still contain rows to skip; plain rows are skipped undecoded
+		if s.skip > 0 { // batch skips only the plain rows of a page, without decoding them
 			n := min(int(s.skip), b.Len())
 			s.passOver(n)
 			sliceBatch(b, n, b.Len())
@@ -221,6 +230,9 @@ func (s *scanOp) Next() (*types.Batch, error) {
 
 // batch decodes the next rows of the page. It fetches a page if necessary, and returns nil at the end.
 func (s *scanOp) batch() (*types.Batch, error) {
+	if s.rescans.active {
+		return s.rescans.stored.next()
+	}
 	s.dec.begin()
 	for {
 		for !s.dec.full() {

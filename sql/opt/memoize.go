@@ -4,8 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 )
 
@@ -16,7 +14,7 @@ const memoWorthMisses = 0.9
 // the number of outer rows, or 0 if unknown. single says that at most one row of the result is read.
 func (o *optimizer) memoize(p *phys, n plan.Node, calls float64, single bool) *phys {
 	free := slices.Sorted(maps.Keys(plan.FreeColumns(n)))
-	if len(free) == 0 || o.cfg.Disable.Memoize || !repeatable(p.node) {
+	if len(free) == 0 || o.cfg.Disable.Memoize || !plan.Repeatable(p.node) {
 		return p
 	}
 	misses := o.misses(free, calls)
@@ -68,37 +66,4 @@ func runCost(n plan.PhysNode) float64 {
 		return n.Phys().Total // this cost already includes costRun for each miss
 	}
 	return costRun + n.Phys().Total
-}
-
-// repeatable reports whether a plan always returns the same result for the same outer values.
-func repeatable(n plan.PhysNode) bool {
-	ok := true
-	switch n := n.(type) {
-	case *plan.PLockRows, *plan.PWorkTable:
-		return false
-	case *plan.PTableScan:
-		ok = n.Lock == nil
-	case *plan.PLookupJoin:
-		ok = n.Lock == nil
-	case *plan.PVirtualScan:
-		_, sequence := n.Rel.(*catalog.Sequence)
-		ok = !sequence
-	case *plan.PCTEScan:
-		ok = !n.CTE.Correlated && n.CTE.WorkTables == nil
-	}
-	plan.EachPhysExpr(n, func(e expr.Expr) {
-		expr.Walk(e, func(e expr.Expr) bool {
-			if f := expr.FunctionOf(e); f != nil {
-				ok = ok && f.Volatility != expr.Volatile
-			}
-			if q, isQuery := e.(*expr.Subquery); isQuery {
-				ok = ok && repeatable(q.Plan.(*plan.Subplan).Phys)
-			}
-			return ok
-		})
-	})
-	for _, k := range n.Kids() {
-		ok = ok && repeatable(k)
-	}
-	return ok
 }

@@ -937,3 +937,36 @@ func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
 		}
 	}
 }
+
+// Repeatable reports whether a plan always returns the same result for the same outer values.
+func Repeatable(n PhysNode) bool {
+	ok := true
+	switch n := n.(type) {
+	case *PLockRows, *PWorkTable:
+		return false
+	case *PTableScan:
+		ok = n.Lock == nil
+	case *PLookupJoin:
+		ok = n.Lock == nil
+	case *PVirtualScan:
+		_, sequence := n.Rel.(*catalog.Sequence)
+		ok = !sequence
+	case *PCTEScan:
+		ok = !n.CTE.Correlated && n.CTE.WorkTables == nil
+	}
+	EachPhysExpr(n, func(e expr.Expr) {
+		expr.Walk(e, func(e expr.Expr) bool {
+			if f := expr.FunctionOf(e); f != nil {
+				ok = ok && f.Volatility != expr.Volatile
+			}
+			if q, isQuery := e.(*expr.Subquery); isQuery {
+				ok = ok && Repeatable(q.Plan.(*Subplan).Phys)
+			}
+			return ok
+		})
+	})
+	for _, k := range n.Kids() {
+		ok = ok && Repeatable(k)
+	}
+	return ok
+}

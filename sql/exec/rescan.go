@@ -1,0 +1,231 @@
+package exec
+
+import (
+	"math"
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// rescans keeps a correlated query without a suitable index from taking quadratic time. An example is
+//
+//	SELECT * FROM a WHERE a.flag OR EXISTS (SELECT FROM b WHERE b.k = a.k)
+//
+// The optimizer cannot turn this subquery into a join, so the scan of b runs for each row of a. A scan or a filter counts its runs
+// and the rows that it examines. Once these have cost more than a hash table, it stores its input and hashes it by b.k. Later runs
+// test the same conditions, but only on the rows with the hash of a.k. They return the same rows in the same order.
+//
+// The decision needs no estimates, and a query with few outer rows pays nothing. If the input exceeds work_mem, it is scanned as
+// before.
+type rescans struct {
+	// examined is the number of rows that the runs have read. The next attempt to store the input needs more than retryAt.
+	runs, examined, retryAt int64
+	stored                  *storedInput
+	// active is set if stored returns the rows of the current run.
+	active bool
+}
+
+// The input is stored after at least rescanRuns runs that have examined rescanRows rows together.
+const (
+	rescanRuns = 4
+	rescanRows = 4 * types.BatchSize
+)
+
+// storedInput is the input of a scan or a filter, hashed by keys.
+type storedInput struct {
+	r     *run
+	conds []expr.Expr
+	// The conditions include keys[i] = outer[i]. keys depend only on the row, and outer does not depend on the row.
+	keys, outer []expr.Expr
+	// table has the rows in reverse, so that each chain is in the order of the input. Entry i is row len-1-i of the store.
+	table *hashTable
+	hash  uint64
+	chain uint32
+	// fill is the size of the next batch. It starts small, because EXISTS needs only one row.
+	fill int
+	rows []uint32
+	cols []int
+	out  *types.Batch
+}
+
+// open begins a run of a scan or a filter. Unless it sets active, the caller must read the input.
+func (s *rescans) open(r *run, n plan.PhysNode) error {
+	if s.runs++; s.stored == nil && s.runs > rescanRuns && s.examined >= max(rescanRows, s.retryAt) {
+		if err := s.store(r, n); err != nil {
+			return err
+		}
+	}
+	s.active = s.stored != nil && s.stored.open()
+	return nil
+}
+
+func (s *rescans) close() {
+	if s.stored != nil {
+		s.stored.table.store.reset()
+	}
+	s.stored, s.active = nil, false
+}
+
+// store tries to store the input of n. It stores at most as many rows as the runs have examined.
+func (s *rescans) store(r *run, n plan.PhysNode) error {
+	s.retryAt = math.MaxInt64
+	input, conds := unfiltered(n)
+	x := &storedInput{r: r, conds: conds}
+	if x.findKeys(); len(x.keys) == 0 || r.plan.CallsMayWrite || !plan.Repeatable(input) || readsOuterRows(input) {
+		return nil
+	}
+	ts := n.Phys().Types()
+	store := newRowStore(ts, r.c.Mem)
+	var hashes, batchHashes []uint64
+	keys := make([]*types.Vec, len(x.keys))
+	complete := true
+	stats := r.stats
+	r.stats = nil // EXPLAIN ANALYZE shows only the runs
+	err := r.eachBatch(input, func(b *types.Batch) (bool, error) {
+		// An error here only ends the attempt. If the query needs the failing row, a later run reports the error.
+		owned, err := evalAll(r.ec, x.keys, b, keys)
+		if complete = err == nil; !complete {
+			return false, nil
+		}
+		dropNullKeys(b, keys)
+		batchHashes = hashVecs(keys, b, batchHashes)
+		returnAll(r.ec, keys, owned)
+		for _, i := range expr.Selected(b.Sel, b.N) {
+			hashes = append(hashes, batchHashes[i])
+		}
+		complete = store.add(b) == nil && store.grow(8*int64(b.Len())) == nil && store.held <= r.workMemBytes()
+		if complete && int64(store.len()) > s.examined {
+			complete, s.retryAt = false, 4*s.examined
+		}
+		return complete, nil
+	})
+	r.stats = stats
+	x.table = newHashTable(store, nil)
+	for _, h := range slices.Backward(hashes) {
+		complete = complete && x.table.link(h) == nil
+	}
+	if !complete || err != nil {
+		store.reset()
+		return err
+	}
+	x.out = newBatch(ts)
+	for i := range ts {
+		x.cols = append(x.cols, i)
+	}
+	s.stored = x
+	return nil
+}
+
+// unfiltered returns the input and the conditions of a scan or a filter. The input of a scan keeps comparisons with constants,
+// which save memory and cannot fail.
+func unfiltered(n plan.PhysNode) (input plan.PhysNode, conds []expr.Expr) {
+	scan, ok := n.(*plan.PTableScan)
+	if !ok {
+		f := n.(*plan.PFilter)
+		return f.Input, f.Conds
+	}
+	all := *scan
+	all.Unread, all.Limit = nil, 0
+	all.Filter = slices.DeleteFunc(slices.Clone(scan.Filter), func(e expr.Expr) bool {
+		c, ok := e.(*expr.Call)
+		if !ok || c.Op == nil || c.Op.Compare == expr.CmpNone || !plainValues(c.Args[0].Type()) {
+			return true
+		}
+		_, column := c.Args[0].(*expr.ColumnRef)
+		_, constant := c.Args[1].(*expr.Const)
+		return !column || !constant
+	})
+	return &all, scan.Filter
+}
+
+// plainValues reports whether comparisons of a type's values never fail.
+func plainValues(t *types.T) bool { return t.Family != types.FamRecord && t.Family != types.FamArray }
+
+// findKeys looks for equalities between the row and outer rows.
+func (x *storedInput) findKeys() {
+	for _, e := range x.conds {
+		c, ok := e.(*expr.Call)
+		if !ok || c.Op == nil || c.Op.Compare != expr.CmpEQ || c.Args[0].Type().Family != c.Args[1].Type().Family || !plainValues(c.Args[0].Type()) {
+			continue
+		}
+		for i, key := range c.Args {
+			if other := c.Args[1-i]; dependence(key) == onRow && dependence(other) == onOuterRows {
+				x.keys, x.outer = append(x.keys, key), append(x.outer, other)
+			}
+		}
+	}
+}
+
+// The results of dependence.
+const (
+	onRow = 1 << iota
+	onOuterRows
+	// onMore marks an expression that must not be evaluated in advance. For example, a user-defined function could reveal a row that
+	// an earlier condition hides.
+	onMore
+)
+
+// dependence returns what the value of an expression depends on, besides parameters.
+func dependence(e expr.Expr) (on int) {
+	expr.Walk(e, func(e expr.Expr) bool {
+		switch e := e.(type) {
+		case *expr.ColumnRef:
+			on |= onRow
+		case *expr.OuterRef:
+			on |= onOuterRows
+		case *expr.Subquery:
+			on |= onMore
+		case *expr.Cast:
+			if e.T.IsDomain() {
+				on |= onMore
+			}
+		}
+		if f := expr.FunctionOf(e); f != nil && (f.Routine != nil || f.Volatility != expr.Immutable) {
+			on |= onMore
+		}
+		return true
+	})
+	return on
+}
+
+// readsOuterRows reports whether a plan may depend on the rows of an enclosing query.
+func readsOuterRows(n plan.PhysNode) (reads bool) {
+	plan.EachPhysExpr(n, func(e expr.Expr) {
+		expr.Walk(e, func(e expr.Expr) bool {
+			_, outer := e.(*expr.OuterRef)
+			q, isQuery := e.(*expr.Subquery)
+			reads = reads || outer || isQuery && q.Correlated
+			return !reads
+		})
+	})
+	return reads || slices.ContainsFunc(n.Kids(), readsOuterRows)
+}
+
+// open begins a run for the current outer rows. It returns false if their keys cannot be computed. The conditions then report the
+// error, if a row gets that far.
+func (x *storedInput) open() bool {
+	h, null, err := hashKeys(x.r.ec, x.outer, nil)
+	if x.hash, x.chain, x.fill = h, x.table.first(h), 4; null {
+		x.chain = noRow
+	}
+	return err == nil
+}
+
+// next returns the next rows that satisfy the conditions, or nil at the end. The batch may be empty.
+func (x *storedInput) next() (*types.Batch, error) {
+	t := x.table
+	for x.rows = x.rows[:0]; x.chain != noRow && len(x.rows) < x.fill; x.chain = t.next[x.chain-1] {
+		if t.hashes[x.chain-1] == x.hash {
+			x.rows = append(x.rows, uint32(t.store.len())-x.chain)
+		}
+	}
+	if len(x.rows) == 0 {
+		return nil, nil
+	}
+	x.fill = min(4*x.fill, types.BatchSize)
+	t.store.gather(x.out.Cols, x.cols, x.rows)
+	x.out.N, x.out.Sel = len(x.rows), nil
+	return x.out, filterBatch(x.r.ec, x.conds, x.out)
+}
