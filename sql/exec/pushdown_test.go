@@ -155,6 +155,9 @@ func TestPushedDown(t *testing.T) {
 		"select h, count(*), min(greatest(a, 3)), max(nullif(a, 6)) from t group by h order by h",
 		"select a, (select count(*) from t y where y.a = x.a and y.d > x.d) from t x where x.id < 20 order by x.id",
 		"select c from t where a = 5 order by c",
+		// Sort keys of collations have the type text, but are not valid UTF-8.
+		"select count(*), max(spanlite_collation_key(c, 'en')) > '' from t where spanlite_collation_key(c, 'en') > spanlite_collation_key('n3', 'en')",
+		"select count(*) from t where spanlite_collation_key(c, 'en') = any (spanlite_collation_key('{n3,n4}'::text[], 'en'))",
 	} {
 		want := db.exec(q)
 		for range 2 {

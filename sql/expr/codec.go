@@ -90,7 +90,12 @@ func (w *Encoder) Type(t *types.T) {
 func (w *Encoder) datum(t *types.T, d types.Datum) {
 	w.Bool(d.IsNull())
 	if !d.IsNull() && w.OK {
-		w.Bytes(types.AppendBinary(nil, t, d))
+		b := types.AppendBinary(nil, t, d)
+		if t.Elem != nil && t.Elem.Category == types.CatString {
+			_, err := types.ParseBinary(t.WithTypmod(-1), b, types.DefaultSettings())
+			w.OK = err == nil // arrays of sort keys cannot be decoded
+		}
+		w.Bytes(b)
 	}
 }
 
@@ -394,11 +399,20 @@ func (d *Decoder) datum(t *types.T) types.Datum {
 	if d.err != nil {
 		return types.Null
 	}
-	v, err := types.ParseBinary(t.WithTypmod(-1), b, d.s)
+	v, err := ParseEncoded(t.WithTypmod(-1), b, d.s)
 	if err != nil {
 		d.fail(err)
 	}
 	return v.Clone()
+}
+
+// ParseEncoded is like types.ParseBinary, for values that a node has encoded. It does not check the encoding of a text, which may be
+// the sort key of a collation.
+func ParseEncoded(t *types.T, b []byte, s *types.Settings) (types.Datum, error) {
+	if t.Category == types.CatString {
+		return types.NewBytesOf(t.Family, b), nil
+	}
+	return types.ParseBinary(t, b, s)
 }
 
 // Exprs reads a list of expressions.

@@ -3,6 +3,7 @@ package builtins
 import (
 	"encoding/binary"
 
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -78,7 +79,7 @@ func readDatum(ec *ctx, t *types.T, src []byte) (datum, []byte, error) {
 	if int64(n) > int64(len(src)) {
 		return null, nil, errPartial
 	}
-	d, err := types.ParseBinary(t, src[:n:n], ec.Settings)
+	d, err := expr.ParseEncoded(t, src[:n:n], ec.Settings)
 	return d, src[n:], err
 }
 
