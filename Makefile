@@ -22,7 +22,7 @@ LINES =
 # Tests in a runtime whose choices the seed determines (server/sim/overlay).
 SEEDED_TEST = $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills ranges spread reads overlay sim simlong reproduce metamorphic mutations bench clients generate clean
+.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills ranges spread reads overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -89,6 +89,9 @@ reads:            ## processor time of a local, a remote and a follower read, in
 metamorphic:      ## SQL on clusters whose ranges, pages and memory change at random: the answers must not
 	SPANLITE_METAMORPHIC=20 $(GO) test -count=1 -timeout 60m -run TestMetamorphic ./server/logictest
 	SPANLITE_DIFFTEST_CLUSTER=1 $(GO) test -count=1 -timeout 60m -run TestCluster ./server/difftest
+
+parallel:         ## SQL with parallel scans forced for small tables: the answers must not change
+	SPANLITE_PARALLEL=1 $(GO) test -count=1 -timeout 60m -run 'TestLogic|TestFiles|TestRandom|TestTPCH' ./server/logictest ./server/difftest
 
 mutations: overlay ## builds that lack one protection each: the checkers must notice
 	$(SEEDED_TEST) -tags seeded,mutation -run TestMutations ./server/sim

@@ -125,8 +125,15 @@ type pair struct {
 	postgres, spanlite *client
 }
 
-// setUp is run on new connections.
-const setUp = "set timezone = 'UTC'"
+// setUp is run on new connections. With SPANLITE_PARALLEL, scans have small pages, and other goroutines process them. PostgreSQL's
+// plans do not change, because it has no workers.
+var setUp = func() string {
+	const always = "set timezone = 'UTC'"
+	if os.Getenv("SPANLITE_PARALLEL") != "" {
+		return always + "; set force_parallel_mode = on; set spanlite.scan_page_size = 20"
+	}
+	return always
+}()
 
 // needOracle skips a test if PostgreSQL is not installed.
 func needOracle(t *testing.T) {

@@ -34,10 +34,14 @@ func TestLogic(t *testing.T) {
 	paths, err := filepath.Glob("testdata/logic/*.test")
 	require.NoError(t, err)
 	require.NotEmpty(t, paths)
+	settings := ""
+	if os.Getenv("SPANLITE_PARALLEL") != "" {
+		settings = "set force_parallel_mode = on; set spanlite.scan_page_size = 20"
+	}
 	for _, path := range paths {
 		name := strings.TrimSuffix(filepath.Base(path), ".test")
 		for k, v := range variants() {
-			t.Run(name+"/"+v.protocol+"/"+v.level, func(t *testing.T) { runFile(t, config, path, fmt.Sprint(name, k), v, "") })
+			t.Run(name+"/"+v.protocol+"/"+v.level, func(t *testing.T) { runFile(t, config, path, fmt.Sprint(name, k), v, settings) })
 		}
 	}
 }

@@ -53,8 +53,15 @@
 // needs only one goroutine, and can move its snapshot between rounds. The price is that each round takes as long as its slowest
 // range. Locking reads, scans in key order and scans for a LIMIT read one range at a time.
 //
+// # Several processors
+//
+// A long scan uses further goroutines in two ways. One reads the next page while the operators process the current one
+// (readahead.go). Others apply the conditions and the partial aggregation to whole pages, but only while processors are idle
+// (parallel.go). Neither changes the rows or their order.
+//
 // # Not done here
 //
-// Joins and sorts run at the gateway, on one goroutine. A second goroutine reads pages ahead for them (readahead.go). Aggregates
-// over a partitioned table are also computed at the gateway, not at the leaseholders of each partition.
+// Joins and sorts run at the gateway, on one goroutine. One goroutine at a time reads from a range, which limits the gain for
+// scans with cheap conditions. Aggregates over a partitioned table are computed at the gateway, not at the leaseholders of each
+// partition.
 package exec

@@ -139,6 +139,8 @@ type testDB struct {
 	// scattered and scans, if set, distribute scans over ranges. See TestPushedDown.
 	scattered *scatteredTxn
 	scans     *exec.RemoteScans
+	// workers, if set, forces parallel scans with small pages.
+	workers int
 }
 
 func newTestDB() *testDB {
@@ -447,7 +449,10 @@ func (db *testDB) context(ec *expr.EvalContext) *exec.Context {
 		db.scattered.memTxn = db.kv
 		t, page = db.scattered, 100
 	}
-	return &exec.Context{Txn: t, Remote: db.scans, ScanPageBytes: page, Eval: ec, Mem: db.mem, WorkMem: db.work, Temp: db.temp, RowID: func(context.Context, *catalog.Table) (int64, error) {
+	if db.workers > 0 {
+		page = 100
+	}
+	return &exec.Context{Txn: t, Workers: db.workers, ForceParallel: true, Remote: db.scans, ScanPageBytes: page, Eval: ec, Mem: db.mem, WorkMem: db.work, Temp: db.temp, RowID: func(context.Context, *catalog.Table) (int64, error) {
 		db.rowIDs++
 		return db.rowIDs, nil
 	}, IndexColumn: func(_ *catalog.Table, x *catalog.Index, n int) string { return x.Columns[n-1].Expr.SQL }}

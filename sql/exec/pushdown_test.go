@@ -160,13 +160,31 @@ func TestPushedDown(t *testing.T) {
 		"select count(*) from t where spanlite_collation_key(c, 'en') = any (spanlite_collation_key('{n3,n4}'::text[], 'en'))",
 	} {
 		want := db.exec(q)
-		for range 2 {
-			db.scattered = s
-			db.scans = scans
+		for workers := range 3 {
+			db.scattered, db.scans, db.workers = s, scans, workers
 			got := db.exec(q)
-			db.scattered, db.scans = nil, nil
+			db.scattered, db.scans, db.workers = nil, nil, 0
 			require.Equal(t, want, got, q)
 		}
 	}
 	require.Greater(t, s.pushed, 100)
+}
+
+// TestFailedFilterFreesMemory checks that a leaseholder returns the memory of its groups if a row causes an error.
+func TestFailedFilterFreesMemory(t *testing.T) {
+	db := newOrders(t, 1000)
+	pool := exec.NewPool(1 << 30)
+	var program []byte
+	db.scans = exec.NewRemoteScans(builtins.Registry(), nil)
+	db.scattered = &scatteredTxn{r: rand.New(rand.NewPCG(1, 2)), codec: db.scans.Codec(), seen: func(p []byte) { program = p }}
+	require.Contains(t, db.exec("select note, sum(1 / (id - 200)) from orders group by note"), "22012")
+	filter, err := exec.NewRemoteScans(builtins.Registry(), pool).Codec().DecodeFilter(program)
+	require.NoError(t, err)
+	filter.Begin()
+	var out kv.Rows
+	for i := 0; err == nil; i++ {
+		_, err = filter.Next(db.kv.keys[i], db.kv.values[i], &out)
+	}
+	require.ErrorContains(t, err, "division by zero")
+	require.Zero(t, pool.Used())
 }

@@ -44,8 +44,13 @@ func (r *run) settle() {
 
 // readsAhead reports whether the scan should read its next page now, in the background.
 func (s *scanOp) readsAhead() bool {
-	p := s.r.plan
-	return s.n.Covering && s.batches == s.r.batches && p.Kind == plan.KindSelect && p.ReadOnly && !p.CallsMayWrite && !p.AsksSession
+	return s.n.Covering && s.batches == s.r.batches && s.r.onlyReads()
+}
+
+// onlyReads reports whether the statement neither writes nor uses the session.
+func (r *run) onlyReads() bool {
+	p := r.plan
+	return p.Kind == plan.KindSelect && p.ReadOnly && !p.CallsMayWrite && !p.AsksSession
 }
 
 // readAhead starts to read the next page in the background. The function read returns the spans that remain after the page.

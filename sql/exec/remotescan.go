@@ -97,6 +97,8 @@ type remoteScan struct {
 	share *Pool
 	// fill is the number of rows that are processed together. It starts small, because the reader may need only a few rows.
 	fill int
+	// sent is the number of rows and groups in the results for this page.
+	sent int
 }
 
 func (s *RemoteScans) decode(program []byte) (*remoteScan, error) {
@@ -199,7 +201,7 @@ func (r *remoteScan) Within(ctx context.Context) { r.run.ctx, r.run.ec.Ctx = ctx
 // Begin implements kv.RowFilter.
 func (r *remoteScan) Begin() {
 	r.rows.Reset()
-	r.fill, r.plain, r.removed = 64, false, 0
+	r.fill, r.plain, r.removed, r.sent = 64, false, 0, 0
 	r.dropGroups()
 }
 
@@ -218,10 +220,44 @@ func (r *remoteScan) Next(key keys.Key, value []byte, out *kv.Rows) (bool, error
 		return false, nil
 	}
 	r.fill = min(2*r.fill, types.BatchSize)
-	return false, r.work(out)
+	err := r.work(out)
+	if err != nil {
+		r.release() // the caller does not call Finish
+	}
+	return false, err
 }
 
-// work applies the conditions to the collected rows. It adds the remaining rows to their groups or to out.
+// process runs the program on a page of rows, and appends the results to out. It returns false if it has failed, or if the page
+// already contains results. The remoteScan must then not be used again.
+func (r *remoteScan) process(page, out *kv.Rows) bool {
+	defer r.release()
+	r.Begin()
+	for pos := 0; pos < len(page.Buf); {
+		for r.dec.begin(); !r.dec.full() && pos < len(page.Buf); {
+			key, value, ts, next, ok := page.Next(pos)
+			if !ok || len(key) == 0 {
+				return false
+			}
+			r.dec.add(key, value, ts)
+			pos = next
+		}
+		if r.evaluate(out) != nil || r.run.canceled() != nil {
+			return false
+		}
+	}
+	return r.Finish(out) == nil
+}
+
+// release returns the memory of a page to the pool.
+func (r *remoteScan) release() {
+	if r.agg != nil {
+		r.agg.reset()
+	}
+	r.share.Forget()
+	r.run.c.Mem.Close()
+}
+
+// work evaluates the collected rows.
 func (r *remoteScan) work(out *kv.Rows) error {
 	if r.rows.Count == 0 {
 		return nil
@@ -235,9 +271,14 @@ func (r *remoteScan) work(out *kv.Rows) error {
 		r.dec.add(key, value, ts)
 		pos = next
 	}
+	r.rows.Reset() // the decoder aliases this memory, which stays valid until the next row is added
+	return r.evaluate(out)
+}
+
+// evaluate applies the conditions to the rows in the decoder. It adds the remaining rows to their groups or to out.
+func (r *remoteScan) evaluate(out *kv.Rows) error {
+	count := r.dec.len()
 	b, err := r.dec.decode(r.run.ec)
-	count := r.rows.Count
-	r.rows.Reset() // b aliases this memory, which stays valid until the next row is added
 	if err != nil {
 		return err
 	}
@@ -267,8 +308,7 @@ func (r *remoteScan) work(out *kv.Rows) error {
 
 // Finish implements kv.RowFilter.
 func (r *remoteScan) Finish(out *kv.Rows) error {
-	defer r.run.c.Mem.Close()
-	defer r.share.Forget()
+	defer r.release()
 	if err := r.work(out); err != nil {
 		return err
 	}
@@ -289,6 +329,7 @@ func (r *remoteScan) result(kind byte) []byte {
 }
 
 func (r *remoteScan) appendRows(out *kv.Rows, b *types.Batch) {
+	r.sent += b.Len()
 	buf := binary.AppendUvarint(r.result(resultRows), uint64(b.Len()))
 	for i, v := range b.Cols {
 		if r.wanted[i] {
@@ -302,6 +343,7 @@ func (r *remoteScan) appendRows(out *kv.Rows, b *types.Batch) {
 func (r *remoteScan) sendGroups(out *kv.Rows) error {
 	a := r.agg
 	grouped := r.grouped
+	r.sent += a.n1
 	for from := 0; from < a.n1; from += types.BatchSize {
 		n := min(a.n1-from, types.BatchSize)
 		buf := binary.AppendUvarint(r.result(resultGroups), uint64(grouped))

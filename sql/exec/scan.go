@@ -62,10 +62,12 @@ type scanOp struct {
 	ahead   *pageAhead
 	spare   *kv.Rows
 	batches int
-	results *types.Batch
-	stats   *NodeStats
-	opened  bool  // the scan has been opened since the last call of count
-	read    int64 // number of rows read since then
+	// parallel has the pages that have been read but are not current yet.
+	parallel parallelScan
+	results  *types.Batch
+	stats    *NodeStats
+	opened   bool  // the scan has been opened since the last call of count
+	read     int64 // number of rows read since then
 	// look holds the table rows of index entries, if the index does not contain all columns.
 	look   *kv.Rows
 	keyBuf [][]byte
@@ -110,6 +112,7 @@ func (s *scanOp) count() {
 
 func (s *scanOp) Close() {
 	s.dropAhead()
+	s.dropJobs()
 	s.count()
 	s.rescans.close()
 	for _, p := range []**kv.Rows{&s.page, &s.look, &s.spare} {
@@ -161,6 +164,7 @@ func (s *scanOp) fetchFound() (bool, error) {
 
 func (s *scanOp) Open() error {
 	s.dropAhead()
+	s.dropJobs()
 	s.count()
 	s.skip = 0
 	if !s.planned.Aside {
@@ -246,7 +250,7 @@ func (s *scanOp) batch() (*types.Batch, error) {
 				}
 				s.pos = next
 				if value[0] == resultGroups {
-					continue // fetchAny has already merged these groups
+					continue // mergeGroups has already merged these groups
 				}
 				return s.readResult(value)
 			}
@@ -261,7 +265,7 @@ func (s *scanOp) batch() (*types.Batch, error) {
 		if s.dec.len() > 0 {
 			break
 		}
-		more, err := s.fetch()
+		more, err := s.nextPage()
 		if err != nil || !more {
 			return nil, err
 		}
@@ -464,7 +468,7 @@ func (s *scanOp) filter(grouped bool) *pushdown {
 func (s *scanOp) fetchAny() error {
 	// Once groups are spilled to disk, partial groups of a leaseholder can no longer be merged, because the same group may be on
 	// disk.
-	grouped := s.agg != nil && (s.agg.spill == nil || !s.agg.spill.on)
+	grouped := s.agg != nil && !s.agg.spills()
 	f := s.filter(grouped)
 	var rf kv.RowFilter // must be a nil interface if there is no filter
 	if f != nil {
@@ -488,13 +492,23 @@ func (s *scanOp) fetchAny() error {
 	if err != nil || !grouped {
 		return err
 	}
+	return s.mergeGroups()
+}
+
+// mergeGroups adds the groups in the current page to the aggregation.
+func (s *scanOp) mergeGroups() error {
+	merged := false
 	for pos := 0; ; {
 		key, value, _, next, ok := s.page.Next(pos)
 		if !ok {
+			if merged && s.agg.table != nil {
+				s.agg.checkMemory()
+			}
 			return nil
 		}
 		pos = next
 		if len(key) == 0 && value[0] == resultGroups {
+			merged = true
 			removed, k := binary.Uvarint(value[1:])
 			if k <= 0 {
 				return errResult

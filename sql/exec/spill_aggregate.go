@@ -21,6 +21,9 @@ type aggPart struct {
 	set   int
 }
 
+// spills reports whether new groups go to disk.
+func (a *aggOp) spills() bool { return a.spill != nil && a.spill.on }
+
 // checkMemory starts to spill if the groups exceed work_mem.
 func (a *aggOp) checkMemory() {
 	if a.spill == nil {

@@ -160,6 +160,8 @@ var effective = []Variable{
 	{Name: "escape_string_warning", Kind: Bool, Context: User, Boot: "on", Category: catCompat, Desc: "Warn about backslash escapes in ordinary string literals."},
 	{Name: "extra_float_digits", Kind: Integer, Context: User, Boot: "1", Min: -15, Max: 3, Category: catLocale, Desc: "Sets the number of digits displayed for floating-point values.",
 		apply: func(v *Values, s string) { v.Conversion.ExtraFloatDigits = int(atoi(s)) }},
+	{Name: "force_parallel_mode", Kind: Enum, Context: User, Boot: "off", Values: []string{"off", "on", "regress"}, Category: "Developer Options", Desc: "Forces use of parallel query facilities.",
+		apply: func(v *Values, s string) { v.ForceParallel = s != "off" }},
 	{Name: "gin_fuzzy_search_limit", Kind: Integer, Context: User, Boot: "0", Max: 1<<31 - 1, Category: catDefaults, Desc: "Sets the maximum allowed result for exact search by GIN."},
 	{Name: hba.Setting, Kind: String, Context: Sighup, Private: true, Cluster: true, Category: "Connections and Authentication / Authentication", Desc: "Sets the host-based authentication rules, in the format of pg_hba.conf.",
 		parse: parseHBA},
@@ -187,6 +189,8 @@ var effective = []Variable{
 	{Name: "max_connections", Kind: Integer, Context: Postmaster, Boot: "100", Min: 1, Max: 262143, Category: catConnection, Desc: "Sets the maximum number of concurrent connections."},
 	{Name: "max_identifier_length", Kind: Integer, Context: Internal, Boot: "63", Min: 63, Max: 63, Category: catPreset, Desc: "Shows the maximum identifier length."},
 	{Name: "max_index_keys", Kind: Integer, Context: Internal, Boot: "32", Min: 32, Max: 32, Category: catPreset, Desc: "Shows the maximum number of index keys."},
+	{Name: "max_parallel_workers_per_gather", Kind: Integer, Context: User, Boot: "2", Max: 1024, Category: "Resource Usage / Asynchronous Behavior", Desc: "Sets the maximum number of parallel processes per executor node.",
+		apply: func(v *Values, s string) { v.ParallelWorkers = min(int(atoi(s)), parallelWorkersMax) }},
 	{Name: "plan_cache_mode", Kind: Enum, Context: User, Boot: "auto", Values: []string{"auto", "force_generic_plan", "force_custom_plan"}, Category: catPlans, Desc: "Controls the planner's selection of custom or generic plan.",
 		apply: func(v *Values, s string) { v.PlanCacheMode = s }},
 	{Name: "lo_compat_privileges", Kind: Bool, Context: Superuser, Boot: "off", Category: catCompat, Desc: "Enables backward compatibility mode for privilege checks on large objects.",
@@ -298,6 +302,10 @@ type Values struct {
 	NoRowSecurity bool
 	// PushDown allows filters and partial aggregates of scans to run on the leaseholders.
 	PushDown bool
+	// ParallelWorkers is the maximum number of further goroutines that process the pages of one scan. ForceParallel starts them even for
+	// small tables and on a busy node.
+	ParallelWorkers int
+	ForceParallel   bool
 	// ScanPageBytes is the size of the first page of a scan in bytes.
 	ScanPageBytes int64
 	// Role is the role set by SET ROLE. "" and "none" mean the session user.
@@ -319,3 +327,6 @@ type KeepAlive struct {
 
 // DefaultKeepAlive contains the default values, which equal those of Go's listeners.
 var DefaultKeepAlive = New().KeepAlive
+
+// parallelWorkersMax limits the effect of max_parallel_workers_per_gather, because any user may force these goroutines.
+const parallelWorkersMax = 16

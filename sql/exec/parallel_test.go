@@ -1,0 +1,85 @@
+package exec_test
+
+import (
+	"context"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/expr/builtins"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// TestParallelScans checks that parallel scans return the same rows in the same order, also with little memory. Errors must be those
+// of the first failing row, and no memory may stay in use.
+func TestParallelScans(t *testing.T) {
+	db := newTestDB()
+	db.must(t, "create table t (id int primary key, a int, s text, n numeric, f float8)")
+	db.must(t, "insert into t select i, nullif(i * 7 % 11, 3), 's' || i / 9, round(i % 5, i % 3), 1.0 / i from generate_series(1, 4000) i")
+	pool := exec.NewPool(1 << 30)
+	for _, c := range []struct {
+		query string
+		// spills is set if the order of the groups depends on work_mem.
+		spills bool
+	}{
+		{query: "select * from t where a = 5"},
+		{query: "select id from t where s like '%7' order by id desc"},
+		{query: "select id from t where a > 1 offset 2900"},
+		{query: "select count(*), count(a), sum(n), avg(a), min(n), max(n), min(s), max(f) from t"},
+		{query: "select count(*), sum(a) from t where a > 100"},
+		{query: "select sum(f), avg(f), stddev(f) from t where a > 2"},
+		{query: "select string_agg(s, ',') from t where a = 2"},
+		{query: "select n, count(*), sum(id) filter (where a = 1) from t group by n", spills: true},
+		{query: "select s, count(*), max(id) from t group by s", spills: true},
+		{query: "select x.id, y.id from t x join t y on x.s = y.s and y.a = 1 where x.a = 2", spills: true},
+		{query: "select id, (select count(*) from t y where y.id % 100 > x.id) from t x where id < 9"},
+		{query: "select sum(1 / (id - 3000) + (case id when 2000 then s else '1' end)::int) from t"},
+		{query: "select id from t where 1 / (id - 3000) = 0 limit (select 5)"},
+	} {
+		db.scans, db.workers, db.work, db.mem = nil, 0, 0, nil
+		want := db.exec(c.query)
+		db.scans = exec.NewRemoteScans(builtins.Registry(), nil)
+		for _, db.workers = range []int{1, 4} {
+			for _, db.work = range []int64{0, 4 << 10} {
+				db.mem = exec.NewMonitor(pool, 0)
+				if got := db.exec(c.query); c.spills && db.work > 0 {
+					require.ElementsMatch(t, strings.Split(want, "\n"), strings.Split(got, "\n"), c.query)
+				} else {
+					require.Equal(t, want, got, c.query)
+				}
+				require.Zero(t, db.mem.Used(), c.query)
+				db.mem.Close()
+				require.Zero(t, pool.Used(), c.query)
+			}
+		}
+	}
+
+	// Without memory for jobs, the scan processes its pages itself.
+	db.work, db.mem = 0, exec.NewMonitor(pool, 1000)
+	require.Equal(t, "3636\n", db.exec("select count(*) from t where a >= 0"))
+}
+
+// TestParallelScanEnds checks that a cancelled statement stops its goroutines. Each row takes them long.
+func TestParallelScanEnds(t *testing.T) {
+	db := newOrders(t, 1000)
+	db.scans, db.workers = exec.NewRemoteScans(builtins.Registry(), nil), 3
+	p, _, ec := db.prepare(t, "select count(*) from orders where md5(repeat(note, 100000)) = note")
+	working := func() bool {
+		stacks := make([]byte, 1<<20)
+		return strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "remoteScan).process")
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	go func() {
+		for ctx.Err() == nil && !working() {
+			runtime.Gosched()
+		}
+		cancel()
+	}()
+	_, err := exec.Run(ctx, p, db.context(ec), &discard{})
+	require.Equal(t, sqlstate.QueryCanceled, sqlstate.CodeOf(err))
+	require.False(t, working())
+}
