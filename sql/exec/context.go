@@ -78,10 +78,10 @@ type Context struct {
 	Remote *RemoteScans
 	// ScanPageBytes is the maximum size of the first page of a scan. 0 means 64 kB.
 	ScanPageBytes int64
-	// Workers is the maximum number of goroutines that process the pages of one scan, besides that of the statement. It has no effect
-	// without Remote.
+	// Workers is the maximum number of goroutines that work for one scan or sort, besides that of the statement. Scans use them only
+	// if Remote is set.
 	Workers int
-	// ForceParallel starts these goroutines for all pages, even if no processor is idle. It is for tests.
+	// ForceParallel starts these goroutines even for few rows, and if no processor is idle. It is for tests.
 	ForceParallel bool
 	// Shown receives the rows of the step plan.Physical.Shown. If it is nil, they are discarded.
 	Shown Sink

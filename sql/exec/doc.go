@@ -57,11 +57,11 @@
 //
 // A long scan uses further goroutines in two ways. One reads the next page while the operators process the current one
 // (readahead.go). Others apply the conditions and the partial aggregation to whole pages, but only while processors are idle
-// (parallel.go). Neither changes the rows or their order.
+// (parallel.go). Idle processors also take parts of a large sort (parallelsort.go). None of this changes the rows or their order.
 //
 // # Not done here
 //
-// Joins and sorts run at the gateway, on one goroutine. One goroutine at a time reads from a range, which limits the gain for
+// Joins and sorts run at the gateway, and a join uses one goroutine. One goroutine at a time reads from a range, which limits the gain for
 // scans with cheap conditions. Aggregates over a partitioned table are computed at the gateway, not at the leaseholders of each
 // partition.
 package exec

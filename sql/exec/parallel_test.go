@@ -9,7 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -22,12 +24,13 @@ func TestParallelScans(t *testing.T) {
 	pool := exec.NewPool(1 << 30)
 	for _, c := range []struct {
 		query string
-		// spills is set if the order of the groups depends on work_mem.
+		// spills is set if the order of the rows depends on work_mem.
 		spills bool
 	}{
 		{query: "select * from t where a = 5"},
 		{query: "select id from t where s like '%7' order by id desc"},
 		{query: "select id from t where a > 1 offset 2900"},
+		{query: "select id from t order by a, n desc", spills: true},
 		{query: "select count(*), count(a), sum(n), avg(a), min(n), max(n), min(s), max(f) from t"},
 		{query: "select count(*), sum(a) from t where a > 100"},
 		{query: "select sum(f), avg(f), stddev(f) from t where a > 2"},
@@ -67,9 +70,22 @@ func TestParallelScanEnds(t *testing.T) {
 	db := newOrders(t, 1000)
 	db.scans, db.workers = exec.NewRemoteScans(builtins.Registry(), nil), 3
 	p, _, ec := db.prepare(t, "select count(*) from orders where md5(repeat(note, 100000)) = note")
+	requireStops(t, db, p, ec, "remoteScan).process")
+}
+
+// TestParallelSortEnds cancels a statement while other goroutines sort.
+func TestParallelSortEnds(t *testing.T) {
+	db := newTestDB()
+	db.workers = 3
+	p, _, ec := db.prepare(t, "select i from generate_series(1, 300000) i order by i % 2, i::int8 * 7919 % 100003")
+	requireStops(t, db, p, ec, "exec.quicksortPart")
+}
+
+// requireStops runs a plan and cancels it once a goroutine is in the given function. No goroutine may be there afterwards.
+func requireStops(t *testing.T, db *testDB, p *plan.Physical, ec *expr.EvalContext, function string) {
 	working := func() bool {
 		stacks := make([]byte, 1<<20)
-		return strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), "remoteScan).process")
+		return strings.Contains(string(stacks[:runtime.Stack(stacks, true)]), function)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

@@ -8,13 +8,16 @@ import (
 // quicksort sorts s with the algorithm of Bentley and McIlroy ("Engineering a Sort Function", 1993). It chooses the same pivots
 // as PostgreSQL, so equal elements get the same order as there. SQL does not define this order, but answers depend on it, for
 // example those of window functions.
-func quicksort[E any](s []E, compare func(a, b E) int) {
-	quicksortPart(s, compare, 4*bits.Len(uint(len(s))))
+//
+// offer may be nil. Otherwise it is called with parts that remain to be sorted. If it returns true, it sorts the part with
+// quicksortPart, perhaps later.
+func quicksort[E any](s []E, compare func(a, b E) int, offer func(part []E, depth int) bool) {
+	quicksortPart(s, compare, 4*bits.Len(uint(len(s))), offer)
 }
 
 // quicksortPart sorts s. It divides s into elements that are smaller than a pivot, equal to it and greater. After depth
 // divisions, it uses another algorithm, because the pivots are bad.
-func quicksortPart[E any](s []E, compare func(a, b E) int, depth int) {
+func quicksortPart[E any](s []E, compare func(a, b E) int, depth int, offer func([]E, int) bool) {
 	median := func(a, b, c int) int {
 		below := compare(s[a], s[b]) < 0
 		switch order := compare(s[b], s[c]); {
@@ -80,7 +83,9 @@ func quicksortPart[E any](s []E, compare func(a, b E) int, depth int) {
 		if len(smaller) > len(greater) {
 			smaller, greater = greater, smaller
 		}
-		quicksortPart(smaller, compare, depth)
+		if offer == nil || !offer(smaller, depth) {
+			quicksortPart(smaller, compare, depth, offer)
+		}
 		s = greater
 	}
 	for i := 1; i < len(s); i++ {

@@ -21,7 +21,7 @@ func TestQuicksort(t *testing.T) {
 		quicksort(s, func(a, b element) int {
 			compared++
 			return cmp.Compare(a.key, b.key)
-		})
+		}, nil)
 		require.Less(t, compared, 200*(len(keys)+1))
 		seen := map[int]bool{}
 		for i, e := range s {
@@ -63,6 +63,6 @@ func TestQuicksort(t *testing.T) {
 			candidate = b
 		}
 		return cmp.Compare(keys[a], keys[b])
-	})
+	}, nil)
 	check(slices.Clone(keys))
 }

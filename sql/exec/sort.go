@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -281,10 +282,24 @@ func bytesHead(b []byte) uint64 {
 }
 
 func (s *sortOp) sortEntries() {
+	switch {
+	case s.limit >= 0:
+		// Keep the order of equal rows, so that queries with different limits and offsets return each row once.
+		compare := s.comparison(s.r.ec)
+		slices.SortFunc(s.order, func(a, b sortEntry) int { return cmp.Or(compare(a, b), int(a.row)-int(b.row)) })
+	case len(s.order) > 2*sortPartMin || s.r.c.ForceParallel:
+		(&parallelSort{op: s}).sort()
+	default:
+		quicksort(s.order, s.comparison(s.r.ec), nil)
+	}
+}
+
+// comparison returns the function with which the goroutine of ec compares entries. It aborts if the statement is cancelled.
+func (s *sortOp) comparison(ec *expr.EvalContext) func(a, b sortEntry) int {
 	compared := 0
-	compare := func(a, b sortEntry) int {
+	return func(a, b sortEntry) int {
 		if compared++; compared&(1<<16-1) == 0 {
-			if err := s.r.canceled(); err != nil {
+			if err := ec.Canceled(); err != nil {
 				panic(abort{err})
 			}
 		}
@@ -298,12 +313,6 @@ func (s *sortOp) sortEntries() {
 		cb, ib := s.store.at(int(b.row))
 		return compareRows(ca.Cols, ia, cb.Cols, ib, s.n.Keys)
 	}
-	if s.limit < 0 {
-		quicksort(s.order, compare)
-		return
-	}
-	// Keep the order of equal rows, so that queries with different limits and offsets return each row once.
-	slices.SortFunc(s.order, func(a, b sortEntry) int { return cmp.Or(compare(a, b), int(a.row)-int(b.row)) })
 }
 
 // compareRows compares two rows by the given sort keys.

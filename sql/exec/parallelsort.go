@@ -1,0 +1,59 @@
+package exec
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/spanlite/spanlite/sql/expr"
+)
+
+// A sort gives a part to another goroutine only if it has between sortPartMin and sortPartMax rows. Smaller parts are not worth
+// a goroutine. Larger ones are divided first, so that a statement holds a further processor for a few milliseconds only.
+const (
+	sortPartMin = 2 << 10
+	sortPartMax = 32 << 10
+)
+
+// parallelSort lets idle processors sort the parts into which quicksort divides the rows. The parts are independent, so equal rows get
+// the same order as with one goroutine.
+type parallelSort struct {
+	op      *sortOp
+	running atomic.Int32
+	wg      sync.WaitGroup
+	// panicked is the first panic of a goroutine. An abort means that the statement has been cancelled.
+	panicked atomic.Pointer[any]
+}
+
+// sort sorts the entries of the operator. All goroutines have ended when it returns or panics.
+func (p *parallelSort) sort() {
+	defer p.wg.Wait()
+	quicksort(p.op.order, p.op.comparison(p.op.r.ec), p.offer)
+	p.wg.Wait()
+	if v := p.panicked.Load(); v != nil {
+		panic(*v)
+	}
+}
+
+// offer starts a goroutine for a part, or returns false.
+func (p *parallelSort) offer(part []sortEntry, depth int) bool {
+	r := p.op.r
+	if int(p.running.Load()) >= r.c.Workers {
+		return false
+	}
+	if !r.c.ForceParallel && (len(part) < sortPartMin || len(part) > sortPartMax || idleProcessors() <= 0) {
+		return false
+	}
+	ec := &expr.EvalContext{Ctx: r.ctx}
+	r.yieldWith(ec)
+	p.running.Add(1)
+	p.wg.Go(func() {
+		defer p.running.Add(-1)
+		defer func() {
+			if v := recover(); v != nil {
+				p.panicked.CompareAndSwap(nil, &v)
+			}
+		}()
+		quicksortPart(part, p.op.comparison(ec), depth, nil)
+	})
+	return true
+}
