@@ -34,6 +34,8 @@ type sortOp struct {
 type sortEntry struct {
 	head uint64
 	row  uint32
+	// tail is 0 unless head is the whole first key. Then it orders the rows with this key as far as it can (see tailOf).
+	tail uint32
 }
 
 // workMem is the default limit for the memory of an operator.
@@ -224,8 +226,46 @@ func (s *sortOp) entries(base int) {
 	s.order = slices.Grow(s.order, s.store.len()-base)
 	for i := base; i < s.store.len(); i++ {
 		c, at := s.store.at(i)
-		s.order = append(s.order, sortEntry{head: headOf(c.Cols[k.Ord], at, k), row: uint32(i)})
+		e := sortEntry{head: headOf(c.Cols[k.Ord], at, k), row: uint32(i)}
+		if headIsAll(c.Cols[k.Ord], at) {
+			e.tail = tailOf(c, at, s.n.Keys[1:])
+		}
+		s.order = append(s.order, e)
 	}
+}
+
+// headIsAll reports whether headOf represents all of a key. Two such keys with the same head are equal.
+func headIsAll(v *types.Vec, i int) bool {
+	if v.IsNull(i) {
+		return false
+	}
+	switch v.T.Family {
+	case types.FamInt, types.FamBool, types.FamFloat:
+		return true
+	case types.FamString, types.FamBpchar:
+		b := v.Bytes[i]
+		if v.T.Family == types.FamBpchar {
+			b = bytes.TrimRight(b, " ")
+		}
+		return len(b) == 0 || len(b) <= 8 && b[len(b)-1] != 0 // the head is filled with zeros
+	}
+	return false
+}
+
+// tailOf is like headOf for the first of the remaining keys, but has 32 bits and is never 0. It saves most accesses to the stored
+// rows, which miss the processor's caches.
+func tailOf(c *types.Batch, i int, rest []plan.POrder) uint32 {
+	if len(rest) == 0 {
+		return 1
+	}
+	v := c.Cols[rest[0].Ord]
+	h := headOf(v, i, rest[0])
+	if v.T.Family == types.FamInt || v.T.Family == types.FamBool {
+		// Most integers are small, so keep the low bits.
+		const low, high = 1<<63 - 1<<31, 1<<63 + 1<<31 - 1
+		return max(uint32(min(max(h, low), high)-low), 1)
+	}
+	return max(uint32(h>>32), 1)
 }
 
 // headOf returns an integer for the first eight bytes of a key. If the integers of two keys differ, they have the order of the
@@ -308,6 +348,9 @@ func (s *sortOp) comparison(ec *expr.EvalContext) func(a, b sortEntry) int {
 				return -1
 			}
 			return 1
+		}
+		if a.tail != 0 && b.tail != 0 && (a.tail != b.tail || len(s.n.Keys) == 1) {
+			return cmp.Compare(a.tail, b.tail)
 		}
 		ca, ia := s.store.at(int(a.row))
 		cb, ib := s.store.at(int(b.row))
