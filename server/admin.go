@@ -109,7 +109,7 @@ func (n *Node) handleDecommission(ctx context.Context, req nodeRequest) (reply n
 	known := n.tellNodes(ctx)
 	held := true
 	if known == nil {
-		if held, err = n.store.Holds(ctx, id, n.isDead(id)); err != nil {
+		if held, err = n.store.Holds(ctx, id, n.isDown(id)); err != nil {
 			return reply, err
 		}
 	}
@@ -131,8 +131,8 @@ func (n *Node) handleDecommission(ctx context.Context, req nodeRequest) (reply n
 	return reply, err
 }
 
-func (n *Node) isDead(id keys.NodeID) bool {
-	return slices.ContainsFunc(n.registry.Snapshot(), func(s liveness.Status) bool { return s.Node == id && s.Dead })
+func (n *Node) isDown(id keys.NodeID) bool {
+	return slices.ContainsFunc(n.registry.Snapshot(), func(s liveness.Status) bool { return s.Node == id && s.Down })
 }
 
 // setState writes the wanted state of a node, and then refreshes this node's registry.
@@ -144,13 +144,13 @@ func (n *Node) setState(ctx context.Context, id keys.NodeID, st liveness.State) 
 }
 
 // tellNodes makes the other nodes refresh their registries, so that they know a new state. It returns an error if one does not
-// answer, unless it is dead.
+// answer, unless it is down.
 func (n *Node) tellNodes(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	group, ctx := errgroup.WithContext(ctx)
 	for _, s := range n.registry.Snapshot() {
-		if s.Node == n.identity.Node || s.Dead || s.State == liveness.Decommissioned {
+		if s.Node == n.identity.Node || s.Down || s.State == liveness.Decommissioned {
 			continue
 		}
 		group.Go(func() error {

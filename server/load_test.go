@@ -2,7 +2,6 @@ package server
 
 import (
 	"fmt"
-	"io"
 	"strings"
 	"testing"
 
@@ -37,22 +36,18 @@ func TestLargeCopy(t *testing.T) {
 	require.Equal(t, []string{"[110000 110000]"}, rows)
 }
 
-// TestSnapshotDuringLoad takes a snapshot while a COPY writes outside of its transaction. The snapshot must not show a part of the
-// rows after the commit.
+// TestSnapshotDuringLoad takes a snapshot after a COPY has written outside of its transaction, and before the commit. The snapshot
+// must not show any of the rows.
 func TestSnapshotDuringLoad(t *testing.T) {
 	ctx := t.Context()
 	n := startNode(t, inMemory())
 	loader, reader := connectTo(t, ctx, n), connectTo(t, ctx, n)
 	loader.must(ctx, "CREATE TABLE other (id int)")
 	loader.must(ctx, "BEGIN; CREATE TABLE t (id int)")
-	load := func(data io.Reader) {
-		_, err := loader.c.CopyFrom(ctx, data, "COPY t FROM STDIN")
-		require.NoError(t, err)
-	}
-	load(strings.NewReader(numbers(1, 2000)))
+	_, err := loader.c.CopyFrom(ctx, strings.NewReader(numbers(1, 2000)), "COPY t FROM STDIN")
+	require.NoError(t, err)
 	reader.must(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM other")
-	load(strings.NewReader(numbers(2001, 4000)))
-	loader.must(ctx, "COMMIT")
+	loader.must(ctx, "SELECT FROM other; COMMIT")
 	rows, err := reader.query(ctx, "SELECT count(*) FROM t")
 	if code(err) != "40001" {
 		require.Equal(t, []string{"[0]"}, rows)

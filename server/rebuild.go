@@ -44,7 +44,7 @@ func (n *Node) handleRebuild(ctx context.Context, req nodeRequest) (reply rebuil
 	live := map[keys.StoreID]bool{n.identity.Store: true}
 	for _, s := range n.registry.Snapshot() {
 		switch {
-		case s.Node == req.Node && !s.Dead:
+		case s.Node == req.Node && !s.Down:
 			return reply, fmt.Errorf("%s was heard a moment ago, or may still run: stop it, and try again after some seconds", s.Node)
 		case s.Node != req.Node && s.Supports:
 			live[s.Store] = true

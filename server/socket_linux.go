@@ -15,6 +15,9 @@ import (
 // do for them. But the first ordinary system call after an idle moment wakes the runtime's monitor thread, which then polls every
 // 20 µs. With one client, this happens for each statement and costs a quarter of the processor time.
 //
+// The monitor also polls the network while all other threads are busy. A long statement does not depend on this, because it yields
+// after each millisecond, which starts another thread.
+//
 // The race detector needs ordinary system calls, because it learns from them that a write precedes a read.
 type socket struct {
 	*net.TCPConn

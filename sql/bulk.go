@@ -9,8 +9,8 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// bulkTxn writes the rows of a COPY or CREATE TABLE AS outside of the transaction, as sorted tables. It is used only under these
-// conditions:
+// bulkTxn writes the rows of a COPY, CREATE TABLE AS or materialized view outside of the transaction, as sorted tables. It is
+// used only under these conditions:
 //
 //   - The transaction itself has created or truncated the table. So no committed descriptor contains the table's new primary
 //     index, and nobody else can access the data before the commit.

@@ -117,8 +117,9 @@ func (b *writeBuffer) put(w bufferedWrite, keepUndo bool) {
 		b.tail = append(b.tail, w)
 	} else if old, replaced = b.index().ReplaceOrInsert(w); replaced {
 		b.size -= entryOverhead + int64(len(old.key)+len(old.value))
-		if w.ifAbsent = old.ifAbsent; w.ifAbsent {
-			b.tree.ReplaceOrInsert(w) // the key has not been verified yet
+		if old.ifAbsent {
+			w.ifAbsent = true // the key has not been verified yet
+			b.tree.ReplaceOrInsert(w)
 		}
 	}
 	if keepUndo {

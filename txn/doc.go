@@ -17,8 +17,8 @@
 //	                  later timestamp than the record, which becomes COMMITTED in
 //	                  the background
 //
-// If the buffer gets too large, its writes become intents before the commit (spill.go). A large INSERT lets the
-// leaseholders check its keys at that moment, and does not wait for them (insert.go).
+// If the buffer gets too large, its writes become intents before the commit (spill.go). A large INSERT spills
+// in the background, and the leaseholders check its keys (insert.go).
 //
 // # Timestamps
 //
@@ -94,7 +94,8 @@
 //
 // # Concurrency
 //
-// A Txn is used by one goroutine at a time. DB is safe for concurrent use.
+// A Txn is used by one goroutine at a time. It owns the goroutine of a spill in the background, and stops it at a
+// rollback. DB is safe for concurrent use.
 //
 // Sources: Peng and Dabek, "Large-scale Incremental Processing Using Distributed Transactions and Notifications",
 // OSDI 2010; Taft et al., "CockroachDB: The Resilient Geo-Distributed SQL Database", SIGMOD 2020, section 3

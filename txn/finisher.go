@@ -297,7 +297,7 @@ func (db *DB) settleAll(ctx context.Context, jobs []*job) error {
 	for _, j := range jobs {
 		ops = appendResolve(ops, j)
 	}
-	if err := db.resolveOps(ctx, ops, true); err != nil {
+	if err := db.resolveOps(ctx, ops, withPauses); err != nil {
 		return err
 	}
 	return db.decideAll(ctx, jobs, &kv.EndTxn{Commit: true})
@@ -386,6 +386,8 @@ func (db *DB) endRecord(ctx context.Context, j *job, intents []keys.Span) error 
 const (
 	resolveBatchKeys  = 500
 	resolveBatchSpans = 50
+	// resolversPerJob is the number of concurrent requests of a job for which a client waits.
+	resolversPerJob = 4
 	// resolveTries limits how often one request is sent.
 	resolveTries = 5
 )
@@ -395,11 +397,11 @@ const (
 func (db *DB) resolve(ctx context.Context, j *job) error {
 	ops := appendResolve(make([]kv.Op, 0, len(j.intents)), j)
 	if j.resolved == nil {
-		return db.resolveOps(ctx, ops, true)
+		return db.resolveOps(ctx, ops, withPauses)
 	}
 	var group errgroup.Group
-	for part := range slices.Chunk(ops, len(ops)/spillersMax+1) {
-		group.Go(func() error { return db.resolveOps(ctx, part, false) })
+	for part := range slices.Chunk(ops, len(ops)/resolversPerJob+1) {
+		group.Go(func() error { return db.resolveOps(ctx, part, atFullSpeed) })
 	}
 	return group.Wait()
 }
@@ -412,8 +414,16 @@ func appendResolve(ops []kv.Op, j *job) []kv.Op {
 	return ops
 }
 
-// resolveOps sends the operations in requests of limited size. With pause, it leaves time to other requests.
-func (db *DB) resolveOps(ctx context.Context, rest []kv.Op, pause bool) error {
+// pace says whether a resolution leaves time to other requests.
+type pace bool
+
+const (
+	withPauses  pace = false
+	atFullSpeed pace = true
+)
+
+// resolveOps sends the operations in requests of limited size.
+func (db *DB) resolveOps(ctx context.Context, rest []kv.Op, p pace) error {
 	var ops []kv.Op
 	for len(rest) > 0 {
 		ops = ops[:0]
@@ -437,7 +447,7 @@ func (db *DB) resolveOps(ctx context.Context, rest []kv.Op, pause bool) error {
 					left = append(left, kv.Op{Kind: kv.OpResolveIntent, Key: o.Resume, EndKey: o.EndKey, PushTxn: o.PushTxn, TxnStatus: o.TxnStatus})
 				}
 			}
-			if ops = left; len(ops) > 0 && pause {
+			if ops = left; len(ops) > 0 && p == withPauses {
 				// Pause for as long as the request took, so that readers of the rows get half of the time.
 				if err := kv.Sleep(ctx, time.Since(began)); err != nil {
 					return err
@@ -528,7 +538,7 @@ func (t *Txn) holdsLocks() bool { return len(t.locks)+len(t.lockedSpans) > 0 }
 
 // release releases locks and removes intents, after a rollback or a commit without writes. The transaction's status is final.
 func (t *Txn) release(ctx context.Context) {
-	t.abandonLoad()
+	t.abandonInserts()
 	t.stopHeartbeat()
 	interrupted := ctx.Err() != nil
 	if t.spilled.empty() && !(interrupted && (len(t.locks) > unlockNow || len(t.lockedSpans) > 0)) {
@@ -548,7 +558,7 @@ func (t *Txn) release(ctx context.Context) {
 
 // releaseAsync leaves the work of release to the finisher.
 func (t *Txn) releaseAsync() {
-	t.abandonLoad()
+	t.abandonInserts()
 	t.stopHeartbeat()
 	j := job{meta: t.detachedMeta(), status: kv.TxnAborted, undone: t.status == statusAborted}
 	if t.status == statusAborted && !t.spilled.empty() {

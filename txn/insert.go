@@ -10,15 +10,14 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 )
 
-// A load is the writes from a call of Insert to the next call of VerifyInserts. They succeed or are rolled back together. So a
-// buffer that has only writes of the load can spill in the background, while the statement fills the next one.
-
-// load is the state of a load. The zero value means that there is none.
-type load struct {
+// unverifiedInserts describes the writes from a call of Insert to the next call of VerifyInserts. They succeed or are rolled back
+// together. So a buffer that has only such writes can spill in the background, while the statement fills the next one. The zero
+// value means that there are none.
+type unverifiedInserts struct {
 	// first is the sequence number of the first write.
 	first uint32
-	// alone is true if the buffer has no writes from before the load.
-	alone bool
+	// ownsBuffer is true if the buffer has no earlier writes.
+	ownsBuffer bool
 	// spilling is the spill in the background, or nil.
 	spilling *backgroundSpill
 	// spillingBytes is the size of the last buffer that has spilled in the background.
@@ -34,7 +33,8 @@ type backgroundSpill struct {
 	err     error
 }
 
-// ExistsError means that a key passed to Insert already has a value. Value is the value that Insert should have written.
+// ExistsError means that a key passed to Insert already has a value. Value is the value that Insert should have written, or nil
+// if the transaction has deleted the key since.
 type ExistsError struct{ Key, Value []byte }
 
 func (e *ExistsError) Error() string { return fmt.Sprintf("txn: key %x exists", e.Key) }
@@ -55,21 +55,21 @@ func (t *Txn) Insert(ctx context.Context, key, value []byte) error {
 	if value == nil {
 		value = []byte{}
 	}
-	if t.load.first == 0 {
-		t.load.first = t.meta.Seq + 1
+	if t.inserts.first == 0 {
+		t.inserts.first = t.meta.Seq + 1
 	}
 	return t.write(ctx, bufferedWrite{key: key, value: value, ifAbsent: !buffered})
 }
 
 // VerifyInserts returns an *ExistsError if a key passed to Insert exists.
 func (t *Txn) VerifyInserts(ctx context.Context) error {
-	if t.load.first == 0 {
+	if t.inserts.first == 0 {
 		return nil
 	}
 	if err := t.spill(ctx); err != nil {
 		return err
 	}
-	t.load = load{}
+	t.inserts = unverifiedInserts{}
 	return nil
 }
 
@@ -97,13 +97,13 @@ func (t *Txn) spillInBackground(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.load.spillingBytes = t.buf.size
+	t.inserts.spillingBytes = t.buf.size
 	t.buf.mem = arena{} // ops refers to the old memory
 	t.buf.forgetWrites()
 	// The spill may outlive the statement and its context, until the rollback.
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &backgroundSpill{ops: ops, cancel: cancel, done: make(chan struct{})}
-	t.load.spilling = s
+	t.inserts.spilling = s
 	db, meta, lockTimeout := t.db, t.detachedMeta(), t.lockTimeout
 	go func() {
 		defer close(s.done)
@@ -116,7 +116,7 @@ func (t *Txn) spillInBackground(ctx context.Context) error {
 // awaitSpill waits for the spill in the background, if there is one. Reads need this to see its writes. It does not return the
 // error of the spill, because a function could catch the error of a read.
 func (t *Txn) awaitSpill(ctx context.Context) error {
-	s := t.load.spilling
+	s := t.inserts.spilling
 	if s == nil {
 		return nil
 	}
@@ -129,25 +129,25 @@ func (t *Txn) awaitSpill(ctx context.Context) error {
 	}
 }
 
-// finishSpill waits for the spill in the background, if there is one, and returns its error. Later calls return the error again.
-func (t *Txn) finishSpill(ctx context.Context) error {
-	s := t.load.spilling
+// collectSpill waits for the spill in the background, if there is one, and returns its error. Later calls return the error again.
+func (t *Txn) collectSpill(ctx context.Context) error {
+	s := t.inserts.spilling
 	if err := t.awaitSpill(ctx); s == nil || err != nil {
 		return err
 	}
-	if err := t.endSpill(ctx, s.ops, s.writeTS, s.err); err != nil {
+	if err := t.applySpillResults(ctx, s.ops, s.writeTS, s.err); err != nil {
 		return err
 	}
-	t.load.spilling = nil
+	t.inserts.spilling = nil
 	return nil
 }
 
-// abandonLoad ends a load whose writes are rolled back.
-func (t *Txn) abandonLoad() {
-	if s := t.load.spilling; s != nil {
+// abandonInserts forgets the unverified inserts, because they are rolled back. It stops the spill in the background.
+func (t *Txn) abandonInserts() {
+	if s := t.inserts.spilling; s != nil {
 		s.cancel()
 		<-s.done
 		t.meta.WriteTS = max(t.meta.WriteTS, s.writeTS)
 	}
-	t.load = load{}
+	t.inserts = unverifiedInserts{}
 }

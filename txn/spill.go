@@ -22,19 +22,19 @@ func (t *Txn) spill(ctx context.Context) error {
 		return err
 	}
 	writeTS, err := t.db.layIntents(ctx, t.meta, t.lockTimeout, ops)
-	if err := t.endSpill(ctx, ops, writeTS, err); err != nil {
+	if err := t.applySpillResults(ctx, ops, writeTS, err); err != nil {
 		return err
 	}
 	// A rollback to a savepoint now undoes intents by their sequence numbers. If the savepoint is older than the spill, the
 	// rollback must also restore earlier writes of the same keys. So forgetWrites keeps these in the undo list.
 	t.buf.forgetWrites()
-	t.load.alone = t.load.first != 0
+	t.inserts.ownsBuffer = t.inserts.first != 0
 	return nil
 }
 
 // beginSpill returns the operations for the buffered writes, after the previous spill has ended.
 func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
-	if err := t.finishSpill(ctx); err != nil {
+	if err := t.collectSpill(ctx); err != nil {
 		return nil, err
 	}
 	n := t.buf.len()
@@ -61,8 +61,8 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 	return ops, nil
 }
 
-// endSpill processes the results of DB.layIntents.
-func (t *Txn) endSpill(ctx context.Context, ops []kv.Op, writeTS hlc.Timestamp, err error) error {
+// applySpillResults processes the results of DB.layIntents.
+func (t *Txn) applySpillResults(ctx context.Context, ops []kv.Op, writeTS hlc.Timestamp, err error) error {
 	t.meta.WriteTS = max(t.meta.WriteTS, writeTS)
 	if err != nil {
 		return t.failed(err)

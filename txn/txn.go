@@ -86,7 +86,7 @@ type Txn struct {
 	settleNext bool
 	// spilled has the keys of intents that were written before the commit.
 	spilled  intentSet
-	load     load
+	inserts  unverifiedInserts
 	hasLocks bool
 	// registered is true if the transaction is in the registry.
 	registered  bool
@@ -323,8 +323,8 @@ func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
-	if s.seq < t.load.first {
-		t.abandonLoad()
+	if s.seq < t.inserts.first {
+		t.abandonInserts()
 	}
 	t.buf.rollback(s.seq)
 	if t.meta.Seq == s.seq {
@@ -367,7 +367,7 @@ func (t *Txn) write(ctx context.Context, w bufferedWrite) error {
 	}
 	t.writes++
 	if t.opts.Reserve != nil {
-		need := t.buf.size + t.buf.undoSize + t.load.spillingBytes + size - t.reserved
+		need := t.buf.size + t.buf.undoSize + t.inserts.spillingBytes + size - t.reserved
 		if need > reserveBytes {
 			if err := t.opts.Reserve(need); err != nil {
 				return err
@@ -378,13 +378,13 @@ func (t *Txn) write(ctx context.Context, w bufferedWrite) error {
 	w.seq = t.nextSeq()
 	t.buf.put(w, t.savepoints > 0)
 	limit := bufferWritesMax
-	if !t.spilled.empty() || t.load.first != 0 {
+	if !t.spilled.empty() || t.inserts.first != 0 {
 		limit = bufferWritesSpilled
 	}
 	switch {
 	case t.buf.size <= t.db.cfg.BufferBytesMax && t.buf.len() < limit:
 		return nil
-	case t.load.alone:
+	case t.inserts.ownsBuffer:
 		return t.spillInBackground(ctx)
 	}
 	return t.spill(ctx)
@@ -394,7 +394,7 @@ func (t *Txn) write(ctx context.Context, w bufferedWrite) error {
 // also takes a lock in the memory of its leaseholder.
 const bufferWritesMax = 50_000
 
-// bufferWritesSpilled is the same limit for a transaction that already has intents. A large buffer has no further benefit then,
+// bufferWritesSpilled is the same limit for a transaction that needs intents anyway. A large buffer has no further benefit then,
 // and a small one stays in the processor's cache.
 const bufferWritesSpilled = spillersMax * intentBatchOps
 
@@ -508,7 +508,7 @@ func (t *Txn) Restart(ctx context.Context, cause error) error {
 	_, deadlock := errors.AsType[*kv.DeadlockError](cause)
 	if t.status == statusOpen && !deadlock {
 		// The transaction keeps its id. Its locks stay, and intents of the earlier epoch are void.
-		t.abandonLoad()
+		t.abandonInserts()
 		t.buf.reset()
 		t.reads.reset()
 		for i := range t.locks {

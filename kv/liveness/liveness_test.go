@@ -145,7 +145,7 @@ func TestRegistry(t *testing.T) {
 	require.True(t, ok)
 	require.Equal(t, other.Addr, addr)
 
-	require.False(t, r.Snapshot()[1].Alive || r.Snapshot()[1].Dead, "there was no time for a heartbeat")
+	require.False(t, r.Snapshot()[1].Alive || r.Snapshot()[1].Down, "there was no time for a heartbeat")
 
 	// A heartbeat arrives from the node, and then no more.
 	r.Observe(&Gossip{Record: other, Load: Load{Ranges: 7}})
@@ -162,7 +162,7 @@ func TestRegistry(t *testing.T) {
 	now += time.Minute.Microseconds()
 	st = r.Snapshot()
 	require.False(t, st[1].Alive)
-	require.True(t, st[1].Dead)
+	require.True(t, st[1].Down)
 	require.Equal(t, time.Minute, st[1].Silent)
 
 	// If another node changes the row first, the change is computed again, so the other node's address is kept.

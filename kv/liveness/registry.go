@@ -59,6 +59,8 @@ type Registry struct {
 		started map[keys.StoreID]time.Time
 		// alive is set when the Raft host exists.
 		alive func(keys.StoreID) bool
+		// listeningSince is the time at which alive was set, in µs. No heartbeats arrive earlier.
+		listeningSince int64
 	}
 	updating sync.Mutex // serialises changes of view
 	kick     chan struct{}
@@ -113,7 +115,7 @@ func Saved(e *storage.Engine) ([]*Record, error) {
 func (r *Registry) SetStoreAlive(alive func(keys.StoreID) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.mu.alive = alive
+	r.mu.alive, r.mu.listeningSince = alive, r.cfg.Clock.Physical()
 }
 
 // Register writes this node's record. It keeps the state from an earlier record, except Draining, which ends with a restart. For
@@ -384,9 +386,9 @@ type Status struct {
 	// Alive is true if a heartbeat has arrived from the node's store recently (Config.HeardWithin), or if the store supports this
 	// node's store.
 	Alive bool
-	// Dead is true if the node is not alive, although this node has listened for Config.HeardWithin. Just after a start, nodes are
-	// neither alive nor dead.
-	Dead bool
+	// Down is true if the node is not alive, although this node has listened for Config.HeardWithin. Just after a start, nodes are
+	// neither alive nor down.
+	Down bool
 	// Supports is true if the node's store supports this node's store (raftgroup/storeliveness). It becomes false little more
 	// than a second after the last heartbeat. Only such a store can take a lease from this one, or help it to commit. Without
 	// Config.StoreAlive, it is equal to Alive.
@@ -435,7 +437,8 @@ func (r *Registry) Snapshot() []Status {
 				st.Supports = r.mu.alive(rec.Store)
 				st.Alive = st.Alive || st.Supports
 			}
-			st.Dead = !st.Alive && st.Silent > r.cfg.HeardWithin
+			listened := time.Duration(now-r.mu.listeningSince) * time.Microsecond
+			st.Down = !st.Alive && min(st.Silent, listened) > r.cfg.HeardWithin
 		}
 		list = append(list, st)
 	}

@@ -178,9 +178,9 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 				return err
 			}
 		}
-		if bulk {
-			a.open()
-			if r.takeBulkWrite(p, c.writes).Ingest(a.batch) {
+		if w := r.takeBulkWrite(p, c.writes); w != nil {
+			a.open() // a new batch, because earlier entries were committed above
+			if w.Ingest(a.batch) {
 				// A crash can now lose the applied index but not the writes. The group then applies the entry again, with the
 				// same result.
 				return nil

@@ -47,7 +47,9 @@ func (r *Replica) propose(ctx context.Context, req *Request) error {
 	}
 	req.proposed = len(c.writes)
 	// Write the table now, because other commands of the range wait while one is applied.
-	p.bulk.Store(r.newBulkWrite(c.writes))
+	if len(c.writes) <= r.cfg.MaxCommandBytes {
+		p.bulk.Store(r.newBulkWrite(c.writes))
+	}
 	err := r.run(ctx, p, &c, req.Lease.Term, req.guard, nil)
 	p.bulk.Swap(nil).Discard()
 	if _, ambiguous := err.(*kv.AmbiguousError); ambiguous {

@@ -48,8 +48,8 @@ func (e *Engine) NewBulkWrite(repr []byte, path string) *BulkWrite {
 // Ingest adds the table to the engine, and the deletions of the batch to rest. If this fails or w is nil, it returns false and
 // changes nothing.
 //
-// Unlike the writes of Commit, the table is durable at once. So after a crash, it can be present although earlier commits are
-// lost.
+// Unlike the writes of Commit, the table is durable at once. So after a crash, it can be present although earlier commits and
+// the deletions are lost.
 func (w *BulkWrite) Ingest(rest *Batch) bool {
 	if w == nil {
 		return false

@@ -183,7 +183,7 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 		}
 		c.setUse(t, mode)
 		if c.txn != nil && t.ValidFrom != 0 {
-			if err := c.catchUp(ctx, t.ValidFrom); err != nil {
+			if err := c.catchUp(ctx, max(t.ValidFrom, t.rt.committedBy)); err != nil {
 				return false, err
 			}
 		}

@@ -26,6 +26,8 @@ type Snapshot struct {
 	rowTypeUsers []ID
 	// bytes is the sum of the sizes of all descriptors.
 	bytes int
+	// undated has the tables with a new ValidFrom, until Date is called.
+	undated []*Table
 	// tablesFrom is the result of TablesValidFrom, or zero before its first call. Snapshots with the same tables share it.
 	tablesFrom *atomic.Uint64
 }
@@ -93,6 +95,17 @@ func (s *Snapshot) TablesValidFrom(clock *hlc.Clock) hlc.Timestamp {
 	return hlc.Timestamp(s.tablesFrom.Load())
 }
 
+// Date tells s a time at which all its descriptors had committed. It must be called before other goroutines use s.
+//
+// Table.ValidFrom is chosen before the commit, but the writes of the transaction itself appear only with the commit. So users of a
+// table with a new ValidFrom need a snapshot from this time on.
+func (s *Snapshot) Date(now hlc.Timestamp) {
+	for _, t := range s.undated {
+		t.rt.committedBy = now
+	}
+	s.undated = nil
+}
+
 // Len returns the number of descriptors.
 func (s *Snapshot) Len() int { return s.byID.Len() }
 
@@ -146,6 +159,11 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 		}
 		if old, ok := old.(*Table); ok {
 			t.setPrevious(old)
+		}
+		if old, ok := old.(*Table); ok && old.ValidFrom == t.ValidFrom {
+			t.rt.committedBy = old.rt.committedBy
+		} else if t.ValidFrom != 0 {
+			e.s.undated = append(e.s.undated, t)
 		}
 	}
 	e.put[id] = true

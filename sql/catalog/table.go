@@ -47,8 +47,9 @@ type Table struct {
 	Options     []Param `d:"10"` // WITH (fillfactor=100)
 	TypeOID     ID      `d:"11"` // OID of the row type
 	TypeArray   ID      `d:"12"`
-	// ValidFrom is the timestamp from which the data of this version are complete. It is set if data were written outside of
-	// transactions, as in index backfills and rewrites. A transaction with an earlier read timestamp must not use this version.
+	// ValidFrom is the timestamp from which the data of this version are complete. It is set if older snapshots would see
+	// incomplete data, as after an index build or a bulk load. A transaction with an earlier read timestamp must not use this
+	// version. See also Snapshot.Date.
 	ValidFrom hlc.Timestamp `d:"13"`
 	// GCTTLSeconds overrides gc.ttl; 0 means the default.
 	GCTTLSeconds int32 `d:"14"`

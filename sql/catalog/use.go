@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 )
 
 // tableRuntime contains the mutable state of a published table version.
@@ -20,6 +21,8 @@ type tableRuntime struct {
 	// up from weak to strong modes, so they never miss this transaction. A change to a weaker mode requires locks.mu, which
 	// readers hold.
 	users [useModes]atomic.Int64
+	// committedBy is a time at which the table's ValidFrom had committed, or zero. Snapshot.Date sets it.
+	committedBy hlc.Timestamp
 	// locks are the locks on the table. All versions share them.
 	locks *tableLocks
 	// schemaLocker is the transaction that has a schema lock on this version.

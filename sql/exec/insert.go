@@ -228,7 +228,7 @@ func (o *insertOp) chunk(b *types.Batch, k, m int) error {
 		o.rows, o.into = append(o.rows, nil), append(o.into, insertInto{})
 	}
 	o.keys = o.keys[:0]
-	late := o.checksLate()
+	checkLate := o.maybeStartLateChecks()
 	for j := range m {
 		to, err := o.row(b, b.RowAt(k+j), j)
 		if err != nil {
@@ -250,7 +250,7 @@ func (o *insertOp) chunk(b *types.Batch, k, m int) error {
 			}
 			continue
 		}
-		if late {
+		if checkLate {
 			continue
 		}
 		if o.keys, err = to.w.uniqueKeys(o.keys, j, row, nil); err != nil {

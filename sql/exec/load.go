@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -32,39 +33,39 @@ type Load struct {
 	events, ended []TriggerEvent
 	// inserted is the number of rows of the earlier executions.
 	inserted int64
-	// late is the last execution that has checked keys late, or nil.
-	late *insertOp
+	// lastInsert is the last execution that has checked keys late, or nil.
+	lastInsert *insertOp
 }
 
 // ChecksLate reports whether a unique violation may concern a row of an earlier execution.
-func (l *Load) ChecksLate() bool { return l.late != nil }
+func (l *Load) ChecksLate() bool { return l.lastInsert != nil }
 
 // Finish completes the checks of unique keys, and runs the AFTER triggers of all executions.
 func (l *Load) Finish(ctx *Context) error {
-	if l.late != nil {
-		if err := l.late.verifyKeys(); err != nil {
+	if l.lastInsert != nil {
+		if err := l.lastInsert.verifyKeys(); err != nil {
 			return err
 		}
 	}
 	return fire(ctx, append(l.events, l.ended...))
 }
 
-// checksLate reports whether the keys of the next rows are checked late. Nothing else may write during the statement, because it
-// could depend on a row that turns out to be a duplicate.
-func (o *insertOp) checksLate() bool {
+// maybeStartLateChecks reports whether the keys of the next rows are checked late. This is not the case if the plan has
+// other writes, because they could depend on a row that turns out to be a duplicate.
+func (o *insertOp) maybeStartLateChecks() bool {
 	r, rows := o.r, o.affected
 	if r.c.Load != nil {
 		rows += r.c.Load.inserted
 	}
-	if r.writes.late == nil && rows >= lateCheckRows && o.n.Conflict == nil && !r.writes.hold && !r.plan.CallsMayWrite && !o.triggered() {
+	if r.writes.inserter == nil && rows >= lateCheckRows && o.n.Conflict == nil && !r.writes.hold && !r.plan.CallsMayWrite && !o.triggered() {
 		if t, ok := r.txn().(insertingTxn); ok && t.CanInsert() {
-			r.writes.late = t
+			r.writes.inserter = t
 			if r.c.Load != nil {
-				r.c.Load.late = o
+				r.c.Load.lastInsert = o
 			}
 		}
 	}
-	return r.writes.late != nil
+	return r.writes.inserter != nil
 }
 
 // finishKeys is called after the last row of an execution, or with its error.
@@ -74,13 +75,13 @@ func (o *insertOp) finishKeys(err error) error {
 		return o.explain(err)
 	case o.r.c.Load != nil:
 		o.r.c.Load.inserted += o.affected
-	case o.r.writes.late != nil:
+	case o.r.writes.inserter != nil:
 		return o.verifyKeys()
 	}
 	return nil
 }
 
-func (o *insertOp) verifyKeys() error { return o.explain(o.r.writes.late.VerifyInserts(o.r.ctx)) }
+func (o *insertOp) verifyKeys() error { return o.explain(o.r.writes.inserter.VerifyInserts(o.r.ctx)) }
 
 // explain converts a *txn.ExistsError to a unique violation. It returns other errors unchanged.
 func (o *insertOp) explain(err error) error {
@@ -103,13 +104,16 @@ func (o *insertOp) explain(err error) error {
 // duplicateEntry returns the unique violation error for an entry of a row that the statement has written.
 func (w *writer) duplicateEntry(x *catalog.Index, entry, value []byte) (err error) {
 	key := entry
-	if x != &w.t.Primary {
+	if x != &w.t.Primary && value != nil {
 		if key, err = w.codec.rowKeyOfEntry(nil, x, entry, value); err != nil {
 			return err
 		}
 		if value, _, err = w.r.txn().Get(w.r.ctx, key, txn.Locking{}); err != nil {
 			return err
 		}
+	}
+	if value == nil { // the check of a domain has deleted the row
+		return w.tableError(sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", x.Name), "", x.Name)
 	}
 	row := make(types.Row, len(w.t.Columns))
 	if err := w.codec.decodeRow(row, key, value); err != nil {

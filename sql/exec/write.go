@@ -43,8 +43,8 @@ type writeSet struct {
 	// deferred is the number of events that the transaction had deferred before the statement. It is set only if the context is
 	// restricted.
 	deferred int
-	// late is the transaction if unique keys are checked late (load.go). Otherwise it is nil.
-	late insertingTxn
+	// inserter is the transaction if unique keys are checked late (load.go). Otherwise it is nil.
+	inserter insertingTxn
 }
 
 // countingTxn is a transaction that counts its writes.
@@ -96,11 +96,11 @@ func (s *writeSet) put(key, value []byte) error {
 
 // insert writes a key of a new row. unique says that the key must not exist.
 func (s *writeSet) insert(key, value []byte, unique bool) error {
-	if s.late == nil || !unique {
+	if s.inserter == nil || !unique {
 		return s.put(key, value)
 	}
 	s.ownWrites++
-	return s.late.Insert(s.r.ctx, key, value)
+	return s.inserter.Insert(s.r.ctx, key, value)
 }
 
 func (s *writeSet) delete(key []byte) error {

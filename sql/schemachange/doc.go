@@ -28,7 +28,8 @@
 // Some statements write a new index, or rewrite a table because of a new primary key, a changed column type or a volatile
 // default. They write these data under index IDs that no published version of the table has. The writes are plain batches outside
 // of the transaction (package backfill). They leave no intents, have no size limit, and need no undo if the transaction rolls
-// back. Table.ValidFrom prevents a transaction with an older snapshot from reading such data.
+// back. Table.ValidFrom prevents a transaction with an older snapshot from reading such data. COPY and CREATE TABLE AS fill
+// a new table in the same way (loader.go).
 //
 // TRUNCATE gives all indexes new IDs and writes no rows.
 //
@@ -40,7 +41,7 @@
 // CREATE INDEX, and adding a constraint, run without a schema lock if the table is not small and the statement is not in a
 // transaction block. They use several transactions while others read and write the table (online.go). A job records
 // the progress. If its process ends, another one continues. Without CONCURRENTLY, CREATE INDEX first tries a faster build, which
-// succeeds only if nobody writes the table meanwhile.
+// has no job. It succeeds only if nobody writes the table meanwhile, and no long transaction uses it.
 //
 // # Partitioned tables
 //

@@ -34,7 +34,8 @@ func (e *evaluation) putIntent(i int, o *kv.Op) error {
 		Bare:  lock.Bare && !o.IfAbsent, Newest: mvcc.Newest{TS: lock.ReadTS, HasVersions: lock.ReadTS != 0},
 		IfAbsent: o.IfAbsent,
 	}, &e.req.Stats)
-	if o.Exists = err == mvcc.ErrExists; o.Exists {
+	o.Exists = err == mvcc.ErrExists
+	if o.Exists {
 		o.TS = ts
 		return nil
 	}

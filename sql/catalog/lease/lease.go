@@ -266,6 +266,7 @@ func (s *Source) refreshLocked(ctx context.Context) error {
 // contents of the snapshots differ. The caller holds turn.
 func (s *Source) adopt(next *catalog.Snapshot, superseded []*catalog.Table) {
 	old := s.snapshot.Load()
+	next.Date(s.cfg.DB.Now())
 	s.snapshot.Store(next)
 	s.logUnreadable(old)
 	for _, t := range superseded {

@@ -20,20 +20,18 @@ type sortBuffer struct {
 	unsorted bool
 }
 
-// add adds a copy of a pair.
-func (b *sortBuffer) add(key, value []byte) {
+// add adds a copy of a pair, and returns its size in the buffer.
+func (b *sortBuffer) add(key, value []byte) int {
 	if b.rows.Count > 0 && !b.unsorted {
 		b.unsorted = bytes.Compare(b.keyAt(b.last), key) > 0
 	}
 	b.last = len(b.rows.Buf)
-	if cap(b.rows.Buf)-b.last < len(key)+len(value)+pairOverhead {
+	if cap(b.rows.Buf)-b.last < 2*(len(key)+len(value)) {
 		b.rows.Buf = slices.Grow(b.rows.Buf, b.last) // double the size, because append would copy the rows more often
 	}
 	b.rows.Append(key, value, 0)
+	return len(b.rows.Buf) - b.last
 }
-
-// pairOverhead is the memory of a pair in a kv.Rows besides its key and value, in bytes.
-const pairOverhead = 16
 
 func (b *sortBuffer) keyAt(pos int) []byte {
 	key, _, _, _, _ := b.rows.Next(pos)

@@ -23,14 +23,14 @@ const (
 	writesInFlight = 4
 )
 
-// Writer writes the data of new indexes. Nobody else can access these indexes yet. One goroutine at a time may use it.
+// Writer writes the data of new indexes, which can be the primary index of a new table. Nobody else can access these indexes yet. One goroutine at a time may use it.
 type Writer struct {
 	h       BuildHost
 	db      catalog.DB
 	buffers map[*catalog.Index]*sortBuffer
 	group   *errgroup.Group
 	ctx     context.Context // ends when a write has failed
-	// buffered is the size of all buffers. room is the size for which the session has memory.
+	// buffered is the size of all buffers. room is their limit.
 	buffered, room int
 	// spans are the spans to write. They are nil once Guard protects them.
 	spans []keys.Span
@@ -57,8 +57,7 @@ func (w *Writer) Put(ctx context.Context, ix *catalog.Index, key, value []byte) 
 		b = new(sortBuffer)
 		w.buffers[ix] = b
 	}
-	b.add(key, value)
-	w.buffered += len(key) + len(value) + pairOverhead
+	w.buffered += b.add(key, value)
 	if !b.unsorted && len(b.rows.Buf) >= writeBytes {
 		return w.flush(ctx, b)
 	}
@@ -73,7 +72,7 @@ func (w *Writer) Put(ctx context.Context, ix *catalog.Index, key, value []byte) 
 	return w.flush(ctx, b)
 }
 
-// grow doubles the room for the buffers, if the limits permit it.
+// grow doubles the room for the buffers, if the session has enough free memory at this moment.
 func (w *Writer) grow() bool {
 	// The order of the pairs and the spare capacity of the buffers need about as much memory as the pairs.
 	if w.room >= sortBytes || w.h.EvalContext().Settings.Meter.Room(4*int64(w.room)) != nil {
