@@ -44,8 +44,10 @@ func (n *Node) handleRebuild(ctx context.Context, req nodeRequest) (reply rebuil
 	live := map[keys.StoreID]bool{n.identity.Store: true}
 	for _, s := range n.registry.Snapshot() {
 		switch {
+		case s.Node == req.Node && s.Alive:
+			return reply, fmt.Errorf("%s was heard a moment ago: stop it, and try again after some seconds", s.Node)
 		case s.Node == req.Node && !s.Down:
-			return reply, fmt.Errorf("%s was heard a moment ago, or may still run: stop it, and try again after some seconds", s.Node)
+			return reply, fmt.Errorf("%s has just started and cannot tell yet whether %s runs: try again after some seconds", n.identity.Node, s.Node)
 		case s.Node != req.Node && s.Supports:
 			live[s.Store] = true
 			reply.Join = append(reply.Join, s.Addr)
@@ -76,7 +78,7 @@ func (n *Node) handleRebuild(ctx context.Context, req nodeRequest) (reply rebuil
 
 // Rebuild turns a node with a damaged store into a new node. The cluster of c forgets the node's replicas. The files of the store
 // in dir are moved to another folder, whose name is returned. At its next start, the node joins the cluster again. If the node is
-// running, or if a range has no quorum without it, Rebuild returns an error and changes nothing.
+// running, if dir belongs to another node, or if a range has no quorum without it, Rebuild returns an error and changes nothing.
 func (c *AdminClient) Rebuild(ctx context.Context, node uint32, dir string) (aside string, err error) {
 	fs := diskFS
 	names, err := fs.List(dir)
@@ -87,9 +89,12 @@ func (c *AdminClient) Rebuild(ctx context.Context, node uint32, dir string) (asi
 	if _, err := fs.Stat(state); err != nil {
 		return "", fmt.Errorf("--store=%s: this is no store: %w", dir, err)
 	}
+	if id, ok := storage.ReadIdentity(fs, state); ok && id.Node != keys.NodeID(node) {
+		return "", fmt.Errorf("--store=%s belongs to %s, not to %s", dir, id.Node, keys.NodeID(node))
+	}
 	lock, err := fs.Lock(fs.PathJoin(state, "LOCK"))
 	if err != nil {
-		return "", fmt.Errorf("--store=%s: the node is running: %w", dir, err)
+		return "", fmt.Errorf("--store=%s: the node is running", dir)
 	}
 	defer lock.Close()
 	reply, err := adminCall[rebuildReply](ctx, c, callNodeRebuild, nodeRequest{keys.NodeID(node)})

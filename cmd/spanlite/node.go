@@ -223,7 +223,7 @@ Nothing is changed if the live nodes do not have a quorum of all ranges without 
 				if err != nil {
 					return err
 				}
-				fmt.Printf("start the node again: it joins as a new node, and the others fill it\nthe damaged files are in %s\n", aside)
+				fmt.Printf("n%d is removed, and its damaged files are in %s\nstart the node again: it joins as a new node, and the others fill it\n", node, aside)
 				return nil
 			})
 		},

@@ -84,7 +84,7 @@ func recoverCluster(a *admin, lost []keys.NodeID, confirmed bool) error {
 		if err := c.Recover(ctx, now); err != nil {
 			return fmt.Errorf("%w; run the command again", err)
 		}
-		fmt.Println("the ranges serve again; add nodes to restore their replicas, and check the tables above")
+		fmt.Println("the ranges serve again, and the nodes accept clients in a few seconds; add nodes to restore the replicas, and check the tables")
 		return nil
 	})
 }

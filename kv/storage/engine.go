@@ -111,7 +111,7 @@ func checkFolder(o *Options) error {
 func openError(o *Options, err error) error {
 	text := err.Error()
 	switch {
-	case pebble.IsCorruptionError(err):
+	case pebble.IsCorruptionError(err), strings.Contains(text, "unknown to the objstorage provider"): // a table is missing
 		return &CorruptionError{Path: o.Dir, Cause: err}
 	case strings.Contains(text, "comparer name from"):
 		return &ForeignFolderError{Dir: o.Dir, Reason: text}

@@ -5,6 +5,9 @@ import (
 	"encoding/hex"
 	"fmt"
 
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -63,6 +66,22 @@ func (e *Engine) Identity() (id Identity, ok bool, err error) {
 		return Identity{}, false, &CorruptionError{Path: e.dir, Cause: err}
 	}
 	return id, true, nil
+}
+
+// ReadIdentity returns the identity of the engine in dir without changing its files. ok is false if it cannot be read.
+func ReadIdentity(fs vfs.FS, dir string) (id Identity, ok bool) {
+	o := (&Options{FS: fs, Dir: dir}).withDefaults()
+	e := &Engine{dir: dir}
+	e.opts = e.pebbleOptions(&o)
+	defer e.release()
+	e.opts.ReadOnly = true
+	var err error
+	if e.db, err = pebble.Open(dir, e.opts); err != nil {
+		return Identity{}, false
+	}
+	defer e.db.Close()
+	id, ok, _ = e.Identity()
+	return id, ok
 }
 
 // SetIdentity writes the engine's identity and makes it durable. It returns an error if the engine already has another identity.

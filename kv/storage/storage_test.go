@@ -198,6 +198,19 @@ func TestOpenErrors(t *testing.T) {
 		_, err = Open(Options{FS: mem, Dir: "state"})
 		require.IsType(t, &ForeignFolderError{}, err)
 	})
+	t.Run("missing table", func(t *testing.T) {
+		mem := vfs.NewMem()
+		require.NoError(t, open(t, mem).Close())
+		names, err := mem.List("state")
+		require.NoError(t, err)
+		for _, name := range names {
+			if strings.HasSuffix(name, ".sst") {
+				require.NoError(t, mem.Remove("state/"+name))
+			}
+		}
+		_, err = Open(Options{FS: mem, Dir: "state"})
+		require.ErrorAs(t, err, new(*CorruptionError))
+	})
 	t.Run("newer", func(t *testing.T) {
 		mem := vfs.NewMem()
 		e := open(t, mem)
@@ -286,6 +299,11 @@ func TestIdentity(t *testing.T) {
 	require.Equal(t, id, got)
 	require.NoError(t, after.Close())
 	require.NoError(t, e.Close())
+	got, ok = ReadIdentity(mem, e.Dir())
+	require.True(t, ok)
+	require.Equal(t, id, got)
+	_, ok = ReadIdentity(mem, "missing")
+	require.False(t, ok)
 }
 
 // TestCrashLeavesPrefix checks that a crash at any moment leaves the state after a prefix of the commits. Each commit writes its

@@ -59,6 +59,8 @@ func TestDamagedStore(t *testing.T) {
 	_, err = c.admin(good, args...)
 	require.Error(t, err)
 	require.FileExists(t, files[0])
+	_, err = c.admin(good, "node", "rebuild", old, "--store="+c.nodes[1].store)
+	require.ErrorContains(t, err, "belongs to")
 	c.nodes[1].start()
 	c.nodes[1].awaitSQL(20 * time.Second)
 	c.eventually(30*time.Second, "rebuild", func() error {
