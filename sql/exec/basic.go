@@ -36,8 +36,12 @@ func (f *filterOp) batch() (*types.Batch, error) {
 		return f.rescans.stored.next()
 	}
 	b, err := f.in.Next()
-	if b == nil || err != nil {
+	if err != nil {
 		return nil, err
+	}
+	if b == nil {
+		f.rescans.mayFail = false
+		return nil, nil
 	}
 	before := b.Len()
 	f.rescans.examined += int64(before)

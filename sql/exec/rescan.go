@@ -23,6 +23,8 @@ type rescans struct {
 	// examined is the number of rows that the runs have read. The next attempt to store the input needs more than retryAt.
 	runs, examined, retryAt int64
 	stored                  *storedInput
+	// mayFail is set for a filter until a run has read its whole input. The input could fail at a row that no run needs.
+	mayFail bool
 	// active is set if stored returns the rows of the current run.
 	active bool
 }
@@ -52,7 +54,7 @@ type storedInput struct {
 
 // open begins a run of a scan or a filter. Unless it sets active, the caller must read the input.
 func (s *rescans) open(r *run, n plan.PhysNode) error {
-	if s.runs++; s.stored == nil && s.runs > rescanRuns && s.examined >= max(rescanRows, s.retryAt) {
+	if s.runs++; s.stored == nil && !s.mayFail && s.runs > rescanRuns && s.examined >= max(rescanRows, s.retryAt) {
 		if err := s.store(r, n); err != nil {
 			return err
 		}
@@ -73,7 +75,8 @@ func (s *rescans) store(r *run, n plan.PhysNode) error {
 	s.retryAt = math.MaxInt64
 	input, conds := unfiltered(n)
 	x := &storedInput{r: r, conds: conds}
-	if x.findKeys(); len(x.keys) == 0 || r.plan.CallsMayWrite || !plan.Repeatable(input) || readsOuterRows(input) {
+	if x.findKeys(); len(x.keys) == 0 || r.plan.CallsMayWrite || !plan.Repeatable(input) || readsOuterRows(input) ||
+		r.plan.AsksSession && callsStable(input) {
 		return nil
 	}
 	ts := n.Phys().Types()
@@ -201,6 +204,18 @@ func readsOuterRows(n plan.PhysNode) (reads bool) {
 		})
 	})
 	return reads || slices.ContainsFunc(n.Kids(), readsOuterRows)
+}
+
+// callsStable reports whether a plan calls a stable function. Its result can change if the statement calls set_config.
+func callsStable(n plan.PhysNode) (calls bool) {
+	plan.EachPhysExpr(n, func(e expr.Expr) {
+		expr.Walk(e, func(e expr.Expr) bool {
+			f := expr.FunctionOf(e)
+			calls = calls || f != nil && f.Volatility == expr.Stable
+			return !calls
+		})
+	})
+	return calls || slices.ContainsFunc(n.Kids(), callsStable)
 }
 
 // open begins a run for the current outer rows. It returns false if their keys cannot be computed. The conditions then report the

@@ -35,13 +35,15 @@ type scanOp struct {
 	dec   *decoder
 	lock  txn.Locking
 	spans []span
-	cur   int
-	start []byte // start of the rest of the current span
-	end   []byte
-	page  *kv.Rows
-	pos   int
-	bytes int64 // maximum size of the next page
-	first int64 // maximum size of the first page
+	// pointsLeft is the number of spans that fetchPoints has not read yet.
+	pointsLeft int
+	cur        int
+	start      []byte // start of the rest of the current span
+	end        []byte
+	page       *kv.Rows
+	pos        int
+	bytes      int64 // maximum size of the next page
+	first      int64 // maximum size of the first page
 	// expected is an estimate of the number of rows that the reader needs, and maxRows is how many of them have not been read
 	// yet. Both are 0 if the reader needs all rows.
 	maxRows, expected int64
@@ -303,8 +305,16 @@ func (s *scanOp) fetch() (bool, error) {
 	if s.found != nil {
 		return s.fetchFound()
 	}
-	if s.cur < 0 && (len(s.spans) > 1 || s.dec.xmin != nil) && s.allPoints() {
-		return s.fetchPoints()
+	if s.cur < 0 {
+		s.pointsLeft = 0
+		if (len(s.spans) > 1 || s.dec.xmin != nil) && s.allPoints() {
+			s.cur, s.pointsLeft = len(s.spans), len(s.spans)
+		}
+	}
+	for s.pointsLeft > 0 {
+		if found, err := s.fetchPoints(); found || err != nil || s.pointsLeft == 0 {
+			return found, err
+		}
 	}
 	for {
 		if len(s.parts) > 0 {
@@ -566,11 +576,12 @@ func (s *scanOp) entryLock() txn.Locking {
 	return s.lock
 }
 
-// fetchPoints reads all single keys in one round.
+// fetchPoints reads the next single keys in one round, at most a batch of them.
 func (s *scanOp) fetchPoints() (bool, error) {
-	s.cur = len(s.spans)
+	next := s.spans[len(s.spans)-s.pointsLeft:][:min(s.pointsLeft, types.BatchSize)]
+	s.pointsLeft -= len(next)
 	s.keyBuf = s.keyBuf[:0]
-	for _, sp := range s.spans {
+	for _, sp := range next {
 		s.keyBuf = append(s.keyBuf, sp.start)
 	}
 	err := s.r.txn().GetMany(s.r.ctx, s.keyBuf, s.lock, func(i int, value []byte, ts hlc.Timestamp) error {

@@ -2,6 +2,7 @@ package expr
 
 import (
 	"math/bits"
+	"math/rand/v2"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/types"
@@ -10,6 +11,9 @@ import (
 // valueSet is a hash table over a list of values of one family. Each slot has a position in the list plus 1, or 0 if it is empty.
 // At most half of the slots are used.
 type valueSet []int32
+
+// valueSetSeed keeps users from choosing values that collide.
+var valueSetSeed = rand.Uint64()
 
 // newValueSet returns the set of those values of list that are not NULL. It has room for n values.
 func newValueSet(list []types.Datum, n int) valueSet {
@@ -24,7 +28,7 @@ func newValueSet(list []types.Datum, n int) valueSet {
 
 // slot returns the slot that refers to a value equal to d. If there is none, it returns the empty slot in which d belongs.
 func (s valueSet) slot(list []types.Datum, d types.Datum) *int32 {
-	for h := types.Hash(0, d); ; h++ {
+	for h := types.Hash(valueSetSeed, d); ; h++ {
 		if at := &s[h&uint64(len(s)-1)]; *at == 0 || types.Equal(list[*at-1], d) {
 			return at
 		}

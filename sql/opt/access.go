@@ -140,11 +140,13 @@ func (o *optimizer) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 				}
 				// Treat x = 1 OR x = 2 as x IN (1, 2).
 				n := len(out)
-				for _, a := range e.Args {
+				oneEach := true
+				for k, a := range e.Args {
 					visit(i, a)
+					oneEach = oneEach && len(out) == n+k+1
 				}
 				alts := out[n:]
-				if len(alts) != len(e.Args) {
+				if !oneEach {
 					if out = out[:n]; o.applies(rule.RowBounds) {
 						out = append(out, rowBound(e, i, column, fixed, typeOf)...)
 					}
@@ -156,7 +158,7 @@ func (o *optimizer) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 						out = out[:n]
 						return
 					}
-					s.values = append(s.values, a.values...)
+					s.values, s.exact = append(s.values, a.values...), s.exact && a.exact
 				}
 				out = append(out[:n], s)
 			case expr.Not:

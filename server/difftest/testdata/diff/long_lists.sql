@@ -55,3 +55,19 @@ select count(*) from item where n not in (1.0, 1.00, 2, 3, 4, 5, 6.250, 7, 8, 9)
 select id from item where (id, k) in ((7, 7), (14, 14), (21, 0), (28, 28), (35, 35), (42, 0), (49, 49), (56, 56), (63, 0), (70, 10), (77, 17), (84, 0), (91, 31), (98, 38), (105, 0), (112, 52), (119, 59), (126, 0), (133, 13), (140, 20), (147, 0), (154, 34), (161, 41), (168, 0), (175, 55), (182, 2), (189, 0), (196, 16), (203, 23), (210, 0), (217, 37), (224, 44), (231, 0), (238, 58), (245, 5), (252, 0), (259, 19), (266, 26), (273, 0), (280, 40), (null, 1), (8, null), (14, 14)) order by id;
 select count(*) from item where (id, k) in ((7, 7), (14, 14), (21, 0), (28, 28), (35, 35), (42, 0), (49, 49), (56, 56), (63, 0), (70, 10), (77, 17), (84, 0), (91, 31), (98, 38), (105, 0), (112, 52), (119, 59), (126, 0), (133, 13), (140, 20), (147, 0), (154, 34), (161, 41), (168, 0), (175, 55), (182, 2), (189, 0), (196, 16), (203, 23), (210, 0), (217, 37), (224, 44), (231, 0), (238, 58), (245, 5), (252, 0), (259, 19), (266, 26), (273, 0), (280, 40)) or (k = 3 and s = 's3');
 select count(*) from item where (id, k) not in ((7, 7), (14, 14), (21, 0), (28, 28), (35, 35), (42, 0), (49, 49), (56, 56), (63, 0), (70, 10), (77, 17), (84, 0), (91, 31), (98, 38), (105, 0), (112, 52), (119, 59), (126, 0), (133, 13), (140, 20), (147, 0), (154, 34), (161, 41), (168, 0), (175, 55), (182, 2), (189, 0), (196, 16), (203, 23), (210, 0), (217, 37), (224, 44), (231, 0), (238, 58), (245, 5), (252, 0), (259, 19), (266, 26), (273, 0), (280, 40));
+
+-- A long OR inside of another one keeps its further conditions.
+create table pair (a int, b int, primary key (a, b));
+insert into pair select i / 10, i % 10 from generate_series(1, 5000) i;
+select count(*) from pair where a = 0 or (
+	a = 1 and b + 0 = 1 or a = 2 and b + 0 = 1 or a = 3 and b + 0 = 1 or a = 4 and b + 0 = 1 or a = 5 and b + 0 = 1
+	or a = 6 and b + 0 = 1 or a = 7 and b + 0 = 1 or a = 8 and b + 0 = 1 or a = 9 and b + 0 = 1 or a = 10 and b + 0 = 1
+	or a = 11 and b + 0 = 1 or a = 12 and b + 0 = 1 or a = 13 and b + 0 = 1 or a = 14 and b + 0 = 1 or a = 15 and b + 0 = 1
+	or a = 16 and b + 0 = 1 or a = 17 and b + 0 = 1 or a = 18 and b + 0 = 1 or a = 19 and b + 0 = 1 or a = 20 and b + 0 = 1
+	or a = 21 and b + 0 = 1 or a = 22 and b + 0 = 1 or a = 23 and b + 0 = 1 or a = 24 and b + 0 = 1 or a = 25 and b + 0 = 1
+	or a = 26 and b + 0 = 1 or a = 27 and b + 0 = 1 or a = 28 and b + 0 = 1 or a = 29 and b + 0 = 1 or a = 30 and b + 0 = 1
+	or a = 31 and b + 0 = 1 or a = 32 and b + 0 = 1 or a = 33 and b + 0 = 1 or a = 34 and b + 0 = 1 or a = 35 and b + 0 = 1);
+
+-- More keys than one round reads. The first round finds nothing.
+select count(*), sum(k) from item where id = any (array(select generate_series(-1100, 1300)));
+select id from item where id = any (array(select generate_series(-1100, 2600))) order by id desc limit 3 offset 1100;

@@ -40,3 +40,11 @@ select k, count(*) from b group by k order by k;
 
 set work_mem = 64;
 select id, exists (select from b where b.k = a.k and b.s > a.s and b.n > a.n) from a order by id;
+reset work_mem;
+
+-- The inner query fails at a row that no run needs, or depends on a setting that the outer query changes.
+create table many (id int primary key, k int);
+insert into many select i, i from generate_series(1, 6000) i;
+select count(*) from a where flag or exists (select from (select k, 1 / (k - 3000) q from many offset 0) s where s.k = a.id and q < 5);
+select count(*) from a where case when set_config('x.y', id::text, false) is not null then
+	exists (select from (select k, current_setting('x.y') q from many offset 0) s where s.k = a.id + (a.id = 2)::int * 9000 and q = a.id::text offset 0) end;
