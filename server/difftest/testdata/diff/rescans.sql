@@ -45,6 +45,6 @@ reset work_mem;
 -- The inner query fails at a row that no run needs, or depends on a setting that the outer query changes.
 create table many (id int primary key, k int);
 insert into many select i, i from generate_series(1, 6000) i;
-select count(*) from a where flag or exists (select from (select k, 1 / (k - 3000) q from many offset 0) s where s.k = a.id and q < 5);
+select count(*) from a where flag or exists (select from (select k, 1 / (k - 3000) q from many offset 0) s where s.k = a.id and q < 5 offset 0);
 select count(*) from a where case when set_config('x.y', id::text, false) is not null then
 	exists (select from (select k, current_setting('x.y') q from many offset 0) s where s.k = a.id + (a.id = 2)::int * 9000 and q = a.id::text offset 0) end;
