@@ -144,7 +144,7 @@ type lifecycle struct {
 	finalized  chan struct{}
 
 	failure chan error
-	// abortStart makes Start return an error. It is nil during a restore.
+	// abortStart makes Start return an error. It does nothing during a restore.
 	abortStart context.CancelCauseFunc
 
 	stopOnce sync.Once
@@ -193,6 +193,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 func newNode(cfg Config) *Node {
 	n := &Node{cfg: cfg, log: cfg.Logger, descriptors: shareDescriptors(descriptorLimit())}
 	n.failure, n.initialise, n.identified = make(chan error, 1), make(chan struct{}), make(chan struct{})
+	n.abortStart = func(error) {}
 	n.drained, n.finalized = make(chan struct{}), make(chan struct{})
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	return n
@@ -570,8 +571,9 @@ func (n *Node) spawn(f func(ctx context.Context)) {
 	}
 }
 
-// fatal reports an error after which the node must stop.
+// fatal reports an error after which the node must stop. It also ends a start in progress.
 func (n *Node) fatal(err error) {
+	n.abortStart(err)
 	err = n.damaged(err)
 	n.log.Error("fatal error", "error", err)
 	select {

@@ -101,6 +101,8 @@ drop cast (text as mine);
 reset role;
 drop owned by caster;
 drop role caster, other;
+drop owned by caster, other cascade;
+drop role caster, other;
 drop type theirs;
 
 -- Stored expressions can use implicit casts, and keep them without the cast.
