@@ -61,4 +61,7 @@
 //
 // The seeded runtime switches goroutines only where they block or yield. So it cannot find a race between two steps that do not
 // block. Ordinary builds and the race detector look for those. Package crashtest tests paused processes and full disks.
+//
+// A busy loop that waits for another goroutine never ends in this runtime. gRPC has one (clientStream.retryLocked), which a call
+// can enter while its connection closes. The simulation then reports a hang, with many goroutines that are runnable.
 package testcluster
