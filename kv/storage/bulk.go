@@ -45,15 +45,12 @@ func (e *Engine) NewBulkWrite(repr []byte, path string) *BulkWrite {
 	return w
 }
 
-// Ingest adds the table to the engine, and the deletions of the batch to rest. If this fails or w is nil, it returns false and
-// changes nothing.
+// Ingest adds the table to the engine, and the deletions of the batch to rest. If this fails, it returns false and changes
+// nothing.
 //
 // Unlike the writes of Commit, the table is durable at once. So after a crash, it can be present although earlier commits and
 // the deletions are lost.
 func (w *BulkWrite) Ingest(rest *Batch) bool {
-	if w == nil {
-		return false
-	}
 	e := w.e
 	defer e.stalls.wait()()
 	if err := e.db.Ingest(context.Background(), []string{w.path}); err != nil {

@@ -75,7 +75,8 @@ func TestBulkWrite(t *testing.T) {
 		b := e.NewBatch()
 		test.write(b)
 		commit(t, e, func(rest *Batch) {
-			require.Equal(t, test.want, e.NewBulkWrite(b.Repr(), "bulk.sst").Ingest(rest), test.name)
+			w := e.NewBulkWrite(b.Repr(), "bulk.sst")
+			require.Equal(t, test.want, w != nil && w.Ingest(rest), test.name)
 		})
 		if test.name == "resolution" {
 			require.NoError(t, e.Flush()) // only the table is durable at once

@@ -69,12 +69,8 @@ func (x *statement) leaveInvalid(stmt *ast.CreateIndex, cause error) {
 	// The client gets cause in any case. If the definition of the index is at fault, this transaction fails too and leaves nothing.
 	_ = x.e.transact(x.ctx, x.s, func(y *statement) error {
 		y.unlocked = true
-		t, err := y.indexTable(stmt)
+		t, ix, err := y.defineIndex(stmt)
 		if t == nil || err != nil {
-			return err
-		}
-		ix, err := y.newIndex(t, stmt)
-		if err != nil {
 			return err
 		}
 		ix.State = catalog.IndexInvalid
@@ -102,6 +98,16 @@ func (x *statement) createIndexLocked(stmt *ast.CreateIndex) error {
 		return err
 	}
 	return x.passDown(before)
+}
+
+// defineIndex returns the result of indexTable, and the new index. It does not add the index to the table.
+func (x *statement) defineIndex(stmt *ast.CreateIndex) (*catalog.Table, *catalog.Index, error) {
+	t, err := x.indexTable(stmt)
+	if t == nil || err != nil {
+		return nil, nil, err
+	}
+	ix, err := x.newIndex(t, stmt)
+	return t, ix, err
 }
 
 // indexTable returns the table to index, for modification. It returns nil if the index exists and the statement has IF NOT

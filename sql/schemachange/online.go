@@ -68,12 +68,8 @@ func (x *statement) createIndexOptimistically(stmt *ast.CreateIndex) (done bool,
 			return errNotOptimistic
 		}
 		y.unlocked = true
-		t, err := y.indexTable(stmt)
+		t, ix, err := y.defineIndex(stmt)
 		if t == nil || err != nil {
-			return err
-		}
-		ix, err := y.newIndex(t, stmt)
-		if err != nil {
 			return err
 		}
 		if y.callsRoutines {
@@ -131,12 +127,8 @@ var errNeedsSession = sqlstate.Unsupported("CREATE INDEX CONCURRENTLY with calls
 // lock instead.
 func (x *statement) createIndexOnline(stmt *ast.CreateIndex) error {
 	err := x.begin(func(y *statement) (*job.Job, error) {
-		t, err := y.indexTable(stmt)
+		t, ix, err := y.defineIndex(stmt)
 		if t == nil || err != nil {
-			return nil, err
-		}
-		ix, err := y.newIndex(t, stmt)
-		if err != nil {
 			return nil, err
 		}
 		if y.callsRoutines {
