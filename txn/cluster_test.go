@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -85,6 +84,8 @@ type cluster struct {
 	graph  *locktable.Graph
 	ranges []*member
 
+	// leaseMu serializes newLease, which changes a lease in two steps.
+	leaseMu sync.Mutex
 	// fault, if set, decides what happens to each batch from the coordinator to a range.
 	fault atomic.Pointer[func(r *member, b *kv.Batch) fault]
 	// sent counts the batches that have reached a range.
@@ -157,6 +158,8 @@ func newCluster(t testing.TB, cfg txn.Config, bounds ...string) *cluster {
 // newLease starts a new lease in a later term for the range of k. The range loses its locks and its timestamp cache. The lease
 // begins when all promises of the previous one have expired.
 func (c *cluster) newLease(k string) {
+	c.leaseMu.Lock()
+	defer c.leaseMu.Unlock()
 	c.clock.Update(c.clock.Now().Add(time.Second))
 	for _, r := range c.ranges {
 		if r.Desc().Contains(key(k)) {
