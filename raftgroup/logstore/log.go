@@ -108,6 +108,8 @@ type segment struct {
 	file   vfs.File
 	name   string
 	chunks []*chunk // chunks in memory, ordered by offset
+	// filled is the number of bytes of the file that have been written at least once. Only the goroutine that syncs uses it.
+	filled int64
 }
 
 // chunk is a part of a segment in memory. It is first a write buffer and then a cache. Its bytes never change once they are
@@ -357,6 +359,7 @@ func (l *Log) syncOnce() {
 // writeOut writes the parts in order and syncs. A segment is synced with its seal before the next one is created.
 func (l *Log) writeOut(writes []write) error {
 	var seg *segment
+	size := 0
 	for _, w := range writes {
 		if w.c.seg != seg {
 			if seg != nil {
@@ -376,11 +379,36 @@ func (l *Log) writeOut(writes []write) error {
 		if _, err := seg.file.Write(l.out); err != nil {
 			return err
 		}
+		seg.filled = max(seg.filled, w.c.off+int64(w.to))
+		size += len(w.b)
+	}
+	last := writes[len(writes)-1]
+	if err := l.fillAhead(seg, last.c.off+int64(last.to), size); err != nil {
+		return err
 	}
 	if invariant.Mutated(invariant.SkipSync) {
 		return nil
 	}
 	return seg.file.SyncData()
+}
+
+// A new segment is filled with zeros in fillSteps steps. A step is worthwhile if it serves at least fillSyncs syncs.
+const (
+	fillSteps = 256
+	fillSyncs = 16
+)
+
+// fillAhead appends zeros to the file of seg if a write of size bytes has reached its end. The following writes then change neither
+// the length of the file nor its extents. So their syncs write no metadata, which saves a third of their time.
+func (l *Log) fillAhead(seg *segment, end int64, size int) error {
+	step := min(seg.size/fillSteps, seg.size-end)
+	if end < seg.filled || step < int64(fillSyncs*size) {
+		return nil
+	}
+	l.out = append(l.out[:0], make([]byte, step)...)
+	seg.filled = end + step
+	_, err := seg.file.WriteAt(l.out, end)
+	return err
 }
 
 // createSegment creates the file of a segment. The header and the directory entry are durable before the first frame is written.
@@ -407,6 +435,8 @@ func (l *Log) createSegment(seg *segment) error {
 	if recycled == "" {
 		// Ignore the error: if a file system cannot preallocate, the file grows as it is written.
 		_ = f.Preallocate(0, seg.size)
+	} else {
+		seg.filled = seg.size
 	}
 	// The name is durable first, so that a crash leaves no free file with a new header.
 	if err = l.dir.Sync(); err == nil {
