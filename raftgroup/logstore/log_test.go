@@ -447,3 +447,31 @@ func BenchmarkAppendSync(b *testing.B) {
 		})
 	}
 }
+
+// TestFillAhead checks that small writes rarely change the length of a new segment, and that its zeros replace no frame.
+func TestFillAhead(t *testing.T) {
+	const segment, entries = 2 << 20, 400
+	rng := rand.New(rand.NewPCG(1, 2))
+	fs := vfs.NewCrashableMem()
+	l := open(t, fs, segment)
+	var want []raftpb.Entry
+	lengths := map[int64]bool{}
+	for i := uint64(1); i <= entries; i++ {
+		size := rng.IntN(100)
+		if i%100 == 0 {
+			size = 2 * segment / fillSteps // beyond the zeros
+		}
+		want = append(want, ent(i, 1, string(bytes.Repeat([]byte("x"), 1+size))))
+		require.NoError(t, l.Sync(l.Group(1).Append(HardState{Term: 1}, want[i-1:])))
+		info, err := fs.Stat(l.path(l.segmentName(1)))
+		require.NoError(t, err)
+		lengths[info.Size()] = true
+		if i%7 == 0 {
+			recovered := open(t, fs.CrashClone(vfs.CrashCloneCfg{}), segment)
+			require.Equal(t, want, all(t, recovered.Group(1)))
+			require.NoError(t, recovered.Close())
+		}
+	}
+	require.Less(t, len(lengths), entries/10)
+	require.NoError(t, l.Close())
+}
