@@ -130,6 +130,7 @@ func runNode(cfg server.Config) error {
 		fmt.Fprintln(os.Stderr, "spanlite: second signal: stopping at once")
 		os.Exit(1)
 	}()
+	addSpareProcessors()
 	tuning, stopTuning := context.WithCancel(context.Background())
 	var tuner sync.WaitGroup
 	defer tuner.Wait()

@@ -209,8 +209,8 @@ func (ec *EvalContext) giveWay() {
 // or a commit waits for all goroutines in its queue. The semaphore keeps this queue short, however many statements compute.
 type Yielders chan struct{}
 
-// NewYielders returns a semaphore that keeps all processors busy.
-func NewYielders() Yielders { return make(Yielders, runtime.GOMAXPROCS(0)) }
+// NewYielders returns a semaphore that keeps all cores busy. The Go scheduler may have more processors than there are cores.
+func NewYielders() Yielders { return make(Yielders, min(runtime.GOMAXPROCS(0), runtime.NumCPU())) }
 
 // yield lets other goroutines run. It needs no context, because a slot is held only until its goroutine is scheduled again.
 func (y Yielders) yield() {
