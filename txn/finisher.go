@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -297,7 +298,7 @@ func (db *DB) settleAll(ctx context.Context, jobs []*job) error {
 	for _, j := range jobs {
 		ops = appendResolve(ops, j)
 	}
-	if err := db.resolveOps(ctx, ops, withPauses); err != nil {
+	if err := db.resolveOps(ctx, ops); err != nil {
 		return err
 	}
 	return db.decideAll(ctx, jobs, &kv.EndTxn{Commit: true})
@@ -386,8 +387,10 @@ func (db *DB) endRecord(ctx context.Context, j *job, intents []keys.Span) error 
 const (
 	resolveBatchKeys  = 500
 	resolveBatchSpans = 50
-	// resolversPerJob is the number of concurrent requests of a job for which a client waits.
-	resolversPerJob = 4
+	// resolversPerJob is the number of concurrent requests of a job for which a client waits. Each has at most awaitedBatchSpans
+	// spans, which a range can usually resolve at once.
+	resolversPerJob   = 4
+	awaitedBatchSpans = 8
 	// resolveTries limits how often one request is sent.
 	resolveTries = 5
 )
@@ -397,11 +400,12 @@ const (
 func (db *DB) resolve(ctx context.Context, j *job) error {
 	ops := appendResolve(make([]kv.Op, 0, len(j.intents)), j)
 	if j.resolved == nil {
-		return db.resolveOps(ctx, ops, withPauses)
+		return db.resolveOps(ctx, ops)
 	}
-	var group errgroup.Group
-	for part := range slices.Chunk(ops, len(ops)/resolversPerJob+1) {
-		group.Go(func() error { return db.resolveOps(ctx, part, atFullSpeed) })
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(resolversPerJob)
+	for part := range resolveBatches(ops, awaitedBatchSpans) {
+		group.Go(func() error { return db.resolveCompletely(ctx, part, atFullSpeed) })
 	}
 	return group.Wait()
 }
@@ -422,36 +426,52 @@ const (
 	atFullSpeed pace = true
 )
 
-// resolveOps sends the operations in requests of limited size.
-func (db *DB) resolveOps(ctx context.Context, rest []kv.Op, p pace) error {
-	var ops []kv.Op
-	for len(rest) > 0 {
-		ops = ops[:0]
-		spans := 0
-		for len(rest) > 0 && len(ops) < resolveBatchKeys && spans < resolveBatchSpans {
-			if rest[0].EndKey != nil {
-				spans++
-			}
-			ops = append(ops, rest[0])
-			rest = rest[1:]
+// resolveOps sends the operations in requests of limited size, one after the other.
+func (db *DB) resolveOps(ctx context.Context, ops []kv.Op) error {
+	for part := range resolveBatches(ops, resolveBatchSpans) {
+		if err := db.resolveCompletely(ctx, part, withPauses); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// resolveBatches divides ops into parts of at most resolveBatchKeys operations, of which at most spansMax are on spans.
+func resolveBatches(ops []kv.Op, spansMax int) iter.Seq[[]kv.Op] {
+	return func(yield func([]kv.Op) bool) {
 		for len(ops) > 0 {
-			began := time.Now()
-			if err := db.resolveBatch(ctx, ops); err != nil {
+			n := 0
+			for spans := 0; n < min(len(ops), resolveBatchKeys) && spans < spansMax; n++ {
+				if ops[n].EndKey != nil {
+					spans++
+				}
+			}
+			if !yield(ops[:n]) {
+				return
+			}
+			ops = ops[n:]
+		}
+	}
+}
+
+// resolveCompletely sends a request until the ranges have completed all its operations. It overwrites ops.
+func (db *DB) resolveCompletely(ctx context.Context, ops []kv.Op, p pace) error {
+	for len(ops) > 0 {
+		began := time.Now()
+		if err := db.resolveBatch(ctx, ops); err != nil {
+			return err
+		}
+		// Keep the operations that a range has not completed. They continue where the range has stopped.
+		left := ops[:0]
+		for _, o := range ops {
+			if o.Resume != nil {
+				left = append(left, kv.Op{Kind: kv.OpResolveIntent, Key: o.Resume, EndKey: o.EndKey, PushTxn: o.PushTxn, TxnStatus: o.TxnStatus})
+			}
+		}
+		if ops = left; len(ops) > 0 && p == withPauses {
+			// Pause for as long as the request took, so that readers of the rows get half of the time.
+			if err := kv.Sleep(ctx, time.Since(began)); err != nil {
 				return err
-			}
-			// Keep the operations that a range has not completed. They continue where the range has stopped.
-			left := ops[:0]
-			for _, o := range ops {
-				if o.Resume != nil {
-					left = append(left, kv.Op{Kind: kv.OpResolveIntent, Key: o.Resume, EndKey: o.EndKey, PushTxn: o.PushTxn, TxnStatus: o.TxnStatus})
-				}
-			}
-			if ops = left; len(ops) > 0 && p == withPauses {
-				// Pause for as long as the request took, so that readers of the rows get half of the time.
-				if err := kv.Sleep(ctx, time.Since(began)); err != nil {
-					return err
-				}
 			}
 		}
 	}

@@ -56,8 +56,12 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 		return nil, err
 	}
 	// Remember the keys first, because a request that fails may have written some intents.
-	t.spilled.add(spansOf(ops), t.db.cfg.IntentsMax)
 	t.spilled.count += n
+	run := 1
+	if t.spilled.count >= bufferWritesSpilled {
+		run = spanOps
+	}
+	t.spilled.add(spansOf(ops, run), t.db.cfg.IntentsMax)
 	return ops, nil
 }
 
@@ -81,16 +85,11 @@ func (t *Txn) applySpillResults(ctx context.Context, ops []kv.Op, writeTS hlc.Ti
 	return nil
 }
 
-// spanOps is the number of consecutive writes of a large spill that are remembered as one span.
+// spanOps is the number of consecutive writes of a large transaction that are remembered as one span.
 const spanOps = 2000
 
-// spansOf returns spans that contain the keys of ops, which are in key order. The spans have their own memory. If there are few
-// keys, each is a span.
-func spansOf(ops []kv.Op) []keys.Span {
-	run := 1
-	if len(ops) >= bufferWritesSpilled {
-		run = spanOps
-	}
+// spansOf returns spans that contain the keys of ops, which are in key order. Each span has at most run keys, and its own memory.
+func spansOf(ops []kv.Op, run int) []keys.Span {
 	spans := make([]keys.Span, 0, len(ops)/run+1)
 	for len(ops) > 0 {
 		n := sort.Search(min(run, len(ops)), func(i int) bool { return i > 0 && !sameTable(ops[0].Key, ops[i].Key) })

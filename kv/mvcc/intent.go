@@ -265,7 +265,8 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 			return ts, ErrExists
 		}
 	}
-	next := Intent{Key: req.Key, Txn: *req.Txn}
+	var one [1]IntentWrite // avoids an allocation for the first write of a key
+	next := Intent{Key: req.Key, Txn: *req.Txn, Writes: one[:0]}
 	if old != nil {
 		next.Passed = old.Passed
 		if len(old.Writes) == 0 {

@@ -53,6 +53,12 @@ func (c *Cursor) Survey(n int, key func(i int) keys.Key) error {
 		if !c.isBare(key(to - 1)) {
 			break
 		}
+		// If the previous span was empty, also read the gap after it. So consecutive spans become one.
+		last := len(c.vacant) - 1
+		extends := last >= 0 && misses == 0
+		if extends {
+			s.Start = c.vacant[last].End
+		}
 		c.setBounds(s.Start, s.End)
 		if c.it.First() {
 			from += misses * SurveyMin
@@ -62,7 +68,11 @@ func (c *Cursor) Survey(n int, key func(i int) keys.Key) error {
 		if err := c.it.Error(); err != nil {
 			return storage.ReadError(err)
 		}
-		c.vacant, misses = append(c.vacant, s), 0
+		if extends {
+			c.vacant[last].End = s.End
+		} else {
+			c.vacant, misses = append(c.vacant, s), 0
+		}
 	}
 	return nil
 }

@@ -35,6 +35,10 @@ type evaluation struct {
 	full        bool // a limit is reached, so later scans do not start
 	// spanIntents counts the intents that operations on spans have resolved.
 	spanIntents int
+	// alive is set once checkAlive has passed. One check is enough, because the request holds the latches of all its keys.
+	alive bool
+	// unread is set if the transaction may write all keys of the batch at its write timestamp.
+	unread bool
 }
 
 // Evaluate implements replica.Evaluator.
@@ -737,6 +741,14 @@ func above(c *tscache.Cache, key keys.Key, ts hlc.Timestamp, id kv.TxnID) hlc.Ti
 	return read.Next()
 }
 
+// aboveReads is like above, for a write of the batch's transaction. ts is not below its write timestamp.
+func (e *evaluation) aboveReads(key keys.Key, ts hlc.Timestamp) hlc.Timestamp {
+	if e.unread {
+		return ts
+	}
+	return above(e.req.Cache, key, ts, e.b.Txn.ID)
+}
+
 // blindWrite writes a version outside of a transaction.
 func (e *evaluation) blindWrite(o *kv.Op, value []byte, deleted bool) error {
 	if err := e.checkIntent(o.Key); err != nil {
@@ -748,6 +760,9 @@ func (e *evaluation) blindWrite(o *kv.Op, value []byte, deleted bool) error {
 	}
 	return e.writeVersion(o, value, deleted, n)
 }
+
+// spanCheckMin is the number of writes from which one look-up of their span in the timestamp cache is cheaper than one for each key.
+const spanCheckMin = 2000
 
 // survey lets the cursor read the keys of a large batch together, so that keys without versions or intents need no separate
 // look-up.
@@ -766,6 +781,10 @@ func (e *evaluation) survey() error {
 			return nil
 		}
 		known = known && e.st.locks[i].Bare
+	}
+	if t := e.b.Txn; t != nil && len(ops) >= spanCheckMin && ops[0].Kind != kv.OpGet {
+		read, reader := e.req.Cache.GetSpan(ops[0].Key, keys.Next(ops[len(ops)-1].Key))
+		e.unread = read < t.WriteTS || read == t.WriteTS && reader == t.ID
 	}
 	if known {
 		return nil // the locks already say that there are no intents

@@ -17,8 +17,11 @@ var errOnePhaseOps = errors.New("participant: a one-phase commit holds only unco
 // above all reads that were served and above the newest version. Txn.WriteTS moves to this timestamp too.
 func (e *evaluation) putIntent(i int, o *kv.Op) error {
 	t, lock := e.b.Txn, &e.st.locks[i]
-	if err := e.p.checkAlive(t); err != nil {
-		return err
+	if !e.alive {
+		if err := e.p.checkAlive(t); err != nil {
+			return err
+		}
+		e.alive = true
 	}
 	if t.Anchor == nil {
 		return errNoAnchor
@@ -30,7 +33,7 @@ func (e *evaluation) putIntent(i int, o *kv.Op) error {
 	}
 	ts, err := mvcc.WriteIntent(e.c, e.write(), &mvcc.IntentRequest{
 		Key: o.Key, Value: o.Value, Deleted: o.Kind == kv.OpDelete, Seq: o.Seq, Txn: t,
-		MinTS: above(e.req.Cache, o.Key, t.WriteTS, t.ID),
+		MinTS: e.aboveReads(o.Key, t.WriteTS),
 		Bare:  lock.Bare && !o.IfAbsent, Newest: mvcc.Newest{TS: lock.ReadTS, HasVersions: lock.ReadTS != 0},
 		IfAbsent: o.IfAbsent,
 	}, &e.req.Stats)

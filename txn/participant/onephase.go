@@ -65,7 +65,7 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 			}
 		}
 		commit = max(commit, n.TS.Next())
-		commit = above(e.req.Cache, o.Key, commit, t.ID)
+		commit = e.aboveReads(o.Key, commit)
 		newest = append(newest, n)
 	}
 	e.st.newest = newest

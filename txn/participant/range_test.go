@@ -535,3 +535,31 @@ func TestManyInconsistentReads(t *testing.T) {
 	require.NoError(t, c.Send(bg, &b))
 	require.Equal(t, "v", string(b.Ops[99].Value))
 }
+
+// TestLargeBatchStaysAboveReads checks that a batch whose keys are looked up together writes above a read of any of them.
+func TestLargeBatchStaysAboveReads(t *testing.T) {
+	reads := map[string]kv.Op{
+		"key":      {Kind: kv.OpGet, Key: key("a1234")},
+		"last key": {Kind: kv.OpScan, Key: key(fmt.Sprintf("a%04d", spanCheckMin-1)), EndKey: key("b")},
+	}
+	for name, read := range reads {
+		for _, onePhase := range []bool{false, true} {
+			c := newCluster(t)
+			writer := c.begin(kv.ReadCommitted)
+			writer.Anchor = key("a0000")
+			c.advance(time.Millisecond)
+			reader := c.begin(kv.ReadCommitted)
+			require.NoError(t, c.Send(bg, &kv.Batch{Header: kv.Header{Txn: reader}, Ops: []kv.Op{read}}))
+			b := kv.Batch{Header: kv.Header{Txn: writer}}
+			for i := range spanCheckMin {
+				b.Ops = append(b.Ops, kv.Op{Kind: kv.OpPut, Key: key(fmt.Sprintf("a%04d", i)), Value: []byte("v"), Seq: 1})
+			}
+			if onePhase {
+				end := &kv.EndTxn{Commit: true, OnePhase: true, SentAt: c.clock.Now()}
+				b.Ops = append(b.Ops, kv.Op{Kind: kv.OpEndTxn, Key: writer.Anchor, End: end})
+			}
+			require.NoError(t, c.Send(bg, &b))
+			require.Greater(t, writer.WriteTS, reader.ReadTS, "%s, one phase: %t", name, onePhase)
+		}
+	}
+}
