@@ -282,7 +282,13 @@ func (v *valuesOp) Next() (*types.Batch, error) {
 	if v.r.plan.CallsMayWrite {
 		size = 1 // functions in a row may read the rows that were inserted before it
 	}
-	for v.next < len(v.n.Rows) && v.out.N < size {
+	size = min(size, len(v.n.Rows)-v.next)
+	for i, col := range v.out.Cols {
+		if i != v.n.Together {
+			col.Resize(size)
+		}
+	}
+	for v.out.N < size {
 		for i, e := range v.n.Rows[v.next] {
 			if i == v.n.Together {
 				continue
@@ -291,7 +297,7 @@ func (v *valuesOp) Next() (*types.Batch, error) {
 			if err != nil {
 				return nil, err
 			}
-			v.out.Cols[i].AppendCopy(d)
+			v.out.Cols[i].SetCopy(v.out.N, d)
 		}
 		v.out.N++
 		v.next++

@@ -224,8 +224,11 @@ func (o *insertOp) checkNotMoved(w *writer, row types.Row) error {
 
 // chunk inserts rows k..k+m-1 of the batch.
 func (o *insertOp) chunk(b *types.Batch, k, m int) error {
-	for len(o.rows) < m {
-		o.rows, o.into = append(o.rows, nil), append(o.into, insertInto{})
+	if more, width := m-len(o.rows), len(o.w.t.Columns); more > 0 {
+		o.rows, o.into = slices.Grow(o.rows, more), append(o.into, make([]insertInto, more)...)
+		for mem := make(types.Row, more*width); len(o.rows) < m; mem = mem[width:] {
+			o.rows = append(o.rows, mem[:0:width])
+		}
 	}
 	o.keys = o.keys[:0]
 	checkLate := o.maybeStartLateChecks()

@@ -302,6 +302,9 @@ const (
 	maxRowIDs = 8192
 )
 
+// rowIDBlocksAhead is the number of further blocks that a write of the counter reserves. So a load rarely waits for a commit.
+const rowIDBlocksAhead = 32
+
 // RowID returns a new hidden row ID for a table without a primary key.
 func (c *Counters) RowID(ctx context.Context, t *catalog.Table) (int64, error) {
 	b := c.rowIDs.get(cacheKey{id: t.ID})
@@ -309,7 +312,7 @@ func (c *Counters) RowID(ctx context.Context, t *catalog.Table) (int64, error) {
 	defer b.mu.Unlock()
 	if b.left == 0 {
 		n := max(minRowIDs, min(maxRowIDs, 2*b.size))
-		end, err := c.db.Increment(ctx, catalog.SystemKey(catalog.SysRowIDs, uint64(t.ID)), n, 0)
+		end, err := c.db.Increment(ctx, catalog.SystemKey(catalog.SysRowIDs, uint64(t.ID)), n, rowIDBlocksAhead*n)
 		if err != nil {
 			return 0, err
 		}

@@ -2,7 +2,6 @@ package backfill
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"iter"
 	"slices"
@@ -51,8 +50,7 @@ func (b *sortBuffer) ops() iter.Seq[kv.Op] {
 			if out == nil {
 				out = make([]byte, 0, min(len(b.rows.Buf), writeBytes+writeBytes/8))
 			}
-			_, _, _, end, _ := b.rows.Next(p.pos)
-			if out = append(out, b.rows.Buf[p.pos:end]...); len(out) >= writeBytes || i == len(order)-1 {
+			if out = append(out, b.rows.Buf[p.pos:p.end]...); len(out) >= writeBytes || i == len(order)-1 {
 				if !yield(putRows(out)) {
 					return
 				}
@@ -62,11 +60,11 @@ func (b *sortBuffer) ops() iter.Seq[kv.Op] {
 	}
 }
 
-// sortKey stands for the pair at offset pos. head has the first eight bytes of its key after the prefix that all keys share. So
+// sortKey stands for the pair from offset pos to end. head has the first eight bytes of its key after the prefix that all keys share. So
 // most comparisons need not read the keys.
 type sortKey struct {
-	head uint64
-	pos  int
+	head     uint64
+	pos, end uint32
 }
 
 // sorted returns the pairs in key order.
@@ -78,19 +76,48 @@ func (b *sortBuffer) sorted() []sortKey {
 		for !bytes.HasPrefix(key, prefix) {
 			prefix = prefix[:min(len(prefix)-1, len(key))]
 		}
-		order, pos = append(order, sortKey{pos: pos}), next
+		order, pos = append(order, sortKey{pos: uint32(pos), end: uint32(next)}), next
 	}
 	for i := range order {
 		var head [8]byte
-		copy(head[:], b.keyAt(order[i].pos)[len(prefix):])
+		copy(head[:], b.keyAt(int(order[i].pos))[len(prefix):])
 		order[i].head = binary.BigEndian.Uint64(head[:])
 	}
-	slices.SortFunc(order, func(x, y sortKey) int {
-		if x.head != y.head {
-			return cmp.Compare(x.head, y.head)
+	order = sortByHead(order)
+	for rest := order; len(rest) > 0; {
+		n := 1
+		for n < len(rest) && rest[n].head == rest[0].head {
+			n++
 		}
-		return bytes.Compare(b.keyAt(x.pos), b.keyAt(y.pos))
-	})
+		slices.SortFunc(rest[:n], func(x, y sortKey) int { return bytes.Compare(b.keyAt(int(x.pos)), b.keyAt(int(y.pos))) })
+		rest = rest[n:]
+	}
+	return order
+}
+
+// sortByHead is a radix sort that begins with the least significant byte (Knuth, The Art of Computer Programming, section 5.2.5).
+// It overwrites order.
+func sortByHead(order []sortKey) []sortKey {
+	spare := make([]sortKey, len(order))
+	for shift := 0; shift < 64; shift += 8 {
+		var next [256]int // first the number of keys with each byte, then the position of the next one
+		for _, k := range order {
+			next[byte(k.head>>shift)]++
+		}
+		if slices.Contains(next[:], len(order)) {
+			continue // all keys have the same byte
+		}
+		at := 0
+		for i, n := range next {
+			next[i], at = at, at+n
+		}
+		for _, k := range order {
+			i := byte(k.head >> shift)
+			spare[next[i]] = k
+			next[i]++
+		}
+		order, spare = spare, order
+	}
 	return order
 }
 
