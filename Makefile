@@ -90,7 +90,7 @@ metamorphic:      ## SQL on clusters whose ranges, pages and memory change at ra
 	SPANLITE_METAMORPHIC=20 $(GO) test -count=1 -timeout 60m -run TestMetamorphic ./server/logictest
 	SPANLITE_DIFFTEST_CLUSTER=1 $(GO) test -count=1 -timeout 60m -run TestCluster ./server/difftest
 
-parallel:         ## SQL with parallel scans and sorts forced for small tables: the answers must not change
+parallel:         ## SQL with parallel scans, look-ups and sorts forced for small tables: the answers must not change
 	SPANLITE_PARALLEL=1 $(GO) test -count=1 -timeout 60m -run 'TestLogic|TestFiles|TestRandom|TestTPCH' ./server/logictest ./server/difftest
 
 mutations: overlay ## builds that lack one protection each: the checkers must notice

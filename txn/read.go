@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // Locking says how a read locks the rows that it returns. The zero value takes no locks.
@@ -118,11 +119,15 @@ func (t *Txn) getMany(ctx context.Context, ks [][]byte, lock Locking, f func(i i
 			return err
 		}
 	}
+	reads := t.sortedReads(len(ks))
 	for i, key := range ks {
-		if !skipped(&b.Ops[i], lock) {
+		if lock.Strength == kv.LockNone {
+			reads.add(keys.Span{Start: key})
+		} else if !skipped(&b.Ops[i], lock) {
 			t.notePoint(key, lock.Strength)
 		}
 	}
+	reads.flush()
 	written := t.buf.anyOf(ks)
 	for i, key := range ks {
 		value, ts := b.Ops[i].Value, b.Ops[i].TS

@@ -21,6 +21,8 @@ type readSet struct {
 	// transactions that insert thousands of scattered rows do not have to verify joined spans, which could conflict with other
 	// inserts.
 	locked []keys.Key
+	// coarse is set once spans have been joined because there were too many.
+	coarse bool
 }
 
 // lockedReadsMax is the maximum length of readSet.locked for keys that the transaction has not written yet. An INSERT of a
@@ -30,7 +32,7 @@ const lockedReadsMax = 8192
 func (r *readSet) reset() {
 	clear(r.spans)
 	clear(r.locked)
-	r.spans, r.locked = r.spans[:0], r.locked[:0]
+	r.spans, r.locked, r.coarse = r.spans[:0], r.locked[:0], false
 }
 
 func (r *readSet) empty() bool { return len(r.spans)+len(r.locked) == 0 }
@@ -53,7 +55,7 @@ func (r *readSet) add(mem *arena, start, end []byte, spansMax int) {
 	}
 	r.spans = append(r.spans, s)
 	if len(r.spans) > spansMax {
-		r.spans = joinSpans(r.spans, spansMax/2)
+		r.spans, r.coarse = joinSpans(r.spans, spansMax/2), true
 	}
 }
 
@@ -68,6 +70,46 @@ func (t *Txn) noteRead(start, end []byte) {
 		mem = &t.stepMem
 	}
 	t.reads.add(mem, start, end, t.db.cfg.ReadSpansMax)
+}
+
+// sortedReads notes the reads of one request. If the read set is coarse anyway, it joins runs of ascending reads first. Otherwise a
+// join with many look-ups would sort the set again and again.
+type sortedReads struct {
+	t    *Txn
+	many bool
+	// The current run has n reads, from first to last.
+	first, last keys.Span
+	n           int
+}
+
+// A request needs joinedReadsMin reads before any are joined. A run has at most joinedRun of them.
+const (
+	joinedReadsMin = 64
+	joinedRun      = 32
+)
+
+// sortedReads begins to note n reads. The caller must call flush afterwards.
+func (t *Txn) sortedReads(n int) sortedReads { return sortedReads{t: t, many: n >= joinedReadsMin} }
+
+func (r *sortedReads) add(s keys.Span) {
+	if r.many && r.t.reads.coarse && r.n > 0 && r.n < joinedRun && sameTable(r.last.Start, s.Start) &&
+		bytes.Compare(r.last.Start, s.Start) < 0 && bytes.Compare(r.last.End, s.Start) <= 0 {
+		r.last = s
+		r.n++
+		return
+	}
+	r.flush()
+	r.first, r.last, r.n = s, s, 1
+}
+
+func (r *sortedReads) flush() {
+	switch {
+	case r.n == 1:
+		r.t.noteRead(r.first.Start, r.first.End)
+	case r.n > 1:
+		r.t.noteRead(r.first.Start, endOf(r.last))
+	}
+	r.n = 0
 }
 
 // notePoint is like noteRead, but for a single key. s is the strength of the lock under which the key was read.

@@ -10,13 +10,25 @@ import (
 // partKept is the maximum memory in bytes that ScanMany keeps for each span for reuse.
 const partKept = 4 << 10
 
+// ManyOptions configures a ScanMany.
+type ManyOptions struct {
+	// MaxBytes limits the rows of all spans together.
+	MaxBytes int64
+	// One says that the caller only needs one row of each span. The span is then done, even if it has more.
+	One bool
+}
+
 // ScanMany appends the rows of spans to dst, including the transaction's own writes. It reads one span after the other until it
-// has about maxBytes. It appends the number of rows of each span to counts. done is the number of spans that it has read
+// has about opt.MaxBytes. It appends the number of rows of each span to counts. done is the number of spans that it has read
 // completely, and resume is where to continue in the next one, if it was read in part. One round trip serves many spans, for
 // example the index entries for each row of a join.
-func (t *Txn) ScanMany(ctx context.Context, spans []keys.Span, maxBytes int64, dst *kv.Rows, counts []int) (done int, resume []byte, err error) {
+func (t *Txn) ScanMany(ctx context.Context, spans []keys.Span, opt ManyOptions, dst *kv.Rows, counts []int) (done int, resume []byte, err error) {
 	if t.status != statusOpen {
 		return 0, nil, ErrFinished
+	}
+	var rowsEach int64
+	if opt.One {
+		rowsEach = 1
 	}
 	n := 0
 	for n < len(spans) && !t.buf.any(spans[n].Start, spans[n].End) {
@@ -27,15 +39,18 @@ func (t *Txn) ScanMany(ctx context.Context, spans []keys.Span, maxBytes int64, d
 			return 0, nil, nil
 		}
 		before := dst.Count
-		resume, err = t.Scan(ctx, spans[0].Start, spans[0].End, ScanOptions{MaxBytes: maxBytes}, dst)
+		resume, err = t.Scan(ctx, spans[0].Start, spans[0].End, ScanOptions{MaxRows: rowsEach, MaxBytes: opt.MaxBytes}, dst)
 		counts[0] += dst.Count - before
+		if opt.One && dst.Count > before {
+			resume = nil
+		}
 		if resume == nil && err == nil {
 			done = 1
 		}
 		return done, resume, err
 	}
 	b := t.newBatch(n)
-	b.MaxBytes = maxBytes
+	b.MaxBytes = opt.MaxBytes
 	if cap(t.parts) < n {
 		t.parts = make([]kv.Rows, n)
 	}
@@ -43,11 +58,13 @@ func (t *Txn) ScanMany(ctx context.Context, spans []keys.Span, maxBytes int64, d
 	for i, s := range spans[:n] {
 		parts[i].Reset()
 		op := &b.Ops[i]
-		op.Kind, op.Key, op.EndKey, op.Rows = kv.OpScan, s.Start, s.End, &parts[i]
+		op.Kind, op.Key, op.EndKey, op.Rows, op.MaxRows = kv.OpScan, s.Start, s.End, &parts[i], rowsEach
 	}
 	if err := t.send(ctx, b); err != nil {
 		return 0, nil, err
 	}
+	reads := t.sortedReads(n)
+	defer reads.flush()
 	for i, s := range spans[:n] {
 		op := &b.Ops[i]
 		dst.Buf = append(dst.Buf, parts[i].Buf...)
@@ -57,13 +74,15 @@ func (t *Txn) ScanMany(ctx context.Context, spans []keys.Span, maxBytes int64, d
 			parts[i].Buf = nil
 		}
 		if op.Resume == nil {
-			t.noteRead(s.Start, s.End)
+			reads.add(s)
 			continue
 		}
 		if string(s.Start) < string(op.Resume) {
-			t.noteRead(s.Start, op.Resume)
+			reads.add(keys.Span{Start: s.Start, End: op.Resume})
 		}
-		return i, keys.Clone(op.Resume), nil
+		if !opt.One || parts[i].Count == 0 {
+			return i, keys.Clone(op.Resume), nil
+		}
 	}
 	return n, nil, nil
 }

@@ -80,6 +80,8 @@ type Txn struct {
 	observing *kv.Observations
 	// used is true if the transaction has read or locked something at ReadTS, so that ReadTS cannot move freely.
 	used bool
+	// forked is true if this is a fork of a transaction.
+	forked bool
 	// stale is true if StepStale has taken the snapshot.
 	stale bool
 	// settleNext makes the next read call Settle first.
@@ -433,6 +435,10 @@ func (t *Txn) send(ctx context.Context, b *kv.Batch) error {
 	}
 	b.AnyReplica = (t.stale || t.opts.AnyReplica) && t.meta.UncertaintyLimit <= t.meta.ReadTS && t.spilled.empty() && plainReads(b.Ops)
 	b.Fresh = !t.used && !t.stale && t.opts.AsOf.IsZero() && plainReads(b.Ops)
+	if t.forked {
+		b.Wait = kv.WaitError
+		return t.db.cfg.Sender.Send(ctx, b)
+	}
 	for range uncertainRetriesMax {
 		b.Observed = 0
 		err := t.db.cfg.Sender.Send(ctx, b)

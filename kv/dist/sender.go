@@ -145,6 +145,21 @@ func (s *Sender) Send(ctx context.Context, b *kv.Batch) error {
 	return s.route(ctx, b, time.Time{})
 }
 
+// Local reports whether this store is the leaseholder of all keys in [start, end), as far as the cache knows.
+func (s *Sender) Local(start, end keys.Key) bool {
+	for s.cfg.Local != nil {
+		e := s.cache.get(start)
+		if e == nil || !e.desc.Contains(start) || e.leaseholder.Load() != uint32(s.cfg.LocalStore) {
+			break
+		}
+		if bytes.Compare(end, e.desc.End) <= 0 {
+			return true
+		}
+		start = e.desc.End
+	}
+	return false
+}
+
 // fits reports whether all operations are in the range.
 func fits(d *kv.RangeDescriptor, ops []kv.Op) bool {
 	for i := range ops {

@@ -3,9 +3,6 @@ package exec
 import (
 	"context"
 
-	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
-	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/partitioning"
@@ -18,10 +15,8 @@ import (
 
 // Txn lists the methods of a transaction that the executor needs. *txn.Txn implements it.
 type Txn interface {
+	txn.Reader
 	Get(ctx context.Context, key []byte, lock txn.Locking) (value []byte, ok bool, err error)
-	GetMany(ctx context.Context, keys [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error
-	Scan(ctx context.Context, start, end []byte, opt txn.ScanOptions, dst *kv.Rows) (resume []byte, err error)
-	ScanMany(ctx context.Context, spans []keys.Span, maxBytes int64, dst *kv.Rows, counts []int) (done int, resume []byte, err error)
 	Put(ctx context.Context, key, value []byte) error
 	Delete(ctx context.Context, key []byte) error
 	// Newest calls f. Reads within f return the newest committed versions instead of those of the snapshot.
@@ -78,8 +73,7 @@ type Context struct {
 	Remote *RemoteScans
 	// ScanPageBytes is the maximum size of the first page of a scan. 0 means 64 kB.
 	ScanPageBytes int64
-	// Workers is the maximum number of goroutines that work for one scan or sort, besides that of the statement. Scans use them only
-	// if Remote is set.
+	// Workers is the maximum number of goroutines that read for the statement, or work for one of its sorts, besides its own.
 	Workers int
 	// ForceParallel starts these goroutines even for few rows, and if no processor is idle. It is for tests.
 	ForceParallel bool
@@ -123,6 +117,8 @@ type run struct {
 	// returned.
 	reading *pageAhead
 	batches int
+	// crew is nil before the first job.
+	crew *crew
 }
 
 // Cursor is an execution in progress.
@@ -410,6 +406,9 @@ func (r *run) close() {
 	}
 	for _, s := range r.ctes {
 		s.close()
+	}
+	if r.crew != nil {
+		r.crew.helpers.Wait()
 	}
 }
 

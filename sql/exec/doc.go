@@ -55,13 +55,13 @@
 //
 // # Several processors
 //
-// A long scan uses further goroutines in two ways. One reads the next page while the operators process the current one
-// (readahead.go). Others apply the conditions and the partial aggregation to whole pages, but only while processors are idle
-// (parallel.go). Idle processors also take parts of a large sort (parallelsort.go). None of this changes the rows or their order.
+// Idle processors read for a statement, with forks of its transaction (crew.go). They take pieces of a long scan, to which they
+// also apply the conditions and the partial aggregation (parallel.go). They take parts of the keys of look-up joins and index scans
+// (parallellookup.go), and parts of a large sort (parallelsort.go). If the rows are on other nodes, one goroutine reads the next
+// page while the operators process the current one (readahead.go). None of this changes the rows or their order.
 //
 // # Not done here
 //
-// Joins and sorts run at the gateway, and a join uses one goroutine. One goroutine at a time reads from a range, which limits the gain for
-// scans with cheap conditions. Aggregates over a partitioned table are computed at the gateway, not at the leaseholders of each
-// partition.
+// Joins and sorts run at the gateway. One goroutine builds a hash table and assembles the rows of a join. Aggregates over a
+// partitioned table are computed at the gateway, not at the leaseholders of each partition.
 package exec

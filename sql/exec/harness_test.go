@@ -89,17 +89,45 @@ func (m *memTxn) Scan(_ context.Context, start, end []byte, opt txn.ScanOptions,
 	return nil, nil
 }
 
-func (m *memTxn) ScanMany(ctx context.Context, spans []keys.Span, maxBytes int64, dst *kv.Rows, counts []int) (int, []byte, error) {
+func (m *memTxn) ScanMany(ctx context.Context, spans []keys.Span, opt txn.ManyOptions, dst *kv.Rows, counts []int) (int, []byte, error) {
 	for i, s := range spans {
-		before := dst.Count
-		resume, err := m.Scan(ctx, s.Start, s.End, txn.ScanOptions{MaxBytes: maxBytes}, dst)
+		before, each := dst.Count, txn.ScanOptions{MaxBytes: opt.MaxBytes}
+		if opt.One {
+			each.MaxRows = int64(before + 1)
+		}
+		resume, err := m.Scan(ctx, s.Start, s.End, each, dst)
 		counts[i] += dst.Count - before
-		if resume != nil || err != nil {
+		if resume != nil && !(opt.One && dst.Count > before) || err != nil {
 			return i, resume, err
 		}
 	}
 	return len(spans), nil, nil
 }
+
+// forkingTxn lets jobs read a memTxn. If flaky is set, some forks are refused, and the results of others are void.
+type forkingTxn struct {
+	*memTxn
+	flaky               bool
+	forks, joins, ended int
+}
+
+func (f *forkingTxn) Local(_, _ []byte) bool { return true }
+
+func (f *forkingTxn) Fork(_, _ []byte) txn.Reader {
+	if f.forks++; f.flaky && f.forks%11 == 0 {
+		f.ended++
+		return nil
+	}
+	return &memTxn{keys: f.keys, values: f.values}
+}
+
+func (f *forkingTxn) Join(txn.Reader) bool {
+	f.joins++
+	f.ended++
+	return !f.flaky || f.joins%7 != 0
+}
+
+func (f *forkingTxn) Discard(txn.Reader) { f.ended++ }
 
 func (m *memTxn) Put(_ context.Context, key, value []byte) error {
 	i, ok := m.find(key)
@@ -141,6 +169,7 @@ type testDB struct {
 	scans     *exec.RemoteScans
 	// workers, if set, forces parallel scans with small pages.
 	workers int
+	forking forkingTxn
 }
 
 func newTestDB() *testDB {
@@ -450,7 +479,8 @@ func (db *testDB) context(ec *expr.EvalContext) *exec.Context {
 		t, page = db.scattered, 100
 	}
 	if db.workers > 0 {
-		page = 100
+		db.forking.memTxn = db.kv
+		t, page = &db.forking, 100
 	}
 	return &exec.Context{Txn: t, Workers: db.workers, ForceParallel: true, Remote: db.scans, ScanPageBytes: page, Eval: ec, Mem: db.mem, WorkMem: db.work, Temp: db.temp, RowID: func(context.Context, *catalog.Table) (int64, error) {
 		db.rowIDs++

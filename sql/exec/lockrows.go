@@ -91,6 +91,7 @@ func readsAll(op operator) {
 	case *hashJoinOp:
 		readsAll(op.leftOp)
 	case *lookupJoinOp:
+		op.all = true
 		readsAll(op.leftOp)
 	case *nestLoopOp:
 		readsAll(op.leftOp)

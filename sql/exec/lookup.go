@@ -2,6 +2,7 @@ package exec
 
 import (
 	"bytes"
+	"context"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -20,24 +21,25 @@ type lookupJoinOp struct {
 	joinState
 	n      *plan.PLookupJoin
 	leftOp operator
-	dec    *decoder
-	point  bool // a key has at most one row, so use GetMany instead of scans
-	lock   txn.Locking
-	keys   []*types.Vec
-	mem    []byte
-	wanted []wantedKey
+	// all is set if the reader takes all rows. gathered then collects the left rows.
+	all      bool
+	gathered fullBatches
+	dec      *decoder
+	point    bool // a key has at most one row, so use GetMany instead of scans
+	lock     txn.Locking
+	keys     []*types.Vec
+	mem      []byte
+	wanted   []wantedKey
 	// found[k] is the range of rowsOf that lists the right rows of key k, where k numbers the distinct keys of a left batch.
 	// groups[i] is k+1 if left row i has key k, or 0 if it has no key.
 	found  [][2]uint32
 	rowsOf []uint32
 	groups []uint16
-	// rows holds index entries that have been read but not decoded yet. They belong to key firstKey and later keys. entries has
-	// the number of index entries for each of these keys.
-	rows     kv.Rows
-	firstKey int
-	entries  []int
-	spans    []keys.Span
-	full     kv.Rows // the table rows of the index entries
+	// rows holds index entries that have been read but not decoded yet. entries has their number for each key.
+	rows    kv.Rows
+	entries []int
+	spans   []keys.Span
+	full    kv.Rows // the table rows of the index entries
 	// stored holds the position in the store of each decoded row, counted from 1. It is 0 if a join condition excludes the row.
 	stored []uint32
 	next   uint32
@@ -110,12 +112,14 @@ func splitOn(conds []expr.Expr, left int) (on, rightOnly []expr.Expr) {
 
 func (l *lookupJoinOp) Open() error {
 	l.left = nil
+	l.gathered.reset()
 	l.lIdx, l.rIdx, l.queueL, l.queueR = l.lIdx[:0], l.rIdx[:0], nil, nil
 	return l.leftOp.Open()
 }
 
 func (l *lookupJoinOp) Close() {
 	l.unreserve()
+	l.gathered.reset()
 	if l.right != nil {
 		l.right.reset()
 	}
@@ -125,7 +129,7 @@ func (l *lookupJoinOp) Close() {
 func (l *lookupJoinOp) Next() (*types.Batch, error) {
 	for {
 		if l.left == nil {
-			b, err := l.leftOp.Next()
+			b, err := l.nextLeft()
 			if b == nil || err != nil {
 				return nil, err
 			}
@@ -144,6 +148,19 @@ func (l *lookupJoinOp) Next() (*types.Batch, error) {
 		}
 	}
 }
+
+func (l *lookupJoinOp) nextLeft() (*types.Batch, error) {
+	if !l.all || !l.r.onlyReads() || l.n.Left.Phys().Rows < gatherRowsMin && !l.r.c.ForceParallel {
+		return l.leftOp.Next()
+	}
+	if l.gathered.store == nil {
+		l.gathered.store = newRowStore(l.ts[:l.nLeft], l.r.c.Mem)
+	}
+	return l.gathered.next(l.leftOp)
+}
+
+// gatherRowsMin is the expected number of left rows from which they are gathered. Short statements do not pay for the copy.
+const gatherRowsMin = 32
 
 // lookup reads the right rows for a left batch.
 func (l *lookupJoinOp) lookup(b *types.Batch) error {
@@ -248,48 +265,60 @@ func (l *lookupJoinOp) fetchRanges(ks [][]byte) error {
 	for _, key := range ks {
 		l.spans = append(l.spans, keys.Span{Start: key, End: keys.PrefixEnd(key)})
 	}
-	for l.firstKey = 0; l.firstKey < len(ks); {
-		left := l.spans[l.firstKey:]
-		l.rows.Reset()
-		l.entries = slices.Grow(l.entries[:0], len(left))[:len(left)]
-		clear(l.entries)
-		done, resume, err := l.r.txn().ScanMany(l.r.ctx, left, pageBytesMax, &l.rows, l.entries)
-		if err != nil {
-			return err
-		}
-		if resume != nil {
-			left[done].Start = resume
-		}
-		if err := l.settleEntries(); err != nil {
-			return err
-		}
-		l.firstKey += done
-		if err := l.r.canceled(); err != nil {
-			return err
-		}
+	// A semi or anti join without conditions only needs to know whether there is a row. An index entry that is not the row itself
+	// can turn out to have none, if the row is locked.
+	one := (l.kind == plan.SemiJoin || l.kind == plan.AntiJoin) && len(l.n.On) == 0 && l.n.Covering && l.n.Lock == nil
+	read := func(ctx context.Context, t txn.Reader, p *lookupPart) (err error) {
+		p.done, p.resume, err = t.ScanMany(ctx, l.spans[p.from:p.to], txn.ManyOptions{MaxBytes: partBytes, One: one}, p.rows, p.counts)
+		return err
 	}
-	return nil
+	return l.r.inParts(ks, read, func(p *lookupPart) error {
+		for from := p.from; ; {
+			if p.resume != nil {
+				l.spans[from+p.done].Start = p.resume
+			}
+			if p.rows != nil {
+				if err := l.settleEntries(p.rows, from, p.counts); err != nil {
+					return err
+				}
+			}
+			if from += p.done; from == p.to {
+				return nil
+			}
+			err := l.r.canceled()
+			if err != nil {
+				return err
+			}
+			l.rows.Reset()
+			l.entries = sized(l.entries, p.to-from)
+			clear(l.entries)
+			p = &lookupPart{to: p.to, rows: &l.rows, counts: l.entries}
+			opt := txn.ManyOptions{MaxBytes: pageBytesMax, One: one}
+			if p.done, p.resume, err = l.r.txn().ScanMany(l.r.ctx, l.spans[from:p.to], opt, p.rows, p.counts); err != nil {
+				return err
+			}
+		}
+	})
 }
 
-// settleEntries stores the rows of the index entries that have been read, and records to which keys they belong. It reads the
-// table rows if the index does not contain all columns.
-func (l *lookupJoinOp) settleEntries() error {
+// settleEntries stores the rows of index entries, and records to which keys they belong. counts has the number of entries for key
+// firstKey and the following ones. It reads the table rows if the index does not contain all columns.
+func (l *lookupJoinOp) settleEntries(entries *kv.Rows, firstKey int, counts []int) error {
 	l.stored = l.stored[:0]
 	var at []uint32 // for each entry, the position of its row in l.right plus 1, or 0 if there is no row
 	if l.n.Covering {
-		if err := l.keep(&l.rows); err != nil {
+		if err := l.keep(entries); err != nil {
 			return err
 		}
 		at = l.stored
 	} else {
-		at = make([]uint32, l.rows.Count)
-		if err := l.fetchEntries(at); err != nil {
+		at = make([]uint32, entries.Count)
+		if err := l.fetchEntries(entries, at); err != nil {
 			return err
 		}
 	}
-	l.rows.Reset()
-	for i, n := range l.entries {
-		f := &l.found[l.firstKey+i]
+	for i, n := range counts {
+		f := &l.found[firstKey+i]
 		if f[0] == f[1] {
 			f[0] = uint32(len(l.rowsOf))
 		}
@@ -306,7 +335,7 @@ func (l *lookupJoinOp) settleEntries() error {
 
 // fetchEntries stores the table rows of the index entries, in the order of the primary key. It sets at[i] to the stored row of
 // entry i.
-func (l *lookupJoinOp) fetchEntries(at []uint32) error {
+func (l *lookupJoinOp) fetchEntries(rows *kv.Rows, at []uint32) error {
 	type entry struct {
 		key []byte
 		i   int
@@ -314,7 +343,7 @@ func (l *lookupJoinOp) fetchEntries(at []uint32) error {
 	codec := codecOf(l.n.Table)
 	entries := make([]entry, 0, len(at))
 	for pos := 0; ; {
-		key, value, _, next, ok := l.rows.Next(pos)
+		key, value, _, next, ok := rows.Next(pos)
 		if !ok {
 			break
 		}

@@ -21,7 +21,7 @@ const (
 // getRows reads the rows with the given keys and calls f for each in order, as Txn.GetMany does.
 func (r *run) getRows(ks [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
 	if lock.Strength != kv.LockNone || !nearby(ks) {
-		return r.txn().GetMany(r.ctx, ks, lock, f)
+		return r.getMany(ks, lock, f)
 	}
 	first, last := ks[0], ks[len(ks)-1]
 	reverse := bytes.Compare(first, last) > 0
@@ -37,7 +37,7 @@ func (r *run) getRows(ks [][]byte, lock txn.Locking, f func(i int, value []byte,
 		return err
 	}
 	if resume != nil { // there are more rows between the keys than expected
-		return r.txn().GetMany(r.ctx, ks, lock, f)
+		return r.getMany(ks, lock, f)
 	}
 	type version struct {
 		value []byte

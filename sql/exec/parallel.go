@@ -1,139 +1,244 @@
 package exec
 
 import (
+	"bytes"
 	"context"
-	"runtime/metrics"
+	"math/big"
 	"slices"
-	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
-// parallelScan lets idle processors do the work that a scan would push down to another node: conditions and partial aggregation.
+// parallelScan divides a long scan of this node's ranges into pieces, which are jobs for the statement's crew. A job reads its piece
+// and does the work that a scan would push down to another node: conditions and partial aggregation.
 //
-//	scan ── reads pages ──> jobs, in the order of the pages ──> scan ── results ──> operators
-//	                          │
-//	                 one goroutine each, which runs the pushdown's program
+//	──── taken ────┼─ piece ─┼─ piece ─┤  ├─ piece ─┼──── rest of the scan ────
+//	                                    ↑
+//	                                 no rows
 //
-// The scan decides for each page. If a processor is idle, a new goroutine turns the page into results, and the scan reads on.
-// Otherwise the scan processes the page itself. So a busy node pays nothing, and a statement holds a further processor for one page
-// at most.
+// The scan does not know where the rows are. It treats keys as numbers, and assumes that they continue as densely as in the last
+// page. Each piece begins at an existing key, so gaps cost nothing. If a piece has more rows than fit in a page, or if its job
+// fails, the scan drops the later pieces. It then reads one page in the usual way and begins again. It also reads in the usual way
+// while no processor is idle.
 //
 // The answer does not depend on these decisions:
 //
-//   - The scan takes the results in the order of the pages.
+//   - The scan takes the pieces in key order.
 //   - Aggregates that round are not computed in parts.
-//   - If a job fails, the scan processes its page in the usual way. So it reports the error only if the query needs the row.
+//   - If the program fails, the scan processes the rows itself. So it reports the error only if the query needs the row.
 //
-// A job uses neither the transaction nor the session, and a program contains no user-defined or volatile functions. The scan owns
-// the goroutines. It cancels them and waits for them when it is closed or opened again.
+// A program contains no user-defined or volatile functions.
 type parallelScan struct {
-	jobs []*pageJob
-	// program is nil before the first job. grouped says that it aggregates. free has its instances that no job uses.
+	pieces []*piece
+	// A span with this width had this many bytes of rows. width is nil if the scan is not being divided.
+	width *big.Int
+	bytes int64
+	// local is set if the rest of the span was on this node after the last usual page. Nothing is pushed down then.
+	local bool
+	// taken counts the pieces since the last usual page. Their size and number start small, because the estimate may be wrong.
+	taken int
+	// program is nil if the pieces return plain rows. grouped says that it aggregates. free has its instances that no job uses.
 	program *pushdown
+	chosen  bool
 	grouped bool
 	free    []*remoteScan
-	// ctx is the context of the goroutines. It is not that of the statement, because they may outlast a FETCH.
-	ctx    context.Context
-	cancel context.CancelFunc
-	// ended is set if the last page has been read. off is set if further jobs are impossible or not worthwhile.
-	ended, off bool
 }
 
-// pageJob is a page that waits for its turn.
-type pageJob struct {
-	page *kv.Rows
-	// bytes is the memory that is accounted for the page.
-	bytes int64
-	// done is closed when the job has ended. Until then, the job's goroutine owns the fields below.
-	done chan struct{}
-	// results replace the page if ok is set. They and scan are nil if the page was not processed.
-	scan     *remoteScan
-	results  *kv.Rows
-	ok       bool
-	panicked any
-}
+// piece is a span of a scan. Its job owns the fields below job.
+type piece struct {
+	span keys.Span
+	job  *job
 
-// jobBytesMin is the minimum size of a page for which another goroutine is worth its cost.
-const jobBytesMin = 192 << 10
+	page   *kv.Rows
+	resume []byte
+	// results replace the page if ok is set. They and scan are nil if there is no program.
+	scan    *remoteScan
+	results *kv.Rows
+	ok      bool
+}
 
 // nextPage makes the next rows or results the current page. It returns false at the end of the scan.
 func (s *scanOp) nextPage() (bool, error) {
-	p := &s.parallel
-	for {
-		if len(p.jobs) > 0 && (p.ended || p.off || len(p.jobs) > 2*s.r.c.Workers || p.jobs[0].finished()) {
-			return true, s.takeJob()
-		}
-		if p.ended {
-			return false, nil
-		}
-		more, err := s.fetch()
-		if err != nil {
-			return false, err
-		}
-		if p.ended = !more; p.ended {
-			continue
-		}
-		start := s.wantsWorker() && s.prepareJobs()
-		if !start && len(p.jobs) == 0 {
-			return true, nil
-		}
-		s.addJob(start)
+	if err := s.cutPieces(); err != nil {
+		return false, err
+	}
+	if len(s.parallel.pieces) > 0 {
+		return true, s.takePiece()
+	}
+	s.parallel.width = nil
+	return s.fetch()
+}
+
+// rest returns the span that the scan reads next, if it has begun. End is nil otherwise.
+func (s *scanOp) rest() keys.Span {
+	switch {
+	case len(s.parts) > 0:
+		return s.parts[0]
+	case s.done:
+		return keys.Span{}
+	}
+	return keys.Span{Start: s.start, End: s.end}
+}
+
+// continueAt changes the start of the span that rest returns. The span may become empty.
+func (s *scanOp) continueAt(key []byte) {
+	if len(s.parts) > 0 {
+		s.parts[0].Start = key
+	} else {
+		s.start = key
 	}
 }
 
-// wantsWorker reports whether another goroutine should process the current page.
-func (s *scanOp) wantsWorker() bool {
-	c := s.r.c
-	if s.parallel.off || !s.pushes || s.found != nil || s.planned.Limit > 0 || c.Workers == 0 || !s.r.onlyReads() {
+// divide decides after a usual page whether pieces should follow. If so, it estimates the density of the keys.
+func (s *scanOp) divide() bool {
+	p, rest := &s.parallel, s.rest()
+	p.local = false
+	if rest.End == nil || s.n.Reverse || s.planned.Limit > 0 || s.lock.Strength != kv.LockNone || s.aside != nil {
 		return false
 	}
-	if c.ForceParallel {
-		return true
+	// Without a program, a scan whose rows go directly to the client gains nothing.
+	if !s.r.c.ForceParallel && len(s.n.Filter) == 0 && s.batches != s.r.batches {
+		return false
 	}
-	if len(s.page.Buf) < jobBytesMin || s.done && len(s.parts) == 0 && s.cur >= len(s.spans)-1 {
-		return false // the scan has nothing else to do during its last page
+	first, _, _, _, _ := s.page.Next(0)
+	if len(first) == 0 || !s.r.mayFork(rest.Start, rest.End) {
+		return false
 	}
-	running := 0
-	for _, j := range s.parallel.jobs {
-		if !j.finished() {
-			running++
+	width := keyDistance(first, rest.Start)
+	if width.Sign() <= 0 {
+		return false
+	}
+	p.width, p.bytes, p.taken, p.local = width, int64(len(s.page.Buf)), 0, true
+	return true
+}
+
+// keyDigits is the number of bytes of a key that count when it is treated as a number.
+const keyDigits = 128
+
+func keyNumber(key []byte) *big.Int {
+	var digits [keyDigits]byte
+	copy(digits[:], key)
+	return new(big.Int).SetBytes(digits[:])
+}
+
+func keyDistance(from, to []byte) *big.Int {
+	n := keyNumber(to)
+	return n.Sub(n, keyNumber(from))
+}
+
+// keyAfter returns the key that is about width after the start of a span. The result is after the start and at most the end.
+func keyAfter(s keys.Span, width *big.Int) []byte {
+	n := keyNumber(s.Start)
+	if n.Add(n, width).BitLen() > 8*keyDigits {
+		return s.End
+	}
+	key := n.FillBytes(make([]byte, keyDigits))
+	if short := key[:min(len(s.Start)+1, keyDigits)]; bytes.Compare(short, s.Start) > 0 {
+		key = short
+	}
+	if bytes.Compare(key, s.Start) <= 0 || bytes.Compare(key, s.End) > 0 {
+		return s.End
+	}
+	return key
+}
+
+// pieceGrowth limits how much wider a piece is than the span from which it is estimated.
+const pieceGrowth = 4
+
+// cutPieces starts jobs for the next pieces.
+func (s *scanOp) cutPieces() error {
+	p := &s.parallel
+	for p.width != nil && len(p.pieces) < min(3+p.taken, 2*(s.r.c.Workers+1)) && s.r.hasHelp() {
+		rest := s.rest()
+		if bytes.Compare(rest.Start, rest.End) >= 0 {
+			return nil
+		}
+		// A piece may have several times the expected size before it exceeds a page.
+		size := min(s.first<<min(1+p.taken, 8), s.pageMax()/4)
+		width := new(big.Int).Mul(p.width, big.NewInt(size))
+		width.Quo(width, big.NewInt(max(p.bytes, size/pieceGrowth, 1)))
+		end := keyAfter(rest, width)
+		if !s.startPiece(keys.Span{Start: rest.Start, End: end}) {
+			return nil
+		}
+		next, err := s.firstKey(keys.Span{Start: end, End: rest.End})
+		if err != nil {
+			return err
+		}
+		s.continueAt(next)
+	}
+	return nil
+}
+
+// firstKey skips the beginning of a span that has no rows. It returns the end if there are none at all.
+func (s *scanOp) firstKey(span keys.Span) ([]byte, error) {
+	if bytes.Equal(span.Start, span.End) {
+		return span.End, nil
+	}
+	var row kv.Rows
+	resume, err := s.r.txn().Scan(s.r.ctx, span.Start, span.End, txn.ScanOptions{MaxRows: 1}, &row)
+	if key, _, _, _, ok := row.Next(0); ok {
+		resume = key
+	}
+	if resume == nil {
+		return span.End, err
+	}
+	return bytes.Clone(resume), err
+}
+
+// startPiece queues the job for a span. It returns false if that is not possible now.
+func (s *scanOp) startPiece(span keys.Span) bool {
+	x := &piece{span: span, scan: s.pieceScan()}
+	limit := s.pageMax()
+	x.job = s.r.startJob(span.Start, span.End, limit, func(ctx context.Context, t txn.Reader) error {
+		x.page = emptyPage()
+		resume, err := t.Scan(ctx, span.Start, span.End, txn.ScanOptions{MaxBytes: limit}, x.page)
+		if x.resume = bytes.Clone(resume); err == nil && x.scan != nil {
+			x.results = emptyPage()
+			x.scan.Within(ctx)
+			x.ok = x.scan.process(x.page, x.results)
+		}
+		return err
+	})
+	if p := &s.parallel; x.job != nil {
+		p.pieces = append(p.pieces, x)
+	} else if x.scan != nil {
+		p.free = append(p.free, x.scan)
+	}
+	return x.job != nil
+}
+
+// pieceScan returns an instance of the program, or nil if there is none. Its memory counts for the session.
+func (s *scanOp) pieceScan() *remoteScan {
+	p := &s.parallel
+	if !p.chosen && s.pushes {
+		p.grouped = s.agg != nil && !s.agg.spills() && !rounds(s.agg.n) && s.filter(true) != nil
+		if p.grouped || len(s.n.Filter) > 0 {
+			p.program = s.filter(p.grouped)
 		}
 	}
-	// A goroutine that reads ahead does not count as load, because it ends as soon as it has its page.
-	own := 0
-	if s.ahead != nil && !closed(s.ahead.done) {
-		own = 1
+	if p.chosen = true; p.program == nil {
+		return nil
 	}
-	return running < c.Workers && idleProcessors()+own > 0
-}
-
-// idleProcessors returns the number of processors minus that of the goroutines that run or want to. It includes all work of the node,
-// such as replication and compactions.
-func idleProcessors() int {
-	samples := []metrics.Sample{
-		{Name: "/sched/gomaxprocs:threads"}, {Name: "/sched/goroutines/running:goroutines"}, {Name: "/sched/goroutines/runnable:goroutines"},
+	var scan *remoteScan
+	if n := len(p.free); n > 0 {
+		scan, p.free = p.free[n-1], p.free[:n-1]
+	} else {
+		scans := RemoteScans{registry: s.r.c.Remote.registry}
+		if m := s.r.c.Mem; m != nil {
+			scans.memory = m.pool
+		}
+		if scan, _ = scans.decode(p.program.program); scan == nil {
+			p.program = nil
+			return nil
+		}
 	}
-	metrics.Read(samples)
-	return int(samples[0].Value.Uint64()) - int(samples[1].Value.Uint64()) - int(samples[2].Value.Uint64())
-}
-
-// prepareJobs chooses the program. It returns false if there is none.
-func (s *scanOp) prepareJobs() bool {
-	p := &s.parallel
-	if p.program != nil {
-		return true
-	}
-	if p.grouped = s.agg != nil && !s.agg.spills() && !rounds(s.agg.n) && s.filter(true) != nil; p.grouped || len(s.n.Filter) > 0 {
-		p.program = s.filter(p.grouped)
-	}
-	if p.off = p.program == nil; !p.off {
-		p.ctx, p.cancel = context.WithCancel(context.Background())
-	}
-	return !p.off
+	s.r.yieldWith(scan.run.ec)
+	return scan
 }
 
 // rounds reports whether the result of an aggregation depends on how its input is divided. This is so for sums of floats.
@@ -143,107 +248,46 @@ func rounds(n *plan.PAggregate) bool {
 	})
 }
 
-// addJob queues the current page. If start is set, a new goroutine processes it. Otherwise this one does, instead of waiting for
-// the earlier jobs.
-func (s *scanOp) addJob(start bool) {
+// takePiece makes the results of the first piece the current page. If they are of no use, it takes the piece's rows. If the job has
+// failed, the page is empty.
+func (s *scanOp) takePiece() error {
 	p := &s.parallel
-	j := &pageJob{page: s.page, bytes: int64(len(s.page.Buf)), done: make(chan struct{})}
-	p.jobs, s.page = append(p.jobs, j), pages.Get().(*kv.Rows)
+	x := p.pieces[0]
+	valid := s.r.finishJob(x.job)
+	p.pieces = slices.Delete(p.pieces, 0, 1)
+	defer x.release()
 	s.page.Reset()
-	if s.r.c.Mem.Grow(j.bytes) != nil {
-		j.bytes = 0
-	} else {
-		j.scan = s.jobScan()
-	}
-	if p.off = j.scan == nil; p.off {
-		close(j.done)
-		return
-	}
-	j.results = pages.Get().(*kv.Rows)
-	j.results.Reset()
-	s.r.yieldWith(j.scan.run.ec)
-	if start {
-		j.scan.Within(p.ctx)
-		go j.run()
-	} else {
-		j.scan.Within(s.r.ctx)
-		j.run()
-	}
-}
-
-// yieldWith makes the goroutine that uses ec yield the processor as the statement does.
-func (r *run) yieldWith(ec *expr.EvalContext) {
-	if !r.ec.Turn.IsZero() {
-		ec.Turn, ec.Yielders = time.Now(), r.ec.Yielders
-	}
-}
-
-// jobScan returns an instance of the program, or nil if it cannot be decoded. Its memory counts for the session.
-func (s *scanOp) jobScan() *remoteScan {
-	p := &s.parallel
-	if n := len(p.free); n > 0 {
-		scan := p.free[n-1]
-		p.free = p.free[:n-1]
-		return scan
-	}
-	scans := RemoteScans{registry: s.r.c.Remote.registry}
-	if m := s.r.c.Mem; m != nil {
-		scans.memory = m.pool
-	}
-	scan, _ := scans.decode(p.program.program)
-	return scan
-}
-
-func (j *pageJob) run() {
-	defer close(j.done)
-	defer func() { j.panicked = recover() }()
-	j.ok = j.scan.process(j.page, j.results)
-}
-
-func (j *pageJob) finished() bool { return closed(j.done) }
-
-func closed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
-}
-
-// takeJob waits for the first job, and makes its results the current page. If they are of no use, it takes the job's rows.
-func (s *scanOp) takeJob() error {
-	p := &s.parallel
-	j := p.jobs[0]
-	select {
-	case <-j.done:
-	case <-s.r.ctx.Done():
-		p.cancel()
-		return s.r.canceled()
-	}
-	p.jobs = slices.Delete(p.jobs, 0, 1)
-	defer s.releaseJob(j)
-	if j.panicked != nil {
-		panic(j.panicked)
-	}
 	s.pos = 0
-	if !j.ok || p.grouped && s.agg.spills() {
-		s.page, j.page, p.off = j.page, s.page, true
+	switch {
+	case !valid:
+		s.dropPieces()
+		s.continueAt(x.span.Start)
+		return s.r.canceled()
+	case x.resume != nil:
+		s.dropPieces()
+		s.continueAt(x.resume)
+	case p.width != nil:
+		p.width, p.bytes = keyDistance(x.span.Start, x.span.End), int64(len(x.page.Buf))
+		p.taken++
+	}
+	if !x.ok || p.grouped && s.agg.spills() {
+		s.page, x.page, p.program = x.page, s.page, nil
 		return s.r.canceled()
 	}
 	// If the results are nearly as many as the rows, they cost the scan as much.
-	p.off = p.off || 2*j.scan.sent > j.page.Count && !s.r.c.ForceParallel
-	p.free = append(p.free, j.scan)
-	s.page, j.results = j.results, s.page
+	if x.page.Count >= types.BatchSize && 2*x.scan.sent > x.page.Count && !s.r.c.ForceParallel {
+		p.program = nil
+	}
+	p.free = append(p.free, x.scan)
+	s.page, x.results = x.results, s.page
 	if err := s.mergeGroups(); err != nil {
 		return err
 	}
 	return s.r.canceled()
 }
 
-func (s *scanOp) releaseJob(j *pageJob) {
-	s.r.c.Mem.Shrink(j.bytes)
-	for _, page := range []*kv.Rows{j.page, j.results} {
+func (x *piece) release() {
+	for _, page := range []*kv.Rows{x.page, x.results} {
 		if page != nil {
 			page.Reset()
 			pages.Put(page)
@@ -251,15 +295,12 @@ func (s *scanOp) releaseJob(j *pageJob) {
 	}
 }
 
-// dropJobs stops the goroutines and discards their pages.
-func (s *scanOp) dropJobs() {
+// dropPieces stops the jobs and discards their pages.
+func (s *scanOp) dropPieces() {
 	p := &s.parallel
-	if p.cancel != nil {
-		p.cancel()
+	for _, x := range slices.Backward(p.pieces) { // so that a helper does not go on to the next one
+		s.r.dropJob(x.job)
+		x.release()
 	}
-	for _, j := range p.jobs {
-		<-j.done
-		s.releaseJob(j)
-	}
-	*p = parallelScan{}
+	p.pieces, p.width = nil, nil
 }

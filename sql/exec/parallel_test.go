@@ -21,6 +21,10 @@ func TestParallelScans(t *testing.T) {
 	db := newTestDB()
 	db.must(t, "create table t (id int primary key, a int, s text, n numeric, f float8)")
 	db.must(t, "insert into t select i, nullif(i * 7 % 11, 3), 's' || i / 9, round(i % 5, i % 3), 1.0 / i from generate_series(1, 4000) i")
+	// The keys of u are dense in some places and sparse in others.
+	db.must(t, "create table u (s text, k int8, a int, primary key (s, k))")
+	db.must(t, "insert into u select repeat('x', i / 1500 * 70) || i / 400, case when i % 400 < 50 then i::int8 * i * i + 5000 else i end, i from generate_series(1, 4000) i")
+	db.must(t, "create index on u (a)")
 	pool := exec.NewPool(1 << 30)
 	for _, c := range []struct {
 		query string
@@ -40,12 +44,18 @@ func TestParallelScans(t *testing.T) {
 		{query: "select x.id, y.id from t x join t y on x.s = y.s and y.a = 1 where x.a = 2", spills: true},
 		{query: "select id, (select count(*) from t y where y.id % 100 > x.id) from t x where id < 9"},
 		{query: "select sum(1 / (id - 3000) + (case id when 2000 then s else '1' end)::int) from t"},
+		{query: "select k from u where a % 3 = 0"},
+		{query: "select k from u where s in ('0', '2', '3') and a % 3 = 0"},
+		{query: "select id, k from t left join u on u.a = id * 2 where t.a = 1 and id < 900", spills: true},
+		{query: "select count(*), sum(y.a) from t x join t y on y.id = x.id * 3 where x.a = 1 and x.id < 900"},
+		{query: "select id from t where a = 1 and id < 900 and not exists (select from u where u.s = (id / 11)::text)", spills: true},
 		{query: "select id from t where 1 / (id - 3000) = 0 limit (select 5)"},
 	} {
 		db.scans, db.workers, db.work, db.mem = nil, 0, 0, nil
 		want := db.exec(c.query)
 		db.scans = exec.NewRemoteScans(builtins.Registry(), nil)
 		for _, db.workers = range []int{1, 4} {
+			db.forking.flaky = db.workers == 1
 			for _, db.work = range []int64{0, 4 << 10} {
 				db.mem = exec.NewMonitor(pool, 0)
 				if got := db.exec(c.query); c.spills && db.work > 0 {
@@ -54,11 +64,14 @@ func TestParallelScans(t *testing.T) {
 					require.Equal(t, want, got, c.query)
 				}
 				require.Zero(t, db.mem.Used(), c.query)
+				require.Equal(t, db.forking.forks, db.forking.ended, c.query)
 				db.mem.Close()
 				require.Zero(t, pool.Used(), c.query)
 			}
 		}
 	}
+
+	require.NotZero(t, db.forking.joins)
 
 	// Without memory for jobs, the scan processes its pages itself.
 	db.work, db.mem = 0, exec.NewMonitor(pool, 1000)

@@ -64,7 +64,7 @@ type scanOp struct {
 	ahead   *pageAhead
 	spare   *kv.Rows
 	batches int
-	// parallel has the pages that have been read but are not current yet.
+	// parallel has the pieces that come before the rest of the scan.
 	parallel parallelScan
 	results  *types.Batch
 	stats    *NodeStats
@@ -100,8 +100,17 @@ func newScan(r *run, n *plan.PTableScan) (*scanOp, error) {
 	return s, err
 }
 
-// pages holds the buffers of finished scans for reuse, because they are large.
-var pages = sync.Pool{New: func() any { return new(kv.Rows) }}
+// pages holds the buffers of finished scans for reuse, because they are large. partPages holds the smaller ones of look-ups.
+var (
+	pages     = sync.Pool{New: func() any { return new(kv.Rows) }}
+	partPages = sync.Pool{New: func() any { return new(kv.Rows) }}
+)
+
+func emptyPage() *kv.Rows {
+	page := pages.Get().(*kv.Rows)
+	page.Reset()
+	return page
+}
 
 // count adds the scan to the statistics of its index.
 func (s *scanOp) count() {
@@ -114,7 +123,7 @@ func (s *scanOp) count() {
 
 func (s *scanOp) Close() {
 	s.dropAhead()
-	s.dropJobs()
+	s.dropPieces()
 	s.count()
 	s.rescans.close()
 	for _, p := range []**kv.Rows{&s.page, &s.look, &s.spare} {
@@ -166,9 +175,9 @@ func (s *scanOp) fetchFound() (bool, error) {
 
 func (s *scanOp) Open() error {
 	s.dropAhead()
-	s.dropJobs()
+	s.dropPieces()
 	s.count()
-	s.skip = 0
+	s.skip, s.parallel = 0, parallelScan{}
 	if !s.planned.Aside {
 		if err := s.rescans.open(s.r, s.planned); s.rescans.active || err != nil {
 			return err
@@ -317,6 +326,11 @@ func (s *scanOp) fetch() (bool, error) {
 		}
 	}
 	for {
+		if rest := s.rest(); rest.End != nil && bytes.Equal(rest.Start, rest.End) { // pieces have read the span
+			if s.done = true; len(s.parts) > 0 {
+				s.parts = s.parts[1:]
+			}
+		}
 		if len(s.parts) > 0 {
 			if err := s.fetchAny(); err != nil {
 				return false, err
@@ -341,7 +355,7 @@ func (s *scanOp) fetch() (bool, error) {
 				return false, nil
 			}
 			sp := s.spans[s.cur]
-			s.start, s.end, s.done = sp.start, sp.end, false
+			s.start, s.end, s.done, s.parallel.local = sp.start, sp.end, false, false
 		}
 		if s.end == nil {
 			s.done = true
@@ -362,7 +376,7 @@ func (s *scanOp) fetch() (bool, error) {
 		} else {
 			opt.MaxRows = s.maxRows
 		}
-		if s.pushes && s.bytes > s.first {
+		if s.pushes && s.bytes > s.first && !s.parallel.local {
 			if s.takeParts() {
 				continue
 			}
@@ -388,7 +402,7 @@ func (s *scanOp) fetch() (bool, error) {
 		default:
 			s.start = append([]byte(nil), resume...)
 		}
-		if !s.done && opt.MaxBytes == s.pageMax() && s.maxRows == 0 && s.readsAhead() {
+		if !s.done && !s.divide() && opt.MaxBytes == s.pageMax() && s.maxRows == 0 && s.readsAhead() {
 			ctx, start, end := s.r.ctx, s.start, s.end
 			s.readAhead(false, func(t Txn, page *kv.Rows) ([]keys.Span, error) {
 				resume, err := t.Scan(ctx, start, end, opt, page)
@@ -426,7 +440,7 @@ func (s *scanOp) fetchSpans() error {
 		}
 		left = append(left, keys.Span{Start: sp.start, End: sp.end})
 	}
-	done, resume, err := s.r.txn().ScanMany(s.r.ctx, left, s.bytes, s.page, make([]int, len(left)))
+	done, resume, err := s.r.txn().ScanMany(s.r.ctx, left, txn.ManyOptions{MaxBytes: s.bytes}, s.page, make([]int, len(left)))
 	if s.cur += done; resume != nil {
 		s.spans[s.cur+1] = span{start: resume, end: left[done].End}
 	}
@@ -493,7 +507,7 @@ func (s *scanOp) fetchAny() error {
 	if err == nil {
 		err = s.r.canceled()
 	}
-	if err == nil && len(s.parts) > 0 && s.readsAhead() {
+	if err == nil && len(s.parts) > 0 && !s.divide() && s.readsAhead() {
 		ctx, parts, size := s.r.ctx, slices.Clone(s.parts), s.pageMax()
 		s.readAhead(grouped, func(t Txn, page *kv.Rows) ([]keys.Span, error) {
 			return t.(anyOrderTxn).ScanAny(ctx, parts, rf, size, page)

@@ -302,7 +302,7 @@ type Values struct {
 	NoRowSecurity bool
 	// PushDown allows filters and partial aggregates of scans to run on the leaseholders.
 	PushDown bool
-	// ParallelWorkers is the maximum number of further goroutines that work for one scan or sort. ForceParallel starts them even for
+	// ParallelWorkers is the maximum number of further goroutines that read or sort for a statement. ForceParallel starts them even for
 	// small tables and on a busy node.
 	ParallelWorkers int
 	ForceParallel   bool

@@ -33,6 +33,8 @@ type evaluation struct {
 	// rows and bytes are the remaining limits of the batch. Negative means no limit.
 	rows, bytes int64
 	full        bool // a limit is reached, so later scans do not start
+	// together is set if one span in the timestamp cache stands for all reads of the batch.
+	together bool
 	// spanIntents counts the intents that operations on spans have resolved.
 	spanIntents int
 	// alive is set once checkAlive has passed. One check is enough, because the request holds the latches of all its keys.
@@ -69,7 +71,9 @@ func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error 
 			e.c = p.cursor(e.w)
 		} else {
 			e.c = p.cursor(req.Reader())
-			err = e.survey()
+			if e.together = req.Cache != nil && manyLookups(b); !e.together || !req.NoIntents {
+				err = e.survey()
+			}
 		}
 		for i := range b.Ops {
 			if err != nil {
@@ -86,6 +90,13 @@ func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error 
 			}
 		}
 	}
+	if e.together && err == nil {
+		last := b.Ops[len(b.Ops)-1].Span()
+		if last.End == nil {
+			last.End = keys.Next(last.Start)
+		}
+		req.Cache.AddSpan(b.Ops[0].Key, last.End, e.readUpTo(), e.reader())
+	}
 	req.Filtered += e.c.Filtered
 	if closeErr := e.c.Close(); err == nil {
 		err = closeErr
@@ -94,6 +105,30 @@ func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error 
 		return e.conflict(ie)
 	}
 	return err
+}
+
+// manyLookupsMin is the number of reads from which one entry in the timestamp cache stands for a batch.
+const manyLookupsMin = 64
+
+// manyLookups reports whether a batch consists of many reads without locks, in ascending order within one table. A join sends such
+// batches. An entry for each read would soon fill the timestamp cache, which then raises the floor of the whole range. One entry
+// for all of them is cheaper, and affects only the keys in between.
+func manyLookups(b *kv.Batch) bool {
+	if len(b.Ops) < manyLookupsMin {
+		return false
+	}
+	var last keys.Span
+	for i := range b.Ops {
+		o := &b.Ops[i]
+		if o.Kind != kv.OpGet && o.Kind != kv.OpScan || o.Lock != kv.LockNone ||
+			bytes.Compare(last.Start, o.Key) > 0 || bytes.Compare(last.End, o.Key) > 0 {
+			return false
+		}
+		last = o.Span()
+	}
+	first, _, ok1 := keys.DecodeTable(b.Ops[0].Key)
+	table, _, ok2 := keys.DecodeTable(last.Start)
+	return ok1 && ok2 && first == table
 }
 
 // mixed reports whether an operation may have to see the writes of an earlier one in the batch. This is never the case if the
@@ -352,7 +387,7 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 	}
 	setValue(o, res)
 	if !locking {
-		if e.req.Cache != nil {
+		if e.req.Cache != nil && !e.together {
 			e.req.Cache.AddPoint(o.Key, e.readUpTo(), e.reader())
 		}
 		return nil
@@ -474,7 +509,7 @@ func (e *evaluation) plainScan(o *kv.Op, s *mvcc.ScanOptions) error {
 		return err
 	}
 	o.Resume = cloneKey(resume)
-	if e.req.Cache != nil {
+	if e.req.Cache != nil && !e.together {
 		e.noteScan(o, e.readUpTo())
 	}
 	return nil

@@ -1,0 +1,227 @@
+package exec
+
+import (
+	"context"
+	"runtime/metrics"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// crew lets idle processors read for a statement. The operators queue jobs, such as a piece of a scan or a part of a join's
+// look-ups, and take the results in order.
+//
+//	operators ── start ──> queue ──> helpers, while processors are idle
+//	    │                    │
+//	    └────── finish ──────┴─────> the statement's goroutine, instead of waiting
+//
+// A job takes about a millisecond. A helper ends after its job if other goroutines wait for a processor. So a statement gives its
+// further processors back at once, and it never waits for a job that has not begun.
+//
+// A job reads with a fork of the transaction (txn.Txn.Fork), and uses neither the transaction itself nor the session. If it fails,
+// the operator repeats the work in the usual way. So a statement reports the same errors with and without jobs.
+//
+// Each operator finishes or drops its jobs before it is closed. The statement waits for the helpers at its end.
+type crew struct {
+	helpers sync.WaitGroup
+	mu      struct {
+		sync.Mutex
+		queue   []*job // jobs that have not begun, oldest first
+		running int    // number of helpers
+	}
+}
+
+// job is work that any goroutine may do. That goroutine owns everything that work uses, until done is closed.
+type job struct {
+	work func(ctx context.Context, t txn.Reader) error
+	fork txn.Reader
+	// bytes is the memory that is accounted for the results.
+	bytes  int64
+	ctx    context.Context
+	cancel context.CancelFunc
+
+	done     chan struct{}
+	err      error
+	panicked any
+}
+
+// forkingTxn is a transaction whose snapshot other goroutines can read.
+type forkingTxn interface {
+	Local(start, end []byte) bool
+	Fork(start, end []byte) txn.Reader
+	Join(fork txn.Reader) bool
+	Discard(fork txn.Reader)
+}
+
+// jobsRoom is the number of jobs for which memory must be left before another one starts. Jobs are optional, so they must not take
+// the memory that operators need.
+const jobsRoom = 16
+
+// mayFork reports whether jobs may read the keys in [start, end). Keys of other nodes do not qualify, because more requests would
+// only add round trips.
+func (r *run) mayFork(start, end []byte) bool {
+	if _, ok := r.c.Txn.(forkingTxn); !ok || r.c.Workers == 0 || r.plan == nil || !r.onlyReads() {
+		return false
+	}
+	return r.c.Txn.(forkingTxn).Local(start, end)
+}
+
+// hasHelp reports whether a helper would take a new job.
+func (r *run) hasHelp() bool {
+	if r.c.ForceParallel {
+		return true
+	}
+	if c := r.crew; c != nil {
+		c.mu.Lock()
+		running := c.mu.running
+		c.mu.Unlock()
+		if running > 0 {
+			return true
+		}
+	}
+	return idleProcessors() > 0
+}
+
+// idleProcessors returns the number of processors minus that of the goroutines that run or want to. It includes all work of the node,
+// such as replication and compactions.
+func idleProcessors() int {
+	samples := []metrics.Sample{
+		{Name: "/sched/gomaxprocs:threads"}, {Name: "/sched/goroutines/running:goroutines"}, {Name: "/sched/goroutines/runnable:goroutines"},
+	}
+	metrics.Read(samples)
+	return int(samples[0].Value.Uint64()) - int(samples[1].Value.Uint64()) - int(samples[2].Value.Uint64())
+}
+
+// yieldWith makes the goroutine that uses ec yield the processor as the statement does.
+func (r *run) yieldWith(ec *expr.EvalContext) {
+	if !r.ec.Turn.IsZero() {
+		ec.Turn, ec.Yielders = time.Now(), r.ec.Yielders
+	}
+}
+
+// startJob queues work that reads keys in [start, end), with results of about the given size. It returns nil if that is not
+// possible now.
+func (r *run) startJob(start, end []byte, bytes int64, work func(ctx context.Context, t txn.Reader) error) *job {
+	if r.c.Mem.room() < jobsRoom*bytes || r.c.Mem.Grow(bytes) != nil {
+		return nil
+	}
+	j := &job{work: work, bytes: bytes, fork: r.txn().(forkingTxn).Fork(start, end), done: make(chan struct{})}
+	if j.fork == nil {
+		r.c.Mem.Shrink(bytes)
+		return nil
+	}
+	j.ctx, j.cancel = context.WithCancel(r.ctx)
+	if r.crew == nil {
+		r.crew = &crew{}
+	}
+	c := r.crew
+	c.mu.Lock()
+	c.mu.queue = append(c.mu.queue, j)
+	c.mu.Unlock()
+	r.callHelper()
+	return j
+}
+
+// callHelper starts a helper if a job waits and a processor is idle.
+func (r *run) callHelper() {
+	c, force := r.crew, r.c.ForceParallel
+	c.mu.Lock()
+	wanted := len(c.mu.queue) > 0 && c.mu.running < r.c.Workers
+	c.mu.Unlock()
+	if !wanted || !force && idleProcessors() <= 0 {
+		return
+	}
+	c.mu.Lock()
+	c.mu.running++
+	c.mu.Unlock()
+	c.helpers.Go(func() {
+		for j := c.nextOrLeave(true); j != nil; j = c.nextOrLeave(force || idleProcessors() >= 0) {
+			j.run()
+		}
+	})
+}
+
+// nextOrLeave returns the next job for a helper. If there is none, or if stay is false, the helper must end.
+func (c *crew) nextOrLeave(stay bool) *job {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !stay || len(c.mu.queue) == 0 {
+		c.mu.running--
+		return nil
+	}
+	return c.removeLocked(0)
+}
+
+// claim removes j from the queue and returns it. If j has begun and orOther is set, it does so with the oldest job. It returns nil
+// if it has removed nothing.
+func (c *crew) claim(j *job, orOther bool) *job {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := slices.Index(c.mu.queue, j); i >= 0 || orOther && len(c.mu.queue) > 0 {
+		return c.removeLocked(max(i, 0))
+	}
+	return nil
+}
+
+func (c *crew) removeLocked(i int) *job {
+	j := c.mu.queue[i]
+	c.mu.queue = slices.Delete(c.mu.queue, i, i+1)
+	return j
+}
+
+func (j *job) run() {
+	defer close(j.done)
+	defer func() { j.panicked = recover() }()
+	j.err = j.work(j.ctx, j.fork)
+}
+
+func closed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// finishJob returns when a job has ended. It reports whether the results are valid.
+func (r *run) finishJob(j *job) bool {
+	for !closed(j.done) {
+		next := r.crew.claim(j, true)
+		if next == nil {
+			<-j.done // the job ends with the statement's context
+			break
+		}
+		r.callHelper()
+		next.run()
+	}
+	if j.err != nil || j.panicked != nil {
+		r.dropJob(j)
+		if j.panicked != nil {
+			panic(j.panicked)
+		}
+		return false
+	}
+	fork := j.fork
+	j.fork = nil
+	j.cancel()
+	r.c.Mem.Shrink(j.bytes)
+	return r.txn().(forkingTxn).Join(fork)
+}
+
+// dropJob stops a job whose results are not needed. It does nothing if the job is nil, or has been finished or dropped.
+func (r *run) dropJob(j *job) {
+	if j == nil || j.fork == nil {
+		return
+	}
+	j.cancel()
+	if r.crew.claim(j, false) == nil {
+		<-j.done
+	}
+	r.c.Txn.(forkingTxn).Discard(j.fork)
+	j.fork = nil
+	r.c.Mem.Shrink(j.bytes)
+}

@@ -1,0 +1,164 @@
+package exec
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// A job looks up about partKeys keys, and returns at most partBytes of rows. The statement's goroutine reads the rest.
+const (
+	partKeys  = 128
+	partBytes = 256 << 10
+)
+
+// lookupPart is a part of a list of keys in ascending order. It has the keys from..to-1.
+type lookupPart struct {
+	from, to int
+	job      *job
+	// The job has read the rows of the first done keys. If resume is set, it has also read those of the next key before resume.
+	// counts has the number of rows for each key.
+	rows   *kv.Rows
+	counts []int
+	done   int
+	resume []byte
+}
+
+// inParts divides look-ups among the statement's crew. The keys ascend, and stand for themselves and for all keys that begin with
+// them. Any goroutine may call read. The statement's goroutine calls take for each part in order, which must read whatever is
+// missing. If jobs are not worthwhile, there is one part, of which nothing has been read.
+func (r *run) inParts(ks [][]byte, read func(ctx context.Context, t txn.Reader, p *lookupPart) error, take func(p *lookupPart) error) error {
+	n := len(ks) / partKeys
+	if r.c.ForceParallel {
+		n = max(n, min(len(ks), 3))
+	}
+	if n < 2 || !slices.IsSortedFunc(ks, bytes.Compare) || !r.mayFork(ks[0], keys.PrefixEnd(ks[len(ks)-1])) || !r.hasHelp() {
+		return take(&lookupPart{to: len(ks)})
+	}
+	parts := make([]lookupPart, n)
+	defer func() {
+		for i := range slices.Backward(parts) {
+			r.dropJob(parts[i].job)
+			if rows := parts[i].rows; rows != nil {
+				rows.Reset()
+				partPages.Put(rows)
+			}
+		}
+	}()
+	for i := range parts {
+		p := &parts[i]
+		p.from, p.to = i*len(ks)/n, (i+1)*len(ks)/n
+		p.job = r.startJob(ks[p.from], keys.PrefixEnd(ks[p.to-1]), partBytes, func(ctx context.Context, t txn.Reader) error {
+			p.rows, p.counts = partPages.Get().(*kv.Rows), make([]int, p.to-p.from)
+			return read(ctx, t, p)
+		})
+	}
+	for i := range parts {
+		p := &parts[i]
+		if p.job == nil || !r.finishJob(p.job) {
+			p = &lookupPart{from: p.from, to: p.to}
+		}
+		if err := take(p); err != nil {
+			return err
+		}
+		if err := r.canceled(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// getMany is like Txn.GetMany, but idle processors may help.
+func (r *run) getMany(ks [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
+	if lock.Strength != kv.LockNone || len(ks) < 2*partKeys && !r.c.ForceParallel {
+		return r.txn().GetMany(r.ctx, ks, lock, f)
+	}
+	read := func(ctx context.Context, t txn.Reader, p *lookupPart) error {
+		return t.GetMany(ctx, ks[p.from:p.to], txn.Locking{}, func(i int, value []byte, ts hlc.Timestamp) error {
+			if len(p.rows.Buf) >= partBytes {
+				return nil
+			}
+			if p.done++; value != nil {
+				p.counts[i] = 1
+				p.rows.Append(nil, value, ts)
+			}
+			return nil
+		})
+	}
+	return r.inParts(ks, read, func(p *lookupPart) error {
+		pos := 0
+		for i := range p.done {
+			var value []byte
+			var ts hlc.Timestamp
+			if p.counts[i] > 0 {
+				_, value, ts, pos, _ = p.rows.Next(pos)
+			}
+			if err := f(p.from+i, value, ts); err != nil {
+				return err
+			}
+		}
+		from := p.from + p.done
+		return r.txn().GetMany(r.ctx, ks[from:p.to], lock, func(i int, value []byte, ts hlc.Timestamp) error { return f(from+i, value, ts) })
+	})
+}
+
+// fullBatches gathers the small batches of an operator into full ones. A look-up join then needs fewer requests, and has enough keys
+// to divide them. It is used only if all rows are read anyway.
+type fullBatches struct {
+	store *rowStore
+	// pending and err are the result of the input's last call, if they have not been returned yet. ended says that it was the end.
+	pending *types.Batch
+	err     error
+	ended   bool
+	// off is set if there was no memory for the store.
+	off bool
+	out types.Batch
+}
+
+// gatheredBytesMax is the size of the gathered rows at which a batch counts as full.
+const gatheredBytesMax = 256 << 10
+
+func (g *fullBatches) reset() {
+	if g.store != nil {
+		g.store.recycle()
+	}
+	g.pending, g.err, g.ended = nil, nil, false
+}
+
+// next returns the next rows of in. An error of in comes after the rows before it.
+func (g *fullBatches) next(in operator) (*types.Batch, error) {
+	g.store.recycle()
+	n := 0
+	for g.store.held < gatheredBytesMax {
+		if g.pending == nil && !g.ended {
+			g.pending, g.err = in.Next()
+			g.ended = g.pending == nil || g.err != nil
+		}
+		b := g.pending
+		if g.ended || n+b.Len() > types.BatchSize {
+			break
+		}
+		if !g.off && (n > 0 || b.Len() < types.BatchSize/2) {
+			if g.off = g.store.add(b) != nil; !g.off {
+				g.pending, n = nil, n+b.Len()
+				continue
+			}
+		}
+		if n > 0 {
+			break
+		}
+		g.pending = nil
+		return b, nil
+	}
+	if n == 0 {
+		return nil, g.err
+	}
+	g.out.Cols, g.out.N, g.out.Sel = g.store.chunk(0).Cols, n, nil
+	return &g.out, nil
+}
