@@ -8,7 +8,7 @@ import (
 
 // balance plans at most one move for balance.
 func (p *plan) balance() {
-	for _, step := range []func(){p.moveByLoad, p.balanceReplicas, p.balanceLeases} {
+	for _, step := range []func(){p.followUser, p.moveByLoad, p.balanceReplicas, p.balanceLeases} {
 		if len(p.moves) == 0 {
 			step()
 		}

@@ -25,6 +25,9 @@ const (
 	gapShare = 0.5
 	// nodeShare is the part of a range's load with which a node attracts the lease.
 	nodeShare = 0.6
+	// keepShare is the part of a range's load with which a node keeps the lease, although other stores have less load. It is lower
+	// than the part of a sole user, so a lease that has just come to its user does not leave again.
+	keepShare = 0.75
 	// nearerBy is how much nearer to the clients a store must be to attract a lease, in tiers of locality. A locality with 60 % of
 	// the load reaches it against one with 20 %. Half of it is enough to keep a lease.
 	nearerBy = 1.0 / 3
@@ -49,6 +52,38 @@ func (c Config) IdleLoad() float64 { return c.MinLoad / 40 }
 
 // steadyTime is how long a load must last before it causes a move or a split.
 func (c Config) steadyTime() time.Duration { return c.SettleTime / 8 }
+
+// firstHold is how long a lease stays with a sole user at least.
+func (c Config) firstHold() time.Duration { return c.SettleTime / 15 }
+
+// followUser plans a transfer of the lease to the sole user of the range. It needs less patience than other moves, because no other
+// client loses by it. For the same reason, the target may have just started.
+//
+// If the users take turns, each move holds the lease twice as long as the one before, up to SettleTime.
+func (p *plan) followUser() {
+	from := p.stores[p.r.Leaseholder]
+	if from == nil || p.r.User == 0 || p.r.User == from.Node || p.r.LeaseAge < p.r.Hold {
+		return
+	}
+	for _, to := range p.leaseTargets(from) {
+		limit := max(p.neutralLoad(from), p.c.BusyLoad*headroom) - p.r.Load
+		if to.Node != p.r.User || to.replaces != 0 || to.Slow || to.Load.CPU >= limit {
+			continue
+		}
+		hold := p.c.firstHold()
+		if p.r.LeaseAge < 2*p.c.SettleTime {
+			hold = min(max(hold, 2*p.r.Hold), p.c.SettleTime)
+		}
+		p.add(Move{Kind: TransferLease, From: from.Store, To: to.Store.Store, ToNode: to.Node, Limit: Limit{Load: limit}, ToUser: true, Hold: hold,
+			Reason: fmt.Sprintf("%s is the only user", to.Node)})
+		return
+	}
+}
+
+// neutralLoad returns the highest load with which the target of a move has no reason to give the lease away again.
+func (p *plan) neutralLoad(from *Store) float64 {
+	return max(p.c.MinLoad*headroom, from.Load.CPU*(1+p.c.LoadThreshold*slack))
+}
 
 // moveByLoad plans a move of the lease to a store with less load, or to one that is nearer to the clients.
 func (p *plan) moveByLoad() {
@@ -135,9 +170,10 @@ func (p *plan) afterReplace(old keys.StoreID, s *Store) *plan {
 }
 
 // cooler returns the targets that should take load from the store from, and the mean load of all that could. A lease does not
-// leave the locality of its clients for this, unless its store is busy.
+// leave the node or the locality of its clients for this, unless its store is busy. A remote request costs its gateway about as
+// much as a local one.
 func (p *plan) cooler(from *Store, targets []target) (cool []target, mean float64) {
-	if from.Load.CPU < p.c.MinLoad {
+	if from.Load.CPU < p.c.MinLoad || from.Load.CPU < p.c.BusyLoad && (p.r.User == from.Node || p.share(from) >= keepShare) {
 		return nil, 0
 	}
 	sum, n := from.Load.CPU, 1.0
@@ -183,11 +219,10 @@ func (p *plan) describeGap(from, to *Store) string {
 // followClients plans a transfer of the lease to the locality or the node from which most of the load comes. It reports whether it
 // has planned one.
 func (p *plan) followClients(from *Store, targets []target) bool {
-	if p.r.Load < p.c.ActiveLoad() || p.r.Samples < samplesMin || p.r.LeaseAge < p.c.SettleTime {
+	if p.r.Load < p.c.ActiveLoad() || p.r.Samples < samplesMin || p.r.LeaseAge < p.c.SettleTime || p.r.User == from.Node {
 		return false
 	}
-	// neutral is the highest load with which the target has no reason to give the lease away again.
-	neutral := max(p.c.MinLoad*headroom, from.Load.CPU*(1+p.c.LoadThreshold*slack))
+	neutral := p.neutralLoad(from)
 	remoteness := func(s *Store) float64 { return p.distance(s) - p.share(s)*shareWeight }
 	var best target
 	var bestLimit float64
@@ -211,7 +246,8 @@ func (p *plan) followClients(from *Store, targets []target) bool {
 
 // moveTo plans a move of the lease, provided that the load of the target is at most limit.
 func (p *plan) moveTo(from *Store, to target, limit float64, reason string) {
-	m := Move{Kind: TransferLease, From: from.Store, To: to.Store.Store, ToNode: to.Node, Limit: Limit{Load: limit}, Reason: reason}
+	m := Move{Kind: TransferLease, From: from.Store, To: to.Store.Store, ToNode: to.Node, Limit: Limit{Load: limit},
+		Hold: p.c.SettleTime, Reason: reason}
 	if to.replaces != 0 {
 		m.Kind, m.From, m.Costly = ReplaceAndTransfer, to.replaces, true
 	}

@@ -138,7 +138,10 @@ func (m *loadModel) run(seconds int, quiet bool) string {
 	for range seconds {
 		m.now++
 		for _, r := range m.ranges {
-			r.LeaseAge, r.Steady = r.LeaseAge+time.Second, r.Steady+time.Second
+			r.LeaseAge, r.Steady, r.User = r.LeaseAge+time.Second, r.Steady+time.Second, 0
+			if len(r.Clients) == 1 && r.Steady >= 2*time.Second {
+				r.User = r.Clients[0].Node
+			}
 		}
 		m.history = append(m.history[max(len(m.history)-2, 0):], m.figures(0.04))
 		for i := range m.history[0] {
@@ -205,7 +208,7 @@ func (m *loadModel) carryOut(r *modelRange, move Move) bool {
 	}
 	before := r.Leaseholder
 	if apply(&r.Range, move); r.Leaseholder != before {
-		r.LeaseAge, r.Steady = 0, 0
+		r.LeaseAge, r.Steady, r.Hold = 0, 0, move.Hold
 	}
 	return true
 }

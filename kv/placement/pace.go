@@ -10,6 +10,8 @@ type Lane int
 const (
 	// LoadLane has the lease transfers that even out load or follow clients.
 	LoadLane Lane = iota
+	// UserLane has the lease transfers to sole users.
+	UserLane
 	// LoadCopyLane has the moves that copy a range to even out load.
 	LoadCopyLane
 	// CostlyLane has the other moves that copy a range with load.
@@ -50,6 +52,8 @@ type Pacer struct {
 func (p Pacer) Move(m Move) (Lane, time.Duration) {
 	surplus := time.Duration(m.Surplus)
 	switch {
+	case m.ToUser:
+		return UserLane, p.Interval / leasesMax
 	case m.Limit.Load > 0 && !m.Costly:
 		return LoadLane, p.Interval
 	case m.Limit.Load > 0 && p.Busy:

@@ -40,19 +40,20 @@
 // no move makes the opposite move worthwhile (TestConvergence).
 //
 // Each node decides alone about its leases, with figures that are some seconds old. The caller limits the rate of moves. There is
-// no move for balance to or from a store that has just started, or of a lease that has just moved (Config.SettleTime). Several nodes
-// may choose the same target at the same time. So a move that evens out load or numbers has a Limit, and a target above it refuses
-// the move.
+// no move for balance to or from a store that has just started, or of a lease that has just moved (Config.SettleTime). Moves to
+// a sole user wait for a shorter time, which grows if they repeat (Move.Hold). Several nodes may choose the same target at the same
+// time. So a move that evens out load or numbers has a Limit, and a target above it refuses the move.
 //
 // # Load
 //
-// The load of a store is the estimated CPU time of the requests that it serves as a leaseholder. Four rules spread it:
+// The load of a store is the estimated CPU time of the requests that it serves as a leaseholder. Five rules spread it:
 //
+//   - A lease moves to the sole user of its range within two seconds, and stays there unless this store is busy.
 //   - A lease moves to a store with clearly less load, unless the target would then have more than the source. If no voter is such
 //     a store, a replica moves first. The larger the range, the longer its load must have lasted for this.
 //   - A range splits if its store should give load away, and the range has too much load to move (ShouldSplit, SplitKey).
 //   - A lease moves to the locality of its clients, unless this makes a store busy. It moves to their node, unless this gives the
-//     first rule a reason to move it back.
+//     second rule a reason to move it back.
 //   - Small neighbours merge after they have been idle for some time (ShouldMerge).
 package placement
 
@@ -178,8 +179,10 @@ type Range struct {
 	Steady  time.Duration
 	Clients []Client
 	Samples int
-	// LeaseAge is how long the leaseholder has had the lease.
-	LeaseAge time.Duration
+	// User is the sole user, or 0. This is a gateway from which nearly all of the present load comes, and at least Config.MinLoad.
+	User keys.NodeID
+	// LeaseAge is how long the leaseholder has had the lease. Hold is that of the move that has brought the lease, or 0.
+	LeaseAge, Hold time.Duration
 	// Behind reports whether the replica on a store is too far behind to get the lease or to be promoted. If it is nil, all
 	// replicas are up to date.
 	Behind func(keys.StoreID) bool
@@ -221,6 +224,10 @@ type Move struct {
 	Urgent bool
 	// Limit is set if the move evens out load, ranges or leases, or follows the clients.
 	Limit Limit
+	// ToUser is set if the lease goes to Range.User.
+	ToUser bool
+	// Hold is how long the lease stays on the target before it may follow a sole user.
+	Hold time.Duration
 	// Costly is set if a move for balance copies a range that has load. Such moves should be rarer than others.
 	Costly bool
 	// Surplus is set if the move evens out ranges or leases. It is the number of such moves after which both stores are even.

@@ -123,11 +123,11 @@ func (s *Store) roughPlacementRange(h *handle, d *kv.RangeDescriptor) placement.
 	rate := s.loads.rate(h)
 	r := placement.Range{
 		Desc: d, Policy: s.policies().Of(d.Start, d.End), Leaseholder: s.id.Store, Bytes: rangeStats(h.r), LeaseAge: h.leaseAge(),
-		Load: rate.load, Steady: rate.steady,
+		Load: rate.load, Steady: rate.steady, User: rate.soleUser(), Hold: time.Duration(h.hold.Load()),
 	}
 	r.Clients, r.Samples = h.meter.clients()
 	if !s.sharesLoad() {
-		r.Load = loadOfBatches(rate.qps)
+		r.Load, r.User = loadOfBatches(rate.qps), 0
 	}
 	return r
 }
@@ -324,11 +324,17 @@ func (s *Store) awaitSimple(ctx context.Context, h *handle) error {
 	})
 }
 
-// AdminTransferLease transfers the lease of a range from this store to another.
+// AdminTransferLease transfers the lease of a range from this store to another. It does not follow a sole user for SettleTime.
 func (s *Store) AdminTransferLease(ctx context.Context, id keys.RangeID, to keys.StoreID) error {
 	h, err := s.leader(id)
 	if err != nil {
 		return err
+	}
+	if rd, ok := h.r.Desc().Replica(to); ok && to != s.id.Store && s.host.StoreAlive(to) && !s.cfg.Placement.NoBalance {
+		// Ignore the error: the transfer does not depend on the offer.
+		_ = s.offerMove(ctx, h, placement.Move{
+			Kind: placement.TransferLease, From: s.id.Store, To: to, ToNode: rd.Node, Hold: s.cfg.Placement.SettleTime, Reason: "an operator has asked for it",
+		})
 	}
 	return s.transferLease(ctx, h, to)
 }

@@ -34,6 +34,8 @@ type Offer struct {
 	// Lease is true if the target gets the lease, with Load. Otherwise, it only gets a replica.
 	Lease bool    `json:"lease,omitempty"`
 	Load  float64 `json:"load,omitempty"`
+	// Hold is placement.Move.Hold.
+	Hold time.Duration `json:"hold,omitempty"`
 	// The target refuses the offer if it is beyond Limit.
 	Limit  placement.Limit `json:"limit"`
 	Reason string          `json:"reason,omitempty"`
@@ -76,6 +78,7 @@ func (s *Store) served(h *handle, b *kv.Batch, rows, writeBytes int) {
 	}
 	c := cost(b, rows, writeBytes)
 	m.batches.Add(1)
+	m.vote(b.GatewayNode, c)
 	nanos := m.nanos.Add(int64(c))
 	if sp := m.sampler.Load(); sp != nil && nanos >= sp.next.Load() {
 		sp.record(b, c, nanos)
@@ -96,6 +99,7 @@ func (l *loads) restartLocked(h *handle, load float64, weight time.Duration) {
 	m := &h.meter
 	l.mu.total += load - m.rate.load
 	m.rate = rate{load: load, weight: weight, at: time.Now(), batches: m.batches.Load(), nanos: m.nanos.Load()}
+	m.lead.Store(0)
 	m.sampler.Store(nil)
 	m.active.Store(true)
 	l.mu.active[h] = struct{}{}
@@ -151,6 +155,7 @@ func (l *loads) leaseGained(id keys.RangeID, h *handle) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e := l.mu.expected[id]
+	h.hold.Store(int64(e.Hold))
 	if !e.Lease {
 		return
 	}
@@ -210,7 +215,7 @@ func (l *loads) update(c placement.Config, sample bool) (work time.Duration, bus
 	}
 	for h := range l.mu.active {
 		m := &h.meter
-		work += m.update(now)
+		work += m.update(now, c.MinLoad)
 		if m.rate.load < negligibleLoad || !h.leased.Load() {
 			l.forgetLocked(h)
 			continue
@@ -280,7 +285,7 @@ func (s *Store) offerMove(ctx context.Context, h *handle, m placement.Move) erro
 	}
 	o := &Offer{Limit: m.Limit, Reason: m.String()}
 	if m.Kind != placement.Replace {
-		o.Lease, o.Load = true, s.loads.rate(h).load
+		o.Lease, o.Load, o.Hold = true, s.loads.rate(h).load, m.Hold
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()

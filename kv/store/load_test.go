@@ -92,7 +92,7 @@ func TestMeter(t *testing.T) {
 	m.rate.at = time.Unix(0, 0)
 	second := func(work time.Duration) {
 		m.nanos.Add(int64(work))
-		m.update(m.rate.at.Add(time.Second))
+		m.update(m.rate.at.Add(time.Second), 2)
 	}
 	for range 3 {
 		second(10 * time.Millisecond)
@@ -120,5 +120,34 @@ func TestBounds(t *testing.T) {
 	} {
 		first, last := bounds(&kv.Batch{Ops: c.ops})
 		require.Equal(t, []keys.Key{tkey(c.first), tkey(c.last)}, []keys.Key{first, last})
+	}
+}
+
+// TestSoleUser checks which gateway counts as the sole user after some seconds. Each digit is a batch of 1 ms from that node.
+func TestSoleUser(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		seconds []string
+		want    keys.NodeID
+	}{
+		{"one burst", []string{"2222"}, 0},
+		{"two seconds", []string{"2222", "2222"}, 2},
+		{"too little load", []string{"2", "2"}, 0},
+		{"a pause", []string{"2222", "2222", "", "2222"}, 0},
+		{"a rare other gateway", []string{"122222222222", "222222222221"}, 2},
+		{"two gateways", []string{"1222222", "1222222"}, 0},
+		{"one after the other", []string{"1111", "1111", "2222"}, 0},
+		{"a new user", []string{"1111", "1111", "2222", "2222"}, 2},
+	} {
+		var m meter
+		m.rate.at = time.Unix(0, 0)
+		for _, second := range c.seconds {
+			for _, digit := range second {
+				m.vote(keys.NodeID(digit-'0'), time.Millisecond)
+				m.nanos.Add(int64(time.Millisecond))
+			}
+			m.update(m.rate.at.Add(time.Second), 2)
+		}
+		require.Equal(t, c.want, m.rate.soleUser(), c.name)
 	}
 }

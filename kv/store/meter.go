@@ -59,6 +59,11 @@ type meter struct {
 	// busyAt is the last time at which the range was not idle, as Unix time in µs.
 	busyAt atomic.Int64
 
+	// ahead is the gateway that may have caused most of the work since the last update. Its work exceeds that of the others by
+	// about lead ns.
+	ahead atomic.Uint32
+	lead  atomic.Int64
+
 	// rate is guarded by loads.mu.
 	rate rate
 }
@@ -71,13 +76,43 @@ type rate struct {
 	weight time.Duration
 	// steady is the time since the load last paused.
 	steady time.Duration
+	// user is the gateway that has caused nearly all work in each of the last userPeriods updates.
+	user        keys.NodeID
+	userPeriods int
 	// at, batches and nanos are the time and the counters of the last update.
 	at             time.Time
 	batches, nanos int64
 }
 
-// update adds the work since the last update to the averages. It returns the CPU time of this work.
-func (m *meter) update(now time.Time) time.Duration {
+const (
+	// userLead is the lead of a sole user, as a fraction of all work. It corresponds to a share of 90 %.
+	userLead = 0.8
+	// userPeriodsMin keeps a single statement from attracting a lease.
+	userPeriodsMin = 2
+)
+
+// vote counts work of a gateway (Boyer and Moore, "MJRTY: A Fast Majority Vote Algorithm", 1991). Concurrent calls can make
+// the lead wrong by their own work.
+func (m *meter) vote(gateway keys.NodeID, work time.Duration) {
+	if keys.NodeID(m.ahead.Load()) == gateway {
+		m.lead.Add(int64(work))
+	} else if lead := m.lead.Add(-int64(work)); lead < 0 {
+		m.ahead.Store(uint32(gateway))
+		m.lead.Store(-lead)
+	}
+}
+
+// soleUser returns placement.Range.User.
+func (r rate) soleUser() keys.NodeID {
+	if r.userPeriods < userPeriodsMin {
+		return 0
+	}
+	return r.user
+}
+
+// update adds the work since the last update to the averages. It returns the CPU time of this work. A sole user needs at least
+// userLoad.
+func (m *meter) update(now time.Time, userLoad float64) time.Duration {
 	r := &m.rate
 	dt := now.Sub(r.at)
 	if dt <= 0 {
@@ -88,6 +123,14 @@ func (m *meter) update(now time.Time) time.Duration {
 	load, qps := work.Seconds()*1000/dt.Seconds(), float64(batches-r.batches)/dt.Seconds()
 	if r.steady += dt; load <= r.load/4 {
 		r.steady = 0
+	}
+	switch ahead, lead := keys.NodeID(m.ahead.Load()), m.lead.Swap(0); {
+	case load < userLoad || float64(lead) < userLead*float64(work):
+		r.userPeriods = 0
+	case ahead == r.user:
+		r.userPeriods++
+	default:
+		r.user, r.userPeriods = ahead, 1
 	}
 	r.weight = min(r.weight+dt, max(loadWindow, dt))
 	share := float64(dt) / float64(r.weight)

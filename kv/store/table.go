@@ -18,6 +18,8 @@ type handle struct {
 	// leased is true if the last call of LeaseChanged reported a lease. leasedAt is the time of that call, as Unix time in µs.
 	leased   atomic.Bool
 	leasedAt atomic.Int64
+	// hold is placement.Range.Hold in ns.
+	hold atomic.Int64
 	// published is the generation of the descriptor that the range directory is known to have.
 	published atomic.Uint64
 	// writes counts the write batches since the last check of the size.

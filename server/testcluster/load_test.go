@@ -135,14 +135,26 @@ func TestLeaseFollowsClients(t *testing.T) {
 		c := Start(t, Options{})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE TABLE t (k int8 PRIMARY KEY, v int8); CREATE INDEX ON t (v)")
+		replicated(t, c, 1)
 		startLoad(t, c, []int{3}, 20*time.Millisecond, func(rnd *rand.Rand) string {
 			return fmt.Sprintf("INSERT INTO t VALUES (%d, %d)", rnd.Int64(), rnd.Int64())
 		})
-		time.Sleep(45 * time.Second)
-		rows := exec(t, s, "SELECT leaseholder, load > 2, last_change FROM spanlite_ranges WHERE range_id > 1")
-		require.Len(t, rows, 1)
-		require.Equal(t, []string{"3", "t"}, rows[0][:2])
-		require.Regexp(t, `transfer-lease from s\d to s3: \d+ % of the load comes from n3`, rows[0][2])
+		for _, wait := range []time.Duration{5 * time.Second, 40 * time.Second} {
+			time.Sleep(wait)
+			rows := exec(t, s, "SELECT leaseholder, load > 2, last_change FROM spanlite_ranges WHERE range_id > 1")
+			require.Len(t, rows, 1)
+			require.Equal(t, []string{"3", "t"}, rows[0][:2])
+			require.Regexp(t, `transfer-lease from s\d to s3: n3 is the only user`, rows[0][2])
+		}
+
+		// The lease obeys an operator for some time.
+		id := splitBefore(t, c, "t")
+		moveLease(t, c, id, 2)
+		query := fmt.Sprintf("SELECT leaseholder FROM spanlite_ranges WHERE range_id = %d", id)
+		time.Sleep(25 * time.Second)
+		require.Equal(t, "2", exec(t, s, query)[0][0])
+		time.Sleep(10 * time.Second)
+		require.Equal(t, "3", exec(t, s, query)[0][0])
 	})
 }
 
