@@ -86,8 +86,11 @@ func (h *Host) syncFor(groups []*Group) {
 	h.gather.groups, h.gather.busy = nil, false
 	h.gather.Unlock()
 	err := h.log.Sync(h.log.Appended())
+	queue := h.ready.add // the caller takes one group itself
 	for _, g := range groups {
-		g.synced(err, true)
+		if g.synced(err, queue) {
+			queue = h.ready.push
+		}
 	}
 }
 

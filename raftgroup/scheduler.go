@@ -16,10 +16,21 @@ type readyQueue struct {
 }
 
 func (q *readyQueue) push(g *Group) {
-	q.mu.Lock()
-	q.groups = append(q.groups, g)
-	q.mu.Unlock()
+	q.add(g)
 	q.cond.Signal()
+}
+
+// add is like push, but wakes no worker. The caller is a worker that will look at the queue next.
+func (q *readyQueue) add(g *Group) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.groups = append(q.groups, g)
+}
+
+func (q *readyQueue) empty() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.groups) == 0
 }
 
 // pop waits for a group. It returns nil if the queue is closed and empty.

@@ -25,7 +25,7 @@ func (g *Group) runTurn(mine *Proposal) {
 		if mine != nil && mine.Company {
 			runtime.Gosched()
 		}
-		if !g.synced(g.h.log.Sync(pos), false) {
+		if !g.synced(g.h.log.Sync(pos), nil) {
 			return
 		}
 	}
@@ -102,8 +102,8 @@ func (g *Group) successor() *Proposal {
 
 // synced reports the end of a sync that takeTurn has requested. If another goroutine has the turn, that goroutine continues with
 // the work that waited for the sync, and synced returns false. Otherwise, synced returns true and the caller has the turn. If
-// queue is set, a worker gets the turn instead.
-func (g *Group) synced(err error, queue bool) bool {
+// queue is not nil, it passes the turn to a worker instead.
+func (g *Group) synced(err error, queue func(*Group)) bool {
 	g.box.Lock()
 	defer g.box.Unlock()
 	g.box.syncing, g.box.synced = false, true
@@ -117,9 +117,9 @@ func (g *Group) synced(err error, queue bool) bool {
 		return false
 	}
 	g.box.busy = true
-	if queue {
+	if queue != nil {
 		g.box.queued = true
-		g.h.ready.push(g)
+		queue(g)
 	}
 	return true
 }

@@ -12,12 +12,14 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/raftgroup/transport/direct"
 )
 
-// conn is the connection to one node for one class, with its stream.
+// conn is the connection to one node for one class, with its stream. gRPC connects cc when it is first used.
 type conn struct {
 	d    *Dialer
 	node keys.NodeID
@@ -99,9 +101,9 @@ func (c *conn) open(done chan struct{}) {
 	ctx, cancel := context.WithCancel(outgoing(c.d.ctx, c.d.cfg.Identity(), c.node))
 	// The timeout applies only until the stream is open.
 	timer := time.AfterFunc(c.d.cfg.ConnectTimeout, cancel)
-	g, err := c.cc.NewStream(ctx, streamDesc, "/"+serviceName+"/Batches")
-	if err == nil {
-		err = awaitAccepted(g)
+	g, err := c.openPipe(ctx)
+	if s, ok := g.(*direct.Stream); ok && err == nil {
+		defer s.Close()
 	}
 	if !timer.Stop() && err == nil {
 		err = fmt.Errorf("rpc: no connection to %s within %s", c.addr, c.d.cfg.ConnectTimeout)
@@ -109,7 +111,7 @@ func (c *conn) open(done chan struct{}) {
 	var st *clientStream
 	if err == nil {
 		st = &clientStream{c: c, cancel: cancel, done: make(chan struct{}), calls: make(map[uint64]*call)}
-		st.w = newWriter(c.d.cfg.Clock, func(b []byte) error { return g.SendMsg(&message{b}) })
+		st.w = newWriter(c.d.cfg.Clock, g)
 		st.heard.Store(time.Now().UnixNano())
 		c.d.metrics.Streams.Add(1)
 	} else {
@@ -127,6 +129,18 @@ func (c *conn) open(done chan struct{}) {
 	if st != nil {
 		st.read(g)
 	}
+}
+
+// openPipe opens a stream that ends with ctx, and waits until the other node has accepted it.
+func (c *conn) openPipe(ctx context.Context) (pipe, error) {
+	if cfg := &c.d.cfg; cfg.Version.Active(clusterversion.DirectStreams) {
+		return direct.Dialer{Credentials: cfg.Credentials, Dial: cfg.Dial}.Open(ctx, c.addr, batchesMethod)
+	}
+	g, err := c.cc.NewStream(ctx, streamDesc, batchesMethod)
+	if err != nil {
+		return nil, err
+	}
+	return grpcPipe{g}, awaitAccepted(g)
 }
 
 // awaitAccepted waits until the other node has accepted the stream. If a request were sent earlier and the stream were refused,
@@ -188,14 +202,13 @@ func (st *clientStream) fail(err error) {
 }
 
 // read passes replies to their callers until the stream ends.
-func (st *clientStream) read(g grpc.ClientStream) {
+func (st *clientStream) read(g pipe) {
 	clock, jump := st.c.d.cfg.Clock, st.c.d.cfg.MaxClockJump
 	for {
-		var m message
-		err := g.RecvMsg(&m)
+		b, err := g.Recv()
 		if err == nil {
 			st.heard.Store(time.Now().UnixNano())
-			err = readFrame(m.b, func(ts hlc.Timestamp) error { return forward(clock, jump, ts) }, st.deliver)
+			err = readFrame(b, func(ts hlc.Timestamp) error { return forward(clock, jump, ts) }, st.deliver)
 		}
 		if err != nil {
 			st.fail(fmt.Errorf("rpc: stream to %s: %w", st.c.node, err))
@@ -262,13 +275,14 @@ func (c *conn) exchange(ctx context.Context, fill func([]byte) []byte) ([]byte, 
 		st.oldest = time.Now()
 	}
 	st.calls[id] = w
+	company := len(st.calls) > 1
 	st.mu.Unlock()
 
 	var left uint64
 	if deadline, ok := ctx.Deadline(); ok {
 		left = uint64(max(time.Until(deadline).Microseconds(), 1))
 	}
-	accepted, err := st.w.add(recordRequest, id, left, fill)
+	accepted, err := st.w.add(recordRequest, id, left, company, fill)
 	if err != nil {
 		st.fail(err)
 		if !accepted {
@@ -282,7 +296,7 @@ func (c *conn) exchange(ctx context.Context, fill func([]byte) []byte) ([]byte, 
 		return reply, nil
 	case <-ctx.Done():
 		st.abandon(id, w)
-		_, _ = st.w.add(recordCancel, id, 0, nil)
+		_, _ = st.w.add(recordCancel, id, 0, false, nil)
 		return nil, &dist.SendError{Node: c.node, Sent: true, Cause: ctx.Err()}
 	case <-st.done:
 		st.abandon(id, w)

@@ -10,7 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 )
 
-// A frame is one gRPC message of the stream. Integers are little-endian.
+// A frame is one message of the stream. Integers are little-endian.
 //
 //	 0         1          4        12
 //	+---------+----------+--------+-------------
@@ -95,7 +95,7 @@ func readFrame(b []byte, clock func(hlc.Timestamp) error, fn func(record) error)
 // writer collects records and writes them in frames to one stream.
 type writer struct {
 	clock *hlc.Clock
-	send  func([]byte) error // SendMsg, which is not safe for concurrent use
+	pipe  pipe
 
 	mu      sync.Mutex
 	room    sync.Cond // signalled when buf is empty again
@@ -107,33 +107,33 @@ type writer struct {
 	frames, records atomic.Uint64
 }
 
-func newWriter(clock *hlc.Clock, send func([]byte) error) *writer {
-	w := &writer{clock: clock, send: send}
+func newWriter(clock *hlc.Clock, p pipe) *writer {
+	w := &writer{clock: clock, pipe: p}
 	w.room.L = &w.mu
 	return w
 }
 
 // add queues a record. If no other goroutine is writing, it writes all queued records. accepted is false if the record was
-// certainly not sent.
-func (w *writer) add(kind uint8, id, arg uint64, fill func([]byte) []byte) (accepted bool, err error) {
+// certainly not sent. company says that the stream has other requests, so further records are likely to come soon.
+func (w *writer) add(kind uint8, id, arg uint64, company bool, fill func([]byte) []byte) (accepted bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for w.err == nil && w.writing && len(w.buf) > maxQueued {
 		w.room.Wait()
 	}
-	return w.addLocked(kind, id, arg, fill)
+	return w.addLocked(kind, id, arg, company, fill)
 }
 
-// tryAdd is like add, but does nothing if another goroutine is writing to the stream.
+// tryAdd is like add, but does nothing if another goroutine is writing to the stream, or if the stream is full.
 func (w *writer) tryAdd(kind uint8, id uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.writing && w.err == nil {
-		_, _ = w.addLocked(kind, id, 0, nil)
+	if !w.writing && w.err == nil && w.pipe.Ready() {
+		_, _ = w.addLocked(kind, id, 0, false, nil)
 	}
 }
 
-func (w *writer) addLocked(kind uint8, id, arg uint64, fill func([]byte) []byte) (accepted bool, err error) {
+func (w *writer) addLocked(kind uint8, id, arg uint64, company bool, fill func([]byte) []byte) (accepted bool, err error) {
 	if w.err != nil {
 		return false, w.err
 	}
@@ -148,17 +148,18 @@ func (w *writer) addLocked(kind uint8, id, arg uint64, fill func([]byte) []byte)
 	}
 	w.writing = true
 	for len(w.buf) > 0 && w.err == nil {
-		// Let other goroutines add their records first. SendMsg returns so quickly that they could not do so during the call. If
-		// no goroutine is ready to run, Gosched costs 0.1 µs.
-		w.mu.Unlock()
-		runtime.Gosched()
-		w.mu.Lock()
+		if company {
+			// Let other goroutines add their records first. A single client must not pay for this, because it wakes an idle thread.
+			w.mu.Unlock()
+			runtime.Gosched()
+			w.mu.Lock()
+		}
 		out := w.buf
 		w.buf = w.spare[:0]
 		w.room.Broadcast()
 		w.mu.Unlock()
 		binary.LittleEndian.PutUint64(out[4:], uint64(w.clock.Peek()))
-		err := w.send(out)
+		err := w.pipe.Send(out)
 		w.frames.Add(1)
 		w.mu.Lock()
 		if w.spare = out; cap(out) > 1<<20 {

@@ -23,6 +23,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/raftgroup/transport/direct"
 )
 
 // ServiceConfig configures a Service.
@@ -108,8 +109,11 @@ func (s *Service) Calls() []string {
 	return slices.Sorted(maps.Keys(s.handlers))
 }
 
-// Register adds the service to a gRPC server that was created with ServerOptions.
-func (s *Service) Register(g grpc.ServiceRegistrar) { g.RegisterService(&serviceDesc, s) }
+// Register adds the service to a gRPC server that was created with ServerOptions, and to the server for direct streams on its port.
+func (s *Service) Register(g grpc.ServiceRegistrar, d *direct.Server) {
+	g.RegisterService(&serviceDesc, s)
+	d.Handle(batchesMethod, func(ctx context.Context, st *direct.Stream) error { return s.serve(ctx, st, st.Accept) })
+}
 
 // ServerOptions returns the options that a gRPC server needs for this service, except credentials.
 func ServerOptions() []grpc.ServerOption {
@@ -130,7 +134,10 @@ func ServerOptions() []grpc.ServerOption {
 // handshakeTimeout limits the time from accept to the end of the TLS and HTTP/2 handshakes.
 const handshakeTimeout = 20 * time.Second
 
-const serviceName = "spanlite.KV"
+const (
+	serviceName   = "spanlite.KV"
+	batchesMethod = "/" + serviceName + "/Batches"
+)
 
 // serviceServer is the type that gRPC requires of the service.
 type serviceServer interface {
@@ -236,44 +243,45 @@ type serverStream struct {
 	idle []*worker
 }
 
-// batches handles a stream until one side ends it. It returns after the last request is done, because the server waits for its
-// handlers when it stops.
 func (s *Service) batches(g grpc.ServerStream) error {
-	if err := s.admit(g.Context(), true); err != nil {
+	return s.serve(g.Context(), grpcPipe{g}, func() error { return g.SendHeader(nil) })
+}
+
+// serve handles a stream until one side ends it. It returns after the last request is done, because the server waits for its
+// handlers when it stops. The client waits for the call of accept before it sends requests.
+func (s *Service) serve(ctx context.Context, g pipe, accept func() error) error {
+	if err := s.admit(ctx, true); err != nil {
 		return err
 	}
 	ss := &serverStream{s: s, st: s.backend(), busy: make(map[uint64]*worker)}
 	if ss.st == nil {
 		return status.Error(codes.Unavailable, ErrNotReady.Error())
 	}
-	// The client waits for the header before it sends requests.
-	if err := g.SendHeader(nil); err != nil {
+	if err := accept(); err != nil {
 		return err
 	}
-	ss.w = newWriter(s.cfg.Clock, func(b []byte) error { return g.SendMsg(&message{b}) })
-	ctx, cancel := context.WithCancel(g.Context())
+	ss.w = newWriter(s.cfg.Clock, g)
+	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer ss.dismiss()
 	defer cancel()
 	defer ss.w.fail(errors.New("rpc: stream ended"))
 	for {
-		var m message
-		if err := g.RecvMsg(&m); err != nil {
-			if errors.Is(err, io.EOF) {
-				return nil
-			}
+		b, err := g.Recv()
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
 			return err
 		}
-		err := readFrame(m.b, s.forward, func(r record) error {
+		err = readFrame(b, s.forward, func(r record) error {
 			switch r.kind {
 			case recordRequest:
 				ss.request(ctx, &wg, r)
 			case recordCancel:
 				ss.cancel(r.id)
 			case recordPing:
-				_, err := ss.w.add(recordPong, r.id, 0, nil)
-				return err
+				ss.w.tryAdd(recordPong, r.id) // if it does nothing, replies are on their way
 			default:
 				return errFrame
 			}
@@ -299,7 +307,7 @@ func forward(c *hlc.Clock, maxJump time.Duration, ts hlc.Timestamp) error {
 	return nil
 }
 
-func (ss *serverStream) reply(id uint64, b *kv.Batch, err error) {
+func (ss *serverStream) reply(id uint64, company bool, b *kv.Batch, err error) {
 	// Ignore the error: if the stream has ended, no caller waits for the reply.
-	_, _ = ss.w.add(recordReply, id, 0, func(dst []byte) []byte { return ss.s.cfg.Codec.AppendReply(dst, b, err) })
+	_, _ = ss.w.add(recordReply, id, 0, company, func(dst []byte) []byte { return ss.s.cfg.Codec.AppendReply(dst, b, err) })
 }

@@ -27,7 +27,7 @@ func (ss *serverStream) request(ctx context.Context, wg *sync.WaitGroup, r recor
 	ss.mu.Lock()
 	if len(ss.busy) >= ss.s.cfg.MaxInFlight {
 		ss.mu.Unlock()
-		ss.reply(r.id, new(kv.Batch), &kv.UnavailableError{Cause: errors.New("too many requests in flight")})
+		ss.reply(r.id, false, new(kv.Batch), &kv.UnavailableError{Cause: errors.New("too many requests in flight")})
 		return
 	}
 	var w *worker
@@ -51,8 +51,9 @@ func (ss *serverStream) work(ctx context.Context, w *worker) {
 		// Leave busy before the reply, so that the caller's next request does not count as one too many.
 		ss.mu.Lock()
 		delete(ss.busy, r.id)
+		company := len(ss.busy) > 0
 		ss.mu.Unlock()
-		ss.reply(r.id, &w.batch, err)
+		ss.reply(r.id, company, &w.batch, err)
 		forget(&w.batch)
 		if !ss.rest(ctx, w) {
 			return
