@@ -82,6 +82,7 @@ type Group struct {
 	lettingGoTicks int
 	// fortify is the state of fortification, for the leader and the follower.
 	fortify   fortification
+	notices   notices
 	idleTicks int
 	failed    error
 	// incoming is the Raft snapshot that is being installed.

@@ -277,6 +277,7 @@ func (g *Group) receiveFortify(in *inbound) {
 
 // tick advances the timer of a group that is awake.
 func (g *Group) tick() {
+	g.sendNotices()
 	if g.fortify.failover > 0 {
 		if g.fortify.failover--; g.fortify.failover == 0 {
 			g.stand()

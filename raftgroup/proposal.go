@@ -236,6 +236,9 @@ func (g *Group) propose() {
 			p.finish(Index(ents[i].Index), nil)
 		default:
 			g.pending = append(g.pending, pendingProposal{index: ents[i].Index, term: ents[i].Term, p: p})
+			if p.Routine && p.changes == nil {
+				g.notices.proposed(ents[i].Index)
+			}
 		}
 	}
 	if err == nil {

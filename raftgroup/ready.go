@@ -31,7 +31,9 @@ func (g *Group) workOff() error {
 			default:
 				// Raft itself delays messages that must wait for the log. So the leader writes its log in parallel with its
 				// followers (Ongaro's thesis, section 10.2.1).
-				g.send(m)
+				if !g.holdBack(m) {
+					g.send(m)
+				}
 			}
 		}
 		if toAppend != nil {

@@ -29,7 +29,7 @@ import (
 //
 //	cluster stores=n [voters=m]    starts a new cluster in which all stores support each other
 //	campaign s
-//	propose s name                 leaves a command in the mailbox of the replica on s
+//	propose s name                 leaves a command in the mailbox of the replica on s; names with "routine" are routine
 //	change s [voter=n] [learner=n] [remove=n] ...    does the same for a membership change
 //	transfer s to
 //	step                           lets every store work, then delivers what was sent
@@ -267,7 +267,7 @@ func (s *scenario) changes(args []string) (changes []MemberChange) {
 
 // submit proposes without waiting. A later step takes the turn.
 func (s *scenario) submit(name string, st *scriptStore, changes []MemberChange) {
-	p := &Proposal{Data: []byte(name), Term: st.g.Lease().Term}
+	p := &Proposal{Routine: strings.HasPrefix(name, "routine"), Data: []byte(name), Term: st.g.Lease().Term}
 	require.NoError(s.t, st.g.admit(context.Background(), p))
 	p.begin(changes)
 	if !st.g.enqueue(func() { st.g.box.proposals = append(st.g.box.proposals, p) }) {

@@ -71,6 +71,7 @@ func (g *Group) beginTransfer(to ReplicaID) error {
 	// that this replica has served.
 	g.lettingGo, g.lettingGoTicks = st.Term, 0
 	g.publish()
+	g.sendNotices()
 	g.rn.TransferLeader(uint64(to))
 	g.h.wake(g)
 	return nil

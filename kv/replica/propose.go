@@ -39,7 +39,7 @@ type lostCommand struct {
 func (r *Replica) propose(ctx context.Context, req *Request) error {
 	p := pendingPool.Get().(*pending)
 	p.batch = req.writes
-	p.proposal.Company = req.Batch.Parts
+	p.proposal.Company, p.proposal.Routine = req.Batch.Parts, true
 	c := command{kind: cmdWrite, stats: req.Stats, writes: req.writes.Repr()}
 	if len(req.Outcomes) > 0 {
 		req.trigger = appendOutcomes(req.trigger[:0], req.Outcomes)

@@ -1,0 +1,56 @@
+package raftgroup
+
+import (
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+)
+
+// After each commit, Raft sends the followers a notice: an append without entries, with the new commit index. Each follower
+// answers it. These are half of all messages if commands arrive one by one. So a leader holds a notice back until the next tick,
+// and drops it if another append carries the commit index earlier. For Raft, this is like a slow or lost message.
+//
+// This applies only to entries that no follower is waiting for (Proposal.Routine).
+
+// notices is the state of held notices. It belongs to the goroutine that has the group's turn.
+type notices struct {
+	// The entries after routineAfter, up to routineTo, are routine.
+	routineAfter, routineTo uint64
+	// held has at most one notice for each follower.
+	held []raftpb.Message
+}
+
+// proposed notes a routine entry.
+func (n *notices) proposed(index uint64) {
+	if index != n.routineTo+1 {
+		n.routineAfter = index - 1
+	}
+	n.routineTo = index
+}
+
+// holdBack reports whether m is a notice that can wait. If so, it keeps m.
+func (g *Group) holdBack(m *raftpb.Message) bool {
+	if m.Type != raftpb.MsgApp {
+		return false
+	}
+	n := &g.notices
+	n.held = slices.DeleteFunc(n.held, func(held raftpb.Message) bool { return held.To == m.To })
+	if len(m.Entries) > 0 || m.Index < m.Commit || m.Commit <= n.routineAfter || m.Commit > n.routineTo || g.lettingGo == g.term {
+		return false
+	}
+	// The leader applies an entry after it has sent the notices of its commit.
+	if applied, _ := g.machine.AppliedIndex(); uint64(applied) < n.routineAfter {
+		return false
+	}
+	n.held = append(n.held, *m)
+	g.h.wake(g)
+	return true
+}
+
+// sendNotices sends the notices that were held back.
+func (g *Group) sendNotices() {
+	for i := range g.notices.held {
+		g.send(&g.notices.held[i])
+	}
+	g.notices.held = g.notices.held[:0]
+}
