@@ -59,6 +59,30 @@ func (c *config) clusterPgbenchSuite() suite {
 	}}
 }
 
+// pinnedSuite keeps the leases on the first node, so that the requests of a client of the second node stay remote.
+func (c *config) pinnedSuite() suite {
+	prepare := func(ctx context.Context, s *system) error {
+		if err := c.preparePgbench(ctx, s); err != nil || s.isPostgres {
+			return err
+		}
+		err := s.exec(ctx, "alter table pgbench_accounts set (lease_preferences = 'zone=z1')", "alter table event set (lease_preferences = 'zone=z1')")
+		if err != nil {
+			return err
+		}
+		return await(ctx, s.addrs[0], "select count(*) = 2 and bool_and(conforms) from spanlite_placement where table_name in ('pgbench_accounts', 'event')")
+	}
+	pinned := func(name string, sc script) trial {
+		return trial{lines: []line{{name, throughput, 0.8}}, run: func(ctx context.Context, t *turn) error {
+			return t.measure(ctx, name, func() (sample, error) {
+				return t.pgbench(ctx, t.addrs[min(1, len(t.addrs)-1)], sc, 1, c.duration)
+			})
+		}}
+	}
+	return suite{nodes: 3, zones: true, prepare: prepare, trials: []trial{
+		pinned("cluster-pinned-select-1", selectByKey), pinned("cluster-pinned-insert-1", insertRow),
+	}}
+}
+
 // pgbenchTrial runs a script. The first round chooses the node (see system.gateway). The clients stay there, even if leases move.
 func (c *config) pgbenchTrial(name string, goal float64, sc script, clients int, remote bool) trial {
 	gateways := map[*system]string{}

@@ -52,7 +52,7 @@ func (c *config) scaled(n int) int { return max(1, int(float64(n)*c.size)) }
 func (c *config) suites() []suite {
 	return slices.Concat(
 		c.loadSuites(),
-		[]suite{c.migrationSuite(), c.pgbenchSuite(), c.ycsbSuite(), c.tpccSuite(), c.tpchSuite(), c.clusterPgbenchSuite(), c.clusterYCSBSuite()},
+		[]suite{c.migrationSuite(), c.pgbenchSuite(), c.ycsbSuite(), c.tpccSuite(), c.tpchSuite(), c.clusterPgbenchSuite(), c.pinnedSuite(), c.clusterYCSBSuite()},
 		c.sustainedSuites(),
 	)
 }

@@ -17,6 +17,7 @@ import (
 // suite is a list of trials that share servers and data.
 type suite struct {
 	nodes   int
+	zones   bool                                 // node n of Spanlite has the locality zone=zn
 	prepare func(context.Context, *system) error // loads the data, if not nil
 	trials  []trial
 }
@@ -141,13 +142,13 @@ func (c *config) setUp(ctx context.Context, s suite, sys *system, ours bool) (er
 	switch {
 	case ours:
 		var httpAddrs []string
-		if httpAddrs, err = sys.startSpanlite(ctx, c.spanlite, s.nodes); c.profiles != "" {
+		if httpAddrs, err = sys.startSpanlite(ctx, c.spanlite, s.nodes, s.zones); c.profiles != "" {
 			sys.httpAddrs = httpAddrs
 		}
 	case sys.isPostgres:
 		err = sys.startPostgres(ctx, c.postgres, s.nodes)
 	default:
-		_, err = sys.startSpanlite(ctx, c.against, s.nodes)
+		_, err = sys.startSpanlite(ctx, c.against, s.nodes, s.zones)
 	}
 	if err != nil || s.prepare == nil {
 		return err

@@ -91,7 +91,7 @@ func (s *system) stop() error {
 }
 
 // startSpanlite starts a cluster, and waits until each range has a replica on each node.
-func (s *system) startSpanlite(ctx context.Context, program string, nodes int) (httpAddrs []string, err error) {
+func (s *system) startSpanlite(ctx context.Context, program string, nodes int, zones bool) (httpAddrs []string, err error) {
 	addrs, err := freeAddrs(3 * nodes)
 	if err != nil {
 		return nil, err
@@ -103,6 +103,9 @@ func (s *system) startSpanlite(ctx context.Context, program string, nodes int) (
 			"--listen-addr=" + listen[i], "--sql-addr=" + s.addrs[i], "--http-addr=" + httpAddrs[i]}
 		if nodes > 1 {
 			args = append(args, "--join="+strings.Join(listen, ","))
+		}
+		if zones {
+			args = append(args, fmt.Sprint("--locality=zone=z", i+1))
 		}
 		if err := s.start(nil, program, args...); err != nil {
 			return nil, err
