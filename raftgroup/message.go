@@ -86,13 +86,7 @@ func (g *Group) send(m *raftpb.Message) {
 		return
 	}
 	out := outbound{group: g.id, from: g.self(), to: ReplicaID(m.To), kind: kindRaft, raft: m}
-	var err error
-	if g.h.ready.empty() {
-		err = g.h.cfg.Transport.SendNow(to.Store, &out)
-	} else {
-		err = g.h.cfg.Transport.Send(to.Store, transport.Raft, &out) // the messages of the next groups can share the frame
-	}
-	if err != nil && g.state == raft.StateLeader {
+	if err := g.h.cfg.Transport.Send(to.Store, transport.Raft, &out); err != nil && g.state == raft.StateLeader {
 		g.rn.ReportUnreachable(m.To)
 	}
 }

@@ -60,10 +60,6 @@ func (r *recorder) Send(_ StoreID, class transport.Class, m transport.Message) e
 	return nil
 }
 
-func (r *recorder) SendNow(to StoreID, m transport.Message) error {
-	return r.Send(to, transport.Raft, m)
-}
-
 func (r *recorder) has(f func(in inbound) bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

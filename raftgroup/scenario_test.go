@@ -620,10 +620,6 @@ func (t *scriptTransport) Start(h transport.Handler) error {
 
 func (t *scriptTransport) Close() error { return nil }
 
-func (t *scriptTransport) SendNow(to StoreID, m transport.Message) error {
-	return t.Send(to, transport.Raft, m)
-}
-
 func (t *scriptTransport) Send(to StoreID, class transport.Class, m transport.Message) error {
 	s := t.s
 	s.mu.Lock()

@@ -27,12 +27,6 @@ func (q *readyQueue) add(g *Group) {
 	q.groups = append(q.groups, g)
 }
 
-func (q *readyQueue) empty() bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return len(q.groups) == 0
-}
-
 // pop waits for a group. It returns nil if the queue is closed and empty.
 func (q *readyQueue) pop() *Group {
 	q.mu.Lock()

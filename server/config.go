@@ -103,8 +103,8 @@ func (tcp) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", addr)
 }
 
-// dialSocket returns a function that dials like network, but returns TCP connections as sockets. The gRPC connections of the
-// Raft transport do not use it, because gRPC sets the timeout for unacknowledged data only on a *net.TCPConn.
+// dialSocket returns a function that dials like network, but returns TCP connections as sockets. The Raft transport does not use
+// it, because gRPC sets the timeout for unacknowledged data only on a *net.TCPConn.
 func dialSocket(network Network) func(context.Context, string) (net.Conn, error) {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		c, err := network.Dial(ctx, addr)

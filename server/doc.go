@@ -7,7 +7,7 @@
 //	                 the start is complete, they only say what the node waits for (clients.go)
 //	storage.Engine   the state engine; its folder lock keeps other processes out
 //	grpc.Server      raftgroup/transport and kv/rpc; runs before the node has an
-//	                 identity, so that it can be initialised; passes some connections to direct.Server
+//	                 identity, so that it can be initialised
 //	hlc.Clock        compared with other nodes' clocks, and started above every
 //	                 timestamp used before a restart (clock.go)
 //	identity         from the engine, from a new cluster, or by joining one (join.go)

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"syscall"
 	"time"
-
-	"github.com/spanlite/spanlite/raftgroup/transport/direct"
 )
 
 // boundedListener is a TCP listener that bounds its open connections. A new connection is pending until its server
@@ -155,14 +153,6 @@ type boundedConn struct {
 	// listener.mu guards the following fields. pending is the entry in listener.mu.pending until the handshake is complete.
 	pending *list.Element
 	closed  bool
-}
-
-// TryWrite implements direct.TryWriter.
-func (c *boundedConn) TryWrite(b []byte) int {
-	if w, ok := c.tcpConn.(direct.TryWriter); ok {
-		return w.TryWrite(b)
-	}
-	return 0
 }
 
 // SetDeadline implements net.Conn. A zero time ends the handshake.

@@ -17,7 +17,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/clusterversion"
@@ -32,7 +31,6 @@ import (
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/raftgroup"
 	"github.com/spanlite/spanlite/raftgroup/transport"
-	"github.com/spanlite/spanlite/raftgroup/transport/direct"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -85,7 +83,6 @@ type network struct {
 	listen, sqlListen, httpListen net.Listener
 
 	grpc      *grpc.Server
-	direct    *direct.Server
 	service   *rpc.Service
 	dialer    *rpc.Dialer
 	transport *transport.GRPC
@@ -318,9 +315,9 @@ func (n *Node) openCertificates(context.Context) (err error) {
 // serveRPC starts the server for other nodes.
 func (n *Node) serveRPC(context.Context) error {
 	var clientCreds credentials.TransportCredentials
-	serverCreds := insecure.NewCredentials()
+	opts := rpc.ServerOptions()
 	if n.certs != nil {
-		serverCreds = n.answererCredentials()
+		opts = append(opts, grpc.Creds(n.answererCredentials()))
 		clientCreds = newCallerCredentials(n.certs.nodeClient)
 	}
 	n.memory = exec.NewPool(n.cfg.SQLMemoryBytes)
@@ -328,7 +325,7 @@ func (n *Node) serveRPC(context.Context) error {
 	n.service = rpc.NewService(rpc.ServiceConfig{Clock: n.clock, Codec: n.scans.Codec()})
 	n.registerCalls()
 	n.transport = transport.NewGRPC(transport.GRPCConfig{
-		Clock: n.clock, Credentials: clientCreds, Dial: n.cfg.Network.Dial, DialDirect: dialSocket(n.cfg.Network), Version: n.version,
+		Clock: n.clock, Credentials: clientCreds, Dial: n.cfg.Network.Dial,
 		Resolve: func(id keys.StoreID) (string, bool) {
 			if n.registry == nil {
 				return "", false
@@ -337,7 +334,7 @@ func (n *Node) serveRPC(context.Context) error {
 		},
 	})
 	n.dialer = rpc.NewDialer(rpc.Config{
-		Clock: n.clock, Credentials: clientCreds, Dial: dialSocket(n.cfg.Network), Codec: n.scans.Codec(), Version: n.version,
+		Clock: n.clock, Credentials: clientCreds, Dial: dialSocket(n.cfg.Network), Codec: n.scans.Codec(),
 		Identity: func() storage.Identity { return n.identity }, Silent: n.silent, Impaired: n.impaired, Nodes: n.otherNodes,
 		Resolve: func(id keys.NodeID) (string, bool) {
 			if n.registry == nil {
@@ -347,10 +344,9 @@ func (n *Node) serveRPC(context.Context) error {
 		},
 	})
 	n.service.Handle(rpc.CallRelay, n.dialer.Relay)
-	n.direct = direct.NewServer()
-	n.grpc = grpc.NewServer(append(rpc.ServerOptions(), grpc.Creds(n.direct.Credentials(serverCreds)))...)
-	n.service.Register(n.grpc, n.direct)
-	n.transport.Register(n.grpc, n.direct)
+	n.grpc = grpc.NewServer(opts...)
+	n.service.Register(n.grpc)
+	n.transport.Register(n.grpc)
 	if n.listen != nil {
 		n.wg.Add(1)
 		go func() {

@@ -23,8 +23,6 @@ type socket struct {
 	*net.TCPConn
 	raw           syscall.RawConn
 	reads, writes transfer
-	// writeNow is writes.try, except that it never asks to wait.
-	writeNow func(fd uintptr) bool
 }
 
 // transfer is one direction of a socket. The mutex is held for a whole Read or Write.
@@ -55,10 +53,6 @@ func newSocket(c *net.TCPConn) tcpConn {
 		}
 		return true
 	}
-	s.writeNow = func(fd uintptr) bool {
-		s.writes.try(fd)
-		return true
-	}
 	return s
 }
 
@@ -79,12 +73,12 @@ func (t *transfer) call(trap, fd uintptr) bool {
 	}
 }
 
-// run passes try to wait, which calls it whenever the socket may be ready.
-func (s *socket) run(op string, t *transfer, buf []byte, try func(uintptr) bool, wait func(func(uintptr) bool) error) (int, error) {
+// run passes t.try to wait, which calls it whenever the socket may be ready.
+func (s *socket) run(op string, t *transfer, buf []byte, wait func(func(uintptr) bool) error) (int, error) {
 	t.Lock()
 	defer t.Unlock()
 	t.buf, t.n, t.errno = buf, 0, 0
-	err := wait(try)
+	err := wait(t.try)
 	t.buf = nil
 	if err == nil && t.errno != 0 {
 		err = &net.OpError{Op: op, Net: "tcp", Source: s.LocalAddr(), Addr: s.RemoteAddr(), Err: os.NewSyscallError(op, t.errno)}
@@ -97,7 +91,7 @@ func (s *socket) Read(b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
 	}
-	n, err := s.run("read", &s.reads, b, s.reads.try, s.raw.Read)
+	n, err := s.run("read", &s.reads, b, s.raw.Read)
 	if n == 0 && err == nil {
 		err = io.EOF
 	}
@@ -105,12 +99,4 @@ func (s *socket) Read(b []byte) (int, error) {
 }
 
 // Write implements net.Conn.
-func (s *socket) Write(b []byte) (int, error) {
-	return s.run("write", &s.writes, b, s.writes.try, s.raw.Write)
-}
-
-// TryWrite implements direct.TryWriter.
-func (s *socket) TryWrite(b []byte) int {
-	n, _ := s.run("write", &s.writes, b, s.writeNow, s.raw.Write) // a broken connection also fails the next Write
-	return n
-}
+func (s *socket) Write(b []byte) (int, error) { return s.run("write", &s.writes, b, s.raw.Write) }

@@ -156,7 +156,6 @@ func (n *Node) stop() error {
 		add(n.transport.Close())
 	}
 	if n.grpc != nil {
-		n.direct.Close()
 		n.grpc.Stop()
 	}
 	n.wg.Wait()

@@ -34,8 +34,7 @@ var mayImport = []struct{ pkg, may string }{
 	// Raft groups. They know bytes and members, not keys.
 	{"raftgroup/logstore", ""},
 	{"raftgroup/storeliveness", ""},
-	{"raftgroup/transport/direct", ""},
-	{"raftgroup/transport", "raftgroup/transport/direct"},
+	{"raftgroup/transport", ""},
 	{"raftgroup", "raftgroup/logstore raftgroup/storeliveness raftgroup/transport"},
 
 	// The key-value store. It never imports txn or sql.
@@ -51,7 +50,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"kv/replica", "kv kv/latch kv/mvcc kv/outcome kv/storage kv/tscache raftgroup"},
 	{"kv/store", "kv kv/liveness kv/mvcc kv/placement kv/recovery kv/replica kv/storage raftgroup"},
 	{"kv/dist", "kv"},
-	{"kv/rpc", "kv kv/dist kv/storage kv/store raftgroup/transport/direct"},
+	{"kv/rpc", "kv kv/dist kv/storage kv/store"},
 
 	// Transactions. The coordinator only knows a kv.Sender. The participant runs on the leaseholder, behind interfaces of
 	// kv/replica.
@@ -110,7 +109,7 @@ var mayImport = []struct{ pkg, may string }{
 
 	// A node and its users. The server connects the layers, so it imports all of them.
 	{"server/backup", ""},
-	{"server", "server/backup kv/... raftgroup raftgroup/transport raftgroup/transport/direct txn/... sql/... pgwire"},
+	{"server", "server/backup kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
 	{".", "server"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""},                        // uses the database only as a client
@@ -129,7 +128,7 @@ var doors = []struct {
 	{"github.com/jackc/pgproto3", []string{"pgwire"}},
 	{"github.com/jackc/pgx", []string{".", "cmd/spanlite", "cmd/spanlite/workload", "sql/catalog/system/gen"}}, // clients
 	{"go.etcd.io/raft", []string{"raftgroup", "raftgroup/logstore"}},
-	{"google.golang.org/grpc", []string{"raftgroup/transport", "raftgroup/transport/direct", "kv/rpc", "server"}},
+	{"google.golang.org/grpc", []string{"raftgroup/transport", "kv/rpc", "server"}},
 	{"github.com/blevesearch/snowballstem", []string{"sql/textsearch/language"}},
 	{"github.com/cockroachdb/pebble", []string{"kv/storage", "kv/mvcc", "kv/replica"}},
 	// The log uses the same file system as Pebble.

@@ -45,8 +45,6 @@ const (
 	RandomLogGenerations Feature = 4
 	// ConditionalWrites is kv.Op.IfAbsent.
 	ConditionalWrites Feature = 4
-	// DirectStreams is the connections of package raftgroup/transport/direct.
-	DirectStreams Feature = 4
 )
 
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe

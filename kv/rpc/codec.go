@@ -13,32 +13,6 @@ const codecName = "spanlite"
 // message is a gRPC message. Its bytes are sent unchanged.
 type message struct{ b []byte }
 
-// pipe is a stream of frames: a *direct.Stream, or a gRPC stream while the cluster has nodes of the previous release.
-type pipe interface {
-	Send([]byte) error
-	Recv() ([]byte, error)
-	// Ready returns false if Send would wait, as far as this is known.
-	Ready() bool
-}
-
-// grpcPipe implements pipe.
-type grpcPipe struct {
-	stream interface {
-		SendMsg(any) error
-		RecvMsg(any) error
-	}
-}
-
-func (p grpcPipe) Send(b []byte) error { return p.stream.SendMsg(&message{b}) }
-
-func (grpcPipe) Ready() bool { return true }
-
-func (p grpcPipe) Recv() ([]byte, error) {
-	var m message
-	err := p.stream.RecvMsg(&m)
-	return m.b, err
-}
-
 // bytesCodec does not change messages. Marshal copies them into gRPC's pooled memory, because gRPC reads them after SendMsg has
 // returned. So callers can reuse their own buffers.
 type bytesCodec struct{}

@@ -12,14 +12,12 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/raftgroup/transport/direct"
 )
 
-// conn is the connection to one node for one class, with its stream. gRPC connects cc when it is first used.
+// conn is the connection to one node for one class, with its stream.
 type conn struct {
 	d    *Dialer
 	node keys.NodeID
@@ -101,9 +99,9 @@ func (c *conn) open(done chan struct{}) {
 	ctx, cancel := context.WithCancel(outgoing(c.d.ctx, c.d.cfg.Identity(), c.node))
 	// The timeout applies only until the stream is open.
 	timer := time.AfterFunc(c.d.cfg.ConnectTimeout, cancel)
-	g, err := c.openPipe(ctx)
-	if s, ok := g.(*direct.Stream); ok && err == nil {
-		defer s.Close()
+	g, err := c.cc.NewStream(ctx, streamDesc, "/"+serviceName+"/Batches")
+	if err == nil {
+		err = awaitAccepted(g)
 	}
 	if !timer.Stop() && err == nil {
 		err = fmt.Errorf("rpc: no connection to %s within %s", c.addr, c.d.cfg.ConnectTimeout)
@@ -111,7 +109,7 @@ func (c *conn) open(done chan struct{}) {
 	var st *clientStream
 	if err == nil {
 		st = &clientStream{c: c, cancel: cancel, done: make(chan struct{}), calls: make(map[uint64]*call)}
-		st.w = newWriter(c.d.cfg.Clock, g)
+		st.w = newWriter(c.d.cfg.Clock, func(b []byte) error { return g.SendMsg(&message{b}) })
 		st.heard.Store(time.Now().UnixNano())
 		c.d.metrics.Streams.Add(1)
 	} else {
@@ -129,18 +127,6 @@ func (c *conn) open(done chan struct{}) {
 	if st != nil {
 		st.read(g)
 	}
-}
-
-// openPipe opens a stream that ends with ctx, and waits until the other node has accepted it.
-func (c *conn) openPipe(ctx context.Context) (pipe, error) {
-	if cfg := &c.d.cfg; cfg.Version.Active(clusterversion.DirectStreams) {
-		return direct.Dialer{Credentials: cfg.Credentials, Dial: cfg.Dial}.Open(ctx, c.addr, batchesMethod)
-	}
-	g, err := c.cc.NewStream(ctx, streamDesc, batchesMethod)
-	if err != nil {
-		return nil, err
-	}
-	return grpcPipe{g}, awaitAccepted(g)
 }
 
 // awaitAccepted waits until the other node has accepted the stream. If a request were sent earlier and the stream were refused,
@@ -202,13 +188,14 @@ func (st *clientStream) fail(err error) {
 }
 
 // read passes replies to their callers until the stream ends.
-func (st *clientStream) read(g pipe) {
+func (st *clientStream) read(g grpc.ClientStream) {
 	clock, jump := st.c.d.cfg.Clock, st.c.d.cfg.MaxClockJump
 	for {
-		b, err := g.Recv()
+		var m message
+		err := g.RecvMsg(&m)
 		if err == nil {
 			st.heard.Store(time.Now().UnixNano())
-			err = readFrame(b, func(ts hlc.Timestamp) error { return forward(clock, jump, ts) }, st.deliver)
+			err = readFrame(m.b, func(ts hlc.Timestamp) error { return forward(clock, jump, ts) }, st.deliver)
 		}
 		if err != nil {
 			st.fail(fmt.Errorf("rpc: stream to %s: %w", st.c.node, err))

@@ -19,7 +19,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -52,10 +51,10 @@ type Config struct {
 	Credentials credentials.TransportCredentials
 	// Codec encodes and decodes errors and row filters of higher layers.
 	Codec kv.Codec
-	// Dial opens the network connections. If it is nil, they use TCP.
+	// Dial opens the network connections. If it is nil, gRPC uses TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Version says which streams other nodes accept. May be nil.
-	Version *clusterversion.Gate
+	// Options has further gRPC options, for tests.
+	Options []grpc.DialOption
 
 	// ConnectTimeout limits the time to open a connection. Default 3 s.
 	ConnectTimeout time.Duration
@@ -252,13 +251,13 @@ func endOf(ctx context.Context) error {
 func (d *Dialer) dial(addr string) (*grpc.ClientConn, error) {
 	b := backoff.DefaultConfig
 	b.BaseDelay, b.MaxDelay = 50*time.Millisecond, time.Second
-	opts := []grpc.DialOption{
+	opts := append([]grpc.DialOption{
 		grpc.WithTransportCredentials(d.cfg.Credentials),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: b, MinConnectTimeout: d.cfg.ConnectTimeout}),
 		grpc.WithInitialWindowSize(1 << 20), grpc.WithInitialConnWindowSize(4 << 20),
 		grpc.WithIdleTimeout(0),
 		grpc.WithDefaultCallOptions(grpc.CallContentSubtype(codecName), grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),
-	}
+	}, d.cfg.Options...)
 	if d.cfg.Dial != nil {
 		opts = append(opts, grpc.WithContextDialer(d.cfg.Dial))
 	}

@@ -1,12 +1,10 @@
-// Package rpc sends batches and administrative requests between nodes.
+// Package rpc sends batches and administrative requests between nodes over gRPC.
 //
 // # Batches
 //
-// For each pair of nodes and Class, there is one stream with a connection of its own (package direct). It is opened when it is
-// first needed, and then kept. Until an upgrade from the previous release is finalised, new streams use gRPC instead.
-//
-// Requests of all goroutines share the stream. Each request is a record with an id in a frame. While a frame is being written,
-// further records wait in a queue, and travel together in the next frame.
+// For each pair of nodes and Class, there is one connection with one bidirectional stream. It is opened when it is first needed,
+// and then kept. Requests of all goroutines share it. Each request is a record with an id in a frame. While a frame is being
+// written, further records wait in a queue, and travel together in the next frame.
 //
 // There is no writing goroutine and no delay timer. A goroutine that finds the stream free writes its own request and those that
 // are queued meanwhile. A unary call costs five times as much CPU, so only rare requests use it.
@@ -30,7 +28,7 @@
 //
 // # Calls
 //
-// All other requests use one unary gRPC method, Call, with a name and bytes (calls.go). They find range 1, execute administrative
+// All other requests use one unary method, Call, with a name and bytes (calls.go). They find range 1, execute administrative
 // requests, join the cluster, and read clocks. The server registers more with Service.Handle.
 //
 // # No generated code

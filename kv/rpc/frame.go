@@ -10,7 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 )
 
-// A frame is one message of the stream. Integers are little-endian.
+// A frame is one gRPC message of the stream. Integers are little-endian.
 //
 //	 0         1          4        12
 //	+---------+----------+--------+-------------
@@ -95,7 +95,7 @@ func readFrame(b []byte, clock func(hlc.Timestamp) error, fn func(record) error)
 // writer collects records and writes them in frames to one stream.
 type writer struct {
 	clock *hlc.Clock
-	pipe  pipe
+	send  func([]byte) error // SendMsg, which is not safe for concurrent use
 
 	mu      sync.Mutex
 	room    sync.Cond // signalled when buf is empty again
@@ -107,8 +107,8 @@ type writer struct {
 	frames, records atomic.Uint64
 }
 
-func newWriter(clock *hlc.Clock, p pipe) *writer {
-	w := &writer{clock: clock, pipe: p}
+func newWriter(clock *hlc.Clock, send func([]byte) error) *writer {
+	w := &writer{clock: clock, send: send}
 	w.room.L = &w.mu
 	return w
 }
@@ -124,11 +124,11 @@ func (w *writer) add(kind uint8, id, arg uint64, company bool, fill func([]byte)
 	return w.addLocked(kind, id, arg, company, fill)
 }
 
-// tryAdd is like add, but does nothing if another goroutine is writing to the stream, or if the stream is full.
+// tryAdd is like add, but does nothing if another goroutine is writing to the stream.
 func (w *writer) tryAdd(kind uint8, id uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.writing && w.err == nil && w.pipe.Ready() {
+	if !w.writing && w.err == nil {
 		_, _ = w.addLocked(kind, id, 0, false, nil)
 	}
 }
@@ -149,7 +149,8 @@ func (w *writer) addLocked(kind uint8, id, arg uint64, company bool, fill func([
 	w.writing = true
 	for len(w.buf) > 0 && w.err == nil {
 		if company {
-			// Let other goroutines add their records first. A single client must not pay for this, because it wakes an idle thread.
+			// Let other goroutines add their records first. SendMsg returns so quickly that they could not do so during the call.
+			// A single client must not pay for this, because it wakes an idle thread.
 			w.mu.Unlock()
 			runtime.Gosched()
 			w.mu.Lock()
@@ -159,7 +160,7 @@ func (w *writer) addLocked(kind uint8, id, arg uint64, company bool, fill func([
 		w.room.Broadcast()
 		w.mu.Unlock()
 		binary.LittleEndian.PutUint64(out[4:], uint64(w.clock.Peek()))
-		err := w.pipe.Send(out)
+		err := w.send(out)
 		w.frames.Add(1)
 		w.mu.Lock()
 		if w.spare = out; cap(out) > 1<<20 {

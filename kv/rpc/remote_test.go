@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/dist"
@@ -37,7 +38,11 @@ func TestRemoteClient(t *testing.T) {
 	lis, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	svc := NewService(ServiceConfig{Clock: clock})
-	defer serve(svc, lis)()
+	g := grpc.NewServer(ServerOptions()...)
+	svc.Register(g)
+	served := make(chan struct{})
+	go func() { defer close(served); _ = g.Serve(lis) }()
+	defer func() { g.Stop(); <-served }()
 
 	// The client knows only one address.
 	d := NewDialer(Config{

@@ -16,17 +16,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
-	"github.com/spanlite/spanlite/raftgroup/transport/direct"
 )
 
 // echo is a backend. The key "wait" blocks until the context ends, and "fail" returns an error. Scans return the requested rows,
@@ -137,12 +134,15 @@ func newPair(t *testing.T, mutate ...func(*Config)) *pair {
 	p.echo = &echo{id: id, waiting: make(chan struct{}, 10), ended: make(chan error, 10)}
 	p.svc = NewService(ServiceConfig{Clock: clock})
 	p.svc.SetStore(p.echo)
-	t.Cleanup(serve(p.svc, lis))
+	g := grpc.NewServer(ServerOptions()...)
+	p.svc.Register(g)
+	served := make(chan struct{})
+	go func() { defer close(served); _ = g.Serve(lis) }()
 	cfg := Config{
 		Clock:    hlc.NewClock(hlc.WallSource, 0),
 		Identity: func() storage.Identity { return storage.Identity{Cluster: id.Cluster, Node: 1, Store: 1} },
 		Resolve:  func(n keys.NodeID) (string, bool) { return p.addr, n != 99 },
-		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+		Options: []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
 			c, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 			if err != nil {
 				return nil, err
@@ -152,35 +152,18 @@ func newPair(t *testing.T, mutate ...func(*Config)) *pair {
 			w := &wire{Conn: c, w: p.conns, closed: make(chan struct{})}
 			p.conns.all = append(p.conns.all, w)
 			return w, nil
-		},
+		})},
 	}
 	for _, m := range mutate {
 		m(&cfg)
 	}
 	p.d = NewDialer(cfg)
-	t.Cleanup(func() { require.NoError(t, p.d.Close()) })
+	t.Cleanup(func() {
+		require.NoError(t, p.d.Close())
+		g.Stop()
+		<-served
+	})
 	return p
-}
-
-// serve starts the servers for a Service.
-func serve(svc *Service, lis net.Listener) (stop func()) {
-	d := direct.NewServer()
-	g := grpc.NewServer(append(ServerOptions(), grpc.Creds(d.Credentials(insecure.NewCredentials())))...)
-	svc.Register(g, d)
-	served := make(chan struct{})
-	go func() { defer close(served); _ = g.Serve(lis) }()
-	return func() { d.Close(); g.Stop(); <-served }
-}
-
-// TestPreviousRelease checks that batches use gRPC until the upgrade is finalised.
-func TestPreviousRelease(t *testing.T) {
-	p := newPair(t, func(c *Config) { c.Version = clusterversion.NewGate(clusterversion.Previous) })
-	require.NoError(t, p.d.Send(t.Context(), 2, get("x")))
-	c, err := p.d.conn(2, ClassKV)
-	require.NoError(t, err)
-	st, err := c.stream(t.Context())
-	require.NoError(t, err)
-	require.IsType(t, grpcPipe{}, st.w.pipe)
 }
 
 func get(key string) *kv.Batch {

@@ -23,7 +23,6 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
-	"github.com/spanlite/spanlite/raftgroup/transport/direct"
 )
 
 // ServiceConfig configures a Service.
@@ -109,11 +108,8 @@ func (s *Service) Calls() []string {
 	return slices.Sorted(maps.Keys(s.handlers))
 }
 
-// Register adds the service to a gRPC server that was created with ServerOptions, and to the server for direct streams on its port.
-func (s *Service) Register(g grpc.ServiceRegistrar, d *direct.Server) {
-	g.RegisterService(&serviceDesc, s)
-	d.Handle(batchesMethod, func(ctx context.Context, st *direct.Stream) error { return s.serve(ctx, st, st.Accept) })
-}
+// Register adds the service to a gRPC server that was created with ServerOptions.
+func (s *Service) Register(g grpc.ServiceRegistrar) { g.RegisterService(&serviceDesc, s) }
 
 // ServerOptions returns the options that a gRPC server needs for this service, except credentials.
 func ServerOptions() []grpc.ServerOption {
@@ -134,10 +130,7 @@ func ServerOptions() []grpc.ServerOption {
 // handshakeTimeout limits the time from accept to the end of the TLS and HTTP/2 handshakes.
 const handshakeTimeout = 20 * time.Second
 
-const (
-	serviceName   = "spanlite.KV"
-	batchesMethod = "/" + serviceName + "/Batches"
-)
+const serviceName = "spanlite.KV"
 
 // serviceServer is the type that gRPC requires of the service.
 type serviceServer interface {
@@ -243,45 +236,44 @@ type serverStream struct {
 	idle []*worker
 }
 
+// batches handles a stream until one side ends it. It returns after the last request is done, because the server waits for its
+// handlers when it stops.
 func (s *Service) batches(g grpc.ServerStream) error {
-	return s.serve(g.Context(), grpcPipe{g}, func() error { return g.SendHeader(nil) })
-}
-
-// serve handles a stream until one side ends it. It returns after the last request is done, because the server waits for its
-// handlers when it stops. The client waits for the call of accept before it sends requests.
-func (s *Service) serve(ctx context.Context, g pipe, accept func() error) error {
-	if err := s.admit(ctx, true); err != nil {
+	if err := s.admit(g.Context(), true); err != nil {
 		return err
 	}
 	ss := &serverStream{s: s, st: s.backend(), busy: make(map[uint64]*worker)}
 	if ss.st == nil {
 		return status.Error(codes.Unavailable, ErrNotReady.Error())
 	}
-	if err := accept(); err != nil {
+	// The client waits for the header before it sends requests.
+	if err := g.SendHeader(nil); err != nil {
 		return err
 	}
-	ss.w = newWriter(s.cfg.Clock, g)
-	ctx, cancel := context.WithCancel(ctx)
+	ss.w = newWriter(s.cfg.Clock, func(b []byte) error { return g.SendMsg(&message{b}) })
+	ctx, cancel := context.WithCancel(g.Context())
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer ss.dismiss()
 	defer cancel()
 	defer ss.w.fail(errors.New("rpc: stream ended"))
 	for {
-		b, err := g.Recv()
-		if errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
+		var m message
+		if err := g.RecvMsg(&m); err != nil {
+			if errors.Is(err, io.EOF) {
+				return nil
+			}
 			return err
 		}
-		err = readFrame(b, s.forward, func(r record) error {
+		err := readFrame(m.b, s.forward, func(r record) error {
 			switch r.kind {
 			case recordRequest:
 				ss.request(ctx, &wg, r)
 			case recordCancel:
 				ss.cancel(r.id)
 			case recordPing:
-				ss.w.tryAdd(recordPong, r.id) // if it does nothing, replies are on their way
+				_, err := ss.w.add(recordPong, r.id, 0, false, nil)
+				return err
 			default:
 				return errFrame
 			}

@@ -22,10 +22,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/raftgroup/transport/direct"
 )
 
 // GRPCConfig configures a GRPC transport.
@@ -40,10 +38,8 @@ type GRPCConfig struct {
 	Cluster string
 	// Credentials secures the connections. If it is nil, they are not encrypted.
 	Credentials credentials.TransportCredentials
-	// Dial opens the network connections of gRPC, and DialDirect those of direct streams. If one is nil, they use TCP.
-	Dial, DialDirect func(ctx context.Context, addr string) (net.Conn, error)
-	// Version says which streams other stores accept. May be nil.
-	Version *clusterversion.Gate
+	// Dial opens the network connections. If it is nil, gRPC uses TCP.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// QueueBytes limits the messages that wait for one store. The same amount may be on its way. Liveness messages do not count:
 	// they have a queue of 1 MB. Default 16 MB.
 	QueueBytes int
@@ -56,8 +52,8 @@ type GRPCConfig struct {
 }
 
 // GRPC carries messages between nodes over gRPC. It has one stream for each store and class, and one for each Raft snapshot. Each
-// class has its own connection, and so do Raft snapshots. So heartbeats never wait behind larger messages. The class Raft uses
-// direct streams, if the cluster version permits it. Register the transport with the node's servers before Start.
+// class has its own connection, and so do Raft snapshots. So heartbeats never wait behind larger messages. Register it with the
+// node's server before Start.
 type GRPC struct {
 	cfg     GRPCConfig
 	handler atomic.Pointer[Handler]
@@ -78,18 +74,9 @@ type GRPC struct {
 
 var _ Transport = (*GRPC)(nil)
 
-// grpcConn is the way to a store for one class. gRPC connects cc when it is first used.
 type grpcConn struct {
 	addr string
 	cc   *grpc.ClientConn
-	// ctx is the parent of the streams of frames.
-	ctx    context.Context
-	cancel context.CancelFunc
-}
-
-func (c *grpcConn) close() {
-	c.cancel()
-	c.cc.Close()
 }
 
 // peer is the queue for one store and class. A goroutine sends its contents (pump).
@@ -98,16 +85,9 @@ type peer struct {
 	mu     sync.Mutex
 	frame  []byte
 	signal chan struct{}
-	// queued is len(frame). sending is the time at which the current frame was passed to the stream, as Unix time in ns, or 0 if there
+	// queued is len(frame). sending is the time at which the current frame was passed to gRPC, as Unix time in ns, or 0 if there
 	// is none.
 	queued, sending atomic.Int64
-
-	// writer is the state of SendNow. stream is the direct stream of pump while pump does not use it, and otherwise nil.
-	writer struct {
-		sync.Mutex
-		stream *direct.Stream
-		frame  []byte
-	}
 }
 
 // snapshots is the class of connections for Raft snapshots.
@@ -193,11 +173,8 @@ var serviceDesc = grpc.ServiceDesc{
 	},
 }
 
-// Register adds the transport's service to a gRPC server, and to the server for direct streams on its port.
-func (t *GRPC) Register(s grpc.ServiceRegistrar, d *direct.Server) {
-	s.RegisterService(&serviceDesc, t)
-	d.Handle(framesMethod, func(ctx context.Context, st *direct.Stream) error { return t.serveFrames(ctx, st, st.Accept) })
-}
+// Register adds the transport's service to a server.
+func (t *GRPC) Register(s grpc.ServiceRegistrar) { s.RegisterService(&serviceDesc, t) }
 
 // Start implements Transport.
 func (t *GRPC) Start(h Handler) error {
@@ -258,28 +235,18 @@ func (t *GRPC) enter(ctx context.Context) (keys.StoreID, *Handler, error) {
 	return from, h, nil
 }
 
-// frameStream is a stream of frames: a *direct.Stream or a gRPC stream.
-type frameStream interface {
-	Send([]byte) error
-	Recv() ([]byte, error)
-}
-
+// frames handles an incoming stream of frames.
 func (t *GRPC) frames(st grpc.ServerStream) error {
-	return t.serveFrames(st.Context(), serverStream{st}, func() error { return st.SendHeader(nil) })
-}
-
-// serveFrames handles an incoming stream of frames. The sender waits for the call of accept.
-func (t *GRPC) serveFrames(ctx context.Context, st frameStream, accept func() error) error {
-	from, h, err := t.enter(ctx)
+	from, h, err := t.enter(st.Context())
 	if err != nil {
 		return err
 	}
 	defer t.wg.Done()
-	if err := accept(); err != nil {
+	if err := st.SendHeader(nil); err != nil {
 		return err
 	}
 	ended := make(chan error, 1)
-	// This goroutine ends when the handler returns, because that ends the stream, and Recv then fails.
+	// This goroutine ends when the handler returns, because that ends the stream, and RecvMsg then fails.
 	t.wg.Go(func() { ended <- t.receiveFrames(st, from, h) })
 	select {
 	case <-t.ctx.Done():
@@ -290,7 +257,7 @@ func (t *GRPC) serveFrames(ctx context.Context, st frameStream, accept func() er
 }
 
 // receiveFrames passes the frames of a stream to the handler until the stream ends.
-func (t *GRPC) receiveFrames(st frameStream, from keys.StoreID, h *Handler) error {
+func (t *GRPC) receiveFrames(st grpc.ServerStream, from keys.StoreID, h *Handler) error {
 	heard := t.heardFrom(from)
 	class := numClasses // unknown before the first frame
 	defer func() {
@@ -299,8 +266,8 @@ func (t *GRPC) receiveFrames(st frameStream, from keys.StoreID, h *Handler) erro
 		}
 	}()
 	for t.ctx.Err() == nil {
-		b, err := st.Recv()
-		if errors.Is(err, io.EOF) {
+		var b []byte
+		if err := st.RecvMsg(&b); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
 			return err
@@ -385,52 +352,10 @@ func (t *GRPC) Send(to keys.StoreID, class Class, m Message) error {
 	return nil
 }
 
-// sendNowBytesMax is the size of the largest message that SendNow passes to the network itself.
-const sendNowBytesMax = 16 << 10
-
-// SendNow implements Transport.
-func (t *GRPC) SendNow(to keys.StoreID, m Message) error {
-	t.mu.Lock()
-	p := t.peers[queueKey{to, Raft}]
-	t.mu.Unlock()
-	if p != nil && m.Size() <= sendNowBytesMax && t.trySend(p, to, m) {
-		return nil
-	}
-	return t.Send(to, Raft, m)
-}
-
-// trySend sends m in a frame of its own, unless it would overtake another message or have to wait. It leaves failures to pump.
-func (t *GRPC) trySend(p *peer, to keys.StoreID, m Message) bool {
-	w := &p.writer
-	if !w.TryLock() {
-		return false
-	}
-	defer w.Unlock()
-	if w.stream == nil || p.queued.Load() > 0 {
-		return false
-	}
-	w.frame = appendMessage(appendFrameHeader(w.frame[:0], Raft, t.cfg.Store, to), m)
-	stampFrame(w.frame, t.cfg.Clock.Now())
-	if !w.stream.TrySend(w.frame) {
-		return false
-	}
-	t.stats.messages.Add(1)
-	t.stats.frames.Add(1)
-	t.stats.bytes.Add(int64(len(w.frame)))
-	return true
-}
-
-// lend lets SendNow use a stream, or none if st is not direct.
-func (p *peer) lend(st frameStream) {
-	p.writer.Lock()
-	defer p.writer.Unlock()
-	p.writer.stream, _ = st.(*direct.Stream)
-}
-
 // pump sends the queued messages for one store and class.
 func (t *GRPC) pump(p *peer, to keys.StoreID, class Class) {
 	defer t.wg.Done()
-	var st frameStream
+	var st grpc.ClientStream
 	var cancel context.CancelFunc = func() {}
 	defer func() { cancel() }()
 	var spare []byte
@@ -438,13 +363,11 @@ func (t *GRPC) pump(p *peer, to keys.StoreID, class Class) {
 	heard := t.heardFrom(to)
 	var openedAt time.Time
 	for {
-		p.lend(st)
 		select {
 		case <-p.signal:
 		case <-t.ctx.Done():
 			return
 		}
-		p.lend(nil)
 		p.mu.Lock()
 		frame := p.frame
 		p.frame = spare[:0]
@@ -478,7 +401,7 @@ func (t *GRPC) pump(p *peer, to keys.StoreID, class Class) {
 		}
 		stampFrame(frame, t.cfg.Clock.Now())
 		p.sending.Store(now.UnixNano())
-		err := st.Send(frame)
+		err := st.SendMsg(&frame)
 		p.sending.Store(0)
 		t.stats.frames.Add(1)
 		t.stats.bytes.Add(int64(len(frame)))
@@ -507,61 +430,44 @@ func (t *GRPC) unreachable(to keys.StoreID, class Class) {
 	}
 }
 
-// open opens a stream of frames, which ends with the returned function. The receiver sends nothing on it.
-func (t *GRPC) open(to keys.StoreID, class Class) (frameStream, context.CancelFunc, error) {
-	c, err := t.conn(to, class)
+// open opens a stream of frames. The receiver sends nothing on it.
+func (t *GRPC) open(to keys.StoreID, class Class) (grpc.ClientStream, context.CancelFunc, error) {
+	cc, err := t.conn(to, class)
 	if err != nil {
 		return nil, nil, err
 	}
-	ctx, cancel := context.WithCancel(t.outgoing(c.ctx, to))
+	ctx, cancel := context.WithCancel(t.outgoing(t.ctx, to))
 	// The timeout applies only until the stream is open.
 	timer := time.AfterFunc(openTimeout, cancel)
-	var st frameStream
-	if class == Raft && t.cfg.Version.Active(clusterversion.DirectStreams) {
-		st, err = direct.Dialer{Credentials: t.cfg.Credentials, Dial: t.cfg.DialDirect}.Open(ctx, c.addr, framesMethod)
-	} else {
-		st, err = openGRPC(ctx, c.cc)
+	st, err := cc.NewStream(ctx, &framesStream, framesMethod, grpc.CallContentSubtype(codecName))
+	if err == nil {
+		// Wait for the header, which shows that the receiver has accepted the stream. After that, gRPC does not retry
+		// automatically, which would block senders.
+		var header metadata.MD
+		if header, err = st.Header(); err == nil && header == nil {
+			err = ErrUnreachable
+		}
 	}
-	inTime := timer.Stop()
+	if !timer.Stop() && err == nil {
+		err = ErrUnreachable
+	}
 	if err != nil {
 		cancel()
 		return nil, nil, err
 	}
-	t.wg.Go(func() {
-		// Read until the receiver ends the stream. Otherwise, the next Send would not fail.
-		_, _ = st.Recv()
+	t.wg.Add(1)
+	go func() {
+		defer t.wg.Done()
+		// Read until the receiver ends the stream. Otherwise, the next SendMsg would not fail.
+		var b []byte
+		_ = st.RecvMsg(&b)
 		cancel()
-		if s, ok := st.(*direct.Stream); ok {
-			s.Close()
-		}
-	})
-	if !inTime {
-		return nil, nil, ErrUnreachable
-	}
+	}()
 	return st, cancel, nil
 }
 
-func openGRPC(ctx context.Context, cc *grpc.ClientConn) (frameStream, error) {
-	st, err := cc.NewStream(ctx, &framesStream, framesMethod, grpc.CallContentSubtype(codecName))
-	if err != nil {
-		return nil, err
-	}
-	// Wait for the header, which shows that the receiver has accepted the stream. After that, gRPC does not retry automatically,
-	// which would block senders.
-	header, err := st.Header()
-	if err == nil && header == nil {
-		err = ErrUnreachable
-	}
-	return framesOut{clientStream{st}}, err
-}
-
-// framesOut is a clientStream whose Send does not read the reason of a failure, because another goroutine reads the stream.
-type framesOut struct{ clientStream }
-
-func (s framesOut) Send(frame []byte) error { return s.SendMsg(&frame) }
-
 // conn returns the connection to a store for a class. If the store's address has changed, it opens a new connection.
-func (t *GRPC) conn(to keys.StoreID, class Class) (*grpcConn, error) {
+func (t *GRPC) conn(to keys.StoreID, class Class) (*grpc.ClientConn, error) {
 	key := queueKey{to, class}
 	addr, ok := t.cfg.Resolve(to)
 	if !ok {
@@ -574,9 +480,9 @@ func (t *GRPC) conn(to keys.StoreID, class Class) (*grpcConn, error) {
 	}
 	if c := t.conns[key]; c != nil {
 		if c.addr == addr {
-			return c, nil
+			return c.cc, nil
 		}
-		c.close()
+		c.cc.Close()
 		delete(t.conns, key)
 	}
 	b := backoff.DefaultConfig
@@ -596,10 +502,8 @@ func (t *GRPC) conn(to keys.StoreID, class Class) (*grpcConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &grpcConn{addr: addr, cc: cc}
-	c.ctx, c.cancel = context.WithCancel(t.ctx)
-	t.conns[key] = c
-	return c, nil
+	t.conns[key] = &grpcConn{addr: addr, cc: cc}
+	return cc, nil
 }
 
 // drop closes all connections to a store. The next use opens new ones.
@@ -614,17 +518,17 @@ func (t *GRPC) drop(to keys.StoreID) {
 	}
 	t.mu.Unlock()
 	for _, c := range dropped {
-		c.close()
+		c.cc.Close()
 	}
 }
 
 // OpenStream implements Transport.
 func (t *GRPC) OpenStream(ctx context.Context, to keys.StoreID) (Stream, error) {
-	c, err := t.conn(to, snapshots)
+	cc, err := t.conn(to, snapshots)
 	if err != nil {
 		return nil, err
 	}
-	st, err := c.cc.NewStream(t.outgoing(ctx, to), &snapshotStream, snapshotMethod, grpc.CallContentSubtype(codecName))
+	st, err := cc.NewStream(t.outgoing(ctx, to), &snapshotStream, snapshotMethod, grpc.CallContentSubtype(codecName))
 	if err != nil {
 		return nil, err
 	}
@@ -667,7 +571,7 @@ func (t *GRPC) Close() error {
 	t.mu.Unlock()
 	t.cancel()
 	for _, c := range conns {
-		c.close()
+		c.cc.Close()
 	}
 	t.wg.Wait()
 	return nil

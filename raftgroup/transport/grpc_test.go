@@ -19,10 +19,8 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/raftgroup/transport/direct"
 )
 
 // These tests run the gRPC transport over loopback. They check the order of frames, the clock, reconnection, Raft snapshots, and
@@ -40,7 +38,6 @@ type end struct {
 	g      *GRPC
 	clock  *hlc.Clock
 	server *grpc.Server
-	direct *direct.Server
 	addr   string
 
 	mu  sync.Mutex
@@ -65,9 +62,8 @@ func newEnd(t *testing.T, b *book, id keys.StoreID, cluster, addr string) *end {
 	t.Helper()
 	e := &end{t: t, clock: hlc.NewClock(hlc.WallSource, 0)}
 	e.g = NewGRPC(GRPCConfig{Store: id, Clock: e.clock, Resolve: b.resolve, Cluster: cluster})
-	e.direct = direct.NewServer()
-	e.server = grpc.NewServer(grpc.MaxRecvMsgSize(2*MaxMessageSize), grpc.Creds(e.direct.Credentials(e.g.cfg.Credentials)))
-	e.g.Register(e.server, e.direct)
+	e.server = grpc.NewServer(grpc.MaxRecvMsgSize(2 * MaxMessageSize))
+	e.g.Register(e.server)
 	l, err := net.Listen("tcp", addr)
 	require.NoError(t, err)
 	e.addr = l.Addr().String()
@@ -103,7 +99,6 @@ func (e *end) close() {
 	if err := e.g.Close(); err != nil {
 		e.t.Error(err)
 	}
-	e.direct.Close()
 	e.server.Stop()
 }
 
@@ -116,26 +111,13 @@ func (e *end) numbers() []uint64 {
 func newBook() *book { return &book{addrs: map[keys.StoreID]string{}} }
 
 func TestGRPCFramesInOrder(t *testing.T) {
-	t.Run("gRPC", func(t *testing.T) { testFramesInOrder(t, clusterversion.Previous) })
-	t.Run("direct", func(t *testing.T) { testFramesInOrder(t, clusterversion.Latest) })
-}
-
-func testFramesInOrder(t *testing.T, v clusterversion.Version) {
 	b := newBook()
 	one, two := newEnd(t, b, 1, "c", "127.0.0.1:0"), newEnd(t, b, 2, "c", "127.0.0.1:0")
-	one.g.cfg.Version = clusterversion.NewGate(v)
 	// The receiver's clock follows a clock that is ahead.
 	one.clock.Update(one.clock.Now().Add(5 * time.Second))
 	const n = 5000
 	for i := range n {
-		if i%100 == 10 {
-			require.NoError(t, one.g.Send(2, Raft, number(i)))
-		} else {
-			require.NoError(t, one.g.SendNow(2, number(i)))
-		}
-		if i%500 == 0 { // let the queue run empty, so that SendNow writes itself
-			require.Eventually(t, func() bool { return len(two.numbers()) > i }, 10*time.Second, time.Millisecond)
-		}
+		require.NoError(t, one.g.Send(2, Raft, number(i)))
 	}
 	require.Eventually(t, func() bool { return len(two.numbers()) == n }, 10*time.Second, time.Millisecond)
 	for i, v := range two.numbers() {
@@ -146,19 +128,12 @@ func testFramesInOrder(t *testing.T, v clusterversion.Version) {
 }
 
 func TestGRPCReconnects(t *testing.T) {
-	t.Run("liveness", func(t *testing.T) {
-		testReconnects(t, func(g *GRPC, m Message) error { return g.Send(2, Liveness, m) })
-	})
-	t.Run("raft", func(t *testing.T) { testReconnects(t, func(g *GRPC, m Message) error { return g.SendNow(2, m) }) })
-}
-
-func testReconnects(t *testing.T, send func(*GRPC, Message) error) {
 	b := newBook()
 	one, two := newEnd(t, b, 1, "c", "127.0.0.1:0"), newEnd(t, b, 2, "c", "127.0.0.1:0")
 	arrives := func(e *end, v uint64) {
 		t.Helper()
 		require.Eventually(t, func() bool {
-			_ = send(one.g, number(v)) // repeat the message, as real senders do
+			_ = one.g.Send(2, Liveness, number(v)) // repeat the message, as real senders do
 			got := e.numbers()
 			return len(got) > 0 && got[len(got)-1] == v
 		}, 15*time.Second, 20*time.Millisecond)

@@ -227,9 +227,6 @@ func (l *Local) enter() bool {
 	return true
 }
 
-// SendNow implements Transport.
-func (l *Local) SendNow(to keys.StoreID, m Message) error { return l.Send(to, Raft, m) }
-
 // OpenStream implements Transport.
 func (l *Local) OpenStream(ctx context.Context, to keys.StoreID) (Stream, error) {
 	dst, _, ok := l.net.route(l.id, to)

@@ -7,7 +7,7 @@
 // # Frame
 //
 // While a frame is being sent, further messages for the same store and class wait in a queue. They travel together in the next
-// frame. There is no delay timer. SendNow skips the queue if it is empty. All numbers are little-endian.
+// frame. There is no delay timer. All numbers are little-endian.
 //
 //	 0         1        2        4       8      12        20
 //	+---------+--------+--------+-------+------+---------+----------------------
@@ -69,9 +69,6 @@ type Transport interface {
 	Start(h Handler) error
 	// Send adds m to the queue for a store and returns. An error means that m was dropped. Without an error, m may still be lost.
 	Send(to keys.StoreID, class Class, m Message) error
-	// SendNow is like Send for the class Raft, but may pass m to the network itself if this needs no wait. That is cheaper for a
-	// single message, and dearer for many.
-	SendNow(to keys.StoreID, m Message) error
 	// OpenStream opens a stream for a Raft snapshot to a store, which receives it in Handler.Stream. The stream ends with ctx.
 	OpenStream(ctx context.Context, to keys.StoreID) (Stream, error)
 	// Close stops the delivery and waits for running handlers.
