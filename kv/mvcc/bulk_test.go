@@ -78,7 +78,7 @@ func TestSurvey(t *testing.T) {
 	for seed := range uint64(30) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		h := newHistory(t)
-		n := SurveyMin + r.IntN(600)
+		n := SurveyMin + r.IntN(2*iterateMin)
 		txn := meta(1, 10)
 		from := r.IntN(n)
 		h.do(func(c *Cursor, w *storage.Batch) {

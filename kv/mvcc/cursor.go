@@ -2,6 +2,7 @@ package mvcc
 
 import (
 	"bytes"
+	"cmp"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -30,6 +31,8 @@ type Cursor struct {
 	// key order.
 	bare   keys.Span
 	vacant []keys.Span
+	// intentIt is an iterator for look-ups of intents outside of bare. Survey opens it for a very large number of keys.
+	intentIt *pebble.Iterator
 
 	bounded    bool // the iterator has bounds
 	rangeKeys  bool // the iterator returns range tombstones
@@ -65,7 +68,7 @@ func (c *Cursor) Refresh() error {
 	if c.it == nil {
 		return nil
 	}
-	err := c.it.Close()
+	err := c.closeIterators()
 	c.it, c.bare, c.vacant = nil, keys.Span{}, c.vacant[:0]
 	c.bounded, c.rangeKeys = false, false
 	return storage.ReadError(err)
@@ -78,7 +81,7 @@ const maxScratch = 64 << 10
 func (c *Cursor) Close() error {
 	var err error
 	if c.it != nil {
-		err = c.it.Close()
+		err = c.closeIterators()
 	}
 	c.r, c.it, c.Committed, c.bare = nil, nil, nil, keys.Span{}
 	c.dead.view = storage.DeadView{}
@@ -97,6 +100,15 @@ func (c *Cursor) Close() error {
 	}
 	cursors.Put(c)
 	return storage.ReadError(err)
+}
+
+func (c *Cursor) closeIterators() error {
+	err := c.it.Close()
+	if c.intentIt != nil {
+		err = cmp.Or(err, c.intentIt.Close())
+		c.intentIt = nil
+	}
+	return err
 }
 
 // keep returns a copy of b that is valid until forgetIntents.

@@ -500,21 +500,35 @@ func ScanIntents(c *Cursor, start, end keys.Key, fn func(*Intent) bool) error {
 }
 
 // intent returns the intent on key and the size of its engine key and value.
-//
-// It uses a Get instead of an iterator. The intent of a frequently written row may have been set and deleted thousands of times
-// since the last flush. A Get reads only the newest of these entries, but an iterator steps over all of them.
 func (c *Cursor) intent(key keys.Key) (*Intent, int, error) {
 	if c.isBare(key) {
 		return nil, 0, nil
 	}
 	c.key = keys.Intent(c.key[:0], key)
-	v, ok, err := c.r.Get(c.encoded[:0], c.key)
-	c.encoded = v
+	size := len(c.key) + 1
+	v, ok, err := c.lookUpIntent()
 	if !ok || err != nil {
 		return nil, 0, err
 	}
 	i, err := decodeIntent(key, v)
-	return i, len(c.key) + 1 + len(v), err
+	return i, size + len(v), err
+}
+
+// lookUpIntent returns the encoded intent at c.key.
+//
+// It usually uses a Get instead of an iterator. The intent of a frequently written row may have been set and deleted thousands of
+// times since the last flush. A Get reads only the newest of these entries, but an iterator steps over all of them.
+func (c *Cursor) lookUpIntent() (v []byte, ok bool, err error) {
+	if c.intentIt == nil {
+		c.encoded, ok, err = c.r.Get(c.encoded[:0], c.key)
+		return c.encoded, ok, err
+	}
+	c.encoded = storage.AppendKey(c.encoded[:0], c.key)
+	if !c.intentIt.SeekPrefixGE(c.encoded) {
+		return nil, false, storage.ReadError(c.intentIt.Error())
+	}
+	v, err = c.intentIt.ValueAndErr()
+	return v, err == nil, storage.ReadError(err)
 }
 
 // eachIntent calls fn for the intents in [start, end) with their sizes, until fn returns false. An intent is valid only during

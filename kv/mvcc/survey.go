@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/storage"
 )
@@ -17,6 +19,9 @@ const (
 	// surveySteps limits the deleted intents that a survey reads for each key. Beyond that, it gives up. A look-up of one key has
 	// about the same cost.
 	surveySteps = 8
+	// iterateMin is the number of keys from which their intents are looked up with an iterator. It is several times as fast as a
+	// Get for ascending keys, and few of so many keys can belong to frequently written rows.
+	iterateMin = 1000
 )
 
 // Survey finds spans without intents and spans without any data around n keys, which are in ascending order. Later reads of these
@@ -44,6 +49,12 @@ func (c *Cursor) Survey(n int, key func(i int) keys.Key) error {
 		}
 		c.bare = keys.Span{Start: key(0), End: keys.Next(key(to - 1))}
 		from = to
+	}
+	if n >= iterateMin && !c.isBare(key(n-1)) {
+		var err error
+		if c.intentIt, err = c.r.NewIter(&pebble.IterOptions{UseL6Filters: true}); err != nil {
+			return storage.ReadError(err)
+		}
 	}
 	// Look for spans without any data. There are many if the rows are new, because new rows are often consecutive. After each
 	// span that has data, skip more spans than before.
