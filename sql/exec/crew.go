@@ -2,7 +2,7 @@ package exec
 
 import (
 	"context"
-	"runtime/metrics"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -18,8 +18,8 @@ import (
 //	    │                    │
 //	    └────── finish ──────┴─────> the statement's goroutine, instead of waiting
 //
-// A job takes about a millisecond. A helper ends after its job if other goroutines wait for a processor. So a statement gives its
-// further processors back at once, and it never waits for a job that has not begun.
+// A job takes about a millisecond. A helper ends if other goroutines wait for a processor after two of its jobs in a row. So a
+// statement gives its further processors back promptly, and it never waits for a job that has not begun.
 //
 // A job reads with a fork of the transaction (txn.Txn.Fork), and uses neither the transaction itself nor the session. If it fails,
 // the operator repeats the work in the usual way. So a statement reports the same errors with and without jobs.
@@ -69,30 +69,14 @@ func (r *run) mayFork(start, end []byte) bool {
 	return r.c.Txn.(forkingTxn).Local(start, end)
 }
 
-// hasHelp reports whether a helper would take a new job.
-func (r *run) hasHelp() bool {
-	if r.c.ForceParallel {
-		return true
-	}
-	if c := r.crew; c != nil {
-		c.mu.Lock()
-		running := c.mu.running
-		c.mu.Unlock()
-		if running > 0 {
-			return true
-		}
-	}
-	return idleProcessors() > 0
-}
+// hasHelp reports whether jobs are worthwhile. It is optimistic, because a job that no helper takes costs little.
+func (r *run) hasHelp() bool { return r.c.ForceParallel || idleProcessors() >= 0 }
 
 // idleProcessors returns the number of processors minus that of the goroutines that run or want to. It includes all work of the node,
-// such as replication and compactions.
+// such as replication and compactions. The result is too low while a thread of the Go scheduler looks for work, which is brief.
 func idleProcessors() int {
-	samples := []metrics.Sample{
-		{Name: "/sched/gomaxprocs:threads"}, {Name: "/sched/goroutines/running:goroutines"}, {Name: "/sched/goroutines/runnable:goroutines"},
-	}
-	metrics.Read(samples)
-	return int(samples[0].Value.Uint64()) - int(samples[1].Value.Uint64()) - int(samples[2].Value.Uint64())
+	processors, busy := expr.SchedulerLoad()
+	return min(processors, runtime.NumCPU()) - busy // the scheduler may have more processors than there are cores
 }
 
 // yieldWith makes the goroutine that uses ec yield the processor as the statement does.
@@ -138,8 +122,14 @@ func (r *run) callHelper() {
 	c.mu.running++
 	c.mu.Unlock()
 	c.helpers.Go(func() {
-		for j := c.nextOrLeave(true); j != nil; j = c.nextOrLeave(force || idleProcessors() >= 0) {
+		crowded := 0 // one sample can be wrong, see idleProcessors
+		for j := c.nextOrLeave(true); j != nil; j = c.nextOrLeave(crowded < 2) {
 			j.run()
+			if force || idleProcessors() >= 0 {
+				crowded = 0
+			} else {
+				crowded++
+			}
 		}
 	})
 }

@@ -3,6 +3,7 @@ package expr
 import (
 	"context"
 	"runtime"
+	"runtime/metrics"
 	"time"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -200,9 +201,21 @@ const turnMax = time.Millisecond
 
 func (ec *EvalContext) giveWay() {
 	if !ec.Turn.IsZero() && time.Since(ec.Turn) > turnMax {
-		ec.Yielders.yield()
+		// If the scheduler has a free processor, nothing waits. To yield would only wake a thread.
+		if processors, busy := SchedulerLoad(); busy >= processors {
+			ec.Yielders.yield()
+		}
 		ec.Turn = time.Now()
 	}
+}
+
+// SchedulerLoad returns the number of processors of the Go scheduler, and that of the goroutines that run or want to.
+func SchedulerLoad() (processors, busy int) {
+	samples := []metrics.Sample{
+		{Name: "/sched/gomaxprocs:threads"}, {Name: "/sched/goroutines/running:goroutines"}, {Name: "/sched/goroutines/runnable:goroutines"},
+	}
+	metrics.Read(samples)
+	return int(samples[0].Value.Uint64()), int(samples[1].Value.Uint64() + samples[2].Value.Uint64())
 }
 
 // Yielders is a semaphore for statements that yield the processor. The Go scheduler has no priorities, so each step of a heartbeat
