@@ -38,7 +38,7 @@ const (
 	maxConflicts = 512
 	// nextTries is the number of steps over irrelevant versions before a seek.
 	nextTries = 4
-	// After a scan has found a key with several versions, it expects the same of the next singleVersionRetry keys.
+	// After a scan has found a key with more than two versions, it expects the same of the next singleVersionRetry keys.
 	singleVersionRetry = 32
 )
 
@@ -291,8 +291,8 @@ func (s *scan) scanForward() error {
 			}
 			dead.pass(ts)
 		}
-		// Move to the next key. If keys have only one version, Next is cheaper than NextPrefix. If Next finds an old version of
-		// the same key, use NextPrefix for the next keys.
+		// Move to the next key. Next is cheaper than NextPrefix, even if a key has two versions. If it has more, use NextPrefix for
+		// the next keys.
 		if s.oldVersions > 0 {
 			s.oldVersions--
 			valid = it.NextPrefix()
@@ -300,8 +300,10 @@ func (s *scan) scanForward() error {
 		}
 		s.c.last = append(s.c.last[:0], key...)
 		if valid = it.Next(); valid && sameKey(it.Key(), s.c.last) {
-			s.oldVersions = singleVersionRetry
-			valid = it.NextPrefix()
+			if valid = it.Next(); valid && sameKey(it.Key(), s.c.last) {
+				s.oldVersions = singleVersionRetry
+				valid = it.NextPrefix()
+			}
 		}
 	}
 	if err := it.Error(); err != nil {
