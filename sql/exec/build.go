@@ -3,6 +3,7 @@ package exec
 import (
 	"fmt"
 
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 )
 
@@ -91,6 +92,9 @@ func (r *run) buildNode(n plan.PhysNode) (operator, error) {
 		l := &limitOp{r: r, in: in[0], count: n.Count, offset: n.Offset, ties: n.TieKeys}
 		if p, ok := in[0].(*projectOp); ok && p.effects > 0 && n.TieKeys == nil {
 			l.project = p
+		}
+		if c, ok := n.Count.(*expr.Const); ok && n.Offset == nil && !c.Value.IsNull() && c.Value.Int() == 1 {
+			needsOne(in[0])
 		}
 		return l, nil
 	case *plan.PDistinct:

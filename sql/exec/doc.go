@@ -49,6 +49,9 @@
 // are read at the same time (remotescan.go). If a single range is read and its leaseholder is this node, the operators above the
 // scan do the work.
 //
+// A hash join with a small right side adds its keys to the conditions of the scan on its left (joinkeys.go). So only rows that have a
+// partner leave the leaseholders.
+//
 // A scan of many ranges proceeds in rounds. Each round is one batch with a page from each of up to 16 ranges. So the coordinator
 // needs only one goroutine, and can move its snapshot between rounds. The price is that each round takes as long as its slowest
 // range. Locking reads, scans in key order and scans for a LIMIT read one range at a time.

@@ -477,8 +477,7 @@ func (db *testDB) context(ec *expr.EvalContext) *exec.Context {
 	if db.scattered != nil {
 		db.scattered.memTxn = db.kv
 		t, page = db.scattered, 100
-	}
-	if db.workers > 0 {
+	} else if db.workers > 0 {
 		db.forking.memTxn = db.kv
 		t, page = &db.forking, 100
 	}

@@ -512,6 +512,7 @@ func (h *hashJoinOp) Next() (*types.Batch, error) {
 		if err := h.build(); err != nil {
 			return nil, err
 		}
+		h.offerKeys()
 	}
 	if h.n.NullAware && h.rightNull {
 		return nil, nil // x NOT IN (..., NULL, ...) is never true

@@ -236,7 +236,7 @@ rows:
 func (l *lookupJoinOp) fetchPoints(ks [][]byte) error {
 	l.rows.Reset()
 	l.stored = l.stored[:0]
-	var read []int
+	read := make([]int, 0, len(ks))
 	err := l.r.getRows(ks, l.lock, func(i int, value []byte, ts hlc.Timestamp) error {
 		if value != nil {
 			read = append(read, i)
@@ -342,17 +342,19 @@ func (l *lookupJoinOp) fetchEntries(rows *kv.Rows, at []uint32) error {
 	}
 	codec := codecOf(l.n.Table)
 	entries := make([]entry, 0, len(at))
+	mem := make([]byte, 0, len(rows.Buf)) // the keys of the rows are shorter than their entries
 	for pos := 0; ; {
 		key, value, _, next, ok := rows.Next(pos)
 		if !ok {
 			break
 		}
 		pos = next
-		k, err := codec.rowKeyOfEntry(nil, l.n.Index, key, value)
-		if err != nil {
+		start := len(mem)
+		var err error
+		if mem, err = codec.rowKeyOfEntry(mem, l.n.Index, key, value); err != nil {
 			return err
 		}
-		entries = append(entries, entry{k, len(entries)})
+		entries = append(entries, entry{mem[start:len(mem):len(mem)], len(entries)})
 	}
 	slices.SortFunc(entries, func(a, b entry) int { return bytes.Compare(a.key, b.key) })
 	for part := range slices.Chunk(entries, types.BatchSize) {
@@ -361,7 +363,7 @@ func (l *lookupJoinOp) fetchEntries(rows *kv.Rows, at []uint32) error {
 			ks[i] = part[i].key
 		}
 		l.full.Reset()
-		var read []int
+		read := make([]int, 0, len(part))
 		err := l.r.getRows(ks, l.lock, func(i int, value []byte, ts hlc.Timestamp) error {
 			if value != nil {
 				read = append(read, part[i].i)

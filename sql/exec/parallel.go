@@ -101,7 +101,7 @@ func (s *scanOp) divide() bool {
 		return false
 	}
 	// Without a program, a scan whose rows go directly to the client gains nothing.
-	if !s.r.c.ForceParallel && len(s.n.Filter) == 0 && s.batches != s.r.batches {
+	if !s.r.c.ForceParallel && !s.selects() && s.batches != s.r.batches {
 		return false
 	}
 	first, _, _, _, _ := s.page.Next(0)
@@ -217,7 +217,7 @@ func (s *scanOp) pieceScan() *remoteScan {
 	p := &s.parallel
 	if !p.chosen && s.pushes {
 		p.grouped = s.agg != nil && !s.agg.spills() && !rounds(s.agg.n) && s.filter(true) != nil
-		if p.grouped || len(s.n.Filter) > 0 {
+		if p.grouped || s.selects() {
 			p.program = s.filter(p.grouped)
 		}
 	}

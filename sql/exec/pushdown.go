@@ -34,9 +34,9 @@ func pushable(n *plan.PTableScan, aggregates bool) bool {
 	return aggregates || len(n.Filter) > 0 || len(n.Ords) < len(n.Table.Columns)-len(n.Table.Columns)/4
 }
 
-// push returns the filter for a scan, including the aggregation above it if agg is not nil. It returns nil if a part can be
-// evaluated only at the gateway.
-func (r *run) push(n *plan.PTableScan, agg *plan.PAggregate) *pushdown {
+// push returns the filter for a scan with the given conditions, including the aggregation above it if agg is not nil.
+// It returns nil if a part can be evaluated only at the gateway.
+func (r *run) push(n *plan.PTableScan, conds []expr.Expr, agg *plan.PAggregate) *pushdown {
 	if r.c.Remote == nil {
 		return nil
 	}
@@ -56,7 +56,7 @@ func (r *run) push(n *plan.PTableScan, agg *plan.PAggregate) *pushdown {
 		w.Int(o)
 		w.Bool(n.Unread == nil || !n.Unread[i])
 	}
-	r.appendBound(w, n.Filter)
+	r.appendBound(w, conds)
 	w.Bool(agg != nil)
 	if agg != nil {
 		r.appendBound(w, agg.Keys)

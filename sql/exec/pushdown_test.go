@@ -1,6 +1,7 @@
 package exec_test
 
 import (
+	"bytes"
 	"context"
 	"math/rand/v2"
 	"testing"
@@ -17,12 +18,14 @@ import (
 // scatteredTxn is a memTxn whose keys are distributed over ranges. The ranges change with every request. Some of them have a
 // remote leaseholder, which receives the filter in encoded form.
 type scatteredTxn struct {
-	*memTxn
+	forkingTxn
 	r      *rand.Rand
 	codec  kv.Codec
 	pushed int // number of pages processed by remote leaseholders
 	seen   func(program []byte)
 }
+
+func (s *scatteredTxn) Local(_, _ []byte) bool { return s.r.IntN(4) == 0 }
 
 func (s *scatteredTxn) ScanAny(ctx context.Context, spans []keys.Span, filter kv.RowFilter, _ int64, dst *kv.Rows) (rest []keys.Span, err error) {
 	if s.seen != nil {
@@ -135,7 +138,7 @@ func TestPushedDown(t *testing.T) {
 		require.NoError(t, err, out)
 	}
 	scans := exec.NewRemoteScans(builtins.Registry(), nil)
-	s := &scatteredTxn{memTxn: db.kv, r: rand.New(rand.NewPCG(1, 2)), codec: scans.Codec()}
+	s := &scatteredTxn{r: rand.New(rand.NewPCG(1, 2)), codec: scans.Codec()}
 	for _, q := range []string{
 		"select count(*) from t",
 		"select count(*), count(a), sum(a), sum(b), avg(b), min(c), max(c), sum(d), avg(d), min(e), max(h), sum(f), bool_or(g), stddev(a) from t where b % 3 = 0",
@@ -150,6 +153,12 @@ func TestPushedDown(t *testing.T) {
 		"select count(distinct a), string_agg(c, ',' order by id) from t where id > 2900",
 		"select id, a + 1, d from t where d = any (array[0.25, 0.5]) and coalesce(a, 0) is distinct from 3 order by id",
 		"select x.id from t x join t y on y.b = x.b and y.a is not null where x.f > 3 order by 1",
+		"select x.id, y.id from t x join t y on y.a = x.b / 300003 where y.id < 9 order by 1, 2",
+		"select x.id, y.id from t x join t y on y.b = x.b and y.c = x.c where y.id < 90 order by 1, 2",
+		"select count(*) from t x where c in (select c from t y where y.id < 4)",
+		"select count(*) from t x where a not in (select a from t y where y.id < 3)",
+		"select count(*), count(y.id) from t x left join t y on y.e = x.e and y.id < 40",
+		"select count(*) from t x join t y on y.e = x.e and y.a = 10 / (x.id - 2000) where y.id < 40",
 		"select b, count(*) from t group by b order by b",
 		"select sum(10 / (a - 6)) from t",
 		"select h, count(*), min(greatest(a, 3)), max(nullif(a, 6)) from t group by h order by h",
@@ -168,6 +177,20 @@ func TestPushedDown(t *testing.T) {
 		}
 	}
 	require.Greater(t, s.pushed, 100)
+}
+
+// TestJoinKeys checks that a hash join sends its keys with the scan on its left.
+func TestJoinKeys(t *testing.T) {
+	db := newTestDB()
+	db.must(t, "create table t (id int primary key, s text)")
+	db.must(t, "insert into t select i, 'name ' || i % 100 from generate_series(1, 3000) i")
+	db.scans = exec.NewRemoteScans(builtins.Registry(), nil)
+	sent := false
+	db.scattered = &scatteredTxn{r: rand.New(rand.NewPCG(1, 2)), codec: db.scans.Codec(), seen: func(program []byte) {
+		sent = sent || bytes.Contains(program, []byte("name 42"))
+	}}
+	require.Equal(t, "60\n", db.exec("select count(*) from t x join t y on x.s = y.s where y.id in (7, 42)"))
+	require.True(t, sent)
 }
 
 // TestFailedFilterFreesMemory checks that a leaseholder returns the memory of its groups if a row causes an error.

@@ -47,8 +47,10 @@ type scanOp struct {
 	// expected is an estimate of the number of rows that the reader needs, and maxRows is how many of them have not been read
 	// yet. Both are 0 if the reader needs all rows.
 	maxRows, expected int64
-	done              bool  // the current span has been read completely
-	skip              int64 // number of rows still to skip, for an OFFSET
+	// forOne is set if the reader probably needs only one row of a result that depends on this scan.
+	forOne bool
+	done   bool  // the current span has been read completely
+	skip   int64 // number of rows still to skip, for an OFFSET
 	// aside is set if reads are not recorded until the rows are locked (see readsAside).
 	aside lockingTxn
 	// State of pushdown. agg is the aggregation above the scan, if leaseholders can compute it partially. filters[0] is the
@@ -59,6 +61,8 @@ type scanOp struct {
 	made    [2]bool
 	filters [2]*pushdown
 	parts   []keys.Span
+	// join is the hash join above the scan, if its keys are a further condition for pushdown.
+	join *hashJoinOp
 	// ahead is the next page, if it is already being read. spare is a page buffer for reuse. batches is the value of run.batches
 	// when the scan began.
 	ahead   *pageAhead
@@ -177,7 +181,7 @@ func (s *scanOp) Open() error {
 	s.dropAhead()
 	s.dropPieces()
 	s.count()
-	s.skip, s.parallel = 0, parallelScan{}
+	s.skip, s.parallel, s.join = 0, parallelScan{}, nil
 	if !s.planned.Aside {
 		if err := s.rescans.open(s.r, s.planned); s.rescans.active || err != nil {
 			return err
@@ -198,6 +202,9 @@ func (s *scanOp) Open() error {
 		s.first = pageBytesFirst
 	}
 	s.bytes, s.maxRows, s.expected = s.first, s.planned.Limit, s.planned.Limit
+	if s.startsSmall() {
+		s.maxRows, s.expected = s.planned.Limit/4, s.planned.Limit/4
+	}
 	if s.found, s.n = nil, s.planned; s.n.Index.Inverted() {
 		if err := s.find(); s.found != nil || err != nil {
 			return err
@@ -211,6 +218,30 @@ func (s *scanOp) Open() error {
 		slices.Reverse(s.spans)
 	}
 	return err
+}
+
+// startsSmall reports whether the first page has fewer rows than expected. The first match of a search often comes earlier than its
+// average position. To read the others is expensive if each of them needs a look-up.
+func (s *scanOp) startsSmall() bool {
+	return s.forOne && !s.planned.Covering && s.planned.Lock == nil && s.planned.Limit >= 16
+}
+
+// needsOne tells the scan that feeds an operator that only the operator's first row is needed.
+func needsOne(op operator) {
+	switch op := op.(type) {
+	case *timedOp:
+		needsOne(op.op)
+	case *projectOp:
+		needsOne(op.in)
+	case *filterOp:
+		needsOne(op.in)
+	case *hashJoinOp:
+		needsOne(op.leftOp)
+	case *lookupJoinOp:
+		needsOne(op.leftOp)
+	case *scanOp:
+		op.forOne = true
+	}
 }
 
 // allPoints reports whether every span is a single key of the primary index.
@@ -390,8 +421,12 @@ func (s *scanOp) fetch() (bool, error) {
 			return false, err
 		}
 		if s.maxRows -= int64(s.page.Count); s.maxRows <= 0 {
-			// The expected number of rows was not enough. Continue with four times as many.
-			s.expected *= 4
+			// The expected number of rows was not enough. Continue with more.
+			if s.startsSmall() && s.expected < s.planned.Limit {
+				s.expected *= 2
+			} else {
+				s.expected *= 4
+			}
 			s.maxRows = s.expected
 		}
 		switch {
@@ -483,7 +518,7 @@ func (s *scanOp) filter(grouped bool) *pushdown {
 		k, agg = 1, s.agg.n
 	}
 	if !s.made[k] {
-		s.made[k], s.filters[k] = true, s.r.push(s.n, agg)
+		s.made[k], s.filters[k] = true, s.r.push(s.n, s.conditions(), agg)
 	}
 	return s.filters[k]
 }

@@ -25,3 +25,28 @@ fetch 30 from c;
 select count(*) from reading where small = 4;
 fetch all from c;
 rollback;
+
+-- Joins whose keys go with the scan, and look-ups in parts.
+create table sensor (id int8 primary key, day date, name varchar(20), code text collate "en-x-icu");
+insert into sensor select i, date '1999-12-01' + i * 9, 'note ' || i * 3, 'note ' || i from generate_series(1, 12) i;
+insert into sensor values (9223372036854775807, 'infinity', null, null);
+create index on reading (day);
+analyze reading;
+analyze sensor;
+select count(*), sum(r.id) from reading r join sensor s on s.id = r.small;
+select count(*), sum(r.id) from reading r join sensor s on s.id = r.big;
+select count(*), sum(r.id) from reading r join sensor s on s.name = r.note and s.id = r.added;
+select count(*), sum(r.id) from reading r join sensor s on s.code = r.note;
+select count(*), sum(r.id) from reading r join sensor s on s.day = r.day;
+select count(*), sum(r.id) from reading r join sensor s on s.day = r.at;
+select count(*), count(s.id) from reading r left join sensor s on s.id = r.small;
+select count(*) from reading where small not in (select id from sensor);
+set enable_hashjoin = off;
+set enable_mergejoin = off;
+begin;
+delete from reading where day = '1999-12-10' or id = 700;
+select count(*), sum(b.small) from reading a join reading b on b.id = a.id * 7 where a.small > 30;
+select count(*), sum(r.big) from sensor s join reading r on r.day = s.day;
+select id from sensor s where not exists (select from reading r where r.day = s.day) order by id;
+rollback;
+select id from sensor s where exists (select from reading r where r.day = s.day) order by id;

@@ -1,0 +1,80 @@
+package exec
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// A hash join can tell the scan on its left which keys have a partner. The scan adds "key IN (...)" to the conditions that it pushes
+// down. So leaseholders and idle processors discard the other rows, and the join sees few rows besides those that it returns.
+//
+// The condition is only a hint: the join still tests each row that it gets. It comes after the scan's own conditions and cannot
+// fail, so the errors stay the same. EXPLAIN ANALYZE does not use it, because the scan's row count would depend on the load.
+const (
+	// joinKeysMax limits the list, which each request to another node contains.
+	joinKeysMax = 8192
+	// The scan must be expected to return at least rowsPerJoinKey rows for each right row.
+	rowsPerJoinKey = 32
+)
+
+// offerKeys passes the keys of the hash table to the scan on the left, if that is possible and worthwhile.
+func (h *hashJoinOp) offerKeys() {
+	s, ok := h.leftOp.(*scanOp)
+	if !ok || h.spilled != nil || h.kind != plan.InnerJoin && h.kind != plan.SemiJoin || h.n.NullAware || h.right.len() > joinKeysMax {
+		return
+	}
+	left := s.planned.Rows
+	if !h.r.c.ForceParallel && (float64(rowsPerJoinKey*h.right.len()) > left || 2*h.n.Rows > left) {
+		return
+	}
+	for _, k := range h.n.LeftKeys {
+		if _, ok := k.(*expr.ColumnRef); !ok {
+			return // the key of a discarded row might fail
+		}
+	}
+	if h.listedKey() >= 0 && s.found == nil && s.planned.Limit == 0 && pushable(s.n, true) {
+		s.join, s.pushes = h, true
+	}
+}
+
+// listedKey returns the position of the first key whose values can be sent as a list, or -1.
+func (h *hashJoinOp) listedKey() int {
+	for i, k := range h.n.LeftKeys {
+		l, r := k.Type(), h.n.RightKeys[i].Type()
+		if types.ByOID(l.OID) != nil && types.ByOID(r.OID) != nil && !l.IsReg() && !r.IsReg() &&
+			(l.Family == types.FamInt || l.OID == types.OIDUUID || isText(l) && isText(r)) {
+			return i
+		}
+	}
+	return -1
+}
+
+func isText(t *types.T) bool { return t.OID == types.OIDText || t.OID == types.OIDVarchar }
+
+// selects reports whether the scan has conditions.
+func (s *scanOp) selects() bool { return len(s.n.Filter) > 0 || s.join != nil }
+
+// conditions returns the conditions to push down.
+func (s *scanOp) conditions() []expr.Expr {
+	h := s.join
+	if h == nil {
+		return s.n.Filter
+	}
+	k := h.listedKey()
+	in := &expr.InList{Arg: h.n.LeftKeys[k], ElemT: h.n.RightKeys[k].Type().WithTypmod(-1)} // only for the encoder
+	size := int64(0)
+	for i := range h.right.len() {
+		d := h.right.get(i, h.table.keys[k])
+		if size += d.Size(); size > joinKeysBytesMax {
+			return s.n.Filter
+		}
+		in.List = append(in.List, d)
+	}
+	return append(slices.Clone(s.n.Filter), in)
+}
+
+// joinKeysBytesMax limits the memory of the list.
+const joinKeysBytesMax = 512 << 10
