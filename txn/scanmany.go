@@ -7,8 +7,11 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// partKept is the maximum memory in bytes that ScanMany keeps for each span for reuse.
-const partKept = 4 << 10
+// ScanMany keeps at most partKept bytes for each span for reuse. A closed Txn keeps them for at most partsKept spans.
+const (
+	partKept  = 4 << 10
+	partsKept = 256
+)
 
 // ManyOptions configures a ScanMany.
 type ManyOptions struct {

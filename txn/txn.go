@@ -201,7 +201,7 @@ func (t *Txn) reset() {
 	if cap(t.rows.Buf) > 1<<20 {
 		t.rows = kv.Rows{}
 	}
-	if cap(t.parts) > 64 {
+	if cap(t.parts) > partsKept {
 		t.parts = nil
 	}
 	if cap(t.value) > 64<<10 {

@@ -20,6 +20,8 @@ type Cursor struct {
 	// Committed, if set, returns the transaction of an unresolved intent if it is known to have committed, and nil otherwise. Its
 	// WriteTS is the commit timestamp. Reads treat such an intent as a version.
 	Committed func(*Intent) *kv.TxnMeta
+	// ExpectsKeys, if set before the first read, says that most keys that are looked up exist.
+	ExpectsKeys bool
 	// Filtered counts the rows that scans have passed to filters.
 	Filtered int
 
@@ -87,7 +89,7 @@ func (c *Cursor) Close() error {
 	c.dead.view = storage.DeadView{}
 	clear(c.vacant)
 	c.vacant = c.vacant[:0]
-	c.bounded, c.rangeKeys, c.Filtered = false, false, 0
+	c.bounded, c.rangeKeys, c.ExpectsKeys, c.Filtered = false, false, false, 0
 	c.forgetIntents()
 	if cap(c.intentMem) > maxScratch {
 		c.intentMem = nil
@@ -133,7 +135,7 @@ func (c *Cursor) open() error {
 	}
 	// The bloom filters of the last level are useful for uniqueness checks and look-ups of intents, because most of these find
 	// nothing.
-	c.o = pebble.IterOptions{UseL6Filters: true}
+	c.o = pebble.IterOptions{UseL6Filters: !c.ExpectsKeys}
 	if c.r.MayHaveRangeTombstones() {
 		c.o.KeyTypes = pebble.IterKeyTypePointsAndRanges
 		c.rangeKeys = true

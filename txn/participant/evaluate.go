@@ -71,7 +71,8 @@ func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error 
 			e.c = p.cursor(e.w)
 		} else {
 			e.c = p.cursor(req.Reader())
-			if e.together = req.Cache != nil && manyLookups(b); !e.together || !req.NoIntents {
+			e.together = req.Cache != nil && manyLookups(b)
+			if e.c.ExpectsKeys = e.together && req.NoIntents; !e.c.ExpectsKeys {
 				err = e.survey()
 			}
 		}
