@@ -26,13 +26,10 @@ const rowHeaderLen = 16
 
 // Append adds a copy of a pair.
 func (r *Rows) Append(key, value []byte, ts hlc.Timestamp) {
-	var h [rowHeaderLen]byte
-	binary.LittleEndian.PutUint32(h[0:], uint32(len(key)))
-	binary.LittleEndian.PutUint32(h[4:], uint32(len(value)))
-	binary.LittleEndian.PutUint64(h[8:], uint64(ts))
-	r.Buf = append(r.Buf, h[:]...)
-	r.Buf = append(r.Buf, key...)
-	r.Buf = longbytes.Append(r.Buf, value)
+	// The header is written in place. A copy of a header that was just assembled would stall the processor.
+	buf := binary.LittleEndian.AppendUint64(r.Buf, uint64(uint32(len(key)))|uint64(len(value))<<32)
+	buf = binary.LittleEndian.AppendUint64(buf, uint64(ts))
+	r.Buf = longbytes.Append(append(buf, key...), value)
 	r.Count++
 }
 
