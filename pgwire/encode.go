@@ -123,9 +123,10 @@ func (c *conn) endRow(m int) error {
 	return c.flushFull()
 }
 
-// flushFull writes the output in the middle of a statement if the buffer is full.
+// flushFull writes the output in the middle of a statement if the buffer is full. If that is costly, it first lets the buffer grow,
+// because the statement may end soon.
 func (c *conn) flushFull() error {
-	if !c.wr.full() {
+	if !c.wr.full() || c.wr.canHold() && c.loadSession().OutputIsCostly() {
 		return c.wr.err
 	}
 	if err := c.loadSession().BeforeOutput(); err != nil {

@@ -27,6 +27,8 @@ type Session interface {
 	Reject(err error)
 	// BeforeOutput is called before rows of an unfinished statement are sent for the first time.
 	BeforeOutput() error
+	// OutputIsCostly reports whether BeforeOutput would take long.
+	OutputIsCostly() bool
 	Close()
 }
 

@@ -10,6 +10,10 @@ import (
 // flushBytes is the size of the buffered output in bytes above which it is written, even in the middle of a result.
 const flushBytes = 32 << 10
 
+// holdBytes is the size up to which the buffer grows if output in the middle of a statement is costly. With the growth of the slice,
+// it stays below keepBytes, the size of the largest buffer that is reused.
+const holdBytes, keepBytes = 6 * flushBytes, 8 * flushBytes
+
 // writer collects messages in a buffer. It writes them with one system call when the client waits for answers, or when the buffer
 // exceeds flushBytes. After a failed write, all later writes fail with the same error. It is not safe for concurrent use.
 type writer struct {
@@ -76,6 +80,9 @@ func (w *writer) message(m pgproto3.BackendMessage) {
 // full reports whether the output must be written now, because the buffer is full or contains a large value.
 func (w *writer) full() bool { return len(w.out) >= flushBytes || w.longValues != nil }
 
+// canHold reports whether full output may wait for more.
+func (w *writer) canHold() bool { return len(w.out) < holdBytes && w.longValues == nil }
+
 // maybeFlush writes the output if it is full.
 func (w *writer) maybeFlush() error {
 	if !w.full() {
@@ -99,7 +106,7 @@ func (w *writer) flush() error {
 	}
 	w.write(w.out[written:])
 	w.longValues, w.longBytes = nil, 0
-	if cap(w.out) > 8*flushBytes {
+	if cap(w.out) > keepBytes {
 		w.out = nil
 	} else {
 		w.out = w.out[:0]

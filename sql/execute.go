@@ -421,11 +421,19 @@ func (s *Session) isFirst() bool { return s.txn.statements == 0 && len(s.txn.sav
 // BeforeOutput is called before rows of an unfinished statement are sent to the client. Afterwards the statement cannot start
 // over. Therefore none of its later reads may be uncertain.
 func (s *Session) BeforeOutput() error {
-	t := s.txn.kv
-	if t == nil || s.ownSnapshots && t.Isolation() == kv.ReadCommitted {
-		return nil // The statement itself reads no tables. Functions that it calls do, but each with its own snapshots.
+	if s.readsNothing() {
+		return nil
 	}
-	return t.Settle(&s.ctx)
+	return s.txn.kv.Settle(&s.ctx)
+}
+
+// OutputIsCostly reports whether BeforeOutput would have to ask other nodes.
+func (s *Session) OutputIsCostly() bool { return !s.readsNothing() && !s.txn.kv.Settled() }
+
+// readsNothing reports whether the statement itself reads no tables. Functions that it calls may, but each with its own snapshots.
+func (s *Session) readsNothing() bool {
+	t := s.txn.kv
+	return t == nil || s.ownSnapshots && t.Isolation() == kv.ReadCommitted
 }
 
 // prepareRetry resets the transaction for another attempt.

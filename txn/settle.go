@@ -18,7 +18,7 @@ import (
 // So no commit that ended before the clocks were read has a later timestamp than the latest of them.
 func (t *Txn) Settle(ctx context.Context) error {
 	t.settleNext = false
-	if t.status != statusOpen || t.meta.Isolation == kv.Serializable || t.meta.UncertaintyLimit <= t.meta.ReadTS {
+	if t.Settled() {
 		return nil
 	}
 	latest, err := t.db.latestClock(ctx, t.meta.UncertaintyLimit)
@@ -32,6 +32,11 @@ func (t *Txn) Settle(ctx context.Context) error {
 	}
 	t.meta.UncertaintyLimit = t.meta.ReadTS
 	return nil
+}
+
+// Settled reports whether Settle has nothing to do.
+func (t *Txn) Settled() bool {
+	return t.status != statusOpen || t.meta.Isolation == kv.Serializable || t.meta.UncertaintyLimit <= t.meta.ReadTS
 }
 
 // SettleNext makes the next read call Settle first.

@@ -22,16 +22,8 @@ var snapshotReads = []struct {
 		return inTurn(ctx, s, between, `BEGIN ISOLATION LEVEL READ COMMITTED;
 			DECLARE c CURSOR FOR SELECT 1 / (n = 0)::int FROM t UNION ALL SELECT 1 / (n = 0)::int FROM u; FETCH 1 FROM c`, "FETCH ALL FROM c; COMMIT")
 	}},
-	{"large result", func(ctx context.Context, s *Session, between func()) error {
-		rows := s.conn.Exec(ctx, "SET default_transaction_isolation = 'read committed'; "+largeQuery)
-		defer rows.Close()
-		rows.NextResult() // skip the result of SET
-		for rows.NextResult() {
-			for r := rows.ResultReader(); r.NextRow(); between() {
-			}
-		}
-		return rows.Close()
-	}},
+	{"large values", readSlowly(largeQuery)},
+	{"many rows", readSlowly(longQuery)},
 	{"COPY", func(ctx context.Context, s *Session, between func()) error {
 		_, err := s.Exec(ctx, "SET default_transaction_isolation = 'read committed'")
 		if err == nil {
@@ -43,6 +35,22 @@ var snapshotReads = []struct {
 
 // largeQuery returns more data than the network can hold before the client reads it.
 const largeQuery = "SELECT repeat('x', 100000), 1 / (n = 0)::int FROM t UNION ALL SELECT 'u', 1 / (n = 0)::int FROM u"
+
+// longQuery is like largeQuery, but the server holds its first rows back (pgwire.holdBytes).
+const longQuery = "SELECT repeat('x', 1000), 1 / (n = 0)::int FROM t, generate_series(1, 100) UNION ALL SELECT 'u', 1 / (n = 0)::int FROM u"
+
+func readSlowly(query string) func(context.Context, *Session, func()) error {
+	return func(ctx context.Context, s *Session, between func()) error {
+		rows := s.conn.Exec(ctx, "SET default_transaction_isolation = 'read committed'; "+query)
+		defer rows.Close()
+		rows.NextResult() // skip the result of SET
+		for rows.NextResult() {
+			for r := rows.ResultReader(); r.NextRow(); between() {
+			}
+		}
+		return rows.Close()
+	}
+}
 
 func inTurn(ctx context.Context, s *Session, between func(), first, second string) error {
 	_, err := s.Exec(ctx, first)
