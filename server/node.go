@@ -334,7 +334,7 @@ func (n *Node) serveRPC(context.Context) error {
 		},
 	})
 	n.dialer = rpc.NewDialer(rpc.Config{
-		Clock: n.clock, Credentials: clientCreds, Dial: dialSocket(n.cfg.Network), Codec: n.scans.Codec(),
+		Clock: n.clock, Credentials: clientCreds, Dial: dialSocket(n.cfg.Network), Codec: n.scans.Codec(), Version: n.version,
 		Identity: func() storage.Identity { return n.identity }, Silent: n.silent, Impaired: n.impaired, Nodes: n.otherNodes,
 		Resolve: func(id keys.NodeID) (string, bool) {
 			if n.registry == nil {

@@ -45,6 +45,8 @@ const (
 	RandomLogGenerations Feature = 4
 	// ConditionalWrites is kv.Op.IfAbsent.
 	ConditionalWrites Feature = 4
+	// StreamedPages is the requests for the following pages of a scan (kv/rpc).
+	StreamedPages Feature = 4
 )
 
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe

@@ -32,7 +32,8 @@ func (bytesCodec) Unmarshal(data mem.BufferSlice, v any) error {
 	if !ok {
 		return fmt.Errorf("rpc: cannot unmarshal %T", v)
 	}
-	m.b = data.Materialize()
+	m.b = newBuffer(data.Len())[:data.Len()]
+	data.CopyTo(m.b)
 	return nil
 }
 

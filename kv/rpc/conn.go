@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -158,12 +159,24 @@ type clientStream struct {
 	nextID uint64
 	oldest time.Time // time at which calls became non-empty
 	err    error
+	// scans has the long scans that wait for their callers, and taken is the number of those that callers have (pages.go).
+	scans []*scan
+	taken int
 }
 
 // call waits for one reply.
-type call struct{ reply chan []byte }
+type call struct{ reply chan reply }
 
-var callPool = sync.Pool{New: func() any { return &call{reply: make(chan []byte, 1)} }}
+var callPool = sync.Pool{New: func() any { return &call{reply: make(chan reply, 1)} }}
+
+// reply is the payload of a record. frame is its frame, if this has no other record.
+type reply struct{ payload, frame []byte }
+
+// request is a record that has been sent. Either await or cancelRequest ends it.
+type request struct {
+	id uint64
+	w  *call
+}
 
 func (st *clientStream) failed() bool {
 	st.mu.Lock()
@@ -195,7 +208,8 @@ func (st *clientStream) read(g grpc.ClientStream) {
 		err := g.RecvMsg(&m)
 		if err == nil {
 			st.heard.Store(time.Now().UnixNano())
-			err = readFrame(m.b, func(ts hlc.Timestamp) error { return forward(clock, jump, ts) }, st.deliver)
+			err = readFrame(m.b, func(ts hlc.Timestamp) error { return forward(clock, jump, ts) },
+				func(r record) error { return st.deliver(r, m.b) })
 		}
 		if err != nil {
 			st.fail(fmt.Errorf("rpc: stream to %s: %w", st.c.node, err))
@@ -204,15 +218,18 @@ func (st *clientStream) read(g grpc.ClientStream) {
 	}
 }
 
-func (st *clientStream) deliver(r record) error {
+func (st *clientStream) deliver(r record, frame []byte) error {
 	switch r.kind {
 	case recordReply:
 		st.mu.Lock()
 		c := st.calls[r.id]
 		delete(st.calls, r.id)
 		st.mu.Unlock()
+		if len(frame) > frameHeaderLen+recordLen+len(r.payload) {
+			frame = nil
+		}
 		if c != nil {
-			c.reply <- r.payload
+			c.reply <- reply{r.payload, frame}
 		}
 		return nil
 	case recordPong:
@@ -223,18 +240,28 @@ func (st *clientStream) deliver(r record) error {
 
 // send sends one batch and waits for its results.
 func (c *conn) send(ctx context.Context, b *kv.Batch) error {
-	reply, err := c.exchange(ctx, func(dst []byte) []byte { return c.d.cfg.Codec.AppendBatch(dst, b) })
+	if streams(b) && c.d.cfg.Version.Active(clusterversion.StreamedPages) {
+		st, err := c.stream(ctx)
+		if err != nil {
+			return &dist.SendError{Node: c.node, Cause: err}
+		}
+		return st.sendPage(ctx, b)
+	}
+	r, err := c.exchange(ctx, func(dst []byte) []byte { return c.d.cfg.Codec.AppendBatch(dst, b) })
 	if err != nil {
 		return err
 	}
-	return c.d.result(ctx, c.node, reply, b)
+	return c.d.result(ctx, c.node, r, b)
 }
 
 // result decodes the reply to a batch.
-func (d *Dialer) result(ctx context.Context, node keys.NodeID, reply []byte, b *kv.Batch) error {
-	result, err := d.cfg.Codec.DecodeReply(reply, b)
+func (d *Dialer) result(ctx context.Context, node keys.NodeID, r reply, b *kv.Batch) error {
+	result, err := d.cfg.Codec.DecodeReply(r.payload, b)
 	if err != nil {
 		return &dist.SendError{Node: node, Sent: true, Cause: err}
+	}
+	if result == nil {
+		r.release(b)
 	}
 	if deadline, ok := ctx.Deadline(); ok && errors.Is(result, context.DeadlineExceeded) && !time.Now().Before(deadline) {
 		<-ctx.Done() // the other node's timer fired earlier; wait, because the caller reads the reason from ctx
@@ -243,18 +270,35 @@ func (d *Dialer) result(ctx context.Context, node keys.NodeID, reply []byte, b *
 }
 
 // exchange sends an encoded batch and returns the reply. The error is a *dist.SendError.
-func (c *conn) exchange(ctx context.Context, fill func([]byte) []byte) ([]byte, error) {
+func (c *conn) exchange(ctx context.Context, fill func([]byte) []byte) (reply, error) {
 	st, err := c.stream(ctx)
 	if err != nil {
-		return nil, &dist.SendError{Node: c.node, Cause: err}
+		return reply{}, &dist.SendError{Node: c.node, Cause: err}
 	}
+	q, err := st.start(recordRequest, timeLeft(ctx), fill)
+	if err != nil {
+		return reply{}, err
+	}
+	return st.await(ctx, q)
+}
+
+// timeLeft returns the time until the deadline of ctx, but at least 1 µs. It returns 0 if there is no deadline.
+func timeLeft(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return max(time.Until(deadline), time.Microsecond)
+	}
+	return 0
+}
+
+// start sends a record that has a reply. The error is a *dist.SendError.
+func (st *clientStream) start(kind uint8, timeout time.Duration, fill func([]byte) []byte) (request, error) {
 	w := callPool.Get().(*call)
 	st.mu.Lock()
 	if st.err != nil {
 		err := st.err
 		st.mu.Unlock()
 		callPool.Put(w)
-		return nil, &dist.SendError{Node: c.node, Cause: err}
+		return request{}, &dist.SendError{Node: st.c.node, Cause: err}
 	}
 	st.nextID++
 	id := st.nextID
@@ -265,30 +309,36 @@ func (c *conn) exchange(ctx context.Context, fill func([]byte) []byte) ([]byte, 
 	company := len(st.calls) > 1
 	st.mu.Unlock()
 
-	var left uint64
-	if deadline, ok := ctx.Deadline(); ok {
-		left = uint64(max(time.Until(deadline).Microseconds(), 1))
-	}
-	accepted, err := st.w.add(recordRequest, id, left, company, fill)
+	accepted, err := st.w.add(kind, id, uint64(timeout.Microseconds()), company, fill)
 	if err != nil {
 		st.fail(err)
 		if !accepted {
 			st.abandon(id, w)
-			return nil, &dist.SendError{Node: c.node, Cause: err}
+			return request{}, &dist.SendError{Node: st.c.node, Cause: err}
 		}
 	}
+	return request{id, w}, nil
+}
+
+// await waits for the reply to a request. The error is a *dist.SendError.
+func (st *clientStream) await(ctx context.Context, q request) (reply, error) {
 	select {
-	case reply := <-w.reply:
-		callPool.Put(w)
-		return reply, nil
+	case r := <-q.w.reply:
+		callPool.Put(q.w)
+		return r, nil
 	case <-ctx.Done():
-		st.abandon(id, w)
-		_, _ = st.w.add(recordCancel, id, 0, false, nil)
-		return nil, &dist.SendError{Node: c.node, Sent: true, Cause: ctx.Err()}
+		st.cancelRequest(q)
+		return reply{}, &dist.SendError{Node: st.c.node, Sent: true, Cause: ctx.Err()}
 	case <-st.done:
-		st.abandon(id, w)
-		return nil, &dist.SendError{Node: c.node, Sent: true, Cause: st.err}
+		st.abandon(q.id, q.w)
+		return reply{}, &dist.SendError{Node: st.c.node, Sent: true, Cause: st.err}
 	}
+}
+
+// cancelRequest tells the other node that nobody waits for a reply.
+func (st *clientStream) cancelRequest(q request) {
+	st.abandon(q.id, q.w)
+	_, _ = st.w.add(recordCancel, q.id, 0, false, nil)
 }
 
 // abandon removes a call whose caller no longer waits. Its memory is reused only if no reply can arrive any more.
@@ -318,6 +368,7 @@ func (c *conn) watch(now time.Time, silent, impaired bool) {
 		}
 		return
 	}
+	st.expireScans(now)
 	st.mu.Lock()
 	waiting, oldest := len(st.calls) > 0, st.oldest
 	st.mu.Unlock()

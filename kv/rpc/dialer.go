@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -53,6 +54,8 @@ type Config struct {
 	Codec kv.Codec
 	// Dial opens the network connections. If it is nil, gRPC uses TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
+	// Version says which records other nodes understand. May be nil.
+	Version *clusterversion.Gate
 	// Options has further gRPC options, for tests.
 	Options []grpc.DialOption
 
@@ -119,6 +122,7 @@ type Dialer struct {
 // DialerMetrics has counters that are updated continuously.
 type DialerMetrics struct {
 	Requests      atomic.Uint64 `help:"Batches sent to other nodes."`
+	PagesAhead    atomic.Uint64 `help:"Pages of scans that were requested before their callers asked for them."`
 	Calls         atomic.Uint64 `help:"Other calls to nodes."`
 	Streams       atomic.Uint64 `help:"Streams opened to other nodes."`
 	BrokenStreams atomic.Uint64 `help:"Streams to other nodes that have failed."`
@@ -247,6 +251,10 @@ func endOf(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// replyWindow is how many bytes of replies may be on their way. gRPC confirms them after a quarter, so the rest must hold the pages
+// that are requested ahead.
+const replyWindow = 16 << 20
+
 // dial prepares a connection. gRPC opens it when it is first used.
 func (d *Dialer) dial(addr string) (*grpc.ClientConn, error) {
 	b := backoff.DefaultConfig
@@ -254,7 +262,7 @@ func (d *Dialer) dial(addr string) (*grpc.ClientConn, error) {
 	opts := append([]grpc.DialOption{
 		grpc.WithTransportCredentials(d.cfg.Credentials),
 		grpc.WithConnectParams(grpc.ConnectParams{Backoff: b, MinConnectTimeout: d.cfg.ConnectTimeout}),
-		grpc.WithInitialWindowSize(1 << 20), grpc.WithInitialConnWindowSize(4 << 20),
+		grpc.WithInitialWindowSize(replyWindow), grpc.WithInitialConnWindowSize(replyWindow),
 		grpc.WithIdleTimeout(0),
 		grpc.WithDefaultCallOptions(grpc.CallContentSubtype(codecName), grpc.MaxCallRecvMsgSize(maxMessage), grpc.MaxCallSendMsgSize(maxMessage)),
 	}, d.cfg.Options...)
@@ -273,11 +281,11 @@ func (d *Dialer) Send(ctx context.Context, node keys.NodeID, b *kv.Batch) error 
 	}
 	c, err := d.conn(node, class)
 	if err == errSilent {
-		reply, err := d.relay(ctx, node, byte(class), func(dst []byte) []byte { return d.cfg.Codec.AppendBatch(dst, b) })
+		payload, err := d.relay(ctx, node, byte(class), func(dst []byte) []byte { return d.cfg.Codec.AppendBatch(dst, b) })
 		if err != nil {
 			return err
 		}
-		return d.result(ctx, node, reply, b)
+		return d.result(ctx, node, reply{payload: payload}, b)
 	}
 	if err != nil {
 		return &dist.SendError{Node: node, Cause: err}

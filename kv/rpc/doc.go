@@ -16,6 +16,8 @@
 // The frame (frame.go) has the sender's clock, and the receiver moves its own clock forward to it. Deadlines travel as remaining
 // time, and cancellation as a record. Package kv defines the encoding of batches and replies.
 //
+// The pages of a long scan stream: the Dialer requests the next ones before the caller does (pages.go).
+//
 // # A broken connection
 //
 // If a connection fails, its waiting requests end as *dist.SendError. Sent is set if the request had been written. Package dist

@@ -27,6 +27,8 @@ import (
 //	     2  cancel:  the caller of id no longer waits
 //	     3  reply:   payload a reply
 //	     4  ping     5  pong: has the id of the ping
+//	     6  page:    a request whose scan may be continued (pages.go)
+//	     7  next:    arg as for a request, payload the id u64 of a page or a next. An empty reply means failure.
 const (
 	frameVersion   = 1
 	frameHeaderLen = 12
@@ -37,6 +39,8 @@ const (
 	recordReply   = 3
 	recordPing    = 4
 	recordPong    = 5
+	recordPage    = 6
+	recordNext    = 7
 
 	// maxMessage limits the size of a gRPC message in either direction, in bytes.
 	maxMessage = 256 << 20
@@ -165,6 +169,7 @@ func (w *writer) addLocked(kind uint8, id, arg uint64, company bool, fill func([
 		w.mu.Lock()
 		if w.spare = out; cap(out) > 1<<20 {
 			w.spare = nil // do not keep the memory of a large reply
+			freeBuffer(out)
 		}
 		if err != nil && w.err == nil {
 			w.err = err

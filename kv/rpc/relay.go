@@ -93,7 +93,7 @@ func (d *Dialer) Relay(ctx context.Context, payload []byte) ([]byte, error) {
 	return append(append(out, status), reply...), nil
 }
 
-func (d *Dialer) passOn(ctx context.Context, to keys.NodeID, class byte, payload []byte) (status byte, reply []byte) {
+func (d *Dialer) passOn(ctx context.Context, to keys.NodeID, class byte, payload []byte) (status byte, answer []byte) {
 	on := Class(class)
 	if class == relayCall {
 		on = ClassMeta
@@ -103,9 +103,11 @@ func (d *Dialer) passOn(ctx context.Context, to keys.NodeID, class byte, payload
 		return notSent, nil
 	}
 	if class == relayCall {
-		reply, err = d.exchangeCall(ctx, c.cc, to, payload)
+		answer, err = d.exchangeCall(ctx, c.cc, to, payload)
 	} else {
-		reply, err = c.exchange(ctx, func(dst []byte) []byte { return append(dst, payload...) })
+		var r reply
+		r, err = c.exchange(ctx, func(dst []byte) []byte { return append(dst, payload...) })
+		answer = r.payload
 	}
 	if se, ok := errors.AsType[*dist.SendError](err); ok && !se.Sent {
 		return notSent, nil
@@ -113,5 +115,5 @@ func (d *Dialer) passOn(ctx context.Context, to keys.NodeID, class byte, payload
 	if err != nil {
 		return noAnswer, nil
 	}
-	return relayed, reply
+	return relayed, answer
 }

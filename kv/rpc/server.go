@@ -225,9 +225,10 @@ func (s *Service) call(ctx context.Context, in *message) (*message, error) {
 
 // serverStream is the stream of one connected node and class.
 type serverStream struct {
-	s  *Service
-	st Backend
-	w  *writer
+	s     *Service
+	st    Backend
+	w     *writer
+	links links
 
 	mu sync.Mutex
 	// busy has the workers by the id of their request.
@@ -268,7 +269,9 @@ func (s *Service) batches(g grpc.ServerStream) error {
 		err := readFrame(m.b, s.forward, func(r record) error {
 			switch r.kind {
 			case recordRequest:
-				ss.request(ctx, &wg, r)
+				ss.request(ctx, &wg, job{record: r})
+			case recordPage, recordNext:
+				ss.request(ctx, &wg, job{r, ss.links.add(r)})
 			case recordCancel:
 				ss.cancel(r.id)
 			case recordPing:
@@ -299,7 +302,12 @@ func forward(c *hlc.Clock, maxJump time.Duration, ts hlc.Timestamp) error {
 	return nil
 }
 
-func (ss *serverStream) reply(id uint64, company bool, b *kv.Batch, err error) {
+func (ss *serverStream) reply(r record, company bool, b *kv.Batch, err error) {
 	// Ignore the error: if the stream has ended, no caller waits for the reply.
-	_, _ = ss.w.add(recordReply, id, 0, company, func(dst []byte) []byte { return ss.s.cfg.Codec.AppendReply(dst, b, err) })
+	_, _ = ss.w.add(recordReply, r.id, 0, company, func(dst []byte) []byte {
+		if err != nil && r.kind == recordNext {
+			return dst
+		}
+		return ss.s.cfg.Codec.AppendReply(withRoom(dst, b), b, err)
+	})
 }

@@ -16,25 +16,33 @@ const idleWorkersMax = 64
 // a lock. Workers are reused, because growing a new stack costs a third as much as the read of a row.
 type worker struct {
 	// next has the worker's next request.
-	next  chan record
+	next  chan job
 	batch kv.Batch
 	// cancel cancels the request and ends the worker.
 	cancel context.CancelFunc
 }
 
+// job is a request. link is nil unless it is a page of a long scan.
+type job struct {
+	record
+	link *link
+}
+
 // request passes a request to a worker. It starts one if none is idle. The workers end with ctx.
-func (ss *serverStream) request(ctx context.Context, wg *sync.WaitGroup, r record) {
+func (ss *serverStream) request(ctx context.Context, wg *sync.WaitGroup, r job) {
 	ss.mu.Lock()
 	if len(ss.busy) >= ss.s.cfg.MaxInFlight {
 		ss.mu.Unlock()
-		ss.reply(r.id, false, new(kv.Batch), &kv.UnavailableError{Cause: errors.New("too many requests in flight")})
+		err := &kv.UnavailableError{Cause: errors.New("too many requests in flight")}
+		r.link.end(nil, err)
+		ss.reply(r.record, false, new(kv.Batch), err)
 		return
 	}
 	var w *worker
 	if n := len(ss.idle); n > 0 {
 		w, ss.idle = ss.idle[n-1], ss.idle[:n-1]
 	} else {
-		w = &worker{next: make(chan record, 1)}
+		w = &worker{next: make(chan job, 1)}
 		ctx, w.cancel = context.WithCancel(ctx)
 		wg.Go(func() { ss.work(ctx, w) })
 	}
@@ -47,13 +55,20 @@ func (ss *serverStream) request(ctx context.Context, wg *sync.WaitGroup, r recor
 func (ss *serverStream) work(ctx context.Context, w *worker) {
 	defer w.cancel()
 	for r := range w.next {
-		err := ss.execute(ctx, r, &w.batch)
+		rows, err := ss.execute(ctx, r, &w.batch)
+		r.link.end(&w.batch, err)
 		// Leave busy before the reply, so that the caller's next request does not count as one too many.
 		ss.mu.Lock()
 		delete(ss.busy, r.id)
 		company := len(ss.busy) > 0
 		ss.mu.Unlock()
-		ss.reply(r.id, company, &w.batch, err)
+		ss.reply(r.record, company, &w.batch, err)
+		if rows != nil {
+			w.batch.Ops[0].Rows = nil
+			if rows.Reset(); cap(rows.Buf) <= pooledBytesMax {
+				rowsPool.Put(rows)
+			}
+		}
 		forget(&w.batch)
 		if !ss.rest(ctx, w) {
 			return
@@ -61,19 +76,28 @@ func (ss *serverStream) work(ctx context.Context, w *worker) {
 	}
 }
 
-func (ss *serverStream) execute(ctx context.Context, r record, b *kv.Batch) error {
+// execute executes a request in b. If it is a single scan, pooled has its rows.
+func (ss *serverStream) execute(ctx context.Context, r job, b *kv.Batch) (pooled *kv.Rows, err error) {
 	if r.arg != 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Duration(min(r.arg, 1<<50))*time.Microsecond)
 		defer cancel()
 	}
-	err := ss.s.cfg.Codec.DecodeBatch(r.payload, b)
+	if r.kind == recordNext {
+		err = r.link.follow(ctx, ss.s.cfg.Codec, b)
+	} else {
+		err = ss.s.cfg.Codec.DecodeBatch(r.payload, b)
+	}
 	if err == nil {
+		if isScan(b) {
+			pooled = rowsPool.Get().(*kv.Rows)
+			b.Ops[0].Rows = pooled
+		}
 		ss.s.requests.Add(1)
 		err = ss.st.Send(ctx, b)
 	}
 	b.Now = max(b.Now, ss.s.cfg.Clock.Peek())
-	return err
+	return pooled, err
 }
 
 // rest makes a worker idle. It returns false if the worker must end instead.
