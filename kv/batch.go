@@ -124,6 +124,9 @@ func (a LockStrength) Conflicts(b LockStrength) bool {
 	return false
 }
 
+// OwnWrite is a Result of OpGet.
+const OwnWrite = 1
+
 // OpKind is the type of an Op. It determines which fields of the Op are arguments and which are results.
 type OpKind uint8
 
@@ -132,7 +135,8 @@ const (
 	OpInvalid OpKind = iota
 
 	// OpGet reads the newest visible version of Key. With Lock, it first takes the lock, even if the key does not exist, and then
-	// reads the newest committed version. Results: Value (nil if the key does not exist), Found, TS, and with Lock also Until.
+	// reads the newest committed version. Results: Value (nil if the key does not exist), Found, TS, and with Lock also Until and
+	// Result. Result is OwnWrite if Value is from the transaction's own intent. TS is then that of the newest committed version.
 	OpGet
 	// OpScan reads the keys from Key to EndKey (exclusive) in key order, or in reverse order if Reverse is set. It stops after
 	// MaxRows rows or MaxBytes bytes; 0 means no limit. With Lock, it locks each key that it returns. It skips rows whose version

@@ -160,12 +160,12 @@ func (t *Txn) lockRows(ctx context.Context) error {
 		}
 		var ks [][]byte
 		for pos := 0; ; {
-			key, _, _, next, ok := rows.Next(pos)
+			key, _, ts, next, ok := rows.Next(pos)
 			if !ok {
 				break
 			}
 			pos = next
-			if !t.spilled.covers(key) {
+			if ts != 0 { // own writes have intents and need no lock
 				ks = append(ks, keys.Clone(key))
 			}
 		}

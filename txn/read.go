@@ -142,8 +142,8 @@ func (t *Txn) getMany(ctx context.Context, ks [][]byte, lock Locking, f func(i i
 		}
 		if ok {
 			value, ts = own.value, 0
-		} else if lock.Strength != kv.LockNone && t.spilled.covers(key) {
-			ts = 0 // the value is the transaction's own write, not the committed version
+		} else if b.Ops[i].Result == kv.OwnWrite {
+			ts = 0
 		}
 		if err := f(i, value, ts); err != nil {
 			return err

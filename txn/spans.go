@@ -80,25 +80,15 @@ func sameTable(a, b []byte) bool {
 	return ok1 && ok2 && ta == tb
 }
 
-// intentSet has the keys on which a transaction has written intents. If there are many keys, it has spans instead.
+// intentSet has the keys on which a transaction has written intents. If there are many keys, it has spans instead, which also
+// contain other keys.
 type intentSet struct {
 	spans []keys.Span
-	// sorted is true if the spans are in key order and do not overlap.
-	sorted bool
 	// count is the number of writes that have spilled.
 	count int
 }
 
 func (s *intentSet) empty() bool { return len(s.spans) == 0 }
-
-// covers reports whether there may be an intent on the key. It is fast, because a bulk load calls it for each row.
-func (s *intentSet) covers(key []byte) bool {
-	if !s.sorted {
-		s.spans, s.sorted = joinSpans(s.spans, len(s.spans)), true
-	}
-	i, found := slices.BinarySearchFunc(s.spans, key, func(sp keys.Span, key []byte) int { return bytes.Compare(sp.Start, key) })
-	return found || i > 0 && s.spans[i-1].Contains(key)
-}
 
 func (s *intentSet) reset() {
 	clear(s.spans)
@@ -107,7 +97,7 @@ func (s *intentSet) reset() {
 
 // add adds keys or spans with intents. The set keeps ks.
 func (s *intentSet) add(ks []keys.Span, limit int) {
-	s.spans, s.sorted = append(s.spans, ks...), false
+	s.spans = append(s.spans, ks...)
 	if len(s.spans) > limit {
 		// Join to far fewer spans than limit, because resolving a span is worthwhile only if it has many intents.
 		s.spans = joinSpans(s.spans, max(limit/20, 1))

@@ -1277,3 +1277,27 @@ func TestUndoMemory(t *testing.T) {
 	tx.Close()
 	require.Equal(t, "a=1 ", c.now("a", "z"))
 }
+
+// TestLockBetweenOwnIntents checks that a locking read tells own writes from the rows between them. Otherwise, an UPDATE would not
+// notice that another transaction has changed such a row.
+func TestLockBetweenOwnIntents(t *testing.T) {
+	ctx := t.Context()
+	c := newCluster(t, txn.Config{BufferBytesMax: 1, IntentsMax: 1})
+	tableKey := func(s string) []byte { return append(keys.TablePrefix(nil, keys.FirstUserTable), s...) }
+	c.put(string(tableKey("a")[1:]), "old")
+	tx := c.db.Begin(committed)
+	defer tx.Close()
+	for _, k := range []string{"a", "z"} { // the transaction remembers these intents as one span
+		require.NoError(t, tx.Put(ctx, tableKey(k), []byte("own")))
+	}
+	snapshot := tx.ReadTimestamp()
+	c.put(string(tableKey("m")[1:]), "other")
+	require.NoError(t, tx.GetMany(ctx, [][]byte{tableKey("a"), tableKey("m")}, txn.ForUpdate, func(_ int, value []byte, ts hlc.Timestamp) error {
+		if string(value) == "own" {
+			require.Zero(t, ts)
+		} else {
+			require.Greater(t, ts, snapshot)
+		}
+		return nil
+	}))
+}

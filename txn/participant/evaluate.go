@@ -393,6 +393,9 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 		}
 		return nil
 	}
+	if o.Result = 0; res.Found && res.TS == 0 {
+		o.Result = kv.OwnWrite
+	}
 	if res.Unresolved {
 		// The version that was read is still an intent. Do not set ReadTS. Then the commit checks whether the intent was
 		// resolved, before it writes the key.
