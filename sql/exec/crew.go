@@ -27,7 +27,9 @@ import (
 // Each operator finishes or drops its jobs before it is closed. The statement waits for the helpers at its end.
 type crew struct {
 	helpers sync.WaitGroup
-	mu      struct {
+	// bytes is the memory that is accounted for all jobs. Only the statement's goroutine uses it.
+	bytes int64
+	mu    struct {
 		sync.Mutex
 		queue   []*job // jobs that have not begun, oldest first
 		running int    // number of helpers
@@ -56,8 +58,8 @@ type forkingTxn interface {
 	Discard(fork txn.Reader)
 }
 
-// jobsRoom is the number of jobs for which memory must be left before another one starts. Jobs are optional, so they must not take
-// the memory that operators need.
+// jobsRoom is how many times the memory of all jobs of a statement must be left. Jobs are optional, so they must not take the memory
+// that operators need.
 const jobsRoom = 16
 
 // mayFork reports whether jobs may read the keys in [start, end). Keys of other nodes do not qualify, because more requests would
@@ -89,7 +91,11 @@ func (r *run) yieldWith(ec *expr.EvalContext) {
 // startJob queues work that reads keys in [start, end), with results of about the given size. It returns nil if that is not
 // possible now.
 func (r *run) startJob(start, end []byte, bytes int64, work func(ctx context.Context, t txn.Reader) error) *job {
-	if r.c.Mem.room() < jobsRoom*bytes || r.c.Mem.Grow(bytes) != nil {
+	if r.crew == nil {
+		r.crew = &crew{}
+	}
+	c := r.crew
+	if r.c.Mem.room() < jobsRoom*(c.bytes+bytes) || r.c.Mem.Grow(bytes) != nil {
 		return nil
 	}
 	j := &job{work: work, bytes: bytes, fork: r.txn().(forkingTxn).Fork(start, end), done: make(chan struct{})}
@@ -98,10 +104,7 @@ func (r *run) startJob(start, end []byte, bytes int64, work func(ctx context.Con
 		return nil
 	}
 	j.ctx, j.cancel = context.WithCancel(r.ctx)
-	if r.crew == nil {
-		r.crew = &crew{}
-	}
-	c := r.crew
+	c.bytes += bytes
 	c.mu.Lock()
 	c.mu.queue = append(c.mu.queue, j)
 	c.mu.Unlock()
@@ -196,9 +199,7 @@ func (r *run) finishJob(j *job) bool {
 		return false
 	}
 	fork := j.fork
-	j.fork = nil
-	j.cancel()
-	r.c.Mem.Shrink(j.bytes)
+	r.releaseJob(j)
 	return r.txn().(forkingTxn).Join(fork)
 }
 
@@ -212,6 +213,13 @@ func (r *run) dropJob(j *job) {
 		<-j.done
 	}
 	r.c.Txn.(forkingTxn).Discard(j.fork)
+	r.releaseJob(j)
+}
+
+// releaseJob releases the context and the memory of a job that has ended.
+func (r *run) releaseJob(j *job) {
 	j.fork = nil
+	j.cancel()
+	r.crew.bytes -= j.bytes
 	r.c.Mem.Shrink(j.bytes)
 }

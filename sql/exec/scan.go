@@ -499,6 +499,7 @@ func (s *scanOp) takeParts() bool {
 	if _, ok := s.r.c.Txn.(anyOrderTxn); !ok || s.n.Ordered || s.n.Reverse || s.n.Limit > 0 || s.filter(s.agg != nil) == nil {
 		return false
 	}
+	s.dropAhead() // it continues only the current span
 	s.parts = append(s.parts, keys.Span{Start: s.start, End: s.end})
 	for _, sp := range s.spans[s.cur+1:] {
 		if sp.end == nil {
