@@ -1,6 +1,7 @@
 package raftgroup
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -353,9 +354,11 @@ func (s *scenario) crash(st *scriptStore, torn bool) {
 		slices.Sort(names)
 		f, err := crashed.OpenReadWrite("raft/"+names[len(names)-1], "")
 		require.NoError(s.t, err)
-		info, err := f.Stat()
+		data, err := io.ReadAll(f)
 		require.NoError(s.t, err)
-		_, err = f.WriteAt([]byte("half a frame of the log"), info.Size())
+		// The last frame may end in zeros, and further zeros may follow it.
+		end := min(len(bytes.TrimRight(data, "\x00"))+64, len(data))
+		_, err = f.WriteAt([]byte("half a frame of the log"), int64(end))
 		require.NoError(s.t, err)
 		require.NoError(s.t, f.Sync())
 		require.NoError(s.t, f.Close())

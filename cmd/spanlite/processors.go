@@ -12,8 +12,9 @@ const spareProcessors = 2
 // This often takes as long as the sync, and a node under load nearly always syncs its log. So one core would be idle for much of the
 // time.
 //
-// The function does nothing if the environment sets GOMAXPROCS. It also does nothing under a CPU quota, because more threads could
-// exhaust the quota early and stop the whole node for the rest of its period.
+// The function does nothing if the environment sets GOMAXPROCS. It also does nothing if the runtime has lowered GOMAXPROCS for a CPU
+// quota, because more threads could exhaust the quota early and stop the whole node for the rest of its period. The runtime never
+// goes below two.
 func addSpareProcessors() {
 	if cores := runtime.NumCPU(); os.Getenv("GOMAXPROCS") == "" && runtime.GOMAXPROCS(0) == cores {
 		runtime.GOMAXPROCS(cores + spareProcessors)

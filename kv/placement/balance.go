@@ -69,7 +69,7 @@ func (p *plan) balanceReplicas() {
 		p.add(best)
 		return
 	}
-	if p.r.LeaseAge < p.c.SettleTime {
+	if p.r.LeaseAge < p.c.SettleTime || p.r.User == p.stores[best.From].Node { // the lease would return to a sole user
 		return
 	}
 	if to := p.leaseTarget(); to != nil && !p.takesLease(to) {

@@ -126,10 +126,25 @@ func (s *Store) roughPlacementRange(h *handle, d *kv.RangeDescriptor) placement.
 		Load: rate.load, Steady: rate.steady, User: rate.soleUser(), Hold: time.Duration(h.hold.Load()),
 	}
 	r.Clients, r.Samples = h.meter.clients()
+	if r.User != 0 && r.User != s.id.Node && s.hasLongTransaction(h) {
+		r.User = 0
+	}
 	if !s.sharesLoad() {
 		r.Load, r.User = loadOfBatches(rate.qps), 0
 	}
 	return r
+}
+
+// A transaction is long if it is older than longTransactionAge. A range with more than manyLocks locks counts as having one.
+const (
+	longTransactionAge = time.Second
+	manyLocks          = 4096
+)
+
+// hasLongTransaction reports whether a lease transfer would harm a transaction. The transfer stops the range while it copies the
+// locks. It also moves commit timestamps, after which the reads of a long transaction are often no longer valid.
+func (s *Store) hasLongTransaction(h *handle) bool {
+	return h.r.LockCount() > manyLocks || h.r.OldestLock() < s.cfg.Clock.Now().Add(-longTransactionAge)
 }
 
 // behind reports whether the replica on a store lags, according to the leader. A replica that the leader does not know counts as
@@ -330,11 +345,17 @@ func (s *Store) AdminTransferLease(ctx context.Context, id keys.RangeID, to keys
 	if err != nil {
 		return err
 	}
-	if rd, ok := h.r.Desc().Replica(to); ok && to != s.id.Store && s.host.StoreAlive(to) && !s.cfg.Placement.NoBalance {
+	return s.transferAndHold(ctx, h, to, "an operator has asked for it")
+}
+
+// transferAndHold transfers a lease, which then does not follow a sole user for SettleTime. to may be this store.
+func (s *Store) transferAndHold(ctx context.Context, h *handle, to keys.StoreID, reason string) error {
+	hold := s.cfg.Placement.SettleTime
+	if to == s.id.Store {
+		h.hold.Store(int64(h.leaseAge() + hold))
+	} else if rd, ok := h.r.Desc().Replica(to); ok && s.host.StoreAlive(to) && !s.cfg.Placement.NoBalance {
 		// Ignore the error: the transfer does not depend on the offer.
-		_ = s.offerMove(ctx, h, placement.Move{
-			Kind: placement.TransferLease, From: s.id.Store, To: to, ToNode: rd.Node, Hold: s.cfg.Placement.SettleTime, Reason: "an operator has asked for it",
-		})
+		_ = s.offerMove(ctx, h, placement.Move{Kind: placement.TransferLease, From: s.id.Store, To: to, ToNode: rd.Node, Hold: hold, Reason: reason})
 	}
 	return s.transferLease(ctx, h, to)
 }

@@ -207,7 +207,8 @@ func (s *Store) processConsistency(ctx context.Context, id keys.RangeID, h *hand
 		if store == s.id.Store {
 			for _, rd := range d.Replicas {
 				if rd.Store != store && rd.Role == kv.Voter {
-					return 0, s.transferLease(ctx, h, rd.Store) // the next leaseholder will find this replica and remove it
+					// The next leaseholder will find this replica and remove it.
+					return 0, s.transferAndHold(ctx, h, rd.Store, "the replica of the leaseholder differs")
 				}
 			}
 			continue

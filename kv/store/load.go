@@ -138,7 +138,7 @@ func (s *Store) acceptOffer(id keys.RangeID, o Offer) bool {
 			now.Leases++
 		}
 	}
-	if !o.Limit.Permits(now) {
+	if !o.Limit.Permits(now) || s.draining.Load() {
 		return false
 	}
 	l.expectLocked(id, o)
@@ -170,8 +170,9 @@ func (l *loads) split(left *handle, right keys.RangeID, reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	half := left.meter.rate.load / 2
+	hold := max(time.Duration(left.hold.Load())-left.leaseAge(), 0)
 	l.restartLocked(left, half, inheritedWeight)
-	l.expectLocked(right, Offer{Lease: true, Load: half, Reason: reason})
+	l.expectLocked(right, Offer{Lease: true, Load: half, Hold: hold, Reason: reason})
 }
 
 // pieces returns the loads of the active ranges and of the expected leases.

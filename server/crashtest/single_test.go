@@ -1,6 +1,7 @@
 package crashtest
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -54,9 +55,10 @@ func TestCrashTornLog(t *testing.T) {
 		require.NotEmpty(t, logs)
 		slices.Sort(logs)
 		newest := logs[len(logs)-1]
-		info, err := os.Stat(newest)
+		data, err := os.ReadFile(newest)
 		require.NoError(t, err)
-		require.NoError(t, os.Truncate(newest, max(0, info.Size()-cut)))
+		end := int64(len(bytes.TrimRight(data, "\x00"))) // zeros follow the last frame
+		require.NoError(t, os.Truncate(newest, max(0, end-cut)))
 		p.start()
 		if refused := p.refusal(10 * time.Second); refused != "" {
 			require.Contains(t, refused, filepath.Base(newest))

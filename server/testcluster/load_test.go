@@ -158,6 +158,42 @@ func TestLeaseFollowsClients(t *testing.T) {
 	})
 }
 
+// TestLeaseStays has reasons for a lease not to follow its only user: a long transaction with locks, and an operator
+// who has confirmed the present leaseholder. This also holds for the right side of a split.
+func TestLeaseStays(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		exec(t, connect(t, c, 1), "CREATE TABLE u (k int8 PRIMARY KEY)")
+		replicated(t, c, 1)
+		last := func() (id uint64, leaseholder int) {
+			ranges, err := c.Ranges(t.Context(), 1)
+			require.NoError(t, err)
+			return uint64(ranges[len(ranges)-1].Range), int(ranges[len(ranges)-1].Leaseholder)
+		}
+		id, holder := last()
+		user := holder%3 + 1
+		long := connect(t, c, user)
+		exec(t, long, "BEGIN ISOLATION LEVEL READ COMMITTED")
+		for i := range 800 {
+			exec(t, long, fmt.Sprintf("INSERT INTO u VALUES (%d)", i))
+			time.Sleep(5 * time.Millisecond)
+		}
+		_, now := last()
+		require.Equal(t, holder, now)
+		moveLease(t, c, id, holder)
+		exec(t, long, "COMMIT")
+
+		splitBefore(t, c, "u")
+		startLoad(t, c, []int{user}, 10*time.Millisecond, func(rnd *rand.Rand) string { return fmt.Sprintf("INSERT INTO u VALUES (%d)", rnd.Int64()) })
+		time.Sleep(10 * time.Second)
+		_, now = last()
+		require.Equal(t, holder, now)
+		time.Sleep(25 * time.Second)
+		_, now = last()
+		require.Equal(t, user, now)
+	})
+}
+
 // TestSplitPausesBriefly checks that the right side of a split does not wait for an election timeout. Followers lose the requests
 // for their votes if these arrive while they apply the split.
 func TestSplitPausesBriefly(t *testing.T) {

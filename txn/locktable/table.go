@@ -587,6 +587,19 @@ func (t *Table) Export(span keys.Span) []Lock {
 	return out
 }
 
+// OldestStart returns the lowest StartTS of the transactions with locks, or hlc.Max.
+func (t *Table) OldestStart() hlc.Timestamp {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	oldest := hlc.Max
+	for _, s := range t.mu.txns {
+		if len(s.held) > 0 {
+			oldest = min(oldest, s.meta.StartTS)
+		}
+	}
+	return oldest
+}
+
 // OldestSerializable returns the lowest ReadTS of the SERIALIZABLE transactions with locks in span, or hlc.Max.
 func (t *Table) OldestSerializable(span keys.Span) hlc.Timestamp {
 	t.mu.Lock()
