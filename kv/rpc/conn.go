@@ -306,10 +306,9 @@ func (st *clientStream) start(kind uint8, timeout time.Duration, fill func([]byt
 		st.oldest = time.Now()
 	}
 	st.calls[id] = w
-	company := len(st.calls) > 1
 	st.mu.Unlock()
 
-	accepted, err := st.w.add(kind, id, uint64(timeout.Microseconds()), company, fill)
+	accepted, err := st.w.add(kind, id, uint64(timeout.Microseconds()), fill)
 	if err != nil {
 		st.fail(err)
 		if !accepted {
@@ -338,7 +337,7 @@ func (st *clientStream) await(ctx context.Context, q request) (reply, error) {
 // cancelRequest tells the other node that nobody waits for a reply.
 func (st *clientStream) cancelRequest(q request) {
 	st.abandon(q.id, q.w)
-	_, _ = st.w.add(recordCancel, q.id, 0, false, nil)
+	_, _ = st.w.add(recordCancel, q.id, 0, nil)
 }
 
 // abandon removes a call whose caller no longer waits. Its memory is reused only if no reply can arrive any more.

@@ -118,14 +118,14 @@ func newWriter(clock *hlc.Clock, send func([]byte) error) *writer {
 }
 
 // add queues a record. If no other goroutine is writing, it writes all queued records. accepted is false if the record was
-// certainly not sent. company says that the stream has other requests, so further records are likely to come soon.
-func (w *writer) add(kind uint8, id, arg uint64, company bool, fill func([]byte) []byte) (accepted bool, err error) {
+// certainly not sent.
+func (w *writer) add(kind uint8, id, arg uint64, fill func([]byte) []byte) (accepted bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for w.err == nil && w.writing && len(w.buf) > maxQueued {
 		w.room.Wait()
 	}
-	return w.addLocked(kind, id, arg, company, fill)
+	return w.addLocked(kind, id, arg, fill)
 }
 
 // tryAdd is like add, but does nothing if another goroutine is writing to the stream.
@@ -133,11 +133,11 @@ func (w *writer) tryAdd(kind uint8, id uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.writing && w.err == nil {
-		_, _ = w.addLocked(kind, id, 0, false, nil)
+		_, _ = w.addLocked(kind, id, 0, nil)
 	}
 }
 
-func (w *writer) addLocked(kind uint8, id, arg uint64, company bool, fill func([]byte) []byte) (accepted bool, err error) {
+func (w *writer) addLocked(kind uint8, id, arg uint64, fill func([]byte) []byte) (accepted bool, err error) {
 	if w.err != nil {
 		return false, w.err
 	}
@@ -152,13 +152,10 @@ func (w *writer) addLocked(kind uint8, id, arg uint64, company bool, fill func([
 	}
 	w.writing = true
 	for len(w.buf) > 0 && w.err == nil {
-		if company {
-			// Let other goroutines add their records first. SendMsg returns so quickly that they could not do so during the call.
-			// A single client must not pay for this, because it wakes an idle thread.
-			w.mu.Unlock()
-			runtime.Gosched()
-			w.mu.Lock()
-		}
+		// Let other goroutines add their records first. SendMsg returns so quickly that they could not do so during the call.
+		w.mu.Unlock()
+		runtime.Gosched()
+		w.mu.Lock()
 		out := w.buf
 		w.buf = w.spare[:0]
 		w.room.Broadcast()

@@ -275,7 +275,7 @@ func (s *Service) batches(g grpc.ServerStream) error {
 			case recordCancel:
 				ss.cancel(r.id)
 			case recordPing:
-				_, err := ss.w.add(recordPong, r.id, 0, false, nil)
+				_, err := ss.w.add(recordPong, r.id, 0, nil)
 				return err
 			default:
 				return errFrame
@@ -302,9 +302,9 @@ func forward(c *hlc.Clock, maxJump time.Duration, ts hlc.Timestamp) error {
 	return nil
 }
 
-func (ss *serverStream) reply(r record, company bool, b *kv.Batch, err error) {
+func (ss *serverStream) reply(r record, b *kv.Batch, err error) {
 	// Ignore the error: if the stream has ended, no caller waits for the reply.
-	_, _ = ss.w.add(recordReply, r.id, 0, company, func(dst []byte) []byte {
+	_, _ = ss.w.add(recordReply, r.id, 0, func(dst []byte) []byte {
 		if err != nil && r.kind == recordNext {
 			return dst
 		}

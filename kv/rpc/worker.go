@@ -35,7 +35,7 @@ func (ss *serverStream) request(ctx context.Context, wg *sync.WaitGroup, r job) 
 		ss.mu.Unlock()
 		err := &kv.UnavailableError{Cause: errors.New("too many requests in flight")}
 		r.link.end(nil, err)
-		ss.reply(r.record, false, new(kv.Batch), err)
+		ss.reply(r.record, new(kv.Batch), err)
 		return
 	}
 	var w *worker
@@ -60,9 +60,8 @@ func (ss *serverStream) work(ctx context.Context, w *worker) {
 		// Leave busy before the reply, so that the caller's next request does not count as one too many.
 		ss.mu.Lock()
 		delete(ss.busy, r.id)
-		company := len(ss.busy) > 0
 		ss.mu.Unlock()
-		ss.reply(r.record, company, &w.batch, err)
+		ss.reply(r.record, &w.batch, err)
 		if rows != nil {
 			w.batch.Ops[0].Rows = nil
 			if rows.Reset(); cap(rows.Buf) <= pooledBytesMax {
