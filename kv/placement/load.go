@@ -173,7 +173,9 @@ func (p *plan) afterReplace(old keys.StoreID, s *Store) *plan {
 // leave the node or the locality of its clients for this, unless its store is busy. A remote request costs its gateway about as
 // much as a local one.
 func (p *plan) cooler(from *Store, targets []target) (cool []target, mean float64) {
-	if from.Load.CPU < p.c.MinLoad || from.Load.CPU < p.c.BusyLoad && (p.r.User == from.Node || p.share(from) >= keepShare) {
+	// A lease that will go to its sole user must not be scattered in the meantime.
+	awaitsUser := slices.ContainsFunc(targets, func(to target) bool { return to.Node == p.r.User && to.replaces == 0 })
+	if from.Load.CPU < p.c.MinLoad || from.Load.CPU < p.c.BusyLoad && (p.r.User == from.Node || awaitsUser || p.share(from) >= keepShare) {
 		return nil, 0
 	}
 	sum, n := from.Load.CPU, 1.0

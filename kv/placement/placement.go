@@ -181,7 +181,7 @@ type Range struct {
 	Samples int
 	// User is the sole user, or 0. This is a gateway from which nearly all of the present load comes, and at least Config.MinLoad.
 	User keys.NodeID
-	// LeaseAge is how long the leaseholder has had the lease. Hold is that of the move that has brought the lease, or 0.
+	// LeaseAge is how long the leaseholder has had the lease. It does not follow User before it has reached the age Hold.
 	LeaseAge, Hold time.Duration
 	// Behind reports whether the replica on a store is too far behind to get the lease or to be promoted. If it is nil, all
 	// replicas are up to date.

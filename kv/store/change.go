@@ -126,8 +126,8 @@ func (s *Store) roughPlacementRange(h *handle, d *kv.RangeDescriptor) placement.
 		Load: rate.load, Steady: rate.steady, User: rate.soleUser(), Hold: time.Duration(h.hold.Load()),
 	}
 	r.Clients, r.Samples = h.meter.clients()
-	if r.User != 0 && r.User != s.id.Node && s.hasLongTransaction(h) {
-		r.User = 0
+	if r.User != 0 && s.hasLongTransaction(h) {
+		r.Hold = max(r.Hold, r.LeaseAge+1)
 	}
 	if !s.sharesLoad() {
 		r.Load, r.User = loadOfBatches(rate.qps), 0
