@@ -33,6 +33,7 @@ func TestRun(t *testing.T) {
 	lines := []string{"migrations", "ycsb-a-p99", "cluster-remote-select-1"}
 	var out strings.Builder
 	require.NoError(t, run(t.Context(), []string{
+		"-rest", "0",
 		"-spanlite", program, "-lines", "^(" + strings.Join(lines, "|") + ")$", "-rounds=1", "-duration=100ms", "-size=0.02", "-profiles", dir,
 	}, &out))
 	for _, name := range lines {

@@ -38,6 +38,7 @@ type config struct {
 	lines    *regexp.Regexp
 	rounds   int
 	duration time.Duration // of one turn of a line with clients
+	rest     time.Duration // between the load of a suite and its first line
 	long     time.Duration // of the sustained lines, which are left out if it is 0
 	size     float64       // factor for the amount of data
 	profiles string        // the folder for CPU profiles, if not empty
@@ -65,6 +66,7 @@ func parseFlags(args []string) (*config, error) {
 	lines := f.String("lines", "", "measure only the lines whose names match this regular `expression`")
 	f.IntVar(&c.rounds, "rounds", 3, "turns of each system for each line")
 	f.DurationVar(&c.duration, "duration", 2*time.Second, "length of a turn with clients; pgbench rounds it up to seconds")
+	f.DurationVar(&c.rest, "rest", 11*time.Second, "pause after a load, in which Spanlite flushes and compacts the data")
 	f.DurationVar(&c.long, "long", 0, "length of the sustained lines, usually 5m; 0 leaves them out")
 	f.Float64Var(&c.size, "size", 1, "factor for the amount of data")
 	f.StringVar(&c.profiles, "profiles", "", "save CPU profiles of Spanlite in this `folder`")

@@ -159,6 +159,9 @@ func (c *config) setUp(ctx context.Context, s suite, sys *system, ours bool) (er
 	if err := sys.maintain(ctx); err != nil {
 		return err
 	}
+	if !sys.isPostgres {
+		pause(ctx, c.rest) // Spanlite has no CHECKPOINT, and flushes range deletions after ten seconds
+	}
 	sys.settle(ctx)
 	return nil
 }
