@@ -124,7 +124,7 @@ func (a LockStrength) Conflicts(b LockStrength) bool {
 	return false
 }
 
-// OwnWrite is a Result of OpGet.
+// OwnWrite is the Op.Result of a locking OpGet that has returned the transaction's own intent.
 const OwnWrite = 1
 
 // OpKind is the type of an Op. It determines which fields of the Op are arguments and which are results.

@@ -26,7 +26,8 @@ const rowHeaderLen = 16
 
 // Append adds a copy of a pair.
 func (r *Rows) Append(key, value []byte, ts hlc.Timestamp) {
-	// The header is written in place. A copy of a header that was just assembled would stall the processor.
+	// Write the header directly into the buffer. Copying it from a temporary array would stall the processor, because the load would
+	// have to wait for the preceding stores.
 	buf := binary.LittleEndian.AppendUint64(r.Buf, uint64(uint32(len(key)))|uint64(len(value))<<32)
 	buf = binary.LittleEndian.AppendUint64(buf, uint64(ts))
 	r.Buf = longbytes.Append(append(buf, key...), value)

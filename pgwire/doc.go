@@ -7,6 +7,9 @@
 // answers in an output buffer. The buffer is written when it exceeds 32 KB. It is also written after Sync, Flush or Query, if the
 // client has sent nothing more. The answers to a pipeline therefore need only one system call.
 //
+// The first output in the middle of a statement can cost a round trip to other nodes (Session.OutputIsCostly). In that case, the
+// buffer grows to 192 KB before it is written, because the statement may end by then.
+//
 //	socket -> reader (one buffer) -> conn.dispatch -> Session
 //	socket <- writer (one buffer) <- conn (sql.Client) <-+
 //

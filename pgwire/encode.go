@@ -123,8 +123,8 @@ func (c *conn) endRow(m int) error {
 	return c.flushFull()
 }
 
-// flushFull writes the output in the middle of a statement if the buffer is full. If that is costly, it first lets the buffer grow,
-// because the statement may end soon.
+// flushFull writes the output in the middle of a statement if the buffer is full. If BeforeOutput would be costly, flushFull
+// waits until the buffer has holdBytes, because the statement may end before that.
 func (c *conn) flushFull() error {
 	if !c.wr.full() || c.wr.canHold() && c.loadSession().OutputIsCostly() {
 		return c.wr.err

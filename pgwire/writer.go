@@ -7,11 +7,12 @@ import (
 	"github.com/jackc/pgproto3/v2"
 )
 
-// flushBytes is the size of the buffered output in bytes above which it is written, even in the middle of a result.
+// flushBytes is the size of the buffered output in bytes above which it is written, even in the middle of a result. holdBytes
+// describes the exception.
 const flushBytes = 32 << 10
 
-// holdBytes is the size up to which the buffer grows if output in the middle of a statement is costly. With the growth of the slice,
-// it stays below keepBytes, the size of the largest buffer that is reused.
+// holdBytes replaces flushBytes while output in the middle of a statement is costly (Session.OutputIsCostly). keepBytes is the
+// capacity of the largest buffer that is reused. The gap between them leaves room for the spare capacity that append adds.
 const holdBytes, keepBytes = 6 * flushBytes, 8 * flushBytes
 
 // writer collects messages in a buffer. It writes them with one system call when the client waits for answers, or when the buffer
@@ -80,7 +81,7 @@ func (w *writer) message(m pgproto3.BackendMessage) {
 // full reports whether the output must be written now, because the buffer is full or contains a large value.
 func (w *writer) full() bool { return len(w.out) >= flushBytes || w.longValues != nil }
 
-// canHold reports whether full output may wait for more.
+// canHold reports whether a full buffer may keep growing instead of being written.
 func (w *writer) canHold() bool { return len(w.out) < holdBytes && w.longValues == nil }
 
 // maybeFlush writes the output if it is full.

@@ -141,7 +141,7 @@ type Proposal struct {
 	// Company is true if other goroutines of this process propose to other groups at the same time. The proposer yields to them
 	// before it syncs the log, so that they share the sync.
 	Company bool
-	// Routine says that no follower waits for the command. The followers may then apply it up to a tick later (notice.go).
+	// Routine says that nothing waits for the followers to apply the command. They may then apply it up to a tick later (notice.go).
 	Routine bool
 	// Index is the index of the applied entry. It is set when Propose returns nil.
 	Index Index

@@ -86,7 +86,7 @@ func (h *Host) syncFor(groups []*Group) {
 	h.gather.groups, h.gather.busy = nil, false
 	h.gather.Unlock()
 	err := h.log.Sync(h.log.Appended())
-	queue := h.ready.add // the caller takes one group itself
+	queue := h.ready.add // the first group needs no wake-up, because the calling worker takes it next
 	for _, g := range groups {
 		if g.synced(err, queue) {
 			queue = h.ready.push

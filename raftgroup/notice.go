@@ -10,7 +10,7 @@ import (
 // answers it. These are half of all messages if commands arrive one by one. So a leader holds a notice back until the next tick,
 // and drops it if another append carries the commit index earlier. For Raft, this is like a slow or lost message.
 //
-// This applies only to entries that no follower is waiting for (Proposal.Routine).
+// This applies only to routine entries: nothing waits for the followers to apply them (Proposal.Routine).
 
 // notices is the state of held notices. It belongs to the goroutine that has the group's turn.
 type notices struct {
@@ -38,7 +38,8 @@ func (g *Group) holdBack(m *raftpb.Message) bool {
 	if len(m.Entries) > 0 || m.Index < m.Commit || m.Commit <= n.routineAfter || m.Commit > n.routineTo || g.lettingGo == g.term {
 		return false
 	}
-	// The leader applies an entry after it has sent the notices of its commit.
+	// The notice may also be the first to announce an earlier entry that is not routine. That is possible only if this entry is not
+	// applied yet, because the leader applies an entry after it has sent the notices of its commit.
 	if applied, _ := g.machine.AppliedIndex(); uint64(applied) < n.routineAfter {
 		return false
 	}

@@ -102,7 +102,7 @@ func (g *Group) successor() *Proposal {
 
 // synced reports the end of a sync that takeTurn has requested. If another goroutine has the turn, that goroutine continues with
 // the work that waited for the sync, and synced returns false. Otherwise, synced returns true and the caller has the turn. If
-// queue is not nil, it passes the turn to a worker instead.
+// queue is not nil, synced calls it to pass the turn to a worker instead.
 func (g *Group) synced(err error, queue func(*Group)) bool {
 	g.box.Lock()
 	defer g.box.Unlock()

@@ -97,6 +97,9 @@
 // A Txn is used by one goroutine at a time. It owns the goroutine of a spill in the background, and stops it at a
 // rollback. DB is safe for concurrent use.
 //
+// Other goroutines can read the snapshot of a Txn through forks (fork.go). A fork never moves the snapshot or waits
+// for another transaction. Its reads count for the transaction only after Join.
+//
 // Sources: Peng and Dabek, "Large-scale Incremental Processing Using Distributed Transactions and Notifications",
 // OSDI 2010; Taft et al., "CockroachDB: The Resilient Geo-Distributed SQL Database", SIGMOD 2020, section 3
 // (parallel commits, read refreshing).

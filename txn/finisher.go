@@ -387,8 +387,8 @@ func (db *DB) endRecord(ctx context.Context, j *job, intents []keys.Span) error 
 const (
 	resolveBatchKeys  = 500
 	resolveBatchSpans = 50
-	// resolversPerJob is the number of concurrent requests of a job for which a client waits. Each has at most awaitedBatchSpans
-	// spans, which a range can usually resolve at once.
+	// If a client waits for a job, the job sends up to resolversPerJob requests at the same time. Each has at most awaitedBatchSpans
+	// spans, so that a range can usually complete it in one attempt.
 	resolversPerJob   = 4
 	awaitedBatchSpans = 8
 	// resolveTries limits how often one request is sent.
@@ -454,7 +454,7 @@ func resolveBatches(ops []kv.Op, spansMax int) iter.Seq[[]kv.Op] {
 	}
 }
 
-// resolveCompletely sends a request until the ranges have completed all its operations. It overwrites ops.
+// resolveCompletely sends ops, and sends the unfinished ones again until all are complete. It overwrites ops.
 func (db *DB) resolveCompletely(ctx context.Context, ops []kv.Op, p pace) error {
 	for len(ops) > 0 {
 		began := time.Now()

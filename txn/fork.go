@@ -19,9 +19,9 @@ type Reader interface {
 // Fork returns a Reader for the keys in [start, end) at the present snapshot. Another goroutine may use it while t goes on. The
 // caller must pass it to Join or Discard. Fork returns nil if only t itself can read these keys now.
 //
-// The reads of a fork are an attempt. They fail if they are uncertain or would have to wait for another transaction, and they are
-// void if t has changed in the meantime. In each of these cases, the caller reads the keys again with t. So only t moves the
-// snapshot, waits in queues and reports errors.
+// The reads of a fork are speculative. They fail if they are uncertain or would have to wait for another transaction. Join
+// rejects them if t has changed in the meantime. In each of these cases, the caller reads the keys again with t. So only t moves
+// the snapshot, waits in queues and reports errors.
 func (t *Txn) Fork(start, end []byte) Reader {
 	if t.status != statusOpen || !t.used || t.aside || t.settleNext || t.observing != nil || t.inserts.spilling != nil || t.buf.any(start, end) {
 		return nil
@@ -66,7 +66,7 @@ type localSender interface {
 	Local(start, end keys.Key) bool
 }
 
-// Local reports whether this node is probably the leaseholder of all keys in [start, end). Reading them then needs this node's
+// Local reports whether this node is probably the leaseholder of all keys in [start, end). If so, the reads run on this node's
 // processors.
 func (t *Txn) Local(start, end []byte) bool {
 	s, ok := t.db.cfg.Sender.(localSender)

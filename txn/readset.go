@@ -72,8 +72,8 @@ func (t *Txn) noteRead(start, end []byte) {
 	t.reads.add(mem, start, end, t.db.cfg.ReadSpansMax)
 }
 
-// sortedReads notes the reads of one request. If the read set is coarse anyway, it joins runs of ascending reads first. Otherwise a
-// join with many look-ups would sort the set again and again.
+// sortedReads adds the reads of one request to the read set. If the set is already coarse, it first merges runs of ascending
+// reads into one span each. Otherwise, a look-up join would overflow the set again and again, and each overflow sorts it.
 type sortedReads struct {
 	t    *Txn
 	many bool
@@ -82,7 +82,7 @@ type sortedReads struct {
 	n           int
 }
 
-// A request needs joinedReadsMin reads before any are joined. A run has at most joinedRun of them.
+// Reads are merged only if their request has at least joinedReadsMin of them. A run has at most joinedRun reads.
 const (
 	joinedReadsMin = 64
 	joinedRun      = 32
@@ -91,6 +91,7 @@ const (
 // sortedReads begins to note n reads. The caller must call flush afterwards.
 func (t *Txn) sortedReads(n int) sortedReads { return sortedReads{t: t, many: n >= joinedReadsMin} }
 
+// add extends the current run by s if it can, and begins a new run otherwise. A span without End is a single key.
 func (r *sortedReads) add(s keys.Span) {
 	if r.many && r.t.reads.coarse && r.n > 0 && r.n < joinedRun && sameTable(r.last.Start, s.Start) &&
 		bytes.Compare(r.last.Start, s.Start) < 0 && bytes.Compare(r.last.End, s.Start) <= 0 {
@@ -102,6 +103,7 @@ func (r *sortedReads) add(s keys.Span) {
 	r.first, r.last, r.n = s, s, 1
 }
 
+// flush adds the current run to the read set.
 func (r *sortedReads) flush() {
 	switch {
 	case r.n == 1:

@@ -7,7 +7,8 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// ScanMany keeps at most partKept bytes for each span for reuse. A closed Txn keeps them for at most partsKept spans.
+// ScanMany reuses one buffer for each span. It keeps buffers of at most partKept bytes. A closed Txn keeps at most partsKept
+// buffers.
 const (
 	partKept  = 4 << 10
 	partsKept = 256
@@ -15,14 +16,14 @@ const (
 
 // ManyOptions configures a ScanMany.
 type ManyOptions struct {
-	// MaxBytes limits the rows of all spans together.
+	// MaxBytes limits the total size of the rows of all spans.
 	MaxBytes int64
-	// One says that the caller only needs one row of each span. The span is then done, even if it has more.
+	// One says that the caller needs only the first row of each span. A span counts as done after that row, even if it has more.
 	One bool
 }
 
 // ScanMany appends the rows of spans to dst, including the transaction's own writes. It reads one span after the other until it
-// has about opt.MaxBytes. It appends the number of rows of each span to counts. done is the number of spans that it has read
+// has about opt.MaxBytes. It adds the number of rows of spans[i] to counts[i]. done is the number of spans that it has read
 // completely, and resume is where to continue in the next one, if it was read in part. One round trip serves many spans, for
 // example the index entries for each row of a join.
 func (t *Txn) ScanMany(ctx context.Context, spans []keys.Span, opt ManyOptions, dst *kv.Rows, counts []int) (done int, resume []byte, err error) {

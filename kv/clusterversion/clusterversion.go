@@ -45,7 +45,7 @@ const (
 	RandomLogGenerations Feature = 4
 	// ConditionalWrites is kv.Op.IfAbsent.
 	ConditionalWrites Feature = 4
-	// StreamedPages is the requests for the following pages of a scan (kv/rpc).
+	// StreamedPages is the records with which kv/rpc prefetches the pages of a scan.
 	StreamedPages Feature = 4
 )
 

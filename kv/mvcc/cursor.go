@@ -20,7 +20,8 @@ type Cursor struct {
 	// Committed, if set, returns the transaction of an unresolved intent if it is known to have committed, and nil otherwise. Its
 	// WriteTS is the commit timestamp. Reads treat such an intent as a version.
 	Committed func(*Intent) *kv.TxnMeta
-	// ExpectsKeys, if set before the first read, says that most keys that are looked up exist.
+	// ExpectsKeys says that most keys that are looked up exist. The cursor then skips the bloom filters of the last level. It must
+	// be set before the first read.
 	ExpectsKeys bool
 	// Filtered counts the rows that scans have passed to filters.
 	Filtered int
@@ -104,6 +105,7 @@ func (c *Cursor) Close() error {
 	return storage.ReadError(err)
 }
 
+// closeIterators closes c.it, which must be open, and c.intentIt, if there is one.
 func (c *Cursor) closeIterators() error {
 	err := c.it.Close()
 	if c.intentIt != nil {
@@ -134,7 +136,7 @@ func (c *Cursor) open() error {
 		return nil
 	}
 	// The bloom filters of the last level are useful for uniqueness checks and look-ups of intents, because most of these find
-	// nothing.
+	// nothing. They are wasted on keys that exist.
 	c.o = pebble.IterOptions{UseL6Filters: !c.ExpectsKeys}
 	if c.r.MayHaveRangeTombstones() {
 		c.o.KeyTypes = pebble.IterKeyTypePointsAndRanges

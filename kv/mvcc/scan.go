@@ -141,7 +141,7 @@ type scan struct {
 	cut     bool     // the span was shortened because it has too many intents
 	stopped bool     // the filter has ended the scan
 	resume  keys.Key // set if a limit was reached
-	// oldVersions is the number of keys for which the scan still expects several versions.
+	// oldVersions is the number of keys for which the scan still expects more than two versions.
 	oldVersions int
 }
 
@@ -291,8 +291,8 @@ func (s *scan) scanForward() error {
 			}
 			dead.pass(ts)
 		}
-		// Move to the next key. Next is cheaper than NextPrefix, even if a key has two versions. If it has more, use NextPrefix for
-		// the next keys.
+		// Move to the next key. Next is cheaper than NextPrefix for a key with one or two versions. After a key with more versions, use
+		// NextPrefix for the following keys.
 		if s.oldVersions > 0 {
 			s.oldVersions--
 			valid = it.NextPrefix()

@@ -19,8 +19,8 @@ const (
 	// surveySteps limits the deleted intents that a survey reads for each key. Beyond that, it gives up. A look-up of one key has
 	// about the same cost.
 	surveySteps = 8
-	// iterateMin is the number of keys from which their intents are looked up with an iterator. It is several times as fast as a
-	// Get for ascending keys, and few of so many keys can belong to frequently written rows.
+	// iterateMin is the minimum number of keys whose intents are looked up with an iterator instead of Gets. For ascending keys, an
+	// iterator is several times as fast. It is slow for frequently written rows, but few of so many keys are such rows.
 	iterateMin = 1000
 )
 

@@ -53,13 +53,13 @@ func (c Config) IdleLoad() float64 { return c.MinLoad / 40 }
 // steadyTime is how long a load must last before it causes a move or a split.
 func (c Config) steadyTime() time.Duration { return c.SettleTime / 8 }
 
-// firstHold is how long a lease stays with a sole user at least.
+// firstHold is the minimum time for which a lease stays with a sole user before it follows another one.
 func (c Config) firstHold() time.Duration { return c.SettleTime / 15 }
 
-// followUser plans a transfer of the lease to the sole user of the range. It needs less patience than other moves, because no other
-// client loses by it. For the same reason, the target may have just started.
+// followUser plans a transfer of the lease to the sole user of the range. No other client suffers from this move. So it waits for
+// a shorter time than other moves, and its target may be a store that has just started.
 //
-// If the users take turns, each move holds the lease twice as long as the one before, up to SettleTime.
+// If gateways take turns as the sole user, each move doubles Move.Hold, up to SettleTime.
 func (p *plan) followUser() {
 	from := p.stores[p.r.Leaseholder]
 	if from == nil || p.r.User == 0 || p.r.User == from.Node || p.r.LeaseAge < p.r.Hold {
@@ -170,10 +170,10 @@ func (p *plan) afterReplace(old keys.StoreID, s *Store) *plan {
 }
 
 // cooler returns the targets that should take load from the store from, and the mean load of all that could. A lease does not
-// leave the node or the locality of its clients for this, unless its store is busy. A remote request costs its gateway about as
-// much as a local one.
+// leave the node or the locality of its clients for this, unless its store is busy. Their node would gain little, because a
+// remote request costs its gateway about as much as a local one.
 func (p *plan) cooler(from *Store, targets []target) (cool []target, mean float64) {
-	// A lease that will go to its sole user must not be scattered in the meantime.
+	// A lease that will go to its sole user must not move to another store in the meantime.
 	awaitsUser := slices.ContainsFunc(targets, func(to target) bool { return to.Node == p.r.User && to.replaces == 0 })
 	if from.Load.CPU < p.c.MinLoad || from.Load.CPU < p.c.BusyLoad && (p.r.User == from.Node || awaitsUser || p.share(from) >= keepShare) {
 		return nil, 0

@@ -40,15 +40,18 @@
 // no move makes the opposite move worthwhile (TestConvergence).
 //
 // Each node decides alone about its leases, with figures that are some seconds old. The caller limits the rate of moves. There is
-// no move for balance to or from a store that has just started, or of a lease that has just moved (Config.SettleTime). Moves to
-// a sole user wait for a shorter time, which grows if they repeat (Move.Hold). Several nodes may choose the same target at the same
-// time. So a move that evens out load or numbers has a Limit, and a target above it refuses the move.
+// no move for balance to or from a store that has just started, or of a lease that has just moved (Config.SettleTime). Moves to a
+// sole user are the exception: they wait for a shorter time, which grows if they repeat (Move.Hold).
+//
+// Several nodes may choose the same target at the same time. So a move that evens out load or numbers has a Limit, and a target
+// above it refuses the move.
 //
 // # Load
 //
 // The load of a store is the estimated CPU time of the requests that it serves as a leaseholder. Five rules spread it:
 //
-//   - A lease moves to the sole user of its range within two seconds, and stays there unless this store is busy.
+//   - A lease moves to the sole user of its range (Range.User) within about two seconds. It stays there unless that store is
+//     busy.
 //   - A lease moves to a store with clearly less load, unless the target would then have more than the source. If no voter is such
 //     a store, a replica moves first. The larger the range, the longer its load must have lasted for this.
 //   - A range splits if its store should give load away, and the range has too much load to move (ShouldSplit, SplitKey).
@@ -179,9 +182,10 @@ type Range struct {
 	Steady  time.Duration
 	Clients []Client
 	Samples int
-	// User is the sole user, or 0. This is a gateway from which nearly all of the present load comes, and at least Config.MinLoad.
+	// User is the sole user, or 0 if there is none. A sole user is a gateway that causes nearly all of the present load. The load
+	// must be at least Config.MinLoad.
 	User keys.NodeID
-	// LeaseAge is how long the leaseholder has had the lease. It does not follow User before it has reached the age Hold.
+	// LeaseAge is how long the leaseholder has had the lease. The lease does not move to User until LeaseAge reaches Hold.
 	LeaseAge, Hold time.Duration
 	// Behind reports whether the replica on a store is too far behind to get the lease or to be promoted. If it is nil, all
 	// replicas are up to date.

@@ -56,7 +56,7 @@ type LockKeeper interface {
 	DropLocks(span keys.Span, err error)
 	// LockCount returns the number of locks held, for load statistics.
 	LockCount() int
-	// OldestLock returns the start of the oldest transaction that has locks, or hlc.Max if there is none.
+	// OldestLock returns the StartTS of the oldest transaction that holds locks, or hlc.Max if there is none.
 	OldestLock() hlc.Timestamp
 }
 

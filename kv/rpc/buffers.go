@@ -9,8 +9,8 @@ import (
 	"github.com/spanlite/spanlite/kv/longbytes"
 )
 
-// This file reuses the memory of scans. Each page passes through three large buffers. To allocate and grow them costs as much as
-// the scan itself.
+// This file reuses the memory of scans. Each page passes through three large buffers: the server's rows, the frame that it sends,
+// and the frame that the Dialer receives. Allocating and growing them would cost as much as the scan itself.
 
 // Buffers from pooledBytesMin to pooledBytesMax are reused.
 const pooledBytesMin, pooledBytesMax = 16 << 10, 8 << 20
@@ -33,7 +33,7 @@ func newBuffer(n int) []byte {
 	return make([]byte, 0, min(n+n/8, 1<<class-1))
 }
 
-// freeBuffer permits the reuse of b.
+// freeBuffer returns b to its pool. The caller must not use b afterwards.
 func freeBuffer(b []byte) {
 	if cap(b) >= pooledBytesMin && cap(b) <= pooledBytesMax {
 		kept := b
@@ -41,7 +41,7 @@ func freeBuffer(b []byte) {
 	}
 }
 
-// withRoom returns dst, or a copy with room for the reply to a scan.
+// withRoom returns dst, or a larger copy of it if the rows of the scan in b would not fit.
 func withRoom(dst []byte, b *kv.Batch) []byte {
 	const otherFields = 1 << 10
 	if len(b.Ops) != 1 || b.Ops[0].Rows == nil {
@@ -56,7 +56,8 @@ func withRoom(dst []byte, b *kv.Batch) []byte {
 // isScan reports whether b consists of one scan.
 func isScan(b *kv.Batch) bool { return len(b.Ops) == 1 && b.Ops[0].Kind == kv.OpScan }
 
-// release frees the frame of a successful reply, if b is a scan. Its rows have been copied, so only Resume refers to the frame.
+// release frees the frame of a successful reply, if b is a scan. Decoding has copied the rows. Only Resume still refers to the
+// frame, so release copies it first.
 func (r reply) release(b *kv.Batch) {
 	if cap(r.frame) >= pooledBytesMin && isScan(b) {
 		b.Ops[0].Resume = bytes.Clone(b.Ops[0].Resume)

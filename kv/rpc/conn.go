@@ -159,7 +159,8 @@ type clientStream struct {
 	nextID uint64
 	oldest time.Time // time at which calls became non-empty
 	err    error
-	// scans has the long scans that wait for their callers, and taken is the number of those that callers have (pages.go).
+	// scans has the long scans that are between two requests of their callers. taken counts those that sendPage has removed from
+	// scans for the duration of a request (pages.go).
 	scans []*scan
 	taken int
 }
@@ -169,7 +170,7 @@ type call struct{ reply chan reply }
 
 var callPool = sync.Pool{New: func() any { return &call{reply: make(chan reply, 1)} }}
 
-// reply is the payload of a record. frame is its frame, if this has no other record.
+// reply is the payload of a reply record. frame is the buffer that contains it, or nil if other records share that buffer.
 type reply struct{ payload, frame []byte }
 
 // request is a record that has been sent. Either await or cancelRequest ends it.
@@ -218,6 +219,7 @@ func (st *clientStream) read(g grpc.ClientStream) {
 	}
 }
 
+// deliver passes a reply to the call that waits for it. frame is the buffer that contains r.
 func (st *clientStream) deliver(r record, frame []byte) error {
 	switch r.kind {
 	case recordReply:
@@ -290,7 +292,7 @@ func timeLeft(ctx context.Context) time.Duration {
 	return 0
 }
 
-// start sends a record that has a reply. The error is a *dist.SendError.
+// start sends a record that expects a reply, and does not wait for it. A timeout of 0 means none. The error is a *dist.SendError.
 func (st *clientStream) start(kind uint8, timeout time.Duration, fill func([]byte) []byte) (request, error) {
 	w := callPool.Get().(*call)
 	st.mu.Lock()

@@ -251,8 +251,8 @@ func endOf(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// replyWindow is how many bytes of replies may be on their way. gRPC confirms them after a quarter, so the rest must hold the pages
-// that are requested ahead.
+// replyWindow is gRPC's flow-control window for replies, in bytes. gRPC acknowledges data only after a quarter of the window has
+// arrived. So the other three quarters must have room for the pages that are requested ahead.
 const replyWindow = 16 << 20
 
 // dial prepares a connection. gRPC opens it when it is first used.

@@ -16,7 +16,7 @@
 // The frame (frame.go) has the sender's clock, and the receiver moves its own clock forward to it. Deadlines travel as remaining
 // time, and cancellation as a record. Package kv defines the encoding of batches and replies.
 //
-// The pages of a long scan stream: the Dialer requests the next ones before the caller does (pages.go).
+// The Dialer streams the pages of a long scan: it requests the next ones before the caller asks for them (pages.go).
 //
 // # A broken connection
 //

@@ -28,7 +28,8 @@ import (
 //	     3  reply:   payload a reply
 //	     4  ping     5  pong: has the id of the ping
 //	     6  page:    a request whose scan may be continued (pages.go)
-//	     7  next:    arg as for a request, payload the id u64 of a page or a next. An empty reply means failure.
+//	     7  next:    asks for the page after that of an earlier page or next record. arg as for a request,
+//	                 payload the id u64 of that record. An empty reply means failure.
 const (
 	frameVersion   = 1
 	frameHeaderLen = 12

@@ -16,15 +16,15 @@ import (
 // round trip. If a caller asks for a large page that continues the one before, the Dialer also asks for the following pages.
 // These requests name their predecessor instead of a key, and the server reads them one after the other.
 //
-// Callers notice nothing. They get such a page only if their request equals the first one, except for its start. The page is then
-// as good as a new one: the transaction has written nothing, so each read at its timestamp has the same result. A page that is
-// read ahead never waits for a lock. After any failure, the caller's request is sent in the usual way.
+// Streaming does not change results. A caller gets a page that was read ahead only if its request equals the first one, except
+// for the position. Such a page is not stale: the transaction has no intents, so each read at its timestamp has the same result.
+// A page that is read ahead never waits for a lock. If it fails, the caller's own request is sent instead.
 
 const (
 	// pageBytesMin and pageBytesMax limit the size of pages that stream. The first pages of a scan are smaller.
 	pageBytesMin, pageBytesMax = 1536 << 10, 2 << 20
-	// pagesAhead is the number of pages that are requested ahead of a caller. scansMax is the number of such scans on a stream.
-	// Together, they limit the pages that wait for their callers to about 24 MB.
+	// pagesAhead is the number of pages that are requested ahead of a caller. scansMax is the maximum number of such scans on a
+	// stream. Together, they limit the pages that wait for their callers to about 24 MB.
 	pagesAhead, scansMax = 3, 4
 	// scanPauseMax is how long a scan and its pages are kept for a caller.
 	scanPauseMax = 2 * time.Second
@@ -60,8 +60,9 @@ func shapeOf(c kv.Codec, b *kv.Batch) []byte {
 
 // scan is a long scan whose caller is expected to return. It belongs to clientStream.scans, or to a caller that has taken it.
 type scan struct {
+	// shape identifies the requests that continue this scan (shapeOf).
 	shape []byte
-	// from is the position of the next page, and paused the time at which the caller got the last one.
+	// from is the position of the next page. paused is the time at which the caller got the previous page.
 	from   keys.Key
 	paused time.Time
 	// ahead has the requests for the next pages. last is the id of the last request.
@@ -71,7 +72,7 @@ type scan struct {
 	taken bool
 }
 
-// sendPage is like conn.send, for a batch for which streams is true.
+// sendPage is like conn.send, but uses a page that was requested ahead if there is one. streams(b) must be true.
 func (st *clientStream) sendPage(ctx context.Context, b *kv.Batch) error {
 	d := st.c.d
 	shape := shapeOf(d.cfg.Codec, b)
@@ -111,7 +112,7 @@ func (st *clientStream) sendPage(ctx context.Context, b *kv.Batch) error {
 	return err
 }
 
-// requestAhead sends requests until pagesAhead are under way.
+// requestAhead requests further pages until pagesAhead of them are outstanding.
 func (st *clientStream) requestAhead(s *scan) {
 	for len(s.ahead) < pagesAhead {
 		q, err := st.start(recordNext, aheadTimeout, func(dst []byte) []byte { return binary.LittleEndian.AppendUint64(dst, s.last) })
@@ -122,7 +123,8 @@ func (st *clientStream) requestAhead(s *scan) {
 	}
 }
 
-// takeScan returns the scan that a request continues, or nil.
+// takeScan removes and returns the scan that a request continues, or returns nil. The caller must pass it to keepScan or
+// dropScan.
 func (st *clientStream) takeScan(shape []byte, from keys.Key) *scan {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -150,6 +152,7 @@ func (st *clientStream) keepScan(s *scan) bool {
 	return true
 }
 
+// returnLocked stops counting s in st.taken. It does nothing if s is not taken.
 func (st *clientStream) returnLocked(s *scan) {
 	if s.taken {
 		s.taken = false
@@ -167,17 +170,17 @@ func (st *clientStream) dropScan(s *scan) {
 	}
 }
 
-// expireScans forgets the scans whose callers have not returned. It sends nothing, because the monitor must not wait. The server
-// ends the pages that it has begun.
+// expireScans forgets the scans whose callers have not returned within scanPauseMax. It does not cancel their requests, because
+// sending could block the monitor. The server completes these requests, and the replies are discarded.
 func (st *clientStream) expireScans(now time.Time) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	st.scans = slices.DeleteFunc(st.scans, func(s *scan) bool { return now.Sub(s.paused) > scanPauseMax })
 }
 
-// link is a page on the server that another one may continue.
+// link is the server's state of one page of a scan. The request for the next page uses it to find its start.
 type link struct {
-	// before is the link that this one continues, until it has ended. It is nil for a first page, or if the server has forgotten it.
+	// before is the link of the previous page. It is nil for a first page, if the server has forgotten that link, and after end.
 	before *link
 	// done is closed when the following fields are set. first is the encoded request of the first page. resume is nil if no page
 	// follows.

@@ -302,6 +302,7 @@ func forward(c *hlc.Clock, maxJump time.Duration, ts hlc.Timestamp) error {
 	return nil
 }
 
+// reply answers the request r. The reply to a recordNext that has failed is empty.
 func (ss *serverStream) reply(r record, b *kv.Batch, err error) {
 	// Ignore the error: if the stream has ended, no caller waits for the reply.
 	_, _ = ss.w.add(recordReply, r.id, 0, func(dst []byte) []byte {

@@ -75,7 +75,8 @@ func (ss *serverStream) work(ctx context.Context, w *worker) {
 	}
 }
 
-// execute executes a request in b. If it is a single scan, pooled has its rows.
+// execute decodes a request into b and executes it. If the request is a single scan, pooled is the buffer of its rows. The caller
+// returns it to rowsPool after the reply.
 func (ss *serverStream) execute(ctx context.Context, r job, b *kv.Batch) (pooled *kv.Rows, err error) {
 	if r.arg != 0 {
 		var cancel context.CancelFunc

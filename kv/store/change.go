@@ -127,6 +127,7 @@ func (s *Store) roughPlacementRange(h *handle, d *kv.RangeDescriptor) placement.
 	}
 	r.Clients, r.Samples = h.meter.clients()
 	if r.User != 0 && s.hasLongTransaction(h) {
+		// A hold above the age of the lease postpones the move to the sole user.
 		r.Hold = max(r.Hold, r.LeaseAge+1)
 	}
 	if !s.sharesLoad() {
@@ -339,7 +340,8 @@ func (s *Store) awaitSimple(ctx context.Context, h *handle) error {
 	})
 }
 
-// AdminTransferLease transfers the lease of a range from this store to another. It does not follow a sole user for SettleTime.
+// AdminTransferLease transfers the lease of a range from this store to another. For SettleTime afterwards, the lease does not
+// follow a sole user.
 func (s *Store) AdminTransferLease(ctx context.Context, id keys.RangeID, to keys.StoreID) error {
 	h, err := s.leader(id)
 	if err != nil {

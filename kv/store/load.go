@@ -122,7 +122,8 @@ func (l *loads) forgetLocked(h *handle) {
 }
 
 // acceptOffer reports whether the store is within the limit of an offer, together with all that it expects already. If so, it
-// expects this move too. So stores that choose the same target at the same time cannot overload it.
+// expects this move too. So stores that choose the same target at the same time cannot overload it. A draining store refuses all
+// offers.
 func (s *Store) acceptOffer(id keys.RangeID, o Offer) bool {
 	l, m := &s.loads, &s.metrics
 	l.mu.Lock()
@@ -150,7 +151,7 @@ func (l *loads) expectLocked(id keys.RangeID, o Offer) {
 	l.mu.expected[id] = expectation{o, time.Now().Add(expectTime)}
 }
 
-// leaseGained begins the measurement of a range with the load that was announced for it, if any.
+// leaseGained sets the hold of a new lease, and begins to measure the range with the load that was announced for it, if any.
 func (l *loads) leaseGained(id keys.RangeID, h *handle) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -165,7 +166,8 @@ func (l *loads) leaseGained(id keys.RangeID, h *handle) {
 	h.noteChange(e.Reason)
 }
 
-// split assumes that both sides of a split have half of the load, until they are measured.
+// split assumes that both sides of a split have half of the load, until they are measured. The right side inherits the remaining
+// hold of the lease.
 func (l *loads) split(left *handle, right keys.RangeID, reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

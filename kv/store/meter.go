@@ -59,8 +59,8 @@ type meter struct {
 	// busyAt is the last time at which the range was not idle, as Unix time in µs.
 	busyAt atomic.Int64
 
-	// ahead is the gateway that may have caused most of the work since the last update. Its work exceeds that of the others by
-	// about lead ns.
+	// ahead and lead are the state of the majority vote since the last update (see vote). If a gateway has caused most of the work,
+	// it is ahead. lead is roughly its work minus that of all others, in ns.
 	ahead atomic.Uint32
 	lead  atomic.Int64
 
@@ -87,12 +87,12 @@ type rate struct {
 const (
 	// userLead is the lead of a sole user, as a fraction of all work. It corresponds to a share of 90 %.
 	userLead = 0.8
-	// userPeriodsMin keeps a single statement from attracting a lease.
+	// userPeriodsMin is the number of successive updates in which a sole user must lead. So a single statement attracts no lease.
 	userPeriodsMin = 2
 )
 
-// vote counts work of a gateway (Boyer and Moore, "MJRTY: A Fast Majority Vote Algorithm", 1991). Concurrent calls can make
-// the lead wrong by their own work.
+// vote adds the work of a gateway to the majority vote (Boyer and Moore, "MJRTY: A Fast Majority Vote Algorithm", 1991). It takes
+// no lock, so the lead can be off by the work of concurrent calls.
 func (m *meter) vote(gateway keys.NodeID, work time.Duration) {
 	if keys.NodeID(m.ahead.Load()) == gateway {
 		m.lead.Add(int64(work))
@@ -102,7 +102,7 @@ func (m *meter) vote(gateway keys.NodeID, work time.Duration) {
 	}
 }
 
-// soleUser returns placement.Range.User.
+// soleUser returns the sole user of the range (placement.Range.User), or 0 if there is none.
 func (r rate) soleUser() keys.NodeID {
 	if r.userPeriods < userPeriodsMin {
 		return 0
@@ -110,8 +110,8 @@ func (r rate) soleUser() keys.NodeID {
 	return r.user
 }
 
-// update adds the work since the last update to the averages. It returns the CPU time of this work. A sole user needs at least
-// userLoad.
+// update adds the work since the last update to the averages. It returns the CPU time of this work. A range with less load than
+// userLoad has no sole user.
 func (m *meter) update(now time.Time, userLoad float64) time.Duration {
 	r := &m.rate
 	dt := now.Sub(r.at)

@@ -392,14 +392,16 @@ func (l *Log) writeOut(writes []write) error {
 	return seg.file.SyncData()
 }
 
-// A new segment is filled with zeros in fillSteps steps. A step is worthwhile if it serves at least fillSyncs syncs.
+// A new segment is filled with zeros in fillSteps steps. A step is taken only if it has room for fillSyncs writes of the present
+// size.
 const (
 	fillSteps = 256
 	fillSyncs = 16
 )
 
-// fillAhead appends zeros to the file of seg if a write of size bytes has reached its end. The following writes then change neither
-// the length of the file nor its extents. So their syncs write no metadata, which saves a third of their time.
+// fillAhead appends zeros to the file of seg if the last write has reached the end of the file. That write had size bytes and
+// ended at the offset end. The following writes then change neither the length of the file nor its extents. So their syncs write
+// no metadata, which saves a third of their time.
 func (l *Log) fillAhead(seg *segment, end int64, size int) error {
 	step := min(seg.size/fillSteps, seg.size-end)
 	if end < seg.filled || step < int64(fillSyncs*size) {

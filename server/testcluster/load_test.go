@@ -158,8 +158,8 @@ func TestLeaseFollowsClients(t *testing.T) {
 	})
 }
 
-// TestLeaseStays has reasons for a lease not to follow its only user: a long transaction with locks, and an operator
-// who has confirmed the present leaseholder. This also holds for the right side of a split.
+// TestLeaseStays checks two reasons for a lease not to follow its sole user: a long transaction with locks, and an operator who
+// has confirmed the present leaseholder. This also holds for the right side of a split.
 func TestLeaseStays(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := Start(t, Options{})

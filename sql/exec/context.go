@@ -73,7 +73,7 @@ type Context struct {
 	Remote *RemoteScans
 	// ScanPageBytes is the maximum size of the first page of a scan. 0 means 64 kB.
 	ScanPageBytes int64
-	// Workers is the maximum number of goroutines that read for the statement, or work for one of its sorts, besides its own.
+	// Workers is the maximum number of extra goroutines that read for the statement. Each sort may use the same number.
 	Workers int
 	// ForceParallel starts these goroutines even for few rows, and if no processor is idle. It is for tests.
 	ForceParallel bool

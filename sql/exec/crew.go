@@ -18,11 +18,12 @@ import (
 //	    │                    │
 //	    └────── finish ──────┴─────> the statement's goroutine, instead of waiting
 //
-// A job takes about a millisecond. A helper ends if other goroutines wait for a processor after two of its jobs in a row. So a
-// statement gives its further processors back promptly, and it never waits for a job that has not begun.
+// A helper is a goroutine that runs queued jobs. A job takes about a millisecond. After each job, the helper checks whether other
+// goroutines wait for a processor. It exits if they do twice in a row, so a statement gives its extra processors back promptly.
+// The statement never waits for a job that has not begun: it runs that job itself.
 //
-// A job reads with a fork of the transaction (txn.Txn.Fork), and uses neither the transaction itself nor the session. If it fails,
-// the operator repeats the work in the usual way. So a statement reports the same errors with and without jobs.
+// A job reads with a fork of the transaction (txn.Txn.Fork), and uses neither the transaction itself nor the session. If it
+// fails, the operator repeats the work with the transaction. So a statement reports the same errors with and without jobs.
 //
 // Each operator finishes or drops its jobs before it is closed. The statement waits for the helpers at its end.
 type crew struct {
@@ -58,8 +59,8 @@ type forkingTxn interface {
 	Discard(fork txn.Reader)
 }
 
-// jobsRoom is how many times the memory of all jobs of a statement must be left. Jobs are optional, so they must not take the memory
-// that operators need.
+// A job starts only if the free memory is at least jobsRoom times the memory of all jobs of the statement. Jobs are optional, so
+// they must not take the memory that operators need.
 const jobsRoom = 16
 
 // mayFork reports whether jobs may read the keys in [start, end). Keys of other nodes do not qualify, because more requests would
@@ -74,8 +75,9 @@ func (r *run) mayFork(start, end []byte) bool {
 // hasHelp reports whether jobs are worthwhile. It is optimistic, because a job that no helper takes costs little.
 func (r *run) hasHelp() bool { return r.c.ForceParallel || idleProcessors() >= 0 }
 
-// idleProcessors returns the number of processors minus that of the goroutines that run or want to. It includes all work of the node,
-// such as replication and compactions. The result is too low while a thread of the Go scheduler looks for work, which is brief.
+// idleProcessors returns the number of processors minus the number of running and runnable goroutines. A negative result means
+// that goroutines wait for a processor. All work of the node counts, such as replication and compactions. The result is briefly
+// too low while a thread of the Go scheduler looks for work.
 func idleProcessors() int {
 	processors, busy := expr.SchedulerLoad()
 	return min(processors, runtime.NumCPU()) - busy // the scheduler may have more processors than there are cores
@@ -148,8 +150,8 @@ func (c *crew) nextOrLeave(stay bool) *job {
 	return c.removeLocked(0)
 }
 
-// claim removes j from the queue and returns it. If j has begun and orOther is set, it does so with the oldest job. It returns nil
-// if it has removed nothing.
+// claim removes j from the queue and returns it. If j has already begun and orOther is set, claim removes and returns the oldest
+// queued job instead. It returns nil if it has removed nothing.
 func (c *crew) claim(j *job, orOther bool) *job {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -165,12 +167,14 @@ func (c *crew) removeLocked(i int) *job {
 	return j
 }
 
+// run does the work of the job. It records an error or a panic for finishJob.
 func (j *job) run() {
 	defer close(j.done)
 	defer func() { j.panicked = recover() }()
 	j.err = j.work(j.ctx, j.fork)
 }
 
+// closed reports whether c is closed. It does not wait.
 func closed(c <-chan struct{}) bool {
 	select {
 	case <-c:
@@ -180,7 +184,8 @@ func closed(c <-chan struct{}) bool {
 	}
 }
 
-// finishJob returns when a job has ended. It reports whether the results are valid.
+// finishJob waits for a job to end, and runs queued jobs in the meantime. It reports whether the results are valid. If so, the
+// job's reads have become reads of the transaction. If the job has panicked, finishJob panics too.
 func (r *run) finishJob(j *job) bool {
 	for !closed(j.done) {
 		next := r.crew.claim(j, true)

@@ -46,11 +46,11 @@
 //
 // A scan that is longer than its first page sends its conditions, the list of wanted columns, and the partial aggregation above
 // it, if any, to the leaseholders (pushdown.go). Leaseholders on other nodes return results instead of rows, and several ranges
-// are read at the same time (remotescan.go). If a single range is read and its leaseholder is this node, the operators above the
-// scan do the work.
+// are read at the same time (remotescan.go). If this node is the leaseholder, idle processors or the operators above the scan do
+// the work (see "Several processors").
 //
-// A hash join with a small right side adds its keys to the conditions of the scan on its left (joinkeys.go). So only rows that have a
-// partner leave the leaseholders.
+// A hash join with a small right side adds its keys to the conditions of the scan on its left (joinkeys.go). So leaseholders
+// discard most rows that have no partner.
 //
 // A scan of many ranges proceeds in rounds. Each round is one batch with a page from each of up to 16 ranges. So the coordinator
 // needs only one goroutine, and can move its snapshot between rounds. The price is that each round takes as long as its slowest
@@ -59,9 +59,9 @@
 // # Several processors
 //
 // Idle processors read for a statement, with forks of its transaction (crew.go). They take pieces of a long scan, to which they
-// also apply the conditions and the partial aggregation (parallel.go). They take parts of the keys of look-up joins and index scans
-// (parallellookup.go), and parts of a large sort (parallelsort.go). If the rows are on other nodes, one goroutine reads the next
-// page while the operators process the current one (readahead.go). None of this changes the rows or their order.
+// also apply the conditions and the partial aggregation (parallel.go). They also take parts of the keys of look-up joins and
+// index scans (parallellookup.go), and parts of a large sort (parallelsort.go). If a scan is not divided, for example because its
+// rows are on other nodes, one goroutine reads the next page ahead (readahead.go). None of this changes the rows or their order.
 //
 // # Not done here
 //

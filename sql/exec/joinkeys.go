@@ -11,10 +11,11 @@ import (
 // A hash join can tell the scan on its left which keys have a partner. The scan adds "key IN (...)" to the conditions that it pushes
 // down. So leaseholders and idle processors discard the other rows, and the join sees few rows besides those that it returns.
 //
-// The condition is only a hint: the join still tests each row that it gets. It comes after the scan's own conditions and cannot
-// fail, so the errors stay the same. EXPLAIN ANALYZE does not use it, because the scan's row count would depend on the load.
+// The condition is only a hint: the join still tests each row that it gets. The condition comes after the scan's own conditions
+// and cannot fail, so the errors stay the same. EXPLAIN ANALYZE does not use it, because the scan's row count would then depend
+// on the load of the node.
 const (
-	// joinKeysMax limits the list, which each request to another node contains.
+	// joinKeysMax limits the number of keys, because each request to another node contains all of them.
 	joinKeysMax = 8192
 	// The scan must be expected to return at least rowsPerJoinKey rows for each right row.
 	rowsPerJoinKey = 32
@@ -32,7 +33,7 @@ func (h *hashJoinOp) offerKeys() {
 	}
 	for _, k := range h.n.LeftKeys {
 		if _, ok := k.(*expr.ColumnRef); !ok {
-			return // the key of a discarded row might fail
+			return // evaluating the key could fail, and discarding the row would hide this error
 		}
 	}
 	if h.listedKey() >= 0 && s.found == nil && s.planned.Limit == 0 && pushable(s.n, true) {
@@ -54,10 +55,10 @@ func (h *hashJoinOp) listedKey() int {
 
 func isText(t *types.T) bool { return t.OID == types.OIDText || t.OID == types.OIDVarchar }
 
-// selects reports whether the scan has conditions.
+// selects reports whether the scan has conditions: its own, or the keys of a hash join.
 func (s *scanOp) selects() bool { return len(s.n.Filter) > 0 || s.join != nil }
 
-// conditions returns the conditions to push down.
+// conditions returns the conditions to push down: those of the scan, and the list of join keys unless it is too large.
 func (s *scanOp) conditions() []expr.Expr {
 	h := s.join
 	if h == nil {

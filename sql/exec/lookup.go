@@ -21,7 +21,7 @@ type lookupJoinOp struct {
 	joinState
 	n      *plan.PLookupJoin
 	leftOp operator
-	// all is set if the reader takes all rows. gathered then collects the left rows.
+	// all is set if the reader takes all rows. gathered may then merge small left batches into full ones (nextLeft).
 	all      bool
 	gathered fullBatches
 	dec      *decoder
@@ -35,7 +35,7 @@ type lookupJoinOp struct {
 	found  [][2]uint32
 	rowsOf []uint32
 	groups []uint16
-	// rows holds index entries that have been read but not decoded yet. entries has their number for each key.
+	// rows holds index entries that have been read but not decoded yet. entries has the number of entries for each key.
 	rows    kv.Rows
 	entries []int
 	spans   []keys.Span
@@ -149,6 +149,7 @@ func (l *lookupJoinOp) Next() (*types.Batch, error) {
 	}
 }
 
+// nextLeft returns the next left batch. It gathers small batches if the statement only reads, and needs all of many left rows.
 func (l *lookupJoinOp) nextLeft() (*types.Batch, error) {
 	if !l.all || !l.r.onlyReads() || l.n.Left.Phys().Rows < gatherRowsMin && !l.r.c.ForceParallel {
 		return l.leftOp.Next()
@@ -159,7 +160,7 @@ func (l *lookupJoinOp) nextLeft() (*types.Batch, error) {
 	return l.gathered.next(l.leftOp)
 }
 
-// gatherRowsMin is the expected number of left rows from which they are gathered. Short statements do not pay for the copy.
+// Left rows are gathered only if at least gatherRowsMin are expected. So short statements do not pay for the copy.
 const gatherRowsMin = 32
 
 // lookup reads the right rows for a left batch.
@@ -265,8 +266,8 @@ func (l *lookupJoinOp) fetchRanges(ks [][]byte) error {
 	for _, key := range ks {
 		l.spans = append(l.spans, keys.Span{Start: key, End: keys.PrefixEnd(key)})
 	}
-	// A semi or anti join without conditions only needs to know whether there is a row. An index entry that is not the row itself
-	// can turn out to have none, if the row is locked.
+	// A semi or anti join without conditions only needs to know whether there is a row. So one entry for each key is enough, unless
+	// the row must be looked up or locked. It may then turn out to be gone.
 	one := (l.kind == plan.SemiJoin || l.kind == plan.AntiJoin) && len(l.n.On) == 0 && l.n.Covering && l.n.Lock == nil
 	read := func(ctx context.Context, t txn.Reader, p *lookupPart) (err error) {
 		p.done, p.resume, err = t.ScanMany(ctx, l.spans[p.from:p.to], txn.ManyOptions{MaxBytes: partBytes, One: one}, p.rows, p.counts)

@@ -21,9 +21,11 @@ import (
 //	                                 no rows
 //
 // The scan does not know where the rows are. It treats keys as numbers, and assumes that they continue as densely as in the last
-// page. Each piece begins at an existing key, so gaps cost nothing. If a piece has more rows than fit in a page, or if its job
-// fails, the scan drops the later pieces. It then reads one page in the usual way and begins again. It also reads in the usual way
-// while no processor is idle.
+// page. Each piece begins at an existing key, so gaps cost nothing.
+//
+// A serial page is one that the scan reads without a job (scanOp.fetch). If a piece has more rows than fit in a page, or if its
+// job fails, the scan drops the later pieces. It then reads a serial page and begins again. It also reads serial pages while no
+// processor is idle.
 //
 // The answer does not depend on these decisions:
 //
@@ -31,31 +33,34 @@ import (
 //   - Aggregates that round are not computed in parts.
 //   - If the program fails, the scan processes the rows itself. So it reports the error only if the query needs the row.
 //
-// A program contains no user-defined or volatile functions.
+// The program is the encoded conditions and aggregation (pushdown.go). It contains no user-defined or volatile functions.
 type parallelScan struct {
 	pieces []*piece
-	// A span with this width had this many bytes of rows. width is nil if the scan is not being divided.
+	// width and bytes estimate the density of the keys: the last page or piece spanned width (keyDistance) and had this many bytes
+	// of rows. width is nil if the scan is not being divided.
 	width *big.Int
 	bytes int64
-	// local is set if the rest of the span was on this node after the last usual page. Nothing is pushed down then.
+	// local is set if the rest of the span was on this node after the last serial page. Nothing is pushed down then.
 	local bool
-	// taken counts the pieces since the last usual page. Their size and number start small, because the estimate may be wrong.
+	// taken counts the pieces since the last serial page. Their size and number start small, because the estimate may be wrong.
 	taken int
-	// program is nil if the pieces return plain rows. grouped says that it aggregates. free has its instances that no job uses.
+	// program is nil if the pieces return plain rows. chosen is set once pieceScan has decided on the program. grouped says that the
+	// program aggregates. free has its instances that no job uses.
 	program *pushdown
 	chosen  bool
 	grouped bool
 	free    []*remoteScan
 }
 
-// piece is a span of a scan. Its job owns the fields below job.
+// piece is a span of a scan. While its job runs, the job owns all fields except span and job.
 type piece struct {
 	span keys.Span
 	job  *job
 
 	page   *kv.Rows
 	resume []byte
-	// results replace the page if ok is set. They and scan are nil if there is no program.
+	// scan is an instance of the program, and results is its output for page. Both are nil if there is no program. ok is set if the
+	// program has succeeded, so that results can replace page.
 	scan    *remoteScan
 	results *kv.Rows
 	ok      bool
@@ -73,7 +78,7 @@ func (s *scanOp) nextPage() (bool, error) {
 	return s.fetch()
 }
 
-// rest returns the span that the scan reads next, if it has begun. End is nil otherwise.
+// rest returns the unread part of the current span. Its End is nil if no span is in progress.
 func (s *scanOp) rest() keys.Span {
 	switch {
 	case len(s.parts) > 0:
@@ -93,7 +98,8 @@ func (s *scanOp) continueAt(key []byte) {
 	}
 }
 
-// divide decides after a usual page whether pieces should follow. If so, it estimates the density of the keys.
+// divide reports whether pieces should follow the serial page that has just been read. If so, it estimates the density of the
+// keys.
 func (s *scanOp) divide() bool {
 	p, rest := &s.parallel, s.rest()
 	p.local = false
@@ -119,12 +125,14 @@ func (s *scanOp) divide() bool {
 // keyDigits is the number of bytes of a key that count when it is treated as a number.
 const keyDigits = 128
 
+// keyNumber returns the first keyDigits bytes of key as a big-endian number. It pads a shorter key with zeros.
 func keyNumber(key []byte) *big.Int {
 	var digits [keyDigits]byte
 	copy(digits[:], key)
 	return new(big.Int).SetBytes(digits[:])
 }
 
+// keyDistance returns keyNumber(to) - keyNumber(from).
 func keyDistance(from, to []byte) *big.Int {
 	n := keyNumber(to)
 	return n.Sub(n, keyNumber(from))
@@ -174,7 +182,7 @@ func (s *scanOp) cutPieces() error {
 	return nil
 }
 
-// firstKey skips the beginning of a span that has no rows. It returns the end if there are none at all.
+// firstKey returns the key at which the rows of a span begin, or the end of the span if it has no rows.
 func (s *scanOp) firstKey(span keys.Span) ([]byte, error) {
 	if bytes.Equal(span.Start, span.End) {
 		return span.End, nil
@@ -274,7 +282,7 @@ func (s *scanOp) takePiece() error {
 		s.page, x.page, p.program = x.page, s.page, nil
 		return s.r.canceled()
 	}
-	// If the results are nearly as many as the rows, they cost the scan as much.
+	// Stop using a program that discards less than half of the rows. Its results cost the scan about as much as the rows.
 	if x.page.Count >= types.BatchSize && 2*x.scan.sent > x.page.Count && !s.r.c.ForceParallel {
 		p.program = nil
 	}
@@ -286,6 +294,7 @@ func (s *scanOp) takePiece() error {
 	return s.r.canceled()
 }
 
+// release returns the buffers of the piece to their pool.
 func (x *piece) release() {
 	for _, page := range []*kv.Rows{x.page, x.results} {
 		if page != nil {

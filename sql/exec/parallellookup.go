@@ -12,7 +12,7 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// A job looks up about partKeys keys, and returns at most partBytes of rows. The statement's goroutine reads the rest.
+// A job looks up about partKeys keys, and stops at about partBytes of rows. The statement's goroutine reads the rest.
 const (
 	partKeys  = 128
 	partBytes = 256 << 10
@@ -30,9 +30,11 @@ type lookupPart struct {
 	resume []byte
 }
 
-// inParts divides look-ups among the statement's crew. The keys ascend, and stand for themselves and for all keys that begin with
-// them. Any goroutine may call read. The statement's goroutine calls take for each part in order, which must read whatever is
-// missing. If jobs are not worthwhile, there is one part, of which nothing has been read.
+// inParts divides the look-ups of ks into parts, which are jobs for the statement's crew. Each key also stands for all keys that
+// begin with it.
+//
+// read runs in a job, on any goroutine. The statement's goroutine calls take for each part in order. take must read whatever the
+// job has not read. If ks does not ascend or jobs are not worthwhile, take gets a single part of which nothing has been read.
 func (r *run) inParts(ks [][]byte, read func(ctx context.Context, t txn.Reader, p *lookupPart) error, take func(p *lookupPart) error) error {
 	n := len(ks) / partKeys
 	if r.c.ForceParallel {
@@ -112,7 +114,8 @@ func (r *run) getMany(ks [][]byte, lock txn.Locking, f func(i int, value []byte,
 // to divide them. It is used only if all rows are read anyway.
 type fullBatches struct {
 	store *rowStore
-	// pending and err are the result of the input's last call, if they have not been returned yet. ended says that it was the end.
+	// pending and err are the result of the input's last call, if next has not returned them yet. ended is set once the input has
+	// ended or failed.
 	pending *types.Batch
 	err     error
 	ended   bool
@@ -131,7 +134,7 @@ func (g *fullBatches) reset() {
 	g.pending, g.err, g.ended = nil, nil, false
 }
 
-// next returns the next rows of in. An error of in comes after the rows before it.
+// next returns the next batch of rows from in. If in fails, next first returns the rows that it has gathered, and then the error.
 func (g *fullBatches) next(in operator) (*types.Batch, error) {
 	g.store.recycle()
 	n := 0

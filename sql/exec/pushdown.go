@@ -34,8 +34,8 @@ func pushable(n *plan.PTableScan, aggregates bool) bool {
 	return aggregates || len(n.Filter) > 0 || len(n.Ords) < len(n.Table.Columns)-len(n.Table.Columns)/4
 }
 
-// push returns the filter for a scan with the given conditions, including the aggregation above it if agg is not nil.
-// It returns nil if a part can be evaluated only at the gateway.
+// push returns the filter for a scan with the given conditions, including the aggregation above it if agg is not nil. It returns
+// nil if a part can be evaluated only at the gateway.
 func (r *run) push(n *plan.PTableScan, conds []expr.Expr, agg *plan.PAggregate) *pushdown {
 	if r.c.Remote == nil {
 		return nil

@@ -15,8 +15,8 @@ import (
 //   - All operators get the transaction from run.txn, which waits for the page.
 //   - Cursor.Next waits for the page before it returns, because the session may then run another statement.
 //
-// Scans that are divided into pieces (parallel.go) do not read ahead. Scans whose rows go directly to the client, or need lookups,
-// do not either, because they would not gain anything.
+// Scans that are divided into pieces (parallel.go) do not read ahead. Neither do scans whose rows go directly to the client or
+// need look-ups, because they would gain nothing.
 type pageAhead struct {
 	done chan struct{}
 	// The goroutine owns the other fields until done is closed.

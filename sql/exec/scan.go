@@ -47,7 +47,7 @@ type scanOp struct {
 	// expected is an estimate of the number of rows that the reader needs, and maxRows is how many of them have not been read
 	// yet. Both are 0 if the reader needs all rows.
 	maxRows, expected int64
-	// forOne is set if the reader probably needs only one row of a result that depends on this scan.
+	// forOne is set if a LIMIT 1 stands above the scan (needsOne). Filters and joins in between may still need many rows.
 	forOne bool
 	done   bool  // the current span has been read completely
 	skip   int64 // number of rows still to skip, for an OFFSET
@@ -110,6 +110,7 @@ var (
 	partPages = sync.Pool{New: func() any { return new(kv.Rows) }}
 )
 
+// emptyPage returns an empty buffer from pages.
 func emptyPage() *kv.Rows {
 	page := pages.Get().(*kv.Rows)
 	page.Reset()
@@ -220,8 +221,8 @@ func (s *scanOp) Open() error {
 	return err
 }
 
-// startsSmall reports whether the first page has fewer rows than expected. The first match of a search often comes earlier than its
-// average position. To read the others is expensive if each of them needs a look-up.
+// startsSmall reports whether the first page should have fewer rows than the planner expects to need. The first match often comes
+// earlier than estimated, and each surplus row would cost a look-up.
 func (s *scanOp) startsSmall() bool {
 	return s.forOne && !s.planned.Covering && s.planned.Lock == nil && s.planned.Limit >= 16
 }

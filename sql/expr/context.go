@@ -201,7 +201,7 @@ const turnMax = time.Millisecond
 
 func (ec *EvalContext) giveWay() {
 	if !ec.Turn.IsZero() && time.Since(ec.Turn) > turnMax {
-		// If the scheduler has a free processor, nothing waits. To yield would only wake a thread.
+		// If the scheduler has a free processor, no goroutine is waiting. Yielding would only wake a thread.
 		if processors, busy := SchedulerLoad(); busy >= processors {
 			ec.Yielders.yield()
 		}
@@ -209,7 +209,7 @@ func (ec *EvalContext) giveWay() {
 	}
 }
 
-// SchedulerLoad returns the number of processors of the Go scheduler, and that of the goroutines that run or want to.
+// SchedulerLoad returns the number of processors of the Go scheduler, and the number of running and runnable goroutines.
 func SchedulerLoad() (processors, busy int) {
 	samples := []metrics.Sample{
 		{Name: "/sched/gomaxprocs:threads"}, {Name: "/sched/goroutines/running:goroutines"}, {Name: "/sched/goroutines/runnable:goroutines"},

@@ -302,8 +302,8 @@ type Values struct {
 	NoRowSecurity bool
 	// PushDown allows filters and partial aggregates of scans to run on the leaseholders.
 	PushDown bool
-	// ParallelWorkers is the maximum number of further goroutines that read or sort for a statement. ForceParallel starts them even for
-	// small tables and on a busy node.
+	// ParallelWorkers is the maximum number of extra goroutines that read or sort for a statement. ForceParallel starts them even
+	// for small tables and on a busy node.
 	ParallelWorkers int
 	ForceParallel   bool
 	// ScanPageBytes is the size of the first page of a scan in bytes.

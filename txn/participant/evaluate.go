@@ -39,7 +39,8 @@ type evaluation struct {
 	spanIntents int
 	// alive is set once checkAlive has passed. One check is enough, because the request holds the latches of all its keys.
 	alive bool
-	// unread is set if the transaction may write all keys of the batch at its write timestamp.
+	// unread is set if no read in the timestamp cache forces a write of the batch above the transaction's write timestamp. The keys
+	// then need no separate look-ups there (aboveReads).
 	unread bool
 }
 
@@ -108,7 +109,7 @@ func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error 
 	return err
 }
 
-// manyLookupsMin is the number of reads from which one entry in the timestamp cache stands for a batch.
+// manyLookupsMin is the minimum number of reads in a batch that share one entry in the timestamp cache.
 const manyLookupsMin = 64
 
 // manyLookups reports whether a batch consists of many reads without locks, in ascending order within one table. A join sends such
@@ -780,7 +781,7 @@ func above(c *tscache.Cache, key keys.Key, ts hlc.Timestamp, id kv.TxnID) hlc.Ti
 	return read.Next()
 }
 
-// aboveReads is like above, for a write of the batch's transaction. ts is not below its write timestamp.
+// aboveReads is like above, for a write of the batch's transaction. ts must not be below the transaction's write timestamp.
 func (e *evaluation) aboveReads(key keys.Key, ts hlc.Timestamp) hlc.Timestamp {
 	if e.unread {
 		return ts
@@ -800,11 +801,11 @@ func (e *evaluation) blindWrite(o *kv.Op, value []byte, deleted bool) error {
 	return e.writeVersion(o, value, deleted, n)
 }
 
-// spanCheckMin is the number of writes from which one look-up of their span in the timestamp cache is cheaper than one for each key.
+// For at least spanCheckMin writes, one look-up of their span in the timestamp cache is cheaper than one for each key.
 const spanCheckMin = 2000
 
 // survey lets the cursor read the keys of a large batch together, so that keys without versions or intents need no separate
-// look-up.
+// look-up. For a very large batch of writes, it also checks the timestamp cache once for all keys, and sets e.unread.
 func (e *evaluation) survey() error {
 	ops := e.b.Ops
 	if len(ops) < mvcc.SurveyMin || e.req.Cache == nil {

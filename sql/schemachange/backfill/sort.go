@@ -60,8 +60,8 @@ func (b *sortBuffer) ops() iter.Seq[kv.Op] {
 	}
 }
 
-// sortKey stands for the pair from offset pos to end. head has the first eight bytes of its key after the prefix that all keys share. So
-// most comparisons need not read the keys.
+// sortKey stands for the pair from offset pos to end. head has the first eight bytes of its key after the prefix that all keys
+// share. So the sort reads the keys only if their heads are equal.
 type sortKey struct {
 	head     uint64
 	pos, end uint32
@@ -95,8 +95,8 @@ func (b *sortBuffer) sorted() []sortKey {
 	return order
 }
 
-// sortByHead is a radix sort that begins with the least significant byte (Knuth, The Art of Computer Programming, section 5.2.5).
-// It overwrites order.
+// sortByHead returns the elements of order, sorted by head. It overwrites order. It is a radix sort that begins with the least
+// significant byte (Knuth, The Art of Computer Programming, section 5.2.5).
 func sortByHead(order []sortKey) []sortKey {
 	spare := make([]sortKey, len(order))
 	for shift := 0; shift < 64; shift += 8 {
