@@ -421,17 +421,17 @@ func (s *Session) isFirst() bool { return s.txn.statements == 0 && len(s.txn.sav
 // BeforeOutput is called before rows of an unfinished statement are sent to the client. Afterwards the statement cannot start
 // over. Therefore none of its later reads may be uncertain.
 func (s *Session) BeforeOutput() error {
-	if s.readsNothing() {
+	if s.readsNoTables() {
 		return nil
 	}
 	return s.txn.kv.Settle(&s.ctx)
 }
 
 // OutputIsCostly reports whether BeforeOutput would have to ask other nodes.
-func (s *Session) OutputIsCostly() bool { return !s.readsNothing() && !s.txn.kv.Settled() }
+func (s *Session) OutputIsCostly() bool { return !s.readsNoTables() && !s.txn.kv.Settled() }
 
-// readsNothing reports whether the statement itself reads no tables. Functions that it calls may, but each with its own snapshots.
-func (s *Session) readsNothing() bool {
+// readsNoTables reports whether the statement itself reads no tables. Functions that it calls may, but each with its own snapshots.
+func (s *Session) readsNoTables() bool {
 	t := s.txn.kv
 	return t == nil || s.ownSnapshots && t.Isolation() == kv.ReadCommitted
 }

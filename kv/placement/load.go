@@ -62,7 +62,7 @@ func (c Config) firstHold() time.Duration { return c.SettleTime / 15 }
 // If gateways take turns as the sole user, each move doubles Move.Hold, up to SettleTime.
 func (p *plan) followUser() {
 	from := p.stores[p.r.Leaseholder]
-	if from == nil || p.r.User == 0 || p.r.User == from.Node || p.r.LeaseAge < p.r.Hold {
+	if from == nil || p.r.User == 0 || p.r.User == from.Node || p.held() {
 		return
 	}
 	for _, to := range p.leaseTargets(from) {
@@ -79,6 +79,9 @@ func (p *plan) followUser() {
 		return
 	}
 }
+
+// held reports whether the lease must not follow its clients now.
+func (p *plan) held() bool { return p.r.LeaseAge < p.r.Hold || p.r.LongTransaction }
 
 // neutralLoad returns the highest load with which the target of a move has no reason to give the lease away again.
 func (p *plan) neutralLoad(from *Store) float64 {
@@ -221,7 +224,7 @@ func (p *plan) describeGap(from, to *Store) string {
 // followClients plans a transfer of the lease to the locality or the node from which most of the load comes. It reports whether it
 // has planned one.
 func (p *plan) followClients(from *Store, targets []target) bool {
-	if p.r.Load < p.c.ActiveLoad() || p.r.Samples < samplesMin || p.r.LeaseAge < p.c.SettleTime || p.r.User == from.Node {
+	if p.r.Load < p.c.ActiveLoad() || p.r.Samples < samplesMin || p.r.LeaseAge < p.c.SettleTime || p.held() || p.r.User == from.Node {
 		return false
 	}
 	neutral := p.neutralLoad(from)

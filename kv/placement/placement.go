@@ -187,6 +187,8 @@ type Range struct {
 	User keys.NodeID
 	// LeaseAge is how long the leaseholder has had the lease. The lease does not move to User until LeaseAge reaches Hold.
 	LeaseAge, Hold time.Duration
+	// LongTransaction is set if the range has a sole user, and a transaction that a move of the lease would harm.
+	LongTransaction bool
 	// Behind reports whether the replica on a store is too far behind to get the lease or to be promoted. If it is nil, all
 	// replicas are up to date.
 	Behind func(keys.StoreID) bool

@@ -32,7 +32,7 @@ func (noParticipant) LeaseEnded(error)                          {}
 func (noParticipant) ExportLocks(keys.Span) []byte              { return nil }
 func (noParticipant) ImportLocks([]byte)                        {}
 func (noParticipant) DropLocks(keys.Span, error)                {}
-func (noParticipant) OldestLock() hlc.Timestamp                 { return hlc.Max }
+func (noParticipant) OldestHolder() hlc.Timestamp               { return hlc.Max }
 func (noParticipant) LockCount() int                            { return 0 }
 
 func openEngine(t testing.TB, fs vfs.FS) *storage.Engine {

@@ -56,8 +56,8 @@ type LockKeeper interface {
 	DropLocks(span keys.Span, err error)
 	// LockCount returns the number of locks held, for load statistics.
 	LockCount() int
-	// OldestLock returns the StartTS of the oldest transaction that holds locks, or hlc.Max if there is none.
-	OldestLock() hlc.Timestamp
+	// OldestHolder returns the StartTS of the oldest transaction that holds locks, or hlc.Max if there is none.
+	OldestHolder() hlc.Timestamp
 }
 
 // SplitTrigger is the part of a split that every replica applies.

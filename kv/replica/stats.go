@@ -11,5 +11,5 @@ type Stats = mvcc.Stats
 // LockCount returns the number of locks in the range's lock table.
 func (r *Replica) LockCount() int { return r.p.LockCount() }
 
-// OldestLock returns the StartTS of the oldest transaction that holds locks, or hlc.Max if there is none.
-func (r *Replica) OldestLock() hlc.Timestamp { return r.p.OldestLock() }
+// OldestHolder returns the StartTS of the oldest transaction that holds locks, or hlc.Max if there is none.
+func (r *Replica) OldestHolder() hlc.Timestamp { return r.p.OldestHolder() }

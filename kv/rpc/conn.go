@@ -242,7 +242,7 @@ func (st *clientStream) deliver(r record, frame []byte) error {
 
 // send sends one batch and waits for its results.
 func (c *conn) send(ctx context.Context, b *kv.Batch) error {
-	if streams(b) && c.d.cfg.Version.Active(clusterversion.StreamedPages) {
+	if mayStream(b) && c.d.cfg.Version.Active(clusterversion.StreamedPages) {
 		st, err := c.stream(ctx)
 		if err != nil {
 			return &dist.SendError{Node: c.node, Cause: err}

@@ -34,8 +34,8 @@ const (
 	linksMax = 64
 )
 
-// streams reports whether b asks for a page that may stream.
-func streams(b *kv.Batch) bool {
+// mayStream reports whether b asks for a page that may stream.
+func mayStream(b *kv.Batch) bool {
 	if !isScan(b) || b.Txn == nil || b.Txn.Anchor != nil || b.MaxRows != 0 || b.MaxBytes != 0 {
 		return false
 	}
@@ -72,7 +72,7 @@ type scan struct {
 	taken bool
 }
 
-// sendPage is like conn.send, but uses a page that was requested ahead if there is one. streams(b) must be true.
+// sendPage is like conn.send, but uses a page that was requested ahead if there is one. mayStream(b) must be true.
 func (st *clientStream) sendPage(ctx context.Context, b *kv.Batch) error {
 	d := st.c.d
 	shape := shapeOf(d.cfg.Codec, b)
@@ -228,7 +228,7 @@ func (l *link) follow(ctx context.Context, c kv.Codec, b *kv.Batch) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if l.first = before.first; before.resume == nil || c.DecodeBatch(l.first, b) != nil || !streams(b) {
+	if l.first = before.first; before.resume == nil || c.DecodeBatch(l.first, b) != nil || !mayStream(b) {
 		return errNoPage
 	}
 	*position(&b.Ops[0]), b.Wait = before.resume, kv.WaitError

@@ -126,10 +126,7 @@ func (s *Store) roughPlacementRange(h *handle, d *kv.RangeDescriptor) placement.
 		Load: rate.load, Steady: rate.steady, User: rate.soleUser(), Hold: time.Duration(h.hold.Load()),
 	}
 	r.Clients, r.Samples = h.meter.clients()
-	if r.User != 0 && s.hasLongTransaction(h) {
-		// A hold above the age of the lease postpones the move to the sole user.
-		r.Hold = max(r.Hold, r.LeaseAge+1)
-	}
+	r.LongTransaction = r.User != 0 && s.hasLongTransaction(h)
 	if !s.sharesLoad() {
 		r.Load, r.User = loadOfBatches(rate.qps), 0
 	}
@@ -145,7 +142,7 @@ const (
 // hasLongTransaction reports whether a lease transfer would harm a transaction. The transfer stops the range while it copies the
 // locks. It also moves commit timestamps, after which the reads of a long transaction are often no longer valid.
 func (s *Store) hasLongTransaction(h *handle) bool {
-	return h.r.LockCount() > manyLocks || h.r.OldestLock() < s.cfg.Clock.Now().Add(-longTransactionAge)
+	return h.r.LockCount() > manyLocks || h.r.OldestHolder() < s.cfg.Clock.Now().Add(-longTransactionAge)
 }
 
 // behind reports whether the replica on a store lags, according to the leader. A replica that the leader does not know counts as
@@ -357,7 +354,8 @@ func (s *Store) transferAndHold(ctx context.Context, h *handle, to keys.StoreID,
 		h.hold.Store(int64(h.leaseAge() + hold))
 	} else if rd, ok := h.r.Desc().Replica(to); ok && s.host.StoreAlive(to) && !s.cfg.Placement.NoBalance {
 		// Ignore the error: the transfer does not depend on the offer.
-		_ = s.offerMove(ctx, h, placement.Move{Kind: placement.TransferLease, From: s.id.Store, To: to, ToNode: rd.Node, Hold: hold, Reason: reason})
+		m := placement.Move{Kind: placement.TransferLease, From: s.id.Store, To: to, ToNode: rd.Node, Hold: hold, Reason: reason}
+		_ = s.offerMove(ctx, h, m)
 	}
 	return s.transferLease(ctx, h, to)
 }

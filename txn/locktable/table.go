@@ -587,8 +587,8 @@ func (t *Table) Export(span keys.Span) []Lock {
 	return out
 }
 
-// OldestStart returns the lowest StartTS of the transactions with locks, or hlc.Max.
-func (t *Table) OldestStart() hlc.Timestamp {
+// OldestHolder returns the lowest StartTS of the transactions with locks, or hlc.Max.
+func (t *Table) OldestHolder() hlc.Timestamp {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	oldest := hlc.Max

@@ -39,9 +39,9 @@ type evaluation struct {
 	spanIntents int
 	// alive is set once checkAlive has passed. One check is enough, because the request holds the latches of all its keys.
 	alive bool
-	// unread is set if no read in the timestamp cache forces a write of the batch above the transaction's write timestamp. The keys
+	// noLaterReads is set if no read in the timestamp cache forces a write of the batch above the transaction's write timestamp. The keys
 	// then need no separate look-ups there (aboveReads).
-	unread bool
+	noLaterReads bool
 }
 
 // Evaluate implements replica.Evaluator.
@@ -783,7 +783,7 @@ func above(c *tscache.Cache, key keys.Key, ts hlc.Timestamp, id kv.TxnID) hlc.Ti
 
 // aboveReads is like above, for a write of the batch's transaction. ts must not be below the transaction's write timestamp.
 func (e *evaluation) aboveReads(key keys.Key, ts hlc.Timestamp) hlc.Timestamp {
-	if e.unread {
+	if e.noLaterReads {
 		return ts
 	}
 	return above(e.req.Cache, key, ts, e.b.Txn.ID)
@@ -805,7 +805,7 @@ func (e *evaluation) blindWrite(o *kv.Op, value []byte, deleted bool) error {
 const spanCheckMin = 2000
 
 // survey lets the cursor read the keys of a large batch together, so that keys without versions or intents need no separate
-// look-up. For a very large batch of writes, it also checks the timestamp cache once for all keys, and sets e.unread.
+// look-up. For a very large batch of writes, it also checks the timestamp cache once for all keys, and sets e.noLaterReads.
 func (e *evaluation) survey() error {
 	ops := e.b.Ops
 	if len(ops) < mvcc.SurveyMin || e.req.Cache == nil {
@@ -824,7 +824,7 @@ func (e *evaluation) survey() error {
 	}
 	if t := e.b.Txn; t != nil && len(ops) >= spanCheckMin && ops[0].Kind != kv.OpGet {
 		read, reader := e.req.Cache.GetSpan(ops[0].Key, keys.Next(ops[len(ops)-1].Key))
-		e.unread = read < t.WriteTS || read == t.WriteTS && reader == t.ID
+		e.noLaterReads = read < t.WriteTS || read == t.WriteTS && reader == t.ID
 	}
 	if known {
 		return nil // the locks already say that there are no intents

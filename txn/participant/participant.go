@@ -134,8 +134,8 @@ func (p *Participant) DropLocks(span keys.Span, err error) {
 // LockCount implements replica.LockKeeper.
 func (p *Participant) LockCount() int { return p.locks.Len() }
 
-// OldestLock implements replica.LockKeeper.
-func (p *Participant) OldestLock() hlc.Timestamp { return p.locks.OldestStart() }
+// OldestHolder implements replica.LockKeeper.
+func (p *Participant) OldestHolder() hlc.Timestamp { return p.locks.OldestHolder() }
 
 // ended returns the outcome of a transaction in this range, if it is remembered. It is a fast way to answer a repeated one-phase
 // commit, and to refuse writes of aborted transactions (I11). Slower checks guarantee both.
