@@ -108,8 +108,9 @@ var mayImport = []struct{ pkg, may string }{
 	{"pgwire", "sql sql/settings sql/sqlstate sql/types"},
 
 	// A node and its users. The server connects the layers, so it imports all of them.
+	{"server/objectstore", ""},
 	{"server/backup", ""},
-	{"server", "server/backup kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
+	{"server", "server/backup server/objectstore kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
 	{".", "server"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""},                        // uses the database only as a client
@@ -117,7 +118,7 @@ var mayImport = []struct{ pkg, may string }{
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.
-var testTrees = []string{"server/bench", "server/clienttest", "server/crashtest", "server/difftest", "server/logictest", "server/sim", "server/testcluster", "testdata"}
+var testTrees = []string{"server/bench", "server/clienttest", "server/crashtest", "server/difftest", "server/logictest", "server/objectstore/s3test", "server/sim", "server/testcluster", "testdata"}
 
 // doors lists for each external package the only packages that may import it. The longest matching entry counts.
 var doors = []struct {
@@ -133,6 +134,8 @@ var doors = []struct {
 	{"github.com/cockroachdb/pebble", []string{"kv/storage", "kv/mvcc", "kv/replica"}},
 	// The log uses the same file system as Pebble.
 	{"github.com/cockroachdb/pebble/v2/vfs", []string{"kv/storage", "kv/replica", "raftgroup", "raftgroup/logstore", "server"}},
+	{"github.com/minio/minio-go", []string{"server/objectstore"}},
+	{"filippo.io/age", []string{"server/backup"}},
 	{"github.com/spf13/cobra", []string{"cmd/spanlite"}},
 	{"github.com/prometheus/client_golang", []string{"server"}},
 }
