@@ -3,35 +3,62 @@ package server
 import (
 	"context"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 const jobsViewID catalog.ID = 15903
 
-// jobsView returns spanlite_jobs. It lists the running schema changes of all nodes, and the background work that remains after a
-// schema change.
+// jobsView returns spanlite_jobs. It lists the jobs of all nodes, and those that have ended recently. Descriptions and errors can
+// name files and hosts, so only superusers see them.
 func (c *cluster) jobsView() *catalog.Virtual {
 	v := view(jobsViewID, "spanlite_jobs",
 		column("job", types.Int8), column("kind", types.Text), column("node", types.Int8), column("created", types.TimestampTZ),
-		column("table_name", types.Text), column("object", types.Text), column("step", types.Text), column("rows_done", types.Int8))
+		column("table_name", types.Text), column("object", types.Text), column("step", types.Text), column("rows_done", types.Int8),
+		column("status", types.Text), column("description", types.Text), column("creator", types.Text), column("fraction_done", types.Float8),
+		column("high_water", types.TimestampTZ), column("finished", types.TimestampTZ), column("error", types.Text))
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		jobs, err := c.schema.Jobs(ctx)
+		changes, err := c.schema.Jobs(ctx)
 		if err != nil {
 			return err
 		}
-		for _, j := range jobs {
-			err := emit(types.Row{
-				types.NewInt(int64(j.ID)), types.NewString(j.Kind), types.NewInt(int64(j.Node)), types.NewInt(j.Created.Micros() - postgresEpochMicros),
-				textOrNull(tableName(env, uint32(j.Table))), textOrNull(objectName(env, j.Table, j.Object)), textOrNull(j.Step), types.NewInt(int64(j.Rows)),
-			})
-			if err != nil {
+		others, err := c.jobs.List(ctx)
+		if err != nil {
+			return err
+		}
+		reader, _ := env.Host.(interface{ Superuser() bool })
+		for _, j := range append(changes, others...) {
+			if reader == nil || !reader.Superuser() {
+				j.Description, j.Error = "", ""
+			}
+			if err := emit(jobRow(env, j)); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
 	return v
+}
+
+func jobRow(env *catalog.VirtualEnv, j *job.Job) types.Row {
+	when := func(ts hlc.Timestamp) types.Datum {
+		if ts == 0 {
+			return types.Null
+		}
+		return types.NewInt(ts.Micros() - postgresEpochMicros)
+	}
+	fraction := types.Null
+	if !j.Kind.SchemaChange() {
+		fraction = types.NewFloat(j.Fraction)
+	}
+	return types.Row{
+		types.NewInt(int64(j.ID)), types.NewString(j.Kind.String()), types.NewInt(int64(j.Node)), when(j.Created),
+		textOrNull(tableName(env, uint32(j.Table))), textOrNull(objectName(env, j.Table, j.Object)), textOrNull(j.Step), types.NewInt(int64(j.Rows)),
+		types.NewString(j.Status.String()), textOrNull(j.Description), textOrNull(tableName(env, uint32(j.Creator))), fraction,
+		when(j.HighWater), when(j.Finished), textOrNull(j.Error),
+	}
 }
 
 // objectName returns the name of an index or constraint of a table, or "" if the reader's catalog does not have it.

@@ -37,6 +37,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
+	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/txn"
 	"github.com/spanlite/spanlite/txn/locktable"
@@ -115,6 +116,7 @@ type sqlLayer struct {
 	policies    policyCache
 	schemaLocks schemaLocks
 	schema      *schemachange.Executor
+	jobs        *job.Runner
 	sql         *sql.Server
 }
 
@@ -552,13 +554,15 @@ func (n *Node) openSQL(ctx context.Context) error {
 		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure,
 		Postgres: sql.PostgresNames{}, Peers: (*schemaLockPeers)(n), Placer: (*cluster)(n), Logger: n.log, Version: n.version,
 	})
+	n.jobs = n.newJobRunner()
 	n.sql = sql.NewServer(sql.Config{
-		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Node: n.identity.Node,
+		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Jobs: n.jobs, Node: n.identity.Node,
 		Memory: n.memory, Scans: n.scans, Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
 		GCTTL: n.cfg.GCTTL, Cluster: (*cluster)(n), Logger: n.log, Audit: n.audit,
 		Waits: (*tableWaits)(n),
 	})
 	n.stage.Store(stageSQL)
+	n.jobs.Serve(n.jobWorkers())
 	return nil
 }
 

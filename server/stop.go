@@ -131,6 +131,9 @@ func (n *Node) stop() error {
 	if n.wire != nil {
 		add(n.wire.Close())
 	}
+	if n.jobs != nil {
+		n.jobs.Close()
+	}
 	if n.sql != nil {
 		n.sql.Close()
 	}

@@ -600,6 +600,8 @@ func (s *Session) utility(p *portal) (Tag, error) {
 		return tag, nil
 	case *ast.Listen, *ast.Notify, *ast.Unlisten:
 		return tag, s.notifyStatement(st)
+	case *ast.ControlJob:
+		return tag, s.controlJob(st)
 	case *ast.Lock:
 		return tag, s.lockTables(st)
 	case *ast.SetConstraints:

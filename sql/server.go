@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -30,7 +31,9 @@ type Config struct {
 	Memory *exec.Pool
 	// Schema executes DDL.
 	Schema *schemachange.Executor
-	Node   keys.NodeID
+	// Jobs runs work that outlives its statement, such as backups.
+	Jobs *job.Runner
+	Node keys.NodeID
 	// Version is added to PostgreSQL's version in the result of version().
 	Version string
 	// Scans runs scans on the leaseholders. This node also uses it for queries that read several ranges. If it is nil, the

@@ -47,6 +47,8 @@ const (
 	ConditionalWrites Feature = 4
 	// StreamedPages is the records with which kv/rpc prefetches the pages of a scan.
 	StreamedPages Feature = 4
+	// Jobs is the rows of the jobs that a job.Runner runs, and everything that only such jobs create, such as subscriptions.
+	Jobs Feature = 4
 )
 
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe

@@ -31,6 +31,13 @@ func Protect(ctx context.Context, s kv.Sender, name string, oldest hlc.Timestamp
 	return s.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: keys.System(protectionPrefix + name), Value: value}}})
 }
 
+// LastingProtection returns the row of a protection that does not expire. The caller writes and deletes it in the transactions
+// that change the state of its owner.
+func LastingProtection(name string, oldest hlc.Timestamp) (key keys.Key, value []byte) {
+	value, _ = json.Marshal(protection{oldest, time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)}) // cannot fail for this year
+	return keys.System(protectionPrefix + name), value
+}
+
 // Unprotect ends a protection.
 func Unprotect(ctx context.Context, s kv.Sender, name string) error {
 	return s.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpDelete, Key: keys.System(protectionPrefix + name)}}})

@@ -146,6 +146,12 @@ func (f *formatter) statement(s Statement) {
 			f.name(s.Tables[i].Name)
 			f.nameList(s.Tables[i].Columns)
 		})
+	case *ControlJob:
+		f.w(s.Tag(), " ", strconv.FormatInt(s.Job, 10))
+	case *CreateSubscription:
+		f.createSubscription(s)
+	case *AlterSubscription:
+		f.alterSubscription(s)
 	case *Checkpoint:
 		f.w("CHECKPOINT")
 	case *Reindex:

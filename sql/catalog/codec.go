@@ -93,6 +93,8 @@ func newDescriptor(k Kind) Descriptor {
 		return new(Operator)
 	case KindOperatorClass, KindOperatorFamily:
 		return new(OperatorGroup)
+	case KindSubscription:
+		return new(Subscription)
 	case KindCast:
 		return new(Cast)
 	case KindEventTrigger:

@@ -47,6 +47,8 @@ const (
 	// KindOperatorClass and KindOperatorFamily are the kinds of an OperatorGroup.
 	KindOperatorClass  Kind = 20
 	KindOperatorFamily Kind = 21
+	// KindSubscription is the kind of a Subscription.
+	KindSubscription Kind = 22
 )
 
 // String returns the name of the kind in PostgreSQL's messages.
@@ -78,6 +80,8 @@ func (k Kind) String() string {
 		return "operator class"
 	case KindOperatorFamily:
 		return "operator family"
+	case KindSubscription:
+		return "subscription"
 	case KindCast:
 		return "cast"
 	case KindEventTrigger:

@@ -180,5 +180,5 @@ func Addresses(d Descriptor, yield func(a Address, name string)) {
 var catalogsOfKinds = map[Kind]string{
 	KindSchema: "pg_namespace", KindTable: "pg_class", KindView: "pg_class", KindSequence: "pg_class", KindType: "pg_type",
 	KindFunction: "pg_proc", KindExtension: "pg_extension", KindCollation: "pg_collation", KindOperator: "pg_operator", KindCast: "pg_cast",
-	KindTextSearchConfig: "pg_ts_config", KindTextSearchDict: "pg_ts_dict",
+	KindTextSearchConfig: "pg_ts_config", KindTextSearchDict: "pg_ts_dict", KindSubscription: "pg_subscription",
 }

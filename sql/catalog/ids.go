@@ -54,7 +54,7 @@ const (
 //	table 3  versions      id u32                     -> version
 //	table 4  leases        node u32, epoch u64        -> package lease
 //	table 5  schema locks        table u32                  -> package lease
-//	table 6  jobs          job u64                    -> package schemachange/job
+//	table 6  jobs          job u64                    -> package sql/job
 //	table 7  sequences     sequence u32, incarnation  -> counter
 //	table 8  row ids       table u32                  -> counter
 //	table 9  statistics    table u32                  -> package stats

@@ -294,6 +294,8 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 		for _, m := range d.Members {
 			part(m.OID)
 		}
+	case *Subscription:
+		names = append(names, nameItem{nameKey{h.Database, classSubscription, h.Name}, self})
 	case *Cast:
 		names = append(names, nameItem{castKey(h.Database, d.Source, d.Target), self})
 	case *EventTrigger:

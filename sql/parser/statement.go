@@ -101,6 +101,9 @@ func (p *parser) anyStatement() ast.Statement {
 	case kwImport:
 		p.unsupported(pos, "IMPORT FOREIGN SCHEMA")
 	}
+	if s := p.controlJob(); s != nil {
+		return s
+	}
 	p.fail()
 	return nil
 }

@@ -41,6 +41,8 @@ func (p *parser) alter() ast.Statement {
 		return p.alterDomain(pos)
 	case ast.ObjectPolicy:
 		return p.alterPolicy(pos)
+	case ast.ObjectSubscription:
+		return p.alterSubscription(pos)
 	case ast.ObjectOperator:
 		return p.alterOperator(pos)
 	case ast.ObjectOperatorClass, ast.ObjectOperatorFamily:

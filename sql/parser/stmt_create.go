@@ -94,12 +94,14 @@ func (p *parser) create() ast.Statement {
 			return p.createOperatorGroup(pos)
 		}
 		return p.createOperator(pos)
+	case kwSubscription:
+		return p.createSubscription(pos)
 	case kwCast:
 		return p.createCast(pos)
 	case kwEvent:
 		return p.createEventTrigger(pos)
 	case kwAccess, kwConversion, kwDefault, kwForeign, kwPublication,
-		kwServer, kwSubscription, kwTablespace:
+		kwServer, kwTablespace:
 		what := upper(t.text)
 		switch t.kw {
 		case kwAccess, kwForeign: // first of two keywords

@@ -158,6 +158,10 @@ func (p *parser) drop() ast.Statement {
 		case ast.ObjectOperator:
 			s.Names = append(s.Names, p.operatorName())
 			s.Args = append(s.Args, p.operatorArgs())
+		case ast.ObjectSubscription:
+			n := p.colID()
+			s.Names, s.Cascade = []ast.ObjectName{{Pos: n.Pos, Name: n.Text}}, p.dropBehavior()
+			return s
 		case ast.ObjectCast:
 			s.Names = append(s.Names, ast.ObjectName{Pos: p.pos()})
 			s.Args = append(s.Args, p.castTypes())

@@ -7,8 +7,8 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
-	"github.com/spanlite/spanlite/sql/schemachange/job"
 )
 
 // rowHost implements backfill.BuildHost for a statement. The collection provides Txn, Table and SchemaName.

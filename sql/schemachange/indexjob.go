@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
-	"github.com/spanlite/spanlite/sql/schemachange/job"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 

@@ -10,12 +10,11 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
-	"github.com/spanlite/spanlite/sql/schemachange/job"
+	"github.com/spanlite/spanlite/sql/job"
 )
 
 const (
@@ -212,7 +211,7 @@ func (e *Executor) sweepLoop() {
 // Sweep runs the jobs of processes that have stopped, and the jobs of this process that have failed. It starts long jobs without
 // waiting for them.
 func (e *Executor) Sweep(ctx context.Context) error {
-	jobs, err := e.jobs.All(ctx)
+	jobs, err := e.jobs.SchemaChanges(ctx)
 	if err != nil || len(jobs) == 0 {
 		return err
 	}
@@ -349,42 +348,21 @@ func (e *Executor) awaitOther(ctx context.Context, done func() (bool, error)) er
 	}
 }
 
-// JobInfo is a row of spanlite_jobs: work of a schema change that is in progress or pending.
-type JobInfo struct {
-	ID      uint64
-	Kind    string
-	Node    keys.NodeID // the owner of the job
-	Created hlc.Timestamp
-	// Table and Object say what is built, and are 0 for other jobs. Step is the progress.
-	Table, Object catalog.ID
-	Step          string
-	// Rows is the number of rows that a backfill had processed when its state was last saved.
-	Rows uint64
-}
+// Queue returns the jobs as this process sees them. The node's job.Runner shares it.
+func (e *Executor) Queue() *job.Queue { return e.jobs }
 
-// Jobs returns the jobs of all nodes.
-func (e *Executor) Jobs(ctx context.Context) ([]JobInfo, error) {
-	jobs, err := e.jobs.All(ctx)
-	if err != nil {
-		return nil, err
-	}
-	out := make([]JobInfo, len(jobs))
-	for i, j := range jobs {
-		out[i] = JobInfo{ID: j.ID, Node: j.Node, Created: j.Created, Table: j.Table, Object: j.Object, Rows: j.Rows}
+// Jobs returns the schema-change jobs of all nodes, with their present steps.
+func (e *Executor) Jobs(ctx context.Context) ([]*job.Job, error) {
+	jobs, err := e.jobs.SchemaChanges(ctx)
+	for _, j := range jobs {
 		switch j.Kind {
-		case job.Clear:
-			out[i].Kind = "clear dropped data"
-		case job.Temp:
-			out[i].Kind = "temporary schema"
-		case job.Guard:
-			out[i].Kind = "guard"
 		case job.Index:
-			out[i].Kind, out[i].Step = "create index", e.stepOf(j)
+			j.Step = e.stepOf(j)
 		case job.Constraint:
-			out[i].Kind, out[i].Step = "validate constraint", "reading rows"
+			j.Step = "reading rows"
 		}
 	}
-	return out, nil
+	return jobs, err
 }
 
 // stepOf returns the state of a job's index as text.

@@ -15,8 +15,8 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/catalogtest"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/rowenc"
-	"github.com/spanlite/spanlite/sql/schemachange/job"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )

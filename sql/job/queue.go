@@ -2,6 +2,7 @@ package job
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"slices"
 	"sync"
@@ -11,17 +12,30 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
-// ErrTaken is the error for a job that another process has claimed or finished.
-var ErrTaken = errors.New("schemachange: another process has the job")
+// ErrTaken is the error for a job that another process has claimed or finished, or that a statement has stopped.
+var ErrTaken = errors.New("another process has the job")
 
 // counter is the key of the last job ID.
 var counter = keys.System("jobs/next-id")
+
+// The rows of jobs are in the first index of their table. Jobs of a Runner move to the second one when they end.
+var (
+	unfinished    = catalog.SystemSpan(catalog.SysJobs)
+	historyPrefix = keys.IndexPrefix(nil, catalog.SysJobs, 2)
+	history       = keys.Span{Start: historyPrefix, End: keys.PrefixEnd(historyPrefix)}
+)
+
+func historyKey(id uint64) keys.Key {
+	return binary.BigEndian.AppendUint64(slices.Clone(historyPrefix), id)
+}
 
 // Queue is a node's view of the jobs. It is safe for concurrent use.
 type Queue struct {
 	db      catalog.DB
 	node    keys.NodeID
 	process uint64
+	// wake makes the Runner read the jobs.
+	wake chan struct{}
 
 	mu sync.Mutex
 	// active are the jobs that this process works on.
@@ -32,7 +46,10 @@ type Queue struct {
 
 // NewQueue returns the queue of a new process.
 func NewQueue(db catalog.DB, node keys.NodeID) *Queue {
-	return &Queue{db: db, node: node, process: uint64(db.Now()), active: map[uint64]bool{}, attached: map[*catalog.Collection][]*Job{}}
+	return &Queue{
+		db: db, node: node, process: uint64(db.Now()), wake: make(chan struct{}, 1),
+		active: map[uint64]bool{}, attached: map[*catalog.Collection][]*Job{},
+	}
 }
 
 // New returns a job that this process works on until Release. Its row does not exist yet.
@@ -42,9 +59,7 @@ func (q *Queue) New(ctx context.Context, kind Kind, spans ...keys.Span) (*Job, e
 		return nil, err
 	}
 	j := &Job{ID: uint64(id), Kind: kind, Node: q.node, Process: q.process, Created: q.db.Now(), Spans: spans}
-	q.mu.Lock()
-	q.active[j.ID] = true
-	q.mu.Unlock()
+	q.activate(j.ID)
 	return j, nil
 }
 
@@ -111,26 +126,36 @@ func (q *Queue) Claim(ctx context.Context, j *Job) error {
 		return err
 	}
 	*j = mine
-	q.mu.Lock()
-	q.active[j.ID] = true
-	q.mu.Unlock()
+	q.activate(j.ID)
 	return nil
 }
 
 // Lock locks the row of a job in a transaction. It returns ErrTaken if the job has another owner by now.
 func Lock(ctx context.Context, txn catalog.Txn, j *Job) error {
-	value, ok, err := txn.Get(ctx, j.Key(), kv.LockUpdate)
-	if err != nil {
-		return err
-	}
-	if !ok {
-		return ErrTaken
-	}
-	is, err := Decode(j.Key(), value)
-	if err == nil && (is.Node != j.Node || is.Process != j.Process) {
-		err = ErrTaken
-	}
+	_, err := lockOwn(ctx, txn, j)
 	return err
+}
+
+// lockOwn is like Lock, and returns the present row.
+func lockOwn(ctx context.Context, txn catalog.Txn, j *Job) (*Job, error) {
+	is, err := read(ctx, txn, j.Key(), kv.LockUpdate)
+	if err == nil && (is == nil || !is.sameOwner(j)) {
+		return nil, ErrTaken
+	}
+	return is, err
+}
+
+func (j *Job) sameOwner(o *Job) bool {
+	return j.Node == o.Node && j.Process == o.Process && j.Epoch == o.Epoch
+}
+
+// read returns the job with a key, or nil if there is none.
+func read(ctx context.Context, txn catalog.Txn, key keys.Key, lock kv.LockStrength) (*Job, error) {
+	value, ok, err := txn.Get(ctx, key, lock)
+	if err != nil || !ok {
+		return nil, err
+	}
+	return Decode(key, value)
 }
 
 // Abandoned reports whether no process works on a job. live reports whether a node is alive.
@@ -141,15 +166,43 @@ func (q *Queue) Abandoned(j *Job, live func(keys.NodeID) bool) bool {
 	if j.Process != q.process {
 		return true
 	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	return !q.active[j.ID]
+	return !q.works(j.ID)
 }
 
-// All returns the jobs of all nodes.
-func (q *Queue) All(ctx context.Context) ([]*Job, error) {
+// activate records that this process works on a job.
+func (q *Queue) activate(id uint64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.active[id] = true
+}
+
+// works reports whether this process works on a job.
+func (q *Queue) works(id uint64) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.active[id]
+}
+
+// SchemaChanges returns the schema-change jobs of all nodes. It wakes the Runner if there are other jobs.
+func (q *Queue) SchemaChanges(ctx context.Context) ([]*Job, error) {
+	all, err := q.scan(ctx, unfinished)
+	own := slices.DeleteFunc(all, func(j *Job) bool { return !j.Kind.SchemaChange() })
+	if len(own) < len(all) {
+		q.wakeRunner()
+	}
+	return own, err
+}
+
+func (q *Queue) wakeRunner() {
+	select {
+	case q.wake <- struct{}{}:
+	default:
+	}
+}
+
+// scan returns the jobs in a span, in the order of their IDs.
+func (q *Queue) scan(ctx context.Context, span keys.Span) ([]*Job, error) {
 	var out []*Job
-	span := catalog.SystemSpan(catalog.SysJobs)
 	var rows kv.Rows
 	for start := span.Start; start != nil; {
 		rows.Reset()

@@ -1,0 +1,36 @@
+package server
+
+import (
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/sql/job"
+)
+
+// jobWorkers returns the workers for all kinds of jobs, except for schema changes.
+func (n *Node) jobWorkers() map[job.Kind]job.Worker {
+	return map[job.Kind]job.Worker{}
+}
+
+func (n *Node) newJobRunner() *job.Runner {
+	return job.NewRunner(job.Config{
+		Queue: n.schema.Queue(), Cluster: n.ClusterID(), Live: n.keepsJobs, Protection: liveness.LastingProtection,
+		Version: n.version, Logger: n.log,
+	})
+}
+
+// jobSilenceMax is how long a node may be silent before others claim its jobs. A wrong claim only repeats some work.
+const jobSilenceMax = 1500 * time.Millisecond
+
+// keepsJobs reports whether another node seems to be alive.
+func (n *Node) keepsJobs(node keys.NodeID) bool {
+	all := n.registry.Snapshot()
+	i := slices.IndexFunc(all, func(s liveness.Status) bool { return s.Node == node })
+	if i < 0 {
+		// The node has joined a moment ago, or it has been removed. Nodes are numbered in the order in which they join.
+		return len(all) > 0 && node > all[len(all)-1].Node
+	}
+	return all[i].Supports || all[i].Silent < jobSilenceMax
+}
