@@ -3,6 +3,7 @@ package txn
 import (
 	"bytes"
 	"slices"
+	"sort"
 
 	"github.com/google/btree"
 
@@ -104,12 +105,18 @@ func (b *writeBuffer) clearWrites() {
 	b.tail, b.size = b.tail[:0], 0
 }
 
-// put adds a write. It copies the key and the value. With keepUndo, the previous entry can be restored.
-func (b *writeBuffer) put(w bufferedWrite, keepUndo bool) {
+// put is like adopt, but copies the key and the value.
+func (b *writeBuffer) put(w bufferedWrite, savepoints []uint32) {
 	w.key = b.mem.copy(w.key)
 	if w.value != nil {
 		w.value = b.mem.copy(w.value)
 	}
+	b.adopt(w, savepoints)
+}
+
+// adopt adds a write and keeps its memory. If a rollback to one of the savepoints needs the previous state of the key, adopt adds
+// it to the undo list.
+func (b *writeBuffer) adopt(w bufferedWrite, savepoints []uint32) {
 	b.size += entryOverhead + int64(len(w.key)+len(w.value))
 	var old bufferedWrite
 	var replaced bool
@@ -122,7 +129,7 @@ func (b *writeBuffer) put(w bufferedWrite, keepUndo bool) {
 			b.tree.ReplaceOrInsert(w)
 		}
 	}
-	if keepUndo {
+	if n := len(savepoints); n > 0 && old.seq <= savepoints[n-1] {
 		if !replaced {
 			old = bufferedWrite{key: w.key}
 		}
@@ -157,6 +164,24 @@ func (b *writeBuffer) rollback(seq uint32) {
 		}
 	}
 	b.undo = b.undo[:n]
+}
+
+// undoAfter returns the index of the first undo entry for a write after the sequence number seq.
+func (b *writeBuffer) undoAfter(seq uint32) int {
+	return sort.Search(len(b.undo), func(i int) bool { return b.undo[i].seq > seq })
+}
+
+// trimUndo removes the undo entries that were only needed for a released savepoint. last is the latest remaining savepoint.
+func (b *writeBuffer) trimUndo(released, last uint32) {
+	from := b.undoAfter(released)
+	kept := slices.DeleteFunc(b.undo[from:], func(u undoEntry) bool {
+		if u.write.seq <= last {
+			return false
+		}
+		b.undoSize -= u.size()
+		return true
+	})
+	b.undo = b.undo[:from+len(kept)]
 }
 
 // any reports whether the buffer has a key in [start, end).

@@ -148,7 +148,7 @@ func (t *Txn) notePoint(key []byte, s kv.LockStrength) {
 // forgetWritten removes the locked reads of keys that the transaction has written. It does nothing while there is a savepoint,
 // because a rollback could undo the write.
 func (t *Txn) forgetWritten() {
-	if t.savepoints > 0 || t.buf.len() == 0 {
+	if len(t.savepoints) > 0 || t.buf.len() == 0 {
 		return
 	}
 	t.reads.locked = slices.DeleteFunc(t.reads.locked, func(key keys.Key) bool {

@@ -21,7 +21,7 @@ func (t *Txn) spill(ctx context.Context) error {
 	if len(ops) == 0 || err != nil {
 		return err
 	}
-	writeTS, err := t.db.layIntents(ctx, t.meta, t.lockTimeout, ops)
+	writeTS, err := t.db.layIntents(ctx, t.spillMeta(), t.lockTimeout, ops)
 	if err := t.applySpillResults(ctx, ops, writeTS, err); err != nil {
 		return err
 	}
@@ -30,6 +30,26 @@ func (t *Txn) spill(ctx context.Context) error {
 	t.buf.forgetWrites()
 	t.inserts.ownsBuffer = t.inserts.first != 0
 	return nil
+}
+
+// spillMeta returns the metadata for the requests of a spill. When a leaseholder adds a write to an intent, it keeps the earlier
+// writes unless they are ignored. So spillMeta marks the writes after the last savepoint as ignored. Otherwise an intent would
+// grow with each spill of its key.
+func (t *Txn) spillMeta() kv.TxnMeta {
+	if t.inserts.first != 0 {
+		return t.meta // the check of an insert must see the earlier writes
+	}
+	meta := t.meta
+	meta.IgnoredSeqs = t.ignoredAfter(t.lastSavepoint())
+	return meta
+}
+
+// ignoredAfter returns the ignored sequence numbers, together with all numbers after seq that were used so far.
+func (t *Txn) ignoredAfter(seq uint32) []kv.SeqRange {
+	if seq == t.meta.Seq {
+		return t.meta.IgnoredSeqs
+	}
+	return append(slices.Clip(t.meta.IgnoredSeqs), kv.SeqRange{From: seq + 1, To: t.meta.Seq})
 }
 
 // beginSpill returns the operations for the buffered writes, after the previous spill has ended.
@@ -184,10 +204,16 @@ func (db *DB) layBatch(ctx context.Context, b *kv.Batch) error {
 }
 
 // forgetWrites empties the buffer, but keeps the earlier writes in the undo list. A rollback to an earlier savepoint then
-// restores the previous write of a key to the buffer, and the sequence number of the key's intent is ignored. A key without an
-// earlier write needs no undo entry any more.
+// restores the previous write of a key to the buffer, and the sequence number of the key's intent is ignored. A key that no
+// rollback can restore to the buffer needs no undo entry any more.
 func (b *writeBuffer) forgetWrites() {
-	b.undo = slices.DeleteFunc(b.undo, func(u undoEntry) bool { return !u.exists })
+	restorable := map[string]bool{}
+	for i := range b.undo {
+		if u := &b.undo[i]; u.exists {
+			restorable[string(u.write.key)] = true
+		}
+	}
+	b.undo = slices.DeleteFunc(b.undo, func(u undoEntry) bool { return !restorable[string(u.write.key)] })
 	if len(b.undo) == 0 {
 		b.reset()
 		return

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sort"
 	"sync"
 	"time"
 
@@ -93,8 +95,8 @@ type Txn struct {
 	// registered is true if the transaction is in the registry.
 	registered  bool
 	heartbeat   *heartbeat
-	savepoints  int // number of open savepoints; if positive, the buffer keeps undo entries
-	writes      int // number of calls of Put and Delete
+	savepoints  []uint32 // sequence numbers of the open savepoints, in ascending order
+	writes      int      // number of calls of Put, Delete and Update
 	lockTimeout int64
 	trace       *kv.Trace
 	fences      []kv.Fence
@@ -193,7 +195,7 @@ func (t *Txn) reset() {
 	t.mem.reset()
 	t.stepMem.reset()
 	t.used, t.settleNext, t.hasLocks, t.registered, t.aside, t.stale = false, false, false, false, false, false
-	t.savepoints, t.writes = 0, 0
+	t.savepoints, t.writes = t.savepoints[:0], 0
 	t.fences, t.trace, t.deadline, t.locksGood, t.locksFrom = nil, nil, 0, 0, 0
 	t.commitTS, t.resolution = 0, Resolution{}
 	t.end = kv.EndTxn{}
@@ -309,15 +311,30 @@ func (s Savepoint) Seq() uint32 { return s.seq }
 
 // Savepoint creates a savepoint at the current position. Release or the end of the transaction removes it.
 func (t *Txn) Savepoint() Savepoint {
-	t.savepoints++
+	t.savepoints = append(t.savepoints, t.meta.Seq)
 	return Savepoint{t.meta.Seq}
 }
 
 // Release removes a savepoint and keeps all later writes.
-func (t *Txn) Release(Savepoint) {
-	if t.savepoints--; t.savepoints == 0 {
-		t.buf.clearUndo()
+func (t *Txn) Release(s Savepoint) {
+	after := sort.Search(len(t.savepoints), func(i int) bool { return t.savepoints[i] > s.seq })
+	if after == 0 || t.savepoints[after-1] != s.seq {
+		return // Restart has removed it
 	}
+	if t.savepoints = slices.Delete(t.savepoints, after-1, after); len(t.savepoints) == 0 {
+		t.buf.clearUndo()
+	} else {
+		t.buf.trimUndo(s.seq, t.lastSavepoint())
+	}
+}
+
+// lastSavepoint returns the sequence number of the latest open savepoint, or zero if there is none. Once a later write has been
+// replaced, nothing can make it visible again.
+func (t *Txn) lastSavepoint() uint32 {
+	if n := len(t.savepoints); n > 0 {
+		return t.savepoints[n-1]
+	}
+	return 0
 }
 
 // RollbackTo undoes the writes and releases the locks since the savepoint. The savepoint stays.
@@ -357,8 +374,8 @@ func (t *Txn) Delete(ctx context.Context, key []byte) error {
 	return t.write(ctx, bufferedWrite{key: key})
 }
 
-func (t *Txn) write(ctx context.Context, w bufferedWrite) error {
-	size := int64(len(w.key) + len(w.value))
+// admit checks that the transaction may add a write of size bytes to the buffer, and reserves the memory.
+func (t *Txn) admit(size int64) error {
 	switch {
 	case t.status != statusOpen:
 		return ErrFinished
@@ -377,8 +394,15 @@ func (t *Txn) write(ctx context.Context, w bufferedWrite) error {
 			t.reserved += need
 		}
 	}
+	return nil
+}
+
+func (t *Txn) write(ctx context.Context, w bufferedWrite) error {
+	if err := t.admit(int64(len(w.key) + len(w.value))); err != nil {
+		return err
+	}
 	w.seq = t.nextSeq()
-	t.buf.put(w, t.savepoints > 0)
+	t.buf.put(w, t.savepoints)
 	limit := bufferWritesMax
 	if !t.spilled.empty() || t.inserts.first != 0 {
 		limit = bufferWritesSpilled
@@ -522,7 +546,7 @@ func (t *Txn) Restart(ctx context.Context, cause error) error {
 			t.locks[i].ReadTS = hlc.Max
 		}
 		t.used, t.deadline = false, 0
-		t.savepoints = 0
+		t.savepoints = t.savepoints[:0]
 		t.meta.Epoch++
 		t.meta.IgnoredSeqs = t.meta.IgnoredSeqs[:0]
 		if t.spilled.empty() {

@@ -1,0 +1,47 @@
+package txn
+
+import (
+	"bytes"
+	"context"
+)
+
+// updateBufferBytes is the size of the buffer at which Update spills it. It is small, because a stream of large values gains
+// nothing from a larger buffer, and each spill is copied several times on its way to the replicas.
+const updateBufferBytes = 4 << 20
+
+// Update replaces the value of key by the result of f, which must not be nil. f gets the newest value, or nil if there is none. It
+// may modify and extend this value in place, but must not keep it.
+//
+// The first Update of a key locks and reads it. Later ones work in the buffer, and copy the value only if a savepoint needs it. So
+// many small changes of a large value cost about as much as one Put.
+func (t *Txn) Update(ctx context.Context, key []byte, f func(value []byte) []byte) error {
+	w, buffered := t.buf.get(key)
+	if !buffered {
+		// Spill now and not after the write, because the next call probably has the same key.
+		if t.buf.size >= min(updateBufferBytes, t.db.cfg.BufferBytesMax) || t.buf.len() >= bufferWritesSpilled {
+			if err := t.spill(ctx); err != nil {
+				return err
+			}
+		}
+		value, ok, err := t.Get(ctx, key, ForUpdate)
+		if err != nil {
+			return err
+		}
+		if w.key = t.buf.mem.copy(key); ok {
+			w.value = value
+		}
+	}
+	if !buffered || w.seq <= t.lastSavepoint() {
+		w.value = bytes.Clone(w.value)
+	}
+	w.value = f(w.value)
+	if err := t.admit(int64(len(w.key) + len(w.value))); err != nil {
+		return err
+	}
+	w.seq = t.nextSeq()
+	t.buf.adopt(w, t.savepoints)
+	if t.buf.size > t.db.cfg.BufferBytesMax && t.buf.len() > 1 {
+		return t.spill(ctx) // the values in the buffer have grown
+	}
+	return nil
+}
