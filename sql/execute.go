@@ -446,6 +446,7 @@ func (s *Session) prepareRetry(cause error, attempt int) error {
 	s.txn.coll.Release()
 	s.txn.deferred.Reset()
 	s.notices.RollbackTo(notify.Mark{})
+	s.closeFiles(func(*largeObjectFile) bool { return true })
 	if err := t.Restart(&s.ctx, cause); err != nil {
 		return err
 	}

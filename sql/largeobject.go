@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/largeobject"
@@ -17,15 +18,37 @@ import (
 
 // largeObjectFile is an open large object.
 type largeObjectFile struct {
-	largeobject.Object
+	*largeobject.Object
 	offset int64
 	writes bool
 	// savepoints is the number of savepoints when the object was opened. ROLLBACK TO an earlier one closes it.
 	savepoints int
+	// opened and used are the times of lo_open and of the last call with the descriptor.
+	opened, used fileTime
+}
+
+// fileTime counts the calls that open or use descriptors in a transaction.
+type fileTime int64
+
+// openFiles is the state of large objects in a transaction.
+type openFiles struct {
+	// list has the open objects. The index is the descriptor. Closed ones are nil.
+	list []*largeObjectFile
+	// closed is the last time at which the client has closed a descriptor.
+	now, closed fileTime
+	cache       largeobject.Cache
+	// cacheBytes is the memory of cache that is accounted for.
+	cacheBytes int64
+}
+
+// movedSince reports whether a descriptor that was open at time t may have been moved or closed since. A statement that has done
+// this cannot start over.
+func (o *openFiles) movedSince(t fileTime) bool {
+	return o.closed > t || slices.ContainsFunc(o.list, func(f *largeObjectFile) bool { return f != nil && f.opened <= t && f.used > t })
 }
 
 const (
-	fileBytes = 128 // memory of an open large object
+	fileBytes = 512 // memory of an open large object
 
 	// The modes of lo_open, which PostgreSQL calls INV_WRITE and INV_READ.
 	modeWrite = 0x20000
@@ -44,35 +67,20 @@ var largeObjectFunctions = map[string]func(*Session, *expr.EvalContext, []types.
 		return s.createLargeObject(catalog.ID(args[0].OID()), nil)
 	},
 	"lo_from_bytea": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-		return s.createLargeObject(catalog.ID(args[0].OID()), []byte(args[1].Str()))
+		return s.createLargeObject(catalog.ID(args[0].OID()), args[1].Bytes())
 	},
 	"lo_unlink": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		return types.NewInt(1), s.unlink(catalog.ID(args[0].OID()))
 	},
 	"lo_open": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-		mode := args[1].Int()
-		if mode&(modeRead|modeWrite) == 0 {
-			return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "invalid flags for opening a large object: %d", mode)
-		}
-		f, err := s.openLargeObject(catalog.ID(args[0].OID()), mode&modeWrite != 0)
-		if err != nil {
-			return types.Null, err
-		}
-		if err := s.holdInTxn(fileBytes); err != nil {
-			return types.Null, err
-		}
-		fd := slices.Index(s.txn.files, nil)
-		if fd < 0 {
-			fd, s.txn.files = len(s.txn.files), append(s.txn.files, nil)
-		}
-		s.txn.files[fd] = f
-		return types.NewInt(int64(fd)), nil
+		return s.openFile(catalog.ID(args[0].OID()), args[1].Int())
 	},
 	"lo_close": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		if _, err := s.file(args[0]); err != nil {
 			return types.Null, err
 		}
 		s.closeFile(int(args[0].Int()))
+		s.txn.files.closed = s.txn.files.now
 		return types.NewInt(0), nil
 	},
 	"loread": func(s *Session, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
@@ -80,7 +88,7 @@ var largeObjectFunctions = map[string]func(*Session, *expr.EvalContext, []types.
 		if err != nil {
 			return types.Null, err
 		}
-		b, err := f.read(ec, f.offset, max(0, args[1].Int()))
+		b, err := f.read(s, ec, f.offset, max(0, args[1].Int()))
 		f.offset += int64(len(b))
 		return types.NewBytes(b), err
 	},
@@ -89,7 +97,7 @@ var largeObjectFunctions = map[string]func(*Session, *expr.EvalContext, []types.
 		if err != nil {
 			return types.Null, err
 		}
-		n, err := f.write(s, []byte(args[1].Str()), f.offset)
+		n, err := f.write(s, args[1].Bytes(), f.offset)
 		f.offset += n
 		return types.NewInt(n), err
 	},
@@ -119,6 +127,7 @@ var largeObjectFunctions = map[string]func(*Session, *expr.EvalContext, []types.
 		if err != nil {
 			return types.Null, err
 		}
+		defer f.Close()
 		offset, n := int64(0), int64(-1)
 		if len(args) > 1 {
 			if offset, n = args[1].Int(), args[2].Int(); n < 0 {
@@ -128,7 +137,7 @@ var largeObjectFunctions = map[string]func(*Session, *expr.EvalContext, []types.
 				return types.Null, badSeek(offset)
 			}
 		}
-		b, err := f.read(ec, offset, n)
+		b, err := f.read(s, ec, offset, n)
 		return types.NewBytes(b), err
 	},
 	"lo_put": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
@@ -139,23 +148,11 @@ var largeObjectFunctions = map[string]func(*Session, *expr.EvalContext, []types.
 		if offset := args[1].Int(); offset < 0 || offset > largeobject.SizeMax {
 			return types.Null, badSeek(offset)
 		}
-		_, err = f.write(s, []byte(args[2].Str()), args[1].Int())
+		_, err = f.write(s, args[2].Bytes(), args[1].Int())
 		return types.NewString(""), err
 	},
-	"lo_import": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
-		return types.Null, s.serverFile("lo_import")
-	},
-	"lo_export": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
-		return types.Null, s.serverFile("lo_export")
-	},
-}
-
-// serverFile returns the error for a function that needs a file of the server.
-func (s *Session) serverFile(name string) error {
-	if !s.isSuperuser() {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for function %s", name)
-	}
-	return sqlstate.Unsupported("%s with a file on the server", name).WithHint("Use \\%s of psql, or the client's functions for large objects.", name)
+	"lo_import": (*Session).importFile,
+	"lo_export": (*Session).exportFile,
 }
 
 func badSeek(offset int64) error {
@@ -164,13 +161,46 @@ func badSeek(offset int64) error {
 
 // createLargeObject creates a large object with the given data.
 func (s *Session) createLargeObject(id catalog.ID, data []byte) (types.Datum, error) {
-	s.ensureTxn()
-	o, err := s.txn.coll.CreateLargeObject(&s.ctx, id, s.userID)
+	o, err := s.newLargeObject(id)
 	if err != nil {
 		return types.Null, err
 	}
-	object := largeobject.Object{Txn: s.txn.kv, Database: o.Database, ID: o.ID}
-	return types.NewOID(types.OID(o.ID)), object.Write(&s.ctx, data, 0)
+	return types.NewOID(types.OID(o.ID())), o.Write(&s.ctx, data, 0)
+}
+
+func (s *Session) newLargeObject(id catalog.ID) (*largeobject.Object, error) {
+	s.ensureTxn()
+	o, err := s.txn.coll.CreateLargeObject(&s.ctx, id, s.userID, s.srv.cfg.ClusterVersion.Active(clusterversion.LargeObjectChunks))
+	if err != nil {
+		return nil, err
+	}
+	return largeobject.Open(s.txn.kv, &s.txn.files.cache, o), nil
+}
+
+// openFile implements lo_open.
+func (s *Session) openFile(id catalog.ID, mode int64) (types.Datum, error) {
+	if mode&(modeRead|modeWrite) == 0 {
+		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "invalid flags for opening a large object: %d", mode)
+	}
+	f, err := s.openLargeObject(id, mode&modeWrite != 0)
+	if err == nil && !f.writes {
+		err = f.Freeze(&s.ctx)
+	}
+	if err != nil {
+		return types.Null, err
+	}
+	if err := s.holdInTxn(fileBytes); err != nil {
+		f.Close()
+		return types.Null, err
+	}
+	files := &s.txn.files
+	fd := slices.Index(files.list, nil)
+	if fd < 0 {
+		fd, files.list = len(files.list), append(files.list, nil)
+	}
+	files.now++
+	files.list[fd], f.opened = f, files.now
+	return types.NewInt(int64(fd)), nil
 }
 
 // openLargeObject checks the privileges on a large object. If it is opened for writing, nobody can delete it until the transaction
@@ -188,9 +218,7 @@ func (s *Session) openLargeObject(id catalog.ID, writes bool) (*largeObjectFile,
 	if have, _ := s.txn.coll.Privileges(s.userID, o); have&need != need && !s.vars.OpenLargeObjects {
 		return nil, catalog.PermissionDenied(o)
 	}
-	return &largeObjectFile{
-		Object: largeobject.Object{Txn: s.txn.kv, Database: o.Database, ID: o.ID}, writes: writes, savepoints: len(s.txn.savepoints),
-	}, nil
+	return &largeObjectFile{Object: largeobject.Open(s.txn.kv, &s.txn.files.cache, o), writes: writes, savepoints: len(s.txn.savepoints)}, nil
 }
 
 // unlink deletes a large object.
@@ -203,18 +231,17 @@ func (s *Session) unlink(id catalog.ID) error {
 	if !s.txn.coll.Owns(s.userID, &o.Header) && !s.vars.OpenLargeObjects {
 		return catalog.MustOwn(o)
 	}
-	for i, f := range s.txn.files {
-		if f != nil && f.ID == id {
-			s.closeFile(i)
-		}
-	}
+	s.closeFiles(func(f *largeObjectFile) bool { return f.ID() == id })
 	return s.txn.coll.RemoveLargeObject(&s.ctx, o)
 }
 
 // file returns the open large object with a descriptor.
 func (s *Session) file(fd types.Datum) (*largeObjectFile, error) {
-	if i := fd.Int(); i >= 0 && i < int64(len(s.txn.files)) && s.txn.files[i] != nil {
-		return s.txn.files[i], nil
+	files := &s.txn.files
+	if i := fd.Int(); i >= 0 && i < int64(len(files.list)) && files.list[i] != nil {
+		files.now++
+		files.list[i].used = files.now
+		return files.list[i], nil
 	}
 	return nil, sqlstate.New(sqlstate.UndefinedObject, "invalid large-object descriptor: %d", fd.Int())
 }
@@ -229,27 +256,38 @@ func (s *Session) writableFile(fd types.Datum) (*largeObjectFile, error) {
 
 // closeFile closes the open large object with a descriptor.
 func (s *Session) closeFile(fd int) {
-	s.txn.files[fd] = nil
+	s.txn.files.list[fd].Close()
+	s.txn.files.list[fd] = nil
 	_ = s.holdInTxn(-fileBytes)
 }
 
-// closeFiles closes the large objects that were opened when there were at least n savepoints.
-func (s *Session) closeFiles(n int) {
-	for i, f := range s.txn.files {
-		if f != nil && f.savepoints >= n {
-			s.closeFile(i)
+// closeFiles closes the open large objects for which f returns true.
+func (s *Session) closeFiles(f func(*largeObjectFile) bool) {
+	for fd, file := range s.txn.files.list {
+		if file != nil && f(file) {
+			s.closeFile(fd)
 		}
 	}
 }
 
+// rollBackFiles is called after a rollback to the savepoint with index i. The other descriptors keep their offsets, as in
+// PostgreSQL.
+func (s *Session) rollBackFiles(i int) {
+	s.closeFiles(func(f *largeObjectFile) bool { return f.savepoints > i })
+	s.txn.files.cache.RolledBack()
+}
+
 // read returns up to n bytes at an offset, or all if n is -1.
-func (f *largeObjectFile) read(ec *expr.EvalContext, offset, n int64) ([]byte, error) {
-	size, err := f.Size(ec.Ctx)
-	if err != nil {
-		return nil, err
-	}
-	if rest := max(0, size-offset); n < 0 || n > rest {
-		n = rest
+func (f *largeObjectFile) read(s *Session, ec *expr.EvalContext, offset, n int64) ([]byte, error) {
+	// The size costs a read of the last chunk. A small request needs little memory even if it goes beyond the end.
+	if n < 0 || n > catalog.LargeObjectChunk {
+		size, err := f.Size(ec.Ctx)
+		if err != nil {
+			return nil, err
+		}
+		if rest := max(0, size-offset); n < 0 || n > rest {
+			n = rest
+		}
 	}
 	if n > valueBytesMax {
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "large object read request is too large")
@@ -258,8 +296,20 @@ func (f *largeObjectFile) read(ec *expr.EvalContext, offset, n int64) ([]byte, e
 		return nil, err
 	}
 	b := make([]byte, n)
-	_, err = f.Read(ec.Ctx, b, offset)
-	return b, err
+	got, err := f.Read(ec.Ctx, b, offset)
+	if err != nil {
+		return nil, err
+	}
+	if got < len(b)/2 {
+		b = slices.Clone(b[:got])
+	}
+	files := &s.txn.files
+	size := files.cache.Bytes()
+	if err := s.holdInTxn(size - files.cacheBytes); err != nil {
+		return nil, err
+	}
+	files.cacheBytes = size
+	return b[:got], nil
 }
 
 func (f *largeObjectFile) write(s *Session, b []byte, offset int64) (int64, error) {
@@ -312,5 +362,5 @@ func (s *Session) truncateFile(ec *expr.EvalContext, args []types.Datum) (types.
 	if size < 0 || size > largeobject.SizeMax {
 		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "invalid large object truncation target: %d", size)
 	}
-	return types.NewInt(0), f.Truncate(ec.Ctx, size)
+	return types.NewInt(0), f.Truncate(ec.Ctx, s.txn.coll, size)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -36,6 +37,8 @@ type Config struct {
 	Node keys.NodeID
 	// Version is added to PostgreSQL's version in the result of version().
 	Version string
+	// ClusterVersion says which formats all nodes understand. It may be nil.
+	ClusterVersion *clusterversion.Gate
 	// Scans runs scans on the leaseholders. This node also uses it for queries that read several ranges. If it is nil, the
 	// gateway does all work.
 	Scans *exec.RemoteScans

@@ -18,6 +18,7 @@ type beginning struct {
 	notices  notify.Mark
 	advisory advisoryMark
 	writes   int
+	files    fileTime
 	// savepoint undoes the writes of the statement, if undoes is true. Otherwise only a statement without writes can start over.
 	savepoint subtransaction
 	undoes    bool
@@ -30,6 +31,7 @@ type beginning struct {
 func (s *Session) beforeStatement(undoes bool) beginning {
 	b := beginning{
 		s: s, output: s.client.Mark(), notices: s.notices.Mark(), advisory: s.markAdvisory(), writes: s.txn.kv.Writes(), ended: s.endedInside,
+		files: s.txn.files.now,
 	}
 	if b.undoes = undoes && s.txn.kv != nil && s.txn.kv.Isolation() == kv.ReadCommitted; b.undoes {
 		b.savepoint = s.beginSubtransaction()
@@ -52,12 +54,14 @@ func (b *beginning) finished() {
 func (b *beginning) startOver(err error, attempt int) bool {
 	s, t := b.s, b.s.txn.kv
 	if attempt >= retriesMax || !txn.Uncertain(err) || s.ctx.cause() != nil || s.endedInside != b.ended || s.txn.asOf != 0 ||
-		t == nil || !t.Open() || t.Isolation() != kv.ReadCommitted || !b.undoes && t.Writes() != b.writes || !b.rewind() {
+		t == nil || !t.Open() || t.Isolation() != kv.ReadCommitted || !b.undoes && t.Writes() != b.writes ||
+		s.txn.files.movedSince(b.files) || !b.rewind() {
 		b.finished()
 		return false
 	}
 	s.srv.metrics.Retries.Add(1)
 	s.notices.RollbackTo(b.notices)
+	s.closeFiles(func(f *largeObjectFile) bool { return f.opened > b.files })
 	return !b.undoes || b.savepoint.Rollback() == nil
 }
 

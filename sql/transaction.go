@@ -68,8 +68,8 @@ type txnState struct {
 	changes stats.Changes
 	// advisory are the transaction-level advisory locks, in the order of their acquisition.
 	advisory []advisoryGrant
-	// files are the large objects that lo_open has opened. The index is the descriptor. Closed ones are nil.
-	files []*largeObjectFile
+	// files are the large objects that lo_open has opened.
+	files openFiles
 	// statements is the number of finished statements. After the first one, the client has received results, so the server cannot
 	// restart the transaction without telling the client.
 	statements int
@@ -331,7 +331,7 @@ func (s *Session) transactionEnded(committed bool) {
 	s.txn.block = blockNone
 	s.txn.started = time.Time{}
 	s.txn.statements, s.txn.queried = 0, false
-	s.txn.savepoints, s.txn.files = s.txn.savepoints[:0], nil
+	s.txn.savepoints, s.txn.files = s.txn.savepoints[:0], openFiles{}
 	_ = s.holdInTxn(-s.txn.heldBytes)
 	s.useRole()
 }
@@ -439,7 +439,7 @@ func (s *Session) forgetSavepoints(i int) {
 	}
 	s.txn.savepoints = s.txn.savepoints[:i]
 	s.unnamedPortal.savepoints = min(s.unnamedPortal.savepoints, i)
-	for _, f := range s.txn.files {
+	for _, f := range s.txn.files.list {
 		if f != nil {
 			f.savepoints = min(f.savepoints, i)
 		}
@@ -468,7 +468,7 @@ func (s *Session) revertTo(ctx context.Context, i int) error {
 	s.notices.RollbackTo(sp.notices)
 	s.txn.readOnly, s.txn.deferrable = sp.readOnly, sp.deferrable
 	s.useRole()
-	s.closeFiles(i + 1)
+	s.rollBackFiles(i)
 	if s.unnamedPortal.begunSince(i) {
 		s.closePortal(&s.unnamedPortal)
 	}

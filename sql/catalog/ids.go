@@ -62,7 +62,7 @@ const (
 //	table 11 notifications lane and time u64, txn, number u32 -> package sql/notify
 //	table 12 prepared      'g' gid                    -> prepared.go
 //	table 13 large objects database, id u64           -> descriptor (largeobject.go)
-//	table 14 their data    database, id, page u64     -> up to LargeObjectPage bytes
+//	table 14 their data    database, id, page u64     -> a page of an object without chunks (largechunk.go)
 //
 // All integers in keys are big-endian. The index ID is 1.
 const (

@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"encoding/binary"
 	"strconv"
 
 	"github.com/spanlite/spanlite/kv"
@@ -11,32 +10,19 @@ import (
 )
 
 // LargeObject describes a large object. A database can have millions of them, so they are not part of the catalog snapshot. They
-// are rows of their own system table, and transactions read them when they need them. The data are in another table, in pages of
-// LargeObjectPage bytes (package largeobject).
+// are rows of their own system table, and transactions read them when they need them. The data are stored apart, in chunks
+// (largechunk.go).
 type LargeObject struct {
 	Header `d:"1"`
+	// Chunked is false for objects that were created at cluster version 3. Each of their pages is a row of a system table.
+	Chunked bool `d:"2"`
 }
-
-// LargeObjectPage is the size of a page of a large object, as in PostgreSQL. A page may be missing, or shorter than that. Its
-// other bytes are zero.
-const LargeObjectPage = 2048
 
 // DescKind returns KindLargeObject.
 func (*LargeObject) DescKind() Kind { return KindLargeObject }
 
 func largeObjectKey(db, id ID) keys.Key {
 	return SystemKey(sysLargeObjects, uint64(db), uint64(id))
-}
-
-// LargeObjectPageKey returns the key of a page of a large object.
-func LargeObjectPageKey(db, id ID, page int32) keys.Key {
-	return SystemKey(sysLargeObjectData, uint64(db), uint64(id), uint64(page))
-}
-
-// LargeObjectSpan returns the span of the pages of a large object.
-func LargeObjectSpan(db, id ID) keys.Span {
-	p := SystemKey(sysLargeObjectData, uint64(db), uint64(id))
-	return keys.Span{Start: p, End: keys.PrefixEnd(p)}
 }
 
 // LargeObject returns a large object of the session's database. Without a lock, it reads the transaction's snapshot, so that the
@@ -79,7 +65,7 @@ func decodeLargeObject(value []byte) (*LargeObject, error) {
 }
 
 // CreateLargeObject creates an empty large object. If id is 0, it chooses an unused one.
-func (c *Collection) CreateLargeObject(ctx context.Context, id, owner ID) (*LargeObject, error) {
+func (c *Collection) CreateLargeObject(ctx context.Context, id, owner ID, chunked bool) (*LargeObject, error) {
 	for chosen := id; ; {
 		if id == 0 {
 			var err error
@@ -97,7 +83,7 @@ func (c *Collection) CreateLargeObject(ctx context.Context, id, owner ID) (*Larg
 			return nil, sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint \"pg_largeobject_metadata_oid_index\"").
 				WithDetail("Key (oid)=(%d) already exists.", id)
 		}
-		o := &LargeObject{Header{ID: chosen, Name: strconv.FormatUint(uint64(chosen), 10), Database: c.Path.Database, Owner: owner}}
+		o := &LargeObject{Header{ID: chosen, Name: strconv.FormatUint(uint64(chosen), 10), Database: c.Path.Database, Owner: owner}, chunked}
 		return o, c.PutLargeObject(ctx, o)
 	}
 }
@@ -112,9 +98,40 @@ func (c *Collection) RemoveLargeObject(ctx context.Context, o *LargeObject) erro
 	if err := c.txn.Delete(ctx, largeObjectKey(o.Database, o.ID)); err != nil {
 		return err
 	}
-	return ScanAll(ctx, c.txn, LargeObjectSpan(o.Database, o.ID), func(key, _ []byte) error {
-		return c.txn.Delete(ctx, keys.Clone(key))
-	})
+	return c.RemoveChunks(ctx, o, 0)
+}
+
+// blindDeletesMax is the maximum number of consecutive chunks that RemoveChunks deletes after it has found the first of them.
+const blindDeletesMax = 64
+
+// RemoveChunks deletes the chunks of a large object, beginning with the given one. It reads only few of them. Most objects have no
+// gaps, and it costs less to delete a missing chunk than to read one that exists.
+func (c *Collection) RemoveChunks(ctx context.Context, o *LargeObject, chunk int64) error {
+	var rows kv.Rows
+	end := o.DataSpan().End
+	for start, run := o.ChunkKey(chunk), int64(1); start != nil; {
+		rows.Reset()
+		resume, err := c.txn.ScanPage(ctx, start, end, 1, &rows)
+		if err != nil {
+			return err
+		}
+		key, _, _, _, ok := rows.Next(0)
+		if !ok {
+			start = resume
+			continue
+		}
+		found := o.ChunkOfKey(key)
+		if found != chunk {
+			run = 1 // there was a gap
+		}
+		for chunk = found; chunk < found+run; chunk++ {
+			if err := c.txn.Delete(ctx, o.ChunkKey(chunk)); err != nil {
+				return err
+			}
+		}
+		start, run = o.ChunkKey(chunk), min(2*run, blindDeletesMax)
+	}
+	return nil
 }
 
 // LargeObjects calls f for the newest version of every large object of a database, or of all databases if db is 0, in order of ID.
@@ -148,33 +165,24 @@ func scanLargeObjects(ctx context.Context, txn Txn, db ID, f func(*LargeObject) 
 	})
 }
 
-// LargeObjectPages calls f for every page of a large object, or of all large objects of the session's database if id is 0. It reads
-// the transaction's snapshot. data is valid only during the call.
-func (c *Collection) LargeObjectPages(ctx context.Context, id ID, f func(id ID, page int32, data []byte) error) error {
-	span := LargeObjectSpan(c.Path.Database, id)
-	if id == 0 {
-		span.Start = SystemKey(sysLargeObjectData, uint64(c.Path.Database))
-		span.End = keys.PrefixEnd(span.Start)
-	}
-	if c.txn == nil {
-		return nil
-	}
-	return ScanAll(ctx, c.txn.AtSnapshot(), span, func(key, data []byte) error {
-		n := len(key)
-		return f(ID(binary.BigEndian.Uint64(key[n-16:])), int32(binary.BigEndian.Uint64(key[n-8:])), data)
+// LargeObjectPages calls f for every page of a large object. It reads the transaction's snapshot. data is valid only during the
+// call.
+func (c *Collection) LargeObjectPages(ctx context.Context, o *LargeObject, f func(page int64, data []byte) error) error {
+	return ScanAll(ctx, c.txn.AtSnapshot(), o.DataSpan(), func(key, value []byte) error {
+		return o.EachPage(o.ChunkOfKey(key), value, f)
 	})
 }
 
 // CopyLargeObjects copies all large objects of a database to another one. The copies have the same IDs.
 func (c *Collection) CopyLargeObjects(ctx context.Context, from, to ID) error {
 	return c.LargeObjects(ctx, from, func(o *LargeObject) error {
+		span := o.DataSpan()
 		o.Database = to
 		if err := c.PutLargeObject(ctx, o); err != nil {
 			return err
 		}
-		return ScanAll(ctx, c.txn, LargeObjectSpan(from, o.ID), func(key, data []byte) error {
-			page := int32(binary.BigEndian.Uint64(key[len(key)-8:]))
-			return c.txn.Put(ctx, LargeObjectPageKey(to, o.ID, page), append([]byte(nil), data...))
+		return ScanAll(ctx, c.txn, span, func(key, data []byte) error {
+			return c.txn.Put(ctx, o.ChunkKey(o.ChunkOfKey(key)), append([]byte(nil), data...))
 		})
 	})
 }

@@ -1,160 +1,186 @@
 // Package largeobject reads and writes the data of large objects, for the functions lo_open, loread, lo_put and similar.
 //
-// The data are divided into pages of catalog.LargeObjectPage bytes, which are rows of the transactional store. So they are part of
-// the transaction like rows of a table: others see changes after the commit, and a rollback undoes them. A write locks the pages
-// that it changes in part.
+// The data are divided into chunks of 256 kB, which are rows of the transactional store (catalog.LargeObjectChunk). So they are
+// part of the transaction like rows of a table: others see changes after the commit, and a rollback undoes them. A write locks
+// the chunks that it changes.
 //
-// Package catalog has the owner and the privileges of an object. The callers check them.
+// Clients transfer objects in small pieces, and psql uses 8 kB. Two mechanisms keep such a piece from costing a whole chunk:
+//
+//   - A write changes the chunk in the write buffer of the transaction (txn.Txn.Update). This package has no buffer of its own,
+//     so savepoints, errors and other readers in the transaction need no special care.
+//   - A read keeps the rest of its chunk in a Cache, for the read that continues it.
+//
+// Package catalog has the owner and the privileges of an object, and the format of chunks. The callers check the privileges.
 package largeobject
 
 import (
 	"context"
-	"encoding/binary"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/txn"
 )
 
-const pageBytes = catalog.LargeObjectPage
-
 // SizeMax is the maximum size of a large object, as in PostgreSQL.
-const SizeMax = pageBytes * (1<<31 - 1)
+const SizeMax = catalog.LargeObjectPage * (1<<31 - 1)
 
-// Object is a large object in a transaction.
+// Object is an open large object in a transaction.
 type Object struct {
-	Txn      *txn.Txn
-	Database catalog.ID
-	ID       catalog.ID
+	desc  *catalog.LargeObject
+	txn   *txn.Txn
+	cache *Cache
+	// view is set by Freeze. size is then the size of the object in this view.
+	view *txn.View
+	size int64
 }
 
-func (o Object) key(page int64) []byte {
-	return catalog.LargeObjectPageKey(o.Database, o.ID, int32(page))
+// Open returns an object whose reads see the snapshot of the present statement and all writes of t. All objects of a transaction
+// must have the same cache.
+func Open(t *txn.Txn, cache *Cache, desc *catalog.LargeObject) *Object {
+	return &Object{desc: desc, txn: t, cache: cache}
 }
 
-func pageOf(key []byte) int64 { return int64(binary.BigEndian.Uint64(key[len(key)-8:])) }
+// ID returns the ID of the object.
+func (o *Object) ID() catalog.ID { return o.desc.ID }
+
+// Freeze makes all later reads see the object as it is now, whatever this or another transaction writes. PostgreSQL does this for
+// objects that are opened only for reading. The caller must not write through o afterwards. After a rollback to an earlier
+// savepoint, it may only call Close.
+func (o *Object) Freeze(ctx context.Context) error {
+	size, err := o.Size(ctx)
+	if err != nil {
+		return err
+	}
+	if size >= o.desc.ChunkBytes() { // Size has not read all chunks
+		if err := o.txn.Settle(ctx); err != nil {
+			return err
+		}
+	}
+	o.view, o.size = o.txn.View(), size
+	return nil
+}
+
+// Close releases the resources of the object. The end of the transaction does this, too.
+func (o *Object) Close() {
+	o.cache.forget(func(w *window) bool { return w.reader == o })
+	if o.view != nil {
+		o.view.Close()
+	}
+}
+
+// scan reads one page of rows into the cache's scratch memory.
+func (o *Object) scan(ctx context.Context, start, end []byte, opt txn.ScanOptions) (rows *kv.Rows, resume []byte, err error) {
+	rows = &o.cache.rows
+	rows.Reset()
+	if o.view != nil {
+		resume, err = o.view.Scan(ctx, start, end, opt, rows)
+	} else {
+		resume, err = o.txn.Scan(ctx, start, end, opt, rows)
+	}
+	return rows, resume, err
+}
 
 // Size returns the number of bytes up to the end of the last page.
-func (o Object) Size(ctx context.Context) (int64, error) {
-	span := catalog.LargeObjectSpan(o.Database, o.ID)
-	var rows kv.Rows
-	for end := []byte(span.End); end != nil; {
-		rows.Reset()
-		resume, err := o.Txn.Scan(ctx, span.Start, end, txn.ScanOptions{Reverse: true, MaxRows: 1}, &rows)
+func (o *Object) Size(ctx context.Context) (size int64, err error) {
+	if o.view != nil {
+		return o.size, nil
+	}
+	span := o.desc.DataSpan()
+	for end := span.End; end != nil; {
+		rows, resume, err := o.scan(ctx, span.Start, end, txn.ScanOptions{Reverse: true, MaxRows: 1})
 		if err != nil {
 			return 0, err
 		}
-		if key, data, _, _, ok := rows.Next(0); ok {
-			return pageOf(key)*pageBytes + int64(len(data)), nil
+		if key, value, _, _, ok := rows.Next(0); ok {
+			err := o.desc.EachPage(o.desc.ChunkOfKey(key), value, func(page int64, data []byte) error {
+				size = page*catalog.LargeObjectPage + int64(len(data))
+				return nil
+			})
+			return size, err
 		}
 		end = resume
 	}
 	return 0, nil
 }
 
-// Read fills b with the data at an offset, and returns the number of bytes up to the end of the object.
-func (o Object) Read(ctx context.Context, b []byte, offset int64) (n int, err error) {
-	if len(b) == 0 || offset >= SizeMax {
-		return 0, nil
+// Read fills b with the data at an offset. It returns less than len(b) only at the end of the object.
+func (o *Object) Read(ctx context.Context, b []byte, offset int64) (n int, err error) {
+	for n < len(b) && offset < SizeMax {
+		w := o.cache.continued(o, offset)
+		loads := w == nil
+		if loads {
+			w = o.cache.claim(o)
+			if err := o.load(ctx, w, offset, offset+int64(len(b)-n)); err != nil {
+				return 0, err
+			}
+		}
+		copied := copy(b[n:], w.data[min(offset-w.start, int64(len(w.data))):])
+		n, offset = n+copied, offset+int64(copied)
+		if w.next = offset; loads && len(w.data) < windowBytes {
+			break
+		}
 	}
-	last := min(offset+int64(len(b)), SizeMax) - 1
-	err = o.eachPage(ctx, o.key(offset/pageBytes), o.key(last/pageBytes+1), func(key, data []byte) error {
-		at := pageOf(key)*pageBytes - offset // where the page begins in b
-		if at < 0 {
-			data, at = data[min(-at, int64(len(data))):], 0
-		}
-		if at < int64(len(b)) && len(data) > 0 {
-			clear(b[n:at]) // missing pages
-			n = int(at) + copy(b[at:], data)
-		}
+	return n, nil
+}
+
+// load reads the window that contains an offset. If the window ends before the offset until, it is full or the object ends there.
+func (o *Object) load(ctx context.Context, w *window, offset, until int64) error {
+	w.start, w.data = offset-offset%windowBytes, w.data[:0]
+	w.next = -1 // nothing continues a read that has failed
+	if o.view != nil && offset >= o.size {
 		return nil
-	})
-	if err != nil {
-		return 0, err
 	}
-	if n == len(b) {
-		return n, nil
+	addPage := func(page int64, data []byte) error {
+		w.fillTo(page * catalog.LargeObjectPage)
+		w.data = append(w.data, data...)
+		return nil
 	}
-	// Pages are missing at the end of b, or the object ends there.
-	size, err := o.Size(ctx)
-	if err != nil || size <= offset+int64(n) {
-		return n, err
-	}
-	end := int(min(int64(len(b)), size-offset))
-	clear(b[n:end])
-	return end, nil
-}
-
-// Write replaces the data at an offset. The object grows if necessary.
-func (o Object) Write(ctx context.Context, b []byte, offset int64) error {
-	for len(b) > 0 {
-		page, from := offset/pageBytes, int(offset%pageBytes)
-		n := min(len(b), pageBytes-from)
-		if err := o.change(ctx, page, n == pageBytes, func(data []byte) []byte {
-			if end := from + n; len(data) < end {
-				data = append(data, make([]byte, end-len(data))...)
-			}
-			copy(data[from:], b[:n])
-			return data
-		}); err != nil {
-			return err
-		}
-		b, offset = b[n:], offset+int64(n)
-	}
-	return nil
-}
-
-// change replaces a page. f gets a copy of its present data, or nothing if whole is set.
-func (o Object) change(ctx context.Context, page int64, whole bool, f func([]byte) []byte) error {
-	key := o.key(page)
-	data := make([]byte, 0, pageBytes)
-	if !whole {
-		old, _, err := o.Txn.Get(ctx, key, txn.ForUpdate)
+	end := o.desc.ChunkKey((w.start + windowBytes) / o.desc.ChunkBytes())
+	for start := o.desc.ChunkKey(w.start / o.desc.ChunkBytes()); start != nil; {
+		rows, resume, err := o.scan(ctx, start, end, txn.ScanOptions{})
 		if err != nil {
 			return err
 		}
-		data = append(data, old...)
-	}
-	return o.Txn.Put(ctx, key, f(data))
-}
-
-// Truncate sets the size of the object. New bytes are zero.
-func (o Object) Truncate(ctx context.Context, size int64) error {
-	last, rest := size/pageBytes, int(size%pageBytes)
-	if err := o.change(ctx, last, rest == 0, func(data []byte) []byte {
-		if len(data) < rest {
-			return append(data, make([]byte, rest-len(data))...)
-		}
-		return data[:rest]
-	}); err != nil {
-		return err
-	}
-	return o.eachPage(ctx, o.key(last+1), catalog.LargeObjectSpan(o.Database, o.ID).End, func(key, _ []byte) error {
-		return o.Txn.Delete(ctx, keys.Clone(key))
-	})
-}
-
-// eachPage calls f for the pages between two keys. key and data are valid only during the call.
-func (o Object) eachPage(ctx context.Context, start, end []byte, f func(key, data []byte) error) error {
-	var rows kv.Rows
-	for start != nil {
-		rows.Reset()
-		resume, err := o.Txn.Scan(ctx, start, end, txn.ScanOptions{}, &rows)
-		if err != nil {
-			return err
-		}
-		for pos := 0; ; {
-			key, data, _, next, ok := rows.Next(pos)
-			if !ok {
-				break
-			}
-			pos = next
-			if err := f(key, data); err != nil {
+		for key, value, _, next, ok := rows.Next(0); ok; key, value, _, next, ok = rows.Next(next) {
+			if err := o.desc.EachPage(o.desc.ChunkOfKey(key), value, addPage); err != nil {
 				return err
 			}
 		}
 		start = resume
 	}
+	if len(w.data) == windowBytes || w.start+int64(len(w.data)) >= until {
+		return nil
+	}
+	// Pages are missing at the end of the window, or the object ends there.
+	size, err := o.Size(ctx)
+	w.fillTo(min(size, w.start+windowBytes))
+	return err
+}
+
+// Write replaces the data at an offset. The object grows if necessary.
+func (o *Object) Write(ctx context.Context, b []byte, offset int64) error {
+	o.cache.changed(o.desc.ID)
+	for size := o.desc.ChunkBytes(); len(b) > 0; {
+		from := offset % size
+		n := min(int64(len(b)), size-from)
+		if err := o.txn.Update(ctx, o.desc.ChunkKey(offset/size), func(value []byte) []byte {
+			return o.desc.WriteChunk(value, int(from), b[:n])
+		}); err != nil {
+			return err
+		}
+		b, offset = b[n:], offset+n
+	}
 	return nil
+}
+
+// Truncate sets the size of the object. New bytes are zero. coll is the catalog of the transaction.
+func (o *Object) Truncate(ctx context.Context, coll *catalog.Collection, size int64) error {
+	o.cache.changed(o.desc.ID)
+	last, rest := size/o.desc.ChunkBytes(), size%o.desc.ChunkBytes()
+	if err := o.txn.Update(ctx, o.desc.ChunkKey(last), func(value []byte) []byte {
+		return o.desc.TruncateChunk(value, int(rest))
+	}); err != nil {
+		return err
+	}
+	return coll.RemoveChunks(ctx, o.desc, last+1)
 }

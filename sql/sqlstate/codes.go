@@ -165,6 +165,7 @@ const (
 	DatabaseDropped            Code = "57P04"
 	SystemError                Code = "58000"
 	IOError                    Code = "58030"
+	UndefinedFile              Code = "58P01"
 	ConfigFileError            Code = "F0000"
 	RaiseException             Code = "P0001"
 	NoDataFound                Code = "P0002"

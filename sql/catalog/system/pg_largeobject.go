@@ -3,6 +3,7 @@ package system
 import (
 	"slices"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -17,17 +18,24 @@ func pgLargeobjectMetadata(r *reader) error {
 }
 
 func pgLargeobject(r *reader) error {
-	ids, ok := r.wantsIDs("loid")
-	if !ok {
-		ids = []catalog.ID{0} // all
-	}
-	for _, id := range ids {
-		if err := r.cat.LargeObjectPages(r.ctx, id, func(id catalog.ID, page int32, data []byte) error {
-			r.set("loid", oid(id))
-			r.set("pageno", number(int64(page)))
+	pages := func(o *catalog.LargeObject) error {
+		return r.cat.LargeObjectPages(r.ctx, o, func(page int64, data []byte) error {
+			r.set("loid", oid(o.ID))
+			r.set("pageno", number(page))
 			r.set("data", types.NewBytes(slices.Clone(data)))
 			return r.emit()
-		}); err != nil {
+		})
+	}
+	ids, ok := r.wantsIDs("loid")
+	if !ok {
+		return r.cat.VisibleLargeObjects(r.ctx, r.database(), pages)
+	}
+	for _, id := range ids {
+		o, err := r.cat.LookupLargeObject(r.ctx, id, kv.LockNone)
+		if o != nil {
+			err = pages(o)
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -85,6 +85,40 @@ drop role lo_owner, lo_reader;
 select lo_unlink(oid) from pg_largeobject_metadata order by oid;
 select count(*) from pg_largeobject;
 
+-- Pages and gaps around the border between two chunks, and beyond 4 GB.
+select lo_create(70004), lo_put(70004, 262140, 'across the border'), lo_put(70004, 600000, 'x'), lo_put(70004, 5000000000, 'end');
+select pageno, length(data), md5(data) from pg_largeobject order by pageno;
+select md5(lo_get(70004, 0, 700000)), lo_get(70004, 262138, 30), lo_get(70004, 4999999998, 30), lo_get(70004, 3000000000, 3);
+begin;
+select lo_open(70004, x'60000'::int), lo_lseek64(0, 0, 2), lo_truncate(0, 524288), lo_lseek64(0, 0, 2);
+select pageno, length(data) from pg_largeobject order by pageno;
+select lo_truncate(0, 262144), lo_lseek(0, 262140, 0), loread(0, 10), lo_truncate(0, 262150), loread(0, 10);
+select lo_lseek64(0, 4398046509055, 0), lowrite(0, 'z'), lo_lseek64(0, -1, 2), loread(0, 5);
+select lowrite(0, 'z');
+rollback;
+
+-- A descriptor for reading sees the object as it was at lo_open. A descriptor for writing sees all changes.
+begin;
+select lo_from_bytea(70005, 'first');
+select lo_open(70005, x'40000'::int), lo_open(70005, x'60000'::int), loread(1, 1);
+select lo_put(70005, 0, 'second');
+select lo_open(70005, x'40000'::int);
+savepoint a;
+select lo_put(70005, 0, 'THIRD TIME'), loread(0, 2), loread(1, 2), loread(2, 2);
+rollback to a;
+select loread(0, 20), loread(1, 20), loread(2, 20), lo_lseek(0, 0, 2);
+select lo_truncate(1, 0);
+select lo_lseek(2, 0, 0), loread(2, 20), lo_get(70005);
+commit;
+
+-- Files of the server.
+select lo_import('/never/x');
+select lo_export(70005, '/never/x');
+select lo_import('/etc/passwd', 70006);
+select position('root:' in lo_get(70006));
+select lo_unlink(oid) from pg_largeobject_metadata order by oid;
+select count(*) from pg_largeobject;
+
 -- Random writes, truncations and reads give the same bytes as a value of type bytea.
 do $$
 declare

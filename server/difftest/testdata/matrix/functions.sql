@@ -159,7 +159,7 @@ select length(pg_read_file('postgresql.conf')) > 0;
 select pg_read_binary_file('/etc/passwd') is null;
 select (pg_stat_file('postgresql.conf')).size > 0;
 select pg_current_logfile() is null;
-select lo_import('/etc/passwd');
+select lo_import('/etc/passwd') > 0;
 select lo_export(1, '/never/x');
 select lo_creat(-1) > 0;
 select lo_create(2), lo_from_bytea(3, 'x');
