@@ -2,6 +2,7 @@ package txn
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -67,6 +68,8 @@ type job struct {
 	meta    kv.TxnMeta
 	status  kv.TxnStatus
 	intents []keys.Span
+	// batchKeys is the maximum number of intents in one request. 0 means resolveBatchKeys.
+	batchKeys int
 	// explicit is true if the record must be set to the final status before intents are resolved.
 	explicit bool
 	// record is true if there may be a record to remove although there are no intents.
@@ -79,6 +82,8 @@ type job struct {
 	// resolved is not nil if the client waits for the job. It is closed when the job ends.
 	resolved chan struct{}
 }
+
+func (j *job) keysMax() int { return cmp.Or(j.batchKeys, resolveBatchKeys) }
 
 func (f *finisher) start(db *DB) {
 	f.jobs = make(chan job, finisherQueue)
@@ -250,7 +255,7 @@ func (db *DB) completeAll(ctx context.Context, jobs []job) {
 	var together, alone []*job
 	for i := range jobs {
 		j := &jobs[i]
-		if j.status != kv.TxnCommitted || len(j.unlock) > 0 || len(j.intents) > resolveBatchKeys || j.resolved != nil || len(jobs) == 1 {
+		if j.status != kv.TxnCommitted || len(j.unlock) > 0 || len(j.intents) > j.keysMax() || j.resolved != nil || len(jobs) == 1 {
 			alone = append(alone, j)
 		} else if len(j.intents) > 0 {
 			together = append(together, j)
@@ -298,7 +303,7 @@ func (db *DB) settleAll(ctx context.Context, jobs []*job) error {
 	for _, j := range jobs {
 		ops = appendResolve(ops, j)
 	}
-	if err := db.resolveOps(ctx, ops); err != nil {
+	if err := db.resolveOps(ctx, ops, resolveBatchKeys); err != nil {
 		return err
 	}
 	return db.decideAll(ctx, jobs, &kv.EndTxn{Commit: true})
@@ -400,11 +405,11 @@ const (
 func (db *DB) resolve(ctx context.Context, j *job) error {
 	ops := appendResolve(make([]kv.Op, 0, len(j.intents)), j)
 	if j.resolved == nil {
-		return db.resolveOps(ctx, ops)
+		return db.resolveOps(ctx, ops, j.keysMax())
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(resolversPerJob)
-	for part := range resolveBatches(ops, awaitedBatchSpans) {
+	for part := range resolveBatches(ops, j.keysMax(), awaitedBatchSpans) {
 		group.Go(func() error { return db.resolveCompletely(ctx, part, atFullSpeed) })
 	}
 	return group.Wait()
@@ -427,8 +432,8 @@ const (
 )
 
 // resolveOps sends the operations in requests of limited size, one after the other.
-func (db *DB) resolveOps(ctx context.Context, ops []kv.Op) error {
-	for part := range resolveBatches(ops, resolveBatchSpans) {
+func (db *DB) resolveOps(ctx context.Context, ops []kv.Op, keysMax int) error {
+	for part := range resolveBatches(ops, keysMax, resolveBatchSpans) {
 		if err := db.resolveCompletely(ctx, part, withPauses); err != nil {
 			return err
 		}
@@ -436,12 +441,12 @@ func (db *DB) resolveOps(ctx context.Context, ops []kv.Op) error {
 	return nil
 }
 
-// resolveBatches divides ops into parts of at most resolveBatchKeys operations, of which at most spansMax are on spans.
-func resolveBatches(ops []kv.Op, spansMax int) iter.Seq[[]kv.Op] {
+// resolveBatches divides ops into parts of at most keysMax operations, of which at most spansMax are on spans.
+func resolveBatches(ops []kv.Op, keysMax, spansMax int) iter.Seq[[]kv.Op] {
 	return func(yield func([]kv.Op) bool) {
 		for len(ops) > 0 {
 			n := 0
-			for spans := 0; n < min(len(ops), resolveBatchKeys) && spans < spansMax; n++ {
+			for spans := 0; n < min(len(ops), keysMax) && spans < spansMax; n++ {
 				if ops[n].EndKey != nil {
 					spans++
 				}
@@ -600,7 +605,7 @@ func (t *Txn) releaseAsync() {
 func (t *Txn) finishAsync(explicit bool, untold []keys.Key) {
 	t.stopHeartbeat()
 	j := job{meta: t.detachedMeta(), status: kv.TxnCommitted, intents: cloneSpans(t.spilled.spans), explicit: explicit}
-	j.meta.WriteTS = t.commitTS
+	j.meta.WriteTS, j.batchKeys = t.commitTS, t.spilled.keysPerResolve()
 	// Do not release locks on written keys separately. They are released when their intents are resolved, and other transactions
 	// could not continue before that anyway.
 	t.changeLocks(func(locks []kv.LockedKey) []kv.LockedKey {

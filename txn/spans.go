@@ -86,13 +86,24 @@ type intentSet struct {
 	spans []keys.Span
 	// count is the number of writes that have spilled.
 	count int
+	// bytes is their size.
+	bytes int64
+}
+
+// resolveBatchBytes is the approximate size of the single intents that one request resolves. The resolution writes their values
+// again, and the leaseholder has a copy of them for each follower.
+const resolveBatchBytes = 1 << 20
+
+// keysPerResolve returns how many single intents one request should resolve.
+func (s *intentSet) keysPerResolve() int {
+	return int(min(1+resolveBatchBytes*int64(s.count+1)/(s.bytes+1), resolveBatchKeys))
 }
 
 func (s *intentSet) empty() bool { return len(s.spans) == 0 }
 
 func (s *intentSet) reset() {
 	clear(s.spans)
-	s.spans, s.count = s.spans[:0], 0
+	*s = intentSet{spans: s.spans[:0]}
 }
 
 // add adds keys or spans with intents. The set keeps ks.

@@ -77,6 +77,7 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 	}
 	// Remember the keys first, because a request that fails may have written some intents.
 	t.spilled.count += n
+	t.spilled.bytes += t.buf.size
 	run := 1
 	if t.spilled.count >= bufferWritesSpilled {
 		run = spanOps

@@ -7,7 +7,7 @@ import (
 
 // updateBufferBytes is the size of the buffer at which Update spills it. It is small, because a stream of large values gains
 // nothing from a larger buffer, and each spill is copied several times on its way to the replicas.
-const updateBufferBytes = 4 << 20
+const updateBufferBytes = 1 << 20
 
 // Update replaces the value of key by the result of f, which must not be nil. f gets the newest value, or nil if there is none. It
 // may modify and extend this value in place, but must not keep it.

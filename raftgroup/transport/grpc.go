@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -124,12 +125,18 @@ type bytesCodec struct{}
 
 func (bytesCodec) Name() string { return codecName }
 
+// pooledBytesMax is the largest size class of gRPC's pool. Larger buffers of different sizes would pile up in it.
+const pooledBytesMax = 1 << 20
+
 func (bytesCodec) Marshal(v any) (mem.BufferSlice, error) {
 	b, ok := v.(*[]byte)
 	if !ok {
 		return nil, fmt.Errorf("transport: cannot marshal %T", v)
 	}
 	// Copy the data, because gRPC reads it after SendMsg has returned.
+	if len(*b) > pooledBytesMax {
+		return mem.BufferSlice{mem.SliceBuffer(bytes.Clone(*b))}, nil
+	}
 	return mem.BufferSlice{mem.Copy(*b, mem.DefaultBufferPool())}, nil
 }
 
