@@ -12,6 +12,7 @@ STARVE ?= 0
 RANGES ?= 10000
 SPREAD_RATE ?= 1000
 READS ?= 64000
+OBJECT_MIB ?= 1024
 SIM_SECONDS ?= 60
 SIM_HOURS ?= 1000
 SIM_MINUTES ?= 0
@@ -22,7 +23,7 @@ LINES =
 # Tests in a runtime whose choices the seed determines (server/sim/overlay).
 SEEDED_TEST = $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills ranges spread reads overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
+.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills ranges spread reads largeobjects overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -85,6 +86,9 @@ spread:           ## SPREAD_RATE statements a second on one table: the share of 
 
 reads:            ## processor time of a local, a remote and a follower read, in rounds of READS statements
 	SPANLITE_READS=$(READS) $(GO) test -count=1 -timeout 60m -v -run '^TestCostOfReads$$' ./server/crashtest
+
+largeobjects:     ## an object of OBJECT_MIB through psql, pgjdbc and psycopg2 while its leaseholder is killed; the memory of the nodes
+	SPANLITE_OBJECT_MIB=$(OBJECT_MIB) $(GO) test -count=1 -timeout 60m -v -run '^TestLargeObjectLosesNode$$' ./server/crashtest
 
 metamorphic:      ## SQL on clusters whose ranges, pages and memory change at random: the answers must not
 	SPANLITE_METAMORPHIC=20 $(GO) test -count=1 -timeout 60m -run TestMetamorphic ./server/logictest
