@@ -9,6 +9,8 @@ SIM_RUNS ?= 200
 KILLS ?= 1000
 KILLS_RATE ?= 100
 STARVE ?= 0
+MIGRATION_SCALE ?= 50
+MIGRATION_RATE ?= 500
 RANGES ?= 10000
 SPREAD_RATE ?= 1000
 READS ?= 64000
@@ -23,7 +25,7 @@ LINES =
 # Tests in a runtime whose choices the seed determines (server/sim/overlay).
 SEEDED_TEST = $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills ranges spread reads largeobjects overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
+.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills migration ranges spread reads largeobjects overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -77,6 +79,9 @@ soak: build sim   ## long random runs: simulated clusters, processes with kill -
 
 kills:            ## KILLS random kills at KILLS_RATE transactions a second, beside STARVE busy threads for each core
 	SPANLITE_KILLS=$(KILLS) SPANLITE_KILLS_RATE=$(KILLS_RATE) SPANLITE_STARVE=$(STARVE) $(GO) test -count=1 -timeout 6h -v -run '^TestRandomKills$$' ./server/crashtest
+
+migration:        ## pgbench at MIGRATION_SCALE moves from PostgreSQL at MIGRATION_RATE transactions a second, while nodes are killed
+	SPANLITE_MIGRATION_SCALE=$(MIGRATION_SCALE) SPANLITE_MIGRATION_RATE=$(MIGRATION_RATE) SPANLITE_SOAK_ROUNDS=3 $(GO) test -count=1 -timeout 1h -v -run '^TestMigration$$' ./server/crashtest
 
 ranges:           ## RANGES ranges on three nodes: processor time at rest, and the time to full service after a cold start
 	SPANLITE_RANGES=$(RANGES) $(GO) test -count=1 -timeout 2h -v -run '^TestManyRanges$$' ./server/crashtest

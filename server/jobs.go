@@ -11,7 +11,9 @@ import (
 
 // jobWorkers returns the workers for all kinds of jobs, except for schema changes.
 func (n *Node) jobWorkers() map[job.Kind]job.Worker {
-	return map[job.Kind]job.Worker{}
+	return map[job.Kind]job.Worker{
+		job.Subscription: n.sql.SubscriptionWorker(),
+	}
 }
 
 func (n *Node) newJobRunner() *job.Runner {

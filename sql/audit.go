@@ -41,6 +41,14 @@ func withoutPassword(st ast.Statement) ast.Statement {
 		c := *st
 		c.Options = hide(c.Options)
 		return &c
+	case *ast.CreateSubscription:
+		c := *st
+		c.Connection = hiddenPassword
+		return &c
+	case *ast.AlterSubscription:
+		c := *st
+		c.Connection = hiddenPassword
+		return &c
 	case *ast.AlterRole:
 		c := *st
 		c.Options = hide(c.Options)
@@ -54,8 +62,20 @@ var passwordLiteral = regexp.MustCompile(`(?is)(\bpassword\s+)(?:e?'(?:[^'\\]|\\
 // hidePasswords removes the passwords of CREATE ROLE and ALTER ROLE from a text that others may see in pg_stat_activity, the
 // console or a log.
 func hidePasswords(query string) string {
+	query = hideConnection(query)
 	if !strings.Contains(query, "assword") && !strings.Contains(query, "ASSWORD") {
 		return query
 	}
 	return passwordLiteral.ReplaceAllString(query, "${1}'"+hiddenPassword+"'")
+}
+
+var connectionClause = regexp.MustCompile(`(?is)(\bsubscription\b.*?\bconnection\b).*`)
+
+// hideConnection removes the connection string of a subscription. The rest of the text goes too, because a string can have many
+// forms.
+func hideConnection(query string) string {
+	if !strings.Contains(query, "ubscription") && !strings.Contains(query, "UBSCRIPTION") {
+		return query
+	}
+	return connectionClause.ReplaceAllString(query, "${1} '"+hiddenPassword+"' ...")
 }

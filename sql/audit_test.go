@@ -8,12 +8,13 @@ import (
 
 func TestHidePasswords(t *testing.T) {
 	for query, want := range map[string]string{
-		"create role x password 'it''s secret' login":   "create role x password '********' login",
-		"ALTER USER x WITH PASSWORD E'a\\'b'; select 1": "ALTER USER x WITH PASSWORD '********'; select 1",
-		"alter role x password $a$secret$a$":            "alter role x password '********'",
-		"alter role x password 'cut of":                 "alter role x password '********'",
-		"alter role x password null":                    "alter role x password null",
-		"select password from users where id = 'x'":     "select password from users where id = 'x'",
+		"create role x password 'it''s secret' login":             "create role x password '********' login",
+		"ALTER USER x WITH PASSWORD E'a\\'b'; select 1":           "ALTER USER x WITH PASSWORD '********'; select 1",
+		"alter role x password $a$secret$a$":                      "alter role x password '********'",
+		"alter role x password 'cut of":                           "alter role x password '********'",
+		"alter subscription s connection 'postgres://u:secret@h'": "alter subscription s connection '********' ...",
+		"alter role x password null":                              "alter role x password null",
+		"select password from users where id = 'x'":               "select password from users where id = 'x'",
 	} {
 		require.Equal(t, want, hidePasswords(query))
 	}

@@ -26,6 +26,8 @@ type SessionArgs struct {
 	PID uint32
 	// Settings are the settings in the startup packet, in the same order.
 	Settings []Setting
+	// subscriber means that the session applies the changes of a subscription.
+	subscriber bool
 }
 
 // The transaction states of ReadyForQuery.

@@ -102,8 +102,13 @@ func (s *Session) setPath(coll *catalog.Collection) {
 }
 
 // compile sets the plan of a prepared statement.
-func (s *Session) compile(ps *preparedStatement) error {
-	c, err := s.compileStatement(ps.stmt, ps.declared)
+func (s *Session) compile(ps *preparedStatement) (err error) {
+	var c *compiled
+	if ps.replicated {
+		c, err = s.compileReplicated(ps)
+	} else {
+		c, err = s.compileStatement(ps.stmt, ps.declared)
+	}
 	if err != nil {
 		return err
 	}
@@ -203,7 +208,7 @@ const (
 
 // planFor returns the plan of a prepared statement for the given parameters. c is the generic plan.
 func (s *Session) planFor(ps *preparedStatement, st ast.Statement, c *compiled, params []types.Datum) (*compiled, error) {
-	if len(params) == 0 || ps == nil || ps == &s.shared {
+	if len(params) == 0 || ps == nil || ps == &s.shared || ps.replicated {
 		return c, nil
 	}
 	return s.choosePlan(c, func() (*compiled, error) {

@@ -18,6 +18,7 @@ import (
 //	SECURITY DEFINER functions                                 owner         fixedRole
 //	actions of foreign keys, elements of CREATE SCHEMA         owner         fixedRole
 //	index expressions while an index is built, and REFRESH     owner         restricted
+//	changes of a subscription                                  owner         restricted
 //
 // Limits add up: a function that is called in a restricted frame is restricted too.
 type frame struct {

@@ -31,6 +31,8 @@ type preparedStatement struct {
 	executions int64
 	// custom is the number of executions with a plan for their parameters only.
 	custom int64
+	// replicated means that the statement applies a change of a subscription.
+	replicated bool
 }
 
 // StatementDescription is the answer to Describe for a statement.

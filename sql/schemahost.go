@@ -93,6 +93,13 @@ func (s *schemaSession) Fill(ctx context.Context, t *catalog.Table, text string)
 
 // Fire implements schemachange.Session.
 func (s *schemaSession) Fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType) error {
+	if s.args.subscriber {
+		return s.Maintain(t.OwnerID(), func() error { return s.fire(t, g, event) })
+	}
+	return s.fire(t, g, event)
+}
+
+func (s *schemaSession) fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType) error {
 	(*Session)(s).evalContext(nil)
 	e := &exec.TriggerEvent{Table: t, Trigger: g, Event: event}
 	triggers := (*Session)(s).routines

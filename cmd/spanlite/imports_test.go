@@ -97,8 +97,9 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/largeobject", "kv sql/catalog txn"},
 	{"sql/sequence", "kv sql/catalog sql/sqlstate sql/types"},
 	{"sql/job", "kv sql/catalog sql/sqlstate"},
+	{"sql/subscription", "kv sql/ast sql/catalog sql/job sql/sqlstate sql/types"},
 	{"sql/schemachange/backfill", "kv sql/catalog sql/expr sql/inverted sql/partitioning sql/rowenc sql/job sql/sqlstate sql/types"},
-	{"sql/schemachange", "kv sql/ast sql/catalog sql/catalog/lease sql/catalog/system sql/collate sql/expr sql/inverted sql/lexicon sql/partitioning sql/plan sql/rowenc sql/schemachange/backfill sql/job sql/sequence sql/settings sql/sqlstate sql/textsearch/language sql/types"},
+	{"sql/schemachange", "kv sql/ast sql/catalog sql/catalog/lease sql/catalog/system sql/collate sql/expr sql/inverted sql/lexicon sql/partitioning sql/plan sql/rowenc sql/schemachange/backfill sql/job sql/sequence sql/settings sql/sqlstate sql/subscription sql/textsearch/language sql/types"},
 	{"sql/exec", "kv sql/ast sql/catalog sql/expr sql/inverted sql/partitioning sql/plan sql/rowenc sql/sqlstate sql/stats sql/types txn"},
 	{"sql/explain", "sql/catalog sql/exec sql/expr sql/plan sql/types"},
 	{"sql/routine", "sql/ast sql/catalog sql/exec sql/expr sql/parser sql/plan sql/plpgsql sql/sqlstate sql/types txn"},
@@ -127,7 +128,7 @@ var doors = []struct {
 }{
 	{"github.com/pingcap/tidb", []string{"sql/parser"}},
 	{"github.com/jackc/pgproto3", []string{"pgwire"}},
-	{"github.com/jackc/pgx", []string{".", "cmd/spanlite", "cmd/spanlite/workload", "sql/catalog/system/gen"}}, // clients
+	{"github.com/jackc/pgx", []string{".", "cmd/spanlite", "cmd/spanlite/workload", "sql/catalog/system/gen", "sql/subscription"}}, // clients
 	{"go.etcd.io/raft", []string{"raftgroup", "raftgroup/logstore"}},
 	{"google.golang.org/grpc", []string{"raftgroup/transport", "kv/rpc", "server"}},
 	{"github.com/blevesearch/snowballstem", []string{"sql/textsearch/language"}},

@@ -154,11 +154,17 @@ func (c *Collection) everywhere(role ID, k Kind) (have uint32) {
 // ColumnPrivileges returns the privileges that a role has on a column through grants on that column, and the subset that it may
 // grant.
 func (c *Collection) ColumnPrivileges(role ID, d Descriptor, column AttNum) (have, grantable uint32) {
+	if v, ok := d.(*Virtual); ok && v.Secret != 0 && column > 0 && column != v.Secret {
+		return PrivSelect, 0
+	}
 	return c.granted(role, d.Head().Grants, column)
 }
 
 // AnyColumnPrivileges returns the privileges that a role has on at least one column through grants on columns.
 func (c *Collection) AnyColumnPrivileges(role ID, d Descriptor) (have uint32) {
+	if v, ok := d.(*Virtual); ok && v.Secret != 0 {
+		return PrivSelect
+	}
 	for _, g := range d.Head().Grants {
 		if g.Column > 0 && (g.Grantee == 0 || c.HasRightsOf(role, g.Grantee)) {
 			have |= g.Privileges

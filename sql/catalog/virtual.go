@@ -15,6 +15,8 @@ type Virtual struct {
 	Kind byte
 	// Readers is the role whose members may read the relation. Superusers always may. 0 means everybody.
 	Readers ID
+	// Secret is the only column that Readers protects, or 0 if it protects all of them.
+	Secret AttNum
 	// Keys are the ordinals of the columns by which rows can be looked up. See Lookup.
 	Keys []int
 	// Scan calls emit for every row that matches look. It may call it for other rows, too. Scan may reuse the row after emit has

@@ -206,6 +206,9 @@ func (w *writer) aroundStatement(set []plan.Computed, events ...catalog.TriggerT
 		return nil
 	}
 	w.noteSetColumns(set)
+	if w.r.plan.NoStatementTriggers {
+		return nil
+	}
 	var ended []TriggerEvent
 	for _, event := range events {
 		rows, begun := w.r.writes.changed(w.t, event)

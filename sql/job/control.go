@@ -123,7 +123,7 @@ func (r *Runner) Change(ctx context.Context, coll *catalog.Collection, id uint64
 	if err := fn(j); err != nil {
 		return err
 	}
-	if j.Cluster != r.cfg.Cluster {
+	if r.Foreign(j) {
 		switch j.Status {
 		case Running:
 			// Backups do not contain protections, and the owner is a node of the other cluster.
@@ -174,9 +174,12 @@ func (r *Runner) find(ctx context.Context, txn catalog.Txn, id uint64, lock kv.L
 	return j, nil
 }
 
+// Foreign reports whether a job of a Runner is a copy from another cluster.
+func (r *Runner) Foreign(j *Job) bool { return j.Cluster != r.cfg.Cluster && !j.Kind.SchemaChange() }
+
 // pauseForeign shows an unfinished job of another cluster as paused.
 func (r *Runner) pauseForeign(j *Job) {
-	if j.Cluster != r.cfg.Cluster && !j.Kind.SchemaChange() && !j.Status.Ended() {
+	if r.Foreign(j) && !j.Status.Ended() {
 		j.Status, j.Step = Paused, "copied from another cluster"
 	}
 }

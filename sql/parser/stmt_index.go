@@ -140,7 +140,7 @@ func (p *parser) defArg() ast.Expr {
 		p.i++
 		return &ast.String{Pos: ast.Pos(t.pos), Value: t.text}
 	case t.kind == tIdent || t.kind == tQuoted:
-		if t.kw != noKeyword && keywords[t.kw].class == reserved {
+		if t.kw == kwNone || t.kw != noKeyword && keywords[t.kw].class == reserved {
 			p.i++
 			return &ast.String{Pos: ast.Pos(t.pos), Value: t.text}
 		}

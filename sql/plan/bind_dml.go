@@ -476,7 +476,7 @@ func (b *binder) assignments(w *writeTarget, old []ColID, list []*ast.Assignment
 				return errorf(sqlstate.GeneratedAlways, ast.NoPos, "column %q can only be updated to DEFAULT", c.Name).
 					WithDetail("Column %q is a generated column.", c.Name)
 			}
-			if c.Identity == 'a' {
+			if c.Identity == 'a' && !b.pc.SetsIdentity {
 				return errorf(sqlstate.GeneratedAlways, ast.NoPos, "column %q can only be updated to DEFAULT", c.Name).
 					WithDetail("Column %q is an identity column defined as GENERATED ALWAYS.", c.Name)
 			}

@@ -17,6 +17,8 @@ type Physical struct {
 	CTEs []*PCTE
 	// SkipsLocked is true if Aside is set for a scan of the plan.
 	SkipsLocked bool
+	// NoStatementTriggers is set for the changes of a subscription, which fire only the triggers for rows.
+	NoStatementTriggers bool
 
 	Result []ResultColumn
 	// CurrentRows are the tables of the row keys at the end of the result (see Logical).

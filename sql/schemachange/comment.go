@@ -206,6 +206,8 @@ func (x *statement) objectID(kind ast.ObjectKind, n ast.ObjectName) (catalog.ID,
 			return 0, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", n.Name)
 		}
 		return rel.Head().ID, nil
+	case ast.ObjectSubscription:
+		return x.subscriptionID(n.Name)
 	case ast.ObjectEventTrigger:
 		return x.eventTrigger(n.Name)
 	case ast.ObjectSchema:

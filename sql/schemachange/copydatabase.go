@@ -90,7 +90,7 @@ func (c *databaseCopy) objects() ([]catalog.Descriptor, error) {
 		c.tables = c.tables[:0]
 		for d := range x.coll.All {
 			h := d.Head()
-			if h.Database != c.from.ID || slices.Contains(temporary, h.Schema) {
+			if h.Database != c.from.ID || slices.Contains(temporary, h.Schema) || d.DescKind() == catalog.KindSubscription {
 				continue
 			}
 			if sc, ok := d.(*catalog.Schema); ok && sc.Temporary() {

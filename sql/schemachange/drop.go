@@ -87,6 +87,8 @@ func (x *statement) drop(stmt *ast.Drop) error {
 		return x.dropPolicy(stmt)
 	case ast.ObjectTrigger:
 		return x.dropTrigger(stmt)
+	case ast.ObjectSubscription:
+		return x.dropSubscription(stmt)
 	case ast.ObjectRule:
 		return x.dropRule(stmt)
 	case ast.ObjectStatistics:

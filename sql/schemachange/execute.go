@@ -210,6 +210,10 @@ func (x *statement) execute(stmt ast.Statement) error {
 		return x.alterTextSearchConfig(stmt)
 	case *ast.CreateStatistics:
 		return unplaced(x.createStatistics(stmt))
+	case *ast.CreateSubscription:
+		return x.createSubscription(stmt)
+	case *ast.AlterSubscription:
+		return x.alterSubscription(stmt)
 	case *ast.CreateRule:
 		return x.createRule(stmt)
 	case *ast.CreateTrigger:

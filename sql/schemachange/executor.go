@@ -150,6 +150,8 @@ type Session interface {
 	With(settings []catalog.Param, fn func() error) error
 	// Fill runs a statement that fills a new table or a materialized view. A materialized view is filled as its owner.
 	Fill(ctx context.Context, t *catalog.Table, sql string) error
+	// Jobs returns the runner for the jobs of subscriptions.
+	Jobs() *job.Runner
 	// Fire runs a statement-level trigger.
 	Fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType) error
 	// FireEvent runs the function of an event trigger.
@@ -187,6 +189,7 @@ func Handles(stmt ast.Statement) bool {
 		*ast.CreateDomain, *ast.AlterDomain, *ast.CreateFunction, *ast.AlterFunction, *ast.CreateAggregate, *ast.CreateExtension, *ast.CreatePolicy, *ast.CreateTrigger, *ast.CreateEventTrigger, *ast.AlterEventTrigger, *ast.CreateRule, *ast.CreateCollation, *ast.AlterCollation, *ast.CreateStatistics,
 		*ast.CreateTextSearch, *ast.AlterTextSearchDict, *ast.AlterTextSearchConfig,
 		*ast.CreateOperator, *ast.AlterOperator, *ast.CreateCast, *ast.CreateBaseType, *ast.CreateOperatorGroup, *ast.AlterOperatorGroup,
+		*ast.CreateSubscription, *ast.AlterSubscription,
 		*ast.Drop, *ast.Truncate, *ast.Comment, *ast.AlterTable, *ast.Rename, *ast.AlterSchema, *ast.AlterOwner,
 		*ast.CreateRole, *ast.AlterRole, *ast.DropRole, *ast.Grant, *ast.GrantRole, *ast.AlterDefaultPrivileges,
 		*ast.ReassignOwned, *ast.DropOwned, *ast.AlterSetting, *ast.Reindex, *ast.Cluster:

@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
+	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/schemachange"
@@ -85,6 +86,7 @@ func (n *node) rollback() { n.coll.Release(); n.begin() }
 func (n *node) Catalog() *catalog.Collection                  { return n.coll }
 func (n *node) Maintain(_ catalog.ID, fn func() error) error  { return fn() }
 func (n *node) With(_ []catalog.Param, fn func() error) error { return fn() }
+func (n *node) Jobs() *job.Runner                             { return nil }
 func (n *node) Restricted() bool                              { return false }
 func (n *node) Within(schema *catalog.Schema, fn func() error) error {
 	path := n.coll.Path

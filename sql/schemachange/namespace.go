@@ -215,6 +215,9 @@ func (x *statement) dropDatabase(stmt *ast.DropDatabase) error {
 			members = append(members, d)
 		}
 	}
+	if err := checkNoSubscriptions(stmt.Name, members); err != nil {
+		return err
+	}
 	// Read all descriptors before the first one is removed, because reading a table also reads the types of its columns.
 	for i, m := range members {
 		if members[i], err = x.coll.Mutable(x.ctx, m.Head().ID); err != nil {

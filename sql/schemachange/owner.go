@@ -38,6 +38,9 @@ func (x *statement) setOwner(id catalog.ID, owner string) error {
 		return denied("permission denied to change owner of event trigger %q", d.Head().Name).(*sqlstate.Error).
 			WithHint("The owner of an event trigger must be a superuser.")
 	}
+	if err := x.passOnSubscription(d, role.ID); err != nil {
+		return err
+	}
 	passOn(d.Head(), role.ID)
 	return x.coll.Put(x.ctx, d)
 }
@@ -159,6 +162,9 @@ func (x *statement) reassignOwned(stmt *ast.ReassignOwned) error {
 			if err := x.requireReassign(d, to[0]); err != nil {
 				return err
 			}
+			if err := x.passOnSubscription(d, to[0]); err != nil {
+				return err
+			}
 			passOn(d.Head(), to[0])
 			if err := x.coll.Put(x.ctx, d); err != nil {
 				return err
@@ -209,7 +215,7 @@ func (x *statement) dropOwned(stmt *ast.DropOwned) error {
 				"cannot drop objects owned by role %s because they are required by the database system", x.roleName(role))
 		}
 		x.eachOwned(role, func(o catalog.Descriptor) {
-			if o.DescKind() != catalog.KindDatabase {
+			if o.DescKind() != catalog.KindDatabase && o.DescKind() != catalog.KindSubscription {
 				d.target(o)
 				owned = append(owned, o)
 			}

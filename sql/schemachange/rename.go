@@ -94,6 +94,8 @@ func (x *statement) rename(stmt *ast.Rename) error {
 		return x.renameCollation(stmt.Object, stmt.New, "")
 	case ast.ObjectTextSearchConfig, ast.ObjectTextSearchDict:
 		return x.renameTextSearch(textSearchKind(stmt.Kind), stmt.Object, stmt.New, "")
+	case ast.ObjectSubscription:
+		return x.renameSubscription(stmt)
 	case ast.ObjectRule:
 		return x.renameRule(stmt)
 	case ast.ObjectTrigger:

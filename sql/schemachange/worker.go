@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/lexicon"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -66,6 +67,7 @@ func (w *worker) Setting(*ast.AlterSetting) (name, value string, err error) {
 func (w *worker) With([]catalog.Param, func() error) error {
 	return sqlstate.Unsupported("settings in the background")
 }
+func (w *worker) Jobs() *job.Runner                            { return nil }
 func (w *worker) Restricted() bool                             { return true }
 func (w *worker) Maintain(_ catalog.ID, fn func() error) error { return fn() } // background work calls no user-defined functions
 func (w *worker) Within(*catalog.Schema, func() error) error {

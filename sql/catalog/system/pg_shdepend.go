@@ -30,6 +30,8 @@ func classOf(d catalog.Descriptor) catalog.ID {
 			return classPgOpfamily
 		}
 		return classPgOpclass
+	case *catalog.Subscription:
+		return classPgSubscription
 	case *catalog.Cast:
 		return classPgCast
 	case *catalog.EventTrigger:

@@ -70,6 +70,9 @@ func newRelation(d *definition, src source) *relation {
 		if t := col.Type; d.kind == 'r' && v.Schema == catalog.SchemaPgCatalog && (t.CollationOf() != 0 || t.OID == types.OIDPgNodeTree) {
 			col.Collation = catalog.CollationIDC
 		}
+		if col.Name == "subconninfo" {
+			v.Secret = col.Num
+		}
 		v.Columns = append(v.Columns, col)
 		rel.ord[col.Name] = i
 		rel.zero = append(rel.zero, zeroOf(col))

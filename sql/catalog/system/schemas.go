@@ -94,6 +94,11 @@ func sources() map[string]source {
 		"pg_policies":      {rows: pgPolicies, keys: []string{"tablename"}},
 		"pg_depend":        {rows: pgDepend, keys: []string{"refobjid", "objid"}},
 
+		"pg_subscription":            {rows: pgSubscription},
+		"pg_subscription_rel":        {rows: pgSubscriptionRel},
+		"pg_stat_subscription":       {rows: pgStatSubscription},
+		"pg_stat_subscription_stats": {rows: pgStatSubscriptionStats},
+
 		"pg_description":   {rows: pgDescription, keys: []string{"objoid"}},
 		"pg_shdescription": {rows: pgShdescription},
 

@@ -492,10 +492,13 @@ copy t to '/tmp/t';
 -- ## ANALYZE and VACUUM
 analyze t;
 vacuum t;
+-- ## subscriptions
+create subscription sub connection '' publication p with (connect = false, slot_name = none);
+drop subscription sub;
 -- ## CLUSTER and REPLICA IDENTITY, which only mark an index for dumps
 cluster t using t_pkey;
 alter table t replica identity full;
--- ## publications and subscriptions: 0A000
+-- ## publications: 0A000
 create publication pub for table t;
 
 -- # Beyond PostgreSQL

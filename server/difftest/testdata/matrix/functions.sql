@@ -193,7 +193,7 @@ select pg_settings_get_flags('{hidden}');
 
 -- Catalogs that not everybody may read
 -- @each catalog = pg_authid | pg_shadow | pg_statistic | pg_statistic_ext_data | pg_user_mapping | pg_subscription | pg_largeobject | pg_largeobject_metadata | pg_hba_file_rules | pg_file_settings | pg_config | pg_backend_memory_contexts | pg_shmem_allocations | pg_replication_origin | pg_replication_origin_status | pg_db_role_setting | pg_ident_file_mappings | pg_stats | pg_stats_ext | pg_roles | pg_user | pg_group | pg_auth_members | pg_prepared_xacts | pg_prepared_statements | pg_cursors | pg_sequences | pg_sequence | pg_stat_user_tables | pg_statio_user_tables | pg_stat_ssl | pg_stat_replication | pg_stat_wal_receiver
--- @differs pg_read_all_data does not include catalogs with passwords and samples; pg_subscription has no columns for everybody
+-- @differs pg_read_all_data does not include catalogs with passwords and samples
 select 1 from pg_catalog.{catalog} limit 0;
 update pg_catalog.pg_class set relname = relname where false;
 delete from pg_catalog.pg_authid where false;

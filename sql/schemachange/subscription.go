@@ -1,0 +1,385 @@
+package schemachange
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/ast"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/subscription"
+)
+
+// This file executes the statements about subscriptions. Package subscription explains how they are stored.
+
+func (x *statement) createSubscription(stmt *ast.CreateSubscription) error {
+	r := new(subscription.Record)
+	r.Options = subscription.Options{Connection: stmt.Connection, Publications: stmt.Publications, Slot: stmt.Name, SynchronousCommit: "off"}
+	p, err := parseSubscriptionOptions(r, stmt.Options, createSubscriptionOptions...)
+	if err != nil {
+		return err
+	}
+	if err := p.reconcile(); err != nil {
+		return err
+	}
+	if err := x.outsideBlock(p.createSlot, "CREATE SUBSCRIPTION ... WITH (create_slot = true)"); err != nil {
+		return err
+	}
+	if !x.superuser() {
+		return denied("must be superuser to create subscriptions")
+	}
+	x.authorized = true
+	if err := x.claimSubscription(stmt.Name); err != nil {
+		return err
+	}
+	if err := subscription.CheckConnection(r.Connection); err != nil {
+		return err
+	}
+	if err := checkPublicationNames(r.Publications); err != nil {
+		return err
+	}
+	sub, err := x.addSubscription(stmt.Name, p)
+	if err != nil {
+		return err
+	}
+	if !p.connect {
+		x.tell("WARNING", sqlstate.New(sqlstate.Warning,
+			"tables were not subscribed, you will have to run ALTER SUBSCRIPTION ... REFRESH PUBLICATION to subscribe the tables"))
+		return nil
+	}
+	return x.withPublisher(sub, r, func(publisher *subscription.Publisher) error {
+		if err := x.subscribeTables(publisher, sub, p); err != nil || !p.createSlot {
+			return err
+		}
+		// This is the last step, because a rollback does not remove the slot.
+		if err := publisher.CreateSlot(x.ctx, r.Slot); err != nil {
+			return err
+		}
+		x.notice(sqlstate.SuccessfulCompletion, "created replication slot %q on publisher", r.Slot)
+		return nil
+	})
+}
+
+// addSubscription writes the descriptor and the job of a new subscription.
+func (x *statement) addSubscription(name string, p *subscriptionParams) (sub *catalog.Subscription, err error) {
+	sub = &catalog.Subscription{Header: catalog.Header{Name: name, Database: x.coll.Path.Database, Owner: x.s.UserID()}}
+	// DROP DATABASE must see the subscription, or it would leave the job behind.
+	if _, err := x.lock(sub.Database); err != nil {
+		return nil, err
+	}
+	spec := job.Spec{Kind: job.Subscription, Creator: sub.Owner, Description: name, Paused: !p.enabled}
+	spec.Payload, spec.State.Progress = p.Encode()
+	if sub.Job, err = x.s.Jobs().Create(x.ctx, x.coll, spec); err != nil {
+		return nil, err
+	}
+	if sub.ID, err = x.newID(); err != nil {
+		return nil, err
+	}
+	return sub, x.coll.Put(x.ctx, sub)
+}
+
+// outsideBlock returns an error if a statement needs its own transaction and does not have it.
+func (x *statement) outsideBlock(needed bool, what string) error {
+	if needed && !x.s.MayCommit() {
+		return sqlstate.New(sqlstate.ActiveSQLTransaction, "%s cannot run inside a transaction block", what)
+	}
+	return nil
+}
+
+func (x *statement) claimSubscription(name string) error {
+	id, err := x.coll.SubscriptionTaken(x.ctx, name)
+	if err == nil && id != 0 {
+		err = sqlstate.New(sqlstate.DuplicateObject, "subscription %q already exists", name)
+	}
+	return err
+}
+
+// subscriptionID returns the ID of the subscription with a name.
+func (x *statement) subscriptionID(name string) (catalog.ID, error) {
+	sub, err := x.coll.LookupSubscription(x.ctx, name)
+	if err != nil {
+		return 0, err
+	}
+	if sub == nil {
+		return 0, sqlstate.New(sqlstate.UndefinedObject, "subscription %q does not exist", name)
+	}
+	return sub.ID, nil
+}
+
+// ownSubscription locks a subscription that the role owns. The role must be a superuser, because the node connects to the
+// publisher for it.
+func (x *statement) ownSubscription(name string) (*catalog.Subscription, error) {
+	id, err := x.subscriptionID(name)
+	if err != nil {
+		return nil, err
+	}
+	if err := x.requireOwner(x.coll.ByID(id)); err != nil {
+		return nil, err
+	}
+	if !x.superuser() {
+		return nil, denied("must be superuser to change subscriptions")
+	}
+	d, err := x.lock(id)
+	if err != nil {
+		return nil, err
+	}
+	return d.(*catalog.Subscription), nil
+}
+
+func (x *statement) withPublisher(sub *catalog.Subscription, r *subscription.Record, fn func(*subscription.Publisher) error) error {
+	publisher, err := subscription.Connect(x.ctx, sub.Name, r.Connection)
+	if err != nil {
+		return err
+	}
+	defer publisher.Close()
+	return fn(publisher)
+}
+
+// subscribeTables makes the tables of a subscription those of its publications.
+func (x *statement) subscribeTables(publisher *subscription.Publisher, sub *catalog.Subscription, p *subscriptionParams) error {
+	missing, err := publisher.Missing(x.ctx, p.Publications)
+	if err != nil {
+		return err
+	}
+	if names := `"` + strings.Join(missing, `", "`) + `"`; len(missing) == 1 {
+		x.tell("WARNING", sqlstate.New(sqlstate.UndefinedObject, "publication %s does not exist on the publisher", names))
+	} else if len(missing) > 1 {
+		x.tell("WARNING", sqlstate.New(sqlstate.UndefinedObject, "publications %s do not exist on the publisher", names))
+	}
+	names, err := publisher.Tables(x.ctx, p.Publications)
+	if err != nil {
+		return err
+	}
+	obsolete, err := subscription.Tables(x.ctx, x.coll.Txn(), sub.Job)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		t, err := subscription.Target(x.ctx, x.coll, name)
+		if err != nil {
+			return unplaced(err)
+		}
+		if _, known := obsolete[t.ID]; known {
+			delete(obsolete, t.ID)
+		} else if err := subscription.PutTable(x.ctx, x.coll.Txn(), sub.Job, t.ID, subscription.TableState{Ready: !p.copyData}); err != nil {
+			return err
+		}
+	}
+	return x.unsubscribeTables(sub, obsolete)
+}
+
+func (x *statement) unsubscribeTables(sub *catalog.Subscription, tables map[catalog.ID]subscription.TableState) error {
+	for id := range tables {
+		if err := subscription.RemoveTable(x.ctx, x.coll.Txn(), sub.Job, id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (x *statement) alterSubscription(stmt *ast.AlterSubscription) error {
+	sub, err := x.ownSubscription(stmt.Name)
+	if err != nil {
+		return err
+	}
+	return x.s.Jobs().Change(x.ctx, x.coll, sub.Job, func(j *job.Job) error {
+		r, err := subscription.Decode(j)
+		if err != nil {
+			return err
+		}
+		if err := x.changeSubscription(stmt, sub, j, r); err != nil {
+			return err
+		}
+		r.PID = 0
+		j.Payload, j.Progress = r.Encode()
+		return nil
+	})
+}
+
+// changeSubscription applies an ALTER SUBSCRIPTION to the status of the job and to its content r.
+func (x *statement) changeSubscription(stmt *ast.AlterSubscription, sub *catalog.Subscription, j *job.Job, r *subscription.Record) error {
+	switch stmt.Action {
+	case ast.SubscriptionEnable:
+		if r.Slot == "" {
+			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot enable subscription that does not have a slot name")
+		}
+		return j.Become(job.Running)
+	case ast.SubscriptionDisable:
+		return j.Become(job.Paused)
+	case ast.SubscriptionConnection:
+		r.Connection = stmt.Connection
+		return subscription.CheckConnection(r.Connection)
+	case ast.SubscriptionSet:
+		_, err := parseSubscriptionOptions(r, stmt.Options, alterSubscriptionOptions...)
+		if err == nil && r.Slot == "" && j.Status == job.Running {
+			err = sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot set slot_name = NONE for enabled subscription")
+		}
+		return err
+	case ast.SubscriptionSkip:
+		_, err := parseSubscriptionOptions(r, stmt.Options, "lsn")
+		if err == nil && r.Skip != 0 && r.Skip < r.Applied {
+			err = sqlstate.New(sqlstate.InvalidParameterValue, "skip WAL location (LSN %s) must be greater than origin LSN %s", r.Skip, r.Applied)
+		}
+		return err
+	}
+	return x.refreshSubscription(stmt, sub, r, j.Status == job.Running)
+}
+
+// refreshSubscription executes REFRESH, SET, ADD and DROP PUBLICATION.
+func (x *statement) refreshSubscription(stmt *ast.AlterSubscription, sub *catalog.Subscription, r *subscription.Record, enabled bool) error {
+	what, allowed := "ALTER SUBSCRIPTION with refresh", []string{"copy_data", "refresh"}
+	if stmt.Action == ast.SubscriptionRefresh {
+		what, allowed = "ALTER SUBSCRIPTION ... REFRESH", allowed[:1]
+	}
+	p, err := parseSubscriptionOptions(r, stmt.Options, allowed...)
+	if err == nil && stmt.Action != ast.SubscriptionRefresh {
+		r.Publications, err = changedPublications(r.Publications, stmt)
+	}
+	if err != nil || !p.refresh {
+		return err
+	}
+	if !enabled {
+		e := sqlstate.New(sqlstate.ObjectNotInPrereqState, "%s is not allowed for disabled subscriptions", what)
+		if stmt.Action != ast.SubscriptionRefresh {
+			e = e.WithHint("Use ALTER SUBSCRIPTION ... %s ... WITH (refresh = false).", stmt.Action)
+		}
+		return e
+	}
+	if err := x.outsideBlock(true, what); err != nil {
+		return err
+	}
+	return x.withPublisher(sub, r, func(publisher *subscription.Publisher) error { return x.subscribeTables(publisher, sub, p) })
+}
+
+func (x *statement) renameSubscription(stmt *ast.Rename) error {
+	sub, err := x.ownSubscription(stmt.Object.Name)
+	if err != nil {
+		return err
+	}
+	if err := x.claimSubscription(stmt.New); err != nil {
+		return err
+	}
+	sub.Name = stmt.New
+	if err := x.restartSubscription(sub); err != nil {
+		return err
+	}
+	return x.coll.Put(x.ctx, sub)
+}
+
+// passOnSubscription prepares the change of an owner. It does nothing unless d is a subscription.
+func (x *statement) passOnSubscription(d catalog.Descriptor, owner catalog.ID) error {
+	sub, ok := d.(*catalog.Subscription)
+	if !ok {
+		return nil
+	}
+	if !x.coll.IsSuperuser(owner) || !x.superuser() {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to change owner of subscription %q", sub.Name).
+			WithHint("The owner of a subscription must be a superuser.")
+	}
+	return x.restartSubscription(sub)
+}
+
+// restartSubscription makes the worker read the descriptor again after the commit.
+func (x *statement) restartSubscription(sub *catalog.Subscription) error {
+	return x.s.Jobs().Change(x.ctx, x.coll, sub.Job, func(j *job.Job) error {
+		j.Description = sub.Name
+		return nil
+	})
+}
+
+func (x *statement) dropSubscription(stmt *ast.Drop) error {
+	sub, err := x.ownSubscription(stmt.Names[0].Name)
+	if stmt.IfExists && sqlstate.CodeOf(err) == sqlstate.UndefinedObject {
+		x.notice(sqlstate.SuccessfulCompletion, "subscription %q does not exist, skipping", stmt.Names[0].Name)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if err := x.dropSubscriptionSlot(sub); err != nil {
+		return err
+	}
+	if err := x.s.Jobs().Change(x.ctx, x.coll, sub.Job, func(j *job.Job) error { return j.Become(job.Cancelling) }); err != nil {
+		return err
+	}
+	tables, err := subscription.Tables(x.ctx, x.coll.Txn(), sub.Job)
+	if err != nil {
+		return err
+	}
+	if err := x.unsubscribeTables(sub, tables); err != nil {
+		return err
+	}
+	if x.watched {
+		x.dropped = append(x.dropped, droppedPart{part: part{obj: sub, id: sub.ID}, target: true})
+	}
+	return x.coll.Remove(x.ctx, sub)
+}
+
+// dropSubscriptionSlot drops the slot of a subscription at the publisher, if it has one.
+func (x *statement) dropSubscriptionSlot(sub *catalog.Subscription) error {
+	j, err := x.s.Jobs().Read(x.ctx, x.coll.Txn(), sub.Job)
+	if err != nil {
+		return err
+	}
+	r, err := subscription.Decode(j)
+	if err != nil || r.Slot == "" {
+		return err
+	}
+	if err := x.outsideBlock(true, "DROP SUBSCRIPTION"); err != nil {
+		return err
+	}
+	if x.s.Jobs().Foreign(j) {
+		x.tell("WARNING", sqlstate.New(sqlstate.Warning, "replication slot %q was not dropped, because it belongs to another cluster", r.Slot))
+		return nil
+	}
+	err = x.withPublisher(sub, r, func(publisher *subscription.Publisher) error {
+		// The worker must release the slot first. If the drop fails, the subscription stays disabled.
+		if err := x.pauseApart(j); err != nil {
+			return err
+		}
+		existed, err := publisher.DropSlot(x.ctx, r.Slot)
+		if existed && err == nil {
+			x.notice(sqlstate.SuccessfulCompletion, "dropped replication slot %q on publisher", r.Slot)
+		}
+		return err
+	})
+	if e, ok := errors.AsType[*sqlstate.Error](err); ok && e.Code == sqlstate.ConnectionFailure {
+		return e.WithHint("Use ALTER SUBSCRIPTION ... DISABLE to disable the subscription, " +
+			"and then use ALTER SUBSCRIPTION ... SET (slot_name = NONE) to disassociate it from the slot.")
+	}
+	return err
+}
+
+// pauseApart pauses a job in a separate transaction.
+func (x *statement) pauseApart(j *job.Job) error {
+	if j.Status == job.Paused {
+		return nil
+	}
+	coll, err := x.e.run(x.ctx, func(ctx context.Context, coll *catalog.Collection) error {
+		return x.s.Jobs().Change(ctx, coll, j.ID, func(j *job.Job) error { return j.Become(job.Paused) })
+	})
+	if coll != nil {
+		coll.Release()
+	}
+	return err
+}
+
+// checkNoSubscriptions returns an error if some objects of a database are subscriptions. Their slots must be dropped first.
+func checkNoSubscriptions(database string, objects []catalog.Descriptor) error {
+	n := 0
+	for _, d := range objects {
+		if d.DescKind() == catalog.KindSubscription {
+			n++
+		}
+	}
+	e := sqlstate.New(sqlstate.ObjectInUse, "database %q is being used by logical replication subscription", database)
+	switch n {
+	case 0:
+		return nil
+	case 1:
+		return e.WithDetail("There is 1 subscription.")
+	}
+	return e.WithDetail("There are %d subscriptions.", n)
+}

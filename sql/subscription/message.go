@@ -1,0 +1,217 @@
+package subscription
+
+import (
+	"bytes"
+	"encoding/binary"
+	"time"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// This file decodes the messages of a replication stream with version 1 of pgoutput. PostgreSQL's manual draws their formats.
+
+// The kinds of messages. All but the first are the first byte of a message of pgoutput.
+const (
+	keepalive     = 'k'
+	beginMessage  = 'B'
+	commitMessage = 'C'
+	relationInfo  = 'R'
+	insertMessage = 'I'
+	updateMessage = 'U'
+	deleteMessage = 'D'
+	truncateRows  = 'T'
+	typeInfo      = 'Y'
+	originInfo    = 'O'
+)
+
+// message is a decoded message. Which fields are set depends on its kind.
+type message struct {
+	kind byte
+	sent time.Time
+	// lsn is the position of the commit for beginMessage, and the position after it for commitMessage. For a keepalive, it is the
+	// position up to which the publisher has sent all transactions.
+	lsn LSN
+	// wantsReply means that a keepalive asks for a status.
+	wantsReply bool
+	// relations are the publisher's OIDs of the tables. Only truncateRows can have several.
+	relations []uint32
+	table     *remoteTable
+	// old identifies the row. It is nil for an insert, and for an update that does not change the key.
+	old, row        []field
+	restartIdentity bool
+	// size is the memory that the message needs, in bytes.
+	size int64
+}
+
+// remoteTable describes the published columns of a table.
+type remoteTable struct {
+	name catalog.Name
+	// full means REPLICA IDENTITY FULL.
+	full    bool
+	columns []remoteColumn
+}
+
+type remoteColumn struct {
+	name string
+	// key means that the column is a part of the replica identity.
+	key bool
+}
+
+// field is the value of a column.
+type field struct {
+	kind byte
+	data []byte
+}
+
+// The kinds of fields. The publisher leaves out large values that an update has not changed.
+const (
+	nullField      = 'n'
+	unchangedField = 'u'
+	textField      = 't'
+	binaryField    = 'b'
+)
+
+// postgresEpoch is the origin of the times in messages.
+var postgresEpoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// messageOverhead and fieldOverhead estimate the memory of a message in addition to its bytes.
+const (
+	messageOverhead = 200
+	fieldOverhead   = 32
+)
+
+// decoder reads the parts of a message. After an error, it returns zero values.
+type decoder struct {
+	rest []byte
+	bad  bool
+}
+
+func (d *decoder) take(n int) []byte {
+	if n < 0 || n > len(d.rest) {
+		d.bad, d.rest = true, nil
+		return nil
+	}
+	b := d.rest[:n:n]
+	d.rest = d.rest[n:]
+	return b
+}
+
+// number reads an integer of n bytes.
+func (d *decoder) number(n int) (v uint64) {
+	for _, b := range d.take(n) {
+		v = v<<8 | uint64(b)
+	}
+	return v
+}
+
+func (d *decoder) byte() byte { return byte(d.number(1)) }
+
+func (d *decoder) string() string {
+	s := d.take(bytes.IndexByte(d.rest, 0))
+	d.take(1)
+	return string(s)
+}
+
+func (d *decoder) time() time.Time {
+	return postgresEpoch.Add(time.Duration(d.number(8)) * time.Microsecond)
+}
+
+// count reads a number of n bytes that counts the following elements.
+func (d *decoder) count(n int) int {
+	c := d.number(n)
+	if c > uint64(len(d.rest)) {
+		d.bad = true
+		return 0
+	}
+	return int(c)
+}
+
+// decode decodes the content of a CopyData message. The result refers to data.
+func decode(data []byte) (*message, error) {
+	d, m := &decoder{rest: data}, new(message)
+	switch d.byte() {
+	case keepalive:
+		m.kind, m.lsn, m.sent, m.wantsReply = keepalive, LSN(d.number(8)), d.time(), d.byte() != 0
+	case 'w':
+		d.take(16) // positions that say nothing about transactions
+		m.sent, m.kind = d.time(), d.byte()
+		d.body(m)
+	default:
+		d.bad = true
+	}
+	if d.bad {
+		return nil, sqlstate.New(sqlstate.ProtocolViolation, "invalid logical replication message of type %q", m.kind)
+	}
+	m.size = int64(len(data) + messageOverhead + fieldOverhead*(len(m.old)+len(m.row)))
+	return m, nil
+}
+
+// body reads a message of pgoutput after its kind.
+func (d *decoder) body(m *message) {
+	switch m.kind {
+	case beginMessage:
+		m.lsn = LSN(d.number(8))
+	case commitMessage:
+		d.take(1 + 8) // flags, and the position that beginMessage had
+		m.lsn = LSN(d.number(8))
+	case relationInfo:
+		m.relations, m.table = []uint32{uint32(d.number(4))}, d.table()
+	case insertMessage, updateMessage, deleteMessage:
+		m.relations = []uint32{uint32(d.number(4))}
+		if m.kind == deleteMessage || m.kind == updateMessage && !bytes.HasPrefix(d.rest, []byte{'N'}) {
+			m.old = d.tuple("KO")
+		}
+		if m.kind != deleteMessage {
+			m.row = d.tuple("N")
+		}
+	case truncateRows:
+		m.relations = make([]uint32, d.count(4))
+		m.restartIdentity = d.byte()&2 != 0
+		for i := range m.relations {
+			m.relations[i] = uint32(d.number(4))
+		}
+	case typeInfo, originInfo: // values are converted to the types of the local columns
+	default:
+		d.bad = true
+	}
+}
+
+func (d *decoder) table() *remoteTable {
+	t := &remoteTable{name: catalog.Name{Schema: d.string(), Name: d.string()}, full: d.byte() == 'f'}
+	t.columns = make([]remoteColumn, d.count(2))
+	for i := range t.columns {
+		t.columns[i] = remoteColumn{key: d.byte()&1 != 0, name: d.string()}
+		d.take(4 + 4) // type and modifier
+	}
+	return t
+}
+
+// tuple reads a row that begins with one of the markers.
+func (d *decoder) tuple(markers string) []field {
+	d.bad = bytes.IndexByte([]byte(markers), d.byte()) < 0 || d.bad
+	row := make([]field, d.count(2))
+	for i := range row {
+		switch row[i].kind = d.byte(); row[i].kind {
+		case textField, binaryField:
+			row[i].data = d.take(d.count(4))
+		case nullField, unchangedField:
+		default:
+			d.bad = true
+		}
+	}
+	return row
+}
+
+// encodeStatus returns the content of a standby status update. It confirms all transactions before a position.
+func encodeStatus(confirmed LSN, now time.Time, wantsReply bool) []byte {
+	b := []byte{'r'}
+	for range 3 { // written, flushed and applied
+		b = binary.BigEndian.AppendUint64(b, uint64(confirmed))
+	}
+	b = binary.BigEndian.AppendUint64(b, uint64(now.Sub(postgresEpoch).Microseconds()))
+	if wantsReply {
+		return append(b, 1)
+	}
+	return append(b, 0)
+}
