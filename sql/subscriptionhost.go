@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/subscription"
 	"github.com/spanlite/spanlite/sql/types"
@@ -131,6 +132,10 @@ func (a *applySession) Prepare(role catalog.ID, text string, params []*types.T) 
 
 // compileReplicated returns the plan for a change of a subscription. No other session may use it, so it is not cached.
 func (s *Session) compileReplicated(ps *preparedStatement) (*compiled, error) {
+	// Rows must be found by their keys, even if the statistics date from before the copy.
+	defer func(p settings.Planner) { s.vars.Planner = p }(s.vars.Planner)
+	s.vars.Planner.NoSeqScan, s.vars.Planner.NoHashJoin, s.vars.Planner.NoMergeJoin = true, true, true
+	s.vars.Planner.NoIndexScan, s.vars.Planner.NoNestLoop = false, false
 	coll := s.collection()
 	pc := s.planContext(coll, ps.declared)
 	pc.NoRules, pc.SetsIdentity = true, true

@@ -14,12 +14,11 @@ import (
 )
 
 const (
-	// A local transaction takes no further remote one after batchChangesMax changes or batchTimeMax. The limits keep its locks
-	// short, and its commit in one round trip.
-	batchChangesMax = 900
+	// A local transaction takes no further remote one after batchChangesMax changes or batchTimeMax, so that its locks are short.
+	batchChangesMax = 4000
 	batchTimeMax    = 200 * time.Millisecond
-	// insertBytesMax bounds the new rows that wait for a common INSERT.
-	insertBytesMax = 1 << 20
+	// waitingBytesMax bounds the changes that wait in groups.
+	waitingBytesMax = 4 << 20
 	// idleInterval is the interval at which the position is stored while it advances without changes.
 	idleInterval = time.Second
 )
@@ -52,10 +51,9 @@ type batch struct {
 	changes int
 	// used are the relations whose tables the transaction has looked up.
 	used map[*relation]bool
-	// inserts are new rows for the table into that have not been written yet.
-	into        *target
-	inserts     [][]field
-	insertBytes int64
+	// waiting are the tables whose groups have got changes since the last flush. waitingBytes is the size of these changes.
+	waiting      []*target
+	waitingBytes int64
 }
 
 // relation is a published table.
@@ -189,7 +187,7 @@ func (p *applier) dispatch(ctx context.Context, m *message) error {
 		return nil
 	case relationInfo:
 		p.relations[m.relations[0]] = &relation{remoteTable: m.table}
-		return nil
+		return p.flush() // the changes with the old description come first
 	case keepalive:
 		if p.remote == 0 {
 			p.reached = max(p.reached, m.lsn)
@@ -296,16 +294,28 @@ func (p *applier) change(ctx context.Context, m *message) error {
 		return err
 	}
 	b.changes++
-	if m.kind != insertMessage || b.into != g {
-		if err := p.flush(); err != nil {
-			return err
-		}
+	if g.mayWait(m) {
+		return p.enqueue(g, m)
 	}
-	if m.kind != insertMessage {
-		return g.describe(g.change(m))
+	if err := p.flush(); err != nil {
+		return err
 	}
-	b.into, b.inserts, b.insertBytes = g, append(b.inserts, m.row), b.insertBytes+m.size
-	if len(b.inserts) == insertRows || b.insertBytes > insertBytesMax || !g.batchesInserts() {
+	if m.kind == insertMessage {
+		return g.describe(g.applyRows(m.kind, [][]field{m.row}))
+	}
+	return g.describe(g.change(m))
+}
+
+// enqueue adds a change to the group of its table.
+func (p *applier) enqueue(g *target, m *message) error {
+	b := &p.batch
+	if len(g.waiting.rows) == 0 {
+		b.waiting = append(b.waiting, g)
+	}
+	if err := g.add(m); err != nil {
+		return g.describe(err)
+	}
+	if b.waitingBytes += m.size; b.waitingBytes > waitingBytesMax {
 		return p.flush()
 	}
 	return nil
@@ -319,16 +329,16 @@ func (g *target) describe(err error) error {
 	return fmt.Errorf("table \"%s.%s\": %w", g.remote.name.Schema, g.remote.name.Name, err)
 }
 
-// flush writes the new rows that are waiting.
+// flush applies the changes that wait in groups.
 func (p *applier) flush() error {
 	b := &p.batch
-	if b.into == nil {
-		return nil
+	for _, g := range b.waiting {
+		if err := g.flush(); err != nil {
+			return g.describe(err)
+		}
 	}
-	err := b.into.describe(b.into.insert(b.inserts))
-	clear(b.inserts)
-	b.into, b.inserts, b.insertBytes = nil, b.inserts[:0], 0
-	return err
+	b.waiting, b.waitingBytes = nil, 0
+	return nil
 }
 
 // truncate empties the tables in one statement, because they may refer to each other. As in PostgreSQL, it never cascades to

@@ -27,7 +27,8 @@
 //	table b                     └── applied ───────>
 //
 // Each change becomes an INSERT, UPDATE or DELETE of an ordinary session (relation.go). As long as more changes are waiting,
-// several remote transactions share one local transaction. A remote transaction is never divided.
+// several remote transactions share one local transaction, and similar changes share one statement (group.go). A remote
+// transaction is never divided.
 //
 // Each change is applied exactly once. The local transaction also stores the position in the job, and fails if the job has
 // another owner by now. The publisher learns only of stored positions. After any failure, the next Worker begins at the stored

@@ -64,6 +64,8 @@ type field struct {
 	data []byte
 }
 
+func (f field) equal(o field) bool { return f.kind == o.kind && bytes.Equal(f.data, o.data) }
+
 // The kinds of fields. The publisher leaves out large values that an update has not changed.
 const (
 	nullField      = 'n'

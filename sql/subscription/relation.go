@@ -1,7 +1,6 @@
 package subscription
 
 import (
-	"bytes"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,12 +12,8 @@ import (
 
 // This file turns changes of rows into statements.
 
-const (
-	// statementsMax bounds the prepared statements of a table. Each combination of unchanged and NULL values needs one.
-	statementsMax = 64
-	// insertRows is the number of consecutive new rows that one INSERT writes. Their keys are checked in one request.
-	insertRows = 64
-)
+// statementsMax bounds the prepared statements of a table. Each combination of unchanged and NULL values needs one.
+const statementsMax = 64
 
 // target is a local table that receives the changes of a published one. It is valid for one state of the catalog.
 type target struct {
@@ -31,6 +26,9 @@ type target struct {
 	key []int
 	// statements are the prepared statements by their shape: the kind of change, followed by a use for each column.
 	statements map[string]Statement
+	// waiting has the changes that the next flush applies. The two flags say which kinds may wait there.
+	waiting                      group
+	groupsInserts, groupsUpdates bool
 
 	// These fields are reused for each change.
 	shape   []byte
@@ -62,6 +60,8 @@ func newTarget(s Session, remote *remoteTable, t *catalog.Table) (*target, error
 			g.key = g.usableKey(x)
 		}
 	}
+	g.groupsInserts, g.groupsUpdates = g.groupable()
+	g.waiting.byKey = map[string]int{}
 	return g, nil
 }
 
@@ -102,34 +102,6 @@ func (g *target) addParam(f field) {
 	g.formats, g.params = append(g.formats, format), append(g.params, f.data)
 }
 
-// insert writes new rows.
-func (g *target) insert(rows [][]field) error {
-	for len(rows) > 0 {
-		n := 1
-		if len(rows) >= insertRows {
-			n = insertRows
-		}
-		g.reset(insertMessage)
-		g.shape = append(g.shape, byte(n))
-		for _, row := range rows[:n] {
-			for _, f := range row {
-				g.addParam(f)
-			}
-		}
-		if err := g.execute(func(b *builder) { b.insert(n) }); err != nil {
-			return err
-		}
-		rows = rows[n:]
-	}
-	return nil
-}
-
-// batchesInserts reports whether several rows may share an INSERT. A trigger must see the table as it is after each single row.
-func (g *target) batchesInserts() bool {
-	const paramsMax = 1<<16 - 1
-	return len(g.table.Triggers) == 0 && !g.table.Partitioned() && len(g.columns) > 0 && len(g.columns)*insertRows <= paramsMax
-}
-
 // change applies an update or a delete. As in PostgreSQL, nothing happens if the local table does not have the row.
 func (g *target) change(m *message) error {
 	if g.key == nil && !g.remote.full {
@@ -146,7 +118,7 @@ func (g *target) change(m *message) error {
 	uses := g.shape[1:]
 	for i, f := range m.row {
 		// A key that is not assigned permits a point statement.
-		same := slices.Contains(g.key, i) && f.kind == old[i].kind && bytes.Equal(f.data, old[i].data)
+		same := slices.Contains(g.key, i) && f.equal(old[i])
 		if f.kind != unchangedField && !same {
 			uses[i] |= useSet
 			g.addParam(f)
@@ -204,26 +176,6 @@ func from(t *catalog.Table, name catalog.Name) string {
 		return qualified(name)
 	}
 	return "ONLY " + qualified(name)
-}
-
-func (b *builder) insert(rows int) {
-	b.text = "INSERT INTO " + qualified(b.remote.name)
-	if len(b.columns) == 0 {
-		b.text += " DEFAULT VALUES"
-		return
-	}
-	each := func(fn func(*catalog.Column) string) string {
-		parts := make([]string, len(b.columns))
-		for i, c := range b.columns {
-			parts[i] = fn(c)
-		}
-		return "(" + strings.Join(parts, ", ") + ")"
-	}
-	values := make([]string, rows)
-	for i := range values {
-		values[i] = each(b.param)
-	}
-	b.text += each(func(c *catalog.Column) string { return quote(c.Name) }) + " OVERRIDING SYSTEM VALUE VALUES " + strings.Join(values, ", ")
 }
 
 func (b *builder) change(kind byte, uses []columnUse) {

@@ -511,6 +511,8 @@ discard plans;
 discard temp;
 discard all;
 checkpoint;
+-- @differs PostgreSQL has no jobs; TestSubscription in server/crashtest checks the privilege
+pause job 1;
 load 'missing';
 load 'auto_explain';
 commit;
