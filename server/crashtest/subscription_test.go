@@ -188,7 +188,9 @@ func TestMigration(t *testing.T) {
 	began := time.Now()
 	require.Contains(t, answer(c.nodes[0].libpqURL(), "CREATE SUBSCRIPTION s CONNECTION '"+o.url+"' PUBLICATION everything"), "created replication slot")
 
-	awaitAnswer(t, c.nodes[0].libpqURL(), "SELECT step IS NOT NULL FROM spanlite_jobs WHERE kind = 'subscription'", "t\n", limit)
+	// Half of the accounts have been sent, or a fast copy has ended already.
+	awaitAnswer(t, o.url, fmt.Sprintf("SELECT EXISTS (SELECT FROM pg_stat_progress_copy WHERE tuples_processed > %d) OR "+
+		"EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = 's' AND active)", scale*50_000), "t\n", limit)
 	url := killSubscriber(c).libpqURL()
 	awaitAnswer(t, url, "SELECT count(*) FROM pg_subscription_rel WHERE srsubstate = 'r'", "4\n", limit)
 	t.Logf("scale %d is copied after %s", scale, time.Since(began))
