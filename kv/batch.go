@@ -141,6 +141,10 @@ const (
 	// OpScan reads the keys from Key to EndKey (exclusive) in key order, or in reverse order if Reverse is set. It stops after
 	// MaxRows rows or MaxBytes bytes; 0 means no limit. With Lock, it locks each key that it returns. It skips rows whose version
 	// is at or below RefreshFrom. Results: Rows, Resume, and with Lock also Until.
+	//
+	// With History, it returns all versions and range tombstones above RefreshFrom and up to the batch's ReadTS, in the format of
+	// HistoryFlags. The batch must have no transaction, and only MaxBytes limits the page. If Resume is the key of the last
+	// version, this key has further versions. Range tombstones may reach beyond Resume. Package kv/changes handles these details.
 	OpScan
 	// OpPut writes Value at Key. In a transaction, it writes a durable intent, unless the batch also has an OpEndTxn. Results:
 	// Found, which is true if it has written an intent and other transactions wait for the lock on Key.
@@ -242,6 +246,7 @@ type Op struct {
 	Lock     LockStrength
 	IfAbsent bool
 	Exists   bool // result
+	History  bool
 
 	Key, EndKey keys.Key
 	Value       []byte // argument of writes; result of OpGet, valid until the batch is reused

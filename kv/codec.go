@@ -75,6 +75,7 @@ const (
 	opUntil
 	opAhead
 	opIfAbsent    // a flag; clusterversion.ConditionalWrites
+	opHistory     // a flag; clusterversion.History
 	opFieldsKnown = 1<<iota - 1
 )
 
@@ -208,6 +209,9 @@ func appendOp(dst []byte, o *Op) []byte {
 	if o.IfAbsent {
 		f |= opIfAbsent
 	}
+	if o.History {
+		f |= opHistory
+	}
 	if o.Key != nil {
 		f |= opKey
 		dst = appendBytes(dst, o.Key)
@@ -322,7 +326,7 @@ func (c Codec) decodeOp(r *wireReader, o *Op) error {
 		r.fail("unknown operation field")
 	}
 	has := func(bit uint32) bool { return f&bit != 0 && r.err == nil }
-	o.Reverse, o.Commit, o.IfAbsent = has(opReverse), has(opCommit), has(opIfAbsent)
+	o.Reverse, o.Commit, o.IfAbsent, o.History = has(opReverse), has(opCommit), has(opIfAbsent), has(opHistory)
 	if has(opKey) {
 		o.Key = r.bytes()
 	}

@@ -26,11 +26,16 @@ const rowHeaderLen = 16
 
 // Append adds a copy of a pair.
 func (r *Rows) Append(key, value []byte, ts hlc.Timestamp) {
+	r.appendHeader(len(key), len(value), ts)
+	r.Buf = longbytes.Append(append(r.Buf, key...), value)
+}
+
+// appendHeader begins a pair.
+func (r *Rows) appendHeader(keyLen, valueLen int, ts hlc.Timestamp) {
 	// Write the header directly into the buffer. Copying it from a temporary array would stall the processor, because the load would
 	// have to wait for the preceding stores.
-	buf := binary.LittleEndian.AppendUint64(r.Buf, uint64(uint32(len(key)))|uint64(len(value))<<32)
-	buf = binary.LittleEndian.AppendUint64(buf, uint64(ts))
-	r.Buf = longbytes.Append(append(buf, key...), value)
+	buf := binary.LittleEndian.AppendUint64(r.Buf, uint64(uint32(keyLen))|uint64(valueLen)<<32)
+	r.Buf = binary.LittleEndian.AppendUint64(buf, uint64(ts))
 	r.Count++
 }
 

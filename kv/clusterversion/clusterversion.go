@@ -47,6 +47,8 @@ const (
 	SnapshotOffers Feature = 4
 	// RandomLogGenerations is version 2 of the files of the Raft log.
 	RandomLogGenerations Feature = 4
+	// History is kv.Op.History.
+	History Feature = 4
 	// ConditionalWrites is kv.Op.IfAbsent.
 	ConditionalWrites Feature = 4
 	// StreamedPages is the records with which kv/rpc prefetches the pages of a scan.

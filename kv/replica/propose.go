@@ -46,6 +46,7 @@ func (r *Replica) propose(ctx context.Context, req *Request) error {
 		c.trigger = req.trigger
 	}
 	req.proposed = len(c.writes)
+	r.noteWrites(c.writes)
 	// Write the table now, because other commands of the range wait while one is applied.
 	if len(c.writes) <= r.cfg.MaxCommandBytes {
 		p.bulk.Store(r.newBulkWrite(c.writes))

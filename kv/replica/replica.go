@@ -25,6 +25,8 @@ type Replica struct {
 	desc    atomic.Pointer[kv.RangeDescriptor]
 	latches latch.Manager
 	tsc     atomic.Pointer[tscache.Cache]
+	// journal is nil unless this replica has the lease and has recently been asked for its history.
+	journal atomic.Pointer[journal]
 	// outcomes has the transactions whose commits this replica has applied since it was opened, as far back as the memory
 	// reaches. Earlier commits may be missing: their writes are in the state or in a Raft snapshot, but not their ids.
 	outcomes outcome.Memory

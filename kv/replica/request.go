@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/spanlite/spanlite/kv"
@@ -135,6 +136,10 @@ func RecordLatchKey(dst []byte, id kv.TxnID) keys.Key {
 // everything is the latch span for operations on the range itself. It covers all keys.
 var everything = keys.Span{Start: keys.Key{}, End: keys.Key{0xff, 0xff}}
 
+// backfills is a latch span outside of the global key space. Each kv.OpPutRows latches a key in it, and reads of the history latch
+// all of it. So these wait for each other, while backfills with overlapping spans do not.
+var backfills = keys.Span{Start: keys.Key{0x03}, End: keys.Key{0x04}}
+
 // declare sets the latches of the batch. If the batch has writes, it copies the keys, because the latches of a command with an
 // unknown outcome remain after the caller has reused its memory.
 func (req *Request) declare(write bool) {
@@ -149,12 +154,17 @@ func (req *Request) declare(write bool) {
 			if o.EndKey != nil {
 				continue // the operation concerns a transaction and not single intents
 			}
-		case kv.OpGet, kv.OpScan, kv.OpRefresh, kv.OpVerifyLock, kv.OpQueryIntent, kv.OpUnlock, kv.OpClose:
+		case kv.OpScan:
+			if o.History {
+				req.latches = append(req.latches, latch.Latch{Span: backfills})
+			}
+		case kv.OpGet, kv.OpRefresh, kv.OpVerifyLock, kv.OpQueryIntent, kv.OpUnlock, kv.OpClose:
 		case kv.OpPut, kv.OpDelete, kv.OpIncrement, kv.OpCompareAndPut, kv.OpDeleteRange, kv.OpClear, kv.OpResolveIntent, kv.OpKeepLock:
 			l.Write = true
 		case kv.OpPutRows:
-			// No other request reads or writes these keys. The latch only delays splits, and the deletion of the keys after a
+			// Only reads of the history meet these keys. The other latch delays splits, and the deletion of the keys after a
 			// failure.
+			req.latches = append(req.latches, latch.Latch{Span: keys.Span{Start: slices.Concat(backfills.Start, o.Key)}, Write: true})
 			l.End, l.Write = nil, true
 		case kv.OpEndTxn, kv.OpHeartbeatTxn:
 			if req.Batch.Txn == nil {

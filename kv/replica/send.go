@@ -160,8 +160,14 @@ func (r *Replica) complete(ctx context.Context, req *Request) error {
 	if req.writes == nil || req.writes.Empty() {
 		// Check the threshold after the read. It rises before versions are removed, so if it is still below the read timestamp,
 		// the read has missed nothing.
-		if req.ReadTS <= r.GCThreshold() && req.ReadTS != 0 && readsAtTS(req.Batch) {
-			return &kv.BeforeGCError{TS: req.ReadTS, Threshold: r.GCThreshold()}
+		threshold := r.GCThreshold()
+		if req.ReadTS <= threshold && req.ReadTS != 0 && readsAtTS(req.Batch) {
+			return &kv.BeforeGCError{TS: req.ReadTS, Threshold: threshold}
+		}
+		for i := range req.Batch.Ops {
+			if o := &req.Batch.Ops[i]; o.History && o.RefreshFrom < threshold {
+				return &kv.BeforeGCError{TS: o.RefreshFrom, Threshold: threshold}
+			}
 		}
 		return nil
 	}

@@ -1,10 +1,14 @@
 package storage
 
 import (
+	"iter"
+
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/batchrepr"
 	"github.com/cockroachdb/pebble/v2/sstable"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // timestampProperty is the name of the block property with the interval of timestamps in a block, index block or table.
@@ -49,4 +53,19 @@ func TimeFilter(after, upTo hlc.Timestamp) []pebble.BlockPropertyFilter {
 	fs := make([]pebble.BlockPropertyFilter, 1, 2)
 	fs[0] = sstable.NewBlockIntervalFilter(timestampProperty, lower, upper, nil)
 	return fs
+}
+
+// Versions returns the keys and timestamps of the versions that a batch writes. repr is the result of Batch.Repr.
+func Versions(repr []byte) iter.Seq2[keys.Key, hlc.Timestamp] {
+	return func(yield func(keys.Key, hlc.Timestamp) bool) {
+		for r := batchrepr.Read(repr); ; {
+			kind, ek, _, ok, _ := r.Next()
+			if !ok {
+				return
+			}
+			if n := split(ek); kind == pebble.InternalKeyKindSet && len(ek)-n == suffixLen && !yield(ek[:n-1], suffixTimestamp(ek[n:])) {
+				return
+			}
+		}
+	}
 }

@@ -109,30 +109,6 @@ func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error 
 	return err
 }
 
-// manyLookupsMin is the minimum number of reads in a batch that share one entry in the timestamp cache.
-const manyLookupsMin = 64
-
-// manyLookups reports whether a batch consists of many reads without locks, in ascending order within one table. A join sends such
-// batches. An entry for each read would soon fill the timestamp cache, which then raises the floor of the whole range. One entry
-// for all of them is cheaper, and affects only the keys in between.
-func manyLookups(b *kv.Batch) bool {
-	if len(b.Ops) < manyLookupsMin {
-		return false
-	}
-	var last keys.Span
-	for i := range b.Ops {
-		o := &b.Ops[i]
-		if o.Kind != kv.OpGet && o.Kind != kv.OpScan || o.Lock != kv.LockNone ||
-			bytes.Compare(last.Start, o.Key) > 0 || bytes.Compare(last.End, o.Key) > 0 {
-			return false
-		}
-		last = o.Span()
-	}
-	first, _, ok1 := keys.DecodeTable(b.Ops[0].Key)
-	table, _, ok2 := keys.DecodeTable(last.Start)
-	return ok1 && ok2 && first == table
-}
-
 // mixed reports whether an operation may have to see the writes of an earlier one in the batch. This is never the case if the
 // batch only writes, in ascending order of keys. Examples are the writes from a transaction's buffer, the resolution of its
 // intents, and the creation of an index. Reading the earlier writes would be most of the cost, because it needs a new iterator
@@ -474,9 +450,12 @@ func (e *evaluation) scan(i int, o *kv.Op) error {
 	s := &e.st.scan
 	*s = mvcc.ScanOptions{Reverse: o.Reverse, Since: o.RefreshFrom, MaxRows: least(o.MaxRows, e.rows), MaxBytes: least(o.MaxBytes, e.bytes), Filter: o.Filter}
 	var err error
-	if o.Lock != kv.LockNone && e.b.Txn != nil {
+	switch {
+	case o.History:
+		err = e.historyScan(o, s.MaxBytes)
+	case o.Lock != kv.LockNone && e.b.Txn != nil:
 		err = e.lockingScan(o, s)
-	} else {
+	default:
 		err = e.plainScan(o, s)
 	}
 	if err != nil {
@@ -801,37 +780,6 @@ func (e *evaluation) blindWrite(o *kv.Op, value []byte, deleted bool) error {
 	return e.writeVersion(o, value, deleted, n)
 }
 
-// For at least spanCheckMin writes, one look-up of their span in the timestamp cache is cheaper than one for each key.
-const spanCheckMin = 2000
-
-// survey lets the cursor read the keys of a large batch together, so that keys without versions or intents need no separate
-// look-up. For a very large batch of writes, it also checks the timestamp cache once for all keys, and sets e.noLaterReads.
-func (e *evaluation) survey() error {
-	ops := e.b.Ops
-	if len(ops) < mvcc.SurveyMin || e.req.Cache == nil {
-		return nil // without latches, the result could change at any time
-	}
-	if ops[len(ops)-1].Kind == kv.OpEndTxn {
-		ops = ops[:len(ops)-1]
-	}
-	known := true
-	for i := range ops {
-		switch o := &ops[i]; {
-		case o.Kind != kv.OpGet && o.Kind != kv.OpPut && o.Kind != kv.OpDelete, i > 0 && bytes.Compare(ops[i-1].Key, o.Key) >= 0:
-			return nil
-		}
-		known = known && e.st.locks[i].Bare
-	}
-	if t := e.b.Txn; t != nil && len(ops) >= spanCheckMin && ops[0].Kind != kv.OpGet {
-		read, reader := e.req.Cache.GetSpan(ops[0].Key, keys.Next(ops[len(ops)-1].Key))
-		e.noLaterReads = read < t.WriteTS || read == t.WriteTS && reader == t.ID
-	}
-	if known {
-		return nil // the locks already say that there are no intents
-	}
-	return e.c.Survey(len(ops), func(i int) keys.Key { return ops[i].Key })
-}
-
 func (e *evaluation) writeVersion(o *kv.Op, value []byte, deleted bool, n mvcc.Newest) error {
 	ts := max(above(e.req.Cache, o.Key, e.req.Now, kv.TxnID{}), n.TS.Next())
 	if err := e.covered(ts); err != nil {
@@ -915,6 +863,8 @@ func (e *evaluation) putRows(o *kv.Op) error {
 	if e.b.Txn != nil {
 		return errNoTxn
 	}
+	// The rows ignore the timestamp cache. The present time puts them above all earlier reads of the history.
+	e.req.Now = e.p.r.Clock().Now()
 	// An earlier attempt may have written and deleted the same keys.
 	newest, err := mvcc.NewestInSpan(e.p.r.Engine(), o.Key, o.EndKey, e.req.Now)
 	if err != nil {

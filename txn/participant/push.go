@@ -69,12 +69,15 @@ func (p *Participant) push(ctx context.Context, req *replica.Request, st *reques
 			if err != nil {
 				return 0, ignorable(ctx, err)
 			}
-			if f := p.cfg.Unordered; to == 0 && f != nil && f(b.Key) {
+			if f := p.cfg.Unordered; to == 0 && f != nil && f(b.Key) && st.undecided == nil {
 				// Readers of these keys never wait for prepared transactions. So move the intents, although the commit timestamp
 				// of their transaction stays the same.
 				to, more = st.pushTS.Next(), slices.DeleteFunc(more, func(k keys.Key) bool { return !f(k) })
 			}
 			r.PushedTS = to
+		}
+		if st.undecided != nil {
+			return r.PushedTS, nil // see pushUndecided
 		}
 		if r.PushedTS != 0 && b.Intent {
 			t := b.Txn
@@ -118,7 +121,8 @@ const pushersMax = 32
 
 // pushAll pushes the transactions of all intents that a scan has met, with one push for each transaction. A coordinator that has
 // died, or has just committed many writes, can leave thousands of intents. Handling them one after the other would take minutes.
-func (p *Participant) pushAll(ctx context.Context, req *replica.Request, st *request, met []kv.Conflict) error {
+// moved has the transactions that now commit above the reader.
+func (p *Participant) pushAll(ctx context.Context, req *replica.Request, st *request, met []kv.Conflict) (moved []kv.TxnMeta, err error) {
 	more := make(map[kv.TxnID][]keys.Key)
 	var first []kv.Conflict
 	for i := range met {
@@ -132,17 +136,23 @@ func (p *Participant) pushAll(ctx context.Context, req *replica.Request, st *req
 	}
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, pushersMax)
-	errs := make([]error, len(first))
+	errs, earliest := make([]error, len(first)), make([]hlc.Timestamp, len(first))
 	for i := range first {
 		slots <- struct{}{}
 		wg.Go(func() {
 			c := &first[i]
-			_, errs[i] = p.push(ctx, req, st, locktable.Blocker{Key: c.Key, Txn: c.Holder, Intent: true}, more[c.Holder.ID]...)
+			earliest[i], errs[i] = p.push(ctx, req, st, locktable.Blocker{Key: c.Key, Txn: c.Holder, Intent: true}, more[c.Holder.ID]...)
 			<-slots
 		})
 	}
 	wg.Wait()
-	return errors.Join(errs...)
+	for i, ts := range earliest {
+		if t := first[i].Holder; ts != 0 {
+			t.WriteTS = ts
+			moved = append(moved, t)
+		}
+	}
+	return moved, errors.Join(errs...)
 }
 
 // alive reports whether the coordinator of a transaction is alive; see Config.CoordinatorAlive.

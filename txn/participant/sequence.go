@@ -33,6 +33,9 @@ type request struct {
 	// asked to do so, with their earliest commit timestamps.
 	refused *kv.RefreshFailedError
 	asked   []kv.TxnMeta
+	// undecided has the intents that a read of the history has met. waitingSince is the time at which it met the first.
+	undecided    []kv.Conflict
+	waitingSince hlc.Timestamp
 	// pushTS is the timestamp above which an intent no longer matters to a plain read or a refresh.
 	pushTS hlc.Timestamp
 
@@ -120,7 +123,7 @@ func (st *request) reset() {
 	st.ended, st.forgotten, st.asked = false, false, nil
 	clear(st.resolved)
 	st.resolved, st.removed = st.resolved[:0], st.removed[:0]
-	st.met = nil
+	st.met, st.undecided, st.waitingSince = nil, nil, 0
 	st.locks, st.newest = st.locks[:0], st.newest[:0]
 	st.get, st.scan = mvcc.ReadOptions{}, mvcc.ScanOptions{}
 	if cap(st.rows.Buf) > 256<<10 {
@@ -264,7 +267,8 @@ func (p *Participant) Wait(ctx context.Context, req *replica.Request) error {
 				if len(met) > 1 {
 					all := met
 					met = nil
-					return p.pushAll(ctx, req, st, all)
+					_, err := p.pushAll(ctx, req, st, all)
+					return err
 				}
 				_, err := p.push(ctx, req, st, b)
 				return err
@@ -272,6 +276,8 @@ func (p *Participant) Wait(ctx context.Context, req *replica.Request) error {
 			PushAfter: p.cfg.PushAfter,
 			PushMax:   p.cfg.PushMax,
 		})
+	case st.undecided != nil:
+		return p.pushUndecided(ctx, req, st)
 	case st.settle != nil:
 		s := st.settle
 		st.settle = nil

@@ -1,0 +1,162 @@
+// Package changes reads what has been committed between two timestamps. Incremental backups, logical replication and change
+// feeds build on it.
+//
+// There is no log of changes. The versions in the store are the history, until garbage collection removes them. A reader asks
+// for one interval after the other, and keeps the versions that it still needs with liveness.Protect. So writers pay nothing
+// while nobody reads, and a reader can continue on any node from a timestamp alone.
+//
+// # Why an interval is final
+//
+// A read of the history up to T is a read at T. It waits for the writes in progress, and the timestamp cache moves later writes
+// above T (package kv/tscache). A transaction with an intent at or below T has either committed, and the intent counts as a
+// version, or it is pushed above T.
+//
+// A SERIALIZABLE transaction that moves must verify its reads, and this can fail. So a stream should stay a little behind the
+// present. A prepared SERIALIZABLE transaction whose reads have changed cannot move, and the read waits for its decision.
+//
+// # Cost
+//
+// For the last seconds, the leaseholder has a list of the changed keys (kv/replica/journal.go). For earlier times, the engine
+// skips the blocks without a version in the interval (storage.TimeFilter).
+package changes
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// pageBytes is the approximate size of the result of one request. Writers of the span wait while a leaseholder reads a page.
+const pageBytes = 1 << 20
+
+// Change is a version of a key, or a range tombstone.
+type Change struct {
+	Key keys.Key
+	// EndKey is set for a range tombstone. It deletes the versions in [Key, EndKey) at or below TS. One tombstone may arrive in
+	// several adjacent pieces.
+	EndKey keys.Key
+	TS     hlc.Timestamp
+	// Value is nil if Deleted is set.
+	Value   []byte
+	Deleted bool
+	// Previous is the value that the key had just before TS. It is nil if the key had none, and for a range tombstone.
+	Previous []byte
+}
+
+// Read calls fn for each change in span with a timestamp in (after, upTo]. The changes are in the order of their Key. The versions
+// of one key are in the order of their timestamps, and follow the range tombstones with the same Key. The slices of a Change are
+// valid only during the call.
+//
+// upTo must not be in the future. If garbage collection has passed after, Read returns a *kv.BeforeGCError. The cluster must have
+// the feature clusterversion.History.
+func Read(ctx context.Context, sender kv.Sender, span keys.Span, after, upTo hlc.Timestamp, fn func(Change) error) error {
+	if after >= upTo {
+		return nil
+	}
+	r := reader{sender: sender, upTo: upTo, fn: fn}
+	for start := span.Start; start != nil && bytes.Compare(start, span.End) < 0; {
+		resume, err := r.readPage(ctx, keys.Span{Start: start, End: span.End}, after, true)
+		if err != nil {
+			return err
+		}
+		if start = resume; r.partial(resume) {
+			start = keys.Next(resume)
+			if err := r.finishKey(ctx, resume); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// reader is the state of one call of Read.
+type reader struct {
+	sender kv.Sender
+	upTo   hlc.Timestamp
+	fn     func(Change) error
+	rows   kv.Rows
+	// lastKey and lastTS describe the last version of the present page.
+	lastKey keys.Key
+	lastTS  hlc.Timestamp
+}
+
+// partial reports whether the present page has ended between two versions of a key.
+func (r *reader) partial(resume keys.Key) bool {
+	return resume != nil && bytes.Equal(resume, r.lastKey)
+}
+
+// finishKey reads the remaining versions of the last key of a page.
+func (r *reader) finishKey(ctx context.Context, key keys.Key) error {
+	for {
+		resume, err := r.readPage(ctx, keys.Span{Start: key, End: keys.Next(key)}, r.lastTS, false)
+		if err != nil || !r.partial(resume) {
+			return err
+		}
+	}
+}
+
+var errMalformed = errors.New("changes: malformed page")
+
+// readPage passes the first changes of span to r.fn. It leaves out range tombstones unless tombstones is set.
+func (r *reader) readPage(ctx context.Context, span keys.Span, after hlc.Timestamp, tombstones bool) (resume keys.Key, err error) {
+	r.rows.Reset()
+	b := kv.Batch{Header: kv.Header{ReadTS: r.upTo}, Ops: []kv.Op{{
+		Kind: kv.OpScan, History: true, Key: span.Start, EndKey: span.End, RefreshFrom: after, MaxBytes: pageBytes, Rows: &r.rows,
+	}}}
+	if err := r.sender.Send(ctx, &b); err != nil {
+		return nil, err
+	}
+	if err := r.findLast(); err != nil {
+		return nil, err
+	}
+	end := span.End
+	if b.Ops[0].Resume != nil {
+		resume = keys.Clone(b.Ops[0].Resume)
+		if end = resume; r.partial(resume) {
+			end = keys.Next(resume)
+		}
+	}
+	var previous []byte
+	for key, value, ts, pos, ok := r.rows.Next(0); ok && err == nil; key, value, ts, pos, ok = r.rows.Next(pos) {
+		payload, flags, _ := kv.SplitHistory(value)
+		c := Change{Key: key, TS: ts, Deleted: flags&(kv.HistoryDeleted|kv.HistorySpan) != 0}
+		switch {
+		case flags&kv.HistorySpan != 0:
+			if c.EndKey = payload; bytes.Compare(end, payload) < 0 {
+				c.EndKey = end
+			}
+			if tombstones {
+				err = r.fn(c)
+			}
+		case flags&kv.HistoryBase == 0:
+			if !c.Deleted {
+				c.Value = payload
+			}
+			if flags&kv.HistoryReplaces != 0 {
+				c.Previous = previous
+			}
+			err = r.fn(c)
+		}
+		previous = payload
+	}
+	return resume, err
+}
+
+// findLast checks the present page, and sets lastKey and lastTS.
+func (r *reader) findLast() error {
+	r.lastKey = nil
+	for key, value, ts, pos, ok := r.rows.Next(0); ok; key, value, ts, pos, ok = r.rows.Next(pos) {
+		_, flags, valid := kv.SplitHistory(value)
+		if !valid {
+			return errMalformed
+		}
+		if flags&kv.HistorySpan == 0 {
+			r.lastKey, r.lastTS = key, ts
+		}
+	}
+	return nil
+}

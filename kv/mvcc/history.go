@@ -1,0 +1,260 @@
+package mvcc
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/storage"
+)
+
+// maxPageKeys is the maximum number of changed keys in a page of History.
+const maxPageKeys = 1 << 14
+
+// HistoryOptions determine what History returns.
+type HistoryOptions struct {
+	// After and UpTo are the interval of timestamps. It includes UpTo, but not After.
+	After, UpTo hlc.Timestamp
+	// MaxBytes is the approximate size of the page. 0 means no limit.
+	MaxBytes int64
+	// NoIntents says that the span has no intents.
+	NoIntents bool
+	// MayCommit reports whether the transaction of an undecided intent can still commit at or below UpTo.
+	MayCommit func(*Intent) bool
+	// Keys, if not nil, includes all keys of the span that have a version in the interval, in ascending order. History then need
+	// not search for them.
+	Keys []keys.Key
+}
+
+// History appends the versions and range tombstones of [start, end) in an interval of timestamps to rows. kv.Op.History
+// describes the result. History returns a *kv.IntentError for intents that may become such versions.
+func (c *Cursor) History(start, end keys.Key, o *HistoryOptions, rows *kv.Rows) (resume keys.Key, err error) {
+	if bytes.Compare(start, end) >= 0 || o.After >= o.UpTo {
+		return nil, nil
+	}
+	h := historyScan{c: c, o: o, rows: rows, start: start, end: end}
+	changed, err := h.changedKeys()
+	if err != nil {
+		return nil, err
+	}
+	if h.tombstones, err = RangeTombstones(c.r, h.start, h.end); err != nil {
+		return nil, err
+	}
+	before := len(rows.Buf)
+	for _, key := range changed {
+		if o.MaxBytes > 0 && int64(len(rows.Buf)-before) >= o.MaxBytes {
+			h.end = key
+			break
+		}
+		h.appendTombstones(key, true)
+		if complete, err := h.appendKey(key); err != nil || !complete {
+			return key, err
+		}
+	}
+	h.appendTombstones(h.end, false)
+	if bytes.Equal(h.end, end) {
+		return nil, nil
+	}
+	return h.end, nil
+}
+
+// historyScan is the state of one call of Cursor.History.
+type historyScan struct {
+	c    *Cursor
+	o    *HistoryOptions
+	rows *kv.Rows
+	// start and end are the bounds of the page. end moves down if the span has too many changes.
+	start, end keys.Key
+	// committed and tombstones have the intents of committed transactions and the range tombstones that are not in the page yet.
+	committed  []scanIntent
+	tombstones []RangeTombstone
+	// versions has those of the current key, newest first. Their values are in values.
+	versions []version
+	values   []byte
+}
+
+type version struct {
+	ts      hlc.Timestamp
+	value   []byte
+	deleted bool
+}
+
+// changedKeys returns the keys that may have changed in the interval, in ascending order.
+func (h *historyScan) changedKeys() (changed []keys.Key, err error) {
+	if changed = h.o.Keys; changed == nil {
+		if changed, err = h.searchKeys(); err != nil {
+			return nil, err
+		}
+	}
+	if h.o.NoIntents {
+		return changed, nil
+	}
+	if err := h.readIntents(); err != nil || len(h.committed) == 0 {
+		return changed, err
+	}
+	n, _ := slices.BinarySearchFunc(changed, h.end, bytes.Compare)
+	changed = slices.Clip(changed[:n])
+	for i := range h.committed {
+		changed = append(changed, h.committed[i].key)
+	}
+	slices.SortFunc(changed, bytes.Compare)
+	return slices.CompactFunc(changed, bytes.Equal), nil
+}
+
+// searchKeys finds the keys with a version in the interval. It skips the blocks of the engine that have none.
+func (h *historyScan) searchKeys() (changed []keys.Key, err error) {
+	it, err := h.c.r.NewIter(&pebble.IterOptions{
+		LowerBound:      storage.AppendKey(nil, h.start),
+		UpperBound:      storage.AppendKey(nil, h.end),
+		PointKeyFilters: storage.TimeFilter(h.o.After, h.o.UpTo),
+	})
+	if err != nil {
+		return nil, storage.ReadError(err)
+	}
+	defer func() { err = errors.Join(err, storage.ReadError(it.Close())) }()
+	for valid, examined := it.First(), 0; valid; examined++ {
+		key, ts, err := splitVersion(it.Key())
+		if err != nil {
+			return nil, err
+		}
+		if (len(changed) == maxPageKeys || examined >= maxExamined) && !bytes.Equal(key, h.start) {
+			h.end = keys.Clone(key)
+			break
+		}
+		h.c.Filtered++
+		if ts > h.o.UpTo {
+			h.c.key = storage.AppendVersion(h.c.key[:0], key, h.o.UpTo)
+			valid = it.SeekGE(h.c.key)
+			continue
+		}
+		if ts > h.o.After {
+			changed = append(changed, h.c.keep(key))
+		}
+		valid = it.NextPrefix()
+	}
+	return changed, nil
+}
+
+// readIntents collects the intents of transactions that have committed in the interval. It returns an error if others still can.
+func (h *historyScan) readIntents() error {
+	var undecided []kv.Conflict
+	size := int64(0)
+	err := h.c.eachIntent(h.start, h.end, func(i *Intent, n int) bool {
+		switch w, ts := h.c.committedWrite(i); {
+		case len(i.Writes) == 0:
+		case ts == 0 && h.o.MayCommit(i):
+			undecided = append(undecided, i.Conflict())
+		case w != nil && h.o.After < ts && ts <= h.o.UpTo:
+			if len(h.committed) == maxPageKeys || h.o.MaxBytes > 0 && size >= h.o.MaxBytes {
+				h.end = keys.Clone(i.Key)
+				return false
+			}
+			h.committed = append(h.committed, scanIntent{key: h.c.keep(i.Key), ts: ts, deleted: w.Deleted, value: h.c.keep(w.Value)})
+			size += int64(n)
+		}
+		return len(undecided) < maxConflicts
+	})
+	if err == nil && undecided != nil {
+		return &kv.IntentError{Intents: undecided}
+	}
+	return err
+}
+
+// appendTombstones appends the range tombstones in the interval that begin before key, or at it if inclusive is set.
+func (h *historyScan) appendTombstones(key keys.Key, inclusive bool) {
+	for ; len(h.tombstones) > 0; h.tombstones = h.tombstones[1:] {
+		t := &h.tombstones[0]
+		if c := bytes.Compare(t.Start, key); c > 0 || c == 0 && !inclusive {
+			return
+		}
+		if h.o.After < t.TS && t.TS <= h.o.UpTo {
+			h.rows.AppendHistory(t.Start, t.End, t.TS, kv.HistorySpan)
+		}
+	}
+}
+
+// appendKey appends the versions of key. If they are too large for a page, it appends only the oldest, and complete is false.
+func (h *historyScan) appendKey(key keys.Key) (complete bool, err error) {
+	if complete, err = h.readVersions(key); err != nil {
+		return false, err
+	}
+	for i, v := range slices.Backward(h.versions) {
+		if v.ts <= h.o.After {
+			continue
+		}
+		var flags kv.HistoryFlags
+		if v.deleted {
+			flags = kv.HistoryDeleted
+		}
+		if i+1 < len(h.versions) {
+			if old := h.versions[i+1]; !old.deleted && old.ts > h.c.coverAt(v.ts) {
+				flags |= kv.HistoryReplaces
+				if old.ts <= h.o.After {
+					h.rows.AppendHistory(key, old.value, old.ts, kv.HistoryBase)
+				}
+			}
+		}
+		h.rows.AppendHistory(key, v.value, v.ts, flags)
+	}
+	return complete, nil
+}
+
+// readVersions sets h.versions to the versions of key in the interval, followed by the last one before it. It sets the cursor's
+// covers to the range tombstones on key. complete is false if it has left out the newest versions.
+func (h *historyScan) readVersions(key keys.Key) (complete bool, err error) {
+	c := h.c
+	h.versions, h.values, c.covers = h.versions[:0], h.values[:0], c.covers[:0]
+	if len(h.committed) > 0 && bytes.Equal(h.committed[0].key, key) {
+		i := &h.committed[0]
+		h.versions, h.committed = append(h.versions, version{i.ts, i.value, i.deleted}), h.committed[1:]
+	}
+	if err := c.open(); err != nil {
+		return false, err
+	}
+	c.unbound()
+	c.key = storage.AppendVersion(c.key[:0], key, h.o.UpTo)
+	complete = true
+	for valid := c.it.SeekPrefixGE(c.key); valid; valid = c.it.Next() {
+		hasPoint, hasRange := c.it.HasPointAndRange()
+		if hasRange && len(c.covers) == 0 {
+			if err := c.readCovers(); err != nil {
+				return false, err
+			}
+		}
+		if !hasPoint {
+			continue
+		}
+		v, err := c.currentVersion()
+		if err != nil {
+			return false, err
+		}
+		if v.ts > h.o.After && h.o.MaxBytes > 0 && int64(len(h.values)+len(h.versions)*(len(key)+versionOverhead)) >= h.o.MaxBytes {
+			h.versions, h.values, complete = h.versions[:0], h.values[:0], false
+		}
+		h.values = append(h.values, v.value...)
+		v.value = h.values[len(h.values)-len(v.value):]
+		if h.versions = append(h.versions, v); v.ts <= h.o.After {
+			break
+		}
+	}
+	return complete, storage.ReadError(c.it.Error())
+}
+
+// currentVersion returns the version at the iterator's position. Its value aliases the iterator's memory.
+func (c *Cursor) currentVersion() (v version, err error) {
+	ek := c.it.Key()
+	if _, v.ts, err = splitVersion(ek); err != nil {
+		return v, err
+	}
+	stored, err := c.it.ValueAndErr()
+	if err != nil {
+		return v, storage.ReadError(err)
+	}
+	v.value, v.deleted, err = payload(ek, stored)
+	return v, err
+}

@@ -1,0 +1,65 @@
+package participant
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/mvcc"
+	"github.com/spanlite/spanlite/kv/replica"
+)
+
+var errHistory = errors.New("participant: the history is read forwards, at the leaseholder, and outside of transactions")
+
+// historyScan evaluates an OpScan with History. Like any read, it enters the timestamp cache, so its result is final.
+func (e *evaluation) historyScan(o *kv.Op, maxBytes int64) error {
+	req := e.req
+	if e.b.Txn != nil || req.Cache == nil || o.Reverse || o.Filter != nil {
+		return errHistory
+	}
+	resume, err := e.c.History(o.Key, o.EndKey, &mvcc.HistoryOptions{
+		After: o.RefreshFrom, UpTo: req.ReadTS, MaxBytes: maxBytes, NoIntents: req.NoIntents,
+		MayCommit: e.mayCommit, Keys: e.p.r.RecentKeys(req, o.Span(), o.RefreshFrom),
+	}, o.Rows)
+	if ie, ok := err.(*kv.IntentError); ok {
+		e.st.undecided, e.st.pushTS = ie.Intents, e.outOfTheWay()
+		return replica.ErrConflict
+	}
+	if err != nil {
+		return err
+	}
+	o.Resume = cloneKey(resume)
+	req.Cache.AddSpan(o.Key, o.EndKey, req.ReadTS, kv.TxnID{})
+	return nil
+}
+
+// mayCommit reports whether the transaction of an undecided intent can commit at or below the request's timestamp.
+func (e *evaluation) mayCommit(i *mvcc.Intent) bool {
+	earliest := i.Txn.WriteTS
+	if f := e.p.cfg.Unordered; f != nil && f(i.Key) {
+		earliest = min(earliest, i.Txn.StartTS) // the intent may have moved without its transaction
+	}
+	return earliest <= e.req.ReadTS && e.st.hasAsked(i.Txn.ID) < 0
+}
+
+// pushUndecided moves the transactions in the way of a read of the history above it, or resolves their intents.
+//
+// Other readers also move the intents of such a transaction. This request only remembers the transaction, because a change stream
+// would rewrite all intents of a large transaction several times per second.
+func (p *Participant) pushUndecided(ctx context.Context, req *replica.Request, st *request) error {
+	now := p.r.Clock().Now()
+	if st.waitingSince == 0 {
+		st.waitingSince = now
+	}
+	if limit := time.Duration(req.Batch.LockTimeoutMicros) * time.Microsecond; limit > 0 && now.Sub(st.waitingSince) > limit {
+		return &kv.LockNotAvailableError{Conflict: st.undecided[0], TimedOut: true}
+	}
+	resolutions := p.resolutions.Load()
+	moved, err := p.pushAll(ctx, req, st, st.undecided)
+	st.asked, st.undecided = append(st.asked, moved...), nil
+	if err != nil || len(moved) > 0 || p.resolutions.Load() != resolutions {
+		return err
+	}
+	return kv.Sleep(ctx, p.cfg.PushAfter)
+}

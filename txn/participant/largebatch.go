@@ -1,0 +1,66 @@
+package participant
+
+import (
+	"bytes"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/mvcc"
+)
+
+// This file has the shortcuts for batches with many operations in key order.
+
+// manyLookupsMin is the minimum number of reads in a batch that share one entry in the timestamp cache.
+const manyLookupsMin = 64
+
+// manyLookups reports whether a batch consists of many reads without locks, in ascending order within one table. A join sends such
+// batches. An entry for each read would soon fill the timestamp cache, which then raises the floor of the whole range. One entry
+// for all of them is cheaper, and affects only the keys in between.
+func manyLookups(b *kv.Batch) bool {
+	if len(b.Ops) < manyLookupsMin {
+		return false
+	}
+	var last keys.Span
+	for i := range b.Ops {
+		o := &b.Ops[i]
+		if o.Kind != kv.OpGet && o.Kind != kv.OpScan || o.Lock != kv.LockNone ||
+			bytes.Compare(last.Start, o.Key) > 0 || bytes.Compare(last.End, o.Key) > 0 {
+			return false
+		}
+		last = o.Span()
+	}
+	first, _, ok1 := keys.DecodeTable(b.Ops[0].Key)
+	table, _, ok2 := keys.DecodeTable(last.Start)
+	return ok1 && ok2 && first == table
+}
+
+// For at least spanCheckMin writes, one look-up of their span in the timestamp cache is cheaper than one for each key.
+const spanCheckMin = 2000
+
+// survey lets the cursor read the keys of a large batch together, so that keys without versions or intents need no separate
+// look-up. For a very large batch of writes, it also checks the timestamp cache once for all keys, and sets e.noLaterReads.
+func (e *evaluation) survey() error {
+	ops := e.b.Ops
+	if len(ops) < mvcc.SurveyMin || e.req.Cache == nil {
+		return nil // without latches, the result could change at any time
+	}
+	if ops[len(ops)-1].Kind == kv.OpEndTxn {
+		ops = ops[:len(ops)-1]
+	}
+	known := true
+	for i := range ops {
+		switch o := &ops[i]; {
+		case o.Kind != kv.OpGet && o.Kind != kv.OpPut && o.Kind != kv.OpDelete, i > 0 && bytes.Compare(ops[i-1].Key, o.Key) >= 0:
+			return nil
+		}
+		known = known && e.st.locks[i].Bare
+	}
+	if t := e.b.Txn; t != nil && len(ops) >= spanCheckMin && ops[0].Kind != kv.OpGet {
+		read, reader := e.req.Cache.GetSpan(ops[0].Key, keys.Next(ops[len(ops)-1].Key))
+		e.noLaterReads = read < t.WriteTS || read == t.WriteTS && reader == t.ID
+	}
+	if known {
+		return nil // the locks already say that there are no intents
+	}
+	return e.c.Survey(len(ops), func(i int) keys.Key { return ops[i].Key })
+}
