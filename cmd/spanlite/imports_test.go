@@ -50,6 +50,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"kv/replica", "kv kv/latch kv/mvcc kv/outcome kv/storage kv/tscache raftgroup"},
 	{"kv/store", "kv kv/liveness kv/mvcc kv/placement kv/recovery kv/replica kv/storage raftgroup"},
 	{"kv/dist", "kv"},
+	{"kv/changes", "kv"},
 	{"kv/rpc", "kv kv/dist kv/storage kv/store"},
 
 	// Transactions. The coordinator only knows a kv.Sender. The participant runs on the leaseholder, behind interfaces of
@@ -93,6 +94,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/plan", "kv sql/ast sql/catalog sql/expr sql/rowenc sql/sqlstate sql/stackdepth sql/types"},
 	{"sql/deparse", "sql/ast sql/catalog sql/expr sql/plan sql/types"},
 	{"sql/opt", "kv sql/catalog sql/expr sql/inverted sql/opt/rule sql/partitioning sql/plan sql/sqlstate sql/stats sql/types"},
+	{"sql/logical", "kv kv/changes sql/catalog sql/rowenc sql/types"},
 	{"sql/notify", "kv sql/catalog sql/sqlstate txn"},
 	{"sql/largeobject", "kv sql/catalog txn"},
 	{"sql/sequence", "kv sql/catalog sql/sqlstate sql/types"},

@@ -103,6 +103,13 @@ func NewHistorical(ctx context.Context, src Source, txn Txn) (*Collection, error
 	return &Collection{src: src, txn: txn, historical: s}, nil
 }
 
+// NewDetached returns a read-only catalog with the descriptors of s, as a session in a database sees it. It has no transaction.
+func NewDetached(src Source, s *Snapshot, database ID) *Collection {
+	c := &Collection{src: src, historical: s}
+	c.Path.Database = database
+	return c
+}
+
 // Reset reuses c for another transaction. Path stays the same, except for the temporary schema. Release must have been called.
 func (c *Collection) Reset(txn Txn) {
 	c.txn, c.historical, c.Path.TempSchema = txn, nil, 0

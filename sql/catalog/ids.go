@@ -129,6 +129,9 @@ func DescriptorKey(id ID) keys.Key {
 	return binary.BigEndian.AppendUint32(k, uint32(id))
 }
 
+// DescriptorSpan returns the span of the rows of all descriptors.
+func DescriptorSpan() keys.Span { return SystemSpan(sysDescriptors) }
+
 // DescriptorOfKey returns the ID of the descriptor whose row has the key.
 func DescriptorOfKey(key keys.Key) (ID, bool) {
 	p := keys.IndexPrefix(nil, sysDescriptors, 1)

@@ -87,6 +87,9 @@ type Table struct {
 	ReplicaIdentity byte `d:"32"`
 	// OfType is the composite type that determines the columns of a typed table, or 0.
 	OfType ID `d:"33"`
+	// Reloads grows when the table is truncated, or loaded outside of the transaction. Logical decoding needs it to tell these
+	// from a rewrite, because all of them change Primary.ID.
+	Reloads uint32 `d:"34"`
 
 	rt *tableRuntime
 }

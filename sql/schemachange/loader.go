@@ -35,6 +35,7 @@ func (l *Loader) Finish() error {
 		return err
 	}
 	t.ValidFrom = validFrom
+	t.Reloads++
 	return l.x.coll.Put(l.x.ctx, t)
 }
 

@@ -85,6 +85,7 @@ func (x *statement) truncate(stmt *ast.Truncate) error {
 		if err := x.renumber(t); err != nil {
 			return err
 		}
+		t.Reloads++
 		if err := x.coll.Put(x.ctx, t); err != nil {
 			return err
 		}

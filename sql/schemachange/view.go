@@ -345,6 +345,7 @@ func (x *statement) refresh(stmt *ast.RefreshMaterializedView) error {
 	if err := x.renumber(t); err != nil {
 		return err
 	}
+	t.Reloads++
 	t.Populated = !stmt.NoData
 	if err := x.coll.Put(x.ctx, t); err != nil || stmt.NoData {
 		return err

@@ -1,0 +1,142 @@
+package logical
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+const (
+	// lag is how far Next stays behind the present. Transactions that are shorter than this never move because of a stream.
+	lag = 300 * time.Millisecond
+	// interval is the length of a window of a stream that has caught up.
+	interval = 250 * time.Millisecond
+	// windowMin and windowMax bound the length with which a stream first tries a window.
+	windowMin, windowMax = 50 * time.Millisecond, time.Hour
+	// DefaultWindowBytes is the default of Config.WindowBytes.
+	DefaultWindowBytes = 16 << 20
+)
+
+// Config configures a Stream.
+type Config struct {
+	DB      catalog.DB
+	Catalog catalog.Source
+	// Database has the tables of the stream.
+	Database catalog.ID
+	// After is the start. The stream has the transactions with later timestamps.
+	After hlc.Timestamp
+	// Tables selects the tables. It is called again after each change of the catalog. It does not get temporary tables, nor
+	// partitioned tables, whose rows are in their partitions.
+	Tables func(*catalog.Collection, *catalog.Table) bool
+	// WindowBytes limits the memory for the changes of one window.
+	WindowBytes int
+}
+
+// Handler receives transactions. A transaction without changes in the selected tables is left out.
+type Handler interface {
+	// Begin starts the transaction with a commit timestamp. coll is the read-only catalog at this timestamp. It is the same
+	// pointer until the catalog changes.
+	Begin(ts hlc.Timestamp, coll *catalog.Collection) error
+	// Truncate removes all rows of the tables.
+	Truncate(tables []*catalog.Table) error
+	// Row changes a row.
+	Row(Row) error
+	// Commit ends the transaction.
+	Commit(ts hlc.Timestamp) error
+}
+
+// Row is the change of one row. Old is nil for an insert, and New for a delete. Both have all columns by ordinal, including
+// dropped and hidden ones. They are valid only during the call that gets them.
+type Row struct {
+	Table    *catalog.Table
+	Old, New types.Row
+}
+
+// Stream delivers committed transactions in the order of their timestamps. It has no goroutines. One goroutine at a time may use it.
+//
+// The caller must protect the versions since Resolved from garbage collection. The cluster must have the feature
+// clusterversion.History.
+type Stream struct {
+	cfg    Config
+	sender kv.Sender
+	// resolved is the end of the last window, and epoch has the catalog at this time. epoch is nil before the first window.
+	resolved hlc.Timestamp
+	epoch    *epoch
+	// length is the length with which the next window is tried first.
+	length time.Duration
+}
+
+// NewStream returns a stream. It reads nothing yet.
+func NewStream(cfg Config) *Stream {
+	cfg.WindowBytes = cmp.Or(cfg.WindowBytes, DefaultWindowBytes)
+	return &Stream{cfg: cfg, sender: patientSender{cfg.DB}, resolved: cfg.After, length: windowMax}
+}
+
+// Resolved returns the timestamp up to which all transactions have been delivered.
+func (s *Stream) Resolved() hlc.Timestamp { return s.resolved }
+
+// Catalog returns the read-only catalog as of Resolved. It is nil before the first call of Next or Read.
+func (s *Stream) Catalog() *catalog.Collection {
+	if s.epoch == nil {
+		return nil
+	}
+	return s.epoch.coll
+}
+
+// Next is like Read, but follows the present. If the stream has caught up, it first waits for a fraction of a second.
+func (s *Stream) Next(ctx context.Context, h Handler) (resolved hlc.Timestamp, err error) {
+	if wait := s.resolved.Add(lag + interval).Sub(s.cfg.DB.Now()); wait > 0 {
+		if err := kv.Sleep(ctx, min(wait, lag+interval)); err != nil {
+			return s.resolved, err
+		}
+	}
+	return s.Read(ctx, s.cfg.DB.Now().Add(-lag), h)
+}
+
+// Read delivers the transactions of the next window, which ends at or before limit, and returns Resolved. limit must not be in
+// the future. Read waits for ranges that are unavailable.
+//
+// If the history is gone, the error is a *kv.BeforeGCError. After any error, h may have received a part of the window. The next call
+// starts at Resolved again.
+func (s *Stream) Read(ctx context.Context, limit hlc.Timestamp, h Handler) (resolved hlc.Timestamp, err error) {
+	if s.epoch == nil {
+		if s.epoch, err = s.loadEpoch(ctx, s.resolved); err != nil {
+			return s.resolved, err
+		}
+	}
+	if limit <= s.resolved {
+		return s.resolved, nil
+	}
+	w, err := s.nextWindow(ctx, min(limit, s.resolved.Add(s.length)))
+	if err == nil {
+		err = w.deliver(ctx, h)
+	}
+	if err != nil {
+		return s.resolved, err
+	}
+	s.resolved, s.epoch = w.upTo, w.epochAt(w.upTo)
+	return s.resolved, nil
+}
+
+// nextWindow reads a window that ends at or before upTo, and adapts the length of the next one.
+func (s *Stream) nextWindow(ctx context.Context, upTo hlc.Timestamp) (*window, error) {
+	for {
+		w := &window{s: s, after: s.resolved, upTo: upTo}
+		err := w.read(ctx)
+		if full, ok := errors.AsType[*fullError](err); ok {
+			upTo = full.upTo
+			s.length = max(upTo.Sub(s.resolved), windowMin)
+			continue
+		}
+		if w.bytes < s.cfg.WindowBytes/4 {
+			s.length = min(2*s.length, windowMax)
+		}
+		return w, err
+	}
+}

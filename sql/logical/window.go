@@ -1,0 +1,193 @@
+package logical
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"iter"
+	"slices"
+	"sort"
+
+	"github.com/spanlite/spanlite/kv/changes"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+)
+
+// change is a version of a key, in memory that belongs to the window. old and value are nil if the key has no value.
+type change struct {
+	ts              hlc.Timestamp
+	key, old, value []byte
+	// table and index own the key. They are nil for a descriptor.
+	table *catalog.Table
+	index *catalog.Index
+}
+
+// changeBytes is the size of a change without its key and values.
+const changeBytes = 96
+
+// window has the changes with timestamps in (after, upTo].
+type window struct {
+	s           *Stream
+	after, upTo hlc.Timestamp
+	// epochs are in the order of time. The first began at or before after.
+	epochs []*epoch
+	// changes are in the order of their timestamps and keys. bytes is the memory that the window has used.
+	changes []change
+	bytes   int
+	// large says that the window has one transaction, whose changes do not fit in memory.
+	large bool
+}
+
+// fullError says that the changes of a window need too much memory. The window should end at upTo instead.
+type fullError struct{ upTo hlc.Timestamp }
+
+func (*fullError) Error() string { return "logical: too many changes in one window" }
+
+// read fills the window. It returns a *fullError if the window must be shorter.
+func (w *window) read(ctx context.Context) error {
+	if err := w.readEpochs(ctx); err != nil {
+		return err
+	}
+	var err error
+	w.changes, err = w.collect(ctx, spansOf(w.epochs), w.s.cfg.WindowBytes, func(c *change) bool {
+		c.table, c.index = w.epochAt(c.ts).owner(c.key)
+		return c.table != nil && (c.isRow() || c.mayHandOver())
+	})
+	if _, full := errors.AsType[*fullError](err); full && w.isInstant() {
+		w.large, err = true, nil
+	}
+	return err
+}
+
+// isInstant reports whether the window has only one timestamp, so that it cannot be shorter.
+func (w *window) isInstant() bool { return w.upTo == w.after.Next() }
+
+// epochsMax is the maximum number of epochs in a window. Each has a list of tables.
+const epochsMax = 128
+
+func (w *window) readEpochs(ctx context.Context) error {
+	limit := w.s.cfg.WindowBytes
+	if w.isInstant() {
+		limit = 0 // the catalog has its own limit
+	}
+	rows, err := w.collect(ctx, []keys.Span{catalog.DescriptorSpan()}, limit, func(*change) bool { return true })
+	if err != nil {
+		return err
+	}
+	w.epochs = []*epoch{w.s.epoch}
+	for descriptors := range byTimestamp(rows) {
+		e, err := w.s.nextEpoch(ctx, w.epochs[len(w.epochs)-1], descriptors)
+		if err != nil {
+			return err
+		}
+		if w.epochs = append(w.epochs, e); len(w.epochs) == epochsMax {
+			w.upTo = e.since
+			break
+		}
+	}
+	return nil
+}
+
+// epochAt returns the epoch of the transaction with a timestamp.
+func (w *window) epochAt(ts hlc.Timestamp) *epoch {
+	return w.epochs[sort.Search(len(w.epochs), func(i int) bool { return w.epochs[i].since > ts })-1]
+}
+
+// collect returns the changes in the spans for which keep returns true, in the order of their timestamps and keys. It returns a
+// *fullError if they need more than limit bytes. 0 means no limit.
+func (w *window) collect(ctx context.Context, spans []keys.Span, limit int, keep func(*change) bool) ([]change, error) {
+	var list []change
+	w.bytes = 0
+	for _, span := range spans {
+		err := w.s.eachChange(ctx, span, w.after, w.upTo, func(c *change) error {
+			if !keep(c) {
+				return nil
+			}
+			c.key, c.old, c.value = bytes.Clone(c.key), bytes.Clone(c.old), bytes.Clone(c.value)
+			list = append(list, *c)
+			if w.bytes += changeBytes + len(c.key) + len(c.old) + len(c.value); limit > 0 && w.bytes > limit {
+				return w.shorter(list)
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	sortByTimestamp(list)
+	return list, nil
+}
+
+// shorter returns the error for a window that is full with the changes in list. The new window has at most half of them. It
+// always has at least one timestamp.
+func (w *window) shorter(list []change) error {
+	sortByTimestamp(list)
+	return &fullError{max(list[len(list)/2].ts.Prev(), w.after.Next())}
+}
+
+func sortByTimestamp(list []change) {
+	slices.SortFunc(list, func(a, b change) int {
+		if a.ts != b.ts {
+			return cmp.Compare(a.ts, b.ts)
+		}
+		return bytes.Compare(a.key, b.key)
+	})
+}
+
+// byTimestamp returns the parts of a sorted list that have the same timestamp.
+func byTimestamp(list []change) iter.Seq[[]change] {
+	return func(yield func([]change) bool) {
+		for start, i := 0, 1; i <= len(list); i++ {
+			if i == len(list) || list[i].ts != list[start].ts {
+				if !yield(list[start:i]) {
+					return
+				}
+				start = i
+			}
+		}
+	}
+}
+
+// eachChange calls fn for the versions that have changed a key in span. The change is valid only during the call.
+//
+// It leaves out range tombstones. They only remove indexes that no table has any more.
+func (s *Stream) eachChange(ctx context.Context, span keys.Span, after, upTo hlc.Timestamp, fn func(*change) error) error {
+	var c change
+	return changes.Read(ctx, s.sender, span, after, upTo, func(v changes.Change) error {
+		if v.Value == nil && v.Previous == nil {
+			return nil
+		}
+		c = change{ts: v.TS, key: v.Key, old: v.Previous, value: v.Value}
+		return fn(&c)
+	})
+}
+
+// deliver passes the transactions of the window to h.
+func (w *window) deliver(ctx context.Context, h Handler) error {
+	out := &output{s: w.s, h: h}
+	if w.large {
+		return out.transaction(ctx, w.upTo, w.epochAt(w.upTo), out.storedRows)
+	}
+	list, epochs := w.changes, w.epochs[1:]
+	for len(list) > 0 || len(epochs) > 0 {
+		// A transaction that begins an epoch may have no changes in the list.
+		var ts hlc.Timestamp
+		if len(epochs) > 0 && (len(list) == 0 || epochs[0].since <= list[0].ts) {
+			ts, epochs = epochs[0].since, epochs[1:]
+		} else {
+			ts = list[0].ts
+		}
+		n := 0
+		for n < len(list) && list[n].ts == ts {
+			n++
+		}
+		err := out.transaction(ctx, ts, w.epochAt(ts), func(context.Context) error { return out.listedRows(list[:n]) })
+		if err != nil {
+			return err
+		}
+		list = list[n:]
+	}
+	return nil
+}
