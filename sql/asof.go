@@ -10,11 +10,13 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // This file implements AS OF SYSTEM TIME for transactions (BEGIN, SET TRANSACTION) and for queries outside of transaction blocks.
 // Both read data and the catalog at one timestamp in the past. Tables that have been dropped since then are visible. Indexes that
-// have been built since then are not visible, because they do not contain the data of that time.
+// have been built since then are not visible, because they do not contain the data of that time. pastquery.go has the statements
+// that write or export the result of such a query.
 
 // asOfQuery returns the query of a statement with AS OF SYSTEM TIME, or nil for other statements.
 func asOfQuery(st ast.Statement) *ast.Select {
@@ -44,17 +46,23 @@ func (s *Session) openPast(ts hlc.Timestamp, anyReplica bool) error {
 	}
 	s.txn.asOf, s.txn.readOnly, s.txn.anyReplica = ts, true, anyReplica
 	t := s.ensureTxn()
-	coll, err := catalog.NewHistorical(&s.ctx, s.srv.cfg.Catalog, catalogTxn{t})
+	coll, err := s.pastCatalog(t)
 	if err != nil {
 		return err
-	}
-	if coll.ByID(s.database) == nil {
-		return sqlstate.New(sqlstate.InvalidParameterValue, "the requested time is before the database was created")
 	}
 	s.txn.coll.Release()
 	s.txn.coll = coll
 	s.setPath(coll)
 	return nil
+}
+
+// pastCatalog returns the catalog as of the timestamp of a transaction in the past.
+func (s *Session) pastCatalog(t *txn.Txn) (*catalog.Collection, error) {
+	coll, err := catalog.NewHistorical(&s.ctx, s.srv.cfg.Catalog, catalogTxn{t})
+	if err == nil && coll.ByID(s.database) == nil {
+		err = sqlstate.New(sqlstate.InvalidParameterValue, "the requested time is before the database was created")
+	}
+	return coll, err
 }
 
 // dropPast closes the underlying transaction and leaves the state of the transaction block unchanged.
@@ -120,8 +128,13 @@ func (s *Session) asOfTimestamp(e ast.Expr) (hlc.Timestamp, error) {
 	if err != nil {
 		return 0, err
 	}
+	return s.pastTimestamp(d, t, e.Position())
+}
+
+// pastTimestamp returns the timestamp for the value of AS OF SYSTEM TIME at a position in the statement.
+func (s *Session) pastTimestamp(d types.Datum, t *types.T, pos ast.Pos) (_ hlc.Timestamp, err error) {
 	if d.IsNull() {
-		return 0, sqlstate.New(sqlstate.NullValueNotAllowed, "AS OF SYSTEM TIME must not be null").At(e.Position().Offset())
+		return 0, sqlstate.New(sqlstate.NullValueNotAllowed, "AS OF SYSTEM TIME must not be null").At(pos.Offset())
 	}
 	now := s.srv.cfg.DB.Now()
 	if t.OID == types.OIDText || t.OID == types.OIDUnknown || t.OID == types.OIDVarchar {
@@ -149,20 +162,20 @@ func (s *Session) asOfTimestamp(e ast.Expr) (hlc.Timestamp, error) {
 		local := time.UnixMicro(d.Int() + postgresEpochMicros).UTC()
 		micros = time.Date(local.Year(), local.Month(), local.Day(), local.Hour(), local.Minute(), local.Second(), local.Nanosecond(), s.vars.Conversion.Location).UnixMicro()
 	default:
-		return 0, sqlstate.New(sqlstate.DatatypeMismatch, "AS OF SYSTEM TIME must be a time stamp or an interval, not %s", t.Name).At(e.Position().Offset())
+		return 0, sqlstate.New(sqlstate.DatatypeMismatch, "AS OF SYSTEM TIME must be a time stamp or an interval, not %s", t.Name).At(pos.Offset())
 	}
 	switch {
 	case micros <= 0:
-		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "the requested time is before the oldest that is kept").At(e.Position().Offset())
+		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "the requested time is before the oldest that is kept").At(pos.Offset())
 	case micros > now.Time().UnixMicro():
-		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "AS OF SYSTEM TIME lies in the future").At(e.Position().Offset())
+		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "AS OF SYSTEM TIME lies in the future").At(pos.Offset())
 	}
 	return hlc.FromMicros(micros), nil
 }
 
 // evalAlone evaluates an expression without column references.
 func (s *Session) evalAlone(e ast.Expr) (types.Datum, *types.T, error) {
-	s.eval.startTransaction(time.Now(), false)
+	s.startClock()
 	q := &ast.SelectCore{Pos: ast.NoPos, Targets: []*ast.Target{{Pos: ast.NoPos, Expr: e}}}
 	c, err := s.bindAndOptimize(&ast.Select{Pos: ast.NoPos, Body: q}, nil)
 	if err != nil {
@@ -181,4 +194,11 @@ func (s *Session) evalAlone(e ast.Expr) (types.Datum, *types.T, error) {
 		return types.Null, c.columns[0].Type, nil
 	}
 	return sink.row[0], c.columns[0].Type, nil
+}
+
+// startClock sets the result of now() for an expression that is evaluated before the transaction is open.
+func (s *Session) startClock() {
+	if s.txn.kv == nil {
+		s.eval.startTransaction(time.Now(), false)
+	}
 }

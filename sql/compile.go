@@ -40,7 +40,7 @@ type compiled struct {
 	staleness time.Duration
 	// call means that the statement is a CALL of a procedure.
 	call bool
-	// private means that the plan depends on uncommitted DDL, so it is valid only in this transaction.
+	// private means that the plan depends on uncommitted DDL or on a catalog of the past, so it cannot be cached.
 	private bool
 	// user is the role whose privileges were checked. noRowSecurity means that the setting row_security was off.
 	user          catalog.ID
@@ -225,7 +225,7 @@ func (s *Session) choosePlan(c *compiled, custom func() (*compiled, error)) (*co
 	}
 	tried := c.customPlans.Load()
 	switch {
-	case s.vars.PlanCacheMode == "force_custom_plan":
+	case s.vars.PlanCacheMode == "force_custom_plan" || c.private && c.plan.ReadsPast():
 	case s.vars.PlanCacheMode == "force_generic_plan" || !c.plan.Guessed:
 		return c, nil
 	case tried >= triedPlans:
@@ -264,7 +264,7 @@ func (s *Session) optimize(coll *catalog.Collection, pc *plan.Context, st ast.St
 		return nil, err
 	}
 	c := &compiled{
-		plan: physical, point: exec.CompilePoint(physical), generation: generation, statistics: statistics, private: coll.HasChanges() || s.txn.asOf != 0, user: s.userID, noRowSecurity: s.vars.NoRowSecurity, replica: s.vars.Planner.Replica,
+		plan: physical, point: exec.CompilePoint(physical), generation: generation, statistics: statistics, private: coll.HasChanges() || s.txn.asOf != 0 || physical.ReadsPast(), user: s.userID, noRowSecurity: s.vars.NoRowSecurity, replica: s.vars.Planner.Replica,
 		searchPath: s.vars.SearchPath, params: physical.Params, columns: resultColumns(physical.Result),
 		staleness: tableStaleness(coll, physical.Tables),
 	}
@@ -335,6 +335,7 @@ func (s *Session) planContext(coll *catalog.Collection, declared []*types.T) *pl
 		Privileges: s.checkAccess,
 		Policies:   s.policies,
 		MayExecute: s.mayExecute,
+		Past:       s.planPast,
 		Refresh:    s.filling,
 		Replica:    s.vars.Planner.Replica, SystemViews: s.vars.Planner.SystemViews,
 	}

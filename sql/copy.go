@@ -32,6 +32,9 @@ func (s *Session) copy(p *portal, st *ast.Copy) (Tag, error) {
 	if st.From {
 		return s.copyFrom(st)
 	}
+	if q := asOfQuery(st.Query); q != nil {
+		return s.copyPast(st, q)
+	}
 	return s.copyTo(st)
 }
 

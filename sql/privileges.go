@@ -29,7 +29,10 @@ func (s *Session) isSuperuser() bool { return s.collection().IsSuperuser(s.userI
 
 // checkAccess checks the privileges for the use of a relation. The binder calls it for each relation that a statement uses.
 func (s *Session) checkAccess(a *plan.Access) error {
-	coll, rel := s.present(a.Rel)
+	coll, rel, err := s.present(a.Rel)
+	if err != nil {
+		return err
+	}
 	role := s.userID
 	if a.Role != 0 {
 		role = a.Role
@@ -64,18 +67,19 @@ func (s *Session) checkAccess(a *plan.Access) error {
 	return nil
 }
 
-// present returns the current catalog and the relation's current version. Queries with AS OF SYSTEM TIME need the current
-// privileges. If the relation has been dropped since, its old privileges apply.
-func (s *Session) present(rel catalog.Relation) (*catalog.Collection, catalog.Relation) {
+// present returns the current catalog and the object's current version. Queries with AS OF SYSTEM TIME need the current
+// privileges. If the object has been dropped since, its old privileges apply.
+func (s *Session) present(d catalog.Descriptor) (*catalog.Collection, catalog.Descriptor, error) {
 	if s.txn.asOf == 0 {
-		return s.collection(), rel
+		return s.collection(), d, nil
 	}
 	coll := catalog.NewCollection(s.srv.cfg.Catalog, nil, nil)
 	coll.Path.Database = s.database
-	if now, ok := coll.ByID(rel.Head().ID).(catalog.Relation); ok && now.DescKind() == rel.DescKind() {
-		return coll, now
+	now := coll.ByID(d.Head().ID)
+	if now == nil || now.DescKind() != d.DescKind() {
+		now = d
 	}
-	return coll, rel
+	return coll, now, nil
 }
 
 // mayWatch reports whether the current role may see the activity of a user's sessions.
@@ -94,7 +98,10 @@ func (s *Session) maySelect(t *catalog.Table, num catalog.AttNum) bool {
 // policies returns the row-level security policies that apply to the use of a table. The binder calls it for each table that a
 // statement uses.
 func (s *Session) policies(t *catalog.Table, role catalog.ID) (list []*catalog.Policy, restricted bool, err error) {
-	coll, rel := s.present(t)
+	coll, rel, err := s.present(t)
+	if err != nil {
+		return nil, false, err
+	}
 	t = rel.(*catalog.Table)
 	if role == 0 {
 		role = s.userID
@@ -146,9 +153,6 @@ func (s *Session) executeSchemaChange(st ast.Statement) (Tag, error) {
 	if err := s.checkIdle(st, used); err != nil {
 		return tag, err
 	}
-	if v, ok := st.(*ast.CreateView); ok && v.Query.AsOf != nil {
-		return tag, sqlstate.Unsupported("AS OF SYSTEM TIME in a view")
-	}
 	if c, ok := st.(*ast.CreateTableAs); ok {
 		if ex, ok := c.Query.(*ast.Execute); ok {
 			q, err := s.executedQuery(ex)
@@ -160,6 +164,10 @@ func (s *Session) executeSchemaChange(st ast.Statement) (Tag, error) {
 			if c.NoData {
 				tag = Tag{Name: "SELECT", HasCount: true}
 			}
+		}
+		var err error
+		if st, err = s.withFixedTime(st.(*ast.CreateTableAs)); err != nil {
+			return tag, err
 		}
 	}
 	s.routines.Forget()
@@ -294,7 +302,11 @@ func (s *Session) mayExecute(f, part *catalog.Function) error {
 	if part != nil {
 		role, f = cmp.Or(f.Owner, catalog.RoleRoot), part
 	}
-	if have, _ := s.collection().Privileges(role, f); have&catalog.PrivExecute == 0 {
+	coll, now, err := s.present(f)
+	if err != nil {
+		return err
+	}
+	if have, _ := coll.Privileges(role, now); have&catalog.PrivExecute == 0 {
 		return catalog.PermissionDenied(f)
 	}
 	return nil

@@ -264,6 +264,13 @@ func (t *Txn) SetReadOnly(readOnly bool) { t.opts.ReadOnly = readOnly }
 // Txn keeps the slice.
 func (t *Txn) SetSiblings(ids []kv.TxnID) { t.meta.Siblings = ids }
 
+// ReadFor says that this read-only transaction reads for another one, which waits for it. It then counts as the older one, so
+// it moves the intents of the other out of its way, also at SERIALIZABLE. It must be called before the first read.
+func (t *Txn) ReadFor(other *Txn) {
+	t.meta.StartTS = min(t.meta.StartTS, other.meta.StartTS-1)
+	t.meta.Siblings = append([]kv.TxnID{other.meta.ID}, other.meta.Siblings...)
+}
+
 // AddFence makes the commit fail with a *kv.FenceError if the advisory lock was granted again.
 func (t *Txn) AddFence(f kv.Fence) { t.fences = append(t.fences, f) }
 

@@ -96,6 +96,7 @@ func (c *Collection) Owns(role ID, h *Header) bool { return c.HasRightsOf(role, 
 
 // Privileges returns the privileges that a role has on an object, and the subset that it may grant.
 func (c *Collection) Privileges(role ID, d Descriptor) (have, grantable uint32) {
+	d = c.latest(d)
 	h, kind := d.Head(), d.DescKind()
 	all := AllPrivileges(kind)
 	if c.IsSuperuser(role) {

@@ -51,7 +51,7 @@ func (c *Collection) Subject(t *Table, role ID) (subject, owner bool) {
 	if !t.RowSecurity {
 		return false, false
 	}
-	if r, _ := c.ByID(role).(*Role); r != nil && (r.Superuser || r.BypassRLS) {
+	if r := c.presentRole(role); r != nil && (r.Superuser || r.BypassRLS) {
 		return false, false
 	}
 	owner = c.Owns(role, &t.Header)

@@ -57,7 +57,7 @@ func predefinedRole(match func(*Role) bool) *Role {
 
 // IsSuperuser reports whether a role is a superuser.
 func (c *Collection) IsSuperuser(role ID) bool {
-	r, _ := c.ByID(role).(*Role)
+	r := c.presentRole(role)
 	return r != nil && r.Superuser
 }
 
@@ -89,9 +89,9 @@ func (c *Collection) reaches(role, group ID, through func(*Role) bool) bool {
 	}
 	if group == RoleDatabaseOwner {
 		db := c.CurrentDatabase()
-		return db != nil && c.reaches(role, db.OwnerID(), through)
+		return db != nil && c.reaches(role, c.latest(db).Head().OwnerID(), through)
 	}
-	r, _ := c.ByID(role).(*Role)
+	r := c.presentRole(role)
 	return r != nil && through(r) && slices.ContainsFunc(r.MemberOf, func(m Membership) bool { return c.reaches(m.Role, group, through) })
 }
 
@@ -100,8 +100,30 @@ func (c *Collection) IsAdminOf(role, group ID) bool {
 	if c.IsSuperuser(role) {
 		return true
 	}
-	r, _ := c.ByID(role).(*Role)
+	r := c.presentRole(role)
 	return r != nil && slices.ContainsFunc(r.MemberOf, func(m Membership) bool {
 		return m.Role == group && m.Admin || c.IsAdminOf(m.Role, group)
 	})
+}
+
+// presentRole returns the role with the ID, or nil. A catalog of the past returns the role as it is now, because rights that have
+// been revoked must not apply to any time.
+func (c *Collection) presentRole(id ID) *Role {
+	d := c.ByID(id)
+	if c.historical != nil && (d == nil || c.historical.ByID(id) != nil) {
+		d = c.src.Snapshot().ByID(id)
+	}
+	r, _ := d.(*Role)
+	return r
+}
+
+// latest returns the present version of an object in a catalog of the past. It returns d itself in other catalogs, and if the
+// object no longer exists.
+func (c *Collection) latest(d Descriptor) Descriptor {
+	if c.historical != nil {
+		if now := c.src.Snapshot().ByID(d.Head().ID); now != nil && now.DescKind() == d.DescKind() {
+			return now
+		}
+	}
+	return d
 }

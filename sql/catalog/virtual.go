@@ -22,6 +22,15 @@ type Virtual struct {
 	// Scan calls emit for every row that matches look. It may call it for other rows, too. Scan may reuse the row after emit has
 	// returned. If emit returns an error, Scan returns it.
 	Scan func(ctx context.Context, env *VirtualEnv, look Lookup, emit func(types.Row) error) error
+	// Stream replaces Scan in a relation that belongs to one plan and can have any number of rows. params are those of the statement.
+	Stream func(params []types.Datum) (Stream, error)
+}
+
+// Stream returns the rows of a virtual relation in batches.
+type Stream interface {
+	// Next returns a batch that is valid until the next call, or nil at the end.
+	Next() (*types.Batch, error)
+	Close()
 }
 
 // Lookup is a condition that a virtual relation can use to compute fewer rows: the column, which is one of Virtual.Keys, equals

@@ -3,6 +3,7 @@ package exec
 import (
 	"fmt"
 
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 )
@@ -59,6 +60,9 @@ func (r *run) buildNode(n plan.PhysNode) (operator, error) {
 	case *plan.PTableScan:
 		return r.buildScan(n)
 	case *plan.PVirtualScan:
+		if v, ok := n.Rel.(*catalog.Virtual); ok && v.Stream != nil {
+			return &streamScanOp{r: r, n: n}, nil
+		}
 		return newVirtualScan(r, n), nil
 	case *plan.PValues:
 		return newValues(r, n), nil

@@ -82,6 +82,9 @@ type Context struct {
 	// OpClass returns the operator family and the input type of a class of B-trees, or of the default class of t if name is empty.
 	// If OpClass is nil, the classes in ON CONFLICT are not compared. The statement must then not be executed.
 	OpClass func(name string, t *types.T) (family catalog.ID, takes types.OID, exists bool)
+	// Past plans a query with AS OF SYSTEM TIME whose rows the statement writes. rows returns the result in types of the present
+	// catalog. result describes it for a new table. If Past is nil, such queries are refused.
+	Past func(pc *Context, q *PastQuery) (rows *catalog.Virtual, result []ResultColumn, err error)
 	// Routine is set for a statement in the body of a function.
 	Routine *RoutineScope
 	// Replica says that session_replication_role is replica. It selects the rules that apply.
@@ -185,6 +188,9 @@ func Bind(ctx context.Context, pc *Context, stmt ast.Statement) (*Logical, error
 		err = b.bindTopSelect(s, out)
 	case *ast.Insert:
 		out.Kind, out.ReadOnly = KindInsert, false
+		if s.Source != nil && s.Source.AsOf != nil && s.With == nil && pc.Past != nil && pc.Notes == nil {
+			b.past = s.Source
+		}
 		err = b.bindTopDML(out, s, s.Returning != nil)
 	case *ast.Update:
 		out.Kind, out.ReadOnly = KindUpdate, false
@@ -201,11 +207,19 @@ func Bind(ctx context.Context, pc *Context, stmt ast.Statement) (*Logical, error
 	if err != nil {
 		return nil, err
 	}
-	if err := b.enforce(); err != nil {
+	if err := b.complete(out); err != nil {
 		return nil, err
 	}
+	return out, nil
+}
+
+// complete applies privileges and policies to a bound statement, and derives its remaining properties.
+func (b *binder) complete(out *Logical) (err error) {
+	if err := b.enforce(); err != nil {
+		return err
+	}
 	if err := b.checkAccesses(); err != nil {
-		return nil, err
+		return err
 	}
 	for _, c := range b.md.CTEs {
 		if c.Modifies {
@@ -219,15 +233,16 @@ func Bind(ctx context.Context, pc *Context, stmt ast.Statement) (*Logical, error
 		out.Reversible = reversible(out.Root)
 		b.currentRows(out)
 	}
-	out.Params, err = b.finishParams()
-	if err != nil {
-		return nil, err
+	if !b.sharesParams {
+		if out.Params, err = b.finishParams(); err != nil {
+			return err
+		}
 	}
 	if err := b.deriveCollations(out); err != nil {
-		return nil, err
+		return err
 	}
 	out.Relations, out.Uses, out.CallsMayWrite = b.relations, b.uses, b.callsMayWrite
-	return out, nil
+	return nil
 }
 
 // callQuery returns the query SELECT * FROM procedure(...), which implements CALL.
@@ -261,6 +276,11 @@ func (b *binder) builtinCalled(e *ast.FuncCall) error {
 
 // binder holds the state of binding one statement.
 type binder struct {
+	// past is the source of the statement's INSERT if it has AS OF SYSTEM TIME. sharesParams is set in the binder of this source,
+	// which does not see all uses of the parameters.
+	past         *ast.Select
+	sharesParams bool
+
 	ctx    context.Context
 	pc     *Context
 	cat    Catalog

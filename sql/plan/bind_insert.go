@@ -234,7 +234,12 @@ func (b *binder) insertSource(ins *Insert, w *writeTarget, s *ast.Insert, target
 		}
 	} else {
 		var err error
-		if source, err = b.query(s.Source, queryOptions{keepUnknown: true}); err != nil {
+		if s.Source == b.past {
+			source, err = b.pastSource(s.Source, t, targets)
+		} else {
+			source, err = b.query(s.Source, queryOptions{keepUnknown: true})
+		}
+		if err != nil {
 			return err
 		}
 		if err := checkWidth(len(source.cols), len(targets), s.Columns, s.Source.Position()); err != nil {

@@ -81,7 +81,7 @@ func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (Plan, []types.Datum,
 
 // choose returns p, which is valid for all values of the variables, or a plan for the given values if that is probably better.
 func (x *interpreter) choose(q *plpgsql.SQL, p Plan, values []types.Datum, cursor bool) (Plan, error) {
-	if !p.Physical().Guessed {
+	if !p.Physical().Guessed && !p.Physical().ReadsPast() {
 		return p, nil
 	}
 	return x.host.Choose(p, func() (Plan, error) {

@@ -25,7 +25,16 @@ type boundQuery struct {
 func (x *statement) bindQuery(q ast.Statement, names []ast.Name, view bool) (*boundQuery, error) {
 	pc := *x.s.PlanContext()
 	pc.ParamTypes = nil
-	l, text, deps, err := x.bindKept(&pc, q)
+	var l *plan.Logical
+	var text string
+	var deps []catalog.Dependency
+	var err error
+	if query, ok := q.(*ast.Select); ok && query.AsOf != nil {
+		l = new(plan.Logical)
+		l.Result, err = plan.PastResult(x.ctx, &pc, query)
+	} else {
+		l, text, deps, err = x.bindKept(&pc, q)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +91,9 @@ func checkResultColumns(cols []catalog.Column) error {
 }
 
 func (x *statement) createView(stmt *ast.CreateView) error {
+	if stmt.Query.AsOf != nil {
+		return sqlstate.Unsupported("AS OF SYSTEM TIME in a view")
+	}
 	if stmt.Recursive {
 		stmt.Query = recursiveView(stmt)
 	}
@@ -241,6 +253,9 @@ func (x *statement) createTableAs(stmt *ast.CreateTableAs) error {
 	if !ok {
 		return unsupportedAt(stmt.Pos, "CREATE TABLE AS EXECUTE")
 	}
+	if stmt.Materialized && q.AsOf != nil {
+		return sqlstate.Unsupported("AS OF SYSTEM TIME in a materialized view")
+	}
 	if stmt.Materialized && q.ModifiesData() {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "materialized views must not use data-modifying statements in WITH")
 	}
@@ -300,10 +315,12 @@ func (x *statement) createTableAs(stmt *ast.CreateTableAs) error {
 	if stmt.NoData {
 		return nil
 	}
-	// Statements that modify data are allowed only in the WITH clause of the outermost statement, so move it to the INSERT.
 	source := *q
-	source.With = nil
-	insert := &ast.Insert{With: q.With, Table: &ast.TableRef{Name: ast.ObjectName{Schema: schema.Name, Name: t.Name}}, Source: &source}
+	insert := &ast.Insert{Table: &ast.TableRef{Name: ast.ObjectName{Schema: schema.Name, Name: t.Name}}, Source: &source}
+	if q.AsOf == nil {
+		// Statements that modify data are allowed only in the WITH clause of the outermost statement, so move it to the INSERT.
+		insert.With, source.With = q.With, nil
+	}
 	return x.s.Fill(x.ctx, t, ast.Format(insert))
 }
 

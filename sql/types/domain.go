@@ -66,6 +66,45 @@ func (s *Settings) CheckDomain(t *T, d Datum) error {
 	return s.Domains.CheckDomain(t, d)
 }
 
+// CheckDomainsIn is like CheckDomain, and also checks the elements, attributes and bounds in d.
+func (s *Settings) CheckDomainsIn(t *T, d Datum) error {
+	if !t.ContainsFunc((*T).IsDomain) {
+		return nil
+	}
+	var err error
+	if t.IsDomain() {
+		err = s.CheckDomain(t, d)
+	}
+	check := func(t *T, d Datum) {
+		if err == nil {
+			err = s.CheckDomainsIn(t, d)
+		}
+	}
+	var ranges []Range
+	switch t = t.Basic(); d.Family() {
+	case FamArray:
+		for _, e := range d.Array().Elems {
+			check(t.Elem, e)
+		}
+	case FamRecord:
+		for i, f := range d.Record().Fields {
+			check(t.Fields[i].Type, f)
+		}
+	case FamRange:
+		ranges = []Range{*d.Range()}
+	case FamMultirange:
+		ranges = d.Multirange().Ranges
+	}
+	for _, r := range ranges {
+		for _, bound := range []Datum{r.Lower, r.Upper} {
+			if !bound.IsNull() {
+				check(t.Ranges.Subtype, bound)
+			}
+		}
+	}
+	return err
+}
+
 // checkNull returns an error if t is a domain that does not allow NULL.
 func checkNull(t *T, s *Settings) error {
 	if t == nil || t.Domain == nil {

@@ -504,6 +504,8 @@ create publication pub for table t;
 -- # Beyond PostgreSQL
 -- ## queries of the past
 select * from t as of system time '-1us';
+-- ## writes of rows from the past
+create table earlier as select * from t as of system time '-1us';
 -- ## reads from the nearest replica
 alter table t set (max_staleness = '5s');
 set spanlite.max_staleness = '5s';

@@ -1,0 +1,46 @@
+package exec
+
+import (
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// streamScanOp reads a virtual relation that has a Stream. It keeps no rows. The plan must have no conditions for the relation.
+type streamScanOp struct {
+	r      *run
+	n      *plan.PVirtualScan
+	stream catalog.Stream
+	out    types.Batch
+}
+
+// Open implements operator.
+func (o *streamScanOp) Open() (err error) {
+	o.Close()
+	if len(o.n.Filter) > 0 {
+		return internalError("conditions on the stream %s", o.n.Rel.Head().Name)
+	}
+	o.stream, err = o.n.Rel.(*catalog.Virtual).Stream(o.r.ec.Params)
+	return err
+}
+
+// Next implements operator.
+func (o *streamScanOp) Next() (*types.Batch, error) {
+	b, err := o.stream.Next()
+	if b == nil || err != nil {
+		return nil, err
+	}
+	o.out.Cols, o.out.N, o.out.Sel = o.out.Cols[:0], b.N, b.Sel
+	for _, ord := range o.n.Ords {
+		o.out.Cols = append(o.out.Cols, b.Cols[ord])
+	}
+	return &o.out, nil
+}
+
+// Close implements operator.
+func (o *streamScanOp) Close() {
+	if o.stream != nil {
+		o.stream.Close()
+		o.stream = nil
+	}
+}
