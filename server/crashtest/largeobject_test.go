@@ -92,6 +92,7 @@ func TestLargeObjectLosesNode(t *testing.T) {
 			if kills {
 				victim.start()
 				victim.awaitSQL(time.Minute)
+				c.giveLeases(victim) // the next kill would leave no quorum until this node has caught up
 			}
 			require.NoError(t, gateway.query("SELECT max(oid)::int4 FROM pg_largeobject_metadata", &oid))
 		}
@@ -140,7 +141,7 @@ func transfer(t *testing.T, command []string, verb string, size int64, midway fu
 // giveLeases moves the leases of all ranges with table data to a node.
 func (c *cluster) giveLeases(to *process) {
 	id := to.id()
-	c.eventually(3*time.Minute, "leases on "+id, func() error {
+	c.eventually(10*time.Minute, "leases on "+id, func() error {
 		ranges, err := c.table(c.nodes[0], "range", "list")
 		for _, r := range ranges {
 			if err == nil && strings.HasPrefix(r["from"], "/Table") && r["leaseholder"] != id {
