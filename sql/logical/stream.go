@@ -34,6 +34,11 @@ type Config struct {
 	// Tables selects the tables. It is called again after each change of the catalog. It does not get temporary tables, nor
 	// partitioned tables, whose rows are in their partitions.
 	Tables func(*catalog.Collection, *catalog.Table) bool
+	// EndsWindow is called with the catalog after each of its changes, like Tables. If it returns true, the window ends with the
+	// transaction that has made the change. It may be nil.
+	EndsWindow func(*catalog.Collection) bool
+	// WholeUpdates means that an update never becomes a delete and an insert. The order of updates then ignores unique indexes.
+	WholeUpdates bool
 	// WindowBytes limits the memory for the changes of one window.
 	WindowBytes int
 }

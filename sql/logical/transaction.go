@@ -199,7 +199,7 @@ func (o *output) storedRows(ctx context.Context) error {
 				continue
 			}
 			var err error
-			if k == kindDelete {
+			if k == kindDelete && !o.s.cfg.WholeUpdates {
 				if st.split, err = o.handsOver(ctx, t); err != nil {
 					return err
 				}

@@ -53,7 +53,7 @@ func (w *window) read(ctx context.Context) error {
 	var err error
 	w.changes, err = w.collect(ctx, spansOf(w.epochs), w.s.cfg.WindowBytes, func(c *change) bool {
 		c.table, c.index = w.epochAt(c.ts).owner(c.key)
-		return c.table != nil && (c.isRow() || c.mayHandOver())
+		return c.table != nil && (c.isRow() || !w.s.cfg.WholeUpdates && c.mayHandOver())
 	})
 	if _, full := errors.AsType[*fullError](err); full && w.isInstant() {
 		w.large, err = true, nil
@@ -78,11 +78,13 @@ func (w *window) readEpochs(ctx context.Context) error {
 	}
 	w.epochs = []*epoch{w.s.epoch}
 	for descriptors := range byTimestamp(rows) {
-		e, err := w.s.nextEpoch(ctx, w.epochs[len(w.epochs)-1], descriptors)
+		prev := w.epochs[len(w.epochs)-1]
+		e, err := w.s.nextEpoch(ctx, prev, descriptors)
 		if err != nil {
 			return err
 		}
-		if w.epochs = append(w.epochs, e); len(w.epochs) == epochsMax {
+		ends := w.s.cfg.EndsWindow != nil && e.coll != prev.coll && w.s.cfg.EndsWindow(e.coll)
+		if w.epochs = append(w.epochs, e); ends || len(w.epochs) == epochsMax {
 			w.upTo = e.since
 			break
 		}
