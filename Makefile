@@ -14,6 +14,7 @@ MIGRATION_RATE ?= 500
 RANGES ?= 10000
 SPREAD_RATE ?= 1000
 READS ?= 64000
+FEED_KILLS ?= 30
 OBJECT_MIB ?= 1024
 SIM_SECONDS ?= 60
 SIM_HOURS ?= 1000
@@ -25,7 +26,7 @@ LINES =
 # Tests in a runtime whose choices the seed determines (server/sim/overlay).
 SEEDED_TEST = $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills migration ranges spread reads largeobjects overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
+.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills migration ranges spread reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -91,6 +92,9 @@ spread:           ## SPREAD_RATE statements a second on one table: the share of 
 
 reads:            ## processor time of a local, a remote and a follower read, in rounds of READS statements
 	SPANLITE_READS=$(READS) $(GO) test -count=1 -timeout 60m -v -run '^TestCostOfReads$$' ./server/crashtest
+
+changefeeds:      ## feeds to a folder and to an unreliable webhook through FEED_KILLS kills: both must replay to the same tables
+	SPANLITE_FEED_KILLS=$(FEED_KILLS) $(GO) test -count=1 -timeout 60m -v -run '^TestChangefeedLosesNodes$$' ./server/crashtest
 
 largeobjects:     ## an object of OBJECT_MIB through psql, pgjdbc and psycopg2 while its leaseholder is killed; the memory of the nodes
 	SPANLITE_OBJECT_MIB=$(OBJECT_MIB) $(GO) test -count=1 -timeout 60m -v -run '^TestLargeObjectLosesNode$$' ./server/crashtest

@@ -6,14 +6,21 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/server/changefeed"
+	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/job"
 )
 
 // jobWorkers returns the workers for all kinds of jobs, except for schema changes.
 func (n *Node) jobWorkers() map[job.Kind]job.Worker {
 	return map[job.Kind]job.Worker{
+		job.Changefeed:   n.changefeeds(),
 		job.Subscription: n.sql.SubscriptionWorker(),
 	}
+}
+
+func (n *Node) changefeeds() *changefeed.Feeds {
+	return &changefeed.Feeds{DB: sql.CatalogDB(n.db), Catalog: n.catalog}
 }
 
 func (n *Node) newJobRunner() *job.Runner {

@@ -559,7 +559,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Jobs: n.jobs, Node: n.identity.Node,
 		Memory: n.memory, Scans: n.scans, Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
 		GCTTL: n.cfg.GCTTL, Cluster: (*cluster)(n), Logger: n.log, Audit: n.audit,
-		Waits: (*tableWaits)(n), ClusterVersion: n.version,
+		Waits: (*tableWaits)(n), ClusterVersion: n.version, Changefeeds: n.changefeeds(),
 	})
 	n.stage.Store(stageSQL)
 	n.jobs.Serve(n.jobWorkers())

@@ -63,6 +63,7 @@ var passwordLiteral = regexp.MustCompile(`(?is)(\bpassword\s+)(?:e?'(?:[^'\\]|\\
 // console or a log.
 func hidePasswords(query string) string {
 	query = hideConnection(query)
+	query = hideSink(query)
 	if !strings.Contains(query, "assword") && !strings.Contains(query, "ASSWORD") {
 		return query
 	}

@@ -13,6 +13,7 @@ func TestHidePasswords(t *testing.T) {
 		"alter role x password $a$secret$a$":                      "alter role x password '********'",
 		"alter role x password 'cut of":                           "alter role x password '********'",
 		"alter subscription s connection 'postgres://u:secret@h'": "alter subscription s connection '********' ...",
+		"CREATE ChangeFeed FOR t INTO 'https://h/secret'":         "CREATE ChangeFeed FOR t INTO '********' ...",
 		"alter role x password null":                              "alter role x password null",
 		"select password from users where id = 'x'":               "select password from users where id = 'x'",
 	} {

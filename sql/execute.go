@@ -601,6 +601,8 @@ func (s *Session) utility(p *portal) (Tag, error) {
 		return tag, nil
 	case *ast.Listen, *ast.Notify, *ast.Unlisten:
 		return tag, s.notifyStatement(st)
+	case *ast.CreateChangefeed:
+		return tag, s.createChangefeed(p, st)
 	case *ast.ControlJob:
 		return tag, s.controlJob(st)
 	case *ast.Lock:
@@ -708,6 +710,8 @@ func (s *Session) utilityColumns(st ast.Statement) ([]Column, error) {
 		return s.showColumns(st)
 	case *ast.Explain:
 		return explainColumns(st), nil
+	case *ast.CreateChangefeed:
+		return changefeedColumns(), nil
 	case *ast.Execute:
 		ps, err := s.executed(st)
 		if err != nil || ps.stmt == nil {

@@ -37,6 +37,8 @@ type Config struct {
 	Node keys.NodeID
 	// Version is added to PostgreSQL's version in the result of version().
 	Version string
+	// Changefeeds plans change feeds. It may be nil.
+	Changefeeds Changefeeds
 	// ClusterVersion says which formats all nodes understand. It may be nil.
 	ClusterVersion *clusterversion.Gate
 	// Scans runs scans on the leaseholders. This node also uses it for queries that read several ranges. If it is nil, the

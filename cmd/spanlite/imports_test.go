@@ -112,8 +112,9 @@ var mayImport = []struct{ pkg, may string }{
 
 	// A node and its users. The server connects the layers, so it imports all of them.
 	{"server/objectstore", ""},
+	{"server/changefeed", "kv server/objectstore sql/ast sql/catalog sql/expr sql/expr/builtins sql/job sql/logical sql/sqlstate sql/types"},
 	{"server/backup", ""},
-	{"server", "server/backup server/objectstore kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
+	{"server", "server/backup server/changefeed server/objectstore kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
 	{".", "server"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""},                        // uses the database only as a client
@@ -121,7 +122,7 @@ var mayImport = []struct{ pkg, may string }{
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.
-var testTrees = []string{"server/bench", "server/clienttest", "server/crashtest", "server/difftest", "server/logictest", "server/objectstore/s3test", "server/sim", "server/testcluster", "testdata"}
+var testTrees = []string{"server/bench", "server/changefeed/feedtest", "server/clienttest", "server/crashtest", "server/difftest", "server/logictest", "server/objectstore/s3test", "server/sim", "server/testcluster", "testdata"}
 
 // doors lists for each external package the only packages that may import it. The longest matching entry counts.
 var doors = []struct {

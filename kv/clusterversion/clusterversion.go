@@ -35,8 +35,6 @@ const (
 	Placement Feature = 4
 	// LargeObjectChunks is catalog.LargeObject.Chunked.
 	LargeObjectChunks Feature = 4
-	// Changefeeds is the jobs of change feeds.
-	Changefeeds Feature = 4
 	// HeartbeatReports is the report of delays in the heartbeats of stores.
 	HeartbeatReports Feature = 4
 	// FollowerReads is kv.Header.AnyReplica, kv.OpClose, and the table option max_staleness.

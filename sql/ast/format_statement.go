@@ -146,6 +146,8 @@ func (f *formatter) statement(s Statement) {
 			f.name(s.Tables[i].Name)
 			f.nameList(s.Tables[i].Columns)
 		})
+	case *CreateChangefeed:
+		f.createChangefeed(s)
 	case *ControlJob:
 		f.w(s.Tag(), " ", strconv.FormatInt(s.Job, 10))
 	case *CreateSubscription:

@@ -88,6 +88,13 @@ func (run *Run) CheckpointIn(ctx context.Context, txn catalog.Txn, fn func(*Stat
 	return err
 }
 
+// Report shows operators an error that the Worker retries itself. The next checkpoint clears it. Report returns ErrTaken like
+// Checkpoint.
+func (run *Run) Report(ctx context.Context, failure *sqlstate.Error) error {
+	_, err := run.Runner.update(ctx, run.Job, func(j *Job) { j.Code, j.Error = failure.Code, failure.Message })
+	return err
+}
+
 // Config configures a Runner.
 type Config struct {
 	Queue *Queue

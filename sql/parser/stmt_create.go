@@ -57,6 +57,10 @@ func (p *parser) create() ast.Statement {
 		}
 		p.fail()
 	}
+	if t.kind == tIdent && t.text == "changefeed" { // not a keyword in PostgreSQL
+		p.i++
+		return p.createChangefeed(pos)
+	}
 	switch t.kw {
 	case kwTable:
 		return p.createTable(pos, persistence)

@@ -2,8 +2,14 @@ package builtins
 
 import (
 	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/types"
 )
+
+// AppendJSON appends a value as to_json returns it.
+func AppendJSON(ec *expr.EvalContext, dst []byte, t *types.T, d types.Datum) ([]byte, error) {
+	return appendJSON(ec, dst, t, d, false)
+}
 
 // appendJSON appends the JSON form of a value, as to_json returns it. If pretty is set, it adds a line feed after each comma of
 // the outermost array or record.

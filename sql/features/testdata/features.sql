@@ -512,6 +512,8 @@ set spanlite.max_staleness = '5s';
 -- ## what the cluster does: nodes, ranges, jobs, conflicts
 select count(*) from spanlite_nodes, spanlite_ranges;
 select * from spanlite_jobs, spanlite_conflicts;
+-- ## change feeds to folders, S3 and webhooks
+create changefeed for table t into 'https://localhost:1/hook' with initial_scan = no, resolved = '10s';
 -- ## placement policies
 alter table t set (lease_preferences = '');
 select table_name, conforms from spanlite_placement;

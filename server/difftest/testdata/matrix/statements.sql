@@ -513,6 +513,8 @@ discard all;
 checkpoint;
 -- @differs PostgreSQL has no jobs; TestSubscription in server/crashtest checks the privilege
 pause job 1;
+-- @differs PostgreSQL has no change feeds; TestRefusals in server/changefeed checks the privilege
+create changefeed for table missing into '/never/x';
 load 'missing';
 load 'auto_explain';
 commit;

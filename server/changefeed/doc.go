@@ -1,0 +1,22 @@
+// Package changefeed sends the changes of tables to a folder, to S3 or to a webhook. Each feed is a job. docs/changefeeds.md
+// describes the statement and the messages.
+//
+//	logical.Stream ──> feed ──> batch of JSON messages ──> sink
+//	                    │
+//	                    └──> checkpoint of the job
+//
+// One goroutine does all of this in turn. It reads nothing while it waits for the sink, so a slow sink needs no memory. The
+// backlog stays in the store, because the job protects the versions since its checkpoint.
+//
+// # Guarantees
+//
+// The messages of a feed are a function of the history of its tables, in the order of their timestamps. A checkpoint at a
+// timestamp means that the sink has accepted all messages up to it. Each attempt starts at a checkpoint, and sends the messages
+// without gaps. So a message can arrive several times, but never before all messages with earlier timestamps. This also holds if a
+// former owner of the job still sends for a moment. Files are named after their first message, so their names have the same order.
+//
+// # Schema changes
+//
+// Some statements change rows without writing them, such as DETACH PARTITION or ADD COLUMN with a default. The stream ends a window
+// at each such statement. The feed then reads the affected rows at this timestamp, and sends them (topic.go).
+package changefeed

@@ -1,0 +1,255 @@
+package changefeed
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/logical"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// feed is one attempt at a job. It is the logical.Handler of its stream.
+type feed struct {
+	// ctx is that of the attempt. The methods of a logical.Handler have none.
+	ctx  context.Context
+	db   catalog.DB
+	task *task
+	out  *output
+	enc  encoder
+	// topics are the tables as of the start of the window. They are nil until the stream has read the catalog.
+	topics []*topic
+	// ts is the timestamp of the present transaction, and view has the tables as it leaves them.
+	ts   hlc.Timestamp
+	view view
+}
+
+// view has the watched tables in one catalog, and their differences from feed.topics.
+type view struct {
+	coll        *catalog.Collection
+	topics      []*topic
+	differences []difference
+}
+
+// Run implements job.Worker.
+func (f *Feeds) Run(ctx context.Context, run *job.Run) error {
+	t := new(task)
+	if err := json.Unmarshal(run.Job.Payload, t); err != nil {
+		return job.Permanent(job.ErrMalformed)
+	}
+	s, err := openSink(t, fmt.Sprintf("%d-%x", run.Job.ID, uint64(f.DB.Now())))
+	if err != nil {
+		return job.Permanent(err)
+	}
+	defer s.close()
+	fd := &feed{
+		ctx: ctx, db: f.DB, task: t, out: &output{run: run, sink: s, task: t},
+		enc: encoder{task: t, ec: expr.NewEvalContext(ctx, types.DefaultSettings())},
+	}
+	err = fd.run(f.stream(fd, max(t.Start, run.Job.HighWater)), t.Scan && run.Job.HighWater == 0)
+	if _, gone := errors.AsType[*kv.BeforeGCError](err); gone {
+		return job.Permanent(sqlstate.From(err))
+	}
+	return err
+}
+
+func (f *Feeds) stream(fd *feed, after hlc.Timestamp) *logical.Stream {
+	return logical.NewStream(logical.Config{
+		DB: f.DB, Catalog: f.Catalog, Database: fd.task.Database, After: after,
+		Tables: fd.watches, EndsWindow: fd.endsWindow, WholeUpdates: true,
+	})
+}
+
+func (f *feed) run(stream *logical.Stream, scan bool) error {
+	// An empty window reads the catalog.
+	start, err := stream.Read(f.ctx, stream.Resolved(), f)
+	if err != nil {
+		return err
+	}
+	f.topics = topicsOf(stream.Catalog(), f.task.Tables)
+	if err := checkExist(f.topics); err != nil {
+		return err
+	}
+	if scan {
+		if err := f.initialScan(start); err != nil {
+			return err
+		}
+	}
+	if err := f.out.checkpoint(f.ctx, start); err != nil {
+		return err
+	}
+	for saved := time.Now(); f.task.Follow; {
+		resolved, err := stream.Next(f.ctx, f)
+		if err == nil {
+			err = f.endWindow(stream.Catalog(), resolved)
+		}
+		if err == nil && time.Since(saved) >= f.task.Checkpoint {
+			saved, err = time.Now(), f.out.checkpoint(f.ctx, resolved)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *feed) initialScan(ts hlc.Timestamp) error {
+	for _, t := range f.topics {
+		if err := f.out.run.Checkpoint(f.ctx, func(s *job.State) { s.Step = "initial scan" }); err != nil {
+			return err
+		}
+		if err := f.scan(t, t.leaves, ts, inserts); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkExist returns a permanent error if a table was dropped.
+func checkExist(topics []*topic) error {
+	for _, t := range topics {
+		if t.table == nil {
+			return job.Permanent(sqlstate.New(sqlstate.UndefinedTable, "table %s was dropped", t.Name))
+		}
+	}
+	return nil
+}
+
+// watches reports whether a table is watched, or is a partition of a watched table.
+func (f *feed) watches(coll *catalog.Collection, t *catalog.Table) bool {
+	for ; t != nil; t = coll.Table(t.Parent) {
+		if slices.ContainsFunc(f.task.Tables, func(n namedTable) bool { return n.ID == t.ID }) {
+			return true
+		}
+	}
+	return false
+}
+
+// viewOf compares the watched tables in a catalog with those at the start of the window.
+func (f *feed) viewOf(coll *catalog.Collection) view {
+	v := view{coll: coll, topics: topicsOf(coll, f.task.Tables)}
+	for i, t := range f.topics {
+		v.differences = append(v.differences, t.differenceTo(v.topics[i]))
+	}
+	return v
+}
+
+// endsWindow reports whether a catalog gives a watched table other rows. So only the last transaction of a window has differences.
+func (f *feed) endsWindow(coll *catalog.Collection) bool {
+	return slices.ContainsFunc(f.viewOf(coll).differences, func(d difference) bool { return !d.empty() })
+}
+
+// Begin implements logical.Handler.
+func (f *feed) Begin(ts hlc.Timestamp, coll *catalog.Collection) error {
+	if f.ts = ts; coll != f.view.coll {
+		f.view = f.viewOf(coll)
+	}
+	return nil
+}
+
+// Truncate implements logical.Handler. A truncation is also a difference, so endWindow sends it.
+func (*feed) Truncate([]*catalog.Table) error { return nil }
+
+// Commit implements logical.Handler.
+func (*feed) Commit(hlc.Timestamp) error { return nil }
+
+// Row implements logical.Handler. It leaves out the rows that endWindow sends.
+func (f *feed) Row(r logical.Row) error {
+	for i, t := range f.view.topics {
+		if t.leafOf[r.Table.ID] == nil {
+			continue
+		}
+		d := &f.view.differences[i]
+		if d.removed != nil {
+			*d = difference{reload: true} // the row may have had its key in a removed partition
+		}
+		if d.reload || f.topics[i].leafOf[r.Table.ID] == nil {
+			continue
+		}
+		old := r.Old
+		if old != nil && r.New != nil && !f.enc.sameKey(t, r.Table, old, r.New) {
+			if err := f.send(t, r.Table, f.ts, old, nil); err != nil {
+				return err
+			}
+			old = nil
+		}
+		if err := f.send(t, r.Table, f.ts, old, r.New); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *feed) send(t *topic, leaf *catalog.Table, ts hlc.Timestamp, old, new types.Row) error {
+	message, err := f.enc.change(t, leaf, ts, old, new)
+	if err != nil {
+		return err
+	}
+	return f.out.add(f.ctx, ts, message)
+}
+
+// endWindow sends the effects of a schema change at the end of a window. coll is the catalog at this time.
+func (f *feed) endWindow(coll *catalog.Collection, ts hlc.Timestamp) error {
+	if coll != f.view.coll {
+		f.view = f.viewOf(coll)
+	}
+	if dropped := checkExist(f.view.topics); dropped != nil {
+		// The feed is complete up to the transaction before the drop.
+		if err := f.out.checkpoint(f.ctx, ts.Prev()); err != nil {
+			return err
+		}
+		return dropped
+	}
+	for i, t := range f.view.topics {
+		if err := f.sendDifference(f.topics[i], t, f.view.differences[i], ts); err != nil {
+			return err
+		}
+	}
+	f.topics = f.view.topics
+	clear(f.view.differences)
+	return f.out.endWindow(f.ctx)
+}
+
+func (f *feed) sendDifference(old, t *topic, d difference, ts hlc.Timestamp) error {
+	if d.reload {
+		if err := f.out.add(f.ctx, ts, f.enc.truncation(t, ts)); err != nil {
+			return err
+		}
+		d.added = t.leaves
+	}
+	if err := f.scan(old, d.removed, ts, deletes); err != nil {
+		return err
+	}
+	return f.scan(t, d.added, ts, inserts)
+}
+
+// scanKind says how a scan sends rows.
+type scanKind bool
+
+const (
+	inserts scanKind = true  // the rows that exist at the timestamp
+	deletes scanKind = false // the rows that have existed until the timestamp
+)
+
+// scan sends all rows of some leaves, in messages with the timestamp ts.
+func (f *feed) scan(t *topic, leaves []*catalog.Table, ts hlc.Timestamp, kind scanKind) error {
+	for _, leaf := range leaves {
+		at, send := ts, func(row types.Row) error { return f.send(t, leaf, ts, nil, row) }
+		if kind == deletes {
+			at, send = ts.Prev(), func(row types.Row) error { return f.send(t, leaf, ts, row, nil) }
+		}
+		if err := logical.Scan(f.ctx, f.db, leaf, at, send); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,98 @@
+package changefeed
+
+import (
+	"context"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+const (
+	// The pause before another attempt to reach the sink doubles from retryMin to retryMax.
+	retryMin, retryMax = 50 * time.Millisecond, 10 * time.Second
+	// quietRetries is the number of failed attempts that operators do not see.
+	quietRetries = 2
+)
+
+// output collects messages, delivers them to the sink, and records the progress in the job.
+type output struct {
+	run   *job.Run
+	task  *task
+	sink  sink
+	batch batch
+	// resolved is the last resolved timestamp that the sink has accepted.
+	resolved hlc.Timestamp
+}
+
+// add adds a message with a timestamp to the batch. It waits for the sink if the batch is full.
+func (o *output) add(ctx context.Context, ts hlc.Timestamp, message []byte) error {
+	if len(o.batch.lines)+len(message) >= o.sink.batchBytes() {
+		if err := o.flush(ctx); err != nil {
+			return err
+		}
+	}
+	if o.batch.count++; o.batch.count == 1 {
+		o.batch.first = ts
+	}
+	o.batch.lines = append(append(o.batch.lines, message...), '\n')
+	return nil
+}
+
+// endWindow passes the messages to a webhook at once. Files wait for the checkpoint, so that there are fewer of them.
+func (o *output) endWindow(ctx context.Context) error {
+	if isWebhook(o.task.Sink) {
+		return o.flush(ctx)
+	}
+	return nil
+}
+
+func (o *output) flush(ctx context.Context) error {
+	if o.batch.count == 0 {
+		return nil
+	}
+	if err := o.deliver(ctx, func(ctx context.Context) error { return o.sink.send(ctx, &o.batch) }); err != nil {
+		return err
+	}
+	o.batch = batch{number: o.batch.number + 1} // the sink may still refer to the memory of a failed request
+	return nil
+}
+
+// checkpoint delivers all messages, and records that the feed is complete up to ts.
+func (o *output) checkpoint(ctx context.Context, ts hlc.Timestamp) error {
+	if err := o.flush(ctx); err != nil {
+		return err
+	}
+	if every := o.task.Resolved; every > 0 && ts.Sub(o.resolved) >= every {
+		if err := o.deliver(ctx, func(ctx context.Context) error { return o.sink.resolve(ctx, ts) }); err != nil {
+			return err
+		}
+		o.resolved = ts
+	}
+	return o.run.Checkpoint(ctx, func(s *job.State) { s.HighWater, s.Protected, s.Step = ts, ts, "" })
+}
+
+// deliver calls send until it succeeds. It does not leave this to the job's Runner, which would start at the last checkpoint. A
+// large scan would then never get past an unreliable sink.
+func (o *output) deliver(ctx context.Context, send func(context.Context) error) error {
+	for failures, pause := 0, retryMin; ; failures, pause = failures+1, min(2*pause, retryMax) {
+		err := send(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return context.Cause(ctx)
+		case err == nil && failures > quietRetries:
+			return o.run.Checkpoint(ctx, func(*job.State) {}) // clears the error
+		case err == nil:
+			return nil
+		case failures >= quietRetries:
+			if err := o.run.Report(ctx, sqlstate.New(sqlstate.IOError, "cannot write to the sink: %v", err)); err != nil {
+				return err
+			}
+		}
+		if err := kv.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}

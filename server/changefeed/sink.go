@@ -1,0 +1,89 @@
+package changefeed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/server/objectstore"
+)
+
+// sink is the destination of a feed. A call that returns nil has stored its data durably, and each call can be repeated. Errors
+// contain no secrets.
+type sink interface {
+	// probe checks the destination without leaving a trace, if that is possible.
+	probe(ctx context.Context) error
+	// batchBytes is the maximum size of a batch with more than one message.
+	batchBytes() int
+	send(ctx context.Context, b *batch) error
+	// resolve announces that all messages up to ts have been sent.
+	resolve(ctx context.Context, ts hlc.Timestamp) error
+	close()
+}
+
+// batch has consecutive messages. Each ends with a line feed and contains no other.
+type batch struct {
+	lines []byte
+	count int
+	// first is the timestamp of the first message.
+	first hlc.Timestamp
+	// number counts the batches of an attempt at the job.
+	number int
+}
+
+// openSink returns the sink of a task, without touching it. attempt is a unique name of the attempt at the job.
+func openSink(t *task, attempt string) (sink, error) {
+	if isWebhook(t.Sink) {
+		return newWebhook(t)
+	}
+	store, err := objectstore.Open(t.Sink)
+	if e, ok := errors.AsType[*objectstore.URLError](err); ok {
+		return nil, fmt.Errorf("%s (a webhook begins with https:// or http://)", e.Reason)
+	}
+	return &files{store, attempt}, err
+}
+
+// redact returns the URL of a sink without secrets.
+func redact(location string) string {
+	if u, err := webhookURL(location); err == nil {
+		return u.Scheme + "://" + u.Host // the path of a webhook is often its only protection
+	}
+	return objectstore.Redact(location)
+}
+
+// files is a folder or a bucket. It has a folder for each day in UTC, with these files:
+//
+//	<timestamp of the first message>-<attempt>-<number>.ndjson
+//	<timestamp>.RESOLVED
+//
+// A hyphen sorts before a dot. So a resolved timestamp sorts after all files that are needed to reach it.
+type files struct {
+	store   objectstore.Store
+	attempt string
+}
+
+// fileBytes is the size at which a file ends.
+const fileBytes = 4 << 20
+
+func (f *files) probe(ctx context.Context) error {
+	_, err := f.store.List(ctx, "")
+	return err
+}
+
+func (f *files) batchBytes() int { return fileBytes }
+
+func (f *files) send(ctx context.Context, b *batch) error {
+	return f.store.Put(ctx, fmt.Sprintf("%s-%s-%010d.ndjson", filePrefix(b.first), f.attempt, b.number), b.lines)
+}
+
+func (f *files) resolve(ctx context.Context, ts hlc.Timestamp) error {
+	return f.store.Put(ctx, filePrefix(ts)+".RESOLVED", append(resolvedMessage(ts), '\n'))
+}
+
+func (f *files) close() { f.store.Close() }
+
+func filePrefix(ts hlc.Timestamp) string {
+	return ts.Time().Format(time.DateOnly) + "/" + formatTimestamp(ts)
+}

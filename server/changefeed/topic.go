@@ -1,0 +1,78 @@
+package changefeed
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+)
+
+// topic is a watched table, as of one timestamp. It is immutable.
+type topic struct {
+	namedTable
+	// table is nil if the table was dropped.
+	table *catalog.Table
+	// leaves are the tables with the rows: the table itself or its partitions.
+	leaves []*catalog.Table
+	leafOf map[catalog.ID]*catalog.Table
+}
+
+func topicsOf(coll *catalog.Collection, tables []namedTable) []*topic {
+	topics := make([]*topic, len(tables))
+	for i, n := range tables {
+		t := &topic{namedTable: n, table: coll.Table(n.ID), leafOf: map[catalog.ID]*catalog.Table{}}
+		t.addLeaves(coll, t.table)
+		topics[i] = t
+	}
+	return topics
+}
+
+func (t *topic) addLeaves(coll *catalog.Collection, table *catalog.Table) {
+	switch {
+	case table == nil:
+	case table.Partitioned():
+		for _, p := range table.Partitioning.Partitions {
+			t.addLeaves(coll, coll.Table(p.Table))
+		}
+	default:
+		t.leaves, t.leafOf[table.ID] = append(t.leaves, table), table
+	}
+}
+
+// difference is the effect of a schema change on the rows of a topic. The zero value means none.
+type difference struct {
+	// reload means that the feed sends a truncation and all rows.
+	reload bool
+	// added and removed are partitions. The feed sends their rows as inserts or deletes.
+	added, removed []*catalog.Table
+}
+
+func (d *difference) empty() bool { return !d.reload && d.added == nil && d.removed == nil }
+
+// differenceTo returns the effect of the transaction that has turned t into next.
+func (t *topic) differenceTo(next *topic) (d difference) {
+	if next.table == nil || t.table.HasRowID() != next.table.HasRowID() {
+		return difference{reload: true}
+	}
+	for _, leaf := range next.leaves {
+		if old := t.leafOf[leaf.ID]; old == nil {
+			d.added = append(d.added, leaf)
+		} else if rewritten(old, leaf) {
+			return difference{reload: true}
+		}
+	}
+	for _, leaf := range t.leaves {
+		if next.leafOf[leaf.ID] == nil {
+			d.removed = append(d.removed, leaf)
+		}
+	}
+	if d.added != nil && d.removed != nil {
+		return difference{reload: true} // a key could get two messages with the same timestamp
+	}
+	return d
+}
+
+// rewritten reports whether the rows of a table may differ between two versions, without having been written.
+func rewritten(old, next *catalog.Table) bool {
+	return old.Primary.ID != next.Primary.ID || old.Reloads != next.Reloads || old.HasRowID() != next.HasRowID() ||
+		slices.ContainsFunc(next.Columns, func(c catalog.Column) bool { return c.Missing != nil && !c.Dropped && old.Column(c.Num) == nil })
+}
