@@ -11,6 +11,7 @@ KILLS_RATE ?= 100
 STARVE ?= 0
 MIGRATION_SCALE ?= 50
 MIGRATION_RATE ?= 500
+BACKUP_MINUTES ?= 10
 RANGES ?= 10000
 SPREAD_RATE ?= 1000
 READS ?= 64000
@@ -26,7 +27,7 @@ LINES =
 # Tests in a runtime whose choices the seed determines (server/sim/overlay).
 SEEDED_TEST = $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills migration ranges spread reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
+.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills backups migration ranges spread reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -83,6 +84,9 @@ kills:            ## KILLS random kills at KILLS_RATE transactions a second, bes
 
 migration:        ## pgbench at MIGRATION_SCALE moves from PostgreSQL at MIGRATION_RATE transactions a second, while nodes are killed
 	SPANLITE_MIGRATION_SCALE=$(MIGRATION_SCALE) SPANLITE_MIGRATION_RATE=$(MIGRATION_RATE) SPANLITE_SOAK_ROUNDS=3 $(GO) test -count=1 -timeout 1h -v -run '^TestMigration$$' ./server/crashtest
+
+backups:          ## TPC-B for BACKUP_MINUTES with backups, archiving and kills of nodes; then 20 restores to random seconds
+	SPANLITE_BACKUP_MINUTES=$(BACKUP_MINUTES) $(GO) test -count=1 -timeout 6h -v -run '^TestRestoreToAnySecond$$' ./server/crashtest
 
 ranges:           ## RANGES ranges on three nodes: processor time at rest, and the time to full service after a cold start
 	SPANLITE_RANGES=$(RANGES) $(GO) test -count=1 -timeout 2h -v -run '^TestManyRanges$$' ./server/crashtest

@@ -1,9 +1,12 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -12,119 +15,345 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// A backup has all tables and the catalog at one timestamp, while other work continues. The client requests one page after the
-// other. Each request prevents garbage collection of the remaining rows for some time.
+// A backup is a job that writes one layer to a location (package backup). This file starts and runs such jobs. backupschedule.go
+// has the jobs that write layers periodically, and backuplayer.go divides the work for a layer between the nodes.
 
-const (
-	// backupPageBytes is the approximate size of a page.
-	backupPageBytes = 8 << 20
-	// backupPatience is how long old versions are kept for the next page.
-	backupPatience = time.Hour
-	// backupWait is how long a backup waits for a transaction that began to write before the backup's timestamp.
-	backupWait = 10 * time.Second
-)
+// backupAttemptsMax is the number of failed attempts after which a single backup fails. A schedule never gives up.
+const backupAttemptsMax = 5
 
-// backupRequest requests the page of rows that begins at the key From. In the first request, From and At are empty. A request
-// with Done set returns no page. It ends the backup, so that old versions can be removed again.
-type backupRequest struct {
-	Name string        `json:"name"`
-	At   hlc.Timestamp `json:"at"`
-	From keys.Key      `json:"from"`
-	Done bool          `json:"done"`
-	// Supported is the highest version that the client supports. Releases before 0.4.0 send none.
-	Supported clusterversion.Version `json:"supported"`
+// backups implements sql.Backups.
+type backups Node
+
+func (n *Node) registerBackupCalls() {
+	b := (*backups)(n)
+	handle(n, callBackupPage, running(n, n.handleBackupPage))
+	handle(n, callBackupExport, serving(n, n.exportForPeer))
+	handle(n, callBackupSees, serving(n, func(ctx context.Context, p backupPlace) (bool, error) {
+		loc, err := p.open(ctx)
+		if err == nil {
+			loc.Close()
+		}
+		return err == nil, nil
+	}))
+	handle(n, callBackupStart, serving(n, func(ctx context.Context, req sql.BackupRequest) (uint64, error) {
+		req.Creator = catalog.RoleRoot
+		return b.Start(ctx, req)
+	}))
+	handle(n, callBackupStatus, serving(n, b.status))
+	handle(n, callScheduleCreate, serving(n, func(ctx context.Context, s sql.BackupSchedule) (none, error) {
+		s.Creator = catalog.RoleRoot
+		return none{}, b.CreateSchedule(ctx, s)
+	}))
+	handle(n, callScheduleDrop, serving(n, func(ctx context.Context, name string) (none, error) { return none{}, b.DropSchedule(ctx, name) }))
+	handle(n, callScheduleList, serving(n, func(ctx context.Context, _ none) ([]ScheduleInfo, error) { return b.schedules(ctx) }))
 }
 
-type backupPage struct {
-	Cluster string                 `json:"cluster"`
-	Version string                 `json:"version"`
-	Format  clusterversion.Version `json:"format"`
-	At      hlc.Timestamp          `json:"at"`
-	Rows    []byte                 `json:"rows"` // encoded with backup.AppendRow
-	Count   int                    `json:"count"`
-	Next    keys.Key               `json:"next"` // nil after the last page
-}
-
-// handleBackup returns a page of a backup.
-func (n *Node) handleBackup(ctx context.Context, req backupRequest) (p backupPage, err error) {
-	if req.Done {
-		return p, liveness.Unprotect(ctx, n.dist, req.Name)
-	}
-	p = backupPage{Cluster: n.identity.Cluster.String(), Version: release, Format: n.engine.Format(), At: req.At}
-	if max(req.Supported, clusterversion.Previous) < p.Format {
-		return p, fmt.Errorf("the cluster has version %d: make the backup with release %s", p.Format, release)
-	}
-	if p.At == 0 {
-		if p.At, err = n.laterThanAll(ctx); err != nil {
-			return p, err
+// serving wraps a handler that needs the SQL layer. It turns an error of this layer into its text.
+func serving[Req, Reply any](n *Node, f func(context.Context, Req) (Reply, error)) func(context.Context, Req) (Reply, error) {
+	return func(ctx context.Context, req Req) (reply Reply, err error) {
+		if n.stage.Load() < stageSQL {
+			return reply, errStarting
 		}
-		req.From = keys.SystemMin
-	}
-	if err := liveness.Protect(ctx, n.dist, req.Name, p.At, time.Now().Add(backupPatience)); err != nil {
-		return p, err
-	}
-	var rows kv.Rows
-	b := kv.Batch{
-		Header: kv.Header{ReadTS: p.At, MaxBytes: backupPageBytes, LockTimeoutMicros: backupWait.Microseconds()},
-		Ops:    []kv.Op{{Kind: kv.OpScan, Key: req.From, EndKey: keys.KeyMax, Rows: &rows}},
-	}
-	if err := n.dist.Send(ctx, &b); err != nil {
-		return p, fmt.Errorf("read the rows from %s on: %w", KeyString(req.From), n.namePrepared(ctx, err))
-	}
-	p.Next = b.Ops[0].Resume
-	for pos := 0; ; {
-		key, value, _, next, ok := rows.Next(pos)
-		if !ok {
-			return p, nil
+		reply, err = f(ctx, req)
+		if e, ok := errors.AsType[*sqlstate.Error](err); ok {
+			err = errors.New(e.Message)
 		}
-		pos = next
-		if !liveness.IsOwnRow(key) && !leases.Contains(key) && !prepared.Contains(key) {
-			p.Rows = backup.AppendRow(p.Rows, key, value)
-			p.Count++
-		}
+		return reply, err
 	}
 }
 
-// These system tables are not part of a backup. They describe the nodes of this cluster, and transactions whose records are not
-// in the backup.
-var leases, prepared = catalog.SystemSpan(catalog.SysLeases), catalog.SystemSpan(catalog.SysPrepared)
+// backupPlace is a location as jobs and calls refer to it. It contains secrets.
+type backupPlace struct {
+	sql.BackupTarget
+	// ID is that of the location. Another machine can have another location at the same path.
+	ID string `json:"id"`
+}
 
-// namePrepared returns a clear error if a read has failed because of a prepared transaction. Usually, the read moves the commit
-// timestamp of such a transaction beyond the backup's timestamp, so that the backup does not include it. This is impossible if
-// the transaction is SERIALIZABLE and its earlier reads are no longer valid.
-func (n *Node) namePrepared(ctx context.Context, err error) error {
-	busy, ok := errors.AsType[*kv.LockNotAvailableError](err)
-	if !ok || n.stage.Load() < stageSQL {
+// errUnseen means that a node does not find the location that a job has begun with.
+var errUnseen = errors.New("the location has disappeared, or is a folder on the machine of another node")
+
+func (p backupPlace) open(ctx context.Context) (*backup.Location, error) {
+	loc, err := backup.Open(ctx, p.URL, p.Key)
+	if err == nil && loc.ID() == p.ID {
+		return loc, nil
+	}
+	if err == nil {
+		loc.Close()
+	} else if !errors.Is(err, backup.ErrNoBackup) && !errors.Is(err, backup.ErrMismatch) {
+		return nil, err
+	}
+	return nil, fmt.Errorf("%s: %w", objectstore.Redact(p.URL), errUnseen)
+}
+
+// openForJob opens the location of a job. If only other nodes can open a folder, it passes the job to one of them.
+func (n *Node) openForJob(ctx context.Context, run *job.Run, p backupPlace) (*backup.Location, error) {
+	loc, err := p.open(ctx)
+	if err == nil {
+		// A recovery gives the cluster a new id, because its history may differ from that in the location.
+		if err := loc.BelongsTo(n.ClusterID()); err != nil {
+			loc.Close()
+			return nil, job.Permanent(backupError(err))
+		}
+	}
+	if err == nil || !objectstore.IsFolder(p.URL) {
+		return loc, err
+	}
+	for _, other := range n.addLive(nil) {
+		asking, cancel := context.WithTimeout(ctx, peerTimeout)
+		sees, _ := call[bool](asking, n.dialer, other, callBackupSees, p)
+		cancel()
+		if sees {
+			return nil, run.HandOver(ctx, other)
+		}
+	}
+	return nil, err
+}
+
+// keyOf returns the key of a target. It reads the key file, if there is one.
+func keyOf(t sql.BackupTarget) (backup.Key, error) {
+	if t.KeyFile == "" {
+		return t.Key, nil
+	}
+	if !filepath.IsAbs(t.KeyFile) {
+		return nil, sqlstate.New(sqlstate.InvalidParameterValue, "key_file must be an absolute path")
+	}
+	return backup.ReadKeyFile(t.KeyFile)
+}
+
+// prepare opens a location for new layers. It creates the location if create is set.
+func (b *backups) prepare(ctx context.Context, t sql.BackupTarget, create bool) (loc *backup.Location, p backupPlace, err error) {
+	if !b.version.Active(clusterversion.BackupLayers) {
+		return nil, p, sqlstate.New(sqlstate.ObjectNotInPrereqState, "this kind of backup needs a finalised upgrade").
+			WithHint("Until then, 'spanlite backup' makes full backups without encryption.")
+	}
+	key, err := keyOf(t)
+	if err != nil {
+		return nil, p, backupError(err)
+	}
+	cluster := (*Node)(b).ClusterID()
+	if create {
+		loc, err = backup.Create(ctx, t.URL, key, cluster)
+	} else if loc, err = backup.Open(ctx, t.URL, key); err == nil {
+		if err = loc.BelongsTo(cluster); err != nil {
+			loc.Close()
+		}
+	}
+	if err != nil {
+		return nil, p, backupError(err)
+	}
+	return loc, backupPlace{sql.BackupTarget{URL: t.URL, Key: key}, loc.ID()}, nil
+}
+
+// backupError adds the SQLSTATE to an error of a location or of a backup.
+func backupError(err error) error {
+	code := sqlstate.IOError
+	switch {
+	case err == nil, isA[*sqlstate.Error](err), errors.Is(err, context.Canceled), errors.Is(err, job.ErrTaken):
+		return err
+	case isA[*objectstore.URLError](err), errors.Is(err, backup.ErrMismatch):
+		code = sqlstate.InvalidParameterValue
+	case errors.Is(err, backup.ErrNoBackup):
+		code = sqlstate.UndefinedFile
+	case isA[*backup.DamageError](err):
+		code = sqlstate.DataCorrupted
+	case isA[*kv.LockNotAvailableError](err), errors.Is(err, errPreparedInTheWay):
+		code = sqlstate.LockNotAvailable
+	case isA[*kv.BeforeGCError](err):
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "garbage collection has removed changes since the last backup: make a full backup")
+	}
+	return sqlstate.New(code, "%v", err)
+}
+
+func isA[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
+}
+
+// backupJob is the payload of the job of one backup.
+type backupJob struct {
+	Place backupPlace  `json:"place"`
+	Layer backup.Layer `json:"layer"`
+}
+
+// backupProgress is the progress of such a job.
+type backupProgress struct {
+	Failures int            `json:"failures,omitempty"`
+	Result   sql.BackupInfo `json:"result"`
+}
+
+// Start implements sql.Backups.
+func (b *backups) Start(ctx context.Context, req sql.BackupRequest) (uint64, error) {
+	loc, place, err := b.prepare(ctx, req.BackupTarget, !req.Incremental)
+	if err != nil {
+		return 0, err
+	}
+	defer loc.Close()
+	layer := backup.Layer{Kind: backup.Full}
+	if req.Incremental {
+		layers, err := loc.Layers(ctx)
+		if err != nil {
+			return 0, backupError(err)
+		}
+		if layer = (backup.Layer{Kind: backup.Incremental, After: layers.LastBackup()}); layer.After == 0 {
+			return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "%s holds no full backup to continue", loc)
+		}
+	}
+	if layer.UpTo, err = (*Node)(b).laterThanAll(ctx); err != nil {
+		return 0, err
+	}
+	return b.jobs.Start(ctx, job.Spec{
+		Kind: job.Backup, Creator: req.Creator, Description: fmt.Sprintf("%s backup into %s", layer.Kind, loc),
+		Payload: mustJSON(backupJob{place, layer}),
+		State:   job.State{Progress: mustJSON(backupProgress{}), Protected: cmp.Or(layer.After, layer.UpTo)},
+	})
+}
+
+func mustJSON(v any) []byte {
+	b, err := json.Marshal(v)
+	if err != nil {
+		panic(err)
+	}
+	return b
+}
+
+// decodeJob decodes the payload and the progress of a job.
+func decodeJob[Payload, Progress any](j *job.Job) (payload Payload, progress Progress, err error) {
+	return payload, progress, job.Permanent(cmp.Or(json.Unmarshal(j.Payload, &payload), json.Unmarshal(j.Progress, &progress)))
+}
+
+// Wait implements sql.Backups.
+func (b *backups) Wait(ctx context.Context, id uint64) (sql.BackupInfo, error) {
+	var p backupProgress
+	j, err := b.jobs.Wait(ctx, id)
+	if err == nil {
+		err = json.Unmarshal(j.Progress, &p)
+	}
+	return p.Result, err
+}
+
+// backupStatus is the state of a backup for a client that waits for it.
+type backupStatus struct {
+	Fraction float64 `json:"fraction"`
+	// Result is nil while the backup runs.
+	Result *sql.BackupInfo `json:"result"`
+}
+
+// status waits a moment for a backup.
+func (b *backups) status(ctx context.Context, id uint64) (backupStatus, error) {
+	moment, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if result, err := b.Wait(moment, id); err == nil || moment.Err() == nil {
+		return backupStatus{1, &result}, err
+	}
+	j, err := b.jobs.Get(ctx, id)
+	if err != nil {
+		return backupStatus{}, err
+	}
+	return backupStatus{Fraction: j.Fraction}, nil
+}
+
+// List implements sql.Backups.
+func (b *backups) List(ctx context.Context, t sql.BackupTarget) ([]sql.BackupInfo, error) {
+	key, err := keyOf(t)
+	if err != nil {
+		return nil, backupError(err)
+	}
+	loc, err := backup.Open(ctx, t.URL, key)
+	if err != nil {
+		return nil, backupError(err)
+	}
+	defer loc.Close()
+	list, err := ListBackups(ctx, loc)
+	return list, backupError(err)
+}
+
+// backupWorker runs the jobs of single backups.
+type backupWorker Node
+
+// Run implements job.Worker.
+func (w *backupWorker) Run(ctx context.Context, run *job.Run) error {
+	spec, progress, err := decodeJob[backupJob, backupProgress](run.Job)
+	if err != nil {
 		return err
 	}
-	list, listErr := catalog.PreparedTransactions(ctx, sql.CatalogDB(n.db))
-	for _, t := range list {
-		if t.ID == busy.Conflict.Holder.ID {
-			return fmt.Errorf("the prepared transaction '%s' has to be decided first (COMMIT PREPARED or ROLLBACK PREPARED)", t.GID)
-		}
+	m, err := w.write(ctx, run, spec)
+	switch {
+	case err == nil:
+		progress.Result = describeLayer(m)
+	case ctx.Err() != nil, errors.Is(err, job.ErrTaken):
+		return err
+	case errors.Is(err, errUnseen) && len((*Node)(w).addLive(nil))+1 < len(w.registry.Nodes()):
+		return backupError(err) // a node that is down may have the folder
+	case isA[*kv.BeforeGCError](err), errors.Is(err, errPreparedInTheWay), progress.Failures+1 == backupAttemptsMax:
+		return job.Permanent(backupError(err))
+	default:
+		progress.Failures++
 	}
-	return errors.Join(err, listErr)
+	return cmp.Or(run.Checkpoint(ctx, func(s *job.State) { s.Progress = mustJSON(progress) }), backupError(err))
 }
 
-// laterThanAll returns a timestamp above all commits in the cluster that ended before the call. It waits until this timestamp is
-// in the past.
+func (w *backupWorker) write(ctx context.Context, run *job.Run, spec backupJob) (*backup.Manifest, error) {
+	loc, err := (*Node)(w).openForJob(ctx, run, spec.Place)
+	if err != nil {
+		return nil, err
+	}
+	defer loc.Close()
+	return (*Node)(w).writeLayer(ctx, loc, spec.Place, spec.Layer, reportTo(run, spec.Layer))
+}
+
+// reportTo returns a function that shows the progress of a layer in spanlite_jobs.
+func reportTo(run *job.Run, layer backup.Layer) func(context.Context, float64) error {
+	return func(ctx context.Context, fraction float64) error {
+		return run.Checkpoint(ctx, func(s *job.State) { s.Step, s.Fraction = string(layer.Kind)+" backup", fraction })
+	}
+}
+
+// Clean implements job.Cleaner.
+func (w *backupWorker) Clean(ctx context.Context, run *job.Run) error {
+	spec, _, err := decodeJob[backupJob, backupProgress](run.Job)
+	if err != nil {
+		return err
+	}
+	return (*Node)(w).discardLayers(ctx, run, spec.Place, spec.Layer)
+}
+
+// discardLayers deletes the files of unfinished layers. It makes one attempt, because they do no harm.
+func (n *Node) discardLayers(ctx context.Context, run *job.Run, place backupPlace, layers ...backup.Layer) error {
+	if len(layers) == 0 {
+		return nil
+	}
+	loc, err := n.openForJob(ctx, run, place)
+	if err != nil {
+		return job.Permanent(err)
+	}
+	defer loc.Close()
+	for _, layer := range layers {
+		err = errors.Join(err, loc.Discard(ctx, layer))
+	}
+	return job.Permanent(err)
+}
+
+// laterThanAll returns a whole microsecond above all commits in the cluster that ended before the call. It waits until this
+// timestamp is in the past.
 func (n *Node) laterThanAll(ctx context.Context) (hlc.Timestamp, error) {
-	at := n.clock.Now().Add(n.clock.MaxOffset())
-	timer := time.NewTimer(n.clock.MaxOffset())
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return at, nil
-	case <-ctx.Done():
+	wait := n.clock.MaxOffset() + time.Microsecond
+	at := hlc.FromMicros(n.clock.Now().Add(wait).Micros())
+	if kv.Sleep(ctx, wait) != nil {
 		return 0, context.Cause(ctx)
 	}
+	n.clock.Update(at)
+	return at, nil
 }
 
-// protected returns the oldest timestamp that a backup still reads. If it cannot find out, it protects all versions.
+// protected returns the oldest timestamp that a backup or another reader of the history needs. If it cannot find out, it protects
+// all versions.
 func (n *Node) protected(*kv.RangeDescriptor) hlc.Timestamp {
 	ctx, cancel := context.WithTimeout(n.ctx, 5*time.Second)
 	defer cancel()
@@ -136,67 +365,5 @@ func (n *Node) protected(*kv.RangeDescriptor) hlc.Timestamp {
 	return least
 }
 
-// Backup writes a backup of the whole cluster to a folder, which must be empty or not exist. progress, if set, is called
-// regularly with the number of rows and bytes so far. After an error, the files of the backup are removed.
-func (c *AdminClient) Backup(ctx context.Context, dir string, progress func(rows, bytes int64)) (m backup.Manifest, err error) {
-	if err := checkLocal(dir); err != nil {
-		return m, err
-	}
-	w, err := backup.Create(dir)
-	if err != nil {
-		return m, err
-	}
-	defer func() {
-		if err != nil {
-			_ = w.Abort()
-		}
-	}()
-	ctx, cancel := context.WithCancel(ctx)
-	name := fmt.Sprintf("backup-%d", time.Now().UnixNano())
-	type result struct {
-		backupPage
-		err error
-	}
-	pages := make(chan result, 1) // the next page is read while this one is written
-	go func() {
-		defer close(pages)
-		for req := (backupRequest{Name: name, Supported: clusterversion.Latest}); ; {
-			p, err := adminCall[backupPage](ctx, c, callBackup, req)
-			select {
-			case pages <- result{p, err}:
-			case <-ctx.Done():
-				return
-			}
-			if err != nil || p.Next == nil {
-				return
-			}
-			req.At, req.From = p.At, p.Next
-		}
-	}()
-	defer func() {
-		cancel()
-		for range pages { // wait for the last request, which may still protect old versions
-		}
-		done, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
-		defer cancel()
-		_, _ = adminCall[backupPage](done, c, callBackup, backupRequest{Name: name, Done: true}) // if this fails, the protection expires
-	}()
-	var rows, bytes int64
-	for p := range pages {
-		if p.err != nil {
-			return m, p.err
-		}
-		if err := w.Add(p.Rows, p.Count); err != nil {
-			return m, err
-		}
-		m.Cluster, m.Version, m.Format, m.Time = p.Cluster, p.Version, p.Format, time.UnixMicro(p.At.Micros()).UTC()
-		rows, bytes = rows+int64(p.Count), bytes+int64(len(p.Rows))
-		if progress != nil {
-			progress(rows, bytes)
-		}
-		if p.Next == nil {
-			return w.Finish(m)
-		}
-	}
-	return m, context.Cause(ctx)
-}
+// backupSpan has all keys that a backup can contain.
+var backupSpan = keys.Span{Start: keys.SystemMin, End: keys.KeyMax}

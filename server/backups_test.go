@@ -11,8 +11,54 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/sql"
 )
+
+func fullBackup(url string) sql.BackupRequest {
+	return sql.BackupRequest{BackupTarget: sql.BackupTarget{URL: url}}
+}
+
+// snapshotIn returns a snapshot of a location without encryption.
+func snapshotIn(t *testing.T, url string, at hlc.Timestamp) *backup.Snapshot {
+	loc, err := backup.Open(t.Context(), url, nil)
+	require.NoError(t, err)
+	t.Cleanup(loc.Close)
+	s, err := loc.At(t.Context(), at)
+	require.NoError(t, err)
+	return s
+}
+
+// restoredClient restores a moment as a new cluster, and connects to it.
+func restoredClient(t *testing.T, url string, at hlc.Timestamp) client {
+	cfg := inMemory()
+	cfg.StoreDir = filepath.Join(t.TempDir(), "store")
+	_, err := Restore(t.Context(), cfg, snapshotIn(t, url, at), nil)
+	require.NoError(t, err)
+	return connectTo(t, t.Context(), startNode(t, cfg))
+}
+
+// TestBackupBeforeFinalization checks that a cluster of the previous version makes full backups in the previous format, and refuses
+// the others.
+func TestBackupBeforeFinalization(t *testing.T) {
+	ctx, dir, cfg := t.Context(), t.TempDir(), inMemory()
+	cfg.MaxVersion = clusterversion.Previous
+	n := startNode(t, cfg)
+	c, admin := connectTo(t, ctx, n), n.Admin()
+	defer admin.Close()
+	c.must(ctx, "CREATE TABLE t AS SELECT 7 AS v")
+	require.Equal(t, "55000", code(c.exec(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))))
+	_, err := admin.Backup(ctx, sql.BackupRequest{BackupTarget: sql.BackupTarget{URL: dir, Key: make([]byte, 32)}}, nil)
+	require.ErrorContains(t, err, "finalised")
+	_, err = admin.Backup(ctx, fullBackup(dir), nil)
+	require.NoError(t, err)
+	require.FileExists(t, filepath.Join(dir, "MANIFEST.json"))
+	_, err = admin.Backup(ctx, fullBackup(dir), nil)
+	require.ErrorContains(t, err, "not empty")
+	require.Equal(t, "[7]", restoredClient(t, dir, 0).line("SELECT v FROM t"))
+}
 
 // TestBackupAndRestore takes a backup while money is transferred. It must have the right total and all other data of one
 // timestamp. The restored cluster must be independent.
@@ -51,23 +97,22 @@ func TestBackupAndRestore(t *testing.T) {
 	admin := nodes[2].Admin()
 	defer admin.Close()
 	a.must(ctx, "INSERT INTO log (t) VALUES ('before')")
-	m, err := admin.Backup(ctx, dir, nil)
+	m, err := admin.Backup(ctx, fullBackup(dir), nil)
 	require.NoError(t, err)
 	require.Positive(t, m.Rows)
 	a.must(ctx, "INSERT INTO log (t) VALUES ('after')")
 	close(stop)
 	require.NoError(t, <-moved)
-	_, err = admin.Backup(ctx, dir, nil)
-	require.ErrorContains(t, err, "not empty")
 
 	cfg := Config{StoreDir: filepath.Join(t.TempDir(), "store"), ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0"}
-	_, err = Restore(ctx, cfg, dir, nil)
+	_, err = Restore(ctx, cfg, snapshotIn(t, dir, 0), nil)
 	require.NoError(t, err)
-	_, err = Restore(ctx, cfg, dir, nil)
+	_, err = Restore(ctx, cfg, snapshotIn(t, dir, 0), nil)
 	require.ErrorContains(t, err, "there is a store already")
 	n := startNode(t, cfg)
-	require.NotEqual(t, m.Cluster, n.identity.Cluster.String())
+	require.NotEqual(t, nodes[0].ClusterID(), n.ClusterID())
 	c := connectTo(t, ctx, n)
+	require.ErrorContains(t, c.exec(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir)), "belongs to cluster")
 	rows, err := c.query(ctx, `SELECT sum(v), count(*), min(m::text), (SELECT count(*) FROM log WHERE t = 'before'), (SELECT count(*) FROM log WHERE t = 'after'),
 		has_table_privilege('reader', 'accounts', 'SELECT'), (SELECT count(*) FROM pg_database WHERE datname = 'other'), current_setting('work_mem') FROM accounts`)
 	require.NoError(t, err)
@@ -88,10 +133,10 @@ func TestBackupBesidePrepared(t *testing.T) {
 	a.must(ctx, "BEGIN; UPDATE t SET v = 11 WHERE id = 1; PREPARE TRANSACTION 'rows'")
 	a.must(ctx, "BEGIN; ALTER TABLE u ADD w int; PREPARE TRANSACTION 'ddl'")
 	dir := filepath.Join(t.TempDir(), "backup")
-	_, err := admin.Backup(ctx, dir, nil)
+	_, err := admin.Backup(ctx, fullBackup(dir), nil)
 	require.NoError(t, err)
 	cfg := Config{StoreDir: filepath.Join(t.TempDir(), "store"), ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0"}
-	_, err = Restore(ctx, cfg, dir, nil)
+	_, err = Restore(ctx, cfg, snapshotIn(t, dir, 0), nil)
 	require.NoError(t, err)
 	b := connectTo(t, ctx, startNode(t, cfg))
 	require.NoError(t, b.exec(ctx, "SET lock_timeout = 1000; INSERT INTO u VALUES (1)"))
@@ -104,10 +149,10 @@ func TestBackupBesidePrepared(t *testing.T) {
 	a.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT v FROM t WHERE id = 2; INSERT INTO t VALUES (3, 30); PREPARE TRANSACTION 'first'")
 	a.must(ctx, "UPDATE t SET v = 21 WHERE id = 2")
 	dir = filepath.Join(t.TempDir(), "another")
-	_, err = admin.Backup(ctx, dir, nil)
+	_, err = admin.Backup(ctx, fullBackup(dir), nil)
 	require.ErrorContains(t, err, "the prepared transaction 'first' has to be decided first")
 	a.must(ctx, "COMMIT PREPARED 'first'")
-	_, err = admin.Backup(ctx, dir, nil)
+	_, err = admin.Backup(ctx, fullBackup(dir), nil)
 	require.NoError(t, err)
 }
 
@@ -116,34 +161,29 @@ func TestInterruptedRestore(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	dir := t.TempDir()
-	w, err := backup.Create(dir)
-	require.NoError(t, err)
-	for i := range 3 * restoreBatchOps {
-		require.NoError(t, w.Add(backup.AppendRow(nil, fmt.Appendf(nil, "\x10%08d", i), []byte("v")), 1))
-	}
-	_, err = w.Finish(backup.Manifest{})
-	require.NoError(t, err)
+	connectTo(t, ctx, startNode(t, inMemory())).must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
 	cfg := Config{StoreDir: filepath.Join(t.TempDir(), "store"), ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0"}
-	halfWay, interrupt := context.WithCancelCause(ctx)
-	_, err = Restore(halfWay, cfg, dir, func(rows, of int64) { interrupt(errors.New("enough")) })
+	stopped, interrupt := context.WithCancelCause(ctx)
+	interrupt(errors.New("enough"))
+	_, err := Restore(stopped, cfg, snapshotIn(t, dir, 0), nil)
 	require.Error(t, err)
 	_, err = Start(ctx, cfg)
 	require.ErrorIs(t, err, errRestoring)
-	_, err = Restore(ctx, cfg, dir, nil)
+	_, err = Restore(ctx, cfg, snapshotIn(t, dir, 0), nil)
 	require.ErrorIs(t, err, errRestoring)
 	require.NoError(t, os.RemoveAll(cfg.StoreDir))
-	_, err = Restore(ctx, cfg, dir, nil)
+	_, err = Restore(ctx, cfg, snapshotIn(t, dir, 0), nil)
 	require.NoError(t, err)
 }
 
-// TestBackupTargets checks that a target which is not a local folder is refused. It must not become a folder with a strange name.
+// TestBackupTargets checks that an unsupported or mistyped target is refused. It must not become a folder with a strange name.
 func TestBackupTargets(t *testing.T) {
 	t.Chdir(t.TempDir())
 	admin := new(AdminClient) // never used, because the target is checked first
-	for _, target := range []string{"s3://bucket/x", "S3:/bucket/x", "s3:bucket", "gs://bucket", "https://host/x", "file:///tmp/x", "host:/x"} {
-		_, err := admin.Backup(t.Context(), target, nil)
+	for _, target := range []string{"s3:/bucket/x", "S3://bucket/x", "s3:bucket", "gs://bucket", "https://host/x", "host:/x"} {
+		_, err := admin.Backup(t.Context(), fullBackup(target), nil)
 		require.ErrorContains(t, err, target)
-		_, err = Restore(t.Context(), Config{StoreDir: "store"}, target, nil)
+		_, err = backup.Open(t.Context(), target, nil)
 		require.ErrorContains(t, err, target)
 		require.ErrorContains(t, Config{StoreDir: target}.Validate(), "--store="+target)
 		require.ErrorContains(t, Config{AuditLog: target}.Validate(), "--audit-log="+target)
@@ -153,4 +193,11 @@ func TestBackupTargets(t *testing.T) {
 	require.Empty(t, entries)
 	require.NoError(t, Config{StoreDir: "./a:b"}.Validate())
 	require.NoError(t, Config{StoreDir: "/data/a:b"}.Validate())
+}
+
+// TestRestoreEarlierFormat restores a backup of cluster version 3, in the format of release 0.3.0.
+func TestRestoreEarlierFormat(t *testing.T) {
+	dir, err := filepath.Abs("testdata/backup-format-3")
+	require.NoError(t, err)
+	require.Equal(t, "[100 5050 t]", restoredClient(t, dir, 0).line("SELECT count(*), sum(v), nextval('from_backup_id_seq') > 100 FROM from_backup WHERE v > 0"))
 }

@@ -50,6 +50,15 @@ const (
 	callRecoveryLast   = "recovery.last"   // -> store.Recovery
 	callRecoveryStart  = "recovery.start"  // recovery.Plan
 
+	callBackupPage     = "backup"          // pageRequest -> backupPage
+	callBackupExport   = "backup.export"   // exportRequest -> exportReply
+	callBackupSees     = "backup.sees"     // backupPlace -> bool
+	callBackupStart    = "backup.start"    // sql.BackupRequest -> job id
+	callBackupStatus   = "backup.status"   // job id -> backupStatus
+	callScheduleCreate = "schedule.create" // sql.BackupSchedule
+	callScheduleDrop   = "schedule.drop"   // name
+	callScheduleList   = "schedule.list"   // -> []ScheduleInfo
+
 	callNodeStatus       = "node.status"       // -> []sql.NodeInfo
 	callNodeDrain        = "node.drain"        // nodeRequest -> nodeReply
 	callNodeDecommission = "node.decommission" // nodeRequest -> nodeReply
@@ -57,7 +66,6 @@ const (
 	callNodeRecommission = "node.recommission" // nodeRequest -> nodeReply
 	callNodesChanged     = "node.changed"      // reads the states of the nodes
 	callNodeReport       = "node.report"       // nodeRequest -> []ReportFile
-	callBackup           = "backup"            // backupRequest -> backupPage
 	callRangeList        = "range.list"        // -> []ListedRange
 	callRangeAdmin       = "range.admin"       // rangeRequest -> store.AdminReply
 )
@@ -138,6 +146,7 @@ func (n *Node) registerCalls() {
 	n.registerConflictCalls()
 	n.registerUpgradeCalls()
 	n.registerRecoveryCalls()
+	n.registerBackupCalls()
 	handle(n, callSessions, func(context.Context, none) (all []sql.Activity, err error) {
 		if n.stage.Load() >= stageSQL {
 			all = n.sql.Activities()
@@ -195,7 +204,6 @@ func (n *Node) registerCalls() {
 	handle(n, callNodeRecommission, running(n, n.handleRecommission))
 	handle(n, callNodesChanged, running(n, n.handleNodesChanged))
 	handle(n, callNodeReport, running(n, n.handleReport))
-	handle(n, callBackup, running(n, n.handleBackup))
 	handle(n, callRangeList, running(n, func(ctx context.Context, _ none) ([]ListedRange, error) { return n.listRanges(ctx) }))
 	handle(n, callRangeAdmin, running(n, n.handleRange))
 	handle(n, callUnreadable, running(n, func(context.Context, none) ([]string, error) {

@@ -14,6 +14,8 @@ import (
 // jobWorkers returns the workers for all kinds of jobs, except for schema changes.
 func (n *Node) jobWorkers() map[job.Kind]job.Worker {
 	return map[job.Kind]job.Worker{
+		job.Backup:       (*backupWorker)(n),
+		job.Schedule:     (*scheduleWorker)(n),
 		job.Changefeed:   n.changefeeds(),
 		job.Subscription: n.sql.SubscriptionWorker(),
 	}

@@ -3,7 +3,6 @@ package server
 import (
 	"context"
 
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/types"
@@ -43,21 +42,15 @@ func (c *cluster) jobsView() *catalog.Virtual {
 }
 
 func jobRow(env *catalog.VirtualEnv, j *job.Job) types.Row {
-	when := func(ts hlc.Timestamp) types.Datum {
-		if ts == 0 {
-			return types.Null
-		}
-		return types.NewInt(ts.Micros() - postgresEpochMicros)
-	}
 	fraction := types.Null
 	if !j.Kind.SchemaChange() {
 		fraction = types.NewFloat(j.Fraction)
 	}
 	return types.Row{
-		types.NewInt(int64(j.ID)), types.NewString(j.Kind.String()), types.NewInt(int64(j.Node)), when(j.Created),
+		types.NewInt(int64(j.ID)), types.NewString(j.Kind.String()), types.NewInt(int64(j.Node)), timeOrNull(j.Created),
 		textOrNull(tableName(env, uint32(j.Table))), textOrNull(objectName(env, j.Table, j.Object)), textOrNull(j.Step), types.NewInt(int64(j.Rows)),
 		types.NewString(j.Status.String()), textOrNull(j.Description), textOrNull(tableName(env, uint32(j.Creator))), fraction,
-		when(j.HighWater), when(j.Finished), textOrNull(j.Error),
+		timeOrNull(j.HighWater), timeOrNull(j.Finished), textOrNull(j.Error),
 	}
 }
 

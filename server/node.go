@@ -558,7 +558,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	n.sql = sql.NewServer(sql.Config{
 		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Jobs: n.jobs, Node: n.identity.Node,
 		Memory: n.memory, Scans: n.scans, Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
-		GCTTL: n.cfg.GCTTL, Cluster: (*cluster)(n), Logger: n.log, Audit: n.audit,
+		GCTTL: n.cfg.GCTTL, Cluster: (*cluster)(n), Logger: n.log, Audit: n.audit, Backups: (*backups)(n),
 		Waits: (*tableWaits)(n), ClusterVersion: n.version, Changefeeds: n.changefeeds(),
 	})
 	n.stage.Store(stageSQL)

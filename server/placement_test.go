@@ -23,11 +23,11 @@ func TestRestoredPolicies(t *testing.T) {
 	a.must(ctx, "ALTER DATABASE defaultdb SET spanlite.lease_preferences = 'region=eu'")
 	a.must(ctx, "CREATE TABLE t (id int) WITH (constraints = 'region=eu')")
 	dir := filepath.Join(t.TempDir(), "backup")
-	_, err := admin.Backup(ctx, dir, nil)
+	_, err := admin.Backup(ctx, fullBackup(dir), nil)
 	require.NoError(t, err)
 
 	cfg = Config{StoreDir: filepath.Join(t.TempDir(), "store"), ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0", Locality: "region=us"}
-	_, err = Restore(ctx, cfg, dir, nil)
+	_, err = Restore(ctx, cfg, snapshotIn(t, dir, 0), nil)
 	require.NoError(t, err)
 	n = startNode(t, cfg)
 	rows, err := connectTo(t, ctx, n).query(ctx, "SELECT constraints, lease_preferences, conforms FROM spanlite_placement WHERE table_name = 't'")

@@ -1,11 +1,15 @@
 package server
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -18,45 +22,44 @@ const restoringFile = "RESTORING"
 var errRestoring = errors.New("the restore of a backup into it was interrupted: remove the folder and restore again")
 
 const (
-	restoreBatchOps   = 2000
-	restoreBatchBytes = 2 << 20
+	// restoreBatchBytes is the size of rows at which a batch ends.
+	restoreBatchBytes = 4 << 20
+	// restoreBatchesMax is the number of batches that are written while the next one is read.
+	restoreBatchesMax = 2
 )
 
-// Restore creates the first node of a new cluster from a backup. The folder cfg.StoreDir must not have a store yet. Afterwards,
-// the node is started as usual, and other nodes can join. progress, if set, is called regularly with the number of restored rows
-// and the number of all rows.
-func Restore(ctx context.Context, cfg Config, dir string, progress func(rows, of int64)) (*backup.Manifest, error) {
-	if err := checkLocal(dir); err != nil {
-		return nil, err
-	}
-	m, err := backup.Open(dir)
-	if err != nil {
-		return nil, err
-	}
+// Restore creates the first node of a new cluster from a snapshot, and returns the number of rows. The folder cfg.StoreDir must not
+// have a store yet. Afterwards, the node is started as usual, and other nodes can join. progress, if set, is called regularly with
+// the number of restored rows.
+func Restore(ctx context.Context, cfg Config, from *backup.Snapshot, progress func(rows int64)) (rows int64, err error) {
 	cfg = cfg.withDefaults()
 	cfg.ListenAddr, cfg.SQLAddr, cfg.HTTPAddr, cfg.Join = noSocket, noSocket, noSocket, nil
 	if err := cfg.Validate(); err != nil {
-		return nil, err
+		return 0, err
 	}
 	n := newNode(cfg)
-	if err := n.load(ctx, m, dir, progress); err != nil {
+	if err = n.openForRestore(ctx); err == nil {
+		rows, err = n.load(ctx, from, progress)
+	}
+	if err != nil {
 		select {
 		case fatal := <-n.Fatal():
-			return nil, fatal // nothing is written after this error
+			return 0, fatal // nothing is written after this error
 		default:
-			return nil, errors.Join(err, n.Stop())
+			return 0, errors.Join(err, n.Stop())
 		}
 	}
 	if err := n.Stop(); err != nil {
-		return nil, err
+		return 0, err
 	}
 	if err := os.Remove(filepath.Join(cfg.StoreDir, restoringFile)); err != nil {
-		return nil, err
+		return 0, err
 	}
-	return m, syncDir(n.fs, cfg.StoreDir)
+	return rows, syncDir(n.fs, cfg.StoreDir)
 }
 
-func (n *Node) load(ctx context.Context, m *backup.Manifest, dir string, progress func(rows, of int64)) error {
+// openForRestore creates a cluster without the SQL layer, in a store that is marked as incomplete.
+func (n *Node) openForRestore(ctx context.Context) error {
 	if err := n.openEngine(ctx); err != nil {
 		return err
 	}
@@ -74,26 +77,39 @@ func (n *Node) load(ctx context.Context, m *backup.Manifest, dir string, progres
 			return err
 		}
 	}
-	var b kv.Batch
-	rows, size := int64(0), 0
-	send := func() error {
-		if len(b.Ops) == 0 {
-			return nil
+	return nil
+}
+
+// load writes all rows of a snapshot.
+func (n *Node) load(ctx context.Context, from *backup.Snapshot, progress func(rows int64)) (count int64, err error) {
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(restoreBatchesMax)
+	var rows kv.Rows
+	var first, last keys.Key
+	send := func() {
+		op := kv.Op{Kind: kv.OpPutRows, Key: first, EndKey: keys.Next(last), Value: rows.Buf}
+		group.Go(func() error { return n.dist.Send(ctx, &kv.Batch{Ops: []kv.Op{op}}) })
+		if rows = (kv.Rows{}); progress != nil {
+			progress(count)
 		}
-		err := n.dist.Send(ctx, &b)
-		b, size = kv.Batch{Ops: b.Ops[:0]}, 0
-		if progress != nil {
-			progress(rows, m.Rows)
-		}
-		return err
 	}
-	err := m.Each(dir, func(key, value []byte) error {
-		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpPut, Key: keys.Clone(key), Value: append([]byte{}, value...)})
-		rows++
-		if size += len(key) + len(value); size < restoreBatchBytes && len(b.Ops) < restoreBatchOps {
+	err = from.Scan(ctx, backupSpan, func(key keys.Key, value []byte) error {
+		count++
+		if bytes.Compare(key, keys.TableMin) < 0 { // the new cluster may have such a row already
+			return n.dist.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: keys.Clone(key), Value: append([]byte{}, value...)}}})
+		}
+		if rows.Count == 0 {
+			first = keys.Clone(key)
+		}
+		rows.Append(key, value, 0)
+		if last = append(last[:0], key...); len(rows.Buf) < restoreBatchBytes {
 			return nil
 		}
-		return send()
+		send()
+		return context.Cause(ctx)
 	})
-	return errors.Join(err, send())
+	if err == nil && rows.Count > 0 {
+		send()
+	}
+	return count, cmp.Or(group.Wait(), err)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
@@ -77,7 +78,7 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 	conflicts := conflictsView(c)
 	// Both views show keys, and spanlite_conflicts also shows statements of other users.
 	ranges.Readers, conflicts.Readers = catalog.RoleReadAllStats, catalog.RoleReadAllStats
-	return []*catalog.Virtual{nodes, ranges, c.jobsView(), conflicts, featuresView(), c.placementView()}
+	return []*catalog.Virtual{nodes, ranges, c.jobsView(), conflicts, featuresView(), c.placementView(), (*backups)(c).schedulesView()}
 }
 
 // postgresEpochMicros is 2000-01-01 as Unix time in µs. SQL timestamps count from there.
@@ -106,6 +107,13 @@ func intOrNull(i int64) types.Datum {
 		return types.Null
 	}
 	return types.NewInt(i)
+}
+
+func timeOrNull(ts hlc.Timestamp) types.Datum {
+	if ts == 0 {
+		return types.Null
+	}
+	return types.NewInt(ts.Micros() - postgresEpochMicros)
 }
 
 func nodeArray(nodes []keys.NodeID) types.Datum {

@@ -20,7 +20,7 @@ func (s *Session) audit(st ast.Statement) {
 	}
 	log.LogAttrs(&s.ctx, slog.LevelInfo, "statement", slog.String("tag", st.Tag()), slog.String("user", s.user),
 		slog.String("session_user", s.vars.SessionUser), slog.String("login", s.args.User), slog.String("database", s.args.Database),
-		slog.String("client", s.args.RemoteAddr), slog.Uint64("pid", uint64(s.args.PID)), slog.String("statement", ast.Format(withoutPassword(st))))
+		slog.String("client", s.args.RemoteAddr), slog.Uint64("pid", uint64(s.args.PID)), slog.String("statement", hideS3Credentials(ast.Format(withoutPassword(st)))))
 }
 
 const hiddenPassword = "********"
@@ -64,6 +64,7 @@ var passwordLiteral = regexp.MustCompile(`(?is)(\bpassword\s+)(?:e?'(?:[^'\\]|\\
 func hidePasswords(query string) string {
 	query = hideConnection(query)
 	query = hideSink(query)
+	query = hideS3Credentials(query)
 	if !strings.Contains(query, "assword") && !strings.Contains(query, "ASSWORD") {
 		return query
 	}
@@ -79,4 +80,15 @@ func hideConnection(query string) string {
 		return query
 	}
 	return connectionClause.ReplaceAllString(query, "${1} '"+hiddenPassword+"' ...")
+}
+
+// s3Credentials matches the password or the parameters of an S3 URL up to the end of the string, also if the URL is mistyped.
+var s3Credentials = regexp.MustCompile(`(?i)(\bs3://[^'?/]*:|\bs3:[^'?]*\?|aws_(?:secret|session|access)\w*=)[^']*`)
+
+// hideS3Credentials removes the parameters of S3 URLs from the text of a statement.
+func hideS3Credentials(query string) string {
+	if !strings.Contains(query, "3:/") && !strings.Contains(query, "AWS_") {
+		return query
+	}
+	return s3Credentials.ReplaceAllString(query, "${1}"+hiddenPassword)
 }

@@ -592,6 +592,8 @@ func (s *Session) utility(p *portal) (Tag, error) {
 		return s.fetch(p, st)
 	case *ast.CloseCursor:
 		return tag, s.closeCursor(st)
+	case *ast.Backup, *ast.ShowBackups, *ast.CreateSchedule, *ast.DropSchedule:
+		return tag, s.backupStatement(p)
 	case *ast.Vacuum:
 		return tag, s.vacuum(st)
 	case *ast.Checkpoint:
@@ -710,6 +712,10 @@ func (s *Session) utilityColumns(st ast.Statement) ([]Column, error) {
 		return s.showColumns(st)
 	case *ast.Explain:
 		return explainColumns(st), nil
+	case *ast.Backup:
+		return backupColumns, nil
+	case *ast.ShowBackups:
+		return showBackupsColumns, nil
 	case *ast.CreateChangefeed:
 		return changefeedColumns(), nil
 	case *ast.Execute:

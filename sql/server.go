@@ -57,6 +57,8 @@ type Config struct {
 	Logger  *slog.Logger
 	// Audit receives the changes of the schema, roles, privileges and settings. It may be nil.
 	Audit *slog.Logger
+	// Backups executes the statements about backups.
+	Backups Backups
 	// Waits registers waits for tables with the deadlock detector. It may be nil.
 	Waits catalog.Waits
 }

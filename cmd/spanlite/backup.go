@@ -2,41 +2,108 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
+	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/server/objectstore"
+	"github.com/spanlite/spanlite/sql"
 )
+
+const locationHelp = `LOCATION is the path of a folder that begins with / or ./, or an S3 URL:
+  s3://BUCKET/PATH?AWS_ACCESS_KEY_ID=...&AWS_SECRET_ACCESS_KEY=...[&AWS_REGION=...][&AWS_ENDPOINT=...]`
+
+// locationFlags has the flags of all commands that name a location of backups.
+type locationFlags struct{ keyFile string }
+
+func (l *locationFlags) addFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&l.keyFile, "key-file", "", "file with the key that encrypts the location: 64 hexadecimal digits")
+}
+
+// target returns the location that an argument names. A relative path must begin with a dot, so that a mistyped command or URL does
+// not become a folder.
+func (l *locationFlags) target(location string) (t sql.BackupTarget, err error) {
+	if first, _, _ := strings.Cut(location, "/"); first == "." || first == ".." {
+		if location, err = filepath.Abs(location); err != nil {
+			return t, err
+		}
+	}
+	t.URL = location
+	t.Key, err = backup.ReadKeyFile(l.keyFile)
+	return t, err
+}
+
+// read opens a location on this machine and calls f. A signal ends f's context.
+func (l *locationFlags) read(location string, f func(context.Context, *backup.Location) error) error {
+	t, err := l.target(location)
+	if err != nil {
+		return err
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	loc, err := backup.Open(ctx, t.URL, t.Key)
+	if err != nil {
+		return err
+	}
+	defer loc.Close()
+	return f(ctx, loc)
+}
+
+// warnIfElsewhere prints a warning if the nodes have written to a folder that this machine does not have.
+func warnIfElsewhere(ctx context.Context, t sql.BackupTarget, host string) {
+	if !objectstore.IsFolder(t.URL) {
+		return
+	}
+	if loc, err := backup.Open(ctx, t.URL, t.Key); err == nil {
+		loc.Close()
+	} else if errors.Is(err, backup.ErrNoBackup) {
+		warn(fmt.Sprintf("%s is a folder on the machine of the node at %s, not on this one", t.URL, host))
+	}
+}
 
 func newBackup() *cobra.Command {
 	var a admin
+	var l locationFlags
+	var req sql.BackupRequest
 	cmd := &cobra.Command{
-		Use:   "backup DIR",
-		Short: "Write a backup of the whole cluster to a folder",
-		Long: `Write a backup of the whole cluster to a folder on this machine: all databases, roles and
-settings as of one moment. Clients can continue. 'spanlite restore' creates a new cluster from it.
+		Use:   "backup LOCATION",
+		Short: "Write a backup of the whole cluster to a folder or to S3",
+		Long: `Write a backup of the whole cluster: all databases, roles and settings as of one moment. Clients can
+continue. 'spanlite restore' creates a new cluster from it.
 
-The backup does not contain prepared transactions (PREPARE TRANSACTION) that are not decided yet.`,
+` + locationHelp + `
+The nodes write the backup, so a folder is on the machine of the node that --host names.`,
 		Args: oneArg,
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if req.BackupTarget, err = l.target(args[0]); err != nil {
+				return err
+			}
 			return a.run(func(ctx context.Context, c *server.AdminClient) error {
 				p := progress{}
-				m, err := c.Backup(ctx, args[0], func(rows, bytes int64) {
-					p.tell("%d rows, %d MB", rows, bytes>>20)
-				})
+				b, err := c.Backup(ctx, req, func(state string) { p.tell("%s", state) })
 				if err != nil {
 					return err
 				}
-				fmt.Printf("%d rows of %s as of %s are in %s\n", m.Rows, m.Cluster, m.Time.Format(time.RFC3339Nano), args[0])
+				warnIfElsewhere(ctx, req.BackupTarget, a.host)
+				fmt.Printf("%s backup as of %s: %d rows, %d bytes in %s\n", b.Kind, timeText(b.End), b.Rows, b.Bytes, objectstore.Redact(req.URL))
 				return nil
 			})
 		},
 	}
+	cmd.AddCommand(newBackupList(), newBackupVerify(), newSchedule(&a))
+	cmd.Flags().BoolVar(&req.Incremental, "incremental", false, "write only the changes since the last backup in the location")
+	l.addFlags(cmd)
 	a.addFlags(cmd)
 	timeout := cmd.PersistentFlags().Lookup("timeout")
 	timeout.DefValue, a.timeout = "0s", 0
@@ -44,40 +111,150 @@ The backup does not contain prepared transactions (PREPARE TRANSACTION) that are
 	return cmd
 }
 
+// timeText returns a timestamp as --as-of accepts it, or "" for none.
+func timeText(ts hlc.Timestamp) string {
+	if ts == 0 {
+		return ""
+	}
+	return backup.FormatTime(ts)
+}
+
+func newBackupList() *cobra.Command {
+	var l locationFlags
+	var format string
+	cmd := &cobra.Command{
+		Use:   "list LOCATION",
+		Short: "List the backups in a location, and the moments that can be restored",
+		Args:  oneArg,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return l.read(args[0], func(ctx context.Context, loc *backup.Location) error {
+				list, err := server.ListBackups(ctx, loc)
+				if err != nil {
+					return err
+				}
+				t := table{columns: []string{"kind", "start_time", "end_time", "rows", "bytes", "restorable_from", "restorable_to"}}
+				for _, b := range list {
+					rows, bytes := strconv.FormatInt(b.Rows, 10), strconv.FormatInt(b.Bytes, 10)
+					if b.Kind == string(backup.Archive) {
+						rows, bytes = "", ""
+					}
+					t.rows = append(t.rows, []string{
+						b.Kind, timeText(b.Start), timeText(b.End), rows, bytes, timeText(b.RestorableFrom), timeText(b.RestorableTo),
+					})
+				}
+				return t.print(os.Stdout, format)
+			})
+		},
+	}
+	l.addFlags(cmd)
+	addFormat(cmd, &format)
+	return cmd
+}
+
+func newBackupVerify() *cobra.Command {
+	var l locationFlags
+	cmd := &cobra.Command{
+		Use:   "verify LOCATION",
+		Short: "Read all backups in a location and check them",
+		Long: `Read all files of all backups in a location, and check their checksums and their records. The command
+fails if a file is damaged or missing, or if a backup continues one that is missing. It needs no cluster.`,
+		Args: oneArg,
+		RunE: func(cmd *cobra.Command, args []string) error { return l.read(args[0], verifyBackups) },
+	}
+	l.addFlags(cmd)
+	return cmd
+}
+
+func verifyBackups(ctx context.Context, loc *backup.Location) error {
+	layers, err := loc.Layers(ctx)
+	if err != nil {
+		return err
+	}
+	if len(layers.Restorable()) == 0 {
+		return fmt.Errorf("%s holds no complete full backup", loc)
+	}
+	var problems []error
+	for _, layer := range layers.Unreachable() {
+		problems = append(problems, fmt.Errorf("%s cannot be restored, because earlier backups are missing", layer))
+	}
+	p := progress{}
+	for i, layer := range layers {
+		p.tell("%d of %d backups and archives", i, len(layers))
+		err := loc.Verify(ctx, layer)
+		if _, damaged := errors.AsType[*backup.DamageError](err); damaged {
+			problems = append(problems, err)
+		} else if err != nil {
+			return err
+		}
+	}
+	if len(problems) > 0 {
+		return errors.Join(problems...)
+	}
+	fmt.Printf("%s is intact. These moments can be restored:\n", loc)
+	for _, period := range layers.Restorable() {
+		fmt.Println(" ", period)
+	}
+	return nil
+}
+
 func newRestore() *cobra.Command {
 	var cfg server.Config
-	var logLevel string
+	var l locationFlags
+	var logLevel, asOf string
 	cmd := &cobra.Command{
-		Use:   "restore DIR --store=FOLDER",
+		Use:   "restore LOCATION --store=FOLDER",
 		Short: "Restore a backup as the first node of a new cluster",
 		Long: `Restore a backup as the first node of a new cluster. It is started like any other
-afterwards ('spanlite start --store=FOLDER'), and other nodes join it.`,
+afterwards ('spanlite start --store=FOLDER'), and other nodes join it.
+
+` + locationHelp,
 		Args: oneArg,
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if cfg.StoreDir == "" {
 				return usageError{fmt.Errorf("--store is missing: the folder that the node's data go to")}
 			}
-			logger, err := newLogger(logLevel, "text")
-			if err != nil {
+			if cfg.Logger, err = newLogger(logLevel, "text"); err != nil {
 				return usageError{err}
 			}
-			cfg.Logger = logger
-			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-			defer stop()
-			p := progress{}
-			m, err := server.Restore(ctx, cfg, args[0], func(rows, of int64) {
-				p.tell("%d of %d rows", rows, of)
-			})
-			if err != nil {
-				return err
+			var at hlc.Timestamp
+			if cmd.Flags().Changed("as-of") {
+				if at, err = parseMoment(asOf); err != nil {
+					return usageError{err}
+				}
 			}
-			fmt.Printf("%s holds %d rows as of %s; start it with: spanlite start --store=%s\n", cfg.StoreDir, m.Rows, m.Time.Format(time.RFC3339Nano), cfg.StoreDir)
-			return nil
+			return l.read(args[0], func(ctx context.Context, loc *backup.Location) error { return restore(ctx, cfg, loc, at) })
 		},
 	}
+	l.addFlags(cmd)
+	cmd.Flags().StringVar(&asOf, "as-of", "", "the moment to restore, such as 2026-01-02T15:04:05Z; default: the latest")
 	cmd.Flags().StringVar(&cfg.StoreDir, "store", "", "folder of the new node's data; made if it does not exist")
 	cmd.Flags().StringVar(&logLevel, "log-level", "warn", "debug, info, warn or error")
 	return cmd
+}
+
+// parseMoment parses a time as RFC 3339 or as SQL shows it. It requires a time zone, because a guess could be wrong by hours.
+func parseMoment(text string) (hlc.Timestamp, error) {
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05Z07"} {
+		if t, err := time.Parse(layout, strings.Replace(text, " ", "T", 1)); err == nil && t.Year() > 1970 && t.Year() < 2112 {
+			return hlc.FromTime(t), nil
+		}
+	}
+	return 0, fmt.Errorf("--as-of=%s: want a time with its zone, such as 2026-01-02T15:04:05Z or '2026-01-02 16:04:05+01'", text)
+}
+
+func restore(ctx context.Context, cfg server.Config, loc *backup.Location, at hlc.Timestamp) error {
+	snapshot, err := loc.At(ctx, at)
+	if err != nil {
+		return err
+	}
+	snapshot.TempDir = cfg.StoreDir
+	p := progress{}
+	rows, err := server.Restore(ctx, cfg, snapshot, func(rows int64) { p.tell("%d rows", rows) })
+	if err != nil {
+		return err
+	}
+	fmt.Printf("%s holds %d rows as of %s; start it with: spanlite start --store=%s\n", cfg.StoreDir, rows, timeText(snapshot.Time), cfg.StoreDir)
+	return nil
 }
 
 // progress prints the progress of a command to the standard error every few seconds.

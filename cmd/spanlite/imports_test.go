@@ -113,12 +113,12 @@ var mayImport = []struct{ pkg, may string }{
 	// A node and its users. The server connects the layers, so it imports all of them.
 	{"server/objectstore", ""},
 	{"server/changefeed", "kv server/objectstore sql/ast sql/catalog sql/expr sql/expr/builtins sql/job sql/logical sql/sqlstate sql/types"},
-	{"server/backup", ""},
+	{"server/backup", "server/objectstore sql/catalog sql/job sql/sequence"},
 	{"server", "server/backup server/changefeed server/objectstore kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
 	{".", "server"},
 	{"spanlitetest", "."},
-	{"cmd/spanlite/workload", ""},                        // uses the database only as a client
-	{"cmd/spanlite", "server sql cmd/spanlite/workload"}, // sql is only for the results of administrative calls
+	{"cmd/spanlite/workload", ""}, // uses the database only as a client
+	{"cmd/spanlite", "server server/backup server/objectstore sql cmd/spanlite/workload"}, // sql is only for the types of administrative calls
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.
@@ -139,7 +139,7 @@ var doors = []struct {
 	// The log uses the same file system as Pebble.
 	{"github.com/cockroachdb/pebble/v2/vfs", []string{"kv/storage", "kv/replica", "raftgroup", "raftgroup/logstore", "server"}},
 	{"github.com/minio/minio-go", []string{"server/objectstore"}},
-	{"filippo.io/age", []string{"server/backup"}},
+	{"github.com/robfig/cron", []string{"server"}},
 	{"github.com/spf13/cobra", []string{"cmd/spanlite"}},
 	{"github.com/prometheus/client_golang", []string{"server"}},
 }

@@ -39,6 +39,8 @@ const (
 	HeartbeatReports Feature = 4
 	// FollowerReads is kv.Header.AnyReplica, kv.OpClose, and the table option max_staleness.
 	FollowerReads Feature = 4
+	// BackupLayers is the format of package backup, and the calls with which nodes write it together.
+	BackupLayers Feature = 4
 	// LoadBalance is the load in heartbeats, the offer of a lease, and the mark of ranges that stores have split.
 	LoadBalance Feature = 4
 	// SnapshotOffers is the question whether a store accepts a Raft snapshot, before the files are sent.

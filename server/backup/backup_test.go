@@ -1,89 +1,286 @@
 package backup
 
+// These tests write random histories as layers, and compare snapshots with a list of all changes. Others damage each object of a
+// location, and check that no wrong row is returned.
+
 import (
+	"bufio"
 	"bytes"
 	"fmt"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 )
 
-func write(t *testing.T, dir string, rows int) *Manifest {
-	w, err := Create(dir)
-	require.NoError(t, err)
-	for i := 0; i < rows; i += 2 {
-		page := AppendRow(nil, fmt.Appendf(nil, "k%06d", i), nil)
-		page = AppendRow(page, fmt.Appendf(nil, "k%06d", i+1), bytes.Repeat([]byte{byte(i)}, i%300))
-		require.NoError(t, w.Add(page, 2))
+var (
+	everything = keys.Span{Start: keys.Key("a"), End: keys.Key("z")}
+	testKey    = Key(bytes.Repeat([]byte{7}, 32))
+)
+
+func at(second int) hlc.Timestamp { return hlc.FromMicros(int64(1e9+second) * 1e6) }
+
+func layer(kind Kind, after, upTo int) Layer {
+	if kind == Full {
+		return Layer{Kind: Full, UpTo: at(upTo)}
 	}
-	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	m, err := w.Finish(Manifest{Cluster: "c", Version: "v", Time: at})
-	require.NoError(t, err)
-	require.EqualValues(t, rows, m.Rows)
-	back, err := Open(dir)
-	require.NoError(t, err)
-	require.Equal(t, &m, back)
-	return back
+	return Layer{kind, at(after), at(upTo)}
 }
 
-func TestRoundTrip(t *testing.T) {
-	for _, rows := range []int{0, 2, 5000} {
-		dir := filepath.Join(t.TempDir(), "b")
-		m := write(t, dir, rows)
-		n := 0
-		require.NoError(t, m.Each(dir, func(key, value []byte) error {
-			require.Equal(t, fmt.Sprintf("k%06d", n), string(key))
-			if n%2 == 1 {
-				require.Equal(t, bytes.Repeat([]byte{byte(n - 1)}, (n-1)%300), bytes.Clone(append([]byte{}, value...)))
-			}
-			n++
-			return nil
-		}))
-		require.Equal(t, rows, n)
-		_, err := Create(dir)
-		require.ErrorContains(t, err, "not empty")
-	}
+// history is the model: all changes, oldest first.
+type history []Record
+
+func randomSpan(rng *rand.Rand) keys.Span {
+	first := rng.IntN(40)
+	return keys.Span{Start: fmt.Appendf(nil, "k%02d", first), End: fmt.Appendf(nil, "k%02d", first+1+rng.IntN(15))}
 }
 
-// TestDamage checks that all damage to a file is detected.
-func TestDamage(t *testing.T) {
-	dir := t.TempDir()
-	m := write(t, dir, 2000)
-	name := filepath.Join(dir, m.Files[0].Name)
-	good, err := os.ReadFile(name)
-	require.NoError(t, err)
-	for i := 0; i < len(good); i += 1 + len(good)/40 {
-		flipped := bytes.Clone(good)
-		flipped[i] ^= 0x10
-		for _, b := range [][]byte{flipped, good[:i], append(bytes.Clone(good), good[:i+1]...)} {
-			require.NoError(t, os.WriteFile(name, b, 0o600))
-			require.Error(t, m.Each(dir, func(key, value []byte) error { return nil }), "byte %d", i)
+func randomHistory(rng *rand.Rand, seconds int) (h history) {
+	for i := range seconds * 5 {
+		span := randomSpan(rng)
+		r := Record{Put, at(i/5).Add(1e8).Next() + hlc.Timestamp(i), span.Start, fmt.Appendf(nil, "value %d", i)}
+		if n := rng.IntN(20); n == 0 {
+			r.Op, r.Value = DeleteRange, span.End
+		} else if n < 4 {
+			r.Op, r.Value = Delete, nil
+		}
+		h = append(h, r)
+	}
+	return h
+}
+
+func (h history) rows(ts hlc.Timestamp, span keys.Span) map[string]string {
+	rows := map[string]string{}
+	for _, r := range h {
+		switch {
+		case r.TS > ts:
+		case r.Op == DeleteRange:
+			maps.DeleteFunc(rows, func(k, _ string) bool { return string(r.Key) <= k && k < string(r.Value) })
+		case r.Op == Delete:
+			delete(rows, string(r.Key))
+		case span.Contains(r.Key):
+			rows[string(r.Key)] = string(r.Value)
 		}
 	}
-	require.NoError(t, os.Remove(filepath.Join(dir, manifestName)))
-	_, err = Open(dir)
-	require.ErrorContains(t, err, "no complete backup")
+	return rows
 }
 
-// TestAbort checks that a failed backup leaves a folder that the next attempt can use.
-func TestAbort(t *testing.T) {
-	dir := t.TempDir()
-	w, err := Create(dir)
-	require.NoError(t, err)
-	require.NoError(t, w.Add(AppendRow(nil, []byte("k"), []byte("v")), 1))
-	require.NoError(t, w.Abort())
+// write writes a layer as two nodes do whose ranges alternate.
+func (h history) write(t *testing.T, l *Location, layer Layer) {
+	var records []Record
+	if layer.Kind == Full {
+		for k, v := range h.rows(layer.UpTo, everything) {
+			records = append(records, Record{Key: keys.Key(k), Value: []byte(v)})
+		}
+	} else {
+		records = slices.DeleteFunc(slices.Clone(h), func(r Record) bool { return r.TS <= layer.After || r.TS > layer.UpTo })
+	}
+	slices.SortStableFunc(records, func(a, b Record) int { return bytes.Compare(a.Key, b.Key) })
+	m := &Manifest{Layer: layer, Format: clusterversion.Latest, Cluster: l.Cluster()}
+	for node := range byte(2) {
+		w := l.NewWriter(layer)
+		w.fileBytes = 200
+		for _, r := range records {
+			if r.Key[1]%2 == node {
+				require.NoError(t, w.Add(t.Context(), r))
+			}
+		}
+		files, err := w.Finish(t.Context())
+		require.NoError(t, err)
+		m.Files = append(m.Files, files...)
+	}
+	require.NoError(t, l.Commit(t.Context(), m))
+}
 
-	w, err = Create(dir)
+func create(t *testing.T, dir string, key Key) *Location {
+	l, err := Create(t.Context(), dir, key, "cluster")
 	require.NoError(t, err)
-	require.NoError(t, w.Add(AppendRow(nil, []byte("k"), []byte("v")), 1))
-	require.NoError(t, os.Mkdir(filepath.Join(dir, manifestName), 0o700)) // a folder with the name of the manifest makes Finish fail
-	_, err = w.Finish(Manifest{})
-	require.Error(t, err)
-	require.NoError(t, w.Abort())
-	left, err := os.ReadDir(dir)
+	t.Cleanup(l.Close)
+	return l
+}
+
+func scan(t *testing.T, s *Snapshot, span keys.Span, each func()) (map[string]string, error) {
+	rows, last := map[string]string{}, ""
+	err := s.Scan(t.Context(), span, func(key, value []byte) error {
+		require.Greater(t, string(key), last)
+		last, rows[string(key)] = string(key), string(value)
+		each()
+		return nil
+	})
+	return rows, err
+}
+
+func TestSnapshotsAgreeWithHistory(t *testing.T) {
+	seed := rand.Uint64()
+	t.Log("seed", seed)
+	rng := rand.New(rand.NewPCG(seed, 0))
+	h, l := randomHistory(rng, 60), create(t, t.TempDir(), testKey)
+	for _, layer := range []Layer{layer(Full, 0, 5), layer(Incremental, 5, 20), layer(Incremental, 15, 25), layer(Full, 0, 32)} {
+		h.write(t, l, layer)
+	}
+	for second := 6; second < 60; second += 3 {
+		h.write(t, l, layer(Archive, second, second+3))
+	}
+	check := func(from int) {
+		for second := from; second <= 60; second++ {
+			s, err := l.At(t.Context(), at(second))
+			require.NoError(t, err)
+			s.runsMax, s.TempDir = []int{3, runsMax, runsMax}[rng.IntN(3)], t.TempDir()
+			for _, span := range []keys.Span{everything, randomSpan(rng), {Start: randomSpan(rng).Start}} {
+				rows, err := scan(t, s, span, func() {})
+				require.NoError(t, err)
+				require.Equal(t, h.rows(at(second), span), rows, "second %d, span %s", second, span)
+			}
+			left, _ := os.ReadDir(s.TempDir)
+			require.Empty(t, left)
+		}
+	}
+	check(5)
+	require.NoError(t, l.Prune(t.Context(), at(31)))
+	check(5)
+	require.NoError(t, l.Prune(t.Context(), at(40)))
+	check(32)
+	_, err := l.At(t.Context(), at(31))
+	require.ErrorAs(t, err, new(*NotRestorableError))
+	layers, err := l.Layers(t.Context())
 	require.NoError(t, err)
-	require.Empty(t, left)
+	begun, err := l.list(t.Context(), dataFolder)
+	require.NoError(t, err)
+	require.Equal(t, layers, begun)
+	for _, layer := range layers {
+		require.NoError(t, l.Verify(t.Context(), layer))
+	}
+}
+
+// TestRandomLayers checks that Restorable, path and obsolete agree with each other, and with the definition.
+func TestRandomLayers(t *testing.T) {
+	for seed := range uint64(2000) {
+		rng := rand.New(rand.NewPCG(seed, 0))
+		var layers Layers
+		for upTo := 1; upTo < 30; upTo += rng.IntN(4) {
+			layers = append(layers, layer([]Kind{Full, Incremental, Archive, Archive}[rng.IntN(4)], upTo-1-rng.IntN(5), upTo))
+		}
+		oldest := at(rng.IntN(30))
+		kept := slices.DeleteFunc(slices.Clone(layers), layers.obsolete(oldest))
+		want := false
+		for ts := at(0); ts < at(31); ts = ts.Add(5e8) {
+			want = slices.ContainsFunc(layers, func(l Layer) bool {
+				return l.Kind == Full && l.UpTo == ts || want && l.Kind != Full && l.After < ts && ts <= l.UpTo
+			})
+			_, listed := layers.IntervalOf(ts)
+			_, err := layers.path(ts)
+			_, keptErr := kept.path(ts)
+			if listed != want || (err == nil) != want || want && ts >= oldest && keptErr != nil {
+				t.Fatalf("seed %d, %s: want %v, listed %v, %v, after pruning %v", seed, ts, want, listed, err, keptErr)
+			}
+		}
+	}
+}
+
+func TestPruneDuringScan(t *testing.T) {
+	h, l := randomHistory(rand.New(rand.NewPCG(1, 0)), 50), create(t, t.TempDir(), nil)
+	h.write(t, l, layer(Full, 0, 1))
+	h.write(t, l, layer(Archive, 1, 50))
+	s, err := l.At(t.Context(), 0)
+	require.NoError(t, err)
+	h.write(t, l, layer(Incremental, 1, 50))
+	rows, err := scan(t, s, everything, func() { require.NoError(t, l.Prune(t.Context(), 0)) })
+	require.NoError(t, err)
+	require.Equal(t, h.rows(at(50), everything), rows)
+}
+
+// TestPruneBesideArchiving checks that Prune leaves the files of an archive layer that is about to be committed.
+func TestPruneBesideArchiving(t *testing.T) {
+	h, l := randomHistory(rand.New(rand.NewPCG(1, 0)), 5), create(t, t.TempDir(), nil)
+	for _, layer := range []Layer{layer(Full, 0, 1), layer(Archive, 1, 2), layer(Incremental, 1, 5)} {
+		h.write(t, l, layer)
+	}
+	marker, err := l.Mark(t.Context(), layer(Archive, 2, 3))
+	require.NoError(t, err)
+	require.NoError(t, l.Prune(t.Context(), 0))
+	require.NoError(t, l.FindMarker(t.Context(), marker))
+	h.write(t, l, layer(Archive, 2, 4))
+	require.NoError(t, l.Prune(t.Context(), 0))
+	require.ErrorIs(t, l.FindMarker(t.Context(), marker), fs.ErrNotExist)
+}
+
+func TestDamage(t *testing.T) {
+	for _, key := range []Key{nil, testKey} {
+		dir := t.TempDir()
+		h, l := randomHistory(rand.New(rand.NewPCG(1, 0)), 6), create(t, dir, key)
+		full, changes := layer(Full, 0, 3), layer(Incremental, 3, 6)
+		h.write(t, l, full)
+		h.write(t, l, changes)
+		require.NoError(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+			if err != nil || d.IsDir() || d.Name() == labelName {
+				return err
+			}
+			good, err := os.ReadFile(path)
+			require.NoError(t, err)
+			require.False(t, key != nil && (bytes.Contains(good, []byte("value")) || bytes.Contains(good, []byte("cluster"))))
+			flipped := bytes.Clone(good)
+			flipped[len(good)/2] ^= 1
+			for _, bad := range [][]byte{flipped, good[:len(good)-1], nil} {
+				require.NoError(t, os.WriteFile(path, bad, 0o600))
+				s, err := l.At(t.Context(), 0)
+				if err == nil {
+					_, err = scan(t, s, everything, func() {})
+				}
+				require.ErrorAs(t, err, new(*DamageError), path)
+				require.True(t, l.Verify(t.Context(), full) != nil || l.Verify(t.Context(), changes) != nil)
+			}
+			return os.WriteFile(path, good, 0o600)
+		}))
+	}
+}
+
+func TestWrongLocations(t *testing.T) {
+	ctx, plain, encrypted := t.Context(), t.TempDir(), t.TempDir()
+	_, err := Open(ctx, plain, nil)
+	require.ErrorIs(t, err, ErrNoBackup)
+	l := create(t, plain, nil)
+	create(t, encrypted, testKey)
+	for _, c := range []struct {
+		dir, cluster string
+		key          Key
+		want         string
+	}{
+		{plain, "other", nil, "belongs to cluster"},
+		{plain, "cluster", testKey, "is not encrypted"},
+		{encrypted, "cluster", nil, "no key file"},
+		{encrypted, "cluster", make(Key, 32), "another key"},
+		{filepath.Dir(plain), "cluster", nil, "not empty"},
+	} {
+		_, err := Create(ctx, c.dir, c.key, c.cluster)
+		require.ErrorIs(t, err, ErrMismatch)
+		require.ErrorContains(t, err, c.want)
+	}
+	elsewhere := &Manifest{Layer: layer(Full, 0, 1), Files: []File{{Name: "on another machine"}}}
+	require.ErrorContains(t, l.Commit(ctx, elsewhere), "is missing")
+}
+
+func FuzzDecoders(f *testing.F) {
+	manifest, _ := (&Manifest{Layer: layer(Full, 0, 1), Files: []File{{Name: "a"}}}).encode()
+	for _, seed := range [][]byte{manifest, []byte(layer(Archive, 1, 2).String()), {0, 5, 1, 'k', 1, 'v'}} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		_, _ = decodeManifest(fmt.Appendf(bytes.Clone(data), "\n%s\n", checksum(data)))
+		_, _ = parseLayer(string(data))
+		for _, d := range []decoder{{}, {legacy: true}} {
+			for in := bufio.NewReader(bytes.NewReader(data)); d.decode(in) == nil; {
+			}
+		}
+		_, err := testKey.open("name", bytes.Clone(data))
+		require.Error(t, err)
+	})
 }

@@ -154,6 +154,8 @@ func (f *formatter) statement(s Statement) {
 		f.createSubscription(s)
 	case *AlterSubscription:
 		f.alterSubscription(s)
+	case *Backup, *ShowBackups, *CreateSchedule, *DropSchedule:
+		f.backup(s)
 	case *Checkpoint:
 		f.w("CHECKPOINT")
 	case *Reindex:

@@ -123,6 +123,9 @@ func InOrder(k keys.Key) keys.Span {
 // nextIDKey is the counter of allocated IDs, starting at FirstUserID.
 var nextIDKey = keys.System("catalog/next-id")
 
+// IDCounterKey returns the key of the counter of IDs.
+func IDCounterKey() keys.Key { return nextIDKey }
+
 // DescriptorKey returns the key of a descriptor's row. Schema changes and LOCK TABLE lock this key.
 func DescriptorKey(id ID) keys.Key {
 	k := keys.IndexPrefix(make([]byte, 0, 13), sysDescriptors, 1)

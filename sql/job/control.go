@@ -110,7 +110,19 @@ func (r *Runner) put(ctx context.Context, txn catalog.Txn, protected hlc.Timesta
 // anything. It is cancelled, and a new one begins if the job is still running. The caller checks privileges.
 func (r *Runner) Change(ctx context.Context, coll *catalog.Collection, id uint64, fn func(*Job) error) error {
 	coll.AtRelease(r.q.wakeRunner)
-	j, err := r.find(ctx, coll.Txn(), id, kv.LockUpdate)
+	return r.change(ctx, coll.Txn(), id, fn)
+}
+
+// Cancel cancels a job in a separate transaction.
+func (r *Runner) Cancel(ctx context.Context, id uint64) error {
+	defer r.q.wakeRunner()
+	return r.q.db.Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
+		return r.change(ctx, txn, id, func(j *Job) error { return j.Become(Cancelling) })
+	})
+}
+
+func (r *Runner) change(ctx context.Context, txn catalog.Txn, id uint64, fn func(*Job) error) error {
+	j, err := r.find(ctx, txn, id, kv.LockUpdate)
 	switch {
 	case err != nil:
 		return err
@@ -133,7 +145,7 @@ func (r *Runner) Change(ctx context.Context, coll *catalog.Collection, id uint64
 		}
 	}
 	j.Epoch++
-	return r.put(ctx, coll.Txn(), protected, j)
+	return r.put(ctx, txn, protected, j)
 }
 
 // Become makes a job Running, Paused or Cancelling. It is for the callback of Runner.Change.

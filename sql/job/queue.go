@@ -29,6 +29,9 @@ func historyKey(id uint64) keys.Key {
 	return binary.BigEndian.AppendUint64(slices.Clone(historyPrefix), id)
 }
 
+// CounterKey returns the key of the counter of job IDs.
+func CounterKey() keys.Key { return counter }
+
 // Queue is a node's view of the jobs. It is safe for concurrent use.
 type Queue struct {
 	db      catalog.DB

@@ -95,6 +95,15 @@ func (run *Run) Report(ctx context.Context, failure *sqlstate.Error) error {
 	return err
 }
 
+// HandOver passes the job to another node, because this one cannot do the work. The Worker must return the error, which is ErrTaken
+// after a success.
+func (run *Run) HandOver(ctx context.Context, to keys.NodeID) error {
+	if _, err := run.Runner.update(ctx, run.Job, func(j *Job) { j.Node, j.Process, j.Epoch = to, 0, j.Epoch+1 }); err != nil {
+		return err
+	}
+	return ErrTaken
+}
+
 // Config configures a Runner.
 type Config struct {
 	Queue *Queue

@@ -19,6 +19,9 @@ func (p *parser) anyStatement() ast.Statement {
 	if t.kind == '(' {
 		return p.query()
 	}
+	if s := p.backupStatement(); s != nil {
+		return s
+	}
 	switch t.kw {
 	case kwSelect, kwValues, kwTable:
 		return p.query()

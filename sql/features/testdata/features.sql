@@ -512,6 +512,9 @@ set spanlite.max_staleness = '5s';
 -- ## what the cluster does: nodes, ranges, jobs, conflicts
 select count(*) from spanlite_nodes, spanlite_ranges;
 select * from spanlite_jobs, spanlite_conflicts;
+-- ## backups, schedules and continuous archiving
+select name, restorable_to from spanlite_backup_schedules;
+drop schedule if exists nightly;
 -- ## change feeds to folders, S3 and webhooks
 create changefeed for table t into 'https://localhost:1/hook' with initial_scan = no, resolved = '10s';
 -- ## placement policies

@@ -1,0 +1,99 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/sql"
+)
+
+func newSchedule(a *admin) *cobra.Command {
+	drop := &cobra.Command{
+		Use:   "drop NAME",
+		Short: "End a schedule; its backups remain",
+		Args:  oneArg,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.change(func(ctx context.Context, c *server.AdminClient) (string, error) {
+				return "", c.DropSchedule(ctx, args[0])
+			}, "schedule %s is dropped", args[0])
+		},
+	}
+	return group("schedule", "Manage periodic backups and continuous archiving", newScheduleCreate(a), newScheduleList(a), drop)
+}
+
+func newScheduleCreate(a *admin) *cobra.Command {
+	var l locationFlags
+	var s sql.BackupSchedule
+	cmd := &cobra.Command{
+		Use:   "create NAME LOCATION --recurring=CRON",
+		Short: "Create a schedule, which begins with a full backup",
+		Long: `Create a schedule, which begins with a full backup. CRON is a cron expression in UTC, such as
+'30 2 * * *', '@daily' or '@every 10m'.
+
+` + locationHelp,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if len(args) != 2 || s.Recurring == "" {
+				return usageError{fmt.Errorf("usage: %s", cmd.UseLine())}
+			}
+			s.Name = args[0]
+			if s.BackupTarget, err = l.target(args[1]); err != nil {
+				return err
+			}
+			return a.change(func(ctx context.Context, c *server.AdminClient) (string, error) {
+				if err := c.CreateSchedule(ctx, s); err != nil {
+					return "", err
+				}
+				warnIfElsewhere(ctx, s.BackupTarget, a.host)
+				return "", nil
+			}, "schedule %s is created", s.Name)
+		},
+	}
+	l.addFlags(cmd)
+	cmd.Flags().StringVar(&s.Recurring, "recurring", "", "when to make a backup")
+	cmd.Flags().StringVar(&s.Full, "full", "", "when to make a full backup; the others are incremental; default: all are full")
+	cmd.Flags().DurationVar(&s.Archive, "archive", 0, "archive the changes at this interval, such as 5s; default: never")
+	cmd.Flags().DurationVar(&s.Retention, "retention", 0, "delete backups that no moment of this period needs, such as 168h; default: keep all")
+	return cmd
+}
+
+func newScheduleList(a *admin) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List the schedules",
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.run(func(ctx context.Context, c *server.AdminClient) error {
+				list, err := c.Schedules(ctx)
+				if err != nil {
+					return err
+				}
+				t := table{columns: []string{
+					"name", "job", "status", "location", "recurring", "full", "archive", "retention", "last_backup", "restorable_to", "error",
+				}}
+				for _, s := range list {
+					t.rows = append(t.rows, []string{
+						s.Name, strconv.FormatUint(s.Job, 10), s.Status, s.URL, s.Recurring, s.Full, periodText(s.Archive), periodText(s.Retention),
+						timeText(s.LastBackup), timeText(s.RestorableTo), s.Error,
+					})
+				}
+				return t.print(os.Stdout, a.format)
+			})
+		},
+	}
+	addFormat(cmd, &a.format)
+	return cmd
+}
+
+func periodText(d time.Duration) string {
+	if d == 0 {
+		return ""
+	}
+	return d.String()
+}

@@ -1,0 +1,211 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+)
+
+// Kind is the kind of a layer.
+type Kind string
+
+// The kinds of layers. Incremental and Archive have the same format.
+const (
+	Full        Kind = "full"
+	Incremental Kind = "incremental"
+	Archive     Kind = "archive"
+)
+
+// Layer identifies a layer. A full layer has the rows at UpTo, and After is zero. Other layers have the versions whose timestamps
+// are above After and at most UpTo. Both timestamps are whole microseconds.
+type Layer struct {
+	Kind  Kind          `json:"kind"`
+	After hlc.Timestamp `json:"after,omitempty"`
+	UpTo  hlc.Timestamp `json:"up_to"`
+}
+
+const nameTimeLayout = "20060102-150405.000000"
+
+// String returns the name of the layer in a location, such as 20260102-030405.000000_full.
+func (l Layer) String() string {
+	name := l.UpTo.Time().Format(nameTimeLayout) + "_" + string(l.Kind)
+	if l.Kind != Full {
+		name += "_" + l.After.Time().Format(nameTimeLayout)
+	}
+	return name
+}
+
+// parseLayer is the inverse of Layer.String.
+func parseLayer(name string) (l Layer, ok bool) {
+	timestamp := func(text string) hlc.Timestamp {
+		t, err := time.Parse(nameTimeLayout, text)
+		if err != nil {
+			return 0
+		}
+		return hlc.FromTime(t)
+	}
+	upTo, rest, _ := strings.Cut(name, "_")
+	kind, after, _ := strings.Cut(rest, "_")
+	l = Layer{Kind(kind), timestamp(after), timestamp(upTo)}
+	return l, l.valid() && l.String() == name
+}
+
+func (l Layer) valid() bool {
+	known := l.Kind == Full && l.After == 0 || (l.Kind == Incremental || l.Kind == Archive) && l.After != 0
+	return known && l.After < l.UpTo && l.After.Logical() == 0 && l.UpTo.Logical() == 0
+}
+
+// folder returns the folder with the layer's files.
+func (l Layer) folder() string { return dataFolder + l.String() + "/" }
+
+// Layers are the layers of a location, ordered by UpTo.
+type Layers []Layer
+
+// Interval is a period in which every moment can be restored, including both ends.
+type Interval struct{ From, To hlc.Timestamp }
+
+// Contains reports whether ts is in the interval.
+func (i Interval) Contains(ts hlc.Timestamp) bool { return i.From <= ts && ts <= i.To }
+
+// String returns both ends as times.
+func (i Interval) String() string {
+	if i.From == i.To {
+		return FormatTime(i.From)
+	}
+	return FormatTime(i.From) + " to " + FormatTime(i.To)
+}
+
+// FormatTime returns a timestamp as RFC 3339 text, for messages.
+func FormatTime(ts hlc.Timestamp) string { return ts.Time().Format("2006-01-02T15:04:05.000000Z") }
+
+// start returns the time from which a layer has data.
+func (l Layer) start() hlc.Timestamp { return cmp.Or(l.After, l.UpTo) }
+
+// byStart returns the layers in the order of their starts. A full layer precedes the layers that continue it.
+func (ls Layers) byStart() []Layer {
+	return slices.SortedFunc(slices.Values(ls), func(a, b Layer) int {
+		return cmp.Or(cmp.Compare(a.start(), b.start()), cmp.Compare(a.After, b.After))
+	})
+}
+
+// Restorable returns the moments that can be restored, oldest first.
+func (ls Layers) Restorable() []Interval {
+	var out []Interval
+	var reach hlc.Timestamp // the end of all layers so far
+	connected := false      // whether the last interval extends to reach
+	for _, l := range ls.byStart() {
+		connected = connected && l.start() <= reach
+		reach = max(reach, l.UpTo)
+		if connected {
+			out[len(out)-1].To = reach
+		} else if l.Kind == Full {
+			out, connected = append(out, Interval{l.UpTo, reach}), true
+		}
+	}
+	return out
+}
+
+// IntervalOf returns the restorable interval that contains ts.
+func (ls Layers) IntervalOf(ts hlc.Timestamp) (Interval, bool) {
+	for _, i := range ls.Restorable() {
+		if i.Contains(ts) {
+			return i, true
+		}
+	}
+	return Interval{}, false
+}
+
+// Unreachable returns the layers that restore nothing, because there is a gap between them and the last full layer.
+func (ls Layers) Unreachable() Layers {
+	periods := ls.Restorable()
+	return slices.DeleteFunc(slices.Clone(ls), func(l Layer) bool {
+		return slices.ContainsFunc(periods, func(i Interval) bool { return i.Contains(l.UpTo) })
+	})
+}
+
+// LastBackup returns the end of the newest full or incremental layer that can be restored, or zero if there is none. The next
+// incremental backup begins there.
+func (ls Layers) LastBackup() hlc.Timestamp {
+	return slices.DeleteFunc(slices.Clone(ls), func(l Layer) bool { return l.Kind == Archive }).end()
+}
+
+// end returns the last moment that can be restored, or zero if there is none.
+func (ls Layers) end() hlc.Timestamp {
+	all := ls.Restorable()
+	if len(all) == 0 {
+		return 0
+	}
+	return all[len(all)-1].To
+}
+
+// lastFull returns the newest full layer at or before ts.
+func (ls Layers) lastFull(ts hlc.Timestamp) (Layer, bool) {
+	for _, l := range slices.Backward(ls) {
+		if l.Kind == Full && l.UpTo <= ts {
+			return l, true
+		}
+	}
+	return Layer{}, false
+}
+
+// path returns the fewest layers that restore the moment ts, oldest first. The first is a full one.
+func (ls Layers) path(ts hlc.Timestamp) ([]Layer, error) {
+	full, ok := ls.lastFull(ts)
+	path, rest := []Layer{full}, ls.byStart()
+	for reach := full.UpTo; ok && reach < ts; {
+		var best Layer
+		for ; len(rest) > 0 && rest[0].start() <= reach; rest = rest[1:] {
+			// Prefer an incremental layer, because the archive layers within it will be deleted.
+			if l := rest[0]; l.UpTo > best.UpTo || l.UpTo == best.UpTo && l.Kind == Incremental {
+				best = l
+			}
+		}
+		path, ok, reach = append(path, best), best.UpTo > reach, best.UpTo
+	}
+	if !ok {
+		return nil, &NotRestorableError{ts, ls.Restorable()}
+	}
+	return path, nil
+}
+
+// NotRestorableError says that the layers of a location do not cover a moment.
+type NotRestorableError struct {
+	Time       hlc.Timestamp
+	Restorable []Interval
+}
+
+func (e *NotRestorableError) Error() string {
+	if len(e.Restorable) == 0 {
+		return "the location holds no complete backup"
+	}
+	const shownMax = 5
+	var shown []string
+	for _, i := range e.Restorable[max(0, len(e.Restorable)-shownMax):] {
+		shown = append(shown, i.String())
+	}
+	return fmt.Sprintf("no backup covers %s; the latest moments that can be restored are %s", FormatTime(e.Time), strings.Join(shown, ", "))
+}
+
+// obsolete returns a function that reports whether no moment from oldest on needs a layer. It also applies to unfinished layers.
+func (ls Layers) obsolete(oldest hlc.Timestamp) func(Layer) bool {
+	base, _ := ls.lastFull(oldest)
+	var covered []Interval // by incremental layers
+	for _, l := range ls.byStart() {
+		if l.Kind != Incremental {
+			continue
+		}
+		if last := len(covered) - 1; last >= 0 && l.After <= covered[last].To {
+			covered[last].To = max(covered[last].To, l.UpTo)
+		} else {
+			covered = append(covered, Interval{l.After, l.UpTo})
+		}
+	}
+	return func(l Layer) bool {
+		return l != base && l.UpTo <= base.UpTo ||
+			l.Kind == Archive && slices.ContainsFunc(covered, func(i Interval) bool { return i.From <= l.After && l.UpTo <= i.To })
+	}
+}

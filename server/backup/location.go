@@ -1,0 +1,246 @@
+package backup
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/server/objectstore"
+)
+
+const (
+	labelName      = "LOCATION"
+	manifestFolder = "manifests/"
+	dataFolder     = "data/"
+)
+
+// label is the content of the object LOCATION, as JSON.
+type label struct {
+	// Format is the version that a release must support to use the location.
+	Format clusterversion.Version `json:"format"`
+	// ID is random. It distinguishes folders that have the same path on different machines.
+	ID      string `json:"id"`
+	Cluster string `json:"cluster"`
+	// KeyCheck is ID sealed with the key. It is empty if the location is not encrypted.
+	KeyCheck []byte `json:"key_check,omitempty"`
+}
+
+// The errors of Open and Create wrap these.
+var (
+	// ErrNoBackup means that no backup was ever written to the location.
+	ErrNoBackup = errors.New("the location holds no backup")
+	// ErrMismatch means that the location does not fit the request: it has another key, cluster or format, or other content.
+	ErrMismatch = errors.New("the location cannot be used")
+)
+
+// DamageError says that an object is not as it was written.
+type DamageError struct {
+	Object string
+	Cause  error
+}
+
+func (e *DamageError) Error() string {
+	return fmt.Sprintf("the backup is damaged: %s: %v", e.Object, e.Cause)
+}
+
+func (e *DamageError) Unwrap() error { return e.Cause }
+
+// Location is a place with the backups of one cluster. It is safe for concurrent use. The caller must close it.
+type Location struct {
+	store objectstore.Store
+	name  string // the URL without credentials
+	key   Key
+	label label
+	// legacy is the only layer of a backup in the format of earlier releases. It is nil for other locations.
+	legacy *Manifest
+}
+
+// Open opens an existing location. key must be empty if the location is not encrypted.
+func Open(ctx context.Context, url string, key Key) (*Location, error) {
+	return open(url, key, func(l *Location) error { return l.readLabel(ctx) })
+}
+
+// Create opens a location for new backups of a cluster. The location must be empty, or belong to this cluster.
+func Create(ctx context.Context, url string, key Key, cluster string) (*Location, error) {
+	return open(url, key, func(l *Location) error {
+		switch err := l.readLabel(ctx); {
+		case errors.Is(err, ErrNoBackup):
+			return l.writeLabel(ctx, cluster)
+		case err != nil:
+			return err
+		}
+		return l.BelongsTo(cluster)
+	})
+}
+
+func open(url string, key Key, prepare func(*Location) error) (*Location, error) {
+	store, err := objectstore.Open(url)
+	if err != nil {
+		return nil, err
+	}
+	l := &Location{store: store, name: objectstore.Redact(url), key: key}
+	if err := prepare(l); err != nil {
+		store.Close()
+		return nil, err
+	}
+	return l, nil
+}
+
+func (l *Location) mismatch(format string, args ...any) error {
+	return fmt.Errorf("%s: %w: %s", l, ErrMismatch, fmt.Sprintf(format, args...))
+}
+
+func (l *Location) readLabel(ctx context.Context) error {
+	text, err := l.store.Get(ctx, labelName)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = l.readLegacy(ctx)
+	} else if err == nil {
+		if err := json.Unmarshal(text, &l.label); err != nil {
+			return &DamageError{labelName, err}
+		}
+	}
+	switch {
+	case err != nil:
+		return err
+	case l.label.Format < 1 || l.label.Format > clusterversion.Latest:
+		return l.mismatch("it has format %d, and this release reads up to %d", l.label.Format, clusterversion.Latest)
+	case len(l.key) == 0 && len(l.label.KeyCheck) > 0:
+		return l.mismatch("it is encrypted, and no key file was given")
+	case len(l.key) > 0 && len(l.label.KeyCheck) == 0:
+		return l.mismatch("it is not encrypted, but a key file was given")
+	}
+	if _, err := l.key.open(labelName, slices.Clone(l.label.KeyCheck)); err != nil {
+		return l.mismatch("it is encrypted with another key")
+	}
+	return nil
+}
+
+func (l *Location) writeLabel(ctx context.Context, cluster string) (err error) {
+	if err := l.checkEmpty(ctx); err != nil {
+		return err
+	}
+	l.label = label{Format: clusterversion.Latest, ID: rand.Text(), Cluster: cluster}
+	if len(l.key) > 0 {
+		if l.label.KeyCheck, err = l.key.seal(labelName, []byte(l.label.ID)); err != nil {
+			return err
+		}
+	}
+	text, err := json.MarshalIndent(l.label, "", "  ")
+	if err != nil {
+		return err
+	}
+	return l.store.Put(ctx, labelName, append(text, '\n'))
+}
+
+// checkEmpty refuses a location with content, because Prune could delete it. It accepts the root of a new file system.
+func (l *Location) checkEmpty(ctx context.Context) error {
+	names, err := l.store.List(ctx, "")
+	if slices.ContainsFunc(names, func(name string) bool { return name != "lost+found/" }) {
+		return l.mismatch("it is not empty")
+	}
+	return err
+}
+
+// BelongsTo returns an error unless a cluster may add layers to the location.
+func (l *Location) BelongsTo(cluster string) error {
+	if l.legacy != nil {
+		return l.mismatch("it holds a backup in the format of an earlier release; use a new location")
+	}
+	if l.label.Cluster != cluster {
+		return l.mismatch("it belongs to cluster %s; use a new location", l.label.Cluster)
+	}
+	return nil
+}
+
+// ID returns a text that no other location has, except copies of this one.
+func (l *Location) ID() string { return l.label.ID }
+
+// Cluster returns the id of the cluster whose backups the location holds.
+func (l *Location) Cluster() string { return l.label.Cluster }
+
+// String returns the URL without credentials.
+func (l *Location) String() string { return l.name }
+
+// Close releases the connections of the location.
+func (l *Location) Close() { l.store.Close() }
+
+// Layers returns the complete layers.
+func (l *Location) Layers(ctx context.Context) (Layers, error) {
+	if l.legacy != nil {
+		return Layers{l.legacy.Layer}, nil
+	}
+	return l.list(ctx, manifestFolder)
+}
+
+// list returns the layers whose names appear in a folder. It ignores other names.
+func (l *Location) list(ctx context.Context, folder string) (Layers, error) {
+	names, err := l.store.List(ctx, folder)
+	var layers Layers
+	for _, name := range names { // the order of names is that of UpTo
+		if layer, ok := parseLayer(strings.TrimSuffix(name, "/")); ok {
+			layers = append(layers, layer)
+		}
+	}
+	return layers, err
+}
+
+// Prune deletes the layers that no moment from oldest on needs. These are the layers before the last full one up to oldest, and
+// the archive layers that incremental ones cover. If oldest is zero, every moment stays restorable.
+func (l *Location) Prune(ctx context.Context, oldest hlc.Timestamp) error {
+	layers, err := l.Layers(ctx)
+	if err != nil {
+		return err
+	}
+	begun, err := l.list(ctx, dataFolder)
+	if err != nil {
+		return err
+	}
+	obsolete := layers.obsolete(oldest)
+	var archived hlc.Timestamp // an archive layer beyond it may still be written
+	for _, layer := range slices.Backward(layers) { // no layer loses those before it
+		if layer.Kind == Archive {
+			archived = max(archived, layer.UpTo)
+		}
+		if obsolete(layer) {
+			if err := l.store.Delete(ctx, manifestFolder+layer.String()); err != nil {
+				return err
+			}
+		}
+	}
+	for _, layer := range begun {
+		if obsolete(layer) && (layer.Kind != Archive || layer.UpTo <= archived) {
+			if err := l.store.Delete(ctx, layer.folder()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Discard deletes the files of a layer, unless it is complete. No process may write the layer any more.
+func (l *Location) Discard(ctx context.Context, layer Layer) error {
+	if _, err := l.Manifest(ctx, layer); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return l.store.Delete(ctx, layer.folder())
+}
+
+// Mark writes an empty object among the files of a layer, and returns its name. A process that finds this marker has the same
+// folder, and not a copy or another folder with the same path.
+func (l *Location) Mark(ctx context.Context, layer Layer) (marker string, err error) {
+	marker = layer.folder() + "MARKER-" + rand.Text()
+	return marker, l.store.Put(ctx, marker, nil)
+}
+
+// FindMarker returns an error if the location lacks the marker.
+func (l *Location) FindMarker(ctx context.Context, marker string) error {
+	_, err := l.store.Get(ctx, marker)
+	return err
+}

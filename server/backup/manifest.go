@@ -1,0 +1,153 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// Manifest describes a layer. It is stored as a line of JSON, followed by the SHA-256 of this line in hexadecimal.
+type Manifest struct {
+	Layer
+	// Format is the version that a release must support to restore the layer.
+	Format clusterversion.Version `json:"format"`
+	// Cluster is the id of the cluster, and Release the release of the node that has completed the layer.
+	Cluster string `json:"cluster"`
+	Release string `json:"release"`
+	// Spans are the keys that the layer has copied so far.
+	Spans []keys.Span `json:"spans,omitempty"`
+	Files []File      `json:"files"`
+	// Later has the versions of counters from UpTo until Files were written (counters.go).
+	Later []File `json:"later,omitempty"`
+}
+
+// File describes a file of records. The files of a layer may overlap.
+type File struct {
+	Name string `json:"name"`
+	// Start and End (exclusive) bound the keys that the records affect.
+	Start   keys.Key `json:"start,omitempty"`
+	End     keys.Key `json:"end,omitempty"`
+	Records int64    `json:"rows"`
+	// Size and SHA256 describe the stored object.
+	Size   int64  `json:"size"`
+	SHA256 string `json:"sha256"`
+}
+
+// Totals returns the number of records of the layer, and its stored size in bytes.
+func (m *Manifest) Totals() (records, size int64) {
+	for _, f := range m.Files {
+		records, size = records+f.Records, size+f.Size
+	}
+	return records, size
+}
+
+func checksum(data []byte) string {
+	sum := sha256.Sum256(data)
+	return hex.EncodeToString(sum[:])
+}
+
+var errChecksum = errors.New("it is not what was written")
+
+func (m *Manifest) encode() ([]byte, error) {
+	line, err := json.Marshal(m)
+	return fmt.Appendf(line, "\n%s\n", checksum(line)), err
+}
+
+func decodeManifest(data []byte) (*Manifest, error) {
+	line, sum, _ := bytes.Cut(data, []byte("\n"))
+	if string(sum) != checksum(line)+"\n" {
+		return nil, errChecksum
+	}
+	m := new(Manifest)
+	return m, json.Unmarshal(line, m)
+}
+
+func (l *Location) putManifest(ctx context.Context, name string, m *Manifest) error {
+	data, err := m.encode()
+	if err == nil {
+		data, err = l.key.seal(name, data)
+	}
+	if err != nil {
+		return err
+	}
+	return l.store.Put(ctx, name, data)
+}
+
+func (l *Location) getManifest(ctx context.Context, name string, layer Layer) (*Manifest, error) {
+	data, err := l.store.Get(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	if data, err = l.key.open(name, data); err != nil {
+		return nil, &DamageError{name, err}
+	}
+	m, err := decodeManifest(data)
+	switch {
+	case err != nil:
+		return nil, &DamageError{name, err}
+	case m.Format > clusterversion.Latest:
+		return nil, l.mismatch("%s has format %d, and this release reads up to %d", name, m.Format, clusterversion.Latest)
+	case m.Layer != layer || m.Cluster != l.label.Cluster:
+		return nil, &DamageError{name, fmt.Errorf("it describes layer %s of cluster %s", m.Layer, m.Cluster)}
+	}
+	return m, nil
+}
+
+// Manifest returns the manifest of a complete layer. The error matches fs.ErrNotExist if there is no such layer.
+func (l *Location) Manifest(ctx context.Context, layer Layer) (*Manifest, error) {
+	if l.legacy != nil {
+		return l.legacy, nil
+	}
+	return l.getManifest(ctx, manifestFolder+layer.String(), layer)
+}
+
+// Commit completes a layer. It first checks that this process sees all files, which other processes may have written.
+func (l *Location) Commit(ctx context.Context, m *Manifest) error {
+	if !m.valid() {
+		return fmt.Errorf("invalid layer %s", m.Layer)
+	}
+	if files := slices.Concat(m.Files, m.Later); len(files) > 0 {
+		names, err := l.store.List(ctx, m.folder())
+		if err != nil {
+			return err
+		}
+		for _, f := range files {
+			if _, found := slices.BinarySearch(names, path.Base(f.Name)); !found {
+				// The next attempt must not rely on the file.
+				return errors.Join(fmt.Errorf("%s was written, but is missing from %s", f.Name, l), l.store.Delete(ctx, progressName(m.Layer)))
+			}
+		}
+	}
+	complete := *m
+	complete.Spans = nil
+	return l.putManifest(ctx, manifestFolder+m.Layer.String(), &complete)
+}
+
+func progressName(layer Layer) string { return layer.folder() + "PROGRESS" }
+
+// SaveProgress stores the manifest of an unfinished layer, so that another process can continue it.
+func (l *Location) SaveProgress(ctx context.Context, m *Manifest) error {
+	return l.putManifest(ctx, progressName(m.Layer), m)
+}
+
+// LoadProgress adds the spans and files to m that SaveProgress has stored for its layer, if any.
+func (l *Location) LoadProgress(ctx context.Context, m *Manifest) error {
+	saved, err := l.getManifest(ctx, progressName(m.Layer), m.Layer)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err == nil {
+		m.Spans, m.Files = saved.Spans, saved.Files
+	}
+	return err
+}

@@ -1,0 +1,182 @@
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// run is a sequence of files whose records are in key order. Only the records with timestamps from oldest to newest count.
+type run struct {
+	loc            *Location
+	files          []File
+	oldest, newest hlc.Timestamp
+}
+
+func (r *run) size() (size int64) {
+	for _, f := range r.files {
+		size += f.Size
+	}
+	return size
+}
+
+// split divides the files of r that overlap a span into the fewest runs. The files of r may overlap each other.
+func (r run) split(span keys.Span) []run {
+	var files []File
+	for _, f := range r.files {
+		if r.loc.legacy != nil || span.Overlaps(keys.Span{Start: f.Start, End: f.End}) {
+			files = append(files, f)
+		}
+	}
+	// The files of a legacy backup have no bounds. They keep their order, and form one run.
+	slices.SortStableFunc(files, func(a, b File) int { return bytes.Compare(a.Start, b.Start) })
+	var runs []run
+	for _, f := range files {
+		i := slices.IndexFunc(runs, func(r run) bool { return bytes.Compare(r.files[len(r.files)-1].End, f.Start) <= 0 })
+		if i < 0 {
+			i, runs = len(runs), append(runs, run{r.loc, nil, r.oldest, r.newest})
+		}
+		runs[i].files = append(runs[i].files, f)
+	}
+	return runs
+}
+
+// cursor reads the records of a run that affect a span.
+type cursor struct {
+	run
+	span keys.Span
+	fileReader
+}
+
+// advance moves to the next record. It returns false at the end.
+func (c *cursor) advance(ctx context.Context) (bool, error) {
+	for {
+		for c.left <= 0 {
+			if len(c.files) == 0 {
+				return false, nil
+			}
+			if err := c.open(ctx, c.loc, c.files[0]); err != nil {
+				return false, err
+			}
+			c.files = c.files[1:]
+		}
+		if err := c.next(); err != nil {
+			return false, err
+		}
+		switch r := &c.record; {
+		case bytes.Compare(r.Key, c.span.End) >= 0:
+			return false, nil
+		case r.TS < c.oldest || r.TS > c.newest:
+		case bytes.Compare(r.Key, c.span.Start) >= 0, r.Op == DeleteRange && bytes.Compare(r.Value, c.span.Start) > 0:
+			return true, nil
+		}
+	}
+}
+
+// merge calls emit in key order with the newest Put or Delete of each key of a span, and with every DeleteRange. A DeleteRange
+// precedes the other record with the same key. The record is valid only during the call.
+func merge(ctx context.Context, runs []run, span keys.Span, emit func(*Record) error) error {
+	var cursors []*cursor // ordered by the key of their record
+	byKey := func(a, b *cursor) int { return bytes.Compare(a.record.Key, b.record.Key) }
+	for _, r := range runs {
+		c := &cursor{run: r, span: span}
+		if ok, err := c.advance(ctx); err != nil {
+			return err
+		} else if ok {
+			cursors = append(cursors, c)
+		}
+	}
+	slices.SortFunc(cursors, byKey)
+	var newest Record
+	pending := false // whether newest has yet to be emitted
+	for len(cursors) > 0 {
+		r := &cursors[0].record
+		if pending && !bytes.Equal(r.Key, newest.Key) {
+			if err := emit(&newest); err != nil {
+				return err
+			}
+			pending = false
+		}
+		if r.Op == DeleteRange {
+			if err := emit(r); err != nil {
+				return err
+			}
+		} else if !pending || r.TS > newest.TS {
+			newest.copyFrom(r)
+			pending = true
+		}
+		if ok, err := cursors[0].advance(ctx); err != nil {
+			return err
+		} else if !ok {
+			cursors = slices.Delete(cursors, 0, 1)
+			continue
+		}
+		for i := 1; i < len(cursors) && byKey(cursors[i-1], cursors[i]) > 0; i++ {
+			cursors[i-1], cursors[i] = cursors[i], cursors[i-1]
+		}
+	}
+	if pending {
+		return emit(&newest)
+	}
+	return nil
+}
+
+// reduce merges the smallest runs into files of scratch, until at most runsMax remain.
+func reduce(ctx context.Context, runs []run, runsMax int, span keys.Span, scratch *Location) ([]run, error) {
+	for len(runs) > runsMax {
+		slices.SortFunc(runs, func(a, b run) int { return cmp.Compare(a.size(), b.size()) })
+		group := runs[:min(runsMax, len(runs)-runsMax+1)]
+		w := &Writer{loc: scratch, fileBytes: fileBytes}
+		if err := merge(ctx, group, span, func(r *Record) error { return w.Add(ctx, *r) }); err != nil {
+			return nil, err
+		}
+		files, err := w.Finish(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range group {
+			for i := 0; r.loc == scratch && i < len(r.files); i++ {
+				if err := scratch.store.Delete(ctx, r.files[i].Name); err != nil {
+					return nil, err
+				}
+			}
+		}
+		runs = append(runs[len(group):], run{scratch, files, 0, hlc.Max})
+	}
+	return runs, nil
+}
+
+// rangeDeletions are the DeleteRange records that can still affect the following keys of a scan. None is both older and shorter
+// than another.
+type rangeDeletions []rangeDeletion
+
+type rangeDeletion struct {
+	end keys.Key
+	ts  hlc.Timestamp
+}
+
+func (a rangeDeletion) includes(b rangeDeletion) bool {
+	return a.ts >= b.ts && bytes.Compare(a.end, b.end) >= 0
+}
+
+func (ds *rangeDeletions) add(r *Record) {
+	ds.dropBefore(r.Key)
+	d := rangeDeletion{keys.Clone(r.Value), r.TS}
+	if !slices.ContainsFunc(*ds, func(old rangeDeletion) bool { return old.includes(d) }) {
+		*ds = append(slices.DeleteFunc(*ds, d.includes), d)
+	}
+}
+
+func (ds *rangeDeletions) dropBefore(key keys.Key) {
+	*ds = slices.DeleteFunc(*ds, func(d rangeDeletion) bool { return bytes.Compare(d.end, key) <= 0 })
+}
+
+// cover reports whether a deletion is newer than r.
+func (ds *rangeDeletions) cover(r *Record) bool {
+	ds.dropBefore(r.Key)
+	return slices.ContainsFunc(*ds, func(d rangeDeletion) bool { return d.ts > r.TS })
+}

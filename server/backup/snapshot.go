@@ -1,0 +1,156 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/objectstore"
+)
+
+const (
+	// runsMax is the number of files that a scan holds in memory.
+	runsMax = 16
+	// manifestReaders is the number of manifests that are fetched at the same time.
+	manifestReaders = 8
+)
+
+// Snapshot is the content of a cluster at one moment, as a location has it. It is valid until the location is closed. Several
+// goroutines may scan it.
+type Snapshot struct {
+	// Time is the moment.
+	Time hlc.Timestamp
+	// Format is the cluster version at that moment.
+	Format clusterversion.Version
+	// TempDir is the folder in which scans create their temporary files. The default is that of the operating system.
+	TempDir string
+
+	loc     *Location
+	layers  []*Manifest // a full layer, and those that lead from there to Time
+	runsMax int
+	// counters is the result of advancedCounters, once it is known.
+	counters atomic.Pointer[[]counter]
+}
+
+// At returns the snapshot at ts, or the latest one if ts is zero. It returns a NotRestorableError if the layers do not cover ts.
+func (l *Location) At(ctx context.Context, ts hlc.Timestamp) (*Snapshot, error) {
+	var previous []Layer
+	for {
+		layers, err := l.Layers(ctx)
+		if err != nil {
+			return nil, err
+		}
+		at := cmp.Or(ts, layers.end())
+		path, err := layers.path(at)
+		if err != nil {
+			return nil, err
+		}
+		manifests, err := l.manifests(ctx, path)
+		if errors.Is(err, fs.ErrNotExist) && !slices.Equal(path, previous) {
+			previous = path
+			continue // Prune has deleted a layer since the listing
+		}
+		if err != nil {
+			return nil, err
+		}
+		return &Snapshot{Time: at, Format: manifests[len(manifests)-1].Format, loc: l, layers: manifests, runsMax: runsMax}, nil
+	}
+}
+
+func (l *Location) manifests(ctx context.Context, layers []Layer) ([]*Manifest, error) {
+	out := make([]*Manifest, len(layers))
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(manifestReaders)
+	for i, layer := range layers {
+		group.Go(func() (err error) {
+			out[i], err = l.Manifest(ctx, layer)
+			return err
+		})
+	}
+	return out, group.Wait()
+}
+
+// Scan calls fn for each row of a span, in key order. key and value are valid only during the call. All rows come from files
+// whose checksums are right.
+func (s *Snapshot) Scan(ctx context.Context, span keys.Span, fn func(key keys.Key, value []byte) error) error {
+	if span.IsPoint() {
+		span.End = keys.Next(span.Start)
+	}
+	var last keys.Key
+	for layers := s.layers; ; {
+		err := s.advancedRows(ctx, layers, span, func(key keys.Key, value []byte) error {
+			last = append(last[:0], key...)
+			return fn(key, value)
+		})
+		if damage, ok := errors.AsType[*DamageError](err); !ok || !errors.Is(damage, fs.ErrNotExist) {
+			return err
+		}
+		// Prune may have deleted archive layers since the snapshot was opened. An incremental layer then has their versions.
+		now, atErr := s.loc.At(ctx, s.Time)
+		if atErr != nil || slices.EqualFunc(now.layers, layers, func(a, b *Manifest) bool { return a.Layer == b.Layer }) {
+			return cmp.Or(atErr, err)
+		}
+		if layers = now.layers; last != nil {
+			span.Start = keys.Next(last)
+		}
+	}
+}
+
+// rows calls fn for each row that the layers have in a span at the time of the snapshot.
+func (s *Snapshot) rows(ctx context.Context, layers []*Manifest, span keys.Span, fn func(keys.Key, []byte) error) error {
+	var runs []run
+	var oldest hlc.Timestamp
+	for _, m := range layers {
+		runs = append(runs, run{s.loc, m.Files, oldest, s.Time}.split(span)...)
+		oldest = m.UpTo.Next()
+	}
+	if len(runs) > s.runsMax {
+		dir, err := os.MkdirTemp(s.TempDir, "spanlite-restore-")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(dir)
+		scratch := &Location{key: s.loc.key}
+		if dir, err = filepath.Abs(dir); err != nil {
+			return err
+		}
+		if scratch.store, err = objectstore.Open(dir); err != nil {
+			return err
+		}
+		defer scratch.Close()
+		if runs, err = reduce(ctx, runs, s.runsMax, span, scratch); err != nil {
+			return err
+		}
+	}
+	var deletions rangeDeletions
+	return merge(ctx, runs, span, func(r *Record) error {
+		if r.Op == DeleteRange {
+			deletions.add(r)
+		} else if r.Op == Put && !deletions.cover(r) {
+			return fn(r.Key, r.Value)
+		}
+		return nil
+	})
+}
+
+// EstimateRows estimates the number of rows in a span from above, for reports of progress.
+func (s *Snapshot) EstimateRows(span keys.Span) (rows int64) {
+	for _, m := range s.layers {
+		for _, r := range (run{loc: s.loc, files: m.Files}).split(span) {
+			for _, f := range r.files {
+				rows += f.Records
+			}
+		}
+	}
+	return rows
+}

@@ -1,0 +1,157 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/changes"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/job"
+)
+
+// This file copies spans of keys to files of a layer.
+
+const (
+	// exportPageBytes is the approximate size of the result of one scan.
+	exportPageBytes = 1 << 20
+	// backupWait is how long a backup waits for a transaction that began to write before the backup's timestamp.
+	backupWait = 10 * time.Second
+)
+
+// exportRequest asks a node to write the files for some spans of a layer.
+type exportRequest struct {
+	Place backupPlace `json:"place"`
+	// Marker is an object that the node must find in a folder. It is empty for S3.
+	Marker string       `json:"marker,omitempty"`
+	Layer  backup.Layer `json:"layer"`
+	Spans  []keys.Span  `json:"spans"`
+}
+
+type exportReply struct {
+	Files []backup.File `json:"files"`
+	// Now is the node's clock after it has read the spans.
+	Now hlc.Timestamp `json:"now"`
+}
+
+// exportForPeer writes files for the node that coordinates a layer.
+func (n *Node) exportForPeer(ctx context.Context, req exportRequest) (reply exportReply, err error) {
+	loc, err := req.Place.open(ctx)
+	if err != nil {
+		return reply, err
+	}
+	defer loc.Close()
+	if req.Marker != "" {
+		if err := loc.FindMarker(ctx, req.Marker); err != nil {
+			return reply, fmt.Errorf("%s is another folder on this node: %w", loc, err)
+		}
+	}
+	reply.Files, err = n.export(ctx, loc.NewWriter(req.Layer), req.Layer.After, req.Layer.UpTo, req.Spans)
+	reply.Now = n.clock.Now()
+	return reply, err
+}
+
+// export writes the versions of spans in (after, upTo], or the rows at upTo if after is zero. The spans must be in key order.
+func (n *Node) export(ctx context.Context, w *backup.Writer, after, upTo hlc.Timestamp, spans []keys.Span) ([]backup.File, error) {
+	n.clock.Update(upTo)
+	add := func(r backup.Record) error { return w.Add(ctx, r) }
+	for _, span := range spans {
+		var err error
+		if after == 0 {
+			for span.Start != nil && err == nil {
+				span.Start, err = n.exportPage(ctx, span, upTo, exportPageBytes, add)
+			}
+		} else {
+			err = n.exportChanges(ctx, span, after, upTo, add)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return w.Finish(ctx)
+}
+
+// exportPage calls add for the first rows of a span. It returns the key at which the next page begins, or nil after the last one.
+func (n *Node) exportPage(ctx context.Context, span keys.Span, at hlc.Timestamp, bytes int64, add func(backup.Record) error) (keys.Key, error) {
+	var rows kv.Rows
+	b := kv.Batch{
+		Header: kv.Header{ReadTS: at, MaxBytes: bytes},
+		Ops:    []kv.Op{{Kind: kv.OpScan, Key: span.Start, EndKey: span.End, Rows: &rows}},
+	}
+	if err := (*backupSender)(n).Send(ctx, &b); err != nil {
+		return nil, err
+	}
+	for key, value, _, pos, ok := rows.Next(0); ok; key, value, _, pos, ok = rows.Next(pos) {
+		if !belongsInBackup(key, value) {
+			continue
+		}
+		if err := add(backup.Record{Key: key, Value: value}); err != nil {
+			return nil, err
+		}
+	}
+	return b.Ops[0].Resume, nil
+}
+
+func (n *Node) exportChanges(ctx context.Context, span keys.Span, after, upTo hlc.Timestamp, add func(backup.Record) error) error {
+	return changes.Read(ctx, (*backupSender)(n), span, after, upTo, func(c changes.Change) error {
+		switch {
+		case c.EndKey != nil:
+			return add(backup.Record{Op: backup.DeleteRange, TS: c.TS, Key: c.Key, Value: c.EndKey})
+		case !belongsInBackup(c.Key, c.Value):
+			return nil
+		case c.Deleted:
+			return add(backup.Record{Op: backup.Delete, TS: c.TS, Key: c.Key})
+		}
+		return add(backup.Record{Op: backup.Put, TS: c.TS, Key: c.Key, Value: c.Value})
+	})
+}
+
+// tablesOfThisCluster are the system tables that mean nothing in another cluster. They describe nodes, transactions whose records
+// are not in a backup, and positions in a history that is not in it either.
+var tablesOfThisCluster = []uint32{catalog.SysLeases, catalog.SysPrepared, catalog.SysNotifications, 15, 16}
+
+// belongsInBackup reports whether a backup includes a row. It leaves out the jobs that hold the keys of backups. A restored cluster
+// pauses the other jobs itself (package job).
+func belongsInBackup(key keys.Key, value []byte) bool {
+	table, _, ok := keys.DecodeTable(key)
+	switch {
+	case !ok:
+		return !liveness.IsOwnRow(key)
+	case table == catalog.SysJobs:
+		j, err := job.Decode(key, value)
+		return err != nil || j.Kind != job.Backup && j.Kind != job.Schedule && j.Kind != job.Restore
+	}
+	return !slices.Contains(tablesOfThisCluster, table)
+}
+
+var errPreparedInTheWay = errors.New("has to be decided first (COMMIT PREPARED or ROLLBACK PREPARED)")
+
+// backupSender is a kv.Sender that names a prepared transaction which blocks a read. Usually, a read moves the commit timestamp of
+// such a transaction beyond its own, so that the backup does not include the transaction. This is impossible if the transaction is
+// SERIALIZABLE and its earlier reads are no longer valid.
+type backupSender Node
+
+// Send implements kv.Sender.
+func (n *backupSender) Send(ctx context.Context, b *kv.Batch) error {
+	b.LockTimeoutMicros = backupWait.Microseconds()
+	err := n.dist.Send(ctx, b)
+	busy, ok := errors.AsType[*kv.LockNotAvailableError](err)
+	if !ok || n.stage.Load() < stageSQL {
+		return err
+	}
+	list, listErr := catalog.PreparedTransactions(ctx, sql.CatalogDB(n.db))
+	for _, t := range list {
+		if t.ID == busy.Conflict.Holder.ID {
+			return fmt.Errorf("the prepared transaction '%s' %w", t.GID, errPreparedInTheWay)
+		}
+	}
+	return errors.Join(err, listErr)
+}

@@ -1,0 +1,270 @@
+package server
+
+// These tests use the statements about backups, and restore moments of the history that they have written.
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/sql"
+)
+
+// line returns the rows of a query as one line.
+func (c client) line(text string) string {
+	c.t.Helper()
+	rows, err := c.query(c.t.Context(), text)
+	require.NoError(c.t, err, text)
+	return strings.Join(rows, " ")
+}
+
+// await waits until a query has a result.
+func (c client) await(text, want string) {
+	c.t.Helper()
+	for deadline := time.Now().Add(time.Minute); ; <-time.After(20 * time.Millisecond) {
+		if got := c.line(text); got == want || time.Now().After(deadline) {
+			require.Equal(c.t, want, got, text)
+			return
+		}
+	}
+}
+
+func moment(t *testing.T, n *Node) hlc.Timestamp {
+	ts, err := n.laterThanAll(t.Context())
+	require.NoError(t, err)
+	return ts
+}
+
+// TestRestoreWithinIncrementalBackup restores the moments between changes of all kinds.
+func TestRestoreWithinIncrementalBackup(t *testing.T) {
+	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'a'), (2, 'b')")
+	c.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
+	const state = "SELECT count(*), min(v), max(v), (SELECT count(*) FROM pg_class WHERE relname IN ('u', 'x')) FROM t WHERE v > ''"
+	states := map[hlc.Timestamp]string{}
+	for i, change := range []string{
+		"UPDATE t SET v = 'c' WHERE id = 2; DELETE FROM t WHERE id = 1",
+		"INSERT INTO t SELECT g, 'row' || g FROM generate_series(3, 3000) g; CREATE INDEX x ON t (v)",
+		"CREATE TABLE u AS SELECT * FROM t; TRUNCATE t",
+		"DROP TABLE t; ALTER TABLE u RENAME TO t",
+	} {
+		c.must(ctx, change)
+		states[moment(t, n)] = c.line(state)
+		if i%2 == 1 {
+			c.must(ctx, fmt.Sprintf("BACKUP INTO LATEST IN '%s'", dir))
+		}
+	}
+	require.Equal(t, "[succeeded 3]", c.line("SELECT status, count(*) FROM spanlite_jobs WHERE kind = 'backup' GROUP BY 1"))
+	require.Regexp(t, `^\[full .*\] \[incremental .*\] \[incremental .*\]$`, c.line(fmt.Sprintf("SHOW BACKUPS IN '%s'", dir)))
+	for at, want := range states {
+		require.Equal(t, want, restoredClient(t, dir, at).line(state))
+	}
+}
+
+// TestRestoredCountersRepeatNothing restores a moment at which a transaction has committed, but has not yet drawn its numbers.
+func TestRestoredCountersRepeatNothing(t *testing.T) {
+	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "CREATE SEQUENCE down INCREMENT -1; CREATE TABLE t (a serial UNIQUE, b int DEFAULT nextval('down') UNIQUE)")
+	c.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
+	c.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM t")
+	at := moment(t, n)
+	c.must(ctx, "INSERT INTO t SELECT FROM generate_series(1, 100); COMMIT")
+	c.must(ctx, "SELECT setval('t_a_seq', 1); DROP SEQUENCE down CASCADE")
+	c.must(ctx, fmt.Sprintf("BACKUP INTO LATEST IN '%s'", dir))
+	restored := restoredClient(t, dir, at)
+	restored.must(ctx, "INSERT INTO t SELECT FROM generate_series(1, 100)")
+	require.Equal(t, "[200]", restored.line("SELECT count(*) FROM t"))
+}
+
+func TestBackupStatementsRefuse(t *testing.T) {
+	ctx, dir, cfg := t.Context(), t.TempDir(), inMemory()
+	cfg.AuditLog = filepath.Join(t.TempDir(), "audit")
+	n := startNode(t, cfg)
+	c, keyFile := connectTo(t, ctx, n), filepath.Join(t.TempDir(), "key")
+	require.NoError(t, os.WriteFile(keyFile, []byte(strings.Repeat("ab", 32)+"\n"), 0o600))
+	expand := strings.NewReplacer("DIR", dir, "KEY", keyFile).Replace
+	c.must(ctx, "CREATE ROLE eve")
+	c.must(ctx, expand("CREATE SCHEDULE s FOR BACKUP INTO 'DIR/s' RECURRING '@yearly' WITH (key_file = 'KEY', retention = '2 days')"))
+	for text, want := range map[string]string{
+		"BACKUP INTO 's3:/x?AWS_SECRET_ACCESS_KEY=hush'":                                           "22023",
+		"BACKUP INTO 'gs://x'":                                                                     "22023",
+		"BACKUP INTO 'relative'":                                                                   "22023",
+		"BACKUP INTO 'DIR'":                                                                        "22023",
+		"BACKUP INTO 'DIR/s'":                                                                      "22023",
+		"BACKUP INTO 'DIR/x' WITH (key_file = 'key')":                                              "22023",
+		"BACKUP INTO 'DIR/x' WITH (key_file = 'DIR/s/LOCATION')":                                   "58030",
+		"BACKUP INTO 'DIR/x' WITH (key_file)":                                                      "42601",
+		"BACKUP INTO 'DIR/x' WITH (retention = '1 day')":                                           "42601",
+		"BACKUP INTO LATEST IN 'DIR/x'":                                                            "58P01",
+		"SHOW BACKUPS IN 'DIR/x'":                                                                  "58P01",
+		"SHOW BACKUPS IN 'DIR/s' WITH (key_file = 'KEY')":                                          "",
+		"BEGIN; BACKUP INTO 'DIR/x'":                                                               "25001",
+		"DO $$BEGIN BACKUP INTO 'DIR/x'; END$$":                                                    "0A000",
+		"CREATE SCHEDULE s FOR BACKUP INTO 'DIR/x' RECURRING '@daily'":                             "42710",
+		"CREATE SCHEDULE IF NOT EXISTS s FOR BACKUP INTO 'DIR/x' RECURRING '@daily'":               "",
+		"CREATE SCHEDULE x FOR BACKUP INTO 'DIR/s' RECURRING '@daily' WITH (key_file = 'KEY')":     "55006",
+		"CREATE SCHEDULE x FOR BACKUP INTO 'DIR/x' RECURRING 'daily'":                              "22023",
+		"CREATE SCHEDULE x FOR BACKUP INTO 'DIR/x' RECURRING ''":                                   "22023",
+		"CREATE SCHEDULE x FOR BACKUP INTO 'DIR/x' RECURRING '0 0 30 2 *'":                         "22023",
+		"CREATE SCHEDULE x FOR BACKUP INTO 'DIR/x' RECURRING '@every -1h'":                         "22023",
+		"CREATE SCHEDULE x FOR BACKUP INTO 'DIR/x' RECURRING '@daily' WITH (archive = '1 ms')":     "22023",
+		"CREATE SCHEDULE x FOR BACKUP INTO 'DIR/x' RECURRING '@daily' WITH (retention = '-1 day')": "22023",
+		"DROP SCHEDULE x":                       "42704",
+		"DROP SCHEDULE IF EXISTS x":             "",
+		"SET ROLE eve; BACKUP INTO 'DIR/x'":     "42501",
+		"SET ROLE eve; SHOW BACKUPS IN 'DIR/s'": "42501",
+		"SET ROLE eve; CREATE SCHEDULE x FOR BACKUP INTO 'DIR/x' RECURRING '@daily'": "42501",
+		"SET ROLE eve; DROP SCHEDULE s":                                              "42501",
+		"SET ROLE eve; SELECT * FROM spanlite_backup_schedules":                      "42501",
+	} {
+		err := c.exec(ctx, expand(text))
+		require.Equal(t, want, code(err), "%s: %v", text, err)
+		require.NotContains(t, fmt.Sprint(err), "hush")
+		c.must(ctx, "ROLLBACK")
+	}
+	require.NoDirExists(t, filepath.Join(dir, "x"))
+	require.Equal(t, "[s t 2 days]", c.line("SELECT name, encrypted, retention FROM spanlite_backup_schedules"))
+	require.NotContains(t, c.line("SELECT query FROM pg_stat_activity WHERE query <> 's3://b?AWS_SECRET_ACCESS_KEY=hush'"), "hush")
+	audit, err := os.ReadFile(cfg.AuditLog)
+	require.NoError(t, err)
+	require.Contains(t, string(audit), "CREATE SCHEDULE s")
+}
+
+func collectGarbage(t *testing.T, n *Node) {
+	for _, d := range n.RangeDescriptors() {
+		_, err := n.handleRange(t.Context(), rangeRequest{Verb: store.VerbGC, Range: d.RangeID})
+		require.NoError(t, err)
+	}
+}
+
+// TestBackupsAndGarbageCollection checks that a schedule keeps the history that it needs, also while it is paused. Without a
+// schedule, the loss of the history must be reported.
+func TestBackupsAndGarbageCollection(t *testing.T) {
+	ctx, single, scheduled, cfg := t.Context(), t.TempDir(), t.TempDir(), inMemory()
+	cfg.GCTTL = 200 * time.Millisecond
+	n := startNode(t, cfg)
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v")
+	c.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", single))
+	c.must(ctx, "UPDATE t SET v = 2")
+	c.must(ctx, fmt.Sprintf("CREATE SCHEDULE s FOR BACKUP INTO '%s' RECURRING '@every 1s' FULL BACKUP '@yearly'", scheduled))
+	c.await("SELECT last_backup IS NOT NULL FROM spanlite_backup_schedules", "[t]")
+	job := strings.Trim(c.line("SELECT job FROM spanlite_backup_schedules"), "[]")
+	c.must(ctx, "PAUSE JOB "+job)
+	c.must(ctx, "UPDATE t SET v = 3")
+	at := moment(t, n)
+	c.must(ctx, "UPDATE t SET v = 4")
+	c.must(ctx, "SELECT pg_sleep(0.4)") // the versions expire
+	collectGarbage(t, n)
+	require.ErrorContains(t, c.exec(ctx, fmt.Sprintf("BACKUP INTO LATEST IN '%s'", single)), "make a full backup")
+	c.must(ctx, "RESUME JOB "+job)
+	c.await(fmt.Sprintf("SELECT restorable_to > '%s' FROM spanlite_backup_schedules", backup.FormatTime(at)), "[t]")
+	require.Equal(t, "[3]", restoredClient(t, scheduled, at).line("SELECT v FROM t"))
+
+	// If its backups disappear, the schedule begins again.
+	c.must(ctx, "PAUSE JOB "+job)
+	require.NoError(t, os.Rename(filepath.Join(scheduled, "manifests"), filepath.Join(scheduled, "lost")))
+	c.must(ctx, "RESUME JOB "+job)
+	require.Eventually(t, func() bool {
+		fulls, _ := filepath.Glob(filepath.Join(scheduled, "manifests", "*_full"))
+		return len(fulls) > 0
+	}, time.Minute, 20*time.Millisecond)
+	c.must(ctx, "DROP SCHEDULE s")
+	c.await("SELECT status FROM spanlite_jobs WHERE job = "+job, "[cancelled]")
+	protected, err := liveness.Protected(ctx, n.dist, time.Now())
+	require.NoError(t, err)
+	require.Zero(t, protected)
+}
+
+// TestRetention checks that a schedule deletes old backups, and that all moments of the retention stay restorable meanwhile.
+func TestRetention(t *testing.T) {
+	const retention = time.Second
+	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
+	connectTo(t, ctx, n).must(ctx, fmt.Sprintf(
+		"CREATE SCHEDULE s FOR BACKUP INTO '%s' RECURRING '@every 1s' FULL BACKUP '@every 2s' WITH (retention = '%s')", dir, retention))
+	loc, err := backup.Open(ctx, dir, nil)
+	require.NoError(t, err)
+	defer loc.Close()
+	var first hlc.Timestamp
+	for deadline := time.Now().Add(time.Minute); ; <-time.After(20 * time.Millisecond) {
+		require.True(t, time.Now().Before(deadline), "nothing is deleted")
+		layers, err := loc.Layers(ctx)
+		require.NoError(t, err)
+		periods := layers.Restorable()
+		if first == 0 && len(periods) > 0 {
+			first = periods[0].From
+		}
+		if len(periods) == 1 && periods[0].From > first {
+			require.LessOrEqual(t, periods[0].From, n.clock.Now().Add(-retention))
+			return
+		}
+	}
+}
+
+// TestExportNeedsSameFolder checks that a node does not write to a copy of the folder, or to a new one at the same path.
+func TestExportNeedsSameFolder(t *testing.T) {
+	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
+	loc, place, err := (*backups)(n).prepare(ctx, sql.BackupTarget{URL: dir}, true)
+	require.NoError(t, err)
+	defer loc.Close()
+	copied, other := t.TempDir(), t.TempDir()
+	require.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
+	req := exportRequest{Place: place, Layer: backup.Layer{Kind: backup.Full, UpTo: moment(t, n)}, Spans: []keys.Span{backupSpan}}
+	req.Marker, err = loc.Mark(ctx, req.Layer)
+	require.NoError(t, err)
+	for _, req.Place.URL = range []string{dir, copied, other} {
+		reply, err := n.exportForPeer(ctx, req)
+		require.Equal(t, req.Place.URL == dir, err == nil && len(reply.Files) > 0, "%v", err)
+	}
+}
+
+// TestLayerContinues checks that a new attempt at a layer keeps the files that an earlier one has saved, and writes the rest.
+func TestLayerContinues(t *testing.T) {
+	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
+	connectTo(t, ctx, n).must(ctx, "CREATE TABLE t AS SELECT 7 AS v")
+	loc, place, err := (*backups)(n).prepare(ctx, sql.BackupTarget{URL: dir}, true)
+	require.NoError(t, err)
+	defer loc.Close()
+	begun := &backup.Manifest{
+		Layer: backup.Layer{Kind: backup.Full, UpTo: moment(t, n)}, Cluster: n.ClusterID(),
+		Spans: []keys.Span{{Start: keys.TableMin, End: keys.TablePrefix(nil, keys.FirstUserTable)}},
+	}
+	begun.Files, err = n.export(ctx, loc.NewWriter(begun.Layer), 0, begun.UpTo, begun.Spans)
+	require.NoError(t, err)
+	require.NoError(t, loc.SaveProgress(ctx, begun))
+	m, err := n.writeLayer(ctx, loc, place, begun.Layer, func(context.Context, float64) error { return nil })
+	require.NoError(t, err)
+	require.Len(t, m.Files, 2)
+	require.Equal(t, begun.Files[0], m.Files[0])
+	require.Equal(t, "[7]", restoredClient(t, dir, 0).line("SELECT v FROM t"))
+}
+
+func TestPlanExport(t *testing.T) {
+	key := func(b byte) keys.Key { return keys.Key{0x10, b} }
+	span := func(from, to keys.Key) keys.Span { return keys.Span{Start: from, End: to} }
+	ranges := []sql.RangeInfo{
+		{Start: keys.KeyMin, Leaseholder: 1}, {Start: key(1), Leaseholder: 1, Bytes: exportTaskBytes}, {Start: key(2), Leaseholder: 2},
+		{Start: key(6)}, {Start: key(7), Leaseholder: 1, Bytes: 5},
+	}
+	tasks, _, left := planExport(ranges, []keys.Span{span(key(5), key(8)), span(key(3), key(4))}, false)
+	require.Equal(t, map[keys.NodeID][]*exportTask{
+		1: {{spans: []keys.Span{span(keys.SystemMin, key(2))}, bytes: exportTaskBytes}, {spans: []keys.Span{span(key(8), keys.KeyMax)}, bytes: 5}},
+		2: {{spans: []keys.Span{span(key(2), key(3)), span(key(4), key(5))}}},
+	}, tasks)
+	require.EqualValues(t, exportTaskBytes+5, left)
+	tasks, _, _ = planExport(nil, nil, true)
+	require.Equal(t, []keys.Span{backupSpan}, tasks[0][0].spans)
+}
