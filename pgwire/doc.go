@@ -13,6 +13,8 @@
 //	socket -> reader (one buffer) -> conn.dispatch -> Session
 //	socket <- writer (one buffer) <- conn (sql.Client) <-+
 //
+// During a replication stream, one goroutine of the session receives while others send (copyboth.go).
+//
 // The messages that determine throughput (Bind, Execute, DataRow, CommandComplete) are encoded and decoded by hand without
 // allocations. The others use pgproto3.
 //

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -195,10 +196,8 @@ func parseStartupParameters(b []byte, args *sql.SessionArgs) (unknown []string, 
 			}
 			args.Settings = append(args.Settings, settings...)
 		case name == "replication":
-			switch strings.ToLower(value) {
-			case "", "false", "off", "no", "0", "f", "n":
-			default:
-				return nil, fatal(sqlstate.FeatureNotSupported, "replication connections are not supported")
+			if args.Replication, err = wantsReplication(value); err != nil {
+				return nil, err
 			}
 		case strings.HasPrefix(name, "_pq_."):
 			unknown = append(unknown, name)
@@ -207,6 +206,19 @@ func parseStartupParameters(b []byte, args *sql.SessionArgs) (unknown []string, 
 		}
 	}
 	return unknown, nil
+}
+
+// wantsReplication parses the parameter "replication". The value database asks for logical replication, and true for physical.
+func wantsReplication(value string) (bool, error) {
+	switch physical, ok := settings.ParseBool(value); {
+	case physical:
+		return false, fatal(sqlstate.FeatureNotSupported, "physical replication is not supported").
+			WithHint("Use replication=database for logical replication, or a backup for a copy of the cluster.")
+	case ok || value == "" || value == "database":
+		return value == "database", nil
+	}
+	return false, fatal(sqlstate.InvalidParameterValue, "invalid value for parameter \"replication\": \"%s\"", value).
+		WithHint("Valid values are: \"false\", 0, \"true\", 1, \"database\".")
 }
 
 // parseOptions parses the parameter "options". It contains words of the form "-c name=value" and "--name=value". A backslash

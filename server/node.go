@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -560,6 +561,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 		Memory: n.memory, Scans: n.scans, Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
 		GCTTL: n.cfg.GCTTL, Cluster: (*cluster)(n), Logger: n.log, Audit: n.audit, Backups: (*backups)(n),
 		Waits: (*tableWaits)(n), ClusterVersion: n.version, Changefeeds: n.changefeeds(),
+		ClusterID: binary.BigEndian.Uint64(n.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
 	n.stage.Store(stageSQL)
 	n.jobs.Serve(n.jobWorkers())

@@ -35,6 +35,7 @@ func (c *discardClient) CopyIn(bool, int) (sql.CopySource, error) {
 func (c *discardClient) CopyOut(bool, int) error       { return nil }
 func (c *discardClient) CopyData([]byte) error         { return nil }
 func (c *discardClient) CopyDone() error               { return nil }
+func (c *discardClient) CopyBoth() (sql.Duplex, error) { return nil, nil }
 func (c *discardClient) SetConversion(*types.Settings) {}
 func (c *discardClient) SyncFollows() bool             { return true }
 func (c *discardClient) Mark() sql.OutputMark          { return sql.OutputMark{} }

@@ -30,12 +30,12 @@ func TestSnapshots(t *testing.T) {
 		}
 		c.must(ctx, "COMMIT")
 		for begin, want := range map[string]string{
-			"BEGIN; SET TRANSACTION SNAPSHOT '" + id + "'":                                                     "0A000",
-			"BEGIN ISOLATION LEVEL REPEATABLE READ; SET TRANSACTION SNAPSHOT '" + id + "'":                     "0A000",
-			"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT 'x'":                    "22023",
-			"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT 'FFFFFFFF-00000000-1'":  "22023",
-			"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT 1; SET TRANSACTION SNAPSHOT '" + id + "'": "25001",
-			"BEGIN; SAVEPOINT s; SELECT pg_export_snapshot()":                                                  "25001",
+			"BEGIN; SET TRANSACTION SNAPSHOT '" + id + "'":                                                          "0A000",
+			"BEGIN ISOLATION LEVEL REPEATABLE READ; SET TRANSACTION SNAPSHOT '" + id + "'; CREATE TABLE written ()": "25006",
+			"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT 'x'":                         "22023",
+			"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT 'FFFFFFFF-00000000-1'":       "22023",
+			"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SELECT 1; SET TRANSACTION SNAPSHOT '" + id + "'":      "25001",
+			"BEGIN; SAVEPOINT s; SELECT pg_export_snapshot()":                                                       "25001",
 		} {
 			require.Equal(t, want, code(c.exec(ctx, begin)), begin)
 			c.must(ctx, "ROLLBACK")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/replication"
 )
 
 // activity is the part of a session's state that pg_stat_activity shows. The goroutines of other sessions read it, so it has its
@@ -51,6 +52,9 @@ type Activity struct {
 	TableLocks []catalog.TableLockInfo `json:",omitempty"`
 	// AdvisoryLocks are the advisory locks that the session holds.
 	AdvisoryLocks []AdvisoryLock `json:",omitempty"`
+	// Replication is set for a replication connection, and Stream while it sends changes.
+	Replication bool                `json:",omitempty"`
+	Stream      *replication.Status `json:",omitempty"`
 }
 
 // activityQueryBytesMax is PostgreSQL's track_activity_query_size.
@@ -129,5 +133,6 @@ func (s *Session) Activity() Activity {
 		State: a.state, Query: a.query, SessionID: s.id,
 		ApplicationName: a.application, QueryID: a.queryID.Load(), TransactionStart: a.txnStarted,
 		DatabaseID: s.database, UserID: s.loginUserID,
+		Replication: s.args.Replication, Stream: s.slots.Status(),
 	}
 }

@@ -133,12 +133,13 @@ type advisoryState struct {
 	// There are several only if a leaseholder did not answer when a lock was released.
 	holders      []*advisoryHolder
 	advisoryOpen bool
-	// advisoryCalls is the number of calls that have acquired or released session-level locks. A rollback does not undo them.
-	advisoryCalls int
-	// advisoryGrants are the session-level locks that the current attempt to run a statement has acquired. advisoryUnlocks is the
-	// number of calls that have released session-level locks.
-	advisoryGrants  []advisoryGrant
-	advisoryUnlocks int
+	// lastingCalls is the number of calls that have acquired or released session-level locks, or have used replication slots. A
+	// rollback does not undo them.
+	lastingCalls int
+	// advisoryGrants are the session-level locks that the current attempt to run a statement has acquired. irrevocableCalls is the
+	// number of calls that even undoAdvisory cannot undo: releases of session-level locks, and uses of slots.
+	advisoryGrants   []advisoryGrant
+	irrevocableCalls int
 }
 
 // callAdvisory executes the pg_advisory functions. ok is false for other functions.
@@ -151,10 +152,10 @@ func (s *Session) callAdvisory(ec *expr.EvalContext, fn *expr.Function, args []t
 		}
 	}
 	if !strings.HasPrefix(name, "xact") {
-		s.advisoryCalls++
+		s.lastingCalls++
 	}
 	if strings.HasPrefix(name, "unlock") {
-		s.advisoryUnlocks++
+		s.irrevocableCalls++
 	}
 	if name == "unlock_all" {
 		s.unlockAllAdvisory()
@@ -294,13 +295,13 @@ func (s *Session) freeAdvisory() {
 type advisoryMark struct{ grants, unlocks int }
 
 func (s *Session) markAdvisory() advisoryMark {
-	return advisoryMark{len(s.advisoryGrants), s.advisoryUnlocks}
+	return advisoryMark{len(s.advisoryGrants), s.irrevocableCalls}
 }
 
 // undoAdvisory releases the session-level locks that a statement has acquired since the mark, so that the statement can run
 // again. It returns false if the statement has also released locks, because other sessions may hold them by now.
 func (s *Session) undoAdvisory(m advisoryMark) bool {
-	if s.advisoryUnlocks != m.unlocks {
+	if s.irrevocableCalls != m.unlocks {
 		return false
 	}
 	for _, g := range s.advisoryGrants[m.grants:] {

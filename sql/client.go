@@ -3,6 +3,7 @@ package sql
 import (
 	"strings"
 
+	"github.com/spanlite/spanlite/sql/replication"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -28,6 +29,8 @@ type SessionArgs struct {
 	Settings []Setting
 	// subscriber means that the session applies the changes of a subscription.
 	subscriber bool
+	// Replication means that the session also accepts the commands of package replication.
+	Replication bool
 }
 
 // The transaction states of ReadyForQuery.
@@ -101,6 +104,15 @@ type CopyStream interface {
 	CopyOut(binary bool, columns int) error
 	CopyData(data []byte) error
 	CopyDone() error
+	// CopyBoth begins to transfer data in both directions. The caller must close the result before it uses the client again.
+	CopyBoth() (Duplex, error)
+}
+
+// Duplex is the connection during a replication stream.
+type Duplex interface {
+	replication.Conn
+	// Close returns to the normal protocol. All calls of the other methods must have returned.
+	Close()
 }
 
 // OutputBuffer undoes and repeats output, so that the session can repeat a transaction that the client has not seen.

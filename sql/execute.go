@@ -698,6 +698,7 @@ func (s *Session) afterCommit(coll *catalog.Collection, wrote bool) error {
 			return err
 		}
 		s.adoptTemporary(coll)
+		s.reviewSlots(coll)
 	}
 	if wrote && len(s.tempEmptied) > 0 {
 		return s.srv.cfg.Schema.EmptyTemp(&s.ctx, s.tempSchema, s.tempEmptied)

@@ -71,6 +71,11 @@ func (f systemFunctions) CallSystemSet(ec *expr.EvalContext, fn *expr.Function, 
 	case "pg_event_trigger_dropped_objects":
 		rows, err := sysfunc.New((*functionHost)(f.s)).DroppedObjects(ec)
 		return &expr.RowSet{Rows: rows}, err
+	case "pg_get_publication_tables":
+		rows, err := sysfunc.New((*functionHost)(f.s)).PublicationTables(ec, args[0].Str())
+		return &expr.RowSet{Rows: rows}, err
+	case "pg_logical_slot_get_changes", "pg_logical_slot_get_binary_changes", "pg_logical_slot_peek_changes", "pg_logical_slot_peek_binary_changes":
+		return f.s.slotChanges(fn.Name, args)
 	case "ts_stat":
 		return f.s.textSearchStatistics(ec, args)
 	case "pg_listening_channels":
@@ -136,6 +141,16 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 	"pg_is_in_recovery": func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
 		return types.False, nil
 	},
+
+	"pg_create_logical_replication_slot": (*Session).createLogicalSlot,
+	"pg_drop_replication_slot":           (*Session).dropSlot,
+	"pg_replication_slot_advance":        (*Session).advanceSlot,
+	"pg_current_wal_lsn":                 (*Session).currentLSN,
+	"pg_current_wal_insert_lsn":          (*Session).currentLSN,
+	"pg_current_wal_flush_lsn":           (*Session).currentLSN,
+	"pg_last_wal_receive_lsn":            notInRecovery,
+	"pg_last_wal_replay_lsn":             notInRecovery,
+	"pg_last_xact_replay_timestamp":      notInRecovery,
 
 	"spanlite_current_of": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		key, t, err := s.currentRow(args)

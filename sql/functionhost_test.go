@@ -15,9 +15,9 @@ import (
 // refused are functions that return the error 0A000 when they are called. They can be parsed and bound, so that tools can explain
 // queries that contain them.
 var refused = []string{
-	"inet_client_addr", "inet_client_port", "inet_server_addr", "inet_server_port", "pg_collation_actual_version", "pg_current_wal_lsn",
-	"pg_database_collation_actual_version", "pg_get_replica_identity_index",
-	"pg_jit_available", "pg_last_wal_replay_lsn", "pg_relation_filenode", "pg_relation_filepath", "pg_reload_conf",
+	"inet_client_addr", "inet_client_port", "inet_server_addr", "inet_server_port", "pg_collation_actual_version",
+	"pg_database_collation_actual_version",
+	"pg_jit_available", "pg_relation_filenode", "pg_relation_filepath", "pg_reload_conf",
 	"pg_safe_snapshot_blocking_pids", "pg_sequence_last_value", "pg_stat_get_dead_tuples", "pg_stat_get_live_tuples",
 	"pg_stat_get_numscans", "pg_stat_reset",
 }

@@ -22,7 +22,7 @@ type pipeline struct {
 	// number is the number of repetitions. began is the time of the first step.
 	number int
 	began  time.Time
-	// locks is the value of Session.advisoryCalls at the first step.
+	// locks is the value of Session.lastingCalls at the first step.
 	locks int
 }
 
@@ -45,7 +45,7 @@ const (
 func (l *pipeline) enter(s *Session, p *portal, rowsMax int64) {
 	if s.txn.block == blockNone {
 		l.reset()
-		l.whole, l.began, l.locks = true, time.Now(), s.advisoryCalls
+		l.whole, l.began, l.locks = true, time.Now(), s.lastingCalls
 	}
 	if !l.whole {
 		return
@@ -126,7 +126,7 @@ func (s *Session) repeatPipeline(err error, commit bool) error {
 
 func (s *Session) mayRepeatPipeline(err error) bool {
 	l := &s.pipeline
-	if l.number == repeatsMax || len(s.portals) > 0 || l.locks != s.advisoryCalls || !s.isConflict(err) {
+	if l.number == repeatsMax || len(s.portals) > 0 || l.locks != s.lastingCalls || !s.isConflict(err) {
 		return false
 	}
 	if limit := s.vars.StatementTimeout; limit != 0 && time.Since(l.began) > limit {

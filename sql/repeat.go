@@ -24,7 +24,7 @@ type attempt struct {
 	// repeats is the number of times that the transaction was repeated. began is the time of the first attempt.
 	repeats int
 	began   time.Time
-	// mark is the position of the transaction's first answer. locks is the value of Session.advisoryCalls at that time.
+	// mark is the position of the transaction's first answer. locks is the value of Session.lastingCalls at that time.
 	mark  OutputMark
 	locks int
 }
@@ -40,7 +40,7 @@ func (a *attempt) enter(s *Session, i int) {
 	if a.first != i || a.began.IsZero() {
 		a.first, a.repeats, a.began = i, 0, time.Now()
 	}
-	a.mark, a.locks = s.client.Mark(), s.advisoryCalls
+	a.mark, a.locks = s.client.Mark(), s.lastingCalls
 }
 
 // leave records that the statement st of the message has run.
@@ -63,7 +63,7 @@ func isTransactionEnd(st ast.Statement) bool {
 // startOver rolls back the transaction so that it can run again, after the last of the statements has failed with err. If the
 // transaction cannot be repeated, startOver returns false and changes nothing.
 func (s *Session) startOver(a *attempt, statements []parser.Statement, err error) bool {
-	if a.first < 0 || len(statements)-a.first < 2 || a.repeats == repeatsMax || !s.isConflict(err) || a.locks != s.advisoryCalls {
+	if a.first < 0 || len(statements)-a.first < 2 || a.repeats == repeatsMax || !s.isConflict(err) || a.locks != s.lastingCalls {
 		return false
 	}
 	if limit := s.vars.StatementTimeout; limit != 0 && time.Since(a.began) > limit {

@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/notify"
+	"github.com/spanlite/spanlite/sql/replication/slot"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/stats"
@@ -39,6 +40,8 @@ type Config struct {
 	Version string
 	// Changefeeds plans change feeds. It may be nil.
 	Changefeeds Changefeeds
+	// ClusterID distinguishes the cluster from all others, including those that were restored from its backups.
+	ClusterID uint64
 	// ClusterVersion says which formats all nodes understand. It may be nil.
 	ClusterVersion *clusterversion.Gate
 	// Scans runs scans on the leaseholders. This node also uses it for queries that read several ranges. If it is nil, the
@@ -78,6 +81,7 @@ type Server struct {
 	commits commitLog
 	numbers numberLog
 	notify  *notify.Hub
+	slots   *slot.Store
 	// roleShares divides cfg.Memory between roles.
 	roleShares roleShares
 	analyst    *analyst
@@ -161,6 +165,7 @@ func NewServer(cfg Config) *Server {
 		hub.WakeOthers = cfg.Cluster.WakeListeners
 	}
 	srv.notify = notify.NewHub(hub)
+	srv.slots = &slot.Store{DB: srv.catalogDB(), Cluster: cfg.ClusterID, Version: cfg.ClusterVersion, MaxAge: srv.maxSlotAge}
 	srv.analyst = newAnalyst(srv)
 	return srv
 }

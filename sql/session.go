@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/parser"
+	"github.com/spanlite/spanlite/sql/replication"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -44,6 +45,7 @@ type Session struct {
 	activity      activity
 	notices       *notify.Session
 	routines      *routine.Runner
+	slots         *replication.Session
 
 	// lastWrite is a timestamp after the session's last commit with writes. See noteWrite.
 	lastWrite hlc.Timestamp
@@ -72,6 +74,12 @@ func (srv *Server) NewSession(ctx context.Context, args SessionArgs, client Clie
 	if err := s.login(ctx); err != nil {
 		return nil, fatalError(err)
 	}
+	if err := s.checkReplicationLogin(); err != nil {
+		return nil, fatalError(err)
+	}
+	s.slots = replication.NewSession(replication.Config{
+		Host: (*replicationHost)(s), Slots: srv.slots, Catalog: srv.cfg.Catalog, Database: s.database, PID: args.PID,
+	})
 	s.openMemory()
 	if err := s.initialSettings(); err != nil {
 		s.closeMemory()
@@ -106,6 +114,7 @@ func (s *Session) Close() {
 	if err := s.dropTemporary(); err != nil {
 		s.srv.cfg.Logger.Warn("cannot drop temporary tables; a job will drop them", "error", err)
 	}
+	s.slots.Close(&s.ctx)
 	s.notices.UnlistenAll()
 	s.unlockAllAdvisory()
 	s.ctx.finish()
@@ -185,6 +194,11 @@ func (s *Session) Query(text string) error {
 	defer s.endActivity()
 	s.closePortal(&s.unnamedPortal)
 	s.pipeline.reset()
+	if s.args.Replication {
+		if done, err := s.replicationCommand(text); done {
+			return err
+		}
+	}
 	if done, err := s.queryShared(text); done {
 		return err
 	}

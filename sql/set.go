@@ -162,7 +162,8 @@ func (s *Session) setting(name string) (string, error) {
 			return "", sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser or have privileges of pg_read_all_settings to examine \"%s\"", v.Name)
 		}
 		if v.Cluster {
-			return s.clusterSetting(v), nil
+			_, shown := v.Stored(s.clusterSetting(v))
+			return shown, nil
 		}
 	}
 	return s.vars.Get(name)

@@ -36,11 +36,14 @@ func (s *Session) exportSnapshot(*expr.EvalContext, []types.Datum) (types.Datum,
 	if err := t.Settle(&s.ctx); err != nil { // a settled snapshot does not move
 		return types.Null, err
 	}
-	ts := uint64(t.ReadTimestamp())
-	return types.NewString(fmt.Sprintf("%08X-%08X-1", ts>>32, uint32(ts))), nil
+	return types.NewString(snapshotName(t.ReadTimestamp())), nil
 }
 
-// importSnapshot executes SET TRANSACTION SNAPSHOT.
+func snapshotName(ts hlc.Timestamp) string {
+	return fmt.Sprintf("%08X-%08X-1", uint64(ts)>>32, uint32(ts))
+}
+
+// importSnapshot executes SET TRANSACTION SNAPSHOT. The transaction becomes read-only.
 func (s *Session) importSnapshot(st *ast.SetTransaction) error {
 	switch {
 	case s.txn.queried || s.txn.asOf != 0 || len(s.txn.savepoints) > 0:
@@ -51,9 +54,6 @@ func (s *Session) importSnapshot(st *ast.SetTransaction) error {
 	m := snapshotID.FindStringSubmatch(st.Snapshot)
 	if m == nil {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid snapshot identifier: \"%s\"", st.Snapshot)
-	}
-	if !s.txn.readOnly {
-		return sqlstate.Unsupported("SET TRANSACTION SNAPSHOT in a read-write transaction").WithHint("Make the transaction READ ONLY first.")
 	}
 	n, err := strconv.ParseUint(m[1]+m[2], 16, 64)
 	if err != nil {

@@ -169,18 +169,21 @@ func (c *applyClient) Next() ([]byte, error) {
 	return c.buffer[:n], err
 }
 
-func (*applyClient) BeginRows([]Column, []int16) error          { return nil }
-func (*applyClient) Batch(*types.Batch, int, int) error         { return nil }
-func (*applyClient) Row(types.Row) error                        { return nil }
-func (*applyClient) Complete(Tag) error                         { return nil }
-func (*applyClient) Suspended() error                           { return nil }
-func (*applyClient) Empty() error                               { return nil }
-func (*applyClient) Notice(*sqlstate.Error)                     {}
-func (*applyClient) ParameterStatus(string, string)             {}
-func (*applyClient) Notification(uint32, string, string)        {}
-func (*applyClient) CopyOut(bool, int) error                    { return nil }
-func (*applyClient) CopyData([]byte) error                      { return nil }
-func (*applyClient) CopyDone() error                            { return nil }
+func (*applyClient) BeginRows([]Column, []int16) error   { return nil }
+func (*applyClient) Batch(*types.Batch, int, int) error  { return nil }
+func (*applyClient) Row(types.Row) error                 { return nil }
+func (*applyClient) Complete(Tag) error                  { return nil }
+func (*applyClient) Suspended() error                    { return nil }
+func (*applyClient) Empty() error                        { return nil }
+func (*applyClient) Notice(*sqlstate.Error)              {}
+func (*applyClient) ParameterStatus(string, string)      {}
+func (*applyClient) Notification(uint32, string, string) {}
+func (*applyClient) CopyOut(bool, int) error             { return nil }
+func (*applyClient) CopyData([]byte) error               { return nil }
+func (*applyClient) CopyDone() error                     { return nil }
+func (*applyClient) CopyBoth() (Duplex, error) {
+	return nil, sqlstate.Unsupported("replication in a subscription")
+}
 func (*applyClient) Mark() OutputMark                           { return OutputMark{} }
 func (*applyClient) Rewind(OutputMark) bool                     { return true }
 func (*applyClient) Output(_, _ OutputMark) (_ []byte, ok bool) { return nil, true }

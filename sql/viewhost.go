@@ -35,8 +35,8 @@ func (h *viewHost) Settings(emit func(system.Setting) error) error {
 			Context: string(v.Context), Kind: string(v.Kind), Boot: v.Boot, EnumValues: v.Values,
 		}
 		out.Source, out.Reset = s.vars.Origin(v)
-		if v.PerDatabase {
-			out.Value = s.clusterSetting(v)
+		if v.Cluster {
+			out.Value, _ = v.Stored(s.clusterSetting(v))
 			out.Reset = out.Value
 		}
 		out.Min, out.Max = v.Limits()
@@ -64,10 +64,10 @@ func (h *viewHost) Activity(emit func(system.Activity) error) error {
 		a := &all[i]
 		out := system.Activity{
 			PID: int64(a.PID), Database: a.Database, User: a.User, Application: a.ApplicationName,
-			DatabaseID: uint32(a.DatabaseID), UserID: uint32(a.UserID),
+			DatabaseID: uint32(a.DatabaseID), UserID: uint32(a.UserID), Replication: a.Replication,
 		}
 		if s.mayWatch(coll, a.UserID) {
-			out.QueryID = a.QueryID
+			out.QueryID, out.Sender = a.QueryID, shownSender(a.Stream)
 			out.WaitType, out.WaitEvent = waitEvent(a, waits)
 			out.BackendStart, out.QueryStart, out.StateChanged, out.TxnStart = a.BackendStart, a.QueryStart, a.StateChange, a.TransactionStart
 			out.State, out.Query, out.ClientPort = a.State, a.Query, -1

@@ -37,6 +37,8 @@ const (
 	LargeObjectChunks Feature = 4
 	// HeartbeatReports is the report of delays in the heartbeats of stores.
 	HeartbeatReports Feature = 4
+	// LogicalReplication is the descriptors of publications, and the rows of replication slots.
+	LogicalReplication Feature = 4
 	// FollowerReads is kv.Header.AnyReplica, kv.OpClose, and the table option max_staleness.
 	FollowerReads Feature = 4
 	// BackupLayers is the format of package backup, and the calls with which nodes write it together.

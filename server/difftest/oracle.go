@@ -79,7 +79,8 @@ func (o *oracle) start(ctx context.Context, bin string) error {
 	}
 	defer log.Close()
 	o.cmd = exec.Command(filepath.Join(bin, "postgres"), "-D", data, "-k", o.dir, "-c", "listen_addresses=",
-		"-c", "fsync=off", "-c", "full_page_writes=off", "-c", "jit=off", "-c", "max_parallel_workers_per_gather=0", "-c", "max_prepared_transactions=10")
+		"-c", "fsync=off", "-c", "full_page_writes=off", "-c", "jit=off", "-c", "max_parallel_workers_per_gather=0", "-c", "max_prepared_transactions=10",
+		"-c", "wal_level=logical")
 	o.cmd.Dir, o.cmd.SysProcAttr, o.cmd.Stdout, o.cmd.Stderr = o.dir, attr, log, log
 	if err := o.cmd.Start(); err != nil {
 		return fmt.Errorf("start postgres: %w", err)

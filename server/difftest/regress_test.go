@@ -71,7 +71,6 @@ var regressSpecial = map[string]string{
 	"init_privs":     "the content of PostgreSQL's own catalogs",
 	"misc_functions": "the server's files and memory",
 	"object_address": "addresses of objects of all kinds",
-	"publication":    "logical replication",
 	"security_label": "security label providers in C",
 	"stats_ext":      "estimates of PostgreSQL's planner",
 	"subscription":   "logical replication",

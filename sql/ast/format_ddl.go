@@ -159,6 +159,10 @@ func (f *formatter) ddl(s Statement) bool {
 		f.createEventTrigger(s)
 	case *AlterEventTrigger:
 		f.alterEventTrigger(s)
+	case *CreatePublication:
+		f.createPublication(s)
+	case *AlterPublication:
+		f.alterPublication(s)
 	case *CreateRule:
 		f.rule(s)
 	case *CreateAggregate:

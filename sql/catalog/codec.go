@@ -101,6 +101,10 @@ func newDescriptor(k Kind) Descriptor {
 		return new(EventTrigger)
 	case KindLanguage:
 		return new(LanguageGrants)
+	case KindPublication:
+		return new(Publication)
+	case KindPublicationMember:
+		return new(PublicationMember)
 	case KindLargeObject:
 		return new(LargeObject)
 	case KindTextSearchConfig:

@@ -47,6 +47,9 @@ const (
 	// KindOperatorClass and KindOperatorFamily are the kinds of an OperatorGroup.
 	KindOperatorClass  Kind = 20
 	KindOperatorFamily Kind = 21
+	// KindPublication and KindPublicationMember are the kinds of a Publication and a PublicationMember.
+	KindPublication       Kind = 23
+	KindPublicationMember Kind = 24
 	// KindSubscription is the kind of a Subscription.
 	KindSubscription Kind = 22
 )
@@ -86,6 +89,8 @@ func (k Kind) String() string {
 		return "cast"
 	case KindEventTrigger:
 		return "event trigger"
+	case KindPublication:
+		return "publication"
 	case KindLanguage:
 		return "language"
 	case KindLargeObject:
@@ -111,7 +116,8 @@ func SystemSetting(d Descriptor, name string) string {
 }
 
 // Descriptor is a *Database, *Schema, *Table, *View, *Sequence, *Type, *Function, *Extension, *Collation, *TextSearchConfig,
-// *TextSearchDict, *Operator, *OperatorGroup, *Cast, *EventTrigger, *LanguageGrants, *LargeObject, *Role or *Cluster.
+// *TextSearchDict, *Operator, *OperatorGroup, *Cast, *EventTrigger, *LanguageGrants, *LargeObject, *Publication,
+// *PublicationMember, *Role or *Cluster.
 type Descriptor interface {
 	// Head returns the common fields of all descriptors.
 	Head() *Header

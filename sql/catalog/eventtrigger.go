@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -46,24 +45,7 @@ func (c *Collection) LookupEventTrigger(ctx context.Context, name string) (*Even
 
 // EventTriggers returns the event triggers of the current database, in the order in which they fire.
 func (c *Collection) EventTriggers() []*EventTrigger {
-	var list []*EventTrigger
-	from := nameItem{nameKey: nameKey{c.Path.Database, classEventTrigger, ""}}
-	c.snapshot().names.AscendGreaterOrEqual(from, func(it nameItem) bool {
-		if it.parent != from.parent || it.class != from.class {
-			return false
-		}
-		if g, ok := c.ByID(it.id).(*EventTrigger); ok && c.changed[it.id] == nil {
-			list = append(list, g)
-		}
-		return true
-	})
-	for _, ch := range c.changed {
-		if g, ok := ch.desc.(*EventTrigger); ok && g.Database == c.Path.Database {
-			list = append(list, g)
-		}
-	}
-	slices.SortFunc(list, func(a, b *EventTrigger) int { return cmp.Compare(a.Name, b.Name) })
-	return list
+	return ofClass[*EventTrigger](c, c.Path.Database, classEventTrigger)
 }
 
 // Event is an event for which event triggers fire.
@@ -135,6 +117,12 @@ func Addresses(d Descriptor, yield func(a Address, name string)) {
 				}
 			}
 		}
+	case *PublicationMember:
+		if d.OfSchema {
+			add("pg_publication_namespace", h.ID, "")
+		} else {
+			add("pg_publication_rel", h.ID, "")
+		}
 	case *View:
 		add("pg_type", d.TypeOID, "")
 		add("pg_type", d.TypeArray, "")
@@ -180,5 +168,5 @@ func Addresses(d Descriptor, yield func(a Address, name string)) {
 var catalogsOfKinds = map[Kind]string{
 	KindSchema: "pg_namespace", KindTable: "pg_class", KindView: "pg_class", KindSequence: "pg_class", KindType: "pg_type",
 	KindFunction: "pg_proc", KindExtension: "pg_extension", KindCollation: "pg_collation", KindOperator: "pg_operator", KindCast: "pg_cast",
-	KindTextSearchConfig: "pg_ts_config", KindTextSearchDict: "pg_ts_dict", KindSubscription: "pg_subscription",
+	KindTextSearchConfig: "pg_ts_config", KindTextSearchDict: "pg_ts_dict", KindPublication: "pg_publication", KindSubscription: "pg_subscription",
 }

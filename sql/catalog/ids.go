@@ -63,6 +63,7 @@ const (
 //	table 12 prepared      'g' gid                    -> prepared.go
 //	table 13 large objects database, id u64           -> descriptor (largeobject.go)
 //	table 14 their data    database, id, page u64     -> a page of an object without chunks (largechunk.go)
+//	table 15 slots         name                       -> package sql/replication/slot
 //
 // All integers in keys are big-endian. The index ID is 1.
 const (
@@ -81,6 +82,8 @@ const (
 
 	sysLargeObjects    uint32 = 13
 	sysLargeObjectData uint32 = 14
+
+	SysSlots uint32 = 15
 )
 
 // SystemKey returns the key of a row in a system table: the table's prefix and the numbers in big-endian order.
@@ -168,6 +171,9 @@ const (
 	classOperatorFamily nameClass = 'F' // likewise
 
 	classEventTrigger nameClass = 'g' // parent is the database
+
+	classPublication       nameClass = 'b' // parent is the database
+	classPublicationMember nameClass = 'm' // ID of the publication; parent is the table or schema
 
 	classTextSearchConfig nameClass = 's' // parent is the schema
 	classTextSearchDict   nameClass = 't' // parent is the schema

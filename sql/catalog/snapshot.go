@@ -302,6 +302,10 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 		names = append(names, nameItem{nameKey{h.Database, classEventTrigger, h.Name}, self})
 	case *LanguageGrants:
 		names = append(names, nameItem{nameKey{h.Database, classLanguage, h.Name}, self})
+	case *Publication:
+		names = append(names, nameItem{nameKey{h.Database, classPublication, h.Name}, self})
+	case *PublicationMember:
+		names = append(names, nameItem{memberKey(d.Object, d.Publication), self})
 	case *Unreadable:
 		return d.names, d.parts
 	case *Type:

@@ -83,7 +83,7 @@ type Table struct {
 	// the order of their IDs. Both are empty for partitioned tables and partitions.
 	InheritsFrom []ID `d:"30"`
 	InheritedBy  []ID `d:"31"`
-	// ReplicaIdentity is pg_class.relreplident, or 0 for the default.
+	// ReplicaIdentity is the form of the replica identity, such as IdentityFull.
 	ReplicaIdentity byte `d:"32"`
 	// OfType is the composite type that determines the columns of a typed table, or 0.
 	OfType ID `d:"33"`
@@ -248,7 +248,7 @@ type Index struct {
 	// Declared maps the declared column order of an exclusion constraint to positions in Columns. It is nil if both are the same.
 	// Columns compared with = come first in the key, so that rows that may conflict are adjacent.
 	Declared []uint32 `d:"20"`
-	// Clustered and ReplicaIdentity are pg_index.indisclustered and indisreplident. They have no effect here.
+	// Clustered is pg_index.indisclustered, which has no effect here. ReplicaIdentity marks the index of IdentityIndex.
 	Clustered       bool `d:"21"`
 	ReplicaIdentity bool `d:"22"`
 }

@@ -509,6 +509,8 @@ func (*testDB) CastBetween(catalog.ID, catalog.ID) *catalog.Cast { return nil }
 
 func (*testDB) OtherTemp(*catalog.Table) bool { return false }
 
+func (*testDB) IdentityFaults(*catalog.Table) catalog.IdentityFaults { return catalog.IdentityFaults{} }
+
 func (*testDB) LookupExtension(context.Context, string) (*catalog.Extension, error) { return nil, nil }
 
 func (*testDB) ExtensionIn(context.Context, string, string) (*catalog.Extension, error) {

@@ -222,6 +222,9 @@ func (w *writer) replaceOrMove(top *writer, old, row types.Row, oldKey []byte, p
 // leave prepares the move of a changed row to another partition of top. It returns the writer of that partition, and the row in
 // its column order. The row is nil if a trigger prevents the move.
 func (w *writer) leave(top *writer, old, row types.Row, part func(catalog.ID) *writer) (*writer, types.Row, error) {
+	if err := w.w.Faults.Err(w.t, catalog.TriggerUpdate); err != nil {
+		return nil, nil, err
+	}
 	whole := raised(w.levelOf(top.t).Ords, row)
 	id, err := top.route(whole)
 	if err != nil {

@@ -198,6 +198,9 @@ func (pt *Point) setTable(w *plan.TableWrite) bool {
 	if slices.ContainsFunc(w.Returning, readsTables) {
 		return false // subqueries in RETURNING must not see the write
 	}
+	if pt.insert == nil && w.Faults != (catalog.IdentityFaults{}) {
+		return false // the operators report the error
+	}
 	pt.write, pt.table = w, w.Table
 	pt.codec = rowenc.Of(w.Table)
 	for i := range w.Table.Columns {

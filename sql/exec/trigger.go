@@ -201,7 +201,14 @@ func (s *writeSet) changed(t *catalog.Table, event catalog.TriggerType) (rows *C
 // aroundStatement runs the BEFORE STATEMENT triggers and queues the AFTER STATEMENT triggers. The latter run in the reverse order
 // of events. set lists the assignments of UPDATE, if that is one of the events. If several parts of a statement make the same
 // kind of change to a table, the triggers fire only once.
+//
+// It fails if the publications of the table forbid one of the events, even if no row is affected.
 func (w *writer) aroundStatement(set []plan.Computed, events ...catalog.TriggerType) error {
+	for _, event := range events {
+		if err := w.w.Faults.Err(w.t, event); err != nil {
+			return err
+		}
+	}
 	if len(w.t.Triggers) == 0 {
 		return nil
 	}

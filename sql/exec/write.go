@@ -581,6 +581,9 @@ func (w *writer) putRow(row types.Row) error {
 
 // remove deletes a row and its index entries, and queues triggers and foreign key actions.
 func (w *writer) remove(row types.Row, rowKey []byte) error {
+	if err := w.w.Faults.Err(w.t, catalog.TriggerDelete); err != nil {
+		return err
+	}
 	if err := w.deleteRow(row, rowKey); err != nil {
 		return err
 	}
@@ -670,7 +673,10 @@ func (w *writer) discard(read []int, row types.Row, rowKey []byte) (ok bool, err
 
 // update replaces old by row. The caller must have checked that the new keys do not exist.
 func (w *writer) update(old, row types.Row, oldKey []byte) error {
-	var err error
+	err := w.w.Faults.Err(w.t, catalog.TriggerUpdate)
+	if err != nil {
+		return err
+	}
 	if w.key, err = w.codec.appendRowKey(w.key[:0], row); err != nil {
 		return err
 	}

@@ -285,7 +285,7 @@ func (r *Rule) database(l Login, member func(role, group string) bool) bool {
 			case "samerole", "samegroup":
 				return member(l.User, l.Database)
 			case "replication":
-				return false // there are no local connections
+				return false // it stands for physical replication; logical replication matches by its database
 			}
 		}
 		return n.Text == l.Database

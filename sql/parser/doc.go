@@ -55,7 +55,7 @@
 //
 // # Limitations
 //
-// The parser recognizes XML functions, and DDL for objects that Spanlite does not have (operators, foreign tables, publications),
+// The parser recognizes XML functions, and DDL for objects that Spanlite does not have (such as foreign tables),
 // only to reject them. Keywords that are also operators cannot be column labels without AS, although PostgreSQL accepts SELECT a
 // AND FROM t for a column named "and". If a statement has several errors, PostgreSQL may report another one first, because this
 // package scans the clauses of a query before the grammar parses its expressions.

@@ -43,6 +43,8 @@ func (p *parser) alter() ast.Statement {
 		return p.alterPolicy(pos)
 	case ast.ObjectSubscription:
 		return p.alterSubscription(pos)
+	case ast.ObjectPublication:
+		return p.alterPublication(pos)
 	case ast.ObjectOperator:
 		return p.alterOperator(pos)
 	case ast.ObjectOperatorClass, ast.ObjectOperatorFamily:

@@ -91,6 +91,8 @@ func (p *parser) create() ast.Statement {
 		return p.createStatistics(pos)
 	case kwPolicy:
 		return p.createPolicy(pos)
+	case kwPublication:
+		return p.createPublication(pos)
 	case kwText:
 		return p.createTextSearch(pos)
 	case kwOperator:
@@ -104,7 +106,7 @@ func (p *parser) create() ast.Statement {
 		return p.createCast(pos)
 	case kwEvent:
 		return p.createEventTrigger(pos)
-	case kwAccess, kwConversion, kwDefault, kwForeign, kwPublication,
+	case kwAccess, kwConversion, kwDefault, kwForeign,
 		kwServer, kwTablespace:
 		what := upper(t.text)
 		switch t.kw {

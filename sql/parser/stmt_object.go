@@ -165,7 +165,7 @@ func (p *parser) drop() ast.Statement {
 		case ast.ObjectCast:
 			s.Names = append(s.Names, ast.ObjectName{Pos: p.pos()})
 			s.Args = append(s.Args, p.castTypes())
-		case ast.ObjectSchema, ast.ObjectExtension, ast.ObjectEventTrigger:
+		case ast.ObjectSchema, ast.ObjectPublication, ast.ObjectExtension, ast.ObjectEventTrigger:
 			n := p.colID()
 			s.Names = append(s.Names, ast.ObjectName{Pos: n.Pos, Name: n.Text})
 		default:

@@ -40,6 +40,8 @@ type Catalog interface {
 	ExtensionIn(ctx context.Context, schema, name string) (*catalog.Extension, error)
 	// SchemaName returns the name of a schema.
 	SchemaName(id catalog.ID) string
+	// IdentityFaults returns the changes of a table that its publications forbid.
+	IdentityFaults(t *catalog.Table) catalog.IdentityFaults
 	CollationLookup
 	OperatorLookup
 	CastLookup

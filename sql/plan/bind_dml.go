@@ -213,6 +213,7 @@ func (b *binder) assignStored(x expr.Expr, to *types.T, column string) (expr.Exp
 // once.
 func (b *binder) fillWrite(w *TargetWrite, related map[catalog.ID]*TargetWrite) error {
 	t := w.Rel.Table
+	w.Faults = b.cat.IdentityFaults(t)
 	it := rowItem(t, t.Name, w.New, nil)
 	for i := range t.Columns {
 		c := &t.Columns[i]

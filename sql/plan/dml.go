@@ -24,6 +24,8 @@ type TargetWrite struct {
 	IndexExprs [][]expr.Expr
 	// Exclusions has the operators of exclusion constraints by position in Table.Indexes.
 	Exclusions map[int]expr.Exclusion
+	// Faults says which changes the publications of the table forbid.
+	Faults catalog.IdentityFaults
 	// Returning may also refer to columns of the source. It is nil if there is no RETURNING.
 	Returning []Item
 	// Defaults are the default expressions of columns, for SET DEFAULT actions.

@@ -614,8 +614,9 @@ type TableWrite struct {
 	// nil. IndexExprs are the indexed expressions by index and column.
 	PartialPredicates []expr.Expr
 	IndexExprs        [][]expr.Expr
-	// Exclusions is as in TargetWrite.
+	// Exclusions and Faults are as in TargetWrite.
 	Exclusions map[int]expr.Exclusion
+	Faults     catalog.IdentityFaults
 	// Defaults are column defaults for the SET DEFAULT action.
 	Defaults []Computed
 	// Related are the tables connected by foreign keys, including this one.

@@ -17,7 +17,6 @@ var onlyBuiltin = map[ast.ObjectKind]string{
 	ast.ObjectOperatorClass: "pg_opclass", ast.ObjectOperatorFamily: "pg_opfamily",
 	ast.ObjectTextSearchParser: "pg_ts_parser", ast.ObjectTextSearchTemplate: "pg_ts_template",
 	ast.ObjectForeignTable: "", ast.ObjectForeignServer: "", ast.ObjectForeignDataWrapper: "",
-	ast.ObjectPublication: "",
 }
 
 // dropBuiltin returns the error for DROP of an object whose kind is in onlyBuiltin. It returns nil if the object does not exist and

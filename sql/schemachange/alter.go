@@ -352,6 +352,9 @@ func (a *alteration) action(act *ast.AlterAction) error {
 			return err
 		}
 		if t.Persistence = 'p'; unlogged {
+			if err := a.x.notPublished(t); err != nil {
+				return err
+			}
 			t.Persistence = 'u'
 		}
 		return a.x.changeOwnedSequences(t.ID, func(seq *catalog.Sequence) { seq.Unlogged = unlogged })
@@ -838,6 +841,10 @@ func (a *alteration) columnType(act *ast.AlterAction) error {
 	for d := range x.coll.All {
 		if !dependsOnColumn(d, t.ID, c.Num) {
 			continue
+		}
+		if d.DescKind() == catalog.KindPublicationMember {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a publication WHERE clause").
+				WithDetail("%s depends on column %q", x.describe(d), c.Name)
 		}
 		if f, ok := d.(*catalog.Function); ok {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a function or procedure").

@@ -10,8 +10,8 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// Rows are always stored in the order of the primary key. CLUSTER, ALTER TABLE ... CLUSTER ON and REPLICA IDENTITY therefore only
-// mark an index. pg_dump reads these marks, so a dump that is restored into PostgreSQL keeps them.
+// Rows are always stored in the order of the primary key. CLUSTER and ALTER TABLE ... CLUSTER ON therefore only mark an index.
+// pg_dump reads this mark, so a dump that is restored into PostgreSQL keeps it.
 
 // cluster executes CLUSTER.
 func (x *statement) cluster(stmt *ast.Cluster) error {
@@ -198,7 +198,9 @@ func (a *alteration) clusterOn(name string) error {
 }
 
 // replicaIdentities maps the forms of REPLICA IDENTITY to Table.ReplicaIdentity.
-var replicaIdentities = map[string]byte{"default": 0, "full": 'f', "nothing": 'n', "index": 'i'}
+var replicaIdentities = map[string]byte{
+	"default": catalog.IdentityDefault, "full": catalog.IdentityFull, "nothing": catalog.IdentityNothing, "index": catalog.IdentityIndex,
+}
 
 // replicaIdentity executes ALTER TABLE ... REPLICA IDENTITY.
 func (a *alteration) replicaIdentity(act *ast.AlterAction) error {

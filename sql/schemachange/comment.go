@@ -208,6 +208,12 @@ func (x *statement) objectID(kind ast.ObjectKind, n ast.ObjectName) (catalog.ID,
 		return rel.Head().ID, nil
 	case ast.ObjectSubscription:
 		return x.subscriptionID(n.Name)
+	case ast.ObjectPublication:
+		p, err := x.publication(n.Name)
+		if err != nil {
+			return 0, err
+		}
+		return p.ID, nil
 	case ast.ObjectEventTrigger:
 		return x.eventTrigger(n.Name)
 	case ast.ObjectSchema:

@@ -108,7 +108,7 @@ func (d *dropper) dependentsOn(id catalog.ID, of part) {
 		}
 		if dependsOn(m, id) {
 			g, _ := m.(*catalog.OperatorGroup)
-			add(part{obj: m, id: h.ID, silent: g != nil && g.Family == id})
+			add(part{obj: m, id: h.ID, silent: g != nil && g.Family == id || m.DescKind() == catalog.KindPublicationMember})
 			continue
 		}
 		switch m := m.(type) {

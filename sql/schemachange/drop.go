@@ -108,7 +108,8 @@ func (x *statement) drop(stmt *ast.Drop) error {
 			return err
 		}
 		switch obj.(type) {
-		case *catalog.Type, *catalog.Schema, *catalog.Collation, *catalog.TextSearchConfig, *catalog.TextSearchDict, *catalog.OperatorGroup:
+		case *catalog.Type, *catalog.Schema, *catalog.Collation, *catalog.TextSearchConfig, *catalog.TextSearchDict, *catalog.OperatorGroup,
+			*catalog.Publication:
 			// Mutable waits for statements that are about to use the object. The objects that they create are then found as
 			// dependents.
 			if _, err := x.coll.Mutable(x.ctx, obj.Head().ID); err != nil {
@@ -147,6 +148,8 @@ func (x *statement) describe(d catalog.Descriptor) string {
 		return "cast " + x.describeCast(d)
 	case *catalog.OperatorGroup:
 		return d.DescKind().String() + " " + x.coll.QualifiedName(x.ctx, &d.Header) + " for access method " + d.Method
+	case *catalog.PublicationMember:
+		return x.describeMember(d)
 	case *catalog.LanguageGrants:
 		return "language " + d.Name
 	case *catalog.LargeObject:

@@ -49,6 +49,8 @@ func descriptorKind(k ast.ObjectKind) catalog.Kind {
 		return catalog.KindOperatorClass
 	case ast.ObjectOperatorFamily:
 		return catalog.KindOperatorFamily
+	case ast.ObjectPublication:
+		return catalog.KindPublication
 	case ast.ObjectCast:
 		return catalog.KindCast
 	case ast.ObjectEventTrigger:
@@ -113,6 +115,15 @@ func (x *statement) findTarget(stmt *ast.Drop, n ast.ObjectName) (catalog.Descri
 			return nil, x.missingTarget(stmt, name, sqlstate.UndefinedObject, "event trigger")
 		}
 		return g, nil
+	case ast.ObjectPublication:
+		p, err := x.coll.LookupPublication(x.ctx, n.Name)
+		if err != nil {
+			return nil, err
+		}
+		if p == nil {
+			return nil, x.missingTarget(stmt, name, sqlstate.UndefinedObject, "publication")
+		}
+		return p, nil
 	case ast.ObjectOperator:
 		return x.droppedOperator(stmt, n)
 	case ast.ObjectOperatorClass, ast.ObjectOperatorFamily:

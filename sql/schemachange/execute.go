@@ -222,6 +222,10 @@ func (x *statement) execute(stmt ast.Statement) error {
 		return unplaced(x.createEventTrigger(stmt))
 	case *ast.AlterEventTrigger:
 		return x.alterEventTrigger(stmt)
+	case *ast.CreatePublication:
+		return x.createPublication(stmt)
+	case *ast.AlterPublication:
+		return x.alterPublication(stmt)
 	case *ast.CreateExtension:
 		return x.createExtension(stmt)
 	}
@@ -264,7 +268,7 @@ func (e *Executor) AfterCommit(ctx context.Context, coll *catalog.Collection) er
 func replaces(coll *catalog.Collection) (is bool) {
 	coll.EachChange(func(was, now catalog.Descriptor) bool {
 		switch now.(type) {
-		case *catalog.Function, *catalog.Operator, *catalog.OperatorGroup, *catalog.Cast, *catalog.EventTrigger:
+		case *catalog.Function, *catalog.Operator, *catalog.OperatorGroup, *catalog.Cast, *catalog.EventTrigger, *catalog.Publication:
 			is = true
 		default:
 			is = was != nil

@@ -188,7 +188,7 @@ func (x *statement) reassignOwned(stmt *ast.ReassignOwned) error {
 // privileges on the schema of a relation or type.
 func (x *statement) requireReassign(d catalog.Descriptor, owner catalog.ID) error {
 	switch d.DescKind() {
-	case catalog.KindSchema, catalog.KindFunction:
+	case catalog.KindSchema, catalog.KindFunction, catalog.KindPublication:
 		if d.Head().OwnerID() != owner && !x.superuser() {
 			return x.requireCreateFor(d, owner)
 		}

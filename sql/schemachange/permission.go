@@ -157,6 +157,9 @@ func (x *statement) requireNewOwner(d catalog.Descriptor, owner catalog.ID) erro
 // requireCreateFor returns an error if the new owner of an object may not create objects in its schema. For a schema, the user
 // needs this privilege on the database, and the new owner does not.
 func (x *statement) requireCreateFor(d catalog.Descriptor, owner catalog.ID) error {
+	if p, ok := d.(*catalog.Publication); ok {
+		return x.requirePublisher(p, owner)
+	}
 	container := x.container(d)
 	if container == nil {
 		return nil

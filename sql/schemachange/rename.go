@@ -102,6 +102,8 @@ func (x *statement) rename(stmt *ast.Rename) error {
 		return x.renameTrigger(stmt)
 	case ast.ObjectEventTrigger:
 		return x.renameEventTrigger(stmt)
+	case ast.ObjectPublication:
+		return x.renamePublication(stmt)
 	case ast.ObjectSchema:
 		return x.renameSchema(stmt)
 	case ast.ObjectDatabase:

@@ -74,6 +74,5 @@ var hints = []Variable{
 	{Name: "wal_compression", Kind: Enum, Context: Superuser, Boot: "off", Values: []string{"pglz", "lz4", "zstd", "on", "off"}, Category: "Write-Ahead Log / Settings", Desc: "Compresses full-page writes written in WAL file with specified method."},
 	{Name: "wal_init_zero", Kind: Bool, Context: Superuser, Boot: "on", Category: "Write-Ahead Log / Settings", Desc: "Writes zeroes to new WAL files before first use."},
 	{Name: "wal_recycle", Kind: Bool, Context: Superuser, Boot: "on", Category: "Write-Ahead Log / Settings", Desc: "Recycles WAL files by renaming them."},
-	{Name: "wal_sender_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "60000", Max: 2147483647, Category: "Replication / Sending Servers", Desc: "Sets the maximum time to wait for WAL replication."},
 	{Name: "wal_skip_threshold", Kind: Integer, Context: User, Unit: "kB", Boot: "2048", Max: 2147483647, Category: "Write-Ahead Log / Settings", Desc: "Minimum size of new file to fsync instead of writing WAL."},
 }

@@ -8,6 +8,7 @@
 package settings
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strconv"
@@ -598,6 +599,22 @@ func atoi(s string) int64 {
 }
 
 func millis(s string) time.Duration { return time.Duration(atoi(s)) * time.Millisecond }
+
+// Stored returns the canonical form of a value from the catalog, and the text for SHOW. An empty value stands for the default.
+func (v *Variable) Stored(value string) (raw, shown string) {
+	raw, err := v.canonical(value)
+	if value == "" || err != nil {
+		raw = cmp.Or(value, v.Boot)
+	}
+	return raw, v.show(raw)
+}
+
+// SlotAge converts a value of the setting MaxSlotAge from the catalog.
+func SlotAge(value string) time.Duration {
+	v, _ := Lookup(MaxSlotAge)
+	raw, _ := v.Stored(value)
+	return time.Duration(atoi(raw)) * time.Second
+}
 
 // StalenessOption is the name of the table option that corresponds to the setting spanlite.max_staleness.
 const StalenessOption = "max_staleness"

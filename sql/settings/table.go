@@ -223,6 +223,7 @@ var effective = []Variable{
 		apply: func(v *Values, s string) { v.Fence, _ = readFence(s) }},
 	{Name: "spanlite." + StalenessOption, Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets how old the data of read-only transactions and single queries may be, so that the nearest replica can serve them.",
 		apply: func(v *Values, s string) { v.MaxStaleness = millis(s) }},
+	{Name: MaxSlotAge, Kind: Integer, Context: Sighup, Cluster: true, Unit: "s", Boot: "86400", Min: 1, Max: 1<<31 - 1, Category: "Replication / Sending Servers", Desc: "Sets how far a replication slot may fall behind before it is lost."},
 	{Name: "spanlite.push_down", Kind: Bool, Context: User, Boot: "on", Category: catPlanner, Desc: "Enables filtering and partial aggregation of rows on the leaseholders of their ranges.",
 		apply: func(v *Values, s string) { v.PushDown = s == "on" }},
 	{Name: "spanlite.scan_page_size", Kind: Integer, Context: User, Unit: "B", Boot: "65536", Min: 1, Max: 16 << 20, Category: catPlanner, Desc: "Sets the size of the first page of a scan. Later pages are up to 32 times as large.",
@@ -245,6 +246,8 @@ var effective = []Variable{
 	{Name: "transaction_read_only", Kind: Bool, Context: User, Boot: "off", NoReset: true, Category: catClient, Desc: "Sets the current transaction's read-only status."},
 	{Name: "transaction_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets the maximum allowed duration of any transaction within a session.",
 		apply: func(v *Values, s string) { v.TransactionTimeout = millis(s) }},
+	{Name: "wal_sender_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "60000", Max: 2147483647, Category: "Replication / Sending Servers", Desc: "Sets the maximum time to wait for WAL replication.",
+		apply: func(v *Values, s string) { v.SenderTimeout = millis(s) }},
 	{Name: "work_mem", Kind: Integer, Context: User, Unit: "kB", Boot: "65536", Min: 64, Max: 1<<31 - 1, Category: catResource, Desc: "Sets the maximum memory to be used for query workspaces.",
 		apply: func(v *Values, s string) { v.WorkMemBytes = atoi(s) << 10 }},
 	{Name: "xmlbinary", Kind: Enum, Context: User, Boot: "base64", Values: []string{"base64", "hex"}, Category: catClient, Desc: "Sets how binary values are to be encoded in XML."},
@@ -256,6 +259,9 @@ const (
 	ServerVersion    = "15.18"
 	ServerVersionNum = "150018"
 )
+
+// MaxSlotAge is the name of the cluster setting that bounds the history that replication slots keep.
+const MaxSlotAge = "spanlite.max_slot_age"
 
 var isolationNames = []string{"serializable", "repeatable read", "read committed", "read uncommitted"}
 
@@ -311,6 +317,8 @@ type Values struct {
 	// Role is the role set by SET ROLE. "" and "none" mean the session user.
 	Role       string
 	SearchPath []string
+	// SenderTimeout is the time after which a replication stream to a silent client ends. 0 means never.
+	SenderTimeout time.Duration
 	// SessionUser is the name of the session user.
 	SessionUser string
 	// StatisticsTarget limits the size of the statistics that ANALYZE collects for each column.

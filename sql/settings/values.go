@@ -69,8 +69,8 @@ func parseSynchronousCommit(s string) (string, error) {
 	return s, nil
 }
 
-// splitNames splits a list of identifiers, which may be quoted.
-func splitNames(s string) ([]string, bool) {
+// SplitNames splits a list of identifiers, which may be quoted.
+func SplitNames(s string) ([]string, bool) {
 	var names []string
 	s = strings.TrimSpace(s)
 	if s == "" {
@@ -125,7 +125,7 @@ func splitNames(s string) ([]string, bool) {
 const listNamesMax = 10_000
 
 func parseNameList(s string) (string, error) {
-	names, ok := splitNames(s)
+	names, ok := SplitNames(s)
 	if !ok {
 		return "", &valueError{value: s, detail: "List syntax is invalid."}
 	}
@@ -139,7 +139,7 @@ func applySearchPath(v *Values, s string) { v.SearchPath = nameList(s) }
 
 // nameList returns the names in a valid list.
 func nameList(s string) []string {
-	names, _ := splitNames(s)
+	names, _ := SplitNames(s)
 	return names
 }
 

@@ -489,17 +489,3 @@ func (c *call) defaultACLAddress(_ string, names, args []string) (address, error
 func (c *call) userMappingAddress(_ string, names, args []string) (address, error) {
 	return address{}, undefinedObject("user mapping for user \"%s\" on server \"%s\" does not exist", names[0], args[0])
 }
-
-// publicationMemberAddress reports that a publication does not exist, because there are none.
-func (c *call) publicationMemberAddress(kind string, names, args []string) (address, error) {
-	var err error
-	if kind == "publication relation" {
-		_, err = c.relation(names)
-	} else {
-		_, err = c.coll.Schema(c.ec.Ctx, names[0])
-	}
-	if err == nil {
-		err = undefinedObject("publication \"%s\" does not exist", args[0])
-	}
-	return address{}, err
-}

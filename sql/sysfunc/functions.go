@@ -186,12 +186,8 @@ var functions = map[string]func(*call) (types.Datum, error){
 	"pg_column_is_updatable": func(c *call) (types.Datum, error) {
 		return types.NewBool(columnUpdatable(c.ec.Ctx, c.coll, c.definitions(), c.id(0), catalog.AttNum(c.args[1].Int()), c.flag(2))), nil
 	},
-	"pg_relation_is_publishable": func(c *call) (types.Datum, error) {
-		if c.coll.ByID(c.id(0)) == nil && c.coll.Owner(c.id(0)) == nil {
-			return null, nil
-		}
-		return types.False, nil
-	},
+	"pg_relation_is_publishable":    (*call).isPublishable,
+	"pg_get_replica_identity_index": (*call).identityIndex,
 
 	"pg_relation_size":       (*call).sizeOf,
 	"pg_table_size":          (*call).sizeOf,

@@ -246,6 +246,10 @@ func (c *call) identify(class, id catalog.ID, sub int64) (identity, error) {
 		err = c.identifyMember(&o, r, "operator", "amopfamily", "amoplefttype", "amoprighttype", "amopstrategy", types.Regoperator, "amopopr")
 	case "pg_amproc":
 		err = c.identifyMember(&o, r, "function", "amprocfamily", "amproclefttype", "amprocrighttype", "amprocnum", types.Regprocedure, "amproc")
+	case "pg_publication_rel":
+		err = c.identifyPublished(&o, "pg_class", r.id("prrelid"), r.id("prpubid"))
+	case "pg_publication_namespace":
+		err = c.identifyPublished(&o, "pg_namespace", r.id("pnnspid"), r.id("pnpubid"))
 	case "pg_default_acl":
 		c.identifyDefaultACL(&o, r)
 	}

@@ -21,6 +21,8 @@ type Host interface {
 	Activity(emit func(Activity) error) error
 	// Prepared calls emit for every prepared transaction of the cluster.
 	Prepared(emit func(PreparedTransaction) error) error
+	// ReplicationSlots calls emit for every replication slot of the cluster.
+	ReplicationSlots(emit func(ReplicationSlot) error) error
 	// PreparedStatements and Cursors call emit for those of the reading session.
 	PreparedStatements(emit func(PreparedStatement) error) error
 	Cursors(emit func(Cursor) error) error
@@ -133,6 +135,9 @@ type Activity struct {
 	// WaitType and WaitEvent describe what the session waits for. They are empty if it does not wait.
 	WaitType, WaitEvent string
 	QueryID             int64 // as in pg_stat_statements; 0 if unknown
+	// Replication is set for a replication connection. Sender describes it, unless the reader may not see the details.
+	Replication bool
+	Sender      *Sender
 }
 
 // PreparedStatement is a row of pg_prepared_statements.
@@ -200,17 +205,7 @@ func pgStatActivity(r *reader) error {
 	return h.Activity(func(a Activity) error {
 		r.set("datid", types.NewOID(types.OID(a.DatabaseID)))
 		r.set("datname", text(a.Database))
-		r.set("pid", number(a.PID))
-		r.set("usesysid", types.NewOID(types.OID(a.UserID)))
-		r.set("usename", text(a.User))
-		r.set("application_name", text(a.Application))
-		if a.ClientAddr != "" {
-			if d, err := types.ParseText(types.Inet, a.ClientAddr, types.DefaultSettings()); err == nil {
-				r.set("client_addr", d)
-			}
-		}
-		r.set("client_port", number(a.ClientPort))
-		r.set("backend_start", timestamp(a.BackendStart))
+		r.setClient(&a)
 		r.set("xact_start", timestamp(a.TxnStart))
 		r.set("query_start", timestamp(a.QueryStart))
 		r.set("state_change", timestamp(a.StateChanged))
@@ -222,8 +217,26 @@ func pgStatActivity(r *reader) error {
 		}
 		r.set("query", text(a.Query))
 		r.set("backend_type", text("client backend"))
+		if a.Replication {
+			r.set("backend_type", text("walsender"))
+		}
 		return r.emit()
 	})
+}
+
+// setClient sets the columns that pg_stat_activity and pg_stat_replication have in common.
+func (r *reader) setClient(a *Activity) {
+	r.set("pid", number(a.PID))
+	r.set("usesysid", types.NewOID(types.OID(a.UserID)))
+	r.set("usename", text(a.User))
+	r.set("application_name", text(a.Application))
+	if a.ClientAddr != "" {
+		if d, err := types.ParseText(types.Inet, a.ClientAddr, types.DefaultSettings()); err == nil {
+			r.set("client_addr", d)
+		}
+	}
+	r.set("client_port", number(a.ClientPort))
+	r.set("backend_start", timestamp(a.BackendStart))
 }
 
 func pgPreparedStatements(r *reader) error {

@@ -36,11 +36,12 @@ func pgDepend(r *reader) error {
 		}
 	})
 	writeEach(w, func(d catalog.Descriptor) {
-		if user, ok := d.(catalog.Dependent); ok && d.DescKind() != catalog.KindFunction {
+		if user, ok := d.(catalog.Dependent); ok && d.DescKind() != catalog.KindFunction && d.DescKind() != catalog.KindPublicationMember {
 			w.uses(classOf(d), d.Head().ID, user.Dependencies())
 		}
 	})
 	writeEach(w, w.members)
+	writeEach(w, w.publicationMember)
 	writeEach(w, func(g *catalog.EventTrigger) { w.usesID(classPgEventTrigger, g.ID, g.Function) })
 	writeEach(w, func(d catalog.Descriptor) {
 		switch d := d.(type) {

@@ -235,7 +235,7 @@ func pgDescription(r *reader) error {
 			err = emit(h.ID, classPgTSConfig, 0, h.Comment)
 		case *catalog.TextSearchDict:
 			err = emit(h.ID, classPgTSDict, 0, h.Comment)
-		case *catalog.Subscription, *catalog.Operator, *catalog.OperatorGroup:
+		case *catalog.Subscription, *catalog.Operator, *catalog.OperatorGroup, *catalog.Publication:
 			err = emit(h.ID, classOf(d), 0, h.Comment)
 		case *catalog.EventTrigger:
 			err = emit(h.ID, classPgEventTrigger, 0, h.Comment)

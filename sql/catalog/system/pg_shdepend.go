@@ -10,7 +10,7 @@ import (
 // classOf returns the OID of the catalog that contains an object. Without an object, it is pg_constraint: the OID belongs to a
 // primary key, on which a view depends if its GROUP BY relies on it.
 func classOf(d catalog.Descriptor) catalog.ID {
-	switch d.(type) {
+	switch d := d.(type) {
 	case *catalog.Function:
 		return classPgProc
 	case *catalog.Type:
@@ -36,6 +36,13 @@ func classOf(d catalog.Descriptor) catalog.ID {
 		return classPgCast
 	case *catalog.EventTrigger:
 		return classPgEventTrigger
+	case *catalog.Publication:
+		return classPgPublication
+	case *catalog.PublicationMember:
+		if d.OfSchema {
+			return classPgPublicationNamespace
+		}
+		return classPgPublicationRel
 	case *catalog.Schema:
 		return classPgNamespace
 	case *catalog.Database:

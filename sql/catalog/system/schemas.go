@@ -98,6 +98,12 @@ func sources() map[string]source {
 		"pg_subscription_rel":        {rows: pgSubscriptionRel},
 		"pg_stat_subscription":       {rows: pgStatSubscription},
 		"pg_stat_subscription_stats": {rows: pgStatSubscriptionStats},
+		"pg_publication":             {rows: pgPublication},
+		"pg_publication_rel":         {rows: pgPublicationRel},
+		"pg_publication_namespace":   {rows: pgPublicationNamespace},
+		"pg_publication_tables":      {rows: pgPublicationTables},
+		"pg_replication_slots":       {rows: pgReplicationSlots},
+		"pg_stat_replication":        {rows: pgStatReplication},
 
 		"pg_description":   {rows: pgDescription, keys: []string{"objoid"}},
 		"pg_shdescription": {rows: pgShdescription},

@@ -376,7 +376,7 @@ func systemFunctions() []*expr.Function {
 		toReg("to_regprocedure", types.Regprocedure), toReg("to_regnamespace", types.Regnamespace), toReg("to_regrole", types.Regrole),
 		toReg("to_regoper", types.Regoper), toReg("to_regoperator", types.Regoperator), toReg("to_regcollation", types.Regcollation),
 	}
-	return slices.Concat(f, snapshotFunctions(), delegated(systemSignatures), []*expr.Function{satisfiesHashPartition()})
+	return slices.Concat(f, snapshotFunctions(), replicationFunctions(), delegated(systemSignatures), []*expr.Function{satisfiesHashPartition()})
 }
 
 // satisfiesHashPartition returns the function that reports whether a key belongs to a hash partition. The session gets the OIDs of

@@ -133,7 +133,6 @@ bool pg_cancel_backend(int4) v
 text pg_collation_actual_version(oid) v
 bool pg_column_is_updatable(regclass, int2, bool)
 timestamptz pg_conf_load_time()
-pg_lsn pg_current_wal_lsn() v
 xid8 pg_current_xact_id()
 xid8 pg_current_xact_id_if_assigned()
 text pg_database_collation_actual_version(oid) v
@@ -157,7 +156,6 @@ record pg_get_keywords() set: word text, catcode char, barelabel bool, catdesc t
 record pg_get_object_address(text, _text, _text): classid oid, objid oid, objsubid int4
 text pg_get_partition_constraintdef(oid)
 text pg_get_partkeydef(oid)
-regclass pg_get_replica_identity_index(regclass)
 text pg_get_ruledef(oid)
 text pg_get_ruledef(oid, bool)
 text pg_get_serial_sequence(text, text)
@@ -184,7 +182,6 @@ int8 pg_indexes_size(regclass) v
 bool pg_is_in_recovery() v
 bool pg_is_other_temp_schema(oid)
 bool pg_jit_available() v
-pg_lsn pg_last_wal_replay_lsn() v
 text pg_listening_channels() set
 record pg_lock_status() v set: locktype text, database oid, relation oid, page int4, tuple int2, virtualxid text, transactionid xid, classid oid, objid oid, objsubid int2, virtualtransaction text, pid int4, mode text, granted bool, fastpath bool, waitstart timestamptz
 oid pg_my_temp_schema()
@@ -197,7 +194,6 @@ record pg_partition_tree(regclass) v set: relid regclass, parentrelid regclass, 
 timestamptz pg_postmaster_start_time()
 oid pg_relation_filenode(regclass)
 text pg_relation_filepath(regclass)
-bool pg_relation_is_publishable(regclass)
 int4 pg_relation_is_updatable(regclass, bool)
 int8 pg_relation_size(regclass) v
 int8 pg_relation_size(regclass, text) v

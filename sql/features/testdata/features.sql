@@ -495,11 +495,14 @@ vacuum t;
 -- ## subscriptions
 create subscription sub connection '' publication p with (connect = false, slot_name = none);
 drop subscription sub;
--- ## CLUSTER and REPLICA IDENTITY, which only mark an index for dumps
+-- ## CLUSTER, which only marks an index for dumps
 cluster t using t_pkey;
+-- ## publications and REPLICA IDENTITY
 alter table t replica identity full;
--- ## publications: 0A000
 create publication pub for table t;
+-- ## logical replication slots
+select pg_create_logical_replication_slot('feature', 'pgoutput', true);
+select pg_drop_replication_slot('feature');
 
 -- # Beyond PostgreSQL
 -- ## queries of the past

@@ -338,6 +338,11 @@ create language new handler vault.t;
 create server new foreign data wrapper missing;
 create publication new for table vault.secret;
 create publication new for all tables;
+create publication new for tables in schema vault;
+-- @each change = add table vault.secret | add table closed.secret | set table vault.guarded | drop table vault.guarded | add tables in schema vault | set (publish = 'delete') | rename to new | owner to mx_other | owner to current_user
+alter publication shown {change};
+comment on publication shown is 'x';
+drop publication shown;
 create subscription new connection '' publication x;
 create subscription new connection '' publication x with (connect = false);
 alter subscription missing disable;

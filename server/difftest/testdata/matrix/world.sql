@@ -107,4 +107,6 @@ prepare transaction 'roots';
 create operator class vault.nearby for type int using hash as operator 1 =, function 2 hashint4extended(int, bigint);
 alter operator class vault.nearby using hash owner to mx_owner;
 alter operator family vault.nearby using hash owner to mx_owner;
+create publication shown for table vault.guarded with (publish = 'insert');
+alter publication shown owner to mx_owner;
 create event trigger watch on ddl_command_start when tag in ('DROP TRANSFORM') execute function vault.e();

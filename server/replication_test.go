@@ -1,0 +1,417 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/stretchr/testify/require"
+)
+
+// This file tests replication connections and slots with the client library pglogrepl. server/crashtest has the test with a
+// PostgreSQL subscriber.
+
+// replicator is a replication connection.
+type replicator struct {
+	client
+	relations map[uint32]string
+}
+
+func replicateFrom(t *testing.T, ctx context.Context, n *Node) replicator {
+	c, err := connectWith(ctx, n, "root", "database")
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = c.Close(context.Background()) })
+	return replicator{client{t, c}, map[uint32]string{}}
+}
+
+func connectWith(ctx context.Context, n *Node, user, replication string) (*pgconn.PgConn, error) {
+	cfg, err := pgconn.ParseConfig(n.URL())
+	if err != nil {
+		return nil, err
+	}
+	cfg.User, cfg.RuntimeParams["replication"] = user, replication
+	return pgconn.ConnectConfig(ctx, cfg)
+}
+
+func (r replicator) start(ctx context.Context, slot string, from pglogrepl.LSN, publications string) error {
+	return pglogrepl.StartReplication(ctx, r.c, slot, from, pglogrepl.StartReplicationOptions{
+		PluginArgs: []string{"proto_version '2'", "streaming 'on'", "publication_names '" + publications + "'"},
+	})
+}
+
+// next returns the next message of the stream, or the error with which it ends.
+func (r replicator) next(ctx context.Context) ([]byte, error) {
+	switch m, err := r.c.ReceiveMessage(ctx); m := m.(type) {
+	case *pgproto3.CopyData:
+		return m.Data, nil
+	case *pgproto3.ErrorResponse:
+		return nil, pgconn.ErrorResponseToPgError(m)
+	default:
+		return nil, errors.Join(err, fmt.Errorf("unexpected message %T", m))
+	}
+}
+
+// end reads until the stream fails.
+func (r replicator) end(ctx context.Context) error {
+	for {
+		if _, err := r.next(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// transaction returns the messages of the next transaction as text, and its end.
+func (r replicator) transaction(ctx context.Context) (changes []string, end pglogrepl.LSN) {
+	for {
+		data, err := r.next(ctx)
+		require.NoError(r.t, err)
+		if data[0] != pglogrepl.XLogDataByteID {
+			continue
+		}
+		x, err := pglogrepl.ParseXLogData(data[1:])
+		require.NoError(r.t, err)
+		m, err := pglogrepl.Parse(x.WALData)
+		require.NoError(r.t, err)
+		if commit, ok := m.(*pglogrepl.CommitMessage); ok {
+			return changes, commit.TransactionEndLSN
+		}
+		if text := r.show(m); text != "" {
+			changes = append(changes, text)
+		}
+	}
+}
+
+func (r replicator) show(m pglogrepl.Message) (text string) {
+	switch m := m.(type) {
+	case *pglogrepl.TypeMessage:
+		return "type " + m.Namespace + "." + m.Name
+	case *pglogrepl.RelationMessage:
+		r.relations[m.RelationID] = m.RelationName
+		for _, c := range m.Columns {
+			text += " " + c.Name + strings.Repeat("*", int(c.Flags))
+		}
+		return fmt.Sprintf("relation %s %c%s", m.RelationName, m.ReplicaIdentity, text)
+	case *pglogrepl.InsertMessage:
+		return "insert " + r.relations[m.RelationID] + showTuple('N', m.Tuple)
+	case *pglogrepl.UpdateMessage:
+		return "update " + r.relations[m.RelationID] + showTuple(m.OldTupleType, m.OldTuple) + showTuple('N', m.NewTuple)
+	case *pglogrepl.DeleteMessage:
+		return "delete " + r.relations[m.RelationID] + showTuple(m.OldTupleType, m.OldTuple)
+	case *pglogrepl.TruncateMessage:
+		for _, id := range m.RelationIDs {
+			text += " " + r.relations[id]
+		}
+		return "truncate" + text
+	}
+	return ""
+}
+
+func showTuple(kind byte, t *pglogrepl.TupleData) string {
+	if t == nil {
+		return ""
+	}
+	values := make([]string, len(t.Columns))
+	for i, c := range t.Columns {
+		values[i] = string(c.Data)
+	}
+	return fmt.Sprintf(" %c(%s)", kind, strings.Join(values, ","))
+}
+
+// awaitRows waits until a query has the given rows.
+func (c client) awaitRows(ctx context.Context, query string, want ...string) {
+	c.t.Helper()
+	require.Eventually(c.t, func() bool {
+		rows, err := c.query(ctx, query)
+		return err == nil && fmt.Sprint(rows) == fmt.Sprint(want)
+	}, 30*time.Second, 20*time.Millisecond, query)
+}
+
+func TestPgoutput(t *testing.T) {
+	t.Parallel()
+	ctx, n := t.Context(), startNode(t, inMemory())
+	c, r := connectTo(t, ctx, n), replicateFrom(t, ctx, n)
+	c.must(ctx, `CREATE TYPE mood AS ENUM ('ok');
+		CREATE TABLE plain (k int PRIMARY KEY, u int NOT NULL UNIQUE, m mood, g int GENERATED ALWAYS AS (k * 2) STORED);
+		CREATE TABLE some_rows (k int PRIMARY KEY, u int NOT NULL UNIQUE, secret text);
+		ALTER TABLE some_rows REPLICA IDENTITY USING INDEX some_rows_u_key;
+		CREATE TABLE root (k int PRIMARY KEY, v text) PARTITION BY RANGE (k);
+		CREATE TABLE low PARTITION OF root FOR VALUES FROM (0) TO (10);
+		CREATE TABLE high (v text, k int NOT NULL);
+		ALTER TABLE root ATTACH PARTITION high DEFAULT;
+		CREATE TABLE other (k int);
+		CREATE PUBLICATION a FOR TABLE plain, some_rows (k, u) WHERE (u > 10), low;
+		CREATE PUBLICATION b FOR TABLE root WHERE (k <> 5), some_rows (k, u) WHERE (u = 1) WITH (publish_via_partition_root)`)
+	_, err := pglogrepl.CreateReplicationSlot(ctx, r.c, "s", "pgoutput", pglogrepl.CreateReplicationSlotOptions{Temporary: true})
+	require.NoError(t, err)
+	steps := []struct{ sql, want string }{
+		{"INSERT INTO plain VALUES (1, 1, 'ok')", "type public.mood; relation plain d k* u m; insert plain N(1,1,ok)"},
+		{"INSERT INTO other VALUES (1)", ""},
+		{"UPDATE plain SET m = NULL", "update plain N(1,1,)"},
+		{"UPDATE plain SET k = 2", "delete plain K(1,,); insert plain N(2,1,)"},
+		{"ALTER TABLE plain REPLICA IDENTITY FULL, DROP m", ""},
+		{"UPDATE plain SET u = 2", "relation plain f k* u*; update plain O(2,1) N(2,2)"},
+		{"DELETE FROM plain", "delete plain O(2,2)"},
+		{"INSERT INTO some_rows VALUES (1, 1, 'x'), (2, 2, 'x')", "relation some_rows i k u*; insert some_rows N(1,1)"},
+		{"UPDATE some_rows SET u = 11 WHERE k = 1", "update some_rows K(,1) N(1,11)"},
+		{"UPDATE some_rows SET u = 12 WHERE k = 2", "insert some_rows N(2,12)"},
+		{"UPDATE some_rows SET u = 3 WHERE k = 2", "delete some_rows K(,12)"},
+		{"INSERT INTO root VALUES (1, 'a'), (5, 'b'), (20, 'c')", "relation root d k* v; insert root N(1,a); insert root N(20,c)"},
+		{"TRUNCATE high", ""},
+		{"TRUNCATE root, plain, other", "truncate plain root"},
+		{"ALTER PUBLICATION a ADD TABLE other", ""},
+		{"INSERT INTO other VALUES (2)", "relation other d k; insert other N(2)"},
+		{"ALTER PUBLICATION a SET (publish = 'delete')", ""},
+		{"INSERT INTO plain VALUES (3, 3)", ""},
+		{"DELETE FROM plain", "delete plain O(3,3)"},
+	}
+	for _, s := range steps {
+		c.must(ctx, s.sql)
+	}
+	require.NoError(t, r.start(ctx, "s", 0, "a,b"))
+	for _, s := range steps {
+		if s.want != "" {
+			got, _ := r.transaction(ctx)
+			require.Equal(t, s.want, strings.Join(got, "; "), s.sql)
+		}
+	}
+	c.must(ctx, "DROP PUBLICATION b")
+	c.must(ctx, "INSERT INTO root VALUES (1)")
+	require.Equal(t, "42704", code(r.end(ctx)), "a missing publication must not cause a silent gap")
+}
+
+// TestSlotSnapshot creates slots while all nodes insert. Each row must be either in the snapshot or in the stream.
+func TestSlotSnapshot(t *testing.T) {
+	t.Parallel()
+	ctx, nodes := t.Context(), threeNodes(t)
+	c := connectTo(t, ctx, nodes[0])
+	c.must(ctx, "CREATE TABLE t (k int PRIMARY KEY); CREATE TABLE early (k int); CREATE PUBLICATION p FOR ALL TABLES")
+	// This transaction has a timestamp before the slots, and commits after their creation. No snapshot reads its table.
+	early := connectTo(t, ctx, nodes[1])
+	early.must(ctx, "BEGIN; INSERT INTO early VALUES (1)")
+	const each = 150
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for i, n := range nodes {
+		w := connectTo(t, ctx, n)
+		wg.Go(func() {
+			for k := range each {
+				w.must(ctx, fmt.Sprintf("INSERT INTO t VALUES (%d)", i*each+k))
+			}
+		})
+	}
+	c.awaitRows(ctx, "SELECT count(*) > 10 FROM t", "[t]")
+	using, exporting := replicateFrom(t, ctx, nodes[1]), replicateFrom(t, ctx, nodes[2])
+	using.must(ctx, "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ")
+	using.must(ctx, `CREATE_REPLICATION_SLOT "used" LOGICAL pgoutput (SNAPSHOT 'use')`)
+	created, err := pglogrepl.CreateReplicationSlot(ctx, exporting.c, "exported", "pgoutput", pglogrepl.CreateReplicationSlotOptions{SnapshotAction: "EXPORT_SNAPSHOT"})
+	require.NoError(t, err)
+	early.must(ctx, "COMMIT")
+	wg.Wait()
+	// These are the statements of Debezium.
+	c.must(ctx, "BEGIN; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SET TRANSACTION SNAPSHOT '"+created.SnapshotName+"'")
+	c.must(ctx, "select (case pg_is_in_recovery() when 't' then '0'::xid8 else pg_current_xact_id() end); LOCK TABLE t IN ACCESS SHARE MODE")
+	c.must(ctx, "select (case pg_is_in_recovery() when 't' then pg_last_wal_receive_lsn() else pg_current_wal_lsn() end)")
+	for slot, snapshot := range map[string]client{"used": using.client, "exported": c} {
+		rows, err := snapshot.query(ctx, "SELECT 'insert t N(' || k || ')' FROM t")
+		require.NoError(t, err)
+		snapshot.must(ctx, "COMMIT")
+		seen := map[string]bool{}
+		for _, row := range rows {
+			seen[strings.Trim(row, "[]")] = true
+		}
+		r := replicateFrom(t, ctx, nodes[0])
+		require.NoError(t, r.start(ctx, slot, 0, "p"))
+		for len(seen) < len(nodes)*each+1 {
+			changes, _ := r.transaction(ctx)
+			for _, change := range changes {
+				if strings.HasPrefix(change, "insert") {
+					require.False(t, seen[change], change)
+					seen[change] = true
+				}
+			}
+		}
+	}
+}
+
+// TestSlotConsumers moves a consumer between nodes, and ends its stream in all ways.
+func TestSlotConsumers(t *testing.T) {
+	t.Parallel()
+	ctx, nodes := t.Context(), threeNodes(t)
+	c := connectTo(t, ctx, nodes[0])
+	c.must(ctx, "CREATE TABLE t (k int PRIMARY KEY); CREATE PUBLICATION p FOR TABLE t")
+	c.must(ctx, "SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
+	for k := range 3 {
+		c.must(ctx, fmt.Sprintf("INSERT INTO t VALUES (%d)", k))
+	}
+	startAt := func(node int, from pglogrepl.LSN, first int) (replicator, pglogrepl.LSN) {
+		r := replicateFrom(t, ctx, nodes[node])
+		require.NoError(t, r.start(ctx, "s", from, "p"))
+		changes, end := r.transaction(ctx)
+		require.Equal(t, []string{"relation t d k*", fmt.Sprintf("insert t N(%d)", first)}, changes)
+		return r, end
+	}
+	r, end := startAt(1, 0, 0)
+	require.NoError(t, pglogrepl.SendStandbyStatusUpdate(ctx, r.c, pglogrepl.StandbyStatusUpdate{WALWritePosition: end}))
+	c.awaitRows(ctx, "SELECT confirmed_flush_lsn, flush_lsn, state FROM pg_replication_slots JOIN pg_stat_replication ON pid = active_pid",
+		fmt.Sprintf("[%s %[1]s streaming]", end))
+	require.Equal(t, "55006", code(c.exec(ctx, "SELECT pg_drop_replication_slot('s')")))
+	_, err := pglogrepl.SendStandbyCopyDone(ctx, r.c)
+	require.NoError(t, err)
+	_, err = pglogrepl.IdentifySystem(ctx, r.c)
+	require.NoError(t, err)
+
+	r, end = startAt(2, 0, 1)
+	c.must(ctx, "SELECT pg_cancel_backend(active_pid) FROM pg_replication_slots")
+	require.Equal(t, "57014", code(r.end(ctx)))
+
+	r, _ = startAt(0, end, 2)
+	c.must(ctx, "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots")
+	require.Equal(t, "57P01", code(r.end(ctx)))
+
+	r = replicateFrom(t, ctx, nodes[1])
+	r.must(ctx, "SET wal_sender_timeout = 100")
+	require.NoError(t, r.start(ctx, "s", 0, "p"))
+	require.Equal(t, "08006", code(r.end(ctx)))
+
+	r, _ = startAt(2, 0, 1) // nothing has been confirmed since the first stream
+	require.NoError(t, nodes[2].Stop())
+	require.Equal(t, "57P01", code(r.end(ctx)))
+}
+
+func TestSlotFunctions(t *testing.T) {
+	t.Parallel()
+	ctx, n := t.Context(), startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	check := func(query string, want ...string) {
+		t.Helper()
+		rows, err := c.query(ctx, query)
+		require.NoError(t, err, query)
+		require.Equal(t, want, rows, query)
+	}
+	c.must(ctx, "CREATE TABLE t (k int PRIMARY KEY, v text)")
+	check("SELECT slot_name, lsn <= pg_current_wal_lsn() FROM pg_create_logical_replication_slot('s', 'test_decoding')", "[s t]")
+	for _, text := range []string{"INSERT INTO t VALUES (1, 'it''s')", "UPDATE t SET v = NULL", "DELETE FROM t", "TRUNCATE t"} {
+		c.must(ctx, text)
+	}
+	const next = "SELECT data FROM pg_logical_slot_%s_changes('s', NULL, 1, 'include-xids', 'off')"
+	for _, step := range [][2]string{
+		{"peek", "INSERT: k[integer]:1 v[text]:'it''s'"}, {"get", "INSERT: k[integer]:1 v[text]:'it''s'"},
+		{"get", "UPDATE: k[integer]:1 v[text]:null"}, {"get", "DELETE: k[integer]:1"}, {"peek", "TRUNCATE: (no-flags)"},
+	} {
+		check(fmt.Sprintf(next, step[0]), "[BEGIN]", "[table public.t: "+step[1]+"]", "[COMMIT]")
+	}
+	c.must(ctx, "SELECT pg_replication_slot_advance('s', 'FFFFFFFF/0')")
+	c.must(ctx, "INSERT INTO t VALUES (2), (3)")
+	check("SELECT count(*), count(DISTINCT lsn), count(DISTINCT xid::text) FROM pg_logical_slot_get_changes('s', NULL, NULL)", "[4 4 1]")
+
+	temporary := connectTo(t, ctx, n)
+	temporary.must(ctx, "SELECT pg_create_logical_replication_slot('brief', 'pgoutput', temporary => true)")
+	check("SELECT slot_name, temporary, active, wal_status FROM pg_replication_slots", "[brief t t reserved]", "[s f f reserved]")
+	require.NoError(t, temporary.c.Close(ctx))
+	c.awaitRows(ctx, "SELECT slot_name FROM pg_replication_slots", "[s]")
+}
+
+// TestSlotProtection checks that a slot keeps versions from garbage collection, but not for ever.
+func TestSlotProtection(t *testing.T) {
+	t.Parallel()
+	ctx, n := t.Context(), startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "CREATE TABLE t (k int PRIMARY KEY); CREATE TABLE idle (k int); CREATE PUBLICATION p FOR TABLE idle")
+	c.must(ctx, "CREATE DATABASE doomed")
+	doomed := connectToDatabase(t, ctx, n, "doomed")
+	doomed.must(ctx, "SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
+	require.NoError(t, doomed.c.Close(ctx))
+	require.NotZero(t, n.protected(nil))
+	require.Equal(t, "55000", code(c.exec(ctx, "SELECT pg_logical_slot_peek_binary_changes('s', NULL, NULL)")))
+	c.must(ctx, "DROP DATABASE doomed")
+	require.Zero(t, n.protected(nil))
+
+	// The consumer of the older slot never confirms anything, but has no changes either.
+	r := replicateFrom(t, ctx, n)
+	r.must(ctx, "CREATE_REPLICATION_SLOT quiet LOGICAL pgoutput NOEXPORT_SNAPSHOT")
+	require.NoError(t, r.start(ctx, "quiet", 0, "p"))
+	c.must(ctx, "SELECT pg_create_logical_replication_slot('forgotten', 'test_decoding')")
+	c.must(ctx, "ALTER SYSTEM SET spanlite.max_slot_age = '8s'")
+	c.awaitRows(ctx, "SHOW spanlite.max_slot_age", "[8s]")
+	c.awaitRows(ctx, "SELECT slot_name, wal_status FROM pg_replication_slots", "[forgotten lost]", "[quiet reserved]")
+	c.must(ctx, "ALTER SYSTEM RESET spanlite.max_slot_age")
+	require.Equal(t, "55000", code(c.exec(ctx, "SELECT pg_logical_slot_get_changes('forgotten', NULL, NULL)")))
+	require.NoError(t, r.c.Close(ctx))
+	replicateFrom(t, ctx, n).must(ctx, "DROP_REPLICATION_SLOT quiet WAIT")
+	require.Zero(t, n.protected(nil))
+}
+
+// TestPublicationsOfTemplate checks that the copy of a database has its own publications, for its own tables.
+func TestPublicationsOfTemplate(t *testing.T) {
+	t.Parallel()
+	ctx, n := t.Context(), startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "CREATE TABLE t (k int, v int); CREATE PUBLICATION p FOR TABLE t (k) WHERE (k > 0)")
+	c.must(ctx, "CREATE DATABASE copied TEMPLATE defaultdb")
+	c.must(ctx, "DROP PUBLICATION p; DELETE FROM t")
+	copied := connectToDatabase(t, ctx, n, "copied")
+	copied.awaitRows(ctx, "SELECT * FROM pg_publication_tables", "[p public t {k} (k > 0)]")
+	require.Equal(t, "42P10", code(copied.exec(ctx, "DELETE FROM t")))
+}
+
+func connectToDatabase(t *testing.T, ctx context.Context, n *Node, database string) client {
+	cfg, err := pgconn.ParseConfig(n.URL())
+	require.NoError(t, err)
+	cfg.Database = database
+	c, err := pgconn.ConnectConfig(ctx, cfg)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = c.Close(context.Background()) })
+	return client{t, c}
+}
+
+func TestReplicationErrors(t *testing.T) {
+	t.Parallel()
+	ctx, n := t.Context(), startNode(t, inMemory())
+	r := replicateFrom(t, ctx, n)
+	r.must(ctx, "CREATE ROLE plain LOGIN; CREATE ROLE copier LOGIN REPLICATION")
+	r.must(ctx, "CREATE_REPLICATION_SLOT s LOGICAL pgoutput")
+	const start = "START_REPLICATION SLOT s LOGICAL 0/0 "
+	for text, want := range map[string]string{
+		"CREATE_REPLICATION_SLOT s LOGICAL pgoutput":                                   "42710",
+		`CREATE_REPLICATION_SLOT "Big" LOGICAL pgoutput`:                               "42602",
+		"CREATE_REPLICATION_SLOT x LOGICAL wal2json":                                   "0A000",
+		"CREATE_REPLICATION_SLOT x LOGICAL pgoutput (TWO_PHASE)":                       "0A000",
+		"CREATE_REPLICATION_SLOT x LOGICAL pgoutput USE_SNAPSHOT":                      "25001",
+		"DROP_REPLICATION_SLOT x":                                                      "42704",
+		"SELECT pg_replication_slot_advance('s', '0/1')":                               "55000",
+		"SELECT pg_logical_slot_get_changes('s', NULL, NULL)":                          "0A000",
+		"START_REPLICATION SLOT s LOGICAL FFFFFFFF/0":                                  "22023",
+		start + "(proto_version '1')":                                                  "22023",
+		start + "(proto_version '5', publication_names 'p')":                           "0A000",
+		start + "(proto_version '1', publication_names 'p', streaming 'on')":           "0A000",
+		start + "(proto_version '3', publication_names 'p', two_phase 'on')":           "0A000",
+		start + "(proto_version '4', publication_names 'p', origin 'none')":            "0A000",
+		start + "(proto_version '1', publication_names 'p', binary 'on', binary 'on')": "42601",
+	} {
+		require.Equal(t, want, code(r.exec(ctx, text)), text)
+	}
+	for login, want := range map[[2]string]string{
+		{"plain", "database"}: "42501", {"copier", "database"}: "", {"copier", "true"}: "0A000", {"copier", "maybe"}: "22023",
+	} {
+		c, err := connectWith(ctx, n, login[0], login[1])
+		if require.Equal(t, want, code(err), login); err == nil {
+			require.NoError(t, c.Close(ctx))
+		}
+	}
+	c := connectTo(t, ctx, n)
+	require.Equal(t, "42601", code(c.exec(ctx, "IDENTIFY_SYSTEM")))
+	c.must(ctx, "SET ROLE plain")
+	for _, call := range []string{
+		"pg_create_logical_replication_slot('x', 'pgoutput')", "pg_drop_replication_slot('s')", "pg_replication_slot_advance('s', '1/1')",
+		"pg_logical_slot_get_changes('s', NULL, NULL)", "pg_logical_slot_peek_binary_changes('s', NULL, NULL)",
+	} {
+		require.Equal(t, "42501", code(c.exec(ctx, "SELECT "+call)), call)
+	}
+}

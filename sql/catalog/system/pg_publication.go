@@ -1,0 +1,113 @@
+package system
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+const (
+	classPgPublication          catalog.ID = 6104
+	classPgPublicationRel       catalog.ID = 6106
+	classPgPublicationNamespace catalog.ID = 6237
+)
+
+func pgPublication(r *reader) error {
+	return each(r, func(p *catalog.Publication) error {
+		r.set("oid", oid(p.ID))
+		r.set("pubname", text(p.Name))
+		r.set("pubowner", oid(p.OwnerID()))
+		r.set("puballtables", boolean(p.AllTables))
+		r.set("pubinsert", boolean(p.Actions&catalog.ActionInsert != 0))
+		r.set("pubupdate", boolean(p.Actions&catalog.ActionUpdate != 0))
+		r.set("pubdelete", boolean(p.Actions&catalog.ActionDelete != 0))
+		r.set("pubtruncate", boolean(p.Actions&catalog.ActionTruncate != 0))
+		r.set("pubviaroot", boolean(p.ViaRoot))
+		return r.emit()
+	})
+}
+
+func pgPublicationRel(r *reader) error {
+	return each(r, func(m *catalog.PublicationMember) error {
+		if m.OfSchema {
+			return nil
+		}
+		r.set("oid", oid(m.ID))
+		r.set("prpubid", oid(m.Publication))
+		r.set("prrelid", oid(m.Object))
+		r.set("prqual", storedFilter(m.Filter))
+		r.set("prattrs", columnVector(m.Columns))
+		return r.emit()
+	})
+}
+
+func pgPublicationNamespace(r *reader) error {
+	return each(r, func(m *catalog.PublicationMember) error {
+		if !m.OfSchema {
+			return nil
+		}
+		r.set("oid", oid(m.ID))
+		r.set("pnpubid", oid(m.Publication))
+		r.set("pnnspid", oid(m.Object))
+		return r.emit()
+	})
+}
+
+func pgPublicationTables(r *reader) error {
+	return each(r, func(p *catalog.Publication) error {
+		for _, how := range r.cat.PublishedTables(p) {
+			var names []string
+			for _, c := range how.As.Live {
+				if how.Columns == nil || slices.Contains(how.Columns, c.Num) {
+					names = append(names, c.Name)
+				}
+			}
+			r.set("pubname", text(p.Name))
+			r.set("schemaname", text(r.cat.SchemaName(how.As.Schema)))
+			r.set("tablename", text(how.As.Name))
+			if names != nil {
+				r.set("attnames", texts(types.Name, names))
+			}
+			if how.Filter != nil {
+				r.set("rowfilter", text(r.definer().Expr(r.ctx, r.cat, how.As, how.Filter.SQL, nil, false)))
+			}
+			if err := r.emit(); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// PublicationTables returns the rows of pg_get_publication_tables.
+func PublicationTables(c *catalog.Collection, p *catalog.Publication) (rows []types.Row) {
+	for _, how := range c.PublishedTables(p) {
+		rows = append(rows, types.Row{oid(how.As.ID), columnVector(how.Columns), storedFilter(how.Filter)})
+	}
+	return rows
+}
+
+func storedFilter(e *catalog.Expr) types.Datum {
+	if e == nil {
+		return types.Null
+	}
+	return text(e.SQL)
+}
+
+// columnVector returns an int2vector, or NULL for nil.
+func columnVector(nums []catalog.AttNum) types.Datum {
+	if nums == nil {
+		return types.Null
+	}
+	return vectorOf(types.Int2, int2s(nums).Array().Elems)
+}
+
+func (w *dependWriter) publicationMember(m *catalog.PublicationMember) {
+	class := classOf(m)
+	w.emit(class, m.ID, classPgPublication, m.Publication, 0, dependAuto)
+	w.emit(class, m.ID, w.r.classOfID(m.Object), m.Object, 0, dependAuto)
+	for _, num := range slices.Concat(m.FilterColumns(), m.Columns) {
+		w.emit(class, m.ID, classPgClass, m.Object, num, dependNormal)
+	}
+}

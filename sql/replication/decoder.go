@@ -1,0 +1,146 @@
+package replication
+
+import (
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/logical"
+	"github.com/spanlite/spanlite/sql/replication/slot"
+	"github.com/spanlite/spanlite/sql/rowenc"
+	"github.com/spanlite/spanlite/sql/settings"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// plugin is an output plug-in. It selects changes and turns them into messages.
+type plugin interface {
+	// selection describes the options that determine which changes the plug-in selects.
+	selection() string
+	// selects reports whether the plug-in wants the changes of a table.
+	selects(coll *catalog.Collection, t *catalog.Table) bool
+	// appendBegin and appendCommit append the first and the last message of a transaction.
+	appendBegin(dst []byte, ts hlc.Timestamp) []byte
+	appendCommit(dst []byte, ts hlc.Timestamp) []byte
+	// truncate and row pass any number of messages to d.
+	truncate(d *decoder, tables []*catalog.Table) error
+	row(d *decoder, r logical.Row) error
+}
+
+// pluginKind is an output plug-in without its options.
+type pluginKind struct {
+	binary bool
+	start  func(Host, []Option) (plugin, error)
+}
+
+var plugins = map[string]pluginKind{
+	"pgoutput":      {binary: true, start: newPgoutput},
+	"test_decoding": {start: newTestDecoding},
+}
+
+func pluginNamed(name string) (pluginKind, error) {
+	kind, ok := plugins[name]
+	if !ok {
+		return kind, sqlstate.Unsupported("the output plugin \"%s\"", name).WithHint("The output plugins are pgoutput and test_decoding.")
+	}
+	return kind, nil
+}
+
+// eachOption calls set for each option. It returns an error if an option occurs twice.
+func eachOption(options []Option, set func(Option) error) error {
+	seen := map[string]bool{}
+	for _, o := range options {
+		if seen[o.Name] {
+			return sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options")
+		}
+		seen[o.Name] = true
+		if err := set(o); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (o Option) bool() (bool, error) {
+	b, ok := settings.ParseBool(o.Value)
+	if !ok {
+		return false, sqlstate.New(sqlstate.SyntaxError, "%s requires a Boolean value", o.Name)
+	}
+	return b, nil
+}
+
+// Message is a message of an output plug-in. Data is valid only during the call that gets it.
+type Message struct {
+	Kind MessageKind
+	LSN  slot.LSN
+	// Commit is the timestamp of the transaction.
+	Commit hlc.Timestamp
+	Data   []byte
+}
+
+// XID returns the number of the message's transaction.
+func (m *Message) XID() uint32 { return rowenc.VersionXID(m.Commit) }
+
+// MessageKind is the role of a message in its transaction.
+type MessageKind uint8
+
+// The kinds of messages. A description of a table or type precedes the change that needs it.
+const (
+	MessageBegin MessageKind = iota
+	MessageDescription
+	MessageChange
+	MessageCommit
+)
+
+// changeRoom is the distance from the position of a transaction's first change to its commit. The changes have different
+// positions, which are the same each time that they are sent. Debezium needs this to continue in the middle of a transaction. As
+// in PostgreSQL, they lie before the commit, and may lie before the commits of earlier transactions.
+const changeRoom = 1 << 32
+
+// keepBytes is the capacity of the largest message buffer that is reused.
+const keepBytes = 1 << 20
+
+// decoder implements logical.Handler. It passes the messages of a plug-in to a sink, and leaves out transactions without any.
+type decoder struct {
+	plugin plugin
+	sink   func(*Message) error
+
+	// ts and coll are the timestamp and the catalog of the present transaction.
+	ts   hlc.Timestamp
+	coll *catalog.Collection
+	// begun says that the sink has got the start of the transaction. changes is the number of changes that it has got since.
+	begun   bool
+	changes slot.LSN
+	// buf is empty memory in which the plug-in may build a message.
+	buf []byte
+}
+
+func (d *decoder) Begin(ts hlc.Timestamp, coll *catalog.Collection) error {
+	d.ts, d.coll, d.begun, d.changes = ts, coll, false, 0
+	return nil
+}
+
+func (d *decoder) Truncate(tables []*catalog.Table) error { return d.plugin.truncate(d, tables) }
+func (d *decoder) Row(r logical.Row) error                { return d.plugin.row(d, r) }
+
+func (d *decoder) Commit(ts hlc.Timestamp) error {
+	if !d.begun {
+		return nil
+	}
+	return d.sink(&Message{MessageCommit, slot.After(ts), ts, d.plugin.appendCommit(d.buf, ts)})
+}
+
+// emit sends a change or a description.
+func (d *decoder) emit(kind MessageKind, data []byte) error {
+	if !d.begun {
+		d.begun = true
+		if err := d.sink(&Message{MessageBegin, slot.LSN(d.ts), d.ts, d.plugin.appendBegin(nil, d.ts)}); err != nil {
+			return err
+		}
+	}
+	m := Message{kind, slot.LSN(d.ts) - changeRoom + min(d.changes, changeRoom), d.ts, data}
+	if kind == MessageChange {
+		d.changes++
+		if cap(data) <= keepBytes {
+			d.buf = data[:0]
+		}
+	}
+	return d.sink(&m)
+}

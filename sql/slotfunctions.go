@@ -1,0 +1,125 @@
+package sql
+
+import (
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/replication"
+	"github.com/spanlite/spanlite/sql/replication/slot"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// This file has the SQL functions for positions and replication slots. A rollback does not undo their effects.
+
+func lsnDatum(l slot.LSN) types.Datum { return types.NewInt(int64(l)) }
+
+// currentLSN implements pg_current_wal_lsn. All commits that have ended lie before the result.
+func (s *Session) currentLSN(*expr.EvalContext, []types.Datum) (types.Datum, error) {
+	now, err := (*replicationHost)(s).Present()
+	return lsnDatum(slot.After(now)), err
+}
+
+// notInRecovery implements the functions that describe a standby server.
+func notInRecovery(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
+	return types.Null, nil
+}
+
+// changeSlot checks the privilege for a change of a slot. Afterwards the server must not repeat the statement.
+func (s *Session) changeSlot() error {
+	s.lastingCalls++
+	s.irrevocableCalls++
+	return s.requireReplication(s.userID, "use replication slots")
+}
+
+// createLogicalSlot implements pg_create_logical_replication_slot.
+func (s *Session) createLogicalSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	if err := s.changeSlot(); err != nil {
+		return types.Null, err
+	}
+	name := strings.Clone(args[0].Str())
+	at, err := s.newSlot(&replication.CreateSlot{Name: name, Plugin: strings.Clone(args[1].Str()), Temporary: args[2].Bool(), TwoPhase: args[3].Bool()})
+	return slotRecord(name, "lsn", at), err
+}
+
+// slotRecord returns a record with the name of a slot and a position.
+func slotRecord(name, column string, at slot.LSN) types.Datum {
+	r := &types.Record{}
+	r.Append("slot_name", types.Name, types.NewString(name))
+	r.Append(column, types.PgLSN, lsnDatum(at))
+	return types.NewRecordDatum(r)
+}
+
+// dropSlot implements pg_drop_replication_slot.
+func (s *Session) dropSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	if err := s.changeSlot(); err != nil {
+		return types.Null, err
+	}
+	return types.NewString(""), s.slots.Drop(&s.ctx, &replication.DropSlot{Name: args[0].Str()})
+}
+
+// advanceSlot implements pg_replication_slot_advance.
+func (s *Session) advanceSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	if err := s.changeSlot(); err != nil {
+		return types.Null, err
+	}
+	if args[1].Int() == 0 {
+		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "invalid target WAL LSN")
+	}
+	at, err := s.slots.Advance(&s.ctx, args[0].Str(), slot.LSN(args[1].Int()))
+	return slotRecord(args[0].Str(), "end_lsn", at), err
+}
+
+// changeRowBytes is the memory for a row of slotChanges, without its data.
+const changeRowBytes = 160
+
+// slotChanges implements the four functions pg_logical_slot_{get,peek}[_binary]_changes. The result must fit in memory.
+func (s *Session) slotChanges(function string, args []types.Datum) (*expr.RowSet, error) {
+	if err := s.changeSlot(); err != nil {
+		return nil, err
+	}
+	r, err := readOf(args)
+	if err != nil {
+		return nil, err
+	}
+	r.Binary, r.Consume = strings.Contains(function, "_binary_"), strings.Contains(function, "_get_")
+	mem := exec.NewMonitor(s.memory, 0)
+	defer mem.Close()
+	set := &expr.RowSet{}
+	return set, s.slots.Read(&s.ctx, r, func(m *replication.Message) error {
+		if err := mem.Grow(changeRowBytes + int64(len(m.Data))); err != nil {
+			return err
+		}
+		set.Rows = append(set.Rows, types.Row{lsnDatum(m.LSN), types.NewInt(int64(m.XID())), types.NewString(string(m.Data))})
+		return s.eval.ec.Canceled()
+	})
+}
+
+// readOf converts the arguments of slotChanges.
+func readOf(args []types.Datum) (*replication.Read, error) {
+	switch {
+	case args[0].IsNull():
+		return nil, sqlstate.New(sqlstate.NullValueNotAllowed, "slot name must not be null")
+	case args[3].IsNull():
+		return nil, sqlstate.New(sqlstate.NullValueNotAllowed, "options array must not be null")
+	}
+	r := &replication.Read{Slot: args[0].Str()}
+	if !args[1].IsNull() {
+		r.UpTo = slot.LSN(args[1].Int())
+	}
+	if !args[2].IsNull() {
+		r.Count = args[2].Int()
+	}
+	options := args[3].Array().Elems
+	if len(options)%2 != 0 {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "array must have even number of elements")
+	}
+	for i := 0; i < len(options); i += 2 {
+		if options[i].IsNull() || options[i+1].IsNull() {
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "array must not contain nulls")
+		}
+		r.Options = append(r.Options, replication.Option{Name: options[i].Str(), Value: options[i+1].Str()})
+	}
+	return r, nil
+}
