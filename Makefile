@@ -9,6 +9,7 @@ SIM_RUNS ?= 200
 KILLS ?= 1000
 KILLS_RATE ?= 100
 STARVE ?= 0
+FOLLOW_KILLS ?= 50
 MIGRATION_SCALE ?= 50
 MIGRATION_RATE ?= 500
 BACKUP_MINUTES ?= 10
@@ -27,7 +28,7 @@ LINES =
 # Tests in a runtime whose choices the seed determines (server/sim/overlay).
 SEEDED_TEST = $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills backups migration ranges spread reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
+.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills follow backups migration ranges spread reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -87,6 +88,9 @@ migration:        ## pgbench at MIGRATION_SCALE moves from PostgreSQL at MIGRATI
 
 backups:          ## TPC-B for BACKUP_MINUTES with backups, archiving and kills of nodes; then 20 restores to random seconds
 	SPANLITE_BACKUP_MINUTES=$(BACKUP_MINUTES) $(GO) test -count=1 -timeout 6h -v -run '^TestRestoreToAnySecond$$' ./server/crashtest
+
+follow:           ## a PostgreSQL subscriber follows pgbench through FOLLOW_KILLS kills; its lag, and the cost of a slot
+	SPANLITE_FOLLOW_KILLS=$(FOLLOW_KILLS) $(GO) test -count=1 -timeout 2h -v -run '^TestPostgresFollows$$' ./server/crashtest
 
 ranges:           ## RANGES ranges on three nodes: processor time at rest, and the time to full service after a cold start
 	SPANLITE_RANGES=$(RANGES) $(GO) test -count=1 -timeout 2h -v -run '^TestManyRanges$$' ./server/crashtest
