@@ -218,7 +218,6 @@ func (h *historyScan) readVersions(key keys.Key) (complete bool, err error) {
 	}
 	c.unbound()
 	c.key = storage.AppendVersion(c.key[:0], key, h.o.UpTo)
-	complete = true
 	for valid := c.it.SeekPrefixGE(c.key); valid; valid = c.it.Next() {
 		hasPoint, hasRange := c.it.HasPointAndRange()
 		if hasRange && len(c.covers) == 0 {
@@ -233,16 +232,63 @@ func (h *historyScan) readVersions(key keys.Key) (complete bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		if v.ts > h.o.After && h.o.MaxBytes > 0 && int64(len(h.values)+len(h.versions)*(len(key)+versionOverhead)) >= h.o.MaxBytes {
-			h.versions, h.values, complete = h.versions[:0], h.values[:0], false
+		if v.ts > h.o.After && h.fillsPage(key) {
+			return false, h.readOldest(key)
 		}
-		h.values = append(h.values, v.value...)
-		v.value = h.values[len(h.values)-len(v.value):]
-		if h.versions = append(h.versions, v); v.ts <= h.o.After {
+		if h.keep(v); v.ts <= h.o.After {
 			break
 		}
 	}
-	return complete, storage.ReadError(c.it.Error())
+	return true, storage.ReadError(c.it.Error())
+}
+
+// readOldest is like readVersions, but reads only the oldest versions in the interval. There must be at least one.
+func (h *historyScan) readOldest(key keys.Key) error {
+	c := h.c
+	h.versions, h.values = h.versions[:0], h.values[:0]
+	c.setBounds(key, keys.Next(key))
+	c.key = storage.AppendVersion(c.key[:0], key, h.o.After)
+	valid := c.it.SeekGE(c.key)
+	for valid && !atVersion(c.it) {
+		valid = c.it.Next()
+	}
+	if !valid && c.it.Error() == nil {
+		valid = c.it.Last()
+	}
+	for inInterval := false; valid && !(inInterval && h.fillsPage(key)); valid = c.it.Prev() {
+		if !atVersion(c.it) {
+			continue
+		}
+		v, err := c.currentVersion()
+		if err != nil {
+			return err
+		}
+		if v.ts > h.o.UpTo {
+			break
+		}
+		h.keep(v)
+		inInterval = v.ts > h.o.After
+	}
+	slices.Reverse(h.versions)
+	return storage.ReadError(c.it.Error())
+}
+
+// atVersion reports whether the iterator is at a version, and not only at the start of a range tombstone.
+func atVersion(it *pebble.Iterator) bool {
+	hasPoint, _ := it.HasPointAndRange()
+	return hasPoint
+}
+
+// keep appends a copy of v to h.versions.
+func (h *historyScan) keep(v version) {
+	h.values = append(h.values, v.value...)
+	v.value = h.values[len(h.values)-len(v.value):]
+	h.versions = append(h.versions, v)
+}
+
+// fillsPage reports whether h.versions, which belong to key, are enough for a page.
+func (h *historyScan) fillsPage(key keys.Key) bool {
+	return h.o.MaxBytes > 0 && int64(len(h.values)+len(h.versions)*(len(key)+versionOverhead)) >= h.o.MaxBytes
 }
 
 // currentVersion returns the version at the iterator's position. Its value aliases the iterator's memory.
