@@ -173,6 +173,27 @@ func TestDecodingPassesOpenTransactions(t *testing.T) {
 	})
 }
 
+// TestDecodingAwaitsPreparedSchemaChange starts a stream after a schema change that is prepared and cannot commit any later.
+func TestDecodingAwaitsPreparedSchemaChange(t *testing.T) {
+	testcluster.Simulate(t, func(t *testing.T) {
+		c := testcluster.Start(t, testcluster.Options{Nodes: 1})
+		n, s := c.Node(1), session(t, c, 1)
+		run(t, s, "CREATE TABLE other AS SELECT 1 AS k")
+		run(t, s, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT * FROM other; CREATE TABLE t (k int); PREPARE TRANSACTION 'p'")
+		run(t, s, "UPDATE other SET k = 2")
+		stream := newStream(n, n.Clock().Now(), 0)
+		var r recorder
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := stream.Read(ctx, n.Clock().Now(), &r)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		run(t, s, "COMMIT PREPARED 'p'")
+		run(t, s, "INSERT INTO t VALUES (1)")
+		readUpTo(t, stream, n.Clock().Now(), &r)
+		require.Equal(t, []string{"t(>1)"}, r.lines)
+	})
+}
+
 // bankMirror is a logical.Handler that keeps a copy of the accounts. It checks that each transaction continues from the last one.
 type bankMirror struct {
 	recorder
