@@ -34,7 +34,9 @@ func (t *Txn) Update(ctx context.Context, key []byte, f func(value []byte) []byt
 	if !buffered || w.seq <= t.lastSavepoint() {
 		w.value = bytes.Clone(w.value)
 	}
-	w.value = f(w.value)
+	if w.value = f(w.value); cap(w.value) > 2*len(w.value)+entryOverhead {
+		w.value = bytes.Clone(w.value) // only the length counts as memory
+	}
 	if err := t.admit(int64(len(w.key) + len(w.value))); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"bytes"
 	"context"
 	"strconv"
 
@@ -49,7 +50,24 @@ func (c *Collection) LookupLargeObject(ctx context.Context, id ID, lock kv.LockS
 	if err != nil || !ok {
 		return nil, err
 	}
+	if lock != kv.LockNone {
+		value = bytes.Clone(value)
+		if err := c.checkSnapshot(ctx, id, value); err != nil {
+			return nil, err
+		}
+	}
 	return decodeLargeObject(value)
+}
+
+// checkSnapshot returns a *kv.RetryError unless the snapshot has the newest row of a large object, which is nil if there is none.
+// Data are read at the snapshot. They could otherwise belong to a deleted object of another owner, which had the same ID.
+func (c *Collection) checkSnapshot(ctx context.Context, id ID, newest []byte) error {
+	key := largeObjectKey(c.Path.Database, id)
+	visible, _, err := c.txn.AtSnapshot().Get(ctx, key, kv.LockNone)
+	if err == nil && !bytes.Equal(visible, newest) {
+		return &kv.RetryError{Reason: kv.RetryWriteTooOld, RetryTS: c.db.Now(), Conflict: kv.Conflict{Key: key}}
+	}
+	return err
 }
 
 func decodeLargeObject(value []byte) (*LargeObject, error) {
@@ -82,6 +100,9 @@ func (c *Collection) CreateLargeObject(ctx context.Context, id, owner ID, chunke
 		case exists:
 			return nil, sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint \"pg_largeobject_metadata_oid_index\"").
 				WithDetail("Key (oid)=(%d) already exists.", id)
+		}
+		if err := c.checkSnapshot(ctx, chosen, nil); err != nil {
+			return nil, err
 		}
 		o := &LargeObject{Header{ID: chosen, Name: strconv.FormatUint(uint64(chosen), 10), Database: c.Path.Database, Owner: owner}, chunked}
 		return o, c.PutLargeObject(ctx, o)
