@@ -8,6 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
 )
 
 // This file transfers leaderships. See DESIGN.md, section 4.
@@ -66,6 +67,10 @@ func (g *Group) beginTransfer(to ReplicaID) error {
 	if s := g.members[target].Store; !g.h.StoreAlive(s) {
 		// The target would not receive the request, and the range would have no leader for two election timeouts.
 		return fmt.Errorf("%w: %s is silent", ErrTransferFailed, s)
+	}
+	if g.rn.Status().Progress[uint64(to)].State == tracker.StateSnapshot {
+		// The target would probably not catch up in time. The next term would then start another Raft snapshot for it.
+		return fmt.Errorf("%w: %s waits for a Raft snapshot", ErrTransferFailed, g.members[target].Store)
 	}
 	// Withdraw the lease first. The message that lets the target campaign is sent later, so its timestamp is above all timestamps
 	// that this replica has served.
