@@ -28,7 +28,7 @@ LINES =
 # Tests in a runtime whose choices the seed determines (server/sim/overlay).
 SEEDED_TEST = $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills follow backups migration ranges spread reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
+.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills follow backups restorejob migration ranges spread reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -91,6 +91,9 @@ backups:          ## TPC-B for BACKUP_MINUTES with backups, archiving and kills 
 
 follow:           ## a PostgreSQL subscriber follows pgbench through FOLLOW_KILLS kills; its lag, and the cost of a slot
 	SPANLITE_FOLLOW_KILLS=$(FOLLOW_KILLS) $(GO) test -count=1 -timeout 2h -v -run '^TestPostgresFollows$$' ./server/crashtest
+
+restorejob:       ## UNDROP TABLE and RESTORE TABLE of a table with 400 MB, while the node of the job is killed
+	SPANLITE_RESTORE_ROWS=1000000 $(GO) test -count=1 -timeout 1h -v -run '^TestKillDuringRestore$$' ./server/crashtest
 
 ranges:           ## RANGES ranges on three nodes: processor time at rest, and the time to full service after a cold start
 	SPANLITE_RANGES=$(RANGES) $(GO) test -count=1 -timeout 2h -v -run '^TestManyRanges$$' ./server/crashtest

@@ -92,16 +92,23 @@ func (p backupPlace) open(ctx context.Context) (*backup.Location, error) {
 	return nil, fmt.Errorf("%s: %w", objectstore.Redact(p.URL), errUnseen)
 }
 
-// openForJob opens the location of a job. If only other nodes can open a folder, it passes the job to one of them.
+// openForJob opens the location to which a job writes.
 func (n *Node) openForJob(ctx context.Context, run *job.Run, p backupPlace) (*backup.Location, error) {
-	loc, err := p.open(ctx)
-	if err == nil {
-		// A recovery gives the cluster a new id, because its history may differ from that in the location.
-		if err := loc.BelongsTo(n.ClusterID()); err != nil {
-			loc.Close()
-			return nil, job.Permanent(backupError(err))
-		}
+	loc, err := n.findForJob(ctx, run, p)
+	if err != nil {
+		return nil, err
 	}
+	// A recovery gives the cluster a new id, because its history may differ from that in the location.
+	if err := loc.BelongsTo(n.ClusterID()); err != nil {
+		loc.Close()
+		return nil, job.Permanent(backupError(err))
+	}
+	return loc, nil
+}
+
+// findForJob opens the location of a job. If only other nodes can open a folder, it passes the job to one of them.
+func (n *Node) findForJob(ctx context.Context, run *job.Run, p backupPlace) (*backup.Location, error) {
+	loc, err := p.open(ctx)
 	if err == nil || !objectstore.IsFolder(p.URL) {
 		return loc, err
 	}

@@ -15,6 +15,7 @@ import (
 func (n *Node) jobWorkers() map[job.Kind]job.Worker {
 	return map[job.Kind]job.Worker{
 		job.Backup:       (*backupWorker)(n),
+		job.Restore:      (*restoreWorker)(n),
 		job.Schedule:     (*scheduleWorker)(n),
 		job.Changefeed:   n.changefeeds(),
 		job.Subscription: n.sql.SubscriptionWorker(),

@@ -78,7 +78,7 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 	conflicts := conflictsView(c)
 	// Both views show keys, and spanlite_conflicts also shows statements of other users.
 	ranges.Readers, conflicts.Readers = catalog.RoleReadAllStats, catalog.RoleReadAllStats
-	return []*catalog.Virtual{nodes, ranges, c.jobsView(), conflicts, featuresView(), c.placementView(), (*backups)(c).schedulesView()}
+	return []*catalog.Virtual{nodes, ranges, c.jobsView(), c.droppedTablesView(), conflicts, featuresView(), c.placementView(), (*backups)(c).schedulesView()}
 }
 
 // postgresEpochMicros is 2000-01-01 as Unix time in µs. SQL timestamps count from there.

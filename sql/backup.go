@@ -25,6 +25,8 @@ type Backups interface {
 	Wait(ctx context.Context, job uint64) (BackupInfo, error)
 	// List returns the backups in a location, oldest first.
 	List(ctx context.Context, target BackupTarget) ([]BackupInfo, error)
+	// StartRestore starts the job of a restore into the running cluster, and returns its ID.
+	StartRestore(ctx context.Context, req RestoreRequest) (job uint64, err error)
 	// CreateSchedule starts the job of a schedule. The code of the error is DuplicateObject if the name is in use.
 	CreateSchedule(ctx context.Context, schedule BackupSchedule) error
 	// DropSchedule ends a schedule. The code of the error is UndefinedObject if there is none with the name.
@@ -104,6 +106,8 @@ func (s *Session) backupStatement(p *portal) error {
 	switch st := st.(type) {
 	case *ast.Backup:
 		return s.backup(p, st)
+	case *ast.Restore:
+		return s.restore(st)
 	case *ast.CreateSchedule:
 		return s.createSchedule(st)
 	}
@@ -188,7 +192,7 @@ func (s *Session) scheduleChanged(st ast.Statement, err error, lenient bool, cod
 
 // backupOptions are the options of the statements about backups.
 type backupOptions struct {
-	keyFile            string
+	keyFile, owner     string
 	detached           bool
 	archive, retention time.Duration
 }
@@ -207,6 +211,8 @@ func parseBackupOptions(list []ast.Option, allowed ...string) (out backupOptions
 			err = sqlstate.New(sqlstate.SyntaxError, "%s requires a parameter", o.Name).At(o.Pos.Offset())
 		case o.Name == "key_file":
 			out.keyFile = optionText(o)
+		case o.Name == "owner":
+			out.owner = optionText(o)
 		case o.Name == "archive":
 			out.archive, err = optionPeriod(o)
 		case o.Name == "retention":

@@ -592,7 +592,7 @@ func (s *Session) utility(p *portal) (Tag, error) {
 		return s.fetch(p, st)
 	case *ast.CloseCursor:
 		return tag, s.closeCursor(st)
-	case *ast.Backup, *ast.ShowBackups, *ast.CreateSchedule, *ast.DropSchedule:
+	case *ast.Backup, *ast.Restore, *ast.ShowBackups, *ast.CreateSchedule, *ast.DropSchedule:
 		return tag, s.backupStatement(p)
 	case *ast.Vacuum:
 		return tag, s.vacuum(st)

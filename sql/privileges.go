@@ -68,18 +68,21 @@ func (s *Session) checkAccess(a *plan.Access) error {
 }
 
 // present returns the current catalog and the object's current version. Queries with AS OF SYSTEM TIME need the current
-// privileges. If the object has been dropped since, its old privileges apply.
+// privileges. If the object has been dropped since, its last privileges apply.
 func (s *Session) present(d catalog.Descriptor) (*catalog.Collection, catalog.Descriptor, error) {
 	if s.txn.asOf == 0 {
 		return s.collection(), d, nil
 	}
 	coll := catalog.NewCollection(s.srv.cfg.Catalog, nil, nil)
 	coll.Path.Database = s.database
-	now := coll.ByID(d.Head().ID)
+	now, err := coll.ByID(d.Head().ID), error(nil)
+	if now == nil && d.Head().ID >= catalog.FirstUserID {
+		now, err = s.srv.cfg.Schema.LastVersion(&s.ctx, d, s.txn.asOf)
+	}
 	if now == nil || now.DescKind() != d.DescKind() {
 		now = d
 	}
-	return coll, now, nil
+	return coll, now, err
 }
 
 // mayWatch reports whether the current role may see the activity of a user's sessions.

@@ -229,6 +229,7 @@ afterwards ('spanlite start --store=FOLDER'), and other nodes join it.
 	cmd.Flags().StringVar(&asOf, "as-of", "", "the moment to restore, such as 2026-01-02T15:04:05Z; default: the latest")
 	cmd.Flags().StringVar(&cfg.StoreDir, "store", "", "folder of the new node's data; made if it does not exist")
 	cmd.Flags().StringVar(&logLevel, "log-level", "warn", "debug, info, warn or error")
+	cmd.AddCommand(newRestoreObject("database"), newRestoreObject("table"))
 	return cmd
 }
 

@@ -311,7 +311,8 @@ func commandExists(line string) bool {
 	words := strings.Fields(line)
 	if words[0] == "spanlite" {
 		found, rest, err := command.Find(words[1:])
-		if err != nil || found.HasSubCommands() && len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
+		takesArguments := strings.Contains(found.Use, " ")
+		if err != nil || found.HasSubCommands() && !takesArguments && len(rest) > 0 && !strings.HasPrefix(rest[0], "-") {
 			return false
 		}
 		command, hasFlag = found, hasOwnFlag

@@ -101,7 +101,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/job", "kv sql/catalog sql/sqlstate"},
 	{"sql/subscription", "kv sql/ast sql/catalog sql/job sql/sqlstate sql/types"},
 	{"sql/schemachange/backfill", "kv sql/catalog sql/expr sql/inverted sql/partitioning sql/rowenc sql/job sql/sqlstate sql/types"},
-	{"sql/schemachange", "kv sql/ast sql/catalog sql/catalog/lease sql/catalog/system sql/collate sql/expr sql/inverted sql/lexicon sql/partitioning sql/plan sql/rowenc sql/schemachange/backfill sql/job sql/sequence sql/settings sql/sqlstate sql/subscription sql/textsearch/language sql/types"},
+	{"sql/schemachange", "kv kv/changes sql/ast sql/catalog sql/catalog/lease sql/catalog/system sql/collate sql/expr sql/inverted sql/lexicon sql/partitioning sql/plan sql/rowenc sql/schemachange/backfill sql/job sql/sequence sql/settings sql/sqlstate sql/subscription sql/textsearch/language sql/types"},
 	{"sql/exec", "kv sql/ast sql/catalog sql/expr sql/inverted sql/partitioning sql/plan sql/rowenc sql/sqlstate sql/stats sql/types txn"},
 	{"sql/replication/slot", "kv kv/liveness sql/catalog sql/sqlstate"},
 	{"sql/replication", "kv sql/catalog sql/expr sql/logical sql/replication/slot sql/rowenc sql/settings sql/sqlstate sql/types"},

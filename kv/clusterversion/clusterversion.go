@@ -35,6 +35,8 @@ const (
 	Placement Feature = 4
 	// LargeObjectChunks is catalog.LargeObject.Chunked.
 	LargeObjectChunks Feature = 4
+	// Undrop is catalog.Table.FirstID.
+	Undrop Feature = 4
 	// HeartbeatReports is the report of delays in the heartbeats of stores.
 	HeartbeatReports Feature = 4
 	// LogicalReplication is the descriptors of publications, and the rows of replication slots.

@@ -165,6 +165,10 @@ func (f *formatter) statement(s Statement) {
 		f.w(s.Kind, " ")
 		f.wIf(s.Concurrently, "CONCURRENTLY ")
 		f.name(s.Name)
+	case *Undrop:
+		f.restored(s.Tag(), s.Name, s.As)
+	case *Restore:
+		f.restore(s)
 	case *Cluster:
 		f.w("CLUSTER")
 		f.wIf(s.Options != nil, " ")

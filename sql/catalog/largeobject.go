@@ -3,6 +3,7 @@ package catalog
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"strconv"
 
 	"github.com/spanlite/spanlite/kv"
@@ -194,16 +195,47 @@ func (c *Collection) LargeObjectPages(ctx context.Context, o *LargeObject, f fun
 	})
 }
 
-// CopyLargeObjects copies all large objects of a database to another one. The copies have the same IDs.
-func (c *Collection) CopyLargeObjects(ctx context.Context, from, to ID) error {
-	return c.LargeObjects(ctx, from, func(o *LargeObject) error {
-		span := o.DataSpan()
-		o.Database = to
-		if err := c.PutLargeObject(ctx, o); err != nil {
-			return err
-		}
-		return ScanAll(ctx, c.txn, span, func(key, data []byte) error {
-			return c.txn.Put(ctx, o.ChunkKey(o.ChunkOfKey(key)), append([]byte(nil), data...))
-		})
-	})
+// LargeObjectSpans returns the spans of the descriptors and the data of all large objects of a database.
+func LargeObjectSpans(db ID) (spans []keys.Span) {
+	for _, table := range []uint32{sysLargeObjects, sysLargeObjectData, chunkTable} {
+		p := largeObjectPrefix(table, db)
+		spans = append(spans, keys.Span{Start: p, End: keys.PrefixEnd(p)})
+	}
+	return spans
+}
+
+// largeObjectPrefix returns the prefix of the keys of a database in one of the tables of large objects.
+func largeObjectPrefix(table uint32, db ID) keys.Key {
+	if table == chunkTable {
+		return binary.BigEndian.AppendUint32(keys.IndexPrefix(nil, chunkTable, 1), uint32(db))
+	}
+	return SystemKey(table, uint64(db))
+}
+
+// LargeObjectDatabase returns the database of a key in LargeObjectSpans. ok is false for other keys.
+func LargeObjectDatabase(key keys.Key) (db ID, ok bool) {
+	table, _, _ := keys.DecodeTable(key)
+	end := len(largeObjectPrefix(table, 0))
+	if table != sysLargeObjects && table != sysLargeObjectData && table != chunkTable || len(key) < end {
+		return 0, false
+	}
+	return ID(binary.BigEndian.Uint32(key[end-4:])), true
+}
+
+// MoveLargeObjectRow returns a row of LargeObjectSpans as it would be in another database. If the row is the descriptor of an
+// object, adapt may change it.
+func MoveLargeObjectRow(key, value []byte, to ID, adapt func(Descriptor) error) (newKey, newValue []byte, err error) {
+	table, _, _ := keys.DecodeTable(key)
+	prefix := largeObjectPrefix(table, to)
+	newKey = append(prefix, key[len(prefix):]...)
+	if table != sysLargeObjects {
+		return newKey, value, nil
+	}
+	o, err := decodeLargeObject(value)
+	if err != nil {
+		return nil, nil, err
+	}
+	o.Database = to
+	err = adapt(o)
+	return newKey, EncodeDescriptor(o), err
 }

@@ -15,6 +15,9 @@ func IDs(d Descriptor) func(yield func(ID) bool) {
 			return
 		}
 		_, parts := namesOf(d)
+		for _, g := range DefaultsOf(d) {
+			parts = append(parts, g.OID)
+		}
 		for _, p := range parts {
 			if !yield(p) {
 				return
@@ -27,7 +30,10 @@ func IDs(d Descriptor) func(yield func(ID) bool) {
 // of other objects. uses are the new IDs of the types that the copy needs. They must exist before Put.
 func Renumber(d Descriptor, ids map[ID]ID) (copied Descriptor, uses []ID) {
 	copied = d.Clone()
-	r := renumbering{ids: ids}
+	r := renumbering{replace: func(id ID) (ID, bool) {
+		to, ok := ids[id]
+		return to, ok
+	}}
 	r.walk(reflect.ValueOf(copied).Elem())
 	if t, ok := copied.(*Type); ok {
 		t.t = nil
@@ -35,17 +41,38 @@ func Renumber(d Descriptor, ids map[ID]ID) (copied Descriptor, uses []ID) {
 	return copied, r.uses
 }
 
-type renumbering struct {
-	ids  map[ID]ID
-	uses []ID
+// References returns the IDs that Renumber would look up. part points to a descriptor or to a part of one,
+// such as an Index. An ID can occur several times.
+func References(part any) (ids []ID) {
+	r := renumbering{replace: func(id ID) (ID, bool) {
+		if id != 0 {
+			ids = append(ids, id)
+		}
+		return 0, false
+	}}
+	r.walk(reflect.ValueOf(part))
+	return ids
 }
 
-// object returns the new OID of an object in a stored expression.
-func (r *renumbering) object(oid ast.OID) ast.OID {
-	if id, ok := r.ids[ID(oid)]; ok {
-		return ast.OID(id)
+// renumbering visits the IDs in a descriptor. It writes only to the fields in which it replaces an ID.
+type renumbering struct {
+	replace func(ID) (to ID, ok bool)
+	uses    []ID
+}
+
+// tree replaces the OIDs of objects in a stored expression.
+func (r *renumbering) tree(v reflect.Value) {
+	changed := false
+	text := ast.MapStored(v.String(), func(oid ast.OID) ast.OID {
+		if id, ok := r.replace(ID(oid)); ok {
+			changed = true
+			return ast.OID(id)
+		}
+		return oid
+	}, func(num int16) int16 { return num })
+	if changed {
+		v.SetString(text)
 	}
-	return oid
 }
 
 var typeOfID = reflect.TypeFor[ID]()
@@ -54,7 +81,7 @@ func (r *renumbering) walk(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Uint32:
 		if v.Type() == typeOfID {
-			if id, ok := r.ids[ID(v.Uint())]; ok {
+			if id, ok := r.replace(ID(v.Uint())); ok {
 				v.SetUint(uint64(id))
 			}
 		}
@@ -64,7 +91,7 @@ func (r *renumbering) walk(v reflect.Value) {
 		}
 	case reflect.String:
 		if ast.IsTree(v.String()) {
-			v.SetString(ast.MapStored(v.String(), r.object, func(num int16) int16 { return num }))
+			r.tree(v)
 		}
 	case reflect.Slice:
 		if k := v.Type().Elem().Kind(); k == reflect.String || k == reflect.Uint32 || k == reflect.Struct || k == reflect.Pointer {
@@ -79,7 +106,7 @@ func (r *renumbering) walk(v reflect.Value) {
 			r.walk(v.Elem())
 		default:
 			t := v.Interface().(*types.T)
-			if id, ok := r.ids[ID(t.OID)]; ok {
+			if id, ok := r.replace(ID(t.OID)); ok {
 				r.uses = append(r.uses, id)
 				v.Set(reflect.ValueOf(unresolvedType(types.OID(id), t.Typmod)))
 			}

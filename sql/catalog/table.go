@@ -90,9 +90,14 @@ type Table struct {
 	// Reloads grows when the table is truncated, or loaded outside of the transaction. Logical decoding needs it to tell these
 	// from a rewrite, because all of them change Primary.ID.
 	Reloads uint32 `d:"34"`
+	// FirstID is the ID that the table had before UNDROP TABLE first brought it back, or 0. See Lineage.
+	FirstID uint32 `d:"37"`
 
 	rt *tableRuntime
 }
+
+// Lineage returns a number that stays the same when a table is dropped and brought back with a new ID.
+func (t *Table) Lineage() uint32 { return cmp.Or(t.FirstID, uint32(t.ID)) }
 
 // Column is a column of a relation.
 type Column struct {

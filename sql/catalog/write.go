@@ -144,6 +144,17 @@ func (c *Collection) RoleTaken(ctx context.Context, name string) (ID, error) {
 	return c.lockName(ctx, nameKey{0, classRole, name})
 }
 
+// NamesTaken is like NameTaken, but for all names of a new descriptor of any kind. It reports whether one of them is in use.
+func (c *Collection) NamesTaken(ctx context.Context, d Descriptor) (bool, error) {
+	names, _ := namesOf(d)
+	for _, n := range names {
+		if id, err := c.lockName(ctx, n.nameKey); id != 0 || err != nil {
+			return id != 0, err
+		}
+	}
+	return false, nil
+}
+
 func (c *Collection) lockName(ctx context.Context, k nameKey) (ID, error) {
 	if t, ok := c.names[k]; ok {
 		return t.id, nil

@@ -104,6 +104,9 @@ func (p *parser) anyStatement() ast.Statement {
 	case kwImport:
 		p.unsupported(pos, "IMPORT FOREIGN SCHEMA")
 	}
+	if s := p.restoration(); s != nil {
+		return s
+	}
 	if s := p.controlJob(); s != nil {
 		return s
 	}

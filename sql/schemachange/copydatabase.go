@@ -2,32 +2,16 @@ package schemachange
 
 import (
 	"context"
+	"errors"
 	"slices"
-	"strconv"
 
-	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
-	"github.com/spanlite/spanlite/sql/sequence"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// CREATE DATABASE x TEMPLATE y copies everything in y: descriptors get new IDs, and index entries get the prefix of their new
-// table. The data are read at one timestamp while others use y. They are written outside of the transaction, as in a backfill. A
-// schema change of a table in y waits for the copy, as it waits for any transaction that uses the table.
-//
-// OIDs stored in rows, in columns of type oid or regclass, still refer to objects of y. Identifiers are unique in the cluster,
-// not in a database.
-
-// databaseCopy is the state of one copy.
-type databaseCopy struct {
-	x        *statement
-	from, to *catalog.Database
-	// tables are the tables of the template. copies are their copies, in the same order.
-	tables, copies []*catalog.Table
-	sequences      [][2]*catalog.Sequence
-}
+// This file copies whole databases (see copy.go). CREATE DATABASE x TEMPLATE y reads the data of y at one timestamp while others
+// use y. A schema change of a table in y waits for the copy, as it waits for any transaction that uses the table.
 
 // copyDatabase copies the objects of a template to a new database, which already has an ID.
 func (x *statement) copyDatabase(template string, to *catalog.Database) error {
@@ -43,25 +27,16 @@ func (x *statement) copyDatabase(template string, to *catalog.Database) error {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to copy database %q", template)
 	}
 	copyPlacement(from, to)
-	c := &databaseCopy{x: x, from: from, to: to}
-	objects, err := c.objects()
-	if err != nil {
+	c := x.newCopy()
+	if c.objects, err = x.useDatabase(from.ID); err != nil {
 		return err
 	}
-	copies, err := c.renumber(objects)
-	if err != nil {
+	c.ids[from.ID], c.space.Database = to.ID, to.ID
+	if err := c.renumber(); err != nil {
 		return err
 	}
-	if len(c.tables) > 0 || len(c.sequences) > 0 {
-		if !x.s.MayCommit() {
-			return sqlstate.New(sqlstate.ActiveSQLTransaction, "CREATE DATABASE cannot run inside a transaction block").
-				WithDetail("The template database %q has tables or sequences.", from.Name)
-		}
-		if err := c.copyData(); err != nil {
-			return err
-		}
-	}
-	if err := x.coll.CopyLargeObjects(x.ctx, from.ID, to.ID); err != nil {
+	to.PublicSchema = c.ids[from.PublicSchema]
+	if err := c.fillFromTemplate(from); err != nil {
 		return err
 	}
 	for _, g := range from.Defaults {
@@ -73,186 +48,149 @@ func (x *statement) copyDatabase(template string, to *catalog.Database) error {
 	if err := x.coll.Put(x.ctx, to); err != nil {
 		return err
 	}
-	for _, d := range copies {
-		if err := x.coll.PutCopy(x.ctx, d); err != nil {
-			return err
-		}
-	}
-	return nil
+	return c.put()
 }
 
-// objects returns the descriptors to copy. It also marks the tables as used by the transaction, so that they cannot change.
-func (c *databaseCopy) objects() ([]catalog.Descriptor, error) {
-	x := c.x
+// useDatabase returns the objects of a database. It also marks the tables as used by the transaction, so that they cannot change.
+func (x *statement) useDatabase(id catalog.ID) ([]catalog.Descriptor, error) {
 	for {
-		var objects []catalog.Descriptor
-		var temporary []catalog.ID
-		c.tables = c.tables[:0]
-		for d := range x.coll.All {
-			h := d.Head()
-			if h.Database != c.from.ID || slices.Contains(temporary, h.Schema) || d.DescKind() == catalog.KindSubscription {
-				continue
-			}
-			if sc, ok := d.(*catalog.Schema); ok && sc.Temporary() {
-				temporary = append(temporary, h.ID)
-				continue
-			}
+		objects := objectsOf(x.coll.All, id)
+		var tables []*catalog.Table
+		for _, d := range objects {
 			if t, ok := d.(*catalog.Table); ok {
-				c.tables = append(c.tables, t)
+				tables = append(tables, t)
 			}
-			objects = append(objects, d)
 		}
-		// Leave out the objects in temporary schemas. This is done last, because an object can come before its schema.
-		objects = slices.DeleteFunc(objects, func(d catalog.Descriptor) bool { return slices.Contains(temporary, d.Head().Schema) })
-		c.tables = slices.DeleteFunc(c.tables, func(t *catalog.Table) bool { return slices.Contains(temporary, t.Schema) })
-		if ok, err := x.coll.Use(x.ctx, c.tables...); ok || err != nil {
+		if ok, err := x.coll.Use(x.ctx, tables...); ok || err != nil {
 			return objects, err
 		}
 	}
 }
 
-// renumber returns copies with new IDs. Their order is the order in which Put accepts them: schemas first, and types before the
-// objects that use them.
-func (c *databaseCopy) renumber(objects []catalog.Descriptor) ([]catalog.Descriptor, error) {
-	n := 0
-	for _, d := range objects {
-		for range catalog.IDs(d) {
-			n++
+// objectsOf returns the objects of a database that a copy has. It leaves out temporary objects and subscriptions.
+func objectsOf(all func(func(catalog.Descriptor) bool), db catalog.ID) (objects []catalog.Descriptor) {
+	var temporary []catalog.ID
+	for d := range all {
+		if d.Head().Database != db || d.DescKind() == catalog.KindSubscription {
+			continue
+		}
+		if sc, ok := d.(*catalog.Schema); ok && sc.Temporary() {
+			temporary = append(temporary, sc.ID)
+		} else {
+			objects = append(objects, d)
 		}
 	}
-	if n == 0 {
-		return nil, nil
-	}
-	next, err := c.x.coll.AllocateIDs(c.x.ctx, n)
-	if err != nil {
-		return nil, err
-	}
-	ids := map[catalog.ID]catalog.ID{c.from.ID: c.to.ID}
-	for _, d := range objects {
-		for id := range catalog.IDs(d) {
-			ids[id] = next
-			next++
-		}
-	}
-	c.to.PublicSchema = ids[c.from.PublicSchema]
-	var copies []catalog.Descriptor
-	uses := make(map[catalog.Descriptor][]catalog.ID, len(objects))
-	owners := make(map[catalog.ID]catalog.Descriptor, n)
-	c.copies = make([]*catalog.Table, 0, len(c.tables))
-	for _, d := range objects {
-		copied, types := catalog.Renumber(d, ids)
-		copies = append(copies, copied)
-		uses[copied] = types
-		for id := range catalog.IDs(copied) {
-			owners[id] = copied
-		}
-		switch d := d.(type) {
-		case *catalog.Table:
-			t := copied.(*catalog.Table)
-			finished(t)
-			c.copies = append(c.copies, t)
-		case *catalog.Sequence:
-			c.sequences = append(c.sequences, [2]*catalog.Sequence{d, copied.(*catalog.Sequence)})
-		}
-	}
-	ordered, placed := copies[:0:0], make(map[catalog.Descriptor]bool, len(copies))
-	var place func(d catalog.Descriptor)
-	place = func(d catalog.Descriptor) {
-		if d == nil || placed[d] {
-			return
-		}
-		placed[d] = true
-		for _, id := range uses[d] {
-			place(owners[id])
-		}
-		ordered = append(ordered, d)
-	}
-	for _, schemas := range []bool{true, false} {
-		for _, d := range copies {
-			if (d.DescKind() == catalog.KindSchema) == schemas {
-				place(d)
-			}
-		}
-	}
-	return ordered, nil
+	// This is done last, because an object can come before its schema.
+	return slices.DeleteFunc(objects, func(d catalog.Descriptor) bool { return slices.Contains(temporary, d.Head().Schema) })
 }
 
-// finished removes all indexes that are not complete yet from the descriptor of a copied table.
-func finished(t *catalog.Table) {
-	t.Indexes = slices.DeleteFunc(t.Indexes, func(ix catalog.Index) bool { return ix.State.Changing() })
-}
+var errFound = errors.New("schemachange: found")
 
-// copyData copies rows, index entries, counters and statistics.
-func (c *databaseCopy) copyData() error {
+// fillFromTemplate copies the data of a template, if it has any.
+func (c *objectCopy) fillFromTemplate(from *catalog.Database) error {
 	x := c.x
-	var spans []keys.Span
-	for _, t := range c.copies {
-		spans = append(spans, t.Span())
-	}
-	if len(spans) > 0 {
-		if err := x.e.Guard(x.ctx, x.coll, spans); err != nil {
+	hasData := slices.ContainsFunc(c.objects, func(d catalog.Descriptor) bool {
+		return d.DescKind() == catalog.KindTable || d.DescKind() == catalog.KindSequence
+	})
+	if !hasData {
+		if err := x.coll.LargeObjects(x.ctx, from.ID, func(*catalog.LargeObject) error { return errFound }); err != errFound {
 			return err
 		}
 	}
+	if !x.s.MayCommit() {
+		return sqlstate.New(sqlstate.ActiveSQLTransaction, "CREATE DATABASE cannot run inside a transaction block").
+			WithDetail("The template database %q has tables, sequences or large objects.", from.Name)
+	}
 	attempts := 0
-	err := x.e.cfg.DB.Run(x.ctx, func(ctx context.Context, txn catalog.Txn) error {
-		if attempts++; attempts > 1 {
-			// Delete the rows that the previous attempt has written. This attempt reads at a later timestamp, at which some of
-			// them may no longer exist in the source.
-			for _, s := range spans {
-				b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpDeleteRange, Key: s.Start, EndKey: s.End}}}
-				if err := x.e.cfg.DB.Send(ctx, &b); err != nil {
+	return c.fill(func() error {
+		return x.e.cfg.DB.Run(x.ctx, func(ctx context.Context, txn catalog.Txn) error {
+			if attempts++; attempts > 1 {
+				// This attempt reads at a later timestamp, at which some rows of the previous one may no longer exist.
+				if err := x.e.clearCopy(ctx, c.space); err != nil {
 					return err
 				}
 			}
+			return c.copyDatabaseData(ctx, ownOrigin{txn}, from.ID, func(catalog.Descriptor) error { return nil })
+		})
+	})
+}
+
+// copyDatabaseData is like copyData, and also copies the large objects of a database. They keep their IDs, which rows refer to.
+// adapt may change their owners and privileges.
+func (c *objectCopy) copyDatabaseData(ctx context.Context, from Origin, db catalog.ID, adapt func(catalog.Descriptor) error) error {
+	return c.copyData(ctx, from, func(out *backfill.Copier) error {
+		for _, span := range catalog.LargeObjectSpans(db) {
+			err := from.Scan(ctx, span, func(key, value []byte) error {
+				key, value, err := catalog.MoveLargeObjectRow(key, value, c.space.Database, adapt)
+				if err != nil {
+					return err
+				}
+				return out.Put(key, value)
+			})
+			if err != nil {
+				return err
+			}
 		}
-		// The counters are read after the rows, so row IDs are never reused.
-		return backfill.Copy(ctx, x.e.cfg.DB, txn, c.tables, c.copies, c.counters)
+		return nil
+	})
+}
+
+// restoreDatabase copies a database of a backup. as is its new name.
+func (m *migration) restoreDatabase(name, as string) error {
+	x := m.x
+	from := databaseNamed(m.catalog, name)
+	if from == nil {
+		return sqlstate.New(sqlstate.InvalidCatalogName, "database %q is not in the backup", name)
+	}
+	if id, err := x.coll.DatabaseTaken(x.ctx, as); err != nil {
+		return err
+	} else if id != 0 {
+		return sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", as)
+	}
+	m.objects = append(objectsOf(m.catalog.All, from.ID), from)
+	if err := m.adoptRoles(); err != nil {
+		return err
+	}
+	for _, d := range m.objects {
+		for _, id := range catalog.References(d) {
+			if _, isRole := m.catalog.ByID(id).(*catalog.Role); isRole && !m.hasRole(id) {
+				return m.errNoRole(id, d)
+			}
+		}
+	}
+	if err := m.renumber(); err != nil {
+		return err
+	}
+	m.space.Database = m.ids[from.ID]
+	m.copyOf(from.ID).Head().Name = as
+	m.noteOIDs()
+	err := m.fill(func() error {
+		return m.copyDatabaseData(x.ctx, m.origin, from.ID, func(d catalog.Descriptor) error {
+			if err := m.adoptOwner(d); err != nil {
+				return err
+			}
+			h := d.Head()
+			h.Grants = m.adoptGrants(h.Grants, h.Owner)
+			h.Owner = m.roleFor(h.Owner)
+			for i := range h.Grants {
+				g := &h.Grants[i]
+				g.Grantee, g.Grantor = m.roleFor(g.Grantee), m.roleFor(g.Grantor)
+			}
+			return nil
+		})
 	})
 	if err != nil {
 		return err
 	}
-	now := x.e.cfg.DB.Now()
-	for _, t := range c.copies {
-		t.ValidFrom = now
-	}
-	return nil
+	return m.put()
 }
 
-// counters returns writes that copy the values of sequences, the counters of hidden row IDs, and the statistics of the tables.
-func (c *databaseCopy) counters(ctx context.Context) (*kv.Batch, error) {
-	var from []kv.Op // the reads
-	var to []keys.Key
-	get := func(key keys.Key) { from = append(from, kv.Op{Kind: kv.OpGet, Key: key}) }
-	for i, t := range c.copies {
-		get(catalog.SystemKey(catalog.SysStatistics, uint64(c.tables[i].ID)))
-		to = append(to, catalog.SystemKey(catalog.SysStatistics, uint64(t.ID)))
-		if t.HasRowID() {
-			get(catalog.SystemKey(catalog.SysRowIDs, uint64(c.tables[i].ID)))
-			to = append(to, catalog.SystemKey(catalog.SysRowIDs, uint64(t.ID)))
+// databaseNamed returns the database with a name, or nil.
+func databaseNamed(s *catalog.Snapshot, name string) *catalog.Database {
+	for d := range s.All {
+		if db, ok := d.(*catalog.Database); ok && db.Name == name {
+			return db
 		}
 	}
-	for _, s := range c.sequences {
-		from = append(from, sequence.Read(s[0]))
-		to = append(to, sequence.Key(s[1].ID, s[1].Incarnation))
-	}
-	write := new(kv.Batch)
-	if len(from) == 0 {
-		return write, nil
-	}
-	read := kv.Batch{Ops: from}
-	if err := c.x.e.cfg.DB.Send(ctx, &read); err != nil {
-		return nil, err
-	}
-	for i := range read.Ops {
-		op := &read.Ops[i]
-		value := op.Value
-		if op.Kind == kv.OpIncrement {
-			value = strconv.AppendInt(nil, op.Result, 10)
-		}
-		if value != nil {
-			write.Ops = append(write.Ops, kv.Op{Kind: kv.OpPut, Key: to[i], Value: slices.Clone(value)})
-		}
-	}
-	return write, nil
+	return nil
 }

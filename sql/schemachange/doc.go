@@ -48,9 +48,14 @@
 // The parent stores the bounds of its partitions. Each partition has its own copy of the parent's indexes, constraints and
 // triggers (partitionparts.go). ATTACH scans the rows before it locks the parent (partitionof.go).
 //
-// # Temporary tables, materialized views, copies of databases
+// # Copies
 //
-// See temp.go, view.go and copydatabase.go.
+// CREATE DATABASE ... TEMPLATE, UNDROP TABLE and RESTORE copy descriptors and data under new IDs, from the present, the past or a
+// backup (copy.go).
+//
+// # Temporary tables and materialized views
+//
+// See temp.go and view.go.
 //
 // # Limits
 //

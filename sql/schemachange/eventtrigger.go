@@ -51,6 +51,8 @@ func hasEvents(tag string) bool {
 func eventTag(stmt ast.Statement) string {
 	kind := ast.ObjectTable
 	switch stmt := stmt.(type) {
+	case *ast.Undrop:
+		return "CREATE TABLE"
 	case *ast.Comment:
 		kind = stmt.Kind
 	case *ast.Grant:

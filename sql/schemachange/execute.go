@@ -174,6 +174,8 @@ func (x *statement) execute(stmt ast.Statement) error {
 		return x.alterSequence(stmt)
 	case *ast.Drop:
 		return x.drop(stmt)
+	case *ast.Undrop:
+		return x.undrop(stmt)
 	case *ast.Truncate:
 		return x.truncate(stmt)
 	case *ast.AlterTable:

@@ -38,6 +38,8 @@ type Config struct {
 	// Placer checks placement policies. If it is nil, they are refused.
 	Placer Placer
 	Logger *slog.Logger
+	// GCTTL is how long old versions are kept. Tables that were dropped earlier cannot be brought back.
+	GCTTL time.Duration
 	// Version says what all nodes understand. May be nil.
 	Version *clusterversion.Gate
 }
@@ -190,7 +192,7 @@ func Handles(stmt ast.Statement) bool {
 		*ast.CreateTextSearch, *ast.AlterTextSearchDict, *ast.AlterTextSearchConfig, *ast.CreatePublication, *ast.AlterPublication,
 		*ast.CreateOperator, *ast.AlterOperator, *ast.CreateCast, *ast.CreateBaseType, *ast.CreateOperatorGroup, *ast.AlterOperatorGroup,
 		*ast.CreateSubscription, *ast.AlterSubscription,
-		*ast.Drop, *ast.Truncate, *ast.Comment, *ast.AlterTable, *ast.Rename, *ast.AlterSchema, *ast.AlterOwner,
+		*ast.Drop, *ast.Undrop, *ast.Truncate, *ast.Comment, *ast.AlterTable, *ast.Rename, *ast.AlterSchema, *ast.AlterOwner,
 		*ast.CreateRole, *ast.AlterRole, *ast.DropRole, *ast.Grant, *ast.GrantRole, *ast.AlterDefaultPrivileges,
 		*ast.ReassignOwned, *ast.DropOwned, *ast.AlterSetting, *ast.Reindex, *ast.Cluster:
 		return true

@@ -130,6 +130,9 @@ func garbage(coll *catalog.Collection) []keys.Span {
 
 // reachable reports whether the node's catalog snapshot contains the table or index of a span.
 func (e *Executor) reachable(span keys.Span) bool {
+	if db, ok := catalog.LargeObjectDatabase(span.Start); ok {
+		return e.cfg.Source.Snapshot().ByID(db) != nil
+	}
 	id, rest, ok := keys.DecodeTable(span.Start)
 	if !ok || catalog.ID(id) < catalog.FirstUserID {
 		return true // not data of a table
@@ -185,13 +188,31 @@ func (e *Executor) finishJobs(jobs []*job.Job) {
 		if j.Kind == job.Clear {
 			err = e.clear(e.ctx, j)
 		} else {
-			err = e.jobs.Delete(e.ctx, j)
+			err = e.finishGuard(e.ctx, j)
 		}
 		e.jobs.Release(j)
 		if err != nil && e.ctx.Err() == nil {
 			e.log.Warn("schema change job failed and will be retried", "job", j.ID, "error", err)
 		}
 	}
+}
+
+// finishGuard ends the Guard of a committed transaction. It deletes the data of copied tables that the transaction has dropped
+// again, or has undone with a savepoint.
+func (e *Executor) finishGuard(ctx context.Context, j *job.Job) error {
+	needed := func(s keys.Span) bool {
+		_, index, _ := keys.DecodeTable(s.Start)
+		return len(index) > 0 || e.reachable(s)
+	}
+	if j.Spans = slices.DeleteFunc(slices.Clone(j.Spans), needed); len(j.Spans) > 0 {
+		if err := e.cfg.Source.Refresh(ctx); err != nil { // the commit may not have been published
+			return err
+		}
+		if j.Spans = slices.DeleteFunc(j.Spans, needed); len(j.Spans) > 0 {
+			return e.clear(ctx, j)
+		}
+	}
+	return e.jobs.Delete(ctx, j)
 }
 
 // sweepLoop calls Sweep periodically until Close.

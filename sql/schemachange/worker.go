@@ -23,6 +23,8 @@ type worker struct {
 	e    *Executor
 	coll *catalog.Collection
 	ec   *expr.EvalContext
+	// notice receives the notices. It may be nil.
+	notice func(*sqlstate.Error)
 }
 
 var _ Session = (*worker)(nil)
@@ -34,9 +36,14 @@ func (e *Executor) work(ctx context.Context, at hlc.Timestamp) *statement {
 	if at != 0 {
 		txn = historicalTxn{e.cfg.DB, at}
 	}
-	w := &worker{e: e, coll: catalog.NewCollection(e.cfg.Source, e.cfg.DB, txn), ec: expr.NewEvalContext(ctx, types.DefaultSettings())}
-	w.ec.TextSearch = lexicon.New(w.Catalog)
+	w := e.newWorker(ctx, catalog.NewCollection(e.cfg.Source, e.cfg.DB, txn))
 	return &statement{e: e, s: w, coll: w.coll, ctx: ctx}
+}
+
+func (e *Executor) newWorker(ctx context.Context, coll *catalog.Collection) *worker {
+	w := &worker{e: e, coll: coll, ec: expr.NewEvalContext(ctx, types.DefaultSettings())}
+	w.ec.TextSearch = lexicon.New(w.Catalog)
+	return w
 }
 
 // workOn is like work, but with a search path for binding the expressions in the descriptor of t: the schema of t, and public.
@@ -47,7 +54,11 @@ func (e *Executor) workOn(ctx context.Context, t *catalog.Table, at hlc.Timestam
 }
 
 func (w *worker) Catalog() *catalog.Collection { return w.coll }
-func (w *worker) Notice(*sqlstate.Error)       {}
+func (w *worker) Notice(e *sqlstate.Error) {
+	if w.notice != nil {
+		w.notice(e)
+	}
+}
 func (w *worker) PlanContext() *plan.Context {
 	return &plan.Context{Catalog: w.coll, Registry: w.e.cfg.Registry, Parser: w.e.cfg.Parser, Eval: w.ec}
 }

@@ -509,6 +509,9 @@ select pg_drop_replication_slot('feature');
 select * from t as of system time '-1us';
 -- ## writes of rows from the past
 create table earlier as select * from t as of system time '-1us';
+-- ## UNDROP TABLE
+drop table u;
+undrop table u;
 -- ## reads from the nearest replica
 alter table t set (max_staleness = '5s');
 set spanlite.max_staleness = '5s';

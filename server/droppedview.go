@@ -1,0 +1,41 @@
+package server
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+const droppedTablesViewID catalog.ID = 15940
+
+// droppedTablesView returns spanlite_dropped_tables. It lists the tables that the reader can bring back with UNDROP TABLE.
+func (c *cluster) droppedTablesView() *catalog.Virtual {
+	v := view(droppedTablesViewID, "spanlite_dropped_tables",
+		column("schema_name", types.Text), column("table_name", types.Text), column("owner", types.Text),
+		column("dropped", types.TimestampTZ), column("expires", types.TimestampTZ))
+	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
+		tables, err := c.schema.DroppedTables(ctx, env.Catalog)
+		if err != nil {
+			return err
+		}
+		for _, t := range tables {
+			if !env.Catalog.Owns(env.Catalog.Path.Role, &t.Header) {
+				continue
+			}
+			owner := ""
+			if role := env.Catalog.ByID(t.OwnerID()); role != nil {
+				owner = role.Head().Name
+			}
+			err := emit(types.Row{
+				types.NewString(t.SchemaName), types.NewString(t.Name), textOrNull(owner),
+				types.NewInt(t.Dropped.Micros() - postgresEpochMicros), types.NewInt(t.Expires.Micros() - postgresEpochMicros),
+			})
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return v
+}

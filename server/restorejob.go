@@ -1,0 +1,110 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// This file gives the jobs of RESTORE DATABASE and RESTORE TABLE their backups. Package schemachange does the work.
+
+// restoreJob is the payload of such a job.
+type restoreJob struct {
+	Place backupPlace              `json:"place"`
+	At    hlc.Timestamp            `json:"at"`
+	Task  schemachange.RestoreTask `json:"task"`
+}
+
+// StartRestore implements sql.Backups.
+func (b *backups) StartRestore(ctx context.Context, req sql.RestoreRequest) (uint64, error) {
+	if err := b.jobs.CheckVersion(job.Restore); err != nil {
+		return 0, err
+	}
+	key, err := keyOf(req.BackupTarget)
+	if err != nil {
+		return 0, backupError(err)
+	}
+	loc, err := backup.Open(ctx, req.URL, key)
+	if err != nil {
+		return 0, backupError(err)
+	}
+	defer loc.Close()
+	snapshot, err := loc.At(ctx, req.At)
+	if err != nil {
+		return 0, restoreError(err)
+	}
+	return b.jobs.Start(ctx, job.Spec{
+		Kind: job.Restore, Creator: req.Creator,
+		Description: fmt.Sprintf("restore %s from %s as of %s", req.Task, loc, backup.FormatTime(snapshot.Time)),
+		Payload:     mustJSON(restoreJob{backupPlace{sql.BackupTarget{URL: req.URL, Key: key}, loc.ID()}, snapshot.Time, req.Task}),
+	})
+}
+
+// restoreError is like backupError, for the errors of reading a backup.
+func restoreError(err error) error {
+	if isA[*backup.NotRestorableError](err) {
+		return sqlstate.New(sqlstate.InvalidParameterValue, "%v", err)
+	}
+	return backupError(err)
+}
+
+// restoreWorker implements job.Worker and job.Cleaner.
+type restoreWorker Node
+
+// Run implements job.Worker.
+func (w *restoreWorker) Run(ctx context.Context, run *job.Run) error {
+	var spec restoreJob
+	if err := json.Unmarshal(run.Job.Payload, &spec); err != nil {
+		return job.Permanent(err)
+	}
+	var loc *backup.Location
+	defer func() {
+		if loc != nil {
+			loc.Close()
+		}
+	}()
+	return w.schema.Restore(ctx, run, spec.Task, func() (_ schemachange.Origin, err error) {
+		var snapshot *backup.Snapshot
+		if loc, err = (*Node)(w).findForJob(ctx, run, spec.Place); err == nil {
+			snapshot, err = loc.At(ctx, spec.At)
+		}
+		switch {
+		case err == nil:
+			return backupOrigin{snapshot}, nil
+		case ctx.Err() != nil, errors.Is(err, job.ErrTaken):
+			return nil, err
+		case errors.Is(err, errUnseen) && len((*Node)(w).addLive(nil))+1 < len(w.registry.Nodes()):
+			return nil, backupError(err) // a node that is down may have the folder
+		}
+		return nil, job.Permanent(restoreError(err))
+	})
+}
+
+// Clean implements job.Cleaner.
+func (w *restoreWorker) Clean(ctx context.Context, run *job.Run) error {
+	return w.schema.CleanRestore(ctx, run)
+}
+
+// backupOrigin implements schemachange.Origin. It gives the errors of the backup a SQLSTATE, so that they end the job.
+type backupOrigin struct{ snapshot *backup.Snapshot }
+
+func (o backupOrigin) Scan(ctx context.Context, span keys.Span, fn func(key, value []byte) error) error {
+	var own error
+	err := o.snapshot.Scan(ctx, span, func(key, value []byte) error {
+		own = fn(key, value)
+		return own
+	})
+	if own != nil {
+		return own
+	}
+	return restoreError(err)
+}

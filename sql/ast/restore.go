@@ -1,0 +1,64 @@
+package ast
+
+// Undrop is UNDROP TABLE.
+type Undrop struct {
+	Pos
+	Name ObjectName
+	// As is the new name, or zero.
+	As ObjectName
+}
+
+// Restore is RESTORE DATABASE or RESTORE TABLE.
+type Restore struct {
+	Pos
+	// Kind is ObjectDatabase or ObjectTable.
+	Kind ObjectKind
+	// Name is the name in the backup. As is the new name, or zero.
+	Name, As ObjectName
+	// URL is the location of the backup. It may contain secrets.
+	URL string
+	// AsOf is the time of AS OF SYSTEM TIME, or nil.
+	AsOf    Expr
+	Options []Option
+}
+
+// Tag implements Statement.
+func (*Undrop) Tag() string { return "UNDROP TABLE" }
+
+// Tag implements Statement.
+func (s *Restore) Tag() string {
+	if s.Kind == ObjectDatabase {
+		return "RESTORE DATABASE"
+	}
+	return "RESTORE TABLE"
+}
+
+func (f *formatter) restored(tag string, name, as ObjectName) {
+	f.w(tag, " ")
+	f.name(name)
+	if !as.IsZero() {
+		f.w(" AS ")
+		f.name(as)
+	}
+}
+
+func (f *formatter) restore(s *Restore) {
+	f.restored(s.Tag(), s.Name, s.As)
+	f.w(" FROM ")
+	f.str(s.URL)
+	if s.AsOf != nil {
+		f.w(" AS OF SYSTEM TIME ")
+		f.expr(s.AsOf, lvAny)
+	}
+	if s.Options != nil {
+		f.w(" WITH (")
+		f.list(len(s.Options), func(i int) {
+			f.ident(s.Options[i].Name)
+			if v := s.Options[i].Value; v != nil {
+				f.w(" = ")
+				f.optionValue(v)
+			}
+		})
+		f.w(")")
+	}
+}

@@ -1,0 +1,191 @@
+package schemachange
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// migration is a copy from an origin whose catalog is not the present one. The roles of its objects may be missing, or have other
+// IDs.
+type migration struct {
+	*objectCopy
+	origin  Origin
+	catalog *catalog.Snapshot
+	// past means that the origin is the past of this cluster, so equal IDs mean the same object.
+	past bool
+	// heir is the role that gets the objects of missing roles. If it is 0, such objects are an error.
+	heir catalog.ID
+	// missing are the roles of the origin that this cluster lacks. Those that own objects are also in ids, which maps them to heir.
+	missing map[catalog.ID]bool
+}
+
+func (x *statement) newMigration(from Origin) (*migration, error) {
+	// Other nodes may have created objects that this node's catalog snapshot does not have.
+	if err := x.e.cfg.Source.Sync(x.ctx); err != nil {
+		return nil, err
+	}
+	snapshot, err := catalogOf(x.ctx, from)
+	return &migration{objectCopy: x.newCopy(), origin: from, catalog: snapshot, missing: map[catalog.ID]bool{}}, err
+}
+
+// copyOf returns the copy of an object.
+func (c *objectCopy) copyOf(id catalog.ID) catalog.Descriptor {
+	return c.copies[slices.IndexFunc(c.objects, func(d catalog.Descriptor) bool { return d.Head().ID == id })]
+}
+
+// nameOf returns the name of an object of the origin.
+func (m *migration) nameOf(id catalog.ID) string {
+	if d := m.catalog.ByID(id); d != nil {
+		return d.Head().Name
+	}
+	return m.x.coll.SchemaName(id) // a built-in schema
+}
+
+// named describes an object for messages, without the need for its catalog.
+func named(d catalog.Descriptor) string { return catalog.KindName(d) + ` "` + d.Head().Name + `"` }
+
+// hasRole reports whether a role of the origin has a counterpart, and adds it to ids. The roles of a backup are found by name.
+func (m *migration) hasRole(id catalog.ID) bool {
+	if _, ok := m.ids[id]; ok || id < catalog.FirstUserID {
+		return true
+	}
+	if m.missing[id] {
+		return false
+	}
+	if m.past {
+		if m.x.coll.ByID(id) != nil {
+			m.ids[id] = id
+		}
+	} else {
+		name := m.nameOf(id)
+		for d := range m.x.coll.All {
+			if r, ok := d.(*catalog.Role); ok && r.Name == name {
+				m.ids[id] = r.ID
+			}
+		}
+	}
+	_, ok := m.ids[id]
+	return ok
+}
+
+// roleFor returns the counterpart of a role for which hasRole is true.
+func (m *migration) roleFor(id catalog.ID) catalog.ID {
+	if to, ok := m.ids[id]; ok {
+		return to
+	}
+	return id
+}
+
+// keepsRole is like hasRole, and tells the client once about a missing role.
+func (m *migration) keepsRole(id catalog.ID) bool {
+	if m.hasRole(id) {
+		return true
+	}
+	if !m.missing[id] {
+		m.missing[id] = true
+		m.x.notice(sqlstate.SuccessfulCompletion, "role %q does not exist; its privileges and policies are left out", m.nameOf(id))
+	}
+	return false
+}
+
+func (m *migration) errNoRole(id catalog.ID, user catalog.Descriptor) *sqlstate.Error {
+	return sqlstate.New(sqlstate.UndefinedObject, "role %q does not exist", m.nameOf(id)).WithDetail("The %s needs it.", named(user))
+}
+
+// adoptOwner makes sure that the owner of an object has a counterpart.
+func (m *migration) adoptOwner(d catalog.Descriptor) error {
+	owner := d.Head().Owner
+	switch {
+	case m.hasRole(owner):
+	case m.heir == 0:
+		return m.errNoRole(owner, d).WithHint("Create the role, or name another one with the option owner.")
+	default:
+		m.ids[owner], m.missing[owner] = m.heir, true
+		m.x.notice(sqlstate.SuccessfulCompletion, "role %q does not exist; role %q gets its objects", m.nameOf(owner), m.x.roleName(m.heir))
+	}
+	return nil
+}
+
+// adoptRoles replaces the objects by clones that refer only to roles with counterparts. These roles cannot be dropped afterwards.
+func (m *migration) adoptRoles() error {
+	for i, d := range m.objects {
+		if u, ok := d.(*catalog.Unreadable); ok {
+			return u.Err()
+		}
+		if err := m.adoptOwner(d); err != nil {
+			return err
+		}
+		m.objects[i] = d.Clone()
+	}
+	for _, d := range m.objects {
+		h := d.Head()
+		h.Grants = m.adoptGrants(h.Grants, h.Owner)
+		defaults := slices.DeleteFunc(catalog.DefaultsOf(d), func(g catalog.DefaultGrants) bool { return !m.keepsRole(g.Role) || m.missing[g.Role] })
+		for i := range defaults {
+			defaults[i].Grants = m.adoptGrants(defaults[i].Grants, defaults[i].Role)
+		}
+		catalog.SetDefaults(d, defaults)
+		if t, ok := d.(*catalog.Table); ok {
+			m.adoptPolicies(t)
+		}
+	}
+	for from, to := range m.ids {
+		if _, isRole := m.catalog.ByID(from).(*catalog.Role); isRole && to >= catalog.FirstUserID {
+			if ok, err := m.x.coll.LockShared(m.x.ctx, to); err != nil {
+				return err
+			} else if !ok {
+				return sqlstate.New(sqlstate.UndefinedObject, "role %q does not exist", m.nameOf(from))
+			}
+		}
+	}
+	return nil
+}
+
+// adoptGrants removes the grants of missing roles from a list, and joins those of roles with the same counterpart.
+func (m *migration) adoptGrants(list []catalog.Grant, owner catalog.ID) (kept []catalog.Grant) {
+	whole := func(g catalog.Grant) bool { return g.Column == 0 }
+	for _, g := range list {
+		if !m.keepsRole(g.Grantee) || !m.keepsRole(g.Grantor) {
+			continue
+		}
+		i := slices.IndexFunc(kept, func(k catalog.Grant) bool {
+			return k.Column == g.Column && m.roleFor(k.Grantee) == m.roleFor(g.Grantee) && m.roleFor(k.Grantor) == m.roleFor(g.Grantor)
+		})
+		if i < 0 {
+			kept = append(kept, g)
+		} else {
+			kept[i].Privileges |= g.Privileges
+			kept[i].GrantOption |= g.GrantOption
+		}
+	}
+	if slices.ContainsFunc(list, whole) && !slices.ContainsFunc(kept, whole) {
+		kept = append(kept, catalog.Grant{Grantee: owner, Grantor: owner}) // an empty list would mean the built-in privileges
+	}
+	return kept
+}
+
+// adoptPolicies removes missing roles from the policies of a table, and the policies that applied only to them.
+func (m *migration) adoptPolicies(t *catalog.Table) {
+	var kept []catalog.Policy
+	for _, p := range t.Policies {
+		public := len(p.Roles) == 0
+		if p.Roles = slices.DeleteFunc(p.Roles, func(id catalog.ID) bool { return !m.keepsRole(id) }); public || len(p.Roles) > 0 {
+			kept = append(kept, p)
+		}
+	}
+	t.Policies = kept
+}
+
+// noteOIDs tells the client about the columns whose values name objects by OID.
+func (m *migration) noteOIDs() {
+	for from, to := range m.eachTable {
+		for _, c := range from.Live {
+			if c.Type.ContainsFunc((*types.T).IsReg) {
+				m.x.notice(sqlstate.SuccessfulCompletion, "column %q of table %q keeps the OIDs that objects had in the backup", c.Name, to.Name)
+			}
+		}
+	}
+}

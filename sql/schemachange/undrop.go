@@ -1,0 +1,204 @@
+package schemachange
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	history "github.com/spanlite/spanlite/kv/changes"
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/ast"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// DROP TABLE keeps no record. The old versions of the descriptor and of the rows stay until garbage collection removes them, and
+// UNDROP TABLE copies them from the moment before the drop (see copytable.go). The copy has a new ID, because a job may still be
+// deleting the keys of the old one.
+
+// DroppedTable is a table that UNDROP TABLE can bring back.
+type DroppedTable struct {
+	// Header is that of the table's last version, and SchemaName is the last name of its schema.
+	catalog.Header
+	SchemaName string
+	// Dropped is the commit timestamp of the drop. Garbage collection may remove the table after Expires.
+	Dropped, Expires hlc.Timestamp
+}
+
+// eachDrop calls fn for the descriptors in a span that were deleted in (after, upTo], with their last versions.
+func (e *Executor) eachDrop(ctx context.Context, span keys.Span, after, upTo hlc.Timestamp, fn func(catalog.Descriptor, hlc.Timestamp)) error {
+	return history.Read(ctx, e.cfg.DB, span, after, upTo, func(c history.Change) error {
+		if c.Deleted && c.Previous != nil {
+			if d, err := catalog.DecodeDescriptor(c.Previous); err == nil { // an unreadable object cannot come back
+				fn(d, c.TS)
+			}
+		}
+		return nil
+	})
+}
+
+// DroppedTables returns the tables of the current database that can be brought back, the most recently dropped first.
+func (e *Executor) DroppedTables(ctx context.Context, coll *catalog.Collection) ([]DroppedTable, error) {
+	if !e.cfg.Version.Active(clusterversion.Undrop) {
+		return nil, nil
+	}
+	now := e.cfg.DB.Now()
+	last, schemas := map[uint32]DroppedTable{}, map[catalog.ID]string{}
+	note := func(d catalog.Descriptor, ts hlc.Timestamp) {
+		if d.Head().Database != coll.Path.Database {
+			return
+		}
+		switch d := d.(type) {
+		case *catalog.Schema:
+			schemas[d.ID] = d.Name
+		case *catalog.Table:
+			if d.Persistence != 't' && !d.Materialized() && ts > last[d.Lineage()].Dropped {
+				h := catalog.Header{ID: d.ID, Name: d.Name, Database: d.Database, Schema: d.Schema, Owner: d.Owner}
+				last[d.Lineage()] = DroppedTable{Header: h, Dropped: ts, Expires: ts.Add(e.cfg.GCTTL)}
+			}
+		}
+	}
+	var err error
+	for after := now.Add(-e.cfg.GCTTL); ; {
+		err = e.eachDrop(ctx, catalog.DescriptorSpan(), after, now, note)
+		late, ok := errors.AsType[*kv.BeforeGCError](err)
+		if !ok || late.Threshold <= after {
+			break
+		}
+		after = late.Threshold // garbage collection has moved on, or the window was shorter before
+	}
+	if err == nil {
+		err = e.cfg.Source.Sync(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for d := range coll.All {
+		if t, ok := d.(*catalog.Table); ok {
+			delete(last, t.Lineage())
+		}
+	}
+	list := make([]DroppedTable, 0, len(last))
+	for _, t := range last {
+		t.SchemaName = cmp.Or(schemas[t.Schema], coll.SchemaName(t.Schema))
+		list = append(list, t)
+	}
+	slices.SortFunc(list, func(a, b DroppedTable) int { return cmp.Or(cmp.Compare(b.Dropped, a.Dropped), cmp.Compare(a.ID, b.ID)) })
+	return list, nil
+}
+
+// LastVersion returns the last version of an object that existed at a timestamp and has been dropped since. For a table that is
+// back, it returns the present table. It returns nil if it finds nothing. The result is only good for its privileges and policies.
+func (e *Executor) LastVersion(ctx context.Context, d catalog.Descriptor, at hlc.Timestamp) (last catalog.Descriptor, err error) {
+	if !e.cfg.Version.Active(clusterversion.Undrop) {
+		return nil, nil
+	}
+	key := catalog.DescriptorKey(d.Head().ID)
+	span, later := keys.Span{Start: key, End: keys.Next(key)}, func(catalog.Descriptor) bool { return true }
+	if t, ok := d.(*catalog.Table); ok {
+		span.End = catalog.DescriptorSpan().End // it may have come back, with a higher ID
+		later = func(d catalog.Descriptor) bool {
+			u, ok := d.(*catalog.Table)
+			return ok && u.Lineage() == t.Lineage()
+		}
+		for now := range e.cfg.Source.Snapshot().All {
+			if later(now) {
+				return now, nil
+			}
+		}
+	}
+	err = e.eachDrop(ctx, span, at, e.cfg.DB.Now(), func(d catalog.Descriptor, _ hlc.Timestamp) {
+		if later(d) {
+			last = d
+		}
+	})
+	return last, err
+}
+
+// undrop executes UNDROP TABLE.
+func (x *statement) undrop(stmt *ast.Undrop) error {
+	if !x.e.cfg.Version.Active(clusterversion.Undrop) {
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "UNDROP TABLE needs a finalised upgrade").
+			WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+	}
+	found, err := x.findDropped(stmt.Name)
+	if err != nil {
+		return err
+	}
+	// The lock on the row of the old descriptor lets only one transaction bring the table back.
+	if _, err := x.coll.Mutable(x.ctx, found.ID); err != nil {
+		return err
+	}
+	err = x.copyDropped(found, stmt.As)
+	if _, late := errors.AsType[*kv.BeforeGCError](err); late {
+		return sqlstate.New(sqlstate.UndefinedTable, "garbage collection has removed table %q", found.Name).WithHint("RESTORE TABLE reads it from a backup.")
+	}
+	return err
+}
+
+func (x *statement) copyDropped(found *DroppedTable, as ast.ObjectName) error {
+	before := found.Dropped - 1
+	m, err := x.newMigration(ownOrigin{historicalTxn{x.e.cfg.DB, before}})
+	if err != nil {
+		return err
+	}
+	m.past, m.heir = true, x.s.UserID()
+	t, ok := m.catalog.ByID(found.ID).(*catalog.Table)
+	if !ok {
+		return sqlstate.New(sqlstate.DataCorrupted, "the definition of the dropped table %q cannot be read", found.Name)
+	}
+	if now := x.heirOf(t); now != nil {
+		return sqlstate.New(sqlstate.DuplicateTable, "table %q is already back as %q", t.Name, now.Name)
+	}
+	dropped := map[catalog.ID]bool{}
+	err = x.e.eachDrop(x.ctx, catalog.DescriptorSpan(), before, found.Dropped, func(d catalog.Descriptor, _ hlc.Timestamp) { dropped[d.Head().ID] = true })
+	if err != nil {
+		return err
+	}
+	return m.copyTable(t, as, dropped)
+}
+
+// findDropped returns the most recently dropped table with a name that the user has owned.
+func (x *statement) findDropped(n ast.ObjectName) (*DroppedTable, error) {
+	if db := x.coll.CurrentDatabase(); n.Catalog != "" && (db == nil || db.Name != n.Catalog) {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cross-database references are not implemented: %q", nameText(n)).At(int(n.Pos))
+	}
+	schemas := schemasFor(n, x.coll.Path)
+	for was, is := range x.coll.EachChange {
+		if t, ok := was.(*catalog.Table); ok && is == nil && t.Name == n.Name && slices.Contains(schemas, x.coll.SchemaName(t.Schema)) {
+			return nil, sqlstate.New(sqlstate.ObjectNotInPrereqState, "table %q was dropped in this transaction", n.Name).WithHint("ROLLBACK brings it back.")
+		}
+	}
+	list, err := x.e.DroppedTables(x.ctx, x.coll)
+	if err != nil {
+		return nil, err
+	}
+	err = sqlstate.New(sqlstate.UndefinedTable, "there is no dropped table %q", nameText(n)).
+		WithHint("The view spanlite_dropped_tables lists the tables that can be brought back.")
+	for _, schema := range schemas {
+		for i := range list {
+			if t := &list[i]; t.Name == n.Name && t.SchemaName == schema {
+				if err = x.requireOwner(&catalog.Table{Header: t.Header}); err == nil {
+					return t, nil
+				}
+			}
+		}
+	}
+	return nil, err
+}
+
+// schemasFor returns the names of the schemas in which a name is looked up, whether they exist or not.
+func schemasFor(n ast.ObjectName, path catalog.SearchPath) []string {
+	if n.Schema != "" {
+		return []string{n.Schema}
+	}
+	schemas := slices.Clone(path.Schemas)
+	if i := slices.Index(schemas, "$user"); i >= 0 {
+		schemas[i] = path.User
+	}
+	return schemas
+}
