@@ -169,7 +169,7 @@ select lo_put(1, 0, 'y');
 select lo_open(1, x'40000'::int), loread(0, 1), lo_lseek(0, 0, 0), lo_lseek64(0, 0, 0), lo_tell(0), lo_tell64(0), lo_close(0);
 select lo_open(1, x'20000'::int), lowrite(0, 'y'), lo_truncate(0, 0), lo_truncate64(0, 0);
 select lo_unlink(1);
-select pg_create_physical_replication_slot('mx');
+select pg_create_physical_replication_slot('no name');
 select pg_create_logical_replication_slot('no name', 'pgoutput');
 select pg_replication_slot_advance('mx', '1/0');
 -- @each read = pg_logical_slot_get_changes | pg_logical_slot_peek_changes | pg_logical_slot_get_binary_changes | pg_logical_slot_peek_binary_changes
