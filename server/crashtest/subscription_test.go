@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -22,7 +23,7 @@ import (
 	"github.com/spanlite/spanlite/server/difftest"
 )
 
-// These tests make Spanlite a subscriber of a real PostgreSQL server.
+// These tests make Spanlite a subscriber of a real PostgreSQL server, and of another cluster.
 
 // origin is a PostgreSQL server that publishes.
 type origin struct{ bin, url string }
@@ -234,4 +235,42 @@ func killSubscriber(c *cluster) (survivor *process) {
 	victim.start()
 	victim.awaitSQL(time.Minute)
 	return survivor
+}
+
+// TestSubscribeToSpanlite copies a table from another cluster while it changes, and kills each side once.
+func TestSubscribeToSpanlite(t *testing.T) {
+	from, to := newCluster(t, 1).nodes[0], newCluster(t, 1).nodes[0]
+	const (
+		table = "CREATE TABLE t (k int PRIMARY KEY, n int);\nCREATE TABLE log (k int)"
+		state = "SELECT count(*), sum(n) FROM t WHERE k > 10;\nSELECT count(*) FROM log"
+	)
+	require.Empty(t, answer(to.libpqURL(), table))
+	require.Empty(t, answer(from.libpqURL(), table+";\nINSERT INTO t SELECT generate_series(1, 100), 0;\nCREATE PUBLICATION p FOR TABLE t WHERE (k > 10), log"))
+	ctx, stop := context.WithCancel(t.Context())
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer stop()
+	writer.Go(func() {
+		for k := 0; ctx.Err() == nil; k++ {
+			answer(from.libpqURL(), fmt.Sprintf("UPDATE t SET n = n + 1 WHERE k = %d; INSERT INTO log VALUES (%[1]d)", k%100))
+		}
+	})
+	require.Contains(t, answer(to.libpqURL(), "CREATE SUBSCRIPTION s CONNECTION '"+from.libpqURL()+"' PUBLICATION p"), "created replication slot")
+	awaitAnswer(t, to.libpqURL(), "SELECT pid IS NOT NULL FROM pg_stat_subscription", "t\n", time.Minute)
+	for _, p := range []*process{to, from} {
+		seen := strings.TrimSpace(answer(from.libpqURL(), "SELECT count(*) FROM log"))
+		awaitAnswer(t, to.libpqURL(), "SELECT count(*) > "+seen+" FROM log", "t\n", time.Minute)
+		p.kill()
+		p.start()
+		p.awaitSQL(time.Minute)
+	}
+	stop()
+	writer.Wait()
+	awaitAnswer(t, to.libpqURL(), state, answer(from.libpqURL(), state), time.Minute)
+	require.Equal(t, "0\n", answer(to.libpqURL(), "SELECT count(*) FROM t WHERE k <= 10"))
+
+	other := strings.Replace(to.libpqURL(), "defaultdb", "postgres", 1)
+	require.Equal(t, "55006: database \"defaultdb\" is being used by logical replication subscription\n1\n",
+		answer(other, "DROP DATABASE defaultdb;\nCREATE DATABASE clone TEMPLATE defaultdb;\nSELECT count(*) FROM pg_subscription"))
+	require.Contains(t, answer(to.libpqURL(), "DROP SUBSCRIPTION s"), "dropped replication slot")
 }
