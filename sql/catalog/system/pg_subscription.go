@@ -39,16 +39,18 @@ type SubscribedTable struct {
 
 // emitSubscriptions emits a row for each subscription of the cluster. set sets its columns.
 func emitSubscriptions(r *reader, set func(*catalog.Subscription, *Subscription)) error {
-	h, ok := r.env.Host.(SubscriptionHost)
-	if !ok {
-		return nil
+	read := func(context.Context, *catalog.Collection, *catalog.Subscription) (*Subscription, error) {
+		return new(Subscription), nil // pg_identify_object has no host, and needs only the name
+	}
+	if h, ok := r.env.Host.(SubscriptionHost); ok {
+		read = h.Subscription
 	}
 	for d := range r.cat.All {
 		sub, ok := d.(*catalog.Subscription)
 		if !ok {
 			continue
 		}
-		s, err := h.Subscription(r.ctx, r.cat, sub)
+		s, err := read(r.ctx, r.cat, sub)
 		if s != nil {
 			r.set("subname", text(sub.Name))
 			set(sub, s)
