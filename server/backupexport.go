@@ -116,7 +116,7 @@ func (n *Node) exportChanges(ctx context.Context, span keys.Span, after, upTo hl
 
 // tablesOfThisCluster are the system tables that mean nothing in another cluster. They describe nodes, transactions whose records
 // are not in a backup, and positions in a history that is not in it either.
-var tablesOfThisCluster = []uint32{catalog.SysLeases, catalog.SysPrepared, catalog.SysNotifications, 15, 16}
+var tablesOfThisCluster = []uint32{catalog.SysLeases, catalog.SysPrepared, catalog.SysNotifications, catalog.SysSlots}
 
 // belongsInBackup reports whether a backup includes a row. It leaves out the jobs that hold the keys of backups. A restored cluster
 // pauses the other jobs itself (package job).

@@ -89,6 +89,21 @@ func TestRestoredCountersRepeatNothing(t *testing.T) {
 	require.Equal(t, "[200]", restored.line("SELECT count(*) FROM t"))
 }
 
+// TestRestoredClusterIsIndependent checks that a restored cluster has the large objects of its source, but neither its slots nor its
+// schedules.
+func TestRestoredClusterIsIndependent(t *testing.T) {
+	ctx, dir := t.Context(), t.TempDir()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
+	c.must(ctx, "SELECT pg_create_logical_replication_slot('slot', 'pgoutput')")
+	c.must(ctx, fmt.Sprintf("CREATE SCHEDULE s FOR BACKUP INTO '%s' RECURRING '@yearly' FULL BACKUP '@yearly'", t.TempDir()))
+	c.await("SELECT last_backup IS NOT NULL FROM spanlite_backup_schedules", "[t]")
+	c.must(ctx, "SELECT lo_from_bytea(77777, repeat('x', 600000)::bytea)")
+	c.must(ctx, fmt.Sprintf("BACKUP INTO LATEST IN '%s'", dir))
+	require.Equal(t, "[600000 0 0]", restoredClient(t, dir, 0).line(`SELECT length(lo_get(77777)),
+		(SELECT count(*) FROM pg_replication_slots), (SELECT count(*) FROM spanlite_jobs WHERE finished IS NULL)`))
+}
+
 func TestBackupStatementsRefuse(t *testing.T) {
 	ctx, dir, cfg := t.Context(), t.TempDir(), inMemory()
 	cfg.AuditLog = filepath.Join(t.TempDir(), "audit")

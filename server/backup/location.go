@@ -203,7 +203,8 @@ func (l *Location) Prune(ctx context.Context, oldest hlc.Timestamp) error {
 		return err
 	}
 	obsolete := layers.obsolete(oldest)
-	var archived hlc.Timestamp // an archive layer beyond it may still be written
+	// An archive layer that ends after all complete ones may still be written.
+	var archived hlc.Timestamp
 	for _, layer := range slices.Backward(layers) { // no layer loses those before it
 		if layer.Kind == Archive {
 			archived = max(archived, layer.UpTo)

@@ -142,15 +142,3 @@ func (s *Snapshot) rows(ctx context.Context, layers []*Manifest, span keys.Span,
 		return nil
 	})
 }
-
-// EstimateRows estimates the number of rows in a span from above, for reports of progress.
-func (s *Snapshot) EstimateRows(span keys.Span) (rows int64) {
-	for _, m := range s.layers {
-		for _, r := range (run{loc: s.loc, files: m.Files}).split(span) {
-			for _, f := range r.files {
-				rows += f.Records
-			}
-		}
-	}
-	return rows
-}
