@@ -133,6 +133,10 @@ func (x *statement) undrop(stmt *ast.Undrop) error {
 	if _, err := x.coll.Mutable(x.ctx, found.ID); err != nil {
 		return err
 	}
+	// The previous holder of the lock may have committed without having published its changes yet.
+	if err := x.e.cfg.Source.Refresh(x.ctx); err != nil {
+		return err
+	}
 	err = x.copyDropped(found, stmt.As)
 	if _, late := errors.AsType[*kv.BeforeGCError](err); late {
 		return sqlstate.New(sqlstate.UndefinedTable, "garbage collection has removed table %q", found.Name).WithHint("RESTORE TABLE reads it from a backup.")
