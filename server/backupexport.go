@@ -9,6 +9,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/changes"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
@@ -79,6 +80,16 @@ func (n *Node) export(ctx context.Context, w *backup.Writer, after, upTo hlc.Tim
 	return w.Finish(ctx)
 }
 
+// awaitPrepared waits until no prepared transaction can commit system rows at or below ts. A plain read of these rows does not
+// wait, so a full backup would miss them.
+func (n *Node) awaitPrepared(ctx context.Context, ts hlc.Timestamp) error {
+	if !n.version.Active(clusterversion.History) {
+		return nil // no later layer continues the backup
+	}
+	system := keys.Span{Start: keys.SystemMin, End: keys.TablePrefix(nil, keys.FirstUserTable)}
+	return changes.Read(ctx, (*backupSender)(n), system, ts.Prev(), ts, func(changes.Change) error { return nil })
+}
+
 // exportPage calls add for the first rows of a span. It returns the key at which the next page begins, or nil after the last one.
 func (n *Node) exportPage(ctx context.Context, span keys.Span, at hlc.Timestamp, bytes int64, add func(backup.Record) error) (keys.Key, error) {
 	var rows kv.Rows
@@ -118,8 +129,8 @@ func (n *Node) exportChanges(ctx context.Context, span keys.Span, after, upTo hl
 // are not in a backup, and positions in a history that is not in it either.
 var tablesOfThisCluster = []uint32{catalog.SysLeases, catalog.SysPrepared, catalog.SysNotifications, catalog.SysSlots}
 
-// belongsInBackup reports whether a backup includes a row. It leaves out the jobs that hold the keys of backups. A restored cluster
-// pauses the other jobs itself (package job).
+// belongsInBackup reports whether a backup includes a row. It leaves out the jobs that hold the keys of backups and sinks. A
+// restored cluster pauses the other jobs itself (package job).
 func belongsInBackup(key keys.Key, value []byte) bool {
 	table, _, ok := keys.DecodeTable(key)
 	switch {
@@ -127,7 +138,7 @@ func belongsInBackup(key keys.Key, value []byte) bool {
 		return !liveness.IsOwnRow(key)
 	case table == catalog.SysJobs:
 		j, err := job.Decode(key, value)
-		return err != nil || j.Kind != job.Backup && j.Kind != job.Schedule && j.Kind != job.Restore
+		return err != nil || j.Kind != job.Backup && j.Kind != job.Schedule && j.Kind != job.Restore && j.Kind != job.Changefeed
 	}
 	return !slices.Contains(tablesOfThisCluster, table)
 }

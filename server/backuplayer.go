@@ -62,6 +62,11 @@ func (n *Node) writeLayer(
 			return nil, err
 		}
 	}
+	if layer.Kind == backup.Full {
+		if err := n.awaitPrepared(ctx, layer.UpTo); err != nil {
+			return nil, err
+		}
+	}
 	w := &layerWriter{n: n, loc: loc, request: exportRequest{Place: place, Layer: layer}, local: make(chan struct{}, exportsPerNode)}
 	if err := w.writeRest(ctx, m, report); err != nil {
 		return nil, err

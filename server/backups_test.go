@@ -156,6 +156,17 @@ func TestBackupBesidePrepared(t *testing.T) {
 	require.NoError(t, err)
 }
 
+// TestBackupAwaitsPreparedSchemaChange checks that a backup does not pass a transaction that has only written the catalog.
+func TestBackupAwaitsPreparedSchemaChange(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v")
+	c.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT v FROM t; CREATE TABLE u (); PREPARE TRANSACTION 'ddl'")
+	c.must(ctx, "UPDATE t SET v = 2")
+	require.ErrorContains(t, c.exec(ctx, fmt.Sprintf("BACKUP INTO '%s'", t.TempDir())), "the prepared transaction 'ddl'")
+}
+
 // TestInterruptedRestore checks that a node does not start on an incomplete restore.
 func TestInterruptedRestore(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

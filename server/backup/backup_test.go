@@ -284,3 +284,26 @@ func FuzzDecoders(f *testing.F) {
 		require.Error(t, err)
 	})
 }
+
+// TestEmptiedLocation checks that a process notices if its location is deleted.
+func TestEmptiedLocation(t *testing.T) {
+	dir := t.TempDir()
+	l := create(t, dir, nil)
+	require.NoError(t, os.RemoveAll(dir))
+	m := &Manifest{Layer: layer(Full, 0, 1), Format: clusterversion.Latest, Cluster: l.Cluster()}
+	require.ErrorIs(t, l.Commit(t.Context(), m), ErrMismatch)
+	create(t, dir, nil)
+	require.ErrorIs(t, l.Prune(t.Context(), at(1)), ErrMismatch)
+}
+
+// TestPruneNeedsIntactBase checks that a full layer without files does not replace an earlier one.
+func TestPruneNeedsIntactBase(t *testing.T) {
+	h, l := randomHistory(rand.New(rand.NewPCG(1, 0)), 50), create(t, t.TempDir(), nil)
+	h.write(t, l, layer(Full, 0, 40))
+	h.write(t, l, layer(Full, 0, 50))
+	require.NoError(t, l.store.Delete(t.Context(), layer(Full, 0, 50).folder()))
+	require.ErrorContains(t, l.Prune(t.Context(), at(50)), "missing")
+	layers, err := l.Layers(t.Context())
+	require.NoError(t, err)
+	require.Len(t, layers, 2)
+}

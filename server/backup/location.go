@@ -139,6 +139,18 @@ func (l *Location) writeLabel(ctx context.Context, cluster string) (err error) {
 	return l.store.Put(ctx, labelName, append(text, '\n'))
 }
 
+// checkLabel returns an error if the location has been emptied or replaced since it was opened.
+func (l *Location) checkLabel(ctx context.Context) error {
+	text, err := l.store.Get(ctx, labelName)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if now := new(label); json.Unmarshal(text, now) != nil || now.ID != l.label.ID {
+		return l.mismatch("its object %s has been deleted or replaced", labelName)
+	}
+	return nil
+}
+
 // checkEmpty refuses a location with content, because Prune could delete it. It accepts the root of a new file system.
 func (l *Location) checkEmpty(ctx context.Context) error {
 	names, err := l.store.List(ctx, "")
@@ -202,6 +214,9 @@ func (l *Location) Prune(ctx context.Context, oldest hlc.Timestamp) error {
 	if err != nil {
 		return err
 	}
+	if err := l.checkBase(ctx, layers, oldest); err != nil {
+		return err
+	}
 	obsolete := layers.obsolete(oldest)
 	// An archive layer that ends after all complete ones may still be written.
 	var archived hlc.Timestamp
@@ -225,12 +240,31 @@ func (l *Location) Prune(ctx context.Context, oldest hlc.Timestamp) error {
 	return nil
 }
 
+// checkBase returns an error unless the full layer that replaces all those before oldest has its files.
+func (l *Location) checkBase(ctx context.Context, layers Layers, oldest hlc.Timestamp) error {
+	if err := l.checkLabel(ctx); err != nil {
+		return err
+	}
+	base, ok := layers.lastFull(oldest)
+	if !ok || layers[0] == base {
+		return nil
+	}
+	m, err := l.Manifest(ctx, base)
+	if err != nil {
+		return err
+	}
+	return l.checkFiles(ctx, m)
+}
+
 // Discard deletes the files of a layer, unless it is complete. No process may write the layer any more.
 func (l *Location) Discard(ctx context.Context, layer Layer) error {
 	if _, err := l.Manifest(ctx, layer); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return l.store.Delete(ctx, layer.folder())
+	if err := l.store.Delete(ctx, layer.folder()); err != nil {
+		return err
+	}
+	return l.store.Delete(ctx, manifestFolder+layer.String()) // a slow write of the manifest may have arrived meanwhile
 }
 
 // Mark writes an empty object among the files of a layer, and returns its name. A process that finds this marker has the same

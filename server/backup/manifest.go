@@ -116,21 +116,36 @@ func (l *Location) Commit(ctx context.Context, m *Manifest) error {
 	if !m.valid() {
 		return fmt.Errorf("invalid layer %s", m.Layer)
 	}
-	if files := slices.Concat(m.Files, m.Later); len(files) > 0 {
-		names, err := l.store.List(ctx, m.folder())
-		if err != nil {
-			return err
+	if err := l.checkLabel(ctx); err != nil {
+		return err
+	}
+	if err := l.checkFiles(ctx, m); err != nil {
+		if _, damaged := errors.AsType[*DamageError](err); damaged { // the next attempt must not rely on the file
+			return errors.Join(err, l.store.Delete(ctx, progressName(m.Layer)))
 		}
-		for _, f := range files {
-			if _, found := slices.BinarySearch(names, path.Base(f.Name)); !found {
-				// The next attempt must not rely on the file.
-				return errors.Join(fmt.Errorf("%s was written, but is missing from %s", f.Name, l), l.store.Delete(ctx, progressName(m.Layer)))
-			}
-		}
+		return err
 	}
 	complete := *m
 	complete.Spans = nil
 	return l.putManifest(ctx, manifestFolder+m.Layer.String(), &complete)
+}
+
+// checkFiles returns a *DamageError if a file of m is missing.
+func (l *Location) checkFiles(ctx context.Context, m *Manifest) error {
+	files := slices.Concat(m.Files, m.Later)
+	if len(files) == 0 {
+		return nil
+	}
+	names, err := l.store.List(ctx, m.folder())
+	if err != nil {
+		return err
+	}
+	for _, f := range files {
+		if _, found := slices.BinarySearch(names, path.Base(f.Name)); !found {
+			return &DamageError{f.Name, fmt.Errorf("it was written, but is missing from %s", l)}
+		}
+	}
+	return nil
 }
 
 func progressName(layer Layer) string { return layer.folder() + "PROGRESS" }
@@ -140,10 +155,10 @@ func (l *Location) SaveProgress(ctx context.Context, m *Manifest) error {
 	return l.putManifest(ctx, progressName(m.Layer), m)
 }
 
-// LoadProgress adds the spans and files to m that SaveProgress has stored for its layer, if any.
+// LoadProgress adds the spans and files to m that SaveProgress has stored for its layer. It ignores damaged progress.
 func (l *Location) LoadProgress(ctx context.Context, m *Manifest) error {
 	saved, err := l.getManifest(ctx, progressName(m.Layer), m.Layer)
-	if errors.Is(err, fs.ErrNotExist) {
+	if _, damaged := errors.AsType[*DamageError](err); damaged || errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err == nil {

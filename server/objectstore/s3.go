@@ -168,6 +168,8 @@ func (b *bucket) List(ctx context.Context, folder string) ([]string, error) {
 }
 
 func (b *bucket) list(ctx context.Context, folder string, recursive bool) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
+	defer cancel()
 	var names []string
 	for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder, Recursive: recursive}) {
 		if object.Err != nil {
@@ -195,11 +197,17 @@ func (b *bucket) Delete(ctx context.Context, name string) error {
 		}
 	}
 	for _, suffix := range suffixes {
-		if err := b.client.RemoveObject(ctx, b.name, b.prefix+name+suffix, minio.RemoveObjectOptions{}); err != nil {
-			return b.describe("delete", name+suffix, err)
+		if err := b.remove(ctx, name+suffix); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+func (b *bucket) remove(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
+	defer cancel()
+	return b.describe("delete", name, b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
 }
 
 // Close implements Store.
