@@ -318,6 +318,31 @@ func TestSlotFunctions(t *testing.T) {
 	c.awaitRows(ctx, "SELECT slot_name FROM pg_replication_slots", "[s]")
 }
 
+// TestRevokedReplication checks that a transaction in the past does not bring back the right to use slots.
+func TestRevokedReplication(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, "CREATE ROLE r REPLICATION")
+	then := strings.Trim(c.line("SELECT clock_timestamp()"), "[]")
+	c.must(ctx, "ALTER ROLE r NOREPLICATION; SET ROLE r")
+	c.must(ctx, "BEGIN AS OF SYSTEM TIME '"+then+"'")
+	require.Equal(t, "42501", code(c.exec(ctx, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")))
+}
+
+// TestRewriteWithoutTruncation checks that a consumer never gets the old rows of a table as inserts, unless it has removed them.
+func TestRewriteWithoutTruncation(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v; CREATE PUBLICATION p FOR TABLE t; CREATE PUBLICATION q FOR TABLE t WITH (publish = 'insert')")
+	c.must(ctx, "SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
+	c.must(ctx, "ALTER TABLE t ALTER v TYPE bigint; INSERT INTO t VALUES (2)")
+	const peek = "SELECT pg_logical_slot_peek_binary_changes('s', NULL, NULL, 'proto_version', '1', 'publication_names', '%s')"
+	c.must(ctx, fmt.Sprintf(peek, "p"))
+	require.Equal(t, "0A000", code(c.exec(ctx, fmt.Sprintf(peek, "q"))))
+}
+
 // TestSlotProtection checks that a slot keeps versions from garbage collection, but not for ever.
 func TestSlotProtection(t *testing.T) {
 	t.Parallel()

@@ -63,10 +63,11 @@ const (
 )
 
 // within runs fn in frame f. It restores the current frame afterwards, even if fn fails, is cancelled or panics. params are
-// settings that apply while fn runs. At the end of a restricted operation, all changes to settings are undone.
+// settings that apply while fn runs. At the end of a restricted operation, all changes to settings are undone. So are those
+// of a part of it that runs as another role.
 func (s *Session) within(f frame, params []catalog.Param, fn func() error) error {
 	outer := s.frame
-	operation := f.limits&^outer.limits&restricted != 0
+	operation := f.limits&restricted != 0 && (outer.limits&restricted == 0 || f.userID != outer.userID)
 	var before, after int
 	if operation || len(params) > 0 {
 		before = s.vars.Mark()

@@ -72,7 +72,7 @@ func (s *Session) reviewSlots(coll *catalog.Collection) {
 
 // requireReplication returns an error if a role may not use slots. A slot shows the rows of all tables, whatever their privileges.
 func (s *Session) requireReplication(id catalog.ID, what string) error {
-	if role, ok := s.collection().ByID(id).(*catalog.Role); ok && (role.Superuser || role.Replication) {
+	if s.collection().MayReplicate(id) {
 		return nil
 	}
 	return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser or replication role to %s", what)

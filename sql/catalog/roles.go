@@ -61,6 +61,12 @@ func (c *Collection) IsSuperuser(role ID) bool {
 	return r != nil && r.Superuser
 }
 
+// MayReplicate reports whether a role may use replication slots.
+func (c *Collection) MayReplicate(role ID) bool {
+	r := c.presentRole(role)
+	return r != nil && (r.Superuser || r.Replication)
+}
+
 // IsMember reports whether role is group, or a direct or indirect member of it. Such a role may SET ROLE to group. So may
 // superusers, but IsMember does not consider this. Memberships have no cycles, because GRANT prevents them.
 func (c *Collection) IsMember(role, group ID) bool {

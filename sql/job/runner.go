@@ -104,6 +104,15 @@ func (run *Run) HandOver(ctx context.Context, to keys.NodeID) error {
 	return ErrTaken
 }
 
+// Recover turns a panic into an error that pauses the job. The panic would otherwise stop each node that claims the job. A Worker
+// defers Recover in the goroutines that it starts for users' code.
+func (run *Run) Recover(err *error) {
+	if p := recover(); p != nil {
+		run.Runner.cfg.Logger.Error("panic in a job", "job", run.Job.ID, "panic", p, "stack", string(debug.Stack()))
+		*err = Pause(fmt.Errorf("internal error: %v", p))
+	}
+}
+
 // Config configures a Runner.
 type Config struct {
 	Queue *Queue
@@ -261,15 +270,10 @@ func (r *Runner) work(ctx context.Context, j *Job) {
 	log.Info("job stops", "status", j.Status.String())
 }
 
-// attempt calls the Worker once. A panic fails the job, because it would otherwise stop each node that claims the job.
+// attempt calls the Worker once.
 func (r *Runner) attempt(ctx context.Context, j *Job) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			r.cfg.Logger.Error("panic in a job", "job", j.ID, "panic", p, "stack", string(debug.Stack()))
-			err = Permanent(fmt.Errorf("internal error: %v", p))
-		}
-	}()
 	w, run := r.workers[j.Kind], &Run{Job: j, Runner: r}
+	defer run.Recover(&err)
 	if j.Status == Running {
 		return w.Run(ctx, run)
 	}

@@ -61,6 +61,9 @@ type Handler interface {
 type Row struct {
 	Table    *catalog.Table
 	Old, New types.Row
+	// Rewritten says that the transaction has rewritten the table, and that New may be an old row. Such an insert is correct only
+	// together with the truncation before it.
+	Rewritten bool
 }
 
 // Stream delivers committed transactions in the order of their timestamps. It has no goroutines. One goroutine at a time may use it.

@@ -53,13 +53,15 @@ type output struct {
 	begun bool
 	// renewed has the tables to which the transaction has given a new primary index.
 	renewed map[*catalog.Table]bool
+	// rewritten has those of them that it has neither created nor truncated.
+	rewritten map[*catalog.Table]bool
 	// old and new are scratch memory.
 	old, new types.Row
 }
 
 // transaction delivers the transaction with a timestamp. rows delivers its changed rows.
 func (o *output) transaction(ctx context.Context, ts hlc.Timestamp, e *epoch, rows func(context.Context) error) error {
-	o.ts, o.epoch, o.begun, o.renewed = ts, e, false, nil
+	o.ts, o.epoch, o.begun, o.renewed, o.rewritten = ts, e, false, nil, nil
 	loaded, err := o.truncate(ctx)
 	if err != nil {
 		return err
@@ -94,7 +96,7 @@ func (o *output) truncate(ctx context.Context) (loaded []*catalog.Table, err err
 		return nil, nil
 	}
 	var truncated []*catalog.Table
-	o.renewed = make(map[*catalog.Table]bool, len(o.epoch.renewed))
+	o.renewed, o.rewritten = map[*catalog.Table]bool{}, map[*catalog.Table]bool{}
 	for _, r := range o.epoch.renewed {
 		o.renewed[r.table] = true
 		if r.old == nil {
@@ -102,6 +104,7 @@ func (o *output) truncate(ctx context.Context) (loaded []*catalog.Table, err err
 			continue
 		}
 		reload := r.old.Reloads != r.table.Reloads
+		o.rewritten[r.table] = !reload
 		for _, t := range []*catalog.Table{r.old, r.table} {
 			if !reload {
 				if reload, err = o.hasChange(ctx, t.IndexSpan(&t.Primary), func(*change) bool { return true }); err != nil {
@@ -140,7 +143,7 @@ func (o *output) hasChange(ctx context.Context, span keys.Span, f func(*change) 
 
 // row delivers the change of a row.
 func (o *output) row(c *change) (err error) {
-	r := Row{Table: c.table}
+	r := Row{Table: c.table, Rewritten: o.rewritten[c.table]}
 	if c.old != nil {
 		if o.old, err = decode(o.old, c.table, c.key, c.old); err != nil {
 			return err

@@ -39,6 +39,8 @@ type pgoutput struct {
 	names  []string
 	binary bool
 
+	// emptied has the tables and roots whose truncation the last call of truncate has sent.
+	emptied map[catalog.ID]bool
 	// coll is the catalog for which routes are valid.
 	coll   *catalog.Collection
 	routes map[catalog.ID]*route
@@ -202,6 +204,7 @@ func (p *pgoutput) truncate(d *decoder, tables []*catalog.Table) error {
 	for _, t := range tables {
 		truncated[t.ID] = true
 	}
+	p.emptied = map[catalog.ID]bool{}
 	var ids []byte
 	for _, t := range tables {
 		r, err := p.route(d.coll, t)
@@ -215,7 +218,7 @@ func (p *pgoutput) truncate(d *decoder, tables []*catalog.Table) error {
 			if err := p.describe(d, r); err != nil {
 				return err
 			}
-			ids = be.AppendUint32(ids, uint32(r.as.ID))
+			ids, p.emptied[r.as.ID] = be.AppendUint32(ids, uint32(r.as.ID)), true
 		}
 	}
 	if ids == nil {
@@ -231,6 +234,10 @@ func (p *pgoutput) row(d *decoder, change logical.Row) error {
 	action := actionOf(change.Old, change.New)
 	if r == nil || err != nil || r.actions&action == 0 {
 		return err
+	}
+	if change.Rewritten && !p.emptied[r.as.ID] {
+		return sqlstate.Unsupported("publishing a transaction that rewrites table %q and changes its rows, without a truncation", change.Table.Name).
+			WithHint("Skip the transaction with pg_replication_slot_advance to %s, and copy the table again.", slot.After(d.ts))
 	}
 	old, err := r.filter(p.host.EvalContext(), action, change.Old)
 	if err != nil {

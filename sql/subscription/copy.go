@@ -36,7 +36,10 @@ func (a *attempt) copyTables(ctx context.Context) error {
 	// A failure does not cancel the other copier, whose work would be lost.
 	var group errgroup.Group
 	for range min(copiersMax, len(pending)) {
-		group.Go(func() error { return a.copier(ctx, queue) })
+		group.Go(func() (err error) {
+			defer a.run.Recover(&err)
+			return a.copier(ctx, queue)
+		})
 	}
 	return group.Wait()
 }

@@ -2,6 +2,7 @@ package slot
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -103,17 +104,17 @@ func (l *Lease) Release(ctx context.Context) error {
 	<-l.stopped
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
 	defer cancel()
-	err := l.write(ctx, func(s *Slot) *Slot {
-		if s.Temporary {
-			return nil
-		}
-		s.Holder, s.HeldUntil = Holder{}, 0
-		return s
-	})
-	if err != nil || l.Slot().Temporary {
+	if l.Slot().Temporary {
+		return l.write(ctx, func(*Slot) *Slot { return nil })
+	}
+	// Move the protection while the slot is held. Otherwise it could outlive a slot that is dropped meanwhile.
+	if err := l.write(ctx, func(s *Slot) *Slot { return s }); err != nil {
 		return err
 	}
-	return l.protect(ctx)
+	return errors.Join(l.protect(ctx), l.write(ctx, func(s *Slot) *Slot {
+		s.Holder, s.HeldUntil = Holder{}, 0
+		return s
+	}))
 }
 
 func (l *Lease) protect(ctx context.Context) error {
