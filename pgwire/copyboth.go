@@ -13,7 +13,7 @@ import (
 const (
 	// feedbackBytesMax is the maximum size of a client's message during CopyBoth. Such messages only report positions.
 	feedbackBytesMax = 1 << 10
-	// interruptPatience is how long an interrupted stream waits for the client to take the pending output.
+	// interruptPatience is how long an interrupted stream waits for the client to read the pending output.
 	interruptPatience = 5 * time.Second
 )
 
@@ -24,7 +24,7 @@ func (c *conn) CopyBoth() (sql.Duplex, error) {
 	if err := c.wr.flush(); err != nil {
 		return nil, err
 	}
-	// Receive runs on another goroutine than the session, so it must not account for memory.
+	// Receive does not run on the session's goroutine, so it must not account for memory.
 	d := &duplex{c: c, reserved: c.rd.reserved}
 	c.rd.limit, c.rd.reserved = feedbackBytesMax, false
 	return d, nil
@@ -35,7 +35,7 @@ type duplex struct {
 	c           *conn
 	reserved    bool
 	interrupted atomic.Bool
-	// gone says that Receive has met the end of the connection.
+	// gone says that Receive has reached the end of the connection.
 	gone bool
 }
 

@@ -125,8 +125,8 @@ func (n *Node) exportChanges(ctx context.Context, span keys.Span, after, upTo hl
 	})
 }
 
-// tablesOfThisCluster are the system tables that mean nothing in another cluster. They describe nodes, transactions whose records
-// are not in a backup, and positions in a history that is not in it either.
+// tablesOfThisCluster are the system tables that mean nothing in another cluster. They refer to nodes, transaction records and
+// history, which a backup does not contain.
 var tablesOfThisCluster = []uint32{catalog.SysLeases, catalog.SysPrepared, catalog.SysNotifications, catalog.SysSlots}
 
 // belongsInBackup reports whether a backup includes a row. It leaves out the jobs that hold the keys of backups and sinks. A

@@ -28,7 +28,7 @@ const (
 	exportsPerNode = 2
 	// exportTimeout limits a task on another node.
 	exportTimeout = 30 * time.Minute
-	// layerSaveInterval is the least time between two saves of a layer's progress.
+	// layerSaveInterval is the minimum time between two saves of a layer's progress.
 	layerSaveInterval = 5 * time.Second
 )
 
@@ -145,7 +145,7 @@ func (w *layerWriter) startWorkers(ctx context.Context, group *errgroup.Group, n
 	}
 }
 
-// exportOn lets another node do a task, and reports whether it has succeeded.
+// exportOn runs a task on another node, and reports whether it succeeded.
 func (w *layerWriter) exportOn(ctx context.Context, node keys.NodeID, t *exportTask) bool {
 	ctx, cancel := context.WithTimeout(ctx, exportTimeout)
 	defer cancel()

@@ -72,11 +72,11 @@ func serving[Req, Reply any](n *Node, f func(context.Context, Req) (Reply, error
 // backupPlace is a location as jobs and calls refer to it. It contains secrets.
 type backupPlace struct {
 	sql.BackupTarget
-	// ID is that of the location. Another machine can have another location at the same path.
+	// ID identifies the location. Another machine can have another location at the same path.
 	ID string `json:"id"`
 }
 
-// errUnseen means that a node does not find the location that a job has begun with.
+// errUnseen means that a node cannot find the location with which a job started.
 var errUnseen = errors.New("the location has disappeared, or is a folder on the machine of another node")
 
 func (p backupPlace) open(ctx context.Context) (*backup.Location, error) {
@@ -252,7 +252,7 @@ type backupStatus struct {
 	Result *sql.BackupInfo `json:"result"`
 }
 
-// status waits a moment for a backup.
+// status waits briefly for a backup to end, and returns its state.
 func (b *backups) status(ctx context.Context, id uint64) (backupStatus, error) {
 	moment, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -331,7 +331,7 @@ func (w *backupWorker) Clean(ctx context.Context, run *job.Run) error {
 	return (*Node)(w).discardLayers(ctx, run, spec.Place, spec.Layer)
 }
 
-// discardLayers deletes the files of unfinished layers. It makes one attempt, because they do no harm.
+// discardLayers deletes the files of unfinished layers. It makes one attempt, because leftover files do no harm.
 func (n *Node) discardLayers(ctx context.Context, run *job.Run, place backupPlace, layers ...backup.Layer) error {
 	if len(layers) == 0 {
 		return nil
@@ -359,8 +359,8 @@ func (n *Node) laterThanAll(ctx context.Context) (hlc.Timestamp, error) {
 	return at, nil
 }
 
-// protected returns the oldest timestamp that a backup or another reader of the history needs. If it cannot find out, it protects
-// all versions.
+// protected returns the oldest timestamp that a backup or another reader of the history needs. If it cannot read the protections,
+// it protects all versions.
 func (n *Node) protected(*kv.RangeDescriptor) hlc.Timestamp {
 	ctx, cancel := context.WithTimeout(n.ctx, 5*time.Second)
 	defer cancel()

@@ -310,8 +310,8 @@ func (w *scheduleWorker) Clean(ctx context.Context, run *job.Run) error {
 	return (*Node)(w).discardLayers(ctx, run, spec.place(), progress.Pending...)
 }
 
-// update lets fn change the saved progress, and returns the result. fn may be called again with its own result, if the outcome of a
-// commit was unknown.
+// update calls fn to change the saved progress, and returns the result. fn may be called again with its own result, if the outcome
+// of a commit was unknown.
 func (s *scheduleRun) update(ctx context.Context, fn func(*scheduleProgress)) (p scheduleProgress, err error) {
 	var malformed error
 	err = s.run.Checkpoint(ctx, func(state *job.State) {

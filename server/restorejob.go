@@ -15,7 +15,7 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// This file gives the jobs of RESTORE DATABASE and RESTORE TABLE their backups. Package schemachange does the work.
+// This file opens the backups for the jobs of RESTORE DATABASE and RESTORE TABLE. Package schemachange copies the objects.
 
 // restoreJob is the payload of such a job.
 type restoreJob struct {

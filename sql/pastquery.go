@@ -17,10 +17,11 @@ import (
 )
 
 // This file runs the query of INSERT, CREATE TABLE AS or COPY TO if it has AS OF SYSTEM TIME. The query has a second, read-only
-// transaction beside that of the session. The session changes to it for each batch of rows, so the functions that the query calls
+// transaction beside that of the session. The session switches to it for each batch of rows, so the functions that the query calls
 // also see the past and cannot write.
 
-// pastTxn is a transaction in the past. Its fields have the state that the session does not use at the moment.
+// pastTxn is a transaction in the past. Its fields hold the state of the inactive transaction: the past one, or the present one
+// after swap.
 type pastTxn struct {
 	s        *Session
 	txn      txnState
@@ -48,7 +49,7 @@ func (s *Session) beginPast(ts hlc.Timestamp) (*pastTxn, error) {
 	}}, nil
 }
 
-// swap exchanges the transactions.
+// swap switches the session between the present and the past transaction.
 func (p *pastTxn) swap() {
 	s := p.s
 	s.txn, p.txn = p.txn, s.txn

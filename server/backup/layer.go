@@ -190,7 +190,8 @@ func (e *NotRestorableError) Error() string {
 	return fmt.Sprintf("no backup covers %s; the latest moments that can be restored are %s", FormatTime(e.Time), strings.Join(shown, ", "))
 }
 
-// obsolete returns a function that reports whether no moment from oldest on needs a layer. It also applies to unfinished layers.
+// obsolete returns a function that reports whether a layer is not needed to restore oldest or any later moment. It also applies to
+// unfinished layers.
 func (ls Layers) obsolete(oldest hlc.Timestamp) func(Layer) bool {
 	base, _ := ls.lastFull(oldest)
 	var covered []Interval // by incremental layers

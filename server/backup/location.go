@@ -40,7 +40,7 @@ var (
 	ErrMismatch = errors.New("the location cannot be used")
 )
 
-// DamageError says that an object is not as it was written.
+// DamageError says that an object is damaged.
 type DamageError struct {
 	Object string
 	Cause  error
@@ -171,7 +171,7 @@ func (l *Location) BelongsTo(cluster string) error {
 	return nil
 }
 
-// ID returns a text that no other location has, except copies of this one.
+// ID returns the random identifier of the location. A copy of the location has the same ID.
 func (l *Location) ID() string { return l.label.ID }
 
 // Cluster returns the id of the cluster whose backups the location holds.
@@ -203,8 +203,8 @@ func (l *Location) list(ctx context.Context, folder string) (Layers, error) {
 	return layers, err
 }
 
-// Prune deletes the layers that no moment from oldest on needs. These are the layers before the last full one up to oldest, and
-// the archive layers that incremental ones cover. If oldest is zero, every moment stays restorable.
+// Prune deletes the layers that are not needed to restore oldest or any later moment. These are the layers before the last full
+// one up to oldest, and the archive layers that incremental ones cover. If oldest is zero, every moment stays restorable.
 func (l *Location) Prune(ctx context.Context, oldest hlc.Timestamp) error {
 	layers, err := l.Layers(ctx)
 	if err != nil {

@@ -25,7 +25,7 @@ const (
 	manifestReaders = 8
 )
 
-// Snapshot is the content of a cluster at one moment, as a location has it. It is valid until the location is closed. Several
+// Snapshot is the content of a cluster at one moment, read from a location. It is valid until the location is closed. Several
 // goroutines may scan it.
 type Snapshot struct {
 	// Time is the moment.
@@ -80,8 +80,8 @@ func (l *Location) manifests(ctx context.Context, layers []Layer) ([]*Manifest, 
 	return out, group.Wait()
 }
 
-// Scan calls fn for each row of a span, in key order. key and value are valid only during the call. All rows come from files
-// whose checksums are right.
+// Scan calls fn for each row of a span, in key order. key and value are valid only during the call. Scan verifies the checksum of
+// a file before it uses its rows.
 func (s *Snapshot) Scan(ctx context.Context, span keys.Span, fn func(key keys.Key, value []byte) error) error {
 	if span.IsPoint() {
 		span.End = keys.Next(span.Start)

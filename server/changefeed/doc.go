@@ -10,10 +10,10 @@
 //
 // # Guarantees
 //
-// The messages of a feed are a function of the history of its tables, in the order of their timestamps. A checkpoint at a
-// timestamp means that the sink has accepted all messages up to it. Each attempt starts at a checkpoint, and sends the messages
-// without gaps. So a message can arrive several times, but never before all messages with earlier timestamps. This also holds if a
-// former owner of the job still sends for a moment. Files are named after their first message, so their names have the same order.
+// The history of the tables determines the messages of a feed. They are sent in timestamp order. A checkpoint at a timestamp means
+// that the sink has accepted all messages up to it. Each attempt starts at a checkpoint, and sends the messages without gaps. So a
+// message can arrive several times, but never before all messages with earlier timestamps. This also holds if a former owner of
+// the job still sends for a moment. Files are named after their first message, so their names have the same order.
 //
 // # Schema changes
 //

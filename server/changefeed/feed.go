@@ -20,7 +20,7 @@ import (
 
 // feed is one attempt at a job. It is the logical.Handler of its stream.
 type feed struct {
-	// ctx is that of the attempt. The methods of a logical.Handler have none.
+	// ctx is the attempt's context. It is a field because the methods of logical.Handler take no context.
 	ctx  context.Context
 	db   catalog.DB
 	task *task
@@ -28,7 +28,7 @@ type feed struct {
 	enc  encoder
 	// topics are the tables as of the start of the window. They are nil until the stream has read the catalog.
 	topics []*topic
-	// ts is the timestamp of the present transaction, and view has the tables as it leaves them.
+	// ts is the timestamp of the present transaction, and view has the tables after this transaction.
 	ts   hlc.Timestamp
 	view view
 }
@@ -143,7 +143,8 @@ func (f *feed) viewOf(coll *catalog.Collection) view {
 	return v
 }
 
-// endsWindow reports whether a catalog gives a watched table other rows. So only the last transaction of a window has differences.
+// endsWindow reports whether a schema change has changed the rows of a watched table. So only the last transaction of a window has
+// differences.
 func (f *feed) endsWindow(coll *catalog.Collection) bool {
 	return slices.ContainsFunc(f.viewOf(coll).differences, func(d difference) bool { return !d.empty() })
 }

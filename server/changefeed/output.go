@@ -13,7 +13,7 @@ import (
 const (
 	// The pause before another attempt to reach the sink doubles from retryMin to retryMax.
 	retryMin, retryMax = 50 * time.Millisecond, 10 * time.Second
-	// quietRetries is the number of failed attempts that operators do not see.
+	// quietRetries is the number of failed attempts that are not reported in spanlite_jobs.
 	quietRetries = 2
 )
 

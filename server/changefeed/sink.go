@@ -13,7 +13,7 @@ import (
 // sink is the destination of a feed. A call that returns nil has stored its data durably, and each call can be repeated. Errors
 // contain no secrets.
 type sink interface {
-	// probe checks the destination without leaving a trace, if that is possible.
+	// probe checks the destination without side effects, if that is possible.
 	probe(ctx context.Context) error
 	// batchBytes is the maximum size of a batch with more than one message.
 	batchBytes() int
@@ -33,7 +33,7 @@ type batch struct {
 	number int
 }
 
-// openSink returns the sink of a task, without touching it. attempt is a unique name of the attempt at the job.
+// openSink returns the sink of a task, without accessing it. attempt is a unique name of the attempt at the job.
 func openSink(t *task, attempt string) (sink, error) {
 	if isWebhook(t.Sink) {
 		return newWebhook(t)

@@ -71,7 +71,7 @@ func (t *topic) differenceTo(next *topic) (d difference) {
 	return d
 }
 
-// rewritten reports whether the rows of a table may differ between two versions, without having been written.
+// rewritten reports whether the rows of a table may differ between two versions, although no statement has written them.
 func rewritten(old, next *catalog.Table) bool {
 	return old.Primary.ID != next.Primary.ID || old.Reloads != next.Reloads || old.HasRowID() != next.HasRowID() ||
 		slices.ContainsFunc(next.Columns, func(c catalog.Column) bool { return c.Missing != nil && !c.Dropped && old.Column(c.Num) == nil })

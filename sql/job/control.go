@@ -14,7 +14,7 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// This file has what statements do with the jobs of a Runner.
+// This file has the methods with which statements create, change and read the jobs of a Runner.
 
 const (
 	// historyAge and historyMax bound the history of finished jobs.
@@ -148,7 +148,7 @@ func (r *Runner) change(ctx context.Context, txn catalog.Txn, id uint64, fn func
 	return r.put(ctx, txn, protected, j)
 }
 
-// Become makes a job Running, Paused or Cancelling. It is for the callback of Runner.Change.
+// Become sets the status of a job to Running, Paused or Cancelling. It is for the callback of Runner.Change.
 func (j *Job) Become(s Status) error {
 	if j.Status != Running && j.Status != Paused && j.Status != s {
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "job %d is %s", j.ID, j.Status)

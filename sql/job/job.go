@@ -32,7 +32,7 @@ type Job struct {
 	Process uint64
 	// Created is the time at which the row was first written.
 	Created hlc.Timestamp
-	// Table and Object say what is built: an index, by its OID, or a constraint.
+	// Table and Object identify the object that the job builds: an index, by its OID, or a constraint.
 	Table, Object catalog.ID
 	Flags         Flags
 	// ValidFrom is the timestamp at which a backfill was complete.
@@ -64,14 +64,15 @@ type Job struct {
 
 // State is the part of a job that its Worker saves.
 type State struct {
-	// Progress is what the Worker needs to continue. It should be small, because all nodes read it every second.
+	// Progress is the data from which the Worker continues. It should be small, because all nodes read it every second.
 	Progress []byte
 	// Step and Fraction show the progress to operators. Fraction is between 0 and 1.
 	Step     string
 	Fraction float64
 	// HighWater is the timestamp up to which a continuous job has done its work, or 0.
 	HighWater hlc.Timestamp
-	// Protected is the oldest timestamp that the job will read, or 0. Its versions are kept until the job ends, also in a pause.
+	// Protected is the oldest timestamp that the job will read, or 0. Its versions are kept until the job ends, also while it is
+	// paused.
 	Protected hlc.Timestamp
 }
 

@@ -22,7 +22,7 @@ import (
 const (
 	// pollInterval is the interval at which a Runner reads the jobs, as long as there are any.
 	pollInterval = time.Second
-	// The pause before a retry doubles from retryMin to retryMax. It begins again after an attempt that has outlasted retryMax.
+	// The pause before a retry doubles from retryMin to retryMax. It is reset after an attempt that took longer than retryMax.
 	retryMin = 100 * time.Millisecond
 	retryMax = 10 * time.Second
 )
@@ -36,7 +36,7 @@ type Worker interface {
 	Run(ctx context.Context, run *Run) error
 }
 
-// Cleaner is a Worker that removes the traces of a job that was cancelled or has failed.
+// Cleaner is a Worker that removes the partial results of a job that was cancelled or has failed.
 type Cleaner interface {
 	// Clean is retried like Run. After a Permanent error, the job ends nevertheless.
 	Clean(ctx context.Context, run *Run) error
@@ -50,10 +50,10 @@ type verdict struct {
 
 func (v *verdict) Unwrap() error { return v.error }
 
-// Permanent marks an error that a retry would not cure. The job fails. Permanent(nil) is nil.
+// Permanent marks an error that a retry would not fix. The job fails. Permanent(nil) is nil.
 func Permanent(err error) error { return judge(err, Failing) }
 
-// Pause marks an error that an operator has to cure. The job is paused. Pause(nil) is nil.
+// Pause marks an error that an operator has to fix. The job is paused. Pause(nil) is nil.
 func Pause(err error) error { return judge(err, Paused) }
 
 func judge(err error, status Status) error {
@@ -122,7 +122,7 @@ type Config struct {
 	Live func(keys.NodeID) bool
 	// Protection returns the row that keeps the versions of a timestamp from garbage collection.
 	Protection func(name string, oldest hlc.Timestamp) (key keys.Key, value []byte)
-	// Version says what all nodes understand. It may be nil.
+	// Version is the cluster version. It may be nil.
 	Version *clusterversion.Gate
 	Logger  *slog.Logger
 }
@@ -216,7 +216,7 @@ func (r *Runner) claim(ctx context.Context, j *Job) error {
 	if r.q.works(j.ID) {
 		return nil // the task of an earlier epoch is still stopping
 	}
-	// A transaction can hold the lock of the row for long. The other jobs must not wait for it.
+	// A transaction can hold the lock of the row for a long time. The other jobs must not wait for it.
 	bounded, cancel := context.WithTimeout(ctx, retryMax)
 	defer cancel()
 	j, err := r.update(bounded, j, func(j *Job) { j.Node, j.Process, j.Epoch = r.q.node, r.q.process, j.Epoch+1 })

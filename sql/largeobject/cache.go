@@ -10,7 +10,7 @@ import (
 const (
 	// windowBytes is the size of the part of an object that is read at once.
 	windowBytes = catalog.LargeObjectChunk
-	// windowsMax is the number of objects that a transaction can read in turns, and still read each chunk only once.
+	// windowsMax is the number of objects that a transaction can read alternately without reading a chunk twice.
 	windowsMax = 4
 )
 
@@ -90,10 +90,10 @@ func (c *Cache) forget(stale func(*window) bool) {
 	}
 }
 
-// changed forgets the windows that a write to an object may change.
+// changed discards the windows that a write to an object may change.
 func (c *Cache) changed(id catalog.ID) {
 	c.forget(func(w *window) bool { return w.reader.view == nil && w.reader.desc.ID == id })
 }
 
-// RolledBack forgets the windows that a rollback to a savepoint may change.
+// RolledBack discards the windows that a rollback to a savepoint may change.
 func (c *Cache) RolledBack() { c.forget(func(w *window) bool { return w.reader.view == nil }) }

@@ -22,8 +22,8 @@
 //
 // # Schema changes
 //
-// Rows are decoded with the catalog as their transaction has left it. Some statements write rows outside of their transaction, in
-// a new primary index. The stream treats them as follows:
+// Rows are decoded with the catalog as of the commit of their transaction. Some statements write rows outside of their
+// transaction, in a new primary index. The stream treats them as follows:
 //
 //	the table is new                             inserts of all rows
 //	it was truncated or loaded (Table.Reloads)   a truncation, and inserts of all rows

@@ -27,7 +27,8 @@ type renewal struct{ old, table *catalog.Table }
 
 // loadEpoch reads the whole catalog at ts.
 func (s *Stream) loadEpoch(ctx context.Context, ts hlc.Timestamp) (*epoch, error) {
-	// A plain read of the catalog passes prepared transactions, even if they can still commit below it. A read of the history waits.
+	// A plain read of the catalog does not wait for prepared transactions, even if they can still commit below it. A read of the
+	// history waits.
 	if err := s.eachChange(ctx, catalog.DescriptorSpan(), ts.Prev(), ts, func(*change) error { return nil }); err != nil {
 		return nil, err
 	}

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// lag is how far Next stays behind the present. Transactions that are shorter than this never move because of a stream.
+	// lag is how far Next stays behind the present. A stream never pushes the timestamp of a transaction that is shorter than
+	// this.
 	lag = 300 * time.Millisecond
 	// interval is the length of a window of a stream that has caught up.
 	interval = 250 * time.Millisecond

@@ -47,13 +47,13 @@ func (c change) split() (deleted, inserted change) {
 type output struct {
 	s *Stream
 	h Handler
-	// ts and epoch are those of the present transaction. begun says that the handler knows of it.
+	// ts and epoch are those of the present transaction. begun says that Handler.Begin has been called for it.
 	ts    hlc.Timestamp
 	epoch *epoch
 	begun bool
 	// renewed has the tables to which the transaction has given a new primary index.
 	renewed map[*catalog.Table]bool
-	// rewritten has those of them that it has neither created nor truncated.
+	// rewritten has the renewed tables that the transaction has neither created nor truncated.
 	rewritten map[*catalog.Table]bool
 	// old and new are scratch memory.
 	old, new types.Row

@@ -92,7 +92,8 @@ func (p *parser) publishedSchema() ast.PublicationObject {
 	return o
 }
 
-// furtherSchema parses a schema without keywords. The grammar permits a table in this place, so the errors say what is too much.
+// furtherSchema parses a schema without keywords. The grammar permits a table in this place, so the errors name the clause that a
+// schema cannot have.
 func (p *parser) furtherSchema() ast.PublicationObject {
 	if p.is(kwCurrentSchema) {
 		return p.publishedSchema()

@@ -105,7 +105,8 @@ type decoder struct {
 	// ts and coll are the timestamp and the catalog of the present transaction.
 	ts   hlc.Timestamp
 	coll *catalog.Collection
-	// begun says that the sink has got the start of the transaction. changes is the number of changes that it has got since.
+	// begun says that the sink has received the start of the transaction. changes is the number of changes that it has received
+	// since.
 	begun   bool
 	changes slot.LSN
 	// buf is empty memory in which the plug-in may build a message.

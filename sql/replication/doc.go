@@ -18,7 +18,7 @@
 //
 // # No gap, no duplicate
 //
-// The server names a position P only when no transaction can commit below P any more, and when it has sent all that have:
+// The server reports a position P only when it has sent all transactions below P, and no other can commit below P:
 //
 //   - Commit and keep-alive messages name positions in windows that package logical has read, and such windows are final. A
 //     keep-alive in the middle of a transaction has an earlier position than this transaction.
@@ -28,8 +28,8 @@
 //
 // The snapshot of a slot at P is the timestamp P-1. So each transaction is either in the snapshot or in the stream.
 //
-// A slot stores its position once a second. After a crash, the consumer may get again what it has confirmed since then, as in
-// PostgreSQL. A consumer that names its own position gets no duplicates.
+// A slot stores its position once a second. After a crash, the consumer may again receive transactions that it has confirmed since
+// then, as in PostgreSQL. A consumer that names its own position gets no duplicates.
 //
 // See chapters 55.4, 55.5 and 55.9 of the PostgreSQL 15 manual.
 package replication

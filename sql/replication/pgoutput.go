@@ -44,7 +44,7 @@ type pgoutput struct {
 	// coll is the catalog for which routes are valid.
 	coll   *catalog.Collection
 	routes map[catalog.ID]*route
-	// known has the last description that the consumer has got of each table.
+	// known has the last description of each table that was sent to the consumer.
 	known map[catalog.ID][]byte
 }
 
@@ -179,7 +179,7 @@ func (p *pgoutput) route(coll *catalog.Collection, t *catalog.Table) (*route, er
 
 var be = binary.BigEndian
 
-// postgresEpoch is the zero of times in messages.
+// postgresEpoch is the epoch of the times in messages.
 var postgresEpoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func appendTime(dst []byte, t time.Time) []byte {

@@ -34,7 +34,7 @@ type routeColumn struct {
 	key bool
 }
 
-// publishing is one publication's way to send a table.
+// publishing describes how one publication sends a table.
 type publishing struct {
 	catalog.Published
 	actions catalog.Actions

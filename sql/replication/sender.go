@@ -33,7 +33,7 @@ type Status struct {
 	// CaughtUp says that the stream has reached the present at least once.
 	CaughtUp bool     `json:"caught_up"`
 	Sent     slot.LSN `json:"sent"`
-	// Written, Flushed and Applied are what the consumer has last reported.
+	// Written, Flushed and Applied are the last positions that the consumer has reported.
 	Written Report `json:"written"`
 	Flushed Report `json:"flushed"`
 	Applied Report `json:"applied"`
@@ -87,8 +87,8 @@ func (s *Session) Stream(ctx context.Context, c *Start, timeout time.Duration, o
 	})
 }
 
-// sender sends the changes of a slot to a consumer. The goroutine of the session decodes and sends. It can wait for long, for a
-// range or for the consumer. So other goroutines receive feedback, send keep-alives, and watch the time.
+// sender sends the changes of a slot to a consumer. The goroutine of the session decodes and sends. It can block on a range or on
+// the consumer for a long time. So other goroutines receive feedback, send keep-alives, and check the timeout.
 type sender struct {
 	*cursor
 	conn      Conn
@@ -105,7 +105,7 @@ type sender struct {
 		sync.Mutex
 		// Invariant: all transactions before Status.Sent are in the output of conn.
 		Status
-		// confirmed is the highest position that the consumer has flushed. awaited is the end of the last transaction for it.
+		// confirmed is the highest position that the consumer has flushed. awaited is the end of the last transaction sent to it.
 		confirmed, awaited slot.LSN
 		// heard is the time of the consumer's last message.
 		heard time.Time

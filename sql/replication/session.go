@@ -90,8 +90,8 @@ func (s *Session) Create(ctx context.Context, c *CreateSlot) (slot.LSN, error) {
 	return at, err
 }
 
-// settle makes sure that no transaction in the database commits before a position any more. It reads an instant of the history of
-// all tables, which moves their writers.
+// settle ensures that no further transaction in the database commits before a position. It reads the history of all tables at one
+// timestamp, which pushes their writers to later timestamps.
 func (s *Session) settle(ctx context.Context, at slot.LSN) error {
 	all := func(*catalog.Collection, *catalog.Table) bool { return true }
 	_, err := s.stream(at-1, all).Read(ctx, at.Snapshot(), discard{})
@@ -249,7 +249,7 @@ func (s *Session) newCursor(l *slot.Lease, from slot.LSN, options []Option) (*cu
 // position returns the position up to which all windows have been read.
 func (c *cursor) position() slot.LSN { return slot.After(c.stream.Resolved()) }
 
-// explain turns the error for a history that is gone into that for a lost slot.
+// explain converts an error about garbage-collected history into the error for a lost slot.
 func (c *cursor) explain(ctx context.Context, err error) error {
 	if _, gone := errors.AsType[*kv.BeforeGCError](err); !gone {
 		return err

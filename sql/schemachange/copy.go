@@ -95,7 +95,7 @@ func (x *statement) newCopy() *objectCopy {
 	return &objectCopy{x: x, ids: map[catalog.ID]catalog.ID{}, indexes: map[uint32]uint32{}, uses: map[catalog.Descriptor][]catalog.ID{}}
 }
 
-// renumber creates the copies. Indexes get new IDs too, because this cluster may yet allocate those of another cluster.
+// renumber creates the copies. Indexes get new IDs too, because this cluster may later allocate the IDs that the origin has used.
 func (c *objectCopy) renumber() error {
 	slices.SortFunc(c.objects, func(a, b catalog.Descriptor) int { return cmp.Compare(a.Head().ID, b.Head().ID) })
 	var objects []catalog.ID

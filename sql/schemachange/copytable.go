@@ -15,9 +15,9 @@ import (
 )
 
 // UNDROP TABLE and RESTORE TABLE copy one table into a database that has changed since (see copy.go). The table comes with its
-// partitions and sequences. Each other object that it refers to is found in the database, copied too, or missing
-// (counterpart.go). A column cannot do without its type. Other parts are left out with a notice if they need a missing object, as
-// DROP ... CASCADE would have removed them. Links to other tables are made last, and are verified (copylinks.go).
+// partitions and sequences. Each other object that it refers to is found in the database, copied too, or missing (counterpart.go).
+// A missing column type is an error. Other parts are left out with a notice if they need a missing object, as DROP ... CASCADE
+// would have removed them. Links to other tables are made last, and are verified (copylinks.go).
 
 // tableCopy is the state of the copy of a table.
 type tableCopy struct {
@@ -105,7 +105,7 @@ func (c *tableCopy) choose() error {
 	return c.err
 }
 
-// addTable chooses a table with its sequences and partitions, and with the heirs that were dropped with it.
+// addTable chooses a table with its sequences and partitions, and with the inheriting tables that were dropped with it.
 func (c *tableCopy) addTable(t *catalog.Table) {
 	c.add(t)
 	for d := range c.catalog.All {
@@ -154,7 +154,7 @@ func (c *tableCopy) moves(h *catalog.Header) bool {
 	return c.schema != nil && h.Schema == c.root.Schema && c.belongs(h.ID)
 }
 
-// belongs reports whether an object is the root, or a partition, heir or sequence of it.
+// belongs reports whether an object is the root, or a partition, inheriting table or sequence of it.
 func (c *tableCopy) belongs(id catalog.ID) bool {
 	switch d := c.catalog.ByID(id).(type) {
 	case *catalog.Table:
@@ -208,7 +208,7 @@ func (c *tableCopy) unlink(t *catalog.Table) {
 	}
 }
 
-// prune removes the parts of t that need missing objects. It returns an error if the table cannot do without one.
+// prune removes the parts of t that need missing objects. It returns an error if such a part is required.
 func (c *tableCopy) prune(t *catalog.Table) error {
 	lost := func(part any, kind, name string) bool {
 		id := c.lacks(part)
@@ -380,7 +380,7 @@ func (c *tableCopy) checkDomains(from, to *catalog.Table) error {
 	})
 }
 
-// stricter reports whether the type is contains a domain with a constraint that its counterpart in the type was lacks.
+// stricter reports whether a domain in the present type (is) has a constraint that it lacked in the former type (was).
 func (c *tableCopy) stricter(was, is *types.T) bool {
 	var domains []*types.T
 	was.ContainsFunc(func(t *types.T) bool {

@@ -9,7 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// This file decides what becomes of the objects that a copied table refers to. Such an object is
+// This file resolves the objects that a copied table refers to. Such an object is
 //
 //   - found, if the database has a counterpart that fits: the same object, or one with the same name,
 //   - copied, if it has no counterpart and mayBring allows it, or else
@@ -136,7 +136,7 @@ func (c *tableCopy) bring(d catalog.Descriptor) bool {
 	return true
 }
 
-// heirOf returns the table itself if it still exists, or the table as which UNDROP has brought it back, or nil.
+// heirOf returns the table itself if it still exists, or else the copy that UNDROP has made of it, or nil.
 func (x *statement) heirOf(t *catalog.Table) *catalog.Table {
 	if now := x.coll.Table(t.ID); now != nil {
 		return now
@@ -174,7 +174,7 @@ func (c *tableCopy) counterpart(d catalog.Descriptor) catalog.Descriptor {
 		case *catalog.Schema, *catalog.Extension:
 			return now
 		}
-		// Anybody who can create objects in the schema could otherwise put code into the table.
+		// Any role that can create objects in the schema could otherwise inject code into the table.
 		trusted := x.coll.IsSuperuser(n.OwnerID()) || c.hasRole(h.Owner) && c.roleFor(h.Owner) == n.Owner || c.heir != 0 && n.Owner == c.heir
 		if trusted && x.coll.SchemaName(n.Schema) == c.schemaNameFor(h.Schema) && c.sameSignature(d, now) {
 			return now

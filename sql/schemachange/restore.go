@@ -16,8 +16,8 @@ import (
 )
 
 // RESTORE is a job that copies objects from a backup (see copy.go). One transaction creates all descriptors and records that the
-// job is done, so nobody sees a part of the result. Before an attempt writes data, it saves where they will be. The next attempt,
-// which may be on another node, deletes them and starts again. So does the end of a job that has failed or was cancelled.
+// job is done, so nobody sees a part of the result. Before an attempt writes data, it saves their key space. The next attempt,
+// which may be on another node, deletes them and starts again. A job that has failed or was cancelled also deletes them.
 
 const (
 	// checkpointInterval is the minimum time between two reports of progress.

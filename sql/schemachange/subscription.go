@@ -137,7 +137,7 @@ func (x *statement) withPublisher(sub *catalog.Subscription, r *subscription.Rec
 	return fn(publisher)
 }
 
-// subscribeTables makes the tables of a subscription those of its publications.
+// subscribeTables sets the tables of a subscription to the tables of its publications.
 func (x *statement) subscribeTables(publisher *subscription.Publisher, sub *catalog.Subscription, p *subscriptionParams) error {
 	missing, err := publisher.Missing(x.ctx, p.Publications)
 	if err != nil {

@@ -91,8 +91,9 @@ func (e *Executor) DroppedTables(ctx context.Context, coll *catalog.Collection) 
 	return list, nil
 }
 
-// LastVersion returns the last version of an object that existed at a timestamp and has been dropped since. For a table that is
-// back, it returns the present table. It returns nil if it finds nothing. The result is only good for its privileges and policies.
+// LastVersion returns the last version of an object that existed at a timestamp and has been dropped since. For a table that
+// UNDROP has brought back, it returns the present table. It returns nil if it finds nothing. Callers may use only the privileges
+// and policies of the result.
 func (e *Executor) LastVersion(ctx context.Context, d catalog.Descriptor, at hlc.Timestamp) (last catalog.Descriptor, err error) {
 	if !e.cfg.Version.Active(clusterversion.Undrop) {
 		return nil, nil

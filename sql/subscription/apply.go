@@ -51,7 +51,7 @@ type batch struct {
 	changes int
 	// used are the relations whose tables the transaction has looked up.
 	used map[*relation]bool
-	// waiting are the tables whose groups have got changes since the last flush. waitingBytes is the size of these changes.
+	// waiting are the tables whose groups have received changes since the last flush. waitingBytes is the size of these changes.
 	waiting      []*target
 	waitingBytes int64
 }
@@ -73,7 +73,8 @@ func (a *attempt) applyChanges(ctx context.Context) error {
 		if p.batch.first == 0 || p.batch.first == p.last || ctx.Err() != nil || errors.Is(err, job.ErrTaken) || curesItself(err) {
 			return err
 		}
-		// The error has also undone earlier transactions. Apply them again, so that the subscription stops exactly at the culprit.
+		// The error has also undone earlier transactions. Apply them again, so that the subscription stops exactly at the failing
+		// transaction.
 		singleUntil = p.last
 	}
 }

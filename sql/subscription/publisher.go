@@ -20,7 +20,7 @@ import (
 const (
 	// connectTimeout applies if the connection string has no connect_timeout.
 	connectTimeout = 10 * time.Second
-	// closeTimeout limits the farewell to the publisher.
+	// closeTimeout limits the time to close the connection to the publisher.
 	closeTimeout = time.Second
 	// messageBytesMax limits a message of the publisher. It has room for the text of two rows of the largest size.
 	messageBytesMax = 128 << 20
@@ -163,7 +163,7 @@ func (p *Publisher) CreateSlot(ctx context.Context, slot string) error {
 	return failed(err, "could not create replication slot %q", slot)
 }
 
-// DropSlot drops a replication slot as soon as nobody uses it. existed is false if the publisher has no such slot.
+// DropSlot drops a replication slot as soon as it is inactive. existed is false if the publisher has no such slot.
 func (p *Publisher) DropSlot(ctx context.Context, slot string) (existed bool, err error) {
 	_, err = p.query(ctx, 0, "DROP_REPLICATION_SLOT "+quote(slot)+" WAIT")
 	if remoteCode(err) == sqlstate.UndefinedObject {

@@ -41,7 +41,7 @@ type Options struct {
 	Slot           string `json:"slot"`
 	Binary         bool   `json:"binary"`
 	DisableOnError bool   `json:"disable_on_error"`
-	// SynchronousCommit is the least durability that the user demands. Every commit is durable on a quorum, which meets each
+	// SynchronousCommit is the minimum durability that the user requests. Every commit is durable on a quorum, which meets each
 	// level.
 	SynchronousCommit string `json:"synchronous_commit"`
 }

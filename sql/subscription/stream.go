@@ -21,7 +21,7 @@ const (
 	// queueBytesMax and queueMessagesMax bound the messages that wait to be applied. A larger message waits alone.
 	queueBytesMax    = 8 << 20
 	queueMessagesMax = 4096
-	// statusInterval is the interval at which the publisher is asked for a sign of life. It gets one from us at the same time.
+	// statusInterval is the interval at which the stream sends a status to the publisher and requests a reply.
 	statusInterval = 5 * time.Second
 	// silenceMax is how long the publisher may be silent. It is PostgreSQL's default of wal_receiver_timeout.
 	silenceMax = time.Minute

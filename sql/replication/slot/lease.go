@@ -39,7 +39,7 @@ func (st *Store) keep(s *Slot) *Lease {
 		defer close(l.stopped)
 		var protected time.Time
 		for kv.Sleep(ctx, renewInterval) == nil {
-			// Check reports the errors that matter. The next round repeats the others.
+			// Check reports the errors that matter. The next renewal retries after other errors.
 			if l.Save(ctx) == nil && time.Since(protected) > protectInterval && l.protect(ctx) == nil {
 				protected = time.Now()
 			}

@@ -2,8 +2,8 @@
 //
 // # Model
 //
-// A slot is a row of a system table, so all nodes see it and it survives any of them. It keeps the versions since its position
-// from garbage collection (liveness.Protect). The protection expires when the position is older than the setting
+// A slot is a row of a system table, so all nodes see it and it survives the failure of any node. It keeps the versions since its
+// position from garbage collection (liveness.Protect). The protection expires when the position is older than the setting
 // spanlite.max_slot_age, and the slot is then lost. So a forgotten slot does no harm after this time, without any background work.
 //
 // # One consumer
@@ -60,8 +60,8 @@ type Slot struct {
 type Progress struct {
 	// Confirmed is the position up to which the consumer has confirmed the transactions.
 	Confirmed LSN `json:"confirmed"`
-	// Needed is the start of the protected history. It is beyond Confirmed if nothing in between is of interest to a consumer with
-	// the Selection. Some consumers confirm only transactions, and would otherwise lose their slots while their tables are idle.
+	// Needed is the start of the protected history. It is beyond Confirmed if no change in between matches Selection. Some
+	// consumers confirm only transactions, and would otherwise lose their slots while their tables are idle.
 	Needed    LSN    `json:"needed"`
 	Selection string `json:"selection,omitempty"`
 }

@@ -152,7 +152,7 @@ func (st *Store) abandoned(ctx context.Context, txn catalog.Txn, s *Slot) (bool,
 	return !exists, err
 }
 
-// expired reports whether a slot has no right to its history.
+// expired reports whether a slot's history is no longer protected.
 func (st *Store) expired(s *Slot) bool {
 	return s.Cluster != st.Cluster || st.DB.Now().Sub(s.Needed.Snapshot()) > st.MaxAge()
 }
