@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/catalog"
 )
 
 // infoTimeout limits the time in which a node must describe its ranges.
@@ -154,6 +155,9 @@ func askOthers[Reply any](ctx context.Context, n *Node, name string, req any, f 
 
 // Clock returns the node's clock.
 func (n *Node) Clock() *hlc.Clock { return n.clock }
+
+// Catalog returns the node's access to the store, and its catalog. It is for tests.
+func (n *Node) Catalog() (catalog.DB, catalog.Source) { return sql.CatalogDB(n.db), n.catalog }
 
 // RangeDescriptors returns the descriptors of all ranges with a replica on this node, as the replicas know them. It is for tests.
 func (n *Node) RangeDescriptors() []*kv.RangeDescriptor { return n.store.Descriptors() }

@@ -1,4 +1,4 @@
-package server_test
+package testcluster
 
 import (
 	"context"
@@ -15,7 +15,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server"
-	"github.com/spanlite/spanlite/server/testcluster"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/logical"
 	"github.com/spanlite/spanlite/sql/types"
@@ -67,8 +66,8 @@ func (r *recorder) Commit(hlc.Timestamp) error {
 }
 
 func newStream(n *server.Node, after hlc.Timestamp, windowBytes int) *logical.Stream {
-	cfg := n.StreamConfig()
-	cfg.After, cfg.WindowBytes = after, windowBytes
+	cfg := logical.Config{Database: catalog.DatabaseDefault, After: after, WindowBytes: windowBytes}
+	cfg.DB, cfg.Catalog = n.Catalog()
 	cfg.Tables = func(_ *catalog.Collection, t *catalog.Table) bool { return t.Name != "other" }
 	return logical.NewStream(cfg)
 }
@@ -79,21 +78,6 @@ func readUpTo(t *testing.T, s *logical.Stream, ts hlc.Timestamp, h logical.Handl
 		_, err := s.Read(t.Context(), ts, h)
 		require.NoError(t, err)
 	}
-}
-
-func session(t *testing.T, c *testcluster.Cluster, node int) *testcluster.Session {
-	t.Helper()
-	s, err := c.Connect(t.Context(), node)
-	require.NoError(t, err)
-	t.Cleanup(func() { s.Close(context.Background()) })
-	return s
-}
-
-func run(t *testing.T, s *testcluster.Session, text string) [][]string {
-	t.Helper()
-	rows, err := s.Exec(t.Context(), text)
-	require.NoError(t, err, text)
-	return rows
 }
 
 func TestDecoding(t *testing.T) {
@@ -126,14 +110,14 @@ func TestDecoding(t *testing.T) {
 		{sql: "CREATE TABLE p (k int) PARTITION BY RANGE (k); CREATE TABLE p1 PARTITION OF p DEFAULT; INSERT INTO p VALUES (1)", want: "p1(>1)"},
 		{sql: "INSERT INTO t VALUES (1); DROP TABLE t"},
 	}
-	testcluster.Simulate(t, func(t *testing.T) {
-		c := testcluster.Start(t, testcluster.Options{Nodes: 1})
-		n, s := c.Node(1), session(t, c, 1)
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1})
+		n, s := c.Node(1), connect(t, c, 1)
 		start := n.Clock().Now()
 		follower := newStream(n, start, 0)
 		var want, wantLarge []string
 		for _, step := range steps {
-			run(t, s, step.sql)
+			exec(t, s, step.sql)
 			time.Sleep(time.Second) // virtual time, after which the leaseholder's journal is in use
 			var r recorder
 			readUpTo(t, follower, n.Clock().Now(), &r)
@@ -155,18 +139,18 @@ func TestDecoding(t *testing.T) {
 
 // TestDecodingPassesOpenTransactions checks that a transaction with intents neither stops a stream nor gets lost.
 func TestDecodingPassesOpenTransactions(t *testing.T) {
-	testcluster.Simulate(t, func(t *testing.T) {
-		c := testcluster.Start(t, testcluster.Options{Nodes: 1})
-		n, s, open := c.Node(1), session(t, c, 1), session(t, c, 1)
-		run(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1})
+		n, s, open := c.Node(1), connect(t, c, 1), connect(t, c, 1)
+		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
 		stream := newStream(n, n.Clock().Now(), 0)
 		for i, isolation := range []string{"READ COMMITTED", "SERIALIZABLE"} {
-			run(t, open, fmt.Sprintf("BEGIN ISOLATION LEVEL %s; INSERT INTO t VALUES (%d); PREPARE TRANSACTION 'p'", isolation, i))
-			run(t, s, fmt.Sprintf("INSERT INTO t VALUES (%d)", 10+i))
+			exec(t, open, fmt.Sprintf("BEGIN ISOLATION LEVEL %s; INSERT INTO t VALUES (%d); PREPARE TRANSACTION 'p'", isolation, i))
+			exec(t, s, fmt.Sprintf("INSERT INTO t VALUES (%d)", 10+i))
 			var r recorder
 			readUpTo(t, stream, n.Clock().Now(), &r)
 			require.Equal(t, []string{fmt.Sprintf("t(>%d)", 10+i)}, r.lines)
-			run(t, s, "COMMIT PREPARED 'p'")
+			exec(t, s, "COMMIT PREPARED 'p'")
 			readUpTo(t, stream, n.Clock().Now(), &r)
 			require.Equal(t, []string{fmt.Sprintf("t(>%d)", i)}, r.lines[1:])
 		}
@@ -175,20 +159,20 @@ func TestDecodingPassesOpenTransactions(t *testing.T) {
 
 // TestDecodingAwaitsPreparedSchemaChange starts a stream after a schema change that is prepared and cannot commit any later.
 func TestDecodingAwaitsPreparedSchemaChange(t *testing.T) {
-	testcluster.Simulate(t, func(t *testing.T) {
-		c := testcluster.Start(t, testcluster.Options{Nodes: 1})
-		n, s := c.Node(1), session(t, c, 1)
-		run(t, s, "CREATE TABLE other AS SELECT 1 AS k")
-		run(t, s, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT * FROM other; CREATE TABLE t (k int); PREPARE TRANSACTION 'p'")
-		run(t, s, "UPDATE other SET k = 2")
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1})
+		n, s := c.Node(1), connect(t, c, 1)
+		exec(t, s, "CREATE TABLE other AS SELECT 1 AS k")
+		exec(t, s, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT * FROM other; CREATE TABLE t (k int); PREPARE TRANSACTION 'p'")
+		exec(t, s, "UPDATE other SET k = 2")
 		stream := newStream(n, n.Clock().Now(), 0)
 		var r recorder
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, err := stream.Read(ctx, n.Clock().Now(), &r)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		run(t, s, "COMMIT PREPARED 'p'")
-		run(t, s, "INSERT INTO t VALUES (1)")
+		exec(t, s, "COMMIT PREPARED 'p'")
+		exec(t, s, "INSERT INTO t VALUES (1)")
 		readUpTo(t, stream, n.Clock().Now(), &r)
 		require.Equal(t, []string{"t(>1)"}, r.lines)
 	})
@@ -225,28 +209,26 @@ func (m *bankMirror) Commit(ts hlc.Timestamp) error {
 // TestDecodingUnderFaults follows transfers between ranges while ranges split, leases move, clocks differ and nodes crash.
 func TestDecodingUnderFaults(t *testing.T) {
 	const accounts = 40
-	testcluster.Simulate(t, func(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
 		seed := rand.Uint64()
 		t.Log("seed", seed)
-		c := testcluster.Start(t, testcluster.Options{Seed: seed})
-		n, s := c.Node(1), session(t, c, 1)
+		c := Start(t, Options{Seed: seed})
+		n, s := c.Node(1), connect(t, c, 1)
 		stream, mirror := newStream(n, n.Clock().Now(), 4<<10), &bankMirror{t: t, balances: map[int64]int64{}}
-		run(t, s, fmt.Sprintf("CREATE TABLE a (k int PRIMARY KEY, v int); INSERT INTO a SELECT generate_series(0, %d), 0", accounts-1))
-		for !fullyReplicated(t, c) {
-			time.Sleep(time.Second)
-		}
+		exec(t, s, fmt.Sprintf("CREATE TABLE a (k int PRIMARY KEY, v int); INSERT INTO a SELECT generate_series(0, %d), 0", accounts-1))
+		replicated(t, c, 1)
 		c.Clock(2).Set(100 * time.Millisecond)
 		c.Clock(3).Set(-100 * time.Millisecond)
 		stopDisturbing := c.Disturb(seed)
 		ctx, stop := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		for i := range 6 {
-			wg.Go(func() { transfer(ctx, c, 1+i%3, rand.New(rand.NewPCG(seed, uint64(i))), accounts) })
+			wg.Go(func() { transferMoney(ctx, c, 1+i%3, rand.New(rand.NewPCG(seed, uint64(i))), accounts) })
 		}
 		wg.Go(func() {
 			for _, node := range []int{2, 3} {
 				time.Sleep(4 * time.Second)
-				c.Crash(node, testcluster.CrashMode{})
+				c.Crash(node, CrashMode{})
 				time.Sleep(3 * time.Second)
 				require.NoError(t, c.Restart(t.Context(), node))
 			}
@@ -266,23 +248,13 @@ func TestDecodingUnderFaults(t *testing.T) {
 		for _, k := range slices.Sorted(maps.Keys(mirror.balances)) {
 			mirrored = append(mirrored, []string{fmt.Sprint(k), fmt.Sprint(mirror.balances[k])})
 		}
-		require.Equal(t, run(t, s, "SELECT k, v FROM a ORDER BY k"), mirrored)
+		require.Equal(t, exec(t, s, "SELECT k, v FROM a ORDER BY k"), mirrored)
 		require.Greater(t, mirror.commits, 100)
 	})
 }
 
-func fullyReplicated(t *testing.T, c *testcluster.Cluster) bool {
-	ranges, err := c.Ranges(t.Context(), 1)
-	for _, r := range ranges {
-		if len(r.Replicas) < c.Nodes() {
-			return false
-		}
-	}
-	return err == nil
-}
-
-// transfer moves money between accounts until ctx ends. It ignores errors.
-func transfer(ctx context.Context, c *testcluster.Cluster, node int, rng *rand.Rand, accounts int) {
+// transferMoney moves money between accounts until ctx ends. It ignores errors.
+func transferMoney(ctx context.Context, c *Cluster, node int, rng *rand.Rand, accounts int) {
 	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
 		s, err := c.Connect(ctx, node)
 		if err != nil {
