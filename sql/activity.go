@@ -16,8 +16,8 @@ type activity struct {
 	mu         sync.Mutex
 	started    time.Time // start of the session
 	state      string    // "idle", "active", "idle in transaction" ...
-	query      string
-	previous   string // the previous statement
+	query      string    // may contain secrets; see hideSecrets
+	previous   string    // the previous statement
 	queryStart time.Time
 	changed    time.Time
 	// application is the setting application_name. txnStarted is the start of the current transaction. The session updates it
@@ -66,7 +66,6 @@ func (s *Session) beginActivity(query string) {
 	if len(query) > activityQueryBytesMax {
 		query = query[:activityQueryBytesMax]
 	}
-	query = hidePasswords(query)
 	now := time.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -130,7 +129,7 @@ func (s *Session) Activity() Activity {
 		Txn: id, XID: xid, TableLocks: locks, AdvisoryLocks: advisory,
 		PID: s.args.PID, User: s.args.User, Database: s.args.Database, RemoteAddr: s.args.RemoteAddr,
 		BackendStart: a.started, QueryStart: a.queryStart, StateChange: a.changed,
-		State: a.state, Query: a.query, SessionID: s.id,
+		State: a.state, Query: hideSecrets(a.query), SessionID: s.id,
 		ApplicationName: a.application, QueryID: a.queryID.Load(), TransactionStart: a.txnStarted,
 		DatabaseID: s.database, UserID: s.loginUserID,
 		Replication: s.args.Replication, Stream: s.slots.Status(),

@@ -57,38 +57,35 @@ func withoutPassword(st ast.Statement) ast.Statement {
 	return st
 }
 
-var passwordLiteral = regexp.MustCompile(`(?is)(\bpassword\s+)(?:e?'(?:[^'\\]|\\.|\'\')*'?|\$(\w*)\$.*)`)
-
-// hidePasswords removes the passwords of CREATE ROLE and ALTER ROLE from a text that others may see in pg_stat_activity, the
-// console or a log.
-func hidePasswords(query string) string {
-	query = hideConnection(query)
-	query = hideSink(query)
-	query = hideS3Credentials(query)
-	if !strings.Contains(query, "assword") && !strings.Contains(query, "ASSWORD") {
-		return query
-	}
-	return passwordLiteral.ReplaceAllString(query, "${1}'"+hiddenPassword+"'")
-}
-
-var connectionClause = regexp.MustCompile(`(?is)(\bsubscription\b.*?\bconnection\b).*`)
-
-// hideConnection removes the connection string of a subscription. The rest of the text goes too, because a string can have many
-// forms.
-func hideConnection(query string) string {
-	if !strings.Contains(query, "ubscription") && !strings.Contains(query, "UBSCRIPTION") {
-		return query
-	}
-	return connectionClause.ReplaceAllString(query, "${1} '"+hiddenPassword+"' ...")
+// secrets are the patterns of secrets in the text of a statement. A text can only match if it contains the word, in any case. If a
+// secret is in a string that can have many forms, the rest of the text is removed with it.
+var secrets = []struct {
+	word        string
+	pattern     *regexp.Regexp
+	replacement string
+}{
+	{"subscription", regexp.MustCompile(`(?is)(\bsubscription\b.*?\bconnection\b).*`), "${1} '" + hiddenPassword + "' ..."},
+	{"changefeed", regexp.MustCompile(`(?is)(\bcreate\b.*?\bchangefeed\b.*?\binto\b).*`), "${1} '" + hiddenPassword + "' ..."},
+	{"s3:", s3Credentials, "${1}" + hiddenPassword},
+	{"aws_", s3Credentials, "${1}" + hiddenPassword},
+	{"password", regexp.MustCompile(`(?is)(\bpassword\s+)(?:e?'(?:[^'\\]|\\.|\'\')*'?|\$(\w*)\$.*)`), "${1}'" + hiddenPassword + "'"},
 }
 
 // s3Credentials matches the password or the parameters of an S3 URL up to the end of the string, also if the URL is mistyped.
 var s3Credentials = regexp.MustCompile(`(?i)(\bs3://[^'?/]*:|\bs3:[^'?]*\?|aws_(?:secret|session|access)\w*=)[^']*`)
 
-// hideS3Credentials removes the parameters of S3 URLs from the text of a statement.
-func hideS3Credentials(query string) string {
-	if !strings.Contains(query, "3:/") && !strings.Contains(query, "AWS_") {
-		return query
+// hideSecrets removes passwords and keys from a text that others may see in pg_stat_activity, the console or a log.
+func hideSecrets(query string) string {
+	lower := strings.ToLower(query)
+	for _, s := range secrets {
+		if strings.Contains(lower, s.word) {
+			query = s.pattern.ReplaceAllString(query, s.replacement)
+		}
 	}
+	return query
+}
+
+// hideS3Credentials is like hideSecrets, for a statement whose other secrets are already hidden.
+func hideS3Credentials(query string) string {
 	return s3Credentials.ReplaceAllString(query, "${1}"+hiddenPassword)
 }

@@ -2,8 +2,6 @@ package sql
 
 import (
 	"context"
-	"regexp"
-	"strings"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/ast"
@@ -61,14 +59,4 @@ func (s *Session) createChangefeed(p *portal, st *ast.CreateChangefeed) error {
 	}
 	s.audit(s.srv.cfg.Changefeeds.Redact(st))
 	return s.sendRows(p, changefeedColumns(), []types.Row{{types.NewInt(int64(id))}})
-}
-
-var sinkClause = regexp.MustCompile(`(?is)(\bcreate\b.*?\bchangefeed\b.*?\binto\b).*`)
-
-// hideSink removes the sink of a change feed and the rest of the text, which has the options.
-func hideSink(query string) string {
-	if !strings.Contains(query, "eed") && !strings.Contains(query, "EED") {
-		return query
-	}
-	return sinkClause.ReplaceAllString(query, "${1} '"+hiddenPassword+"' ...")
 }

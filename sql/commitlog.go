@@ -62,7 +62,7 @@ func (srv *Server) Committer(ts hlc.Timestamp) (TxnInfo, bool) {
 	for i := range l.ring {
 		if c := &l.ring[i]; c.ts == ts && ts != 0 {
 			return TxnInfo{Node: srv.cfg.Node, PID: c.pid, User: c.user, Application: c.application, State: "committed",
-				Query: c.query, Started: c.started}, true
+				Query: hideSecrets(c.query), Started: c.started}, true
 		}
 	}
 	return TxnInfo{}, false

@@ -241,7 +241,7 @@ func (s *Session) findCounter(p *portal) *statementCounter {
 		h := fnv.New64a()
 		h.Write([]byte(p.stmt.Text))
 		key.ID = int64(h.Sum64())
-		return s.srv.statements.counter(key, func() string { return hidePasswords(p.stmt.Text) })
+		return s.srv.statements.counter(key, func() string { return hideSecrets(p.stmt.Text) })
 	}
 	c := p.compiled.counter.Load()
 	if c == nil || c.removed.Load() {
