@@ -104,7 +104,7 @@ func (t *task) checkSink(ctx context.Context) error {
 func (f *Feeds) checkStart(ctx context.Context, t *task) error {
 	probe := &feed{task: t}
 	stream := f.stream(probe, t.Start.Prev())
-	if _, err := stream.Read(ctx, t.Start, discard{}); err != nil {
+	if _, err := stream.Read(ctx, t.Start, logical.Discard); err != nil {
 		return err
 	}
 	for _, table := range t.Tables {
@@ -115,14 +115,6 @@ func (f *Feeds) checkStart(ctx context.Context, t *task) error {
 	}
 	return nil
 }
-
-// discard is a logical.Handler that ignores everything.
-type discard struct{}
-
-func (discard) Begin(hlc.Timestamp, *catalog.Collection) error { return nil }
-func (discard) Truncate([]*catalog.Table) error                { return nil }
-func (discard) Row(logical.Row) error                          { return nil }
-func (discard) Commit(hlc.Timestamp) error                     { return nil }
 
 // Redact returns a copy of a valid statement without secrets and certificates.
 func (*Feeds) Redact(st *ast.CreateChangefeed) *ast.CreateChangefeed {

@@ -149,3 +149,13 @@ func (s *Stream) nextWindow(ctx context.Context, upTo hlc.Timestamp) (*window, e
 		return w, err
 	}
 }
+
+// Discard is a Handler that ignores everything.
+var Discard Handler = discard{}
+
+type discard struct{}
+
+func (discard) Begin(hlc.Timestamp, *catalog.Collection) error { return nil }
+func (discard) Truncate([]*catalog.Table) error                { return nil }
+func (discard) Row(Row) error                                  { return nil }
+func (discard) Commit(hlc.Timestamp) error                     { return nil }

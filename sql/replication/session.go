@@ -94,17 +94,9 @@ func (s *Session) Create(ctx context.Context, c *CreateSlot) (slot.LSN, error) {
 // timestamp, which pushes their writers to later timestamps.
 func (s *Session) settle(ctx context.Context, at slot.LSN) error {
 	all := func(*catalog.Collection, *catalog.Table) bool { return true }
-	_, err := s.stream(at-1, all).Read(ctx, at.Snapshot(), discard{})
+	_, err := s.stream(at-1, all).Read(ctx, at.Snapshot(), logical.Discard)
 	return err
 }
-
-// discard is a logical.Handler that ignores everything.
-type discard struct{}
-
-func (discard) Begin(hlc.Timestamp, *catalog.Collection) error { return nil }
-func (discard) Truncate([]*catalog.Table) error                { return nil }
-func (discard) Row(logical.Row) error                          { return nil }
-func (discard) Commit(hlc.Timestamp) error                     { return nil }
 
 // windowBytes is the memory of a stream for the changes of one window.
 const windowBytes = 8 << 20
