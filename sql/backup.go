@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -214,9 +216,9 @@ func parseBackupOptions(list []ast.Option, allowed ...string) (out backupOptions
 		case o.Name == "owner":
 			out.owner = optionText(o)
 		case o.Name == "archive":
-			out.archive, err = optionPeriod(o)
+			out.archive, err = ParsePeriod(optionText(o))
 		case o.Name == "retention":
-			out.retention, err = optionPeriod(o)
+			out.retention, err = ParsePeriod(optionText(o))
 		}
 		if err != nil {
 			return out, err
@@ -225,17 +227,20 @@ func parseBackupOptions(list []ast.Option, allowed ...string) (out backupOptions
 	return out, nil
 }
 
-// optionPeriod returns the value of an option that is a positive interval. A month has 31 days, so that a retention is never
+// ParsePeriod parses a positive interval with units, such as 7d or 5 seconds. A month has 31 days, so that a retention is never
 // shorter than the user expects.
-func optionPeriod(o ast.Option) (time.Duration, error) {
-	d, err := types.ParseText(types.IntervalT, optionText(o), &types.Settings{})
+func ParsePeriod(text string) (time.Duration, error) {
+	d, err := types.ParseText(types.IntervalT, text, &types.Settings{})
 	if err != nil {
 		return 0, err
+	}
+	if _, err := strconv.ParseFloat(strings.TrimSpace(text), 64); err == nil {
+		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "the period %q needs a unit, such as days", text)
 	}
 	iv := d.Interval()
 	nanos := ((float64(iv.Months)*31+float64(iv.Days))*24*3600*1e6 + float64(iv.Micros)) * 1e3
 	if nanos <= 0 || nanos >= math.MaxInt64 {
-		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "%s is out of range", o.Name).At(o.Pos.Offset())
+		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "the period %q is out of range", text)
 	}
 	return time.Duration(nanos), nil
 }

@@ -235,7 +235,7 @@ afterwards ('spanlite start --store=FOLDER'), and other nodes join it.
 
 // parseMoment parses a time as RFC 3339 or as SQL shows it. It requires a time zone, because a guess could be wrong by hours.
 func parseMoment(text string) (hlc.Timestamp, error) {
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05Z07"} {
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05Z07", "2006-01-02T15:04Z07:00", "2006-01-02T15:04Z07"} {
 		if t, err := time.Parse(layout, strings.Replace(text, " ", "T", 1)); err == nil && t.Year() > 1970 && t.Year() < 2112 {
 			return hlc.FromTime(t), nil
 		}

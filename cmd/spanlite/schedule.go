@@ -58,8 +58,8 @@ func newScheduleCreate(a *admin) *cobra.Command {
 	l.addFlags(cmd)
 	cmd.Flags().StringVar(&s.Recurring, "recurring", "", "when to make a backup")
 	cmd.Flags().StringVar(&s.Full, "full", "", "when to make a full backup; the others are incremental; default: all are full")
-	cmd.Flags().DurationVar(&s.Archive, "archive", 0, "archive the changes at this interval, such as 5s; default: never")
-	cmd.Flags().DurationVar(&s.Retention, "retention", 0, "delete backups that no moment of this period needs, such as 168h; default: keep all")
+	cmd.Flags().Var((*periodFlag)(&s.Archive), "archive", "archive the changes at this interval, such as 5s; default: never")
+	cmd.Flags().Var((*periodFlag)(&s.Retention), "retention", "delete backups that no moment of this period needs, such as 7d; default: keep all")
 	return cmd
 }
 
@@ -96,4 +96,16 @@ func periodText(d time.Duration) string {
 		return ""
 	}
 	return d.String()
+}
+
+// periodFlag is a flag whose value is an interval, as in SQL.
+type periodFlag time.Duration
+
+func (p *periodFlag) String() string { return periodText(time.Duration(*p)) }
+func (p *periodFlag) Type() string   { return "period" }
+
+func (p *periodFlag) Set(text string) error {
+	d, err := sql.ParsePeriod(text)
+	*p = periodFlag(d)
+	return err
 }

@@ -112,7 +112,7 @@ func (l *Location) readLabel(ctx context.Context) error {
 	case l.label.Format < 1 || l.label.Format > clusterversion.Latest:
 		return l.mismatch("it has format %d, and this release reads up to %d", l.label.Format, clusterversion.Latest)
 	case len(l.key) == 0 && len(l.label.KeyCheck) > 0:
-		return l.mismatch("it is encrypted, and no key file was given")
+		return l.mismatch("it is encrypted, and no key file was given (--key-file, or key_file in SQL)")
 	case len(l.key) > 0 && len(l.label.KeyCheck) == 0:
 		return l.mismatch("it is not encrypted, but a key file was given")
 	}

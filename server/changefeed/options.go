@@ -96,8 +96,13 @@ func parseBool(text string) (b, ok bool) {
 	return err == nil && d.Bool(), err == nil
 }
 
-// parseDuration parses a positive duration, such as 500ms or 1m.
+// parseDuration parses a positive interval below a year, such as 500ms or 1 minute.
 func parseDuration(text string) (time.Duration, bool) {
-	d, err := time.ParseDuration(text)
-	return d, err == nil && d > 0
+	d, err := types.ParseText(types.IntervalT, text, types.DefaultSettings())
+	if err != nil {
+		return 0, false
+	}
+	iv := d.Interval()
+	seconds := float64(iv.Days)*24*3600 + float64(iv.Micros)/1e6
+	return time.Duration(seconds * 1e9), iv.Months == 0 && 0 < seconds && seconds < 365*24*3600
 }

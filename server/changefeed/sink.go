@@ -67,10 +67,25 @@ type files struct {
 // fileBytes is the size at which a file ends.
 const fileBytes = 4 << 20
 
+// probe checks that the place can be written, and has no files but those of feeds.
 func (f *files) probe(ctx context.Context) error {
-	_, err := f.store.List(ctx, "")
-	return err
+	names, err := f.store.List(ctx, "")
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if _, err := time.Parse(time.DateOnly+"/", name); err != nil && name != "lost+found/" && name != probeName {
+			return fmt.Errorf("it has other content, such as %q", name)
+		}
+	}
+	if err := f.store.Put(ctx, probeName, nil); err != nil {
+		return err
+	}
+	return f.store.Delete(ctx, probeName)
 }
+
+// probeName is the name of the file that probe writes and deletes.
+const probeName = "PROBE"
 
 func (f *files) batchBytes() int { return fileBytes }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -206,5 +207,6 @@ func (m *migration) restoreTable(task *RestoreTask) error {
 			return m.copyTable(t, ast.ObjectName{Pos: ast.NoPos, Schema: task.NewSchema, Name: task.NewTable}, nil)
 		}
 	}
-	return sqlstate.New(sqlstate.UndefinedTable, "table %q of database %q is not in the backup", task.Table, task.Database)
+	return sqlstate.New(sqlstate.UndefinedTable, "table %q of database %q is not in the backup", task.Table, task.Database).
+		WithDetail("The schemas searched were: %s.", strings.Join(task.Schemas, ", "))
 }
