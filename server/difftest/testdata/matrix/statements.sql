@@ -520,6 +520,18 @@ checkpoint;
 pause job 1;
 -- @differs PostgreSQL has no change feeds; TestRefusals in server/changefeed checks the privilege
 create changefeed for table missing into '/never/x';
+-- @differs PostgreSQL has no backups in SQL; TestBackupStatementsRefuse in server checks the privilege
+backup into 'nowhere:x';
+-- @differs PostgreSQL has no backups in SQL; TestBackupStatementsRefuse in server checks the privilege
+show backups in 'nowhere:x';
+-- @differs PostgreSQL has no backups in SQL; TestBackupStatementsRefuse in server checks the privilege
+create schedule missing for backup into 'nowhere:x' recurring '@daily';
+-- @differs PostgreSQL has no backups in SQL; TestBackupStatementsRefuse in server checks the privilege
+drop schedule missing;
+-- @differs PostgreSQL has no such statement; TestRecoveryScripts in server/clienttest checks the privilege
+restore table missing from 'nowhere:x';
+-- @differs PostgreSQL has no such statement; TestRecoveryScripts in server/clienttest checks the privilege
+undrop table missing;
 load 'missing';
 load 'auto_explain';
 commit;
