@@ -108,7 +108,9 @@ func TestDecoding(t *testing.T) {
 		{sql: "CREATE TABLE c AS SELECT generate_series(1, 3000) AS k", want: "c(>1) and 2999 more"},
 		{sql: "CREATE TEMPORARY TABLE tmp AS SELECT 1"},
 		{sql: "CREATE TABLE p (k int) PARTITION BY RANGE (k); CREATE TABLE p1 PARTITION OF p DEFAULT; INSERT INTO p VALUES (1)", want: "p1(>1)"},
-		{sql: "INSERT INTO t VALUES (1); DROP TABLE t"},
+		{sql: "INSERT INTO t VALUES (1)", want: "t(>1,null,7)"},
+		{sql: "INSERT INTO t VALUES (2); DROP TABLE t"},
+		{sql: "UNDROP TABLE t", want: "truncate t t(>1,null,7)"},
 	}
 	Simulate(t, func(t *testing.T) {
 		c := Start(t, Options{Nodes: 1})

@@ -26,6 +26,7 @@
 // transaction, in a new primary index. The stream treats them as follows:
 //
 //	the table is new                             inserts of all rows
+//	UNDROP TABLE has brought it back             a truncation, and inserts of all rows
 //	it was truncated or loaded (Table.Reloads)   a truncation, and inserts of all rows
 //	ALTER TABLE has rewritten it                 nothing, as in PostgreSQL
 //	the same, and its rows have changed          a truncation, and inserts of all rows

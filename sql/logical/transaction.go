@@ -100,7 +100,9 @@ func (o *output) truncate(ctx context.Context) (loaded []*catalog.Table, err err
 	for _, r := range o.epoch.renewed {
 		o.renewed[r.table] = true
 		if r.old == nil {
-			loaded = append(loaded, r.table)
+			if loaded = append(loaded, r.table); r.table.FirstID != 0 {
+				truncated = append(truncated, r.table) // consumers still have the rows from before the drop
+			}
 			continue
 		}
 		reload := r.old.Reloads != r.table.Reloads
