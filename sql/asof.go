@@ -77,16 +77,13 @@ func (s *Session) dropPast() {
 }
 
 // compileAsOf compiles a query with AS OF SYSTEM TIME. The plan is used only to describe the result. openAsOf compiles the query
-// again for the time at which it runs.
-func (s *Session) compileAsOf(q *ast.Select, declared []*types.T) (*compiled, error) {
-	defer func(readOnly bool) {
-		s.dropPast()
-		s.txn.readOnly = readOnly
-	}(s.txn.readOnly)
-	if err := s.beginAsOf(q); err != nil {
-		return nil, err
-	}
-	return s.bindAndOptimize(q, declared)
+// again for the time at which it runs. The transaction of the session is not affected.
+func (s *Session) compileAsOf(q *ast.Select, declared []*types.T) (c *compiled, err error) {
+	err = s.inPast(q, func() (err error) {
+		c, err = s.bindAndOptimize(q, declared)
+		return err
+	})
+	return c, err
 }
 
 // openAsOf opens the transaction for a query with AS OF SYSTEM TIME, and sets the portal's plan.

@@ -212,9 +212,19 @@ func (s *Session) checkSequenceWritable(seq types.OID, function string) error {
 // readOnly reports whether the current or next transaction is read-only.
 func (s *Session) readOnly() bool {
 	if s.txn.block == blockNone {
-		return s.vars.DefaultReadOnly
+		return s.vars.DefaultReadOnly || s.txn.asOf != 0
 	}
 	return s.txn.readOnly
+}
+
+// readsPast reports whether the current or next transaction has a fixed timestamp. It cannot make even the writes that other
+// read-only transactions may make.
+func (s *Session) readsPast() bool {
+	deferrable := s.txn.deferrable
+	if s.txn.block == blockNone {
+		deferrable = s.vars.DefaultDeferrable
+	}
+	return s.txn.asOf != 0 || deferrable && s.readOnly()
 }
 
 func readOnlyError(what string) error {

@@ -354,8 +354,7 @@ func (s *Session) mayWritePlan(p *plan.Physical, st ast.Statement) error {
 	if p.ReadOnly || !s.readOnly() {
 		return nil
 	}
-	past := s.txn.asOf != 0 || s.txn.block != blockNone && s.txn.deferrable || s.txn.block == blockNone && s.vars.DefaultDeferrable
-	if !past && p.WritesOnlyTemporary() {
+	if !s.readsPast() && p.WritesOnlyTemporary() {
 		return nil
 	}
 	return s.checkWritable(st)

@@ -169,6 +169,9 @@ func (s *Session) createLargeObject(id catalog.ID, data []byte) (types.Datum, er
 }
 
 func (s *Session) newLargeObject(id catalog.ID) (*largeobject.Object, error) {
+	if s.readsPast() {
+		return nil, readOnlyError("lo_create()")
+	}
 	s.ensureTxn()
 	o, err := s.txn.coll.CreateLargeObject(&s.ctx, id, s.userID, s.srv.cfg.ClusterVersion.Active(clusterversion.LargeObjectChunks))
 	if err != nil {
@@ -209,13 +212,20 @@ func (s *Session) openLargeObject(id catalog.ID, writes bool) (*largeObjectFile,
 	s.ensureTxn()
 	lock, need := kv.LockNone, catalog.PrivSelect
 	if writes {
+		if s.readsPast() {
+			return nil, readOnlyError("lo_open(INV_WRITE)")
+		}
 		lock, need = kv.LockKeyShare, catalog.PrivSelect|catalog.PrivUpdate
 	}
 	o, err := s.txn.coll.LargeObject(&s.ctx, id, lock)
 	if err != nil {
 		return nil, err
 	}
-	if have, _ := s.txn.coll.Privileges(s.userID, o); have&need != need && !s.vars.OpenLargeObjects {
+	now, err := s.presentLargeObject(o)
+	if err != nil {
+		return nil, err
+	}
+	if !thenAndNow(s.txn.coll, s.userID, o, now, holds(s.txn.coll, s.userID, need)) && !s.vars.OpenLargeObjects {
 		return nil, catalog.PermissionDenied(o)
 	}
 	return &largeObjectFile{Object: largeobject.Open(s.txn.kv, &s.txn.files.cache, o), writes: writes, savepoints: len(s.txn.savepoints)}, nil
@@ -223,6 +233,9 @@ func (s *Session) openLargeObject(id catalog.ID, writes bool) (*largeObjectFile,
 
 // unlink deletes a large object.
 func (s *Session) unlink(id catalog.ID) error {
+	if s.readsPast() {
+		return readOnlyError("lo_unlink()")
+	}
 	s.ensureTxn()
 	o, err := s.txn.coll.LargeObject(&s.ctx, id, kv.LockUpdate)
 	if err != nil {

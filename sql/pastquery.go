@@ -80,18 +80,23 @@ func (p *pastTxn) close() {
 	s.dropPast()
 }
 
-// copyPast executes COPY TO for a query with AS OF SYSTEM TIME.
-func (s *Session) copyPast(st *ast.Copy, q *ast.Select) (tag Tag, err error) {
+// inPast calls fn in a transaction at the time of a query with AS OF SYSTEM TIME.
+func (s *Session) inPast(q *ast.Select, fn func() error) error {
 	ts, err := s.asOfTimestamp(q.AsOf)
 	if err != nil {
-		return tag, err
+		return err
 	}
 	past, err := s.beginPast(ts)
 	if err != nil {
-		return tag, err
+		return err
 	}
 	defer past.close()
-	err = past.run(func() (err error) {
+	return past.run(fn)
+}
+
+// copyPast executes COPY TO for a query with AS OF SYSTEM TIME.
+func (s *Session) copyPast(st *ast.Copy, q *ast.Select) (tag Tag, err error) {
+	err = s.inPast(q, func() (err error) {
 		tag, err = s.copyTo(st)
 		return err
 	})

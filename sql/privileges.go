@@ -29,24 +29,31 @@ func (s *Session) isSuperuser() bool { return s.collection().IsSuperuser(s.userI
 
 // checkAccess checks the privileges for the use of a relation. The binder calls it for each relation that a statement uses.
 func (s *Session) checkAccess(a *plan.Access) error {
-	coll, rel, err := s.present(a.Rel)
+	coll, now, err := s.present(a.Rel)
 	if err != nil {
 		return err
 	}
-	role := s.userID
-	if a.Role != 0 {
-		role = a.Role
+	role := cmp.Or(a.Role, s.userID)
+	if a.Direct {
+		if err := checkMoved(coll, role, a.Rel, now); err != nil {
+			return err
+		}
 	}
+	if !thenAndNow(coll, role, a.Rel, now, func(rel catalog.Descriptor) bool { return s.mayAccess(coll, role, rel, a) }) {
+		return catalog.PermissionDenied(a.Rel)
+	}
+	return nil
+}
+
+// mayAccess reports whether the grants of rel, which is a version of a.Rel, permit the access to a role.
+func (s *Session) mayAccess(coll *catalog.Collection, role catalog.ID, rel catalog.Descriptor, a *plan.Access) bool {
 	have, _ := coll.Privileges(role, rel)
 	missing := a.Privileges &^ have
 	if a.Rel.Head().ID == s.filling {
 		missing &^= catalog.PrivInsert // CREATE TABLE AS needs no privilege on its own table
 	}
-	if missing == 0 {
-		return nil
-	}
 	if missing&^(catalog.PrivSelect|catalog.PrivInsert|catalog.PrivUpdate) != 0 {
-		return catalog.PermissionDenied(a.Rel)
+		return false
 	}
 	for _, need := range []struct {
 		privilege uint32
@@ -56,33 +63,15 @@ func (s *Session) checkAccess(a *plan.Access) error {
 			continue
 		}
 		if len(need.columns) == 0 && coll.AnyColumnPrivileges(role, rel)&need.privilege == 0 {
-			return catalog.PermissionDenied(a.Rel)
+			return false
 		}
 		for _, num := range need.columns {
 			if have, _ := coll.ColumnPrivileges(role, rel, num); have&need.privilege == 0 {
-				return catalog.PermissionDenied(a.Rel)
+				return false
 			}
 		}
 	}
-	return nil
-}
-
-// present returns the current catalog and the object's current version. Queries with AS OF SYSTEM TIME need the current
-// privileges. If the object has been dropped since, its last privileges apply.
-func (s *Session) present(d catalog.Descriptor) (*catalog.Collection, catalog.Descriptor, error) {
-	if s.txn.asOf == 0 {
-		return s.collection(), d, nil
-	}
-	coll := catalog.NewCollection(s.srv.cfg.Catalog, nil, nil)
-	coll.Path.Database = s.database
-	now, err := coll.ByID(d.Head().ID), error(nil)
-	if now == nil && d.Head().ID >= catalog.FirstUserID {
-		now, err = s.srv.cfg.Schema.LastVersion(&s.ctx, d, s.txn.asOf)
-	}
-	if now == nil || now.DescKind() != d.DescKind() {
-		now = d
-	}
-	return coll, now, err
+	return true
 }
 
 // mayWatch reports whether the current role may see the activity of a user's sessions.
@@ -92,10 +81,12 @@ func (s *Session) mayWatch(coll *catalog.Collection, user catalog.ID) bool {
 
 // maySelect reports whether the current role may read the column num of a table, or all columns if num is 0.
 func (s *Session) maySelect(t *catalog.Table, num catalog.AttNum) bool {
-	coll := s.collection()
-	have, _ := coll.Privileges(s.userID, t)
-	column, _ := coll.ColumnPrivileges(s.userID, t, num)
-	return (have|column)&catalog.PrivSelect != 0
+	coll, now, err := s.present(t)
+	return err == nil && thenAndNow(coll, s.userID, t, now, func(d catalog.Descriptor) bool {
+		have, _ := coll.Privileges(s.userID, d)
+		column, _ := coll.ColumnPrivileges(s.userID, d, num)
+		return (have|column)&catalog.PrivSelect != 0
+	})
 }
 
 // policies returns the row-level security policies that apply to the use of a table. The binder calls it for each table that a
@@ -105,7 +96,7 @@ func (s *Session) policies(t *catalog.Table, role catalog.ID) (list []*catalog.P
 	if err != nil {
 		return nil, false, err
 	}
-	t = rel.(*catalog.Table)
+	then, t := t, rel.(*catalog.Table)
 	if role == 0 {
 		role = s.userID
 	}
@@ -125,12 +116,19 @@ func (s *Session) policies(t *catalog.Table, role catalog.ID) (list []*catalog.P
 			list = append(list, &t.Policies[i])
 		}
 	}
-	return list, true, nil
+	if s.txn.asOf != 0 {
+		err = s.checkPoliciesApply(then, t, list)
+	}
+	return list, true, err
 }
 
 // hidesRows reports whether policies restrict the rows of a table that the current role can see.
 func (s *Session) hidesRows(t *catalog.Table) bool {
-	subject, _ := s.collection().Subject(t, s.userID)
+	coll, now, err := s.present(t)
+	if err != nil {
+		return true
+	}
+	subject, _ := coll.Subject(now.(*catalog.Table), s.userID)
 	return subject
 }
 
@@ -284,10 +282,7 @@ func (s *Session) useRole() {
 			s.sessionUserID = r.ID
 		}
 	}
-	name := s.vars.Role
-	if name == "" || name == "none" {
-		name = s.vars.SessionUser
-	}
+	name := s.clientRole()
 	if name == s.user {
 		return
 	}
@@ -297,6 +292,14 @@ func (s *Session) useRole() {
 	}
 	s.eval.ec.User = name
 	s.vars.AssignInternal("is_superuser", onOff(s.isSuperuser()))
+}
+
+// clientRole returns the name of the role that is current outside of SECURITY DEFINER functions.
+func (s *Session) clientRole() string {
+	if name := s.vars.Role; name != "" && name != "none" {
+		return name
+	}
+	return s.vars.SessionUser
 }
 
 // mayExecute implements plan.Context.MayExecute. part is nil, or a function that the aggregate f uses.
@@ -309,8 +312,14 @@ func (s *Session) mayExecute(f, part *catalog.Function) error {
 	if err != nil {
 		return err
 	}
-	if have, _ := coll.Privileges(role, now); have&catalog.PrivExecute == 0 {
+	if !thenAndNow(coll, role, f, now, holds(coll, role, catalog.PrivExecute)) {
 		return catalog.PermissionDenied(f)
 	}
-	return nil
+	if s.txn.asOf == 0 {
+		return nil
+	}
+	if err := checkMoved(coll, role, f, now); err != nil {
+		return err
+	}
+	return s.checkSuperseded(coll, f, now.(*catalog.Function))
 }

@@ -24,6 +24,9 @@ func (s *Session) vacuum(st *ast.Vacuum) error {
 	if !st.AnalyzeOnly && (s.txn.block == blockOpen || s.txn.block == blockImplicit && s.txn.statements > 0) {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "VACUUM cannot run inside a transaction block")
 	}
+	if analyze && s.txn.asOf != 0 {
+		return readOnlyError("ANALYZE")
+	}
 	s.ensureTxn()
 	tables, err := s.tablesToVacuum(st)
 	if err != nil || !analyze {
