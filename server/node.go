@@ -554,7 +554,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	n.schema = schemachange.New(schemachange.Config{
 		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure,
 		Postgres: sql.PostgresNames{}, Peers: (*schemaLockPeers)(n), Placer: (*cluster)(n), Logger: n.log, Version: n.version,
-		GCTTL: n.cfg.GCTTL,
+		GCTTL: n.cfg.GCTTL, Memory: func() schemachange.Account { return exec.NewMonitor(n.memory, 0) },
 	})
 	n.jobs = n.newJobRunner()
 	n.sql = sql.NewServer(sql.Config{

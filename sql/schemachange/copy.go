@@ -9,6 +9,8 @@ import (
 	"strconv"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
@@ -71,13 +73,31 @@ const progressBytes = 4 << 20
 // the new database, or 0.
 type copySpace struct{ First, End, Database catalog.ID }
 
+// objectTables are the system tables whose keys begin with the ID of a table or sequence, and whose rows a copy writes.
+var objectTables = []uint32{catalog.SysSequences, catalog.SysRowIDs, catalog.SysStatistics}
+
+// objectRows returns the span of the objects from first to end (exclusive) in one of objectTables.
+func objectRows(table uint32, first, end catalog.ID) keys.Span {
+	return keys.Span{Start: catalog.SystemKey(table, uint64(first)), End: catalog.SystemKey(table, uint64(end))}
+}
+
+// objectOfRow returns the object to which a key in one of objectTables belongs. ok is false for other keys.
+func objectOfRow(key keys.Key) (id catalog.ID, ok bool) {
+	for _, table := range objectTables {
+		if rest, ok := bytes.CutPrefix(key, catalog.SystemKey(table)); ok && len(rest) >= 8 {
+			return catalog.ID(binary.BigEndian.Uint64(rest)), true
+		}
+	}
+	return 0, false
+}
+
 // clearCopy deletes the data of a copy whose transaction has not committed and never will.
 func (e *Executor) clearCopy(ctx context.Context, s copySpace) error {
 	var spans []keys.Span
 	if s.First < s.End {
 		spans = append(spans, keys.Span{Start: keys.TablePrefix(nil, uint32(s.First)), End: keys.TablePrefix(nil, uint32(s.End))})
-		for _, table := range []uint32{catalog.SysSequences, catalog.SysRowIDs, catalog.SysStatistics} {
-			spans = append(spans, keys.Span{Start: catalog.SystemKey(table, uint64(s.First)), End: catalog.SystemKey(table, uint64(s.End))})
+		for _, table := range objectTables {
+			spans = append(spans, objectRows(table, s.First, s.End))
 		}
 	}
 	if s.Database != 0 {
@@ -154,17 +174,33 @@ func (c *objectCopy) eachTable(yield func(from, to *catalog.Table) bool) {
 	}
 }
 
-// fill calls write, which writes the data of the copies. If it fails, or if the transaction does not commit, the data are deleted.
-func (c *objectCopy) fill(write func() error) error {
-	x := c.x
-	var spans []keys.Span
+// spans returns the spans of the data of the copies. Each belongs to one object.
+func (c *objectCopy) spans() (spans []keys.Span) {
 	for _, t := range c.eachTable {
 		spans = append(spans, t.Span())
 	}
 	if c.space.Database != 0 {
 		spans = append(spans, catalog.LargeObjectSpans(c.space.Database)...)
 	}
-	if len(spans) > 0 {
+	if !c.x.e.cfg.Version.Active(clusterversion.Undrop) {
+		return spans // an earlier release would keep all data of a Guard that has a span of a system table
+	}
+	for _, d := range c.copies {
+		switch id := d.Head().ID; d.DescKind() {
+		case catalog.KindTable:
+			spans = append(spans, objectRows(catalog.SysRowIDs, id, id+1), objectRows(catalog.SysStatistics, id, id+1))
+		case catalog.KindSequence:
+			spans = append(spans, objectRows(catalog.SysSequences, id, id+1))
+		}
+	}
+	return spans
+}
+
+// fill calls write, which writes the data of the copies, and then store, which stores their descriptors. If one of them fails, or
+// if the transaction does not commit, the data are deleted.
+func (c *objectCopy) fill(write, store func() error) error {
+	x := c.x
+	if spans := c.spans(); len(spans) > 0 {
 		if err := x.e.Guard(x.ctx, x.coll, spans); err != nil {
 			return err
 		}
@@ -176,10 +212,12 @@ func (c *objectCopy) fill(write func() error) error {
 	}
 	err := write()
 	if err == nil {
-		now := x.e.cfg.DB.Now()
-		for _, t := range c.eachTable {
-			t.ValidFrom = now
-		}
+		err = c.date(x.e.cfg.DB.Now())
+	}
+	if err == nil {
+		err = store()
+	}
+	if err == nil {
 		return nil
 	}
 	clean, cancel := context.WithTimeout(context.WithoutCancel(x.ctx), cleanupTimeout)
@@ -191,6 +229,18 @@ func (c *objectCopy) fill(write func() error) error {
 		return &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: x.e.cfg.DB.Now()}
 	}
 	return err
+}
+
+// date records when the data were complete, and prevents the transaction from committing earlier. A backup or a change stream
+// that sees the descriptors at a timestamp must also see all rows.
+func (c *objectCopy) date(complete hlc.Timestamp) error {
+	for _, t := range c.eachTable {
+		t.ValidFrom = complete
+	}
+	if t, ok := c.x.coll.Txn().(windowed); ok {
+		t.SetWindow(complete, 0) // for a transaction that keeps its snapshot; the commit sets the end of the window
+	}
+	return c.x.catchUp(complete)
 }
 
 // dataCopy is the state of copyData.
@@ -371,15 +421,19 @@ func (c *objectCopy) put() error {
 	return nil
 }
 
-// catalogOf reads the catalog of an origin.
-func catalogOf(ctx context.Context, o Origin) (*catalog.Snapshot, error) {
-	return catalog.LoadSnapshot(ctx, originTxn{Origin: o})
+// decodedFactor estimates the memory that a catalog needs for each stored byte.
+const decodedFactor = 8
+
+// catalogOf reads the catalog of an origin, and accounts for it in memory.
+func catalogOf(ctx context.Context, o Origin, memory Account) (*catalog.Snapshot, error) {
+	return catalog.LoadSnapshot(ctx, originTxn{Origin: o, memory: memory})
 }
 
 // originTxn reads an Origin as a transaction. It returns each span as one page, so it is only for the catalog.
 type originTxn struct {
 	historicalTxn
 	Origin
+	memory Account
 }
 
 func (t originTxn) Get(ctx context.Context, key []byte, _ kv.LockStrength) (value []byte, ok bool, err error) {
@@ -393,7 +447,7 @@ func (t originTxn) Get(ctx context.Context, key []byte, _ kv.LockStrength) (valu
 func (t originTxn) ScanPage(ctx context.Context, start, end []byte, _ int64, dst *kv.Rows) ([]byte, error) {
 	return nil, t.Scan(ctx, keys.Span{Start: start, End: end}, func(key, value []byte) error {
 		dst.Append(key, value, 0)
-		return nil
+		return t.memory.Grow(decodedFactor * int64(len(key)+len(value)))
 	})
 }
 

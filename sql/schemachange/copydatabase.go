@@ -11,7 +11,8 @@ import (
 )
 
 // This file copies whole databases (see copy.go). CREATE DATABASE x TEMPLATE y reads the data of y at one timestamp while others
-// use y. A schema change of a table in y waits for the copy, as it waits for any transaction that uses the table.
+// use y. A schema change of a table in y waits for the copy, as it waits for any transaction that uses the table. So does a
+// change of a type.
 
 // copyDatabase copies the objects of a template to a new database, which already has an ID.
 func (x *statement) copyDatabase(template string, to *catalog.Database) error {
@@ -36,25 +37,30 @@ func (x *statement) copyDatabase(template string, to *catalog.Database) error {
 		return err
 	}
 	to.PublicSchema = c.ids[from.PublicSchema]
-	if err := c.fillFromTemplate(from); err != nil {
-		return err
-	}
 	for _, g := range from.Defaults {
 		if g.OID, err = x.newID(); err != nil {
 			return err
 		}
 		to.Defaults = append(to.Defaults, g)
 	}
-	if err := x.coll.Put(x.ctx, to); err != nil {
-		return err
-	}
-	return c.put()
+	return c.fillFromTemplate(from, func() error {
+		if err := x.coll.Put(x.ctx, to); err != nil {
+			return err
+		}
+		return c.put()
+	})
 }
 
-// useDatabase returns the objects of a database. It also marks the tables as used by the transaction, so that they cannot change.
+// useDatabase returns the objects of a database. Its tables and types cannot change until the transaction ends, so they describe
+// all rows that the copy reads.
 func (x *statement) useDatabase(id catalog.ID) ([]catalog.Descriptor, error) {
 	for {
 		objects := objectsOf(x.coll.All, id)
+		if current, err := x.lockTypes(objects); err != nil {
+			return nil, err
+		} else if !current {
+			continue
+		}
 		var tables []*catalog.Table
 		for _, d := range objects {
 			if t, ok := d.(*catalog.Table); ok {
@@ -65,6 +71,19 @@ func (x *statement) useDatabase(id catalog.ID) ([]catalog.Descriptor, error) {
 			return objects, err
 		}
 	}
+}
+
+// lockTypes keeps others from changing the types in a list. It reports whether the list has their newest versions.
+func (x *statement) lockTypes(objects []catalog.Descriptor) (current bool, _ error) {
+	own := changes(x.coll)
+	for _, d := range objects {
+		if t, ok := d.(*catalog.Type); ok && own[t.ID] == nil {
+			if now, err := x.coll.Shared(x.ctx, t.ID); err != nil || now == nil || now.Head().Version != t.Version {
+				return false, err
+			}
+		}
+	}
+	return true, nil
 }
 
 // objectsOf returns the objects of a database that a copy has. It leaves out temporary objects and subscriptions.
@@ -86,14 +105,16 @@ func objectsOf(all func(func(catalog.Descriptor) bool), db catalog.ID) (objects 
 
 var errFound = errors.New("schemachange: found")
 
-// fillFromTemplate copies the data of a template, if it has any.
-func (c *objectCopy) fillFromTemplate(from *catalog.Database) error {
+// fillFromTemplate copies the data of a template, if it has any. Then it calls store.
+func (c *objectCopy) fillFromTemplate(from *catalog.Database, store func() error) error {
 	x := c.x
 	hasData := slices.ContainsFunc(c.objects, func(d catalog.Descriptor) bool {
 		return d.DescKind() == catalog.KindTable || d.DescKind() == catalog.KindSequence
 	})
 	if !hasData {
-		if err := x.coll.LargeObjects(x.ctx, from.ID, func(*catalog.LargeObject) error { return errFound }); err != errFound {
+		if err := x.coll.LargeObjects(x.ctx, from.ID, func(*catalog.LargeObject) error { return errFound }); err == nil {
+			return store()
+		} else if err != errFound {
 			return err
 		}
 	}
@@ -112,7 +133,7 @@ func (c *objectCopy) fillFromTemplate(from *catalog.Database) error {
 			}
 			return c.copyDatabaseData(ctx, ownOrigin{txn}, from.ID, func(catalog.Descriptor) error { return nil })
 		})
-	})
+	}, store)
 }
 
 // copyDatabaseData is like copyData, and also copies the large objects of a database. They keep their IDs, which rows refer to.
@@ -164,25 +185,28 @@ func (m *migration) restoreDatabase(name, as string) error {
 	m.space.Database = m.ids[from.ID]
 	m.copyOf(from.ID).Head().Name = as
 	m.noteOIDs()
-	err := m.fill(func() error {
-		return m.copyDatabaseData(x.ctx, m.origin, from.ID, func(d catalog.Descriptor) error {
-			if err := m.adoptOwner(d); err != nil {
-				return err
-			}
-			h := d.Head()
-			h.Grants = m.adoptGrants(h.Grants, h.Owner)
-			h.Owner = m.roleFor(h.Owner)
-			for i := range h.Grants {
-				g := &h.Grants[i]
-				g.Grantee, g.Grantor = m.roleFor(g.Grantee), m.roleFor(g.Grantor)
-			}
-			return nil
-		})
+	write := func() error { return m.copyDatabaseData(x.ctx, m.origin, from.ID, m.adoptLargeObject) }
+	return m.fill(write, func() error {
+		if err := m.lockRoles(); err != nil { // large objects may have added roles
+			return err
+		}
+		return m.put()
 	})
-	if err != nil {
+}
+
+// adoptLargeObject replaces the roles of a large object by their counterparts.
+func (m *migration) adoptLargeObject(d catalog.Descriptor) error {
+	if err := m.adoptOwner(d); err != nil {
 		return err
 	}
-	return m.put()
+	h := d.Head()
+	h.Grants = m.adoptGrants(h.Grants, h.Owner)
+	h.Owner = m.roleFor(h.Owner)
+	for i := range h.Grants {
+		g := &h.Grants[i]
+		g.Grantee, g.Grantor = m.roleFor(g.Grantee), m.roleFor(g.Grantor)
+	}
+	return nil
 }
 
 // databaseNamed returns the database with a name, or nil.

@@ -135,6 +135,9 @@ func (c *tableCopy) addForeignKey(from *catalog.Table, fk catalog.ForeignKey) (w
 			return "", err
 		}
 	}
+	if c.lacksRole(from.Owner) {
+		c.disarmForeignKey(t, &fk)
+	}
 	if fk.OID, err = x.newID(); err != nil {
 		return "", err
 	}

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
@@ -58,16 +57,7 @@ func (m *migration) copyTable(root *catalog.Table, as ast.ObjectName, dropped ma
 	if !c.past {
 		c.noteOIDs()
 	}
-	return c.fill(func() error {
-		if err := c.copyData(x.ctx, c.origin, nil); err != nil {
-			return err
-		}
-		now := x.e.cfg.DB.Now()
-		for _, t := range c.eachTable {
-			t.ValidFrom = now
-		}
-		return c.finish(now)
-	})
+	return c.fill(func() error { return c.copyData(x.ctx, c.origin, nil) }, c.finish)
 }
 
 // choose finds the objects to copy, and removes the parts from them that cannot be copied.
@@ -337,11 +327,8 @@ func (c *tableCopy) renameStatistics(t *catalog.Table) {
 }
 
 // finish stores the copies, whose data are complete, and verifies what may have changed since the time of the origin.
-func (c *tableCopy) finish(complete hlc.Timestamp) error {
+func (c *tableCopy) finish() error {
 	if err := c.put(); err != nil {
-		return err
-	}
-	if err := c.x.catchUp(complete); err != nil {
 		return err
 	}
 	for from, to := range c.eachTable {
@@ -368,6 +355,13 @@ func (c *tableCopy) checkDomains(from, to *catalog.Table) error {
 	if settings.Domains == nil { // background work calls no user-defined functions
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "the domain of column %q has constraints that it does not have in the backup", to.Columns[ords[0]].Name)
 	}
+	for _, ord := range ords {
+		if col := &to.Columns[ord]; c.missing[from.Owner] && col.Type.ContainsFunc(c.untrustedDomain) {
+			return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot check the new constraints of the domain of column %q", col.Name).
+				WithDetail("The table has a new owner, and code of another role would run with its rights.").
+				WithHint("Drop the new constraints, and add them again afterwards.")
+		}
+	}
 	return x.s.Maintain(to.OwnerID(), func() error {
 		return backfill.Scan(x.ctx, x.coll.Txn(), to, func(row types.Row) error {
 			for _, ord := range ords {
@@ -380,7 +374,22 @@ func (c *tableCopy) checkDomains(from, to *catalog.Table) error {
 	})
 }
 
-// stricter reports whether a domain in the present type (is) has a constraint that it lacked in the former type (was).
+// untrustedDomain reports whether t is a domain that does not belong to a superuser.
+func (c *tableCopy) untrustedDomain(t *types.T) bool {
+	d, ok := c.x.coll.ByID(catalog.ID(t.OID)).(*catalog.Type)
+	return ok && t.IsDomain() && !c.x.coll.IsSuperuser(d.OwnerID())
+}
+
+// domainChecks returns the constraints of a domain, or nil if d is something else.
+func domainChecks(d catalog.Descriptor) []catalog.Check {
+	if t, ok := d.(*catalog.Type); ok && t.Domain != nil {
+		return t.Domain.Checks
+	}
+	return nil
+}
+
+// stricter reports whether a domain in the present type (is) has a constraint that it lacked, or had not validated, in the former
+// type (was).
 func (c *tableCopy) stricter(was, is *types.T) bool {
 	var domains []*types.T
 	was.ContainsFunc(func(t *types.T) bool {
@@ -392,8 +401,10 @@ func (c *tableCopy) stricter(was, is *types.T) bool {
 	return is.ContainsFunc(func(t *types.T) bool {
 		return t.IsDomain() && !slices.ContainsFunc(domains, func(old *types.T) bool {
 			return c.ids[catalog.ID(old.OID)] == catalog.ID(t.OID) && (old.Domain.NotNull || !t.Domain.NotNull) &&
-				!slices.ContainsFunc(t.Domain.Checks, func(k types.DomainCheck) bool {
-					return !slices.ContainsFunc(old.Domain.Checks, func(o types.DomainCheck) bool { return c.sameText(o.SQL, k.SQL) })
+				!slices.ContainsFunc(domainChecks(c.x.coll.ByID(catalog.ID(t.OID))), func(k catalog.Check) bool {
+					return !slices.ContainsFunc(domainChecks(c.catalog.ByID(catalog.ID(old.OID))), func(o catalog.Check) bool {
+						return c.sameText(o.Expr.SQL, k.Expr.SQL) && (k.NotValid || !o.NotValid)
+					})
 				})
 		})
 	})

@@ -48,10 +48,28 @@ func (c *tableCopy) object(id catalog.ID) catalog.Descriptor {
 // whyNot explains in a clause why an object is absent.
 func (c *tableCopy) whyNot(id catalog.ID) string {
 	d := c.object(id)
-	if c.counterpart(d) != nil {
-		return named(d) + " has changed"
+	switch now := c.counterpart(d); {
+	case now == nil:
+		return named(d) + " does not exist"
+	case !c.mayUse(d, now):
+		return "permission is denied for " + named(d)
 	}
-	return named(d) + " does not exist"
+	return named(d) + " has changed"
+}
+
+// mayUse reports whether the user may bind a copy to the counterpart of an object. A namesake needs the privilege that CREATE TABLE
+// or CREATE TRIGGER would need.
+func (c *tableCopy) mayUse(was, is catalog.Descriptor) bool {
+	if c.past && was.Head().ID == is.Head().ID {
+		return true
+	}
+	switch is.(type) {
+	case *catalog.Function:
+		return c.x.require(is, catalog.PrivExecute) == nil
+	case *catalog.Type:
+		return c.x.require(is, catalog.PrivUsage) == nil
+	}
+	return true
 }
 
 // provide reports whether the object or part with an ID of the origin will exist after the copy. It finds or chooses the object.
@@ -69,7 +87,7 @@ func (c *tableCopy) provide(id catalog.ID) bool {
 	}
 	c.absent[h.ID] = true // until the decision, because definitions can have cycles
 	if now := c.counterpart(d); now != nil {
-		if now = c.lock(now); now == nil || !c.fits(d, now) {
+		if now = c.lock(now); now == nil || !c.mayUse(d, now) || !c.fits(d, now) {
 			return false
 		}
 		c.match(d, now)

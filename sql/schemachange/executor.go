@@ -40,8 +40,18 @@ type Config struct {
 	Logger *slog.Logger
 	// GCTTL is how long old versions are kept. Tables that were dropped earlier cannot be brought back.
 	GCTTL time.Duration
+	// Memory opens an account in the node's memory for queries. UNDROP TABLE and RESTORE need it.
+	Memory func() Account
 	// Version says what all nodes understand. May be nil.
 	Version *clusterversion.Gate
+}
+
+// Account counts memory against a limit.
+type Account interface {
+	// Grow adds n bytes, or returns an error (53200).
+	Grow(n int64) error
+	// Close releases all bytes.
+	Close()
 }
 
 // Postgres finds the built-in objects of PostgreSQL, including those that Spanlite lacks.
@@ -250,15 +260,18 @@ func (e *Executor) run(ctx context.Context, fn func(ctx context.Context, coll *c
 	return coll, err
 }
 
+// windowed is a transaction whose commit timestamp can be limited.
+type windowed interface {
+	SetWindow(from, until hlc.Timestamp)
+}
+
 // lease ensures that a transaction commits only while the node holds its catalog lease.
 func (e *Executor) lease(ctx context.Context, txn catalog.Txn, coll *catalog.Collection) error {
 	deadline, err := e.cfg.Source.Await(ctx)
 	if err != nil {
 		return err
 	}
-	if t, ok := txn.(interface {
-		SetWindow(from, until hlc.Timestamp)
-	}); ok {
+	if t, ok := txn.(windowed); ok {
 		t.SetWindow(0, deadline)
 	}
 	return coll.Check()

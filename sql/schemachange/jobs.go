@@ -128,10 +128,13 @@ func garbage(coll *catalog.Collection) []keys.Span {
 	return out
 }
 
-// reachable reports whether the node's catalog snapshot contains the table or index of a span.
+// reachable reports whether the node's catalog snapshot contains the object or index of a span.
 func (e *Executor) reachable(span keys.Span) bool {
 	if db, ok := catalog.LargeObjectDatabase(span.Start); ok {
 		return e.cfg.Source.Snapshot().ByID(db) != nil
+	}
+	if id, ok := objectOfRow(span.Start); ok {
+		return e.cfg.Source.Snapshot().ByID(id) != nil
 	}
 	id, rest, ok := keys.DecodeTable(span.Start)
 	if !ok || catalog.ID(id) < catalog.FirstUserID {
@@ -202,7 +205,8 @@ func (e *Executor) finishJobs(jobs []*job.Job) {
 func (e *Executor) finishGuard(ctx context.Context, j *job.Job) error {
 	needed := func(s keys.Span) bool {
 		_, index, _ := keys.DecodeTable(s.Start)
-		return len(index) > 0 || e.reachable(s)
+		_, system := objectOfRow(s.Start)
+		return len(index) > 0 && !system || e.reachable(s)
 	}
 	if j.Spans = slices.DeleteFunc(slices.Clone(j.Spans), needed); len(j.Spans) > 0 {
 		if err := e.cfg.Source.Refresh(ctx); err != nil { // the commit may not have been published

@@ -20,15 +20,23 @@ type migration struct {
 	heir catalog.ID
 	// missing are the roles of the origin that this cluster lacks. Those that own objects are also in ids, which maps them to heir.
 	missing map[catalog.ID]bool
+	// reported are the missing roles whose lost privileges the client knows of.
+	reported map[catalog.ID]bool
 }
 
-func (x *statement) newMigration(from Origin) (*migration, error) {
+// migrate reads the catalog of an origin, and calls fn with a migration from it.
+func (x *statement) migrate(from Origin, fn func(*migration) error) error {
 	// Other nodes may have created objects that this node's catalog snapshot does not have.
 	if err := x.e.cfg.Source.Sync(x.ctx); err != nil {
-		return nil, err
+		return err
 	}
-	snapshot, err := catalogOf(x.ctx, from)
-	return &migration{objectCopy: x.newCopy(), origin: from, catalog: snapshot, missing: map[catalog.ID]bool{}}, err
+	memory := x.e.cfg.Memory()
+	defer memory.Close()
+	snapshot, err := catalogOf(x.ctx, from, memory)
+	if err != nil {
+		return err
+	}
+	return fn(&migration{objectCopy: x.newCopy(), origin: from, catalog: snapshot, missing: map[catalog.ID]bool{}, reported: map[catalog.ID]bool{}})
 }
 
 // copyOf returns the copy of an object.
@@ -79,13 +87,17 @@ func (m *migration) roleFor(id catalog.ID) catalog.ID {
 	return id
 }
 
-// keepsRole is like hasRole, and tells the client once about a missing role.
-func (m *migration) keepsRole(id catalog.ID) bool {
-	if m.hasRole(id) {
+// lacksRole reports whether this cluster lacks a role of the origin, even if the heir stands in for it.
+func (m *migration) lacksRole(id catalog.ID) bool { return !m.hasRole(id) || m.missing[id] }
+
+// keepsRole reports whether the privileges and policies of a role stay on an object with the given owner. The heir stands in for a
+// missing role only on the objects of this role. keepsRole tells the client once about each other role.
+func (m *migration) keepsRole(id, owner catalog.ID) bool {
+	if id == owner || !m.lacksRole(id) {
 		return true
 	}
-	if !m.missing[id] {
-		m.missing[id] = true
+	if !m.reported[id] {
+		m.missing[id], m.reported[id] = true, true
 		m.x.notice(sqlstate.SuccessfulCompletion, "role %q does not exist; its privileges and policies are left out", m.nameOf(id))
 	}
 	return false
@@ -123,7 +135,10 @@ func (m *migration) adoptRoles() error {
 	for _, d := range m.objects {
 		h := d.Head()
 		h.Grants = m.adoptGrants(h.Grants, h.Owner)
-		defaults := slices.DeleteFunc(catalog.DefaultsOf(d), func(g catalog.DefaultGrants) bool { return !m.keepsRole(g.Role) || m.missing[g.Role] })
+		if m.missing[h.Owner] {
+			m.disarm(d)
+		}
+		defaults := slices.DeleteFunc(catalog.DefaultsOf(d), func(g catalog.DefaultGrants) bool { return !m.keepsRole(g.Role, 0) })
 		for i := range defaults {
 			defaults[i].Grants = m.adoptGrants(defaults[i].Grants, defaults[i].Role)
 		}
@@ -132,6 +147,11 @@ func (m *migration) adoptRoles() error {
 			m.adoptPolicies(t)
 		}
 	}
+	return m.lockRoles()
+}
+
+// lockRoles keeps others from dropping the counterparts of roles that have been found so far.
+func (m *migration) lockRoles() error {
 	for from, to := range m.ids {
 		if _, isRole := m.catalog.ByID(from).(*catalog.Role); isRole && to >= catalog.FirstUserID {
 			if ok, err := m.x.coll.LockShared(m.x.ctx, to); err != nil {
@@ -148,7 +168,7 @@ func (m *migration) adoptRoles() error {
 func (m *migration) adoptGrants(list []catalog.Grant, owner catalog.ID) (kept []catalog.Grant) {
 	whole := func(g catalog.Grant) bool { return g.Column == 0 }
 	for _, g := range list {
-		if !m.keepsRole(g.Grantee) || !m.keepsRole(g.Grantor) {
+		if !m.keepsRole(g.Grantee, owner) || !m.keepsRole(g.Grantor, owner) {
 			continue
 		}
 		i := slices.IndexFunc(kept, func(k catalog.Grant) bool {
@@ -172,7 +192,7 @@ func (m *migration) adoptPolicies(t *catalog.Table) {
 	var kept []catalog.Policy
 	for _, p := range t.Policies {
 		public := len(p.Roles) == 0
-		if p.Roles = slices.DeleteFunc(p.Roles, func(id catalog.ID) bool { return !m.keepsRole(id) }); public || len(p.Roles) > 0 {
+		if p.Roles = slices.DeleteFunc(p.Roles, func(id catalog.ID) bool { return !m.keepsRole(id, t.Owner) }); public || len(p.Roles) > 0 {
 			kept = append(kept, p)
 		}
 	}

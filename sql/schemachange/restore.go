@@ -149,16 +149,13 @@ func (a *restoreRun) attempt(x *statement, from Origin) error {
 		}
 	}
 	x.s, x.coll.Path.Database = w, a.task.Into
-	m, err := x.newMigration(from)
-	if err != nil {
-		return err
-	}
-	m.heir, m.watcher = a.task.Heir, a
-	if a.task.Table == "" {
-		err = m.restoreDatabase(a.task.Database, a.task.NewDatabase)
-	} else {
-		err = m.restoreTable(&a.task)
-	}
+	err := x.migrate(from, func(m *migration) error {
+		m.heir, m.watcher = a.task.Heir, a
+		if a.task.Table == "" {
+			return m.restoreDatabase(a.task.Database, a.task.NewDatabase)
+		}
+		return m.restoreTable(&a.task)
+	})
 	if err != nil {
 		return err
 	}

@@ -130,41 +130,56 @@ func (x *statement) undrop(stmt *ast.Undrop) error {
 	if err != nil {
 		return err
 	}
-	// The lock on the row of the old descriptor lets only one transaction bring the table back.
-	if _, err := x.coll.Mutable(x.ctx, found.ID); err != nil {
-		return err
-	}
-	// The previous holder of the lock may have committed without having published its changes yet.
-	if err := x.e.cfg.Source.Refresh(x.ctx); err != nil {
-		return err
-	}
-	err = x.copyDropped(found, stmt.As)
+	err = x.migrate(ownOrigin{historicalTxn{x.e.cfg.DB, found.Dropped - 1}}, func(m *migration) error { return m.copyDropped(found, stmt.As) })
 	if _, late := errors.AsType[*kv.BeforeGCError](err); late {
 		return sqlstate.New(sqlstate.UndefinedTable, "garbage collection has removed table %q", found.Name).WithHint("RESTORE TABLE reads it from a backup.")
 	}
 	return err
 }
 
-func (x *statement) copyDropped(found *DroppedTable, as ast.ObjectName) error {
-	before := found.Dropped - 1
-	m, err := x.newMigration(ownOrigin{historicalTxn{x.e.cfg.DB, before}})
-	if err != nil {
-		return err
-	}
+// copyDropped copies a dropped table from the moment before the drop.
+func (m *migration) copyDropped(found *DroppedTable, as ast.ObjectName) error {
+	x := m.x
 	m.past, m.heir = true, x.s.UserID()
 	t, ok := m.catalog.ByID(found.ID).(*catalog.Table)
 	if !ok {
 		return sqlstate.New(sqlstate.DataCorrupted, "the definition of the dropped table %q cannot be read", found.Name)
 	}
+	if err := m.lockLineages(t); err != nil {
+		return err
+	}
+	// The previous holder of a lock may have committed without having published its changes yet.
+	if err := x.e.cfg.Source.Refresh(x.ctx); err != nil {
+		return err
+	}
 	if now := x.heirOf(t); now != nil {
 		return sqlstate.New(sqlstate.DuplicateTable, "table %q is already back as %q", t.Name, now.Name)
 	}
 	dropped := map[catalog.ID]bool{}
-	err = x.e.eachDrop(x.ctx, catalog.DescriptorSpan(), before, found.Dropped, func(d catalog.Descriptor, _ hlc.Timestamp) { dropped[d.Head().ID] = true })
+	err := x.e.eachDrop(x.ctx, catalog.DescriptorSpan(), found.Dropped-1, found.Dropped, func(d catalog.Descriptor, _ hlc.Timestamp) { dropped[d.Head().ID] = true })
 	if err != nil {
 		return err
 	}
 	return m.copyTable(t, as, dropped)
+}
+
+// lockLineages ensures that only one transaction brings back a table or one of its descendants. It locks the rows of their first
+// descriptors, which no longer exist.
+func (m *migration) lockLineages(t *catalog.Table) error {
+	if m.x.coll.Table(t.ID) != nil {
+		return nil // detached before the drop
+	}
+	if _, err := m.x.coll.Mutable(m.x.ctx, catalog.ID(t.Lineage())); err != nil {
+		return err
+	}
+	for _, id := range t.ChildrenOf() {
+		if child, ok := m.catalog.ByID(id).(*catalog.Table); ok {
+			if err := m.lockLineages(child); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // findDropped returns the most recently dropped table with a name that the user has owned.

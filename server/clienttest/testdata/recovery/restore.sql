@@ -69,3 +69,30 @@ restore database shop as s2 from :'backup';
 restore table item as mine from :'backup';
 reset role;
 select status, count(*) from spanlite_jobs where kind = 'restore' group by 1 order by 1;
+
+-- The heir gets only the objects of a missing role. Other roles cannot run their code with the rights of the heir.
+create role leaver;
+create database firm;
+\c firm
+create table payroll (id int primary key);
+grant select on payroll to leaver;
+alter table payroll enable row level security;
+create policy peek on payroll to leaver using (true);
+create function same(int) returns int language sql immutable security definer return $1;
+create table notes (id int references payroll on delete cascade);
+create index on notes (same(id));
+create view spy as table payroll;
+create rule wipe as on delete to spy do instead delete from payroll;
+grant select on spy to public;
+alter function same owner to leaver;
+alter table notes owner to leaver;
+alter view spy owner to leaver;
+backup into latest in :'backup' \g /dev/null
+\c defaultdb
+drop database firm;
+drop role leaver;
+restore database firm from :'backup' with (owner = heir);
+\c firm
+select relname, relowner::regrole, relacl from pg_class where relname in ('payroll', 'spy') order by 1;
+select (select count(*) from pg_policy), (select count(*) from pg_rules), (select prosecdef from pg_proc where proname = 'same'),
+	(select confdeltype from pg_constraint where contype = 'f');

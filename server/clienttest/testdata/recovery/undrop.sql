@@ -163,3 +163,56 @@ reset role;
 begin read only;
 undrop table colored;
 rollback;
+
+-- The code of a dropped role does not get the rights of the superuser.
+create table secret (word text);
+create role mallory;
+create table trap (parent int references parent on delete cascade);
+create rule leak as on insert to trap do also insert into secret values ('forged');
+grant insert on trap to public;
+alter table trap owner to mallory;
+create domain hers_only as int;
+alter domain hers_only owner to alice;
+alter table trap add n hers_only;
+drop table trap;
+drop role mallory;
+alter domain hers_only add constraint positive check (value > 0);
+undrop table trap;
+alter domain hers_only drop constraint positive;
+undrop table trap;
+set role bob;
+insert into trap values (2);
+reset role;
+select relacl, relhasrules, (select confdeltype from pg_constraint where conrelid = c.oid) from pg_class c where relname = 'trap';
+
+-- A namesake needs EXECUTE or USAGE.
+set role alice;
+create function mine() returns trigger language plpgsql as 'begin return new; end';
+create type mood as enum ('ok');
+create table bound (m mood);
+create trigger g before insert on bound for each row execute function mine();
+drop table bound;
+drop function mine;
+drop type mood;
+reset role;
+create function mine() returns trigger language plpgsql security definer as 'begin delete from secret; return new; end';
+create type mood as enum ('ok');
+revoke execute on function mine from public;
+revoke usage on type mood from public;
+set role alice;
+undrop table bound;
+reset role;
+grant usage on type mood to alice;
+set role alice;
+undrop table bound;
+reset role;
+
+-- A constraint that was validated after the drop is checked.
+create domain tiny as int;
+create table tinies as select 100::tiny as n;
+alter domain tiny add constraint below check (value < 10) not valid;
+drop table tinies;
+undrop table tinies;
+drop table tinies;
+alter domain tiny validate constraint below;
+undrop table tinies;

@@ -1,0 +1,154 @@
+package server
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv/changes"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec"
+)
+
+// These tests cover what CREATE DATABASE ... TEMPLATE, UNDROP TABLE and RESTORE have in common.
+
+// newestTable returns the table with the highest ID.
+func newestTable(n *Node) (newest *catalog.Table) {
+	for d := range n.catalog.Snapshot().All {
+		if t, ok := d.(*catalog.Table); ok && (newest == nil || t.ID > newest.ID) {
+			newest = t
+		}
+	}
+	return newest
+}
+
+// startBlocked runs a statement on a new connection, and returns when it waits for a lock.
+func startBlocked(t *testing.T, n *Node, text string) <-chan error {
+	t.Helper()
+	ctx := t.Context()
+	c, observer, ended := connectTo(t, ctx, n), connectTo(t, ctx, n), make(chan error, 1)
+	go func() { ended <- c.exec(ctx, text) }()
+	require.Eventually(t, func() bool {
+		rows, _ := observer.query(ctx, "select 1 from pg_locks where not granted")
+		return len(rows) > 0 || len(ended) > 0
+	}, 30*time.Second, 10*time.Millisecond)
+	require.Empty(t, ended, "the statement has not waited")
+	return ended
+}
+
+// TestCopiesCommitAfterRows checks that all rows of a copy exist at the timestamp of its descriptor.
+func TestCopiesCommitAfterRows(t *testing.T) {
+	ctx := t.Context()
+	n := startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	lastWrite := func(span keys.Span, after hlc.Timestamp) (last hlc.Timestamp) {
+		require.NoError(t, changes.Read(ctx, n.db, span, after, sql.CatalogDB(n.db).Now(), func(c changes.Change) error {
+			last = max(last, c.TS)
+			return nil
+		}))
+		require.NotZero(t, last)
+		return last
+	}
+	check := func(text string) {
+		before := sql.CatalogDB(n.db).Now()
+		c.must(ctx, text)
+		copied := newestTable(n)
+		key := catalog.DescriptorKey(copied.ID)
+		committed := lastWrite(keys.Span{Start: key, End: keys.Next(key)}, before)
+		require.GreaterOrEqual(t, committed, lastWrite(copied.Span(), before), text)
+		require.GreaterOrEqual(t, committed, copied.ValidFrom, text)
+	}
+	c.must(ctx, "create table t as select generate_series(1, 100) as n")
+	for _, level := range []string{"read committed", "repeatable read", "serializable"} {
+		c.must(ctx, "set default_transaction_isolation = '"+level+"'")
+		c.must(ctx, "drop table t")
+		check("begin; select 1; undrop table t; commit")
+		check("create database " + strings.Fields(level)[0] + "_copy template defaultdb")
+	}
+}
+
+// TestTemplateWaitsForType copies a database while one of its enums gets a label.
+func TestTemplateWaitsForType(t *testing.T) {
+	ctx := t.Context()
+	n := startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "create type mood as enum ('old'); create table t (m mood)")
+	c.must(ctx, "begin; alter type mood add value 'new'")
+	ended := startBlocked(t, n, "create database copied template defaultdb")
+	c.must(ctx, "commit")
+	require.NoError(t, <-ended)
+	connectToDatabase(t, ctx, n, "copied").must(ctx, "insert into t values ('new')")
+}
+
+// TestUndropPartitionOnce brings back a table and its partition in two transactions.
+func TestUndropPartitionOnce(t *testing.T) {
+	ctx := t.Context()
+	n := startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "create table t (n int) partition by list (n); create table part partition of t default")
+	c.must(ctx, "drop table t")
+	c.must(ctx, "begin; undrop table t")
+	ended := startBlocked(t, n, "undrop table part as other")
+	c.must(ctx, "commit")
+	require.Equal(t, "42P07", code(<-ended))
+}
+
+// TestRestoreLocksOwnersOfLargeObjects restores a large object while its owner is being dropped.
+func TestRestoreLocksOwnersOfLargeObjects(t *testing.T) {
+	ctx := t.Context()
+	n := startNode(t, inMemory())
+	c, location := connectTo(t, ctx, n), "'"+t.TempDir()+"'"
+	c.must(ctx, "create role keeper; select lo_create(4711); alter large object 4711 owner to keeper")
+	c.must(ctx, "backup into "+location)
+	c.must(ctx, "select lo_unlink(4711)")
+	c.must(ctx, "begin; drop role keeper")
+	ended := startBlocked(t, n, "restore database defaultdb as copied from "+location)
+	c.must(ctx, "commit")
+	require.Equal(t, "42704", code(<-ended))
+}
+
+// TestUndoneCopyLeavesNoCounters looks for the counters and statistics of a copy that a savepoint has undone.
+func TestUndoneCopyLeavesNoCounters(t *testing.T) {
+	ctx := t.Context()
+	n := startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "create table t (n serial); insert into t default values; analyze t")
+	c.must(ctx, "create table last ()")
+	first := uint64(newestTable(n).ID)
+	rows := func() (count int) {
+		for _, table := range []uint32{catalog.SysSequences, catalog.SysRowIDs, catalog.SysStatistics} {
+			span := keys.Span{Start: catalog.SystemKey(table, first), End: catalog.SystemSpan(table).End}
+			require.NoError(t, sql.CatalogDB(n.db).Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
+				return catalog.ScanAll(ctx, txn, span, func(_, _ []byte) error { count++; return nil })
+			}))
+		}
+		return count
+	}
+	c.must(ctx, "drop table t")
+	c.must(ctx, "begin; savepoint s; undrop table t")
+	require.NotZero(t, rows())
+	c.must(ctx, "rollback to s; create view instead as select 1; commit")
+	require.Eventually(t, func() bool { return rows() == 0 }, 30*time.Second, 20*time.Millisecond)
+}
+
+// TestUndropCountsCatalog brings back a table whose former catalog does not fit in the memory for queries.
+func TestUndropCountsCatalog(t *testing.T) {
+	ctx := t.Context()
+	cfg := inMemory()
+	cfg.SQLMemoryBytes = 16 << 20
+	n := startNode(t, cfg)
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "create table t (); comment on table t is '"+strings.Repeat("x", 700<<10)+"'")
+	c.must(ctx, "drop table t")
+	others := exec.NewMonitor(n.memory, 0)
+	require.NoError(t, others.Grow(12<<20))
+	require.Equal(t, "53200", code(c.exec(ctx, "undrop table t")))
+	others.Close()
+	c.must(ctx, "undrop table t")
+}
