@@ -64,7 +64,11 @@ func TestLargeObjectLosesNode(t *testing.T) {
 	gateway := c.nodes[0]
 	c.awaitReplicas(gateway, 3, "", time.Minute)
 	before := c.memory()
-	peak := slices.Clone(before)
+	if size >= 256<<20 {
+		fillCaches(t, gateway)
+	}
+	warm := c.memory()
+	peak := slices.Clone(warm)
 	measure := func() {
 		for i, m := range c.memory() {
 			peak[i] = memory{max(peak[i].live, m.live), max(peak[i].resident, m.resident)}
@@ -106,9 +110,17 @@ func TestLargeObjectLosesNode(t *testing.T) {
 		growthMax += 64 + 4*64 // Pebble allocates the block cache and the memtables on the heap
 	}
 	for i, p := range c.nodes {
-		t.Logf("n%d: live heap %d -> %d MiB, resident %d -> %d MiB", p.i, before[i].live, peak[i].live, before[i].resident, peak[i].resident)
+		t.Logf("n%d: live heap %d -> %d MiB, resident %d -> %d with ordinary rows -> %d MiB",
+			p.i, before[i].live, peak[i].live, before[i].resident, warm[i].resident, peak[i].resident)
 		assert.Less(t, peak[i].live-before[i].live, growthMax)
 	}
+}
+
+// fillCaches writes and reads 400 MB of ordinary rows in small transactions, as any sustained load does.
+func fillCaches(t *testing.T, p *process) {
+	const insert = "INSERT INTO filler SELECT gen_random_uuid(), repeat('x', 2000) FROM generate_series(1, 50);\n"
+	require.Equal(t, "400000000\n", answer(p.libpqURL(),
+		"CREATE TABLE filler (k uuid PRIMARY KEY, v text);\n"+strings.Repeat(insert, 4000)+"SELECT sum(length(v)) FROM filler"))
 }
 
 // transfer runs a client that writes or reads size bytes, and returns their checksum. It calls midway after half of them.
