@@ -28,7 +28,7 @@ func (n *Node) changefeeds() *changefeed.Feeds {
 
 func (n *Node) newJobRunner() *job.Runner {
 	return job.NewRunner(job.Config{
-		Queue: n.schema.Queue(), Cluster: n.ClusterID(), Live: n.keepsJobs, Protection: liveness.LastingProtection,
+		Queue: n.schema.Queue(), Cluster: n.ClusterID(), Live: n.seemsLive, Protection: liveness.LastingProtection,
 		Version: n.version, Logger: n.log,
 	})
 }
@@ -36,8 +36,8 @@ func (n *Node) newJobRunner() *job.Runner {
 // jobSilenceMax is how long a node may be silent before others claim its jobs. A wrong claim only repeats some work.
 const jobSilenceMax = 1500 * time.Millisecond
 
-// keepsJobs reports whether another node seems to be alive.
-func (n *Node) keepsJobs(node keys.NodeID) bool {
+// seemsLive reports whether another node seems to be alive.
+func (n *Node) seemsLive(node keys.NodeID) bool {
 	all := n.registry.Snapshot()
 	i := slices.IndexFunc(all, func(s liveness.Status) bool { return s.Node == node })
 	if i < 0 {

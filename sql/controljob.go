@@ -24,11 +24,11 @@ func (s *Session) controlJob(st *ast.ControlJob) error {
 			return sqlstate.New(sqlstate.WrongObjectType, "job %d belongs to a subscription", j.ID).
 				WithHint("Use ALTER SUBSCRIPTION or DROP SUBSCRIPTION.")
 		case st.Action == "PAUSE":
-			return j.Become(job.Paused)
+			return j.SetStatus(job.Paused)
 		case st.Action == "RESUME":
-			return j.Become(job.Running)
+			return j.SetStatus(job.Running)
 		}
-		return j.Become(job.Cancelling)
+		return j.SetStatus(job.Cancelling)
 	})
 	if err == nil {
 		s.audit(st)

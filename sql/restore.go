@@ -59,7 +59,7 @@ func (s *Session) restoreRequest(st *ast.Restore) (req RestoreRequest, err error
 		if err != nil {
 			return req, err
 		}
-		req.Task.Heir = role.ID
+		req.Task.FallbackOwner = role.ID
 	}
 	if st.AsOf != nil {
 		req.At, err = s.asOfTimestamp(st.AsOf)

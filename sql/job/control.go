@@ -117,7 +117,7 @@ func (r *Runner) Change(ctx context.Context, coll *catalog.Collection, id uint64
 func (r *Runner) Cancel(ctx context.Context, id uint64) error {
 	defer r.q.wakeRunner()
 	return r.q.db.Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
-		return r.change(ctx, txn, id, func(j *Job) error { return j.Become(Cancelling) })
+		return r.change(ctx, txn, id, func(j *Job) error { return j.SetStatus(Cancelling) })
 	})
 }
 
@@ -148,8 +148,8 @@ func (r *Runner) change(ctx context.Context, txn catalog.Txn, id uint64, fn func
 	return r.put(ctx, txn, protected, j)
 }
 
-// Become sets the status of a job to Running, Paused or Cancelling. It is for the callback of Runner.Change.
-func (j *Job) Become(s Status) error {
+// SetStatus sets the status of a job to Running, Paused or Cancelling. It is for the callback of Runner.Change.
+func (j *Job) SetStatus(s Status) error {
 	if j.Status != Running && j.Status != Paused && j.Status != s {
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "job %d is %s", j.ID, j.Status)
 	}

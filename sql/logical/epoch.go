@@ -32,7 +32,7 @@ func (s *Stream) loadEpoch(ctx context.Context, ts hlc.Timestamp) (*epoch, error
 	if err := s.eachChange(ctx, catalog.DescriptorSpan(), ts.Prev(), ts, func(*change) error { return nil }); err != nil {
 		return nil, err
 	}
-	snapshot, err := catalog.LoadSnapshot(ctx, pastTxn{s.sender, ts})
+	snapshot, err := catalog.LoadSnapshot(ctx, catalog.PastTxn{Sender: s.sender, At: ts})
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +57,7 @@ func (s *Stream) nextEpoch(ctx context.Context, prev *epoch, rows []change) (*ep
 	snapshot, err := applyDescriptors(prev.snapshot, rows)
 	if err != nil {
 		// LoadSnapshot can also represent descriptors that are unreadable.
-		if snapshot, err = catalog.LoadSnapshot(ctx, pastTxn{s.sender, ts}); err != nil {
+		if snapshot, err = catalog.LoadSnapshot(ctx, catalog.PastTxn{Sender: s.sender, At: ts}); err != nil {
 			return nil, err
 		}
 	}

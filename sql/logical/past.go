@@ -24,37 +24,8 @@ func Scan(ctx context.Context, db catalog.DB, t *catalog.Table, ts hlc.Timestamp
 }
 
 func scan(ctx context.Context, sender kv.Sender, t *catalog.Table, ts hlc.Timestamp, fn func(key, value []byte) error) error {
-	return catalog.ScanAll(ctx, pastTxn{sender, ts}, t.IndexSpan(&t.Primary), fn)
+	return catalog.ScanAll(ctx, catalog.PastTxn{Sender: sender, At: ts}, t.IndexSpan(&t.Primary), fn)
 }
-
-// scanPageBytes is the approximate size of a page of a scan.
-const scanPageBytes = 1 << 20
-
-// pastTxn is a catalog.Txn that reads at a timestamp in the past.
-type pastTxn struct {
-	sender kv.Sender
-	ts     hlc.Timestamp
-}
-
-var errPast = errors.New("logical: the past is read-only")
-
-func (t pastTxn) Get(ctx context.Context, key []byte, _ kv.LockStrength) ([]byte, bool, error) {
-	b := kv.Batch{Header: kv.Header{ReadTS: t.ts}, Ops: []kv.Op{{Kind: kv.OpGet, Key: key}}}
-	err := t.sender.Send(ctx, &b)
-	return b.Ops[0].Value, b.Ops[0].Found, err
-}
-
-func (t pastTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) ([]byte, error) {
-	op := kv.Op{Kind: kv.OpScan, Key: start, EndKey: end, MaxRows: maxRows, MaxBytes: scanPageBytes, Rows: dst}
-	b := kv.Batch{Header: kv.Header{ReadTS: t.ts}, Ops: []kv.Op{op}}
-	err := t.sender.Send(ctx, &b)
-	return b.Ops[0].Resume, err
-}
-
-func (pastTxn) Put(context.Context, []byte, []byte) error { return errPast }
-func (pastTxn) Delete(context.Context, []byte) error      { return errPast }
-func (t pastTxn) ReadTimestamp() hlc.Timestamp            { return t.ts }
-func (t pastTxn) AtSnapshot() catalog.Txn                 { return t }
 
 // unavailablePause is the time between two attempts to read from an unavailable range.
 const unavailablePause = 100 * time.Millisecond

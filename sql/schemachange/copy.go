@@ -431,7 +431,7 @@ func catalogOf(ctx context.Context, o Origin, memory Account) (*catalog.Snapshot
 
 // originTxn reads an Origin as a transaction. It returns each span as one page, so it is only for the catalog.
 type originTxn struct {
-	historicalTxn
+	catalog.PastTxn
 	Origin
 	memory Account
 }

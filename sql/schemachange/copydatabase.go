@@ -157,7 +157,7 @@ func (c *objectCopy) copyDatabaseData(ctx context.Context, from Origin, db catal
 }
 
 // restoreDatabase copies a database of a backup. as is its new name.
-func (m *migration) restoreDatabase(name, as string) error {
+func (m *foreignCopy) restoreDatabase(name, as string) error {
 	x := m.x
 	from := databaseNamed(m.catalog, name)
 	if from == nil {
@@ -195,7 +195,7 @@ func (m *migration) restoreDatabase(name, as string) error {
 }
 
 // adoptLargeObject replaces the roles of a large object by their counterparts.
-func (m *migration) adoptLargeObject(d catalog.Descriptor) error {
+func (m *foreignCopy) adoptLargeObject(d catalog.Descriptor) error {
 	if err := m.adoptOwner(d); err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ import (
 
 // tableCopy is the state of the copy of a table.
 type tableCopy struct {
-	*migration
+	*foreignCopy
 	// root is the table that the statement names. schema and name are its destination. schema is nil for its former schema.
 	root   *catalog.Table
 	schema *catalog.Schema
@@ -36,9 +36,9 @@ type tableCopy struct {
 }
 
 // copyTable copies a table of the origin into the current database. as is its new name, or zero.
-func (m *migration) copyTable(root *catalog.Table, as ast.ObjectName, dropped map[catalog.ID]bool) (err error) {
+func (m *foreignCopy) copyTable(root *catalog.Table, as ast.ObjectName, dropped map[catalog.ID]bool) (err error) {
 	x := m.x
-	c := &tableCopy{migration: m, root: root, name: cmp.Or(as.Name, root.Name), renamed: !as.IsZero(), dropped: dropped,
+	c := &tableCopy{foreignCopy: m, root: root, name: cmp.Or(as.Name, root.Name), renamed: !as.IsZero(), dropped: dropped,
 		chosen: map[catalog.ID]bool{}, absent: map[catalog.ID]bool{}}
 	c.ids[root.Database] = x.coll.Path.Database
 	if as.Schema != "" {
@@ -107,7 +107,7 @@ func (c *tableCopy) addTable(t *catalog.Table) {
 		child, ok := c.catalog.ByID(id).(*catalog.Table)
 		switch {
 		case !ok || c.chosen[id] || child.Persistence == 't':
-		case c.past && c.x.heirOf(child) != nil:
+		case c.past && c.x.presentTable(child) != nil:
 			c.x.notice(sqlstate.SuccessfulCompletion, "table %q is already back, and is no longer a part of %q", child.Name, t.Name)
 		case t.Partitioned() || c.past && c.mayBring(child):
 			c.addTable(child)

@@ -154,8 +154,8 @@ func (c *tableCopy) bring(d catalog.Descriptor) bool {
 	return true
 }
 
-// heirOf returns the table itself if it still exists, or else the copy that UNDROP has made of it, or nil.
-func (x *statement) heirOf(t *catalog.Table) *catalog.Table {
+// presentTable returns the table itself if it still exists, or else the copy that UNDROP has made of it, or nil.
+func (x *statement) presentTable(t *catalog.Table) *catalog.Table {
 	if now := x.coll.Table(t.ID); now != nil {
 		return now
 	}
@@ -175,7 +175,7 @@ func (c *tableCopy) counterpart(d catalog.Descriptor) catalog.Descriptor {
 			return now
 		}
 		if t, ok := d.(*catalog.Table); ok {
-			if now := x.heirOf(t); now != nil {
+			if now := x.presentTable(t); now != nil {
 				return now
 			}
 		}
@@ -193,7 +193,7 @@ func (c *tableCopy) counterpart(d catalog.Descriptor) catalog.Descriptor {
 			return now
 		}
 		// Any role that can create objects in the schema could otherwise inject code into the table.
-		trusted := x.coll.IsSuperuser(n.OwnerID()) || c.hasRole(h.Owner) && c.roleFor(h.Owner) == n.Owner || c.heir != 0 && n.Owner == c.heir
+		trusted := x.coll.IsSuperuser(n.OwnerID()) || c.hasRole(h.Owner) && c.roleFor(h.Owner) == n.Owner || c.fallbackOwner != 0 && n.Owner == c.fallbackOwner
 		if trusted && x.coll.SchemaName(n.Schema) == c.schemaNameFor(h.Schema) && c.sameSignature(d, now) {
 			return now
 		}

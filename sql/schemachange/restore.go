@@ -37,8 +37,8 @@ type RestoreTask struct {
 	Schemas             []string
 	NewSchema, NewTable string
 	Into                catalog.ID
-	// Heir is the role that gets the objects of missing roles, or 0.
-	Heir catalog.ID
+	// FallbackOwner is the role that gets the objects of missing roles, or 0.
+	FallbackOwner catalog.ID
 }
 
 // String names the restored object for operators.
@@ -59,7 +59,7 @@ type restoreProgress struct {
 	Detail, Hint string
 }
 
-// NewRestoreTask returns the task for a RESTORE statement. It does not set Heir.
+// NewRestoreTask returns the task for a RESTORE statement. It does not set FallbackOwner.
 func NewRestoreTask(coll *catalog.Collection, stmt *ast.Restore) (task RestoreTask, err error) {
 	if stmt.Kind == ast.ObjectDatabase {
 		task.Database, task.NewDatabase = stmt.Name.Name, cmp.Or(stmt.As.Name, stmt.Name.Name)
@@ -149,8 +149,8 @@ func (a *restoreRun) attempt(x *statement, from Origin) error {
 		}
 	}
 	x.s, x.coll.Path.Database = w, a.task.Into
-	err := x.migrate(from, func(m *migration) error {
-		m.heir, m.watcher = a.task.Heir, a
+	err := x.copyForeign(from, func(m *foreignCopy) error {
+		m.fallbackOwner, m.watcher = a.task.FallbackOwner, a
 		if a.task.Table == "" {
 			return m.restoreDatabase(a.task.Database, a.task.NewDatabase)
 		}
@@ -184,7 +184,7 @@ func (a *restoreRun) advance(ctx context.Context, table string, done, tables int
 }
 
 // restoreTable copies a table of a backup.
-func (m *migration) restoreTable(task *RestoreTask) error {
+func (m *foreignCopy) restoreTable(task *RestoreTask) error {
 	if ok, err := m.x.coll.LockShared(m.x.ctx, task.Into); !ok {
 		return cmp.Or(err, error(sqlstate.New(sqlstate.InvalidCatalogName, "the database has been dropped")))
 	}

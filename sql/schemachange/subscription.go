@@ -205,9 +205,9 @@ func (x *statement) changeSubscription(stmt *ast.AlterSubscription, sub *catalog
 		if r.Slot == "" {
 			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot enable subscription that does not have a slot name")
 		}
-		return j.Become(job.Running)
+		return j.SetStatus(job.Running)
 	case ast.SubscriptionDisable:
-		return j.Become(job.Paused)
+		return j.SetStatus(job.Paused)
 	case ast.SubscriptionConnection:
 		r.Connection = stmt.Connection
 		return subscription.CheckConnection(r.Connection)
@@ -301,7 +301,7 @@ func (x *statement) dropSubscription(stmt *ast.Drop) error {
 	if err := x.dropSubscriptionSlot(sub); err != nil {
 		return err
 	}
-	if err := x.s.Jobs().Change(x.ctx, x.coll, sub.Job, func(j *job.Job) error { return j.Become(job.Cancelling) }); err != nil {
+	if err := x.s.Jobs().Change(x.ctx, x.coll, sub.Job, func(j *job.Job) error { return j.SetStatus(job.Cancelling) }); err != nil {
 		return err
 	}
 	tables, err := subscription.Tables(x.ctx, x.coll.Txn(), sub.Job)
@@ -336,7 +336,7 @@ func (x *statement) dropSubscriptionSlot(sub *catalog.Subscription) error {
 	}
 	err = x.withPublisher(sub, r, func(publisher *subscription.Publisher) error {
 		// The worker must release the slot first. If the drop fails, the subscription stays disabled.
-		if err := x.pauseApart(j); err != nil {
+		if err := x.pauseInOwnTxn(j); err != nil {
 			return err
 		}
 		existed, err := publisher.DropSlot(x.ctx, r.Slot)
@@ -352,13 +352,13 @@ func (x *statement) dropSubscriptionSlot(sub *catalog.Subscription) error {
 	return err
 }
 
-// pauseApart pauses a job in a separate transaction.
-func (x *statement) pauseApart(j *job.Job) error {
+// pauseInOwnTxn pauses a job in a separate transaction.
+func (x *statement) pauseInOwnTxn(j *job.Job) error {
 	if j.Status == job.Paused {
 		return nil
 	}
 	coll, err := x.e.run(x.ctx, func(ctx context.Context, coll *catalog.Collection) error {
-		return x.s.Jobs().Change(ctx, coll, j.ID, func(j *job.Job) error { return j.Become(job.Paused) })
+		return x.s.Jobs().Change(ctx, coll, j.ID, func(j *job.Job) error { return j.SetStatus(job.Paused) })
 	})
 	if coll != nil {
 		coll.Release()

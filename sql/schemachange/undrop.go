@@ -130,7 +130,7 @@ func (x *statement) undrop(stmt *ast.Undrop) error {
 	if err != nil {
 		return err
 	}
-	err = x.migrate(ownOrigin{historicalTxn{x.e.cfg.DB, found.Dropped - 1}}, func(m *migration) error { return m.copyDropped(found, stmt.As) })
+	err = x.copyForeign(ownOrigin{catalog.PastTxn{Sender: x.e.cfg.DB, At: found.Dropped - 1}}, func(m *foreignCopy) error { return m.copyDropped(found, stmt.As) })
 	if _, late := errors.AsType[*kv.BeforeGCError](err); late {
 		return sqlstate.New(sqlstate.UndefinedTable, "garbage collection has removed table %q", found.Name).WithHint("RESTORE TABLE reads it from a backup.")
 	}
@@ -138,9 +138,9 @@ func (x *statement) undrop(stmt *ast.Undrop) error {
 }
 
 // copyDropped copies a dropped table from the moment before the drop.
-func (m *migration) copyDropped(found *DroppedTable, as ast.ObjectName) error {
+func (m *foreignCopy) copyDropped(found *DroppedTable, as ast.ObjectName) error {
 	x := m.x
-	m.past, m.heir = true, x.s.UserID()
+	m.past, m.fallbackOwner = true, x.s.UserID()
 	t, ok := m.catalog.ByID(found.ID).(*catalog.Table)
 	if !ok {
 		return sqlstate.New(sqlstate.DataCorrupted, "the definition of the dropped table %q cannot be read", found.Name)
@@ -152,7 +152,7 @@ func (m *migration) copyDropped(found *DroppedTable, as ast.ObjectName) error {
 	if err := x.e.cfg.Source.Refresh(x.ctx); err != nil {
 		return err
 	}
-	if now := x.heirOf(t); now != nil {
+	if now := x.presentTable(t); now != nil {
 		return sqlstate.New(sqlstate.DuplicateTable, "table %q is already back as %q", t.Name, now.Name)
 	}
 	dropped := map[catalog.ID]bool{}
@@ -165,7 +165,7 @@ func (m *migration) copyDropped(found *DroppedTable, as ast.ObjectName) error {
 
 // lockLineages ensures that only one transaction brings back a table or one of its descendants. It locks the rows of their first
 // descriptors, which no longer exist.
-func (m *migration) lockLineages(t *catalog.Table) error {
+func (m *foreignCopy) lockLineages(t *catalog.Table) error {
 	if m.x.coll.Table(t.ID) != nil {
 		return nil // detached before the drop
 	}

@@ -2,11 +2,9 @@ package schemachange
 
 import (
 	"context"
-	"slices"
 
 	"github.com/spanlite/spanlite/sql/ast"
 
-	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -34,7 +32,7 @@ var _ Session = (*worker)(nil)
 func (e *Executor) work(ctx context.Context, at hlc.Timestamp) *statement {
 	var txn catalog.Txn
 	if at != 0 {
-		txn = historicalTxn{e.cfg.DB, at}
+		txn = catalog.PastTxn{Sender: e.cfg.DB, At: at}
 	}
 	w := e.newWorker(ctx, catalog.NewCollection(e.cfg.Source, e.cfg.DB, txn))
 	return &statement{e: e, s: w, coll: w.coll, ctx: ctx}
@@ -87,36 +85,3 @@ func (w *worker) Within(*catalog.Schema, func() error) error {
 func (w *worker) Fill(context.Context, *catalog.Table, string) error {
 	return sqlstate.Unsupported("queries in the background")
 }
-
-// historicalTxn reads committed data at one timestamp, without locks. It does not write.
-type historicalTxn struct {
-	db catalog.DB
-	at hlc.Timestamp
-}
-
-func (t historicalTxn) Get(ctx context.Context, key []byte, _ kv.LockStrength) ([]byte, bool, error) {
-	b := kv.Batch{Header: kv.Header{ReadTS: t.at}, Ops: []kv.Op{{Kind: kv.OpGet, Key: key}}}
-	err := t.db.Send(ctx, &b)
-	return b.Ops[0].Value, b.Ops[0].Found, err
-}
-
-// AtSnapshot implements catalog.Txn.
-func (t historicalTxn) AtSnapshot() catalog.Txn { return t }
-
-func (t historicalTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) ([]byte, error) {
-	b := kv.Batch{Header: kv.Header{ReadTS: t.at}, Ops: []kv.Op{{Kind: kv.OpScan, Key: start, EndKey: end, MaxRows: maxRows, Rows: dst}}}
-	if maxRows == 0 {
-		b.Ops[0].MaxBytes = scanPageBytes
-	}
-	err := t.db.Send(ctx, &b)
-	return slices.Clone(b.Ops[0].Resume), err
-}
-
-// scanPageBytes is the size of a page of rows in bytes.
-const scanPageBytes = 1 << 20
-
-func (t historicalTxn) Put(context.Context, []byte, []byte) error { return errSnapshot }
-func (t historicalTxn) Delete(context.Context, []byte) error      { return errSnapshot }
-func (t historicalTxn) ReadTimestamp() hlc.Timestamp              { return t.at }
-
-var errSnapshot = sqlstate.New(sqlstate.ReadOnlySQLTransaction, "cannot write to the past")

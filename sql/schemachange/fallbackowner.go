@@ -7,12 +7,12 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// Rules, views, the actions of foreign keys and SECURITY DEFINER functions run with the rights of their owners. If the heir of a
-// migration replaces an owner, the former owner's code would get the heir's rights, which are often those of a superuser. This file
-// ensures that no other role can make such code run.
+// Rules, views, the actions of foreign keys and SECURITY DEFINER functions run with the rights of their owners. If the fallback
+// owner of a copy replaces an owner, the former owner's code would get the fallback owner's rights, which are often those of a
+// superuser. This file ensures that no other role can make such code run.
 
-// disarm changes a clone of an object whose owner the heir replaces.
-func (m *migration) disarm(d catalog.Descriptor) {
+// disarm changes a clone of an object whose owner the fallback owner replaces.
+func (m *foreignCopy) disarm(d catalog.Descriptor) {
 	switch d := d.(type) {
 	case *catalog.Function:
 		if d.SecurityDefiner {
@@ -29,13 +29,13 @@ func (m *migration) disarm(d catalog.Descriptor) {
 			}
 		}
 		if d.Materialized() || slices.ContainsFunc(catalog.References(&d.Indexes), m.isCode) {
-			m.x.notice(sqlstate.SuccessfulCompletion, "%s has code that REINDEX or REFRESH runs with the rights of role %q", named(d), m.x.roleName(m.heir))
+			m.x.notice(sqlstate.SuccessfulCompletion, "%s has code that REINDEX or REFRESH runs with the rights of role %q", named(d), m.x.roleName(m.fallbackOwner))
 		}
 	}
 }
 
 // isCode reports whether an object of the origin is a function or an operator.
-func (m *migration) isCode(id catalog.ID) bool {
+func (m *foreignCopy) isCode(id catalog.ID) bool {
 	switch m.catalog.ByID(id).(type) {
 	case *catalog.Function, *catalog.Operator:
 		return true
@@ -44,20 +44,20 @@ func (m *migration) isCode(id catalog.ID) bool {
 }
 
 // disarmRelation removes the rules of a table or view, and the privileges of other roles than its owner.
-func (m *migration) disarmRelation(d catalog.Descriptor, rules *[]catalog.Rule) {
+func (m *foreignCopy) disarmRelation(d catalog.Descriptor, rules *[]catalog.Rule) {
 	for _, r := range *rules {
 		m.x.notice(sqlstate.SuccessfulCompletion, "rule %q of %s is left out, because it would run with the rights of the new owner", r.Name, named(d))
 	}
 	*rules = nil
 	h := d.Head()
-	if slices.ContainsFunc(h.Grants, func(g catalog.Grant) bool { return m.roleFor(g.Grantee) != m.heir }) {
+	if slices.ContainsFunc(h.Grants, func(g catalog.Grant) bool { return m.roleFor(g.Grantee) != m.fallbackOwner }) {
 		h.Grants = nil
 		m.x.notice(sqlstate.SuccessfulCompletion, "the privileges of other roles on %s are left out, because it has a new owner", named(d))
 	}
 }
 
 // disarmForeignKey removes the actions of a foreign key of t. They would run the triggers and expressions of t as its new owner.
-func (m *migration) disarmForeignKey(t *catalog.Table, fk *catalog.ForeignKey) {
+func (m *foreignCopy) disarmForeignKey(t *catalog.Table, fk *catalog.ForeignKey) {
 	if !fk.OnUpdate.Changes() && !fk.OnDelete.Changes() {
 		return
 	}

@@ -8,24 +8,25 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// migration is a copy from an origin whose catalog is not the present one. The roles of its objects may be missing, or have other
-// IDs.
-type migration struct {
+// foreignCopy is a copy from an origin whose catalog is not the present one. The roles of its objects may be missing, or have
+// other IDs.
+type foreignCopy struct {
 	*objectCopy
 	origin  Origin
 	catalog *catalog.Snapshot
 	// past means that the origin is the past of this cluster, so equal IDs mean the same object.
 	past bool
-	// heir is the role that gets the objects of missing roles. If it is 0, such objects are an error.
-	heir catalog.ID
-	// missing are the roles of the origin that this cluster lacks. Those that own objects are also in ids, which maps them to heir.
+	// fallbackOwner is the role that gets the objects of missing roles. If it is 0, such objects are an error.
+	fallbackOwner catalog.ID
+	// missing are the roles of the origin that this cluster lacks. Those that own objects are also in ids, which maps them to
+	// fallbackOwner.
 	missing map[catalog.ID]bool
 	// reported are the missing roles whose lost privileges the client knows of.
 	reported map[catalog.ID]bool
 }
 
-// migrate reads the catalog of an origin, and calls fn with a migration from it.
-func (x *statement) migrate(from Origin, fn func(*migration) error) error {
+// copyForeign reads the catalog of an origin, and calls fn with a copy from it.
+func (x *statement) copyForeign(from Origin, fn func(*foreignCopy) error) error {
 	// Other nodes may have created objects that this node's catalog snapshot does not have.
 	if err := x.e.cfg.Source.Sync(x.ctx); err != nil {
 		return err
@@ -36,7 +37,7 @@ func (x *statement) migrate(from Origin, fn func(*migration) error) error {
 	if err != nil {
 		return err
 	}
-	return fn(&migration{objectCopy: x.newCopy(), origin: from, catalog: snapshot, missing: map[catalog.ID]bool{}, reported: map[catalog.ID]bool{}})
+	return fn(&foreignCopy{objectCopy: x.newCopy(), origin: from, catalog: snapshot, missing: map[catalog.ID]bool{}, reported: map[catalog.ID]bool{}})
 }
 
 // copyOf returns the copy of an object.
@@ -45,7 +46,7 @@ func (c *objectCopy) copyOf(id catalog.ID) catalog.Descriptor {
 }
 
 // nameOf returns the name of an object of the origin.
-func (m *migration) nameOf(id catalog.ID) string {
+func (m *foreignCopy) nameOf(id catalog.ID) string {
 	if d := m.catalog.ByID(id); d != nil {
 		return d.Head().Name
 	}
@@ -56,7 +57,7 @@ func (m *migration) nameOf(id catalog.ID) string {
 func named(d catalog.Descriptor) string { return catalog.KindName(d) + ` "` + d.Head().Name + `"` }
 
 // hasRole reports whether a role of the origin has a counterpart, and adds it to ids. The roles of a backup are found by name.
-func (m *migration) hasRole(id catalog.ID) bool {
+func (m *foreignCopy) hasRole(id catalog.ID) bool {
 	if _, ok := m.ids[id]; ok || id < catalog.FirstUserID {
 		return true
 	}
@@ -80,19 +81,19 @@ func (m *migration) hasRole(id catalog.ID) bool {
 }
 
 // roleFor returns the counterpart of a role for which hasRole is true.
-func (m *migration) roleFor(id catalog.ID) catalog.ID {
+func (m *foreignCopy) roleFor(id catalog.ID) catalog.ID {
 	if to, ok := m.ids[id]; ok {
 		return to
 	}
 	return id
 }
 
-// lacksRole reports whether this cluster lacks a role of the origin, even if the heir stands in for it.
-func (m *migration) lacksRole(id catalog.ID) bool { return !m.hasRole(id) || m.missing[id] }
+// lacksRole reports whether this cluster lacks a role of the origin, even if the fallback owner stands in for it.
+func (m *foreignCopy) lacksRole(id catalog.ID) bool { return !m.hasRole(id) || m.missing[id] }
 
-// keepsRole reports whether the privileges and policies of a role stay on an object with the given owner. The heir stands in for a
-// missing role only on the objects of this role. keepsRole tells the client once about each other role.
-func (m *migration) keepsRole(id, owner catalog.ID) bool {
+// keepsRole reports whether the privileges and policies of a role stay on an object with the given owner. The fallback owner
+// stands in for a missing role only on the objects of this role. keepsRole tells the client once about each other role.
+func (m *foreignCopy) keepsRole(id, owner catalog.ID) bool {
 	if id == owner || !m.lacksRole(id) {
 		return true
 	}
@@ -103,26 +104,26 @@ func (m *migration) keepsRole(id, owner catalog.ID) bool {
 	return false
 }
 
-func (m *migration) errNoRole(id catalog.ID, user catalog.Descriptor) *sqlstate.Error {
+func (m *foreignCopy) errNoRole(id catalog.ID, user catalog.Descriptor) *sqlstate.Error {
 	return sqlstate.New(sqlstate.UndefinedObject, "role %q does not exist", m.nameOf(id)).WithDetail("The %s needs it.", named(user))
 }
 
 // adoptOwner makes sure that the owner of an object has a counterpart.
-func (m *migration) adoptOwner(d catalog.Descriptor) error {
+func (m *foreignCopy) adoptOwner(d catalog.Descriptor) error {
 	owner := d.Head().Owner
 	switch {
 	case m.hasRole(owner):
-	case m.heir == 0:
+	case m.fallbackOwner == 0:
 		return m.errNoRole(owner, d).WithHint("Create the role, or name another one with the option owner.")
 	default:
-		m.ids[owner], m.missing[owner] = m.heir, true
-		m.x.notice(sqlstate.SuccessfulCompletion, "role %q does not exist; role %q gets its objects", m.nameOf(owner), m.x.roleName(m.heir))
+		m.ids[owner], m.missing[owner] = m.fallbackOwner, true
+		m.x.notice(sqlstate.SuccessfulCompletion, "role %q does not exist; role %q gets its objects", m.nameOf(owner), m.x.roleName(m.fallbackOwner))
 	}
 	return nil
 }
 
 // adoptRoles replaces the objects by clones that refer only to roles with counterparts. These roles cannot be dropped afterwards.
-func (m *migration) adoptRoles() error {
+func (m *foreignCopy) adoptRoles() error {
 	for i, d := range m.objects {
 		if u, ok := d.(*catalog.Unreadable); ok {
 			return u.Err()
@@ -151,7 +152,7 @@ func (m *migration) adoptRoles() error {
 }
 
 // lockRoles keeps others from dropping the counterparts of roles that have been found so far.
-func (m *migration) lockRoles() error {
+func (m *foreignCopy) lockRoles() error {
 	for from, to := range m.ids {
 		if _, isRole := m.catalog.ByID(from).(*catalog.Role); isRole && to >= catalog.FirstUserID {
 			if ok, err := m.x.coll.LockShared(m.x.ctx, to); err != nil {
@@ -165,7 +166,7 @@ func (m *migration) lockRoles() error {
 }
 
 // adoptGrants removes the grants of missing roles from a list, and joins those of roles with the same counterpart.
-func (m *migration) adoptGrants(list []catalog.Grant, owner catalog.ID) (kept []catalog.Grant) {
+func (m *foreignCopy) adoptGrants(list []catalog.Grant, owner catalog.ID) (kept []catalog.Grant) {
 	whole := func(g catalog.Grant) bool { return g.Column == 0 }
 	for _, g := range list {
 		if !m.keepsRole(g.Grantee, owner) || !m.keepsRole(g.Grantor, owner) {
@@ -188,7 +189,7 @@ func (m *migration) adoptGrants(list []catalog.Grant, owner catalog.ID) (kept []
 }
 
 // adoptPolicies removes missing roles from the policies of a table, and the policies that applied only to them.
-func (m *migration) adoptPolicies(t *catalog.Table) {
+func (m *foreignCopy) adoptPolicies(t *catalog.Table) {
 	var kept []catalog.Policy
 	for _, p := range t.Policies {
 		public := len(p.Roles) == 0
@@ -200,7 +201,7 @@ func (m *migration) adoptPolicies(t *catalog.Table) {
 }
 
 // noteOIDs tells the client about the columns whose values name objects by OID.
-func (m *migration) noteOIDs() {
+func (m *foreignCopy) noteOIDs() {
 	for from, to := range m.eachTable {
 		for _, c := range from.Live {
 			if c.Type.ContainsFunc((*types.T).IsReg) {
