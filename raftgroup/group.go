@@ -87,6 +87,8 @@ type Group struct {
 	failed    error
 	// incoming is the Raft snapshot that is being installed.
 	incoming *receivedSnapshot
+	// outgoing has the last Raft snapshot for each follower, unless it has arrived.
+	outgoing map[ReplicaID]*outgoingSnapshot
 }
 
 // inbound is a message from another replica.

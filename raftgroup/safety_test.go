@@ -272,6 +272,29 @@ func TestSnapshotHidesOutcome(t *testing.T) {
 	})
 }
 
+// TestOneSnapshotForEachFollower checks that Raft snapshots do not pile up, and that nothing starts a new term for a follower that
+// still needs one. A follower could otherwise receive snapshots of earlier terms for ever.
+func TestOneSnapshotForEachFollower(t *testing.T) {
+	h, g, _ := openRecorded(t, &recorder{})
+	elect(t, h, g)
+	for range cap(h.sends) {
+		h.sends <- struct{}{} // no snapshot can start
+	}
+	grant(h, 3, h.liveness.EpochFor(3), h.cfg.Clock.Now().Add(time.Hour))
+	cancelled := false
+	var err error
+	inTurn(t, g, func() {
+		to, m := Member{Replica: 3, Store: 3}, &raftpb.Message{To: 3}
+		g.startSnapshot(to, m)
+		first, cancel := g.outgoing[3], g.outgoing[3].cancel
+		first.cancel = func() { cancelled = true; cancel() }
+		g.startSnapshot(to, m)
+		err = g.beginTransfer(3)
+	})
+	require.True(t, cancelled)
+	require.ErrorContains(t, err, "waits for a Raft snapshot")
+}
+
 // TestDivergentTailAfterSnapshot checks a crash between the ingestion of a Raft snapshot and the write to the log. The log then
 // has entries after the snapshot's index that were never committed.
 func TestDivergentTailAfterSnapshot(t *testing.T) {

@@ -39,15 +39,35 @@ const snapshotSyncBytes = 512 << 10
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
+// outgoingSnapshot is an attempt to send a Raft snapshot.
+type outgoingSnapshot struct{ cancel context.CancelFunc }
+
 // startSnapshot creates a Raft snapshot for a follower that is too far behind, and sends it in the background. Called in the
 // group's turn.
+//
+// It cancels an earlier snapshot for the follower. That one is from an earlier term, so the follower would ignore it. Its end would
+// also make raft start yet another one.
 func (g *Group) startSnapshot(to Member, m *raftpb.Message) {
+	if earlier := g.outgoing[to.Replica]; earlier != nil {
+		earlier.cancel()
+	}
+	if g.outgoing == nil {
+		g.outgoing = map[ReplicaID]*outgoingSnapshot{}
+	}
+	superseded, supersede := context.WithCancel(context.Background())
+	attempt := &outgoingSnapshot{supersede}
+	g.outgoing[to.Replica] = attempt
 	report := func(err error) {
-		status := raft.SnapshotFinish
-		if err != nil {
-			status = raft.SnapshotFailure
-		}
-		g.call(func() { g.rn.ReportSnapshot(m.To, status) })
+		g.call(func() {
+			switch {
+			case g.outgoing[to.Replica] != attempt:
+			case err != nil:
+				g.rn.ReportSnapshot(uint64(to.Replica), raft.SnapshotFailure)
+			default:
+				delete(g.outgoing, to.Replica)
+				g.rn.ReportSnapshot(uint64(to.Replica), raft.SnapshotFinish)
+			}
+		})
 	}
 	src, err := g.machine.CreateSnapshot()
 	if err != nil {
@@ -59,6 +79,9 @@ func (g *Group) startSnapshot(to Member, m *raftpb.Message) {
 	from, term := g.self(), m.Term
 	started := g.h.background(func(ctx context.Context) {
 		defer src.Close()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(superseded, cancel)()
 		if !g.h.acquire(ctx, g.h.sends) {
 			report(ctx.Err())
 			return

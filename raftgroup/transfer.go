@@ -68,7 +68,7 @@ func (g *Group) beginTransfer(to ReplicaID) error {
 		// The target would not receive the request, and the range would have no leader for two election timeouts.
 		return fmt.Errorf("%w: %s is silent", ErrTransferFailed, s)
 	}
-	if g.rn.Status().Progress[uint64(to)].State == tracker.StateSnapshot {
+	if g.outgoing[to] != nil && g.rn.Status().Progress[uint64(to)].State != tracker.StateReplicate {
 		// The target would probably not catch up in time. The next term would then start another Raft snapshot for it.
 		return fmt.Errorf("%w: %s waits for a Raft snapshot", ErrTransferFailed, g.members[target].Store)
 	}
