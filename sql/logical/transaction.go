@@ -43,6 +43,17 @@ func (c change) split() (deleted, inserted change) {
 	return deleted, inserted
 }
 
+// renewalKind says why a transaction has given a table a new primary index.
+type renewalKind int
+
+const (
+	notRenewed renewalKind = iota
+	// replaced means that the transaction has created or truncated the table.
+	replaced
+	// rewritten means that it has copied the old rows.
+	rewritten
+)
+
 // output passes transactions to a handler.
 type output struct {
 	s *Stream
@@ -52,16 +63,14 @@ type output struct {
 	epoch *epoch
 	begun bool
 	// renewed has the tables to which the transaction has given a new primary index.
-	renewed map[*catalog.Table]bool
-	// rewritten has the renewed tables that the transaction has neither created nor truncated.
-	rewritten map[*catalog.Table]bool
+	renewed map[*catalog.Table]renewalKind
 	// old and new are scratch memory.
 	old, new types.Row
 }
 
 // transaction delivers the transaction with a timestamp. rows delivers its changed rows.
 func (o *output) transaction(ctx context.Context, ts hlc.Timestamp, e *epoch, rows func(context.Context) error) error {
-	o.ts, o.epoch, o.begun, o.renewed, o.rewritten = ts, e, false, nil, nil
+	o.ts, o.epoch, o.begun, o.renewed = ts, e, false, nil
 	loaded, err := o.truncate(ctx)
 	if err != nil {
 		return err
@@ -96,9 +105,9 @@ func (o *output) truncate(ctx context.Context) (loaded []*catalog.Table, err err
 		return nil, nil
 	}
 	var truncated []*catalog.Table
-	o.renewed, o.rewritten = map[*catalog.Table]bool{}, map[*catalog.Table]bool{}
+	o.renewed = map[*catalog.Table]renewalKind{}
 	for _, r := range o.epoch.renewed {
-		o.renewed[r.table] = true
+		o.renewed[r.table] = replaced
 		if r.old == nil {
 			if loaded = append(loaded, r.table); r.table.FirstID != 0 {
 				truncated = append(truncated, r.table) // consumers still have the rows from before the drop
@@ -106,7 +115,9 @@ func (o *output) truncate(ctx context.Context) (loaded []*catalog.Table, err err
 			continue
 		}
 		reload := r.old.Reloads != r.table.Reloads
-		o.rewritten[r.table] = !reload
+		if !reload {
+			o.renewed[r.table] = rewritten
+		}
 		for _, t := range []*catalog.Table{r.old, r.table} {
 			if !reload {
 				if reload, err = o.hasChange(ctx, t.IndexSpan(&t.Primary), func(*change) bool { return true }); err != nil {
@@ -145,7 +156,7 @@ func (o *output) hasChange(ctx context.Context, span keys.Span, f func(*change) 
 
 // row delivers the change of a row.
 func (o *output) row(c *change) (err error) {
-	r := Row{Table: c.table, Rewritten: o.rewritten[c.table]}
+	r := Row{Table: c.table, Rewritten: o.renewed[c.table] == rewritten}
 	if c.old != nil {
 		if o.old, err = decode(o.old, c.table, c.key, c.old); err != nil {
 			return err
@@ -178,7 +189,7 @@ func (o *output) listedRows(list []change) error {
 	}
 	for k := range kinds {
 		for i := range list {
-			if c := &list[i]; c.kind() == k && !o.renewed[c.table] {
+			if c := &list[i]; c.kind() == k && o.renewed[c.table] == notRenewed {
 				if err := o.row(c); err != nil {
 					return err
 				}
@@ -192,45 +203,58 @@ func (o *output) listedRows(list []change) error {
 //
 // It cannot order the updates. If the rows of a table have handed over unique values, it splits all updates of this table.
 func (o *output) storedRows(ctx context.Context) error {
-	type state struct {
-		split bool
-		has   [kinds]bool
+	var tables []storedTable
+	for _, t := range o.epoch.tables {
+		if o.renewed[t] == notRenewed {
+			tables = append(tables, storedTable{table: t})
+		}
 	}
-	states := make([]state, len(o.epoch.tables))
 	for k := range kinds {
-		for i, t := range o.epoch.tables {
-			st := &states[i]
-			if o.renewed[t] || k != kindDelete && !st.has[k] {
-				continue
-			}
-			var err error
-			if k == kindDelete && !o.s.cfg.WholeUpdates {
-				if st.split, err = o.handsOver(ctx, t); err != nil {
-					return err
-				}
-			}
-			emit := func(c change) error {
-				if st.has[c.kind()] = true; c.kind() != k {
-					return nil
-				}
-				return o.row(&c)
-			}
-			err = o.s.eachChange(ctx, t.IndexSpan(&t.Primary), o.ts.Prev(), o.ts, func(c *change) error {
-				if c.table = t; st.split && c.kind() == kindUpdate {
-					deleted, inserted := c.split()
-					if err := emit(deleted); err != nil {
-						return err
-					}
-					return emit(inserted)
-				}
-				return emit(*c)
-			})
-			if err != nil {
+		for i := range tables {
+			if err := o.storedRowsOfKind(ctx, &tables[i], k); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// storedTable is what storedRows learns about a table in the first pass, which delivers the deletes.
+type storedTable struct {
+	table *catalog.Table
+	// split says that each update becomes a delete and an insert.
+	split bool
+	// has says which kinds of changes the table has.
+	has [kinds]bool
+}
+
+// storedRowsOfKind makes one pass over the changes of a table, and delivers those of kind k.
+func (o *output) storedRowsOfKind(ctx context.Context, st *storedTable, k kind) (err error) {
+	if k != kindDelete && !st.has[k] {
+		return nil
+	}
+	t := st.table
+	if k == kindDelete && !o.s.cfg.WholeUpdates {
+		if st.split, err = o.handsOver(ctx, t); err != nil {
+			return err
+		}
+	}
+	emit := func(c change) error {
+		if st.has[c.kind()] = true; c.kind() != k {
+			return nil
+		}
+		return o.row(&c)
+	}
+	return o.s.eachChange(ctx, t.IndexSpan(&t.Primary), o.ts.Prev(), o.ts, func(c *change) error {
+		if c.table = t; !st.split || c.kind() != kindUpdate {
+			return emit(*c)
+		}
+		deleted, inserted := c.split()
+		if err := emit(deleted); err != nil {
+			return err
+		}
+		return emit(inserted)
+	})
 }
 
 // handsOver reports whether a value of a unique index of t may have moved from one row to another.
