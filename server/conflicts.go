@@ -158,7 +158,7 @@ func conflictsView(c sql.Cluster) *catalog.Virtual {
 		for i := range list {
 			k := &list[i]
 			row := types.Row{
-				types.NewInt(k.At.UnixMicro() - postgresEpochMicros), types.NewInt(int64(k.Node)), types.NewString(string(k.Code)),
+				types.NewInt(types.TimestampFromTime(k.At)), types.NewInt(int64(k.Node)), types.NewString(string(k.Code)),
 				types.NewString(k.Reason), textOrNull(k.Table), textOrNull(k.Index), textOrNull(k.Key),
 				types.NewInt(int64(k.PID)), textOrNull(k.Application), textOrNull(k.Query),
 				types.Null, types.Null, types.Null, types.Null, types.Null,

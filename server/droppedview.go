@@ -29,7 +29,7 @@ func (c *cluster) droppedTablesView() *catalog.Virtual {
 			}
 			err := emit(types.Row{
 				types.NewString(t.SchemaName), types.NewString(t.Name), textOrNull(owner),
-				types.NewInt(t.Dropped.Micros() - postgresEpochMicros), types.NewInt(t.Expires.Micros() - postgresEpochMicros),
+				types.NewInt(types.TimestampFromTime(t.Dropped.Time())), types.NewInt(types.TimestampFromTime(t.Expires.Time())),
 			})
 			if err != nil {
 				return err

@@ -20,6 +20,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/hba"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // These rules apply while the setting hba_rules is empty.
@@ -127,7 +128,7 @@ func (a *authenticator) Credentials(user string) (scram.StoredCredentials, bool,
 }
 
 func expired(r *catalog.Role) bool {
-	return r.ValidUntil != 0 && time.Now().UnixMicro()-postgresEpochMicros > r.ValidUntil
+	return r.ValidUntil != 0 && types.TimestampFromTime(time.Now()) > r.ValidUntil
 }
 
 // role returns the role with a name, or nil if there is none. A role that was just created may be missing in the node's catalog

@@ -37,7 +37,7 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 			err := emit(types.Row{
 				types.NewInt(int64(n.Node)), types.NewString(n.Addr), types.NewString(n.SQLAddr), types.NewString(n.HTTPAddr),
 				types.NewString(n.Locality), types.NewString(n.State), types.NewBool(n.Live), types.NewString(n.Version),
-				types.NewInt(n.Started.UnixMicro() - postgresEpochMicros), types.NewInt(int64(n.Silent / time.Millisecond)),
+				types.NewInt(types.TimestampFromTime(n.Started)), types.NewInt(int64(n.Silent / time.Millisecond)),
 				types.NewInt(int64(n.Ranges)), types.NewInt(int64(n.Leases)),
 				types.NewInt(n.Used), types.NewInt(n.Available), types.NewInt(n.Capacity), types.NewFloat(n.QPS), types.NewFloat(n.Load),
 			})
@@ -81,9 +81,6 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 	return []*catalog.Virtual{nodes, ranges, c.jobsView(), c.droppedTablesView(), conflicts, featuresView(), c.placementView(), (*backups)(c).schedulesView()}
 }
 
-// postgresEpochMicros is 2000-01-01 as Unix time in µs. SQL timestamps count from there.
-const postgresEpochMicros = 946684800 * 1e6
-
 func view(id catalog.ID, name string, columns ...catalog.Column) *catalog.Virtual {
 	for i := range columns {
 		columns[i].Num = catalog.AttNum(i + 1)
@@ -113,7 +110,7 @@ func timeOrNull(ts hlc.Timestamp) types.Datum {
 	if ts == 0 {
 		return types.Null
 	}
-	return types.NewInt(ts.Micros() - postgresEpochMicros)
+	return types.NewInt(types.TimestampFromTime(ts.Time()))
 }
 
 func nodeArray(nodes []keys.NodeID) types.Datum {

@@ -111,7 +111,7 @@ func (a *analyst) table(ctx context.Context, id catalog.ID) *stats.Table {
 
 // serve loads the statistics of tables. If the stored ones are outdated, it collects new ones.
 func (a *analyst) serve(ctx context.Context, due []catalog.ID) error {
-	cache, now := a.srv.cfg.Stats, postgresMicros(time.Now())
+	cache, now := a.srv.cfg.Stats, types.TimestampFromTime(time.Now())
 	due = slices.DeleteFunc(due, func(id catalog.ID) bool {
 		at, resized := cache.Collected(id)
 		rests := at != 0 && !resized && now-at < analystRest.Microseconds()
@@ -248,7 +248,7 @@ func (a *analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) 
 	mem := exec.NewMonitor(a.srv.cfg.Memory, 0)
 	defer mem.Close()
 	settings := types.DefaultSettings()
-	settings.Now = postgresMicros(time.Now())
+	settings.Now = types.TimestampFromTime(time.Now())
 	c := &exec.Context{Txn: tx, Eval: expr.NewEvalContext(ctx, settings), Mem: mem, Temp: a.srv.cfg.Temp}
 	began := time.Now()
 	pace := func() error {

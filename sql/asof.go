@@ -152,11 +152,11 @@ func (s *Session) pastTimestamp(d types.Datum, t *types.T, pos ast.Pos) (_ hlc.T
 		micros = now.Time().UnixMicro() + (int64(iv.Months)*30+int64(iv.Days))*24*3600*1e6 + iv.Micros
 	case types.TimestampTZ.OID:
 		if micros = d.Int(); micros != math.MaxInt64 && micros != math.MinInt64 {
-			micros += postgresEpochMicros
+			micros -= types.UnixEpochMicros
 		}
 	case types.Timestamp.OID:
 		// A timestamp without a time zone is local time of the session, as in a cast to timestamptz.
-		local := time.UnixMicro(d.Int() + postgresEpochMicros).UTC()
+		local := types.TimeFromTimestamp(d.Int())
 		micros = time.Date(local.Year(), local.Month(), local.Day(), local.Hour(), local.Minute(), local.Second(), local.Nanosecond(), s.vars.Conversion.Location).UnixMicro()
 	default:
 		return 0, sqlstate.New(sqlstate.DatatypeMismatch, "AS OF SYSTEM TIME must be a time stamp or an interval, not %s", t.Name).At(pos.Offset())

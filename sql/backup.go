@@ -165,7 +165,7 @@ func backupTime(ts hlc.Timestamp) types.Datum {
 	if ts == 0 {
 		return types.Null
 	}
-	return types.NewInt(ts.Micros() - postgresEpochMicros)
+	return types.NewInt(types.TimestampFromTime(ts.Time()))
 }
 
 func (s *Session) createSchedule(st *ast.CreateSchedule) error {

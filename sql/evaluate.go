@@ -15,11 +15,6 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// postgresEpochMicros is 2000-01-01 in microseconds since 1970.
-const postgresEpochMicros = 946684800 * 1e6
-
-func postgresMicros(t time.Time) int64 { return t.UnixMicro() - postgresEpochMicros }
-
 // evaluation contains the session's expr.EvalContext. All statements of the session use it.
 type evaluation struct {
 	ec expr.EvalContext
@@ -50,7 +45,7 @@ func (s *Session) initEvaluation() {
 // startTransaction sets the result of now(). This time is not later than the start of the transaction's first statement. inside says
 // that a procedure has ended the previous transaction, so the client's statement began before this one.
 func (e *evaluation) startTransaction(t time.Time, inside bool) {
-	if e.ec.TxnTime = postgresMicros(t); e.ec.StmtTime != 0 && !inside {
+	if e.ec.TxnTime = types.TimestampFromTime(t); e.ec.StmtTime != 0 && !inside {
 		e.ec.TxnTime = min(e.ec.TxnTime, e.ec.StmtTime)
 	}
 	e.ec.Settings.Now = e.ec.TxnTime
@@ -58,7 +53,7 @@ func (e *evaluation) startTransaction(t time.Time, inside bool) {
 
 // startStatement sets the result of statement_timestamp() and restarts the measurement of the statement's processor time.
 func (e *evaluation) startStatement(t time.Time) {
-	e.ec.StmtTime, e.ec.Turn = postgresMicros(t), t
+	e.ec.StmtTime, e.ec.Turn = types.TimestampFromTime(t), t
 	e.ec.Params = nil
 	e.ec.ForgetArrays()
 	e.ec.Outer = e.ec.Outer[:0]

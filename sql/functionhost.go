@@ -181,7 +181,7 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 }
 
 func (s *Session) startTime(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	return types.NewInt(postgresMicros(s.srv.started)), nil
+	return types.NewInt(types.TimestampFromTime(s.srv.started)), nil
 }
 
 // resetStatements implements pg_stat_statements_reset([role, database, statement]).

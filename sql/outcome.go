@@ -47,7 +47,7 @@ func (s *Session) txnOutcome(ctx context.Context, name types.Datum) ([]types.Row
 	}
 	row := types.Row{types.NewString(out.Outcome.String()), types.Null}
 	if out.Outcome == txn.Committed {
-		row[1] = types.NewInt(postgresMicros(out.TS.Time()))
+		row[1] = types.NewInt(types.TimestampFromTime(out.TS.Time()))
 	}
 	return []types.Row{row}, nil
 }

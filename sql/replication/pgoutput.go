@@ -179,11 +179,8 @@ func (p *pgoutput) route(coll *catalog.Collection, t *catalog.Table) (*route, er
 
 var be = binary.BigEndian
 
-// postgresEpoch is the epoch of the times in messages.
-var postgresEpoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
-
 func appendTime(dst []byte, t time.Time) []byte {
-	return be.AppendUint64(dst, uint64(t.UnixMicro()-postgresEpoch.UnixMicro()))
+	return be.AppendUint64(dst, uint64(types.TimestampFromTime(t)))
 }
 
 func appendString(dst []byte, s string) []byte { return append(append(dst, s...), 0) }

@@ -49,7 +49,7 @@ func (p *testDecoding) appendCommit(dst []byte, ts hlc.Timestamp) []byte {
 	if dst = p.appendXID(append(dst, "COMMIT"...), ts); !p.times {
 		return dst
 	}
-	at := types.NewInt(ts.Micros() - postgresEpoch.UnixMicro())
+	at := types.NewInt(types.TimestampFromTime(ts.Time()))
 	return append(types.AppendText(append(dst, " (at "...), types.TimestampTZ, at, p.host.EvalContext().Settings), ')')
 }
 

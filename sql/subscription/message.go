@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // This file decodes the messages of a replication stream with version 1 of pgoutput. PostgreSQL's manual draws their formats.
@@ -74,9 +75,6 @@ const (
 	binaryField    = 'b'
 )
 
-// postgresEpoch is the origin of the times in messages.
-var postgresEpoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
-
 // messageOverhead and fieldOverhead estimate the memory of a message in addition to its bytes.
 const (
 	messageOverhead = 200
@@ -116,7 +114,7 @@ func (d *decoder) string() string {
 }
 
 func (d *decoder) time() time.Time {
-	return postgresEpoch.Add(time.Duration(d.number(8)) * time.Microsecond)
+	return types.TimeFromTimestamp(int64(d.number(8)))
 }
 
 // count reads a number of n bytes that counts the following elements.
@@ -211,7 +209,7 @@ func encodeStatus(confirmed LSN, now time.Time, wantsReply bool) []byte {
 	for range 3 { // written, flushed and applied
 		b = binary.BigEndian.AppendUint64(b, uint64(confirmed))
 	}
-	b = binary.BigEndian.AppendUint64(b, uint64(now.Sub(postgresEpoch).Microseconds()))
+	b = binary.BigEndian.AppendUint64(b, uint64(types.TimestampFromTime(now)))
 	if wantsReply {
 		return append(b, 1)
 	}

@@ -162,13 +162,11 @@ func (r *reader) host() Host {
 	return h
 }
 
-const postgresEpochMicros = 946684800 * 1e6
-
 func timestamp(t time.Time) types.Datum {
 	if t.IsZero() {
 		return types.Null
 	}
-	return types.NewInt(t.UnixMicro() - postgresEpochMicros)
+	return types.NewInt(types.TimestampFromTime(t))
 }
 
 func pgSettings(r *reader) error {
