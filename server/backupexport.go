@@ -80,14 +80,13 @@ func (n *Node) export(ctx context.Context, w *backup.Writer, after, upTo hlc.Tim
 	return w.Finish(ctx)
 }
 
-// awaitPrepared waits until no prepared transaction can commit system rows at or below ts. A plain read of these rows does not
-// wait, so a full backup would miss them.
+// awaitPrepared waits for the prepared transactions whose system rows a full backup at ts would otherwise miss.
 func (n *Node) awaitPrepared(ctx context.Context, ts hlc.Timestamp) error {
 	if !n.version.Active(clusterversion.History) {
 		return nil // no later layer continues the backup
 	}
 	system := keys.Span{Start: keys.SystemMin, End: keys.TablePrefix(nil, keys.FirstUserTable)}
-	return changes.Read(ctx, (*backupSender)(n), system, ts.Prev(), ts, func(changes.Change) error { return nil })
+	return changes.AwaitPrepared(ctx, (*backupSender)(n), system, ts)
 }
 
 // exportPage calls add for the first rows of a span. It returns the key at which the next page begins, or nil after the last one.

@@ -73,6 +73,12 @@ func Read(ctx context.Context, sender kv.Sender, span keys.Span, after, upTo hlc
 	return nil
 }
 
+// AwaitPrepared waits until no prepared transaction can commit in span at or below ts. A plain read of system rows does not wait
+// for such transactions, so it would miss their writes. The conditions of Read apply.
+func AwaitPrepared(ctx context.Context, sender kv.Sender, span keys.Span, ts hlc.Timestamp) error {
+	return Read(ctx, sender, span, ts.Prev(), ts, func(Change) error { return nil })
+}
+
 // reader is the state of one call of Read.
 type reader struct {
 	sender kv.Sender

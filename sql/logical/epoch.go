@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -27,9 +28,7 @@ type renewal struct{ old, table *catalog.Table }
 
 // loadEpoch reads the whole catalog at ts.
 func (s *Stream) loadEpoch(ctx context.Context, ts hlc.Timestamp) (*epoch, error) {
-	// A plain read of the catalog does not wait for prepared transactions, even if they can still commit below it. A read of the
-	// history waits.
-	if err := s.eachChange(ctx, catalog.DescriptorSpan(), ts.Prev(), ts, func(*change) error { return nil }); err != nil {
+	if err := changes.AwaitPrepared(ctx, s.sender, catalog.DescriptorSpan(), ts); err != nil {
 		return nil, err
 	}
 	snapshot, err := catalog.LoadSnapshot(ctx, catalog.PastTxn{Sender: s.sender, At: ts})
