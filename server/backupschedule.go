@@ -24,13 +24,15 @@ import (
 )
 
 // A schedule is a job that never ends by itself. One goroutine writes its backups and deletes obsolete layers. Another one archives
-// the changes, also during a backup.
+// the changes, also while a backup runs or fails.
 
 const (
 	// archiveIntervalMin is the shortest interval at which a schedule archives.
 	archiveIntervalMin = time.Second
 	// archiveLag is how far archiving stays behind the present, so that it does not delay the commits of short transactions.
 	archiveLag = time.Second
+	// backupRetryPause is the time between two attempts at a backup of a schedule that archives.
+	backupRetryPause = 5 * time.Second
 )
 
 // scheduleJob is the payload of the job of a schedule.
@@ -50,6 +52,8 @@ type scheduleProgress struct {
 	Backup hlc.Timestamp `json:"backup"`
 	// Archived is the timestamp from which archiving continues.
 	Archived hlc.Timestamp `json:"archived"`
+	// Failure is the last error of a backup, until one succeeds. The job's error cannot keep it, because archiving clears that.
+	Failure string `json:"failure,omitempty"`
 }
 
 // beginAt returns the progress of a schedule that begins with a full backup.
@@ -213,7 +217,7 @@ func (b *backups) schedules(ctx context.Context) (list []ScheduleInfo, err error
 		}
 		info := ScheduleInfo{
 			BackupSchedule: s.BackupSchedule, Job: j.ID, Status: j.Status.String(), Encrypted: len(s.Key) > 0,
-			LastBackup: p.Backup, RestorableTo: j.HighWater, Error: j.Error, locationID: s.LocationID,
+			LastBackup: p.Backup, RestorableTo: j.HighWater, Error: cmp.Or(j.Error, p.Failure), locationID: s.LocationID,
 		}
 		info.BackupTarget = sql.BackupTarget{URL: objectstore.Redact(s.URL)}
 		if next, _, err := s.due(p); err == nil && p.Backup != 0 {
@@ -270,6 +274,11 @@ type scheduleRun struct {
 // errBackupsLost means that the location lacks the backups which the next layer would continue.
 var errBackupsLost = errors.New("the last backup is missing from the location")
 
+// needsFullBackup reports whether err means that no layer can continue the earlier ones.
+func needsFullBackup(err error) bool {
+	return isA[*kv.BeforeGCError](err) || errors.Is(err, errBackupsLost)
+}
+
 // Run implements job.Worker.
 func (w *scheduleWorker) Run(ctx context.Context, run *job.Run) error {
 	spec, progress, err := decodeJob[scheduleJob, scheduleProgress](run.Job)
@@ -283,11 +292,11 @@ func (w *scheduleWorker) Run(ctx context.Context, run *job.Run) error {
 	defer s.loc.Close()
 	for {
 		group, both := errgroup.WithContext(ctx)
-		group.Go(func() error { return s.writeBackups(both, progress) })
+		group.Go(func() error { return s.retryBackups(both, progress) })
 		if s.Archive > 0 {
 			group.Go(func() error { return s.archive(both, progress.Archived) })
 		}
-		if err = group.Wait(); !isA[*kv.BeforeGCError](err) && !errors.Is(err, errBackupsLost) {
+		if err = group.Wait(); !needsFullBackup(err) {
 			return backupError(err)
 		}
 		w.log.Warn("a schedule begins again with a full backup", "schedule", s.Name, "reason", err)
@@ -324,6 +333,25 @@ func (s *scheduleRun) update(ctx context.Context, fn func(*scheduleProgress)) (p
 	return p, cmp.Or(err, malformed)
 }
 
+// retryBackups calls writeBackups again after errors. It does not leave this to the job's Runner, which would stop the archiving too.
+// Archive layers continue each other, so they do not need the backup that fails.
+func (s *scheduleRun) retryBackups(ctx context.Context, p scheduleProgress) error {
+	for {
+		err := s.writeBackups(ctx, p)
+		if s.Archive == 0 || ctx.Err() != nil || errors.Is(err, job.ErrTaken) || needsFullBackup(err) {
+			return err
+		}
+		s.n.log.Warn("a backup of a schedule failed", "schedule", s.Name, "error", err)
+		failure := sqlstate.From(backupError(err))
+		if p, err = s.update(ctx, func(p *scheduleProgress) { p.Failure = failure.Message }); err != nil {
+			return err
+		}
+		if err := kv.Sleep(ctx, backupRetryPause); err != nil {
+			return err
+		}
+	}
+}
+
 // writeBackups writes the pending layers and plans the next ones, until there is an error.
 func (s *scheduleRun) writeBackups(ctx context.Context, p scheduleProgress) (err error) {
 	for {
@@ -333,7 +361,7 @@ func (s *scheduleRun) writeBackups(ctx context.Context, p scheduleProgress) (err
 				return err
 			}
 			p, err = s.update(ctx, func(p *scheduleProgress) {
-				if p.Pending, p.Backup = rest, layer.UpTo; layer.Kind == backup.Full {
+				if p.Pending, p.Backup, p.Failure = rest, layer.UpTo, ""; layer.Kind == backup.Full {
 					p.Full = layer.UpTo
 				}
 			})

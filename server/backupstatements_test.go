@@ -19,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/job"
 )
 
 // line returns the rows of a query as one line.
@@ -205,6 +206,41 @@ func TestBackupsAndGarbageCollection(t *testing.T) {
 }
 
 // TestRetention checks that a schedule deletes old backups, and that all moments of the retention stay restorable meanwhile.
+func TestArchivingOutlastsFailingBackup(t *testing.T) {
+	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v")
+	c.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
+	loc, place, err := (*backups)(n).prepare(ctx, sql.BackupTarget{URL: dir}, true)
+	require.NoError(t, err)
+	defer loc.Close()
+	layers, err := loc.Layers(ctx)
+	require.NoError(t, err)
+	full := layers.LastBackup()
+
+	// The schedule continues this backup. Its next one fails as long as a damaged manifest has its name.
+	next := backup.Layer{Kind: backup.Incremental, After: full, UpTo: moment(t, n)}
+	damaged := filepath.Join(dir, "manifests", next.String())
+	require.NoError(t, os.WriteFile(damaged, []byte("damaged"), 0o600))
+	s := scheduleJob{LocationID: place.ID, BackupSchedule: sql.BackupSchedule{
+		BackupTarget: place.BackupTarget, Name: "s", Recurring: "@yearly", Full: "@yearly", Archive: time.Second,
+	}}
+	spec := job.Spec{Kind: job.Schedule, Payload: mustJSON(s)}
+	s.store(scheduleProgress{Pending: []backup.Layer{next}, Full: full, Backup: full, Archived: full}, &spec.State)
+	_, err = n.jobs.Start(ctx, spec)
+	require.NoError(t, err)
+	c.await("SELECT error IS NOT NULL FROM spanlite_backup_schedules", "[t]")
+
+	c.must(ctx, "UPDATE t SET v = 2")
+	at := moment(t, n)
+	c.await(fmt.Sprintf("SELECT restorable_to > '%s' FROM spanlite_backup_schedules", backup.FormatTime(at)), "[t]")
+	require.Contains(t, c.line("SELECT error FROM spanlite_backup_schedules"), next.String())
+
+	require.NoError(t, os.Remove(damaged))
+	require.Equal(t, "[2]", restoredClient(t, dir, at).line("SELECT v FROM t"))
+	c.await(fmt.Sprintf("SELECT last_backup = '%s', error IS NULL FROM spanlite_backup_schedules", backup.FormatTime(next.UpTo)), "[t t]")
+}
+
 func TestRetention(t *testing.T) {
 	const retention = time.Second
 	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
