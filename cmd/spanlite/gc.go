@@ -10,12 +10,14 @@ import (
 
 // These constants control how much the heap may grow between two garbage collections. A small heap may grow to five times its
 // live size, because it is small compared to the machine, and a collection costs the same for any amount of garbage. With ten
-// thousand connections, five times the live size would be too much. So the garbage is limited to headroomBytes. A heap with more
-// live data than that grows to twice its size, as usual.
+// thousand connections, five times the live size would be too much. So the garbage is limited to headroomBytesMax. Buffers
+// without pointers add nothing to the cost of a collection, so they justify only bufferHeadroomBytes. Any heap may grow to twice
+// its live size, as usual.
 const (
-	gcPercentMax  = 400
-	gcPercentMin  = 100
-	headroomBytes = 320 << 20
+	gcPercentMax        = 400
+	gcPercentMin        = 100
+	headroomBytesMax    = 320 << 20
+	bufferHeadroomBytes = 192 << 20
 	// gcPercentStep is the minimum change of the percentage, because setting it stops the world for a moment.
 	gcPercentStep = 20
 )
@@ -37,7 +39,9 @@ func tuneGC(ctx context.Context, memoryLimit int64) {
 	}
 	percent := gcPercentMax
 	debug.SetGCPercent(percent)
-	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"}}
+	samples := []metrics.Sample{
+		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/gc/scan/stack:bytes"}, {Name: "/gc/scan/globals:bytes"},
+	}
 	collected := collections(ctx)
 	for {
 		select {
@@ -46,11 +50,9 @@ func tuneGC(ctx context.Context, memoryLimit int64) {
 		case <-collected:
 		}
 		metrics.Read(samples)
-		var live uint64 // live heap according to the collector
-		for _, s := range samples {
-			live += s.Value.Uint64()
-		}
-		if want := gcPercent(live); want >= percent+gcPercentStep || want <= percent-gcPercentStep {
+		roots := samples[2].Value.Uint64() + samples[3].Value.Uint64()
+		live, scanned := samples[0].Value.Uint64()+roots, samples[1].Value.Uint64()+roots
+		if want := gcPercent(live, scanned); want >= percent+gcPercentStep || want <= percent-gcPercentStep {
 			percent = want
 			debug.SetGCPercent(percent)
 		}
@@ -78,7 +80,8 @@ func collections(ctx context.Context) <-chan struct{} {
 	return collected
 }
 
-// gcPercent returns the permitted amount of garbage, in percent of the live heap.
-func gcPercent(liveBytes uint64) int {
-	return int(min(max(headroomBytes*100/max(liveBytes, 1), gcPercentMin), gcPercentMax))
+// gcPercent returns the permitted amount of garbage, in percent of the live heap. scannedBytes is the part with pointers.
+func gcPercent(liveBytes, scannedBytes uint64) int {
+	headroom := min(max(scannedBytes*gcPercentMax/100, bufferHeadroomBytes), headroomBytesMax)
+	return int(min(max(headroom*100/max(liveBytes, 1), gcPercentMin), gcPercentMax))
 }

@@ -131,6 +131,7 @@ func runNode(cfg server.Config) error {
 		os.Exit(1)
 	}()
 	addSpareProcessors()
+	tuneMalloc()
 	tuning, stopTuning := context.WithCancel(context.Background())
 	var tuner sync.WaitGroup
 	defer tuner.Wait()
