@@ -273,7 +273,7 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 			old = nil
 		} else if old.Txn.ID != req.Txn.ID {
 			version, ts := c.committedWrite(old)
-			if ts == 0 || version != nil && w.Len()+len(version.Value) > ResolveMaxBytes {
+			if ts == 0 || version != nil && w.Len()+len(version.Value) > resolveBytesMax {
 				return 0, &kv.IntentError{Intents: []kv.Conflict{old.Conflict()}}
 			}
 			if version != nil {
@@ -372,17 +372,26 @@ func ResolveIntent(c *Cursor, w *storage.Batch, key keys.Key, r *Resolution, d *
 	return found, nil
 }
 
-// ResolveMaxBytes is the size in bytes at which a batch is full and accepts no more resolutions. Each resolution writes its row,
-// and all rows must fit into one command.
-const ResolveMaxBytes = 4 << 20
+// Each resolution writes its row, and all rows of a batch must fit into one command. A node has several copies of a command in
+// memory. Batches of long values, such as the chunks of large objects, are smaller, because they have little work for each byte.
+const (
+	resolveBytesMax     = 4 << 20
+	resolveLongBytesMax = 1 << 20
+	longValueBytes      = 64 << 10
+)
+
+// ResolveFull reports whether a batch accepts no more resolutions.
+func ResolveFull(w *storage.Batch) bool {
+	return w.Len() >= resolveBytesMax || w.Len() >= resolveLongBytesMax && w.Len() >= w.Count()*longValueBytes
+}
 
 // ResolveIntents applies a decision to the transaction's intents in [start, end). It stops after limit intents (0 means no limit)
-// or once w has ResolveMaxBytes. resume is nil if no intents are left. The caller prevents other requests from writing intents in
+// or once w is full (ResolveFull). resume is nil if no intents are left. The caller prevents other requests from writing intents in
 // the span.
 func ResolveIntents(c *Cursor, w *storage.Batch, start, end keys.Key, r *Resolution, limit int, d *Stats) (n int, resume keys.Key, err error) {
 	var run clearRun
 	err = c.eachIntent(start, end, func(i *Intent, size int) bool {
-		if limit > 0 && n == limit || w.Len() >= ResolveMaxBytes {
+		if limit > 0 && n == limit || ResolveFull(w) {
 			resume = keys.Clone(i.Key)
 			return false
 		}

@@ -51,14 +51,15 @@ var objectClients = []objectClient{
 // TestLargeObjectLosesNode writes and reads a large object with each client. In the middle of each transfer, it kills the
 // leaseholder of the object, which is not the gateway. The transactions must continue.
 //
-// The live heap of each node must grow by less than 100 MiB, in each garbage collection. It includes the cache of the Raft log. The
-// test also reports the resident size. This includes the block cache, the memtables and up to 320 MiB of garbage, which any
-// sustained load fills.
+// The live heap of each node must grow by less than 100 MiB, in each garbage collection. It includes the cache of the Raft log. With
+// a large object, the resident size must also stay within 100 MiB of that after a load of ordinary rows. Any sustained load fills
+// the block cache and the headroom of the garbage collector.
 func TestLargeObjectLosesNode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: starts processes")
 	}
 	size := int64(envNumber(t, "SPANLITE_OBJECT_MIB", 16)) << 20
+	_, _ = binary() // builds before GODEBUG is set, because the build cache would keep the traces
 	t.Setenv("GODEBUG", "gctrace=1")
 	c := newCluster(t, 3)
 	gateway := c.nodes[0]
@@ -113,6 +114,9 @@ func TestLargeObjectLosesNode(t *testing.T) {
 		t.Logf("n%d: live heap %d -> %d MiB, resident %d -> %d with ordinary rows -> %d MiB",
 			p.i, before[i].live, peak[i].live, before[i].resident, warm[i].resident, peak[i].resident)
 		assert.Less(t, peak[i].live-before[i].live, growthMax)
+		if size >= 256<<20 {
+			assert.Less(t, peak[i].resident-warm[i].resident, growthMax)
+		}
 	}
 }
 

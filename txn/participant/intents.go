@@ -147,7 +147,7 @@ func (e *evaluation) resolveIntent(o *kv.Op) error {
 	if !o.TxnStatus.Final() && o.TxnStatus != kv.TxnPending {
 		return errors.New("participant: intents are resolved only by a decision")
 	}
-	if o.Resume = nil; e.w != nil && e.w.Len() >= mvcc.ResolveMaxBytes || o.EndKey != nil && e.spanIntents >= maxResolve {
+	if o.Resume = nil; e.w != nil && mvcc.ResolveFull(e.w) || o.EndKey != nil && e.spanIntents >= maxResolve {
 		o.Resume = o.Key
 		return nil
 	}
