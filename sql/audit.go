@@ -68,7 +68,7 @@ var secrets = []struct {
 	{"changefeed", regexp.MustCompile(`(?is)(\bcreate\b.*?\bchangefeed\b.*?\binto\b).*`), "${1} '" + hiddenPassword + "' ..."},
 	{"s3:", s3Credentials, "${1}" + hiddenPassword},
 	{"aws_", s3Credentials, "${1}" + hiddenPassword},
-	{"password", regexp.MustCompile(`(?is)(\bpassword\s+)(?:e?'(?:[^'\\]|\\.|\'\')*'?|\$(\w*)\$.*)`), "${1}'" + hiddenPassword + "'"},
+	{"password", regexp.MustCompile(`(?is)(\bpassword)\s*(?:(?:[en]|u&)?'|\$[^\s$]*\$|/\*|--).*`), "${1} '" + hiddenPassword + "' ..."},
 }
 
 // s3Credentials matches the password or the parameters of an S3 URL up to the end of the string, also if the URL is mistyped.
