@@ -59,6 +59,8 @@ const (
 	StreamedPages Feature = 4
 	// Jobs is the rows of the jobs that a job.Runner runs, and everything that only such jobs create, such as subscriptions.
 	Jobs Feature = 4
+	// Monitoring is the rows of events and of the history of metrics, and the calls and fields with which nodes observe each other.
+	Monitoring Feature = 4
 )
 
 // Gate has the cluster version as one node knows it. The version never falls. A nil Gate has the version Latest. A Gate is safe

@@ -64,6 +64,9 @@ const (
 //	table 13 large objects database, id u64           -> descriptor (largeobject.go)
 //	table 14 their data    database, id, page u64     -> a page of an object without chunks (largechunk.go)
 //	table 15 slots         name                       -> package sql/replication/slot
+//	table 17 subscribed tables job u64, table u64     -> package sql/subscription
+//	table 18 events
+//	table 19 history
 //
 // All integers in keys are big-endian. The index ID is 1.
 const (
@@ -84,6 +87,9 @@ const (
 	sysLargeObjectData uint32 = 14
 
 	SysSlots uint32 = 15
+
+	SysEvents  uint32 = 18
+	SysHistory uint32 = 19
 )
 
 // SystemKey returns the key of a row in a system table: the table's prefix and the numbers in big-endian order.
