@@ -86,6 +86,12 @@ type Config struct {
 	MaxVersion clusterversion.Version
 
 	Logger *slog.Logger
+	// LogFile is the file to which Logger writes, for reports. It is empty if there is none. Its earlier parts have the names
+	// LogFile.1 (the newest), LogFile.2, and so on.
+	LogFile string
+	// Flags has the effective value of each flag of the process by its name, for reports. It has no secrets. It is nil in an
+	// embedded node.
+	Flags map[string]string
 }
 
 // Network provides listeners and connections, for other nodes and for clients. Addresses have the form HOST:PORT.
