@@ -25,6 +25,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/server"
 )
 
@@ -111,9 +112,7 @@ func (s *Server) Dial() (net.Conn, error) {
 	if s.closed {
 		return nil, ErrClosed
 	}
-	client, peer := newPipe()
-	s.node.Wire().ServeConn(peer)
-	return client, nil
+	return s.node.Wire().Dial(pgwire.Peer{}), nil
 }
 
 // Config returns a configuration with which pgx connects to a database through Dial, as root.

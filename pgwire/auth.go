@@ -31,13 +31,37 @@ func (m Method) String() string {
 	return [...]string{Trust: "trust", Certificate: "cert", SCRAM: "scram-sha-256"}[m]
 }
 
+// Peer describes the other end of a connection.
+type Peer struct {
+	Addr      net.Addr
+	Encrypted bool
+	// Certificate is the common name of the client's verified certificate, or "" if it has presented none.
+	Certificate string
+}
+
+// NewPeer returns the Peer at an address. state is nil if the connection is not encrypted.
+func NewPeer(addr net.Addr, state *tls.ConnectionState) Peer {
+	p := Peer{Addr: addr, Encrypted: state != nil}
+	if state != nil && len(state.VerifiedChains) > 0 {
+		p.Certificate = state.VerifiedChains[0][0].Subject.CommonName
+	}
+	return p
+}
+
+func (c *conn) peer() Peer {
+	switch nc := c.nc.(type) {
+	case *tls.Conn:
+		return NewPeer(nc.RemoteAddr(), new(nc.ConnectionState()))
+	case *Pipe:
+		return nc.peer
+	}
+	return Peer{Addr: c.nc.RemoteAddr()}
+}
+
 // Login describes an attempt to log in.
 type Login struct {
 	User, Database string
-	Addr           net.Addr
-	Encrypted      bool
-	// Certificate is the common name of the client's verified certificate, or "" if it has presented none.
-	Certificate string
+	Peer
 }
 
 // Authenticator decides which clients may log in, and how. Its methods may wait for the catalog. They are safe for concurrent
@@ -68,14 +92,7 @@ const (
 // authenticate performs the authentication that the Authenticator requires. startup then sends AuthenticationOk with other
 // messages.
 func (c *conn) authenticate(user, database string) (Method, error) {
-	l := Login{User: user, Database: database, Addr: c.nc.RemoteAddr()}
-	if t, ok := c.nc.(*tls.Conn); ok {
-		l.Encrypted = true
-		if chains := t.ConnectionState().VerifiedChains; len(chains) > 0 {
-			l.Certificate = chains[0][0].Subject.CommonName
-		}
-	}
-	method, err := c.backend.Auth.Method(l)
+	method, err := c.backend.Auth.Method(Login{User: user, Database: database, Peer: c.peer()})
 	if err == nil && method == SCRAM {
 		err = c.scram(user)
 	}

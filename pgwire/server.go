@@ -136,13 +136,12 @@ func (s *Server) Serve(l net.Listener) error {
 			}
 			return err
 		}
-		s.ServeConn(nc)
+		s.serveConn(nc)
 	}
 }
 
-// ServeConn handles one connection in a new goroutine. Embedded mode calls it directly, because its connections do not come from
-// a listener.
-func (s *Server) ServeConn(nc net.Conn) {
+// serveConn handles one connection in a new goroutine.
+func (s *Server) serveConn(nc net.Conn) {
 	c := &conn{srv: s, nc: nc, raw: nc, log: s.cfg.Logger, keepAlive: settings.DefaultKeepAlive}
 	s.mu.Lock()
 	if s.mu.closed || s.mu.draining {

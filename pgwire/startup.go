@@ -92,7 +92,7 @@ func (c *conn) startup() (err error) {
 	c.rd.limit = c.srv.cfg.MessageBytesMax
 	c.srv.register(c)
 	args.RemoteAddr = c.nc.RemoteAddr().String()
-	_, args.Encrypted = c.nc.(*tls.Conn)
+	args.Encrypted = c.peer().Encrypted
 	args.PID = c.pid
 	c.wr.message(&authenticationOK)
 	session, err := c.backend.NewSession(c.ctx, args, c)

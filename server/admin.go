@@ -87,8 +87,8 @@ func (n *Node) handleDecommission(ctx context.Context, req nodeRequest) (reply n
 	if rec.State == liveness.Decommissioned {
 		return n.nodeReply(ctx, id)
 	}
-	obstacle := n.checkDecommission(rec.Store)
 	if rec.State != liveness.Decommissioning {
+		obstacle := n.checkDecommission(rec.Store)
 		if obstacle == nil {
 			// Another node may be decommissioned at the same time. Write the state first and then check, so that each sees the
 			// other's state.
@@ -105,6 +105,12 @@ func (n *Node) handleDecommission(ctx context.Context, req nodeRequest) (reply n
 			return reply, fmt.Errorf("%s cannot be decommissioned: %w", id, obstacle)
 		}
 	}
+	return n.continueDecommission(ctx, rec)
+}
+
+// continueDecommission marks a node that is being decommissioned as decommissioned, if it has no replicas left.
+func (n *Node) continueDecommission(ctx context.Context, rec liveness.Record) (reply nodeReply, err error) {
+	id, obstacle := rec.Node, n.checkDecommission(rec.Store)
 	// Until every node knows the new state, one of them may still place replicas on the node that is being decommissioned.
 	known := n.tellNodes(ctx)
 	held := true

@@ -73,6 +73,7 @@ const (
 // Errors of the calls.
 var (
 	errInitialised = errors.New("cluster is already initialised")
+	errDraining    = errors.New("node is draining")
 	errStarting    = errors.New("node is starting: it waits for its cluster, or for 'spanlite init' to make a new one")
 )
 

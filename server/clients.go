@@ -70,7 +70,7 @@ func (n *Node) admitClients(context.Context) error {
 	n.wg.Add(1)
 	go n.watchClock()
 	n.auth.Store(auth)
-	pages := n.consoleHandler()
+	pages := newMux(n.readyPages())
 	n.pages.Store(&pages)
 	n.wire.Open(pgwire.Backend{NewSession: n.newSession, Auth: auth, Node: uint32(n.identity.Node), Audit: n.audit})
 	n.spawn(n.upgradeCatalog)

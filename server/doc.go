@@ -34,9 +34,9 @@
 // SQL clients are authenticated by the rules in the setting hba_rules (package hba). By default, a client needs the certificate
 // or the password of its role.
 //
-// The console needs root's certificate. /health and /metrics are open to all (security.go, http.go). Without certificates, the
-// console accepts only requests to an address or to one of the node's own names. So no foreign web page can read it through a
-// visitor's browser.
+// The console has log-ins like those of SQL clients (package console). /health and /metrics are open to all (http.go). Without
+// certificates, the console accepts only requests to an address or to one of the node's own names. So no foreign web page can read
+// it through a visitor's browser.
 //
 // The audit log (audit.go) records log-ins and changes.
 package server

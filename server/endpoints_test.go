@@ -8,14 +8,16 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"io"
 	"maps"
 	"math/big"
+	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -27,6 +29,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/sql"
 )
 
@@ -36,20 +39,25 @@ type audience int
 const (
 	administrators audience = iota // also nodes
 	everyone
+	monitors   // sessions of the console with the rights of pg_monitor
+	superusers // sessions of the console
 )
 
 // endPoints has every HTTP path, every gRPC method and every call of spanlite.KV/Call, with the clients that may use it on a node
 // with certificates. An end point that only administrators may use must not answer a client without a certificate, nor one with
 // the certificate of an ordinary role.
 var endPoints = map[string]audience{
-	"GET /health":       everyone,
-	"GET /metrics":      everyone,
-	"GET /":             administrators,
-	"GET /debug/pprof/": administrators,
-	"GET /api/nodes":    administrators,
-	"GET /api/ranges":   administrators,
-	"GET /api/self":     administrators,
-	"GET /api/sessions": administrators,
+	"/":                             everyone, // passes requests on to the pages of a ready node
+	"GET /health":                   everyone,
+	"GET /metrics":                  everyone,
+	"GET /":                         everyone,
+	"GET /debug/pprof/":             administrators,
+	"GET /api/login":                everyone,
+	"POST /api/login":               monitors,
+	"POST /api/logout":              monitors,
+	"GET /api/status":               monitors,
+	"GET /api/queries/{name}":       monitors,
+	"POST /api/actions/{name}/{id}": superusers,
 
 	"/spanlite.KV/Batches":  administrators,
 	"/spanlite.KV/Call":     administrators,
@@ -120,12 +128,17 @@ type caller struct {
 
 func (c caller) isAdministrator() bool { return c.role == sql.RootUser || c.role == NodeCertName }
 
+func (c caller) belongsTo(a audience) bool {
+	root := c.role == sql.RootUser
+	return [...]bool{administrators: c.isAdministrator(), everyone: true, monitors: root || c.role == "mona", superusers: root}[a]
+}
+
 func newCallers(t *testing.T, a *testAuthority) (callers []caller) {
 	roots := x509.NewCertPool()
 	cert, err := x509.ParseCertificate(a.der)
 	require.NoError(t, err)
 	roots.AddCert(cert)
-	for i, role := range []string{"", "eve", sql.RootUser, NodeCertName} {
+	for i, role := range []string{"", "eve", "mona", sql.RootUser, NodeCertName} {
 		c := caller{role, &tls.Config{RootCAs: roots, ServerName: "localhost"}}
 		if role != "" {
 			key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -149,12 +162,14 @@ func TestEndPoints(t *testing.T) {
 	cfg.HTTPAddr, cfg.CertsDir = "127.0.0.1:0", authority.dir
 	n := startNode(t, cfg)
 
-	var found []string
+	s, err := pgconn.ConnectConfig(t.Context(), inProcess(t, n))
+	require.NoError(t, err)
+	defer s.Close(t.Context())
+	require.NoError(t, s.Exec(t.Context(), "CREATE USER eve; CREATE USER mona IN ROLE pg_monitor").Close())
+
 	pages := n.startPages()
-	maps.Copy(pages, n.consolePages())
-	for path := range pages {
-		found = append(found, "GET "+path)
-	}
+	maps.Copy(pages, n.readyPages())
+	found := slices.Collect(maps.Keys(pages))
 	for service, info := range n.grpc.GetServiceInfo() {
 		for _, m := range info.Methods {
 			found = append(found, "/"+service+"/"+m.Name)
@@ -168,9 +183,12 @@ func TestEndPoints(t *testing.T) {
 
 	for _, c := range newCallers(t, authority) {
 		t.Run("as "+c.role, func(t *testing.T) {
-			for path := range pages {
-				allowed := endPoints["GET "+path] == everyone || c.isAdministrator()
-				require.Equal(t, allowed, getPage(t, n, path, c.tls) == http.StatusOK, path)
+			for pattern := range pages {
+				b := newBrowser(t, n, c.tls)
+				b.logIn(c.role, "")
+				example := strings.NewReplacer("queries/{name}", "queries/settings", "{name}/{id}", "cancel/1").Replace(pattern)
+				code, _ := b.send(example, map[string]string{"role": c.role})
+				require.Equal(t, c.belongsTo(endPoints[pattern]), code == http.StatusOK, "%s: %d", pattern, code)
 			}
 			tryMethods(t, n, c)
 			if !c.isAdministrator() { // do not execute calls as an administrator, because they may stop the node
@@ -180,17 +198,12 @@ func TestEndPoints(t *testing.T) {
 	}
 }
 
-func getPage(t *testing.T, n *Node, path string, config *tls.Config) int {
-	transport := &http.Transport{TLSClientConfig: config}
-	defer transport.CloseIdleConnections()
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.ConsoleURL()+path[1:], nil)
+// inProcess returns the configuration of a connection that needs no certificate.
+func inProcess(t *testing.T, n *Node) *pgconn.Config {
+	cfg, err := pgconn.ParseConfig("host=127.0.0.1 user=root dbname=defaultdb sslmode=disable")
 	require.NoError(t, err)
-	resp, err := (&http.Client{Transport: transport}).Do(req)
-	require.NoError(t, err)
-	defer resp.Body.Close()
-	_, err = io.Copy(io.Discard, resp.Body)
-	require.NoError(t, err)
-	return resp.StatusCode
+	cfg.DialFunc = func(context.Context, string, string) (net.Conn, error) { return n.wire.Dial(pgwire.Peer{}), nil }
+	return cfg
 }
 
 // tryMethods sends an invalid message to each method. An administrator must get the error of the method itself.
@@ -225,25 +238,4 @@ func tryCalls(t *testing.T, n *Node, c caller) {
 		_, err := d.CallAddr(t.Context(), n.ListenAddr(), name, nil)
 		require.ErrorContains(t, err, "code = Unavailable", name) // the connection is refused
 	}
-}
-
-// TestConsoleWithPasswords checks the console without certificates. It is open to clients that may log in as root without a
-// password, and closed as soon as the rules require one.
-func TestConsoleWithPasswords(t *testing.T) {
-	cfg := inMemory()
-	cfg.HTTPAddr = "127.0.0.1:0"
-	n := startNode(t, cfg)
-	try := func(want int) {
-		for path := range n.consolePages() {
-			if endPoints["GET "+path] == administrators {
-				require.Equal(t, want, getPage(t, n, path, nil), path)
-			}
-		}
-	}
-	try(http.StatusOK)
-	n.auth.Store(&authenticator{catalog: n.catalog, builtin: "host all all all scram-sha-256"})
-	try(http.StatusForbidden)
-	require.Equal(t, http.StatusForbidden, getPage(t, n, "/debug/pprof/", nil))
-	require.Equal(t, http.StatusOK, getPage(t, n, "/health", nil))
-	require.Equal(t, http.StatusOK, getPage(t, n, "/metrics", nil))
 }

@@ -2,12 +2,8 @@ package server
 
 import (
 	"context"
-	"crypto/tls"
-	"embed"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net"
 	"net/http"
 	"net/netip"
@@ -16,30 +12,29 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv/liveness"
-	"github.com/spanlite/spanlite/pgwire"
+	"github.com/spanlite/spanlite/server/console"
 	"github.com/spanlite/spanlite/sql"
 )
-
-//go:embed console
-var consoleFiles embed.FS
 
 // healthTimeout limits the time for reading range 1 when /health is requested.
 const healthTimeout = time.Second
 
 // httpHandler serves the start pages until the node is ready, and then the console.
-func (n *Node) httpHandler() http.Handler {
+func (n *Node) httpHandler() http.Handler { return n.ownPages(secureHeaders(newMux(n.startPages()))) }
+
+func newMux(pages map[string]http.Handler) http.Handler {
 	mux := http.NewServeMux()
-	for path, page := range n.startPages() {
-		mux.Handle("GET "+path, page)
+	for pattern, page := range pages {
+		mux.Handle(pattern, page)
 	}
-	return n.restrict(n.ownPages(secureHeaders(mux)))
+	return mux
 }
 
-// startPages returns the pages that are served even before the node is ready, indexed by path.
+// startPages returns the pages that are served even before the node is ready, indexed by the pattern of http.ServeMux.
 func (n *Node) startPages() map[string]http.Handler {
 	return map[string]http.Handler{
-		"/health":       http.HandlerFunc(n.serveHealth),
-		"/debug/pprof/": debugHandler(),
+		"GET /health":       http.HandlerFunc(n.serveHealth),
+		"GET /debug/pprof/": n.forAdministrators(debugHandler()),
 		"/": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if pages := n.pages.Load(); pages != nil {
 				(*pages).ServeHTTP(w, r)
@@ -50,72 +45,32 @@ func (n *Node) startPages() map[string]http.Handler {
 	}
 }
 
-// consoleHandler serves the console's pages.
-func (n *Node) consoleHandler() http.Handler {
-	mux := http.NewServeMux()
-	for path, page := range n.consolePages() {
-		mux.Handle("GET "+path, page)
-	}
-	return mux
+// readyPages returns /metrics and the pages of the console, like startPages.
+func (n *Node) readyPages() map[string]http.Handler {
+	pages := console.New((*consoleNode)(n)).Routes()
+	pages["GET /metrics"] = n.metricsHandler()
+	return pages
 }
 
-// consolePages returns /metrics, the console and its JSON data, indexed by path.
-func (n *Node) consolePages() map[string]http.Handler {
-	files, err := fs.Sub(consoleFiles, "console")
-	if err != nil {
-		panic(err) // cannot fail, because the folder is embedded
-	}
-	return map[string]http.Handler{
-		"/":        http.FileServerFS(files),
-		"/metrics": n.metricsHandler(),
-		"/api/nodes": serveJSON(func(ctx context.Context) (any, error) {
-			return (*cluster)(n).Nodes(ctx)
-		}),
-		"/api/ranges": serveJSON(func(ctx context.Context) (any, error) { return n.listRanges(ctx) }),
-		"/api/sessions": serveJSON(func(context.Context) (any, error) {
-			return n.sql.Activities(), nil
-		}),
-		"/api/self": serveJSON(func(context.Context) (any, error) {
-			m := n.sql.Metrics()
-			return map[string]any{
-				"node": n.identity.Node, "cluster": n.ClusterID(), "version": Version(), "connections": n.wire.Connections(),
-				"statements": m.Statements.Load(), "commits": m.Commits.Load(), "rollbacks": m.Rollbacks.Load(), "retries": m.Retries.Load(),
-			}, nil
-		}),
-	}
-}
-
-// restrict refuses all clients except administrators, because the pages show statements and keys of all users. /health and
-// /metrics are open to all.
-func (n *Node) restrict(h http.Handler) http.Handler {
+// forAdministrators refuses all clients except administrators.
+func (n *Node) forAdministrators(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case isOpen(r.URL.Path) || n.isAdministrator(r):
-			h.ServeHTTP(w, r)
-		case n.cfg.CertsDir != "":
-			http.Error(w, "the console needs the client certificate of root", http.StatusForbidden)
-		default:
-			http.Error(w, "the console needs certificates (--certs-dir), because hba_rules do not let root log in without a password", http.StatusForbidden)
+		if !n.isAdministrator(r) {
+			http.Error(w, "this page needs the client certificate of root", http.StatusForbidden)
+			return
 		}
+		h.ServeHTTP(w, r)
 	})
 }
 
 // isAdministrator reports whether a request has the certificate of root or of a node. If the node has no certificates, it reports
 // whether the client could log in as root without a password.
 func (n *Node) isAdministrator(r *http.Request) bool {
+	peer := console.PeerOf(r)
 	if n.cfg.CertsDir != "" {
-		return hasAdministratorCert(r.TLS)
+		return peer.Certificate == sql.RootUser || peer.Certificate == NodeCertName
 	}
-	auth := n.auth.Load()
-	if auth == nil { // the node is starting and has no sessions yet
-		return true
-	}
-	addr, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil {
-		return false
-	}
-	method, err := auth.Method(pgwire.Login{User: sql.RootUser, Database: sql.DefaultDatabase, Addr: net.TCPAddrFromAddrPort(addr)})
-	return err == nil && method == pgwire.Trust
+	return n.auth.Load() == nil || (*consoleNode)(n).RoleWithoutPassword(peer) != "" // a starting node has no sessions yet
 }
 
 // isOpen reports whether a path is open to all. Monitoring uses these paths.
@@ -151,18 +106,10 @@ func (n *Node) isOwnName(hostport string) bool {
 	return host == name(n.cfg.HTTPAddr) || host == name(n.cfg.AdvertiseAddr) || host == strings.ToLower(machine)
 }
 
-func hasAdministratorCert(s *tls.ConnectionState) bool {
-	if s == nil || len(s.VerifiedChains) == 0 {
-		return false
-	}
-	name := s.VerifiedChains[0][0].Subject.CommonName
-	return name == sql.RootUser || name == NodeCertName
-}
-
 // secureHeaders sets headers that prevent foreign pages from embedding the console or running scripts in it.
 func secureHeaders(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Security-Policy", "default-src 'self'; style-src 'self' 'unsafe-inline'; script-src 'self'; frame-ancestors 'none'")
+		w.Header().Set("Content-Security-Policy", "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		h.ServeHTTP(w, r)
 	})
@@ -193,7 +140,7 @@ func (n *Node) health(ctx context.Context) error {
 	case !n.ready.Load():
 		return n.notReady()
 	case n.draining.Load():
-		return errors.New("node is draining")
+		return errDraining
 	}
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
@@ -201,22 +148,4 @@ func (n *Node) health(ctx context.Context) error {
 		return fmt.Errorf("range 1 cannot be read: %w", err)
 	}
 	return nil
-}
-
-// apiTimeout limits a request of the console.
-const apiTimeout = 5 * time.Second
-
-func serveJSON(f func(context.Context) (any, error)) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), apiTimeout)
-		defer cancel()
-		v, err := f(ctx)
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		w.Header().Set("Cache-Control", "no-store")
-		_ = json.NewEncoder(w).Encode(v) // ignore the error: the client may be gone
-	}
 }

@@ -48,8 +48,7 @@ func TestHTTP(t *testing.T) {
 		return w.Code, string(body)
 	}
 	for path, want := range map[string]string{
-		"/health": "ok", "/metrics": "spanlite_store_ranges 2", "/": "<title>Spanlite</title>", "/console.js": "poll",
-		"/api/nodes": `"node":1`, "/api/ranges": `"from":"/Min"`, "/api/sessions": "[", "/api/self": `"cluster"`,
+		"/health": "ok", "/metrics": "spanlite_store_ranges 2", "/": "<title>Spanlite</title>", "/api/status": `"node":1`,
 	} {
 		code, body := get(path)
 		require.Equal(t, http.StatusOK, code, path)

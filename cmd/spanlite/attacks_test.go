@@ -550,7 +550,7 @@ func httpPaths(t *testing.T, v *victim) {
 		return resp.StatusCode
 	}
 	require.Equal(t, 200, get("/health"))
-	for _, path := range []string{"/", "/api/sessions", "/api/ranges", "/debug/pprof/heap", "/../certs/ca.key", "/%2e%2e/%2e%2e/etc/passwd", "/metrics/../api/sessions", "//api/sessions", "/health/../api/nodes"} {
+	for _, path := range []string{"/api/status", "/api/queries/sessions", "/queries/sessions.sql", "/debug/pprof/heap", "/../certs/ca.key", "/%2e%2e/%2e%2e/etc/passwd", "/metrics/../api/status", "//api/status", "/health/../api/status"} {
 		require.GreaterOrEqual(t, get(path), 300, path)
 	}
 
@@ -558,7 +558,7 @@ func httpPaths(t *testing.T, v *victim) {
 	require.NoError(t, err)
 	defer open.Stop()
 	ask := func(host, site string) int {
-		req, err := http.NewRequestWithContext(v.ctx, "GET", open.ConsoleURL()+"api/sessions", nil)
+		req, err := http.NewRequestWithContext(v.ctx, "GET", open.ConsoleURL()+"api/status", nil)
 		require.NoError(t, err)
 		if host != "" {
 			req.Host = host

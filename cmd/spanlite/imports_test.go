@@ -116,8 +116,9 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/objectstore", ""},
 	{"server/changefeed", "kv server/objectstore sql/ast sql/catalog sql/expr sql/expr/builtins sql/job sql/logical sql/sqlstate sql/types"},
 	{"server/backup", "server/objectstore sql/catalog sql/job sql/sequence"},
-	{"server", "server/backup server/changefeed server/objectstore kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
-	{".", "server"},
+	{"server/console", "pgwire"},
+	{"server", "server/backup server/console server/changefeed server/objectstore kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
+	{".", "pgwire server"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client
 	{"cmd/spanlite", "server server/backup server/objectstore sql cmd/spanlite/workload"}, // sql is only for the types of administrative calls
@@ -133,7 +134,7 @@ var doors = []struct {
 }{
 	{"github.com/pingcap/tidb", []string{"sql/parser"}},
 	{"github.com/jackc/pgproto3", []string{"pgwire"}},
-	{"github.com/jackc/pgx", []string{".", "cmd/spanlite", "cmd/spanlite/workload", "sql/catalog/system/gen", "sql/subscription"}}, // clients
+	{"github.com/jackc/pgx", []string{".", "cmd/spanlite", "cmd/spanlite/workload", "server/console", "sql/catalog/system/gen", "sql/subscription"}}, // clients
 	{"go.etcd.io/raft", []string{"raftgroup", "raftgroup/logstore"}},
 	{"google.golang.org/grpc", []string{"raftgroup/transport", "kv/rpc", "server"}},
 	{"github.com/blevesearch/snowballstem", []string{"sql/textsearch/language"}},

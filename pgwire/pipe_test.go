@@ -1,4 +1,4 @@
-package spanlite
+package pgwire
 
 import (
 	"bytes"

@@ -1,6 +1,7 @@
-package spanlite
+package pgwire
 
 import (
+	"cmp"
 	"io"
 	"net"
 	"os"
@@ -12,14 +13,23 @@ import (
 // unlike with net.Pipe. Otherwise, a client that sends a pipeline before it reads could deadlock with a server that answers.
 const pipeBytesMax = 256 << 10
 
-// newPipe returns the two ends of a buffered connection in memory.
-func newPipe() (a, b net.Conn) {
-	x, y := newStream(), newStream()
-	return &pipeConn{in: x, out: y}, &pipeConn{in: y, out: x}
+// Dial returns a connection that needs no socket. The server treats it like any other connection from peer. The zero Peer is the
+// process itself.
+func (s *Server) Dial(peer Peer) *Pipe {
+	client, server := newPipe()
+	server.peer = peer
+	s.serveConn(server)
+	return client
 }
 
-// stream is one direction of a pipe: a bounded buffer of bytes.
-type stream struct {
+// newPipe returns the two ends of a buffered connection in memory.
+func newPipe() (a, b *Pipe) {
+	x, y := newPipeBuffer(), newPipeBuffer()
+	return &Pipe{in: x, out: y}, &Pipe{in: y, out: x}
+}
+
+// pipeBuffer is one direction of a pipe: a bounded buffer of bytes.
+type pipeBuffer struct {
 	mu     sync.Mutex
 	buf    []byte
 	start  int        // start of the unread bytes in buf
@@ -29,8 +39,8 @@ type stream struct {
 	readBy, writeBy deadline
 }
 
-func newStream() *stream {
-	s := new(stream)
+func newPipeBuffer() *pipeBuffer {
+	s := new(pipeBuffer)
 	s.cond = sync.NewCond(&s.mu)
 	return s
 }
@@ -44,7 +54,7 @@ type deadline struct {
 func (d *deadline) passed() bool { return !d.at.IsZero() && !time.Now().Before(d.at) }
 
 // set changes a deadline of s.
-func (s *stream) set(d *deadline, t time.Time) {
+func (s *pipeBuffer) set(d *deadline, t time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d.at = t
@@ -62,7 +72,7 @@ func (s *stream) set(d *deadline, t time.Time) {
 	s.cond.Broadcast()
 }
 
-func (s *stream) read(p []byte) (int, error) {
+func (s *pipeBuffer) read(p []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
@@ -85,7 +95,7 @@ func (s *stream) read(p []byte) (int, error) {
 	}
 }
 
-func (s *stream) write(p []byte) (n int, err error) {
+func (s *pipeBuffer) write(p []byte) (n int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
@@ -110,7 +120,7 @@ func (s *stream) write(p []byte) (n int, err error) {
 	}
 }
 
-func (s *stream) close() {
+func (s *pipeBuffer) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -126,42 +136,52 @@ func (s *stream) close() {
 	s.cond.Broadcast()
 }
 
-// pipeConn is one end of a pipe.
-type pipeConn struct{ in, out *stream }
+// Pipe is one end of a connection in memory.
+type Pipe struct {
+	in, out *pipeBuffer
+	peer    Peer
+}
 
-var _ net.Conn = (*pipeConn)(nil)
+var _ net.Conn = (*Pipe)(nil)
 
 // Read implements net.Conn.
-func (c *pipeConn) Read(p []byte) (int, error) { return c.in.read(p) }
+func (c *Pipe) Read(p []byte) (int, error) { return c.in.read(p) }
 
 // Write implements net.Conn.
-func (c *pipeConn) Write(p []byte) (int, error) { return c.out.write(p) }
+func (c *Pipe) Write(p []byte) (int, error) { return c.out.write(p) }
 
 // Close implements net.Conn. The other end may still read what was written.
-func (c *pipeConn) Close() error {
+func (c *Pipe) Close() error {
 	c.in.close()
 	c.out.close()
 	return nil
 }
 
+// Closed reports whether either end has been closed.
+func (c *Pipe) Closed() bool {
+	c.in.mu.Lock()
+	defer c.in.mu.Unlock()
+	return c.in.closed
+}
+
 // LocalAddr implements net.Conn.
-func (c *pipeConn) LocalAddr() net.Addr { return pipeAddr{} }
+func (c *Pipe) LocalAddr() net.Addr { return pipeAddr{} }
 
 // RemoteAddr implements net.Conn.
-func (c *pipeConn) RemoteAddr() net.Addr { return pipeAddr{} }
+func (c *Pipe) RemoteAddr() net.Addr { return cmp.Or[net.Addr](c.peer.Addr, pipeAddr{}) }
 
 // SetDeadline implements net.Conn.
-func (c *pipeConn) SetDeadline(t time.Time) error {
+func (c *Pipe) SetDeadline(t time.Time) error {
 	c.in.set(&c.in.readBy, t)
 	c.out.set(&c.out.writeBy, t)
 	return nil
 }
 
 // SetReadDeadline implements net.Conn.
-func (c *pipeConn) SetReadDeadline(t time.Time) error { c.in.set(&c.in.readBy, t); return nil }
+func (c *Pipe) SetReadDeadline(t time.Time) error { c.in.set(&c.in.readBy, t); return nil }
 
 // SetWriteDeadline implements net.Conn.
-func (c *pipeConn) SetWriteDeadline(t time.Time) error { c.out.set(&c.out.writeBy, t); return nil }
+func (c *Pipe) SetWriteDeadline(t time.Time) error { c.out.set(&c.out.writeBy, t); return nil }
 
 // pipeAddr is the address of both ends.
 type pipeAddr struct{}

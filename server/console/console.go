@@ -1,0 +1,207 @@
+package console
+
+import (
+	"context"
+	"embed"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http"
+	"net/netip"
+	"strconv"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/spanlite/spanlite/pgwire"
+)
+
+//go:embed static queries
+var files embed.FS
+
+// Rights says what a role may do in the console. Each value includes the lower ones.
+type Rights int
+
+// Members of pg_monitor may look, and superusers may act.
+const (
+	None Rights = iota
+	Look
+	Act
+)
+
+// Node is what the console needs from its node.
+type Node interface {
+	// Dial opens an SQL connection for a browser. The node closes it when it drains or stops.
+	Dial(peer pgwire.Peer) (*pgwire.Pipe, error)
+	// RoleWithoutPassword returns the role as which a browser can log in without a password, or "".
+	RoleWithoutPassword(peer pgwire.Peer) string
+	// Rights looks up a role. The result returns the present rights of this role, also after a rename. It needs no quorum.
+	Rights(ctx context.Context, role string) func() Rights
+	// Status returns the type Status of web/src/api.ts. It needs no quorum.
+	Status(ctx context.Context) (any, error)
+	// Drain, Decommission and Recommission start the operation of the same name. It continues after the call.
+	Drain(ctx context.Context, node uint32) error
+	Decommission(ctx context.Context, node uint32) error
+	Recommission(ctx context.Context, node uint32) error
+}
+
+// Console serves the pages and their data. It is safe for concurrent use, and has no goroutines of its own.
+type Console struct {
+	node     Node
+	sessions sessions
+}
+
+// New returns the console of a node.
+func New(node Node) *Console { return &Console{node: node} }
+
+// Routes returns the handlers, indexed by the pattern of http.ServeMux. The static files are open to all, and contain no data.
+func (c *Console) Routes() map[string]http.Handler {
+	static, err := fs.Sub(files, "static")
+	if err != nil {
+		panic(err) // cannot fail, because the folder is embedded
+	}
+	return map[string]http.Handler{
+		"GET /":                         http.FileServerFS(static),
+		"GET /api/login":                serveJSON(c.loginOptions),
+		"POST /api/login":               serveJSON(c.login),
+		"POST /api/logout":              serveJSON(c.needs(None, c.logout)),
+		"GET /api/status":               serveJSON(c.status),
+		"GET /api/queries/{name}":       serveJSON(c.needs(Look, query)),
+		"POST /api/actions/{name}/{id}": serveJSON(c.needs(Act, c.act)),
+	}
+}
+
+// PeerOf returns the client of a request. It always has a TCP address, because other kinds of connections need no authentication.
+func PeerOf(r *http.Request) pgwire.Peer {
+	addr, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero value matches no address of an access rule
+	return pgwire.NewPeer(net.TCPAddrFromAddrPort(addr), r.TLS)
+}
+
+// handler answers a request with a value for JSON.
+type handler func(*http.Request) (any, error)
+
+// httpError is an error with a status code of HTTP. Other errors have the code 503.
+type httpError struct {
+	code    int
+	message string
+}
+
+func (e *httpError) Error() string { return e.message }
+
+var (
+	errLoggedOut = &httpError{http.StatusUnauthorized, "the session has ended"}
+	errNotFound  = &httpError{http.StatusNotFound, "there is no such query or action"}
+	// errDenied has the error for each of the Rights that a role can lack.
+	errDenied = [...]error{
+		Look: &httpError{http.StatusForbidden, "the console is for superusers and members of pg_monitor"},
+		Act:  &httpError{http.StatusForbidden, "only superusers may do this"},
+	}
+)
+
+func serveJSON(h handler) http.Handler {
+	return http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("Cache-Control", "no-store")
+		reply, err := h(r)
+		if err != nil {
+			code := http.StatusServiceUnavailable
+			if e, ok := errors.AsType[*httpError](err); ok {
+				code = e.code
+			}
+			w.WriteHeader(code)
+			reply = map[string]string{"error": message(err)}
+		}
+		_ = json.NewEncoder(w).Encode(reply) // ignore the error: the client may be gone
+	}))
+}
+
+// message returns the text of an error without the details of the connection.
+func message(err error) string {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return e.Message
+	}
+	return err.Error()
+}
+
+// needs returns a handler that calls h if the request belongs to a session with the given rights.
+func (c *Console) needs(rights Rights, h func(*http.Request, *session) (any, error)) handler {
+	return func(r *http.Request) (any, error) {
+		s := c.sessions.find(r)
+		switch {
+		case s == nil:
+			return nil, errLoggedOut
+		case s.rights() < rights:
+			return nil, errDenied[rights]
+		}
+		return h(r, s)
+	}
+}
+
+// status returns the state of the cluster. A role that needs no password needs no session either, because a log-in needs a quorum.
+func (c *Console) status(r *http.Request) (any, error) {
+	role := c.node.RoleWithoutPassword(PeerOf(r))
+	if role != "" && c.node.Rights(r.Context(), role)() >= Look {
+		return c.node.Status(r.Context())
+	}
+	return c.needs(Look, func(r *http.Request, _ *session) (any, error) { return c.node.Status(r.Context()) })(r)
+}
+
+// query returns the rows of a file in the folder queries. The values of the parameter p are its arguments.
+func query(r *http.Request, s *session) (any, error) {
+	text, err := files.ReadFile("queries/" + r.PathValue("name") + ".sql")
+	if err != nil {
+		return nil, errNotFound
+	}
+	rows, err := s.run(r.Context(), fmt.Sprintf("SELECT coalesce(json_agg(console_row), '[]') FROM (\n%s) console_row", text), r.URL.Query()["p"])
+	if err != nil {
+		return nil, err
+	}
+	return json.RawMessage(rows[0][0]), nil
+}
+
+// sqlActions has the statements of the actions on sessions and jobs.
+var sqlActions = map[string]string{
+	"cancel":     "SELECT pg_cancel_backend(%d)",
+	"terminate":  "SELECT pg_terminate_backend(%d)",
+	"pause-job":  "PAUSE JOB %d",
+	"resume-job": "RESUME JOB %d",
+	"cancel-job": "CANCEL JOB %d",
+}
+
+var nodeActions = map[string]func(Node, context.Context, uint32) error{
+	"drain":        Node.Drain,
+	"decommission": Node.Decommission,
+	"recommission": Node.Recommission,
+}
+
+// act performs an action on the session, job or node with the given ID.
+func (c *Console) act(r *http.Request, s *session) (any, error) {
+	name := r.PathValue("name")
+	if action, ok := nodeActions[name]; ok {
+		node, err := parseID(r, 32)
+		if err != nil {
+			return nil, err
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+		defer cancel()
+		return nil, action(c.node, ctx, uint32(node))
+	}
+	statement, ok := sqlActions[name]
+	if !ok {
+		return nil, errNotFound
+	}
+	id, err := parseID(r, 63)
+	if err == nil {
+		_, err = s.run(r.Context(), fmt.Sprintf(statement, id), nil)
+	}
+	return nil, err
+}
+
+func parseID(r *http.Request, bits int) (uint64, error) {
+	id, err := strconv.ParseUint(r.PathValue("id"), 10, bits)
+	if err != nil || id == 0 {
+		return 0, &httpError{http.StatusBadRequest, "the ID must be a positive number"}
+	}
+	return id, nil
+}

@@ -1,0 +1,3 @@
+SELECT extract(epoch FROM time)::int8 AS time, encode(start_key, 'hex') AS start, encode(end_key, 'hex') AS end, start_value, load, qps
+FROM spanlite_range_history
+WHERE time > now() - make_interval(secs => $1)

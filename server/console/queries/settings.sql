@@ -1,0 +1,3 @@
+SELECT name, current_setting(name) AS value, short_desc AS description, source NOT IN ('default', 'client', 'override') AS changed
+FROM pg_settings
+WHERE source <> 'client'

@@ -1,0 +1,174 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/subtle"
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/spanlite/spanlite/pgwire"
+)
+
+const (
+	// requestTimeout limits a log-in, an action or a query. A query that takes this long ends its session. Usually,
+	// statement_timeout cancels it earlier.
+	requestTimeout = 20 * time.Second
+	// sessionsPerRoleMax limits the connections that abandoned browser windows can hold. A further log-in ends the oldest session.
+	sessionsPerRoleMax = 16
+	loginBytesMax      = 8 << 10
+	defaultDatabase    = "defaultdb"
+)
+
+// sessionSettings override the settings of the role and of the database. The search path keeps the functions of other users out
+// of the queries.
+var sessionSettings = map[string]string{
+	"application_name":     "spanlite console",
+	"client_encoding":      "UTF8",
+	"idle_session_timeout": "1h",
+	"search_path":          "pg_catalog",
+	"statement_timeout":    "10s",
+	"TimeZone":             "UTC",
+}
+
+// session is the SQL session of a browser.
+type session struct {
+	token, role string
+	rights      func() Rights
+	pipe        *pgwire.Pipe
+	// conn holds the connection while no request uses it.
+	conn chan *pgconn.PgConn
+}
+
+// run executes a statement and returns its rows as text. Requests take turns.
+func (s *session) run(ctx context.Context, statement string, args []string) ([][][]byte, error) {
+	var conn *pgconn.PgConn
+	select {
+	case conn = <-s.conn:
+		defer func() { s.conn <- conn }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	var params [][]byte
+	for _, a := range args {
+		params = append(params, []byte(a))
+	}
+	// The end of a context closes the connection, but a user who leaves a page must stay logged in.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
+	defer cancel()
+	result := conn.ExecParams(ctx, statement, params, nil, nil, nil).Read()
+	if conn.IsClosed() {
+		s.close()
+		return nil, errLoggedOut
+	}
+	return result.Rows, result.Err
+}
+
+func (s *session) close() { _ = s.pipe.Close() } // cannot fail
+
+// sessions has the sessions of a node, the oldest first.
+type sessions struct {
+	mu   sync.Mutex
+	list []*session
+}
+
+func (t *sessions) add(s *session) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.list = append(t.list, s)
+	ofRole := 0
+	for _, other := range slices.Backward(t.list) {
+		if other.role == s.role && !other.pipe.Closed() {
+			if ofRole++; ofRole > sessionsPerRoleMax {
+				other.close()
+			}
+		}
+	}
+	t.list = slices.DeleteFunc(t.list, func(s *session) bool { return s.pipe.Closed() })
+}
+
+// find returns the open session whose token the request has, or nil.
+func (t *sessions) find(r *http.Request) *session {
+	token := []byte(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "))
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, s := range t.list {
+		if subtle.ConstantTimeCompare(token, []byte(s.token)) == 1 && !s.pipe.Closed() {
+			return s
+		}
+	}
+	return nil
+}
+
+type credentials struct{ Role, Password, Database string }
+
+// loginOptions tells the browser the role as which it can log in without asking the user.
+func (c *Console) loginOptions(r *http.Request) (any, error) {
+	return map[string]string{"role": c.node.RoleWithoutPassword(PeerOf(r))}, nil
+}
+
+func (c *Console) login(r *http.Request) (any, error) {
+	var cred credentials
+	if err := json.NewDecoder(io.LimitReader(r.Body, loginBytesMax)).Decode(&cred); err != nil || strings.ContainsRune(cred.Role+cred.Database, 0) {
+		return nil, &httpError{http.StatusBadRequest, "the log-in is malformed"}
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
+	defer cancel()
+	pipe, err := c.node.Dial(PeerOf(r))
+	if err != nil {
+		return nil, err
+	}
+	s := &session{token: rand.Text(), role: cred.Role, pipe: pipe, conn: make(chan *pgconn.PgConn, 1)}
+	conn, err := connect(ctx, pipe, cred)
+	if err != nil {
+		s.close()
+		return nil, err
+	}
+	if s.rights = c.node.Rights(ctx, cred.Role); s.rights() < Look {
+		s.close()
+		return nil, errDenied[Look]
+	}
+	s.conn <- conn
+	c.sessions.add(s)
+	return map[string]any{"token": s.token, "role": s.role, "mayAct": s.rights() >= Act}, nil
+}
+
+func (c *Console) logout(_ *http.Request, s *session) (any, error) {
+	s.close()
+	return nil, nil
+}
+
+// connect logs in on a connection.
+func connect(ctx context.Context, pipe net.Conn, cred credentials) (*pgconn.PgConn, error) {
+	cfg, err := pgconn.ParseConfig("host=127.0.0.1 sslmode=disable target_session_attrs=any")
+	if err != nil {
+		return nil, err
+	}
+	// This also replaces the values from the node's environment and from its password file.
+	cfg.User, cfg.Password, cfg.Database = cred.Role, cred.Password, cmp.Or(cred.Database, defaultDatabase)
+	cfg.RuntimeParams = sessionSettings
+	var dialed sync.Once
+	cfg.DialFunc = func(context.Context, string, string) (conn net.Conn, err error) {
+		err = errors.ErrUnsupported // pgconn dials again to cancel a statement, which the end of the connection does as well
+		dialed.Do(func() { conn, err = pipe, nil })
+		return conn, err
+	}
+	conn, err := pgconn.ConnectConfig(ctx, cfg)
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(e.Code, "28") { // invalid authorization
+		return nil, &httpError{http.StatusUnauthorized, e.Message}
+	}
+	if pgconn.Timeout(err) {
+		return nil, errors.New("the cluster does not answer; run 'spanlite doctor' to find the cause")
+	}
+	return conn, err
+}

@@ -1,0 +1,66 @@
+// The state of the cluster in words, and what the console says if its own node is gone.
+import { type Finding, type NodeInfo, type Status, Stored, useStored } from "./api";
+import { node, plural, sentence } from "./format";
+import { Badge, Command, type Tone } from "./widgets";
+
+/** The nodes as of the last answer. They are needed when no answer comes. */
+export const knownNodes = new Stored<{ self: number; nodes: Pick<NodeInfo, "node" | "http_addr">[] }>("nodes");
+
+/** Returns one sentence that says whether the cluster is fine, and why not. */
+export function verdict(status: Status): { tone: Tone; summary: string; text: string } {
+  const worst = status.findings?.[0];
+  if (worst?.severity === "critical")
+    return { tone: "critical", summary: "Needs help", text: `The cluster needs help: ${clause(worst)}` };
+  if (worst?.severity === "warning")
+    return { tone: "warning", summary: "Needs attention", text: `The cluster needs attention: ${clause(worst)}` };
+  const n = status.nodes.length;
+  return {
+    tone: "good",
+    summary: "Healthy",
+    text: `The cluster is healthy: ${n === 1 ? "its node is" : `all ${plural(n, "node")} are`} up, and all data are available.`,
+  };
+}
+
+const clause = (f: Finding) => sentence(f.message).replace(/^[A-Z](?![A-Z])/, (c) => c.toLowerCase());
+
+export function Findings({ findings }: { findings: Finding[] }) {
+  return (
+    <ul class="findings">
+      {findings.map((f) => (
+        <li>
+          <Badge tone={f.severity}>{f.severity}</Badge>
+          <div>
+            {sentence(f.message)} {f.remedy && <Command text={f.remedy} />}
+          </div>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+export const consoleURL = (address: string) => `${location.protocol}//${address}/${location.hash}`;
+
+/** Says that this node cannot serve the console, and offers the others. Without a reason, the node has not answered. */
+export function Unavailable({ reason }: { reason?: string }) {
+  const known = useStored(knownNodes);
+  const others = known?.nodes.filter((n) => n.node !== known.self && n.http_addr) ?? [];
+  return (
+    <div class="banner critical" role="alert">
+      <p>
+        <b>
+          {known ? node(known.self) : "The node"} {reason ? "cannot serve the console." : "does not answer."}
+        </b>{" "}
+        {reason && sentence(reason)} The console keeps trying.
+      </p>
+      {others.length > 0 && (
+        <p class="buttons">
+          {others.map((n) => (
+            <a class="button" href={consoleURL(n.http_addr)}>
+              Continue on {node(n.node)}
+            </a>
+          ))}
+        </p>
+      )}
+    </div>
+  );
+}

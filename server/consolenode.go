@@ -1,0 +1,105 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/pgwire"
+	"github.com/spanlite/spanlite/server/console"
+	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/catalog"
+)
+
+// consoleNode gives the console access to a node.
+type consoleNode Node
+
+// Dial implements console.Node.
+func (c *consoleNode) Dial(peer pgwire.Peer) (*pgwire.Pipe, error) {
+	if c.draining.Load() {
+		return nil, errDraining
+	}
+	return c.wire.Dial(peer), nil
+}
+
+// RoleWithoutPassword implements console.Node.
+func (c *consoleNode) RoleWithoutPassword(peer pgwire.Peer) string {
+	role := cmp.Or(peer.Certificate, sql.RootUser)
+	method, err := c.auth.Load().Method(pgwire.Login{User: role, Database: sql.DefaultDatabase, Peer: peer})
+	if err != nil || method == pgwire.SCRAM {
+		return ""
+	}
+	return role
+}
+
+// Rights implements console.Node.
+func (c *consoleNode) Rights(ctx context.Context, name string) func() console.Rights {
+	roles := func() *catalog.Collection { return catalog.NewCollection(c.catalog, nil, nil) }
+	role, err := roles().Role(ctx, name)
+	return func() console.Rights {
+		switch now := roles(); {
+		case err != nil || !role.Login:
+			return console.None
+		case now.IsSuperuser(role.ID):
+			return console.Act
+		case now.HasRightsOf(role.ID, catalog.RoleMonitor):
+			return console.Look
+		}
+		return console.None
+	}
+}
+
+// Status implements console.Node.
+func (c *consoleNode) Status(ctx context.Context) (any, error) {
+	nodes, err := (*cluster)(c).Nodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	nodes = slices.DeleteFunc(nodes, func(n sql.NodeInfo) bool { return n.State == liveness.Decommissioned.String() })
+	return map[string]any{
+		"node": c.identity.Node, "cluster": (*Node)(c).ClusterID(), "version": release, "nodes": nodes, "findings": []any{},
+	}, nil
+}
+
+// Drain implements console.Node.
+func (c *consoleNode) Drain(ctx context.Context, node uint32) error {
+	_, err := (*Node)(c).handleDrain(ctx, nodeRequest{keys.NodeID(node)})
+	return err
+}
+
+// Decommission implements console.Node.
+func (c *consoleNode) Decommission(ctx context.Context, node uint32) error {
+	n, id := (*Node)(c), keys.NodeID(node)
+	if _, err := n.handleDecommission(ctx, nodeRequest{id}); err != nil {
+		return err
+	}
+	n.spawn(func(ctx context.Context) { n.finishDecommission(ctx, id) })
+	return nil
+}
+
+// Recommission implements console.Node.
+func (c *consoleNode) Recommission(ctx context.Context, node uint32) error {
+	_, err := (*Node)(c).handleRecommission(ctx, nodeRequest{keys.NodeID(node)})
+	return err
+}
+
+// decommissionPoll is how often finishDecommission checks whether replicas are left.
+const decommissionPoll = time.Second
+
+// finishDecommission continues a decommission until it is complete or taken back. So the operator may close the console.
+func (n *Node) finishDecommission(ctx context.Context, id keys.NodeID) {
+	for kv.Sleep(ctx, decommissionPoll) == nil {
+		if n.registry.Refresh(ctx, n.dist) != nil {
+			continue
+		}
+		rec, _ := n.registry.Node(id)
+		if rec.State != liveness.Decommissioning {
+			return
+		}
+		_, _ = n.continueDecommission(ctx, rec) // the next round tries again
+	}
+}
