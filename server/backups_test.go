@@ -49,6 +49,7 @@ func TestBackupBeforeFinalization(t *testing.T) {
 	c, admin := connectTo(t, ctx, n), n.Admin()
 	defer admin.Close()
 	c.must(ctx, "CREATE TABLE t AS SELECT 7 AS v")
+	require.Equal(t, "55000", code(c.exec(ctx, "ALTER SYSTEM SET max_prepared_transactions = 0")))
 	require.Equal(t, "55000", code(c.exec(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))))
 	_, err := admin.Backup(ctx, sql.BackupRequest{BackupTarget: sql.BackupTarget{URL: dir, Key: make([]byte, 32)}}, nil)
 	require.ErrorContains(t, err, "finalised")

@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -308,4 +310,52 @@ func TestPreparedLocks(t *testing.T) {
 	rows, err = a.query(ctx, "SELECT parent FROM child ORDER BY 1")
 	require.NoError(t, err)
 	require.Equal(t, []string{"[1]", "[5]"}, rows)
+}
+
+func TestMaxPreparedTransactions(t *testing.T) {
+	t.Parallel()
+	ctx, n := t.Context(), startNode(t, inMemory())
+	root, user := connectTo(t, ctx, n), connectTo(t, ctx, n)
+	root.must(ctx, "CREATE ROLE app")
+	user.must(ctx, "SET ROLE app")
+	require.Equal(t, "[262143]", user.line("SHOW max_prepared_transactions"))
+	require.Equal(t, "42501", code(user.exec(ctx, "ALTER SYSTEM SET max_prepared_transactions = 1")))
+	require.Equal(t, "55P02", code(user.exec(ctx, "SET max_prepared_transactions = 1")))
+	require.Equal(t, "55P02", code(user.exec(ctx, "ALTER ROLE app SET max_prepared_transactions = 1")))
+	require.Equal(t, "22023", code(root.exec(ctx, "ALTER SYSTEM SET max_prepared_transactions = -1")))
+
+	// The value 0 also stops an open transaction. Those that are already prepared can still be decided.
+	user.must(ctx, "BEGIN; PREPARE TRANSACTION 'early'")
+	user.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM pg_class")
+	root.must(ctx, "ALTER SYSTEM SET max_prepared_transactions = 0")
+	require.Equal(t, "55000", code(user.exec(ctx, "PREPARE TRANSACTION 'late'")))
+	require.Equal(t, byte('I'), user.c.TxStatus())
+	require.Equal(t, "[0]", user.line("SHOW max_prepared_transactions"))
+	user.must(ctx, "COMMIT PREPARED 'early'")
+
+	// The limit is exact for concurrent sessions.
+	root.must(ctx, "ALTER SYSTEM SET max_prepared_transactions = 2")
+	results, start := make(chan error), make(chan struct{})
+	for i := range 8 {
+		c := connectTo(t, ctx, n)
+		go func() {
+			<-start
+			results <- c.exec(ctx, fmt.Sprintf("BEGIN; PREPARE TRANSACTION 'p%d'", i))
+		}()
+	}
+	close(start)
+	var refused []string
+	for range 8 {
+		if err := <-results; err != nil {
+			refused = append(refused, code(err))
+		}
+	}
+	require.Equal(t, slices.Repeat([]string{"53200"}, 6), refused)
+
+	gid := strings.Trim(root.line("SELECT min(gid) FROM pg_prepared_xacts"), "[]")
+	root.must(ctx, "ROLLBACK PREPARED '"+gid+"'")
+	user.must(ctx, "BEGIN; PREPARE TRANSACTION 'second'")
+	require.Equal(t, "53200", code(user.exec(ctx, "BEGIN; PREPARE TRANSACTION 'third'")))
+	root.must(ctx, "ALTER SYSTEM RESET max_prepared_transactions")
+	user.must(ctx, "BEGIN; PREPARE TRANSACTION 'third'")
 }

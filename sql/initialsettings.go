@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/hba"
@@ -113,6 +114,11 @@ func (s *schemaSession) Setting(stmt *ast.AlterSetting) (name, value string, err
 			name = v.Name
 		}
 		return name, "", nil
+	}
+	// Nodes of release 0.3.0 would not enforce the limit. It protects the readers of the history, so it shares their feature.
+	if strings.EqualFold(name, settings.MaxPrepared) && !s.srv.cfg.ClusterVersion.Active(clusterversion.History) {
+		return "", "", sqlstate.New(sqlstate.ObjectNotInPrereqState, "changing %s needs a finalised upgrade", settings.MaxPrepared).
+			WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
 	}
 	if stmt.Set.FromCurrent {
 		value, err = session.setting(name)

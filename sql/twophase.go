@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
@@ -49,6 +50,9 @@ func (s *Session) prepareAs(gid string) error {
 	}
 	t := s.ensureTxn()
 	switch {
+	case s.srv.maxPrepared() == 0:
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "prepared transactions are disabled").
+			WithHint("Set max_prepared_transactions to a nonzero value.")
 	case s.notices.Pending():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has executed LISTEN, UNLISTEN, or NOTIFY")
 	case s.holdsCursor():
@@ -120,6 +124,9 @@ func (srv *Server) reserveGID(ctx context.Context, p *catalog.Prepared) error {
 				return err
 			}
 		}
+		if err := srv.checkPreparedLimit(ctx, t, p.GID); err != nil {
+			return err
+		}
 		for _, key := range p.Marks {
 			if err := t.Put(ctx, key, []byte(p.GID)); err != nil {
 				return err
@@ -127,6 +134,43 @@ func (srv *Server) reserveGID(ctx context.Context, p *catalog.Prepared) error {
 		}
 		return t.Put(ctx, catalog.PreparedKey(p.GID), p.Encode())
 	})
+}
+
+// maxPrepared returns the setting max_prepared_transactions. It uses the newest catalog, so that the setting also applies to
+// transactions that began before its change.
+func (srv *Server) maxPrepared() int {
+	return settings.PreparedLimit(catalog.SystemSetting(srv.cfg.Catalog.Snapshot().ByID(catalog.ClusterSettings), settings.MaxPrepared))
+}
+
+// checkPreparedLimit returns an error if the cluster has no room for the row that t is about to write for gid.
+func (srv *Server) checkPreparedLimit(ctx context.Context, t *txn.Txn, gid string) error {
+	limit := srv.maxPrepared()
+	if limit == settings.PreparedUnlimited {
+		return nil
+	}
+	if _, _, err := t.Get(ctx, catalog.PreparedCountKey(), txn.Locking{Strength: kv.LockUpdate}); err != nil {
+		return err
+	}
+	// This read is not a part of t, so it sees the rows of all earlier holders of the lock.
+	rows, err := catalog.PreparedTransactions(ctx, srv.catalogDB())
+	if err != nil || len(rows) < limit {
+		return err
+	}
+	count := 0
+	for _, row := range rows {
+		rec, err := row.Record(ctx, srv.catalogDB())
+		if err != nil {
+			return err
+		}
+		if row.GID != gid && row.Stands(rec) {
+			count++
+		}
+	}
+	if count < limit {
+		return nil
+	}
+	return sqlstate.New(sqlstate.OutOfMemory, "maximum number of prepared transactions reached").
+		WithHint("Increase max_prepared_transactions (currently %d).", limit)
 }
 
 // finishPrepared executes COMMIT PREPARED and ROLLBACK PREPARED.

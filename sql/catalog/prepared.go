@@ -93,6 +93,9 @@ func (p *Prepared) Holds() bool {
 // PreparedKey returns the key of the row for an identifier.
 func PreparedKey(gid string) keys.Key { return append(append(SystemKey(SysPrepared), 'g'), gid...) }
 
+// PreparedCountKey returns a key without a row. A lock on it orders the transactions that count the rows before they add one.
+func PreparedCountKey() keys.Key { return append(SystemKey(SysPrepared), 'c') }
+
 // PreparedMarker returns the key of the marker that the transaction writes.
 func PreparedMarker(gid string, id kv.TxnID) keys.Key {
 	return append(append(append(SystemKey(SysPrepared), 'm'), gid...), id[:]...)

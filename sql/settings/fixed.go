@@ -114,7 +114,6 @@ var fixed = []Variable{
 	{Name: "max_pred_locks_per_page", Kind: Integer, Context: Sighup, Boot: "2", Max: 2147483647, Category: "Lock Management", Desc: "Sets the maximum number of predicate-locked tuples per page."},
 	{Name: "max_pred_locks_per_relation", Kind: Integer, Context: Sighup, Boot: "-2", Min: -2147483648, Max: 2147483647, Category: "Lock Management", Desc: "Sets the maximum number of predicate-locked pages and tuples per relation."},
 	{Name: "max_pred_locks_per_transaction", Kind: Integer, Context: Postmaster, Boot: "2147483647", Min: 10, Max: 2147483647, Category: "Lock Management", Desc: "Sets the maximum number of predicate locks per transaction."},
-	{Name: "max_prepared_transactions", Kind: Integer, Context: Postmaster, Boot: "262143", Max: 262143, Category: "Resource Usage / Memory", Desc: "Sets the maximum number of simultaneously prepared transactions."},
 	{Name: "max_replication_slots", Kind: Integer, Context: Postmaster, Boot: "100", Max: 262143, Category: "Replication / Sending Servers", Desc: "Sets the maximum number of simultaneously defined replication slots."},
 	{Name: "max_slot_wal_keep_size", Kind: Integer, Context: Sighup, Unit: "MB", Boot: "-1", Min: -1, Max: 2147483647, Category: "Replication / Sending Servers", Desc: "Sets the maximum WAL size that can be reserved by replication slots."},
 	{Name: "max_stack_depth", Kind: Integer, Context: Superuser, Unit: "kB", Boot: "8192", Min: 100, Max: 2147483647, Category: "Resource Usage / Memory", Desc: "Sets the maximum stack depth, in kilobytes."},

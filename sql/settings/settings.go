@@ -616,6 +616,13 @@ func SlotAge(value string) time.Duration {
 	return time.Duration(atoi(raw)) * time.Second
 }
 
+// PreparedLimit converts a value of the setting MaxPrepared from the catalog.
+func PreparedLimit(value string) int {
+	v, _ := Lookup(MaxPrepared)
+	raw, _ := v.Stored(value)
+	return int(atoi(raw))
+}
+
 // StalenessOption is the name of the table option that corresponds to the setting spanlite.max_staleness.
 const StalenessOption = "max_staleness"
 
