@@ -303,7 +303,7 @@ func (w *backupWorker) Run(ctx context.Context, run *job.Run) error {
 	default:
 		progress.Failures++
 	}
-	return cmp.Or(run.Checkpoint(ctx, func(s *job.State) { s.Progress = mustJSON(progress) }), backupError(err))
+	return cmp.Or(run.Note(ctx, func(s *job.State) { s.Progress = mustJSON(progress) }), backupError(err))
 }
 
 func (w *backupWorker) write(ctx context.Context, run *job.Run, spec backupJob) (*backup.Manifest, error) {
@@ -315,10 +315,15 @@ func (w *backupWorker) write(ctx context.Context, run *job.Run, spec backupJob) 
 	return (*Node)(w).writeLayer(ctx, loc, spec.Place, spec.Layer, reportTo(run, spec.Layer))
 }
 
-// reportTo returns a function that shows the progress of a layer in spanlite_jobs.
+// reportTo returns a function that shows the progress of a layer in spanlite_jobs. Each attempt begins with the fraction 0, which
+// keeps the error of the previous attempt.
 func reportTo(run *job.Run, layer backup.Layer) func(context.Context, float64) error {
 	return func(ctx context.Context, fraction float64) error {
-		return run.Checkpoint(ctx, func(s *job.State) { s.Step, s.Fraction = string(layer.Kind)+" backup", fraction })
+		save := run.Checkpoint
+		if fraction == 0 {
+			save = run.Note
+		}
+		return save(ctx, func(s *job.State) { s.Step, s.Fraction = string(layer.Kind)+" backup", fraction })
 	}
 }
 

@@ -304,7 +304,7 @@ func (w *scheduleWorker) Run(ctx context.Context, run *job.Run) error {
 		if err != nil {
 			return err
 		}
-		if progress, err = s.update(ctx, func(p *scheduleProgress) { *p = beginAt(first) }); err != nil {
+		if progress, err = s.update(ctx, s.run.Note, func(p *scheduleProgress) { *p = beginAt(first) }); err != nil {
 			return err
 		}
 	}
@@ -320,10 +320,12 @@ func (w *scheduleWorker) Clean(ctx context.Context, run *job.Run) error {
 }
 
 // update calls fn to change the saved progress, and returns the result. fn may be called again with its own result, if the outcome
-// of a commit was unknown.
-func (s *scheduleRun) update(ctx context.Context, fn func(*scheduleProgress)) (p scheduleProgress, err error) {
+// of a commit was unknown. save is Checkpoint after a layer has been written, and otherwise Note.
+func (s *scheduleRun) update(
+	ctx context.Context, save func(context.Context, func(*job.State)) error, fn func(*scheduleProgress),
+) (p scheduleProgress, err error) {
 	var malformed error
-	err = s.run.Checkpoint(ctx, func(state *job.State) {
+	err = save(ctx, func(state *job.State) {
 		p = scheduleProgress{}
 		if malformed = json.Unmarshal(state.Progress, &p); malformed == nil {
 			fn(&p)
@@ -343,7 +345,7 @@ func (s *scheduleRun) retryBackups(ctx context.Context, p scheduleProgress) erro
 		}
 		s.n.log.Warn("a backup of a schedule failed", "schedule", s.Name, "error", err)
 		failure := sqlstate.From(backupError(err))
-		if p, err = s.update(ctx, func(p *scheduleProgress) { p.Failure = failure.Message }); err != nil {
+		if p, err = s.update(ctx, s.run.Note, func(p *scheduleProgress) { p.Failure = failure.Message }); err != nil {
 			return err
 		}
 		if err := kv.Sleep(ctx, backupRetryPause); err != nil {
@@ -360,7 +362,7 @@ func (s *scheduleRun) writeBackups(ctx context.Context, p scheduleProgress) (err
 			if _, err := s.n.writeLayer(ctx, s.loc, s.place(), layer, reportTo(s.run, layer)); err != nil {
 				return err
 			}
-			p, err = s.update(ctx, func(p *scheduleProgress) {
+			p, err = s.update(ctx, s.run.Checkpoint, func(p *scheduleProgress) {
 				if p.Pending, p.Backup, p.Failure = rest, layer.UpTo, ""; layer.Kind == backup.Full {
 					p.Full = layer.UpTo
 				}
@@ -374,7 +376,7 @@ func (s *scheduleRun) writeBackups(ctx context.Context, p scheduleProgress) (err
 		if err != nil {
 			return err
 		}
-		if p, err = s.update(ctx, func(p *scheduleProgress) { p.Pending = pending }); err != nil {
+		if p, err = s.update(ctx, s.run.Note, func(p *scheduleProgress) { p.Pending = pending }); err != nil {
 			return err
 		}
 	}
@@ -436,7 +438,7 @@ func (s *scheduleRun) archive(ctx context.Context, after hlc.Timestamp) error {
 		if _, err := s.n.writeLayer(ctx, s.loc, s.place(), layer, nil); err != nil {
 			return err
 		}
-		if _, err := s.update(ctx, func(p *scheduleProgress) { p.Archived = layer.UpTo }); err != nil {
+		if _, err := s.update(ctx, s.run.Checkpoint, func(p *scheduleProgress) { p.Archived = layer.UpTo }); err != nil {
 			return err
 		}
 		after = layer.UpTo

@@ -205,7 +205,6 @@ func TestBackupsAndGarbageCollection(t *testing.T) {
 	require.Zero(t, protected)
 }
 
-// TestRetention checks that a schedule deletes old backups, and that all moments of the retention stay restorable meanwhile.
 func TestArchivingOutlastsFailingBackup(t *testing.T) {
 	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
 	c := connectTo(t, ctx, n)
@@ -241,6 +240,29 @@ func TestArchivingOutlastsFailingBackup(t *testing.T) {
 	c.await(fmt.Sprintf("SELECT last_backup = '%s', error IS NULL FROM spanlite_backup_schedules", backup.FormatTime(next.UpTo)), "[t t]")
 }
 
+// TestScheduleKeepsError checks that a new attempt at a backup does not clear the error of the previous one.
+func TestScheduleKeepsError(t *testing.T) {
+	t.Parallel()
+	ctx, n := t.Context(), startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v")
+	c.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT * FROM t; CREATE TABLE u (); PREPARE TRANSACTION 'stuck'")
+	c.must(ctx, "UPDATE t SET v = 2")
+	require.NoError(t, (*backups)(n).CreateSchedule(ctx, sql.BackupSchedule{
+		BackupTarget: sql.BackupTarget{URL: t.TempDir()}, Name: "s", Recurring: "@yearly",
+	}))
+	const failing = "SELECT error LIKE '%stuck%' FROM spanlite_backup_schedules"
+	c.await(failing, "[t]")
+
+	// The next attempt begins after 100 ms.
+	for began := time.Now(); time.Since(began) < time.Second; {
+		require.Equal(t, "[t]", c.line(failing))
+	}
+	c.must(ctx, "ROLLBACK PREPARED 'stuck'")
+	c.await("SELECT last_backup IS NOT NULL, error IS NULL FROM spanlite_backup_schedules", "[t t]")
+}
+
+// TestRetention checks that a schedule deletes old backups, and that all moments of the retention stay restorable meanwhile.
 func TestRetention(t *testing.T) {
 	const retention = time.Second
 	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())

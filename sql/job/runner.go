@@ -70,8 +70,8 @@ type Run struct {
 	Runner *Runner
 }
 
-// Checkpoint lets fn modify the saved state of the job. fn may be called more than once. Checkpoint returns ErrTaken if the job no
-// longer belongs to this Run.
+// Checkpoint lets fn modify the saved state of the job. It stands for progress, so it clears the job's error. fn may be called more
+// than once. Checkpoint returns ErrTaken if the job no longer belongs to this Run.
 func (run *Run) Checkpoint(ctx context.Context, fn func(*State)) error {
 	return run.Runner.q.db.Run(ctx, func(ctx context.Context, txn catalog.Txn) error { return run.CheckpointIn(ctx, txn, fn) })
 }
@@ -85,6 +85,12 @@ func (run *Run) CheckpointIn(ctx context.Context, txn catalog.Txn, fn func(*Stat
 			j.Code, j.Error = "", ""
 		}
 	})
+	return err
+}
+
+// Note is like Checkpoint for a change that is not progress, such as the start of a step. It keeps the job's error.
+func (run *Run) Note(ctx context.Context, fn func(*State)) error {
+	_, err := run.Runner.update(ctx, run.Job, func(j *Job) { fn(&j.State) })
 	return err
 }
 
