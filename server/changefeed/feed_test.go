@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -138,6 +139,29 @@ func TestMessages(t *testing.T) {
 "key":[1],"before":{"k":1,"u":2},"after":null}
 "truncate":true}
 `, strings.ReplaceAll(timestamp.ReplaceAllString(string(files(t, dir)), "TS"), `{"table":"public.t","updated":"TS",`, ""))
+}
+
+// TestObjectIdentifiers checks the documented difference from to_json.
+func TestObjectIdentifiers(t *testing.T) {
+	n := start(t, `CREATE TABLE t (k int PRIMARY KEY, c regclass, a regclass[], builtin regtype, own regtype);
+		INSERT INTO t VALUES (1, 'pg_class', '{pg_class}', 'int4', 't')`)
+	dir := t.TempDir()
+	job := n.exec("CREATE CHANGEFEED FOR TABLE t INTO '%s' WITH initial_scan = 'only'", dir)[0]
+	n.await("SELECT status = 'succeeded' FROM spanlite_jobs WHERE job = %s", job)
+	own := n.exec("SELECT own::oid FROM t")[0]
+	require.Contains(t, string(files(t, dir)), `{"k":1,"c":"1259","a":["1259"],"builtin":"integer","own":"`+own+`"}`)
+}
+
+// TestLongMessage checks that a message which exceeds the size of a file gets a file of its own.
+func TestLongMessage(t *testing.T) {
+	n := start(t, `CREATE TABLE t (k int PRIMARY KEY, v text); INSERT INTO t VALUES (1, ''), (2, repeat('x', 5 << 20)), (3, '')`)
+	dir := t.TempDir()
+	job := n.exec("CREATE CHANGEFEED FOR TABLE t INTO '%s' WITH initial_scan = 'only'", dir)[0]
+	n.await("SELECT status = 'succeeded' FROM spanlite_jobs WHERE job = %s", job)
+	names, err := filepath.Glob(filepath.Join(dir, "*", "*.ndjson"))
+	require.NoError(t, err)
+	require.Len(t, names, 3)
+	require.Greater(t, len(files(t, dir)), 5<<20)
 }
 
 // TestSchemaChanges runs statements that change rows without writing them. One feed follows them one by one. Another starts

@@ -117,7 +117,7 @@ func (e *encoder) row(leaf *catalog.Table, row types.Row) {
 	e.buf = append(e.buf, '}')
 }
 
-// value appends a value as to_json returns it, but on one line.
+// value appends a value as to_json returns it, but on one line. Types such as regclass give OIDs, because only sessions resolve names.
 func (e *encoder) value(t *types.T, d types.Datum) {
 	if e.err != nil {
 		return
