@@ -440,3 +440,25 @@ func TestReplicationErrors(t *testing.T) {
 		require.Equal(t, "42501", code(c.exec(ctx, "SELECT "+call)), call)
 	}
 }
+
+func TestDropDatabaseWithActiveSlot(t *testing.T) {
+	t.Parallel()
+	ctx, n := t.Context(), startNode(t, inMemory())
+	c := connectTo(t, ctx, n)
+	// A temporary slot is active as long as its session exists.
+	consumers := map[string]client{}
+	for _, name := range []string{"polite", "forced"} {
+		c.must(ctx, "CREATE DATABASE "+name)
+		consumers[name] = connectToDatabase(t, ctx, n, name)
+		consumers[name].must(ctx, fmt.Sprintf("SELECT pg_create_logical_replication_slot('%s', 'pgoutput', true)", name))
+	}
+	err := c.exec(ctx, "DROP DATABASE polite")
+	require.Equal(t, "55006", code(err))
+	require.ErrorContains(t, err, `database "polite" is used by an active logical replication slot`)
+
+	// Neither a consumer that has just left nor the slot of another database is in the way.
+	require.NoError(t, consumers["polite"].c.Close(ctx))
+	c.must(ctx, "DROP DATABASE polite")
+	c.must(ctx, "DROP DATABASE forced WITH (FORCE)")
+	require.Empty(t, c.line("SELECT slot_name FROM pg_replication_slots"))
+}

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"context"
 	"strconv"
 	"time"
 
@@ -68,6 +69,11 @@ func (s *Session) reviewSlots(coll *catalog.Collection) {
 	if err := s.srv.slots.Review(&s.ctx); err != nil {
 		s.srv.cfg.Logger.Warn("cannot apply a change to the replication slots", "error", err)
 	}
+}
+
+// ActiveSlots implements schemachange.Session.
+func (s *schemaSession) ActiveSlots(ctx context.Context, database catalog.ID) (int, error) {
+	return s.srv.slots.CountActive(ctx, database)
 }
 
 // requireReplication returns an error if a role may not use slots. A slot shows the rows of all tables, whatever their privileges.

@@ -164,6 +164,8 @@ type Session interface {
 	Fill(ctx context.Context, t *catalog.Table, sql string) error
 	// Jobs returns the runner for the jobs of subscriptions.
 	Jobs() *job.Runner
+	// ActiveSlots returns the number of replication slots of a database that are in use.
+	ActiveSlots(ctx context.Context, database catalog.ID) (int, error)
 	// Fire runs a statement-level trigger.
 	Fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType) error
 	// FireEvent runs the function of an event trigger.

@@ -111,6 +111,8 @@ func (n *node) Fill(context.Context, *catalog.Table, string) error {
 	return sqlstate.Unsupported("queries in this test")
 }
 
+func (n *node) ActiveSlots(context.Context, catalog.ID) (int, error) { return 0, nil }
+
 // text returns a stored expression as SQL.
 func (n *node) text(t *catalog.Table, e *catalog.Expr) string {
 	text, err := plan.StoredText(context.Background(), n.PlanContext(), t, e.SQL)

@@ -202,6 +202,11 @@ func (x *statement) dropDatabase(stmt *ast.DropDatabase) error {
 	if id == x.coll.Path.Database {
 		return sqlstate.New(sqlstate.ObjectInUse, "cannot drop the currently open database")
 	}
+	if !stmt.Force {
+		if err := x.checkNoActiveSlots(old.Head()); err != nil {
+			return err
+		}
+	}
 	db, err := x.mutable(id)
 	if err != nil {
 		return err
@@ -236,4 +241,17 @@ func (x *statement) dropDatabase(stmt *ast.DropDatabase) error {
 		return err
 	}
 	return x.coll.Remove(x.ctx, db)
+}
+
+// checkNoActiveSlots returns an error if a consumer uses a replication slot of a database.
+func (x *statement) checkNoActiveSlots(db *catalog.Header) error {
+	n, err := x.s.ActiveSlots(x.ctx, db.ID)
+	if err != nil || n == 0 {
+		return err
+	}
+	e := sqlstate.New(sqlstate.ObjectInUse, "database %q is used by an active logical replication slot", db.Name)
+	if n == 1 {
+		return e.WithDetail("There is 1 active slot.")
+	}
+	return e.WithDetail("There are %d active slots.", n)
 }

@@ -85,3 +85,6 @@ func (w *worker) Within(*catalog.Schema, func() error) error {
 func (w *worker) Fill(context.Context, *catalog.Table, string) error {
 	return sqlstate.Unsupported("queries in the background")
 }
+func (w *worker) ActiveSlots(context.Context, catalog.ID) (int, error) {
+	return 0, sqlstate.Unsupported("replication slots in the background")
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -238,6 +239,32 @@ func (st *Store) Acquire(ctx context.Context, name string, pid uint32) (*Lease, 
 func (st *Store) Drop(ctx context.Context, name string, wait bool) error {
 	_, err := st.whenFree(ctx, name, wait, func(*Slot) (*Slot, error) { return nil, nil })
 	return err
+}
+
+// CountActive returns the number of active slots of a database. Like whenFree, it waits until a holder renews its lease. So the
+// result is 0 if all holders are dead or are about to release their slots.
+func (st *Store) CountActive(ctx context.Context, database catalog.ID) (int, error) {
+	heldUntil := map[string]hlc.Timestamp{}
+	for {
+		all, err := st.List(ctx)
+		if err != nil {
+			return 0, err
+		}
+		active, renewed := 0, false
+		for _, s := range all {
+			if s.Database == database && s.Active(st.DB.Now()) {
+				before, seen := heldUntil[s.Name]
+				active, renewed = active+1, renewed || seen && before != s.HeldUntil
+				heldUntil[s.Name] = s.HeldUntil
+			}
+		}
+		if active == 0 || renewed {
+			return active, nil
+		}
+		if err := kv.Sleep(ctx, pollInterval); err != nil {
+			return 0, err
+		}
+	}
 }
 
 // whenFree is update for a slot that is not active. Without wait, it fails as soon as the holder renews its lease. So it
