@@ -1,5 +1,7 @@
--- Spanlite has all settings of PostgreSQL, with the same types, contexts, units and limits.
-select name, vartype, context, unit, min_val, max_val, enumvals, category, short_desc from pg_settings
+-- Spanlite has all settings of PostgreSQL, with the same types, contexts, units and limits. Only max_prepared_transactions needs no
+-- restart.
+select name, vartype, case name when 'max_prepared_transactions' then 'sighup' else context end as context,
+       unit, min_val, max_val, enumvals, category, short_desc from pg_settings
  where name not like 'spanlite.%' and name not like 'plpgsql.%' and name not in ('hba_rules', 'transaction_timeout', 'extension_destdir')
    and name not in ('client_connection_check_interval', 'tcp_keepalives_count', 'tcp_keepalives_idle', 'tcp_keepalives_interval')
  order by name collate "C";
