@@ -148,6 +148,7 @@ func (n *Node) registerCalls() {
 	n.registerUpgradeCalls()
 	n.registerRecoveryCalls()
 	n.registerBackupCalls()
+	n.registerDoctorCalls()
 	handle(n, callSessions, func(context.Context, none) (all []sql.Activity, err error) {
 		if n.stage.Load() >= stageSQL {
 			all = n.sql.Activities()

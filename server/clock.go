@@ -158,6 +158,8 @@ func makeDir(fs vfs.FS, dir string) error {
 // raiseClockBound stores a bound that is clockAhead in the future. It overwrites the open file f, which costs much less than a new
 // file. A crash leaves the old or the new bytes, because they are in one sector.
 func (n *Node) raiseClockBound(f vfs.File) error {
+	n.diskWatch.Begin(time.Now())
+	defer func() { n.diskWatch.End(time.Now()) }()
 	bound := n.clock.Peek().Add(clockAhead)
 	if _, err := f.WriteAt(binary.LittleEndian.AppendUint64(nil, uint64(bound)), 0); err != nil {
 		return err

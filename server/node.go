@@ -63,6 +63,7 @@ type Node struct {
 	storageKV // the layers from the disk to transactions
 	sqlLayer  // the layers from the catalog to the clients
 	lifecycle // start and stop
+	diagnosis // see findings.go
 }
 
 // logs has the files that a node writes in addition to its log.
@@ -288,7 +289,7 @@ func (n *Node) openEngine(context.Context) error {
 		Corruption:      func(e *storage.CorruptionError) { n.fatal(e) },
 		DiskFull:        func() { n.log.Error("disk is full", "store", n.dir) },
 		DiskSlow:        func(path string, d time.Duration) { n.log.Warn("disk is slow", "file", path, "took", d) },
-		BackgroundError: func(err error) { n.log.Error("state engine", "error", err) },
+		BackgroundError: func(err error) { n.diskWatch.Fail(time.Now()); n.log.Error("state engine", "error", err) },
 		WriteStall: func(begin bool, reason string) {
 			if begin {
 				n.log.Warn("writes wait for the state engine", "reason", reason)

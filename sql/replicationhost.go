@@ -224,6 +224,9 @@ func (s *Session) startReplication(c *replication.Start) error {
 	return s.client.Complete(Tag{Name: "COPY", HasCount: true})
 }
 
+// Slots returns the replication slots of the cluster.
+func (srv *Server) Slots(ctx context.Context) ([]*slot.Slot, error) { return srv.slots.List(ctx) }
+
 // ReplicationSlots implements system.Host.
 func (h *viewHost) ReplicationSlots(emit func(system.ReplicationSlot) error) error {
 	all, err := h.srv.slots.List(&h.ctx)

@@ -113,15 +113,16 @@ var mayImport = []struct{ pkg, may string }{
 	{"pgwire", "sql sql/settings sql/sqlstate sql/types"},
 
 	// A node and its users. The server connects the layers, so it imports all of them.
+	{"server/doctor", ""},
 	{"server/objectstore", ""},
 	{"server/changefeed", "kv server/objectstore sql/ast sql/catalog sql/expr sql/expr/builtins sql/job sql/logical sql/sqlstate sql/types"},
 	{"server/backup", "server/objectstore sql/catalog sql/job sql/sequence"},
 	{"server/console", "pgwire"},
-	{"server", "server/backup server/console server/changefeed server/objectstore kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
+	{"server", "server/backup server/doctor server/console server/changefeed server/objectstore kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
 	{".", "pgwire server"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client
-	{"cmd/spanlite", "server server/backup server/objectstore sql cmd/spanlite/workload"}, // sql is only for the types of administrative calls
+	{"cmd/spanlite", "server server/backup server/doctor server/objectstore sql cmd/spanlite/workload"}, // sql is only for the types of administrative calls
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.

@@ -41,7 +41,7 @@ func newRoot() *cobra.Command {
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return usageError{fmt.Errorf("%w\ntry '%s --help'", err, cmd.CommandPath())}
 	})
-	root.AddCommand(newStart(), newInit(), newDemo(), newTestServer(), newSQL(), newNode(), newRange(), newUpgrade(), newBackup(), newRestore(), newCert(), newWorkload(), newDebug(), newVersion())
+	root.AddCommand(newStart(), newInit(), newDemo(), newTestServer(), newSQL(), newNode(), newRange(), newUpgrade(), newBackup(), newRestore(), newCert(), newWorkload(), newDoctor(), newDebug(), newVersion())
 	for _, c := range root.Commands() {
 		if c.RunE != nil && c.Args == nil {
 			c.Args = noArgs

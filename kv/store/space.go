@@ -27,7 +27,8 @@ const (
 	scarceGCTTL = 10 * time.Minute
 )
 
-func spaceReserve(capacity int64) int64 { return min(spaceReserveMax, capacity/4) }
+// SpaceReserve returns the free space in bytes below which a store on a disk of this capacity accepts no new data.
+func SpaceReserve(capacity int64) int64 { return min(spaceReserveMax, capacity/4) }
 
 // scarceSpace has the stores that cannot accept new data. The value is the free space of the disk in bytes, or -1 if the store is
 // silent.
@@ -46,13 +47,13 @@ func (s *Store) watchSpace(ctx context.Context) {
 		capacity, available := s.cfg.Disk()
 		s.findScarceSpace(capacity, available)
 		// Truncate the log early. Garbage collection also writes to the log, which could otherwise use up the reserve.
-		if scarce := s.scarce.Load(); scarce != nil && s.host.LogBytes() > spaceReserve(capacity)/4 {
+		if scarce := s.scarce.Load(); scarce != nil && s.host.LogBytes() > SpaceReserve(capacity)/4 {
 			if _, own := (*scarce)[s.id.Store]; own {
 				_ = s.host.TruncateLog(true) // ignore the error: if the disk is full, a write will report it
 			}
 		}
 		wait := spaceWatchMax
-		if available < 8*spaceReserve(capacity) {
+		if available < 8*SpaceReserve(capacity) {
 			wait = spaceWatchMin
 		}
 		t.Reset(tick.Until(min(wait, s.cfg.PulseInterval)))
@@ -69,7 +70,7 @@ func (s *Store) findScarceSpace(capacity, available int64) {
 		switch {
 		case !st.Alive:
 			scarce[st.Store] = -1
-		case load.CapacityBytes > 0 && load.AvailableBytes < spaceReserve(load.CapacityBytes):
+		case load.CapacityBytes > 0 && load.AvailableBytes < SpaceReserve(load.CapacityBytes):
 			scarce[st.Store], any = load.AvailableBytes, true
 		}
 	}

@@ -1,0 +1,141 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/server/doctor"
+	"github.com/spanlite/spanlite/sql"
+)
+
+func newDoctor() *cobra.Command {
+	var a admin
+	cmd := &cobra.Command{
+		Use:   "doctor",
+		Short: "Find what is wrong with a cluster, and print the commands that fix it",
+		Long: `Check nodes, disks, clocks, certificates, ranges, backups, jobs and transactions. Print each
+finding with a command that fixes it, the worst first. The check takes at most two seconds,
+changes nothing, and needs no quorum. It reads no data of users: 'spanlite debug check' does.
+
+The exit code is 1 if a finding is critical or a warning, or if the node does not answer.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if a.format != "text" && a.format != "json" {
+				return usageError{fmt.Errorf("unknown --format %q: want text or json", a.format)}
+			}
+			return a.run(func(ctx context.Context, c *server.AdminClient) error {
+				d, err := c.Diagnose(ctx)
+				if err != nil {
+					return err
+				}
+				target := remedyTarget{certsDir: a.certsDir, sqlAddr: d.SQLAddr}
+				if cmd.Flags().Changed("host") {
+					target.host = a.host
+				}
+				for i := range d.Findings {
+					d.Findings[i].Remedy = target.complete(d.Findings[i].Remedy)
+				}
+				return printFindings(os.Stdout, d.Findings, a.format)
+			})
+		},
+	}
+	a.addFlags(cmd)
+	cmd.Flags().StringVar(&a.format, "format", "text", "output format: text or json")
+	return cmd
+}
+
+// printFindings writes the findings. It returns an error if some need attention.
+func printFindings(w io.Writer, findings []doctor.Finding, format string) error {
+	problems := 0
+	for _, f := range findings {
+		if f.Severity != doctor.Notice {
+			problems++
+		}
+	}
+	if format == "json" {
+		enc := json.NewEncoder(w)
+		enc.SetIndent("", "  ")
+		enc.SetEscapeHTML(false)
+		if err := enc.Encode(findings); err != nil {
+			return err
+		}
+	} else {
+		for _, f := range findings {
+			fmt.Fprintf(w, "%s: %s [%s]\n    $ %s\n    %s\n\n", f.Severity, f.Message, f.Check, f.Remedy, f.Hint)
+		}
+		if problems == 0 {
+			fmt.Fprintln(w, "The cluster is healthy.")
+		}
+	}
+	switch problems {
+	case 0:
+		return nil
+	case 1:
+		return errors.New("1 finding needs attention")
+	}
+	return fmt.Errorf("%d findings need attention", problems)
+}
+
+// remedyTarget says how the user reaches the cluster. host is empty if the default does.
+type remedyTarget struct{ host, certsDir, sqlAddr string }
+
+// complete adds the arguments with which a command reaches the cluster.
+func (t remedyTarget) complete(remedy string) string {
+	words := strings.SplitN(remedy, " ", 3)
+	if len(words) < 2 || words[0] != "spanlite" {
+		return remedy
+	}
+	switch words[1] {
+	case "sql":
+		return remedy + " " + shellQuote(t.url())
+	case "backup", "debug", "doctor", "node", "range", "upgrade":
+		if t.host != "" {
+			remedy += " --host=" + shellQuote(t.host)
+		}
+		if t.certsDir != "" {
+			remedy += " --certs-dir=" + shellQuote(t.certsDir)
+		}
+	}
+	return remedy
+}
+
+// url returns the URL with which root connects. It prefers the name in --host, because the node's certificate is known to have it.
+func (t remedyTarget) url() string {
+	addr := t.sqlAddr
+	if _, port, err := net.SplitHostPort(addr); err == nil && t.host != "" && t.certsDir != "" {
+		host := t.host
+		if name, _, err := net.SplitHostPort(host); err == nil {
+			host = name
+		}
+		addr = net.JoinHostPort(host, port)
+	}
+	u := url.URL{Scheme: "postgresql", User: url.User(sql.RootUser), Host: addr, Path: sql.DefaultDatabase}
+	if t.certsDir != "" {
+		file := func(name string) string {
+			return strings.ReplaceAll(url.QueryEscape(filepath.Join(t.certsDir, name)), "%2F", "/")
+		}
+		u.RawQuery = fmt.Sprintf("sslmode=verify-full&sslrootcert=%s&sslcert=%s&sslkey=%s", file("ca.crt"), file("client.root.crt"), file("client.root.key"))
+	}
+	return u.String()
+}
+
+var plainWord = regexp.MustCompile(`^[\w./:@=-]+$`)
+
+// shellQuote returns a word that a shell reads as s.
+func shellQuote(s string) string {
+	if plainWord.MatchString(s) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}

@@ -1,0 +1,160 @@
+package doctor
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// A disk is slow if its syncs usually take slowSync. Leases move away from it at the same limit.
+	slowSync = 100 * time.Millisecond
+	// A sync that takes stallTime is a stall. A disk is failing if it has had stallsMax of them among its last syncs.
+	stallTime = time.Second
+	stallsMax = 3
+	// hangTime is how long a write may wait until the disk counts as hanging.
+	hangTime = 2 * time.Second
+	// errorMemory is how long an error of the disk is reported.
+	errorMemory = 10 * time.Minute
+	// usualOf is the number of syncs whose median is the usual time.
+	usualOf = 9
+)
+
+// Disk describes the recent behaviour of a disk.
+type Disk struct {
+	// Waiting is how long the oldest unfinished write has waited.
+	Waiting time.Duration `json:"waiting,omitempty"`
+	// Usual is the median time of the last syncs, or 0 if there were too few.
+	Usual time.Duration `json:"usual"`
+	// Stalls counts the recent syncs that took very long, and Longest is the time of the slowest one.
+	Stalls  int           `json:"stalls,omitempty"`
+	Longest time.Duration `json:"longest"`
+	// Errors counts the recent failures of reads and writes that the node has survived.
+	Errors int `json:"errors,omitempty"`
+}
+
+// DiskWatch measures a disk by a sync that the node repeats even when it is idle. Its methods never wait for the disk, and are safe
+// for concurrent use. The zero value is ready for use.
+type DiskWatch struct {
+	mu sync.Mutex
+	// began is the start of the running sync, or zero.
+	began time.Time
+	// took is a ring with the times of the last syncs. syncs counts all of them.
+	took  [256]time.Duration
+	syncs int
+	// errors counts the errors since the last pause of errorMemory. failed is the time of the last one.
+	errors int
+	failed time.Time
+}
+
+// Begin records the start of a sync. Only one sync may run at a time.
+func (w *DiskWatch) Begin(now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.began = now
+}
+
+// End records the end of the sync.
+func (w *DiskWatch) End(now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.took[w.syncs%len(w.took)] = now.Sub(w.began)
+	w.syncs++
+	w.began = time.Time{}
+}
+
+// Fail records an error of the disk.
+func (w *DiskWatch) Fail(now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if now.Sub(w.failed) > errorMemory {
+		w.errors = 0
+	}
+	w.errors++
+	w.failed = now
+}
+
+// Disk returns the measurements.
+func (w *DiskWatch) Disk(now time.Time) (d Disk) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.began.IsZero() {
+		d.Waiting = now.Sub(w.began)
+	}
+	if now.Sub(w.failed) <= errorMemory {
+		d.Errors = w.errors
+	}
+	for _, took := range w.took {
+		if d.Longest = max(d.Longest, took); took >= stallTime {
+			d.Stalls++
+		}
+	}
+	if w.syncs >= usualOf {
+		var last [usualOf]time.Duration
+		for i := range last {
+			last[i] = w.took[(w.syncs-1-i)%len(w.took)]
+		}
+		slices.Sort(last[:])
+		d.Usual = last[usualOf/2]
+	}
+	return d
+}
+
+// hangs reports whether a node runs, but waits for its disk.
+func (n Node) hangs() bool {
+	if n.Vitals != nil {
+		return n.Vitals.Disk.Waiting >= hangTime
+	}
+	return n.Impaired && !n.Down
+}
+
+func checkDisks(e *exam) {
+	for _, n := range e.Nodes {
+		var d Disk
+		if n.Vitals != nil {
+			d = n.Vitals.Disk
+		}
+		severity := Warning
+		if len(e.Nodes) == 1 && n.hangs() {
+			severity = Critical
+		}
+		var f *Finding
+		switch {
+		case n.hangs() && n.Vitals == nil:
+			f = e.report(severity, "disk-hangs", n.ID, "%s reports that its disk does not answer, or that its clock has jumped.", n.ID)
+		case n.hangs():
+			f = e.report(severity, "disk-hangs", n.ID, "The disk of %s has not finished a write for %s.", n.ID, period(d.Waiting))
+		case d.Errors > 0:
+			f = e.report(Warning, "disk-errors", n.ID, "The disk of %s has recently failed %s.", n.ID, count(d.Errors, "time"))
+		case d.Usual >= slowSync:
+			f = e.report(Warning, "disk-slow", n.ID, "The disk of %s is slow: a sync takes %s.", n.ID, period(d.Usual))
+		case d.Stalls >= stallsMax:
+			f = e.report(Warning, "disk-slow", n.ID, "The disk of %s has recently stalled %d times, for up to %s.", n.ID, d.Stalls, period(d.Longest))
+		default:
+			continue
+		}
+		if len(e.Nodes) == 1 {
+			f.remedy("dmesg --level=err,warn").hint("Check the disk %s. If it is failing, make a backup and restore it on another one.", n.place())
+			continue
+		}
+		f.remedy("spanlite node decommission %s", n.ID).
+			hint("First check the disk %s, for example with dmesg and iostat. If it is failing, add a node and remove this one.", n.place())
+	}
+}
+
+// A disk is nearly full if less than a tenth of it, or less than twice the reserve, is free.
+func checkSpace(e *exam) {
+	for _, n := range e.Nodes {
+		var f *Finding
+		switch free := n.AvailableBytes; {
+		case n.Down || n.CapacityBytes == 0 || free >= max(n.CapacityBytes/10, 2*n.ReserveBytes):
+			continue
+		case free < n.ReserveBytes:
+			f = e.report(Critical, "disk-full", n.ID, "The disk of %s is full (%s free), so ranges that need this node refuse new rows.", n.ID, size(free))
+		default:
+			f = e.report(Warning, "disk-full", n.ID, "The disk of %s is nearly full: %s of %s are free.", n.ID, size(free), size(n.CapacityBytes))
+		}
+		f.statement("SELECT table_name, sum(bytes) FROM spanlite_ranges GROUP BY 1 ORDER BY 2 DESC LIMIT 10").
+			hint("Enlarge the disk %s, add a node, or delete data. The command lists the largest tables.", n.place())
+	}
+}

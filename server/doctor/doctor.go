@@ -1,0 +1,113 @@
+// Package doctor finds what is wrong with a cluster, and says how to fix it.
+//
+// # Model
+//
+// A node collects Facts, and Examine turns them into findings. The checks are pure functions: they read no clock, disk or network.
+// The console, the view spanlite_findings and 'spanlite doctor' all show the result of Examine.
+//
+// The facts have three sources, because a sick cluster does not provide all of them:
+//
+//	Node     the heartbeats of a node, which need no quorum and no disk
+//	Vitals   the answer of a node about itself; missing if it does not answer
+//	Work     jobs, slots and transactions; missing without a quorum
+//
+// # Rules for a check
+//
+// A healthy cluster has no finding above Notice. This also holds while it starts, splits ranges or moves leases.
+//
+// Members of pg_monitor read the findings, and operators paste the remedies into a shell. So the facts contain no statements, keys,
+// texts of errors or other texts that a user can choose. The exception is the name of a slot, which has only letters, digits and
+// underscores.
+//
+// # Not done here
+//
+// No check reads the data of users. 'spanlite debug check' does this, and its time grows with the data.
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
+// Severity says how urgent a finding is.
+type Severity string
+
+// The severities.
+const (
+	// Critical means that statements fail or wait now, or will within hours.
+	Critical Severity = "critical"
+	// Warning means that the cluster works, but needs attention.
+	Warning Severity = "warning"
+	// Notice means that nothing is broken.
+	Notice Severity = "notice"
+)
+
+func (s Severity) rank() int { return slices.Index([]Severity{Critical, Warning, Notice}, s) }
+
+// Finding is one problem of a cluster.
+type Finding struct {
+	Severity Severity `json:"severity"`
+	// Check names the kind of the problem. Scripts may depend on it.
+	Check string `json:"check"`
+	// Node is the node with the problem, or 0.
+	Node uint32 `json:"node"`
+	// Message is one sentence.
+	Message string `json:"message"`
+	// Remedy is a shell command that fixes the problem, or shows what is needed for that. Words in capitals are placeholders.
+	Remedy string `json:"remedy"`
+	// Hint says when and where to run Remedy. It may be empty.
+	Hint string `json:"hint"`
+}
+
+// checks has all checks. Causes come before their effects, because findings of equal severity keep this order.
+var checks = []func(*exam){
+	checkQuorum, checkDisks, checkDownNodes, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
+	checkDecommissions, checkReplication, checkPlacement, checkCertificates, checkConnections, checkBlockers, checkPrepared,
+	checkSchedules, checkLastBackup, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
+	checkRedundancy, checkMissingFacts, checkNoSchedule,
+}
+
+// Examine returns the findings, the worst first. The result is not nil.
+func Examine(f Facts) []Finding {
+	e := &exam{Facts: f, found: []Finding{}}
+	e.Nodes = slices.DeleteFunc(slices.Clone(f.Nodes), func(n Node) bool { return n.State == Decommissioned })
+	for _, check := range checks {
+		check(e)
+	}
+	slices.SortStableFunc(e.found, func(a, b Finding) int { return cmp.Compare(a.Severity.rank(), b.Severity.rank()) })
+	return e.found
+}
+
+// exam is one run of the checks. Its facts have no decommissioned nodes.
+type exam struct {
+	Facts
+	found []Finding
+}
+
+// report adds a finding. The result is valid until the next call.
+func (e *exam) report(s Severity, check string, node NodeID, format string, args ...any) *Finding {
+	e.found = append(e.found, Finding{Severity: s, Check: check, Node: uint32(node), Message: fmt.Sprintf(format, args...)})
+	return &e.found[len(e.found)-1]
+}
+
+func (f *Finding) remedy(format string, args ...any) *Finding {
+	f.Remedy = fmt.Sprintf(format, args...)
+	return f
+}
+
+// statement sets a remedy that runs SQL. The text must have no characters that a shell expands between double quotes.
+func (f *Finding) statement(format string, args ...any) *Finding {
+	return f.remedy(`spanlite sql -e "`+format+`"`, args...)
+}
+
+func (f *Finding) hint(format string, args ...any) { f.Hint = fmt.Sprintf(format, args...) }
+
+// answering returns the nodes that have Vitals.
+func (e *exam) answering() []Node { return e.nodes(func(n Node) bool { return n.Vitals != nil }) }
+
+func (e *exam) down() []Node { return e.nodes(func(n Node) bool { return n.Down }) }
+
+func (e *exam) nodes(keep func(Node) bool) []Node {
+	return slices.DeleteFunc(slices.Clone(e.Nodes), func(n Node) bool { return !keep(n) })
+}

@@ -1,0 +1,150 @@
+package doctor
+
+import (
+	"time"
+
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// NodeID identifies a node.
+type NodeID = keys.NodeID
+
+// Facts is what one node knows about its cluster at one moment.
+type Facts struct {
+	Now time.Time
+	// Nodes is ordered by id.
+	Nodes []Node
+	// Voters are the nodes with a vote in range 1. Without most of them, the cluster cannot work.
+	Voters []NodeID
+	// Stranded counts the ranges whose replicas are all on nodes that are down. No node has them in its Vitals.
+	Stranded int
+	// MaxOffset and GCTTL are the flags of the node that has collected the facts.
+	MaxOffset, GCTTL time.Duration
+	// Unfinalized is true if the cluster version is lower than the release of this node permits.
+	Unfinalized bool
+	// UnreadableObjects counts the objects of the catalog whose definitions cannot be read.
+	UnreadableObjects int
+	// Work is nil if it could not be read.
+	Work *Work
+}
+
+// State is the state that an operator has requested for a node.
+type State string
+
+// The states.
+const (
+	Live            State = "live"
+	Draining        State = "draining"
+	Decommissioning State = "decommissioning"
+	Decommissioned  State = "decommissioned"
+)
+
+// Node describes a node as the others see it.
+type Node struct {
+	ID            NodeID
+	Addr, Release string
+	State         State
+	// Down is true if the heartbeats of the node have stopped. Silent is the time since the last one.
+	Down   bool
+	Silent time.Duration
+	// Impaired is true if the last heartbeat said that the node's disk does not answer, or that its clock has jumped.
+	Impaired bool
+	// Replicas is the number of replicas on the node. Stuck is true if a decommission has no place for them.
+	Replicas int
+	Stuck    bool
+	// CapacityBytes is the size of the disk, or 0 for a store in memory. The node accepts no new rows below ReserveBytes.
+	CapacityBytes, AvailableBytes, ReserveBytes int64
+	// Clock is nil if there is no recent measurement.
+	Clock *Clock
+	// Vitals is nil if the node has not answered. EarlierRelease is true if its release does not know the question.
+	Vitals         *Vitals
+	EarlierRelease bool
+}
+
+// Clock says how far the clock of a node is ahead of that of the node that has collected the facts.
+type Clock struct{ Ahead, Error time.Duration }
+
+// Vitals is the answer of a node about itself. It travels between nodes as JSON.
+type Vitals struct {
+	Starting bool `json:"starting,omitempty"`
+	Disk     Disk `json:"disk"`
+
+	// Each range is counted by one node of the cluster.
+	Unavailable     int       `json:"unavailable,omitempty"`
+	UnderReplicated Condition `json:"under_replicated,omitzero"`
+	Misplaced       Condition `json:"misplaced,omitzero"`
+	// FailedReplicas have stopped because of an error. DifferingReplicas counts those that have differed from the majority of their
+	// range since the node started.
+	FailedReplicas    int `json:"failed_replicas,omitempty"`
+	DifferingReplicas int `json:"differing_replicas,omitempty"`
+
+	Connections    int `json:"connections"`
+	MaxConnections int `json:"max_connections"`
+	// NodeExpiry and AuthorityExpiry are zero unless the certificate expires soon.
+	NodeExpiry      time.Time `json:"node_expiry,omitzero"`
+	AuthorityExpiry time.Time `json:"authority_expiry,omitzero"`
+	// Unprotected has the addresses on which the node listens without certificates.
+	Unprotected []string `json:"unprotected,omitempty"`
+	// SharedFlags has the flags that must be equal on all nodes, by name.
+	SharedFlags map[string]string `json:"shared_flags,omitempty"`
+}
+
+// Condition counts the ranges that are in a bad state.
+type Condition struct {
+	Ranges int `json:"ranges"`
+	// For is how long there have been such ranges.
+	For time.Duration `json:"for"`
+}
+
+// Work describes what the cluster does for its users.
+type Work struct {
+	Schedules []Schedule
+	// Jobs has the unfinished jobs, except for schedules and schema changes.
+	Jobs []Job
+	// FailedBackup is the job of the last single backup if it has failed, or 0. FailedAt is its end.
+	FailedBackup uint64
+	FailedAt     time.Time
+	Slots        []Slot
+	// Prepared has the times at which the undecided transactions were prepared. It may omit those younger than PreparedAgeMax.
+	Prepared []time.Time
+	Blockers []Blocker
+}
+
+// Schedule is a schedule of backups.
+type Schedule struct {
+	Job             uint64
+	Paused, Failing bool
+	// Last and Next are the times of backups, and RestorableTo is the last moment that can be restored. All are zero until the first
+	// backup is complete.
+	Last, Next, RestorableTo time.Time
+	// Archive is the interval of archiving, or 0.
+	Archive time.Duration
+}
+
+// Job is an unfinished job.
+type Job struct {
+	ID   uint64
+	Kind string
+	// Continuous is true if the job follows the changes of this cluster and never ends.
+	Continuous      bool
+	Paused, Failing bool
+	// Protected is the time since which the job keeps old versions, or zero.
+	Protected time.Time
+}
+
+// Slot is a replication slot.
+type Slot struct {
+	Name string
+	Lost bool
+	// Protected is the time since which the slot keeps old versions.
+	Protected time.Time
+}
+
+// Blocker is a session that is idle in a transaction for which others have waited for at least WaitMax.
+type Blocker struct {
+	Node NodeID
+	PID  uint32
+	// Waiters counts the transactions that wait. Since is the start of the longest wait.
+	Waiters int
+	Since   time.Time
+}

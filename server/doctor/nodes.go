@@ -1,0 +1,260 @@
+package doctor
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+)
+
+// restart is the command that starts a node, or starts it again, if it was installed as docs/install.md describes.
+const restart = "systemctl restart spanlite"
+
+// place says where a node is, as the end of a sentence.
+func (n Node) place() string {
+	if n.Addr == "" {
+		return "on the machine of " + n.ID.String()
+	}
+	return "on the machine of " + n.ID.String() + " (" + n.Addr + ")"
+}
+
+// lostVoters returns the voters of range 1 that do not work, if they are too many for a quorum.
+func (e *exam) lostVoters() []Node {
+	lost := e.nodes(func(n Node) bool { return slices.Contains(e.Voters, n.ID) && (n.Down || n.hangs()) })
+	if len(e.Nodes) == 1 || len(e.Voters)-len(lost) > len(e.Voters)/2 {
+		return nil
+	}
+	return lost
+}
+
+func checkQuorum(e *exam) {
+	if lost := e.lostVoters(); len(lost) > 0 {
+		e.report(Critical, "no-quorum", 0, "The cluster has no quorum and cannot run statements, because %s not answer.", subject(lost, "does", "do")).
+			remedy(restart).
+			hint("Run this on the machine of %s, or repair the network: nothing is lost then. Only for nodes that are gone for good, see 'spanlite debug recover --help'.", names(lost))
+	}
+}
+
+func checkDownNodes(e *exam) {
+	for _, n := range e.down() {
+		var f *Finding
+		switch {
+		case n.State == Decommissioning:
+			continue
+		case n.State == Draining:
+			f = e.report(Warning, "node-down", n.ID, "%s was drained, and has been down for %s.", n.ID, period(n.Silent))
+		case n.Impaired:
+			f = e.report(Warning, "node-down", n.ID, "%s has been down for %s, after it reported a hanging disk or a wrong clock.", n.ID, period(n.Silent))
+		default:
+			f = e.report(Warning, "node-down", n.ID, "%s has been down for %s.", n.ID, period(n.Silent))
+		}
+		f.remedy(restart).
+			hint("Run this %s. Its log says why it has stopped. If it is gone for good, add a node and run 'spanlite node decommission %s'.", n.place(), n.ID)
+	}
+}
+
+func checkDrained(e *exam) {
+	for _, n := range e.Nodes {
+		if n.State == Draining && !n.Down {
+			e.report(Warning, "node-drained", n.ID, "%s is drained and serves no clients.", n.ID).
+				remedy(restart).hint("Run this %s to bring the node back.", n.place())
+		}
+	}
+}
+
+func checkDecommissions(e *exam) {
+	for _, n := range e.Nodes {
+		var f *Finding
+		hint := "The decommission ends only while this command runs. 'spanlite node recommission %s' cancels it."
+		switch {
+		case n.State != Decommissioning:
+			continue
+		case n.Stuck:
+			f = e.report(Warning, "decommission", n.ID, "The decommission of %s is stuck, because too few other nodes are live.", n.ID)
+			hint = "Start or add a node first. 'spanlite node recommission %s' cancels the decommission."
+		case n.Down || n.Replicas == 0:
+			f = e.report(Warning, "decommission", n.ID, "The decommission of %s is not finished.", n.ID)
+		default:
+			f = e.report(Notice, "decommission", n.ID, "%s is being decommissioned, and still has %s.", n.ID, count(n.Replicas, "replica"))
+		}
+		f.remedy("spanlite node decommission %s", n.ID).hint(hint, n.ID)
+	}
+}
+
+// A clock is reported when it differs from the median by clockWarnPercent of --max-offset. Its node stops serving at
+// clockStopPercent.
+const clockWarnPercent, clockStopPercent = 40, 80
+
+func checkClocks(e *exam) {
+	measured := e.nodes(func(n Node) bool { return n.Clock != nil && !n.Down })
+	if len(measured) < 2 {
+		return
+	}
+	var clocks []Clock
+	for _, n := range measured {
+		clocks = append(clocks, *n.Clock)
+	}
+	slices.SortFunc(clocks, func(a, b Clock) int { return int(a.Ahead - b.Ahead) })
+	median := clocks[(len(clocks)-1)/2]
+	for _, n := range measured {
+		ahead, direction := n.Clock.Ahead-median.Ahead, "ahead of"
+		if ahead < 0 {
+			direction = "behind"
+		}
+		var f *Finding
+		switch certain := ahead.Abs() - n.Clock.Error - median.Error; {
+		case certain > e.MaxOffset*clockStopPercent/100:
+			f = e.report(Critical, "clock", n.ID, "The clock of %s is %s %s the others, so the node refuses statements.", n.ID, period(ahead.Abs()), direction)
+		case certain > e.MaxOffset*clockWarnPercent/100:
+			f = e.report(Warning, "clock", n.ID, "The clock of %s is %s %s the others, and the node stops serving at %s.",
+				n.ID, period(ahead.Abs()), direction, period(e.MaxOffset*clockStopPercent/100))
+		default:
+			continue
+		}
+		f.remedy("chronyc makestep").hint("Run this %s, and make sure that all machines use the same time servers.", n.place())
+	}
+}
+
+func checkCertificates(e *exam) {
+	expiry := func(at time.Time) (Severity, string) {
+		switch left := at.Sub(e.Now); {
+		case left <= 0:
+			return Critical, "has expired"
+		case left < 24*time.Hour:
+			return Critical, "expires in " + period(left)
+		default:
+			return Warning, "expires in " + period(left)
+		}
+	}
+	var authority time.Time
+	for _, n := range e.answering() {
+		if at := n.Vitals.AuthorityExpiry; !at.IsZero() && (authority.IsZero() || at.Before(authority)) {
+			authority = at
+		}
+		if at := n.Vitals.NodeExpiry; !at.IsZero() {
+			severity, when := expiry(at)
+			e.report(severity, "certificate", n.ID, "The certificate of %s %s.", n.ID, when).
+				remedy("spanlite cert create-node --certs-dir=FOLDER --overwrite HOST...").
+				hint("Run this in a folder with ca.key, and copy node.crt and node.key to %s. It needs no restart.", n.ID)
+		}
+	}
+	if !authority.IsZero() {
+		severity, when := expiry(authority)
+		e.report(severity, "certificate", 0, "The certificate of the authority %s.", when).
+			remedy("spanlite cert --help").hint("The command lists the steps that replace the authority while the cluster runs.")
+	}
+}
+
+// connectionsWarnPercent is below the share of --max-connections at which a node begins to refuse roles with many connections.
+const connectionsWarnPercent = 80
+
+func checkConnections(e *exam) {
+	for _, n := range e.answering() {
+		if v := n.Vitals; v.MaxConnections > 0 && v.Connections*100 >= v.MaxConnections*connectionsWarnPercent {
+			e.report(Warning, "connections", n.ID, "%s has %d of at most %d connections.", n.ID, v.Connections, v.MaxConnections).
+				statement("SELECT usename, application_name, state, count(*) FROM pg_stat_activity GROUP BY 1, 2, 3 ORDER BY 4 DESC").
+				hint("The command shows who has them. Use smaller pools, or raise --max-connections and the limit of open files.")
+		}
+	}
+}
+
+// groups describes the values that nodes have, as in "n1 and n2 have 4h, n3 has 1h". It returns "" if all have the same one.
+func groups(nodes []Node, value func(Node) string, singular, plural string) string {
+	var values []string
+	having := map[string][]Node{}
+	for _, n := range nodes {
+		if v := value(n); v != "" {
+			if having[v] == nil {
+				values = append(values, v)
+			}
+			having[v] = append(having[v], n)
+		}
+	}
+	if len(values) < 2 {
+		return ""
+	}
+	for i, v := range values {
+		values[i] = subject(having[v], singular, plural) + " " + v
+	}
+	return strings.Join(values, ", ")
+}
+
+func checkReleases(e *exam) {
+	if mixed := groups(e.Nodes, func(n Node) string { return n.Release }, "runs", "run"); mixed != "" {
+		e.report(Warning, "mixed-releases", 0, "The nodes have different releases: %s.", mixed).
+			remedy("spanlite upgrade status").hint("This is normal during an upgrade. Restart the remaining nodes with the new release, one after the other.")
+	} else if e.Unfinalized {
+		e.report(Notice, "unfinalized", 0, "The upgrade is not finalised, so the features of the new release are off.").
+			remedy("spanlite upgrade finalize").hint("Afterwards, no node can go back to the previous release.")
+	}
+}
+
+func checkFlags(e *exam) {
+	nodes := e.answering()
+	flags := map[string]string{}
+	for _, n := range nodes {
+		maps.Copy(flags, n.Vitals.SharedFlags)
+	}
+	for _, flag := range slices.Sorted(maps.Keys(flags)) {
+		if differ := groups(nodes, func(n Node) string { return n.Vitals.SharedFlags[flag] }, "has", "have"); differ != "" {
+			e.report(Warning, "flags", 0, "--%s must be equal on all nodes, but %s.", flag, differ).
+				remedy(restart).hint("First set the same --%s on all nodes. Then restart the changed ones, one after the other.", flag)
+		}
+	}
+}
+
+// A node without certificates is acceptable on a loopback address, and in a private network that the operator has isolated.
+func checkInsecure(e *exam) {
+	var public, private []Node
+	for _, n := range e.answering() {
+		var isPublic, isPrivate bool
+		for _, text := range n.Vitals.Unprotected {
+			switch addr, err := netip.ParseAddrPort(text); {
+			case err != nil || addr.Addr().IsPrivate() || addr.Addr().IsLinkLocalUnicast():
+				isPrivate = true
+			case !addr.Addr().IsLoopback():
+				isPublic = true
+			}
+		}
+		if isPublic {
+			public = append(public, n)
+		} else if isPrivate {
+			private = append(private, n)
+		}
+	}
+	var f *Finding
+	switch {
+	case len(public) > 0:
+		f = e.report(Warning, "insecure", 0, "%s with --insecure on a public address or on all addresses, so anybody who reaches it can change all data.", subject(public, "listens", "listen"))
+	case len(private) > 0:
+		f = e.report(Notice, "insecure", 0, "%s with --insecure, so anybody in the private network can change all data.", subject(private, "listens", "listen"))
+	default:
+		return
+	}
+	f.remedy("spanlite cert --help").hint("Create certificates, and start all nodes with --certs-dir instead of --insecure.")
+}
+
+func checkRedundancy(e *exam) {
+	if len(e.Nodes) == 2 {
+		e.report(Notice, "two-nodes", 0, "A cluster of two nodes stores each range only once, and needs both nodes.").
+			remedy("spanlite start --store=FOLDER --join=%s", e.Nodes[0].Addr).hint("Add a third node.")
+	}
+}
+
+func checkMissingFacts(e *exam) {
+	for _, n := range e.Nodes {
+		switch {
+		case n.Vitals != nil && n.Vitals.Starting:
+			e.report(Notice, "node-starting", n.ID, "%s is starting and serves no clients yet.", n.ID).
+				remedy("journalctl --unit=spanlite --lines=20").hint("The log %s says what the node waits for.", n.place())
+		case n.Vitals == nil && !n.Down && !n.Impaired && !n.EarlierRelease:
+			e.report(Notice, "unchecked", n.ID, "%s has not answered in time, so it was not checked.", n.ID).
+				remedy("spanlite doctor").hint("Try again in some seconds.")
+		}
+	}
+	if e.Work == nil && len(e.lostVoters()) == 0 {
+		e.report(Notice, "unchecked", 0, "Backups, jobs and transactions could not be read in time, so they were not checked.").
+			remedy("spanlite doctor").hint("Try again in some seconds.")
+	}
+}

@@ -1,0 +1,85 @@
+package doctor
+
+import "time"
+
+// repairTime is how long the cluster may work on the replicas of ranges by itself until that needs attention.
+const repairTime = 10 * time.Minute
+
+func checkUnavailable(e *exam) {
+	ranges := e.Stranded
+	for _, n := range e.answering() {
+		ranges += n.Vitals.Unavailable
+	}
+	// A node that has just started counts all ranges until it hears the others. So a node must be down, too.
+	down := e.down()
+	if ranges == 0 || len(down) == 0 || len(e.lostVoters()) > 0 {
+		return
+	}
+	e.report(Critical, "ranges-unavailable", 0, "%s unavailable, because %s down.", counted(ranges, "range", "is", "are"), subject(down, "is", "are")).
+		remedy(restart).
+		hint("Run this on the machine of %s: nothing is lost then. 'spanlite range list' shows the tables. Only for nodes that are gone for good, see 'spanlite debug recover --help'.", names(down))
+}
+
+// total adds up a condition of all nodes.
+func (e *exam) total(of func(*Vitals) Condition) (sum Condition) {
+	for _, n := range e.answering() {
+		c := of(n.Vitals)
+		sum.Ranges, sum.For = sum.Ranges+c.Ranges, max(sum.For, c.For)
+	}
+	return sum
+}
+
+func checkReplication(e *exam) {
+	const check = "ranges-under-replicated"
+	c := e.total(func(v *Vitals) Condition { return v.UnderReplicated })
+	have := counted(c.Ranges, "range", "has", "have")
+	switch down := e.down(); {
+	case c.Ranges == 0 || len(e.lostVoters()) > 0:
+	case len(down) > 0:
+		e.report(Warning, check, 0, "%s too few replicas, so another failure can stop statements.", have).
+			remedy("spanlite node status").hint("Start %s again, or add a node. If there is a spare node, the cluster copies the ranges by itself.", names(down))
+	case c.For >= repairTime:
+		e.report(Warning, check, 0, "%s had too few replicas for %s.", have, period(c.For)).
+			remedy("spanlite range list").hint("If the number does not fall, add a node, or free space on the disks.")
+	default:
+		e.report(Notice, check, 0, "%s being copied to more nodes.", counted(c.Ranges, "range", "is", "are")).
+			remedy("spanlite range list").hint("This ends by itself. The command shows the progress.")
+	}
+}
+
+func checkPlacement(e *exam) {
+	const check, list = "ranges-misplaced", "SELECT * FROM spanlite_placement"
+	switch c := e.total(func(v *Vitals) Condition { return v.Misplaced }); {
+	case c.Ranges == 0 || len(e.lostVoters()) > 0:
+	case c.For >= repairTime:
+		e.report(Warning, check, 0, "%s violated a placement policy for %s.", counted(c.Ranges, "range", "has", "have"), period(c.For)).
+			statement(list).hint("The command shows the reasons. Add nodes in the missing localities, or change the policy.")
+	default:
+		e.report(Notice, check, 0, "%s not yet where a placement policy asks.", counted(c.Ranges, "range", "is", "are")).
+			statement(list).hint("This usually ends by itself. The command shows the reasons.")
+	}
+}
+
+func checkReplicas(e *exam) {
+	for _, n := range e.answering() {
+		if failed := n.Vitals.FailedReplicas; failed > 0 {
+			severity := Warning
+			if len(e.Nodes) < 3 {
+				severity = Critical
+			}
+			e.report(severity, "replicas-failed", n.ID, "%s stopped on %s because of an error.", counted(failed, "replica", "has", "have"), n.ID).
+				remedy(restart).hint("Read the log and run this %s. If the replicas fail again, see 'spanlite node rebuild --help'.", n.place())
+		}
+		if differing := n.Vitals.DifferingReplicas; differing > 0 {
+			e.report(Warning, "replicas-differ", n.ID, "Since its start, %s has found %s with other data than the rest of the range.", n.ID, count(differing, "replica")).
+				remedy("spanlite debug check").hint("The cluster replaces such replicas, and the log of %s names their stores. Check the memory and disks of these. A restart of %[1]s clears this finding.", n.ID)
+		}
+	}
+}
+
+func checkCatalog(e *exam) {
+	if e.UnreadableObjects > 0 {
+		e.report(Warning, "catalog", 0, "%s a definition that cannot be read.", counted(e.UnreadableObjects, "object", "has", "have")).
+			remedy("spanlite debug check").hint("The command names the objects. Drop them and create them again.")
+	}
+}

@@ -1,0 +1,127 @@
+package doctor
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// WaitMax is how long transactions may wait for an idle one until it is reported.
+	WaitMax = 30 * time.Second
+	// PreparedAgeMax is how long a prepared transaction may stay undecided until it is reported.
+	PreparedAgeMax = 5 * time.Minute
+
+	// A backup is overdue when it is late by the interval of its schedule, within these limits.
+	lateMin, lateMax = 5 * time.Minute, 6 * time.Hour
+	// failureMemory is how long the failure of a single backup is reported.
+	failureMemory = 24 * time.Hour
+)
+
+// work returns the Work, which is empty if it could not be read.
+func (e *exam) work() Work {
+	if e.Work == nil {
+		return Work{}
+	}
+	return *e.Work
+}
+
+func checkBlockers(e *exam) {
+	for _, b := range e.work().Blockers {
+		e.report(Warning, "idle-transaction", b.Node, "Session %d on %s is idle in a transaction, and has blocked %s for %s.",
+			b.PID, b.Node, count(b.Waiters, "other"), period(e.Now.Sub(b.Since))).
+			statement("SELECT pg_terminate_backend(%d)", b.PID).
+			hint("This rolls its transaction back. The setting idle_in_transaction_session_timeout ends such sessions by itself.")
+	}
+}
+
+func checkPrepared(e *exam) {
+	old := slices.DeleteFunc(slices.Clone(e.work().Prepared), func(at time.Time) bool { return e.Now.Sub(at) < PreparedAgeMax })
+	if len(old) == 0 {
+		return
+	}
+	e.report(Warning, "prepared-transaction", 0, "%s kept locks for up to %s.",
+		counted(len(old), "prepared transaction", "has", "have"), period(e.Now.Sub(slices.MinFunc(old, time.Time.Compare)))).
+		statement("SELECT gid, prepared, owner, database FROM pg_prepared_xacts ORDER BY prepared").
+		hint("Ask the transaction manager for the outcome. Then run COMMIT PREPARED or ROLLBACK PREPARED in the listed database.")
+}
+
+func checkSchedules(e *exam) {
+	for _, s := range e.work().Schedules {
+		restorable := "nothing can be restored yet"
+		if !s.RestorableTo.IsZero() {
+			restorable = "the last " + period(e.Now.Sub(s.RestorableTo)) + " cannot be restored"
+		}
+		late := !s.Next.IsZero() && e.Now.Sub(s.Next) > min(max(s.Next.Sub(s.Last), lateMin), lateMax) ||
+			s.Archive > 0 && !s.RestorableTo.IsZero() && e.Now.Sub(s.RestorableTo) > s.Archive+lateMin
+		switch {
+		case s.Paused:
+			e.report(Warning, "backup-stale", 0, "The backup schedule of job %d is paused, and %s.", s.Job, restorable).
+				statement("RESUME JOB %d", s.Job).hint("A paused schedule also keeps old versions of rows, which fill the disks.")
+		case s.Failing:
+			e.report(Warning, "backup-failing", 0, "The backup schedule of job %d fails, and %s.", s.Job, restorable).
+				remedy("spanlite backup schedule list").hint("The command shows the error. The schedule retries by itself.")
+		case late:
+			e.report(Warning, "backup-stale", 0, "The backup schedule of job %d is late, and %s.", s.Job, restorable).
+				statement("SELECT step, fraction_done, node FROM spanlite_jobs WHERE job = %d", s.Job).
+				hint("The command shows the progress. Use a faster location, or incremental backups.")
+		}
+	}
+}
+
+func checkLastBackup(e *exam) {
+	w := e.work()
+	madeUp := slices.ContainsFunc(w.Schedules, func(s Schedule) bool { return s.Last.After(w.FailedAt) })
+	if age := e.Now.Sub(w.FailedAt); w.FailedBackup != 0 && age < failureMemory && !madeUp {
+		e.report(Warning, "backup-failing", 0, "The last backup failed %s ago.", period(age)).
+			statement("SELECT description, error FROM spanlite_jobs WHERE job = %d", w.FailedBackup).
+			hint("The command shows the error. Make the backup again.")
+	}
+}
+
+func checkNoSchedule(e *exam) {
+	if e.Work != nil && len(e.Work.Schedules) == 0 && !e.Unfinalized {
+		e.report(Notice, "no-backups", 0, "The cluster has no schedule of backups.").
+			remedy("spanlite backup schedule create main LOCATION --recurring=@hourly --full=@daily --archive=5s --retention=7d").
+			hint("LOCATION is a folder that all nodes share, or a URL of S3.")
+	}
+}
+
+// holdsBack reports whether a protection since a time keeps versions that garbage collection would remove. A consumer that keeps up
+// is some seconds behind, which matters only if --gc-ttl is very short.
+func (e *exam) holdsBack(since time.Time) bool {
+	return !since.IsZero() && e.Now.Sub(since) > max(e.GCTTL, time.Minute)
+}
+
+func checkSlots(e *exam) {
+	const drop = "SELECT pg_drop_replication_slot('%s')"
+	for _, s := range e.work().Slots {
+		switch {
+		case s.Lost:
+			e.report(Warning, "slot-lost", 0, "The replication slot %s is lost, so its consumer gets no more changes.", s.Name).
+				statement(drop, s.Name).hint("Then create the slot again, and copy the tables again.")
+		case e.holdsBack(s.Protected):
+			e.report(Warning, "gc-held", 0, "The replication slot %s keeps the old versions of the last %s on the disks.", s.Name, period(e.Now.Sub(s.Protected))).
+				statement(drop, s.Name).hint("Drop the slot only if its consumer is gone for good. Otherwise, start the consumer.")
+		}
+	}
+}
+
+func checkJobs(e *exam) {
+	const show = "SELECT description, error FROM spanlite_jobs WHERE job = %d"
+	for _, j := range e.work().Jobs {
+		switch held := e.holdsBack(j.Protected); {
+		case held && j.Paused:
+			e.report(Warning, "gc-held", 0, "Job %d (%s) is paused, and keeps the old versions of the last %s on the disks.", j.ID, j.Kind, period(e.Now.Sub(j.Protected))).
+				statement("RESUME JOB %d", j.ID).hint("If you no longer need the job, use CANCEL JOB instead.")
+		case held && (j.Continuous || j.Failing):
+			e.report(Warning, "gc-held", 0, "Job %d (%s) is behind, and keeps the old versions of the last %s on the disks.", j.ID, j.Kind, period(e.Now.Sub(j.Protected))).
+				statement(show, j.ID).hint("Repair its destination. If you no longer need the job, run CANCEL JOB %d.", j.ID)
+		case j.Failing && j.Paused:
+			e.report(Warning, "job-failing", 0, "Job %d (%s) has stopped after an error.", j.ID, j.Kind).
+				statement(show, j.ID).hint("Remove the cause. Then use RESUME JOB, or ALTER SUBSCRIPTION ... ENABLE for a subscription.")
+		case j.Failing:
+			e.report(Notice, "job-failing", 0, "Job %d (%s) retries after an error.", j.ID, j.Kind).
+				statement(show, j.ID).hint("The command shows the error.")
+		}
+	}
+}

@@ -1,0 +1,257 @@
+package server
+
+import (
+	"context"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/server/doctor"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// This file collects the facts for package doctor.
+
+const (
+	callFindings = "doctor.findings" // -> Diagnosis
+	// callVitals does not wait for clusterversion.Monitoring, because findings matter most during an upgrade. The previous release
+	// answers that it does not know the call.
+	callVitals = "doctor.vitals" // -> *doctor.Vitals
+)
+
+const (
+	// factsTimeout limits the collection of facts. A node waits for at most vitalsTimeout for its own part, so that it can still
+	// report a disk on which this part hangs.
+	factsTimeout  = 1500 * time.Millisecond
+	vitalsTimeout = 700 * time.Millisecond
+	// The console gets facts that are at most factsAge old, and doctor.Work that is at most workAge old. While a fact cannot be
+	// read, the last one is used until it is staleAge old.
+	factsAge = time.Second
+	workAge  = 5 * time.Second
+	staleAge = 30 * time.Second
+	// rangesWatchEvery is how often a node looks at its ranges if nobody asks.
+	rangesWatchEvery = time.Minute
+)
+
+// diagnosis has what a node remembers for findings.
+type diagnosis struct {
+	diskWatch doctor.DiskWatch
+
+	lastFacts    recent[doctor.Facts]
+	lastVitals   recent[doctor.Vitals]
+	lastWork     recent[*doctor.Work]
+	lastStranded recent[int]
+	// underReplicated and misplaced belong to the read of lastVitals.
+	underReplicated, misplaced onset
+}
+
+// onset is the time since which there have been ranges in a bad state, or zero.
+type onset struct{ time.Time }
+
+func (o *onset) observe(ranges int) doctor.Condition {
+	if ranges == 0 {
+		o.Time = time.Time{}
+		return doctor.Condition{}
+	}
+	if o.IsZero() {
+		o.Time = time.Now()
+	}
+	return doctor.Condition{Ranges: ranges, For: time.Since(o.Time)}
+}
+
+// Diagnosis is the result of 'spanlite doctor'.
+type Diagnosis struct {
+	// Findings has the worst one first.
+	Findings []doctor.Finding `json:"findings"`
+	// SQLAddr is the address for clients of the node that has answered.
+	SQLAddr string `json:"sql_addr"`
+}
+
+// Diagnose returns the problems of the cluster. It needs no quorum.
+func (c *AdminClient) Diagnose(ctx context.Context) (Diagnosis, error) {
+	return adminCall[Diagnosis](ctx, c, callFindings, none{})
+}
+
+func (n *Node) registerDoctorCalls() {
+	handle(n, callVitals, running(n, func(ctx context.Context, _ none) (*doctor.Vitals, error) { return n.vitals(ctx), nil }))
+	handle(n, callFindings, running(n, func(ctx context.Context, _ none) (Diagnosis, error) {
+		return Diagnosis{Findings: doctor.Examine(n.facts(ctx, 0)), SQLAddr: n.SQLAddr()}, nil
+	}))
+}
+
+// findings returns the problems of the cluster, the worst first. It is cheap enough for many callers that ask every second, and
+// returns within two seconds even without a quorum.
+func (n *Node) findings(ctx context.Context) []doctor.Finding {
+	facts, _ := n.lastFacts.get(ctx, n, factsAge, func(ctx context.Context) (doctor.Facts, error) { return n.facts(ctx, workAge), nil })
+	return doctor.Examine(facts)
+}
+
+// facts collects the facts in parallel. Those that need a quorum may be maxAge old.
+func (n *Node) facts(ctx context.Context, maxAge time.Duration) doctor.Facts {
+	ctx, cancel := context.WithTimeout(ctx, factsTimeout)
+	defer cancel()
+	f := doctor.Facts{Nodes: n.nodeFacts(), MaxOffset: n.cfg.MaxOffset, GCTTL: n.cfg.GCTTL, Unfinalized: n.version.Version() < n.cfg.MaxVersion}
+	if d := n.store.FirstRange(); d != nil {
+		for _, r := range d.Replicas {
+			if r.Role != kv.Learner {
+				f.Voters = append(f.Voters, r.Node)
+			}
+		}
+	}
+	var wg sync.WaitGroup
+	for i := range f.Nodes {
+		if node := &f.Nodes[i]; !node.Down {
+			wg.Go(func() { n.askVitals(ctx, node) })
+		}
+	}
+	if n.stage.Load() >= stageSQL {
+		f.UnreadableObjects = len(n.catalog.Snapshot().Unreadable())
+	}
+	if n.ready.Load() && !n.cutOff() {
+		wg.Go(func() {
+			if work, at := n.lastWork.get(ctx, n, maxAge, n.readWork); time.Since(at) < staleAge {
+				f.Work = work
+			}
+		})
+		if slices.ContainsFunc(f.Nodes, func(node doctor.Node) bool { return node.Down }) {
+			wg.Go(func() {
+				if ranges, at := n.lastStranded.get(ctx, n, maxAge, n.countStranded); time.Since(at) < staleAge {
+					f.Stranded = ranges
+				}
+			})
+		}
+	}
+	wg.Wait()
+	f.Now = time.Now()
+	return f
+}
+
+// nodeFacts returns what this node knows about all nodes without asking them.
+func (n *Node) nodeFacts() (nodes []doctor.Node) {
+	clocks := map[keys.NodeID]*doctor.Clock{n.identity.Node: {}}
+	for _, o := range n.dialer.Offsets() {
+		if age := time.Duration(n.clock.Wall()-o.AtMicros) * time.Microsecond; age.Abs() <= clockReadingAge {
+			clocks[o.Node] = &doctor.Clock{Ahead: o.Offset, Error: o.RoundTrip / 2}
+		}
+	}
+	for _, s := range n.registry.Snapshot() {
+		if s.State == liveness.Decommissioned {
+			continue
+		}
+		nodes = append(nodes, doctor.Node{
+			ID: s.Node, Addr: s.Addr, Release: s.Version, State: doctor.State(s.State.String()), Down: s.Down, Silent: s.Silent,
+			Impaired: n.store.Host().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Node],
+			Stuck:         s.State == liveness.Decommissioning && n.checkDecommission(s.Store) != nil,
+			CapacityBytes: s.Load.CapacityBytes, AvailableBytes: s.Load.AvailableBytes, ReserveBytes: store.SpaceReserve(s.Load.CapacityBytes),
+		})
+	}
+	return nodes
+}
+
+func (n *Node) askVitals(ctx context.Context, node *doctor.Node) {
+	if node.ID == n.identity.Node {
+		node.Vitals = n.vitals(ctx)
+		return
+	}
+	var err error
+	node.Vitals, err = call[*doctor.Vitals](ctx, n.dialer, node.ID, callVitals, none{})
+	node.EarlierRelease = isUnknownCall(err)
+}
+
+// countStranded counts the ranges that have replicas only on nodes that are down.
+func (n *Node) countStranded(ctx context.Context) (ranges int, err error) {
+	down := map[keys.NodeID]bool{}
+	for _, s := range n.registry.Snapshot() {
+		down[s.Node] = s.Down
+	}
+	err = n.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
+		if !slices.ContainsFunc(d.Replicas, func(r kv.ReplicaDescriptor) bool { return !down[r.Node] }) {
+			ranges++
+		}
+		return true
+	})
+	return ranges, err
+}
+
+// vitals describes this node. It answers even if the disk does not.
+func (n *Node) vitals(ctx context.Context) *doctor.Vitals {
+	ctx, cancel := context.WithTimeout(ctx, vitalsTimeout)
+	defer cancel()
+	v, _ := n.lastVitals.get(ctx, n, 0, n.readVitals)
+	v.Starting = !n.ready.Load()
+	v.Disk = n.diskWatch.Disk(time.Now())
+	v.Disk.Waiting = max(v.Disk.Waiting, n.engine.Stalled())
+	return &v
+}
+
+func (n *Node) readVitals(context.Context) (doctor.Vitals, error) {
+	health, m := n.store.Health(), n.store.Metrics()
+	v := doctor.Vitals{
+		Unavailable: health.Unavailable, UnderReplicated: n.underReplicated.observe(health.UnderReplicated), Misplaced: n.misplaced.observe(health.Misplaced),
+		FailedReplicas: int(m.FailedReplicas.Load()), DifferingReplicas: int(m.ReplicasDiffer.Load()),
+		Connections: n.wire.Connections(), MaxConnections: n.cfg.MaxConnections,
+		SharedFlags: map[string]string{
+			"max-offset": n.cfg.MaxOffset.String(), "gc-ttl": n.cfg.GCTTL.String(), "time-until-store-dead": n.cfg.TimeUntilStoreDead.String(),
+			"range-max-bytes": strconv.FormatInt(n.cfg.RangeMaxBytes, 10),
+		},
+	}
+	if n.certs == nil {
+		for _, l := range []net.Listener{n.listen, n.sqlListen, n.httpListen} {
+			if l != nil {
+				v.Unprotected = append(v.Unprotected, l.Addr().String())
+			}
+		}
+		return v, nil
+	}
+	for _, cert := range n.certs.get().expiring(time.Now()) {
+		if cert.IsCA {
+			v.AuthorityExpiry = cert.NotAfter
+		} else {
+			v.NodeExpiry = cert.NotAfter
+		}
+	}
+	return v, nil
+}
+
+// watchRanges reads the vitals from time to time, so that they can say how long ranges have been in a bad state.
+func (n *Node) watchRanges(ctx context.Context) {
+	for {
+		select {
+		case <-tick.After(rangesWatchEvery):
+			n.lastVitals.get(ctx, n, rangesWatchEvery/2, n.readVitals)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+const findingsViewID catalog.ID = 15956
+
+// findingsView returns spanlite_findings.
+func (n *Node) findingsView() *catalog.Virtual {
+	v := view(findingsViewID, "spanlite_findings",
+		column("severity", types.Text), column("check_name", types.Text), column("node", types.Int8), column("message", types.Text),
+		column("remedy", types.Text), column("hint", types.Text))
+	v.Readers = catalog.RoleReadAllStats
+	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
+		findings := n.findings(ctx)
+		err := ctx.Err()
+		for i := 0; err == nil && i < len(findings); i++ {
+			f := &findings[i]
+			err = emit(types.Row{
+				types.NewString(string(f.Severity)), types.NewString(f.Check), intOrNull(int64(f.Node)), types.NewString(f.Message),
+				types.NewString(f.Remedy), textOrNull(f.Hint),
+			})
+		}
+		return err
+	}
+	return v
+}

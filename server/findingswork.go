@@ -1,0 +1,138 @@
+package server
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/server/doctor"
+	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/job"
+)
+
+// Any user can block others or prepare transactions. These limits bound the requests that this causes for findings.
+const (
+	blockersMax = 10
+	preparedMax = 100
+)
+
+// readWork reads the facts for package doctor that need a quorum.
+func (n *Node) readWork(ctx context.Context) (*doctor.Work, error) {
+	w := new(doctor.Work)
+	group, ctx := errgroup.WithContext(ctx)
+	for _, read := range []func(context.Context, *doctor.Work) error{n.readSchedules, n.readJobs, n.readSlots, n.readPrepared, n.readBlockers} {
+		group.Go(func() error { return read(ctx, w) }) // each sets other fields
+	}
+	return w, group.Wait()
+}
+
+func timeOrZero(ts hlc.Timestamp) time.Time {
+	if ts == 0 {
+		return time.Time{}
+	}
+	return ts.Time()
+}
+
+func (n *Node) readSchedules(ctx context.Context, w *doctor.Work) error {
+	schedules, err := (*backups)(n).schedules(ctx)
+	for _, s := range schedules {
+		w.Schedules = append(w.Schedules, doctor.Schedule{
+			Job: s.Job, Paused: s.Status == job.Paused.String(), Failing: s.Error != "", Archive: s.Archive,
+			Last: timeOrZero(s.LastBackup), Next: timeOrZero(s.NextBackup), RestorableTo: timeOrZero(s.RestorableTo),
+		})
+	}
+	return err
+}
+
+func (n *Node) readJobs(ctx context.Context, w *doctor.Work) error {
+	jobs, err := n.jobs.List(ctx)
+	for _, j := range jobs {
+		switch {
+		case j.Kind == job.Backup && j.Status == job.Failed:
+			w.FailedBackup, w.FailedAt = j.ID, j.Finished.Time()
+		case j.Kind == job.Backup && j.Status == job.Succeeded:
+			w.FailedBackup = 0
+		case j.Kind != job.Schedule && (j.Status == job.Running || j.Status == job.Paused):
+			w.Jobs = append(w.Jobs, doctor.Job{
+				ID: j.ID, Kind: j.Kind.String(), Continuous: j.Kind == job.Changefeed, Paused: j.Status == job.Paused, Failing: j.Error != "",
+				Protected: timeOrZero(j.Protected),
+			})
+		}
+	}
+	return err
+}
+
+func (n *Node) readSlots(ctx context.Context, w *doctor.Work) error {
+	slots, err := n.sql.Slots(ctx)
+	for _, s := range slots {
+		w.Slots = append(w.Slots, doctor.Slot{Name: s.Name, Lost: s.Lost, Protected: s.Needed.Snapshot().Time()})
+	}
+	return err
+}
+
+func (n *Node) readPrepared(ctx context.Context, w *doctor.Work) error {
+	db := sql.CatalogDB(n.db)
+	rows, err := catalog.PreparedTransactions(ctx, db)
+	if err != nil {
+		return err
+	}
+	for _, row := range rows {
+		if time.Since(row.At) < doctor.PreparedAgeMax || len(w.Prepared) == preparedMax {
+			continue
+		}
+		rec, err := row.Record(ctx, db)
+		if err != nil {
+			return err
+		}
+		if rec != nil && rec.Status == kv.TxnPrepared {
+			w.Prepared = append(w.Prepared, row.At)
+		}
+	}
+	return nil
+}
+
+func (n *Node) readBlockers(ctx context.Context, w *doctor.Work) error {
+	type holder struct {
+		id kv.TxnID
+		doctor.Blocker
+	}
+	holders := map[kv.TxnID]*holder{}
+	for _, wait := range fromAll(ctx, (*cluster)(n), n.waits(), callWaits, none{}) {
+		for _, b := range wait.Blockers {
+			if b.Waiting {
+				continue
+			}
+			h := holders[b.ID]
+			if h == nil {
+				h = &holder{b.ID, doctor.Blocker{Node: b.Gateway, Since: wait.Since}}
+				holders[b.ID] = h
+			}
+			if h.Waiters++; wait.Since.Before(h.Since) {
+				h.Since = wait.Since
+			}
+		}
+	}
+	oldest := slices.SortedFunc(maps.Values(holders), func(a, b *holder) int { return a.Since.Compare(b.Since) })
+	for _, h := range oldest[:min(len(oldest), blockersMax)] {
+		if time.Since(h.Since) < doctor.WaitMax {
+			break
+		}
+		var info sql.TxnInfo
+		if h.Node == n.identity.Node {
+			info, _ = n.sql.DescribeTxn(h.id)
+		} else if remote, err := (*cluster)(n).DescribeTxn(ctx, h.Node, h.id); err == nil && remote != nil {
+			info = *remote
+		}
+		if h.PID = info.PID; strings.HasPrefix(info.State, "idle in transaction") {
+			w.Blockers = append(w.Blockers, h.Blocker)
+		}
+	}
+	return nil
+}
