@@ -77,7 +77,11 @@ func (c *AdminClient) Close() error { return c.dialer.Close() }
 
 // Init initialises the cluster for which the node waits, and returns the id of the cluster.
 func (c *AdminClient) Init(ctx context.Context) (cluster string, err error) {
-	return adminCall[string](ctx, c, callInit, none{})
+	cluster, err = adminCall[string](ctx, c, callInit, none{})
+	if err != nil && err.Error() == ErrInitialised.Error() { // the errors of calls arrive as text
+		err = ErrInitialised
+	}
+	return cluster, err
 }
 
 // Nodes returns all nodes that the node knows.

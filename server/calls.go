@@ -72,8 +72,9 @@ const (
 
 // Errors of the calls.
 var (
-	errInitialised = errors.New("cluster is already initialised")
-	errDraining    = errors.New("node is draining")
+	errDraining = errors.New("node is draining")
+	// ErrInitialised is the error of AdminClient.Init if the node already belongs to a cluster.
+	ErrInitialised = errors.New("cluster is already initialised")
 	errStarting    = errors.New("node is starting: it waits for its cluster, or for 'spanlite init' to make a new one")
 )
 
@@ -222,7 +223,7 @@ func (n *Node) registerCalls() {
 func (n *Node) handleInit(ctx context.Context, _ none) (string, error) {
 	select {
 	case <-n.identified:
-		return "", errInitialised
+		return "", ErrInitialised
 	default:
 	}
 	first := false
@@ -235,7 +236,7 @@ func (n *Node) handleInit(ctx context.Context, _ none) (string, error) {
 		return "", errors.New("node is stopping")
 	}
 	if !first || n.identity.Node != 1 {
-		return "", errInitialised
+		return "", ErrInitialised
 	}
 	return n.ClusterID(), nil
 }

@@ -89,8 +89,8 @@ func (c *certificates) versions() (v [4]fileVersion) {
 }
 
 func (c *certificates) read() (*certificateSet, error) {
-	if info, err := os.Stat(c.keyFile); err == nil && info.Mode().Perm()&0o077 != 0 {
-		return nil, fmt.Errorf("%s may be read by others (mode %#o); want 0600", c.keyFile, info.Mode().Perm())
+	if info, err := os.Stat(c.keyFile); err == nil && !isPrivateKeyFile(info) {
+		return nil, fmt.Errorf("%s may be read by others (mode %#o); want 0600, or 0640 if root owns it", c.keyFile, info.Mode().Perm())
 	}
 	s := &certificateSet{roots: x509.NewCertPool()}
 	pem, err := os.ReadFile(c.caFile)
@@ -110,6 +110,34 @@ func (c *certificates) read() (*certificateSet, error) {
 	return s, err
 }
 
+// isPrivateKeyFile reports whether the permissions of a file are fit for a key. As in PostgreSQL, the group may read a file of
+// root. Kubernetes mounts secrets in this way.
+func isPrivateKeyFile(info os.FileInfo) bool {
+	return info.Mode().Perm()&0o077 == 0 || info.Mode().Perm()&0o037 == 0 && ownedByRoot(info)
+}
+
+// refresh reads the files now, even if they seem unchanged. After an error, the last valid ones stay in use.
+func (c *certificates) refresh() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.seen = c.versions()
+	return c.loadLocked()
+}
+
+// loadLocked reads the files, and uses them if they are valid.
+func (c *certificates) loadLocked() error {
+	s, err := c.read()
+	if err == nil {
+		err = s.verify()
+	}
+	if c.refused = err != nil; c.refused {
+		return err
+	}
+	c.current = s
+	c.log.Info("certificates were reloaded", "file", c.certFile, "expires", s.pair.Leaf.NotAfter, "authorities", len(s.authorities))
+	return nil
+}
+
 // get returns the current certificates, or the last valid ones.
 func (c *certificates) get() *certificateSet {
 	c.mu.Lock()
@@ -117,28 +145,13 @@ func (c *certificates) get() *certificateSet {
 	if now := time.Now(); now.Sub(c.looked) >= certReload {
 		c.looked = now
 		if versions := c.versions(); versions != c.seen || c.refused {
-			c.reload(versions != c.seen)
+			if err := c.loadLocked(); err != nil && versions != c.seen {
+				c.log.Warn("changed certificates are invalid and ignored", "file", c.certFile, "error", err)
+			}
 			c.seen = versions
 		}
 	}
 	return c.current
-}
-
-func (c *certificates) reload(changed bool) {
-	s, err := c.read()
-	if err == nil {
-		err = s.verify()
-	}
-	c.refused = err != nil
-	if err != nil && !changed {
-		return
-	}
-	if err != nil {
-		c.log.Warn("changed certificates are invalid and ignored", "file", c.certFile, "error", err)
-		return
-	}
-	c.current = s
-	c.log.Info("certificates were reloaded", "file", c.certFile, "expires", s.pair.Leaf.NotAfter, "authorities", len(s.authorities))
 }
 
 // parseCertificates returns the certificates in a file.

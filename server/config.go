@@ -57,7 +57,7 @@ type Config struct {
 	AuditLog string
 
 	// CacheBytes is the size of the block cache. SQLMemoryBytes limits the memory of all queries together. Default: a quarter of
-	// the machine's memory each.
+	// the memory each. The memory is that of the machine, or the limit of the process's control group.
 	CacheBytes     int64
 	SQLMemoryBytes int64
 	// TempBytes limits the temporary files of all queries together. They are in the store's folder, or in the system's temporary
@@ -90,7 +90,7 @@ type Config struct {
 	// LogFile.1 (the newest), LogFile.2, and so on.
 	LogFile string
 	// Flags has the effective value of each flag of the process by its name, for reports. It has no secrets. It is nil in an
-	// embedded node.
+	// embedded node. Node.Reload replaces it, so the node reads it through currentConfig.
 	Flags map[string]string
 }
 

@@ -1,4 +1,4 @@
 package server
 
-// MemoryLimit returns the recommended heap limit for the process of a node: two thirds of the machine's memory.
+// MemoryLimit returns the recommended heap limit for the process of a node: two thirds of the memory that it may use.
 func MemoryLimit() int64 { return memoryShare(3, 256<<20) * 2 }

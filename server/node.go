@@ -32,6 +32,7 @@ import (
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/raftgroup"
 	"github.com/spanlite/spanlite/raftgroup/transport"
+	"github.com/spanlite/spanlite/server/logfile"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -70,7 +71,7 @@ type Node struct {
 type logs struct {
 	// audit is nil if there is no audit log.
 	audit     *slog.Logger
-	auditFile *os.File
+	auditFile *logfile.File
 }
 
 // security has what is needed to authenticate nodes and clients.
@@ -138,6 +139,9 @@ type lifecycle struct {
 	initialise, identified chan struct{}
 	initOnce               sync.Once
 	peers                  []liveness.Record
+
+	// reloaded is the configuration after the last call of Reload, or nil.
+	reloaded atomic.Pointer[Config]
 
 	ready    atomic.Bool
 	draining atomic.Bool
@@ -456,7 +460,7 @@ func (n *Node) record(l liveness.Locality) liveness.Record {
 	if n.listen != nil {
 		r.Addr = n.advertised()
 	}
-	r.SQLAddr, r.HTTPAddr = n.SQLAddr(), reachable(n.httpListen, n.cfg.HTTPAddr)
+	r.SQLAddr, r.HTTPAddr = n.SQLAddr(), n.announced(n.httpListen, n.cfg.HTTPAddr)
 	return r
 }
 
@@ -618,7 +622,7 @@ func (n *Node) Wire() *pgwire.Server { return n.wire }
 func (n *Node) ListenAddr() string { return reachable(n.listen, n.cfg.ListenAddr) }
 
 // SQLAddr returns the address of the SQL listener, or "" if there is none.
-func (n *Node) SQLAddr() string { return reachable(n.sqlListen, n.cfg.SQLAddr) }
+func (n *Node) SQLAddr() string { return n.announced(n.sqlListen, n.cfg.SQLAddr) }
 
 // URL returns the URL with which a client connects as root.
 func (n *Node) URL() string {
@@ -638,5 +642,5 @@ func (n *Node) ConsoleURL() string {
 	if n.cfg.CertsDir != "" {
 		scheme = "https"
 	}
-	return scheme + "://" + reachable(n.httpListen, n.cfg.HTTPAddr) + "/"
+	return scheme + "://" + n.announced(n.httpListen, n.cfg.HTTPAddr) + "/"
 }

@@ -102,7 +102,7 @@ func TestInitAndJoin(t *testing.T) {
 	require.Equal(t, a.n.ClusterID(), id)
 
 	_, err = c.Init(ctx)
-	require.EqualError(t, err, errInitialised.Error())
+	require.EqualError(t, err, ErrInitialised.Error())
 
 	other := inMemory()
 	other.Join = cfg.Join

@@ -52,10 +52,11 @@ func (n *Node) drain(ctx context.Context) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	n.spawn(func(context.Context) { n.watchPeers(ctx, cancel) })
-	n.log.Info("draining", "wait", n.cfg.DrainWait, "connections", n.wire.Connections())
-	_ = kv.Sleep(ctx, n.cfg.DrainWait)
+	cfg := n.currentConfig()
+	n.log.Info("draining", "wait", cfg.DrainWait, "connections", n.wire.Connections())
+	_ = kv.Sleep(ctx, cfg.DrainWait)
 
-	clientsCtx, done := context.WithTimeout(ctx, n.cfg.DrainTimeout)
+	clientsCtx, done := context.WithTimeout(ctx, cfg.DrainTimeout)
 	defer done()
 	if err := n.wire.Drain(clientsCtx); err != nil {
 		n.log.Warn("sessions with open transactions were ended", "connections", n.wire.Connections(), "cause", context.Cause(clientsCtx))

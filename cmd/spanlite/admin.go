@@ -24,8 +24,8 @@ type admin struct {
 // addFlags adds the flags to a command and its subcommands.
 func (a *admin) addFlags(cmd *cobra.Command) {
 	f := cmd.PersistentFlags()
-	f.StringVar(&a.host, "host", "127.0.0.1:"+server.DefaultListenPort, "--listen-addr of any node of the cluster")
-	f.StringVar(&a.certsDir, "certs-dir", "", "folder with ca.crt and client.root.crt, client.root.key")
+	f.StringVar(&a.host, "host", "127.0.0.1:"+server.DefaultListenPort, "--listen-addr of any node of the cluster (or SPANLITE_HOST)")
+	f.StringVar(&a.certsDir, "certs-dir", "", "folder with ca.crt and client.root.crt, client.root.key (or SPANLITE_CERTS_DIR)")
 	f.DurationVar(&a.timeout, "timeout", time.Minute, "give up after this long")
 }
 

@@ -115,14 +115,16 @@ var mayImport = []struct{ pkg, may string }{
 	// A node and its users. The server connects the layers, so it imports all of them.
 	{"server/doctor", ""},
 	{"server/objectstore", ""},
+	{"server/logfile", ""},
 	{"server/changefeed", "kv server/objectstore sql/ast sql/catalog sql/expr sql/expr/builtins sql/job sql/logical sql/sqlstate sql/types"},
 	{"server/backup", "server/objectstore sql/catalog sql/job sql/sequence"},
 	{"server/console", "pgwire"},
-	{"server", "server/backup server/doctor server/console server/changefeed server/objectstore kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
+	{"server", "server/backup server/doctor server/console server/changefeed server/logfile server/objectstore kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
 	{".", "pgwire server"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client
-	{"cmd/spanlite", "server server/backup server/doctor server/objectstore sql cmd/spanlite/workload"}, // sql is only for the types of administrative calls
+	{"cmd/spanlite/config", ""},
+	{"cmd/spanlite", "server server/backup server/doctor server/logfile server/objectstore sql cmd/spanlite/config cmd/spanlite/workload"}, // sql is only for the types of administrative calls
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.
@@ -144,6 +146,7 @@ var doors = []struct {
 	{"github.com/cockroachdb/pebble/v2/vfs", []string{"kv/storage", "kv/replica", "raftgroup", "raftgroup/logstore", "server"}},
 	{"github.com/minio/minio-go", []string{"server/objectstore"}},
 	{"github.com/robfig/cron", []string{"server"}},
+	{"github.com/coreos/go-systemd", []string{"cmd/spanlite"}},
 	{"github.com/spf13/cobra", []string{"cmd/spanlite"}},
 	{"github.com/prometheus/client_golang", []string{"server"}},
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -11,6 +12,7 @@ import (
 
 func newInit() *cobra.Command {
 	var a admin
+	var ifNeeded bool
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Initialise a new cluster, once",
@@ -19,6 +21,10 @@ any one of them; the others join by themselves.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.run(func(ctx context.Context, c *server.AdminClient) error {
 				id, err := c.Init(ctx)
+				if ifNeeded && errors.Is(err, server.ErrInitialised) {
+					fmt.Println(err)
+					return nil
+				}
 				if err != nil {
 					return err
 				}
@@ -28,5 +34,6 @@ any one of them; the others join by themselves.`,
 		},
 	}
 	a.addFlags(cmd)
+	cmd.Flags().BoolVar(&ifNeeded, "if-needed", false, "succeed also if the cluster is already initialised")
 	return cmd
 }

@@ -10,10 +10,16 @@ import (
 	_ "time/tzdata" // for machines without a time zone database
 
 	"github.com/spf13/cobra"
+
+	"github.com/spanlite/spanlite/cmd/spanlite/config"
 )
 
 // usageError is a mistake in the command line.
 type usageError struct{ error }
+
+// environmentFlags are the flags that all commands take from the environment. They say how to reach a node. Other flags are left
+// out, because a forgotten variable must not confirm a recovery or choose a store. Only 'spanlite start' takes all of its flags.
+var environmentFlags = []string{"host", "certs-dir", "http-addr"}
 
 func main() {
 	root := newRoot()
@@ -37,7 +43,11 @@ func newRoot() *cobra.Command {
   spanlite start --join=a:7433,b:7433  a node of a cluster; then once: spanlite init`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			return config.FromEnvironment(cmd.Flags(), environmentFlags...)
+		},
 	}
+	root.AddCommand(newCheckConfig(), newHealth(), newMan())
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return usageError{fmt.Errorf("%w\ntry '%s --help'", err, cmd.CommandPath())}
 	})
@@ -47,6 +57,7 @@ func newRoot() *cobra.Command {
 			c.Args = noArgs
 		}
 	}
+	addCompletion(root)
 	return root
 }
 

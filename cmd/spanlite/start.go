@@ -1,28 +1,24 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
-	"syscall"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/spanlite/spanlite/cmd/spanlite/config"
 	"github.com/spanlite/spanlite/server"
 )
 
 func newStart() *cobra.Command {
-	var cfg server.Config
-	var join, joinToken, logLevel, logFormat string
+	var o startOptions
 	cmd := &cobra.Command{
 		Use:   "start",
 		Short: "Start a node",
@@ -30,36 +26,49 @@ func newStart() *cobra.Command {
 it waits until the cluster is initialised ('spanlite init', once) or joins the
 cluster that the named nodes belong to.
 
-SIGTERM and SIGINT drain the node and end it; a second one ends it at once.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if join != "" {
-				cfg.Join = strings.Split(join, ",")
-			}
-			if cfg.StoreDir == "" {
-				return usageError{fmt.Errorf("--store is missing: the folder that holds the node's data")}
-			}
-			logger, err := newLogger(logLevel, logFormat)
-			if err != nil {
+Each flag is also an environment variable and a key in the file of --config. The
+first of these forms counts:
+
+  --sql-addr=db1:7432
+  SPANLITE_SQL_ADDR=db1:7432
+  sql-addr: db1:7432
+
+SIGTERM and SIGINT drain the node and end it; a second one ends it at once.
+SIGHUP reads the file and the certificates again, and reopens the log files.`,
+		RunE: func(*cobra.Command, []string) error {
+			if err := o.resolve(); err != nil {
 				return usageError{err}
 			}
-			cfg.Logger = logger
-			if err := cfg.Validate(); err != nil {
-				return usageError{err}
-			}
-			if err := fetchCertificate(cfg, joinToken); err != nil {
-				return err
-			}
-			return runNode(cfg)
+			return runNode(&o, os.Args[1:])
 		},
 	}
-	f := cmd.Flags()
+	o.addFlags(cmd.Flags())
+	return cmd
+}
+
+// startOptions has the values of the flags of 'spanlite start'.
+type startOptions struct {
+	flags                 *pflag.FlagSet
+	cfg                   server.Config
+	log                   logOptions
+	file, join, joinToken string
+}
+
+// reloadable lists the flags that take effect without a restart (process.reload).
+var reloadable = []string{"drain-timeout", "drain-wait", "log-file-keep", "log-file-size", "log-level"}
+
+// addFlags declares the options of a node. Package config makes each of them a variable and a key of the file.
+func (o *startOptions) addFlags(f *pflag.FlagSet) {
+	o.flags = f
+	cfg := &o.cfg
+	f.StringVar(&o.file, config.FileFlag, "", "YAML file with values for the other flags")
 	f.StringVar(&cfg.StoreDir, "store", "", "folder of the node's data; made if it does not exist")
 	f.StringVar(&cfg.ListenAddr, "listen-addr", "127.0.0.1:"+server.DefaultListenPort, "where other nodes and administrators connect")
 	f.StringVar(&cfg.AdvertiseAddr, "advertise-addr", "", "address told to other nodes (default: --listen-addr)")
 	f.StringVar(&cfg.SQLAddr, "sql-addr", "127.0.0.1:"+server.DefaultSQLPort, "where SQL clients connect")
 	f.StringVar(&cfg.HTTPAddr, "http-addr", "127.0.0.1:"+server.DefaultHTTPPort, "where /health, /metrics and the console are; empty for none")
-	f.StringVar(&join, "join", "", "nodes of the cluster to join, HOST:PORT,...")
-	f.StringVar(&joinToken, "join-token", os.Getenv("SPANLITE_JOIN_TOKEN"), "token from 'spanlite node join-token': fetch this node's certificate into --certs-dir, if it has none (or in SPANLITE_JOIN_TOKEN)")
+	f.StringVar(&o.join, "join", "", "nodes of the cluster to join, HOST:PORT,...")
+	f.StringVar(&o.joinToken, "join-token", "", "token from 'spanlite node join-token': fetch this node's certificate into --certs-dir, if it has none")
 	f.StringVar(&cfg.Locality, "locality", "", "where the node is: region=..,zone=..")
 	f.StringVar(&cfg.CertsDir, "certs-dir", "", "folder with ca.crt, node.crt, node.key")
 	f.BoolVar(&cfg.Insecure, "insecure", false, "no encryption and no passwords, on any address")
@@ -74,18 +83,87 @@ SIGTERM and SIGINT drain the node and end it; a second one ends it at once.`,
 	f.DurationVar(&cfg.DrainWait, "drain-wait", 0, "how long a draining node serves clients after /health has begun to fail, so that load balancers notice")
 	f.DurationVar(&cfg.DrainTimeout, "drain-timeout", 0, "how long a draining node then waits for open transactions (default 15s)")
 	f.DurationVar(&cfg.MaxOffset, "max-offset", 0, "greatest difference of two nodes' clocks (default 250ms)")
-	f.StringVar(&logLevel, "log-level", "info", "debug, info, warn or error")
-	f.StringVar(&logFormat, "log-format", "text", "text or json")
+	o.log.addFlags(f)
+}
+
+// resolve adds the environment and the file to the parsed command line, checks all values, and completes o.cfg except for its
+// logger.
+func (o *startOptions) resolve() error {
+	if err := config.FromEnvironment(o.flags, config.Names(o.flags)...); err != nil {
+		return err
+	}
+	if o.file != "" {
+		if err := config.FromFile(o.flags, o.file); err != nil {
+			return err
+		}
+	}
+	if o.join != "" {
+		o.cfg.Join = strings.Split(o.join, ",")
+	}
+	o.cfg.LogFile, o.cfg.Flags = o.log.file, config.Values(o.flags)
+	switch {
+	case o.cfg.StoreDir == "":
+		return errors.New("--store is missing: the folder that holds the node's data")
+	case o.joinToken != "" && (o.cfg.CertsDir == "" || o.join == ""):
+		return errors.New("--join-token needs --join and --certs-dir, the folder for the certificate")
+	case o.log.file != "" && filepath.Clean(o.log.file) == filepath.Clean(o.cfg.AuditLog):
+		return errors.New("--log-file and --audit-log must be different files")
+	}
+	return errors.Join(o.log.validate(o.flags), o.cfg.Validate())
+}
+
+// readStartOptions returns the options for a command line, with the present contents of the file.
+func readStartOptions(args []string) (*startOptions, error) {
+	o := new(startOptions)
+	o.addFlags(pflag.NewFlagSet("start", pflag.ContinueOnError))
+	o.flags.BoolP("help", "h", false, "")
+	if err := o.flags.Parse(args); err != nil {
+		return nil, err
+	}
+	return o, o.resolve()
+}
+
+// warnOfVariables logs the environment variables that look like mistakes.
+func (o *startOptions) warnOfVariables(log *slog.Logger) {
+	for variable, correct := range config.Misspelled(o.flags) {
+		log.Warn("an unknown environment variable is ignored", "variable", variable, "similar", correct)
+	}
+}
+
+func newCheckConfig() *cobra.Command {
+	var o startOptions
+	var format string
+	cmd := &cobra.Command{
+		Use:   "check-config",
+		Short: "Check the configuration of a node without starting it",
+		Long: `Check the flags, the environment and the file of --config as 'spanlite start' does.
+List the values that are set, and where each comes from. The command does not open the
+store, the certificates or any port.`,
+		RunE: func(*cobra.Command, []string) error {
+			if err := o.resolve(); err != nil {
+				return usageError{err}
+			}
+			o.warnOfVariables(slog.Default())
+			t := &table{columns: []string{"flag", "value", "from"}}
+			for _, name := range config.Names(o.flags) {
+				if origin := config.Origin(o.flags.Lookup(name)); origin != "" {
+					t.rows = append(t.rows, []string{name, o.cfg.Flags[name], origin})
+				}
+			}
+			return t.print(os.Stdout, format)
+		},
+	}
+	// The options have a set of their own, so that --format is not one of them.
+	o.addFlags(pflag.NewFlagSet("start", pflag.ContinueOnError))
+	cmd.Flags().AddFlagSet(o.flags)
+	addFormat(cmd, &format)
 	return cmd
 }
 
 // fetchCertificate gets the certificate of a new node with a join token.
-func fetchCertificate(cfg server.Config, token string) error {
+func fetchCertificate(ctx context.Context, cfg server.Config, token string) error {
 	if token == "" {
 		return nil
-	}
-	if cfg.CertsDir == "" || len(cfg.Join) == 0 {
-		return usageError{fmt.Errorf("--join-token needs --join and --certs-dir, the folder for the certificate")}
 	}
 	if _, err := os.Stat(filepath.Join(cfg.CertsDir, "node.crt")); err == nil {
 		return nil // the node has its certificate from an earlier start
@@ -99,80 +177,5 @@ func fetchCertificate(cfg server.Config, token string) error {
 			hosts = append(hosts, host)
 		}
 	}
-	return server.FetchCertificate(context.Background(), token, cfg.Join, hosts, cfg.CertsDir)
-}
-
-func newLogger(level, format string) (*slog.Logger, error) {
-	var l slog.Level
-	if err := l.UnmarshalText([]byte(level)); err != nil {
-		return nil, fmt.Errorf("--log-level=%s: want debug, info, warn or error", level)
-	}
-	opts := &slog.HandlerOptions{Level: l}
-	switch format {
-	case "text":
-		return slog.New(slog.NewTextHandler(os.Stderr, opts)), nil
-	case "json":
-		return slog.New(slog.NewJSONHandler(os.Stderr, opts)), nil
-	}
-	return nil, fmt.Errorf("--log-format=%s: want text or json", format)
-}
-
-// runNode runs a node until a signal or a fatal error ends it.
-func runNode(cfg server.Config) error {
-	signals := make(chan os.Signal, 2)
-	signal.Notify(signals, syscall.SIGTERM, os.Interrupt)
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	go func() {
-		<-signals
-		cancel()
-		<-signals
-		fmt.Fprintln(os.Stderr, "spanlite: second signal: stopping at once")
-		os.Exit(1)
-	}()
-	addSpareProcessors()
-	tuneMalloc()
-	tuning, stopTuning := context.WithCancel(context.Background())
-	var tuner sync.WaitGroup
-	defer tuner.Wait()
-	defer stopTuning()
-	tuner.Go(func() { tuneGC(tuning, server.MemoryLimit()) })
-	for {
-		if err := serve(ctx, cfg); !errors.Is(err, server.ErrRestart) {
-			return err
-		}
-	}
-}
-
-// serve starts a node and runs it. When ctx ends, it drains and stops the node.
-func serve(ctx context.Context, cfg server.Config) error {
-	node, err := server.Start(ctx, cfg)
-	if err != nil {
-		if ctx.Err() != nil {
-			return nil // the node was stopped before it was ready
-		}
-		return err
-	}
-	fmt.Printf("%s\n\n", server.Version())
-	fmt.Printf("node:    n%d of cluster %s\n", node.ID(), node.ClusterID())
-	fmt.Printf("store:   %s\n", cfg.StoreDir)
-	fmt.Printf("sql:     psql '%s'\n", node.URL())
-	if u := node.ConsoleURL(); u != "" {
-		fmt.Printf("console: %s\n", u)
-	}
-	if token := node.JoinToken(); token != "" {
-		fmt.Printf("join:    spanlite start --store=DIR --certs-dir=DIR --join=%s --join-token=%s\n", node.ListenAddr(), token)
-	}
-	select {
-	case <-ctx.Done():
-		fmt.Fprintln(os.Stderr, "spanlite: draining; a second signal stops at once")
-		_ = node.Drain(context.Background()) // each step has a time limit
-		return node.Stop()
-	case err := <-node.Fatal():
-		if errors.Is(err, server.ErrRestart) {
-			return cmp.Or(node.Stop(), err)
-		}
-		// The store can no longer be trusted. Do not flush anything: the log has all acknowledged writes.
-		return err
-	}
+	return server.FetchCertificate(ctx, token, cfg.Join, hosts, cfg.CertsDir)
 }

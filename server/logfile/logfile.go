@@ -1,0 +1,172 @@
+// Package logfile appends to a log file, and limits the space that the log takes.
+//
+// A log can rotate in two ways. With [Limits], a [File] rotates by itself:
+//
+//	node.log    receives the writes
+//	node.log.1  was node.log before the last rotation
+//	node.log.2  is older; the oldest part is deleted
+//
+// Without limits, another program such as logrotate renames the file. The owner of the File then calls [File.Reopen].
+//
+// Each write goes to the operating system at once and to a single file, so a crash of the process loses no line. The package does
+// not sync or compress files.
+package logfile
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"sync"
+)
+
+// Limits says when a file rotates. With the zero value, it never does.
+type Limits struct {
+	// Bytes is the maximum size of a file. Only a single write can exceed it.
+	Bytes int64
+	// Keep is the number of earlier parts that are kept.
+	Keep int
+}
+
+// File is a log file. It is safe for concurrent use.
+type File struct {
+	path   string
+	opened func(*os.File)
+
+	// mu is held during writes, because a rotation must not divide a line.
+	mu     sync.Mutex
+	file   *os.File // nil after Close
+	limits Limits
+	// bytes is the size of the file. It is too high if another program has truncated the file.
+	bytes int64
+}
+
+// Open opens or creates the file at path. If opened is not nil, it is called with each file that becomes the target of writes.
+func Open(path string, limits Limits, opened func(*os.File)) (*File, error) {
+	f := &File{path: path, limits: limits, opened: opened}
+	if err := f.openLocked(); err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+// openLocked directs writes to the file that has the path now. After an error, they still go to the previous file.
+func (f *File) openLocked() error {
+	file, err := os.OpenFile(f.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	info, err := file.Stat()
+	// A log may be readable for the file's group, but not for all users.
+	if err == nil && info.Mode().IsRegular() && info.Mode().Perm()&0o007 != 0 {
+		err = file.Chmod(0o600)
+	}
+	if err != nil {
+		return errors.Join(err, file.Close())
+	}
+	if f.file != nil {
+		_ = f.file.Close() // each write has already reported its own error
+	}
+	f.file, f.bytes = file, info.Size()
+	if f.opened != nil {
+		f.opened(file)
+	}
+	return nil
+}
+
+// Write appends p to the file. If a rotation is due and fails, Write appends to the full file and returns the error.
+func (f *File) Write(p []byte) (int, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.file == nil {
+		return 0, os.ErrClosed
+	}
+	rotateErr := f.makeRoomLocked(len(p))
+	n, err := f.file.Write(p)
+	f.bytes += int64(n)
+	return n, errors.Join(rotateErr, err)
+}
+
+// makeRoomLocked rotates the file if n more bytes would exceed the limit.
+func (f *File) makeRoomLocked(n int) error {
+	fits := func() bool { return f.limits.Bytes == 0 || f.bytes == 0 || f.bytes+int64(n) <= f.limits.Bytes }
+	if fits() {
+		return nil
+	}
+	info, err := os.Lstat(f.path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return f.openLocked()
+	case err != nil:
+		return err
+	case !info.Mode().IsRegular():
+		f.bytes = 0 // never rename a device, a pipe, or a link such as /dev/stderr
+		return nil
+	}
+	// Another program may have truncated or replaced the file.
+	if f.bytes = info.Size(); !fits() {
+		if err := f.shiftLocked(); err != nil {
+			return fmt.Errorf("rotate the log: %w", err)
+		}
+	}
+	return f.openLocked()
+}
+
+// shiftLocked gives each part the next number, and deletes the parts beyond the limit. It stops at the first free number, so
+// repeated attempts after an error delete no further parts.
+func (f *File) shiftLocked() error {
+	for i := f.limits.Keep + 1; os.Remove(f.part(i)) == nil; i++ { // the limit may have been higher
+	}
+	if f.limits.Keep == 0 {
+		return os.Remove(f.path)
+	}
+	last := 1
+	for ; last < f.limits.Keep; last++ {
+		if _, err := os.Lstat(f.part(last)); err != nil {
+			break
+		}
+	}
+	for i := last; i > 0; i-- {
+		if err := os.Rename(f.part(i-1), f.part(i)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// part returns the path of a part. Part 0 is the current file.
+func (f *File) part(i int) string {
+	if i == 0 {
+		return f.path
+	}
+	return fmt.Sprintf("%s.%d", f.path, i)
+}
+
+// Reopen opens the path again, after another program has renamed the file. After an error, writes still go to the previous file.
+func (f *File) Reopen() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.file == nil {
+		return os.ErrClosed
+	}
+	return f.openLocked()
+}
+
+// SetLimits changes the limits for future writes.
+func (f *File) SetLimits(limits Limits) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.limits = limits
+}
+
+// Close closes the file.
+func (f *File) Close() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	file := f.file
+	if file == nil {
+		return os.ErrClosed
+	}
+	f.file = nil
+	return file.Close()
+}

@@ -1,0 +1,36 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+)
+
+// Reload adopts DrainWait, DrainTimeout and Flags from cfg, and ignores its other fields. It also reads the certificates again,
+// and reopens the audit log. If one of these files cannot be used, Reload returns an error, and the previous one stays in use.
+func (n *Node) Reload(cfg Config) error {
+	cfg = cfg.withDefaults()
+	next := n.cfg
+	next.DrainWait, next.DrainTimeout, next.Flags = cfg.DrainWait, cfg.DrainTimeout, cfg.Flags
+	n.reloaded.Store(&next)
+
+	var errs []error
+	if n.certs != nil {
+		if err := n.certs.refresh(); err != nil {
+			errs = append(errs, fmt.Errorf("--certs-dir: %w", err))
+		}
+	}
+	if n.auditFile != nil {
+		if err := n.auditFile.Reopen(); err != nil {
+			errs = append(errs, fmt.Errorf("--audit-log: %w", err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// currentConfig returns the configuration with the changes of Reload. The caller must not modify it.
+func (n *Node) currentConfig() *Config {
+	if cfg := n.reloaded.Load(); cfg != nil {
+		return cfg
+	}
+	return &n.cfg
+}
