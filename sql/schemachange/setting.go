@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -115,7 +116,11 @@ func (x *statement) clusterSettings(stmt *ast.AlterSetting, list func(*catalog.C
 // changeSettings applies SET or RESET to a list of settings.
 func (x *statement) changeSettings(stmt *ast.AlterSetting, list *[]catalog.Param) error {
 	if stmt.Reset != nil && (stmt.Reset.Name == "" || stmt.Reset.Name == "all") {
-		*list = nil
+		// Other users must not remove what a superuser has set for them, such as log_statement.
+		*list = slices.DeleteFunc(*list, func(p catalog.Param) bool {
+			v, known := settings.Lookup(p.Name)
+			return !known || v.Context != settings.Superuser || x.superuser()
+		})
 		return nil
 	}
 	name, value, err := x.s.Setting(stmt)
