@@ -34,7 +34,7 @@ func Fingerprint(sql string) (id int64, text string) {
 		switch t.kind {
 		case '(':
 			depth++
-			if prev.kind == tIdent && (prev2.kind == tCast || prev2.kw == kwAs || prev.kw == kwVarying) && typeDepth == 0 {
+			if prev.kind == tIdent && prev.kw != kwMaterialized && (prev2.kind == tCast || prev2.kw == kwAs || prev.kw == kwVarying) && typeDepth == 0 {
 				typeDepth = depth
 			}
 		case ')':
@@ -46,7 +46,7 @@ func Fingerprint(sql string) (id int64, text string) {
 				positions = positions[:n-1]
 			}
 		case tInteger, tFloat, tString, tNational, tBits, tHex:
-			constant = typeDepth == 0
+			constant = typeDepth == 0 || t.kind != tInteger
 			if n := len(positions); n > 0 && positions[n-1] == depth && t.kind == tInteger &&
 				(prev.kw == kwBy || prev.kind == ',') && endsPosition(&next) {
 				constant = false
@@ -99,4 +99,28 @@ func endsPosition(t *token) bool {
 		return true
 	}
 	return false
+}
+
+// WithoutStrings replaces the string constants of a text by mask, and its comments by spaces. It also replaces quoted names that
+// look like a URL or a connection string. The text after a lexical error is removed.
+func WithoutStrings(sql, mask string) string {
+	var out strings.Builder
+	s := scanner{src: sql}
+	for end := int32(0); ; {
+		t := s.next()
+		switch {
+		case t.kind == tEOF:
+			return out.String()
+		case t.kind == tError:
+			return out.String() + " ..."
+		case end > 0 && t.pos > end:
+			out.WriteByte(' ')
+		}
+		token := sql[t.pos:t.end]
+		if t.kind == tString || t.kind == tNational || t.kind == tHex || t.kind == tQuoted && strings.ContainsAny(token, ":=") {
+			token = mask
+		}
+		out.WriteString(token)
+		end = t.end
+	}
 }
