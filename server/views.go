@@ -78,7 +78,7 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 	conflicts := conflictsView(c)
 	// Both views show keys, and spanlite_conflicts also shows statements of other users.
 	ranges.Readers, conflicts.Readers = catalog.RoleReadAllStats, catalog.RoleReadAllStats
-	return []*catalog.Virtual{nodes, ranges, c.jobsView(), c.droppedTablesView(), conflicts, featuresView(), c.placementView(), (*backups)(c).schedulesView(), (*Node)(c).findingsView()}
+	return []*catalog.Virtual{nodes, ranges, c.jobsView(), c.droppedTablesView(), conflicts, c.statementsView(), featuresView(), c.placementView(), (*backups)(c).schedulesView(), (*Node)(c).findingsView()}
 }
 
 func view(id catalog.ID, name string, columns ...catalog.Column) *catalog.Virtual {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/ast"
+	"github.com/spanlite/spanlite/sql/parser"
 )
 
 // The audit log contains every statement that has changed the schema, roles, privileges or settings of the cluster. Package
@@ -84,6 +85,26 @@ func hideSecrets(query string) string {
 	}
 	return query
 }
+
+// urlPassword matches a URL with a password.
+var urlPassword = regexp.MustCompile(`://[^\s/@]*:[^\s@]*@`)
+
+// hasSecrets reports whether a text has a secret that hideSecrets knows, or may have another one because it mentions a password.
+// The log hides all constants, parameters and error messages of such a statement.
+func hasSecrets(text string) bool {
+	return strings.Contains(strings.ToLower(text), "password") || hideSecrets(text) != text ||
+		strings.Contains(text, "://") && urlPassword.MatchString(text)
+}
+
+// hideStrings removes all strings and comments from a text. Unlike hideSecrets, it keeps the rest. A client therefore cannot hide
+// a statement from the log behind something that looks like a password.
+func hideStrings(query string) string { return parser.WithoutStrings(query, "'"+hiddenPassword+"'") }
+
+// secretStart matches everything from the first place at which a secret may begin in a text with a syntax error.
+var secretStart = regexp.MustCompile(`(?is)(password)\b.*|(?:['"$:=]|/\*|--).*`)
+
+// hideMistyped is like hideStrings, for a text in which the quotes of a secret may be wrong or missing.
+func hideMistyped(query string) string { return secretStart.ReplaceAllString(query, "${1} ...") }
 
 // hideS3Credentials is like hideSecrets, for a statement whose other secrets are already hidden.
 func hideS3Credentials(query string) string {

@@ -29,6 +29,8 @@ type SessionArgs struct {
 	Settings []Setting
 	// subscriber means that the session applies the changes of a subscription.
 	subscriber bool
+	// maintenance means that the session runs a statement of the node itself.
+	maintenance bool
 	// Replication means that the session also accepts the commands of package replication.
 	Replication bool
 }
@@ -152,6 +154,14 @@ func (s *Session) notice(e *sqlstate.Error) {
 	if e.Severity == "" {
 		e.Severity = "NOTICE"
 	}
+	if e.Severity == "WARNING" {
+		s.logError(e, "")
+	}
+	s.tell(e)
+}
+
+// tell sends a message to the client if client_min_messages allows it.
+func (s *Session) tell(e *sqlstate.Error) {
 	// INFO messages are always sent, because the client has requested them.
 	if e.Severity == "INFO" || severityRank(e.Severity) >= severityRank(s.vars.ClientMinMessages) {
 		s.client.Notice(e)

@@ -44,6 +44,8 @@ type Cluster interface {
 type StatisticsRequest struct {
 	Usage      bool `json:"usage"`
 	Statements bool `json:"statements"`
+	// Plans adds the sample plans to the statements.
+	Plans bool `json:"plans,omitempty"`
 	// Forget selects statements whose statistics are removed (pg_stat_statements_reset). It may be nil.
 	Forget *StatementKey `json:"forget,omitempty"`
 }
@@ -67,16 +69,16 @@ func (srv *Server) Statistics(req StatisticsRequest) (out Statistics) {
 		out.Usage = srv.cfg.Stats.Usage()
 	}
 	if req.Statements {
-		out.Statements = srv.statements.all()
+		out.Statements = srv.statements.all(req.Plans)
 	}
 	return out
 }
 
 // statistics returns the statistics of all nodes, with this node first.
-func (s *Session) statistics(req StatisticsRequest) []Statistics {
-	all := []Statistics{s.srv.Statistics(req)}
-	if c := s.srv.cfg.Cluster; c != nil {
-		all = append(all, c.Statistics(&s.ctx, req)...)
+func (srv *Server) statistics(ctx context.Context, req StatisticsRequest) []Statistics {
+	all := []Statistics{srv.Statistics(req)}
+	if c := srv.cfg.Cluster; c != nil {
+		all = append(all, c.Statistics(ctx, req)...)
 	}
 	return all
 }

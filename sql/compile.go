@@ -33,6 +33,8 @@ type compiled struct {
 	point *exec.Point
 	// shared is the statement with parameters instead of literals, if the plan is shared (sharedplan.go).
 	shared *sharedStatement
+	// source is the statement if it belongs to a routine. auto_explain prints it.
+	source ast.Statement
 	// generation is the generation of the catalog for which the plan was made. statistics is the generation of the planner's
 	// statistics.
 	generation, statistics uint64

@@ -431,7 +431,7 @@ func (s *Session) copyTo(st *ast.Copy) (Tag, error) {
 	}
 	mem := exec.NewMonitor(s.memory, 0)
 	defer mem.Close()
-	n, err := exec.Run(&s.ctx, c.plan, s.execContext(nil, mem), out)
+	n, err := exec.Run(&s.ctx, c.plan, s.observe(s.execContext(nil, mem), c, s.handling.text), out)
 	if err != nil {
 		return Tag{}, err
 	}

@@ -100,7 +100,7 @@ func (s *Session) declareCursor(p *portal, st *ast.DeclareCursor) error {
 		return err
 	}
 	mem := exec.NewMonitor(s.memory, 0)
-	run, err := exec.Open(&s.ctx, c.plan, s.execContext(slices.Clone(p.params), mem))
+	run, err := exec.Open(&s.ctx, c.plan, s.observe(s.execContext(slices.Clone(p.params), mem), c, p.text))
 	if err != nil {
 		mem.Close()
 		return err

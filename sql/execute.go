@@ -62,7 +62,7 @@ func (s *Session) executePortal(p *portal, rowsMax int64, x execution) error {
 	err := s.advancePortal(p, rowsMax, x)
 	p.took += time.Since(start)
 	if err == nil && p.done {
-		counter.count(p.tag, p.took)
+		s.count(counter, p.compiled, p.tag, p.took)
 	}
 	return err
 }
@@ -79,7 +79,7 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) error {
 	if p.compiled == nil {
 		return s.executeUtility(p, x)
 	}
-	undoes := !s.isFirst() && !p.isPoint(rowsMax) && mayWrite(p.compiled.plan)
+	undoes := !s.isFirst() && !s.isPoint(p, rowsMax) && mayWrite(p.compiled.plan)
 	for attempt := 0; ; attempt++ {
 		before := s.beforeStatement(undoes)
 		err := s.startPortal(p, rowsMax, x)
@@ -129,7 +129,7 @@ func (s *Session) startPortal(p *portal, rowsMax int64, x execution) error {
 	if err := s.enterPortal(p); err != nil {
 		return err
 	}
-	if p.isPoint(rowsMax) {
+	if s.isPoint(p, rowsMax) {
 		return s.runPoint(p, x)
 	}
 	if p.compiled.call {
@@ -203,6 +203,7 @@ func (s *Session) openPortal(p *portal, shown exec.Sink) error {
 	mem := exec.NewMonitor(s.memory, 0)
 	c := s.execContext(p.params, mem)
 	c.Shown = shown
+	s.observe(c, p.compiled, p.text)
 	cursor, err := exec.Open(&s.ctx, p.compiled.plan, c)
 	if err != nil {
 		mem.Close()
@@ -327,7 +328,7 @@ func (s *Session) execContext(params []types.Datum, mem *exec.Monitor) *exec.Con
 
 // indexColumn implements exec.Context.IndexColumn.
 func (s *Session) indexColumn(t *catalog.Table, x *catalog.Index, n int) string {
-	return system.IndexColumnDef(&s.ctx, s.txn.coll, (*viewHost)(s).Definer(), t, x, n, true)
+	return system.IndexColumnDef(&s.ctx, s.collection(), (*viewHost)(s).Definer(), t, x, n, true)
 }
 
 // nestedExecContext is like execContext, but for a statement that runs during the evaluation of ec. It has its own parameters.
@@ -438,6 +439,7 @@ func (s *Session) readsNoTables() bool {
 // prepareRetry resets the transaction for another attempt.
 func (s *Session) prepareRetry(cause error, attempt int) error {
 	s.srv.metrics.Retries.Add(1)
+	s.countRetry()
 	t := s.txn.kv
 	if t == nil {
 		return nil
@@ -612,6 +614,8 @@ func (s *Session) utility(p *portal) (Tag, error) {
 		return tag, s.setConstraints(st)
 	case *ast.Do:
 		return s.do(st)
+	case *ast.Load:
+		return tag, s.load(st)
 	}
 	if schemachange.Handles(p.stmt.AST) {
 		s.ensureTxn()

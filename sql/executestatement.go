@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/spanlite/spanlite/sql/ast"
@@ -65,12 +66,12 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (Tag, error) {
 	ps.executions++
 	counter := s.counterOf(&portal{stmt: ps.stmt, compiled: ps.compiled})
 	sink, start := &clientSink{c: s.client, rows: c.columns != nil}, time.Now()
-	n, err := exec.Run(&s.ctx, c.plan, s.execContext(args, mem), sink)
+	n, err := exec.Run(&s.ctx, c.plan, s.observe(s.execContext(args, mem), c, cmp.Or(ps.source, ps.text)), sink)
 	if err != nil {
 		return Tag{}, err
 	}
 	tag := planTag(c.plan, n, n)
-	counter.count(tag, time.Since(start))
+	s.count(counter, c, tag, time.Since(start))
 	return tag, nil
 }
 
@@ -88,6 +89,7 @@ func (s *Session) executed(st *ast.Execute) (*preparedStatement, error) {
 		if ps.stmt == nil {
 			return ps, nil
 		}
+		s.handling.executes(ps)
 		next, ok := ps.stmt.AST.(*ast.Execute)
 		if !ok {
 			return ps, nil

@@ -152,7 +152,10 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 		facts = append(facts, explain.Fact{Key: "Planning Time", Value: milliseconds(time.Since(begin)), Unit: " ms"})
 	}
 	if c.plan.Ruled {
-		return explainRuled(c.plan, x)
+		if x.analyze || x.format != "text" {
+			return nil, sqlstate.Unsupported("EXPLAIN with ANALYZE or FORMAT of a statement to which rules apply")
+		}
+		facts = nil
 	}
 	if x.analyze {
 		begin := time.Now()
@@ -222,26 +225,6 @@ func (s *Session) explainedQuery(c *ast.CreateTableAs, x *explainOptions) (ast.S
 	source := *q // only the outermost statement may have a WITH clause that modifies data
 	source.With = nil
 	return &ast.Insert{With: q.With, Table: &ast.TableRef{Name: c.Name}, Source: &source}, id, err
-}
-
-// explainRuled returns the plans of the statements that result from rules.
-func explainRuled(pl *plan.Physical, x *explainOptions) ([]types.Row, error) {
-	if x.analyze || x.format != "text" {
-		return nil, sqlstate.Unsupported("EXPLAIN with ANALYZE or FORMAT of a statement to which rules apply")
-	}
-	var rows []types.Row
-	for i, step := range pl.Steps {
-		if i > 0 {
-			rows = append(rows, types.Row{types.NewString("")})
-		}
-		for _, l := range explain.Text(step.Physical, x.Options) {
-			rows = append(rows, types.Row{types.NewString(l)})
-		}
-	}
-	if rows == nil {
-		rows = []types.Row{{types.NewString("Query rewrites to nothing")}}
-	}
-	return rows, nil
 }
 
 // explainAnalyze executes the plan and returns what this has cost in the cluster.

@@ -32,6 +32,8 @@ func (s *Session) CallFunction(f *FunctionCall) error {
 	}
 	s.beginActivity(ps.text)
 	defer s.endActivity()
+	s.beginMessage(stepCall, ps.text)
+	defer s.endMessage()
 	s.beginStatement()
 	defer s.ctx.finish()
 	p := &s.unnamedPortal
@@ -43,6 +45,7 @@ func (s *Session) CallFunction(f *FunctionCall) error {
 		return s.failed(err, "")
 	}
 	defer s.closePortal(p)
+	s.logPortal(p)
 	if err := s.executePortal(p, 0, execution{alone: s.txn.block == blockNone, commitImplicit: true}); err != nil {
 		return s.failed(err, "")
 	}

@@ -116,6 +116,7 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 		return s.blockingPIDs(ec.Ctx, uint32(args[0].Int()))
 	},
 	"pg_stat_statements_reset": (*Session).resetStatements,
+	"pg_reload_conf":           (*Session).requestReload,
 
 	"spanlite_txn_id": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
 		return s.transactionName(), nil

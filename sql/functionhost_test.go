@@ -17,7 +17,7 @@ import (
 var refused = []string{
 	"inet_client_addr", "inet_client_port", "inet_server_addr", "inet_server_port", "pg_collation_actual_version",
 	"pg_database_collation_actual_version",
-	"pg_jit_available", "pg_relation_filenode", "pg_relation_filepath", "pg_reload_conf",
+	"pg_jit_available", "pg_relation_filenode", "pg_relation_filepath",
 	"pg_safe_snapshot_blocking_pids", "pg_sequence_last_value", "pg_stat_get_dead_tuples", "pg_stat_get_live_tuples",
 	"pg_stat_get_numscans", "pg_stat_reset",
 }

@@ -7,9 +7,11 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/hba"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // This file sets the initial settings of a session. Those in the catalog for the cluster, the database and the role come first,
@@ -18,6 +20,7 @@ import (
 // initialSettings sets the session's settings. An invalid value in the catalog causes a warning. An invalid value from the client
 // is an error.
 func (s *Session) initialSettings() error {
+	s.reloads = s.srv.reloads.Load()
 	coll := s.collection()
 	role, _ := coll.ByID(s.userID).(*catalog.Role)
 	db, _ := coll.ByID(s.database).(*catalog.Database)
@@ -25,7 +28,7 @@ func (s *Session) initialSettings() error {
 		return errSessionClosed // the role or database has just been dropped
 	}
 	if c, ok := coll.ByID(catalog.ClusterSettings).(*catalog.Cluster); ok {
-		s.storedSettings(c.System, "configuration file")
+		s.storedSettings(c.System, settings.SystemSource)
 		s.storedSettings(c.Settings, "global")
 	}
 	s.storedSettings(db.Settings, "database")
@@ -40,7 +43,40 @@ func (s *Session) initialSettings() error {
 			return err
 		}
 	}
+	s.vars.Preload()
 	return nil
+}
+
+// requestReload implements pg_reload_conf. The sessions of all nodes that answer then adopt the values of ALTER SYSTEM.
+func (s *Session) requestReload(ec *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+	switch {
+	case !s.isSuperuser():
+		return types.Null, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for function pg_reload_conf")
+	case s.collection().HasChanges():
+		return types.Null, sqlstate.New(sqlstate.ActiveSQLTransaction, "pg_reload_conf cannot run in a transaction that has changed the catalog").
+			WithHint("Commit ALTER SYSTEM first.")
+	case !s.srv.cfg.ClusterVersion.Active(clusterversion.Monitoring):
+		return types.Null, sqlstate.New(sqlstate.ObjectNotInPrereqState, "pg_reload_conf needs a finalised upgrade").
+			WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+	}
+	req := SignalRequest{Reload: true}
+	s.srv.Signal(req)
+	if c := s.srv.cfg.Cluster; c != nil {
+		c.Signal(ec.Ctx, req)
+	}
+	return types.True, nil
+}
+
+// reloadSettings adopts the present values of ALTER SYSTEM. No transaction may be open.
+func (s *Session) reloadSettings() {
+	s.reloads = s.srv.reloads.Load()
+	system := map[string]string{}
+	if c, ok := s.srv.cfg.Catalog.Snapshot().ByID(catalog.ClusterSettings).(*catalog.Cluster); ok {
+		for _, p := range c.System {
+			system[p.Name] = p.Value
+		}
+	}
+	s.vars.Reload(system)
 }
 
 func (s *Session) storedSettings(list []catalog.Param, source string) {
@@ -72,6 +108,14 @@ func (s *Session) startWith(name, value, source string) error {
 			return err
 		}
 	}
+	if v, ok := settings.Lookup(name); ok && v.System && source != settings.SystemSource {
+		if source != "client" || v.Context != settings.SuperuserBackend {
+			return v.Writable()
+		}
+		if !s.isSuperuser() {
+			return deniedParameter(v)
+		}
+	}
 	return s.vars.AssignStartup(name, value, source)
 }
 
@@ -84,9 +128,13 @@ func asWarning(err error) *sqlstate.Error {
 // mayAssign returns an error if only superusers may set a variable.
 func (s *Session) mayAssign(name string) error {
 	if v, ok := settings.Lookup(name); ok && v.Context == settings.Superuser && !s.isSuperuser() {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to set parameter \"%s\"", v.Name)
+		return deniedParameter(v)
 	}
 	return nil
+}
+
+func deniedParameter(v *settings.Variable) error {
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to set parameter \"%s\"", v.Name)
 }
 
 // Setting implements schemachange.Session.
@@ -119,6 +167,9 @@ func (s *schemaSession) Setting(stmt *ast.AlterSetting) (name, value string, err
 	if strings.EqualFold(name, settings.MaxPrepared) && !s.srv.cfg.ClusterVersion.Active(clusterversion.History) {
 		return "", "", sqlstate.New(sqlstate.ObjectNotInPrereqState, "changing %s needs a finalised upgrade", settings.MaxPrepared).
 			WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+	}
+	if v, ok := settings.Lookup(name); ok && v.System && !stmt.System {
+		return "", "", v.Writable()
 	}
 	if stmt.Set.FromCurrent {
 		value, err = session.setting(name)

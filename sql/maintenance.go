@@ -9,7 +9,7 @@ import (
 
 // Maintain runs a statement of the node itself, as root and with the settings of the database. It does not wait long for locks.
 func (srv *Server) Maintain(ctx context.Context, database, text string) error {
-	args := SessionArgs{User: RootUser, Database: database, Settings: []Setting{{"application_name", "maintenance"}, {"lock_timeout", "1s"}}}
+	args := SessionArgs{User: RootUser, Database: database, maintenance: true, Settings: []Setting{{"application_name", "maintenance"}, {"lock_timeout", "1s"}}}
 	s, err := srv.NewSession(ctx, args, silent{})
 	if err != nil {
 		return err

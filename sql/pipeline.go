@@ -110,6 +110,7 @@ func (s *Session) repeatPipeline(err error, commit bool) error {
 	}
 	for s.mayRepeatPipeline(err) {
 		s.srv.metrics.Retries.Add(1)
+		s.countRetry()
 		if s.txn.block != blockNone { // a failed commit has already closed the transaction
 			s.abortTransaction()
 		}

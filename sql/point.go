@@ -1,6 +1,8 @@
 package sql
 
 import (
+	"time"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -21,9 +23,9 @@ type pointPath struct {
 const pointStatesMax = 128
 
 // isPoint reports whether a portal can be executed as a point statement. With a row limit of 1, the portal would be suspended,
-// which requires a cursor.
-func (p *portal) isPoint(rowsMax int64) bool {
-	return p.compiled.point != nil && rowsMax != 1
+// which requires a cursor. The figures of auto_explain.log_analyze require operators.
+func (s *Session) isPoint(p *portal, rowsMax int64) bool {
+	return p.compiled.point != nil && rowsMax != 1 && !(s.vars.AutoExplain.Analyze && s.explains())
 }
 
 // state returns the state for executing a plan.
@@ -61,6 +63,10 @@ func (s *Session) runPoint(p *portal, x execution) error {
 		sink = (*pointSink)(s)
 	}
 	c := p.compiled
+	var start time.Time
+	if s.explains() {
+		start = time.Now()
+	}
 	s.active = append(s.active, c.plan)
 	n, err := c.point.Run(&s.ctx, pp.state(c), &pp.ctx, sink)
 	s.active = s.active[:len(s.active)-1]
@@ -68,6 +74,9 @@ func (s *Session) runPoint(p *portal, x execution) error {
 		// The state may be inconsistent after an error, so discard it.
 		delete(pp.states, c)
 		return err
+	}
+	if !start.IsZero() {
+		s.logPlan(c, p.text, false, time.Since(start), nil)
 	}
 	tag := Tag{Name: "SELECT", Count: n, HasCount: true}
 	if c.plan.Kind != plan.KindSelect {

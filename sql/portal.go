@@ -20,6 +20,8 @@ type statements struct {
 	unnamedStatement *preparedStatement
 	unnamedPortal    portal
 	pipeline         pipeline
+	// counter has the statistics of the latest statement. It may be nil.
+	counter *statementCounter
 	// endedInside means that the running procedure or DO block has ended a transaction.
 	endedInside bool
 	// active are the plans that are being executed: the statement's plan, those of the functions that it calls, and those of
@@ -60,6 +62,8 @@ type portal struct {
 
 // Bind handles the Bind message. It creates a portal from a prepared statement and parameters. It does not keep its arguments.
 func (s *Session) Bind(portalName, statement []byte, paramFormats []int16, params [][]byte, resultFormats []int16) error {
+	s.beginMessage(stepBind, "")
+	defer s.endMessage()
 	s.beginStatement()
 	defer s.ctx.finish()
 	ps, err := s.statement(statement)
@@ -88,6 +92,7 @@ func (s *Session) bind(ps *preparedStatement, portalName []byte, paramFormats []
 	}
 	p.params, p.formats = p.params[:0], append(p.formats[:0], resultFormats...)
 	p.text, p.stmt, p.ps = ps.text, ps.stmt, ps
+	s.handling.uses(p)
 	p.compiled, p.columns, p.done = nil, nil, false
 	ps.executions++
 	if ps.stmt != nil {
@@ -163,14 +168,20 @@ func (s *Session) bindParameters(p *portal, formats []int16, params [][]byte) er
 // mayCheck reports whether the conversion of a text to type t can evaluate constraints of domains.
 func mayCheck(t *types.T) bool { return t.ContainsFunc((*types.T).HasConstraints) }
 
+// parameterType returns the type of the parameter with index i.
+func (p *portal) parameterType(i int) *types.T {
+	if p.compiled != nil {
+		return p.compiled.params[i]
+	}
+	if i < len(p.ps.declared) && p.ps.declared[i] != nil {
+		return p.ps.declared[i]
+	}
+	return types.Text
+}
+
 // parameter decodes a parameter. The returned Datum does not refer to raw.
 func (s *Session) parameter(p *portal, i int, raw []byte, formats []int16) (types.Datum, error) {
-	t := types.Text
-	if p.compiled != nil {
-		t = p.compiled.params[i]
-	} else if i < len(p.ps.declared) && p.ps.declared[i] != nil {
-		t = p.ps.declared[i]
-	}
+	t := p.parameterType(i)
 	if raw == nil {
 		return types.Null, s.vars.Conversion.CheckDomain(t, types.Null)
 	}
@@ -323,8 +334,12 @@ func (s *Session) Execute(name []byte, rowsMax int64) error {
 	}
 	s.beginActivity(p.text)
 	defer s.endActivity()
+	s.beginMessage(stepExecute, p.text)
+	defer s.endMessage()
+	s.handling.uses(p)
 	s.beginStatement()
 	defer s.ctx.finish()
+	s.logPortal(p)
 	if p.cursor != nil {
 		s.pipeline.reset()
 		if err := s.executeCursor(p, rowsMax); err != nil {
@@ -371,6 +386,8 @@ func (s *Session) enterImplicit(p *portal) {
 func (s *Session) Sync() error {
 	var err error
 	if s.txn.block == blockImplicit {
+		s.beginMessage(stepSync, "")
+		defer s.endMessage()
 		s.beginStatement()
 		if err = s.commitTransaction(); err != nil {
 			err = s.repeatPipeline(err, true)

@@ -33,6 +33,8 @@ type preparedStatement struct {
 	custom int64
 	// replicated means that the statement applies a change of a subscription.
 	replicated bool
+	// secret is the result of hasSecrets for text, if inspected is set.
+	secret, inspected bool
 }
 
 // StatementDescription is the answer to Describe for a statement.
@@ -45,6 +47,9 @@ type StatementDescription struct {
 // Parse handles the Parse message. It prepares text under a name. "" is the unnamed statement. paramTypes are the declared
 // parameter types, where 0 means undeclared.
 func (s *Session) Parse(name, text string, paramTypes []uint32) error {
+	s.beginMessage(stepParse, text)
+	defer s.endMessage()
+	s.handling.name = name
 	s.beginStatement()
 	defer s.ctx.finish()
 	if err := s.prepareText(name, text, paramTypes); err != nil {

@@ -78,6 +78,7 @@ func (s *Session) startOver(a *attempt, statements []parser.Statement, err error
 		return false
 	}
 	s.srv.metrics.Retries.Add(1)
+	s.countRetry()
 	s.abortTransaction()
 	a.repeats++
 	return true

@@ -81,7 +81,7 @@ func (h *routineHost) Utility(st *parser.Statement, params []types.Datum, ts []*
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "VACUUM cannot be executed from a function")
 	}
 	switch st.AST.(type) {
-	case *ast.DeclareCursor, *ast.CloseCursor, *ast.Prepare, *ast.Deallocate, *ast.Set, *ast.SetTransaction, *ast.Reset, *ast.Lock, *ast.Notify, *ast.Listen, *ast.Unlisten, *ast.SetConstraints, *ast.Do, *ast.Vacuum:
+	case *ast.DeclareCursor, *ast.CloseCursor, *ast.Prepare, *ast.Deallocate, *ast.Set, *ast.SetTransaction, *ast.Reset, *ast.Lock, *ast.Notify, *ast.Listen, *ast.Unlisten, *ast.SetConstraints, *ast.Do, *ast.Vacuum, *ast.Load:
 	default:
 		if !schemachange.Handles(st.AST) {
 			return sqlstate.Unsupported("%s in a function", st.AST.Tag())
@@ -110,6 +110,7 @@ func (h *routineHost) Plan(pc *plan.Context, st ast.Statement) (routine.Plan, er
 	if err != nil {
 		return nil, err
 	}
+	c.source = st
 	return c, nil
 }
 
@@ -135,8 +136,9 @@ func (h *routineHost) CheckWritable(p *plan.Physical, st ast.Statement) error {
 	return (*Session)(h).mayWritePlan(p, st)
 }
 
-func (h *routineHost) ExecContext(ec *expr.EvalContext, params []types.Datum, mem *exec.Monitor) *exec.Context {
-	return (*Session)(h).nestedExecContext(ec, params, mem)
+func (h *routineHost) ExecContext(ec *expr.EvalContext, p routine.Plan, params []types.Datum, mem *exec.Monitor) *exec.Context {
+	s := (*Session)(h)
+	return s.observe(s.nestedExecContext(ec, params, mem), p.(*compiled), "")
 }
 
 func (h *routineHost) UpdateNested(ec *expr.EvalContext) { (*Session)(h).updateNested(ec) }

@@ -133,7 +133,7 @@ func (s *schemaSession) insert(ctx context.Context, t *catalog.Table, text strin
 	}
 	mem := exec.NewMonitor(session.memory, 0)
 	defer mem.Close()
-	x := session.execContext(nil, mem)
+	x := session.observe(session.execContext(nil, mem), c, s.handling.text)
 	// At SERIALIZABLE, a bulk load would fail whenever others write the tables that the query reads.
 	var bulk *bulkTxn
 	if s.txn.isolation == kv.ReadCommitted && !c.plan.CallsMayWrite && !slices.ContainsFunc(c.plan.CTEs, func(w *plan.PCTE) bool { return w.Modifies }) {

@@ -85,6 +85,9 @@ type Server struct {
 	// roleShares divides cfg.Memory between roles.
 	roleShares roleShares
 	analyst    *analyst
+	lockWatch  *lockWatch
+	// reloads counts the calls of pg_reload_conf in the cluster.
+	reloads atomic.Uint64
 	// refusal is the error for all statements and commits. It is normally nil.
 	refusal atomic.Pointer[sqlstate.Error]
 
@@ -167,12 +170,14 @@ func NewServer(cfg Config) *Server {
 	srv.notify = notify.NewHub(hub)
 	srv.slots = &slot.Store{DB: srv.catalogDB(), Cluster: cfg.ClusterID, Version: cfg.ClusterVersion, MaxAge: srv.maxSlotAge}
 	srv.analyst = newAnalyst(srv)
+	srv.lockWatch = newLockWatch(srv)
 	return srv
 }
 
 // Close stops background work. All sessions must have ended.
 func (srv *Server) Close() {
 	srv.analyst.close()
+	srv.lockWatch.close()
 	srv.notify.Close()
 }
 

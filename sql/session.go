@@ -43,10 +43,13 @@ type Session struct {
 	planCaches    // compile.go
 	advisoryState // advisory.go
 	activity      activity
+	handling      message // statementlog.go
 	notices       *notify.Session
 	routines      *routine.Runner
 	slots         *replication.Session
 
+	// reloads is the value of Server.reloads for which the settings are up to date.
+	reloads uint64
 	// lastWrite is a timestamp after the session's last commit with writes. See noteWrite.
 	lastWrite hlc.Timestamp
 	// usage contains the statistics of the database, which all its sessions update.
@@ -98,6 +101,7 @@ func (srv *Server) NewSession(ctx context.Context, args SessionArgs, client Clie
 		s.closeMemory()
 		return nil, fatalError(err)
 	}
+	s.logConnection()
 	return s, nil
 }
 
@@ -119,6 +123,7 @@ func (s *Session) Close() {
 	s.unlockAllAdvisory()
 	s.ctx.finish()
 	s.closeMemory()
+	s.logDisconnection()
 	s.srv.removeSession(s)
 }
 
@@ -199,6 +204,8 @@ func (s *Session) Query(text string) error {
 			return err
 		}
 	}
+	s.beginMessage(stepQuery, text)
+	defer s.endMessage()
 	if done, err := s.queryShared(text); done {
 		return err
 	}
@@ -211,6 +218,7 @@ func (s *Session) Query(text string) error {
 	if len(statements) == 0 {
 		return s.client.Empty()
 	}
+	s.logQuery(statements)
 	begun := true // parsing is part of the first statement
 	a := attempt{first: -1}
 	for i := 0; i < len(statements); i++ {
@@ -271,7 +279,9 @@ func (s *Session) beginStatement() {
 		timeout, cause = left, errTxnTime
 	}
 	s.ctx.begin(timeout, cause)
-	s.eval.startStatement(time.Now())
+	now := time.Now()
+	s.eval.startStatement(now)
+	s.beginObserved(now)
 	if s.txn.coll != nil {
 		s.txn.coll.BeginStatement()
 	}
@@ -291,6 +301,8 @@ func (s *Session) failed(err error, text string) error {
 		copied.Position = characterPosition(text, e.ByteOffset-1)
 		e = &copied
 	}
+	s.handling.failed = true
+	s.logError(e, text)
 	s.statementFailed(e)
 	if e.Code == sqlstate.DeadlockDetected {
 		s.usage.Deadlocks.Add(1)

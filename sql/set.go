@@ -183,7 +183,7 @@ func (s *Session) show(st *ast.Show) (columns []Column, rows []types.Row, err er
 		return columns, []types.Row{{types.NewString(value)}}, nil
 	}
 	for _, v := range settings.All() {
-		if v.Hidden {
+		if !s.vars.Lists(&v) {
 			continue
 		}
 		value, err := s.setting(v.Name)

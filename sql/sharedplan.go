@@ -47,6 +47,7 @@ func (s *Session) queryShared(text string) (bool, error) {
 	p.text, p.stmt, p.ps = text, ps.stmt, ps
 	p.compiled, p.columns, p.done, p.open = c, c.columns, false, true
 	defer s.closePortal(p)
+	s.logPortal(p)
 	if err := s.executePortal(p, 0, execution{alone: true, commitImplicit: true}); err != nil {
 		if e := sqlstate.From(err); e.ByteOffset > 0 {
 			copied := *e

@@ -14,6 +14,9 @@ type SignalRequest struct {
 	Terminate bool   `json:"terminate"`
 	// User is the role that made the call.
 	User catalog.ID `json:"user"`
+	// Reload means that the request is a call of pg_reload_conf instead. It concerns all sessions. It needs
+	// clusterversion.Monitoring.
+	Reload bool `json:"reload,omitempty"`
 }
 
 // SignalResult is the result of a SignalRequest.
@@ -29,6 +32,10 @@ const (
 
 // Signal cancels the statement of a session on this node, or ends the session. It first checks the privileges of the user.
 func (srv *Server) Signal(req SignalRequest) SignalResult {
+	if req.Reload {
+		srv.reloads.Add(1)
+		return SignalSent
+	}
 	var target *Session
 	srv.eachSession(func(s *Session) {
 		if s.args.PID == req.PID {

@@ -14,13 +14,15 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/explain"
 	"github.com/spanlite/spanlite/sql/parser"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/stats"
 )
 
-// This file collects the data for pg_stat_statements: the number and duration of executions of each statement, regardless of its
-// constants. A cached plan has a pointer to its counters. Counting therefore costs only two clock readings and an uncontended
-// lock.
+// This file collects the data for pg_stat_statements and spanlite_statements: the number and duration of executions of each
+// statement, regardless of its constants. A cached plan has a pointer to its counters. Counting therefore costs only two clock
+// readings and an uncontended lock.
 
 // StatementKey identifies a statement.
 type StatementKey struct {
@@ -41,6 +43,11 @@ type StatementStats struct {
 	Min     float64 `json:"min"`
 	Max     float64 `json:"max"`
 	Squares float64 `json:"squares"`
+	// Retries is the number of conflicts of the statement after which the server has repeated it, or its whole transaction.
+	Retries int64 `json:"retries,omitempty"`
+	// Plan is the EXPLAIN text without constants of the execution at time Planned. It is empty if there is no plan.
+	Plan    string    `json:"plan,omitempty"`
+	Planned time.Time `json:"planned,omitzero"`
 }
 
 // add adds an execution (Welford, 1962).
@@ -67,6 +74,10 @@ func (s *StatementStats) merge(o *StatementStats) {
 	s.Rows += o.Rows
 	s.Total += o.Total
 	s.Min, s.Max = min(s.Min, o.Min), max(s.Max, o.Max)
+	s.Retries += o.Retries
+	if o.Planned.After(s.Planned) {
+		s.Plan, s.Planned = o.Plan, o.Planned
+	}
 }
 
 // Mean returns the average time of an execution in milliseconds.
@@ -94,16 +105,19 @@ type statementCounter struct {
 	stats StatementStats
 	// usage decreases with every clean-up, so that unused statements are removed first.
 	usage float64
+	// sampled is the epoch of the plan in stats, or 0 if there is none.
+	sampled uint64
 }
 
 // Limits of the registry, with PostgreSQL's defaults: the number of statements, the fraction that is removed to make room for new
 // ones, and the factor by which usage decreases at that time.
 //
 // PostgreSQL stores the texts in a file, but they are in memory here. INSERT statements with different numbers of rows count as
-// different statements. Therefore statementTextMax limits the size of each text in bytes.
+// different statements. Therefore statementTextMax limits the size of each text in bytes, and statementPlanMax that of its plan.
 const (
 	statementsMax       = 5000
 	statementTextMax    = 16 << 10
+	statementPlanMax    = 8 << 10
 	statementsGoShare   = 0.05
 	statementsUsageFall = 0.99
 )
@@ -192,23 +206,30 @@ func (r *statementRegistry) evicted() (count int64, since time.Time) {
 	return r.evictions, r.reset
 }
 
-// all returns a copy of all statistics.
-func (r *statementRegistry) all() []StatementStats {
+// all returns a copy of all statistics, with or without the plans.
+func (r *statementRegistry) all(plans bool) []StatementStats {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	out := make([]StatementStats, 0, len(r.counters))
 	for _, c := range r.counters {
 		c.mu.Lock()
-		if c.stats.Calls > 0 {
-			out = append(out, c.stats)
-		}
+		st := c.stats
 		c.mu.Unlock()
+		if !plans {
+			st.Plan, st.Planned = "", time.Time{}
+		}
+		if st.Calls > 0 {
+			out = append(out, st)
+		}
 	}
 	return out
 }
 
-// count adds a finished execution. It does nothing if c is nil.
-func (c *statementCounter) count(tag Tag, took time.Duration) {
+// count adds a finished execution to the counters c, unless c is nil. executed is its plan, or nil.
+//
+// The first execution also leaves its plan as a sample, and so does the first one after each change of the catalog or of the
+// planner's statistics. These executions have just been planned, which costs much more than printing the plan.
+func (s *Session) count(c *statementCounter, executed *compiled, tag Tag, took time.Duration) {
 	if c == nil {
 		return
 	}
@@ -219,13 +240,43 @@ func (c *statementCounter) count(tag Tag, took time.Duration) {
 	c.mu.Lock()
 	c.stats.add(took, rows)
 	c.usage++
+	sample := executed != nil && !executed.call && executed.epoch() > c.sampled
+	if sample {
+		c.sampled = executed.epoch()
+	}
 	c.mu.Unlock()
+	if sample {
+		text, now := s.samplePlan(executed.plan), time.Now()
+		c.mu.Lock()
+		c.stats.Plan, c.stats.Planned = text, now
+		c.mu.Unlock()
+	}
+}
+
+// epoch returns a positive number that grows whenever plans become invalid.
+func (c *compiled) epoch() uint64 { return 1 + c.generation + c.statistics }
+
+// samplePlan returns the text of a plan for spanlite_statements.
+func (s *Session) samplePlan(p *plan.Physical) string {
+	text := s.printSafely(func() string {
+		return strings.Join(explain.Text(p, explain.Options{Costs: true, NoConstants: true, IndexColumn: s.indexColumn}), "\n")
+	})
+	return shorten(text, statementPlanMax)
+}
+
+// countRetry adds a retry to the session's latest statement.
+func (s *Session) countRetry() {
+	if c := s.counter; c != nil {
+		c.mu.Lock()
+		c.stats.Retries++
+		c.mu.Unlock()
+	}
 }
 
 // counterOf returns the counters of a portal's statement, or nil if it is not counted. It is called when the statement begins.
 func (s *Session) counterOf(p *portal) *statementCounter {
 	c := s.findCounter(p)
-	if c != nil {
+	if s.counter = c; c != nil {
 		s.activity.queryID.Store(c.stats.ID)
 	}
 	return c
@@ -257,12 +308,11 @@ func (s *Session) findCounter(p *portal) *statementCounter {
 	return c
 }
 
-// StatementStatistics implements system.Host.
-func (h *viewHost) StatementStatistics(emit func(system.Statement) error) error {
-	s := (*Session)(h)
+// Statements returns the statistics of the statements of all nodes that answer, with or without the plans.
+func (srv *Server) Statements(ctx context.Context, plans bool) []StatementStats {
 	at := map[StatementKey]int{}
 	var all []StatementStats
-	for _, node := range s.statistics(StatisticsRequest{Statements: true}) {
+	for _, node := range srv.statistics(ctx, StatisticsRequest{Statements: true, Plans: plans}) {
 		for i := range node.Statements {
 			o := &node.Statements[i]
 			if k, ok := at[o.StatementKey]; ok {
@@ -273,7 +323,13 @@ func (h *viewHost) StatementStatistics(emit func(system.Statement) error) error 
 			all = append(all, *o)
 		}
 	}
-	coll := s.collection()
+	return all
+}
+
+// StatementStatistics implements system.Host.
+func (h *viewHost) StatementStatistics(emit func(system.Statement) error) error {
+	s := (*Session)(h)
+	all, coll := s.srv.Statements(&s.ctx, false), s.collection()
 	for i := range all {
 		st := &all[i]
 		out := system.Statement{
@@ -289,7 +345,7 @@ func (h *viewHost) StatementStatistics(emit func(system.Statement) error) error 
 
 // StatementEvictions implements system.Host.
 func (h *viewHost) StatementEvictions() (count int64, since time.Time) {
-	for _, node := range (*Session)(h).statistics(StatisticsRequest{}) {
+	for _, node := range h.srv.statistics(&h.ctx, StatisticsRequest{}) {
 		count += node.Evictions
 		if node.Since.After(since) {
 			since = node.Since
@@ -309,7 +365,7 @@ func (h *viewHost) LoadStatistics(ctx context.Context) error { return h.srv.anal
 // Usage implements system.Host.
 func (h *viewHost) Usage() *stats.Usage {
 	var sum *stats.Usage
-	for _, node := range (*Session)(h).statistics(StatisticsRequest{Usage: true}) {
+	for _, node := range h.srv.statistics(&h.ctx, StatisticsRequest{Usage: true}) {
 		switch {
 		case node.Usage == nil:
 		case sum == nil:
@@ -323,5 +379,5 @@ func (h *viewHost) Usage() *stats.Usage {
 
 // forgetStatements implements pg_stat_statements_reset.
 func (s *Session) forgetStatements(which StatementKey) {
-	s.statistics(StatisticsRequest{Forget: &which})
+	s.srv.statistics(&s.ctx, StatisticsRequest{Forget: &which})
 }

@@ -27,7 +27,7 @@ func (h *viewHost) Settings(emit func(system.Setting) error) error {
 	private := s.readsAllSettings()
 	for i := range settings.All() {
 		v := &settings.All()[i]
-		if v.Hidden || v.Private && !private {
+		if !s.vars.Lists(v) || v.Private && !private {
 			continue
 		}
 		out := system.Setting{

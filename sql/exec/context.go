@@ -2,6 +2,7 @@ package exec
 
 import (
 	"context"
+	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -81,6 +82,8 @@ type Context struct {
 	Shown Sink
 	// Analyze enables statistics for each plan node (EXPLAIN ANALYZE).
 	Analyze bool
+	// Observer is told about the execution of its plan. It may be nil.
+	Observer *Observer
 }
 
 // asOwner calls fn as the owner of a table.
@@ -140,6 +143,16 @@ type Cursor struct {
 	// from it.
 	returned *Cursor
 	first    *types.Batch
+	// observer is Context.Observer if it observes this plan. took is then the time that the execution has needed so far.
+	observer *Observer
+	took     time.Duration
+}
+
+// Observer learns how long the execution of a plan has taken.
+type Observer struct {
+	Plan *plan.Physical
+	// Done is called when an execution without errors is closed. stats is nil unless Context.Analyze is set.
+	Done func(took time.Duration, stats []NodeStats)
 }
 
 // operator is a plan node in execution. Open may be called several times, to run the node again for other outer rows. Close is
@@ -159,6 +172,9 @@ func Open(ctx context.Context, p *plan.Physical, c *Context) (*Cursor, error) {
 	}
 	cur.run.ctx, cur.run.c, cur.run.ec, cur.run.plan = ctx, c, c.Eval, p
 	cur.run.ec.Ctx = ctx
+	if o := c.Observer; o != nil && o.Plan == p {
+		cur.observer = o
+	}
 	var err error
 	if !p.Ruled {
 		err = cur.prepare()
@@ -228,6 +244,10 @@ func (c *Cursor) Next() (*types.Batch, error) {
 
 // within calls fn while the session's EvalContext contains the parameters and subqueries of this execution.
 func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err error) {
+	if c.observer != nil {
+		start := time.Now()
+		defer func() { c.took += time.Since(start) }()
+	}
 	ec := c.run.ec
 	params, subqueries := ec.Params, ec.Subqueries
 	ec.Params, ec.Subqueries = c.params, c.subqueries
@@ -384,6 +404,10 @@ func (c *Cursor) Close() {
 		c.release()
 	} else if c.rows != nil {
 		c.rows.s.reset()
+	}
+	if o := c.observer; o != nil && c.opened && c.err == nil {
+		c.observer = nil
+		o.Done(c.took, c.run.stats)
 	}
 }
 

@@ -21,6 +21,8 @@ type Options struct {
 	// Stats holds the statistics of an execution (exec.Cursor.Stats) for EXPLAIN ANALYZE. Otherwise it is nil.
 	Stats  []exec.NodeStats
 	Timing bool
+	// NoConstants prints a question mark instead of each constant, because constants may be secret.
+	NoConstants bool
 	// Names resolves the names of objects in constants of types such as regclass. If it is nil, OIDs are printed.
 	Names types.Names
 	// IndexColumn returns the text of the n-th key of an index, which is an expression. n begins at 1.
@@ -29,6 +31,9 @@ type Options struct {
 
 // Text returns the lines of a plan in PostgreSQL's layout.
 func Text(p *plan.Physical, opt Options) []string {
+	if p.Ruled {
+		return ruledText(p, opt)
+	}
 	e := &explainer{opt: opt, p: p, settings: types.DefaultSettings(), shown: make(map[*plan.PCTE]bool)}
 	e.settings.Names = opt.Names
 	e.qualify = countRelations(p.Root, false) > 1
@@ -40,6 +45,21 @@ func Text(p *plan.Physical, opt Options) []string {
 	}
 	e.node(p.Root, topNode, "", true)
 	return e.lines
+}
+
+// ruledText returns the plans of the statements that result from rules. They have no statistics.
+func ruledText(p *plan.Physical, opt Options) (lines []string) {
+	opt.Stats = nil
+	for i, step := range p.Steps {
+		if i > 0 {
+			lines = append(lines, "")
+		}
+		lines = append(lines, Text(step.Physical, opt)...)
+	}
+	if lines == nil {
+		return []string{"Query rewrites to nothing"}
+	}
+	return lines
 }
 
 // countRelations returns the number of relations that a plan reads, including subqueries. If together is set, the partitions of a
@@ -742,6 +762,9 @@ func (e *explainer) array(vs []expr.Expr) string {
 		}
 		elems = append(elems, c.Value)
 	}
+	if e.opt.NoConstants {
+		return "?"
+	}
 	t := vs[0].Type()
 	at := types.ArrayOf(t.WithTypmod(-1))
 	if at == nil {
@@ -935,6 +958,9 @@ func (e *explainer) text(x expr.Expr, cols []plan.PhysCol) string {
 }
 
 func (e *explainer) constant(c *expr.Const) string {
+	if e.opt.NoConstants {
+		return "?"
+	}
 	if c.Value.IsNull() {
 		return "NULL::" + c.T.String()
 	}

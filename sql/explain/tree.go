@@ -54,18 +54,7 @@ func (f *Fact) Text() string {
 // It parses the lines of Text, which contain all properties.
 func Format(format string, p *plan.Physical, opt Options, facts []Fact) string {
 	top := &node{values: map[string]any{}}
-	top.set("Plan", parseText(p, opt))
-	for _, f := range facts {
-		if f.Settings == nil {
-			top.set(f.Key, json.Number(f.Value))
-			continue
-		}
-		group := &node{values: map[string]any{}}
-		for _, s := range f.Settings {
-			group.set(s[0], s[1])
-		}
-		top.set(f.Key, group)
-	}
+	top.setPlan(p, opt, facts)
 	var b strings.Builder
 	switch format {
 	case "yaml":
@@ -73,7 +62,7 @@ func Format(format string, p *plan.Physical, opt Options, facts []Fact) string {
 		top.writeYAML(&b, "  ")
 		return strings.TrimSuffix(b.String(), "\n")
 	case "xml":
-		b.WriteString("<explain xmlns=\"http://www.postgresql.org/2009/explain\">\n  <Query>\n")
+		b.WriteString(xmlStart + "  <Query>\n")
 		top.writeXML(&b, "    ")
 		b.WriteString("  </Query>\n</explain>")
 		return b.String()
@@ -82,6 +71,50 @@ func Format(format string, p *plan.Physical, opt Options, facts []Fact) string {
 	top.write(&b, "  ")
 	b.WriteString("\n]")
 	return b.String()
+}
+
+// Logged returns a statement and its plan in the layout of auto_explain. format is text or a structured format.
+func Logged(format, statement string, p *plan.Physical, opt Options, facts []Fact) string {
+	if format == "text" || p.Ruled {
+		lines := append([]string{"Query Text: " + statement}, Text(p, opt)...)
+		for _, f := range facts {
+			lines = append(lines, f.Text())
+		}
+		return strings.Join(lines, "\n")
+	}
+	top := &node{values: map[string]any{}}
+	top.set("Query Text", statement)
+	top.setPlan(p, opt, facts)
+	var b strings.Builder
+	switch format {
+	case "yaml":
+		top.writeYAML(&b, "")
+	case "xml":
+		b.WriteString(xmlStart)
+		top.writeXML(&b, "  ")
+		b.WriteString("</explain>")
+	default:
+		top.write(&b, "")
+	}
+	return strings.TrimSuffix(b.String(), "\n")
+}
+
+const xmlStart = "<explain xmlns=\"http://www.postgresql.org/2009/explain\">\n"
+
+// setPlan adds a plan and the facts of its statement to the top node.
+func (n *node) setPlan(p *plan.Physical, opt Options, facts []Fact) {
+	n.set("Plan", parseText(p, opt))
+	for _, f := range facts {
+		if f.Settings == nil {
+			n.set(f.Key, json.Number(f.Value))
+			continue
+		}
+		group := &node{values: map[string]any{}}
+		for _, s := range f.Settings {
+			group.set(s[0], s[1])
+		}
+		n.set(f.Key, group)
+	}
 }
 
 // parseText builds the tree of a plan from the lines of Text.

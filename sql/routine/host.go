@@ -66,7 +66,7 @@ type Planner interface {
 	// CheckWritable returns an error if a statement writes and the transaction is read-only.
 	CheckWritable(p *plan.Physical, st ast.Statement) error
 	// ExecContext returns the context for a plan that runs while an expression is evaluated with ec.
-	ExecContext(ec *expr.EvalContext, params []types.Datum, mem *exec.Monitor) *exec.Context
+	ExecContext(ec *expr.EvalContext, p Plan, params []types.Datum, mem *exec.Monitor) *exec.Context
 	// UpdateNested copies the current role and search path, and the start of the transaction, to a nested evaluation context.
 	UpdateNested(ec *expr.EvalContext)
 }

@@ -291,7 +291,7 @@ func (x *interpreter) start(p Plan, st ast.Statement, params []types.Datum, read
 			reads: physical.ReadsTables(), writes: physical.Writes(), kind: physical.Kind,
 		}
 		var err error
-		if rows.cursor, err = exec.Open(x.ec.Ctx, physical, x.host.ExecContext(x.ec, params, rows.mem)); err == nil {
+		if rows.cursor, err = exec.Open(x.ec.Ctx, physical, x.host.ExecContext(x.ec, p, params, rows.mem)); err == nil {
 			err = read(rows)
 		}
 		if err != nil {

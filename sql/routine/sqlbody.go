@@ -133,7 +133,7 @@ func inputsOf(f *catalog.Function, args []types.Datum) []types.Datum {
 func (r *Runner) runStatement(ec *expr.EvalContext, b *sqlBody, p Plan, args []types.Datum, first bool, row func(types.Row) error) error {
 	mem := exec.NewMonitor(r.host.Memory(), 0)
 	defer mem.Close()
-	ctx := r.host.ExecContext(ec, args, mem)
+	ctx := r.host.ExecContext(ec, p, args, mem)
 	cursor, err := exec.Open(ec.Ctx, p.Physical(), ctx)
 	if err != nil {
 		return err

@@ -14,7 +14,6 @@ var hints = []Variable{
 	{Name: "cpu_operator_cost", Kind: Real, Context: User, Boot: "0.0025", Max: math.MaxFloat64, Category: "Query Tuning / Planner Cost Constants", Desc: "Sets the planner's estimate of the cost of processing each operator or function call."},
 	{Name: "cpu_tuple_cost", Kind: Real, Context: User, Boot: "0.01", Max: math.MaxFloat64, Category: "Query Tuning / Planner Cost Constants", Desc: "Sets the planner's estimate of the cost of processing each tuple (row)."},
 	{Name: "cursor_tuple_fraction", Kind: Real, Context: User, Boot: "0.1", Max: 1, Category: "Query Tuning / Other Planner Options", Desc: "Sets the planner's estimate of the fraction of a cursor's rows that will be retrieved."},
-	{Name: "deadlock_timeout", Kind: Integer, Context: Superuser, Unit: "ms", Boot: "1000", Min: 1, Max: 2147483647, Category: "Lock Management", Desc: "Sets the time to wait on a lock before checking for deadlock."},
 	{Name: "debug_discard_caches", Kind: Integer, Context: Superuser, Boot: "0", Category: "Developer Options", Desc: "Aggressively flush system caches for debugging purposes."},
 	{Name: "debug_pretty_print", Kind: Bool, Context: User, Boot: "on", Category: "Reporting and Logging / What to Log", Desc: "Indents parse and plan tree displays."},
 	{Name: "dynamic_library_path", Kind: String, Context: Superuser, Private: true, Boot: "$libdir", Category: "Client Connection Defaults / Other Defaults", Desc: "Sets the path for dynamically loadable modules."},

@@ -28,7 +28,9 @@ type Set struct {
 	byName map[string]string
 	// session contains the initial values of the session. RESET restores them.
 	session map[string]initial
-	undo    []undoRecord
+	// assigned contains the variables of the table that SET has changed. Reload leaves them alone.
+	assigned map[string]bool
+	undo     []undoRecord
 	// marked is the length of undo at the last savepoint.
 	marked int
 	// Grow accounts for the memory of all names and values, including the undo list. A negative number releases memory. It
@@ -51,7 +53,7 @@ type undoRecord struct {
 
 // New returns the settings of a session with default values.
 func New() *Set {
-	s := &Set{byName: map[string]string{}, session: map[string]initial{}}
+	s := &Set{byName: map[string]string{}, session: map[string]initial{}, assigned: map[string]bool{}}
 	s.Values.Conversion = *types.DefaultSettings()
 	for i := range table {
 		if v := &table[i]; v.apply != nil {
@@ -101,6 +103,10 @@ func checkCustom(name string) error {
 			return invalidName(name)
 		}
 	}
+	if prefix, _, _ := strings.Cut(name, "."); strings.EqualFold(prefix, autoExplain) {
+		return sqlstate.New(sqlstate.InvalidName, "invalid configuration parameter name \"%s\"", name).
+			WithDetail("\"%s\" is a reserved prefix.", autoExplain)
+	}
 	return nil
 }
 
@@ -145,7 +151,7 @@ func (s *Set) raw(key string, v *Variable) string {
 // Assign executes SET name = value, or SET LOCAL if local is set. RollbackTo and EndTxn can undo it.
 func (s *Set) Assign(name, value string, local bool) error { return s.assign(name, value, local, true) }
 
-// assign implements Assign. If undoable is false, the change remains after a rollback.
+// assign implements Assign. If undoable is false, it sets an initial value, which remains after a rollback.
 func (s *Set) assign(name, value string, local, undoable bool) error {
 	key := canonicalName(name)
 	v, ok := Lookup(key)
@@ -159,7 +165,7 @@ func (s *Set) assign(name, value string, local, undoable bool) error {
 		s.store(key, nil, longbytes.CloneString(value), local, undoable)
 		return nil
 	}
-	if err := v.writable(); err != nil {
+	if err := v.Writable(); err != nil && (undoable || !v.System) {
 		return err
 	}
 	canonical, err := v.canonical(value)
@@ -173,6 +179,9 @@ func (s *Set) assign(name, value string, local, undoable bool) error {
 		return err
 	}
 	s.store(key, v, longbytes.CloneString(canonical), local, undoable)
+	if undoable && !local {
+		s.assigned[key] = true
+	}
 	return nil
 }
 
@@ -231,8 +240,8 @@ func Check(name, value string) (string, error) {
 	if !ok {
 		return name, checkCustom(name)
 	}
-	if v.Context == Internal || v.Context == Postmaster {
-		return "", v.writable()
+	if v.Context == Internal || v.Context == Postmaster && !v.System {
+		return "", v.Writable()
 	}
 	_, err := v.canonical(value)
 	return v.Name, err
@@ -256,11 +265,14 @@ func (s *Set) Reset(name string, local bool) error {
 		s.store(key, nil, "", local, true)
 		return nil
 	}
-	if err := v.writable(); err != nil {
+	if err := v.Writable(); err != nil {
 		return err
 	}
 	_, value := s.Origin(v)
 	s.store(key, v, value, local, true)
+	if !local {
+		delete(s.assigned, key)
+	}
 	return nil
 }
 
@@ -425,7 +437,8 @@ func (s *Set) Reported(f func(name, value string)) {
 	}
 }
 
-func (v *Variable) writable() error {
+// Writable returns an error if SET cannot change the variable.
+func (v *Variable) Writable() error {
 	switch v.Context {
 	case Internal:
 		return sqlstate.New(sqlstate.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed", v.Name)

@@ -61,6 +61,10 @@ type Variable struct {
 	Cluster bool
 	// PerDatabase means that ALTER DATABASE can override the value of the cluster for a database.
 	PerDatabase bool
+	// System means that ALTER SYSTEM sets the variable for sessions, although its context does not permit SET.
+	System bool
+	// Library is the library that defines the variable, or "". SHOW ALL and pg_settings list it only after the library is loaded.
+	Library string
 	// fixed means that Boot is the only permitted value.
 	fixed    bool
 	Category string
@@ -90,10 +94,10 @@ const (
 )
 
 // table contains all variables, sorted by their names in lower case: those of Spanlite and all of PostgreSQL 15. A variable is in
-// the list effective if Spanlite has the behaviour that the variable controls. Otherwise, it is in hints if ignoring it cannot
-// mislead anyone, and in fixed if it can.
+// the list effective or logging if Spanlite has the behaviour that the variable controls. Otherwise, it is in hints if ignoring it
+// cannot mislead anyone, and in fixed if it can.
 var table = func() []Variable {
-	all := slices.Concat(effective, hints, fixed)
+	all := slices.Concat(effective, logging, hints, fixed)
 	for i := range fixed {
 		all[len(all)-1-i].fixed = true
 	}
@@ -290,6 +294,8 @@ type Planner struct {
 // Values contains the variables that the session itself uses, in parsed form. Only Set changes them.
 type Values struct {
 	Planner         Planner
+	Log             Log
+	AutoExplain     AutoExplain
 	ApplicationName string
 	// ClientCheckInterval is the interval at which the connection is checked while a statement runs.
 	ClientCheckInterval time.Duration
