@@ -82,6 +82,8 @@ type Config struct {
 	// Essential reports whether a key of a table may be written even if disks are nearly full. This is the case for the catalog.
 	// If it is nil, no key is essential.
 	Essential func(keys.Key) bool
+	// Unmetered has the keys whose requests do not count as load, because they only record or show the load. It may be zero.
+	Unmetered keys.Span
 	// Replica configures the replicas. The store sets the fields that identify a replica, and the hooks.
 	Replica replica.Config
 

@@ -72,6 +72,9 @@ func (s *Store) served(h *handle, b *kv.Batch, rows, writeBytes int) {
 	if !h.leased.Load() {
 		return // the load of a follower does not move with the lease
 	}
+	if len(b.Ops) > 0 && s.cfg.Unmetered.Contains(b.Ops[0].Key) {
+		return
+	}
 	m := &h.meter
 	if !m.active.Load() {
 		s.loads.activate(h)
@@ -187,6 +190,25 @@ func (l *loads) pieces() []float64 {
 	}
 	for _, e := range l.mu.expected {
 		list = append(list, e.Load)
+	}
+	return list
+}
+
+// RangeLoad is the recent load of a range on its leaseholder.
+type RangeLoad struct {
+	Span keys.Span
+	// Load is the estimated CPU time in ms per second. QPS is in batches per second.
+	Load, QPS float64
+}
+
+// BusyRanges returns the load of the store's leases that are not idle, in no particular order. Idle ranges add nothing to its cost.
+func (s *Store) BusyRanges() (list []RangeLoad) {
+	s.loads.mu.Lock()
+	defer s.loads.mu.Unlock()
+	for h := range s.loads.mu.active {
+		if d, r := h.r.Desc(), h.meter.rate; d != nil && r.load >= s.cfg.Placement.IdleLoad() {
+			list = append(list, RangeLoad{keys.Span{Start: d.Start, End: d.End}, r.load, r.qps})
+		}
 	}
 	return list
 }
