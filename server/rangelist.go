@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/keyname"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
@@ -18,6 +19,10 @@ type ListedRange struct {
 	// From and To are the bounds as text.
 	From string `json:"from"`
 	To   string `json:"to"`
+	// FromValue and ToValue are the bounds as tables and values (package keyname). They are empty until the node has read the
+	// catalog.
+	FromValue string `json:"from_value"`
+	ToValue   string `json:"to_value"`
 	// Tables has the names of the tables with keys in the range.
 	Tables []string `json:"tables"`
 }
@@ -35,6 +40,12 @@ func (n *Node) listRanges(ctx context.Context) ([]ListedRange, error) {
 	list := make([]ListedRange, len(ranges))
 	for i, r := range ranges {
 		list[i] = ListedRange{RangeInfo: r, From: KeyString(r.Start), To: KeyString(r.End), Tables: tablesBetween(tables, r.Start, r.End)}
+	}
+	if n.stage.Load() >= stageSQL {
+		namer := keyname.New(n.catalog.Snapshot())
+		for i, r := range ranges {
+			list[i].FromValue, list[i].ToValue = namer.Name(r.Start), namer.Name(r.End)
+		}
 	}
 	return list, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/keyname"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -53,13 +54,14 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 		column("leaseholder", types.Int8), column("replicas", types.ArrayOf(types.Int8)), column("learners", types.ArrayOf(types.Int8)),
 		column("bytes", types.Int8), column("keys", types.Int8), column("intents", types.Int8), column("locks", types.Int8),
 		column("qps", types.Float8), column("generation", types.Int8), column("error", types.Text),
-		column("load", types.Float8), column("last_change", types.Text))
+		column("load", types.Float8), column("last_change", types.Text), column("start_value", types.Text), column("end_value", types.Text))
 	ranges.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
 		list, err := c.Ranges(ctx)
 		if err != nil {
 			return err
 		}
-		tableOf := onlyTable(c.catalog.Snapshot())
+		snapshot := c.catalog.Snapshot()
+		tableOf, namer := onlyTable(snapshot), keyname.New(snapshot)
 		for _, r := range list {
 			err := emit(types.Row{
 				types.NewInt(int64(r.Range)), types.NewString(KeyString(r.Start)), types.NewString(KeyString(r.End)),
@@ -67,7 +69,7 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 				intOrNull(int64(r.Leaseholder)), nodeArray(r.Replicas), nodeArray(r.Learners),
 				types.NewInt(r.Bytes), types.NewInt(r.Keys), types.NewInt(r.Intents), types.NewInt(int64(r.Locks)),
 				types.NewFloat(r.QPS), types.NewInt(int64(r.Generation)), textOrNull(r.Error),
-				types.NewFloat(r.Load), textOrNull(r.LastChange),
+				types.NewFloat(r.Load), textOrNull(r.LastChange), types.NewString(namer.Name(r.Start)), types.NewString(namer.Name(r.End)),
 			})
 			if err != nil {
 				return err
@@ -78,7 +80,10 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 	conflicts := conflictsView(c)
 	// Both views show keys, and spanlite_conflicts also shows statements of other users.
 	ranges.Readers, conflicts.Readers = catalog.RoleReadAllStats, catalog.RoleReadAllStats
-	return []*catalog.Virtual{nodes, ranges, c.jobsView(), c.droppedTablesView(), conflicts, c.statementsView(), featuresView(), c.placementView(), (*backups)(c).schedulesView(), (*Node)(c).findingsView()}
+	return []*catalog.Virtual{
+		nodes, ranges, c.jobsView(), c.droppedTablesView(), conflicts, c.statementsView(), featuresView(),
+		c.placementView(), (*backups)(c).schedulesView(), (*Node)(c).findingsView(), tablesView(), indexesView(),
+	}
 }
 
 func view(id catalog.ID, name string, columns ...catalog.Column) *catalog.Virtual {

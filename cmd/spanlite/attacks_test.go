@@ -392,7 +392,8 @@ func settingRole(t *testing.T, v *victim) {
 
 func readSecrets(t *testing.T, v *victim) {
 	c := v.eve(t)
-	for _, rel := range []string{"pg_authid", "pg_shadow", "pg_statistic", "pg_hba_file_rules", "spanlite_conflicts", "spanlite_ranges"} {
+	for _, rel := range []string{"pg_authid", "pg_shadow", "pg_statistic", "pg_hba_file_rules", "spanlite_conflicts", "spanlite_ranges",
+		"spanlite_tables", "spanlite_indexes"} {
 		v.refused(t, c, "42501", "select * from "+rel)
 	}
 	v.refused(t, c, "42501", "show hba_rules")

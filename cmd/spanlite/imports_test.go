@@ -119,7 +119,8 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/changefeed", "kv server/objectstore sql/ast sql/catalog sql/expr sql/expr/builtins sql/job sql/logical sql/sqlstate sql/types"},
 	{"server/backup", "server/objectstore sql/catalog sql/job sql/sequence"},
 	{"server/console", "pgwire"},
-	{"server", "server/backup server/doctor server/console server/changefeed server/logfile server/objectstore kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
+	{"server/keyname", "sql/catalog sql/rowenc sql/types"},
+	{"server", "server/backup server/doctor server/console server/changefeed server/logfile server/keyname server/objectstore kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
 	{".", "pgwire server"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client

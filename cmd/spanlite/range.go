@@ -41,14 +41,14 @@ func newRangeList(a *admin) *cobra.Command {
 }
 
 func rangeTable(ranges []server.ListedRange) *table {
-	t := &table{columns: []string{"range", "from", "to", "tables", "leaseholder", "replicas", "learners", "bytes", "keys", "qps", "load", "locks", "error", "last_change"}}
+	t := &table{columns: []string{"range", "from", "to", "from_value", "tables", "leaseholder", "replicas", "learners", "bytes", "keys", "qps", "load", "locks", "error", "last_change"}}
 	for _, r := range ranges {
 		leaseholder := ""
 		if r.Leaseholder != 0 {
 			leaseholder = r.Leaseholder.String()
 		}
 		t.rows = append(t.rows, []string{
-			r.Range.String(), server.KeyString(r.Start), server.KeyString(r.End), firstNames(r.Tables), leaseholder,
+			r.Range.String(), server.KeyString(r.Start), server.KeyString(r.End), r.FromValue, firstNames(r.Tables), leaseholder,
 			nodeList(r.Replicas), nodeList(r.Learners),
 			strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Keys, 10), strconv.FormatFloat(r.QPS, 'f', 1, 64),
 			strconv.FormatFloat(r.Load, 'f', 1, 64), strconv.Itoa(r.Locks), r.Error, r.LastChange,
@@ -79,8 +79,8 @@ func newRangeSplit(a *admin) *cobra.Command {
 		Use:   "split KEY",
 		Short: "Split the range that holds a key, at the key",
 		Long: `Split the range that holds a key, at the key. Keys are written as 'spanlite range
-list' shows them: /Table/104, or /Table/104/1/8a01 for a row of index 1. The
-boundary stays when the ranges are idle.`,
+list' shows them in the column from: /Table/104, or /Table/104/1/8a01 for a row of
+index 1. The boundary stays when the ranges are idle.`,
 		Args: oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			key, err := server.ParseKey(args[0])

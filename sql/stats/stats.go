@@ -22,12 +22,6 @@ type Table struct {
 	CollectedAt int64
 }
 
-// rowOverheadBytes is the estimated size of a row's key and version.
-const rowOverheadBytes = 24
-
-// Bytes estimates the size of the table without secondary indexes.
-func (t *Table) Bytes() float64 { return t.Rows * (t.AvgRowBytes + rowOverheadBytes) }
-
 // Column contains the statistics of one column.
 type Column struct {
 	NullFrac float64

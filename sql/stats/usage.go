@@ -26,6 +26,9 @@ type TableUsage struct {
 	AutoAnalyzed int64 `json:"auto_analyzed"`
 }
 
+// LiveRows estimates the current number of rows.
+func (u TableUsage) LiveRows() int64 { return max(u.Rows+u.Grown, 0) }
+
 // IndexUsage contains the values of a ScanActivity.
 type IndexUsage struct {
 	Index
@@ -121,9 +124,29 @@ func (u *Usage) Add(o *Usage) {
 	}
 }
 
+// IndexesUsage has the total activity of each index.
+type IndexesUsage map[Index]IndexUsage
+
+// Of returns the activity of an index of t.
+func (m IndexesUsage) Of(t *catalog.Table, x *catalog.Index) IndexUsage { return m[Index{t.ID, x.ID}] }
+
+// Reads returns the complete scans of a table, and the sum of the other scans of its visible indexes.
+func (m IndexesUsage) Reads(t *catalog.Table) IndexUsage {
+	primary := m.Of(t, &t.Primary)
+	sum := IndexUsage{Full: primary.Full, FullRows: primary.FullRows}
+	for x := range t.AllIndexes {
+		if !x.Hidden {
+			used := m.Of(t, x)
+			sum.Scans += used.Scans
+			sum.Rows += used.Rows
+		}
+	}
+	return sum
+}
+
 // ByIndex returns the total activity of each index.
-func (u *Usage) ByIndex() map[Index]IndexUsage {
-	m := make(map[Index]IndexUsage, len(u.Indexes))
+func (u *Usage) ByIndex() IndexesUsage {
+	m := make(IndexesUsage, len(u.Indexes))
 	for _, b := range u.Indexes {
 		a := m[b.Index]
 		a.Index = b.Index

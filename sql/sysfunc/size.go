@@ -9,8 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// size implements pg_table_size and similar functions. The result is an estimate from the statistics of ANALYZE, because tables
-// can share ranges, and the size of a single table is not measured. A table without statistics has size 0.
+// size implements pg_table_size and similar functions. The result is an estimate from the statistics of ANALYZE.
 func (f Functions) size(ec *expr.EvalContext, coll *catalog.Collection, name string, arg types.Datum) (types.Datum, error) {
 	id := catalog.ID(0)
 	switch {
@@ -27,38 +26,21 @@ func (f Functions) size(ec *expr.EvalContext, coll *catalog.Collection, name str
 	default:
 		id = catalog.ID(arg.OID())
 	}
-	tableBytes := func(t *catalog.Table) float64 {
-		if st := f.host.TableStats(ec.Ctx, t.ID); st != nil {
-			return st.Bytes()
-		}
-		return 0
-	}
-	indexBytes := func(t *catalog.Table) float64 {
-		if st := f.host.TableStats(ec.Ctx, t.ID); st != nil {
-			return st.Rows * indexEntryBytes
-		}
-		return 0
-	}
 	sum := float64(0)
 	switch d := coll.ByID(id).(type) {
 	case *catalog.Table:
-		secondary := 0
-		for x := range d.AllIndexes {
-			if x.OID != 0 {
-				secondary++
-			}
-		}
+		st := f.host.TableStats(ec.Ctx, d.ID)
 		if name != "pg_indexes_size" {
-			sum += tableBytes(d)
+			sum += st.Bytes()
 		}
 		if name == "pg_indexes_size" || name == "pg_total_relation_size" {
-			sum += indexBytes(d) * float64(secondary)
+			sum += st.AllIndexBytes(d)
 		}
 	case nil:
 		t, ok := coll.Owner(id).(*catalog.Table)
 		switch {
 		case ok:
-			sum = indexBytes(t)
+			sum = f.host.TableStats(ec.Ctx, t.ID).IndexBytes()
 		case name != "pg_tablespace_size":
 			return null, nil
 		}
@@ -66,7 +48,8 @@ func (f Functions) size(ec *expr.EvalContext, coll *catalog.Collection, name str
 	if name == "pg_database_size" || name == "pg_tablespace_size" {
 		coll.All(func(d catalog.Descriptor) bool {
 			if t, ok := d.(*catalog.Table); ok && (t.Database == id || name == "pg_tablespace_size") {
-				sum += tableBytes(t) + indexBytes(t)
+				st := f.host.TableStats(ec.Ctx, t.ID)
+				sum += st.Bytes() + st.IndexBytes()
 			}
 			return true
 		})
@@ -117,6 +100,3 @@ func (f Functions) checkTablespace(coll *catalog.Collection, arg types.Datum) er
 	}
 	return sqlstate.New(sqlstate.UndefinedObject, "tablespace with OID %d does not exist", arg.OID())
 }
-
-// indexEntryBytes is the estimated average size of an index entry.
-const indexEntryBytes = 32

@@ -148,9 +148,8 @@ func pgStatStatementsInfo(r *reader) error {
 	return r.emit()
 }
 
-// eachUsed calls f for each table of the database. It passes the table's usage counts, and a function that returns those of an
-// index.
-func eachUsed(r *reader, f func(*catalog.Table, stats.TableUsage, func(*catalog.Index) stats.IndexUsage) error) error {
+// eachUsed calls f for each table of the database. It passes the table's usage counts, and those of all indexes.
+func eachUsed(r *reader, f func(*catalog.Table, stats.TableUsage, stats.IndexesUsage) error) error {
 	h := r.host()
 	if h == nil {
 		return nil
@@ -158,7 +157,7 @@ func eachUsed(r *reader, f func(*catalog.Table, stats.TableUsage, func(*catalog.
 	u := h.Usage()
 	indexes := u.ByIndex()
 	return r.tables("relid", "relname", func(t *catalog.Table) error {
-		return f(t, u.Tables[t.ID], func(x *catalog.Index) stats.IndexUsage { return indexes[stats.Index{Table: t.ID, Index: x.ID}] })
+		return f(t, u.Tables[t.ID], indexes)
 	})
 }
 
@@ -177,30 +176,24 @@ func micros(us int64) types.Datum {
 }
 
 func pgStatTables(r *reader) error {
-	return eachUsed(r, func(t *catalog.Table, u stats.TableUsage, index func(*catalog.Index) stats.IndexUsage) error {
+	return eachUsed(r, func(t *catalog.Table, u stats.TableUsage, indexes stats.IndexesUsage) error {
 		r.setZero()
 		r.setTable(t)
-		full := index(&t.Primary)
-		r.set("seq_scan", number(full.Full))
-		r.set("seq_tup_read", number(full.FullRows))
-		scans, rows, any := int64(0), int64(0), false
+		reads := indexes.Reads(t)
+		r.set("seq_scan", number(reads.Full))
+		r.set("seq_tup_read", number(reads.FullRows))
+		r.set("idx_scan", types.Null)
+		r.set("idx_tup_fetch", types.Null)
 		for x := range t.AllIndexes {
 			if !x.Hidden {
-				used := index(x)
-				scans, rows, any = scans+used.Scans, rows+used.Rows, true
+				r.set("idx_scan", number(reads.Scans))
+				r.set("idx_tup_fetch", number(reads.Rows))
 			}
-		}
-		if !any {
-			r.set("idx_scan", types.Null)
-			r.set("idx_tup_fetch", types.Null)
-		} else {
-			r.set("idx_scan", number(scans))
-			r.set("idx_tup_fetch", number(rows))
 		}
 		r.set("n_tup_ins", number(u.Inserted))
 		r.set("n_tup_upd", number(u.Updated))
 		r.set("n_tup_del", number(u.Deleted))
-		r.set("n_live_tup", number(max(u.Rows+u.Grown, 0)))
+		r.set("n_live_tup", number(u.LiveRows()))
 		r.set("n_mod_since_analyze", number(u.Changed))
 		r.set("last_analyze", micros(u.Analyzed))
 		r.set("last_autoanalyze", micros(u.AutoAnalyzed))
@@ -211,12 +204,12 @@ func pgStatTables(r *reader) error {
 }
 
 func pgStatIndexes(r *reader) error {
-	return eachUsed(r, func(t *catalog.Table, _ stats.TableUsage, index func(*catalog.Index) stats.IndexUsage) error {
+	return eachUsed(r, func(t *catalog.Table, _ stats.TableUsage, indexes stats.IndexesUsage) error {
 		for x := range t.AllIndexes {
 			if x.Hidden {
 				continue
 			}
-			used := index(x)
+			used := indexes.Of(t, x)
 			r.setZero()
 			r.setTable(t)
 			r.set("indexrelid", oid(x.OID))
