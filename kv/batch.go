@@ -83,6 +83,11 @@ type Header struct {
 
 	// Trace, if set, collects the costs of the batch. If the leaseholder is on another node, only lock waits are reported.
 	Trace *Trace
+
+	// TraceParent, if set, asks the leaseholder on another node to add the batch to a distributed trace. It needs
+	// clusterversion.Monitoring. TraceSpan is the span of the batch on this node, or nil. It is not sent over the network.
+	TraceParent *TraceParent
+	TraceSpan   TraceSpan
 }
 
 // WaitPolicy says what a request does if another transaction's lock is in the way.

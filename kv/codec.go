@@ -13,10 +13,11 @@ import (
 //	+--------+---------+---------+------------+---------------+-----------+--------+-------------+-------------+
 //	| ver u8 | flags u8| wait u8 | rangeID u64| generation u64| readTS u64| now u64| observed u64| gateway u32 |
 //	+--------+---------+---------+------------+---------------+-----------+--------+-------------+-------------+
-//	| lockTimeout u64 | maxRows u64 | maxBytes u64 | [TxnMeta as bytes] | op count u32 | ops ... |
-//	+-----------------+-------------+--------------+--------------------+--------------+---------+
+//	| lockTimeout u64 | maxRows u64 | maxBytes u64 | [trace parent as bytes] | [TxnMeta as bytes] | op count u32 | ops ... |
+//	+-----------------+-------------+--------------+-------------------------+--------------------+--------------+---------+
 //	flags: bit 0 a transaction follows, bit 1 inconsistent, bit 2 the reply shall have the lock waits, bit 3 fresh,
-//	bit 4 any replica (clusterversion.FollowerReads)
+//	bit 4 any replica (clusterversion.FollowerReads), bit 5 a trace parent follows (clusterversion.Monitoring)
+//	trace parent: the ID of the trace, 16 bytes, and that of the span, 8 bytes
 //
 //	Op:
 //	+---------+---------+------------+----------------------------------------+
@@ -48,6 +49,7 @@ const (
 	batchTraced       = 1 << 2
 	batchFresh        = 1 << 3
 	batchAnyReplica   = 1 << 4
+	batchHasParent    = 1 << 5
 )
 
 // These bits say which fields of an Op are present. The first bits are flags without further data.
@@ -124,6 +126,9 @@ func (c Codec) AppendBatch(dst []byte, b *Batch) []byte {
 	if b.AnyReplica {
 		flags |= batchAnyReplica
 	}
+	if b.TraceParent != nil {
+		flags |= batchHasParent
+	}
 	dst = append(dst, batchVersion, flags, uint8(b.Wait))
 	dst = appendU64(dst, uint64(b.RangeID))
 	dst = appendU64(dst, b.RangeGeneration)
@@ -134,6 +139,9 @@ func (c Codec) AppendBatch(dst []byte, b *Batch) []byte {
 	dst = appendU64(dst, uint64(b.LockTimeoutMicros))
 	dst = appendU64(dst, uint64(b.MaxRows))
 	dst = appendU64(dst, uint64(b.MaxBytes))
+	if p := b.TraceParent; p != nil {
+		dst = appendBytes(dst, append(p.Trace[:], p.Span[:]...))
+	}
 	if b.Txn != nil {
 		dst = appendNested(dst, b.Txn.Encode)
 	}
@@ -150,7 +158,7 @@ func (c Codec) DecodeBatch(src []byte, b *Batch) error {
 	r := wireReader{b: src}
 	r.version(batchVersion, "batch")
 	flags := r.u8()
-	if flags&^(batchHasTxn|batchInconsistent|batchTraced|batchFresh|batchAnyReplica) != 0 {
+	if flags&^(batchHasTxn|batchInconsistent|batchTraced|batchFresh|batchAnyReplica|batchHasParent) != 0 {
 		r.fail("unknown batch flag")
 	}
 	b.Header = Header{
@@ -170,6 +178,9 @@ func (c Codec) DecodeBatch(src []byte, b *Batch) error {
 	}
 	if flags&batchTraced != 0 {
 		b.Trace = new(Trace)
+	}
+	if flags&batchHasParent != 0 {
+		b.TraceParent = r.traceParent()
 	}
 	if flags&batchHasTxn != 0 {
 		if meta := r.bytes(); r.err == nil {
@@ -193,6 +204,16 @@ func (c Codec) DecodeBatch(src []byte, b *Batch) error {
 		}
 	}
 	return r.done()
+}
+
+func (r *wireReader) traceParent() *TraceParent {
+	p, ids := &TraceParent{Sampled: true}, r.bytes()
+	if len(ids) != len(p.Trace)+len(p.Span) {
+		r.fail("invalid trace parent")
+		return nil
+	}
+	copy(p.Span[:], ids[copy(p.Trace[:], ids):])
+	return p
 }
 
 func appendOp(dst []byte, o *Op) []byte {

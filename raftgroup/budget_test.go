@@ -19,7 +19,7 @@ import (
 // granted in the end, even if others are cancelled.
 func TestBudget(t *testing.T) {
 	b := budget{limit: 100}
-	g := &Group{gone: make(chan struct{}), h: &Host{cfg: Config{Metrics: NewMetrics()}}}
+	g := &Group{gone: make(chan struct{}), h: &Host{cfg: Config{Metrics: new(Metrics)}}}
 	g.lease.Store(&leaseState{})
 	var out, most atomic.Int64
 	var wg sync.WaitGroup

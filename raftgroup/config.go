@@ -173,7 +173,7 @@ func (c Config) withDefaults() Config {
 	c.SnapshotReceives = cmp.Or(c.SnapshotReceives, 2)
 	c.SnapshotRate = cmp.Or(c.SnapshotRate, 128<<20)
 	if c.Metrics == nil {
-		c.Metrics = NewMetrics()
+		c.Metrics = new(Metrics)
 	}
 	if c.ReserveSnapshot == nil {
 		c.ReserveSnapshot = func(SnapshotMeta) (func(), error) { return func() {}, nil }

@@ -187,7 +187,7 @@ func (h *Host) keepTime() {
 		before := appended
 		appended = h.log.Appended()
 		m := h.cfg.Metrics
-		m.CatchUpRate.Store(h.throttle.adjust(int64(float64(appended-before) / h.cfg.SupportInterval.Seconds())))
+		m.CatchUpBytesPerSecond.Store(h.throttle.adjust(int64(float64(appended-before) / h.cfg.SupportInterval.Seconds())))
 		m.InflightBytes.Store(h.inflight.used.Load())
 		m.MailboxBytes.Store(h.inbox.Load())
 		h.truncateAsNeeded(&truncation)

@@ -3,6 +3,8 @@ package raftgroup
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/spanlite/spanlite/kv/histogram"
 )
 
 // Metrics has the counters of a Host. The caller passes it in the Config and may read it at any time.
@@ -26,34 +28,18 @@ type Metrics struct {
 	MessagesDropped   atomic.Int64 `help:"Messages dropped because a mailbox was full."`
 
 	// The following fields are gauges, which are updated several times a second.
-	InflightBytes atomic.Int64 `help:"Size of the proposals that are not applied yet, in bytes."`
-	MailboxBytes  atomic.Int64 `help:"Size of the messages that wait to be processed, in bytes."`
-	GroupsAwake   atomic.Int64 `help:"Raft groups with a running timer."`
-	CatchUpRate   atomic.Int64 `help:"Present limit for Raft snapshots and old entries, in bytes per second."`
+	InflightBytes         atomic.Int64 `kind:"gauge" help:"Size of the proposals that are not applied yet, in bytes."`
+	MailboxBytes          atomic.Int64 `kind:"gauge" help:"Size of the messages that wait to be processed, in bytes."`
+	GroupsAwake           atomic.Int64 `kind:"gauge" help:"Raft groups with a running timer."`
+	CatchUpBytesPerSecond atomic.Int64 `kind:"gauge" help:"Present limit for Raft snapshots and old entries, in bytes per second."`
 
-	// SyncSeconds is the duration of each sync of the log. SyncEntries is the number of entries that each sync has made durable.
-	SyncSeconds, SyncEntries Histogram
-}
-
-// MetricsGauges names the fields of Metrics that are gauges. All other numbers are counters.
-var MetricsGauges = []string{"InflightBytes", "MailboxBytes", "GroupsAwake", "CatchUpRate"}
-
-var (
-	syncSecondsBounds = []float64{50e-6, 100e-6, 200e-6, 500e-6, 1e-3, 2e-3, 5e-3, 10e-3, 20e-3, 50e-3, 100e-3, 200e-3, 500e-3, 1, 2, 5}
-	syncEntriesBounds = []float64{0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024}
-)
-
-// NewMetrics returns metrics at zero.
-func NewMetrics() *Metrics {
-	m := new(Metrics)
-	m.SyncSeconds.init(syncSecondsBounds)
-	m.SyncEntries.init(syncEntriesBounds)
-	return m
+	SyncSeconds histogram.Durations `help:"Duration of the syncs of the log, in seconds."`
+	SyncEntries histogram.Counts    `help:"Log entries that each sync has made durable."`
 }
 
 func (m *Metrics) noteSync(took time.Duration, entries int) {
-	m.SyncSeconds.Observe(took.Seconds())
-	m.SyncEntries.Observe(float64(entries))
+	m.SyncSeconds.Observe(took)
+	m.SyncEntries.Observe(int64(entries))
 }
 
 func (m *Metrics) noteSnapshot(done *atomic.Int64, err error) {
@@ -61,37 +47,4 @@ func (m *Metrics) noteSnapshot(done *atomic.Int64, err error) {
 		done = &m.SnapshotsFailed
 	}
 	done.Add(1)
-}
-
-// Histogram counts values in fixed buckets. It is safe for concurrent use. NewMetrics creates it.
-type Histogram struct {
-	bounds  []float64
-	buckets []atomic.Int64 // the last bucket is for values above all bounds
-	// sum is the sum of all values, in millionths.
-	sum atomic.Int64
-}
-
-func (h *Histogram) init(bounds []float64) {
-	h.bounds, h.buckets = bounds, make([]atomic.Int64, len(bounds)+1)
-}
-
-// Observe adds the value v.
-func (h *Histogram) Observe(v float64) {
-	i := 0
-	for i < len(h.bounds) && v > h.bounds[i] {
-		i++
-	}
-	h.buckets[i].Add(1)
-	h.sum.Add(int64(v * 1e6))
-}
-
-// Load returns the number of values, their sum, and for each bound the number of values at or below it.
-func (h *Histogram) Load() (count uint64, sum float64, cumulative map[float64]uint64) {
-	cumulative = make(map[float64]uint64, len(h.bounds))
-	for i, b := range h.bounds {
-		count += uint64(h.buckets[i].Load())
-		cumulative[b] = count
-	}
-	count += uint64(h.buckets[len(h.bounds)].Load())
-	return count, float64(h.sum.Load()) / 1e6, cumulative
 }

@@ -2,7 +2,6 @@ package raftgroup
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
@@ -31,21 +30,4 @@ func TestLostLeaseIsCounted(t *testing.T) {
 		require.Equal(t, count, entries)
 		require.Equal(t, float64(m.Entries.Load()), sum, "every entry is synced once")
 	}
-}
-
-func TestHistogram(t *testing.T) {
-	m := NewMetrics()
-	m.noteSync(150*time.Microsecond, 1)
-	m.noteSync(time.Millisecond, 3)
-	m.noteSync(time.Minute, 5000)
-	count, sum, cumulative := m.SyncSeconds.Load()
-	require.EqualValues(t, 3, count)
-	require.InDelta(t, 60.00115, sum, 1e-6)
-	require.EqualValues(t, 0, cumulative[100e-6])
-	require.EqualValues(t, 1, cumulative[200e-6])
-	require.EqualValues(t, 2, cumulative[1e-3], "a bound belongs to its bucket")
-	require.EqualValues(t, 2, cumulative[5])
-	count, _, cumulative = m.SyncEntries.Load()
-	require.EqualValues(t, 3, count)
-	require.EqualValues(t, 2, cumulative[4])
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/server/tracing"
 )
 
 // The default ports.
@@ -55,6 +56,8 @@ type Config struct {
 
 	// AuditLog is the file for the audit log. If it is empty, there is none.
 	AuditLog string
+	// OTLPEndpoint is the URL of the collector for distributed traces. If it is empty, the node records none.
+	OTLPEndpoint string
 
 	// CacheBytes is the size of the block cache. SQLMemoryBytes limits the memory of all queries together. Default: a quarter of
 	// the memory each. The memory is that of the machine, or the limit of the process's control group.
@@ -203,6 +206,11 @@ func (c Config) Validate() error {
 		}
 		if c.CertsDir == "" && !c.Insecure && !isLoopback(host) && a.flag != "--advertise-addr" {
 			return fmt.Errorf("%s=%s is not a loopback address: give --certs-dir (see 'spanlite cert'), or --insecure to run without encryption and passwords", a.flag, a.value)
+		}
+	}
+	if c.OTLPEndpoint != "" {
+		if err := tracing.CheckEndpoint(c.OTLPEndpoint); err != nil {
+			return fmt.Errorf("--otlp-endpoint: %w", err)
 		}
 	}
 	for _, j := range c.Join {

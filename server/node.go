@@ -63,6 +63,7 @@ type Node struct {
 	network   // listeners, and connections to other nodes
 	storageKV // the layers from the disk to transactions
 	sqlLayer  // the layers from the catalog to the clients
+	telemetry // metrics and traces; see metrics.go
 	lifecycle // start and stop
 	diagnosis // see findings.go
 }
@@ -209,8 +210,8 @@ func newNode(cfg Config) *Node {
 
 func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
-		n.openListeners, n.openCertificates, n.greetClients, n.openEngine, n.serveRPC, n.openClock, n.identify, n.openStore,
-		n.startRecoveryWatch, n.joinCluster, n.checkVersion, n.openSQL, n.admitClients,
+		n.openListeners, n.openCertificates, n.greetClients, n.openEngine, n.serveRPC, n.openClock, n.identify, n.openTracer,
+		n.openStore, n.startRecoveryWatch, n.joinCluster, n.checkVersion, n.openSQL, n.admitClients,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -386,7 +387,7 @@ func (n *Node) openStore(context.Context) error {
 		return fmt.Errorf("--locality: %w", err)
 	}
 	inMemory := n.cfg.StoreDir == "" || n.cfg.FS != nil
-	n.raftMetrics = raftgroup.NewMetrics()
+	n.raftMetrics = new(raftgroup.Metrics)
 	raft := raftgroup.Config{
 		FS: n.fs, Dir: n.fs.PathJoin(n.dir, "log"), SnapshotDir: n.fs.PathJoin(n.dir, "snapshots"), Metrics: n.raftMetrics,
 		SupportDuration: supportDuration(n.cfg.MaxOffset), SupportInterval: supportInterval, Version: n.version,
@@ -439,12 +440,12 @@ func (n *Node) openStore(context.Context) error {
 	}
 	n.registry.SetStoreAlive(n.store.Host().StoreAlive)
 	n.dist = dist.New(dist.Config{
-		Clock: n.clock, LocalStore: n.identity.Store, Local: n.store, LocalFirstRange: n.store.FirstRange,
-		Transport: n.dialer, Nodes: n.registry.Nodes, Distance: n.registry.Distance, Version: n.version,
+		Clock: n.clock, LocalStore: n.identity.Store, Local: n.tracer.Store(n.store), LocalFirstRange: n.store.FirstRange,
+		Transport: n.tracer.Transport(n.dialer), Nodes: n.registry.Nodes, Distance: n.registry.Distance, Version: n.version,
 	})
 	n.sender.s.Store(n.dist)
 	n.stage.Store(stageStore)
-	n.service.SetStore(n.store)
+	n.service.SetStore(n.tracer.Store(n.store))
 	return n.store.Start(store.Cluster{Sender: n.dist, Learn: n.dist.Learn, Peers: n.dialer})
 }
 
@@ -562,13 +563,18 @@ func (n *Node) openSQL(ctx context.Context) error {
 		GCTTL: n.cfg.GCTTL, Memory: func() schemachange.Account { return exec.NewMonitor(n.memory, 0) },
 	})
 	n.jobs = n.newJobRunner()
+	var tracer sql.Tracer
+	if n.tracer != nil {
+		tracer = n.tracer
+	}
 	n.sql = sql.NewServer(sql.Config{
 		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Jobs: n.jobs, Node: n.identity.Node,
 		Memory: n.memory, Scans: n.scans, Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
 		GCTTL: n.cfg.GCTTL, Cluster: (*cluster)(n), Logger: n.log, Audit: n.audit, Backups: (*backups)(n),
-		Waits: (*tableWaits)(n), ClusterVersion: n.version, Changefeeds: n.changefeeds(),
+		Waits: (*tableWaits)(n), ClusterVersion: n.version, Changefeeds: n.changefeeds(), Tracer: tracer,
 		ClusterID: binary.BigEndian.Uint64(n.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
+	n.openMetrics()
 	n.stage.Store(stageSQL)
 	n.jobs.Serve(n.jobWorkers())
 	return nil

@@ -163,6 +163,9 @@ func (n *Node) stop() error {
 		n.grpc.Stop()
 	}
 	n.wg.Wait()
+	if n.tracer != nil {
+		n.tracer.Close()
+	}
 	if n.engine != nil {
 		if n.clock != nil && n.alone() {
 			// The clock bound also protects promises to other nodes that last until a timestamp, such as support. There are none,

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -26,6 +27,7 @@ func (w *tableWaits) Await(ctx context.Context, txn *kv.TxnMeta, table catalog.I
 		}
 		return out
 	}
+	defer func(began time.Time) { w.tableWaitTimes.Observe(time.Since(began)) }(time.Now())
 	return w.graph.Await(ctx, txn, blockers, wait)
 }
 

@@ -16,6 +16,12 @@ var commit string
 
 // Version returns the release, the commit and the version of the compiler.
 func Version() string {
+	return fmt.Sprintf("Spanlite %s (commit %s, %s, %s/%s, PostgreSQL %s compatible)",
+		release, buildCommit(), runtime.Version(), runtime.GOOS, runtime.GOARCH, settings.ServerVersion)
+}
+
+// buildCommit returns the commit from which the program was built. A plus follows if the source was modified.
+func buildCommit() string {
 	commit, dirty := commit, ""
 	if commit == "" {
 		commit = "unknown"
@@ -30,6 +36,5 @@ func Version() string {
 			}
 		}
 	}
-	return fmt.Sprintf("Spanlite %s (commit %s%s, %s, %s/%s, PostgreSQL %s compatible)",
-		release, commit, dirty, runtime.Version(), runtime.GOOS, runtime.GOARCH, settings.ServerVersion)
+	return commit + dirty
 }

@@ -261,7 +261,9 @@ func (s *Session) customPlan(st ast.Statement, c *compiled, params []types.Datum
 // optimize binds a statement in a context and returns its plan.
 func (s *Session) optimize(coll *catalog.Collection, pc *plan.Context, st ast.Statement) (*compiled, error) {
 	generation, statistics := coll.Generation(), s.srv.cfg.Stats.Generation()
+	step := s.beginStep("plan")
 	physical, err := s.planOf(pc, st)
+	s.endStep(step, err)
 	if err != nil {
 		return nil, err
 	}

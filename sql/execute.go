@@ -59,8 +59,15 @@ func (s *Session) executePortal(p *portal, rowsMax int64, x execution) error {
 	}
 	s.endedInside = false
 	start, counter := time.Now(), s.counterOf(p)
+	if s.tracing.span != nil {
+		s.nameTrace(p, x)
+	}
+	kind := s.kindOf(p)
 	err := s.advancePortal(p, rowsMax, x)
 	p.took += time.Since(start)
+	if err != nil || p.done {
+		s.srv.metrics.latencies[kind].Observe(p.took)
+	}
 	if err == nil && p.done {
 		s.count(counter, p.compiled, p.tag, p.took)
 	}
@@ -438,8 +445,7 @@ func (s *Session) readsNoTables() bool {
 
 // prepareRetry resets the transaction for another attempt.
 func (s *Session) prepareRetry(cause error, attempt int) error {
-	s.srv.metrics.Retries.Add(1)
-	s.countRetry()
+	s.countRetry(cause)
 	t := s.txn.kv
 	if t == nil {
 		return nil

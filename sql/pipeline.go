@@ -109,8 +109,7 @@ func (s *Session) repeatPipeline(err error, commit bool) error {
 		between = append(between, answers)
 	}
 	for s.mayRepeatPipeline(err) {
-		s.srv.metrics.Retries.Add(1)
-		s.countRetry()
+		s.countRetry(err)
 		if s.txn.block != blockNone { // a failed commit has already closed the transaction
 			s.abortTransaction()
 		}

@@ -337,6 +337,9 @@ func (s *Session) Execute(name []byte, rowsMax int64) error {
 	s.beginMessage(stepExecute, p.text)
 	defer s.endMessage()
 	s.handling.uses(p)
+	if s.traceMessage("EXECUTE", p.text) {
+		defer s.endTrace()
+	}
 	s.beginStatement()
 	defer s.ctx.finish()
 	s.logPortal(p)
@@ -388,6 +391,9 @@ func (s *Session) Sync() error {
 	if s.txn.block == blockImplicit {
 		s.beginMessage(stepSync, "")
 		defer s.endMessage()
+		if s.traceMessage("COMMIT", "") {
+			defer s.endTrace()
+		}
 		s.beginStatement()
 		if err = s.commitTransaction(); err != nil {
 			err = s.repeatPipeline(err, true)

@@ -50,6 +50,9 @@ func (s *Session) Parse(name, text string, paramTypes []uint32) error {
 	s.beginMessage(stepParse, text)
 	defer s.endMessage()
 	s.handling.name = name
+	if s.traceMessage("PARSE", text) {
+		defer s.endTrace()
+	}
 	s.beginStatement()
 	defer s.ctx.finish()
 	if err := s.prepareText(name, text, paramTypes); err != nil {

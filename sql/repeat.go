@@ -77,8 +77,7 @@ func (s *Session) startOver(a *attempt, statements []parser.Statement, err error
 	if !s.client.Rewind(a.mark) {
 		return false
 	}
-	s.srv.metrics.Retries.Add(1)
-	s.countRetry()
+	s.countRetry(err)
 	s.abortTransaction()
 	a.repeats++
 	return true

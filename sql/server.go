@@ -64,6 +64,8 @@ type Config struct {
 	Backups Backups
 	// Waits registers waits for tables with the deadlock detector. It may be nil.
 	Waits catalog.Waits
+	// Tracer records distributed traces. It may be nil.
+	Tracer Tracer
 }
 
 // Server is the SQL layer of one node. It creates sessions and contains their shared state. It is safe for concurrent use.
@@ -112,18 +114,6 @@ func (srv *Server) refused() error {
 	return &own
 }
 
-// Metrics contains the counters of the SQL layer. All fields may be read at any time.
-type Metrics struct {
-	Statements atomic.Int64 `help:"Executed statements."`
-	Commits    atomic.Int64 `help:"Committed transactions of sessions."`
-	Rollbacks  atomic.Int64 `help:"Rolled back transactions of sessions."`
-	Retries    atomic.Int64 `help:"Statements and messages that the server has repeated after a conflict."`
-	PlanHits   atomic.Int64 `help:"Statements whose plan was in the cache."`
-	PlanMisses atomic.Int64 `help:"Statements that had to be planned."`
-
-	errors sync.Map // sqlstate.Code -> *atomic.Int64
-}
-
 // TableUsers returns the transactions on this node that use a table in the given mode or a stronger one.
 func (srv *Server) TableUsers(table catalog.ID, from catalog.UseMode) (out []kv.TxnMeta) {
 	srv.eachSession(func(s *Session) {
@@ -134,22 +124,6 @@ func (srv *Server) TableUsers(table catalog.ID, from catalog.UseMode) (out []kv.
 		}
 	})
 	return out
-}
-
-func (m *Metrics) errored(code sqlstate.Code) {
-	n, ok := m.errors.Load(code)
-	if !ok {
-		n, _ = m.errors.LoadOrStore(code, new(atomic.Int64))
-	}
-	n.(*atomic.Int64).Add(1)
-}
-
-// Errors calls f for every SQLSTATE that clients have received, with its count.
-func (m *Metrics) Errors(f func(code sqlstate.Code, count int64)) {
-	m.errors.Range(func(k, v any) bool {
-		f(k.(sqlstate.Code), v.(*atomic.Int64).Load())
-		return true
-	})
 }
 
 // NewServer returns the SQL layer of a node.
@@ -180,9 +154,6 @@ func (srv *Server) Close() {
 	srv.lockWatch.close()
 	srv.notify.Close()
 }
-
-// Metrics returns the counters.
-func (srv *Server) Metrics() *Metrics { return &srv.metrics }
 
 func (srv *Server) removeSession(s *Session) {
 	srv.mu.Lock()

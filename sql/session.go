@@ -44,6 +44,7 @@ type Session struct {
 	advisoryState // advisory.go
 	activity      activity
 	handling      message // statementlog.go
+	tracing       tracing
 	notices       *notify.Session
 	routines      *routine.Runner
 	slots         *replication.Session
@@ -197,6 +198,9 @@ func (s *Session) Query(text string) error {
 	}
 	s.beginActivity(text)
 	defer s.endActivity()
+	if s.traceMessage("QUERY", text) {
+		defer s.endTrace()
+	}
 	s.closePortal(&s.unnamedPortal)
 	s.pipeline.reset()
 	if s.args.Replication {
@@ -308,6 +312,7 @@ func (s *Session) failed(err error, text string) error {
 		s.usage.Deadlocks.Add(1)
 	}
 	s.srv.metrics.errored(e.Code)
+	s.tracing.statement.Code = e.Code
 	return e
 }
 

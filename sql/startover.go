@@ -59,8 +59,7 @@ func (b *beginning) startOver(err error, attempt int) bool {
 		b.finished()
 		return false
 	}
-	s.srv.metrics.Retries.Add(1)
-	s.countRetry()
+	s.countRetry(err)
 	s.notices.RollbackTo(b.notices)
 	s.closeFiles(func(f *largeObjectFile) bool { return f.opened > b.files })
 	return !b.undoes || b.savepoint.Rollback() == nil

@@ -3,8 +3,10 @@ package sql
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -26,6 +28,8 @@ type statementContext struct {
 	parent context.Context
 	// onCancel is called when a running statement is cancelled. It may be nil.
 	onCancel func()
+	// span is the current span of a traced statement, or nil.
+	span atomic.Pointer[kv.TraceSpan]
 
 	mu       sync.Mutex
 	running  bool
@@ -186,4 +190,12 @@ func (c *statementContext) Err() error {
 }
 
 // Value implements context.Context.
-func (c *statementContext) Value(key any) any { return c.parent.Value(key) }
+func (c *statementContext) Value(key any) any {
+	if span := c.span.Load(); span != nil && key == (kv.TraceSpanKey{}) {
+		return *span
+	}
+	return c.parent.Value(key)
+}
+
+// setSpan sets the result of kv.CurrentTraceSpan. span may be nil.
+func (c *statementContext) setSpan(span kv.TraceSpan) { c.span.Store(new(span)) }

@@ -264,8 +264,9 @@ func (s *Session) samplePlan(p *plan.Physical) string {
 	return shorten(text, statementPlanMax)
 }
 
-// countRetry adds a retry to the session's latest statement.
-func (s *Session) countRetry() {
+// countRetry adds a retry to the session's latest statement, and to the metrics.
+func (s *Session) countRetry(conflict error) {
+	s.srv.metrics.retried(conflict)
 	if c := s.counter; c != nil {
 		c.mu.Lock()
 		c.stats.Retries++

@@ -257,7 +257,7 @@ func (s *Session) commitTransaction() error {
 		s.abortTransaction()
 		return err
 	}
-	wrote := t.HasWrites()
+	wrote, step := t.HasWrites(), s.beginStep("commit")
 	var err error
 	switch {
 	case s.notices.Sends():
@@ -267,6 +267,7 @@ func (s *Session) commitTransaction() error {
 	default:
 		err = t.Commit(&s.ctx)
 	}
+	s.endStep(step, err)
 	if err != nil {
 		if kv.IsAmbiguous(err) {
 			s.srv.cfg.Schema.AfterUnknown(s.txn.coll)

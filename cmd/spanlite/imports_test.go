@@ -20,11 +20,12 @@ import (
 const module = "github.com/spanlite/spanlite"
 
 // leaves may be imported by all packages. They import only the standard library and each other.
-var leaves = []string{"kv/clusterversion", "kv/hlc", "kv/keys", "kv/invariant", "kv/longbytes", "kv/tick"}
+var leaves = []string{"kv/clusterversion", "kv/histogram", "kv/hlc", "kv/keys", "kv/invariant", "kv/longbytes", "kv/tick"}
 
 // mayImport lists the packages of this project that each package may import, besides the leaves. The root package is ".".
 var mayImport = []struct{ pkg, may string }{
 	{"kv/clusterversion", ""},
+	{"kv/histogram", ""},
 	{"kv/hlc", ""},
 	{"kv/invariant", ""},
 	{"kv/keys", ""},
@@ -114,13 +115,15 @@ var mayImport = []struct{ pkg, may string }{
 
 	// A node and its users. The server connects the layers, so it imports all of them.
 	{"server/doctor", ""},
+	{"server/metrics", "kv/liveness kv/rpc kv/storage kv/store raftgroup/transport sql sql/exec sql/job sql/replication/slot sql/sqlstate sql/subscription"},
+	{"server/tracing", "kv kv/dist kv/rpc sql sql/sqlstate"},
 	{"server/objectstore", ""},
 	{"server/logfile", ""},
 	{"server/changefeed", "kv server/objectstore sql/ast sql/catalog sql/expr sql/expr/builtins sql/job sql/logical sql/sqlstate sql/types"},
 	{"server/backup", "server/objectstore sql/catalog sql/job sql/sequence"},
 	{"server/console", "pgwire"},
 	{"server/keyname", "sql/catalog sql/rowenc sql/types"},
-	{"server", "server/backup server/doctor server/console server/changefeed server/logfile server/keyname server/objectstore kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
+	{"server", "server/backup server/doctor server/console server/changefeed server/logfile server/keyname server/metrics server/objectstore server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
 	{".", "pgwire server"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client
@@ -149,7 +152,8 @@ var doors = []struct {
 	{"github.com/robfig/cron", []string{"server"}},
 	{"github.com/coreos/go-systemd", []string{"cmd/spanlite"}},
 	{"github.com/spf13/cobra", []string{"cmd/spanlite"}},
-	{"github.com/prometheus/client_golang", []string{"server"}},
+	{"github.com/prometheus/client_golang", []string{"server", "server/metrics"}},
+	{"go.opentelemetry.io", []string{"server/tracing"}},
 }
 
 func TestImportsGoDown(t *testing.T) {

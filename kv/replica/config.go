@@ -124,6 +124,8 @@ type Hooks struct {
 	Served func(b *kv.Batch, rows, writeBytes int)
 	// FollowerRead is called for each batch that the replica has served without the lease.
 	FollowerRead func()
+	// Wait is called before a request waits for another transaction, and its result afterwards.
+	Wait func() (done func())
 	// Background runs f on a goroutine of the store, with a sender that reaches all ranges. It must not block.
 	Background func(f func(context.Context, kv.Sender))
 }

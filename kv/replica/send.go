@@ -146,13 +146,21 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 		if err != nil {
 			return err
 		}
-		if b.Trace != nil {
-			b.Trace.Waited(1)
-		}
-		if err := r.p.Wait(ctx, req); err != nil {
+		if err := r.wait(ctx, req); err != nil {
 			return err
 		}
 	}
+}
+
+// wait waits for the transaction that is in the way of a request.
+func (r *Replica) wait(ctx context.Context, req *Request) error {
+	if t := req.Batch.Trace; t != nil {
+		t.Waited(1)
+	}
+	if f := r.cfg.Hooks.Wait; f != nil {
+		defer f()()
+	}
+	return req.Batch.Step("lock wait", func() error { return r.p.Wait(ctx, req) })
 }
 
 // complete finishes an evaluated request.
@@ -171,7 +179,7 @@ func (r *Replica) complete(ctx context.Context, req *Request) error {
 		}
 		return nil
 	}
-	return r.propose(ctx, req)
+	return req.Batch.Step("replicate", func() error { return r.propose(ctx, req) })
 }
 
 func (req *Request) resetWrites() {

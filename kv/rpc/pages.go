@@ -54,7 +54,7 @@ func position(o *kv.Op) *keys.Key {
 // shapeOf encodes the fields of a scan that are the same for all pages.
 func shapeOf(c kv.Codec, b *kv.Batch) []byte {
 	shape := kv.Batch{Header: b.Header, Ops: []kv.Op{b.Ops[0]}}
-	shape.Now, *position(&shape.Ops[0]) = 0, nil
+	shape.Now, shape.TraceParent, *position(&shape.Ops[0]) = 0, nil, nil
 	return c.AppendBatch(nil, &shape)
 }
 
@@ -232,6 +232,7 @@ func (l *link) follow(ctx context.Context, c kv.Codec, b *kv.Batch) error {
 		return errNoPage
 	}
 	*position(&b.Ops[0]), b.Wait = before.resume, kv.WaitError
+	b.TraceParent = nil // the span is that of the first page
 	return nil
 }
 

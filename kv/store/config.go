@@ -10,6 +10,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/histogram"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
@@ -173,10 +174,10 @@ type Metrics struct {
 	FollowerReads     atomic.Uint64 `help:"Read batches that replicas of this store have executed without the lease."`
 	Writes            atomic.Uint64 `help:"Write batches that replicas of this store have executed."`
 	WriteBytes        atomic.Uint64 `help:"Size of the writes that replicas of this store have proposed, in bytes."`
-	LeaseCPUMicros    atomic.Uint64 `help:"Estimated CPU time of the batches that this store has executed as a leaseholder, in microseconds."`
-	Ranges            atomic.Int64  `help:"Replicas on this store that have data."`
-	Leases            atomic.Int64  `help:"Ranges of which this store is the leaseholder."`
-	Uninitialized     atomic.Int64  `help:"Replicas on this store that have not received any data yet."`
+	LeaseCPUMicros    atomic.Uint64 `help:"Estimated CPU time of the batches that this store has executed as a leaseholder, in seconds."`
+	Ranges            atomic.Int64  `kind:"gauge" help:"Replicas on this store that have data."`
+	Leases            atomic.Int64  `kind:"gauge" help:"Ranges of which this store is the leaseholder."`
+	Uninitialized     atomic.Int64  `kind:"gauge" help:"Replicas on this store that have not received any data yet."`
 	Splits            atomic.Uint64 `help:"Splits that replicas of this store have applied."`
 	LoadSplits        atomic.Uint64 `help:"Splits that this store has started because of load."`
 	Merges            atomic.Uint64 `help:"Merges that replicas of this store have applied."`
@@ -192,5 +193,8 @@ type Metrics struct {
 	ConsistencyChecks atomic.Uint64 `help:"Comparisons of the replicas of a range."`
 	ReplicasDiffer    atomic.Uint64 `help:"Replicas that differed from the majority in such a comparison."`
 	QueueErrors       atomic.Uint64 `help:"Errors of background work on ranges. The work is retried."`
-	FailedReplicas    atomic.Int64  `help:"Replicas that have stopped because of an error."`
+	FailedReplicas    atomic.Int64  `kind:"gauge" help:"Replicas that have stopped because of an error."`
+
+	LockWaiters     atomic.Int64        `kind:"gauge" help:"Requests that wait at this store for a row lock or an advisory lock of another transaction."`
+	LockWaitSeconds histogram.Durations `help:"Duration of the waits at this store for row locks and advisory locks, in seconds."`
 }

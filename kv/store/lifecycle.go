@@ -47,6 +47,7 @@ func (s *Store) hooks(h *handle) replica.Hooks {
 		Served:       func(b *kv.Batch, rows, writeBytes int) { s.served(h, b, rows, writeBytes) },
 		Checksum:     s.onChecksum,
 		FollowerRead: func() { s.metrics.FollowerReads.Add(1) },
+		Wait:         s.countWait,
 		Background: func(f func(context.Context, kv.Sender)) {
 			// Other nodes can send reads just before Start.
 			var sender kv.Sender = s
@@ -55,6 +56,16 @@ func (s *Store) hooks(h *handle) replica.Hooks {
 			}
 			s.background(func(ctx context.Context) { f(ctx, sender) })
 		},
+	}
+}
+
+// countWait implements replica.Hooks.Wait.
+func (s *Store) countWait() (done func()) {
+	began := time.Now()
+	s.metrics.LockWaiters.Add(1)
+	return func() {
+		s.metrics.LockWaiters.Add(-1)
+		s.metrics.LockWaitSeconds.Observe(time.Since(began))
 	}
 }
 

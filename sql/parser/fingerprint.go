@@ -100,27 +100,3 @@ func endsPosition(t *token) bool {
 	}
 	return false
 }
-
-// WithoutStrings replaces the string constants of a text by mask, and its comments by spaces. It also replaces quoted names that
-// look like a URL or a connection string. The text after a lexical error is removed.
-func WithoutStrings(sql, mask string) string {
-	var out strings.Builder
-	s := scanner{src: sql}
-	for end := int32(0); ; {
-		t := s.next()
-		switch {
-		case t.kind == tEOF:
-			return out.String()
-		case t.kind == tError:
-			return out.String() + " ..."
-		case end > 0 && t.pos > end:
-			out.WriteByte(' ')
-		}
-		token := sql[t.pos:t.end]
-		if t.kind == tString || t.kind == tNational || t.kind == tHex || t.kind == tQuoted && strings.ContainsAny(token, ":=") {
-			token = mask
-		}
-		out.WriteString(token)
-		end = t.end
-	}
-}

@@ -233,6 +233,9 @@ var effective = []Variable{
 		apply: func(v *Values, s string) { v.PushDown = s == "on" }},
 	{Name: "spanlite.scan_page_size", Kind: Integer, Context: User, Unit: "B", Boot: "65536", Min: 1, Max: 16 << 20, Category: catPlanner, Desc: "Sets the size of the first page of a scan. Later pages are up to 32 times as large.",
 		apply: func(v *Values, s string) { v.ScanPageBytes = int64(atoi(s)) }},
+	{Name: "spanlite.traceparent", Kind: String, Context: User, Category: "Statistics / Monitoring", Desc: "Sets the span of a distributed trace to which statements belong, in the format of W3C Trace Context.",
+		parse: parseTraceParent,
+		apply: func(v *Values, s string) { v.TraceParent, _ = kv.ParseTraceParent(s) }},
 	{Name: "statement_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets the maximum allowed duration of any statement.",
 		apply: func(v *Values, s string) { v.StatementTimeout = millis(s) }},
 	{Name: "superuser_reserved_connections", Kind: Integer, Context: Postmaster, Boot: "3", Max: 262143, Category: catConnection, Desc: "Sets the number of connection slots reserved for superusers."},
@@ -318,6 +321,8 @@ type Values struct {
 	MaxStaleness             time.Duration
 	StatementTimeout         time.Duration
 	TransactionTimeout       time.Duration
+	// TraceParent is the span of the client to which statements belong, unless their comments name one.
+	TraceParent kv.TraceParent
 	// NoRowSecurity makes queries fail if row-level security would filter their rows.
 	NoRowSecurity bool
 	// PushDown allows filters and partial aggregates of scans to run on the leaseholders.

@@ -9,6 +9,19 @@ import (
 // exist. The names are listed in the appendix "PostgreSQL Error Codes" of PostgreSQL's manual.
 func Conditions(name string) []Code { return conditions()[name] }
 
+// Known reports whether PostgreSQL or Spanlite defines the code for errors.
+func (c Code) Known() bool { return c == TransactionTimeout || knownCodes()[c] }
+
+var knownCodes = sync.OnceValue(func() map[Code]bool {
+	known := map[Code]bool{}
+	for _, codes := range conditions() {
+		for _, code := range codes {
+			known[code] = true
+		}
+	}
+	return known
+})
+
 var conditions = sync.OnceValue(func() map[string][]Code {
 	m := map[string][]Code{}
 	for line := range strings.Lines(conditionNames) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -35,8 +36,8 @@ type applier struct {
 	stored, reached LSN
 	// skip is Progress.Skip. Each transaction up to singleUntil gets its own local transaction.
 	skip, singleUntil LSN
-	// sent is the publisher's time of the last message.
-	sent time.Time
+	// sent is the publisher's time of the last message. reachedAt is its time at the position reached.
+	sent, reachedAt time.Time
 	// remote is the commit position of the open remote transaction, or 0. last is that of the latest one.
 	remote, last LSN
 	batch        batch
@@ -191,7 +192,7 @@ func (p *applier) dispatch(ctx context.Context, m *message) error {
 		return p.flush() // the changes with the old description come first
 	case keepalive:
 		if p.remote == 0 {
-			p.reached = max(p.reached, m.lsn)
+			p.reached, p.reachedAt = max(p.reached, m.lsn), m.sent
 		}
 		return nil
 	}
@@ -202,7 +203,7 @@ func (p *applier) dispatch(ctx context.Context, m *message) error {
 	case m.kind == beginMessage:
 		p.remote, p.last = m.lsn, m.lsn
 	case m.kind == commitMessage:
-		p.remote, p.reached = 0, max(p.reached, m.lsn)
+		p.remote, p.reached, p.reachedAt = 0, max(p.reached, m.lsn), m.committed
 	case p.remote == p.skip, p.remote < p.stored:
 	case m.kind == truncateRows:
 		return p.truncate(ctx, m)
@@ -229,14 +230,19 @@ func (p *applier) commit(ctx context.Context) error {
 	if err := p.flush(); err != nil {
 		return err
 	}
-	err := p.run.CheckpointIn(ctx, p.batch.coll.Txn(), updating("applying changes", func(s *Progress) {
+	update := updating("applying changes", func(s *Progress) {
 		if s.Applied, s.PID = p.reached, p.session.PID(); !p.sent.IsZero() {
 			s.Sent, s.Received = p.sent, time.Now()
 		}
 		if s.Skip < s.Applied {
 			s.Skip = 0
 		}
-	}))
+	})
+	err := p.run.CheckpointIn(ctx, p.batch.coll.Txn(), func(s *job.State) {
+		if update(s); !p.reachedAt.IsZero() {
+			s.HighWater = hlc.FromTime(p.reachedAt)
+		}
+	})
 	if err != nil {
 		return err
 	}

@@ -30,6 +30,8 @@ const (
 type message struct {
 	kind byte
 	sent time.Time
+	// committed is the time of the commit, for commitMessage.
+	committed time.Time
 	// lsn is the position of the commit for beginMessage, and the position after it for commitMessage. For a keepalive, it is the
 	// position up to which the publisher has sent all transactions.
 	lsn LSN
@@ -154,7 +156,7 @@ func (d *decoder) body(m *message) {
 		m.lsn = LSN(d.number(8))
 	case commitMessage:
 		d.take(1 + 8) // flags, and the position that beginMessage had
-		m.lsn = LSN(d.number(8))
+		m.lsn, m.committed = LSN(d.number(8)), d.time()
 	case relationInfo:
 		m.relations, m.table = []uint32{uint32(d.number(4))}, d.table()
 	case insertMessage, updateMessage, deleteMessage:

@@ -1,6 +1,7 @@
 package subscription
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
@@ -68,6 +70,21 @@ type Progress struct {
 type Record struct {
 	Options
 	Progress
+}
+
+// Lag returns how far the subscription of a job is behind its publisher. While it is connected, this is the delay of the last change
+// that it has applied, because an idle publisher sends nothing. Otherwise it is the age of that change.
+func Lag(j *job.Job, now hlc.Timestamp) (time.Duration, error) {
+	r, err := Decode(j)
+	switch {
+	case err != nil:
+		return 0, err
+	case r.PID == 0 || j.Status != job.Running || j.Error != "":
+		return now.Sub(cmp.Or(j.HighWater, j.Created)), nil
+	case j.HighWater == 0:
+		return 0, nil
+	}
+	return r.Received.Sub(j.HighWater.Time()), nil
 }
 
 // Decode returns the content of a job.

@@ -1,0 +1,45 @@
+package store
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// Lag says how far the replicas on another store are behind their leaders on this store.
+type Lag struct {
+	// Replicas counts the replicas that are not up to date, and therefore cannot take over a lease.
+	Replicas int
+	// Entries is the number of committed entries that the replicas have not acknowledged. Only entries that are still in the log
+	// count, because a new leader does not know the position of a silent follower.
+	Entries uint64
+}
+
+// FollowerLag returns the lag of each store that has a follower of a leaseholder on this store. It asks each Raft group.
+func (s *Store) FollowerLag(ctx context.Context) (map[keys.StoreID]Lag, error) {
+	var groups []Group
+	s.table.each(func(_ keys.RangeID, h *handle) bool {
+		if g := h.g.Load(); g != nil && h.leased.Load() {
+			groups = append(groups, g.Group)
+		}
+		return true
+	})
+	lags := make(map[keys.StoreID]Lag)
+	for _, g := range groups {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		st := g.Status()
+		for _, f := range st.Followers {
+			lag := lags[f.Member.Store]
+			if f.Match < st.Commit {
+				lag.Entries += uint64(st.Commit + 1 - min(max(f.Match+1, st.First), st.Commit+1))
+				if behind(&st, f.Member.Store) {
+					lag.Replicas++
+				}
+			}
+			lags[f.Member.Store] = lag
+		}
+	}
+	return lags, nil
+}

@@ -1,0 +1,137 @@
+package metrics
+
+import (
+	"runtime"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/histogram"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/rpc"
+	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/raftgroup/transport"
+	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// Local has the sources of the local metrics. All fields are required.
+type Local struct {
+	// Node, Cluster, Release and Commit identify the node and its program.
+	Node, Cluster, Release, Commit string
+
+	// Structs has pointers to the structs in which the layers count, by the first word of the metrics' names.
+	Structs map[string]any
+
+	Engine    *storage.Engine
+	Transport *transport.GRPC
+	Dialer    *rpc.Dialer
+	Nodes     *liveness.Registry
+	Version   *clusterversion.Gate
+	SQL       *sql.Metrics
+	// Memory is the memory for queries, and MemoryBytes its size.
+	Memory      *exec.Pool
+	MemoryBytes int64
+	// TableWaits has the durations of waits for locks on tables.
+	TableWaits *histogram.Durations
+
+	MaxConnections int
+	MaxOffset      time.Duration
+	// Connections returns the number of SQL clients.
+	Connections func() int
+	// Disk returns the size and the free space of the store's file system, in bytes.
+	Disk func() (capacity, available int64)
+	// Certificates returns when the certificates expire, by their kinds.
+	Certificates func() map[string]time.Time
+}
+
+// NewLocal returns the local metrics of a node, with those of its process. Each node has its own registry, because several nodes
+// can run in one process.
+func NewLocal(l Local) *prometheus.Registry {
+	r := prometheus.NewRegistry()
+	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}), collector(l.collect))
+	return r
+}
+
+func (l Local) collect() (r report) {
+	for subsystem, metrics := range l.Structs {
+		r.fields(subsystem, metrics)
+	}
+	l.reportNode(&r)
+	l.reportSQL(&r)
+	l.reportPeers(&r)
+	l.reportEngine(&r)
+	return r
+}
+
+func (l Local) reportNode(r *report) {
+	r.gauge("build_info", "Always 1. The labels describe the program.", 1, "version", l.Release, "commit", l.Commit, "goversion", runtime.Version())
+	r.gauge("node_info", "Always 1. The labels identify the node and its cluster.", 1, "node", l.Node, "cluster_id", l.Cluster)
+	r.gauge("cluster_version", "The cluster version that the node uses.", float64(l.Version.Version()))
+	capacity, available := l.Disk()
+	r.gauge("disk_capacity_bytes", "Size of the file system with the store, in bytes. 0 for a store in memory.", float64(capacity))
+	r.gauge("disk_available_bytes", "Free space of the file system with the store, in bytes.", float64(available))
+	for kind, expiry := range l.Certificates() {
+		r.gauge("certificate_expiry_seconds", "Unix time at which the certificate of the node or of its authority expires, in seconds.",
+			float64(expiry.Unix()), "certificate", kind)
+	}
+}
+
+func (l Local) reportSQL(r *report) {
+	r.fields("sql", l.SQL)
+	r.gauge("sql_connections", "Open connections of SQL clients.", float64(l.Connections()))
+	r.gauge("sql_connections_max", "Maximum number of connections of SQL clients.", float64(l.MaxConnections))
+	r.gauge("sql_memory_bytes", "Memory that queries have reserved, in bytes.", float64(l.Memory.Used()))
+	r.gauge("sql_memory_max_bytes", "Memory that all queries together may use, in bytes.", float64(l.MemoryBytes))
+	r.histogram("sql_table_lock_wait_seconds", "Duration of the waits for locks on tables, in seconds.", l.TableWaits)
+	l.SQL.Latencies(func(kind string, d *histogram.Durations) {
+		r.histogram("sql_statement_seconds", "Execution time of statements, in seconds. It includes waits, retries and an implicit commit.", d, "kind", kind)
+	})
+	l.SQL.Retries(func(reason string, count int64) {
+		r.counter("sql_retries_total", "Statements and transactions that the server has repeated after a conflict.", float64(count), "reason", reason)
+	})
+	l.SQL.Errors(func(code sqlstate.Code, count int64) {
+		r.counter("sql_errors_total", "Errors sent to clients. Codes that applications have invented count as P0001.", float64(count), "sqlstate", string(code))
+	})
+}
+
+func (l Local) reportPeers(r *report) {
+	alive := map[string]bool{}
+	for _, s := range l.Nodes.Snapshot() {
+		if node := s.Node.String(); s.State != liveness.Decommissioned {
+			alive[node] = s.Alive
+			r.gauge("node_live", "1 if this node receives heartbeats from the other node, otherwise 0.", oneIf(s.Alive), "node", node)
+		}
+	}
+	r.gauge("clock_offset_max_seconds", "Largest permitted difference between the clocks of two nodes, in seconds.", l.MaxOffset.Seconds())
+	for _, o := range l.Dialer.Offsets() {
+		if node := o.Node.String(); alive[node] {
+			r.gauge("clock_offset_seconds", "How far the clock of another node is ahead of this one's, in seconds.", o.Offset.Seconds(), "node", node)
+		}
+	}
+	s := l.Transport.Stats()
+	r.counter("transport_messages_total", "Messages sent to other stores.", float64(s.Messages))
+	r.counter("transport_frames_total", "Batches of messages sent to other stores.", float64(s.Frames))
+	r.counter("transport_bytes_total", "Size of the messages sent to other stores, in bytes.", float64(s.Bytes))
+	r.counter("transport_dropped_total", "Messages dropped because their queue was full.", float64(s.Dropped))
+	r.counter("transport_frames_lost_total", "Batches that could not be sent.", float64(s.FramesLost))
+	r.gauge("transport_queued_bytes", "Size of the messages that wait to be sent, in bytes.", float64(s.QueuedBytes))
+	r.gauge("transport_slow_peers", "Stores that receive messages more slowly than this one sends them.", float64(s.SlowPeers))
+}
+
+func (l Local) reportEngine(r *report) {
+	m := l.Engine.Metrics()
+	r.gauge("engine_disk_bytes", "Size of the state engine on disk, in bytes.", float64(m.DiskBytes))
+	r.gauge("engine_memtable_bytes", "Size of the memtables, in bytes.", float64(m.MemTableBytes))
+	r.gauge("engine_l0_sublevels", "Sublevels of level 0. Each one makes reads more expensive.", float64(m.L0Sublevels))
+	r.gauge("engine_read_amplification", "Maximum number of tables that a point read checks.", float64(m.ReadAmp))
+	r.gauge("engine_compaction_debt_bytes", "Size of the data that compactions still have to rewrite, in bytes.", float64(m.CompactionDebt))
+	r.gauge("engine_cache_bytes", "Size of the data in the block cache, in bytes.", float64(m.CacheBytes))
+	r.counter("engine_compactions_total", "Compactions of the state engine.", float64(m.Compactions))
+	r.counter("engine_flushes_total", "Flushes of memtables.", float64(m.Flushes))
+	r.counter("engine_cache_hits_total", "Blocks found in the cache.", float64(m.CacheHits))
+	r.counter("engine_cache_misses_total", "Blocks read from disk.", float64(m.CacheMisses))
+}

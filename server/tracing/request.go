@@ -1,0 +1,101 @@
+package tracing
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/dist"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/rpc"
+)
+
+// Store returns a store that adds spans for the traced batches of this node and of others. If t is nil, it returns store itself.
+func (t *Tracer) Store(store rpc.Backend) rpc.Backend {
+	if t == nil {
+		return store
+	}
+	return &tracedStore{store, t}
+}
+
+type tracedStore struct {
+	rpc.Backend
+	tracer *Tracer
+}
+
+// Send implements kv.Sender.
+func (ts *tracedStore) Send(ctx context.Context, b *kv.Batch) error {
+	var s *span
+	if b.TraceParent != nil {
+		tr := ts.tracer.newTree("", 1, remoteStepsMax)
+		s = tr.start(&tr.requests, remote(*b.TraceParent), "range", trace.SpanKindServer)
+	} else {
+		s = startRequest(ctx, "range", trace.SpanKindInternal)
+	}
+	if s == nil {
+		return ts.Backend.Send(ctx, b)
+	}
+	s.describeRequest("range", b)
+	b.TraceSpan = s
+	err := ts.Backend.Send(ctx, b)
+	b.TraceSpan = nil
+	s.End(err)
+	return err
+}
+
+// Transport returns a transport that adds spans for traced batches, and passes them on to the leaseholders. If t is nil, it returns
+// transport itself.
+func (t *Tracer) Transport(transport dist.Transport) dist.Transport {
+	if t == nil {
+		return transport
+	}
+	return &tracedTransport{transport, t.cfg.Version}
+}
+
+type tracedTransport struct {
+	dist.Transport
+	version *clusterversion.Gate
+}
+
+// Send implements dist.Transport.
+func (tt *tracedTransport) Send(ctx context.Context, node keys.NodeID, b *kv.Batch) error {
+	s := startRequest(ctx, "send", trace.SpanKindClient)
+	if s == nil {
+		return tt.Transport.Send(ctx, node, b)
+	}
+	s.describeRequest("send", b)
+	s.otel.SetAttributes(attribute.String("spanlite.to", node.String()))
+	if c := s.otel.SpanContext(); tt.version.Active(clusterversion.Monitoring) {
+		b.TraceParent = &kv.TraceParent{Trace: c.TraceID(), Span: c.SpanID(), Sampled: true}
+	}
+	err := tt.Transport.Send(ctx, node, b)
+	b.TraceParent = nil
+	s.End(err)
+	return err
+}
+
+// startRequest begins the span of a request of the statement whose context is ctx. It returns nil if there is to be none.
+func startRequest(ctx context.Context, name string, kind trace.SpanKind) *span {
+	parent, ok := kv.CurrentTraceSpan(ctx).(*span)
+	if !ok {
+		return nil
+	}
+	return parent.tree.start(&parent.tree.requests, parent.otel.SpanContext(), name, kind)
+}
+
+// describeRequest names a span after the kinds of operations in a batch.
+func (s *span) describeRequest(verb string, b *kv.Batch) {
+	var kinds []string
+	for i := range b.Ops {
+		if kind := b.Ops[i].Kind.String(); !slices.Contains(kinds, kind) {
+			kinds = append(kinds, kind)
+		}
+	}
+	s.otel.SetName(verb + " " + strings.Join(kinds, ", "))
+	s.otel.SetAttributes(attribute.Int64("spanlite.range", int64(b.RangeID)), attribute.Int("spanlite.operations", len(b.Ops)))
+}

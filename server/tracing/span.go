@@ -1,0 +1,149 @@
+package tracing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+const (
+	// requestsMax and stepsMax limit the spans of a statement on its gateway. They are separate, so that a statement with many
+	// requests still shows its commit.
+	requestsMax, stepsMax = 200, 100
+	// remoteStepsMax limits the children of a request on another node.
+	remoteStepsMax = 8
+	// roleSpansMax is the number of spans that a role may start on a gateway in a second.
+	roleSpansMax = 1000
+)
+
+// roleBudgets counts the spans of each role in the current second. The zero value is ready for use.
+type roleBudgets struct {
+	mu    sync.Mutex
+	since time.Time
+	spans map[string]int
+}
+
+// take reports whether a role may start another span.
+func (b *roleBudgets) take(role string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if now := time.Now(); now.Sub(b.since) >= time.Second {
+		b.since, b.spans = now, map[string]int{}
+	}
+	b.spans[role]++
+	return b.spans[role] <= roleSpansMax
+}
+
+// tree has the budget of the spans that one statement or remote request has on this node.
+type tree struct {
+	tracer *Tracer
+	// role pays for the spans. It is empty for the request of another node, which has limited its requests.
+	role string
+	// requests and steps are the numbers of spans that may still start. refused counts those that could not.
+	requests, steps, refused atomic.Int64
+}
+
+func (t *Tracer) newTree(role string, requests, steps int64) *tree {
+	tr := &tree{tracer: t, role: role}
+	tr.requests.Store(requests)
+	tr.steps.Store(steps)
+	return tr
+}
+
+// start begins a span and takes it from a budget of the tree. It returns nil if that budget or the role's is used up.
+func (tr *tree) start(budget *atomic.Int64, parent trace.SpanContext, name string, kind trace.SpanKind) *span {
+	t := tr.tracer
+	if budget.Add(-1) < 0 || tr.role != "" && !t.roles.take(tr.role) {
+		tr.refused.Add(1)
+		t.cfg.Metrics.SpansRefused.Add(1)
+		return nil
+	}
+	t.cfg.Metrics.SpansStarted.Add(1)
+	_, otel := t.tracer.Start(trace.ContextWithSpanContext(context.Background(), parent), name, trace.WithSpanKind(kind))
+	return &span{tr, otel}
+}
+
+// remote converts the name of a span in another process.
+func remote(p kv.TraceParent) trace.SpanContext {
+	return trace.NewSpanContext(trace.SpanContextConfig{TraceID: p.Trace, SpanID: p.Span, TraceFlags: trace.FlagsSampled, Remote: true})
+}
+
+// Statement implements sql.Tracer.
+func (t *Tracer) Statement(parent kv.TraceParent, role string) sql.StatementSpan {
+	tr := t.newTree(role, requestsMax, stepsMax)
+	if s := tr.start(&tr.steps, remote(parent), "statement", trace.SpanKindServer); s != nil {
+		return s
+	}
+	return nil
+}
+
+// span implements sql.StatementSpan.
+type span struct {
+	tree *tree
+	otel trace.Span
+}
+
+// Step implements kv.TraceSpan.
+func (s *span) Step(name string) kv.TraceSpan {
+	if child := s.tree.start(&s.tree.steps, s.otel.SpanContext(), name, trace.SpanKindInternal); child != nil {
+		return child
+	}
+	return nil
+}
+
+// End implements kv.TraceSpan.
+func (s *span) End(err error) {
+	if err != nil {
+		s.fail(errorKind(err))
+	}
+	s.otel.End()
+}
+
+func (s *span) fail(kind string) {
+	s.otel.SetStatus(codes.Error, kind)
+	s.otel.SetAttributes(attribute.String("error.type", kind))
+}
+
+// Describe implements sql.StatementSpan. The attributes follow the conventions of OpenTelemetry for databases.
+func (s *span) Describe(st sql.TracedStatement) {
+	s.otel.SetName(st.Operation)
+	s.otel.SetAttributes(
+		attribute.String("db.system.name", "spanlite"), attribute.String("db.namespace", st.Database),
+		attribute.String("db.operation.name", st.Operation), attribute.String("db.query.text", st.Text),
+		attribute.String("spanlite.role", s.tree.role), attribute.Int64("spanlite.pid", int64(st.PID)),
+	)
+	if st.QueryID != 0 { // a string, because viewers round large numbers
+		s.otel.SetAttributes(attribute.String("spanlite.queryid", strconv.FormatInt(st.QueryID, 10)))
+	}
+	if n := s.tree.refused.Load(); n > 0 {
+		s.otel.SetAttributes(attribute.Int64("spanlite.spans_refused", n))
+	}
+	if st.Code != "" {
+		s.otel.SetAttributes(attribute.String("db.response.status_code", string(st.Code)))
+		s.fail(string(st.Code))
+	}
+}
+
+// errorKind returns the SQLSTATE of an error of SQL, and otherwise the name of its type, such as kv.NotLeaseholderError.
+func errorKind(err error) string {
+	if e, ok := errors.AsType[*sqlstate.Error](err); ok {
+		return string(e.Code)
+	}
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		return "canceled"
+	}
+	return strings.TrimPrefix(fmt.Sprintf("%T", err), "*")
+}

@@ -1,0 +1,122 @@
+package tracing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"sync/atomic"
+	"time"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc"
+	"go.opentelemetry.io/otel/sdk/resource"
+	sdktrace "go.opentelemetry.io/otel/sdk/trace"
+	"go.opentelemetry.io/otel/trace"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+const (
+	// queueSpansMax is the number of spans that may wait for the exporter. exportInterval is how long they wait at most, if the
+	// collector is well.
+	queueSpansMax  = 8192
+	exportInterval = time.Second
+	// exportTimeout limits one export, including its retries. closeTimeout limits the last one.
+	exportTimeout = 5 * time.Second
+	closeTimeout  = time.Second
+	// warningPause is the shortest time between two messages about failed exports.
+	warningPause = 10 * time.Minute
+)
+
+// Config configures a Tracer. All fields are required.
+type Config struct {
+	// Endpoint is the URL of a collector that accepts OTLP over gRPC. See CheckEndpoint.
+	Endpoint string
+	// Node, Cluster and Release describe the source of the spans.
+	Node             keys.NodeID
+	Cluster, Release string
+	Version          *clusterversion.Gate
+	Metrics          *Metrics
+	Logger           *slog.Logger
+}
+
+// Metrics has the counters of a Tracer.
+type Metrics struct {
+	SpansStarted  atomic.Int64 `help:"Spans of distributed traces that this node has started."`
+	SpansExported atomic.Int64 `help:"Spans that the collector of traces has accepted."`
+	SpansRefused  atomic.Int64 `help:"Spans that were not started, because their statement or role had too many."`
+	ExportErrors  atomic.Int64 `help:"Failed attempts to send spans to the collector. These spans are lost."`
+}
+
+// CheckEndpoint returns an error if a URL cannot be Config.Endpoint. The error does not repeat the URL, which may have a password.
+func CheckEndpoint(endpoint string) error {
+	u, err := url.Parse(endpoint)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Port() == "" || u.User != nil || u.RawQuery != "" || len(u.Path) > 1 {
+		return errors.New("want http://HOST:PORT or https://HOST:PORT of a collector that accepts OTLP over gRPC")
+	}
+	return nil
+}
+
+// Tracer creates the spans of a node and exports them. It is safe for concurrent use.
+type Tracer struct {
+	cfg      Config
+	provider *sdktrace.TracerProvider
+	tracer   trace.Tracer
+	roles    roleBudgets
+}
+
+// New returns a Tracer. It connects to the collector when it has spans. The caller must close it.
+func New(ctx context.Context, cfg Config) (*Tracer, error) {
+	otlp, err := otlptracegrpc.New(ctx, otlptracegrpc.WithEndpointURL(cfg.Endpoint), otlptracegrpc.WithTimeout(exportTimeout))
+	if err != nil {
+		return nil, fmt.Errorf("export traces: %w", err)
+	}
+	return newTracer(cfg, otlp), nil
+}
+
+func newTracer(cfg Config, to sdktrace.SpanExporter) *Tracer {
+	source := resource.NewSchemaless(
+		attribute.String("service.name", "spanlite"), attribute.String("service.version", cfg.Release),
+		attribute.String("service.instance.id", cfg.Node.String()), attribute.String("spanlite.cluster", cfg.Cluster),
+	)
+	provider := sdktrace.NewTracerProvider(
+		sdktrace.WithResource(source),
+		sdktrace.WithSampler(sdktrace.AlwaysSample()), // the client has decided
+		sdktrace.WithBatcher(&exporter{SpanExporter: to, cfg: cfg},
+			sdktrace.WithMaxQueueSize(queueSpansMax), sdktrace.WithBatchTimeout(exportInterval), sdktrace.WithExportTimeout(exportTimeout)),
+	)
+	return &Tracer{cfg: cfg, provider: provider, tracer: provider.Tracer("github.com/spanlite/spanlite")}
+}
+
+// Close exports the remaining spans, if the collector accepts them soon.
+func (t *Tracer) Close() {
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	_ = t.provider.Shutdown(ctx) // lost spans are no reason for the node to fail
+}
+
+// exporter counts and logs the outcomes of exports. Only one goroutine of the SDK exports.
+type exporter struct {
+	sdktrace.SpanExporter
+	cfg    Config
+	warned time.Time
+}
+
+// ExportSpans implements sdktrace.SpanExporter. It returns no error, because the SDK would print each one to standard error.
+func (e *exporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpan) error {
+	err := e.SpanExporter.ExportSpans(ctx, spans)
+	if err == nil {
+		e.cfg.Metrics.SpansExported.Add(int64(len(spans)))
+		return nil
+	}
+	e.cfg.Metrics.ExportErrors.Add(1)
+	if time.Since(e.warned) >= warningPause {
+		e.warned = time.Now()
+		e.cfg.Logger.Warn("traces are lost because the collector does not accept them; statements are not affected",
+			"endpoint", e.cfg.Endpoint, "error", err)
+	}
+	return nil
+}

@@ -1,0 +1,117 @@
+package sql
+
+import (
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/parser"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// This file adds the work of a session to the distributed traces of its client. Each traced message has a span, with children for
+// planning and the commit. The statement's context has the current span, so the layers below can add their requests to it.
+
+// Tracer records distributed traces. Package server/tracing implements it.
+type Tracer interface {
+	// Statement begins the span of a statement, below a span of the client. It returns nil if the role has caused too many spans.
+	Statement(parent kv.TraceParent, role string) StatementSpan
+}
+
+// StatementSpan is the span of a statement.
+type StatementSpan interface {
+	kv.TraceSpan
+	// Describe sets the name and the attributes of the span.
+	Describe(TracedStatement)
+}
+
+// TracedStatement describes a statement that has ended.
+type TracedStatement struct {
+	// Operation is the command, such as SELECT. It is BATCH for a message with several statements.
+	Operation string
+	// Text has no constants and no comments. It is empty after a syntax error.
+	Text     string
+	Database string
+	PID      uint32
+	// QueryID is the queryid in pg_stat_statements, or 0.
+	QueryID int64
+	// Code is the SQLSTATE if the statement has failed.
+	Code sqlstate.Code
+}
+
+// tracedTextMax limits the text of a statement in a span, in bytes.
+const tracedTextMax = 2048
+
+// tracing is the state of a session for distributed traces.
+type tracing struct {
+	// parent is that of the latest message. The other messages of its transaction inherit it, because drivers add no comment to
+	// COMMIT, and Sync has no text.
+	parent kv.TraceParent
+	// span is that of the current message, or nil. statement is its description so far.
+	span      StatementSpan
+	statement TracedStatement
+}
+
+// traceMessage begins the span of a message if the client traces it. operation names the span, unless a statement is executed. If
+// traceMessage returns true, the caller must call endTrace.
+func (s *Session) traceMessage(operation, text string) bool {
+	if s.srv.cfg.Tracer == nil {
+		return false
+	}
+	t := &s.tracing
+	if parent, ok := kv.ParseTraceParent(parser.CommentTag(text, "traceparent")); ok {
+		t.parent = parent
+	} else if s.vars.TraceParent != (kv.TraceParent{}) || s.txn.block == blockNone {
+		t.parent = s.vars.TraceParent
+	}
+	if !t.parent.Sampled {
+		return false
+	}
+	if t.span = s.srv.cfg.Tracer.Statement(t.parent, s.args.User); t.span == nil {
+		return false
+	}
+	t.statement = TracedStatement{Operation: operation, Text: parser.WithoutConstants(text, tracedTextMax), Database: s.args.Database, PID: s.args.PID}
+	s.ctx.setSpan(t.span)
+	return true
+}
+
+// nameTrace names the span of the message after the statement of a portal.
+func (s *Session) nameTrace(p *portal, x execution) {
+	st := &s.tracing.statement
+	if x.alone || x.extended {
+		st.Operation, st.QueryID = p.stmt.AST.Tag(), s.activity.queryID.Load()
+	} else {
+		st.Operation = "BATCH"
+	}
+}
+
+func (s *Session) endTrace() {
+	t := &s.tracing
+	s.ctx.setSpan(nil)
+	if t.statement.Code == sqlstate.SyntaxError {
+		t.statement.Text = "" // a secret may lack its quotes
+	}
+	t.span.Describe(t.statement)
+	t.span.End(nil)
+	t.span = nil
+}
+
+// traceStep is a part of a traced statement. The zero value is for statements that are not traced.
+type traceStep struct{ span, outer kv.TraceSpan }
+
+// beginStep begins a child of the current span, and makes it the current span until endStep.
+func (s *Session) beginStep(name string) traceStep {
+	if s.tracing.span == nil {
+		return traceStep{}
+	}
+	outer := kv.CurrentTraceSpan(&s.ctx)
+	span := outer.Step(name)
+	if span != nil {
+		s.ctx.setSpan(span)
+	}
+	return traceStep{span, outer}
+}
+
+func (s *Session) endStep(step traceStep, err error) {
+	if step.span != nil {
+		s.ctx.setSpan(step.outer)
+		step.span.End(err)
+	}
+}
