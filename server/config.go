@@ -59,6 +59,10 @@ type Config struct {
 	// OTLPEndpoint is the URL of the collector for distributed traces. If it is empty, the node records none.
 	OTLPEndpoint string
 
+	// KeepHistory makes the node record its metrics in the cluster, for the console (package history). It should be the same on all
+	// nodes.
+	KeepHistory bool
+
 	// CacheBytes is the size of the block cache. SQLMemoryBytes limits the memory of all queries together. Default: a quarter of
 	// the memory each. The memory is that of the machine, or the limit of the process's control group.
 	CacheBytes     int64

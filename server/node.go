@@ -211,7 +211,7 @@ func newNode(cfg Config) *Node {
 func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		n.openListeners, n.openCertificates, n.greetClients, n.openEngine, n.serveRPC, n.openClock, n.identify, n.openTracer,
-		n.openStore, n.startRecoveryWatch, n.joinCluster, n.checkVersion, n.openSQL, n.admitClients,
+		n.openStore, n.startRecoveryWatch, n.joinCluster, n.checkVersion, n.openSQL, n.recordHistory, n.admitClients,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -430,6 +430,7 @@ func (n *Node) openStore(context.Context) error {
 		Protected:           n.protected,
 		Disk:                disk,
 		Essential:           catalog.IsSystemKey,
+		Unmetered:           catalog.SystemSpan(catalog.SysHistory),
 		Placement:           placement.Config{TimeUntilDead: n.cfg.TimeUntilStoreDead},
 		Policies:            n.Policies,
 		Version:             n.version,

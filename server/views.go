@@ -83,6 +83,7 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 	return []*catalog.Virtual{
 		nodes, ranges, c.jobsView(), c.droppedTablesView(), conflicts, c.statementsView(), featuresView(),
 		c.placementView(), (*backups)(c).schedulesView(), (*Node)(c).findingsView(), tablesView(), indexesView(),
+		c.historyView(), c.nodeHistoryView(), c.rangeHistoryView(),
 	}
 }
 

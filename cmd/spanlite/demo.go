@@ -57,7 +57,7 @@ func runDemo(count int, logLevel string) error {
 	}()
 	base := server.Config{
 		SQLAddr: "127.0.0.1:0", HTTPAddr: "127.0.0.1:0", ListenAddr: "127.0.0.1:0",
-		CacheBytes: 16 << 20, Logger: logger,
+		CacheBytes: 16 << 20, KeepHistory: true, Logger: logger,
 	}
 	for i := range count {
 		cfg := base

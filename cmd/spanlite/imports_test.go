@@ -123,7 +123,8 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/backup", "server/objectstore sql/catalog sql/job sql/sequence"},
 	{"server/console", "pgwire"},
 	{"server/keyname", "sql/catalog sql/rowenc sql/types"},
-	{"server", "server/backup server/doctor server/console server/changefeed server/logfile server/keyname server/metrics server/objectstore server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
+	{"server/history", "kv kv/store sql/catalog"},
+	{"server", "server/backup server/doctor server/console server/changefeed server/logfile server/metrics server/keyname server/history server/objectstore server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
 	{".", "pgwire server"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client
@@ -152,7 +153,8 @@ var doors = []struct {
 	{"github.com/robfig/cron", []string{"server"}},
 	{"github.com/coreos/go-systemd", []string{"cmd/spanlite"}},
 	{"github.com/spf13/cobra", []string{"cmd/spanlite"}},
-	{"github.com/prometheus/client_golang", []string{"server", "server/metrics"}},
+	{"github.com/prometheus/client_model", []string{"server/history"}},
+	{"github.com/prometheus/client_golang", []string{"server", "server/history", "server/metrics"}},
 	{"go.opentelemetry.io", []string{"server/tracing"}},
 }
 

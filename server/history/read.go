@@ -1,0 +1,114 @@
+package history
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+)
+
+// DB is the store of the rows.
+type DB interface {
+	// Send executes a batch outside of transactions.
+	kv.Sender
+	// Now returns the node's clock.
+	Now() hlc.Timestamp
+}
+
+// settleTime is how long readers ignore an interval after its end, while the nodes write their samples. Otherwise, the last point
+// of a chart would often lack some nodes.
+const settleTime = time.Second
+
+func settled() time.Time { return time.Now().Add(-settleTime).Truncate(sampleInterval) }
+
+// Steps returns the lengths of the intervals for which there are rows of nodes.
+func Steps() (steps []time.Duration) {
+	for _, t := range nodeSeries.tiers {
+		steps = append(steps, t.step)
+	}
+	return steps
+}
+
+// Nodes returns the rows of all nodes for intervals of the length step, ordered by time and node. It includes the current interval
+// as far as there are samples. There are no rows unless step is one of Steps.
+func Nodes(ctx context.Context, db DB, step time.Duration) ([]Row[NodeSample], error) {
+	now := settled()
+	for level, t := range nodeSeries.tiers {
+		if t.step == step {
+			return nodeSeries.read(ctx, db, level, now.Add(-t.keep).Truncate(step), now)
+		}
+	}
+	return nil, nil
+}
+
+// Total is the sum of all nodes for an interval.
+type Total struct {
+	End time.Time
+	// Covered is the longest part of the interval that a node has covered.
+	Covered         time.Duration
+	Latency         Histogram
+	Errors, Retries int64
+}
+
+// Totals adds up a result of Nodes for each interval.
+func Totals(rows []Row[NodeSample]) (totals []Total) {
+	for group := range intervals(rows) {
+		t := Total{End: group[0].End}
+		for _, r := range group {
+			t.Covered, t.Latency = max(t.Covered, r.Covered), t.Latency.plus(r.Sample.Latency)
+			t.Errors, t.Retries = t.Errors+r.Sample.Errors, t.Retries+r.Sample.Retries
+		}
+		totals = append(totals, t)
+	}
+	return totals
+}
+
+// RangeInterval has the work of the busiest ranges of all nodes in an interval.
+type RangeInterval struct {
+	End    time.Time
+	Step   time.Duration
+	Ranges RangeSample
+}
+
+// Ranges returns the intervals in which ranges were busy, in the order of time. They do not overlap: the recent ones are short, and
+// the earlier ones long.
+func Ranges(ctx context.Context, db DB) (list []RangeInterval, err error) {
+	now, fine, coarse := settled(), rangeSeries.tiers[0], rangeSeries.tiers[1]
+	border := now.Add(-fine.keep).Truncate(coarse.step)
+	for _, part := range []struct {
+		level       int
+		after, upTo time.Time
+	}{{1, now.Add(-coarse.keep).Truncate(coarse.step), border}, {0, border, now}} {
+		rows, err := rangeSeries.read(ctx, db, part.level, part.after, part.upTo)
+		if err != nil {
+			return nil, err
+		}
+		for group := range intervals(rows) {
+			var samples []RangeSample
+			for _, r := range group {
+				samples = append(samples, r.Sample)
+			}
+			// A range is in the samples of several nodes if its lease has moved.
+			list = append(list, RangeInterval{group[0].End, rangeSeries.tiers[part.level].step, sumBySpan(samples)})
+		}
+	}
+	return list, nil
+}
+
+// intervals yields the rows of each interval. rows must be in the order of time.
+func intervals[S any](rows []Row[S]) iter.Seq[[]Row[S]] {
+	return func(yield func([]Row[S]) bool) {
+		start := 0
+		for i := range rows {
+			if i+1 < len(rows) && rows[i+1].End.Equal(rows[i].End) {
+				continue
+			}
+			if !yield(rows[start : i+1]) {
+				return
+			}
+			start = i + 1
+		}
+	}
+}

@@ -1,0 +1,92 @@
+package history
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// Row is the sample of one node for one interval.
+type Row[S any] struct {
+	// End is the end of the interval. It is a multiple of the tier's step. It is in the future while the interval lasts.
+	End  time.Time
+	Node keys.NodeID
+	// Covered is the part of the interval that the sample describes. It is less than the step if the interval has not ended, or if
+	// the node did not run all the time.
+	Covered time.Duration
+	Sample  S
+}
+
+// NodeSample has the metrics of a node in an interval.
+type NodeSample struct {
+	// Latency has the durations of the statements that have ended in the interval, and Sync those of the syncs of the Raft log.
+	Latency, Sync   Histogram
+	Errors, Retries int64
+	CPU             time.Duration
+	// Connections and MemoryBytes are the highest sampled values.
+	Connections, MemoryBytes int64
+	// The remaining fields are the last sampled values. DiskUsedBytes includes the files of other programs.
+	CPUs, DiskUsedBytes, DiskCapacityBytes int64
+}
+
+// since returns the sample of the time between two readings of the metrics, which count from the start of the node.
+func (s NodeSample) since(earlier NodeSample) NodeSample {
+	s.Latency, s.Sync = s.Latency.minus(earlier.Latency), s.Sync.minus(earlier.Sync)
+	s.Errors, s.Retries, s.CPU = max(s.Errors-earlier.Errors, 0), max(s.Retries-earlier.Retries, 0), max(s.CPU-earlier.CPU, 0)
+	return s
+}
+
+// mergeNodeSamples returns the sample of several intervals of a node. samples is in the order of time.
+func mergeNodeSamples(samples []NodeSample) (sum NodeSample) {
+	for _, s := range samples {
+		sum.Latency, sum.Sync = sum.Latency.plus(s.Latency), sum.Sync.plus(s.Sync)
+		sum.Errors, sum.Retries, sum.CPU = sum.Errors+s.Errors, sum.Retries+s.Retries, sum.CPU+s.CPU
+		sum.Connections, sum.MemoryBytes = max(sum.Connections, s.Connections), max(sum.MemoryBytes, s.MemoryBytes)
+		sum.CPUs, sum.DiskUsedBytes, sum.DiskCapacityBytes = s.CPUs, s.DiskUsedBytes, s.DiskCapacityBytes
+	}
+	return sum
+}
+
+// RangeSample has the work of the busiest ranges in an interval, the busiest first.
+type RangeSample []RangeWork
+
+// RangeWork is the work of a range in an interval.
+type RangeWork struct {
+	Span keys.Span
+	// CPU is the estimated CPU time of the leaseholder.
+	CPU     time.Duration
+	Batches int64
+}
+
+// These limits bound the size of a RangeSample, whatever the number of ranges and the length of their keys.
+const (
+	rangesMax   = 100
+	keyBytesMax = 128
+)
+
+// mergeRangeSamples adds up the work of ranges with the same bounds, and returns the rangesMax busiest.
+func mergeRangeSamples(samples []RangeSample) RangeSample {
+	all := sumBySpan(samples)
+	return all[:min(len(all), rangesMax)]
+}
+
+func sumBySpan(samples []RangeSample) RangeSample {
+	bySpan := map[[2]string]RangeWork{}
+	for _, s := range samples {
+		for _, w := range s {
+			w.Span = keys.Span{Start: shortened(w.Span.Start), End: shortened(w.Span.End)}
+			id := [2]string{string(w.Span.Start), string(w.Span.End)}
+			sum := bySpan[id]
+			bySpan[id] = RangeWork{w.Span, sum.CPU + w.CPU, sum.Batches + w.Batches}
+		}
+	}
+	return slices.SortedFunc(maps.Values(bySpan), func(a, b RangeWork) int {
+		return cmp.Or(cmp.Compare(b.CPU, a.CPU), bytes.Compare(a.Span.Start, b.Span.Start), bytes.Compare(a.Span.End, b.Span.End))
+	})
+}
+
+func shortened(k keys.Key) keys.Key { return k[:min(len(k), keyBytesMax)] }

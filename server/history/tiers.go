@@ -1,0 +1,194 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// sampleInterval is the step of the finest tiers.
+const sampleInterval = 10 * time.Second
+
+// tier has the rows of a series at one resolution.
+type tier struct {
+	// id is stored in the keys.
+	id uint64
+	// step is the length of an interval, and keep is how long readers see it.
+	step, keep time.Duration
+}
+
+// series describes the rows for one kind of sample.
+type series[S any] struct {
+	// tiers begins with the finest. Each step divides the next one.
+	tiers        []tier
+	appendSample func([]byte, S) []byte
+	decodeSample func(*decoder) S
+	// merge returns the sample for successive intervals of one node.
+	merge func([]S) S
+}
+
+var (
+	nodeSeries = series[NodeSample]{
+		[]tier{{1, sampleInterval, 2 * time.Hour}, {2, 5 * time.Minute, 48 * time.Hour}, {3, time.Hour, 30 * 24 * time.Hour}},
+		appendNodeSample, (*decoder).nodeSample, mergeNodeSamples,
+	}
+	rangeSeries = series[RangeSample]{
+		[]tier{{4, sampleInterval, 10 * time.Minute}, {5, time.Minute, 6 * time.Hour}},
+		appendRangeSample, (*decoder).rangeSample, mergeRangeSamples,
+	}
+)
+
+// beginning is before all rows.
+var beginning = time.Unix(0, 0)
+
+// batchBytes is the approximate limit for the size of a request or a reply.
+const batchBytes = 512 << 10
+
+// stored returns the stored rows of a tier whose intervals end in (after, upTo], ordered by time and node. It skips rows that it
+// cannot decode, so that one such row does not stop the removal of old ones.
+func (s series[S]) stored(ctx context.Context, db DB, level int, after, upTo time.Time) (rows []Row[S], err error) {
+	if !after.Before(upTo) {
+		return nil, nil
+	}
+	for span := s.tiers[level].span(after, upTo); span.Start != nil; {
+		page := new(kv.Rows)
+		b := kv.Batch{
+			Header: kv.Header{ReadTS: db.Now(), MaxBytes: batchBytes},
+			Ops:    []kv.Op{{Kind: kv.OpScan, Key: span.Start, EndKey: span.End, Rows: page}},
+		}
+		if err := db.Send(ctx, &b); err != nil {
+			return nil, err
+		}
+		for key, value, _, pos, ok := page.Next(0); ok; key, value, _, pos, ok = page.Next(pos) {
+			if r, err := s.decode(key, value); err == nil {
+				rows = append(rows, r)
+			}
+		}
+		span.Start = b.Ops[0].Resume
+	}
+	return rows, nil
+}
+
+// read is like stored, but computes the intervals that have not been rolled up from the finer tiers. The last one may end after
+// upTo. after must be a multiple of the tier's step.
+func (s series[S]) read(ctx context.Context, db DB, level int, after, upTo time.Time) ([]Row[S], error) {
+	rows, err := s.stored(ctx, db, level, after, upTo)
+	if err != nil || level == 0 {
+		return rows, err
+	}
+	step := s.tiers[level].step
+	if len(rows) > 0 {
+		after = rows[len(rows)-1].End.Add(-step) // a roll-up may have written only a part of the last interval
+	}
+	finer, err := s.read(ctx, db, level-1, after, upTo)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range s.improvements(rows, finer, step) {
+		if i, found := slices.BinarySearchFunc(rows, r, compareRows); found {
+			rows[i] = r
+		} else {
+			rows = slices.Insert(rows, i, r)
+		}
+	}
+	return rows, nil
+}
+
+func compareRows[S any](a, b Row[S]) int {
+	return cmp.Or(a.End.Compare(b.End), cmp.Compare(a.Node, b.Node))
+}
+
+// improvements merges finer rows into intervals of the length step. It returns the rows that coarse lacks, and those that cover
+// more than in coarse. All three lists are ordered by time and node.
+func (s series[S]) improvements(coarse, finer []Row[S], step time.Duration) (better []Row[S]) {
+	type interval struct {
+		end  int64
+		node keys.NodeID
+	}
+	groups := map[interval]Row[[]S]{}
+	for _, r := range finer {
+		end := r.End.Add(step - 1).Truncate(step)
+		id := interval{end.Unix(), r.Node}
+		g := groups[id]
+		groups[id] = Row[[]S]{end, r.Node, g.Covered + r.Covered, append(g.Sample, r.Sample)}
+	}
+	for _, g := range slices.SortedFunc(maps.Values(groups), compareRows) {
+		r := Row[S]{End: g.End, Node: g.Node, Covered: g.Covered}
+		if i, found := slices.BinarySearchFunc(coarse, r, compareRows); !found || coarse[i].Covered < r.Covered {
+			r.Sample = s.merge(g.Sample)
+			better = append(better, r)
+		}
+	}
+	return better
+}
+
+// maintain rolls up the intervals that have ended by now, and removes old rows. A row is removed only after it was rolled up, even
+// if the cluster was stopped for longer than its tier keeps it.
+func (s series[S]) maintain(ctx context.Context, db DB, now time.Time) error {
+	for level, t := range s.tiers {
+		expired := now.Add(-t.keep - t.step)
+		if level+1 < len(s.tiers) {
+			if err := s.rollUp(ctx, db, level, now); err != nil {
+				return err
+			}
+			expired = expired.Truncate(s.tiers[level+1].step) // the parts of a coarser interval go together
+		}
+		// Range tombstones in the engine slow its reads down, so they are written only if there is something to remove.
+		old, err := s.stored(ctx, db, level, beginning, expired)
+		if err == nil && len(old) > 0 {
+			span := t.span(beginning, expired)
+			err = db.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpClear, Key: span.Start, EndKey: span.End}}})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rollUp stores the rows of the next coarser tier for the intervals that have ended by now.
+func (s series[S]) rollUp(ctx context.Context, db DB, level int, now time.Time) error {
+	next := s.tiers[level+1]
+	upTo := now.Truncate(next.step)
+	// Read the finer rows first. If another node has removed some of them, it has stored their coarser rows before.
+	finer, err := s.stored(ctx, db, level, beginning, upTo)
+	if err != nil || len(finer) == 0 {
+		return err
+	}
+	coarse, err := s.stored(ctx, db, level+1, finer[0].End.Add(-time.Second), upTo)
+	if err != nil {
+		return err
+	}
+	var puts []kv.Op
+	for _, r := range s.improvements(coarse, finer, next.step) {
+		puts = append(puts, s.put(level+1, r))
+	}
+	_, err = write(ctx, db, puts)
+	return err
+}
+
+// put returns the operation that stores a row.
+func (s series[S]) put(level int, r Row[S]) kv.Op {
+	return kv.Op{Kind: kv.OpPut, Key: s.tiers[level].key(r.End, r.Node), Value: s.encode(r)}
+}
+
+// write sends puts in batches of bounded size, and returns how many it has certainly written. It is safe to repeat the others,
+// because they write the same values again.
+func write(ctx context.Context, db DB, puts []kv.Op) (written int, err error) {
+	for written < len(puts) {
+		end := written
+		for size := 0; end < len(puts) && size < batchBytes; end++ {
+			size += len(puts[end].Key) + len(puts[end].Value)
+		}
+		if err := db.Send(ctx, &kv.Batch{Ops: slices.Clone(puts[written:end])}); err != nil {
+			return written, err
+		}
+		written = end
+	}
+	return written, nil
+}

@@ -1,0 +1,56 @@
+package server
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/sql/catalog"
+)
+
+// TestHistoryIsInvisible writes and removes a row of the history. Neither backups nor the load of its range may show this.
+func TestHistoryIsInvisible(t *testing.T) {
+	t.Parallel()
+	ctx, n := t.Context(), startNode(t, inMemory())
+	span := catalog.SystemSpan(catalog.SysHistory)
+	admin, err := NewAdminClient(n.ListenAddr(), "")
+	require.NoError(t, err)
+	defer admin.Close()
+	for _, key := range []keys.Key{span.Start, span.End} {
+		_, err := admin.Split(ctx, 0, key)
+		require.NoError(t, err)
+	}
+	refuse := func(r backup.Record) error {
+		t.Errorf("a backup has the key %s", KeyString(r.Key))
+		return nil
+	}
+	before := n.clock.Now()
+	require.NoError(t, n.db.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: catalog.SystemKey(catalog.SysHistory, 1), Value: []byte{1}}}}))
+	_, err = n.exportPage(ctx, span, n.clock.Now(), exportPageBytes, refuse)
+	require.NoError(t, err)
+	require.NoError(t, n.exportChanges(ctx, span, before, n.clock.Now(), refuse))
+	require.NoError(t, n.db.Clear(ctx, span.Start, span.End))
+	require.NoError(t, n.exportChanges(ctx, span, before, n.clock.Now(), refuse))
+
+	// Read the history and the next range equally often, until the latter is busy.
+	qps := func(key keys.Key) float64 {
+		for _, l := range n.store.BusyRanges() {
+			if l.Span.Contains(key) {
+				return l.QPS
+			}
+		}
+		return 0
+	}
+	require.Eventually(t, func() bool {
+		for range 20 {
+			_ = n.db.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpGet, Key: span.Start}}})
+			_ = n.db.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpGet, Key: span.End}}})
+		}
+		return qps(span.End) > 50
+	}, time.Minute, 10*time.Millisecond)
+	require.Less(t, qps(span.Start), 10.0)
+}
