@@ -15,6 +15,7 @@ MIGRATION_RATE ?= 500
 BACKUP_MINUTES ?= 10
 RANGES ?= 10000
 SPREAD_RATE ?= 1000
+QUIET_SECONDS ?= 3600
 READS ?= 64000
 FEED_KILLS ?= 30
 OBJECT_MIB ?= 1024
@@ -28,7 +29,7 @@ LINES =
 # Tests in a runtime whose choices the seed determines (server/sim/overlay).
 SEEDED_TEST = $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills follow backups restorejob migration ranges spread reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
+.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills follow backups restorejob migration ranges spread quiet reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -100,6 +101,9 @@ ranges:           ## RANGES ranges on three nodes: processor time at rest, and t
 
 spread:           ## SPREAD_RATE statements a second on one table: the share of each node, with three nodes and then six
 	SPANLITE_SPREAD_RATE=$(SPREAD_RATE) $(GO) test -count=1 -timeout 15m -v -run '^TestLoadSpreads$$' ./server/crashtest
+
+quiet:            ## a steady load on three nodes for QUIET_SECONDS: each node must log fewer than 20 lines
+	SPANLITE_QUIET_SECONDS=$(QUIET_SECONDS) $(GO) test -count=1 -timeout 0 -v -run '^TestSteadyLogIsQuiet$$' ./server/crashtest
 
 reads:            ## processor time of a local, a remote and a follower read, in rounds of READS statements
 	SPANLITE_READS=$(READS) $(GO) test -count=1 -timeout 60m -v -run '^TestCostOfReads$$' ./server/crashtest

@@ -93,7 +93,7 @@ func (c *conn) serve() {
 		// A bug in one statement must not stop the node. Close the session, which rolls back its transaction, and send an error
 		// to the client.
 		if r := recover(); r != nil {
-			c.log.Error("panic in session", "panic", r, "stack", string(debug.Stack()))
+			c.log.Error("a bug has caused a panic in a session, which is closed and rolled back; please report this", "panic", r, "stack", string(debug.Stack()))
 			c.fail(fatal(sqlstate.InternalError, "internal error: %v", r))
 		}
 	}()

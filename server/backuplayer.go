@@ -154,7 +154,7 @@ func (w *layerWriter) exportOn(ctx context.Context, node keys.NodeID, t *exportT
 	reply, err := call[exportReply](ctx, w.n.dialer, node, callBackupExport, req)
 	if err != nil {
 		if req.Layer.Kind != backup.Archive { // this would fill the log
-			w.n.log.Info("this node writes the part of another node in a backup", "other", node, "reason", err)
+			w.n.log.Info("another node cannot write its part of a backup, so this node writes it, which takes longer", "other", node, "reason", err)
 		}
 		return false
 	}

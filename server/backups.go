@@ -371,7 +371,7 @@ func (n *Node) protected(*kv.RangeDescriptor) hlc.Timestamp {
 	defer cancel()
 	least, err := liveness.Protected(ctx, n.dist, time.Now())
 	if err != nil {
-		n.log.Warn("garbage collection waits because a backup may be running", "error", err)
+		n.log.Warn("garbage collection waits, because it cannot read which versions backups and streams still need", "error", err)
 		return 1
 	}
 	return least

@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -299,7 +300,8 @@ func (w *scheduleWorker) Run(ctx context.Context, run *job.Run) error {
 		if err = group.Wait(); !needsFullBackup(err) {
 			return backupError(err)
 		}
-		w.log.Warn("a schedule begins again with a full backup", "schedule", s.Name, "reason", err)
+		w.log.Warn("a schedule cannot continue its last backup and begins again with a full one; the time in between cannot be restored",
+			events.About(events.Job, s.Name), "reason", err)
 		first, err := s.n.laterThanAll(ctx)
 		if err != nil {
 			return err
@@ -343,7 +345,7 @@ func (s *scheduleRun) retryBackups(ctx context.Context, p scheduleProgress) erro
 		if s.Archive == 0 || ctx.Err() != nil || errors.Is(err, job.ErrTaken) || needsFullBackup(err) {
 			return err
 		}
-		s.n.log.Warn("a backup of a schedule failed", "schedule", s.Name, "error", err)
+		s.n.log.Warn("a backup of a schedule has failed and is retried, while archiving continues", events.About(events.Job, s.Name), "error", err)
 		failure := sqlstate.From(backupError(err))
 		if p, err = s.update(ctx, s.run.Note, func(p *scheduleProgress) { p.Failure = failure.Message }); err != nil {
 			return err
@@ -389,7 +391,7 @@ func (s *scheduleRun) prune(ctx context.Context) {
 		oldest = now.Add(-s.Retention)
 	}
 	if err := s.loc.Prune(ctx, oldest); err != nil && ctx.Err() == nil {
-		s.n.log.Warn("cannot delete obsolete backups", "schedule", s.Name, "error", err)
+		s.n.log.Warn("obsolete backups cannot be deleted, so their location grows; the next backup tries again", events.About(events.Job, s.Name), "error", err)
 	}
 }
 

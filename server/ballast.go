@@ -42,7 +42,7 @@ func (n *Node) makeRoom() error {
 	}
 	switch err := os.Remove(filepath.Join(n.dir, ballastFile)); {
 	case err == nil:
-		n.log.Warn("the disk is full: the ballast was deleted; delete other files or rows", "store", n.dir, "available", available)
+		n.log.Warn("the disk is full, so the node has deleted its ballast to start; delete other files or rows", aboutDisk, "folder", n.dir, "available_mb", available>>20)
 		_, available = diskSpace(n.dir)
 	case !errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("--store=%s: the disk is full, and its ballast cannot be removed: %w", n.dir, err)
@@ -64,7 +64,7 @@ func (n *Node) keepBallast(ctx context.Context) {
 		}
 		if err := allocate(path, size); err != nil {
 			_ = os.Remove(path)
-			n.log.Warn("cannot create the ballast, which helps to start a node with a full disk", "error", err)
+			n.log.Warn("the ballast cannot be created, so the node may not start if its disk becomes full", "error", err)
 			return
 		}
 	}

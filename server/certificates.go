@@ -16,6 +16,7 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
+	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/sql"
 )
 
@@ -62,6 +63,8 @@ type certificateSet struct {
 	pair        tls.Certificate
 }
 
+var aboutCertificate = events.About(events.Certificate, nil)
+
 // openCertificates reads the files of a folder. name.crt has the node's certificate, and name.key its private key.
 func openCertificates(dir, name string, log *slog.Logger) (*certificates, error) {
 	c := &certificates{
@@ -74,7 +77,7 @@ func openCertificates(dir, name string, log *slog.Logger) (*certificates, error)
 		return nil, fmt.Errorf("--certs-dir: %w", err)
 	}
 	if err := c.current.verify(); err != nil {
-		log.Warn("other nodes will refuse the certificate", "file", c.certFile, "error", err)
+		log.Warn("other nodes will refuse the certificate of this node; replace it", aboutCertificate, "file", c.certFile, "error", err)
 	}
 	return c, nil
 }
@@ -134,7 +137,7 @@ func (c *certificates) loadLocked() error {
 		return err
 	}
 	c.current = s
-	c.log.Info("certificates were reloaded", "file", c.certFile, "expires", s.pair.Leaf.NotAfter, "authorities", len(s.authorities))
+	c.log.Info("certificates were reloaded", aboutCertificate, "file", c.certFile, "expires", s.pair.Leaf.NotAfter, "authorities", len(s.authorities))
 	return nil
 }
 
@@ -146,7 +149,8 @@ func (c *certificates) get() *certificateSet {
 		c.looked = now
 		if versions := c.versions(); versions != c.seen || c.refused {
 			if err := c.loadLocked(); err != nil && versions != c.seen {
-				c.log.Warn("changed certificates are invalid and ignored", "file", c.certFile, "error", err)
+				c.log.Warn("the changed certificates are invalid, so the node keeps the previous ones; correct the files", aboutCertificate,
+					"file", c.certFile, "error", err)
 			}
 			c.seen = versions
 		}
@@ -221,7 +225,7 @@ func (c *certificates) warn(ctx context.Context) {
 			if cert.IsCA {
 				file = c.caFile
 			}
-			c.log.Warn("a certificate expires soon", "file", file, "expires", cert.NotAfter)
+			c.log.Warn("a certificate expires soon, and connections will fail then; renew it", events.About(events.Certificate, file), "expires", cert.NotAfter)
 		}
 		select {
 		case <-ticker.C:

@@ -17,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -70,6 +71,8 @@ func (n *Node) openClock(ctx context.Context) error {
 	return nil
 }
 
+var aboutClock = events.About(events.Clock, nil)
+
 // passClockBound waits until the clock is above the stored bound. Setting the clock forward instead would also move the clocks of
 // other nodes forward, and promises that last until a timestamp, such as support, would last longer. passClockBound does this
 // only if the machine's clock was set back, because the wait could then be very long.
@@ -78,7 +81,7 @@ func (n *Node) passClockBound(ctx context.Context, bound hlc.Timestamp) error {
 	switch {
 	case ahead <= 0:
 	case ahead > clockAhead+n.cfg.MaxOffset:
-		n.log.Warn("the machine's clock is behind timestamps that this node has used before", "by", ahead)
+		n.log.Warn("the machine's clock was set back since the last run, so the node continues from its last timestamp; check NTP", aboutClock, "by", ahead)
 	default:
 		timer := time.NewTimer(ahead)
 		defer timer.Stop()
@@ -221,7 +224,8 @@ func (n *Node) watchClock() {
 				c.correct(n.clock)
 			}
 			if !stopped {
-				n.log.Error("stopped serving", "reason", e.Message, "detail", e.Detail)
+				n.log.Error("this node refuses statements and gives its leases away until its clock is right; check NTP", aboutClock,
+					"reason", e.Message, "detail", e.Detail)
 			}
 			stopped = true
 			// Drain again at each check, because the node can get new leases while its clock is wrong.
@@ -231,7 +235,7 @@ func (n *Node) watchClock() {
 		case len(n.otherAddrs()) > 0 && (c.fresh == 0 || unconfirmedJump): // wait for the next measurement
 		default:
 			if !follows {
-				n.log.Warn("the machine's clock has jumped, and so have those of the other nodes")
+				n.log.Warn("the machine's clock has jumped, and so have those of the other nodes; the node follows it", aboutClock)
 				n.clock.Follow()
 			}
 			if stopped {
@@ -239,7 +243,7 @@ func (n *Node) watchClock() {
 				if !n.draining.Load() {
 					n.store.Undrain()
 				}
-				n.log.Info("serving again: the clock is back within its bound")
+				n.log.Info("the clock agrees with the other nodes, so this node serves statements again", aboutClock)
 			}
 		}
 	}
@@ -365,14 +369,15 @@ func (n *Node) compareClock(ctx context.Context, bound hlc.Timestamp) error {
 		case c.stray < c.fresh, c.fresh == 0 && late, late && c.worst.Abs() < clockHopeless:
 			return nil
 		case c.correct(n.clock):
-			n.log.Error("the machine's clock is wrong; using the clocks of the other nodes", "ahead", c.worst)
+			n.log.Error("the machine's clock is wrong, so the node uses the time of the other nodes; check NTP", aboutClock, "ahead", c.worst)
 			return nil
 		case late && !warned:
 			// Without a third node, it is unknown which of the two clocks is wrong. Do not start, because the two nodes would
 			// refuse each other's messages.
 			warned = true
 			n.waitFor(fmt.Sprintf("The clock of this node is %s another's, and no third node answers.", c.lead()))
-			n.log.Warn("waiting for the clocks to agree", "ahead", c.worst)
+			n.log.Warn("this node cannot start, because its clock differs from another node's and no third node answers; check NTP on both",
+				aboutClock, "ahead", c.worst)
 		}
 		select {
 		case <-time.After(50 * time.Millisecond):

@@ -51,12 +51,12 @@ func (n *Node) checkClockBound(ctx context.Context, bound hlc.Timestamp) (hlc.Ti
 			}
 		}
 		if silent == "" {
-			n.log.Warn("the stored clock bound comes from a time when the machine's clock was wrong; ignoring it", "bound", bound.Time())
+			n.log.Warn("the machine's clock was far ahead in the last run; no other node has followed it, so this node starts", aboutClock, "bound", bound.Time())
 			return 0, nil
 		}
 		if !warned {
 			n.waitFor(fmt.Sprintf("The clock of this node was wrong when it ran last. It waits for the node at %s to confirm that no other node has followed.", silent))
-			n.log.Warn("the stored clock bound is far in the future; waiting for all other nodes to confirm that they have not accepted timestamps from that time",
+			n.log.Warn("the machine's clock was far ahead in the last run, so this node cannot start until all others confirm that they have not followed it", aboutClock,
 				"bound", bound.Time(), "silent", silent, "otherwise", "stop this node and run '"+n.rebuildCommand(addrs[0])+"'")
 		}
 		select {

@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/server/events"
 )
 
 // This file finalises upgrades. Package clusterversion explains the cluster version. There are two steps:
@@ -152,7 +153,9 @@ func (n *Node) resumeFinalization() {
 				return
 			}
 		}
-		n.log.Info("upgrade finalised", "version", target)
+		n.commonLog().Info("the upgrade is finalised: new features are on, and nodes cannot go back to the earlier release",
+			events.About(events.Upgrade, "cluster"), "cluster_version", target)
+		n.journal.Wake()
 		close(n.finalized)
 		n.store.ClusterChanged()
 	})

@@ -93,6 +93,8 @@ type Config struct {
 	MaxVersion clusterversion.Version
 
 	Logger *slog.Logger
+	// CaptureLogs makes the node's log the default logger of the process, and that of gRPC. Only a program with one node may set it.
+	CaptureLogs bool
 	// LogFile is the file to which Logger writes, for reports. It is empty if there is none. Its earlier parts have the names
 	// LogFile.1 (the newest), LogFile.2, and so on.
 	LogFile string

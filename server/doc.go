@@ -22,7 +22,8 @@
 //
 // Each layer has its own goroutines and waits for them in Close. This package starts the following ones for each node, and Stop
 // waits for them: three accept loops, the update of the clock bound, the comparison of the clock with those of other nodes, the
-// refresh of the registry, the ballast file, and the warnings about certificates. Node.spawn also runs tasks that can end before
+// refresh of the registry, the ballast file, the warnings about certificates and the disk, the watcher of the cluster, and the
+// writer of events. Node.spawn also runs tasks that can end before
 // the node stops, such as the conversion of the catalog after an upgrade, searches for deadlocks and for lost locks, and the watch
 // over a schema lock of another node.
 //

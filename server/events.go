@@ -1,58 +1,172 @@
 package server
 
 import (
+	"context"
+	"fmt"
+	"io"
+	"log"
+	"log/slog"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/grpclog"
+
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/placement"
-	"github.com/spanlite/spanlite/kv/store"
-	"github.com/spanlite/spanlite/raftgroup"
+	"github.com/spanlite/spanlite/server/clusterwatch"
+	"github.com/spanlite/spanlite/server/events"
+	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
-// storeEvents returns callbacks that log events of ranges.
-func (n *Node) storeEvents() store.Events {
-	log := n.log
-	return store.Events{
-		LeaseAcquired: func(r keys.RangeID, l raftgroup.Lease) {
-			log.Debug("lease acquired", "range", r, "term", l.Term)
-		},
-		LeaseLost: func(r keys.RangeID, l raftgroup.Lease) {
-			log.Debug("lease lost", "range", r, "term", l.Term)
-		},
-		RangeSplit: func(left, right *kv.RangeDescriptor) {
-			log.Info("range split", "left", left, "right", right)
-		},
-		RangesMerged: func(left, right *kv.RangeDescriptor) {
-			log.Info("ranges merged", "left", left, "right", right)
-		},
-		ReplicaOpened: func(r keys.RangeID, id keys.ReplicaID, initialized bool) {
-			log.Debug("replica opened", "range", r, "replica", id, "initialized", initialized)
-		},
-		ReplicaRemoved: func(r keys.RangeID, id keys.ReplicaID) {
-			log.Info("replica removed", "range", r, "replica", id)
-		},
-		Moved: func(r keys.RangeID, m placement.Move) {
-			log.Info("replica moved", "range", r, "move", m)
-		},
-		BoundsChanged: func(r keys.RangeID, reason string) {
-			log.Info("range bounds changed", "range", r, "reason", reason)
-		},
-		ReplicaFailed: func(r keys.RangeID, id keys.ReplicaID, err error) {
-			log.Error("replica failed and was stopped", "range", r, "replica", id, "error", err)
-		},
-		GarbageCollected: func(r keys.RangeID, versions int, bytes int64) {
-			log.Debug("old versions collected", "range", r, "versions", versions, "bytes", bytes)
-		},
-		ReplicasDiffer: func(r keys.RangeID, bad []keys.StoreID) {
-			log.Error("replicas differ", "range", r, "stores", bad)
-		},
-		ConsistencyChecked: func(r keys.RangeID) {
-			log.Debug("replicas compared", "range", r)
-		},
-		DiskNearlyFull: func(available int64) {
-			log.Error("disk is nearly full: ranges that need this store for a quorum accept no new rows", "store", n.dir, "available", available)
-		},
-		QueueFailed: func(queue string, r keys.RangeID, err error) {
-			log.Warn("background work has failed and will be retried", "queue", queue, "range", r, "error", err)
-		},
+// This file connects a node with the packages events and clusterwatch. docs/logs.md explains the lines to operators.
+
+const eventsViewID catalog.ID = 15951
+
+const (
+	// lastEventsTimeout limits the time in which a stopping node writes its last events.
+	lastEventsTimeout = 500 * time.Millisecond
+	// censusTimeout limits one read of the range directory for the watcher.
+	censusTimeout = 3 * time.Second
+)
+
+// openLog creates the log. Its lines name the node by its address until the node knows its id.
+func (n *Node) openLog() {
+	n.journal = events.NewJournal()
+	n.lines = events.NewLog(n.cfg.Logger.Handler(), n.journal, n.cfg.ListenAddr)
+	n.log = n.lines.Logger()
+	n.tally = clusterwatch.NewTally(n.log)
+	if n.cfg.CaptureLogs {
+		slog.SetDefault(n.log)
+		captureGRPCLog()
 	}
+}
+
+// captureGRPCLog passes the errors of gRPC to the default logger. Its warnings are failed connections, which the watcher reports.
+var captureGRPCLog = sync.OnceFunc(func() {
+	grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, events.Lines(func(text string) {
+		_, text, _ = strings.Cut(text, ": ") // after the time and the level
+		slog.Warn("gRPC reports a problem with a connection between nodes", "error", text)
+	})))
+})
+
+// httpLog returns the logger for net/http. Anybody can cause its messages, so they must not look like faults of the node.
+func (n *Node) httpLog() *log.Logger {
+	return log.New(events.Lines(func(text string) {
+		if strings.Contains(text, "panic serving") {
+			n.log.Error("a bug has caused a panic in an HTTP request, which has failed; please report this", "error", text)
+			return
+		}
+		n.log.Info("a connection of an HTTP client has failed", "error", text)
+	}), "", 0)
+}
+
+// nameInLog makes the log and the events name the node by its id.
+func (n *Node) nameInLog(id keys.NodeID) {
+	n.lines.SetName(id.String())
+	n.journal.SetNode(id)
+}
+
+// startWatcher starts to watch the cluster. It does not wait for a quorum, so that the log says which nodes are missing.
+func (n *Node) startWatcher(context.Context) error {
+	w := clusterwatch.New(clusterwatch.Config{
+		Self: n.identity.Node, Log: n.lines, Nodes: n.registry.Snapshot, Ranges: n.knownRanges, Policies: n.Policies,
+		Placement: placement.Config{TimeUntilDead: n.cfg.TimeUntilStoreDead},
+	})
+	n.watcher.Store(w)
+	n.spawn(w.Run)
+	return nil
+}
+
+// commonLog returns the logger for an event that all nodes observe.
+func (n *Node) commonLog() *slog.Logger {
+	if w := n.watcher.Load(); w != nil {
+		return w.Logger(0)
+	}
+	return n.lines.Witness()
+}
+
+// knownRanges implements clusterwatch.Config.Ranges.
+func (n *Node) knownRanges(ctx context.Context) (list []*kv.RangeDescriptor, local bool, err error) {
+	if n.cutOff() {
+		return n.store.Descriptors(), true, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, censusTimeout)
+	defer cancel()
+	err = n.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
+		list = append(list, d)
+		return true
+	})
+	return list, false, err
+}
+
+// startJournal records the start of the node, and begins to write events.
+func (n *Node) startJournal(context.Context) error {
+	n.log.Info(fmt.Sprintf("%s has started and serves clients", n.identity.Node), events.About(events.Node, nil), "release", release)
+	n.spawn(func(ctx context.Context) { n.journal.Run(ctx, sql.CatalogDB(n.db), n.storesEvents) })
+	return nil
+}
+
+// storesEvents reports whether the node writes its events. A single node in memory does not, because they would not last longer.
+func (n *Node) storesEvents() bool {
+	return n.version.Active(clusterversion.Monitoring) && (n.onDisk() || !n.alone())
+}
+
+// closeLog logs the summaries and the stop. After an orderly drain, it also writes the last events.
+func (n *Node) closeLog(wasReady bool) {
+	n.tally.Close()
+	n.lines.Close()
+	if !wasReady {
+		return
+	}
+	n.log.Info(fmt.Sprintf("%s stops", n.identity.Node), events.About(events.Node, nil))
+	if n.storesEvents() && (n.draining.Load() || n.alone()) && !n.cutOff() {
+		ctx, cancel := context.WithTimeout(n.ctx, lastEventsTimeout)
+		defer cancel()
+		_, _ = n.journal.Flush(ctx, sql.CatalogDB(n.db)) // ignore the error: the log has the events
+	}
+}
+
+var storeName = regexp.MustCompile(`\bs\d+\b`)
+
+// withNodeNames replaces the names of stores in a text of the lower layers by those of their nodes, which operators know.
+func (n *Node) withNodeNames(text any) string {
+	return storeName.ReplaceAllStringFunc(fmt.Sprint(text), func(name string) string {
+		id, _ := strconv.ParseUint(name[1:], 10, 32)
+		if node, ok := n.registry.StoreNode(keys.StoreID(id)); ok {
+			return node.String()
+		}
+		return name
+	})
+}
+
+// eventsView returns spanlite_events.
+func (c *cluster) eventsView() *catalog.Virtual {
+	v := view(eventsViewID, "spanlite_events",
+		column("time", types.TimestampTZ), column("node", types.Int8), column("severity", types.Text), column("kind", types.Text),
+		column("subject", types.Text), column("message", types.Text))
+	v.Readers = catalog.RoleReadAllStats
+	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
+		list, err := c.journal.Read(ctx, sql.CatalogDB(c.db))
+		if err != nil {
+			return err
+		}
+		for _, e := range list {
+			err := emit(types.Row{
+				types.NewInt(types.TimestampFromTime(e.Time)), types.NewInt(int64(e.Node)), types.NewString(e.Severity),
+				types.NewString(string(e.Kind)), types.NewString(e.Subject), types.NewString(e.Message),
+			})
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	return v
 }

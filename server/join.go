@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/server/events"
 )
 
 const (
@@ -18,8 +19,8 @@ const (
 	joinInterval = 200 * time.Millisecond
 	// joinTimeout limits one attempt at one address.
 	joinTimeout = 5 * time.Second
-	// joinLogEvery is how often a waiting node logs what it is waiting for.
-	joinLogEvery = 5 * time.Second
+	// joinLogPause is the least time between two lines about what a node is waiting for.
+	joinLogPause = 5 * time.Second
 )
 
 // identify finds out the identity of this node. The engine has it if the node was part of a cluster before. Otherwise, the node
@@ -50,7 +51,8 @@ func (n *Node) bootstrap() error {
 		return fmt.Errorf("initialise the cluster: %w", err)
 	}
 	n.identity = id
-	n.log.Info("cluster initialised", "cluster", id.Cluster, "node", id.Node)
+	n.nameInLog(id.Node)
+	n.log.Info(fmt.Sprintf("%s has created a new cluster", id.Node), events.About(events.Node, nil), "cluster", id.Cluster)
 	return nil
 }
 
@@ -59,6 +61,7 @@ func (n *Node) bootstrap() error {
 func (n *Node) awaitCluster(ctx context.Context) error {
 	n.waitFor("The node waits for a cluster to join, or for \"spanlite init\" to make one.")
 	var lastLog time.Time
+	var logged []string
 	for {
 		initialise := false
 		select {
@@ -73,9 +76,9 @@ func (n *Node) awaitCluster(ctx context.Context) error {
 		if initialise {
 			return n.bootstrap()
 		}
-		if time.Since(lastLog) >= joinLogEvery {
-			lastLog = time.Now()
-			n.log.Info("waiting for a cluster to join, or for 'spanlite init' to create one", "tried", problems)
+		if lastLog.IsZero() || time.Since(lastLog) >= joinLogPause && !slices.Equal(problems, logged) {
+			lastLog, logged = time.Now(), problems
+			n.lines.Verbatim().Info("this node waits for a cluster to join, or for 'spanlite init' to create one", "tried", problems)
 		}
 		select {
 		case <-ctx.Done():
@@ -111,7 +114,8 @@ func (n *Node) tryJoin(ctx context.Context) (joined bool, problems []string, err
 			return false, nil, fmt.Errorf("--store=%s: %w", n.dir, err)
 		}
 		n.identity, n.peers = reply.Identity, reply.Nodes
-		n.log.Info("joined the cluster", "cluster", reply.Identity.Cluster, "node", reply.Identity.Node, "through", addr)
+		n.nameInLog(n.identity.Node)
+		n.log.Info(fmt.Sprintf("%s has joined the cluster", n.identity.Node), events.About(events.Node, nil), "cluster", n.identity.Cluster, "through", addr)
 		return true, nil, nil
 	}
 	return false, problems, nil

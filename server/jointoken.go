@@ -188,10 +188,10 @@ func (n *Node) answererCredentials() credentials.TransportCredentials {
 	}}
 	return &joinCredentials{TransportCredentials: credentials.NewTLS(cfg), tokens: tokens, log: func(client net.Addr, err error) {
 		if err != nil {
-			n.log.Warn("a new node was refused a certificate", "client", client, "error", err)
+			n.log.Warn("a client has asked for the certificate of a node and was refused; a new node needs a valid join token", "client", client, "error", err)
 			return
 		}
-		n.log.Info("a new node has got its certificate", "client", client)
+		n.log.Info("a new node has got its certificate with a join token", aboutCertificate, "client", client)
 	}}
 }
 

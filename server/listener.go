@@ -64,7 +64,7 @@ func (l *boundedListener) Accept() (net.Conn, error) {
 			return nil, err
 		}
 		if delay == 0 {
-			l.log.Warn("connections cannot be accepted", "address", l.Addr(), "error", err)
+			l.log.Warn("new connections cannot be accepted, so clients wait; check the limit of open files", "address", l.Addr(), "error", err)
 		}
 		delay = min(max(2*delay, acceptDelayMin), acceptDelayMax)
 		timer := time.NewTimer(delay)

@@ -32,6 +32,8 @@ import (
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/raftgroup"
 	"github.com/spanlite/spanlite/raftgroup/transport"
+	"github.com/spanlite/spanlite/server/clusterwatch"
+	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/logfile"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -58,7 +60,7 @@ type Node struct {
 	clock       *hlc.Clock
 	version     *clusterversion.Gate
 
-	logs      // audit log; see audit.go
+	logs      // see events.go and audit.go
 	security  // see certificates.go
 	network   // listeners, and connections to other nodes
 	storageKV // the layers from the disk to transactions
@@ -68,8 +70,13 @@ type Node struct {
 	diagnosis // see findings.go
 }
 
-// logs has the files that a node writes in addition to its log.
+// logs has what is behind the log of a node, and the files that it writes in addition.
 type logs struct {
+	lines   *events.Log
+	journal *events.Journal
+	tally   *clusterwatch.Tally
+	// watcher is set when the store is open.
+	watcher atomic.Pointer[clusterwatch.Watcher]
 	// audit is nil if there is no audit log.
 	audit     *slog.Logger
 	auditFile *logfile.File
@@ -200,18 +207,20 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 }
 
 func newNode(cfg Config) *Node {
-	n := &Node{cfg: cfg, log: cfg.Logger, descriptors: shareDescriptors(descriptorLimit())}
+	n := &Node{cfg: cfg, descriptors: shareDescriptors(descriptorLimit())}
 	n.failure, n.initialise, n.identified = make(chan error, 1), make(chan struct{}), make(chan struct{})
 	n.abortStart = func(error) {}
 	n.drained, n.finalized = make(chan struct{}), make(chan struct{})
 	n.ctx, n.cancel = context.WithCancel(context.Background())
+	n.openLog()
 	return n
 }
 
 func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		n.openListeners, n.openCertificates, n.greetClients, n.openEngine, n.serveRPC, n.openClock, n.identify, n.openTracer,
-		n.openStore, n.startRecoveryWatch, n.joinCluster, n.checkVersion, n.openSQL, n.recordHistory, n.admitClients,
+		n.openStore, n.startWatcher, n.startRecoveryWatch, n.joinCluster, n.checkVersion, n.openSQL, n.recordHistory, n.admitClients,
+		n.startJournal,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -227,7 +236,7 @@ func (n *Node) start(ctx context.Context) error {
 func (n *Node) openListeners(context.Context) error {
 	d := &n.descriptors
 	if n.cfg.MaxConnections > d.sql {
-		n.log.Warn("the limit of open files permits fewer SQL connections", "wanted", n.cfg.MaxConnections, "allowed", d.sql)
+		n.log.Warn("the limit of open files permits fewer SQL connections than --max-connections; raise it with ulimit -n or LimitNOFILE", "wanted", n.cfg.MaxConnections, "allowed", d.sql)
 		n.cfg.MaxConnections = d.sql
 	}
 	for _, l := range []struct {
@@ -289,27 +298,20 @@ func (n *Node) openEngine(context.Context) error {
 		return fmt.Errorf("--store=%s: %w", n.dir, errRestoring)
 	}
 	opts.FS, opts.Dir = n.fs, n.fs.PathJoin(n.dir, "state")
-	opts.Events = storage.Events{
-		Fatal:           n.fatal,
-		Corruption:      func(e *storage.CorruptionError) { n.fatal(e) },
-		DiskFull:        func() { n.log.Error("disk is full", "store", n.dir) },
-		DiskSlow:        func(path string, d time.Duration) { n.log.Warn("disk is slow", "file", path, "took", d) },
-		BackgroundError: func(err error) { n.diskWatch.Fail(time.Now()); n.log.Error("state engine", "error", err) },
-		WriteStall: func(begin bool, reason string) {
-			if begin {
-				n.log.Warn("writes wait for the state engine", "reason", reason)
-			}
-		},
-	}
+	opts.Events = n.engineEvents()
 	engine, err := storage.Open(opts)
 	if err != nil {
 		return fmt.Errorf("--store=%s: %w", n.dir, err)
 	}
 	n.engine, n.version = engine, engine.ClusterVersion()
+	if id, ok, _ := engine.Identity(); ok { // identify reports an error
+		n.nameInLog(id.Node)
+	}
 	n.clock = hlc.NewClock(n.cfg.ClockSource, 0)
 	n.clock.KeepSteady()
 	if n.onDisk() {
 		n.spawn(n.keepBallast)
+		n.spawn(n.watchDisk)
 	}
 	return nil
 }
@@ -391,17 +393,7 @@ func (n *Node) openStore(context.Context) error {
 	raft := raftgroup.Config{
 		FS: n.fs, Dir: n.fs.PathJoin(n.dir, "log"), SnapshotDir: n.fs.PathJoin(n.dir, "snapshots"), Metrics: n.raftMetrics,
 		SupportDuration: supportDuration(n.cfg.MaxOffset), SupportInterval: supportInterval, Version: n.version,
-		Events: raftgroup.EventListener{
-			Fatal:    n.fatal,
-			SlowSync: func(d time.Duration) { n.log.Warn("slow sync of the log", "took", d) },
-			SupportWithdrawn: func(s keys.StoreID, _ uint64) {
-				n.log.Info("store is silent; support withdrawn", "store", s)
-				n.dialer.Suspect()
-			},
-			SnapshotReceived: func(e raftgroup.SnapshotEvent) {
-				n.log.Info("Raft snapshot received", "range", e.Group, "from", e.Peer.Store, "bytes", e.Bytes, "took", e.Took, "error", e.Err)
-			},
-		},
+		Events: n.raftEvents(),
 	}
 	if inMemory {
 		raft.SegmentSize, raft.CacheBytes = 1<<20, 2<<20
@@ -484,6 +476,10 @@ func (n *Node) nodesChanged() {
 	if n.store != nil {
 		n.store.ClusterChanged()
 	}
+	if w := n.watcher.Load(); w != nil {
+		w.NodesChanged()
+	}
+	n.journal.Wake()
 }
 
 // joinCluster writes the record of this node. This needs range 1.
@@ -498,7 +494,7 @@ func (n *Node) joinCluster(ctx context.Context) error {
 		if errors.Is(err, liveness.ErrDecommissioned) {
 			return err
 		}
-		n.log.Warn("waiting for the cluster", "error", err)
+		n.log.Warn("this node cannot start until a majority of the nodes runs and is reachable; start the other nodes", "error", err)
 		n.findPeers(ctx)
 		select {
 		case <-ctx.Done():
@@ -571,7 +567,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	n.sql = sql.NewServer(sql.Config{
 		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Jobs: n.jobs, Node: n.identity.Node,
 		Memory: n.memory, Scans: n.scans, Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
-		GCTTL: n.cfg.GCTTL, Cluster: (*cluster)(n), Logger: n.log, Audit: n.audit, Backups: (*backups)(n),
+		GCTTL: n.cfg.GCTTL, Cluster: (*cluster)(n), Logger: n.log, StatementLog: n.lines.Verbatim(), Audit: n.audit, Backups: (*backups)(n),
 		Waits: (*tableWaits)(n), ClusterVersion: n.version, Changefeeds: n.changefeeds(), Tracer: tracer,
 		ClusterID: binary.BigEndian.Uint64(n.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
@@ -594,7 +590,7 @@ func (n *Node) spawn(f func(ctx context.Context)) {
 func (n *Node) fatal(err error) {
 	n.abortStart(err)
 	err = n.damaged(err)
-	n.log.Error("fatal error", "error", err)
+	n.log.Error("this node ends because of an error; start it again when the cause is removed", events.About(events.Node, nil), "error", err)
 	select {
 	case n.failure <- err:
 	default:

@@ -130,12 +130,12 @@ func (p *schemaLockPeers) Decided(ctx context.Context, id kv.TxnID) {
 	for _, to := range targets {
 		wg.Go(func() {
 			if _, err := call[none](ctx, n.dialer, to, callDecided, id); err != nil {
-				n.log.Warn("a node was not told of the end of a prepared transaction", "node", to, "error", err)
+				n.log.Warn("another node was not told of the end of a prepared transaction, so it keeps the tables locked until it asks", "other", to, "error", err)
 			}
 		})
 	}
 	if _, err := n.handleDecided(ctx, id); err != nil {
-		n.log.Warn("the schema locks of a prepared transaction will be released later", "error", err)
+		n.log.Warn("the tables of a prepared transaction stay locked on this node until it can read the outcome", "error", err)
 	}
 	wg.Wait()
 }

@@ -80,7 +80,7 @@ func (n *Node) makePrivate() error {
 			err = os.Chmod(n.dir, privateFolder)
 		}
 		if err != nil {
-			n.log.Warn("other users can list the folder of the store", "store", n.dir, "error", err)
+			n.log.Warn("other users of the machine can list the folder of the store; run chmod 700 on it", "folder", n.dir, "error", err)
 		}
 	}
 	for _, name := range []string{"state", "log", "snapshots", "temp", clockFile, ballastFile, restoringFile} {

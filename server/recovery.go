@@ -56,7 +56,8 @@ func (n *Node) handleRecoveryStart(_ context.Context, plan recovery.Plan) (none,
 		return none{}, err
 	}
 	if n.identity.Cluster != plan.To {
-		n.log.Warn("restarting for a recovery from a lost quorum", "lost", plan.Lost, "new_ranges", len(plan.Ranges))
+		n.log.Warn("this node restarts to recover from a lost quorum, as an operator has requested; the latest writes may be lost",
+			"lost", n.withNodeNames(plan.Lost), "new_ranges", len(plan.Ranges))
 		n.end(ErrRestart)
 	}
 	return none{}, nil

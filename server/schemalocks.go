@@ -374,7 +374,7 @@ func (n *Node) liftEverywhere(ctx context.Context, id schemaLockID, targets []ke
 	for _, to := range n.addLive(slices.Clone(targets)) {
 		wg.Go(func() {
 			if _, err := call[none](ctx, n.dialer, to, callSchemaUnlock, id); err != nil && ctx.Err() == nil && !n.silent(to) {
-				n.log.Warn("a node was not told of the end of a schema change", "node", to, "table", id.Table, "error", err)
+				n.log.Warn("another node was not told of the end of a schema change, so it keeps the table locked until it asks", "other", to, "table", id.Table, "error", err)
 			}
 		})
 	}
@@ -509,7 +509,7 @@ func (n *Node) watchSchemaLock(src *lease.Source, k *keptSchemaLock) {
 		}
 		cancel()
 		if err != nil && k.ctx.Err() == nil {
-			n.log.Warn("a schema lock remains because its owner cannot be reached", "table", k.id.Table, "owner", k.id.Owner, "error", err)
+			n.log.Warn("a table stays locked, because the node that changes its schema does not answer; statements on the table wait", "table", k.id.Table, "owner", k.id.Owner, "error", err)
 		}
 	}
 }

@@ -3,11 +3,13 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/server/events"
 )
 
 // This file stops a node. Each step has a time limit, and the log says what the node is waiting for. Time limits are needed if an
@@ -53,13 +55,15 @@ func (n *Node) drain(ctx context.Context) {
 	defer cancel(nil)
 	n.spawn(func(context.Context) { n.watchPeers(ctx, cancel) })
 	cfg := n.currentConfig()
-	n.log.Info("draining", "wait", cfg.DrainWait, "connections", n.wire.Connections())
+	n.log.Info(fmt.Sprintf("%s is draining: its clients and leases move to other nodes", n.identity.Node), events.About(events.Node, nil),
+		"wait", cfg.DrainWait, "connections", n.wire.Connections())
 	_ = kv.Sleep(ctx, cfg.DrainWait)
 
 	clientsCtx, done := context.WithTimeout(ctx, cfg.DrainTimeout)
 	defer done()
 	if err := n.wire.Drain(clientsCtx); err != nil {
-		n.log.Warn("sessions with open transactions were ended", "connections", n.wire.Connections(), "cause", context.Cause(clientsCtx))
+		n.log.Warn("the drain has ended sessions with open transactions, which are rolled back; --drain-timeout gives them more time",
+			"connections", n.wire.Connections(), "cause", context.Cause(clientsCtx))
 	}
 	if n.alone() {
 		return
@@ -67,7 +71,8 @@ func (n *Node) drain(ctx context.Context) {
 	leasesCtx, done := context.WithTimeout(ctx, leasesPatience)
 	defer done()
 	if err := n.store.Drain(leasesCtx); err != nil {
-		n.log.Warn("some leases were not transferred", "error", err, "cause", context.Cause(leasesCtx))
+		n.log.Warn("the drain has not transferred all leases, so their ranges pause until other nodes take them",
+			"error", n.withNodeNames(err), "cause", context.Cause(leasesCtx))
 	}
 }
 
@@ -117,7 +122,7 @@ func (n *Node) Stop() error {
 }
 
 func (n *Node) stop() error {
-	n.ready.Store(false)
+	n.closeLog(n.ready.Swap(false))
 	var errs []error
 	add := func(err error) { errs = append(errs, err) }
 	patience := stopPatience
@@ -197,7 +202,7 @@ func (n *Node) forceStop() {
 	if n.wire != nil {
 		connections = n.wire.Connections()
 	}
-	n.log.Warn("stopping: requests to other nodes and ranges are cancelled", "connections", connections)
+	n.log.Warn("the stop takes too long, so requests to other nodes and ranges are cancelled; committed data are safe", "connections", connections)
 	if n.dist != nil {
 		n.dist.Close()
 	}

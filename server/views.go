@@ -81,7 +81,7 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 	// Both views show keys, and spanlite_conflicts also shows statements of other users.
 	ranges.Readers, conflicts.Readers = catalog.RoleReadAllStats, catalog.RoleReadAllStats
 	return []*catalog.Virtual{
-		nodes, ranges, c.jobsView(), c.droppedTablesView(), conflicts, c.statementsView(), featuresView(),
+		nodes, ranges, c.jobsView(), c.droppedTablesView(), c.eventsView(), conflicts, c.statementsView(), featuresView(),
 		c.placementView(), (*backups)(c).schedulesView(), (*Node)(c).findingsView(), tablesView(), indexesView(),
 		c.historyView(), c.nodeHistoryView(), c.rangeHistoryView(),
 	}

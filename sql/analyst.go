@@ -87,7 +87,7 @@ func (a *analyst) run(ctx context.Context) {
 			err = a.exchange(ctx)
 		}
 		if err != nil && ctx.Err() == nil {
-			a.srv.cfg.Logger.Info("cannot update the planner's statistics; retrying later", "error", err)
+			a.srv.cfg.Logger.Info("the planner's statistics cannot be updated now; queries use the old ones until the next attempt", "error", err)
 		}
 	}
 }

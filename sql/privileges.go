@@ -183,6 +183,7 @@ func (s *Session) executeSchemaChange(st ast.Statement) (Tag, error) {
 		s.txn.kv.KeepSnapshot()
 	}
 	s.audit(st)
+	s.noteDefinition(st)
 	if _, ok := st.(*ast.CreateTableAs); ok && s.filled != nil {
 		tag = Tag{Name: "SELECT", Count: *s.filled, HasCount: true}
 	}

@@ -67,7 +67,7 @@ func (s *Session) reviewSlots(coll *catalog.Collection) {
 		return
 	}
 	if err := s.srv.slots.Review(&s.ctx); err != nil {
-		s.srv.cfg.Logger.Warn("cannot apply a change to the replication slots", "error", err)
+		s.srv.cfg.Logger.Warn("the replication slots cannot be adapted to a dropped database or a new setting, so they may keep old versions longer; check pg_replication_slots", "error", err)
 	}
 }
 

@@ -58,6 +58,8 @@ type Config struct {
 	// Cluster provides the data for the spanlite_* views and functions. It may be nil.
 	Cluster Cluster
 	Logger  *slog.Logger
+	// StatementLog receives the lines that settings such as log_statement ask for. The default is Logger.
+	StatementLog *slog.Logger
 	// Audit receives the changes of the schema, roles, privileges and settings. It may be nil.
 	Audit *slog.Logger
 	// Backups executes the statements about backups.
@@ -130,6 +132,9 @@ func (srv *Server) TableUsers(table catalog.ID, from catalog.UseMode) (out []kv.
 func NewServer(cfg Config) *Server {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
+	}
+	if cfg.StatementLog == nil {
+		cfg.StatementLog = cfg.Logger
 	}
 	if cfg.Stats == nil {
 		cfg.Stats = stats.NewCache()

@@ -117,7 +117,7 @@ func (s *Session) Close() {
 	s.ctx.begin(closeTimeout, errSessionClosed)
 	s.abortTransaction()
 	if err := s.dropTemporary(); err != nil {
-		s.srv.cfg.Logger.Warn("cannot drop temporary tables; a job will drop them", "error", err)
+		s.srv.cfg.Logger.Info("the temporary tables of a closed session cannot be dropped now; a job drops them later", "error", err)
 	}
 	s.slots.Close(&s.ctx)
 	s.notices.UnlistenAll()

@@ -324,7 +324,7 @@ func (s *Session) logAs(application, msg string, attrs []slog.Attr) {
 		slog.String("user", s.args.User), slog.String("database", s.args.Database), slog.Uint64("pid", uint64(s.args.PID)),
 		slog.String("application", application),
 	}
-	s.srv.cfg.Logger.LogAttrs(context.Background(), slog.LevelInfo, msg, slices.Concat(who, attrs)...)
+	s.srv.cfg.StatementLog.LogAttrs(context.Background(), slog.LevelInfo, msg, slices.Concat(who, attrs)...)
 }
 
 // loggedText returns an attribute with a text of any length.

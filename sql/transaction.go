@@ -55,7 +55,9 @@ type txnState struct {
 	queried bool
 	// apart means that the transaction is a schema change that has committed its work in transactions of its own. Nothing is left
 	// to commit.
-	apart      bool
+	apart bool
+	// defined means that the transaction has run a statement whose changes of the catalog are logged (changelog.go).
+	defined    bool
 	started    time.Time
 	savepoints []savepoint
 	// asOf is the timestamp of AS OF SYSTEM TIME, or 0.
@@ -279,6 +281,9 @@ func (s *Session) commitTransaction() error {
 		s.noteCommit(t.CommitTimestamp())
 	}
 	coll := s.txn.coll
+	if s.txn.defined {
+		s.logChanges(coll)
+	}
 	s.transactionEnded(true)
 	resolution := t.Resolution()
 	t.Close()
@@ -331,7 +336,7 @@ func (s *Session) transactionEnded(committed bool) {
 	}
 	s.txn.block = blockNone
 	s.txn.started = time.Time{}
-	s.txn.statements, s.txn.queried = 0, false
+	s.txn.statements, s.txn.queried, s.txn.defined = 0, false, false
 	s.txn.savepoints, s.txn.files = s.txn.savepoints[:0], openFiles{}
 	_ = s.holdInTxn(-s.txn.heldBytes)
 	s.useRole()

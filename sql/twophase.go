@@ -211,6 +211,9 @@ func (s *Session) finishPrepared(gid string, commit bool) error {
 		return err
 	}
 	s.srv.cfg.Schema.AfterPrepared(&s.ctx, row)
+	if commit && row.Changes {
+		s.logChange(schemaEvent, types.QuoteIdent(s.args.Database), "committed a prepared transaction that changes the schema or roles")
+	}
 	return s.srv.forgetGID(&s.ctx, row)
 }
 

@@ -124,7 +124,9 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/console", "pgwire"},
 	{"server/keyname", "sql/catalog sql/rowenc sql/types"},
 	{"server/history", "kv kv/store sql/catalog"},
-	{"server", "server/backup server/doctor server/console server/changefeed server/logfile server/metrics server/keyname server/history server/objectstore server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
+	{"server/events", "kv sql/catalog"},
+	{"server/clusterwatch", "kv kv/liveness kv/placement server/events"},
+	{"server", "server/backup server/clusterwatch server/events server/doctor server/console server/changefeed server/logfile server/metrics server/keyname server/history server/objectstore server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
 	{".", "pgwire server"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"os"
 	"os/signal"
@@ -31,6 +32,8 @@ type process struct {
 	// cfg is the configuration in effect. node is nil unless a node has started and is not stopping.
 	cfg  server.Config
 	node *server.Node
+	// lines is the logger for the lines of the process. It names the node as the node does.
+	lines *slog.Logger
 	// missed is true if the last reload has found no node.
 	missed bool
 }
@@ -46,9 +49,9 @@ func runNode(o *startOptions, args []string) error {
 		return err
 	}
 	defer log.close()
-	o.warnOfVariables(log.Logger)
-	p := &process{args: args, started: o, log: log, cfg: o.cfg}
-	p.cfg.Logger = log.Logger
+	p := &process{args: args, started: o, log: log, cfg: o.cfg, lines: log.With("node", o.cfg.ListenAddr)}
+	o.warnOfVariables(p.lines)
+	p.cfg.Logger, p.cfg.CaptureLogs = log.Logger, true
 
 	addSpareProcessors()
 	tuneMalloc()
@@ -72,7 +75,7 @@ func runNode(o *startOptions, args []string) error {
 
 	err = p.run(serving)
 	if err != nil && log.file != nil { // main prints the error to standard error only
-		log.Error("the process ends", "error", err)
+		p.lines.Error("the process ends", "error", err)
 	}
 	return err
 }
@@ -164,7 +167,9 @@ func printBanner(node *server.Node, cfg server.Config) {
 func (p *process) setNode(node *server.Node) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.node = node
+	if p.node = node; node != nil {
+		p.lines = p.log.With("node", fmt.Sprintf("n%d", node.ID()))
+	}
 	if p.missed {
 		p.reloadNodeLocked()
 	}
@@ -175,7 +180,7 @@ func (p *process) reload() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.log.reopen(); err != nil {
-		p.log.Error("the log file cannot be reopened; the previous one stays in use", "error", err)
+		p.lines.Warn("the log file cannot be reopened; the previous one stays in use", "error", err)
 	}
 	next, err := readStartOptions(p.args)
 	var changed, pending []string
@@ -184,13 +189,13 @@ func (p *process) reload() {
 	}
 	p.reloadNodeLocked()
 	if err != nil {
-		p.log.Error("the configuration is invalid; the previous one stays in effect", "error", err)
+		p.lines.Warn("the configuration is invalid; the previous one stays in effect", "error", err)
 		return
 	}
 	if len(pending) > 0 {
-		p.log.Warn("some changes of the configuration need a restart", "flags", pending)
+		p.lines.Warn("some changes of the configuration need a restart", "flags", pending)
 	}
-	p.log.Info("the configuration was reloaded", "changed", changed)
+	p.lines.Info("the configuration was reloaded", "changed", changed)
 }
 
 // adoptLocked applies the reloadable flags. It returns their new values, and the names of other flags that differ from the start.
@@ -212,6 +217,6 @@ func (p *process) reloadNodeLocked() {
 		return
 	}
 	if err := p.node.Reload(p.cfg); err != nil {
-		p.log.Error("a file cannot be reloaded; the previous one stays in use", "error", err)
+		p.lines.Warn("a file cannot be reloaded; the previous one stays in use", "error", err)
 	}
 }

@@ -467,6 +467,13 @@ func UnderReplicated(c Config, stores []Store, r Range) bool {
 	return alive < p.wantedVoters()
 }
 
+// Repairable reports whether a live store has a learner of the range, or could take another replica of it.
+func Repairable(c Config, stores []Store, r Range) bool {
+	p := newPlan(c, stores, r)
+	return p.substitute(0) != nil ||
+		slices.ContainsFunc(r.Desc.Replicas, func(rd kv.ReplicaDescriptor) bool { return rd.Role == kv.Learner && p.alive(rd.Store) })
+}
+
 // CheckDecommission returns an error if a store cannot be decommissioned, because too few other stores could hold the replicas.
 // Stores that do not answer or are about to leave do not count. Constraints never prevent a decommission, but the numbers of
 // replicas in the policies do.

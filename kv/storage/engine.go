@@ -350,7 +350,7 @@ func (l *pebbleLogger) Infof(format string, args ...any) {
 }
 
 func (l *pebbleLogger) Errorf(format string, args ...any) {
-	l.log.Error(fmt.Sprintf(format, args...))
+	l.log.Error("the state engine reports an error; check the disk", "error", fmt.Sprintf(format, args...))
 }
 
 func (l *pebbleLogger) Fatalf(format string, args ...any) {

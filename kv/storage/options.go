@@ -42,7 +42,7 @@ type Options struct {
 
 	// Events receives events that matter to operators.
 	Events Events
-	// Log receives Pebble's own messages at debug level. If it is nil, they are dropped.
+	// Log receives Pebble's own messages, at debug level unless they are errors. If it is nil, they are dropped.
 	Log *slog.Logger
 }
 

@@ -110,8 +110,8 @@ type Events struct {
 	BoundsChanged func(r keys.RangeID, reason string)
 	// DiskNearlyFull is called when the free space of the store's disk has fallen below the reserve.
 	DiskNearlyFull func(available int64)
-	// QueueFailed is called when background work has failed. It will be retried.
-	QueueFailed func(queue string, r keys.RangeID, err error)
+	// QueueFailed is called when background work has failed. It will be retried. failures counts the consecutive failures for r.
+	QueueFailed func(queue string, r keys.RangeID, failures int, err error)
 }
 
 func (c Config) withDefaults() Config {

@@ -97,6 +97,13 @@ func (q *queue) waiting() int {
 	return len(q.mu.later)
 }
 
+// failures returns how often in a row the work for a range has failed.
+func (q *queue) failures(id keys.RangeID) int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.mu.fails[id]
+}
+
 func (q *queue) signal() {
 	select {
 	case q.wake <- struct{}{}:
@@ -187,7 +194,7 @@ func (q *queue) run(ctx context.Context, s *Store) {
 			if err != nil && ctx.Err() == nil {
 				s.metrics.QueueErrors.Add(1)
 				if f := s.cfg.Events.QueueFailed; f != nil {
-					f(q.name, id, err)
+					f(q.name, id, q.failures(id)+1, err)
 				}
 			}
 		}

@@ -190,7 +190,7 @@ func (n *node) open() {
 		ScanInterval:    time.Hour,
 		Placement:       placement.Config{SystemReplicas: 3, NoBalance: true, SettleTime: 100 * time.Millisecond},
 		Events: Events{
-			QueueFailed: func(q string, r keys.RangeID, err error) { n.c.event("%s %s %s: %v", id, q, r, err) },
+			QueueFailed: func(q string, r keys.RangeID, _ int, err error) { n.c.event("%s %s %s: %v", id, q, r, err) },
 			Moved:       func(r keys.RangeID, m placement.Move) { n.c.event("%s %s %s", id, r, m) },
 			ReplicaFailed: func(r keys.RangeID, rid keys.ReplicaID, err error) {
 				n.c.event("%s %s/%d FAILED: %v", id, r, rid, err)

@@ -72,7 +72,7 @@ func checkReplicas(e *exam) {
 		}
 		if differing := n.Vitals.DifferingReplicas; differing > 0 {
 			e.report(Warning, "replicas-differ", n.ID, "Since its start, %s has found %s with other data than the rest of the range.", n.ID, count(differing, "replica")).
-				remedy("spanlite debug check").hint("The cluster replaces such replicas, and the log of %s names their stores. Check the memory and disks of these. A restart of %[1]s clears this finding.", n.ID)
+				remedy("spanlite debug check").hint("The cluster replaces such replicas, and the log of %s names their nodes. Check the memory and disks of these. A restart of %[1]s clears this finding.", n.ID)
 		}
 	}
 }

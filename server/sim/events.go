@@ -45,9 +45,16 @@ func (h logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 
 // Handle implements slog.Handler.
 func (h logHandler) Handle(ctx context.Context, record slog.Record) error {
-	switch record.Message {
-	case "lease acquired", "replica moved", "old versions collected", "replicas compared", "upgrade finalised":
-		h.r.events.count(record.Message)
+	// Only the beginning of a message says what has happened.
+	what := record.Message
+	if i := strings.IndexAny(what, ",:;"); i >= 0 {
+		what = what[:i]
+	}
+	switch what {
+	case "lease acquired", "replica moved", "old versions collected", "replicas compared":
+		h.r.events.count(what)
+	case "the upgrade is finalised":
+		h.r.events.count("upgrade finalised")
 	case "range bounds changed":
 		switch reason := attribute(record, "reason"); {
 		case strings.HasPrefix(reason, "split: load"):
@@ -55,9 +62,9 @@ func (h logHandler) Handle(ctx context.Context, record slog.Record) error {
 		case strings.HasPrefix(reason, "merge"):
 			h.r.events.count("merge of idle ranges")
 		}
-	case "replicas differ":
-		h.r.fail("the replicas of %s differ", attribute(record, "range"))
-	case "replica failed and was stopped":
+	case "the replicas of a range differ":
+		h.r.fail("the replicas of %s differ", attribute(record, "subject"))
+	case "a replica has failed and is stopped":
 		h.r.events.count("replica failed")
 	}
 	if !h.Handler.Enabled(ctx, record.Level) {

@@ -155,7 +155,7 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 		FS: errorfs.Wrap(m.fs, m.disk), Network: host, ClockSource: m.clock.Now, MaxOffset: c.opts.MaxOffset,
 		ListenAddr: listenAddr(node), SQLAddr: sqlAddr(node), Insecure: true,
 		CacheBytes: 4 << 20, SQLMemoryBytes: 64 << 20,
-		Logger: c.opts.Logger.With("node", node),
+		Logger: c.opts.Logger.With("process", node),
 	}
 	if node > 1 || m.replaced {
 		for other := range c.nodes {

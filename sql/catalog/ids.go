@@ -65,7 +65,7 @@ const (
 //	table 14 their data    database, id, page u64     -> a page of an object without chunks (largechunk.go)
 //	table 15 slots         name                       -> package sql/replication/slot
 //	table 17 subscribed tables job u64, table u64     -> package sql/subscription
-//	table 18 events
+//	table 18 events        kind, time u64, node, number -> package server/events
 //	table 19 history
 //
 // All integers in keys are big-endian. The index ID is 1.

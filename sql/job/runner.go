@@ -114,7 +114,7 @@ func (run *Run) HandOver(ctx context.Context, to keys.NodeID) error {
 // defers Recover in the goroutines that it starts for users' code.
 func (run *Run) Recover(err *error) {
 	if p := recover(); p != nil {
-		run.Runner.cfg.Logger.Error("panic in a job", "job", run.Job.ID, "panic", p, "stack", string(debug.Stack()))
+		run.Runner.cfg.Logger.Error("a bug has caused a panic in a job, which is paused; please report this", "job", run.Job.ID, "panic", p, "stack", string(debug.Stack()))
 		*err = Pause(fmt.Errorf("internal error: %v", p))
 	}
 }
@@ -171,7 +171,7 @@ func (r *Runner) Serve(workers map[Kind]Worker) {
 			}
 			n, err := r.poll(ctx)
 			if err != nil && ctx.Err() == nil {
-				r.cfg.Logger.Warn("cannot look for jobs", "error", err)
+				r.cfg.Logger.Warn("the list of jobs cannot be read, so jobs may start late; the node retries", "error", err)
 			}
 			if next = nil; n > 0 || err != nil {
 				next = tick.After(pollInterval)
@@ -245,21 +245,21 @@ func (r *Runner) claim(ctx context.Context, j *Job) error {
 
 // work makes attempts at a job until it ends, is paused, or is lost.
 func (r *Runner) work(ctx context.Context, j *Job) {
-	log := r.cfg.Logger.With("job", j.ID, "kind", j.Kind.String())
-	log.Info("job starts on this node", "status", j.Status.String())
+	log := r.cfg.Logger.With("subject", fmt.Sprintf("job %d", j.ID), "kind", j.Kind.String())
+	log.Info("a job runs on this node", "status", j.Status.String())
 	for pause := retryMin; j.Status != Paused && !j.Status.Ended(); {
 		began, status := time.Now(), j.Status
 		failure := r.attempt(ctx, j)
 		if ctx.Err() != nil {
 			return
 		}
-		if failure != nil && !errors.Is(failure, ErrTaken) {
-			log.Warn("attempt at a job failed", "error", failure)
+		if _, final := errors.AsType[*verdict](failure); failure != nil && !final && !errors.Is(failure, ErrTaken) {
+			log.Warn("a job has met an error and is retried; spanlite_jobs shows its state", "event", "job", "error", failure)
 		}
 		var err error
 		if j, err = r.update(ctx, j, func(j *Job) { j.conclude(failure) }); err != nil {
 			if !errors.Is(err, ErrTaken) && ctx.Err() == nil {
-				log.Warn("cannot save the state of a job", "error", err) // the next poll claims the job again
+				log.Warn("the state of a job cannot be saved, so it continues from its last checkpoint", "error", err)
 			}
 			return
 		}
@@ -273,7 +273,19 @@ func (r *Runner) work(ctx context.Context, j *Job) {
 			pause = min(2*pause, retryMax)
 		}
 	}
-	log.Info("job stops", "status", j.Status.String())
+	logEnd(log, j)
+}
+
+// logEnd records the end of a job as an event (package server/events).
+func logEnd(log *slog.Logger, j *Job) {
+	switch j.Status {
+	case Failed:
+		log.Error("a job has failed; remove the cause and start it again", "event", "job", "error", j.Error)
+	case Paused:
+		log.Warn("a job has paused itself; remove the cause and resume it", "event", "job", "error", j.Error)
+	default:
+		log.Info("a job has ended", "event", "job", "status", j.Status.String())
+	}
 }
 
 // attempt calls the Worker once.

@@ -197,7 +197,7 @@ func (h *Hub) tail(ctx context.Context) {
 			h.rest(ctx, (roundShare-1)*time.Since(start))
 		}
 		if err != nil && ctx.Err() == nil {
-			h.cfg.Logger.Warn("cannot read notifications; retrying", "error", err)
+			h.cfg.Logger.Warn("notifications cannot be read, so listeners get them late; the node retries", "error", err)
 			if kv.Sleep(ctx, tailRetry) == nil {
 				signal(h.wake)
 			}
@@ -378,7 +378,7 @@ func (h *Hub) sweep(ctx context.Context) {
 			continue // there are no old rows, or deleting them failed and the next sweep tries again
 		}
 		if err := h.cfg.DB.Clear(ctx, span.Start, span.End); err != nil && ctx.Err() == nil {
-			h.cfg.Logger.Warn("cannot remove old notifications; retrying later", "error", err)
+			h.cfg.Logger.Info("old notifications cannot be removed now; the node retries later", "error", err)
 		}
 	}
 }

@@ -223,7 +223,7 @@ func (c *objectCopy) fill(write, store func() error) error {
 	clean, cancel := context.WithTimeout(context.WithoutCancel(x.ctx), cleanupTimeout)
 	defer cancel()
 	if cerr := x.e.clearCopy(clean, c.space); cerr != nil {
-		x.e.log.Warn("cannot delete the data of a failed copy; a job will delete them", "error", cerr)
+		x.e.log.Info("the data of a failed copy cannot be deleted now; a job deletes them later", "error", cerr)
 	}
 	if kv.IsAmbiguous(err) { // nothing has committed, and the next attempt has new IDs
 		return &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: x.e.cfg.DB.Now()}

@@ -245,7 +245,7 @@ func (e *Executor) AfterCommit(ctx context.Context, coll *catalog.Collection) er
 		return nil
 	}
 	if err := e.cfg.Source.Publish(ctx, coll.Changes()); err != nil {
-		e.log.Warn("cannot publish a schema change yet", "error", err)
+		e.log.Warn("a committed schema change cannot be announced, so nodes see it some seconds late", "error", err)
 	}
 	if lifts := e.takeLifts(coll); len(lifts) > 0 {
 		runLifts(context.WithoutCancel(ctx), lifts)
@@ -253,7 +253,7 @@ func (e *Executor) AfterCommit(ctx context.Context, coll *catalog.Collection) er
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), liftTimeout)
 		defer cancel()
 		if err := e.cfg.Peers.TakeUp(ctx); err != nil {
-			e.log.Warn("other nodes may see a schema change late", "error", err)
+			e.log.Warn("some nodes have not confirmed a schema change, so they may see it some seconds late", "error", err)
 		}
 	}
 	if jobs := e.jobs.Take(coll); len(jobs) > 0 {
@@ -300,7 +300,7 @@ func (e *Executor) AfterPrepared(ctx context.Context, p *catalog.Prepared) {
 			err = e.cfg.Source.Announce(ctx)
 		}
 		if err != nil {
-			e.log.Warn("cannot publish a prepared schema change yet", "error", err)
+			e.log.Warn("the schema change of a prepared transaction cannot be announced, so nodes see it some seconds late", "error", err)
 		}
 	}
 	if e.cfg.Peers != nil && p.Holds() {
@@ -329,7 +329,7 @@ func (e *Executor) AfterUnknown(coll *catalog.Collection) {
 			timer := time.NewTimer(pause)
 			select {
 			case <-timer.C:
-				e.log.Warn("cannot read the outcome of a schema change; retrying", "error", err)
+				e.log.Warn("the outcome of a schema change cannot be read, so its tables stay locked; the node retries", "error", err)
 			case <-e.ctx.Done():
 				timer.Stop()
 				return

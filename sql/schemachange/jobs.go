@@ -195,7 +195,7 @@ func (e *Executor) finishJobs(jobs []*job.Job) {
 		}
 		e.jobs.Release(j)
 		if err != nil && e.ctx.Err() == nil {
-			e.log.Warn("schema change job failed and will be retried", "job", j.ID, "error", err)
+			e.log.Info("the clean-up after a schema change has failed; the node retries later", "job", j.ID, "error", err)
 		}
 	}
 }
@@ -223,7 +223,7 @@ func (e *Executor) finishGuard(ctx context.Context, j *job.Job) error {
 func (e *Executor) sweepLoop() {
 	for {
 		if err := e.Sweep(e.ctx); err != nil && e.ctx.Err() == nil {
-			e.log.Warn("cannot run schema change jobs", "error", err)
+			e.log.Warn("the jobs of schema changes cannot run, so interrupted changes and the deletion of dropped data wait; the node retries", "error", err)
 		}
 		select {
 		case <-tick.After(sweepInterval):
@@ -315,15 +315,19 @@ func (e *Executor) resume(ctx context.Context, j *job.Job) error {
 	case err != nil:
 		return err
 	}
-	e.log.Info("resuming a schema change", "job", j.ID, "table", j.Table, "object", j.Object, "rows", j.Rows)
+	e.log.Info("this node continues an interrupted schema change", "event", "job", "subject", jobName(j), "table", j.Table, "object", j.Object, "rows", j.Rows)
 	e.wg.Go(func() {
 		defer e.jobs.Release(j)
 		if err := e.runJob(e.ctx, j); err != nil && e.ctx.Err() == nil {
-			e.log.Warn("resumed schema change failed", "job", j.ID, "table", j.Table, "object", j.Object, "error", err)
+			e.log.Warn("an interrupted schema change has failed and is undone; run its statement again", "event", "job", "subject", jobName(j),
+				"table", j.Table, "object", j.Object, "error", err)
 		}
 	})
 	return nil
 }
+
+// jobName returns the subject of an event about a job.
+func jobName(j *job.Job) string { return fmt.Sprintf("job %d", j.ID) }
 
 // runJob runs a job that builds an index or validates a constraint, from its last saved state. If it fails, the incomplete object
 // is removed. If the process is stopping, the object stays and another process continues.
@@ -339,7 +343,7 @@ func (e *Executor) runJob(ctx context.Context, j *job.Job) error {
 	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	if uerr := undo(clean, j); uerr != nil && !errors.Is(uerr, job.ErrTaken) {
-		e.log.Warn("cannot undo a failed schema change; it will be retried", "job", j.ID, "table", j.Table, "object", j.Object, "error", uerr)
+		e.log.Warn("a failed schema change cannot be undone yet, so its incomplete index or constraint remains; the node retries", "job", j.ID, "table", j.Table, "object", j.Object, "error", uerr)
 	}
 	return err
 }

@@ -277,7 +277,7 @@ func (x *statement) withoutIndexes(made []*ast.CreateIndex, cause error) error {
 		drop.Names = append(drop.Names, ast.ObjectName{Pos: ast.NoPos, Schema: ix.Table.Schema, Name: ix.Name})
 	}
 	if err := x.e.transact(ctx, x.s, func(y *statement) error { return y.dropIndexes(drop) }); err != nil {
-		x.e.log.Warn("cannot drop the partition indexes of a failed CREATE INDEX", "error", err)
+		x.e.log.Warn("a failed CREATE INDEX has left indexes on some partitions; drop them with DROP INDEX", "error", err)
 	}
 	return cause
 }

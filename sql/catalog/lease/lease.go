@@ -203,7 +203,7 @@ func (s *Source) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()
 	if _, err := s.write(ctx, &row{asOf: s.snapshot.Load().AsOf, expires: end}); err != nil {
-		s.cfg.Logger.Info("cannot release the catalog lease; it will expire", "error", err)
+		s.cfg.Logger.Info("the catalog lease cannot be released; schema changes on other nodes wait some seconds until it expires", "error", err)
 	}
 }
 
@@ -286,7 +286,7 @@ func (s *Source) logUnreadable(old *catalog.Snapshot) {
 				continue
 			}
 		}
-		s.cfg.Logger.Error("an object of the catalog cannot be read", "kind", u.Kind, "name", u.Name, "id", u.ID, "error", u.Cause)
+		s.cfg.Logger.Error("an object of the catalog cannot be read, so statements that use it fail; if a newer release has changed it, upgrade this node", "kind", u.Kind, "subject", u.Name, "id", u.ID, "error", u.Cause)
 	}
 }
 
@@ -426,10 +426,10 @@ func (s *Source) poll(ctx context.Context) {
 			pause /= 5
 			if failing.IsZero() {
 				failing = time.Now()
-				s.cfg.Logger.Warn("cannot renew the catalog lease; retrying", "error", err)
+				s.cfg.Logger.Warn("the catalog lease cannot be renewed; statements on this node will wait or fail until it reaches the catalog's range", "error", err)
 			}
 		case !failing.IsZero():
-			s.cfg.Logger.Info("the catalog lease has been renewed", "after", time.Since(failing))
+			s.cfg.Logger.Info("the catalog lease is renewed, so this node runs statements again", "after", time.Since(failing))
 			failing = time.Time{}
 		}
 		if s.awaited.Load() {

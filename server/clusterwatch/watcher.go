@@ -1,0 +1,210 @@
+// Package clusterwatch tells the story of a cluster in the log of each node: which nodes have fallen silent, what this means for the
+// data, and how the repair proceeds.
+//
+// The layers below only react to failures, range by range. A Watcher compares the state of the whole cluster with what it has last
+// reported, once a second. It logs the differences and nothing else, so a steady cluster has a silent log, whether it is healthy or
+// not. It reads the range directory only after a change, and while ranges lack replicas.
+//
+// Each node logs what it sees, but one fact should be one event (package events). So only the live node that has run longest records
+// it. All nodes agree on this node without a message, and it has seen the beginning of each story. If the network is partitioned,
+// each side records its own view.
+//
+// A Tally summarises the splits and moves of ranges, which are too many for a line each.
+package clusterwatch
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/placement"
+	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/server/events"
+)
+
+const (
+	lookInterval = time.Second
+	// looksToReport is how often in a row a problem must be seen. After a pause of this process, all nodes seem silent for a moment.
+	looksToReport = 2
+)
+
+// Config configures a Watcher. All fields are required.
+type Config struct {
+	Self keys.NodeID
+	Log  *events.Log
+	// Nodes returns all nodes, ordered by id.
+	Nodes func() []liveness.Status
+	// Ranges returns the descriptors of all ranges. If the range directory has no quorum, it returns those that have a replica on
+	// this node, and local is true.
+	Ranges func(context.Context) (list []*kv.RangeDescriptor, local bool, err error)
+	// Policies returns the placement policies, or nil if they are unknown.
+	Policies  func() *placement.Policies
+	Placement placement.Config
+}
+
+// Watcher logs the changes of a cluster. Its state belongs to the goroutine of Run.
+type Watcher struct {
+	cfg  Config
+	wake chan struct{}
+
+	nodes map[keys.NodeID]*node
+	rangeStory
+}
+
+// node is what the Watcher has reported about a node.
+type node struct {
+	liveness.Record
+	// downLooks counts the consecutive looks at which the node was down.
+	downLooks int
+	// silentSince is the time of the last heartbeat if the node was reported as silent, and otherwise zero.
+	silentSince time.Time
+	dead        bool
+}
+
+func (n *node) silent() bool { return !n.silentSince.IsZero() }
+
+// New returns a Watcher. The present nodes are no news to it.
+func New(cfg Config) *Watcher {
+	cfg.Placement = cfg.Placement.WithDefaults()
+	w := &Watcher{cfg: cfg, wake: make(chan struct{}, 1), nodes: map[keys.NodeID]*node{}}
+	for _, s := range cfg.Nodes() {
+		w.nodes[s.Node] = &node{Record: s.Record}
+	}
+	return w
+}
+
+// NodesChanged tells the Watcher that the node may no longer be alone. It does not wait.
+func (w *Watcher) NodesChanged() {
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run watches the cluster until ctx ends. It sleeps while the node is alone.
+func (w *Watcher) Run(ctx context.Context) {
+	for {
+		var next <-chan time.Time
+		wake := w.wake
+		if len(w.cfg.Nodes()) > 1 {
+			next, wake = tick.After(lookInterval), nil
+		}
+		select {
+		case <-next:
+			w.look(ctx)
+		case <-wake:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (w *Watcher) look(ctx context.Context) {
+	all, changed := w.cfg.Nodes(), false
+	for _, s := range all {
+		n := w.nodes[s.Node]
+		if n == nil {
+			n, changed = &node{Record: s.Record}, true
+			w.nodes[s.Node] = n
+			if s.Node != w.cfg.Self && s.State != liveness.Decommissioned { // the new node records this itself
+				w.cfg.Log.Witness().Info(fmt.Sprintf("%s has joined the cluster", s.Node), events.About(events.Node, s.Node), "address", s.Addr)
+			}
+		}
+		changed = w.reportSilence(n, s) || changed
+		changed = w.reportState(n, s) || changed
+		w.reportRelease(n, s)
+	}
+	w.lookAtRanges(ctx, all, changed)
+}
+
+// Logger returns the logger for a fact that all nodes observe. subject is the node that the fact is about, or 0. This node does
+// not record the fact, because it may not have seen it. Logger is safe for concurrent use.
+func (w *Watcher) Logger(subject keys.NodeID) *slog.Logger {
+	var oldest *liveness.Status
+	for _, s := range w.cfg.Nodes() {
+		if s.Node != subject && s.Supports && s.State == liveness.Live && (oldest == nil || s.StartedMicros < oldest.StartedMicros) {
+			oldest = &s
+		}
+	}
+	if oldest == nil || oldest.Node == w.cfg.Self {
+		return w.cfg.Log.Logger()
+	}
+	return w.cfg.Log.Witness()
+}
+
+func (w *Watcher) say(level slog.Level, s liveness.Status, format string, args ...any) {
+	w.Logger(s.Node).Log(context.Background(), level, fmt.Sprintf(format, args...), events.About(events.Node, s.Node), "address", s.Addr)
+}
+
+// reportSilence reports that a node has fallen silent, is dead, or has returned. It returns true if it has logged something.
+func (w *Watcher) reportSilence(n *node, s liveness.Status) bool {
+	if s.State == liveness.Decommissioned {
+		n.silentSince, n.dead = time.Time{}, false
+		return false
+	}
+	if n.downLooks++; !s.Down {
+		n.downLooks = 0
+	}
+	switch {
+	case !n.silent() && n.downLooks >= looksToReport:
+		n.silentSince = time.Now().Add(-s.Silent)
+		if s.State == liveness.Draining {
+			w.say(slog.LevelInfo, s, "%s has stopped at %s, after its drain", s.Node, clock(n.silentSince))
+		} else {
+			w.say(slog.LevelWarn, s, "%s has not answered since %s: its process has ended, or the network does not reach it", s.Node, clock(n.silentSince))
+		}
+	case n.silent() && s.Alive:
+		how := "it has kept running"
+		if s.StartedMicros > n.StartedMicros {
+			how = "it has restarted"
+		}
+		w.say(slog.LevelInfo, s, "%s is back after %s: %s, and its replicas catch up", s.Node, since(n.silentSince), how)
+		n.silentSince, n.dead = time.Time{}, false
+	case n.silent() && !n.dead && s.Silent >= w.cfg.Placement.TimeUntilDead:
+		n.dead = true
+		w.say(slog.LevelWarn, s, "%s counts as dead, because it has been silent since %s: its replicas are replaced where this is possible; "+
+			"start it again, or remove it with 'spanlite node decommission %s'", s.Node, clock(n.silentSince), s.Node)
+	default:
+		return false
+	}
+	return true
+}
+
+// reportState reports what an operator has requested for a node. It returns true if this has changed.
+func (w *Watcher) reportState(n *node, s liveness.Status) bool {
+	was := n.State
+	n.State = s.State
+	switch {
+	case s.State == was:
+		return false
+	case s.State == liveness.Draining && s.Node != w.cfg.Self: // the node records this itself
+		w.cfg.Log.Witness().Info(fmt.Sprintf("%s is draining: its leases move to other nodes", s.Node), events.About(events.Node, s.Node))
+	case s.State == liveness.Decommissioning:
+		w.say(slog.LevelInfo, s, "%s is being decommissioned: its replicas move to other nodes", s.Node)
+	case s.State == liveness.Decommissioned:
+		w.say(slog.LevelInfo, s, "%s is decommissioned: it has no replicas, and its store can be deleted", s.Node)
+	case was == liveness.Decommissioning:
+		w.say(slog.LevelInfo, s, "%s stays in the cluster: its decommission was cancelled", s.Node)
+	}
+	return true
+}
+
+// reportRelease reports that a node has started with another release. It ignores the record of an earlier process, which the
+// registry can show again until the new one has written its own.
+func (w *Watcher) reportRelease(n *node, s liveness.Status) {
+	if s.StartedMicros <= n.StartedMicros || n.silent() {
+		return
+	}
+	if s.Version != n.Version && s.Node != w.cfg.Self {
+		w.Logger(s.Node).Info(fmt.Sprintf("%s runs release %s instead of %s", s.Node, s.Version, n.Version), events.About(events.Upgrade, s.Node))
+	}
+	n.StartedMicros, n.Version = s.StartedMicros, s.Version
+}
+
+func clock(t time.Time) string { return t.Format("15:04:05 MST") }
+
+func since(t time.Time) time.Duration { return time.Since(t).Round(time.Second) }

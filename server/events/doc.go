@@ -1,0 +1,32 @@
+// Package events makes the log of a node readable, and keeps its important lines in the cluster.
+//
+// All layers log with log/slog and know nothing of this package. Their records pass through a Log:
+//
+//	slog.Logger --> Log: adds the node, holds back repetitions --+--> the handler of the program
+//	                                                             |
+//	                             if the record has "event" ------+--> Journal --> catalog.SysEvents
+//
+// # Events
+//
+// An event is a log record with the attribute "event", whose value is a Kind. The attribute "subject" names the node, range or
+// object. So there is one call for the line and the row, and they cannot disagree:
+//
+//	log.Warn("a backup has failed", "event", "job", "subject", name, "error", err)
+//
+// Several nodes can observe the same fact, such as the silence of another node. All of them log it, so that each log is complete.
+// All but one use Log.Witness, which records nothing. Package clusterwatch chooses this one.
+//
+// # Repetitions
+//
+// Callers need no rate limits of their own. A message that repeats is held back and counted. Its last record appears later with the
+// attribute "repeated". So a message must be constant, with the variable parts in attributes, unless it is an event. Events
+// also have a budget for each kind and user, so that one user cannot hide the events of others.
+//
+// # The journal
+//
+// A Journal keeps events in memory until it has written them. A caller never waits for the cluster, and events from a time without a
+// quorum appear when the quorum returns. They are lost if the process ends earlier, but the log still has them. Each kind has its
+// own limit, so frequent kinds do not displace rare ones.
+//
+// Events are not an audit trail, because they are summarised and written after the fact. The audit log is complete.
+package events

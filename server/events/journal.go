@@ -1,0 +1,235 @@
+package events
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+)
+
+const (
+	// The cluster keeps the last keptPerKind events of each kind, for at most keptFor.
+	keptPerKind = 1000
+	keptFor     = 90 * 24 * time.Hour
+	// pendingPerKind limits the events that wait in memory. The oldest ones are dropped.
+	pendingPerKind = 200
+	// writePause is the least time between two writes, so that a burst of events costs few of them.
+	writePause = time.Second
+	// writeTimeout limits one attempt to write or to delete events.
+	writeTimeout = 10 * time.Second
+	// A node deletes old events after its first write, and then after each trimEvents events or trimInterval. Only a write
+	// causes this, so an idle node does nothing.
+	trimEvents   = 100
+	trimInterval = 24 * time.Hour
+)
+
+// Journal stores the events of a node in the cluster, and reads those of all nodes. It is safe for concurrent use.
+//
+// Each event is a row in catalog.SysEvents. Its value is the Event in JSON. Its key is unique, so a write can be repeated:
+//
+//	+------+---+-----------------+----------+------------+
+//	| kind | 0 | time in µs, u64 | node u32 | number u64 |
+//	+------+---+-----------------+----------+------------+
+type Journal struct {
+	wake chan struct{}
+
+	mu struct {
+		sync.Mutex
+		node    keys.NodeID
+		pending map[Kind][]Event
+		// last is the number of the last event.
+		last uint64
+	}
+}
+
+// NewJournal returns a Journal, which keeps its events in memory until Run or Flush is called.
+func NewJournal() *Journal {
+	j := &Journal{wake: make(chan struct{}, 1)}
+	j.mu.pending = map[Kind][]Event{}
+	return j
+}
+
+// SetNode sets the reporter of all events, including earlier ones. It must be called before Run, Flush and Read.
+func (j *Journal) SetNode(id keys.NodeID) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.mu.node = id
+}
+
+func (j *Journal) add(e Event) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.mu.last++
+	e.number = j.mu.last
+	list := append(j.mu.pending[e.Kind], e)
+	j.mu.pending[e.Kind] = list[max(0, len(list)-pendingPerKind):]
+	j.Wake()
+}
+
+// Wake makes Run check again whether it may write. It does not wait.
+func (j *Journal) Wake() {
+	select {
+	case j.wake <- struct{}{}:
+	default:
+	}
+}
+
+// unwritten returns the events in memory, and the number of the last one.
+func (j *Journal) unwritten() (list []Event, last uint64) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, events := range j.mu.pending {
+		for _, e := range events {
+			e.Node, e.Subject = j.mu.node, cmp.Or(e.Subject, j.mu.node.String())
+			list = append(list, e)
+		}
+	}
+	slices.SortFunc(list, func(a, b Event) int { return cmp.Compare(a.number, b.number) })
+	return list, j.mu.last
+}
+
+func (e *Event) key() keys.Key {
+	k := append(append(catalog.SystemKey(catalog.SysEvents), e.Kind...), 0)
+	k = binary.BigEndian.AppendUint64(k, uint64(e.Time.UnixMicro()))
+	k = binary.BigEndian.AppendUint32(k, uint32(e.Node))
+	return binary.BigEndian.AppendUint64(k, e.number)
+}
+
+// Run writes events until ctx ends. They stay in memory while writable returns false.
+func (j *Journal) Run(ctx context.Context, db catalog.DB, writable func() bool) {
+	var trimmed time.Time
+	for untrimmed := 0; ; {
+		select {
+		case <-j.wake:
+		case <-ctx.Done():
+			return
+		}
+		if !writable() {
+			continue
+		}
+		attempt, cancel := context.WithTimeout(ctx, writeTimeout)
+		written, err := j.Flush(attempt, db)
+		if untrimmed += written; err != nil {
+			j.Wake() // the log has other lines about the cause, such as a lost quorum
+		} else if written > 0 && (untrimmed >= trimEvents || time.Since(trimmed) >= trimInterval) && trim(attempt, db) == nil {
+			untrimmed, trimmed = 0, time.Now()
+		}
+		cancel()
+		_ = kv.Sleep(ctx, writePause) // the select notices the end of ctx
+	}
+}
+
+// Flush writes the events that are in memory, and returns their number.
+func (j *Journal) Flush(ctx context.Context, db catalog.DB) (int, error) {
+	list, last := j.unwritten()
+	if len(list) == 0 {
+		return 0, nil
+	}
+	var b kv.Batch
+	for _, e := range list {
+		value, err := json.Marshal(e)
+		if err != nil {
+			return 0, fmt.Errorf("encode an event: %w", err)
+		}
+		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpPut, Key: e.key(), Value: value})
+	}
+	slices.SortFunc(b.Ops, func(a, b kv.Op) int { return bytes.Compare(a.Key, b.Key) })
+	if err := db.Send(ctx, &b); err != nil {
+		return 0, fmt.Errorf("write events: %w", err)
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for kind, events := range j.mu.pending {
+		j.mu.pending[kind] = slices.DeleteFunc(events, func(e Event) bool { return e.number <= last })
+	}
+	return len(list), nil
+}
+
+// row is a stored event.
+type row struct {
+	key keys.Key
+	Event
+}
+
+// scan returns the stored events in the order of their keys. An event that it cannot decode is empty, and so it has expired.
+func scan(ctx context.Context, db catalog.DB) (rows []row, err error) {
+	err = db.Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
+		rows = nil
+		return catalog.ScanAll(ctx, txn, catalog.SystemSpan(catalog.SysEvents), func(key, value []byte) error {
+			r := row{key: bytes.Clone(key)}
+			if json.Unmarshal(value, &r.Event) != nil {
+				r.Event = Event{}
+			}
+			rows = append(rows, r)
+			return nil
+		})
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read events: %w", err)
+	}
+	return rows, nil
+}
+
+// retain divides rows, which are in the order of their keys, into those to keep and those to delete.
+func retain(rows []row, now time.Time) (kept, expired []row) {
+	newer := map[Kind]int{}
+	for _, r := range rows {
+		newer[r.Kind]++
+	}
+	for _, r := range rows {
+		if newer[r.Kind]--; newer[r.Kind] < keptPerKind && now.Sub(r.Time) < keptFor {
+			kept = append(kept, r)
+		} else {
+			expired = append(expired, r)
+		}
+	}
+	return kept, expired
+}
+
+// trim deletes the events that are too old or too many.
+func trim(ctx context.Context, db catalog.DB) error {
+	rows, err := scan(ctx, db)
+	if err != nil {
+		return err
+	}
+	// The cluster's clock is checked against other nodes, but the machine's clock could be years ahead.
+	_, expired := retain(rows, db.Now().Time())
+	if len(expired) == 0 {
+		return nil
+	}
+	var b kv.Batch
+	for _, r := range expired {
+		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpDelete, Key: r.key})
+	}
+	return db.Send(ctx, &b)
+}
+
+// Read returns the stored events of all nodes and the unwritten ones of this node, oldest first.
+func (j *Journal) Read(ctx context.Context, db catalog.DB) ([]Event, error) {
+	// An event that is written between these two steps is found twice. In the other order, it would be missed.
+	unwritten, _ := j.unwritten()
+	rows, err := scan(ctx, db)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range unwritten {
+		rows = append(rows, row{e.key(), e})
+	}
+	slices.SortFunc(rows, func(a, b row) int { return bytes.Compare(a.key, b.key) })
+	rows, _ = retain(slices.CompactFunc(rows, func(a, b row) bool { return bytes.Equal(a.key, b.key) }), db.Now().Time())
+	list := make([]Event, len(rows))
+	for i, r := range rows {
+		list[i] = r.Event
+	}
+	slices.SortStableFunc(list, func(a, b Event) int { return a.Time.Compare(b.Time) })
+	return list, nil
+}

@@ -1,0 +1,157 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/placement"
+	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/raftgroup"
+	"github.com/spanlite/spanlite/server/clusterwatch"
+	"github.com/spanlite/spanlite/server/events"
+)
+
+// This file logs what the state engine, Raft and the store report. The routine work on single ranges has the level debug. The
+// simulator counts these lines by their messages (server/sim/events.go).
+
+var aboutDisk = events.About(events.Disk, nil)
+
+// engineEvents returns the callbacks of the state engine.
+func (n *Node) engineEvents() storage.Events {
+	return storage.Events{
+		Fatal:      n.fatal,
+		Corruption: func(e *storage.CorruptionError) { n.fatal(e) },
+		DiskFull: func() {
+			n.log.Error("the disk is full, so this node cannot write; delete other files or enlarge the disk", aboutDisk, "folder", n.dir)
+		},
+		BackgroundError: func(err error) {
+			n.diskWatch.Fail(time.Now())
+			n.log.Error("the state engine cannot write its files, and writes will stop if this lasts; check the disk", aboutDisk, "error", err)
+		},
+		WriteStall: func(begin bool, reason string) {
+			if begin {
+				n.log.Warn("writes are delayed, because they arrive faster than the disk stores them", aboutDisk, "reason", reason)
+			}
+		},
+	}
+}
+
+// raftEvents returns the callbacks of the Raft groups.
+func (n *Node) raftEvents() raftgroup.EventListener {
+	return raftgroup.EventListener{
+		Fatal: n.fatal,
+		SlowSync: func(d time.Duration) {
+			n.log.Warn("the disk is slow, which delays commits; check the disk and other programs that use it", aboutDisk, "sync_took", d)
+		},
+		SupportWithdrawn: func(s keys.StoreID, _ uint64) {
+			n.log.Info(n.withNodeNames(s) + " has missed its heartbeats, so other nodes take over its leases")
+			n.dialer.Suspect()
+		},
+		SnapshotReceived: func(e raftgroup.SnapshotEvent) {
+			n.log.Debug("Raft snapshot received", "range", e.Group, "from", n.withNodeNames(e.Peer.Store), "bytes", e.Bytes, "took", e.Took, "error", e.Err)
+		},
+	}
+}
+
+// lastingFailures is the number of consecutive failures from which background work deserves a warning. They take 25 s at least.
+// Single failures are normal while leases move.
+const lastingFailures = 9
+
+// storeEvents returns the callbacks of the store.
+func (n *Node) storeEvents() store.Events {
+	log := n.log
+	return store.Events{
+		LeaseAcquired: func(r keys.RangeID, l raftgroup.Lease) { log.Debug("lease acquired", "range", r, "term", l.Term) },
+		LeaseLost:     func(r keys.RangeID, l raftgroup.Lease) { log.Debug("lease lost", "range", r, "term", l.Term) },
+		RangeSplit: func(left, right *kv.RangeDescriptor) {
+			log.Debug("range split", "left", left.RangeID, "right", right.RangeID)
+		},
+		RangesMerged: func(left, right *kv.RangeDescriptor) {
+			log.Debug("ranges merged", "left", left.RangeID, "right", right.RangeID)
+		},
+		ReplicaOpened: func(r keys.RangeID, id keys.ReplicaID, initialized bool) {
+			log.Debug("replica opened", "range", r, "replica", id, "initialized", initialized)
+		},
+		ReplicaRemoved: func(r keys.RangeID, id keys.ReplicaID) { log.Debug("replica removed", "range", r, "replica", id) },
+		GarbageCollected: func(r keys.RangeID, versions int, bytes int64) {
+			log.Debug("old versions collected", "range", r, "versions", versions, "bytes", bytes)
+		},
+		ConsistencyChecked: func(r keys.RangeID) { log.Debug("replicas compared", "range", r) },
+		Moved:              n.logMove,
+		BoundsChanged:      n.logBounds,
+		ReplicaFailed: func(r keys.RangeID, _ keys.ReplicaID, err error) {
+			log.Error("a replica has failed and is stopped, so its range depends on the other replicas; restart this node, and rebuild it if the error returns",
+				events.About(events.Redundancy, r), "error", n.withNodeNames(err))
+		},
+		ReplicasDiffer: func(r keys.RangeID, bad []keys.StoreID) {
+			log.Error("the replicas of a range differ, so a disk is damaged or there is a bug; check the disks of these nodes, and report this",
+				events.About(events.Redundancy, r), "nodes", n.withNodeNames(bad))
+		},
+		DiskNearlyFull: func(available int64) {
+			log.Error("the disk is nearly full, so ranges that need this node for a quorum accept no new rows; delete files or rows, or enlarge the disk",
+				aboutDisk, "folder", n.dir, "available_mb", available>>20)
+		},
+		QueueFailed: func(queue string, r keys.RangeID, failures int, err error) {
+			level := slog.LevelDebug
+			if failures >= lastingFailures {
+				level = slog.LevelWarn
+			}
+			log.Log(n.ctx, level, "background work on a range fails and is retried", "work", queue, "range", r, "failures", failures, "error", n.withNodeNames(err))
+		},
+	}
+}
+
+func (n *Node) logMove(r keys.RangeID, m placement.Move) {
+	move := n.withNodeNames(m)
+	n.log.Debug("replica moved", "range", r, "move", move)
+	switch text := fmt.Sprintf("%s: %s", r, move); m.Kind {
+	case placement.Add, placement.Promote:
+		n.tally.Add(clusterwatch.ReplicaAdded, text)
+	case placement.Replace, placement.ReplaceAndTransfer:
+		n.tally.Add(clusterwatch.ReplicaMoved, text)
+	case placement.Remove:
+		n.tally.Add(clusterwatch.ReplicaRemoved, text)
+	}
+}
+
+func (n *Node) logBounds(r keys.RangeID, reason string) {
+	n.log.Debug("range bounds changed", "range", r, "reason", reason)
+	change := clusterwatch.Split
+	if strings.HasPrefix(reason, "merge") {
+		change = clusterwatch.Merge
+	}
+	n.tally.Add(change, fmt.Sprintf("%s: %s", r, n.withNodeNames(reason)))
+}
+
+const (
+	// A disk is reported as filling below diskLowPercent of free space, and as fine again above diskFinePercent.
+	diskLowPercent, diskFinePercent = 10, 15
+	diskWatchEvery                  = 10 * time.Second
+)
+
+// watchDisk logs when the disk fills up, long before the store reaches its reserve.
+func (n *Node) watchDisk(ctx context.Context) {
+	for low := false; ; {
+		select {
+		case <-tick.After(diskWatchEvery):
+		case <-ctx.Done():
+			return
+		}
+		switch capacity, available := diskSpace(n.dir); {
+		case !low && 100*available < diskLowPercent*capacity:
+			low = true
+			n.log.Warn(fmt.Sprintf("less than %d%% of the disk is free; enlarge the disk, add a node or delete data", diskLowPercent),
+				aboutDisk, "folder", n.dir, "available_mb", available>>20)
+		case low && 100*available > diskFinePercent*capacity:
+			low = false
+			n.log.Info("the disk has enough free space again", aboutDisk, "folder", n.dir, "available_mb", available>>20)
+		}
+	}
+}
