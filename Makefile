@@ -29,10 +29,13 @@ LINES =
 # Tests in a runtime whose choices the seed determines (server/sim/overlay).
 SEEDED_TEST = $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build test race difftest pgregress upgradetest fixture lint fuzz soak kills follow backups restorejob migration ranges spread quiet reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
+.PHONY: build deb test race difftest pgregress upgradetest fixture lint fuzz soak kills follow backups restorejob migration ranges spread quiet reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
+
+deb: build        ## a Debian package for this machine's architecture, in ./bin (docs/install.md)
+	GO=$(GO) deploy/debian/build.sh bin/spanlite bin
 
 test:             ## unit and system tests: what CI runs
 	$(GO) test -timeout 15m $(PKGS)

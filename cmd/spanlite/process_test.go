@@ -179,7 +179,7 @@ func TestInvalidConfiguration(t *testing.T) {
 			cmd := program(t, nil, command, "--store=data", "--config=node.yaml")
 			out, _ := cmd.CombinedOutput()
 			require.Contains(t, string(out), want)
-			require.Equal(t, 2, cmd.ProcessState.ExitCode(), "systemd does not restart after this exit code")
+			require.Equal(t, 2, cmd.ProcessState.ExitCode())
 		}
 	}
 	require.NoDirExists(t, "data")

@@ -1,0 +1,231 @@
+//go:build linux
+
+package main
+
+import (
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/spanlite/spanlite/server"
+)
+
+// This file runs what the files in deploy/ run, without a container engine. It changes only their folders, host names and ports.
+
+// dockerfile returns the arguments of the Dockerfile's instructions, by instruction.
+func dockerfile() map[string][]string {
+	all := map[string][]string{}
+	for line := range strings.Lines(strings.ReplaceAll(repositoryOnce().read("deploy/Dockerfile"), "\\\n", "")) {
+		instruction, arguments, _ := strings.Cut(strings.TrimSpace(line), " ")
+		all[instruction] = append(all[instruction], arguments)
+	}
+	return all
+}
+
+// execForm returns the JSON array in the arguments of an instruction.
+func execForm(t *testing.T, arguments string) (words []string) {
+	require.NoError(t, json.Unmarshal([]byte(arguments[strings.Index(arguments, "["):]), &words))
+	return words
+}
+
+// machine stands for a container or a pod. It has a folder for its files, and free ports in place of the default ones.
+type machine struct {
+	*strings.Replacer
+	nodes, sql, http string
+}
+
+func newMachines(t *testing.T, n int) []machine {
+	ports, machines := freePorts(t, 3*n), make([]machine, n)
+	var names []string
+	for i := range machines {
+		m := &machines[i]
+		m.nodes, m.sql, m.http = "localhost:"+ports[3*i], "localhost:"+ports[3*i+1], "localhost:"+ports[3*i+2]
+		names = append(names, fmt.Sprintf("spanlite-%d.spanlite-nodes:7433", i), m.nodes)
+	}
+	for i := range machines {
+		m, dir := &machines[i], t.TempDir()
+		m.Replacer = strings.NewReplacer(append(slices.Clone(names), "$(POD_NAME).spanlite-nodes:7433", m.nodes,
+			"=:7433", "="+m.nodes, "=:7432", "="+m.sql, "=:7480", "="+m.http, "/var/", dir+"/var/", "/etc/", dir+"/etc/")...)
+	}
+	return machines
+}
+
+func (m machine) local(texts ...string) (local []string) {
+	for _, text := range texts {
+		local = append(local, m.Replace(text))
+	}
+	return local
+}
+
+func (m machine) write(t *testing.T, name, text string, mode os.FileMode) {
+	name = m.Replace(name)
+	require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o700))
+	require.NoError(t, os.WriteFile(name, []byte(text), mode))
+}
+
+func TestImage(t *testing.T) {
+	image, m := dockerfile(), newMachines(t, 1)[0]
+	require.Equal(t, []string{"spanlite"}, execForm(t, image["ENTRYPOINT"][0]), "the node must be process 1, to receive signals")
+	require.Regexp(t, `^[1-9]\d*:\d+$`, image["USER"][0], "Kubernetes needs a number to verify runAsNonRoot")
+	goVersion := regexp.MustCompile(`\ngo (\d+\.\d+)`).FindStringSubmatch(repositoryOnce().read("go.mod"))[1]
+	require.Contains(t, image["FROM"][0], "golang:"+goVersion+"-")
+	env, start, check := m.local(strings.Fields(image["ENV"][0])...), execForm(t, image["CMD"][0]), execForm(t, image["HEALTHCHECK"][0])[1:]
+
+	out, err := program(t, strings.Fields(image["ENV"][0]), "check-config").CombinedOutput()
+	require.Error(t, err, "the image is not open to the network by default")
+	require.Contains(t, string(out), "--insecure")
+
+	require.Error(t, program(t, env, check...).Run())
+	node := background(t, append(env, "SPANLITE_INSECURE=true"), start...)
+	await(t, "the health check succeeds", func() bool { return program(t, env, check...).Run() == nil })
+	require.DirExists(t, m.Replace(image["VOLUME"][0]+"/store"))
+	require.NoError(t, node.Process.Signal(syscall.SIGTERM))
+	require.NoError(t, node.Wait())
+}
+
+// TestBuildContext checks that the image's build gets all folders with code.
+func TestBuildContext(t *testing.T) {
+	ignore := strings.Split(repositoryOnce().read("deploy/Dockerfile.dockerignore"), "\n")
+	for _, row := range mayImport {
+		if folder, _, _ := strings.Cut(row.pkg, "/"); folder != "." && folder != "spanlitetest" {
+			require.Contains(t, ignore, "!"+folder)
+		}
+	}
+}
+
+// object has the fields of Kubernetes objects that the test needs.
+type object struct {
+	Kind string
+	Data map[string]string
+	Spec struct {
+		Replicas int
+		Template struct {
+			Spec struct{ Containers []container }
+		}
+	}
+}
+
+type container struct {
+	Image     string
+	Args      []string
+	Env       []struct{ Name, Value string }
+	Readiness probe `yaml:"readinessProbe"`
+	Liveness  probe `yaml:"livenessProbe"`
+}
+
+type probe struct {
+	Get struct{ Scheme, Path string } `yaml:"httpGet"`
+}
+
+// succeeds probes a machine as the kubelet does.
+func (p probe) succeeds(m machine) bool {
+	client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
+	response, err := client.Get(p.Get.Scheme + "://" + m.http + p.Get.Path)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	return response.StatusCode == http.StatusOK
+}
+
+// manifests returns the objects in a file, by kind.
+func manifests(t *testing.T, name string) map[string]object {
+	objects := map[string]object{}
+	for decoder := yaml.NewDecoder(strings.NewReader(repositoryOnce().read("deploy/kubernetes/" + name))); ; {
+		var o object
+		err := decoder.Decode(&o)
+		if errors.Is(err, io.EOF) {
+			return objects
+		}
+		require.NoError(t, err)
+		objects[o.Kind] = o
+	}
+}
+
+func TestKubernetes(t *testing.T) {
+	objects := manifests(t, "spanlite.yaml")
+	set := objects["StatefulSet"].Spec
+	pod, job := set.Template.Spec.Containers[0], manifests(t, "init.yaml")["Job"].Spec.Template.Spec.Containers[0]
+	image := "spanlite:" + strings.Fields(server.Version())[1]
+	require.Equal(t, []string{image, image}, []string{pod.Image, job.Image})
+	env := append(strings.Fields(dockerfile()["ENV"][0]), "SPANLITE_DRAIN_WAIT=0s")
+	for _, e := range pod.Env {
+		env = append(env, e.Name+"="+e.Value)
+	}
+
+	secret := t.TempDir()
+	succeed(t, nil, "cert", "create-ca", "--certs-dir="+secret)
+	succeed(t, nil, "cert", "create-node", "--certs-dir="+secret, "localhost")
+	mode := os.FileMode(0o400)
+	if os.Geteuid() == 0 {
+		mode = 0o440 // the files of a secret belong to root and to the group of the pod
+	}
+	machines := newMachines(t, set.Replicas)
+	var nodes []*exec.Cmd
+	for _, m := range machines {
+		for _, name := range []string{"ca.crt", "node.crt", "node.key"} {
+			text, err := os.ReadFile(filepath.Join(secret, name))
+			require.NoError(t, err)
+			m.write(t, "/etc/spanlite/certs/"+name, string(text), mode)
+		}
+		m.write(t, "/etc/spanlite/config/spanlite.yaml", m.Replace(objects["ConfigMap"].Data["spanlite.yaml"]), 0o644)
+		nodes = append(nodes, background(t, m.local(env...), m.local(pod.Args...)...))
+	}
+	for _, m := range machines {
+		await(t, "the pod is alive before init", func() bool { return pod.Liveness.succeeds(m) })
+		require.False(t, pod.Readiness.succeeds(m), "the pod is not ready before init")
+	}
+
+	first, last := machines[0], machines[len(machines)-1]
+	await(t, "the job succeeds", func() bool { return program(t, nil, first.local(job.Args...)...).Run() == nil })
+	require.Contains(t, succeed(t, nil, first.local(job.Args...)...), "already initialised")
+	for _, m := range machines {
+		await(t, "the pod is ready", func() bool { return pod.Readiness.succeeds(m) })
+	}
+	await(t, "the pods are one cluster", func() bool {
+		out, _ := program(t, first.local(env...), "node", "status", "--host="+first.nodes).Output()
+		return !slices.ContainsFunc(machines, func(m machine) bool { return !strings.Contains(string(out), m.nodes) })
+	})
+
+	node := nodes[len(nodes)-1]
+	require.NoError(t, node.Process.Signal(syscall.SIGTERM))
+	require.NoError(t, node.Wait())
+	background(t, last.local(env...), last.local(pod.Args...)...)
+	await(t, "the pod is ready after a restart", func() bool { return pod.Readiness.succeeds(last) })
+}
+
+func TestSystemdUnit(t *testing.T) {
+	// The file must be valid as it is, and with all of its examples.
+	m, text := newMachines(t, 1)[0], repositoryOnce().read("deploy/systemd/spanlite.yaml")
+	unit := repositoryOnce().read("deploy/systemd/spanlite.service")
+	check := regexp.MustCompile(`ExecReload=/usr/bin/spanlite (.*)`).FindStringSubmatch(unit)[1]
+	for _, text := range []string{text, regexp.MustCompile(`(?m)^#(\w)`).ReplaceAllString(text, "$1")} {
+		m.write(t, "/etc/spanlite/spanlite.yaml", text, 0o644)
+		succeed(t, nil, m.local(strings.Fields(check)...)...)
+	}
+
+	if _, err := exec.LookPath("systemd-analyze"); err != nil {
+		t.Skip("systemd is not installed")
+	}
+	self, err := os.Executable()
+	require.NoError(t, err)
+	name := filepath.Join(t.TempDir(), "spanlite.service")
+	require.NoError(t, os.WriteFile(name, []byte(strings.ReplaceAll(unit, "/usr/bin/spanlite", self)), 0o644))
+	out, err := exec.Command("systemd-analyze", "verify", "--man=no", name).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.NotContains(t, string(out), "spanlite.service")
+}
