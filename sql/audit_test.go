@@ -30,3 +30,27 @@ func TestHideSecrets(t *testing.T) {
 		require.Equal(t, want, hideSecrets(query))
 	}
 }
+
+func TestHideForLog(t *testing.T) {
+	for query, want := range map[string]string{
+		"alter role x password 'sec'\n'ret' login":              "alter role x password '********' login",
+		"insert into users (id, Password) values (1, $$pw$$)":   "insert into users (id, Password) values (1, '********')",
+		"/* password ' */ drop table t":                         "drop table t",
+		"select 1; -- subscription connection\ndelete from t":   "select 1; delete from t",
+		"backup into 's3://b?AWS_SECRET_ACCESS_KEY=' || E'k'":   "backup into '********' || '********'",
+		`set app.url = "postgres://u:pw@h"`:                     "set app.url = '********'",
+		"create changefeed for t into 'https://h/key' with a=1": "create changefeed for t into '********' with a=1",
+		"alter role x password 'cut":                            "alter role x password ...",
+	} {
+		require.True(t, hasSecrets(query), query)
+		require.Equal(t, want, hideStrings(query))
+	}
+	require.False(t, hasSecrets("select 'https://example.com/a:b@c' from t"))
+	for query, want := range map[string]string{
+		"alter role x password secret":           "alter role x password ...",
+		"alter role x password 'a'b'":            "alter role x password ...",
+		"backup into s3://key:secret@bucket/dir": "backup into s3 ...",
+	} {
+		require.Equal(t, want, hideMistyped(query))
+	}
+}

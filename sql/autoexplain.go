@@ -2,6 +2,7 @@ package sql
 
 import (
 	"math/rand/v2"
+	"runtime/debug"
 	"strings"
 	"time"
 
@@ -12,6 +13,9 @@ import (
 )
 
 // This file logs the plans of slow statements, like PostgreSQL's library auto_explain.
+
+// partBytes is a low estimate of the text for each node and expression of a plan.
+const partBytes = 8
 
 // load executes LOAD.
 func (s *Session) load(st *ast.Load) error {
@@ -62,7 +66,9 @@ func (s *Session) logPlan(c *compiled, text string, secret bool, took time.Durat
 	if changed := s.vars.Explained(); a.Settings && len(changed) > 0 {
 		facts = append(facts, explain.Fact{Key: "Settings", Settings: changed})
 	}
-	opt := explain.Options{Costs: true, Verbose: a.Verbose, Stats: stats, Timing: a.Timing, IndexColumn: s.indexColumn}
+	opt := explain.Options{
+		Costs: true, Verbose: a.Verbose, Stats: stats, Timing: a.Timing, PartsMax: loggedBytesMax / partBytes, IndexColumn: s.indexColumn,
+	}
 	render := func() string { return explain.Logged(a.Format, shorten(text, loggedBytesMax/2), c.plan, opt, facts) }
 	// The plan may have secrets that the text has not, such as the values of parameters.
 	plan := s.printSafely(render)
@@ -85,7 +91,7 @@ func (s *Session) logPlan(c *compiled, text string, secret bool, took time.Durat
 func (s *Session) printSafely(print func() string) (text string) {
 	defer func() {
 		if r := recover(); r != nil {
-			s.srv.cfg.Logger.Debug("cannot print a plan", "panic", r)
+			s.srv.cfg.Logger.Error("panic while printing a plan", "panic", r, "stack", string(debug.Stack()))
 			text = "(cannot be printed)"
 		}
 	}()

@@ -34,6 +34,12 @@
 // of it (mayRetry, repeat.go). Otherwise the client gets 40001 and has to repeat the transaction. All errors pass through
 // Session.failed, which turns them into *sqlstate.Error.
 //
+// # Logging
+//
+// Each message of the client runs between beginMessage and endMessage, which log it if the settings ask for this
+// (statementlog.go). autoexplain.go logs plans, and lockwatch.go waits for locks. With the default settings, none of them
+// allocates, locks or reads the clock.
+//
 // # Frames
 //
 // Functions, triggers and expressions of the catalog run in a frame (frame.go). The frame determines the current role, what the

@@ -259,7 +259,8 @@ func (c *compiled) epoch() uint64 { return 1 + c.generation + c.statistics }
 // samplePlan returns the text of a plan for spanlite_statements.
 func (s *Session) samplePlan(p *plan.Physical) string {
 	text := s.printSafely(func() string {
-		return strings.Join(explain.Text(p, explain.Options{Costs: true, NoConstants: true, IndexColumn: s.indexColumn}), "\n")
+		opt := explain.Options{Costs: true, NoConstants: true, PartsMax: statementPlanMax / partBytes, IndexColumn: s.indexColumn}
+		return strings.Join(explain.Text(p, opt), "\n")
 	})
 	return shorten(text, statementPlanMax)
 }

@@ -23,6 +23,9 @@ type Options struct {
 	Timing bool
 	// NoConstants prints a question mark instead of each constant, because constants may be secret.
 	NoConstants bool
+	// PartsMax limits the number of nodes and expressions, and so the time that a huge plan takes. Dots stand for the others. 0
+	// means no limit.
+	PartsMax int
 	// Names resolves the names of objects in constants of types such as regclass. If it is nil, OIDs are printed.
 	Names types.Names
 	// IndexColumn returns the text of the n-th key of an index, which is an expression. n begins at 1.
@@ -104,6 +107,14 @@ type explainer struct {
 	outer  [][]plan.PhysCol
 	inits  int
 	subNos map[int]int
+	// parts counts the nodes and expressions so far.
+	parts int
+}
+
+// omits counts a node or an expression, and reports whether it exceeds Options.PartsMax.
+func (e *explainer) omits() bool {
+	e.parts++
+	return e.opt.PartsMax > 0 && e.parts > e.opt.PartsMax
 }
 
 // body returns the indentation of a node's properties and of its children's arrows. at is the indentation of the node's own
@@ -198,6 +209,10 @@ func (e *explainer) measured(n plan.PhysNode, props []string) []string {
 
 // node prints a node and the nodes below it.
 func (e *explainer) node(n plan.PhysNode, at int, label string, top bool) {
+	if e.omits() {
+		e.head(n, at, label, "...")
+		return
+	}
 	switch n := n.(type) {
 	case *plan.PTableScan:
 		if n.Index.Inverted() {
@@ -827,6 +842,9 @@ func (e *explainer) computed(x expr.Expr, cols []plan.PhysCol) string {
 
 // text prints an expression as PostgreSQL's EXPLAIN does.
 func (e *explainer) text(x expr.Expr, cols []plan.PhysCol) string {
+	if e.omits() {
+		return "..."
+	}
 	list := func(es []expr.Expr) string {
 		parts := make([]string, len(es))
 		for i, a := range es {

@@ -15,6 +15,7 @@ func TestFingerprint(t *testing.T) {
 		"select $2::int, 'x', E'\\n', interval '1 day', $1":                             "select $2::int, $3, $4, interval $5, $1",
 		"insert into t values (1, 'a'), (2, 'b')":                                       "insert into t values ($1, $2), ($3, $4)",
 		"select k, count(*) from t group by 1 having count(*) > 5 order by 2 desc, 1":   "select k, count(*) from t group by 1 having count(*) > $1 order by 2 desc, 1",
+		"with w as materialized (select 'x', 1) table w":                                "with w as materialized (select $1, $2) table w",
 		"select f(1, g(2)) order by (select 3)":                                         "select f($1, g($2)) order by (select $3)",
 	} {
 		_, got := Fingerprint(sql)

@@ -40,3 +40,42 @@ func TestMemory(t *testing.T) {
 		t.Errorf("%d bytes are held for the same values as before, not %d", held, kept)
 	}
 }
+
+// TestReload checks that new values of ALTER SYSTEM replace only defaults and its own earlier values.
+func TestReload(t *testing.T) {
+	s := New()
+	for _, err := range []error{
+		s.AssignStartup("log_statement", "ddl", SystemSource),
+		s.AssignStartup("log_duration", "on", SystemSource),
+		s.AssignStartup("work_mem", "1MB", "user"),
+		s.Assign("statement_timeout", "0", false), // the same value as the default
+		s.Assign("lock_timeout", "1s", false),
+		s.Reset("lock_timeout", false),
+	} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.EndTxn(true)
+	s.Reload(map[string]string{
+		"log_statement": "all", "work_mem": "2MB", "statement_timeout": "5s", "lock_timeout": "2s", "app.mode": "x",
+		"log_lock_waits": "perhaps", "shared_preload_libraries": "auto_explain",
+	})
+	expect := func(values map[string]string) {
+		t.Helper()
+		for name, want := range values {
+			if got, _ := s.Get(name); got != want {
+				t.Errorf("%s is %q, not %q", name, got, want)
+			}
+		}
+	}
+	expect(map[string]string{
+		"log_statement": "all", "log_duration": "off", "work_mem": "1MB", "statement_timeout": "0", "lock_timeout": "2s",
+		"app.mode": "x", "log_lock_waits": "off",
+	})
+	if s.Log.Statements != AllStatements || !s.AutoExplain.Loaded {
+		t.Errorf("the values have no effect: %+v, %+v", s.Log, s.AutoExplain)
+	}
+	s.ResetAll()
+	expect(map[string]string{"statement_timeout": "5s", "work_mem": "1MB"})
+}
