@@ -21,9 +21,9 @@
 //
 // # Cost
 //
-// A node sends one batch of two writes for each interval, without a transaction. An idle node writes only one row, of about 100
-// bytes. Rows are not overwritten unless a sample is late, and old ones are removed with kv.OpClear. So there are neither old
-// versions nor tombstones to collect.
+// A node sends one batch with at most two rows for each interval, without a transaction. A row of metrics has 100 to 300 bytes.
+// Rows are not overwritten unless a sample is late, and old ones are removed with kv.OpClear. So there are neither old versions nor
+// tombstones to collect.
 //
 // While the node cannot write, its samples wait in memory until they are too old for the finest tier. They are lost if the node
 // ends meanwhile.

@@ -214,7 +214,7 @@ func TestWaitingSamplesAreBounded(t *testing.T) {
 		db := new(memoryDB)
 		db.down.Store(true)
 		defer startNode(t, db, 2)()
-		time.Sleep(5*time.Hour + 9*time.Second)
+		time.Sleep(2*time.Hour + 10*time.Minute + 9*time.Second)
 		db.down.Store(false)
 		time.Sleep(5 * time.Second)
 		rows, _ := db.counts()

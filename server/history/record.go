@@ -9,7 +9,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/store"
@@ -45,9 +44,8 @@ type recorder struct {
 	// last has the metrics at the last sample. end is the end of its interval.
 	last NodeSample
 	end  time.Time
-	// nodeRows and rangeRows wait to be written. Their age is limited by the finest tiers, and this bounds their number.
-	nodeRows  []Row[NodeSample]
-	rangeRows []Row[RangeSample]
+	// waiting has the rows that are not written yet. They expire like those of the finest tiers, which bounds their number.
+	waiting []waitingRow
 	// maintained is the multiple of maintenanceInterval up to which the last roll-up went.
 	maintained time.Time
 }
@@ -87,38 +85,39 @@ func (r *recorder) sample(end time.Time) {
 		return // the clock was set back; the next new interval gets the counts
 	}
 	now, covered := r.gather(), min(end.Sub(r.end), sampleInterval)
-	r.nodeRows = append(nodeSeries.recent(r.nodeRows, end), Row[NodeSample]{end, r.Node, covered, now.since(r.last)})
+	r.waiting = slices.DeleteFunc(r.waiting, func(w waitingRow) bool { return !end.Before(w.expires) })
+	r.waiting = append(r.waiting, nodeSeries.waiting(Row[NodeSample]{end, r.Node, covered, now.since(r.last)}))
 	r.last, r.end = now, end
 
 	var busy RangeSample
 	for _, l := range r.BusyRanges() {
 		busy = append(busy, RangeWork{l.Span, fromSeconds(l.Load / 1000 * covered.Seconds()), int64(l.QPS*covered.Seconds() + 0.5)})
 	}
-	if r.rangeRows = rangeSeries.recent(r.rangeRows, end); len(busy) > 0 {
-		busiest := slices.Clone(mergeRangeSamples([]RangeSample{busy}))
-		r.rangeRows = append(r.rangeRows, Row[RangeSample]{end, r.Node, covered, busiest})
+	if len(busy) > 0 {
+		r.waiting = append(r.waiting, rangeSeries.waiting(Row[RangeSample]{end, r.Node, covered, mergeRangeSamples([]RangeSample{busy})}))
 	}
 }
 
-// recent removes the rows that are too old for the finest tier.
-func (s series[S]) recent(rows []Row[S], now time.Time) []Row[S] {
-	return slices.DeleteFunc(rows, func(r Row[S]) bool { return now.Sub(r.End) >= s.tiers[0].keep })
+// waitingRow is an encoded row of a finest tier.
+type waitingRow struct {
+	row     encodedRow
+	expires time.Time
+}
+
+func (s series[S]) waiting(r Row[S]) waitingRow {
+	return waitingRow{s.encoded(0, r), r.End.Add(s.tiers[0].keep)}
 }
 
 // store writes the waiting rows. It also maintains the table if this is due.
 func (r *recorder) store(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
-	var puts []kv.Op
-	for _, row := range r.nodeRows {
-		puts = append(puts, nodeSeries.put(0, row))
+	rows := make([]encodedRow, len(r.waiting))
+	for i, w := range r.waiting {
+		rows[i] = w.row
 	}
-	for _, row := range r.rangeRows {
-		puts = append(puts, rangeSeries.put(0, row))
-	}
-	written, err := write(ctx, r.DB, puts)
-	ofNode := min(written, len(r.nodeRows))
-	r.nodeRows, r.rangeRows = slices.Delete(r.nodeRows, 0, ofNode), slices.Delete(r.rangeRows, 0, written-ofNode)
+	written, err := write(ctx, r.DB, rows)
+	r.waiting = slices.Delete(r.waiting, 0, written)
 	if err != nil {
 		return err
 	}

@@ -164,31 +164,33 @@ func (s series[S]) rollUp(ctx context.Context, db DB, level int, now time.Time) 
 	if err != nil {
 		return err
 	}
-	var puts []kv.Op
+	var rows []encodedRow
 	for _, r := range s.improvements(coarse, finer, next.step) {
-		puts = append(puts, s.put(level+1, r))
+		rows = append(rows, s.encoded(level+1, r))
 	}
-	_, err = write(ctx, db, puts)
+	_, err = write(ctx, db, rows)
 	return err
 }
 
-// put returns the operation that stores a row.
-func (s series[S]) put(level int, r Row[S]) kv.Op {
-	return kv.Op{Kind: kv.OpPut, Key: s.tiers[level].key(r.End, r.Node), Value: s.encode(r)}
+type encodedRow struct{ key, value []byte }
+
+func (s series[S]) encoded(level int, r Row[S]) encodedRow {
+	return encodedRow{s.tiers[level].key(r.End, r.Node), s.encode(r)}
 }
 
-// write sends puts in batches of bounded size, and returns how many it has certainly written. It is safe to repeat the others,
-// because they write the same values again.
-func write(ctx context.Context, db DB, puts []kv.Op) (written int, err error) {
-	for written < len(puts) {
-		end := written
-		for size := 0; end < len(puts) && size < batchBytes; end++ {
-			size += len(puts[end].Key) + len(puts[end].Value)
+// write stores rows in batches of bounded size, and returns how many it has certainly stored. It is safe to write the others again,
+// because their values stay the same.
+func write(ctx context.Context, db DB, rows []encodedRow) (written int, err error) {
+	b, size := new(kv.Batch), 0
+	for i, r := range rows {
+		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpPut, Key: r.key, Value: r.value})
+		if size += len(r.key) + len(r.value); size < batchBytes && i+1 < len(rows) {
+			continue
 		}
-		if err := db.Send(ctx, &kv.Batch{Ops: slices.Clone(puts[written:end])}); err != nil {
+		if err := db.Send(ctx, b); err != nil {
 			return written, err
 		}
-		written = end
+		b, size, written = new(kv.Batch), 0, i+1
 	}
 	return written, nil
 }
