@@ -184,12 +184,6 @@ func TestKeyText(t *testing.T) {
 	}
 }
 
-func TestSnakeCase(t *testing.T) {
-	for in, want := range map[string]string{"GCBytes": "gc_bytes", "OnePhase": "one_phase", "Reads": "reads", "QPS": "qps", "WriteBPS": "write_bps"} {
-		require.Equal(t, want, snakeCase(in))
-	}
-}
-
 func TestVerifier(t *testing.T) {
 	c, err := parseVerifier("SCRAM-SHA-256$4096:QnCBpPxqlZFYvkC5JCXLcg==$V9hYVBkhPrWxeHPGPk3MdHSSYlNvqfJwJpbHpAXQ8XA=:GRwhRSnSGDgEu5xIx7sg5XBUNnd8rdiA4DqwTBGOhNw=")
 	require.NoError(t, err)

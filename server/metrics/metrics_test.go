@@ -71,3 +71,9 @@ func TestProbe(t *testing.T) {
 		require.Empty(t, p.collect())
 	})
 }
+
+func TestSnakeCase(t *testing.T) {
+	for in, want := range map[string]string{"GCBytes": "gc_bytes", "OnePhase": "one_phase", "Reads": "reads", "QPS": "qps", "WriteBPS": "write_bps"} {
+		require.Equal(t, want, snakeCase(in))
+	}
+}
