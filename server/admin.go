@@ -57,6 +57,7 @@ func (n *Node) handleDrain(ctx context.Context, req nodeRequest) (nodeReply, err
 	if err := n.registry.SetState(ctx, n.dist, n.identity.Node, liveness.Draining); err != nil {
 		return nodeReply{}, err
 	}
+	_ = n.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
 	waitCtx, cancel := context.WithTimeout(ctx, drainCallTimeout)
 	defer cancel()
 	unfinished := n.Drain(waitCtx)

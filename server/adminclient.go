@@ -146,12 +146,6 @@ func (c *AdminClient) Unreadable(ctx context.Context) ([]string, error) {
 	return adminCall[[]string](ctx, c, callUnreadable, none{})
 }
 
-// Report returns files that help others to find the cause of a problem on a node. They have metrics, ranges and stacks, but no
-// data of users.
-func (c *AdminClient) Report(ctx context.Context, node uint32) ([]ReportFile, error) {
-	return adminCall[[]ReportFile](ctx, c, callNodeReport, nodeRequest{keys.NodeID(node)})
-}
-
 func (c *AdminClient) rangeCall(ctx context.Context, req rangeRequest) (warning string, err error) {
 	reply, err := adminCall[store.AdminReply](ctx, c, callRangeAdmin, req)
 	return reply.Warning, err
@@ -174,7 +168,7 @@ func (c *AdminClient) describe(err error) error {
 		if isUnknownCall(err) {
 			return fmt.Errorf("the node at %s has an earlier release without this command: use --host to name another node", c.addr)
 		}
-		return errors.New(remote.Message)
+		return errors.New(strings.TrimPrefix(remote.Message, "remote: ")) // the node may have forwarded the call
 	}
 	e, ok := errors.AsType[*rpc.CallError](err)
 	if !ok {

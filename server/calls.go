@@ -65,7 +65,8 @@ const (
 	callNodeRebuild      = "node.rebuild"      // nodeRequest -> rebuildReply
 	callNodeRecommission = "node.recommission" // nodeRequest -> nodeReply
 	callNodesChanged     = "node.changed"      // reads the states of the nodes
-	callNodeReport       = "node.report"       // nodeRequest -> []ReportFile
+	callNodeReport       = "node.report"       // reportRequest -> []report.File
+	callClusterReport    = "cluster.report"    // -> []report.File
 	callRangeList        = "range.list"        // -> []ListedRange
 	callRangeAdmin       = "range.admin"       // rangeRequest -> store.AdminReply
 )
@@ -207,6 +208,7 @@ func (n *Node) registerCalls() {
 	handle(n, callNodeRecommission, running(n, n.handleRecommission))
 	handle(n, callNodesChanged, running(n, n.handleNodesChanged))
 	handle(n, callNodeReport, running(n, n.handleReport))
+	handle(n, callClusterReport, running(n, n.handleClusterReport))
 	handle(n, callRangeList, running(n, func(ctx context.Context, _ none) ([]ListedRange, error) { return n.listRanges(ctx) }))
 	handle(n, callRangeAdmin, running(n, n.handleRange))
 	handle(n, callUnreadable, running(n, func(context.Context, none) ([]string, error) {

@@ -77,6 +77,8 @@ var endPoints = map[string]audience{
 	"call catalog.fences":       administrators,
 	"call catalog.unfence":      administrators,
 	"call catalog.unreadable":   administrators,
+	"call cluster.report":       administrators,
+	"call doctor.farewell":      administrators,
 	"call doctor.findings":      administrators,
 	"call doctor.vitals":        administrators,
 	"call first-range":          administrators,

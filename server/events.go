@@ -39,7 +39,7 @@ const (
 // openLog creates the log. Its lines name the node by its address until the node knows its id.
 func (n *Node) openLog() {
 	n.journal = events.NewJournal()
-	n.lines = events.NewLog(n.cfg.Logger.Handler(), n.journal, n.cfg.ListenAddr)
+	n.lines = events.NewLog(n.tail.Handler(n.cfg.Logger.Handler()), n.journal, n.cfg.ListenAddr)
 	n.log = n.lines.Logger()
 	n.tally = clusterwatch.NewTally(n.log)
 	if n.cfg.CaptureLogs {

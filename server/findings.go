@@ -11,9 +11,11 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server/doctor"
+	"github.com/spanlite/spanlite/server/report"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -41,9 +43,12 @@ const (
 	rangesWatchEvery = time.Minute
 )
 
-// diagnosis has what a node remembers for findings.
+// diagnosis has what a node remembers for findings and reports.
 type diagnosis struct {
 	diskWatch doctor.DiskWatch
+	farewells farewells
+	// tail has the last lines of the log, for reports.
+	tail report.Tail
 
 	lastFacts    recent[doctor.Facts]
 	lastVitals   recent[doctor.Vitals]
@@ -82,6 +87,7 @@ func (c *AdminClient) Diagnose(ctx context.Context) (Diagnosis, error) {
 
 func (n *Node) registerDoctorCalls() {
 	handle(n, callVitals, running(n, func(ctx context.Context, _ none) (*doctor.Vitals, error) { return n.vitals(ctx), nil }))
+	handle(n, callFarewell, running(n, n.handleFarewell))
 	handle(n, callFindings, running(n, func(ctx context.Context, _ none) (Diagnosis, error) {
 		return Diagnosis{Findings: doctor.Examine(n.facts(ctx, 0)), SQLAddr: n.SQLAddr()}, nil
 	}))
@@ -149,6 +155,7 @@ func (n *Node) nodeFacts() (nodes []doctor.Node) {
 		nodes = append(nodes, doctor.Node{
 			ID: s.Node, Addr: s.Addr, Release: s.Version, State: doctor.State(s.State.String()), Down: s.Down, Silent: s.Silent,
 			Impaired: n.store.Host().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Node],
+			DiskFailed:    n.farewells.has(s.Node, s.StartedMicros),
 			Stuck:         s.State == liveness.Decommissioning && n.checkDecommission(s.Store) != nil,
 			CapacityBytes: s.Load.CapacityBytes, AvailableBytes: s.Load.AvailableBytes, ReserveBytes: store.SpaceReserve(s.Load.CapacityBytes),
 		})
@@ -162,8 +169,18 @@ func (n *Node) askVitals(ctx context.Context, node *doctor.Node) {
 		return
 	}
 	var err error
-	node.Vitals, err = call[*doctor.Vitals](ctx, n.dialer, node.ID, callVitals, none{})
+	node.Vitals, err = callSick[*doctor.Vitals](ctx, n, node.ID, callVitals, none{})
 	node.EarlierRelease = isUnknownCall(err)
+}
+
+// callSick is like call, but also reaches a node whose disk hangs. The dialer refuses such a node as silent, although it can answer
+// calls that need no disk. The call may run twice.
+func callSick[Reply any](ctx context.Context, n *Node, to keys.NodeID, name string, req any) (Reply, error) {
+	reply, err := call[Reply](ctx, n.dialer, to, name, req)
+	if addr, ok := n.registry.NodeAddr(to); ok && isA[*rpc.CallError](err) && !n.isDown(to) {
+		return callAddr[Reply](ctx, n.dialer, addr, name, req)
+	}
+	return reply, err
 }
 
 // countStranded counts the ranges that have replicas only on nodes that are down.

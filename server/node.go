@@ -589,6 +589,7 @@ func (n *Node) spawn(f func(ctx context.Context)) {
 // fatal reports an error after which the node must stop. It also ends a start in progress.
 func (n *Node) fatal(err error) {
 	n.abortStart(err)
+	n.sayFarewell(err)
 	err = n.damaged(err)
 	n.log.Error("this node ends because of an error; start it again when the cause is removed", events.About(events.Node, nil), "error", err)
 	select {

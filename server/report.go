@@ -1,54 +1,128 @@
 package server
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
-	"encoding/json"
-	"fmt"
+	"errors"
 	"net/http/httptest"
-	"runtime/pprof"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
 
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/doctor"
+	"github.com/spanlite/spanlite/server/events"
+	"github.com/spanlite/spanlite/server/report"
+	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/parser"
+	"github.com/spanlite/spanlite/sql/settings"
 )
 
-// ReportFile is a file of a report, with which others can look for the cause of a problem on a node.
-type ReportFile struct {
-	Name    string `json:"name"`
-	Content []byte `json:"content"`
+// This file chooses the contents of 'spanlite debug zip'. Package report has the rules for them.
+
+const (
+	// reportTimeout limits the time for the files of a report, besides the profile of the processor.
+	reportTimeout = 10 * time.Second
+	// CPUProfileMax is the longest profile of the processor in a report.
+	CPUProfileMax = 30 * time.Second
+)
+
+var (
+	errNoQuorum = errors.New("it needs a quorum")
+	errNoSQL    = errors.New("the node is still starting")
+)
+
+// reportRequest asks for the report of a node. The previous release ignores CPU.
+type reportRequest struct {
+	nodeRequest
+	CPU time.Duration `json:"cpu,omitempty"`
 }
 
-// handleReport returns the metrics, ranges and stacks of a node. It is safe to pass them on: they have no rows, keys, texts of
-// statements or secrets.
-func (n *Node) handleReport(ctx context.Context, req nodeRequest) ([]ReportFile, error) {
-	if req.Node != 0 && req.Node != n.identity.Node {
-		return call[[]ReportFile](ctx, n.dialer, req.Node, callNodeReport, req)
-	}
-	metrics := httptest.NewRecorder()
-	n.metricsHandler().ServeHTTP(metrics, httptest.NewRequestWithContext(ctx, "GET", "/metrics", nil))
-	files := []ReportFile{{"version.txt", []byte(Version() + "\n")}, {"metrics.txt", metrics.Body.Bytes()}}
+// Report returns the files with which others can look for the cause of a problem on a node. They have no secrets or rows. The
+// processor is profiled for the duration cpu.
+func (c *AdminClient) Report(ctx context.Context, node uint32, cpu time.Duration) ([]report.File, error) {
+	return adminCall[[]report.File](ctx, c, callNodeReport, reportRequest{nodeRequest{keys.NodeID(node)}, cpu})
+}
 
+// ClusterReport is like Report, for the files that describe the whole cluster.
+func (c *AdminClient) ClusterReport(ctx context.Context) ([]report.File, error) {
+	return adminCall[[]report.File](ctx, c, callClusterReport, none{})
+}
+
+// handleReport returns the files of a node. They need no quorum.
+func (n *Node) handleReport(ctx context.Context, req reportRequest) ([]report.File, error) {
+	if req.Node != 0 && req.Node != n.identity.Node {
+		return callSick[[]report.File](ctx, n, req.Node, callNodeReport, req)
+	}
+	parts := []report.Part{
+		{Name: "version.txt", Read: func(context.Context) (any, error) { return []byte(Version() + "\n"), nil }},
+		{Name: "flags.json", Read: func(context.Context) (any, error) { return n.currentConfig().Flags, nil }},
+		{Name: "log.txt", Read: func(context.Context) (any, error) { return n.tail.Bytes(), nil }},
+		{Name: "vitals.json", Read: func(ctx context.Context) (any, error) { return n.vitals(ctx), nil }},
+		{Name: "metrics.txt", Read: n.withSQL(n.reportMetrics)},
+		{Name: "replicas.json", Read: n.reportReplicas},
+		{Name: "statements.json", Read: n.withSQL(n.reportStatements)},
+	}
+	if n.cfg.LogFile != "" {
+		parts = append(parts, report.Part{Name: "logfile.txt", Read: func(context.Context) (any, error) { return report.ReadLog(n.cfg.LogFile) }})
+	}
+	cpu := min(max(req.CPU, 0), CPUProfileMax)
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout+cpu)
+	defer cancel()
+	return report.Collect(ctx, n.spawn, append(parts, report.Profiles(cpu)...)), nil
+}
+
+func (n *Node) handleClusterReport(ctx context.Context, _ none) ([]report.File, error) {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	return report.Collect(ctx, n.spawn, []report.Part{
+		{Name: "findings.json", Read: func(ctx context.Context) (any, error) { return doctor.Examine(n.facts(ctx, 0)), nil }},
+		{Name: "settings.json", Read: n.withSQL(n.reportSettings)},
+		{Name: "jobs.json", Read: n.withQuorum(n.reportJobs)},
+		{Name: "events.json", Read: n.withQuorum(n.reportEvents)},
+	}), nil
+}
+
+type reportReader = func(context.Context) (any, error)
+
+// withSQL wraps a reader that needs the SQL layer.
+func (n *Node) withSQL(read reportReader) reportReader {
+	return func(ctx context.Context) (any, error) {
+		if n.stage.Load() < stageSQL {
+			return nil, errNoSQL
+		}
+		return read(ctx)
+	}
+}
+
+// withQuorum wraps a reader that would wait for a quorum.
+func (n *Node) withQuorum(read reportReader) reportReader {
+	return func(ctx context.Context) (any, error) {
+		if n.cutOff() {
+			return nil, errNoQuorum
+		}
+		return n.withSQL(read)(ctx)
+	}
+}
+
+func (n *Node) reportMetrics(ctx context.Context) (any, error) {
+	page := httptest.NewRecorder()
+	n.metricsHandler().ServeHTTP(page, httptest.NewRequestWithContext(ctx, "GET", "/metrics", nil))
+	return page.Body.Bytes(), nil
+}
+
+func (n *Node) reportReplicas(context.Context) (any, error) {
 	infos := n.store.Infos()
 	for i := range infos {
-		d := &infos[i].Desc
-		d.Start, d.End = withoutRow(d.Start), withoutRow(d.End)
+		r := &infos[i]
+		r.Desc.Start, r.Desc.End = withoutRow(r.Desc.Start), withoutRow(r.Desc.End)
+		r.Error, r.LastChange = report.Scrub(r.Error), report.Scrub(r.LastChange)
 	}
-	replicas, err := json.MarshalIndent(infos, "", "  ")
-	if err != nil {
-		return nil, fmt.Errorf("describe the replicas: %w", err)
-	}
-	files = append(files, ReportFile{"replicas.json", replicas})
-	for _, p := range []struct {
-		name, file string
-		debug      int
-	}{{"goroutine", "goroutines.txt", 1}, {"heap", "heap.pprof", 0}} {
-		var b bytes.Buffer
-		if err := pprof.Lookup(p.name).WriteTo(&b, p.debug); err != nil {
-			return nil, fmt.Errorf("profile %s: %w", p.name, err)
-		}
-		files = append(files, ReportFile{p.file, b.Bytes()})
-	}
-	return files, nil
+	return infos, nil
 }
 
 // withoutRow removes the row from a range's boundary. The table and the index remain.
@@ -58,4 +132,130 @@ func withoutRow(k keys.Key) keys.Key {
 		return k
 	}
 	return keys.IndexPrefix(nil, table, binary.BigEndian.Uint32(rest))
+}
+
+// objectNamed returns the name of a role or a database, or "" if it is gone.
+func (n *Node) objectNamed(id catalog.ID) string {
+	if d := n.catalog.Snapshot().ByID(id); d != nil {
+		return d.Head().Name
+	}
+	return ""
+}
+
+func (n *Node) reportStatements(context.Context) (any, error) {
+	type statement struct {
+		QueryID  int64   `json:"queryid"`
+		Role     string  `json:"role"`
+		Database string  `json:"database"`
+		Query    string  `json:"query"`
+		Calls    int64   `json:"calls"`
+		Rows     int64   `json:"rows"`
+		Retries  int64   `json:"retries"`
+		Total    float64 `json:"total_ms"`
+		Max      float64 `json:"max_ms"`
+	}
+	list := []statement{}
+	for _, s := range n.sql.Statistics(sql.StatisticsRequest{Statements: true}).Statements {
+		list = append(list, statement{
+			s.ID, n.objectNamed(s.User), n.objectNamed(s.Database), withoutConstants(s.Text), s.Calls, s.Rows, s.Retries, s.Total, s.Max,
+		})
+	}
+	slices.SortFunc(list, func(a, b statement) int { return cmp.Compare(b.Total, a.Total) })
+	return list, nil
+}
+
+// integer matches the numbers that a fingerprint keeps, because they look like the modifiers of a type or like positions.
+var integer = regexp.MustCompile(`([^\w$])\d+`)
+
+// withoutConstants removes constants and comments from a statement. pg_stat_statements keeps all comments, and the constants of
+// statements without a plan.
+func withoutConstants(text string) string {
+	_, text = parser.Fingerprint(parser.WithoutStrings(text, "''"))
+	return integer.ReplaceAllString(text, "${1}?")
+}
+
+// reportSettings returns the settings that the catalog has for the cluster, for databases and for roles.
+func (n *Node) reportSettings(context.Context) (any, error) {
+	type setting struct {
+		Role     string `json:"role,omitempty"`
+		Database string `json:"database,omitempty"`
+		Name     string `json:"name"`
+		Value    string `json:"value"`
+	}
+	list := []setting{}
+	add := func(role, database string, params []catalog.Param) {
+		for _, p := range params {
+			// A string can be secret, such as hba_rules or a setting of an application.
+			if v, ok := settings.Lookup(p.Name); !ok || v.Kind == settings.String && !strings.HasPrefix(v.Name, "spanlite.") {
+				p.Value = report.Hidden
+			}
+			list = append(list, setting{role, database, p.Name, p.Value})
+		}
+	}
+	for d := range n.catalog.Snapshot().All {
+		switch d := d.(type) {
+		case *catalog.Cluster:
+			add("", "", d.System)
+			add("ALL", "", d.Settings)
+		case *catalog.Database:
+			add("", d.Name, d.Settings)
+		case *catalog.Role:
+			add(d.Name, "", d.Settings)
+			for _, s := range d.DatabaseSettings {
+				add(d.Name, n.objectNamed(s.Database), s.Settings)
+			}
+		}
+	}
+	return list, nil
+}
+
+func (n *Node) reportJobs(ctx context.Context) (any, error) {
+	changes, err := n.schema.Jobs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	others, err := n.jobs.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	type row struct {
+		Job       uint64      `json:"job"`
+		Kind      string      `json:"kind"`
+		Status    string      `json:"status"`
+		Node      keys.NodeID `json:"node"`
+		Created   time.Time   `json:"created"`
+		Finished  time.Time   `json:"finished,omitzero"`
+		Fraction  float64     `json:"fraction_done,omitempty"`
+		HighWater time.Time   `json:"high_water,omitzero"`
+		Protected time.Time   `json:"protected,omitzero"`
+		SQLState  string      `json:"sqlstate,omitempty"`
+		Error     string      `json:"error,omitempty"`
+	}
+	list := []row{}
+	for _, j := range append(changes, others...) {
+		r := row{
+			j.ID, j.Kind.String(), j.Status.String(), j.Node, timeOrZero(j.Created), timeOrZero(j.Finished), j.Fraction,
+			timeOrZero(j.HighWater), timeOrZero(j.Protected), string(j.Code), report.Scrub(j.Error),
+		}
+		// Only backups copy data without decoding it.
+		if j.Error != "" && j.Kind != job.Backup && j.Kind != job.Schedule {
+			r.Error = report.Hidden
+		}
+		list = append(list, r)
+	}
+	return list, nil
+}
+
+func (n *Node) reportEvents(ctx context.Context) (any, error) {
+	list, err := n.journal.Read(ctx, sql.CatalogDB(n.db))
+	for i := range list {
+		e := &list[i]
+		message, details, found := strings.Cut(e.Message, " (")
+		e.Subject, e.Message = report.Scrub(e.Subject), report.ScrubMessage(message)
+		// The errors of jobs, and of the conversion of a database, may come from the work of a user.
+		if found && e.Kind != events.Job && !strings.Contains(details, "database: ") {
+			e.Message += " (" + report.Scrub(details)
+		}
+	}
+	return list, err
 }

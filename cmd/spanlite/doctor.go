@@ -75,7 +75,7 @@ func printFindings(w io.Writer, findings []doctor.Finding, format string) error 
 			fmt.Fprintf(w, "%s: %s [%s]\n    $ %s\n    %s\n\n", f.Severity, f.Message, f.Check, f.Remedy, f.Hint)
 		}
 		if problems == 0 {
-			fmt.Fprintln(w, "The cluster is healthy.")
+			fmt.Fprintln(w, "No finding needs attention.")
 		}
 	}
 	switch problems {

@@ -115,6 +115,7 @@ var mayImport = []struct{ pkg, may string }{
 
 	// A node and its users. The server connects the layers, so it imports all of them.
 	{"server/doctor", ""},
+	{"server/report", ""},
 	{"server/metrics", "kv/liveness kv/rpc kv/storage kv/store raftgroup/transport sql sql/exec sql/job sql/replication/slot sql/sqlstate sql/subscription"},
 	{"server/tracing", "kv kv/dist kv/rpc sql sql/sqlstate"},
 	{"server/objectstore", ""},
@@ -126,12 +127,12 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/history", "kv kv/store sql/catalog"},
 	{"server/events", "kv sql/catalog"},
 	{"server/clusterwatch", "kv kv/liveness kv/placement server/events"},
-	{"server", "server/backup server/clusterwatch server/events server/doctor server/console server/changefeed server/logfile server/metrics server/keyname server/history server/objectstore server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
+	{"server", "server/backup server/clusterwatch server/events server/doctor server/report server/console server/changefeed server/logfile server/metrics server/keyname server/history server/objectstore server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
 	{".", "pgwire server"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client
 	{"cmd/spanlite/config", ""},
-	{"cmd/spanlite", "server server/backup server/doctor server/logfile server/objectstore sql cmd/spanlite/config cmd/spanlite/workload"}, // sql is only for the types of administrative calls
+	{"cmd/spanlite", "server server/backup server/doctor server/report server/logfile server/objectstore sql cmd/spanlite/config cmd/spanlite/workload"}, // sql is only for the types of administrative calls
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.

@@ -9,8 +9,10 @@ import (
 const (
 	// A disk is slow if its syncs usually take slowSync. Leases move away from it at the same limit.
 	slowSync = 100 * time.Millisecond
-	// A sync that takes stallTime is a stall. A disk is failing if it has had stallsMax of them among its last syncs.
+	// A sync that takes stallTime is a stall. A disk is failing if it has had stallsMax of them among its last syncs, or one that
+	// took longStall.
 	stallTime = time.Second
+	longStall = 5 * time.Second
 	stallsMax = 3
 	// hangTime is how long a write may wait until the disk counts as hanging.
 	hangTime = 2 * time.Second
@@ -120,6 +122,8 @@ func checkDisks(e *exam) {
 		}
 		var f *Finding
 		switch {
+		case n.DiskFailed:
+			f = e.report(Warning, "disk-failed", n.ID, "%s has stopped because its disk has failed.", n.ID)
 		case n.hangs() && n.Vitals == nil:
 			f = e.report(severity, "disk-hangs", n.ID, "%s reports that its disk does not answer, or that its clock has jumped.", n.ID)
 		case n.hangs():
@@ -128,8 +132,8 @@ func checkDisks(e *exam) {
 			f = e.report(Warning, "disk-errors", n.ID, "The disk of %s has recently failed %s.", n.ID, count(d.Errors, "time"))
 		case d.Usual >= slowSync:
 			f = e.report(Warning, "disk-slow", n.ID, "The disk of %s is slow: a sync takes %s.", n.ID, period(d.Usual))
-		case d.Stalls >= stallsMax:
-			f = e.report(Warning, "disk-slow", n.ID, "The disk of %s has recently stalled %d times, for up to %s.", n.ID, d.Stalls, period(d.Longest))
+		case d.Stalls >= stallsMax || d.Longest >= longStall:
+			f = e.report(Warning, "disk-slow", n.ID, "The disk of %s has recently stalled %s, for up to %s.", n.ID, count(d.Stalls, "time"), period(d.Longest))
 		default:
 			continue
 		}

@@ -66,8 +66,12 @@ func TestExamine(t *testing.T) {
 			`critical no-quorum 0: The cluster has no quorum and cannot run statements, because n2 and n3 do not answer.
 			warning node-down 2: n2 has been down for 12 seconds.
 			warning node-down 3: n3 has been down for 12 seconds.`},
+		{"quorum was just lost", 3, func(f *Facts) { f.kill(2, 3); f.n(3).Down, f.n(3).Silent = false, 2*time.Second },
+			`critical no-quorum 0: The cluster has no quorum and cannot run statements, because n2 and n3 do not answer.
+			warning node-down 2: n2 has been down for 12 seconds.
+			notice unchecked 3: n3 has not answered in time, so it was not checked.`},
 		{"unavailable ranges", 5, func(f *Facts) { f.kill(5); f.n(1).Vitals.Unavailable, f.Stranded = 2, 1 },
-			`critical ranges-unavailable 0: 3 ranges are unavailable, because n5 is down.
+			`critical ranges-unavailable 0: 3 ranges are unavailable, because n5 does not answer.
 			warning node-down 5: n5 has been down for 12 seconds.`},
 		{"lasting lack of replicas", 3, func(f *Facts) { f.n(2).Vitals.UnderReplicated = Condition{2, time.Hour} },
 			"warning ranges-under-replicated 0: 2 ranges have had too few replicas for 60 minutes."},
@@ -92,8 +96,11 @@ func TestExamine(t *testing.T) {
 		{"slow disk", 3, func(f *Facts) { f.n(2).Vitals.Disk.Usual = 300 * ms }, "warning disk-slow 2: The disk of n2 is slow: a sync takes 300 ms."},
 		{"stalling disk", 3, func(f *Facts) { f.n(2).Vitals.Disk = Disk{Stalls: 3, Longest: 4 * time.Second} },
 			"warning disk-slow 2: The disk of n2 has recently stalled 3 times, for up to 4 seconds."},
+		{"long stall", 3, func(f *Facts) { f.n(2).Vitals.Disk = Disk{Stalls: 1, Longest: 9 * time.Second} },
+			"warning disk-slow 2: The disk of n2 has recently stalled 1 time, for up to 9 seconds."},
+		{"failed disk", 3, func(f *Facts) { f.kill(2); f.n(2).DiskFailed = true }, "warning disk-failed 2: n2 has stopped because its disk has failed."},
 		{"disk errors", 3, func(f *Facts) { f.n(2).Vitals.Disk.Errors = 2 }, "warning disk-errors 2: The disk of n2 has recently failed 2 times."},
-		{"hanging disk", 3, func(f *Facts) { f.n(2).Vitals.Disk.Waiting = 5 * time.Second },
+		{"hanging disk", 3, func(f *Facts) { f.n(2).Vitals.Disk.Waiting, f.n(2).Vitals.UnderReplicated.Ranges = 5*time.Second, 2 },
 			"warning disk-hangs 2: The disk of n2 has not finished a write for 5 seconds."},
 		{"hanging disk of the only node", 1, func(f *Facts) { f.n(1).Vitals.Disk.Waiting = 5 * time.Second },
 			"critical disk-hangs 1: The disk of n1 has not finished a write for 5 seconds."},

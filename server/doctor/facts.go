@@ -49,6 +49,8 @@ type Node struct {
 	Silent time.Duration
 	// Impaired is true if the last heartbeat said that the node's disk does not answer, or that its clock has jumped.
 	Impaired bool
+	// DiskFailed is true if the node has ended because its disk returned an error.
+	DiskFailed bool
 	// Replicas is the number of replicas on the node. Stuck is true if a decommission has no place for them.
 	Replicas int
 	Stuck    bool

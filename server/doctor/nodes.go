@@ -19,9 +19,12 @@ func (n Node) place() string {
 	return "on the machine of " + n.ID.String() + " (" + n.Addr + ")"
 }
 
+// unheard reports whether a node is down, or will probably count as down in a few seconds.
+func (n Node) unheard() bool { return n.Down || n.Vitals == nil && n.Silent > time.Second }
+
 // lostVoters returns the voters of range 1 that do not work, if they are too many for a quorum.
 func (e *exam) lostVoters() []Node {
-	lost := e.nodes(func(n Node) bool { return slices.Contains(e.Voters, n.ID) && (n.Down || n.hangs()) })
+	lost := e.nodes(func(n Node) bool { return slices.Contains(e.Voters, n.ID) && (n.unheard() || n.hangs()) })
 	if len(e.Nodes) == 1 || len(e.Voters)-len(lost) > len(e.Voters)/2 {
 		return nil
 	}
@@ -40,7 +43,7 @@ func checkDownNodes(e *exam) {
 	for _, n := range e.down() {
 		var f *Finding
 		switch {
-		case n.State == Decommissioning:
+		case n.State == Decommissioning || n.DiskFailed:
 			continue
 		case n.State == Draining:
 			f = e.report(Warning, "node-down", n.ID, "%s was drained, and has been down for %s.", n.ID, period(n.Silent))
@@ -248,7 +251,7 @@ func checkMissingFacts(e *exam) {
 		case n.Vitals != nil && n.Vitals.Starting:
 			e.report(Notice, "node-starting", n.ID, "%s is starting and serves no clients yet.", n.ID).
 				remedy("journalctl --unit=spanlite --lines=20").hint("The log %s says what the node waits for.", n.place())
-		case n.Vitals == nil && !n.Down && !n.Impaired && !n.EarlierRelease:
+		case n.Vitals == nil && !n.Down && !n.Impaired && !n.DiskFailed && !n.EarlierRelease:
 			e.report(Notice, "unchecked", n.ID, "%s has not answered in time, so it was not checked.", n.ID).
 				remedy("spanlite doctor").hint("Try again in some seconds.")
 		}

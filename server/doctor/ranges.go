@@ -5,24 +5,30 @@ import "time"
 // repairTime is how long the cluster may work on the replicas of ranges by itself until that needs attention.
 const repairTime = 10 * time.Minute
 
+// counting returns the nodes whose counts of ranges are valid. A node with a hanging disk has lost the support of the others, and
+// takes them for dead.
+func (e *exam) counting() []Node {
+	return e.nodes(func(n Node) bool { return n.Vitals != nil && !n.hangs() })
+}
+
 func checkUnavailable(e *exam) {
 	ranges := e.Stranded
-	for _, n := range e.answering() {
+	for _, n := range e.counting() {
 		ranges += n.Vitals.Unavailable
 	}
 	// A node that has just started counts all ranges until it hears the others. So a node must be down, too.
-	down := e.down()
-	if ranges == 0 || len(down) == 0 || len(e.lostVoters()) > 0 {
+	if ranges == 0 || len(e.down()) == 0 || len(e.lostVoters()) > 0 {
 		return
 	}
-	e.report(Critical, "ranges-unavailable", 0, "%s unavailable, because %s down.", counted(ranges, "range", "is", "are"), subject(down, "is", "are")).
+	down := e.nodes(func(n Node) bool { return n.Down || n.hangs() || n.Vitals == nil && !n.EarlierRelease })
+	e.report(Critical, "ranges-unavailable", 0, "%s unavailable, because %s not answer.", counted(ranges, "range", "is", "are"), subject(down, "does", "do")).
 		remedy(restart).
 		hint("Run this on the machine of %s: nothing is lost then. 'spanlite range list' shows the tables. Only for nodes that are gone for good, see 'spanlite debug recover --help'.", names(down))
 }
 
 // total adds up a condition of all nodes.
 func (e *exam) total(of func(*Vitals) Condition) (sum Condition) {
-	for _, n := range e.answering() {
+	for _, n := range e.counting() {
 		c := of(n.Vitals)
 		sum.Ranges, sum.For = sum.Ranges+c.Ranges, max(sum.For, c.For)
 	}
@@ -33,11 +39,11 @@ func checkReplication(e *exam) {
 	const check = "ranges-under-replicated"
 	c := e.total(func(v *Vitals) Condition { return v.UnderReplicated })
 	have := counted(c.Ranges, "range", "has", "have")
-	switch down := e.down(); {
+	switch down := e.nodes(func(n Node) bool { return n.unheard() || n.hangs() }); {
 	case c.Ranges == 0 || len(e.lostVoters()) > 0:
 	case len(down) > 0:
 		e.report(Warning, check, 0, "%s too few replicas, so another failure can stop statements.", have).
-			remedy("spanlite node status").hint("Start %s again, or add a node. If there is a spare node, the cluster copies the ranges by itself.", names(down))
+			remedy("spanlite node status").hint("Bring %s back, or add a node. If there is a spare node, the cluster copies the ranges by itself.", names(down))
 	case c.For >= repairTime:
 		e.report(Warning, check, 0, "%s had too few replicas for %s.", have, period(c.For)).
 			remedy("spanlite range list").hint("If the number does not fall, add a node, or free space on the disks.")

@@ -1,0 +1,45 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// A node ends at once if its disk fails, and its log may be on the same disk. So it tells the other nodes, whose findings then name
+// the cause. Like callVitals, the call does not wait for clusterversion.Monitoring.
+
+const callFarewell = "doctor.farewell" // keys.NodeID
+
+// farewellTimeout limits the delay of the end. The delay is safe, because the failed write has not been acknowledged.
+const farewellTimeout = 200 * time.Millisecond
+
+// farewells has the nodes that have ended because their disks have failed, each with the start time in its record at that moment.
+type farewells struct{ started sync.Map }
+
+// sayFarewell tells the other nodes if a fatal error is one of the disk.
+func (n *Node) sayFarewell(err error) {
+	if n.stage.Load() < stageStore || !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.EROFS) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(n.ctx, farewellTimeout)
+	defer cancel()
+	askOthers(ctx, n, callFarewell, n.identity.Node, func(none) {})
+}
+
+func (n *Node) handleFarewell(_ context.Context, id keys.NodeID) (none, error) {
+	if rec, ok := n.registry.Node(id); ok {
+		n.farewells.started.Store(id, rec.StartedMicros)
+	}
+	return none{}, nil
+}
+
+// has reports whether the process of a node that has started at a time has said farewell.
+func (f *farewells) has(id keys.NodeID, startedMicros int64) bool {
+	started, ok := f.started.Load(id)
+	return ok && started == startedMicros
+}

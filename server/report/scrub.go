@@ -1,0 +1,37 @@
+package report
+
+import "regexp"
+
+// Hidden replaces what a report must not contain.
+const Hidden = "[hidden]"
+
+// scrubs has the forms in which the errors of Spanlite and its libraries show data, in the order in which they are removed.
+var scrubs = []struct {
+	pattern     *regexp.Regexp
+	replacement string
+}{
+	// Values can contain quotes and parentheses, so these patterns reach to the last one, or to the end of the text.
+	{regexp.MustCompile(`(?s)\)=\(.*`), ")=" + Hidden},
+	{regexp.MustCompile(`(?s)"(?:.*"|.*)`), Hidden},
+	{regexp.MustCompile(`(?i)\b([a-z][a-z0-9+]*://)\S+`), "${1}" + Hidden},
+	{regexp.MustCompile(`(?i)((?:password|secret|token|key)\w*=)\S+`), "${1}" + Hidden},
+	// Keys are hexadecimal. The short ones end after the table and the index.
+	{regexp.MustCompile(`(/Table/\d+/\d+/)[0-9a-f]+`), "${1}" + Hidden},
+	{regexp.MustCompile(`(^|[^.0-9a-f])[0-9a-f]{16,}`), "${1}" + Hidden},
+}
+
+// singleQuoted matches a text in single quotes. An apostrophe within a word does not begin one.
+var singleQuoted = regexp.MustCompile(`(?s)(^|\W)'.*'`)
+
+// Scrub removes quoted texts, values of keys, URLs and credentials from the text of an error.
+func Scrub(text string) string {
+	return ScrubMessage(singleQuoted.ReplaceAllString(text, "${1}"+Hidden))
+}
+
+// ScrubMessage is like Scrub, for a text that the node has written for operators. It keeps the commands in single quotes.
+func ScrubMessage(text string) string {
+	for _, s := range scrubs {
+		text = s.pattern.ReplaceAllString(text, s.replacement)
+	}
+	return text
+}

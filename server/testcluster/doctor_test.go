@@ -1,0 +1,141 @@
+package testcluster
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/server/doctor"
+)
+
+// These tests cause faults, and check that the findings of package doctor name them. Its own tests cover the checks; these cover the
+// collection of the facts.
+
+// problems returns the findings above notice that a node reports, each as "check/node".
+func problems(t *testing.T, c *Cluster, via int) (list []string) {
+	t.Helper()
+	began := time.Now()
+	require.NoError(t, c.Admin(via, func(a *server.AdminClient) error {
+		d, err := a.Diagnose(t.Context())
+		for _, f := range d.Findings {
+			if f.Severity != doctor.Notice {
+				list = append(list, fmt.Sprintf("%s/%d", f.Check, f.Node))
+			}
+		}
+		return err
+	}))
+	require.Less(t, time.Since(began), 2*time.Second)
+	return list
+}
+
+// awaitProblem waits until a problem is the worst one. "" stands for none.
+func awaitProblem(t *testing.T, c *Cluster, via int, limit time.Duration, want string) {
+	t.Helper()
+	for deadline := time.Now().Add(limit); ; time.Sleep(500 * time.Millisecond) {
+		got := append(problems(t, c, via), "")
+		if got[0] == want {
+			return
+		}
+		require.True(t, time.Now().Before(deadline), "want %q first, got %q", want, got)
+	}
+}
+
+func TestNoFindingsWhileDisturbed(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		require.Empty(t, problems(t, c, 1))
+		exec(t, connect(t, c, 1), "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 100)")
+		defer c.Disturb(1)()
+		for i := range 30 {
+			require.Empty(t, problems(t, c, 1+i%3))
+			time.Sleep(100 * time.Millisecond)
+		}
+	})
+}
+
+func TestFindingsNameTheNode(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		replicated(t, c, 1)
+
+		c.Stall(3)
+		exec(t, connect(t, c, 1), "CREATE TABLE t (id int)")
+		awaitProblem(t, c, 1, 3*time.Second, "disk-hangs/3")
+		time.Sleep(5 * time.Second)
+		awaitProblem(t, c, 3, 0, "disk-hangs/3")
+		require.NoError(t, c.Admin(1, func(a *server.AdminClient) error {
+			_, err := a.Report(t.Context(), 3, 0)
+			return err
+		}))
+		c.Unstall(3)
+		awaitProblem(t, c, 1, 2*time.Second, "disk-slow/3")
+		awaitProblem(t, c, 1, 2*time.Minute, "")
+
+		c.Clock(2).Set(time.Second)
+		awaitProblem(t, c, 1, 5*time.Second, "clock/2")
+		c.Clock(2).Set(0)
+		awaitProblem(t, c, 1, 5*time.Second, "")
+
+		c.Crash(3, CrashMode{})
+		awaitProblem(t, c, 1, 6*time.Second, "node-down/3")
+		c.Crash(2, CrashMode{})
+		awaitProblem(t, c, 1, 3*time.Second, "no-quorum/0")
+	})
+}
+
+func TestFindingsOfAReplacement(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 4})
+		replicated(t, c, 1)
+		require.NoError(t, c.Admin(1, func(a *server.AdminClient) error {
+			_, err := a.Drain(t.Context(), 4)
+			return err
+		}))
+		awaitProblem(t, c, 1, 6*time.Second, "node-drained/4")
+		c.Crash(4, CrashMode{})
+		awaitProblem(t, c, 1, 6*time.Second, "node-down/4")
+		within(t, time.Minute, func() (done bool) {
+			require.NoError(t, c.Admin(1, func(a *server.AdminClient) error {
+				s, err := a.Decommission(t.Context(), 4)
+				done = s.State == "decommissioned"
+				return err
+			}))
+			return done
+		})
+		for via := 1; via <= 3; via++ {
+			require.Empty(t, problems(t, c, via))
+		}
+	})
+}
+
+func TestFindingsOfForgottenWork(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.GCTTL = 2 * time.Minute }})
+		s, idle, waiter := connect(t, c, 1), connect(t, c, 1), connect(t, c, 1)
+		exec(t, s, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0), (2, 0)")
+		exec(t, s, "SELECT pg_create_logical_replication_slot('forgotten', 'test_decoding')")
+		exec(t, s, "BEGIN; UPDATE t SET v = 1 WHERE id = 2; PREPARE TRANSACTION 'forgotten'")
+		exec(t, idle, "BEGIN; UPDATE t SET v = 1 WHERE id = 1")
+		waited := make(chan error)
+		go func() {
+			_, err := waiter.Exec(t.Context(), "UPDATE t SET v = 2 WHERE id = 1")
+			waited <- err
+		}()
+		time.Sleep(doctor.WaitMax - time.Second)
+		require.Empty(t, problems(t, c, 1))
+		time.Sleep(doctor.PreparedAgeMax)
+		require.Equal(t, []string{"idle-transaction/1", "prepared-transaction/0", "gc-held/0"}, problems(t, c, 1))
+		rows := exec(t, s, "SELECT remedy FROM spanlite_findings WHERE severity = 'warning'")
+		var pid int
+		_, err := fmt.Sscanf(rows[0][0], `spanlite sql -e "SELECT pg_terminate_backend(%d)"`, &pid)
+		require.NoError(t, err)
+
+		exec(t, s, fmt.Sprintf("SELECT pg_terminate_backend(%d), pg_drop_replication_slot('forgotten')", pid))
+		exec(t, s, "ROLLBACK PREPARED 'forgotten'")
+		require.NoError(t, <-waited)
+		require.Empty(t, problems(t, c, 1))
+	})
+}
