@@ -192,7 +192,7 @@ func TestErrorRoundTrip(t *testing.T) {
 // reflection.
 func TestEveryFieldIsEncoded(t *testing.T) {
 	opResults := map[string]bool{"Found": true, "Exists": true, "Result": true, "Rows": true, "Resume": true, "Record": true, "Filter": true}
-	local := map[string]bool{"AnyOrder": true, "Rest": true, "Trace": true, "Nearby": true, "Parts": true, "Observations": true} // not sent over the network
+	local := map[string]bool{"AnyOrder": true, "Rest": true, "Trace": true, "TraceSpan": true, "Nearby": true, "Parts": true, "Observations": true} // not sent over the network
 	opType := reflect.TypeFor[Op]()
 	for i := range opType.NumField() {
 		f := opType.Field(i)

@@ -59,9 +59,7 @@ func (s *Session) executePortal(p *portal, rowsMax int64, x execution) error {
 	}
 	s.endedInside = false
 	start, counter := time.Now(), s.counterOf(p)
-	if s.tracing.span != nil {
-		s.nameTrace(p, x)
-	}
+	s.nameTrace(p.stmt.AST, x.alone || x.extended, counter)
 	kind := s.kindOf(p)
 	err := s.advancePortal(p, rowsMax, x)
 	p.took += time.Since(start)

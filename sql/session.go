@@ -262,6 +262,7 @@ func (s *Session) parse(text string) ([]parser.Statement, error) {
 // last that no statement follows.
 func (s *Session) runSimple(st *parser.Statement, alone, last bool) error {
 	defer s.ctx.finish()
+	s.nameTrace(st.AST, alone, nil) // planning can fail
 	if err := s.checkTxnState(st.AST); err != nil {
 		return err
 	}

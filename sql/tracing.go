@@ -2,6 +2,7 @@ package sql
 
 import (
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -72,13 +73,17 @@ func (s *Session) traceMessage(operation, text string) bool {
 	return true
 }
 
-// nameTrace names the span of the message after the statement of a portal.
-func (s *Session) nameTrace(p *portal, x execution) {
-	st := &s.tracing.statement
-	if x.alone || x.extended {
-		st.Operation, st.QueryID = p.stmt.AST.Tag(), s.activity.queryID.Load()
-	} else {
-		st.Operation = "BATCH"
+// nameTrace names the span of the message after a statement, if there is a span. alone means that the message has no other
+// statement. counter has the statistics of the statement, and may be nil.
+func (s *Session) nameTrace(st ast.Statement, alone bool, counter *statementCounter) {
+	switch t := &s.tracing; {
+	case t.span == nil:
+	case !alone:
+		t.statement.Operation = "BATCH"
+	case counter == nil:
+		t.statement.Operation = st.Tag()
+	default:
+		t.statement.Operation, t.statement.QueryID = st.Tag(), counter.stats.ID
 	}
 }
 

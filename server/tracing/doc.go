@@ -20,7 +20,7 @@
 // The Tracer wraps the store and the transport. A node without a Tracer has no wrappers, and pays nothing.
 //
 // Any user may ask for traces. So a statement and a role have a budget of spans, and the queue of the exporter has a limit. Spans
-// beyond these are dropped and counted. A role that uses up its budget does not affect the others. The collector never delays a
+// beyond these are dropped. A role that uses up its budget does not affect the others. The collector never delays a
 // statement.
 //
 // # Secrets

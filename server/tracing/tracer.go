@@ -66,6 +66,8 @@ type Tracer struct {
 	provider *sdktrace.TracerProvider
 	tracer   trace.Tracer
 	roles    roleBudgets
+	// abandon cancels the present export and all later ones.
+	abandon context.CancelFunc
 }
 
 // New returns a Tracer. It connects to the collector when it has spans. The caller must close it.
@@ -82,31 +84,35 @@ func newTracer(cfg Config, to sdktrace.SpanExporter) *Tracer {
 		attribute.String("service.name", "spanlite"), attribute.String("service.version", cfg.Release),
 		attribute.String("service.instance.id", cfg.Node.String()), attribute.String("spanlite.cluster", cfg.Cluster),
 	)
+	abandoned, abandon := context.WithCancel(context.Background())
 	provider := sdktrace.NewTracerProvider(
 		sdktrace.WithResource(source),
 		sdktrace.WithSampler(sdktrace.AlwaysSample()), // the client has decided
-		sdktrace.WithBatcher(&exporter{SpanExporter: to, cfg: cfg},
+		sdktrace.WithBatcher(&exporter{SpanExporter: to, cfg: cfg, abandoned: abandoned},
 			sdktrace.WithMaxQueueSize(queueSpansMax), sdktrace.WithBatchTimeout(exportInterval), sdktrace.WithExportTimeout(exportTimeout)),
 	)
-	return &Tracer{cfg: cfg, provider: provider, tracer: provider.Tracer("github.com/spanlite/spanlite")}
+	return &Tracer{cfg: cfg, provider: provider, abandon: abandon, tracer: provider.Tracer("github.com/spanlite/spanlite")}
 }
 
 // Close exports the remaining spans, if the collector accepts them soon.
 func (t *Tracer) Close() {
-	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
-	defer cancel()
-	_ = t.provider.Shutdown(ctx) // lost spans are no reason for the node to fail
+	defer time.AfterFunc(closeTimeout, t.abandon).Stop()
+	_ = t.provider.Shutdown(context.Background()) // lost spans are no reason for the node to fail
 }
 
 // exporter counts and logs the outcomes of exports. Only one goroutine of the SDK exports.
 type exporter struct {
 	sdktrace.SpanExporter
-	cfg    Config
-	warned time.Time
+	cfg       Config
+	warned    time.Time
+	abandoned context.Context
 }
 
 // ExportSpans implements sdktrace.SpanExporter. It returns no error, because the SDK would print each one to standard error.
 func (e *exporter) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpan) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(e.abandoned, cancel)()
 	err := e.SpanExporter.ExportSpans(ctx, spans)
 	if err == nil {
 		e.cfg.Metrics.SpansExported.Add(int64(len(spans)))
