@@ -28,7 +28,7 @@ import (
 
 const (
 	lookInterval = time.Second
-	// looksToReport is how often in a row a problem must be seen. After a pause of this process, all nodes seem silent for a moment.
+	// looksToReport is how often in a row a change must be seen. After a pause of this process, all nodes seem silent for a moment.
 	looksToReport = 2
 )
 
@@ -58,8 +58,8 @@ type Watcher struct {
 // node is what the Watcher has reported about a node.
 type node struct {
 	liveness.Record
-	// downLooks counts the consecutive looks at which the node was down.
-	downLooks int
+	// downLooks and aliveLooks count the consecutive looks at which the node was down or alive.
+	downLooks, aliveLooks int
 	// silentSince is the time of the last heartbeat if the node was reported as silent, and otherwise zero.
 	silentSince time.Time
 	dead        bool
@@ -149,6 +149,9 @@ func (w *Watcher) reportSilence(n *node, s liveness.Status) bool {
 	if n.downLooks++; !s.Down {
 		n.downLooks = 0
 	}
+	if n.aliveLooks++; !s.Alive {
+		n.aliveLooks = 0
+	}
 	switch {
 	case !n.silent() && n.downLooks >= looksToReport:
 		n.silentSince = time.Now().Add(-s.Silent)
@@ -157,12 +160,13 @@ func (w *Watcher) reportSilence(n *node, s liveness.Status) bool {
 		} else {
 			w.say(slog.LevelWarn, s, "%s has not answered since %s: its process has ended, or the network does not reach it", s.Node, clock(n.silentSince))
 		}
-	case n.silent() && s.Alive:
-		how := "it has kept running"
+	case n.silent() && n.aliveLooks >= looksToReport:
+		// The registry can still have the record of the earlier process, so an equal start time proves nothing.
+		restarted := ""
 		if s.StartedMicros > n.StartedMicros {
-			how = "it has restarted"
+			restarted = "it has restarted, and "
 		}
-		w.say(slog.LevelInfo, s, "%s is back after %s: %s, and its replicas catch up", s.Node, since(n.silentSince), how)
+		w.say(slog.LevelInfo, s, "%s is back after %s: %sits replicas catch up", s.Node, since(n.silentSince), restarted)
 		n.silentSince, n.dead = time.Time{}, false
 	case n.silent() && !n.dead && s.Silent >= w.cfg.Placement.TimeUntilDead:
 		n.dead = true

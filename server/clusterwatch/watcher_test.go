@@ -118,10 +118,10 @@ func TestDeathWithoutSpareNode(t *testing.T) {
 		require.Regexp(t, "^ERROR 2 of 2 ranges on this node .* without n2, n3: 2 ranges are UNAVAILABLE", lines[1])
 
 		require.Equal(t, []string{
-			"INFO n2 is back after 11s: it has kept running, and its replicas catch up",
-			"INFO n3 is back after 1h0m11s: it has restarted, and its replicas catch up",
+			"INFO n2 is back after 12s: its replicas catch up",
+			"INFO n3 is back after 1h0m12s: it has restarted, and its replicas catch up",
 			"INFO n3 runs release 2 instead of 1",
-			"INFO no range is under-replicated any more, after 1h0m11s",
+			"INFO no range is under-replicated any more, after 1h0m12s",
 		}, m.after(time.Hour, func() {
 			clear(m.killed)
 			m.nodes[2].StartedMicros, m.nodes[2].Version = 1, "2"

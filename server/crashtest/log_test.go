@@ -79,7 +79,7 @@ func TestLogTellsOfDeath(t *testing.T) {
 	})
 	victim.start()
 	for _, p := range survivors {
-		p.awaitLines(0, name+` is back after \S+: it has restarted`)
+		p.awaitLines(0, name+` is back after \d`)
 		for line := range strings.Lines(p.lines(0)) {
 			if strings.HasPrefix(line, "time=") {
 				require.Contains(t, line, " node=")
