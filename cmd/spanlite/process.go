@@ -128,7 +128,9 @@ func (p *process) serve(ctx context.Context) error {
 	tellSystemd(daemon.SdNotifyReady, fmt.Sprintf("n%d serves SQL at %s", node.ID(), node.SQLAddr()))
 	select {
 	case <-ctx.Done():
-		fmt.Fprintln(os.Stderr, "spanlite: draining; a second signal stops at once")
+		if term.IsTerminal(int(os.Stderr.Fd())) { // otherwise, standard error is a log, which has its own line
+			fmt.Fprintln(os.Stderr, "spanlite: draining; a second signal stops at once")
+		}
 		_ = node.Drain(context.Background()) // each step has a time limit
 		p.setNode(nil)
 		return node.Stop()
