@@ -61,7 +61,7 @@ func (c *consoleNode) Status(ctx context.Context) (any, error) {
 	}
 	nodes = slices.DeleteFunc(nodes, func(n sql.NodeInfo) bool { return n.State == liveness.Decommissioned.String() })
 	return map[string]any{
-		"node": c.identity.Node, "cluster": (*Node)(c).ClusterID(), "version": release, "nodes": nodes, "findings": []any{},
+		"node": c.identity.Node, "cluster": (*Node)(c).ClusterID(), "version": release, "nodes": nodes, "findings": (*Node)(c).findings(ctx),
 	}, nil
 }
 

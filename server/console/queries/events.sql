@@ -1,4 +1,4 @@
-SELECT time, node, severity, kind, subject, message
+SELECT time, node, severity, message
 FROM spanlite_events
 WHERE ($1 OR severity <> 'info') AND strpos(lower(concat_ws(' ', kind, subject, message)), lower($2)) > 0
 ORDER BY time DESC

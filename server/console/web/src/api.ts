@@ -25,6 +25,8 @@ export interface Finding {
   node: number;
   message: string;
   remedy: string;
+  /** Says when and where to run the remedy. */
+  hint: string;
 }
 
 export interface Status {

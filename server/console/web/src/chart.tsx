@@ -17,7 +17,7 @@ interface Props {
   format: (value: number | null) => string;
 }
 
-const height = 170;
+const height = 160;
 
 /** A chart of lines over time. The legend shows the values under the pointer, or else the latest ones. */
 export function Chart({ title, times, lines, format }: Props) {
@@ -30,10 +30,11 @@ export function Chart({ title, times, lines, format }: Props) {
 
   useEffect(() => {
     const box = element.current!;
-    const axis = { stroke: colors.text, font: "11px system-ui, sans-serif", ticks: { show: false } };
+    const axis = { stroke: colors.text, font: "11px Inter, system-ui, sans-serif", ticks: { show: false } };
     const options: uPlot.Options = {
       width: box.clientWidth,
       height,
+      padding: [10, 8, 0, 0],
       legend: { show: false },
       cursor: { y: false, drag: { x: false }, sync: { key: "charts" } },
       scales: { y: { range: (_, __, max) => [0, (max || 1) * 1.1] } },
@@ -41,11 +42,11 @@ export function Chart({ title, times, lines, format }: Props) {
         {
           ...axis,
           size: 24,
-          space: 70,
+          space: 55,
           grid: { show: false },
           values: (_, ticks, __, ___, step) => ticks.map((t) => tickText(t, step)),
         },
-        { ...axis, size: 58, grid: { stroke: colors.grid, width: 1 }, values: (_, ticks) => ticks.map(format) },
+        { ...axis, size: 50, grid: { stroke: colors.grid, width: 1 }, values: (_, ticks) => ticks.map(format) },
       ],
       series: [
         {},

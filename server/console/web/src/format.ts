@@ -32,15 +32,18 @@ export const bytes = (n: Value) =>
     ["B", "KiB", "MiB", "GiB", "TiB"].map((name, i) => [name, 1024 ** i]),
   );
 
+const minutes = (seconds: number) => `${Math.floor(seconds / 60)} min ${Math.floor(seconds % 60)} s`;
+
 export const duration = (seconds: Value) =>
-  scaled(seconds, [
-    ["µs", 1e-6],
-    ["ms", 1e-3],
-    ["s", 1],
-    ["min", 60],
-    ["h", 3600],
-    ["d", 86400],
-  ]);
+  seconds && seconds >= 60 && seconds < 3600
+    ? minutes(seconds)
+    : scaled(seconds, [
+        ["µs", 1e-6],
+        ["ms", 1e-3],
+        ["s", 1],
+        ["h", 3600],
+        ["d", 86400],
+      ]);
 
 const dateAndTime = new Intl.DateTimeFormat("sv", { dateStyle: "short", timeStyle: "medium" }); // ISO 8601
 

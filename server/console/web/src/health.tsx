@@ -9,10 +9,9 @@ export const knownNodes = new Stored<{ self: number; nodes: Pick<NodeInfo, "node
 /** Returns one sentence that says whether the cluster is fine, and why not. */
 export function verdict(status: Status): { tone: Tone; summary: string; text: string } {
   const worst = status.findings?.[0];
-  if (worst?.severity === "critical")
-    return { tone: "critical", summary: "Needs help", text: `The cluster needs help: ${clause(worst)}` };
-  if (worst?.severity === "warning")
-    return { tone: "warning", summary: "Needs attention", text: `The cluster needs attention: ${clause(worst)}` };
+  if (worst && worst.severity !== "notice") {
+    return { tone: worst.severity, summary: worst.severity === "critical" ? "Critical" : "Needs attention", text: worst.message };
+  }
   const n = status.nodes.length;
   return {
     tone: "good",
@@ -21,16 +20,17 @@ export function verdict(status: Status): { tone: Tone; summary: string; text: st
   };
 }
 
-const clause = (f: Finding) => sentence(f.message).replace(/^[A-Z](?![A-Z])/, (c) => c.toLowerCase());
-
-export function Findings({ findings }: { findings: Finding[] }) {
+/** Lists findings with their remedies. It leaves out the message except, which the caller shows. */
+export function Findings({ findings, except }: { findings: Finding[]; except?: string }) {
   return (
     <ul class="findings">
       {findings.map((f) => (
         <li>
           <Badge tone={f.severity}>{f.severity}</Badge>
           <div>
-            {sentence(f.message)} {f.remedy && <Command text={f.remedy} />}
+            {f.message !== except && <p>{f.message}</p>}
+            {f.remedy && <Command text={f.remedy} />}
+            {f.hint && <p class="hint">{f.hint}</p>}
           </div>
         </li>
       ))}

@@ -29,7 +29,7 @@ const pages: Record<string, FunctionComponent<{ status: Status }>> = {
   Settings,
 };
 const names = Object.keys(pages);
-const link = (name: string) => `#${name.toLowerCase()}`;
+const link = (name: string) => `#/${name.toLowerCase()}`;
 
 /** Returns the name of the page in the address. The keys 1 to 9 choose a page. */
 function usePage() {

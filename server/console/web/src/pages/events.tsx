@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { useQuery } from "../api";
-import { node, sentence, time } from "../format";
+import { node, time } from "../format";
 import { type Column, Table } from "../table";
 import { Badge, Card, Check, Loaded, Search } from "../widgets";
 
@@ -8,8 +8,6 @@ interface ClusterEvent {
   time: string;
   node: number;
   severity: "info" | "warning" | "error";
-  kind: string;
-  subject: string | null;
   message: string;
 }
 
@@ -18,8 +16,7 @@ const tones = { info: "plain", warning: "warning", error: "critical" } as const;
 const columns: Column<ClusterEvent>[] = [
   { title: "Time", cell: (e) => time(e.time) },
   { title: "Severity", cell: (e) => <Badge tone={tones[e.severity]}>{e.severity}</Badge> },
-  { title: "Event", kind: "wide", cell: (e) => sentence(e.message) },
-  { title: "Subject", cell: (e) => e.subject ?? "–" },
+  { title: "Event", kind: "wide", cell: (e) => e.message },
   { title: "Reported by", cell: (e) => node(e.node) },
 ];
 

@@ -40,8 +40,8 @@ export function Overview({ status }: { status: Status }) {
   const sum = (value: (n: (typeof live)[number]) => number) => live.reduce((total, n) => total + value(n), 0);
   const figures = {
     "Nodes up": `${live.length} of ${status.nodes.length}`,
-    Ranges: count(sum((n) => n.leases)),
-    "Data, with replicas": bytes(sum((n) => n.used_bytes)),
+    "Ranges in service": count(sum((n) => n.leases)),
+    "Data on all disks": bytes(sum((n) => n.used_bytes)),
     "Free disk space": bytes(sum((n) => n.available_bytes)),
   };
   return (
@@ -50,7 +50,7 @@ export function Overview({ status }: { status: Status }) {
         <p class="verdict" role="status">
           {text}
         </p>
-        {status.findings?.length ? <Findings findings={status.findings} /> : null}
+        {status.findings?.length ? <Findings findings={status.findings} except={text} /> : null}
       </div>
       <dl class="figures">
         {Object.entries(figures).map(([name, value]) => (

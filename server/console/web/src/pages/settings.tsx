@@ -34,8 +34,8 @@ export function Settings() {
   const shown = (s: Setting) => (s.changed || !onlyChanged) && matches(search, s.name, s.description);
   const hint = (
     <>
-      The values for new sessions of your role. To change one on all nodes, run{" "}
-      <Command text="ALTER SYSTEM SET name = 'value';" />
+      The values for your role. To change one on all nodes, run{" "}
+      <Command text="ALTER SYSTEM SET name = 'value'; SELECT pg_reload_conf();" />
     </>
   );
   return (
