@@ -29,7 +29,7 @@ LINES =
 # Tests in a runtime whose choices the seed determines (server/sim/overlay).
 SEEDED_TEST = $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build deb test race difftest pgregress upgradetest fixture lint fuzz soak kills follow backups restorejob migration ranges spread quiet reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients generate clean
+.PHONY: build deb test race difftest pgregress upgradetest fixture lint fuzz soak kills follow backups restorejob migration ranges spread quiet reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients console consoletest generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -134,6 +134,12 @@ bench: $(if $(SPANLITE),,build) ## Spanlite and PostgreSQL in turn, on the lines
 clients:          ## drivers, ORMs and tools of other languages against a node (those that are installed)
 	@if command -v npm >/dev/null; then for d in node prisma liquibase; do [ -d testdata/clients/$$d/node_modules ] || npm install --prefix testdata/clients/$$d --no-audit --no-fund; done; fi
 	SPANLITE_CLIENTS=1 $(GO) test -count=1 -timeout 20m -v -run 'TestPrograms|TestCorpus|TestCatalog|TestPsql|TestWire|TestStartup|TestDump' ./server/clienttest
+
+console:          ## the static files of the console, which are committed
+	cd server/console/web && npm ci --no-audit --no-fund && npm run build
+
+consoletest:      ## the console of a real cluster in headless Chromium; screenshots in bin/screenshots
+	SPANLITE_SCREENSHOTS=$(CURDIR)/bin/screenshots $(GO) test -count=1 -timeout 15m -v -run '^TestConsole$$' ./server/crashtest
 
 generate:         ## regenerate checked-in generated code
 	$(GO) generate $(PKGS)
