@@ -2,9 +2,10 @@ import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { approximate, time } from "./format";
 import { canvasColors, useTheme } from "./theme";
 
-/** The load of a range at one time. The bounds are in hexadecimal, so they sort like keys. */
+/** The load of a range in the seconds before a time. The bounds are in hexadecimal, so they sort like keys. */
 export interface Sample {
   time: number;
+  seconds: number;
   start: string;
   end: string;
   start_value: string;
@@ -13,17 +14,23 @@ export interface Sample {
 }
 
 const labelsMax = 8;
+/** The width of a pixel of the canvas, which is that of the shortest samples. */
+const pixelSeconds = 10;
+/** The lowest load that gets the full colour, in ms/s. Otherwise, the background work of an idle cluster would look hot. */
+const hotLoadMin = 2;
 
 /** Divides the key space into bands of equal height, one between each two bounds that occur in the samples. */
 function layOut(samples: Sample[]) {
   const names = new Map(samples.map((s) => [s.start, s.start_value]));
   const bounds = [...new Set(samples.flatMap((s) => [s.start, s.end]))].sort();
-  const times = [...new Set(samples.map((s) => s.time))].sort((a, b) => a - b);
+  const from = samples.reduce((min, s) => Math.min(min, s.time - s.seconds), Infinity);
+  const to = samples.reduce((max, s) => Math.max(max, s.time), 0);
+  const x = (time: number) => (time - from) / pixelSeconds;
   const band = new Map(bounds.map((key, i) => [key, i]));
-  const column = new Map(times.map((t, i) => [t, i]));
   const cells = samples.map((sample) => ({
     sample,
-    x: column.get(sample.time)!,
+    left: x(sample.time - sample.seconds),
+    right: x(sample.time),
     top: band.get(sample.start)!,
     bottom: band.get(sample.end)!,
   }));
@@ -32,32 +39,32 @@ function layOut(samples: Sample[]) {
   const labels = bounds
     .slice(0, -1)
     .flatMap((key, i) => (i % step === 0 && names.has(key) ? [{ text: names.get(key), at: i / bands }] : []));
-  return { cells, times, bands, labels, loadMax: samples.reduce((max, s) => Math.max(max, s.load), 0) };
+  return { cells, from, to, width: x(to), bands, labels, loadMax: samples.reduce((max, s) => Math.max(max, s.load), hotLoadMin) };
 }
 
 /** Shows the load of keys over time. Keys ascend downwards, and time passes to the right. */
 export function HeatMap({ samples }: { samples: Sample[] }) {
   const canvas = useRef<HTMLCanvasElement>(null);
   const [pointed, setPointed] = useState<Sample>();
-  const { cells, times, bands, labels, loadMax } = useMemo(() => layOut(samples), [samples]);
+  const { cells, from, to, width, bands, labels, loadMax } = useMemo(() => layOut(samples), [samples]);
   const color = canvasColors[useTheme()].series[1];
 
-  // The canvas has one pixel for each time and band. The browser scales it.
+  // The canvas is one pixel high for each band. The browser scales it.
   useEffect(() => {
     const pen = canvas.current!.getContext("2d")!;
     pen.reset();
     pen.fillStyle = color;
     for (const c of cells) {
       pen.globalAlpha = Math.sqrt(c.sample.load / loadMax); // keeps small loads visible
-      pen.fillRect(c.x, c.top, 1, c.bottom - c.top);
+      pen.fillRect(c.left, c.top, c.right - c.left, c.bottom - c.top);
     }
   }, [cells, color]);
 
   const point = (e: PointerEvent) => {
     const box = canvas.current!;
-    const x = Math.floor((e.offsetX / box.clientWidth) * times.length);
+    const x = (e.offsetX / box.clientWidth) * width;
     const y = (e.offsetY / box.clientHeight) * bands;
-    setPointed(cells.find((c) => c.x === x && c.top <= y && y < c.bottom)?.sample);
+    setPointed(cells.find((c) => c.left <= x && x < c.right && c.top <= y && y < c.bottom)?.sample);
   };
   return (
     <div class="heatmap">
@@ -68,7 +75,7 @@ export function HeatMap({ samples }: { samples: Sample[] }) {
       </div>
       <canvas
         ref={canvas}
-        width={times.length}
+        width={width}
         height={bands}
         role="img"
         aria-label="Heat map of the load of keys over time"
@@ -77,8 +84,8 @@ export function HeatMap({ samples }: { samples: Sample[] }) {
         onPointerLeave={() => setPointed(undefined)}
       />
       <div class="times">
-        <span>{time(times[0]).slice(11)}</span>
-        <span>{time(times.at(-1)!).slice(11)}</span>
+        <span>{time(from).slice(11)}</span>
+        <span>{time(to).slice(11)}</span>
       </div>
       <p class="hint">
         {pointed

@@ -75,7 +75,7 @@ export function Tables() {
       </Card>
       <Card
         title="Unused indexes"
-        hint="No query has used these indexes since the nodes have started, and they enforce no uniqueness."
+        hint="No query has used these indexes since the nodes have started, and they enforce no constraint."
       >
         <Loaded from={indexes}>
           {(rows) => (
