@@ -96,8 +96,8 @@ func hasSecrets(text string) bool {
 		strings.Contains(text, "://") && urlPassword.MatchString(text)
 }
 
-// hideStrings removes all strings and comments from a text. Unlike hideSecrets, it keeps the rest. A client therefore cannot hide
-// a statement from the log behind something that looks like a password.
+// hideStrings removes all strings and comments from a text. Unlike hideSecrets, it keeps the rest. So something that looks like a
+// password hides the values of a statement from the log, but not its structure.
 func hideStrings(query string) string { return parser.WithoutStrings(query, "'"+hiddenPassword+"'") }
 
 // secretStart matches everything from the first place at which a secret may begin in a text with a syntax error.

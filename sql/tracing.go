@@ -1,6 +1,8 @@
 package sql
 
 import (
+	"strings"
+
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/parser"
@@ -68,7 +70,8 @@ func (s *Session) traceMessage(operation, text string) bool {
 	if t.span = s.srv.cfg.Tracer.Statement(t.parent, s.args.User); t.span == nil {
 		return false
 	}
-	t.statement = TracedStatement{Operation: operation, Text: parser.WithoutConstants(text, tracedTextMax), Database: s.args.Database, PID: s.args.PID}
+	text = strings.ToValidUTF8(parser.WithoutConstants(text, tracedTextMax), "?") // OTLP refuses a batch with invalid UTF-8
+	t.statement = TracedStatement{Operation: operation, Text: text, Database: s.args.Database, PID: s.args.PID}
 	s.ctx.setSpan(t.span)
 	return true
 }

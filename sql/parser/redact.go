@@ -6,16 +6,28 @@ import (
 )
 
 // WithoutStrings replaces the string constants of a text by mask, and its comments by spaces. It also replaces quoted names that
-// look like a URL or a connection string. The text after a lexical error is removed.
-func WithoutStrings(sql, mask string) string { return redact(sql, mask, false, math.MaxInt) }
+// look like a URL or a connection string. The text after a lexical error is removed. In the body of DO or of a function, it
+// replaces only the inner strings, so that the code remains readable.
+func WithoutStrings(sql, mask string) string {
+	return redaction{mask: mask, entersBodies: true, bytesMax: math.MaxInt}.apply(sql)
+}
 
 // WithoutConstants is like WithoutStrings, but replaces all constants by question marks. It cuts the result after about bytesMax
 // bytes.
-func WithoutConstants(sql string, bytesMax int) string { return redact(sql, "?", true, bytesMax) }
+func WithoutConstants(sql string, bytesMax int) string {
+	return redaction{mask: "?", numbers: true, bytesMax: bytesMax}.apply(sql)
+}
 
-func redact(sql, mask string, numbers bool, bytesMax int) string {
+type redaction struct {
+	mask                  string
+	numbers, entersBodies bool
+	bytesMax              int
+}
+
+func (r redaction) apply(sql string) string {
 	var out strings.Builder
-	var end int32 // of the previous token
+	var prev token
+	inDo := false // the statement begins with DO
 	s := scanner{src: sql}
 	for t := s.next(); t.kind != tEOF; t = s.next() {
 		if t.kind == tError {
@@ -23,17 +35,23 @@ func redact(sql, mask string, numbers bool, bytesMax int) string {
 		}
 		text := sql[t.pos:t.end]
 		isString := t.kind == tString || t.kind == tNational || t.kind == tHex || t.kind == tQuoted && strings.ContainsAny(text, ":=")
-		if isString || numbers && (t.kind == tInteger || t.kind == tFloat || t.kind == tBits) {
-			text = mask
+		if prev.end == 0 || prev.kind == ';' {
+			inDo = t.kind == tIdent && t.text == "do"
 		}
-		if out.Len()+len(text) > bytesMax {
+		switch {
+		case r.entersBodies && t.kind == tString && (inDo || prev.kw == kwAs):
+			text = "$$ " + redaction{mask: r.mask, bytesMax: r.bytesMax}.apply(t.text) + " $$"
+		case isString || r.numbers && (t.kind == tInteger || t.kind == tFloat || t.kind == tBits):
+			text = r.mask
+		}
+		if out.Len()+len(text) > r.bytesMax {
 			return out.String() + " ..."
 		}
-		if end > 0 && t.pos > end {
+		if prev.end > 0 && t.pos > prev.end {
 			out.WriteByte(' ')
 		}
 		out.WriteString(text)
-		end = t.end
+		prev = t
 	}
 	return out.String()
 }

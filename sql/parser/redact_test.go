@@ -19,6 +19,19 @@ func TestWithoutConstants(t *testing.T) {
 	require.Equal(t, "SELECT ...", WithoutConstants("SELECT äöü", 10))
 }
 
+func TestWithoutStrings(t *testing.T) {
+	for sql, want := range map[string]string{
+		"ALTER ROLE r PASSWORD $$secret$$":                                  "ALTER ROLE r PASSWORD ?",
+		"DO $f$ BEGIN DELETE FROM t WHERE a = 'secret'; END $f$ /* x */":    "DO $$ BEGIN DELETE FROM t WHERE a = ?; END $$",
+		"SELECT 1; do language plpgsql 'BEGIN PERFORM ''secret''; END'":     "SELECT 1; do language plpgsql $$ BEGIN PERFORM ?; END $$",
+		"CREATE FUNCTION f(a text = 'secret') AS $$ SELECT $x$secret$x$ $$": "CREATE FUNCTION f(a text = ?) AS $$ SELECT ? $$",
+		"DO ''; SELECT 'secret'":                                            "DO $$  $$; SELECT ?",
+		"INSERT INTO t VALUES (1) ON CONFLICT DO UPDATE SET a = 'secret'":   "INSERT INTO t VALUES (1) ON CONFLICT DO UPDATE SET a = ?",
+	} {
+		require.Equal(t, want, WithoutStrings(sql, "?"))
+	}
+}
+
 func TestCommentTag(t *testing.T) {
 	for sql, want := range map[string]string{
 		"SELECT 1 /*a='b',key='v'*/":        "v",
