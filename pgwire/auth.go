@@ -124,6 +124,10 @@ func (c *conn) scram(user string) error {
 	return err
 }
 
+// pipeIterationsMax limits the work of a client in the server's own process, such as the console. The client computes the
+// iterations of SCRAM, and any role can choose their number with its password.
+const pipeIterationsMax = 100_000
+
 func (c *conn) scramExchange(user string) error {
 	denied := fatal(sqlstate.InvalidPassword, "password authentication failed for user \"%s\"", user)
 	known := false
@@ -132,8 +136,8 @@ func (c *conn) scramExchange(user string) error {
 		if err != nil {
 			return scram.StoredCredentials{}, err
 		}
-		known = ok
-		if !ok {
+		_, inProcess := c.nc.(*Pipe)
+		if known = ok && (!inProcess || secret.Iters <= pipeIterationsMax); !known {
 			return c.srv.decoyCredentials(user), nil
 		}
 		return secret, nil

@@ -43,7 +43,7 @@ func (n *Node) greetClients(context.Context) error {
 		})
 	}
 	if n.httpListen != nil {
-		n.http = &http.Server{Handler: n.httpHandler(), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, TLSConfig: httpTLS}
+		n.http = &http.Server{Handler: n.httpHandler(), ReadTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, TLSConfig: httpTLS}
 		n.http.ErrorLog = n.httpLog()
 		n.wg.Go(func() {
 			if err := n.serveHTTP(httpTLS); err != nil && !errors.Is(err, http.ErrServerClosed) {

@@ -3,7 +3,9 @@ package server
 import (
 	"bytes"
 	"crypto/tls"
+	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
+	"github.com/xdg-go/scram"
 )
 
 // This file tests who can use the console, and for how long. TestConsole in server/crashtest tests the pages.
@@ -148,4 +151,19 @@ func TestConsoleIgnoresSearchPath(t *testing.T) {
 	code, reply := b.send("/api/queries/settings", nil)
 	require.Equal(t, http.StatusOK, code, reply)
 	require.NotContains(t, reply, "hijacked")
+}
+
+// TestConsoleLimitsIterations checks that a role cannot make the node compute an expensive hash of its own choice.
+func TestConsoleLimitsIterations(t *testing.T) {
+	n, root := consoleWithPasswords(t)
+	hasher, err := scram.SHA256.NewClient("mona", "m", "")
+	require.NoError(t, err)
+	for iterations, want := range map[int]int{5000: http.StatusOK, 100_001: http.StatusUnauthorized} {
+		secret, err := hasher.GetStoredCredentialsWithError(scram.KeyFactors{Salt: "0123456789abcdef", Iters: iterations})
+		require.NoError(t, err)
+		text := base64.StdEncoding.EncodeToString
+		root.must(t.Context(), fmt.Sprintf("ALTER ROLE mona PASSWORD 'SCRAM-SHA-256$%d:%s$%s:%s'",
+			iterations, text([]byte(secret.Salt)), text(secret.StoredKey), text(secret.ServerKey)))
+		require.Equal(t, want, newBrowser(t, n, nil).logIn("mona", "m"))
+	}
 }

@@ -87,6 +87,13 @@ func (c *consoleNode) Recommission(ctx context.Context, node uint32) error {
 	return err
 }
 
+// Audit implements console.Node.
+func (c *consoleNode) Audit(role string, peer pgwire.Peer, action string, node uint32) {
+	if c.audit != nil {
+		c.audit.Info("console action", "user", role, "client", peer.Addr.String(), "action", action, "subject", keys.NodeID(node).String())
+	}
+}
+
 // decommissionPoll is how often finishDecommission checks whether replicas are left.
 const decommissionPoll = time.Second
 

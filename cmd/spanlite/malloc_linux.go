@@ -18,7 +18,7 @@ const (
 	mappedBytesMin = 192 << 10
 	// mappingsMax leaves most of the 65,530 mappings that Linux permits by default to the Go runtime.
 	mappingsMax = 16 << 10
-	// trimBytes is the free memory that a heap of glibc keeps at its end.
+	// trimBytes is the free memory that each heap of glibc keeps at its end.
 	trimBytes = 4 << 20
 )
 

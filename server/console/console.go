@@ -44,6 +44,8 @@ type Node interface {
 	Drain(ctx context.Context, node uint32) error
 	Decommission(ctx context.Context, node uint32) error
 	Recommission(ctx context.Context, node uint32) error
+	// Audit records that a role has asked for one of these operations.
+	Audit(role string, peer pgwire.Peer, action string, node uint32)
 }
 
 // Console serves the pages and their data. It is safe for concurrent use, and has no goroutines of its own.
@@ -185,6 +187,7 @@ func (c *Console) act(r *http.Request, s *session) (any, error) {
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 		defer cancel()
+		c.node.Audit(s.role, PeerOf(r), name, uint32(node))
 		return nil, action(c.node, ctx, uint32(node))
 	}
 	statement, ok := sqlActions[name]
