@@ -229,8 +229,6 @@ func (b *backups) schedules(ctx context.Context) (list []ScheduleInfo, err error
 	return list, nil
 }
 
-const schedulesViewID catalog.ID = 15935
-
 // schedulesView returns spanlite_backup_schedules.
 func (b *backups) schedulesView() *catalog.Virtual {
 	v := view(schedulesViewID, "spanlite_backup_schedules",

@@ -22,9 +22,6 @@ const (
 	callWaits       = "lock.waits"    // -> []sql.WaitInfo of the node
 )
 
-// conflictsViewID is the OID of spanlite_conflicts.
-const conflictsViewID catalog.ID = 15904
-
 func (n *Node) registerConflictCalls() {
 	handle(n, callTxnDescribe, func(_ context.Context, id kv.TxnID) (*sql.TxnInfo, error) {
 		if n.stage.Load() < stageSQL {

@@ -7,8 +7,6 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-const droppedTablesViewID catalog.ID = 15940
-
 // droppedTablesView returns spanlite_dropped_tables. It lists the tables that the reader can bring back with UNDROP TABLE.
 func (c *cluster) droppedTablesView() *catalog.Virtual {
 	v := view(droppedTablesViewID, "spanlite_dropped_tables",

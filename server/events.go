@@ -27,8 +27,6 @@ import (
 
 // This file connects a node with the packages events and clusterwatch. docs/logs.md explains the lines to operators.
 
-const eventsViewID catalog.ID = 15951
-
 const (
 	// lastEventsTimeout limits the time in which a stopping node writes its last events.
 	lastEventsTimeout = 500 * time.Millisecond

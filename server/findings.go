@@ -250,8 +250,6 @@ func (n *Node) watchRanges(ctx context.Context) {
 	}
 }
 
-const findingsViewID catalog.ID = 15956
-
 // findingsView returns spanlite_findings.
 func (n *Node) findingsView() *catalog.Virtual {
 	v := view(findingsViewID, "spanlite_findings",

@@ -14,12 +14,6 @@ import (
 
 // This file connects package history with the node and with SQL.
 
-const (
-	nodeHistoryViewID  catalog.ID = 15954
-	historyViewID      catalog.ID = 15955
-	rangeHistoryViewID catalog.ID = 15959
-)
-
 // recordHistory starts to record the node's history, if it keeps one.
 func (n *Node) recordHistory(context.Context) error {
 	if n.cfg.KeepHistory {

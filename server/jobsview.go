@@ -8,8 +8,6 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-const jobsViewID catalog.ID = 15903
-
 // jobsView returns spanlite_jobs. It lists the jobs of all nodes, and those that have ended recently. Descriptions and errors can
 // name files and hosts, so only superusers see them.
 func (c *cluster) jobsView() *catalog.Virtual {

@@ -151,8 +151,6 @@ func (c *cluster) CheckPlacement(ctx context.Context, p, cluster schemachange.Pl
 	return nil
 }
 
-const placementViewID catalog.ID = 15920
-
 // placementView returns spanlite_placement. It has the effective policy of each table of the database, and says whether its ranges
 // conform. The row without a table is about the ranges with system data.
 func (c *cluster) placementView() *catalog.Virtual {

@@ -7,9 +7,6 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// statementsViewID is the OID of spanlite_statements.
-const statementsViewID catalog.ID = 15950
-
 // statementsView returns spanlite_statements. It has the main columns of pg_stat_statements, the retries and a sample plan.
 func (c *cluster) statementsView() *catalog.Virtual {
 	v := view(statementsViewID, "spanlite_statements",

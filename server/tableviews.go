@@ -12,11 +12,6 @@ import (
 // The views of this file have the figures of pg_total_relation_size, pg_stat_user_tables and pg_stat_user_indexes, but for all
 // databases. They read statistics and counters, and no rows of the tables.
 
-const (
-	tablesViewID  catalog.ID = 15952
-	indexesViewID catalog.ID = 15953
-)
-
 // tablesView returns spanlite_tables.
 func tablesView() *catalog.Virtual {
 	v := view(tablesViewID, "spanlite_tables",

@@ -13,11 +13,24 @@ import (
 )
 
 // The OIDs of the cluster's views. They are below those of users' objects and above those of PostgreSQL.
+// sql/catalog/system/statistics.go uses 15905 to 15909.
 const (
-	nodesViewID  catalog.ID = 15901
-	rangesViewID catalog.ID = 15902
-
-	featuresViewID catalog.ID = 15910 // 15905 to 15909 are in sql/catalog/system/statistics.go
+	nodesViewID         catalog.ID = 15901
+	rangesViewID        catalog.ID = 15902
+	jobsViewID          catalog.ID = 15903
+	conflictsViewID     catalog.ID = 15904
+	featuresViewID      catalog.ID = 15910
+	placementViewID     catalog.ID = 15920
+	schedulesViewID     catalog.ID = 15935
+	droppedTablesViewID catalog.ID = 15940
+	statementsViewID    catalog.ID = 15950
+	eventsViewID        catalog.ID = 15951
+	tablesViewID        catalog.ID = 15952
+	indexesViewID       catalog.ID = 15953
+	nodeHistoryViewID   catalog.ID = 15954
+	historyViewID       catalog.ID = 15955
+	findingsViewID      catalog.ID = 15956
+	rangeHistoryViewID  catalog.ID = 15959
 )
 
 // clusterViews returns spanlite_nodes, spanlite_ranges and similar views. They are in pg_catalog, and therefore on every search
