@@ -5,8 +5,8 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"math"
 	"net/http/httptest"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -156,22 +156,14 @@ func (n *Node) reportStatements(context.Context) (any, error) {
 	}
 	list := []statement{}
 	for _, s := range n.sql.Statistics(sql.StatisticsRequest{Statements: true}).Statements {
+		// pg_stat_statements keeps all comments, and the constants of statements without a plan.
+		text := parser.WithoutConstants(s.Text, math.MaxInt)
 		list = append(list, statement{
-			s.ID, n.objectNamed(s.User), n.objectNamed(s.Database), withoutConstants(s.Text), s.Calls, s.Rows, s.Retries, s.Total, s.Max,
+			s.ID, n.objectNamed(s.User), n.objectNamed(s.Database), text, s.Calls, s.Rows, s.Retries, s.Total, s.Max,
 		})
 	}
 	slices.SortFunc(list, func(a, b statement) int { return cmp.Compare(b.Total, a.Total) })
 	return list, nil
-}
-
-// integer matches the numbers that a fingerprint keeps, because they look like the modifiers of a type or like positions.
-var integer = regexp.MustCompile(`([^\w$])\d+`)
-
-// withoutConstants removes constants and comments from a statement. pg_stat_statements keeps all comments, and the constants of
-// statements without a plan.
-func withoutConstants(text string) string {
-	_, text = parser.Fingerprint(parser.WithoutStrings(text, "''"))
-	return integer.ReplaceAllString(text, "${1}?")
 }
 
 // reportSettings returns the settings that the catalog has for the cluster, for databases and for roles.
