@@ -70,7 +70,7 @@ func (n *Node) admitClients(context.Context) error {
 	}
 	n.wg.Add(1)
 	go n.watchClock()
-	n.spawn(n.watchRanges)
+	n.spawn(n.sampleVitals)
 	n.auth.Store(auth)
 	pages := newMux(n.readyPages())
 	n.pages.Store(&pages)

@@ -21,11 +21,23 @@
 // # Goroutines
 //
 // Each layer has its own goroutines and waits for them in Close. This package starts the following ones for each node, and Stop
-// waits for them: three accept loops, the update of the clock bound, the comparison of the clock with those of other nodes, the
-// refresh of the registry, the ballast file, the warnings about certificates and the disk, the watcher of the cluster, and the
-// writer of events. Node.spawn also runs tasks that can end before
-// the node stops, such as the conversion of the catalog after an upgrade, searches for deadlocks and for lost locks, and the watch
-// over a schema lock of another node.
+// waits for them:
+//
+//	three accept loops    for nodes, SQL clients and HTTP
+//	Registry.Run          refreshes the records of the nodes
+//	keepClockBound        raises the stored bound of the clock
+//	watchClock            compares the clock with those of other nodes
+//	watchForRecovery      ends the node if the others were recovered without it
+//	keepBallast           creates the ballast file
+//	watchFreeSpace        warns of a disk that fills up
+//	certificates.warn     warns of certificates that expire
+//	Watcher.Run           logs silent nodes and under-replication (package clusterwatch)
+//	Journal.Run           stores events (package events)
+//	history.Record        samples the metrics
+//	sampleVitals          measures how long ranges have been in a bad state, for findings
+//
+// Node.spawn also runs tasks that can end before the node stops. Examples are the conversion of the catalog after an upgrade,
+// searches for deadlocks and lost locks, the watch over another node's schema lock, and reads for findings, metrics and reports.
 //
 // # Access
 //

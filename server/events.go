@@ -37,8 +37,8 @@ const (
 // openLog creates the log. Its lines name the node by its address until the node knows its id.
 func (n *Node) openLog() {
 	n.journal = events.NewJournal()
-	n.lines = events.NewLog(n.tail.Handler(n.cfg.Logger.Handler()), n.journal, n.cfg.ListenAddr)
-	n.log = n.lines.Logger()
+	n.loggers = events.NewLog(n.tail.Handler(n.cfg.Logger.Handler()), n.journal, n.cfg.ListenAddr)
+	n.log = n.loggers.Logger()
 	n.tally = clusterwatch.NewTally(n.log)
 	if n.cfg.CaptureLogs {
 		slog.SetDefault(n.log)
@@ -67,14 +67,14 @@ func (n *Node) httpLog() *log.Logger {
 
 // nameInLog makes the log and the events name the node by its id.
 func (n *Node) nameInLog(id keys.NodeID) {
-	n.lines.SetName(id.String())
+	n.loggers.SetName(id.String())
 	n.journal.SetNode(id)
 }
 
 // startWatcher starts to watch the cluster. It does not wait for a quorum, so that the log says which nodes are missing.
 func (n *Node) startWatcher(context.Context) error {
 	w := clusterwatch.New(clusterwatch.Config{
-		Self: n.identity.Node, Log: n.lines, Nodes: n.registry.Snapshot, Ranges: n.knownRanges, Policies: n.Policies,
+		Self: n.identity.Node, Log: n.loggers, Nodes: n.registry.Snapshot, Ranges: n.knownRanges, Policies: n.Policies,
 		Placement: placement.Config{TimeUntilDead: n.cfg.TimeUntilStoreDead},
 	})
 	n.watcher.Store(w)
@@ -87,7 +87,7 @@ func (n *Node) commonLog() *slog.Logger {
 	if w := n.watcher.Load(); w != nil {
 		return w.Logger(0)
 	}
-	return n.lines.Witness()
+	return n.loggers.Witness()
 }
 
 // knownRanges implements clusterwatch.Config.Ranges.
@@ -111,7 +111,7 @@ func (n *Node) startJournal(context.Context) error {
 	return nil
 }
 
-// storesEvents reports whether the node writes its events. A single node in memory does not, because they would not last longer.
+// storesEvents reports whether the node writes its events. A single node in memory does not, because its store ends with it.
 func (n *Node) storesEvents() bool {
 	return n.version.Active(clusterversion.Monitoring) && (n.onDisk() || !n.alone())
 }
@@ -119,7 +119,7 @@ func (n *Node) storesEvents() bool {
 // closeLog logs the summaries and the stop. After an orderly drain, it also writes the last events.
 func (n *Node) closeLog(wasReady bool) {
 	n.tally.Close()
-	n.lines.Close()
+	n.loggers.Close()
 	if !wasReady {
 		return
 	}

@@ -18,8 +18,10 @@ const callFarewell = "doctor.farewell" // keys.NodeID
 // farewellTimeout limits the delay of the end. The delay is safe, because the failed write has not been acknowledged.
 const farewellTimeout = 200 * time.Millisecond
 
-// farewells has the nodes that have ended because their disks have failed, each with the start time in its record at that moment.
-type farewells struct{ started sync.Map }
+// farewells has the nodes that have ended because their disks have failed.
+type farewells struct {
+	started sync.Map // keys.NodeID -> StartedMicros of the process that has ended
+}
 
 // sayFarewell tells the other nodes if a fatal error is one of the disk.
 func (n *Node) sayFarewell(err error) {
@@ -38,7 +40,7 @@ func (n *Node) handleFarewell(_ context.Context, id keys.NodeID) (none, error) {
 	return none{}, nil
 }
 
-// has reports whether the process of a node that has started at a time has said farewell.
+// has reports whether a node has said farewell. startedMicros identifies its process, so that a restart cancels the farewell.
 func (f *farewells) has(id keys.NodeID, startedMicros int64) bool {
 	started, ok := f.started.Load(id)
 	return ok && started == startedMicros

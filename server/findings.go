@@ -39,8 +39,8 @@ const (
 	factsAge = time.Second
 	workAge  = 5 * time.Second
 	staleAge = 30 * time.Second
-	// rangesWatchEvery is how often a node looks at its ranges if nobody asks.
-	rangesWatchEvery = time.Minute
+	// vitalsInterval is how often a node reads its own vitals if nobody asks.
+	vitalsInterval = time.Minute
 )
 
 // diagnosis has what a node remembers for findings and reports.
@@ -238,12 +238,12 @@ func (n *Node) readVitals(context.Context) (doctor.Vitals, error) {
 	return v, nil
 }
 
-// watchRanges reads the vitals from time to time, so that they can say how long ranges have been in a bad state.
-func (n *Node) watchRanges(ctx context.Context) {
+// sampleVitals reads the vitals from time to time, so that they can say how long ranges have been in a bad state.
+func (n *Node) sampleVitals(ctx context.Context) {
 	for {
 		select {
-		case <-tick.After(rangesWatchEvery):
-			n.lastVitals.get(ctx, n, rangesWatchEvery/2, n.readVitals)
+		case <-tick.After(vitalsInterval):
+			n.lastVitals.get(ctx, n, vitalsInterval/2, n.readVitals)
 		case <-ctx.Done():
 			return
 		}

@@ -78,7 +78,7 @@ func (n *Node) awaitCluster(ctx context.Context) error {
 		}
 		if lastLog.IsZero() || time.Since(lastLog) >= joinLogPause && !slices.Equal(problems, logged) {
 			lastLog, logged = time.Now(), problems
-			n.lines.Verbatim().Info("this node waits for a cluster to join, or for 'spanlite init' to create one", "tried", problems)
+			n.loggers.Verbatim().Info("this node waits for a cluster to join, or for 'spanlite init' to create one", "tried", problems)
 		}
 		select {
 		case <-ctx.Done():

@@ -70,9 +70,11 @@ type Node struct {
 	diagnosis // see findings.go
 }
 
-// logs has what is behind the log of a node, and the files that it writes in addition.
+// logs has the parts of a node's log, and its audit log.
 type logs struct {
-	lines   *events.Log
+	// loggers provides Node.log, and its variants that record no events.
+	loggers *events.Log
+	// journal stores the events. tally summarises the splits and moves of ranges.
 	journal *events.Journal
 	tally   *clusterwatch.Tally
 	// watcher is set when the store is open.
@@ -311,7 +313,7 @@ func (n *Node) openEngine(context.Context) error {
 	n.clock.KeepSteady()
 	if n.onDisk() {
 		n.spawn(n.keepBallast)
-		n.spawn(n.watchDisk)
+		n.spawn(n.watchFreeSpace)
 	}
 	return nil
 }
@@ -567,7 +569,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	n.sql = sql.NewServer(sql.Config{
 		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Jobs: n.jobs, Node: n.identity.Node,
 		Memory: n.memory, Scans: n.scans, Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
-		GCTTL: n.cfg.GCTTL, Cluster: (*cluster)(n), Logger: n.log, StatementLog: n.lines.Verbatim(), Audit: n.audit, Backups: (*backups)(n),
+		GCTTL: n.cfg.GCTTL, Cluster: (*cluster)(n), Logger: n.log, StatementLog: n.loggers.Verbatim(), Audit: n.audit, Backups: (*backups)(n),
 		Waits: (*tableWaits)(n), ClusterVersion: n.version, Changefeeds: n.changefeeds(), Tracer: tracer,
 		ClusterID: binary.BigEndian.Uint64(n.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})

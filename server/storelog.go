@@ -133,14 +133,14 @@ func (n *Node) logBounds(r keys.RangeID, reason string) {
 const (
 	// A disk is reported as filling below diskLowPercent of free space, and as fine again above diskFinePercent.
 	diskLowPercent, diskFinePercent = 10, 15
-	diskWatchEvery                  = 10 * time.Second
+	freeSpaceInterval               = 10 * time.Second
 )
 
-// watchDisk logs when the disk fills up, long before the store reaches its reserve.
-func (n *Node) watchDisk(ctx context.Context) {
+// watchFreeSpace logs when the disk fills up, long before the store reaches its reserve.
+func (n *Node) watchFreeSpace(ctx context.Context) {
 	for low := false; ; {
 		select {
-		case <-tick.After(diskWatchEvery):
+		case <-tick.After(freeSpaceInterval):
 		case <-ctx.Done():
 			return
 		}

@@ -115,24 +115,24 @@ var mayImport = []struct{ pkg, may string }{
 
 	// A node and its users. The server connects the layers, so it imports all of them.
 	{"server/doctor", ""},
+	{"server/logfile", ""},
+	{"server/objectstore", ""},
 	{"server/report", ""},
+	{"server/console", "pgwire"},
+	{"server/events", "kv sql/catalog"},
+	{"server/history", "kv kv/store sql/catalog"},
+	{"server/keyname", "sql/catalog sql/rowenc sql/types"},
 	{"server/metrics", "kv/liveness kv/rpc kv/storage kv/store raftgroup/transport sql sql/exec sql/job sql/replication/slot sql/sqlstate sql/subscription"},
 	{"server/tracing", "kv kv/dist kv/rpc sql sql/sqlstate"},
-	{"server/objectstore", ""},
-	{"server/logfile", ""},
-	{"server/changefeed", "kv server/objectstore sql/ast sql/catalog sql/expr sql/expr/builtins sql/job sql/logical sql/sqlstate sql/types"},
 	{"server/backup", "server/objectstore sql/catalog sql/job sql/sequence"},
-	{"server/console", "pgwire"},
-	{"server/keyname", "sql/catalog sql/rowenc sql/types"},
-	{"server/history", "kv kv/store sql/catalog"},
-	{"server/events", "kv sql/catalog"},
+	{"server/changefeed", "kv server/objectstore sql/ast sql/catalog sql/expr sql/expr/builtins sql/job sql/logical sql/sqlstate sql/types"},
 	{"server/clusterwatch", "kv kv/liveness kv/placement server/events"},
-	{"server", "server/backup server/clusterwatch server/events server/doctor server/report server/console server/changefeed server/logfile server/metrics server/keyname server/history server/objectstore server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
+	{"server", "server/backup server/changefeed server/clusterwatch server/console server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
 	{".", "pgwire server"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client
 	{"cmd/spanlite/config", ""},
-	{"cmd/spanlite", "server server/backup server/doctor server/report server/logfile server/objectstore sql cmd/spanlite/config cmd/spanlite/workload"}, // sql is only for the types of administrative calls
+	{"cmd/spanlite", "server server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/workload"}, // sql is only for the types of administrative calls
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.

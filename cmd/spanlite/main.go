@@ -47,11 +47,13 @@ func newRoot() *cobra.Command {
 			return config.FromEnvironment(cmd.Flags(), environmentFlags...)
 		},
 	}
-	root.AddCommand(newCheckConfig(), newHealth(), newMan())
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return usageError{fmt.Errorf("%w\ntry '%s --help'", err, cmd.CommandPath())}
 	})
-	root.AddCommand(newStart(), newInit(), newDemo(), newTestServer(), newSQL(), newNode(), newRange(), newUpgrade(), newBackup(), newRestore(), newCert(), newWorkload(), newDoctor(), newDebug(), newVersion())
+	root.AddCommand(
+		newStart(), newCheckConfig(), newInit(), newDemo(), newTestServer(), newSQL(), newNode(), newRange(), newUpgrade(), newBackup(),
+		newRestore(), newCert(), newWorkload(), newHealth(), newDoctor(), newDebug(), newMan(), newVersion(),
+	)
 	for _, c := range root.Commands() {
 		if c.RunE != nil && c.Args == nil {
 			c.Args = noArgs

@@ -32,10 +32,10 @@ type process struct {
 	// cfg is the configuration in effect. node is nil unless a node has started and is not stopping.
 	cfg  server.Config
 	node *server.Node
-	// lines is the logger for the lines of the process. It names the node as the node does.
-	lines *slog.Logger
-	// missed is true if the last reload has found no node.
-	missed bool
+	// logger writes the lines of the process to log. Like the node, it names the address until the id is known.
+	logger *slog.Logger
+	// reloadPending is true if the last reload has found no node. The next node then reloads after its start.
+	reloadPending bool
 }
 
 // runNode runs a node until a signal or a fatal error ends it.
@@ -49,8 +49,8 @@ func runNode(o *startOptions, args []string) error {
 		return err
 	}
 	defer log.close()
-	p := &process{args: args, started: o, log: log, cfg: o.cfg, lines: log.With("node", o.cfg.ListenAddr)}
-	o.warnOfVariables(p.lines)
+	p := &process{args: args, started: o, log: log, cfg: o.cfg, logger: log.With("node", o.cfg.ListenAddr)}
+	o.warnOfVariables(p.logger)
 	p.cfg.Logger, p.cfg.CaptureLogs = log.Logger, true
 
 	addSpareProcessors()
@@ -75,7 +75,7 @@ func runNode(o *startOptions, args []string) error {
 
 	err = p.run(serving)
 	if err != nil && log.file != nil { // main prints the error to standard error only
-		p.lines.Error("the process ends", "error", err)
+		p.logger.Error("the process ends", "error", err)
 	}
 	return err
 }
@@ -170,9 +170,9 @@ func (p *process) setNode(node *server.Node) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.node = node; node != nil {
-		p.lines = p.log.With("node", fmt.Sprintf("n%d", node.ID()))
+		p.logger = p.log.With("node", fmt.Sprintf("n%d", node.ID()))
 	}
-	if p.missed {
+	if p.reloadPending {
 		p.reloadNodeLocked()
 	}
 }
@@ -182,7 +182,7 @@ func (p *process) reload() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.log.reopen(); err != nil {
-		p.lines.Warn("the log file cannot be reopened; the previous one stays in use", "error", err)
+		p.logger.Warn("the log file cannot be reopened; the previous one stays in use", "error", err)
 	}
 	next, err := readStartOptions(p.args)
 	var changed, pending []string
@@ -191,13 +191,13 @@ func (p *process) reload() {
 	}
 	p.reloadNodeLocked()
 	if err != nil {
-		p.lines.Warn("the configuration is invalid; the previous one stays in effect", "error", err)
+		p.logger.Warn("the configuration is invalid; the previous one stays in effect", "error", err)
 		return
 	}
 	if len(pending) > 0 {
-		p.lines.Warn("some changes of the configuration need a restart", "flags", pending)
+		p.logger.Warn("some changes of the configuration need a restart", "flags", pending)
 	}
-	p.lines.Info("the configuration was reloaded", "changed", changed)
+	p.logger.Info("the configuration was reloaded", "changed", changed)
 }
 
 // adoptLocked applies the reloadable flags. It returns their new values, and the names of other flags that differ from the start.
@@ -215,10 +215,10 @@ func (p *process) adoptLocked(next *startOptions) (changed, pending []string) {
 }
 
 func (p *process) reloadNodeLocked() {
-	if p.missed = p.node == nil; p.missed {
+	if p.reloadPending = p.node == nil; p.reloadPending {
 		return
 	}
 	if err := p.node.Reload(p.cfg); err != nil {
-		p.lines.Warn("a file cannot be reloaded; the previous one stays in use", "error", err)
+		p.logger.Warn("a file cannot be reloaded; the previous one stays in use", "error", err)
 	}
 }

@@ -96,7 +96,7 @@ func (w *Watcher) lookAtRanges(ctx context.Context, all []liveness.Status, nodes
 	}
 }
 
-// count counts ranges. It takes a node for alive until it was reported as silent, so that the lines agree.
+// count counts ranges. A node counts as alive until it is reported as silent, so that the lines about nodes and ranges agree.
 func (w *Watcher) count(all []liveness.Status, list []*kv.RangeDescriptor) census {
 	stores := placement.StoresOf(all, w.cfg.Placement)
 	alive, dead := map[keys.StoreID]bool{}, map[keys.StoreID]bool{}

@@ -67,7 +67,7 @@ type node struct {
 
 func (n *node) silent() bool { return !n.silentSince.IsZero() }
 
-// New returns a Watcher. The present nodes are no news to it.
+// New returns a Watcher. It does not report the present nodes as new.
 func New(cfg Config) *Watcher {
 	cfg.Placement = cfg.Placement.WithDefaults()
 	w := &Watcher{cfg: cfg, wake: make(chan struct{}, 1), nodes: map[keys.NodeID]*node{}}
@@ -121,8 +121,9 @@ func (w *Watcher) look(ctx context.Context) {
 	w.lookAtRanges(ctx, all, changed)
 }
 
-// Logger returns the logger for a fact that all nodes observe. subject is the node that the fact is about, or 0. This node does
-// not record the fact, because it may not have seen it. Logger is safe for concurrent use.
+// Logger returns the logger for a fact that all nodes observe. It records events only on the live node that has run longest.
+// subject is the node that the fact is about, or 0. The subject is never chosen, because it may not have seen the fact. Logger is
+// safe for concurrent use.
 func (w *Watcher) Logger(subject keys.NodeID) *slog.Logger {
 	var oldest *liveness.Status
 	for _, s := range w.cfg.Nodes() {

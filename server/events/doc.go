@@ -14,7 +14,7 @@
 //	log.Warn("a backup has failed", "event", "job", "subject", name, "error", err)
 //
 // Several nodes can observe the same fact, such as the silence of another node. All of them log it, so that each log is complete.
-// All but one use Log.Witness, which records nothing. Package clusterwatch chooses this one.
+// Only one records the event, and the others use Log.Witness. Package clusterwatch chooses this node.
 //
 // # Repetitions
 //

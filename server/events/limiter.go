@@ -17,10 +17,10 @@ const (
 	topicsMax = 1000
 )
 
-// topic identifies records that share a budget.
+// topic identifies records that share a budget: a message and its subject, or a kind of event and its user.
 type topic struct {
-	level      slog.Level
-	text, whom string
+	level       slog.Level
+	what, whose string
 }
 
 // period counts the records of a topic.

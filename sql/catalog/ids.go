@@ -66,7 +66,7 @@ const (
 //	table 15 slots         name                       -> package sql/replication/slot
 //	table 17 subscribed tables job u64, table u64     -> package sql/subscription
 //	table 18 events        kind, time u64, node, number -> package server/events
-//	table 19 history
+//	table 19 history       tier, end, node u64        -> package server/history
 //
 // All integers in keys are big-endian. The index ID is 1.
 const (
