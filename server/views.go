@@ -67,14 +67,15 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 		column("leaseholder", types.Int8), column("replicas", types.ArrayOf(types.Int8)), column("learners", types.ArrayOf(types.Int8)),
 		column("bytes", types.Int8), column("keys", types.Int8), column("intents", types.Int8), column("locks", types.Int8),
 		column("qps", types.Float8), column("generation", types.Int8), column("error", types.Text),
-		column("load", types.Float8), column("last_change", types.Text), column("start_value", types.Text), column("end_value", types.Text))
+		column("load", types.Float8), column("last_change", types.Text), column("start_value", types.Text), column("end_value", types.Text),
+		column("tables", types.ArrayOf(types.Text)))
 	ranges.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
 		list, err := c.Ranges(ctx)
 		if err != nil {
 			return err
 		}
 		snapshot := c.catalog.Snapshot()
-		tableOf, namer := onlyTable(snapshot), keyname.New(snapshot)
+		tableOf, namer, tables := onlyTable(snapshot), keyname.New(snapshot), (*Node)(c).namedTables()
 		for _, r := range list {
 			err := emit(types.Row{
 				types.NewInt(int64(r.Range)), types.NewString(KeyString(r.Start)), types.NewString(KeyString(r.End)),
@@ -83,6 +84,7 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 				types.NewInt(r.Bytes), types.NewInt(r.Keys), types.NewInt(r.Intents), types.NewInt(int64(r.Locks)),
 				types.NewFloat(r.QPS), types.NewInt(int64(r.Generation)), textOrNull(r.Error),
 				types.NewFloat(r.Load), textOrNull(r.LastChange), types.NewString(namer.Name(r.Start)), types.NewString(namer.Name(r.End)),
+				textArray(tablesBetween(tables, r.Start, r.End)),
 			})
 			if err != nil {
 				return err
@@ -130,6 +132,14 @@ func timeOrNull(ts hlc.Timestamp) types.Datum {
 		return types.Null
 	}
 	return types.NewInt(types.TimestampFromTime(ts.Time()))
+}
+
+func textArray(texts []string) types.Datum {
+	elems := make([]types.Datum, len(texts))
+	for i, s := range texts {
+		elems[i] = types.NewString(s)
+	}
+	return types.NewArrayDatum(types.NewArray(types.Text, elems))
 }
 
 func nodeArray(nodes []keys.NodeID) types.Datum {

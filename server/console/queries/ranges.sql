@@ -1,2 +1,3 @@
-SELECT range_id, start_value, end_value, leaseholder, replicas, bytes, qps, load, error, last_change
+SELECT range_id, start_value, end_value, tables[:3] AS tables, cardinality(tables) AS table_count,
+       leaseholder, replicas, bytes, qps, load, error, last_change
 FROM spanlite_ranges

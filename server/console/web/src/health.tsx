@@ -12,6 +12,9 @@ export function verdict(status: Status): { tone: Tone; summary: string; text: st
   if (worst && worst.severity !== "notice") {
     return { tone: worst.severity, summary: worst.severity === "critical" ? "Critical" : "Needs attention", text: worst.message };
   }
+  // The doctor waits a few seconds before it warns of a node.
+  const silent = status.nodes.find((n) => !n.live);
+  if (silent) return { tone: "notice", summary: "Checking", text: `${node(silent.node)} does not answer at the moment.` };
   const n = status.nodes.length;
   return {
     tone: "good",
@@ -29,8 +32,8 @@ export function Findings({ findings, except }: { findings: Finding[]; except?: s
           <Badge tone={f.severity}>{f.severity}</Badge>
           <div>
             {f.message !== except && <p>{f.message}</p>}
-            {f.remedy && <Command text={f.remedy} />}
             {f.hint && <p class="hint">{f.hint}</p>}
+            {f.remedy && <Command text={f.remedy} />}
           </div>
         </li>
       ))}

@@ -67,7 +67,6 @@ function Frame({ user, status: { data, error } }: { user: Session; status: Polle
   useEffect(() => {
     document.title = `${name} · Spanlite`;
     heading.current?.focus(); // the key Tab continues in the new page
-    document.querySelector("nav [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
   }, [name]);
   const state = data && !error ? verdict(data) : undefined;
 

@@ -107,7 +107,7 @@ test("the largest table and the unused index", async () => {
 
 test("the hottest range", async () => {
   await open("Ranges");
-  await sees(rows("Ranges").first().locator("code"), "customers");
+  await sees(rows("Ranges").first(), "from customers");
   await page.getByRole("img", { name: "Heat map" }).waitFor();
 });
 
@@ -194,7 +194,7 @@ test("a node is drained, and named when it dies", async (t) => {
   await open("Overview");
   const killed = performance.now();
   process.kill(third.pid, "SIGKILL");
-  await sees(page.getByRole("status"), new RegExp(`${third.name} .*down`));
+  await sees(page.getByRole("status"), new RegExp(`${third.name} .*(down|not answer)`));
   t.diagnostic(`named after ${Math.round(performance.now() - killed)} ms`);
   await picture("dead-node");
 });

@@ -1,7 +1,7 @@
 import { useMemo, useState } from "preact/hooks";
 import { type Status, useQuery } from "../api";
 import { Chart } from "../chart";
-import { approximate, bytes, count, duration, node, percent } from "../format";
+import { approximate, bytes, duration, node, percent } from "../format";
 import { Findings, verdict } from "../health";
 import { Choice, Loaded } from "../widgets";
 
@@ -37,12 +37,12 @@ export function Overview({ status }: { status: Status }) {
   const [period, setPeriod] = useState(periods[0]);
   const { tone, text } = verdict(status);
   const live = status.nodes.filter((n) => n.live);
-  const sum = (value: (n: (typeof live)[number]) => number) => live.reduce((total, n) => total + value(n), 0);
+  const disks = live.filter((n) => n.capacity_bytes > 0);
   const figures = {
     "Nodes up": `${live.length} of ${status.nodes.length}`,
-    "Ranges in service": count(sum((n) => n.leases)),
-    "Data on all disks": bytes(sum((n) => n.used_bytes)),
-    "Free disk space": bytes(sum((n) => n.available_bytes)),
+    "Data on these nodes": bytes(live.reduce((sum, n) => sum + n.used_bytes, 0)),
+    "Free on the fullest disk": bytes(disks.length > 0 ? Math.min(...disks.map((n) => n.available_bytes)) : null),
+    Release: [...new Set(live.map((n) => n.version))].sort().join(", "),
   };
   return (
     <>

@@ -9,6 +9,9 @@ interface Range {
   range_id: number;
   start_value: string;
   end_value: string;
+  /** The first few of the tables with keys in the range. */
+  tables: string[];
+  table_count: number;
   leaseholder: number | null;
   replicas: number[];
   bytes: number;
@@ -21,13 +24,15 @@ interface Range {
 const columns: Column<Range>[] = [
   { title: "Range", cell: (r) => <b title={r.last_change ?? undefined}>r{r.range_id}</b>, order: (r) => r.range_id },
   {
-    title: "Keys",
+    title: "Tables and keys",
     kind: "wide",
     order: (r) => r.start_value,
     cell: (r) => (
       <span class="stack">
-        <code>{r.start_value}</code>
-        <small>up to {r.end_value}</small>
+        <b>{tableNames(r)}</b>
+        <small>
+          from {r.start_value} up to {r.end_value}
+        </small>
       </span>
     ),
   },
@@ -49,6 +54,11 @@ const columns: Column<Range>[] = [
   },
 ];
 
+function tableNames({ tables, table_count }: Range) {
+  const more = table_count - tables.length;
+  return (tables.join(", ") || "system data") + (more > 0 ? ` and ${more} more` : "");
+}
+
 const periods = [
   { name: "10 min", seconds: 600 },
   { name: "1 hour", seconds: 3600 },
@@ -60,7 +70,8 @@ export function Ranges() {
   const [period, setPeriod] = useState(periods[0]);
   const ranges = useQuery<Range>("ranges", 5000);
   const history = useQuery<Sample>("range_history", Math.min(period.seconds / 60, 60) * 1000, period.seconds);
-  const shown = (r: Range) => matches(search, `r${r.range_id}`, r.start_value, r.end_value, node(r.leaseholder), r.error);
+  const shown = (r: Range) =>
+    matches(search, `r${r.range_id}`, r.tables, r.start_value, r.end_value, node(r.leaseholder), r.error);
   return (
     <>
       <Card title="Load of keys over time">
