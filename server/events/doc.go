@@ -20,13 +20,14 @@
 //
 // Callers need no rate limits of their own. A message that repeats is held back and counted. Its last record appears later with the
 // attribute "repeated". So a message must be constant, with the variable parts in attributes, unless it is an event. Events
-// also have a budget for each kind and user, so that one user cannot hide the events of others.
+// also have a budget for each kind and user, so that the flood of one user does not hold back the events of others.
 //
 // # The journal
 //
 // A Journal keeps events in memory until it has written them. A caller never waits for the cluster, and events from a time without a
 // quorum appear when the quorum returns. They are lost if the process ends earlier, but the log still has them. Each kind has its
-// own limit, so frequent kinds do not displace rare ones.
+// own limit, so frequent kinds do not displace rare ones. At the limit, the user with the most events loses the oldest one. So a
+// flood displaces its own events, and every other user keeps at least an equal share of the limit.
 //
 // Events are not an audit trail, because they are summarised and written after the fact. The audit log is complete.
 package events

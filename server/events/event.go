@@ -54,6 +54,8 @@ type Event struct {
 	// Subject names a node, a range or an object. It is empty in a Journal's memory if the event is about the reporter.
 	Subject string `json:"subject"`
 	Message string `json:"message"`
+	// User is the role that has caused the event. It is empty for the events of the cluster itself.
+	User string `json:"user,omitempty"`
 
 	// number distinguishes the events of one process.
 	number uint64
@@ -72,7 +74,9 @@ func eventOf(r slog.Record) Event {
 			e.Kind = Kind(a.Value.String())
 		case subjectKey:
 			e.Subject = shorten(a.Value.String())
-		case nodeKey, userKey:
+		case userKey:
+			e.User = shorten(a.Value.String())
+		case nodeKey:
 		default:
 			details = append(details, a.Key+": "+a.Value.String())
 		}

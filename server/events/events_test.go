@@ -144,3 +144,29 @@ func TestRetention(t *testing.T) {
 	require.Equal(t, []row{rows[0], rows[2]}, expired)
 	require.Len(t, kept, keptPerKind+1)
 }
+
+// TestFloodKeepsEventsOfOthers checks the events in memory and the stored ones.
+func TestFloodKeepsEventsOfOthers(t *testing.T) {
+	j, now := NewJournal(), time.Now()
+	var rows []row
+	for i := range 2 * keptPerKind {
+		r := slog.NewRecord(now, slog.LevelInfo, fmt.Sprint(i), 0)
+		if i < 3 {
+			r.Add(About(Role, "admin"), userKey, "root")
+		} else {
+			r.Add(About(Role, "eve"), userKey, "eve")
+		}
+		j.add(eventOf(r))
+		rows = append(rows, row{Event: eventOf(r)})
+	}
+	pending, _ := j.unwritten()
+	kept, _ := retain(rows, now)
+	require.Len(t, pending, pendingPerKind)
+	require.Len(t, kept, keptPerKind)
+	for i := range 3 {
+		require.Equal(t, rows[i].Message, pending[i].Message)
+		require.Equal(t, rows[i], kept[i])
+	}
+	require.Equal(t, rows[len(rows)-pendingPerKind+3].Message, pending[3].Message)
+	require.Equal(t, rows[len(rows)-keptPerKind+3:], kept[3:])
+}

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -17,10 +18,10 @@ import (
 )
 
 const (
-	// The cluster keeps the last keptPerKind events of each kind, for at most keptFor.
+	// The cluster keeps keptPerKind events of each kind, for at most keptFor. The function share chooses them.
 	keptPerKind = 1000
 	keptFor     = 90 * 24 * time.Hour
-	// pendingPerKind limits the events that wait in memory. The oldest ones are dropped.
+	// pendingPerKind limits the events that wait in memory in the same way.
 	pendingPerKind = 200
 	// writePause is the least time between two writes, so that a burst of events costs few of them.
 	writePause = time.Second
@@ -70,8 +71,7 @@ func (j *Journal) add(e Event) {
 	defer j.mu.Unlock()
 	j.mu.last++
 	e.number = j.mu.last
-	list := append(j.mu.pending[e.Kind], e)
-	j.mu.pending[e.Kind] = list[max(0, len(list)-pendingPerKind):]
+	j.mu.pending[e.Kind], _ = share(append(j.mu.pending[e.Kind], e), pendingPerKind, func(e Event) string { return e.User })
 	j.Wake()
 }
 
@@ -181,18 +181,42 @@ func scan(ctx context.Context, db catalog.DB) (rows []row, err error) {
 
 // retain divides rows, which are in the order of their keys, into those to keep and those to delete.
 func retain(rows []row, now time.Time) (kept, expired []row) {
-	newer := map[Kind]int{}
+	recent := map[Kind][]row{}
 	for _, r := range rows {
-		newer[r.Kind]++
-	}
-	for _, r := range rows {
-		if newer[r.Kind]--; newer[r.Kind] < keptPerKind && now.Sub(r.Time) < keptFor {
-			kept = append(kept, r)
+		if now.Sub(r.Time) < keptFor {
+			recent[r.Kind] = append(recent[r.Kind], r)
 		} else {
 			expired = append(expired, r)
 		}
 	}
+	for _, kind := range slices.Sorted(maps.Keys(recent)) {
+		stay, leave := share(recent[kind], keptPerKind, func(r row) string { return r.User })
+		kept, expired = append(kept, stay...), append(expired, leave...)
+	}
 	return kept, expired
+}
+
+// share reduces a list of events, oldest first, to limit. Each event that leaves is the oldest one of the user who has the most.
+func share[E any](list []E, limit int, user func(E) string) (stay, leave []E) {
+	if len(list) <= limit {
+		return list, nil
+	}
+	// newer counts the later events of the same user. The events with the lowest counts stay, and among equals the latest.
+	newer, counts := make([]int, len(list)), map[string]int{}
+	var order []int
+	for i, e := range slices.Backward(list) {
+		newer[i] = counts[user(e)]
+		counts[user(e)]++
+		order = append(order, i)
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(newer[a], newer[b]) })
+	pick := func(positions []int) (picked []E) {
+		for _, i := range slices.Sorted(slices.Values(positions)) {
+			picked = append(picked, list[i])
+		}
+		return picked
+	}
+	return pick(order[:limit]), pick(order[limit:])
 }
 
 // trim deletes the events that are too old or too many.
@@ -210,6 +234,7 @@ func trim(ctx context.Context, db catalog.DB) error {
 	for _, r := range expired {
 		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpDelete, Key: r.key})
 	}
+	slices.SortFunc(b.Ops, func(a, b kv.Op) int { return bytes.Compare(a.Key, b.Key) })
 	return db.Send(ctx, &b)
 }
 
