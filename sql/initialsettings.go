@@ -163,9 +163,8 @@ func (s *schemaSession) Setting(stmt *ast.AlterSetting) (name, value string, err
 		}
 		return name, "", nil
 	}
-	// Nodes of release 0.3.0 would not enforce the limit. It protects the readers of the history, so it shares their feature.
-	if strings.EqualFold(name, settings.MaxPrepared) && !s.srv.cfg.ClusterVersion.Active(clusterversion.History) {
-		return "", "", sqlstate.New(sqlstate.ObjectNotInPrereqState, "changing %s needs a finalised upgrade", settings.MaxPrepared).
+	if f, ok := featureOfSetting(name); ok && !s.srv.cfg.ClusterVersion.Active(f) {
+		return "", "", sqlstate.New(sqlstate.ObjectNotInPrereqState, "changing %s needs a finalised upgrade", strings.ToLower(name)).
 			WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
 	}
 	if v, ok := settings.Lookup(name); ok && v.System && !stmt.System {
@@ -186,6 +185,19 @@ func (s *schemaSession) Setting(stmt *ast.AlterSetting) (name, value string, err
 		session.warnOfRole(name, value)
 	}
 	return name, value, err
+}
+
+// featureOfSetting returns the feature that must be active before the catalog stores a setting, if there is one.
+func featureOfSetting(name string) (f clusterversion.Feature, ok bool) {
+	switch {
+	case strings.EqualFold(name, settings.MaxPrepared):
+		// Nodes of release 0.3.0 would not enforce the limit. It protects the readers of the history, so it shares their feature.
+		return clusterversion.History, true
+	case settings.ControlsLog(name):
+		// Nodes of release 0.3.0 would log nothing, and would warn each client that logs in.
+		return clusterversion.Monitoring, true
+	}
+	return 0, false
 }
 
 // warnOfRole sends a notice if a stored setting names a role that the session's user may not assume at the moment. New sessions
