@@ -92,14 +92,17 @@ type Config struct {
 	// clusterversion.Latest.
 	MaxVersion clusterversion.Version
 
+	// Logger must not block, because its callers may hold locks that other nodes wait for.
 	Logger *slog.Logger
+	// FlushLog waits for a limited time until Logger has written its lines. The node calls it after a fatal error. It may be nil.
+	FlushLog func()
 	// CaptureLogs makes the node's log the default logger of the process, and that of gRPC. Only a program with one node may set it.
 	CaptureLogs bool
 	// LogFile is the file to which Logger writes, for reports. It is empty if there is none. Its earlier parts have the names
 	// LogFile.1 (the newest), LogFile.2, and so on.
 	LogFile string
-	// Flags has the effective value of each flag of the process by its name, for reports. It has no secrets. It is nil in an
-	// embedded node. Node.Reload replaces it, so the node reads it through currentConfig.
+	// Flags has the value of each flag of the process by its name, for reports, which add the defaults. It has no secrets. It is nil
+	// in an embedded node. Node.Reload replaces it, so the node reads it through currentConfig.
 	Flags map[string]string
 }
 

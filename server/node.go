@@ -123,7 +123,9 @@ type storageKV struct {
 // sqlLayer has the SQL layers, from the bottom up.
 type sqlLayer struct {
 	// memory limits the memory of queries, including work for other nodes.
-	memory      *exec.Pool
+	memory *exec.Pool
+	// tempBytes is the limit of the temporary files. It is 0 until SQL starts.
+	tempBytes   atomic.Int64
 	scans       *exec.RemoteScans
 	catalog     *lease.Source
 	policies    policyCache
@@ -532,6 +534,7 @@ func (n *Node) tempSpace() (*exec.TempSpace, error) {
 			limit = min(limit, available/4)
 		}
 	}
+	n.tempBytes.Store(limit)
 	return exec.NewTempSpace(dir, limit, n.descriptors.spill), nil
 }
 
@@ -594,6 +597,9 @@ func (n *Node) fatal(err error) {
 	n.sayFarewell(err)
 	err = n.damaged(err)
 	n.log.Error("this node ends because of an error; start it again when the cause is removed", events.About(events.Node, nil), "error", err)
+	if n.cfg.FlushLog != nil {
+		n.cfg.FlushLog() // the caller may panic next
+	}
 	select {
 	case n.failure <- err:
 	default:

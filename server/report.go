@@ -5,6 +5,8 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"maps"
 	"math"
 	"net/http/httptest"
 	"slices"
@@ -53,6 +55,22 @@ func (c *AdminClient) ClusterReport(ctx context.Context) ([]report.File, error) 
 	return adminCall[[]report.File](ctx, c, callClusterReport, none{})
 }
 
+// effectiveFlags returns the flags of the process, with the values that the node has chosen for those that were left to it.
+func (n *Node) effectiveFlags() map[string]string {
+	cfg := n.currentConfig()
+	flags := maps.Clone(cfg.Flags)
+	for name, value := range map[string]any{
+		"cache": cfg.CacheBytes, "max-sql-memory": cfg.SQLMemoryBytes, "max-temp-storage": n.tempBytes.Load(),
+		"max-connections": cfg.MaxConnections, "range-max-bytes": cfg.RangeMaxBytes, "gc-ttl": cfg.GCTTL, "max-offset": cfg.MaxOffset,
+		"time-until-store-dead": cfg.TimeUntilStoreDead, "drain-timeout": cfg.DrainTimeout, "advertise-addr": n.advertised(),
+	} {
+		if _, ok := flags[name]; ok {
+			flags[name] = fmt.Sprint(value)
+		}
+	}
+	return flags
+}
+
 // handleReport returns the files of a node. They need no quorum.
 func (n *Node) handleReport(ctx context.Context, req reportRequest) ([]report.File, error) {
 	if req.Node != 0 && req.Node != n.identity.Node {
@@ -60,7 +78,7 @@ func (n *Node) handleReport(ctx context.Context, req reportRequest) ([]report.Fi
 	}
 	parts := []report.Part{
 		{Name: "version.txt", Read: func(context.Context) (any, error) { return []byte(Version() + "\n"), nil }},
-		{Name: "flags.json", Read: func(context.Context) (any, error) { return n.currentConfig().Flags, nil }},
+		{Name: "flags.json", Read: func(context.Context) (any, error) { return n.effectiveFlags(), nil }},
 		{Name: "log.txt", Read: func(context.Context) (any, error) { return n.tail.Bytes(), nil }},
 		{Name: "vitals.json", Read: func(ctx context.Context) (any, error) { return n.vitals(ctx), nil }},
 		{Name: "metrics.txt", Read: n.withSQL(n.reportMetrics)},

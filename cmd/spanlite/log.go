@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"runtime/debug"
 	"sync/atomic"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -45,66 +47,150 @@ func (o *logOptions) limits() logfile.Limits {
 	return logfile.Limits{Bytes: int64(o.fileBytes), Keep: o.keep}
 }
 
-// processLog is the log of a node's process.
+// outputPatience is how long the process waits for a blocked log, standard output or standard error.
+const outputPatience = 3 * time.Second
+
+// processLog is the log of a node's process. Only flush and close wait for the file or for standard error.
 type processLog struct {
 	*slog.Logger
 	level slog.LevelVar
-	// file is nil if the log goes to standard error. failing is true while writes to the file fail.
-	file    *logfile.File
-	failing atomic.Bool
+	// node is the name of the node in the lines of the process.
+	node  atomic.Pointer[string]
+	queue *logfile.Queue
+	// out belongs to the goroutine of the queue.
+	out logOutput
 }
 
 // openLog opens the log. The caller must close it.
-func openLog(o logOptions) (l *processLog, err error) {
-	l = new(processLog)
-	if l.Logger, err = newLoggerTo(l, &l.level, o.format); err != nil {
+func openLog(o logOptions, node string) (*processLog, error) {
+	l := new(processLog)
+	l.node.Store(&node)
+	direct, err := newLoggerTo(&l.out, slog.LevelWarn, o.format)
+	if err != nil {
 		return nil, err
 	}
 	if o.file != "" {
 		// The runtime writes the stacks of a crash to the current file, in addition to standard error.
 		copyCrashes := func(f *os.File) { _ = debug.SetCrashOutput(f, debug.CrashOptions{}) }
-		if l.file, err = logfile.Open(o.file, o.limits(), copyCrashes); err != nil {
+		if l.out.file, err = logfile.Open(o.file, o.limits(), copyCrashes); err != nil {
 			return nil, fmt.Errorf("--log-file: %w", err)
 		}
 	}
+	l.queue = logfile.NewQueue(&l.out, func(dropped int) {
+		direct.Warn("lines of the log were dropped, because its file or pipe was blocked or too slow; check it, or log fewer statements",
+			"node", *l.node.Load(), "dropped", dropped)
+	})
+	// The format has been checked above.
+	ordinary, _ := newLoggerTo(l.queue.Ordinary(), &l.level, o.format)
+	urgent, _ := newLoggerTo(l.queue.Urgent(), &l.level, o.format)
+	l.Logger = slog.New(byUrgency{ordinary.Handler(), urgent.Handler()})
 	l.adopt(o)
 	return l, nil
 }
+
+// own returns the logger for the lines of the process. It names the node as the node does.
+func (l *processLog) own() *slog.Logger { return l.With("node", *l.node.Load()) }
 
 // adopt applies the level and the limits of valid options.
 func (l *processLog) adopt(o logOptions) {
 	level, _ := parseLevel(o.level)
 	l.level.Set(level)
-	if l.file != nil {
-		l.file.SetLimits(o.limits())
+	l.withFile(func(f *logfile.File) { f.SetLimits(o.limits()) })
+}
+
+func (l *processLog) reopen() {
+	l.withFile(func(f *logfile.File) {
+		if err := f.Reopen(); err != nil {
+			l.own().Warn("the log file cannot be reopened; the previous one stays in use", "error", err)
+		}
+	})
+}
+
+// withFile calls do after the lines that wait now, if the log has a file. It does not wait.
+func (l *processLog) withFile(do func(*logfile.File)) {
+	if f := l.out.file; f != nil {
+		l.queue.Do(func() { do(f) })
 	}
 }
 
+// flush waits until the present lines are written, but at most for outputPatience.
+func (l *processLog) flush() {
+	done := make(chan struct{})
+	l.queue.Do(func() { close(done) })
+	awaitOutput(done)
+}
+
+// close writes the lines that wait, but gives up after patience. The process must then exit, which closes the file.
+func (l *processLog) close(patience time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	_ = l.queue.Close(ctx) // there is no place to report the error
+}
+
+// logOutput is the destination of the log. Its writes can block.
+type logOutput struct {
+	// file is nil if the log goes to standard error. failing is true while writes to the file fail.
+	file    *logfile.File
+	failing bool
+}
+
 // Write writes a line. If the file does not accept it, for example on a full disk, the line goes to standard error.
-func (l *processLog) Write(line []byte) (int, error) {
-	if l.file == nil {
+func (o *logOutput) Write(line []byte) (int, error) {
+	if o.file == nil {
 		return os.Stderr.Write(line)
 	}
-	n, err := l.file.Write(line)
-	if failed := l.failing.Swap(err != nil); err != nil && !failed {
+	n, err := o.file.Write(line)
+	if err != nil && !o.failing {
 		fmt.Fprintf(os.Stderr, "spanlite: --log-file: %v\n", err)
 	}
+	o.failing = err != nil
 	if n < len(line) {
 		return os.Stderr.Write(line)
 	}
 	return n, nil
 }
 
-func (l *processLog) reopen() error {
-	if l.file == nil {
-		return nil
-	}
-	return l.file.Reopen()
+// byUrgency is a slog.Handler that passes warnings and errors to urgent, and other records to ordinary.
+type byUrgency struct{ ordinary, urgent slog.Handler }
+
+// Enabled implements slog.Handler. Both handlers have the same level.
+func (h byUrgency) Enabled(ctx context.Context, level slog.Level) bool {
+	return h.ordinary.Enabled(ctx, level)
 }
 
-func (l *processLog) close() {
-	if l.file != nil {
-		_ = l.file.Close() // each write has already reported its own error
+// Handle implements slog.Handler.
+func (h byUrgency) Handle(ctx context.Context, r slog.Record) error {
+	if r.Level >= slog.LevelWarn {
+		return h.urgent.Handle(ctx, r)
+	}
+	return h.ordinary.Handle(ctx, r)
+}
+
+// WithAttrs implements slog.Handler.
+func (h byUrgency) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return byUrgency{h.ordinary.WithAttrs(attrs), h.urgent.WithAttrs(attrs)}
+}
+
+// WithGroup implements slog.Handler.
+func (h byUrgency) WithGroup(name string) slog.Handler {
+	return byUrgency{h.ordinary.WithGroup(name), h.urgent.WithGroup(name)}
+}
+
+// tryPrint prints a text that is no line of the log. It gives up after outputPatience, because f may be a full pipe. The write then
+// remains until the pipe has room or the process exits.
+func tryPrint(f *os.File, text string) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		fmt.Fprint(f, text)
+	}()
+	awaitOutput(done)
+}
+
+func awaitOutput(done <-chan struct{}) {
+	select {
+	case <-done:
+	case <-time.After(outputPatience):
 	}
 }
 

@@ -17,6 +17,11 @@ import (
 // usageError is a mistake in the command line.
 type usageError struct{ error }
 
+// errPrinted is the result of a command that has failed and has printed its error itself.
+var errPrinted = errors.New("the command has failed")
+
+func errorLine(err error) string { return fmt.Sprintf("spanlite: %v\n", err) }
+
 // environmentFlags are the flags that all commands take from the environment. They say how to reach a node. Other flags are left
 // out, because a forgotten variable must not confirm a recovery or choose a store. Only 'spanlite start' takes all of its flags.
 var environmentFlags = []string{"host", "certs-dir", "http-addr"}
@@ -24,7 +29,9 @@ var environmentFlags = []string{"host", "certs-dir", "http-addr"}
 func main() {
 	root := newRoot()
 	if err := root.Execute(); err != nil {
-		fmt.Fprintf(os.Stderr, "spanlite: %v\n", err)
+		if !errors.Is(err, errPrinted) {
+			fmt.Fprint(os.Stderr, errorLine(err))
+		}
 		if _, ok := errors.AsType[usageError](err); ok {
 			os.Exit(2)
 		}

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 
@@ -32,8 +32,6 @@ type process struct {
 	// cfg is the configuration in effect. node is nil unless a node has started and is not stopping.
 	cfg  server.Config
 	node *server.Node
-	// logger writes the lines of the process to log. Like the node, it names the address until the id is known.
-	logger *slog.Logger
 	// reloadPending is true if the last reload has found no node. The next node then reloads after its start.
 	reloadPending bool
 }
@@ -44,14 +42,13 @@ func runNode(o *startOptions, args []string) error {
 	stops, hangups := make(chan os.Signal, 2), make(chan os.Signal, 1)
 	signal.Notify(stops, syscall.SIGTERM, os.Interrupt)
 	signal.Notify(hangups, syscall.SIGHUP)
-	log, err := openLog(o.log)
+	log, err := openLog(o.log, o.cfg.ListenAddr)
 	if err != nil {
 		return err
 	}
-	defer log.close()
-	p := &process{args: args, started: o, log: log, cfg: o.cfg, logger: log.With("node", o.cfg.ListenAddr)}
-	o.warnOfVariables(p.logger)
-	p.cfg.Logger, p.cfg.CaptureLogs = log.Logger, true
+	p := &process{args: args, started: o, log: log, cfg: o.cfg}
+	o.warnOfVariables(p.log.own())
+	p.cfg.Logger, p.cfg.FlushLog, p.cfg.CaptureLogs = log.Logger, log.flush, true
 
 	addSpareProcessors()
 	tuneMalloc()
@@ -65,7 +62,8 @@ func runNode(o *startOptions, args []string) error {
 	wg.Go(func() {
 		onSignal(running, stops, func() {
 			if serving.Err() != nil {
-				fmt.Fprintln(os.Stderr, "spanlite: second signal: stopping at once")
+				log.own().Warn("the process stops at once after a second signal")
+				log.close(outputPatience / 10)
 				os.Exit(1)
 			}
 			tellSystemd(daemon.SdNotifyStopping, "draining")
@@ -74,10 +72,15 @@ func runNode(o *startOptions, args []string) error {
 	})
 
 	err = p.run(serving)
-	if err != nil && log.file != nil { // main prints the error to standard error only
-		p.logger.Error("the process ends", "error", err)
+	if err != nil && o.log.file != "" {
+		log.own().Error("the process ends", "error", err)
 	}
-	return err
+	log.close(outputPatience)
+	if err != nil {
+		tryPrint(os.Stderr, errorLine(err))
+		return errPrinted
+	}
+	return nil
 }
 
 // onSignal calls f for each signal, until ctx ends.
@@ -124,12 +127,13 @@ func (p *process) serve(ctx context.Context) error {
 		return err
 	}
 	p.setNode(node)
-	printBanner(node, cfg)
+	tryPrint(os.Stdout, banner(node, cfg))
 	tellSystemd(daemon.SdNotifyReady, fmt.Sprintf("n%d serves SQL at %s", node.ID(), node.SQLAddr()))
 	select {
 	case <-ctx.Done():
-		if term.IsTerminal(int(os.Stderr.Fd())) { // otherwise, standard error is a log, which has its own line
-			fmt.Fprintln(os.Stderr, "spanlite: draining; a second signal stops at once")
+		// This hint is for people. The log has its own line.
+		if p.started.log.format == "text" && term.IsTerminal(int(os.Stderr.Fd())) {
+			tryPrint(os.Stderr, "spanlite: draining; a second signal stops at once\n")
 		}
 		_ = node.Drain(context.Background()) // each step has a time limit
 		p.setNode(nil)
@@ -144,25 +148,27 @@ func (p *process) serve(ctx context.Context) error {
 	}
 }
 
-// printBanner prints how to connect to a node.
-func printBanner(node *server.Node, cfg server.Config) {
-	fmt.Printf("%s\n\n", server.Version())
-	fmt.Printf("node:    n%d of cluster %s\n", node.ID(), node.ClusterID())
-	fmt.Printf("store:   %s\n", cfg.StoreDir)
+// banner says how to connect to a node.
+func banner(node *server.Node, cfg server.Config) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s\n\n", server.Version())
+	fmt.Fprintf(&b, "node:    n%d of cluster %s\n", node.ID(), node.ClusterID())
+	fmt.Fprintf(&b, "store:   %s\n", cfg.StoreDir)
 	if cfg.LogFile != "" {
-		fmt.Printf("log:     %s\n", cfg.LogFile)
+		fmt.Fprintf(&b, "log:     %s\n", cfg.LogFile)
 	}
-	fmt.Printf("sql:     psql '%s'\n", node.URL())
+	fmt.Fprintf(&b, "sql:     psql '%s'\n", node.URL())
 	if u := node.ConsoleURL(); u != "" {
-		fmt.Printf("console: %s\n", u)
+		fmt.Fprintf(&b, "console: %s\n", u)
 	}
 	// A token is a secret, and the output of a service or a container goes to a log.
 	if !term.IsTerminal(int(os.Stdout.Fd())) {
-		return
+		return b.String()
 	}
 	if token := node.JoinToken(); token != "" {
-		fmt.Printf("join:    spanlite start --store=DIR --certs-dir=DIR --join=%s --join-token=%s\n", node.ListenAddr(), token)
+		fmt.Fprintf(&b, "join:    spanlite start --store=DIR --certs-dir=DIR --join=%s --join-token=%s\n", node.ListenAddr(), token)
 	}
+	return b.String()
 }
 
 // setNode sets the node that reloads apply to. The node catches up with any reload during its start.
@@ -170,7 +176,8 @@ func (p *process) setNode(node *server.Node) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.node = node; node != nil {
-		p.logger = p.log.With("node", fmt.Sprintf("n%d", node.ID()))
+		name := fmt.Sprintf("n%d", node.ID())
+		p.log.node.Store(&name)
 	}
 	if p.reloadPending {
 		p.reloadNodeLocked()
@@ -181,9 +188,7 @@ func (p *process) setNode(node *server.Node) {
 func (p *process) reload() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err := p.log.reopen(); err != nil {
-		p.logger.Warn("the log file cannot be reopened; the previous one stays in use", "error", err)
-	}
+	p.log.reopen()
 	next, err := readStartOptions(p.args)
 	var changed, pending []string
 	if err == nil {
@@ -191,13 +196,13 @@ func (p *process) reload() {
 	}
 	p.reloadNodeLocked()
 	if err != nil {
-		p.logger.Warn("the configuration is invalid; the previous one stays in effect", "error", err)
+		p.log.own().Warn("the configuration is invalid; the previous one stays in effect", "error", err)
 		return
 	}
 	if len(pending) > 0 {
-		p.logger.Warn("some changes of the configuration need a restart", "flags", pending)
+		p.log.own().Warn("some changes of the configuration need a restart", "flags", pending)
 	}
-	p.logger.Info("the configuration was reloaded", "changed", changed)
+	p.log.own().Info("the configuration was reloaded", "changed", changed)
 }
 
 // adoptLocked applies the reloadable flags. It returns their new values, and the names of other flags that differ from the start.
@@ -219,6 +224,6 @@ func (p *process) reloadNodeLocked() {
 		return
 	}
 	if err := p.node.Reload(p.cfg); err != nil {
-		p.logger.Warn("a file cannot be reloaded; the previous one stays in use", "error", err)
+		p.log.own().Warn("a file cannot be reloaded; the previous one stays in use", "error", err)
 	}
 }

@@ -154,6 +154,7 @@ func testLoggedStatements(t *testing.T, c *cluster) {
 	s.run("DELETE FROM account WHERE false")
 	s.run("SELECT 1; CREATE TABLE \"x\n{}\" ()")
 	require.Error(t, s.try("SELECT 1/0"))
+	s.await("^statement caused ERROR") // the node writes its lines a moment later
 	require.Equal(t, []string{
 		"statement | UPDATE account SET owner = 'a' WHERE id = 1",
 		"statement | UPDATE account SET owner = 'b' WHERE id = 1",
@@ -180,6 +181,7 @@ func testLoggedPlans(t *testing.T, c *cluster) {
 	s.run("SELECT owner FROM account WHERE id = 2")
 	s.await(`^duration: \S+ ms  plan \| Query Text: SELECT owner FROM account WHERE id = 2\nIndex Scan using account_pkey`)
 	s.run("SELECT owners()")
+	s.await(`Query Text: SELECT owners`)
 	require.Len(t, s.lines(), 2)
 	s.run("SET auto_explain.log_analyze = on; SET auto_explain.log_nested_statements = on")
 	s.run("SELECT owners()")

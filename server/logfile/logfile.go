@@ -10,6 +10,8 @@
 //
 // Each write goes to the operating system at once and to a single file, so a crash of the process loses no line. The package does
 // not sync or compress files.
+//
+// A write can block. A [Queue] in front of a file or a pipe protects the callers from this, but it may lose lines.
 package logfile
 
 import (
