@@ -67,6 +67,7 @@ func schemaErrors(t *testing.T, text string) string {
 	runtime := cog.NewRuntime()
 	runtime.RegisterPanelcfgVariant(stat.VariantConfig())
 	runtime.RegisterPanelcfgVariant(timeseries.VariantConfig())
+	//lint:ignore SA1019 the classic format is the one that all versions of Grafana import
 	errs := []error{new(dashboard.Dashboard).UnmarshalJSONStrict([]byte(text))}
 	// The decoder of panels is not strict with these fields.
 	var d struct {
