@@ -31,9 +31,9 @@ func (n *Node) upgradeCatalog(ctx context.Context) {
 		}
 		for _, name := range old {
 			if err := n.sql.Maintain(ctx, name, "REINDEX SYSTEM "+types.QuoteIdent(name)); err == nil {
-				n.log.Info("the definitions of a database are converted to the format of this release", "subject", name)
+				n.log.Info("the definitions of a database are converted to the format of this release", "database", name)
 			} else if ctx.Err() == nil {
-				n.log.Warn("some definitions of a database keep the format of an earlier release; they still work, and the node retries", "subject", name, "error", err)
+				n.log.Warn("some definitions of a database keep the format of an earlier release; they still work, and the node retries", "database", name, "error", err)
 			}
 		}
 		select {
