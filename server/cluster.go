@@ -36,11 +36,12 @@ func (c *cluster) Nodes(context.Context) ([]sql.NodeInfo, error) {
 			m := c.store.Metrics()
 			info.Ranges, info.Leases = int32(m.Ranges.Load()), int32(m.Leases.Load())
 		} else if !s.Alive {
+			info.Leases, info.QPS, info.Load = 0, 0, 0 // its leases have expired since its last heartbeat
 			switch s.State {
 			case liveness.Live:
 				info.State = "silent"
 			case liveness.Decommissioned:
-				info.Ranges, info.Leases, info.QPS, info.Load = 0, 0, 0, 0 // its last figures are older than the moves of its replicas
+				info.Ranges = 0 // its last figure is older than the moves of its replicas
 			}
 		}
 		list = append(list, info)

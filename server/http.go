@@ -144,8 +144,14 @@ func (n *Node) health(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
-	if _, err := liveness.Settings(ctx, n.dist); err != nil {
-		return fmt.Errorf("range 1 cannot be read: %w", err)
+	switch _, err := liveness.Settings(ctx, n.dist); {
+	case err == nil:
+		return nil
+	case n.cutOff():
+		return errors.New("no quorum: this node does not reach a majority of the nodes; 'spanlite doctor' names the missing ones")
+	case ctx.Err() != nil:
+		return errors.New("the cluster does not answer in time: nodes have just failed or are overloaded; run 'spanlite doctor'")
+	default:
+		return fmt.Errorf("this node cannot read the system data of the cluster: %w", err)
 	}
-	return nil
 }
