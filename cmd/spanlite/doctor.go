@@ -6,10 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
-	"net/url"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 
@@ -31,8 +28,8 @@ changes nothing, and needs no quorum. It reads no data of users: 'spanlite debug
 
 The exit code is 1 if a finding is critical or a warning, or if the node does not answer.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if a.format != "text" && a.format != "json" {
-				return usageError{fmt.Errorf("unknown --format %q: want text or json", a.format)}
+			if a.format != "table" && a.format != "json" {
+				return usageError{fmt.Errorf("unknown --format %q: want table or json", a.format)}
 			}
 			return a.run(func(ctx context.Context, c *server.AdminClient) error {
 				d, err := c.Diagnose(ctx)
@@ -51,7 +48,7 @@ The exit code is 1 if a finding is critical or a warning, or if the node does no
 		},
 	}
 	a.addFlags(cmd)
-	cmd.Flags().StringVar(&a.format, "format", "text", "output format: text or json")
+	addFormat(cmd, &a.format)
 	return cmd
 }
 
@@ -98,7 +95,7 @@ func (t remedyTarget) complete(remedy string) string {
 	}
 	switch words[1] {
 	case "sql":
-		return remedy + " " + shellQuote(t.url())
+		return remedy + " " + shellQuote(clientURL(sqlAddrVia(t.host, t.certsDir, t.sqlAddr), sql.RootUser, sql.DefaultDatabase, t.certsDir))
 	case "backup", "debug", "doctor", "node", "range", "upgrade":
 		if t.host != "" {
 			remedy += " --host=" + shellQuote(t.host)
@@ -108,26 +105,6 @@ func (t remedyTarget) complete(remedy string) string {
 		}
 	}
 	return remedy
-}
-
-// url returns the URL with which root connects. It prefers the name in --host, because the node's certificate is known to have it.
-func (t remedyTarget) url() string {
-	addr := t.sqlAddr
-	if _, port, err := net.SplitHostPort(addr); err == nil && t.host != "" && t.certsDir != "" {
-		host := t.host
-		if name, _, err := net.SplitHostPort(host); err == nil {
-			host = name
-		}
-		addr = net.JoinHostPort(host, port)
-	}
-	u := url.URL{Scheme: "postgresql", User: url.User(sql.RootUser), Host: addr, Path: sql.DefaultDatabase}
-	if t.certsDir != "" {
-		file := func(name string) string {
-			return strings.ReplaceAll(url.QueryEscape(filepath.Join(t.certsDir, name)), "%2F", "/")
-		}
-		u.RawQuery = fmt.Sprintf("sslmode=verify-full&sslrootcert=%s&sslcert=%s&sslkey=%s", file("ca.crt"), file("client.root.crt"), file("client.root.key"))
-	}
-	return u.String()
 }
 
 var plainWord = regexp.MustCompile(`^[\w./:@=-]+$`)

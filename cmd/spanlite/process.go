@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/spanlite/spanlite/cmd/spanlite/config"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/sql"
 )
 
 // process runs a node for 'spanlite start'. It handles signals, owns the log, and reports its state to systemd.
@@ -157,7 +159,15 @@ func banner(node *server.Node, cfg server.Config) string {
 	if cfg.LogFile != "" {
 		fmt.Fprintf(&b, "log:     %s\n", cfg.LogFile)
 	}
-	fmt.Fprintf(&b, "sql:     psql '%s'\n", node.URL())
+	if cfg.CertsDir == "" {
+		fmt.Fprintf(&b, "sql:     psql '%s'\n", node.URL())
+	} else {
+		dir, _ := filepath.Abs(cfg.CertsDir) // the node has read this folder
+		fmt.Fprintf(&b, "sql:     psql %s\n", shellQuote(clientURL(node.SQLAddr(), sql.RootUser, sql.DefaultDatabase, dir)))
+		if !hasClientCertificate(dir, sql.RootUser) {
+			fmt.Fprintln(&b, "         (this folder has no client.root.crt: use the folder of 'spanlite cert create-client root')")
+		}
+	}
 	if u := node.ConsoleURL(); u != "" {
 		fmt.Fprintf(&b, "console: %s\n", u)
 	}

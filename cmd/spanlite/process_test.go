@@ -135,6 +135,10 @@ func TestService(t *testing.T) {
 	succeed(t, env, "health")
 	require.DirExists(t, "data")
 
+	// The shell finds the node and the certificates through the same variables as the other commands.
+	succeed(t, env, "cert", "create-client", "root")
+	require.Contains(t, succeed(t, append(env, "PGHOST=", "PGPORT=", "PGUSER="), "sql", "-e", "SELECT 'I am ' || current_user"), "I am root")
+
 	// An invalid file changes nothing, but the logs are reopened and the certificates are read.
 	require.NoError(t, os.Rename("log", "log.old"))
 	require.NoError(t, os.Rename("audit", "audit.old"))

@@ -41,7 +41,9 @@ command is interrupted.
 			ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			if r.url == "" {
-				r.url = shellURL(nil)
+				if r.url, err = shellURL(nil); err != nil {
+					return err
+				}
 			}
 			sh, err := openShell(ctx, r.url, os.Stdout)
 			if err != nil {

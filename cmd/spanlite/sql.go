@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"os"
 	"os/signal"
 	"strings"
@@ -16,9 +15,6 @@ import (
 	"golang.org/x/term"
 )
 
-// defaultURL is the URL of a node on this machine.
-const defaultURL = "postgresql://root@127.0.0.1:7432/defaultdb?sslmode=prefer"
-
 func newSQL() *cobra.Command {
 	var execute []string
 	var format string
@@ -26,13 +22,17 @@ func newSQL() *cobra.Command {
 		Use:   "sql [URL]",
 		Short: "An SQL shell for where psql is not installed",
 		Long: `An SQL shell. The server is the URL given, or $SPANLITE_URL, or what the usual
-PG* variables say, or a node on this machine.`,
+PG* variables say, or the node in $SPANLITE_HOST, or a node on this machine. Without a URL,
+the shell uses the certificates in $SPANLITE_CERTS_DIR.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			target := shellURL(args)
 			ctx := cmd.Context()
 			if ctx == nil {
 				ctx = context.Background()
+			}
+			target, err := shellURL(args)
+			if err != nil {
+				return err
 			}
 			sh, err := openShell(ctx, target, os.Stdout)
 			if err != nil {
@@ -54,32 +54,6 @@ PG* variables say, or a node on this machine.`,
 	cmd.Flags().StringArrayVarP(&execute, "execute", "e", nil, "run these statements and exit")
 	addFormat(cmd, &format)
 	return cmd
-}
-
-// shellURL returns the URL of the server to which the shell connects.
-func shellURL(args []string) string {
-	if len(args) == 1 {
-		return args[0]
-	}
-	if u := os.Getenv("SPANLITE_URL"); u != "" {
-		return u
-	}
-	u, _ := url.Parse(defaultURL)
-	host, port := "127.0.0.1", "7432"
-	if v := os.Getenv("PGHOST"); v != "" {
-		host = v
-	}
-	if v := os.Getenv("PGPORT"); v != "" {
-		port = v
-	}
-	u.Host = host + ":" + port
-	if v := os.Getenv("PGUSER"); v != "" {
-		u.User = url.User(v)
-	}
-	if v := os.Getenv("PGDATABASE"); v != "" {
-		u.Path = "/" + v
-	}
-	return u.String()
 }
 
 // shell is a connection with a prompt.

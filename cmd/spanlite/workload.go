@@ -30,8 +30,8 @@ func newWorkloadVerb(verb, short string, add func(*cobra.Command, workload.Workl
 	cmd := group(verb, short)
 	cmd.Long = short + `. 'check' takes the options that 'init' had.
 
-Servers are given as URLs; clients spread over them. Without one it is $SPANLITE_URL, or
-what the usual PG* variables say, or a node on this machine. A PostgreSQL server works, too.`
+Servers are given as URLs; clients spread over them. Without one it is the server
+to which 'spanlite sql' connects. A PostgreSQL server works, too.`
 	for _, w := range workload.All() {
 		sub := &cobra.Command{
 			Use: w.Name + " [URL...]", Short: w.Short, Args: cobra.ArbitraryArgs,
@@ -130,7 +130,11 @@ func interruptible(f func(context.Context) error) error {
 // connectors returns the functions that connect to the servers, one for each URL.
 func connectors(urls []string, isolation string) ([]workload.Connect, error) {
 	if len(urls) == 0 {
-		urls = []string{shellURL(nil)}
+		u, err := shellURL(nil)
+		if err != nil {
+			return nil, err
+		}
+		urls = []string{u}
 	}
 	var all []workload.Connect
 	for _, u := range urls {
