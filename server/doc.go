@@ -30,11 +30,12 @@
 //	watchForRecovery      ends the node if the others were recovered without it
 //	keepBallast           creates the ballast file
 //	watchFreeSpace        warns of a disk that fills up
+//	watchDiskWait         warns of a disk that hangs
 //	certificates.warn     warns of certificates that expire
 //	Watcher.Run           logs silent nodes and under-replication (package clusterwatch)
 //	Journal.Run           stores events (package events)
 //	history.Record        samples the metrics
-//	sampleVitals          measures how long ranges have been in a bad state, for findings
+//	sampleVitals          measures how long ranges and nodes have been in a bad state, for findings
 //
 // Node.spawn also runs tasks that can end before the node stops. Examples are the conversion of the catalog after an upgrade,
 // searches for deadlocks and lost locks, the watch over another node's schema lock, and reads for findings, metrics and reports.

@@ -71,14 +71,18 @@ func (n *Node) nameInLog(id keys.NodeID) {
 	n.journal.SetNode(id)
 }
 
-// startWatcher starts to watch the cluster. It does not wait for a quorum, so that the log says which nodes are missing.
+// startWatcher starts to watch the cluster and the disk. It does not wait for a quorum, so that the log says which nodes are missing.
 func (n *Node) startWatcher(context.Context) error {
 	w := clusterwatch.New(clusterwatch.Config{
 		Self: n.identity.Node, Log: n.loggers, Nodes: n.registry.Snapshot, Ranges: n.knownRanges, Policies: n.Policies,
 		Placement: placement.Config{TimeUntilDead: n.cfg.TimeUntilStoreDead},
+		Ready:     n.ready.Load, Impaired: n.store.Host().StoreImpaired, DiskFailed: n.farewells.has,
 	})
 	n.watcher.Store(w)
 	n.spawn(w.Run)
+	if n.onDisk() || n.cfg.FS != nil {
+		n.spawn(n.watchDiskWait)
+	}
 	return nil
 }
 

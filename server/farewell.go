@@ -10,8 +10,8 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// A node ends at once if its disk fails, and its log may be on the same disk. So it tells the other nodes, whose findings then name
-// the cause. Like callVitals, the call does not wait for clusterversion.Monitoring.
+// A node ends at once if its disk fails, and its log may be on the same disk. So it tells the other nodes, whose logs and findings
+// then name the cause. Like callVitals, the call does not wait for clusterversion.Monitoring.
 
 const callFarewell = "doctor.farewell" // keys.NodeID
 

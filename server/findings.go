@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
@@ -34,6 +35,8 @@ const (
 	// report a disk on which this part hangs.
 	factsTimeout  = 1500 * time.Millisecond
 	vitalsTimeout = 700 * time.Millisecond
+	// If the collection has taken vitalsTimeout, the facts about nodes are updated within updateTimeout.
+	updateTimeout = 200 * time.Millisecond
 	// The console gets facts that are at most factsAge old, and doctor.Work that is at most workAge old. While a fact cannot be
 	// read, the last one is used until it is staleAge old.
 	factsAge = time.Second
@@ -56,6 +59,8 @@ type diagnosis struct {
 	lastStranded recent[int]
 	// underReplicated and misplaced belong to the read of lastVitals.
 	underReplicated, misplaced onset
+	// lingering has the time since which doctor.Node.Lingers is true.
+	lingering sync.Map // keys.NodeID -> time.Time
 }
 
 // onset is the time since which there have been ranges in a bad state, or zero.
@@ -101,8 +106,9 @@ func (n *Node) findings(ctx context.Context) []doctor.Finding {
 }
 
 // facts collects the facts in parallel. Those that need a quorum may be maxAge old.
-func (n *Node) facts(ctx context.Context, maxAge time.Duration) doctor.Facts {
-	ctx, cancel := context.WithTimeout(ctx, factsTimeout)
+func (n *Node) facts(parent context.Context, maxAge time.Duration) doctor.Facts {
+	began := time.Now()
+	ctx, cancel := context.WithTimeout(parent, factsTimeout)
 	defer cancel()
 	f := doctor.Facts{Nodes: n.nodeFacts(), MaxOffset: n.cfg.MaxOffset, GCTTL: n.cfg.GCTTL, Unfinalized: n.version.Version() < n.cfg.MaxVersion}
 	if d := n.store.FirstRange(); d != nil {
@@ -136,8 +142,36 @@ func (n *Node) facts(ctx context.Context, maxAge time.Duration) doctor.Facts {
 		}
 	}
 	wg.Wait()
+	if time.Since(began) >= vitalsTimeout {
+		f.Nodes = n.updateNodeFacts(parent, f.Nodes)
+	}
 	f.Now = time.Now()
 	return f
+}
+
+// updateNodeFacts returns newer facts about the nodes. The collection is slow just after a failure, so the facts from its beginning
+// do not show this failure yet. Only nodes that may be waiting for their disks are asked again.
+func (n *Node) updateNodeFacts(ctx context.Context, old []doctor.Node) []doctor.Node {
+	ctx, cancel := context.WithTimeout(ctx, updateTimeout)
+	defer cancel()
+	nodes := n.nodeFacts()
+	var wg sync.WaitGroup
+	for i := range nodes {
+		node := &nodes[i]
+		at := slices.IndexFunc(old, func(o doctor.Node) bool { return o.ID == node.ID })
+		if at < 0 || node.Down {
+			continue
+		}
+		node.Vitals, node.EarlierRelease = old[at].Vitals, old[at].EarlierRelease
+		if node.Vitals != nil && (node.Impaired || node.Vitals.Disk.Waiting > 0) {
+			wg.Go(func() {
+				n.askVitals(ctx, node)
+				node.Vitals = cmp.Or(node.Vitals, old[at].Vitals)
+			})
+		}
+	}
+	wg.Wait()
+	return nodes
 }
 
 // nodeFacts returns what this node knows about all nodes without asking them.
@@ -159,6 +193,14 @@ func (n *Node) nodeFacts() (nodes []doctor.Node) {
 			Stuck:         s.State == liveness.Decommissioning && n.checkDecommission(s.Store) != nil,
 			CapacityBytes: s.Load.CapacityBytes, AvailableBytes: s.Load.AvailableBytes, ReserveBytes: store.SpaceReserve(s.Load.CapacityBytes),
 		})
+	}
+	for i, node := range nodes {
+		if node.Lingers() {
+			since, _ := n.lingering.LoadOrStore(node.ID, time.Now())
+			nodes[i].Lingering = time.Since(since.(time.Time))
+		} else {
+			n.lingering.Delete(node.ID)
+		}
 	}
 	return nodes
 }
@@ -205,8 +247,13 @@ func (n *Node) vitals(ctx context.Context) *doctor.Vitals {
 	v, _ := n.lastVitals.get(ctx, n, 0, n.readVitals)
 	v.Starting = !n.ready.Load()
 	v.Disk = n.diskWatch.Disk(time.Now())
-	v.Disk.Waiting = max(v.Disk.Waiting, n.engine.Stalled())
+	v.Disk.Waiting = n.diskWait()
 	return &v
+}
+
+// diskWait returns how long the oldest unfinished write has waited. It does not wait for the disk.
+func (n *Node) diskWait() time.Duration {
+	return max(n.diskWatch.Disk(time.Now()).Waiting, n.engine.Stalled())
 }
 
 func (n *Node) readVitals(context.Context) (doctor.Vitals, error) {
@@ -238,12 +285,13 @@ func (n *Node) readVitals(context.Context) (doctor.Vitals, error) {
 	return v, nil
 }
 
-// sampleVitals reads the vitals from time to time, so that they can say how long ranges have been in a bad state.
+// sampleVitals reads the facts from time to time, so that they can say how long ranges and nodes have been in a bad state.
 func (n *Node) sampleVitals(ctx context.Context) {
 	for {
 		select {
 		case <-tick.After(vitalsInterval):
 			n.lastVitals.get(ctx, n, vitalsInterval/2, n.readVitals)
+			n.nodeFacts()
 		case <-ctx.Done():
 			return
 		}

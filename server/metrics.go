@@ -36,7 +36,7 @@ func (n *Node) openMetrics() {
 		Engine: n.engine, Transport: n.transport, Dialer: n.dialer, Nodes: n.registry, Version: n.version, SQL: n.sql.Metrics(),
 		TableWaits: &n.tableWaitTimes,
 		Memory:     n.memory, MemoryBytes: n.cfg.SQLMemoryBytes, MaxConnections: n.cfg.MaxConnections, MaxOffset: n.cfg.MaxOffset,
-		Connections: n.wire.Connections, Disk: n.storeDiskSpace, Certificates: n.certificateExpiries,
+		Connections: n.wire.Connections, Disk: n.storeDiskSpace, DiskWait: n.diskWait, Certificates: n.certificateExpiries,
 	})
 	n.probed = metrics.NewProbed(metrics.Probed{
 		Spawn: n.spawn, Health: n.health, Schedule: scheduleState,

@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/raftgroup"
 	"github.com/spanlite/spanlite/server/clusterwatch"
+	"github.com/spanlite/spanlite/server/doctor"
 	"github.com/spanlite/spanlite/server/events"
 )
 
@@ -51,7 +52,11 @@ func (n *Node) raftEvents() raftgroup.EventListener {
 			n.log.Warn("the disk is slow, which delays commits; check the disk and other programs that use it", aboutDisk, "sync_took", d)
 		},
 		SupportWithdrawn: func(s keys.StoreID, _ uint64) {
-			n.log.Info(n.withNodeNames(s) + " has missed its heartbeats, so other nodes take over its leases")
+			cause := " has missed its heartbeats"
+			if n.stage.Load() >= stageStore && n.store.Host().StoreImpaired(s) {
+				cause = " reports a hanging disk or a jump of its clock"
+			}
+			n.log.Info(n.withNodeNames(s) + cause + ", so other nodes take over its leases")
 			n.dialer.Suspect()
 		},
 		SnapshotReceived: func(e raftgroup.SnapshotEvent) {
@@ -152,6 +157,39 @@ func (n *Node) watchFreeSpace(ctx context.Context) {
 		case low && 100*available > diskFinePercent*capacity:
 			low = false
 			n.log.Info("the disk has enough free space again", aboutDisk, "folder", n.dir, "available_mb", available>>20)
+		}
+	}
+}
+
+// diskWaitInterval is the time between two looks of watchDiskWait.
+const diskWaitInterval = time.Second
+
+// watchDiskWait logs when the disk begins to hang, and when it works again. The layers below report a slow write only when it ends.
+func (n *Node) watchDiskWait(ctx context.Context) {
+	// since is the start of the write that hangs. It is logged at the second look, because a pause of the process can mislead one.
+	var since time.Time
+	for logged := false; ; {
+		select {
+		case <-tick.After(diskWaitInterval):
+		case <-ctx.Done():
+			return
+		}
+		switch waited := n.diskWait(); {
+		case waited < doctor.HangTime:
+			if logged {
+				n.log.Info(fmt.Sprintf("the disk works again, after %s", time.Since(since).Round(time.Second)), aboutDisk, "folder", n.dir)
+			}
+			since, logged = time.Time{}, false
+		case since.IsZero():
+			since = time.Now().Add(-waited)
+		case !logged:
+			logged = true
+			level := slog.LevelWarn
+			if n.alone() {
+				level = slog.LevelError
+			}
+			n.log.Log(ctx, level, fmt.Sprintf("the disk hangs: it has not finished a write since %s, so statements on this node may wait; check the disk",
+				since.Format("15:04:05 MST")), aboutDisk, "folder", n.dir)
 		}
 	}
 }

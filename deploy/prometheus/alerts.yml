@@ -194,6 +194,16 @@ groups:
             Check the disk and its other users. Run "spanlite node drain" to take the node out of service, and replace a
             failing disk.
 
+      - alert: SpanliteDiskHangs
+        expr: spanlite_disk_wait_seconds > 10
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has not finished a write for {{ $value | humanizeDuration }}."
+          description: >-
+            The node cannot store anything, so its ranges depend on the other nodes. Its clients may wait.
+          action: >-
+            Check the disk and the file system with dmesg. Replace the node if the disk is failing.
+
       - alert: SpanliteCompactionsBehind
         expr: spanlite_engine_l0_sublevels > 20
         for: 15m

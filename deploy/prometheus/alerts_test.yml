@@ -26,6 +26,7 @@ tests:
       - {series: 'spanlite_raft_sync_seconds_bucket{job="spanlite",instance="a",le="0.01"}', values: '0+100x200'}
       - {series: 'spanlite_raft_sync_seconds_bucket{job="spanlite",instance="a",le="1"}', values: '0+100x200'}
       - {series: 'spanlite_raft_sync_seconds_bucket{job="spanlite",instance="a",le="+Inf"}', values: '0+100x200'}
+      - {series: 'spanlite_disk_wait_seconds{job="spanlite",instance="a"}', values: '0x100 3 0x98'}
       - {series: 'spanlite_engine_l0_sublevels{job="spanlite",instance="a"}', values: '2x200'}
       - {series: 'spanlite_dist_unavailable_total{job="spanlite",instance="a"}', values: '0x100 3x99'}
       - {series: 'spanlite_sql_connections{job="spanlite",instance="a"}', values: '10x200'}
@@ -64,6 +65,7 @@ tests:
       - {series: 'spanlite_raft_sync_seconds_bucket{job="spanlite",instance="a",le="0.01"}', values: '0+50x200'}
       - {series: 'spanlite_raft_sync_seconds_bucket{job="spanlite",instance="a",le="1"}', values: '0+100x200'}
       - {series: 'spanlite_raft_sync_seconds_bucket{job="spanlite",instance="a",le="+Inf"}', values: '0+100x200'}
+      - {series: 'spanlite_disk_wait_seconds{job="spanlite",instance="a"}', values: '0+60x200'}
       - {series: 'spanlite_engine_l0_sublevels{job="spanlite",instance="a"}', values: '30x200'}
       - {series: 'spanlite_dist_unavailable_total{job="spanlite",instance="a"}', values: '0+5x200'}
       - {series: 'spanlite_sql_connections{job="spanlite",instance="a"}', values: '95x200'}
@@ -93,6 +95,7 @@ tests:
           - {labels: '{alertname="SpanliteDiskLow"}', value: 1}
           - {labels: '{alertname="SpanliteDiskAlmostFull"}', value: 1}
           - {labels: '{alertname="SpanliteDiskSlow"}', value: 1}
+          - {labels: '{alertname="SpanliteDiskHangs"}', value: 1}
           - {labels: '{alertname="SpanliteCompactionsBehind"}', value: 1}
           - {labels: '{alertname="SpanliteRequestsFail"}', value: 1}
           - {labels: '{alertname="SpanliteConnectionsNearLimit"}', value: 1}

@@ -30,6 +30,8 @@ const (
 	lookInterval = time.Second
 	// looksToReport is how often in a row a change must be seen. After a pause of this process, all nodes seem silent for a moment.
 	looksToReport = 2
+	// looksImpaired is the same for an impaired node. One slow sync or a step of the clock impairs a node for a moment.
+	looksImpaired = 3
 )
 
 // Config configures a Watcher. All fields are required.
@@ -38,6 +40,12 @@ type Config struct {
 	Log  *events.Log
 	// Nodes returns all nodes, ordered by id.
 	Nodes func() []liveness.Status
+	// Ready reports whether this node has started. Until then, Nodes may return the states that an earlier process has saved.
+	Ready func() bool
+	// Impaired reports whether the last heartbeat of a store said that its disk hangs, or that its clock has jumped.
+	Impaired func(keys.StoreID) bool
+	// DiskFailed reports whether the process of a node has said that it ends because of its disk.
+	DiskFailed func(node keys.NodeID, startedMicros int64) bool
 	// Ranges returns the descriptors of all ranges. If the range directory has no quorum, it returns those that have a replica on
 	// this node, and local is true.
 	Ranges func(context.Context) (list []*kv.RangeDescriptor, local bool, err error)
@@ -52,6 +60,8 @@ type Watcher struct {
 	wake chan struct{}
 
 	nodes map[keys.NodeID]*node
+	// current is true if the states in nodes were read after the start of this node.
+	current bool
 	rangeStory
 }
 
@@ -63,6 +73,9 @@ type node struct {
 	// silentSince is the time of the last heartbeat if the node was reported as silent, and otherwise zero.
 	silentSince time.Time
 	dead        bool
+	// impairedLooks counts the consecutive looks at which the node was impaired. impairedSince is the time of the first one.
+	impairedLooks int
+	impairedSince time.Time
 }
 
 func (n *node) silent() bool { return !n.silentSince.IsZero() }
@@ -104,6 +117,7 @@ func (w *Watcher) Run(ctx context.Context) {
 }
 
 func (w *Watcher) look(ctx context.Context) {
+	ready := w.cfg.Ready()
 	all, changed := w.cfg.Nodes(), false
 	for _, s := range all {
 		n := w.nodes[s.Node]
@@ -116,8 +130,10 @@ func (w *Watcher) look(ctx context.Context) {
 		}
 		changed = w.reportSilence(n, s) || changed
 		changed = w.reportState(n, s) || changed
+		w.reportImpairment(n, s)
 		w.reportRelease(n, s)
 	}
+	w.current = ready
 	w.lookAtRanges(ctx, all, changed)
 }
 
@@ -156,9 +172,12 @@ func (w *Watcher) reportSilence(n *node, s liveness.Status) bool {
 	switch {
 	case !n.silent() && n.downLooks >= looksToReport:
 		n.silentSince = time.Now().Add(-s.Silent)
-		if s.State == liveness.Draining {
+		switch {
+		case w.cfg.DiskFailed(s.Node, s.StartedMicros):
+			w.say(slog.LevelWarn, s, "%s has stopped at %s, because its disk has failed: repair the disk, or replace the node", s.Node, clock(n.silentSince))
+		case s.State == liveness.Draining:
 			w.say(slog.LevelInfo, s, "%s has stopped at %s, after its drain", s.Node, clock(n.silentSince))
-		} else {
+		default:
 			w.say(slog.LevelWarn, s, "%s has not answered since %s: its process has ended, or the network does not reach it", s.Node, clock(n.silentSince))
 		}
 	case n.silent() && n.aliveLooks >= looksToReport:
@@ -179,6 +198,28 @@ func (w *Watcher) reportSilence(n *node, s liveness.Status) bool {
 	return true
 }
 
+// reportImpairment reports that a node runs but cannot work, and that it works again.
+func (w *Watcher) reportImpairment(n *node, s liveness.Status) {
+	switch {
+	case n.silent() || s.State == liveness.Decommissioned:
+		n.impairedLooks = 0
+	case !s.Alive || s.Silent > lookInterval: // its last heartbeat says nothing about the present
+	case w.cfg.Impaired(s.Store):
+		if n.impairedLooks++; n.impairedLooks == 1 {
+			n.impairedSince = time.Now()
+		}
+		if n.impairedLooks == looksImpaired {
+			w.say(slog.LevelWarn, s, "%s has reported a hanging disk or a jump of its clock since %s: the other nodes work without it; its log has the cause",
+				s.Node, clock(n.impairedSince))
+		}
+	default:
+		if n.impairedLooks >= looksImpaired {
+			w.say(slog.LevelInfo, s, "%s works again after %s: its replicas catch up", s.Node, since(n.impairedSince))
+		}
+		n.impairedLooks = 0
+	}
+}
+
 // reportState reports what an operator has requested for a node. It returns true if this has changed.
 func (w *Watcher) reportState(n *node, s liveness.Status) bool {
 	was := n.State
@@ -186,6 +227,7 @@ func (w *Watcher) reportState(n *node, s liveness.Status) bool {
 	switch {
 	case s.State == was:
 		return false
+	case !w.current && !s.Alive: // the saved state was out of date, so this is no news
 	case s.State == liveness.Draining && s.Node != w.cfg.Self: // the node records this itself
 		w.cfg.Log.Witness().Info(fmt.Sprintf("%s is draining: its leases move to other nodes", s.Node), events.About(events.Node, s.Node))
 	case s.State == liveness.Decommissioning:

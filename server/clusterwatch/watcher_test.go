@@ -28,7 +28,9 @@ type model struct {
 	killed   map[keys.NodeID]time.Time
 	ranges   []*kv.RangeDescriptor
 	censuses int
-	lines    []string
+	// impaired and diskFailed are nodes, or 0.
+	impaired, diskFailed keys.NodeID
+	lines                []string
 }
 
 func (*model) Enabled(context.Context, slog.Level) bool { return true }
@@ -52,6 +54,12 @@ func (m *model) status() (list []liveness.Status) {
 		list = append(list, s)
 	}
 	return list
+}
+
+func (m *model) is(field *keys.NodeID, n keys.NodeID) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return *field == n
 }
 
 // after changes the model and lets time pass. It returns the new lines.
@@ -84,6 +92,9 @@ func watch(t *testing.T, nodes int, ranges ...*kv.RangeDescriptor) *model {
 	t.Cleanup(log.Close)
 	go New(Config{
 		Self: 1, Log: log, Nodes: m.status, Policies: func() *placement.Policies { return new(placement.Policies) },
+		Ready:      func() bool { return true },
+		Impaired:   func(s keys.StoreID) bool { return m.is(&m.impaired, keys.NodeID(s)) },
+		DiskFailed: func(n keys.NodeID, _ int64) bool { return m.is(&m.diskFailed, n) },
 		Ranges: func(context.Context) ([]*kv.RangeDescriptor, bool, error) {
 			m.mu.Lock()
 			defer m.mu.Unlock()
@@ -141,6 +152,28 @@ func TestRepair(t *testing.T) {
 			m.after(time.Hour, func() { m.ranges[0] = rangeOn(1, 2, 4) }))
 		require.Equal(t, []string{"INFO n3 is decommissioned: it has no replicas, and its store can be deleted"},
 			m.after(time.Hour, func() { m.nodes[2].State = liveness.Decommissioned }))
+	})
+}
+
+func TestBadDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := watch(t, 3)
+		require.Empty(t, m.after(2*time.Second, func() { m.impaired = 3 }))
+		require.Empty(t, m.after(8*time.Second, func() { m.impaired = 0 }))
+		require.Equal(t, []string{
+			"WARN n3 has reported a hanging disk or a jump of its clock since " + at(11) + ": the other nodes work without it; its log has the cause",
+		}, m.after(80*time.Second, func() { m.impaired = 3 }))
+		require.Equal(t, []string{"INFO n3 works again after 1m20s: its replicas catch up"}, m.after(10*time.Second, func() { m.impaired = 0 }))
+		require.Equal(t, []string{"WARN n3 has stopped at " + at(100) + ", because its disk has failed: repair the disk, or replace the node"},
+			m.after(10*time.Second, func() { m.diskFailed, m.killed[3] = 3, time.Now() }))
+	})
+}
+
+// A node starts with the records that it has saved, which can be older than a decommission.
+func TestOldDecommission(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := watch(t, 4)
+		require.Empty(t, m.after(time.Hour, func() { m.nodes[3].State, m.killed[4] = liveness.Decommissioned, time.Now().Add(-time.Hour) }))
 	})
 }
 

@@ -9,13 +9,13 @@ import (
 const (
 	// A disk is slow if its syncs usually take slowSync. Leases move away from it at the same limit.
 	slowSync = 100 * time.Millisecond
-	// A sync that takes stallTime is a stall. A disk is failing if it has had stallsMax of them among its last syncs, or one that
-	// took longStall.
+	// A sync that takes stallTime is a stall. A disk is failing if it has had stallsMax of them among its last syncs. Fewer stalls
+	// are worth a notice if one took longStall.
 	stallTime = time.Second
 	longStall = 5 * time.Second
 	stallsMax = 3
-	// hangTime is how long a write may wait until the disk counts as hanging.
-	hangTime = 2 * time.Second
+	// HangTime is how long a write may wait until the disk counts as hanging.
+	HangTime = 2 * time.Second
 	// errorMemory is how long an error of the disk is reported.
 	errorMemory = 10 * time.Minute
 	// usualOf is the number of syncs whose median is the usual time.
@@ -105,17 +105,14 @@ func (w *DiskWatch) Disk(now time.Time) (d Disk) {
 // hangs reports whether a node runs, but waits for its disk.
 func (n Node) hangs() bool {
 	if n.Vitals != nil {
-		return n.Vitals.Disk.Waiting >= hangTime
+		return n.Vitals.Disk.Waiting >= HangTime
 	}
 	return n.Impaired && !n.Down
 }
 
+// checkDisks reports the disks that have a problem now.
 func checkDisks(e *exam) {
 	for _, n := range e.Nodes {
-		var d Disk
-		if n.Vitals != nil {
-			d = n.Vitals.Disk
-		}
 		severity := Warning
 		if len(e.Nodes) == 1 && n.hangs() {
 			severity = Critical
@@ -127,23 +124,46 @@ func checkDisks(e *exam) {
 		case n.hangs() && n.Vitals == nil:
 			f = e.report(severity, "disk-hangs", n.ID, "%s reports that its disk does not answer, or that its clock has jumped.", n.ID)
 		case n.hangs():
-			f = e.report(severity, "disk-hangs", n.ID, "The disk of %s has not finished a write for %s.", n.ID, period(d.Waiting))
-		case d.Errors > 0:
-			f = e.report(Warning, "disk-errors", n.ID, "The disk of %s has recently failed %s.", n.ID, count(d.Errors, "time"))
-		case d.Usual >= slowSync:
-			f = e.report(Warning, "disk-slow", n.ID, "The disk of %s is slow: a sync takes %s.", n.ID, period(d.Usual))
-		case d.Stalls >= stallsMax || d.Longest >= longStall:
-			f = e.report(Warning, "disk-slow", n.ID, "The disk of %s has recently stalled %s, for up to %s.", n.ID, count(d.Stalls, "time"), period(d.Longest))
+			f = e.report(severity, "disk-hangs", n.ID, "The disk of %s has not finished a write for %s.", n.ID, period(n.Vitals.Disk.Waiting))
+		case n.Vitals != nil && n.Vitals.Disk.Usual >= slowSync:
+			f = e.report(Warning, "disk-slow", n.ID, "The disk of %s is slow: a sync takes %s.", n.ID, period(n.Vitals.Disk.Usual))
 		default:
 			continue
 		}
-		if len(e.Nodes) == 1 {
-			f.remedy("dmesg --level=err,warn").hint("Check the disk %s. If it is failing, make a backup and restore it on another one.", n.place())
+		e.inspectDisk(f, n)
+	}
+}
+
+// checkDiskHistory reports the disks that have had a problem, and work at the moment.
+func checkDiskHistory(e *exam) {
+	for _, n := range e.answering() {
+		var f *Finding
+		switch d := n.Vitals.Disk; {
+		case n.hangs():
+			continue
+		case d.Errors > 0:
+			f = e.report(Warning, "disk-errors", n.ID, "The disk of %s has recently failed %s.", n.ID, count(d.Errors, "time"))
+		case d.Usual >= slowSync:
+			continue
+		case d.Stalls >= stallsMax:
+			f = e.report(Warning, "disk-slow", n.ID, "The disk of %s has recently stalled %s, for up to %s.", n.ID, count(d.Stalls, "time"), period(d.Longest))
+		case d.Longest >= longStall:
+			f = e.report(Notice, "disk-slow", n.ID, "The disk of %s has recently stalled for %s, and works again.", n.ID, period(d.Longest))
+		default:
 			continue
 		}
-		f.remedy("spanlite node decommission %s", n.ID).
-			hint("First check the disk %s, for example with dmesg and iostat. If it is failing, add a node and remove this one.", n.place())
+		e.inspectDisk(f, n)
 	}
+}
+
+// inspectDisk sets the remedy for a bad disk. It changes nothing, because only the operator can tell a busy disk from a failing one.
+func (e *exam) inspectDisk(f *Finding, n Node) {
+	replace := "add a node and run 'spanlite node decommission " + n.ID.String() + "'"
+	if len(e.Nodes) == 1 {
+		replace = "make a backup and restore it on another one"
+	}
+	f.remedy("dmesg --level=err,warn").
+		hint("Run this %s. 'iostat -x 1' shows whether the disk is only busy. If it is failing, %s.", n.place(), replace)
 }
 
 // A disk is nearly full if less than a tenth of it, or less than twice the reserve, is free.
@@ -158,7 +178,7 @@ func checkSpace(e *exam) {
 		default:
 			f = e.report(Warning, "disk-full", n.ID, "The disk of %s is nearly full: %s of %s are free.", n.ID, size(free), size(n.CapacityBytes))
 		}
-		f.statement("SELECT table_name, sum(bytes) FROM spanlite_ranges GROUP BY 1 ORDER BY 2 DESC LIMIT 10").
+		f.statement("SELECT database, name, pg_size_pretty(bytes) FROM spanlite_tables ORDER BY bytes DESC LIMIT 10").
 			hint("Enlarge the disk %s, add a node, or delete data. The command lists the largest tables.", n.place())
 	}
 }

@@ -60,12 +60,13 @@ type Finding struct {
 	Hint string `json:"hint"`
 }
 
-// checks has all checks. Causes come before their effects, because findings of equal severity keep this order.
+// checks has all checks. Findings of equal severity keep this order, and the first one is the headline of the console. So causes come
+// before their effects, and present problems before past ones.
 var checks = []func(*exam){
-	checkQuorum, checkDisks, checkDownNodes, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
+	checkQuorum, checkDownNodes, checkDisks, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
 	checkDecommissions, checkReplication, checkPlacement, checkCertificates, checkConnections, checkBlockers, checkPrepared,
 	checkSchedules, checkLastBackup, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
-	checkRedundancy, checkMissingFacts, checkNoSchedule,
+	checkRedundancy, checkMissingFacts, checkDiskHistory, checkNoSchedule,
 }
 
 // Examine returns the findings, the worst first. The result is not nil.

@@ -97,7 +97,13 @@ func TestExamine(t *testing.T) {
 		{"stalling disk", 3, func(f *Facts) { f.n(2).Vitals.Disk = Disk{Stalls: 3, Longest: 4 * time.Second} },
 			"warning disk-slow 2: The disk of n2 has recently stalled 3 times, for up to 4 seconds."},
 		{"long stall", 3, func(f *Facts) { f.n(2).Vitals.Disk = Disk{Stalls: 1, Longest: 9 * time.Second} },
-			"warning disk-slow 2: The disk of n2 has recently stalled 1 time, for up to 9 seconds."},
+			"notice disk-slow 2: The disk of n2 has recently stalled for 9 seconds, and works again."},
+		{"past and present", 3, func(f *Facts) {
+			f.kill(2)
+			f.n(1).Vitals.Disk, f.n(3).Vitals.Connections = Disk{Stalls: 3, Longest: 4 * time.Second}, 80
+		}, `warning node-down 2: n2 has been down for 12 seconds.
+			warning connections 3: n3 has 80 of at most 100 connections.
+			warning disk-slow 1: The disk of n1 has recently stalled 3 times, for up to 4 seconds.`},
 		{"failed disk", 3, func(f *Facts) { f.kill(2); f.n(2).DiskFailed = true }, "warning disk-failed 2: n2 has stopped because its disk has failed."},
 		{"disk errors", 3, func(f *Facts) { f.n(2).Vitals.Disk.Errors = 2 }, "warning disk-errors 2: The disk of n2 has recently failed 2 times."},
 		{"hanging disk", 3, func(f *Facts) { f.n(2).Vitals.Disk.Waiting, f.n(2).Vitals.UnderReplicated.Ranges = 5*time.Second, 2 },
@@ -108,8 +114,8 @@ func TestExamine(t *testing.T) {
 			"warning disk-hangs 2: n2 reports that its disk does not answer, or that its clock has jumped."},
 		{"hanging disk and dead node", 3, func(f *Facts) { f.kill(3); f.n(2).Vitals.Disk.Waiting = 5 * time.Second },
 			`critical no-quorum 0: The cluster has no quorum and cannot run statements, because n2 and n3 do not answer.
-			warning disk-hangs 2: The disk of n2 has not finished a write for 5 seconds.
-			warning node-down 3: n3 has been down for 12 seconds.`},
+			warning node-down 3: n3 has been down for 12 seconds.
+			warning disk-hangs 2: The disk of n2 has not finished a write for 5 seconds.`},
 
 		{"inexact measurement", 3, func(f *Facts) { f.n(2).Clock = &Clock{300 * ms, 290 * ms} }, ""},
 		{"drifting clock", 3, func(f *Facts) { f.n(2).Clock.Ahead = 150 * ms },
@@ -131,7 +137,9 @@ func TestExamine(t *testing.T) {
 		{"drained and stopped", 3, func(f *Facts) { f.kill(2); f.n(2).State = Draining },
 			"warning node-down 2: n2 was drained, and has been down for 12 seconds."},
 		{"decommission runs", 4, func(f *Facts) { f.n(4).State = Decommissioning }, "notice decommission 4: n4 is being decommissioned, and still has 5 replicas."},
-		{"decommission was interrupted", 4, func(f *Facts) { f.n(4).State, f.n(4).Replicas = Decommissioning, 0 },
+		{"decommission ends", 4, func(f *Facts) { f.n(4).State, f.n(4).Replicas, f.n(4).Lingering = Decommissioning, 0, time.Second },
+			"notice decommission 4: n4 is being decommissioned."},
+		{"decommission was interrupted", 4, func(f *Facts) { f.n(4).State, f.n(4).Replicas, f.n(4).Lingering = Decommissioning, 0, time.Minute },
 			"warning decommission 4: The decommission of n4 is not finished."},
 		{"decommission is stuck", 4, func(f *Facts) { f.n(4).State, f.n(4).Stuck = Decommissioning, true },
 			"warning decommission 4: The decommission of n4 is stuck, because too few other nodes are live."},
@@ -196,6 +204,7 @@ func TestExamine(t *testing.T) {
 				got = append(got, fmt.Sprintf("%s %s %d: %s", f.Severity, f.Check, f.Node, f.Message))
 				require.NotEmpty(t, f.Remedy)
 				require.NotEmpty(t, f.Hint)
+				require.Equal(t, f.Check == "decommission", strings.Contains(f.Remedy, "decommission"), "no remedy begins to remove a node")
 				require.NotContains(t, f.Remedy+f.Hint, "%!")
 			}
 			require.Equal(t, strings.ReplaceAll(tc.want, "\t", ""), strings.Join(got, "\n"))

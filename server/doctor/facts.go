@@ -54,6 +54,8 @@ type Node struct {
 	// Replicas is the number of replicas on the node. Stuck is true if a decommission has no place for them.
 	Replicas int
 	Stuck    bool
+	// Lingering is how long Lingers has been true.
+	Lingering time.Duration
 	// CapacityBytes is the size of the disk, or 0 for a store in memory. The node accepts no new rows below ReserveBytes.
 	CapacityBytes, AvailableBytes, ReserveBytes int64
 	// Clock is nil if there is no recent measurement.
@@ -62,6 +64,9 @@ type Node struct {
 	Vitals         *Vitals
 	EarlierRelease bool
 }
+
+// Lingers reports whether a node is still being decommissioned, although it is down or has no replicas.
+func (n Node) Lingers() bool { return n.State == Decommissioning && (n.Down || n.Replicas == 0) }
 
 // Clock says how far the clock of a node is ahead of that of the node that has collected the facts.
 type Clock struct{ Ahead, Error time.Duration }

@@ -66,18 +66,24 @@ func checkDrained(e *exam) {
 	}
 }
 
+// lingerTime is the time in which the command or the console completes a decommission after the last replica has left.
+const lingerTime = 15 * time.Second
+
 func checkDecommissions(e *exam) {
 	for _, n := range e.Nodes {
 		var f *Finding
-		hint := "The decommission ends only while this command runs. 'spanlite node recommission %s' cancels it."
+		hint := "The command completes the decommission. Run it if the earlier command has ended, or if the node whose console began it has restarted. " +
+			"'spanlite node recommission %s' cancels the decommission."
 		switch {
 		case n.State != Decommissioning:
 			continue
 		case n.Stuck:
 			f = e.report(Warning, "decommission", n.ID, "The decommission of %s is stuck, because too few other nodes are live.", n.ID)
 			hint = "Start or add a node first. 'spanlite node recommission %s' cancels the decommission."
-		case n.Down || n.Replicas == 0:
+		case n.Lingering >= lingerTime:
 			f = e.report(Warning, "decommission", n.ID, "The decommission of %s is not finished.", n.ID)
+		case n.Lingers():
+			f = e.report(Notice, "decommission", n.ID, "%s is being decommissioned.", n.ID)
 		default:
 			f = e.report(Notice, "decommission", n.ID, "%s is being decommissioned, and still has %s.", n.ID, count(n.Replicas, "replica"))
 		}

@@ -44,6 +44,8 @@ type Local struct {
 	Connections func() int
 	// Disk returns the size and the free space of the store's file system, in bytes.
 	Disk func() (capacity, available int64)
+	// DiskWait returns how long the oldest unfinished write has waited.
+	DiskWait func() time.Duration
 	// Certificates returns when the certificates expire, by their kinds.
 	Certificates func() map[string]time.Time
 }
@@ -74,6 +76,7 @@ func (l Local) reportNode(r *report) {
 	capacity, available := l.Disk()
 	r.gauge("disk_capacity_bytes", "Size of the file system with the store, in bytes. 0 for a store in memory.", float64(capacity))
 	r.gauge("disk_available_bytes", "Free space of the file system with the store, in bytes.", float64(available))
+	r.gauge("disk_wait_seconds", "Age of the oldest unfinished sync or stalled write, in seconds. It grows while the disk hangs.", l.DiskWait().Seconds())
 	for kind, expiry := range l.Certificates() {
 		r.gauge("certificate_expiry_seconds", "Unix time at which the certificate of the node or of its authority expires, in seconds.",
 			float64(expiry.Unix()), "certificate", kind)

@@ -71,8 +71,13 @@ func TestFindingsNameTheNode(t *testing.T) {
 			return err
 		}))
 		c.Unstall(3)
-		awaitProblem(t, c, 1, 2*time.Second, "disk-slow/3")
-		awaitProblem(t, c, 1, 2*time.Minute, "")
+		awaitProblem(t, c, 1, 5*time.Second, "")
+		s := connect(t, c, 1)
+		for _, text := range []string{"the disk hangs", "the disk works again", "n3 has reported a hanging disk", "n3 works again"} {
+			within(t, 10*time.Second, func() bool {
+				return len(exec(t, s, "SELECT 1 FROM spanlite_events WHERE subject = 'n3' AND message LIKE '"+text+"%'")) == 1
+			})
+		}
 
 		c.Clock(2).Set(time.Second)
 		awaitProblem(t, c, 1, 5*time.Second, "clock/2")
