@@ -38,6 +38,7 @@ func start(t *testing.T, setup string) *node {
 }
 
 func startAlone(t *testing.T, setup string) *node {
+	t.TempDir() // so that the test's folders are removed after the node has stopped writing to them
 	c := testcluster.Start(t, testcluster.Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.GCTTL = 2 * time.Minute }})
 	s, err := c.Connect(t.Context(), 1)
 	require.NoError(t, err)
