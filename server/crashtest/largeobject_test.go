@@ -86,13 +86,13 @@ func TestLargeObjectLosesNode(t *testing.T) {
 			// A small run kills a node in every other transfer, to save time.
 			victim, kills := c.nodes[1+j], size >= 256<<20 || (i+j)%2 == 0
 			began := time.Now()
-			sums[j] = transfer(t, client.command(verb, gateway.sql, strconv.Itoa(oid)), verb, size, func() {
-				if kills {
-					c.giveLeases(victim)
-					measure()
-					victim.kill()
-				}
-			})
+			// The lease moves a while before the kill. A lock that has survived a transfer cannot be verified if the new
+			// leaseholder dies, too.
+			var faults []func()
+			if kills {
+				faults = []func(){func() { c.giveLeases(victim) }, func() { measure(); victim.kill() }}
+			}
+			sums[j] = transfer(t, client.command(verb, gateway.sql, strconv.Itoa(oid)), verb, size, faults)
 			t.Logf("%s: %s of %d MiB in %.1f s, kill: %t", client.name, verb, size>>20, time.Since(began).Seconds(), kills)
 			if kills {
 				victim.start()
@@ -127,8 +127,8 @@ func fillCaches(t *testing.T, p *process) {
 		"CREATE TABLE filler (k uuid PRIMARY KEY, v text);\n"+strings.Repeat(insert, 4000)+"SELECT sum(length(v)) FROM filler"))
 }
 
-// transfer runs a client that writes or reads size bytes, and returns their checksum. It calls midway after half of them.
-func transfer(t *testing.T, command []string, verb string, size int64, midway func()) uint32 {
+// transfer runs a client that writes or reads size bytes, and returns their checksum. The faults happen in the middle.
+func transfer(t *testing.T, command []string, verb string, size int64, faults []func()) uint32 {
 	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
@@ -142,8 +142,15 @@ func transfer(t *testing.T, command []string, verb string, size int64, midway fu
 	if verb == "write" {
 		from, to = rand.NewChaCha8([32]byte{}), io.MultiWriter(sum, stdin)
 	}
-	if _, err = io.CopyN(to, from, size/2); err == nil {
-		midway()
+	const gapBytes = 4 << 20 // between two faults; more than a client and its transaction buffer
+	_, err = io.CopyN(to, from, size/2-int64(len(faults))*gapBytes)
+	for _, fault := range faults {
+		if err == nil {
+			_, err = io.CopyN(to, from, gapBytes)
+			fault()
+		}
+	}
+	if err == nil {
 		_, err = io.CopyN(to, from, size/2)
 	}
 	_ = stdin.Close()
