@@ -6,18 +6,19 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+	"time"
 )
 
 // These constants control how much the heap may grow between two garbage collections. A small heap may grow to five times its
 // live size, because it is small compared to the machine, and a collection costs the same for any amount of garbage. With ten
 // thousand connections, five times the live size would be too much. So the garbage is limited to headroomBytesMax. Buffers
-// without pointers add nothing to the cost of a collection, so they justify only bufferHeadroomBytes. Any heap may grow to twice
-// its live size, as usual.
+// without pointers add nothing to the cost of a collection, so a heap of buffers only grows to bufferHeapBytes. Any heap may
+// grow to twice its live size, as usual.
 const (
-	gcPercentMax        = 400
-	gcPercentMin        = 100
-	headroomBytesMax    = 320 << 20
-	bufferHeadroomBytes = 192 << 20
+	gcPercentMax     = 400
+	gcPercentMin     = 100
+	headroomBytesMax = 320 << 20
+	bufferHeapBytes  = 240 << 20
 	// gcPercentStep is the minimum change of the percentage, because setting it stops the world for a moment.
 	gcPercentStep = 20
 )
@@ -59,6 +60,25 @@ func tuneGC(ctx context.Context, memoryLimit int64) {
 	}
 }
 
+// trimInterval is the minimum time between two calls of trimMalloc, which locks the heaps of glibc for a moment.
+const trimInterval = 500 * time.Millisecond
+
+// trimAfterCollections calls trimMalloc until ctx ends. It follows the garbage collections, so that an idle node stays idle.
+func trimAfterCollections(ctx context.Context) {
+	var last time.Time
+	for collected := collections(ctx); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-collected:
+		}
+		if time.Since(last) >= trimInterval {
+			trimMalloc()
+			last = time.Now()
+		}
+	}
+}
+
 // collections returns a channel that receives a value soon after each garbage collection, until ctx ends.
 func collections(ctx context.Context) <-chan struct{} {
 	collected := make(chan struct{}, 1)
@@ -82,6 +102,6 @@ func collections(ctx context.Context) <-chan struct{} {
 
 // gcPercent returns the permitted amount of garbage, in percent of the live heap. scannedBytes is the part with pointers.
 func gcPercent(liveBytes, scannedBytes uint64) int {
-	headroom := min(max(scannedBytes*gcPercentMax/100, bufferHeadroomBytes), headroomBytesMax)
+	headroom := max(min(scannedBytes*gcPercentMax/100, headroomBytesMax), bufferHeapBytes-min(liveBytes, bufferHeapBytes))
 	return int(min(max(headroom*100/max(liveBytes, 1), gcPercentMin), gcPercentMax))
 }

@@ -18,7 +18,7 @@ func TestGCPercent(t *testing.T) {
 	for _, c := range []struct {
 		liveMB, scannedMB uint64
 		want              int
-	}{{0, 0, 400}, {40, 5, 400}, {80, 5, 240}, {80, 80, 400}, {160, 160, 200}, {320, 320, 100}, {5000, 5000, 100}} {
+	}{{0, 0, 400}, {40, 5, 400}, {80, 5, 200}, {80, 80, 400}, {160, 160, 200}, {320, 320, 100}, {5000, 5000, 100}} {
 		require.Equal(t, c.want, gcPercent(c.liveMB<<20, c.scannedMB<<20), "%+v", c)
 	}
 }

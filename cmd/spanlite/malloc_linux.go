@@ -10,6 +10,12 @@ static void tune_malloc(int mapped_bytes_min, int mappings_max, int trim_bytes) 
 	mallopt(M_TRIM_THRESHOLD, trim_bytes);
 #endif
 }
+
+static void trim_malloc(void) {
+#ifdef __GLIBC__
+	malloc_trim(0);
+#endif
+}
 */
 import "C"
 
@@ -25,3 +31,6 @@ const (
 // tuneMalloc makes glibc return large blocks of Pebble's cache to the system when they are evicted. By default, glibc keeps them
 // for the thread that has allocated them. With long values, such unused blocks took as much memory as the cache itself.
 func tuneMalloc() { C.tune_malloc(mappedBytesMin, mappingsMax, trimBytes) }
+
+// trimMalloc returns the free memory in glibc's heaps to the system. It accumulates when large blocks replace small ones.
+func trimMalloc() { C.trim_malloc() }

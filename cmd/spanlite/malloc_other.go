@@ -2,5 +2,7 @@
 
 package main
 
-// tuneMalloc does nothing, because the program does not use the allocator of glibc.
+// These functions do nothing, because the program does not use the allocator of glibc.
+
 func tuneMalloc() {}
+func trimMalloc() {}

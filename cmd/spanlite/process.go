@@ -60,6 +60,7 @@ func runNode(o *startOptions, args []string) error {
 	defer wg.Wait()
 	defer end()
 	wg.Go(func() { tuneGC(running, server.MemoryLimit()) })
+	wg.Go(func() { trimAfterCollections(running) })
 	wg.Go(func() { onSignal(running, hangups, p.reload) })
 	wg.Go(func() {
 		onSignal(running, stops, func() {
