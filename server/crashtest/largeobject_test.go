@@ -66,7 +66,7 @@ func TestLargeObjectLosesNode(t *testing.T) {
 	c.awaitReplicas(gateway, 3, "", time.Minute)
 	before := c.memory()
 	if size >= 256<<20 {
-		fillCaches(t, gateway)
+		c.fillCaches()
 	}
 	warm := c.memory()
 	peak := slices.Clone(warm)
@@ -120,11 +120,14 @@ func TestLargeObjectLosesNode(t *testing.T) {
 	}
 }
 
-// fillCaches writes and reads 400 MB of ordinary rows in small transactions, as any sustained load does.
-func fillCaches(t *testing.T, p *process) {
+// fillCaches writes 400 MB of ordinary rows in small transactions, as any sustained load does. Then each node reads them.
+func (c *cluster) fillCaches() {
 	const insert = "INSERT INTO filler SELECT gen_random_uuid(), repeat('x', 2000) FROM generate_series(1, 50);\n"
-	require.Equal(t, "400000000\n", answer(p.libpqURL(),
-		"CREATE TABLE filler (k uuid PRIMARY KEY, v text);\n"+strings.Repeat(insert, 4000)+"SELECT sum(length(v)) FROM filler"))
+	require.Empty(c.t, answer(c.nodes[0].libpqURL(), "CREATE TABLE filler (k uuid PRIMARY KEY, v text);\n"+strings.Repeat(insert, 4000)))
+	for _, p := range slices.Backward(c.nodes) {
+		c.giveLeases(p)
+		require.Equal(c.t, "400000000\n", answer(p.libpqURL(), "SELECT sum(length(v)) FROM filler"))
+	}
 }
 
 // transfer runs a client that writes or reads size bytes, and returns their checksum. The faults happen in the middle.
