@@ -225,7 +225,16 @@ func TestOtherDatabases(t *testing.T) {
 		where nspname in ('pg_catalog', 'information_schema') and relkind in ('r', 'v') and relname not in ('pg_stat_activity', 'pg_stat_statements')`, simple)
 	require.NoError(t, catalogs.err)
 	require.Greater(t, len(catalogs.rows), 100)
+	// These views describe the whole cluster to operators. Ordinary roles must not read them at all.
+	forOperators := []string{"spanlite_events", "spanlite_indexes", "spanlite_range_history", "spanlite_ranges", "spanlite_statements", "spanlite_tables"}
+	require.NoError(t, here.run(t.Context(), "create role elsewhere_outsider", simple).err)
+	defer here.run(t.Context(), "drop role elsewhere_outsider", simple)
 	for _, c := range catalogs.rows {
+		if slices.Contains(forOperators, c[0]) {
+			_, err := here.conn.Exec(t.Context(), "set local role elsewhere_outsider; table "+c[0]).ReadAll()
+			require.ErrorContains(t, err, "permission denied", c[0])
+			continue
+		}
 		a := here.run(t.Context(), "select x::text from "+c[0]+" x where x::text like '%hidden%'", simple)
 		require.NoError(t, a.err, c[0])
 		require.Empty(t, a.rows, c[0])
