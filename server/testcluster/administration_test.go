@@ -73,6 +73,22 @@ func TestDecommission(t *testing.T) {
 		exec(t, connect(t, c, 1), "CREATE TABLE t (id int PRIMARY KEY)")
 		replicated(t, c, 1)
 
+		// Node 4 is needed only if it lacks a range. Usually, it has joined last and lacks all.
+		eventually(t, func() bool {
+			ranges, err := c.Ranges(t.Context(), 1)
+			require.NoError(t, err)
+			for _, to := range []keys.NodeID{1, 2, 3} {
+				if !slices.Contains(ranges[0].Replicas, to) {
+					_ = c.Admin(1, func(a *server.AdminClient) error { // the next round tries again
+						_, err := a.Move(t.Context(), 1, 4, uint32(to))
+						return err
+					})
+					return false
+				}
+			}
+			return true
+		})
+
 		// Node 4 dies just before it is needed. The replicas must stay until it is back.
 		c.Crash(4, CrashMode{})
 		state, err := decommission(t, c, 1, 3)
@@ -81,7 +97,7 @@ func TestDecommission(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		state, err = decommission(t, c, 1, 3)
 		require.NoError(t, err)
-		require.Contains(t, state.Waiting, "n4 does not answer")
+		require.Contains(t, state.Waiting, "n4 does not answer", "%+v", state)
 		ranges, err := c.Ranges(t.Context(), 1)
 		require.NoError(t, err)
 		for _, r := range ranges {
