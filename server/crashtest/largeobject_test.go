@@ -51,9 +51,9 @@ var objectClients = []objectClient{
 // TestLargeObjectLosesNode writes and reads a large object with each client. In the middle of each transfer, it kills the
 // leaseholder of the object, which is not the gateway. The transactions must continue.
 //
-// The live heap of each node must grow by less than 100 MiB, in each garbage collection. It includes the cache of the Raft log. With
-// a large object, the resident size must also stay within 100 MiB of that after a load of ordinary rows. Any sustained load fills
-// the block cache and the headroom of the garbage collector.
+// The live heap of each node must grow by less than 100 MiB, in each garbage collection. With a large object, so must the resident
+// size. Both are then compared with a load of ordinary rows, because any sustained load fills the block cache, the cache of the
+// Raft log and the headroom of the garbage collector.
 func TestLargeObjectLosesNode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: starts processes")
@@ -111,9 +111,9 @@ func TestLargeObjectLosesNode(t *testing.T) {
 		growthMax += 64 + 4*64 // Pebble allocates the block cache and the memtables on the heap
 	}
 	for i, p := range c.nodes {
-		t.Logf("n%d: live heap %d -> %d MiB, resident %d -> %d with ordinary rows -> %d MiB",
-			p.i, before[i].live, peak[i].live, before[i].resident, warm[i].resident, peak[i].resident)
-		assert.Less(t, peak[i].live-before[i].live, growthMax)
+		t.Logf("n%d: live heap %d -> %d with ordinary rows -> %d MiB, resident %d -> %d -> %d MiB",
+			p.i, before[i].live, warm[i].live, peak[i].live, before[i].resident, warm[i].resident, peak[i].resident)
+		assert.Less(t, peak[i].live-warm[i].live, growthMax)
 		if size >= 256<<20 {
 			assert.Less(t, peak[i].resident-warm[i].resident, growthMax)
 		}
