@@ -98,7 +98,7 @@ type Config struct {
 	FlushLog func()
 	// CaptureLogs makes the node's log the default logger of the process, and that of gRPC. Only a program with one node may set it.
 	CaptureLogs bool
-	// LogFile is the file to which Logger writes, for reports. It is empty if there is none. Its earlier parts have the names
+	// LogFile is the file to which Logger writes, for reports. It may be empty. The rotated files are
 	// LogFile.1 (the newest), LogFile.2, and so on.
 	LogFile string
 	// Flags has the value of each flag of the process by its name, for reports, which add the defaults. It has no secrets. It is nil

@@ -21,7 +21,7 @@
 //
 // # Not done here
 //
-// No check reads the data of users. 'spanlite debug check' does this, and its time grows with the data.
+// The checks read no user data, so their time does not grow with it. 'spanlite debug check' reads all data.
 package doctor
 
 import (

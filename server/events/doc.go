@@ -9,7 +9,7 @@
 // # Events
 //
 // An event is a log record with the attribute "event", whose value is a Kind. The attribute "subject" names the node, range or
-// object. So there is one call for the line and the row, and they cannot disagree:
+// object. One call writes both the line and the row, so they always agree:
 //
 //	log.Warn("a backup has failed", "event", "job", "subject", name, "error", err)
 //

@@ -106,8 +106,8 @@ func shorten(s string) string {
 	return strings.ToValidUTF8(strings.ReplaceAll(s, "\x00", ""), "")
 }
 
-// attribute returns the value of an attribute, or "".
-func attribute(r slog.Record, key string) string {
+// Attribute returns the value of a record's attribute as text, or "".
+func Attribute(r slog.Record, key string) string {
 	for a := range r.Attrs {
 		if a.Key == key {
 			return a.Value.String()

@@ -44,7 +44,7 @@ type limiter struct {
 
 // admit reports whether the caller should write r. Otherwise, the limiter calls write at the end of the period.
 func (l *limiter) admit(r slog.Record, write func(slog.Record)) bool {
-	kind := attribute(r, kindKey)
+	kind := Attribute(r, kindKey)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
@@ -52,11 +52,11 @@ func (l *limiter) admit(r slog.Record, write func(slog.Record)) bool {
 	}
 	// An event of the level info is a new fact even if it has the text of an earlier one, such as the second start of a node.
 	if kind == "" || r.Level > slog.LevelInfo {
-		if !l.spendLocked(topic{r.Level, r.Message, attribute(r, subjectKey)}, 1, r, write) {
+		if !l.spendLocked(topic{r.Level, r.Message, Attribute(r, subjectKey)}, 1, r, write) {
 			return false
 		}
 	}
-	return kind == "" || l.spendLocked(topic{r.Level, kind, attribute(r, userKey)}, eventsPerPeriod, r, write)
+	return kind == "" || l.spendLocked(topic{r.Level, kind, Attribute(r, userKey)}, eventsPerPeriod, r, write)
 }
 
 func (l *limiter) spendLocked(t topic, budget int, r slog.Record, write func(slog.Record)) bool {

@@ -87,7 +87,7 @@ func (h *handler) Handle(_ context.Context, in slog.Record) error {
 }
 
 func (h *handler) write(r slog.Record) {
-	if h.records && attribute(r, kindKey) != "" {
+	if h.records && Attribute(r, kindKey) != "" {
 		h.log.journal.add(eventOf(r))
 	}
 	if ctx := context.Background(); h.log.out.Enabled(ctx, r.Level) {

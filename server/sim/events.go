@@ -6,15 +6,17 @@ import (
 	"maps"
 	"strings"
 	"sync"
+
+	"github.com/spanlite/spanlite/server/events"
 )
 
-// events counts what the cluster has done, from the logs of its nodes. The counts show that the faults have an effect.
-type events struct {
+// eventCounts counts what the cluster has done, from the logs of its nodes. The counts show that the faults have an effect.
+type eventCounts struct {
 	mu     sync.Mutex
 	counts map[string]int
 }
 
-func (e *events) count(name string) {
+func (e *eventCounts) count(name string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.counts == nil {
@@ -23,7 +25,7 @@ func (e *events) count(name string) {
 	e.counts[name]++
 }
 
-func (e *events) all() map[string]int {
+func (e *eventCounts) all() map[string]int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return maps.Clone(e.counts)
@@ -56,14 +58,14 @@ func (h logHandler) Handle(ctx context.Context, record slog.Record) error {
 	case "the upgrade is finalised":
 		h.r.events.count("upgrade finalised")
 	case "range bounds changed":
-		switch reason := attribute(record, "reason"); {
+		switch reason := events.Attribute(record, "reason"); {
 		case strings.HasPrefix(reason, "split: load"):
 			h.r.events.count("split by load")
 		case strings.HasPrefix(reason, "merge"):
 			h.r.events.count("merge of idle ranges")
 		}
 	case "the replicas of a range differ":
-		h.r.fail("the replicas of %s differ", attribute(record, "subject"))
+		h.r.fail("the replicas of %s differ", events.Attribute(record, "subject"))
 	case "a replica has failed and is stopped":
 		h.r.events.count("replica failed")
 	}
@@ -71,13 +73,4 @@ func (h logHandler) Handle(ctx context.Context, record slog.Record) error {
 		return nil
 	}
 	return h.Handler.Handle(ctx, record)
-}
-
-func attribute(record slog.Record, key string) string {
-	for a := range record.Attrs {
-		if a.Key == key {
-			return a.Value.String()
-		}
-	}
-	return ""
 }

@@ -127,7 +127,7 @@ type run struct {
 	c         *testcluster.Cluster
 	members   *redundancy
 	workloads []workload
-	events    events
+	events    eventCounts
 	releases  releases
 	progress  atomic.Bool // set while virtual time passes, until the clients end
 	began     time.Time   // start of the first burst
