@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -203,7 +204,7 @@ func (s *Session) parameter(p *portal, i int, raw []byte, formats []int16) (type
 		d, err = types.ParseBinary(t, raw, &s.vars.Conversion)
 	}
 	if err != nil {
-		if types.IsTrailing(err) {
+		if errors.Is(err, types.ErrTrailing) {
 			return types.Null, sqlstate.New(sqlstate.InvalidBinaryRepr, "incorrect binary data format in bind parameter %d", i+1)
 		}
 		return types.Null, err

@@ -13,7 +13,7 @@ import (
 // are several such calls, their order is kept as well.
 func (r *run) effects(e expr.Expr) (n int) {
 	expr.Walk(e, func(e expr.Expr) bool {
-		if f := expr.FunctionOf(e); f != nil && f.Volatility == expr.Volatile && !f.OnlyVaries && !(f.Routine == nil && r.settled(f.Name)) {
+		if f := expr.FunctionOf(e); f != nil && f.Volatility == expr.Volatile && !f.NoSideEffects && !(f.Routine == nil && r.settled(f.Name)) {
 			n++
 		}
 		if q, ok := e.(*expr.Subquery); ok {

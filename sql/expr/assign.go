@@ -121,7 +121,7 @@ func newSubscriptAssign(s *types.Settings, container, value Expr, index []Subscr
 	if container.Type().OID == types.OIDJSONB {
 		fn.FnN = assignJSON
 	} else if container.Type().Subscript() != nil {
-		fn.FnN = assignKey
+		fn.FnN = assignExtension
 	} else if part, _ := container.Type().Parts(); part != nil {
 		fn.FnN = assignPart
 	} else {

@@ -606,7 +606,7 @@ func NewSubscript(s *types.Settings, arg Expr, index []SubscriptIndex) (Expr, er
 	arg = Undomained(arg)
 	at := arg.Type()
 	if at.Subscript() != nil {
-		return newKeySubscript(s, arg, index)
+		return newExtensionSubscript(s, arg, index)
 	}
 	slice := false
 	for _, ix := range index {

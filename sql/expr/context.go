@@ -82,7 +82,7 @@ type Session interface {
 type TextSearch interface {
 	Config(ctx context.Context, id types.OID) (*language.Config, error)
 	Dictionary(ctx context.Context, id types.OID) (*language.Dictionary, error)
-	// DictionaryOf returns the dictionary with a name in the schema of an extension.
+	// DictionaryOf returns the named dictionary in the schema of an extension.
 	DictionaryOf(ctx context.Context, extension, name string) (*language.Dictionary, error)
 }
 
@@ -119,8 +119,8 @@ type Routines interface {
 // QueryReader reads the result of a query. next returns nil after the last row. The reader may keep and change the rows.
 type QueryReader func(columns []types.Field, next func() (types.Row, error)) error
 
-// Query runs the text of a query for the built-in function name, with the role and the snapshot of the calling statement. The query
-// must not write. If it starts over, read is called again.
+// Query runs SQL text with the role and the snapshot of the calling statement. name is the function that runs it. The query must not
+// write. If the query is retried, read is called again.
 func (ec *EvalContext) Query(name, text string, read QueryReader) error {
 	if ec.Routines == nil {
 		return sqlstate.Unsupported("a call of function %s here", name)

@@ -2,8 +2,8 @@ package expr
 
 import "github.com/spanlite/spanlite/sql/types"
 
-// This file has the constructors for built-in functions and operators, and for those of extensions. Their results are immutable
-// and strict until the caller changes these fields.
+// This file has the constructors for built-in functions and operators, and for those of extensions. A new function is immutable and
+// strict. The caller may then set Volatility and NotStrict.
 
 // Func1 defines a function with one argument.
 func Func1(name string, ret, a *types.T, f func(*EvalContext, types.Datum) (types.Datum, error)) *Function {
@@ -30,9 +30,9 @@ func SetFunc(name string, ret *types.T, args []*types.T, f func(*EvalContext, *C
 	return &Function{Name: name, Kind: SetFunction, Ret: ret, Args: args, Set: f}
 }
 
-// Varying marks f as a volatile function without side effects, such as random, and returns it.
-func Varying(f *Function) *Function {
-	f.Volatility, f.OnlyVaries = Volatile, true
+// Nondeterministic marks f as a volatile function without side effects, such as random, and returns it.
+func Nondeterministic(f *Function) *Function {
+	f.Volatility, f.NoSideEffects = Volatile, true
 	return f
 }
 

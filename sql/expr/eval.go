@@ -453,7 +453,7 @@ func (e *Subscript) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 		return e.jsonMember(ec, row, d)
 	}
 	if def := e.Arg.Type().Subscript(); def != nil {
-		return e.byKey(ec, row, def, d)
+		return e.evalExtension(ec, row, def, d)
 	}
 	bounds := make([]types.Bounds, len(e.Index))
 	for i, ix := range e.Index {

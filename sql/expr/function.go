@@ -45,10 +45,10 @@ type Function struct {
 	Extension string
 	// AsksSession says that the session computes the function. See Sequences and System.
 	AsksSession bool
-	// Queries says that the function calls EvalContext.Query. It then also needs AsksSession.
-	Queries bool
-	// Symbol is the name under which CREATE FUNCTION ... LANGUAGE c finds a function of an extension. If such a function returns a
-	// set, it has the columns of Call.T, whatever they are, and computes all rows at once.
+	// RunsQueries says that the function calls EvalContext.Query. Such a function must also set AsksSession.
+	RunsQueries bool
+	// Symbol is the name under which CREATE FUNCTION ... LANGUAGE c finds a function of an extension. A set-returning function with
+	// a Symbol must accept any columns in Call.T, and must compute all rows before it returns.
 	Symbol string
 	// Identity is set only for nextval. It is the variant for defaults of identity columns, which needs no privilege on the
 	// sequence. It cannot be called by name.
@@ -59,8 +59,8 @@ type Function struct {
 	RetFields  []types.Field // columns of a function with OUT parameters
 	NotStrict  bool          // called for NULL arguments as well
 	Volatility Volatility
-	// OnlyVaries marks a volatile function without side effects. It only returns a different value on each call.
-	OnlyVaries bool
+	// NoSideEffects marks a volatile function that changes nothing, such as random.
+	NoSideEffects bool
 	// OrderedSet marks an aggregate called as f(direct) WITHIN GROUP (ORDER BY args). Args has the direct arguments first and
 	// then the sorted ones.
 	OrderedSet bool
@@ -86,7 +86,7 @@ type Function struct {
 
 // ReadsSnapshot reports whether the function runs queries that must not see the writes of the calling statement.
 func (f *Function) ReadsSnapshot() bool {
-	return f.Volatility == Stable && (f.Routine != nil || f.Queries)
+	return f.Volatility == Stable && (f.Routine != nil || f.RunsQueries)
 }
 
 // BatchFn computes out[i] for each selected row i. The selected rows are sel, or 0..n-1 if sel is nil. out has the result type
@@ -155,7 +155,7 @@ type Operator struct {
 	// Commutator is the name of the operator for exchanged operands, and Negator that of the opposite operator. They are empty if
 	// there is none.
 	Commutator, Negator string
-	// UserDefined is set if CREATE OPERATOR has made the operator. Its name then says nothing about its meaning.
+	// UserDefined is set if CREATE OPERATOR has made the operator. The optimizer must not infer its meaning from its name.
 	UserDefined bool
 }
 
@@ -254,7 +254,7 @@ func NewRegistry(functions []*Function, operators []*Operator) *Registry {
 	return r
 }
 
-// Extend returns a registry that has further functions and operators.
+// Extend returns a copy of r with additional functions and operators.
 func (r *Registry) Extend(functions []*Function, operators []*Operator) *Registry {
 	more := r.clone()
 	more.add(functions, operators)
@@ -270,7 +270,7 @@ func (r *Registry) clone() *Registry {
 	return c
 }
 
-// add never appends in place, because a clone shares the lists of overloads.
+// add adds functions and operators. It copies a list of overloads before it appends, because clones share these lists.
 func (r *Registry) add(functions []*Function, operators []*Operator) {
 	for _, f := range functions {
 		of := r.part(f.Extension)
@@ -287,8 +287,8 @@ func (r *Registry) add(functions []*Function, operators []*Operator) {
 
 // overloads returns the overloads of an operator. left is nil for a prefix operator.
 //
-// They include the operators of an extension that belong to the type of an operand, whatever the search path is. These are the
-// comparisons, and all operators of string types, which would otherwise silently become those of text.
+// If an operand has the type of an extension, some operators of this extension are included regardless of the search path. These
+// are the comparisons, and all operators of string types. Otherwise, citext would silently use the operators of text.
 func (r *Registry) overloads(name string, left, right *types.T) []*Operator {
 	all := r.operators[name]
 	var added *Registry
@@ -340,17 +340,18 @@ func CallRoutineSet(ec *EvalContext, c *Call, args []types.Datum) (SetIter, erro
 // CallInternal makes fn, a function in the language internal, call a built-in function. source is the name of the built-in function.
 // It returns an error if the kinds or the types of the two functions differ.
 func (r *Registry) CallInternal(fn *Function, id types.OID, source string) error {
-	return fn.callAs(r.byOID[id], source)
+	return fn.aliasOf(r.byOID[id], source)
 }
 
-// callAs makes fn another name for of, which is nil if there is no function with the name source.
-func (fn *Function) callAs(of *Function, source string) error {
-	if of == nil || of.Kind != fn.Kind || of.Kind == SetFunction || of.Kind == AggregateFunction || of.Variadic ||
-		!sameValues(fn.Ret, of.Ret) || !slices.EqualFunc(fn.Args, of.Args, sameValues) {
+// aliasOf makes fn call target. It returns an error if target is nil, or has another kind or other types. source is the name of
+// target in the error.
+func (fn *Function) aliasOf(target *Function, source string) error {
+	if target == nil || target.Kind != fn.Kind || target.Kind == SetFunction || target.Kind == AggregateFunction || target.Variadic ||
+		!sameValues(fn.Ret, target.Ret) || !slices.EqualFunc(fn.Args, target.Args, sameValues) {
 		return sqlstate.Unsupported("a call of internal function %s with these types", source)
 	}
-	fn.Fn1, fn.Fn2, fn.FnN, fn.Window = of.Fn1, of.Fn2, of.FnN, of.Window
-	fn.NotStrict = of.NotStrict && (fn.NotStrict || of.Kind == WindowFunction) // others expect no NULL
+	fn.Fn1, fn.Fn2, fn.FnN, fn.Window = target.Fn1, target.Fn2, target.FnN, target.Window
+	fn.NotStrict = target.NotStrict && (fn.NotStrict || target.Kind == WindowFunction) // others expect no NULL
 	return nil
 }
 

@@ -823,8 +823,8 @@ func CallOperator(s *types.Settings, op *Operator, left, right Expr) (*Call, err
 	return e.(*Call), nil
 }
 
-// FindOperator returns the overload for the operand types, which may be unknown. left is nil for a prefix operator. Of the
-// operators of extensions, it finds only those that belong to a type (see overloads).
+// FindOperator returns the overload for the operand types, which may be unknown. left is nil for a prefix operator. It ignores the
+// search path, so it finds only those operators of extensions that overloads includes.
 func (r *Registry) FindOperator(name string, left, right *types.T) (*Operator, error) {
 	return findOperator(nil, r.overloads(name, left, right), name, left, right)
 }

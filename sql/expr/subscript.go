@@ -7,7 +7,8 @@ import (
 
 // This file has the subscripts of the types that extensions define (types.Subscript).
 
-func newKeySubscript(s *types.Settings, arg Expr, index []SubscriptIndex) (Expr, error) {
+// newExtensionSubscript is NewSubscript for the type of an extension.
+func newExtensionSubscript(s *types.Settings, arg Expr, index []SubscriptIndex) (Expr, error) {
 	t := arg.Type()
 	if len(index) != 1 || index[0].Slice {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "%s allows only one subscript", t.Name)
@@ -23,7 +24,8 @@ func newKeySubscript(s *types.Settings, arg Expr, index []SubscriptIndex) (Expr,
 	return &Subscript{Arg: arg, Index: []SubscriptIndex{{Upper: key}}, T: def.Value}, nil
 }
 
-func (e *Subscript) byKey(ec *EvalContext, row types.Row, def *types.Subscript, container types.Datum) (types.Datum, error) {
+// evalExtension returns container[key]. The container is not NULL.
+func (e *Subscript) evalExtension(ec *EvalContext, row types.Row, def *types.Subscript, container types.Datum) (types.Datum, error) {
 	key, err := e.Index[0].Upper.Eval(ec, row)
 	if err != nil || key.IsNull() {
 		return types.Null, err
@@ -31,8 +33,8 @@ func (e *Subscript) byKey(ec *EvalContext, row types.Row, def *types.Subscript, 
 	return def.Get(container, key), nil
 }
 
-// assignKey gets the arguments that newSubscriptAssign describes.
-func assignKey(ec *EvalContext, c *Call, args []types.Datum) (types.Datum, error) {
+// assignExtension implements container[key] = value. newSubscriptAssign describes its arguments.
+func assignExtension(ec *EvalContext, c *Call, args []types.Datum) (types.Datum, error) {
 	container, value, key := args[0], args[1], args[3]
 	if key.IsNull() {
 		return types.Null, sqlstate.New(sqlstate.NullValueNotAllowed, "%s subscript in assignment must not be null", c.T.Name)

@@ -2,6 +2,7 @@ package types
 
 import (
 	"encoding/binary"
+	"errors"
 	"math"
 	"strconv"
 
@@ -61,7 +62,7 @@ func appendBinary(dst []byte, t *T, d Datum) []byte {
 	switch {
 	case t.Domain != nil, t.Like != nil:
 		return appendBinary(dst, t.Form(), d)
-	case t.encoded():
+	case t.hasCodec():
 		return t.Definition.Send(dst, d.Bytes())
 	case t.IsReg():
 		return be.AppendUint32(dst, uint32(d.n))
@@ -305,12 +306,8 @@ func appendRecordBinary(dst []byte, t *T, r *Record) []byte {
 	return dst
 }
 
-// ErrTrailing reports bytes after the end of a value.
+// ErrTrailing reports bytes after the end of a value. Callers compare errors with it, and replace it by one that names the value.
 var ErrTrailing = sqlstate.New(sqlstate.InvalidBinaryRepr, "incorrect binary data format")
-
-// IsTrailing reports whether err says that there are bytes after the end of a value. Callers replace it by an error that names
-// the value.
-func IsTrailing(err error) bool { return err == ErrTrailing }
 
 // ErrShort reports a binary form that ends too early.
 var ErrShort = sqlstate.New(sqlstate.ProtocolViolation, "insufficient data left in message")
@@ -501,9 +498,9 @@ func parseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		return NewBytes(nil), nil
 	}
 	switch {
-	case t.encoded():
+	case t.hasCodec():
 		value, err := t.Definition.Receive(buf, s.meter())
-		return definedValue(t, value, err)
+		return extensionDatum(t, value, err)
 	case t.Category == CatGeometric:
 		return parseShapeBinary(t, buf)
 	case t.IsReg():
@@ -604,7 +601,7 @@ func parseSized(t *T, buf []byte, kind string, i int, s *Settings) (Datum, []byt
 		return Null, nil, errBinary("insufficient data left in message")
 	}
 	d, err := parseBinary(t, buf[:n:n], s)
-	if IsTrailing(err) {
+	if errors.Is(err, ErrTrailing) {
 		err = sqlstate.New(sqlstate.InvalidBinaryRepr, "improper binary format in %s %d", kind, i+1)
 	}
 	return d, buf[n:], err

@@ -20,7 +20,7 @@ type Domain struct {
 // DomainCheck is a CHECK constraint of a domain. SQL is a stored expression (catalog.Expr).
 type DomainCheck struct {
 	Name, SQL string
-	// Holds replaces SQL in the domain of an extension. Its argument is not NULL.
+	// Holds evaluates the constraint instead of SQL, if an extension defines the domain. Its argument is not NULL.
 	Holds func(Datum) bool
 }
 
@@ -37,13 +37,6 @@ func NewDomain(oid, arrayOID OID, schema, name string, d *Domain) *T {
 	t.OID, t.ArrayOID, t.Schema, t.Name = oid, arrayOID, schema, name
 	t.Typmod, t.Kind, t.Preferred, t.Domain, t.Definition = -1, 'd', false, d, nil
 	return &t
-}
-
-// DefineDomain returns a domain of an extension. Its array type has the OID oid+1. The checks are in the order of their names.
-func DefineDomain(oid OID, name string, base *T, checks ...DomainCheck) *T {
-	t := NewDomain(oid, oid+1, "", name, &Domain{Base: base, Checks: checks})
-	t.Definition = &Definition{}
-	return t
 }
 
 // IsDomain reports whether t is a domain.

@@ -2,12 +2,12 @@ package types
 
 import "cmp"
 
-// OIDExtensions is the first OID for the types of extensions. These OIDs are stored, so they never change. They are in the range of
-// user-defined types, because PostgreSQL has no fixed OIDs for such types.
+// OIDExtensions is the first OID for the types of extensions. Each type has a fixed offset from it, which is stored and must never
+// change. These OIDs are in the range of user-defined types, because PostgreSQL has no fixed OIDs for such types.
 const OIDExtensions OID = 2147400000
 
-// Definition is the behaviour of a type that an extension defines. A Datum holds a value as bytes, which are also stored on disk.
-// They have no particular alignment. The functions must be safe for concurrent use.
+// Definition describes a type of an extension. A value is a sequence of bytes, which is the same in a Datum and on disk. The bytes
+// may have any alignment. The functions must be safe for concurrent use.
 type Definition struct {
 	// Parse reads the text form, and Format appends it. If both are nil, a value is its text. m may be nil.
 	Parse  func(text string, m *Meter) ([]byte, error)
@@ -18,24 +18,24 @@ type Definition struct {
 	// Ordered means that the order of the bytes is the order of the type. The type then has the comparison operators, and
 	// operator classes for B-trees and hash indexes.
 	Ordered bool
-	// BtreeClass and HashClass are the names of these classes, unless they are the name of the type with the suffix _ops.
+	// BtreeClass and HashClass are the names of these classes. The default is the name of the type with the suffix _ops.
 	BtreeClass, HashClass string
-	// Caseless means that the values are texts that compare in lower case. The type then has the category of strings.
-	Caseless bool
+	// CaseInsensitive means that the values are texts that compare in lower case. The type is then in the string category.
+	CaseInsensitive bool
 	// Modifier is nil if the type has no modifier.
 	Modifier *Modifier
 	// Subscript is nil if values have no subscripts.
 	Subscript *Subscript
-	// Hashed returns the bytes that PostgreSQL hashes for a value, so that hash partitions have the same rows. If it is nil, these
-	// are the bytes of the value.
-	Hashed func(value []byte) []byte
+	// HashInput returns the bytes that PostgreSQL hashes for a value, so that rows go to the same hash partitions. If it is nil, the
+	// value itself is hashed.
+	HashInput func(value []byte) []byte
 }
 
 // Modifier describes a type modifier that is one number, such as the 3 in vector(3). T.Typmod is this number.
 type Modifier struct {
-	// Check returns an error unless a type name may have the modifier. It must refuse negative numbers.
+	// Check returns an error if the modifier is invalid for the type. It must refuse negative numbers.
 	Check func(modifier int) error
-	// Fits returns an error unless a value fits the modifier.
+	// Fits returns an error if a value does not fit the modifier.
 	Fits func(value []byte, modifier int) error
 }
 
@@ -44,7 +44,7 @@ type Subscript struct {
 	Key, Value *T
 	// Get returns the value for a key. Its arguments are not NULL.
 	Get func(container, key Datum) Datum
-	// Set returns a copy of the container with a value for the key. The container and the value may be NULL.
+	// Set returns a copy of the container in which the key has the value. The container and the value may be NULL.
 	Set func(m *Meter, container, key, value Datum) (Datum, error)
 }
 
@@ -56,7 +56,8 @@ func (t *T) Subscript() *Subscript {
 	return nil
 }
 
-// DefinedClass returns the name of the operator class for B-trees or hash indexes that an extension defines for t, or "".
+// DefinedClass returns the name of the operator class that an extension defines for t, or "" if there is none. It returns the class
+// for hash indexes if hash is set, and that for B-trees otherwise.
 func (t *T) DefinedClass(hash bool) string {
 	d := t.Basic().Definition
 	switch {
@@ -68,6 +69,16 @@ func (t *T) DefinedClass(hash bool) string {
 	return cmp.Or(d.BtreeClass, t.Basic().Name+"_ops")
 }
 
+// Define returns a type of an extension. Its array type has the OID oid+1.
+func Define(oid OID, name string, d *Definition) *T {
+	t := base(oid, name, FamString, CatUser, false, -1, oid+1)
+	t.Definition = d
+	if d.CaseInsensitive {
+		t.Family, t.Category = FamCitext, CatString
+	}
+	return t
+}
+
 // DefineRow returns a composite type of an extension. Its array type has the OID oid+1, and its row in pg_class has oid+2.
 func DefineRow(oid OID, name string, fields []Field) *T {
 	for i := range fields {
@@ -76,12 +87,10 @@ func DefineRow(oid OID, name string, fields []Field) *T {
 	return NewComposite(oid, oid+1, "", name, fields)
 }
 
-// Define returns a type of an extension. Its array type has the OID oid+1.
-func Define(oid OID, name string, d *Definition) *T {
-	t := base(oid, name, FamString, CatUser, false, -1, oid+1)
-	if t.Definition = d; d.Caseless {
-		t.Family, t.Category = FamCitext, CatString
-	}
+// DefineDomain returns a domain of an extension. Its array type has the OID oid+1. The checks must be sorted by name.
+func DefineDomain(oid OID, name string, base *T, checks ...DomainCheck) *T {
+	t := NewDomain(oid, oid+1, "", name, &Domain{Base: base, Checks: checks})
+	t.Definition = &Definition{}
 	return t
 }
 
@@ -149,21 +158,22 @@ func ExtensionType(name string) *T {
 	return nil
 }
 
-// encoded reports whether t is a type of an extension whose values differ from their text.
-func (t *T) encoded() bool { return t.Definition != nil && t.Definition.Parse != nil }
+// hasCodec reports whether t is a type of an extension with its own text and binary forms.
+func (t *T) hasCodec() bool { return t.Definition != nil && t.Definition.Parse != nil }
 
-// formatBytes estimates the length of the text form of an extension's value, for each byte of the value.
-const formatBytes = 4
+// textGrowth estimates the bytes of text for each byte of an extension's value.
+const textGrowth = 4
 
-func appendDefined(dst []byte, t *T, d Datum, s *Settings) []byte {
-	if !s.meter().extend(dst, formatBytes*len(d.Bytes())) {
+// appendExtensionText appends the text form of a value whose type has a codec.
+func appendExtensionText(dst []byte, t *T, d Datum, s *Settings) []byte {
+	if !s.meter().extend(dst, textGrowth*len(d.Bytes())) {
 		return dst
 	}
 	return t.Definition.Format(dst, d.Bytes())
 }
 
-// definedValue returns the result of Definition.Parse or Definition.Receive as a value of the type t.
-func definedValue(t *T, value []byte, err error) (Datum, error) {
+// extensionDatum returns the result of Definition.Parse or Definition.Receive as a value of the type t.
+func extensionDatum(t *T, value []byte, err error) (Datum, error) {
 	if err != nil {
 		return Null, err
 	}

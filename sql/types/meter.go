@@ -141,7 +141,8 @@ func (m *Meter) Keep(d Datum, args ...Datum) error {
 	return m.Memory.Made(p, n)
 }
 
-// KeepRow accounts for a row that a function collects, until it is garbage collected. Small rows count together with a later one.
+// KeepRow accounts for a row that a function collects, until the row is garbage collected. It adds up small rows, and charges them to
+// the row with which they reach LargeBytes.
 func (m *Meter) KeepRow(row Row) error {
 	if m == nil || m.Memory == nil || len(row) == 0 {
 		return nil

@@ -76,8 +76,8 @@ func StableHash(t *T, d Datum, seed uint64) uint64 {
 		}
 		return h
 	}
-	if def := t.Definition; def != nil && def.Hashed != nil {
-		return hashRaw(def.Hashed(d.Bytes()), seed)
+	if def := t.Definition; def != nil && def.HashInput != nil {
+		return hashRaw(def.HashInput(d.Bytes()), seed)
 	}
 	return hashRaw(d.Bytes(), seed)
 }

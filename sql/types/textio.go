@@ -79,8 +79,8 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 	switch {
 	case t.Domain != nil, t.Like != nil:
 		return appendText(dst, t.Form(), d, s)
-	case t.encoded():
-		return appendDefined(dst, t, d, s)
+	case t.hasCodec():
+		return appendExtensionText(dst, t, d, s)
 	case t.Category == CatGeometric:
 		return appendShape(dst, t, d, s)
 	case t.IsReg():
@@ -451,9 +451,9 @@ func parseText(t *T, text string, s *Settings) (Datum, error) {
 	switch {
 	case t.Kind == 'p', t.OID == OIDPgNodeTree:
 		return Null, sqlstate.New(sqlstate.FeatureNotSupported, "cannot accept a value of type %s", t.Name)
-	case t.encoded():
+	case t.hasCodec():
 		value, err := t.Definition.Parse(text, s.meter())
-		return definedValue(t, value, err)
+		return extensionDatum(t, value, err)
 	case t.Definition != nil:
 		return NewBytesOf(t.Family, NewString(text).Bytes()), nil
 	case t.Category == CatGeometric:

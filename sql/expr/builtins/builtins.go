@@ -2,7 +2,7 @@
 // is one file for each family.
 //
 // A family is a Go function that returns a table of definitions. Registry collects the tables, looks up PostgreSQL's OIDs in
-// oids.go, and indexes the definitions. Extensions add theirs through package extension.
+// function_oids.txt and operator_oids.txt, and indexes the definitions. Extensions add theirs through package extension.
 //
 // A definition has the name, the argument types, the result type and the implementation. By default, a function is immutable and
 // strict, which means that it returns NULL if an argument is NULL.
@@ -34,13 +34,16 @@ import (
 var Registry = sync.OnceValue(func() *expr.Registry {
 	functions := concat(
 		arithmeticFunctions(), mathFunctions(), stringFunctions(), collationFunctions(), likeFunctions(), regexpFunctions(),
-		datetimeFunctions(), formattingFunctions(), arrayFunctions(), jsonFunctions(), jsonPathFunctions(), enumFunctions(), bitFunctions(), encodingFunctions(), sendFunctions(), networkFunctions(), macaddrFunctions(), moneyFunctions(), lsnFunctions(), shapeFunctions(), languageFunctions(), documentFunctions(), headlineFunctions(), textSearchFunctions(), triggerFunctions(),
-		settingFunctions(), sequenceFunctions(), systemFunctions(), visibilityFunctions(),
+		datetimeFunctions(), formattingFunctions(), arrayFunctions(), jsonFunctions(), jsonPathFunctions(), enumFunctions(),
+		bitFunctions(), encodingFunctions(), sendFunctions(), networkFunctions(), macaddrFunctions(), moneyFunctions(),
+		lsnFunctions(), shapeFunctions(), languageFunctions(), documentFunctions(), headlineFunctions(), textSearchFunctions(),
+		triggerFunctions(), settingFunctions(), sequenceFunctions(), systemFunctions(), visibilityFunctions(),
 		hashFunctions(), setFunctions(), rangeFunctions(), aggregateFunctions(), aggregateSteps(), windowFunctions(),
 	)
 	operators := concat(
 		comparisonOperators(), arithmeticOperators(), datetimeOperators(), stringOperators(), likeOperators(),
-		regexpOperators(), arrayOperators(), jsonOperators(), jsonPathOperators(), bitOperators(), networkOperators(), macaddrOperators(), moneyOperators(), lsnOperators(), shapeOperators(), textSearchOperators(), rangeOperators(),
+		regexpOperators(), arrayOperators(), jsonOperators(), jsonPathOperators(), bitOperators(), networkOperators(),
+		macaddrOperators(), moneyOperators(), lsnOperators(), shapeOperators(), textSearchOperators(), rangeOperators(),
 	)
 	oids := functionOIDs()
 	for _, f := range functions {
@@ -120,7 +123,7 @@ func fn0(name string, ret *types.T, f func(*ctx) (datum, error)) *expr.Function 
 	return &expr.Function{Name: name, Ret: ret, FnN: func(ec *ctx, _ *expr.Call, _ []datum) (datum, error) { return f(ec) }}
 }
 
-// Short names for the constructors.
+// Short names for the constructors of package expr.
 var (
 	fn1, fn2, fnN, fnC = expr.Func1, expr.Func2, expr.FuncN, expr.FuncCall
 	op1, op2, setFn    = expr.Prefix, expr.Infix, expr.SetFunc

@@ -497,8 +497,8 @@ func datetimeFunctions() []*expr.Function {
 			return types.CoerceTypmod(types.NewInt(ec.TxnTime), timestamptz.WithTypmod(int32(a.Int())), true)
 		})),
 		stable(fn0("statement_timestamp", timestamptz, func(ec *ctx) (datum, error) { return types.NewInt(ec.StmtTime), nil })),
-		expr.Varying(fn0("clock_timestamp", timestamptz, func(ec *ctx) (datum, error) { return types.NewInt(clockNow(ec)), nil })),
-		expr.Varying(fn0("timeofday", text, func(ec *ctx) (datum, error) {
+		expr.Nondeterministic(fn0("clock_timestamp", timestamptz, func(ec *ctx) (datum, error) { return types.NewInt(clockNow(ec)), nil })),
+		expr.Nondeterministic(fn0("timeofday", text, func(ec *ctx) (datum, error) {
 			return str(types.TimeFromTimestamp(clockNow(ec)).In(ec.Location).Format("Mon Jan 02 15:04:05.000000 2006 MST")), nil
 		})),
 		stable(fn0("current_date", date, func(ec *ctx) (datum, error) {

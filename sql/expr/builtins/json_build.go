@@ -18,7 +18,7 @@ func appendJSON(ec *ctx, dst []byte, t *types.T, d datum, pretty bool) ([]byte, 
 	if d.IsNull() {
 		return append(dst, "null"...), nil
 	}
-	t, d, err := asBuiltin(ec, t, d)
+	t, d, err := valueForJSON(ec, t, d)
 	if err != nil {
 		return nil, err
 	}
@@ -57,9 +57,9 @@ func appendJSON(ec *ctx, dst []byte, t *types.T, d datum, pretty bool) ([]byte, 
 	return types.AppendJSONString(dst, s), nil
 }
 
-// asBuiltin returns the value that represents d in JSON. For a user-defined base type, this is the text. If an extension has a cast of
-// its type to json, it is the result of the cast.
-func asBuiltin(ec *ctx, t *types.T, d datum) (*types.T, datum, error) {
+// valueForJSON returns the value from which the JSON form of d is made. This is the text for a user-defined base type, and the result
+// of the cast for an extension's type with a cast to json. For all other types, it is d.
+func valueForJSON(ec *ctx, t *types.T, d datum) (*types.T, datum, error) {
 	switch {
 	case t.Like != nil:
 		return text, types.NewString(types.TextOf(t, d, ec.Settings)), nil
@@ -161,7 +161,7 @@ func toJSONB(ec *ctx, t *types.T, d datum) (types.JSONValue, error) {
 	if d.IsNull() {
 		return types.JSONScalar(types.JSONNull), nil
 	}
-	t, d, err := asBuiltin(ec, t, d)
+	t, d, err := valueForJSON(ec, t, d)
 	if err != nil {
 		return nil, err
 	}

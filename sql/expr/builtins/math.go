@@ -323,7 +323,7 @@ func mathFunctions() []*expr.Function {
 			}
 			return types.NewInt(n), nil
 		}),
-		expr.Varying(fn0("random", float8, func(ec *ctx) (datum, error) {
+		expr.Nondeterministic(fn0("random", float8, func(ec *ctx) (datum, error) {
 			if ec.Random != nil {
 				return types.NewFloat(ec.Random()), nil
 			}

@@ -309,7 +309,7 @@ func systemFunctions() []*expr.Function {
 				mod = int32(b.Int())
 			}
 			if t := types.ByOID(a.OID()); (t == nil || types.OfExtension(t) != "") && ec.Settings.Names != nil {
-				// The names of user-defined types and types of extensions may need a schema. Only the latter have modifiers.
+				// The name of a user-defined type or an extension's type may need a schema. Only an extension's type has a modifier.
 				if name, ok := ec.Settings.Names.RegName(types.Regtype, a.OID()); ok {
 					if t != nil {
 						name = strings.TrimSuffix(name, types.FormatType(t, -1, false)) + types.FormatType(t, mod, true)

@@ -7,29 +7,29 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// lastMatcher keeps the Matcher of the last query, because all rows of a batch usually have the same one.
-type lastMatcher struct {
+// matcherCache keeps the Matcher of the last query, because the rows of a batch usually have the same query.
+type matcherCache struct {
 	query   string
 	matcher *textsearch.Matcher
 }
 
-// get returns the Matcher for a query, after it has made sure that there is enough memory for the document.
-func (l *lastMatcher) get(ec *ctx, document, query datum) (*textsearch.Matcher, error) {
-	if l.matcher == nil || l.query != query.Str() {
+// get returns the Matcher for a query. It also reserves the memory to decode the document.
+func (c *matcherCache) get(ec *ctx, document, query datum) (*textsearch.Matcher, error) {
+	if c.matcher == nil || c.query != query.Str() {
 		q, err := decodeQuery(ec, query)
 		if err != nil {
 			return nil, err
 		}
-		l.query, l.matcher = query.Str(), textsearch.NewMatcher(q, ec.Step)
+		c.query, c.matcher = query.Str(), textsearch.NewMatcher(q, ec.Step)
 	}
-	return l.matcher, ec.Room(4 * int64(len(document.Bytes())))
+	return c.matcher, ec.Room(4 * int64(len(document.Bytes())))
 }
 
-// withMatcher defines a function of a document and a query. The calls for the rows of a batch share a lastMatcher.
-func withMatcher(name string, ret *types.T, as []*types.T, f func(ec *ctx, l *lastMatcher, a []datum) (datum, error)) *expr.Function {
-	fn := fnN(name, ret, as, func(ec *ctx, a []datum) (datum, error) { return f(ec, new(lastMatcher), a) })
+// withMatcher defines a function of a document and a query. The calls for the rows of a batch share a matcherCache.
+func withMatcher(name string, ret *types.T, as []*types.T, f func(ec *ctx, c *matcherCache, a []datum) (datum, error)) *expr.Function {
+	fn := fnN(name, ret, as, func(ec *ctx, a []datum) (datum, error) { return f(ec, new(matcherCache), a) })
 	fn.Batch = func(ec *ctx, vecs []*types.Vec, sel []uint16, n int, out *types.Vec) error {
-		var l lastMatcher
+		var cache matcherCache
 		a := make([]datum, len(vecs))
 		for _, i := range expr.Selected(sel, n) {
 			if out.IsNull(int(i)) {
@@ -38,7 +38,7 @@ func withMatcher(name string, ret *types.T, as []*types.T, f func(ec *ctx, l *la
 			for k, v := range vecs {
 				a[k] = v.Get(int(i))
 			}
-			d, err := f(ec, &l, a)
+			d, err := f(ec, &cache, a)
 			if err != nil {
 				return err
 			}
@@ -49,8 +49,8 @@ func withMatcher(name string, ret *types.T, as []*types.T, f func(ec *ctx, l *la
 	return fn
 }
 
-func (l *lastMatcher) match(ec *ctx, document, query datum) (datum, error) {
-	m, err := l.get(ec, document, query)
+func (c *matcherCache) match(ec *ctx, document, query datum) (datum, error) {
+	m, err := c.get(ec, document, query)
 	if err != nil {
 		return null, err
 	}
@@ -59,14 +59,14 @@ func (l *lastMatcher) match(ec *ctx, document, query datum) (datum, error) {
 }
 
 func matchVector(ec *ctx, document, query datum) (datum, error) {
-	return new(lastMatcher).match(ec, document, query)
+	return new(matcherCache).match(ec, document, query)
 }
 
-// matchOperators returns the operator between a document and a query, for both orders.
+// matchOperators returns the operators document @@ query and query @@ document under the given name.
 func matchOperators(name string) []*expr.Operator {
 	operator := func(left, right *types.T, document int) *expr.Operator {
-		match := func(ec *ctx, l *lastMatcher, a []datum) (datum, error) {
-			return l.match(ec, a[document], a[1-document])
+		match := func(ec *ctx, c *matcherCache, a []datum) (datum, error) {
+			return c.match(ec, a[document], a[1-document])
 		}
 		return &expr.Operator{Name: name, Left: left, Right: right, Fn: withMatcher(name, boolean, args(left, right), match)}
 	}
@@ -99,13 +99,19 @@ func importanceOf(d datum) (textsearch.Importance, error) {
 	return f, nil
 }
 
+// rankFunc is Matcher.Rank or Matcher.RankCover.
+type rankFunc func(m *textsearch.Matcher, document string, f textsearch.Importance, n textsearch.Normalization) (float32, error)
+
 // rankFunctions returns the four variants of a ranking function. The weights and the normalization are optional.
-func rankFunctions(name string, rank func(m *textsearch.Matcher, document string, f textsearch.Importance, n textsearch.Normalization) (float32, error)) []*expr.Function {
+func rankFunctions(name string, rank rankFunc) []*expr.Function {
 	var out []*expr.Function
-	for _, as := range [][]*types.T{args(types.ArrayOf(float4), tsvector, tsquery, int4), args(types.ArrayOf(float4), tsvector, tsquery), args(tsvector, tsquery, int4), args(tsvector, tsquery)} {
-		out = append(out, withMatcher(name, float4, as, func(ec *ctx, l *lastMatcher, a []datum) (datum, error) {
+	weights := types.ArrayOf(float4)
+	for _, as := range [][]*types.T{
+		args(weights, tsvector, tsquery, int4), args(weights, tsvector, tsquery), args(tsvector, tsquery, int4), args(tsvector, tsquery),
+	} {
+		out = append(out, withMatcher(name, float4, as, func(ec *ctx, c *matcherCache, a []datum) (datum, error) {
 			f, n := textsearch.DefaultImportance, textsearch.Normalization(0)
-			if as[0] != tsvector {
+			if as[0] == weights {
 				var err error
 				if f, err = importanceOf(a[0]); err != nil {
 					return null, err
@@ -115,7 +121,7 @@ func rankFunctions(name string, rank func(m *textsearch.Matcher, document string
 			if len(a) > 2 {
 				n = textsearch.Normalization(a[2].Int())
 			}
-			m, err := l.get(ec, a[0], a[1])
+			m, err := c.get(ec, a[0], a[1])
 			if err != nil {
 				return null, err
 			}

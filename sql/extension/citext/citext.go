@@ -24,7 +24,7 @@ var Extension = &extension.Extension{
 	Operators: operators,
 }
 
-var citext = types.Define(types.OIDExtensions, "citext", &types.Definition{Ordered: true, Caseless: true})
+var citext = types.Define(types.OIDExtensions, "citext", &types.Definition{Ordered: true, CaseInsensitive: true})
 
 // relabel converts between types of texts. The characters stay the same.
 func relabel(_ *types.Settings, d types.Datum, _, to *types.T, _ bool) (types.Datum, error) {

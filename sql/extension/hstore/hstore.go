@@ -39,7 +39,7 @@ var Extension = &extension.Extension{
 
 var hstore = types.Define(types.OIDExtensions+10, "hstore", &types.Definition{
 	Parse: parse, Format: format, Receive: receive, Send: send,
-	Ordered: true, BtreeClass: "btree_hstore_ops", HashClass: "hash_hstore_ops", Hashed: image,
+	Ordered: true, BtreeClass: "btree_hstore_ops", HashClass: "hash_hstore_ops", HashInput: image,
 	Subscript: &types.Subscript{Key: text, Value: text, Get: subscript, Set: assign},
 })
 

@@ -28,13 +28,13 @@ func functions() []*expr.Function {
 	text, bytea, int4 := types.Text, types.Bytea, types.Int4
 	fs := []*expr.Function{
 		expr.Func2("crypt", text, text, text, crypt),
-		expr.Varying(expr.Func1("gen_salt", text, text, func(_ *expr.EvalContext, a types.Datum) (types.Datum, error) {
+		expr.Nondeterministic(expr.Func1("gen_salt", text, text, func(_ *expr.EvalContext, a types.Datum) (types.Datum, error) {
 			return genSalt(a.Str(), 0)
 		})),
-		expr.Varying(expr.Func2("gen_salt", text, text, int4, func(_ *expr.EvalContext, a, rounds types.Datum) (types.Datum, error) {
+		expr.Nondeterministic(expr.Func2("gen_salt", text, text, int4, func(_ *expr.EvalContext, a, rounds types.Datum) (types.Datum, error) {
 			return genSalt(a.Str(), rounds.Int())
 		})),
-		expr.Varying(expr.Func1("gen_random_bytes", bytea, int4, func(_ *expr.EvalContext, n types.Datum) (types.Datum, error) {
+		expr.Nondeterministic(expr.Func1("gen_random_bytes", bytea, int4, func(_ *expr.EvalContext, n types.Datum) (types.Datum, error) {
 			if n.Int() < 1 || n.Int() > 1024 {
 				return types.Null, sqlstate.New(sqlstate.ExternalRoutineInvocation, "Length not in range")
 			}

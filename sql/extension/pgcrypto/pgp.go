@@ -34,7 +34,7 @@ func pgpFunctions() []*expr.Function {
 		for n := len(as) - optional; n <= len(as); n++ {
 			fn := expr.FuncN(name, ret, as[:n], f)
 			if strings.Contains(name, "encrypt") {
-				fn = expr.Varying(fn) // because of its random session key
+				fn = expr.Nondeterministic(fn) // because of its random session key
 			}
 			fs = append(fs, fn)
 		}

@@ -62,6 +62,6 @@ func functions() []*expr.Function {
 // querying defines a function that runs queries and returns records.
 func querying(name, symbol string, run func(*expr.EvalContext, *expr.Call, []types.Datum) (expr.SetIter, error), args ...*types.T) *expr.Function {
 	f := expr.SetFunc(name, types.RecordT, args, run)
-	f.Volatility, f.AsksSession, f.Queries, f.Symbol = expr.Stable, true, true, symbol
+	f.Volatility, f.AsksSession, f.RunsQueries, f.Symbol = expr.Stable, true, true, symbol
 	return f
 }

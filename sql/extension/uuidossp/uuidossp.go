@@ -25,8 +25,8 @@ var Extension = &extension.Extension{
 
 func functions() []*expr.Function {
 	return []*expr.Function{
-		expr.Varying(expr.FuncN("uuid_generate_v1", types.UUID, nil, timeUUID)),
-		expr.Varying(expr.FuncN("uuid_generate_v1mc", types.UUID, nil, timeUUID)),
+		expr.Nondeterministic(expr.FuncN("uuid_generate_v1", types.UUID, nil, timeUUID)),
+		expr.Nondeterministic(expr.FuncN("uuid_generate_v1mc", types.UUID, nil, timeUUID)),
 		fromName("uuid_generate_v3", 3, md5.New),
 		builtins.RandomUUID("uuid_generate_v4"),
 		fromName("uuid_generate_v5", 5, sha1.New),
