@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// EncodedLexeme is a lexeme whose positions have the form of an encoded Vector: two bytes for each.
+// EncodedLexeme is a lexeme whose positions are still encoded as in a stored Vector, with two bytes each.
 type EncodedLexeme struct{ Word, Positions string }
 
 // EncodedLexemes returns the lexemes of an encoded Vector in order.
@@ -24,7 +24,7 @@ func EncodedLexemes(doc string) iter.Seq[EncodedLexeme] {
 // vectorHeaderBytes is the size of an encoded Vector without lexemes.
 const vectorHeaderBytes = 9
 
-// cutLexeme returns the first of some encoded lexemes, and the others.
+// cutLexeme splits encoded lexemes after the first one.
 func cutLexeme(b string) (l EncodedLexeme, rest string) {
 	end := 1 + strings.IndexByte(b[1:], 0)
 	l.Word, rest = b[1:end], b[end+1:]
@@ -44,11 +44,16 @@ func (l EncodedLexeme) appendPositions(dst []Position) []Position {
 	return dst
 }
 
-// AppendExcerpt appends an encoded Vector with some lexemes of a document. They may repeat and have any order. AppendExcerpt
-// changes the slice.
+// AppendExcerpt appends an excerpt: an encoded Vector with only some lexemes of a document. The lexemes may repeat and have any
+// order. AppendExcerpt sorts the slice in place.
 //
-// A Matcher cannot tell an excerpt from its document, if the excerpt has all lexemes that the operands of the query find and is
-// only empty if the document is. Ranks that depend on the length are the exception. Excerpts cannot be compared.
+// A Matcher gives the same answers for an excerpt as for its document, under three conditions:
+//
+//   - The excerpt has all lexemes that match an operand of the query.
+//   - The excerpt is empty only if the document is.
+//   - A rank does not depend on the length of the document (Normalization.UsesLength).
+//
+// The size in the header of an excerpt is 0, so it must not be compared with other documents.
 func AppendExcerpt(dst []byte, lexemes []EncodedLexeme) []byte {
 	if len(lexemes) > 1 {
 		slices.SortFunc(lexemes, func(a, b EncodedLexeme) int { return strings.Compare(a.Word, b.Word) })

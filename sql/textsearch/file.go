@@ -11,7 +11,7 @@ import (
 // File is a file that describes a dictionary, such as a list of synonyms. Its text is valid UTF-8.
 type File struct{ Name, Text string }
 
-// EachLine calls read for each line, without its line break. It adds the line to the errors that read creates.
+// EachLine calls read for each line, without its line break. If read returns an SQL error, EachLine adds the line as its context.
 func (f File) EachLine(step Step, read func(line string) error) error {
 	number := 0
 	for line := range strings.Lines(f.Text) {
@@ -22,9 +22,9 @@ func (f File) EachLine(step Step, read func(line string) error) error {
 		line = strings.TrimRight(line, "\r\n")
 		if err := read(line); err != nil {
 			if e, ok := errors.AsType[*sqlstate.Error](err); ok {
-				placed := *e
-				placed.Where = fmt.Sprintf(`line %d of configuration file "%s": "%s"`, number, f.Name, line)
-				return &placed
+				withLine := *e
+				withLine.Where = fmt.Sprintf(`line %d of configuration file "%s": "%s"`, number, f.Name, line)
+				return &withLine
 			}
 			return err
 		}

@@ -22,8 +22,8 @@ type Places struct {
 	width int
 }
 
-// A Finder looks for an operand of a query in a document. If places is not nil, the caller needs them: the Finder appends to At if the
-// answer is Yes, and returns Maybe if it does not know them.
+// A Finder looks for an operand of a query in a document. If places is not nil, the caller also needs the positions. The Finder then
+// appends them to places.At and returns Yes, or returns Maybe if it does not know them.
 type Finder func(operand *Query, places *Places) Answer
 
 // Evaluate reports whether a document matches the query. Phrases do not match if positions are missing.
@@ -32,12 +32,12 @@ func (q *Query) Evaluate(find Finder) bool { return (&evaluator{find: find}).mat
 // evaluator evaluates queries. It reuses the memory of positions.
 type evaluator struct {
 	find Finder
-	// places is a stack, of which the first used elements are in use.
+	// places[:used] is a stack. The remaining elements are kept for reuse.
 	places []*Places
 	used   int
 }
 
-// push returns empty Places.
+// push puts empty Places on the stack and returns them.
 func (e *evaluator) push() *Places {
 	if e.used == len(e.places) {
 		e.places = append(e.places, new(Places))
@@ -126,7 +126,7 @@ func (p *Places) answer() Answer {
 	return Yes
 }
 
-// intersect sets p, which is empty, to the places where both match, after moving each of them.
+// intersect shifts left and right by the given distances, and sets p to the places where both match. p must be empty.
 func (p *Places) intersect(left, right *Places, moveLeft, moveRight int) {
 	p.Except = left.Except && right.Except
 	i, j := 0, 0

@@ -2,24 +2,24 @@ package textsearch
 
 import "strings"
 
-// A Matcher compares one query with any number of encoded documents. It decodes only the lexemes that the query needs, and does not
-// allocate once it has seen a few documents. One goroutine at a time may use it.
+// A Matcher compares one query with any number of encoded documents. It decodes only the lexemes that the query needs, and reuses
+// its buffers. It is not safe for concurrent use.
 type Matcher struct {
 	query *Query
 	step  Step
-	// operands has one operand for each word of the query, in the order of the words. prefix says whether any operand with this
-	// word is a prefix.
+	// operands has one operand for each distinct word of the query, sorted by word. prefix[i] is set if the query also searches for
+	// the word of operands[i] as a prefix.
 	operands []*Query
 	prefix   []bool
 
-	// doc has the decoded lexemes of the current document, and positions is the memory of their positions.
+	// doc has the decoded lexemes of the current document. Their positions are slices of positions.
 	doc       Vector
 	positions []Position
 
 	eval  evaluator
-	err   error        // of step, during an evaluation
-	found [][]Position // for rankPairs
-	cover *cover
+	err   error        // the first error of step in the current evaluation
+	found [][]Position // buffer of rankPairs
+	cover *cover       // state of RankCover; nil before its first call
 }
 
 // NewMatcher returns a Matcher for q. It reports its work to step.
@@ -57,11 +57,11 @@ func (m *Matcher) locate(operand *Query, places *Places) Answer {
 	return answer
 }
 
-// decode makes doc the current document. Unless all is set, it keeps only the lexemes that the operands find, and the first one.
-// So the result is empty only if doc is.
+// decode makes doc the current document. Unless all is set, it keeps only the lexemes that match an operand. It always keeps the
+// first lexeme, so that the result is empty only if doc is.
 func (m *Matcher) decode(doc string, all bool) error {
 	m.doc, m.positions = m.doc[:0], m.positions[:0]
-	next := 0 // the first operand that may find the lexeme or a later one
+	next := 0 // operands before this one cannot match the remaining lexemes
 	for rest := doc[vectorHeaderBytes:]; rest != ""; {
 		var l EncodedLexeme
 		l, rest = cutLexeme(rest)

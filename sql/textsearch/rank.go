@@ -121,13 +121,13 @@ func (v Vector) rankEach(operands []*Query, f Importance) float32 {
 
 // rankPairs combines the distances between the positions of different lexemes. It returns -1 if there are none.
 func (m *Matcher) rankPairs(f Importance) (float32, error) {
-	rank, closeness := float32(-1), closenesses()
+	rank, weights := float32(-1), distanceWeights()
 	m.found = append(m.found[:0], make([][]Position, len(m.operands))...)
 	found := m.found
 	for i, o := range m.operands {
 		for _, l := range m.doc.lexemes(o) {
 			if found[i] = l.Positions; len(l.Positions) == 0 {
-				found[i] = unknown
+				found[i] = unknownPositions
 			}
 			for _, other := range found[:i] {
 				if err := m.step(len(found[i]) * len(other)); err != nil {
@@ -140,12 +140,12 @@ func (m *Matcher) rankPairs(f Importance) (float32, error) {
 							distance = -distance
 						}
 						if distance == 0 {
-							if &found[i][0] != &unknown[0] && &other[0] != &unknown[0] {
+							if &found[i][0] != &unknownPositions[0] && &other[0] != &unknownPositions[0] {
 								continue
 							}
 							distance = PositionMax + 1
 						}
-						near := float32(math.Sqrt(float64(f.of(p) * f.of(o) * closeness[min(distance, len(closeness)-1)])))
+						near := float32(math.Sqrt(float64(f.of(p) * f.of(o) * weights[min(distance, len(weights)-1)])))
 						if rank < 0 {
 							rank = near
 						} else {
@@ -159,11 +159,11 @@ func (m *Matcher) rankPairs(f Importance) (float32, error) {
 	return rank, nil
 }
 
-// unknown stands for the positions of a lexeme that has none.
-var unknown = []Position{PositionMax}
+// unknownPositions replaces the positions of a lexeme that has none.
+var unknownPositions = []Position{PositionMax}
 
-// closenesses returns the worth of a pair of positions by their distance. The last element is for all larger distances.
-var closenesses = sync.OnceValue(func() []float32 {
+// distanceWeights returns the weight of a pair of positions, indexed by their distance. The last element is for all larger distances.
+var distanceWeights = sync.OnceValue(func() []float32 {
 	var all []float32
 	for distance := range 101 {
 		all = append(all, float32(1/(1.005+0.05*math.Exp(float64(float32(distance))/1.5-2))))
@@ -175,7 +175,8 @@ var closenesses = sync.OnceValue(func() []float32 {
 type hit struct {
 	at     Position
 	lexeme int
-	// The operands are cover.found[from:to].
+	// operand is the first operand that matches here. cover.found[from:to] lists all of them.
+	operand  int
 	from, to int
 }
 
@@ -185,12 +186,12 @@ type cover struct {
 	step     Step
 	eval     evaluator
 	operands []*Query
-	numbers  map[*Query]int // the positions in operands
+	numbers  map[*Query]int // the index of each operand in operands
 
 	hits  []hit
-	found []int
-	next  int // the first hit of the next part
-	// seen has the positions of each operand in the part that is examined. They descend if backwards is set.
+	found []int // indexes of operands, grouped by hit
+	next  int   // the first hit of the next part
+	// seen has the positions of each operand in the current part. They are in descending order if backwards is set.
 	seen      [][]int
 	backwards bool
 }
@@ -207,7 +208,7 @@ func newCover(q *Query, step Step) *cover {
 	return c
 }
 
-// begin collects the positions of all operands in a document, in ascending order.
+// begin starts the search in a document. It sorts the hits by position, and merges those of the same lexeme and position.
 func (c *cover) begin(v Vector) {
 	all := c.hits[:0]
 	for i, o := range c.operands {
@@ -215,7 +216,7 @@ func (c *cover) begin(v Vector) {
 		for j, l := range v.lexemes(o) {
 			for _, p := range l.Positions {
 				if o.Weights.Has(p.Weight()) {
-					all = append(all, hit{at: p, lexeme: first + j, from: i}) // from is the operand until the hits are joined
+					all = append(all, hit{at: p, lexeme: first + j, operand: i})
 				}
 			}
 		}
@@ -226,14 +227,14 @@ func (c *cover) begin(v Vector) {
 	c.hits, c.found, c.next = all[:0], c.found[:0], 0
 	for _, h := range all {
 		if n := len(c.hits); n == 0 || c.hits[n-1].at != h.at || c.hits[n-1].lexeme != h.lexeme {
-			c.hits = append(c.hits, hit{at: h.at, lexeme: h.lexeme, from: len(c.found)})
+			c.hits = append(c.hits, hit{at: h.at, lexeme: h.lexeme, operand: h.operand, from: len(c.found)})
 		}
-		c.found = append(c.found, h.from)
+		c.found = append(c.found, h.operand)
 		c.hits[len(c.hits)-1].to = len(c.found)
 	}
 }
 
-// locate is the Finder for the part that is examined.
+// locate is the Finder for the current part.
 func (c *cover) locate(operand *Query, places *Places) Answer {
 	seen := c.seen[c.numbers[operand]]
 	if len(seen) == 0 {

@@ -9,6 +9,7 @@
 //	rewrite.go   Rewriter, which replaces parts of a query
 //	functions.go changes of documents
 //	encoding.go  the form in which both are stored and compared, and the one that clients send and receive
+//	file.go      File, a text file that configures a dictionary
 //	excerpt.go   the parts of a document that an index stores
 //	scan.go      the words in the text form of both
 //

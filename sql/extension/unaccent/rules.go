@@ -29,7 +29,7 @@ var builtinRules = sync.OnceValue(func() *rules {
 })
 
 func newDictionary(in *language.Input) (*language.Dictionary, error) {
-	values, err := in.Parameters("Unaccent", "Rules!")
+	values, err := in.Parameters("Unaccent", []string{"Rules"}, nil)
 	if err != nil {
 		return nil, err
 	}

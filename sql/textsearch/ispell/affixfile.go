@@ -22,7 +22,7 @@ type affixFile struct {
 	// aliases are the lists of flags that other lines refer to by number. The first is empty. A file without aliases has none.
 	aliases []string
 
-	// sets and conditions hold each value once. sets has only the flags of base forms.
+	// sets interns the flags of base forms, and conditions the compiled conditions. Both are keyed by their text.
 	sets       map[string]*flagSet
 	conditions map[string]*regexp.Regexp
 }
@@ -31,12 +31,12 @@ type affixFile struct {
 type notation uint8
 
 const (
-	characters notation = iota // ABC
-	pairs                      // AaBbCc
-	numbers                    // 1,20,300
+	charFlags notation = iota // ABC (the default)
+	longFlags                 // AaBbCc (FLAG long)
+	numFlags                  // 1,20,300 (FLAG num)
 )
 
-// flagMax is the highest flag in the notation numbers.
+// flagMax is the highest flag in the notation numFlags.
 const flagMax = 1 << 16
 
 // flagSet has the flags of a base form.
@@ -59,6 +59,7 @@ func errFile(format string, args ...any) error {
 	return sqlstate.New(sqlstate.ConfigFileError, format, args...)
 }
 
+// readAffixes reads a file in the format of Ispell. If it finds a command of Hunspell, it starts again with that format.
 func readAffixes(file textsearch.File, step textsearch.Step) (*affixFile, error) {
 	f := &affixFile{usages: map[string]usage{}, sets: map[string]*flagSet{}, conditions: map[string]*regexp.Regexp{}}
 	err := file.EachLine(step, (&ispellReader{affixFile: f}).line)
@@ -124,7 +125,7 @@ func (f *affixFile) parseFlags(text string) (flags []string, u usage, err error)
 		flags, u = append(flags, flag), u|f.usages[flag]
 	}
 	if len(f.usages) == 0 {
-		err = nil // PostgreSQL accepts such files, and some that are published have these mistakes
+		err = nil // PostgreSQL ignores bad flags in files without compounds, and some published files have them
 	}
 	return flags, u, err
 }
@@ -133,14 +134,14 @@ func (f *affixFile) parseFlags(text string) (flags []string, u usage, err error)
 func (f *affixFile) nextFlag(list string) (flag, rest string, err error) {
 	_, size := utf8.DecodeRuneInString(list)
 	switch f.notation {
-	case pairs:
+	case longFlags:
 		if size == len(list) {
 			return "", "", errFile(`invalid affix flag %q with "long" flag value`, list)
 		}
 		_, second := utf8.DecodeRuneInString(list[size:])
 		size += second
-	case numbers:
-		digits := before(list, func(r rune) bool { return r < '0' || r > '9' })
+	case numFlags:
+		digits := prefixUntil(list, func(r rune) bool { return r < '0' || r > '9' })
 		n, err := strconv.Atoi(digits)
 		rest, comma := strings.CutPrefix(list[len(digits):], ",")
 		switch {
@@ -156,8 +157,8 @@ func (f *affixFile) nextFlag(list string) (flag, rest string, err error) {
 	return list[:size], list[size:], nil
 }
 
-// joints returns the affixes that words have inside of compounds. It leaves out an affix that ends with the previous one.
-func (f *affixFile) joints() (joints []*affix) {
+// linkers returns the affixes that can join the parts of a compound. It omits an affix if its text ends with that of the previous one.
+func (f *affixFile) linkers() (linkers []*affix) {
 	used := map[string]bool{}
 	for _, set := range f.sets {
 		for _, flag := range set.flags {
@@ -166,12 +167,12 @@ func (f *affixFile) joints() (joints []*affix) {
 	}
 	for _, a := range f.affixes {
 		if a.usage&anyPart != 0 && a.add != "" && used[a.flag] {
-			joints = append(joints, a)
+			linkers = append(linkers, a)
 		}
 	}
-	slices.SortStableFunc(joints, func(a, b *affix) int { return cmp.Compare(a.sortKey(), b.sortKey()) })
-	kept := joints[:0]
-	for _, a := range joints {
+	slices.SortStableFunc(linkers, func(a, b *affix) int { return cmp.Compare(a.sortKey(), b.sortKey()) })
+	kept := linkers[:0]
+	for _, a := range linkers {
 		if n := len(kept); n == 0 || kept[n-1].suffix != a.suffix || !strings.HasSuffix(a.add, kept[n-1].add) {
 			kept = append(kept, a)
 		}

@@ -10,7 +10,7 @@ import (
 // formsMax is the maximum number of base forms in all readings of a word.
 const formsMax = 1023
 
-// splitter divides a compound into its parts. The number of divisions can be exponential, so it reports all its work.
+// splitter divides a compound into its parts. The number of segmentations can be exponential, so it reports all its work to step.
 type splitter struct {
 	*Dictionary
 	word     string
@@ -19,16 +19,16 @@ type splitter struct {
 	forms    int // in readings
 }
 
-// division is an unfinished way to divide the word.
-type division struct {
+// segmentation is a partial division of the word into parts.
+type segmentation struct {
 	// parts are the base forms for the bytes before start.
 	parts []string
 	start int
-	// settled is the last byte that cannot be the end of the next part.
-	settled int
+	// mustPass is the index of a byte. The next part must end after it.
+	mustPass int
 }
 
-// add adds a reading, as far as there is room.
+// add adds a reading. It truncates the reading at the limit formsMax.
 func (s *splitter) add(parts []string, final string) {
 	reading := append(slices.Clip(parts), final)
 	if reading = reading[:min(len(reading), formsMax-s.forms)]; len(reading) > 0 {
@@ -37,37 +37,37 @@ func (s *splitter) add(parts []string, final string) {
 	}
 }
 
-// split adds the readings that complete a division. It first follows the division that always takes the shortest part, and then
-// the alternatives that it has met. Each call settles more bytes, so the depth is at most wordBytesMax.
-func (s *splitter) split(d division) error {
-	var alternatives []division
-	// tried marks the last bytes of the parts with affixes that already have an alternative.
+// split adds the readings that complete a segmentation. It first takes the shortest part at each step. Then it tries the alternatives
+// that it has passed. Each recursive call has a greater mustPass, so the depth is at most wordBytesMax.
+func (s *splitter) split(d segmentation) error {
+	var alternatives []segmentation
+	// tried[i] is set if an alternative already has a part with a linker that ends at byte i.
 	var tried [wordBytesMax]bool
-	// open says that a longer base form begins with the bytes from d.start to at (exclusive).
-	open := true
-	for at := max(d.start, d.settled); at < len(s.word); at++ {
-		if err := s.step(lookupSteps * (1 + len(s.joints))); err != nil {
+	// extensible says that a longer base form begins with the bytes from d.start to at (exclusive).
+	extensible := true
+	for at := max(d.start, d.mustPass); at < len(s.word); at++ {
+		if err := s.step(lookupSteps * (1 + len(s.linkers))); err != nil {
 			return err
 		}
 		if at > d.start {
-			alternatives = s.appendInflected(alternatives, d, at, open, &tried)
+			alternatives = s.appendLinked(alternatives, d, at, extensible, &tried)
 		}
-		if !open {
+		if !extensible {
 			break
 		}
 		part := s.word[d.start : at+1]
 		var flags *flagSet
-		if flags, open = s.find(part); flags == nil || flags.usage&s.place(d.start, at) == 0 || tried[at] || at <= d.settled {
+		if flags, extensible = s.find(part); flags == nil || flags.usage&s.place(d.start, at) == 0 || tried[at] || at <= d.mustPass {
 			continue
 		}
 		if at == len(s.word)-1 {
 			break
 		}
-		alternatives = append(alternatives, division{d.parts, d.start, at})
-		d.parts, d.start, open = append(slices.Clip(d.parts), part), at+1, true
+		alternatives = append(alternatives, segmentation{d.parts, d.start, at})
+		d.parts, d.start, extensible = append(slices.Clip(d.parts), part), at+1, true
 	}
 	if len(d.parts) > 0 {
-		for _, form := range s.baseForms(s.word[d.start:], last) {
+		for _, form := range s.baseForms(s.word[d.start:], compoundEnd) {
 			s.add(d.parts, form)
 		}
 	}
@@ -82,36 +82,36 @@ func (s *splitter) split(d division) error {
 	return nil
 }
 
-// place returns the place of the part with a first and a last byte.
+// place returns the place in the compound of the part from byte start to byte end, inclusive.
 func (s *splitter) place(start, end int) usage {
 	switch {
 	case start == 0:
-		return first
+		return compoundBegin
 	case end == len(s.word)-1:
-		return last
+		return compoundEnd
 	}
-	return middle
+	return compoundMiddle
 }
 
-// appendInflected appends the divisions whose next part ends at a joint. The joint begins at the given byte. If no base form is open
-// there, it may also begin later.
-func (s *splitter) appendInflected(list []division, d division, at int, open bool, tried *[wordBytesMax]bool) []division {
+// appendLinked appends the segmentations whose next part ends with a linker. The linker begins at the byte at. If no base form
+// continues there (extensible is false), it may also begin later.
+func (s *splitter) appendLinked(list []segmentation, d segmentation, at int, extensible bool, tried *[wordBytesMax]bool) []segmentation {
 	rest := s.word[at:]
-	for _, joint := range s.joints {
-		distance := strings.Index(rest, joint.add)
-		if distance < 0 || open && distance > 0 || len(rest) == len(joint.add) {
+	for _, linker := range s.linkers {
+		distance := strings.Index(rest, linker.add)
+		if distance < 0 || extensible && distance > 0 || len(rest) == len(linker.add) {
 			continue
 		}
 		end := at
-		if joint.suffix {
-			end += distance + len(joint.add)
+		if linker.suffix {
+			end += distance + len(linker.add)
 		}
-		if tried[end-1] || at+end-d.start-1 <= d.settled {
+		if tried[end-1] || at+end-d.start-1 <= d.mustPass {
 			continue
 		}
-		if forms := s.baseForms(s.word[d.start:end], middle); len(forms) > 0 {
+		if forms := s.baseForms(s.word[d.start:end], compoundMiddle); len(forms) > 0 {
 			tried[end-1] = true
-			list = append(list, division{slices.Concat(d.parts, forms), end, end})
+			list = append(list, segmentation{slices.Concat(d.parts, forms), end, end})
 		}
 	}
 	return list

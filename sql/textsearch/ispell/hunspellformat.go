@@ -24,7 +24,8 @@ type hunspellReader struct {
 
 // usageCommands are the commands that give a flag a meaning for compounds.
 var usageCommands = map[string]usage{
-	"COMPOUNDFLAG": anyPart, "COMPOUNDBEGIN": first, "COMPOUNDMIDDLE": middle, "COMPOUNDLAST": last, "COMPOUNDEND": last,
+	"COMPOUNDFLAG": anyPart, "COMPOUNDBEGIN": compoundBegin, "COMPOUNDMIDDLE": compoundMiddle,
+	"COMPOUNDLAST": compoundEnd, "COMPOUNDEND": compoundEnd,
 	"ONLYINCOMPOUND": onlyInCompound, "COMPOUNDPERMITFLAG": permitInCompound, "COMPOUNDFORBIDFLAG": forbidInCompound,
 }
 
@@ -40,7 +41,8 @@ func hunspellFields(line string) (command string, args []string) {
 	return fields[0], fields[1:]
 }
 
-// hunspellSetting reads a line if it applies to the whole file. Its argument may be the flag #.
+// hunspellSetting reads the commands that apply to the whole file, and ignores other lines. In their argument, # is a flag and does not
+// begin a comment.
 func (f *affixFile) hunspellSetting(line string) (err error) {
 	command, _ := hunspellFields(line)
 	args := strings.Fields(line[len(command):])
@@ -49,15 +51,15 @@ func (f *affixFile) hunspellSetting(line string) (err error) {
 		return errFile("syntax error")
 	case u != 0:
 		flag := args[0]
-		if f.notation == numbers {
+		if f.notation == numFlags {
 			flag, _, err = f.nextFlag(flag)
 		}
 		f.usages[flag] |= u
 	case command != "FLAG" || len(args) == 0 || args[0] == "default":
 	case args[0] == "long":
-		f.notation = pairs
+		f.notation = longFlags
 	case args[0] == "num":
-		f.notation = numbers
+		f.notation = numFlags
 	default:
 		return errFile(`Ispell dictionary supports only "default", "long", and "num" flag values`)
 	}
@@ -70,7 +72,7 @@ func (r *hunspellReader) line(line string) error {
 	case command == "AF":
 		return r.alias(append(args, "")[0])
 	case command != "SFX" && command != "PFX" || len(args) < 3:
-	case r.notation == characters && len(args[0]) > 1 || r.notation == pairs && len(args[0]) > 2:
+	case r.notation == charFlags && len(args[0]) > 1 || r.notation == longFlags && len(args[0]) > 2:
 	case len(args) == 3:
 		r.next = affix{suffix: command == "SFX"}
 		if args[1][0]|0x20 == 'y' {

@@ -32,9 +32,10 @@ type Dictionary struct {
 	// prefixes and suffixes have the rules by the text that they add. affixBytesMax is the length of the longest such text.
 	prefixes, suffixes map[string][]*affix
 	affixBytesMax      int
-	// compounds says that the affix file permits compounds. joints are the affixes that can stand between their parts.
+	// compounds says that the affix file permits compounds. linkers are the affixes that can join their parts, such as the s in
+	// "statesman".
 	compounds bool
-	joints    []*affix
+	linkers   []*affix
 }
 
 // entry is a base form.
@@ -53,22 +54,23 @@ type affix struct {
 	usage      usage
 }
 
-// usage says where a word or an affix may occur.
+// usage is a set of flags that say where a word or an affix may occur. A "place" is standalone or one of the flags in anyPart.
 type usage uint8
 
 const (
+	// The first six flags stand for the commands of Hunspell in usageCommands.
 	onlyInCompound usage = 1 << iota
-	first
-	middle
-	last
+	compoundBegin
+	compoundMiddle
+	compoundEnd
 	permitInCompound
 	forbidInCompound
 	// crossProduct marks prefixes and suffixes that can be combined.
 	crossProduct
 
-	// alone is the place of a word that is not part of a compound.
-	alone   usage = 0
-	anyPart       = first | middle | last
+	// standalone is the place of a word that is not part of a compound.
+	standalone usage = 0
+	anyPart          = compoundBegin | compoundMiddle | compoundEnd
 )
 
 // New returns the dictionary for the contents of a word file and an affix file.
@@ -89,7 +91,7 @@ func New(words, affixes textsearch.File, step textsearch.Step) (*Dictionary, err
 		byText[a.add] = append(byText[a.add], a)
 		d.affixBytesMax = max(d.affixBytesMax, len(a.add))
 	}
-	d.joints = rules.joints()
+	d.linkers = rules.linkers()
 	return d, nil
 }
 
@@ -98,8 +100,8 @@ func (d *Dictionary) readWords(file textsearch.File, rules *affixFile, step text
 	d.words = make([]entry, 0, strings.Count(file.Text, "\n")+1)
 	if err := file.EachLine(step, func(line string) error {
 		word, flags, _ := strings.Cut(line, "/")
-		word = before(word, unicode.IsSpace)
-		set, err := rules.wordFlags(before(flags, func(r rune) bool { return r <= ' ' || r > '~' }))
+		word = prefixUntil(word, unicode.IsSpace)
+		set, err := rules.wordFlags(prefixUntil(flags, func(r rune) bool { return r <= ' ' || r > '~' }))
 		if word != "" {
 			d.words = append(d.words, entry{strings.ToLower(word), set})
 		}
@@ -120,8 +122,8 @@ func (d *Dictionary) readWords(file textsearch.File, rules *affixFile, step text
 	return nil
 }
 
-// before returns the text up to the first character for which end is true.
-func before(text string, end func(rune) bool) string {
+// prefixUntil returns the text up to the first character for which end is true.
+func prefixUntil(text string, end func(rune) bool) string {
 	if i := strings.IndexFunc(text, end); i >= 0 {
 		return text[:i]
 	}
@@ -138,10 +140,10 @@ func (d *Dictionary) find(text string) (flags *flagSet, continues bool) {
 	return flags, i < len(d.words) && strings.HasPrefix(d.words[i].word, text)
 }
 
-// accepts reports whether a base form exists, may occur at a place, and has a flag. Each word has the empty flag.
+// accepts reports whether a base form exists, may occur at a place, and has a flag. If flag is empty, no flag is required.
 func (d *Dictionary) accepts(word string, place usage, flag string) bool {
 	set, _ := d.find(word)
-	if set == nil || place == alone && set.usage&onlyInCompound != 0 || place != alone && set.usage&place == 0 {
+	if set == nil || place == standalone && set.usage&onlyInCompound != 0 || place != standalone && set.usage&place == 0 {
 		return false
 	}
 	return flag == "" || slices.Contains(set.flags, flag)
@@ -155,12 +157,12 @@ func (d *Dictionary) baseForms(word string, place usage) (forms []string) {
 		}
 	}
 	try(word, "")
-	for prefix, base := range d.without(word, false, place) {
+	for prefix, base := range d.stripAffixes(word, false, place) {
 		try(base, prefix.flag)
 	}
-	for suffix, base := range d.without(word, true, place) {
+	for suffix, base := range d.stripAffixes(word, true, place) {
 		try(base, suffix.flag)
-		for prefix, root := range d.without(base, false, place) {
+		for prefix, root := range d.stripAffixes(base, false, place) {
 			switch kept := len(word) - len(suffix.add); {
 			case kept+len(prefix.strip) <= len(prefix.add): // the two affixes overlap
 			case prefix.usage&suffix.usage&crossProduct != 0:
@@ -173,8 +175,8 @@ func (d *Dictionary) baseForms(word string, place usage) (forms []string) {
 	return forms
 }
 
-// without returns the suffixes or prefixes that can have made a word, each with the word before the change. Short ones come first.
-func (d *Dictionary) without(word string, suffix bool, place usage) iter.Seq2[*affix, string] {
+// stripAffixes iterates over the suffixes or prefixes that a word may have, shortest first. It yields each rule with the result of undo.
+func (d *Dictionary) stripAffixes(word string, suffix bool, place usage) iter.Seq2[*affix, string] {
 	return func(yield func(*affix, string) bool) {
 		for n := range min(len(word), d.affixBytesMax) + 1 {
 			rules := d.prefixes[word[:n]]
@@ -201,28 +203,28 @@ func (a *affix) undo(word string) string {
 	return a.strip + word[len(a.add):]
 }
 
-// fits reports whether a word at a place may have the affix. Affixes inside of a compound need a permission. The first part of a
-// compound is treated like a middle one.
+// fits reports whether a word at a place may have the affix. Inside of a compound, an affix must be permitted for the place. The
+// last part may also have any suffix that is not forbidden.
 func (a *affix) fits(place usage) bool {
-	if place == alone {
+	if place == standalone {
 		return a.usage&onlyInCompound == 0
 	}
-	return a.usage&forbidInCompound == 0 && (a.usage&place != 0 || place == last && a.suffix)
+	return a.usage&forbidInCompound == 0 && (a.usage&place != 0 || place == compoundEnd && a.suffix)
 }
 
-// Readings returns the ways to understand a word in lower case. A reading is one base form, or the base forms of the parts of a
-// compound. There is none if the word is unknown.
+// Readings returns the possible analyses of a word in lower case. A reading is one base form, or the base forms of the parts of a
+// compound. An unknown word has no readings.
 func (d *Dictionary) Readings(word string, step textsearch.Step) ([][]string, error) {
 	if len(word) > wordBytesMax {
 		return nil, nil
 	}
 	s := &splitter{Dictionary: d, word: word, step: step}
-	for _, form := range d.baseForms(word, alone) {
+	for _, form := range d.baseForms(word, standalone) {
 		s.add(nil, form)
 	}
 	err := step(lookupSteps)
 	if err == nil && d.compounds {
-		err = s.split(division{settled: -1})
+		err = s.split(segmentation{mustPass: -1})
 	}
 	return s.readings, err
 }

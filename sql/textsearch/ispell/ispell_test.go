@@ -61,8 +61,8 @@ func TestErrors(t *testing.T) {
 	}
 }
 
-// TestManyDivisions uses words with an exponential number of divisions.
-func TestManyDivisions(t *testing.T) {
+// TestManySegmentations uses words with an exponential number of segmentations.
+func TestManySegmentations(t *testing.T) {
 	d, err := open("a/Z\naa/Z\n", "COMPOUNDFLAG Z")
 	require.NoError(t, err)
 	readings, err := d.Readings(strings.Repeat("a", 200), unlimited)

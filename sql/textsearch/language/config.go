@@ -19,25 +19,25 @@ type Mapped struct {
 type Document struct {
 	scanner scanner
 	lexemes []textsearch.Lexeme
-	// position is the number of the last word. Ignored words have a position, unknown ones do not.
+	// position is the number of the last word. Stop words have a position, unknown ones do not.
 	position int
-	// spare is the number of lexemes that the memory for the texts still covers.
-	spare int
+	// lexemesLeft is the number of lexemes that may still be added. See extraLexemesMax.
+	lexemesLeft int
 }
 
 // NewDocument returns a document without lexemes.
 func (c *Config) NewDocument(step textsearch.Step) *Document {
-	return &Document{scanner: scanner{config: c, step: step}, spare: extraLexemesMax}
+	return &Document{scanner: scanner{config: c, step: step}, lexemesLeft: extraLexemesMax}
 }
 
-// extraLexemesMax is the maximum number of lexemes of a text beyond one for each of its bytes. Callers account for memory by the
-// length of the text, but a dictionary can return a thousand lexemes for one word.
+// extraLexemesMax limits the lexemes of a document: it may have one for each byte of its texts, plus this number. Callers reserve
+// memory by the length of the text, but a dictionary can return a thousand lexemes for one word.
 const extraLexemesMax = 1 << 14
 
 // each calls f for the lexemes at each position of a text.
 func (d *Document) each(text string, f func(lexemes []Lexeme, at textsearch.Position)) error {
 	s := &d.scanner
-	d.spare += len(text)
+	d.lexemesLeft += len(text)
 	for s.start(text); ; {
 		if ok, err := s.next(); !ok {
 			return err
@@ -45,13 +45,13 @@ func (d *Document) each(text string, f func(lexemes []Lexeme, at textsearch.Posi
 		if !s.known {
 			continue
 		}
-		if d.spare -= len(s.lexemes); d.spare < 0 {
+		if d.lexemesLeft -= len(s.lexemes); d.lexemesLeft < 0 {
 			return sqlstate.New(sqlstate.ProgramLimitExceeded, "text has too many lexemes for text search")
 		}
 		if len(s.lexemes) == 0 {
 			d.position++
 		}
-		for lexemes := range runs(s.lexemes, func(_, l Lexeme) bool { return l.Advances }) {
+		for lexemes := range splitBefore(s.lexemes, func(_, l Lexeme) bool { return l.Advances }) {
 			d.position++
 			f(lexemes, textsearch.NewPosition(d.position, textsearch.D))
 		}

@@ -12,37 +12,37 @@ import (
 
 // Dictionary turns words into lexemes, the form in which they are searched. It is immutable and safe for concurrent use.
 type Dictionary struct {
-	// Lookup appends the lexemes of a word to dst. A known word without lexemes is too common to be searched.
+	// Lookup appends the lexemes of a word to dst. A known word without lexemes is a stop word.
 	Lookup func(dst []Lexeme, word string, step textsearch.Step) ([]Lexeme, Answer, error)
-	// phrases is set if the dictionary also knows sequences of words.
+	// phrases is set if the dictionary is a thesaurus, which also knows sequences of words.
 	phrases *thesaurus
 }
 
 // GrowthMax is the maximum factor by which a dictionary makes a long text longer.
 const GrowthMax = 4
 
-// Answer says what a dictionary makes of a word.
+// Answer is the outcome of Dictionary.Lookup.
 type Answer uint8
 
 const (
-	Unknown Answer = iota // The next dictionary decides.
+	Unknown Answer = iota // The next dictionary gets the word.
 	Known                 // The lexemes replace the word.
-	Changed               // The next dictionary decides about the only lexeme.
+	Changed               // The next dictionary gets the only lexeme instead of the word. Filtering dictionaries return this.
 )
 
 // Lexeme is a result of a dictionary.
 type Lexeme struct {
 	Word string
-	// Reading is the same for the lexemes that stand for the word together, such as the parts of a compound. A query needs all
-	// lexemes of one reading.
+	// Reading numbers the alternative analyses of a word, which PostgreSQL calls variants. The parts of one compound have the same
+	// number. A query needs all lexemes of one reading.
 	Reading int
 	// Prefix says that a query matches all lexemes that begin with this one.
 	Prefix bool
-	// Advances says that the lexeme has the next position in the text, like a word of its own.
+	// Advances says that the lexeme gets the next position in the text, as if it were a separate word.
 	Advances bool
 }
 
-// Template is a kind of dictionaries.
+// Template makes dictionaries of one kind, such as snowball.
 type Template struct {
 	// OID is stored in the catalog, so it must never change.
 	OID  uint32
@@ -51,7 +51,7 @@ type Template struct {
 	New func(*Input) (*Dictionary, error)
 }
 
-// Input has everything that a Template makes a dictionary from.
+// Input has the arguments of Template.New.
 type Input struct {
 	Options []Option
 	// Read returns the text of a file. If there is no such file, the error matches fs.ErrNotExist.
@@ -63,12 +63,13 @@ type Input struct {
 	Step    textsearch.Step
 }
 
-// Edition is the version of the data that are built into templates. A dictionary keeps its edition after an upgrade, because indexes
-// contain its lexemes.
+// Edition is the version of the data that are built into templates, such as the rules of unaccent. A dictionary keeps its edition
+// after an upgrade, because indexes contain its lexemes.
 type Edition uint8
 
 const (
-	// FirstEdition has no files, and only the templates simple and snowball and those of extensions.
+	// FirstEdition is that of dictionaries created before clusterversion.Extensions was active. They read no files, and have the
+	// template simple or snowball, or that of an extension.
 	FirstEdition Edition = iota
 	// LatestEdition is that of new dictionaries.
 	LatestEdition
@@ -77,23 +78,22 @@ const (
 // Option is a parameter of a dictionary, such as stopwords = english.
 type Option struct{ Name, Value string }
 
-// Parameters returns the values of the options by name. kind names the template in errors. names are spelled as in PostgreSQL's
-// errors, such as "StopWords". Those with the suffix "!" are required. The options have them in lower case.
-func (in *Input) Parameters(kind string, names ...string) (map[string]string, error) {
-	values := map[string]string{}
+// Parameters checks the options and returns their values, keyed by lower-case name. kind names the template in errors. The
+// permitted names are spelled as in PostgreSQL's errors, such as "StopWords".
+func (in *Input) Parameters(kind string, required, optional []string) (map[string]string, error) {
+	names, values := slices.Concat(required, optional), map[string]string{}
 	for _, o := range in.Options {
-		i := slices.IndexFunc(names, func(name string) bool { return strings.ToLower(strings.TrimSuffix(name, "!")) == o.Name })
+		i := slices.IndexFunc(names, func(name string) bool { return strings.ToLower(name) == o.Name })
 		if i < 0 {
 			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized %s parameter: %q", kind, o.Name)
 		}
 		if _, given := values[o.Name]; given {
-			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "multiple %s parameters", strings.TrimSuffix(names[i], "!"))
+			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "multiple %s parameters", names[i])
 		}
 		values[o.Name] = o.Value
 	}
-	for _, name := range names {
-		name, required := strings.CutSuffix(name, "!")
-		if _, given := values[strings.ToLower(name)]; required && !given {
+	for _, name := range required {
+		if _, given := values[strings.ToLower(name)]; !given {
 			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "missing %s parameter", name)
 		}
 	}
@@ -115,8 +115,8 @@ func boolParameter(values map[string]string, name string, byDefault bool) (bool,
 	return false, sqlstate.New(sqlstate.SyntaxError, "%s requires a Boolean value", name)
 }
 
-// File reads the file that a parameter names. kind describes it in errors. The name has no dots and no slashes, so it cannot lead to
-// another folder. If the file does not exist, the error matches fs.ErrNotExist.
+// File reads the file that a parameter names. kind describes it in errors. It refuses names with dots or slashes, which could lead
+// to another folder. If the file does not exist, the error matches fs.ErrNotExist.
 func (in *Input) File(kind, name, extension string) (textsearch.File, error) {
 	if strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
 		return textsearch.File{}, sqlstate.New(sqlstate.InvalidParameterValue, "invalid text search configuration file name %q", name)

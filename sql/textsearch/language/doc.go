@@ -6,10 +6,10 @@
 //	dictionary.go  Dictionary, which turns a word into lexemes or ignores it, and Template, which makes dictionaries
 //	templates.go   the templates simple, snowball, synonym and ispell
 //	thesaurus.go   the template for phrases
-//	scanner.go     the way of each token through the dictionaries
+//	scanner.go     scanner, which passes each token through the dictionaries
 //	config.go      Config, the dictionaries for each type of tokens, and the documents and queries that it makes
 //	headline.go    the parts of a text that match a query
-//	stopwords.txt  the words that dictionaries ignore, such as "the"
+//	stopwords.go   stop words, which dictionaries ignore, such as "the"; stopwords.txt has the built-in lists
 //
-// Everything has PostgreSQL's names and gives the same answers. The package reads no files itself. Package lexicon provides them.
+// Everything has PostgreSQL's names and gives the same answers. This package opens no files. Package lexicon provides their texts.
 package language

@@ -12,38 +12,38 @@ type scanner struct {
 	parser *Parser
 	step   textsearch.Step
 
-	// tokens are the result of next: one token, or those of a phrase. If a dictionary knows them, known is set, and lexemes
-	// replace them.
+	// tokens, known and lexemes are the result of next. tokens has one token, or all tokens of a phrase. If a dictionary knows them,
+	// known is set, and lexemes has their replacement.
 	tokens  []Token
 	known   bool
 	lexemes []Lexeme
 
-	// read has the tokens of the result, and those that a thesaurus has looked at beyond it.
-	read []Token
+	// buffer has the tokens of the result, followed by the lookahead of a thesaurus.
+	buffer []Token
 }
 
 // start begins a text. The scanner keeps its buffers.
 func (s *scanner) start(text string) {
-	s.parser, s.tokens, s.read = NewParser(text, s.step), nil, s.read[:0]
+	s.parser, s.tokens, s.buffer = NewParser(text, s.step), nil, s.buffer[:0]
 }
 
 // next finds the next result. It returns false at the end of the text.
 func (s *scanner) next() (bool, error) {
-	s.read = s.read[:copy(s.read, s.read[len(s.tokens):])]
-	if ok, err := s.reach(0); !ok {
+	s.buffer = s.buffer[:copy(s.buffer, s.buffer[len(s.tokens):])]
+	if ok, err := s.fill(0); !ok {
 		return false, err
 	}
-	s.tokens, s.known = s.read[:1], false
-	original := s.read[0]
+	s.tokens, s.known = s.buffer[:1], false
+	original := s.buffer[0]
 	word := original.Text
 	for _, d := range s.config[original.Type] {
 		if d.phrases != nil {
-			looked, err := s.matchPhrase(d, word)
+			lookedAhead, err := s.matchPhrase(d, word)
 			if s.known || err != nil {
 				return err == nil, err
 			}
-			if looked {
-				word = original.Text // like PostgreSQL, which forgets what earlier dictionaries have changed
+			if lookedAhead {
+				word = original.Text // PostgreSQL also discards the changes of filtering dictionaries here
 			}
 			continue
 		}
@@ -61,15 +61,15 @@ func (s *scanner) next() (bool, error) {
 	return true, nil
 }
 
-// reach reads tokens until s.read has the index i. It returns false if the text ends before. It skips tokens that are too long.
-func (s *scanner) reach(i int) (bool, error) {
-	for len(s.read) <= i {
+// fill reads tokens until s.buffer[i] exists. It returns false if the text ends first. It skips tokens that are too long.
+func (s *scanner) fill(i int) (bool, error) {
+	for len(s.buffer) <= i {
 		t, err := s.parser.Next()
 		if t.Type == 0 || err != nil {
 			return false, err
 		}
 		if len(t.Text) <= textsearch.WordBytesMax {
-			s.read = append(s.read, t)
+			s.buffer = append(s.buffer, t)
 		}
 	}
 	return true, nil
@@ -78,31 +78,32 @@ func (s *scanner) reach(i int) (bool, error) {
 // phraseTokensMax is the maximum number of tokens in a phrase, including those between its words.
 const phraseTokensMax = 1000
 
-// matchPhrase makes the longest phrase that begins with a word the result. looked says that it has examined further tokens.
-func (s *scanner) matchPhrase(d Mapped, word string) (looked bool, err error) {
+// matchPhrase looks for the longest phrase that begins with a word, and makes it the result. lookedAhead says that the word begins
+// a longer phrase, so that the following tokens were examined.
+func (s *scanner) matchPhrase(d Mapped, word string) (lookedAhead bool, err error) {
 	m := phraseMatch{thesaurus: d.phrases}
 	best, more, err := m.add(word, s.step)
-	looked, length := more, 1
+	lookedAhead, length := more, 1
 	for i := 1; more && err == nil && i < phraseTokensMax; i++ {
 		var ok bool
-		if ok, err = s.reach(i); !ok {
+		if ok, err = s.fill(i); !ok {
 			break
 		}
-		dictionaries := s.config[s.read[i].Type]
+		dictionaries := s.config[s.buffer[i].Type]
 		if len(dictionaries) == 0 {
 			continue
 		}
 		if !slices.ContainsFunc(dictionaries, func(other Mapped) bool { return other.ID == d.ID }) {
-			best = nil // like PostgreSQL, which gives up shorter phrases, too
+			best = nil // PostgreSQL also discards a shorter match here
 			break
 		}
 		var longer []Lexeme
-		if longer, more, err = m.add(s.read[i].Text, s.step); longer != nil {
+		if longer, more, err = m.add(s.buffer[i].Text, s.step); longer != nil {
 			best, length = longer, i+1
 		}
 	}
 	if best != nil {
-		s.tokens, s.known, s.lexemes = s.read[:length], true, append(s.lexemes[:0], best...)
+		s.tokens, s.known, s.lexemes = s.buffer[:length], true, append(s.lexemes[:0], best...)
 	}
-	return looked, err
+	return lookedAhead, err
 }

@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// stopWords reads a list of ignored words. If there is no file with this name, it uses the built-in list for a language.
+// stopWords reads a list of stop words. If there is no file with this name, it uses the built-in list for a language.
 func (in *Input) stopWords(name string) (map[string]bool, error) {
 	if name == "" {
 		return nil, nil
@@ -29,12 +29,12 @@ func (in *Input) stopWords(name string) (map[string]bool, error) {
 	})
 }
 
-// stopWordsText has the lists of ignored words. A line with a colon begins the list of a language.
+// stopWordsText has the lists of stop words. A line with a colon begins the list of a language.
 //
 //go:embed stopwords.txt
 var stopWordsText string
 
-// builtinStopWords returns the ignored words of each language.
+// builtinStopWords returns the stop words of each language.
 var builtinStopWords = sync.OnceValue(func() map[string]map[string]bool {
 	lists := map[string]map[string]bool{}
 	var list map[string]bool

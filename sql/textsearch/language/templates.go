@@ -22,11 +22,12 @@ var (
 	// Snowball removes the endings of a language.
 	Snowball = &Template{13150, "snowball", newSnowball}
 
+	// Templates lists all of them.
 	Templates = []*Template{Simple, Synonym, Ispell, Thesaurus, Snowball}
 )
 
 func newSimple(in *Input) (*Dictionary, error) {
-	values, err := in.Parameters("simple dictionary", "StopWords", "Accept")
+	values, err := in.Parameters("simple dictionary", nil, []string{"StopWords", "Accept"})
 	if err != nil {
 		return nil, err
 	}
@@ -34,10 +35,10 @@ func newSimple(in *Input) (*Dictionary, error) {
 	if err != nil {
 		return nil, err
 	}
-	ignored, err := in.stopWords(values["stopwords"])
+	stopWords, err := in.stopWords(values["stopwords"])
 	return &Dictionary{Lookup: func(dst []Lexeme, word string, _ textsearch.Step) ([]Lexeme, Answer, error) {
 		switch word = strings.ToLower(word); {
-		case word == "" || ignored[word]:
+		case word == "" || stopWords[word]:
 			return dst, Known, nil
 		case !accept:
 			return dst, Unknown, nil
@@ -50,7 +51,7 @@ func newSimple(in *Input) (*Dictionary, error) {
 const stemBytesMax = 1000
 
 func newSnowball(in *Input) (*Dictionary, error) {
-	values, err := in.Parameters("Snowball", "Language!", "StopWords")
+	values, err := in.Parameters("Snowball", []string{"Language"}, []string{"StopWords"})
 	if err != nil {
 		return nil, err
 	}
@@ -58,11 +59,11 @@ func newSnowball(in *Input) (*Dictionary, error) {
 	if s == nil {
 		return nil, sqlstate.New(sqlstate.UndefinedObject, `no Snowball stemmer available for language %q and encoding "UTF8"`, values["language"])
 	}
-	ignored, err := in.stopWords(values["stopwords"])
+	stopWords, err := in.stopWords(values["stopwords"])
 	return &Dictionary{Lookup: func(dst []Lexeme, word string, _ textsearch.Step) ([]Lexeme, Answer, error) {
 		lower := strings.ToLower(word)
 		switch {
-		case lower == "" || ignored[lower]:
+		case lower == "" || stopWords[lower]:
 			return dst, Known, nil
 		case len(word) <= stemBytesMax:
 			lower = s.Stem(lower)
@@ -73,7 +74,7 @@ func newSnowball(in *Input) (*Dictionary, error) {
 
 // newSynonym reads lines with a word and its replacement. A star after the replacement makes it a prefix.
 func newSynonym(in *Input) (*Dictionary, error) {
-	values, err := in.Parameters("synonym", "Synonyms!", "CaseSensitive")
+	values, err := in.Parameters("synonym", []string{"Synonyms"}, []string{"CaseSensitive"})
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +105,7 @@ func newSynonym(in *Input) (*Dictionary, error) {
 }
 
 func newIspell(in *Input) (*Dictionary, error) {
-	values, err := in.Parameters("Ispell", "AffFile!", "DictFile!", "StopWords")
+	values, err := in.Parameters("Ispell", []string{"AffFile", "DictFile"}, []string{"StopWords"})
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +117,7 @@ func newIspell(in *Input) (*Dictionary, error) {
 	if err != nil {
 		return nil, err
 	}
-	ignored, err := in.stopWords(values["stopwords"])
+	stopWords, err := in.stopWords(values["stopwords"])
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +132,7 @@ func newIspell(in *Input) (*Dictionary, error) {
 		}
 		for i, reading := range readings {
 			for _, form := range reading {
-				if !ignored[form] {
+				if !stopWords[form] {
 					dst = append(dst, Lexeme{Word: form, Reading: i + 1})
 				}
 			}

@@ -13,12 +13,12 @@ import (
 //
 //	booking ? tickets : order *invitation Cards
 //
-// The base dictionary turns the words on both sides into lexemes, and also those of the text. ? matches each word that it ignores.
-// A word with a star is used as it is. The longest phrase wins, and then the last rule.
+// The base dictionary turns the words of the rules and of the text into lexemes. ? matches any stop word. A word with a star is used
+// unchanged. The longest phrase wins. Among phrases of the same length, the last rule wins.
 type thesaurus struct {
 	base  *Dictionary
 	rules []phraseRule
-	// matching has the numbers of the rules that have a reading at a place of their phrase, in ascending order.
+	// matching maps each word to the indexes of the rules whose phrases contain it, in ascending order.
 	matching map[phraseWord][]int
 }
 
@@ -27,14 +27,14 @@ type phraseRule struct {
 	replacement []Lexeme
 }
 
-// phraseWord is a reading of the word at a place in a phrase. The reading of an ignored word is empty.
+// phraseWord is one reading of a word, and the index of the word in its phrase. The reading of a stop word is empty.
 type phraseWord struct {
-	place   int
+	index   int
 	reading string
 }
 
 func newThesaurus(in *Input) (*Dictionary, error) {
-	values, err := in.Parameters("Thesaurus", "DictFile!", "Dictionary!")
+	values, err := in.Parameters("Thesaurus", []string{"DictFile", "Dictionary"}, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func errThesaurus(format string, args ...any) *sqlstate.Error {
 
 // setPhrase sets the left side of the last rule.
 func (t *thesaurus) setPhrase(words []string, step textsearch.Step) error {
-	for place, word := range words {
+	for index, word := range words {
 		var lexemes []Lexeme
 		if word != "?" {
 			var answer Answer
@@ -85,7 +85,7 @@ func (t *thesaurus) setPhrase(words []string, step textsearch.Step) error {
 					WithHint(`Use "?" to represent a stop word within a sample phrase.`)
 			}
 		}
-		for key := range phraseWords(place, lexemes) {
+		for key := range phraseWords(index, lexemes) {
 			t.matching[key] = append(t.matching[key], len(t.rules)-1)
 		}
 	}
@@ -124,13 +124,13 @@ func (t *thesaurus) setReplacement(words []string, step textsearch.Step) error {
 }
 
 // phraseWords returns the keys for the lexemes of a word.
-func phraseWords(place int, lexemes []Lexeme) iter.Seq[phraseWord] {
+func phraseWords(index int, lexemes []Lexeme) iter.Seq[phraseWord] {
 	return func(yield func(phraseWord) bool) {
 		if len(lexemes) == 0 {
-			yield(phraseWord{place: place})
+			yield(phraseWord{index: index})
 		}
 		for reading := range readings(lexemes) {
-			key := phraseWord{place, reading[0].Word}
+			key := phraseWord{index, reading[0].Word}
 			for _, l := range reading[1:] {
 				key.reading += " " + l.Word
 			}
@@ -143,11 +143,11 @@ func phraseWords(place int, lexemes []Lexeme) iter.Seq[phraseWord] {
 
 // readings divides the lexemes of one position into their readings.
 func readings(lexemes []Lexeme) iter.Seq[[]Lexeme] {
-	return runs(lexemes, func(previous, l Lexeme) bool { return l.Reading != previous.Reading })
+	return splitBefore(lexemes, func(previous, l Lexeme) bool { return l.Reading != previous.Reading })
 }
 
-// runs divides lexemes before each one that begins something new.
-func runs(lexemes []Lexeme, begins func(previous, l Lexeme) bool) iter.Seq[[]Lexeme] {
+// splitBefore divides lexemes into groups. A new group starts at each lexeme for which begins returns true.
+func splitBefore(lexemes []Lexeme, begins func(previous, l Lexeme) bool) iter.Seq[[]Lexeme] {
 	return func(yield func([]Lexeme) bool) {
 		start := 0
 		for i := 1; i <= len(lexemes); i++ {

@@ -1,7 +1,8 @@
 // Package stemmer removes the endings of words, with the algorithms of the Snowball project (https://snowballstem.org).
 //
-// PostgreSQL 15 has Snowball 2.2. A library has 19 of its 29 algorithms, in an older version that differs for a few French, Finnish and
-// Danish words. No library in pure Go has the others, so the compiler of Snowball generates them into the folders below.
+// PostgreSQL 15 has the 29 algorithms of Snowball 2.2. The library snowballstem provides 19 of them. Its version is older, and gives
+// other stems for a few French, Finnish and Danish words. No library in pure Go has the other ten, so generate.sh compiles them into
+// the subpackages.
 //
 // The stems must never change, because indexes contain them.
 package stemmer
@@ -68,14 +69,13 @@ var stemmers = map[string]Stemmer{
 	"swedish": swedish.Stem, "tamil": tamil.Stem, "turkish": turkish.Stem, "yiddish": yiddish.Stem,
 }
 
-// PostgreSQL 15 has Snowball 2.2, the library an older version. The following functions add most of what has changed since.
-
-// The stemmer treats capital letters as consonants. So H keeps the diaeresis out of its rules.
+// Snowball 2.2 marks a diaeresis with H. The French stemmer treats capital letters as consonants, so its rules skip the mark.
 var (
 	hideDiaeresis    = strings.NewReplacer("ë", "He", "ï", "Hi")
 	restoreDiaeresis = strings.NewReplacer("He", "ë", "Hi", "ï", "H", "")
 )
 
+// stemFrench adds the handling of ë and ï from Snowball 2.2 to the older stemmer of the library.
 func stemFrench(env *snowballstem.Env) bool {
 	env.SetCurrent(hideDiaeresis.Replace(env.Current()))
 	ok := french.Stem(env)
@@ -83,6 +83,7 @@ func stemFrench(env *snowballstem.Env) bool {
 	return ok
 }
 
+// stemRussian treats ё as е, like Snowball 2.2.
 func stemRussian(env *snowballstem.Env) bool {
 	env.SetCurrent(strings.ReplaceAll(env.Current(), "ё", "е"))
 	return russian.Stem(env)
