@@ -19,16 +19,17 @@ import (
 const fileBytesMax = 16 << 20
 
 // Install validates a new or altered dictionary. It reads its files from the folder, stores them in the cluster, and sets d.Files.
-// The files are committed on return, so d must commit at a later timestamp. Dictionaries of the first edition see no files.
+// It commits the files before it returns, so the caller must commit d at a later timestamp. A dictionary with language.FirstEdition
+// cannot read files.
 func (l *Library) Install(ctx context.Context, coll *catalog.Collection, d *catalog.TextSearchDict) error {
 	base, _, err := l.base(ctx, coll, d)
 	if err != nil {
 		return err
 	}
-	if err := l.takeTurn(ctx); err != nil {
+	if err := l.lockParsing(ctx); err != nil {
 		return err
 	}
-	defer l.endTurn()
+	defer l.unlockParsing()
 	d.Files = nil
 	var texts [][]byte
 	_, err = build(ctx, d, base, func(name string) (string, error) {
@@ -40,7 +41,7 @@ func (l *Library) Install(ctx context.Context, coll *catalog.Collection, d *cata
 			return "", err
 		}
 		d.Files, texts = append(d.Files, catalog.NewDictionaryFile(name, text)), append(texts, text)
-		return string(text), l.makeRoom(memoryOf(d))
+		return string(text), l.makeRoom(estimateBytes(d))
 	})
 	for i := 0; i < len(texts) && err == nil; i++ {
 		err = d.Files[i].Store(ctx, l.db, texts[i])

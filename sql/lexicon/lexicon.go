@@ -1,4 +1,4 @@
-// Package lexicon makes the dictionaries and configurations of full-text search that the catalog describes.
+// Package lexicon loads the dictionaries and configurations of full-text search from their descriptors in the catalog.
 //
 // Indexes contain lexemes, so all nodes must find the same ones in a text, also years later. PostgreSQL reads the files of a
 // dictionary again in each session. Here, only CREATE and ALTER TEXT SEARCH DICTIONARY read them, from a folder of the node that
@@ -24,19 +24,19 @@ import (
 type Lexicon struct {
 	library    *Library
 	catalog    func() *catalog.Collection
-	config     recent[language.Config]
-	dictionary recent[language.Dictionary]
+	config     lastUsed[language.Config]
+	dictionary lastUsed[language.Dictionary]
 }
 
-// recent is the value that was used last. It is weak, so that idle sessions do not hold the memory of dictionaries.
-type recent[T any] struct {
+// lastUsed caches the value that a session has used last. Its pointer is weak, so that idle sessions do not pin dictionaries.
+type lastUsed[T any] struct {
 	value weak.Pointer[T]
-	// sources are the descriptors from which the value was made. The first is its own.
+	// sources are the descriptors from which the value was made. The first one describes the value itself.
 	sources []catalog.Descriptor
 }
 
-// get returns the value if it belongs to an object and is up to date. Otherwise it returns nil.
-func (r *recent[T]) get(coll *catalog.Collection, id types.OID) *T {
+// get returns the value if it has this OID and none of its sources has changed. Otherwise it returns nil.
+func (r *lastUsed[T]) get(coll *catalog.Collection, id types.OID) *T {
 	changed := func(d catalog.Descriptor) bool { return coll.TextSearch(d.Head().ID) != d }
 	if len(r.sources) == 0 || r.sources[0].Head().ID != catalog.ID(id) || slices.ContainsFunc(r.sources, changed) {
 		return nil
@@ -44,7 +44,7 @@ func (r *recent[T]) get(coll *catalog.Collection, id types.OID) *T {
 	return r.value.Value()
 }
 
-// New returns a Lexicon for the catalog that the function returns.
+// New returns a Lexicon. catalog returns the current catalog of the session.
 func New(library *Library, catalog func() *catalog.Collection) *Lexicon {
 	return &Lexicon{library: library, catalog: catalog}
 }
@@ -59,21 +59,21 @@ func (l *Lexicon) Config(ctx context.Context, id types.OID) (*language.Config, e
 	if !ok {
 		return nil, sqlstate.New(sqlstate.InternalError, "cache lookup failed for text search configuration %d", id)
 	}
-	made := map[catalog.ID]*language.Dictionary{}
+	loaded := map[catalog.ID]*language.Dictionary{}
 	config, sources := &language.Config{}, []catalog.Descriptor{d}
 	for _, m := range d.Mappings {
 		for _, id := range m.Dictionaries {
-			if made[id] == nil {
+			if loaded[id] == nil {
 				dict, from, err := l.library.dictionary(ctx, coll, id)
 				if err != nil {
 					return nil, err
 				}
-				made[id], sources = dict, append(sources, from...)
+				loaded[id], sources = dict, append(sources, from...)
 			}
-			config[m.Type] = append(config[m.Type], language.Mapped{ID: uint32(id), Dictionary: made[id]})
+			config[m.Type] = append(config[m.Type], language.Mapped{ID: uint32(id), Dictionary: loaded[id]})
 		}
 	}
-	l.config = recent[language.Config]{weak.Make(config), sources}
+	l.config = lastUsed[language.Config]{weak.Make(config), sources}
 	return config, nil
 }
 
@@ -85,12 +85,12 @@ func (l *Lexicon) Dictionary(ctx context.Context, id types.OID) (*language.Dicti
 	}
 	dict, sources, err := l.library.dictionary(ctx, coll, catalog.ID(id))
 	if err == nil {
-		l.dictionary = recent[language.Dictionary]{weak.Make(dict), sources}
+		l.dictionary = lastUsed[language.Dictionary]{weak.Make(dict), sources}
 	}
 	return dict, err
 }
 
-// DictionaryOf returns the dictionary with a name in the schema of an extension.
+// DictionaryOf returns the named dictionary in the schema of an extension.
 func (l *Lexicon) DictionaryOf(ctx context.Context, extension, name string) (*language.Dictionary, error) {
 	id, err := l.catalog().DictionaryBeside(ctx, extension, name)
 	if err != nil {

@@ -17,37 +17,37 @@ import (
 )
 
 const (
-	// libraryBytesMax limits the memory of the dictionaries with files on one node. Users can combine the operator's files to any
-	// number of dictionaries.
+	// libraryBytesMax limits the memory of the dictionaries with files on one node. Without it, users could exhaust the
+	// memory by creating many dictionaries from the same files.
 	libraryBytesMax = 256 << 20
 	// parsedFactor estimates the memory of a dictionary for each byte of its files.
 	parsedFactor = 8
 )
 
-// Library has the parsed dictionaries of a node. It is safe for concurrent use.
+// Library is the cache of a node for parsed dictionaries. It is safe for concurrent use.
 type Library struct {
 	db       catalog.DB
 	folder   string
 	bytesMax int
-	// turn has an element while a goroutine parses a dictionary. Only this goroutine adds and removes volumes.
-	turn chan struct{}
+	// parsing is a mutex whose wait can be canceled. It lets one goroutine at a time parse a dictionary, and add or remove entries.
+	parsing chan struct{}
 
 	mu sync.Mutex
-	// volumes are the dictionaries with files, by everything that they were made from.
-	volumes map[string]*volume
+	// entries has the dictionaries with files, by cacheKey.
+	entries map[string]*entry
 }
 
-// volume is a parsed dictionary. It counts against the limit until no statement uses it.
-type volume struct {
+// entry is a parsed dictionary. It counts against the limit until it is garbage collected.
+type entry struct {
 	dictionary weak.Pointer[language.Dictionary]
-	// kept keeps the dictionary in memory. It is nil after an attempt to make room.
-	kept  *language.Dictionary
-	bytes int
+	// pinned keeps the dictionary in memory. makeRoom clears it, and the next use sets it again.
+	pinned *language.Dictionary
+	bytes  int
 }
 
-// NewLibrary returns an empty Library. folder has the files for new dictionaries. It may be empty.
+// NewLibrary returns an empty Library. folder has the files for new dictionaries. It is "" if the node has no such folder.
 func NewLibrary(db catalog.DB, folder string) *Library {
-	return &Library{db: db, folder: folder, bytesMax: libraryBytesMax, turn: make(chan struct{}, 1), volumes: map[string]*volume{}}
+	return &Library{db: db, folder: folder, bytesMax: libraryBytesMax, parsing: make(chan struct{}, 1), entries: map[string]*entry{}}
 }
 
 // dictionary returns the dictionary with an ID, and the descriptors from which it is made.
@@ -62,17 +62,17 @@ func (l *Library) dictionary(ctx context.Context, coll *catalog.Collection, id c
 	}
 	sources = append([]catalog.Descriptor{d}, sources...)
 	parse := func() (*language.Dictionary, error) {
-		return build(ctx, d, base, func(name string) (string, error) { return l.stored(ctx, d, name) })
+		return build(ctx, d, base, func(name string) (string, error) { return l.readStored(ctx, d, name) })
 	}
 	if len(d.Files) == 0 {
 		dict, err := parse()
 		return dict, sources, err
 	}
-	dict, err := l.share(ctx, recipe(sources), memoryOf(d), parse)
+	dict, err := l.getOrParse(ctx, cacheKey(sources), estimateBytes(d), parse)
 	return dict, sources, err
 }
 
-// base returns the dictionary on which a thesaurus is based, or nil for other templates. A base has no base of its own.
+// base returns the dictionary on which a thesaurus is based, or nil for other templates. A base is never a thesaurus.
 func (l *Library) base(ctx context.Context, coll *catalog.Collection, d *catalog.TextSearchDict) (*language.Dictionary, []catalog.Descriptor, error) {
 	if d.Base == 0 {
 		return nil, nil, nil
@@ -94,8 +94,8 @@ func build(ctx context.Context, d *catalog.TextSearchDict, base *language.Dictio
 	return template.New(in)
 }
 
-// stored returns the text of one of a dictionary's files.
-func (l *Library) stored(ctx context.Context, d *catalog.TextSearchDict, name string) (string, error) {
+// readStored returns the text of one of a dictionary's files.
+func (l *Library) readStored(ctx context.Context, d *catalog.TextSearchDict, name string) (string, error) {
 	for _, f := range d.Files {
 		if f.Name != name {
 			continue
@@ -112,8 +112,8 @@ func (l *Library) stored(ctx context.Context, d *catalog.TextSearchDict, name st
 	return "", fs.ErrNotExist
 }
 
-// recipe returns a text that is equal for dictionaries that give the same lexemes.
-func recipe(sources []catalog.Descriptor) (text string) {
+// cacheKey returns a text with all inputs of a dictionary. Dictionaries with the same key give the same lexemes.
+func cacheKey(sources []catalog.Descriptor) (text string) {
 	for _, s := range sources {
 		d := s.(*catalog.TextSearchDict)
 		text += fmt.Sprintf("%d %d %q %x;", d.Template, d.Edition, d.Options, d.Files)
@@ -121,7 +121,8 @@ func recipe(sources []catalog.Descriptor) (text string) {
 	return text
 }
 
-func memoryOf(d *catalog.TextSearchDict) int {
+// estimateBytes returns the approximate memory of a parsed dictionary.
+func estimateBytes(d *catalog.TextSearchDict) int {
 	const overhead = 4 << 10
 	bytes := overhead
 	for _, f := range d.Files {
@@ -130,16 +131,16 @@ func memoryOf(d *catalog.TextSearchDict) int {
 	return bytes
 }
 
-// share returns the dictionary with a recipe. It calls parse if the node does not have it.
-func (l *Library) share(ctx context.Context, recipe string, bytes int, parse func() (*language.Dictionary, error)) (*language.Dictionary, error) {
-	if dict := l.find(recipe); dict != nil {
+// getOrParse returns the cached dictionary with a key. If there is none, it makes room for the given bytes and calls parse.
+func (l *Library) getOrParse(ctx context.Context, key string, bytes int, parse func() (*language.Dictionary, error)) (*language.Dictionary, error) {
+	if dict := l.find(key); dict != nil {
 		return dict, nil
 	}
-	if err := l.takeTurn(ctx); err != nil {
+	if err := l.lockParsing(ctx); err != nil {
 		return nil, err
 	}
-	defer l.endTurn()
-	if dict := l.find(recipe); dict != nil {
+	defer l.unlockParsing()
+	if dict := l.find(key); dict != nil {
 		return dict, nil
 	}
 	if err := l.makeRoom(bytes); err != nil {
@@ -151,58 +152,59 @@ func (l *Library) share(ctx context.Context, recipe string, bytes int, parse fun
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.volumes[recipe] = &volume{weak.Make(dict), dict, bytes}
+	l.entries[key] = &entry{weak.Make(dict), dict, bytes}
 	return dict, nil
 }
 
-func (l *Library) find(recipe string) *language.Dictionary {
+// find returns a cached dictionary and pins it, or returns nil.
+func (l *Library) find(key string) *language.Dictionary {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := l.volumes[recipe]
-	if v == nil {
+	e := l.entries[key]
+	if e == nil {
 		return nil
 	}
-	v.kept = v.dictionary.Value()
-	return v.kept
+	e.pinned = e.dictionary.Value()
+	return e.pinned
 }
 
-func (l *Library) takeTurn(ctx context.Context) error {
+func (l *Library) lockParsing(ctx context.Context) error {
 	select {
-	case l.turn <- struct{}{}:
+	case l.parsing <- struct{}{}:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
 
-func (l *Library) endTurn() { <-l.turn }
+func (l *Library) unlockParsing() { <-l.parsing }
 
-// makeRoom returns an error unless another dictionary fits. If the Library is full, it gives up all that are not in use. Only the
-// garbage collector knows which these are. The caller must have the turn.
+// makeRoom returns an error unless another dictionary fits. If the Library is full, it unpins all entries and runs the garbage
+// collector, which frees those that no statement uses. The caller must have called lockParsing.
 func (l *Library) makeRoom(bytes int) error {
-	if l.used()+bytes <= l.bytesMax {
+	if l.bytesUsed()+bytes <= l.bytesMax {
 		return nil
 	}
 	l.mu.Lock()
-	for _, v := range l.volumes {
-		v.kept = nil
+	for _, e := range l.entries {
+		e.pinned = nil
 	}
 	l.mu.Unlock()
 	runtime.GC()
-	if l.used()+bytes <= l.bytesMax {
+	if l.bytesUsed()+bytes <= l.bytesMax {
 		return nil
 	}
 	return sqlstate.New(sqlstate.OutOfMemory, "out of memory for text search dictionaries").
 		WithDetail("The files of the dictionaries that a node uses at the same time can have %d bytes.", l.bytesMax/parsedFactor)
 }
 
-// used returns the memory of the volumes, and removes those that the garbage collector has freed.
-func (l *Library) used() (bytes int) {
+// bytesUsed returns the memory of the entries, and removes those that the garbage collector has freed.
+func (l *Library) bytesUsed() (bytes int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.volumes, func(_ string, v *volume) bool { return v.dictionary.Value() == nil })
-	for _, v := range l.volumes {
-		bytes += v.bytes
+	maps.DeleteFunc(l.entries, func(_ string, e *entry) bool { return e.dictionary.Value() == nil })
+	for _, e := range l.entries {
+		bytes += e.bytes
 	}
 	return bytes
 }

@@ -15,11 +15,11 @@ import (
 	"github.com/spanlite/spanlite/sql/textsearch/language"
 )
 
-// TestMemoryLimit checks that the Library gives up unused dictionaries, and counts those in use.
+// TestMemoryLimit checks that the Library evicts unused dictionaries, and counts those in use.
 func TestMemoryLimit(t *testing.T) {
 	l, parsed := NewLibrary(nil, ""), 0
-	get := func(recipe string) (*language.Dictionary, error) {
-		return l.share(t.Context(), recipe, libraryBytesMax/2, func() (*language.Dictionary, error) {
+	get := func(key string) (*language.Dictionary, error) {
+		return l.getOrParse(t.Context(), key, libraryBytesMax/2, func() (*language.Dictionary, error) {
 			parsed++
 			return &language.Dictionary{}, nil
 		})
@@ -57,7 +57,7 @@ func TestInstall(t *testing.T) {
 	for name, want := range map[string]string{"long": long, "empty": ""} {
 		d, err := install(name)
 		require.NoError(t, err)
-		text, err := l.stored(t.Context(), d, name+".syn")
+		text, err := l.readStored(t.Context(), d, name+".syn")
 		require.NoError(t, err)
 		require.True(t, text == want)
 	}
