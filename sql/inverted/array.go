@@ -13,6 +13,8 @@ var arrayOps = &Class{
 	Takes:     func(t *types.T) bool { return t.Family == types.FamArray && t.Elem != nil && rowenc.Indexable(t.Elem) },
 	Keys:      arrayKeys,
 	Search:    arraySearch,
+	// An extension may have operators such as ltree[] @> ltree.
+	TakesArgument: func(op string, t *types.T) bool { return op == AnyElement || t.Family == types.FamArray },
 }
 
 // noElement is the key of an array that is empty or only contains NULLs. The key of an element differs, because it begins with a

@@ -54,6 +54,9 @@ type Class struct {
 	Scalar bool
 	// Operators are the supported operators, with the column as their left operand.
 	Operators []string
+	// TakesArgument reports whether the class supports one of Operators with a right operand of the type t. A class needs it if
+	// unrelated operators for its type have the same name. If it is nil, the name decides.
+	TakesArgument func(op string, t *types.T) bool
 	// Options are the options that an index may give the class.
 	Options []Option
 	// Takes reports whether the class can index a type.
@@ -117,8 +120,9 @@ func ClassOf(method string, column *catalog.IndexColumn) *Class {
 const AnyElement = "= ANY"
 
 // Serves reports whether an index supports conditions of the form column op arg. column is the position in the index.
-func Serves(x *catalog.Index, column int, op string) bool {
-	return slices.Contains(ClassOf(x.Method, &x.Columns[column]).Operators, op)
+func Serves(x *catalog.Index, column int, op string, argType *types.T) bool {
+	class := ClassOf(x.Method, &x.Columns[column])
+	return slices.Contains(class.Operators, op) && (class.TakesArgument == nil || class.TakesArgument(op, argType.Basic()))
 }
 
 // maxKeyBytes is the maximum length of a key. The end of a longer key is replaced by a hash.

@@ -78,7 +78,7 @@ func TestFind(t *testing.T) {
 			argT = types.JSONPath
 		}
 		x := &catalog.Index{Method: catalog.MethodGIN, Columns: []catalog.IndexColumn{{Type: types.Int4}, {Type: typ, OpClass: c.class}}}
-		require.True(t, Serves(x, 1, c.op))
+		require.True(t, Serves(x, 1, c.op, argT))
 		keys := Keys(x, []types.Datum{types.Null, datum(t, typ, c.value)})
 		require.Equal(t, c.found, finds(Find(x, 1, c.op, argT, datum(t, argT, c.arg)), keys), "%s %s %s", c.value, c.op, c.arg)
 		require.False(t, finds(Find(x, 1, c.op, argT, types.Null), keys))

@@ -129,7 +129,7 @@ func (m *keyMatcher) match(e expr.Expr) (plan.KeyCond, bool) {
 func (m *keyMatcher) operator(column expr.Expr, op string, value expr.Expr) (plan.KeyCond, bool) {
 	column = stripRelabel(column)
 	for i := range m.x.Columns {
-		if m.is(column, i) && inverted.Serves(m.x, i, op) && isFixed(value, m.own) {
+		if m.is(column, i) && inverted.Serves(m.x, i, op, value.Type()) && isFixed(value, m.own) {
 			return plan.KeyCond{Column: i, Op: op, Value: value}, true
 		}
 	}

@@ -41,10 +41,9 @@ var pathArrayOps = &inverted.Class{
 	Options:   []inverted.Option{inverted.SignatureLength},
 	Takes:     func(t *types.T) bool { return t.Elem != nil && t.Elem.OID == pathType.OID },
 	Keys:      func(_ *types.T, d types.Datum) [][]byte { return arrayKeys(d.Array().Elems) },
+	// The class does not support the built-in operators for two arrays.
+	TakesArgument: func(op string, t *types.T) bool { return op == "?" || !t.IsArray() },
 	Search: func(c inverted.Condition) inverted.Search {
-		if c.ArgType.IsArray() && c.Op != "?" {
-			return inverted.Everything // the built-in operators for two arrays
-		}
 		return inverted.Any(search(c.Op, c.ArgType, c.Arg), inverted.Key([]byte{manyKind}))
 	},
 }

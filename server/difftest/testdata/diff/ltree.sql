@@ -90,6 +90,13 @@ insert into article values (5, 'other');
 select id, tableoid::regclass::text from article where topic <@ 'top' order by topic;
 -- @each cond = tags <@ 'a'::ltree | tags @> 'a.b.z'::ltree | 'a.b.c'::ltree @> tags | tags ~ '*.d@' | tags @ 'a & !c' | tags @ '!a' | tags ? '{c.*,*.c}' | tags @> '{a.b,c.D}'::ltree[] | tags <@ '{a.b,c.D}'::ltree[] | topic <@ '{top.art,x.y}'::ltree[]
 select id from article where {cond} order by id;
+create table listed as select id, tags from article;
+create index on listed using gin (tags);
+set enable_seqscan = off;
+-- @each cond = tags <@ 'a'::ltree | tags @> 'a.b.z'::ltree | 'a.b.c'::ltree @> tags | tags @> '{a.b}'::ltree[]
+select id from listed where {cond} order by id;
+reset enable_seqscan;
+drop table listed;
 alter table article alter old type ltree using old::ltree;
 create index on article using gist (old, tags);
 select id from article where old <@ 'x' and tags ~ 'a.*' order by id;
