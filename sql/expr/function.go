@@ -153,7 +153,7 @@ type Operator struct {
 	// Compare.Holds(types.Compare(l, r)).
 	Compare CompareOp
 	// Commutator is the name of the operator for exchanged operands, and Negator that of the opposite operator. They are empty if
-	// there is none.
+	// there is none, or if the planner does not need it.
 	Commutator, Negator string
 	// UserDefined is set if CREATE OPERATOR has made the operator. The optimizer must not infer its meaning from its name.
 	UserDefined bool

@@ -245,7 +245,7 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 			}
 			continue
 		}
-		out = append(out, o.rangePaths(rel, x, conds, ss)...)
+		out = append(out, o.rangePaths(n, x, conds, ss)...)
 		p := o.matchIndex(rel, x, ss)
 		if matched = append(matched, p); x == &t.Primary && p.points > maxPointRanges {
 			matched = append(matched, o.matchIndex(rel, x, nil)) // reading all rows may be cheaper than finding so many

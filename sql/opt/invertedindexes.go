@@ -1,7 +1,6 @@
 package opt
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -90,9 +89,6 @@ func (m *keyMatcher) holds(need plan.ColSet) bool {
 	return !need.Has(m.rel.Hidden(plan.XminOrd))
 }
 
-// commuted has the commutators of the built-in operators that do not declare one: a op b is the same as b commuted[op] a.
-var commuted = map[string]string{"@>": "<@", "<@": "@>", "&&": "&&", "=": "=", "@@": "@@", "@@@": "@@@"}
-
 func (m *keyMatcher) match(e expr.Expr) (plan.KeyCond, bool) {
 	switch e := e.(type) {
 	case *expr.Call:
@@ -102,7 +98,7 @@ func (m *keyMatcher) match(e expr.Expr) (plan.KeyCond, bool) {
 		if k, ok := m.operator(e.Args[0], e.Op.Name, e.Args[1]); ok {
 			return k, true
 		}
-		return m.operator(e.Args[1], cmp.Or(e.Op.Commutator, commuted[e.Op.Name]), e.Args[0])
+		return m.operator(e.Args[1], e.Op.Commutator, e.Args[0])
 	case *expr.ScalarArray:
 		if !e.All && e.Op.Compare == expr.CmpEQ && sameFamily(e.Left, e.Right.Type().Elem) {
 			return m.operator(e.Right, inverted.AnyElement, e.Left)

@@ -1,6 +1,8 @@
 package opt
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/opt/rule"
@@ -11,15 +13,15 @@ import (
 // costDescent is the cost of the seeks on the path to a value in an interval tree, or to its supernetworks.
 const costDescent = 32 * costSeek
 
-// searchedOperators are the operators of ranges and networks that an index supports, each with its commutator.
-var searchedOperators = map[types.OID]map[string]string{
-	types.OIDAnyRange:      {"&&": "&&", "@>": "<@", "<@": "@>"},
-	types.OIDAnyMultirange: {"&&": "&&", "@>": "<@", "<@": "@>"},
-	types.OIDInet:          {"&&": "&&", "<<": ">>", ">>": "<<", "<<=": ">>=", ">>=": "<<="},
+// searchedOperators are the operators of ranges and networks that an index supports, by the type of the column.
+var searchedOperators = map[types.OID][]string{
+	types.OIDAnyRange:      {"&&", "@>", "<@"},
+	types.OIDAnyMultirange: {"&&", "@>", "<@"},
+	types.OIDInet:          {"&&", "<<", ">>", "<<=", ">>="},
 }
 
-// searchable returns the columns of an index that support searches for ranges or networks, with the columns that must then have
-// given values.
+// searchable returns the columns of an index that support searches for ranges or networks. A search must compare the columns of
+// the Group with =. Networks have no tree, so their group is the columns before them.
 func searchable(x *catalog.Index) []catalog.RangeTree {
 	out := x.Trees()
 	for i := range x.Columns {
@@ -36,12 +38,12 @@ func searchable(x *catalog.Index) []catalog.RangeTree {
 
 // rangePaths returns the paths that search an index for the ranges or networks that overlap, contain or lie within a value. ss are
 // the search arguments of conds.
-func (o *optimizer) rangePaths(rel *plan.Relation, x *catalog.Index, conds []expr.Expr, ss []sarg) []*path {
+func (o *optimizer) rangePaths(scan *plan.Scan, x *catalog.Index, conds []expr.Expr, ss []sarg) []*path {
 	var out []*path
 	for _, tree := range searchable(x) {
 		for i, c := range conds {
-			if k, ok := o.rangeCond(rel, x, tree.Column, c); ok {
-				if p := o.rangePath(rel, x, tree.Group, conds, ss, i, k); p != nil {
+			if k, ok := o.rangeCond(scan, x, tree.Column, c); ok {
+				if p := o.rangePath(scan.Rel, x, tree.Group, conds, ss, i, k); p != nil {
 					out = append(out, p)
 				}
 			}
@@ -52,8 +54,8 @@ func (o *optimizer) rangePaths(rel *plan.Relation, x *catalog.Index, conds []exp
 
 // rangePath returns the path for the search k, which is conds[at]. It returns nil unless each column of group has a single value.
 func (o *optimizer) rangePath(rel *plan.Relation, x *catalog.Index, group []int, conds []expr.Expr, ss []sarg, at int, k plan.KeyCond) *path {
-	// The descent does not count as start-up cost. Otherwise a LIMIT would favour a scan of the table, which reads all rows if the
-	// search finds none. Checks for free periods often do.
+	// The descent does not count as start-up cost. Otherwise a LIMIT would favour a scan of the table, which reads all rows if none
+	// matches. That is the usual result when an application checks whether a period is free.
 	p := &path{index: x, served: map[int]bool{at: true}, covering: x == &rel.Table.Primary, sel: o.selectivity(conds[at]), startup: costSeek}
 	all := &plan.KeyCond{}
 	for _, i := range group {
@@ -77,29 +79,28 @@ func (o *optimizer) rangePath(rel *plan.Relation, x *catalog.Index, group []int,
 	if !p.covering {
 		perRow += costLookup
 	}
-	if p.cost = seeks + p.rows*perRow; o.cfg.Disable.BitmapScan && o.cfg.Disable.IndexScan {
+	p.cost = seeks + p.rows*perRow
+	if o.cfg.Disable.BitmapScan && o.cfg.Disable.IndexScan {
 		p.cost += costDisabled
 	}
 	return p
 }
 
 // rangeCond returns the search in a column of an index that evaluates the condition e.
-func (o *optimizer) rangeCond(rel *plan.Relation, x *catalog.Index, column int, e expr.Expr) (plan.KeyCond, bool) {
+func (o *optimizer) rangeCond(scan *plan.Scan, x *catalog.Index, column int, e expr.Expr) (plan.KeyCond, bool) {
 	call, ok := e.(*expr.Call)
 	if !ok || call.Op == nil || call.Op.Left == nil || call.Op.UserDefined || !o.applies(rule.RangeSearches) {
 		return plan.KeyCond{}, false
 	}
-	m := keyMatcher{rel: rel, x: x, own: plan.SetOf(rel.Cols)}
-	rel.EachHidden(func(_ int, id plan.ColID) { m.own.Add(id) })
+	m := newKeyMatcher(scan, x)
 	operands := [2]*types.T{call.Op.Left, call.Op.Right}
 	for side, t := range operands {
 		op, value := call.Op.Name, call.Args[1-side]
-		commuted, ok := searchedOperators[t.OID][op]
-		if !ok || !m.is(stripRelabel(call.Args[side]), column) || !isFixed(value, m.own) {
+		if !slices.Contains(searchedOperators[t.OID], op) || !m.is(stripRelabel(call.Args[side]), column) || !isFixed(value, m.own) {
 			continue
 		}
 		if side == 1 {
-			op = commuted
+			op = call.Op.Commutator
 		}
 		if operands[1-side].OID == types.OIDAnyElement {
 			op = plan.HasElement
@@ -109,15 +110,15 @@ func (o *optimizer) rangeCond(rel *plan.Relation, x *catalog.Index, column int, 
 	return plan.KeyCond{}, false
 }
 
-// searchesRanges reports whether one of conds is a search for ranges or networks that an index of rel supports.
-func (o *optimizer) searchesRanges(rel *plan.Relation, conds []expr.Expr) bool {
+// searchesRanges reports whether one of conds is a search for ranges or networks that an index of a table supports.
+func (o *optimizer) searchesRanges(scan *plan.Scan, conds []expr.Expr) bool {
 	if len(conds) == 0 {
 		return false
 	}
-	for x := range rel.Table.AllIndexes {
+	for x := range scan.Rel.Table.AllIndexes {
 		for _, tree := range searchable(x) {
 			for _, c := range conds {
-				if _, ok := o.rangeCond(rel, x, tree.Column, c); ok {
+				if _, ok := o.rangeCond(scan, x, tree.Column, c); ok {
 					return true
 				}
 			}

@@ -19,7 +19,7 @@ func (o *optimizer) searchJoin(j *joining, l *phys, rl *leaf) *phys {
 	if scan == nil || rl.virtual || j.nullAware || j.kind == plan.FullJoin || o.cfg.Disable.NestLoop {
 		return nil
 	}
-	if !o.searchesRanges(scan.Rel, j.rest) && !o.searchesKeys(scan, j.rest) {
+	if !o.searchesRanges(scan, j.rest) && !o.searchesKeys(scan, j.rest) {
 		return nil
 	}
 	conds := slices.Concat(j.on, rl.conds)

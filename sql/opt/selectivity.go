@@ -221,7 +221,7 @@ func (o *optimizer) callSelectivity(e *expr.Call) float64 {
 		case "!~~", "!~", "!~~*", "!~*":
 			return o.tried(e, 1-selMatch)
 		}
-		if _, ok := searchedOperators[e.Op.Left.OID][e.Op.Name]; ok {
+		if slices.Contains(searchedOperators[e.Op.Left.OID], e.Op.Name) {
 			return o.tried(e, selMatch)
 		}
 		return selOther

@@ -368,15 +368,15 @@ func arrayOperators() []*expr.Operator {
 		nullableOp(op2C("||", anycompatible, anycompatiblearr, anycompatiblearr, func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 			return arrayAppend(ec, c, a[1], a[0], true)
 		})),
-		op2("@>", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
+		commutes("<@", op2("@>", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
 			return arrayContains(ec, a.Array(), b.Array())
-		}),
-		op2("<@", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
+		})),
+		commutes("@>", op2("<@", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
 			return arrayContains(ec, b.Array(), a.Array())
-		}),
-		op2("&&", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
+		})),
+		commutes("&&", op2("&&", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
 			return arrayOverlaps(ec, a.Array(), b.Array())
-		}),
+		})),
 	}
 }
 

@@ -169,6 +169,12 @@ func op2C(name string, l, r, ret *types.T, f func(*ctx, *expr.Call, []datum) (da
 	return &expr.Operator{Name: name, Left: l, Right: r, Fn: fnC(name, ret, args(l, r), f)}
 }
 
+// commutes sets the commutator of an operator, and returns the operator. An index needs it if the column is the right operand.
+func commutes(commutator string, o *expr.Operator) *expr.Operator {
+	o.Commutator = commutator
+	return o
+}
+
 func str(s string) datum { return types.NewString(s) }
 
 func errf(code sqlstate.Code, format string, a ...any) error { return sqlstate.New(code, format, a...) }

@@ -177,10 +177,10 @@ func networkOperators() []*expr.Operator {
 		op1("~", inet, inet, func(ec *ctx, a datum) (datum, error) {
 			return inetBits("NOT", func(a, _ byte) byte { return ^a })(ec, a, a)
 		}),
-		rel("<<", func(a, b datum) bool { return networkContains(b, a, false) }),
-		rel("<<=", func(a, b datum) bool { return networkContains(b, a, true) }),
-		rel(">>", func(a, b datum) bool { return networkContains(a, b, false) }),
-		rel(">>=", func(a, b datum) bool { return networkContains(a, b, true) }),
-		rel("&&", func(a, b datum) bool { return networkContains(a, b, true) || networkContains(b, a, true) }),
+		commutes(">>", rel("<<", func(a, b datum) bool { return networkContains(b, a, false) })),
+		commutes(">>=", rel("<<=", func(a, b datum) bool { return networkContains(b, a, true) })),
+		commutes("<<", rel(">>", func(a, b datum) bool { return networkContains(a, b, false) })),
+		commutes("<<=", rel(">>=", func(a, b datum) bool { return networkContains(a, b, true) })),
+		commutes("&&", rel("&&", func(a, b datum) bool { return networkContains(a, b, true) || networkContains(b, a, true) })),
 	}
 }

@@ -130,10 +130,10 @@ func containsAll(a, b []types.Range) bool {
 func rangeOperators() []*expr.Operator {
 	var out []*expr.Operator
 	rng, multi := types.AnyRange, types.AnyMultirange
-	test := func(name string, l, r *types.T, f func(a, b []types.Range) bool) {
-		out = append(out, op2(name, l, r, boolean, func(_ *ctx, a, b datum) (datum, error) {
+	test := func(name, commutator string, l, r *types.T, f func(a, b []types.Range) bool) {
+		out = append(out, commutes(commutator, op2(name, l, r, boolean, func(_ *ctx, a, b datum) (datum, error) {
 			return types.NewBool(f(types.RangesOf(a), types.RangesOf(b))), nil
-		}))
+		})))
 	}
 	// compareEnds returns a function that compares the first and last ranges of two non-empty values.
 	compareEnds := func(f func(a, aLast, b, bLast *types.Range) bool) func(a, b []types.Range) bool {
@@ -143,22 +143,22 @@ func rangeOperators() []*expr.Operator {
 	}
 	for _, l := range args(rng, multi) {
 		for _, r := range args(rng, multi) {
-			test("@>", l, r, containsAll)
-			test("<@", l, r, func(a, b []types.Range) bool { return containsAll(b, a) })
-			test("&&", l, r, types.OverlapAny)
-			test("<<", l, r, compareEnds(func(_, a, b, _ *types.Range) bool { return a.Before(b) }))
-			test(">>", l, r, compareEnds(func(a, _, _, b *types.Range) bool { return b.Before(a) }))
-			test("&<", l, r, compareEnds(func(_, a, _, b *types.Range) bool { return a.EndsBy(b) }))
-			test("&>", l, r, compareEnds(func(a, _, b, _ *types.Range) bool { return a.StartsBy(b) }))
-			test("-|-", l, r, compareEnds(func(a, aLast, b, bLast *types.Range) bool { return aLast.Meets(b) || bLast.Meets(a) }))
+			test("@>", "<@", l, r, containsAll)
+			test("<@", "@>", l, r, func(a, b []types.Range) bool { return containsAll(b, a) })
+			test("&&", "&&", l, r, types.OverlapAny)
+			test("<<", ">>", l, r, compareEnds(func(_, a, b, _ *types.Range) bool { return a.Before(b) }))
+			test(">>", "<<", l, r, compareEnds(func(a, _, _, b *types.Range) bool { return b.Before(a) }))
+			test("&<", "", l, r, compareEnds(func(_, a, _, b *types.Range) bool { return a.EndsBy(b) }))
+			test("&>", "", l, r, compareEnds(func(a, _, b, _ *types.Range) bool { return a.StartsBy(b) }))
+			test("-|-", "-|-", l, r, compareEnds(func(a, aLast, b, bLast *types.Range) bool { return aLast.Meets(b) || bLast.Meets(a) }))
 		}
 		within := func(rs []types.Range, d datum) datum {
 			at := []types.Range{{Lower: d, Upper: d, LowerInc: true, UpperInc: true}}
 			return types.NewBool(containsAll(rs, at))
 		}
 		out = append(out,
-			op2("@>", l, anyelement, boolean, func(_ *ctx, a, b datum) (datum, error) { return within(types.RangesOf(a), b), nil }),
-			op2("<@", anyelement, l, boolean, func(_ *ctx, a, b datum) (datum, error) { return within(types.RangesOf(b), a), nil }))
+			commutes("<@", op2("@>", l, anyelement, boolean, func(_ *ctx, a, b datum) (datum, error) { return within(types.RangesOf(a), b), nil })),
+			commutes("@>", op2("<@", anyelement, l, boolean, func(_ *ctx, a, b datum) (datum, error) { return within(types.RangesOf(b), a), nil })))
 	}
 	set := func(name, what string, f func(a, b []types.Range) []types.Range) {
 		out = append(out,

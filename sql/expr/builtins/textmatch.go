@@ -68,7 +68,7 @@ func matchOperators(name string) []*expr.Operator {
 		match := func(ec *ctx, c *matcherCache, a []datum) (datum, error) {
 			return c.match(ec, a[document], a[1-document])
 		}
-		return &expr.Operator{Name: name, Left: left, Right: right, Fn: withMatcher(name, boolean, args(left, right), match)}
+		return &expr.Operator{Name: name, Commutator: name, Left: left, Right: right, Fn: withMatcher(name, boolean, args(left, right), match)}
 	}
 	return []*expr.Operator{operator(tsvector, tsquery, 0), operator(tsquery, tsvector, 1)}
 }
