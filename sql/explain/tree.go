@@ -203,7 +203,7 @@ var (
 func parseNode(text string) *node {
 	n := &node{values: map[string]any{}}
 	m := explainCost.FindStringSubmatch(text)
-	title := m[1]
+	title := strings.TrimSuffix(m[1], batched)
 	switch scan, join := explainScan.FindStringSubmatch(title), explainJoin.FindStringSubmatch(title); {
 	case join != nil && title != "Hash":
 		kind := map[string]string{"Hash": "Hash Join", "Merge": "Merge Join", "Nested Loop": "Nested Loop"}[join[1]]

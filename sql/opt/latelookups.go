@@ -6,7 +6,6 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/opt/rule"
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 // lateLookups plans a sort with a limit over a full-text search, if the index alone can compute the sort keys. Only the rows that
@@ -70,15 +69,9 @@ func readsOnlySearch(n plan.PhysNode) bool {
 // joinRows adds the needed columns of a table to rows that have its primary key. About limit rows will be read.
 func (o *optimizer) joinRows(in *phys, rel *plan.Relation, primary []expr.Expr, needed plan.ColSet, limit float64) *phys {
 	t := rel.Table
-	node := &plan.PLookupJoin{Kind: plan.InnerJoin, Left: in.node, Table: t, Alias: rel.Alias, Index: &t.Primary, Covering: true}
+	node := &plan.PLookupJoin{Kind: plan.InnerJoin, Left: in.node, Table: t, Alias: rel.Alias, Index: &t.Primary, Covering: true, Late: true}
 	node.RightCols, node.Ords = o.scanCols(rel, needed)
 	node.Keys = o.lowerAll(primary, in.layout())
-	for i, k := range node.Keys {
-		c := in.cols()[k.(*expr.ColumnRef).Ordinal]
-		node.KeyCols = append(node.KeyCols, c)
-		node.KeyConds = append(node.KeyConds, &expr.Call{Fn: shownEqual.Fn, Op: shownEqual, T: types.Bool,
-			Args: []expr.Expr{&expr.ColumnRef{Ordinal: len(in.cols()) + i, T: c.T, Name: c.Name}, k}})
-	}
 	cols := slices.Concat(in.cols(), node.RightCols)
 	for i := range cols {
 		node.Out = append(node.Out, i)
@@ -87,6 +80,3 @@ func (o *optimizer) joinRows(in *phys, rel *plan.Relation, primary []expr.Expr, 
 	node.PhysBase = o.baseOf(cols, rows, in.base().Startup, in.cost()+costLookup+rows*costBatchRead)
 	return &phys{node: node}
 }
-
-// shownEqual is the operator of the conditions that EXPLAIN shows for joinRows. They are never evaluated.
-var shownEqual = &expr.Operator{Name: "=", Left: types.Unknown, Right: types.Unknown, Fn: &expr.Function{Name: "="}}

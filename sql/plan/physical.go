@@ -402,6 +402,8 @@ type PLookupJoin struct {
 	// KeyConds are the join conditions that Keys replaces, for EXPLAIN. They refer to the left row followed by KeyCols.
 	KeyConds []expr.Expr
 	KeyCols  []PhysCol
+	// Late marks a join that only adds columns to rows of the same table (rule.LateLookups). It has no KeyConds.
+	Late bool
 }
 
 // AggStrategy is the method by which PAggregate finds groups.

@@ -1,0 +1,243 @@
+package explain
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// array prints a list of constants as an array literal, and other lists as ARRAY[...].
+func (e *explainer) array(vs []expr.Expr) string {
+	elems := make([]types.Datum, 0, len(vs))
+	for _, v := range vs {
+		c, ok := v.(*expr.Const)
+		if !ok {
+			parts := make([]string, len(vs))
+			for i, v := range vs {
+				parts[i] = e.text(v, nil)
+			}
+			return "ARRAY[" + strings.Join(parts, ", ") + "]"
+		}
+		elems = append(elems, c.Value)
+	}
+	if e.opt.NoConstants {
+		return "?"
+	}
+	t := vs[0].Type()
+	at := types.ArrayOf(t.WithTypmod(-1))
+	if at == nil {
+		return "?"
+	}
+	d := types.NewArrayDatum(types.NewArray(t, elems))
+	return "'" + types.TextOf(at, d, e.settings) + "'::" + at.String()
+}
+
+func (e *explainer) keys(ks []plan.POrder, in plan.PhysNode) string {
+	out := make([]string, len(ks))
+	for i, k := range ks {
+		s := e.column(in.Phys().Cols[k.Ord])
+		if p, ok := in.(*plan.PProject); ok {
+			s = e.computed(p.Exprs[k.Ord], p.Input.Phys().Cols)
+		}
+		if k.Desc {
+			s += " DESC"
+		}
+		if k.NullsFirst != k.Desc {
+			s += map[bool]string{true: " NULLS FIRST", false: " NULLS LAST"}[k.NullsFirst]
+		}
+		out[i] = s
+	}
+	return strings.Join(out, ", ")
+}
+
+func (e *explainer) column(c plan.PhysCol) string {
+	if c.Qualifier != "" && e.qualify {
+		return types.QuoteIdent(c.Qualifier) + "." + types.QuoteIdent(c.Name)
+	}
+	if c.Name == "?column?" {
+		return "(expression)"
+	}
+	return types.QuoteIdent(c.Name)
+}
+
+func (e *explainer) conj(conds []expr.Expr, cols []plan.PhysCol) string {
+	parts := make([]string, len(conds))
+	for i, c := range conds {
+		parts[i] = e.text(c, cols)
+	}
+	return conjunction(parts)
+}
+
+func conjunction(conds []string) string {
+	if len(conds) == 1 {
+		return conds[0]
+	}
+	return "(" + strings.Join(conds, " AND ") + ")"
+}
+
+// computed prints an expression that a node below has computed. Like PostgreSQL, it adds parentheses.
+func (e *explainer) computed(x expr.Expr, cols []plan.PhysCol) string {
+	if _, ok := x.(*expr.ColumnRef); ok {
+		return e.text(x, cols)
+	}
+	return "(" + e.text(x, cols) + ")"
+}
+
+// text prints an expression as PostgreSQL's EXPLAIN does.
+func (e *explainer) text(x expr.Expr, cols []plan.PhysCol) string {
+	if e.omits() {
+		return "..."
+	}
+	list := func(es []expr.Expr) string {
+		parts := make([]string, len(es))
+		for i, a := range es {
+			parts[i] = e.text(a, cols)
+		}
+		return strings.Join(parts, ", ")
+	}
+	switch x := x.(type) {
+	case *expr.Const:
+		return e.constant(x)
+	case *expr.ColumnRef:
+		if x.Ordinal < len(cols) {
+			return e.column(cols[x.Ordinal])
+		}
+		return x.Name
+	case *expr.OuterRef:
+		if i := len(e.outer) - x.Level; i >= 0 && x.Ordinal < len(e.outer[i]) {
+			return e.column(e.outer[i][x.Ordinal])
+		}
+		return x.Name
+	case *expr.Param:
+		return "$" + strconv.Itoa(x.N)
+	case *expr.Call:
+		if x.Op != nil {
+			if len(x.Args) == 1 {
+				return "(" + x.Op.Name + " " + e.text(x.Args[0], cols) + ")"
+			}
+			return "(" + e.text(x.Args[0], cols) + " " + x.Op.Name + " " + e.text(x.Args[1], cols) + ")"
+		}
+		return types.QuoteIdent(x.Fn.Name) + "(" + list(x.Args) + ")"
+	case *expr.BoolOp:
+		if x.Op == expr.Not {
+			return "(NOT " + e.text(x.Args[0], cols) + ")"
+		}
+		word := " AND "
+		if x.Op == expr.Or {
+			word = " OR "
+		}
+		parts := make([]string, len(x.Args))
+		for i, a := range x.Args {
+			parts[i] = e.text(a, cols)
+		}
+		return "(" + strings.Join(parts, word) + ")"
+	case *expr.Cast:
+		if x.Implicit && x.Arg.Type().Family == x.T.Family {
+			if _, ok := x.Arg.(*expr.ColumnRef); !ok {
+				return e.text(x.Arg, cols)
+			}
+		}
+		return "(" + e.text(x.Arg, cols) + ")::" + x.T.String()
+	case *expr.IsNull:
+		return "(" + e.text(x.Arg, cols) + map[bool]string{true: " IS NOT NULL)", false: " IS NULL)"}[x.Not]
+	case *expr.IsTruth:
+		not := ""
+		if x.Not {
+			not = "NOT "
+		}
+		return "(" + e.text(x.Arg, cols) + " IS " + not + [...]string{"TRUE", "FALSE", "UNKNOWN"}[x.Want] + ")"
+	case *expr.IsDistinct:
+		not := ""
+		if x.Not {
+			not = "NOT "
+		}
+		return "(" + e.text(x.Eq.Args[0], cols) + " IS " + not + "DISTINCT FROM " + e.text(x.Eq.Args[1], cols) + ")"
+	case *expr.InList:
+		vs := make([]expr.Expr, len(x.List))
+		for i, d := range x.List {
+			vs[i] = expr.NewConst(x.ElemT, d)
+		}
+		if x.HasNull {
+			vs = append(vs, expr.NewConst(x.ElemT, types.Null))
+		}
+		op := " = ANY ("
+		if x.Not {
+			op = " <> ALL ("
+		}
+		return "(" + e.text(x.Arg, cols) + op + e.array(vs) + "))"
+	case *expr.ScalarArray:
+		q := " ANY ("
+		if x.All {
+			q = " ALL ("
+		}
+		return "(" + e.text(x.Left, cols) + " " + x.Op.Name + q + e.text(x.Right, cols) + "))"
+	case *expr.ArrayExpr:
+		return "ARRAY[" + list(x.Elems) + "]"
+	case *expr.RowExpr:
+		return "ROW(" + list(x.Fields) + ")"
+	case *expr.Coalesce:
+		return "COALESCE(" + list(x.Args) + ")"
+	case *expr.MinMax:
+		return map[bool]string{true: "GREATEST(", false: "LEAST("}[x.Greatest] + list(x.Args) + ")"
+	case *expr.NullIf:
+		return "NULLIF(" + list(x.Eq.Args) + ")"
+	case *expr.Case:
+		var b strings.Builder
+		b.WriteString("CASE")
+		if x.Operand != nil {
+			b.WriteString(" " + e.text(x.Operand, cols))
+		}
+		for _, w := range x.Whens {
+			cond := w.Cond
+			if c, ok := cond.(*expr.Call); ok && x.Operand != nil {
+				cond = c.Args[1]
+			}
+			b.WriteString(" WHEN " + e.text(cond, cols) + " THEN " + e.text(w.Result, cols))
+		}
+		if x.Else != nil {
+			b.WriteString(" ELSE " + e.text(x.Else, cols))
+		}
+		return b.String() + " END"
+	case *expr.FieldSelect:
+		return "(" + e.text(x.Arg, cols) + ")." + types.QuoteIdent(x.Name)
+	case *expr.Subscript:
+		return e.text(x.Arg, cols) + "[...]"
+	case *expr.Subquery:
+		n := strconv.Itoa(e.number(x))
+		switch x.Kind {
+		case expr.SubExists:
+			return "EXISTS(SubPlan " + n + ")"
+		case expr.SubAny, expr.SubAll:
+			return "(SubPlan " + n + ")"
+		}
+		if !x.Correlated {
+			return "(InitPlan " + n + ")"
+		}
+		return "(SubPlan " + n + ")"
+	}
+	return "?"
+}
+
+func (e *explainer) constant(c *expr.Const) string {
+	if e.opt.NoConstants {
+		return "?"
+	}
+	if c.Value.IsNull() {
+		return "NULL::" + c.T.String()
+	}
+	text := types.TextOf(c.T, c.Value, e.settings)
+	switch c.T.OID {
+	case types.OIDInt4, types.OIDBool:
+		if strings.HasPrefix(text, "-") {
+			return "'" + text + "'::integer"
+		}
+		if c.T.OID == types.OIDBool {
+			return map[bool]string{true: "true", false: "false"}[c.Value.Bool()]
+		}
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", "''") + "'::" + c.T.String()
+}
