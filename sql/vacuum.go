@@ -13,7 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/stats"
 )
 
-// vacuum executes VACUUM and ANALYZE. VACUUM only tidies vector indexes, because old versions are deleted automatically when they
+// vacuum executes VACUUM and ANALYZE. VACUUM only compacts vector indexes, because old versions are deleted automatically when they
 // reach a certain age. ANALYZE collects statistics for the planner.
 func (s *Session) vacuum(st *ast.Vacuum) error {
 	analyze, err := vacuumOptions(st)
@@ -38,7 +38,7 @@ func (s *Session) vacuum(st *ast.Vacuum) error {
 				continue // the planner adds up the statistics of the partitions
 			}
 			if !st.AnalyzeOnly {
-				err = s.srv.cfg.Schema.SettleVectors(&s.ctx, part)
+				err = s.srv.cfg.Schema.CompactVectors(&s.ctx, part)
 			}
 			if analyze && err == nil {
 				err = s.analyze(part)

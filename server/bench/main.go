@@ -44,8 +44,8 @@ type config struct {
 	long       time.Duration // of the sustained lines, which are left out if it is 0
 	size       float64       // factor for the amount of data
 	vectors    int           // the number of rows of the vector lines, which are left out if it is 0
-	dimensions int
-	profiles   string // the folder for CPU profiles, if not empty
+	dimensions int           // of these vectors
+	profiles   string        // the folder for CPU profiles, if not empty
 	list       bool
 	progress   io.Writer
 }

@@ -19,11 +19,11 @@ import (
 
 const (
 	vectorClusters = 100
-	// freedom is the number of dimensions in which the vectors vary, apart from noise.
-	freedom       = 16
-	vectorQueries = 200
-	neighbours    = 10
-	recallGoal    = 0.95
+	// intrinsicDimensions is the number of dimensions in which the vectors vary, apart from noise.
+	intrinsicDimensions = 16
+	vectorQueries       = 200
+	neighbours          = 10
+	recallGoal          = 0.95
 
 	createVectorIndex = "create index if not exists item_embedding on item using hnsw (embedding vector_l2_ops)"
 	searchVectors     = "select id from item order by embedding <-> $1::vector limit 10"
@@ -32,8 +32,8 @@ const (
 // vectorData generates vectors. Those from 0 to rows-1 are in the table, and the next ones are the queries.
 type vectorData struct {
 	rows    int
-	centres [][]float32 // freedom elements for each cluster
-	axes    [][]float32 // freedom elements for each dimension
+	centres [][]float32 // intrinsicDimensions elements for each cluster
+	axes    [][]float32 // intrinsicDimensions elements for each dimension
 	// queries returns the queries with their exact results.
 	queries func() []vectorQuery
 }
@@ -52,7 +52,7 @@ func newVectorData(rows, dimensions int) *vectorData {
 	random := rand.New(rand.NewPCG(1, 1))
 	matrix := func(n int, scale float64) (m [][]float32) {
 		for range n {
-			row := make([]float32, freedom)
+			row := make([]float32, intrinsicDimensions)
 			for i := range row {
 				row[i] = float32(scale * random.NormFloat64())
 			}
@@ -60,7 +60,7 @@ func newVectorData(rows, dimensions int) *vectorData {
 		}
 		return m
 	}
-	d := &vectorData{rows: rows, centres: matrix(vectorClusters, 2), axes: matrix(dimensions, 1/math.Sqrt(freedom))}
+	d := &vectorData{rows: rows, centres: matrix(vectorClusters, 2), axes: matrix(dimensions, 1/math.Sqrt(intrinsicDimensions))}
 	d.queries = sync.OnceValue(d.searchExactly)
 	return d
 }
@@ -168,7 +168,7 @@ func (c *config) vectorSuites() []suite {
 	return []suite{{nodes: 1, prepare: d.prepare, trials: trials("")}, {nodes: 3, prepare: d.prepare, trials: trials("cluster-")}}
 }
 
-// trial returns a trial with one line, which has the index and a connection.
+// trial returns a trial with one line, which creates the index if necessary and passes a connection to run.
 func (d *vectorData) trial(l line, run func(ctx context.Context, t *turn, conn *pgx.Conn) error) trial {
 	return trial{lines: []line{l}, once: l.metric == recall, run: func(ctx context.Context, t *turn) error {
 		if err := d.createIndex(ctx, t.system); err != nil {
@@ -213,6 +213,7 @@ func (d *vectorData) measureRecall(ctx context.Context, t *turn, conn *pgx.Conn)
 	return t.measure(ctx, t.lines[0].name, func() (sample, error) { return d.searchAll(ctx, conn) })
 }
 
+// measureSearches measures the throughput at the lowest hnsw.ef_search that reaches recallGoal.
 func (d *vectorData) measureSearches(ctx context.Context, t *turn, conn *pgx.Conn) error {
 	const efMax = 1000
 	for ef := neighbours; ; ef = min(ef+ef/8, efMax) {

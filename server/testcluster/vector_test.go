@@ -1,7 +1,7 @@
 package testcluster
 
 // These tests use vector indexes through SQL, and compare their results with those of exact searches. The vectors have so few
-// dimensions that a search of a graph misses no row.
+// dimensions that a search of a graph misses no row. The sleeps take virtual time, in which flushes and merges run.
 
 import (
 	"context"
@@ -50,6 +50,13 @@ func requireComplete(t *testing.T, s *Session) {
 	require.Empty(t, exec(t, s, query))
 	exec(t, s, "RESET hnsw.iterative_scan; RESET hnsw.ef_search")
 }
+
+// These letters begin the keys of a vector index (sql/vectorindex/format.go).
+const (
+	logKeys     = 'l'
+	rowKeys     = 'r'
+	segmentKeys = 's'
+)
 
 // indexContents returns the number of keys and bytes of the first index of item, by the letter that begins the keys.
 func indexContents(t *testing.T, c *Cluster, s *Session) (counts, sizes map[byte]int) {
@@ -143,7 +150,7 @@ func TestVectorPolicy(t *testing.T) {
 	})
 }
 
-// TestVectorSnapshots searches old snapshots after folds and merges have replaced all graphs. A transaction stays open meanwhile.
+// TestVectorSnapshots searches old snapshots after flushes and merges have replaced all graphs. A transaction stays open meanwhile.
 func TestVectorSnapshots(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := Start(t, Options{Nodes: 1})
@@ -160,14 +167,14 @@ func TestVectorSnapshots(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		counts, _ := indexContents(t, c, s)
-		require.LessOrEqual(t, counts['l'], 100, "only one lane waits for the open transaction")
+		require.LessOrEqual(t, counts[logKeys], 100, "only one lane waits for the open transaction")
 		exec(t, slow, "COMMIT")
 		requireComplete(t, s)
 		exec(t, s, "VACUUM item")
 		counts, after := indexContents(t, c, s)
-		require.Zero(t, counts['l'])
-		require.Equal(t, 701, counts['r'])
-		require.Less(t, after['s'], 2*before['s'], "stale nodes are dropped")
+		require.Zero(t, counts[logKeys])
+		require.Equal(t, 701, counts[rowKeys])
+		require.Less(t, after[segmentKeys], 2*before[segmentKeys], "stale nodes are dropped")
 		requireComplete(t, s)
 		requireComplete(t, old)
 		exec(t, old, "COMMIT")
@@ -191,7 +198,7 @@ func TestVectorLockedTable(t *testing.T) {
 		exec(t, s, "UPDATE item SET e = v(id + 1000)")
 		time.Sleep(3 * time.Second)
 		counts, _ := indexContents(t, c, s)
-		require.Zero(t, counts['l'])
+		require.Zero(t, counts[logKeys])
 	})
 }
 
@@ -235,8 +242,8 @@ func TestVectorFaults(t *testing.T) {
 		time.Sleep(5 * time.Second) // the nodes finish the last transactions
 		exec(t, s, "VACUUM item")
 		counts, _ := indexContents(t, c, s)
-		require.Zero(t, counts['l'], "no entry was committed below a floor")
-		require.Equal(t, exec(t, s, "SELECT count(*) FROM item")[0][0], strconv.Itoa(counts['r']))
+		require.Zero(t, counts[logKeys], "no entry was committed below a floor")
+		require.Equal(t, exec(t, s, "SELECT count(*) FROM item")[0][0], strconv.Itoa(counts[rowKeys]))
 		requireComplete(t, connect(t, c, 3))
 	})
 }

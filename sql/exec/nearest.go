@@ -12,26 +12,27 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// nearestOp runs a top-N sort by distance whose input reads vector indexes (plan.PSort.Nearest). It works in rounds. In each, the
-// scans of these indexes return only the rows within some radius. Conditions and joins may remove some of them, and others may
-// have changed. So the result stands only if N rows of it are within the radius. Otherwise the next round has more candidates. The
-// last possible round reads whole tables, so an index never reduces the number of rows of a query.
+// nearestOp runs a top-N sort by distance whose input reads vector indexes (plan.PSort.Nearest).
+//
+// It works in rounds. In each, the scans of these indexes return only the candidates within some radius. Conditions and joins may
+// remove some of them, and others may have changed. So a round succeeds only if N sorted rows are within the radius. Otherwise the
+// next round has more candidates. The last possible round reads whole tables, so an iterative search never returns too few rows.
 type nearestOp struct {
 	r *run
 	n *plan.PSort
 	// Each round has new operators, because some keep their input from run to run.
 	sort *sortOp
-	// surplus is the number of candidates for each needed row. radius is the least one of this round's searches.
-	surplus int
-	radius  float64
+	// oversampling is the number of candidates for each needed row. radius is the smallest radius of this round's searches.
+	oversampling int
+	radius       float64
 	// found has the result of each search of this round, because a join can open a scan many times.
 	found map[*plan.Near]*vectorindex.Result
 }
 
 // The limits of the factor by which the number of candidates grows from round to round.
 const (
-	surplusGrowthMin = 2
-	surplusGrowthMax = 16
+	growthMin = 2
+	growthMax = 16
 )
 
 // Open runs all rounds, so that they see the same rows even if the statement writes later.
@@ -39,12 +40,12 @@ func (o *nearestOp) Open() error {
 	outer := o.r.nearest
 	o.r.nearest = o
 	defer func() { o.r.nearest = outer }()
-	for o.surplus = 1; ; {
+	for o.oversampling = 1; ; {
 		within, err := o.round()
 		if err != nil || within >= o.sort.limit || math.IsInf(o.radius, 1) {
 			return err
 		}
-		o.surplus *= min(max(3*o.sort.limit/(within+1), surplusGrowthMin), surplusGrowthMax)
+		o.oversampling *= min(max(3*o.sort.limit/(within+1), growthMin), growthMax)
 	}
 }
 
@@ -99,7 +100,7 @@ func (o *nearestOp) search(n *plan.PTableScan) (*vectorindex.Result, error) {
 	})
 	mem := NewMonitor(r.c.Mem.source(), 0)
 	defer mem.Close()
-	q := vectorindex.Query{Rows: o.sort.limit * o.surplus, Width: effort.Width, Meter: r.ec.Settings.Meter, Memory: mem}
+	q := vectorindex.Query{Rows: o.sort.limit * o.oversampling, Width: effort.Width, Meter: r.ec.Settings.Meter, Memory: mem}
 	if !effort.Iterative {
 		q.Rows = max(o.sort.limit, effort.Width)
 	} else if q.Rows > effort.RowsMax {
@@ -110,13 +111,14 @@ func (o *nearestOp) search(n *plan.PTableScan) (*vectorindex.Result, error) {
 		return nil, err
 	}
 	found, err := r.c.Vectors.Search(r.ctx, r.readSpans, ix, q)
-	if o.found[near] = found; found != nil && effort.Iterative {
+	o.found[near] = found
+	if found != nil && effort.Iterative {
 		o.radius = min(o.radius, found.Radius)
 	}
 	return found, err
 }
 
-// findNear turns the scan of a vector index into one of the table. It reports whether it has set s.spans to the keys of the
+// findNear replaces the scan of a vector index by a scan of the table. It reports whether it has set s.spans to the keys of the
 // candidates. Otherwise the scan reads all rows.
 func (s *scanOp) findNear() (bool, error) {
 	found, err := s.r.nearest.search(s.planned)

@@ -33,6 +33,7 @@ func (w *writer) updateVector(i int, old, row types.Row) error {
 	return w.vectors[i].Replace(was, now)
 }
 
+// vectorEntry returns the entry of a row in vector index i. It is the zero Entry if the row has none.
 func (w *writer) vectorEntry(i int, row types.Row) (none vectorindex.Entry, err error) {
 	if row == nil {
 		return none, nil

@@ -7,13 +7,13 @@ import (
 	"slices"
 )
 
-// A graph is stored as its nodes in order. The format is part of that of package vectorindex, which has the version. Numbers are
+// A graph is stored as its nodes in order. Package vectorindex adds the version of the format. Numbers are
 // uvarints, and elements are little-endian.
 //
-//	+------------+-----+----------------+------+-------+--------------------------------+
-//	| key length | key | elements       | twin | level | for each level from 0:         |
-//	|            |     | 4 bytes each   |      |       | number of links, their targets |
-//	+------------+-----+----------------+------+-------+--------------------------------+
+//	+------------+-----+--------------+-----------+-------+--------------------------------+
+//	| key length | key | elements     | next      | level | for each level from 0:         |
+//	|            |     | 4 bytes each | duplicate |       | number of links, their targets |
+//	+------------+-----+--------------+-----------+-------+--------------------------------+
 
 var errMalformed = errors.New("hnsw: malformed graph")
 
@@ -32,12 +32,12 @@ func DecodeVector(vector []float32, src []byte) {
 	}
 }
 
-// AppendNode appends the stored form of a linked node.
+// AppendNode appends the stored form of a node. The caller must have called Link.
 func (g *Graph) AppendNode(dst []byte, node uint32) []byte {
 	key := g.Key(node)
 	dst = append(binary.AppendUvarint(dst, uint64(len(key))), key...)
 	dst = AppendVector(dst, g.Vector(node))
-	dst = binary.AppendUvarint(dst, uint64(g.twins[node]))
+	dst = binary.AppendUvarint(dst, uint64(g.duplicates[node]))
 	dst = binary.AppendUvarint(dst, uint64(g.levels[node]))
 	for level := range int(g.levels[node]) + 1 {
 		links := g.links(node, level)
@@ -49,8 +49,8 @@ func (g *Graph) AppendNode(dst []byte, node uint32) []byte {
 	return dst
 }
 
-// Decode adds the results of AppendNode to g. total is the number of nodes of the stored graph. The caller may search g once it
-// has this number, unless there was an error.
+// Decode adds the results of AppendNode to g. total is the number of nodes of the stored graph. The caller may search g once
+// all of them are decoded without an error.
 func (g *Graph) Decode(src []byte, total int) error {
 	g.bottom = slices.Grow(g.bottom, (total-g.Len())*(2*g.M+1))
 	d := decoder{src: src}
@@ -75,9 +75,10 @@ func (g *Graph) decodeNode(d *decoder, vector []float32, total int) bool {
 	node := uint32(g.Len())
 	g.Add(d.src[:keyBytes], vector)
 	d.src = d.src[keyBytes+4*len(vector):]
-	twin, top := d.number(total-1), d.number(levelMax)
-	g.place(top)
-	if g.twins[node] = uint32(twin); g.levels[node] > g.levels[g.entry] {
+	duplicate, top := d.number(total-1), d.number(levelMax)
+	g.addLists(top)
+	g.duplicates[node] = uint32(duplicate)
+	if g.levels[node] > g.levels[g.entry] {
 		g.entry = node
 	}
 	for level := range top + 1 {

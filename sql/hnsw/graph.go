@@ -8,8 +8,8 @@
 // A graph is made in two steps: Add appends nodes, and Link connects them. Afterwards it is immutable, and any number of goroutines
 // may search it. Nodes are never removed. Package vectorindex stores graphs, and replaces them when rows change.
 //
-// Equal vectors would fill each other's lists of links and trap a search. So only one of them is linked. The others are its twins,
-// which a search returns together with it.
+// Equal vectors would fill each other's lists of links and trap a search. So only one of them is linked. The others are its
+// duplicates, which a search returns together with it.
 package hnsw
 
 import "slices"
@@ -40,14 +40,14 @@ type Graph struct {
 	keys    []byte
 	keyEnds []uint32
 
-	// The remaining slices cover only the linked nodes. A list of links is its length followed by room for the longest list. bottom
-	// has the lists of level 0. The lists of a node for the levels from 1 begin at upper[upperAt[node]].
+	// The remaining slices cover only the nodes that Link has connected. Each list of links has a fixed size. Its first element is the
+	// number of links. bottom has the lists of level 0. The lists of a node for the higher levels begin at upper[upperAt[node]].
 	levels  []uint8
 	bottom  []uint32
 	upper   []uint32
 	upperAt []uint32
-	// twins[node] is the next node with the same vector, or 0. Node 0 is never a twin.
-	twins []uint32
+	// duplicates[node] is the next node with the same vector, or 0. Node 0 is never a duplicate.
+	duplicates []uint32
 	// entry is a node of the highest level. Searches begin there.
 	entry uint32
 }
@@ -63,7 +63,7 @@ func (g *Graph) Clone() *Graph {
 		c.blocks[last] = slices.Clone(c.blocks[last])
 	}
 	c.keys, c.keyEnds = slices.Clone(g.keys), slices.Clone(g.keyEnds)
-	c.levels, c.twins, c.upperAt = slices.Clone(g.levels), slices.Clone(g.twins), slices.Clone(g.upperAt)
+	c.levels, c.duplicates, c.upperAt = slices.Clone(g.levels), slices.Clone(g.duplicates), slices.Clone(g.upperAt)
 	c.bottom, c.upper = slices.Clone(g.bottom), slices.Clone(g.upper)
 	return &c
 }
@@ -103,15 +103,15 @@ func (g *Graph) Vector(node uint32) []float32 {
 	return g.blocks[node/blockNodes][at : at+g.Dimensions]
 }
 
-// place gives the first node without lists its level and empty lists.
-func (g *Graph) place(level int) {
-	g.levels, g.twins = append(g.levels, uint8(level)), append(g.twins, 0)
+// addLists sets the level of the next node, and allocates its empty lists.
+func (g *Graph) addLists(level int) {
+	g.levels, g.duplicates = append(g.levels, uint8(level)), append(g.duplicates, 0)
 	g.upperAt = append(g.upperAt, uint32(len(g.upper)))
 	g.bottom = append(g.bottom, make([]uint32, 2*g.M+1)...)
 	g.upper = append(g.upper, make([]uint32, level*(g.M+1))...)
 }
 
-// list returns the length and the room of a node's list of links.
+// list returns a node's list of links for a level: the number of links, followed by all slots.
 func (g *Graph) list(node uint32, level int) []uint32 {
 	if level == 0 {
 		size := 2*g.M + 1
@@ -121,6 +121,7 @@ func (g *Graph) list(node uint32, level int) []uint32 {
 	return g.upper[int(g.upperAt[node])+(level-1)*size:][:size]
 }
 
+// links returns the neighbours of a node on a level.
 func (g *Graph) links(node uint32, level int) []uint32 {
 	list := g.list(node, level)
 	return list[1 : 1+list[0]]

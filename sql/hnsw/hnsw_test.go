@@ -44,7 +44,7 @@ func recall(t testing.TB, g *Graph, queries [][]float32, ef int) float64 {
 		found, err := g.Search(q, ef, unlimited)
 		require.NoError(t, err)
 		for _, m := range found[:10] {
-			if m.Rank() <= all.found[9].Rank() {
+			if m.RawDistance() <= all.found[9].RawDistance() {
 				hits++
 			}
 		}
@@ -71,9 +71,9 @@ func TestKernels(t *testing.T) {
 
 func TestMatchOrder(t *testing.T) {
 	var matches []Match
-	for _, rank := range []float32{-3e38, -1, -1e-40, 0, 1e-40, 2, InnerProduct.Rank([]float32{3e38, 3e38}, []float32{-3e38, -3e38})} {
-		matches = append(matches, newMatch(7, rank))
-		require.Equal(t, rank, newMatch(7, rank).Rank())
+	for _, raw := range []float32{-3e38, -1, -1e-40, 0, 1e-40, 2, InnerProduct.RawDistance([]float32{3e38, 3e38}, []float32{-3e38, -3e38})} {
+		matches = append(matches, newMatch(7, raw))
+		require.Equal(t, raw, newMatch(7, raw).RawDistance())
 	}
 	require.True(t, slices.IsSorted(matches))
 }

@@ -13,7 +13,7 @@ const (
 	Taxicab
 )
 
-// Prepare changes v to the form that graphs and Rank need. It returns false if the distances from v are undefined.
+// Prepare changes v to the form that graphs and RawDistance need. It returns false if the distances from v are undefined.
 func (m Metric) Prepare(v []float32) bool {
 	if m != Cosine {
 		return true
@@ -32,8 +32,9 @@ func (m Metric) Prepare(v []float32) bool {
 	return true
 }
 
-// Rank returns a number that grows with the distance between two prepared vectors of the same length. It is never NaN.
-func (m Metric) Rank(a, b []float32) float32 {
+// RawDistance returns a number that grows with the distance between two prepared vectors of the same length, but is cheaper to
+// compute. For example, it omits the square root. It is never NaN.
+func (m Metric) RawDistance(a, b []float32) float32 {
 	b = b[:len(a)]
 	switch m {
 	case InnerProduct:
@@ -48,15 +49,15 @@ func (m Metric) Rank(a, b []float32) float32 {
 	return squaredDifferences(a, b)
 }
 
-// Distance converts a result of Rank to the distance.
-func (m Metric) Distance(rank float32) float64 {
+// Distance converts a result of RawDistance to the distance.
+func (m Metric) Distance(raw float32) float64 {
 	switch m {
 	case Euclidean:
-		return math.Sqrt(float64(rank))
+		return math.Sqrt(float64(raw))
 	case Cosine:
-		return float64(rank) / 2
+		return float64(raw) / 2
 	}
-	return float64(rank)
+	return float64(raw)
 }
 
 func portableDot(a, b []float32) (sum float32) {

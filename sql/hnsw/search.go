@@ -6,11 +6,11 @@ import (
 	"sync"
 )
 
-// Match is a node and its rank, as seen from a query. The order of matches as integers is that of their ranks.
+// Match is a node and its raw distance from a query. As integers, matches are ordered by distance.
 type Match uint64
 
-func newMatch(node uint32, rank float32) Match {
-	bits := math.Float32bits(rank)
+func newMatch(node uint32, raw float32) Match {
+	bits := math.Float32bits(raw)
 	bits ^= uint32(int32(bits)>>31) | 1<<31
 	return Match(bits)<<32 | Match(node)
 }
@@ -18,8 +18,8 @@ func newMatch(node uint32, rank float32) Match {
 // Node returns the number of the node.
 func (m Match) Node() uint32 { return uint32(m) }
 
-// Rank returns the result of Metric.Rank.
-func (m Match) Rank() float32 {
+// RawDistance returns the result of Metric.RawDistance.
+func (m Match) RawDistance() float32 {
 	bits := uint32(m >> 32)
 	return math.Float32frombits(bits ^ (uint32(int32(^bits)>>31) | 1<<31))
 }
@@ -60,9 +60,9 @@ func (h heap) replaceFirst(m Match) {
 
 // walker has the memory of a search.
 type walker struct {
-	// open has the nodes whose links have not been followed yet. best has the complements of the nearest matches, so its first
-	// element is the farthest of them.
-	open, best heap
+	// candidates has the nodes whose links have not been followed yet. nearest has the bitwise complements of the nearest matches, so
+	// its first element is the farthest of them.
+	candidates, nearest heap
 	// seen has a bit for each node, which is set for those in visited.
 	seen    []uint64
 	visited []uint32
@@ -86,10 +86,10 @@ func (w *walker) visit(node uint32) bool {
 // keep reports whether m is among the ef nearest matches so far, and adds it to them.
 func (w *walker) keep(m Match, ef int) bool {
 	switch {
-	case len(w.best) < ef:
-		w.best.push(^m)
-	case m < ^w.best[0]:
-		w.best.replaceFirst(^m)
+	case len(w.nearest) < ef:
+		w.nearest.push(^m)
+	case m < ^w.nearest[0]:
+		w.nearest.replaceFirst(^m)
 	default:
 		return false
 	}
@@ -101,7 +101,7 @@ func (w *walker) begin(g *Graph, query []float32) {
 	if words := (g.Len() + 63) / 64; len(w.seen) < words {
 		w.seen = make([]uint64, words)
 	}
-	w.found = append(w.found[:0], newMatch(g.entry, g.Metric.Rank(query, g.Vector(g.entry))))
+	w.found = append(w.found[:0], newMatch(g.entry, g.Metric.RawDistance(query, g.Vector(g.entry))))
 }
 
 // walk searches one level from the nodes in w.found, and replaces them by the ef nearest nodes that it meets.
@@ -109,22 +109,22 @@ func (w *walker) walk(g *Graph, query []float32, level, ef int, step func(int) e
 	for _, node := range w.visited {
 		w.seen[node/64] = 0
 	}
-	w.open, w.best, w.visited = w.open[:0], w.best[:0], w.visited[:0]
+	w.candidates, w.nearest, w.visited = w.candidates[:0], w.nearest[:0], w.visited[:0]
 	for _, m := range w.found {
 		w.visit(m.Node())
 		w.keep(m, ef)
-		w.open.push(m)
+		w.candidates.push(m)
 	}
-	for len(w.open) > 0 && w.open[0] <= ^w.best[0] {
+	for len(w.candidates) > 0 && w.candidates[0] <= ^w.nearest[0] {
 		before := len(w.visited)
-		for _, node := range g.links(w.open.pop().Node(), level) {
+		for _, node := range g.links(w.candidates.pop().Node(), level) {
 			if w.visit(node) {
 				prefetch(g.Vector(node)) // the vectors of a large graph are rarely in the cache
 			}
 		}
 		for _, node := range w.visited[before:] {
-			if m := newMatch(node, g.Metric.Rank(query, g.Vector(node))); w.keep(m, ef) {
-				w.open.push(m)
+			if m := newMatch(node, g.Metric.RawDistance(query, g.Vector(node))); w.keep(m, ef) {
+				w.candidates.push(m)
 			}
 		}
 		if err := step((len(w.visited) - before) * len(query)); err != nil {
@@ -135,16 +135,17 @@ func (w *walker) walk(g *Graph, query []float32, level, ef int, step func(int) e
 	return nil
 }
 
+// finish moves the nearest matches to w.found.
 func (w *walker) finish() {
 	w.found = w.found[:0]
-	for _, m := range w.best {
+	for _, m := range w.nearest {
 		w.found = append(w.found, ^m)
 	}
 	slices.Sort(w.found)
 }
 
-// scanFactor says that a search compares the query with all nodes if there are at most this many times ef. A walk would visit most
-// of them too, and might miss some.
+// A search compares the query with all nodes if there are at most scanFactor * ef. A walk would visit most of them too, and might
+// miss some.
 const scanFactor = 16
 
 // Search returns up to ef nodes that are near a prepared query, the nearest first. It reports its work to step, in elements of
@@ -158,7 +159,7 @@ func (g *Graph) Search(query []float32, ef int, step func(int) error) ([]Match, 
 	}
 	w.begin(g, query)
 	for level := int(g.levels[g.entry]); level > 0; level-- {
-		if err := w.walk(g, query, level, upperWidth, step); err != nil {
+		if err := w.walk(g, query, level, upperEF, step); err != nil {
 			return nil, err
 		}
 	}
@@ -168,8 +169,8 @@ func (g *Graph) Search(query []float32, ef int, step func(int) error) ([]Match, 
 	matches := make([]Match, 0, ef)
 	for _, m := range w.found {
 		for node := m.Node(); len(matches) < ef; {
-			matches = append(matches, newMatch(node, m.Rank()))
-			if node = g.twins[node]; node == 0 {
+			matches = append(matches, newMatch(node, m.RawDistance()))
+			if node = g.duplicates[node]; node == 0 {
 				break
 			}
 		}
@@ -177,14 +178,14 @@ func (g *Graph) Search(query []float32, ef int, step func(int) error) ([]Match, 
 	return matches, nil
 }
 
-// upperWidth is ef for the levels above 0. The paper uses 1, with which a search of clustered vectors often ends in a wrong cluster.
-const upperWidth = 4
+// upperEF is ef for the levels above 0. The paper uses 1, with which a search of clustered vectors often ends in a wrong cluster.
+const upperEF = 4
 
 // scan sets w.found to the ef nearest of all nodes.
 func (w *walker) scan(g *Graph, query []float32, ef int, step func(int) error) error {
-	w.best = w.best[:0]
+	w.nearest = w.nearest[:0]
 	for node := range uint32(g.Len()) {
-		w.keep(newMatch(node, g.Metric.Rank(query, g.Vector(node))), ef)
+		w.keep(newMatch(node, g.Metric.RawDistance(query, g.Vector(node))), ef)
 		if err := step(len(query)); err != nil {
 			return err
 		}

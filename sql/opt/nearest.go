@@ -20,16 +20,16 @@ const (
 
 // nearest is a distance by which a top-N sort orders the rows of a table.
 type nearest struct {
-	// distance is an expression over the columns of scan. Its argument with the position query is the same for all rows.
+	// distance is an expression over the columns of scan. distance.Args[query] is the same for all rows.
 	distance *expr.Call
 	query    int
 	scan     *plan.Scan
 	conds    []expr.Expr
-	// rows is the number of rows that the scan must probably return. rowCost is the cost of one distance.
+	// rows is the estimated number of rows that the scan must return. rowCost is the cost of one distance.
 	rows, rowCost float64
 }
 
-// planNearest returns a sort of rows from vector indexes if that is cheaper than exact, which sorts all rows of the input.
+// planNearest returns the cheaper of two plans: exact, which sorts all rows of the input, or a sort of rows from vector indexes.
 func (o *optimizer) planNearest(input plan.Node, req *request, exact *phys, count, offset expr.Expr) *phys {
 	if _, sorts := exact.node.(*plan.PSort); !sorts || count == nil || len(req.order) == 0 ||
 		req.order[0].Desc || req.order[0].NullsFirst || o.cfg.Disable.VectorScan {
@@ -54,8 +54,8 @@ func (o *optimizer) planNearest(input plan.Node, req *request, exact *phys, coun
 	return p
 }
 
-// findNearest follows a sort key down to the table whose columns it uses. It passes only nodes for which fewer rows of this table
-// mean fewer rows of the result, and no other ones. conds are the conditions directly above n.
+// findNearest follows a sort key down to the table whose columns it uses. It passes only monotonic nodes: omitting a row of the
+// table must only remove rows from their result. conds are the conditions directly above n.
 func findNearest(n plan.Node, key expr.Expr, conds []expr.Expr) *nearest {
 	switch n := n.(type) {
 	case *plan.Project:
@@ -115,8 +115,8 @@ func (near *nearest) isServedBy(rel *plan.Relation, x *catalog.Index) bool {
 		m.is(stripRelabel(call.Args[1-near.query]), 0)
 }
 
-// nearestPath returns the cheapest path through a vector index and the number of its rows that satisfy conds. It returns nil if there
-// is none, or if other is cheaper. That is the best path for all rows, of which there are the given number.
+// nearestPath returns the cheapest path through a vector index, and the number of its rows that satisfy conds. other is the best path
+// without such an index, and rows is its number of rows. nearestPath returns nil unless it finds a cheaper path.
 func (o *optimizer) nearestPath(rel *plan.Relation, conds []expr.Expr, other *path, rows float64) (best *path, bestRows float64) {
 	near := o.nearest
 	if near == nil {

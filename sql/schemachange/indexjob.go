@@ -77,7 +77,7 @@ func (e *Executor) buildIndex(ctx context.Context, j *job.Job) error {
 			}
 		}
 		if state == catalog.IndexValidating && ix.Vector() {
-			err = e.vectors.Settle(ctx, vectorindex.Of(t, ix)) // the backfill has written only the log
+			err = e.vectors.Compact(ctx, vectorindex.Of(t, ix)) // the backfill has written only the log
 		}
 		if err == nil {
 			err = e.advance(ctx, j, state)

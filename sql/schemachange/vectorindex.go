@@ -22,11 +22,11 @@ func (e *Executor) newVectorStore() *vectorindex.Store {
 	})
 }
 
-// SettleVectors moves the recent changes of a table into the graphs of its vector indexes, and merges these graphs.
-func (e *Executor) SettleVectors(ctx context.Context, t *catalog.Table) error {
+// CompactVectors moves the recent changes of a table into the graphs of its vector indexes, and merges these graphs.
+func (e *Executor) CompactVectors(ctx context.Context, t *catalog.Table) error {
 	for ix := range t.AllIndexes {
 		if ix.Vector() && ix.State.Readable() {
-			if err := e.vectors.Settle(ctx, vectorindex.Of(t, ix)); err != nil {
+			if err := e.vectors.Compact(ctx, vectorindex.Of(t, ix)); err != nil {
 				return err
 			}
 		}

@@ -24,7 +24,7 @@ type draft struct {
 	graph  *hnsw.Graph
 	memory reservation
 	used   int
-	// lockTimeout limits the wait of the commit for the table, unless it is zero.
+	// lockTimeout limits how long the commit waits for a lock on the table. Zero means no limit.
 	lockTimeout time.Duration
 }
 
@@ -34,8 +34,8 @@ func (s *Store) newDraft(ix *Index) *draft {
 
 func (d *draft) close() { d.store.cache.release(&d.memory) }
 
-// need accounts for n more bytes.
-func (d *draft) need(n int) error {
+// reserve accounts for n more bytes. It takes some more from the cache, so that most calls need no lock.
+func (d *draft) reserve(n int) error {
 	if d.used += n; d.used <= d.memory.bytes {
 		return nil
 	}
@@ -43,7 +43,7 @@ func (d *draft) need(n int) error {
 }
 
 func (d *draft) add(e Entry) error {
-	if err := d.need(int(d.graph.NodeBytes(len(e.primaryKey)))); err != nil {
+	if err := d.reserve(int(d.graph.NodeBytes(len(e.primaryKey)))); err != nil {
 		return err
 	}
 	d.graph.Add(e.primaryKey, e.vector)
@@ -82,7 +82,7 @@ func (d *draft) publish(written []segment) {
 	}
 }
 
-// Builder writes a new index that nobody else can access yet. Its graphs use all processors.
+// Builder writes a new index that other transactions cannot access yet. It links graphs on all processors.
 type Builder struct {
 	put      func(key, value []byte) error
 	draft    *draft

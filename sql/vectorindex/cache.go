@@ -26,8 +26,8 @@ type cache struct {
 	newAccount func() Account
 
 	mu      sync.Mutex
-	used    int // the sum of all reservations
-	uses    uint64
+	used    int    // the sum of all reservations
+	uses    uint64 // counts the uses of graphs, as a clock for lastUse
 	indexes map[indexID]*cachedIndex
 }
 
@@ -35,7 +35,7 @@ type cachedIndex struct {
 	// newest is the newest manifest that the node has seen, or nil. It is immutable.
 	newest *manifest
 	graphs map[uint64]*cachedGraph
-	warned bool
+	warned bool // see firstWarning
 }
 
 // cachedGraph is the graph of a segment.
@@ -46,9 +46,9 @@ type cachedGraph struct {
 	lastUse uint64
 	evicted bool
 
-	// The holder of turn loads the graph, which has the first chunks so far. If it is cancelled, the next user continues. graph is
-	// immutable once complete is set.
-	turn     chan struct{}
+	// loading is a lock that guards graph, and the number of chunks in it. If a load is cancelled, the next user continues it. graph
+	// is immutable once complete is set.
+	loading  chan struct{}
 	graph    *hnsw.Graph
 	chunks   int
 	complete atomic.Bool
@@ -119,7 +119,8 @@ func (c *cache) evictOldestLocked() bool {
 func (c *cache) evictLocked(x *cachedIndex, id uint64) {
 	g := x.graphs[id]
 	delete(x.graphs, id)
-	if g.evicted = true; g.users == 0 {
+	g.evicted = true
+	if g.users == 0 {
 		c.releaseLocked(&g.memory)
 	}
 }
@@ -133,15 +134,15 @@ func (c *cache) indexLocked(id indexID) *cachedIndex {
 	return x
 }
 
-// newest returns the newest manifest that see has got, or nil.
+// newest returns the newest manifest that noteManifest has seen, or nil.
 func (c *cache) newest(id indexID) *manifest {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.indexLocked(id).newest
 }
 
-// see evicts the graphs that a manifest lacks, if it is the newest one so far.
-func (c *cache) see(id indexID, m *manifest) {
+// noteManifest evicts the graphs that a manifest lacks, if it is the newest one so far.
+func (c *cache) noteManifest(id indexID, m *manifest) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	x := c.indexLocked(id)
@@ -165,7 +166,7 @@ func (c *cache) firstWarning(id indexID) (first bool) {
 	return first
 }
 
-// unused returns the indexes whose graphs have not been used since an earlier call has returned since.
+// unused returns the indexes whose graphs have not been used recently. The next call passes now as since.
 func (c *cache) unused(since uint64) (ids []indexID, now uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -181,7 +182,7 @@ next:
 	return ids, c.uses
 }
 
-// forget evicts all that the cache has of an index.
+// forget removes an index from the cache.
 func (c *cache) forget(id indexID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -225,7 +226,7 @@ func (c *cache) pin(id indexID, s segment) (*cachedGraph, error) {
 	x := c.indexLocked(id)
 	g := x.graphs[s.id]
 	if g == nil {
-		g = &cachedGraph{turn: make(chan struct{}, 1)}
+		g = &cachedGraph{loading: make(chan struct{}, 1)}
 		if err := c.growLocked(&g.memory, s.bytes); err != nil {
 			return nil, err
 		}
@@ -246,8 +247,8 @@ func (c *cache) unpin(g *cachedGraph) {
 
 func (g *cachedGraph) load(ctx context.Context, read Reader, ix *Index, s segment) error {
 	select {
-	case g.turn <- struct{}{}:
-		defer func() { <-g.turn }()
+	case g.loading <- struct{}{}:
+		defer func() { <-g.loading }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -257,7 +258,8 @@ func (g *cachedGraph) load(ctx context.Context, read Reader, ix *Index, s segmen
 	if g.chunks == 0 {
 		shape := ix.shape
 		shape.M = s.m
-		if g.graph = hnsw.New(shape); int64(s.nodes)*shape.NodeBytes(0) > int64(s.bytes) {
+		g.graph = hnsw.New(shape)
+		if int64(s.nodes)*shape.NodeBytes(0) > int64(s.bytes) {
 			return errCorrupt
 		}
 	}

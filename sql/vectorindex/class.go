@@ -33,7 +33,7 @@ type Class struct {
 
 // Effort says how much work a search does.
 type Effort struct {
-	// Width is the least number of near nodes that the search keeps in each graph.
+	// Width is the minimum of ef: the number of near nodes that the search keeps in each graph.
 	Width int
 	// Iterative makes the search continue until the query has its rows. It reads the whole table if RowsMax candidates are too few.
 	Iterative bool
@@ -113,7 +113,7 @@ type Index struct {
 	efConstruction int
 }
 
-// Of returns the vector index with a descriptor.
+// Of returns the vector index that x describes.
 func Of(t *catalog.Table, x *catalog.Index) *Index {
 	ix := &Index{indexID: indexID{t.ID, x.ID}, Class: ClassOf(x.Method, &x.Columns[0]), name: x.Name}
 	ix.shape = hnsw.Shape{Metric: ix.Class.Metric, Dimensions: Dimensions(x.Columns[0].Type)}
@@ -121,7 +121,7 @@ func Of(t *catalog.Table, x *catalog.Index) *Index {
 	return ix
 }
 
-// vector returns a value as it is in graphs. It returns nil for NULL, and for a value without defined distances.
+// vector converts a value to the form that graphs store. It returns nil for NULL, and for a value without defined distances.
 func (ix *Index) vector(d types.Datum) ([]float32, error) {
 	if d.IsNull() {
 		return nil, nil
@@ -136,7 +136,7 @@ func (ix *Index) vector(d types.Datum) ([]float32, error) {
 	return v, nil
 }
 
-// Entry is what an index has of a row. The zero Entry stands for a row that the index omits.
+// Entry is the primary key and the vector of a row. The zero Entry stands for a row that the index omits.
 type Entry struct {
 	primaryKey []byte
 	vector     []float32

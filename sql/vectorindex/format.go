@@ -17,14 +17,14 @@ import (
 //
 //	key                                        rest of the value
 //	'a'                                        the manifest
-//	'k' n(1)                                   none, because the key is only locked: a lane, or the right to fold or to merge
+//	'k' n(1)                                   none, because the key is only locked: the lock of a lane, of flushes or of merges
 //	'l' lane(1) time(8) random(4) added(1) pk  the vector if added is 1, and nothing if it is 0
 //	'r' pk                                     FNV-1a of the vector (8)
 //	's' segment(8) chunk(4)                    the next nodes of a graph (hnsw.Graph.AppendNode)
 //
 // The manifest consists of uvarints, apart from the bytes of the floors:
 //
-//	sequence | stale | for each lane: length, floor | for each segment: id, nodes, bytes, m, chunks, doubtful
+//	sequence | stale | for each lane: length, floor | for each segment: id, nodes, bytes, m, chunks, needsCheck
 const (
 	formatVersion = 1
 
@@ -35,7 +35,7 @@ const (
 	segmentTag  = 's'
 
 	lanes     = 8
-	foldLock  = lanes
+	flushLock = lanes
 	mergeLock = lanes + 1
 
 	// positionBytes is the length of the time and the random number in the key of a log entry.
@@ -103,9 +103,9 @@ func (d *logDecoder) decode(key, value []byte) (Entry, error) {
 type manifest struct {
 	// sequence counts the changes of the manifest.
 	sequence int
-	// stale estimates the number of stale nodes in the segments that are not doubtful.
+	// stale estimates the number of stale nodes in the segments without needsCheck.
 	stale int
-	// floors has the rest of the key at which each lane begins.
+	// floors has the first key of each lane, without the prefix of the lane.
 	floors   [lanes][]byte
 	segments []segment
 }
@@ -116,8 +116,8 @@ type segment struct {
 	id uint64
 	// bytes is the memory that the graph needs.
 	nodes, bytes, m, chunks int
-	// doubtful means that the segment may have many stale nodes, and that a merge must count them.
-	doubtful bool
+	// needsCheck means that the segment may have many stale nodes, and that a merge must count them.
+	needsCheck bool
 }
 
 // total returns the sums for all segments.
@@ -147,11 +147,11 @@ func (m *manifest) encode() []byte {
 	}
 	for _, s := range m.segments {
 		b = binary.AppendUvarint(b, s.id)
-		doubtful := 0
-		if s.doubtful {
-			doubtful = 1
+		needsCheck := 0
+		if s.needsCheck {
+			needsCheck = 1
 		}
-		put(s.nodes, s.bytes, s.m, s.chunks, doubtful)
+		put(s.nodes, s.bytes, s.m, s.chunks, needsCheck)
 	}
 	return b
 }
@@ -184,7 +184,7 @@ func decodeManifest(b []byte) (m manifest, err error) {
 	for len(b) > 0 {
 		s := segment{id: next(0, 1<<64-1), nodes: int(next(1, numberMax))}
 		s.bytes, s.m = int(next(uint64(s.nodes), numberMax)), int(next(MMin, MMax))
-		s.chunks, s.doubtful = int(next(1, uint64(s.nodes))), next(0, 1) == 1
+		s.chunks, s.needsCheck = int(next(1, uint64(s.nodes))), next(0, 1) == 1
 		m.segments = append(m.segments, s)
 	}
 	return m, err

@@ -11,7 +11,7 @@ import (
 )
 
 func FuzzManifest(f *testing.F) {
-	m := manifest{sequence: 3, stale: 7, segments: []segment{{id: 1 << 63, nodes: 5, bytes: 900, m: 16, chunks: 1, doubtful: true}}}
+	m := manifest{sequence: 3, stale: 7, segments: []segment{{id: 1 << 63, nodes: 5, bytes: 900, m: 16, chunks: 1, needsCheck: true}}}
 	m.floors[2] = []byte("floor")
 	f.Add(m.encode())
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -76,7 +76,7 @@ func TestCacheEvicts(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, first.evicted)
 
-	c.see(indexID{}, &manifest{segments: []segment{{id: 3}}})
+	c.noteManifest(indexID{}, &manifest{segments: []segment{{id: 3}}})
 	require.EqualValues(t, 80, used, "an obsolete graph counts while it is in use")
 	c.unpin(second)
 	c.unpin(third)

@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	// A segment takes in all smaller ones when they have 1/mergePart of its size. So the number of segments is logarithmic, and so is
-	// the number of merges of each row.
-	mergePart = 2
-	// A doubtful segment is built again if 1/rebuildPart of its nodes are stale.
-	rebuildPart = 10
+	// A segment is merged with all smaller ones once it is at most mergeFactor times as large as they are together. So the number of
+	// segments is logarithmic, and so is the number of merges of each row.
+	mergeFactor = 2
+	// A check rebuilds a segment if 1/rebuildDivisor of its nodes are stale.
+	rebuildDivisor = 10
 	// checkBatch is the number of row entries that one request reads.
 	checkBatch = 512
 )
@@ -31,29 +31,29 @@ func (s *Store) mergeInBackground(ctx context.Context, id indexID, _ hlc.Timesta
 	if err := s.checkUnlocked(ctx, id); err != nil {
 		return false, err
 	}
-	err = s.locked(ctx, id.lockKey(mergeLock), briefly, func() (err error) {
+	err = s.withLock(ctx, id.lockKey(mergeLock), shortWait, func() (err error) {
 		again, err = s.merge(ctx, Of(t, x), false)
 		return err
 	})
 	return again, err
 }
 
-// chooseMerge returns the sources of the next merge with the largest first, or nil if none is due. A single source is doubtful. If
+// chooseMerge returns the sources of the next merge with the largest first, or nil if none is due. A single source needs a check. If
 // eager is set, the sizes of the sources may differ by any factor.
 func chooseMerge(segments []segment, bytesMax int, eager bool) []segment {
 	segments = slices.SortedStableFunc(slices.Values(segments), func(a, b segment) int { return cmp.Compare(b.bytes, a.bytes) })
-	if i := slices.IndexFunc(segments, func(s segment) bool { return s.doubtful }); i >= 0 {
+	if i := slices.IndexFunc(segments, func(s segment) bool { return s.needsCheck }); i >= 0 {
 		return segments[i : i+1]
 	}
 	for i, s := range segments {
-		if _, rest := total(segments[i+1:]); rest > 0 && s.bytes+rest <= bytesMax && (eager || rest*mergePart >= s.bytes) {
+		if _, rest := total(segments[i+1:]); rest > 0 && s.bytes+rest <= bytesMax && (eager || rest*mergeFactor >= s.bytes) {
 			return segments[i:]
 		}
 	}
 	return nil
 }
 
-// merge makes one merge if one is due, and reports whether it did. A client waits for an eager merge.
+// merge performs one merge if one is due, and reports whether it did. An eager merge uses all processors, because a client waits.
 func (s *Store) merge(ctx context.Context, ix *Index, eager bool) (merged bool, err error) {
 	before, at, err := s.snapshot(ctx, ix)
 	sources := chooseMerge(before.segments, s.segmentBytes(), eager)
@@ -64,12 +64,12 @@ func (s *Store) merge(ctx context.Context, ix *Index, eager bool) (merged bool, 
 	defer m.close()
 	workers := runtime.GOMAXPROCS(0)
 	if !eager {
-		workers, m.lockTimeout = backgroundWorkers(), commitPatience
+		workers, m.lockTimeout = backgroundWorkers(), commitLockTimeout
 	}
 	if err := m.collect(ctx); err != nil {
 		return false, err
 	}
-	if len(sources) == 1 && m.dropped*rebuildPart < sources[0].nodes {
+	if len(sources) == 1 && m.dropped*rebuildDivisor < sources[0].nodes {
 		return true, m.keepSource(ctx)
 	}
 	if err := m.link(ctx, workers); err != nil {
@@ -78,7 +78,7 @@ func (s *Store) merge(ctx context.Context, ix *Index, eager bool) (merged bool, 
 	return true, m.replaceSources(ctx)
 }
 
-// merge replaces segments by one. The graph of the largest of several sources is extended, so its stale nodes remain.
+// merge replaces segments by one. With several sources, it extends the graph of the largest, whose stale nodes therefore remain.
 //
 // A node can be dropped if its row had another vector or none at some time after the node was logged. If the row gets this vector
 // again later, its writer logs it again.
@@ -99,7 +99,7 @@ func (m *merge) collect(ctx context.Context) error {
 			if i > 0 || len(m.sources) == 1 {
 				return m.addLive(ctx, g)
 			}
-			if err := m.need(s.bytes); err != nil {
+			if err := m.reserve(s.bytes); err != nil {
 				return err
 			}
 			m.graph = g.Clone()
@@ -136,18 +136,19 @@ func (m *merge) addLive(ctx context.Context, g *hnsw.Graph) error {
 	return nil
 }
 
-// keepSource records that the only source is no longer doubtful.
+// keepSource records that the only source has passed its check.
 func (m *merge) keepSource(ctx context.Context) error {
 	empty := m.store.newDraft(m.ix)
 	empty.lockTimeout = m.lockTimeout
 	return m.store.commit(ctx, empty, nil, func(now *manifest, _ []segment) error {
 		if i := now.find(m.sources[0].id); i >= 0 {
-			now.segments[i].doubtful = false
+			now.segments[i].needsCheck = false
 		}
 		return nil
 	})
 }
 
+// replaceSources commits the draft and deletes the sources.
 func (m *merge) replaceSources(ctx context.Context) error {
 	var chunks [][]byte
 	for _, s := range m.sources {
@@ -161,12 +162,13 @@ func (m *merge) replaceSources(ctx context.Context) error {
 			if i < 0 {
 				return errBusy
 			}
-			if now.segments[i].doubtful && !s.doubtful && written != nil { // a fold has set this during the merge
-				written[0].doubtful = true
+			if now.segments[i].needsCheck && !s.needsCheck && written != nil { // a flush has set this during the merge
+				written[0].needsCheck = true
 			}
 			now.segments = slices.Delete(now.segments, i, i+1)
 		}
-		if now.segments = append(now.segments, written...); len(m.sources) > 1 {
+		now.segments = append(now.segments, written...)
+		if len(m.sources) > 1 {
 			now.stale = max(now.stale-m.dropped, 0)
 		}
 		return nil

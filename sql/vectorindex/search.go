@@ -27,20 +27,20 @@ type Query struct {
 type Result struct {
 	// PrimaryKeys are distinct and in ascending order.
 	PrimaryKeys [][]byte
-	// Radius is a distance. The search has found no other row within it, apart from errors of rounding.
+	// Radius is the distance up to which the candidates are complete, as far as the approximate search can tell.
 	Radius float64
 }
 
 // Search finds near rows at the snapshot of read. It returns nil if the caller must read the whole table instead. This is the case
-// if the index has too few rows, if its graphs do not fit in memory, or if the value has no distances from them.
+// if the index has too few rows, if its graphs do not fit in memory, or if the distances from the value are undefined.
 func (s *Store) Search(ctx context.Context, read Reader, ix *Index, q Query) (*Result, error) {
 	vector, _ := ix.vector(q.Value) // the operator reports wrong dimensions when the caller has read a row
 	if vector == nil {
 		return nil, nil
 	}
-	f := &finder{Query: q, ix: ix, vector: vector}
-	f.Width = max(q.Width, q.Rows+q.Rows/2+1)
-	m, err := s.searchLog(ctx, read, f)
+	sr := &searcher{Query: q, ix: ix, vector: vector}
+	sr.Width = max(q.Width, q.Rows+q.Rows/2+1)
+	m, err := s.searchLog(ctx, read, sr)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func (s *Store) Search(ctx context.Context, read Reader, ix *Index, q Query) (*R
 		return nil, nil
 	}
 	for _, segment := range m.segments {
-		err := s.cache.use(ctx, read, ix, segment, f.searchGraph)
+		err := s.cache.use(ctx, read, ix, segment, sr.searchGraph)
 		if sqlstate.CodeOf(err) == sqlstate.OutOfMemory {
 			return nil, nil
 		}
@@ -57,7 +57,7 @@ func (s *Store) Search(ctx context.Context, read Reader, ix *Index, q Query) (*R
 			return nil, err
 		}
 	}
-	return f.result(), nil
+	return sr.result(), nil
 }
 
 func (s *Store) warnOfSize(ix *Index, size int) {
@@ -68,18 +68,19 @@ func (s *Store) warnOfSize(ix *Index, size int) {
 }
 
 // searchLog compares the query with the vectors in the log, and returns the manifest. It reads both in one request, with the floors
-// of the newest manifest that the node knows. Floors that are too low are only slower. If they are too high, it reads again.
-func (s *Store) searchLog(ctx context.Context, read Reader, f *finder) (*manifest, error) {
-	known := s.cache.newest(f.ix.indexID)
+// of the newest manifest that the node knows. Older floors than those of the snapshot are only slower. With newer ones,
+// it reads again.
+func (s *Store) searchLog(ctx context.Context, read Reader, sr *searcher) (*manifest, error) {
+	known := s.cache.newest(sr.ix.indexID)
 	if known == nil {
-		m, err := f.ix.readManifest(ctx, read)
+		m, err := sr.ix.readManifest(ctx, read)
 		if err != nil {
 			return nil, err
 		}
 		known = &m
 	}
 	for {
-		m, logBytes, err := f.searchLog(ctx, read, known)
+		m, logBytes, err := sr.scanLog(ctx, read, known)
 		if err != nil {
 			return nil, err
 		}
@@ -87,39 +88,40 @@ func (s *Store) searchLog(ctx context.Context, read Reader, f *finder) (*manifes
 			known = m
 			continue
 		}
-		s.cache.see(f.ix.indexID, m)
-		if logBytes >= foldBytesMin { // the node of the writer may have stopped before its fold
-			s.folds.add(f.ix.indexID, 0)
+		s.cache.noteManifest(sr.ix.indexID, m)
+		if logBytes >= flushBytesMin { // the node of the writer may have stopped before its flush
+			s.flushes.add(sr.ix.indexID, 0)
 		}
 		return m, nil
 	}
 }
 
-// finder collects the candidates of a search.
-type finder struct {
+// searcher collects the candidates of a search.
+type searcher struct {
 	Query
 	ix     *Index
 	vector []float32
 	found  []candidate
-	// accounted is the memory that Query.Memory knows of. held is the size of found.
+	// held is the size of found. accounted is its maximum so far, which Query.Memory has been charged with.
 	held, accounted int
 }
 
 type candidate struct {
-	rank       float32
+	raw        float32
 	primaryKey []byte
 }
 
 // candidateBytes is the memory of a candidate without its key.
 const candidateBytes = 64
 
-func (f *finder) searchLog(ctx context.Context, read Reader, from *manifest) (m *manifest, logBytes int, err error) {
-	spans := append(make([]keys.Span, 0, 1+lanes), f.ix.manifestSpan())
+// scanLog reads the manifest, and the log from the floors of another manifest. It discards all earlier candidates.
+func (sr *searcher) scanLog(ctx context.Context, read Reader, from *manifest) (m *manifest, logBytes int, err error) {
+	spans := append(make([]keys.Span, 0, 1+lanes), sr.ix.manifestSpan())
 	for lane, floor := range from.floors {
-		spans = append(spans, keys.Span{Start: f.ix.laneKey(lane, floor), End: f.ix.laneKey(lane+1, nil)})
+		spans = append(spans, keys.Span{Start: sr.ix.laneKey(lane, floor), End: sr.ix.laneKey(lane+1, nil)})
 	}
-	m, f.found, f.held = new(manifest), f.found[:0], 0
-	manifestKey, decoder := f.ix.manifestKey(), f.ix.logDecoder()
+	m, sr.found, sr.held = new(manifest), sr.found[:0], 0
+	manifestKey, decoder := sr.ix.manifestKey(), sr.ix.logDecoder()
 	err = read(ctx, spans, func(key, value []byte) (err error) {
 		if bytes.Equal(key, manifestKey) {
 			*m, err = decodeManifest(value)
@@ -130,72 +132,74 @@ func (f *finder) searchLog(ctx context.Context, read Reader, from *manifest) (m 
 		if e.vector == nil {
 			return err
 		}
-		if err := f.add(f.ix.shape.Metric.Rank(f.vector, e.vector), e.primaryKey); err != nil {
+		if err := sr.add(sr.ix.shape.Metric.RawDistance(sr.vector, e.vector), e.primaryKey); err != nil {
 			return err
 		}
-		return f.Meter.Step(len(e.vector))
+		return sr.Meter.Step(len(e.vector))
 	})
 	return m, logBytes, err
 }
 
-func (f *finder) searchGraph(g *hnsw.Graph) error {
-	matches, err := g.Search(f.vector, f.Width, f.Meter.Step)
+func (sr *searcher) searchGraph(g *hnsw.Graph) error {
+	matches, err := g.Search(sr.vector, sr.Width, sr.Meter.Step)
 	for i := 0; i < len(matches) && err == nil; i++ {
-		err = f.add(matches[i].Rank(), g.Key(matches[i].Node()))
+		err = sr.add(matches[i].RawDistance(), g.Key(matches[i].Node()))
 	}
 	return err
 }
 
 // add adds a candidate, and copies its key.
-func (f *finder) add(rank float32, primaryKey []byte) error {
-	if len(f.found) >= 2*f.Width {
-		f.keepNearest()
+func (sr *searcher) add(raw float32, primaryKey []byte) error {
+	if len(sr.found) >= 2*sr.Width {
+		sr.keepNearest()
 	}
-	f.found = append(f.found, candidate{rank, bytes.Clone(primaryKey)})
-	if f.held += candidateBytes + len(primaryKey); f.held <= f.accounted {
+	sr.found = append(sr.found, candidate{raw, bytes.Clone(primaryKey)})
+	sr.held += candidateBytes + len(primaryKey)
+	if sr.held <= sr.accounted {
 		return nil
 	}
-	more := f.held - f.accounted
-	f.accounted = f.held
-	return f.Memory.Grow(int64(more))
+	more := sr.held - sr.accounted
+	sr.accounted = sr.held
+	return sr.Memory.Grow(int64(more))
 }
 
 // keepNearest sorts the candidates, and keeps at most Width.
-func (f *finder) keepNearest() {
-	slices.SortFunc(f.found, func(a, b candidate) int { return cmp.Compare(a.rank, b.rank) })
-	keep := min(len(f.found), f.Width)
-	for _, c := range f.found[keep:] {
-		f.held -= candidateBytes + len(c.primaryKey)
+func (sr *searcher) keepNearest() {
+	slices.SortFunc(sr.found, func(a, b candidate) int { return cmp.Compare(a.raw, b.raw) })
+	keep := min(len(sr.found), sr.Width)
+	for _, c := range sr.found[keep:] {
+		sr.held -= candidateBytes + len(c.primaryKey)
 	}
-	f.found = slices.Delete(f.found, keep, len(f.found))
+	sr.found = slices.Delete(sr.found, keep, len(sr.found))
 }
 
 // result returns the wanted number of candidates, and those that tie with the last. It returns nil if there are too few, or if
 // their distances overflow.
-func (f *finder) result() *Result {
-	if f.keepNearest(); len(f.found) <= f.Rows {
+func (sr *searcher) result() *Result {
+	sr.keepNearest()
+	if len(sr.found) <= sr.Rows {
 		return nil
 	}
-	n := f.Rows
-	for n < len(f.found) && f.found[n].rank == f.found[n-1].rank {
+	n := sr.Rows
+	for n < len(sr.found) && sr.found[n].raw == sr.found[n-1].raw {
 		n++
 	}
-	r := &Result{PrimaryKeys: make([][]byte, n), Radius: radius(f.ix.shape.Metric, f.found[min(n, len(f.found)-1)].rank)}
+	r := &Result{PrimaryKeys: make([][]byte, n), Radius: radius(sr.ix.shape.Metric, sr.found[min(n, len(sr.found)-1)].raw)}
 	if math.IsInf(r.Radius, 0) || math.IsNaN(r.Radius) {
 		return nil
 	}
 	for i := range n {
-		r.PrimaryKeys[i] = f.found[i].primaryKey
+		r.PrimaryKeys[i] = sr.found[i].primaryKey
 	}
 	slices.SortFunc(r.PrimaryKeys, bytes.Compare)
 	r.PrimaryKeys = slices.CompactFunc(r.PrimaryKeys, bytes.Equal)
 	return r
 }
 
-// radius returns the distance for a rank, with a margin. The operator adds in another order, so it may compute a little more.
-func radius(metric hnsw.Metric, rank float32) float64 {
+// radius returns the distance for a raw distance, with a margin. The operator adds in another order, so it may compute a little more.
+func radius(metric hnsw.Metric, raw float32) float64 {
 	const margin = 1e-5
-	d := metric.Distance(rank)
+	d := metric.Distance(raw)
 	if metric == hnsw.Cosine {
 		return d + margin // the operator subtracts from 1
 	}

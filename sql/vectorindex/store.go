@@ -21,7 +21,7 @@ import (
 
 // Config configures a Store.
 type Config struct {
-	// DB's transactions must have the methods of the interface locker.
+	// The transactions of DB must implement locker.
 	DB    catalog.DB
 	Clock *hlc.Clock
 	// Table returns the newest version of a table, or nil.
@@ -36,35 +36,35 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Store has the graphs of a node, and folds and merges the indexes that are used through the node. It is safe for concurrent use.
+// Store has the graphs of a node, and flushes and merges the indexes that are used through the node. It is safe for concurrent use.
 type Store struct {
-	cfg           Config
-	cache         cache
-	folds, merges queue
+	cfg             Config
+	cache           cache
+	flushes, merges queue
 }
 
 // New returns a Store. The caller must call Run.
 func New(cfg Config) *Store {
 	s := &Store{cfg: cfg}
 	s.cache = cache{limit: cmp.Or(int(cfg.Bytes), math.MaxInt/2), newAccount: cfg.Memory, indexes: map[indexID]*cachedIndex{}}
-	s.folds.wake, s.merges.wake = make(chan struct{}, 1), make(chan struct{}, 1)
+	s.flushes.wake, s.merges.wake = make(chan struct{}, 1), make(chan struct{}, 1)
 	return s
 }
 
 const (
-	// workPause is the time in which changes accumulate before a fold. errorPause follows a failure.
+	// workPause is the time in which changes accumulate before a flush. errorPause follows a failure.
 	workPause  = 500 * time.Millisecond
 	errorPause = 10 * time.Second
 	// sweepInterval is the interval at which the cache drops the graphs of dropped indexes.
 	sweepInterval = 10 * time.Second
 )
 
-// Run does the background work until ctx ends. Folds and merges have a goroutine each, so that a log stays short during a long
+// Run does the background work until ctx ends. Flushes and merges have a goroutine each, so that a log stays short during a long
 // merge.
 func (s *Store) Run(ctx context.Context) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	workers.Go(func() { s.serve(ctx, &s.folds, s.foldInBackground) })
+	workers.Go(func() { s.serve(ctx, &s.flushes, s.flushInBackground) })
 	workers.Go(func() { s.serve(ctx, &s.merges, s.mergeInBackground) })
 	for since := uint64(0); ; {
 		select {
@@ -165,19 +165,19 @@ type locker interface {
 	SetLockTimeout(time.Duration)
 }
 
-// How long a caller of locked waits.
+// How long a caller of withLock waits.
 const (
-	noWait  time.Duration = 0
-	forever time.Duration = -1
-	// briefly is long enough for the leaseholder to check the holder, and to remove the lock of a crashed node.
-	briefly = 50 * time.Millisecond
+	noWait    time.Duration = 0
+	noTimeout time.Duration = -1
+	// shortWait is long enough for the leaseholder to check the holder, and to remove the lock of a crashed node.
+	shortWait = 50 * time.Millisecond
 )
 
-// commitPatience is how long finished background work waits for a table that a user has locked. The other indexes wait meanwhile.
-const commitPatience = 5 * time.Second
+// commitLockTimeout is how long finished background work waits for a table that a user has locked. The other indexes wait meanwhile.
+const commitLockTimeout = 5 * time.Second
 
-// using is like Config.Run for the newest version of the table of an index. It returns errBusy if the table stays locked.
-func (s *Store) using(ctx context.Context, id indexID, lockTimeout time.Duration, fn func(context.Context, catalog.Txn) error) error {
+// withTable is like Config.Run for the newest version of the table of an index. It returns errBusy if the table stays locked.
+func (s *Store) withTable(ctx context.Context, id indexID, lockTimeout time.Duration, fn func(context.Context, catalog.Txn) error) error {
 	for {
 		t, x := s.resolve(id)
 		if x == nil {
@@ -195,17 +195,17 @@ func (s *Store) using(ctx context.Context, id indexID, lockTimeout time.Duration
 
 // checkUnlocked returns errBusy if a user has locked the table of an index, so that background work could not commit.
 func (s *Store) checkUnlocked(ctx context.Context, id indexID) error {
-	return s.using(ctx, id, time.Millisecond, func(context.Context, catalog.Txn) error { return nil })
+	return s.withTable(ctx, id, time.Millisecond, func(context.Context, catalog.Txn) error { return nil })
 }
 
-// locked calls fn while a transaction has an exclusive lock. It returns errBusy if it does not get the lock in time.
-func (s *Store) locked(ctx context.Context, key []byte, patience time.Duration, fn func() error) error {
+// withLock calls fn while a transaction has an exclusive lock. It returns errBusy if it does not get the lock in time.
+func (s *Store) withLock(ctx context.Context, key []byte, timeout time.Duration, fn func() error) error {
 	wait := kv.WaitBlock
-	if patience == noWait {
+	if timeout == noWait {
 		wait = kv.WaitError
 	}
 	return s.cfg.DB.Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
-		txn.(locker).SetLockTimeout(max(patience, 0))
+		txn.(locker).SetLockTimeout(max(timeout, 0))
 		err := txn.(locker).LockKey(ctx, key, kv.LockUpdate, wait)
 		if _, held := errors.AsType[*kv.LockNotAvailableError](err); held {
 			return errBusy
@@ -239,7 +239,7 @@ func readerOf(txn catalog.Txn) Reader {
 }
 
 // commit stores a linked draft, deletes keys and changes the manifest, all in one transaction. change must verify that the sources
-// of the draft are still current, because the locks of folds and merges can be lost. It gets the new segment, if there is one.
+// of the draft are still current, because the locks of flushes and merges can be lost. It gets the new segment, if there is one.
 //
 // The transaction uses the table. So it writes nothing after a DROP or TRUNCATE has deleted the index.
 func (s *Store) commit(ctx context.Context, d *draft, obsolete [][]byte, change func(m *manifest, written []segment) error) error {
@@ -257,10 +257,10 @@ func (s *Store) commit(ctx context.Context, d *draft, obsolete [][]byte, change 
 		m, err = d.ix.changeManifest(ctx, txn, func(m *manifest) error { return change(m, written) })
 		return err
 	}
-	if err := s.using(ctx, d.ix.indexID, d.lockTimeout, write); err != nil {
+	if err := s.withTable(ctx, d.ix.indexID, d.lockTimeout, write); err != nil {
 		return err
 	}
-	s.cache.see(d.ix.indexID, m)
+	s.cache.noteManifest(d.ix.indexID, m)
 	d.publish(written)
 	return nil
 }

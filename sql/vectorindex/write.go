@@ -25,7 +25,7 @@ type Writer struct {
 	*Index
 	store *Store
 	txn   Txn
-	// position is the beginning of the statement's keys in the log. It is nil before the first change.
+	// position is the common prefix of the statement's keys in the log. It is nil before the first change.
 	position []byte
 }
 
@@ -68,7 +68,7 @@ func (w *Writer) enterLane() error {
 	}
 	now := w.store.cfg.DB.Now()
 	w.position = binary.BigEndian.AppendUint32(w.laneKey(lane, timeBytes(now)), rand.Uint32()) // two nodes can read the same time
-	w.store.folds.add(w.indexID, now)
+	w.store.flushes.add(w.indexID, now)
 	return nil
 }
 

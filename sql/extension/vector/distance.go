@@ -15,11 +15,13 @@ import (
 // The kernels are those of the index, so both agree on the order of rows.
 type metric func(a, b []float32) float64
 
-func l2Squared(a, b []float32) float64            { return float64(hnsw.Euclidean.Rank(a, b)) }
-func l2Distance(a, b []float32) float64           { return math.Sqrt(l2Squared(a, b)) }
-func l1Distance(a, b []float32) float64           { return float64(hnsw.Taxicab.Rank(a, b)) }
-func innerProduct(a, b []float32) float64         { return -negativeInnerProduct(a, b) }
-func negativeInnerProduct(a, b []float32) float64 { return float64(hnsw.InnerProduct.Rank(a, b)) }
+func l2Squared(a, b []float32) float64    { return float64(hnsw.Euclidean.RawDistance(a, b)) }
+func l2Distance(a, b []float32) float64   { return math.Sqrt(l2Squared(a, b)) }
+func l1Distance(a, b []float32) float64   { return float64(hnsw.Taxicab.RawDistance(a, b)) }
+func innerProduct(a, b []float32) float64 { return -negativeInnerProduct(a, b) }
+func negativeInnerProduct(a, b []float32) float64 {
+	return float64(hnsw.InnerProduct.RawDistance(a, b))
+}
 
 // cosineDistance returns NaN if a vector is zero.
 func cosineDistance(a, b []float32) float64 {

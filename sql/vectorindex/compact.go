@@ -9,18 +9,18 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
-// laneAttempts is how often Settle tries to close a lane.
+// laneAttempts is how often Compact tries to close a lane.
 const laneAttempts = 6
 
-// Settle folds the log of an index and merges its segments as far as possible. It leaves the lanes of long transactions. The
+// Compact flushes the log of an index and merges its segments as far as possible. It skips the lanes of long transactions. The
 // backfill of the index must be complete.
-func (s *Store) Settle(ctx context.Context, ix *Index) error {
+func (s *Store) Compact(ctx context.Context, ix *Index) error {
 	empty, err := s.logIsEmpty(ctx, ix)
 	if !empty && err == nil {
-		err = s.foldAll(ctx, ix)
+		err = s.flushAll(ctx, ix)
 	}
 	if err == nil {
-		err = s.repeat(ctx, ix.lockKey(mergeLock), func() (bool, error) { return s.merge(ctx, ix, true) })
+		err = s.repeatWithLock(ctx, ix.lockKey(mergeLock), func() (bool, error) { return s.merge(ctx, ix, true) })
 	}
 	if errors.Is(err, errGone) {
 		return nil
@@ -38,18 +38,18 @@ func (s *Store) logIsEmpty(ctx context.Context, ix *Index) (bool, error) {
 	return entries.Count == 0, err
 }
 
-func (s *Store) foldAll(ctx context.Context, ix *Index) error {
+func (s *Store) flushAll(ctx context.Context, ix *Index) error {
 	if err := kv.Sleep(ctx, s.cfg.Clock.MaxOffset()); err != nil { // until the present is a safe time
 		return err
 	}
-	f := fold{end: s.safeTime(), bytesMin: 1, workers: runtime.GOMAXPROCS(0)}
+	f := flush{end: s.safeTime(), bytesMin: 1, workers: runtime.GOMAXPROCS(0)}
 	for attempt := 1; ; attempt++ {
 		all, err := f.closeLanes(ctx, s, ix.indexID)
 		if err != nil {
 			return err
 		}
 		if all || attempt == laneAttempts {
-			return s.repeat(ctx, ix.lockKey(foldLock), func() (bool, error) { return f.run(ctx, s, ix) })
+			return s.repeatWithLock(ctx, ix.lockKey(flushLock), func() (bool, error) { return f.run(ctx, s, ix) })
 		}
 		if err := kv.Sleep(ctx, workPause); err != nil {
 			return err
@@ -57,9 +57,9 @@ func (s *Store) foldAll(ctx context.Context, ix *Index) error {
 	}
 }
 
-// repeat waits for a lock, and then calls step until it has no more work.
-func (s *Store) repeat(ctx context.Context, lock []byte, step func() (more bool, err error)) error {
-	return s.locked(ctx, lock, forever, func() error {
+// repeatWithLock waits for a lock, and then calls step until it has no more work.
+func (s *Store) repeatWithLock(ctx context.Context, lock []byte, step func() (more bool, err error)) error {
+	return s.withLock(ctx, lock, noTimeout, func() error {
 		for {
 			// After errBusy, the next step reads what the other node has committed.
 			if more, err := step(); !errors.Is(err, errBusy) && (!more || err != nil) {

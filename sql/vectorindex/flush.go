@@ -13,28 +13,28 @@ import (
 )
 
 const (
-	// foldBytesMin is the size of a log that is worth a segment. A search reads a shorter one quickly.
-	foldBytesMin = 16 << 10
-	// If more than 1/stalePart of the nodes are stale, all segments become doubtful.
-	stalePart = 5
-	// keyBytes is the memory of a key in a list, without its bytes.
-	keyBytes = 32
+	// flushBytesMin is the size of a log that is worth a segment. A search reads a shorter one quickly.
+	flushBytesMin = 16 << 10
+	// If more than 1/staleDivisor of the nodes are stale, all segments need a check.
+	staleDivisor = 5
+	// keyOverheadBytes is the memory of a key in a list, without its bytes.
+	keyOverheadBytes = 32
 )
 
 // safeTime returns a time that is in the past on all nodes.
 func (s *Store) safeTime() hlc.Timestamp { return s.cfg.DB.Now().Add(-s.cfg.Clock.MaxOffset()) }
 
-// closeLanes finds out which further lanes are closed, and reports whether all are.
-func (f *fold) closeLanes(ctx context.Context, s *Store, id indexID) (all bool, err error) {
+// closeLanes tries to take the lock of each lane that is not closed yet. It reports whether all lanes are closed now.
+func (f *flush) closeLanes(ctx context.Context, s *Store, id indexID) (all bool, err error) {
 	for lane, closed := range f.closed {
 		if closed {
 			continue
 		}
-		patience := briefly
-		if now := s.cfg.DB.Now(); lane == laneAt(now) || lane == laneAt(now.Add(briefly)) {
-			patience = noWait // new writers would queue behind this request
+		timeout := shortWait
+		if now := s.cfg.DB.Now(); lane == laneAt(now) || lane == laneAt(now.Add(shortWait)) {
+			timeout = noWait // new writers would queue behind this request
 		}
-		err := s.locked(ctx, id.lockKey(lane), patience, func() error { return nil })
+		err := s.withLock(ctx, id.lockKey(lane), timeout, func() error { return nil })
 		if err != nil && !errors.Is(err, errBusy) {
 			return false, err
 		}
@@ -43,10 +43,10 @@ func (f *fold) closeLanes(ctx context.Context, s *Store, id indexID) (all bool, 
 	return !slices.Contains(f.closed[:], false), nil
 }
 
-// foldInBackground folds the log of an index if it is long enough. It asks for another call until it has seen the write at the time
-// written.
-func (s *Store) foldInBackground(ctx context.Context, id indexID, written hlc.Timestamp) (again bool, err error) {
-	f := fold{end: s.safeTime(), bytesMin: foldBytesMin, workers: backgroundWorkers(), lockTimeout: commitPatience}
+// flushInBackground flushes the log of an index if it is long enough. written is the time of the latest write through this
+// node. again is true until a flush has covered this time in all lanes.
+func (s *Store) flushInBackground(ctx context.Context, id indexID, written hlc.Timestamp) (again bool, err error) {
+	f := flush{end: s.safeTime(), bytesMin: flushBytesMin, workers: backgroundWorkers(), lockTimeout: commitLockTimeout}
 	allClosed, err := f.closeLanes(ctx, s, id)
 	if err != nil {
 		return false, err
@@ -59,17 +59,17 @@ func (s *Store) foldInBackground(ctx context.Context, id indexID, written hlc.Ti
 	if err := s.checkUnlocked(ctx, id); err != nil {
 		return again, err
 	}
-	return again, s.locked(ctx, id.lockKey(foldLock), briefly, func() error {
+	return again, s.withLock(ctx, id.lockKey(flushLock), shortWait, func() error {
 		more, err := f.run(ctx, s, Of(t, x))
 		if more {
-			s.folds.add(id, 0)
+			s.flushes.add(id, 0)
 		}
 		return err
 	})
 }
 
-// fold moves the entries of the closed lanes up to the time end into a segment, if they have at least bytesMin.
-type fold struct {
+// flush moves the entries of the closed lanes up to the time end into a segment, if they have at least bytesMin.
+type flush struct {
 	// end is a result of safeTime. No transaction will commit an entry with an earlier time in a closed lane.
 	end    hlc.Timestamp
 	closed [lanes]bool
@@ -78,15 +78,15 @@ type fold struct {
 	lockTimeout       time.Duration
 
 	draft *draft
-	// floors are the new floors. keys are those of the entries below them, which have the size bytes. removals counts the entries
-	// without a vector.
+	// floors are the new floors. keys has the keys of the entries below them, and bytes the total size of these entries. removals
+	// counts those without a vector.
 	floors          [lanes][]byte
 	keys            [][]byte
 	bytes, removals int
 }
 
-// run makes the fold. It returns more = true if the segment was full before the end.
-func (f *fold) run(ctx context.Context, s *Store, ix *Index) (more bool, err error) {
+// run performs the flush. It returns more = true if the segment was full before the end.
+func (f *flush) run(ctx context.Context, s *Store, ix *Index) (more bool, err error) {
 	before, _, err := s.snapshot(ctx, ix)
 	if err != nil {
 		return false, err
@@ -122,7 +122,7 @@ func (f *fold) run(ctx context.Context, s *Store, ix *Index) (more bool, err err
 
 // readPage adds the next entries of a lane to the draft, and raises the lane's floor. Each page has its own transaction. It sees
 // all entries of the closed part, even those whose writers had a faster clock.
-func (f *fold) readPage(ctx context.Context, lane int, end []byte) error {
+func (f *flush) readPage(ctx context.Context, lane int, end []byte) error {
 	ix := f.draft.ix
 	var page kv.Rows
 	var resume []byte
@@ -140,7 +140,8 @@ func (f *fold) readPage(ctx context.Context, lane int, end []byte) error {
 		if !ok {
 			break
 		}
-		if pos = next; f.draft.full() {
+		pos = next
+		if f.draft.full() {
 			resume = bytes.Clone(key)
 			break
 		}
@@ -148,18 +149,19 @@ func (f *fold) readPage(ctx context.Context, lane int, end []byte) error {
 			return err
 		}
 	}
-	if f.floors[lane] = end; resume != nil {
+	f.floors[lane] = end
+	if resume != nil {
 		f.floors[lane] = resume[prefix:]
 	}
 	return nil
 }
 
-func (f *fold) add(decoder *logDecoder, key, value []byte) error {
+func (f *flush) add(decoder *logDecoder, key, value []byte) error {
 	e, err := decoder.decode(key, value)
 	if err != nil {
 		return err
 	}
-	if err := f.draft.need(keyBytes + len(key)); err != nil {
+	if err := f.draft.reserve(keyOverheadBytes + len(key)); err != nil {
 		return err
 	}
 	f.keys, f.bytes = append(f.keys, bytes.Clone(key)), f.bytes+len(key)+len(value)
@@ -170,13 +172,13 @@ func (f *fold) add(decoder *logDecoder, key, value []byte) error {
 	return f.draft.add(e)
 }
 
-// countStale notes that nodes have become stale. Nobody knows their segments.
+// countStale records that n nodes have become stale. Their segments are unknown, so too many stale nodes mark all for a check.
 func (m *manifest) countStale(n int) {
 	m.stale += n
-	if nodes, _ := total(m.segments); m.stale*stalePart > nodes {
+	if nodes, _ := total(m.segments); m.stale*staleDivisor > nodes {
 		m.stale = 0
 		for i := range m.segments {
-			m.segments[i].doubtful = true
+			m.segments[i].needsCheck = true
 		}
 	}
 }
