@@ -128,8 +128,7 @@ func (c *cluster) placementInput() (placement.Config, []placement.Store) {
 // CheckPlacement implements schemachange.Placer.
 func (c *cluster) CheckPlacement(ctx context.Context, p, cluster schemachange.Placement) error {
 	if !c.version.Active(clusterversion.Placement) {
-		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "placement policies need a finalised upgrade").
-			WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+		return sqlstate.NotFinalized("placement policies need a finalised upgrade")
 	}
 	policy, err := placement.ParsePolicy(placement.PolicyText(p))
 	if err != nil {

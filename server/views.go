@@ -84,7 +84,7 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 				types.NewInt(r.Bytes), types.NewInt(r.Keys), types.NewInt(r.Intents), types.NewInt(int64(r.Locks)),
 				types.NewFloat(r.QPS), types.NewInt(int64(r.Generation)), textOrNull(r.Error),
 				types.NewFloat(r.Load), textOrNull(r.LastChange), types.NewString(namer.Name(r.Start)), types.NewString(namer.Name(r.End)),
-				textArray(tablesBetween(tables, r.Start, r.End)),
+				types.NewTextArray(tablesBetween(tables, r.Start, r.End)),
 			})
 			if err != nil {
 				return err
@@ -132,14 +132,6 @@ func timeOrNull(ts hlc.Timestamp) types.Datum {
 		return types.Null
 	}
 	return types.NewInt(types.TimestampFromTime(ts.Time()))
-}
-
-func textArray(texts []string) types.Datum {
-	elems := make([]types.Datum, len(texts))
-	for i, s := range texts {
-		elems[i] = types.NewString(s)
-	}
-	return types.NewArrayDatum(types.NewArray(types.Text, elems))
 }
 
 func nodeArray(nodes []keys.NodeID) types.Datum {

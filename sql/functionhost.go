@@ -133,11 +133,7 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 		if !ok {
 			return types.Null, nil
 		}
-		elems := make([]types.Datum, len(names))
-		for i, n := range names {
-			elems[i] = types.NewString(n)
-		}
-		return types.NewArrayDatum(types.NewArray(types.Text, elems)), nil
+		return types.NewTextArray(names), nil
 	},
 	"pg_is_in_recovery": func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
 		return types.False, nil

@@ -56,8 +56,7 @@ func (s *Session) requestReload(ec *expr.EvalContext, _ []types.Datum) (types.Da
 		return types.Null, sqlstate.New(sqlstate.ActiveSQLTransaction, "pg_reload_conf cannot run in a transaction that has changed the catalog").
 			WithHint("Commit ALTER SYSTEM first.")
 	case !s.srv.cfg.ClusterVersion.Active(clusterversion.Monitoring):
-		return types.Null, sqlstate.New(sqlstate.ObjectNotInPrereqState, "pg_reload_conf needs a finalised upgrade").
-			WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+		return types.Null, sqlstate.NotFinalized("pg_reload_conf needs a finalised upgrade")
 	}
 	req := SignalRequest{Reload: true}
 	s.srv.Signal(req)
@@ -164,8 +163,7 @@ func (s *schemaSession) Setting(stmt *ast.AlterSetting) (name, value string, err
 		return name, "", nil
 	}
 	if f, ok := featureOfSetting(name); ok && !s.srv.cfg.ClusterVersion.Active(f) {
-		return "", "", sqlstate.New(sqlstate.ObjectNotInPrereqState, "changing %s needs a finalised upgrade", strings.ToLower(name)).
-			WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+		return "", "", sqlstate.NotFinalized("changing %s needs a finalised upgrade", strings.ToLower(name))
 	}
 	if v, ok := settings.Lookup(name); ok && v.System && !stmt.System {
 		return "", "", v.Writable()

@@ -38,10 +38,8 @@ type ExtensionDictionary struct {
 
 // Templates returns the text search templates of the extension.
 func (e *Extension) Templates() []*language.Template {
-	for i := range available {
-		if available[i].Name == e.Name {
-			return available[i].Templates
-		}
+	if a := FindAvailableExtension(e.Name); a != nil {
+		return a.Templates
 	}
 	return nil
 }
@@ -60,7 +58,17 @@ func RegisterExtension(a AvailableExtension) {
 // AvailableExtensions returns the supported extensions in the order of their names. The caller must not change them.
 func AvailableExtensions() []AvailableExtension { return available }
 
-// extensionWithView returns the name of the extension whose schema also has a view of pg_catalog, or "".
+// FindAvailableExtension returns the supported extension with a name, or nil. The caller must not change it.
+func FindAvailableExtension(name string) *AvailableExtension {
+	for i := range available {
+		if available[i].Name == name {
+			return &available[i]
+		}
+	}
+	return nil
+}
+
+// extensionWithView returns the name of the extension that makes a view of pg_catalog visible in its own schema too, or "".
 func extensionWithView(view string) string {
 	for i := range available {
 		if slices.Contains(available[i].Views, view) {
@@ -81,9 +89,8 @@ func IsBuiltinExtension(name string) bool {
 
 // Requires reports whether e needs the extension other.
 func (e *Extension) Requires(other *Extension) bool {
-	return e.Database == other.Database && slices.ContainsFunc(available, func(a AvailableExtension) bool {
-		return a.Name == e.Name && slices.Contains(a.Requires, other.Name)
-	})
+	a := FindAvailableExtension(e.Name)
+	return e.Database == other.Database && a != nil && slices.Contains(a.Requires, other.Name)
 }
 
 // DescKind returns KindExtension.

@@ -316,6 +316,9 @@ const (
 // Vector reports whether the index finds the nearest vectors (package vectorindex).
 func (x *Index) Vector() bool { return x.Method == MethodHNSW || x.Method == MethodIVFFlat }
 
+// StoredAsBTree reports whether the index has an entry for each row, whose key begins with the values of the index columns.
+func (x *Index) StoredAsBTree() bool { return !x.Inverted() && !x.Vector() }
+
 // Uses reports whether the index depends on a column.
 func (x *Index) Uses(num AttNum) bool {
 	return slices.ContainsFunc(x.Columns, func(c IndexColumn) bool {
@@ -326,7 +329,7 @@ func (x *Index) Uses(num AttNum) bool {
 // Inverted reports whether the index has an entry for each key in a row's value instead of one entry for each row (package
 // inverted).
 func (x *Index) Inverted() bool {
-	// GiST indexes of only documents and trigrams are older than the field InvertedGiST.
+	// Earlier releases have stored GiST indexes of documents and trigrams as inverted indexes, without setting InvertedGiST.
 	return x.Method == MethodGIN || x.InvertedGiST || x.Method == MethodGiST && !slices.ContainsFunc(x.Columns, func(c IndexColumn) bool {
 		return c.Type.Basic().OID != types.OIDTSVector && c.OpClass != "gist_trgm_ops"
 	})

@@ -664,7 +664,7 @@ func (q *fkQueue) indexFor(parent, child *catalog.Table, fk *catalog.ForeignKey,
 	}
 	codec := codecOf(child)
 	for x := range child.AllIndexes {
-		if !x.State.Readable() || x.Predicate != nil || x.Inverted() || x.Vector() || len(x.Columns) < len(fk.Columns) {
+		if !x.State.Readable() || x.Predicate != nil || !x.StoredAsBTree() || len(x.Columns) < len(fk.Columns) {
 			continue
 		}
 		prefix := []byte(keys.IndexPrefix(nil, uint32(child.ID), x.ID))

@@ -54,15 +54,9 @@ type keyEntry struct{ key, value []byte }
 
 // keyEntries returns the entries of a row in inverted index i, in the order of their keys.
 func (w *writer) keyEntries(i int, row types.Row) ([]keyEntry, error) {
-	if row == nil {
-		return nil, nil
-	}
-	if ok, err := w.entryWanted(i, row); !ok || err != nil {
-		return nil, err
-	}
 	var buf [8]types.Datum
-	values, err := w.keyValues(i, row, buf[:0])
-	if err != nil {
+	values, err := w.indexedValues(i, row, buf[:0])
+	if values == nil || err != nil {
 		return nil, err
 	}
 	x := &w.t.Indexes[i]

@@ -80,14 +80,8 @@ func (w *writer) updateSides(i int, old, row types.Row) error {
 }
 
 func (w *writer) sideEntries(i int, row types.Row) (entries [][]byte, value []byte, err error) {
-	if row == nil {
-		return nil, nil, nil
-	}
-	if ok, err := w.entryWanted(i, row); !ok || err != nil {
-		return nil, nil, err
-	}
-	values, err := w.keyValues(i, row, nil)
-	if err != nil {
+	values, err := w.indexedValues(i, row, nil)
+	if values == nil || err != nil {
 		return nil, nil, err
 	}
 	return w.codec.SideEntries(&w.t.Indexes[i], values, row)

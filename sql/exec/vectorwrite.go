@@ -35,14 +35,8 @@ func (w *writer) updateVector(i int, old, row types.Row) error {
 
 // vectorEntry returns the entry of a row in vector index i. It is the zero Entry if the row has none.
 func (w *writer) vectorEntry(i int, row types.Row) (none vectorindex.Entry, err error) {
-	if row == nil {
-		return none, nil
-	}
-	if ok, err := w.entryWanted(i, row); !ok || err != nil {
-		return none, err
-	}
-	values, err := w.keyValues(i, row, nil)
-	if err != nil {
+	values, err := w.indexedValues(i, row, nil)
+	if values == nil || err != nil {
 		return none, err
 	}
 	key, err := w.codec.appendRowKey(nil, row)

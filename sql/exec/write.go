@@ -372,6 +372,17 @@ func (w *writer) entry(i int, row types.Row) (key, value []byte, exclusive, ok b
 	return key, value, exclusive, true, err
 }
 
+// indexedValues is like keyValues, but returns nil if row is nil or has no entries in index i.
+func (w *writer) indexedValues(i int, row types.Row, buf []types.Datum) ([]types.Datum, error) {
+	if row == nil {
+		return nil, nil
+	}
+	if ok, err := w.entryWanted(i, row); !ok || err != nil {
+		return nil, err
+	}
+	return w.keyValues(i, row, buf)
+}
+
 // uniqueKey is a key that must not exist, with the index that requires it.
 type uniqueKey struct {
 	key   []byte
@@ -554,7 +565,7 @@ func (w *writer) putRow(row types.Row) error {
 		if !w.t.Indexes[i].State.WritesInserts() {
 			continue
 		}
-		if x := &w.t.Indexes[i]; x.Inverted() || x.Vector() {
+		if !w.t.Indexes[i].StoredAsBTree() {
 			if err := w.updateEntry(i, nil, row); err != nil {
 				return err
 			}
@@ -603,7 +614,7 @@ func (w *writer) deleteRow(row types.Row, rowKey []byte) error {
 		return err
 	}
 	for i := range w.t.Indexes {
-		if x := &w.t.Indexes[i]; x.Inverted() || x.Vector() {
+		if !w.t.Indexes[i].StoredAsBTree() {
 			if err := w.updateEntry(i, row, nil); err != nil {
 				return err
 			}

@@ -63,8 +63,7 @@ func (r *Runner) CheckVersion(kind Kind) error {
 	if r.cfg.Version.Active(clusterversion.Jobs) {
 		return nil
 	}
-	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "a %s needs a finalised upgrade", kind).
-		WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+	return sqlstate.NotFinalized("a %s needs a finalised upgrade", kind)
 }
 
 func (r *Runner) newJob(ctx context.Context, spec Spec) (*Job, error) {

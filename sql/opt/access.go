@@ -351,7 +351,7 @@ func covers(t *catalog.Table, x *catalog.Index, rel *plan.Relation, need plan.Co
 // matchIndex returns the path with the tightest bounds on an index. It returns nil if the index cannot be used, as for an
 // inverted index, which invertedPath handles.
 func (o *optimizer) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sarg) *path {
-	if x.Inverted() || x.Vector() {
+	if !x.StoredAsBTree() {
 		return nil
 	}
 	t := rel.Table

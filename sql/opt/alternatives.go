@@ -173,7 +173,7 @@ func (o *optimizer) scanAll(n *plan.Scan, conds []expr.Expr, req *request) []*ph
 
 // keyOrder returns the order of an index up to the first column that is not in keys.
 func (o *optimizer) keyOrder(rel *plan.Relation, x *catalog.Index, keys plan.ColSet) []plan.SortKey {
-	if x.Inverted() || x.Vector() {
+	if !x.StoredAsBTree() {
 		return nil
 	}
 	var order []plan.SortKey

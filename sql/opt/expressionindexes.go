@@ -26,7 +26,7 @@ func (o *optimizer) indexedExprs(rel *plan.Relation) map[string]indexedExpr {
 	var m map[string]indexedExpr
 	for x := range rel.Table.AllIndexes {
 		for i, e := range rel.IndexExprs[x.ID] {
-			if e == nil || x.Inverted() || x.Vector() {
+			if e == nil || !x.StoredAsBTree() {
 				continue
 			}
 			key := plan.ExprKey(stripRelabel(e))

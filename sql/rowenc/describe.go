@@ -16,7 +16,7 @@ import (
 // of key.
 func (c *Codec) KeyDatum(x *catalog.Index, i int, key []byte) (d types.Datum, ok bool) {
 	l := c.index(x)
-	if !bytes.HasPrefix(key, l.prefix) || x.Inverted() || x.Vector() || i >= len(l.cols) || !l.cols[i].kind.exact() {
+	if !bytes.HasPrefix(key, l.prefix) || !x.StoredAsBTree() || i >= len(l.cols) || !l.cols[i].kind.exact() {
 		return types.Null, false
 	}
 	d, err := l.keyColumn(key, i, 0)
@@ -37,7 +37,7 @@ type KeyValue struct {
 func (c *Codec) KeyValues(x *catalog.Index, key []byte) (values []KeyValue, rest bool) {
 	l := c.index(x)
 	key, ok := bytes.CutPrefix(key, l.prefix)
-	if !ok || x.Inverted() || x.Vector() {
+	if !ok || !x.StoredAsBTree() {
 		return nil, len(key) > 0
 	}
 	cols := l.cols

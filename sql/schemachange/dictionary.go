@@ -28,8 +28,7 @@ func (x *statement) newTextSearchDict(options []ast.Option) (catalog.Descriptor,
 			return nil, err
 		}
 		if t != language.Simple && t != language.Snowball && x.dictionaryEdition() == language.FirstEdition {
-			return nil, sqlstate.New(sqlstate.ObjectNotInPrereqState, "text search template %q needs a finalised upgrade", t.Name).
-				WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+			return nil, sqlstate.NotFinalized("text search template %q needs a finalised upgrade", t.Name)
 		}
 		d.Template, d.TemplateExtension = catalog.ID(t.OID), extension
 	}

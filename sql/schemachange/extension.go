@@ -12,14 +12,12 @@ import (
 
 // createExtension executes CREATE EXTENSION.
 func (x *statement) createExtension(stmt *ast.CreateExtension) error {
-	i := slices.IndexFunc(catalog.AvailableExtensions(), func(a catalog.AvailableExtension) bool { return a.Name == stmt.Name })
-	if i < 0 {
+	available := catalog.FindAvailableExtension(stmt.Name)
+	if available == nil {
 		return sqlstate.Unsupported("extension %q", stmt.Name)
 	}
-	available := &catalog.AvailableExtensions()[i]
 	if !x.e.cfg.Version.Active(available.Since) {
-		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "extension %q needs a finalised upgrade", stmt.Name).
-			WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+		return sqlstate.NotFinalized("extension %q needs a finalised upgrade", stmt.Name)
 	}
 	e := &catalog.Extension{Release: available.Release,
 		Header: catalog.Header{Name: stmt.Name, Database: x.coll.Path.Database, Owner: x.s.UserID(), Comment: available.Comment}}

@@ -17,8 +17,7 @@ import (
 // createPublication executes CREATE PUBLICATION.
 func (x *statement) createPublication(stmt *ast.CreatePublication) error {
 	if !x.e.cfg.Version.Active(clusterversion.LogicalReplication) {
-		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "publications need a finalised upgrade").
-			WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+		return sqlstate.NotFinalized("publications need a finalised upgrade")
 	}
 	db := x.coll.CurrentDatabase()
 	if err := x.require(db, catalog.PrivCreate); err != nil {

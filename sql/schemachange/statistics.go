@@ -104,8 +104,7 @@ func (x *statement) createStatistics(stmt *ast.CreateStatistics) error {
 // addStatisticsExpr adds an expression to s. combined means that s has further columns or expressions.
 func (x *statement) addStatisticsExpr(t *catalog.Table, s *catalog.Statistics, e ast.Expr, combined bool) error {
 	if !x.e.cfg.Version.Active(clusterversion.Extensions) {
-		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "statistics of an expression need a finalised upgrade").
-			WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+		return sqlstate.NotFinalized("statistics of an expression need a finalised upgrade")
 	}
 	bound, err := x.bindOver(t, "statistics expressions", e)
 	if err != nil {

@@ -111,8 +111,7 @@ func (x *statement) checkStaleness(options []catalog.Param) error {
 		!slices.ContainsFunc(options, func(o catalog.Param) bool { return o.Name == settings.StalenessOption }) {
 		return nil
 	}
-	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "parameter %q needs a finalised upgrade", settings.StalenessOption).
-		WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+	return sqlstate.NotFinalized("parameter %q needs a finalised upgrade", settings.StalenessOption)
 }
 
 // alteredOptions returns the options after SET or RESET.

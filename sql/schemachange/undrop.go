@@ -123,8 +123,7 @@ func (e *Executor) LastVersion(ctx context.Context, d catalog.Descriptor, at hlc
 // undrop executes UNDROP TABLE.
 func (x *statement) undrop(stmt *ast.Undrop) error {
 	if !x.e.cfg.Version.Active(clusterversion.Undrop) {
-		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "UNDROP TABLE needs a finalised upgrade").
-			WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+		return sqlstate.NotFinalized("UNDROP TABLE needs a finalised upgrade")
 	}
 	found, err := x.findDropped(stmt.Name)
 	if err != nil {

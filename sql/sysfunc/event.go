@@ -66,7 +66,7 @@ func (f Functions) DroppedObjects(ec *expr.EvalContext) (rows []types.Row, err e
 		rows = append(rows, types.Row{
 			types.NewOID(types.OID(class.ID)), types.NewOID(types.OID(d.ID)), types.NewInt(int64(d.Column)),
 			types.NewBool(d.Original), types.NewBool(d.Normal), types.NewBool(d.Temporary),
-			textDatum(o.kind), schema, name, textDatum(o.text), textArray(o.names), textArray(o.args),
+			textDatum(o.kind), schema, name, textDatum(o.text), types.NewTextArray(o.names), types.NewTextArray(o.args),
 		})
 	}
 	return rows, nil

@@ -425,19 +425,11 @@ func (c *call) identifyAsAddress() (types.Datum, error) {
 	}
 	names, args := null, null
 	if o.text != "" {
-		names, args = textArray(o.names), textArray(o.args)
+		names, args = types.NewTextArray(o.names), types.NewTextArray(o.args)
 	}
 	r := &types.Record{}
 	r.Append("type", types.Text, textDatum(o.kind))
 	r.Append("object_names", types.TextArray, names)
 	r.Append("object_args", types.TextArray, args)
 	return types.NewRecordDatum(r), nil
-}
-
-func textArray(texts []string) types.Datum {
-	elems := make([]types.Datum, len(texts))
-	for i, t := range texts {
-		elems[i] = textDatum(t)
-	}
-	return types.NewArrayDatum(types.NewArray(types.Text, elems))
 }

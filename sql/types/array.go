@@ -32,6 +32,15 @@ func NewArray(elem *T, elems []Datum) *Array {
 	return a
 }
 
+// NewTextArray returns a value of the type text[].
+func NewTextArray(texts []string) Datum {
+	elems := make([]Datum, len(texts))
+	for i, s := range texts {
+		elems[i] = NewString(s)
+	}
+	return NewArrayDatum(NewArray(Text, elems))
+}
+
 // NewVector returns an int2vector or oidvector, whose first subscript is 0.
 func NewVector(elem *T, elems []Datum) *Array {
 	return &Array{Elem: elem, Elems: elems, Dims: []ArrayDim{{Len: int32(len(elems)), Lower: 0}}}

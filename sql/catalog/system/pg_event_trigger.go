@@ -14,11 +14,7 @@ func pgEventTrigger(r *reader) error {
 		r.set("evtfoid", oid(g.Function))
 		r.set("evtenabled", char(g.Firing.Code()))
 		if g.Tags != nil {
-			tags := make([]types.Datum, len(g.Tags))
-			for i, t := range g.Tags {
-				tags[i] = text(t)
-			}
-			r.set("evttags", types.NewArrayDatum(types.NewArray(types.Text, tags)))
+			r.set("evttags", types.NewTextArray(g.Tags))
 		}
 		return r.emit()
 	})

@@ -85,12 +85,12 @@ func StatisticsExprs(ctx context.Context, c *catalog.Collection, d Definer, id c
 	if !ok || t.StatisticsByOID(id) == nil {
 		return types.Null
 	}
-	var texts []types.Datum
+	var texts []string
 	for _, e := range t.StatisticsByOID(id).Exprs {
-		texts = append(texts, text(d.Expr(ctx, c, t, e.SQL, nil, false)))
+		texts = append(texts, d.Expr(ctx, c, t, e.SQL, nil, false))
 	}
 	if texts == nil {
 		return types.Null
 	}
-	return types.NewArrayDatum(types.NewArray(types.Text, texts))
+	return types.NewTextArray(texts)
 }

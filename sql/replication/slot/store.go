@@ -41,8 +41,7 @@ func (st *Store) Available() error {
 	if st.Version.Active(clusterversion.LogicalReplication) {
 		return nil
 	}
-	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "replication slots need a finalised upgrade").
-		WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+	return sqlstate.NotFinalized("replication slots need a finalised upgrade")
 }
 
 // Create stores a slot with the name, plug-in and database of s at a position. A temporary slot has a lease for the session pid.
