@@ -1,0 +1,197 @@
+package exec
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// This file turns the bounds of a scan into spans of keys. rangesearch.go has the searches for ranges and networks.
+
+// spans returns the ranges of an index that satisfy the bounds, in key order.
+func (r *run) spans(t *catalog.Table, x *catalog.Index, b *plan.Bounds, dst []span) ([]span, error) {
+	prefix := keys.IndexPrefix(nil, uint32(t.ID), x.ID)
+	codec := codecOf(t)
+	if b == nil {
+		return append(dst, span{prefix, codec.EntriesEnd(x)}), nil
+	}
+	if b.Keys != nil {
+		return r.searchSpans(t, x, b.Keys.Parts, dst)
+	}
+	heads := [][]byte{prefix}
+	for i, part := range b.Prefix {
+		values, err := r.alternatives(part)
+		if err != nil {
+			return nil, err
+		}
+		if b.Ctid {
+			heads = heads[:0]
+			for _, v := range values {
+				heads = append(heads, codec.AppendTidKey(nil, v))
+			}
+			break
+		}
+		next := make([][]byte, 0, len(heads)*len(values))
+		for _, v := range values {
+			if outOfRange(x.Columns[i].Type, t, x.Columns[i].Num, v) != 0 {
+				continue // no row can have this value
+			}
+			for _, h := range heads {
+				next = append(next, codec.appendKey(h[:len(h):len(h)], x, i, v))
+			}
+		}
+		heads = next
+	}
+	if len(heads) > 1 {
+		slices.SortFunc(heads, bytes.Compare)
+		heads = slices.CompactFunc(heads, bytes.Equal)
+	}
+	col := len(b.Prefix)
+	if b.Ctid || x == &t.Primary && col == len(x.Columns) {
+		for _, h := range heads {
+			dst = append(dst, span{start: h})
+		}
+		return dst, nil
+	}
+	if b.Lower == nil && b.Upper == nil {
+		for _, h := range heads {
+			dst = append(dst, span{h, keys.PrefixEnd(h)})
+		}
+		return dst, nil
+	}
+	var lower, upper types.Datum
+	var err error
+	if b.Lower != nil {
+		if lower, err = b.Lower.Expr.Eval(r.ec, nil); err != nil {
+			return nil, err
+		}
+		if lower.IsNull() {
+			return dst, nil
+		}
+	}
+	if b.Upper != nil {
+		if upper, err = b.Upper.Expr.Eval(r.ec, nil); err != nil {
+			return nil, err
+		}
+		if upper.IsNull() {
+			return dst, nil
+		}
+	}
+	// A bound outside the range of the column's type either excludes every row or has no effect.
+	lo, up := b.Lower, b.Upper
+	if lo != nil {
+		switch outOfRange(x.Columns[col].Type, t, x.Columns[col].Num, lower) {
+		case 1:
+			return dst, nil
+		case -1:
+			lo = nil
+		}
+	}
+	if up != nil {
+		switch outOfRange(x.Columns[col].Type, t, x.Columns[col].Num, upper) {
+		case -1:
+			return dst, nil
+		case 1:
+			up = nil
+		}
+	}
+	desc := x.Columns[col].Desc
+	for _, h := range heads {
+		// from and to are bounds in the order of values. For a descending column they are swapped, to be in the order of keys.
+		var from, to []byte
+		fromIncl, toIncl := true, true
+		if lo != nil {
+			from, fromIncl = codec.appendKey(h[:len(h):len(h)], x, col, lower), lo.Inclusive
+		}
+		if up != nil {
+			to, toIncl = codec.appendKey(h[:len(h):len(h)], x, col, upper), up.Inclusive
+		}
+		if desc {
+			from, to, fromIncl, toIncl = to, from, toIncl, fromIncl
+		}
+		null := codec.appendKey(h[:len(h):len(h)], x, col, types.Null)
+		sp := span{start: h, end: keys.PrefixEnd(h)}
+		if x.Columns[col].NullsFirst {
+			sp.start = keys.PrefixEnd(null)
+		} else {
+			sp.end = null
+		}
+		if from != nil {
+			sp.start = from
+			if !fromIncl {
+				sp.start = keys.PrefixEnd(from)
+			}
+		}
+		if to != nil {
+			sp.end = to
+			if toIncl {
+				sp.end = keys.PrefixEnd(to)
+			}
+		}
+		if bytes.Compare(sp.start, sp.end) < 0 {
+			dst = append(dst, sp)
+		}
+	}
+	return dst, nil
+}
+
+// outOfRange reports whether an integer is below (-1) or above (1) the range of the column's type. This can happen because a
+// comparison does not convert the value to the type of the column.
+func outOfRange(ct *types.T, t *catalog.Table, num catalog.AttNum, d types.Datum) int {
+	if d.Family() != types.FamInt {
+		return 0
+	}
+	if ct == nil {
+		ct = t.Column(num).Type
+	}
+	lo, hi := int64(-1<<63), int64(1<<63-1)
+	switch ct.Basic().OID {
+	case types.OIDInt2:
+		lo, hi = -1<<15, 1<<15-1
+	case types.OIDInt4:
+		lo, hi = -1<<31, 1<<31-1
+	}
+	switch x := d.Int(); {
+	case x < lo:
+		return -1
+	case x > hi:
+		return 1
+	}
+	return 0
+}
+
+// alternatives evaluates the values that a key column may have. For IS NULL, this is NULL. In other conditions, it omits NULLs,
+// which match nothing.
+func (r *run) alternatives(p plan.KeyPart) ([]types.Datum, error) {
+	if p.IsNull {
+		return []types.Datum{types.Null}, nil
+	}
+	if p.Array != nil {
+		d, err := p.Array.Eval(r.ec, nil)
+		if err != nil || d.IsNull() {
+			return nil, err
+		}
+		out := make([]types.Datum, 0, len(d.Array().Elems))
+		for _, e := range d.Array().Elems {
+			if !e.IsNull() {
+				out = append(out, e)
+			}
+		}
+		return out, nil
+	}
+	out := make([]types.Datum, 0, len(p.Values))
+	for _, v := range p.Values {
+		d, err := v.Eval(r.ec, nil)
+		if err != nil {
+			return nil, err
+		}
+		if !d.IsNull() {
+			out = append(out, d)
+		}
+	}
+	return out, nil
+}

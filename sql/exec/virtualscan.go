@@ -1,0 +1,104 @@
+package exec
+
+import (
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// virtualScanOp reads a virtual table. The table's generator adds one row at a time to a store.
+type virtualScanOp struct {
+	r      *run
+	n      *plan.PVirtualScan
+	store  *rowStore
+	reader storeReader
+	filled bool
+}
+
+func newVirtualScan(r *run, n *plan.PVirtualScan) *virtualScanOp {
+	return &virtualScanOp{r: r, n: n}
+}
+
+func (v *virtualScanOp) Open() error {
+	v.release()
+	v.filled = false
+	return nil
+}
+
+func (v *virtualScanOp) release() {
+	if v.store != nil {
+		v.store.reset()
+		v.store = nil
+	}
+}
+
+func (v *virtualScanOp) Close() { v.release() }
+
+func (v *virtualScanOp) fill() error {
+	v.store = newRowStore(v.n.Types(), v.r.c.Mem)
+	row := make(types.Row, len(v.n.Ords))
+	keep := func(full types.Row) error {
+		for i, ord := range v.n.Ords {
+			if row[i] = types.Null; ord < 0 {
+				row[i] = virtualColumn(v.n.Rel, ord, full)
+			} else {
+				row[i] = full[ord]
+			}
+		}
+		for _, c := range v.n.Filter {
+			d, err := c.Eval(v.r.ec, row)
+			if err != nil {
+				return err
+			}
+			if !d.Bool() {
+				return nil
+			}
+		}
+		return v.store.addRow(row)
+	}
+	switch rel := v.n.Rel.(type) {
+	case *catalog.Virtual:
+		var look catalog.Lookup
+		if v.n.Values != nil || v.n.Array != nil {
+			values, err := v.r.alternatives(plan.KeyPart{Values: v.n.Values, Array: v.n.Array})
+			if err != nil {
+				return err
+			}
+			look = catalog.Lookup{Active: true, Column: v.n.LookupOrd, Values: values}
+		}
+		env := v.r.c.Virtual
+		if env == nil {
+			return internalError("virtual table %s without an environment", rel.Name)
+		}
+		n := 0
+		return rel.Scan(v.r.ctx, env, look, func(full types.Row) error {
+			if n++; n&255 == 0 {
+				if err := v.r.canceled(); err != nil {
+					return err
+				}
+			}
+			return keep(full)
+		})
+	case *catalog.Sequence:
+		if v.r.c.SequenceRow == nil {
+			return internalError("no reader of sequences")
+		}
+		full, err := v.r.c.SequenceRow(v.r.ctx, rel)
+		if err != nil {
+			return err
+		}
+		return keep(full)
+	}
+	return internalError("cannot scan %s", v.n.Rel.Head().Name)
+}
+
+func (v *virtualScanOp) Next() (*types.Batch, error) {
+	if !v.filled {
+		v.filled = true
+		if err := v.fill(); err != nil {
+			return nil, err
+		}
+		v.reader = storeReader{s: v.store}
+	}
+	return v.reader.Next(), nil
+}

@@ -1,0 +1,285 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
+)
+
+// This file has the functions that traverse a physical plan.
+
+// Kids implements PhysNode.
+func (n *PInsteadOf) Kids() []PhysNode { return []PhysNode{n.Input} }
+
+// Kids implements PhysNode.
+func (n *PTableScan) Kids() []PhysNode { return nil }
+
+// Kids implements PhysNode.
+func (n *PVirtualScan) Kids() []PhysNode { return nil }
+
+// Kids implements PhysNode.
+func (n *PValues) Kids() []PhysNode { return nil }
+
+// Kids implements PhysNode.
+func (n *PFuncScan) Kids() []PhysNode { return nil }
+
+// Kids implements PhysNode.
+func (n *PFilter) Kids() []PhysNode { return []PhysNode{n.Input} }
+
+// Kids implements PhysNode.
+func (n *PProject) Kids() []PhysNode { return []PhysNode{n.Input} }
+
+// Kids implements PhysNode.
+func (n *PProjectSet) Kids() []PhysNode { return []PhysNode{n.Input} }
+
+// Kids implements PhysNode.
+func (n *PHashJoin) Kids() []PhysNode { return []PhysNode{n.Left, n.Right} }
+
+// Kids implements PhysNode.
+func (n *PMergeJoin) Kids() []PhysNode { return []PhysNode{n.Left, n.Right} }
+
+// Kids implements PhysNode.
+func (n *PNestLoop) Kids() []PhysNode { return []PhysNode{n.Left, n.Right} }
+
+// Kids implements PhysNode.
+func (n *PMemoize) Kids() []PhysNode { return []PhysNode{n.Input} }
+
+// Kids implements PhysNode.
+func (n *PLookupJoin) Kids() []PhysNode { return []PhysNode{n.Left} }
+
+// Kids implements PhysNode.
+func (n *PAggregate) Kids() []PhysNode { return []PhysNode{n.Input} }
+
+// Kids implements PhysNode.
+func (n *PSort) Kids() []PhysNode { return []PhysNode{n.Input} }
+
+// Kids implements PhysNode.
+func (n *PLimit) Kids() []PhysNode { return []PhysNode{n.Input} }
+
+// Kids implements PhysNode.
+func (n *PDistinct) Kids() []PhysNode { return []PhysNode{n.Input} }
+
+// Kids implements PhysNode.
+func (n *PAppend) Kids() []PhysNode { return n.Inputs }
+
+// Kids implements PhysNode.
+func (n *PSetOp) Kids() []PhysNode { return []PhysNode{n.Left, n.Right} }
+
+// Kids implements PhysNode.
+func (n *PWindow) Kids() []PhysNode { return []PhysNode{n.Input} }
+
+// Kids implements PhysNode.
+func (n *PCTEScan) Kids() []PhysNode { return nil }
+
+// Kids implements PhysNode.
+func (n *PWorkTable) Kids() []PhysNode { return nil }
+
+// Kids implements PhysNode.
+func (n *PLockRows) Kids() []PhysNode { return []PhysNode{n.Input} }
+
+// Kids implements PhysNode.
+func (n *PInsert) Kids() []PhysNode { return []PhysNode{n.Input} }
+
+// Kids implements PhysNode.
+func (n *PUpdate) Kids() []PhysNode { return []PhysNode{n.Input} }
+
+// Kids implements PhysNode.
+func (n *PDelete) Kids() []PhysNode { return []PhysNode{n.Input} }
+
+// EachPhysExpr calls fn for the expressions of a node, but not for those of its inputs.
+func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
+	each := func(es []expr.Expr) {
+		for _, e := range es {
+			if e != nil {
+				fn(e)
+			}
+		}
+	}
+	one := func(e expr.Expr) {
+		if e != nil {
+			fn(e)
+		}
+	}
+	agg := func(a *PAgg) {
+		each(a.Call.Args)
+		for _, o := range a.OrderBy {
+			fn(o.Expr)
+		}
+		one(a.Filter)
+	}
+	write := func(w *TableWrite) {
+		each(w.Returning)
+		for _, g := range w.Generated {
+			fn(g.Expr)
+		}
+		for _, c := range slices.Concat(w.Checks, w.RowChecks, w.ViewChecks) {
+			fn(c.Expr)
+		}
+	}
+	switch n := n.(type) {
+	case *PTableScan:
+		each(n.Filter)
+		if n.Bounds != nil {
+			for _, p := range n.Bounds.Prefix {
+				each(p.Values)
+				one(p.Array)
+			}
+			if n.Bounds.Lower != nil {
+				fn(n.Bounds.Lower.Expr)
+			}
+			if n.Bounds.Upper != nil {
+				fn(n.Bounds.Upper.Expr)
+			}
+			if n.Bounds.Near != nil {
+				fn(n.Bounds.Near.Distance)
+			}
+			if n.Bounds.Keys != nil {
+				n.Bounds.Keys.Map(func(e expr.Expr) expr.Expr { fn(e); return e })
+				each(n.Bounds.Answered)
+			}
+		}
+	case *PVirtualScan:
+		each(n.Filter)
+		each(n.Values)
+		one(n.Array)
+	case *PValues:
+		for _, r := range n.Rows {
+			each(r)
+		}
+	case *PFuncScan:
+		for _, f := range n.Funcs {
+			fn(f.Call)
+		}
+	case *PProjectSet:
+		for _, f := range n.Funcs {
+			fn(f.Call)
+		}
+	case *PFilter:
+		each(n.Conds)
+	case *PProject:
+		each(n.Exprs)
+	case *PHashJoin:
+		each(n.LeftKeys)
+		each(n.RightKeys)
+		each(n.On)
+	case *PMergeJoin:
+		each(n.LeftKeys)
+		each(n.RightKeys)
+		each(n.On)
+	case *PNestLoop:
+		each(n.On)
+	case *PMemoize:
+		each(n.Keys)
+	case *PLookupJoin:
+		each(n.Keys)
+		each(n.On)
+	case *PAppend:
+		if n.Prune != nil {
+			for _, c := range n.Prune.Conds {
+				each(c.Values)
+				one(c.Array)
+			}
+		}
+	case *PAggregate:
+		each(n.Keys)
+		for i := range n.Aggs {
+			agg(&n.Aggs[i])
+		}
+		each(n.Having)
+	case *PSort:
+		one(n.LimitCount)
+		one(n.LimitOffset)
+	case *PLimit:
+		one(n.Count)
+		one(n.Offset)
+	case *PWindow:
+		for _, f := range n.Funcs {
+			agg(f.Call)
+			one(f.Offset[0])
+			one(f.Offset[1])
+		}
+	case *PInsert:
+		write(&n.TableWrite)
+		if c := n.Conflict; c != nil {
+			for _, s := range c.Set {
+				fn(s.Expr)
+			}
+			one(c.Where)
+			for _, k := range slices.Concat(c.Using, c.RowChecks) {
+				fn(k.Expr)
+			}
+		}
+		for _, p := range n.Parts {
+			EachPhysExpr(p, fn)
+		}
+	case *PUpdate:
+		write(&n.TableWrite)
+		for _, s := range n.Set {
+			fn(s.Expr)
+		}
+		for _, p := range n.Parts {
+			EachPhysExpr(p, fn)
+		}
+	case *PDelete:
+		write(&n.TableWrite)
+		for _, p := range n.Parts {
+			EachPhysExpr(p, fn)
+		}
+	case *PMerge:
+		write(&n.TableWrite)
+		for _, e := range n.On {
+			fn(e)
+		}
+		for _, a := range n.Actions {
+			one(a.Cond)
+			for _, s := range a.Set {
+				fn(s.Expr)
+			}
+		}
+		for _, k := range slices.Concat(n.UpdateUsing, n.DeleteUsing, n.UpdateChecks) {
+			fn(k.Expr)
+		}
+		for _, p := range n.Parts {
+			EachPhysExpr(p, fn)
+		}
+	case *PInsteadOf:
+		write(&n.TableWrite)
+		for _, s := range n.Set {
+			fn(s.Expr)
+		}
+	}
+}
+
+// Repeatable reports whether a plan always returns the same result for the same outer values.
+func Repeatable(n PhysNode) bool {
+	ok := true
+	switch n := n.(type) {
+	case *PLockRows, *PWorkTable:
+		return false
+	case *PTableScan:
+		ok = n.Lock == nil
+	case *PLookupJoin:
+		ok = n.Lock == nil
+	case *PVirtualScan:
+		_, sequence := n.Rel.(*catalog.Sequence)
+		ok = !sequence
+	case *PCTEScan:
+		ok = !n.CTE.Correlated && n.CTE.WorkTables == nil
+	}
+	EachPhysExpr(n, func(e expr.Expr) {
+		expr.Walk(e, func(e expr.Expr) bool {
+			if f := expr.FunctionOf(e); f != nil {
+				ok = ok && f.Volatility != expr.Volatile
+			}
+			if q, isQuery := e.(*expr.Subquery); isQuery {
+				ok = ok && Repeatable(q.Plan.(*Subplan).Phys)
+			}
+			return ok
+		})
+	})
+	for _, k := range n.Kids() {
+		ok = ok && Repeatable(k)
+	}
+	return ok
+}
