@@ -450,7 +450,11 @@ func (s *Session) planKey(text string, declared []*types.T) planKey {
 // disabledMethods returns the methods that the enable_* settings switch off. Index scans are disabled only if bitmap scans are
 // off too, because PostgreSQL would use a bitmap scan instead. Vector indexes have no bitmap scans.
 func disabledMethods(p settings.Planner) opt.Methods {
-	return opt.Methods{HashJoin: p.NoHashJoin, Memoize: p.NoMemoize, MergeJoin: p.NoMergeJoin, NestLoop: p.NoNestLoop, IndexScan: p.NoIndexScan && p.NoBitmapScan, BitmapScan: p.NoBitmapScan, VectorScan: p.NoIndexScan, SeqScan: p.NoSeqScan, HashAgg: p.NoHashAgg, Sort: p.NoSort}
+	return opt.Methods{
+		HashJoin: p.NoHashJoin, Memoize: p.NoMemoize, MergeJoin: p.NoMergeJoin, NestLoop: p.NoNestLoop,
+		IndexScan: p.NoIndexScan && p.NoBitmapScan, BitmapScan: p.NoBitmapScan, VectorScan: p.NoIndexScan, SeqScan: p.NoSeqScan,
+		HashAgg: p.NoHashAgg, Sort: p.NoSort,
+	}
 }
 
 // disabledRules returns the optimizer's rules that settings disable.

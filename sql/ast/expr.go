@@ -19,8 +19,8 @@ type Star struct {
 type Operator struct {
 	Schema string `d:"1"`
 	Name   string `d:"2"`
-	// OID identifies a user-defined operator in a stored tree, or the extension that has the operator. There, an operator without an
-	// OID is built-in.
+	// OID is set only in stored trees. It identifies a user-defined operator, or the extension that provides the operator. It is 0
+	// for a built-in operator.
 	OID OID `d:"3"`
 	// Stored says that the operator is part of a stored tree, so the search path does not apply.
 	Stored bool
@@ -28,7 +28,7 @@ type Operator struct {
 
 // Implied is part of the nodes that apply operators without naming them, such as BETWEEN.
 type Implied struct {
-	// Operators are the user-defined operators that the node of a stored tree applies, and the extensions of others.
+	// Operators has the Operator.OID of each operator that the node of a stored tree applies, apart from the built-in ones.
 	Operators []OID `d:"1"`
 	// Stored says that the node is part of a stored tree. Apart from Operators, it then applies only built-in operators.
 	Stored bool

@@ -81,7 +81,7 @@ type change struct {
 	desc Descriptor // nil if dropped
 	// orig is the committed descriptor before the transaction, or nil if the transaction created it.
 	orig Descriptor
-	// names and parts are those of desc when it was written. The next write replaces exactly these.
+	// names and parts are the result of namesOf when desc was written. The next write removes these, even if desc has changed since.
 	names []nameItem
 	parts []ID
 }

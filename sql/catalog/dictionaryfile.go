@@ -11,15 +11,15 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// DictionaryFile refers to a stored file of a TextSearchDict. Such files have megabytes, so they are not part of the catalog
-// snapshot. They are rows of a system table:
+// DictionaryFile refers to a stored file of a TextSearchDict. Such files can have several megabytes, so they are not part of the
+// catalog snapshot. They are rows of a system table:
 //
 //	+-------------------------------------+----------------+-----------+      +--------------------------------+
 //	| index prefix of sysDictionaryFiles  | SHA-256 digest | piece u32 |  ->  | up to filePieceBytes of text   |
 //	+-------------------------------------+----------------+-----------+      +--------------------------------+
 //
 // The rows are never changed or deleted. So all dictionaries of the cluster share them, also those of copied databases and of the
-// past, and any transaction can read them. Only operators supply files, so users cannot fill the table.
+// past, and any transaction can read them. Only administrators supply files, so users cannot fill the table.
 type DictionaryFile struct {
 	Name   string `d:"1"`
 	Digest []byte `d:"2"`

@@ -49,24 +49,24 @@ func definesType(d Descriptor) bool {
 	return false
 }
 
-// checkExtensionTypes returns an error if a new, renamed or moved object gives its schema two types with the same name, of which one
-// belongs to an extension.
+// checkExtensionTypes returns an error if the type of an extension would have the same schema and name as another type. d is the
+// extension or the other object. It is checked only if it is new, renamed or moved.
 func (c *Collection) checkExtensionTypes(ctx context.Context, d Descriptor) error {
 	h := d.Head()
-	var names []*types.T
+	var claimed []*types.T
 	if _, ok := d.(*Extension); ok {
-		names = types.DefinedBy(h.Name)
+		claimed = types.DefinedBy(h.Name)
 	} else if t := types.ExtensionType(h.Name); t != nil && !t.IsArray() && definesType(d) {
-		names = []*types.T{t}
+		claimed = []*types.T{t}
 	}
-	if names == nil {
+	if claimed == nil {
 		return nil
 	}
 	if old := c.ByID(h.ID); old != nil && old.Head().Name == h.Name && old.Head().Schema == h.Schema {
 		return nil
 	}
-	for _, t := range names {
-		id, err := c.NameTaken(ctx, h.Schema, t.Name) // the lock also orders the two kinds of statements
+	for _, t := range claimed {
+		id, err := c.NameTaken(ctx, h.Schema, t.Name) // its lock serialises CREATE EXTENSION and the creation of a type
 		if err != nil {
 			return err
 		}

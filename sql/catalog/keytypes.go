@@ -7,8 +7,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// KeyTypes are the types of a column of a foreign key and of the column that it references. They are no domains. The values are
-// compared in the referenced type.
+// KeyTypes are the types of a column of a foreign key and of the column that it references. Domains are replaced by their
+// base types. The values are compared in the referenced type.
 type KeyTypes struct{ From, To *types.T }
 
 // Types returns the types for the foreign key's column i. t has the foreign key, and ref is the referenced table.

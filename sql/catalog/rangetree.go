@@ -21,8 +21,8 @@ func (x *Index) HasTrees() bool {
 	return false
 }
 
-// Trees returns the interval trees of the index. Each range column has one for all rows. If the index also has other columns, a
-// second one is grouped by these.
+// Trees returns the interval trees of the index. Each range column has a tree of all rows. If the index has other columns too,
+// the range column has a second tree, whose Group is these columns.
 func (x *Index) Trees() []RangeTree {
 	if !x.HasTrees() {
 		return nil
@@ -38,14 +38,15 @@ func (x *Index) Trees() []RangeTree {
 		if !x.Columns[i].Tree {
 			continue
 		}
-		if trees = append(trees, RangeTree{Column: i}); others != nil {
+		trees = append(trees, RangeTree{Column: i})
+		if others != nil {
 			trees = append(trees, RangeTree{Column: i, Group: others})
 		}
 	}
 	return trees
 }
 
-// SetTrees gives the ranges and multiranges in a GiST or SP-GiST index interval trees, or takes them away. This changes the
+// SetTrees enables or disables interval trees for the ranges and multiranges in a GiST or SP-GiST index. This changes the
 // entries, so the index must be built afterwards.
 func (x *Index) SetTrees(on bool) {
 	on = on && (x.Method == MethodGiST || x.Method == MethodSPGiST) && !x.Inverted()

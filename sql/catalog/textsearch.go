@@ -29,7 +29,7 @@ type TokenMapping struct {
 // TextSearchDict is a dictionary of full-text search.
 type TextSearchDict struct {
 	Header `d:"1"`
-	// Template is an argument for TextSearchTemplate.
+	// Template is the OID of the template (see TextSearchTemplate).
 	Template ID      `d:"2"`
 	Options  []Param `d:"3"`
 	// Extension is the extension that has created the dictionary, or 0.
@@ -39,8 +39,9 @@ type TextSearchDict struct {
 	// Base is the dictionary that the option BaseOption of a thesaurus names.
 	Base ID `d:"56"`
 	// TemplateExtension is the extension that has the template of a user's dictionary, or 0.
-	TemplateExtension ID               `d:"57"`
-	Edition           language.Edition `d:"58"`
+	TemplateExtension ID `d:"57"`
+	// Edition selects the data that are built into the template, so that an upgrade does not change the lexemes.
+	Edition language.Edition `d:"58"`
 }
 
 // BaseOption is the option of a thesaurus that names another dictionary.
@@ -78,8 +79,8 @@ func (c *Collection) LookupTemplate(ctx context.Context, name Name) (t *language
 	return nil, 0, sqlstate.New(sqlstate.UndefinedObject, "text search template %q does not exist", name.String())
 }
 
-// DictionaryBeside returns the dictionary with a name in the schema of an extension. It checks no privileges.
-func (c *Collection) DictionaryBeside(ctx context.Context, extension, name string) (ID, error) {
+// DictionaryInSchemaOf returns the dictionary with a name in the schema of an extension. It checks no privileges.
+func (c *Collection) DictionaryInSchemaOf(ctx context.Context, extension, name string) (ID, error) {
 	e, err := c.LookupExtension(ctx, extension)
 	if err != nil {
 		return 0, err

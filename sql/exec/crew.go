@@ -69,7 +69,7 @@ func (r *run) mayFork(start, end []byte) bool {
 	return r.mayForkAnywhere() && r.c.Txn.(forkingTxn).Local(start, end)
 }
 
-// mayForkAnywhere reports whether the statement may have jobs.
+// mayForkAnywhere is like mayFork, but does not check where the keys are.
 func (r *run) mayForkAnywhere() bool {
 	_, ok := r.c.Txn.(forkingTxn)
 	return ok && r.c.Workers != 0 && r.plan != nil && r.onlyReads()

@@ -654,8 +654,8 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 	return nil
 }
 
-// indexFor returns an index of child that begins with the foreign key's columns, and the key prefix of the values in it. No index helps if
-// the values need a conversion, because several values of child may then refer to the same key.
+// indexFor returns an index of child that begins with the foreign key's columns, and the key prefix of the values in it. No index
+// helps if the values need a conversion, because several values of child may then refer to the same key.
 func (q *fkQueue) indexFor(parent, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum) (*catalog.Index, []byte) {
 	for i := range fk.Columns {
 		if !fk.Types(i, child, parent).Direct() {

@@ -282,10 +282,11 @@ func (s *scanOp) takePiece() error {
 		p.taken++
 	}
 	usable := x.ok && !(p.grouped && s.agg.spills())
+	// A program that discards less than half of the rows is not worth it. Its results cost the scan about as much as the rows.
+	weak := usable && x.page.Count >= types.BatchSize && 2*x.scan.sent > x.page.Count && !s.r.c.ForceParallel
 	switch {
-	case x.outdated:
-	case !usable, x.page.Count >= types.BatchSize && 2*x.scan.sent > x.page.Count && !s.r.c.ForceParallel:
-		// Also stop using a program that discards less than half of the rows. Its results cost the scan about as much as the rows.
+	case x.outdated: // the piece says nothing about the present program
+	case !usable || weak:
 		p.program = nil
 	default:
 		p.free = append(p.free, x.scan)

@@ -202,7 +202,7 @@ func (pt *Point) setTable(w *plan.TableWrite) bool {
 		return false // the operators report the error
 	}
 	if slices.ContainsFunc(w.Table.Indexes, func(x catalog.Index) bool { return x.Vector() }) {
-		return false // a PointState keeps its writer from statement to statement
+		return false // a vectorindex.Writer serves one statement, but a PointState reuses its writer
 	}
 	pt.write, pt.table = w, w.Table
 	pt.codec = rowenc.Of(w.Table)

@@ -20,7 +20,8 @@ func (r *run) searchSpans(t *catalog.Table, x *catalog.Index, conds []plan.KeyCo
 		if err != nil || d.IsNull() {
 			return dst, err
 		}
-		if s.Values[c.Column] = d; c.Column != s.Column {
+		s.Values[c.Column] = d
+		if c.Column != s.Column {
 			s.Group = append(s.Group, c.Column)
 		}
 	}
@@ -41,9 +42,9 @@ func (r *run) searchSpans(t *catalog.Table, x *catalog.Index, conds []plan.KeyCo
 	return dst, err
 }
 
-// updateSides replaces the side entries of old in index i by those of row. Either row may be nil. Entries that both rows have are
-// not written.
-func (w *writer) updateSides(i int, old, row types.Row) error {
+// updateSideEntries replaces the side entries of old in index i by those of row. Either row may be nil. Entries that both rows
+// have are not written.
+func (w *writer) updateSideEntries(i int, old, row types.Row) error {
 	x := &w.t.Indexes[i]
 	if !x.HasTrees() {
 		return nil
@@ -79,6 +80,7 @@ func (w *writer) updateSides(i int, old, row types.Row) error {
 	return nil
 }
 
+// sideEntries returns the keys of the side entries of a row in index i, and their common value (see sql/rowenc/rangetree.go).
 func (w *writer) sideEntries(i int, row types.Row) (entries [][]byte, value []byte, err error) {
 	values, err := w.indexedValues(i, row, nil)
 	if values == nil || err != nil {

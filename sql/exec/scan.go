@@ -123,7 +123,7 @@ func (s *scanOp) count() {
 	if s.opened {
 		x := s.n.Index
 		if s.n.Bounds != nil {
-			x = s.planned.Index // see findNear
+			x = s.planned.Index // s.n reads the table if the planned index is a vector index (findNear)
 		}
 		s.r.c.Changes.Scan(stats.Index{Table: s.n.Table.ID, Index: x.ID}, s.n.Bounds == nil && s.n.Index == &s.n.Table.Primary, 1, s.read)
 	}
@@ -175,7 +175,8 @@ func (s *scanOp) Open() error {
 	if s.startsSmall() {
 		s.maxRows, s.expected = s.planned.Limit/4, s.planned.Limit/4
 	}
-	if s.n = s.planned; s.n.Index.Inverted() {
+	s.n = s.planned
+	if s.n.Index.Inverted() {
 		if err := s.find(); s.found != nil || err != nil {
 			return err
 		}
@@ -447,7 +448,8 @@ func (s *scanOp) scanPage(opt txn.ScanOptions) (resume []byte, err error) {
 // together reports whether the remaining spans can be read in one round. This is the case for a short list of values. A
 // search for ranges does so even if it needs few rows, because most of its spans are empty.
 func (s *scanOp) together() bool {
-	all := s.planned.Limit == 0 || s.n.Bounds != nil && s.n.Bounds.Keys != nil && s.lock.Strength == kv.LockNone
+	searchesRanges := s.n.Bounds != nil && s.n.Bounds.Keys != nil
+	all := s.planned.Limit == 0 || searchesRanges && s.lock.Strength == kv.LockNone
 	return len(s.spans)-s.cur > 2 && !s.n.Reverse && all && s.entryLock().Strength == kv.LockNone && (!s.pushes || s.bytes == s.first)
 }
 

@@ -15,8 +15,8 @@ import (
 // Once the sort has ten rows within a distance of 0.3, the scan adds "(embedding <-> $1 > 0.3) IS NOT TRUE" to the conditions that it
 // pushes down. So leaseholders and idle processors compute the distances, and few vectors reach the sort.
 //
-// Like the keys of a hash join (joinkeys.go), the condition is only a hint, and EXPLAIN ANALYZE does not use it. It fails only for
-// rows for which the sort would fail.
+// Like the keys of a hash join (joinkeys.go), the condition is only a hint, and EXPLAIN ANALYZE does not use it. It raises an
+// error only if computing the sort key would raise one too.
 
 // offerBound passes the first key of the worst row that the sort still needs to the scan, if that is possible.
 func (s *sortOp) offerBound(worst types.Datum) {

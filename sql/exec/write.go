@@ -571,7 +571,7 @@ func (w *writer) putRow(row types.Row) error {
 			}
 			continue
 		}
-		if err := w.updateSides(i, nil, row); err != nil {
+		if err := w.updateSideEntries(i, nil, row); err != nil {
 			return err
 		}
 		key, value, exclusive, ok, err := w.entry(i, row)
@@ -620,7 +620,7 @@ func (w *writer) deleteRow(row types.Row, rowKey []byte) error {
 			}
 			continue
 		}
-		if err := w.updateSides(i, row, nil); err != nil {
+		if err := w.updateSideEntries(i, row, nil); err != nil {
 			return err
 		}
 		key, value, exclusive, ok, err := w.entry(i, row)
@@ -732,7 +732,7 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 	if w.t.Indexes[i].Inverted() {
 		return w.updateKeys(i, old, row)
 	}
-	if err := w.updateSides(i, old, row); err != nil {
+	if err := w.updateSideEntries(i, old, row); err != nil {
 		return err
 	}
 	oldKey, oldValue, exclusive, oldOK, err := w.entry(i, old)

@@ -88,7 +88,7 @@ type Condition struct {
 // Extension returns the extension that provides the class, or "".
 func (c *Class) Extension() string { return c.extension }
 
-// As returns a class with the same keys for another access method.
+// As returns a copy of the class with another access method, name and options.
 func (c Class) As(method, name string, isDefault bool, options ...Option) *Class {
 	c.Method, c.Name, c.Default, c.Options = method, name, isDefault, options
 	return &c
@@ -260,7 +260,7 @@ func combine(parts []Search, anyOf bool, neutral, decisive func(Search) bool) Se
 // Key finds the rows with a key.
 func Key(k []byte) Search {
 	if k == nil {
-		k = []byte{}
+		k = []byte{} // a Search without a key combines its parts
 	}
 	return Search{Key: k}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // ScalarClasses returns default operator classes whose only key is the value itself. With them, an index can combine ordinary
-// columns with those of other classes. named has the type of each class.
+// columns with those of other classes. named maps the name of each class to its type.
 func ScalarClasses(method string, named map[string]*types.T) []*Class {
 	var out []*Class
 	for _, name := range slices.Sorted(maps.Keys(named)) {

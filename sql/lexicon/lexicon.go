@@ -92,7 +92,7 @@ func (l *Lexicon) Dictionary(ctx context.Context, id types.OID) (*language.Dicti
 
 // DictionaryOf returns the named dictionary in the schema of an extension.
 func (l *Lexicon) DictionaryOf(ctx context.Context, extension, name string) (*language.Dictionary, error) {
-	id, err := l.catalog().DictionaryBeside(ctx, extension, name)
+	id, err := l.catalog().DictionaryInSchemaOf(ctx, extension, name)
 	if err != nil {
 		return nil, err
 	}

@@ -209,7 +209,7 @@ type path struct {
 	index    *catalog.Index
 	bounds   *plan.Bounds
 	used     map[int]bool // conditions that the bounds imply
-	served   map[int]bool // conditions that an inverted index or a tree evaluates; they are tested again
+	served   map[int]bool // conditions of bounds.Keys that the scan tests again
 	sel      float64      // fraction of the table's rows that is within the bounds
 	points   float64      // number of distinct key prefixes
 	unique   bool         // each point has at most one row

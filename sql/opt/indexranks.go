@@ -11,7 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// searchedTable returns the parts of n if it is a filter on a table that has an index with positions.
+// searchedTable returns the scan and the conditions of n, if n filters a table that has an index with positions. Otherwise s is nil.
 func searchedTable(n plan.Node) (s *plan.Scan, conds []expr.Expr) {
 	f, ok := n.(*plan.Filter)
 	if !ok {
@@ -29,8 +29,8 @@ func searchedTable(n plan.Node) (s *plan.Scan, conds []expr.Expr) {
 	return nil, nil
 }
 
-// indexRanks looks for a better input than usual for a projection with items. It is a search that also returns an excerpt of each
-// document. The items that indexRanks returns compute ranks from this excerpt.
+// indexRanks returns the input and the items of a projection. It tries a search that returns an excerpt of each document, with items
+// that compute their ranks from this excerpt. If that is impossible or more expensive, it returns usual and items unchanged.
 func (o *optimizer) indexRanks(input plan.Node, items []plan.Item, req *request, usual *phys) (*phys, []plan.Item) {
 	s, conds := searchedTable(input)
 	if s == nil || len(usual.order) > 0 || !o.applies(rule.IndexRanks) {

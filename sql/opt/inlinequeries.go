@@ -7,8 +7,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// inlineQueries removes calls such as to_tsquery('cat') from the FROM clause below a projection or an aggregation, and puts them
-// where their column is used. A join with such a call is the usual way to name the query of a full-text search.
+// inlineQueries removes calls such as to_tsquery('cat') from the FROM clause below a projection or an aggregation, and replaces
+// their columns by the calls. A join with such a call is the usual way to name the query of a full-text search.
 func (o *optimizer) inlineQueries(n plan.Node) plan.Node {
 	switch n.(type) {
 	case *plan.Project, *plan.Aggregate:
@@ -29,7 +29,8 @@ func (o *optimizer) inlineQueries(n plan.Node) plan.Node {
 	}
 }
 
-// withoutQuery removes one query from a tree of filters and joins. query is nil if there is none whose row all rows of n have.
+// withoutQuery removes one such call from a tree of filters and joins. query is nil if there is none. A call on the nullable side of
+// an outer join stays, because its column may be NULL.
 func withoutQuery(n plan.Node) (rest plan.Node, query *plan.FuncItem) {
 	switch n := n.(type) {
 	case *plan.Filter:

@@ -29,7 +29,8 @@ func (o *optimizer) invertedPath(m *keyMatcher, conds []expr.Expr, read plan.Col
 			p.used[i], p.bounds.Answered = true, append(p.bounds.Answered, c)
 			continue
 		}
-		if tested = append(tested, c); ok {
+		tested = append(tested, c)
+		if ok {
 			p.served[i] = true
 			p.bounds.Rechecks++
 		}
@@ -37,7 +38,7 @@ func (o *optimizer) invertedPath(m *keyMatcher, conds []expr.Expr, read plan.Col
 	if served == nil {
 		return nil
 	}
-	p.covering = p.bounds.Answered != nil && m.holds((&request{cols: read}).with(tested...).cols)
+	p.covering = p.bounds.Answered != nil && m.covers((&request{cols: read}).with(tested...).cols)
 	p.sel = o.conjunction(served)
 	p.rows = max(tableRows*p.sel, 1)
 	perRow := costScanRow + costCond*float64(len(tested))
@@ -78,8 +79,8 @@ func (m *keyMatcher) answers(e expr.Expr) bool {
 	return ok
 }
 
-// holds reports whether the entries have all needed columns of the table. They have only the primary key.
-func (m *keyMatcher) holds(need plan.ColSet) bool {
+// covers reports whether the entries have all needed columns of the table. They have only the primary key.
+func (m *keyMatcher) covers(need plan.ColSet) bool {
 	codec := rowenc.Of(m.rel.Table)
 	for ord, id := range m.rel.Cols {
 		if id != plan.NoCol && need.Has(id) && !codec.Holds(m.x, ord) {

@@ -20,6 +20,8 @@ func (o *optimizer) lateLookups(input plan.Node, keys []plan.SortKey, req *reque
 	if s == nil {
 		return nil
 	}
+	// early is the projection below the sort, and late has the items above it. sorted are the columns of early, and needed those that
+	// late reads from the table.
 	early, late := &plan.Project{Input: p.Input}, []plan.Item(nil)
 	sorted, needed := plan.ColSet{}, plan.ColSet{}
 	for _, it := range p.Items {
@@ -38,7 +40,8 @@ func (o *optimizer) lateLookups(input plan.Node, keys []plan.SortKey, req *reque
 		if id == plan.NoCol {
 			return nil
 		}
-		if primary = append(primary, o.md.Ref(id)); !sorted.Has(id) {
+		primary = append(primary, o.md.Ref(id))
+		if !sorted.Has(id) {
 			sorted.Add(id)
 			early.Items = append(early.Items, plan.Item{ID: id, Expr: o.md.Ref(id)})
 		}

@@ -304,7 +304,7 @@ const triedMin = 10
 // tried estimates the selectivity of a condition on one column by evaluating it for the column's values in the statistics. If
 // there are too few values, it returns the given default.
 func (o *optimizer) tried(e *expr.Call, otherwise float64) float64 {
-	other := 1
+	other := 1 // the position of the operand that is not the column
 	if _, ok := stripRelabel(e.Args[0]).(*expr.ColumnRef); !ok {
 		other = 0
 	}

@@ -109,8 +109,8 @@ func writeCasts(notes *Notes, tree ast.Node) error {
 	return nil
 }
 
-// castInSelectList moves the note of a user-defined cast from column, which is the i-th result of q, to the item of the select list.
-// writeCasts then finds its place. It does nothing if other clauses of q may refer to the item, because they need its own type.
+// castInSelectList lets writeCasts put a user-defined cast into the select list of q. The cast converts column, which is the i-th
+// result of q. castInSelectList does nothing if other clauses of q may refer to this result, because they need its original type.
 func (n *Notes) castInSelectList(column expr.Expr, q *ast.Select, i int) {
 	if n == nil || n.casts[column] == nil {
 		return

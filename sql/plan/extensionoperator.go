@@ -14,7 +14,7 @@ import (
 // they fit better. For example, integer[] @> integer[] of intarray wins against anyarray @> anyarray.
 //
 // A stored tree identifies such an operator by its name and the OID of the extension. So a later CREATE EXTENSION does not change its
-// meaning. Trees from before clusterversion.Extensions lack this OID. There, an operator is an extension's if no built-in one fits.
+// meaning. Trees from before clusterversion.Extensions lack this OID. They use an extension's operator only if no built-in one fits.
 //
 // Comparisons are an exception. They belong to their type, like its order, and need no search path (see expr.Registry.FindOperator).
 
@@ -89,7 +89,7 @@ func (c *operatorCandidates) keepVisible(schemas []*catalog.Schema) {
 	})
 }
 
-// useOperator records that op refers to a candidate.
+// useOperator records the dependency on the chosen candidate. In a tree that will be stored, it also sets op.OID.
 func (b *binder) useOperator(op *ast.Operator, chosen *expr.Operator, c operatorCandidates) {
 	id, storable := catalog.ID(chosen.OID), true
 	if i := slices.IndexFunc(c.extensions, func(e extensionOperator) bool { return e.Operator == chosen }); i >= 0 {

@@ -12,8 +12,8 @@ import (
 // the rows, set the flag again and run REINDEX. Spanlite always maintains indexes, which gives the same end result. So a superuser
 // may run such an UPDATE, but it changes and reports no rows, as with a rule DO INSTEAD NOTHING.
 
-// pausesIndexes returns stmt if it sets only pg_index.indisready, and nil otherwise. rel is the target of stmt.
-func pausesIndexes(rel catalog.Relation, stmt ast.Statement) *ast.Update {
+// asIndexPause returns stmt if it sets only pg_index.indisready, and nil otherwise. rel is the target of stmt.
+func asIndexPause(rel catalog.Relation, stmt ast.Statement) *ast.Update {
 	s, ok := stmt.(*ast.Update)
 	if h := rel.Head(); !ok || h.Schema != catalog.SchemaPgCatalog || h.Name != "pg_index" {
 		return nil
@@ -24,7 +24,7 @@ func pausesIndexes(rel catalog.Relation, stmt ast.Statement) *ast.Update {
 	return s
 }
 
-// checkIndexPause checks the privilege and the expressions of a result of pausesIndexes. It returns the types of its parameters.
+// checkIndexPause checks the privilege and the expressions of such an UPDATE. It returns the types of the parameters.
 func checkIndexPause(ctx context.Context, pc *Context, rel catalog.Relation, s *ast.Update) ([]*types.T, error) {
 	probe := &ast.SelectCore{Pos: ast.NoPos, From: append([]ast.TableExpr{s.Table}, s.From...), Where: s.Where,
 		Targets: []*ast.Target{{Pos: ast.NoPos, Expr: &ast.Not{Pos: ast.NoPos, X: s.Set[0].Value}}}} // NOT requires a boolean

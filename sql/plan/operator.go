@@ -235,7 +235,7 @@ func typeOfOperand(e expr.Expr) *types.T {
 // chooseOperator is like userOperator for given candidates.
 func (b *binder) chooseOperator(op *ast.Operator, found operatorCandidates, l expr.Expr, r *types.T) (*expr.Operator, error) {
 	left := typeOfOperand(l)
-	var users []*expr.Operator
+	var users []*expr.Operator // the operators of extensions are resolved like user-defined ones
 	for _, e := range found.extensions {
 		users = append(users, e.Operator)
 	}

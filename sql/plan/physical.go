@@ -209,17 +209,17 @@ type Bounds struct {
 	// In another index, Keys is a search for ranges or networks. Its Parts are equalities, followed by the search itself.
 	Keys     *KeyCond
 	Rechecks int
-	// Answered are the conditions of Keys that need no second test, because the index has positions. They are only for EXPLAIN, and
-	// refer to AnsweredCols.
+	// Answered are the conditions of Keys that need no second test, because the index has positions. The scan never
+	// evaluates these expressions. EXPLAIN prints them, over AnsweredCols.
 	Answered     []expr.Expr
 	AnsweredCols []PhysCol
 	// Near is set for a scan of a vector index. All other fields are then empty.
 	Near *Near
 }
 
-// Near restricts a scan to the rows with the least distance. The PSort above the scan decides how many these are.
+// Near restricts a scan to the rows with the least distance. The PSort above the scan decides their number.
 type Near struct {
-	// Distance is an operator over the columns of the scan. Its argument with the position Query uses none of them.
+	// Distance is an operator over the columns of the scan. Distance.Args[Query] uses none of them.
 	Distance *expr.Call
 	Query    int
 }
@@ -227,7 +227,7 @@ type Near struct {
 // HasElement is the Op of a KeyCond for a range or multirange that contains a value of its subtype.
 const HasElement = "@> element"
 
-// KeyCond is a condition that an inverted index can evaluate. It is either the comparison of an index column with a value, or a
+// KeyCond is a condition for a search in an index (Bounds.Keys). It is either the comparison of an index column with a value, or a
 // combination of Parts: by OR if Any is set, else by AND.
 type KeyCond struct {
 	Column int

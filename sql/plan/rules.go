@@ -115,7 +115,7 @@ func Rewrite(ctx context.Context, pc *Context, stmt ast.Statement) (steps []*Ste
 	if err != nil {
 		return nil, nil, false, nil // Bind will find and return the same error
 	}
-	if pause := pausesIndexes(rel, stmt); pause != nil {
+	if pause := asIndexPause(rel, stmt); pause != nil {
 		params, err := checkIndexPause(ctx, pc, rel, pause)
 		return nil, params, true, err
 	}

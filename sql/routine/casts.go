@@ -32,7 +32,7 @@ func (r *Runner) castPlan(from, to *types.T) (Plan, error) {
 	return p, nil
 }
 
-// runCast runs a plan of castPlan.
+// runCast converts d with a result of castPlan.
 func (r *Runner) runCast(ec *expr.EvalContext, p Plan, d types.Datum) (out types.Datum, err error) {
 	unconverted := &sqlBody{casts: make([]plan.ResultCast, 1)}
 	err = r.runStatement(ec, unconverted, p, []types.Datum{d}, true, func(row types.Row) error {

@@ -121,7 +121,8 @@ func (c *Codec) layout(x *catalog.Index) *indexLayout {
 			k.ord = t.MustOrdinal(col.Num)
 			k.t = t.Columns[k.ord].Type
 		}
-		if k.kind = kindOf(k.t); col.Tree {
+		k.kind = kindOf(k.t)
+		if col.Tree {
 			k.kind = keyTree
 		}
 		l.cols = append(l.cols, k)

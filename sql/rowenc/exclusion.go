@@ -8,8 +8,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// ExclusionSpan is a part of an index that may contain entries of conflicting rows. If First or Last is set, only this entry must
-// be checked.
+// ExclusionSpan is a part of an index that may contain entries of conflicting rows. If First or Last is set, only the first or
+// the last entry must be checked.
 type ExclusionSpan struct {
 	Start, End  []byte
 	First, Last bool
@@ -48,7 +48,7 @@ func (c *Codec) ExclusionLock(x *catalog.Index, values []types.Datum) ([]byte, e
 //
 // A common constraint has columns compared with = and one range column that must not overlap. The entries are in the order of a
 // point in each range: the centre of its node, or its lower bound in an index without trees. It is sufficient to check the entries
-// whose point is inside of the new range, and their neighbours. Other ranges lie behind these neighbours, because existing rows
+// whose point is inside of the new range, and their neighbours. Other ranges lie beyond these neighbours, because existing rows
 // satisfy the constraint. If a statement has written several rows, each is checked. If any two ranges overlap, then so do two
 // neighbours, so the conflict is found.
 func (c *Codec) ExclusionSpans(x *catalog.Index, values []types.Datum) ([]ExclusionSpan, error) {

@@ -8,7 +8,7 @@ import (
 var errInvertedEntry = errors.New("rowenc: malformed entry of an inverted index")
 
 // CutInvertedKey splits the key of an entry of an inverted index, after the prefix of the index. It returns the key of package
-// inverted and the encoded primary key. Zero bytes in the former stay escaped.
+// inverted and the encoded primary key. Zero bytes in key stay escaped.
 func CutInvertedKey(b []byte) (key, primary []byte, err error) {
 	key, primary, ok := bytes.Cut(b, []byte{0x00, 0x01})
 	if !ok || len(key) < 2 || len(primary) == 0 {

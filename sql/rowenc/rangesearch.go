@@ -125,9 +125,9 @@ func separateIntervals(subtype *types.T, rs []types.Range) ([]interval, error) {
 
 // overlapping finds the ranges that overlap one of parts. These are in ascending order, with gaps between them.
 func (w *treeWalk) overlapping(parts []interval) {
-	// A node in a gap can only have matches if its ranges reach one of the two neighbours. Only the node of the gap itself can reach
-	// both. The nodes above it are outside of the gap.
-	above := 0
+	// A node whose centre is in a gap has matches only if its ranges reach one of the two neighbouring parts. Only the node of the gap
+	// itself can reach both, so it is read whole. The nodes above it have their centres outside of the gap.
+	above := 0 // the level of the node of the last gap
 	for i, v := range parts {
 		for _, level := range v.lower.levels(above) {
 			if v.lower.bit(level) {
@@ -136,7 +136,8 @@ func (w *treeWalk) overlapping(parts []interval) {
 			}
 		}
 		w.lower(v.inside())
-		if above = 0; i+1 < len(parts) {
+		above = 0
+		if i+1 < len(parts) {
 			gap := interval{v.upper, parts[i+1].lower}
 			n := nodeAt(gap.centre())
 			w.lower(n, n.end())
@@ -206,8 +207,8 @@ func (w *treeWalk) upper(n node, start, end []byte) {
 	}
 }
 
-// node is the start of the keys of a node. Its methods return the limits of spans in it. If a cut is shortened, the spans include
-// all bounds that begin like it.
+// node is the common prefix of the keys of a node. Its methods return the limits of spans in it. If a cut is shortened, the spans
+// include all bounds that begin like it.
 type node []byte
 
 func nodeAt(centre []byte) node { return appendNode(nil, centre) }

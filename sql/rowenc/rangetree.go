@@ -11,7 +11,7 @@ import (
 )
 
 // GiST and SP-GiST indexes store ranges in interval trees. The tree has no stored nodes and needs no balancing, so writers do not
-// meet. The idea is that of the relational interval tree (Kriegel, Pötke and Seidl, 2000), applied to the bits of keys. It
+// conflict. The idea is that of the relational interval tree (Kriegel, Pötke and Seidl, 2000), applied to the bits of keys. It
 // therefore works for all subtypes.
 //
 // The key of a bound (rangekey.go) is a cut: a position between two values. Read as binary fractions, all cuts form a binary trie.
@@ -52,8 +52,8 @@ func (c cut) shortened() bool { return len(c) > cutBytesMax }
 // bit reports whether the path to the cut turns right at a level.
 func (c cut) bit(level int) bool { return c[level/8]&(0x80>>(level%8)) != 0 }
 
-// levels returns the levels below from, at which other cuts can leave the path to c. The first byte of a cut has only two
-// significant bits, and the last byte of a finite one has only one.
+// levels returns the levels deeper than from at which other cuts can leave the path to c. The first byte of a cut has only
+// two significant bits, and the last byte of a finite one has only one.
 func (c cut) levels(from int) []int {
 	var out []int
 	for level := max(from+1, 6); level < 8*len(c); level++ {
@@ -146,7 +146,7 @@ type treeLayout struct {
 	// byLower and byUpper are the prefixes of the two orders. byUpper is nil if an exclusion constraint leaves at most one range in
 	// each node. A search then reads whole nodes.
 	byLower, byUpper []byte
-	// ordinary says that byLower are the ordinary entries.
+	// ordinary says that the ordinary entries serve as the order by lower bounds.
 	ordinary bool
 }
 
@@ -156,7 +156,8 @@ func treeLayouts(x *catalog.Index, prefix []byte) []treeLayout {
 		side := func(n int) []byte { return append(slices.Clone(prefix), byte(firstSide+2*i+n)) }
 		l := treeLayout{RangeTree: tree, byLower: side(0), byUpper: side(1)}
 		n := len(tree.Group)
-		if l.ordinary = tree.Column == n && (n == 0 || tree.Group[n-1] == n-1); l.ordinary {
+		l.ordinary = tree.Column == n && (n == 0 || tree.Group[n-1] == n-1) // the index begins with the group and the column
+		if l.ordinary {
 			l.byLower = prefix
 			if column, ok := disjointColumn(x); ok && column == tree.Column {
 				l.byUpper = nil

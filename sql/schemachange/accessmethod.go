@@ -110,10 +110,11 @@ func (x *statement) invertedClass(method string, c *catalog.IndexColumn) (*inver
 	return class, e.ID, nil
 }
 
-// chooseLayout decides whether a GiST index is inverted. It is if all columns have classes of package inverted, and if one of them
-// is not an ordinary value. Otherwise it is stored as a B-tree.
+// chooseLayout decides whether a GiST index is inverted. This requires a class of package inverted for each column, and at least
+// one class that is not Scalar. Otherwise the index is stored as a B-tree.
 func (x *statement) chooseLayout(ix *catalog.Index) {
-	if ix.InvertedGiST = false; ix.Method != catalog.MethodGiST || ix.Inverted() || !x.e.cfg.Version.Active(clusterversion.Extensions) ||
+	ix.InvertedGiST = false
+	if ix.Method != catalog.MethodGiST || ix.Inverted() || !x.e.cfg.Version.Active(clusterversion.Extensions) ||
 		ix.Constraint == catalog.ConstraintExclusion {
 		return
 	}
@@ -128,8 +129,8 @@ func (x *statement) chooseLayout(ix *catalog.Index) {
 	ix.InvertedGiST = !scalars
 }
 
-// setFormat gives an index the positions of lexemes and interval trees, if all nodes understand them. The index must not have
-// entries yet.
+// setFormat enables the positions of lexemes and the interval trees of an index, if all nodes understand them. The index must not
+// have entries yet.
 func (x *statement) setFormat(ix *catalog.Index) {
 	active := x.e.cfg.Version.Active(clusterversion.Extensions)
 	ix.Positions = inverted.CanHavePositions(ix) && active

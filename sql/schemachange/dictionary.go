@@ -98,8 +98,8 @@ func (x *statement) installDictionary(d *catalog.TextSearchDict) error {
 	return x.commitAfter(x.e.cfg.DB.Now()) // a backup that has the dictionary must also have its files
 }
 
-// chooseBase resolves the name of the dictionary on which a thesaurus is based. PostgreSQL resolves it in each session, so its
-// lexemes depend on the search path.
+// chooseBase resolves the name of the dictionary on which a thesaurus is based. It does so once. PostgreSQL resolves the
+// name in each session, which makes the lexemes depend on the search path.
 func (x *statement) chooseBase(d *catalog.TextSearchDict) error {
 	thesaurus := catalog.ID(language.Thesaurus.OID)
 	i := slices.IndexFunc(d.Options, func(p catalog.Param) bool { return p.Name == catalog.BaseOption })

@@ -134,8 +134,8 @@ func (x *statement) mutableDomain(n ast.ObjectName) (*catalog.Type, error) {
 	if !typ.IsDomain() {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not a domain", typ.Plain())
 	}
-	if extension := types.OfExtension(typ); typ.Definition != nil {
-		return nil, sqlstate.Unsupported("a change of domain %s of extension %s", typ.Plain(), extension)
+	if typ.Definition != nil {
+		return nil, sqlstate.Unsupported("a change of domain %s of extension %s", typ.Plain(), types.OfExtension(typ))
 	}
 	if old := x.coll.ByID(catalog.ID(typ.OID)); old != nil {
 		if err := x.requireOwner(old); err != nil {

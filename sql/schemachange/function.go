@@ -321,9 +321,10 @@ func (x *statement) functionOptions(f *catalog.Function, opts []ast.Option) erro
 		switch o.Name {
 		case "language":
 		case "link_symbol":
-			if f.Body = value; f.Language != catalog.LanguageC {
+			if f.Language != catalog.LanguageC {
 				return sqlstate.New(sqlstate.InvalidFunctionDefinition, "only one AS item needed for language %q", f.Language)
 			}
+			f.Body = value
 		case "volatility":
 			f.Volatility = value[0]
 		case "strict":

@@ -159,7 +159,8 @@ func (x *statement) copyLike(t *catalog.Table, elements []ast.TableElement) erro
 			parts := columnNames(t, s.Columns)
 			s.Exprs = slices.Clone(s.Exprs)
 			for i := range s.Exprs {
-				s.Exprs[i], parts = *moved(&s.Exprs[i], src, t), strings.TrimPrefix(parts+"_expr", "_")
+				s.Exprs[i] = *moved(&s.Exprs[i], src, t)
+				parts = strings.TrimPrefix(parts+"_expr", "_")
 			}
 			for n := 0; ; n++ {
 				label := "stat"

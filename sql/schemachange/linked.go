@@ -8,11 +8,12 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// linkFunction completes a function in the language c. No code is loaded. The function is another name for one of an extension
+// linkFunction completes a function in the language c. No code is loaded. The function is an alias for a function of an extension
 // (expr.Function.Symbol), with its own volatility or row type.
 func (x *statement) linkFunction(f *catalog.Function, stmt *ast.CreateFunction) error {
-	if f.Library = stmt.Body; f.Body == "" {
-		f.Body = f.Name
+	f.Library = stmt.Body
+	if f.Body == "" {
+		f.Body = f.Name // the default symbol
 	}
 	linked := x.s.PlanContext().Registry.Linked(f.Library, f.Body, f.InputTypes())
 	if linked == nil || f.Window || !returnsLike(f, linked) || !x.e.cfg.Version.Active(clusterversion.Extensions) {

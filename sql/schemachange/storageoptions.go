@@ -210,6 +210,17 @@ var indexOptions = map[string]map[string]storageOption{
 	catalog.MethodIVFFlat: {"lists": {lo: 1, hi: 32768}},
 }
 
+// checkIndexOptions returns an error unless an index of the access method can have the storage parameters.
+func checkIndexOptions(method string, options []catalog.Param) error {
+	if err := checkOptions(indexOptions[method], options); err != nil || method != catalog.MethodHNSW {
+		return err
+	}
+	if m, efConstruction := vectorindex.GraphOptions(options); efConstruction < 2*m {
+		return sqlstate.New(sqlstate.InvalidParameterValue, "ef_construction must be greater than or equal to 2 * m")
+	}
+	return nil
+}
+
 // These properties of a column have no effect here. They are checked and stored, because clients read them in pg_attribute, and
 // pg_dump writes them.
 

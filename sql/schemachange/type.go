@@ -53,7 +53,8 @@ func (x *statement) namedType(name catalog.Name, drop bool) (*catalog.Type, erro
 	if t.IsArray() {
 		owner = "type " + t.Elem.Plain()
 	} else if e := types.OfExtension(t); e != "" {
-		if owner = "extension " + e; !drop {
+		owner = "extension " + e
+		if !drop {
 			return nil, sqlstate.Unsupported("a change of type %s of %s", what, owner)
 		}
 	} else if d, ok := x.coll.Owner(catalog.ID(t.OID)).(*catalog.Type); ok { // a multirange type

@@ -66,14 +66,3 @@ func (x *statement) setVectorClass(method string, c *catalog.IndexColumn) (err e
 	c.Extension, err = x.vectorExtension(method)
 	return err
 }
-
-// checkIndexOptions returns an error unless an index of the access method can have the storage parameters.
-func checkIndexOptions(method string, options []catalog.Param) error {
-	if err := checkOptions(indexOptions[method], options); err != nil || method != catalog.MethodHNSW {
-		return err
-	}
-	if m, efConstruction := vectorindex.GraphOptions(options); efConstruction < 2*m {
-		return sqlstate.New(sqlstate.InvalidParameterValue, "ef_construction must be greater than or equal to 2 * m")
-	}
-	return nil
-}

@@ -20,7 +20,7 @@ import (
 //	        common u16 { freq f64, value str }, histogram u16 { value str }
 //
 //	groups u16 { columns u16 { num i16 }, distinct f64 }, dependencies u16 { columns u16 { num i16 }, num i16, degree f64 },
-//	which are both omitted if the table has neither, and no lexemes
+//	which are omitted if the table has no groups, dependencies or lexemes
 //
 //	for each column with lexemes: num i16, lexemes u16 { freq f64, word str }
 //

@@ -32,12 +32,13 @@ type Lexeme struct {
 }
 
 // lexemeCounter estimates how many documents have each lexeme. It does not use the sample of rows, which omits long values. It
-// counts ever fewer documents with ever higher weights instead, so its work grows with the logarithm of the table's size.
+// takes its own sample, whose rate falls as it reads more bytes. The weight of a document is the inverse of this rate. So the work
+// grows with the logarithm of the table's size.
 type lexemeCounter struct {
 	// column is the position in the rows of the collector.
 	column int
-	bytes  float64
-	rows   map[string]*float64
+	bytes  float64             // the size of all documents so far
+	rows   map[string]*float64 // the estimated number of rows with each lexeme
 }
 
 // CountLexemes adds the common lexemes of documents to the statistics. They need clusterversion.Extensions.

@@ -608,7 +608,7 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 				granted, err = e.p.locks.Acquire(&e.st.waiter, key, e.b.Txn, o.Lock, o.Seq, e.b.Wait)
 			}
 			if err != nil {
-				if e.p.isBusy(err) && skip {
+				if busy := e.p.suspectHolder(err); busy && skip {
 					pos = next
 					continue
 				}

@@ -29,7 +29,7 @@ type request struct {
 	settled bool
 	// search is a search for lost locks that must end first.
 	search *lockSearch
-	// suspects must be pushed first. tookSuspects is true once it was set.
+	// suspects are the transactions that the request must push first. tookSuspects ensures that it does so only once.
 	suspects     *suspects
 	tookSuspects bool
 	// refused is the error of a refresh that fails unless another transaction commits later. asked has the transactions that were
@@ -207,7 +207,7 @@ func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 			}
 			ok, err := p.locks.Acquire(&st.waiter, o.Key, b.Txn, o.Lock, o.Seq, b.Wait)
 			if err != nil {
-				if p.isBusy(err) && b.Wait == kv.WaitSkipLocked {
+				if busy := p.suspectHolder(err); busy && b.Wait == kv.WaitSkipLocked {
 					st.skipped[i] = true
 					continue
 				}

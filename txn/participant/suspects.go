@@ -18,11 +18,11 @@ import (
 )
 
 // This file removes the locks of dead transactions for requests that do not wait (NOWAIT and SKIP LOCKED). A waiting request pushes
-// the transaction in its way. The others only note it as a suspect, because a job queue cannot afford a push for each skipped row.
-// The next such request pushes all suspects before it takes locks. This happens at most once in PushMax, and transactions that are
-// younger than PushMax are no suspects.
+// the transaction that blocks it. The others only note this transaction as a suspect, because a job queue cannot afford a push for
+// each skipped row. The next such request pushes all suspects before it takes locks. This happens at most once per PushMax. A
+// transaction that is younger than PushMax is never a suspect.
 
-// suspectsMax limits the noted locks, and also the noted intents.
+// suspectsMax is the maximum size of each map of suspects.
 const suspectsMax = 1000
 
 // suspects has the locks and intents of a range that requests have met without waiting for them.
@@ -40,8 +40,8 @@ func (p *Participant) isOld(ts hlc.Timestamp) bool {
 	return ts <= p.r.Clock().Peek().Add(-p.cfg.PushMax)
 }
 
-// isBusy reports whether an error of the lock table means that the request would have to wait. It then notes the holder.
-func (p *Participant) isBusy(err error) bool {
+// suspectHolder notes the holder if an error of the lock table means that a lock is not available. It reports whether this is so.
+func (p *Participant) suspectHolder(err error) bool {
 	busy, ok := err.(*kv.LockNotAvailableError)
 	if !ok || !p.isOld(busy.Conflict.Holder.StartTS) {
 		return ok

@@ -17,8 +17,8 @@ func compositeTypes(r *reader, f func(*catalog.Type) error) error {
 	})
 }
 
-// extensionRow returns a descriptor for a composite type of an extension (types.DefineRow).
-func extensionRow(e *catalog.Extension, t *types.T) *catalog.Type {
+// extensionComposite returns a descriptor for a composite type of an extension (types.DefineRow).
+func extensionComposite(e *catalog.Extension, t *types.T) *catalog.Type {
 	d := &catalog.Type{
 		Header:   catalog.Header{ID: catalog.ID(t.OID), Name: t.Name, Database: e.Database, Schema: e.Schema, Owner: e.Owner},
 		ArrayOID: catalog.ID(t.ArrayOID), Composite: &catalog.Composite{RelOID: catalog.ID(t.OID + 2)},
@@ -29,14 +29,14 @@ func extensionRow(e *catalog.Extension, t *types.T) *catalog.Type {
 	return d
 }
 
-// extensionRows calls visit for the composite types of the database's extensions.
-func (r *reader) extensionRows(visit func(catalog.Descriptor) error) error {
+// extensionComposites calls visit for the composite types of the database's extensions.
+func (r *reader) extensionComposites(visit func(catalog.Descriptor) error) error {
 	return r.extensions(func(e *catalog.Extension) error {
 		for _, t := range types.DefinedBy(e.Name) {
 			if t.Family != types.FamRecord {
 				continue
 			}
-			if err := visit(extensionRow(e, t)); err != nil {
+			if err := visit(extensionComposite(e, t)); err != nil {
 				return err
 			}
 		}
@@ -44,8 +44,8 @@ func (r *reader) extensionRows(visit func(catalog.Descriptor) error) error {
 	})
 }
 
-// wantsExtensionRows reports whether the look-up of classes can match a composite type of an extension.
-func (r *reader) wantsExtensionRows(idColumn, nameColumn string) bool {
+// wantsExtensionComposites reports whether the look-up of classes can match a composite type of an extension.
+func (r *reader) wantsExtensionComposites(idColumn, nameColumn string) bool {
 	if idColumn != "" {
 		if ids, ok := r.wantsIDs(idColumn); ok {
 			return slices.ContainsFunc(ids, func(id catalog.ID) bool { return types.OID(id) >= types.OIDExtensions })

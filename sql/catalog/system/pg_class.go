@@ -19,10 +19,10 @@ const (
 	amGIN    catalog.ID = 2742
 	amGiST   catalog.ID = 783
 	amSPGiST catalog.ID = 4000
+	amBRIN   catalog.ID = 3580
 	// PostgreSQL does not assign these OIDs. They are below those of user-defined objects, so dumps omit the access methods.
 	amHNSW    catalog.ID = 9001
 	amIVFFlat catalog.ID = 9002
-	amBRIN    catalog.ID = 3580
 
 	classPgClass        catalog.ID = 1259
 	classPgType         catalog.ID = 1247

@@ -35,7 +35,7 @@ func extensionTypes(r *reader) error {
 	return r.extensions(func(e *catalog.Extension) error {
 		for _, t := range types.DefinedBy(e.Name) {
 			if t.Family == types.FamRecord {
-				c := extensionRow(e, t)
+				c := extensionComposite(e, t)
 				if err := rowTypes(r, func(catalog.ID, string) bool { return true }, &c.Header, c.ID, c.ArrayOID, c.Composite.RelOID); err != nil {
 					return err
 				}

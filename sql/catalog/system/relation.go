@@ -223,8 +223,8 @@ func (r *reader) classes(idColumn, nameColumn string, f func(catalog.Relation) e
 		}
 		return f(rel)
 	}
-	if r.wantsExtensionRows(idColumn, nameColumn) {
-		if err := r.extensionRows(visit); err != nil {
+	if r.wantsExtensionComposites(idColumn, nameColumn) {
+		if err := r.extensionComposites(visit); err != nil {
 			return err
 		}
 	}

@@ -198,10 +198,7 @@ func sources() map[string]source {
 		m["pg_statio_"+which+"_sequences"] = source{rows: pgStatioSequences, keys: byTable}
 	}
 	m["information_schema.collation_character_set_applicability"] = source{rows: isCollationCharacterSets}
-	for _, name := range []string{
-		"pg_conversion", "pg_tablespace",
-		"pg_ts_parser",
-	} {
+	for _, name := range []string{"pg_conversion", "pg_tablespace", "pg_ts_parser"} {
 		m[name] = source{rows: fromStatic(nil)}
 	}
 	m["pg_ts_template"] = source{rows: afterStatic(extensionTemplates)}

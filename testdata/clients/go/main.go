@@ -1,7 +1,7 @@
 // Clients runs Go's PostgreSQL drivers and tools against the server that DATABASE_URL
 // names: go run . pgx | pq | gorm | goose | migrate | bun | sqlx. It prints a line for each check, in
 // the form that server/clienttest reads: "ok NAME" or "not ok NAME: MESSAGE". It is a
-// module of its own so that the versions of these packages are nobody else's.
+// module of its own so that these packages are not dependencies of Spanlite.
 package main
 
 import (
