@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -40,6 +41,9 @@ func (s *schemaSession) Within(schema *catalog.Schema, fn func() error) error {
 func (s *schemaSession) Maintain(owner catalog.ID, fn func() error) error {
 	return (*Session)(s).maintain(owner, fn)
 }
+
+// TempFile implements schemachange.Session.
+func (s *schemaSession) TempFile() (backfill.TempFile, error) { return s.temp.NewFile() }
 
 // With implements schemachange.Session.
 func (s *schemaSession) With(settings []catalog.Param, fn func() error) error {

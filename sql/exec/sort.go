@@ -144,7 +144,7 @@ func (s *sortOp) measure(st *NodeStats) {
 	if len(s.runs) > 0 {
 		st.SortMethod, st.SortBytes, st.SortDisk = "external merge", 0, true
 		for _, r := range s.runs {
-			st.SortBytes += r.bytes
+			st.SortBytes += r.f.bytes
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"io"
 	"math"
-	"os"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/types"
@@ -24,14 +23,11 @@ import (
 // The format has no version, because a file lives only for one statement in one process. A run is written completely before it is
 // read.
 type spillRun struct {
-	f    *os.File
+	f    *TempFile
 	rows int
-	// space accounts for the bytes of the file.
-	space *TempSpace
-	bytes int64
-	w     *bufio.Writer
-	rd    *bufio.Reader
-	buf   []byte
+	w    *bufio.Writer
+	rd   *bufio.Reader
+	buf  []byte
 }
 
 const (
@@ -43,11 +39,11 @@ const (
 
 // newSpillRun creates an empty file. Use a small buffer if there are many files.
 func (r *run) newSpillRun(bufferBytes int) (*spillRun, error) {
-	f, err := r.c.Temp.create()
+	f, err := r.c.Temp.NewFile()
 	if err != nil {
 		return nil, err
 	}
-	return &spillRun{f: f, space: r.c.Temp, w: bufio.NewWriterSize(f, bufferBytes)}, nil
+	return &spillRun{f: f, w: bufio.NewWriterSize(f, bufferBytes)}, nil
 }
 
 // write appends row i of the columns.
@@ -57,14 +53,8 @@ func (r *spillRun) write(cols []*types.Vec, i int) error {
 		r.buf = appendSpilled(r.buf, v, i)
 	}
 	r.rows++
-	if err := r.space.grow(int64(len(r.buf))); err != nil {
-		return err
-	}
-	r.bytes += int64(len(r.buf))
-	if _, err := r.w.Write(r.buf); err != nil {
-		return tempFileError("write", err)
-	}
-	return nil
+	_, err := r.w.Write(r.buf)
+	return err
 }
 
 // spill writes the rows of s to a new file, in sorted order.
@@ -105,23 +95,15 @@ func appendSpilled(buf []byte, v *types.Vec, i int) []byte {
 	return longbytes.Append(buf, body)
 }
 
-func (r *spillRun) close() {
-	if r.f != nil {
-		r.space.close(r.f, r.bytes)
-		r.f, r.bytes = nil, 0
-	}
-}
+func (r *spillRun) close() { r.f.Close() }
 
 // rewind ends writing and prepares for reading from the start.
 func (r *spillRun) rewind() error {
 	if err := r.w.Flush(); err != nil {
-		return tempFileError("write", err)
+		return err
 	}
 	r.w, r.buf = nil, nil
-	if _, err := r.f.Seek(0, io.SeekStart); err != nil {
-		return tempFileError("read", err)
-	}
-	r.rd = bufio.NewReaderSize(r.f, 64<<10)
+	r.rd = bufio.NewReaderSize(io.NewSectionReader(r.f, 0, r.f.bytes), 64<<10)
 	return nil
 }
 

@@ -92,6 +92,47 @@ func (t *TempSpace) shrink(n int64) {
 	}
 }
 
+// TempFile is a file in a TempSpace that is written from start to end. One goroutine at a time may use it.
+type TempFile struct {
+	f     *os.File
+	space *TempSpace
+	bytes int64
+}
+
+// NewFile creates an empty file. The caller must close it.
+func (t *TempSpace) NewFile() (*TempFile, error) {
+	f, err := t.create()
+	if err != nil {
+		return nil, err
+	}
+	return &TempFile{f: f, space: t}, nil
+}
+
+// Write appends b. It fails with 53400 if the space is used up.
+func (f *TempFile) Write(b []byte) (int, error) {
+	if err := f.space.grow(int64(len(b))); err != nil {
+		return 0, err
+	}
+	f.bytes += int64(len(b))
+	n, err := f.f.Write(b)
+	if err != nil {
+		return n, tempFileError("write", err)
+	}
+	return n, nil
+}
+
+// ReadAt implements io.ReaderAt.
+func (f *TempFile) ReadAt(b []byte, offset int64) (int, error) { return f.f.ReadAt(b, offset) }
+
+// Close removes the file and releases its space. Further calls do nothing.
+func (f *TempFile) Close() error {
+	if f.f != nil {
+		f.space.close(f.f, f.bytes)
+		f.f, f.bytes = nil, 0
+	}
+	return nil
+}
+
 // tempFileError converts an error of a temporary file to the error for the client. The code is 53100 if the disk is full,
 // otherwise 58030.
 func tempFileError(what string, err error) error {

@@ -41,8 +41,9 @@ func (h rowHost) Direct() catalog.DB {
 func (h rowHost) Guard(ctx context.Context, spans []keys.Span) error {
 	return h.x.e.Guard(ctx, h.x.coll, spans)
 }
-func (h rowHost) Vectors() *vectorindex.Store    { return h.x.e.vectors }
-func (h rowHost) CatchUp(ts hlc.Timestamp) error { return h.x.catchUp(ts) }
+func (h rowHost) TempFile() (backfill.TempFile, error) { return h.x.s.TempFile() }
+func (h rowHost) Vectors() *vectorindex.Store          { return h.x.e.vectors }
+func (h rowHost) CatchUp(ts hlc.Timestamp) error       { return h.x.catchUp(ts) }
 func (h rowHost) RowID(ctx context.Context, t *catalog.Table) (int64, error) {
 	return h.x.e.RowID(ctx, t)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/lexicon"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sequence"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -171,6 +172,8 @@ type Session interface {
 	With(settings []catalog.Param, fn func() error) error
 	// Fill runs a statement that fills a new table or a materialized view. A materialized view is filled as its owner.
 	Fill(ctx context.Context, t *catalog.Table, sql string) error
+	// TempFile creates a temporary file in the space of the session.
+	TempFile() (backfill.TempFile, error)
 	// Jobs returns the runner for the jobs of subscriptions.
 	Jobs() *job.Runner
 	// ActiveSlots returns the number of replication slots of a database that are in use.

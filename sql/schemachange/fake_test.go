@@ -2,6 +2,7 @@ package schemachange_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -98,6 +100,7 @@ func (n *node) Notice(e *sqlstate.Error) { n.notices = append(n.notices, e.Sever
 func (n *node) PlanContext() *plan.Context {
 	return &plan.Context{Catalog: n.coll, Registry: n.reg, Parser: stored{}, Eval: n.ec}
 }
+func (n *node) TempFile() (backfill.TempFile, error)                             { return nil, errors.ErrUnsupported }
 func (n *node) EvalContext() *expr.EvalContext                                   { return n.ec }
 func (n *node) UserID() catalog.ID                                               { return catalog.RoleRoot }
 func (n *node) Alone() bool                                                      { return n.alone }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/spanlite/spanlite/sql/ast"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -66,6 +67,9 @@ func (w *worker) Alone() bool                    { return false }
 func (w *worker) MayCommit() bool                { return false }
 func (w *worker) Fire(*catalog.Table, *catalog.Trigger, catalog.TriggerType) error {
 	return sqlstate.Unsupported("triggers in the background")
+}
+func (w *worker) TempFile() (backfill.TempFile, error) {
+	return nil, sqlstate.Unsupported("temporary files in the background")
 }
 func (w *worker) FireEvent(*catalog.Function, *catalog.Event) error {
 	return sqlstate.Unsupported("event triggers in the background")

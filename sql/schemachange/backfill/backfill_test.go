@@ -43,6 +43,9 @@ type host struct {
 	guarded []keys.Span
 	// beforeCommit is called before a chunk of an online backfill commits. If it returns an error, the transaction runs again.
 	beforeCommit func() error
+	// files are the results of TempFile. Each holds at most tempBytes.
+	files     []*memoryFile
+	tempBytes int
 }
 
 func newHost(t *testing.T, rows ...types.Row) *host {
@@ -104,6 +107,10 @@ func (h *host) Direct() catalog.DB {
 func (h *host) Guard(_ context.Context, spans []keys.Span) error {
 	h.guarded = append(h.guarded, spans...)
 	return nil
+}
+func (h *host) TempFile() (TempFile, error) {
+	h.files = append(h.files, &memoryFile{room: h.tempBytes})
+	return h.files[len(h.files)-1], nil
 }
 func (h *host) Vectors() *vectorindex.Store                          { return nil }
 func (h *host) CatchUp(hlc.Timestamp) error                          { return h.txn.Advance(context.Background()) }

@@ -26,6 +26,8 @@ type BuildHost interface {
 	CatchUp(ts hlc.Timestamp) error
 	// RowID returns a new value for the hidden key of a table without a primary key.
 	RowID(ctx context.Context, t *catalog.Table) (int64, error)
+	// TempFile creates a temporary file in the space of the session.
+	TempFile() (TempFile, error)
 	// Vectors returns the node's store of vector indexes.
 	Vectors() *vectorindex.Store
 }

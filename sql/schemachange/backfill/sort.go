@@ -17,6 +17,8 @@ type sortBuffer struct {
 	last int
 	// unsorted is set if the keys do not ascend.
 	unsorted bool
+	// spilled has the earlier pairs that wait for a merge. It is nil if there are none.
+	spilled *runFile
 }
 
 // add adds a copy of a pair, and returns its size in the buffer.
@@ -32,26 +34,34 @@ func (b *sortBuffer) add(key, value []byte) int {
 	return len(b.rows.Buf) - b.last
 }
 
+func (b *sortBuffer) dropSpilled() {
+	if b.spilled != nil {
+		_ = b.spilled.file.Close() // its data are no longer needed
+		b.spilled = nil
+	}
+}
+
 func (b *sortBuffer) keyAt(pos int) []byte {
 	key, _, _, _, _ := b.rows.Next(pos)
 	return key
 }
 
-// ops returns the operations that write the pairs in key order. Unless the keys ascend already, each has about writeBytes.
-func (b *sortBuffer) ops() iter.Seq[kv.Op] {
-	return func(yield func(kv.Op) bool) {
+// chunks returns the pairs in key order, in the format of kv.Rows. Each chunk has new memory and about size bytes. If the keys
+// ascend already, the only chunk is the buffer itself.
+func (b *sortBuffer) chunks(size int) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
 		if !b.unsorted {
-			yield(putRows(b.rows.Buf))
+			yield(b.rows.Buf)
 			return
 		}
 		var out []byte
 		order := b.sorted()
 		for i, p := range order {
 			if out == nil {
-				out = make([]byte, 0, min(len(b.rows.Buf), writeBytes+writeBytes/8))
+				out = make([]byte, 0, min(len(b.rows.Buf), size+size/8))
 			}
-			if out = append(out, b.rows.Buf[p.pos:p.end]...); len(out) >= writeBytes || i == len(order)-1 {
-				if !yield(putRows(out)) {
+			if out = append(out, b.rows.Buf[p.pos:p.end]...); len(out) >= size || i == len(order)-1 {
+				if !yield(out) {
 					return
 				}
 				out = nil

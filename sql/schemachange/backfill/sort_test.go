@@ -26,7 +26,8 @@ func TestSortBuffer(t *testing.T) {
 			b.add([]byte(key), value)
 			want = append(want, key)
 		}
-		for op := range b.ops() {
+		for chunk := range b.chunks(writeBytes) {
+			op := putRows(chunk)
 			rows := kv.Rows{Buf: op.Value}
 			for key, _, _, next, ok := rows.Next(0); ok; key, _, _, next, ok = rows.Next(next) {
 				require.True(t, op.Span().Contains(key))

@@ -23,7 +23,8 @@ const (
 	writesInFlight = 4
 )
 
-// Writer writes the data of new indexes, which can be the primary index of a new table. Nobody else can access these indexes yet. One goroutine at a time may use it.
+// Writer writes the data of new indexes, which can be the primary index of a new table. Nobody else can access these indexes
+// yet. One goroutine at a time may use it.
 type Writer struct {
 	h       BuildHost
 	db      catalog.DB
@@ -69,7 +70,7 @@ func (w *Writer) Put(ctx context.Context, ix *catalog.Index, key, value []byte) 
 			b = other
 		}
 	}
-	return w.flush(ctx, b)
+	return w.spill(ctx, b)
 }
 
 // grow doubles the room for the buffers, if the session has enough free memory at this moment.
@@ -82,24 +83,83 @@ func (w *Writer) grow() bool {
 	return true
 }
 
-// flush starts to write the pairs of b, and empties it.
+// spill empties b. If the keys do not ascend, it keeps the pairs in a temporary file for a later merge. If there is no space for
+// that, it writes them at once.
+func (w *Writer) spill(ctx context.Context, b *sortBuffer) error {
+	if !b.unsorted {
+		return w.flush(ctx, b)
+	}
+	if b.spilled == nil {
+		file, err := w.h.TempFile()
+		if err != nil {
+			return w.flush(ctx, b)
+		}
+		b.spilled = &runFile{file: file}
+	}
+	if b.spilled.add(b) != nil {
+		return cmp.Or(w.flush(ctx, b), w.merge(ctx, b))
+	}
+	w.empty(b)
+	if b.spilled.memory > w.room/2 {
+		return w.merge(ctx, b)
+	}
+	return nil
+}
+
+// merge starts to write the spilled pairs of b, and removes their file.
+func (w *Writer) merge(ctx context.Context, b *sortBuffer) error {
+	if b.spilled == nil {
+		return nil
+	}
+	defer b.dropSpilled()
+	return b.spilled.merge(func(chunk []byte) error { return w.send(ctx, chunk) })
+}
+
+// flush starts to write the pairs in the memory of b, and empties it.
 func (w *Writer) flush(ctx context.Context, b *sortBuffer) error {
+	for chunk := range b.chunks(writeBytes) {
+		if err := w.send(ctx, chunk); err != nil {
+			return err
+		}
+	}
+	w.empty(b)
+	return nil
+}
+
+func (w *Writer) empty(b *sortBuffer) {
+	w.buffered -= len(b.rows.Buf)
+	*b = sortBuffer{rows: kv.Rows{Buf: make([]byte, 0, min(len(b.rows.Buf), writeBytes)+writeBytes/8)}, spilled: b.spilled}
+}
+
+// send starts to write pairs that are in key order.
+func (w *Writer) send(ctx context.Context, chunk []byte) error {
 	if w.spans != nil {
 		if err := w.h.Guard(ctx, w.spans); err != nil {
 			return w.startOver(err)
 		}
 		w.spans = nil
 	}
-	for op := range b.ops() {
-		if w.ctx.Err() != nil {
-			return cmp.Or(w.group.Wait(), context.Cause(w.ctx))
-		}
-		batch := &kv.Batch{Ops: []kv.Op{op}}
-		w.group.Go(func() error { return w.startOver(w.db.Send(w.ctx, batch)) })
+	if w.ctx.Err() != nil {
+		return cmp.Or(w.group.Wait(), context.Cause(w.ctx))
 	}
-	w.buffered -= len(b.rows.Buf)
-	*b = sortBuffer{rows: kv.Rows{Buf: make([]byte, 0, min(len(b.rows.Buf), writeBytes)+writeBytes/8)}}
+	batch := &kv.Batch{Ops: []kv.Op{putRows(chunk)}}
+	w.group.Go(func() error { return w.startOver(w.db.Send(w.ctx, batch)) })
 	return nil
+}
+
+// complete starts to write all remaining pairs of b.
+func (w *Writer) complete(ctx context.Context, b *sortBuffer) (err error) {
+	switch {
+	case b.rows.Count == 0:
+	case b.spilled == nil:
+		err = w.flush(ctx, b)
+	default:
+		err = w.spill(ctx, b)
+	}
+	if err != nil {
+		return err
+	}
+	return w.merge(ctx, b)
 }
 
 // startOver converts an ambiguous write error to an error that retries the transaction. This is safe because the transaction has
@@ -115,9 +175,10 @@ func (w *Writer) startOver(err error) error {
 // was written outside of the transaction.
 func (w *Writer) Finish(ctx context.Context) (validFrom hlc.Timestamp, err error) {
 	for _, b := range w.buffers {
-		if b.rows.Count > 0 && err == nil {
-			err = w.flush(ctx, b)
+		if err == nil {
+			err = w.complete(ctx, b)
 		}
+		b.dropSpilled()
 	}
 	if err = cmp.Or(err, w.group.Wait()); err != nil || len(w.buffers) == 0 {
 		return 0, err
@@ -126,5 +187,10 @@ func (w *Writer) Finish(ctx context.Context) (validFrom hlc.Timestamp, err error
 	return validFrom, w.h.CatchUp(validFrom)
 }
 
-// Close waits for the writes in progress.
-func (w *Writer) Close() { _ = w.group.Wait() }
+// Close waits for the writes in progress, and removes temporary files.
+func (w *Writer) Close() {
+	_ = w.group.Wait()
+	for _, b := range w.buffers {
+		b.dropSpilled()
+	}
+}
