@@ -78,6 +78,7 @@ const (
 	opAhead
 	opIfAbsent    // a flag; clusterversion.ConditionalWrites
 	opHistory     // a flag; clusterversion.History
+	opChanges     // a flag; clusterversion.Extensions
 	opFieldsKnown = 1<<iota - 1
 )
 
@@ -233,6 +234,9 @@ func appendOp(dst []byte, o *Op) []byte {
 	if o.History {
 		f |= opHistory
 	}
+	if o.Changes {
+		f |= opChanges
+	}
 	if o.Key != nil {
 		f |= opKey
 		dst = appendBytes(dst, o.Key)
@@ -347,7 +351,8 @@ func (c Codec) decodeOp(r *wireReader, o *Op) error {
 		r.fail("unknown operation field")
 	}
 	has := func(bit uint32) bool { return f&bit != 0 && r.err == nil }
-	o.Reverse, o.Commit, o.IfAbsent, o.History = has(opReverse), has(opCommit), has(opIfAbsent), has(opHistory)
+	o.Reverse, o.Commit, o.IfAbsent = has(opReverse), has(opCommit), has(opIfAbsent)
+	o.History, o.Changes = has(opHistory), has(opChanges)
 	if has(opKey) {
 		o.Key = r.bytes()
 	}

@@ -76,6 +76,7 @@ func sampleBatch() *Batch {
 	b.Ops = []Op{
 		{Kind: OpGet, Key: keys.Key("k"), Lock: LockUpdate, Seq: 3},
 		{Kind: OpScan, Key: keys.Key("k"), EndKey: keys.Key("z"), Reverse: true, MaxRows: 1, MaxBytes: 2, Filter: upperFilter{"f"}, Rows: &Rows{}},
+		{Kind: OpScan, Key: keys.Key("k"), EndKey: keys.Key("z"), Changes: true, RefreshFrom: 5, Rows: &Rows{}},
 		{Kind: OpPut, Key: keys.Key("k"), Value: []byte{}},
 		{Kind: OpCompareAndPut, Key: keys.Key("k"), Value: []byte("v"), Expected: []byte("e")},
 		{Kind: OpIncrement, Key: keys.Key("k"), Delta: -5},

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -162,6 +163,8 @@ type ScanOptions struct {
 	Lock     Locking
 	// Since skips rows that were committed at or before this timestamp.
 	Since hlc.Timestamp
+	// Changes also returns the keys that were deleted after Since; see kv.Op.Changes. SharedSnapshot must have accepted the span.
+	Changes bool
 	// Filter runs at the leaseholder. It is not used where the transaction's own writes must be merged with the rows. So the
 	// caller must also accept rows to which Filter was not applied.
 	Filter kv.RowFilter
@@ -197,7 +200,7 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 	if opt.Lock.Strength != kv.LockNone && op.MaxBytes > 0 {
 		op.MaxBytes = min(op.MaxBytes, lockedPageBytes)
 	}
-	op.Rows, op.Lock, op.RefreshFrom = out, opt.Lock.Strength, opt.Since
+	op.Rows, op.Lock, op.RefreshFrom, op.Changes = out, opt.Lock.Strength, opt.Since, opt.Changes
 	if !overlay {
 		op.Filter = opt.Filter
 	}
@@ -241,6 +244,13 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 		t.merge(dst, from, to, opt.Reverse)
 	}
 	return resume, nil
+}
+
+// SharedSnapshot returns the timestamp at which t reads [start, end). The results of these reads are final, and equal to those of
+// any other transaction at this timestamp. ok is false if t may have written in the span, or if the cluster does not have
+// ScanOptions.Changes yet. Each read can move the timestamp, so it describes a read only if it is taken afterwards.
+func (t *Txn) SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool) {
+	return t.meta.ReadTS, t.spilled.empty() && !t.buf.any(start, end) && t.db.cfg.Version.Active(clusterversion.Extensions)
 }
 
 // merge merges the rows in t.rows with the buffered writes in [from, to) and appends them to dst.

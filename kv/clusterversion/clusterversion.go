@@ -61,7 +61,7 @@ const (
 	Jobs Feature = 4
 	// Monitoring is the rows of events and of the history of metrics, and the calls and fields with which nodes observe each other.
 	Monitoring Feature = 4
-	// Extensions is the types of extensions other than citext, and the indexes and dictionaries that came with them.
+	// Extensions is the types of extensions other than citext, the indexes and dictionaries that came with them, and kv.Op.Changes.
 	Extensions Feature = 4
 )
 

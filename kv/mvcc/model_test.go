@@ -280,6 +280,8 @@ func runModel(t *testing.T, seed uint64, steps int) {
 			require.NoError(t, e.Compact(context.Background(), keys.Span{Start: keys.Key("\x10"), End: keys.Key("\x11")}))
 		case op < 76:
 			checkHistory(t, rng, e, m, *txns[rng.IntN(len(txns))], now, threshold, nKeys)
+		case op < 84:
+			checkChanges(t, rng, e, m, txns[rng.IntN(len(txns))], now, threshold, nKeys)
 		default:
 			checkReads(t, rng, e, m, txns, now, threshold, nKeys)
 		}

@@ -16,6 +16,8 @@ type ScanOptions struct {
 	Reverse bool
 	// Since, if not zero, excludes rows whose version is at or below Since.
 	Since hlc.Timestamp
+	// Changes also returns the keys that were deleted after Since; see kv.Op.Changes. It excludes Reverse and Filter.
+	Changes bool
 	// MaxRows and MaxBytes limit the page. It ends once it has this many rows, or this many bytes in the buffer. 0 means no
 	// limit. A page has at least one row, if there is any.
 	MaxRows  int64
@@ -87,9 +89,12 @@ func (c *Cursor) Scan(start, end keys.Key, o *ScanOptions, rows *kv.Rows) (resum
 	}
 	c.setBounds(start, end)
 	s.start, s.end = start, end
-	if o.Reverse {
+	switch {
+	case o.Changes:
+		err = s.scanChanges()
+	case o.Reverse:
 		err = s.scanReverse()
-	} else {
+	default:
 		err = s.scanForward()
 	}
 	if err != nil {
@@ -381,7 +386,11 @@ func (s *scan) passIntents(key keys.Key) (done, skip bool, err error) {
 		case intentUncertain:
 			return true, false, uncertain(si.key, si.ts)
 		case intentVisible:
-			if !si.deleted {
+			if s.o.Changes {
+				if s.emitChange(si.key, si.value, si.ts, si.deleted) {
+					return true, skip, nil
+				}
+			} else if !si.deleted {
 				if done, err = s.emit(si.key, si.value, si.ts); done || err != nil {
 					return true, skip, err
 				}
@@ -426,15 +435,24 @@ func (s *scan) emit(key keys.Key, value []byte, ts hlc.Timestamp) (done bool, er
 	} else {
 		s.rows.Append(key, value, ts)
 	}
-	if s.rowLimit >= 0 && s.rows.Count >= s.rowLimit || s.byteLimit >= 0 && len(s.rows.Buf) >= s.byteLimit || s.examinedLimit == 0 {
-		if s.o.Reverse {
-			s.resume = s.c.setResume(key)
-		} else {
-			s.resume = s.c.setResume(key, 0)
-		}
-		return true, nil
+	return s.endsPage(key), nil
+}
+
+// endsPage reports whether the page is full after the row with this key. If so, it sets s.resume.
+func (s *scan) endsPage(key keys.Key) bool {
+	full := s.rowLimit >= 0 && s.rows.Count >= s.rowLimit || s.byteLimit >= 0 && len(s.rows.Buf) >= s.byteLimit || s.examinedLimit == 0
+	if full {
+		s.resumeAfter(key)
 	}
-	return false, nil
+	return full
+}
+
+func (s *scan) resumeAfter(key keys.Key) {
+	if s.o.Reverse {
+		s.resume = s.c.setResume(key)
+	} else {
+		s.resume = s.c.setResume(key, 0)
+	}
 }
 
 // scanReverse scans the iterator's bounds in descending order.

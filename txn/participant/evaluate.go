@@ -454,6 +454,8 @@ func (e *evaluation) scan(i int, o *kv.Op) error {
 	switch {
 	case o.History:
 		err = e.historyScan(o, s.MaxBytes)
+	case o.Changes:
+		err = e.changesScan(o, s)
 	case o.Lock != kv.LockNone && e.b.Txn != nil:
 		err = e.lockingScan(o, s)
 	default:
@@ -496,6 +498,24 @@ func (e *evaluation) plainScan(o *kv.Op, s *mvcc.ScanOptions) error {
 	o.Resume = cloneKey(resume)
 	if e.req.Cache != nil && !e.together {
 		e.noteScan(o, e.readUpTo())
+	}
+	return nil
+}
+
+var errChanges = errors.New("participant: changes are read forwards, and without locks or a filter")
+
+// changesScan evaluates an OpScan with Changes.
+func (e *evaluation) changesScan(o *kv.Op, s *mvcc.ScanOptions) error {
+	if o.Reverse || o.Filter != nil || o.Lock != kv.LockNone {
+		return errChanges
+	}
+	s.Changes = true
+	if err := e.plainScan(o, s); err != nil {
+		return err
+	}
+	// The threshold rises before tombstones are removed, so it must be checked after the read.
+	if threshold := e.p.r.GCThreshold(); o.RefreshFrom < threshold {
+		return &kv.BeforeGCError{TS: o.RefreshFrom, Threshold: threshold}
 	}
 	return nil
 }

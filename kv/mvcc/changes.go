@@ -1,0 +1,114 @@
+package mvcc
+
+import (
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/storage"
+)
+
+// scanChanges is like scanForward for ScanOptions.Changes. It skips the blocks of the engine that have no version above Since, so
+// its cost depends on the number of changes and not on the size of the span.
+func (s *scan) scanChanges() (err error) {
+	// The clone sees the same state as the iterator that has read the intents.
+	it, err := s.c.it.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{
+		LowerBound:      storage.AppendKey(nil, s.start),
+		UpperBound:      storage.AppendKey(nil, s.end),
+		KeyTypes:        s.c.o.KeyTypes,
+		PointKeyFilters: storage.TimeFilter(s.o.Since, s.horizon),
+	}})
+	if err != nil {
+		return storage.ReadError(err)
+	}
+	defer func() {
+		if closeErr := it.Close(); closeErr != nil {
+			err = errors.Join(err, storage.ReadError(closeErr))
+		}
+	}()
+	for valid, examined := it.First(), 0; valid; examined++ {
+		if err := s.refuseRangeTombstones(it); err != nil {
+			return err
+		}
+		if !atVersion(it) {
+			valid = it.Next()
+			continue
+		}
+		key, ts, err := splitVersion(it.Key())
+		if err != nil {
+			return err
+		}
+		done, skip, err := s.passIntents(key)
+		switch {
+		case done || err != nil:
+			return err
+		case skip || ts <= s.o.Since:
+		case ts > s.horizon:
+			valid = it.Next()
+			continue
+		case ts > s.o.TS:
+			return uncertain(key, ts)
+		default:
+			if done, err := s.emitVersion(it); done || err != nil {
+				return err
+			}
+		}
+		if examined >= maxExamined {
+			s.resumeAfter(key)
+			return nil
+		}
+		valid = it.NextPrefix()
+	}
+	if err := it.Error(); err != nil {
+		return storage.ReadError(err)
+	}
+	_, _, err = s.passIntents(nil)
+	return err
+}
+
+// refuseRangeTombstones returns an error if the iterator is within a range tombstone that the scan would have to report.
+func (s *scan) refuseRangeTombstones(it *pebble.Iterator) error {
+	for _, rk := range it.RangeKeys() {
+		ts, err := storage.DecodeSuffix(rk.Suffix)
+		if err != nil {
+			return &storage.CorruptionError{Path: "state engine", Cause: err}
+		}
+		if s.o.Since < ts && ts <= s.horizon {
+			return &kv.BeforeGCError{TS: s.o.Since, Threshold: ts}
+		}
+	}
+	return nil
+}
+
+// emitVersion emits the version at the position of it, which may be a tombstone.
+func (s *scan) emitVersion(it *pebble.Iterator) (done bool, err error) {
+	key, ts, err := splitVersion(it.Key())
+	if err != nil {
+		return true, err
+	}
+	stored, err := it.ValueAndErr()
+	if err != nil {
+		return true, storage.ReadError(err)
+	}
+	value, deleted, err := payload(it.Key(), stored)
+	if err != nil {
+		return true, err
+	}
+	return s.emitChange(key, value, ts, deleted), nil
+}
+
+// emitChange is like emit for ScanOptions.Changes.
+func (s *scan) emitChange(key keys.Key, value []byte, ts hlc.Timestamp, deleted bool) (done bool) {
+	if ts <= s.o.Since && ts != 0 {
+		return false
+	}
+	if deleted {
+		s.rows.AppendHistory(key, nil, ts, kv.HistoryDeleted)
+	} else {
+		s.rows.AppendHistory(key, value, ts, 0)
+	}
+	return s.endsPage(key)
+}
