@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"time"
 )
 
 // The corpus has documents of 10 to 30 words. The frequency of a word falls with its rank, as in natural texts (Zipf's law).
@@ -29,14 +30,17 @@ func word(rank uint64) string {
 	return string(append(w, "xzq"[rank]))
 }
 
-// corpus generates documents. Each corpus has the same ones.
+// corpus generates documents. Equal seeds give equal documents.
 type corpus struct {
 	random *rand.Rand
 	ranks  *rand.Zipf
 }
 
-func newCorpus() *corpus {
-	random := rand.New(rand.NewPCG(1, 1))
+// tableSeed is the seed of the documents in the tables.
+const tableSeed = 1
+
+func newCorpus(seed uint64) *corpus {
+	random := rand.New(rand.NewPCG(seed, 1))
 	return &corpus{random, rand.NewZipf(random, 1.05, 8, vocabulary-1)}
 }
 
@@ -46,6 +50,11 @@ func (c *corpus) document() string {
 		words[i] = word(c.ranks.Uint64())
 	}
 	return strings.Join(words, " ")
+}
+
+// query returns a search for one to three words, which have the same frequencies as in documents.
+func (c *corpus) query() string {
+	return strings.Join(strings.Fields(c.document())[:1+c.random.IntN(3)], " ")
 }
 
 // searchTable is a way to index documents: by a column with their lexemes, or by an expression.
@@ -60,6 +69,11 @@ func (t searchTable) createIndex() string {
 	return fmt.Sprintf("create index %s_search on %[1]s using gin (%s)", t.name, t.document)
 }
 
+// statement fills in a searchQuery's statement. query is an expression of the type tsquery.
+func (t searchTable) statement(pattern, query string) string {
+	return strings.NewReplacer("TABLE", t.name, "DOC", t.document, "QUERY", query).Replace(pattern)
+}
+
 // load creates the table without its index. Each transaction has few enough rows for one entry of the Raft log.
 func (t searchTable) load(ctx context.Context, s *system, rows int) error {
 	const rowsPerCopy = 10_000
@@ -69,7 +83,7 @@ func (t searchTable) load(ctx context.Context, s *system, rows int) error {
 	}
 	defer conn.Close(ctx)
 	err = execAll(ctx, conn, fmt.Sprintf("create table %s (id bigint primary key, body text not null%s)", t.name, t.columns))
-	texts := newCorpus()
+	texts := newCorpus(tableSeed)
 	for id := 1; id <= rows && err == nil; {
 		var data []byte
 		for end := min(id+rowsPerCopy, rows+1); id < end; id++ {
@@ -160,11 +174,15 @@ func (c *config) searchSuite(prefix string, nodes int, table searchTable, querie
 		}})
 	}
 	s.trials = []trial{{lines: []line{{build, elapsed, 1}}, once: true, run: index}}
+	if table == byColumn { // first, so that the other lines have not filled the caches
+		add(line{prefix + "mix", throughput, 1}, func(ctx context.Context, t *turn) error { return t.searchMix(ctx, table, rows, 0) })
+	}
 	for _, q := range queries {
-		statement := strings.NewReplacer("TABLE", table.name, "DOC", table.document, "QUERY", "to_tsquery('english', '"+q.query+"')").Replace(q.statement)
+		statement := table.statement(q.statement, "to_tsquery('english', '"+q.query+"')")
 		add(line{prefix + q.name, elapsed, 1}, func(ctx context.Context, t *turn) error { return t.search(ctx, statement) })
 	}
 	if table == byColumn {
+		add(line{prefix + "mix-updates", throughput, 1}, func(ctx context.Context, t *turn) error { return t.searchMix(ctx, table, rows, mixUpdates) })
 		add(line{prefix + "insert-1", throughput, 1}, func(ctx context.Context, t *turn) error { return t.insertDocuments(ctx, table, rows) })
 	}
 	return s
@@ -183,6 +201,44 @@ func (t *turn) search(ctx context.Context, statement string) error {
 	return t.measure(ctx, t.lines[0].name, func() (sample, error) { return repeatQuery(ctx, conn, statement, t.config.duration/4) })
 }
 
+// A turn of a mix has mixSearches searches, because their costs differ too much for a fixed duration. With updates, mixUpdates rows
+// change before each search.
+const (
+	mixSearches = 200
+	mixUpdates  = 5
+)
+
+// searchMix asks for the ten best rows of random searches, which differ in each turn. Before each search, it changes the texts of
+// random rows. The latencies are those of the searches alone.
+func (t *turn) searchMix(ctx context.Context, table searchTable, rows, updates int) error {
+	conn, err := connect(ctx, t.addrs[min(1, len(t.addrs)-1)])
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	texts := newCorpus(uint64(tableSeed + 1 + t.round*(mixUpdates+1) + updates))
+	return t.measure(ctx, t.lines[0].name, func() (sample, error) {
+		s := sample{latency: newLatency()}
+		for ; s.operations < mixSearches; s.operations++ {
+			for range updates {
+				if _, err := conn.Exec(ctx, "update "+table.name+" set body = $1 where id = $2", texts.document(), 1+texts.random.IntN(rows)); err != nil {
+					return s, err
+				}
+			}
+			statement, start := table.statement(bestMatches, "plainto_tsquery('english', '"+texts.query()+"')"), time.Now()
+			if err := execAll(ctx, conn, statement); err != nil {
+				return s, err
+			}
+			took := time.Since(start)
+			s.elapsed += took
+			if err := s.latency.RecordValue(took.Microseconds()); err != nil {
+				return s, err
+			}
+		}
+		return s, nil
+	})
+}
+
 // insertDocuments inserts one document in each transaction. rows is the number of rows that were loaded.
 func (t *turn) insertDocuments(ctx context.Context, table searchTable, rows int) error {
 	const idsPerRound = 100_000_000
@@ -191,7 +247,7 @@ func (t *turn) insertDocuments(ctx context.Context, table searchTable, rows int)
 		return err
 	}
 	defer conn.Close(ctx)
-	texts, id := newCorpus(), rows+t.round*idsPerRound
+	texts, id := newCorpus(tableSeed), rows+t.round*idsPerRound
 	return t.measure(ctx, t.lines[0].name, func() (sample, error) {
 		return repeat(t.config.duration, func() error {
 			id++
