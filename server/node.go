@@ -574,7 +574,8 @@ func (n *Node) openSQL(ctx context.Context) error {
 	}
 	n.sql = sql.NewServer(sql.Config{
 		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Jobs: n.jobs, Node: n.identity.Node,
-		Memory: n.memory, Scans: n.scans, Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
+		Memory: n.memory, PostingBytes: n.cfg.SQLMemoryBytes / 16, Scans: n.scans,
+		Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
 		GCTTL: n.cfg.GCTTL, Cluster: (*cluster)(n), Logger: n.log, StatementLog: n.loggers.Verbatim(), Audit: n.audit, Backups: (*backups)(n),
 		Waits: (*tableWaits)(n), ClusterVersion: n.version, Changefeeds: n.changefeeds(), Tracer: tracer, Dictionaries: dictionaries,
 		ClusterID: binary.BigEndian.Uint64(n.identity.Cluster[:]) >> 1, // some clients read it as a signed number

@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/lexicon"
 	"github.com/spanlite/spanlite/sql/notify"
+	"github.com/spanlite/spanlite/sql/postings"
 	"github.com/spanlite/spanlite/sql/replication/slot"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -32,6 +33,8 @@ type Config struct {
 	Stats *stats.Cache
 	// Memory is the node's memory for queries. Sessions take their shares from it.
 	Memory *exec.Pool
+	// PostingBytes is the part of Memory that the cache of posting lists may use.
+	PostingBytes int64
 	// Dictionaries has the dictionaries of full-text search.
 	Dictionaries *lexicon.Library
 	// Schema executes DDL.
@@ -77,6 +80,8 @@ type Config struct {
 type Server struct {
 	cfg   Config
 	plans *planCache
+	// postings has the long lists of inverted indexes.
+	postings *postings.Cache
 	// statements contains the statistics for pg_stat_statements.
 	statements *statementRegistry
 	metrics    Metrics
@@ -143,6 +148,7 @@ func NewServer(cfg Config) *Server {
 		cfg.Stats = stats.NewCache()
 	}
 	srv := &Server{cfg: cfg, plans: newPlanCache(planCacheSize), statements: newStatementRegistry(), started: time.Now()}
+	srv.postings = postings.NewCache(cfg.PostingBytes, exec.NewMonitor(cfg.Memory, 0))
 	srv.yielders = expr.NewYielders()
 	srv.mu.sessions = map[uint64]*Session{}
 	hub := notify.Config{DB: cfg.DB, Logger: cfg.Logger}

@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/partitioning"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/postings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/stats"
 	"github.com/spanlite/spanlite/sql/types"
@@ -75,6 +76,8 @@ type Context struct {
 	Remote *RemoteScans
 	// Vectors has the graphs of vector indexes.
 	Vectors *vectorindex.Store
+	// Postings has the long lists of inverted indexes. It may be nil.
+	Postings *postings.Cache
 	// ScanPageBytes is the maximum size of the first page of a scan. 0 means 64 kB.
 	ScanPageBytes int64
 	// Workers is the maximum number of extra goroutines that read for the statement. Each sort may use the same number.

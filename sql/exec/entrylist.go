@@ -3,8 +3,10 @@ package exec
 import (
 	"bytes"
 	"cmp"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/postings"
 	"github.com/spanlite/spanlite/sql/rowenc"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -20,9 +22,15 @@ type entryList struct {
 	entryPages
 	// span is nil for a single key.
 	span *sortedSpan
-	// packed are the next entries of the page, as an entryPacker has written them. err is set if they are malformed.
-	packed []byte
+	// The entries after the current one are first those of packed, then those of blocks, and then the rest of the page. blocks are
+	// from the cache. err is set if packed is malformed.
+	packed postings.Block
+	blocks []postings.Block
 	err    error
+	// copy has all entries before the next page, for the cache. It is nil if the cursor does not collect them.
+	copy *listCopy
+	// held is the memory that is accounted for blocks and copy.
+	held int64
 	// passed is the number of entries that the cursor has passed in the current page, and asked that of the rows it has searched for.
 	passed, asked int
 
@@ -35,6 +43,8 @@ func (l *entryList) close() {
 	if l.span != nil && l.span.sort != nil {
 		l.span.sort.Close()
 	}
+	l.endCopy()
+	l.r.c.Mem.Shrink(l.held)
 	l.dropAhead(l.r)
 	recycle(l.buffer)
 }
@@ -46,21 +56,51 @@ func (l *entryList) step() {
 		return
 	}
 	l.passed++
-	if len(l.packed) == 0 {
-		key, value, _, next, ok := l.page.Next(l.pos)
-		if l.pos, l.row = next, nil; !ok {
-			return
-		}
-		if len(key) > 0 { // pages with writes of the transaction are not packed
-			l.row, l.value = key[len(l.Start):], value
-			return
-		}
-		l.packed = value
+	if len(l.packed) == 0 && !l.nextBlock() {
+		return
 	}
-	l.row, l.packed = cutPacked(l.packed)
-	if l.value, l.packed = cutPacked(l.packed); l.value == nil || len(l.row) == 0 {
-		l.row, l.err = nil, errResult
+	if l.row, l.value, l.packed = l.packed.Cut(); l.row == nil {
+		l.err = errResult
 	}
+}
+
+// nextBlock moves to the next block in memory. If there is none, or if the next entry is not packed, it completes the step and
+// returns false.
+func (l *entryList) nextBlock() bool {
+	if len(l.blocks) > 0 {
+		l.packed, l.blocks = l.blocks[0], l.blocks[1:]
+		return true
+	}
+	key, value, _, next, ok := l.page.Next(l.pos)
+	if l.pos, l.row = next, nil; !ok {
+		return false
+	}
+	if len(key) > 0 { // first pages and those with writes of the transaction are not packed
+		l.row, l.value = key[len(l.Start):], value
+		return false
+	}
+	l.packed = value
+	return true
+}
+
+// seekSteps is the number of entries after which seek skips blocks.
+const seekSteps = 8
+
+// seek moves to the first entry in memory at or after a row, and compares its row with this one. If there is no such entry, it sets
+// l.row to nil.
+func (l *entryList) seek(row []byte) (order int) {
+	for steps := 0; l.row != nil; steps++ {
+		if order = bytes.Compare(l.row, row); order >= 0 {
+			break
+		}
+		if steps == seekSteps {
+			if n := postings.Before(l.blocks, row); n > 0 {
+				l.packed, l.blocks = l.blocks[n-1], l.blocks[n:]
+			}
+		}
+		l.step()
+	}
+	return order
 }
 
 // ended reports whether the list has no entries beyond those in memory.
@@ -89,10 +129,12 @@ func (l *entryList) loadFrom(row []byte) (err error) {
 	case l.span != nil:
 		err = l.span.load(l)
 	default:
-		if l.ahead == nil && bytes.Compare(l.next[len(l.Start):], row) < 0 {
-			l.next = append(l.Start[:len(l.Start):len(l.Start)], row...)
+		if l.ahead == nil && l.copy == nil && bytes.Compare(l.next[len(l.Start):], row) < 0 {
+			l.next = slices.Concat(l.Start, row)
 		}
-		err = l.read(l.r)
+		if err = l.read(l.r); err == nil && l.copy != nil {
+			l.extendCopy()
+		}
 	}
 	if l.passed, l.asked = 0, 0; err == nil {
 		l.step()
@@ -113,19 +155,25 @@ type listSize struct {
 // sampleEntries is the number of entries from which the length of a list is estimated.
 const sampleEntries = 48
 
-// size must be called while the first page is the current one.
+// size must be called before the cursor leaves the first entry.
 func (l *entryList) size() listSize {
-	s := listSize{long: l.next != nil, entries: l.page.Count}
-	if s.long && l.span == nil {
-		key := l.next
-		if pos := 0; l.page.Count >= sampleEntries {
-			for range sampleEntries {
-				key, _, _, pos, _ = l.page.Next(pos)
-			}
-		}
-		s.reach = key[len(l.Start):]
+	if l.span != nil {
+		return listSize{long: l.next != nil, entries: l.page.Count}
 	}
-	return s
+	if l.next == nil && len(l.blocks) == 0 {
+		return listSize{entries: l.page.Count}
+	}
+	sample := *l
+	for i := 1; i < sampleEntries && sample.row != nil; i++ {
+		sample.step()
+	}
+	switch {
+	case sample.row != nil:
+		return listSize{long: true, reach: sample.row}
+	case l.next != nil:
+		return listSize{long: true, reach: l.next[len(l.Start):]}
+	}
+	return listSize{entries: sampleEntries}
 }
 
 func (s listSize) compare(t listSize) int {

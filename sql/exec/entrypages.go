@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/postings"
 	"github.com/spanlite/spanlite/txn"
 )
 
@@ -102,47 +103,32 @@ func recycle(page *kv.Rows) {
 // entryPacker is a kv.RowFilter for the entries of one key. It omits what they have in common, which is about three quarters of their
 // bytes. It needs clusterversion.Extensions. Its program is:
 //
-//	packerProgram u8 | 1 if values are wanted, else 0 u8 | length of the common prefix uvarint
+//	packerProgram u8 | length of the common prefix uvarint
 //
-// The results are rows without a key. Their values have any number of entries:
-//
-//	length uvarint | the rest of the key | length uvarint | the value, if it is wanted
+// The results are rows without a key, whose values have the format of postings.Block.
 type entryPacker struct {
-	prefix     int
-	withValues bool
-	packed     []byte
+	prefix int
+	packed postings.Block
 }
 
-const (
-	// packerProgram differs from all values of programVersion.
-	packerProgram = 0x80
-	// packedBytes is the size at which the entries become a result.
-	packedBytes = 2 << 10
-)
+// packerProgram differs from all values of programVersion.
+const packerProgram = 0x80
 
 func decodePacker(program []byte) (kv.RowFilter, error) {
-	if len(program) < 3 {
-		return nil, errResult
-	}
-	prefix, n := binary.Uvarint(program[2:])
+	prefix, n := binary.Uvarint(program[1:])
 	if n <= 0 || prefix > pageBytesMax {
 		return nil, errResult
 	}
-	return &entryPacker{prefix: int(prefix), withValues: program[1] != 0}, nil
+	return &entryPacker{prefix: int(prefix)}, nil
 }
 
 // Encode implements kv.RowFilter.
 func (p *entryPacker) Encode(dst []byte) []byte {
-	if dst = append(dst, packerProgram, 0); p.withValues {
-		dst[len(dst)-1] = 1
-	}
-	return binary.AppendUvarint(dst, uint64(p.prefix))
+	return binary.AppendUvarint(append(dst, packerProgram), uint64(p.prefix))
 }
 
 // Clone implements kv.RowFilter.
-func (p *entryPacker) Clone() kv.RowFilter {
-	return &entryPacker{prefix: p.prefix, withValues: p.withValues}
-}
+func (p *entryPacker) Clone() kv.RowFilter { return &entryPacker{prefix: p.prefix} }
 
 // Within implements kv.RowFilter.
 func (p *entryPacker) Within(context.Context) {}
@@ -155,11 +141,7 @@ func (p *entryPacker) Next(key keys.Key, value []byte, out *kv.Rows) (bool, erro
 	if len(key) <= p.prefix {
 		return false, errResult
 	}
-	if !p.withValues {
-		value = nil
-	}
-	b := append(binary.AppendUvarint(p.packed, uint64(len(key)-p.prefix)), key[p.prefix:]...)
-	if p.packed = append(binary.AppendUvarint(b, uint64(len(value))), value...); len(p.packed) >= packedBytes {
+	if p.packed = p.packed.Append(key[p.prefix:], value); len(p.packed) >= postings.BlockBytes {
 		return false, p.Finish(out)
 	}
 	return false, nil
@@ -172,13 +154,4 @@ func (p *entryPacker) Finish(out *kv.Rows) error {
 	}
 	p.packed = p.packed[:0]
 	return nil
-}
-
-// cutPacked returns the first part of packed entries, and the rest. part is nil if they are malformed.
-func cutPacked(b []byte) (part, rest []byte) {
-	size, n := binary.Uvarint(b)
-	if n <= 0 || size > uint64(len(b)-n) {
-		return nil, nil
-	}
-	return b[n : n+int(size)], b[n+int(size):]
 }

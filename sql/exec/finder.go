@@ -283,13 +283,15 @@ func (f *finder) probe(l *entryList, wanted *types.Bitmap) error {
 				}
 				continue
 			}
-			order := bytes.Compare(l.row, row)
-			if order == 0 {
-				if err := f.note(l, i, l.value); err != nil {
-					return err
-				}
+			if order := l.seek(row); l.row == nil {
+				continue
+			} else if order > 0 {
+				break
 			}
-			if order > 0 || order == 0 && l.span == nil { // only a span can have several entries of a row
+			if err := f.note(l, i, l.value); err != nil {
+				return err
+			}
+			if l.span == nil { // only a span can have several entries of a row
 				break
 			}
 			l.step()
@@ -301,6 +303,7 @@ func (f *finder) probe(l *entryList, wanted *types.Bitmap) error {
 // lookUp is like probe for the candidates from a number on, but reads their entries one by one.
 func (f *finder) lookUp(l *entryList, wanted *types.Bitmap, from int) error {
 	l.dropAhead(f.r)
+	l.endCopy()
 	l.passed, l.bytes = 0, min(listPageFirst, l.bytesMax) // the next round tries a scan again
 	var numbers []int
 	var ks [][]byte

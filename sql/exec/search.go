@@ -2,6 +2,7 @@ package exec
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -157,7 +158,7 @@ func (ls *listSet) list(s inverted.Search) *entryList {
 	l.Start = ls.codec.appendKey(prefix, ls.x, 0, types.NewBytes(s.Key))
 	l.End, l.next = keys.PrefixEnd(l.Start), l.Start
 	if !s.Span && ls.x.Positions && ls.f.r.c.Remote != nil { // an index with positions shows that all nodes know the packer
-		l.packer = &entryPacker{prefix: len(l.Start), withValues: ls.withEntries}
+		l.packer = &entryPacker{prefix: len(l.Start)}
 	}
 	if s.Span {
 		l.End = ls.codec.appendKey(prefix, ls.x, 0, types.NewBytes(s.End))
@@ -182,9 +183,13 @@ func (f *finder) start() error {
 		}
 	}
 	slices.SortFunc(single, func(a, b *entryList) int { return bytes.Compare(a.Start, b.Start) })
+	for _, l := range single {
+		l.findCached()
+	}
 	for len(single) > 0 {
-		n, err := f.readFirstPages(single[:min(len(single), listsPerRequest)])
-		if err != nil {
+		lists := single[:min(len(single), listsPerRequest)]
+		n, err := f.readFirstPages(lists)
+		if _, tooOld := errors.AsType[*kv.BeforeGCError](err); err != nil && !(tooOld && f.uncache(lists[n:])) {
 			return err
 		}
 		single = single[n:]
@@ -210,15 +215,17 @@ func (f *finder) start() error {
 // listsPerRequest is the maximum number of lists whose first pages one request reads.
 const listsPerRequest = 64
 
-// readFirstPages reads lists of single keys in one request, until it has the bytes of one page. It returns the number of lists
-// that have got their first page.
+// readFirstPages reads lists of single keys in one request, until it has the bytes of one page. For a cached list, it reads the
+// changes instead. It returns the number of lists that have begun, also after an error.
 func (f *finder) readFirstPages(lists []*entryList) (int, error) {
 	spans, counts := make([]keys.Span, len(lists)), make([]int, len(lists))
+	opt := txn.ManyOptions{MaxBytes: lists[0].bytes, ChangesSince: make([]hlc.Timestamp, len(lists))}
 	for i, l := range lists {
-		spans[i] = l.Span
+		spans[i], opt.ChangesSince[i] = l.firstRead()
 	}
 	pos := len(f.first.Buf)
-	done, resume, err := f.r.txn().ScanMany(f.r.ctx, spans, txn.ManyOptions{MaxBytes: lists[0].bytes}, f.first, counts)
+	defer func() { f.first.Buf = f.first.Buf[:pos] }()
+	done, resume, err := f.r.txn().ScanMany(f.r.ctx, spans, opt, f.first, counts)
 	if err != nil {
 		return 0, err
 	}
@@ -226,18 +233,33 @@ func (f *finder) readFirstPages(lists []*entryList) (int, error) {
 	if done == 0 || done < len(lists) && counts[done] >= sampleEntries { // fewer entries would not show the length of the list
 		n++
 	}
+	// Only the last list has a resume key. So only it can read again, which may move the snapshot.
 	for i, l := range lists[:n] {
 		start := pos
 		for range counts[i] {
 			_, _, _, pos, _ = f.first.Next(pos)
 		}
-		if l.setPage(kv.Rows{Buf: f.first.Buf[start:pos:pos], Count: counts[i]}, nil); i == done {
-			l.next = bytes.Clone(resume)
+		var next []byte
+		if i == done {
+			next = bytes.Clone(resume)
 		}
-		l.step()
+		if err := l.begin(kv.Rows{Buf: f.first.Buf[start:pos:pos], Count: counts[i]}, next); err != nil {
+			return i, err
+		}
 	}
-	f.first.Buf = f.first.Buf[:pos]
 	return n, f.r.canceled()
+}
+
+// uncache makes lists that have not begun ignore the cache, because the changes of one of them are no longer known. It reports
+// whether any of them was cached.
+func (f *finder) uncache(lists []*entryList) (found bool) {
+	for _, l := range lists {
+		if l.copy != nil {
+			f.r.c.Postings.Remove(l.Start)
+			l.copy, found = nil, true
+		}
+	}
+	return found
 }
 
 // measure sets the sizes of the nodes, and sorts the parts of each intersection by them.

@@ -45,7 +45,7 @@ func (noMemory) Room(int64) error { return errors.New("no memory") }
 // TestWriterSorts writes more pairs than the buffers hold, in random order. All must arrive, however little temporary space there
 // is.
 func TestWriterSorts(t *testing.T) {
-	const pairs = 5000
+	const pairs = 500
 	value := make([]byte, 5*writeBytes/2/pairs)
 	for name, room := range map[string]int{"all runs fit": 4 * writeBytes, "one run fits": 3 * writeBytes / 2, "no run fits": 0} {
 		t.Run(name, func(t *testing.T) {

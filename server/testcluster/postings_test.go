@@ -1,0 +1,145 @@
+package testcluster
+
+// These tests search inverted indexes whose lists the nodes keep in memory (sql/postings). Each statement compares the index with the
+// table.
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
+)
+
+const documents = 3000
+
+// createDocuments creates a table whose words a and b have lists that are long enough for the cache.
+func createDocuments(t *testing.T, s *Session) {
+	exec(t, s, fmt.Sprintf(`CREATE FUNCTION words(i int) RETURNS tsvector IMMUTABLE LANGUAGE sql AS
+			$$SELECT (CASE WHEN i %% 3 > 0 THEN 'a:' || i %% 5 + 1 ELSE '' END || CASE WHEN i %% 2 > 0 THEN ' b:' || i %% 7 + 1 ELSE '' END ||
+				CASE WHEN i %% 211 = 0 THEN ' rare:9' ELSE '' END)::tsvector$$;
+		CREATE TABLE doc (id int PRIMARY KEY, words tsvector);
+		INSERT INTO doc SELECT i, words(i) FROM generate_series(1, %d) i;
+		CREATE INDEX ON doc USING gin (words); ANALYZE doc`, documents))
+}
+
+var postingQueries = []string{"a", "a & b", "a <-> b", "b & !a", "rare & a", "rare | b"}
+
+// differences returns a query for the rows that only the index or only the table finds, or that they rank differently.
+func differences(query string) string {
+	return fmt.Sprintf(`WITH i AS MATERIALIZED (SELECT id, ts_rank(words, '%[1]s') FROM doc WHERE words @@ '%[1]s'),
+		t AS MATERIALIZED (SELECT id, ts_rank(words, '%[1]s') FROM doc WHERE words || '' @@ '%[1]s')
+		(TABLE i EXCEPT ALL TABLE t) UNION ALL (TABLE t EXCEPT ALL TABLE i)`, query)
+}
+
+func connectSearcher(t *testing.T, c *Cluster, node int) *Session {
+	s := connect(t, c, node)
+	exec(t, s, "SET enable_seqscan = off; SET default_transaction_isolation = 'read committed'")
+	return s
+}
+
+func requireSameAsTable(t *testing.T, s *Session, after string) {
+	t.Helper()
+	for _, q := range postingQueries {
+		require.Empty(t, exec(t, s, differences(q)), "%s after %s", q, after)
+	}
+}
+
+func TestPostingsFollowChanges(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1})
+		s, other, old := connectSearcher(t, c, 1), connectSearcher(t, c, 1), connectSearcher(t, c, 1)
+		createDocuments(t, s)
+		require.Contains(t, fmt.Sprint(exec(t, s, "EXPLAIN "+differences("a"))), "Bitmap Index Scan")
+		exec(t, s, "SET spanlite.scan_page_size = '1kB'")
+		exec(t, s, "SELECT id FROM doc WHERE words @@ 'a' LIMIT 1200") // the cache gets the beginning of a list
+		exec(t, s, "RESET spanlite.scan_page_size")
+		exec(t, old, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1 FROM doc LIMIT 1")
+		for _, change := range []string{
+			"UPDATE doc SET words = words(id + 1) WHERE id % 100 = 0",
+			"BEGIN; DELETE FROM doc WHERE id < 500; INSERT INTO doc VALUES (-1, 'a:1 b:2')",
+			"SAVEPOINT a; UPDATE doc SET words = 'a'",
+			"ROLLBACK TO a",
+			"ROLLBACK",
+			"DELETE FROM doc WHERE id % 4 = 0",
+			"INSERT INTO doc SELECT -i, 'a:1' FROM generate_series(1, 30000) i", // more changes than a search applies
+			"DELETE FROM doc WHERE id < 0",
+		} {
+			exec(t, s, change)
+			requireSameAsTable(t, s, change)
+			requireSameAsTable(t, other, change)
+		}
+		requireSameAsTable(t, old, "all changes")
+		exec(t, old, "COMMIT; TRUNCATE doc")
+		requireSameAsTable(t, s, "TRUNCATE")
+	})
+}
+
+// TestPostingsAfterGC deletes rows of a cached list, and searches only after the tombstones are gone.
+func TestPostingsAfterGC(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.GCTTL = time.Minute }})
+		s := connectSearcher(t, c, 1)
+		createDocuments(t, s)
+		requireSameAsTable(t, s, "the load")
+		exec(t, s, "DELETE FROM doc WHERE id % 10 > 0")
+		time.Sleep(30 * time.Minute)
+		requireSameAsTable(t, s, "garbage collection")
+	})
+}
+
+// TestPostingsInCluster searches on all nodes while rows change, ranges split and leases move.
+func TestPostingsInCluster(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		nodes := []*Session{connectSearcher(t, c, 1), connectSearcher(t, c, 2), connectSearcher(t, c, 3)}
+		createDocuments(t, nodes[0])
+		var first, second int
+		for _, s := range nodes {
+			first, second = first+bytesMoved(t, s), second+bytesMoved(t, s)
+		}
+		require.Less(t, 10*second, first, "the second search uses the cache")
+
+		// A node whose clock is behind must see a committed row.
+		c.Clock(2).Set(100 * time.Millisecond)
+		exec(t, nodes[1], "INSERT INTO doc VALUES (0, 'a')")
+		for _, s := range nodes {
+			require.Equal(t, [][]string{{"0"}}, exec(t, s, "SELECT min(id + 0) FROM doc WHERE words @@ 'a'"))
+		}
+
+		defer c.Disturb(1)()
+		var clients sync.WaitGroup
+		defer clients.Wait()
+		for i, s := range nodes {
+			writer := connect(t, c, i+1)
+			clients.Go(func() {
+				for range 60 {
+					// The writer only makes changes, so its errors do not matter.
+					_, _ = writer.Exec(t.Context(), fmt.Sprintf("UPDATE doc SET words = words(%d) WHERE id %% 600 = %d", rand.IntN(1000), rand.IntN(600)))
+				}
+			})
+			clients.Go(func() {
+				for n := range 30 {
+					rows, err := s.Exec(t.Context(), differences(postingQueries[n%len(postingQueries)]))
+					assert.NoError(t, err)
+					assert.Empty(t, rows)
+				}
+			})
+		}
+	})
+}
+
+// bytesMoved returns the bytes that a search for a common word gets from other nodes.
+func bytesMoved(t *testing.T, s *Session) int {
+	plan := fmt.Sprint(exec(t, s, "EXPLAIN ANALYZE SELECT count(*) FROM doc WHERE words @@ 'a'"))
+	n, err := strconv.Atoi(regexp.MustCompile(`Bytes Moved: (\d+)`).FindStringSubmatch(plan)[1])
+	require.NoError(t, err)
+	return n
+}
