@@ -6,6 +6,7 @@ import (
 	"crypto/cipher"
 	"crypto/des"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -15,66 +16,108 @@ import (
 // cipherName matches algorithm[-mode][/pad:padding].
 var cipherName = regexp.MustCompile(`^(aes|rijndael|bf|blowfish|des|3des|cast5)(?:-(cbc|ecb))?(?:/pad:(pkcs|none))?$`)
 
-// cryptBlocks encrypts or decrypts data with a block cipher. If iv is missing, it is zero. Old ciphers fail with the same error
-// as in PostgreSQL with a current OpenSSL. function is the name for error messages.
+// blockCipher is a cipher with its key, mode and padding.
+type blockCipher struct {
+	cipher.Block
+	ecb    bool   // otherwise the mode is CBC
+	iv     []byte // for CBC
+	padded bool   // as in PKCS #7
+}
+
+// cryptBlocks implements encrypt, decrypt, encrypt_iv and decrypt_iv. function is the name of one of them. A short key or iv is
+// padded with zeros.
 func cryptBlocks(function string, data, key, iv []byte, name string) (types.Datum, error) {
-	fail := func(why string) (types.Datum, error) {
-		return types.Null, sqlstate.New(sqlstate.ExternalRoutineInvocation, "%s error: %s", function, why)
-	}
-	encrypts := strings.HasPrefix(function, "encrypt")
 	m := cipherName.FindStringSubmatch(strings.ToLower(name))
 	if m == nil {
 		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "Cannot use \"%s\": No such cipher algorithm", name)
 	}
-	keySize, keySizeMax, start := 16, 32, aes.NewCipher
-	switch m[1] {
-	case "aes", "rijndael":
-	case "3des":
-		keySize, keySizeMax, start = 24, 24, des.NewTripleDESCipher
-	default:
-		return fail("Cipher cannot be initialized")
-	}
-	for keySize < len(key) {
-		keySize += 8
-	}
-	if keySize > keySizeMax {
-		return fail("Key was too big")
-	}
-	block, err := start(append(bytes.Clone(key), make([]byte, keySize-len(key))...))
+	algorithm, mode, padding := m[1], m[2], m[3]
+	block, err := newBlock(function, algorithm, key)
 	if err != nil {
 		return types.Null, err
 	}
-	size := block.BlockSize()
-	data = bytes.Clone(data)
-	if pad := size - len(data)%size; encrypts && m[3] != "none" {
-		data = append(data, bytes.Repeat([]byte{byte(pad)}, pad)...)
+	c := blockCipher{Block: block, ecb: mode == "ecb", iv: zeroPadded(iv, block.BlockSize()), padded: padding != "none"}
+	apply, failure := c.decrypt, "Decryption failed"
+	if strings.HasPrefix(function, "encrypt") {
+		apply, failure = c.encrypt, "Encryption failed"
 	}
-	if len(data)%size != 0 {
-		return fail(map[bool]string{true: "Encryption failed", false: "Decryption failed"}[encrypts])
-	}
-	if m[2] == "ecb" {
-		for b := data; len(b) > 0; b = b[size:] {
-			if encrypts {
-				block.Encrypt(b, b)
-			} else {
-				block.Decrypt(b, b)
-			}
-		}
-	} else {
-		first := make([]byte, size)
-		copy(first, iv)
-		mode := cipher.NewCBCDecrypter(block, first)
-		if encrypts {
-			mode = cipher.NewCBCEncrypter(block, first)
-		}
-		mode.CryptBlocks(data, data)
-	}
-	if !encrypts && m[3] != "none" && len(data) > 0 {
-		pad := int(data[len(data)-1])
-		if pad == 0 || pad > size || !bytes.Equal(data[len(data)-pad:], bytes.Repeat([]byte{byte(pad)}, pad)) {
-			return fail("Decryption failed")
-		}
-		data = data[:len(data)-pad]
+	data, ok := apply(bytes.Clone(data))
+	if !ok {
+		return types.Null, errCipher(function, failure)
 	}
 	return types.NewBytes(data), nil
 }
+
+func errCipher(function, why string) error {
+	return sqlstate.New(sqlstate.ExternalRoutineInvocation, "%s error: %s", function, why)
+}
+
+// newBlock returns the variant of an algorithm with the shortest key size that holds the key. Old algorithms fail with the same error
+// as in PostgreSQL with a current OpenSSL.
+func newBlock(function, algorithm string, key []byte) (cipher.Block, error) {
+	keySizes, newCipher := []int{16, 24, 32}, aes.NewCipher
+	switch algorithm {
+	case "aes", "rijndael":
+	case "3des":
+		keySizes, newCipher = []int{24}, des.NewTripleDESCipher
+	default:
+		return nil, errCipher(function, "Cipher cannot be initialized")
+	}
+	for _, size := range keySizes {
+		if len(key) <= size {
+			return newCipher(zeroPadded(key, size))
+		}
+	}
+	return nil, errCipher(function, "Key was too big")
+}
+
+// zeroPadded returns a copy of b that is cut or padded to n bytes.
+func zeroPadded(b []byte, n int) []byte {
+	padded := make([]byte, n)
+	copy(padded, b)
+	return padded
+}
+
+// encrypt encrypts data in place. It fails if unpadded data does not consist of whole blocks.
+func (c blockCipher) encrypt(data []byte) (_ []byte, ok bool) {
+	size := c.BlockSize()
+	if c.padded {
+		data = append(data, pkcsPadding(size-len(data)%size)...)
+	}
+	switch {
+	case len(data)%size != 0:
+		return nil, false
+	case c.ecb:
+		for block := range slices.Chunk(data, size) {
+			c.Encrypt(block, block)
+		}
+	default:
+		cipher.NewCBCEncrypter(c.Block, c.iv).CryptBlocks(data, data)
+	}
+	return data, true
+}
+
+// decrypt decrypts data in place. It fails if data does not consist of whole blocks, or if its padding is invalid.
+func (c blockCipher) decrypt(data []byte) (_ []byte, ok bool) {
+	size := c.BlockSize()
+	switch {
+	case len(data)%size != 0:
+		return nil, false
+	case c.ecb:
+		for block := range slices.Chunk(data, size) {
+			c.Decrypt(block, block)
+		}
+	default:
+		cipher.NewCBCDecrypter(c.Block, c.iv).CryptBlocks(data, data)
+	}
+	if !c.padded || len(data) == 0 {
+		return data, true
+	}
+	n := int(data[len(data)-1])
+	if n == 0 || n > size {
+		return nil, false
+	}
+	return bytes.CutSuffix(data, pkcsPadding(n))
+}
+
+func pkcsPadding(n int) []byte { return bytes.Repeat([]byte{byte(n)}, n) }

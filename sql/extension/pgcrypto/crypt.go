@@ -3,12 +3,12 @@ package pgcrypto
 import (
 	"bytes"
 	"crypto/md5"
-	crand "crypto/rand"
+	"encoding/base64"
 	"fmt"
 	"strconv"
 	"strings"
 
-	//lint:ignore SA1019 bcrypt is made of it
+	//lint:ignore SA1019 bcrypt is built from Blowfish
 	"golang.org/x/crypto/blowfish"
 
 	"github.com/spanlite/spanlite/sql/expr"
@@ -19,37 +19,33 @@ import (
 // Passwords are stored in the format of crypt(3). The algorithm and the salt come before the hash, so the stored value can be
 // passed as the salt of the next comparison.
 
-// The alphabets of the base64 variants that crypt and bcrypt use. Each character encodes six bits.
-const (
-	cryptAlphabet  = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
-	bcryptAlphabet = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
-)
+// cryptAlphabet has the digits of the base64 variant in MD5 hashes.
+const cryptAlphabet = "./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+
+var bcryptEncoding = base64.NewEncoding("./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789").WithPadding(base64.NoPadding)
 
 const (
-	bcryptRounds    = 6 // default for the binary logarithm of the number of rounds
-	bcryptSaltBytes = 16
+	bcryptCostDefault = 6 // the binary logarithm of the number of rounds
+	bcryptSaltBytes   = 16
+	md5SaltBytes      = 8
 )
 
 func genSalt(algorithm string, rounds int64) (types.Datum, error) {
-	random := make([]byte, bcryptSaltBytes)
-	if _, err := crand.Read(random); err != nil {
-		return types.Null, err
-	}
 	switch strings.ToLower(algorithm) {
 	case "bf":
 		if rounds == 0 {
-			rounds = bcryptRounds
+			rounds = bcryptCostDefault
 		}
 		if rounds < 4 || rounds > 31 {
 			return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "gen_salt: Incorrect number of rounds")
 		}
-		return types.NewString(fmt.Sprintf("$2a$%02d$%s", rounds, bcryptText(random))), nil
+		return types.NewString(fmt.Sprintf("$2a$%02d$%s", rounds, bcryptEncoding.EncodeToString(randomBytes(bcryptSaltBytes)))), nil
 	case "md5":
 		if rounds != 0 && rounds != 1000 {
 			return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "gen_salt: Incorrect number of rounds")
 		}
 		salt := []byte("$1$")
-		for _, b := range random[:8] {
+		for _, b := range randomBytes(md5SaltBytes) {
 			salt = append(salt, cryptAlphabet[b&63])
 		}
 		return types.NewString(string(salt)), nil
@@ -65,7 +61,7 @@ func crypt(ec *expr.EvalContext, password, salt types.Datum) (types.Datum, error
 		return bcrypt(ec, password.Bytes(), s)
 	case strings.HasPrefix(s, "$1$"):
 		s, _, _ = strings.Cut(s[3:], "$")
-		return types.NewString(md5Crypt(password.Bytes(), s[:min(len(s), 8)])), nil
+		return types.NewString(md5Crypt(password.Bytes(), s[:min(len(s), md5SaltBytes)])), nil
 	case len(s) < 2:
 		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "invalid salt")
 	}
@@ -79,8 +75,8 @@ func bcrypt(ec *expr.EvalContext, password []byte, setting string) (types.Datum,
 		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "invalid salt")
 	}
 	cost, err := strconv.Atoi(setting[4:6])
-	salt, ok := bcryptBytes(setting[saltAt:saltEnd])
-	if err != nil || !ok || cost < 4 || cost > 31 {
+	salt, saltErr := bcryptEncoding.DecodeString(setting[saltAt:saltEnd])
+	if err != nil || saltErr != nil || len(salt) != bcryptSaltBytes || cost < 4 || cost > 31 {
 		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "invalid salt")
 	}
 	key := append(bytes.Clone(password), 0)
@@ -105,39 +101,7 @@ func bcrypt(ec *expr.EvalContext, password []byte, setting string) (types.Datum,
 		}
 	}
 	// The salt is encoded again, because the last character may contain unused bits.
-	return types.NewString(setting[:saltAt] + bcryptText(salt) + bcryptText(text[:23])), nil
-}
-
-// bcryptText encodes bytes with six bits in each character, most significant bits first.
-func bcryptText(b []byte) string {
-	var out []byte
-	bits, n := 0, 0
-	for _, c := range b {
-		bits, n = bits<<8|int(c), n+8
-		for ; n >= 6; n -= 6 {
-			out = append(out, bcryptAlphabet[bits>>(n-6)&63])
-		}
-	}
-	if n > 0 {
-		out = append(out, bcryptAlphabet[bits<<(6-n)&63])
-	}
-	return string(out)
-}
-
-func bcryptBytes(s string) ([]byte, bool) {
-	var out []byte
-	bits, n := 0, 0
-	for i := range len(s) {
-		v := strings.IndexByte(bcryptAlphabet, s[i])
-		if v < 0 {
-			return nil, false
-		}
-		if bits, n = bits<<6|v, n+6; n >= 8 {
-			out = append(out, byte(bits>>(n-8)))
-			n -= 8
-		}
-	}
-	return out, true
+	return types.NewString(setting[:saltAt] + bcryptEncoding.EncodeToString(salt) + bcryptEncoding.EncodeToString(text[:23])), nil
 }
 
 // md5Crypt computes FreeBSD's MD5-based hash ($1$). Each of its 1,000 rounds hashes the password, the salt and the result of the

@@ -1,5 +1,6 @@
 // Package pgcrypto is the extension pgcrypto. It has hashes, hashes for passwords (crypt.go), block ciphers (cipher.go), and
-// OpenPGP messages (pgp.go). The algorithms are those of Go's libraries. This package has only their formats and options.
+// OpenPGP messages (pgp*.go, armor.go). Libraries provide the hashes, the ciphers and OpenPGP. The password hashes are built from
+// these primitives here, because crypt must accept a given salt and be cancelable.
 //
 // DES, Blowfish and CAST5 are missing as ciphers, as in PostgreSQL with a current OpenSSL.
 package pgcrypto
@@ -7,11 +8,12 @@ package pgcrypto
 import (
 	"crypto/hmac"
 	"crypto/md5"
-	crand "crypto/rand"
+	"crypto/rand"
 	"crypto/sha1"
 	"crypto/sha256"
 	"crypto/sha512"
 	"hash"
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
@@ -38,30 +40,12 @@ func functions() []*expr.Function {
 			if n.Int() < 1 || n.Int() > 1024 {
 				return types.Null, sqlstate.New(sqlstate.ExternalRoutineInvocation, "Length not in range")
 			}
-			return randomBytes(int(n.Int()))
+			return types.NewBytes(randomBytes(int(n.Int()))), nil
 		})),
 		builtins.RandomUUID("gen_random_uuid"),
 	}
 	for _, t := range []*types.T{text, bytea} {
-		fs = append(fs,
-			expr.Func2("digest", bytea, t, text, func(_ *expr.EvalContext, data, name types.Datum) (types.Datum, error) {
-				h, err := hashNamed(name.Str())
-				if err != nil {
-					return types.Null, err
-				}
-				sum := h()
-				sum.Write(data.Bytes())
-				return types.NewBytes(sum.Sum(nil)), nil
-			}),
-			expr.FuncN("hmac", bytea, []*types.T{t, t, text}, func(_ *expr.EvalContext, a []types.Datum) (types.Datum, error) {
-				h, err := hashNamed(a[2].Str())
-				if err != nil {
-					return types.Null, err
-				}
-				sum := hmac.New(h, a[1].Bytes())
-				sum.Write(a[0].Bytes())
-				return types.NewBytes(sum.Sum(nil)), nil
-			}))
+		fs = append(fs, expr.Func2("digest", bytea, t, text, digest), expr.FuncN("hmac", bytea, []*types.T{t, t, text}, keyedDigest))
 	}
 	for _, name := range []string{"encrypt", "decrypt"} {
 		fs = append(fs,
@@ -72,13 +56,34 @@ func functions() []*expr.Function {
 				return cryptBlocks(name+"_iv", a[0].Bytes(), a[1].Bytes(), a[2].Bytes(), a[3].Str())
 			}))
 	}
-	return append(fs, pgpFunctions()...)
+	return slices.Concat(fs, pgpFunctions(), armorFunctions())
 }
 
-func randomBytes(n int) (types.Datum, error) {
+func digest(_ *expr.EvalContext, data, algorithm types.Datum) (types.Datum, error) {
+	newHash, err := hashNamed(algorithm.Str())
+	if err != nil {
+		return types.Null, err
+	}
+	h := newHash()
+	h.Write(data.Bytes())
+	return types.NewBytes(h.Sum(nil)), nil
+}
+
+// keyedDigest implements hmac(data, key, algorithm).
+func keyedDigest(_ *expr.EvalContext, a []types.Datum) (types.Datum, error) {
+	newHash, err := hashNamed(a[2].Str())
+	if err != nil {
+		return types.Null, err
+	}
+	h := hmac.New(newHash, a[1].Bytes())
+	h.Write(a[0].Bytes())
+	return types.NewBytes(h.Sum(nil)), nil
+}
+
+func randomBytes(n int) []byte {
 	b := make([]byte, n)
-	_, err := crand.Read(b)
-	return types.NewBytes(b), err
+	_, _ = rand.Read(b) // never fails
+	return b
 }
 
 func hashNamed(name string) (func() hash.Hash, error) {

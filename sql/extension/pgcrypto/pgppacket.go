@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"crypto"
 	"crypto/aes"
-	"crypto/rand"
 	"crypto/subtle"
 	"encoding/binary"
 	"fmt"
@@ -20,8 +19,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// This file reads and writes the packets of OpenPGP messages and keys. A packet can ask the library for any amount of memory and
-// time, so the library gets only checked packets of the kinds that pgcrypto supports. A call derives at most one key from a password
+// This file reads and writes the packets of OpenPGP messages and keys. A crafted packet could make the library use unlimited memory and
+// time. So the library gets only checked packets of the kinds that pgcrypto supports. A call derives at most one key from a password
 // and decrypts at most one session key. Signatures are skipped, as in pgcrypto.
 
 // The tags of packets (RFC 4880, section 4.3).
@@ -328,7 +327,7 @@ func (s pgpStream) literal(outer bool) (data []byte, isBinary bool, err error) {
 	if !ok {
 		return newPGPStream(s.ec, p.(*packet.Compressed).Body).literal(false)
 	}
-	if data, err = s.readWithin(l.Body); err != nil {
+	if data, err = s.readBody(l.Body); err != nil {
 		return nil, false, err
 	}
 	if _, err := s.Peek(1); err != io.EOF {
@@ -337,9 +336,9 @@ func (s pgpStream) literal(outer bool) (data []byte, isBinary bool, err error) {
 	return data, l.IsBinary, nil
 }
 
-// readWithin reads the body of a packet. It asks for memory as it reads, because a compressed message can be much longer than its
+// readBody reads the body of a packet. It asks for memory as it reads, because a compressed message can be much longer than its
 // source.
-func (s pgpStream) readWithin(r io.Reader) ([]byte, error) {
+func (s pgpStream) readBody(r io.Reader) ([]byte, error) {
 	var out []byte
 	for size := 4096; ; size *= 2 {
 		if err := s.ec.Room(int64(2 * size)); err != nil {
@@ -390,18 +389,12 @@ func pgpKeyID(ec *expr.EvalContext, a types.Datum) (types.Datum, error) {
 	return types.NewString(key.KeyIdString()), nil
 }
 
-func pgpRandom(n int) []byte {
-	b := make([]byte, n)
-	_, _ = rand.Read(b) // never fails
-	return b
-}
-
 // pgpDigestIDs are the numbers of hash functions in packets.
 var pgpDigestIDs = map[crypto.Hash]byte{crypto.SHA256: 8, crypto.SHA384: 9, crypto.SHA512: 10, crypto.SHA224: 11}
 
 // deriveKey fills key from a password. It returns the parameters in the form of a packet.
 func (o *pgpOptions) deriveKey(key, password []byte) []byte {
-	spec, salt := []byte{byte(o.s2kMode), pgpDigestIDs[o.s2kDigest]}, pgpRandom(8)
+	spec, salt := []byte{byte(o.s2kMode), pgpDigestIDs[o.s2kDigest]}, randomBytes(8)
 	switch o.s2kMode {
 	case s2k.SimpleS2K:
 		s2k.Simple(key, o.s2kDigest.New(), password)
@@ -432,7 +425,7 @@ func (o *pgpOptions) writePasswordSession(w io.Writer, password []byte) ([]byte,
 		if err != nil {
 			return nil, err
 		}
-		key = pgpRandom(o.cipher.KeySize())
+		key = randomBytes(o.cipher.KeySize())
 		feedback := make([]byte, aes.BlockSize) // the mode is CFB
 		for part := range slices.Chunk(append([]byte{byte(o.cipher)}, key...), aes.BlockSize) {
 			block.Encrypt(feedback, feedback)
