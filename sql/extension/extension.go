@@ -5,16 +5,19 @@
 //
 // # Adding an extension
 //
-// Write a package below this one that has a variable of the type Extension, and add it to the list in package bundled. No other
-// file has to change. Package btreegin is a small example with operator classes, and package citext one with a type.
+// Write a package below this one that has a variable of the type Extension, and add it to the list in package bundled. Then
+// permit its imports in cmd/spanlite/imports_test.go, and describe it in docs/extensions.md. No core package has to change.
+// Package btreegin is a small example with operator classes, and package citext one with a type.
 //
-//   - types.Define describes a type. Arrays, casts from and to text, COPY, the catalogs and dumps follow from it.
+//   - types.Define describes a type. Arrays, casts from and to text, COPY, the catalogs and dumps follow from it. Its OID is
+//     types.OIDExtensions plus an offset that no other extension uses. Register panics if the OID is taken.
 //   - expr.Func1 and its siblings describe functions and operators. Any user may call them with any input, so they must use
 //     EvalContext.Step and Room (ARCHITECTURE.md, "Privileges and limits").
+//   - OperatorFunctions, ComparisonFunctions and SendFunction define functions that most extensions with a type need.
 //   - expr.EvalContext.Query runs SQL text for a function, as the calling role.
 //   - inverted.Class describes an operator class for GIN and GiST indexes.
 //   - vectorindex.Class describes one for indexes that find the nearest vectors.
-//   - language.Template describes a kind of dictionaries for full-text search. Package unaccent has one.
+//   - language.Template describes a kind of dictionary for full-text search. Package unaccent has one.
 //
 // The OIDs of types, the bytes of values and the keys of classes are stored. They must never change.
 package extension
@@ -37,28 +40,30 @@ type Extension struct {
 	Name, Version, Comment string
 	// Untrusted means that only superusers can create the extension. Otherwise, the privilege CREATE on the database suffices.
 	Untrusted bool
-	// Since is the feature that a cluster needs for CREATE EXTENSION. It is 0 if the previous release has the extension, too.
+	// Since is the cluster feature that CREATE EXTENSION needs. It is 0 if the previous release has the extension, too.
 	Since clusterversion.Feature
 	// Requires are the extensions that a database must have first.
 	Requires []string
 
-	// Types are results of types.Define or types.DefineRow.
+	// Types are results of types.Define, types.DefineRow or types.DefineDomain.
 	Types []*types.T
 	// Casts convert from or to one of Types.
 	Casts []types.CastDefinition
-	// Functions and Operators are called once, when the first node of the process starts. Operators does not include the
-	// comparisons of ordered types.
+	// Functions and Operators are called once, when the first node of the process starts. Operators must omit the
+	// comparisons of ordered types, which Registry adds.
 	Functions func() []*expr.Function
 	Operators func() []*expr.Operator
-	Classes   []*inverted.Class
-	// VectorClasses also make their access methods available.
+	// Classes are operator classes for GIN and GiST indexes.
+	Classes []*inverted.Class
+	// VectorClasses are operator classes for nearest-neighbour indexes. They also make their access methods available.
 	VectorClasses []*vectorindex.Class
-	// Settings have names that begin with a prefix, usually the name of the extension, and a dot. Functions read them with expr.Session.Setting.
+	// Settings have names of the form prefix.name. Functions read them with expr.Session.Setting.
 	Settings []settings.Variable
 	// Views are views of pg_catalog that also appear in the schema of the extension.
 	Views []string
-	// Templates are kinds of text search dictionaries. CREATE EXTENSION creates the Dictionaries.
-	Templates    []*language.Template
+	// Templates make dictionaries for full-text search.
+	Templates []*language.Template
+	// Dictionaries are created by CREATE EXTENSION.
 	Dictionaries []catalog.ExtensionDictionary
 }
 
@@ -75,7 +80,7 @@ func Register(extensions ...*Extension) {
 	}
 }
 
-// Registry returns the built-in functions and operators, together with those of registered extensions.
+// Registry returns the built-in functions and operators, together with those of the extensions.
 func Registry(extensions ...*Extension) *expr.Registry {
 	var functions []*expr.Function
 	var operators []*expr.Operator

@@ -8,7 +8,7 @@
 //	| length of the text (uvarint) | text | program |
 //	+------------------------------+------+---------+
 //
-// An instruction of the program is one of the bytes '&', '|' and '!', or an operand:
+// An instruction of the program is one of the bytes '&', '|' and '!', or an operand. Its code is any encoding that the Syntax chooses:
 //
 //	+-----+------------------+------+
 //	| 'v' | length (uvarint) | code |
@@ -38,10 +38,12 @@ func Format(dst, query []byte) []byte {
 	return append(dst, text...)
 }
 
+// appendField appends a length and a text.
 func appendField(dst []byte, field string) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(field))), field...)
 }
 
+// cutField reads a field that appendField has written.
 func cutField(b []byte) (field, rest []byte) {
 	n, size := binary.Uvarint(b)
 	return b[size:][:n], b[size:][n:]
@@ -61,7 +63,7 @@ func (q Query) instructions(yield func(op byte, code []byte) bool) {
 	}
 }
 
-// Holds reports whether the query is true. It calls has for each operand. The caller reports progress there.
+// Holds reports whether the query is true. It calls has for the code of each operand, and has must report its work to a types.Meter.
 func (q Query) Holds(has func(code []byte) (bool, error)) (bool, error) {
 	stack := make([]bool, 0, 32)
 	for op, code := range q.instructions {

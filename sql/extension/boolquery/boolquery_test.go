@@ -3,11 +3,13 @@ package boolquery
 // These tests use a language whose operands are the letters a to c, so that they can try all sets of operands.
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spanlite/spanlite/sql/inverted"
+	"github.com/spanlite/spanlite/sql/inverted/invertedtest"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -59,13 +61,6 @@ func TestDeepQuery(t *testing.T) {
 	}
 }
 
-func finds(s inverted.Search, set string) bool {
-	if s.Key != nil {
-		return strings.Contains(set, string(s.Key))
-	}
-	return slices.ContainsFunc(s.Parts, func(part inverted.Search) bool { return finds(part, set) == s.Any }) == s.Any
-}
-
 // FuzzParse checks that the text of a query has the same meaning, and that a search misses nothing.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{"a", "a|!b&(c|a)", "!(a|b)&c", "a&(b&c)|b", "((a)", "a b"} {
@@ -81,7 +76,7 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("%s has another meaning: %v", Format(nil, q), err)
 		}
 		for _, set := range setsOf(q) {
-			if !finds(Query(q).Search(inverted.Key), set) {
+			if !invertedtest.Finds(Query(q).Search(inverted.Key), bytes.Split([]byte(set), nil)) {
 				t.Errorf("the search misses %q", set)
 			}
 		}

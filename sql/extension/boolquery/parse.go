@@ -22,19 +22,19 @@ type Operand struct{ Text, Code string }
 // SyntaxError returns the error for a malformed query.
 func SyntaxError() error { return sqlstate.New(sqlstate.SyntaxError, "syntax error") }
 
-// node is a node of a syntax tree. A negation has only a right side.
+// node is a node of a syntax tree. A negation has only a right child.
 type node struct {
 	op          byte
 	operand     Operand
 	left, right *node
 }
 
-// treeBytes is the memory that a tree may need for each byte of its text.
-const treeBytes = 80
+// treeBytesPerByte is the memory that a tree may need for each byte of its text.
+const treeBytesPerByte = 80
 
 // Parse returns the Query for a text. The operator ! has the highest precedence, and | the lowest.
 func (s *Syntax) Parse(text string, m *types.Meter) ([]byte, error) {
-	if err := m.Room(treeBytes * int64(len(text))); err != nil {
+	if err := m.Room(treeBytesPerByte * int64(len(text))); err != nil {
 		return nil, err
 	}
 	p := parser{syntax: s, rest: text, meter: m}
@@ -58,7 +58,7 @@ type parser struct {
 	meter  *types.Meter
 }
 
-// accept skips spaces. It then reads c if this is the next character.
+// accept skips spaces. It then consumes c and returns true if c is the next character.
 func (p *parser) accept(spaces string, c byte) (found bool) {
 	p.rest, found = strings.CutPrefix(strings.TrimLeft(p.rest, spaces), string(c))
 	return found
@@ -67,7 +67,7 @@ func (p *parser) accept(spaces string, c byte) (found bool) {
 func (p *parser) disjunction() (*node, error) { return p.chain(opOr, p.conjunction) }
 func (p *parser) conjunction() (*node, error) { return p.chain(opAnd, p.factor) }
 
-// chain reads parts that a left-associative operator joins.
+// chain reads part {op part} as a left-associative tree.
 func (p *parser) chain(op byte, part func() (*node, error)) (*node, error) {
 	n, err := part()
 	for err == nil && p.accept(" ", op) {
@@ -79,7 +79,7 @@ func (p *parser) chain(op byte, part func() (*node, error)) (*node, error) {
 
 // factor reads an operand, a negation or a query in parentheses.
 func (p *parser) factor() (n *node, err error) {
-	if err := check(p.meter); err != nil {
+	if err := checkLimits(p.meter); err != nil {
 		return nil, err
 	}
 	switch {
@@ -97,8 +97,8 @@ func (p *parser) factor() (n *node, err error) {
 	return n, err
 }
 
-// check limits the depth and the time of a recursive function.
-func check(m *types.Meter) error {
+// checkLimits limits the depth and the time of a recursive function.
+func checkLimits(m *types.Meter) error {
 	if err := stackdepth.Check(); err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ type writer struct {
 }
 
 func (w *writer) write(n *node, parenthesized bool) error {
-	if err := check(w.meter); err != nil {
+	if err := checkLimits(w.meter); err != nil {
 		return err
 	}
 	if n.op == opOperand {

@@ -8,7 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// distanceNames has the names of the functions behind the operator <-> of the extension btree_gist, by the type of their operands.
+// distanceNames has the names of the functions that implement <->, by the type of their operands.
 var distanceNames = map[types.OID]string{
 	types.OIDInt2: "int2_dist", types.OIDInt4: "int4_dist", types.OIDInt8: "int8_dist", types.OIDFloat4: "float4_dist",
 	types.OIDFloat8: "float8_dist", types.OIDMoney: "cash_dist", types.OIDOid: "oid_dist", types.OIDDate: "date_dist",
@@ -18,9 +18,10 @@ var distanceNames = map[types.OID]string{
 // distanceOperators returns the operators <-> of btree_gist. Each subtracts the lesser operand from the greater one, with the
 // built-in operator -.
 func distanceOperators() []*expr.Operator {
-	out := []*expr.Operator{distance(expr.Infix("-", types.Oid, types.Oid, types.Oid, func(_ *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
+	subtractOIDs := func(_ *expr.EvalContext, a, b types.Datum) (types.Datum, error) { // there is no built-in operator
 		return types.NewInt(a.Int() - b.Int()), nil
-	}))}
+	}
+	out := []*expr.Operator{distance(expr.Infix("-", types.Oid, types.Oid, types.Oid, subtractOIDs))}
 	for _, o := range builtins.Registry().Operators("-") {
 		if o.Left != nil && o.Left.OID == o.Right.OID && distanceNames[o.Left.OID] != "" {
 			out = append(out, distance(o))
@@ -29,6 +30,7 @@ func distanceOperators() []*expr.Operator {
 	return out
 }
 
+// distance returns the operator <-> for the operand type of minus.
 func distance(minus *expr.Operator) *expr.Operator {
 	t := minus.Left
 	infinite := func(d types.Datum) bool { return d.Int() == math.MinInt64 || d.Int() == math.MaxInt64 }

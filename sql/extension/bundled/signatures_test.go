@@ -8,8 +8,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// Nodes send each other functions and operators as a name and types, without the extension (see expr.Encoder). Built-in
-// ones are found first, but extensions have no order.
+// Nodes send each other functions and operators as a name and argument types, without the extension (see expr.Encoder). A built-in
+// signature takes precedence. If two extensions had the same signature, the receiver could choose either one.
 func TestSignaturesAreUnique(t *testing.T) {
 	owners := map[string]string{}
 	for owner, r := range Registry().Extensions {

@@ -26,7 +26,7 @@ var Extension = &extension.Extension{
 
 var citext = types.Define(types.OIDExtensions, "citext", &types.Definition{Ordered: true, CaseInsensitive: true})
 
-// relabel converts between types of texts. The characters stay the same.
+// relabel converts between string types. The characters stay the same.
 func relabel(_ *types.Settings, d types.Datum, _, to *types.T, _ bool) (types.Datum, error) {
 	return types.NewBytesOf(to.Family, d.Bytes()), nil
 }

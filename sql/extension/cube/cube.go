@@ -1,7 +1,7 @@
 // Package cube is the extension cube: boxes and points with up to 100 dimensions.
 //
 // A cube has two opposite corners, which keep the order in which they were written. A point has only one. If two cubes differ in
-// their number of dimensions, most functions place the smaller one at 0 in the dimensions that it lacks.
+// their number of dimensions, most functions treat the missing coordinates as 0.
 //
 // A value is stored in its binary form, in big-endian order:
 //
@@ -47,8 +47,8 @@ func Point(coordinates ...float64) Cube {
 	return encode(pointFlag|uint32(len(coordinates)), coordinates)
 }
 
-// between returns the cube with two corners, which have the same number of coordinates.
-func between(first, second []float64) Cube {
+// fromCorners returns the cube with two corners, which have the same number of coordinates.
+func fromCorners(first, second []float64) Cube {
 	if slices.Equal(first, second) {
 		return Point(first...)
 	}
@@ -61,7 +61,7 @@ func build(dimensions int, side func(dimension int) (first, second float64)) Cub
 	for i := range dimensions {
 		first[i], second[i] = side(i)
 	}
-	return between(first, second)
+	return fromCorners(first, second)
 }
 
 func encode(header uint32, coordinates []float64) Cube {
@@ -84,7 +84,8 @@ func (c Cube) Dimensions() int { return int(binary.BigEndian.Uint32(c) &^ pointF
 // IsPoint reports whether c has only one corner.
 func (c Cube) IsPoint() bool { return binary.BigEndian.Uint32(c)&pointFlag != 0 }
 
-func (c Cube) number(i int) float64 {
+// coordinate returns the i-th stored number.
+func (c Cube) coordinate(i int) float64 {
 	return math.Float64frombits(binary.BigEndian.Uint64(c[headerBytes+8*i:]))
 }
 
@@ -94,13 +95,13 @@ func (c Cube) corners(dimension int) (first, second float64) {
 	case dimension < 0 || dimension >= n:
 		return 0, 0
 	case c.IsPoint():
-		return c.number(dimension), c.number(dimension)
+		return c.coordinate(dimension), c.coordinate(dimension)
 	default:
-		return c.number(dimension), c.number(n + dimension)
+		return c.coordinate(dimension), c.coordinate(n + dimension)
 	}
 }
 
-// Bounds is like corners, but returns the lower coordinate first.
+// Bounds returns the lower and the upper coordinate in a dimension. They are 0 in a dimension that c lacks.
 func (c Cube) Bounds(dimension int) (low, high float64) {
 	first, second := c.corners(dimension)
 	return lesser(first, second), greater(first, second)

@@ -1,7 +1,6 @@
 package cube
 
 import (
-	"bytes"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/sql/inverted"
+	"github.com/spanlite/spanlite/sql/inverted/invertedtest"
 )
 
 // FuzzInput checks that each accepted input, as text or in binary, gives a value whose text reads back unchanged.
@@ -46,19 +46,10 @@ func TestSearch(t *testing.T) {
 		}
 		for range 20000 {
 			row, arg := random().Datum(), random().Datum()
-			if holds, _ := o.Fn.Fn2(nil, row, arg); holds.Bool() && !finds(search(inverted.Condition{Op: o.Name, Arg: arg}), keys(Type, row)) {
+			if holds, _ := o.Fn.Fn2(nil, row, arg); holds.Bool() && !invertedtest.Finds(search(inverted.Condition{Op: o.Name, Arg: arg}), keys(Type, row)) {
 				t.Fatalf("the search misses %s %s %s", format(nil, row.Bytes()), o.Name, format(nil, arg.Bytes()))
 			}
 		}
 	}
-	require.False(t, finds(search(inverted.Condition{Op: "&&", Arg: Point(1, 2).Datum()}), keys(Type, Point(1, 3).Datum())))
-}
-
-func finds(s inverted.Search, keys [][]byte) bool {
-	if s.Key != nil {
-		return slices.ContainsFunc(keys, func(k []byte) bool {
-			return bytes.Equal(k, s.Key) || s.Span && bytes.Compare(k, s.Key) > 0 && bytes.Compare(k, s.End) < 0
-		})
-	}
-	return s.Any == slices.ContainsFunc(s.Parts, func(p inverted.Search) bool { return finds(p, keys) == s.Any })
+	require.False(t, invertedtest.Finds(search(inverted.Condition{Op: "&&", Arg: Point(1, 2).Datum()}), keys(Type, Point(1, 3).Datum())))
 }

@@ -2,6 +2,7 @@ package cube
 
 import (
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -12,24 +13,21 @@ type (
 )
 
 func operators() []*expr.Operator {
-	infix := func(name, commutator string, f *expr.Function) *expr.Operator {
-		return &expr.Operator{Name: name, Left: f.Args[0], Right: f.Args[1], Fn: f, Commutator: commutator}
-	}
 	comparison := func(op expr.CompareOp, function string) *expr.Operator {
-		return infix(op.String(), op.Commuted().String(), predicate(function, func(a, b Cube) bool { return op.Holds(compare(a, b)) }))
+		return expr.OperatorFor(op.String(), op.Commuted().String(), predicate(function, func(a, b Cube) bool { return op.Holds(compare(a, b)) }))
 	}
 	return []*expr.Operator{
 		comparison(expr.CmpEQ, "cube_eq"), comparison(expr.CmpNE, "cube_ne"),
 		comparison(expr.CmpLT, "cube_lt"), comparison(expr.CmpLE, "cube_le"),
 		comparison(expr.CmpGT, "cube_gt"), comparison(expr.CmpGE, "cube_ge"),
-		infix("&&", "&&", predicate("cube_overlap", overlaps)),
-		infix("@>", "<@", predicate("cube_contains", contains)),
-		infix("<@", "@>", predicate("cube_contained", func(a, b Cube) bool { return contains(b, a) })),
-		infix("<->", "<->", ofTwo("cube_distance", types.Float8, types.NewFloat, Distance)),
-		infix("<#>", "<#>", ofTwo("distance_taxicab", types.Float8, types.NewFloat, taxicab)),
-		infix("<=>", "<=>", ofTwo("distance_chebyshev", types.Float8, types.NewFloat, chebyshev)),
-		infix("->", "", expr.Func2("cube_coord", types.Float8, Type, types.Int4, coordinate)),
-		infix("~>", "", expr.Func2("cube_coord_llur", types.Float8, Type, types.Int4, sortedCoordinate)),
+		expr.OperatorFor("&&", "&&", predicate("cube_overlap", overlaps)),
+		expr.OperatorFor("@>", "<@", predicate("cube_contains", contains)),
+		expr.OperatorFor("<@", "@>", predicate("cube_contained", func(a, b Cube) bool { return contains(b, a) })),
+		expr.OperatorFor("<->", "<->", binaryFunc("cube_distance", types.Float8, types.NewFloat, Distance)),
+		expr.OperatorFor("<#>", "<#>", binaryFunc("distance_taxicab", types.Float8, types.NewFloat, taxicab)),
+		expr.OperatorFor("<=>", "<=>", binaryFunc("distance_chebyshev", types.Float8, types.NewFloat, chebyshev)),
+		expr.OperatorFor("->", "", expr.Func2("cube_coord", types.Float8, Type, types.Int4, coordinateAt)),
+		expr.OperatorFor("~>", "", expr.Func2("cube_coord_llur", types.Float8, Type, types.Int4, boundAt)),
 	}
 }
 
@@ -42,48 +40,47 @@ func functions() []*expr.Function {
 	}
 	all := []*expr.Function{
 		expr.Func1("cube", Type, float, func(_ *ctx, x datum) (datum, error) { return Point(x.Float()).Datum(), nil }),
-		expr.Func2("cube", Type, float, float, func(_ *ctx, x, y datum) (datum, error) { return extend(Point(), x.Float(), y.Float()) }),
+		expr.Func2("cube", Type, float, float, func(_ *ctx, x, y datum) (datum, error) { return addDimension(Point(), x.Float(), y.Float()) }),
 		expr.Func1("cube", Type, floats, pointOfArray),
 		expr.Func2("cube", Type, floats, floats, cubeOfArrays),
-		expr.Func2("cube", Type, Type, float, func(_ *ctx, c, x datum) (datum, error) { return extend(Of(c), x.Float(), x.Float()) }),
+		expr.Func2("cube", Type, Type, float, func(_ *ctx, c, x datum) (datum, error) { return addDimension(Of(c), x.Float(), x.Float()) }),
 		expr.FuncN("cube", Type, []*types.T{Type, float, float}, func(_ *ctx, a []datum) (datum, error) {
-			return extend(Of(a[0]), a[1].Float(), a[2].Float())
+			return addDimension(Of(a[0]), a[1].Float(), a[2].Float())
 		}),
 		expr.FuncN("cube_enlarge", Type, []*types.T{Type, float, types.Int4}, func(_ *ctx, a []datum) (datum, error) {
 			return Of(a[0]).Enlarge(a[1].Float(), int(a[2].Int())).Datum(), nil
 		}),
 		expr.Func2("cube_subset", Type, Type, types.ArrayOf(types.Int4), subset),
-		ofOne("cube_dim", types.Int4, types.NewInt, func(c Cube) int64 { return int64(c.Dimensions()) }),
-		ofOne("cube_is_point", types.Bool, types.NewBool, Cube.IsPoint),
-		ofOne("cube_size", float, types.NewFloat, Cube.volume),
-		ofTwo("cube_cmp", types.Int4, types.NewInt, func(a, b Cube) int64 { return int64(compare(a, b)) }),
-		ofTwo("cube_union", Type, Cube.Datum, func(a, b Cube) Cube { return combine(a, b, lesser, greater) }),
-		ofTwo("cube_inter", Type, Cube.Datum, func(a, b Cube) Cube { return combine(a, b, greater, lesser) }),
+		unaryFunc("cube_dim", types.Int4, types.NewInt, func(c Cube) int64 { return int64(c.Dimensions()) }),
+		unaryFunc("cube_is_point", types.Bool, types.NewBool, Cube.IsPoint),
+		unaryFunc("cube_size", float, types.NewFloat, Cube.volume),
+		binaryFunc("cube_cmp", types.Int4, types.NewInt, func(a, b Cube) int64 { return int64(compare(a, b)) }),
+		binaryFunc("cube_union", Type, Cube.Datum, func(a, b Cube) Cube { return combine(a, b, lesser, greater) }),
+		binaryFunc("cube_inter", Type, Cube.Datum, func(a, b Cube) Cube { return combine(a, b, greater, lesser) }),
 		bound("cube_ll_coord", false), bound("cube_ur_coord", true),
 	}
-	for _, o := range operators() {
-		all = append(all, o.Fn)
-	}
-	return all
+	return append(all, extension.OperatorFunctions(operators())...)
 }
 
-func ofOne[R any](name string, ret *types.T, wrap func(R) datum, f func(Cube) R) *expr.Function {
+// unaryFunc defines a function of one cube. wrap converts the result of f to the type ret.
+func unaryFunc[R any](name string, ret *types.T, wrap func(R) datum, f func(Cube) R) *expr.Function {
 	return expr.Func1(name, ret, Type, func(_ *ctx, c datum) (datum, error) { return wrap(f(Of(c))), nil })
 }
 
-func ofTwo[R any](name string, ret *types.T, wrap func(R) datum, f func(a, b Cube) R) *expr.Function {
+// binaryFunc is like unaryFunc for two cubes.
+func binaryFunc[R any](name string, ret *types.T, wrap func(R) datum, f func(a, b Cube) R) *expr.Function {
 	return expr.Func2(name, ret, Type, Type, func(_ *ctx, a, b datum) (datum, error) { return wrap(f(Of(a), Of(b))), nil })
 }
 
 func predicate(name string, f func(a, b Cube) bool) *expr.Function {
-	return ofTwo(name, types.Bool, types.NewBool, f)
+	return binaryFunc(name, types.Bool, types.NewBool, f)
 }
 
-func errElement(format string, args ...any) error {
+func errSubscript(format string, args ...any) error {
 	return sqlstate.New(sqlstate.ArraySubscriptError, format, args...)
 }
 
-// elements returns the elements of an array that has one for each dimension. tooLong is the message for too many.
+// elements returns the elements of an array with one element for each dimension. tooLong is the error message if it has too many.
 func elements[E any](array datum, get func(datum) E, tooLong string) ([]E, error) {
 	elems := array.Array().Elems
 	if len(elems) > dimensionsMax {
@@ -92,7 +89,7 @@ func elements[E any](array datum, get func(datum) E, tooLong string) ([]E, error
 	out := make([]E, len(elems))
 	for i, e := range elems {
 		if e.IsNull() {
-			return nil, errElement("cannot work with arrays containing NULLs")
+			return nil, errSubscript("cannot work with arrays containing NULLs")
 		}
 		out[i] = get(e)
 	}
@@ -110,17 +107,17 @@ func cubeOfArrays(_ *ctx, a, b datum) (datum, error) {
 		return types.Null, err
 	}
 	if len(first) != len(b.Array().Elems) {
-		return types.Null, errElement("UR and LL arrays must be of same length")
+		return types.Null, errSubscript("UR and LL arrays must be of same length")
 	}
 	second, err := elements(b, datum.Float, "can't extend cube")
 	if err != nil {
 		return types.Null, err
 	}
-	return between(first, second).Datum(), nil
+	return fromCorners(first, second).Datum(), nil
 }
 
-// extend adds a dimension.
-func extend(c Cube, first, second float64) (datum, error) {
+// addDimension returns c with another dimension, in which the corners have the given coordinates.
+func addDimension(c Cube, first, second float64) (datum, error) {
 	n := c.Dimensions()
 	if n == dimensionsMax {
 		return types.Null, errTooLarge("can't extend cube")
@@ -142,29 +139,30 @@ func subset(_ *ctx, d, array datum) (datum, error) {
 	}
 	for _, n := range chosen {
 		if n < 1 || n > int64(c.Dimensions()) {
-			return types.Null, errElement("Index out of bounds")
+			return types.Null, errSubscript("Index out of bounds")
 		}
 	}
 	return build(len(chosen), func(i int) (float64, float64) { return c.corners(int(chosen[i]) - 1) }).Datum(), nil
 }
 
-// coordinate counts from 1 through the first corner, and then through the second one.
-func coordinate(_ *ctx, d, number datum) (datum, error) {
+// coordinateAt implements cube -> n. The numbers 1, 2, ... select the coordinates of the first corner, and then those of the second.
+func coordinateAt(_ *ctx, d, number datum) (datum, error) {
 	c, i := Of(d), int(number.Int())-1
 	if i < 0 || i >= 2*c.Dimensions() {
-		return types.Null, errElement("cube index %d is out of bounds", number.Int())
+		return types.Null, errSubscript("cube index %d is out of bounds", number.Int())
 	}
 	if c.IsPoint() {
 		i %= c.Dimensions()
 	}
-	return types.NewFloat(c.number(i)), nil
+	return types.NewFloat(c.coordinate(i)), nil
 }
 
-// sortedCoordinate counts from 1 through the lower and upper bound of each dimension. A negative number negates the result.
-func sortedCoordinate(_ *ctx, d, number datum) (datum, error) {
+// boundAt implements cube ~> n. The number 2k-1 selects the lower bound of dimension k, and 2k the upper one. A negative number
+// negates the result.
+func boundAt(_ *ctx, d, number datum) (datum, error) {
 	n, sign := int(number.Int()), 1.0
 	if n == 0 {
-		return types.Null, errElement("zero cube index is not defined")
+		return types.Null, errSubscript("zero cube index is not defined")
 	} else if n < 0 {
 		n, sign = -n, -1
 	}

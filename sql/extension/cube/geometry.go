@@ -2,7 +2,8 @@ package cube
 
 import "math"
 
-// compare orders cubes by their lower bounds, and then by their upper bounds. The dimensions that both have come first.
+// compare orders cubes by their lower bounds, and then by their upper bounds. It does so first for the common dimensions, and then
+// for the others.
 func compare(a, b Cube) int {
 	shared, all := min(a.Dimensions(), b.Dimensions()), max(a.Dimensions(), b.Dimensions())
 	for _, part := range [...]struct {
@@ -28,7 +29,7 @@ func (c Cube) bound(dimension int, upper bool) float64 {
 	return low
 }
 
-// contains ignores the dimensions that b lacks, as PostgreSQL does.
+// contains reports whether a contains b. It ignores the dimensions that b lacks, as PostgreSQL does.
 func contains(a, b Cube) bool {
 	for i := range b.Dimensions() {
 		aLow, aHigh := a.Bounds(i)
@@ -88,7 +89,7 @@ func foldGaps(a, b Cube, add func(total, gap float64) float64) (total float64) {
 
 // Distance returns the Euclidean distance between the nearest points of two cubes.
 func Distance(a, b Cube) float64 {
-	// The conversion prevents a fused multiplication, whose result would depend on the processor.
+	// The conversion prevents a fused multiply-add, whose result would depend on the processor.
 	return math.Sqrt(foldGaps(a, b, func(total, gap float64) float64 { return total + float64(gap*gap) }))
 }
 

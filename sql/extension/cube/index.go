@@ -12,11 +12,12 @@ import (
 // gistOps has a key for each of the first dimensions of a cube:
 //
 //	+----------------+------------+--------------------------------------------------+
-//	| dimension (u8) | shape (u8) | lower bound (u64 in its order), unless unbounded |
+//	| dimension (u8) | shape (u8) | lower bound (sortable u64), unless unbounded     |
 //	+----------------+------------+--------------------------------------------------+
 //
-// All its operators imply that two cubes overlap in the dimensions that both have. A search intersects the rows that can overlap
-// in each dimension. It is exact for points. For other cubes, it may know only that they do not begin after the end of the argument.
+// Each of its operators implies that the two cubes overlap in their common dimensions. A search finds the rows that may overlap in
+// each dimension, and intersects them. It is exact for points. Keys have no upper bound, so && and @> also find all extended
+// cubes that end before the argument.
 var gistOps = &inverted.Class{Name: "gist_cube_ops", Method: catalog.MethodGiST, Default: true, Operators: []string{"=", "&&", "@>", "<@"},
 	Takes: func(t *types.T) bool { return t.OID == Type.OID }, Keys: keys, Search: search}
 
@@ -40,8 +41,8 @@ func shapeOf(c Cube, dimension int) byte {
 	return extended
 }
 
-// ordinal returns a number with the order of x, which is not NaN.
-func ordinal(x float64) uint64 {
+// sortableBits maps x to an integer and keeps the order. x is not NaN.
+func sortableBits(x float64) uint64 {
 	if x < 0 {
 		return ^math.Float64bits(x)
 	}
@@ -59,7 +60,7 @@ func keys(_ *types.T, d types.Datum) [][]byte {
 	out := make([][]byte, indexedDimensions)
 	for i := range out {
 		low, _ := Of(d).Bounds(i)
-		out[i] = key(i, shapeOf(Of(d), i), ordinal(low))
+		out[i] = key(i, shapeOf(Of(d), i), sortableBits(low))
 	}
 	return out
 }
@@ -71,12 +72,12 @@ func search(c inverted.Condition) inverted.Search {
 			continue
 		}
 		low, high := Of(c.Arg).Bounds(i)
-		from, to := ordinal(low), ordinal(high)+1
-		flatOnes := inverted.Between(key(i, flat, from), key(i, flat, to))
+		from, to := sortableBits(low), sortableBits(high)+1
+		flatRows := inverted.Between(key(i, flat, from), key(i, flat, to))
 		if c.Op == "&&" || c.Op == "@>" {
 			from = 0
 		}
-		parts = append(parts, inverted.Any(flatOnes, inverted.Between(key(i, extended, from), key(i, extended, to)), inverted.Key(key(i, unbounded, 0))))
+		parts = append(parts, inverted.Any(flatRows, inverted.Between(key(i, extended, from), key(i, extended, to)), inverted.Key(key(i, unbounded, 0))))
 	}
 	return inverted.All(parts...)
 }

@@ -28,7 +28,7 @@ func parse(text string, m *types.Meter) ([]byte, error) {
 		return Point(a...), err
 	}
 	b, err := parseNumbers(second)
-	return between(a, b), err
+	return fromCorners(a, b), err
 }
 
 // parser keeps its first error. After it, no token matches.
@@ -41,7 +41,7 @@ type parser struct {
 
 func (p *parser) advance() {
 	s := strings.TrimLeft(p.rest, " \t\n\r\f")
-	n := numberLength(s)
+	n := scanNumber(s)
 	if p.isNumber = n > 0; !p.isNumber {
 		n = min(1, len(s))
 	}
@@ -103,7 +103,7 @@ func (p *parser) list() (numbers []string) {
 		case !p.isNumber:
 			p.unexpected()
 		case len(numbers) == dimensionsMax:
-			p.err = withLimit(errSyntax())
+			p.err = withLimitDetail(errSyntax())
 		default:
 			numbers = append(numbers, p.token)
 			p.advance()
@@ -112,8 +112,8 @@ func (p *parser) list() (numbers []string) {
 	return numbers
 }
 
-// numberLength returns the length of the number at the start of s, or 0 if there is none.
-func numberLength(s string) int {
+// scanNumber returns the length of the floating-point literal at the start of s, or 0 if there is none.
+func scanNumber(s string) int {
 	start := skipSign(s, 0)
 	for _, word := range [...]string{"infinity", "inf", "nan"} {
 		if end := start + len(word); end <= len(s) && strings.EqualFold(s[start:end], word) && (word != "nan" || start == 0) {
@@ -166,10 +166,10 @@ func errSyntax() *sqlstate.Error {
 }
 
 func errTooLarge(message string) error {
-	return withLimit(sqlstate.New(sqlstate.ProgramLimitExceeded, "%s", message))
+	return withLimitDetail(sqlstate.New(sqlstate.ProgramLimitExceeded, "%s", message))
 }
 
-func withLimit(e *sqlstate.Error) error {
+func withLimitDetail(e *sqlstate.Error) error {
 	return e.WithDetail("A cube cannot have more than %d dimensions.", dimensionsMax)
 }
 
@@ -181,7 +181,7 @@ func format(dst, value []byte) []byte {
 			if i > 0 {
 				dst = append(dst, ", "...)
 			}
-			dst = types.AppendFloat(dst, c.number(start+i), 64, 1)
+			dst = types.AppendFloat(dst, c.coordinate(start+i), 64, 1)
 		}
 		dst = append(dst, ')')
 	}
@@ -192,6 +192,7 @@ func format(dst, value []byte) []byte {
 	return dst
 }
 
+// receive checks the binary form, which is also the stored form.
 func receive(buf []byte, _ *types.Meter) ([]byte, error) {
 	c, want := Cube(buf), headerBytes
 	if len(c) >= headerBytes {

@@ -1,7 +1,9 @@
 // Package earthdistance is the extension earthdistance: distances on the surface of the earth, which it treats as a sphere.
 //
-// The domain earth has places as points in space, in metres from the centre. A GiST index of package cube finds the places in a box
-// around a given one. The operator <@> works without this domain. It takes points (longitude, latitude) and returns miles.
+// The domain earth represents a place as a point in space, in metres from the centre. A GiST index of package cube finds
+// the places in a box around a given one.
+//
+// The operator <@> works without this domain. It takes points (longitude, latitude) and returns miles.
 package earthdistance
 
 import (
@@ -22,7 +24,7 @@ var Extension = &extension.Extension{
 	Untrusted: true, Since: clusterversion.Extensions, Requires: []string{cube.Extension.Name},
 	Types: []*types.T{earth}, Functions: functions,
 	Operators: func() []*expr.Operator {
-		return []*expr.Operator{{Name: "<@>", Left: types.Point, Right: types.Point, Fn: geoDistance(), Commutator: "<@>"}}
+		return []*expr.Operator{expr.OperatorFor("<@>", "<@>", geoDistance())}
 	},
 }
 
@@ -44,16 +46,18 @@ var earth = types.DefineDomain(types.OIDExtensions+82, "earth", cube.Type,
 
 func functions() []*expr.Function {
 	float := types.Float8
-	number := func(name string, arg *types.T, f func(datum) float64) *expr.Function {
+	floatFunc := func(name string, arg *types.T, f func(datum) float64) *expr.Function {
 		return expr.Func1(name, float, arg, func(_ *expr.EvalContext, d datum) (datum, error) { return types.NewFloat(f(d)), nil })
 	}
 	return []*expr.Function{
 		expr.FuncN("earth", float, nil, func(*expr.EvalContext, []datum) (datum, error) { return types.NewFloat(radiusMetres), nil }),
-		expr.Func2("ll_to_earth", earth, float, float, place),
-		number("sec_to_gc", float, func(d datum) float64 { return arcOf(d.Float()) }),
-		number("gc_to_sec", float, func(d datum) float64 { return chordOf(d.Float()) }),
-		number("latitude", earth, func(d datum) float64 { return math.Asin(max(-1, min(axis(d, 2)/radiusMetres, 1))) / radiansPerDegree }),
-		number("longitude", earth, func(d datum) float64 { return math.Atan2(axis(d, 1), axis(d, 0)) / radiansPerDegree }),
+		expr.Func2("ll_to_earth", earth, float, float, llToEarth),
+		floatFunc("sec_to_gc", float, func(d datum) float64 { return arcOf(d.Float()) }),
+		floatFunc("gc_to_sec", float, func(d datum) float64 { return chordOf(d.Float()) }),
+		floatFunc("latitude", earth, func(d datum) float64 {
+			return math.Asin(max(-1, min(coordinate(d, 2)/radiusMetres, 1))) / radiansPerDegree
+		}),
+		floatFunc("longitude", earth, func(d datum) float64 { return math.Atan2(coordinate(d, 1), coordinate(d, 0)) / radiansPerDegree }),
 		expr.Func2("earth_distance", float, earth, earth, func(_ *expr.EvalContext, a, b datum) (datum, error) {
 			return types.NewFloat(arcOf(cube.Distance(cube.Of(a), cube.Of(b)))), nil
 		}),
@@ -64,22 +68,22 @@ func functions() []*expr.Function {
 	}
 }
 
-func axis(place datum, dimension int) float64 {
+func coordinate(place datum, dimension int) float64 {
 	x, _ := cube.Of(place).Bounds(dimension)
 	return x
 }
 
-// place returns the point in space for a latitude and a longitude in degrees.
-func place(_ *expr.EvalContext, latitude, longitude datum) (datum, error) {
-	north, east := latitude.Float()*radiansPerDegree, longitude.Float()*radiansPerDegree
+// llToEarth returns the point in space for a latitude and a longitude in degrees.
+func llToEarth(_ *expr.EvalContext, latitude, longitude datum) (datum, error) {
+	phi, lambda := latitude.Float()*radiansPerDegree, longitude.Float()*radiansPerDegree
 	switch {
-	case math.IsInf(north, 0) || math.IsInf(east, 0):
+	case math.IsInf(phi, 0) || math.IsInf(lambda, 0):
 		return types.Null, sqlstate.New(sqlstate.NumericOutOfRange, "input is out of range")
-	case math.IsNaN(north + east):
+	case math.IsNaN(phi + lambda):
 		return types.Null, sqlstate.New(sqlstate.CheckViolation, "value for domain earth violates check constraint \"on_surface\"")
 	}
-	parallel := radiusMetres * math.Cos(north)
-	return cube.Point(parallel*math.Cos(east), parallel*math.Sin(east), radiusMetres*math.Sin(north)).Datum(), nil
+	axisDistance := radiusMetres * math.Cos(phi)
+	return cube.Point(axisDistance*math.Cos(lambda), axisDistance*math.Sin(lambda), radiusMetres*math.Sin(phi)).Datum(), nil
 }
 
 // arcOf converts the length of a straight line through the earth to the distance on the surface. NaN counts as the largest length.
@@ -98,7 +102,7 @@ func chordOf(arc float64) float64 {
 	return 2 * radiusMetres * math.Sin(max(0, min(arc/(2*radiusMetres), math.Pi/2)))
 }
 
-// geoDistance uses the haversine formula.
+// geoDistance defines geo_distance, which implements <@> with the haversine formula.
 func geoDistance() *expr.Function {
 	haversine := func(degrees float64) float64 { return math.Pow(math.Sin(degrees*radiansPerDegree/2), 2) }
 	return expr.Func2("geo_distance", types.Float8, types.Point, types.Point, func(_ *expr.EvalContext, a, b datum) (datum, error) {

@@ -6,13 +6,13 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// This file has Double Metaphone (Lawrence Philips, 2000). It gives a name two codes, because names from other languages than English
-// often have two pronunciations. Each consonant has a list of rules, of which the first matching one applies.
+// This file has Double Metaphone (Lawrence Philips, 2000). It gives a name two codes, because names from languages other than
+// English often have two pronunciations. Each consonant has a list of rules, of which the first matching one applies.
 
 // doubleCodeLen is the maximal length of both codes.
 const doubleCodeLen = 4
 
-// A sound is the result of a rule: the codes for a number of letters.
+// A sound is the result of a rule: two codes, and the number of letters that they replace.
 type sound struct {
 	primary, alternate string
 	letters            int
@@ -24,7 +24,7 @@ func both(code string, letters int) sound { return sound{code, code, letters} }
 // A name is a word with a guess at its origin.
 type name struct {
 	word
-	slavic bool // or German
+	slavoGermanic bool
 }
 
 // doubleMetaphone returns the two codes of a text.
@@ -34,23 +34,25 @@ func doubleMetaphone(s string, m *types.Meter) (primary, alternate string, err e
 		return "", "", err
 	}
 	n := name{w, strings.Contains(w.text, "K") || strings.Contains(w.text, "W") || strings.Contains(w.text, "CZ")}
-	for n.left() > 0 && min(len(primary), len(alternate)) < doubleCodeLen && err == nil {
+	for n.remaining() > 0 && min(len(primary), len(alternate)) < doubleCodeLen && err == nil {
 		next := n.sound()
-		primary, alternate = extend(primary, next.primary), extend(alternate, next.alternate)
+		primary, alternate = appendCode(primary, next.primary), appendCode(alternate, next.alternate)
 		n.pos += next.letters
 		err = m.Step(next.letters)
 	}
 	return primary, alternate, err
 }
 
-func extend(code, more string) string { return code + more[:min(len(more), doubleCodeLen-len(code))] }
+func appendCode(code, more string) string {
+	return code + more[:min(len(more), doubleCodeLen-len(code))]
+}
 
 func (n *name) isFirst() bool           { return n.pos == 0 }
-func (n *name) isLast() bool            { return n.left() == 1 }
-func (n *name) isVowel(offset int) bool { return n.in(offset, vowels+"Y") }
+func (n *name) isLast() bool            { return n.remaining() == 1 }
+func (n *name) isVowel(offset int) bool { return n.isOneOf(offset, vowels+"Y") }
 func (n *name) isGermanic() bool        { return n.begins("VAN ", "VON ", "SCH") }
 
-// PostgreSQL takes these bytes for the letters of Latin-1, also in other encodings. Stored codes are only comparable if we do the same.
+// PostgreSQL reads these bytes as letters of Latin-1, whatever the encoding is. The rules do the same, so that the codes are equal.
 const (
 	cedillaC = 0xc7
 	tildeN   = 0xd1
@@ -67,15 +69,15 @@ func (n *name) sound() sound {
 	case n.has(0, "X"):
 		return both("S", 1)
 	}
-	switch c := n.char(0); c {
+	switch c := n.byteAt(0); c {
 	case 'B':
-		return both("P", n.plusOneOf("B"))
+		return both("P", n.lengthWith("B"))
 	case 'C':
 		return n.soundOfC()
 	case 'D':
 		return n.soundOfD()
 	case 'F', 'K', 'N':
-		return both(string(c), n.plusOneOf(string(c)))
+		return both(string(c), n.lengthWith(string(c)))
 	case 'G':
 		return n.soundOfG()
 	case 'H':
@@ -87,33 +89,33 @@ func (n *name) sound() sound {
 	case 'L':
 		return n.soundOfL()
 	case 'M':
-		if n.has(-1, "UMB") && (n.left() == 2 || n.has(2, "ER")) {
+		if n.has(-1, "UMB") && (n.remaining() == 2 || n.has(2, "ER")) {
 			return both("M", 2)
 		}
-		return both("M", n.plusOneOf("M"))
+		return both("M", n.lengthWith("M"))
 	case 'P':
 		if n.has(1, "H") {
 			return both("F", 2)
 		}
-		return both("P", n.plusOneOf("BP"))
+		return both("P", n.lengthWith("BP"))
 	case 'Q':
-		return both("K", n.plusOneOf("Q"))
+		return both("K", n.lengthWith("Q"))
 	case 'R':
-		if n.isLast() && !n.slavic && n.has(-2, "IE") && !n.has(-4, "MA", "ME") { // French
+		if n.isLast() && !n.slavoGermanic && n.has(-2, "IE") && !n.has(-4, "MA", "ME") { // French
 			return sound{"", "R", 1}
 		}
-		return both("R", n.plusOneOf("R"))
+		return both("R", n.lengthWith("R"))
 	case 'S':
 		return n.soundOfS()
 	case 'T':
 		return n.soundOfT()
 	case 'V':
-		return both("F", n.plusOneOf("V"))
+		return both("F", n.lengthWith("V"))
 	case 'W':
 		return n.soundOfW()
 	case 'X':
 		if !n.isLast() || !n.has(-2, "AU", "OU") { // not French
-			return both("KS", n.plusOneOf("CX"))
+			return both("KS", n.lengthWith("CX"))
 		}
 	case 'Z':
 		return n.soundOfZ()
@@ -136,7 +138,7 @@ func (n *name) soundOfC() sound {
 		return sound{"S", "X", 2}
 	case n.has(1, "CIA"):
 		return both("X", 3)
-	case double && (!n.in(2, "EHI") || n.has(2, "HU")), n.in(1, "GKQ"):
+	case double && (!n.isOneOf(2, "EHI") || n.has(2, "HU")), n.isOneOf(1, "GKQ"):
 		return both("K", 2)
 	case double && (n.pos == 1 && n.begins("A") || n.has(-1, "UCCEE", "UCCES")):
 		return both("KS", 3)
@@ -144,20 +146,20 @@ func (n *name) soundOfC() sound {
 		return both("X", 3)
 	case n.has(1, "IA", "IE", "IO"):
 		return sound{"S", "X", 2}
-	case n.in(1, softVowels):
+	case n.isOneOf(1, softVowels):
 		return both("S", 2)
 	case n.has(1, " C", " G", " Q"): // after Mac
 		return both("K", 3)
 	case n.has(1, "CE", "CI"):
 		return both("K", 1)
 	}
-	return both("K", n.plusOneOf("C"))
+	return both("K", n.lengthWith("C"))
 }
 
 func (n *name) soundOfCH() sound {
-	german := n.pos > 1 && !n.isVowel(-2) && n.has(-1, "A") && (!n.in(2, "EI") || n.has(-2, "BACHER", "MACHER"))
+	german := n.pos > 1 && !n.isVowel(-2) && n.has(-1, "A") && (!n.isOneOf(2, "EI") || n.has(-2, "BACHER", "MACHER"))
 	greek := n.isFirst() && n.has(2, "ARAC", "ARIS", "EM", "OR", "YM") && !n.has(2, "ORE") || n.has(-2, "ARCHIT", "ORCHES", "ORCHID")
-	beforeConsonant := n.in(2, "ST") || (n.isFirst() || n.in(-1, "AEOU")) && n.in(2, "BFHLMNRVW ")
+	beforeConsonant := n.isOneOf(2, "ST") || (n.isFirst() || n.isOneOf(-1, "AEOU")) && n.isOneOf(2, "BFHLMNRVW ")
 	switch {
 	case german, n.has(2, "IA"):
 		return both("K", 2)
@@ -174,8 +176,8 @@ func (n *name) soundOfCH() sound {
 func (n *name) soundOfD() sound {
 	switch {
 	case !n.has(1, "G"):
-		return both("T", n.plusOneOf("DT"))
-	case n.in(2, softVowels):
+		return both("T", n.lengthWith("DT"))
+	case n.isOneOf(2, softVowels):
 		return both("J", 3)
 	}
 	return both("TK", 2)
@@ -187,13 +189,13 @@ func (n *name) soundOfG() sound {
 		return both(n.codeOfGH(), 2)
 	case n.has(1, "N"):
 		return n.soundOfGN()
-	case n.has(1, "LI") && !n.slavic:
+	case n.has(1, "LI") && !n.slavoGermanic:
 		return sound{"KL", "L", 2}
 	case n.isFirst() && n.has(1, "EB", "EI", "EL", "EP", "ES", "EY", "IB", "IE", "IL", "IN"),
-		n.has(1, "ER", "Y") && !n.in(-1, "EI") && !n.has(-1, "OGY", "RGY") && !n.begins("DANGER", "MANGER", "RANGER"):
+		n.has(1, "ER", "Y") && !n.isOneOf(-1, "EI") && !n.has(-1, "OGY", "RGY") && !n.begins("DANGER", "MANGER", "RANGER"):
 		return sound{"K", "J", 2}
-	case !n.in(1, softVowels) && !n.has(-1, "AGGI", "OGGI"):
-		return both("K", n.plusOneOf("G"))
+	case !n.isOneOf(1, softVowels) && !n.has(-1, "AGGI", "OGGI"):
+		return both("K", n.lengthWith("G"))
 	case n.isGermanic(), n.has(1, "ET"):
 		return both("K", 2)
 	case n.has(1, "IER "): // French
@@ -208,9 +210,9 @@ func (n *name) codeOfGH() string {
 		return "J"
 	case !n.isVowel(-1):
 		return "K"
-	case n.in(-2, "BDH"), n.in(-3, "BDH"), n.in(-4, "BH"), n.has(-1, "I"):
+	case n.isOneOf(-2, "BDH"), n.isOneOf(-3, "BDH"), n.isOneOf(-4, "BH"), n.has(-1, "I"):
 		return ""
-	case n.has(-1, "U") && n.in(-3, "CGLRT"):
+	case n.has(-1, "U") && n.isOneOf(-3, "CGLRT"):
 		return "F"
 	}
 	return "K"
@@ -218,7 +220,7 @@ func (n *name) codeOfGH() string {
 
 func (n *name) soundOfGN() sound {
 	switch {
-	case n.slavic:
+	case n.slavoGermanic:
 	case n.pos == 1 && n.isVowel(-1):
 		return sound{"KN", "N", 2}
 	case !n.has(2, "EY"):
@@ -228,28 +230,28 @@ func (n *name) soundOfGN() sound {
 }
 
 func (n *name) soundOfJ() sound {
-	letters := n.plusOneOf("J")
+	letters := n.lengthWith("J")
 	switch {
 	case n.begins("SAN "), n.isFirst() && n.has(0, "JOSE "):
 		return both("H", 1)
-	case n.has(0, "JOSE"), n.isVowel(-1) && n.in(1, "AO") && !n.slavic: // Spanish
+	case n.has(0, "JOSE"), n.isVowel(-1) && n.isOneOf(1, "AO") && !n.slavoGermanic: // Spanish
 		return sound{"J", "H", 1}
 	case n.isFirst():
 		return sound{"J", "A", letters}
 	case n.isLast():
 		return sound{"J", "", 1}
-	case n.in(1, "BKLMNSTZ"), n.in(-1, "KLS"):
+	case n.isOneOf(1, "BKLMNSTZ"), n.isOneOf(-1, "KLS"):
 		return both("", letters)
 	}
 	return both("J", letters)
 }
 
 func (n *name) soundOfL() sound {
-	spanishEnd := n.has(n.left()-2, "AS", "OS") || n.in(n.left()-1, "AO")
-	if n.left() == 3 && n.has(-1, "ALLE", "ILLA", "ILLO") || spanishEnd && n.has(-1, "ALLE") {
+	spanishEnd := n.has(n.remaining()-2, "AS", "OS") || n.isOneOf(n.remaining()-1, "AO")
+	if n.remaining() == 3 && n.has(-1, "ALLE", "ILLA", "ILLO") || spanishEnd && n.has(-1, "ALLE") {
 		return sound{"L", "", 2}
 	}
-	return both("L", n.plusOneOf("L"))
+	return both("L", n.lengthWith("L"))
 }
 
 func (n *name) soundOfS() sound {
@@ -262,12 +264,12 @@ func (n *name) soundOfS() sound {
 		return both("S", 2)
 	case n.has(1, "H"):
 		return both("X", 2)
-	case n.has(1, "IA", "IO") && !n.slavic:
+	case n.has(1, "IA", "IO") && !n.slavoGermanic:
 		return sound{"S", "X", 3}
 	case n.has(1, "IA", "IO", "CE", "CI", "CY"):
 		return both("S", 3)
-	case n.isFirst() && n.in(1, "LMNW"), n.has(1, "Z"):
-		return sound{"S", "X", n.plusOneOf("Z")}
+	case n.isFirst() && n.isOneOf(1, "LMNW"), n.has(1, "Z"):
+		return sound{"S", "X", n.lengthWith("Z")}
 	case n.has(1, "CH"):
 		return n.soundOfSCH()
 	case n.has(1, "C"):
@@ -275,7 +277,7 @@ func (n *name) soundOfS() sound {
 	case n.isLast() && n.has(-2, "AI", "OI"): // French
 		return sound{"", "S", 1}
 	}
-	return both("S", n.plusOneOf("S"))
+	return both("S", n.lengthWith("S"))
 }
 
 func (n *name) soundOfSCH() sound {
@@ -295,7 +297,7 @@ func (n *name) soundOfT() sound {
 	case n.has(1, "CH", "IA", "ION"):
 		return both("X", 3)
 	case !n.has(1, "H", "TH"):
-		return both("T", n.plusOneOf("DT"))
+		return both("T", n.lengthWith("DT"))
 	case n.has(2, "AM", "OM"), n.isGermanic():
 		return both("T", 2)
 	}
@@ -313,7 +315,7 @@ func (n *name) soundOfW() sound {
 		return sound{"A", "F", 1}
 	case n.isFirst() && n.has(1, "H"):
 		return both("A", 1)
-	case n.isLast() && n.isVowel(-1), n.in(-1, "EO") && n.has(1, "SKI", "SKY"), n.begins("SCH"):
+	case n.isLast() && n.isVowel(-1), n.isOneOf(-1, "EO") && n.has(1, "SKI", "SKY"), n.begins("SCH"):
 		return sound{"", "F", 1}
 	case polish:
 		return sound{"TS", "FX", 4}
@@ -325,8 +327,8 @@ func (n *name) soundOfZ() sound {
 	switch {
 	case n.has(1, "H"): // Chinese
 		return both("J", 2)
-	case n.has(1, "ZA", "ZI", "ZO"), n.slavic && !n.isFirst() && !n.has(-1, "T"):
-		return sound{"S", "TS", n.plusOneOf("Z")}
+	case n.has(1, "ZA", "ZI", "ZO"), n.slavoGermanic && !n.isFirst() && !n.has(-1, "T"):
+		return sound{"S", "TS", n.lengthWith("Z")}
 	}
-	return both("S", n.plusOneOf("Z"))
+	return both("S", n.lengthWith("Z"))
 }

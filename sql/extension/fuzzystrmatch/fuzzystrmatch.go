@@ -23,8 +23,8 @@ func functions() []*expr.Function {
 	return []*expr.Function{
 		expr.FuncN("levenshtein", int4, []*types.T{text, text}, levenshtein),
 		expr.FuncN("levenshtein", int4, []*types.T{text, text, int4, int4, int4}, levenshtein),
-		expr.FuncN("levenshtein_less_equal", int4, []*types.T{text, text, int4}, levenshteinUpTo),
-		expr.FuncN("levenshtein_less_equal", int4, []*types.T{text, text, int4, int4, int4, int4}, levenshteinUpTo),
+		expr.FuncN("levenshtein_less_equal", int4, []*types.T{text, text, int4}, levenshteinLessEqual),
+		expr.FuncN("levenshtein_less_equal", int4, []*types.T{text, text, int4, int4, int4, int4}, levenshteinLessEqual),
 		expr.Func1("soundex", text, text, callSoundex),
 		expr.Func1("text_soundex", text, text, callSoundex),
 		expr.Func2("difference", int4, text, text, func(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {

@@ -10,8 +10,8 @@ import (
 // levenshteinCharsMax is PostgreSQL's limit for the length of both texts.
 const levenshteinCharsMax = 255
 
-// levenshtein returns the lowest cost of changing one text into another. The costs of an insertion, a deletion and a substitution can
-// follow the texts.
+// levenshtein returns the lowest cost of changing one text into another. Three optional arguments are the costs of an insertion, a
+// deletion and a substitution.
 func levenshtein(ec *expr.EvalContext, a []types.Datum) (types.Datum, error) {
 	insert, remove, substitute := int32(1), int32(1), int32(1)
 	if len(a) > 2 {
@@ -25,15 +25,16 @@ func levenshtein(ec *expr.EvalContext, a []types.Datum) (types.Datum, error) {
 		return types.Null, errArgument("levenshtein argument exceeds maximum length of %d characters", levenshteinCharsMax)
 	}
 	from := []rune(a[0].Str())
-	costs := make([]int32, m+1) // of changing each prefix of from into the part of the other text that has been read
+	// costs[i] is the cost of changing from[:i] into the current prefix of the other text.
+	costs := make([]int32, m+1)
 	for i := range costs {
 		costs[i] = int32(i) * remove
 	}
 	for _, to := range a[1].Str() {
 		diagonal := costs[0]
 		costs[0] += insert
-		for i, char := range from {
-			if char != to {
+		for i, r := range from {
+			if r != to {
 				diagonal += substitute
 			}
 			diagonal, costs[i+1] = costs[i+1], min(diagonal, costs[i+1]+insert, costs[i]+remove)
@@ -42,8 +43,8 @@ func levenshtein(ec *expr.EvalContext, a []types.Datum) (types.Datum, error) {
 	return types.NewInt(int64(costs[m])), ec.Step(m * n)
 }
 
-// levenshteinUpTo is like levenshtein, but its last argument is a bound. A higher cost may be reported as the bound plus 1.
-func levenshteinUpTo(ec *expr.EvalContext, a []types.Datum) (types.Datum, error) {
+// levenshteinLessEqual is like levenshtein, but its last argument is a bound. A higher cost may be reported as the bound plus 1.
+func levenshteinLessEqual(ec *expr.EvalContext, a []types.Datum) (types.Datum, error) {
 	bound := a[len(a)-1].Int()
 	d, err := levenshtein(ec, a[:len(a)-1])
 	if err == nil && bound >= 0 && d.Int() > bound && a[0].Str() != "" && a[1].Str() != "" {

@@ -9,11 +9,11 @@ const (
 
 // metaphone returns at most limit letters of the code of a word.
 func metaphone(w word, limit int) string {
-	for w.left() > 0 && !w.isLetter(0) {
+	for w.remaining() > 0 && !w.isLetter(0) {
 		w.pos++
 	}
 	code, n := initialSound(&w)
-	for w.pos += n; w.left() > 0 && len(code) < limit; w.pos += n {
+	for w.pos += n; w.remaining() > 0 && len(code) < limit; w.pos += n {
 		var next string
 		next, n = laterSound(&w)
 		code += next
@@ -25,10 +25,10 @@ func metaphone(w word, limit int) string {
 func initialSound(w *word) (code string, letters int) {
 	switch {
 	case w.has(0, "AE", "GN", "KN", "PN", "WH", "WR"):
-		return string(w.char(1)), 2
-	case w.in(0, vowels):
-		return string(w.char(0)), 1
-	case w.has(0, "W") && w.in(1, vowels):
+		return string(w.byteAt(1)), 2
+	case w.isOneOf(0, vowels):
+		return string(w.byteAt(0)), 1
+	case w.has(0, "W") && w.isOneOf(1, vowels):
 		return "W", 2
 	case w.has(0, "X"):
 		return "S", 1
@@ -38,8 +38,8 @@ func initialSound(w *word) (code string, letters int) {
 
 // laterSound returns the code at the position and the number of letters that it stands for.
 func laterSound(w *word) (code string, letters int) {
-	c := w.char(0)
-	if c == w.char(-1) && c != 'C' || isSilent(w) {
+	c := w.byteAt(0)
+	if c == w.byteAt(-1) && c != 'C' || isSilent(w) {
 		return "", 1
 	}
 	switch {
@@ -57,11 +57,11 @@ func laterSound(w *word) (code string, letters int) {
 		return "F", 2
 	case w.has(0, "DGE", "DGI", "DGY"):
 		return "J", 2
-	case c == 'G' && w.in(1, softVowels):
+	case c == 'G' && w.isOneOf(1, softVowels):
 		return "J", 1
-	case c == 'C' && w.in(1, softVowels), c == 'Z':
+	case c == 'C' && w.isOneOf(1, softVowels), c == 'Z':
 		return "S", 1
-	case w.in(0, "CGQ"):
+	case w.isOneOf(0, "CGQ"):
 		return "K", 1
 	case w.has(0, "PH", "V"):
 		return "F", 1
@@ -75,19 +75,19 @@ func laterSound(w *word) (code string, letters int) {
 
 // isSilent reports whether the byte at the position has no code.
 func isSilent(w *word) bool {
-	switch w.char(0) {
+	switch w.byteAt(0) {
 	case 'B':
 		return w.has(-1, "M")
 	case 'C':
-		return w.has(-1, "S") && w.in(1, softVowels) && !w.has(1, "IA")
+		return w.has(-1, "S") && w.isOneOf(1, softVowels) && !w.has(1, "IA")
 	case 'G':
-		return w.has(1, "H") && (w.in(-3, "BDH") || w.has(-4, "H")) || w.has(1, "N") && !w.isLetter(2) || w.has(1, "NED")
+		return w.has(1, "H") && (w.isOneOf(-3, "BDH") || w.has(-4, "H")) || w.has(1, "N") && !w.isLetter(2) || w.has(1, "NED")
 	case 'H':
-		return !w.in(1, vowels) || w.in(-1, "CGPST")
+		return !w.isOneOf(1, vowels) || w.isOneOf(-1, "CGPST")
 	case 'K':
 		return w.has(-1, "C")
 	case 'W', 'Y':
-		return !w.in(1, vowels)
+		return !w.isOneOf(1, vowels)
 	}
-	return !w.isLetter(0) || w.in(0, vowels)
+	return !w.isLetter(0) || w.isOneOf(0, vowels)
 }

@@ -6,18 +6,18 @@ const soundexLen = 4
 func soundex(s string) string {
 	const sounds = "01230120022455012623010202" // of A to Z
 	var code []byte
-	before := byte(0)
+	previous := byte(0)
 	for i := 0; i < len(s) && len(code) < soundexLen; i++ {
-		upper := s[i] &^ 0x20
+		letter := upper(s[i])
 		sound := s[i] // as in PostgreSQL, a digit counts as the sound with its number
-		if 'A' <= upper && upper <= 'Z' {
-			if sound = sounds[upper-'A']; code == nil {
-				code = append(code, upper)
-			} else if sound != before && sound != '0' {
+		if 'A' <= letter && letter <= 'Z' {
+			if sound = sounds[letter-'A']; code == nil {
+				code = append(code, letter)
+			} else if sound != previous && sound != '0' {
 				code = append(code, sound)
 			}
 		}
-		before = sound
+		previous = sound
 	}
 	if code == nil {
 		return ""

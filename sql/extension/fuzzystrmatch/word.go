@@ -13,22 +13,22 @@ type word struct {
 	pos  int
 }
 
-// lookAhead is the number of blanks that follow the text of a word. A blank in a pattern thus also matches the end.
-const lookAhead = 5
+// padding is the number of blanks that follow the text of a word. A blank in a pattern thus also matches the end.
+const padding = 5
 
 func newWord(s string, m *types.Meter) (word, error) {
 	if err := m.Room(int64(len(s))); err != nil {
 		return word{}, err
 	}
 	var b strings.Builder
-	b.Grow(len(s) + lookAhead)
+	b.Grow(len(s) + padding)
 	for _, c := range []byte(s) {
 		b.WriteByte(upper(c))
 		if err := m.Step(1); err != nil {
 			return word{}, err
 		}
 	}
-	b.WriteString(strings.Repeat(" ", lookAhead))
+	b.WriteString(strings.Repeat(" ", padding))
 	return word{text: b.String()}, nil
 }
 
@@ -39,21 +39,23 @@ func upper(c byte) byte {
 	return c
 }
 
-// left returns the number of bytes from the position to the end.
-func (w *word) left() int { return len(w.text) - lookAhead - w.pos }
+// remaining returns the number of bytes from the position to the end.
+func (w *word) remaining() int { return len(w.text) - padding - w.pos }
 
-// char returns the byte at an offset from the position, or 0 if there is none.
-func (w *word) char(offset int) byte {
+// byteAt returns the byte at an offset from the position, or 0 if there is none.
+func (w *word) byteAt(offset int) byte {
 	if i := w.pos + offset; 0 <= i && i < len(w.text) {
 		return w.text[i]
 	}
 	return 0
 }
 
-// in reports whether the byte at an offset from the position is in a set.
-func (w *word) in(offset int, set string) bool { return strings.IndexByte(set, w.char(offset)) >= 0 }
+// isOneOf reports whether the byte at an offset from the position is in a set.
+func (w *word) isOneOf(offset int, set string) bool {
+	return strings.IndexByte(set, w.byteAt(offset)) >= 0
+}
 
-func (w *word) isLetter(offset int) bool { return 'A' <= w.char(offset) && w.char(offset) <= 'Z' }
+func (w *word) isLetter(offset int) bool { return 'A' <= w.byteAt(offset) && w.byteAt(offset) <= 'Z' }
 
 // has reports whether one of the patterns begins at an offset from the position.
 func (w *word) has(offset int, patterns ...string) bool {
@@ -72,9 +74,9 @@ func (w *word) has(offset int, patterns ...string) bool {
 // begins reports whether the whole text begins with one of the patterns.
 func (w *word) begins(patterns ...string) bool { return w.has(-w.pos, patterns...) }
 
-// plusOneOf returns the length of the current letter together with the next one if that is in a set.
-func (w *word) plusOneOf(set string) int {
-	if w.in(1, set) {
+// lengthWith returns the number of letters that a sound consumes: 2 if the next letter is in a set, and 1 otherwise.
+func (w *word) lengthWith(set string) int {
+	if w.isOneOf(1, set) {
 		return 2
 	}
 	return 1

@@ -14,7 +14,7 @@ var errDimensions = errShape("wrong number of array subscripts")
 
 func errShape(message string) error { return sqlstate.New(sqlstate.ArraySubscriptError, "%s", message) }
 
-// fromTexts returns a store with n pairs, which at provides.
+// fromTexts returns an hstore with n pairs, which at provides.
 func fromTexts(ec *expr.EvalContext, n int, at func(i int) (key, value types.Datum)) (types.Datum, error) {
 	b := builder{meter: ec.Meter}
 	for i := range n {
@@ -43,7 +43,7 @@ func fromArray(ec *expr.EvalContext, array types.Datum) (types.Datum, error) {
 	return fromTexts(ec, len(a.Elems)/2, func(i int) (key, value types.Datum) { return a.Elems[2*i], a.Elems[2*i+1] })
 }
 
-// fromArrays converts an array of keys and an array of values. If the second array is NULL, all values are.
+// fromArrays converts an array of keys and an array of values. If the second array is NULL, all values are NULL.
 func fromArrays(ec *expr.EvalContext, keys, values types.Datum) (types.Datum, error) {
 	if keys.IsNull() {
 		return types.Null, nil

@@ -9,8 +9,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// The binary form is the number of pairs, followed by each key and value after its length. A negative length means NULL. All
-// numbers have four bytes, with the highest one first.
+// The binary form is the number of pairs, followed by the keys and values. Each text is preceded by its length, which is negative
+// for NULL. All numbers are big-endian and have four bytes.
 
 // pairsMax is the greatest number of pairs that PostgreSQL accepts.
 const pairsMax = (1<<30 - 1) / 40
@@ -19,7 +19,7 @@ var errNullKey = sqlstate.New(sqlstate.NullValueNotAllowed, "null value not allo
 
 // send appends the binary form.
 func send(dst, value []byte) []byte {
-	r := store(value).read()
+	r := encoded(value).read()
 	dst = binary.BigEndian.AppendUint32(dst, uint32(r.len()))
 	for i := range 2 * r.len() {
 		if s, null := r.text(i); null {
@@ -33,7 +33,7 @@ func send(dst, value []byte) []byte {
 
 // receive reads the binary form. Its pairs may have any order.
 func receive(buf []byte, m *types.Meter) ([]byte, error) {
-	in, b := message(buf), builder{meter: m}
+	in, b := binaryReader(buf), builder{meter: m}
 	n, err := in.number()
 	if err != nil {
 		return nil, err
@@ -53,42 +53,42 @@ func receive(buf []byte, m *types.Meter) ([]byte, error) {
 	if len(in) > 0 {
 		return nil, types.ErrTrailing
 	}
-	return b.store()
+	return b.encode()
 }
 
-// message is the rest of a binary form.
-type message []byte
+// binaryReader is the unread part of a binary form.
+type binaryReader []byte
 
-func (m *message) number() (int, error) {
-	if len(*m) < numberBytes {
+func (r *binaryReader) number() (int, error) {
+	if len(*r) < numberBytes {
 		return 0, types.ErrShort
 	}
-	n := int32(binary.BigEndian.Uint32(*m))
-	*m = (*m)[numberBytes:]
+	n := int32(binary.BigEndian.Uint32(*r))
+	*r = (*r)[numberBytes:]
 	return int(n), nil
 }
 
-func (m *message) text() (types.Datum, error) {
-	n, err := m.number()
+func (r *binaryReader) text() (types.Datum, error) {
+	n, err := r.number()
 	if n < 0 || err != nil {
 		return types.Null, err
 	}
-	if n > len(*m) {
+	if n > len(*r) {
 		return types.Null, types.ErrShort
 	}
-	text := (*m)[:n]
-	*m = (*m)[n:]
+	text := (*r)[:n]
+	*r = (*r)[n:]
 	return types.NewBytes(text), sqlstate.CheckUTF8(text)
 }
 
-func (m *message) pair() (pair, error) {
-	key, err := m.text()
+func (r *binaryReader) pair() (pair, error) {
+	key, err := r.text()
 	if err != nil {
 		return pair{}, err
 	}
 	if key.IsNull() {
 		return pair{}, errNullKey
 	}
-	value, err := m.text()
+	value, err := r.text()
 	return pairOf(key.Str(), value), err
 }

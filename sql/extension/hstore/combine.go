@@ -5,7 +5,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// This file has the functions that make a store from the pairs of other stores.
+// This file has the functions that make an hstore from the pairs of other hstores.
 
 // filter returns the pairs of r for which keep returns true.
 func filter(ec *expr.EvalContext, r reader, keep func(int, pair) bool) (types.Datum, error) {
@@ -51,7 +51,7 @@ func deletePairs(ec *expr.EvalContext, h, pairs types.Datum) (types.Datum, error
 
 func always(int, pair) bool { return true }
 
-// concat returns the pairs of both stores. If both have a key, the second one provides the value.
+// concat returns the pairs of both hstores. If both have a key, the second one provides the value.
 func concat(ec *expr.EvalContext, first, second types.Datum) (types.Datum, error) {
 	b := builder{meter: ec.Meter}
 	for _, h := range []types.Datum{second, first} {

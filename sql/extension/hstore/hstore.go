@@ -3,15 +3,14 @@
 //
 //	SELECT 'colour=>red, size=>NULL'::hstore -> 'colour';  -- red
 //
-// A value of the type is a store (value.go). Its pairs are sorted, so a reader finds a key by binary search and copies nothing. A
-// store never changes. All functions that return one collect its pairs in a builder, which sorts them and enforces the limits of
-// the statement.
+// value.go has the stored format. The pairs are sorted, so a reader finds a key by binary search and copies nothing. Values are
+// immutable. A function that returns one collects its pairs in a builder, which sorts them and enforces the limits of the statement.
 //
 // GIN and GiST indexes have the same keys (index.go). They are exact, while the GiST index of PostgreSQL has lossy signatures.
 package hstore
 
 import (
-	"bytes"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -28,23 +27,24 @@ var Extension = &extension.Extension{
 	Since: clusterversion.Extensions,
 	Types: []*types.T{hstore},
 	Casts: []types.CastDefinition{
-		cast(texts, hstore, fromArray),
+		cast(textArray, hstore, fromArray),
 		cast(hstore, types.JSON, strict.json),
 		cast(hstore, types.JSONB, strict.jsonb),
 	},
 	Functions: functions,
 	Operators: operators,
-	Classes:   []*inverted.Class{class, class.As(catalog.MethodGiST, "gist_hstore_ops", true, inverted.SignatureLength)},
+	Classes:   []*inverted.Class{ginOps, ginOps.As(catalog.MethodGiST, "gist_hstore_ops", true, inverted.SignatureLength)},
 }
 
 var hstore = types.Define(types.OIDExtensions+10, "hstore", &types.Definition{
 	Parse: parse, Format: format, Receive: receive, Send: send,
-	Ordered: true, BtreeClass: "btree_hstore_ops", HashClass: "hash_hstore_ops", HashInput: image,
+	Ordered: true, BtreeClass: "btree_hstore_ops", HashClass: "hash_hstore_ops", HashInput: hashInput,
 	Subscript: &types.Subscript{Key: text, Value: text, Get: subscript, Set: assign},
 })
 
-var boolean, text, texts = types.Bool, types.Text, types.TextArray
+var boolean, text, textArray = types.Bool, types.Text, types.TextArray
 
+// cast defines an explicit cast that calls the implementation of a function.
 func cast(from, to *types.T, convert func(*expr.EvalContext, types.Datum) (types.Datum, error)) types.CastDefinition {
 	return types.CastDefinition{From: from, To: to, Context: types.CastExplicit,
 		Fn: func(s *types.Settings, d types.Datum, _, _ *types.T, _ bool) (types.Datum, error) {
@@ -52,52 +52,40 @@ func cast(from, to *types.T, convert func(*expr.EvalContext, types.Datum) (types
 		}}
 }
 
-// infixes are the operators with two operands, and the names of the functions that do the same.
-func infixes() []infix {
-	return []infix{
-		{expr.Infix("->", hstore, text, text, fetch), "fetchval"},
-		{expr.Infix("->", hstore, texts, texts, fetchAll), "slice_array"},
-		{expr.Infix("?", hstore, text, boolean, exists), "exist"},
-		{expr.Infix("?|", hstore, texts, boolean, existsAny), "exists_any"},
-		{expr.Infix("?&", hstore, texts, boolean, existsAll), "exists_all"},
-		{commutes(expr.Infix("@>", hstore, hstore, boolean, contains), "<@"), "hs_contains"},
-		{commutes(expr.Infix("<@", hstore, hstore, boolean, contained), "@>"), "hs_contained"},
-		{expr.Infix("-", hstore, text, hstore, deleteKey), "delete"},
-		{expr.Infix("-", hstore, texts, hstore, deleteKeys), "delete"},
-		{expr.Infix("-", hstore, hstore, hstore, deletePairs), "delete"},
-		{expr.Infix("||", hstore, hstore, hstore, concat), "hs_concat"},
-		{&expr.Operator{Name: "#=", Left: types.AnyElement, Right: hstore,
-			Fn: nullable(expr.FuncCall("#=", types.AnyElement, []*types.T{types.AnyElement, hstore}, populateRecord))}, "populate_record"},
+// namedOperators returns the operators whose functions can also be called by name.
+func namedOperators() []*expr.Operator {
+	infix := func(operator, commutator, function string, right, ret *types.T, f binaryFunc) *expr.Operator {
+		return expr.OperatorFor(operator, commutator, expr.Func2(function, ret, hstore, right, f))
+	}
+	populate := notStrict(expr.FuncCall("populate_record", types.AnyElement, []*types.T{types.AnyElement, hstore}, populateRecord))
+	return []*expr.Operator{
+		infix("->", "", "fetchval", text, text, fetch),
+		infix("->", "", "slice_array", textArray, textArray, fetchAll),
+		infix("?", "", "exist", text, boolean, exists),
+		infix("?|", "", "exists_any", textArray, boolean, existsAny),
+		infix("?&", "", "exists_all", textArray, boolean, existsAll),
+		infix("@>", "<@", "hs_contains", hstore, boolean, contains),
+		infix("<@", "@>", "hs_contained", hstore, boolean, contained),
+		infix("-", "", "delete", text, hstore, deleteKey),
+		infix("-", "", "delete", textArray, hstore, deleteKeys),
+		infix("-", "", "delete", hstore, hstore, deletePairs),
+		infix("||", "", "hs_concat", hstore, hstore, concat),
+		expr.OperatorFor("#=", "", populate),
 	}
 }
 
-type infix struct {
-	operator *expr.Operator
-	function string
-}
+// binaryFunc is the implementation of a function with two arguments.
+type binaryFunc = func(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error)
 
-func commutes(o *expr.Operator, with string) *expr.Operator {
-	o.Commutator = with
-	return o
-}
-
-func nullable(f *expr.Function) *expr.Function {
+func notStrict(f *expr.Function) *expr.Function {
 	f.NotStrict = true
 	return f
 }
 
-// functionOf returns the function of an operator under another name.
-func functionOf(o *expr.Operator, name string) *expr.Function {
-	f := *o.Fn
-	f.Name = name
-	return &f
-}
-
 func operators() []*expr.Operator {
-	all := []*expr.Operator{expr.Prefix("%%", hstore, texts, keysAndValues.array), expr.Prefix("%#", hstore, texts, toMatrix)}
-	for _, i := range infixes() {
-		all = append(all, i.operator)
-	}
+	all := append(namedOperators(),
+		expr.Prefix("%%", hstore, textArray, keysAndValues.array), expr.Prefix("%#", hstore, textArray, toMatrix))
+	// PostgreSQL writes the ordering operators as #<#, #<=#, #># and #>=#.
 	for _, o := range builtins.Comparisons(hstore, hstore) {
 		if o.Compare != expr.CmpEQ && o.Compare != expr.CmpNE {
 			o.Name, o.Commutator, o.Negator = "#"+o.Name+"#", "#"+o.Commutator+"#", "#"+o.Negator+"#"
@@ -112,21 +100,21 @@ func functions() []*expr.Function {
 	each := expr.SetFunc("each", types.RecordT, one, keysAndValues.set)
 	each.ArgNames, each.RetFields = []string{"hs"}, []types.Field{{Name: "key", Type: text}, {Name: "value", Type: text}}
 	all := []*expr.Function{
-		nullable(expr.Func2("hstore", hstore, text, text, fromPair)),
-		nullable(expr.Func2("tconvert", hstore, text, text, fromPair)),
-		nullable(expr.Func2("hstore", hstore, texts, texts, fromArrays)),
-		expr.Func1("hstore", hstore, texts, fromArray),
-		nullable(expr.FuncCall("hstore", hstore, []*types.T{types.RecordT}, fromRecord)),
+		notStrict(expr.Func2("hstore", hstore, text, text, fromPair)),
+		notStrict(expr.Func2("tconvert", hstore, text, text, fromPair)),
+		notStrict(expr.Func2("hstore", hstore, textArray, textArray, fromArrays)),
+		expr.Func1("hstore", hstore, textArray, fromArray),
+		notStrict(expr.FuncCall("hstore", hstore, []*types.T{types.RecordT}, fromRecord)),
 
 		expr.Func2("isexists", boolean, hstore, text, exists),
 		expr.Func2("defined", boolean, hstore, text, defined),
 		expr.Func2("isdefined", boolean, hstore, text, defined),
-		expr.Func2("slice", hstore, hstore, texts, slice),
+		expr.Func2("slice", hstore, hstore, textArray, slice),
 
-		expr.Func1("akeys", texts, hstore, onlyKeys.array),
-		expr.Func1("avals", texts, hstore, onlyValues.array),
-		expr.Func1("hstore_to_array", texts, hstore, keysAndValues.array),
-		expr.Func1("hstore_to_matrix", texts, hstore, toMatrix),
+		expr.Func1("akeys", textArray, hstore, onlyKeys.array),
+		expr.Func1("avals", textArray, hstore, onlyValues.array),
+		expr.Func1("hstore_to_array", textArray, hstore, keysAndValues.array),
+		expr.Func1("hstore_to_matrix", textArray, hstore, toMatrix),
 		expr.SetFunc("skeys", text, one, onlyKeys.set),
 		expr.SetFunc("svals", text, one, onlyValues.set),
 		each,
@@ -136,10 +124,7 @@ func functions() []*expr.Function {
 		expr.Func1("hstore_to_jsonb", types.JSONB, hstore, strict.jsonb),
 		expr.Func1("hstore_to_jsonb_loose", types.JSONB, hstore, loose.jsonb),
 	}
-	for _, i := range infixes() {
-		all = append(all, functionOf(i.operator, i.function))
-	}
-	return append(all, supportFunctions()...)
+	return slices.Concat(all, extension.OperatorFunctions(namedOperators()), supportFunctions())
 }
 
 // supportFunctions returns the functions with which PostgreSQL implements the type and its operator classes.
@@ -152,18 +137,10 @@ func supportFunctions() []*expr.Function {
 			s, err := types.LongTextOf(hstore, h, ec.Settings)
 			return types.NewString(s), err
 		}),
-		expr.Func1("hstore_send", types.Bytea, hstore, func(ec *expr.EvalContext, h types.Datum) (types.Datum, error) {
-			if err := ec.Room(h.Size()); err != nil {
-				return types.Null, err
-			}
-			return types.NewBytes(send(make([]byte, 0, len(h.Bytes())), h.Bytes())), nil
-		}),
+		extension.SendFunction("hstore_send", hstore),
 		// Version 2 is the format of all values that PostgreSQL has written since release 9.0.
 		expr.Func1("hstore_version_diag", types.Int4, hstore, func(*expr.EvalContext, types.Datum) (types.Datum, error) {
 			return types.NewInt(2), nil
-		}),
-		expr.Func2("hstore_cmp", types.Int4, hstore, hstore, func(_ *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
-			return types.NewInt(int64(bytes.Compare(a.Bytes(), b.Bytes()))), nil
 		}),
 		expr.Func1("hstore_hash", types.Int4, hstore, func(ec *expr.EvalContext, h types.Datum) (types.Datum, error) {
 			sum, err := hash(ec, h, types.NewInt(0))
@@ -171,11 +148,7 @@ func supportFunctions() []*expr.Function {
 		}),
 		expr.Func2("hstore_hash_extended", types.Int8, hstore, types.Int8, hash),
 	}
-	names := map[string]string{"=": "eq", "<>": "ne", "<": "lt", "<=": "le", ">": "gt", ">=": "ge"}
-	for _, o := range builtins.Comparisons(hstore, hstore) {
-		all = append(all, functionOf(o, "hstore_"+names[o.Name]))
-	}
-	return all
+	return append(all, extension.ComparisonFunctions(hstore, types.Compare)...)
 }
 
 func hash(ec *expr.EvalContext, h, seed types.Datum) (types.Datum, error) {

@@ -55,7 +55,7 @@ func checkValue(t *testing.T, value []byte) {
 	received, err := receive(send(nil, value), nil)
 	require.NoError(t, err)
 	require.Equal(t, value, received)
-	r := store(value).read()
+	r := encoded(value).read()
 	for _, p := range r.all {
 		require.True(t, r.has(p))
 	}

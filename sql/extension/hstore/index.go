@@ -6,13 +6,13 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// class gives each pair two index keys: its key alone, and its key with its value. So @> finds only the rows in which this very key
-// has the value.
+// ginOps gives each pair two index keys: its key alone, and its key with its value. So @> finds only the rows in which the key
+// and the value belong to the same pair.
 //
 //	key alone    key
 //	NULL value   key 0
 //	other value  key 0 1 value
-var class = &inverted.Class{
+var ginOps = &inverted.Class{
 	Name: "gin_hstore_ops", Method: catalog.MethodGIN, Default: true,
 	Operators: []string{"@>", "?", "?|", "?&"},
 	Takes:     func(t *types.T) bool { return t.Same(hstore) },

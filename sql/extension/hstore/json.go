@@ -6,13 +6,13 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// jsonStyle says how the values of a store appear in a JSON object.
+// jsonStyle says how the values of an hstore appear in a JSON object.
 type jsonStyle uint8
 
 const (
-	// strict makes a string of each value.
+	// strict turns each value into a string.
 	strict jsonStyle = iota
-	// loose makes booleans of t and f, and numbers of the values that look like them.
+	// loose turns t and f into booleans, and values that look like numbers into numbers.
 	loose
 )
 

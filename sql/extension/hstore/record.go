@@ -64,7 +64,7 @@ func fromRecord(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (types.D
 	return b.datum()
 }
 
-// populateRecord returns a row in which the values of a store replace the fields that its keys name.
+// populateRecord returns a row in which the values of an hstore replace the fields that its keys name.
 func populateRecord(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (types.Datum, error) {
 	t, row := c.T, args[0]
 	if t.Family != types.FamRecord {

@@ -24,7 +24,7 @@ func parse(text string, m *types.Meter) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return b.store()
+	return b.encode()
 }
 
 type scanner struct {
@@ -136,7 +136,7 @@ func unescape(word string, m *types.Meter) (string, error) {
 
 // format appends the text form, in which all keys and values have quotes.
 func format(dst, value []byte) []byte {
-	for i, p := range store(value).read().all {
+	for i, p := range encoded(value).read().all {
 		if i > 0 {
 			dst = append(dst, ", "...)
 		}

@@ -13,22 +13,22 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// store is a value of the type, in memory and on disk. Its pairs are in the order of compareKeys.
+// encoded is a value of the type, in memory and on disk. Its pairs are in the order of compareKeys.
 //
 //	+-------+---------+-------+---------+-----+---+-----------------+-----------------------+
 //	| key 1 | value 1 | key 2 | value 2 | ... | 0 | number of pairs | end of each text, ... |
 //	+-------+---------+-------+---------+-----+---+-----------------+-----------------------+
 //
-// The numbers have four bytes, with the highest one first. An end is twice the offset after the text, plus 1 for NULL. So the last
-// four bytes lead to the zero byte, also if there is no pair.
+// The numbers are big-endian and have four bytes. An end is twice the offset after the text, plus 1 for NULL. So half of the last
+// number is the offset of the zero byte, even if there are no pairs.
 //
 // No text contains a zero byte. So the order of the bytes is PostgreSQL's order: by the joined texts, then by the number of pairs,
 // then by the ends.
-type store []byte
+type encoded []byte
 
 const (
 	numberBytes = 4
-	// textBytesMax is the maximum size of all keys and values of a store.
+	// textBytesMax is the maximum size of all keys and values of an hstore.
 	textBytesMax = 1<<30 - 1
 )
 
@@ -65,19 +65,19 @@ func compareKeys(a, b string) int {
 	return strings.Compare(a, b)
 }
 
-// reader gives access to the pairs of a store. They alias it.
+// reader gives access to the pairs of an hstore without copying them.
 type reader struct {
 	texts string
 	ends  []byte
 }
 
-func (s store) read() reader {
+func (s encoded) read() reader {
 	size := binary.BigEndian.Uint32(s[len(s)-numberBytes:]) >> 1
 	return reader{texts: unsafe.String(&s[0], size), ends: s[size+1+numberBytes:]}
 }
 
 // read returns a reader of a value that is not NULL.
-func read(d types.Datum) reader { return store(d.Bytes()).read() }
+func read(d types.Datum) reader { return encoded(d.Bytes()).read() }
 
 func (r reader) len() int { return len(r.ends) / (2 * numberBytes) }
 
@@ -106,7 +106,7 @@ func (r reader) all(yield func(int, pair) bool) {
 	}
 }
 
-// find returns the number of the pair with a key.
+// find returns the index of the pair with a key.
 func (r reader) find(key string) (i int, ok bool) {
 	return sort.Find(r.len(), func(i int) int { return compareKeys(key, r.key(i)) })
 }
@@ -125,16 +125,17 @@ func (r reader) has(p pair) bool {
 	return ok && r.pair(i) == p
 }
 
-// findSteps estimates the work of reader.find, for types.Meter.
-func findSteps(key string) int { return 16 + len(key)/4 }
+// lookupSteps estimates the work of reader.find, for types.Meter.
+func lookupSteps(key string) int { return 16 + len(key)/4 }
 
-// builder makes a store from pairs in any order. Of pairs with the same key, it keeps the first one.
+// builder makes an hstore from pairs in any order. If a key repeats, the first pair wins.
 type builder struct {
 	meter     *types.Meter
 	pairs     []numberedPair
 	textBytes int64
 }
 
+// numberedPair remembers the order of insertion, so that the sort is stable.
 type numberedPair struct {
 	pair
 	number int
@@ -161,7 +162,7 @@ func (b *builder) addIf(r reader, keep func(int, pair) bool) error {
 		if keep(i, p) {
 			err = b.add(p)
 		}
-		if err = cmp.Or(err, b.meter.Step(findSteps(p.key))); err != nil {
+		if err = cmp.Or(err, b.meter.Step(lookupSteps(p.key))); err != nil {
 			return err
 		}
 	}
@@ -181,7 +182,8 @@ func (b *builder) sort() (err error) {
 	return err
 }
 
-func (b *builder) store() (store, error) {
+// encode returns the hstore with the pairs that have been added.
+func (b *builder) encode() (encoded, error) {
 	if err := b.sort(); err != nil {
 		return nil, err
 	}
@@ -196,7 +198,7 @@ func (b *builder) store() (store, error) {
 	if err := b.meter.Room(int64(size) + int64(cap(b.pairs))*pairBytes); err != nil {
 		return nil, err
 	}
-	s := make(store, size)
+	s := make(encoded, size)
 	texts, numbers := s[:0], binary.BigEndian.AppendUint32(s[:textBytes+1], uint32(len(b.pairs)))
 	for _, p := range b.pairs {
 		texts = longbytes.AppendString(texts, p.key)
@@ -214,18 +216,18 @@ func (b *builder) store() (store, error) {
 }
 
 func (b *builder) datum() (types.Datum, error) {
-	s, err := b.store()
+	s, err := b.encode()
 	if err != nil {
 		return types.Null, err
 	}
 	return types.NewBytes(s), nil
 }
 
-// image returns the bytes that PostgreSQL hashes: the number of pairs, the ends and the texts. The numbers have the lowest byte
-// first, and flags in their highest bits.
-func image(value []byte) []byte {
+// hashInput returns the bytes that PostgreSQL hashes: the number of pairs, the ends and the texts. The numbers are little-endian,
+// with flags in their highest bits.
+func hashInput(value []byte) []byte {
 	const firstFlag, nullShift = 1 << 31, 30
-	r := store(value).read()
+	r := encoded(value).read()
 	out := binary.LittleEndian.AppendUint32(make([]byte, 0, len(value)), uint32(r.len())|firstFlag)
 	for i := 0; i < len(r.ends); i += numberBytes {
 		end := binary.BigEndian.Uint32(r.ends[i:])

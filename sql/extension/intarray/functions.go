@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -31,16 +32,14 @@ func functions() []*expr.Function {
 			return types.Null, sqlstate.New(sqlstate.InternalError, "querytree is no longer implemented")
 		}),
 	}
-	for _, o := range operators() {
-		fs = append(fs, o.Fn)
-	}
-	return fs
+	return append(fs, extension.OperatorFunctions(operators())...)
 }
 
 func operators() []*expr.Operator {
 	ints := types.ArrayOf(types.Int4)
 	contains := comparison(setOf, func(a, b []int32) bool { return len(merge(a, b, onlyRight)) == 0 })
 	overlaps := comparison(setOf, func(a, b []int32) bool { return len(merge(a, b, inBoth)) > 0 })
+	union := setOperation(onlyLeft | inBoth | onlyRight)
 	return []*expr.Operator{
 		expr.OperatorFor("&&", "&&", expr.Func2("_int_overlap", types.Bool, ints, ints, overlaps)),
 		expr.OperatorFor("@>", "<@", expr.Func2("_int_contains", types.Bool, ints, ints, contains)),
@@ -53,8 +52,8 @@ func operators() []*expr.Operator {
 		expr.OperatorFor("+", "", expr.Func2("intarray_push_array", ints, ints, ints, concat)),
 		expr.OperatorFor("-", "", expr.Func2("intarray_del_elem", ints, ints, types.Int4, remove)),
 		expr.OperatorFor("-", "", expr.Func2("intset_subtract", ints, ints, ints, setOperation(onlyLeft))),
-		expr.OperatorFor("|", "", expr.Func2("intset_union_elem", ints, ints, types.Int4, withElement(setOperation(onlyLeft|inBoth|onlyRight)))),
-		expr.OperatorFor("|", "|", expr.Func2("_int_union", ints, ints, ints, setOperation(onlyLeft|inBoth|onlyRight))),
+		expr.OperatorFor("|", "", expr.Func2("intset_union_elem", ints, ints, types.Int4, withElement(union))),
+		expr.OperatorFor("|", "|", expr.Func2("_int_union", ints, ints, ints, union)),
 		expr.OperatorFor("&", "&", expr.Func2("_int_inter", ints, ints, ints, setOperation(inBoth))),
 	}
 }
@@ -63,34 +62,35 @@ func swapped(f binaryFunc) binaryFunc {
 	return func(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) { return f(ec, b, a) }
 }
 
-// withElement returns the variant of a function for two arrays whose second argument is a single element.
+// withElement adapts a function of two arrays, so that its second argument is a single element.
 func withElement(f binaryFunc) binaryFunc {
 	return func(ec *expr.EvalContext, a, n types.Datum) (types.Datum, error) {
 		return f(ec, a, types.NewArrayDatum(types.NewArray(types.Int4, []types.Datum{n})))
 	}
 }
 
-// reader is listOf, sortedListOf or setOf.
-type reader func(ec *expr.EvalContext, array types.Datum) ([]int32, error)
+// listReader is listOf, sortedListOf or setOf.
+type listReader func(ec *expr.EvalContext, array types.Datum) ([]int32, error)
 
-func (read reader) both(ec *expr.EvalContext, a, b types.Datum) (x, y []int32, err error) {
+func (read listReader) both(ec *expr.EvalContext, a, b types.Datum) (x, y []int32, err error) {
 	if x, err = read(ec, a); err == nil {
 		y, err = read(ec, b)
 	}
 	return x, y, err
 }
 
-func comparison(read reader, holds func(a, b []int32) bool) binaryFunc {
+// comparison returns a function that reads two arrays and tests them with holds.
+func comparison(read listReader, holds func(a, b []int32) bool) binaryFunc {
 	return func(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
 		x, y, err := read.both(ec, a, b)
 		return types.NewBool(err == nil && holds(x, y)), err
 	}
 }
 
-// setOperation returns the function whose result has the given parts of two sets.
+// setOperation returns a function that treats two arrays as sets and merges them. parts is as in merge.
 func setOperation(parts int) binaryFunc {
 	return func(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
-		x, y, err := reader(setOf).both(ec, a, b)
+		x, y, err := listReader(setOf).both(ec, a, b)
 		if err != nil {
 			return types.Null, err
 		}
@@ -99,7 +99,7 @@ func setOperation(parts int) binaryFunc {
 }
 
 func concat(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
-	x, y, err := reader(listOf).both(ec, a, b)
+	x, y, err := listReader(listOf).both(ec, a, b)
 	if err != nil {
 		return types.Null, err
 	}

@@ -1,9 +1,9 @@
-// Package intarray implements PostgreSQL's extension intarray: functions and operators for arrays of integers, and the type query_int.
+// Package intarray is the extension intarray: functions and operators for arrays of integers, and the type query_int.
 //
-// The extension has operators &&, @> and <@ for integer[]. They fit better than the built-in ones for anyarray, so a statement gets them
-// if the extension is in the search path. Unlike the built-in operators, they refuse arrays that contain NULL.
+// The extension has operators &&, @> and <@ for integer[]. They match more exactly than the built-in ones for anyarray, so they
+// win if the extension is in the search path. Unlike the built-in operators, they refuse arrays that contain NULL.
 //
-// Functions read an array of several dimensions as a flat list. Its three operator classes are inverted indexes with a key for each element.
+// Functions read an array of several dimensions as a flat list. The three operator classes are inverted indexes with a key for each element.
 package intarray
 
 import (
@@ -21,7 +21,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// Extension describes the extension.
+// Extension describes intarray.
 var Extension = &extension.Extension{
 	Name:      "intarray",
 	Version:   "1.5",

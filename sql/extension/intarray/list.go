@@ -9,7 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// listOf returns a copy of the elements of an array, which must not be NULL.
+// listOf returns a copy of the elements of an array. It returns an error if an element is NULL.
 func listOf(ec *expr.EvalContext, array types.Datum) ([]int32, error) {
 	elems := array.Array().Elems
 	list := make([]int32, len(elems))
@@ -65,14 +65,14 @@ func sortList(ec *expr.EvalContext, list []int32) error {
 	return sortList(ec, list[lower:])
 }
 
-// The parts of two sets, for merge.
+// The regions of the Venn diagram of two sets. The argument parts of merge is a combination of them.
 const (
 	onlyLeft = 1 << iota
 	inBoth
 	onlyRight
 )
 
-// merge returns the given parts of two sets, in ascending order.
+// merge returns the elements that are in the given parts of two sets. The sets and the result are in ascending order.
 func merge(a, b []int32, parts int) (out []int32) {
 	for len(a) > 0 || len(b) > 0 {
 		var n int32

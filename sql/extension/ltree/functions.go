@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -11,7 +12,7 @@ import (
 const lcaArgsMax = 8
 
 func functions() []*expr.Function {
-	fs := slices.Concat(comparisons(), partFunctions())
+	fs := slices.Concat(extension.ComparisonFunctions(pathType, compare), partFunctions())
 	fs = append(fs,
 		expr.Func1("nlevel", types.Int4, pathType, func(_ *expr.EvalContext, p types.Datum) (types.Datum, error) {
 			return types.NewInt(int64(pathOf(p).levels())), nil
@@ -30,17 +31,11 @@ func functions() []*expr.Function {
 	for n := 2; n <= lcaArgsMax; n++ {
 		fs = append(fs, expr.FuncN("lca", pathType, slices.Repeat([]*types.T{pathType}, n), lca))
 	}
-	for name, t := range map[string]*types.T{"ltree_send": pathType, "lquery_send": patternType, "ltxtq_send": textQueryType} {
-		fs = append(fs, expr.Func1(name, types.Bytea, t, func(_ *expr.EvalContext, d types.Datum) (types.Datum, error) {
-			return types.NewBytes(types.AppendBinary(nil, t, d)), nil
-		}))
-	}
-	for _, o := range operators() {
-		if o.Name[0] != '^' {
-			fs = append(fs, o.Fn)
-		}
-	}
-	return fs
+	fs = append(fs, extension.SendFunction("ltree_send", pathType), extension.SendFunction("lquery_send", patternType),
+		extension.SendFunction("ltxtq_send", textQueryType))
+	// An operator with ^ has the same function as the one without it.
+	distinct := slices.DeleteFunc(operators(), func(o *expr.Operator) bool { return o.Name[0] == '^' })
+	return append(fs, extension.OperatorFunctions(distinct)...)
 }
 
 func textToPath(ec *expr.EvalContext, text types.Datum) (types.Datum, error) {
@@ -49,28 +44,14 @@ func textToPath(ec *expr.EvalContext, text types.Datum) (types.Datum, error) {
 }
 
 func lca(ec *expr.EvalContext, paths []types.Datum) (types.Datum, error) {
-	p, ok, err := commonAncestor(paths, ec.Meter)
+	p, ok, err := lowestCommonAncestor(paths, ec.Meter)
 	if !ok {
 		return types.Null, err
 	}
 	return p.datum(), nil
 }
 
-// comparisons returns the functions of the B-tree operator class.
-func comparisons() []*expr.Function {
-	fs := []*expr.Function{
-		expr.Func2("ltree_cmp", types.Int4, pathType, pathType, func(_ *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
-			return types.NewInt(int64(pathOf(a).compare(pathOf(b)))), nil
-		}),
-	}
-	for name, op := range map[string]expr.CompareOp{"ltree_eq": expr.CmpEQ, "ltree_ne": expr.CmpNE, "ltree_lt": expr.CmpLT,
-		"ltree_le": expr.CmpLE, "ltree_gt": expr.CmpGT, "ltree_ge": expr.CmpGE} {
-		fs = append(fs, expr.Func2(name, types.Bool, pathType, pathType, func(_ *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
-			return types.NewBool(op.Holds(types.Compare(a, b))), nil
-		}))
-	}
-	return fs
-}
+func compare(a, b types.Datum) int { return pathOf(a).compare(pathOf(b)) }
 
 // partFunctions returns the functions that extract or find a part of a path.
 func partFunctions() []*expr.Function {

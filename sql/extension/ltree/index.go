@@ -15,7 +15,7 @@ import (
 //	'l' label                     each label, in lower case
 //
 // The keys of the first kind have the order of the paths, and the key of a path is a prefix of those of its descendants. The second kind
-// serves queries that name a label at any level. An array with too many keys has only the key 'm', which each search finds.
+// serves queries that name a label at any level. An array with too many keys has only the key 'm', which all searches include.
 const (
 	pathKind  = 'p'
 	labelKind = 'l'
@@ -112,10 +112,11 @@ func (p path) search(op string) inverted.Search {
 	return p.searchAncestors()
 }
 
-// alternativeKeysMax is the number of keys at which a search for alternatives gives up. Two bytes of a value can make a key.
+// alternativeKeysMax limits the keys of a search for alternatives, because every two bytes of an argument can add a key. A larger
+// search reads all rows.
 const alternativeKeysMax = 1 << 16
 
-// searchAny is like search for a condition that some element must satisfy.
+// searchAny is like search for an array of arguments, of which at least one must satisfy the condition.
 func searchAny(op string, t *types.T, elems []types.Datum) inverted.Search {
 	parts, keys := make([]inverted.Search, len(elems)), 0
 	for i, e := range elems {
@@ -164,7 +165,7 @@ func (q pattern) search() inverted.Search {
 		found = inverted.Prefix(start.key())
 	}
 	for it := range rest.items() {
-		if it.words == "" || it.negated || it.least == 0 || strings.Count(it.words, "|") >= alternativeKeysMax {
+		if it.words == "" || it.negated || it.low == 0 || strings.Count(it.words, "|") >= alternativeKeysMax {
 			continue
 		}
 		var alternatives []inverted.Search

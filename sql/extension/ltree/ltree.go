@@ -1,4 +1,4 @@
-// Package ltree implements PostgreSQL's extension ltree: paths in a tree, such as Top.Science.Astronomy, and two languages to search them.
+// Package ltree is the extension ltree: paths in a tree, such as Top.Science.Astronomy, and two languages to search them.
 //
 //	ltree      a path of labels (path.go)
 //	lquery     a pattern for a whole path, such as Top.*.Astro* (pattern.go)
@@ -21,7 +21,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// Extension describes the extension.
+// Extension describes ltree.
 var Extension = &extension.Extension{
 	Name:      "ltree",
 	Version:   "1.2",

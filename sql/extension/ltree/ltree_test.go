@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/spanlite/spanlite/sql/inverted"
+	"github.com/spanlite/spanlite/sql/inverted/invertedtest"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -32,27 +33,20 @@ func backtrack(labels []string, items []item) bool {
 	if len(items) == 0 {
 		return len(labels) == 0
 	}
-	for n := 0; n <= min(items[0].most, len(labels)); n++ {
+	for n := 0; n <= min(items[0].high, len(labels)); n++ {
 		if n > 0 {
 			if ok, _ := items[0].accepts(labels[n-1], nil); !ok {
 				break
 			}
 		}
-		if n >= items[0].least && backtrack(labels[n:], items[1:]) {
+		if n >= items[0].low && backtrack(labels[n:], items[1:]) {
 			return true
 		}
 	}
 	return false
 }
 
-func finds(s inverted.Search, p path) bool {
-	if s.Key == nil {
-		return slices.ContainsFunc(s.Parts, func(part inverted.Search) bool { return finds(part, p) == s.Any }) == s.Any
-	}
-	return slices.ContainsFunc(p.appendKeys(nil), func(key []byte) bool {
-		return bytes.Equal(key, s.Key) || s.Span && bytes.Compare(key, s.Key) > 0 && bytes.Compare(key, s.End) < 0
-	})
-}
+func finds(s inverted.Search, p path) bool { return invertedtest.Finds(s, p.appendKeys(nil)) }
 
 func TestPatterns(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
@@ -77,7 +71,7 @@ func TestPaths(t *testing.T) {
 		if strings.Compare(string(p), string(q)) != order || min(max(p.compare(q), -1), 1) != order {
 			t.Fatalf("%s and %s are out of order", p, q)
 		}
-		for op, holds := range map[string]bool{"=": order == 0, "<=": order <= 0, ">=": order >= 0, "@>": p.contains(q), "<@": q.contains(p)} {
+		for op, holds := range map[string]bool{"=": order == 0, "<=": order <= 0, ">=": order >= 0, "@>": p.isAncestorOf(q), "<@": q.isAncestorOf(p)} {
 			if holds && !finds(q.search(op), p) {
 				t.Fatalf("the search for %s %s misses %s", op, q, p)
 			}
@@ -113,7 +107,7 @@ func FuzzParse(f *testing.F) {
 			var holds bool
 			switch typ {
 			case pathType:
-				holds = p.contains(path(value))
+				holds = p.isAncestorOf(path(value))
 			case patternType:
 				holds, _ = p.matches(pattern(value), nil)
 			case textQueryType:

@@ -8,11 +8,11 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// test is a condition on two values.
-type test func(ec *expr.EvalContext, a, b types.Datum) (bool, error)
+// predicate is a condition on two values.
+type predicate func(ec *expr.EvalContext, a, b types.Datum) (bool, error)
 
 func isAncestor(ec *expr.EvalContext, a, b types.Datum) (bool, error) {
-	return pathOf(a).contains(pathOf(b)), ec.Step(len(a.Str()) / bytesPerStep)
+	return pathOf(a).isAncestorOf(pathOf(b)), ec.Step(len(a.Str()) / bytesPerStep)
 }
 
 func isDescendant(ec *expr.EvalContext, a, b types.Datum) (bool, error) { return isAncestor(ec, b, a) }
@@ -28,37 +28,37 @@ func satisfies(ec *expr.EvalContext, p, q types.Datum) (bool, error) {
 	return pathOf(p).satisfies(q.Bytes(), ec.Meter)
 }
 
-func (t test) swapped() test {
-	return func(ec *expr.EvalContext, a, b types.Datum) (bool, error) { return t(ec, b, a) }
+func (holds predicate) swapped() predicate {
+	return func(ec *expr.EvalContext, a, b types.Datum) (bool, error) { return holds(ec, b, a) }
 }
 
-// first returns the first element a of an array for which the test of a and b is true, or NULL.
-func (t test) first(ec *expr.EvalContext, array, b types.Datum) (types.Datum, error) {
+// first returns the first element a of an array for which holds(a, b) is true, or NULL.
+func (holds predicate) first(ec *expr.EvalContext, array, b types.Datum) (types.Datum, error) {
 	elems, err := elements(ec, array)
 	if err != nil {
 		return types.Null, err
 	}
 	for _, a := range elems {
-		if ok, err := t(ec, a, b); ok || err != nil {
+		if ok, err := holds(ec, a, b); ok || err != nil {
 			return a, err
 		}
 	}
 	return types.Null, nil
 }
 
-// anyLeft returns the test whose left operand is an array. It is true if t is true for some element.
-func (t test) anyLeft() test {
+// anyLeft returns a predicate whose left operand is an array. It is true if holds is true for some element.
+func (holds predicate) anyLeft() predicate {
 	return func(ec *expr.EvalContext, array, b types.Datum) (bool, error) {
-		a, err := t.first(ec, array, b)
+		a, err := holds.first(ec, array, b)
 		return !a.IsNull(), err
 	}
 }
 
 // anyRight is like anyLeft for the right operand.
-func (t test) anyRight() test { return t.swapped().anyLeft().swapped() }
+func (holds predicate) anyRight() predicate { return holds.swapped().anyLeft().swapped() }
 
-func (t test) eval(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
-	ok, err := t(ec, a, b)
+func (holds predicate) eval(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
+	ok, err := holds(ec, a, b)
 	return types.NewBool(ok), err
 }
 
@@ -79,19 +79,19 @@ func operators() []*expr.Operator {
 	var ops []*expr.Operator
 	for _, c := range []struct {
 		left, right            *types.T
-		holds                  test
+		holds                  predicate
 		name, function         string
 		commuted, commutedFunc string
 	}{
 		{pathType, pathType, isAncestor, "@>", "ltree_isparent", "<@", "ltree_risparent"},
 		{pathType, patternType, matches, "~", "ltq_regex", "~", "ltq_rregex"},
-		{pathType, patterns, test(matches).anyRight(), "?", "lt_q_regex", "?", "lt_q_rregex"},
+		{pathType, patterns, predicate(matches).anyRight(), "?", "lt_q_regex", "?", "lt_q_rregex"},
 		{pathType, textQueryType, satisfies, "@", "ltxtq_exec", "@", "ltxtq_rexec"},
-		{paths, pathType, test(isAncestor).anyLeft(), "@>", "_ltree_isparent", "<@", "_ltree_r_isparent"},
-		{paths, pathType, test(isDescendant).anyLeft(), "<@", "_ltree_risparent", "@>", "_ltree_r_risparent"},
-		{paths, patternType, test(matches).anyLeft(), "~", "_ltq_regex", "~", "_ltq_rregex"},
-		{paths, patterns, test(matches).anyLeft().anyRight(), "?", "_lt_q_regex", "?", "_lt_q_rregex"},
-		{paths, textQueryType, test(satisfies).anyLeft(), "@", "_ltxtq_exec", "@", "_ltxtq_rexec"},
+		{paths, pathType, predicate(isAncestor).anyLeft(), "@>", "_ltree_isparent", "<@", "_ltree_r_isparent"},
+		{paths, pathType, predicate(isDescendant).anyLeft(), "<@", "_ltree_risparent", "@>", "_ltree_r_risparent"},
+		{paths, patternType, predicate(matches).anyLeft(), "~", "_ltq_regex", "~", "_ltq_rregex"},
+		{paths, patterns, predicate(matches).anyLeft().anyRight(), "?", "_lt_q_regex", "?", "_lt_q_rregex"},
+		{paths, textQueryType, predicate(satisfies).anyLeft(), "@", "_ltxtq_exec", "@", "_ltxtq_rexec"},
 	} {
 		f := expr.Func2(c.function, types.Bool, c.left, c.right, c.holds.eval)
 		g := expr.Func2(c.commutedFunc, types.Bool, c.right, c.left, c.holds.swapped().eval)
@@ -100,10 +100,10 @@ func operators() []*expr.Operator {
 		}
 	}
 	return append(ops,
-		expr.OperatorFor("?@>", "", expr.Func2("_ltree_extract_isparent", pathType, paths, pathType, test(isAncestor).first)),
-		expr.OperatorFor("?<@", "", expr.Func2("_ltree_extract_risparent", pathType, paths, pathType, test(isDescendant).first)),
-		expr.OperatorFor("?~", "", expr.Func2("_ltq_extract_regex", pathType, paths, patternType, test(matches).first)),
-		expr.OperatorFor("?@", "", expr.Func2("_ltxtq_extract_exec", pathType, paths, textQueryType, test(satisfies).first)),
+		expr.OperatorFor("?@>", "", expr.Func2("_ltree_extract_isparent", pathType, paths, pathType, predicate(isAncestor).first)),
+		expr.OperatorFor("?<@", "", expr.Func2("_ltree_extract_risparent", pathType, paths, pathType, predicate(isDescendant).first)),
+		expr.OperatorFor("?~", "", expr.Func2("_ltq_extract_regex", pathType, paths, patternType, predicate(matches).first)),
+		expr.OperatorFor("?@", "", expr.Func2("_ltxtq_extract_exec", pathType, paths, textQueryType, predicate(satisfies).first)),
 		expr.OperatorFor("||", "", expr.Func2("ltree_addltree", pathType, pathType, pathType, concat)),
 		expr.OperatorFor("||", "", expr.Func2("ltree_addtext", pathType, pathType, types.Text, appendLabels)),
 		expr.OperatorFor("||", "", expr.Func2("ltree_textadd", pathType, types.Text, pathType, prependLabels)))

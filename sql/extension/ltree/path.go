@@ -91,8 +91,8 @@ func (p path) first(n int) path {
 	return path(strings.TrimSuffix(string(p[:len(p)-len(p.skip(n))]), "."))
 }
 
-// contains reports whether q is p or one of its descendants.
-func (p path) contains(q path) bool {
+// isAncestorOf reports whether q is p or one of its descendants.
+func (p path) isAncestorOf(q path) bool {
 	rest, ok := strings.CutPrefix(string(q), string(p))
 	return ok && (p == "" || rest == "" || rest[0] == '.')
 }
@@ -138,7 +138,7 @@ func (p path) index(q path, offset int, m *types.Meter) (int, error) {
 		offset = max(p.levels()+offset, 0)
 	}
 	for rest := p.skip(offset); q != "" && len(rest) >= len(q); rest = rest.skip(1) {
-		if q.contains(rest) {
+		if q.isAncestorOf(rest) {
 			return offset, nil
 		}
 		if err := m.Step(1 + len(q)/bytesPerStep); err != nil {
@@ -152,8 +152,8 @@ func (p path) index(q path, offset int, m *types.Meter) (int, error) {
 // bytesPerStep is the number of bytes whose comparison counts as one step of a types.Meter.
 const bytesPerStep = 16
 
-// shared returns the number of leading labels that two paths have in common.
-func (p path) shared(q path) (n int) {
+// commonLevels returns the number of leading labels that two paths have in common.
+func (p path) commonLevels(q path) (n int) {
 	for ; p != "" && q != ""; n++ {
 		var a, b string
 		a, p = p.cut()
@@ -166,7 +166,7 @@ func (p path) shared(q path) (n int) {
 
 // compare returns the result of ltree_cmp. As in PostgreSQL, its magnitude grows with the number of labels after the difference.
 func (p path) compare(q path) int {
-	n := p.shared(q)
+	n := p.commonLevels(q)
 	p, q = p.skip(n), q.skip(n)
 	a, _ := p.cut()
 	b, _ := q.cut()
@@ -177,8 +177,8 @@ func (p path) compare(q path) int {
 	return difference * 10 * (p.levels() + 1)
 }
 
-// commonAncestor returns the longest path that is a proper ancestor of all paths. ok is false if there is none.
-func commonAncestor(paths []types.Datum, m *types.Meter) (_ path, ok bool, _ error) {
+// lowestCommonAncestor returns the longest path that is a proper ancestor of all paths. ok is false if there is none.
+func lowestCommonAncestor(paths []types.Datum, m *types.Meter) (_ path, ok bool, _ error) {
 	if len(paths) == 0 || slices.ContainsFunc(paths, func(d types.Datum) bool { return pathOf(d) == "" }) {
 		return "", false, nil
 	}
@@ -188,7 +188,7 @@ func commonAncestor(paths []types.Datum, m *types.Meter) (_ path, ok bool, _ err
 		if err := m.Step(len(p)); err != nil {
 			return "", false, err
 		}
-		ancestor = p.first(min(ancestor.shared(p), p.levels()-1))
+		ancestor = p.first(min(ancestor.commonLevels(p), p.levels()-1))
 	}
 	return ancestor, true, nil
 }

@@ -20,15 +20,15 @@ type item struct {
 	// words are the alternatives for each label, with | between them. They are empty for *, which matches any label.
 	words   string
 	negated bool
-	repeat
+	quantifier
 }
 
-// repeat is the least and the greatest number of labels that an item matches.
-type repeat struct{ least, most int }
+// quantifier has the limits for the number of labels that an item matches.
+type quantifier struct{ low, high int }
 
 var (
-	once      = repeat{1, 1}
-	anyNumber = repeat{0, levelsMax}
+	exactlyOne = quantifier{1, 1}
+	anyNumber  = quantifier{0, levelsMax}
 )
 
 func parsePattern(text string, m *types.Meter) ([]byte, error) {
@@ -66,9 +66,9 @@ func (p *patternParser) item() error {
 	if !p.accept('{') {
 		return nil
 	}
-	r, err := p.repeat()
-	if !star || r != anyNumber {
-		p.out = append(p.out, r.String()...)
+	q, err := p.quantifier()
+	if !star || q != anyNumber {
+		p.out = append(p.out, q.String()...)
 	}
 	return err
 }
@@ -99,27 +99,27 @@ func (p *patternParser) alternatives() error {
 	}
 }
 
-// repeat reads the rest of {n}, {n,}, {,m}, {n,m} or {,}.
-func (p *patternParser) repeat() (r repeat, err error) {
+// quantifier reads the rest of {n}, {n,}, {,m}, {n,m} or {,}.
+func (p *patternParser) quantifier() (q quantifier, err error) {
 	start := p.position()
-	if r.least, err = p.limit("Low", 0); err != nil {
-		return r, err
+	if q.low, err = p.limit("Low", 0); err != nil {
+		return q, err
 	}
-	r.most = r.least
+	q.high = q.low
 	if p.accept(',') {
 		at := p.position()
-		if r.most, err = p.limit("High", levelsMax); err != nil {
-			return r, err
+		if q.high, err = p.limit("High", levelsMax); err != nil {
+			return q, err
 		}
-		if r.least > r.most {
-			return r, sqlstate.New(sqlstate.SyntaxError, "lquery syntax error").
-				WithDetail("Low limit (%d) is greater than high limit (%d), at character %d.", r.least, r.most, at)
+		if q.low > q.high {
+			return q, sqlstate.New(sqlstate.SyntaxError, "lquery syntax error").
+				WithDetail("Low limit (%d) is greater than high limit (%d), at character %d.", q.low, q.high, at)
 		}
 	}
 	if p.position() == start || !p.accept('}') {
-		return r, p.errUnexpected()
+		return q, p.errUnexpected()
 	}
-	return r, nil
+	return q, nil
 }
 
 // limit reads a number of labels. It returns missing if there are no digits.
@@ -141,18 +141,18 @@ func (p *patternParser) limit(which string, missing int) (int, error) {
 }
 
 // String returns the canonical text.
-func (r repeat) String() string {
+func (q quantifier) String() string {
 	switch {
-	case r.least == r.most:
-		return fmt.Sprintf("{%d}", r.least)
-	case r == anyNumber:
+	case q.low == q.high:
+		return fmt.Sprintf("{%d}", q.low)
+	case q == anyNumber:
 		return "{,}"
-	case r.least == 0:
-		return fmt.Sprintf("{,%d}", r.most)
-	case r.most == levelsMax:
-		return fmt.Sprintf("{%d,}", r.least)
+	case q.low == 0:
+		return fmt.Sprintf("{,%d}", q.high)
+	case q.high == levelsMax:
+		return fmt.Sprintf("{%d,}", q.low)
 	}
-	return fmt.Sprintf("{%d,%d}", r.least, r.most)
+	return fmt.Sprintf("{%d,%d}", q.low, q.high)
 }
 
 func (q pattern) items() iter.Seq[item] {
@@ -167,18 +167,18 @@ func (q pattern) items() iter.Seq[item] {
 
 // itemOf returns the item for a canonical text.
 func itemOf(text string) item {
-	it := item{repeat: once}
+	it := item{quantifier: exactlyOne}
 	text, limits, repeated := strings.Cut(text, "{")
 	if it.words, it.negated = strings.CutPrefix(text, "!"); text == "*" {
-		it = item{repeat: anyNumber}
+		it = item{quantifier: anyNumber}
 	}
 	if repeated {
-		least, most, isRange := strings.Cut(strings.TrimSuffix(limits, "}"), ",")
-		it.least, _ = strconv.Atoi(cmp.Or(least, "0"))
-		if it.most = it.least; isRange && most == "" {
-			it.most = levelsMax
+		low, high, isRange := strings.Cut(strings.TrimSuffix(limits, "}"), ",")
+		it.low, _ = strconv.Atoi(cmp.Or(low, "0"))
+		if it.high = it.low; isRange && high == "" {
+			it.high = levelsMax
 		} else if isRange {
-			it.most, _ = strconv.Atoi(most)
+			it.high, _ = strconv.Atoi(high)
 		}
 	}
 	return it
@@ -196,8 +196,8 @@ func (it item) accepts(label string, m *types.Meter) (bool, error) {
 
 // matches reports whether the whole path matches a pattern.
 //
-// It keeps the positions in the path at which the items so far can end, and never backtracks. So its time is at most proportional to the
-// product of the two lengths.
+// Like the simulation of an NFA, it keeps all positions at which the previous items can end. It never backtracks. So its time is at most
+// proportional to the product of the two lengths.
 func (p path) matches(q pattern, m *types.Meter) (bool, error) {
 	const usualLevels = 16 // such paths need no allocation
 	labels := make([]string, 0, usualLevels)
@@ -220,14 +220,14 @@ func (it item) appendEnds(ends, starts []int, labels []string, m *types.Meter) (
 	accepted := 0 // the item accepts the labels from start up to here
 	next := 0     // the positions before this one are done
 	for _, start := range starts {
-		for accepted = max(accepted, start); accepted < min(start+it.most, len(labels)); accepted++ {
+		for accepted = max(accepted, start); accepted < min(start+it.high, len(labels)); accepted++ {
 			if ok, err := it.accepts(labels[accepted], m); err != nil {
 				return nil, err
 			} else if !ok {
 				break
 			}
 		}
-		for next = max(next, start+it.least); next <= accepted; next++ {
+		for next = max(next, start+it.low); next <= accepted; next++ {
 			ends = append(ends, next)
 		}
 	}

@@ -27,7 +27,7 @@ type walk struct {
 	branch []byte
 }
 
-// connectby has the arguments table, key, parent, [order,] root, depth [, delimiter].
+// connectby implements connectby(table, key, parent, [order,] root, depth [, delimiter]).
 func connectby(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (expr.SetIter, error) {
 	w := &walk{result: newResult(ec, c), call: c, table: args[0].Str(), key: args[1].Str(), parent: args[2].Str(), delimiter: "~"}
 	args = args[3:]
@@ -106,7 +106,7 @@ func (w *walk) addNode(key, parent types.Datum, level int) error {
 
 var escapeLiteral = strings.NewReplacer(`\`, `\\`, `'`, `''`)
 
-// children returns the rows whose parent has a key.
+// children returns the key and the parent key of each child of a node.
 func (w *walk) children(key string) (out []types.Row, err error) {
 	if err := w.ec.Room(int64(4*(len(key)+len(w.key)+len(w.parent)) + len(w.table) + len(w.order))); err != nil {
 		return nil, err

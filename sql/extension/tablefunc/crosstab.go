@@ -16,7 +16,7 @@ type pivot struct {
 	texts types.Row
 	// count is the number of earlier rows in the current group.
 	count int
-	// bytes is the length of texts.
+	// bytes is the total size of texts.
 	bytes int64
 }
 
@@ -25,7 +25,7 @@ func (p *pivot) put(column int, text types.Datum) {
 	p.texts[column] = text
 }
 
-// read adds the rows for all source rows. fill calls put for the texts of a source row.
+// read groups the source rows and adds a row for each group. It calls fill for each source row, and fill stores values with put.
 func (p *pivot) read(source *rows, fill func(types.Row)) error {
 	for row, err := range source.texts {
 		if err != nil {
@@ -55,7 +55,7 @@ func (p *pivot) endGroup() error {
 
 func sameText(a, b types.Datum) bool { return a.IsNull() == b.IsNull() && a.Str() == b.Str() }
 
-// crosstab fills the columns after the name from left to right. It ignores the categories, and values for which no column is left.
+// crosstab fills the columns after the name from left to right. It ignores the categories, and drops the values that do not fit.
 func crosstab(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (expr.SetIter, error) {
 	var p *pivot
 	err := query(ec, c, args[0].Str(), func(source *rows) error {

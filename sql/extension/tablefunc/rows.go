@@ -15,7 +15,7 @@ type rows struct {
 	check func() error
 }
 
-// query runs a query for a call. If the query starts over, so does read.
+// query runs a query for a call. If the query is retried, read is called again.
 func query(ec *expr.EvalContext, c *expr.Call, text string, read func(*rows) error) error {
 	return ec.Query(c.Fn.Name, text, func(columns []types.Field, next func() (types.Row, error)) error {
 		return read(&rows{ec: ec, columns: columns, next: next})

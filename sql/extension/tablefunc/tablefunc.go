@@ -5,8 +5,8 @@
 // snapshot of the calling statement, and cannot write. They collect their result before they return its first row. Thus no query
 // stays open while the caller runs.
 //
-// The caller chooses the columns of the result, with a column definition list or with a row type. As in PostgreSQL, each value gets
-// there through its text form. So a column of the result may have another type than the column of the query.
+// The caller chooses the columns of the result, with a column definition list or with a row type. As in PostgreSQL, each value is
+// converted through its text form. So a column of the result may have a different type from the column of the query.
 package tablefunc
 
 import (
@@ -43,24 +43,24 @@ func functions() []*expr.Function {
 	random.Volatility = expr.Volatile
 	all := []*expr.Function{
 		random,
-		querying("crosstab", "crosstab", crosstab, text),
-		querying("crosstab", "crosstab", crosstab, text, integer), // ignores the number, which the columns have replaced
-		querying("crosstab", "crosstab_hash", crosstabByCategory, text, text),
-		querying("connectby", "connectby_text", connectby, text, text, text, text, integer),
-		querying("connectby", "connectby_text", connectby, text, text, text, text, integer, text),
-		querying("connectby", "connectby_text_serial", connectby, text, text, text, text, text, integer),
-		querying("connectby", "connectby_text_serial", connectby, text, text, text, text, text, integer, text),
+		queryFunction("crosstab", "crosstab", crosstab, text),
+		queryFunction("crosstab", "crosstab", crosstab, text, integer), // the number is obsolete and ignored
+		queryFunction("crosstab", "crosstab_hash", crosstabByCategory, text, text),
+		queryFunction("connectby", "connectby_text", connectby, text, text, text, text, integer),
+		queryFunction("connectby", "connectby_text", connectby, text, text, text, text, integer, text),
+		queryFunction("connectby", "connectby_text_serial", connectby, text, text, text, text, text, integer),
+		queryFunction("connectby", "connectby_text_serial", connectby, text, text, text, text, text, integer, text),
 	}
 	for _, t := range rowTypes {
-		f := querying("crosstab"+strconv.Itoa(len(t.Fields)-1), "", crosstab, text)
+		f := queryFunction("crosstab"+strconv.Itoa(len(t.Fields)-1), "", crosstab, text)
 		f.Ret = t
 		all = append(all, f)
 	}
 	return all
 }
 
-// querying defines a function that runs queries and returns records.
-func querying(name, symbol string, run func(*expr.EvalContext, *expr.Call, []types.Datum) (expr.SetIter, error), args ...*types.T) *expr.Function {
+// queryFunction defines a function that runs queries and returns records.
+func queryFunction(name, symbol string, run func(*expr.EvalContext, *expr.Call, []types.Datum) (expr.SetIter, error), args ...*types.T) *expr.Function {
 	f := expr.SetFunc(name, types.RecordT, args, run)
 	f.Volatility, f.AsksSession, f.RunsQueries, f.Symbol = expr.Stable, true, true, symbol
 	return f

@@ -35,26 +35,26 @@ func float4Datum(f float32) types.Datum { return types.NewFloat(float64(f)) }
 
 // functions returns the functions of the extension pg_trgm.
 func functions() []*expr.Function {
-	measure := func(name string, f func(a, b string, s trigram.Step) (float32, error)) *expr.Function {
-		return expr.Func2(name, types.Float4, types.Text, types.Text, func(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
-			similar, err := f(a.Str(), b.Str(), ec.Step)
-			return float4Datum(similar), err
-		})
+	similarity := func(name string, m measure) *expr.Function {
+		return expr.Func2(name, types.Float4, types.Text, types.Text, m.similarity)
 	}
 	showLimit := expr.FuncN("show_limit", types.Float4, nil, func(ec *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
-		return float4Datum(threshold(ec, similarityLimit)), nil
+		return float4Datum(threshold(ec, similarityThreshold)), nil
 	})
 	setLimit := expr.Func1("set_limit", types.Float4, types.Float4, func(ec *expr.EvalContext, a types.Datum) (types.Datum, error) {
 		if ec.Session == nil {
 			return types.Null, sqlstate.Unsupported("a call of set_limit here")
 		}
-		_, err := ec.Session.SetSetting(similarityLimit.Name, strconv.FormatFloat(a.Float(), 'g', -1, 32), false)
+		_, err := ec.Session.SetSetting(similarityThreshold.Name, strconv.FormatFloat(a.Float(), 'g', -1, 32), false)
 		return a, err
 	})
 	showLimit.Volatility, setLimit.Volatility = expr.Stable, expr.Volatile
 	return []*expr.Function{
-		measure("similarity", trigram.Similarity), measure("word_similarity", wordSimilarity),
-		measure("strict_word_similarity", strictWordSimilarity), expr.Func1("show_trgm", types.TextArray, types.Text, showTrigrams), showLimit, setLimit,
+		similarity("similarity", trigram.Similarity),
+		similarity("word_similarity", wordSimilarity),
+		similarity("strict_word_similarity", strictWordSimilarity),
+		expr.Func1("show_trgm", types.TextArray, types.Text, showTrigrams),
+		showLimit, setLimit,
 	}
 }
 
@@ -83,50 +83,55 @@ func showTrigrams(ec *expr.EvalContext, a types.Datum) (types.Datum, error) {
 	return types.NewArrayDatum(types.NewArray(types.Text, out)), nil
 }
 
+// measure is one of the three kinds of similarity.
+type measure func(a, b string, s trigram.Step) (float32, error)
+
+// binaryFunc is the implementation of an operator.
+type binaryFunc = func(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error)
+
+func (m measure) similarity(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
+	similarity, err := m(a.Str(), b.Str(), ec.Step)
+	return float4Datum(similarity), err
+}
+
+func (m measure) distance(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
+	similarity, err := m(a.Str(), b.Str(), ec.Step)
+	return float4Datum(1 - similarity), err
+}
+
+// atLeast returns a function that reports whether the similarity reaches the value of a setting.
+func (m measure) atLeast(setting settings.Variable) binaryFunc {
+	return func(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
+		similarity, err := m(a.Str(), b.Str(), ec.Step)
+		return types.NewBool(similarity >= threshold(ec, setting)), err
+	}
+}
+
+func (m measure) commuted() measure {
+	return func(a, b string, s trigram.Step) (float32, error) { return m(b, a, s) }
+}
+
 // operators returns the operators of pg_trgm. The commuted forms, such as %>, take the text first and the word second.
 func operators() []*expr.Operator {
-	var out []*expr.Operator
-	add := func(sign, fn string, ret *types.T, commuted bool, f func(ec *expr.EvalContext, a, b string) (types.Datum, error)) {
-		o := expr.Infix(sign, types.Text, types.Text, ret, func(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
-			if commuted {
-				a, b = b, a
-			}
-			return f(ec, a.Str(), b.Str())
-		})
-		o.Fn.Name = fn
-		if ret == types.Bool {
-			o.Fn.Volatility = expr.Stable
-		}
-		out = append(out, o)
+	similar := func(operator, function string, m measure, setting settings.Variable) *expr.Operator {
+		f := expr.Func2(function, types.Bool, types.Text, types.Text, m.atLeast(setting))
+		f.Volatility = expr.Stable
+		return expr.OperatorFor(operator, "", f)
 	}
-	for _, m := range []struct {
-		measure               func(a, b string, s trigram.Step) (float32, error)
-		setting               settings.Variable
-		name                  string
-		like, likeCommuted    string
-		distance, farCommuted string
-	}{
-		{trigram.Similarity, similarityLimit, "similarity", "%", "", "<->", ""},
-		{wordSimilarity, wordSimilarityLimit, "word_similarity", "<%", "%>", "<<->", "<->>"},
-		{strictWordSimilarity, strictSimilarityLimit, "strict_word_similarity", "<<%", "%>>", "<<<->", "<->>>"},
-	} {
-		like := func(ec *expr.EvalContext, a, b string) (types.Datum, error) {
-			similar, err := m.measure(a, b, ec.Step)
-			return types.NewBool(similar >= threshold(ec, m.setting)), err
-		}
-		distance := func(ec *expr.EvalContext, a, b string) (types.Datum, error) {
-			similar, err := m.measure(a, b, ec.Step)
-			return float4Datum(1 - similar), err
-		}
-		if m.likeCommuted == "" {
-			add(m.like, m.name+"_op", types.Bool, false, like)
-			add(m.distance, m.name+"_dist", types.Float4, false, distance)
-			continue
-		}
-		add(m.like, m.name+"_op", types.Bool, false, like)
-		add(m.likeCommuted, m.name+"_commutator_op", types.Bool, true, like)
-		add(m.distance, m.name+"_dist_op", types.Float4, false, distance)
-		add(m.farCommuted, m.name+"_dist_commutator_op", types.Float4, true, distance)
+	distance := func(operator, function string, m measure) *expr.Operator {
+		return expr.OperatorFor(operator, "", expr.Func2(function, types.Float4, types.Text, types.Text, m.distance))
 	}
-	return out
+	word, strict := measure(wordSimilarity), measure(strictWordSimilarity)
+	return []*expr.Operator{
+		similar("%", "similarity_op", trigram.Similarity, similarityThreshold),
+		similar("<%", "word_similarity_op", word, wordThreshold),
+		similar("%>", "word_similarity_commutator_op", word.commuted(), wordThreshold),
+		similar("<<%", "strict_word_similarity_op", strict, strictWordThreshold),
+		similar("%>>", "strict_word_similarity_commutator_op", strict.commuted(), strictWordThreshold),
+		distance("<->", "similarity_dist", trigram.Similarity),
+		distance("<<->", "word_similarity_dist_op", word),
+		distance("<->>", "word_similarity_dist_commutator_op", word.commuted()),
+		distance("<<<->", "strict_word_similarity_dist_op", strict),
+		distance("<->>>", "strict_word_similarity_dist_commutator_op", strict.commuted()),
+	}
 }

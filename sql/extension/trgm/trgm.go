@@ -15,17 +15,17 @@ var Extension = &extension.Extension{
 	Functions: functions,
 	Operators: operators,
 	Classes:   []*inverted.Class{class(catalog.MethodGIN, "gin_trgm_ops"), class(catalog.MethodGiST, "gist_trgm_ops", inverted.SignatureLength)},
-	Settings:  []settings.Variable{similarityLimit, wordSimilarityLimit, strictSimilarityLimit},
+	Settings:  []settings.Variable{similarityThreshold, wordThreshold, strictWordThreshold},
 }
 
 // The settings for the lowest similarity that an operator accepts.
 var (
-	similarityLimit       = limit("similarity_threshold", "0.3", "%")
-	wordSimilarityLimit   = limit("word_similarity_threshold", "0.6", "<%")
-	strictSimilarityLimit = limit("strict_word_similarity_threshold", "0.5", "<<%")
+	similarityThreshold = thresholdSetting("similarity_threshold", "0.3", "%")
+	wordThreshold       = thresholdSetting("word_similarity_threshold", "0.6", "<%")
+	strictWordThreshold = thresholdSetting("strict_word_similarity_threshold", "0.5", "<<%")
 )
 
-func limit(name, boot, operator string) settings.Variable {
+func thresholdSetting(name, boot, operator string) settings.Variable {
 	return settings.Variable{Name: "pg_trgm." + name, Kind: settings.Real, Context: settings.User, Boot: boot, Max: 1,
 		Desc: "Sets the threshold used by the " + operator + " operator."}
 }

@@ -18,9 +18,9 @@ var firstEditionRules = sync.OnceValue(func() *rules {
 	}
 	for _, span := range decomposed {
 		for c := span.Lo; c <= span.Hi; c += span.Stride {
-			char := string(rune(c))
-			if plain := strings.Map(withoutMark, norm.NFKD.String(char)); plain != char {
-				r.add(char, plain)
+			s := string(rune(c))
+			if plain := strings.Map(withoutMark, norm.NFKD.String(s)); plain != s {
+				r.add(s, plain)
 			}
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // rules replace parts of a text. The longest match wins.
 type rules struct {
 	replacements map[string]string
-	// longest has, for each byte, the length of the longest part that begins with it.
+	// longest[b] is the length of the longest part that begins with the byte b.
 	longest [256]int
 }
 
@@ -28,6 +28,7 @@ var builtinRules = sync.OnceValue(func() *rules {
 	return r
 })
 
+// newDictionary makes a dictionary from a file of rules. If there is no file unaccent.rules, it uses the built-in rules.
 func newDictionary(in *language.Input) (*language.Dictionary, error) {
 	values, err := in.Parameters("Unaccent", []string{"Rules"}, nil)
 	if err != nil {
@@ -47,7 +48,7 @@ func newDictionary(in *language.Input) (*language.Dictionary, error) {
 	return &language.Dictionary{Lookup: r.lookup}, err
 }
 
-// readRules reads lines with a part and its replacement. A part alone is removed. Other lines are ignored.
+// readRules reads lines with a part and its replacement. A part without a replacement is deleted from texts. Other lines are ignored.
 func readRules(file textsearch.File, step textsearch.Step) (*rules, error) {
 	r := &rules{replacements: map[string]string{}}
 	return r, file.EachLine(step, func(line string) error {
@@ -76,9 +77,10 @@ func (r *rules) match(text string) (length int, replacement string) {
 	return 0, ""
 }
 
+// lookup implements language.Dictionary.Lookup. A text to which no rule applies is unknown.
 func (r *rules) lookup(dst []language.Lexeme, text string, step textsearch.Step) ([]language.Lexeme, language.Answer, error) {
 	var out strings.Builder
-	copied := 0 // the bytes of text that out stands for
+	copied := 0 // out has the result for text[:copied]
 	for at := 0; at < len(text); {
 		if err := step(1 + r.longest[text[at]]); err != nil {
 			return dst, language.Unknown, err

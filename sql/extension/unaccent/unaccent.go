@@ -22,7 +22,7 @@ const name = "unaccent"
 
 var template = &language.Template{OID: uint32(catalog.FirstUserID - 1), Name: name, New: newDictionary}
 
-// Extension describes the extension.
+// Extension describes unaccent.
 var Extension = &extension.Extension{
 	Name: name, Version: "1.1", Comment: "text search dictionary that removes accents",
 	Functions:    functions,

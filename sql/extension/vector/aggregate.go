@@ -35,9 +35,9 @@ func (t *total) add(u total) error {
 	return nil
 }
 
-// totalOf returns the total of one value. It uses the memory of spare.
-func (k dense) totalOf(value []byte, spare []float64) total {
-	sums := slices.Grow(spare[:0], k.dims(value))[:k.dims(value)]
+// totalOf returns the total of one value. It uses the memory of scratch.
+func (k dense) totalOf(value []byte, scratch []float64) total {
+	sums := slices.Grow(scratch[:0], k.dims(value))[:k.dims(value)]
 	for i := range sums {
 		sums[i] = float64(k.at(value, i))
 	}
@@ -56,28 +56,29 @@ func (k dense) average(t total) (types.Datum, error) {
 func (k dense) aggregates() []*expr.Function {
 	define := func(name string, isSum bool) *expr.Function {
 		return &expr.Function{Name: name, Kind: expr.AggregateFunction, Ret: k.sqlType(), Args: []*types.T{k.sqlType()}, NotStrict: true,
-			Agg: func(*expr.Call) expr.AggState { return &totals{kind: k, isSum: isSum} }}
+			Agg: func(*expr.Call) expr.AggState { return &aggregateState{kind: k, isSum: isSum} }}
 	}
 	return []*expr.Function{define("sum", true), define("avg", false)}
 }
 
-// totals implements expr.AggState.
-type totals struct {
+// aggregateState implements expr.AggState for sum and avg.
+type aggregateState struct {
 	kind dense
 	// isSum says that the aggregate is sum. Like the operator +, it rounds after each step and does not count.
-	isSum  bool
-	groups []total
-	held   int       // number of sums in all groups
-	spare  []float64 // memory for the next addend
+	isSum    bool
+	groups   []total
+	sumCount int       // number of sums in all groups
+	scratch  []float64 // memory for the next addend
 }
 
-func (s *totals) Grow(n int) {
+// Grow implements expr.AggState.
+func (s *aggregateState) Grow(n int) {
 	s.groups = append(s.groups, make([]total, max(n-len(s.groups), 0))...)
 }
 
-func (s *totals) add(ec *expr.EvalContext, group int, u total) error {
+func (s *aggregateState) add(ec *expr.EvalContext, group int, u total) error {
 	t := &s.groups[group]
-	s.spare = u.sums
+	s.scratch = u.sums
 	if s.isSum && len(t.sums) > 0 && len(u.sums) > 0 {
 		if err := s.kind.checkSameDims(len(t.sums), len(u.sums)); err != nil {
 			return err
@@ -87,7 +88,7 @@ func (s *totals) add(ec *expr.EvalContext, group int, u total) error {
 	if err := t.add(u); err != nil {
 		return err
 	}
-	s.held += len(t.sums) - before
+	s.sumCount += len(t.sums) - before
 	for i := 0; s.isSum && i < len(t.sums); i++ {
 		x, err := s.kind.result(float32(t.sums[i]))
 		if err != nil {
@@ -98,14 +99,16 @@ func (s *totals) add(ec *expr.EvalContext, group int, u total) error {
 	return ec.Step(len(t.sums))
 }
 
-func (s *totals) Add(ec *expr.EvalContext, group int, args []types.Datum) error {
+// Add implements expr.AggState.
+func (s *aggregateState) Add(ec *expr.EvalContext, group int, args []types.Datum) error {
 	if args[0].IsNull() {
 		return nil
 	}
-	return s.add(ec, group, s.kind.totalOf(args[0].Bytes(), s.spare))
+	return s.add(ec, group, s.kind.totalOf(args[0].Bytes(), s.scratch))
 }
 
-func (s *totals) AddBatch(ec *expr.EvalContext, groups []uint32, args []*types.Vec, sel []uint16, n int) error {
+// AddBatch implements expr.AggState.
+func (s *aggregateState) AddBatch(ec *expr.EvalContext, groups []uint32, args []*types.Vec, sel []uint16, n int) error {
 	for _, i := range expr.Selected(sel, n) {
 		group := 0
 		if groups != nil {
@@ -118,10 +121,11 @@ func (s *totals) AddBatch(ec *expr.EvalContext, groups []uint32, args []*types.V
 	return nil
 }
 
-func (s *totals) Result(ec *expr.EvalContext, group int) (types.Datum, error) {
+// Result implements expr.AggState.
+func (s *aggregateState) Result(ec *expr.EvalContext, group int) (types.Datum, error) {
 	t := s.groups[group]
 	if s.isSum {
-		t.count = min(t.count, 1)
+		t.count = min(t.count, 1) // so that average does not divide
 	}
 	if err := ec.Step(len(t.sums)); err != nil {
 		return types.Null, err
@@ -129,8 +133,8 @@ func (s *totals) Result(ec *expr.EvalContext, group int) (types.Datum, error) {
 	return s.kind.average(t)
 }
 
-// AppendPartial appends the number of sums in 2 bytes, and then the count and the sums in 8 bytes each.
-func (s *totals) AppendPartial(dst []byte, group int) ([]byte, bool) {
+// AppendPartial implements expr.AggState. It appends the number of sums in 2 bytes, and then the count and the sums in 8 bytes each.
+func (s *aggregateState) AppendPartial(dst []byte, group int) ([]byte, bool) {
 	t := s.groups[group]
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(t.sums)))
 	dst = binary.BigEndian.AppendUint64(dst, math.Float64bits(t.count))
@@ -140,25 +144,30 @@ func (s *totals) AppendPartial(dst []byte, group int) ([]byte, bool) {
 	return dst, true
 }
 
-func (s *totals) MergePartial(ec *expr.EvalContext, group int, src []byte) ([]byte, error) {
+// MergePartial implements expr.AggState.
+func (s *aggregateState) MergePartial(ec *expr.EvalContext, group int, src []byte) ([]byte, error) {
 	if len(src) < 2 || len(src) < 2+8*(1+int(binary.BigEndian.Uint16(src))) {
 		return nil, sqlstate.New(sqlstate.DataCorrupted, "malformed partial aggregate state")
 	}
 	n, src := int(binary.BigEndian.Uint16(src)), src[2:]
 	number := func(i int) float64 { return math.Float64frombits(binary.BigEndian.Uint64(src[8*i:])) }
-	u := total{number(0), s.spare[:0]}
+	u := total{number(0), s.scratch[:0]}
 	for i := range n {
 		u.sums = append(u.sums, number(1+i))
 	}
 	return src[8*(1+n):], s.add(ec, group, u)
 }
 
-func (s *totals) Reset(group int) {
-	s.held -= len(s.groups[group].sums)
+// Reset implements expr.AggState.
+func (s *aggregateState) Reset(group int) {
+	s.sumCount -= len(s.groups[group].sums)
 	s.groups[group] = total{}
 }
 
-func (s *totals) Size() int64 { return 8*int64(s.held+cap(s.spare)) + 32*int64(cap(s.groups)) }
+// Size implements expr.AggState.
+func (s *aggregateState) Size() int64 {
+	return 8*int64(s.sumCount+cap(s.scratch)) + 32*int64(cap(s.groups))
+}
 
 // aggregateSteps returns the functions from which pgvector composes avg. Their state is an array with the count and the sums.
 func (k dense) aggregateSteps() []*expr.Function {

@@ -12,16 +12,16 @@ import (
 // casts returns the conversions among the three types, and those from and to arrays of numbers.
 func casts() []types.CastDefinition {
 	all := []types.CastDefinition{
-		{From: Vector, To: Halfvec, Context: types.CastImplicit, Fn: convert},
-		{From: Vector, To: Sparsevec, Context: types.CastImplicit, Fn: convert},
-		{From: Halfvec, To: Sparsevec, Context: types.CastImplicit, Fn: convert},
-		{From: Halfvec, To: Vector, Context: types.CastAssignment, Fn: convert},
-		{From: Sparsevec, To: Vector, Context: types.CastAssignment, Fn: convert},
-		{From: Sparsevec, To: Halfvec, Context: types.CastAssignment, Fn: convert},
-		{From: Vector, To: types.ArrayOf(types.Float4), Context: types.CastImplicit, Fn: toArray},
-		{From: Halfvec, To: types.ArrayOf(types.Float4), Context: types.CastAssignment, Fn: toArray},
+		{From: vectorType, To: halfvecType, Context: types.CastImplicit, Fn: convert},
+		{From: vectorType, To: sparsevecType, Context: types.CastImplicit, Fn: convert},
+		{From: halfvecType, To: sparsevecType, Context: types.CastImplicit, Fn: convert},
+		{From: halfvecType, To: vectorType, Context: types.CastAssignment, Fn: convert},
+		{From: sparsevecType, To: vectorType, Context: types.CastAssignment, Fn: convert},
+		{From: sparsevecType, To: halfvecType, Context: types.CastAssignment, Fn: convert},
+		{From: vectorType, To: types.ArrayOf(types.Float4), Context: types.CastImplicit, Fn: toArray},
+		{From: halfvecType, To: types.ArrayOf(types.Float4), Context: types.CastAssignment, Fn: toArray},
 	}
-	for _, to := range []*types.T{Vector, Halfvec, Sparsevec} {
+	for _, to := range []*types.T{vectorType, halfvecType, sparsevecType} {
 		for _, number := range []*types.T{types.Int4, types.Float4, types.Float8, types.NumericT} {
 			all = append(all, types.CastDefinition{From: types.ArrayOf(number), To: to, Context: types.CastAssignment, Fn: convert})
 		}
@@ -36,9 +36,9 @@ func convert(s *types.Settings, d types.Datum, from, to *types.T, _ bool) (types
 	switch {
 	case err != nil:
 		return types.Null, err
-	case to.Same(Vector):
+	case to.Same(vectorType):
 		return datumOf(floats.build(dims, element))
-	case to.Same(Halfvec):
+	case to.Same(halfvecType):
 		return datumOf(halves.build(dims, element))
 	}
 	return datumOf(buildSparse(dims, element))
@@ -49,7 +49,7 @@ func elementsOf(s *types.Settings, d types.Datum, t *types.T) (dims int, element
 	switch {
 	case t.IsArray():
 		return elementsOfArray(s, d.Array(), t.Elem)
-	case t.Same(Sparsevec):
+	case t.Same(sparsevecType):
 		v := sparse(d.Bytes())
 		next := v.next()
 		return v.dims(), func(i int) (x float32, _ error) {
@@ -59,7 +59,7 @@ func elementsOf(s *types.Settings, d types.Datum, t *types.T) (dims int, element
 			return x, meterOf(s).Step(1)
 		}, nil
 	}
-	xs := Floats(nil, t, d)
+	xs := appendElements(nil, t, d)
 	return len(xs), func(i int) (float32, error) { return xs[i], meterOf(s).Step(1) }, nil
 }
 
@@ -73,7 +73,7 @@ func elementsOfArray(s *types.Settings, a *types.Array, of *types.T) (dims int, 
 	toReal, _, _ := types.FindCast(of, types.Float4)
 	return len(a.Elems), func(i int) (_ float32, err error) {
 		d := a.Elems[i]
-		if of.Family != types.FamFloat { // a double precision becomes infinite or zero without an error
+		if of.Family != types.FamFloat { // the cast of float8 would refuse overflow and underflow, unlike pgvector
 			d, err = toReal(s, d, of, types.Float4, true)
 		}
 		return float32(d.Float()), cmp.Or(err, meterOf(s).Step(1))
@@ -96,7 +96,7 @@ func buildSparse(dims int, element func(i int) (float32, error)) (sparse, error)
 }
 
 func toArray(s *types.Settings, d types.Datum, from, _ *types.T, _ bool) (types.Datum, error) {
-	xs := Floats(nil, from, d)
+	xs := appendElements(nil, from, d)
 	if err := meterOf(s).Room(int64(len(xs)) * types.Null.Size()); err != nil {
 		return types.Null, err
 	}
@@ -127,7 +127,7 @@ func castFunctions() []*expr.Function {
 			return d, err
 		}))
 	}
-	for _, t := range []*types.T{Vector, Halfvec, Sparsevec} {
+	for _, t := range []*types.T{vectorType, halfvecType, sparsevecType} {
 		define(t.Name, t, t)
 	}
 	for _, c := range casts() {

@@ -10,7 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// dense is vector or halfvec. A value consists of its stored elements, without a header.
+// dense implements the types vector and halfvec. A value consists of its stored elements, without a header.
 type dense struct {
 	kind
 	half bool
@@ -27,9 +27,9 @@ func (k dense) definition() *types.Definition {
 
 func (k dense) sqlType() *types.T {
 	if k.half {
-		return Halfvec
+		return halfvecType
 	}
-	return Vector
+	return vectorType
 }
 
 // width returns the size of an element in bytes.
@@ -42,7 +42,7 @@ func (k dense) width() int {
 
 func (k dense) dims(value []byte) int { return len(value) / k.width() }
 
-// round returns the nearest element, which may be infinite.
+// round rounds x to the precision of the type. The result may be infinite.
 func (k dense) round(x float32) float32 {
 	if k.half {
 		return roundToHalf(x)
@@ -78,7 +78,7 @@ func (k dense) decode(dst []float32, value []byte) []float32 {
 	return dst
 }
 
-// build returns the value whose element i is the nearest one to number(i).
+// build returns the value whose element i is number(i), rounded to the precision of the type.
 func (k dense) build(dims int, number func(i int) (float32, error)) ([]byte, error) {
 	if err := k.checkDims(dims); err != nil {
 		return nil, err

@@ -39,8 +39,8 @@ func clampCosine(x float64) float64 { return max(-1, min(x, 1)) }
 // operands has the decoded arguments of a metric.
 type operands struct{ a, b []float32 }
 
-// spareOperands lets a distance be computed without allocation.
-var spareOperands = sync.Pool{New: func() any { return new(operands) }}
+// operandPool lets a distance be computed without allocation.
+var operandPool = sync.Pool{New: func() any { return new(operands) }}
 
 // distance returns a function that applies a metric to two values.
 func (k dense) distance(name string, m metric) *expr.Function {
@@ -51,15 +51,15 @@ func (k dense) distance(name string, m metric) *expr.Function {
 		return m(o.a, o.b), ec.Step(len(o.a))
 	}
 	f := expr.Func2(name, types.Float8, k.sqlType(), k.sqlType(), func(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
-		o := spareOperands.Get().(*operands)
-		defer spareOperands.Put(o)
+		o := operandPool.Get().(*operands)
+		defer operandPool.Put(o)
 		o.a, o.b = k.decode(o.a[:0], a.Bytes()), k.decode(o.b[:0], b.Bytes())
 		x, err := apply(ec, o)
 		return types.NewFloat(x), err
 	})
 	f.Batch = func(ec *expr.EvalContext, args []*types.Vec, sel []uint16, n int, out *types.Vec) (err error) {
-		o := spareOperands.Get().(*operands)
-		defer spareOperands.Put(o)
+		o := operandPool.Get().(*operands)
+		defer operandPool.Put(o)
 		o.a, o.b = o.a[:0], o.b[:0]
 		for _, i := range expr.Selected(sel, n) {
 			if out.IsNull(int(i)) {
@@ -75,7 +75,8 @@ func (k dense) distance(name string, m metric) *expr.Function {
 	return f
 }
 
-// decodeRow returns the elements of row i. previous is empty, or the result for another row. So a constant is decoded only once.
+// decodeRow returns the elements of row i. previous is empty, or the result for an earlier row of the column. decodeRow reuses its
+// memory, and decodes a constant only once.
 func (k dense) decodeRow(previous []float32, column *types.Vec, i uint16) []float32 {
 	switch {
 	case !column.Const:
@@ -88,13 +89,13 @@ func (k dense) decodeRow(previous []float32, column *types.Vec, i uint16) []floa
 
 // sparseDistance is like dense.distance for sparsevec.
 func sparseDistance(name string, m metric) *expr.Function {
-	return expr.Func2(name, types.Float8, Sparsevec, Sparsevec, func(ec *expr.EvalContext, x, y types.Datum) (types.Datum, error) {
+	return expr.Func2(name, types.Float8, sparsevecType, sparsevecType, func(ec *expr.EvalContext, x, y types.Datum) (types.Datum, error) {
 		a, b := sparse(x.Bytes()), sparse(y.Bytes())
 		if err := sparseKind.checkSameDims(a.dims(), b.dims()); err != nil {
 			return types.Null, err
 		}
-		o := spareOperands.Get().(*operands)
-		defer spareOperands.Put(o)
+		o := operandPool.Get().(*operands)
+		defer operandPool.Put(o)
 		o.align(a, b)
 		return types.NewFloat(m(o.a, o.b)), ec.Step(len(o.a))
 	})
@@ -116,20 +117,7 @@ func (o *operands) align(a, b sparse) {
 	o.a, o.b = xs, ys
 }
 
-// noIndex is greater than the index of any entry.
-const noIndex = math.MaxInt32
-
-// next removes and returns the first entry. At the end, the result has noIndex.
-func (v *sparse) next() entry {
-	if v.len() == 0 {
-		return entry{index: noIndex}
-	}
-	e := v.at(0)
-	*v = (*v)[entryBytes:]
-	return e
-}
-
-// bitDistance returns a function of two bit strings. f gets the numbers of positions at which both strings, and at least one, have a 1.
+// bitDistance returns a function of two bit strings. f gets the number of ones in their AND (both) and in their OR (either).
 func bitDistance(name string, f func(both, either int) float64) *expr.Function {
 	return expr.Func2(name, types.Float8, types.Bit, types.Bit, func(ec *expr.EvalContext, x, y types.Datum) (types.Datum, error) {
 		a, b := x.Bytes(), y.Bytes()
@@ -141,7 +129,7 @@ func bitDistance(name string, f func(both, either int) float64) *expr.Function {
 	})
 }
 
-// countOnes counts for bitDistance. A bit string has the digit 0 or 1 in each byte.
+// countOnes returns the number of ones in a AND b, and in a OR b. A bit string has the digit 0 or 1 in each byte.
 func countOnes(a, b []byte) (both, either int) {
 	const lowBits = 0x0101010101010101
 	for ; len(a) >= 8; a, b = a[8:], b[8:] {

@@ -5,8 +5,8 @@ import (
 	"math"
 )
 
-// An element is stored as a big-endian number whose order is that of the elements. Zero is in the middle of the range. The bits of the
-// element's absolute value in IEEE 754 are added to it for a positive element, and subtracted for a negative one:
+// An element is stored as a big-endian integer that sorts like the element. Zero is the middle of the range. A positive element adds
+// its IEEE 754 bits to this middle, and a negative element subtracts those of its absolute value:
 //
 //	element   vector     halfvec
 //	     -1   40800000   4400

@@ -5,7 +5,7 @@ import "golang.org/x/sys/cpu"
 // blockLen is the number of elements in a register of AVX2. All processors with AVX2 also have the instructions for half precision.
 const blockLen = 8
 
-// decodeFloatBlocks begins the work of decodeFloats. It returns the number of elements that it has decoded.
+// decodeFloatBlocks decodes the whole blocks at the start of src. It returns the number of elements that it has decoded.
 func decodeFloatBlocks(dst []float32, src []byte) int {
 	n := min(len(dst), len(src)/4) / blockLen
 	if n == 0 || !cpu.X86.HasAVX2 {

@@ -4,17 +4,14 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/expr/builtins"
+	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 // functions returns all functions, including those behind the operators.
 func functions() []*expr.Function {
 	fs := slices.Concat(floats.functions("vector_norm"), halves.functions("l2_norm"), sparseFunctions(), castFunctions())
-	for _, o := range operators() {
-		fs = append(fs, o.Fn)
-	}
-	return fs
+	return append(fs, extension.OperatorFunctions(operators())...)
 }
 
 func operators() []*expr.Operator {
@@ -24,14 +21,8 @@ func operators() []*expr.Operator {
 	})
 }
 
-func infix(name string, f *expr.Function) *expr.Operator {
-	return &expr.Operator{Name: name, Left: f.Args[0], Right: f.Args[1], Fn: f}
-}
-
 func commutative(name string, f *expr.Function) *expr.Operator {
-	o := infix(name, f)
-	o.Commutator = name
-	return o
+	return expr.OperatorFor(name, name, f)
 }
 
 func distanceOperators(k kind, distance func(name string, m metric) *expr.Function) []*expr.Operator {
@@ -47,9 +38,9 @@ func (k dense) operators() []*expr.Operator {
 	t := k.sqlType()
 	return append(distanceOperators(k.kind, k.distance),
 		commutative("+", k.elementwise("_add", k.add)),
-		infix("-", k.elementwise("_sub", k.subtract)),
+		expr.OperatorFor("-", "", k.elementwise("_sub", k.subtract)),
 		commutative("*", k.elementwise("_mul", k.multiply)),
-		infix("||", expr.Func2(k.name+"_concat", t, t, t, k.concat)))
+		expr.OperatorFor("||", "", expr.Func2(k.name+"_concat", t, t, t, k.concat)))
 }
 
 // functions returns the functions that have no operator.
@@ -70,11 +61,11 @@ func (k dense) functions(normName string) []*expr.Function {
 }
 
 func sparseFunctions() []*expr.Function {
-	return append(typeFunctions(Sparsevec),
+	return append(typeFunctions(sparsevecType),
 		sparseDistance("inner_product", innerProduct),
 		sparseDistance("sparsevec_l2_squared_distance", l2Squared),
-		normFunction("l2_norm", Sparsevec, sparseNorm),
-		normalizeFunction(Sparsevec, normalizeSparse))
+		normFunction("l2_norm", sparsevecType, sparseNorm),
+		normalizeFunction(sparsevecType, normalizeSparse))
 }
 
 func normFunction(name string, t *types.T, norm func(value []byte) float64) *expr.Function {
@@ -92,22 +83,7 @@ func normalizeFunction(t *types.T, normalize func(value []byte) ([]byte, error))
 	})
 }
 
-var comparisonSuffixes = map[expr.CompareOp]string{
-	expr.CmpEQ: "_eq", expr.CmpNE: "_ne", expr.CmpLT: "_lt", expr.CmpLE: "_le", expr.CmpGT: "_gt", expr.CmpGE: "_ge",
-}
-
 // typeFunctions returns the functions for the order and the binary form of a type.
 func typeFunctions(t *types.T) []*expr.Function {
-	fs := []*expr.Function{
-		expr.Func2(t.Name+"_cmp", types.Int4, t, t, func(_ *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
-			return types.NewInt(int64(types.Compare(a, b))), nil
-		}),
-		expr.Func1(t.Name+"_send", types.Bytea, t, func(ec *expr.EvalContext, d types.Datum) (types.Datum, error) {
-			return datumOf(t.Definition.Send(nil, d.Bytes()), ec.Step(len(d.Bytes())))
-		}),
-	}
-	for _, o := range builtins.Comparisons(t, t) {
-		fs = append(fs, expr.Func2(t.Name+comparisonSuffixes[o.Compare], types.Bool, t, t, o.Fn.Fn2))
-	}
-	return fs
+	return append(extension.ComparisonFunctions(t, types.Compare), extension.SendFunction(t.Name+"_send", t))
 }

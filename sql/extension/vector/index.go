@@ -11,14 +11,14 @@ import (
 	"github.com/spanlite/spanlite/sql/vectorindex"
 )
 
-// indexClasses returns the operator classes of a type. The access method ivfflat is stored like hnsw.
+// indexClasses returns the operator classes of a type. Indexes of the access method ivfflat are also HNSW graphs.
 func indexClasses(t *types.T, dimensionsMax int) (classes []*vectorindex.Class) {
 	for _, d := range []struct {
 		name, operator string
 		metric         hnsw.Metric
 	}{{"l2", "<->", hnsw.Euclidean}, {"ip", "<#>", hnsw.InnerProduct}, {"cosine", "<=>", hnsw.Cosine}, {"l1", "<+>", hnsw.Taxicab}} {
 		graph := vectorindex.Class{Method: catalog.MethodHNSW, Name: t.Name + "_" + d.name + "_ops", Type: t, DimensionsMax: dimensionsMax,
-			Floats: Floats, Operator: d.operator, Metric: d.metric, Effort: hnswEffort}
+			Floats: appendElements, Operator: d.operator, Metric: d.metric, Effort: hnswEffort}
 		classes = append(classes, &graph)
 		if d.metric != hnsw.Taxicab {
 			lists := graph
@@ -31,20 +31,20 @@ func indexClasses(t *types.T, dimensionsMax int) (classes []*vectorindex.Class) 
 
 // The settings of searches. Unlike in pgvector, searches are iterative by default. The rows are in strict order in all modes.
 var (
-	efSearch         = number("hnsw.ef_search", "40", 1000, "Sets the number of near vectors that a search keeps.")
-	hnswIterative    = iterative("hnsw", "strict_order", "relaxed_order")
-	maxScanTuples    = number("hnsw.max_scan_tuples", "20000", math.MaxInt32, "Sets the number of candidates above which an iterative search reads the table.")
-	probes           = number("ivfflat.probes", "1", 32768, "Sets the effort of a search.")
-	ivfflatIterative = iterative("ivfflat", "relaxed_order")
+	efSearch         = intSetting("hnsw.ef_search", "40", 1000, "Sets the number of near vectors that a search keeps.")
+	hnswIterative    = iterativeScanSetting("hnsw", "strict_order", "relaxed_order")
+	maxScanTuples    = intSetting("hnsw.max_scan_tuples", "20000", math.MaxInt32, "Sets the number of candidates above which an iterative search reads the table.")
+	probes           = intSetting("ivfflat.probes", "1", 32768, "Sets the effort of a search.")
+	ivfflatIterative = iterativeScanSetting("ivfflat", "relaxed_order")
 
 	indexSettings = []settings.Variable{efSearch, hnswIterative, maxScanTuples, probes, ivfflatIterative}
 )
 
-func number(name, boot string, most float64, desc string) settings.Variable {
-	return settings.Variable{Name: name, Kind: settings.Integer, Context: settings.User, Boot: boot, Min: 1, Max: most, Desc: desc}
+func intSetting(name, boot string, upper float64, desc string) settings.Variable {
+	return settings.Variable{Name: name, Kind: settings.Integer, Context: settings.User, Boot: boot, Min: 1, Max: upper, Desc: desc}
 }
 
-func iterative(method string, modes ...string) settings.Variable {
+func iterativeScanSetting(method string, modes ...string) settings.Variable {
 	return settings.Variable{Name: method + ".iterative_scan", Kind: settings.Enum, Context: settings.User, Boot: modes[0],
 		Values: append([]string{"off"}, modes...), Desc: "Sets whether a search continues until the query has its rows."}
 }

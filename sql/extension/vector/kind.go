@@ -11,7 +11,7 @@ type kind struct {
 	dimsMax int
 }
 
-// elementsMax is the maximal number of stored elements in all three types. It keeps values small and functions short.
+// elementsMax is the maximal number of stored elements in all three types. It also bounds the work of each function.
 const elementsMax = 16000
 
 var (

@@ -77,7 +77,7 @@ func (s *scanner) take(n int) string {
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 
-func isOfNumber(c byte) bool {
+func isNumberByte(c byte) bool {
 	return isDigit(c) || c == '.' || c == '-' || c == '+' || 'a' <= c|0x20 && c|0x20 <= 'z'
 }
 
@@ -85,7 +85,7 @@ func isOfNumber(c byte) bool {
 func (s *scanner) element() (x float32, token string, err error) {
 	s.skipSpace()
 	n := 0
-	for n < len(s.rest) && isOfNumber(s.rest[n]) {
+	for n < len(s.rest) && isNumberByte(s.rest[n]) {
 		n++
 	}
 	token = s.take(n)

@@ -60,6 +60,19 @@ func (v sparse) entries() []entry {
 	return entries
 }
 
+// noIndex is greater than the index of any entry.
+const noIndex = math.MaxInt32
+
+// next removes and returns the first entry. At the end, the result has noIndex.
+func (v *sparse) next() entry {
+	if v.len() == 0 {
+		return entry{index: noIndex}
+	}
+	e := v.at(0)
+	*v = (*v)[entryBytes:]
+	return e
+}
+
 // newSparse checks entries and returns them as a value. It leaves out zeros.
 func newSparse(dims int, entries []entry) (sparse, error) {
 	entries = slices.DeleteFunc(entries, func(e entry) bool { return e.x == 0 })

@@ -30,25 +30,25 @@ var Extension = &extension.Extension{
 	Name: "vector", Version: "0.8.1", Comment: "vector data type and ivfflat and hnsw access methods",
 	Untrusted: true,
 	Since:     clusterversion.Extensions,
-	Types:     []*types.T{Vector, Halfvec, Sparsevec},
+	Types:     []*types.T{vectorType, halfvecType, sparsevecType},
 	Casts:     casts(),
 	Functions: functions,
 	Operators: operators,
 
-	VectorClasses: append(indexClasses(Vector, 2000), indexClasses(Halfvec, 4000)...),
+	VectorClasses: append(indexClasses(vectorType, 2000), indexClasses(halfvecType, 4000)...),
 	Settings:      indexSettings,
 }
 
 // The types of the extension.
 var (
-	Vector    = types.Define(types.OIDExtensions+60, floats.name, floats.definition())
-	Halfvec   = types.Define(types.OIDExtensions+62, halves.name, halves.definition())
-	Sparsevec = types.Define(types.OIDExtensions+64, sparseKind.name, sparseDefinition)
+	vectorType    = types.Define(types.OIDExtensions+60, floats.name, floats.definition())
+	halfvecType   = types.Define(types.OIDExtensions+62, halves.name, halves.definition())
+	sparsevecType = types.Define(types.OIDExtensions+64, sparseKind.name, sparseDefinition)
 )
 
-// Floats appends the elements of d to dst. d is not NULL, and its type t is vector, halfvec or a domain over one of them.
-func Floats(dst []float32, t *types.T, d types.Datum) []float32 {
-	if t.Basic().Same(Halfvec) {
+// appendElements appends the elements of d to dst. d is not NULL, and its type t is vector, halfvec or a domain over one of them.
+func appendElements(dst []float32, t *types.T, d types.Datum) []float32 {
+	if t.Basic().Same(halfvecType) {
 		return halves.decode(dst, d.Bytes())
 	}
 	return floats.decode(dst, d.Bytes())

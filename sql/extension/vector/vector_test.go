@@ -49,9 +49,9 @@ func TestFloatsAtEachLengthAndAlignment(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	for n := 1; n < 70; n++ {
 		xs := randomElements(rng, n)
-		for _, typ := range []*types.T{Vector, Halfvec} {
+		for _, typ := range []*types.T{vectorType, halfvecType} {
 			moved := append(make([]byte, n%8), valueOf(t, typ, xs).Bytes()...)[n%8:]
-			require.Equal(t, append([]float32{7}, xs...), Floats([]float32{7}, typ, types.NewBytes(moved)))
+			require.Equal(t, append([]float32{7}, xs...), appendElements([]float32{7}, typ, types.NewBytes(moved)))
 		}
 	}
 }

@@ -53,9 +53,9 @@ func plainLetters(r rune) string {
 	if !unicode.IsLetter(r) || len(parts) < 2 {
 		return ""
 	}
-	if char := string(r); !norm.NFC.IsNormalString(char) { // another code for a letter, such as the sign for ångström
+	if s := string(r); !norm.NFC.IsNormalString(s) { // another code for a letter, such as the sign for ångström
 		return ""
-	} else if !norm.NFD.IsNormalString(char) && norm.NFD.String(char) != string(parts) { // the base is a variant of a letter
+	} else if !norm.NFD.IsNormalString(s) && norm.NFD.String(s) != string(parts) { // the base is a variant of a letter
 		return ""
 	}
 	letters := string(slices.DeleteFunc(parts, unicode.IsMark))

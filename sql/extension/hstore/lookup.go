@@ -11,7 +11,7 @@ func fetch(_ *expr.EvalContext, h, key types.Datum) (types.Datum, error) {
 	return subscript(h, key), nil
 }
 
-// fetchAll returns an array with the shape of keys.
+// fetchAll returns the values for an array of keys. The result has the dimensions of this array.
 func fetchAll(ec *expr.EvalContext, h, keys types.Datum) (types.Datum, error) {
 	r, out := read(h), *keys.Array()
 	var err error
@@ -24,7 +24,7 @@ func fetchAll(ec *expr.EvalContext, h, keys types.Datum) (types.Datum, error) {
 			out.Elems[i] = r.get(key.Str())
 		}
 		size += out.Elems[i].Size()
-		if err := ec.Step(findSteps(key.Str())); err != nil {
+		if err := ec.Step(lookupSteps(key.Str())); err != nil {
 			return types.Null, err
 		}
 	}
@@ -41,13 +41,13 @@ func defined(_ *expr.EvalContext, h, key types.Datum) (types.Datum, error) {
 	return types.NewBool(!read(h).get(key.Str()).IsNull()), nil
 }
 
-// lookUp searches r for the keys in an array, except for NULL. It passes each result of reader.find to more, until that returns false.
-func lookUp(ec *expr.EvalContext, r reader, keys types.Datum, more func(i int, found bool) bool) error {
+// lookUp calls reader.find for each key in an array, and passes the results to yield until it returns false. It skips NULL keys.
+func lookUp(ec *expr.EvalContext, r reader, keys types.Datum, yield func(i int, found bool) bool) error {
 	for _, key := range keys.Array().Elems {
-		if err := ec.Step(findSteps(key.Str())); err != nil {
+		if err := ec.Step(lookupSteps(key.Str())); err != nil {
 			return err
 		}
-		if !key.IsNull() && !more(r.find(key.Str())) {
+		if !key.IsNull() && !yield(r.find(key.Str())) {
 			break
 		}
 	}
@@ -75,7 +75,7 @@ func existsAll(ec *expr.EvalContext, h, keys types.Datum) (types.Datum, error) {
 func contains(ec *expr.EvalContext, whole, part types.Datum) (types.Datum, error) {
 	r := read(whole)
 	for _, p := range read(part).all {
-		if err := ec.Step(findSteps(p.key) + p.steps()); err != nil || !r.has(p) {
+		if err := ec.Step(lookupSteps(p.key) + p.steps()); err != nil || !r.has(p) {
 			return types.False, err
 		}
 	}
