@@ -27,6 +27,7 @@ var bcryptEncoding = base64.NewEncoding("./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijk
 const (
 	bcryptCostDefault = 6 // the binary logarithm of the number of rounds
 	bcryptSaltBytes   = 16
+	md5Rounds         = 1000
 	md5SaltBytes      = 8
 )
 
@@ -41,7 +42,7 @@ func genSalt(algorithm string, rounds int64) (types.Datum, error) {
 		}
 		return types.NewString(fmt.Sprintf("$2a$%02d$%s", rounds, bcryptEncoding.EncodeToString(randomBytes(bcryptSaltBytes)))), nil
 	case "md5":
-		if rounds != 0 && rounds != 1000 {
+		if rounds != 0 && rounds != md5Rounds {
 			return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "gen_salt: Incorrect number of rounds")
 		}
 		salt := []byte("$1$")
@@ -61,7 +62,7 @@ func crypt(ec *expr.EvalContext, password, salt types.Datum) (types.Datum, error
 		return bcrypt(ec, password.Bytes(), s)
 	case strings.HasPrefix(s, "$1$"):
 		s, _, _ = strings.Cut(s[3:], "$")
-		return types.NewString(md5Crypt(password.Bytes(), s[:min(len(s), md5SaltBytes)])), nil
+		return md5Crypt(ec, password.Bytes(), s[:min(len(s), md5SaltBytes)])
 	case len(s) < 2:
 		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "invalid salt")
 	}
@@ -104,48 +105,61 @@ func bcrypt(ec *expr.EvalContext, password []byte, setting string) (types.Datum,
 	return types.NewString(setting[:saltAt] + bcryptEncoding.EncodeToString(salt) + bcryptEncoding.EncodeToString(text[:23])), nil
 }
 
-// md5Crypt computes FreeBSD's MD5-based hash ($1$). Each of its 1,000 rounds hashes the password, the salt and the result of the
-// previous round, in an order that depends on the round.
-func md5Crypt(password []byte, salt string) string {
-	sum := func(parts ...[]byte) []byte {
-		s := md5.Sum(bytes.Join(parts, nil))
-		return s[:]
+// md5Crypt computes FreeBSD's MD5-based hash ($1$). Each round hashes the password, the salt and the result of the previous round,
+// in an order that depends on the round.
+func md5Crypt(ec *expr.EvalContext, password []byte, saltText string) (types.Datum, error) {
+	salt, h := []byte(saltText), md5.New()
+	sum := md5Start(password, salt)
+	for i := range md5Rounds {
+		if err := ec.Step(len(password)); err != nil {
+			return types.Null, err
+		}
+		first, last := sum, password
+		if i%2 != 0 {
+			first, last = password, sum
+		}
+		h.Reset()
+		h.Write(first)
+		if i%3 != 0 {
+			h.Write(salt)
+		}
+		if i%7 != 0 {
+			h.Write(password)
+		}
+		h.Write(last)
+		sum = h.Sum(sum[:0])
 	}
-	s := []byte(salt)
-	mixed := sum(password, s, password)
-	first := append(append(bytes.Clone(password), "$1$"...), s...)
-	for n := len(password); n > 0; n -= len(mixed) {
-		first = append(first, mixed[:min(n, len(mixed))]...)
+	return types.NewString("$1$" + saltText + "$" + md5Text(sum)), nil
+}
+
+// md5Start returns the input of the first round.
+func md5Start(password, salt []byte) []byte {
+	h := md5.New()
+	h.Write(password)
+	h.Write(salt)
+	h.Write(password)
+	alternate := h.Sum(nil)
+
+	h.Reset()
+	h.Write(password)
+	h.Write([]byte("$1$"))
+	h.Write(salt)
+	for n := len(password); n > 0; n -= len(alternate) {
+		h.Write(alternate[:min(n, len(alternate))])
 	}
 	for n := len(password); n > 0; n >>= 1 {
 		if n&1 != 0 {
-			first = append(first, 0)
+			h.Write([]byte{0})
 		} else {
-			first = append(first, password[0])
+			h.Write(password[:1])
 		}
 	}
-	last := sum(first)
-	for i := range 1000 {
-		var round [][]byte
-		if i&1 != 0 {
-			round = append(round, password)
-		} else {
-			round = append(round, last)
-		}
-		if i%3 != 0 {
-			round = append(round, s)
-		}
-		if i%7 != 0 {
-			round = append(round, password)
-		}
-		if i&1 != 0 {
-			round = append(round, last)
-		} else {
-			round = append(round, password)
-		}
-		last = sum(round...)
-	}
-	out := []byte("$1$" + salt + "$")
+	return h.Sum(nil)
+}
+
+// md5Text encodes a hash in groups of three permuted bytes, least significant bits first.
+func md5Text(sum []byte) string {
+	var out []byte
 	write := func(bits, chars int) {
 		for range chars {
 			out = append(out, cryptAlphabet[bits&63])
@@ -153,8 +167,8 @@ func md5Crypt(password []byte, salt string) string {
 		}
 	}
 	for _, i := range [][3]int{{0, 6, 12}, {1, 7, 13}, {2, 8, 14}, {3, 9, 15}, {4, 10, 5}} {
-		write(int(last[i[0]])<<16|int(last[i[1]])<<8|int(last[i[2]]), 4)
+		write(int(sum[i[0]])<<16|int(sum[i[1]])<<8|int(sum[i[2]]), 4)
 	}
-	write(int(last[11]), 2)
+	write(int(sum[11]), 2)
 	return string(out)
 }
