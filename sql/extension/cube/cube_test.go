@@ -10,6 +10,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/inverted"
 	"github.com/spanlite/spanlite/sql/inverted/invertedtest"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // FuzzInput checks that each accepted input, as text or in binary, gives a value whose text reads back unchanged.
@@ -29,6 +30,12 @@ func FuzzInput(f *testing.F) {
 		check(parse(input, nil))
 		check(receive([]byte(input), nil))
 	})
+}
+
+// Callers recognize types.ErrTrailing, and name the parameter or the array element in their message.
+func TestTrailingBytes(t *testing.T) {
+	_, err := receive(append(Point(1), 0), nil)
+	require.ErrorIs(t, err, types.ErrTrailing)
 }
 
 // TestSearch checks that a search finds each cube that satisfies its condition, also with NaN and with other dimensions.

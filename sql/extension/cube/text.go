@@ -205,9 +205,9 @@ func receive(buf []byte, _ *types.Meter) ([]byte, error) {
 	}
 	switch {
 	case len(c) < want:
-		return nil, sqlstate.New(sqlstate.ProtocolViolation, "insufficient data left in message")
+		return nil, types.ErrShort
 	case len(c) > want:
-		return nil, sqlstate.New(sqlstate.InvalidBinaryRepr, "incorrect binary data format")
+		return nil, types.ErrTrailing
 	case c.IsPoint():
 		return c, nil
 	}

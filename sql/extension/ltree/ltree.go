@@ -11,8 +11,6 @@
 package ltree
 
 import (
-	"unicode/utf8"
-
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/extension/boolquery"
@@ -53,8 +51,9 @@ func define(offset types.OID, name string, d *types.Definition) *types.T {
 			return nil, types.ErrShort
 		case b[0] != binaryVersion:
 			return nil, sqlstate.New(sqlstate.InternalError, "unsupported %s version number %d", name, b[0])
-		case !utf8.Valid(b[1:]):
-			return nil, sqlstate.New(sqlstate.CharacterNotInRepertoire, `invalid byte sequence for encoding "UTF8"`)
+		}
+		if err := sqlstate.CheckUTF8(b[1:]); err != nil {
+			return nil, err
 		}
 		return d.Parse(string(b[1:]), m)
 	}

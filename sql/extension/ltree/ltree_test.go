@@ -12,6 +12,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/inverted"
 	"github.com/spanlite/spanlite/sql/inverted/invertedtest"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -118,6 +119,17 @@ func FuzzParse(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestBinaryFormIsUTF8(t *testing.T) {
+	for _, typ := range Extension.Types {
+		for _, text := range []string{"a\x00", "a\xff"} {
+			_, err := typ.Definition.Receive(append([]byte{binaryVersion}, text...), nil)
+			if sqlstate.CodeOf(err) != sqlstate.CharacterNotInRepertoire {
+				t.Errorf("%s %q: got %v", typ.Name, text, err)
+			}
+		}
+	}
 }
 
 func TestSearchesHaveFewKeys(t *testing.T) {
