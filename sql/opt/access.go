@@ -457,7 +457,7 @@ func bestEqual(ss []sarg, ord int) *sarg {
 // columnStats returns the statistics of a column. It returns nil if there are none, as for an indexed expression.
 func (o *optimizer) columnStats(t *catalog.Table, ord int) *stats.Column {
 	if st := o.table(t.ID); st != nil && ord < len(t.Columns) {
-		return statsFor(st, &t.Columns[ord])
+		return st.Column(&t.Columns[ord])
 	}
 	return nil
 }

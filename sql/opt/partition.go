@@ -158,9 +158,9 @@ func (o *optimizer) mergeStats(rel *plan.Relation) *stats.Table {
 			return p.Table.NumsOf(rel.Table, []catalog.AttNum{n})[0]
 		}})
 	}
-	var columns []catalog.AttNum
+	var columns []*catalog.Column
 	for _, c := range rel.Table.Live {
-		columns = append(columns, c.Num)
+		columns = append(columns, c)
 	}
 	return stats.Merge(rel.Table.ID, parts, columns)
 }

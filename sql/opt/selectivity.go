@@ -60,17 +60,7 @@ func (o *optimizer) column(id plan.ColID) (*stats.Column, float64) {
 	if s == nil {
 		return nil, defaultRows
 	}
-	return statsFor(s, &c.Rel.Table.Columns[c.Ord]), max(s.Rows, 1)
-}
-
-// statsFor returns the statistics of a column, or nil. A node can briefly have statistics from before a change of the column's type.
-// statsFor ignores them if their values belong to another family, because the operators of the new type cannot read them.
-func statsFor(s *stats.Table, column *catalog.Column) *stats.Column {
-	c, family := s.Columns[column.Num], column.Type.Family
-	if c == nil || len(c.Common) > 0 && c.Common[0].Value.Family() != family || len(c.Histogram) > 0 && c.Histogram[0].Family() != family {
-		return nil
-	}
-	return c
+	return s.Column(&c.Rel.Table.Columns[c.Ord]), max(s.Rows, 1)
 }
 
 // distinct estimates the number of distinct values of a column among rows.

@@ -132,7 +132,7 @@ func Decode(table *catalog.Table, b []byte) (*Table, error) {
 			break
 		}
 		if ok {
-			t.Columns[num] = c
+			c.Type, t.Columns[num] = col.Type, c
 		}
 	}
 	if len(r.b) > 0 {

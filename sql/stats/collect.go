@@ -121,6 +121,7 @@ func (c *Collector) Finish(now int64) *Table {
 			continue
 		}
 		s := c.column(i, target)
+		s.Type = col.Type
 		if d := declaredDistinct(col); d > 0 {
 			s.Distinct = d
 		} else if d < 0 {

@@ -20,8 +20,8 @@ type Part struct {
 	Num func(catalog.AttNum) catalog.AttNum
 }
 
-// Merge estimates the statistics of a partitioned table from those of its partitions. columns are column numbers of the parent.
-func Merge(id catalog.ID, parts []Part, columns []catalog.AttNum) *Table {
+// Merge estimates the statistics of a partitioned table from those of its partitions. columns are those of the parent.
+func Merge(id catalog.ID, parts []Part, columns []*catalog.Column) *Table {
 	out := &Table{ID: id, Columns: make(map[catalog.AttNum]*Column, len(columns))}
 	bytes := 0.0
 	for _, p := range parts {
@@ -29,8 +29,8 @@ func Merge(id catalog.ID, parts []Part, columns []catalog.AttNum) *Table {
 		bytes += p.Rows * p.AvgRowBytes
 	}
 	out.AvgRowBytes = bytes / max(out.Rows, 1)
-	for _, n := range columns {
-		out.Columns[n] = mergeColumn(n, parts, out.Rows)
+	for _, c := range columns {
+		out.Columns[c.Num] = mergeColumn(c, parts, out.Rows)
 	}
 	return out
 }
@@ -41,12 +41,12 @@ type weighted struct {
 	rows  float64
 }
 
-func mergeColumn(n catalog.AttNum, parts []Part, total float64) *Column {
-	out := &Column{}
+func mergeColumn(column *catalog.Column, parts []Part, total float64) *Column {
+	out := &Column{Type: column.Type}
 	var bounds []weighted
 	largest, sum, held := 0.0, 0.0, 0.0
 	for _, p := range parts {
-		c := p.Columns[p.Num(n)]
+		c := p.Column(&catalog.Column{Num: p.Num(column.Num), Type: column.Type})
 		if c == nil || p.Rows == 0 {
 			continue
 		}

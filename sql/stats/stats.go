@@ -13,7 +13,7 @@ type Table struct {
 	Rows float64
 	// AvgRowBytes is the average size of a row's value in bytes.
 	AvgRowBytes float64
-	// Columns contains the statistics of the columns, by column number.
+	// Columns contains the statistics of the columns, by column number. Other packages use the method Column.
 	Columns map[catalog.AttNum]*Column
 	// Groups and Dependencies are statistics about combinations of columns. CREATE STATISTICS requests them.
 	Groups       []Group
@@ -22,8 +22,19 @@ type Table struct {
 	CollectedAt int64
 }
 
+// Column returns the statistics of a column, or nil. It ignores statistics from before a change of the column's type, because the
+// operators of the new type cannot read their values.
+func (t *Table) Column(column *catalog.Column) *Column {
+	if c := t.Columns[column.Num]; c != nil && c.Type.SameShape(column.Type) {
+		return c
+	}
+	return nil
+}
+
 // Column contains the statistics of one column.
 type Column struct {
+	// Type is the type of the values in Common and Histogram.
+	Type *types.T
 	NullFrac float64
 	// Distinct is the estimated number of distinct values, not counting NULL.
 	Distinct float64

@@ -78,6 +78,19 @@ func TestCodec(t *testing.T) {
 	}
 }
 
+// A node keeps its statistics after ALTER COLUMN TYPE, until it has new ones.
+func TestChangedType(t *testing.T) {
+	s, column := collect(300), testTable().Columns[0]
+	parts := []Part{{Table: s, Num: func(n catalog.AttNum) catalog.AttNum { return n }}}
+	if s.Column(&column) == nil || Merge(1, parts, []*catalog.Column{&column}).Column(&column).Histogram == nil {
+		t.Fatal("the column has no statistics")
+	}
+	column.Type = types.Date // the same family of values
+	if s.Column(&column) != nil || Merge(1, parts, []*catalog.Column{&column}).Column(&column).Histogram != nil {
+		t.Error("the column has statistics of its earlier type")
+	}
+}
+
 func FuzzDecode(f *testing.F) {
 	table := testTable()
 	f.Add(collect(300).Encode(nil, table))

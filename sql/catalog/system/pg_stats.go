@@ -24,7 +24,7 @@ func pgStats(r *reader) error {
 		}
 		for i := range t.Columns {
 			c := &t.Columns[i]
-			s := known.Columns[c.Num]
+			s := known.Column(c)
 			if s == nil || c.Dropped || c.Hidden || !host.MayRead(t, c.Num) {
 				continue
 			}
