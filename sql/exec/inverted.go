@@ -22,6 +22,9 @@ func (w *writer) updateKeys(i int, old, row types.Row) error {
 		return err
 	}
 	for len(was) > 0 || len(now) > 0 {
+		if err := w.r.ec.Step(1); err != nil {
+			return err
+		}
 		c := 0
 		switch {
 		case len(was) == 0:
@@ -60,16 +63,25 @@ func (w *writer) keyEntries(i int, row types.Row) ([]keyEntry, error) {
 		return nil, err
 	}
 	x := &w.t.Indexes[i]
-	entries := inverted.Entries(x, values)
+	entries, err := inverted.Entries(w.r.ec.Meter, x, values)
+	if err != nil {
+		return nil, err
+	}
 	out := make([]keyEntry, len(entries))
 	ks, vs := make([]byte, 0, 32*len(entries)), make([]byte, 0, 8*len(entries))
 	for j, e := range entries {
-		key, value := len(ks), len(vs)
+		key, value, room := len(ks), len(vs), cap(ks)
 		if ks, vs, _, err = w.codec.Entry(ks, vs, x, []types.Datum{types.NewBytes(e.Key)}, row); err != nil {
 			return nil, err
 		}
 		vs = append(vs, e.Payload...)
 		out[j] = keyEntry{ks[key:], vs[value:]}
+		if err = w.r.ec.Step(len(ks) - key); err == nil && cap(ks) > room {
+			err = w.r.ec.Meter.Keep(types.NewBytes(ks[:cap(ks)])) // each entry repeats the primary key, which may be long
+		}
+		if err != nil {
+			return nil, err
+		}
 	}
 	return out, nil
 }

@@ -21,11 +21,21 @@ var arrayOps = &Class{
 // marker.
 var noElement = []byte{0}
 
-func arrayKeys(t *types.T, d types.Datum) [][]byte {
-	if ks := elementKeys(t, d); len(ks) > 0 {
-		return ks
+func arrayKeys(set *KeySet, t *types.T, d types.Datum) error {
+	empty := true
+	for _, e := range d.Array().Elems {
+		if e.IsNull() {
+			continue
+		}
+		empty = false
+		if err := set.Add(elementKey(t, e)); err != nil {
+			return err
+		}
 	}
-	return [][]byte{noElement}
+	if empty {
+		return set.Add(noElement)
+	}
+	return nil
 }
 
 func elementKeys(t *types.T, d types.Datum) [][]byte {

@@ -61,8 +61,8 @@ type Class struct {
 	Options []Option
 	// Takes reports whether the class can index a type.
 	Takes func(t *types.T) bool
-	// Keys returns the keys of a value, in any order.
-	Keys func(t *types.T, d types.Datum) [][]byte
+	// Keys adds the keys of a value to a set, in any order.
+	Keys func(set *KeySet, t *types.T, d types.Datum) error
 	// Search returns a search that finds at least the values that satisfy a condition.
 	Search func(Condition) Search
 
@@ -142,22 +142,6 @@ func hash(b []byte) uint64 {
 	h := fnv.New64a()
 	h.Write(b)
 	return h.Sum64()
-}
-
-// Keys returns the distinct keys of a row in order. values are the row's values in the columns of the index.
-func Keys(x *catalog.Index, values []types.Datum) [][]byte {
-	var out [][]byte
-	for i := range x.Columns {
-		if values[i].IsNull() {
-			continue // NULL satisfies none of the supported conditions
-		}
-		c := &x.Columns[i]
-		for _, k := range ClassOf(x.Method, c).Keys(c.Type.Basic(), values[i]) {
-			out = append(out, finish(i, k))
-		}
-	}
-	slices.SortFunc(out, bytes.Compare)
-	return slices.CompactFunc(out, bytes.Equal)
 }
 
 // Find returns the search for rows that satisfy column op arg. column is the position in the index.

@@ -79,7 +79,8 @@ func TestFind(t *testing.T) {
 		}
 		x := &catalog.Index{Method: catalog.MethodGIN, Columns: []catalog.IndexColumn{{Type: types.Int4}, {Type: typ, OpClass: c.class}}}
 		require.True(t, Serves(x, 1, c.op, argT))
-		keys := Keys(x, []types.Datum{types.Null, datum(t, typ, c.value)})
+		keys, err := Keys(nil, x, []types.Datum{types.Null, datum(t, typ, c.value)})
+		require.NoError(t, err)
 		require.Equal(t, c.found, finds(Find(x, 1, c.op, argT, datum(t, argT, c.arg)), keys), "%s %s %s", c.value, c.op, c.arg)
 		require.False(t, finds(Find(x, 1, c.op, argT, types.Null), keys))
 	}

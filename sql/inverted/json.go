@@ -1,7 +1,10 @@
 package inverted
 
 import (
+	"bytes"
 	"encoding/binary"
+	"errors"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/jsonpath"
@@ -31,8 +34,11 @@ var jsonbOps = &Class{
 	Name: "jsonb_ops", Method: catalog.MethodGIN, Default: true,
 	Operators: []string{"@>", "?", "?|", "?&", "@?", "@@"},
 	Takes:     isJSONB,
-	Keys: func(_ *types.T, d types.Datum) [][]byte {
-		return appendExisting(appendScalars(nil, nil, d.JSON()), d.JSON())
+	Keys: func(set *KeySet, _ *types.T, d types.Datum) error {
+		if err := eachScalar(set.Meter, nil, d.JSON(), func(key []byte) error { return set.Add(key) }); err != nil {
+			return err
+		}
+		return addExisting(set, d.JSON())
 	},
 	Search: func(c Condition) Search {
 		op, arg := c.Op, c.Arg
@@ -47,12 +53,14 @@ var jsonbOps = &Class{
 		s := jsonSearch(op, arg)
 		if op == "@>" && arg.JSON().Kind() == types.JSONObject {
 			// For a member whose value is an empty object or array, only its name can be searched for.
+			parts := []Search{s}
 			for i := range arg.JSON().Len() {
 				name, value := arg.JSON().Member(i)
-				if len(appendScalars(nil, nil, value)) == 0 {
-					s = All(s, Key(existsKey(name)))
+				if hasScalar := eachScalar(nil, nil, value, func([]byte) error { return errEnough }) != nil; !hasScalar {
+					parts = append(parts, Key(existsKey(name)))
 				}
 			}
+			return All(parts...)
 		}
 		return s
 	},
@@ -62,12 +70,8 @@ var jsonbPathOps = &Class{
 	Name: "jsonb_path_ops", Method: catalog.MethodGIN,
 	Operators: []string{"@>", "@?", "@@"},
 	Takes:     isJSONB,
-	Keys: func(_ *types.T, d types.Datum) [][]byte {
-		ks := appendScalars(nil, nil, d.JSON())
-		for i, k := range ks {
-			ks[i] = hashed(k)
-		}
-		return ks
+	Keys: func(set *KeySet, _ *types.T, d types.Datum) error {
+		return eachScalar(set.Meter, nil, d.JSON(), func(key []byte) error { return set.Add(hashed(key)) })
 	},
 	Search: func(c Condition) Search { return hashedSearch(jsonSearch(c.Op, c.Arg)) },
 }
@@ -86,23 +90,54 @@ func hashedSearch(s Search) Search {
 	return s
 }
 
-// appendScalars appends the keys of all scalars in v. way is the path to v.
-func appendScalars(dst [][]byte, way []byte, v types.JSONValue) [][]byte {
-	way = way[:len(way):len(way)]
+// eachScalar calls fn with the key of each scalar in v, until it returns an error. The key is valid only during the call. way is the
+// path to v.
+func eachScalar(m *types.Meter, way []byte, v types.JSONValue, fn func(key []byte) error) (err error) {
 	switch v.Kind() {
 	case types.JSONObject:
-		for i := range v.Len() {
+		for i := 0; i < v.Len() && err == nil; i++ {
 			name, value := v.Member(i)
-			dst = appendScalars(dst, appendMember(way, name), value)
+			path := appendMember(way, name)
+			way = path[:len(way)] // the next member reuses the memory
+			err = eachScalar(m, path, value, fn)
 		}
 	case types.JSONArray:
-		for i := range v.Len() {
-			dst = appendScalars(dst, way, v.Elem(i))
+		way = slices.Grow(way, maxKeyBytes) // so that short elements do not copy a long path
+		for i := 0; i < v.Len() && err == nil; i++ {
+			err = eachScalar(m, way, v.Elem(i), fn)
 		}
 	default:
-		dst = append(dst, appendScalar(way, v))
+		way = appendScalar(way, v)
+		err = fn(way)
 	}
-	return dst
+	if err != nil {
+		return err
+	}
+	return m.Step(1 + len(way))
+}
+
+// errEnough stops eachScalar.
+var errEnough = errors.New("enough keys")
+
+// Each key repeats its path, so the keys of a search could be far larger than its argument. A search may omit required keys. It
+// omits those after searchBytesMax bytes, and those of a jsonpath filter at a path with more than filterPathMax bytes.
+const (
+	searchBytesMax = 1 << 20
+	filterPathMax  = 4 * maxKeyBytes
+)
+
+// containsSearch finds the documents that have the scalars of v.
+func containsSearch(v types.JSONValue) Search {
+	var keys [][]byte
+	size := 0
+	_ = eachScalar(nil, nil, v, func(key []byte) error {
+		keys = append(keys, bytes.Clone(key))
+		if size += len(key); size > searchBytesMax {
+			return errEnough
+		}
+		return nil
+	})
+	return AllKeys(keys)
 }
 
 func appendMember[S string | []byte](way []byte, name S) []byte {
@@ -120,25 +155,24 @@ func appendScalar(way []byte, v types.JSONValue) []byte {
 	return way
 }
 
-// appendExisting appends the keys for the operator ?: the names of members, the elements that are strings, or v itself if it is a
-// string.
-func appendExisting(dst [][]byte, v types.JSONValue) [][]byte {
+// addExisting adds the keys for the operator ?: the names of members, the elements that are strings, or v itself if it is a string.
+func addExisting(set *KeySet, v types.JSONValue) (err error) {
 	switch v.Kind() {
 	case types.JSONObject:
-		for i := range v.Len() {
+		for i := 0; i < v.Len() && err == nil; i++ {
 			name, _ := v.Member(i)
-			dst = append(dst, existsKey(name))
+			err = set.Add(existsKey(name))
 		}
 	case types.JSONArray:
-		for i := range v.Len() {
+		for i := 0; i < v.Len() && err == nil; i++ {
 			if e := v.Elem(i); e.Kind() == types.JSONString {
-				dst = append(dst, existsKey(e.Text()))
+				err = set.Add(existsKey(e.Text()))
 			}
 		}
 	case types.JSONString:
-		dst = append(dst, existsKey(v.Text()))
+		err = set.Add(existsKey(v.Text()))
 	}
-	return dst
+	return err
 }
 
 func existsKey(name []byte) []byte { return append([]byte{keyExists}, name...) }
@@ -156,7 +190,7 @@ func existsKeys(names types.Datum) [][]byte {
 // jsonSearch returns the search for the operators that both classes support.
 func jsonSearch(op string, arg types.Datum) Search {
 	if op == "@>" {
-		return AllKeys(appendScalars(nil, nil, arg.JSON()))
+		return containsSearch(arg.JSON())
 	}
 	path, err := types.ParseJSONPath(arg.Str(), nil)
 	switch {
@@ -192,7 +226,7 @@ func pathSearch(n *jsonpath.Node, current []byte, equal types.JSONValue) Search 
 			way = appendMember(way, n.Text)
 		case jsonpath.AnyArray, jsonpath.Index:
 		case jsonpath.Filter:
-			if known {
+			if known && len(way) <= filterPathMax {
 				filters = append(filters, conditionSearch(n.Args[0], way))
 			}
 		default:

@@ -43,16 +43,16 @@ type Entry struct {
 
 // Entries returns the entries of a row in the order of their keys. values are the row's values in the columns of the index. The
 // payloads alias them.
-func Entries(x *catalog.Index, values []types.Datum) []Entry {
+func Entries(m *types.Meter, x *catalog.Index, values []types.Datum) ([]Entry, error) {
 	if HasPositions(x) && !values[0].IsNull() {
-		return documentEntries(values[0].Str())
+		return documentEntries(values[0].Str()), nil
 	}
-	keys := Keys(x, values)
+	keys, err := Keys(m, x, values)
 	entries := make([]Entry, len(keys))
 	for i, k := range keys {
 		entries[i].Key = k
 	}
-	return entries
+	return entries, err
 }
 
 func documentEntries(doc string) []Entry {

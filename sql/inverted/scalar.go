@@ -30,11 +30,11 @@ func ScalarClasses(method string, named map[string]*types.T) []*Class {
 // the index, so such values have no keys.
 func hasCollation(t *types.T) bool { return t.Category == types.CatString }
 
-func scalarKeys(t *types.T, d types.Datum) [][]byte {
+func scalarKeys(set *KeySet, t *types.T, d types.Datum) error {
 	if hasCollation(t) {
 		return nil
 	}
-	return [][]byte{scalarKey(t, d)}
+	return set.Add(scalarKey(t, d))
 }
 
 func scalarKey(t *types.T, d types.Datum) []byte {

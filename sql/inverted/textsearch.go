@@ -11,13 +11,13 @@ var tsvectorOps = &Class{
 	Name: "tsvector_ops", Method: catalog.MethodGIN, Default: true,
 	Operators: []string{"@@", "@@@"},
 	Takes:     func(t *types.T) bool { return t.OID == types.OIDTSVector },
-	Keys: func(_ *types.T, d types.Datum) [][]byte {
-		v := d.TSVector()
-		ks := make([][]byte, len(v))
-		for i, l := range v {
-			ks[i] = []byte(l.Word)
+	Keys: func(set *KeySet, _ *types.T, d types.Datum) error {
+		for l := range textsearch.EncodedLexemes(d.Str()) {
+			if err := set.Add([]byte(l.Word)); err != nil {
+				return err
+			}
 		}
-		return ks
+		return nil
 	},
 	Search: func(c Condition) Search {
 		q, err := c.Arg.TSQuery()

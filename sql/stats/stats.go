@@ -34,7 +34,7 @@ func (t *Table) Column(column *catalog.Column) *Column {
 // Column contains the statistics of one column.
 type Column struct {
 	// Type is the type of the values in Common and Histogram.
-	Type *types.T
+	Type     *types.T
 	NullFrac float64
 	// Distinct is the estimated number of distinct values, not counting NULL.
 	Distinct float64

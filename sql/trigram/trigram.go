@@ -11,9 +11,11 @@ package trigram
 
 import (
 	"hash/crc32"
+	"iter"
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 )
 
 // Step is called during long work with the number of characters processed. If it returns an error, the work stops with that
@@ -27,30 +29,49 @@ func Of(text string) []string {
 }
 
 // OfLong is like Of, but it can be interrupted.
-func OfLong(text string, step Step) ([]string, error) {
-	seen := map[string]bool{}
-	var list, word []string
-	err := eachWord(text, step, func(w string) {
-		word = appendWord(word[:0], "  "+w+" ")
-		for _, t := range word {
-			if !seen[t] {
-				seen[t] = true
-				list = append(list, t)
-			}
-		}
+func OfLong(text string, step Step) (list []string, err error) {
+	err = Each(text, step, func(t string) error {
+		list = append(list, t)
+		return nil
 	})
 	slices.Sort(list)
 	return list, err
 }
 
-// eachWord calls f for each word of a text, in lower case.
-func eachWord(text string, step Step, f func(w string)) error {
-	for w := range strings.FieldsFuncSeq(text, func(r rune) bool { return !isWord(r) }) {
-		f(strings.ToLower(w))
-		if step != nil {
-			if err := step(20 * (len(w) + 3)); err != nil {
-				return err
+// Each calls f for each distinct trigram of a text, until it returns an error.
+func Each(text string, step Step, f func(trigram string) error) error {
+	seen := map[string]bool{}
+	return eachWord(text, step, func(w string) error {
+		n := 0
+		for t := range ofWord("  " + w + " ") {
+			if n++; n%stepChars == 0 && step != nil {
+				if err := step(20 * stepChars); err != nil {
+					return err
+				}
 			}
+			if !seen[t] {
+				seen[t] = true
+				if err := f(t); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// stepChars is the number of characters of a long word between two calls of Step.
+const stepChars = 1024
+
+// eachWord calls f for each word of a text, in lower case.
+func eachWord(text string, step Step, f func(w string) error) error {
+	for w := range strings.FieldsFuncSeq(text, func(r rune) bool { return !isWord(r) }) {
+		err := f(strings.ToLower(w))
+		if err == nil && step != nil {
+			err = step(20 * (len(w) + 3))
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
@@ -58,13 +79,17 @@ func eachWord(text string, step Step, f func(w string)) error {
 
 func isWord(r rune) bool { return unicode.IsLetter(r) || unicode.IsDigit(r) }
 
-// appendWord appends the trigrams of a word that already has its blanks.
-func appendWord(dst []string, word string) []string {
-	chars := []rune(word)
-	for i := 0; i+3 <= len(chars); i++ {
-		dst = append(dst, pack(string(chars[i:i+3])))
+// ofWord returns the trigrams of a word that already has its blanks.
+func ofWord(word string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		first, second, chars := 0, 0, 0 // the offsets of the two previous characters
+		for i, r := range word {
+			if chars++; chars >= 3 && !yield(pack(word[first:i+utf8.RuneLen(r)])) {
+				return
+			}
+			first, second = second, i
+		}
 	}
-	return dst
 }
 
 // pack converts three characters to three bytes. The hash must be PostgreSQL's, because show_trgm shows it. It is a faulty
@@ -118,10 +143,11 @@ func WordSimilarity(word, text string, whole bool, step Step) (float32, error) {
 	// all contains the trigrams of text in order. begins and ends mark the first and last trigram of each word.
 	var all []string
 	begins, ends := map[int]bool{}, map[int]bool{}
-	err = eachWord(text, step, func(w string) {
+	err = eachWord(text, step, func(w string) error {
 		begins[len(all)] = true
-		all = appendWord(all, "  "+w+" ")
+		all = slices.AppendSeq(all, ofWord("  "+w+" "))
 		ends[len(all)-1] = true
+		return nil
 	})
 	if err != nil {
 		return 0, err
@@ -173,7 +199,7 @@ func OfLike(pattern string) []string {
 			if !wildcard {
 				w += " "
 			}
-			out = appendWord(out, w)
+			out = slices.AppendSeq(out, ofWord(w))
 		}
 		piece.Reset()
 		open = wildcard

@@ -56,13 +56,13 @@ func key(dimension int, shape byte, low uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{byte(dimension), shape}, low)
 }
 
-func keys(_ *types.T, d types.Datum) [][]byte {
+func keys(set *inverted.KeySet, _ *types.T, d types.Datum) error {
 	out := make([][]byte, indexedDimensions)
 	for i := range out {
 		low, _ := Of(d).Bounds(i)
 		out[i] = key(i, shapeOf(Of(d), i), sortableBits(low))
 	}
-	return out
+	return set.Add(out...)
 }
 
 func search(c inverted.Condition) inverted.Search {

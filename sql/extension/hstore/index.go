@@ -20,14 +20,14 @@ var ginOps = &inverted.Class{
 	Search:    search,
 }
 
-func indexKeys(_ *types.T, h types.Datum) [][]byte {
-	r := read(h)
-	keys := make([][]byte, 0, 2*r.len())
-	for _, p := range r.all {
+func indexKeys(set *inverted.KeySet, _ *types.T, h types.Datum) error {
+	for _, p := range read(h).all {
 		both := p.indexKey()
-		keys = append(keys, both[:len(p.key)], both)
+		if err := set.Add(both[:len(p.key)], both); err != nil {
+			return err
+		}
 	}
-	return keys
+	return nil
 }
 
 func (p pair) indexKey() []byte {

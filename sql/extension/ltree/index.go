@@ -29,8 +29,10 @@ var pathOps = &inverted.Class{
 	Operators: []string{"=", "<", "<=", ">", ">=", "@>", "<@", "~", "?", "@"},
 	Options:   []inverted.Option{{Name: "siglen", Min: 4, Max: inverted.SignatureLength.Max, MultipleOf: 4}},
 	Takes:     func(t *types.T) bool { return t.OID == pathType.OID },
-	Keys:      func(_ *types.T, d types.Datum) [][]byte { return pathOf(d).appendKeys(nil) },
-	Search:    func(c inverted.Condition) inverted.Search { return search(c.Op, c.ArgType, c.Arg) },
+	Keys: func(set *inverted.KeySet, _ *types.T, d types.Datum) error {
+		return set.Add(pathOf(d).appendKeys(nil)...)
+	},
+	Search: func(c inverted.Condition) inverted.Search { return search(c.Op, c.ArgType, c.Arg) },
 }
 
 var pathArrayOps = &inverted.Class{
@@ -40,7 +42,9 @@ var pathArrayOps = &inverted.Class{
 	Operators: []string{"@>", "<@", "~", "?", "@"},
 	Options:   []inverted.Option{inverted.SignatureLength},
 	Takes:     func(t *types.T) bool { return t.Elem != nil && t.Elem.OID == pathType.OID },
-	Keys:      func(_ *types.T, d types.Datum) [][]byte { return arrayKeys(d.Array().Elems) },
+	Keys: func(set *inverted.KeySet, _ *types.T, d types.Datum) error {
+		return set.Add(arrayKeys(d.Array().Elems)...)
+	},
 	// The class does not support the built-in operators for two arrays.
 	TakesArgument: func(op string, t *types.T) bool { return op == "?" || !t.IsArray() },
 	Search: func(c inverted.Condition) inverted.Search {

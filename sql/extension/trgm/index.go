@@ -13,7 +13,7 @@ func class(method, name string, options ...inverted.Option) *inverted.Class {
 		Name: name, Method: method, Options: options,
 		Operators: []string{"~~", "~~*", "="},
 		Takes:     func(t *types.T) bool { return t.OID == types.OIDText || t.OID == types.OIDVarchar },
-		Keys:      func(_ *types.T, d types.Datum) [][]byte { return keys(trigram.Of(d.Str())) },
+		Keys:      textKeys,
 		Search: func(c inverted.Condition) inverted.Search {
 			if c.Op == "=" {
 				return inverted.AllKeys(keys(trigram.Of(c.Arg.Str())))
@@ -21,6 +21,10 @@ func class(method, name string, options ...inverted.Option) *inverted.Class {
 			return inverted.AllKeys(keys(trigram.OfLike(c.Arg.Str())))
 		},
 	}
+}
+
+func textKeys(set *inverted.KeySet, _ *types.T, d types.Datum) error {
+	return trigram.Each(d.Str(), set.Meter.Step, func(t string) error { return set.Add([]byte(t)) })
 }
 
 func keys(trigrams []string) [][]byte {

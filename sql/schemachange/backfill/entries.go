@@ -140,7 +140,11 @@ func (w *indexEncoder) entries(row types.Row, fn func() error) error {
 		}
 		return w.sideEntries(fn)
 	}
-	for _, e := range inverted.Entries(w.ix, w.values) {
+	entries, err := inverted.Entries(w.h.EvalContext().Meter, w.ix, w.values)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
 		w.column[0] = types.NewBytes(e.Key)
 		if err := entry(w.column[:], e.Payload); err != nil {
 			return err
