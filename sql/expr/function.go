@@ -155,6 +155,9 @@ type Operator struct {
 	// Commutator is the name of the operator for exchanged operands, and Negator that of the opposite operator. They are empty if
 	// there is none, or if the planner does not need it.
 	Commutator, Negator string
+	// SearchArg is set if a search in an inverted index needs more than the other operand, such as a setting. It computes the
+	// argument of the search from this operand.
+	SearchArg *Function
 	// UserDefined is set if CREATE OPERATOR has made the operator. The optimizer must not infer its meaning from its name.
 	UserDefined bool
 }

@@ -276,6 +276,32 @@ func AllKeys(ks [][]byte) Search { return All(searches(ks)...) }
 // AnyKey finds the rows that have at least one of the keys.
 func AnyKey(ks [][]byte) Search { return Any(searches(ks)...) }
 
+// atLeastKeysMax is the greatest number of keys that AtLeast counts exactly. The size of the search grows quickly with it.
+const atLeastKeysMax = 20
+
+// AtLeast finds the rows that have at least n of the keys, which are distinct. With many keys, it also finds rows that have fewer.
+func AtLeast(n int, ks [][]byte) Search {
+	switch {
+	case n <= 0:
+		return Everything
+	case n > len(ks):
+		return Nothing
+	case n == 1:
+		return AnyKey(ks)
+	case n == len(ks):
+		return AllKeys(ks)
+	}
+	left, right := ks[:len(ks)/2], ks[len(ks)/2:]
+	if len(ks) > atLeastKeysMax { // a row with fewer keys in both halves has at most n-1
+		return Any(AtLeast((n+1)/2, left), AtLeast(n/2+1, right))
+	}
+	var splits []Search
+	for inLeft := max(n-len(right), 0); inLeft <= min(n, len(left)); inLeft++ {
+		splits = append(splits, All(AtLeast(inLeft, left), AtLeast(n-inLeft, right)))
+	}
+	return Any(splits...)
+}
+
 func searches(ks [][]byte) []Search {
 	out := make([]Search, len(ks))
 	for i, k := range ks {

@@ -2,6 +2,8 @@ package inverted
 
 import (
 	"errors"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,4 +56,20 @@ func TestSearchesWithLongPathsAreSmall(t *testing.T) {
 	require.Less(t, Find(x, 0, "@>", types.JSONB, document).Keys(), 20)
 	path := types.NewString("$." + name + strings.Repeat(" ? (@ == 1)", 100))
 	require.Zero(t, Find(x, 0, "@?", types.Text, path).Keys())
+}
+
+func TestAtLeast(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	var all [][]byte
+	for size := range 2 * atLeastKeysMax {
+		all = append(all, []byte{byte(size)})
+		for n := 1; n <= len(all); n += 1 + size/8 {
+			search := AtLeast(n, all)
+			require.Less(t, search.Keys(), 4000)
+			has := slices.Clone(all)
+			random.Shuffle(len(has), func(i, j int) { has[i], has[j] = has[j], has[i] })
+			require.True(t, finds(search, has[:n]), "%d of %d", n, len(all))
+			require.False(t, len(all) <= atLeastKeysMax && finds(search, has[:n-1]), "%d of %d", n, len(all))
+		}
+	}
 }

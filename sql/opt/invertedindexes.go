@@ -96,10 +96,14 @@ func (m *keyMatcher) match(e expr.Expr) (plan.KeyCond, bool) {
 		if e.Op == nil || e.Op.UserDefined || len(e.Args) != 2 {
 			break
 		}
-		if k, ok := m.operator(e.Args[0], e.Op.Name, e.Args[1]); ok {
-			return k, true
+		k, ok := m.operator(e.Args[0], e.Op.Name, e.Args[1])
+		if !ok {
+			k, ok = m.operator(e.Args[1], e.Op.Commutator, e.Args[0])
 		}
-		return m.operator(e.Args[1], e.Op.Commutator, e.Args[0])
+		if f := e.Op.SearchArg; ok && f != nil {
+			k.Value = &expr.Call{Fn: f, T: f.Ret, Args: []expr.Expr{k.Value}}
+		}
+		return k, ok
 	case *expr.ScalarArray:
 		if !e.All && e.Op.Compare == expr.CmpEQ && sameFamily(e.Left, e.Right.Type().Elem) {
 			return m.operator(e.Right, inverted.AnyElement, e.Left)

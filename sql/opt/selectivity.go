@@ -206,7 +206,7 @@ func (o *optimizer) callSelectivity(e *expr.Call) float64 {
 			return s
 		}
 		switch e.Op.Name {
-		case "~~", "~", "~~*", "~*", "@>", "<@", "&&", "?", "?|", "?&", "@", "@?", "@@":
+		case "~~", "~", "~~*", "~*", "@>", "<@", "&&", "?", "?|", "?&", "@", "@?", "@@", "%", "<%", "%>", "<<%", "%>>":
 			return o.tried(e, selMatch)
 		case "!~~", "!~", "!~~*", "!~*":
 			return o.tried(e, 1-selMatch)

@@ -113,21 +113,23 @@ func (m measure) commuted() measure {
 
 // operators returns the operators of pg_trgm. The commuted forms, such as %>, take the text first and the word second.
 func operators() []*expr.Operator {
-	similar := func(operator, function string, m measure, setting settings.Variable) *expr.Operator {
+	similar := func(operator, commutator, function string, m measure, setting settings.Variable) *expr.Operator {
 		f := expr.Func2(function, types.Bool, types.Text, types.Text, m.atLeast(setting))
 		f.Volatility = expr.Stable
-		return expr.OperatorFor(operator, "", f)
+		o := expr.OperatorFor(operator, commutator, f)
+		o.SearchArg = withThreshold(setting)
+		return o
 	}
 	distance := func(operator, function string, m measure) *expr.Operator {
 		return expr.OperatorFor(operator, "", expr.Func2(function, types.Float4, types.Text, types.Text, m.distance))
 	}
 	word, strict := measure(wordSimilarity), measure(strictWordSimilarity)
 	return []*expr.Operator{
-		similar("%", "similarity_op", trigram.Similarity, similarityThreshold),
-		similar("<%", "word_similarity_op", word, wordThreshold),
-		similar("%>", "word_similarity_commutator_op", word.commuted(), wordThreshold),
-		similar("<<%", "strict_word_similarity_op", strict, strictWordThreshold),
-		similar("%>>", "strict_word_similarity_commutator_op", strict.commuted(), strictWordThreshold),
+		similar("%", "%", "similarity_op", trigram.Similarity, similarityThreshold),
+		similar("<%", "%>", "word_similarity_op", word, wordThreshold),
+		similar("%>", "<%", "word_similarity_commutator_op", word.commuted(), wordThreshold),
+		similar("<<%", "%>>", "strict_word_similarity_op", strict, strictWordThreshold),
+		similar("%>>", "<<%", "strict_word_similarity_commutator_op", strict.commuted(), strictWordThreshold),
 		distance("<->", "similarity_dist", trigram.Similarity),
 		distance("<<->", "word_similarity_dist_op", word),
 		distance("<->>", "word_similarity_dist_commutator_op", word.commuted()),

@@ -1,7 +1,11 @@
 package trgm
 
 import (
+	"strconv"
+
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/inverted"
+	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/trigram"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -11,16 +15,47 @@ import (
 func class(method, name string, options ...inverted.Option) *inverted.Class {
 	return &inverted.Class{
 		Name: name, Method: method, Options: options,
-		Operators: []string{"~~", "~~*", "="},
+		Operators: []string{"~~", "~~*", "=", "%", "%>", "%>>"},
 		Takes:     func(t *types.T) bool { return t.OID == types.OIDText || t.OID == types.OIDVarchar },
 		Keys:      textKeys,
 		Search: func(c inverted.Condition) inverted.Search {
-			if c.Op == "=" {
+			switch c.Op {
+			case "=":
 				return inverted.AllKeys(keys(trigram.Of(c.Arg.Str())))
+			case "~~", "~~*":
+				return inverted.AllKeys(keys(trigram.OfLike(c.Arg.Str())))
 			}
-			return inverted.AllKeys(keys(trigram.OfLike(c.Arg.Str())))
+			return similarSearch(c.Arg.Array().Elems[0].Str(), c.Arg.Array().Elems[1].Str())
 		},
 	}
+}
+
+// withThreshold returns the function that makes the argument of a similarity search: an array of the text and the value of a setting.
+func withThreshold(v settings.Variable) *expr.Function {
+	f := expr.Func1("with_threshold", types.TextArray, types.Text, func(ec *expr.EvalContext, text types.Datum) (types.Datum, error) {
+		least := strconv.FormatFloat(float64(threshold(ec, v)), 'g', -1, 32)
+		return types.NewArrayDatum(types.NewArray(types.Text, []types.Datum{text, types.NewString(least)})), nil
+	})
+	f.Volatility, f.AsksSession = expr.Stable, true
+	return f
+}
+
+// similarTrigramsMax limits the size of a similarity search. A text with more trigrams shares some with almost every row.
+const similarTrigramsMax = 500
+
+// similarSearch finds the rows that can be similar to a text. Each kind of similarity is at most the share of the text's trigrams
+// that a row has.
+func similarSearch(text, threshold string) inverted.Search {
+	trigrams := trigram.Of(text)
+	least, _ := strconv.ParseFloat(threshold, 32)
+	if least <= 0 || len(trigrams) > similarTrigramsMax {
+		return inverted.Everything
+	}
+	common := 1
+	for common < len(trigrams) && float32(common)/float32(len(trigrams)) < float32(least) { // rounds like the operators
+		common++
+	}
+	return inverted.AtLeast(common, keys(trigrams))
 }
 
 func textKeys(set *inverted.KeySet, _ *types.T, d types.Datum) error {

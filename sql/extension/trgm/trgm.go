@@ -1,5 +1,5 @@
-// Package trgm is the extension pg_trgm. It measures the similarity of texts, and its indexes speed up LIKE and ILIKE. Package
-// trigram has the algorithms.
+// Package trgm is the extension pg_trgm. It measures the similarity of texts, and its indexes speed up LIKE and the search for
+// similar texts. Package trigram has the algorithms.
 package trgm
 
 import (
