@@ -58,7 +58,7 @@ func (s *Session) functionCallStatement(f *FunctionCall) (*preparedStatement, er
 		return nil, sqlstate.New(sqlstate.InFailedSQLTransaction, "current transaction is aborted, commands ignored until end of transaction block")
 	}
 	schema, name, args, plain, ok := catalog.PgCatalogName, "", []types.OID(nil), false, false
-	if u, isUser := s.collection().ByID(catalog.ID(f.Function)).(*catalog.Function); isUser {
+	if u, isUser := s.collection().Object(&s.ctx, catalog.ID(f.Function)).(*catalog.Function); isUser {
 		schema, name, ok = planCatalog{s.collection()}.SchemaName(u.Schema), u.Name, true
 		plain = !u.Procedure && !u.ReturnsSet
 		for i := range u.Params {

@@ -20,8 +20,8 @@ func (s *Session) present(d catalog.Descriptor) (*catalog.Collection, catalog.De
 		return s.collection(), d, nil
 	}
 	coll := s.presentCatalog(nil)
-	now, err := coll.ByID(d.Head().ID), error(nil)
-	if now == nil && d.Head().ID >= catalog.FirstUserID {
+	now, err := coll.Object(&s.ctx, d.Head().ID), error(nil)
+	if now == nil && d.Head().ID >= catalog.FirstUserID && !catalog.IsExtensionObject(d.Head().ID) {
 		now, err = s.srv.cfg.Schema.LastVersion(&s.ctx, d, s.txn.asOf)
 	}
 	if now == nil || now.DescKind() != d.DescKind() {

@@ -99,7 +99,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/hnsw", ""},
 	{"sql/postings", ""},
 	{"sql/vectorindex", "kv sql/catalog sql/hnsw sql/sqlstate sql/types"},
-	{"sql/catalog/system", "kv sql/catalog sql/hba sql/partitioning sql/rowenc sql/stats sql/sqlstate sql/types sql/vectorindex"},
+	{"sql/catalog/system", "kv sql/catalog sql/hba sql/inverted sql/partitioning sql/rowenc sql/stats sql/sqlstate sql/types sql/vectorindex"},
 	{"sql/inverted", "sql/catalog sql/jsonpath sql/rowenc sql/textsearch sql/types"},
 	{"sql/inverted/invertedtest", "sql/inverted"},
 	{"sql/extension", "sql/catalog sql/expr sql/expr/builtins sql/inverted sql/settings sql/textsearch/language sql/types sql/vectorindex"},

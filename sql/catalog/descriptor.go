@@ -181,7 +181,7 @@ type Grant struct {
 	// Privileges and GrantOption are sets of Privilege bits.
 	Privileges  uint32 `d:"3"`
 	GrantOption uint32 `d:"4"`
-	// Column is the column to which the grant applies, or 0 for the whole object.
+	// Column is the column to which the grant applies, or 0 for the whole object. See also AlteredFunction.
 	Column AttNum `d:"5"`
 }
 

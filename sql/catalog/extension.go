@@ -16,6 +16,8 @@ type Extension struct {
 	Header `d:"1"`
 	// Release is pg_extension.extversion.
 	Release string `d:"2"`
+	// Altered are the functions that statements have changed. It needs clusterversion.Extensions.
+	Altered []AlteredFunction `d:"85"`
 }
 
 // AvailableExtension is an extension that CREATE EXTENSION supports. Its fields are those of extension.Extension.
@@ -27,6 +29,8 @@ type AvailableExtension struct {
 	Views                  []string
 	Templates              []*language.Template
 	Dictionaries           []ExtensionDictionary
+	// Objects makes its result on the first call. It may be nil.
+	Objects func() *ExtensionObjects
 }
 
 // ExtensionDictionary is a text search dictionary that belongs to an extension. It has no files.

@@ -480,7 +480,7 @@ func (c *Collection) Visible(ctx context.Context, id ID) (bool, error) {
 			return false, err
 		}
 	}
-	d := c.ByID(id)
+	d := c.Object(ctx, id)
 	if t := c.TextSearch(id); t != nil {
 		d = t
 	}
@@ -490,6 +490,9 @@ func (c *Collection) Visible(ctx context.Context, id ID) (bool, error) {
 		return found != nil && found.ID == id, err
 	case *OperatorGroup:
 		found, err := c.LookupOperatorGroup(ctx, d.DescKind(), "", d.Name, d.Method)
+		if found == nil && err == nil {
+			found, err = c.ExtensionOperatorGroup(ctx, d.DescKind(), "", d.Name, d.Method)
+		}
 		return found != nil && found.ID == id, err
 	case *TextSearchConfig, *TextSearchDict:
 		found, err := c.LookupTextSearch(ctx, d.DescKind(), Name{Name: d.Head().Name, Offset: -1})

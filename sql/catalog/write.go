@@ -28,7 +28,7 @@ func (c *Collection) AllocateIDs(ctx context.Context, n int) (ID, error) {
 		return 0, err
 	}
 	first := int64(FirstUserID) + end - int64(n)
-	if first+int64(n) > 1<<31 {
+	if first+int64(n) > int64(firstExtensionObject) {
 		return 0, sqlstate.New(sqlstate.ProgramLimitExceeded, "out of object identifiers")
 	}
 	return ID(first), nil

@@ -31,7 +31,7 @@ const (
 
 // Function is one overload of a function. It is immutable, so plans can share it.
 type Function struct {
-	OID      types.OID // OID in PostgreSQL, 0 if there is none
+	OID      types.OID // OID in pg_proc, 0 if there is none
 	Schema   types.OID // the schema of a user-defined function
 	Name     string
 	Kind     FunctionKind
@@ -376,7 +376,7 @@ func (r *Registry) Functions(name string) []*Function { return r.functions[name]
 // Operators returns the overloads of an operator.
 func (r *Registry) Operators(name string) []*Operator { return r.operators[name] }
 
-// FunctionByOID returns the function that has this OID in PostgreSQL, or nil if there is none.
+// FunctionByOID returns the function of PostgreSQL or of an extension that has this OID, or nil if there is none.
 func (r *Registry) FunctionByOID(oid types.OID) *Function { return r.byOID[oid] }
 
 // EachFunction calls fn for every overload, in no particular order.

@@ -19,10 +19,14 @@
 //   - vectorindex.Class describes one for indexes that find the nearest vectors.
 //   - language.Template describes a kind of dictionary for full-text search. Package unaccent has one.
 //
-// The OIDs of types, the bytes of values and the keys of classes are stored. They must never change.
+// The rows of the system catalogs follow from these descriptions (objects.go).
+//
+// The OIDs of types, the bytes of values, the keys of classes and the signatures of functions are stored. They must never change.
 package extension
 
 import (
+	"sync"
+
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -50,7 +54,7 @@ type Extension struct {
 	// Casts convert from or to one of Types.
 	Casts []types.CastDefinition
 	// Functions and Operators are called once, when the first node of the process starts. Operators must omit the
-	// comparisons of ordered types, which Registry adds.
+	// comparisons of ordered types, which Registry adds. An operator whose function is among Functions needs its privilege.
 	Functions func() []*expr.Function
 	Operators func() []*expr.Operator
 	// Classes are operator classes for GIN and GiST indexes.
@@ -65,6 +69,11 @@ type Extension struct {
 	Templates []*language.Template
 	// Dictionaries are created by CREATE EXTENSION.
 	Dictionaries []catalog.ExtensionDictionary
+
+	// once sets functions and operators (see routines).
+	once      sync.Once
+	functions []*expr.Function
+	operators []*expr.Operator
 }
 
 // Register makes extensions available. It must be called while the program is initialised, because other goroutines later read
@@ -72,7 +81,8 @@ type Extension struct {
 func Register(extensions ...*Extension) {
 	for _, e := range extensions {
 		catalog.RegisterExtension(catalog.AvailableExtension{Name: e.Name, Release: e.Version, Comment: e.Comment,
-			Untrusted: e.Untrusted, Since: e.Since, Requires: e.Requires, Views: e.Views, Templates: e.Templates, Dictionaries: e.Dictionaries})
+			Untrusted: e.Untrusted, Since: e.Since, Requires: e.Requires, Views: e.Views, Templates: e.Templates, Dictionaries: e.Dictionaries,
+			Objects: sync.OnceValue(e.objects)})
 		types.Register(e.Name, e.Types, e.Casts)
 		inverted.Register(e.Name, e.Classes)
 		vectorindex.Register(e.Name, e.VectorClasses)
@@ -85,35 +95,36 @@ func Registry(extensions ...*Extension) *expr.Registry {
 	var functions []*expr.Function
 	var operators []*expr.Operator
 	for _, e := range extensions {
-		functions, operators = append(functions, e.functions()...), append(operators, e.operators()...)
+		fs, os := e.routines()
+		functions, operators = append(functions, fs...), append(operators, os...)
 	}
 	return builtins.Registry().Extend(functions, operators)
 }
 
-func (e *Extension) functions() []*expr.Function {
-	if e.Functions == nil {
-		return nil
-	}
-	functions := e.Functions()
-	for _, f := range functions {
-		f.Extension = e.Name
-	}
-	return functions
-}
-
-func (e *Extension) operators() []*expr.Operator {
-	var operators []*expr.Operator
-	if e.Operators != nil {
-		operators = e.Operators()
-	}
-	for _, o := range operators {
-		o.Fn.Extension = e.Name
-	}
-	// Comparisons count as built in, because sorting, grouping and indexes use them without a name.
-	for _, t := range e.Types {
-		if t.Definition != nil && t.Definition.Ordered {
-			operators = append(operators, builtins.Comparisons(t, t)...)
+// routines returns the functions and operators of e.
+func (e *Extension) routines() ([]*expr.Function, []*expr.Operator) {
+	e.once.Do(func() {
+		if e.Functions != nil {
+			e.functions = e.Functions()
 		}
-	}
-	return operators
+		for _, f := range e.functions {
+			f.Extension, f.OID = e.Name, types.OID(catalog.ExtensionObjectID(catalog.KindFunction, f.Name, f.Args...))
+		}
+		if e.Operators != nil {
+			e.operators = e.Operators()
+		}
+		for _, o := range e.operators {
+			o.Fn.Extension, o.Fn.OID = e.Name, 0
+			if f := withSignature(e.functions, o.Fn.Name, o.Fn.Args); f != nil {
+				o.Fn.OID = types.OID(catalog.ExtensionObjectID(catalog.KindFunction, f.Name, f.Args...))
+			}
+		}
+		// Comparisons count as built in, because sorting, grouping and indexes use them without a name.
+		for _, t := range e.Types {
+			if t.Definition != nil && t.Definition.Ordered {
+				e.operators = append(e.operators, builtins.Comparisons(t, t)...)
+			}
+		}
+	})
+	return e.functions, e.operators
 }

@@ -59,6 +59,8 @@ type Class struct {
 	TakesArgument func(op string, t *types.T) bool
 	// Options are the options that an index may give the class.
 	Options []Option
+	// Type is the type that pg_opclass shows for a class of an extension.
+	Type *types.T
 	// Takes reports whether the class can index a type.
 	Takes func(t *types.T) bool
 	// Keys adds the keys of a value to a set, in any order.

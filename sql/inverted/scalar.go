@@ -16,7 +16,7 @@ func ScalarClasses(method string, named map[string]*types.T) []*Class {
 	var out []*Class
 	for _, name := range slices.Sorted(maps.Keys(named)) {
 		takes := catalog.IndexedAs(named[name])
-		class := &Class{Name: name, Method: method, Default: true, Scalar: true, Keys: scalarKeys, Search: scalarSearch,
+		class := &Class{Name: name, Method: method, Type: named[name], Default: true, Scalar: true, Keys: scalarKeys, Search: scalarSearch,
 			Takes: func(t *types.T) bool { return catalog.IndexedAs(t) == takes }}
 		if !hasCollation(named[name]) {
 			class.Operators = []string{"=", "<", "<=", ">", ">="}

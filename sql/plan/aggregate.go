@@ -15,7 +15,7 @@ import (
 // dependency, and resolves the aggregate's functions for the argument types.
 func (b *binder) userAggregate(e *ast.FuncCall, c *expr.Call) error {
 	if c.Fn.Extension != "" {
-		return b.useExtension(e, c.Fn.Extension)
+		return b.useExtension(e, c)
 	}
 	f, ok := c.Fn.Routine.(*catalog.Function)
 	if !ok || f.Aggregate == nil && !f.Window {
@@ -156,6 +156,13 @@ func (b *binder) callByID(of *catalog.Function, id catalog.ID, args []expr.Expr)
 	}
 	if fn.Kind != expr.ScalarFunction || len(fn.Args) != len(args) {
 		return nil, false, sqlstate.New(sqlstate.InvalidFunctionDefinition, "function %s cannot be called with these arguments", fn.Name)
+	}
+	if altered, err := b.alteredFunction(fn); err != nil {
+		return nil, false, err
+	} else if altered != nil && b.pc.MayExecute != nil && of != nil {
+		if err := b.pc.MayExecute(of, altered); err != nil {
+			return nil, false, err
+		}
 	}
 	c, err := expr.CallOf(b.s, fn, args)
 	if err != nil || f == nil {

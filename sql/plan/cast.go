@@ -152,13 +152,13 @@ func (b *binder) userCast(method byte, function catalog.ID, x expr.Expr, to *typ
 	case 'b':
 		return convert(expr.Relabel(x, to.Basic().WithTypmod(-1)), to)
 	}
-	b.use(function)
 	f, err := b.cat.FunctionByID(function)
 	if err != nil {
 		return nil, err
 	}
 	fn := b.pc.Registry.FunctionByOID(types.OID(function))
 	if f != nil {
+		b.use(function)
 		if err := b.mayExecute(f); err != nil {
 			return nil, err
 		}
@@ -171,6 +171,9 @@ func (b *binder) userCast(method byte, function catalog.ID, x expr.Expr, to *typ
 	}
 	args := []expr.Expr{x, expr.NewConst(types.Int4, types.NewInt(int64(to.Typmod))), expr.NewConst(types.Bool, types.NewBool(context == types.CastExplicit))}
 	c, err := expr.CallOf(s, fn, args[:len(fn.Args)])
+	if err == nil {
+		err = b.applyAltered(c)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -399,7 +399,7 @@ func writeConstKey(b *strings.Builder, t *types.T, d types.Datum) {
 
 // writeFunctionKey writes the function of a call.
 func writeFunctionKey(b *strings.Builder, c *expr.Call) {
-	if c.Fn.Routine != nil { // each call of a user-defined function has its own expr.Function
+	if c.Fn.Routine != nil || catalog.IsExtensionObject(catalog.ID(c.Fn.OID)) { // each call of such a function may have its own expr.Function
 		fmt.Fprintf(b, "%s%d.%d", c.Fn.Name, c.Fn.OID, c.Collation)
 	} else {
 		fmt.Fprintf(b, "%s%p", c.Fn.Name, c.Fn)

@@ -38,6 +38,9 @@ func (b *binder) operator(op *ast.Operator, l, r expr.Expr, pos ast.Pos) (expr.E
 		if err != nil {
 			return nil, at(err, pos)
 		}
+		if err := b.applyAltered(c); err != nil {
+			return nil, err
+		}
 		f, ok := c.Fn.Routine.(*catalog.Function)
 		if ok {
 			if err := b.mayExecute(f); err != nil {
@@ -143,7 +146,7 @@ func (b *binder) impliedOperator(in *ast.Implied, name string, left, right *type
 func (b *binder) mayApply(o *expr.Operator) error {
 	f, ok := o.Fn.Routine.(*catalog.Function)
 	if !ok {
-		return nil
+		return b.applyAltered(&expr.Call{Fn: o.Fn})
 	}
 	b.callsMayWrite = b.callsMayWrite || f.Volatility == 'v'
 	return b.mayExecute(f)
@@ -295,7 +298,7 @@ func (b *binder) operatorOf(o *catalog.Operator) (*expr.Operator, error) {
 		u.Fn, err = b.userFunction(f)
 	} else if fn := b.pc.Registry.FunctionByOID(types.OID(o.Function)); fn != nil {
 		copied := *fn // operators are distinguished by their functions
-		u.Fn = &copied
+		copied.Extension, u.Fn = "", &copied
 	}
 	if err == nil && (u.Fn == nil || u.Right == nil || o.Left != 0 && u.Left == nil) {
 		err = errNoObject(ast.OID(o.Function))

@@ -233,22 +233,22 @@ func (b *binder) extensionFunctions(name ast.ObjectName) (fns []*expr.Function, 
 }
 
 // useExtension records that a call refers to a function of an extension.
-func (b *binder) useExtension(e *ast.FuncCall, extension string) error {
-	x, err := b.cat.ExtensionIn(b.ctx, e.Name.Schema, extension)
+func (b *binder) useExtension(e *ast.FuncCall, c *expr.Call) error {
+	x, err := b.cat.ExtensionIn(b.ctx, e.Name.Schema, c.Fn.Extension)
+	if err != nil {
+		return err
+	}
 	if x != nil {
 		b.use(x.ID)
 		b.resolveCall(e, x.ID, b.cat.SchemaName(x.Schema))
 	}
-	return err
+	return b.applyAltered(c)
 }
 
 // userFunction returns the registry's description of a user-defined function.
 func (b *binder) userFunction(f *catalog.Function) (*expr.Function, error) {
 	fn := &expr.Function{OID: types.OID(f.ID), Schema: types.OID(f.Schema), Name: f.Name, Ret: f.Result, NotStrict: !f.Strict, Routine: f,
-		Volatility: map[byte]expr.Volatility{'i': expr.Immutable, 's': expr.Stable}[f.Volatility], FnN: expr.CallRoutine}
-	if f.Volatility == 'v' {
-		fn.Volatility = expr.Volatile
-	}
+		Volatility: volatilities[f.Volatility], FnN: expr.CallRoutine}
 	switch {
 	case f.Aggregate != nil: // userAggregate adds the rest
 		fn.Kind, fn.FnN, fn.NotStrict, fn.OrderedSet = expr.AggregateFunction, nil, true, f.Aggregate.Kind != 0
@@ -318,7 +318,7 @@ func (b *binder) internalFunction(fn *expr.Function, f *catalog.Function) error 
 // the body if this gives the same result.
 func (b *binder) userCall(e *ast.FuncCall, c *expr.Call) (expr.Expr, error) {
 	if c.Fn.Extension != "" {
-		return c, b.useExtension(e, c.Fn.Extension)
+		return c, b.useExtension(e, c)
 	}
 	f, ok := c.Fn.Routine.(*catalog.Function)
 	if !ok {

@@ -82,6 +82,9 @@ func (x *statement) createAggregate(stmt *ast.CreateAggregate) error {
 		a.SortOperator = catalog.ID(op.OID)
 	}
 	f.SetAggregate(a)
+	if err := x.lockDependencies(f); err != nil {
+		return err
+	}
 	return x.putFunction(f, stmt.OrReplace)
 }
 
@@ -363,14 +366,14 @@ func (x *statement) aggregatePart(fn *expr.Function, args []*types.T) (catalog.I
 		names = append(names, t.Plain())
 	}
 	signature := fn.Name + "(" + strings.Join(names, ", ") + ")"
-	f, users := fn.Routine.(*catalog.Function)
+	f, users := x.coll.Object(x.ctx, catalog.ID(fn.OID)).(*catalog.Function)
 	switch {
 	case fn.Kind == expr.SetFunction:
 		return 0, sqlstate.New(sqlstate.DatatypeMismatch, "function %s returns a set", signature)
 	case fn.Kind != expr.ScalarFunction || users && f.Procedure:
 		return 0, sqlstate.New(sqlstate.UndefinedFunction, "function %s does not exist", signature)
 	case fn.OID == 0:
-		return 0, sqlstate.Unsupported("an aggregate with function %s of extension %s", fn.Name, fn.Extension)
+		return 0, sqlstate.Unsupported("an aggregate with function %s", signature)
 	}
 	for i, t := range fn.Args {
 		if len(args) == len(fn.Args) && !slices.ContainsFunc(args, (*types.T).IsPolymorphic) {

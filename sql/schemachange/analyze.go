@@ -1,6 +1,8 @@
 package schemachange
 
 import (
+	"cmp"
+
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -46,7 +48,7 @@ func (x *statement) namedIn(deps []catalog.Dependency, stored string) []catalog.
 		if !ok || k.Object == 0 {
 			return
 		}
-		d := x.coll.ByID(catalog.ID(k.Object))
+		d := x.coll.Object(x.ctx, catalog.ID(k.Object))
 		switch types.OID(k.Type) {
 		case types.OIDRegclass:
 			_, ok = d.(catalog.Relation)
@@ -65,7 +67,13 @@ func (x *statement) namedIn(deps []catalog.Dependency, stored string) []catalog.
 		default:
 			return
 		}
-		if ok && d != nil {
+		switch e := x.coll.ExtensionOf(x.ctx, catalog.ID(k.Object)); {
+		case ok && e != nil && d == nil: // a type of the extension, or an array of it
+			t := types.ByOID(types.OID(k.Object))
+			deps = dependOn(deps, catalog.ID(cmp.Or(t.Elem, t).OID))
+		case ok && e != nil: // like a call of the function
+			deps = dependOn(deps, e.ID)
+		case ok && d != nil:
 			deps = dependOn(deps, d.Head().ID)
 		}
 	})

@@ -97,10 +97,8 @@ func (x *statement) createCast(stmt *ast.CreateCast) error {
 	if taken != 0 || types.HasCast(from.OID, to.OID) {
 		return sqlstate.New(sqlstate.DuplicateObject, "cast from type %s to type %s already exists", from.Plain(), to.Plain())
 	}
-	for _, dep := range k.Dependencies() {
-		if _, err := x.coll.LockShared(x.ctx, dep.ID); err != nil {
-			return err
-		}
+	if err := x.lockDependencies(k); err != nil {
+		return err
 	}
 	if k.ID, err = x.newID(); err != nil {
 		return err
@@ -182,6 +180,9 @@ func (x *statement) droppedCast(stmt *ast.Drop) (catalog.Descriptor, error) {
 		return nil, unplaced(err)
 	}
 	if k := x.coll.CastBetween(catalog.ID(from.OID), catalog.ID(to.OID)); k != nil {
+		return k, nil
+	}
+	if k := x.coll.Object(x.ctx, catalog.ExtensionObjectID(catalog.KindCast, "", from, to)); k != nil && types.HasCast(from.OID, to.OID) {
 		return k, nil
 	}
 	if from.OID != to.OID && types.HasCast(from.OID, to.OID) {

@@ -18,6 +18,9 @@ import (
 // lacks returns an object that a descriptor, or a part of one, needs and cannot have. It returns 0 if there is none.
 func (c *tableCopy) lacks(part any) catalog.ID {
 	for _, id := range catalog.References(part) {
+		if e := c.extensionWith(id); e != nil {
+			id = e.ID
+		}
 		if !c.provide(id) {
 			return id
 		}
@@ -25,18 +28,31 @@ func (c *tableCopy) lacks(part any) catalog.ID {
 	return 0
 }
 
-// lacksType is like lacks for the type of a column. The types of extensions are built in, but need their extension.
-func (c *tableCopy) lacksType(t *types.T) catalog.ID {
-	if !t.ContainsFunc(func(t *types.T) bool { return types.OfExtension(t) != "" }) {
-		return c.lacks(&t)
-	}
-	for d := range c.catalog.All {
-		e, ok := d.(*catalog.Extension)
-		if ok && e.Database == c.root.Database && t.ContainsFunc(func(t *types.T) bool { return types.OfExtension(t) == e.Name }) && !c.provide(e.ID) {
-			return e.ID
+// lacksType is like lacks for the type of a column.
+func (c *tableCopy) lacksType(t *types.T) (missing catalog.ID) {
+	t.ContainsFunc(func(t *types.T) bool {
+		if e := c.extensionWith(catalog.ID(t.OID)); e != nil && !c.provide(e.ID) {
+			missing = e.ID
 		}
+		return missing != 0
+	})
+	if missing != 0 {
+		return missing
 	}
 	return c.lacks(&t)
+}
+
+// extensionWith returns the extension of the origin that has the type or object with an ID, or nil. These are built in, but need
+// their extension.
+func (c *tableCopy) extensionWith(id catalog.ID) *catalog.Extension {
+	if name := catalog.ExtensionWith(id); name != "" {
+		for d := range c.catalog.All {
+			if e, ok := d.(*catalog.Extension); ok && e.Database == c.root.Database && e.Name == name {
+				return e
+			}
+		}
+	}
+	return nil
 }
 
 // object returns the object of the origin that has an ID or contains a part with it, or nil.

@@ -49,15 +49,20 @@ func (d *dropper) dependents(of part) {
 		for _, t := range types.DefinedBy(e.Name) {
 			d.dependentsOn(catalog.ID(t.OID), of)
 		}
+		for _, used := range d.x.usedObjects(e) {
+			d.dependentsOn(used.ID, of)
+		}
 	}
 }
 
 // dependentsOn visits everything that depends on the object of a part. id is the ID of this object. If the object is an
-// extension, id can also be the OID of a type that belongs to it.
+// extension, id can also be that of one of its types or objects.
 func (d *dropper) dependentsOn(id catalog.ID, of part) {
 	on, database := d.x.describe(of.obj), catalog.ID(0)
-	if id != of.obj.Head().ID {
-		on, database = "type "+types.ByOID(types.OID(id)).Name, of.obj.Head().Database
+	if e, ok := of.obj.(*catalog.Extension); ok && catalog.IsExtensionObject(id) {
+		on, database = d.x.describe(e.Object(id)), e.Database
+	} else if id != of.obj.Head().ID {
+		on, database = "type "+d.x.extensionTypeName(of.obj, id), of.obj.Head().Database
 	}
 	own := ownTypes(of.obj, id)
 	var found []part

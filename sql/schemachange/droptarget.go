@@ -21,6 +21,9 @@ func (x *statement) dropTarget(stmt *ast.Drop, n ast.ObjectName) (catalog.Descri
 	if u, ok := errors.AsType[*catalog.Unreadable](err); ok && u.Name == n.Name && (u.Kind == 0 || u.Kind == descriptorKind(stmt.Kind)) {
 		return u, nil
 	}
+	if err == nil && d != nil && catalog.IsExtensionObject(d.Head().ID) {
+		return nil, x.errPartOfExtension(d)
+	}
 	return d, err
 }
 
@@ -128,6 +131,9 @@ func (x *statement) findTarget(stmt *ast.Drop, n ast.ObjectName) (catalog.Descri
 		return x.droppedOperator(stmt, n)
 	case ast.ObjectOperatorClass, ast.ObjectOperatorFamily:
 		if g, err := x.coll.LookupOperatorGroup(x.ctx, descriptorKind(stmt.Kind), n.Schema, n.Name, stmt.Using); g != nil || err != nil {
+			return g, err
+		}
+		if g, err := x.coll.ExtensionOperatorGroup(x.ctx, descriptorKind(stmt.Kind), n.Schema, n.Name, stmt.Using); g != nil || err != nil {
 			return g, err
 		}
 	case ast.ObjectCast:

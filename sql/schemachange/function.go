@@ -474,7 +474,7 @@ var kindInWords = map[string]string{"function": "a function", "procedure": "a pr
 // signature returns the name of a function with its input types: "f(integer,text)".
 func (x *statement) signature(f *catalog.Function) string {
 	var b strings.Builder
-	if found, err := x.coll.Functions(x.ctx, "", f.Name); err == nil && !slices.ContainsFunc(found, func(v *catalog.Function) bool { return v.ID == f.ID }) {
+	if found, err := x.coll.AllFunctions(x.ctx, "", f.Name); err == nil && !slices.ContainsFunc(found, func(v *catalog.Function) bool { return v.ID == f.ID }) {
 		b.WriteString(types.QuoteIdent(x.coll.SchemaName(f.Schema)) + ".")
 	}
 	b.WriteString(types.QuoteIdent(f.Name) + "(")
@@ -491,7 +491,7 @@ func (x *statement) signature(f *catalog.Function) string {
 
 // function returns the function or procedure with a name and, if args are given, these parameter types.
 func (x *statement) function(kind ast.ObjectKind, n ast.ObjectName, args ast.FuncArgs) (*catalog.Function, error) {
-	found, err := x.coll.Functions(x.ctx, n.Schema, n.Name)
+	found, err := x.coll.AllFunctions(x.ctx, n.Schema, n.Name)
 	if err == nil && len(found) == 0 && n.Schema != "" {
 		_, err = x.coll.Schema(x.ctx, n.Schema)
 	}
@@ -636,6 +636,12 @@ func (x *statement) changeFunction(kind ast.ObjectKind, n ast.ObjectName, args a
 	found, err := x.function(kind, n, args)
 	if err != nil {
 		return err
+	}
+	if catalog.IsExtensionObject(found.ID) {
+		if err := x.requireOwner(found); err != nil {
+			return err
+		}
+		return x.alterExtensionFunction(found.ID, change)
 	}
 	d, err := x.mutable(found.ID)
 	if err != nil {

@@ -45,6 +45,12 @@ func (x *statement) grant(stmt *ast.Grant) error {
 		return err
 	}
 	for _, id := range targets {
+		if catalog.IsExtensionObject(id) {
+			if err := x.alterExtensionFunction(id, func(f *catalog.Function) error { return x.grantOn(f, stmt, change) }); err != nil {
+				return err
+			}
+			continue
+		}
 		d, err := x.lock(id)
 		if err != nil {
 			return err
@@ -135,6 +141,9 @@ func (x *statement) grantTargets(stmt *ast.Grant) ([]catalog.ID, error) {
 		}
 		for d := range x.coll.All {
 			kind, _ := grantKind(stmt.On.Kind)
+			if e, ok := d.(*catalog.Extension); ok && e.Schema == sc.ID {
+				targets = append(targets, x.grantedFunctions(e, stmt.On.Kind)...)
+			}
 			if f, ok := d.(*catalog.Function); ok && stmt.On.Kind != ast.ObjectRoutine && f.Procedure != (stmt.On.Kind == ast.ObjectProcedure) {
 				continue
 			}

@@ -88,10 +88,8 @@ func (x *statement) claimGroup(g *catalog.OperatorGroup) error {
 
 // putGroup writes a group. Others cannot drop the objects that it uses until the transaction ends.
 func (x *statement) putGroup(g *catalog.OperatorGroup) error {
-	for _, dep := range g.Dependencies() {
-		if _, err := x.coll.LockShared(x.ctx, dep.ID); err != nil {
-			return err
-		}
+	if err := x.lockDependencies(g); err != nil {
+		return err
 	}
 	return x.coll.Put(x.ctx, g)
 }
@@ -103,6 +101,9 @@ func (x *statement) familyOfClass(class *catalog.OperatorGroup, name ast.ObjectN
 		family, err := x.operatorGroup(ast.ObjectOperatorFamily, name, class.Method)
 		if err != nil {
 			return 0, err
+		}
+		if e := x.coll.ExtensionOf(x.ctx, family.ID); e != nil {
+			return 0, x.errUnchangeable(e, family)
 		}
 		return family.ID, nil
 	}
@@ -306,6 +307,9 @@ func (x *statement) memberFunction(g *catalog.OperatorGroup, m *catalog.Member, 
 func (x *statement) operatorGroup(kind ast.ObjectKind, n ast.ObjectName, method string) (*catalog.OperatorGroup, error) {
 	what := descriptorKind(kind)
 	g, err := x.coll.LookupOperatorGroup(x.ctx, what, n.Schema, n.Name, method)
+	if g == nil && err == nil {
+		g, err = x.coll.ExtensionOperatorGroup(x.ctx, what, n.Schema, n.Name, method)
+	}
 	switch err = cmp.Or(checkGroupMethod(method), err); {
 	case g != nil || err != nil:
 		return g, err

@@ -97,10 +97,8 @@ func (x *statement) createOperator(stmt *ast.CreateOperator) error {
 			return badOperator("operator cannot be its own negator or sort operator")
 		}
 	}
-	for _, dep := range o.Dependencies() {
-		if _, err := x.coll.LockShared(x.ctx, dep.ID); err != nil {
-			return err
-		}
+	if err := x.lockDependencies(o); err != nil {
+		return err
 	}
 	if err := x.coll.Put(x.ctx, o); err != nil {
 		return err
@@ -136,7 +134,7 @@ func (x *statement) operatorFunction(o *catalog.Operator, name ast.ObjectName) e
 	if id < catalog.FirstUserID && x.s.PlanContext().Registry.FunctionByOID(types.OID(id)) == nil {
 		return sqlstate.Unsupported("function %s", nameText(name))
 	}
-	if f, ok := x.coll.ByID(id).(*catalog.Function); ok {
+	if f, ok := x.coll.Object(x.ctx, id).(*catalog.Function); ok {
 		switch {
 		case f.Procedure || f.Aggregate != nil:
 			return badOperator("%s is not a function", x.signature(f))
@@ -161,7 +159,7 @@ func (x *statement) functionWith(name ast.ObjectName, args []types.OID) (id cata
 			return catalog.ID(id), result, nil
 		}
 	}
-	found, err := x.coll.Functions(x.ctx, name.Schema, name.Name)
+	found, err := x.coll.AllFunctions(x.ctx, name.Schema, name.Name)
 	if err == nil && len(found) == 0 && name.Schema != "" {
 		_, err = x.coll.Schema(x.ctx, name.Schema)
 	}
@@ -339,7 +337,7 @@ func (x *statement) operatorWith(n ast.ObjectName, left, right catalog.ID) (*cat
 			return nil, catalog.ID(id), nil
 		}
 	}
-	found, err := x.coll.Operators(x.ctx, n.Schema, n.Name)
+	found, err := x.coll.AllOperators(x.ctx, n.Schema, n.Name)
 	if err == nil && len(found) == 0 && n.Schema != "" {
 		_, err = x.coll.Schema(x.ctx, n.Schema)
 	}
@@ -503,7 +501,7 @@ func (x *statement) operatorSignature(o *catalog.Operator) string {
 		return "NONE"
 	}
 	s := o.Name + "(" + name(o.Left) + "," + name(o.Right) + ")"
-	if found, err := x.coll.Operators(x.ctx, "", o.Name); err == nil && !slices.ContainsFunc(found, func(v *catalog.Operator) bool { return v.ID == o.ID }) {
+	if found, err := x.coll.AllOperators(x.ctx, "", o.Name); err == nil && !slices.ContainsFunc(found, func(v *catalog.Operator) bool { return v.ID == o.ID }) {
 		return types.QuoteIdent(x.coll.SchemaName(o.Schema)) + "." + s
 	}
 	return s

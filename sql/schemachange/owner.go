@@ -27,6 +27,9 @@ func (x *statement) setOwner(id catalog.ID, owner string) error {
 	if err != nil {
 		return err
 	}
+	if d := x.coll.Object(x.ctx, id); catalog.IsExtensionObject(id) && d != nil && d.Head().Owner == role.ID {
+		return nil // the owner stays the same
+	}
 	d, err := x.lock(id)
 	if err != nil {
 		return err
@@ -113,9 +116,12 @@ func (x *statement) mutable(id catalog.ID) (catalog.Descriptor, error) {
 // lock is like mutable, but without the schema lock. It is sufficient for changes that do not affect running transactions, such
 // as comments and privileges.
 func (x *statement) lock(id catalog.ID) (catalog.Descriptor, error) {
+	if e := x.coll.ExtensionOf(x.ctx, id); e != nil && catalog.IsExtensionObject(id) {
+		return nil, x.errUnchangeable(e, e.Object(id))
+	}
 	d, err := x.coll.Mutable(x.ctx, id)
 	if err == nil && d == nil {
-		return nil, sqlstate.New(sqlstate.UndefinedObject, "object with OID %d does not exist", id)
+		return nil, errNoObject(id)
 	}
 	return d, err
 }

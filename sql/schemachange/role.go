@@ -369,6 +369,10 @@ func (x *statement) dependentOnRole(role catalog.ID) (details []string, err erro
 				continue
 			}
 			of = append(of, g.Column)
+			if e, ok := d.(*catalog.Extension); ok && g.Column > 0 {
+				note(d, "privileges for "+x.describe(e.Object(e.Altered[g.Column-1].Function)))
+				continue
+			}
 			column := ""
 			if rel, ok := d.(catalog.Relation); ok && g.Column < 0 {
 				column = "column " + catalog.SystemColumns[-g.Column-1].Name + " of "

@@ -1,14 +1,16 @@
 package sysfunc
 
 import (
+	"context"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 // comment returns the comment on an object, or on a part of an object.
-func comment(coll *catalog.Collection, id catalog.ID) types.Datum {
+func comment(ctx context.Context, coll *catalog.Collection, id catalog.ID) types.Datum {
 	text := ""
-	if d := coll.ByID(id); d != nil {
+	if d := coll.Object(ctx, id); d != nil {
 		text = d.Head().Comment
 	} else if t, ok := coll.Owner(id).(*catalog.Type); ok && t.Domain != nil {
 		for _, k := range t.Domain.Checks {

@@ -206,7 +206,7 @@ func (c *call) sizeOf() (types.Datum, error) { return c.size(c.ec, c.coll, c.nam
 
 // functionText implements pg_get_functiondef and similar functions.
 func (c *call) functionText() (types.Datum, error) {
-	if u, ok := c.coll.ByID(c.id(0)).(*catalog.Function); ok {
+	if u, ok := c.coll.Object(c.ec.Ctx, c.id(0)).(*catalog.Function); ok {
 		if u.Aggregate != nil && c.name == "pg_get_functiondef" {
 			return null, sqlstate.New(sqlstate.WrongObjectType, "%q is an aggregate function", u.Name)
 		}
@@ -232,7 +232,7 @@ func (c *call) description() (types.Datum, error) {
 		}
 		return textDatum(o.Comment), nil
 	}
-	return comment(c.coll, c.id(0)), nil
+	return comment(c.ec.Ctx, c.coll, c.id(0)), nil
 }
 
 func (c *call) columnDescription() (types.Datum, error) {

@@ -201,6 +201,9 @@ func (n Names) lookupOperator(text string, name catalog.Name, args []types.OID) 
 	}
 	if name.Schema == "" || name.Schema == catalog.PgCatalogName {
 		for _, o := range n.host.Registry().Operators(name.Name) {
+			if types.OfExtension(o.Right) != "" {
+				continue // the catalog has the comparisons of extensions
+			}
 			left := types.OID(0)
 			if o.Left != nil {
 				left = o.Left.OID
@@ -208,14 +211,12 @@ func (n Names) lookupOperator(text string, name catalog.Name, args []types.OID) 
 			add(o.OID, left, o.Right.OID)
 		}
 	}
-	if name.Schema != catalog.PgCatalogName {
-		users, err := n.host.Catalog().Operators(n.host.Context(), name.Schema, name.Name)
-		if err != nil {
-			return 0, err
-		}
-		for _, o := range users {
-			add(types.OID(o.ID), types.OID(o.Left), types.OID(o.Right))
-		}
+	others, err := n.host.Catalog().AllOperators(n.host.Context(), name.Schema, name.Name)
+	if err != nil {
+		return 0, err
+	}
+	for _, o := range others {
+		add(types.OID(o.ID), types.OID(o.Left), types.OID(o.Right))
 	}
 	switch {
 	case len(found) == 0:
@@ -309,10 +310,10 @@ func (n Names) RegName(t *types.T, oid types.OID) (string, bool) {
 			return text, true
 		}
 	case types.OIDRegproc, types.OIDRegprocedure:
-		if f, ok := coll.ByID(catalog.ID(oid)).(*catalog.Function); ok {
+		if f, ok := coll.Object(n.host.Context(), catalog.ID(oid)).(*catalog.Function); ok {
 			return n.routineName(t, f), true
 		}
-		if f := n.host.Registry().FunctionByOID(oid); f != nil {
+		if f := n.host.Registry().FunctionByOID(oid); f != nil && f.Extension == "" {
 			if t.OID == types.OIDRegproc {
 				return f.Name, true
 			}
@@ -341,7 +342,7 @@ func (n Names) operatorName(t *types.T, oid types.OID) (text string) {
 	if oid == 0 {
 		return ""
 	}
-	if o := n.host.Catalog().OperatorByID(catalog.ID(oid)); o != nil {
+	if o, ok := n.host.Catalog().Object(n.host.Context(), catalog.ID(oid)).(*catalog.Operator); ok {
 		text = o.Name
 		if !operatorVisible(n.host, n.host.Catalog(), o) {
 			text = ast.QuoteIdent(n.host.Catalog().SchemaName(o.Schema)) + "." + text
@@ -428,19 +429,20 @@ func (n Names) relationName(coll *catalog.Collection, id catalog.ID) (string, bo
 // LookupType implements types.Names.
 func (n Names) LookupType(oid types.OID) *types.T { return n.host.Catalog().TypeByOID(oid) }
 
-// lookUpRoutine returns a user-defined function for regproc and regprocedure. It returns 0 if there is none.
+// lookUpRoutine returns a function that is not built in, for regproc and regprocedure. It returns 0 if there is none.
 func (n Names) lookUpRoutine(t *types.T, text string) (types.OID, bool, error) {
 	head, rest, hasArgs := strings.Cut(text, "(")
 	name, err := nameOfText(head)
 	if err != nil {
 		return 0, false, err
 	}
-	found, err := n.host.Catalog().Functions(n.host.Context(), name.Schema, name.Name)
+	found, err := n.host.Catalog().AllFunctions(n.host.Context(), name.Schema, name.Name)
 	if err != nil || len(found) == 0 {
 		return 0, false, err
 	}
 	if !hasArgs {
-		return types.OID(found[0].ID), len(found) > 1, nil
+		builtin := name.Schema == "" && catalog.IsExtensionObject(found[0].ID) && len(system.FunctionsNamed(name.Name)) > 0
+		return types.OID(found[0].ID), len(found) > 1 || builtin, nil
 	}
 	var want []types.OID
 	if rest = strings.TrimSuffix(strings.TrimSpace(rest), ")"); strings.TrimSpace(rest) != "" {
@@ -472,7 +474,7 @@ func (n Names) lookUpRoutine(t *types.T, text string) (types.OID, bool, error) {
 // routineName returns the name of a user-defined function for regproc. For regprocedure, it includes the argument types.
 func (n Names) routineName(t *types.T, f *catalog.Function) string {
 	name := ast.QuoteIdent(f.Name)
-	found, err := n.host.Catalog().Functions(n.host.Context(), "", f.Name)
+	found, err := n.host.Catalog().AllFunctions(n.host.Context(), "", f.Name)
 	visible := false
 	for _, o := range found {
 		visible = visible || o.ID == f.ID

@@ -155,7 +155,7 @@ func (f Functions) privilegeObject(ec *expr.EvalContext, coll *catalog.Collectio
 	if err != nil {
 		return nil, false, err
 	}
-	if d = coll.ByID(catalog.ID(id)); d == nil || !privilegeKind(kind, d) {
+	if d = coll.Object(ec.Ctx, catalog.ID(id)); d == nil || !privilegeKind(kind, d) {
 		return nil, kind == "type" && coll.TypeByOID(id) != nil, nil // everybody may use row types
 	}
 	if _, isSequence := d.(*catalog.Sequence); kind == "sequence" && d != nil && !isSequence {
@@ -176,7 +176,7 @@ func privilegeKind(kind string, d catalog.Descriptor) bool {
 		return kind == "type"
 	case catalog.KindFunction:
 		return kind == "function"
-	case catalog.KindRole, catalog.KindLanguage:
+	case catalog.KindRole, catalog.KindLanguage, catalog.KindOperator, catalog.KindCast, catalog.KindOperatorClass, catalog.KindOperatorFamily:
 		return false
 	}
 	return kind == "table" || kind == "column" || kind == "sequence" // d is a relation

@@ -12,7 +12,7 @@ import (
 // function checks.
 func (f Functions) visible(ec *expr.EvalContext, coll *catalog.Collection, name string, args []types.Datum) (types.Datum, error) {
 	id := catalog.ID(args[0].OID())
-	d, owner := coll.ByID(id), coll.Owner(id)
+	d, owner := coll.Object(ec.Ctx, id), coll.Owner(id)
 	switch name {
 	case "pg_table_is_visible":
 		if _, ok := f.names().RegName(types.Regclass, types.OID(id)); !ok {
@@ -44,7 +44,7 @@ func (f Functions) visible(ec *expr.EvalContext, coll *catalog.Collection, name 
 		return types.NewBool(ok), err
 	case "pg_function_is_visible":
 		if u, ok := d.(*catalog.Function); ok {
-			found, err := coll.Functions(ec.Ctx, "", u.Name)
+			found, err := coll.AllFunctions(ec.Ctx, "", u.Name)
 			return types.NewBool(slices.ContainsFunc(found, func(o *catalog.Function) bool { return o.ID == id })), err
 		}
 	case "pg_opclass_is_visible", "pg_opfamily_is_visible":
@@ -81,9 +81,9 @@ func operatorVisible(host Host, coll *catalog.Collection, o *catalog.Operator) b
 	if o.Left != 0 {
 		left = coll.TypeByOID(types.OID(o.Left))
 	}
-	if right := coll.TypeByOID(types.OID(o.Right)); right == nil || host.Registry().HasOperator(o.Name, left, right) {
+	if right := coll.TypeByOID(types.OID(o.Right)); right == nil || !catalog.IsExtensionObject(o.ID) && host.Registry().HasOperator(o.Name, left, right) {
 		return false
 	}
-	found, err := coll.Operators(host.Context(), "", o.Name)
-	return err == nil && slices.Contains(found, o)
+	found, err := coll.AllOperators(host.Context(), "", o.Name)
+	return err == nil && slices.ContainsFunc(found, func(p *catalog.Operator) bool { return p.ID == o.ID })
 }

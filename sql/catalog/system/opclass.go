@@ -104,11 +104,14 @@ func findOpClass(method string, is func(*OpClass) bool) *OpClass {
 
 // opClassOf returns the OID of the operator class of an index column. name is empty for the default of its type.
 func opClassOf(x *catalog.Index, name string, t *types.T) catalog.ID {
+	if id := extensionClassOf(x.Method, name, t); id != 0 {
+		return id
+	}
 	class := OpClassNamed(x.Method, name)
 	if name == "" {
 		class = DefaultOpClass(x.Method, t)
 	}
-	if class == nil { // a class of an extension
+	if class == nil {
 		return 0
 	}
 	return class.OID
@@ -142,7 +145,7 @@ func groupRow(r *reader, prefix string, g *catalog.OperatorGroup) {
 }
 
 func userOpClasses(r *reader) error {
-	return each(r, func(g *catalog.OperatorGroup) error {
+	return eachWithExtensions(r, func(g *catalog.OperatorGroup) error {
 		if g.Family == 0 {
 			return nil
 		}
@@ -156,7 +159,7 @@ func userOpClasses(r *reader) error {
 }
 
 func userOpFamilies(r *reader) error {
-	return each(r, func(g *catalog.OperatorGroup) error {
+	return eachWithExtensions(r, func(g *catalog.OperatorGroup) error {
 		if g.Family != 0 {
 			return nil
 		}

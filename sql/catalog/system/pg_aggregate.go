@@ -15,7 +15,7 @@ func pgAggregate(r *reader) error {
 	if err := builtinAggregates(r); err != nil {
 		return err
 	}
-	return each(r, func(f *catalog.Function) error {
+	return eachWithExtensions(r, func(f *catalog.Function) error {
 		a := f.Aggregate
 		if a == nil {
 			return nil

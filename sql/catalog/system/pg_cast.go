@@ -11,7 +11,7 @@ func pgCast(r *reader) error {
 	if err := builtinCasts(r); err != nil {
 		return err
 	}
-	return each(r, func(k *catalog.Cast) error {
+	return eachWithExtensions(r, func(k *catalog.Cast) error {
 		r.set("oid", oid(k.ID))
 		r.set("castsource", oid(k.Source))
 		r.set("casttarget", oid(k.Target))

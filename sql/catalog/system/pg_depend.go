@@ -28,6 +28,9 @@ func pgDepend(r *reader) error {
 		for _, t := range types.DefinedBy(e.Name) { // so that dumps omit the type
 			w.emit(classPgType, catalog.ID(t.OID), classPgExtension, e.ID, 0, dependExtension)
 		}
+		for _, d := range catalog.ObjectsOf[catalog.Descriptor](e, "") {
+			w.emit(classOf(d), d.Head().ID, classPgExtension, e.ID, 0, dependExtension)
+		}
 		return r.extensions(func(other *catalog.Extension) error {
 			if e.Requires(other) {
 				w.emit(classPgExtension, e.ID, classPgExtension, other.ID, 0, dependNormal)

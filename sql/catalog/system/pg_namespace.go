@@ -229,6 +229,9 @@ func pgDescription(r *reader) error {
 			err = emit(h.ID, classPgProc, 0, h.Comment)
 		case *catalog.Extension:
 			err = emit(h.ID, classPgExtension, 0, h.Comment)
+			for i := 0; i < len(d.Altered) && err == nil; i++ {
+				err = emit(d.Altered[i].Function, classPgProc, 0, d.Altered[i].Comment)
+			}
 		case *catalog.Collation:
 			err = emit(h.ID, classPgCollation, 0, h.Comment)
 		case *catalog.TextSearchConfig:
@@ -265,7 +268,7 @@ func pgDescription(r *reader) error {
 					return err
 				}
 			}
-			d := r.cat.ByID(id)
+			d := r.cat.Object(r.ctx, id)
 			if d == nil {
 				d = r.cat.Owner(id)
 			}

@@ -52,7 +52,7 @@ func pgOperator(r *reader) error {
 	if err := builtinOperators(r); err != nil {
 		return err
 	}
-	return each(r, func(o *catalog.Operator) error {
+	return eachWithExtensions(r, func(o *catalog.Operator) error {
 		r.set("oid", oid(o.ID))
 		r.set("oprname", text(o.Name))
 		r.set("oprnamespace", oid(o.Schema))

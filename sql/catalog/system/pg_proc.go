@@ -11,7 +11,7 @@ import (
 
 var builtinProcs = fromStatic(nil)
 
-// pgProc returns the built-in and user-defined functions.
+// pgProc returns the built-in and user-defined functions, and those of extensions.
 func pgProc(r *reader) error {
 	ids, byID := r.wantsIDs("oid")
 	if !byID || len(ids) == 0 || ids[0] < catalog.FirstUserID {
@@ -19,13 +19,21 @@ func pgProc(r *reader) error {
 			return err
 		}
 	}
-	return each(r, func(f *catalog.Function) error {
-		if byID && !contains(ids, f.ID) {
-			return nil
-		}
+	emit := func(f *catalog.Function) error {
 		procRow(r, f)
 		return r.emit()
-	})
+	}
+	if !byID {
+		return eachWithExtensions(r, emit)
+	}
+	for _, id := range ids {
+		if f, ok := r.cat.Object(r.ctx, id).(*catalog.Function); ok && r.here(f) {
+			if err := emit(f); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func procRow(r *reader, f *catalog.Function) {
@@ -112,7 +120,7 @@ func routineNames(r *reader, f *catalog.Function) {
 }
 
 func isRoutines(r *reader) error {
-	return each(r, func(f *catalog.Function) error {
+	return eachWithExtensions(r, func(f *catalog.Function) error {
 		if f.Aggregate != nil {
 			return nil
 		}
@@ -137,6 +145,11 @@ func isRoutines(r *reader) error {
 			r.set("routine_definition", text(f.Body))
 		}
 		r.set("external_language", text("SQL"))
+		if f.Language == catalog.LanguageC {
+			r.set("routine_body", text("EXTERNAL"))
+			r.set("external_name", text(f.Body))
+			r.set("external_language", text("C"))
+		}
 		r.set("parameter_style", text("GENERAL"))
 		r.set("is_deterministic", yesNo(f.Volatility == 'i'))
 		r.set("sql_data_access", text("MODIFIES"))
@@ -173,7 +186,7 @@ func setResultType(r *reader, t *types.T) {
 }
 
 func isParameters(r *reader) error {
-	return each(r, func(f *catalog.Function) error {
+	return eachWithExtensions(r, func(f *catalog.Function) error {
 		f, err := r.cat.ResolveFunction(f)
 		if err != nil {
 			return err

@@ -57,7 +57,7 @@ func classOf(d catalog.Descriptor) catalog.ID {
 
 // classOfID is like classOf, but also knows the types that have no descriptor, such as row types and array types.
 func (r *reader) classOfID(id catalog.ID) catalog.ID {
-	d := r.cat.ByID(id)
+	d := r.cat.Object(r.ctx, id)
 	if d == nil && r.cat.TypeByOID(types.OID(id)) != nil {
 		return classPgType
 	}
@@ -112,7 +112,19 @@ func pgShdepend(r *reader) error {
 		if l, ok := d.(*catalog.LanguageGrants); ok {
 			obj = l.OID()
 		}
-		if err = owned(h.Database, classOf(d), obj, h.OwnerID(), h.Grants); err != nil {
+		grants := h.Grants
+		if e, ok := d.(*catalog.Extension); ok {
+			grants = nil // they belong to its functions
+			for _, a := range e.Altered {
+				if f := e.AlteredFunction(a.Function); f != nil && err == nil {
+					err = owned(h.Database, classPgProc, f.ID, f.Owner, f.Grants)
+				}
+			}
+		}
+		if err == nil {
+			err = owned(h.Database, classOf(d), obj, h.OwnerID(), grants)
+		}
+		if err != nil {
 			return false
 		}
 		for _, g := range catalog.DefaultsOf(d) {

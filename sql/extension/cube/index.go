@@ -19,7 +19,7 @@ import (
 // each dimension, and intersects them. It is exact for points. Keys have no upper bound, so && and @> also find all extended
 // cubes that end before the argument.
 var gistOps = &inverted.Class{Name: "gist_cube_ops", Method: catalog.MethodGiST, Default: true, Operators: []string{"=", "&&", "@>", "<@"},
-	Takes: func(t *types.T) bool { return t.OID == Type.OID }, Keys: keys, Search: search}
+	Type: Type, Takes: func(t *types.T) bool { return t.OID == Type.OID }, Keys: keys, Search: search}
 
 // indexedDimensions is enough for places on the earth. Each dimension costs an entry for each row, and a scan for each search.
 const indexedDimensions = 3

@@ -13,7 +13,7 @@ import (
 //	NULL value   key 0
 //	other value  key 0 1 value
 var ginOps = &inverted.Class{
-	Name: "gin_hstore_ops", Method: catalog.MethodGIN, Default: true,
+	Name: "gin_hstore_ops", Method: catalog.MethodGIN, Type: hstore, Default: true,
 	Operators: []string{"@>", "?", "?|", "?&"},
 	Takes:     func(t *types.T) bool { return t.Same(hstore) },
 	Keys:      indexKeys,

@@ -93,6 +93,7 @@ func class(name, method string, isDefault bool, options ...inverted.Option) *inv
 		Default:   isDefault,
 		Operators: append([]string{"@@"}, arrays.Operators...),
 		Options:   options,
+		Type:      types.ArrayOf(types.Int4),
 		Takes:     func(t *types.T) bool { return t.OID == types.ArrayOf(types.Int4).OID },
 		Keys:      arrays.Keys,
 		Search: func(c inverted.Condition) inverted.Search {

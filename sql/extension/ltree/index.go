@@ -28,6 +28,7 @@ var pathOps = &inverted.Class{
 	Default:   true,
 	Operators: []string{"=", "<", "<=", ">", ">=", "@>", "<@", "~", "?", "@"},
 	Options:   []inverted.Option{{Name: "siglen", Min: 4, Max: inverted.SignatureLength.Max, MultipleOf: 4}},
+	Type:      pathType,
 	Takes:     func(t *types.T) bool { return t.OID == pathType.OID },
 	Keys: func(set *inverted.KeySet, _ *types.T, d types.Datum) error {
 		return set.Add(pathOf(d).appendKeys(nil)...)
@@ -41,6 +42,7 @@ var pathArrayOps = &inverted.Class{
 	Default:   true,
 	Operators: []string{"@>", "<@", "~", "?", "@"},
 	Options:   []inverted.Option{inverted.SignatureLength},
+	Type:      types.ArrayOf(pathType),
 	Takes:     func(t *types.T) bool { return t.Elem != nil && t.Elem.OID == pathType.OID },
 	Keys: func(set *inverted.KeySet, _ *types.T, d types.Datum) error {
 		return set.Add(arrayKeys(d.Array().Elems)...)

@@ -49,13 +49,17 @@ func functions() []*expr.Function {
 		return a, err
 	})
 	showLimit.Volatility, setLimit.Volatility = expr.Stable, expr.Volatile
-	return []*expr.Function{
+	all := []*expr.Function{
 		similarity("similarity", trigram.Similarity),
 		similarity("word_similarity", wordSimilarity),
 		similarity("strict_word_similarity", strictWordSimilarity),
 		expr.Func1("show_trgm", types.TextArray, types.Text, showTrigrams),
 		showLimit, setLimit,
 	}
+	for _, o := range operators() {
+		all = append(all, o.Fn)
+	}
+	return all
 }
 
 // showTrigrams returns the trigrams of a text. A trigram is shown as a number if it contains characters other than printable

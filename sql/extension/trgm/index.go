@@ -14,7 +14,7 @@ import (
 // trigram do not match it.
 func class(method, name string, options ...inverted.Option) *inverted.Class {
 	return &inverted.Class{
-		Name: name, Method: method, Options: options,
+		Name: name, Method: method, Type: types.Text, Options: options,
 		Operators: []string{"~~", "~~*", "=", "%", "%>", "%>>"},
 		Takes:     func(t *types.T) bool { return t.OID == types.OIDText || t.OID == types.OIDVarchar },
 		Keys:      textKeys,

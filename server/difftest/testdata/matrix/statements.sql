@@ -326,6 +326,10 @@ create extension if not exists plpgsql;
 alter extension plpgsql set schema open;
 -- @differs the reason is another
 drop extension plpgsql;
+grant execute on function public.normal_rand to mx_other;
+revoke execute on function public.normal_rand from public;
+comment on function public.normal_rand is 'random';
+drop function public.normal_rand;
 create collation open.new from "C";
 create collation vault.new from "C";
 create text search configuration open.new (copy = english);

@@ -1,0 +1,42 @@
+package system
+
+import (
+	"cmp"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/inverted"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/vectorindex"
+)
+
+// eachWithExtensions is like each, but includes the objects of the database's extensions.
+func eachWithExtensions[T catalog.Descriptor](r *reader, f func(T) error) error {
+	err := r.extensions(func(e *catalog.Extension) error {
+		for _, d := range catalog.ObjectsOf[T](e, "") {
+			if err := f(d); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return each(r, f)
+}
+
+// extensionClassOf is like opClassOf for the classes of extensions. It returns 0 if there is none.
+func extensionClassOf(method, name string, t *types.T) catalog.ID {
+	column, defined := &catalog.IndexColumn{OpClass: name, Type: t}, t.DefinedClass(method == catalog.MethodHash)
+	if c := inverted.ClassOf(method, column); c != nil && c.Extension() != "" {
+		name = c.Name
+	} else if c := vectorindex.ClassOf(method, column); c != nil {
+		name = c.Name
+	} else {
+		name = cmp.Or(name, defined)
+	}
+	if id := catalog.ExtensionGroupID(catalog.KindOperatorClass, cmp.Or(method, "btree"), name); catalog.ExtensionWith(id) != "" {
+		return id
+	}
+	return 0
+}
