@@ -181,6 +181,13 @@ func (f *formatter) ddl(s Statement) bool {
 				f.expr(o.Value, lvAny)
 			}
 		}
+	case *UpdateExtension:
+		f.w("ALTER EXTENSION ")
+		f.ident(s.Name)
+		f.w(" UPDATE")
+		if s.Version != nil {
+			f.w(" TO ", QuoteString(*s.Version))
+		}
 	case *CreateCollation:
 		f.w("CREATE COLLATION ")
 		f.wIf(s.IfNotExists, "IF NOT EXISTS ")

@@ -153,6 +153,13 @@ type CreateExtension struct {
 	Options     []Option
 }
 
+// UpdateExtension is ALTER EXTENSION name UPDATE. Version is nil without TO.
+type UpdateExtension struct {
+	Pos
+	Name    string
+	Version *string
+}
+
 // CreateCollation is CREATE COLLATION.
 type CreateCollation struct {
 	Pos

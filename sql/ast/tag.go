@@ -64,6 +64,8 @@ func (*CreateTrigger) Tag() string { return "CREATE TRIGGER" }
 
 func (*CreateCollation) Tag() string { return "CREATE COLLATION" }
 
+func (*UpdateExtension) Tag() string { return "ALTER EXTENSION" }
+
 func (*AlterCollation) Tag() string { return "ALTER COLLATION" }
 
 func (*CreateStatistics) Tag() string { return "CREATE STATISTICS" }

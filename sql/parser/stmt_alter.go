@@ -84,6 +84,9 @@ func (p *parser) alter() ast.Statement {
 	if kind == ast.ObjectCollation && p.accept2(kwRefresh, kwVersion) {
 		return &ast.AlterCollation{Pos: pos, Name: name}
 	}
+	if kind == ast.ObjectExtension && name.Schema == "" && p.accept(kwUpdate) {
+		return p.updateExtension(pos, name.Name)
+	}
 	if s := p.alterTextSearch(pos, kind, name); s != nil {
 		return s
 	}
@@ -101,6 +104,19 @@ func (p *parser) alter() ast.Statement {
 	}
 	p.fail()
 	return nil
+}
+
+// updateExtension parses the rest of ALTER EXTENSION name UPDATE.
+func (p *parser) updateExtension(pos ast.Pos, name string) ast.Statement {
+	s := &ast.UpdateExtension{Pos: pos, Name: name}
+	switch {
+	case !p.accept(kwTo):
+	case p.peek().kind == tString:
+		s.Version = new(p.stringConst())
+	default:
+		s.Version = new(p.colID().Text)
+	}
+	return s
 }
 
 // moveOrOwn parses SET SCHEMA or OWNER TO.

@@ -230,6 +230,8 @@ func (x *statement) execute(stmt ast.Statement) error {
 		return x.alterPublication(stmt)
 	case *ast.CreateExtension:
 		return x.createExtension(stmt)
+	case *ast.UpdateExtension:
+		return x.updateExtension(stmt)
 	}
 	return sqlstate.Unsupported("%s", stmt.Tag())
 }

@@ -214,7 +214,7 @@ func Handles(stmt ast.Statement) bool {
 	case *ast.CreateTable, *ast.CreateTableAs, *ast.CreateIndex, *ast.CreateDatabase, *ast.AlterDatabase,
 		*ast.DropDatabase, *ast.CreateSchema, *ast.CreateSequence, *ast.AlterSequence, *ast.CreateView,
 		*ast.RefreshMaterializedView, *ast.CreateEnum, *ast.AlterEnum, *ast.CreateComposite, *ast.AlterComposite, *ast.CreateRange,
-		*ast.CreateDomain, *ast.AlterDomain, *ast.CreateFunction, *ast.AlterFunction, *ast.CreateAggregate, *ast.CreateExtension, *ast.CreatePolicy, *ast.CreateTrigger, *ast.CreateEventTrigger, *ast.AlterEventTrigger, *ast.CreateRule, *ast.CreateCollation, *ast.AlterCollation, *ast.CreateStatistics,
+		*ast.CreateDomain, *ast.AlterDomain, *ast.CreateFunction, *ast.AlterFunction, *ast.CreateAggregate, *ast.CreateExtension, *ast.UpdateExtension, *ast.CreatePolicy, *ast.CreateTrigger, *ast.CreateEventTrigger, *ast.AlterEventTrigger, *ast.CreateRule, *ast.CreateCollation, *ast.AlterCollation, *ast.CreateStatistics,
 		*ast.CreateTextSearch, *ast.AlterTextSearchDict, *ast.AlterTextSearchConfig, *ast.CreatePublication, *ast.AlterPublication,
 		*ast.CreateOperator, *ast.AlterOperator, *ast.CreateCast, *ast.CreateBaseType, *ast.CreateOperatorGroup, *ast.AlterOperatorGroup,
 		*ast.CreateSubscription, *ast.AlterSubscription,

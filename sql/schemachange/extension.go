@@ -183,6 +183,26 @@ func (x *statement) extensionSchema(stmt *ast.CreateExtension, e *catalog.Extens
 	return sc, err
 }
 
+// updateExtension executes ALTER EXTENSION ... UPDATE. Each extension has only one version, so nothing changes.
+func (x *statement) updateExtension(stmt *ast.UpdateExtension) error {
+	e := catalog.BuiltinExtensions[0]
+	if !catalog.IsBuiltinExtension(stmt.Name) {
+		id, err := x.objectID(ast.ObjectExtension, ast.ObjectName{Pos: ast.NoPos, Name: stmt.Name})
+		if err != nil {
+			return err
+		}
+		e = x.coll.ByID(id).(*catalog.Extension)
+	}
+	if err := x.requireOwner(e); err != nil {
+		return err
+	}
+	if stmt.Version != nil && *stmt.Version != e.Release {
+		return sqlstate.New(sqlstate.InvalidParameterValue, "extension %q has no update path from version %q to version %q", e.Name, e.Release, *stmt.Version)
+	}
+	x.notice(sqlstate.SuccessfulCompletion, "version %q of extension %q is already installed", e.Release, e.Name)
+	return nil
+}
+
 // moveExtension executes ALTER EXTENSION ... SET SCHEMA.
 func (x *statement) moveExtension(stmt *ast.AlterSchema) error {
 	if catalog.IsBuiltinExtension(stmt.Object.Name) {

@@ -414,6 +414,7 @@ insert into people values ('Ann@x'), ('ANN@X') on conflict do nothing;
 select * from people where mail = 'ann@x';
 drop extension citext cascade;
 create extension pg_trgm;
+alter extension pg_trgm update;
 create extension if not exists pgcrypto with schema public;
 select similarity('word', 'words'), 'word' % 'ward', crypt('secret', gen_salt('bf', 4)) is not null;
 create index on t using gin (b gin_trgm_ops);

@@ -324,6 +324,7 @@ create extension earthdistance cascade;
 update pg_index set indisready = true where false;
 create extension if not exists plpgsql;
 alter extension plpgsql set schema open;
+alter extension tablefunc update;
 -- @differs the reason is another
 drop extension plpgsql;
 grant execute on function public.normal_rand to mx_other;
