@@ -246,9 +246,12 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 	return resume, nil
 }
 
-// SharedSnapshot returns the timestamp at which t reads [start, end). The results of these reads are final, and equal to those of
-// any other transaction at this timestamp. ok is false if t may have written in the span, or if the cluster does not have
-// ScanOptions.Changes yet. Each read can move the timestamp, so it describes a read only if it is taken afterwards.
+// SharedSnapshot returns the timestamp of t's reads, and whether other transactions may reuse its reads of [start, end). ok is
+// false if t may have written in the span, or if the cluster does not have ScanOptions.Changes yet. A read can move the timestamp,
+// so call SharedSnapshot after the read.
+//
+// The read prevents new versions below ts. But t itself can still write in the span and commit at ts. So an update of the result
+// needs the changes since ts.Prev().
 func (t *Txn) SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool) {
 	return t.meta.ReadTS, t.spilled.empty() && !t.buf.any(start, end) && t.db.cfg.Version.Active(clusterversion.Extensions)
 }

@@ -143,3 +143,18 @@ func bytesMoved(t *testing.T, s *Session) int {
 	require.NoError(t, err)
 	return n
 }
+
+// TestPostingsSeeWritesOfTheirReader lets a transaction fill the cache, and then change the list. It can commit at the timestamp of
+// the cached list.
+func TestPostingsSeeWritesOfTheirReader(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		s := connectSearcher(t, Start(t, Options{Nodes: 1}), 1)
+		createDocuments(t, s)
+		for i, level := range []string{"SERIALIZABLE", "REPEATABLE READ", "READ COMMITTED"} {
+			exec(t, s, "REINDEX TABLE doc") // the new index is not in the cache
+			exec(t, s, "BEGIN ISOLATION LEVEL "+level)
+			exec(t, s, fmt.Sprintf("DELETE FROM doc WHERE words @@ 'a' AND id %% 100 = %d; COMMIT", i))
+			requireSameAsTable(t, s, level)
+		}
+	})
+}

@@ -68,19 +68,21 @@ func (l *entryList) findCached() {
 	}
 }
 
-// firstRead returns the span with which the list begins. If since is not zero, only the changes after it are needed.
+// firstRead describes the first read of the list. For a cached list, this is a read of the span's changes after since. Otherwise
+// since is zero.
 func (l *entryList) firstRead() (span keys.Span, since hlc.Timestamp) {
-	switch {
-	case l.copy == nil:
-		return l.Span, 0
-	case l.copy.Complete:
-		return l.Span, l.copy.At
+	span = l.Span
+	if l.copy == nil {
+		return span, 0
 	}
-	return keys.Span{Start: l.Start, End: slices.Concat(l.Start, l.copy.End)}, l.copy.At
+	if !l.copy.Complete {
+		span.End = slices.Concat(l.Start, l.copy.End)
+	}
+	return span, l.copy.At.Prev() // see postings.List.At
 }
 
-// begin passes the result of firstRead to the list, and moves to the first entry. resume is nil if the read is complete. The
-// transaction must not have read anything else since.
+// begin takes the page of the first read, and moves to the first entry. resume is nil if the page is the last. The transaction must
+// not have read anything after the page.
 func (l *entryList) begin(page kv.Rows, resume []byte) error {
 	ts, shared := l.sharedSnapshot()
 	if l.copy != nil {

@@ -5,7 +5,7 @@
 // a node keeps the lists that its searches have read, packed into blocks.
 //
 // A List is a copy of the beginning of a posting list at one timestamp. Nothing invalidates it. Instead, each search asks the
-// leaseholder for the entries that have changed since this timestamp (kv.Op.Changes), and applies them:
+// leaseholder for the entries that have changed at or after this timestamp (kv.Op.Changes), and applies them:
 //
 //	Cache ── Get ──> List ── Apply ──> List at the snapshot ── Extend ──> longer List ── Put ──> Cache
 //	                           ^                                  ^
@@ -102,9 +102,10 @@ func (b *Builder) Blocks() []Block {
 	return b.blocks
 }
 
-// List has the entries of a posting list up to a row, as they were committed at a timestamp. Its methods do not change the memory
-// that it shares with a Cache.
+// List is a copy of the beginning of a posting list. Its methods do not change the memory that it shares with a Cache.
 type List struct {
+	// At is the timestamp at which the entries were read. The List has all changes below At. It may lack those at At, because the
+	// reader's own transaction can commit there.
 	At     hlc.Timestamp
 	Blocks []Block
 	// Complete means that Blocks has all entries. Otherwise it has those of the rows below End.
