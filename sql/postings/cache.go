@@ -42,7 +42,7 @@ func NewCache(bytesMax int64, account Account) *Cache {
 	return c
 }
 
-// ListBytesMax returns the size beyond which a list should not grow, so that it cannot displace all others.
+// ListBytesMax returns the size at which Put truncates a list, so that it cannot displace all others.
 func (c *Cache) ListBytesMax() int64 { return c.bytesMax / 4 }
 
 // Get returns the list of a key.
@@ -59,7 +59,8 @@ func (c *Cache) Get(key []byte) (l List, ok bool) {
 
 // Put stores the list of a key, unless the cache has a newer one or there is no memory.
 func (c *Cache) Put(key []byte, l List) {
-	l.Blocks = slices.Clip(l.Blocks) // so that Extend copies them
+	l.limit(c.ListBytesMax())
+	l.Blocks = slices.Clip(l.Blocks) // so that Extend does not write to the shared array
 	entry := &cached{string(key), l}
 	c.mu.Lock()
 	defer c.mu.Unlock()

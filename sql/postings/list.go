@@ -140,7 +140,8 @@ func (l *List) Truncate(row []byte) {
 		n--
 		row = l.Blocks[n].firstRow()
 	}
-	l.Blocks, l.bytes = l.Blocks[:n:n], l.bytes-Size(l.Blocks[n:])
+	// A shorter slice of the same array would keep the removed blocks in memory.
+	l.Blocks, l.bytes = slices.Concat(l.Blocks[:n]), l.bytes-Size(l.Blocks[n:])
 	l.End, l.Complete = append([]byte{}, row...), false
 }
 

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 
@@ -71,6 +73,25 @@ func TestSingleInsertsFillBlocks(t *testing.T) {
 	require.Less(t, len(l.Blocks), 2*2000*len(" 0000 v")/BlockBytes+2)
 }
 
+// longList returns a complete list of n entries.
+func longList(n int) (l List) {
+	var b Builder
+	for i := range n {
+		b.Add(fmt.Appendf(nil, "%06d", i), nil)
+	}
+	l.Extend(b.Blocks(), nil)
+	return l
+}
+
+func TestTruncateFreesBlocks(t *testing.T) {
+	l := longList(1000)
+	last := weak.Make(&l.Blocks[len(l.Blocks)-1][0])
+	l.Truncate([]byte("000200"))
+	runtime.GC()
+	require.Nil(t, last.Value())
+	require.NotEmpty(t, entriesOf(t, l))
+}
+
 func FuzzCut(f *testing.F) {
 	f.Add([]byte(Block(nil).Append([]byte("row"), make([]byte, 200)).Append([]byte("s"), nil)))
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -92,6 +113,15 @@ func (a *account) Grow(n int64) error {
 	}
 	a.used += n
 	return nil
+}
+
+func TestCacheTruncatesLongList(t *testing.T) {
+	c := NewCache(40_000, &account{limit: 1 << 20})
+	c.Put([]byte("a"), longList(4000))
+	l, _ := c.Get([]byte("a"))
+	require.InDelta(t, c.ListBytesMax(), l.Bytes(), 2*BlockBytes)
+	require.False(t, l.Complete)
+	require.Equal(t, fmt.Sprintf("%06d", len(entriesOf(t, l))), string(l.End))
 }
 
 func TestCache(t *testing.T) {
