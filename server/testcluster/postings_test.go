@@ -158,3 +158,25 @@ func TestPostingsSeeWritesOfTheirReader(t *testing.T) {
 		}
 	})
 }
+
+// TestPostingsLeaveMemory searches for many lists that together exceed the memory of the session. The rest of the statement must
+// still get memory.
+func TestPostingsLeaveMemory(t *testing.T) {
+	const insert = `INSERT INTO post SELECT lpad(i::text, 400), array(SELECT generate_series(1, 40)) FROM generate_series(%d, %d) i`
+	const search = `SELECT length(repeat('x', 2000000 + count(*)::int)) - 2000000 FROM post WHERE tags && array(SELECT generate_series(1, 40))`
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.SQLMemoryBytes = 24 << 20 }})
+		s := connectSearcher(t, c, 1)
+		exec(t, s, "CREATE TABLE post (id text PRIMARY KEY, tags int[]); CREATE INDEX ON post USING gin (tags)")
+		exec(t, s, fmt.Sprintf(insert, 1, 30))
+		require.Equal(t, [][]string{{"30"}}, exec(t, s, search))
+		for n := 30; n < 630; n += 100 {
+			exec(t, s, fmt.Sprintf(insert, n+1, n+100))
+		}
+		_, err := s.Exec(t.Context(), search)
+		assert.NoError(t, err, "the cached lists grow")
+		exec(t, s, "REINDEX TABLE post")
+		_, err = s.Exec(t.Context(), search)
+		assert.NoError(t, err, "the search copies the lists")
+	})
+}

@@ -130,6 +130,8 @@ type run struct {
 	nearest *nearestOp
 	// crew is nil before the first job.
 	crew *crew
+	// listCopyBytes is the memory that is accounted for the copies of all posting lists (entrycache.go).
+	listCopyBytes int64
 }
 
 // Cursor is an execution in progress.

@@ -15,16 +15,17 @@ import (
 // This file connects an entryList with the node's cache. Package postings explains the model.
 
 const (
-	// cachedBytesMin is the size from which a list is cached. The first pages read a shorter one quickly.
+	// cachedBytesMin is the size from which a list is cached. A shorter one takes only one or two requests anyway.
 	cachedBytesMin = 8 << 10
-	// A search replaces a cached list if it has renewChanges changes or the age renewAge. If each search replaced it, the list would
-	// often be newer than the snapshots of concurrent searches.
+	// A search stores its updated copy only if it has applied at least renewChanges changes, or if the cached list is at least
+	// renewAge old. If each search stored it, the list would often be too new for the snapshots of concurrent searches.
 	renewChanges = 32
 	renewAge     = 10 * time.Second
 	// changesBytesMax limits the changes that a search reads for a cached list. It drops the part of the list beyond them.
 	changesBytesMax = 1 << 20
-	// A search uses or builds a list only if its free memory is listRoom times as large, because operators need it more.
-	listRoom = 8
+	// The free memory must be at least copiesRoom times the memory of all copies of the statement. Copies are optional, so they must
+	// not take the memory that operators need.
+	copiesRoom = 8
 )
 
 // snapshotTxn is a transaction whose reads other transactions can reuse.
@@ -32,7 +33,7 @@ type snapshotTxn interface {
 	SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool)
 }
 
-// listCopy is the part of a list that a search has in memory from the beginning.
+// listCopy is a search's copy of a list, from the first entry on.
 type listCopy struct {
 	postings.List
 	// cached means that the list came from the cache. dirty means that the cache should get it.
@@ -48,13 +49,22 @@ func (l *entryList) sharedSnapshot() (ts hlc.Timestamp, ok bool) {
 	return t.SharedSnapshot(l.Start, l.End)
 }
 
-// hold accounts for optional memory of the list until it is closed. It returns false if memory is scarce.
-func (l *entryList) hold(n int64) bool {
-	if l.r.c.Mem.room() < listRoom*(l.held+n) || l.r.c.Mem.Grow(n) != nil {
+// reserve accounts for n more bytes of the copy. It returns false if memory is scarce.
+func (l *entryList) reserve(n int64) bool {
+	r := l.r
+	if r.c.Mem.room() < copiesRoom*(r.listCopyBytes+n) || r.c.Mem.Grow(n) != nil {
 		return false
 	}
-	l.held += n
+	l.reserved += n
+	r.listCopyBytes += n
 	return true
+}
+
+// release returns the memory that reserve has taken.
+func (l *entryList) release() {
+	l.r.c.Mem.Shrink(l.reserved)
+	l.r.listCopyBytes -= l.reserved
+	l.reserved = 0
 }
 
 // findCached takes the list from the cache if the search can use it. The caller must then read and apply its changes.
@@ -63,7 +73,7 @@ func (l *entryList) findCached() {
 	if !ok {
 		return
 	}
-	if list, ok := l.r.c.Postings.Get(l.Start); ok && list.At <= ts && l.hold(list.Bytes()) {
+	if list, ok := l.r.c.Postings.Get(l.Start); ok && list.At <= ts && l.reserve(list.Bytes()) {
 		l.copy = &listCopy{List: list, cached: true}
 	}
 }
@@ -97,7 +107,8 @@ func (l *entryList) begin(page kv.Rows, resume []byte) error {
 	return nil
 }
 
-// catchUp applies changes to a cached list, and lets the cursor read it. page has the first changes, which were read at ts.
+// catchUp applies changes to a cached list, and lets the cursor read it. page has the first changes, which were read at ts. If the
+// list has grown too large for the statement's memory, the cursor reads the store instead.
 func (l *entryList) catchUp(page kv.Rows, resume []byte, ts hlc.Timestamp) (err error) {
 	c := l.copy
 	span, since := l.firstRead()
@@ -117,17 +128,17 @@ func (l *entryList) catchUp(page kv.Rows, resume []byte, ts hlc.Timestamp) (err 
 		c.Truncate(resume[len(l.Start):])
 	}
 	c.At, c.dirty = ts, len(changes) >= renewChanges || resume != nil || ts.Sub(since) >= renewAge
+	if now, ok := l.sharedSnapshot(); !ok || now != ts {
+		l.copy = nil // the second read has moved the snapshot, so the list has no single timestamp
+	}
+	if grown := c.Bytes() - before; grown > 0 && !l.reserve(grown) {
+		l.endCopy()
+		l.release()
+		return nil
+	}
 	if l.blocks, l.next = c.Blocks, nil; !c.Complete {
 		l.next = slices.Concat(l.Start, c.End)
 	}
-	if now, ok := l.sharedSnapshot(); !ok || now != ts {
-		l.copy = nil // the two pages of changes may have different timestamps
-	}
-	grown := max(c.Bytes()-before, 0)
-	if err := l.r.c.Mem.Grow(grown); err != nil {
-		return err
-	}
-	l.held += grown
 	return nil
 }
 
@@ -159,7 +170,7 @@ func (l *entryList) extendCopy() {
 	for entries.step(); entries.row != nil; entries.step() {
 		b.Add(entries.row, entries.value)
 	}
-	if entries.err != nil || !l.hold(postings.Size(b.Blocks())) {
+	if entries.err != nil || !l.reserve(postings.Size(b.Blocks())) {
 		l.endCopy()
 		return
 	}
@@ -171,7 +182,7 @@ func (l *entryList) extendCopy() {
 	c.dirty = c.cached || c.Bytes() >= cachedBytesMin
 }
 
-// endCopy gives the copy of the list to the cache, if there is one and it is worth it.
+// endCopy stops copying the list. It gives a dirty copy to the cache.
 func (l *entryList) endCopy() {
 	if c := l.copy; c != nil && c.dirty {
 		l.r.c.Postings.Put(l.Start, c.List)

@@ -29,8 +29,8 @@ type entryList struct {
 	err    error
 	// copy has all entries before the next page, for the cache. It is nil if the cursor does not collect them.
 	copy *listCopy
-	// held is the memory that is accounted for blocks and copy.
-	held int64
+	// reserved is the memory that is accounted for blocks and copy.
+	reserved int64
 	// passed is the number of entries that the cursor has passed in the current page, and asked that of the rows it has searched for.
 	passed, asked int
 
@@ -44,7 +44,7 @@ func (l *entryList) close() {
 		l.span.sort.Close()
 	}
 	l.endCopy()
-	l.r.c.Mem.Shrink(l.held)
+	l.release()
 	l.dropAhead(l.r)
 	recycle(l.buffer)
 }
@@ -64,8 +64,8 @@ func (l *entryList) step() {
 	}
 }
 
-// nextBlock moves to the next block in memory. If there is none, or if the next entry is not packed, it completes the step and
-// returns false.
+// nextBlock sets packed to the next block in memory, and reports whether there is one. Otherwise it sets row itself: to the row of
+// the next entry if this is not packed, and to nil if there is none.
 func (l *entryList) nextBlock() bool {
 	if len(l.blocks) > 0 {
 		l.packed, l.blocks = l.blocks[0], l.blocks[1:]

@@ -233,7 +233,8 @@ func (f *finder) readFirstPages(lists []*entryList) (int, error) {
 	if done == 0 || done < len(lists) && counts[done] >= sampleEntries { // fewer entries would not show the length of the list
 		n++
 	}
-	// Only the last list has a resume key. So only it can read again, which may move the snapshot.
+	// begin takes the present snapshot as the timestamp of the page. This is right because only the last list can have a resume key,
+	// and so cause another read.
 	for i, l := range lists[:n] {
 		start := pos
 		for range counts[i] {
@@ -250,13 +251,14 @@ func (f *finder) readFirstPages(lists []*entryList) (int, error) {
 	return n, f.r.canceled()
 }
 
-// uncache makes lists that have not begun ignore the cache, because the changes of one of them are no longer known. It reports
-// whether any of them was cached.
+// uncache removes lists that have not begun from the cache, so that they are read from the store. The caller has found that one of
+// them is too old, but does not know which. uncache reports whether any of them was cached.
 func (f *finder) uncache(lists []*entryList) (found bool) {
 	for _, l := range lists {
 		if l.copy != nil {
 			f.r.c.Postings.Remove(l.Start)
 			l.copy, found = nil, true
+			l.release()
 		}
 	}
 	return found
