@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/sql/catalog"
 )
 
 const documents = 3000
@@ -106,6 +107,7 @@ func TestPostingsInCluster(t *testing.T) {
 			first, second = first+bytesMoved(t, s), second+bytesMoved(t, s)
 		}
 		require.Less(t, 10*second, first, "the second search uses the cache")
+		splitLists(t, c, nodes[0], "doc", 700)
 
 		// A node whose clock is behind must see a committed row.
 		c.Clock(2).Set(100 * time.Millisecond)
@@ -134,6 +136,26 @@ func TestPostingsInCluster(t *testing.T) {
 			})
 		}
 	})
+}
+
+// splitLists splits the first index of a table after every n entries.
+func splitLists(t *testing.T, c *Cluster, s *Session, name string, n int) {
+	id, err := strconv.Atoi(exec(t, s, fmt.Sprintf("SELECT '%s'::regclass::oid", name))[0][0])
+	require.NoError(t, err)
+	db, source := c.Node(1).Catalog()
+	table := source.Snapshot().ByID(catalog.ID(id)).(*catalog.Table)
+	entries := 0
+	require.NoError(t, catalog.ScanAll(t.Context(), catalog.PastTxn{Sender: db, At: db.Now()}, table.IndexSpan(&table.Indexes[0]), func(key, _ []byte) error {
+		if entries++; entries%n == 0 {
+			eventually(t, func() bool {
+				return c.Admin(1, func(a *server.AdminClient) error {
+					_, err := a.Split(t.Context(), 0, key)
+					return err
+				}) == nil
+			})
+		}
+		return nil
+	}))
 }
 
 // bytesMoved returns the bytes that a search for a common word gets from other nodes.
@@ -178,5 +200,20 @@ func TestPostingsLeaveMemory(t *testing.T) {
 		exec(t, s, "REINDEX TABLE post")
 		_, err = s.Exec(t.Context(), search)
 		assert.NoError(t, err, "the search copies the lists")
+	})
+}
+
+// TestPostingsPreventWriteSkew lets two transactions add a row to the cached list that the other one has read.
+func TestPostingsPreventWriteSkew(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1})
+		first, second := connectSearcher(t, c, 1), connectSearcher(t, c, 1)
+		createDocuments(t, first)
+		requireSameAsTable(t, first, "the load")
+		exec(t, first, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM doc WHERE words @@ 'a'")
+		exec(t, second, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM doc WHERE words @@ 'b'")
+		exec(t, first, "INSERT INTO doc VALUES (-1, 'b'); COMMIT")
+		_, err := second.Exec(t.Context(), "INSERT INTO doc VALUES (-2, 'a'); COMMIT")
+		require.Equal(t, "40001", SQLState(err))
 	})
 }
