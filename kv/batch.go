@@ -151,9 +151,10 @@ const (
 	// HistoryFlags. The batch must have no transaction, and only MaxBytes limits the page. If Resume is the key of the last
 	// version, this key has further versions. Range tombstones may reach beyond Resume. Package kv/changes handles these details.
 	//
-	// With Changes, it is a plain read of the keys whose visible version is above RefreshFrom, and this version may be a tombstone.
-	// The result has the format of HistoryFlags. It turns a copy of the span at RefreshFrom into one at the snapshot. If garbage
-	// collection or a range tombstone prevents this, the error is a BeforeGCError. Changes excludes Reverse, Lock and Filter.
+	// With Changes, it returns each key's visible version or tombstone if this is above RefreshFrom, in the format of HistoryFlags.
+	// The caller can so update a copy of the span from RefreshFrom to its snapshot. Conflicts are those of a plain read of the
+	// span. If garbage collection or a range tombstone hides changes, the error is a BeforeGCError. Changes excludes Reverse, Lock
+	// and Filter.
 	OpScan
 	// OpPut writes Value at Key. In a transaction, it writes a durable intent, unless the batch also has an OpEndTxn. Results:
 	// Found, which is true if it has written an intent and other transactions wait for the lock on Key.

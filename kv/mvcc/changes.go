@@ -69,7 +69,8 @@ func (s *scan) scanChanges() (err error) {
 	return err
 }
 
-// refuseRangeTombstones returns an error if the iterator is within a range tombstone that the scan would have to report.
+// refuseRangeTombstones returns an error if a range tombstone above Since covers the iterator's position. The scan cannot list the
+// keys that it has deleted, because the iterator skips their blocks.
 func (s *scan) refuseRangeTombstones(it *pebble.Iterator) error {
 	for _, rk := range it.RangeKeys() {
 		ts, err := storage.DecodeSuffix(rk.Suffix)

@@ -11,8 +11,8 @@
 //	                           ^                                  ^
 //	                        changes                   pages that the search reads
 //
-// The read of the changes is an ordinary read of the transaction. So isolation, uncertainty and conflicts are the same with and
-// without the cache. sql/exec/entrycache.go has these steps.
+// The read of the changes is an ordinary read of the transaction, so the cache does not weaken isolation. The read covers the whole
+// List, so it can conflict with writers of entries that the search does not need. sql/exec/entrycache.go has these steps.
 package postings
 
 import (
@@ -145,6 +145,21 @@ func (l *List) Truncate(row []byte) {
 	l.End, l.Complete = append([]byte{}, row...), false
 }
 
+// limit removes the blocks that begin at or beyond a size.
+func (l *List) limit(bytesMax int64) {
+	if l.bytes <= bytesMax {
+		return
+	}
+	size := int64(0)
+	for i, b := range l.Blocks {
+		if size >= bytesMax {
+			l.Truncate(b.firstRow())
+			return
+		}
+		size += Size(l.Blocks[i : i+1])
+	}
+}
+
 // Change is the new value of the entry of a row. Value is nil if the entry was deleted.
 type Change struct{ Row, Value []byte }
 
@@ -173,8 +188,8 @@ func (l *List) Apply(changes []Change) {
 	l.Blocks = append(out.blocks, rest...)
 }
 
-// merge adds the entries of a block after changes. It splits the result only if both parts are worth a block. Otherwise repeated
-// inserts into a full block would make a new block for each entry.
+// merge adds the entries of a block with changes applied. It joins a last block that is less than half full with the one before.
+// Otherwise repeated inserts into a full block would make a new block for each entry.
 func (b *Builder) merge(block Block, changes []Change) {
 	first := len(b.blocks)
 	row, value, block := block.Cut()

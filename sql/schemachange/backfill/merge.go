@@ -32,7 +32,7 @@ type run struct {
 	// offset is the position of the next block in the file. blocks has the sizes of the blocks that have not been read.
 	offset int64
 	blocks []int
-	// block is the current block. Its current pair has the key key, and lies between pos and end.
+	// block is the current block. The current pair is block.Buf[pos:end], and key is its key.
 	block    kv.Rows
 	key      []byte
 	pos, end int
