@@ -68,6 +68,8 @@ func TestPostingsFollowChanges(t *testing.T) {
 			"BEGIN; DELETE FROM doc WHERE id < 500; INSERT INTO doc VALUES (-1, 'a:1 b:2')",
 			"SAVEPOINT a; UPDATE doc SET words = 'a'",
 			"ROLLBACK TO a",
+			// The transaction's earlier writes leave its buffer and become intents.
+			"INSERT INTO doc SELECT -i, array_to_tsvector(array(SELECT generate_series(1, 100)::text)) FROM generate_series(2, 520) i",
 			"ROLLBACK",
 			"DELETE FROM doc WHERE id % 4 = 0",
 			"INSERT INTO doc SELECT -i, 'a:1' FROM generate_series(1, 30000) i", // more changes than a search applies

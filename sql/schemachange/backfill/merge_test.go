@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -35,6 +36,30 @@ func (f *memoryFile) ReadAt(b []byte, offset int64) (int, error) {
 func (f *memoryFile) Close() error {
 	f.closed = true
 	return nil
+}
+
+// TestMergeOrder checks that the chunks of a merge ascend. The store of the other tests also accepts keys that are out of order.
+func TestMergeOrder(t *testing.T) {
+	const runs, pairsEach = 4, 250
+	f := runFile{file: &memoryFile{room: 2 * writeBytes}}
+	value := make([]byte, 3*writeBytes/2/(runs*pairsEach))
+	for numbers := range slices.Chunk(rand.New(rand.NewPCG(1, 2)).Perm(runs*pairsEach), pairsEach) {
+		var b sortBuffer
+		for _, i := range numbers {
+			b.add([]byte{byte(i >> 8), byte(i)}, value)
+		}
+		require.NoError(t, f.add(&b))
+	}
+	i := 0
+	require.NoError(t, f.merge(func(chunk []byte) error {
+		rows := kv.Rows{Buf: chunk}
+		for key, _, _, next, ok := rows.Next(0); ok; key, _, _, next, ok = rows.Next(next) {
+			require.Equal(t, []byte{byte(i >> 8), byte(i)}, []byte(key))
+			i++
+		}
+		return nil
+	}))
+	require.Equal(t, runs*pairsEach, i)
 }
 
 // noMemory keeps the buffers of a Writer at their first size.
