@@ -18,13 +18,19 @@ create function indexed(query text) returns bool language plpgsql as $$declare l
 select indexed($$select id from a where {cond}$$);
 prepare similar_to(text) as select count(*), sum(id) from a where s % $1;
 
--- @each least = 0 | 0.1 | 0.3 | 0.5 | 1
+create function found(word text, least_similar text) returns text language plpgsql as $$begin
+  perform set_config('pg_trgm.' || x || 'similarity_threshold', least_similar, true) from unnest('{"",word_,strict_word_}'::text[]) x;
+  return concat_ws(' ', (select sum(id) from a where s % word), (select sum(id) from a where word <<% s), (select sum(id) from a where s %> word),
+    (select sum(id) from b where word % lower(s)));
+end $$;
+-- @each least = 0.1 | 0.3 | 0.5 | 1
 -- @each word = red apple | Grün PEAR | a | ... | quick brown foxes jump over lazy dogs
-select set_config('pg_trgm.' || x || 'similarity_threshold', '{least}', false) from unnest('{"",word_,strict_word_}'::text[]) x;
-select (select sum(id) from a where s % '{word}'), (select sum(id) from a where '{word}' <<% s), (select sum(id) from a where s %> '{word}'),
-  (select sum(id) from b where '{word}' % lower(s));
-execute similar_to('{word}');
-
+select found('{word}', '{least}');
+-- With the threshold 0, PostgreSQL's GIN index misses the rows without a common trigram.
+select split_part(found('red apple', '0'), ' ', 4);
+execute similar_to('red apple');
+set pg_trgm.similarity_threshold = 0.7;
+execute similar_to('red apple');
 reset pg_trgm.similarity_threshold;
 select count(*) from a where s % null;
 select w, count(a.id) from unnest('{green plum,yelow pear,nothing,null}'::text[]) w left join a on s % w group by 1 order by 1;
