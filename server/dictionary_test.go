@@ -74,3 +74,20 @@ func TestDictionariesBeforeFinalization(t *testing.T) {
 	c.must(ctx, "CREATE EXTENSION unaccent")
 	require.Equal(t, "[e㎒]", c.line("SELECT unaccent('é㎒')"))
 }
+
+// TestFunctionsBeforeFinalization checks that statements cannot use what nodes of the previous release lack.
+func TestFunctionsBeforeFinalization(t *testing.T) {
+	ctx, cfg := t.Context(), withSynonyms(t)
+	cfg.MaxVersion = clusterversion.Previous
+	c := connectTo(t, ctx, startNode(t, cfg))
+	c.must(ctx, "CREATE EXTENSION pg_trgm; CREATE EXTENSION fuzzystrmatch; SELECT soundex('a'), 'a' <-> 'b', to_tsvector('german', 'a')")
+	for _, statement := range []string{
+		"SELECT to_tsvector('greek', 'a')",
+		"SELECT dmetaphone('a')",
+		"SELECT similarity_dist('a', 'b')",
+		"CREATE OPERATOR <=> (LEFTARG = text, RIGHTARG = text, FUNCTION = similarity)",
+		"REVOKE ALL ON FUNCTION similarity FROM PUBLIC",
+	} {
+		require.Equal(t, "55000", code(c.exec(ctx, statement)), statement)
+	}
+}

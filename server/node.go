@@ -560,7 +560,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 		return err
 	}
 	registry := bundled.Registry()
-	dictionaries := lexicon.NewLibrary(catalogDB, n.cfg.DictionaryDir)
+	dictionaries := lexicon.NewLibrary(catalogDB, n.version, n.cfg.DictionaryDir)
 	n.schema = schemachange.New(schemachange.Config{
 		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure,
 		Postgres: sql.PostgresNames{}, Peers: (*schemaLockPeers)(n), Placer: (*cluster)(n), Logger: n.log, Version: n.version,

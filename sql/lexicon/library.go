@@ -6,9 +6,12 @@ import (
 	"io/fs"
 	"maps"
 	"runtime"
+	"slices"
+	"strings"
 	"sync"
 	"weak"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -27,6 +30,7 @@ const (
 // Library is the cache of a node for parsed dictionaries. It is safe for concurrent use.
 type Library struct {
 	db       catalog.DB
+	version  *clusterversion.Gate
 	folder   string
 	bytesMax int
 	// parsing is a mutex whose wait can be canceled. It lets one goroutine at a time parse a dictionary, and add or remove entries.
@@ -46,8 +50,8 @@ type entry struct {
 }
 
 // NewLibrary returns an empty Library. folder has the files for new dictionaries. It is "" if the node has no such folder.
-func NewLibrary(db catalog.DB, folder string) *Library {
-	return &Library{db: db, folder: folder, bytesMax: libraryBytesMax, parsing: make(chan struct{}, 1), entries: map[string]*entry{}}
+func NewLibrary(db catalog.DB, version *clusterversion.Gate, folder string) *Library {
+	return &Library{db: db, version: version, folder: folder, bytesMax: libraryBytesMax, parsing: make(chan struct{}, 1), entries: map[string]*entry{}}
 }
 
 // dictionary returns the dictionary with an ID, and the descriptors from which it is made.
@@ -55,6 +59,9 @@ func (l *Library) dictionary(ctx context.Context, coll *catalog.Collection, id c
 	d, ok := coll.TextSearch(id).(*catalog.TextSearchDict)
 	if !ok {
 		return nil, nil, sqlstate.New(sqlstate.InternalError, "cache lookup failed for text search dictionary %d", id)
+	}
+	if err := l.checkStemmer(d); err != nil {
+		return nil, nil, err
 	}
 	base, sources, err := l.base(ctx, coll, d)
 	if err != nil {
@@ -70,6 +77,22 @@ func (l *Library) dictionary(ctx context.Context, coll *catalog.Collection, id c
 	}
 	dict, err := l.getOrParse(ctx, cacheKey(sources), estimateBytes(d), parse)
 	return dict, sources, err
+}
+
+// newStemmers are the languages that need clusterversion.Extensions.
+var newStemmers = []string{"armenian", "basque", "catalan", "greek", "hindi", "indonesian", "lithuanian", "nepali", "serbian", "yiddish"}
+
+// checkStemmer returns an error if some nodes may lack the stemmer of a dictionary. They could not write tables that depend on it.
+func (l *Library) checkStemmer(d *catalog.TextSearchDict) error {
+	if l.version.Active(clusterversion.Extensions) {
+		return nil
+	}
+	for _, o := range d.Options {
+		if name := strings.ToLower(o.Value); strings.EqualFold(o.Name, "language") && slices.Contains(newStemmers, name) {
+			return sqlstate.NotFinalized("the Snowball stemmer for %s needs a finalised upgrade", name)
+		}
+	}
+	return nil
 }
 
 // base returns the dictionary on which a thesaurus is based, or nil for other templates. A base is never a thesaurus.

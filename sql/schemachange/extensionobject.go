@@ -22,8 +22,7 @@ func (x *statement) extensionOf(id catalog.ID) (*catalog.Extension, error) {
 	case e == nil:
 		return nil, errNoObject(id)
 	case !x.e.cfg.Version.Active(clusterversion.Extensions):
-		return nil, sqlstate.New(sqlstate.ObjectNotInPrereqState, "this use of %s needs a finalised upgrade", x.describe(e.Object(id))).
-			WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
+		return nil, sqlstate.NotFinalized("this use of %s needs a finalised upgrade", x.describe(e.Object(id)))
 	}
 	return e, nil
 }

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/trigram"
@@ -56,10 +58,7 @@ func functions() []*expr.Function {
 		expr.Func1("show_trgm", types.TextArray, types.Text, showTrigrams),
 		showLimit, setLimit,
 	}
-	for _, o := range operators() {
-		all = append(all, o.Fn)
-	}
-	return all
+	return append(all, extension.Since(clusterversion.Extensions, extension.OperatorFunctions(operators())...)...)
 }
 
 // showTrigrams returns the trigrams of a text. A trigram is shown as a number if it contains characters other than printable
