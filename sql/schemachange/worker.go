@@ -41,6 +41,7 @@ func (e *Executor) work(ctx context.Context, at hlc.Timestamp) *statement {
 
 func (e *Executor) newWorker(ctx context.Context, coll *catalog.Collection) *worker {
 	w := &worker{e: e, coll: coll, ec: expr.NewEvalContext(ctx, types.DefaultSettings())}
+	w.ec.Meter = &types.Meter{Interrupted: func() error { return context.Cause(ctx) }}
 	w.ec.TextSearch = lexicon.New(e.cfg.Dictionaries, w.Catalog)
 	return w
 }
