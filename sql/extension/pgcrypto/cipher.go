@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -26,7 +27,7 @@ type blockCipher struct {
 
 // cryptBlocks implements encrypt, decrypt, encrypt_iv and decrypt_iv. function is the name of one of them. A short key or iv is
 // padded with zeros.
-func cryptBlocks(function string, data, key, iv []byte, name string) (types.Datum, error) {
+func cryptBlocks(ec *expr.EvalContext, function string, data, key, iv []byte, name string) (types.Datum, error) {
 	m := cipherName.FindStringSubmatch(strings.ToLower(name))
 	if m == nil {
 		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "Cannot use \"%s\": No such cipher algorithm", name)
@@ -37,13 +38,17 @@ func cryptBlocks(function string, data, key, iv []byte, name string) (types.Datu
 		return types.Null, err
 	}
 	c := blockCipher{Block: block, ecb: mode == "ecb", iv: zeroPadded(iv, block.BlockSize()), padded: padding != "none"}
-	apply, failure := c.decrypt, "Decryption failed"
-	if strings.HasPrefix(function, "encrypt") {
-		apply, failure = c.encrypt, "Encryption failed"
+	if err := ec.Room(int64(len(data))); err != nil {
+		return types.Null, err
 	}
-	data, ok := apply(bytes.Clone(data))
-	if !ok {
-		return types.Null, errCipher(function, failure)
+	data = append(make([]byte, 0, len(data)+c.BlockSize()), data...)
+	if strings.HasPrefix(function, "encrypt") {
+		data, err = c.encrypt(ec, data, errCipher(function, "Encryption failed"))
+	} else {
+		data, err = c.decrypt(ec, data, errCipher(function, "Decryption failed"))
+	}
+	if err != nil {
+		return types.Null, err
 	}
 	return types.NewBytes(data), nil
 }
@@ -78,46 +83,45 @@ func zeroPadded(b []byte, n int) []byte {
 	return padded
 }
 
-// encrypt encrypts data in place. It fails if unpadded data does not consist of whole blocks.
-func (c blockCipher) encrypt(data []byte) (_ []byte, ok bool) {
+// encrypt encrypts data in place. It returns the error invalid if unpadded data does not consist of whole blocks.
+func (c blockCipher) encrypt(ec *expr.EvalContext, data []byte, invalid error) ([]byte, error) {
 	size := c.BlockSize()
 	if c.padded {
 		data = append(data, pkcsPadding(size-len(data)%size)...)
 	}
-	switch {
-	case len(data)%size != 0:
-		return nil, false
-	case c.ecb:
-		for block := range slices.Chunk(data, size) {
-			c.Encrypt(block, block)
-		}
-	default:
-		cipher.NewCBCEncrypter(c.Block, c.iv).CryptBlocks(data, data)
+	if len(data)%size != 0 {
+		return nil, invalid
 	}
-	return data, true
+	return data, c.apply(ec, data, c.Encrypt, cipher.NewCBCEncrypter(c.Block, c.iv))
 }
 
-// decrypt decrypts data in place. It fails if data does not consist of whole blocks, or if its padding is invalid.
-func (c blockCipher) decrypt(data []byte) (_ []byte, ok bool) {
+// decrypt decrypts data in place. It returns the error invalid if data does not consist of whole blocks, or if its padding is wrong.
+func (c blockCipher) decrypt(ec *expr.EvalContext, data []byte, invalid error) ([]byte, error) {
 	size := c.BlockSize()
-	switch {
-	case len(data)%size != 0:
-		return nil, false
-	case c.ecb:
-		for block := range slices.Chunk(data, size) {
-			c.Decrypt(block, block)
-		}
-	default:
-		cipher.NewCBCDecrypter(c.Block, c.iv).CryptBlocks(data, data)
+	if len(data)%size != 0 {
+		return nil, invalid
 	}
-	if !c.padded || len(data) == 0 {
-		return data, true
+	if err := c.apply(ec, data, c.Decrypt, cipher.NewCBCDecrypter(c.Block, c.iv)); err != nil || !c.padded || len(data) == 0 {
+		return data, err
 	}
 	n := int(data[len(data)-1])
-	if n == 0 || n > size {
-		return nil, false
+	if n == 0 || n > size || !bytes.HasSuffix(data, pkcsPadding(n)) {
+		return nil, invalid
 	}
-	return bytes.CutSuffix(data, pkcsPadding(n))
+	return data[:len(data)-n], nil
+}
+
+// apply transforms whole blocks in place, with ecb or cbc according to the mode.
+func (c blockCipher) apply(ec *expr.EvalContext, data []byte, ecb func(dst, src []byte), cbc cipher.BlockMode) error {
+	return inChunks(ec, data, func(chunk []byte) {
+		if !c.ecb {
+			cbc.CryptBlocks(chunk, chunk)
+			return
+		}
+		for block := range slices.Chunk(chunk, c.BlockSize()) {
+			ecb(block, block)
+		}
+	})
 }
 
 func pkcsPadding(n int) []byte { return bytes.Repeat([]byte{byte(n)}, n) }

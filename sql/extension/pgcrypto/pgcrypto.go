@@ -49,35 +49,52 @@ func functions() []*expr.Function {
 	}
 	for _, name := range []string{"encrypt", "decrypt"} {
 		fs = append(fs,
-			expr.FuncN(name, bytea, []*types.T{bytea, bytea, text}, func(_ *expr.EvalContext, a []types.Datum) (types.Datum, error) {
-				return cryptBlocks(name, a[0].Bytes(), a[1].Bytes(), nil, a[2].Str())
+			expr.FuncN(name, bytea, []*types.T{bytea, bytea, text}, func(ec *expr.EvalContext, a []types.Datum) (types.Datum, error) {
+				return cryptBlocks(ec, name, a[0].Bytes(), a[1].Bytes(), nil, a[2].Str())
 			}),
-			expr.FuncN(name+"_iv", bytea, []*types.T{bytea, bytea, bytea, text}, func(_ *expr.EvalContext, a []types.Datum) (types.Datum, error) {
-				return cryptBlocks(name+"_iv", a[0].Bytes(), a[1].Bytes(), a[2].Bytes(), a[3].Str())
+			expr.FuncN(name+"_iv", bytea, []*types.T{bytea, bytea, bytea, text}, func(ec *expr.EvalContext, a []types.Datum) (types.Datum, error) {
+				return cryptBlocks(ec, name+"_iv", a[0].Bytes(), a[1].Bytes(), a[2].Bytes(), a[3].Str())
 			}))
 	}
 	return slices.Concat(fs, pgpFunctions(), armorFunctions())
 }
 
-func digest(_ *expr.EvalContext, data, algorithm types.Datum) (types.Datum, error) {
+func digest(ec *expr.EvalContext, data, algorithm types.Datum) (types.Datum, error) {
 	newHash, err := hashNamed(algorithm.Str())
 	if err != nil {
 		return types.Null, err
 	}
-	h := newHash()
-	h.Write(data.Bytes())
-	return types.NewBytes(h.Sum(nil)), nil
+	return sum(ec, newHash(), data.Bytes())
 }
 
 // keyedDigest implements hmac(data, key, algorithm).
-func keyedDigest(_ *expr.EvalContext, a []types.Datum) (types.Datum, error) {
+func keyedDigest(ec *expr.EvalContext, a []types.Datum) (types.Datum, error) {
 	newHash, err := hashNamed(a[2].Str())
 	if err != nil {
 		return types.Null, err
 	}
-	h := hmac.New(newHash, a[1].Bytes())
-	h.Write(a[0].Bytes())
+	return sum(ec, hmac.New(newHash, a[1].Bytes()), a[0].Bytes())
+}
+
+func sum(ec *expr.EvalContext, h hash.Hash, data []byte) (types.Datum, error) {
+	if err := inChunks(ec, data, func(chunk []byte) { h.Write(chunk) }); err != nil {
+		return types.Null, err
+	}
 	return types.NewBytes(h.Sum(nil)), nil
+}
+
+// chunkBytes is the data between two checks for cancellation. It is a multiple of all block sizes.
+const chunkBytes = 16 << 10
+
+// inChunks calls f for the chunks of data, until the statement is canceled.
+func inChunks(ec *expr.EvalContext, data []byte, f func(chunk []byte)) error {
+	for chunk := range slices.Chunk(data, chunkBytes) {
+		if err := ec.Step(len(chunk)); err != nil {
+			return err
+		}
+		f(chunk)
+	}
+	return nil
 }
 
 func randomBytes(n int) []byte {
