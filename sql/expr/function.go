@@ -64,6 +64,8 @@ type Function struct {
 	Volatility Volatility
 	// NoSideEffects marks a volatile function that changes nothing, such as random.
 	NoSideEffects bool
+	// Cost is the time of a call in units of a simple operator, as in pg_proc.procost. It is 0 if the planner may ignore it.
+	Cost float64
 	// OrderedSet marks an aggregate called as f(direct) WITHIN GROUP (ORDER BY args). Args has the direct arguments first and
 	// then the sorted ones.
 	OrderedSet bool

@@ -275,7 +275,7 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 		default:
 			p.cost = costSeek*p.points + p.rows*perRow
 		}
-		p.cost += p.rows * costCond * float64(max(len(conds)-len(p.used), 0))
+		p.cost += p.rows * p.filterCost(conds)
 		if sequential := x == &t.Primary && p.bounds == nil; sequential && o.cfg.Disable.SeqScan || !sequential && o.cfg.Disable.IndexScan {
 			p.cost += costDisabled
 		}

@@ -27,10 +27,33 @@ const (
 // defaultRows is the assumed size of a table without statistics.
 const defaultRows = 1000
 
+// callCost returns the cost of the expensive functions in an expression, for one row.
+func callCost(e expr.Expr) (cost float64) {
+	expr.Walk(e, func(e expr.Expr) bool {
+		if c, ok := e.(*expr.Call); ok && c.Fn != nil {
+			cost += costCond * c.Fn.Cost
+		}
+		return true
+	})
+	return cost
+}
+
+// filterCost returns the cost of testing one row of a path with the conditions that its index does not answer.
+func (p *path) filterCost(conds []expr.Expr) float64 {
+	cost := costCond * float64(max(len(conds)-len(p.used), 0))
+	for i, c := range conds {
+		if !p.used[i] {
+			cost += callCost(c)
+		}
+	}
+	return cost
+}
+
 // testCost returns the cost of evaluating lowered expressions for one row.
 func testCost(es []expr.Expr) float64 {
 	cost := costCond * float64(len(es))
 	for _, e := range es {
+		cost += callCost(e)
 		expr.Walk(e, func(e expr.Expr) bool {
 			if s, ok := e.(*expr.Subquery); ok && s.Correlated {
 				cost += runCost(s.Plan.(*plan.Subplan).Phys)

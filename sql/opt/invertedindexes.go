@@ -41,7 +41,7 @@ func (o *optimizer) invertedPath(m *keyMatcher, conds []expr.Expr, read plan.Col
 	p.covering = p.bounds.Answered != nil && m.covers((&request{cols: read}).with(tested...).cols)
 	p.sel = o.conjunction(served)
 	p.rows = max(tableRows*p.sel, 1)
-	perRow := costScanRow + costCond*float64(len(tested))
+	perRow := costScanRow + p.filterCost(conds)
 	if !p.covering {
 		perRow += costLookup
 	}

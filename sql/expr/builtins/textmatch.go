@@ -62,13 +62,21 @@ func matchVector(ec *ctx, document, query datum) (datum, error) {
 	return new(matcherCache).match(ec, document, query)
 }
 
+// These are the values of expr.Function.Cost for testing a short document, and for making one from a text.
+const (
+	matchCost    = 40
+	documentCost = 800
+)
+
 // matchOperators returns the operators document @@ query and query @@ document under the given name.
 func matchOperators(name string) []*expr.Operator {
 	operator := func(left, right *types.T, document int) *expr.Operator {
 		match := func(ec *ctx, c *matcherCache, a []datum) (datum, error) {
 			return c.match(ec, a[document], a[1-document])
 		}
-		return &expr.Operator{Name: name, Commutator: name, Left: left, Right: right, Fn: withMatcher(name, boolean, args(left, right), match)}
+		fn := withMatcher(name, boolean, args(left, right), match)
+		fn.Cost = matchCost
+		return &expr.Operator{Name: name, Commutator: name, Left: left, Right: right, Fn: fn}
 	}
 	return []*expr.Operator{operator(tsvector, tsquery, 0), operator(tsquery, tsvector, 1)}
 }

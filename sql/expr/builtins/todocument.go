@@ -61,7 +61,9 @@ func matchTextOperators() []*expr.Operator {
 		return matchVector(ec, v, query)
 	}
 	operator := func(right *types.T, f func(ec *ctx, c *language.Config, a []datum) (datum, error)) *expr.Operator {
-		return &expr.Operator{Name: "@@", Left: text, Right: right, Fn: withConfig("@@", boolean, args(text, right), f)[1]}
+		fn := withConfig("@@", boolean, args(text, right), f)[1]
+		fn.Cost = documentCost + matchCost
+		return &expr.Operator{Name: "@@", Left: text, Right: right, Fn: fn}
 	}
 	return []*expr.Operator{
 		operator(tsquery, func(ec *ctx, c *language.Config, a []datum) (datum, error) { return match(ec, c, a[0], a[1]) }),
@@ -98,9 +100,13 @@ func documentFunctions() []*expr.Function {
 		}
 	}
 	document := func(name string, as []*types.T, each func(ec *ctx, a []datum, d *language.Document) error) []*expr.Function {
-		return withConfig(name, tsvector, as, func(ec *ctx, c *language.Config, a []datum) (datum, error) {
+		fs := withConfig(name, tsvector, as, func(ec *ctx, c *language.Config, a []datum) (datum, error) {
 			return makeVector(ec, c, a[0], func(d *language.Document) error { return each(ec, a, d) })
 		})
+		for _, f := range fs {
+			f.Cost = documentCost
+		}
+		return fs
 	}
 	return concat(
 		document("to_tsvector", args(text), func(_ *ctx, a []datum, d *language.Document) error { return d.Add(a[0].Str()) }),
