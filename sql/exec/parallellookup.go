@@ -30,29 +30,33 @@ type lookupPart struct {
 	resume []byte
 }
 
-// inParts divides the look-ups of ks into parts, which are jobs for the statement's crew. Each key also stands for all keys that
-// begin with it.
-//
-// read runs in a job, on any goroutine. The statement's goroutine calls take for each part in order. take must read whatever the
-// job has not read. If ks does not ascend or jobs are not worthwhile, take gets a single part of which nothing has been read.
-func (r *run) inParts(ks [][]byte, read func(ctx context.Context, t txn.Reader, p *lookupPart) error, take func(p *lookupPart) error) error {
-	n := len(ks) / partKeys
+// lookupParts are the look-ups of a list of keys. Their owner must close them.
+type lookupParts struct {
+	r     *run
+	parts []lookupPart
+	// taken is the number of parts that next has returned.
+	taken int
+}
+
+// partReader reads a part in a job, on any goroutine. It may stop early.
+type partReader func(ctx context.Context, t txn.Reader, p *lookupPart) error
+
+// partsOf returns the number of jobs for the look-ups of ks, which have about keysEach keys. It is less than 2 if ks does not ascend
+// or jobs are not worthwhile.
+func (r *run) partsOf(ks [][]byte, keysEach int) int {
+	n := len(ks) / keysEach
 	if r.c.ForceParallel {
 		n = max(n, min(len(ks), 3))
 	}
-	if n < 2 || !slices.IsSortedFunc(ks, bytes.Compare) || !r.mayFork(ks[0], keys.PrefixEnd(ks[len(ks)-1])) || !r.hasHelp() {
-		return take(&lookupPart{to: len(ks)})
+	if n < 2 || !slices.IsSortedFunc(ks, bytes.Compare) || !r.mayForkAnywhere() || !r.hasHelp() {
+		return 1
 	}
+	return n
+}
+
+// startParts divides the look-ups of ks into n jobs for the statement's crew. Each key also stands for all keys that begin with it.
+func (r *run) startParts(ks [][]byte, n int, read partReader) lookupParts {
 	parts := make([]lookupPart, n)
-	defer func() {
-		for i := range slices.Backward(parts) {
-			r.dropJob(parts[i].job)
-			if rows := parts[i].rows; rows != nil {
-				rows.Reset()
-				partPages.Put(rows)
-			}
-		}
-	}()
 	for i := range parts {
 		p := &parts[i]
 		p.from, p.to = i*len(ks)/n, (i+1)*len(ks)/n
@@ -61,12 +65,42 @@ func (r *run) inParts(ks [][]byte, read func(ctx context.Context, t txn.Reader, 
 			return read(ctx, t, p)
 		})
 	}
-	for i := range parts {
-		p := &parts[i]
-		if p.job == nil || !r.finishJob(p.job) {
-			p = &lookupPart{from: p.from, to: p.to}
+	return lookupParts{r: r, parts: parts}
+}
+
+func (l *lookupParts) ended() bool { return l.taken == len(l.parts) }
+
+// next waits for the next part. The caller must read whatever its job has not read. The part's rows are valid until close.
+func (l *lookupParts) next() *lookupPart {
+	p := &l.parts[l.taken]
+	if l.taken++; p.job == nil || !l.r.finishJob(p.job) {
+		return &lookupPart{from: p.from, to: p.to}
+	}
+	return p
+}
+
+func (l *lookupParts) close() {
+	for i := range slices.Backward(l.parts) {
+		p := &l.parts[i]
+		if l.r.dropJob(p.job); p.rows != nil {
+			p.rows.Reset()
+			partPages.Put(p.rows)
 		}
-		if err := take(p); err != nil {
+	}
+	*l = lookupParts{}
+}
+
+// inParts lets jobs read the parts of ks, and calls take for each part in order. take must read whatever the job has not read. If
+// jobs are not worthwhile, take gets a single part of which nothing has been read.
+func (r *run) inParts(ks [][]byte, read partReader, take func(p *lookupPart) error) error {
+	n := r.partsOf(ks, partKeys)
+	if n < 2 || !r.mayFork(ks[0], keys.PrefixEnd(ks[len(ks)-1])) {
+		return take(&lookupPart{to: len(ks)})
+	}
+	parts := r.startParts(ks, n, read)
+	defer parts.close()
+	for !parts.ended() {
+		if err := take(parts.next()); err != nil {
 			return err
 		}
 		if err := r.canceled(); err != nil {
@@ -81,7 +115,18 @@ func (r *run) getMany(ks [][]byte, lock txn.Locking, f func(i int, value []byte,
 	if lock.Strength != kv.LockNone || len(ks) < 2*partKeys && !r.c.ForceParallel {
 		return r.txn().GetMany(r.ctx, ks, lock, f)
 	}
-	read := func(ctx context.Context, t txn.Reader, p *lookupPart) error {
+	return r.inParts(ks, getter(ks), func(p *lookupPart) error {
+		if err := p.eachValue(f); err != nil {
+			return err
+		}
+		from := p.from + p.done
+		return r.txn().GetMany(r.ctx, ks[from:p.to], lock, func(i int, value []byte, ts hlc.Timestamp) error { return f(from+i, value, ts) })
+	})
+}
+
+// getter returns the partReader for the values of single keys.
+func getter(ks [][]byte) partReader {
+	return func(ctx context.Context, t txn.Reader, p *lookupPart) error {
 		return t.GetMany(ctx, ks[p.from:p.to], txn.Locking{}, func(i int, value []byte, ts hlc.Timestamp) error {
 			if len(p.rows.Buf) >= partBytes {
 				return nil
@@ -93,21 +138,22 @@ func (r *run) getMany(ks [][]byte, lock txn.Locking, f func(i int, value []byte,
 			return nil
 		})
 	}
-	return r.inParts(ks, read, func(p *lookupPart) error {
-		pos := 0
-		for i := range p.done {
-			var value []byte
-			var ts hlc.Timestamp
-			if p.counts[i] > 0 {
-				_, value, ts, pos, _ = p.rows.Next(pos)
-			}
-			if err := f(p.from+i, value, ts); err != nil {
-				return err
-			}
+}
+
+// eachValue calls f for the keys that a getter has read, as Txn.GetMany does.
+func (p *lookupPart) eachValue(f func(i int, value []byte, ts hlc.Timestamp) error) error {
+	pos := 0
+	for i := range p.done {
+		var value []byte
+		var ts hlc.Timestamp
+		if p.counts[i] > 0 {
+			_, value, ts, pos, _ = p.rows.Next(pos)
 		}
-		from := p.from + p.done
-		return r.txn().GetMany(r.ctx, ks[from:p.to], lock, func(i int, value []byte, ts hlc.Timestamp) error { return f(from+i, value, ts) })
-	})
+		if err := f(p.from+i, value, ts); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // fullBatches gathers the small batches of an operator into full ones. A look-up join then needs fewer requests, and has enough keys

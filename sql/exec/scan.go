@@ -84,8 +84,10 @@ type scanOp struct {
 	// row, the scan reads the whole table instead, and n is a modified copy of planned.
 	found     *finder
 	foundRows int
-	planned   *plan.PTableScan
-	rescans   rescans
+	// fetching reads the rows of the finder's current round.
+	fetching lookupParts
+	planned  *plan.PTableScan
+	rescans  rescans
 }
 
 func newScan(r *run, n *plan.PTableScan) (*scanOp, error) {

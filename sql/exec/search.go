@@ -119,6 +119,7 @@ func (s *scanOp) openFinder(search inverted.Search, words []inverted.Search) err
 
 func (s *scanOp) closeFinder() {
 	if s.found != nil {
+		s.fetching.close()
 		s.found.close()
 		s.found = nil
 	}
@@ -288,6 +289,13 @@ func (s *scanOp) addFound() error {
 	}
 	f := s.found
 	for s.dec.len() == 0 {
+		if !s.fetching.ended() {
+			if err := s.addFetched(); err != nil {
+				return err
+			}
+			continue
+		}
+		s.fetching.close()
 		if err := f.next(s.foundRows); len(f.rows) == 0 || err != nil {
 			return err
 		}
@@ -298,24 +306,52 @@ func (s *scanOp) addFound() error {
 			for i := range f.rows {
 				s.addFoundRow(i, nil, 0)
 			}
-			return nil
-		}
-		if s.look == nil {
-			s.look = emptyPage()
-		}
-		s.look.Reset()
-		err := s.r.getRows(f.rows, s.lock, func(i int, value []byte, ts hlc.Timestamp) error {
-			if value != nil {
-				s.look.Append(nil, value, ts)
-				s.addFoundRow(i, s.look.Buf[len(s.look.Buf)-len(value):len(s.look.Buf):len(s.look.Buf)], ts)
-			}
-			return nil
-		})
-		if err != nil {
+		} else if n := s.fetchJobs(); n > 1 {
+			s.fetching = s.r.startParts(f.rows, n, getter(f.rows))
+		} else if err := s.readFound(0, len(f.rows)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// fetchJobs returns the number of jobs that should read the rows of the finder's round. The scan returns the rows of each job while
+// the others continue. So this also pays if the rows are on other nodes.
+func (s *scanOp) fetchJobs() int {
+	if s.lock.Strength != kv.LockNone || nearby(s.found.rows) {
+		return 1
+	}
+	return s.r.partsOf(s.found.rows, partKeys)
+}
+
+// addFetched adds the rows of the next job.
+func (s *scanOp) addFetched() error {
+	p := s.fetching.next()
+	err := p.eachValue(func(i int, value []byte, ts hlc.Timestamp) error {
+		if value != nil {
+			s.addFoundRow(i, value, ts)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return s.readFound(p.from+p.done, p.to)
+}
+
+// readFound reads and adds the finder's rows from..to-1.
+func (s *scanOp) readFound(from, to int) error {
+	if s.look == nil {
+		s.look = emptyPage()
+	}
+	s.look.Reset()
+	return s.r.getRows(s.found.rows[from:to], s.lock, func(i int, value []byte, ts hlc.Timestamp) error {
+		if value != nil {
+			s.look.Append(nil, value, ts)
+			s.addFoundRow(from+i, slices.Clip(s.look.Buf[len(s.look.Buf)-len(value):]), ts)
+		}
+		return nil
+	})
 }
 
 func (s *scanOp) addFoundRow(i int, value []byte, ts hlc.Timestamp) {
