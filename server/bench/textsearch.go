@@ -99,6 +99,7 @@ type searchQuery struct{ name, statement, query string }
 
 const (
 	fetchMatches = "select id, body from TABLE where DOC @@ QUERY"
+	sortMatches  = "select id from TABLE where DOC @@ QUERY order by length(body), id limit 10"
 	countMatches = "select count(*) from TABLE where DOC @@ QUERY"
 	bestMatches  = "select id, body, ts_rank(DOC, QUERY) as rank from TABLE where DOC @@ QUERY order by rank desc, id limit 10"
 )
@@ -116,6 +117,7 @@ var columnQueries = []searchQuery{
 	{"phrase", countMatches, common + " <-> " + frequent},
 	{"prefix", countMatches, medium[:4] + ":*"},
 	{"fetch", fetchMatches, medium},
+	{"sort", sortMatches, frequent},
 	{"top", bestMatches, frequent + " | " + medium},
 	{"top-cover", strings.Replace(bestMatches, "ts_rank", "ts_rank_cd", 1), common + " & " + frequent},
 }
