@@ -73,8 +73,7 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 }
 
 // GetMany reads several keys in one round and locks them if required. It calls f for each key in order. value is nil if the key
-// does not exist, and ts is zero if the transaction itself has written it. The values are valid until f returns false or GetMany
-// returns.
+// does not exist, and ts is zero if the transaction itself has written it. The values are valid until GetMany returns.
 func (t *Txn) GetMany(ctx context.Context, ks [][]byte, lock Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
 	if t.presentOnly(lock) {
 		return t.getManyPresent(ctx, ks, lock, f)
@@ -99,6 +98,9 @@ func (t *Txn) getMany(ctx context.Context, ks [][]byte, lock Locking, f func(i i
 				return err
 			}
 		}
+	}
+	if t.forked {
+		defer lendValues(b.Ops).release()
 	}
 	if err := t.send(ctx, b); err != nil {
 		return err
