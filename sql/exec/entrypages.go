@@ -114,8 +114,9 @@ type entryPacker struct {
 // packerProgram differs from all values of programVersion.
 const packerProgram = 0x80
 
+// decodePacker decodes a program without its first byte.
 func decodePacker(program []byte) (kv.RowFilter, error) {
-	prefix, n := binary.Uvarint(program[1:])
+	prefix, n := binary.Uvarint(program)
 	if n <= 0 || prefix > pageBytesMax {
 		return nil, errResult
 	}

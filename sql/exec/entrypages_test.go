@@ -10,7 +10,7 @@ import (
 // FuzzEntryPacker checks that an entry survives a packer that was sent to another node, and that no bytes make the decoders panic.
 func FuzzEntryPacker(f *testing.F) {
 	f.Add([]byte("row"), []byte{1, 0, 7})
-	f.Add([]byte{packerProgram, 1, 0xff}, []byte{200})
+	f.Add([]byte{0x80, 0xff}, []byte{200})
 	f.Fuzz(func(t *testing.T, row, value []byte) {
 		_, _ = decodePacker(row)
 		var malformed entryList
@@ -20,7 +20,7 @@ func FuzzEntryPacker(f *testing.F) {
 		}
 
 		const prefix = "word"
-		packer, err := decodePacker((&entryPacker{prefix: len(prefix), withValues: true}).Encode(nil))
+		packer, err := decodePacker((&entryPacker{prefix: len(prefix)}).Encode(nil)[1:])
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -56,7 +56,7 @@ func (s *RemoteScans) Codec() kv.Codec {
 	return kv.Codec{
 		DecodeFilter: func(src []byte) (kv.RowFilter, error) {
 			if len(src) > 0 && src[0] == packerProgram {
-				return decodePacker(src)
+				return decodePacker(src[1:])
 			}
 			return s.decode(src)
 		},
