@@ -13,6 +13,10 @@ const codecName = "spanlite"
 // message is a gRPC message. Its bytes are sent unchanged.
 type message struct{ b []byte }
 
+// sendBuffers has the memory of messages that gRPC sends. gRPC's default pool has no size between 32 kB and 1 MB, and it clears the
+// whole buffer for each message.
+var sendBuffers = mem.NewTieredBufferPool(256, 4<<10, 16<<10, 32<<10, 64<<10, 128<<10, 256<<10, 512<<10, 1<<20)
+
 // bytesCodec does not change messages. Marshal copies them into gRPC's pooled memory, because gRPC reads them after SendMsg has
 // returned. So callers can reuse their own buffers.
 type bytesCodec struct{}
@@ -24,7 +28,7 @@ func (bytesCodec) Marshal(v any) (mem.BufferSlice, error) {
 	if !ok {
 		return nil, fmt.Errorf("rpc: cannot marshal %T", v)
 	}
-	return mem.BufferSlice{mem.Copy(m.b, mem.DefaultBufferPool())}, nil
+	return mem.BufferSlice{mem.Copy(m.b, sendBuffers)}, nil
 }
 
 func (bytesCodec) Unmarshal(data mem.BufferSlice, v any) error {

@@ -125,8 +125,12 @@ type bytesCodec struct{}
 
 func (bytesCodec) Name() string { return codecName }
 
-// pooledBytesMax is the largest size class of gRPC's pool. Larger buffers of different sizes would pile up in it.
+// pooledBytesMax is the largest size class of sendBuffers. Larger buffers of different sizes would pile up in it.
 const pooledBytesMax = 1 << 20
+
+// sendBuffers has the memory of messages that gRPC sends. gRPC's default pool has no size between 32 kB and 1 MB, and it clears the
+// whole buffer for each message.
+var sendBuffers = mem.NewTieredBufferPool(256, 4<<10, 16<<10, 32<<10, 64<<10, 128<<10, 256<<10, 512<<10, pooledBytesMax)
 
 func (bytesCodec) Marshal(v any) (mem.BufferSlice, error) {
 	b, ok := v.(*[]byte)
@@ -137,7 +141,7 @@ func (bytesCodec) Marshal(v any) (mem.BufferSlice, error) {
 	if len(*b) > pooledBytesMax {
 		return mem.BufferSlice{mem.SliceBuffer(bytes.Clone(*b))}, nil
 	}
-	return mem.BufferSlice{mem.Copy(*b, mem.DefaultBufferPool())}, nil
+	return mem.BufferSlice{mem.Copy(*b, sendBuffers)}, nil
 }
 
 func (bytesCodec) Unmarshal(data mem.BufferSlice, v any) error {
