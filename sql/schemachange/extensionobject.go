@@ -73,12 +73,18 @@ func (x *statement) alterExtensionFunction(id catalog.ID, change func(*catalog.F
 	if !bytes.Equal(catalog.EncodeDescriptor(is), catalog.EncodeDescriptor(e.Object(id))) {
 		return x.errUnchangeable(e, was).WithDetail("Only its privileges, its comment and its volatility can be changed.")
 	}
-	// The planner would call such a function outside of a statement, or skip its side effects.
-	if fn := x.s.PlanContext().Registry.FunctionByOID(types.OID(id)); is.Volatility != was.Volatility &&
-		(fn.AsksSession || fn.Volatility == expr.Volatile || fn.Kind != expr.ScalarFunction) {
+	if is.Volatility != was.Volatility && !toleratesAnyVolatility(x.s.PlanContext().Registry.FunctionByOID(types.OID(id))) {
 		return x.errUnchangeable(e, was).WithDetail("The volatility of this function cannot be changed.")
 	}
 	return x.coll.Put(x.ctx, e)
+}
+
+// toleratesAnyVolatility reports whether the planner may call a function, and share the result with all sessions in a cached plan.
+// This is wrong for functions that have side effects or read settings. A stable function qualifies only if LANGUAGE c can declare it
+// immutable too.
+func toleratesAnyVolatility(fn *expr.Function) bool {
+	return fn.Kind == expr.ScalarFunction && !fn.AsksSession &&
+		(fn.Volatility == expr.Immutable || fn.Volatility == expr.Stable && fn.Symbol != "")
 }
 
 func (x *statement) errUnchangeable(e *catalog.Extension, object catalog.Descriptor) *sqlstate.Error {

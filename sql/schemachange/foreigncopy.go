@@ -135,7 +135,7 @@ func (m *foreignCopy) adoptRoles() error {
 	}
 	for _, d := range m.objects {
 		h := d.Head()
-		h.Grants = m.adoptGrants(h.Grants, h.Owner)
+		h.Grants = m.adoptGrants(h.Grants, grantsOwner(d))
 		if m.missing[h.Owner] {
 			m.disarm(d)
 		}

@@ -27,8 +27,13 @@ func (x *statement) setOwner(id catalog.ID, owner string) error {
 	if err != nil {
 		return err
 	}
-	if d := x.coll.Object(x.ctx, id); catalog.IsExtensionObject(id) && d != nil && d.Head().Owner == role.ID {
-		return nil // the owner stays the same
+	if d := x.coll.Object(x.ctx, id); catalog.IsExtensionObject(id) && d != nil {
+		if d.Head().Owner == role.ID {
+			return nil // the owner stays the same
+		}
+		if err := x.requireOwner(d); err != nil {
+			return err
+		}
 	}
 	d, err := x.lock(id)
 	if err != nil {
@@ -46,6 +51,15 @@ func (x *statement) setOwner(id catalog.ID, owner string) error {
 	}
 	passOn(d.Head(), role.ID)
 	return x.coll.Put(x.ctx, d)
+}
+
+// grantsOwner returns the owner of the objects to which the grants in a descriptor apply. Those in an extension apply to its
+// functions, which belong to root, whoever owns the extension.
+func grantsOwner(d catalog.Descriptor) catalog.ID {
+	if d.DescKind() == catalog.KindExtension {
+		return catalog.RoleRoot
+	}
+	return d.Head().OwnerID()
 }
 
 // passOn changes the owner of an object. All privileges that the old owner has or has granted pass to the new one.
@@ -171,7 +185,11 @@ func (x *statement) reassignOwned(stmt *ast.ReassignOwned) error {
 			if err := x.passOnSubscription(d, to[0]); err != nil {
 				return err
 			}
-			passOn(d.Head(), to[0])
+			if grantsOwner(d) == role {
+				passOn(d.Head(), to[0])
+			} else {
+				d.Head().Owner = to[0]
+			}
 			if err := x.coll.Put(x.ctx, d); err != nil {
 				return err
 			}
@@ -279,7 +297,7 @@ func (x *statement) forgetGrants(roles []catalog.ID) error {
 			return err
 		}
 		h := d.Head()
-		if h.Grants, err = without(h.Grants, h.OwnerID(), roles); err != nil {
+		if h.Grants, err = without(h.Grants, grantsOwner(d), roles); err != nil {
 			return err
 		}
 		defaults := slices.DeleteFunc(catalog.DefaultsOf(d), func(g catalog.DefaultGrants) bool { return concerned(g.Role) })

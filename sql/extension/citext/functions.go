@@ -13,7 +13,7 @@ import (
 func operators() []*expr.Operator {
 	var ops []*expr.Operator
 	for _, c := range patternComparisons {
-		ops = append(ops, expr.Infix(c.operator, citext, citext, types.Bool, c.holds))
+		ops = append(ops, expr.OperatorFor(c.operator, "", expr.Func2(c.function, types.Bool, citext, citext, c.holds)))
 	}
 	for _, name := range []string{"~~", "~~*", "~", "~*"} {
 		for _, right := range []*types.T{citext, types.Text} {

@@ -71,6 +71,8 @@ func namedOperators() []*expr.Operator {
 		infix("-", "", "delete", hstore, hstore, deletePairs),
 		infix("||", "", "hs_concat", hstore, hstore, concat),
 		expr.OperatorFor("#=", "", populate),
+		expr.OperatorFor("%%", "", expr.Func1("hstore_to_array", textArray, hstore, keysAndValues.array)),
+		expr.OperatorFor("%#", "", expr.Func1("hstore_to_matrix", textArray, hstore, toMatrix)),
 	}
 }
 
@@ -83,8 +85,7 @@ func notStrict(f *expr.Function) *expr.Function {
 }
 
 func operators() []*expr.Operator {
-	all := append(namedOperators(),
-		expr.Prefix("%%", hstore, textArray, keysAndValues.array), expr.Prefix("%#", hstore, textArray, toMatrix))
+	all := namedOperators()
 	// PostgreSQL writes the ordering operators as #<#, #<=#, #># and #>=#.
 	for _, o := range builtins.Comparisons(hstore, hstore) {
 		if o.Compare != expr.CmpEQ && o.Compare != expr.CmpNE {
@@ -113,8 +114,6 @@ func functions() []*expr.Function {
 
 		expr.Func1("akeys", textArray, hstore, onlyKeys.array),
 		expr.Func1("avals", textArray, hstore, onlyValues.array),
-		expr.Func1("hstore_to_array", textArray, hstore, keysAndValues.array),
-		expr.Func1("hstore_to_matrix", textArray, hstore, toMatrix),
 		expr.SetFunc("skeys", text, one, onlyKeys.set),
 		expr.SetFunc("svals", text, one, onlyValues.set),
 		each,

@@ -69,13 +69,16 @@ select count(*) from pg_attrdef where adrelid = 'named'::regclass;
 create role extension_objects_user;
 comment on function similarity(text, text) is 'from 0 to 1';
 select obj_description('similarity'::regproc, 'pg_proc'), (select description from pg_description where objoid = 'similarity'::regproc);
-revoke execute on function similarity(text, text), similarity_op, hs_concat from public;
+revoke execute on function similarity(text, text), similarity_op, hs_concat, hstore_to_array, citext_pattern_lt from public;
 set role extension_objects_user;
 select similarity('a', 'b');
 select 'a' % 'b';
 select 'a' <=> 'b';
 select 'a=>1'::hstore || 'b=>1';
 select merged('a=>1');
+select %% 'a=>1'::hstore;
+select 'a'::citext ~<~ 'b'::citext;
+alter function show_trgm owner to extension_objects_user;
 select show_trgm('a'), has_function_privilege('similarity(text,text)', 'execute');
 grant execute on function similarity to extension_objects_user;
 grant execute on function show_trgm to extension_objects_user;
@@ -115,6 +118,23 @@ set client_min_messages = warning;
 drop extension pg_trgm, hstore cascade;
 reset client_min_messages;
 select to_regoperator('<=>(text,text)'), to_regclass('likeness'), to_regproc('merged'), to_regproc('similarity');
+
+-- The functions do not belong to the owner of their extension, so REASSIGN OWNED does not pass on its privileges.
+create role extension_objects_old;
+create role extension_objects_new;
+do $$ begin execute format('grant create on database %I to extension_objects_old', current_database()); end $$;
+grant create on schema public to extension_objects_old;
+set role extension_objects_old;
+create extension fuzzystrmatch;
+reset role;
+revoke execute on function soundex from public;
+grant execute on function soundex to extension_objects_old;
+reassign owned by extension_objects_old to extension_objects_new;
+select proacl::text from pg_proc where proname = 'soundex';
+drop owned by extension_objects_old;
+select proacl::text from pg_proc where proname = 'soundex';
+drop owned by extension_objects_new;
+drop role extension_objects_old, extension_objects_new;
 
 -- ALTER EXTENSION ... UPDATE
 alter extension citext update;
