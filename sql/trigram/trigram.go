@@ -18,19 +18,32 @@ import (
 	"unicode/utf8"
 )
 
-// Step is called during long work with the number of characters processed. If it returns an error, the work stops with that
-// error. Step may be nil.
-type Step func(chars int) error
+// Meter limits the work on long texts. If one of its methods returns an error, the work stops with that error.
+type Meter interface {
+	// Step reports progress.
+	Step(n int) error
+	// Room asks for n bytes of memory.
+	Room(n int64) error
+}
+
+// unlimited is the Meter for short texts.
+type unlimited struct{}
+
+func (unlimited) Step(int) error   { return nil }
+func (unlimited) Room(int64) error { return nil }
+
+// distinctBytes is about the memory of one distinct trigram, in the sets and lists of a comparison.
+const distinctBytes = 128
 
 // Of returns the distinct trigrams of a text in order. Each has three bytes: the characters, or their hash if they are longer.
 func Of(text string) []string {
-	list, _ := OfLong(text, nil)
+	list, _ := OfLong(text, unlimited{})
 	return list
 }
 
-// OfLong is like Of, but it can be interrupted.
-func OfLong(text string, step Step) (list []string, err error) {
-	err = Each(text, step, func(t string) error {
+// OfLong is like Of, but within the limits of a Meter.
+func OfLong(text string, m Meter) (list []string, err error) {
+	err = Each(text, m, func(t string) error {
 		list = append(list, t)
 		return nil
 	})
@@ -39,21 +52,26 @@ func OfLong(text string, step Step) (list []string, err error) {
 }
 
 // Each calls f for each distinct trigram of a text, until it returns an error.
-func Each(text string, step Step, f func(trigram string) error) error {
+func Each(text string, m Meter, f func(trigram string) error) error {
 	seen := map[string]bool{}
-	return eachWord(text, step, func(w string) error {
+	return eachWord(text, m, func(w string) error {
 		n := 0
 		for t := range ofWord("  " + w + " ") {
-			if n++; n%stepChars == 0 && step != nil {
-				if err := step(20 * stepChars); err != nil {
+			if n++; n%stepChars == 0 {
+				if err := m.Step(20 * stepChars); err != nil {
 					return err
 				}
 			}
-			if !seen[t] {
-				seen[t] = true
-				if err := f(t); err != nil {
+			if seen[t] {
+				continue
+			}
+			if seen[t] = true; len(seen)%stepChars == 0 {
+				if err := m.Room(int64(len(seen)) * distinctBytes); err != nil {
 					return err
 				}
+			}
+			if err := f(t); err != nil {
+				return err
 			}
 		}
 		return nil
@@ -64,11 +82,11 @@ func Each(text string, step Step, f func(trigram string) error) error {
 const stepChars = 1024
 
 // eachWord calls f for each word of a text, in lower case.
-func eachWord(text string, step Step, f func(w string) error) error {
+func eachWord(text string, m Meter, f func(w string) error) error {
 	for w := range strings.FieldsFuncSeq(text, func(r rune) bool { return !isWord(r) }) {
 		err := f(strings.ToLower(w))
-		if err == nil && step != nil {
-			err = step(20 * (len(w) + 3))
+		if err == nil {
+			err = m.Step(20 * (len(w) + 3))
 		}
 		if err != nil {
 			return err
@@ -107,12 +125,12 @@ func pack(chars string) string {
 }
 
 // Similarity returns the similarity of two texts, from 0 to 1.
-func Similarity(a, b string, step Step) (float32, error) {
-	x, err := OfLong(a, step)
+func Similarity(a, b string, m Meter) (float32, error) {
+	x, err := OfLong(a, m)
 	if err != nil {
 		return 0, err
 	}
-	y, err := OfLong(b, step)
+	y, err := OfLong(b, m)
 	common := 0
 	for _, t := range x {
 		if _, ok := slices.BinarySearch(y, t); ok {
@@ -131,48 +149,40 @@ func share(common, a, b int) float32 {
 
 // WordSimilarity returns the maximum similarity between a word and any contiguous part of text. If whole is set, the part must
 // begin and end at word boundaries.
-func WordSimilarity(word, text string, whole bool, step Step) (float32, error) {
-	wanted := map[string]bool{}
-	list, err := OfLong(word, step)
-	if err != nil {
-		return 0, err
-	}
-	for _, t := range list {
-		wanted[t] = true
-	}
-	// all contains the trigrams of text in order. begins and ends mark the first and last trigram of each word.
-	var all []string
-	begins, ends := map[int]bool{}, map[int]bool{}
-	err = eachWord(text, step, func(w string) error {
-		begins[len(all)] = true
-		all = slices.AppendSeq(all, ofWord("  "+w+" "))
-		ends[len(all)-1] = true
+func WordSimilarity(word, text string, whole bool, m Meter) (float32, error) {
+	wanted := map[[3]byte]bool{}
+	err := Each(word, m, func(t string) error {
+		wanted[[3]byte{t[0], t[1], t[2]}] = true
 		return nil
 	})
 	if err != nil {
 		return 0, err
 	}
+	all, err := occurrences(text, m)
+	if err != nil {
+		return 0, err
+	}
 	best := float32(0)
-	seen := make(map[string]bool)
+	seen := make(map[[3]byte]bool)
 	for from := range all {
-		if whole && !begins[from] || !whole && !wanted[all[from]] {
+		if whole && !all[from].beginsWord || !whole && !wanted[all[from].trigram] {
 			continue
 		}
 		clear(seen)
 		common := 0
 		for to := from; to < len(all); to++ {
-			if step != nil && to&63 == 63 {
-				if err := step(64 * 20); err != nil {
+			if to&63 == 63 {
+				if err := m.Step(64 * 20); err != nil {
 					return 0, err
 				}
 			}
-			if t := all[to]; !seen[t] {
+			if t := all[to].trigram; !seen[t] {
 				seen[t] = true
 				if wanted[t] {
 					common++
 				}
 			}
-			if !whole || ends[to] {
+			if !whole || all[to].endsWord {
 				best = max(best, share(common, len(wanted), len(seen)))
 			}
 			// The similarity is at most len(wanted) / len(seen), and seen only grows. So no longer part can exceed the best one.
@@ -182,6 +192,36 @@ func WordSimilarity(word, text string, whole bool, step Step) (float32, error) {
 		}
 	}
 	return best, nil
+}
+
+// occurrence is a trigram at its place in a text.
+type occurrence struct {
+	trigram              [3]byte
+	beginsWord, endsWord bool
+}
+
+// occurrenceBytes is about the memory that WordSimilarity needs for each byte of its text.
+const occurrenceBytes = 16
+
+// occurrences returns all trigrams of a text in their order.
+func occurrences(text string, m Meter) ([]occurrence, error) {
+	if err := m.Room(int64(len(text)) * occurrenceBytes); err != nil {
+		return nil, err
+	}
+	all := make([]occurrence, 0, len(text)+1) // a word has one trigram more than characters
+	err := eachWord(text, m, func(w string) error {
+		first := len(all)
+		for t := range ofWord("  " + w + " ") {
+			if all = append(all, occurrence{trigram: [3]byte{t[0], t[1], t[2]}}); len(all)%stepChars == 0 {
+				if err := m.Step(stepChars); err != nil {
+					return err
+				}
+			}
+		}
+		all[first].beginsWord, all[len(all)-1].endsWord = true, true
+		return nil
+	})
+	return all, err
 }
 
 // OfLike returns the trigrams that a text must contain to match a LIKE or ILIKE pattern. It may return nil.

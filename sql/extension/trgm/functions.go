@@ -15,22 +15,23 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-func wordSimilarity(a, in string, s trigram.Step) (float32, error) {
-	return trigram.WordSimilarity(a, in, false, s)
+func wordSimilarity(a, in string, m trigram.Meter) (float32, error) {
+	return trigram.WordSimilarity(a, in, false, m)
 }
 
-func strictWordSimilarity(a, in string, s trigram.Step) (float32, error) {
-	return trigram.WordSimilarity(a, in, true, s)
+func strictWordSimilarity(a, in string, m trigram.Meter) (float32, error) {
+	return trigram.WordSimilarity(a, in, true, m)
 }
 
-// threshold returns the value of one of the settings.
-func threshold(ec *expr.EvalContext, v settings.Variable) float32 {
+// threshold returns the value of one of the settings. As in PostgreSQL, it is more precise than a similarity. So a similarity of 7/10,
+// which is rounded down, does not reach the threshold 0.7.
+func threshold(ec *expr.EvalContext, v settings.Variable) float64 {
 	value := v.Boot
 	if ec.Session != nil {
 		value, _ = ec.Session.Setting(v.Name)
 	}
-	f, _ := strconv.ParseFloat(value, 32)
-	return float32(f)
+	f, _ := strconv.ParseFloat(value, 64)
+	return f
 }
 
 func float4Datum(f float32) types.Datum { return types.NewFloat(float64(f)) }
@@ -41,7 +42,7 @@ func functions() []*expr.Function {
 		return expr.Func2(name, types.Float4, types.Text, types.Text, m.similarity)
 	}
 	showLimit := expr.FuncN("show_limit", types.Float4, nil, func(ec *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
-		return float4Datum(threshold(ec, similarityThreshold)), nil
+		return float4Datum(float32(threshold(ec, similarityThreshold))), nil
 	})
 	setLimit := expr.Func1("set_limit", types.Float4, types.Float4, func(ec *expr.EvalContext, a types.Datum) (types.Datum, error) {
 		if ec.Session == nil {
@@ -64,7 +65,7 @@ func functions() []*expr.Function {
 // showTrigrams returns the trigrams of a text. A trigram is shown as a number if it contains characters other than printable
 // ASCII.
 func showTrigrams(ec *expr.EvalContext, a types.Datum) (types.Datum, error) {
-	list, err := trigram.OfLong(a.Str(), ec.Step)
+	list, err := trigram.OfLong(a.Str(), ec)
 	if err != nil {
 		return types.Null, err
 	}
@@ -87,31 +88,31 @@ func showTrigrams(ec *expr.EvalContext, a types.Datum) (types.Datum, error) {
 }
 
 // measure is one of the three kinds of similarity.
-type measure func(a, b string, s trigram.Step) (float32, error)
+type measure func(a, b string, m trigram.Meter) (float32, error)
 
 // binaryFunc is the implementation of an operator.
 type binaryFunc = func(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error)
 
 func (m measure) similarity(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
-	similarity, err := m(a.Str(), b.Str(), ec.Step)
+	similarity, err := m(a.Str(), b.Str(), ec)
 	return float4Datum(similarity), err
 }
 
 func (m measure) distance(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
-	similarity, err := m(a.Str(), b.Str(), ec.Step)
+	similarity, err := m(a.Str(), b.Str(), ec)
 	return float4Datum(1 - similarity), err
 }
 
 // atLeast returns a function that reports whether the similarity reaches the value of a setting.
 func (m measure) atLeast(setting settings.Variable) binaryFunc {
 	return func(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
-		similarity, err := m(a.Str(), b.Str(), ec.Step)
-		return types.NewBool(similarity >= threshold(ec, setting)), err
+		similarity, err := m(a.Str(), b.Str(), ec)
+		return types.NewBool(float64(similarity) >= threshold(ec, setting)), err
 	}
 }
 
 func (m measure) commuted() measure {
-	return func(a, b string, s trigram.Step) (float32, error) { return m(b, a, s) }
+	return func(a, b string, meter trigram.Meter) (float32, error) { return m(b, a, meter) }
 }
 
 // operators returns the operators of pg_trgm. The commuted forms, such as %>, take the text first and the word second.

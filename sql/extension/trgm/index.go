@@ -18,22 +18,34 @@ func class(method, name string, options ...inverted.Option) *inverted.Class {
 		Operators: []string{"~~", "~~*", "=", "%", "%>", "%>>"},
 		Takes:     func(t *types.T) bool { return t.OID == types.OIDText || t.OID == types.OIDVarchar },
 		Keys:      textKeys,
-		Search: func(c inverted.Condition) inverted.Search {
-			switch c.Op {
-			case "=":
-				return inverted.AllKeys(keys(trigram.Of(c.Arg.Str())))
-			case "~~", "~~*":
-				return inverted.AllKeys(keys(trigram.OfLike(c.Arg.Str())))
-			}
-			return similarSearch(c.Arg.Array().Elems[0].Str(), c.Arg.Array().Elems[1].Str())
-		},
+		Search:    search,
 	}
+}
+
+// searchBytesMax is the length of the longest text or pattern for which the index is searched. A search has no Meter, so this bounds
+// the time and memory for its trigrams.
+const searchBytesMax = 16 << 10
+
+func search(c inverted.Condition) inverted.Search {
+	text := c.Arg
+	if c.ArgType.IsArray() { // see withThreshold
+		text = c.Arg.Array().Elems[0]
+	}
+	switch {
+	case len(text.Bytes()) > searchBytesMax:
+		return inverted.Everything
+	case c.Op == "=":
+		return inverted.AllKeys(keys(trigram.Of(text.Str())))
+	case c.Op == "~~" || c.Op == "~~*":
+		return inverted.AllKeys(keys(trigram.OfLike(text.Str())))
+	}
+	return similarSearch(text.Str(), c.Arg.Array().Elems[1].Str())
 }
 
 // withThreshold returns the function that makes the argument of a similarity search: an array of the text and the value of a setting.
 func withThreshold(v settings.Variable) *expr.Function {
 	f := expr.Func1("with_threshold", types.TextArray, types.Text, func(ec *expr.EvalContext, text types.Datum) (types.Datum, error) {
-		least := strconv.FormatFloat(float64(threshold(ec, v)), 'g', -1, 32)
+		least := strconv.FormatFloat(threshold(ec, v), 'g', -1, 64)
 		return types.NewArrayDatum(types.NewArray(types.Text, []types.Datum{text, types.NewString(least)})), nil
 	})
 	f.Volatility, f.AsksSession = expr.Stable, true
@@ -47,19 +59,19 @@ const similarTrigramsMax = 500
 // that a row has.
 func similarSearch(text, threshold string) inverted.Search {
 	trigrams := trigram.Of(text)
-	least, _ := strconv.ParseFloat(threshold, 32)
+	least, _ := strconv.ParseFloat(threshold, 64)
 	if least <= 0 || len(trigrams) > similarTrigramsMax {
 		return inverted.Everything
 	}
 	common := 1
-	for common < len(trigrams) && float32(common)/float32(len(trigrams)) < float32(least) { // rounds like the operators
+	for common < len(trigrams) && float64(float32(common)/float32(len(trigrams))) < least { // rounds like the operators
 		common++
 	}
 	return inverted.AtLeast(common, keys(trigrams))
 }
 
 func textKeys(set *inverted.KeySet, _ *types.T, d types.Datum) error {
-	return trigram.Each(d.Str(), set.Meter.Step, func(t string) error { return set.Add([]byte(t)) })
+	return trigram.Each(d.Str(), set.Meter, func(t string) error { return set.Add([]byte(t)) })
 }
 
 func keys(trigrams []string) [][]byte {

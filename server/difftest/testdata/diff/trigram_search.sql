@@ -38,3 +38,9 @@ begin;
 update a set s = 'blue berry' where id = 1;
 select id from a where s % 'blueberry' for update;
 rollback;
+
+-- The threshold is more precise than a similarity.
+insert into a values (-6, 'abcdef gh');
+-- @each least = 0.7 | 1e-50
+select found('abcdef', '{least}');
+select count(*) from a where s like '%' || repeat('_', 20000) or s = repeat('a', 20000);
