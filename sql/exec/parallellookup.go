@@ -41,10 +41,9 @@ type lookupParts struct {
 // partReader reads a part in a job, on any goroutine. It may stop early.
 type partReader func(ctx context.Context, t txn.Reader, p *lookupPart) error
 
-// partsOf returns the number of jobs for the look-ups of ks, which have about keysEach keys. It is less than 2 if ks does not ascend
-// or jobs are not worthwhile.
-func (r *run) partsOf(ks [][]byte, keysEach int) int {
-	n := len(ks) / keysEach
+// partsOf returns the number of jobs for the look-ups of ks. It is 1 if ks does not ascend or jobs are not worthwhile.
+func (r *run) partsOf(ks [][]byte) int {
+	n := len(ks) / partKeys
 	if r.c.ForceParallel {
 		n = max(n, min(len(ks), 3))
 	}
@@ -93,7 +92,7 @@ func (l *lookupParts) close() {
 // inParts lets jobs read the parts of ks, and calls take for each part in order. take must read whatever the job has not read. If
 // jobs are not worthwhile, take gets a single part of which nothing has been read.
 func (r *run) inParts(ks [][]byte, read partReader, take func(p *lookupPart) error) error {
-	n := r.partsOf(ks, partKeys)
+	n := r.partsOf(ks)
 	if n < 2 || !r.mayFork(ks[0], keys.PrefixEnd(ks[len(ks)-1])) {
 		return take(&lookupPart{to: len(ks)})
 	}

@@ -321,7 +321,7 @@ func (s *scanOp) fetchJobs() int {
 	if s.lock.Strength != kv.LockNone || nearby(s.found.rows) {
 		return 1
 	}
-	return s.r.partsOf(s.found.rows, partKeys)
+	return s.r.partsOf(s.found.rows)
 }
 
 // addFetched adds the rows of the next job.
