@@ -53,10 +53,10 @@ func TestSearch(t *testing.T) {
 		}
 		for range 20000 {
 			row, arg := random().Datum(), random().Datum()
-			if holds, _ := o.Fn.Fn2(nil, row, arg); holds.Bool() && !invertedtest.Finds(search(inverted.Condition{Op: o.Name, Arg: arg}), keys(Type, row)) {
+			if holds, _ := o.Fn.Fn2(nil, row, arg); holds.Bool() && !invertedtest.Finds(search(inverted.Condition{Op: o.Name, Arg: arg}), keys(row)) {
 				t.Fatalf("the search misses %s %s %s", format(nil, row.Bytes()), o.Name, format(nil, arg.Bytes()))
 			}
 		}
 	}
-	require.False(t, invertedtest.Finds(search(inverted.Condition{Op: "&&", Arg: Point(1, 2).Datum()}), keys(Type, Point(1, 3).Datum())))
+	require.False(t, invertedtest.Finds(search(inverted.Condition{Op: "&&", Arg: Point(1, 2).Datum()}), keys(Point(1, 3).Datum())))
 }

@@ -19,7 +19,7 @@ import (
 // each dimension, and intersects them. It is exact for points. Keys have no upper bound, so && and @> also find all extended
 // cubes that end before the argument.
 var gistOps = &inverted.Class{Name: "gist_cube_ops", Method: catalog.MethodGiST, Default: true, Operators: []string{"=", "&&", "@>", "<@"},
-	Type: Type, Takes: func(t *types.T) bool { return t.OID == Type.OID }, Keys: keys, Search: search}
+	Type: Type, Takes: func(t *types.T) bool { return t.OID == Type.OID }, Keys: addKeys, Search: search}
 
 // indexedDimensions is enough for places on the earth. Each dimension costs an entry for each row, and a scan for each search.
 const indexedDimensions = 3
@@ -56,13 +56,15 @@ func key(dimension int, shape byte, low uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{byte(dimension), shape}, low)
 }
 
-func keys(set *inverted.KeySet, _ *types.T, d types.Datum) error {
+func addKeys(set *inverted.KeySet, _ *types.T, d types.Datum) error { return set.Add(keys(d)...) }
+
+func keys(d types.Datum) [][]byte {
 	out := make([][]byte, indexedDimensions)
 	for i := range out {
 		low, _ := Of(d).Bounds(i)
 		out[i] = key(i, shapeOf(Of(d), i), sortableBits(low))
 	}
-	return set.Add(out...)
+	return out
 }
 
 func search(c inverted.Condition) inverted.Search {
