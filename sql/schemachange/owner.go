@@ -53,8 +53,8 @@ func (x *statement) setOwner(id catalog.ID, owner string) error {
 	return x.coll.Put(x.ctx, d)
 }
 
-// grantsOwner returns the owner of the objects to which the grants in a descriptor apply. Those in an extension apply to its
-// functions, which belong to root, whoever owns the extension.
+// grantsOwner returns the owner of the objects to which the grants in a descriptor apply. The grants of an extension apply to its
+// functions. These always belong to root.
 func grantsOwner(d catalog.Descriptor) catalog.ID {
 	if d.DescKind() == catalog.KindExtension {
 		return catalog.RoleRoot

@@ -63,3 +63,21 @@ func (p *Participant) pushUndecided(ctx context.Context, req *replica.Request, s
 	}
 	return kv.Sleep(ctx, p.cfg.PushAfter)
 }
+
+var errChanges = errors.New("participant: changes are read forwards, and without locks or a filter")
+
+// changesScan evaluates an OpScan with Changes.
+func (e *evaluation) changesScan(o *kv.Op, s *mvcc.ScanOptions) error {
+	if o.Reverse || o.Filter != nil || o.Lock != kv.LockNone {
+		return errChanges
+	}
+	s.Changes = true
+	if err := e.plainScan(o, s); err != nil {
+		return err
+	}
+	// The threshold rises before tombstones are removed, so it must be checked after the read.
+	if threshold := e.p.r.GCThreshold(); o.RefreshFrom < threshold {
+		return &kv.BeforeGCError{TS: o.RefreshFrom, Threshold: threshold}
+	}
+	return nil
+}

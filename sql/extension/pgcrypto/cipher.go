@@ -5,6 +5,7 @@ import (
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/des"
+	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -42,16 +43,21 @@ func cryptBlocks(ec *expr.EvalContext, function string, data, key, iv []byte, na
 		return types.Null, err
 	}
 	data = append(make([]byte, 0, len(data)+c.BlockSize()), data...)
+	crypt, failure := c.decrypt, "Decryption failed"
 	if strings.HasPrefix(function, "encrypt") {
-		data, err = c.encrypt(ec, data, errCipher(function, "Encryption failed"))
-	} else {
-		data, err = c.decrypt(ec, data, errCipher(function, "Decryption failed"))
+		crypt, failure = c.encrypt, "Encryption failed"
+	}
+	data, err = crypt(ec, data)
+	if errors.Is(err, errBlocks) {
+		err = errCipher(function, failure)
 	}
 	if err != nil {
 		return types.Null, err
 	}
 	return types.NewBytes(data), nil
 }
+
+var errBlocks = errors.New("pgcrypto: incomplete block or wrong padding")
 
 func errCipher(function, why string) error {
 	return sqlstate.New(sqlstate.ExternalRoutineInvocation, "%s error: %s", function, why)
@@ -83,30 +89,30 @@ func zeroPadded(b []byte, n int) []byte {
 	return padded
 }
 
-// encrypt encrypts data in place. It returns the error invalid if unpadded data does not consist of whole blocks.
-func (c blockCipher) encrypt(ec *expr.EvalContext, data []byte, invalid error) ([]byte, error) {
+// encrypt encrypts data in place. It returns errBlocks if unpadded data does not consist of whole blocks.
+func (c blockCipher) encrypt(ec *expr.EvalContext, data []byte) ([]byte, error) {
 	size := c.BlockSize()
 	if c.padded {
 		data = append(data, pkcsPadding(size-len(data)%size)...)
 	}
 	if len(data)%size != 0 {
-		return nil, invalid
+		return nil, errBlocks
 	}
 	return data, c.apply(ec, data, c.Encrypt, cipher.NewCBCEncrypter(c.Block, c.iv))
 }
 
-// decrypt decrypts data in place. It returns the error invalid if data does not consist of whole blocks, or if its padding is wrong.
-func (c blockCipher) decrypt(ec *expr.EvalContext, data []byte, invalid error) ([]byte, error) {
+// decrypt decrypts data in place. It returns errBlocks if data does not consist of whole blocks, or if its padding is wrong.
+func (c blockCipher) decrypt(ec *expr.EvalContext, data []byte) ([]byte, error) {
 	size := c.BlockSize()
 	if len(data)%size != 0 {
-		return nil, invalid
+		return nil, errBlocks
 	}
 	if err := c.apply(ec, data, c.Decrypt, cipher.NewCBCDecrypter(c.Block, c.iv)); err != nil || !c.padded || len(data) == 0 {
 		return data, err
 	}
 	n := int(data[len(data)-1])
 	if n == 0 || n > size || !bytes.HasSuffix(data, pkcsPadding(n)) {
-		return nil, invalid
+		return nil, errBlocks
 	}
 	return data[:len(data)-n], nil
 }
