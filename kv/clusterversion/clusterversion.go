@@ -49,6 +49,8 @@ const (
 	LoadBalance Feature = 4
 	// SnapshotOffers is the question whether a store accepts a Raft snapshot, before the files are sent.
 	SnapshotOffers Feature = 4
+	// SnapshotOutcomes is replica.SnapshotData.LastOutcome.
+	SnapshotOutcomes Feature = 4
 	// RandomLogGenerations is version 2 of the files of the Raft log.
 	RandomLogGenerations Feature = 4
 	// History is kv.Op.History.

@@ -19,7 +19,8 @@
 //
 // Remembering recent requests to answer for lost replies is as old as remote procedure calls (Birrell and Nelson, 1984). RIFL
 // stores them durably beside the data (Lee et al., SOSP 2015). Here, the log makes them durable: after a restart, its last
-// entries are applied again. Earlier outcomes count as forgotten.
+// entries are applied again. Earlier outcomes count as forgotten. So do the outcomes of the entries that a Raft snapshot replaces.
+// The snapshot has the time of the last one (Last), so its receiver can answer for all later attempts.
 package outcome
 
 import (
@@ -166,6 +167,22 @@ func (m *Memory) Forget(ts hlc.Timestamp) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.horizon = max(m.horizon, ts)
+}
+
+// Last returns the latest time of any outcome, whether remembered or forgotten. A memory that lacks all these outcomes must Forget
+// this time.
+func (m *Memory) Last() hlc.Timestamp {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	last := m.horizon
+	for i := range m.buckets {
+		b := &m.buckets[i]
+		last = max(last, b.floor)
+		for j := range b.ways {
+			last = max(last, b.ways[j].At)
+		}
+	}
+	return last
 }
 
 // Reset returns the memory to its initial state.

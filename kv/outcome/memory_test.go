@@ -28,7 +28,7 @@ func TestMemoryAgainstModel(t *testing.T) {
 		var m Memory
 		rng := rand.New(rand.NewPCG(1, uint64(step)))
 		model := map[kv.TxnID]Outcome{}
-		now := time.Duration(0)
+		now, last := time.Duration(0), hlc.Timestamp(0)
 		for n := range uint64(100_000) {
 			now += time.Duration(rng.Int64N(int64(2 * step)))
 			o := Outcome{ID: testID(n), TS: at(now), At: at(now - time.Duration(rng.Int64N(int64(step))))}
@@ -36,9 +36,13 @@ func TestMemoryAgainstModel(t *testing.T) {
 				o.TS = 0
 			}
 			m.Add(o)
-			model[o.ID] = o
+			model[o.ID], last = o, max(last, o.At)
 			if rng.IntN(50_000) == 0 {
 				m.Forget(at(now))
+			}
+			if n%1000 == 0 {
+				require.GreaterOrEqual(t, m.Last(), last)
+				require.LessOrEqual(t, m.Last(), at(now))
 			}
 			id := testID(rng.Uint64N(n + 100))
 			got, ok := m.Get(id)

@@ -82,6 +82,7 @@ func FuzzCommand(f *testing.F) {
 		var m MergeTrigger
 		_ = m.decode(c.trigger)
 		_, _ = decodeMembers(c.trigger)
+		_ = new(SnapshotData).Decode(c.trigger)
 		var st state
 		_ = st.decode(c.trigger)
 	})

@@ -363,8 +363,11 @@ func (a *applier) merge(c *command, p *pending) error {
 	r.tsc.Load().AddSpan(m.Right.Start, m.Right.End, m.Floor, kv.TxnID{})
 	r.tsc.Load().RaiseRecordFloor(m.Floor)
 	r.WrittenBefore(m.Floor)
-	// The right range's commit memory is lost with its replicas.
-	r.outcomes.Forget(m.Floor.Add(r.cfg.Clock.MaxOffset()))
+	if m.RightOutcomes != nil {
+		r.outcomes.Absorb(m.RightOutcomes)
+	} else {
+		r.outcomes.Forget(m.Floor.Add(r.cfg.Clock.MaxOffset()))
+	}
 	left := m.Left
 	r.desc.Store(&left)
 	// This replica does not know what has happened to locks in earlier leases of the right range. So set termBegan to the present

@@ -1,12 +1,17 @@
 package replica
 
 import (
+	"errors"
+	"fmt"
+	"io"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/outcome"
 	"github.com/spanlite/spanlite/raftgroup"
 )
@@ -49,4 +54,53 @@ func TestApplyRemembersCommits(t *testing.T) {
 	bad := put(e, "e", 5, "x")
 	bad.term, bad.trigger = 7, []byte("no outcomes")
 	require.Error(t, later.Apply([]raftgroup.Entry{{Index: at + 2, Term: 7, Data: bad.encode(nil)}}))
+}
+
+// TestSnapshotBoundsOutcomes checks since when the receiver of a Raft snapshot knows all commits. It must not deny a commit that the
+// snapshot contains, even if the commit is ahead of its clock. It must be able to deny every later attempt.
+func TestSnapshotBoundsOutcomes(t *testing.T) {
+	const maxOffset = 250 * time.Millisecond
+	for _, version := range []clusterversion.Version{clusterversion.Previous, clusterversion.Latest} {
+		e, other := openEngine(t, vfs.NewMem()), openEngine(t, vfs.NewMem())
+		defer e.Close()
+		defer other.Close()
+		require.NoError(t, errors.Join(e.RaiseFormat(version), e.RaiseClusterVersion(version)))
+		create(t, e)
+		from, to := openReplica(t, e, 1, Hooks{}), openReplica(t, other, 2, Hooks{})
+		to.Clock().SetMaxOffset(maxOffset)
+		sent := to.Clock().Now().Add(maxOffset / 2)
+		c := put(e, "a", 5, "x")
+		c.trigger = appendOutcomes(nil, []outcome.Outcome{{ID: kv.TxnID{'a'}, TS: 5, At: sent}})
+		require.NoError(t, from.Apply([]raftgroup.Entry{{Index: raftgroup.InitialIndex + 1, Term: c.term, Data: c.encode(nil)}}))
+
+		meta := sendSnapshot(t, from, to)
+		require.False(t, to.Outcomes().Knows(kv.TxnID{'a'}, sent))
+		require.Equal(t, version == clusterversion.Latest, to.Outcomes().Knows(kv.TxnID{'b'}, sent.Next()))
+		if version == clusterversion.Previous {
+			require.Equal(t, from.Desc().Encode(nil), meta.Data, "the previous release must be able to read it")
+		}
+	}
+}
+
+// sendSnapshot applies a Raft snapshot of one replica to another.
+func sendSnapshot(t *testing.T, from, to *Replica) raftgroup.SnapshotMeta {
+	src, err := from.CreateSnapshot()
+	require.NoError(t, err)
+	defer src.Close()
+	var files []string
+	for n := 0; ; n++ {
+		name := fmt.Sprintf("in-%d.sst", n)
+		f, err := to.Engine().FS().Create(name, vfs.WriteCategoryUnspecified)
+		require.NoError(t, err)
+		err = src.WriteFile(n, f)
+		require.NoError(t, f.Close())
+		if err == io.EOF {
+			break
+		}
+		require.NoError(t, err)
+		files = append(files, name)
+	}
+	require.NoError(t, to.Engine().FS().MkdirAll("tmp", 0o755))
+	require.NoError(t, to.ApplySnapshot(src.Meta(), files))
+	return src.Meta()
 }

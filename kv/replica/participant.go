@@ -83,6 +83,8 @@ type MergeTrigger struct {
 	RightStats  Stats
 	// Floor is above every read that the right leaseholder has served.
 	Floor hlc.Timestamp
+	// RightOutcomes is the memory of the right replica on this store. It is not part of the command: Hooks.PrepareMerge sets it.
+	RightOutcomes *outcome.Memory
 }
 
 // Handover is the memory that a leaseholder passes on. After a split or merge, it goes to the next leaseholder of these keys on

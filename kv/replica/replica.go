@@ -108,15 +108,16 @@ func New(cfg Config) (*Replica, error) {
 		return nil, err
 	}
 	if ok {
-		r.install(d, members, s)
+		r.install(d, members, s, 0)
 	}
 	r.p = cfg.NewParticipant(r)
 	r.p.LeaseEnded(r.notLeaseholder(raftgroup.Lease{}))
 	return r, nil
 }
 
-// install sets the replica's fields from the state in the engine.
-func (r *Replica) install(d *kv.RangeDescriptor, members []raftgroup.Member, s state) {
+// install sets the replica's fields from the state in the engine. The outcomes of the commits in this state count as forgotten.
+// lastOutcome is the time of the last one, or zero if that is unknown.
+func (r *Replica) install(d *kv.RangeDescriptor, members []raftgroup.Member, s state, lastOutcome hlc.Timestamp) {
 	r.mu.Lock()
 	r.mu.state, r.mu.members = s, members
 	r.mu.termBegan = r.cfg.Clock.Now()
@@ -127,9 +128,11 @@ func (r *Replica) install(d *kv.RangeDescriptor, members []raftgroup.Member, s s
 	r.desc.Store(d)
 	r.setFrozen(s.frozen)
 	r.cfg.Clock.Update(s.floor)
-	// The outcomes of entries that are already applied are unknown. These entries were proposed before this timestamp, by the
-	// clock of any node.
-	r.outcomes.Forget(r.cfg.Clock.Now().Add(r.cfg.Clock.MaxOffset()))
+	if lastOutcome == 0 {
+		// All applied entries were proposed before this timestamp, by the clock of any node.
+		lastOutcome = r.cfg.Clock.Now().Add(r.cfg.Clock.MaxOffset())
+	}
+	r.outcomes.Forget(lastOutcome)
 }
 
 func (r *Replica) setFrozen(frozen bool) {

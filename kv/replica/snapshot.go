@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/raftgroup"
@@ -22,6 +25,33 @@ const snapshotBytes = 16 << 20
 // tempFile returns the path of a temporary sorted table. A random seq makes it unique.
 func (r *Replica) tempFile(kind string, seq uint64, n int) string {
 	return r.cfg.Engine.FS().PathJoin(r.cfg.TempDir, fmt.Sprintf("%s-%d-%d.sst", kind, seq, n))
+}
+
+// SnapshotData is the content of raftgroup.SnapshotMeta.Data:
+//
+//	0 u8 | LastOutcome u64, little-endian | descriptor
+//
+// If LastOutcome is zero, the data is only the descriptor. Its first byte is a version, which is never 0.
+type SnapshotData struct {
+	Desc kv.RangeDescriptor
+	// LastOutcome is outcome.Memory.Last of the sender. It is zero before clusterversion.SnapshotOutcomes.
+	LastOutcome hlc.Timestamp
+}
+
+func (s *SnapshotData) encode(dst []byte) []byte {
+	if s.LastOutcome != 0 {
+		dst = binary.LittleEndian.AppendUint64(append(dst, 0), uint64(s.LastOutcome))
+	}
+	return s.Desc.Encode(dst)
+}
+
+// Decode decodes b into s. The keys of the descriptor refer to b.
+func (s *SnapshotData) Decode(b []byte) error {
+	s.LastOutcome = 0
+	if len(b) > 8 && b[0] == 0 {
+		s.LastOutcome, b = hlc.Timestamp(binary.LittleEndian.Uint64(b[1:])), b[9:]
+	}
+	return s.Desc.Decode(b)
 }
 
 // snapshotSource is a Raft snapshot that is being sent. It holds a snapshot of the engine and writes the sorted tables when the
@@ -36,7 +66,7 @@ type snapshotSource struct {
 	done  bool
 }
 
-// CreateSnapshot implements raftgroup.StateMachine. SnapshotMeta.Data is the encoded descriptor.
+// CreateSnapshot implements raftgroup.StateMachine.
 func (r *Replica) CreateSnapshot() (raftgroup.SnapshotSource, error) {
 	d := r.desc.Load()
 	if d == nil {
@@ -44,9 +74,13 @@ func (r *Replica) CreateSnapshot() (raftgroup.SnapshotSource, error) {
 	}
 	s := &snapshotSource{r: r, snap: r.cfg.Engine.NewSnapshot(), seq: rand.Uint64()}
 	// No entry is being applied during this call, so the engine and the fields agree.
+	data := SnapshotData{Desc: *d}
+	if r.cfg.Engine.ClusterVersion().Active(clusterversion.SnapshotOutcomes) {
+		data.LastOutcome = r.outcomes.Last()
+	}
 	r.mu.Lock()
 	s.meta = raftgroup.SnapshotMeta{Group: r.cfg.RangeID, Index: r.mu.state.index, Term: r.mu.state.term,
-		Members: r.mu.members, Data: d.Encode(nil)}
+		Members: r.mu.members, Data: data.encode(nil)}
 	r.mu.Unlock()
 	spans := keys.ReplicatedSpans(d.RangeID, d.Start, d.End)
 	s.spans = spans[:]
@@ -99,10 +133,11 @@ func (s *snapshotSource) Close() error {
 // ApplySnapshot implements raftgroup.StateMachine. A single ingestion replaces the replica's spans and its applied index. So
 // after a crash, the engine has either the old or the new state.
 func (r *Replica) ApplySnapshot(meta raftgroup.SnapshotMeta, files []string) error {
-	d := new(kv.RangeDescriptor)
-	if err := d.Decode(meta.Data); err != nil {
+	var data SnapshotData
+	if err := data.Decode(meta.Data); err != nil {
 		return fmt.Errorf("replica: snapshot of %s: %w", r.cfg.RangeID, err)
 	}
+	d := &data.Desc
 	if d.RangeID != r.cfg.RangeID {
 		return fmt.Errorf("replica: snapshot of %s was sent to a replica of %s", d.RangeID, r.cfg.RangeID)
 	}
@@ -127,7 +162,7 @@ func (r *Replica) ApplySnapshot(meta raftgroup.SnapshotMeta, files []string) err
 	if err != nil {
 		return fmt.Errorf("replica: snapshot of %s: %w", r.cfg.RangeID, err)
 	}
-	r.install(loaded, members, s)
+	r.install(loaded, members, s, data.LastOutcome)
 	if f := r.cfg.Hooks.DescriptorChanged; f != nil {
 		f(r, loaded)
 	}

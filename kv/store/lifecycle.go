@@ -374,6 +374,7 @@ func (s *Store) prepareMerge(left *replica.Replica, m *replica.MergeTrigger, _ *
 		return fmt.Errorf("store: merge of %s of generation %d, frozen at %d; it is at %d, generation %d, frozen %t",
 			m.Right.RangeID, m.Right.Generation, m.FrozenIndex, at, gen, h.r.Frozen())
 	}
+	m.RightOutcomes = h.r.Outcomes()
 	s.reserved.add(&m.Right)
 	return nil
 }

@@ -51,10 +51,11 @@ func subsumes(d, other *kv.RangeDescriptor) bool {
 // reserveSnapshot implements raftgroup.Config.ReserveSnapshot. It refuses a snapshot that overlaps a reservation, or a replica that
 // it does not subsume. Such a replica has yet to apply a split or merge, or is no longer part of its range. The remove queue decides.
 func (s *Store) reserveSnapshot(meta raftgroup.SnapshotMeta) (release func(), err error) {
-	d := new(kv.RangeDescriptor)
-	if err := d.Decode(meta.Data); err != nil {
+	var data replica.SnapshotData
+	if err := data.Decode(meta.Data); err != nil {
 		return nil, fmt.Errorf("store: snapshot of %s: %w", meta.Group, err)
 	}
+	d := &data.Desc
 	s.reserved.mu.Lock()
 	defer s.reserved.mu.Unlock()
 	for _, other := range s.reserved.ranges {

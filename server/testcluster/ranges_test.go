@@ -47,6 +47,16 @@ func moveLease(t *testing.T, c *Cluster, id uint64, to int) {
 	})
 }
 
+// mergeWithNext merges a range with its right neighbour, and repeats this until it succeeds.
+func mergeWithNext(t *testing.T, c *Cluster, id uint64) {
+	eventually(t, func() bool {
+		return c.Admin(1, func(a *server.AdminClient) error {
+			_, err := a.Merge(t.Context(), id)
+			return err
+		}) == nil
+	})
+}
+
 // TestDeadlockAcrossNodes creates a deadlock between two transactions. The transactions have different gateways, and their locks
 // are on different leaseholders.
 func TestDeadlockAcrossNodes(t *testing.T) {

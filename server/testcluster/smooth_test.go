@@ -140,6 +140,26 @@ func TestStuckStateEngine(t *testing.T) {
 	}
 }
 
+// TestOutcomeAfterMerge loses a commit with its leaseholder right after a merge. The next leaseholder must know the outcome, and also
+// that of an earlier commit in the right range.
+func TestOutcomeAfterMerge(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		var d tardyDisks
+		c, s, table := d.start(t)
+		splitBefore(t, c, "u")
+		gateway := connect(t, c, 3)
+		exec(t, gateway, "BEGIN; INSERT INTO u VALUES (1)")
+		id := exec(t, gateway, "SELECT spanlite_txn_id()")[0][0]
+		exec(t, gateway, "COMMIT")
+		time.Sleep(time.Second) // until the commit has left no transaction record
+		mergeWithNext(t, c, table)
+		exec(t, s, "BEGIN; INSERT INTO u VALUES (2)")
+		c.Crash(3, CrashMode{Silent: true})
+		exec(t, s, "COMMIT")
+		require.Equal(t, "committed", exec(t, s, fmt.Sprintf("SELECT * FROM spanlite_txn_outcome('%s')", id))[0][0])
+	})
+}
+
 // TestLateSurvivors delays the messages between the two survivors of three nodes again and again, as a starved machine does. The
 // delays grow beyond the duration of a promise. The leaseholder must stay.
 func TestLateSurvivors(t *testing.T) {
