@@ -4,9 +4,11 @@ package testcluster
 // table.
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -16,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -140,8 +143,8 @@ func TestPostingsInCluster(t *testing.T) {
 	})
 }
 
-// splitLists splits the first index of a table after every n entries.
-func splitLists(t *testing.T, c *Cluster, s *Session, name string, n int) {
+// splitLists splits the first index of a table after every n entries. It returns the ranges that begin at these entries.
+func splitLists(t *testing.T, c *Cluster, s *Session, name string, n int) (ids []uint64) {
 	id, err := strconv.Atoi(exec(t, s, fmt.Sprintf("SELECT '%s'::regclass::oid", name))[0][0])
 	require.NoError(t, err)
 	db, source := c.Node(1).Catalog()
@@ -155,9 +158,20 @@ func splitLists(t *testing.T, c *Cluster, s *Session, name string, n int) {
 					return err
 				}) == nil
 			})
+			ids = append(ids, rangeAt(t, c, key))
 		}
 		return nil
 	}))
+	return ids
+}
+
+// rangeAt returns the range that begins at a key.
+func rangeAt(t *testing.T, c *Cluster, start []byte) uint64 {
+	ranges, err := c.Ranges(t.Context(), 1)
+	require.NoError(t, err)
+	i := slices.IndexFunc(ranges, func(r sql.RangeInfo) bool { return bytes.Equal(r.Start, start) })
+	require.NotEqual(t, -1, i)
+	return uint64(ranges[i].Range)
 }
 
 // bytesMoved returns the bytes that a search for a common word gets from other nodes.
