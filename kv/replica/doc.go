@@ -34,7 +34,7 @@
 //
 // A command that commits transactions names them, and the replica remembers the most recent ones (Outcomes). Because of I8, the
 // memory of a leaseholder contains the commits of earlier leases, too. It reaches back to the time at which the replica was
-// opened or received a Raft snapshot. After a split, both ranges have the memory. After a merge, it starts anew.
+// opened, or to the last commit in its Raft snapshot. After a split, both ranges have the memory. A merge combines both memories.
 //
 // # Invariants
 //
