@@ -505,6 +505,8 @@ type planCache struct {
 	max int
 	// bytes is the estimated size of the plans.
 	bytes int64
+	// recent has statements that get a shared plan if they come again (sharedplan.go).
+	recent recentKeys
 }
 
 // planCacheBytes limits the memory of all cached plans of a node.

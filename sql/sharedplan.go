@@ -1,8 +1,10 @@
 package sql
 
 import (
+	"hash/maphash"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/parser"
@@ -76,6 +78,10 @@ func (s *Session) sharedPlan() *compiled {
 	if s.txn.coll != nil && s.txn.coll.HasChanges() || s.txn.asOf != 0 {
 		return nil
 	}
+	// A string that stays in the key, such as the words of a search, may differ each time. Each such statement would be planned twice.
+	if c == nil && n.KeepsStrings && !s.srv.plans.recent.seenBefore(n.Key) {
+		return nil
+	}
 	statements, err := parser.Parse(string(n.Text()))
 	if err != nil || len(statements) != 1 {
 		return nil
@@ -108,6 +114,17 @@ func (s *Session) sharedPlan() *compiled {
 		return nil
 	}
 	return c
+}
+
+// recentKeys remembers the hashes of normalized statements. Each hash replaces an earlier one. It is safe for concurrent use.
+type recentKeys [planCacheSize]atomic.Uint64
+
+var recentKeysSeed = maphash.MakeSeed()
+
+// seenBefore remembers a key, and reports whether it was remembered already.
+func (r *recentKeys) seenBefore(key []byte) bool {
+	hash := maphash.Bytes(recentKeysSeed, key)
+	return r[hash%planCacheSize].Swap(hash) == hash
 }
 
 // parseQuery parses a text. It has a cache for common statements that begin and end transactions. See parser.ParseLong.

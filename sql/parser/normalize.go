@@ -52,6 +52,8 @@ type Normalizer struct {
 	// Key is the normalized text, a zero byte, and the kinds of the literals.
 	Key      []byte
 	Literals []Literal
+	// KeepsStrings is true if a string literal has stayed in the key.
+	KeepsStrings bool
 
 	textLen int
 	outside []liftState // states before each open parenthesis
@@ -67,6 +69,7 @@ func (n *Normalizer) Text() []byte { return n.Key[:n.textLen] }
 // replace. Key and Literals are then undefined.
 func (n *Normalizer) Normalize(sql string) bool {
 	n.Key, n.Literals, n.outside = n.Key[:0], n.Literals[:0], n.outside[:0]
+	n.KeepsStrings = false
 	s := scanner{src: sql}
 	t := s.next()
 	switch t.kw {
@@ -108,6 +111,7 @@ func (n *Normalizer) Normalize(sql string) bool {
 			n.outside = n.outside[:len(n.outside)-1]
 		case tInteger, tFloat, tString:
 			if !now.lift || now.call || !liftable(&t, &prev, &prev2, &next) {
+				n.KeepsStrings = n.KeepsStrings || t.kind == tString
 				break
 			}
 			if len(n.Literals) == literalsMax {
