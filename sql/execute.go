@@ -266,6 +266,11 @@ func (s *Session) runPortal(p *portal, rowsMax int64, x execution) error {
 			}
 			return s.client.Suspended()
 		}
+		if isLongResult(p.compiled.plan, sent) {
+			if err := s.BeforeOutput(); err != nil {
+				return err
+			}
+		}
 	}
 	r.rows += sent
 	tag := planTag(p.compiled.plan, sent, r.cursor.Affected())
@@ -276,6 +281,13 @@ func (s *Session) runPortal(p *portal, rowsMax int64, x execution) error {
 	p.run = nil
 	p.done, p.tag = true, tag
 	return s.finishStatement(tag, x)
+}
+
+// isLongResult reports whether the result of a query will probably exceed the connection's buffer, after it has returned some rows.
+// BeforeOutput should then be called at once. It verifies all earlier reads and voids those of running jobs, so it costs more later.
+func isLongResult(p *plan.Physical, returned int64) bool {
+	const expectedMin, returnedMin = 5000, 128 // the rows so far show that the estimate is not far too high
+	return returned >= returnedMin && p.Kind == plan.KindSelect && p.ReadOnly && p.Root.Phys().Rows >= expectedMin
 }
 
 // planTag returns the command tag of a plan.
