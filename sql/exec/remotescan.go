@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -97,7 +98,8 @@ type remoteScan struct {
 	grouped int64  // number of rows in the current groups
 	removed int64  // number of rows since the last result that did not satisfy the conditions
 	plain   bool   // grouping is not worthwhile, so the rest of the page is sent as rows
-	rows    kv.Rows
+	// buffers is nil between pages.
+	buffers *scanBuffers
 	// share is the memory pool for values created by functions.
 	share *Pool
 	// fill is the number of rows that are processed together. It starts small, because the reader may need only a few rows.
@@ -105,6 +107,15 @@ type remoteScan struct {
 	// sent is the number of rows and groups in the results for this page.
 	sent int
 }
+
+// scanBuffers is the memory with which a remoteScan processes a page. Most instances see only one page, so they share a pool.
+type scanBuffers struct {
+	// rows has the rows that have not been evaluated yet, and result the result that is being encoded.
+	rows   kv.Rows
+	result []byte
+}
+
+var scanBufferPool = sync.Pool{New: func() any { return new(scanBuffers) }}
 
 func (s *RemoteScans) decode(program []byte) (*remoteScan, error) {
 	d := expr.NewDecoder(program, s.registry, nil)
@@ -205,7 +216,10 @@ func (r *remoteScan) Within(ctx context.Context) { r.run.ctx, r.run.ec.Ctx = ctx
 
 // Begin implements kv.RowFilter.
 func (r *remoteScan) Begin() {
-	r.rows.Reset()
+	if r.buffers == nil {
+		r.buffers = scanBufferPool.Get().(*scanBuffers)
+	}
+	r.buffers.rows.Reset()
 	r.fill, r.plain, r.removed, r.sent = 64, false, 0, 0
 	r.dropGroups()
 }
@@ -220,8 +234,8 @@ func (r *remoteScan) dropGroups() {
 
 // Next implements kv.RowFilter.
 func (r *remoteScan) Next(key keys.Key, value []byte, out *kv.Rows) (bool, error) {
-	r.rows.Append(key, value, 0)
-	if r.rows.Count < r.fill {
+	rows := &r.buffers.rows
+	if rows.Append(key, value, 0); rows.Count < r.fill {
 		return false, nil
 	}
 	r.fill = min(2*r.fill, types.BatchSize)
@@ -258,25 +272,30 @@ func (r *remoteScan) release() {
 	if r.agg != nil {
 		r.agg.reset()
 	}
+	if b := r.buffers; b != nil && cap(b.rows.Buf)+cap(b.result) <= pageBytesMax {
+		scanBufferPool.Put(b)
+	}
+	r.buffers = nil
 	r.share.Forget()
 	r.run.c.Mem.Close()
 }
 
 // work evaluates the collected rows.
 func (r *remoteScan) work(out *kv.Rows) error {
-	if r.rows.Count == 0 {
+	rows := &r.buffers.rows
+	if rows.Count == 0 {
 		return nil
 	}
 	r.dec.begin()
 	for pos := 0; ; {
-		key, value, ts, next, ok := r.rows.Next(pos)
+		key, value, ts, next, ok := rows.Next(pos)
 		if !ok {
 			break
 		}
 		r.dec.add(key, value, ts)
 		pos = next
 	}
-	r.rows.Reset() // the decoder aliases this memory, which stays valid until the next row is added
+	rows.Reset() // the decoder aliases this memory, which stays valid until the next row is added
 	return r.evaluate(out)
 }
 
@@ -328,7 +347,7 @@ func (r *remoteScan) Finish(out *kv.Rows) error {
 
 // result returns the header of a result.
 func (r *remoteScan) result(kind byte) []byte {
-	buf := binary.AppendUvarint([]byte{kind}, uint64(r.removed))
+	buf := binary.AppendUvarint(append(r.buffers.result[:0], kind), uint64(r.removed))
 	r.removed = 0
 	return buf
 }
@@ -342,6 +361,7 @@ func (r *remoteScan) appendRows(out *kv.Rows, b *types.Batch) {
 		}
 	}
 	out.Append(nil, buf, 0)
+	r.buffers.result = buf
 }
 
 // sendGroups appends the groups to out and starts new ones.
