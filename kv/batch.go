@@ -155,6 +155,9 @@ const (
 	// The caller can so update a copy of the span from RefreshFrom to its snapshot. Conflicts are those of a plain read of the
 	// span. If garbage collection or a range tombstone hides changes, the error is a BeforeGCError. Changes excludes Reverse, Lock
 	// and Filter.
+	//
+	// With Only, it reads the listed keys of the span, each like an OpGet. Other keys cause no conflicts. If the span has several
+	// ranges, they are read at the same time, and MaxBytes applies to each. Only excludes Reverse, Lock, History and Changes.
 	OpScan
 	// OpPut writes Value at Key. In a transaction, it writes a durable intent, unless the batch also has an OpEndTxn. Results:
 	// Found, which is true if it has written an intent and other transactions wait for the lock on Key.
@@ -284,6 +287,8 @@ type Op struct {
 	Rows *Rows
 	// Filter, if set, processes each row of an OpScan at the leaseholder; see RowFilter.
 	Filter RowFilter
+	// Only, if not nil, restricts an OpScan to these keys. They ascend strictly. Use Listed for those in the span.
+	Only []keys.Key
 	// AnyOrder permits kv/dist to read several ranges of an OpScan at the same time. It reads one page of each, so MaxBytes
 	// applies to each range. Afterwards, Rest has the spans that remain to be read, and Resume is nil.
 	AnyOrder bool

@@ -79,6 +79,7 @@ const (
 	opIfAbsent    // a flag; clusterversion.ConditionalWrites
 	opHistory     // a flag; clusterversion.History
 	opChanges     // a flag; clusterversion.Extensions
+	opOnly        // clusterversion.Extensions
 	opFieldsKnown = 1<<iota - 1
 )
 
@@ -322,6 +323,10 @@ func appendOp(dst []byte, o *Op) []byte {
 		f |= opAhead
 		dst = appendU64(dst, uint64(o.Ahead))
 	}
+	if o.Only != nil {
+		f |= opOnly
+		dst = appendListed(dst, o.Listed())
+	}
 	putU32(dst[at:], f)
 	return dst
 }
@@ -435,6 +440,9 @@ func (c Codec) decodeOp(r *wireReader, o *Op) error {
 	}
 	if has(opAhead) {
 		o.Ahead = r.i64()
+	}
+	if has(opOnly) {
+		o.Only = r.listed()
 	}
 	return r.err
 }

@@ -3,16 +3,14 @@ package txn
 import (
 	"context"
 	"slices"
-	"sync"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // Reader has the methods of a Txn that read many rows.
 type Reader interface {
-	GetMany(ctx context.Context, keys [][]byte, lock Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error
+	ScanKeys(ctx context.Context, keys [][]byte, filter kv.RowFilter, maxBytes int64, dst *kv.Rows) (done int, err error)
 	Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst *kv.Rows) (resume []byte, err error)
 	ScanMany(ctx context.Context, spans []keys.Span, opt ManyOptions, dst *kv.Rows, counts []int) (done int, resume []byte, err error)
 }
@@ -73,21 +71,3 @@ func (t *Txn) Local(start, end []byte) bool {
 	s, ok := t.db.cfg.Sender.(localSender)
 	return ok && s.Local(start, end)
 }
-
-// valueBuffer is memory for the values that one GetMany of a fork reads. Forks read many rows, and allocating each value would take
-// an eighth of their time.
-type valueBuffer [128 << 10]byte
-
-var valueBuffers = sync.Pool{New: func() any { return new(valueBuffer) }}
-
-// lendValues gives each operation an equal part of a buffer for its result. The leaseholder allocates values that are larger.
-func lendValues(ops []kv.Op) *valueBuffer {
-	buf := valueBuffers.Get().(*valueBuffer)
-	size := len(buf) / len(ops)
-	for i := range ops {
-		ops[i].Value = buf[i*size : i*size : (i+1)*size]
-	}
-	return buf
-}
-
-func (buf *valueBuffer) release() { valueBuffers.Put(buf) }

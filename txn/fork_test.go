@@ -28,11 +28,10 @@ func TestFork(t *testing.T) {
 	}
 	forkRead := func(x *txn.Txn, k string) (fork txn.Reader, got string, err error) {
 		fork = x.Fork(key(k), keys.Next(key(k)))
-		err = fork.GetMany(ctx, [][]byte{key(k)}, txn.Locking{}, func(_ int, value []byte, _ hlc.Timestamp) error {
-			got = string(value)
-			return nil
-		})
-		return fork, got, err
+		var rows kv.Rows
+		_, err = fork.ScanKeys(ctx, [][]byte{key(k)}, nil, txn.DefaultPageBytes, &rows)
+		_, value, _, _, _ := rows.Next(0)
+		return fork, string(value), err
 	}
 
 	t.Run("reads are verified at the commit", func(t *testing.T) {
@@ -86,14 +85,18 @@ func TestManyLookups(t *testing.T) {
 		k := fmt.Appendf(keys.IndexPrefix(nil, 1000, 1), "%04d", i)
 		ks, spans = append(ks, k), append(spans, keys.Span{Start: k, End: keys.PrefixEnd(k)})
 	}
-	for _, scans := range []bool{false, true} {
+	for _, method := range []string{"ScanMany", "ScanKeys", "GetMany"} {
 		for _, i := range []int{0, 1, 31, 32, 100, n - 2, n - 1} {
 			writer := c.db.Begin(serializable)
 			reader := c.db.Begin(serializable)
-			if scans {
+			switch method {
+			case "ScanMany":
 				_, _, err := reader.ScanMany(ctx, spans, txn.ManyOptions{}, &kv.Rows{}, make([]int, n))
 				require.NoError(t, err)
-			} else {
+			case "ScanKeys":
+				_, err := reader.ScanKeys(ctx, ks, nil, txn.DefaultPageBytes, &kv.Rows{})
+				require.NoError(t, err)
+			case "GetMany":
 				require.NoError(t, reader.GetMany(ctx, ks, txn.Locking{}, func(int, []byte, hlc.Timestamp) error { return nil }))
 			}
 			require.NoError(t, writer.Put(ctx, ks[i], []byte("v")))

@@ -99,9 +99,6 @@ func (t *Txn) getMany(ctx context.Context, ks [][]byte, lock Locking, f func(i i
 			}
 		}
 	}
-	if t.forked {
-		defer lendValues(b.Ops).release()
-	}
 	if err := t.send(ctx, b); err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ func (s *Sender) divide(ctx context.Context, b *kv.Batch, began time.Time) error
 		switch o := &b.Ops[i]; o.Kind {
 		case kv.OpScan:
 			reads = true
-			if (o.MaxRows != 0 || o.MaxBytes != 0) && !o.AnyOrder {
+			if (o.MaxRows != 0 || o.MaxBytes != 0) && !o.AnyOrder && o.Only == nil {
 				ordered = true
 			}
 		case kv.OpGet:
@@ -181,15 +181,21 @@ func (s *Sender) cut(ctx context.Context, b *kv.Batch) ([]*part, []leftover, err
 				later = append(later, leftover{i, keys.Span{Start: key, End: o.EndKey}})
 				break
 			}
-			e, err := s.lookup(ctx, key, false)
+			piece := o
+			if piece.Key = key; o.Only != nil && !bytes.Equal(key, o.Key) { // skip the ranges without listed keys
+				listed := piece.Listed()
+				if len(listed) == 0 {
+					break
+				}
+				piece.Key = listed[0]
+			}
+			e, err := s.lookup(ctx, piece.Key, false)
 			if err != nil {
 				return nil, nil, err
 			}
-			if !within(e.desc, key, nil) {
-				return nil, nil, &OutsideError{Kind: o.Kind, Key: key}
+			if !within(e.desc, piece.Key, nil) {
+				return nil, nil, &OutsideError{Kind: o.Kind, Key: piece.Key}
 			}
-			piece := o
-			piece.Key = key
 			if bytes.Compare(e.desc.End, o.EndKey) < 0 {
 				piece.EndKey = e.desc.End
 			}

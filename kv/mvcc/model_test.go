@@ -282,6 +282,8 @@ func runModel(t *testing.T, seed uint64, steps int) {
 			checkHistory(t, rng, e, m, *txns[rng.IntN(len(txns))], now, threshold, nKeys)
 		case op < 84:
 			checkChanges(t, rng, e, m, txns[rng.IntN(len(txns))], now, threshold, nKeys)
+		case op < 88:
+			checkScanKeys(t, rng, e, m, txns[rng.IntN(len(txns))], now, threshold, nKeys)
 		default:
 			checkReads(t, rng, e, m, txns, now, threshold, nKeys)
 		}

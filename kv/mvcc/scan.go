@@ -62,25 +62,12 @@ type scanIntent struct {
 // and is valid until the cursor's next use. The package comment lists the errors. After an error, the content of rows is
 // undefined.
 func (c *Cursor) Scan(start, end keys.Key, o *ScanOptions, rows *kv.Rows) (resume keys.Key, err error) {
-	c.metIntents, c.unresolved = false, 0
-	if o.Filter != nil {
-		o.Filter.Begin()
-	}
+	s := c.beginScan(o, rows)
 	if bytes.Compare(start, end) >= 0 {
 		return nil, c.finish(o, rows)
 	}
 	if err := c.open(); err != nil {
 		return nil, err
-	}
-	s := scan{c: c, o: o, rows: rows, horizon: o.horizon(), rowLimit: -1, byteLimit: -1, examinedLimit: -1}
-	if o.MaxRows > 0 {
-		s.rowLimit = rows.Count + int(min(o.MaxRows, 1<<40))
-	}
-	if o.MaxBytes > 0 {
-		s.byteLimit = len(rows.Buf) + int(min(o.MaxBytes, 1<<40))
-	}
-	if o.Filter != nil {
-		s.examinedLimit = maxExamined
 	}
 	if !o.NoIntents && (!o.Inconsistent || o.Txn != nil) {
 		if start, end, err = s.collectIntents(start, end); err != nil {
@@ -115,6 +102,23 @@ func (c *Cursor) Scan(start, end keys.Key, o *ScanOptions, rows *kv.Rows) (resum
 		}
 	}
 	return s.resume, nil
+}
+
+// beginScan returns the state of a new page.
+func (c *Cursor) beginScan(o *ScanOptions, rows *kv.Rows) scan {
+	c.metIntents, c.unresolved = false, 0
+	s := scan{c: c, o: o, rows: rows, horizon: o.horizon(), rowLimit: -1, byteLimit: -1, examinedLimit: -1}
+	if o.MaxRows > 0 {
+		s.rowLimit = rows.Count + int(min(o.MaxRows, 1<<40))
+	}
+	if o.MaxBytes > 0 {
+		s.byteLimit = len(rows.Buf) + int(min(o.MaxBytes, 1<<40))
+	}
+	if o.Filter != nil {
+		o.Filter.Begin()
+		s.examinedLimit = maxExamined
+	}
+	return s
 }
 
 func (c *Cursor) finish(o *ScanOptions, rows *kv.Rows) error {

@@ -155,6 +155,12 @@ func (req *Request) declare(write bool) {
 				continue // the operation concerns a transaction and not single intents
 			}
 		case kv.OpScan:
+			if o.Only != nil && !write {
+				for _, key := range o.Listed() {
+					req.latches = append(req.latches, latch.Latch{Span: keys.Span{Start: key}})
+				}
+				continue
+			}
 			if o.History {
 				req.latches = append(req.latches, latch.Latch{Span: backfills})
 			}

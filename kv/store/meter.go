@@ -26,7 +26,11 @@ const (
 
 // cost returns the estimated CPU time of a batch.
 func cost(b *kv.Batch, rows, writeBytes int) time.Duration {
-	c := batchCost + time.Duration(len(b.Ops))*opCost + time.Duration(rows)*rowCost
+	ops := len(b.Ops)
+	if ops == 1 {
+		ops += len(b.Ops[0].Listed())
+	}
+	c := batchCost + time.Duration(ops)*opCost + time.Duration(rows)*rowCost
 	if writeBytes > 0 {
 		c += proposalCost + time.Duration(writeBytes)*writeByteCost
 	}

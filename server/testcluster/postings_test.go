@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -109,7 +110,8 @@ func TestPostingsInCluster(t *testing.T) {
 		createDocuments(t, nodes[0])
 		var first, second int
 		for _, s := range nodes {
-			first, second = first+bytesMoved(t, s), second+bytesMoved(t, s)
+			const search = "SELECT count(*) FROM doc WHERE words @@ 'a'"
+			first, second = first+bytesMoved(t, s, search), second+bytesMoved(t, s, search)
 		}
 		require.Less(t, 10*second, first, "the second search uses the cache")
 		splitLists(t, c, nodes[0], "doc", 700)
@@ -144,13 +146,18 @@ func TestPostingsInCluster(t *testing.T) {
 }
 
 // splitLists splits the first index of a table after every n entries. It returns the ranges that begin at these entries.
-func splitLists(t *testing.T, c *Cluster, s *Session, name string, n int) (ids []uint64) {
+func splitLists(t *testing.T, c *Cluster, s *Session, name string, n int) []uint64 {
+	return splitSpan(t, c, s, name, n, func(table *catalog.Table) keys.Span { return table.IndexSpan(&table.Indexes[0]) })
+}
+
+// splitSpan is like splitLists for any span of a table.
+func splitSpan(t *testing.T, c *Cluster, s *Session, name string, n int, span func(*catalog.Table) keys.Span) (ids []uint64) {
 	id, err := strconv.Atoi(exec(t, s, fmt.Sprintf("SELECT '%s'::regclass::oid", name))[0][0])
 	require.NoError(t, err)
 	db, source := c.Node(1).Catalog()
 	table := source.Snapshot().ByID(catalog.ID(id)).(*catalog.Table)
 	entries := 0
-	require.NoError(t, catalog.ScanAll(t.Context(), catalog.PastTxn{Sender: db, At: db.Now()}, table.IndexSpan(&table.Indexes[0]), func(key, _ []byte) error {
+	require.NoError(t, catalog.ScanAll(t.Context(), catalog.PastTxn{Sender: db, At: db.Now()}, span(table), func(key, _ []byte) error {
 		if entries++; entries%n == 0 {
 			eventually(t, func() bool {
 				return c.Admin(1, func(a *server.AdminClient) error {
@@ -174,9 +181,9 @@ func rangeAt(t *testing.T, c *Cluster, start []byte) uint64 {
 	return uint64(ranges[i].Range)
 }
 
-// bytesMoved returns the bytes that a search for a common word gets from other nodes.
-func bytesMoved(t *testing.T, s *Session) int {
-	plan := fmt.Sprint(exec(t, s, "EXPLAIN ANALYZE SELECT count(*) FROM doc WHERE words @@ 'a'"))
+// bytesMoved returns the bytes that a query gets from other nodes.
+func bytesMoved(t *testing.T, s *Session, query string) int {
+	plan := fmt.Sprint(exec(t, s, "EXPLAIN ANALYZE "+query))
 	n, err := strconv.Atoi(regexp.MustCompile(`Bytes Moved: (\d+)`).FindStringSubmatch(plan)[1])
 	require.NoError(t, err)
 	return n

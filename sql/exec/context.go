@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/partitioning"
@@ -20,6 +21,7 @@ import (
 type Txn interface {
 	txn.Reader
 	Get(ctx context.Context, key []byte, lock txn.Locking) (value []byte, ok bool, err error)
+	GetMany(ctx context.Context, keys [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error
 	Put(ctx context.Context, key, value []byte) error
 	Delete(ctx context.Context, key []byte) error
 	// Newest calls f. Reads within f return the newest committed versions instead of those of the snapshot.

@@ -60,6 +60,16 @@ func (m *memTxn) GetMany(ctx context.Context, keys [][]byte, l txn.Locking, f fu
 	return nil
 }
 
+func (m *memTxn) ScanKeys(_ context.Context, ks [][]byte, _ kv.RowFilter, maxBytes int64, dst *kv.Rows) (done int, err error) {
+	m.reads++
+	for start := len(dst.Buf); done < len(ks) && int64(len(dst.Buf)-start) < maxBytes; done++ {
+		if i, ok := m.find(ks[done]); ok {
+			dst.Append(ks[done], m.values[i], 1)
+		}
+	}
+	return done, nil
+}
+
 func (m *memTxn) XID() uint32 { return 3 }
 
 func (m *memTxn) Newest(f func() error) error { return f() }

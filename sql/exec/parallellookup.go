@@ -23,7 +23,7 @@ type lookupPart struct {
 	from, to int
 	job      *job
 	// The job has read the rows of the first done keys. If resume is set, it has also read those of the next key before resume.
-	// counts has the number of rows for each key.
+	// Look-ups of prefixes set counts to the number of rows for each key.
 	rows   *kv.Rows
 	counts []int
 	done   int
@@ -47,19 +47,34 @@ func (r *run) partsOf(ks [][]byte) int {
 	if r.c.ForceParallel {
 		n = max(n, min(len(ks), 3))
 	}
-	if n < 2 || !slices.IsSortedFunc(ks, bytes.Compare) || !r.mayForkAnywhere() || !r.hasHelp() {
+	if n < 2 || !ascends(ks) || !r.mayForkAnywhere() || !r.hasHelp() {
 		return 1
 	}
 	return n
 }
 
-// startParts divides the look-ups of ks into n jobs for the statement's crew. Each key also stands for all keys that begin with it.
+// ascends reports whether each key is greater than the one before.
+func ascends(ks [][]byte) bool {
+	for i := 1; i < len(ks); i++ {
+		if bytes.Compare(ks[i-1], ks[i]) >= 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// startKeysJob is like startJob for the look-ups of ascending keys. Each key also stands for all keys that begin with it.
+func (r *run) startKeysJob(ks [][]byte, work func(ctx context.Context, t txn.Reader) error) *job {
+	return r.startJob(ks[0], keys.PrefixEnd(ks[len(ks)-1]), partBytes, work)
+}
+
+// startParts divides the look-ups of ks into n jobs for the statement's crew.
 func (r *run) startParts(ks [][]byte, n int, read partReader) lookupParts {
 	parts := make([]lookupPart, n)
 	for i := range parts {
 		p := &parts[i]
 		p.from, p.to = i*len(ks)/n, (i+1)*len(ks)/n
-		p.job = r.startJob(ks[p.from], keys.PrefixEnd(ks[p.to-1]), partBytes, func(ctx context.Context, t txn.Reader) error {
+		p.job = r.startKeysJob(ks[p.from:p.to], func(ctx context.Context, t txn.Reader) error {
 			p.rows, p.counts = partPages.Get().(*kv.Rows), make([]int, p.to-p.from)
 			return read(ctx, t, p)
 		})
@@ -109,46 +124,46 @@ func (r *run) inParts(ks [][]byte, read partReader, take func(p *lookupPart) err
 	return nil
 }
 
-// getMany is like Txn.GetMany, but idle processors may help.
+// scanKeysMin is the number of keys from which Txn.ScanKeys is faster than Txn.GetMany.
+const scanKeysMin = 16
+
+// getMany is like Txn.GetMany, but idle processors may help. A value is valid only during the call of f.
 func (r *run) getMany(ks [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
-	if lock.Strength != kv.LockNone || len(ks) < 2*partKeys && !r.c.ForceParallel {
+	if lock.Strength != kv.LockNone || len(ks) == 0 || len(ks) < scanKeysMin && !r.c.ForceParallel || !ascends(ks) {
 		return r.txn().GetMany(r.ctx, ks, lock, f)
 	}
-	return r.inParts(ks, getter(ks), func(p *lookupPart) error {
-		if err := p.eachValue(f); err != nil {
-			return err
+	read := func(ctx context.Context, t txn.Reader, p *lookupPart) (err error) {
+		p.done, err = t.ScanKeys(ctx, ks[p.from:p.to], nil, partBytes, p.rows)
+		return err
+	}
+	page := emptyPage()
+	defer recycle(page)
+	return r.inParts(ks, read, func(p *lookupPart) error {
+		for {
+			err := p.eachValue(ks, f)
+			if p.from+p.done == p.to || err != nil {
+				return err
+			}
+			page.Reset()
+			p = &lookupPart{from: p.from + p.done, to: p.to, rows: page}
+			if p.done, err = r.txn().ScanKeys(r.ctx, ks[p.from:p.to], nil, pageBytesMax, page); err != nil {
+				return err
+			}
 		}
-		from := p.from + p.done
-		return r.txn().GetMany(r.ctx, ks[from:p.to], lock, func(i int, value []byte, ts hlc.Timestamp) error { return f(from+i, value, ts) })
 	})
 }
 
-// getter returns the partReader for the values of single keys.
-func getter(ks [][]byte) partReader {
-	return func(ctx context.Context, t txn.Reader, p *lookupPart) error {
-		return t.GetMany(ctx, ks[p.from:p.to], txn.Locking{}, func(i int, value []byte, ts hlc.Timestamp) error {
-			if len(p.rows.Buf) >= partBytes {
-				return nil
-			}
-			if p.done++; value != nil {
-				p.counts[i] = 1
-				p.rows.Append(nil, value, ts)
-			}
-			return nil
-		})
-	}
-}
-
-// eachValue calls f for the keys that a getter has read, as Txn.GetMany does.
-func (p *lookupPart) eachValue(f func(i int, value []byte, ts hlc.Timestamp) error) error {
+// eachValue calls f for the keys that have been read, as Txn.GetMany does.
+func (p *lookupPart) eachValue(ks [][]byte, f func(i int, value []byte, ts hlc.Timestamp) error) error {
 	pos := 0
-	for i := range p.done {
-		var value []byte
-		var ts hlc.Timestamp
-		if p.counts[i] > 0 {
-			_, value, ts, pos, _ = p.rows.Next(pos)
+	for i := p.from; i < p.from+p.done; i++ {
+		key, value, ts, next, ok := p.rows.Next(pos)
+		if ok && bytes.Equal(key, ks[i]) {
+			pos = next
+		} else {
+			value, ts = nil, 0
 		}
-		if err := f(p.from+i, value, ts); err != nil {
+		if err := f(i, value, ts); err != nil {
 			return err
 		}
 	}

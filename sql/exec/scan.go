@@ -84,10 +84,10 @@ type scanOp struct {
 	// row, the scan reads the whole table instead, and n is a modified copy of planned.
 	found     *finder
 	foundRows int
-	// fetching reads the rows of the finder's current round.
-	fetching lookupParts
-	planned  *plan.PTableScan
-	rescans  rescans
+	// fetcher reads the table rows of the search, if the query needs them. n is then a copy of planned with the primary index.
+	fetcher rowFetcher
+	planned *plan.PTableScan
+	rescans rescans
 }
 
 func newScan(r *run, n *plan.PTableScan) (*scanOp, error) {
@@ -258,7 +258,7 @@ func (s *scanOp) batch() (*types.Batch, error) {
 		return s.rescans.stored.next()
 	}
 	s.dec.begin()
-	if s.found != nil {
+	if s.found != nil && s.planned.Covering {
 		if err := s.addFound(); s.dec.len() == 0 || err != nil {
 			return nil, err
 		}
@@ -286,7 +286,9 @@ func (s *scanOp) batch() (*types.Batch, error) {
 				s.passOver(1)
 				continue
 			}
-			s.dec.add(key, value, ts)
+			if s.dec.add(key, value, ts); s.dec.wantsExcerpts {
+				s.dec.excerpts = append(s.dec.excerpts, s.fetcher.current.excerpt(key))
+			}
 		}
 		if s.dec.len() > 0 {
 			break

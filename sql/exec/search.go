@@ -114,12 +114,18 @@ func (s *scanOp) openFinder(search inverted.Search, words []inverted.Search) err
 			l.bytes, l.bytesMax = min(l.bytes, first), min(l.bytesMax, s.pageMax())
 		}
 	}
+	if !s.n.Covering {
+		rows := *s.n
+		rows.Index, rows.Covering = &rows.Table.Primary, true
+		s.n, s.fetcher = &rows, rowFetcher{size: partKeys}
+		s.pushes, s.made = !s.dec.wantsExcerpts && pushable(s.n, false), [2]bool{}
+	}
 	return nil
 }
 
 func (s *scanOp) closeFinder() {
 	if s.found != nil {
-		s.fetching.close()
+		s.closeFetcher()
 		s.found.close()
 		s.found = nil
 	}
@@ -281,82 +287,29 @@ func (n *searchNode) measure() {
 	}
 }
 
-// addFound adds the next rows of the search to the decoder. It adds none only at the end.
+// addFound adds the next rows of the search to the decoder, if the query needs no columns besides the primary key. It adds none only
+// at the end.
 func (s *scanOp) addFound() error {
 	if s.aside != nil {
 		s.aside.ReadAside(true)
 		defer s.aside.ReadAside(false)
 	}
 	f := s.found
-	for s.dec.len() == 0 {
-		if !s.fetching.ended() {
-			if err := s.addFetched(); err != nil {
-				return err
-			}
-			continue
-		}
-		s.fetching.close()
-		if err := f.next(s.foundRows); len(f.rows) == 0 || err != nil {
-			return err
-		}
-		if s.lock.Strength == kv.LockNone { // other transactions would have to wait for surplus locks
-			s.foundRows = min(4*s.foundRows, types.BatchSize)
-		}
-		if s.n.Covering {
-			for i := range f.rows {
-				s.addFoundRow(i, nil, 0)
-			}
-		} else if n := s.fetchJobs(); n > 1 {
-			s.fetching = s.r.startParts(f.rows, n, getter(f.rows))
-		} else if err := s.readFound(0, len(f.rows)); err != nil {
-			return err
+	if err := f.next(s.foundRows); err != nil {
+		return err
+	}
+	s.growRounds()
+	for i, row := range f.rows {
+		if s.dec.add(row, nil, 0); s.dec.wantsExcerpts {
+			s.dec.excerpts = append(s.dec.excerpts, f.excerpts[i])
 		}
 	}
 	return nil
 }
 
-// fetchJobs returns the number of jobs that should read the rows of the finder's round. The scan returns the rows of each job while
-// the others continue. So this also pays if the rows are on other nodes.
-func (s *scanOp) fetchJobs() int {
-	if s.lock.Strength != kv.LockNone || nearby(s.found.rows) {
-		return 1
-	}
-	return s.r.partsOf(s.found.rows)
-}
-
-// addFetched adds the rows of the next job.
-func (s *scanOp) addFetched() error {
-	p := s.fetching.next()
-	err := p.eachValue(func(i int, value []byte, ts hlc.Timestamp) error {
-		if value != nil {
-			s.addFoundRow(i, value, ts)
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	return s.readFound(p.from+p.done, p.to)
-}
-
-// readFound reads and adds the finder's rows from..to-1.
-func (s *scanOp) readFound(from, to int) error {
-	if s.look == nil {
-		s.look = emptyPage()
-	}
-	s.look.Reset()
-	return s.r.getRows(s.found.rows[from:to], s.lock, func(i int, value []byte, ts hlc.Timestamp) error {
-		if value != nil {
-			s.look.Append(nil, value, ts)
-			s.addFoundRow(from+i, slices.Clip(s.look.Buf[len(s.look.Buf)-len(value):]), ts)
-		}
-		return nil
-	})
-}
-
-func (s *scanOp) addFoundRow(i int, value []byte, ts hlc.Timestamp) {
-	s.dec.add(s.found.rows[i], value, ts)
-	if s.dec.wantsExcerpts {
-		s.dec.excerpts = append(s.dec.excerpts, s.found.excerpts[i])
+// growRounds lets the next rounds of the finder return more rows.
+func (s *scanOp) growRounds() {
+	if s.lock.Strength == kv.LockNone { // other transactions would have to wait for surplus locks
+		s.foundRows = min(4*s.foundRows, types.BatchSize)
 	}
 }

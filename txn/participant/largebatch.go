@@ -2,6 +2,7 @@ package participant
 
 import (
 	"bytes"
+	"errors"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -32,6 +33,40 @@ func manyLookups(b *kv.Batch) bool {
 	first, _, ok1 := keys.DecodeTable(b.Ops[0].Key)
 	table, _, ok2 := keys.DecodeTable(last.Start)
 	return ok1 && ok2 && first == table
+}
+
+var errOnly = errors.New("participant: listed keys are read forwards, at the snapshot, and without locks")
+
+// listedScan evaluates an OpScan with Only.
+func (e *evaluation) listedScan(o *kv.Op, s *mvcc.ScanOptions) error {
+	if o.Reverse || o.History || o.Changes || o.Lock != kv.LockNone {
+		return errOnly
+	}
+	ks := o.Listed()
+	e.readOptions(&s.ReadOptions, e.req.ReadTS)
+	if alone := len(e.b.Ops) == 1; alone && e.req.NoIntents {
+		e.c.ExpectsKeys = true
+	} else if alone && e.req.Cache != nil {
+		if err := e.c.Survey(len(ks), func(i int) keys.Key { return ks[i] }); err != nil {
+			return err
+		}
+	}
+	resume, err := e.c.ScanKeys(ks, s, o.Rows)
+	if err != nil {
+		e.st.pushTS = e.outOfTheWay()
+		return err
+	}
+	o.Resume = cloneKey(resume)
+	switch {
+	case e.req.Cache == nil:
+	case len(ks) >= manyLookupsMin:
+		e.noteScan(o, e.readUpTo())
+	default:
+		for _, key := range ks {
+			e.req.Cache.AddPoint(key, e.readUpTo(), e.reader())
+		}
+	}
+	return nil
 }
 
 // For at least spanCheckMin writes, one look-up of their span in the timestamp cache is cheaper than one for each key.
