@@ -33,6 +33,17 @@ type bufferedWrite struct {
 	seq   uint32
 	// ifAbsent means that the leaseholder must verify that the key does not exist.
 	ifAbsent bool
+	// amendment marks a write of Txn.Amend. amendedSeq is then the result of changeSeq for the write that it has replaced.
+	amendment  bool
+	amendedSeq uint32
+}
+
+// changeSeq returns the sequence number of the key's last write other than an amendment. It is 0 if that write had left the buffer.
+func (w *bufferedWrite) changeSeq() uint32 {
+	if w.amendment {
+		return w.amendedSeq
+	}
+	return w.seq
 }
 
 // undoEntry restores the previous state of a key: an earlier entry, or none. seq is the sequence number of the write that it

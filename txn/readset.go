@@ -176,8 +176,8 @@ func (t *Txn) readSpans() []keys.Span {
 func (t *Txn) ReadAside(on bool) { t.aside = on }
 
 // WroteSince reports whether the transaction has written key after the write or lock with number seq. It only finds writes that
-// are still in the buffer.
+// are still in the buffer, and ignores Amend.
 func (t *Txn) WroteSince(key []byte, seq uint32) bool {
 	w, ok := t.buf.get(key)
-	return ok && w.seq > seq
+	return ok && w.changeSeq() > seq
 }

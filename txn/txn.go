@@ -376,6 +376,13 @@ func (t *Txn) Put(ctx context.Context, key, value []byte) error {
 	return t.write(ctx, bufferedWrite{key: key, value: value})
 }
 
+// Amend is like Put for a key that the transaction has written before, if the new value only adds metadata. It does not count as a
+// change for WroteSince.
+func (t *Txn) Amend(ctx context.Context, key, value []byte) error {
+	old, _ := t.buf.get(key)
+	return t.write(ctx, bufferedWrite{key: key, value: value, amendment: true, amendedSeq: old.changeSeq()})
+}
+
 // Delete adds a deletion to the buffer.
 func (t *Txn) Delete(ctx context.Context, key []byte) error {
 	return t.write(ctx, bufferedWrite{key: key})

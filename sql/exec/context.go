@@ -23,6 +23,7 @@ type Txn interface {
 	Get(ctx context.Context, key []byte, lock txn.Locking) (value []byte, ok bool, err error)
 	GetMany(ctx context.Context, keys [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error
 	Put(ctx context.Context, key, value []byte) error
+	Amend(ctx context.Context, key, value []byte) error
 	Delete(ctx context.Context, key []byte) error
 	// Newest calls f. Reads within f return the newest committed versions instead of those of the snapshot.
 	Newest(f func() error) error

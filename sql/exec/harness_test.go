@@ -70,6 +70,8 @@ func (m *memTxn) ScanKeys(_ context.Context, ks [][]byte, _ kv.RowFilter, maxByt
 	return done, nil
 }
 
+func (m *memTxn) Amend(ctx context.Context, key, value []byte) error { return m.Put(ctx, key, value) }
+
 func (m *memTxn) XID() uint32 { return 3 }
 
 func (m *memTxn) Newest(f func() error) error { return f() }

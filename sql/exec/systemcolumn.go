@@ -35,7 +35,7 @@ func (r *run) xmin(c *tableCodec, key, value []byte, ts hlc.Timestamp) (uint32, 
 		return rowenc.VersionXID(ts), nil
 	}
 	xid := r.txn().XID()
-	return xid, r.txn().Put(r.ctx, key, rowenc.AppendStamp(value[:len(value):len(value)], xid))
+	return xid, r.txn().Amend(r.ctx, key, rowenc.AppendStamp(value[:len(value):len(value)], xid))
 }
 
 // appendSystem appends the system columns of a written row that RETURNING uses.

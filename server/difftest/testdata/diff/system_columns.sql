@@ -88,3 +88,21 @@ select n, home::text, here from above;
 select pg_get_constraintdef(oid) from pg_constraint where conname = 'below';
 create index on above ((tableoid::int8));
 alter table above rename n to xmin;
+
+-- Reading the xmin of a row that the transaction has written is no change of the row. Locks and writes still find it.
+create table own (id int primary key, v int);
+create function own_touch(i int) returns bool language sql as $$update own set v = -1 where id = i + 1; select xmin::text <> '' from own where id = i + 1$$;
+begin;
+insert into own select i, i from generate_series(1, 6) i;
+savepoint a;
+select id, xmin::text <> '' from own where v > 2 order by v for update;
+rollback to a;
+update own set v = 0 where xmin::text <> '' and v > 2 returning id;
+rollback to a;
+delete from own where xmin::text <> '' and v > 4 returning id;
+rollback to a;
+merge into own using (values (2), (3)) s (id) on own.id = s.id and own.xmin::text <> '' when matched then update set v = 9;
+select * from own order by id;
+rollback to a;
+select id, own_touch(id) from (select id from own where v > 0 order by id for update) s;
+rollback;
