@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/rowenc"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -172,18 +173,26 @@ func (p *pushdown) Clone() kv.RowFilter {
 // scannedTable encodes the parts of a table's definition that are needed to read an index: the columns and keys. It returns nil
 // if reading a column requires the catalog.
 func scannedTable(t *catalog.Table, x *catalog.Index) []byte {
+	ok := true
+	// The leaseholder does not know user-defined types. It can read enums and domains over integers as the integers that they store.
+	builtIn := func(t *types.T) *types.T {
+		if t == nil || types.ByOID(t.OID) != nil {
+			return t
+		}
+		ok = ok && t.Family == types.FamInt
+		return rowenc.LikeStored(t)
+	}
 	c := catalog.Table{Header: catalog.Header{ID: t.ID, Name: t.Name}, Columns: make([]catalog.Column, len(t.Columns))}
 	for i := range t.Columns {
 		col := &t.Columns[i]
-		if types.ByOID(col.Type.OID) == nil && col.Type.Family != types.FamInt {
-			return nil
-		}
-		c.Columns[i] = catalog.Column{Num: col.Num, Type: col.Type, Dropped: col.Dropped, Missing: col.Missing}
+		c.Columns[i] = catalog.Column{Num: col.Num, Type: builtIn(col.Type), Dropped: col.Dropped, Missing: col.Missing}
 	}
 	keys := func(x *catalog.Index) catalog.Index {
 		k := catalog.Index{ID: x.ID, Unique: x.Unique, Include: x.Include, NullsNotDistinct: x.NullsNotDistinct}
 		for _, col := range x.Columns {
-			col.Expr = nil
+			if col.Type = builtIn(col.Type); col.Expr != nil {
+				col.Expr = &catalog.Expr{} // a reader needs only the type, but a descriptor without an expression is invalid
+			}
 			k.Columns = append(k.Columns, col)
 		}
 		return k
@@ -191,6 +200,9 @@ func scannedTable(t *catalog.Table, x *catalog.Index) []byte {
 	c.Primary = keys(&t.Primary)
 	if x != &t.Primary {
 		c.Indexes = []catalog.Index{keys(x)}
+	}
+	if !ok {
+		return nil
 	}
 	return catalog.EncodeDescriptor(&c)
 }
