@@ -376,8 +376,8 @@ func (t *Txn) Put(ctx context.Context, key, value []byte) error {
 	return t.write(ctx, bufferedWrite{key: key, value: value})
 }
 
-// Amend is like Put for a key that the transaction has written before, if the new value only adds metadata. It does not count as a
-// change for WroteSince.
+// Amend is like Put for a key that the transaction has written before, if the new value only adds metadata. It does not count for
+// Writes and WroteSince.
 func (t *Txn) Amend(ctx context.Context, key, value []byte) error {
 	old, _ := t.buf.get(key)
 	return t.write(ctx, bufferedWrite{key: key, value: value, amendment: true, amendedSeq: old.changeSeq()})
@@ -398,7 +398,6 @@ func (t *Txn) admit(size int64) error {
 	case size > rowBytesMax:
 		return &kv.TooLargeError{What: "row", Size: size, Limit: rowBytesMax}
 	}
-	t.writes++
 	if t.opts.Reserve != nil {
 		need := t.buf.size + t.buf.undoSize + t.inserts.spillingBytes + size - t.reserved
 		if need > reserveBytes {
@@ -414,6 +413,9 @@ func (t *Txn) admit(size int64) error {
 func (t *Txn) write(ctx context.Context, w bufferedWrite) error {
 	if err := t.admit(int64(len(w.key) + len(w.value))); err != nil {
 		return err
+	}
+	if !w.amendment {
+		t.writes++
 	}
 	w.seq = t.nextSeq()
 	t.buf.put(w, t.savepoints)

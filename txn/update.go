@@ -40,6 +40,7 @@ func (t *Txn) Update(ctx context.Context, key []byte, f func(value []byte) []byt
 	if err := t.admit(int64(len(w.key) + len(w.value))); err != nil {
 		return err
 	}
+	t.writes++
 	w.seq = t.nextSeq()
 	t.buf.adopt(w, t.savepoints)
 	if t.buf.size > t.db.cfg.BufferBytesMax && t.buf.len() > 1 {

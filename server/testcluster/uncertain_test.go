@@ -148,3 +148,26 @@ func TestUncertainStatement(t *testing.T) {
 		}
 	})
 }
+
+// TestUncertainXmin is like TestUncertainStatement for a query that reads the xmin of an own row. This stores the transaction's ID in
+// the row, but the query must still start over.
+func TestUncertainXmin(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		reader, writer := connect(t, c, 1), connect(t, c, 3)
+		exec(t, reader, "CREATE TABLE t (n int); CREATE TABLE u (n int); INSERT INTO t VALUES (0); INSERT INTO u VALUES (0)")
+		replicated(t, c, 1)
+		moveLease(t, c, splitBefore(t, c, "t"), 1)
+		moveLease(t, c, splitBefore(t, c, "u"), 2)
+		exec(t, reader, "BEGIN ISOLATION LEVEL READ COMMITTED; INSERT INTO t VALUES (NULL)")
+		changed := make(chan error, 1)
+		go func() {
+			_, err := writer.Exec(t.Context(), "SELECT pg_sleep(0.05); BEGIN; UPDATE t SET n = 1 WHERE n = 0; UPDATE u SET n = 1; COMMIT")
+			changed <- err
+		}()
+		got := exec(t, reader, `SELECT count(DISTINCT n) FROM (SELECT n FROM t WHERE xmin::text <> ''
+			UNION ALL SELECT 0 FROM pg_sleep(0.1) s WHERE s IS NULL UNION ALL SELECT n FROM u) s`)
+		require.NoError(t, <-changed)
+		require.Equal(t, [][]string{{"1"}}, got)
+	})
+}
