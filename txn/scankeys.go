@@ -12,7 +12,8 @@ import (
 )
 
 // ScanKeys appends the rows with the keys ks to dst, including the transaction's own writes. ks must ascend strictly and must not
-// be empty. done is the number of keys that ScanKeys has read, at least one. It may stop early if a range has returned about maxBytes.
+// be empty. done is the number of keys that ScanKeys has read, at least one. It may stop early if a range has returned about maxBytes,
+// which must be positive.
 //
 // ScanKeys has the same isolation as GetMany without locks, but its requests and results are smaller. filter may be nil; see
 // ScanOptions.Filter.
@@ -20,7 +21,7 @@ func (t *Txn) ScanKeys(ctx context.Context, ks [][]byte, filter kv.RowFilter, ma
 	if t.status != statusOpen {
 		return 0, ErrFinished
 	}
-	if t.buf.anyOf(ks) || !t.db.cfg.Version.Active(clusterversion.Extensions) {
+	if !t.db.cfg.Version.Active(clusterversion.Extensions) {
 		return len(ks), t.getMany(ctx, ks, Locking{}, func(i int, value []byte, ts hlc.Timestamp) error {
 			if value != nil {
 				dst.Append(ks[i], value, ts)
@@ -32,11 +33,19 @@ func (t *Txn) ScanKeys(ctx context.Context, ks [][]byte, filter kv.RowFilter, ma
 	op := &b.Ops[0]
 	op.Kind, op.Key, op.EndKey, op.Only = kv.OpScan, ks[0], keys.Next(ks[len(ks)-1]), ks
 	op.Rows, op.Filter, op.MaxBytes = dst, filter, maxBytes
+	overlay := t.buf.anyOf(ks)
+	if overlay {
+		t.rows.Reset()
+		op.Rows, op.Filter = &t.rows, nil
+	}
 	if err := t.send(ctx, b); err != nil {
 		return 0, err
 	}
 	if done = len(ks); op.Resume != nil {
 		done, _ = slices.BinarySearchFunc(ks, op.Resume, bytes.Compare)
+	}
+	if overlay {
+		done = t.mergeKeys(dst, ks[:done], maxBytes)
 	}
 	reads := t.sortedReads(done)
 	for _, key := range ks[:done] {
@@ -44,4 +53,25 @@ func (t *Txn) ScanKeys(ctx context.Context, ks [][]byte, filter kv.RowFilter, ma
 	}
 	reads.flush()
 	return done, nil
+}
+
+// mergeKeys is like merge for a list of keys. It stops once it has appended maxBytes, and returns the number of keys that are done.
+func (t *Txn) mergeKeys(dst *kv.Rows, ks [][]byte, maxBytes int64) (done int) {
+	pos, before := 0, len(dst.Buf)
+	for i, key := range ks {
+		stored, value, ts, next, found := t.rows.Next(pos)
+		if found = found && bytes.Equal(stored, key); found {
+			pos = next
+		}
+		if own, ok := t.buf.get(key); ok {
+			value, ts, found = own.value, 0, own.value != nil
+		}
+		if found {
+			dst.Append(key, value, ts)
+		}
+		if int64(len(dst.Buf)-before) >= maxBytes {
+			return i + 1
+		}
+	}
+	return len(ks)
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv/keys"
@@ -65,5 +66,33 @@ func TestRowFetchPushesDown(t *testing.T) {
 		all := moved("SELECT body FROM article WHERE words @@ 'a'")
 		require.Less(t, 5*moved("SELECT score FROM article WHERE words @@ 'a'"), all)
 		require.Less(t, 5*moved("SELECT body FROM article WHERE words @@ 'a' AND score = 1"), all)
+	})
+}
+
+// TestRowFetchOfWideRows checks that a search reads wide rows in pages, as a scan does.
+func TestRowFetchOfWideRows(t *testing.T) {
+	const rowBytes = 256 << 10
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		s := connect(t, c, 1)
+		exec(t, s, `CREATE TABLE wide (id int PRIMARY KEY, tags int[], n int, body text); CREATE INDEX ON wide USING gin (tags)`)
+		for i := range 60 {
+			exec(t, s, fmt.Sprintf("INSERT INTO wide VALUES (%d, '{1}', 1, repeat('x', %d))", i, rowBytes))
+		}
+		for node := 1; node <= 3; node++ {
+			s := connectSearcher(t, c, node)
+			exec(t, s, "SET max_parallel_workers_per_gather = 0")
+			for name, test := range map[string]struct{ change, query string }{
+				"adjacent keys": {"", "SELECT body FROM wide WHERE tags @> '{1}'"},
+				"own writes":    {"INSERT INTO wide VALUES (1000, '{1}'), (-1, '{1}')", "SELECT body FROM wide WHERE tags @> '{1}'"},
+				"pushdown":      {"", "SELECT body FROM wide WHERE n + 0 = 1"},
+			} {
+				exec(t, s, "BEGIN; "+test.change)
+				// The planner does not know that the reader stops early.
+				query := "WITH s AS MATERIALIZED (" + test.query + ") SELECT body FROM s LIMIT 3"
+				assert.Less(t, bytesMoved(t, s, query), 24*rowBytes, "node %d: %s", node, name)
+				exec(t, s, "ROLLBACK")
+			}
+		}
 	})
 }

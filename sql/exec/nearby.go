@@ -20,9 +20,17 @@ const (
 
 // getRows reads the rows with the given keys and calls f for each in order, as Txn.GetMany does.
 func (r *run) getRows(ks [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
-	if lock.Strength != kv.LockNone || !nearby(ks) {
-		return r.getMany(ks, lock, f)
+	if lock.Strength == kv.LockNone && nearby(ks) {
+		if ok, err := r.scanNearby(ks, f); ok || err != nil {
+			return err
+		}
 	}
+	return r.getMany(ks, lock, f)
+}
+
+// scanNearby is like getRows, but reads the span of the keys with one scan. If the span has more rows than expected, or more than a
+// page, scanNearby returns false and does not call f.
+func (r *run) scanNearby(ks [][]byte, f func(i int, value []byte, ts hlc.Timestamp) error) (bool, error) {
 	first, last := ks[0], ks[len(ks)-1]
 	reverse := bytes.Compare(first, last) > 0
 	if reverse {
@@ -33,11 +41,8 @@ func (r *run) getRows(ks [][]byte, lock txn.Locking, f func(i int, value []byte,
 	rows.Reset()
 	opt := txn.ScanOptions{MaxRows: int64(nearbyGap * len(ks)), MaxBytes: pageBytesMax}
 	resume, err := r.txn().Scan(r.ctx, first, keys.Next(last), opt, rows)
-	if err != nil {
-		return err
-	}
-	if resume != nil { // there are more rows between the keys than expected
-		return r.getMany(ks, lock, f)
+	if resume != nil || err != nil {
+		return false, err
 	}
 	type version struct {
 		value []byte
@@ -67,10 +72,10 @@ func (r *run) getRows(ks [][]byte, lock txn.Locking, f func(i int, value []byte,
 	}
 	for i, v := range found {
 		if err := f(i, v.value, v.ts); err != nil {
-			return err
+			return false, err
 		}
 	}
-	return nil
+	return true, nil
 }
 
 // nearby reports whether the keys are sorted, in either direction, and probably have few other keys between them. It compares

@@ -38,6 +38,9 @@ const (
 // started.
 const remoteGroupBytes = 4 << 20
 
+// fillBytes is the size at which the collected rows are evaluated, however few they are. A page can end only after an evaluation.
+const fillBytes = 512 << 10
+
 // groupingTrial is the number of rows after which the leaseholder decides whether grouping is worthwhile.
 const groupingTrial = 8 * types.BatchSize
 
@@ -235,7 +238,7 @@ func (r *remoteScan) dropGroups() {
 // Next implements kv.RowFilter.
 func (r *remoteScan) Next(key keys.Key, value []byte, out *kv.Rows) (bool, error) {
 	rows := &r.buffers.rows
-	if rows.Append(key, value, 0); rows.Count < r.fill {
+	if rows.Append(key, value, 0); rows.Count < r.fill && len(rows.Buf) < fillBytes {
 		return false, nil
 	}
 	r.fill = min(2*r.fill, types.BatchSize)

@@ -91,22 +91,30 @@ func (f *rowFetcher) resize(p *fetchPart, pageBytes int) {
 
 // readPart reads the next keys of a part into the current page, without a job.
 func (s *scanOp) readPart(p *fetchPart) error {
-	ks := p.keys[p.done:]
-	if s.lock.Strength != kv.LockNone || nearby(ks) {
-		p.done, s.fetcher.size = len(p.keys), types.BatchSize
-		return s.r.getRows(ks, s.lock, func(i int, value []byte, ts hlc.Timestamp) error {
-			if value != nil {
-				s.page.Append(ks[i], value, ts)
-			}
-			return nil
-		})
+	f, ks, first := &s.fetcher, p.keys[p.done:], p.done == 0
+	add := func(i int, value []byte, ts hlc.Timestamp) error {
+		if value != nil {
+			s.page.Append(ks[i], value, ts)
+		}
+		return nil
+	}
+	if s.lock.Strength != kv.LockNone {
+		p.done, f.size = len(p.keys), types.BatchSize
+		return s.r.getMany(ks, s.lock, add)
+	}
+	if first && nearby(ks) {
+		if ok, err := s.r.scanNearby(ks, add); ok || err != nil {
+			p.done, f.size = len(p.keys), types.BatchSize
+			return err
+		}
 	}
 	n, err := s.r.txn().ScanKeys(s.r.ctx, ks, s.partFilter(), pageBytesMax, s.page)
 	if err != nil {
 		return err
 	}
-	p.done += n
-	s.fetcher.resize(p, len(s.page.Buf))
+	if p.done += n; first {
+		f.resize(p, len(s.page.Buf))
+	}
 	return s.r.canceled()
 }
 
