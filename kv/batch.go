@@ -156,8 +156,9 @@ const (
 	// span. If garbage collection or a range tombstone hides changes, the error is a BeforeGCError. Changes excludes Reverse, Lock
 	// and Filter.
 	//
-	// With Only, it reads the listed keys of the span, each like an OpGet. Other keys cause no conflicts. If the span has several
-	// ranges, they are read at the same time, and MaxBytes applies to each. Only excludes Reverse, Lock, History and Changes.
+	// With a KeyList, it reads the listed keys of the span, each like an OpGet. It ignores intents and uncertain versions of other
+	// keys. The timestamp cache records a long list as one span. Several ranges are read at the same time, and MaxBytes applies to
+	// each. KeyList excludes Reverse, Lock, History and Changes.
 	OpScan
 	// OpPut writes Value at Key. In a transaction, it writes a durable intent, unless the batch also has an OpEndTxn. Results:
 	// Found, which is true if it has written an intent and other transactions wait for the lock on Key.
@@ -287,8 +288,8 @@ type Op struct {
 	Rows *Rows
 	// Filter, if set, processes each row of an OpScan at the leaseholder; see RowFilter.
 	Filter RowFilter
-	// Only, if not nil, restricts an OpScan to these keys. They ascend strictly. Use Listed for those in the span.
-	Only []keys.Key
+	// KeyList, if not nil, restricts an OpScan to these keys. They ascend strictly. Use KeysInSpan for those in the span.
+	KeyList []keys.Key
 	// AnyOrder permits kv/dist to read several ranges of an OpScan at the same time. It reads one page of each, so MaxBytes
 	// applies to each range. Afterwards, Rest has the spans that remain to be read, and Resume is nil.
 	AnyOrder bool

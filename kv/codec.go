@@ -79,7 +79,7 @@ const (
 	opIfAbsent    // a flag; clusterversion.ConditionalWrites
 	opHistory     // a flag; clusterversion.History
 	opChanges     // a flag; clusterversion.Extensions
-	opOnly        // clusterversion.Extensions
+	opKeyList     // clusterversion.Extensions
 	opFieldsKnown = 1<<iota - 1
 )
 
@@ -323,9 +323,9 @@ func appendOp(dst []byte, o *Op) []byte {
 		f |= opAhead
 		dst = appendU64(dst, uint64(o.Ahead))
 	}
-	if o.Only != nil {
-		f |= opOnly
-		dst = appendListed(dst, o.Listed())
+	if o.KeyList != nil {
+		f |= opKeyList
+		dst = appendKeyList(dst, o.KeysInSpan())
 	}
 	putU32(dst[at:], f)
 	return dst
@@ -441,8 +441,8 @@ func (c Codec) decodeOp(r *wireReader, o *Op) error {
 	if has(opAhead) {
 		o.Ahead = r.i64()
 	}
-	if has(opOnly) {
-		o.Only = r.listed()
+	if has(opKeyList) {
+		o.KeyList = r.keyList()
 	}
 	return r.err
 }

@@ -284,10 +284,10 @@ func (s *Session) runPortal(p *portal, rowsMax int64, x execution) error {
 }
 
 // isLongResult reports whether the result of a query will probably exceed the connection's buffer, after it has returned some rows.
-// BeforeOutput should then be called at once. It verifies all earlier reads and voids those of running jobs, so it costs more later.
+// Calling BeforeOutput early is then cheaper, because it refreshes all earlier reads and invalidates the reads of running jobs.
 func isLongResult(p *plan.Physical, returned int64) bool {
-	const expectedMin, returnedMin = 5000, 128 // the rows so far show that the estimate is not far too high
-	return returned >= returnedMin && p.Kind == plan.KindSelect && p.ReadOnly && p.Root.Phys().Rows >= expectedMin
+	const estimatedRowsMin, returnedRowsMin = 5000, 128 // the rows so far show that the estimate is not far too high
+	return returned >= returnedRowsMin && p.Kind == plan.KindSelect && p.ReadOnly && p.Root.Phys().Rows >= estimatedRowsMin
 }
 
 // planTag returns the command tag of a plan.

@@ -61,7 +61,8 @@ func (s *Session) queryShared(text string) (bool, error) {
 	return true, nil
 }
 
-// sharedPlan returns the plan of the last normalized statement, or nil if it is not a point statement.
+// sharedPlan returns the plan of the last normalized statement, or nil if it is not a point statement. It also returns nil the first
+// time that it sees a key with a string literal.
 func (s *Session) sharedPlan() *compiled {
 	n := &s.normalizer
 	path := s.pathKey()

@@ -35,7 +35,7 @@ func TestScanKeys(t *testing.T) {
 				require.NoError(t, x.Delete(ctx, key("k22")))
 			}
 			c.inject(func(_ *member, b *kv.Batch) (none fault) {
-				if o := &b.Ops[0]; o.Only != nil && len(o.Listed()) == 0 {
+				if o := &b.Ops[0]; o.KeyList != nil && len(o.KeysInSpan()) == 0 {
 					t.Errorf("a request for [%q, %q) has no keys", o.Key, o.EndKey)
 				}
 				return none

@@ -22,7 +22,7 @@ type uncertain struct {
 }
 
 func (u *uncertain) Send(ctx context.Context, b *kv.Batch) error {
-	if o := &b.Ops[0]; !u.met && (o.Kind == kv.OpGet || o.Only != nil) && string(o.Key) == string(key(u.key)) {
+	if o := &b.Ops[0]; !u.met && (o.Kind == kv.OpGet || o.KeyList != nil) && string(o.Key) == string(key(u.key)) {
 		u.met = true
 		return &kv.UncertaintyError{Key: o.Key, ValueTS: u.clock.Now()}
 	}

@@ -21,7 +21,7 @@ func (s *Sender) divide(ctx context.Context, b *kv.Batch, began time.Time) error
 		switch o := &b.Ops[i]; o.Kind {
 		case kv.OpScan:
 			reads = true
-			if (o.MaxRows != 0 || o.MaxBytes != 0) && !o.AnyOrder && o.Only == nil {
+			if (o.MaxRows != 0 || o.MaxBytes != 0) && !o.AnyOrder && o.KeyList == nil {
 				ordered = true
 			}
 		case kv.OpGet:
@@ -182,8 +182,8 @@ func (s *Sender) cut(ctx context.Context, b *kv.Batch) ([]*part, []leftover, err
 				break
 			}
 			piece := o
-			if piece.Key = key; o.Only != nil && !bytes.Equal(key, o.Key) { // skip the ranges without listed keys
-				listed := piece.Listed()
+			if piece.Key = key; o.KeyList != nil && !bytes.Equal(key, o.Key) { // skip the ranges without listed keys
+				listed := piece.KeysInSpan()
 				if len(listed) == 0 {
 					break
 				}

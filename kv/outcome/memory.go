@@ -169,8 +169,7 @@ func (m *Memory) Forget(ts hlc.Timestamp) {
 	m.horizon = max(m.horizon, ts)
 }
 
-// Last returns the latest time of any outcome, whether remembered or forgotten. A memory that lacks all these outcomes must Forget
-// this time.
+// Last returns the time of the latest outcome, remembered or forgotten. The receiver of a Raft snapshot passes it to Forget.
 func (m *Memory) Last() hlc.Timestamp {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -96,7 +96,7 @@ type Hooks struct {
 	// AfterSplit is called once the batch is committed in memory. If kept is set, the store opens the right replica.
 	AfterSplit func(left *Replica, s *SplitTrigger, kept bool) error
 	// PrepareMerge is called before the batch of a merge is committed. The store stops the right replica, which must be frozen
-	// and have applied everything up to m.FrozenIndex. An error stops the left replica.
+	// and have applied everything up to m.FrozenIndex. It sets m.RightOutcomes. An error stops the left replica.
 	PrepareMerge func(left *Replica, m *MergeTrigger, batch *storage.Batch) error
 	// AfterMerge is called once the batch is committed. The store removes the right replica from its tables and the right group
 	// from the host.

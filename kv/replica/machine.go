@@ -365,7 +365,7 @@ func (a *applier) merge(c *command, p *pending) error {
 	r.WrittenBefore(m.Floor)
 	if m.RightOutcomes != nil {
 		r.outcomes.Absorb(m.RightOutcomes)
-	} else {
+	} else { // without a store, there is no right replica
 		r.outcomes.Forget(m.Floor.Add(r.cfg.Clock.MaxOffset()))
 	}
 	left := m.Left

@@ -155,8 +155,8 @@ func (req *Request) declare(write bool) {
 				continue // the operation concerns a transaction and not single intents
 			}
 		case kv.OpScan:
-			if o.Only != nil && !write {
-				for _, key := range o.Listed() {
+			if o.KeyList != nil && !write {
+				for _, key := range o.KeysInSpan() {
 					req.latches = append(req.latches, latch.Latch{Span: keys.Span{Start: key}})
 				}
 				continue

@@ -27,8 +27,8 @@ const (
 // cost returns the estimated CPU time of a batch.
 func cost(b *kv.Batch, rows, writeBytes int) time.Duration {
 	ops := len(b.Ops)
-	if ops == 1 {
-		ops += len(b.Ops[0].Listed())
+	if ops == 1 { // a scan with a KeyList comes alone, and each key costs as much as an operation
+		ops += len(b.Ops[0].KeysInSpan())
 	}
 	c := batchCost + time.Duration(ops)*opCost + time.Duration(rows)*rowCost
 	if writeBytes > 0 {

@@ -60,13 +60,15 @@
 //
 // A scan of an inverted index gets its rows from a finder (finder.go), which merges and probes the lists of entries of several keys
 // (entrylist.go). Their pages come packed from the leaseholder (entrypages.go). search.go connects the finder to the scan.
+// rowfetch.go reads the table rows by lists of keys, in jobs and with pushdown.
 //
 // # Several processors
 //
 // Idle processors read for a statement, with forks of its transaction (crew.go). They take pieces of a long scan, to which they
 // also apply the conditions and the partial aggregation (parallel.go). They also take parts of the keys of look-up joins and
-// index scans (parallellookup.go), and parts of a large sort (parallelsort.go). If a scan is not divided, for example because its
-// rows are on other nodes, one goroutine reads the next page ahead (readahead.go). None of this changes the rows or their order.
+// index scans (parallellookup.go, rowfetch.go), and parts of a large sort (parallelsort.go). If a scan is not divided, for example
+// because its rows are on other nodes, one goroutine reads the next page ahead (readahead.go). None of this changes the rows or
+// their order.
 //
 // # Not done here
 //

@@ -270,6 +270,7 @@ func (l *lookupJoinOp) fetchRanges(ks [][]byte) error {
 	// the row must be looked up or locked. It may then turn out to be gone.
 	one := (l.kind == plan.SemiJoin || l.kind == plan.AntiJoin) && len(l.n.On) == 0 && l.n.Covering && l.n.Lock == nil
 	read := func(ctx context.Context, t txn.Reader, p *lookupPart) (err error) {
+		p.counts = make([]int, p.to-p.from)
 		p.done, p.resume, err = t.ScanMany(ctx, l.spans[p.from:p.to], txn.ManyOptions{MaxBytes: partBytes, One: one}, p.rows, p.counts)
 		return err
 	}

@@ -70,7 +70,7 @@ type piece struct {
 
 // nextPage makes the next rows or results the current page. It returns false at the end of the scan.
 func (s *scanOp) nextPage() (bool, error) {
-	if s.found != nil {
+	if s.fetchesRows() {
 		return s.fetchFound()
 	}
 	if err := s.cutPieces(); err != nil {

@@ -30,14 +30,6 @@ type lookupPart struct {
 	resume []byte
 }
 
-// lookupParts are the look-ups of a list of keys. Their owner must close them.
-type lookupParts struct {
-	r     *run
-	parts []lookupPart
-	// taken is the number of parts that next has returned.
-	taken int
-}
-
 // partReader reads a part in a job, on any goroutine. It may stop early.
 type partReader func(ctx context.Context, t txn.Reader, p *lookupPart) error
 
@@ -68,42 +60,6 @@ func (r *run) startKeysJob(ks [][]byte, work func(ctx context.Context, t txn.Rea
 	return r.startJob(ks[0], keys.PrefixEnd(ks[len(ks)-1]), partBytes, work)
 }
 
-// startParts divides the look-ups of ks into n jobs for the statement's crew.
-func (r *run) startParts(ks [][]byte, n int, read partReader) lookupParts {
-	parts := make([]lookupPart, n)
-	for i := range parts {
-		p := &parts[i]
-		p.from, p.to = i*len(ks)/n, (i+1)*len(ks)/n
-		p.job = r.startKeysJob(ks[p.from:p.to], func(ctx context.Context, t txn.Reader) error {
-			p.rows, p.counts = partPages.Get().(*kv.Rows), make([]int, p.to-p.from)
-			return read(ctx, t, p)
-		})
-	}
-	return lookupParts{r: r, parts: parts}
-}
-
-func (l *lookupParts) ended() bool { return l.taken == len(l.parts) }
-
-// next waits for the next part. The caller must read whatever its job has not read. The part's rows are valid until close.
-func (l *lookupParts) next() *lookupPart {
-	p := &l.parts[l.taken]
-	if l.taken++; p.job == nil || !l.r.finishJob(p.job) {
-		return &lookupPart{from: p.from, to: p.to}
-	}
-	return p
-}
-
-func (l *lookupParts) close() {
-	for i := range slices.Backward(l.parts) {
-		p := &l.parts[i]
-		if l.r.dropJob(p.job); p.rows != nil {
-			p.rows.Reset()
-			partPages.Put(p.rows)
-		}
-	}
-	*l = lookupParts{}
-}
-
 // inParts lets jobs read the parts of ks, and calls take for each part in order. take must read whatever the job has not read. If
 // jobs are not worthwhile, take gets a single part of which nothing has been read.
 func (r *run) inParts(ks [][]byte, read partReader, take func(p *lookupPart) error) error {
@@ -111,10 +67,22 @@ func (r *run) inParts(ks [][]byte, read partReader, take func(p *lookupPart) err
 	if n < 2 || !r.mayFork(ks[0], keys.PrefixEnd(ks[len(ks)-1])) {
 		return take(&lookupPart{to: len(ks)})
 	}
-	parts := r.startParts(ks, n, read)
-	defer parts.close()
-	for !parts.ended() {
-		if err := take(parts.next()); err != nil {
+	parts := make([]lookupPart, n)
+	defer r.dropParts(parts)
+	for i := range parts {
+		p := &parts[i]
+		p.from, p.to = i*len(ks)/n, (i+1)*len(ks)/n
+		p.job = r.startKeysJob(ks[p.from:p.to], func(ctx context.Context, t txn.Reader) error {
+			p.rows = partPages.Get().(*kv.Rows)
+			return read(ctx, t, p)
+		})
+	}
+	for i := range parts {
+		p := &parts[i]
+		if p.job == nil || !r.finishJob(p.job) {
+			p = &lookupPart{from: p.from, to: p.to}
+		}
+		if err := take(p); err != nil {
 			return err
 		}
 		if err := r.canceled(); err != nil {
@@ -122,6 +90,17 @@ func (r *run) inParts(ks [][]byte, read partReader, take func(p *lookupPart) err
 		}
 	}
 	return nil
+}
+
+// dropParts stops the jobs of parts, and returns their buffers to the pool.
+func (r *run) dropParts(parts []lookupPart) {
+	for i := range slices.Backward(parts) { // so that a helper does not go on to the next one
+		p := &parts[i]
+		if r.dropJob(p.job); p.rows != nil {
+			p.rows.Reset()
+			partPages.Put(p.rows)
+		}
+	}
 }
 
 // scanKeysMin is the number of keys from which Txn.ScanKeys is faster than Txn.GetMany.

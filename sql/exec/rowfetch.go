@@ -47,7 +47,7 @@ type fetchPart struct {
 	page *kv.Rows
 }
 
-// fetchKeysMax is the maximum number of keys of a part. Reading them takes about a millisecond.
+// fetchKeysMax is the maximum number of keys of a part that Txn.ScanKeys reads. Reading them takes about a millisecond.
 const fetchKeysMax = types.BatchSize / 2
 
 // fetchFound makes the next rows of the search the current page. It returns false at the end.
@@ -84,7 +84,7 @@ func (s *scanOp) fetchFound() (bool, error) {
 func (f *rowFetcher) resize(p *fetchPart, pageBytes int) {
 	if p.done < len(p.keys) {
 		f.size = max(p.done/2, 1)
-	} else if pageBytes*f.size < len(p.keys)*partBytes/2 {
+	} else if expectedBytes := pageBytes / len(p.keys) * f.size; expectedBytes < partBytes/2 {
 		f.size = min(2*f.size, fetchKeysMax)
 	}
 }
@@ -118,7 +118,7 @@ func (s *scanOp) readPart(p *fetchPart) error {
 	return s.r.canceled()
 }
 
-// partFilter returns the pushdown for a part, or nil.
+// partFilter returns the pushdown for a part, or nil. A single part is too small to pay for encoding and decoding the program.
 func (s *scanOp) partFilter() kv.RowFilter {
 	if single := s.fetcher.taken <= 1 && len(s.fetcher.queue) == 0; single || !s.pushes {
 		return nil
@@ -132,13 +132,7 @@ func (s *scanOp) partFilter() kv.RowFilter {
 // queueParts adds parts to the queue, and starts their jobs. It adds at least one to an empty queue, unless the search has ended.
 func (s *scanOp) queueParts() error {
 	f := &s.fetcher
-	window := 1
-	if s.lock.Strength == kv.LockNone && s.aside == nil && s.r.mayForkAnywhere() && s.r.hasHelp() {
-		if window = min(1+f.taken, 2*(s.r.c.Workers+1)); s.planned.Limit == 0 {
-			window = max(window, 2)
-		}
-	}
-	for len(f.queue) < window && !f.ended {
+	for lenMax := s.queueLenMax(); len(f.queue) < lenMax && !f.ended; {
 		p, err := s.nextPart()
 		if p == nil || err != nil {
 			return err
@@ -149,6 +143,18 @@ func (s *scanOp) queueParts() error {
 		f.queue = append(f.queue, p)
 	}
 	return nil
+}
+
+// queueLenMax returns the number of parts that the queue should have. Only the parts after the first get jobs.
+func (s *scanOp) queueLenMax() int {
+	if s.lock.Strength != kv.LockNone || s.aside != nil || !s.r.mayForkAnywhere() || !s.r.hasHelp() {
+		return 1
+	}
+	n := min(1+s.fetcher.taken, 2*(s.r.c.Workers+1))
+	if s.planned.Limit == 0 {
+		return max(n, 2)
+	}
+	return n
 }
 
 // startPart queues the job of a part, if that is possible now.

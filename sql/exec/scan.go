@@ -258,7 +258,7 @@ func (s *scanOp) batch() (*types.Batch, error) {
 		return s.rescans.stored.next()
 	}
 	s.dec.begin()
-	if s.found != nil && s.planned.Covering {
+	if s.found != nil && !s.fetchesRows() {
 		if err := s.addFound(); s.dec.len() == 0 || err != nil {
 			return nil, err
 		}

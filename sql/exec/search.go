@@ -114,7 +114,7 @@ func (s *scanOp) openFinder(search inverted.Search, words []inverted.Search) err
 			l.bytes, l.bytesMax = min(l.bytes, first), min(l.bytesMax, s.pageMax())
 		}
 	}
-	if !s.n.Covering {
+	if s.fetchesRows() { // pushdown needs a plan that describes the table rows
 		rows := *s.n
 		rows.Index, rows.Covering = &rows.Table.Primary, true
 		s.n, s.fetcher = &rows, rowFetcher{size: partKeys}
@@ -122,6 +122,9 @@ func (s *scanOp) openFinder(search inverted.Search, words []inverted.Search) err
 	}
 	return nil
 }
+
+// fetchesRows reports whether the scan searches an inverted index, and reads the table rows that it finds.
+func (s *scanOp) fetchesRows() bool { return s.found != nil && !s.planned.Covering }
 
 func (s *scanOp) closeFinder() {
 	if s.found != nil {

@@ -46,7 +46,10 @@ func (s *sortOp) computedKey() (*scanOp, expr.Expr) {
 	}
 	key := project.exprs[s.n.Keys[0].Ord]
 	scan, ok := project.in.(*scanOp)
-	if !ok || scan.found != nil && (scan.planned.Covering || scan.dec.wantsExcerpts) || scan.rescans.active || scan.planned.Limit > 0 || scan.planned.Index.Vector() ||
+	if !ok || scan.found != nil && (!scan.fetchesRows() || scan.dec.wantsExcerpts) {
+		return nil, nil // the leaseholder of the rows would not have the key
+	}
+	if scan.rescans.active || scan.planned.Limit > 0 || scan.planned.Index.Vector() ||
 		!pushable(scan.n, true) || isColumn(key) || key.Type().Family != types.FamFloat && key.Type().Family != types.FamInt {
 		return nil, nil
 	}

@@ -452,8 +452,8 @@ func (e *evaluation) scan(i int, o *kv.Op) error {
 	*s = mvcc.ScanOptions{Reverse: o.Reverse, Since: o.RefreshFrom, MaxRows: least(o.MaxRows, e.rows), MaxBytes: least(o.MaxBytes, e.bytes), Filter: o.Filter}
 	var err error
 	switch {
-	case o.Only != nil:
-		err = e.listedScan(o, s)
+	case o.KeyList != nil:
+		err = e.scanKeys(o, s)
 	case o.History:
 		err = e.historyScan(o, s.MaxBytes)
 	case o.Changes:

@@ -35,14 +35,14 @@ func manyLookups(b *kv.Batch) bool {
 	return ok1 && ok2 && first == table
 }
 
-var errOnly = errors.New("participant: listed keys are read forwards, at the snapshot, and without locks")
+var errKeyListOptions = errors.New("participant: a scan with a KeyList cannot use Reverse, Lock, History or Changes")
 
-// listedScan evaluates an OpScan with Only.
-func (e *evaluation) listedScan(o *kv.Op, s *mvcc.ScanOptions) error {
+// scanKeys evaluates an OpScan with a KeyList.
+func (e *evaluation) scanKeys(o *kv.Op, s *mvcc.ScanOptions) error {
 	if o.Reverse || o.History || o.Changes || o.Lock != kv.LockNone {
-		return errOnly
+		return errKeyListOptions
 	}
-	ks := o.Listed()
+	ks := o.KeysInSpan()
 	e.readOptions(&s.ReadOptions, e.req.ReadTS)
 	if alone := len(e.b.Ops) == 1; alone && e.req.NoIntents {
 		e.c.ExpectsKeys = true
