@@ -159,9 +159,7 @@ func (p *projectOp) Next() (*types.Batch, error) {
 		p.next = 0
 	}
 	if !p.grows || b.Len()-p.next <= p.pieceRows && p.next == 0 {
-		out, err := p.compute(b)
-		p.learn(b)
-		return out, err
+		return p.computeAndLearn(b)
 	}
 	// The input batch stays valid until all of its rows have been computed.
 	to := min(p.next+p.pieceRows, b.Len())
@@ -180,15 +178,14 @@ func (p *projectOp) Next() (*types.Batch, error) {
 			clear(own.Bytes) // release the values of the previous rows
 		}
 	}
-	out, err := p.compute(v)
-	p.learn(v)
-	return out, err
+	return p.computeAndLearn(v)
 }
 
-// learn sets pieceRows, based on the size of the values that were computed for b.
-func (p *projectOp) learn(b *types.Batch) {
-	if !p.grows {
-		return
+// computeAndLearn is like compute, and also sets pieceRows by the size of the values.
+func (p *projectOp) computeAndLearn(b *types.Batch) (*types.Batch, error) {
+	out, err := p.compute(b)
+	if err != nil || !p.grows {
+		return out, err
 	}
 	size, n := 0, b.Len()
 	for _, v := range p.own {
@@ -200,6 +197,7 @@ func (p *projectOp) learn(b *types.Batch) {
 		}
 	}
 	p.pieceRows = min(max(projectBytes/max(size/max(n, 1), 1), 1), types.BatchSize)
+	return out, nil
 }
 
 // compute evaluates the expressions for the rows of b.

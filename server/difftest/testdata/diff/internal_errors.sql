@@ -39,3 +39,7 @@ select of_compatible(11.2, '[4,7)');
 create function of_multiranges(x anycompatible, y anycompatiblemultirange) returns anycompatiblearray as 'select array[x, lower(y)]' language sql;
 select of_compatible(11.2, '{[4,7)}'), of_multiranges(11.2, '{[4,7)}');
 select of_multiranges(11.2, '{[4,7)}');
+
+-- An error in a batch that is larger than the one before.
+select (1 / (i - 3))::text from (select 1 as i union all select generate_series(1, 5) offset 0) s;
+select repeat('x', i), (1 / (i - 90))::text, i::text from (select 1 as i union all select generate_series(1, 100) offset 0) s;
