@@ -2,6 +2,7 @@ package exec
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/rowenc"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -21,6 +23,8 @@ import (
 // A leaseholder on another node runs the filter as a remoteScan, and its pages contain results. The same happens on this node if
 // several ranges are read at the same time. If a single range is read and its leaseholder is this node, the page contains plain
 // rows, and the operators above the scan do the work. The scan accepts both kinds of pages.
+//
+// A program never decides that a query fails. If it fails, the scan reads plain rows instead (abandonPushdown).
 type pushdown struct {
 	program []byte
 	// local runs the filter on this node if several ranges are read at the same time.
@@ -77,6 +81,25 @@ func (r *run) push(n *plan.PTableScan, conds []expr.Expr, agg *plan.PAggregate) 
 		return nil
 	}
 	return &pushdown{program: w.Buf, local: r.c.Remote}
+}
+
+// abandonPushdown reports whether the error of a request may come from the scan's program. If so, it empties the page and drops the
+// program, and the caller repeats the request. So a query fails only if the gateway fails on a row that it needs.
+//
+// A program can fail where the gateway does not. A partial sum may overflow, or the row may lie beyond a LIMIT. The leaseholder may
+// lack memory, or run an earlier release that does not have a function.
+func (s *scanOp) abandonPushdown(err error) bool {
+	if err == nil || s.filters == [2]*pushdown{} || s.r.ctx.Err() != nil {
+		return false
+	}
+	_, evaluating := errors.AsType[*sqlstate.Error](err)
+	_, decoding := errors.AsType[*kv.RemoteError](err)
+	if !evaluating && !decoding {
+		return false
+	}
+	s.page.Reset()
+	s.made, s.filters = [2]bool{true, true}, [2]*pushdown{}
+	return true
 }
 
 func (r *run) appendBound(w *expr.Encoder, es []expr.Expr) { w.Exprs(r.bind(es)) }

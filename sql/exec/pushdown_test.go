@@ -28,6 +28,13 @@ type scatteredTxn struct {
 func (s *scatteredTxn) Local(_, _ []byte) bool { return s.r.IntN(4) == 0 }
 
 func (s *scatteredTxn) ScanAny(ctx context.Context, spans []keys.Span, filter kv.RowFilter, _ int64, dst *kv.Rows) (rest []keys.Span, err error) {
+	if filter == nil { // the scan has abandoned its program
+		resume, err := s.memTxn.Scan(ctx, spans[0].Start, spans[0].End, txn.ScanOptions{MaxRows: 40}, dst)
+		if resume != nil {
+			rest = []keys.Span{{Start: resume, End: spans[0].End}}
+		}
+		return append(rest, spans[1:]...), err
+	}
 	if s.seen != nil {
 		s.seen(filter.Encode(nil))
 	}

@@ -109,6 +109,9 @@ func (s *scanOp) readPart(p *fetchPart) error {
 		}
 	}
 	n, err := s.r.txn().ScanKeys(s.r.ctx, ks, s.partFilter(), pageBytesMax, s.page)
+	if s.abandonPushdown(err) {
+		return nil // the next page begins at the same key
+	}
 	if err != nil {
 		return err
 	}

@@ -405,6 +405,9 @@ func (s *scanOp) fetch() (bool, error) {
 		}
 		s.bytes = min(4*s.bytes, s.pageMax())
 		resume, err := s.scanPage(opt)
+		if s.abandonPushdown(err) {
+			continue
+		}
 		if err != nil {
 			return false, err
 		}
@@ -534,13 +537,17 @@ func (s *scanOp) fetchAny() error {
 	if f != nil {
 		rf = f
 	}
+	var rest []keys.Span
 	var err error
 	if a := s.takeAhead(grouped); a != nil {
-		s.parts, err = a.rest, a.err
+		rest, err = a.rest, a.err
 	} else {
-		s.parts, err = s.r.txn().(anyOrderTxn).ScanAny(s.r.ctx, s.parts, rf, s.pageMax(), s.page)
+		rest, err = s.r.txn().(anyOrderTxn).ScanAny(s.r.ctx, s.parts, rf, s.pageMax(), s.page)
 	}
-	if err == nil {
+	if s.abandonPushdown(err) {
+		return nil
+	}
+	if s.parts = rest; err == nil {
 		err = s.r.canceled()
 	}
 	if err == nil && len(s.parts) > 0 && !s.divide() && s.readsAhead() {

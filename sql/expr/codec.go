@@ -79,12 +79,17 @@ func (w *Encoder) Bytes(b []byte) {
 
 // Type appends a type. Only built-in types that need no catalog can be encoded.
 func (w *Encoder) Type(t *types.T) {
-	if t == nil || types.ByOID(t.OID) == nil || t.Family == types.FamRecord || t.IsReg() || t.Elem != nil && t.Elem.IsReg() {
+	if t == nil || needsCatalog(t) {
 		w.OK = false
 		return
 	}
 	w.Int(int(t.OID))
 	w.Int(int(t.Typmod))
+}
+
+// needsCatalog reports whether reading or printing a value of a type may need the catalog. A record can have fields of any type.
+func needsCatalog(t *types.T) bool {
+	return types.ByOID(t.OID) == nil || t.Family == types.FamRecord || t.IsReg() || t.Elem != nil && needsCatalog(t.Elem)
 }
 
 func (w *Encoder) datum(t *types.T, d types.Datum) {
