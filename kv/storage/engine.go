@@ -43,6 +43,7 @@ type Engine struct {
 
 	dead   deadSpans
 	stalls stalls
+	ramp   rampUp
 
 	// format and clusterVersion are copies of the records in format.go.
 	format, clusterVersion *clusterversion.Gate
