@@ -129,7 +129,7 @@ func (c *Collector) Finish(now int64) *Table {
 		}
 		for _, d := range c.documents {
 			if d.column == i {
-				s.Lexemes = d.common(target, t.Rows)
+				s.setLexemes(d.common(target, t.Rows))
 			}
 		}
 		t.Columns[col.Num] = s

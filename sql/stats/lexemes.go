@@ -96,6 +96,14 @@ func (c *lexemeCounter) common(target int, tableRows float64) []Lexeme {
 
 func byWord(a, b Lexeme) int { return strings.Compare(a.Word, b.Word) }
 
+// setLexemes sets the common lexemes, and the frequency of the others.
+func (c *Column) setLexemes(common []Lexeme) {
+	c.Lexemes, c.rareFreq = common, rareFreqMax
+	for _, l := range common {
+		c.rareFreq = min(c.rareFreq, l.Freq/2)
+	}
+}
+
 // Matching estimates the fraction of rows whose document matches a value of the type tsquery. The column must have Lexemes. Like
 // PostgreSQL, it assumes that lexemes are independent, and treats a phrase as a conjunction.
 func (c *Column) Matching(query types.Datum) float64 {
@@ -106,28 +114,23 @@ func (c *Column) Matching(query types.Datum) float64 {
 	if q == nil || err != nil {
 		return 0
 	}
-	rare := rareFreqMax
-	for _, l := range c.Lexemes {
-		rare = min(rare, l.Freq/2)
-	}
-	return c.matching(q, rare)
+	return c.matching(q)
 }
 
-// matching assumes the frequency rare for lexemes that are not common.
-func (c *Column) matching(q *textsearch.Query, rare float64) float64 {
+func (c *Column) matching(q *textsearch.Query) float64 {
 	switch q.Op {
 	case textsearch.Not:
-		return 1 - c.matching(q.Right, rare)
+		return 1 - c.matching(q.Right)
 	case textsearch.Or:
-		return 1 - (1-c.matching(q.Left, rare))*(1-c.matching(q.Right, rare))
+		return 1 - (1-c.matching(q.Left))*(1-c.matching(q.Right))
 	case textsearch.And, textsearch.Phrase:
-		return c.matching(q.Left, rare) * c.matching(q.Right, rare)
+		return c.matching(q.Left) * c.matching(q.Right)
 	}
 	at, found := slices.BinarySearchFunc(c.Lexemes, Lexeme{Word: q.Word}, byWord)
 	if !q.Prefix && found {
 		return c.Lexemes[at].Freq
 	}
-	none := 1 - rare
+	none := 1 - c.rareFreq
 	for ; q.Prefix && at < len(c.Lexemes) && strings.HasPrefix(c.Lexemes[at].Word, q.Word); at++ {
 		none *= 1 - c.Lexemes[at].Freq
 	}
@@ -149,9 +152,11 @@ func (t *Table) appendLexemes(dst []byte, nums []catalog.AttNum) []byte {
 // lexemes reads the lexemes of one column.
 func (r *reader) lexemes(t *Table) {
 	c := t.Columns[catalog.AttNum(int16(r.u16()))]
+	var common []Lexeme
 	for n := r.u16(); n > 0 && !r.bad; n-- {
-		if l := (Lexeme{Freq: r.float(), Word: string(r.str())}); c != nil {
-			c.Lexemes = append(c.Lexemes, l)
-		}
+		common = append(common, Lexeme{Freq: r.float(), Word: string(r.str())})
+	}
+	if c != nil {
+		c.setLexemes(common)
 	}
 }

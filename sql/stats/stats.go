@@ -45,8 +45,9 @@ type Column struct {
 	Histogram []types.Datum
 	// Correlation says how well the order of the column's values matches the order of the primary key, from -1 to 1.
 	Correlation float64
-	// Lexemes are the most common lexemes of documents, in ascending order.
-	Lexemes []Lexeme
+	// Lexemes are the most common lexemes of documents, in ascending order. rareFreq is the assumed frequency of any other lexeme.
+	Lexemes  []Lexeme
+	rareFreq float64
 }
 
 // CommonValue is a common value with its frequency: the fraction of all rows that have it.
