@@ -124,10 +124,29 @@ func (s *Sender) inParallel(ctx context.Context, b *kv.Batch, began time.Time) e
 		return worst
 	}
 	gather(b, parts)
+	recyclePages(parts)
 	for _, l := range later {
 		b.Ops[l.op].Rest = append(b.Ops[l.op].Rest, l.span)
 	}
 	return nil
+}
+
+// piecePages has empty buffers for the pieces of scans. Growing a new buffer would cost about as much as reading its rows.
+var piecePages = sync.Pool{New: func() any { return new(kv.Rows) }}
+
+// piecePageBytesMax is the size of the largest buffer in piecePages.
+const piecePageBytesMax = 4 << 20
+
+// recyclePages returns the buffers of parts to piecePages. The parts must have succeeded, so that no request still uses them.
+func recyclePages(parts []*part) {
+	for _, p := range parts {
+		for i := range p.batch.Ops {
+			if o := &p.batch.Ops[i]; o.Kind == kv.OpScan && cap(o.Rows.Buf) <= piecePageBytesMax {
+				o.Rows.Reset()
+				piecePages.Put(o.Rows)
+			}
+		}
+	}
 }
 
 // leftover is a span of a scan with AnyOrder that is left for the next batch.
@@ -155,7 +174,7 @@ func (s *Sender) cut(ctx context.Context, b *kv.Batch) ([]*part, []leftover, err
 			parts = append(parts, p)
 		}
 		if o.Kind == kv.OpScan {
-			o.Rows = &kv.Rows{}
+			o.Rows = piecePages.Get().(*kv.Rows)
 			if o.Filter != nil {
 				o.Filter = o.Filter.Clone()
 			}
