@@ -78,8 +78,9 @@ type Config struct {
 
 // Server is the SQL layer of one node. It creates sessions and contains their shared state. It is safe for concurrent use.
 type Server struct {
-	cfg   Config
-	plans *planCache
+	cfg    Config
+	plans  *planCache
+	syntax syntaxCache
 	// postings has the long lists of inverted indexes.
 	postings *postings.Cache
 	// statements contains the statistics for pg_stat_statements.

@@ -249,7 +249,7 @@ func (s *Session) parse(text string) ([]parser.Statement, error) {
 	if err := s.reserveSyntax(text); err != nil {
 		return nil, err
 	}
-	statements, err := parseQuery(text, s.eval.ec.Canceled)
+	statements, err := s.srv.syntax.parse(s.user, text, s.eval.ec.Canceled)
 	for i := range statements {
 		for _, name := range statements[i].Truncated {
 			s.notice(sqlstate.New(sqlstate.NameTooLong, "identifier \"%s\" will be truncated to \"%s\"", name, parser.CutName(name)))

@@ -2,11 +2,8 @@ package sql
 
 import (
 	"hash/maphash"
-	"strings"
-	"sync"
 	"sync/atomic"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -80,7 +77,7 @@ func (s *Session) sharedPlan() *compiled {
 		return nil
 	}
 	// A string that stays in the key, such as the words of a search, may differ each time. Each such statement would be planned twice.
-	if c == nil && n.KeepsStrings && !s.srv.plans.recent.seenBefore(n.Key) {
+	if c == nil && n.KeepsStrings && !s.srv.plans.recent.seenBefore(string(n.Key)) {
 		return nil
 	}
 	statements, err := parser.Parse(string(n.Text()))
@@ -117,45 +114,13 @@ func (s *Session) sharedPlan() *compiled {
 	return c
 }
 
-// recentKeys remembers the hashes of normalized statements. Each hash replaces an earlier one. It is safe for concurrent use.
+// recentKeys remembers the hashes of statements. Each hash replaces an earlier one. It is safe for concurrent use.
 type recentKeys [planCacheSize]atomic.Uint64
 
 var recentKeysSeed = maphash.MakeSeed()
 
 // seenBefore remembers a key, and reports whether it was remembered already.
-func (r *recentKeys) seenBefore(key []byte) bool {
-	hash := maphash.Bytes(recentKeysSeed, key)
+func (r *recentKeys) seenBefore(key string) bool {
+	hash := maphash.String(recentKeysSeed, key)
 	return r[hash%planCacheSize].Swap(hash) == hash
 }
-
-// parseQuery parses a text. It has a cache for common statements that begin and end transactions. See parser.ParseLong.
-func parseQuery(text string, interrupted func() error) ([]parser.Statement, error) {
-	if len(text) <= len("rollback;") {
-		if st, ok := controlTexts()[text]; ok {
-			return st, nil
-		}
-	}
-	statements, err := parser.ParseLong(text, interrupted)
-	for i := range statements {
-		// SELECT INTO is another form of CREATE TABLE AS.
-		if q, ok := statements[i].AST.(*ast.Select); ok && q.Into != nil {
-			statements[i].AST = q.TableAs()
-		}
-	}
-	return statements, err
-}
-
-// controlTexts are the statements in parseQuery's cache. Sessions share them, because nobody modifies a parsed statement.
-var controlTexts = sync.OnceValue(func() map[string][]parser.Statement {
-	all := make(map[string][]parser.Statement)
-	for _, verb := range []string{"begin", "commit", "end", "rollback"} {
-		for _, text := range []string{verb, strings.ToUpper(verb)} {
-			for _, end := range []string{"", ";"} {
-				if st, err := parser.Parse(text + end); err == nil {
-					all[text+end] = st
-				}
-			}
-		}
-	}
-	return all
-})

@@ -15,8 +15,8 @@ func TestSharedPlanAdmission(t *testing.T) {
 	for _, word := range []string{"cat", "dog"} {
 		require.True(t, n.Normalize("SELECT id FROM doc WHERE words @@ to_tsquery('"+word+"') LIMIT 10"))
 		require.True(t, n.KeepsStrings)
-		require.False(t, recent.seenBefore(n.Key))
-		require.True(t, recent.seenBefore(n.Key))
+		require.False(t, recent.seenBefore(string(n.Key)))
+		require.True(t, recent.seenBefore(string(n.Key)))
 	}
 	require.True(t, n.Normalize("SELECT 1 FROM doc WHERE title = 'cat'"))
 	require.False(t, n.KeepsStrings)
