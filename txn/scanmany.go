@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -21,16 +20,6 @@ type ManyOptions struct {
 	MaxBytes int64
 	// One says that the caller needs only the first row of each span. A span counts as done after that row, even if it has more.
 	One bool
-	// ChangesSince is nil, or has a timestamp for each span. A span whose timestamp is not zero is read as with ScanOptions.Changes.
-	ChangesSince []hlc.Timestamp
-}
-
-// changesSince returns ScanOptions.Since and Changes for a span.
-func (o *ManyOptions) changesSince(span int) (since hlc.Timestamp, changes bool) {
-	if o.ChangesSince == nil {
-		return 0, false
-	}
-	return o.ChangesSince[span], o.ChangesSince[span] != 0
 }
 
 // ScanMany appends the rows of spans to dst, including the transaction's own writes. It reads one span after the other until it
@@ -54,9 +43,7 @@ func (t *Txn) ScanMany(ctx context.Context, spans []keys.Span, opt ManyOptions, 
 			return 0, nil, nil
 		}
 		before := dst.Count
-		first := ScanOptions{MaxRows: rowsEach, MaxBytes: opt.MaxBytes}
-		first.Since, first.Changes = opt.changesSince(0)
-		resume, err = t.Scan(ctx, spans[0].Start, spans[0].End, first, dst)
+		resume, err = t.Scan(ctx, spans[0].Start, spans[0].End, ScanOptions{MaxRows: rowsEach, MaxBytes: opt.MaxBytes}, dst)
 		counts[0] += dst.Count - before
 		if opt.One && dst.Count > before {
 			resume = nil
@@ -76,7 +63,6 @@ func (t *Txn) ScanMany(ctx context.Context, spans []keys.Span, opt ManyOptions, 
 		parts[i].Reset()
 		op := &b.Ops[i]
 		op.Kind, op.Key, op.EndKey, op.Rows, op.MaxRows = kv.OpScan, s.Start, s.End, &parts[i], rowsEach
-		op.RefreshFrom, op.Changes = opt.changesSince(i)
 	}
 	if err := t.send(ctx, b); err != nil {
 		return 0, nil, err

@@ -22,7 +22,7 @@ func (s *Sender) divide(ctx context.Context, b *kv.Batch, began time.Time) error
 		case kv.OpScan:
 			reads = true
 			if (o.MaxRows != 0 || o.MaxBytes != 0) && !o.AnyOrder && o.KeyList == nil {
-				ordered = true
+				ordered = ordered || !s.inOneRemoteRange(o)
 			}
 		case kv.OpGet:
 			reads = true
@@ -48,6 +48,13 @@ func (s *Sender) divide(ctx context.Context, b *kv.Batch, began time.Time) error
 		}
 	}
 	return s.inParallel(ctx, b, began)
+}
+
+// inOneRemoteRange reports whether o is a plain scan in one range of another leaseholder, as far as the cache knows. Its limit does not
+// concern other ranges, so it can run in parallel with the other operations. A local scan would not be worth a goroutine.
+func (s *Sender) inOneRemoteRange(o *kv.Op) bool {
+	e := s.cache.get(o.Key)
+	return o.Lock == kv.LockNone && e != nil && within(e.desc, o.Key, o.EndKey) && !s.Local(o.Key, o.EndKey)
 }
 
 // endLast first sends all operations except OpEndTxn. It sends OpEndTxn after all others have succeeded.

@@ -5,8 +5,8 @@
 //
 //	Send -> one range, led here?  -> Local.Send: the same goroutine, the same memory
 //	     -> one range elsewhere   -> Transport.Send to the leaseholder's node
-//	     -> several ranges        -> parts: in parallel, or one after the other when
-//	                                 there are limits (but see kv.Op.AnyOrder and KeyList)
+//	     -> several ranges        -> parts: in parallel, or one after the other if a limit
+//	                                 applies to several ranges (but see kv.Op.AnyOrder and KeyList)
 //
 // A read of the past (kv.Header.AnyReplica) goes to the nearest replica first. If this replica cannot serve the read, it
 // names the leaseholder, like any replica without the lease.

@@ -305,6 +305,35 @@ func TestScansWithLimitsAgainstModel(t *testing.T) {
 	}
 }
 
+// slowCluster is a cluster in which each request takes a second.
+type slowCluster struct{ *fakeCluster }
+
+func (c slowCluster) Send(ctx context.Context, node keys.NodeID, b *kv.Batch) error {
+	<-time.After(time.Second)
+	return c.fakeCluster.Send(ctx, node, b)
+}
+
+// TestScansWithOwnLimits checks that scans in different ranges share a round trip, and keep their limits.
+func TestScansWithOwnLimits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeCluster(tkey("b"), tkey("c"))
+		s := c.sender(func(cfg *Config) { cfg.Transport = slowCluster{c} })
+		b := kv.Batch{Header: kv.Header{ReadTS: 5}}
+		for _, prefix := range []string{tkey("a"), tkey("b"), tkey("c")} {
+			require.NoError(t, put(s, prefix+"1", "x"))
+			require.NoError(t, put(s, prefix+"2", "x"))
+			b.Ops = append(b.Ops, kv.Op{Kind: kv.OpScan, Key: keys.Key(prefix), EndKey: keys.Key(prefix + "z"), MaxRows: 1, Rows: &kv.Rows{}})
+		}
+		start := time.Now()
+		require.NoError(t, s.Send(context.Background(), &b))
+		require.Equal(t, time.Second, time.Since(start))
+		for _, o := range b.Ops {
+			require.Equal(t, 1, o.Rows.Count)
+			require.NotNil(t, o.Resume)
+		}
+	})
+}
+
 func TestTransactionOverRanges(t *testing.T) {
 	c := newFakeCluster(tkey("b"), tkey("d"))
 	s := c.sender()

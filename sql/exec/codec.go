@@ -109,6 +109,12 @@ func (d *decoder) begin() {
 	d.keys, d.values, d.versions, d.excerpts = d.keys[:0], d.values[:0], d.versions[:0], d.excerpts[:0]
 }
 
+// expect makes room for n rows, or for a batch if that has fewer.
+func (d *decoder) expect(n int) {
+	n = min(n, types.BatchSize) - len(d.keys)
+	d.keys, d.values = slices.Grow(d.keys, max(n, 0)), slices.Grow(d.values, max(n, 0))
+}
+
 func (d *decoder) full() bool { return len(d.keys) >= types.BatchSize }
 func (d *decoder) len() int   { return len(d.keys) }
 

@@ -22,6 +22,7 @@ type Txn interface {
 	txn.Reader
 	Get(ctx context.Context, key []byte, lock txn.Locking) (value []byte, ok bool, err error)
 	GetMany(ctx context.Context, keys [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error
+	ScanEach(ctx context.Context, pages []txn.FirstPage) error
 	Put(ctx context.Context, key, value []byte) error
 	Amend(ctx context.Context, key, value []byte) error
 	Delete(ctx context.Context, key []byte) error

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
-	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/postings"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -40,13 +39,14 @@ type listCopy struct {
 	cached, dirty bool
 }
 
-// sharedSnapshot returns the timestamp of the list's reads. ok is false if the list cannot be exchanged with the cache.
-func (l *entryList) sharedSnapshot() (ts hlc.Timestamp, ok bool) {
-	t, ok := l.r.txn().(snapshotTxn)
-	if !ok || l.r.c.Postings == nil {
-		return 0, false
+// sharedSnapshot returns the timestamp of the list's reads. It returns 0 if the list cannot be exchanged with the cache.
+func (l *entryList) sharedSnapshot() hlc.Timestamp {
+	if t, ok := l.r.txn().(snapshotTxn); ok && l.span == nil && l.r.c.Postings != nil {
+		if ts, ok := t.SharedSnapshot(l.Start, l.End); ok {
+			return ts
+		}
 	}
-	return t.SharedSnapshot(l.Start, l.End)
+	return 0
 }
 
 // reserve accounts for n more bytes of the copy. It returns false if memory is scarce.
@@ -69,8 +69,8 @@ func (l *entryList) release() {
 
 // findCached takes the list from the cache if the search can use it. The caller must then read and apply its changes.
 func (l *entryList) findCached() {
-	ts, ok := l.sharedSnapshot()
-	if !ok {
+	ts := l.sharedSnapshot()
+	if ts == 0 {
 		return
 	}
 	if list, ok := l.r.c.Postings.Get(l.Start); ok && list.At <= ts && l.reserve(list.Bytes()) {
@@ -78,28 +78,25 @@ func (l *entryList) findCached() {
 	}
 }
 
-// firstRead describes the first read of the list. For a cached list, this is a read of the span's changes after since. Otherwise
-// since is zero.
-func (l *entryList) firstRead() (span keys.Span, since hlc.Timestamp) {
-	span = l.Span
-	if l.copy == nil {
-		return span, 0
+// firstPage describes the first read of the list. For a cached list, this is a read of its changes.
+func (l *entryList) firstPage() txn.FirstPage {
+	p := txn.FirstPage{Span: l.Span, MaxBytes: l.bytes, Rows: l.firstBuffer()}
+	if c := l.copy; c != nil {
+		p.ChangesSince = c.At.Prev() // see postings.List.At
+		if !c.Complete {
+			p.End = slices.Concat(l.Start, c.End)
+		}
 	}
-	if !l.copy.Complete {
-		span.End = slices.Concat(l.Start, l.copy.End)
-	}
-	return span, l.copy.At.Prev() // see postings.List.At
+	return p
 }
 
-// begin takes the page of the first read, and moves to the first entry. resume is nil if the page is the last. The transaction must
-// not have read anything after the page.
-func (l *entryList) begin(page kv.Rows, resume []byte) error {
-	ts, shared := l.sharedSnapshot()
+// begin takes the result of the first read, and moves to the first entry. ts is the result of sharedSnapshot after this read.
+func (l *entryList) begin(first *txn.FirstPage, ts hlc.Timestamp) error {
 	if l.copy != nil {
-		if err := l.catchUp(page, resume, ts); err != nil {
+		if err := l.catchUp(first, ts); err != nil {
 			return err
 		}
-	} else if l.setPage(page, resume); resume != nil && shared {
+	} else if l.setPage(*first.Rows, first.Resume); first.Resume != nil && ts != 0 {
 		l.copy = &listCopy{List: postings.List{At: ts}}
 		l.extendCopy()
 	}
@@ -107,15 +104,13 @@ func (l *entryList) begin(page kv.Rows, resume []byte) error {
 	return nil
 }
 
-// catchUp applies changes to a cached list, and lets the cursor read it. page has the first changes, which were read at ts. If the
+// catchUp applies changes to a cached list, and lets the cursor read it. first has the first changes, which were read at ts. If the
 // list has grown too large for the statement's memory, the cursor reads the store instead.
-func (l *entryList) catchUp(page kv.Rows, resume []byte, ts hlc.Timestamp) (err error) {
-	c := l.copy
-	span, since := l.firstRead()
+func (l *entryList) catchUp(first *txn.FirstPage, ts hlc.Timestamp) (err error) {
+	c, page, resume, since := l.copy, *first.Rows, first.Resume, first.ChangesSince
 	if resume != nil {
-		page.Buf = slices.Clone(page.Buf) // other lists share the buffer
 		opt := txn.ScanOptions{Since: since, Changes: true, MaxBytes: changesBytesMax}
-		if resume, err = l.r.txn().Scan(l.r.ctx, resume, span.End, opt, &page); err != nil {
+		if resume, err = l.r.txn().Scan(l.r.ctx, resume, first.End, opt, &page); err != nil {
 			return err
 		}
 	}
@@ -128,8 +123,8 @@ func (l *entryList) catchUp(page kv.Rows, resume []byte, ts hlc.Timestamp) (err 
 		c.Truncate(resume[len(l.Start):])
 	}
 	c.At, c.dirty = ts, len(changes) >= renewChanges || resume != nil || ts.Sub(since) >= renewAge
-	if now, ok := l.sharedSnapshot(); !ok || now != ts {
-		l.copy = nil // the second read has moved the snapshot, so the list has no single timestamp
+	if ts == 0 || l.sharedSnapshot() != ts {
+		l.copy = nil // a second read has moved the snapshot, so the list may have no single timestamp
 	}
 	if grown := c.Bytes() - before; grown > 0 && !l.reserve(grown) {
 		l.endCopy()
@@ -161,16 +156,20 @@ func (l *entryList) decodeChanges(page *kv.Rows) ([]postings.Change, error) {
 // extendCopy adds the current page to the copy of the list. It ends the copy if that is not possible.
 func (l *entryList) extendCopy() {
 	c := l.copy
-	if ts, ok := l.sharedSnapshot(); !ok || ts != c.At || c.Bytes() >= l.r.c.Postings.ListBytesMax() {
+	if l.sharedSnapshot() != c.At || c.Bytes() >= l.r.c.Postings.ListBytesMax() {
 		l.endCopy()
 		return
 	}
 	var b postings.Builder
-	entries := entryList{entryPages: entryPages{Span: l.Span, page: l.page}}
-	for entries.step(); entries.row != nil; entries.step() {
-		b.Add(entries.row, entries.value)
+	for key, value, _, pos, ok := l.page.Next(0); ok; key, value, _, pos, ok = l.page.Next(pos) {
+		if len(key) > 0 {
+			b.Add(key[len(l.Start):], value)
+		} else if !b.AddBlock(value) {
+			l.endCopy()
+			return
+		}
 	}
-	if entries.err != nil || !l.reserve(postings.Size(b.Blocks())) {
+	if !l.reserve(postings.Size(b.Blocks())) {
 		l.endCopy()
 		return
 	}

@@ -45,8 +45,7 @@ func (l *entryList) close() {
 	}
 	l.endCopy()
 	l.release()
-	l.dropAhead(l.r)
-	recycle(l.buffer)
+	l.closePages(l.r)
 }
 
 // step moves to the next entry in memory. It sets row to nil if there is none.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"sync"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -30,10 +31,31 @@ type entryPages struct {
 	// next is the start of the next page, or nil at the end. bytes is its size, which grows up to bytesMax.
 	next            []byte
 	bytes, bytesMax int64
-	// buffer is the memory of the current page, except for the first page of a key.
-	buffer *kv.Rows
+	// first is the memory of the first page, and buffer that of the current page after it.
+	first, buffer *kv.Rows
 	// ahead is the next page, if a job reads it.
 	ahead *entryPage
+}
+
+// firstPages has buffers for first pages. They are much smaller than those in pages, and a search can need thousands.
+var firstPages = sync.Pool{New: func() any { return new(kv.Rows) }}
+
+// firstBuffer returns the empty buffer of the first page.
+func (p *entryPages) firstBuffer() *kv.Rows {
+	if p.first == nil {
+		p.first = firstPages.Get().(*kv.Rows)
+	}
+	p.first.Reset()
+	return p.first
+}
+
+// closePages stops reading, and returns the buffers to their pools.
+func (p *entryPages) closePages(r *run) {
+	p.dropAhead(r)
+	recycle(p.buffer)
+	if p.first != nil && cap(p.first.Buf) <= 2*listPageFirst {
+		firstPages.Put(p.first)
+	}
 }
 
 // entryPage is a page that is being read. Its job owns the other fields while it runs.

@@ -3,8 +3,8 @@ package exec
 import (
 	"bytes"
 	"slices"
+	"sync"
 
-	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/inverted"
 	"github.com/spanlite/spanlite/sql/rowenc"
@@ -26,8 +26,8 @@ type finder struct {
 	lists []*entryList
 	// drivers is a heap of the driving lists that have not ended, ordered by their current rows.
 	drivers []*entryList
-	// first holds the first pages of the keys. It is nil until the search has started.
-	first *kv.Rows
+	// started is set once the first pages have been requested. readsAll means that the statement is expected to need all rows.
+	started, readsAll bool
 	// held is the memory that is accounted for, and heldMem the part of it for mem and hits.
 	held, heldMem int64
 
@@ -41,12 +41,33 @@ type finder struct {
 	matches func(excerpt string) (bool, error)
 	excerpt inverted.Excerpt
 
-	// rows are the row keys of the current round, and excerpts belong to them. Both alias mem.
+	*candidates
+}
+
+// candidates has the rows of a round of a finder.
+type candidates struct {
+	// rows are the row keys, and excerpts belong to them. Both alias mem.
 	rows, excerpts [][]byte
 	mem            []byte
 	// hits are the entries of the rows, if excerpts are needed. lastHit has the number of each row's last one, from 1.
 	hits    []hit
 	lastHit []int32
+}
+
+// spareCandidates has the memory of finished searches. Growing new slices would be a large part of a small search.
+var spareCandidates = sync.Pool{New: func() any { return new(candidates) }}
+
+// spareBytesMax is the size from which the memory of a search is not reused.
+const spareBytesMax = 256 << 10
+
+// bytes returns the memory of mem and hits. The other fields have at most types.BatchSize elements.
+func (c *candidates) bytes() int64 {
+	const hitBytes = 56
+	return int64(cap(c.mem) + hitBytes*cap(c.hits))
+}
+
+func (c *candidates) reset() {
+	c.rows, c.excerpts, c.mem, c.hits, c.lastHit = c.rows[:0], c.excerpts[:0], c.mem[:0], c.hits[:0], c.lastHit[:0]
 }
 
 // hit is an entry of a candidate. previous is the number of another one of the same row, or 0.
@@ -70,7 +91,9 @@ func (f *finder) close() {
 	for _, l := range f.lists {
 		l.close()
 	}
-	recycle(f.first)
+	if f.reset(); f.bytes() < spareBytesMax {
+		spareCandidates.Put(f.candidates)
+	}
 	f.r.c.Mem.Shrink(f.held)
 }
 
@@ -84,7 +107,7 @@ func (f *finder) grow(bytes int64) error {
 
 // next finds the next rows, at most limit of them. It leaves rows empty only at the end.
 func (f *finder) next(limit int) error {
-	if f.first == nil {
+	if !f.started {
 		if err := f.start(); err != nil {
 			return err
 		}
@@ -98,7 +121,7 @@ func (f *finder) next(limit int) error {
 }
 
 func (f *finder) round(limit int) error {
-	f.mem, f.hits, f.lastHit, f.excerpts = f.mem[:0], f.hits[:0], f.lastHit[:0], f.excerpts[:0]
+	f.reset()
 	for _, l := range f.lists {
 		l.has, l.known = types.Bitmap{}, false
 	}
@@ -216,8 +239,7 @@ func (f *finder) copy(b []byte) []byte {
 
 // accountMem accounts for the memory of a round.
 func (f *finder) accountMem() error {
-	const hitBytes = 56
-	more := int64(cap(f.mem)+hitBytes*cap(f.hits)) - f.heldMem
+	more := f.bytes() - f.heldMem
 	if more == 0 {
 		return nil
 	}

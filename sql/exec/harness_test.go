@@ -116,6 +116,14 @@ func (m *memTxn) ScanMany(ctx context.Context, spans []keys.Span, opt txn.ManyOp
 	return len(spans), nil, nil
 }
 
+func (m *memTxn) ScanEach(ctx context.Context, pages []txn.FirstPage) (err error) {
+	for i := 0; i < len(pages) && err == nil; i++ {
+		p := &pages[i]
+		p.Resume, err = m.Scan(ctx, p.Start, p.End, txn.ScanOptions{MaxBytes: p.MaxBytes}, p.Rows)
+	}
+	return err
+}
+
 // forkingTxn lets jobs read a memTxn. If flaky is set, some forks are refused, and the results of others are void.
 type forkingTxn struct {
 	*memTxn

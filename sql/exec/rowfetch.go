@@ -192,6 +192,10 @@ func (s *scanOp) nextPart() (*fetchPart, error) {
 				break
 			}
 		}
+		if len(p.keys) == 0 {
+			n := min(size, len(found.rows)-f.used)
+			p.keys, p.mem = slices.Grow(p.keys, n), slices.Grow(p.mem, min(n*len(found.rows[f.used]), partBytes))
+		}
 		p.keys = append(p.keys, p.copy(found.rows[f.used]))
 		if s.dec.wantsExcerpts {
 			p.excerpts = append(p.excerpts, p.copy(found.excerpts[f.used]))

@@ -265,6 +265,7 @@ func (s *scanOp) batch() (*types.Batch, error) {
 		return s.decode()
 	}
 	for {
+		s.dec.expect(s.page.Count)
 		for !s.dec.full() {
 			key, value, ts, next, ok := s.page.Next(s.pos)
 			if !ok {

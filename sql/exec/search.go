@@ -94,7 +94,8 @@ func joinSearches(anyOf bool, parts []inverted.Search) inverted.Search {
 // openFinder creates the finder of the scan, which reads nothing yet. words are the keys and spans for excerpts.
 func (s *scanOp) openFinder(search inverted.Search, words []inverted.Search) error {
 	t := s.n.Table
-	f := &finder{r: s.r, rowPrefix: keys.IndexPrefix(nil, uint32(t.ID), t.Primary.ID), rechecked: s.n.Bounds.Answered == nil}
+	f := &finder{r: s.r, rowPrefix: keys.IndexPrefix(nil, uint32(t.ID), t.Primary.ID), rechecked: s.n.Bounds.Answered == nil, readsAll: s.n.Limit == 0}
+	f.candidates = spareCandidates.Get().(*candidates)
 	s.found, s.foundRows = f, types.BatchSize
 	if s.n.Limit > 0 {
 		s.foundRows = int(min(s.n.Limit, types.BatchSize))
@@ -183,26 +184,18 @@ func (ls *listSet) list(s inverted.Search) *entryList {
 
 // start reads the first page of each list, and chooses the driving lists.
 func (f *finder) start() error {
-	f.first = emptyPage()
-	var single []*entryList
+	f.started = true
+	slices.SortFunc(f.lists, func(a, b *entryList) int { return bytes.Compare(a.Start, b.Start) })
 	for _, l := range f.lists {
-		if l.span == nil {
-			single = append(single, l)
-		} else if err := l.read(f.r); err != nil {
-			return err
-		}
-	}
-	slices.SortFunc(single, func(a, b *entryList) int { return bytes.Compare(a.Start, b.Start) })
-	for _, l := range single {
 		l.findCached()
 	}
-	for len(single) > 0 {
-		lists := single[:min(len(single), listsPerRequest)]
+	for left := f.lists; len(left) > 0; {
+		lists := left[:min(len(left), listsPerRequest)]
 		n, err := f.readFirstPages(lists)
 		if _, tooOld := errors.AsType[*kv.BeforeGCError](err); err != nil && !(tooOld && f.uncache(lists[n:])) {
 			return err
 		}
-		single = single[n:]
+		left = left[n:]
 	}
 	f.root.measure()
 	f.root.eachDriver(func(l *entryList) {
@@ -211,6 +204,9 @@ func (f *finder) start() error {
 		}
 	})
 	for _, l := range f.drivers {
+		if f.readsAll {
+			l.bytes = l.bytesMax // smaller pages would only add round trips
+		}
 		if err := l.load(); err != nil {
 			return err
 		}
@@ -225,40 +221,26 @@ func (f *finder) start() error {
 // listsPerRequest is the maximum number of lists whose first pages one request reads.
 const listsPerRequest = 64
 
-// readFirstPages reads lists of single keys in one request, until it has the bytes of one page. For a cached list, it reads the
-// changes instead. It returns the number of lists that have begun, also after an error.
+// readFirstPages reads the first pages of lists in one round. For a cached list, it reads the changes instead. It returns the number of
+// lists that have begun, also after an error.
 func (f *finder) readFirstPages(lists []*entryList) (int, error) {
-	spans, counts := make([]keys.Span, len(lists)), make([]int, len(lists))
-	opt := txn.ManyOptions{MaxBytes: lists[0].bytes, ChangesSince: make([]hlc.Timestamp, len(lists))}
+	pages := make([]txn.FirstPage, len(lists))
 	for i, l := range lists {
-		spans[i], opt.ChangesSince[i] = l.firstRead()
+		pages[i] = l.firstPage()
 	}
-	pos := len(f.first.Buf)
-	defer func() { f.first.Buf = f.first.Buf[:pos] }()
-	done, resume, err := f.r.txn().ScanMany(f.r.ctx, spans, opt, f.first, counts)
-	if err != nil {
+	if err := f.r.txn().ScanEach(f.r.ctx, pages); err != nil {
 		return 0, err
 	}
-	n := done
-	if done == 0 || done < len(lists) && counts[done] >= sampleEntries { // fewer entries would not show the length of the list
-		n++
+	readAt := make([]hlc.Timestamp, len(lists))
+	for i, l := range lists { // before any list begins, because its next read can move the snapshot
+		readAt[i] = l.sharedSnapshot()
 	}
-	// begin takes the present snapshot as the timestamp of the page. This is right because only the last list can have a resume key,
-	// and so cause another read.
-	for i, l := range lists[:n] {
-		start := pos
-		for range counts[i] {
-			_, _, _, pos, _ = f.first.Next(pos)
-		}
-		var next []byte
-		if i == done {
-			next = bytes.Clone(resume)
-		}
-		if err := l.begin(kv.Rows{Buf: f.first.Buf[start:pos:pos], Count: counts[i]}, next); err != nil {
+	for i, l := range lists {
+		if err := l.begin(&pages[i], readAt[i]); err != nil {
 			return i, err
 		}
 	}
-	return n, f.r.canceled()
+	return len(lists), f.r.canceled()
 }
 
 // uncache removes lists that have not begun from the cache, so that they are read from the store. The caller has found that one of
@@ -302,6 +284,7 @@ func (s *scanOp) addFound() error {
 		return err
 	}
 	s.growRounds()
+	s.dec.expect(len(f.rows))
 	for i, row := range f.rows {
 		if s.dec.add(row, nil, 0); s.dec.wantsExcerpts {
 			s.dec.excerpts = append(s.dec.excerpts, f.excerpts[i])

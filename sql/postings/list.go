@@ -90,6 +90,20 @@ func (b *Builder) Add(row, value []byte) {
 	}
 }
 
+// AddBlock adds a copy of a block, whose rows must be above all earlier ones. It returns false if the block is malformed.
+func (b *Builder) AddBlock(block Block) bool {
+	for rest := block; len(rest) > 0; {
+		var row []byte
+		if row, _, rest = rest.Cut(); row == nil {
+			return false
+		}
+	}
+	b.endBlock()
+	b.open = append(b.open, block...)
+	b.endBlock()
+	return true
+}
+
 func (b *Builder) endBlock() {
 	if len(b.open) > 0 {
 		b.blocks, b.open = append(b.blocks, slices.Clone(b.open)), b.open[:0]

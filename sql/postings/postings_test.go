@@ -154,3 +154,16 @@ func TestCache(t *testing.T) {
 	c.Remove([]byte("d"))
 	require.Zero(t, mem.used)
 }
+
+func TestAddBlock(t *testing.T) {
+	var b Builder
+	b.Add([]byte("a"), []byte("1"))
+	block := Block(nil).Append([]byte("b"), []byte("2")).Append([]byte("c"), nil)
+	require.False(t, b.AddBlock(block[:len(block)-1]))
+	require.True(t, b.AddBlock(block))
+	clear(block)
+	b.Add([]byte("d"), []byte("4"))
+	var l List
+	l.Extend(b.Blocks(), nil)
+	require.Equal(t, map[string]string{"a": "1", "b": "2", "c": "", "d": "4"}, entriesOf(t, l))
+}
