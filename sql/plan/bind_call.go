@@ -90,17 +90,17 @@ func (b *binder) apply(e *ast.FuncCall, args []expr.Expr, opt expr.CallOptions) 
 	return x, nil
 }
 
-// fieldFunction binds row.f as f(row), if there is a user-defined function f for such rows. Otherwise it returns nil.
-func (b *binder) fieldFunction(row expr.Expr, f *ast.Field) (expr.Expr, error) {
+// fieldFunction binds (x).f as f(x), if a scalar or set-returning function f fits the value. Otherwise it returns nil.
+func (b *binder) fieldFunction(value expr.Expr, f *ast.Field) (expr.Expr, error) {
 	pos := f.X.Position()
 	e := &ast.FuncCall{Pos: pos, Name: ast.ObjectName{Pos: pos, Name: f.Name}, Args: []ast.Expr{f.X}}
 	b.noteMeaning(f, e)
-	fns, _, err := b.userFunctions(e)
-	if err != nil || len(fns) == 0 {
+	fns, only, err := b.userFunctions(e)
+	if kind := b.kindOf(e); err != nil || kind == expr.AggregateFunction || kind == expr.WindowFunction {
 		return nil, err
 	}
-	x, err := b.apply(e, []expr.Expr{row}, expr.CallOptions{Users: fns, UsersOnly: true})
-	if sqlstate.CodeOf(err) == sqlstate.UndefinedFunction {
+	x, err := b.apply(e, []expr.Expr{value}, expr.CallOptions{Users: fns, UsersOnly: only})
+	if code := sqlstate.CodeOf(err); code == sqlstate.UndefinedFunction || code == sqlstate.AmbiguousFunction {
 		return nil, nil
 	}
 	return x, err

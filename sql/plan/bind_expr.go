@@ -151,7 +151,7 @@ func (b *binder) bindExpr(e ast.Expr) (expr.Expr, error) {
 			return nil, err
 		}
 		f, err := b.fieldSelect(x, e.Name, location(e.X))
-		if sqlstate.CodeOf(err) == sqlstate.UndefinedColumn {
+		if err != nil {
 			if f, err := b.fieldFunction(x, e); f != nil || err != nil {
 				return f, err
 			}

@@ -44,14 +44,14 @@ func (r resolver) nameOutput(node any) {
 	}
 }
 
-// meaning replaces row.f by f(row) if f is a function, f(row) by row.f if f is a field, and f(x) by a cast if f is an extension's type.
+// meaning replaces (x).f by f(x) if f is a function, f(row) by row.f if f is a field, and f(x) by a cast if f is an extension's type.
 func (r resolver) meaning(e ast.Expr) ast.Expr {
 	switch meant := r.meanings[e].(type) {
 	case *ast.FuncCall:
 		if f, ok := e.(*ast.Field); ok {
 			meant.Args[0] = f.X // it may have been replaced, too
 		}
-		return meant
+		return r.meaning(meant) // the call may be a cast
 	case *ast.Field:
 		meant.X = e.(*ast.FuncCall).Args[0]
 		return meant
