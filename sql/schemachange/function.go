@@ -373,6 +373,7 @@ func (x *statement) checksBodies() bool {
 // functionBody checks the body of a function and stores it.
 func (x *statement) functionBody(f *catalog.Function, stmt *ast.CreateFunction) error {
 	pc := *x.s.PlanContext()
+	pc.MayExecute = nil // the body is not executed yet
 	args := f.InputTypes()
 	polymorphic := slices.ContainsFunc(args, (*types.T).IsPolymorphic)
 	var body []ast.Statement

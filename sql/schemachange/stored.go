@@ -18,10 +18,10 @@ func (x *statement) bindKept(pc *plan.Context, stmt ast.Statement) (l *plan.Logi
 }
 
 // bindParts binds statements that share the nodes of tree, and returns the stored form of tree. It modifies tree. l is the plan of
-// the last statement.
+// the last statement. It must not be executed, because the privilege to call functions is only checked when tree is used.
 func (x *statement) bindParts(pc *plan.Context, tree ast.Node, parts ...ast.Statement) (l *plan.Logical, stored string, deps []catalog.Dependency, err error) {
 	in := *pc
-	in.QualifyTypes, in.Notes = true, plan.NewNotes()
+	in.QualifyTypes, in.Notes, in.MayExecute = true, plan.NewNotes(), nil
 	for _, st := range parts {
 		var more []catalog.Dependency
 		if l, more, err = x.bindUses(&in, st); err != nil {

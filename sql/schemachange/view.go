@@ -192,7 +192,7 @@ func (x *statement) checkOption(v *catalog.View) error {
 		return nil
 	}
 	pc := *x.s.PlanContext()
-	pc.Privileges = nil
+	pc.Privileges, pc.MayExecute = nil, nil
 	_, err := plan.UpdatableColumns(x.ctx, &pc, v)
 	if e, ok := err.(*sqlstate.Error); ok && e.Code == sqlstate.ObjectNotInPrereqState {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "WITH CHECK OPTION is supported only on automatically updatable views").WithHint("%s", e.Detail)

@@ -184,6 +184,7 @@ drop statistics vault.stats;
 -- Views, sequences, rules, triggers, policies
 create or replace view vault.v as select id, name from vault.secret;
 create view vault.new as select 1 as a;
+create view open.new as select vault.f(1) as a;
 create recursive view open.new(a) as select 1;
 alter view vault.v rename to renamed;
 alter view vault.v set (security_barrier);
@@ -253,6 +254,7 @@ drop domain vault.positive;
 select 'sad'::vault.mood;
 select 1::vault.positive;
 select vault.f(1);
+create function open.new() returns int language sql as 'select vault.f(1)';
 select vault.total(1);
 select closed.f();
 select 'sad'::closed.mood;
