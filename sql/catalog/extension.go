@@ -113,6 +113,25 @@ func (c *Collection) LookupExtension(ctx context.Context, name string) (*Extensi
 	return e, nil
 }
 
+// HasAlteredFunctions reports whether a statement may have changed a function of an extension in the database.
+func (c *Collection) HasAlteredFunctions() (has bool) {
+	for _, ch := range c.changed {
+		if e, ok := ch.desc.(*Extension); ok && len(e.Altered) > 0 {
+			return true
+		}
+	}
+	from := nameItem{nameKey: nameKey{c.Path.Database, classExtension, ""}}
+	c.snapshot().names.AscendGreaterOrEqual(from, func(it nameItem) bool {
+		if it.parent != from.parent || it.class != classExtension {
+			return false
+		}
+		e, _ := c.ByID(it.id).(*Extension)
+		has = e != nil && len(e.Altered) > 0
+		return !has
+	})
+	return has
+}
+
 // ExtensionIn returns the extension if its functions are in the given schema or, if schema is empty, in the search path.
 // Otherwise it returns nil.
 func (c *Collection) ExtensionIn(ctx context.Context, schema, name string) (*Extension, error) {

@@ -527,6 +527,8 @@ func (*testDB) OperatorByID(catalog.ID) *catalog.Operator { return nil }
 
 func (*testDB) HasCasts() bool { return false }
 
+func (*testDB) HasAlteredFunctions() bool { return false }
+
 func (*testDB) CastBetween(catalog.ID, catalog.ID) *catalog.Cast { return nil }
 
 func (*testDB) OtherTemp(*catalog.Table) bool { return false }

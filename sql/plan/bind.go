@@ -39,6 +39,8 @@ type Catalog interface {
 	// extension's functions are in the given schema, or on the search path if schema is empty.
 	LookupExtension(ctx context.Context, name string) (*catalog.Extension, error)
 	ExtensionIn(ctx context.Context, schema, name string) (*catalog.Extension, error)
+	// HasAlteredFunctions reports whether GRANT or ALTER FUNCTION may have changed a function of an extension.
+	HasAlteredFunctions() bool
 	// SchemaName returns the name of a schema.
 	SchemaName(id catalog.ID) string
 	// IdentityFaults returns the changes of a table that its publications forbid.
@@ -224,6 +226,9 @@ func (b *binder) complete(out *Logical) (err error) {
 		return err
 	}
 	if err := b.checkAccesses(); err != nil {
+		return err
+	}
+	if err := b.checkTypeFunctions(out); err != nil {
 		return err
 	}
 	for _, c := range b.md.CTEs {

@@ -33,6 +33,9 @@ func BindDomainCheck(ctx context.Context, pc *Context, base *types.T, e ast.Expr
 		return nil, err
 	}
 	cond, err := expr.ToBool(b.s, x, "CHECK")
+	if err == nil && b.checksTypeFunctions() {
+		err = b.mayEvaluate(cond)
+	}
 	if err != nil {
 		return nil, err
 	}

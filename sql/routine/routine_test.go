@@ -63,7 +63,8 @@ func (emptyCatalog) Functions(context.Context, string, string) ([]*catalog.Funct
 	return nil, nil
 }
 
-func (emptyCatalog) HasCasts() bool { return false }
+func (emptyCatalog) HasCasts() bool            { return false }
+func (emptyCatalog) HasAlteredFunctions() bool { return false }
 
 func (h *fakeHost) PlanContext() *plan.Context {
 	return &plan.Context{Catalog: emptyCatalog{}, Registry: builtins.Registry(), Eval: h.ec}
