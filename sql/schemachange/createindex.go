@@ -290,13 +290,17 @@ func (x *statement) indexExpression(t *catalog.Table, c *catalog.IndexColumn, e 
 	}
 	known := expr.ToKnown(x.s.EvalContext().Settings, bound[0])
 	c.Type, c.Expr = known.Type(), nil
-	if ref, ok := known.(*expr.ColumnRef); ok { // such as date(d), if d is a date
-		c.Num = t.Columns[ref.Ordinal].Num
-		return nil
-	}
 	stored, uses, err := x.analyze(t, e, nil)
 	if err != nil {
 		return err
+	}
+	calls := slices.ContainsFunc(uses, func(id catalog.ID) bool {
+		_, is := x.coll.ByID(id).(*catalog.Function)
+		return is
+	})
+	if ref, ok := known.(*expr.ColumnRef); ok && !calls { // such as date(d), if d is a date
+		c.Num = t.Columns[ref.Ordinal].Num
+		return nil
 	}
 	c.Expr = &catalog.Expr{SQL: stored, Columns: columnsOf(t, known), DependsOn: dependOnAll(x.namedIn(nil, stored), uses)}
 	return nil

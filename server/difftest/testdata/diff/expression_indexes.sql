@@ -133,3 +133,17 @@ select count(*) from mail where body = 'x';
 select count(*) from mail a join mail b on a.sender = b.receiver where a.id = 3 or b.id = 4;
 select (select count(*) from mail b where b.sender = a.receiver or b.id = a.sender) from mail a where a.id < 4 order by a.id;
 drop table mail;
+
+-- A call remains a call if the body of the function only returns its argument.
+create function unchanged(int) returns int immutable language sql as 'select $1';
+create table passed (a int, b int);
+create unique index passed_a on passed (unchanged(a));
+select pg_get_indexdef('passed_a'::regclass);
+drop function unchanged;
+insert into passed values (1, 1), (2, 2);
+insert into passed values (1, 3);
+update passed set a = 5 where unchanged(a) = 2;
+set enable_seqscan = off;
+select * from passed where unchanged(a) in (1, 2, 5) order by unchanged(a);
+select a from passed where a = 5;
+reset enable_seqscan;
