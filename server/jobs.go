@@ -8,7 +8,9 @@ import (
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/changefeed"
 	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/schemachange"
 )
 
 // jobWorkers returns the workers for all kinds of jobs, except for schema changes.
@@ -45,4 +47,16 @@ func (n *Node) seemsLive(node keys.NodeID) bool {
 		return len(all) > 0 && node > all[len(all)-1].Node
 	}
 	return all[i].Supports || all[i].Silent < jobSilenceMax
+}
+
+// jobShare implements schemachange.Share.
+type jobShare struct {
+	*exec.Pool
+	*exec.Monitor
+}
+
+// jobMemory returns a share of the memory for queries. The job counts as the only session of a role.
+func (n *Node) jobMemory() schemachange.Share {
+	pool := n.memory.RoleShare().SessionShare()
+	return jobShare{pool, exec.NewMonitor(pool, 0)}
 }

@@ -565,7 +565,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure,
 		Postgres: sql.PostgresNames{}, Peers: (*schemaLockPeers)(n), Placer: (*cluster)(n), Logger: n.log, Version: n.version,
 		GCTTL: n.cfg.GCTTL, Dictionaries: dictionaries, Memory: func() schemachange.Account { return exec.NewMonitor(n.memory, 0) },
-		Clock: n.clock, VectorBytes: n.cfg.SQLMemoryBytes / 2,
+		Clock: n.clock, VectorBytes: n.cfg.SQLMemoryBytes / 2, JobMemory: n.jobMemory,
 	})
 	n.jobs = n.newJobRunner()
 	var tracer sql.Tracer

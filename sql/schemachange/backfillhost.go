@@ -50,18 +50,39 @@ func (h rowHost) RowID(ctx context.Context, t *catalog.Table) (int64, error) {
 
 // onlineHost implements backfill.OnlineHost for the job of an index.
 type onlineHost struct {
-	e   *Executor
-	job *job.Job
+	e      *Executor
+	job    *job.Job
+	memory Share // may be nil
 }
 
 func (h onlineHost) Version() (*catalog.Table, *catalog.Index, error) { return h.e.indexOf(h.job) }
 func (h onlineHost) Host(ctx context.Context, t *catalog.Table) backfill.Host {
-	return h.e.workOn(ctx, t, 0).rows()
+	return h.e.workOn(ctx, t, 0, h.memory).rows()
 }
 func (h onlineHost) Save(ctx context.Context) error { return h.e.jobs.Save(ctx, h.job) }
 
 func (h onlineHost) Run(ctx context.Context, t *catalog.Table, fn func(context.Context, catalog.Txn) error) (current bool, err error) {
-	return h.e.runUsing(ctx, t, 0, fn)
+	if h.memory == nil {
+		return h.e.runUsing(ctx, t, 0, fn)
+	}
+	defer h.memory.Close()
+	return h.e.runUsing(ctx, t, 0, func(ctx context.Context, txn catalog.Txn) error {
+		h.memory.Close() // the writes of an earlier attempt
+		return fn(ctx, countedTxn{txn, h.memory})
+	})
+}
+
+// countedTxn counts the memory of the writes that a transaction buffers.
+type countedTxn struct {
+	catalog.Txn
+	memory Account
+}
+
+func (t countedTxn) Put(ctx context.Context, key, value []byte) error {
+	if err := t.memory.Grow(backfill.BufferedBytes(key, value)); err != nil {
+		return err
+	}
+	return t.Txn.Put(ctx, key, value)
 }
 
 // runUsing runs fn in a new transaction that uses t. It returns current = false instead if there is a newer version of t.

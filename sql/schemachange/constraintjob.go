@@ -50,7 +50,7 @@ func (e *Executor) unvalidated(j *job.Job) (*catalog.Table, *catalog.Check, *cat
 }
 
 // validateConstraint runs a job of kind job.Constraint.
-func (e *Executor) validateConstraint(ctx context.Context, j *job.Job) error {
+func (e *Executor) validateConstraint(ctx context.Context, j *job.Job, memory Share) error {
 	for {
 		t, check, fk, err := e.unvalidated(j)
 		if err != nil || check == nil && fk == nil {
@@ -68,7 +68,7 @@ func (e *Executor) validateConstraint(ctx context.Context, j *job.Job) error {
 				return errConstraintGone()
 			}
 		}
-		x := e.workOn(ctx, t, e.cfg.DB.Now())
+		x := e.workOn(ctx, t, e.cfg.DB.Now(), memory)
 		if fk != nil {
 			err = backfill.ValidateForeignKey(x.ctx, x.rows(), t, fk)
 		} else {

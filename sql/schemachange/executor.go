@@ -47,6 +47,8 @@ type Config struct {
 	GCTTL time.Duration
 	// Memory opens an account in the node's memory for queries. UNDROP TABLE, RESTORE and vector indexes need it.
 	Memory func() Account
+	// JobMemory opens a share of this memory for a job. If it is nil, jobs are not limited.
+	JobMemory func() Share
 	// VectorBytes is the part of this memory that the graphs of vector indexes may use. They also need the node's Clock.
 	VectorBytes int64
 	Clock       *hlc.Clock
@@ -60,6 +62,15 @@ type Account interface {
 	Grow(n int64) error
 	// Close releases all bytes.
 	Close()
+}
+
+// Share is the memory of a job. It has the same limit as that of a session.
+type Share interface {
+	// Account counts the buffered writes.
+	Account
+	// Memory counts the values that the job computes. Forget releases them.
+	types.Memory
+	Forget()
 }
 
 // Postgres finds the built-in objects of PostgreSQL, including those that Spanlite lacks.

@@ -58,7 +58,7 @@ func (e *Executor) indexOf(j *job.Job) (*catalog.Table, *catalog.Index, error) {
 }
 
 // buildIndex continues the build of a job's index from its current state until the index is public.
-func (e *Executor) buildIndex(ctx context.Context, j *job.Job) error {
+func (e *Executor) buildIndex(ctx context.Context, j *job.Job, memory Share) error {
 	for {
 		t, ix, err := e.indexOf(j)
 		if err != nil {
@@ -72,7 +72,7 @@ func (e *Executor) buildIndex(ctx context.Context, j *job.Job) error {
 			return err
 		}
 		if state == catalog.IndexWriteOnly {
-			if err = backfill.Online(ctx, onlineHost{e, j}, j); err == nil {
+			if err = backfill.Online(ctx, onlineHost{e, j, memory}, j); err == nil {
 				j.ValidFrom = e.cfg.DB.Now()
 			}
 		}

@@ -336,7 +336,12 @@ func (e *Executor) runJob(ctx context.Context, j *job.Job) error {
 	if j.Kind == job.Constraint {
 		work, undo = e.validateConstraint, e.removeConstraint
 	}
-	err := work(ctx, j)
+	var memory Share
+	if e.cfg.JobMemory != nil {
+		memory = e.cfg.JobMemory()
+		defer memory.Forget()
+	}
+	err := work(ctx, j, memory)
 	if err == nil || e.ctx.Err() != nil {
 		return err
 	}

@@ -47,8 +47,10 @@ func (e *Executor) newWorker(ctx context.Context, coll *catalog.Collection) *wor
 }
 
 // workOn is like work, but with a search path for binding the expressions in the descriptor of t: the schema of t, and public.
-func (e *Executor) workOn(ctx context.Context, t *catalog.Table, at hlc.Timestamp) *statement {
+// memory counts the values of these expressions. It may be nil.
+func (e *Executor) workOn(ctx context.Context, t *catalog.Table, at hlc.Timestamp, memory types.Memory) *statement {
 	x := e.work(ctx, at)
+	x.s.EvalContext().Meter.Memory = memory
 	x.coll.Path = catalog.SearchPath{Database: t.Database, Schemas: []string{x.coll.SchemaName(t.Schema), "public"}}
 	return x
 }

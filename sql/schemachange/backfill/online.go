@@ -18,11 +18,19 @@ const (
 	// chunkRows is the maximum number of rows in one transaction of a backfill. After a conflict with a writer, the chunks are
 	// smaller.
 	chunkRows = 4096
+	// chunkBytes is the size of the buffered entries at which a chunk ends early. A row can have many entries in an inverted index.
+	chunkBytes = 2 << 20
 	// lockRows is the chunk size below which a backfill locks the rows, because it has had repeated conflicts with writers.
 	lockRows = 16
 	// saveInterval is the interval at which the state of a backfill is saved.
 	saveInterval = time.Second
 )
+
+// BufferedBytes estimates the memory of an entry in the write buffer of a transaction.
+func BufferedBytes(key, value []byte) int64 {
+	const overhead = 100
+	return overhead + int64(len(key)+len(value))
+}
 
 // OnlineHost provides the table and the transactions of an online backfill.
 type OnlineHost interface {
@@ -142,10 +150,15 @@ func (b *online) chunk(ctx context.Context, txn catalog.Txn) (resume keys.Key, n
 	}
 	resume = slices.Clone(resume)
 	w := b.encoder
+	var buffered int64
 	for pos := 0; ; n++ {
 		key, value, _, next, ok := rows.Next(pos)
 		if !ok {
 			return resume, n, nil
+		}
+		if buffered >= chunkBytes {
+			b.limit = min(b.limit, max(n, lockRows+1)) // so that the next chunk reads few rows in vain
+			return bytes.Clone(key), n, nil
 		}
 		pos = next
 		if b.limit <= lockRows {
@@ -175,6 +188,7 @@ func (b *online) chunk(ctx context.Context, txn catalog.Txn) (resume keys.Key, n
 					return nil
 				}
 			}
+			buffered += BufferedBytes(w.key, w.value)
 			return txn.Put(ctx, bytes.Clone(w.key), bytes.Clone(w.value))
 		})
 		if err != nil {
