@@ -53,6 +53,11 @@ func (o *ExtensionObjects) byID(id ID) Descriptor {
 	return nil
 }
 
+// hasName reports whether an object has a name. The empty name stands for all names.
+func (o *ExtensionObjects) hasName(name string) bool {
+	return name == "" || slices.ContainsFunc(o.All, func(d Descriptor) bool { return d.Head().Name == name })
+}
+
 func (a *AvailableExtension) objects() *ExtensionObjects {
 	if a == nil || a.Objects == nil {
 		return &ExtensionObjects{}
@@ -219,6 +224,9 @@ func (c *Collection) ExtensionOperatorGroup(ctx context.Context, kind Kind, sche
 func withExtensions[D Descriptor](ctx context.Context, c *Collection, schema, name string, users []D, signature func(D) string) ([]D, error) {
 	all := slices.Clip(users)
 	for i := range available {
+		if !available[i].objects().hasName(name) {
+			continue // the look-up of an extension that is not installed needs a request
+		}
 		e, err := c.ExtensionIn(ctx, schema, available[i].Name)
 		if err != nil {
 			return nil, err

@@ -1,0 +1,18 @@
+package server
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestCallsSendNoRequests checks that a call of a function finds its name without reading the stored catalog.
+func TestCallsSendNoRequests(t *testing.T) {
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, "create function f(a int, b text) returns int language plpgsql as 'begin return a; end'")
+	c.must(ctx, "create function lower(a int) returns int language plpgsql as 'begin return a; end'")
+	lines, err := c.query(ctx, "explain analyze select f(g, ''), lower(g) from generate_series(1, 100) g")
+	require.NoError(t, err)
+	require.Contains(t, lines, "[Requests: 0]")
+}
