@@ -142,6 +142,9 @@ const (
 	// OpGet reads the newest visible version of Key. With Lock, it first takes the lock, even if the key does not exist, and then
 	// reads the newest committed version. Results: Value (nil if the key does not exist), Found, TS, and with Lock also Until and
 	// Result. Result is OwnWrite if Value is from the transaction's own intent. TS is then that of the newest committed version.
+	//
+	// The OpGets with MaxBytes that a range receives in one batch share the sum of these limits. If a value does not fit, Value is
+	// nil and Withheld is its size. The lock, the read and the other results are as usual. MaxBytes needs clusterversion.Extensions.
 	OpGet
 	// OpScan reads the keys from Key to EndKey (exclusive) in key order, or in reverse order if Reverse is set. It stops after
 	// MaxRows rows or MaxBytes bytes; 0 means no limit. With Lock, it locks each key that it returns. It skips rows whose version
@@ -262,6 +265,7 @@ type Op struct {
 	Exists   bool // result
 	History  bool
 	Changes  bool
+	Withheld uint32 // result of OpGet
 
 	Key, EndKey keys.Key
 	Value       []byte // argument of writes; result of OpGet, valid until the batch is reused

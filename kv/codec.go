@@ -96,6 +96,7 @@ const (
 	resRecord
 	resUntil
 	resExists
+	resWithheld    // only if an OpGet has MaxBytes; clusterversion.Extensions
 	resFieldsKnown = 1<<iota - 1
 )
 
@@ -571,6 +572,10 @@ func appendOpResult(dst []byte, o *Op) []byte {
 		f |= resUntil
 		dst = appendU64(dst, uint64(o.Until))
 	}
+	if o.Withheld != 0 {
+		f |= resWithheld
+		dst = appendU32(dst, o.Withheld)
+	}
 	putU32(dst[at:], f)
 	return dst
 }
@@ -669,6 +674,10 @@ func (r *wireReader) opResult(o *Op) error {
 	}
 	if has(resUntil) {
 		o.Until = r.ts()
+	}
+	o.Withheld = 0
+	if has(resWithheld) {
+		o.Withheld = r.u32()
 	}
 	return r.err
 }

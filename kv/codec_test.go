@@ -124,6 +124,7 @@ func TestReplyRoundTrip(t *testing.T) {
 	callee := sampleBatch()
 	callee.Now, callee.ReadTS, callee.Txn.WriteTS = 100, 101, 102
 	callee.Ops[0].Value, callee.Ops[0].Found, callee.Ops[0].TS = []byte{}, true, 55
+	callee.Ops[0].Withheld = 58
 	callee.Ops[0].Until, callee.Ops[1].Until = 56, 57
 	callee.Ops[1].Rows.Append([]byte("k1"), []byte("v1"), 1)
 	callee.Ops[1].Rows.Append([]byte("k2"), nil, 2)
@@ -194,7 +195,7 @@ func TestErrorRoundTrip(t *testing.T) {
 // TestEveryFieldIsEncoded finds fields that were added to a struct but not to the codec. It sets one field at a time by
 // reflection.
 func TestEveryFieldIsEncoded(t *testing.T) {
-	opResults := map[string]bool{"Found": true, "Exists": true, "Result": true, "Rows": true, "Resume": true, "Record": true, "Filter": true}
+	opResults := map[string]bool{"Found": true, "Exists": true, "Withheld": true, "Result": true, "Rows": true, "Resume": true, "Record": true, "Filter": true}
 	local := map[string]bool{"AnyOrder": true, "Rest": true, "Trace": true, "TraceSpan": true, "Nearby": true, "Parts": true, "Observations": true} // not sent over the network
 	opType := reflect.TypeFor[Op]()
 	for i := range opType.NumField() {

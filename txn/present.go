@@ -56,49 +56,65 @@ func (t *Txn) getPresent(ctx context.Context, key []byte, lock Locking) (value [
 // getManyPresent implements GetMany for presentOnly.
 func (t *Txn) getManyPresent(ctx context.Context, ks [][]byte, lock Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
 	seq := t.meta.Seq
-	var absent [][]byte
-	err := t.getMany(ctx, ks, lock.attempt(), func(i int, value []byte, ts hlc.Timestamp) error {
-		if value == nil {
-			absent = append(absent, ks[i])
-		}
-		return f(i, value, ts)
-	})
+	ops, err := t.getKeys(ctx, ks, lock.attempt())
 	if taken(err) {
-		if err := t.unlockKeys(ctx, ks, seq); err != nil {
-			return err
-		}
-		present, err := t.present(ctx, ks)
-		if err != nil {
-			return err
-		}
-		found := make([][]byte, len(present))
-		for i, at := range present {
-			found[i] = ks[at]
-		}
-		next := 0 // the first key for which f has not been called
-		skip := func(to int) (err error) {
-			for ; next < to && err == nil; next++ {
-				err = f(next, nil, 0)
-			}
-			return err
-		}
-		if err := t.getMany(ctx, found, lock, func(i int, value []byte, ts hlc.Timestamp) error {
-			if value == nil {
-				absent = append(absent, found[i])
-			}
-			if err := skip(present[i]); err != nil {
-				return err
-			}
-			next++
-			return f(present[i], value, ts)
-		}); err != nil {
-			return err
-		}
-		if err := skip(len(ks)); err != nil {
-			return err
-		}
-	} else if err != nil {
+		return t.getManyTaken(ctx, ks, lock, seq, f)
+	}
+	if err != nil {
 		return err
+	}
+	if err := t.unlockAbsent(ctx, ops, seq); err != nil {
+		return err
+	}
+	return t.eachValue(ctx, ops, lock, f)
+}
+
+// getManyTaken continues getManyPresent if another transaction has locked a key. It waits only for the keys that exist.
+func (t *Txn) getManyTaken(ctx context.Context, ks [][]byte, lock Locking, seq uint32, f func(i int, value []byte, ts hlc.Timestamp) error) error {
+	if err := t.unlockKeys(ctx, ks, seq); err != nil {
+		return err
+	}
+	present, err := t.present(ctx, ks)
+	if err != nil {
+		return err
+	}
+	found := make([][]byte, len(present))
+	for i, at := range present {
+		found[i] = ks[at]
+	}
+	ops, err := t.getKeys(ctx, found, lock)
+	if err != nil {
+		return err
+	}
+	if err := t.unlockAbsent(ctx, ops, seq); err != nil {
+		return err
+	}
+	next := 0 // the first key for which f has not been called
+	skip := func(to int) (err error) {
+		for ; next < to && err == nil; next++ {
+			err = f(next, nil, 0)
+		}
+		return err
+	}
+	if err := t.eachValue(ctx, ops, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+		if err := skip(present[i]); err != nil {
+			return err
+		}
+		next++
+		return f(present[i], value, ts)
+	}); err != nil {
+		return err
+	}
+	return skip(len(ks))
+}
+
+// unlockAbsent is like unlockKeys for the keys that getKeys has not found.
+func (t *Txn) unlockAbsent(ctx context.Context, ops []kv.Op, seq uint32) error {
+	var absent [][]byte
+	for i := range ops {
+		if !ops[i].Found {
+			absent = append(absent, ops[i].Key)
+		}
 	}
 	return t.unlockKeys(ctx, absent, seq)
 }
@@ -108,19 +124,13 @@ func (t *Txn) getManyPresent(ctx context.Context, ks [][]byte, lock Locking, f f
 func (t *Txn) present(ctx context.Context, ks [][]byte) (found []int, err error) {
 	aside := t.aside
 	t.aside = true
-	err = t.getMany(ctx, ks, Locking{}, func(i int, value []byte, _ hlc.Timestamp) error {
-		if value != nil {
-			found = append(found, i)
-		}
-		return nil
-	})
+	ops, err := t.getKeys(ctx, ks, Locking{})
 	t.aside = aside
-	rest := found
-	for i, key := range ks {
-		if len(rest) > 0 && rest[0] == i {
-			rest = rest[1:]
+	for i := range ops {
+		if ops[i].Found {
+			found = append(found, i)
 		} else {
-			t.noteRead(key, nil)
+			t.noteRead(ks[i], nil)
 		}
 	}
 	return found, err
@@ -141,7 +151,7 @@ func (t *Txn) unlockKeys(ctx context.Context, ks [][]byte, seq uint32) error {
 			return true
 		})
 	})
-	b := t.newBatch(len(ks))
+	b := t.extraBatch(len(ks))
 	for i, key := range ks {
 		b.Ops[i] = kv.Op{Kind: kv.OpUnlock, Key: key, UnlockFrom: seq + 1}
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
-	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // Locking says how a read locks the rows that it returns. The zero value takes no locks.
@@ -70,86 +69,6 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 		return own.value, own.value != nil, nil
 	}
 	return op.Value, op.Found, nil
-}
-
-// GetMany reads several keys in one round and locks them if required. It calls f for each key in order. value is nil if the key
-// does not exist, and ts is zero if the transaction itself has written it. The values are valid until GetMany returns.
-func (t *Txn) GetMany(ctx context.Context, ks [][]byte, lock Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
-	if t.presentOnly(lock) {
-		return t.getManyPresent(ctx, ks, lock, f)
-	}
-	return t.getMany(ctx, ks, lock, f)
-}
-
-func (t *Txn) getMany(ctx context.Context, ks [][]byte, lock Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
-	if t.status != statusOpen {
-		return ErrFinished
-	}
-	if len(ks) == 0 {
-		return nil
-	}
-	b := t.newBatch(len(ks))
-	b.Wait = lock.Wait
-	for i, key := range ks {
-		op := &b.Ops[i]
-		op.Kind, op.Key, op.Lock = kv.OpGet, key, lock.Strength
-		if lock.Strength != kv.LockNone {
-			if err := t.prepareLock(op); err != nil {
-				return err
-			}
-		}
-	}
-	if err := t.send(ctx, b); err != nil {
-		return err
-	}
-	var newest hlc.Timestamp
-	var newestKey []byte
-	for i, key := range ks {
-		op := &b.Ops[i]
-		if lock.Strength == kv.LockNone || skipped(op, lock) {
-			continue
-		}
-		t.noteLock(key, op.TS, op)
-		if op.TS > newest {
-			newest, newestKey = op.TS, key
-		}
-	}
-	if lock.Strength != kv.LockNone {
-		if err := t.catchUp(ctx, newest, newestKey); err != nil {
-			return err
-		}
-	}
-	reads := t.sortedReads(len(ks))
-	for i, key := range ks {
-		if lock.Strength == kv.LockNone {
-			reads.add(keys.Span{Start: key})
-		} else if !skipped(&b.Ops[i], lock) {
-			t.notePoint(key, lock.Strength)
-		}
-	}
-	reads.flush()
-	written := t.buf.anyOf(ks)
-	for i, key := range ks {
-		value, ts := b.Ops[i].Value, b.Ops[i].TS
-		if !b.Ops[i].Found {
-			value = nil
-		} else if value == nil {
-			value = []byte{}
-		}
-		own, ok := bufferedWrite{}, false
-		if written {
-			own, ok = t.buf.get(key)
-		}
-		if ok {
-			value, ts = own.value, 0
-		} else if b.Ops[i].Result == kv.OwnWrite {
-			ts = 0
-		}
-		if err := f(i, value, ts); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // ScanOptions configures a Scan.

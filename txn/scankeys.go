@@ -22,7 +22,7 @@ func (t *Txn) ScanKeys(ctx context.Context, ks [][]byte, filter kv.RowFilter, ma
 		return 0, ErrFinished
 	}
 	if !t.db.cfg.Version.Active(clusterversion.Extensions) {
-		return len(ks), t.getMany(ctx, ks, Locking{}, func(i int, value []byte, ts hlc.Timestamp) error {
+		return len(ks), t.GetMany(ctx, ks, Locking{}, func(i int, value []byte, ts hlc.Timestamp) error {
 			if value != nil {
 				dst.Append(ks[i], value, ts)
 			}

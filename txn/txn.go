@@ -446,7 +446,7 @@ const rowBytesMax = 16 << 20
 // newBatch returns the Txn's batch with n operations, all zero.
 func (t *Txn) newBatch(n int) *kv.Batch {
 	b := &t.batch
-	b.Header = kv.Header{Txn: &t.meta, GatewayNode: t.db.cfg.Node, LockTimeoutMicros: t.lockTimeout, Trace: t.trace, Observations: t.observations()}
+	b.Header = t.header()
 	if cap(b.Ops) < n {
 		b.Ops = make([]kv.Op, n)
 		return b
@@ -454,6 +454,15 @@ func (t *Txn) newBatch(n int) *kv.Batch {
 	b.Ops = b.Ops[:n]
 	clear(b.Ops)
 	return b
+}
+
+// extraBatch is like newBatch, but leaves the results in the Txn's batch intact.
+func (t *Txn) extraBatch(n int) *kv.Batch {
+	return &kv.Batch{Header: t.header(), Ops: make([]kv.Op, n)}
+}
+
+func (t *Txn) header() kv.Header {
+	return kv.Header{Txn: &t.meta, GatewayNode: t.db.cfg.Node, LockTimeoutMicros: t.lockTimeout, Trace: t.trace, Observations: t.observations()}
 }
 
 // send executes a batch of the transaction. If a read is uncertain, it moves the snapshot forward and tries again.

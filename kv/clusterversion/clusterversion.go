@@ -63,8 +63,8 @@ const (
 	Jobs Feature = 4
 	// Monitoring is the rows of events and of the history of metrics, and the calls and fields with which nodes observe each other.
 	Monitoring Feature = 4
-	// Extensions is the types of extensions other than citext, the indexes and dictionaries that came with them, kv.Op.Changes
-	// and kv.Op.KeyList.
+	// Extensions is the types of extensions other than citext, the indexes and dictionaries that came with them, kv.Op.Changes,
+	// kv.Op.KeyList and kv.Op.Withheld.
 	Extensions Feature = 4
 )
 

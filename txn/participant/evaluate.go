@@ -33,6 +33,8 @@ type evaluation struct {
 	// rows and bytes are the remaining limits of the batch. Negative means no limit.
 	rows, bytes int64
 	full        bool // a limit is reached, so later scans do not start
+	// valueRoom is the number of bytes that the remaining OpGets with MaxBytes may return.
+	valueRoom int64
 	// together is set if one span in the timestamp cache stands for all reads of the batch.
 	together bool
 	// spanIntents counts the intents that operations on spans have resolved.
@@ -47,12 +49,12 @@ type evaluation struct {
 // Evaluate implements replica.Evaluator.
 func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error {
 	b := req.Batch
-	if len(b.Ops) == 1 && b.Ops[0].Kind == kv.OpGet && b.Ops[0].Lock == kv.LockNone {
+	if len(b.Ops) == 1 && b.Ops[0].Kind == kv.OpGet && b.Ops[0].Lock == kv.LockNone && b.Ops[0].MaxBytes == 0 {
 		return p.pointGet(req, &b.Ops[0])
 	}
 	st := stateOf(req)
 	st.begin(b)
-	e := evaluation{p: p, req: req, b: b, st: st, rows: -1, bytes: -1}
+	e := evaluation{p: p, req: req, b: b, st: st, rows: -1, bytes: -1, valueRoom: valueRoom(b)}
 	if b.MaxRows > 0 {
 		e.rows = b.MaxRows
 	}
@@ -264,7 +266,7 @@ func (p *Participant) pointGet(req *replica.Request, o *kv.Op) error {
 
 // setValue copies a result into the caller's memory.
 func setValue(o *kv.Op, res mvcc.Result) {
-	o.Found, o.TS = res.Found, res.TS
+	o.Found, o.TS, o.Withheld = res.Found, res.TS, 0
 	if !res.Found {
 		o.Value = nil
 		return
@@ -273,6 +275,28 @@ func setValue(o *kv.Op, res mvcc.Result) {
 		o.Value = make([]byte, 0, len(res.Value))
 	}
 	o.Value = append(o.Value[:0], res.Value...)
+}
+
+// valueRoom returns the sum of the limits of a batch's OpGets.
+func valueRoom(b *kv.Batch) (n int64) {
+	for i := range b.Ops {
+		if o := &b.Ops[i]; o.Kind == kv.OpGet {
+			n += o.MaxBytes
+		}
+	}
+	return n
+}
+
+// setValueIfRoom is like setValue, but withholds a value that exceeds the limits of the batch's OpGets.
+func (e *evaluation) setValueIfRoom(o *kv.Op, res mvcc.Result) {
+	if size := int64(len(res.Value)); o.MaxBytes > 0 && res.Found {
+		if size > e.valueRoom {
+			o.Found, o.TS, o.Value, o.Withheld = true, res.TS, nil, uint32(size)
+			return
+		}
+		e.valueRoom -= size
+	}
+	setValue(o, res)
 }
 
 // op evaluates operation i.
@@ -341,7 +365,7 @@ var errNeedsTxn = errors.New("participant: the operation needs a transaction")
 // get evaluates an OpGet.
 func (e *evaluation) get(i int, o *kv.Op) error {
 	if e.st.skipped[i] {
-		o.Found, o.Value, o.TS = false, nil, hlc.Max
+		o.Found, o.Value, o.TS, o.Withheld = false, nil, hlc.Max, 0
 		return nil
 	}
 	locking := o.Lock != kv.LockNone && e.b.Txn != nil
@@ -364,7 +388,7 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 		}
 		return e.withNext(i, err)
 	}
-	setValue(o, res)
+	e.setValueIfRoom(o, res)
 	if !locking {
 		if e.req.Cache != nil && !e.together {
 			e.req.Cache.AddPoint(o.Key, e.readUpTo(), e.reader())

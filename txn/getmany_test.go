@@ -1,0 +1,170 @@
+package txn_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/txn"
+)
+
+const wideBytes = 512 << 10
+
+// putWide commits 40 rows, most of them wide. It returns their keys, and an absent key after each tenth.
+func putWide(c *cluster) (ks [][]byte) {
+	for i := range 40 {
+		k := fmt.Sprintf("k%02d", i)
+		if i%7 == 3 {
+			c.put(k, k)
+		} else {
+			c.put(k, k+strings.Repeat("x", wideBytes))
+		}
+		if ks = append(ks, key(k)); i%10 == 9 {
+			ks = append(ks, key(k+"absent"))
+		}
+	}
+	return ks
+}
+
+// rangeForEach returns the bounds that give each of n rows, as putWide names them, its own range.
+func rangeForEach(n int) (bounds []string) {
+	for i := 1; i < n; i++ {
+		bounds = append(bounds, fmt.Sprintf("k%02d", i))
+	}
+	return bounds
+}
+
+// replyMeter is a kv.Sender that counts the replies to OpGets, and remembers the size of the largest.
+type replyMeter struct {
+	kv.Sender
+	rounds, bytesMax int
+}
+
+func (m *replyMeter) Send(ctx context.Context, b *kv.Batch) error {
+	err := m.Sender.Send(ctx, b)
+	if b.Ops[0].Kind == kv.OpGet {
+		size := 0
+		for i := range b.Ops {
+			size += len(b.Ops[i].Value)
+		}
+		m.rounds, m.bytesMax = m.rounds+1, max(m.bytesMax, size)
+	}
+	return err
+}
+
+func meteredTxn(c *cluster, v clusterversion.Version, opts txn.Options) (*txn.Txn, *replyMeter) {
+	m := &replyMeter{Sender: c.dist}
+	db := txn.NewDB(txn.Config{Sender: m, Clock: c.clock, Node: 1, Version: clusterversion.NewGate(v)})
+	c.t.Cleanup(func() { db.Close() })
+	return db.Begin(opts), m
+}
+
+// TestGetManyOfWideRows compares GetMany with Get, and checks that no reply is much larger than a page.
+func TestGetManyOfWideRows(t *testing.T) {
+	ctx := t.Context()
+	for _, bounds := range [][]string{nil, rangeForEach(40)} {
+		c := newCluster(t, txn.Config{}, bounds...)
+		ks := putWide(c)
+		slices.Reverse(ks[5:20])
+		ks = append(ks, ks[30])
+		for _, lock := range []txn.Locking{
+			{}, txn.ForUpdate, {Strength: kv.LockKeyShare, Present: true}, {Strength: kv.LockShare, Wait: kv.WaitSkipLocked},
+		} {
+			x, meter := meteredTxn(c, clusterversion.Latest, committed)
+			require.NoError(t, write(ctx, x, "k25", "own"))
+			require.NoError(t, x.Delete(ctx, key("k26")))
+			var got [][]byte
+			require.NoError(t, x.GetMany(ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+				require.Len(t, got, i)
+				require.Equal(t, value == nil || string(value) == "own", ts == 0, "%q", ks[i])
+				got = append(got, value)
+				return nil
+			}))
+			require.Less(t, meter.bytesMax, txn.DefaultPageBytes+2*wideBytes, "%+v", lock)
+			require.LessOrEqual(t, meter.rounds, 6)
+			for i, k := range ks {
+				want, ok, err := x.Get(ctx, k, txn.Locking{})
+				require.NoError(t, err)
+				require.True(t, ok == (got[i] != nil) && slices.Equal(want, got[i]), "%q", k)
+			}
+			x.Rollback(ctx)
+			x.Close()
+		}
+	}
+}
+
+// TestGetManyInOneRound checks that narrow rows need one round, and that nodes of the previous release get no limits.
+func TestGetManyInOneRound(t *testing.T) {
+	c := newCluster(t, txn.Config{}, "k20")
+	wide := putWide(c)
+	for v, ks := range map[clusterversion.Version][][]byte{
+		clusterversion.Latest:   {key("k03"), key("k04"), key("k10"), key("k24")},
+		clusterversion.Previous: wide,
+	} {
+		x, meter := meteredTxn(c, v, committed)
+		require.NoError(t, x.GetMany(t.Context(), ks, txn.Locking{}, func(int, []byte, hlc.Timestamp) error { return nil }))
+		require.Equal(t, 1, meter.rounds)
+		x.Close()
+	}
+}
+
+// TestGetManyLocksFirst stops GetMany at its first value. Exactly the keys that exist must be locked, and only until the commit.
+func TestGetManyLocksFirst(t *testing.T) {
+	ctx := t.Context()
+	c := newCluster(t, txn.Config{}, "k20")
+	ks := putWide(c)
+	x, other := c.db.Begin(committed), c.db.Begin(committed)
+	defer x.Close()
+	defer other.Close()
+	stop := errors.New("stop")
+	require.Equal(t, stop, x.GetMany(ctx, ks, txn.Locking{Strength: kv.LockUpdate, Present: true}, func(int, []byte, hlc.Timestamp) error { return stop }))
+	for _, k := range ks {
+		err := other.LockKey(ctx, k, txn.Locking{Strength: kv.LockUpdate, Wait: kv.WaitError})
+		require.Equal(t, strings.HasSuffix(string(k), "absent"), err == nil, "%q: %v", k, err)
+	}
+	require.NoError(t, x.Commit(ctx))
+	for _, k := range ks {
+		require.NoError(t, other.LockKey(ctx, k, txn.ForUpdate))
+	}
+}
+
+// TestGetManyWithChangeBetweenRounds changes the last row after the first round. A plain read must keep its snapshot. A locking read
+// whose lock was lost must not overwrite the change without having seen it.
+func TestGetManyWithChangeBetweenRounds(t *testing.T) {
+	ctx := t.Context()
+	for _, opts := range []txn.Options{committed, {Isolation: kv.RepeatableRead}, serializable} {
+		for _, lock := range []txn.Locking{{}, txn.ForUpdate} {
+			c := newCluster(t, txn.Config{}, "k20")
+			ks := putWide(c)
+			x := c.db.Begin(opts)
+			var seen string
+			err := x.GetMany(ctx, ks[:len(ks)-1], lock, func(i int, value []byte, _ hlc.Timestamp) error {
+				if i == 0 {
+					c.newLease("k39")
+					c.put("k39", "new")
+				}
+				seen = string(value[:min(len(value), 3)])
+				return nil
+			})
+			if lock.Strength == kv.LockNone {
+				require.NoError(t, err)
+				require.Equal(t, "k39", seen)
+			} else {
+				if err == nil {
+					require.NoError(t, write(ctx, x, "k39", seen+"!"))
+					err = x.Commit(ctx)
+				}
+				require.True(t, txn.Retryable(err) || err == nil && seen == "new" && opts.Isolation != kv.RepeatableRead, "%v, %q", err, seen)
+			}
+			x.Close()
+		}
+	}
+}
