@@ -161,7 +161,7 @@ const (
 	//
 	// With a KeyList, it reads the listed keys of the span, each like an OpGet. It ignores intents and uncertain versions of other
 	// keys. The timestamp cache records a long list as one span. Several ranges are read at the same time, and MaxBytes applies to
-	// each. KeyList excludes Reverse, Lock, History and Changes.
+	// each. No further ranges are asked once they have returned MaxBytes together. KeyList excludes Reverse, Lock, History and Changes.
 	OpScan
 	// OpPut writes Value at Key. In a transaction, it writes a durable intent, unless the batch also has an OpEndTxn. Results:
 	// Found, which is true if it has written an intent and other transactions wait for the lock on Key.

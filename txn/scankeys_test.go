@@ -81,3 +81,26 @@ func TestScanKeysProtectsItsKeys(t *testing.T) {
 		reader.Close()
 	}
 }
+
+// TestScanKeysInManyRanges checks that the size of a page does not grow with the number of ranges.
+func TestScanKeysInManyRanges(t *testing.T) {
+	const rows, rowBytes = 90, 1000
+	c := newCluster(t, txn.Config{}, rangeForEach(rows)...)
+	var ks [][]byte
+	for i := range rows {
+		k := fmt.Sprintf("k%02d", i)
+		c.put(k, fmt.Sprintf("%*d", rowBytes, i))
+		ks = append(ks, key(k))
+	}
+	x := c.db.Begin(txn.Options{})
+	defer x.Close()
+	for len(ks) > 0 {
+		var page kv.Rows
+		done, err := x.ScanKeys(t.Context(), ks, nil, 2*rowBytes, &page)
+		require.NoError(t, err)
+		require.Positive(t, done)
+		require.Equal(t, done, page.Count)
+		require.LessOrEqual(t, done, 2+16+1, "the page, and the parts that were in flight")
+		ks = ks[done:]
+	}
+}

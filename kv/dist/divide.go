@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -103,21 +104,29 @@ func (s *Sender) inParallel(ctx context.Context, b *kv.Batch, began time.Time) e
 	for _, p := range parts {
 		p.batch.Parts = !readOnly
 	}
+	var page listPage
 	send := func(p *part) {
 		if p.err = s.route(partCtx, &p.batch, began); p.err != nil && readOnly {
 			cancel()
 		}
+		page.add(p)
 	}
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, s.cfg.Parallel)
 	for i := range parts[:len(parts)-1] {
 		slots <- struct{}{}
+		if page.postpone(parts[i]) {
+			<-slots
+			continue
+		}
 		wg.Go(func() {
 			send(parts[i])
 			<-slots
 		})
 	}
-	send(parts[len(parts)-1])
+	if last := parts[len(parts)-1]; !page.postpone(last) {
+		send(last)
+	}
 	wg.Wait()
 	var worst error
 	for _, p := range parts {
@@ -154,6 +163,26 @@ func recyclePages(parts []*part) {
 			}
 		}
 	}
+}
+
+// listPage counts the bytes that the parts of a scan with a KeyList have returned. Each part may return a whole page, and each key
+// may be in another range. So no further parts begin once there is a page.
+type listPage struct{ bytes atomic.Int64 }
+
+func (l *listPage) add(p *part) {
+	if o := &p.batch.Ops[0]; o.KeyList != nil {
+		l.bytes.Add(int64(len(o.Rows.Buf)))
+	}
+}
+
+// postpone reports whether p must be left for the next page. If so, it sets the result of p.
+func (l *listPage) postpone(p *part) bool {
+	o := &p.batch.Ops[0]
+	if len(p.batch.Ops) > 1 || o.KeyList == nil || o.MaxBytes == 0 || l.bytes.Load() < o.MaxBytes {
+		return false
+	}
+	o.Resume = o.Key
+	return true
 }
 
 // leftover is a span of a scan with AnyOrder that is left for the next batch.
