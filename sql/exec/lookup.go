@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -39,7 +38,8 @@ type lookupJoinOp struct {
 	rows    kv.Rows
 	entries []int
 	spans   []keys.Span
-	full    kv.Rows // the table rows of the index entries
+	full    kv.Rows // a page of table rows
+	pager   keyPager
 	// stored holds the position in the store of each decoded row, counted from 1. It is 0 if a join condition excludes the row.
 	stored []uint32
 	next   uint32
@@ -235,27 +235,36 @@ rows:
 
 // fetchPoints reads the rows with the given keys.
 func (l *lookupJoinOp) fetchPoints(ks [][]byte) error {
-	l.rows.Reset()
-	l.stored = l.stored[:0]
-	read := make([]int, 0, len(ks))
-	err := l.r.getRows(ks, l.lock, func(i int, value []byte, ts hlc.Timestamp) error {
-		if value != nil {
-			read = append(read, i)
-			l.rows.Append(ks[i], value, ts)
-		}
-		return nil
+	return l.fetchRows(ks, func(i int, stored uint32) {
+		n := uint32(len(l.rowsOf))
+		l.found[i], l.rowsOf = [2]uint32{n, n + 1}, append(l.rowsOf, stored-1)
 	})
-	if err != nil {
-		return err
-	}
-	if err := l.keep(&l.rows); err != nil {
-		return err
-	}
-	for j, i := range read {
-		if r := l.stored[j]; r != 0 {
-			n := uint32(len(l.rowsOf))
-			l.found[i], l.rowsOf = [2]uint32{n, n + 1}, append(l.rowsOf, r-1)
+}
+
+// fetchRows stores the table rows with the given keys. It calls found for each with the number of its key, and its position in the
+// store, counted from 1.
+func (l *lookupJoinOp) fetchRows(ks [][]byte, found func(i int, stored uint32)) error {
+	for from := 0; from < len(ks); {
+		done, err := l.pager.read(l.r, (*run).getRows, ks[from:], l.lock, &l.full)
+		if err != nil {
+			return err
 		}
+		l.stored = l.stored[:0]
+		if err := l.keep(&l.full); err != nil {
+			return err
+		}
+		i, pos := from, 0
+		for _, stored := range l.stored {
+			key, _, _, next, _ := l.full.Next(pos)
+			for !bytes.Equal(ks[i], key) {
+				i++
+			}
+			if stored != 0 {
+				found(i, stored)
+			}
+			i, pos = i+1, next
+		}
+		from += done
 	}
 	return nil
 }
@@ -364,24 +373,8 @@ func (l *lookupJoinOp) fetchEntries(rows *kv.Rows, at []uint32) error {
 		for i := range part {
 			ks[i] = part[i].key
 		}
-		l.full.Reset()
-		read := make([]int, 0, len(part))
-		err := l.r.getRows(ks, l.lock, func(i int, value []byte, ts hlc.Timestamp) error {
-			if value != nil {
-				read = append(read, part[i].i)
-				l.full.Append(ks[i], value, ts)
-			}
-			return nil
-		})
-		if err != nil {
+		if err := l.fetchRows(ks, func(i int, stored uint32) { at[part[i].i] = stored }); err != nil {
 			return err
-		}
-		l.stored = l.stored[:0]
-		if err := l.keep(&l.full); err != nil {
-			return err
-		}
-		for j, i := range read {
-			at[i] = l.stored[j]
 		}
 	}
 	return nil

@@ -2,13 +2,16 @@ package exec
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // mergeOp applies the actions of MERGE to the rows of its input, one after the other. It locks each target row before changing
@@ -91,12 +94,14 @@ type mergeRow struct {
 	// key is the key of the locked target row. value is its content at the time of the lock, or nil if the row has been deleted.
 	key, value []byte
 	version    hlc.Timestamp
+	// unread is set if the row is locked, but there was no room for its value.
+	unread bool
 }
 
 // chunk locks the target rows of the input rows from..to-1 and applies the actions.
 func (o *mergeOp) chunk(t *targetRows, from, to int) error {
 	rows := make([]mergeRow, to-from)
-	var locked [2][]int // indexes of the rows that keep their keys, and of those that may lose them
+	var locked [2][]*mergeRow // the rows that keep their keys, and of those that may lose them
 	for i := range rows {
 		key, matched := t.row(from + i)
 		a, err := o.choose(matched, t.input)
@@ -115,22 +120,11 @@ func (o *mergeOp) chunk(t *targetRows, from, to int) error {
 		if changesKey(a) {
 			strong = 1
 		}
-		locked[strong] = append(locked[strong], i)
+		locked[strong] = append(locked[strong], &rows[i])
 	}
 	for strong, list := range locked {
-		if len(list) == 0 {
-			continue
-		}
-		ks := make([][]byte, len(list))
-		for j, i := range list {
-			ks[j] = rows[i].key
-		}
-		values, versions, err := t.fetch(ks, lockFor(strong == 1))
-		if err != nil {
+		if err := o.lock(list, lockFor(strong == 1)); err != nil {
 			return err
-		}
-		for j, i := range list {
-			rows[i].value, rows[i].version = values[j], versions[j]
 		}
 	}
 	var fresh types.Row
@@ -151,6 +145,32 @@ func (o *mergeOp) chunk(t *targetRows, from, to int) error {
 		}
 	}
 	return o.flush()
+}
+
+// lock locks the target rows, and sets their values until they fill a page. It marks the others as unread.
+func (o *mergeOp) lock(rows []*mergeRow, lock txn.Locking) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	ks := make([][]byte, len(rows))
+	for i, m := range rows {
+		ks[i], m.unread = m.key, true
+	}
+	room := o.r.keyPageBytes()
+	err := o.r.getEach(ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+		m := rows[i]
+		if m.version, m.unread = ts, false; value != nil {
+			m.value = longbytes.Append([]byte{}, value)
+		}
+		if room -= len(value); room <= 0 {
+			return errPageFull
+		}
+		return nil
+	})
+	if errors.Is(err, errPageFull) {
+		return nil
+	}
+	return err
 }
 
 func errMergedTwice() error {
@@ -184,9 +204,16 @@ func (o *mergeOp) choose(matched bool, in types.Row) (*plan.PMergeAction, error)
 
 // lookAgain chooses the action again if the row changed between the read and the lock.
 func (o *mergeOp) lookAgain(t *targetRows, m *mergeRow, fresh types.Row) error {
-	joined := m.value != nil
+	if m.unread {
+		if err := o.lock([]*mergeRow{m}, lockFor(changesKey(m.action))); err != nil {
+			return err
+		}
+	}
+	value := m.value
+	m.value = nil // free the memory
+	joined := value != nil
 	if joined {
-		newer, err := t.refresh(m.key, m.value, m.version, fresh)
+		newer, err := t.refresh(m.key, value, m.version, fresh)
 		if err != nil || !newer {
 			return err
 		}
@@ -199,8 +226,7 @@ func (o *mergeOp) lookAgain(t *targetRows, m *mergeRow, fresh types.Row) error {
 	if m.action, err = o.choose(joined, t.input); err != nil || !joined || m.action == nil || had || !changesKey(m.action) {
 		return err
 	}
-	_, _, err = t.fetch([][]byte{m.key}, lockFor(true))
-	return err
+	return o.r.getEach([][]byte{m.key}, lockFor(true), func(int, []byte, hlc.Timestamp) error { return nil })
 }
 
 // do applies an action to the current row.

@@ -99,8 +99,9 @@ func (s *scanOp) readPart(p *fetchPart) error {
 		return nil
 	}
 	if s.lock.Strength != kv.LockNone {
-		p.done, f.size = len(p.keys), types.BatchSize
-		return s.r.getMany(ks, s.lock, add)
+		n, err := s.pager.read(s.r, (*run).getEach, ks, s.lock, s.page)
+		p.done, f.size = p.done+n, types.BatchSize
+		return err
 	}
 	if first && nearby(ks) {
 		if ok, err := s.r.scanNearby(ks, add); ok || err != nil {

@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -80,6 +79,9 @@ type scanOp struct {
 	look   *kv.Rows
 	keyBuf [][]byte
 	keyMem []byte
+	// toLook is the end of keyBuf whose rows have not been looked up yet.
+	toLook [][]byte
+	pager  keyPager
 	// found is the search in an inverted index (search.go), and foundRows the size of its next batch. If the search matches every
 	// row, the scan reads the whole table instead, and n is a modified copy of planned.
 	found     *finder
@@ -153,7 +155,7 @@ func (s *scanOp) Open() error {
 	s.dropPieces()
 	s.count()
 	s.closeFinder()
-	s.skip, s.parallel, s.join, s.bound = 0, parallelScan{}, nil, nil
+	s.skip, s.parallel, s.join, s.bound, s.toLook = 0, parallelScan{}, nil, nil, nil
 	if !s.planned.Aside {
 		if err := s.rescans.open(s.r, s.planned); s.rescans.active || err != nil {
 			return err
@@ -257,6 +259,9 @@ func (s *scanOp) batch() (*types.Batch, error) {
 	if s.rescans.active {
 		return s.rescans.stored.next()
 	}
+	if len(s.toLook) > 0 {
+		return s.lookup()
+	}
 	s.dec.begin()
 	if s.found != nil && !s.fetchesRows() {
 		if err := s.addFound(); s.dec.len() == 0 || err != nil {
@@ -300,9 +305,10 @@ func (s *scanOp) batch() (*types.Batch, error) {
 		}
 	}
 	if !s.n.Covering {
-		if err := s.lookup(); err != nil {
+		if err := s.listRowKeys(); err != nil {
 			return nil, err
 		}
+		return s.lookup()
 	}
 	return s.decode()
 }
@@ -634,29 +640,20 @@ func (s *scanOp) entryLock() txn.Locking {
 	return s.lock
 }
 
-// fetchPoints reads the next single keys in one round, at most a batch of them.
+// fetchPoints reads the next single keys in one round, at most a batch or a page of them.
 func (s *scanOp) fetchPoints() (bool, error) {
 	next := s.spans[len(s.spans)-s.pointsLeft:][:min(s.pointsLeft, types.BatchSize)]
-	s.pointsLeft -= len(next)
 	s.keyBuf = s.keyBuf[:0]
 	for _, sp := range next {
 		s.keyBuf = append(s.keyBuf, sp.start)
 	}
-	err := s.r.txn().GetMany(s.r.ctx, s.keyBuf, s.lock, func(i int, value []byte, ts hlc.Timestamp) error {
-		if value != nil {
-			s.page.Append(s.keyBuf[i], value, ts)
-		}
-		return nil
-	})
+	done, err := s.pager.read(s.r, (*run).getEach, s.keyBuf, s.lock, s.page)
+	s.pointsLeft -= done
 	return s.page.Count > 0, err
 }
 
-// lookup replaces the index entries in the decoder by their table rows.
-func (s *scanOp) lookup() error {
-	if s.aside != nil {
-		s.aside.ReadAside(true)
-		defer s.aside.ReadAside(false)
-	}
+// listRowKeys sets toLook to the keys of the table rows of the index entries in the decoder.
+func (s *scanOp) listRowKeys() error {
 	s.keyMem = s.keyMem[:0]
 	s.keyBuf = s.keyBuf[:0]
 	codec := codecOf(s.n.Table)
@@ -675,26 +672,35 @@ func (s *scanOp) lookup() error {
 	if !s.n.Ordered {
 		slices.SortFunc(s.keyBuf, bytes.Compare) // neighbouring rows are read together
 	}
+	s.toLook = s.keyBuf
+	return nil
+}
+
+// lookup reads the next page of the rows in toLook, and returns those that satisfy the conditions.
+func (s *scanOp) lookup() (*types.Batch, error) {
 	if s.look == nil {
 		s.look = pages.Get().(*kv.Rows)
 	}
-	s.look.Reset()
-	err := s.r.getRows(s.keyBuf, s.lock, func(i int, value []byte, ts hlc.Timestamp) error {
-		if value != nil {
-			s.look.Append(s.keyBuf[i], value, ts)
-		}
-		return nil
-	})
-	if err != nil {
-		return err
+	if err := s.lookupPage(); err != nil {
+		return nil, err
 	}
 	s.dec.begin()
 	for pos := 0; ; {
 		key, value, ts, next, ok := s.look.Next(pos)
 		if !ok {
-			return nil
+			return s.decode()
 		}
 		pos = next
 		s.dec.add(key, value, ts)
 	}
+}
+
+func (s *scanOp) lookupPage() error {
+	if s.aside != nil {
+		s.aside.ReadAside(true)
+		defer s.aside.ReadAside(false)
+	}
+	done, err := s.pager.read(s.r, (*run).getRows, s.toLook, s.lock, s.look)
+	s.toLook = s.toLook[done:]
+	return err
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv/hlc"
-	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -114,22 +113,6 @@ func (t *targetRows) eachStored(fn func(in, old types.Row, key []byte) error) er
 		}
 	}
 	return nil
-}
-
-// fetch locks rows by their keys and returns their current values. The value of a deleted row is nil.
-func (t *targetRows) fetch(ks [][]byte, lock txn.Locking) (values [][]byte, versions []hlc.Timestamp, err error) {
-	values, versions = make([][]byte, len(ks)), make([]hlc.Timestamp, len(ks))
-	err = t.r.txn().GetMany(t.r.ctx, ks, lock, func(j int, value []byte, ts hlc.Timestamp) error {
-		versions[j] = ts
-		if value != nil {
-			values[j] = longbytes.Clone(value)
-			if values[j] == nil {
-				values[j] = []byte{}
-			}
-		}
-		return nil
-	})
-	return values, versions, err
 }
 
 // refresh updates the current row to the version that was found when it was locked. It reports whether this is newer than the

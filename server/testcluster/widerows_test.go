@@ -1,0 +1,65 @@
+package testcluster
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+// TestWideRowsByKey reads wide rows by their keys, in each way and through each node. The reads must proceed in pages
+// (sql/exec/keypager.go), and must neither lose nor repeat rows.
+func TestWideRowsByKey(t *testing.T) {
+	const rows, rowBytes = 80, 192 << 10
+	ids := "5"
+	for i := 2; i <= rows+3; i++ {
+		ids += fmt.Sprintf(", %d", 5*i)
+	}
+	scans := []string{
+		"SELECT id, body FROM wide WHERE id IN (" + ids + ")",
+		"SELECT id, body FROM wide WHERE k > 0",
+		"SELECT id, body FROM wide WHERE k > 0 ORDER BY k DESC",
+		"SELECT id, body FROM wide WHERE tags @> '{1}'",
+	}
+	changes := []string{
+		"SELECT FROM generate_series(0, 500) g JOIN wide ON id = g AND n = g / 5",
+		"SELECT FROM generate_series(0, 500) g JOIN wide ON k = g AND n = 81 - g",
+		"SELECT FROM wide WHERE k > 0 FOR SHARE SKIP LOCKED",
+		"UPDATE wide SET n = 0 WHERE id IN (" + ids + ")",
+		"DELETE FROM wide WHERE k > 0",
+		"DELETE FROM wide WHERE tags @> '{1}'",
+	}
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		s := connect(t, c, 1)
+		exec(t, s, `CREATE TABLE wide (id int PRIMARY KEY, k int, n int, tags int[], body text);
+			CREATE INDEX ON wide (k); CREATE INDEX ON wide USING gin (tags)`)
+		for i := 1; i <= rows; i++ {
+			exec(t, s, fmt.Sprintf("INSERT INTO wide VALUES (%d, %d, %d, '{1}', repeat('x', %d))", 5*i, rows+1-i, i, rowBytes))
+		}
+		want := exec(t, s, "SELECT sum(id), sum(length(body)) FROM wide")
+		for node := 1; node <= 3; node++ {
+			s := connectSearcher(t, c, node)
+			exec(t, s, "SET enable_hashjoin = off; SET enable_mergejoin = off; SET max_parallel_workers_per_gather = 0")
+			for _, scan := range scans {
+				for _, q := range []string{scan, scan + " FOR UPDATE"} {
+					assert.Equal(t, want, exec(t, s, "SELECT sum(id), sum(length(body)) FROM ("+q+") s"), "node %d: %s", node, q)
+				}
+				// The planner does not know that the reader stops early.
+				moved := bytesMoved(t, s, "WITH s AS MATERIALIZED ("+scan+") SELECT body FROM s LIMIT 1")
+				assert.Less(t, moved, rows*rowBytes/2, "node %d: %s", node, scan)
+			}
+			for _, q := range changes {
+				exec(t, s, "BEGIN")
+				tag, err := s.Tag(t.Context(), q)
+				assert.NoError(t, err, q)
+				assert.Regexp(t, fmt.Sprintf(" %d$", rows), tag, "node %d: %s", node, q)
+				exec(t, s, "ROLLBACK")
+			}
+			exec(t, s, `BEGIN; MERGE INTO wide USING generate_series(0, 160) g ON id = g
+				WHEN MATCHED AND n < 5 THEN DELETE WHEN MATCHED THEN UPDATE SET n = -length(body)`)
+			assert.Equal(t, [][]string{{"76", "28"}}, exec(t, s, fmt.Sprintf("SELECT count(*), count(*) FILTER (WHERE n = -%d) FROM wide", rowBytes)))
+			exec(t, s, "ROLLBACK")
+		}
+	})
+}
