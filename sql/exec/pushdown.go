@@ -98,7 +98,7 @@ func (s *scanOp) abandonPushdown(err error) bool {
 		return false
 	}
 	s.page.Reset()
-	s.made, s.filters = [2]bool{true, true}, [2]*pushdown{}
+	s.made, s.filters, s.abandoned = [2]bool{true, true}, [2]*pushdown{}, true
 	return true
 }
 

@@ -60,6 +60,8 @@ type scanOp struct {
 	made    [2]bool
 	filters [2]*pushdown
 	parts   []keys.Span
+	// abandoned is set once a program has failed. The scan then sends none until it is opened again.
+	abandoned bool
 	// join is the hash join above the scan, if its keys are a further condition for pushdown.
 	join *hashJoinOp
 	// bound is a further condition from the sort above the scan, or nil (sortbound.go).
@@ -161,7 +163,7 @@ func (s *scanOp) Open() error {
 			return err
 		}
 	}
-	s.opened = true
+	s.opened, s.abandoned = true, false
 	if s.page == nil {
 		s.page = pages.Get().(*kv.Rows)
 	}

@@ -1,13 +1,18 @@
 package exec_test
 
 import (
+	"context"
 	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
+	"github.com/spanlite/spanlite/sql/parser"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // TestSortBound checks that the bound of a sort changes neither rows, nor the order of ties, nor errors.
@@ -39,4 +44,48 @@ func TestSortBound(t *testing.T) {
 		require.Equal(t, want, db.exec(c.query), c.query)
 		require.Equal(t, c.bounded, db.scattered.pushed > 0, c.query)
 	}
+}
+
+// failingTxn is a scatteredTxn whose leaseholders cannot run programs.
+type failingTxn struct {
+	*scatteredTxn
+	failures int
+}
+
+func (f *failingTxn) Local(_, _ []byte) bool { return false }
+
+func (f *failingTxn) Scan(ctx context.Context, start, end []byte, opt txn.ScanOptions, dst *kv.Rows) ([]byte, error) {
+	if opt.Filter != nil {
+		f.failures++
+		return nil, &kv.RemoteError{}
+	}
+	return f.scatteredTxn.Scan(ctx, start, end, opt, dst)
+}
+
+func (f *failingTxn) ScanAny(ctx context.Context, spans []keys.Span, filter kv.RowFilter, maxBytes int64, dst *kv.Rows) ([]keys.Span, error) {
+	if filter != nil {
+		f.failures++
+		return nil, &kv.RemoteError{}
+	}
+	return f.scatteredTxn.ScanAny(ctx, spans, nil, maxBytes, dst)
+}
+
+// TestSortBoundAfterFailedProgram checks that new bounds do not make a scan try its program again.
+func TestSortBoundAfterFailedProgram(t *testing.T) {
+	db := newTestDB()
+	db.must(t, "create table t (id int primary key, a int)")
+	db.must(t, "insert into t select i, i from generate_series(1, 20000) i")
+	db.scans, db.scattered = exec.NewRemoteScans(builtins.Registry(), nil), &scatteredTxn{}
+	s, err := parser.ParseOne("select * from t order by -a limit 3")
+	require.NoError(t, err)
+	ec := db.eval(t.Context())
+	p, err := db.plan(t.Context(), ec, s.AST)
+	require.NoError(t, err)
+	c, failing := db.context(ec), &failingTxn{scatteredTxn: db.scattered}
+	c.Txn = failing
+	sink := &rowsText{cols: p.Result, s: ec.Settings}
+	_, err = exec.Run(t.Context(), p, c, sink)
+	require.NoError(t, err)
+	require.Len(t, sink.rows, 3)
+	require.Equal(t, 1, failing.failures)
 }
