@@ -326,7 +326,7 @@ func (s *Session) execContext(params []types.Datum, mem *exec.Monitor) *exec.Con
 	return &exec.Context{
 		AsOwner: s.asOwner, Restricted: s.limits&restricted != 0, Active: &s.active,
 		Vectors: s.srv.cfg.Schema.Vectors(), Postings: s.srv.postings, Remote: scans, ScanPageBytes: s.vars.ScanPageBytes,
-		Workers: s.vars.ParallelWorkers, ForceParallel: s.vars.ForceParallel,
+		Workers: s.vars.ParallelWorkers, ForceParallel: s.vars.ForceParallel, PushdownFallbacks: &s.srv.metrics.PushdownFallbacks,
 		Txn: s.txn.kv, Eval: s.evalContext(params), Mem: mem,
 		WorkMem: s.vars.WorkMemBytes, Temp: s.temp,
 		Virtual:     &catalog.VirtualEnv{Catalog: s.txn.coll, Host: (*viewHost)(s)},

@@ -21,6 +21,8 @@ type Metrics struct {
 	PlanHits   atomic.Int64 `help:"Statements whose plan was in the cache."`
 	PlanMisses atomic.Int64 `help:"Statements that had to be planned."`
 
+	PushdownFallbacks atomic.Int64 `help:"Scans that have read plain rows because their pushed-down work failed."`
+
 	latencies [len(statementKinds)]histogram.Durations
 	retries   [len(retryReasons)]atomic.Int64
 	errors    sync.Map // sqlstate.Code -> *atomic.Int64

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -78,6 +79,8 @@ type Context struct {
 	Changes *stats.Changes
 	// Remote enables pushdown to the leaseholders. If it is nil, all work is done at the gateway.
 	Remote *RemoteScans
+	// PushdownFallbacks counts the scans that have abandoned pushdown. It may be nil.
+	PushdownFallbacks *atomic.Int64
 	// Vectors has the graphs of vector indexes.
 	Vectors *vectorindex.Store
 	// Postings has the long lists of inverted indexes. It may be nil.

@@ -97,6 +97,9 @@ func (s *scanOp) abandonPushdown(err error) bool {
 	if !evaluating && !decoding {
 		return false
 	}
+	if n := s.r.c.PushdownFallbacks; n != nil {
+		n.Add(1)
+	}
 	s.page.Reset()
 	s.made, s.filters, s.abandoned = [2]bool{true, true}, [2]*pushdown{}, true
 	return true

@@ -3,6 +3,7 @@ package exec_test
 import (
 	"context"
 	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -82,10 +83,11 @@ func TestSortBoundAfterFailedProgram(t *testing.T) {
 	p, err := db.plan(t.Context(), ec, s.AST)
 	require.NoError(t, err)
 	c, failing := db.context(ec), &failingTxn{scatteredTxn: db.scattered}
-	c.Txn = failing
+	c.Txn, c.PushdownFallbacks = failing, new(atomic.Int64)
 	sink := &rowsText{cols: p.Result, s: ec.Settings}
 	_, err = exec.Run(t.Context(), p, c, sink)
 	require.NoError(t, err)
 	require.Len(t, sink.rows, 3)
 	require.Equal(t, 1, failing.failures)
+	require.EqualValues(t, 1, c.PushdownFallbacks.Load())
 }
