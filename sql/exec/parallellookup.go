@@ -33,13 +33,13 @@ type lookupPart struct {
 // partReader reads a part in a job, on any goroutine. It may stop early.
 type partReader func(ctx context.Context, t txn.Reader, p *lookupPart) error
 
-// partsOf returns the number of jobs for the look-ups of ks. It is 1 if ks does not ascend or jobs are not worthwhile.
+// partsOf returns the number of jobs for the look-ups of ks. It is 1 if jobs are not worthwhile.
 func (r *run) partsOf(ks [][]byte) int {
 	n := len(ks) / partKeys
 	if r.c.ForceParallel {
 		n = max(n, min(len(ks), 3))
 	}
-	if n < 2 || !ascends(ks) || !r.mayForkAnywhere() || !r.hasHelp() {
+	if n < 2 || !r.mayForkAnywhere() || !r.hasHelp() {
 		return 1
 	}
 	return n
@@ -60,8 +60,8 @@ func (r *run) startKeysJob(ks [][]byte, work func(ctx context.Context, t txn.Rea
 	return r.startJob(ks[0], keys.PrefixEnd(ks[len(ks)-1]), partBytes, work)
 }
 
-// inParts lets jobs read the parts of ks, and calls take for each part in order. take must read whatever the job has not read. If
-// jobs are not worthwhile, take gets a single part of which nothing has been read.
+// inParts lets jobs read the parts of ks, which must ascend, and calls take for each part in order. take must read whatever the job
+// has not read. If jobs are not worthwhile, take gets a single part of which nothing has been read.
 func (r *run) inParts(ks [][]byte, read partReader, take func(p *lookupPart) error) error {
 	n := r.partsOf(ks)
 	if n < 2 || !r.mayFork(ks[0], keys.PrefixEnd(ks[len(ks)-1])) {
