@@ -204,7 +204,7 @@ func (p *parser) bail(err *sqlstate.Error) { panic(bailout{err}) }
 func (p *parser) scanStatement() int {
 	p.toks = p.toks[:0]
 	p.i = 0
-	p.depth, p.logicals, p.maxParam = 0, 0, 0
+	p.depth, p.logicals, p.maxParam, p.paramPos = 0, 0, 0, 0
 	p.usedCarriers = max(p.usedCarriers, len(p.carriers))
 	p.carriers = p.carriers[:0]
 	p.frag = nil

@@ -322,3 +322,14 @@ func TestConcurrentUse(t *testing.T) {
 	}
 	wg.Wait()
 }
+
+// TestParamsOfEarlierStatement checks that the parser forgets the parameters of a statement.
+func TestParamsOfEarlierStatement(t *testing.T) {
+	statements, err := Parse("SELECT $1; SELECT 1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if st := statements[1]; st.Params != 0 || st.ParamPos != 0 {
+		t.Errorf("the second statement has %d parameters, the first at %d", st.Params, st.ParamPos)
+	}
+}
