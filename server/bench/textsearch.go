@@ -105,7 +105,9 @@ const (
 )
 
 // These words occur in about 12 %, 7 %, 1 % and 0.01 % of the documents.
-var common, frequent, medium, rare = word(12), word(26), word(210), word(17_000)
+var common, frequent, medium, rare = word(12), word(26), word(210), word(rareRank)
+
+const rareRank = 17_000
 
 var columnQueries = []searchQuery{
 	{"rare", fetchMatches, rare},
@@ -184,6 +186,7 @@ func (c *config) searchSuite(prefix string, nodes int, table searchTable, querie
 		add(line{prefix + q.name, elapsed, 1}, func(ctx context.Context, t *turn) error { return t.search(ctx, statement) })
 	}
 	if table == byColumn {
+		add(line{prefix + "rare-words", elapsed, 1}, func(ctx context.Context, t *turn) error { return t.searchRareWords(ctx, table) })
 		add(line{prefix + "mix-updates", throughput, 1}, func(ctx context.Context, t *turn) error { return t.searchMix(ctx, table, rows, mixUpdates) })
 		add(line{prefix + "insert-1", throughput, 1}, func(ctx context.Context, t *turn) error { return t.insertDocuments(ctx, table, rows) })
 	}
@@ -201,6 +204,24 @@ func (t *turn) search(ctx context.Context, statement string) error {
 		return err
 	}
 	return t.measure(ctx, t.lines[0].name, func() (sample, error) { return repeatQuery(ctx, conn, statement, t.config.duration/4) })
+}
+
+// searchRareWords is like search, but chooses a random rare word each time. So the plan is rarely cached, and the rows are not in the
+// processor's caches.
+func (t *turn) searchRareWords(ctx context.Context, table searchTable) error {
+	const words = 6000
+	conn, err := connect(ctx, t.addrs[min(1, len(t.addrs)-1)])
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	random := rand.New(rand.NewPCG(uint64(t.round), 1))
+	return t.measure(ctx, t.lines[0].name, func() (sample, error) {
+		return repeat(t.config.duration/4, func() error {
+			query := "to_tsquery('english', '" + word(rareRank-words/2+random.Uint64N(words)) + "')"
+			return execAll(ctx, conn, table.statement(fetchMatches, query))
+		})
+	})
 }
 
 // A turn of a mix has mixSearches searches, because their costs differ too much for a fixed duration. With updates, mixUpdates rows
