@@ -304,11 +304,7 @@ func (b *binder) limit(q *ast.Select, node Node, keys []SortKey) (Node, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := b.refuseVariables(x, e.Position(), c.name); err != nil {
-			return nil, err
-		}
-		x, _ = expr.Fold(b.pc.Eval, x)
-		return x, nil
+		return x, b.refuseVariables(x, e.Position(), c.name)
 	}
 	var err error
 	if l.Count, err = bind(q.Limit, inLimit); err != nil {

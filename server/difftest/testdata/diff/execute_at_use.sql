@@ -21,6 +21,12 @@ create view literal as select '1'::checked as c;
 select * from literal;
 create view literals as select '{1}'::checked[] as c;
 
+create view limited as select a from t limit loud(1) offset loud(0);
+select pg_get_viewdef('limited'), pg_relation_is_updatable('limited', false);
+select * from limited;
+create function first_row() returns int language sql as 'select a from t limit loud(1)';
+select first_row();
+
 create materialized view filled as select closed(a) from t;
 create materialized view unfilled as select closed(a) from t with no data;
 refresh materialized view unfilled;
