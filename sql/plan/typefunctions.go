@@ -76,7 +76,7 @@ func (b *binder) mayEvaluate(e expr.Expr) (err error) {
 
 // mayUseOperator checks an operator if it is a comparison. o may be nil.
 func (b *binder) mayUseOperator(o *expr.Operator) error {
-	if o == nil || o.UserDefined || o.Compare == expr.CmpNone {
+	if o == nil || o.UserDefined || !isComparison(o.Name) {
 		return nil
 	}
 	return b.mayCompare(o.Name, o.Right)

@@ -2,6 +2,7 @@
 create role extension_privileges;
 create extension hstore;
 create extension ltree;
+create extension cube;
 create table t (id int primary key, h hstore, c ltree, tags text[]);
 insert into t values (1, 'a=>1', 'x', '{a,1}');
 create view equal as select c = 'x' as same from t;
@@ -14,7 +15,7 @@ set role extension_privileges;
 prepare earlier as select id from t where c = 'x';
 execute earlier;
 reset role;
-revoke execute on function ltree_eq, ltree_ne, hstore_to_json, hstore(text[]) from public;
+revoke execute on function ltree_eq, ltree_ne, cube_eq, cube_lt, hstore_to_json, hstore(text[]) from public;
 select id from t where c = 'x';
 
 set role extension_privileges;
@@ -38,6 +39,12 @@ select same(c::text, 'b') from t;
 select c::not_x from t;
 insert into checked values ('a');
 update t set id = 2 where c = 'a';
+select id from t limit ('a'::ltree = 'a')::int;
+select cube(id) = '1' from t;
+select cube(id) < '1' from t;
+select cube(id) > '1' from t;
+select cube(id) in ('1', '2') from t;
+select cube(id) is distinct from '1' from t;
 
 -- Sorts and indexes do not call the functions.
 select c from t order by c;
