@@ -31,7 +31,7 @@ type Notes struct {
 	casts map[expr.Expr]*ast.Cast
 	// merged has the join columns of each NATURAL JOIN.
 	merged map[*ast.Join][]ast.Name
-	// meanings has the call that row.f stands for, and the field or cast that f(x) stands for.
+	// meanings has the call that (x).f stands for, and the field or cast that f(x) stands for.
 	meanings map[ast.Expr]ast.Expr
 	// fields has the type of the parameter whose fields a star stands for.
 	fields map[*ast.Star]*types.T

@@ -18,7 +18,7 @@ func Resolve(pc *Context, tree ast.Node) error {
 	if err := writeCasts(r.Notes, tree); err != nil {
 		return err
 	}
-	ast.ReplaceExprs(tree, r.meaning)
+	ast.ReplaceExprs(tree, r.replaceByMeaning)
 	ast.EachNode(tree, r.expandShorthands)
 	ast.EachNode(tree, r.identify)
 	ast.EachNode(tree, r.listColumns)
@@ -44,7 +44,16 @@ func (r resolver) nameOutput(node any) {
 	}
 }
 
-// meaning replaces (x).f by f(x) if f is a function, f(row) by row.f if f is a field, and f(x) by a cast if f is an extension's type.
+// replaceByMeaning returns the meaning of e, which inherits the bound form of e. Later steps need it to expand (e).*.
+func (r resolver) replaceByMeaning(e ast.Expr) ast.Expr {
+	meant := r.meaning(e)
+	if x := r.Exprs[e]; x != nil {
+		r.Exprs[meant] = x
+	}
+	return meant
+}
+
+// meaning returns f(x) for (x).f if f is a function, row.f for f(row) if f is a field, and a cast for f(x) if f is an extension's type.
 func (r resolver) meaning(e ast.Expr) ast.Expr {
 	switch meant := r.meanings[e].(type) {
 	case *ast.FuncCall:

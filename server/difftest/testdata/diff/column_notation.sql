@@ -35,3 +35,12 @@ set search_path = pg_catalog;
 select * from public.notated order by twice;
 reset search_path;
 drop function twice;
+
+-- A stored star stands for the fields that the result of the call has at that time.
+create type pair as (x int, y int);
+create function paired(int) returns pair immutable language sql as 'select $1, $1';
+create view pairs as select (id).paired.* from items;
+select pg_get_viewdef('pairs');
+alter type pair rename attribute x to first;
+select * from pairs order by x;
+select pg_get_viewdef('pairs');
