@@ -247,6 +247,20 @@ func columnsOf(t *catalog.Table, e expr.Expr) []catalog.AttNum {
 	return out
 }
 
+// rowExpr returns the descriptor of an expression over a row of t. stored and uses are the results of analyze. The columns also come
+// from the stored tree, because bound lacks the arguments that the body of an inlined function ignores.
+func (x *statement) rowExpr(t *catalog.Table, bound expr.Expr, stored string, uses []catalog.ID) *catalog.Expr {
+	columns := columnsOf(t, bound)
+	tree, _ := ast.Decode(stored)
+	ast.EachNode(tree, func(n any) {
+		if c, ok := n.(*ast.RowColumn); ok && c.Num > 0 {
+			columns = append(columns, catalog.AttNum(c.Num))
+		}
+	})
+	slices.Sort(columns)
+	return &catalog.Expr{SQL: stored, Columns: slices.Compact(columns), DependsOn: dependOnAll(x.namedIn(nil, stored), uses)}
+}
+
 // bindDefault binds the DEFAULT of a column and converts it to the column's type.
 func (x *statement) bindDefault(c *catalog.Column, sql string) (expr.Expr, error) {
 	col := *c

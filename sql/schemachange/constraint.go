@@ -138,21 +138,21 @@ func (x *statement) addCheck(t *catalog.Table, name string, e ast.Expr, noInheri
 	if err != nil {
 		return nil, err
 	}
-	nums := columnsOf(t, cond)
+	stored, uses, err := x.analyze(t, e, types.Bool)
+	if err != nil {
+		return nil, err
+	}
+	kept := x.rowExpr(t, cond, stored, uses)
 	if name == "" {
 		col := ""
-		if len(nums) == 1 {
-			col = t.Column(nums[0]).Name
+		if len(kept.Columns) == 1 {
+			col = t.Column(kept.Columns[0]).Name
 		}
 		name = x.chooseConstraintName(t, col, "check")
 	}
 	have := slices.IndexFunc(t.Checks, func(k catalog.Check) bool { return k.Name == name })
 	if have < 0 && constraintNamed(t, name) {
 		return nil, duplicateConstraint(t, name)
-	}
-	stored, uses, err := x.analyze(t, e, types.Bool)
-	if err != nil {
-		return nil, err
 	}
 	if have >= 0 {
 		return cond, x.mergeCheck(t, &t.Checks[have], &catalog.Check{Name: name, NoInherit: noInherit, NotValid: notValid, Expr: catalog.Expr{SQL: stored}}, true)
@@ -161,8 +161,7 @@ func (x *statement) addCheck(t *catalog.Table, name string, e ast.Expr, noInheri
 	if err != nil {
 		return nil, err
 	}
-	t.Checks = append(t.Checks, catalog.Check{Name: name, OID: oid, NoInherit: noInherit, NotValid: notValid,
-		Expr: catalog.Expr{SQL: stored, Columns: nums, DependsOn: dependOnAll(x.namedIn(nil, stored), uses)}})
+	t.Checks = append(t.Checks, catalog.Check{Name: name, OID: oid, NoInherit: noInherit, NotValid: notValid, Expr: *kept})
 	return cond, nil
 }
 

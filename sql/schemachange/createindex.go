@@ -260,7 +260,7 @@ func (x *statement) newIndex(t *catalog.Table, stmt *ast.CreateIndex) (*catalog.
 		if err != nil {
 			return nil, err
 		}
-		ix.Predicate = &catalog.Expr{SQL: stored, Columns: columnsOf(t, p), DependsOn: dependOnAll(x.namedIn(nil, stored), uses)}
+		ix.Predicate = x.rowExpr(t, p, stored, uses)
 	}
 	if err := coversPartitionKey(t, ix); err != nil {
 		return nil, err
@@ -279,6 +279,15 @@ func (x *statement) newIndex(t *catalog.Table, stmt *ast.CreateIndex) (*catalog.
 	return ix, nil
 }
 
+// isCallable reports whether an ID belongs to a user-defined function or operator. The binder may inline their calls.
+func (x *statement) isCallable(id catalog.ID) bool {
+	switch x.coll.ByID(id).(type) {
+	case *catalog.Function, *catalog.Operator:
+		return true
+	}
+	return false
+}
+
 // indexExpression makes c a column of an index over an expression.
 func (x *statement) indexExpression(t *catalog.Table, c *catalog.IndexColumn, e ast.Expr) error {
 	bound, err := x.bindOver(t, "index expressions", e)
@@ -294,14 +303,10 @@ func (x *statement) indexExpression(t *catalog.Table, c *catalog.IndexColumn, e 
 	if err != nil {
 		return err
 	}
-	calls := slices.ContainsFunc(uses, func(id catalog.ID) bool {
-		_, is := x.coll.ByID(id).(*catalog.Function)
-		return is
-	})
-	if ref, ok := known.(*expr.ColumnRef); ok && !calls { // such as date(d), if d is a date
+	if ref, ok := known.(*expr.ColumnRef); ok && !slices.ContainsFunc(uses, x.isCallable) { // such as date(d), if d is a date
 		c.Num = t.Columns[ref.Ordinal].Num
 		return nil
 	}
-	c.Expr = &catalog.Expr{SQL: stored, Columns: columnsOf(t, known), DependsOn: dependOnAll(x.namedIn(nil, stored), uses)}
+	c.Expr = x.rowExpr(t, known, stored, uses)
 	return nil
 }

@@ -461,17 +461,18 @@ func (x *statement) setGenerated(t *catalog.Table, col *catalog.Column, e ast.Ex
 	if err != nil {
 		return err
 	}
-	for _, n := range columnsOf(t, conv) {
+	stored, uses, err := x.analyze(t, e, col.Type)
+	if err != nil {
+		return err
+	}
+	generated := x.rowExpr(t, conv, stored, uses)
+	for _, n := range generated.Columns {
 		if n == col.Num || t.Column(n).Generated != nil {
 			return sqlstate.New(sqlstate.InvalidObjectDefinition, "cannot use generated column %q in column generation expression", t.Column(n).Name).
 				At(int(e.Position())).WithDetail("A generated column cannot reference another generated column.")
 		}
 	}
-	stored, uses, err := x.analyze(t, e, col.Type)
-	if err != nil {
-		return err
-	}
-	col.Generated = &catalog.Expr{SQL: stored, Columns: columnsOf(t, conv), DependsOn: dependOnAll(x.namedIn(nil, stored), uses)}
+	col.Generated = generated
 	col.DefaultOID, err = x.newID()
 	return err
 }

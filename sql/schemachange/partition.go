@@ -69,9 +69,9 @@ func (x *statement) partitionBy(t *catalog.Table, spec *ast.PartitionSpec, gener
 			if err != nil {
 				return err
 			}
-			k.Expr = &catalog.Expr{SQL: stored, Columns: columnsOf(t, e), DependsOn: dependOnAll(x.namedIn(nil, stored), uses)}
+			k.Expr = x.rowExpr(t, e, stored, uses)
 			switch {
-			case len(k.Expr.Columns) == 0:
+			case len(columnsOf(t, e)) == 0:
 				return sqlstate.New(sqlstate.InvalidObjectDefinition, "cannot use constant expression as partition key")
 			case expr.VolatilityOf(e) != expr.Immutable:
 				return sqlstate.New(sqlstate.InvalidObjectDefinition, "functions in partition key expression must be marked IMMUTABLE")

@@ -122,7 +122,7 @@ func (x *statement) addStatisticsExpr(t *catalog.Table, s *catalog.Statistics, e
 	if slices.ContainsFunc(s.Exprs, func(other catalog.Expr) bool { return other.SQL == stored }) {
 		return sqlstate.New(sqlstate.DuplicateColumn, "duplicate expression in statistics definition")
 	}
-	s.Exprs = append(s.Exprs, catalog.Expr{SQL: stored, Columns: columnsOf(t, known), DependsOn: dependOnAll(x.namedIn(nil, stored), uses)})
+	s.Exprs = append(s.Exprs, *x.rowExpr(t, known, stored, uses))
 	return nil
 }
 

@@ -147,3 +147,21 @@ set enable_seqscan = off;
 select * from passed where unchanged(a) in (1, 2, 5) order by unchanged(a);
 select a from passed where a = 5;
 reset enable_seqscan;
+create operator ### (rightarg = int, function = unchanged);
+create index passed_operator on passed ((### a));
+select pg_get_indexdef('passed_operator'::regclass);
+drop operator ### (none, int);
+
+-- An expression depends on the arguments that the body of a function ignores.
+create function former(int, int) returns int immutable language sql as 'select $1';
+create table ignored (a int, b int, c int, d int, check (former(a, b) > 0), g int generated always as (former(a, c)) stored);
+create index ignored_key on ignored (former(a, b));
+create index ignored_predicate on ignored (a) where former(a, b) > 0;
+create statistics ignored_statistics on (former(a, b)) from ignored;
+select conname, conkey from pg_constraint where conrelid = 'ignored'::regclass;
+alter table ignored drop b;
+select indexname from pg_indexes where tablename = 'ignored';
+select stxname from pg_statistic_ext where stxrelid = 'ignored'::regclass;
+insert into ignored values (1, 2, 3);
+alter table ignored drop c;
+alter table ignored add h int generated always as (former(a, g)) stored;
