@@ -63,3 +63,29 @@ func TestWideRowsByKey(t *testing.T) {
 		}
 	})
 }
+
+// TestSkipLockedAfterSnapshotMoves takes jobs from a queue at SERIALIZABLE. The lock on the first job moves the snapshot, after the
+// scan has read later jobs or their index entries. Another transaction has finished one of these jobs, so it must not be returned.
+func TestSkipLockedAfterSnapshotMoves(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		worker, other := connect(t, c, 1), connect(t, c, 1)
+		exec(t, worker, "SET enable_seqscan = off")
+		for _, q := range []struct {
+			name           string
+			rows, rowBytes int
+		}{
+			{"second page of rows", 20, 300 << 10},
+			{"second batch of entries", 1500, 1},
+		} {
+			exec(t, other, "CREATE TABLE job (id int PRIMARY KEY, state text, n int, body text); CREATE INDEX ON job (state)")
+			exec(t, other, fmt.Sprintf("INSERT INTO job SELECT g, 'new', 0, repeat('x', %d) FROM generate_series(1, %d) g", q.rowBytes, q.rows))
+			exec(t, worker, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM job WHERE id = 0")
+			exec(t, other, fmt.Sprintf("UPDATE job SET n = 1 WHERE id = 1; UPDATE job SET state = 'done' WHERE id = %d", q.rows))
+			got := exec(t, worker, "SELECT count(*), sum(n) FROM (SELECT n FROM job WHERE state = 'new' FOR UPDATE SKIP LOCKED) s")
+			assert.Equal(t, [][]string{{fmt.Sprint(q.rows - 1), "1"}}, got, q.name)
+			exec(t, worker, "COMMIT")
+			exec(t, other, "DROP TABLE job")
+		}
+	})
+}

@@ -33,8 +33,8 @@ type lockRowsOp struct {
 	rows  []uint16     // rows of b that are not locked yet
 	held  []heldRow    // rows of b that are locked and not returned yet
 	out   types.Batch
-	// snapshot is the timestamp at which b was read. lastWrite is the sequence number of the transaction's last write at that
-	// time.
+	// snapshot is a timestamp at which b is valid. lastWrite is the sequence number of the transaction's last write when the input
+	// was opened.
 	snapshot  hlc.Timestamp
 	lastWrite uint32
 	stored    *rowStore // the remaining input, if hold has read it
@@ -129,7 +129,7 @@ func (l *lockRowsOp) Open() error {
 		l.in, l.locks = in, true
 	}
 	if t, ok := l.r.c.Txn.(lockingTxn); ok {
-		l.lastWrite = t.Meta().Seq
+		l.snapshot, l.lastWrite = t.ReadTimestamp(), t.Meta().Seq
 	}
 	return l.in.Open()
 }
@@ -190,7 +190,8 @@ func (l *lockRowsOp) Next() (*types.Batch, error) {
 			for k, n := 0, b.Len(); k < n; k++ {
 				l.rows = append(l.rows, uint16(b.RowAt(k)))
 			}
-			if t, ok := l.r.c.Txn.(lockingTxn); ok {
+			// Reads aside are not verified when the snapshot moves. The scan may have read these rows or their index entries before.
+			if t, ok := l.r.c.Txn.(lockingTxn); ok && !l.r.readsAside() {
 				l.snapshot = t.ReadTimestamp()
 			}
 		}
