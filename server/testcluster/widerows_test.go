@@ -3,6 +3,7 @@ package testcluster
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -87,5 +88,43 @@ func TestSkipLockedAfterSnapshotMoves(t *testing.T) {
 			exec(t, worker, "COMMIT")
 			exec(t, other, "DROP TABLE job")
 		}
+	})
+}
+
+// TestMergeOfWideRowsThatAFunctionChanges lets the action for the first row change the last one, which is beyond the first page. As in
+// PostgreSQL, MERGE must fail when it reaches that row.
+func TestMergeOfWideRowsThatAFunctionChanges(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		s := connect(t, Start(t, Options{}), 1)
+		exec(t, s, `CREATE TABLE wide (id int PRIMARY KEY, n int, body text);
+			INSERT INTO wide SELECT g, 0, repeat('x', 300000) FROM generate_series(1, 20) g`)
+		for _, change := range []string{"DELETE FROM wide", "UPDATE wide SET n = 100"} {
+			exec(t, s, "CREATE OR REPLACE FUNCTION f(i int) RETURNS int LANGUAGE sql AS '"+change+" WHERE id = 20 AND i = 1; SELECT 1'")
+			_, err := s.Tag(t.Context(), `MERGE INTO wide USING generate_series(1, 20) g ON id = g
+				WHEN MATCHED THEN UPDATE SET n = n + f(g) WHEN NOT MATCHED THEN INSERT VALUES (g, 0, '')`)
+			assert.ErrorContains(t, err, "already modified by an operation triggered by the current command", change)
+		}
+	})
+}
+
+// TestMergeOfWideRowsAfterWaiting lets MERGE wait for a transaction that changes more than a page of its rows. It must choose the
+// actions again for all of them.
+func TestMergeOfWideRowsAfterWaiting(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		s, other := connect(t, c, 1), connect(t, c, 2)
+		exec(t, s, `CREATE TABLE wide (id int PRIMARY KEY, n int, body text);
+			INSERT INTO wide SELECT g, 0, repeat('x', 300000) FROM generate_series(1, 20) g`)
+		exec(t, other, "BEGIN; UPDATE wide SET n = 10 WHERE id < 19; DELETE FROM wide WHERE id = 19")
+		merged := make(chan error)
+		go func() {
+			_, err := s.Tag(t.Context(), `MERGE INTO wide USING generate_series(1, 20) g ON id = g
+				WHEN MATCHED THEN UPDATE SET n = n + 1 WHEN NOT MATCHED THEN INSERT VALUES (g, -1, '')`)
+			merged <- err
+		}()
+		time.Sleep(time.Second) // virtual time: MERGE now waits for a lock
+		exec(t, other, "COMMIT")
+		assert.NoError(t, <-merged)
+		assert.Equal(t, [][]string{{"-1", "1"}, {"1", "1"}, {"11", "18"}}, exec(t, s, "SELECT n, count(*) FROM wide GROUP BY n ORDER BY n"))
 	})
 }

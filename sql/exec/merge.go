@@ -2,7 +2,6 @@ package exec
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -91,11 +90,13 @@ func (o *mergeOp) execute() error {
 // mergeRow is an input row with the action to apply.
 type mergeRow struct {
 	action *plan.PMergeAction
+	at     int // number of the row in the input
 	// key is the key of the locked target row. value is its content at the time of the lock, or nil if the row has been deleted.
 	key, value []byte
 	version    hlc.Timestamp
-	// unread is set if the row is locked, but there was no room for its value.
-	unread bool
+	// same means that the row has not changed since it was read, and unread that there was no room for its value. In both cases, the
+	// row exists although value is nil.
+	same, unread bool
 }
 
 // chunk locks the target rows of the input rows from..to-1 and applies the actions.
@@ -108,7 +109,7 @@ func (o *mergeOp) chunk(t *targetRows, from, to int) error {
 		if err != nil {
 			return err
 		}
-		rows[i].action = a
+		rows[i].action, rows[i].at = a, from+i
 		if !matched || a == nil || a.Event == 0 {
 			continue
 		}
@@ -123,7 +124,7 @@ func (o *mergeOp) chunk(t *targetRows, from, to int) error {
 		locked[strong] = append(locked[strong], &rows[i])
 	}
 	for strong, list := range locked {
-		if err := o.lock(list, lockFor(strong == 1)); err != nil {
+		if err := o.lock(t, list, lockFor(strong == 1)); err != nil {
 			return err
 		}
 	}
@@ -147,30 +148,36 @@ func (o *mergeOp) chunk(t *targetRows, from, to int) error {
 	return o.flush()
 }
 
-// lock locks the target rows, and sets their values until they fill a page. It marks the others as unread.
-func (o *mergeOp) lock(rows []*mergeRow, lock txn.Locking) error {
+// lock locks the target rows, and compares them with the versions that were read. It keeps the values of those that differ, as long as
+// they fit into a page. The comparison must precede all actions, because a function in an action may change a later row.
+func (o *mergeOp) lock(t *targetRows, rows []*mergeRow, lock txn.Locking) error {
 	if len(rows) == 0 {
 		return nil
 	}
 	ks := make([][]byte, len(rows))
 	for i, m := range rows {
-		ks[i], m.unread = m.key, true
+		ks[i] = m.key
 	}
+	var fresh types.Row
 	room := o.r.keyPageBytes()
-	err := o.r.getEach(ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+	return o.r.getEach(ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
 		m := rows[i]
-		if m.version, m.unread = ts, false; value != nil {
-			m.value = longbytes.Append([]byte{}, value)
+		if value == nil {
+			return nil
 		}
-		if room -= len(value); room <= 0 {
-			return errPageFull
+		if t.xmin < 0 || ts != 0 { // otherwise refresh may write, which is not possible during a read
+			t.row(m.at)
+			fresh = sizedRow(fresh, len(t.old))
+			newer, err := t.refresh(m.key, value, ts, fresh)
+			if m.same = !newer; m.same || err != nil {
+				return err
+			}
+		}
+		if m.unread = room <= 0; !m.unread {
+			m.value, m.version, room = longbytes.Append([]byte{}, value), ts, room-len(value)
 		}
 		return nil
 	})
-	if errors.Is(err, errPageFull) {
-		return nil
-	}
-	return err
 }
 
 func errMergedTwice() error {
@@ -205,9 +212,13 @@ func (o *mergeOp) choose(matched bool, in types.Row) (*plan.PMergeAction, error)
 // lookAgain chooses the action again if the row changed between the read and the lock.
 func (o *mergeOp) lookAgain(t *targetRows, m *mergeRow, fresh types.Row) error {
 	if m.unread {
-		if err := o.lock([]*mergeRow{m}, lockFor(changesKey(m.action))); err != nil {
+		if err := o.lock(t, []*mergeRow{m}, lockFor(changesKey(m.action))); err != nil {
 			return err
 		}
+		t.row(m.at) // lock has replaced the version that was read
+	}
+	if m.same {
+		return nil
 	}
 	value := m.value
 	m.value = nil // free the memory
