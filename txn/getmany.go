@@ -97,13 +97,37 @@ func (t *Txn) sendGets(ctx context.Context, b *kv.Batch, lock Locking) error {
 			}
 		}
 	}
+	snapshot := t.meta.ReadTS
 	if err := t.catchUp(ctx, newest, newestKey); err != nil {
 		return err
+	}
+	if lock.Strength == kv.LockKeyShare && t.meta.ReadTS != snapshot && len(b.Ops) > 1 {
+		return t.readAgain(ctx, b.Ops, lock)
 	}
 	for i := range b.Ops {
 		if op := &b.Ops[i]; !skipped(op, lock) {
 			t.notePoint(op.Key, lock.Strength)
 		}
+	}
+	return nil
+}
+
+// readAgain replaces the results of locking reads by the versions in the present snapshot, and notes the reads. LockKeyShare permits
+// changes, and the ranges have answered at different times. So the results may have only a part of another transaction's writes.
+func (t *Txn) readAgain(ctx context.Context, ops []kv.Op, lock Locking) error {
+	b := t.extraBatch(0)
+	var locked []*kv.Op
+	for i := range ops {
+		if op := &ops[i]; !skipped(op, lock) {
+			op.Value = nil // free the memory
+			locked, b.Ops = append(locked, op), append(b.Ops, kv.Op{Key: op.Key, MaxBytes: op.MaxBytes})
+		}
+	}
+	if err := t.sendGets(ctx, b, Locking{}); err != nil {
+		return err
+	}
+	for i, op := range locked {
+		*op = b.Ops[i]
 	}
 	return nil
 }

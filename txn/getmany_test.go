@@ -168,3 +168,56 @@ func TestGetManyWithChangeBetweenRounds(t *testing.T) {
 		}
 	}
 }
+
+// slowRange is a kv.Sender that calls between after the first operation of its first batch, as if the others were for a slower range.
+type slowRange struct {
+	kv.Sender
+	between func()
+}
+
+func (s *slowRange) Send(ctx context.Context, b *kv.Batch) error {
+	between := s.between
+	if s.between = nil; between == nil {
+		return s.Sender.Send(ctx, b)
+	}
+	if err := s.Sender.Send(ctx, &kv.Batch{Header: b.Header, Ops: b.Ops[:1]}); err != nil {
+		return err
+	}
+	between()
+	return s.Sender.Send(ctx, &kv.Batch{Header: b.Header, Ops: b.Ops[1:]})
+}
+
+// TestGetManyForKeyShareIsAtomic lets a transaction change two rows after GetMany has read the first. LockKeyShare permits this. The
+// second row moves the snapshot, so the result must have both changes.
+func TestGetManyForKeyShareIsAtomic(t *testing.T) {
+	ctx := t.Context()
+	c := newCluster(t, txn.Config{}, "b")
+	c.put("a", "old")
+	c.put("b", "old")
+	ks := [][]byte{key("a"), key("b")}
+	sender := &slowRange{Sender: c.dist}
+	db := txn.NewDB(txn.Config{Sender: sender, Clock: c.clock, Node: 1, Version: clusterversion.NewGate(clusterversion.Latest)})
+	defer db.Close()
+	for _, level := range []kv.Isolation{kv.Serializable, kv.RepeatableRead} {
+		want := fmt.Sprint("new at ", level)
+		sender.between = func() {
+			w := c.db.Begin(committed)
+			defer w.Close()
+			for _, k := range ks {
+				_, _, err := w.Get(ctx, k, txn.Locking{Strength: kv.LockNoKeyUpdate})
+				require.NoError(t, err)
+				require.NoError(t, w.Put(ctx, k, []byte(want)))
+			}
+			require.NoError(t, w.Commit(ctx))
+		}
+		x := db.Begin(txn.Options{Isolation: level})
+		var got []string
+		require.NoError(t, x.GetMany(ctx, ks, txn.Locking{Strength: kv.LockKeyShare}, func(_ int, value []byte, _ hlc.Timestamp) error {
+			got = append(got, string(value))
+			return nil
+		}))
+		require.Equal(t, []string{want, want}, got)
+		require.NoError(t, x.Commit(ctx))
+		x.Close()
+	}
+}
