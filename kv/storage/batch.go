@@ -204,7 +204,6 @@ func (b *Batch) Commit() error {
 		return fmt.Errorf("storage: commit: %w", err)
 	}
 	b.e.dead.cut(repr)
-	b.e.flushSmallMemTables(len(repr))
 	return nil
 }
 

@@ -43,7 +43,6 @@ type Engine struct {
 
 	dead   deadSpans
 	stalls stalls
-	ramp   rampUp
 
 	// format and clusterVersion are copies of the records in format.go.
 	format, clusterVersion *clusterversion.Gate

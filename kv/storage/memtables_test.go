@@ -10,19 +10,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func randomKey(random *rand.Rand) []byte { return binary.BigEndian.AppendUint64(nil, random.Uint64()) }
-
 // putRandom commits 100 random keys, which take about 16 kB in a memtable.
 func putRandom(t testing.TB, e *Engine, random *rand.Rand) {
 	commit(t, e, func(b *Batch) {
 		for range 100 {
-			b.Put(randomKey(random), make([]byte, 100))
+			b.Put(binary.BigEndian.AppendUint64(nil, random.Uint64()), make([]byte, 100))
 		}
 	})
 }
 
-// TestRampUp checks that full memtables do not pile up after a start, and that the memtable still reaches its size.
-func TestRampUp(t *testing.T) {
+// TestFlushSmallMemTables checks that full memtables do not pile up after a start, and that the memtable still reaches its size.
+func TestFlushSmallMemTables(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const memTableBytes = 16 << 20
 		e, err := Open(Options{FS: vfs.NewMem(), Dir: "state", MemTableBytes: memTableBytes})
@@ -31,27 +29,12 @@ func TestRampUp(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, 1))
 		for range 1500 {
 			putRandom(t, e, random)
+			e.FlushSmallMemTables()
 			synctest.Wait()
-			require.LessOrEqual(t, e.Metrics().MemTables, int64(2))
+			require.EqualValues(t, 1, e.Metrics().MemTables)
 		}
 		m := e.Metrics()
 		require.EqualValues(t, memTableBytes, m.MemTableBytes)
 		require.LessOrEqual(t, m.Flushes, int64(8))
 	})
-}
-
-// BenchmarkGetDuringRampUp looks up absent keys after 24 MB of writes.
-func BenchmarkGetDuringRampUp(b *testing.B) {
-	e, err := Open(Options{FS: vfs.NewMem(), Dir: "state"})
-	require.NoError(b, err)
-	defer func() { require.NoError(b, e.Close()) }()
-	random := rand.New(rand.NewPCG(1, 1))
-	for range 1500 {
-		putRandom(b, e, random)
-	}
-	for b.Loop() {
-		if _, _, err := e.Get(nil, randomKey(random)); err != nil {
-			b.Fatal(err)
-		}
-	}
 }

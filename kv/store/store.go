@@ -478,6 +478,7 @@ func (s *Store) pulse(ctx context.Context) {
 		}
 		s.reviewLoad()
 		s.gossip.refresh(s)
+		s.cfg.Engine.FlushSmallMemTables()
 		s.followPolicies()
 		now := placement.StoresOf(s.cfg.Registry.Snapshot(), s.cfg.Placement)
 		switch {
