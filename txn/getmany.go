@@ -98,10 +98,10 @@ func (t *Txn) sendGets(ctx context.Context, b *kv.Batch, lock Locking) error {
 		}
 	}
 	snapshot := t.meta.ReadTS
-	if err := t.catchUp(ctx, newest, newestKey); err != nil {
+	if err := t.catchUp(ctx, newest, newestKey, preventsWrites(lock.Strength)); err != nil {
 		return err
 	}
-	if lock.Strength == kv.LockKeyShare && t.meta.ReadTS != snapshot && len(b.Ops) > 1 {
+	if !preventsWrites(lock.Strength) && t.meta.ReadTS != snapshot && len(b.Ops) > 1 {
 		return t.readAgain(ctx, b.Ops, lock)
 	}
 	for i := range b.Ops {

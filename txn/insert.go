@@ -85,7 +85,7 @@ func (t *Txn) checkInserted(ctx context.Context, ops []kv.Op) error {
 		return nil
 	}
 	// The error reveals the row, so the isolation level decides as for a locking read.
-	if err := t.catchUp(ctx, first.TS, first.Key); err != nil {
+	if err := t.catchUp(ctx, first.TS, first.Key, false); err != nil {
 		return err
 	}
 	return &ExistsError{bytes.Clone(first.Key), bytes.Clone(first.Value)}

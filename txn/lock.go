@@ -74,7 +74,7 @@ const lockSearchMax = 16
 // scanLocked remembers the locks that a locking scan has taken on the rows from the given offset on. It also moves the snapshot
 // to the newest version that the scan has read in the span. That version may belong to a deleted row, or to one that the filter
 // has removed.
-func (t *Txn) scanLocked(ctx context.Context, op *kv.Op, offset int) error {
+func (t *Txn) scanLocked(ctx context.Context, op *kv.Op, wait kv.WaitPolicy, offset int) error {
 	newest, key := op.TS, op.Key
 	if op.Filter == nil {
 		for {
@@ -90,14 +90,22 @@ func (t *Txn) scanLocked(ctx context.Context, op *kv.Op, offset int) error {
 		// The filter may have removed or changed locked rows, so remember the whole span. Its locks are released together.
 		t.lockedSpans = append(t.lockedSpans, lockedSpan{t.span(op.Key, op.EndKey), op.Lock, op.Seq})
 	}
-	return t.catchUp(ctx, newest, key)
+	// No lock protects the gaps between the rows. They count as read, unless the scan skips locked rows.
+	onlyRows := wait == kv.WaitSkipLocked && op.Filter == nil
+	return t.catchUp(ctx, newest, key, onlyRows && preventsWrites(op.Lock))
 }
+
+// preventsWrites reports whether a lock keeps other transactions from all changes of its key.
+func preventsWrites(s kv.LockStrength) bool { return s > kv.LockKeyShare }
 
 // catchUp is called when a locked key has a version at ts. If ts is above the snapshot, the isolation level decides. SERIALIZABLE
 // moves to a later snapshot if all earlier reads are still valid there. REPEATABLE READ fails if the transaction has read
 // anything before. READ COMMITTED continues, because it always uses the newest versions of locked rows. Call catchUp before the
 // current read is added to the transaction's reads.
-func (t *Txn) catchUp(ctx context.Context, ts hlc.Timestamp, key []byte) error {
+//
+// protected means that locks keep the result of the current read from changing, so it is valid at any later snapshot. Otherwise the
+// leaseholder guarantees it only up to ts, and the snapshot moves no further.
+func (t *Txn) catchUp(ctx context.Context, ts hlc.Timestamp, key []byte, protected bool) error {
 	if ts <= t.meta.ReadTS {
 		return nil
 	}
@@ -106,7 +114,11 @@ func (t *Txn) catchUp(ctx context.Context, ts hlc.Timestamp, key []byte) error {
 		t.meta.WriteTS = max(t.meta.WriteTS, ts)
 		return nil
 	}
-	return t.moveUp(ctx, ts, kv.RetryWriteTooOld, kv.Conflict{Key: keys.Clone(key), Since: ts})
+	conflict := kv.Conflict{Key: keys.Clone(key), Since: ts}
+	if protected {
+		return t.moveUp(ctx, ts, kv.RetryWriteTooOld, conflict)
+	}
+	return t.moveTo(ctx, ts, kv.RetryWriteTooOld, conflict)
 }
 
 // Unlock releases locks before the end of the transaction, which must not have written the keys. If a leaseholder does not

@@ -60,7 +60,7 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 			return nil, false, nil
 		}
 		t.noteLock(key, op.TS, op)
-		if err := t.catchUp(ctx, op.TS, key); err != nil {
+		if err := t.catchUp(ctx, op.TS, key, preventsWrites(lock.Strength)); err != nil {
 			return nil, false, err
 		}
 	}
@@ -75,7 +75,7 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 type ScanOptions struct {
 	Reverse bool
 	// MaxRows and MaxBytes limit how much a page reads. If both are 0, DefaultPageBytes applies. If the transaction has written
-	// keys in the span, a page can have more or fewer rows, or none, and still have a resume key.
+	// keys in the span, or if the scan locks, a page can have more or fewer rows, or none, and still have a resume key.
 	MaxRows  int64
 	MaxBytes int64
 	Lock     Locking
@@ -133,7 +133,7 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 	}
 	resume = op.Resume
 	if opt.Lock.Strength != kv.LockNone {
-		if err := t.scanLocked(ctx, op, at); err != nil {
+		if err := t.scanLocked(ctx, op, opt.Lock.Wait, at); err != nil {
 			return nil, err
 		}
 	}

@@ -9,18 +9,21 @@ import (
 	"github.com/spanlite/spanlite/kv/invariant"
 )
 
-// moveUp moves the snapshot to ts or later. If the transaction has read nothing, this is always possible. Otherwise, no span that
+// moveUp is like moveTo, but moves to the present time if that is later. This may make the next move unnecessary.
+func (t *Txn) moveUp(ctx context.Context, ts hlc.Timestamp, reason kv.RetryReason, conflict kv.Conflict) error {
+	clock := t.db.cfg.Clock
+	clock.Update(ts)
+	return t.moveTo(ctx, max(ts, clock.Now()), reason, conflict)
+}
+
+// moveTo moves the snapshot to ts. If the transaction has read nothing, this is always possible. Otherwise, no span that
 // it has read may have a version between the old and the new timestamp. The ranges verify this, and ensure that no such version
-// is written later. If there is such a version, moveUp returns a *kv.RetryError, and the transaction must restart. At READ
+// is written later. If there is such a version, moveTo returns a *kv.RetryError, and the transaction must restart. At READ
 // COMMITTED, only the statement must restart.
 //
 // After its first read, a REPEATABLE READ transaction moves only because of an uncertain read. If it would overwrite a version
 // that its snapshot does not see, it must fail.
-func (t *Txn) moveUp(ctx context.Context, ts hlc.Timestamp, reason kv.RetryReason, conflict kv.Conflict) error {
-	clock := t.db.cfg.Clock
-	clock.Update(ts)
-	// Move to the present time, which may make the next move unnecessary.
-	ts = max(ts, clock.Now())
+func (t *Txn) moveTo(ctx context.Context, ts hlc.Timestamp, reason kv.RetryReason, conflict kv.Conflict) error {
 	if !t.opts.AsOf.IsZero() {
 		return &kv.RetryError{Reason: reason, RetryTS: ts, Conflict: conflict}
 	}

@@ -514,7 +514,7 @@ func (s *Sender) spanInOrder(ctx context.Context, b *kv.Batch, o *kv.Op, rows, s
 		} else {
 			start = piece.EndKey
 		}
-		if spent || opRows.spent() || opSize.spent() {
+		if spent || opRows.spent() || opSize.spent() || mayMoveSnapshot(b, o) {
 			if o.Kind == kv.OpScan {
 				o.Resume = start
 				if o.Reverse {
@@ -524,6 +524,12 @@ func (s *Sender) spanInOrder(ctx context.Context, b *kv.Batch, o *kv.Op, rows, s
 			return spent, nil
 		}
 	}
+}
+
+// mayMoveSnapshot reports whether o is a locking scan whose newest version may become the snapshot of its transaction. A page of such a
+// scan ends with its range. A later range could return a version that is newer than writes which the earlier one has accepted since.
+func mayMoveSnapshot(b *kv.Batch, o *kv.Op) bool {
+	return o.Kind == kv.OpScan && o.Lock != kv.LockNone && b.Txn != nil && b.Txn.Isolation != kv.ReadCommitted
 }
 
 // scanStart returns the Resume of a scan that did not start.

@@ -683,7 +683,9 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 		}
 	}
 	if skip && filter == nil {
-		o.TS = newestTaken
+		if o.TS = newestTaken; o.Lock == kv.LockKeyShare { // the rows can change, but the snapshot may move to o.TS
+			e.noteScan(o, max(e.req.ReadTS, o.TS))
+		}
 		return nil
 	}
 	first, last := o.Key, o.EndKey

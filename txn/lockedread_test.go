@@ -1,0 +1,139 @@
+package txn_test
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// These tests let a locking read move the snapshot. Another transaction writes a key that the read has covered but not protected. The
+// new snapshot must not have this write.
+
+// slowReply is a kv.Sender that calls meanwhile before it returns the reply to its next batch.
+type slowReply struct {
+	kv.Sender
+	meanwhile atomic.Pointer[func()]
+}
+
+func (s *slowReply) Send(ctx context.Context, b *kv.Batch) error {
+	err := s.Sender.Send(ctx, b)
+	if f := s.meanwhile.Swap(nil); f != nil {
+		(*f)()
+	}
+	return err
+}
+
+// beginSlowly begins a transaction whose first reply arrives after meanwhile has run.
+func beginSlowly(t *testing.T, c *cluster, level kv.Isolation, meanwhile func()) *txn.Txn {
+	sender := &slowReply{Sender: c.dist}
+	sender.meanwhile.Store(&meanwhile)
+	db := txn.NewDB(txn.Config{Sender: sender, Clock: c.clock, Node: 1, Version: clusterversion.NewGate(clusterversion.Latest)})
+	t.Cleanup(db.Close)
+	x := db.Begin(txn.Options{Isolation: level})
+	t.Cleanup(x.Close)
+	return x
+}
+
+// countRows reads all pages of the keys from a to z.
+func countRows(ctx context.Context, x *txn.Txn, opt txn.ScanOptions) (n int, err error) {
+	var rows kv.Rows
+	for start, end := key("a"), key("z"); ; {
+		resume, err := x.Scan(ctx, start, end, opt, &rows)
+		if resume == nil || err != nil {
+			return rows.Count, err
+		}
+		if opt.Reverse {
+			end = resume
+		} else {
+			start = resume
+		}
+	}
+}
+
+// requireRepeatable checks that a locking scan either asks for a retry, or has the rows of the snapshot that it leaves behind.
+func requireRepeatable(t *testing.T, x *txn.Txn, reverse bool) {
+	locked, err := countRows(t.Context(), x, txn.ScanOptions{Lock: txn.ForUpdate, Reverse: reverse})
+	if _, retry := errors.AsType[*kv.RetryError](err); retry {
+		return
+	}
+	require.NoError(t, err)
+	plain, err := countRows(t.Context(), x, txn.ScanOptions{})
+	require.NoError(t, err)
+	require.Equal(t, locked, plain)
+}
+
+func eachSnapshotLevel(t *testing.T, test func(*testing.T, kv.Isolation)) {
+	t.Run("serializable", func(t *testing.T) { test(t, kv.Serializable) })
+	t.Run("repeatable read", func(t *testing.T) { test(t, kv.RepeatableRead) })
+}
+
+func TestInsertAfterLockingScan(t *testing.T) {
+	eachSnapshotLevel(t, func(t *testing.T, level kv.Isolation) {
+		c := newCluster(t, txn.Config{})
+		x := beginSlowly(t, c, level, func() { c.put("c", "phantom") })
+		c.put("b", "newer than the snapshot")
+		requireRepeatable(t, x, false)
+	})
+}
+
+func TestInsertBetweenRangesOfLockingScan(t *testing.T) {
+	eachSnapshotLevel(t, func(t *testing.T, level kv.Isolation) {
+		for _, reverse := range []bool{false, true} {
+			c := newCluster(t, txn.Config{}, "m")
+			x := c.db.Begin(txn.Options{Isolation: level})
+			defer x.Close()
+			var scans atomic.Int32
+			c.inject(func(_ *member, b *kv.Batch) (none fault) {
+				if b.Ops[0].Kind == kv.OpScan && scans.Add(1) == 2 {
+					c.put("b", "new", "x", "new")
+				}
+				return none
+			})
+			requireRepeatable(t, x, reverse)
+		}
+	})
+}
+
+func TestUpdateAfterKeyShare(t *testing.T) {
+	eachSnapshotLevel(t, func(t *testing.T, level kv.Isolation) {
+		ctx, c := t.Context(), newCluster(t, txn.Config{})
+		x := beginSlowly(t, c, level, func() {
+			w := c.db.Begin(committed)
+			defer w.Close()
+			_, _, err := w.Get(ctx, key("a"), txn.Locking{Strength: kv.LockNoKeyUpdate})
+			require.NoError(t, errors.Join(err, w.Put(ctx, key("a"), []byte("second")), w.Commit(ctx)))
+		})
+		c.put("a", "first")
+		for _, lock := range []txn.Locking{{Strength: kv.LockKeyShare}, {}} {
+			value, _, err := x.Get(ctx, key("a"), lock)
+			require.NoError(t, err)
+			require.Equal(t, "first", string(value))
+		}
+	})
+}
+
+// TestKeyShareWithSkipLocked lets a transaction with an early timestamp change a row that a scan has returned. The other row of the
+// scan has moved the snapshot beyond this timestamp.
+func TestKeyShareWithSkipLocked(t *testing.T) {
+	ctx, c := t.Context(), newCluster(t, txn.Config{})
+	c.put("a", "first")
+	x := c.db.Begin(txn.Options{Isolation: kv.Serializable})
+	defer x.Close()
+	w := c.db.Begin(txn.Options{Isolation: kv.Serializable})
+	defer w.Close()
+	c.put("b", "newer than both")
+	_, err := countRows(ctx, x, txn.ScanOptions{Lock: txn.Locking{Strength: kv.LockKeyShare, Wait: kv.WaitSkipLocked}})
+	require.NoError(t, err)
+	_, _, err = w.Get(ctx, key("a"), txn.Locking{Strength: kv.LockNoKeyUpdate})
+	require.NoError(t, errors.Join(err, w.Put(ctx, key("a"), []byte("second")), w.Commit(ctx)))
+	value, err := read(ctx, x, "a")
+	require.NoError(t, err)
+	require.Equal(t, "first", value)
+}
