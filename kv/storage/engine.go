@@ -313,6 +313,8 @@ type Metrics struct {
 	CacheMisses     int64
 	OpenIterators   int64
 	PebbleRendering fmt.Stringer // all metrics of Pebble as text
+
+	flushing bool
 }
 
 // Metrics returns the current figures. It takes the engine's lock, so call it at most a few times per second.
@@ -333,6 +335,7 @@ func (e *Engine) Metrics() Metrics {
 		CacheMisses:     m.BlockCache.Misses,
 		OpenIterators:   m.TableIters,
 		PebbleRendering: m,
+		flushing:        m.Flush.NumInProgress > 0,
 	}
 }
 

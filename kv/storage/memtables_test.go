@@ -29,7 +29,7 @@ func TestFlushSmallMemTables(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, 1))
 		for range 1500 {
 			putRandom(t, e, random)
-			e.FlushSmallMemTables()
+			e.FlushSmallMemTables(e.Metrics())
 			synctest.Wait()
 			require.EqualValues(t, 1, e.Metrics().MemTables)
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/storage"
 )
 
 // gossip has the data that this store sends with its heartbeats, and the last descriptor of range 1 that it has received.
@@ -22,7 +23,7 @@ type gossip struct {
 }
 
 // refresh updates the load figures. pulse calls it.
-func (g *gossip) refresh(s *Store) {
+func (g *gossip) refresh(s *Store, m storage.Metrics) {
 	now := s.cfg.Clock.Physical()
 	batches := s.metrics.Reads.Load() + s.metrics.Writes.Load()
 	load := liveness.Load{Ranges: int32(s.metrics.Ranges.Load()), Leases: int32(s.metrics.Leases.Load())}
@@ -33,7 +34,6 @@ func (g *gossip) refresh(s *Store) {
 	if s.sharesLoad() {
 		load.CPU = s.loads.total()
 	}
-	m := s.cfg.Engine.Metrics()
 	load.UsedBytes, load.L0Sublevels = int64(m.DiskBytes), int32(m.L0Sublevels)
 	if s.cfg.Disk != nil {
 		load.CapacityBytes, load.AvailableBytes = s.cfg.Disk()

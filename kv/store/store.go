@@ -477,8 +477,9 @@ func (s *Store) pulse(ctx context.Context) {
 		case <-time.After(tick.Until(s.cfg.PulseInterval) + delay):
 		}
 		s.reviewLoad()
-		s.gossip.refresh(s)
-		s.cfg.Engine.FlushSmallMemTables()
+		engine := s.cfg.Engine.Metrics()
+		s.cfg.Engine.FlushSmallMemTables(engine)
+		s.gossip.refresh(s, engine)
 		s.followPolicies()
 		now := placement.StoresOf(s.cfg.Registry.Snapshot(), s.cfg.Placement)
 		switch {
