@@ -19,10 +19,10 @@ type keyPager struct {
 	keysMax int
 }
 
-// keyReader is run.getRows, run.getMany or run.getEach.
+// keyReader is run.getRows or run.getEach.
 type keyReader func(r *run, ks [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error
 
-// getEach calls Txn.GetMany.
+// getEach is Txn.GetMany as a keyReader.
 func (r *run) getEach(ks [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
 	return r.txn().GetMany(r.ctx, ks, lock, f)
 }

@@ -102,7 +102,7 @@ type mergeRow struct {
 // chunk locks the target rows of the input rows from..to-1 and applies the actions.
 func (o *mergeOp) chunk(t *targetRows, from, to int) error {
 	rows := make([]mergeRow, to-from)
-	var locked [2][]*mergeRow // the rows that keep their keys, and of those that may lose them
+	var locked [2][]*mergeRow // the rows that keep their keys, and those that may lose them
 	for i := range rows {
 		key, matched := t.row(from + i)
 		a, err := o.choose(matched, t.input)
@@ -160,7 +160,7 @@ func (o *mergeOp) lock(t *targetRows, rows []*mergeRow, lock txn.Locking) error 
 	}
 	var fresh types.Row
 	room := o.r.keyPageBytes()
-	return o.r.getEach(ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+	return o.r.txn().GetMany(o.r.ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
 		m := rows[i]
 		if value == nil {
 			return nil
@@ -237,7 +237,7 @@ func (o *mergeOp) lookAgain(t *targetRows, m *mergeRow, fresh types.Row) error {
 	if m.action, err = o.choose(joined, t.input); err != nil || !joined || m.action == nil || had || !changesKey(m.action) {
 		return err
 	}
-	return o.r.getEach([][]byte{m.key}, lockFor(true), func(int, []byte, hlc.Timestamp) error { return nil })
+	return o.r.txn().GetMany(o.r.ctx, [][]byte{m.key}, lockFor(true), func(int, []byte, hlc.Timestamp) error { return nil })
 }
 
 // do applies an action to the current row.
