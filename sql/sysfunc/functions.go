@@ -129,6 +129,20 @@ var functions = map[string]func(*call) (types.Datum, error){
 	"pg_get_function_sqlbody":            (*call).functionText,
 	"pg_get_function_arg_default":        func(*call) (types.Datum, error) { return null, nil },
 
+	"pg_indexam_has_property": func(c *call) (types.Datum, error) { return system.MethodProperty(c.id(0), c.args[1].Str()), nil },
+	"pg_index_has_property": func(c *call) (types.Datum, error) {
+		if _, x := indexByOID(c.coll, c.id(0)); x != nil {
+			return system.IndexProperty(x, c.args[1].Str()), nil
+		}
+		return null, nil
+	},
+	"pg_index_column_has_property": func(c *call) (types.Datum, error) {
+		if _, x := indexByOID(c.coll, c.id(0)); x != nil {
+			return system.IndexColumnProperty(x, int(c.args[1].Int()), c.args[2].Str()), nil
+		}
+		return null, nil
+	},
+
 	"pg_get_statisticsobjdef": func(c *call) (types.Datum, error) {
 		def, ok := system.StatisticsDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), false)
 		if !ok {
@@ -290,12 +304,7 @@ func (f Functions) signature(name string, id types.OID) types.Datum {
 
 // indexDef implements pg_get_indexdef(index [, column, pretty]).
 func (f Functions) indexDef(ctx context.Context, coll *catalog.Collection, args []types.Datum) types.Datum {
-	id := catalog.ID(args[0].OID())
-	t, ok := coll.Owner(id).(*catalog.Table)
-	if !ok {
-		return null
-	}
-	x := t.IndexByOID(id)
+	t, x := indexByOID(coll, catalog.ID(args[0].OID()))
 	if x == nil {
 		return null
 	}
@@ -303,6 +312,15 @@ func (f Functions) indexDef(ctx context.Context, coll *catalog.Collection, args 
 		return textDatum(system.IndexColumnDef(ctx, coll, f.definitions(), t, x, int(args[1].Int()), argBool(args, 2)))
 	}
 	return textDatum(system.IndexDef(ctx, coll, f.definitions(), t, x, argBool(args, 2)))
+}
+
+// indexByOID returns an index and its table. The index is nil if there is none.
+func indexByOID(coll *catalog.Collection, id catalog.ID) (*catalog.Table, *catalog.Index) {
+	t, ok := coll.Owner(id).(*catalog.Table)
+	if !ok {
+		return nil, nil
+	}
+	return t, t.IndexByOID(id)
 }
 
 // viewDef implements pg_get_viewdef(view [, pretty]).

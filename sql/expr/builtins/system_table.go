@@ -178,6 +178,9 @@ bool pg_has_role(oid, oid, text)
 bool pg_has_role(oid, text)
 record pg_identify_object(oid, oid, int4): type text, schema text, name text, identity text
 record pg_identify_object_as_address(oid, oid, int4): type text, object_names _text, object_args _text
+bool pg_index_column_has_property(regclass, int4, text)
+bool pg_index_has_property(regclass, text)
+bool pg_indexam_has_property(oid, text)
 int8 pg_indexes_size(regclass) v
 bool pg_is_in_recovery() v
 bool pg_is_other_temp_schema(oid)

@@ -31,6 +31,7 @@ select pg_table_is_visible({rel}::regclass);
 select col_description({rel}::regclass, 1);
 select obj_description({rel}::regclass), obj_description({rel}::regclass, 'pg_class');
 select pg_get_viewdef({rel}::regclass) is null, pg_get_viewdef({rel}::regclass, true) is null, pg_get_viewdef({rel}::regclass, 80) is null;
+select pg_index_has_property({rel}::regclass, 'index_scan'), pg_index_column_has_property({rel}::regclass, 1, 'asc'), pg_indexam_has_property(403, 'can_order');
 select pg_get_indexdef({rel}::regclass), pg_get_indexdef({rel}::regclass, 1, true);
 select pg_get_partkeydef({rel}::regclass), pg_get_partition_constraintdef({rel}::regclass);
 -- @differs Spanlite has no privileges of indexes
