@@ -74,6 +74,9 @@ func (s *Session) executePortal(p *portal, rowsMax int64, x execution) error {
 
 // advancePortal runs a portal that has not finished.
 func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) error {
+	if err := s.checkDatabase(); err != nil {
+		return err
+	}
 	if p.run != nil {
 		return s.continuePortal(p, rowsMax, x)
 	}

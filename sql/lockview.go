@@ -103,10 +103,7 @@ type tableLockOf struct {
 // returns the set of these table locks.
 func (s *Session) sessionLocks(ctx context.Context, emit func(system.Lock) error) (map[tableLockOf]bool, error) {
 	listed := map[tableLockOf]bool{}
-	all := s.srv.Activities()
-	if c := s.srv.cfg.Cluster; c != nil {
-		all = append(all, c.Sessions(ctx)...)
-	}
+	all := s.srv.clusterActivities(ctx)
 	for i := range all {
 		if a := &all[i]; a.XID != 0 {
 			if err := emit(system.Lock{XID: a.XID, Txn: a.Txn, PID: int64(a.PID), Mode: "ExclusiveLock", Granted: true}); err != nil {

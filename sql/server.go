@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -180,6 +181,15 @@ func (srv *Server) removeSession(s *Session) {
 func (srv *Server) Activities() []Activity {
 	all := []Activity{}
 	srv.eachSession(func(s *Session) { all = append(all, s.Activity()) })
+	return all
+}
+
+// clusterActivities is like Activities, but adds the sessions of the other nodes that answer.
+func (srv *Server) clusterActivities(ctx context.Context) []Activity {
+	all := srv.Activities()
+	if c := srv.cfg.Cluster; c != nil {
+		all = append(all, c.Sessions(ctx)...)
+	}
 	return all
 }
 

@@ -51,6 +51,8 @@ type Session struct {
 
 	// reloads is the value of Server.reloads for which the settings are up to date.
 	reloads uint64
+	// databaseSeen is the last generation of the catalog that is known to have the session's database.
+	databaseSeen uint64
 	// lastWrite is a timestamp after the session's last commit with writes. See noteWrite.
 	lastWrite hlc.Timestamp
 	// usage contains the statistics of the database, which all its sessions update.

@@ -46,17 +46,25 @@ func (srv *Server) Signal(req SignalRequest) SignalResult {
 		return SignalNoSession
 	}
 	coll := catalog.NewCollection(srv.cfg.Catalog, srv.catalogDB(), nil)
-	switch {
-	case coll.IsSuperuser(req.User):
-	case coll.IsSuperuser(target.loginUserID):
-		return SignalNeedsSuperuser
-	case !coll.HasRightsOf(req.User, target.loginUserID) && !coll.HasRightsOf(req.User, catalog.RoleSignalBackend):
-		return SignalNeedsMember
+	if result := maySignal(coll, req.User, target.loginUserID); result != SignalSent {
+		return result
 	}
 	if req.Terminate {
 		target.Terminate()
 	} else {
 		target.Cancel()
+	}
+	return SignalSent
+}
+
+// maySignal returns SignalSent if user may signal the sessions of the role target, and otherwise the reason why not.
+func maySignal(coll *catalog.Collection, user, target catalog.ID) SignalResult {
+	switch {
+	case coll.IsSuperuser(user):
+	case coll.IsSuperuser(target):
+		return SignalNeedsSuperuser
+	case !coll.HasRightsOf(user, target) && !coll.HasRightsOf(user, catalog.RoleSignalBackend):
+		return SignalNeedsMember
 	}
 	return SignalSent
 }
@@ -99,23 +107,34 @@ func (s *Session) Ended() error {
 	return nil
 }
 
-// signal cancels the statement of the session with a process ID, or ends the session. The session can be on any node.
+// signal implements pg_cancel_backend and pg_terminate_backend.
 func (s *Session) signal(pid uint32, terminate bool) (types.Datum, error) {
+	result := s.sendSignal(pid, terminate)
+	if result == SignalNoSession {
+		s.warning(sqlstate.Warning, "PID %d is not a PostgreSQL backend process", int32(pid))
+	}
+	return types.NewBool(result == SignalSent), result.refusal(terminate)
+}
+
+// sendSignal cancels the statement of the session with a process ID, or ends the session. The session can be on any node.
+func (s *Session) sendSignal(pid uint32, terminate bool) SignalResult {
 	req := SignalRequest{PID: pid, Terminate: terminate, User: s.userID}
 	result := s.srv.Signal(req)
 	if c := s.srv.cfg.Cluster; result == SignalNoSession && c != nil {
 		result = c.Signal(&s.ctx, req)
 	}
-	switch result {
-	case SignalSent:
-		return types.True, nil
+	return result
+}
+
+// refusal returns the error for a lack of privileges, or nil.
+func (r SignalResult) refusal(terminate bool) error {
+	switch r {
 	case SignalNeedsSuperuser:
-		return types.Null, sqlstate.New(sqlstate.InsufficientPrivilege, "must be a superuser to %s superuser %s", signalVerb(terminate), signalWhat(terminate))
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be a superuser to %s superuser %s", signalVerb(terminate), signalWhat(terminate))
 	case SignalNeedsMember:
-		return types.Null, sqlstate.New(sqlstate.InsufficientPrivilege, "must be a member of the role whose %s is being %s or member of pg_signal_backend", signalWhat(terminate), signalDone(terminate))
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be a member of the role whose %s is being %s or member of pg_signal_backend", signalWhat(terminate), signalDone(terminate))
 	}
-	s.warning(sqlstate.Warning, "PID %d is not a PostgreSQL backend process", int32(pid))
-	return types.False, nil
+	return nil
 }
 
 // These functions return the words for PostgreSQL's messages.

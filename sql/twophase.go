@@ -261,10 +261,29 @@ func (h *viewHost) SequenceRows(ctx context.Context, seqs []*catalog.Sequence) (
 	return h.srv.cfg.Schema.SequenceRows(ctx, seqs)
 }
 
+// preparedTransactions returns the transactions of all databases that are prepared and not decided yet.
+func (srv *Server) preparedTransactions(ctx context.Context) ([]*catalog.Prepared, error) {
+	rows, err := catalog.PreparedTransactions(ctx, srv.catalogDB())
+	if err != nil {
+		return nil, err
+	}
+	undecided := rows[:0]
+	for _, row := range rows {
+		rec, err := row.Record(ctx, srv.catalogDB())
+		if err != nil {
+			return nil, err
+		}
+		if rec != nil && rec.Status == kv.TxnPrepared {
+			undecided = append(undecided, row)
+		}
+	}
+	return undecided, nil
+}
+
 // Prepared implements system.Host for pg_prepared_xacts.
 func (h *viewHost) Prepared(emit func(system.PreparedTransaction) error) error {
 	s := (*Session)(h)
-	list, err := catalog.PreparedTransactions(&s.ctx, s.srv.catalogDB())
+	list, err := s.srv.preparedTransactions(&s.ctx)
 	if err != nil {
 		return err
 	}
@@ -276,13 +295,6 @@ func (h *viewHost) Prepared(emit func(system.PreparedTransaction) error) error {
 		return ""
 	}
 	for _, row := range list {
-		rec, err := row.Record(&s.ctx, s.srv.catalogDB())
-		if err != nil {
-			return err
-		}
-		if rec == nil || rec.Status != kv.TxnPrepared {
-			continue
-		}
 		if err := emit(system.PreparedTransaction{
 			XID: row.ID.XID(), GID: row.GID, Prepared: row.At, Owner: name(row.Owner), Database: name(row.Database),
 		}); err != nil {

@@ -51,10 +51,7 @@ func (h *viewHost) Settings(emit func(system.Setting) error) error {
 // roles that may cancel it.
 func (h *viewHost) Activity(emit func(system.Activity) error) error {
 	s := (*Session)(h)
-	all := s.srv.Activities()
-	if c := s.srv.cfg.Cluster; c != nil {
-		all = append(all, c.Sessions(&s.ctx)...)
-	}
+	all := s.srv.clusterActivities(&s.ctx)
 	waits, err := s.waits(&s.ctx)
 	if err != nil {
 		return err

@@ -116,6 +116,8 @@ func (n *node) Fill(context.Context, *catalog.Table, string) error {
 
 func (n *node) ActiveSlots(context.Context, catalog.ID) (int, error) { return 0, nil }
 
+func (n *node) Vacate(context.Context, *catalog.Header, bool) error { return nil }
+
 // text returns a stored expression as SQL.
 func (n *node) text(t *catalog.Table, e *catalog.Expr) string {
 	text, err := plan.StoredText(context.Background(), n.PlanContext(), t, e.SQL)

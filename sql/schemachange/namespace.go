@@ -202,25 +202,24 @@ func (x *statement) dropDatabase(stmt *ast.DropDatabase) error {
 	if id == x.coll.Path.Database {
 		return sqlstate.New(sqlstate.ObjectInUse, "cannot drop the currently open database")
 	}
+	if _, err := x.droppedWith(old); err != nil { // so that FORCE ends no session in vain
+		return err
+	}
 	if !stmt.Force {
 		if err := x.checkNoActiveSlots(old.Head()); err != nil {
 			return err
 		}
 	}
+	// The sessions must end before the database is locked, because one of them may have the lock.
+	if err := x.s.Vacate(x.ctx, old.Head(), stmt.Force); err != nil {
+		return err
+	}
 	db, err := x.mutable(id)
 	if err != nil {
 		return err
 	}
-	if d, ok := db.(*catalog.Database); ok && d.Template {
-		return sqlstate.New(sqlstate.WrongObjectType, "cannot drop a template database")
-	}
-	var members []catalog.Descriptor
-	for d := range x.coll.All {
-		if d.Head().Database == id {
-			members = append(members, d)
-		}
-	}
-	if err := checkNoSubscriptions(stmt.Name, members); err != nil {
+	members, err := x.droppedWith(db)
+	if err != nil {
 		return err
 	}
 	// Read all descriptors before the first one is removed, because reading a table also reads the types of its columns.
@@ -241,6 +240,19 @@ func (x *statement) dropDatabase(stmt *ast.DropDatabase) error {
 		return err
 	}
 	return x.coll.Remove(x.ctx, db)
+}
+
+// droppedWith returns the objects of a database. It returns an error if the database is a template or has a subscription.
+func (x *statement) droppedWith(db catalog.Descriptor) (members []catalog.Descriptor, err error) {
+	if d, ok := db.(*catalog.Database); ok && d.Template {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot drop a template database")
+	}
+	for d := range x.coll.All {
+		if d.Head().Database == db.Head().ID {
+			members = append(members, d)
+		}
+	}
+	return members, checkNoSubscriptions(db.Head().Name, members)
 }
 
 // checkNoActiveSlots returns an error if a consumer uses a replication slot of a database.

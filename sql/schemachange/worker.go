@@ -95,3 +95,7 @@ func (w *worker) Fill(context.Context, *catalog.Table, string) error {
 func (w *worker) ActiveSlots(context.Context, catalog.ID) (int, error) {
 	return 0, sqlstate.Unsupported("replication slots in the background")
 }
+
+func (w *worker) Vacate(context.Context, *catalog.Header, bool) error {
+	return sqlstate.Unsupported("DROP DATABASE in the background")
+}

@@ -1,0 +1,123 @@
+package testcluster
+
+import (
+	"context"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/require"
+)
+
+// connectAs opens a session of a user in a database.
+func connectAs(t *testing.T, c *Cluster, node int, user, database string) *Session {
+	t.Helper()
+	cfg, err := c.ConnConfig(node, database)
+	require.NoError(t, err)
+	cfg.User = user
+	conn, err := pgconn.ConnectConfig(t.Context(), cfg)
+	require.NoError(t, err)
+	s := &Session{conn}
+	t.Cleanup(func() { s.Close(context.Background()) })
+	return s
+}
+
+// refused checks the error of a statement.
+func refused(t *testing.T, s *Session, text, code, message, detail string) {
+	t.Helper()
+	_, err := s.Exec(t.Context(), text)
+	require.ErrorContains(t, err, message)
+	require.Equal(t, []string{code, detail}, []string{SQLState(err), Detail(err)})
+}
+
+// TestDropDatabaseInUse checks that sessions on any node keep a database, and that the statement waits for those that are leaving.
+func TestDropDatabaseInUse(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		admin := connect(t, c, 1)
+		exec(t, admin, "CREATE DATABASE shop")
+		near, far := connectAs(t, c, 1, "root", "shop"), connectAs(t, c, 2, "root", "shop")
+		exec(t, far, "CREATE TABLE t (id int)")
+		exec(t, far, "BEGIN; INSERT INTO t VALUES (1)")
+		const inUse = `database "shop" is being accessed by other users`
+		refused(t, admin, "DROP DATABASE shop", "55006", inUse, "There are 2 other sessions using the database.")
+		near.Close(t.Context())
+		refused(t, admin, "DROP DATABASE shop", "55006", inUse, "There is 1 other session using the database.")
+		exec(t, far, "COMMIT")
+		require.Equal(t, [][]string{{"1"}}, exec(t, far, "TABLE t"))
+
+		var leaving sync.WaitGroup
+		defer leaving.Wait()
+		leaving.Go(func() {
+			time.Sleep(time.Second)
+			far.Close(t.Context())
+		})
+		exec(t, admin, "DROP DATABASE shop")
+	})
+}
+
+// TestDropDatabaseWithForce checks that FORCE ends all sessions, or none if the user may not end one of them.
+func TestDropDatabaseWithForce(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		root := connect(t, c, 1)
+		exec(t, root, "CREATE USER owner; CREATE USER guest")
+		exec(t, root, "CREATE DATABASE shop OWNER owner")
+		owner := connectAs(t, c, 1, "owner", "defaultdb")
+		writer, guest, boss := connectAs(t, c, 2, "owner", "shop"), connectAs(t, c, 3, "guest", "shop"), connectAs(t, c, 1, "root", "shop")
+		exec(t, writer, "CREATE TABLE t (id int); CREATE TEMP TABLE scratch (id int)")
+		exec(t, writer, "BEGIN; INSERT INTO t VALUES (1); ALTER DATABASE shop SET work_mem = '1MB'")
+
+		const drop = "DROP DATABASE shop WITH (FORCE)"
+		refused(t, owner, drop, "42501", "must be a superuser to terminate superuser process", "")
+		boss.Close(t.Context())
+		time.Sleep(time.Second)
+		refused(t, owner, drop, "42501", "must be a member of the role whose process is being terminated", "")
+		exec(t, writer, "SELECT")
+
+		exec(t, root, "GRANT pg_signal_backend TO owner")
+		exec(t, owner, drop)
+		for _, s := range []*Session{writer, guest} {
+			_, err := s.Exec(t.Context(), "COMMIT")
+			require.Error(t, err)
+			require.True(t, s.Broken())
+		}
+	})
+}
+
+func TestDropDatabaseWithPreparedTransaction(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		admin := connect(t, c, 1)
+		exec(t, admin, "ALTER SYSTEM SET max_prepared_transactions = 5")
+		exec(t, admin, "CREATE DATABASE shop")
+		s := connectAs(t, c, 2, "root", "shop")
+		exec(t, s, "CREATE TABLE t (id int)")
+		exec(t, s, "BEGIN; INSERT INTO t VALUES (1); PREPARE TRANSACTION 'order'")
+		refused(t, admin, "DROP DATABASE shop", "55006", "is being accessed by other users",
+			"There are 1 other session(s) and 1 prepared transaction(s) using the database.")
+		refused(t, admin, "DROP DATABASE shop WITH (FORCE)", "55006", "is being used by prepared transactions",
+			"There is 1 prepared transaction using the database.")
+		exec(t, s, "COMMIT PREPARED 'order'")
+		exec(t, admin, "DROP DATABASE shop WITH (FORCE)")
+	})
+}
+
+// TestSessionOfDroppedDatabase checks a session that DROP DATABASE has not seen, because its node was cut off.
+func TestSessionOfDroppedDatabase(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		admin := connect(t, c, 1)
+		exec(t, admin, "CREATE DATABASE shop")
+		replicated(t, c, 1)
+		s := connectAs(t, c, 3, "root", "shop")
+		c.Net.Partition([]string{HostName(1), HostName(2)}, []string{HostName(3)})
+		time.Sleep(30 * time.Second)
+		exec(t, admin, "DROP DATABASE shop")
+		c.Net.Heal()
+		time.Sleep(30 * time.Second)
+		refused(t, s, "CREATE SCHEMA orphan", "57P04", "its database was dropped", "")
+		require.True(t, s.Broken())
+	})
+}

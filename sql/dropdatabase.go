@@ -1,0 +1,92 @@
+package sql
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// This file keeps DROP DATABASE from removing a database that sessions use. The statement does not see a session that logs in just
+// before its commit, or whose node does not answer. Such a session ends with its next statement.
+
+// DROP DATABASE waits for other sessions to end, as long as PostgreSQL does. A client that has just disconnected may still have one.
+const (
+	vacateTimeout = 5 * time.Second
+	vacatePollMax = 100 * time.Millisecond
+)
+
+var errDatabaseDropped = &sqlstate.Error{Code: sqlstate.DatabaseDropped, Severity: "FATAL", Message: "terminating connection because its database was dropped"}
+
+// Vacate implements schemachange.Session.
+func (h *schemaSession) Vacate(ctx context.Context, db *catalog.Header, force bool) error {
+	s, deadline := (*Session)(h), time.Now().Add(vacateTimeout)
+	for pause := time.Millisecond; ; pause = min(2*pause, vacatePollMax) {
+		// The node's own maintenance has no process ID, and does not keep a database.
+		sessions := slices.DeleteFunc(s.srv.clusterActivities(ctx), func(a Activity) bool { return a.DatabaseID != db.ID || a.PID == 0 })
+		prepared, err := s.srv.preparedTransactions(ctx)
+		if err != nil {
+			return err
+		}
+		prepared = slices.DeleteFunc(prepared, func(p *catalog.Prepared) bool { return p.Database != db.ID })
+		switch {
+		case len(sessions)+len(prepared) == 0:
+			return nil
+		case force && len(prepared) > 0:
+			return usedBy(sqlstate.New(sqlstate.ObjectInUse, "database %q is being used by prepared transactions", db.Name), 0, len(prepared))
+		case time.Now().After(deadline):
+			return usedBy(sqlstate.New(sqlstate.ObjectInUse, "database %q is being accessed by other users", db.Name), len(sessions), len(prepared))
+		case force:
+			if err := s.terminateAll(sessions); err != nil {
+				return err
+			}
+		}
+		if err := kv.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
+
+// usedBy adds the detail that says what uses a database.
+func usedBy(e *sqlstate.Error, sessions, prepared int) error {
+	if sessions > 0 && prepared > 0 {
+		return e.WithDetail("There are %d other session(s) and %d prepared transaction(s) using the database.", sessions, prepared)
+	}
+	n, what := sessions, "other session"
+	if prepared > 0 {
+		n, what = prepared, "prepared transaction"
+	}
+	if n == 1 {
+		return e.WithDetail("There is 1 %s using the database.", what)
+	}
+	return e.WithDetail("There are %d %ss using the database.", n, what)
+}
+
+// terminateAll ends sessions on any node. It ends none unless the user may end all of them.
+func (s *Session) terminateAll(sessions []Activity) error {
+	for i := range sessions {
+		if err := maySignal(s.collection(), s.userID, sessions[i].UserID).refusal(true); err != nil {
+			return err
+		}
+	}
+	for i := range sessions {
+		s.sendSignal(sessions[i].PID, true)
+	}
+	return nil
+}
+
+// checkDatabase ends the session if its database has been dropped.
+func (s *Session) checkDatabase() error {
+	source := s.srv.cfg.Catalog
+	if generation := source.Generation(); generation != s.databaseSeen {
+		if source.Snapshot().ByID(s.database) == nil {
+			s.terminate(errDatabaseDropped)
+			return errDatabaseDropped
+		}
+		s.databaseSeen = generation
+	}
+	return nil
+}
