@@ -2,12 +2,14 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -78,4 +80,30 @@ func TestStatisticsOfATableWrittenAnew(t *testing.T) {
 	rows, err := c.query(ctx, "SELECT reltuples FROM pg_class WHERE relname = 't'")
 	require.NoError(t, err)
 	require.Equal(t, []string{"[20000]"}, rows)
+}
+
+// TestStatisticsOfHiddenRows checks that estimates do not reveal whether hidden rows satisfy a condition that is not leakproof.
+func TestStatisticsOfHiddenRows(t *testing.T) {
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, `CREATE TABLE t (k int PRIMARY KEY, secret text, doc tsvector);
+		INSERT INTO t SELECT g, 'cat ' || g, 'cat' FROM generate_series(1, 2000) g;
+		ANALYZE t;
+		CREATE VIEW v WITH (security_barrier) AS SELECT * FROM t WHERE k > 1000;
+		ALTER TABLE t ENABLE ROW LEVEL SECURITY;
+		CREATE POLICY p ON t USING (k > 1000);
+		CREATE ROLE reader;
+		GRANT SELECT ON t, v TO reader`)
+	for _, cond := range []string{"secret ~ '%s'", "doc @@ '%s'"} {
+		differs := func(from string) bool {
+			query := "SELECT * FROM " + from + " WHERE " + cond + " ORDER BY secret"
+			return estimated(t, ctx, c, fmt.Sprintf(query, "cat")) != estimated(t, ctx, c, fmt.Sprintf(query, "dog"))
+		}
+		assert.True(t, differs("t"), cond)
+		c.must(ctx, "SET ROLE reader")
+		assert.False(t, differs("t"), cond)
+		assert.False(t, differs("v"), cond)
+		assert.False(t, differs("(SELECT * FROM t OFFSET 0) s"), cond)
+		c.must(ctx, "RESET ROLE")
+	}
 }

@@ -16,12 +16,27 @@ import (
 // normalizeBarrier is like normalizeFilter, but for a filter with a Barrier. The result always has a Barrier, because later rules
 // may push more conditions down to it (see filter).
 func (o *optimizer) normalizeBarrier(n *plan.Filter, conds []expr.Expr) plan.Node {
+	if o.guarded == nil {
+		o.guarded = make(map[*plan.Relation]bool)
+	}
+	for _, id := range n.Columns(nil) {
+		if rel := o.md.Columns[id].Rel; rel != nil {
+			o.guarded[rel] = true
+		}
+	}
 	below, above := partition(conds, leakproof)
 	out := &plan.Filter{Input: o.normalizeFilter(&plan.Filter{Input: n.Input, Conds: n.Conds}, below), Barrier: true}
 	if f, ok := out.Input.(*plan.Filter); ok && !f.Barrier {
 		out.Input, out.Conds = f.Input, f.Conds
 	}
 	return filter(out, above)
+}
+
+// readsGuarded reports whether e uses a column whose statistics may describe hidden rows. An estimate must not apply a condition
+// that is not leakproof to their values, because EXPLAIN would show the result.
+func (o *optimizer) readsGuarded(e expr.Expr) (found bool) {
+	plan.FreeOf(e, func(id plan.ColID) { found = found || o.guarded[o.md.Columns[id].Rel] })
+	return found
 }
 
 // leakproof reports whether testing e reveals nothing about a row except the result. This holds for comparisons that cannot fail,

@@ -276,7 +276,7 @@ func (o *optimizer) textSelectivity(e *expr.Call) (float64, bool) {
 	}
 	for i, arg := range e.Args {
 		ref, ok := stripRelabel(arg).(*expr.ColumnRef)
-		if !ok || ref.T.Basic().OID != types.OIDTSVector || e.Args[1-i].Type().OID != types.OIDTSQuery {
+		if !ok || o.readsGuarded(ref) || ref.T.Basic().OID != types.OIDTSVector || e.Args[1-i].Type().OID != types.OIDTSQuery {
 			continue
 		}
 		if st, _ := o.column(plan.ColID(ref.Ordinal)); st != nil && st.Lexemes != nil {
@@ -304,7 +304,7 @@ func (o *optimizer) tried(e *expr.Call, otherwise float64) float64 {
 		return otherwise
 	}
 	value, known := o.estimated(e.Args[other])
-	if !known || e.Fn.Volatility == expr.Volatile || e.Op.UserDefined {
+	if !known || e.Fn.Volatility == expr.Volatile || e.Op.UserDefined || o.readsGuarded(ref) {
 		return otherwise
 	}
 	call := *e
