@@ -279,7 +279,7 @@ func (o *optimizer) textSelectivity(e *expr.Call) (float64, bool) {
 		if !ok || o.readsGuarded(ref) || ref.T.Basic().OID != types.OIDTSVector || e.Args[1-i].Type().OID != types.OIDTSQuery {
 			continue
 		}
-		if st, _ := o.column(plan.ColID(ref.Ordinal)); st != nil && st.Lexemes != nil {
+		if st, _ := o.column(plan.ColID(ref.Ordinal)); st != nil && st.HasLexemes() {
 			if query, ok := o.estimated(e.Args[1-i]); ok {
 				return st.Matching(query), true
 			}

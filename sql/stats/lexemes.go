@@ -104,7 +104,10 @@ func (c *Column) setLexemes(common []Lexeme) {
 	}
 }
 
-// Matching estimates the fraction of rows whose document matches a value of the type tsquery. The column must have Lexemes. Like
+// HasLexemes reports whether the common lexemes of the column are known.
+func (c *Column) HasLexemes() bool { return c.Lexemes != nil || c.documents != nil }
+
+// Matching estimates the fraction of rows whose document matches a value of the type tsquery. The column must have lexemes. Like
 // PostgreSQL, it assumes that lexemes are independent, and treats a phrase as a conjunction.
 func (c *Column) Matching(query types.Datum) float64 {
 	if query.IsNull() {
@@ -118,6 +121,13 @@ func (c *Column) Matching(query types.Datum) float64 {
 }
 
 func (c *Column) matching(q *textsearch.Query) float64 {
+	if c.documents != nil {
+		matches, all := 0.0, 0.0
+		for _, p := range c.documents {
+			matches, all = matches+p.share*p.matching(q), all+p.share
+		}
+		return matches / all
+	}
 	switch q.Op {
 	case textsearch.Not:
 		return 1 - c.matching(q.Right)

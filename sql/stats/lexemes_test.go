@@ -38,3 +38,23 @@ func TestLexemes(t *testing.T) {
 		near(t, text, stored.Columns[1].Matching(types.NewTSQuery(q)), want, 0.02)
 	}
 }
+
+func TestLexemesOfPartitions(t *testing.T) {
+	column := &catalog.Column{Num: 1, Type: types.TSVector}
+	part := func(rows float64, common ...Lexeme) Part {
+		c := &Column{Type: column.Type}
+		c.setLexemes(common)
+		return Part{&Table{Rows: rows, Columns: map[catalog.AttNum]*Column{1: c}}, func(n catalog.AttNum) catalog.AttNum { return n }}
+	}
+	q, err := textsearch.ParseQuery("cat")
+	if err != nil {
+		t.Fatal(err)
+	}
+	inner := part(0)
+	inner.Table = Merge(2, []Part{part(100, Lexeme{"cat", 1}), part(100, Lexeme{"dog", 1})}, []*catalog.Column{column})
+	whole := Merge(1, []Part{inner, part(600, Lexeme{"cat", 0.5})}, []*catalog.Column{column}).Column(column)
+	if !whole.HasLexemes() {
+		t.Fatal("the partitioned table has no lexemes")
+	}
+	near(t, "cat", whole.Matching(types.NewTSQuery(q)), 0.5, 0.01)
+}

@@ -41,6 +41,12 @@ type weighted struct {
 	rows  float64
 }
 
+// partColumn is the statistics of a column in one partition, with the partition's fraction of all rows.
+type partColumn struct {
+	*Column
+	share float64
+}
+
 func mergeColumn(column *catalog.Column, parts []Part, total float64) *Column {
 	out := &Column{Type: column.Type}
 	var bounds []weighted
@@ -53,6 +59,9 @@ func mergeColumn(column *catalog.Column, parts []Part, total float64) *Column {
 		share := p.Rows / max(total, 1)
 		out.NullFrac += c.NullFrac * share
 		out.AvgWidth += c.AvgWidth * share
+		if c.HasLexemes() {
+			out.documents = append(out.documents, partColumn{c, share})
+		}
 		largest, sum = max(largest, c.Distinct), sum+c.Distinct
 		for _, v := range c.Common {
 			at := slices.IndexFunc(out.Common, func(o CommonValue) bool { return types.Equal(o.Value, v.Value) })
