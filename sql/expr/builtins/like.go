@@ -12,10 +12,13 @@ import (
 
 var errLikeEscape = sqlstate.New(sqlstate.InvalidEscapeSequence, "LIKE pattern must not end with escape character")
 
+// likeBacktrackFree is the number of bytes that a match may read again without reporting the work.
+const likeBacktrackFree = 8
+
 // like matches s against a LIKE pattern with a backslash as the escape character. % matches any text, and _ matches any
 // character. If fold is set, case is ignored. The function backtracks only to the last %, so it takes O(len(s) * len(p)) at
 // worst.
-func like(s, p string, fold bool) (bool, error) {
+func like(ec *ctx, s, p string, fold bool) (bool, error) {
 	starP, starS := -1, 0
 	i, j := 0, 0
 	for i < len(s) {
@@ -65,6 +68,11 @@ func like(s, p string, fold bool) (bool, error) {
 		if starP < 0 {
 			return false, nil
 		}
+		if i-starS > likeBacktrackFree {
+			if err := ec.Step(i - starS); err != nil {
+				return false, err
+			}
+		}
 		// Let the last % match one more character.
 		_, n := utf8.DecodeRuneInString(s[starS:])
 		starS += n
@@ -86,8 +94,8 @@ func lowerByte(c byte) byte {
 // likeKernel returns the batch kernel of LIKE. Most patterns have wildcards only at their ends, such as 'abc%' and '%abc%'. They
 // are matched by comparing fixed strings.
 func likeKernel(fold, not bool) expr.BatchFn {
-	return func(_ *ctx, a []*types.Vec, sel []uint16, n int, out *types.Vec) error {
-		match := func(s, p string) (bool, error) { return like(s, p, fold) }
+	return func(ec *ctx, a []*types.Vec, sel []uint16, n int, out *types.Vec) error {
+		match := func(s, p string) (bool, error) { return like(ec, s, p, fold) }
 		if a[1].Const && !fold {
 			if m := simplePattern(string(a[1].Bytes[0])); m != nil {
 				match = func(s, _ string) (bool, error) { return m(s), nil }
@@ -134,8 +142,8 @@ func b2i(b bool) int64 {
 }
 
 func likeFn(fold, not bool) func(*ctx, datum, datum) (datum, error) {
-	return func(_ *ctx, a, b datum) (datum, error) {
-		ok, err := like(a.Str(), b.Str(), fold)
+	return func(ec *ctx, a, b datum) (datum, error) {
+		ok, err := like(ec, a.Str(), b.Str(), fold)
 		return types.NewBool(ok != not), err
 	}
 }
