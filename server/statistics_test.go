@@ -107,3 +107,71 @@ func TestStatisticsOfHiddenRows(t *testing.T) {
 		c.must(ctx, "RESET ROLE")
 	}
 }
+
+// TestStatisticsOfExpressions follows the statistics of indexed expressions through changes of the schema.
+func TestStatisticsOfExpressions(t *testing.T) {
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	// The table has too few rows for automatic statistics.
+	c.must(ctx, `CREATE TABLE t (gone int, k int PRIMARY KEY, v int, s text);
+		ALTER TABLE t DROP gone;
+		INSERT INTO t SELECT g, g % 2, 'A' FROM generate_series(1, 30) g;
+		CREATE INDEX x ON t (k, (v + 1), lower(s));
+		CREATE INDEX partial ON t (upper(s)) WHERE v = 1;
+		ANALYZE t`)
+	for _, step := range []struct{ change, want string }{
+		{"", "[x expr {1,2}] [x lower {a}]"},
+		{"REINDEX TABLE t", "[x expr {1,2}] [x lower {a}]"},
+		{"ALTER TABLE t ALTER v TYPE bigint", "[x lower {a}]"},
+		{"DROP INDEX x; CREATE INDEX x ON t (k, (v + 2), upper(s))", ""},
+		{"ALTER INDEX x ALTER 2 SET STATISTICS 0; ANALYZE t", "[x upper {A}]"},
+		{"BEGIN; CREATE INDEX y ON t (length(s)); ANALYZE t; COMMIT", "[x upper {A}] [y length {1}]"},
+		{"CREATE ROLE reader; GRANT SELECT ON t TO reader; SET ROLE reader", ""},
+		{"RESET ROLE; ALTER TABLE t OWNER TO reader; SET ROLE reader", "[x upper {A}] [y length {1}]"},
+		{"ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY", ""},
+	} {
+		c.must(ctx, step.change)
+		got := c.line("SELECT tablename, attname, most_common_vals FROM pg_stats WHERE tablename IN ('x', 'y', 'partial') ORDER BY 1, 2")
+		require.Equal(t, step.want, got, step.change)
+	}
+}
+
+// TestStatisticsOfBadExpressions checks that an expression that fails, exceeds a limit or calls the owner's code affects only itself.
+func TestStatisticsOfBadExpressions(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, `CREATE TABLE t (k int PRIMARY KEY);
+		INSERT INTO t SELECT generate_series(1, 30);
+		CREATE FUNCTION inlined(int) RETURNS int IMMUTABLE RETURN $1 + 1;
+		CREATE FUNCTION fails(int) RETURNS int IMMUTABLE RETURN $1 + 2;
+		CREATE FUNCTION slow(int) RETURNS int IMMUTABLE RETURN $1 + 3;
+		CREATE FUNCTION large(int) RETURNS int IMMUTABLE RETURN $1 + 4;
+		CREATE FUNCTION spies(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN set_config(''spy.seen'', $1::text, false); END';
+		CREATE INDEX x ON t (fails(k), slow(k), large(k), spies(k), inlined(k));
+		CREATE OR REPLACE FUNCTION fails(int) RETURNS int IMMUTABLE RETURN 1 / ($1 - 20);
+		CREATE OR REPLACE FUNCTION slow(int) RETURNS int IMMUTABLE
+			RETURN (repeat('a', 3000000 + $1) LIKE '%' || repeat('a_', 500000) || 'b%')::int;
+		CREATE OR REPLACE FUNCTION large(int) RETURNS int IMMUTABLE RETURN length(repeat('a', 100000000 + $1));
+		SET spy.seen = 'nothing';
+		ANALYZE t`)
+	require.Equal(t, "[inlined] [k]", c.line("SELECT attname FROM pg_stats WHERE tablename IN ('t', 'x') ORDER BY 1"))
+	require.Equal(t, "[nothing]", c.line("SHOW spy.seen"))
+}
+
+// TestStatisticsOfExpressionsByThemselves checks that the analyst computes expressions, and that other nodes load the result.
+func TestStatisticsOfExpressionsByThemselves(t *testing.T) {
+	t.Parallel()
+	ctx, node := t.Context(), startNode(t, inMemory())
+	cfg := inMemory()
+	cfg.Join = []string{node.ListenAddr()}
+	c, other := connectTo(t, ctx, node), connectTo(t, ctx, startNode(t, cfg))
+	c.must(ctx, `CREATE TABLE t (body text);
+		CREATE FUNCTION own(text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1; END';
+		CREATE INDEX ON t (own(body));
+		CREATE INDEX x ON t USING gin (to_tsvector('english', body))`)
+	c.must(ctx, "INSERT INTO t SELECT 'Cats' FROM generate_series(1, 200)")
+	for _, c := range []client{c, other} {
+		c.await("SELECT most_common_vals FROM pg_stats WHERE tablename = 'x'", "[{'cat':1}]")
+	}
+}

@@ -216,11 +216,13 @@ func (a *analyst) collect(ctx context.Context, t *catalog.Table) error {
 	for err == nil {
 		// Read the table again if a schema change has replaced its data in the meantime. The old data may have been deleted while
 		// they were read. Also read an empty table again at the present time, because it may just have been filled.
+		// The same applies if an expression has been indexed, because the result would replace that of an ANALYZE with the index.
 		now := a.tables([]catalog.ID{t.ID})
 		if len(now) == 0 {
 			return nil
 		}
-		if now[0].Primary.ID == t.Primary.ID && (collected.Rows > 0 || at == 0) {
+		same := slices.EqualFunc(stats.Expressions(t), stats.Expressions(now[0]), func(a, b *catalog.IndexColumn) bool { return a.Expr.SQL == b.Expr.SQL })
+		if now[0].Primary.ID == t.Primary.ID && (collected.Rows > 0 && same || at == 0) {
 			break
 		}
 		t, mark, at = now[0], cache.Mark(t.ID), 0
@@ -261,12 +263,24 @@ func (a *analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) 
 		began = time.Now()
 		return err
 	}
-	how := a.srv.sampling(stats.DefaultTarget, settings.Now)
+	share := a.srv.cfg.Memory.SessionShare()
+	defer share.Forget()
+	how := a.srv.sampling(ctx, catalog.NewCollection(a.srv.cfg.Catalog, a.srv.catalogDB(), nil), t, share)
+	how.Target, how.Now = stats.DefaultTarget, settings.Now
 	how.Pace = pace
 	return exec.Analyze(ctx, c, t, how)
 }
 
-// sampling returns the options for collecting statistics at the time now.
-func (s *Server) sampling(target int, now int64) exec.Sampling {
-	return exec.Sampling{Target: target, Seed: rand.Uint64(), Now: now, Lexemes: s.cfg.ClusterVersion.Active(clusterversion.Extensions)}
+// sampling returns the options for collecting the statistics of t, without Target and Now. The values of indexed expressions count
+// against memory, which may be nil.
+func (s *Server) sampling(ctx context.Context, coll *catalog.Collection, t *catalog.Table, memory *exec.Pool) exec.Sampling {
+	how := exec.Sampling{Seed: rand.Uint64()}
+	if s.cfg.ClusterVersion.Active(clusterversion.Extensions) {
+		var values types.Memory
+		if memory != nil {
+			values = memory
+		}
+		how.Lexemes, how.Expressions = true, s.cfg.Schema.RowHost(ctx, coll, t, values)
+	}
+	return how
 }

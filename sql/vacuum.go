@@ -173,7 +173,9 @@ func (s *Session) analyze(t *catalog.Table) error {
 	mem := exec.NewMonitor(s.memory, 0)
 	defer mem.Close()
 	mark := s.srv.cfg.Stats.Mark(t.ID)
-	collected, err := exec.Analyze(&s.ctx, s.execContext(nil, mem), t, s.srv.sampling(s.vars.StatisticsTarget, s.eval.ec.StmtTime))
+	how := s.srv.sampling(&s.ctx, s.collection(), t, s.memory)
+	how.Target, how.Now = s.vars.StatisticsTarget, s.eval.ec.StmtTime
+	collected, err := exec.Analyze(&s.ctx, s.execContext(nil, mem), t, how)
 	if err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ const (
 	// Monitoring is the rows of events and of the history of metrics, and the calls and fields with which nodes observe each other.
 	Monitoring Feature = 4
 	// Extensions is the types of extensions other than citext, the indexes and dictionaries that came with them, kv.Op.Changes,
-	// kv.Op.KeyList and kv.Op.Withheld.
+	// kv.Op.KeyList, kv.Op.Withheld, and the statistics of lexemes and of indexed expressions.
 	Extensions Feature = 4
 )
 

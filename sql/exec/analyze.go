@@ -18,6 +18,8 @@ type Sampling struct {
 	Now int64
 	// Lexemes asks for the common lexemes of documents. They need clusterversion.Extensions.
 	Lexemes bool
+	// Expressions binds indexed expressions. If it is nil, they get no statistics. They need clusterversion.Extensions.
+	Expressions ExpressionHost
 	// Pace is called regularly if it is not nil. It may block to slow down the scan.
 	Pace func() error
 }
@@ -32,16 +34,21 @@ func Analyze(ctx context.Context, c *Context, t *catalog.Table, how Sampling) (*
 	for _, ord := range scan.Ords {
 		scan.Cols = append(scan.Cols, plan.PhysCol{ID: plan.NoCol, T: t.Columns[ord].Type, Name: t.Columns[ord].Name})
 	}
-	sink := &collect{c: col, pace: how.Pace}
+	sink := &collect{c: col, pace: how.Pace, keys: newKeySampler(ctx, c, t, col.Columns(), how)}
 	if _, err := Run(ctx, &plan.Physical{Root: scan, Nodes: 1}, c, sink); err != nil {
 		return nil, err
 	}
-	return col.Finish(how.Now), nil
+	collected := col.Finish(how.Now)
+	if sink.keys != nil {
+		sink.keys.c.FinishInto(collected, sink.keys.failed)
+	}
+	return collected, c.Eval.Canceled() // a cancellation may have looked like a failure of an expression
 }
 
 // collect is a Sink that passes rows to a statistics collector.
 type collect struct {
 	c    *stats.Collector
+	keys *keySampler // may be nil
 	row  types.Row
 	pace func() error
 }
@@ -51,6 +58,9 @@ func (s *collect) Rows(b *types.Batch) error {
 	for k := range b.Len() {
 		s.row = b.ReadRow(s.row[:0], b.RowAt(k))
 		s.c.Add(s.row)
+		if s.keys != nil {
+			s.keys.add(s.row)
+		}
 	}
 	if s.pace != nil {
 		return s.pace()

@@ -49,7 +49,18 @@ func (e *Executor) newWorker(ctx context.Context, coll *catalog.Collection) *wor
 // workOn is like work, but with a search path for binding the expressions in the descriptor of t: the schema of t, and public.
 // memory counts the values of these expressions. It may be nil.
 func (e *Executor) workOn(ctx context.Context, t *catalog.Table, at hlc.Timestamp, memory types.Memory) *statement {
-	x := e.work(ctx, at)
+	return e.work(ctx, at).on(t, memory)
+}
+
+// RowHost returns a host that binds and evaluates the expressions of t as background work does. It has no session, so it cannot
+// call user-defined functions. memory is as for workOn.
+func (e *Executor) RowHost(ctx context.Context, coll *catalog.Collection, t *catalog.Table, memory types.Memory) backfill.Host {
+	w := e.newWorker(ctx, coll.WithPath(coll.Path))
+	return (&statement{e: e, s: w, coll: w.coll, ctx: ctx}).on(t, memory).rows()
+}
+
+// on sets the search path and the memory of a statement without a client, and returns it.
+func (x *statement) on(t *catalog.Table, memory types.Memory) *statement {
 	x.s.EvalContext().Meter.Memory = memory
 	x.coll.Path = catalog.SearchPath{Database: t.Database, Schemas: []string{x.coll.SchemaName(t.Schema), "public"}}
 	return x

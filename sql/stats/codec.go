@@ -20,9 +20,11 @@ import (
 //	        common u16 { freq f64, value str }, histogram u16 { value str }
 //
 //	groups u16 { columns u16 { num i16 }, distinct f64 }, dependencies u16 { columns u16 { num i16 }, num i16, degree f64 },
-//	which are omitted if the table has no groups, dependencies or lexemes
+//	which are omitted if the table has no groups, dependencies, lexemes or expressions
 //
 //	for each column with lexemes: num i16, lexemes u16 { freq f64, word str }
+//
+//	for each indexed expression: 0 i16, fingerprint u64, str with the stored form of a table that has it as the only column
 //
 // Values are in the binary format of the column's type. The decoder ignores columns that the table no longer has or whose type
 // has changed.
@@ -58,7 +60,7 @@ func (t *Table) Encode(dst []byte, table *catalog.Table) []byte {
 		}
 	}
 	documents := slices.DeleteFunc(nums, func(n catalog.AttNum) bool { return len(t.Columns[n].Lexemes) == 0 })
-	if len(t.Groups)+len(t.Dependencies)+len(documents) == 0 {
+	if len(t.Groups)+len(t.Dependencies)+len(documents)+len(t.expressions) == 0 {
 		return dst
 	}
 	columns := func(nums []catalog.AttNum) {
@@ -77,7 +79,7 @@ func (t *Table) Encode(dst []byte, table *catalog.Table) []byte {
 		columns(d.From)
 		dst = appendFloat(binary.LittleEndian.AppendUint16(dst, uint16(d.To)), d.Degree)
 	}
-	return t.appendLexemes(dst, documents)
+	return t.appendExpressions(t.appendLexemes(dst, documents))
 }
 
 func appendFloat(dst []byte, f float64) []byte {
@@ -139,7 +141,11 @@ func Decode(table *catalog.Table, b []byte) (*Table, error) {
 		r.groups(t)
 	}
 	for len(r.b) > 0 {
-		r.lexemes(t)
+		if num := catalog.AttNum(int16(r.u16())); num != 0 {
+			r.lexemes(t.Columns[num])
+		} else {
+			r.expression(t, table)
+		}
 	}
 	if r.bad || len(r.b) != 0 {
 		return nil, fmt.Errorf("statistics of %q: malformed", table.Name)

@@ -72,27 +72,43 @@ func (c *Collector) Columns() []int { return c.cols }
 
 // Add adds a row. It copies the row if the row becomes part of the sample.
 func (c *Collector) Add(row types.Row) {
-	c.seen++
 	for _, d := range row {
 		c.bytes += d.Size() - 24
 	}
-	for _, d := range c.documents {
-		d.add(row[d.column], c.rnd)
+	c.addDocuments(row, 1)
+	if at, ok := c.place(); ok {
+		c.keep(at, row)
 	}
-	switch {
-	case len(c.sample) < c.rows:
-		copied := clone(row)
-		for _, d := range copied {
-			c.sampleBytes += d.Size()
-		}
-		c.sample = append(c.sample, sampled{c.seen, copied})
-		if c.sampleBytes >= sampleBytesMax {
-			c.rows = len(c.sample)
-		}
-	default:
-		if i := c.rnd.Int64N(c.seen); i < int64(c.rows) {
-			c.sample[i] = sampled{c.seen, clone(row)}
-		}
+}
+
+// place counts a row and chooses its position in the sample. ok is false if the row does not enter the sample.
+func (c *Collector) place() (at int, ok bool) {
+	if c.seen++; len(c.sample) < c.rows {
+		return len(c.sample), true
+	}
+	i := c.rnd.Int64N(c.seen)
+	return int(i), i < int64(c.rows)
+}
+
+// keep copies a row to the position that place has chosen.
+func (c *Collector) keep(at int, row types.Row) {
+	copied := sampled{c.seen, clone(row)}
+	if at < len(c.sample) {
+		c.sample[at] = copied
+		return
+	}
+	for _, d := range copied.row {
+		c.sampleBytes += d.Size()
+	}
+	if c.sample = append(c.sample, copied); c.sampleBytes >= sampleBytesMax {
+		c.rows = len(c.sample)
+	}
+}
+
+// addDocuments counts the lexemes of a row that stands for this number of rows.
+func (c *Collector) addDocuments(row types.Row, represents float64) {
+	for _, d := range c.documents {
+		d.add(row[d.column], represents, c.rnd)
 	}
 }
 

@@ -50,13 +50,14 @@ func (c *Collector) CountLexemes() {
 	}
 }
 
-func (c *lexemeCounter) add(doc types.Datum, rnd *rand.Rand) {
+// add adds a document that stands for this number of rows.
+func (c *lexemeCounter) add(doc types.Datum, represents float64, rnd *rand.Rand) {
 	if doc.IsNull() {
 		return
 	}
-	c.bytes += float64(len(doc.Bytes()))
-	weight := max(c.bytes/countedBytes, 1)
-	if weight*rnd.Float64() > 1 {
+	c.bytes += represents * float64(len(doc.Bytes()))
+	weight := max(c.bytes/countedBytes, represents)
+	if weight*rnd.Float64() > represents {
 		return
 	}
 	for l := range textsearch.EncodedLexemes(doc.Str()) {
@@ -159,9 +160,8 @@ func (t *Table) appendLexemes(dst []byte, nums []catalog.AttNum) []byte {
 	return dst
 }
 
-// lexemes reads the lexemes of one column.
-func (r *reader) lexemes(t *Table) {
-	c := t.Columns[catalog.AttNum(int16(r.u16()))]
+// lexemes reads the lexemes of one column. It ignores them if c is nil.
+func (r *reader) lexemes(c *Column) {
 	var common []Lexeme
 	for n := r.u16(); n > 0 && !r.bad; n-- {
 		common = append(common, Lexeme{Freq: r.float(), Word: string(r.str())})

@@ -15,6 +15,8 @@ type Table struct {
 	AvgRowBytes float64
 	// Columns contains the statistics of the columns, by column number. Other packages use the method Column.
 	Columns map[catalog.AttNum]*Column
+	// expressions contains the statistics of indexed expressions. See Expression.
+	expressions map[fingerprint]*Column
 	// Groups and Dependencies are statistics about combinations of columns. CREATE STATISTICS requests them.
 	Groups       []Group
 	Dependencies []Dependency

@@ -92,8 +92,10 @@ func TestChangedType(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	table := testTable()
+	table, _ := indexedTable()
+	indexed, _ := collectIndexed(100, -1)
 	f.Add(collect(300).Encode(nil, table))
+	f.Add(indexed.Encode(nil, table))
 	f.Add([]byte{codecVersion})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		s, err := Decode(table, b)

@@ -6,7 +6,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// pgStats returns the planner's statistics about columns. It includes only columns that the reader may see in all rows.
+// pgStats returns the planner's statistics about columns and indexed expressions. It includes only columns that the reader may see
+// in all rows.
 func pgStats(r *reader) error {
 	host := r.host()
 	if host == nil {
@@ -28,18 +29,36 @@ func pgStats(r *reader) error {
 			if s == nil || c.Dropped || c.Hidden || !host.MayRead(t, c.Num) {
 				continue
 			}
-			columnStatistics(r, c, s, known.Rows)
-			r.set("schemaname", text(r.cat.SchemaName(t.Schema)))
-			r.set("tablename", text(t.Name))
-			if err := r.emit(); err != nil {
+			if err := columnStatistics(r, t.Schema, t.Name, c, s, known.Rows); err != nil {
 				return err
 			}
 		}
-		return nil
+		return expressionStatistics(r, t, known)
 	})
 }
 
-func columnStatistics(r *reader, c *catalog.Column, s *stats.Column, rows float64) {
+// expressionStatistics emits the rows of a table's indexed expressions. As in PostgreSQL, only the owner sees them.
+func expressionStatistics(r *reader, t *catalog.Table, known *stats.Table) error {
+	if !r.cat.Owns(r.cat.Path.Role, &t.Header) || !r.host().MayRead(t, 0) {
+		return nil
+	}
+	for x := range t.AllIndexes {
+		keys := x.AsDeclared().Columns
+		for i := range keys {
+			if s := known.Expression(t, &keys[i]); s != nil && x.Predicate == nil {
+				if err := columnStatistics(r, t.Schema, x.Name, &indexColumns(r.definer(), t, x)[i], s, known.Rows); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// columnStatistics emits the row of a column of a table or index.
+func columnStatistics(r *reader, schema catalog.ID, relation string, c *catalog.Column, s *stats.Column, rows float64) error {
+	r.set("schemaname", text(r.cat.SchemaName(schema)))
+	r.set("tablename", text(relation))
 	r.set("attname", text(c.Name))
 	r.set("inherited", boolean(false))
 	r.set("null_frac", float(float64(float32(s.NullFrac))))
@@ -68,4 +87,5 @@ func columnStatistics(r *reader, c *catalog.Column, s *stats.Column, rows float6
 		r.set("most_common_freqs", types.NewArrayDatum(types.NewArray(types.Float4, freqs)))
 	}
 	r.set("histogram_bounds", array(s.Histogram))
+	return r.emit()
 }
