@@ -88,13 +88,15 @@ func TestStatisticsOfHiddenRows(t *testing.T) {
 	c := connectTo(t, ctx, startNode(t, inMemory()))
 	c.must(ctx, `CREATE TABLE t (k int PRIMARY KEY, secret text, doc tsvector);
 		INSERT INTO t SELECT g, 'cat ' || g, 'cat' FROM generate_series(1, 2000) g;
+		CREATE INDEX ON t (left(secret, 3));
+		CREATE INDEX ON t USING gin (to_tsvector('english', secret));
 		ANALYZE t;
 		CREATE VIEW v WITH (security_barrier) AS SELECT * FROM t WHERE k > 1000;
 		ALTER TABLE t ENABLE ROW LEVEL SECURITY;
 		CREATE POLICY p ON t USING (k > 1000);
 		CREATE ROLE reader;
 		GRANT SELECT ON t, v TO reader`)
-	for _, cond := range []string{"secret ~ '%s'", "doc @@ '%s'"} {
+	for _, cond := range []string{"secret ~ '%s'", "doc @@ '%s'", "left(secret, 3) = '%s'", "to_tsvector('english', secret) @@ '%s'"} {
 		differs := func(from string) bool {
 			query := "SELECT * FROM " + from + " WHERE " + cond + " ORDER BY secret"
 			return estimated(t, ctx, c, fmt.Sprintf(query, "cat")) != estimated(t, ctx, c, fmt.Sprintf(query, "dog"))

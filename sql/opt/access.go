@@ -383,7 +383,7 @@ func (o *optimizer) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sarg) 
 				break
 			}
 			p.points *= n
-			p.sel *= min(1, o.ordSel(t, ord, eq, n))
+			p.sel *= min(1, o.ordSel(rel, ord, eq, n))
 			if n == 1 && eq.array == nil {
 				p.fixed[ord] = true
 			}
@@ -419,7 +419,7 @@ func (o *optimizer) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sarg) 
 		}
 		if b.Lower != nil || b.Upper != nil {
 			b.SkipNulls = true
-			p.sel *= o.rangeSel(t, ord, b)
+			p.sel *= o.rangeSel(rel, ord, b)
 		}
 		break
 	}
@@ -454,16 +454,22 @@ func bestEqual(ss []sarg, ord int) *sarg {
 	return best
 }
 
-// columnStats returns the statistics of a column. It returns nil if there are none, as for an indexed expression.
-func (o *optimizer) columnStats(t *catalog.Table, ord int) *stats.Column {
+// columnStats returns the statistics of a column or an indexed expression, or nil if there are none.
+func (o *optimizer) columnStats(rel *plan.Relation, ord int) *stats.Column {
+	t := rel.Table
 	if st := o.table(t.ID); st != nil && ord < len(t.Columns) {
 		return st.Column(&t.Columns[ord])
+	}
+	for _, x := range o.indexedExprs(rel) {
+		if x.ord == ord {
+			return x.stats
+		}
 	}
 	return nil
 }
 
-func (o *optimizer) ordSel(t *catalog.Table, ord int, s *sarg, n float64) float64 {
-	c := o.columnStats(t, ord)
+func (o *optimizer) ordSel(rel *plan.Relation, ord int, s *sarg, n float64) float64 {
+	t, c := rel.Table, o.columnStats(rel, ord)
 	if c == nil {
 		if s.isNull {
 			return selNull
@@ -490,9 +496,9 @@ func (o *optimizer) ordSel(t *catalog.Table, ord int, s *sarg, n float64) float6
 	return total
 }
 
-func (o *optimizer) rangeSel(t *catalog.Table, ord int, b *plan.Bounds) float64 {
+func (o *optimizer) rangeSel(rel *plan.Relation, ord int, b *plan.Bounds) float64 {
 	var lo, hi float64 = -1, -1
-	if c := o.columnStats(t, ord); c != nil {
+	if c := o.columnStats(rel, ord); c != nil {
 		if b.Lower != nil {
 			lo = selRange
 			if v, ok := o.estimated(b.Lower.Expr); ok {

@@ -5,6 +5,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/opt/rule"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/stats"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -12,6 +13,8 @@ import (
 type indexedExpr struct {
 	ord int
 	t   *types.T
+	// stats may be nil.
+	stats *stats.Column
 }
 
 // indexedExprs returns the expressions in the B-tree indexes of a relation by their keys (plan.ExprKey). They are numbered after the
@@ -34,7 +37,7 @@ func (o *optimizer) indexedExprs(rel *plan.Relation) map[string]indexedExpr {
 				if m == nil {
 					m = make(map[string]indexedExpr)
 				}
-				m[key] = indexedExpr{len(rel.Cols) + len(m), x.Columns[i].Type}
+				m[key] = indexedExpr{len(rel.Cols) + len(m), x.Columns[i].Type, o.keyStats(rel, &x.Columns[i])}
 			}
 		}
 	}

@@ -68,6 +68,9 @@ type optimizer struct {
 	partitionedStats map[catalog.ID]*stats.Table
 	// inheritedStats has the statistics of relations whose table has descendants, by Relation.ID.
 	inheritedStats map[int]*stats.Table
+	// analyzed has the result of analyzedExprs. exprStats has the statistics of the columns that stand for these expressions.
+	analyzed  map[string]*analyzedExpr
+	exprStats map[plan.ColID]*stats.Table
 	// guarded has the relations whose columns pass a filter with a Barrier.
 	guarded map[*plan.Relation]bool
 	// constantsFail says that evaluating a constant expression has failed. failure is the error of the first such expression that

@@ -66,7 +66,7 @@ func (o *optimizer) rangePath(rel *plan.Relation, x *catalog.Index, group []int,
 		}
 		all.Parts = append(all.Parts, plan.KeyCond{Column: i, Op: "=", Value: eq.values[0]})
 		p.served[eq.cond] = true
-		p.sel *= o.ordSel(rel.Table, ord, eq, 1)
+		p.sel *= o.ordSel(rel, ord, eq, 1)
 	}
 	all.Parts = append(all.Parts, k)
 	p.bounds = &plan.Bounds{Keys: all, Rechecks: len(p.served)}

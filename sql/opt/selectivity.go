@@ -52,6 +52,9 @@ func (o *optimizer) tableRows(r *plan.Relation) float64 {
 
 // column returns the statistics of a column and the number of rows of its table.
 func (o *optimizer) column(id plan.ColID) (*stats.Column, float64) {
+	if s := o.exprStats[id]; s != nil {
+		return s.Columns[0], s.Rows
+	}
 	c := &o.md.Columns[id]
 	if c.Rel == nil || c.Rel.Table == nil || c.Ord < 0 {
 		return nil, 0
@@ -126,7 +129,7 @@ func (o *optimizer) selectivity(e expr.Expr) float64 {
 		return 1 - o.selectivity(e.Args[0])
 	case *expr.IsNull:
 		s := selNull
-		if ref, ok := e.Arg.(*expr.ColumnRef); ok {
+		if ref, ok := o.operand(e.Arg); ok {
 			if st, _ := o.column(plan.ColID(ref.Ordinal)); st != nil {
 				s = st.NullFrac
 			}
@@ -147,7 +150,7 @@ func (o *optimizer) selectivity(e expr.Expr) float64 {
 		return o.callSelectivity(e)
 	case *expr.InList:
 		s := 0.0
-		if ref, ok := stripRelabel(e.Arg).(*expr.ColumnRef); ok {
+		if ref, ok := o.operand(e.Arg); ok {
 			for _, d := range e.List {
 				s += o.equalSel(plan.ColID(ref.Ordinal), d, true)
 			}
@@ -170,7 +173,7 @@ func (o *optimizer) selectivity(e expr.Expr) float64 {
 		each := selOther
 		if e.Op.Compare == expr.CmpEQ {
 			each = selEqual
-			if ref, ok := stripRelabel(e.Left).(*expr.ColumnRef); ok {
+			if ref, ok := o.operand(e.Left); ok {
 				each = o.equalSel(plan.ColID(ref.Ordinal), types.Null, false)
 			}
 		}
@@ -218,8 +221,8 @@ func (o *optimizer) callSelectivity(e *expr.Call) float64 {
 	}
 	l, r := stripRelabel(e.Args[0]), stripRelabel(e.Args[1])
 	op := e.Op.Compare
-	lc, lok := l.(*expr.ColumnRef)
-	rc, rok := r.(*expr.ColumnRef)
+	lc, lok := o.operand(l)
+	rc, rok := o.operand(r)
 	if lok && rok {
 		// This is a join condition.
 		if op == expr.CmpEQ {
@@ -275,7 +278,7 @@ func (o *optimizer) textSelectivity(e *expr.Call) (float64, bool) {
 		return 0, false
 	}
 	for i, arg := range e.Args {
-		ref, ok := stripRelabel(arg).(*expr.ColumnRef)
+		ref, ok := o.operand(arg)
 		if !ok || o.readsGuarded(ref) || ref.T.Basic().OID != types.OIDTSVector || e.Args[1-i].Type().OID != types.OIDTSQuery {
 			continue
 		}
@@ -295,10 +298,10 @@ const triedMin = 10
 // there are too few values, it returns the given default.
 func (o *optimizer) tried(e *expr.Call, otherwise float64) float64 {
 	other := 1 // the position of the operand that is not the column
-	if _, ok := stripRelabel(e.Args[0]).(*expr.ColumnRef); !ok {
+	if _, ok := o.operand(e.Args[0]); !ok {
 		other = 0
 	}
-	ref, ok := stripRelabel(e.Args[1-other]).(*expr.ColumnRef)
+	ref, ok := o.operand(e.Args[1-other])
 	if !ok {
 		o.estimated(e.Args[1]) // marks the plan as guessed if the value depends on parameters
 		return otherwise
@@ -315,8 +318,8 @@ func (o *optimizer) tried(e *expr.Call, otherwise float64) float64 {
 		return otherwise
 	}
 	holds := func(v types.Datum) bool {
-		x := plan.Substitute(&call, func(plan.ColID) expr.Expr { return expr.NewConst(ref.T, v) })
-		d, err := x.Eval(o.cfg.Eval, nil)
+		call.Args[1-other] = expr.NewConst(e.Args[1-other].Type(), v)
+		d, err := call.Eval(o.cfg.Eval, nil)
 		return err == nil && d.Bool()
 	}
 	common, sel := 0.0, 0.0
@@ -361,13 +364,13 @@ func (o *optimizer) conjunction(es []expr.Expr) float64 {
 		}
 		if c, ok := e.(*expr.Call); ok && c.Op != nil && c.Op.Left != nil {
 			op := c.Op.Compare
-			ref, isRef := stripRelabel(c.Args[0]).(*expr.ColumnRef)
+			ref, isRef := o.operand(c.Args[0])
 			other := c.Args[1]
 			if !isRef {
-				ref, isRef = stripRelabel(c.Args[1]).(*expr.ColumnRef)
+				ref, isRef = o.operand(c.Args[1])
 				op, other = op.Commuted(), c.Args[0]
 			}
-			_, otherRef := stripRelabel(other).(*expr.ColumnRef)
+			_, otherRef := o.operand(other)
 			if isRef && !otherRef && op >= expr.CmpLT {
 				id := plan.ColID(ref.Ordinal)
 				b := ranges[id]
@@ -510,7 +513,7 @@ func (o *optimizer) groups(keys []plan.Item, rows float64) float64 {
 			continue
 		}
 		d := 200.0
-		if ref, ok := k.Expr.(*expr.ColumnRef); ok {
+		if ref, ok := o.operand(k.Expr); ok {
 			d = o.distinct(plan.ColID(ref.Ordinal), rows)
 		} else if k.Expr.Type().OID == types.OIDBool {
 			d = 2

@@ -83,6 +83,8 @@ const (
 
 	// EstimatedValues computes the present value of expressions such as now() for estimates.
 	EstimatedValues
+	// ExpressionStatistics uses the statistics of indexed expressions.
+	ExpressionStatistics
 	// ExtendedStatistics uses the results of CREATE STATISTICS for columns that depend on each other.
 	ExtendedStatistics
 	// KeyJoinEstimates expects one match for each row in a join on a composite key.
@@ -129,10 +131,11 @@ var names = [Count]string{
 	RowBounds:          "row_bounds",
 	SplitDisjunctions:  "split_disjunctions",
 
-	EstimatedValues:    "estimated_values",
-	ExtendedStatistics: "extended_statistics",
-	KeyJoinEstimates:   "key_join_estimates",
-	NarrowedColumns:    "narrowed_columns",
+	EstimatedValues:      "estimated_values",
+	ExpressionStatistics: "expression_statistics",
+	ExtendedStatistics:   "extended_statistics",
+	KeyJoinEstimates:     "key_join_estimates",
+	NarrowedColumns:      "narrowed_columns",
 }
 
 // String returns the name of a rule.
