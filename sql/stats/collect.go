@@ -41,7 +41,9 @@ type Collector struct {
 // sampled is a row of the sample with its position in the table.
 type sampled struct {
 	seq int64
-	row types.Row
+	// row has NULL instead of values that exceed maxWidth. tooWide has the sizes of these values, or is nil if there are none.
+	row     types.Row
+	tooWide []int64
 }
 
 // NewCollector returns a collector for the live columns of a table. target limits the number of common values and the number of
@@ -92,7 +94,7 @@ func (c *Collector) place() (at int, ok bool) {
 
 // keep copies a row to the position that place has chosen.
 func (c *Collector) keep(at int, row types.Row) {
-	copied := sampled{c.seen, clone(row)}
+	copied := newSampled(c.seen, row)
 	if at < len(c.sample) {
 		c.sample[at] = copied
 		return
@@ -112,15 +114,19 @@ func (c *Collector) addDocuments(row types.Row, represents float64) {
 	}
 }
 
-func clone(row types.Row) types.Row {
-	out := make(types.Row, len(row))
+func newSampled(seq int64, row types.Row) sampled {
+	s := sampled{seq: seq, row: make(types.Row, len(row))}
 	for i, d := range row {
-		if d.Size() > maxWidth {
-			continue // too wide to store, so it counts as NULL
+		if d.Size() <= maxWidth {
+			s.row[i] = d.Clone()
+			continue
 		}
-		out[i] = d.Clone()
+		if s.tooWide == nil {
+			s.tooWide = make([]int64, len(row))
+		}
+		s.tooWide[i] = d.Size()
 	}
-	return out
+	return s
 }
 
 // Finish returns the statistics. now is in microseconds since 2000-01-01 UTC.
@@ -171,22 +177,25 @@ func (c *Collector) column(i, target int) *Column {
 	out := &Column{}
 	values := make([]types.Datum, 0, len(c.sample))
 	var width int64
+	wide := 0 // as in PostgreSQL, these values count as distinct
 	for _, s := range c.sample {
-		if s.row[i].IsNull() {
-			continue
+		if !s.row[i].IsNull() {
+			values = append(values, s.row[i])
+			width += s.row[i].Size()
+		} else if s.tooWide != nil && s.tooWide[i] > 0 {
+			wide++
+			width += s.tooWide[i]
 		}
-		values = append(values, s.row[i])
-		width += s.row[i].Size()
 	}
-	n := len(c.sample)
+	n, notNull := len(c.sample), len(values)+wide
 	if n == 0 {
 		return out
 	}
-	out.NullFrac = 1 - float64(len(values))/float64(n)
-	if len(values) == 0 {
+	out.NullFrac = 1 - float64(notNull)/float64(n)
+	if notNull == 0 {
 		return out
 	}
-	out.AvgWidth = float64(width) / float64(len(values))
+	out.AvgWidth = float64(width) / float64(notNull)
 	order := make([]int, len(values))
 	for k := range order {
 		order[k] = k
@@ -217,7 +226,10 @@ func (c *Collector) column(i, target int) *Column {
 			once++
 		}
 	}
-	out.Distinct = distinct(len(values), len(runs), once, float64(c.seen)*(1-out.NullFrac))
+	out.Distinct = distinct(notNull, len(runs)+wide, once+wide, float64(c.seen)*(1-out.NullFrac))
+	if len(values) == 0 {
+		return out
+	}
 	out.Correlation = correlation(corr, len(values))
 	// The most common values must be clearly more frequent than the average.
 	byFreq := slices.Clone(runs)

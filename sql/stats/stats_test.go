@@ -3,6 +3,8 @@ package stats
 
 import (
 	"math"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -40,6 +42,27 @@ func near(t *testing.T, what string, got, want, tolerance float64) {
 	t.Helper()
 	if math.Abs(got-want) > tolerance {
 		t.Errorf("%s is %v, want %v within %v", what, got, want, tolerance)
+	}
+}
+
+// TestWideValues checks that values that are too wide for the sample do not count as NULL.
+func TestWideValues(t *testing.T) {
+	const rows, width = 1000, 4 * maxWidth
+	for _, wide := range []int{rows / 2, rows} {
+		c := NewCollector(testTable(), DefaultTarget, 1)
+		for i := range rows {
+			text := "short"
+			if i < wide {
+				text = strings.Repeat("x", width) + strconv.Itoa(i)
+			}
+			c.Add(types.Row{types.Null, types.NewString(text), types.Null, types.Null})
+		}
+		s := c.Finish(7)
+		near(t, "NULLs", s.Columns[2].NullFrac, 0, 0)
+		near(t, "NULLs of another column", s.Columns[1].NullFrac, 1, 0)
+		near(t, "distinct values", s.Columns[2].Distinct, float64(wide), 1)
+		near(t, "width", s.Columns[2].AvgWidth, float64(width*wide/rows), 100)
+		near(t, "share of the short value", s.Columns[2].Equal(types.NewString("short")), 1-float64(wide)/rows, 0.01)
 	}
 }
 

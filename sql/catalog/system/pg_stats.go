@@ -72,11 +72,14 @@ func columnStatistics(r *reader, schema catalog.ID, relation string, c *catalog.
 		r.set("correlation", float(float64(float32(s.Correlation))))
 	}
 	array := func(values []types.Datum) types.Datum {
-		t := types.ArrayOf(c.Type.WithTypmod(-1))
-		if len(values) == 0 || t == nil {
+		if len(values) == 0 {
 			return types.Null
 		}
-		return text(types.TextOf(t, types.NewArrayDatum(types.NewArray(t.Elem, values)), types.DefaultSettings()))
+		texts := make([]types.Datum, len(values)) // because the values themselves may be arrays
+		for i, v := range values {
+			texts[i] = text(types.TextOf(c.Type, v, types.DefaultSettings()))
+		}
+		return text(types.TextOf(types.ArrayOf(types.Text), types.NewArrayDatum(types.NewArray(types.Text, texts)), types.DefaultSettings()))
 	}
 	var common, freqs []types.Datum
 	for _, v := range s.Common {
