@@ -141,7 +141,7 @@ const (
 
 	// OpGet reads the newest visible version of Key. With Lock, it first takes the lock, even if the key does not exist, and then
 	// reads the newest committed version. Results: Value (nil if the key does not exist), Found, TS, and with Lock also Until and
-	// Result. Result is OwnWrite if Value is from the transaction's own intent. TS is then that of the newest committed version.
+	// Result. Result is OwnWrite for the transaction's own intent, even a deletion. TS is then that of the newest committed version.
 	//
 	// The OpGets with MaxBytes that a range receives in one batch share the sum of these limits. If a value does not fit, Value is
 	// nil and Withheld is its size. The lock, the read and the other results are as usual. MaxBytes needs clusterversion.Extensions.

@@ -18,7 +18,7 @@ import (
 const shareBytesMin = 1 << 10
 
 // GetMany reads several keys and locks them if required. Then it calls f for each key in order, until f returns an error. value is
-// nil if the key does not exist, and ts is zero if the transaction itself has written it.
+// nil if the key does not exist, and ts is zero if the transaction itself has written or deleted it.
 //
 // GetMany needs one round for narrow rows. It holds at most two pages of values, each of about DefaultPageBytes and one more value.
 // The caller must bound or count the values that it keeps.

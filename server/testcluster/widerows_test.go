@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"github.com/spanlite/spanlite/server"
 )
 
 // TestWideRowsByKey reads wide rows by their keys, in each way and through each node. The reads must proceed in pages
@@ -113,6 +115,7 @@ func TestMergeOfWideRowsAfterWaiting(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := Start(t, Options{})
 		s, other := connect(t, c, 1), connect(t, c, 2)
+		exec(t, s, "SET default_transaction_isolation = 'read committed'")
 		exec(t, s, `CREATE TABLE wide (id int PRIMARY KEY, n int, body text);
 			INSERT INTO wide SELECT g, 0, repeat('x', 300000) FROM generate_series(1, 20) g`)
 		exec(t, other, "BEGIN; UPDATE wide SET n = 10 WHERE id < 19; DELETE FROM wide WHERE id = 19")
@@ -126,5 +129,34 @@ func TestMergeOfWideRowsAfterWaiting(t *testing.T) {
 		exec(t, other, "COMMIT")
 		assert.NoError(t, <-merged)
 		assert.Equal(t, [][]string{{"-1", "1"}, {"1", "1"}, {"11", "18"}}, exec(t, s, "SELECT n, count(*) FROM wide GROUP BY n ORDER BY n"))
+	})
+}
+
+// TestMergeOfWideRowsThatBothChange combines the two tests above. The function changes a row that MERGE has locked, but whose new
+// version it has not kept. MERGE must not take this for the work of the other transaction.
+func TestMergeOfWideRowsThatBothChange(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Config: func(_ int, cfg *server.Config) { cfg.SQLMemoryBytes = 256 << 20 }})
+		s, other := connect(t, c, 1), connect(t, c, 2)
+		exec(t, s, "SET default_transaction_isolation = 'read committed'")
+		exec(t, s, `CREATE TABLE wide (id int PRIMARY KEY, n int, body text);
+			INSERT INTO wide SELECT g, 0, repeat('x', 300000) FROM generate_series(1, 20) g`)
+		for _, change := range []string{"UPDATE wide SET n = 100", "DELETE FROM wide"} {
+			// With the last value of body, the transaction writes its buffer as intents.
+			for _, body := range []string{"body", "repeat('y', 1000000)"} {
+				exec(t, s, "CREATE OR REPLACE FUNCTION f(i int) RETURNS int LANGUAGE sql AS '"+change+" WHERE id = 20 AND i = 1; SELECT 1'")
+				exec(t, other, "BEGIN; UPDATE wide SET n = n + 1")
+				exec(t, s, "SELECT pg_advisory_lock(1)") // until MERGE has read its rows
+				merged := make(chan error)
+				go func() {
+					_, err := s.Tag(t.Context(), `MERGE INTO wide USING generate_series(1, 20) g ON id = g
+						WHEN MATCHED AND (g > 1 OR pg_advisory_unlock(1) IS NOT NULL) THEN UPDATE SET n = n + f(g), body = `+body+`
+						WHEN NOT MATCHED THEN INSERT VALUES (g, 0, '')`)
+					merged <- err
+				}()
+				exec(t, other, "SELECT pg_advisory_xact_lock(1); COMMIT")
+				assert.ErrorContains(t, <-merged, "already modified by an operation triggered by the current command", "%s, %s", change, body)
+			}
+		}
 	})
 }

@@ -94,8 +94,8 @@ type mergeRow struct {
 	// key is the key of the locked target row. value is its content at the time of the lock, or nil if the row has been deleted.
 	key, value []byte
 	version    hlc.Timestamp
-	// same means that the row has not changed since it was read, and unread that there was no room for its value. In both cases, the
-	// row exists although value is nil.
+	// same means that the action need not be chosen again, and unread that there was no room for its value. In both
+	// cases, value is nil.
 	same, unread bool
 }
 
@@ -149,7 +149,10 @@ func (o *mergeOp) chunk(t *targetRows, from, to int) error {
 }
 
 // lock locks the target rows, and compares them with the versions that were read. It keeps the values of those that differ, as long as
-// they fit into a page. The comparison must precede all actions, because a function in an action may change a later row.
+// they fit into a page.
+//
+// A version that the transaction itself has written is not a concurrent change. If it differs, a function or trigger of this statement
+// has written it, and writer.unchanged refuses the action.
 func (o *mergeOp) lock(t *targetRows, rows []*mergeRow, lock txn.Locking) error {
 	if len(rows) == 0 {
 		return nil
@@ -162,16 +165,14 @@ func (o *mergeOp) lock(t *targetRows, rows []*mergeRow, lock txn.Locking) error 
 	room := o.r.keyPageBytes()
 	return o.r.txn().GetMany(o.r.ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
 		m := rows[i]
-		if value == nil {
+		if m.same = ts == 0; m.same || value == nil {
 			return nil
 		}
-		if t.xmin < 0 || ts != 0 { // otherwise refresh may write, which is not possible during a read
-			t.row(m.at)
-			fresh = sizedRow(fresh, len(t.old))
-			newer, err := t.refresh(m.key, value, ts, fresh)
-			if m.same = !newer; m.same || err != nil {
-				return err
-			}
+		t.row(m.at)
+		fresh = sizedRow(fresh, len(t.old))
+		newer, err := t.refresh(m.key, value, ts, fresh)
+		if m.same = !newer; m.same || err != nil {
+			return err
 		}
 		if m.unread = room <= 0; !m.unread {
 			m.value, m.version, room = longbytes.Append([]byte{}, value), ts, room-len(value)

@@ -412,7 +412,9 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 		if err != nil {
 			return err
 		}
-		o.TS = n.TS
+		if o.TS = n.TS; res.TS == 0 && n.TS != 0 {
+			o.Result = kv.OwnWrite // also for a deletion
+		}
 	}
 	e.p.locks.SetReadTS(e.b.Txn.ID, o.Key, locktable.Read{TS: o.TS, Bare: bare, Until: o.Until})
 	e.req.Cache.AddPoint(o.Key, max(e.req.ReadTS, o.TS), e.reader())
