@@ -333,7 +333,7 @@ func (s *joinState) unusedRight() *types.Batch {
 		return nil
 	}
 	s.rIdx = s.rIdx[:0]
-	for ; s.tail < len(s.used) && len(s.rIdx) < types.BatchSize; s.tail++ {
+	for ; s.tail < len(s.used) && !s.right.fillsBatch(s.rIdx); s.tail++ {
 		if !s.used[s.tail] {
 			s.rIdx = append(s.rIdx, uint32(s.tail))
 		}
@@ -740,7 +740,7 @@ func (l *nestLoopOp) step() (*types.Batch, error) {
 		for l.rNext < l.right.len() {
 			l.lIdx, l.rIdx = append(l.lIdx, uint16(i)), append(l.rIdx, uint32(l.rNext))
 			l.rNext++
-			if len(l.lIdx) == types.BatchSize {
+			if l.right.fillsBatch(l.rIdx) {
 				out, err := l.flush(l.k)
 				if err == nil {
 					err = l.r.canceled()

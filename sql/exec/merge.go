@@ -27,6 +27,8 @@ type mergeOp struct {
 	// inserts holds new rows until their keys have been checked together. into[i] is the writer of inserts[i].
 	inserts []types.Row
 	into    []*writer
+	// insertBytes is the size of inserts.
+	insertBytes int64
 }
 
 // mergeInto is a table whose rows are changed, with its plan and writer.
@@ -329,13 +331,17 @@ func (o *mergeOp) insert(row types.Row) error {
 		return err
 	}
 	o.inserts, o.into = append(o.inserts, row), append(o.into, to.w)
+	if o.insertBytes += rowSize(row); o.insertBytes >= batchBytes {
+		return o.flush()
+	}
 	return nil
 }
 
 // flush checks and writes the collected new rows.
 func (o *mergeOp) flush() error {
 	rows, into := o.inserts, o.into
-	o.inserts, o.into = o.inserts[:0], o.into[:0]
+	o.inserts, o.into, o.insertBytes = o.inserts[:0], o.into[:0], 0
+	defer clear(rows) // free the memory
 	var ks []uniqueKey
 	var err error
 	for i, row := range rows {

@@ -352,7 +352,7 @@ func (m *mergeJoinOp) settleRight(n int) (*types.Batch, error) {
 	if m.kind != plan.FullJoin {
 		return nil, nil
 	}
-	for ; m.tail < n && len(m.rIdx) < types.BatchSize; m.tail++ {
+	for ; m.tail < n && !m.right.fillsBatch(m.rIdx); m.tail++ {
 		if i := m.rightAt(m.tail); !m.used[i] {
 			m.rIdx = append(m.rIdx, i)
 		}
@@ -449,11 +449,7 @@ func (m *mergeJoinOp) leaveGroup() (*types.Batch, error) {
 	if out, err := m.settleRight(m.hi); out != nil || err != nil {
 		return out, err
 	}
-	if m.copied.file == nil {
-		m.copied.recycle()
-	} else {
-		m.copied.reset()
-	}
+	m.copied.recycle()
 	// copyGroup has already read the batch in which the group ended. The first rows of this batch belong to the group, so
 	// continue after them.
 	m.right, m.used, m.tail = m.batch, m.usedOfBatch, m.rhs.k
@@ -467,7 +463,7 @@ func (m *mergeJoinOp) pair(i int) (*types.Batch, error) {
 	for m.pos < m.hi {
 		m.lIdx, m.rIdx = append(m.lIdx, uint16(i)), append(m.rIdx, m.rightAt(m.pos))
 		m.pos++
-		if len(m.lIdx) < types.BatchSize {
+		if !m.right.fillsBatch(m.rIdx) {
 			continue
 		}
 		out, err := m.flush(m.k)

@@ -6,11 +6,13 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// storeFile holds the chunks of a rowStore that do not fit in work_mem. Each chunk is written once, when it is full, column by
+// storeFile holds the chunks of a rowStore that do not fit in work_mem. Each chunk is written once, when it is complete, column by
 // column (appendVec). It is read back when one of its rows is needed. The most recently read chunks stay in memory.
 //
 // This suits stored results, whose rows are read in order. Rows that are looked up by hash are partitioned into files instead
 // (spill.go).
+//
+// A chunk ends early if its rows are wide. So the memory of a paged store does not depend on the width of its rows.
 type storeFile struct {
 	f     *os.File
 	space *TempSpace
@@ -24,6 +26,7 @@ type storeFile struct {
 type chunkPlace struct {
 	offset int64
 	size   int
+	rows   int
 }
 
 // pagesKept is the maximum number of chunks that stay in memory after they were read back. If work_mem is exceeded, only two
@@ -37,39 +40,45 @@ type abort struct{ err error }
 // newPagedStore returns a store that writes to disk once it exceeds work_mem.
 func newPagedStore(r *run, ts []*types.T) *rowStore {
 	s := newRowStore(ts, r.c.Mem)
-	s.r = r
+	s.r, s.chunkBytes = r, batchBytes
 	return s
 }
 
-// pageOut writes full chunks to disk if the store needs too much memory.
+// pageOut writes the chunks before the last one to disk if the store needs too much memory.
 func (s *rowStore) pageOut() error {
-	if s.r == nil || s.held <= s.r.workMemBytes() || len(s.chunks) < 2 {
+	if s.r == nil || len(s.chunks) < 2 || s.held <= s.r.workMemBytes() {
 		return nil
 	}
-	if s.file == nil {
-		f, err := s.r.c.Temp.create()
-		if err != nil {
-			return err
+	if p := s.file; p != nil {
+		for _, k := range p.cached {
+			s.drop(k)
 		}
-		s.file = &storeFile{f: f, space: s.r.c.Temp}
+		p.cached = p.cached[:0]
 	}
-	p := s.file
-	for len(p.places) < len(s.chunks) {
-		p.places = append(p.places, chunkPlace{})
-	}
-	for k, c := range s.chunks {
-		if c == nil || c.N < types.BatchSize {
-			continue
-		}
-		if p.places[k].size == 0 {
-			if err := p.write(k, c); err != nil {
+	for ; s.closed < len(s.chunks)-1; s.closed++ {
+		k, c := s.closed, s.chunks[s.closed]
+		if s.file == nil {
+			f, err := s.r.c.Temp.create()
+			if err != nil {
 				return err
 			}
+			s.file = &storeFile{f: f, space: s.r.c.Temp}
+		}
+		if err := s.file.write(k, c); err != nil {
+			return err
 		}
 		s.drop(k)
 	}
-	p.cached = p.cached[:0]
 	return nil
+}
+
+// endsOnDisk reports whether the last of the rows is in a chunk on disk, and the first is in another chunk.
+func (s *rowStore) endsOnDisk(idx []uint32) bool {
+	if len(idx) < 2 {
+		return false
+	}
+	k, places := s.chunkOf(int(idx[len(idx)-1])), s.file.places
+	return k < len(places) && places[k].size > 0 && k != s.chunkOf(int(idx[0]))
 }
 
 func (p *storeFile) write(k int, c *types.Batch) error {
@@ -84,7 +93,10 @@ func (p *storeFile) write(k int, c *types.Batch) error {
 		p.space.shrink(int64(len(p.buf)))
 		return tempFileError("write", err)
 	}
-	p.places[k] = chunkPlace{offset: p.bytes, size: len(p.buf)}
+	for len(p.places) <= k {
+		p.places = append(p.places, chunkPlace{})
+	}
+	p.places[k] = chunkPlace{offset: p.bytes, size: len(p.buf), rows: c.N}
 	p.bytes += int64(len(p.buf))
 	return nil
 }
@@ -111,7 +123,7 @@ func (s *rowStore) load(k int) *types.Batch {
 	if _, err := p.f.ReadAt(src, p.places[k].offset); err != nil {
 		panic(abort{tempFileError("read", err)})
 	}
-	c := &types.Batch{Cols: make([]*types.Vec, len(s.ts)), N: types.BatchSize}
+	c := &types.Batch{Cols: make([]*types.Vec, len(s.ts)), N: p.places[k].rows}
 	for i, t := range s.ts {
 		v := &types.Vec{}
 		v.Init(t)

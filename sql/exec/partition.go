@@ -430,7 +430,7 @@ func (m *mergeAppendOp) Next() (*types.Batch, error) {
 		}
 	}
 	m.out.Reset()
-	for m.out.N < types.BatchSize && len(m.heads) > 0 {
+	for size := int64(0); hasRoom(m.out, size) && len(m.heads) > 0; size += rowBytes(m.out.Cols, m.out.N-1) {
 		h := m.heads[0]
 		i := h.b.RowAt(h.k)
 		for c, v := range m.out.Cols {

@@ -7,8 +7,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// rowStore holds copies of rows in chunks of columns. Row i is in chunk i / BatchSize. The store accounts for its memory. A store
-// created by newPagedStore writes chunks to disk when it exceeds work_mem (paging.go).
+// rowStore holds copies of rows in chunks of columns, and accounts for its memory. Row i is in chunk i / BatchSize, unless the store is
+// paged. A paged store has shorter chunks for wide rows, and writes chunks to disk when it exceeds work_mem (paging.go).
 type rowStore struct {
 	ts     []*types.T
 	chunks []*types.Batch // nil for a chunk on disk
@@ -17,9 +17,17 @@ type rowStore struct {
 	held   int64
 	spare  []*types.Batch // empty chunks for reuse, see recycle
 
-	r     *run    // set for a paged store
 	sizes []int64 // size of each chunk in bytes
-	file  *storeFile
+	// starts has the number of the first row of each chunk. It is nil as long as all chunks but the last are full.
+	starts []int
+
+	// The following fields are set only for a paged store.
+	r *run
+	// chunkBytes limits the size of the wide rows in a chunk, unless there is only one. tailBytes is their size in the last chunk.
+	chunkBytes, tailBytes int64
+	// closed is the number of chunks that pageOut has handled.
+	closed int
+	file   *storeFile
 }
 
 func newRowStore(ts []*types.T, mem *Monitor) *rowStore {
@@ -30,7 +38,20 @@ func (s *rowStore) len() int { return s.n }
 
 // at returns the chunk of row i and the row's position in it.
 func (s *rowStore) at(i int) (*types.Batch, int) {
+	if s.starts != nil {
+		k := s.chunkOf(i)
+		return s.chunk(k), i - s.starts[k]
+	}
 	return s.chunk(i >> 10), i & (types.BatchSize - 1)
+}
+
+// chunkOf returns the number of the chunk that has row i.
+func (s *rowStore) chunkOf(i int) int {
+	if s.starts == nil {
+		return i >> 10
+	}
+	next, _ := slices.BinarySearch(s.starts, i+1)
+	return next - 1
 }
 
 func (s *rowStore) chunk(k int) *types.Batch {
@@ -40,9 +61,19 @@ func (s *rowStore) chunk(k int) *types.Batch {
 	return s.load(k)
 }
 
-func (s *rowStore) tail() *types.Batch {
-	if k := len(s.chunks); k > 0 && s.n < k*types.BatchSize {
-		return s.chunks[k-1]
+// tail returns the chunk for the next row. wideBytes is the size of the row if it is wide, and otherwise 0.
+func (s *rowStore) tail(wideBytes int64) *types.Batch {
+	s.tailBytes += wideBytes
+	if k := len(s.chunks); k > 0 && s.chunks[k-1].N < types.BatchSize {
+		if s.r == nil || s.tailBytes <= s.chunkBytes {
+			return s.chunks[k-1]
+		}
+		for len(s.starts) < k {
+			s.starts = append(s.starts, len(s.starts)*types.BatchSize)
+		}
+	}
+	if s.tailBytes = wideBytes; s.starts != nil {
+		s.starts = append(s.starts, s.n)
 	}
 	var b *types.Batch
 	if n := len(s.spare); n > 0 {
@@ -65,47 +96,91 @@ func (s *rowStore) add(b *types.Batch) error {
 
 // addVecs copies the rows of cols that b selects.
 func (s *rowStore) addVecs(cols []*types.Vec, b *types.Batch) error {
-	var size int64
+	narrow := allNarrow(cols, b)
 	for k, n := 0, b.Len(); k < n; {
-		t := s.tail()
-		room := min(n-k, types.BatchSize-t.N)
-		if size > 0 {
-			// Account for large values before copying more of them.
-			if err := s.keep(size); err != nil {
-				return err
-			}
-			size = 0
+		count, wideBytes := n-k, int64(0)
+		if !narrow {
+			count, wideBytes = nextRows(cols, b, k)
 		}
-		for _, v := range cols {
-			room = rowsUntilLarge(v, b, k, room)
-		}
-		before := size
+		t := s.tail(wideBytes)
+		count = min(count, types.BatchSize-t.N)
+		var size int64
 		for c, dst := range t.Cols {
-			size += appendRows(dst, cols[c], b, k, room)
+			size += appendRows(dst, cols[c], b, k, count)
 		}
-		s.sizes[len(s.sizes)-1] += size - before
-		t.N += room
-		s.n += room
-		k += room
+		s.sizes[len(s.sizes)-1] += size
+		t.N += count
+		s.n += count
+		k += count
+		if err := s.keep(size); err != nil {
+			return err
+		}
 	}
-	return s.keep(size)
+	return nil
 }
 
-// largeValueBytes is the minimum size in bytes of a value that is copied and accounted for separately.
-const largeValueBytes = 8 << 10
+// wideRowBytes is the least size of a wide row. Only values of variable length count. A store copies wide rows one at a time, and
+// accounts for each before it copies the next.
+const wideRowBytes = 2 << 10
 
-// rowsUntilLarge returns how many of the selected rows k..k+n-1 may be copied together. These are the rows before the first large
-// value or, if that is in the first row, this row alone.
-func rowsUntilLarge(v *types.Vec, b *types.Batch, k, n int) int {
-	if len(v.Bytes) == 0 {
-		return n
+// batchBytes is the size of a full batch of the narrowest wide rows. Batches of wider rows should end at this size.
+const batchBytes = types.BatchSize * wideRowBytes
+
+// hasRoom reports whether an operator may copy another row into its output. size is the sum of rowBytes for the rows in b.
+func hasRoom(b *types.Batch, size int64) bool { return b.N < types.BatchSize && size < batchBytes }
+
+// variableBytes returns the size of value i, or 0 if it has a fixed length.
+func variableBytes(v *types.Vec, i int) int64 {
+	switch {
+	case v.IsNull(i):
+	case len(v.Bytes) > 0:
+		return int64(len(v.Bytes[i]))
+	case len(v.Datums) > 0:
+		return v.Datums[i].Size()
 	}
-	for i := range n {
-		if len(v.Bytes[b.RowAt(k+i)]) >= largeValueBytes {
-			return max(i, 1)
+	return 0
+}
+
+// rowBytes returns the size of the values of variable length in row i.
+func rowBytes(cols []*types.Vec, i int) (size int64) {
+	for _, v := range cols {
+		size += variableBytes(v, i)
+	}
+	return size
+}
+
+// allNarrow is a fast test that no selected row is wide. It may return false although none is.
+func allNarrow(cols []*types.Vec, b *types.Batch) bool {
+	sum, n := 0, b.Len()
+	for _, v := range cols {
+		longest := 0
+		switch {
+		case len(v.Bytes) > 0:
+			for k := range n {
+				longest = max(longest, len(v.Bytes[b.RowAt(k)]))
+			}
+		case len(v.Datums) > 0 && v.T.Family != types.FamNumeric && v.T.Family != types.FamInterval: // these are short, or rarely long
+			for k := range n {
+				longest = max(longest, int(variableBytes(v, b.RowAt(k))))
+			}
+		}
+		sum += longest
+	}
+	return sum < wideRowBytes
+}
+
+// nextRows returns how many of the selected rows from k on may be copied together: either narrow rows, or one wide row. wideBytes is
+// the size of the latter.
+func nextRows(cols []*types.Vec, b *types.Batch, k int) (count int, wideBytes int64) {
+	for ; k+count < b.Len(); count++ {
+		if size := rowBytes(cols, b.RowAt(k+count)); size >= wideRowBytes {
+			if count == 0 {
+				return 1, size
+			}
+			break
 		}
 	}
-	return n
+	return count, 0
 }
 
 // keep accounts for added rows.
@@ -166,13 +241,12 @@ func copyNulls(dst, src *types.Vec, b *types.Batch, base, k, n int) {
 
 // addRow copies one row.
 func (s *rowStore) addRow(row types.Row) error {
-	t := s.tail()
-	t.AppendRow(row)
-	s.n++
-	var size int64
-	for _, d := range row {
-		size += d.Size()
+	size, wideBytes := rowSize(row), int64(0)
+	if size >= wideRowBytes {
+		wideBytes = size
 	}
+	s.tail(wideBytes).AppendRow(row)
+	s.n++
 	s.sizes[len(s.sizes)-1] += size
 	return s.keep(size)
 }
@@ -191,7 +265,7 @@ func (s *rowStore) row(dst types.Row, i int) types.Row {
 
 // reset empties the store and releases its memory.
 func (s *rowStore) reset() {
-	s.chunks, s.sizes, s.n = nil, nil, 0
+	s.chunks, s.sizes, s.starts, s.n, s.closed = nil, nil, nil, 0, 0
 	s.mem.Shrink(s.held)
 	s.held = 0
 	if s.file != nil {
@@ -206,6 +280,10 @@ const recycledChunks = 16
 // recycle empties a store that will soon be filled again. Rows that the store has returned become invalid, because their memory
 // is reused.
 func (s *rowStore) recycle() {
+	if s.file != nil {
+		s.reset()
+		return
+	}
 	keep := s.chunks[:min(len(s.chunks), recycledChunks)]
 	s.reset()
 	for _, b := range keep {
@@ -243,15 +321,31 @@ func (r *storeReader) Next() *types.Batch {
 	return &r.b
 }
 
+// fillsBatch reports whether a list of rows for gather must end with its last element. The caller asks after each element. A batch
+// keeps the chunks of its values in memory, and nobody accounts for those that the store has dropped. So a batch gets rows from at
+// most two chunks on disk.
+func (s *rowStore) fillsBatch(idx []uint32) bool {
+	return len(idx) == types.BatchSize || s.file != nil && s.endsOnDisk(idx)
+}
+
 // gather copies the rows of s that idx lists to out, in that order. out[i] gets column cols[i]. The index noPartner stands for a
-// row of NULLs.
+// row of NULLs. Byte values alias the store, so a list of rows of a paged store must end where fillsBatch says.
 func (s *rowStore) gather(out []*types.Vec, cols []int, idx []uint32) {
 	for o, c := range cols {
 		dst := out[o]
 		dst.Init(s.ts[c])
 		dst.Resize(len(idx))
-		switch s.ts[c].Family {
-		case types.FamInt, types.FamBool:
+		switch family := s.ts[c].Family; {
+		case s.starts != nil:
+			for i, r := range idx {
+				if r == noPartner {
+					dst.SetNull(i)
+					continue
+				}
+				chunk, k := s.at(int(r))
+				dst.CopyFrom(i, chunk.Cols[c], k)
+			}
+		case family == types.FamInt || family == types.FamBool:
 			for i, r := range idx {
 				if r == noPartner {
 					dst.SetNull(i)

@@ -175,7 +175,7 @@ func (s *sortOp) fill() error {
 			return err
 		}
 		s.entries(base)
-		if s.limit > 0 && len(s.order) >= 4*s.limit+8*types.BatchSize {
+		if s.limit > 0 && s.needsCompaction() {
 			s.sortEntries()
 			s.order = s.order[:s.limit]
 			if err := s.compact(); err != nil {
@@ -217,6 +217,12 @@ func (s *sortOp) fill() error {
 		return err
 	}
 	return nil
+}
+
+// needsCompaction reports whether a sort with a limit should drop the rows beyond it.
+func (s *sortOp) needsCompaction() bool {
+	n := len(s.order)
+	return n >= 4*s.limit+8*types.BatchSize || n >= 2*s.limit && s.store.held > s.r.workMemBytes()
 }
 
 // dropWorse deselects the rows of b that sort after the worst row that is still needed.

@@ -175,7 +175,7 @@ func (s *spillReader) Close() { s.run.close() }
 
 func (s *spillReader) Next() (*types.Batch, error) {
 	s.b.Reset()
-	for s.b.N < types.BatchSize {
+	for size := int64(0); hasRoom(s.b, size); size += rowBytes(s.b.Cols, s.b.N-1) {
 		ok, err := s.run.append(s.b, s.r.ec.Settings)
 		if err != nil {
 			return nil, err
@@ -296,7 +296,7 @@ func (m *merger) down(i int) {
 
 func (m *merger) next() (*types.Batch, error) {
 	m.out.Reset()
-	for m.out.N < types.BatchSize && len(m.heads) > 0 {
+	for size := int64(0); hasRoom(m.out, size) && len(m.heads) > 0; size += rowBytes(m.out.Cols, m.out.N-1) {
 		h := m.heads[0]
 		for c, v := range m.out.Cols {
 			v.AppendCopy(h.row.Cols[c].Get(0))

@@ -198,7 +198,7 @@ func (s *spilledJoin) Next() (*types.Batch, error) {
 	}
 	s.batch.Reset()
 	s.lastSeq = s.lastSeq[:0]
-	for s.batch.N < types.BatchSize {
+	for size := int64(0); hasRoom(s.batch, size); size += rowBytes(s.batch.Cols, s.batch.N-1) {
 		best := -1
 		for i, head := range s.heads {
 			if head.N > 0 && (best < 0 || head.Cols[0].Ints[0] < s.heads[best].Cols[0].Ints[0]) {

@@ -121,11 +121,11 @@ func (w *windowOp) Next() (*types.Batch, error) {
 			return nil, err
 		}
 	}
-	n := min(types.BatchSize, w.part.len()-w.next)
 	w.idx = w.idx[:0]
-	for i := range n {
-		w.idx = append(w.idx, uint32(w.next+i))
+	for i := w.next; i < w.part.len() && !w.part.fillsBatch(w.idx); i++ {
+		w.idx = append(w.idx, uint32(i))
 	}
+	n := len(w.idx)
 	w.out.Reset()
 	w.part.gather(w.out.Cols[:len(w.cols)], w.cols, w.idx)
 	for i := range n {
