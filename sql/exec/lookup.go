@@ -166,7 +166,7 @@ const gatherRowsMin = 32
 // lookup reads the right rows for a left batch.
 func (l *lookupJoinOp) lookup(b *types.Batch) error {
 	if l.right == nil {
-		l.right = newRowStore(l.ts[l.nLeft:], l.r.c.Mem)
+		l.right = newUnorderedStore(l.r, l.ts[l.nLeft:])
 	} else {
 		l.right.recycle()
 	}
@@ -434,7 +434,7 @@ func (l *lookupJoinOp) step() (*types.Batch, error) {
 			}
 			l.lIdx, l.rIdx = append(l.lIdx, uint16(i)), append(l.rIdx, l.rowsOf[l.next])
 			l.next++
-			if len(l.lIdx) == types.BatchSize {
+			if l.right.fillsBatch(l.rIdx) {
 				out, err := l.flush(l.k)
 				if out != nil || err != nil {
 					return out, err

@@ -37,10 +37,25 @@ const pagesKept = 8
 // be read from disk, and a cancelled sort. Cursor.Next recovers the panic and returns the error.
 type abort struct{ err error }
 
+// These are the values of rowStore.chunkBytes. A chunk is also a batch for the reader, so it should not be small. But a reader in any
+// order may load a chunk for each row.
+const (
+	orderedChunkBytes   = batchBytes
+	unorderedChunkBytes = 32 << 10
+)
+
 // newPagedStore returns a store that writes to disk once it exceeds work_mem.
 func newPagedStore(r *run, ts []*types.T) *rowStore {
 	s := newRowStore(ts, r.c.Mem)
-	s.r, s.chunkBytes = r, batchBytes
+	s.r, s.chunkBytes = r, orderedChunkBytes
+	return s
+}
+
+// newUnorderedStore is like newPagedStore for rows that are read in any order. Narrow rows stay in memory, because it would be too
+// slow to load many of them for each access.
+func newUnorderedStore(r *run, ts []*types.T) *rowStore {
+	s := newPagedStore(r, ts)
+	s.chunkBytes, s.unordered = unorderedChunkBytes, true
 	return s
 }
 
@@ -57,6 +72,9 @@ func (s *rowStore) pageOut() error {
 	}
 	for ; s.closed < len(s.chunks)-1; s.closed++ {
 		k, c := s.closed, s.chunks[s.closed]
+		if s.unordered && s.sizes[k] < int64(c.N)*wideRowBytes {
+			continue
+		}
 		if s.file == nil {
 			f, err := s.r.c.Temp.create()
 			if err != nil {

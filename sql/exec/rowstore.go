@@ -25,6 +25,8 @@ type rowStore struct {
 	r *run
 	// chunkBytes limits the size of the wide rows in a chunk, unless there is only one. tailBytes is their size in the last chunk.
 	chunkBytes, tailBytes int64
+	// unordered is set if rows are read in any order.
+	unordered bool
 	// closed is the number of chunks that pageOut has handled.
 	closed int
 	file   *storeFile

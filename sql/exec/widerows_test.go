@@ -104,6 +104,29 @@ func TestWideRowsInSpillFiles(t *testing.T) {
 	)
 }
 
+// TestWideRowsInLookupJoins looks up more wide rows for one batch of left rows than fit into memory, also for a single key.
+func TestWideRowsInLookupJoins(t *testing.T) {
+	const shuffled = "(select g * 7919 % 1700 g from generate_series(1, 2000) g) s"
+	checkWide(t, wideTable(t),
+		wideQuery{"select * from " + shuffled + " join wide on id = g", byLookup},
+		wideQuery{"select * from " + shuffled + " left join wide on id = g and length(body) <> g", byLookup},
+		wideQuery{"select * from " + shuffled + " where not exists (select from wide where id = g and length(body) > g)", byLookup},
+		wideQuery{"select * from (values (1), (5), (0), (1)) v (g) left join wide on k = g", byLookup},
+		wideQuery{sql: "delete from wide where id in (select id from wide where k >= 0)"},
+		wideQuery{"delete from wide using " + shuffled + " where id = g", byLookup},
+	)
+}
+
+// TestMergeOfWideRows changes and inserts wide rows, with each kind of join.
+func TestMergeOfWideRows(t *testing.T) {
+	db := wideTable(t)
+	for _, without := range []opt.Methods{byLookup, byHash, byMerge} {
+		checkWide(t, db, wideQuery{`merge into wide using generate_series(1000, 1700) g on id = g
+			when matched and k = 0 then delete when matched then update set k = length(body)
+			when not matched then insert values (g, 0, repeat('x', 200000))`, without})
+	}
+}
+
 // BenchmarkStoredRows measures the operators that copy narrow rows into a store.
 func BenchmarkStoredRows(b *testing.B) {
 	db := newTestDB()
