@@ -55,6 +55,7 @@ func (s *Session) runPoint(p *portal, x execution) error {
 	}
 	pp.ctx.Txn, pp.ctx.Eval, pp.ctx.Deferred = s.txn.kv, s.evalContext(p.params), &s.txn.deferred
 	pp.ctx.Replica = s.vars.Planner.Replica
+	pp.ctx.WorkMem, pp.ctx.Temp = s.vars.WorkMemBytes, s.temp // for the actions of foreign keys
 	var sink exec.Sink
 	if p.columns != nil {
 		if err := s.client.BeginRows(p.columns, p.formats); err != nil {

@@ -160,3 +160,18 @@ func TestMergeOfWideRowsThatBothChange(t *testing.T) {
 		}
 	})
 }
+
+// TestCascadeToWideRows deletes a row to which more wide rows refer than fit into memory.
+func TestCascadeToWideRows(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		s := connect(t, Start(t, Options{Nodes: 1}), 1)
+		exec(t, s, `CREATE TABLE folder (id int PRIMARY KEY); INSERT INTO folder VALUES (1);
+			CREATE TABLE doc (id int PRIMARY KEY, folder int REFERENCES folder ON DELETE CASCADE, body text);
+			CREATE TABLE note (doc int REFERENCES doc ON DELETE SET NULL); CREATE INDEX ON note (doc)`)
+		for i := range 40 {
+			exec(t, s, fmt.Sprintf("INSERT INTO doc VALUES (%d, 1, repeat('x', 1000000)); INSERT INTO note VALUES (%[1]d)", i))
+		}
+		exec(t, s, "DELETE FROM folder WHERE id > 0")
+		assert.Equal(t, [][]string{{"0", "40", "0"}}, exec(t, s, "SELECT (SELECT count(*) FROM doc), count(*), count(doc) FROM note"))
+	})
+}

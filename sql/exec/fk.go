@@ -40,11 +40,33 @@ type fkCheck struct {
 }
 
 // fkAction is a referenced row whose key was changed or deleted. old is the row before the change. updated is the row after the
-// change, or nil if the row was deleted.
+// change, or nil if the row was deleted. Both have only the referenced columns.
 type fkAction struct {
 	w            *plan.TableWrite
 	in           catalog.InboundKey
 	old, updated types.Row
+}
+
+// queueAction queues the action of a foreign key for a row of w's table. updated is nil if the row was deleted.
+func (q *fkQueue) queueAction(w *plan.TableWrite, in catalog.InboundKey, old, updated types.Row) {
+	var columns []catalog.AttNum
+	if child := w.Related[in.Table]; child != nil {
+		if fk := child.Table.ForeignKeyByOID(in.Constraint); fk != nil {
+			columns = fk.RefColumns
+		}
+	}
+	referenced := func(row types.Row) types.Row {
+		if row == nil {
+			return nil
+		}
+		key := make(types.Row, len(row))
+		for _, n := range columns {
+			ord := w.Table.MustOrdinal(n)
+			key[ord] = row[ord].Clone()
+		}
+		return key
+	}
+	q.actions = append(q.actions, fkAction{w: w, in: in, old: referenced(old), updated: referenced(updated)})
 }
 
 func (q *fkQueue) inserted(w *writer, row types.Row) error {
@@ -128,7 +150,7 @@ func (q *fkQueue) deleted(w *writer, row types.Row) {
 	q.keyDeleted(w, row)
 	for i := range w.w.Above {
 		for lv, n := &w.w.Above[i], 0; n < len(lv.Table.Inbound); n++ {
-			q.actions = append(q.actions, fkAction{w: w.w.Related[lv.Table.ID], in: lv.Table.Inbound[n], old: cloneRow(raised(lv.Ords, row))})
+			q.queueAction(w.w.Related[lv.Table.ID], lv.Table.Inbound[n], raised(lv.Ords, row), nil)
 		}
 	}
 }
@@ -139,7 +161,7 @@ func (q *fkQueue) keyDeleted(w *writer, row types.Row) {
 		return
 	}
 	for _, in := range w.t.Inbound {
-		q.actions = append(q.actions, fkAction{w: w.w, in: in, old: cloneRow(row)})
+		q.queueAction(w.w, in, row, nil)
 	}
 }
 
@@ -206,7 +228,7 @@ func (q *fkQueue) keyUpdated(w *plan.TableWrite, old, row types.Row) error {
 			continue
 		}
 		if changes(t, fk.RefColumns, old, row) {
-			q.actions = append(q.actions, fkAction{w: w, in: in, old: cloneRow(old), updated: cloneRow(row)})
+			q.queueAction(w, in, old, row)
 		}
 	}
 	return nil
@@ -475,16 +497,15 @@ func (q *fkQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.ForeignKe
 }
 
 // change deletes or updates the rows that refer to a removed key.
-func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.ForeignKey, action catalog.FKAction, values []types.Datum) error {
+func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.ForeignKey, action catalog.FKAction, values []types.Datum) (err error) {
+	defer recoverAbort(&err) // a point statement has no Cursor
 	w := q.r.writer(child)
-	type hit struct {
-		row types.Row
-		key []byte
-	}
-	var hits []hit
-	err := q.eachReference(a.w.Table, child.Table, fk, values, kv.LockUpdate, 0, func(row types.Row, key []byte) error {
-		hits = append(hits, hit{cloneRow(row), bytes.Clone(key)})
-		return q.r.c.Mem.Grow(rowSize(row))
+	hits := newPagedStore(q.r, []*types.T{types.Bytea, types.Bytea}) // keys and encoded rows
+	defer hits.reset()
+	var value []byte
+	err = q.eachReference(a.w.Table, child.Table, fk, values, kv.LockUpdate, 0, func(row types.Row, key []byte) error {
+		value = w.codec.AppendRow(value[:0], row)
+		return hits.addRow(types.Row{types.NewBytes(key), types.NewBytes(value)})
 	})
 	if err != nil {
 		return err
@@ -500,26 +521,30 @@ func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.Foreign
 	if err := q.aroundAction(a, child.Table, fk, event); err != nil {
 		return err
 	}
-	for _, h := range hits {
+	for i := range hits.len() {
+		key, old := hits.get(i, 0).Bytes(), make(types.Row, len(child.Table.Columns))
+		if err := w.codec.decodeRow(old, key, hits.get(i, 1).Bytes()); err != nil {
+			return err
+		}
 		if event == catalog.TriggerDelete {
-			if ok, err := w.beforeRow(event, h.row, nil); err != nil {
+			if ok, err := w.beforeRow(event, old, nil); err != nil {
 				return err
 			} else if !ok {
 				continue
 			}
-			if err := w.unchanged(nil, h.row, h.key); err != nil {
+			if err := w.unchanged(nil, old, key); err != nil {
 				return err
 			}
-			if err := w.remove(h.row, h.key); err != nil {
+			if err := w.remove(old, key); err != nil {
 				return err
 			}
 			continue
 		}
-		row := append(types.Row(nil), h.row...)
+		row := append(types.Row(nil), old...)
 		if err := q.newValues(a, child, fk, action, row); err != nil {
 			return err
 		}
-		if _, err := w.replaceOrMove(nil, h.row, row, h.key, nil, nil); err != nil {
+		if _, err := w.replaceOrMove(nil, old, row, key, nil, nil); err != nil {
 			return err
 		}
 	}

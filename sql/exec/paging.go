@@ -37,6 +37,17 @@ const pagesKept = 8
 // be read from disk, and a cancelled sort. Cursor.Next recovers the panic and returns the error.
 type abort struct{ err error }
 
+// recoverAbort ends an abort, and sets *err to its error. It must be deferred.
+func recoverAbort(err *error) {
+	switch p := recover().(type) {
+	case nil:
+	case abort:
+		*err = p.err
+	default:
+		panic(p)
+	}
+}
+
 // These are the values of rowStore.chunkBytes. A chunk is also a batch for the reader, so it should not be small. But a reader in any
 // order may load a chunk for each row.
 const (

@@ -124,15 +124,7 @@ func (s *Scroll) Row(i int) (row types.Row, ok bool, err error) {
 	if i >= s.rows.len() {
 		return nil, false, nil
 	}
-	defer func() {
-		switch p := recover().(type) {
-		case nil:
-		case abort:
-			row, ok, err = nil, false, p.err
-		default:
-			panic(p)
-		}
-	}()
+	defer recoverAbort(&err)
 	b, k := s.rows.at(i)
 	return b.ReadRow(nil, k), true, nil
 }
