@@ -303,12 +303,9 @@ func (s *Session) clientRole() string {
 	return s.vars.SessionUser
 }
 
-// mayExecute implements plan.Context.MayExecute. part is nil, or a function that the aggregate f uses.
-func (s *Session) mayExecute(f, part *catalog.Function) error {
-	role := s.userID
-	if part != nil {
-		role, f = cmp.Or(f.Owner, catalog.RoleRoot), part
-	}
+// mayExecute implements plan.Context.MayExecute.
+func (s *Session) mayExecute(f *catalog.Function, role catalog.ID) error {
+	role = cmp.Or(role, s.userID)
 	coll, now, err := s.present(f)
 	if err != nil {
 		return err

@@ -540,12 +540,33 @@ func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.Foreign
 			}
 			continue
 		}
+		if i == 0 {
+			if err := mayUpdate(child); err != nil {
+				return err
+			}
+		}
 		row := append(types.Row(nil), old...)
 		if err := q.newValues(a, child, fk, action, row); err != nil {
 			return err
 		}
 		if _, err := w.replaceOrMove(nil, old, row, key, nil, nil); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// mayUpdate returns the ActionErr of a table with a foreign key, or of another partition to which its rows may move.
+func mayUpdate(child *plan.TableWrite) error {
+	root := func(w *plan.TableWrite) catalog.ID {
+		if n := len(w.Above); n > 0 {
+			return w.Above[n-1].Table.ID
+		}
+		return w.Table.ID
+	}
+	for _, w := range child.Related {
+		if w.ActionErr != nil && root(w) == root(child) {
+			return w.ActionErr
 		}
 	}
 	return nil

@@ -97,7 +97,7 @@ func (o *optimizer) lowerWrite(w *plan.TargetWrite, done map[catalog.ID]*plan.Ta
 	}
 	out.Checks, out.RowChecks, out.ViewChecks = o.lowerChecks(w.Checks, lay), o.lowerChecks(w.RowChecks, lay), o.lowerChecks(w.ViewChecks, lay)
 	out.Levels, out.Above = o.lowerLevels(w.Levels, lay), o.lowerLevels(w.Above, lay)
-	out.Exclusions, out.Faults = w.Exclusions, w.Faults
+	out.Exclusions, out.Faults, out.ActionErr = w.Exclusions, w.Faults, w.ActionErr
 	for _, p := range w.IndexPreds {
 		out.PartialPredicates = append(out.PartialPredicates, lowerOpt(p))
 	}

@@ -22,10 +22,8 @@ func (b *binder) userAggregate(e *ast.FuncCall, c *expr.Call) error {
 		return nil
 	}
 	b.use(f.ID)
-	if b.pc.MayExecute != nil {
-		if err := b.pc.MayExecute(f, nil); err != nil {
-			return err
-		}
+	if err := b.mayExecute(f); err != nil {
+		return err
 	}
 	b.resolveCall(e, f.ID, b.cat.SchemaName(f.Schema))
 	a := f.Aggregate
@@ -143,7 +141,7 @@ func (b *binder) callByID(of *catalog.Function, id catalog.ID, args []expr.Expr)
 	}
 	if f != nil {
 		if b.pc.MayExecute != nil && of != nil {
-			if err := b.pc.MayExecute(of, f); err != nil {
+			if err := b.pc.MayExecute(f, of.OwnerID()); err != nil {
 				return nil, false, err
 			}
 		}
@@ -160,7 +158,7 @@ func (b *binder) callByID(of *catalog.Function, id catalog.ID, args []expr.Expr)
 	if altered, err := b.alteredFunction(fn); err != nil {
 		return nil, false, err
 	} else if altered != nil && b.pc.MayExecute != nil && of != nil {
-		if err := b.pc.MayExecute(of, altered); err != nil {
+		if err := b.pc.MayExecute(altered, of.OwnerID()); err != nil {
 			return nil, false, err
 		}
 	}

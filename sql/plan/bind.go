@@ -82,11 +82,10 @@ type Context struct {
 	// be executed.
 	Policies func(t *catalog.Table, role catalog.ID) (policies []*catalog.Policy, restricted bool, err error)
 	// MayExecute returns an error if a user-defined function f may not be executed. It is called for each such function in the
-	// statement. The session's role needs the privilege, even for calls in other users' views, defaults and constraints. If part
-	// is set, f is an aggregate that uses the function part, and the owner of f needs the privilege on part. If MayExecute is
-	// nil, everything is allowed. A statement that is only stored or printed is bound in this way, so the binder must not
-	// evaluate calls, not even constant ones.
-	MayExecute func(f, part *catalog.Function) error
+	// statement. role is usually 0, which stands for the session's role. This needs the privilege even for calls in other users'
+	// views, defaults and constraints. If MayExecute is nil, everything is allowed. A statement that is only stored or printed is
+	// bound in this way, so the binder must not evaluate calls, not even constant ones.
+	MayExecute func(f *catalog.Function, role catalog.ID) error
 	// OpClass returns the operator family and the input type of a class of B-trees, or of the default class of t if name is empty.
 	// If OpClass is nil, the classes in ON CONFLICT are not compared. The statement must then not be executed.
 	OpClass func(name string, t *types.T) (family catalog.ID, takes types.OID, exists bool)

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -229,18 +230,9 @@ func (b *binder) fillWrite(w *TargetWrite, related map[catalog.ID]*TargetWrite) 
 		}
 		w.Generated = append(w.Generated, SetItem{Ord: i, Expr: x})
 	}
-	for _, k := range t.Checks {
-		x, err := b.stored(k.Expr.SQL, inCheck, t, it)
-		if err != nil {
-			return err
-		}
-		if x, err = expr.ToBool(b.s, x, "CHECK"); err != nil {
-			return err
-		}
-		w.Checks = append(w.Checks, Check{Name: k.Name, Expr: x})
+	if err := b.fillChecksAndDefaults(w, it); err != nil {
+		return err
 	}
-	// If several constraints fail, the first by name is reported.
-	slices.SortFunc(w.Checks, func(a, b Check) int { return strings.Compare(a.Name, b.Name) })
 	if err := b.fillIndexes(w, it); err != nil {
 		return err
 	}
@@ -263,17 +255,6 @@ func (b *binder) fillWrite(w *TargetWrite, related map[catalog.ID]*TargetWrite) 
 		}
 	}
 	for _, fk := range t.ForeignKeys {
-		if fk.OnDelete == catalog.FKSetDefault || fk.OnUpdate == catalog.FKSetDefault {
-			from, key := b.declaredKey(t, &fk)
-			for i, n := range fk.Columns {
-				ord := t.MustOrdinal(n)
-				d, err := b.defaultExpr(from.Column(key.Columns[i]))
-				if err != nil {
-					return err
-				}
-				w.Defaults = append(w.Defaults, SetItem{Ord: ord, Expr: d})
-			}
-		}
 		if err := b.relate(fk.RefTable, w.Related, false); err != nil {
 			return err
 		}
@@ -288,6 +269,49 @@ func (b *binder) fillWrite(w *TargetWrite, related map[catalog.ID]*TargetWrite) 
 	for _, in := range inbound {
 		if err := b.relate(in.Table, w.Related, true); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// fillChecksAndDefaults sets Checks, Defaults and ActionErr. it is the item of the new row.
+func (b *binder) fillChecksAndDefaults(w *TargetWrite, it *nsItem) error {
+	t := w.Rel.Table
+	if outer := b.pc; outer.MayExecute != nil && len(t.ForeignKeys) > 0 {
+		pc := *outer
+		pc.MayExecute = func(f *catalog.Function, role catalog.ID) error {
+			for i := 0; i < len(t.ForeignKeys) && w.ActionErr == nil; i++ {
+				from, _ := b.declaredKey(t, &t.ForeignKeys[i])
+				w.ActionErr = outer.MayExecute(f, cmp.Or(role, from.OwnerID()))
+			}
+			return outer.MayExecute(f, role)
+		}
+		b.pc = &pc
+		defer func() { b.pc = outer }()
+	}
+	for _, k := range t.Checks {
+		x, err := b.stored(k.Expr.SQL, inCheck, t, it)
+		if err != nil {
+			return err
+		}
+		if x, err = expr.ToBool(b.s, x, "CHECK"); err != nil {
+			return err
+		}
+		w.Checks = append(w.Checks, Check{Name: k.Name, Expr: x})
+	}
+	// If several constraints fail, the first by name is reported.
+	slices.SortFunc(w.Checks, func(a, b Check) int { return strings.Compare(a.Name, b.Name) })
+	for _, fk := range t.ForeignKeys {
+		if fk.OnDelete != catalog.FKSetDefault && fk.OnUpdate != catalog.FKSetDefault {
+			continue
+		}
+		from, key := b.declaredKey(t, &fk)
+		for i, n := range fk.Columns {
+			d, err := b.defaultExpr(from.Column(key.Columns[i]))
+			if err != nil {
+				return err
+			}
+			w.Defaults = append(w.Defaults, SetItem{Ord: t.MustOrdinal(n), Expr: d})
 		}
 	}
 	return nil

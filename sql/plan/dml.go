@@ -30,6 +30,9 @@ type TargetWrite struct {
 	Returning []Item
 	// Defaults are the default expressions of columns, for SET DEFAULT actions.
 	Defaults []SetItem
+	// ActionErr is set if the actions of foreign keys must not update the table. They run as its owner, which may not execute a
+	// function in Defaults or Checks.
+	ActionErr error
 	// Related are the tables that foreign keys connect with this table, directly or through cascading actions.
 	Related map[catalog.ID]*TargetWrite
 	// Parts are the leaf partitions of a partitioned table. Levels are the partitioned tables whose keys determine the partition

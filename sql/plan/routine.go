@@ -357,7 +357,7 @@ func (b *binder) mayExecute(f *catalog.Function) error {
 	if b.pc.MayExecute == nil {
 		return nil
 	}
-	return b.pc.MayExecute(f, nil)
+	return b.pc.MayExecute(f, 0)
 }
 
 // resolveCall adds the OID and the schema of the called object to the syntax tree.
