@@ -262,7 +262,7 @@ func (x *statement) alterOther(rel catalog.Relation, stmt *ast.AlterTable) error
 					c.Default, c.DefaultOID = nil, 0
 					return nil
 				}
-				_, err := x.setDefault(c, act.Expr)
+				err := x.setDefault(c, act.Expr)
 				return unplaced(err)
 			}); err != nil {
 				return err
@@ -420,7 +420,7 @@ func (a *alteration) action(act *ast.AlterAction) error {
 		if c.Generated != nil {
 			return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is a generated column", c.Name, t.Name)
 		}
-		_, err = x.setDefault(c, act.Expr)
+		err = x.setDefault(c, act.Expr)
 		err = unplaced(err)
 	case ast.AlterColumnDropDefault:
 		if c.Identity != 0 {
@@ -590,17 +590,15 @@ func (a *alteration) addColumn(act *ast.AlterAction) error {
 		a.rewrite, a.generated = true, append(a.generated, num)
 		a.reason |= catalog.RewriteDefault
 	case col.Default != nil || col.Type.HasConstraints() || col.Type.IsDomain() && col.Type.Domain.Default != "":
-		e := nc.deflt
-		if e == nil {
-			sql := "NULL"
-			if col.Default != nil {
-				sql = col.Default.SQL
-			} else if d := col.Type.Domain.Default; d != "" {
-				sql = d
-			}
-			if e, err = x.bindDefault(col, sql); err != nil {
-				return err
-			}
+		sql := "NULL"
+		if col.Default != nil {
+			sql = col.Default.SQL
+		} else if d := col.Type.Domain.Default; d != "" {
+			sql = d
+		}
+		e, err := x.bindDefault(col, sql)
+		if err != nil {
+			return err
 		}
 		if expr.VolatilityOf(e) == expr.Volatile || col.Type.HasConstraints() {
 			a.rewrite, a.reason = true, a.reason|catalog.RewriteDefault
@@ -647,13 +645,12 @@ func (a *alteration) addConstraint(k *ast.TableConstraint) error {
 		}
 		a.indexes = append(a.indexes, t.Indexes[len(t.Indexes)-1].OID)
 	case ast.ConstraintCheck:
-		cond, err := x.addCheck(t, k.Name, k.Expr, k.NoInherit, k.NotValid)
-		if err != nil {
+		name, err := x.addCheck(t, k.Name, k.Expr, k.NoInherit, k.NotValid)
+		if err != nil || k.NotValid {
 			return err
 		}
-		if !k.NotValid {
-			a.check.Checks = append(a.check.Checks, backfill.Check{Name: t.Checks[len(t.Checks)-1].Name, Cond: cond})
-		}
+		a.check.Checks = append(a.check.Checks, backfill.Check{Name: name})
+		return a.rebind(&a.check.Checks[len(a.check.Checks)-1])
 	case ast.ConstraintForeignKey:
 		a.references = append(a.references, k)
 	case ast.ConstraintExclude:
@@ -917,7 +914,7 @@ func (a *alteration) columnType(act *ast.AlterAction) error {
 		return err
 	}
 	if c.Default != nil && c.Identity == 0 {
-		if _, err := x.bindDefault(c, c.Default.SQL); err != nil {
+		if err := x.checkDefault(c, c.Default.SQL); err != nil {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "default for column %q cannot be cast automatically to type %s", c.Name, typ.Plain())
 		}
 	}

@@ -20,7 +20,7 @@ func (x *statement) analyze(t *catalog.Table, e ast.Expr, to *types.T) (stored s
 		t = bare(t)
 		pc = x.planContext(t)
 	}
-	pc.ImplicitCasts = true
+	pc.ImplicitCasts, pc.MayExecute = true, nil
 	return plan.Analyze(x.ctx, pc, t, e, to)
 }
 

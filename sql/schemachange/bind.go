@@ -57,6 +57,14 @@ func (x *statement) planContext(t *catalog.Table) *plan.Context {
 	return &pc
 }
 
+// storingContext is like planContext for expressions that are stored but not evaluated. It does not require the privilege to call their
+// functions. Each use binds them again, and checks it.
+func (x *statement) storingContext(t *catalog.Table) *plan.Context {
+	pc := x.planContext(t)
+	pc.MayExecute = nil
+	return pc
+}
+
 // bare returns a copy of the table that has only its columns. Expressions are bound against it.
 func bare(t *catalog.Table) *catalog.Table {
 	b := &catalog.Table{Header: t.Header, TypeOID: t.TypeOID, TypeArray: t.TypeArray}
@@ -263,11 +271,21 @@ func (x *statement) rowExpr(t *catalog.Table, bound expr.Expr, stored string, us
 
 // bindDefault binds the DEFAULT of a column and converts it to the column's type.
 func (x *statement) bindDefault(c *catalog.Column, sql string) (expr.Expr, error) {
+	return x.bindDefaultIn(x.planContext, c, sql)
+}
+
+// checkDefault is like bindDefault for a DEFAULT that is only stored.
+func (x *statement) checkDefault(c *catalog.Column, sql string) error {
+	_, err := x.bindDefaultIn(x.storingContext, c, sql)
+	return err
+}
+
+func (x *statement) bindDefaultIn(contextOf func(*catalog.Table) *plan.Context, c *catalog.Column, sql string) (expr.Expr, error) {
 	col := *c
 	col.Num, col.Default, col.Generated, col.Identity = 1, &catalog.Expr{SQL: sql}, nil, 0
 	t := &catalog.Table{Header: catalog.Header{ID: 1, Name: "\x00default"}, Columns: []catalog.Column{col}}
 	t.Primary = catalog.Index{ID: 1, Hidden: true}
-	l, err := plan.Bind(x.ctx, x.planContext(t), &ast.Insert{Table: &ast.TableRef{Name: ast.ObjectName{Name: t.Name, Pos: ast.NoPos}}})
+	l, err := plan.Bind(x.ctx, contextOf(t), &ast.Insert{Table: &ast.TableRef{Name: ast.ObjectName{Name: t.Name, Pos: ast.NoPos}}})
 	if err != nil {
 		if e, ok := err.(*sqlstate.Error); ok && e.Code == sqlstate.DatatypeMismatch {
 			return nil, x.defaultMismatch(c, sql, e)

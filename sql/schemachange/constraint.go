@@ -125,22 +125,22 @@ func (x *statement) addKey(t *catalog.Table, k *ast.TableConstraint) error {
 	return nil
 }
 
-// addCheck adds a CHECK constraint and returns the bound condition.
-func (x *statement) addCheck(t *catalog.Table, name string, e ast.Expr, noInherit, notValid bool) (expr.Expr, error) {
+// addCheck adds a CHECK constraint and returns its name.
+func (x *statement) addCheck(t *catalog.Table, name string, e ast.Expr, noInherit, notValid bool) (string, error) {
 	if noInherit && t.Partitioned() {
-		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "cannot add NO INHERIT constraint to partitioned table %q", t.Name)
+		return "", sqlstate.New(sqlstate.InvalidTableDefinition, "cannot add NO INHERIT constraint to partitioned table %q", t.Name)
 	}
-	bound, err := x.bindOver(t, "check constraints", e)
+	bound, err := x.bindIn(x.storingContext(bare(t)), t, "check constraints", []ast.Expr{e})
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	cond, err := expr.ToBool(x.s.EvalContext().Settings, bound[0], "CHECK")
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	stored, uses, err := x.analyze(t, e, types.Bool)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	kept := x.rowExpr(t, cond, stored, uses)
 	if name == "" {
@@ -152,17 +152,17 @@ func (x *statement) addCheck(t *catalog.Table, name string, e ast.Expr, noInheri
 	}
 	have := slices.IndexFunc(t.Checks, func(k catalog.Check) bool { return k.Name == name })
 	if have < 0 && constraintNamed(t, name) {
-		return nil, duplicateConstraint(t, name)
+		return "", duplicateConstraint(t, name)
 	}
 	if have >= 0 {
-		return cond, x.mergeCheck(t, &t.Checks[have], &catalog.Check{Name: name, NoInherit: noInherit, NotValid: notValid, Expr: catalog.Expr{SQL: stored}}, true)
+		return name, x.mergeCheck(t, &t.Checks[have], &catalog.Check{Name: name, NoInherit: noInherit, NotValid: notValid, Expr: catalog.Expr{SQL: stored}}, true)
 	}
 	oid, err := x.newID()
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	t.Checks = append(t.Checks, catalog.Check{Name: name, OID: oid, NoInherit: noInherit, NotValid: notValid, Expr: *kept})
-	return cond, nil
+	return name, nil
 }
 
 // claimConstraint reserves the name of a constraint that has an index.

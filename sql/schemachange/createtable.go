@@ -25,8 +25,6 @@ type newColumn struct {
 	checks           []*ast.ColumnConstraint
 	generated        ast.Expr
 	generatedAt      ast.Pos
-	// deflt is the bound DEFAULT, or nil.
-	deflt expr.Expr
 }
 
 func (x *statement) createTable(stmt *ast.CreateTable) error {
@@ -330,7 +328,7 @@ func (x *statement) addColumn(t *catalog.Table, def *ast.ColumnDef, schema *cata
 			if col.Default != nil || k.Expr == nil {
 				return nil, sqlstate.New(sqlstate.SyntaxError, "multiple default values specified for column %q of table %q", col.Name, t.Name).At(int(k.Pos))
 			}
-			nc.deflt, err = x.setDefault(&col, k.Expr)
+			err = x.setDefault(&col, k.Expr)
 		case ast.ConstraintGenerated:
 			if nc.generated != nil {
 				return nil, sqlstate.New(sqlstate.SyntaxError, "multiple generation clauses specified for column %q of table %q", col.Name, t.Name).At(int(k.Pos))
@@ -383,41 +381,41 @@ func (x *statement) addColumn(t *catalog.Table, def *ast.ColumnDef, schema *cata
 	return nc, nil
 }
 
-// setDefault sets the DEFAULT of a column and returns the bound expression.
-func (x *statement) setDefault(col *catalog.Column, e ast.Expr) (expr.Expr, error) {
+// setDefault sets the DEFAULT of a column.
+func (x *statement) setDefault(col *catalog.Column, e ast.Expr) error {
 	if x.isNull(e, col.Type) {
 		col.Default, col.DefaultOID = nil, 0
-		return nil, nil
+		return nil
 	}
 	if c := columnIn(e); c != nil {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot use column reference in DEFAULT expression").At(int(c.Pos))
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot use column reference in DEFAULT expression").At(int(c.Pos))
 	}
 	stored, uses, invalid := x.analyze(nil, e, col.Type)
 	if code := sqlstate.CodeOf(invalid); code == sqlstate.UndefinedTable || code == sqlstate.InvalidSchemaName {
-		return nil, invalid // for example, the sequence in nextval does not exist
+		return invalid // for example, the sequence in nextval does not exist
 	}
 	tree := stored
 	if invalid != nil {
 		tree = ast.Encode(e) // the error of bindDefault has precedence
 	}
-	bound, err := x.bindDefault(col, tree)
+	err := x.checkDefault(col, tree)
 	if err != nil {
 		switch se, _ := err.(*sqlstate.Error); sqlstate.CodeOf(err) {
 		case sqlstate.WindowingError, sqlstate.GroupingError, sqlstate.FeatureNotSupported:
-			return nil, se.At(int(e.Position()))
+			return se.At(int(e.Position()))
 		}
-		return nil, err
+		return err
 	}
 	if invalid != nil {
-		return nil, invalid
+		return invalid
 	}
 	col.Default = &catalog.Expr{SQL: stored, DependsOn: dependOnAll(x.namedIn(nil, stored), uses)}
 	if col.DefaultOID == 0 {
 		if col.DefaultOID, err = x.newID(); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return bound, nil
+	return nil
 }
 
 // isNull reports whether e is a NULL that PostgreSQL does not store as the default of a column of type t. PostgreSQL stores a

@@ -82,16 +82,15 @@ func (x *statement) setDomainDefault(t *catalog.Type, e ast.Expr) error {
 	}
 	// Check the default like that of a column with the base type.
 	col := catalog.Column{Name: t.Name, Type: t.Domain.Base.Basic(), DefaultOID: 1}
-	if _, err := x.setDefault(&col, e); err != nil {
+	if err := x.setDefault(&col, e); err != nil {
 		return err
 	}
 	t.Domain.Default = col.Default
 	return nil
 }
 
-// addDomainCheck adds a CHECK constraint to a domain. It returns the condition, bound over a row with the value as its only
-// column.
-func (x *statement) addDomainCheck(t *catalog.Type, name string, e ast.Expr, notValid bool) (expr.Expr, error) {
+// addDomainCheck adds a CHECK constraint to a domain. It returns the stored condition.
+func (x *statement) addDomainCheck(t *catalog.Type, name string, e ast.Expr, notValid bool) (*catalog.Expr, error) {
 	d := t.Domain
 	if name == "" {
 		name = x.chooseConstraintName(t, "", "check")
@@ -99,9 +98,8 @@ func (x *statement) addDomainCheck(t *catalog.Type, name string, e ast.Expr, not
 		return nil, sqlstate.New(sqlstate.DuplicateObject, "constraint %q for domain %q already exists", name, t.Name)
 	}
 	pc := *x.s.PlanContext()
-	pc.Privileges, pc.ParamTypes, pc.QualifyTypes = nil, nil, true
-	cond, err := plan.BindDomainCheck(x.ctx, &pc, d.Base, e)
-	if err != nil {
+	pc.Privileges, pc.ParamTypes, pc.MayExecute, pc.QualifyTypes = nil, nil, nil, true
+	if _, err := plan.BindDomainCheck(x.ctx, &pc, d.Base, e); err != nil {
 		return nil, err
 	}
 	stored, uses, err := x.analyze(t.ValueRow(), e, types.Bool)
@@ -112,10 +110,10 @@ func (x *statement) addDomainCheck(t *catalog.Type, name string, e ast.Expr, not
 	if err != nil {
 		return nil, err
 	}
-	d.Checks = append(d.Checks, catalog.Check{Name: name, OID: oid, NotValid: notValid,
-		Expr: catalog.Expr{SQL: stored, DependsOn: dependOnAll(x.namedIn(nil, stored), uses)}})
+	cond := catalog.Expr{SQL: stored, DependsOn: dependOnAll(x.namedIn(nil, stored), uses)}
+	d.Checks = append(d.Checks, catalog.Check{Name: name, OID: oid, NotValid: notValid, Expr: cond})
 	slices.SortFunc(d.Checks, func(a, b catalog.Check) int { return cmp.Compare(a.Name, b.Name) })
-	return cond, nil
+	return &cond, nil
 }
 
 // mutableDomain returns a domain for modification.
@@ -183,7 +181,7 @@ func (x *statement) alterDomain(stmt *ast.AlterDomain) error {
 		if k.Kind != ast.ConstraintCheck {
 			return sqlstate.New(sqlstate.SyntaxError, "unexpected constraint of a domain").At(int(k.Pos))
 		}
-		var cond expr.Expr
+		var cond *catalog.Expr
 		if cond, err = x.addDomainCheck(t, k.Name, k.Expr, k.NotValid); err == nil && !k.NotValid {
 			err = x.validateDomainCheck(t, cond)
 		}
@@ -196,10 +194,7 @@ func (x *statement) alterDomain(stmt *ast.AlterDomain) error {
 			return nil
 		}
 		d.Checks[i].NotValid = false
-		var cond expr.Expr
-		if cond, err = x.domainCondition(t, &d.Checks[i].Expr); err == nil {
-			err = x.validateDomainCheck(t, cond)
-		}
+		err = x.validateDomainCheck(t, &d.Checks[i].Expr)
 	case ast.DropConstraint:
 		i := find()
 		if i < 0 {
@@ -251,7 +246,11 @@ func (x *statement) domainCondition(t *catalog.Type, k *catalog.Expr) (expr.Expr
 	return plan.BindDomainCheck(x.ctx, &pc, t.Domain.Base, e)
 }
 
-func (x *statement) validateDomainCheck(t *catalog.Type, cond expr.Expr) error {
+func (x *statement) validateDomainCheck(t *catalog.Type, k *catalog.Expr) error {
+	cond, err := x.domainCondition(t, k)
+	if err != nil {
+		return err
+	}
 	return x.validateDomain(t, func(row types.Row) (string, error) {
 		ok, err := cond.Eval(x.s.EvalContext(), row)
 		if err != nil || ok.IsNull() || ok.Bool() {

@@ -198,7 +198,7 @@ func (x *statement) functionParams(f *catalog.Function, args []ast.FuncArg) erro
 		case a.Default != nil:
 			defaults = true
 			col := catalog.Column{Name: a.Name, Type: p.Type, DefaultOID: 1}
-			if _, err := x.setDefault(&col, a.Default); err != nil {
+			if err := x.setDefault(&col, a.Default); err != nil {
 				return err
 			}
 			if p.Default = col.Default; p.Default == nil { // DEFAULT NULL

@@ -202,11 +202,13 @@ func (x *statement) alterOnline(stmt *ast.AlterTable, id catalog.ID) error {
 			ix.Constraint, ix.ConstraintOID = 0, 0 // the index becomes a constraint when it is complete
 			return y.attach(t, job.Unique)
 		case ast.ConstraintCheck:
-			if _, err := y.addCheck(t, k.Name, k.Expr, k.NoInherit, true); err != nil {
+			name, err := y.addCheck(t, k.Name, k.Expr, k.NoInherit, true)
+			if err != nil {
 				return nil, err
 			}
-			if y.callsRoutines {
-				return nil, errNeedsSession
+			added := slices.IndexFunc(t.Checks, func(k catalog.Check) bool { return k.Name == name })
+			if err := y.jobMayValidate(t, &t.Checks[added]); err != nil {
+				return nil, err
 			}
 			oid = t.Checks[len(t.Checks)-1].OID
 		default:
@@ -229,6 +231,16 @@ func (x *statement) alterOnline(stmt *ast.AlterTable, id catalog.ID) error {
 	return err
 }
 
+// jobMayValidate checks the privileges to evaluate a constraint, because a job does not. It returns errNeedsSession if a job cannot
+// call its functions.
+func (x *statement) jobMayValidate(t *catalog.Table, k *catalog.Check) error {
+	_, err := x.bindStored(t, "check constraints", k.Expr.SQL)
+	if err == nil && x.callsRoutines {
+		return errNeedsSession
+	}
+	return err
+}
+
 // newValidation returns the job of VALIDATE CONSTRAINT, or nil if there is nothing to do.
 func (x *statement) newValidation(t *catalog.Table, name string) (*job.Job, error) {
 	var oid catalog.ID
@@ -236,11 +248,11 @@ func (x *statement) newValidation(t *catalog.Table, name string) (*job.Job, erro
 	for i := range t.Checks {
 		if k := &t.Checks[i]; k.Name == name {
 			oid, valid, found = k.OID, !k.NotValid, true
-			if _, err := x.bindStored(t, "check constraints", k.Expr.SQL); err != nil {
-				return nil, err
+			if valid {
+				continue
 			}
-			if x.callsRoutines && !valid {
-				return nil, errNeedsSession
+			if err := x.jobMayValidate(t, k); err != nil {
+				return nil, err
 			}
 		}
 	}

@@ -96,7 +96,7 @@ func (x *statement) columnOptions(t *catalog.Table, def *ast.ColumnDef) ([]*ast.
 		case ast.ConstraintNotNull:
 			c.NotNull = true
 		case ast.ConstraintDefault:
-			if _, err := x.setDefault(c, k.Expr); err != nil {
+			if err := x.setDefault(c, k.Expr); err != nil {
 				return nil, err
 			}
 		case ast.ConstraintCheck, ast.ConstraintUnique, ast.ConstraintPrimaryKey, ast.ConstraintForeignKey:

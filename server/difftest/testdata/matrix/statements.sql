@@ -185,6 +185,7 @@ drop statistics vault.stats;
 create or replace view vault.v as select id, name from vault.secret;
 create view vault.new as select 1 as a;
 create view open.new as select vault.f(1) as a;
+create table open.new (a int default vault.f(1) check (vault.f(a) > 0));
 create recursive view open.new(a) as select 1;
 alter view vault.v rename to renamed;
 alter view vault.v set (security_barrier);
