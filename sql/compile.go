@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -497,14 +496,12 @@ type planKey struct {
 	database, temp           uint32
 }
 
-// planCache contains recent plans by text. When it is full, it removes an arbitrary entry. With thousands of entries, this is
-// nearly as good as the best policy, and a hit needs no bookkeeping.
+// size returns the estimated memory of the key's plan. The minimum limits the number of plans to planCacheSize.
+func (k planKey) size() int64 { return max(preparedSize(k.text), planCacheBytes/planCacheSize) }
+
+// planCache contains recent plans by text.
 type planCache struct {
-	mu  sync.RWMutex
-	m   map[planKey]*compiled
-	max int
-	// bytes is the estimated size of the plans.
-	bytes int64
+	boundedMap[planKey, *compiled]
 	// recent has statements that get a shared plan if they come again (sharedplan.go).
 	recent recentKeys
 }
@@ -518,32 +515,10 @@ const planCacheSize = 4096
 // planTextMax is the length of the longest text that is cached. Longer texts are mostly bulk inserts.
 const planTextMax = 16 << 10
 
-func newPlanCache(size int) *planCache {
-	return &planCache{m: map[planKey]*compiled{}, max: size}
-}
-
-func (c *planCache) get(k planKey) *compiled {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	return c.m[k]
-}
-
 func (c *planCache) put(k planKey, p *compiled) {
 	if len(k.text) > planTextMax {
 		return
 	}
 	k.text = strings.Clone(k.text)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if _, ok := c.m[k]; !ok {
-		c.bytes += preparedSize(k.text)
-		for old := range c.m {
-			if len(c.m) < c.max && c.bytes <= planCacheBytes {
-				break
-			}
-			c.bytes -= preparedSize(old.text)
-			delete(c.m, old)
-		}
-	}
-	c.m[k] = p
+	c.boundedMap.put(k, p, planCacheBytes)
 }

@@ -80,7 +80,7 @@ type Config struct {
 // Server is the SQL layer of one node. It creates sessions and contains their shared state. It is safe for concurrent use.
 type Server struct {
 	cfg    Config
-	plans  *planCache
+	plans  planCache
 	syntax syntaxCache
 	// postings has the long lists of inverted indexes.
 	postings *postings.Cache
@@ -149,7 +149,7 @@ func NewServer(cfg Config) *Server {
 	if cfg.Stats == nil {
 		cfg.Stats = stats.NewCache()
 	}
-	srv := &Server{cfg: cfg, plans: newPlanCache(planCacheSize), statements: newStatementRegistry(), started: time.Now()}
+	srv := &Server{cfg: cfg, statements: newStatementRegistry(), started: time.Now()}
 	srv.postings = postings.NewCache(cfg.PostingBytes, exec.NewMonitor(cfg.Memory, 0))
 	srv.yielders = expr.NewYielders()
 	srv.mu.sessions = map[uint64]*Session{}

@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/sql/ast"
@@ -13,19 +12,14 @@ import (
 )
 
 // syntaxCache has the syntax trees of texts that clients send repeatedly. Many drivers send the whole text with each execution, and
-// parsing it can take longer than running it. Like planCache, it removes arbitrary entries when it is full. It is safe for concurrent
-// use.
+// parsing it can take longer than running it. It is safe for concurrent use.
 //
 // Sessions share the trees, so nobody may modify them. The binder does not, but schema changes do. So the cache has only queries,
 // changes of rows, and statements that begin or end a transaction.
 type syntaxCache struct {
 	// recent has texts that are cached if they come again. Most texts with literals come only once.
 	recent recentKeys
-	mu     struct {
-		sync.RWMutex
-		trees map[syntaxKey][]parser.Statement
-		bytes int64
-	}
+	trees  boundedMap[syntaxKey, []parser.Statement]
 }
 
 // syntaxKey has the user, so that the speed of parsing does not show which texts other users have sent.
@@ -45,10 +39,7 @@ func (c *syntaxCache) parse(user, text string, interrupted func() error) ([]pars
 	if len(text) > planTextMax {
 		return parseQuery(text, interrupted)
 	}
-	c.mu.RLock()
-	statements, ok := c.mu.trees[syntaxKey{user, text}]
-	c.mu.RUnlock()
-	if ok {
+	if statements := c.trees.get(syntaxKey{user, text}); statements != nil {
 		if invariant.Expensive {
 			original, _ := parseQuery(text, nil)
 			invariant.Check(reflect.DeepEqual(statements, original), "a shared syntax tree has been modified")
@@ -61,7 +52,7 @@ func (c *syntaxCache) parse(user, text string, interrupted func() error) ([]pars
 	text = strings.Clone(text) // the trees refer to it, and it may be part of a larger message
 	statements, err := parseQuery(text, interrupted)
 	if err == nil && !slices.ContainsFunc(statements, mayBeModified) {
-		c.put(syntaxKey{user, text}, statements)
+		c.trees.put(syntaxKey{user, text}, statements, syntaxCacheBytes)
 	}
 	return statements, err
 }
@@ -69,27 +60,6 @@ func (c *syntaxCache) parse(user, text string, interrupted func() error) ([]pars
 // mayBeModified reports whether the execution of a statement may modify its tree.
 func mayBeModified(st parser.Statement) bool {
 	return !plan.Handles(st.AST) && !controlsTransaction(st.AST)
-}
-
-func (c *syntaxCache) put(k syntaxKey, statements []parser.Statement) {
-	size := k.size()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if _, ok := c.mu.trees[k]; ok {
-		return
-	}
-	if c.mu.trees == nil {
-		c.mu.trees = map[syntaxKey][]parser.Statement{}
-	}
-	c.mu.bytes += size
-	for old := range c.mu.trees {
-		if c.mu.bytes <= syntaxCacheBytes {
-			break
-		}
-		c.mu.bytes -= old.size()
-		delete(c.mu.trees, old)
-	}
-	c.mu.trees[k] = statements
 }
 
 // parseQuery parses the text of a message. See parser.ParseLong.

@@ -41,10 +41,10 @@ func TestSyntaxCacheIsBounded(t *testing.T) {
 		require.True(t, isShared(t, &c, fmt.Sprint("SELECT ", i, strings.Repeat(",1", 1000)), "ann", "ann", "ann"))
 	}
 	var bytes int64
-	for k := range c.mu.trees {
+	for k := range c.trees.m {
 		bytes += k.size()
 	}
-	require.Equal(t, bytes, c.mu.bytes)
+	require.Equal(t, bytes, c.trees.bytes)
 	require.LessOrEqual(t, bytes, int64(syntaxCacheBytes))
-	require.Less(t, len(c.mu.trees), texts)
+	require.Less(t, len(c.trees.m), texts)
 }
