@@ -322,6 +322,9 @@ func (r *Replica) TransferLease(ctx context.Context, to keys.StoreID) error {
 		return err
 	}
 	defer r.unlockAdmin()
+	r.closeBeforeTransfer(ctx)
+	r.transferring.Store(true)
+	defer r.transferring.Store(false)
 	// No request may take or release a lock between the copy of the locks and the transfer.
 	guard, err := r.latch(ctx, []latch.Latch{{Span: everything, Write: true}})
 	if err != nil {

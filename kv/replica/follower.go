@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -31,6 +33,11 @@ type promise struct {
 	span  keys.Span
 	ts    hlc.Timestamp
 	index raftgroup.Index
+}
+
+// promiseOf returns the promise in the result of a kv.OpClose.
+func promiseOf(o *kv.Op) promise {
+	return promise{span: o.Span(), ts: o.TS, index: raftgroup.Index(o.Result)}
 }
 
 // closedFor returns the closed timestamp for the keys of o, or zero.
@@ -154,21 +161,64 @@ func (r *Replica) closedTableLocked(table uint32) *closedTable {
 func (r *Replica) askToClose(ctx context.Context, s kv.Sender, table uint32, t *closedTable, ts hlc.Timestamp) {
 	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
-	d, prefix := r.desc.Load(), keys.TablePrefix(nil, table)
-	span := keys.Span{Start: prefix, End: keys.PrefixEnd(prefix)}
+	span, ok := tableSpan(r.desc.Load(), table)
+	b := kv.Batch{Header: kv.Header{ReadTS: ts}, Ops: []kv.Op{{Kind: kv.OpClose, Key: span.Start, EndKey: span.End}}}
+	// After a split or merge, another range may answer. Its index means nothing here.
+	ok = ok && s.Send(ctx, &b) == nil && b.RangeID == r.cfg.RangeID
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	t.asking = false
+	if ok {
+		t.next = promiseOf(&b.Ops[0])
+	}
+}
+
+// noteTables remembers the tables of a batch that the leaseholder serves although a follower could. See closeBeforeTransfer.
+func (r *Replica) noteTables(b *kv.Batch) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for i := range b.Ops {
+		if table, _, ok := keys.DecodeTable(b.Ops[i].Key); ok {
+			r.closedTableLocked(table)
+		}
+	}
+}
+
+// closeBeforeTransfer closes a timestamp for each table whose past has been read here. A leaseholder needs no promises for these
+// reads. Without this step, it could not serve them from the start of a transfer until the next leaseholder has answered.
+func (r *Replica) closeBeforeTransfer(ctx context.Context) {
+	r.mu.Lock()
+	known := maps.Clone(r.mu.closed)
+	r.mu.Unlock()
+	d := r.desc.Load()
+	b := kv.Batch{Header: kv.Header{ReadTS: r.cfg.Clock.Now().Add(-closeLagMin)}}
+	var tables []*closedTable
+	for _, table := range slices.Sorted(maps.Keys(known)) {
+		if span, ok := tableSpan(d, table); ok {
+			b.Ops = append(b.Ops, kv.Op{Kind: kv.OpClose, Key: span.Start, EndKey: span.End})
+			tables = append(tables, known[table])
+		}
+	}
+	// A failure must not prevent the transfer. It only sends some reads to the next leaseholder.
+	if len(b.Ops) == 0 || !r.IsLeaseholder() || r.Send(ctx, &b) != nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for i, t := range tables {
+		t.next = promiseOf(&b.Ops[i])
+	}
+}
+
+// tableSpan returns the part of a table that is in the range. ok is false if there is none.
+func tableSpan(d *kv.RangeDescriptor, table uint32) (span keys.Span, ok bool) {
+	prefix := keys.TablePrefix(nil, table)
+	span = keys.Span{Start: prefix, End: keys.PrefixEnd(prefix)}
 	if bytes.Compare(span.Start, d.Start) < 0 {
 		span.Start = d.Start
 	}
 	if bytes.Compare(span.End, d.End) > 0 {
 		span.End = d.End
 	}
-	b := kv.Batch{Header: kv.Header{ReadTS: ts}, Ops: []kv.Op{{Kind: kv.OpClose, Key: span.Start, EndKey: span.End}}}
-	// After a split or merge, another range may answer. Its index means nothing here.
-	ok := bytes.Compare(span.Start, span.End) < 0 && s.Send(ctx, &b) == nil && b.RangeID == r.cfg.RangeID
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	t.asking = false
-	if ok {
-		t.next = promise{span: span, ts: b.Ops[0].TS, index: raftgroup.Index(b.Ops[0].Result)}
-	}
+	return span, bytes.Compare(span.Start, span.End) < 0
 }

@@ -47,6 +47,9 @@ type Replica struct {
 	// LeaseChanged, which sets leaseTerm.
 	leaseTerm atomic.Uint64
 
+	// transferring is true while TransferLease needs all latches. Reads at closed timestamps do not wait for them.
+	transferring atomic.Bool
+
 	// lostCount is len(mu.lost). nextID is the last command id.
 	lostCount atomic.Int32
 	nextID    atomic.Uint64
@@ -75,7 +78,7 @@ type Replica struct {
 		// Their proposers are about to call addLost.
 		orphans    [64]uint64
 		nextOrphan int
-		// closed has the closed timestamps by table id. It is nil until the replica is asked to read without the lease.
+		// closed has the closed timestamps by table id. It is nil until the replica receives a read that a follower may serve.
 		closed map[uint32]*closedTable
 	}
 

@@ -26,8 +26,16 @@ func (r *Replica) Send(ctx context.Context, b *kv.Batch) error {
 	if b.Now != 0 {
 		r.cfg.Clock.Update(b.Now)
 	}
-	if followerMayServe(b) && !r.Lease().Held {
-		return r.readAsFollower(ctx, b)
+	if followerMayServe(b) {
+		if !r.Lease().Held {
+			return r.readAsFollower(ctx, b)
+		}
+		if r.transferring.Load() {
+			if closed, _ := r.isClosed(b); closed {
+				return r.readAsFollower(ctx, b)
+			}
+		}
+		r.noteTables(b)
 	}
 	if write && r.cfg.Admit != nil {
 		if err := r.cfg.Admit(r.desc.Load(), b); err != nil {

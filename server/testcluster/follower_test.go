@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
 )
 
 // These tests recognise a follower read by its duration: it does not cross a slow link.
@@ -96,6 +98,43 @@ func TestFollowerReads(t *testing.T) {
 		_, err := far.Exec(t.Context(), point)
 		require.Equal(t, "42501", SQLState(err))
 	})
+}
+
+// TestReadsStayLocalWhileLeaseMoves transfers the lease to the reader's node, and later away from it. By then, the timestamps that
+// the replica has had closed as a follower are too old.
+func TestReadsStayLocalWhileLeaseMoves(t *testing.T) {
+	for _, tc := range []struct{ name, other string }{
+		{"no locks", "SELECT 1"},
+		// The locks go through the log first. Meanwhile, the replica has the lease, but the transfer has all latches.
+		{"locks", "BEGIN ISOLATION LEVEL READ COMMITTED; UPDATE t SET v = 21 WHERE id = 2"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				c, id := startFar(t, `CREATE TABLE t (id int PRIMARY KEY, v int) WITH (max_staleness = '3s');
+					CREATE TABLE u (id int PRIMARY KEY, v int) WITH (max_staleness = '3s');
+					INSERT INTO t VALUES (1, 10), (2, 20); INSERT INTO u VALUES (1, 1)`)
+				far := connect(t, c, 3)
+				const query = "SELECT t.v + u.v FROM t, u WHERE t.id = 1 AND u.id = 1"
+				staysLocal(t, far, query, "11")
+				exec(t, connect(t, c, 1), tc.other)
+				for _, to := range []uint32{3, 1} {
+					moved := make(chan error, 1)
+					go func() {
+						moved <- c.Admin(1, func(a *server.AdminClient) error {
+							_, err := a.TransferLease(t.Context(), id, to)
+							return err
+						})
+					}()
+					for began := time.Now(); time.Since(began) < 4*time.Second; time.Sleep(farAway / 2) {
+						sent := time.Now()
+						require.Equal(t, [][]string{{"11"}}, exec(t, far, query))
+						require.Less(t, time.Since(sent), farAway, "%s after the transfer to node %d began", sent.Sub(began), to)
+					}
+					require.NoError(t, <-moved)
+				}
+			})
+		})
+	}
 }
 
 func TestFollowerReadsOfTransactions(t *testing.T) {
