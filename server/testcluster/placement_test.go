@@ -104,8 +104,8 @@ func TestReadLocallyEverywhere(t *testing.T) {
 			}
 		}
 		const query = "SELECT price FROM prices WHERE item = 'tea'"
-		for node := 1; node <= len(regions); node++ {
-			s := connect(t, c, node)
+		const replicas = "SELECT replicas FROM spanlite_ranges WHERE table_name = 'prices'"
+		slowest := func(s *Session) (took time.Duration) {
 			for range 15 { // a snapshot is never older than the last schema change that the node knows
 				exec(t, s, query)
 				time.Sleep(time.Second)
@@ -113,9 +113,20 @@ func TestReadLocallyEverywhere(t *testing.T) {
 			for range 5 {
 				began := time.Now()
 				require.Equal(t, [][]string{{"3"}}, exec(t, s, query))
-				require.Less(t, time.Since(began), far, "node %d", node)
+				took = max(took, time.Since(began))
 				time.Sleep(time.Second)
 			}
+			return took
+		}
+		for node := 1; node <= len(regions); node++ {
+			s := connect(t, c, node)
+			before := exec(t, s, replicas)[0][0]
+			took := slowest(s)
+			if took >= far && exec(t, s, replicas)[0][0] != before {
+				// Balancing has moved a replica. The leaseholder serves the first read of a new replica (docs/sql.md).
+				took = slowest(s)
+			}
+			require.Less(t, took, far, "node %d", node)
 		}
 	})
 }
