@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
@@ -18,6 +19,8 @@ const (
 	// One of slowCommits transactions waits for up to holdMax before it commits. So faults often hit locks for which others wait.
 	slowCommits = 10
 	holdMax     = 300 * time.Millisecond
+	// smallPageBytes is the size of a page with a few index entries.
+	smallPageBytes = 128
 )
 
 // client is a client of the simulated cluster. Only one goroutine uses it.
@@ -110,6 +113,24 @@ func (cl *client) tryTransact(level history.Level, body func() error) history.Ou
 	return outcome(err)
 }
 
+// ageSnapshot lets the next statement meet versions that are newer than its snapshot, in some of the calls. It reads a key that
+// nobody writes, so the snapshot can still move.
+func (cl *client) ageSnapshot(table string) error {
+	if cl.rng.IntN(2) == 0 {
+		return nil
+	}
+	_, err := cl.s.Exec(cl.ctx, "SELECT FROM "+table+" WHERE id = -1")
+	pause(cl.ctx, upTo(cl.rng, 2*thinkTime))
+	return err
+}
+
+// preferIndexes makes the transaction read a small table like a large one: through indexes, and often in several pages.
+func (cl *client) preferIndexes() error {
+	_, err := cl.s.Exec(cl.ctx, fmt.Sprintf(
+		"SET LOCAL enable_seqscan = off; SET LOCAL spanlite.scan_page_size = %d", oneOf(cl.rng, 1, smallPageBytes, smallPageBytes, 64<<10)))
+	return err
+}
+
 // outcome returns the outcome that follows from the answer to a COMMIT, or to a statement outside of a block.
 func outcome(err error) history.Outcome {
 	switch {
@@ -123,6 +144,9 @@ func outcome(err error) history.Outcome {
 
 // upTo returns a random duration below d.
 func upTo(rng *rand.Rand, d time.Duration) time.Duration { return time.Duration(rng.Int64N(int64(d))) }
+
+// oneOf returns a random choice.
+func oneOf[T any](rng *rand.Rand, choices ...T) T { return choices[rng.IntN(len(choices))] }
 
 // now returns the time for histories.
 func now() int64 { return time.Now().UnixNano() }

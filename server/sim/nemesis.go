@@ -325,11 +325,7 @@ func (n *nemesis) admin(ctx context.Context, f Fault, node int) {
 	n.background(ctx, func(ctx context.Context) {
 		_ = n.r.c.Admin(node, func(a *server.AdminClient) error {
 			if f == Split {
-				key, err := n.rowKey(ctx, node, table, row)
-				if err == nil {
-					_, err = a.Split(ctx, 0, key)
-				}
-				return err
+				return n.split(ctx, a, node, table, row)
 			}
 			ranges, err := a.Ranges(ctx)
 			if err != nil || len(ranges) == 0 {
@@ -348,6 +344,15 @@ func (n *nemesis) admin(ctx context.Context, f Fault, node int) {
 			return err
 		})
 	})
+}
+
+// split starts a range at a row. a is a client of the node.
+func (n *nemesis) split(ctx context.Context, a *server.AdminClient, node int, table string, row int) error {
+	key, err := n.rowKey(ctx, node, table, row)
+	if err == nil {
+		_, err = a.Split(ctx, 0, key)
+	}
+	return err
 }
 
 // decommissionTimeout limits the time for a decommission.

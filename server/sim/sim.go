@@ -34,6 +34,8 @@ type Config struct {
 	Quiet time.Duration
 	// Clients is the number of clients for each workload. Default 3.
 	Clients int
+	// Scans runs the workloads scans and queue instead of the others. With fewer tables, each one gets more faults.
+	Scans bool
 	// Level is the isolation level of the transactions.
 	Level history.Level
 	// Faults has the kinds of faults to choose from. Default: AllFaults.
@@ -113,6 +115,9 @@ func Run(t *testing.T, cfg Config) *Result {
 		cfg.Faults = AllFaults
 	}
 	r := &run{cfg: cfg, workloads: []workload{new(lists), new(registers), new(bank), new(groups), new(marks), new(stale)}}
+	if cfg.Scans {
+		r.workloads = []workload{new(scans), new(queue)}
+	}
 	r.releases.previous = slices.Repeat([]bool{cfg.Previous}, cfg.Nodes)
 	testcluster.SimulateSeed(t, cfg.Seed, &r.progress, r.simulate)
 	for _, w := range r.workloads {
@@ -151,6 +156,12 @@ type workload interface {
 	tables() (name string, keys int)
 }
 
+// dividedWorkload is a workload whose table has two ranges from the start. The nemesis splits any one table too rarely.
+type dividedWorkload interface {
+	// firstSplit returns the first key of the second range.
+	firstSplit() int
+}
+
 // setupTimeout limits each phase without faults.
 const setupTimeout = 2 * time.Minute
 
@@ -168,8 +179,13 @@ func (r *run) simulate(t *testing.T) {
 	defer cancel()
 	s, err := r.c.Connect(ctx, 1)
 	require.NoError(t, err)
+	nem := newNemesis(r)
 	for _, w := range r.workloads {
 		require.NoError(t, w.setup(s))
+		if d, ok := w.(dividedWorkload); ok {
+			table, _ := w.tables()
+			require.NoError(t, r.c.Admin(1, func(a *server.AdminClient) error { return nem.split(ctx, a, 1, table, d.firstSplit()) }))
+		}
 	}
 	s.Close(ctx)
 	r.began = time.Now()
@@ -194,7 +210,6 @@ func (r *run) simulate(t *testing.T) {
 		}
 	}
 	clients.Go(func() { r.watchClocks(until) })
-	nem := newNemesis(r)
 	nem.run(until)
 	nem.calm(t)
 	clients.Wait()

@@ -31,6 +31,9 @@ func number(t *testing.T, name string, defaultValue int) int {
 	return n
 }
 
+// firstScanSeed is the first of four consecutive seeds with Config.Scans.
+const firstScanSeed = 9
+
 // randomConfig returns the cluster for a seed. The periods have no common divisor, so all combinations occur.
 func randomConfig(seed int, burst time.Duration) Config {
 	cfg := Config{Seed: uint64(seed), Level: history.Level(seed % 3), Duration: burst}
@@ -51,6 +54,10 @@ func randomConfig(seed int, burst time.Duration) Config {
 	}
 	if seed%7 > 2 {
 		cfg.Regions = 3
+	}
+	if seed%13 >= firstScanSeed {
+		// Most anomalies of these workloads need three transactions at a time.
+		cfg.Scans, cfg.Clients = true, 6
 	}
 	// Old versions expire during a long quiet period.
 	cfg.Node = func(_ int, c *server.Config) { c.GCTTL = 10 * time.Minute }
@@ -113,6 +120,20 @@ func TestRandom(t *testing.T) {
 	first := number(t, "SPANLITE_SIM_SEED", 1)
 	runs = number(t, "SPANLITE_SIM_RUNS", runs)
 	seconds := number(t, "SPANLITE_SIM_SECONDS", 20)
+	runSeeds(t, first, runs, seconds)
+}
+
+// TestScans runs the workloads of Config.Scans, which the first seeds of TestRandom do not have. Each isolation level gets a short run.
+func TestScans(t *testing.T) {
+	runs := 3
+	if testing.Short() {
+		runs = 1
+	}
+	runSeeds(t, firstScanSeed, runs, 8)
+}
+
+// runSeeds runs consecutive seeds as subtests.
+func runSeeds(t *testing.T, first, runs, seconds int) {
 	for seed := first; seed < first+runs; seed++ {
 		cfg := randomConfig(seed, time.Duration(seconds)*time.Second)
 		t.Run(fmt.Sprintf("seed=%d/%s", seed, cfg.Level), func(t *testing.T) {
