@@ -17,9 +17,10 @@
 //	                           marks      sequential and monotonic reads on any nodes
 //	                           stale      follower reads: consistent, recent, repeatable
 //
-//	                           or of two others (Config.Scans, 4 of 13 seeds)
+//	                           or of three others (Config.Scans, 4 of 13 seeds)
 //	                           scans      locking reads of all strengths agree with plain reads
 //	                           queue      SKIP LOCKED returns only new jobs, and each one once
+//	                           search     a GIN index agrees with its table in one snapshot
 //
 // Meanwhile, the replicas of all ranges are watched (redundancy). No change may reduce the replicas of a range below the number
 // that it should have.

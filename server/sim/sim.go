@@ -34,7 +34,7 @@ type Config struct {
 	Quiet time.Duration
 	// Clients is the number of clients for each workload. Default 3.
 	Clients int
-	// Scans runs the workloads scans and queue instead of the others. With fewer tables, each one gets more faults.
+	// Scans runs the workloads scans, queue and search instead of the others. With fewer tables, each one gets more faults.
 	Scans bool
 	// Level is the isolation level of the transactions.
 	Level history.Level
@@ -116,7 +116,7 @@ func Run(t *testing.T, cfg Config) *Result {
 	}
 	r := &run{cfg: cfg, workloads: []workload{new(lists), new(registers), new(bank), new(groups), new(marks), new(stale)}}
 	if cfg.Scans {
-		r.workloads = []workload{new(scans), new(queue)}
+		r.workloads = []workload{new(scans), new(queue), new(search)}
 	}
 	r.releases.previous = slices.Repeat([]bool{cfg.Previous}, cfg.Nodes)
 	testcluster.SimulateSeed(t, cfg.Seed, &r.progress, r.simulate)
