@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/txn/participant"
 )
 
 // A node answers these calls of other nodes and of administrators, besides those of package rpc. Requests and replies are JSON.
@@ -273,25 +274,34 @@ func (n *Node) otherNodes() []keys.NodeID {
 // for other locks, because no commit verifies advisory locks.
 const advisoryPatience = 5 * time.Second
 
-// coordinatorAlive implements participant.Config.CoordinatorAlive. A silent gateway has lost its leases, and the locks of its
+// coordinatorState implements participant.Config.Coordinator. A silent gateway has lost its leases, and the locks of its
 // transactions are released too. If one of these transactions is still alive, it only has to restart.
-func (n *Node) coordinatorAlive(t *kv.TxnMeta, lock keys.Key) (alive, known bool) {
+func (n *Node) coordinatorState(t *kv.TxnMeta, lock keys.Key) participant.CoordinatorState {
+	answer := func(alive bool) participant.CoordinatorState {
+		if alive {
+			return participant.CoordinatorAlive
+		}
+		return participant.CoordinatorEnded
+	}
 	if t.GatewayNode == n.identity.Node {
 		if n.stage.Load() < stageSQL {
-			return false, false
+			return participant.CoordinatorUnknown
 		}
 		_, ok := n.db.Lookup(t.ID)
-		return ok, true
+		return answer(ok)
 	}
 	ctx, cancel := context.WithTimeout(n.ctx, gatewayTimeout)
 	defer cancel()
 	alive, err := call[bool](ctx, n.dialer, t.GatewayNode, callTxnAlive, t.ID)
 	if err == nil {
-		return alive, true
+		return answer(alive)
 	}
 	if _, ok := n.registry.Node(t.GatewayNode); !ok && n.registry.Refresh(ctx, n.dist) != nil {
-		return false, false // the gateway may have just joined
+		return participant.CoordinatorUnknown // the gateway may have just joined
 	}
 	// If the gateway is silent, the call was sent through other nodes (kv/rpc), and they could not reach the gateway either.
-	return false, n.silent(t.GatewayNode) && !catalog.IsAdvisoryKey(lock) || n.registry.SilentFor(t.GatewayNode) > advisoryPatience
+	if n.silent(t.GatewayNode) && !catalog.IsAdvisoryKey(lock) || n.registry.SilentFor(t.GatewayNode) > advisoryPatience {
+		return participant.CoordinatorSilent
+	}
+	return participant.CoordinatorUnknown
 }

@@ -418,7 +418,7 @@ func (n *Node) openStore(context.Context) error {
 	n.store, err = store.Open(store.Config{
 		Engine: n.engine, Clock: n.clock, Raft: raft, Registry: n.registry, Record: n.record(locality),
 		NewParticipant: participant.Factory(participant.Config{
-			Graph: n.graph, Sender: &n.sender, CoordinatorAlive: n.coordinatorAlive, FindLocks: n.findLocks,
+			Graph: n.graph, Sender: &n.sender, Coordinator: n.coordinatorState, FindLocks: n.findLocks,
 			Unordered: catalog.IsSystemKey, InOrder: catalog.InOrder,
 		}),
 		RangeMaxBytes:       n.cfg.RangeMaxBytes,

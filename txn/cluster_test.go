@@ -138,9 +138,11 @@ func newCluster(t testing.TB, cfg txn.Config, bounds ...string) *cluster {
 			RangeID: d.RangeID, ReplicaID: 1, Node: 1, Store: 1, Engine: engine, Clock: c.clock, TempDir: "tmp",
 			NewParticipant: participant.Factory(participant.Config{
 				Graph: graph, Sender: c.dist, PushAfter: time.Millisecond, PushMax: 5 * time.Millisecond, ExpireAfter: 200 * time.Millisecond,
-				CoordinatorAlive: func(m *kv.TxnMeta, _ keys.Key) (alive, known bool) {
-					_, alive = c.db.Lookup(m.ID)
-					return alive, true
+				Coordinator: func(m *kv.TxnMeta, _ keys.Key) participant.CoordinatorState {
+					if _, alive := c.db.Lookup(m.ID); alive {
+						return participant.CoordinatorAlive
+					}
+					return participant.CoordinatorEnded
 				},
 			}),
 		})

@@ -153,17 +153,38 @@ func (t *Table) ReleaseUnwritten(id kv.TxnID, span keys.Span, now hlc.Timestamp)
 	t.releaseSpanLocked(x, span, 0)
 }
 
-// ReleaseGone releases all locks of a transaction whose coordinator seems to be gone and whose outcome is unknown. If the
+// Guarantee keeps ReleaseExpired from releasing the present and future locks of a transaction until the given time.
+func (t *Table) Guarantee(id kv.TxnID, until hlc.Timestamp) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.mu.guaranteed = max(t.mu.guaranteed, until)
+	if x := t.mu.txns[id]; x != nil {
+		x.guaranteed = t.mu.guaranteed
+	}
+}
+
+// ReleaseExpired is like ReleaseGone for a transaction that may still commit. It does nothing while the locks are guaranteed. If the
 // coordinator still runs, it learns from Verify that the locks were released.
+func (t *Table) ReleaseExpired(id kv.TxnID, now hlc.Timestamp) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if x := t.mu.txns[id]; x != nil && x.guaranteed < now {
+		t.releaseGoneLocked(x, now)
+	}
+}
+
+// ReleaseGone releases all locks of a transaction that has ended, and whose outcome is unknown.
 func (t *Table) ReleaseGone(id kv.TxnID, now hlc.Timestamp) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	x := t.mu.txns[id]
-	if x == nil {
-		return
+	if x := t.mu.txns[id]; x != nil {
+		t.releaseGoneLocked(x, now)
 	}
+}
+
+func (t *Table) releaseGoneLocked(x *txnState, now hlc.Timestamp) {
 	for _, k := range x.held {
-		t.rememberLocked(k, k.holder(id), now)
+		t.rememberLocked(k, k.holder(x.meta.ID), now)
 	}
 	t.mu.since = max(t.mu.since, now)
 	t.releaseTxnLocked(x)

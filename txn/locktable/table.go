@@ -27,8 +27,10 @@ type Table struct {
 		// closed is the error of Acquire while the replica has no lease.
 		closed error
 		// since is the start of the lease, or a later time at which locks of live transactions were lost.
-		since  hlc.Timestamp
-		memory Memory
+		since hlc.Timestamp
+		// guaranteed is the greatest time that was passed to Guarantee or Import.
+		guaranteed hlc.Timestamp
+		memory     Memory
 
 		freeKeys *keyState
 		freeTxns *txnState
@@ -73,7 +75,9 @@ type txnState struct {
 	meta    kv.TxnMeta // Anchor is a copy; IgnoredSeqs and Siblings are nil
 	held    []*keyState
 	waiting int
-	next    *txnState // next state in the free list
+	// guaranteed is at or after the time until which its locks are guaranteed.
+	guaranteed hlc.Timestamp
+	next       *txnState // next state in the free list
 }
 
 // New returns an empty Table that accepts requests. All tables of the process share graph.
@@ -615,8 +619,10 @@ func (t *Table) OldestSerializable(span keys.Span) hlc.Timestamp {
 }
 
 // Import adds exported locks. They come from the previous leaseholder after a planned transfer, or from the other half of a split
-// or merge. Locks that conflict with existing ones are dropped, as if they were lost with the lease (I13).
-func (t *Table) Import(locks []Lock) {
+// or merge. Locks that conflict with existing ones are dropped, as if they were lost with the lease (I13). The others are
+// guaranteed until the given time.
+func (t *Table) Import(locks []Lock, guaranteed hlc.Timestamp) {
+	t.Guarantee(kv.TxnID{}, guaranteed)
 	var w Waiter
 	for i := range locks {
 		l := &locks[i]
@@ -716,6 +722,7 @@ func (t *Table) txnLocked(m *kv.TxnMeta) *txnState {
 	x := t.mu.txns[m.ID]
 	if x != nil {
 		x.update(m)
+		x.guaranteed = t.mu.guaranteed
 		return x
 	}
 	x = t.mu.freeTxns
@@ -726,7 +733,7 @@ func (t *Table) txnLocked(m *kv.TxnMeta) *txnState {
 		x = new(txnState)
 	}
 	anchor := append(x.meta.Anchor[:0], m.Anchor...)
-	x.meta = *m
+	x.meta, x.guaranteed = *m, t.mu.guaranteed
 	x.meta.Anchor, x.meta.IgnoredSeqs, x.meta.Siblings = anchor, nil, nil
 	t.mu.txns[m.ID] = x
 	return x

@@ -169,7 +169,7 @@ func TestScenarios(t *testing.T) {
 				locks := tab.Export(keys.Span{Start: keys.Key(k), End: keys.Key("~")})
 				tab.Clear(errors.New("over"))
 				tab.Open(0, 0)
-				tab.Import(locks)
+				tab.Import(locks, 0)
 			default:
 				t.Fatalf("unknown verb %s", d.Cmd)
 			}

@@ -55,7 +55,7 @@ func (p *Participant) ImportLocks(data []byte) {
 	if err != nil || data == nil {
 		memory.Forgotten = now
 	}
-	p.locks.Import(locks)
+	p.importLocks(locks)
 	p.locks.Learn(memory, now)
 }
 

@@ -217,6 +217,14 @@ func inOrder(k keys.Key) keys.Span {
 
 func (c *cluster) advance(d time.Duration) { c.micros.Add(d.Microseconds()) }
 
+// endedIf returns the answer of a gateway.
+func endedIf(ended bool) CoordinatorState {
+	if ended {
+		return CoordinatorEnded
+	}
+	return CoordinatorAlive
+}
+
 func key(s string) keys.Key { return append(bytes.Clone(keys.TableMin), s...) }
 
 func (c *cluster) begin(iso kv.Isolation) *kv.TxnMeta {

@@ -24,7 +24,7 @@ const skipAhead = 64
 // With SKIP LOCKED, only the returned rows count as read. Skipped rows and the gaps between rows do not. Otherwise, workers of a
 // job queue at SERIALIZABLE would conflict because of jobs that other workers have taken.
 func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
-	o.Until = e.p.goodUntil(e.req.Lease.Until)
+	o.Until = e.p.guarantee(e.b.Txn.ID, e.req.Lease.Until)
 	skip := e.b.Wait == kv.WaitSkipLocked
 	filter := s.Filter
 	s.Filter = nil

@@ -33,10 +33,27 @@ import (
 // have locked the row in order to write something else, both may commit.
 const lockGood = 800 * time.Millisecond
 
-// goodUntil returns the time until which a new lock is guaranteed. until is the promised end of the lease.
-func (p *Participant) goodUntil(until hlc.Timestamp) hlc.Timestamp {
+// guarantee returns the time until which the locks of a transaction are guaranteed. It must be called before the locks are taken or
+// verified, so that releaseSilent cannot release them in between. leaseUntil is the promised end of the lease.
+func (p *Participant) guarantee(id kv.TxnID, leaseUntil hlc.Timestamp) hlc.Timestamp {
 	clock := p.r.Clock()
-	return min(until, clock.Peek().Add(lockGood), clock.Bound())
+	until := min(leaseUntil, clock.Peek().Add(lockGood), clock.Bound())
+	p.locks.Guarantee(id, until)
+	return until
+}
+
+// importLocks adds locks that another leaseholder has granted, and may just have guaranteed.
+func (p *Participant) importLocks(locks []locktable.Lock) {
+	p.locks.Import(locks, p.r.Clock().Peek().Add(lockGood))
+}
+
+// releaseSilent releases the locks of a transaction without intents whose gateway is silent. The gateway may be alive, and its commit
+// verifies only locks that are no longer guaranteed. So the locks stay until then. As after a change of the lease, later writes
+// of these keys get later timestamps.
+func (p *Participant) releaseSilent(id kv.TxnID) {
+	now := p.r.Clock().Now()
+	p.noteHeld(id, everything, now)
+	p.locks.ReleaseExpired(id, now)
 }
 
 // verifyLock evaluates an OpVerifyLock.
@@ -45,10 +62,10 @@ func (e *evaluation) verifyLock(o *kv.Op) error {
 	if t == nil {
 		return errNeedsTxn
 	}
+	o.TS = e.p.guarantee(t.ID, e.req.Lease.Until)
 	if o.EndKey != nil {
-		o.TS = 0
-		if e.p.locks.Whole(o.RefreshFrom) {
-			o.TS = e.p.goodUntil(e.req.Lease.Until)
+		if !e.p.locks.Whole(o.RefreshFrom) {
+			o.TS = 0
 		}
 		return nil
 	}
@@ -57,7 +74,6 @@ func (e *evaluation) verifyLock(o *kv.Op) error {
 	if err == nil && !s.Held {
 		err = e.unchanged(&l)
 	}
-	o.TS = e.p.goodUntil(e.req.Lease.Until)
 	return err
 }
 
@@ -157,12 +173,16 @@ func (e *evaluation) verifyLocks(end *kv.EndTxn) error {
 // reference to a row, a SERIALIZABLE transaction could delete the row at an earlier timestamp than the commit of t, and its reads
 // would not find the reference. If t is SERIALIZABLE, its reads count at its commit anyway.
 func (p *Participant) heldUntilCommit(t *kv.TxnMeta, span keys.Span) {
-	if t.Isolation == kv.Serializable {
-		return
+	if t.Isolation != kv.Serializable {
+		p.noteHeld(t.ID, span, t.WriteTS)
 	}
+}
+
+// noteHeld makes the locks that a transaction has in span count as its reads at ts.
+func (p *Participant) noteHeld(id kv.TxnID, span keys.Span, ts hlc.Timestamp) {
 	cache := p.r.TimestampCache()
-	if !p.locks.EachHeld(t.ID, span, func(key keys.Key) { cache.AddPoint(key, t.WriteTS, t.ID) }) {
-		cache.AddSpan(span.Start, span.End, t.WriteTS, t.ID)
+	if !p.locks.EachHeld(id, span, func(key keys.Key) { cache.AddPoint(key, ts, id) }) {
+		cache.AddSpan(span.Start, span.End, ts, id)
 	}
 }
 

@@ -35,7 +35,7 @@ func (p *Participant) findLocks() {
 	p.search.Store(s)
 	p.cfg.FindLocks(keys.Span{Start: d.Start, End: d.End}, func(found []locktable.Lock) {
 		if p.search.Load() == s {
-			p.locks.Import(slices.DeleteFunc(found, func(l locktable.Lock) bool { return p.checkAlive(&l.Txn) != nil }))
+			p.importLocks(slices.DeleteFunc(found, func(l locktable.Lock) bool { return p.checkAlive(&l.Txn) != nil }))
 			p.search.CompareAndSwap(s, nil)
 		}
 		s.end()

@@ -9,7 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/txn/locktable"
 )
 
 var bg = context.Background()
@@ -330,7 +332,7 @@ func TestLocksOfDeadGateway(t *testing.T) {
 	c := newCluster(t)
 	p := c.ranges[0].p
 	var dead atomic.Bool
-	p.cfg.CoordinatorAlive = func(tx *kv.TxnMeta, _ keys.Key) (bool, bool) { return !dead.Load(), true }
+	p.cfg.Coordinator = func(*kv.TxnMeta, keys.Key) CoordinatorState { return endedIf(dead.Load()) }
 	holder := c.begin(kv.Serializable)
 	v, l, err := c.lock(bg, holder, "a", kv.LockUpdate)
 	require.NoError(t, err)
@@ -357,4 +359,47 @@ func TestLocksOfDeadGateway(t *testing.T) {
 	var aborted *kv.TxnAbortedError
 	require.ErrorAs(t, c.commit(bg, holder, end, "a", "lost update"), &aborted)
 	require.Equal(t, "new", c.mustGet("a"))
+}
+
+// TestLocksOfSilentGateway checks that a gateway that does not answer keeps its locks as long as they are guaranteed. Its own
+// requests may still arrive, and its commit would not verify these locks.
+func TestLocksOfSilentGateway(t *testing.T) {
+	for name, renew := range map[string]*kv.Op{
+		"new lock":     nil,
+		"locked again": {Kind: kv.OpGet, Key: key("a"), Lock: kv.LockShare, Seq: 2},
+		"scanned":      {Kind: kv.OpScan, Key: key("a"), EndKey: key("b"), Lock: kv.LockShare, Seq: 2, Rows: new(kv.Rows)},
+		"verified":     {Kind: kv.OpVerifyLock, Key: key("a"), EndKey: key("b"), RefreshFrom: hlc.Max},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			c.put("a", "old")
+			p := c.ranges[0].p
+			p.cfg.Coordinator = func(*kv.TxnMeta, keys.Key) CoordinatorState { return CoordinatorSilent }
+			writer, holder := c.begin(kv.ReadCommitted), c.begin(kv.ReadCommitted)
+			send := func(o kv.Op) (until hlc.Timestamp) {
+				b := kv.Batch{Header: kv.Header{Txn: holder}, Ops: []kv.Op{o}}
+				require.NoError(t, c.Send(bg, &b))
+				return max(b.Ops[0].Until, b.Ops[0].TS)
+			}
+			until := send(kv.Op{Kind: kv.OpGet, Key: key("a"), Lock: kv.LockShare, Seq: 1})
+			if renew != nil {
+				c.advance(time.Minute)
+				until = send(*renew)
+			}
+			push := func() {
+				_, err := p.push(bg, nil, nil, locktable.Blocker{Key: key("a"), Txn: *holder})
+				require.NoError(t, err)
+			}
+			c.advance(lockGood / 2)
+			push()
+			require.Equal(t, 1, p.locks.Len())
+			c.advance(lockGood)
+			push()
+			require.Zero(t, p.locks.Len())
+
+			// The clock of the gateway may be behind, so the holder may still commit below the guaranteed time.
+			require.NoError(t, c.write(writer, "a", "new"))
+			require.Greater(t, writer.WriteTS, until)
+		})
+	}
 }

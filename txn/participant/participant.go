@@ -32,10 +32,9 @@ type Config struct {
 	// Sender sends requests to any range, to push transactions and resolve intents. Required, unless each transaction stays in
 	// one range.
 	Sender kv.Sender
-	// CoordinatorAlive, if set, asks the gateway of a transaction whether it still runs the transaction. known is false if the
-	// gateway does not answer. lock is the key of the lock in question, or nil if the question is about the transaction record.
-	// Without CoordinatorAlive, a transaction without an anchor counts as alive.
-	CoordinatorAlive func(txn *kv.TxnMeta, lock keys.Key) (alive, known bool)
+	// Coordinator, if set, asks the gateway of a transaction whether it still runs the transaction. lock is the key of the lock in
+	// question, or nil if the question is about the transaction record. Without Coordinator, the state is CoordinatorUnknown.
+	Coordinator func(txn *kv.TxnMeta, lock keys.Key) CoordinatorState
 	// FindLocks, if set, is called when a lease begins without the locks of the previous one. It asks the gateways which locks
 	// their transactions have in span, and calls found once with the result. It must not block.
 	FindLocks func(span keys.Span, found func([]locktable.Lock))
@@ -50,6 +49,23 @@ type Config struct {
 	// ExpireAfter, PushAfter and PushMax are explained at their defaults.
 	ExpireAfter, PushAfter, PushMax time.Duration
 }
+
+// CoordinatorState says whether a gateway still runs a transaction.
+type CoordinatorState uint8
+
+// The states.
+const (
+	// CoordinatorUnknown means that the gateway has not answered.
+	CoordinatorUnknown CoordinatorState = iota
+	// CoordinatorAlive and CoordinatorEnded are answers of the gateway.
+	CoordinatorAlive
+	CoordinatorEnded
+	// CoordinatorSilent means that the gateway has not answered and seems to be dead. It may still run the transaction.
+	CoordinatorSilent
+)
+
+// gone reports whether other transactions may abort the transaction.
+func (s CoordinatorState) gone() bool { return s == CoordinatorEnded || s == CoordinatorSilent }
 
 // Participant implements replica.Participant for one replica.
 type Participant struct {
@@ -111,7 +127,7 @@ func (p *Participant) LeaseStarted(start, before hlc.Timestamp, handover []byte)
 	if err != nil {
 		return // the locks count as lost
 	}
-	p.locks.Import(locks)
+	p.importLocks(locks)
 	p.locks.Recall(memory)
 }
 

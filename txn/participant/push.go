@@ -24,17 +24,14 @@ func (p *Participant) push(ctx context.Context, req *replica.Request, st *reques
 		return 0, err
 	}
 	if !b.Intent {
-		alive, known := p.alive(&b.Txn, b.Key)
-		switch {
-		case alive && known:
+		switch state := p.coordinator(&b.Txn, b.Key); {
+		case state == CoordinatorAlive:
 			return 0, nil
-		case len(b.Txn.Anchor) == 0:
-			// The transaction has written no intents. If its gateway is gone, release the lock. If the gateway comes back, the
-			// commit will notice it (I13).
-			if known {
-				p.locks.ReleaseGone(b.Txn.ID, p.r.Clock().Now())
-			}
-			return 0, nil
+		case len(b.Txn.Anchor) > 0: // the record decides
+		case state == CoordinatorEnded:
+			p.locks.ReleaseGone(b.Txn.ID, p.r.Clock().Now())
+		case state == CoordinatorSilent:
+			p.releaseSilent(b.Txn.ID)
 		}
 	}
 	if p.cfg.Sender == nil || len(b.Txn.Anchor) == 0 {
@@ -155,15 +152,15 @@ func (p *Participant) pushAll(ctx context.Context, req *replica.Request, st *req
 	return moved, errors.Join(errs...)
 }
 
-// alive reports whether the coordinator of a transaction is alive; see Config.CoordinatorAlive.
-func (p *Participant) alive(t *kv.TxnMeta, lock keys.Key) (alive, known bool) {
+// coordinator returns the state of a transaction's coordinator; see Config.Coordinator.
+func (p *Participant) coordinator(t *kv.TxnMeta, lock keys.Key) CoordinatorState {
 	if p.cfg.Graph.Waiting(t.ID) {
-		return true, true // one of its requests is waiting here
+		return CoordinatorAlive // one of its requests is waiting here
 	}
-	if f := p.cfg.CoordinatorAlive; f != nil {
+	if f := p.cfg.Coordinator; f != nil {
 		return f(t, lock)
 	}
-	return false, false
+	return CoordinatorUnknown
 }
 
 // pusher returns a copy of the transaction that pushes, because the reply must not change the timestamps of the waiting request.

@@ -225,8 +225,7 @@ func (e *evaluation) deserted(rec *kv.TxnRecord) bool {
 	if e.req.Now.Sub(rec.LastHeartbeat) < e.p.cfg.ExpireAfter/4 {
 		return false
 	}
-	alive, known := e.p.alive(&rec.Txn, nil)
-	return known && !alive
+	return e.p.coordinator(&rec.Txn, nil).gone()
 }
 
 // pushTxn evaluates an OpPushTxn. With PushTimestamp, the commit must move above Op.TS, or above the batch's read timestamp if
@@ -251,11 +250,10 @@ func (e *evaluation) pushTxn(o *kv.Op) error {
 		}
 		// The coordinator was alive when it sent the write that the pusher has met.
 		rec = &kv.TxnRecord{Txn: *t, Status: kv.TxnPending, LastHeartbeat: max(t.StartTS, min(t.WriteTS, e.req.Now))}
-		if alive, known := e.p.alive(t, nil); known {
+		if state := e.p.coordinator(t, nil); state == CoordinatorAlive {
+			rec.LastHeartbeat = e.req.Now
+		} else if state.gone() {
 			rec.LastHeartbeat = 0
-			if alive {
-				rec.LastHeartbeat = e.req.Now
-			}
 		}
 	}
 	o.TxnStatus = rec.Status
@@ -265,10 +263,10 @@ func (e *evaluation) pushTxn(o *kv.Op) error {
 		return nil
 	case kv.TxnStaging:
 		o.Record, o.Found = rec, e.expired(rec.LastHeartbeat)
-		if alive, known := e.p.alive(&rec.Txn, nil); known {
+		if state := e.p.coordinator(&rec.Txn, nil); state != CoordinatorUnknown {
 			// A gateway lists a transaction until its client has the answer. If it no longer lists this one, the coordinator has
 			// gone.
-			o.Found = !alive
+			o.Found = state.gone()
 		}
 		return nil
 	case kv.TxnPrepared:

@@ -195,6 +195,7 @@ func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 	}
 	st.locks = slices.Grow(st.locks[:0], len(b.Ops))[:len(b.Ops)]
 	clear(st.locks)
+	until := hlc.Timestamp(0)
 	for i := range b.Ops {
 		o := &b.Ops[i]
 		switch o.Kind {
@@ -204,6 +205,9 @@ func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 			}
 			if err := p.checkAlive(b.Txn); err != nil {
 				return false, err
+			}
+			if until == 0 {
+				until = p.guarantee(b.Txn.ID, req.Lease.Until)
 			}
 			ok, err := p.locks.Acquire(&st.waiter, o.Key, b.Txn, o.Lock, o.Seq, b.Wait)
 			if err != nil {
@@ -217,7 +221,7 @@ func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 				st.waiting = true
 				return false, nil
 			}
-			o.Until = p.goodUntil(req.Lease.Until)
+			o.Until = until
 		case kv.OpPut, kv.OpDelete, kv.OpIncrement, kv.OpCompareAndPut:
 			s := p.locks.Check(o.Key, b.Txn, o.Lock)
 			if !s.Free {

@@ -32,9 +32,9 @@ func TestSuspects(t *testing.T) {
 			c.put("k1", "a")
 			var dead atomic.Bool
 			var questions atomic.Int32
-			c.ranges[0].p.cfg.CoordinatorAlive = func(*kv.TxnMeta, keys.Key) (bool, bool) {
+			c.ranges[0].p.cfg.Coordinator = func(*kv.TxnMeta, keys.Key) CoordinatorState {
 				questions.Add(1)
-				return !dead.Load(), true
+				return endedIf(dead.Load())
 			}
 			holder := c.begin(kv.ReadCommitted)
 			if test.intent {
