@@ -35,9 +35,6 @@
 // goroutines. Equal fingerprints show this, and make reproduce measures it. Under a plain go test, goroutines run in parallel,
 // and the seed determines only the faults and the clients. Package testcluster lists what remains random.
 //
-// The workload search is an exception: two runs of a seed can differ, and the cause is not known yet. So a failure with Config.Scans
-// may not repeat. Runs with only scans or only queue have had equal fingerprints.
-//
 // To study a failure, repeat it with SPANLITE_SIM_LOG=file for the logs of the nodes, or SPANLITE_SIM_TRACE=file for all traffic.
 // Added print statements do not change the course. If two runs of a seed differ, the first difference in their traces shows why.
 //

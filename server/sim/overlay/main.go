@@ -76,6 +76,10 @@ var patches = []patch{
 	{file: "runtime/time.go", old: "if gp.preemptStop {", new: "if isSeeded(gp) {} else &"},
 	{file: "runtime/sema.go", old: "func internal_sync_nanotime() int64 {", new: "& if isSeeded(getg()) { return seeded.bubble.now };"},
 	{file: "runtime/mgc.go", old: "\tpoolcleanup()", new: "if !seededRunning() { & }"},
+
+	// Statements decide by the load of the scheduler whether to read in parallel. The real load includes the garbage collector.
+	{file: "runtime/metrics.go", old: "out.scalar = in.schedStats.gRunning", new: "out.scalar = 1"},
+	{file: "runtime/metrics.go", old: "out.scalar = in.schedStats.gRunnable", new: "out.scalar = 0"},
 }
 
 func hashesIn(file string) patch {
