@@ -60,6 +60,13 @@ func (o *optimizer) lower(e expr.Expr, lay layout) expr.Expr {
 	})
 }
 
+// lowerUnevaluated is like lower, but does not evaluate constant expressions to find their errors.
+func (o *optimizer) lowerUnevaluated(e expr.Expr, lay layout) expr.Expr {
+	defer func(outer bool) { o.constantsFail = outer }(o.constantsFail)
+	o.constantsFail = false
+	return o.lower(e, lay)
+}
+
 func (o *optimizer) lowerAll(es []expr.Expr, lay layout) []expr.Expr {
 	if es == nil {
 		return nil

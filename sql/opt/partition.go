@@ -210,7 +210,10 @@ func inPartitionOrder(rel *plan.Relation, s *partitioning.Scheme, at []int, orde
 func (o *optimizer) lowerLevels(levels []plan.PartitionLevel, lay layout) []plan.PartitionLevel {
 	out := slices.Clone(levels)
 	for i := range out {
-		out[i].Keys = o.lowerAll(out[i].Keys, lay)
+		out[i].Keys = slices.Clone(out[i].Keys)
+		for k, e := range out[i].Keys {
+			out[i].Keys[k] = o.lowerUnevaluated(e, lay)
+		}
 	}
 	return out
 }

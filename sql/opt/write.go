@@ -84,8 +84,11 @@ func (o *optimizer) lowerWrite(w *plan.TargetWrite, done map[catalog.ID]*plan.Ta
 	done[t.ID] = out
 	lay := rowLayout(w.New)
 	lowerOpt := func(e expr.Expr) expr.Expr {
-		if e == nil {
+		switch {
+		case e == nil:
 			return nil
+		case w.Referencing:
+			return o.lowerUnevaluated(e, lay)
 		}
 		return o.lower(o.fold(e), lay)
 	}
@@ -93,9 +96,12 @@ func (o *optimizer) lowerWrite(w *plan.TargetWrite, done map[catalog.ID]*plan.Ta
 		out.Generated = append(out.Generated, plan.Computed{Ord: g.Ord, Expr: lowerOpt(g.Expr)})
 	}
 	for _, d := range w.Defaults {
-		out.Defaults = append(out.Defaults, plan.Computed{Ord: d.Ord, Expr: lowerOpt(d.Expr)})
+		out.Defaults = append(out.Defaults, plan.Computed{Ord: d.Ord, Expr: o.lowerUnevaluated(d.Expr, lay)}) // only actions use them
 	}
-	out.Checks, out.RowChecks, out.ViewChecks = o.lowerChecks(w.Checks, lay), o.lowerChecks(w.RowChecks, lay), o.lowerChecks(w.ViewChecks, lay)
+	for _, c := range w.Checks {
+		out.Checks = append(out.Checks, plan.Check{Name: c.Name, Expr: lowerOpt(c.Expr)})
+	}
+	out.RowChecks, out.ViewChecks = o.lowerChecks(w.RowChecks, lay), o.lowerChecks(w.ViewChecks, lay)
 	out.Levels, out.Above = o.lowerLevels(w.Levels, lay), o.lowerLevels(w.Above, lay)
 	out.Exclusions, out.Faults, out.ActionErr = w.Exclusions, w.Faults, w.ActionErr
 	for _, p := range w.IndexPreds {

@@ -322,6 +322,8 @@ type binder struct {
 	uses      []catalog.ID
 	// callsMayWrite is Logical.CallsMayWrite.
 	callsMayWrite bool
+	// referencing is set while the binder fills a TargetWrite that is Referencing.
+	referencing bool
 	// expanding are the views and functions that are being expanded, the innermost last.
 	expanding []catalog.ID
 	// expansions counts the views and functions that the statement has expanded.

@@ -214,26 +214,8 @@ func (b *binder) assignStored(x expr.Expr, to *types.T, column string) (expr.Exp
 // once.
 func (b *binder) fillWrite(w *TargetWrite, related map[catalog.ID]*TargetWrite) error {
 	t := w.Rel.Table
-	w.Faults = b.cat.IdentityFaults(t)
-	it := rowItem(t, t.Name, w.New, nil)
-	for i := range t.Columns {
-		c := &t.Columns[i]
-		if c.Dropped || c.Generated == nil {
-			continue
-		}
-		x, err := b.stored(c.Generated.SQL, inDefault, t, it)
-		if err != nil {
-			return err
-		}
-		if x, err = b.assignStored(x, c.Type, c.Name); err != nil {
-			return err
-		}
-		w.Generated = append(w.Generated, SetItem{Ord: i, Expr: x})
-	}
-	if err := b.fillChecksAndDefaults(w, it); err != nil {
-		return err
-	}
-	if err := b.fillIndexes(w, it); err != nil {
+	w.Faults, w.Referencing = b.cat.IdentityFaults(t), b.referencing
+	if err := b.fillExpressions(w); err != nil {
 		return err
 	}
 	w.Related = related
@@ -241,9 +223,6 @@ func (b *binder) fillWrite(w *TargetWrite, related map[catalog.ID]*TargetWrite) 
 		w.Related = make(map[catalog.ID]*TargetWrite)
 	}
 	w.Related[t.ID] = w
-	if err := b.above(w); err != nil {
-		return err
-	}
 	if t.Partitioned() {
 		if err := b.divide(w, t, w.New); err != nil {
 			return err
@@ -274,8 +253,8 @@ func (b *binder) fillWrite(w *TargetWrite, related map[catalog.ID]*TargetWrite) 
 	return nil
 }
 
-// fillChecksAndDefaults sets Checks, Defaults and ActionErr. it is the item of the new row.
-func (b *binder) fillChecksAndDefaults(w *TargetWrite, it *nsItem) error {
+// fillExpressions binds the expressions that a write of one row may evaluate, and sets ActionErr.
+func (b *binder) fillExpressions(w *TargetWrite) error {
 	t := w.Rel.Table
 	if outer := b.pc; outer.MayExecute != nil && len(t.ForeignKeys) > 0 {
 		pc := *outer
@@ -289,6 +268,33 @@ func (b *binder) fillChecksAndDefaults(w *TargetWrite, it *nsItem) error {
 		b.pc = &pc
 		defer func() { b.pc = outer }()
 	}
+	it := rowItem(t, t.Name, w.New, nil)
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		if c.Dropped || c.Generated == nil {
+			continue
+		}
+		x, err := b.stored(c.Generated.SQL, inDefault, t, it)
+		if err != nil {
+			return err
+		}
+		if x, err = b.assignStored(x, c.Type, c.Name); err != nil {
+			return err
+		}
+		w.Generated = append(w.Generated, SetItem{Ord: i, Expr: x})
+	}
+	if err := b.fillChecksAndDefaults(w, it); err != nil {
+		return err
+	}
+	if err := b.fillIndexes(w, it); err != nil {
+		return err
+	}
+	return b.above(w)
+}
+
+// fillChecksAndDefaults sets Checks and Defaults. it is the item of the new row.
+func (b *binder) fillChecksAndDefaults(w *TargetWrite, it *nsItem) error {
+	t := w.Rel.Table
 	for _, k := range t.Checks {
 		x, err := b.stored(k.Expr.SQL, inCheck, t, it)
 		if err != nil {
@@ -415,6 +421,8 @@ func (b *binder) relate(id catalog.ID, related map[catalog.ID]*TargetWrite, inbo
 	}
 	w.New = b.newRow(r)
 	r.Cols = w.New
+	defer func(outer bool) { b.referencing = outer }(b.referencing)
+	b.referencing = true
 	return b.fillWrite(w, related)
 }
 

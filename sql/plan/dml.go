@@ -30,8 +30,11 @@ type TargetWrite struct {
 	Returning []Item
 	// Defaults are the default expressions of columns, for SET DEFAULT actions.
 	Defaults []SetItem
+	// Referencing means that only the actions of foreign keys write the table. They run as its owner, but planning runs as the role of
+	// the statement. So planning must not evaluate any part of the table's expressions.
+	Referencing bool
 	// ActionErr is set if the actions of foreign keys must not update the table. They run as its owner, which may not execute a
-	// function in Defaults or Checks.
+	// function in one of its expressions.
 	ActionErr error
 	// Related are the tables that foreign keys connect with this table, directly or through cascading actions.
 	Related map[catalog.ID]*TargetWrite

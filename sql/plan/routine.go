@@ -439,6 +439,9 @@ func (b *binder) inline(f *catalog.Function, c *expr.Call) expr.Expr {
 		f.Result.Family == types.FamRecord || f.Result.OID == types.OIDVoid || slices.Contains(b.expanding, f.ID) || *b.expansions >= maxInlinings {
 		return nil
 	}
+	if b.referencing {
+		return nil // reading a literal in the body may run the checks of a domain
+	}
 	if f.Standard != 0 && b.mayCollate(c.Args) {
 		return nil // the collation of the arguments does not apply in such a body
 	}
