@@ -586,37 +586,26 @@ func (q *fkQueue) aroundAction(a fkAction, child *catalog.Table, fk *catalog.For
 }
 
 // newValues sets the referencing columns of a row as the action requires.
-func (q *fkQueue) newValues(a fkAction, child *plan.TableWrite, fk *catalog.ForeignKey, action catalog.FKAction, row types.Row) error {
+func (q *fkQueue) newValues(a fkAction, child *plan.TableWrite, fk *catalog.ForeignKey, action catalog.FKAction, row types.Row) (err error) {
 	for i, n := range fk.Columns {
-		ord := child.Table.MustOrdinal(n)
-		if action == catalog.FKCascade {
-			var err error
-			key := a.updated[a.w.Table.MustOrdinal(fk.RefColumns[i])]
-			if row[ord], err = fk.Types(i, child.Table, a.w.Table).Cascaded(q.r.ec.Settings, key); err != nil {
-				return err
-			}
+		if a.updated == nil && len(fk.SetColumns) > 0 && !slices.Contains(fk.SetColumns, n) {
 			continue
 		}
-		if len(fk.SetColumns) > 0 && a.updated == nil {
-			in := false
-			for _, s := range fk.SetColumns {
-				in = in || s == n
-			}
-			if !in {
-				continue
+		ord := child.Table.MustOrdinal(n)
+		switch row[ord] = types.Null; action {
+		case catalog.FKCascade:
+			key := a.updated[a.w.Table.MustOrdinal(fk.RefColumns[i])]
+			row[ord], err = fk.Types(i, child.Table, a.w.Table).Cascaded(q.r.ec.Settings, key)
+		case catalog.FKSetDefault:
+			if k := slices.IndexFunc(child.Defaults, func(d plan.Computed) bool { return d.Ord == ord }); k >= 0 {
+				row[ord], err = child.Defaults[k].Expr.Eval(q.r.ec, nil)
 			}
 		}
-		row[ord] = types.Null
-		if action == catalog.FKSetDefault {
-			for _, d := range child.Defaults {
-				if d.Ord == ord {
-					v, err := d.Expr.Eval(q.r.ec, nil)
-					if err != nil {
-						return err
-					}
-					row[ord] = v
-				}
-			}
+		if err == nil && action != catalog.FKSetDefault { // a default includes the cast to the column's type
+			err = q.r.ec.CheckDomain(child.Table.Columns[ord].Type, row[ord])
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil

@@ -55,3 +55,20 @@ update event set at = '2020-01-01';
 alter table event add foreign key (at) references day;
 do $$ begin insert into event values ('2020-01-01 12:00'); exception when foreign_key_violation then raise notice 'no such day'; end $$;
 do $$ begin alter table day detach partition day_2020; exception when foreign_key_violation then raise notice 'referenced'; end $$;
+
+-- Actions obey the constraints of domains.
+create domain small as int check (value < 10);
+create domain required as small not null;
+create table keys (id int primary key);
+create table cascaded (id required references keys on update cascade);
+create table nulled (id required references keys on delete set null);
+create table defaulted (id required references keys on delete set default);
+insert into keys values (1), (2), (3);
+insert into cascaded values (1);
+insert into nulled values (2);
+insert into defaulted values (3);
+update keys set id = 10 where id = 1;
+update keys set id = id + 8 where id < 2;
+delete from keys where id = 2;
+delete from keys where id = 3;
+select * from cascaded, nulled, defaulted;
