@@ -42,6 +42,8 @@ type Function struct {
 	Defaults []types.Datum
 	// DefaultExprs are the default values of parameters of a user-defined function.
 	DefaultExprs []Expr
+	// DefaultErrs has an element for each of DefaultExprs. If it is not nil, it is the error of a call that needs this default.
+	DefaultErrs []error
 	// Extension is the extension to which the function belongs. It is empty for most functions.
 	Extension string
 	// Since is the feature that a call by name needs, if the previous release has the extension without this function.

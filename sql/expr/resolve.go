@@ -656,6 +656,9 @@ func makeCall(s *types.Settings, c *candidate, args []Expr, opt CallOptions) (Ex
 		if i < len(coerced) && coerced[i] == nil {
 			k := i - (len(f.Args) - len(f.Defaults))
 			if f.DefaultExprs != nil {
+				if err := f.DefaultErrs[k]; err != nil {
+					return nil, err
+				}
 				coerced[i] = f.DefaultExprs[k]
 				continue
 			}

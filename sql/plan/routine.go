@@ -274,13 +274,13 @@ func (b *binder) userFunction(f *catalog.Function) (*expr.Function, error) {
 			continue
 		}
 		x, err := b.stored(p.Default.SQL, inDefault, nil)
-		if err != nil {
+		if err == nil {
+			x, err = expr.NewAssignment(b.s, x, p.Type, p.Name)
+		}
+		if err != nil && sqlstate.CodeOf(err) != sqlstate.InsufficientPrivilege {
 			return nil, err
 		}
-		if x, err = expr.NewAssignment(b.s, x, p.Type, p.Name); err != nil {
-			return nil, err
-		}
-		fn.Defaults, fn.DefaultExprs = append(fn.Defaults, types.Null), append(fn.DefaultExprs, x)
+		fn.Defaults, fn.DefaultExprs, fn.DefaultErrs = append(fn.Defaults, types.Null), append(fn.DefaultExprs, x), append(fn.DefaultErrs, err)
 	}
 	if f.Language == catalog.LanguageInternal {
 		if err := b.internalFunction(fn, f); err != nil {

@@ -78,6 +78,9 @@ insert into of_domain values (1);
 insert into of_domain default values;
 alter domain plain add constraint later check (closed(value) > 0) not valid;
 create function with_default(a int default closed(1)) returns int return a;
+create function with_default(a text) returns text return a;
+select with_default(1), with_default('other'::text);
+do $$ begin perform with_default(); exception when insufficient_privilege then raise notice '%', sqlerrm; end $$;
 
 -- These statements run the function.
 alter table t add b int default closed(1);
