@@ -161,6 +161,25 @@ func TestStatisticsOfBadExpressions(t *testing.T) {
 	require.Equal(t, "[nothing]", c.line("SHOW spy.seen"))
 }
 
+// TestStatisticsOfForbiddenFunctions checks that the owner of a table does not learn the results of functions that it may not execute.
+func TestStatisticsOfForbiddenFunctions(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, `CREATE EXTENSION fuzzystrmatch;
+		CREATE FUNCTION secret(text) RETURNS text IMMUTABLE RETURN $1 || 'secret';
+		CREATE FUNCTION wrapper(text) RETURNS text IMMUTABLE RETURN $1;
+		CREATE FUNCTION allowed(text) RETURNS text IMMUTABLE RETURN $1 || 'allowed';
+		CREATE TABLE t (s) AS VALUES ('a');
+		CREATE INDEX x ON t (secret(s), wrapper(s), soundex(s), allowed(s));
+		CREATE OR REPLACE FUNCTION wrapper(text) RETURNS text IMMUTABLE RETURN secret($1);
+		REVOKE EXECUTE ON FUNCTION secret, soundex FROM public;
+		CREATE ROLE reader;
+		ALTER TABLE t OWNER TO reader;
+		ANALYZE t`)
+	require.Equal(t, "[allowed]", c.line("SELECT attname FROM pg_stats WHERE tablename = 'x'"))
+}
+
 // TestStatisticsOfExpressionsByThemselves checks that the analyst computes expressions, and that other nodes load the result.
 func TestStatisticsOfExpressionsByThemselves(t *testing.T) {
 	t.Parallel()

@@ -1,6 +1,7 @@
 package schemachange
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/spanlite/spanlite/sql/ast"
@@ -24,6 +25,8 @@ type worker struct {
 	ec   *expr.EvalContext
 	// notice receives the notices. It may be nil.
 	notice func(*sqlstate.Error)
+	// mayExecute is plan.Context.MayExecute. It is nil for a job, whose statement has checked the privileges.
+	mayExecute func(*catalog.Function, catalog.ID) error
 }
 
 var _ Session = (*worker)(nil)
@@ -53,9 +56,15 @@ func (e *Executor) workOn(ctx context.Context, t *catalog.Table, at hlc.Timestam
 }
 
 // RowHost returns a host that binds and evaluates the expressions of t as background work does. It has no session, so it cannot
-// call user-defined functions. memory is as for workOn.
+// call user-defined functions unless they are inlined. The owner of t needs the privilege for these. memory is as for workOn.
 func (e *Executor) RowHost(ctx context.Context, coll *catalog.Collection, t *catalog.Table, memory types.Memory) backfill.Host {
 	w := e.newWorker(ctx, coll.WithPath(coll.Path))
+	w.mayExecute = func(f *catalog.Function, role catalog.ID) error {
+		if have, _ := w.coll.Privileges(cmp.Or(role, t.OwnerID()), f); have&catalog.PrivExecute == 0 {
+			return catalog.PermissionDenied(f)
+		}
+		return nil
+	}
 	return (&statement{e: e, s: w, coll: w.coll, ctx: ctx}).on(t, memory).rows()
 }
 
@@ -73,7 +82,8 @@ func (w *worker) Notice(e *sqlstate.Error) {
 	}
 }
 func (w *worker) PlanContext() *plan.Context {
-	return &plan.Context{Catalog: w.coll, Registry: w.e.cfg.Registry, Parser: w.e.cfg.Parser, Version: w.e.cfg.Version, Eval: w.ec}
+	return &plan.Context{Catalog: w.coll, Registry: w.e.cfg.Registry, Parser: w.e.cfg.Parser, Version: w.e.cfg.Version, Eval: w.ec,
+		MayExecute: w.mayExecute}
 }
 func (w *worker) EvalContext() *expr.EvalContext { return w.ec }
 func (w *worker) UserID() catalog.ID             { return catalog.RoleRoot }
