@@ -16,7 +16,8 @@ const (
 	// sampleRowsPerTarget is the number of rows in the sample for each common value or bucket that a statistics target allows. It
 	// is PostgreSQL's value.
 	sampleRowsPerTarget = 300
-	// sampleBytesMax limits the memory of a sample. The sample of a table with large rows or large targets has fewer rows.
+	// sampleBytesMax limits the memory of a sample. The sample of a table with large rows or large targets has fewer rows. It may grow to
+	// twice this size if larger rows replace the first ones.
 	sampleBytesMax = 64 << 20
 	// maxWidth is the size in bytes at which a value is too large for the statistics.
 	maxWidth = 1024
@@ -95,22 +96,44 @@ func (c *Collector) place() (at int, ok bool) {
 // keep copies a row to the position that place has chosen.
 func (c *Collector) keep(at int, row types.Row) {
 	copied := newSampled(c.seen, row)
-	if at < len(c.sample) {
-		c.sample[at] = copied
+	c.sampleBytes += copied.size()
+	if at == len(c.sample) {
+		if c.sample = append(c.sample, copied); c.sampleBytes >= sampleBytesMax {
+			c.rows = len(c.sample)
+		}
 		return
 	}
-	for _, d := range copied.row {
-		c.sampleBytes += d.Size()
+	c.sampleBytes -= c.sample[at].size()
+	if c.sample[at] = copied; c.sampleBytes >= 2*sampleBytesMax { // later rows are larger than the first ones
+		c.thin()
 	}
-	if c.sample = append(c.sample, copied); c.sampleBytes >= sampleBytesMax {
-		c.rows = len(c.sample)
+}
+
+// thin halves the sample, so that fewer rows enter it from now on.
+func (c *Collector) thin() {
+	if len(c.sample) < 2 {
+		return
 	}
+	c.rnd.Shuffle(len(c.sample), func(i, j int) { c.sample[i], c.sample[j] = c.sample[j], c.sample[i] })
+	c.rows = len(c.sample) / 2
+	for _, s := range c.sample[c.rows:] {
+		c.sampleBytes -= s.size()
+	}
+	c.sample = slices.Delete(c.sample, c.rows, len(c.sample))
+}
+
+// size returns the size of the values that the sample holds.
+func (s sampled) size() (bytes int64) {
+	for _, d := range s.row {
+		bytes += d.Size()
+	}
+	return bytes
 }
 
 // addDocuments counts the lexemes of a row that stands for this number of rows.
 func (c *Collector) addDocuments(row types.Row, represents float64) {
 	for _, d := range c.documents {
-		d.add(row[d.column], represents, c.rnd)
+		d.add(row[d.column], represents, min(countedMax, allCountedMax/len(c.documents)), c.rnd)
 	}
 }
 

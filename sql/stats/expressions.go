@@ -99,14 +99,7 @@ func (e *ExpressionCollector) AddComputed(compute func() types.Row) {
 }
 
 // Thin halves the sample, so that fewer rows enter it from now on.
-func (e *ExpressionCollector) Thin() {
-	c := e.c
-	if len(c.sample) > 1 {
-		c.rnd.Shuffle(len(c.sample), func(i, j int) { c.sample[i], c.sample[j] = c.sample[j], c.sample[i] })
-		c.rows = len(c.sample) / 2
-		c.sample = c.sample[:c.rows]
-	}
-}
+func (e *ExpressionCollector) Thin() { e.c.thin() }
 
 // FinishInto adds the statistics to those of the table. It omits Keys[i] if failed[i] is set.
 func (e *ExpressionCollector) FinishInto(t *Table, failed []bool) {

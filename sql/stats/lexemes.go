@@ -16,8 +16,10 @@ const (
 	// lexemesPerTarget is the number of common lexemes for each unit of a statistics target. It is PostgreSQL's value.
 	lexemesPerTarget = 10
 	lexemesMax       = 10_000
-	// countedMax limits the lexemes that are counted at the same time, and lexemeBytesMax their length.
+	// countedMax limits the lexemes of a column that are counted at the same time, and allCountedMax those of all columns.
+	// lexemeBytesMax limits their length.
 	countedMax     = 1 << 16
+	allCountedMax  = 4 * countedMax
 	lexemeBytesMax = 64
 	// countedBytes is the size of the documents of a column after which only a sample of them is counted.
 	countedBytes = 4 << 20
@@ -50,8 +52,8 @@ func (c *Collector) CountLexemes() {
 	}
 }
 
-// add adds a document that stands for this number of rows.
-func (c *lexemeCounter) add(doc types.Datum, represents float64, rnd *rand.Rand) {
+// add adds a document that stands for this number of rows. It keeps at most limit lexemes.
+func (c *lexemeCounter) add(doc types.Datum, represents float64, limit int, rnd *rand.Rand) {
 	if doc.IsNull() {
 		return
 	}
@@ -67,10 +69,12 @@ func (c *lexemeCounter) add(doc types.Datum, represents float64, rnd *rand.Rand)
 			c.rows[strings.Clone(l.Word)] = new(weight)
 		}
 	}
-	if len(c.rows) > countedMax {
-		for _, l := range c.lexemes(1)[countedMax/2:] {
-			delete(c.rows, l.Word)
+	if len(c.rows) > limit {
+		kept := make(map[string]*float64) // a map does not shrink
+		for _, l := range c.lexemes(1)[:limit/2] {
+			kept[l.Word] = c.rows[l.Word]
 		}
+		c.rows = kept
 	}
 }
 

@@ -58,3 +58,25 @@ func TestLexemesOfPartitions(t *testing.T) {
 	}
 	near(t, "cat", whole.Matching(types.NewTSQuery(q)), 0.5, 0.01)
 }
+
+func TestLexemesOfManyColumns(t *testing.T) {
+	words := make([]textsearch.Lexeme, countedMax/2)
+	for i := range words {
+		words[i].Word = fmt.Sprint(i)
+	}
+	v, err := textsearch.NewVector(words)
+	if err != nil {
+		t.Fatal(err)
+	}
+	row := slices.Repeat(types.Row{types.NewTSVector(v)}, 10)
+	c := NewCollector(&catalog.Table{Columns: slices.Repeat([]catalog.Column{{Type: types.TSVector}}, len(row))}, DefaultTarget, 1)
+	c.CountLexemes()
+	c.Add(row)
+	counted := 0
+	for _, d := range c.documents {
+		counted += len(d.rows)
+	}
+	if counted > allCountedMax {
+		t.Errorf("the collector holds %d lexemes", counted)
+	}
+}

@@ -3,6 +3,7 @@ package stats
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -221,5 +222,24 @@ func TestTargets(t *testing.T) {
 		if d := s.Columns[table.Columns[1].Num].Distinct; d != 500 {
 			t.Errorf("n_distinct = -0.5: %v distinct values among 1000 rows, want 500", d)
 		}
+	}
+}
+
+// TestSampleOfGrowingRows fills the sample with small rows, which large ones then replace.
+func TestSampleOfGrowingRows(t *testing.T) {
+	const columns = 20
+	c := NewCollector(&catalog.Table{Columns: slices.Repeat([]catalog.Column{{Type: types.Text}}, columns)}, DefaultTarget, 1)
+	for _, d := range []types.Datum{types.Null, types.NewBytes(make([]byte, maxWidth-100))} {
+		row := slices.Repeat(types.Row{d}, columns)
+		for range sampleRowsPerTarget * DefaultTarget {
+			c.Add(row)
+		}
+	}
+	var held int64
+	for _, s := range c.sample {
+		held += columns * s.row[0].Size()
+	}
+	if held > 2*sampleBytesMax {
+		t.Errorf("the sample holds %d MB", held>>20)
 	}
 }
