@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/stats"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
@@ -125,15 +127,16 @@ func (a *analyst) serve(ctx context.Context, due []catalog.ID) error {
 	if err := a.load(ctx, tables); err != nil {
 		return err
 	}
+	var first error // a failure must not affect the other tables
 	for _, t := range tables {
-		if !cache.Stale(t.ID) {
+		if ctx.Err() != nil || !cache.Stale(t.ID) {
 			continue
 		}
-		if err := a.collect(ctx, t); err != nil {
-			return fmt.Errorf("collect statistics of %s: %w", t.Name, err)
+		if err := a.collect(ctx, t); err != nil && first == nil {
+			first = fmt.Errorf("collect statistics of %s: %w", t.Name, err)
 		}
 	}
-	return nil
+	return first
 }
 
 // tables returns the tables with these IDs. It removes the statistics of dropped tables from the cache.
@@ -245,7 +248,13 @@ func (a *analyst) collect(ctx context.Context, t *catalog.Table) error {
 }
 
 // read returns the statistics of a table at a timestamp.
-func (a *analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) (*stats.Table, error) {
+func (a *analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) (_ *stats.Table, err error) {
+	defer func() { // users choose the indexed expressions, so a bug in a function must not stop the node
+		if p := recover(); p != nil {
+			a.srv.cfg.Logger.Error("a bug has caused a panic while statistics were collected; please report this", "table", t.ID, "panic", p, "stack", string(debug.Stack()))
+			err = sqlstate.New(sqlstate.InternalError, "internal error")
+		}
+	}()
 	tx := a.srv.cfg.DB.Begin(txn.Options{Isolation: kv.RepeatableRead, AsOf: at, Name: "statistics"})
 	defer tx.Close()
 	mem := exec.NewMonitor(a.srv.cfg.Memory, 0)
