@@ -374,58 +374,52 @@ func (v JSONValue) compare(w JSONValue) int {
 	return 0
 }
 
-// Contains reports whether v contains w (the operator @>).
-func (v JSONValue) Contains(w JSONValue) bool {
-	switch {
-	case v.Kind() == JSONArray && w.IsScalar():
+// Contains reports whether v contains w (the operator @>). The time may grow with the product of their sizes.
+func (v JSONValue) Contains(m *Meter, w JSONValue) (bool, error) {
+	if v.Kind() == JSONArray && w.IsScalar() {
 		// Only at the top level, an array contains a scalar if the scalar is one of its elements.
-		return v.hasScalar(w)
-	case v.Kind() != w.Kind():
-		return false
+		return v.anyContains(m, w)
 	}
-	return v.contains(w)
+	return v.contains(m, w)
 }
 
-func (v JSONValue) hasScalar(w JSONValue) bool {
+// anyContains reports whether an element of the array v contains w.
+func (v JSONValue) anyContains(m *Meter, w JSONValue) (bool, error) {
 	for i := range v.Len() {
-		if e := v.Elem(i); e.Kind() == w.Kind() && e.Compare(w) == 0 {
-			return true
+		if found, err := v.Elem(i).contains(m, w); found || err != nil {
+			return found, err
 		}
 	}
-	return false
+	return false, nil
 }
 
-// contains is Contains for values of the same kind.
-func (v JSONValue) contains(w JSONValue) bool {
+// contains is Contains below the top level.
+func (v JSONValue) contains(m *Meter, w JSONValue) (bool, error) {
+	if err := m.Step(1 + min(len(v), len(w))/256); err != nil || v.Kind() != w.Kind() {
+		return false, err
+	}
 	switch v.Kind() {
 	case JSONObject:
 		n := w.Len()
 		for i := range n {
-			m, ok := v.Get(string(w.key(i, n)))
-			x := w.member(i, n)
-			if !ok || m.Kind() != x.Kind() || !m.contains(x) {
-				return false
+			member, ok := v.Get(string(w.key(i, n)))
+			if !ok {
+				return false, nil
+			}
+			if ok, err := member.contains(m, w.member(i, n)); !ok {
+				return false, err
 			}
 		}
-		return true
+		return true, nil
 	case JSONArray:
 		for i := range w.Len() {
-			x := w.Elem(i)
-			found := false
-			for j := range v.Len() {
-				e := v.Elem(j)
-				if e.Kind() == x.Kind() && e.contains(x) {
-					found = true
-					break
-				}
-			}
-			if !found {
-				return false
+			if ok, err := v.anyContains(m, w.Elem(i)); !ok {
+				return false, err
 			}
 		}
-		return true
+		return true, nil
 	}
-	return v.Compare(w) == 0
+	return v.Compare(w) == 0, nil
 }
 
 func (v JSONValue) hash(seed uint64) uint64 {

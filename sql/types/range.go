@@ -281,10 +281,10 @@ func IntersectionOf(a, b []Range) []Range {
 func DifferenceOf(a, b []Range) []Range {
 	var out []Range
 	for _, r := range a {
-		for i := range b {
-			if !Overlap(&r, &b[i]) {
-				continue
-			}
+		for len(b) > 0 && b[0].Before(&r) {
+			b = b[1:]
+		}
+		for i := 0; i < len(b) && Overlap(&r, &b[i]); i++ {
 			if cmpBounds(r.lower(), b[i].lower()) < 0 {
 				out = append(out, Range{Lower: r.Lower, LowerInc: r.LowerInc, Upper: b[i].Lower, UpperInc: !b[i].LowerInc})
 			}

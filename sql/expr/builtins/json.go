@@ -846,9 +846,7 @@ func jsonFunctions() []*expr.Function {
 		fn2("json_object_field", json, json, text, jsonField(false)), fn2("json_object_field_text", text, json, text, jsonField(true)),
 		fn2("json_array_element", json, json, int4, jsonElement(false)), fn2("json_array_element_text", text, json, int4, jsonElement(true)),
 		fn2("jsonb_concat", jsonb, jsonb, jsonb, jsonbConcat),
-		fn2("jsonb_contains", boolean, jsonb, jsonb, func(_ *ctx, a, b datum) (datum, error) {
-			return types.NewBool(a.JSON().Contains(b.JSON())), nil
-		}),
+		fn2("jsonb_contains", boolean, jsonb, jsonb, jsonbContains),
 		fn2("jsonb_exists", boolean, jsonb, text, func(_ *ctx, a, b datum) (datum, error) { return types.NewBool(existsKey(a.JSON(), b.Str())), nil }),
 		fn2("jsonb_delete", jsonb, jsonb, text, jsonbDeleteKey),
 		fn2("jsonb_delete", jsonb, jsonb, int4, jsonbDeleteIndex),
@@ -935,8 +933,12 @@ func jsonFunctions() []*expr.Function {
 	return f
 }
 
+func jsonbContains(ec *ctx, a, b datum) (datum, error) {
+	found, err := a.JSON().Contains(ec.Meter, b.JSON())
+	return types.NewBool(found), err
+}
+
 func jsonOperators() []*expr.Operator {
-	contains := func(_ *ctx, a, b datum) (datum, error) { return types.NewBool(a.JSON().Contains(b.JSON())), nil }
 	return []*expr.Operator{
 		op2("->", jsonb, text, jsonb, jsonbField(false)), op2("->>", jsonb, text, text, jsonbField(true)),
 		op2("->", jsonb, int4, jsonb, jsonbElement(false)), op2("->>", jsonb, int4, text, jsonbElement(true)),
@@ -944,8 +946,8 @@ func jsonOperators() []*expr.Operator {
 		op2("->", json, text, json, jsonField(false)), op2("->>", json, text, text, jsonField(true)),
 		op2("->", json, int4, json, jsonElement(false)), op2("->>", json, int4, text, jsonElement(true)),
 		op2("#>", json, textArray, json, jsonPath(false)), op2("#>>", json, textArray, text, jsonPath(true)),
-		commutes("<@", op2("@>", jsonb, jsonb, boolean, contains)),
-		commutes("@>", op2("<@", jsonb, jsonb, boolean, func(ec *ctx, a, b datum) (datum, error) { return contains(ec, b, a) })),
+		commutes("<@", op2("@>", jsonb, jsonb, boolean, jsonbContains)),
+		commutes("@>", op2("<@", jsonb, jsonb, boolean, func(ec *ctx, a, b datum) (datum, error) { return jsonbContains(ec, b, a) })),
 		op2("?", jsonb, text, boolean, func(_ *ctx, a, b datum) (datum, error) { return types.NewBool(existsKey(a.JSON(), b.Str())), nil }),
 		op2("?|", jsonb, textArray, boolean, existsKeys(false)), op2("?&", jsonb, textArray, boolean, existsKeys(true)),
 		op2("||", jsonb, jsonb, jsonb, jsonbConcat),

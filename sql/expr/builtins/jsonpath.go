@@ -391,6 +391,9 @@ func (r *pathRun) condition(n *jsonpath.Node, v pathItem) (truth, error) {
 	result := isFalse
 	for _, a := range left {
 		for _, b := range right {
+			if err := r.ec.Step(1 + min(len(a.json), len(b.json))/256); err != nil {
+				return isUnknown, err
+			}
 			t, err := r.holds(n, a, b)
 			switch {
 			case err != nil:

@@ -117,10 +117,13 @@ func (s *rangeAgg) result(*ctx) (datum, error) {
 
 func (s *rangeAgg) size() int64 { return s.held + 64 }
 
-// containsAll reports whether every range of b is contained in a range of a.
+// containsAll reports whether every range of b is contained in a range of a. Both lists are in ascending order.
 func containsAll(a, b []types.Range) bool {
 	for i := range b {
-		if !slices.ContainsFunc(a, func(r types.Range) bool { return r.Contains(&b[i]) }) {
+		for len(a) > 0 && !a[0].Contains(&b[i]) {
+			a = a[1:]
+		}
+		if len(a) == 0 {
 			return false
 		}
 	}

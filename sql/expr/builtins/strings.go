@@ -718,29 +718,46 @@ func trimFns() []*expr.Function {
 		"ltrim": strings.TrimLeft, "rtrim": strings.TrimRight, "btrim": strings.Trim,
 	}
 	for name, do := range trim {
+		left, right := name != "rtrim", name != "ltrim"
 		f = append(f, text1(name, func(s string) string { return do(s, " ") }),
-			fn2(name, text, text, text, func(_ *ctx, a, b datum) (datum, error) {
-				if b.Str() == "" {
-					return a, nil
-				}
-				return str(do(a.Str(), longbytes.CloneString(b.Str()))), nil
+			fn2(name, text, text, text, func(ec *ctx, a, b datum) (datum, error) {
+				return trimSet(ec, a.Bytes(), b.Bytes(), left, right, true)
+			}),
+			fn2(name, bytea, bytea, bytea, func(ec *ctx, a, b datum) (datum, error) {
+				return trimSet(ec, a.Bytes(), b.Bytes(), left, right, false)
 			}))
-		f = append(f, fn2(name, bytea, bytea, bytea, func(_ *ctx, a, b datum) (datum, error) {
-			s, cut := a.Bytes(), b.Bytes()
-			if name != "rtrim" {
-				for len(s) > 0 && bytes.IndexByte(cut, s[0]) >= 0 {
-					s = s[1:]
-				}
-			}
-			if name != "ltrim" {
-				for len(s) > 0 && bytes.IndexByte(cut, s[len(s)-1]) >= 0 {
-					s = s[:len(s)-1]
-				}
-			}
-			return types.NewBytes(s), nil
-		}))
 	}
 	return f
+}
+
+// trimSet removes the members of set from the left and right end of s. The members are characters if isText is set, and otherwise
+// bytes.
+func trimSet(ec *ctx, s, set []byte, left, right, isText bool) (datum, error) {
+	for len(s) > 0 && (left || right) {
+		n := 1
+		if isText && left {
+			_, n = utf8.DecodeRune(s)
+		} else if isText {
+			_, n = utf8.DecodeLastRune(s)
+		}
+		end, rest := s[:n], s[n:]
+		if !left {
+			end, rest = s[len(s)-n:], s[:len(s)-n]
+		}
+		at := bytes.Index(set, end)
+		switch {
+		case at >= 0:
+			s = rest
+		case left:
+			left = false
+		default:
+			right = false
+		}
+		if err := ec.Step(at + 2); err != nil {
+			return null, err
+		}
+	}
+	return types.NewBytes(s), nil
 }
 
 func isUTF8Name(s string) bool {

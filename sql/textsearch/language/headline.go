@@ -398,6 +398,9 @@ func (h *headline) chooseFragments() error {
 		return err
 	}
 	for n := range h.MaxFragments {
+		if err := h.step(len(found)); err != nil {
+			return err
+		}
 		best := -1
 		for i, e := range found {
 			if e.hits > 0 && (best < 0 || e.hits > found[best].hits || e.hits == found[best].hits && e.words < found[best].words) {
