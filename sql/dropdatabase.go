@@ -24,6 +24,10 @@ var errDatabaseDropped = &sqlstate.Error{Code: sqlstate.DatabaseDropped, Severit
 // Vacate implements schemachange.Session.
 func (h *schemaSession) Vacate(ctx context.Context, db *catalog.Header, force bool) error {
 	s, deadline := (*Session)(h), time.Now().Add(vacateTimeout)
+	// A rollback cannot bring back the sessions that FORCE has ended, and new ones could log in before the commit.
+	if s.txn.inBlock() || !h.MayCommit() {
+		return sqlstate.New(sqlstate.ActiveSQLTransaction, "DROP DATABASE cannot run inside a transaction block")
+	}
 	for pause := time.Millisecond; ; pause = min(2*pause, vacatePollMax) {
 		// The node's own maintenance has no process ID, and does not keep a database.
 		sessions := slices.DeleteFunc(s.srv.clusterActivities(ctx), func(a Activity) bool { return a.DatabaseID != db.ID || a.PID == 0 })

@@ -70,6 +70,10 @@ func TestDropDatabaseWithForce(t *testing.T) {
 		exec(t, writer, "BEGIN; INSERT INTO t VALUES (1); ALTER DATABASE shop SET work_mem = '1MB'")
 
 		const drop = "DROP DATABASE shop WITH (FORCE)"
+		for _, text := range []string{"SELECT 1; " + drop, drop + "; SELECT 1 / 0", "DO 'BEGIN " + drop + "; END'", "BEGIN; " + drop} {
+			refused(t, root, text, "25001", "DROP DATABASE cannot run inside a transaction block", "")
+		}
+		exec(t, root, "ROLLBACK")
 		refused(t, owner, drop, "42501", "must be a superuser to terminate superuser process", "")
 		boss.Close(t.Context())
 		time.Sleep(time.Second)

@@ -190,7 +190,7 @@ type Session interface {
 	// ActiveSlots returns the number of replication slots of a database that are in use.
 	ActiveSlots(ctx context.Context, database catalog.ID) (int, error)
 	// Vacate waits a few seconds until no session on any node and no prepared transaction uses a database. The error is 55006 if
-	// one remains. With force, it ends the sessions, if the user has the privileges for that.
+	// one remains. With force, it ends the sessions, if the user has the privileges for that. It fails inside a transaction block.
 	Vacate(ctx context.Context, db *catalog.Header, force bool) error
 	// Fire runs a statement-level trigger.
 	Fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType) error
