@@ -122,6 +122,14 @@ func (c *cluster) Sessions(ctx context.Context) (all []sql.Activity) {
 	return all
 }
 
+// AllSessions implements sql.Cluster.
+func (c *cluster) AllSessions(ctx context.Context) (all []sql.Activity, err error) {
+	n := (*Node)(c)
+	nodes, err := n.catalogUsers(ctx, n.catalog)
+	askNodes(ctx, n, nodes, callSessions, none{}, func(reply []sql.Activity) { all = append(all, reply...) })
+	return all, err
+}
+
 // Statistics implements sql.Cluster.
 func (c *cluster) Statistics(ctx context.Context, req sql.StatisticsRequest) (all []sql.Statistics) {
 	askOthers(ctx, (*Node)(c), callStats, req, func(reply sql.Statistics) { all = append(all, reply) })
@@ -136,11 +144,16 @@ func (c *cluster) Signal(ctx context.Context, req sql.SignalRequest) (result sql
 
 // askOthers sends a call to all other live nodes. It calls f for each reply that arrives in time, one after the other.
 func askOthers[Reply any](ctx context.Context, n *Node, name string, req any, f func(Reply)) {
+	askNodes(ctx, n, n.addLive(nil), name, req, f)
+}
+
+// askNodes is like askOthers for the given nodes.
+func askNodes[Reply any](ctx context.Context, n *Node, nodes []keys.NodeID, name string, req any, f func(Reply)) {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
-	for _, to := range n.addLive(nil) {
+	for _, to := range nodes {
 		wg.Go(func() {
 			reply, err := call[Reply](ctx, n.dialer, to, name, req)
 			if err != nil {

@@ -34,6 +34,8 @@ type Cluster interface {
 	WakeListeners(ctx context.Context)
 	// Sessions returns the sessions of the other nodes that answer.
 	Sessions(ctx context.Context) []Activity
+	// AllSessions is like Sessions, but slower. It also asks nodes whose heartbeats have not arrived, such as those that have just joined.
+	AllSessions(ctx context.Context) ([]Activity, error)
 	// Statistics returns the statistics of the other nodes that answer.
 	Statistics(ctx context.Context, req StatisticsRequest) []Statistics
 	// Signal sends a request to the other nodes. It returns the answer of the node that has the session.

@@ -29,8 +29,10 @@ func (h *schemaSession) Vacate(ctx context.Context, db *catalog.Header, force bo
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "DROP DATABASE cannot run inside a transaction block")
 	}
 	for pause := time.Millisecond; ; pause = min(2*pause, vacatePollMax) {
-		// The node's own maintenance has no process ID, and does not keep a database.
-		sessions := slices.DeleteFunc(s.srv.clusterActivities(ctx), func(a Activity) bool { return a.DatabaseID != db.ID || a.PID == 0 })
+		sessions, err := s.srv.sessionsOf(ctx, db.ID)
+		if err != nil {
+			return err
+		}
 		prepared, err := s.srv.preparedTransactions(ctx)
 		if err != nil {
 			return err
@@ -52,6 +54,20 @@ func (h *schemaSession) Vacate(ctx context.Context, db *catalog.Header, force bo
 			return err
 		}
 	}
+}
+
+// sessionsOf returns the sessions that keep a database, on all nodes that answer.
+func (srv *Server) sessionsOf(ctx context.Context, db catalog.ID) ([]Activity, error) {
+	all := srv.Activities()
+	if c := srv.cfg.Cluster; c != nil {
+		others, err := c.AllSessions(ctx)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, others...)
+	}
+	// The node's own maintenance has no process ID.
+	return slices.DeleteFunc(all, func(a Activity) bool { return a.DatabaseID != db || a.PID == 0 }), nil
 }
 
 // usedBy adds the detail that says what uses a database.

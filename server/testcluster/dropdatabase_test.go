@@ -125,3 +125,15 @@ func TestSessionOfDroppedDatabase(t *testing.T) {
 		require.True(t, s.Broken())
 	})
 }
+
+// TestDropDatabaseInUseOnNewNodes has sessions only on nodes whose first heartbeats may not have arrived yet.
+func TestDropDatabaseInUseOnNewNodes(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		admin := connect(t, c, 1)
+		exec(t, admin, "CREATE DATABASE shop")
+		connectAs(t, c, 2, "root", "shop")
+		connectAs(t, c, 3, "root", "shop")
+		refused(t, admin, "DROP DATABASE shop", "55006", "is being accessed by other users", "There are 2 other sessions using the database.")
+	})
+}
