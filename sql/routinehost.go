@@ -38,7 +38,7 @@ func (h *routineHost) Enter(f *catalog.Function, e *exec.TriggerEvent, body func
 	if s.txn.kv == nil {
 		// The planner evaluates constant expressions outside of a transaction. It ignores this error, and the function runs when
 		// the statement is executed.
-		return sqlstate.New(sqlstate.InternalError, "function %s is called outside of a transaction", f.Name)
+		return sqlstate.New(sqlstate.NoActiveSQLTransaction, "function %s is called outside of a transaction", f.Name)
 	}
 	if err := stackdepth.Check(); err != nil {
 		return err

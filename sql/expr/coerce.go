@@ -110,7 +110,11 @@ func coerceUnknown(s *types.Settings, e Expr, to *types.T, context types.CastCon
 		var d types.Datum
 		if !mutable || e.Converted != nil {
 			var err error
-			if d, err = types.ParseText(inputT, string(e.Value.Bytes()), s); err != nil {
+			d, err = types.ParseText(inputT, string(e.Value.Bytes()), s)
+			if sqlstate.CodeOf(err) == sqlstate.NoActiveSQLTransaction {
+				break // the check of a domain in the value calls a function, which must wait for the execution
+			}
+			if err != nil {
 				return nil, false, literalError(err, e)
 			}
 		}

@@ -121,7 +121,7 @@ func ConstantError(ec *EvalContext, e Expr) error {
 		return nil
 	}
 	_, err := e.Eval(ec, nil)
-	if code := sqlstate.CodeOf(err); code == sqlstate.InternalError || code.Transient() {
+	if code := sqlstate.CodeOf(err); code == sqlstate.InternalError || code == sqlstate.NoActiveSQLTransaction || code.Transient() {
 		return nil // may succeed at execution, with a callback, more memory or more time
 	}
 	return err
