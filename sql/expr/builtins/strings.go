@@ -3,8 +3,10 @@ package builtins
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/hex"
 	"hash"
+	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
@@ -59,7 +61,22 @@ func charAt(s string, n int) int {
 	return len(s)
 }
 
-func charLen(s string) int { return utf8.RuneCountInString(s) }
+// charLen returns the number of characters in a text, which is valid UTF-8.
+func charLen(s string) int {
+	const highBits = 0x8080808080808080
+	n := len(s)
+	// Subtract the continuation bytes, 10xxxxxx, eight bytes at a time.
+	for ; len(s) >= 8; s = s[8:] {
+		w := binary.LittleEndian.Uint64([]byte(s[:8]))
+		n -= bits.OnesCount64(w &^ (w << 1) & highBits)
+	}
+	for i := range len(s) {
+		if !utf8.RuneStart(s[i]) {
+			n--
+		}
+	}
+	return n
+}
 
 // substring returns n characters of s, beginning at the 1-based position start. If hasLen is false, it returns the rest of the
 // text. Positions before the first character count towards n.
