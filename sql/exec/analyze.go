@@ -34,23 +34,23 @@ func Analyze(ctx context.Context, c *Context, t *catalog.Table, how Sampling) (*
 	for _, ord := range scan.Ords {
 		scan.Cols = append(scan.Cols, plan.PhysCol{ID: plan.NoCol, T: t.Columns[ord].Type, Name: t.Columns[ord].Name})
 	}
-	sink := &collect{c: col, pace: how.Pace, keys: newKeySampler(ctx, c, t, col.Columns(), how)}
+	sink := &collect{c: col, pace: how.Pace, sampler: newExpressionSampler(ctx, c, t, col.Columns(), how)}
 	if _, err := Run(ctx, &plan.Physical{Root: scan, Nodes: 1}, c, sink); err != nil {
 		return nil, err
 	}
 	collected := col.Finish(how.Now)
-	if sink.keys != nil {
-		sink.keys.c.FinishInto(collected, sink.keys.failed)
+	if sink.sampler != nil {
+		sink.sampler.c.FinishInto(collected, sink.sampler.failed)
 	}
 	return collected, c.Eval.Canceled() // a cancellation may have looked like a failure of an expression
 }
 
 // collect is a Sink that passes rows to a statistics collector.
 type collect struct {
-	c    *stats.Collector
-	keys *keySampler // may be nil
-	row  types.Row
-	pace func() error
+	c       *stats.Collector
+	sampler *expressionSampler // may be nil
+	row     types.Row
+	pace    func() error
 }
 
 // Rows implements Sink.
@@ -58,8 +58,8 @@ func (s *collect) Rows(b *types.Batch) error {
 	for k := range b.Len() {
 		s.row = b.ReadRow(s.row[:0], b.RowAt(k))
 		s.c.Add(s.row)
-		if s.keys != nil {
-			s.keys.add(s.row)
+		if s.sampler != nil {
+			s.sampler.add(s.row)
 		}
 	}
 	if s.pace != nil {

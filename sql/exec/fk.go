@@ -498,7 +498,7 @@ func (q *fkQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.ForeignKe
 
 // change deletes or updates the rows that refer to a removed key.
 func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.ForeignKey, action catalog.FKAction, values []types.Datum) (err error) {
-	defer recoverAbort(&err) // a point statement has no Cursor
+	defer recoverAbort(&err) // a point statement has no Cursor that would recover it
 	w := q.r.writer(child)
 	hits := newPagedStore(q.r, []*types.T{types.Bytea, types.Bytea}) // keys and encoded rows
 	defer hits.reset()

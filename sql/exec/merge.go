@@ -96,9 +96,10 @@ type mergeRow struct {
 	// key is the key of the locked target row. value is its content at the time of the lock, or nil if the row has been deleted.
 	key, value []byte
 	version    hlc.Timestamp
-	// same means that the action need not be chosen again, and unread that there was no room for its value. In both
-	// cases, value is nil.
-	same, unread bool
+	// same means that no other transaction has changed the row since it was read, so the action stays the same. value is then nil.
+	same bool
+	// unread means that the row has changed, but there was no room for its value. value is then nil.
+	unread bool
 }
 
 // chunk locks the target rows of the input rows from..to-1 and applies the actions.
@@ -167,7 +168,8 @@ func (o *mergeOp) lock(t *targetRows, rows []*mergeRow, lock txn.Locking) error 
 	room := o.r.keyPageBytes()
 	return o.r.txn().GetMany(o.r.ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
 		m := rows[i]
-		if m.same = ts == 0; m.same || value == nil {
+		m.same = ts == 0 // the transaction's own version
+		if m.same || value == nil {
 			return nil
 		}
 		t.row(m.at)
@@ -331,7 +333,8 @@ func (o *mergeOp) insert(row types.Row) error {
 		return err
 	}
 	o.inserts, o.into = append(o.inserts, row), append(o.into, to.w)
-	if o.insertBytes += rowSize(row); o.insertBytes >= batchBytes {
+	o.insertBytes += rowSize(row)
+	if o.insertBytes >= batchBytes {
 		return o.flush()
 	}
 	return nil

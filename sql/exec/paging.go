@@ -37,7 +37,7 @@ const pagesKept = 8
 // be read from disk, and a cancelled sort. Cursor.Next recovers the panic and returns the error.
 type abort struct{ err error }
 
-// recoverAbort ends an abort, and sets *err to its error. It must be deferred.
+// recoverAbort recovers the panic of an abort, and sets *err to its error. It must be deferred.
 func recoverAbort(err *error) {
 	switch p := recover().(type) {
 	case nil:
@@ -48,8 +48,8 @@ func recoverAbort(err *error) {
 	}
 }
 
-// These are the values of rowStore.chunkBytes. A chunk is also a batch for the reader, so it should not be small. But a reader in any
-// order may load a chunk for each row.
+// These are the values of rowStore.chunkBytes. A chunk is also a batch for the reader, so it should not be small. But random access
+// may load a chunk for each row.
 const (
 	orderedChunkBytes   = batchBytes
 	unorderedChunkBytes = 32 << 10
@@ -81,8 +81,8 @@ func (s *rowStore) pageOut() error {
 		}
 		p.cached = p.cached[:0]
 	}
-	for ; s.closed < len(s.chunks)-1; s.closed++ {
-		k, c := s.closed, s.chunks[s.closed]
+	for ; s.nextToPage < len(s.chunks)-1; s.nextToPage++ {
+		k, c := s.nextToPage, s.chunks[s.nextToPage]
 		if s.unordered && s.sizes[k] < int64(c.N)*wideRowBytes {
 			continue
 		}

@@ -27,9 +27,9 @@ type rowStore struct {
 	chunkBytes, tailBytes int64
 	// unordered is set if rows are read in any order.
 	unordered bool
-	// closed is the number of chunks that pageOut has handled.
-	closed int
-	file   *storeFile
+	// nextToPage is the first chunk that pageOut has not considered yet.
+	nextToPage int
+	file       *storeFile
 }
 
 func newRowStore(ts []*types.T, mem *Monitor) *rowStore {
@@ -74,7 +74,8 @@ func (s *rowStore) tail(wideBytes int64) *types.Batch {
 			s.starts = append(s.starts, len(s.starts)*types.BatchSize)
 		}
 	}
-	if s.tailBytes = wideBytes; s.starts != nil {
+	s.tailBytes = wideBytes
+	if s.starts != nil {
 		s.starts = append(s.starts, s.n)
 	}
 	var b *types.Batch
@@ -121,11 +122,11 @@ func (s *rowStore) addVecs(cols []*types.Vec, b *types.Batch) error {
 	return nil
 }
 
-// wideRowBytes is the least size of a wide row. Only values of variable length count. A store copies wide rows one at a time, and
+// wideRowBytes is the minimum size of a wide row. Only values of variable length count. A store copies wide rows one at a time, and
 // accounts for each before it copies the next.
 const wideRowBytes = 2 << 10
 
-// batchBytes is the size of a full batch of the narrowest wide rows. Batches of wider rows should end at this size.
+// batchBytes is the size at which a batch of wide rows ends. A batch of narrow rows is full before it reaches this size.
 const batchBytes = types.BatchSize * wideRowBytes
 
 // hasRoom reports whether an operator may copy another row into its output. size is the sum of rowBytes for the rows in b.
@@ -151,7 +152,7 @@ func rowBytes(cols []*types.Vec, i int) (size int64) {
 	return size
 }
 
-// allNarrow is a fast test that no selected row is wide. It may return false although none is.
+// allNarrow reports whether all selected rows are narrow. It adds up the longest value of each column, so it may miss that they are.
 func allNarrow(cols []*types.Vec, b *types.Batch) bool {
 	sum, n := 0, b.Len()
 	for _, v := range cols {
@@ -267,7 +268,7 @@ func (s *rowStore) row(dst types.Row, i int) types.Row {
 
 // reset empties the store and releases its memory.
 func (s *rowStore) reset() {
-	s.chunks, s.sizes, s.starts, s.n, s.closed = nil, nil, nil, 0, 0
+	s.chunks, s.sizes, s.starts, s.n, s.nextToPage = nil, nil, nil, 0, 0
 	s.mem.Shrink(s.held)
 	s.held = 0
 	if s.file != nil {
@@ -323,8 +324,8 @@ func (r *storeReader) Next() *types.Batch {
 	return &r.b
 }
 
-// fillsBatch reports whether a list of rows for gather must end with its last element. The caller asks after each element. A batch
-// keeps the chunks of its values in memory, and nobody accounts for those that the store has dropped. So a batch gets rows from at
+// fillsBatch reports whether a list of rows for gather is full. The caller must ask after it adds each row. A batch keeps the chunks
+// of its values in memory even after the store has dropped them, and no Monitor counts this memory. So a batch gets rows from at
 // most two chunks on disk.
 func (s *rowStore) fillsBatch(idx []uint32) bool {
 	return len(idx) == types.BatchSize || s.file != nil && s.endsOnDisk(idx)

@@ -21,15 +21,17 @@ type ExpressionHost interface {
 }
 
 const (
-	// keyStint limits the time for one value. The sample is also halved whenever the expressions of a table have taken this long.
-	keyStint = 2 * time.Second
-	// keyTimeMax limits the time for all expressions of a table. If they need more, none of them gets statistics.
-	keyTimeMax = 5 * keyStint
+	// valueTimeMax limits the time for one value of an expression.
+	valueTimeMax = 2 * time.Second
+	// thinInterval is the time that the expressions of a table may take before their sample is halved again.
+	thinInterval = 2 * time.Second
+	// expressionsTimeMax limits the time for all expressions of a table. If they need more, none of them gets statistics.
+	expressionsTimeMax = 10 * time.Second
 )
 
-// keySampler computes indexed expressions for their statistics. An expression that fails or exceeds a limit gets no statistics.
+// expressionSampler computes indexed expressions for their statistics. An expression that fails or exceeds a limit gets no statistics.
 // This is not an error, because the columns and other tables still need theirs.
-type keySampler struct {
+type expressionSampler struct {
 	c      *stats.ExpressionCollector
 	ctx    context.Context
 	ec     *expr.EvalContext
@@ -42,8 +44,8 @@ type keySampler struct {
 	spent, thinAt time.Duration
 }
 
-// newKeySampler returns nil if no expression needs statistics.
-func newKeySampler(ctx context.Context, c *Context, t *catalog.Table, ords []int, how Sampling) *keySampler {
+// newExpressionSampler returns nil if no expression needs statistics.
+func newExpressionSampler(ctx context.Context, c *Context, t *catalog.Table, ords []int, how Sampling) *expressionSampler {
 	col := stats.NewExpressionCollector(t, how.Target, how.Seed)
 	n := len(col.Keys)
 	if how.Expressions == nil || n == 0 {
@@ -51,8 +53,8 @@ func newKeySampler(ctx context.Context, c *Context, t *catalog.Table, ords []int
 	}
 	ec := how.Expressions.EvalContext()
 	ec.Turn, ec.Yielders, ec.Meter.Interrupted = time.Now(), c.Eval.Yielders, ec.Canceled
-	s := &keySampler{c: col, ctx: ctx, ec: ec, exprs: make([]expr.Expr, n), failed: make([]bool, n),
-		ords: ords, row: make(types.Row, len(t.Columns)), values: make(types.Row, n), thinAt: keyStint}
+	s := &expressionSampler{c: col, ctx: ctx, ec: ec, exprs: make([]expr.Expr, n), failed: make([]bool, n),
+		ords: ords, row: make(types.Row, len(t.Columns)), values: make(types.Row, n), thinAt: thinInterval}
 	for i, key := range col.Keys {
 		s.attempt(i, func() error {
 			bound, err := how.Expressions.Bind(t, "index expressions", key.Expr.SQL)
@@ -66,23 +68,25 @@ func newKeySampler(ctx context.Context, c *Context, t *catalog.Table, ords []int
 }
 
 // attempt calls fn within the time limits, unless the i-th expression has already failed.
-func (s *keySampler) attempt(i int, fn func() error) {
-	if s.failed[i] = s.failed[i] || s.spent > keyTimeMax; s.failed[i] {
+func (s *expressionSampler) attempt(i int, fn func() error) {
+	if s.failed[i] || s.spent > expressionsTimeMax {
+		s.failed[i] = true
 		return
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, keyStint)
+	ctx, cancel := context.WithTimeout(s.ctx, valueTimeMax)
 	defer cancel()
 	began := time.Now()
 	s.ec.Ctx = ctx
 	s.failed[i] = s.ec.Canceled() != nil || fn() != nil
 	took := time.Since(began)
-	if s.spent += took; s.failed[i] {
+	s.spent += took
+	if s.failed[i] {
 		s.thinAt += took // the other expressions keep their sample
 	}
 }
 
 // add adds a row of the scan.
-func (s *keySampler) add(scanned types.Row) {
+func (s *expressionSampler) add(scanned types.Row) {
 	if !slices.Contains(s.failed, false) {
 		return
 	}
@@ -103,6 +107,6 @@ func (s *keySampler) add(scanned types.Row) {
 	})
 	if s.spent >= s.thinAt {
 		s.c.Thin()
-		s.thinAt = s.spent + keyStint
+		s.thinAt = s.spent + thinInterval
 	}
 }
