@@ -127,16 +127,16 @@ func (a *analyst) serve(ctx context.Context, due []catalog.ID) error {
 	if err := a.load(ctx, tables); err != nil {
 		return err
 	}
-	var first error // a failure must not affect the other tables
+	var firstErr error // a failure must not affect the other tables
 	for _, t := range tables {
 		if ctx.Err() != nil || !cache.Stale(t.ID) {
 			continue
 		}
-		if err := a.collect(ctx, t); err != nil && first == nil {
-			first = fmt.Errorf("collect statistics of %s: %w", t.Name, err)
+		if err := a.collect(ctx, t); err != nil && firstErr == nil {
+			firstErr = fmt.Errorf("collect statistics of %s: %w", t.Name, err)
 		}
 	}
-	return first
+	return firstErr
 }
 
 // tables returns the tables with these IDs. It removes the statistics of dropped tables from the cache.
@@ -217,15 +217,16 @@ func (a *analyst) collect(ctx context.Context, t *catalog.Table) error {
 	}
 	collected, err := a.read(ctx, t, at)
 	for err == nil {
-		// Read the table again if a schema change has replaced its data in the meantime. The old data may have been deleted while
-		// they were read. Also read an empty table again at the present time, because it may just have been filled.
-		// The same applies if an expression has been indexed, because the result would replace that of an ANALYZE with the index.
 		now := a.tables([]catalog.ID{t.ID})
 		if len(now) == 0 {
 			return nil
 		}
-		same := slices.EqualFunc(stats.Expressions(t), stats.Expressions(now[0]), func(a, b *catalog.IndexColumn) bool { return a.Expr.SQL == b.Expr.SQL })
-		if now[0].Primary.ID == t.Primary.ID && (collected.Rows > 0 && same || at == 0) {
+		// If a schema change has replaced the data, the old data may have been deleted while they were read.
+		replaced := now[0].Primary.ID != t.Primary.ID
+		// A read of the past may be out of date. An empty table may just have been filled. Or an ANALYZE may have stored the
+		// statistics of a new indexed expression, which this result would remove.
+		outdated := at != 0 && (collected.Rows == 0 || !sameIndexedExpressions(t, now[0]))
+		if !replaced && !outdated {
 			break
 		}
 		t, mark, at = now[0], cache.Mark(t.ID), 0
@@ -245,6 +246,11 @@ func (a *analyst) collect(ctx context.Context, t *catalog.Table) error {
 	activity.AutoAnalyzed.Store(collected.CollectedAt)
 	a.announce()
 	return nil
+}
+
+// sameIndexedExpressions reports whether two versions of a table have the same expressions that get statistics.
+func sameIndexedExpressions(a, b *catalog.Table) bool {
+	return slices.EqualFunc(stats.Expressions(a), stats.Expressions(b), func(x, y *catalog.IndexColumn) bool { return x.Expr.SQL == y.Expr.SQL })
 }
 
 // read returns the statistics of a table at a timestamp.

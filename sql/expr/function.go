@@ -42,7 +42,7 @@ type Function struct {
 	Defaults []types.Datum
 	// DefaultExprs are the default values of parameters of a user-defined function.
 	DefaultExprs []Expr
-	// DefaultErrs has an element for each of DefaultExprs. If it is not nil, it is the error of a call that needs this default.
+	// DefaultErrs has an element for each of DefaultExprs. A call that needs a default fails with its error, unless that is nil.
 	DefaultErrs []error
 	// Extension is the extension to which the function belongs. It is empty for most functions.
 	Extension string

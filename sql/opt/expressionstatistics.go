@@ -12,7 +12,7 @@ import (
 
 // analyzedExpr is an indexed expression with statistics.
 type analyzedExpr struct {
-	// parts has the statistics for each table or partition that has them. The expression is the column 0.
+	// parts has the statistics for each table or partition that has them. The expression is column 0.
 	parts []stats.Part
 	// ref stands for the expression. It is nil until an estimate needs it.
 	ref *expr.ColumnRef
@@ -48,7 +48,8 @@ func (o *optimizer) analyzedExprs() map[string]*analyzedExpr {
 				if seen[key] {
 					continue
 				}
-				if seen[key] = true; o.analyzed[key] == nil {
+				seen[key] = true
+				if o.analyzed[key] == nil {
 					o.analyzed[key] = &analyzedExpr{}
 				}
 				part := &stats.Table{Rows: o.rowsOf(rel.Table), Columns: map[catalog.AttNum]*stats.Column{0: st}}

@@ -262,8 +262,7 @@ func (x *statement) alterOther(rel catalog.Relation, stmt *ast.AlterTable) error
 					c.Default, c.DefaultOID = nil, 0
 					return nil
 				}
-				err := x.setDefault(c, act.Expr)
-				return unplaced(err)
+				return unplaced(x.setDefault(c, act.Expr))
 			}); err != nil {
 				return err
 			}
@@ -420,8 +419,7 @@ func (a *alteration) action(act *ast.AlterAction) error {
 		if c.Generated != nil {
 			return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is a generated column", c.Name, t.Name)
 		}
-		err = x.setDefault(c, act.Expr)
-		err = unplaced(err)
+		err = unplaced(x.setDefault(c, act.Expr))
 	case ast.AlterColumnDropDefault:
 		if c.Identity != 0 {
 			return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is an identity column", c.Name, t.Name)

@@ -58,7 +58,7 @@ func (x *statement) planContext(t *catalog.Table) *plan.Context {
 }
 
 // storingContext is like planContext for expressions that are stored but not evaluated. It does not require the privilege to call their
-// functions. Each use binds them again, and checks it.
+// functions. Each use binds the expressions again, and checks the privilege then.
 func (x *statement) storingContext(t *catalog.Table) *plan.Context {
 	pc := x.planContext(t)
 	pc.MayExecute = nil

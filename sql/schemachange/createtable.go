@@ -396,7 +396,7 @@ func (x *statement) setDefault(col *catalog.Column, e ast.Expr) error {
 	}
 	tree := stored
 	if invalid != nil {
-		tree = ast.Encode(e) // the error of bindDefault has precedence
+		tree = ast.Encode(e) // the error of checkDefault has precedence
 	}
 	err := x.checkDefault(col, tree)
 	if err != nil {

@@ -52,11 +52,13 @@ func (e *Executor) newWorker(ctx context.Context, coll *catalog.Collection) *wor
 // workOn is like work, but with a search path for binding the expressions in the descriptor of t: the schema of t, and public.
 // memory counts the values of these expressions. It may be nil.
 func (e *Executor) workOn(ctx context.Context, t *catalog.Table, at hlc.Timestamp, memory types.Memory) *statement {
-	return e.work(ctx, at).on(t, memory)
+	x := e.work(ctx, at)
+	x.prepareFor(t, memory)
+	return x
 }
 
 // RowHost returns a host that binds and evaluates the expressions of t as background work does. It has no session, so it cannot
-// call user-defined functions unless they are inlined. The owner of t needs the privilege for these. memory is as for workOn.
+// call user-defined functions unless they are inlined. The owner of t needs EXECUTE on the functions. memory is as for workOn.
 func (e *Executor) RowHost(ctx context.Context, coll *catalog.Collection, t *catalog.Table, memory types.Memory) backfill.Host {
 	w := e.newWorker(ctx, coll.WithPath(coll.Path))
 	w.mayExecute = func(f *catalog.Function, role catalog.ID) error {
@@ -65,14 +67,15 @@ func (e *Executor) RowHost(ctx context.Context, coll *catalog.Collection, t *cat
 		}
 		return nil
 	}
-	return (&statement{e: e, s: w, coll: w.coll, ctx: ctx}).on(t, memory).rows()
+	x := &statement{e: e, s: w, coll: w.coll, ctx: ctx}
+	x.prepareFor(t, memory)
+	return x.rows()
 }
 
-// on sets the search path and the memory of a statement without a client, and returns it.
-func (x *statement) on(t *catalog.Table, memory types.Memory) *statement {
+// prepareFor sets the search path and the memory with which a statement without a client evaluates the expressions of t.
+func (x *statement) prepareFor(t *catalog.Table, memory types.Memory) {
 	x.s.EvalContext().Meter.Memory = memory
 	x.coll.Path = catalog.SearchPath{Database: t.Database, Schemas: []string{x.coll.SchemaName(t.Schema), "public"}}
-	return x
 }
 
 func (w *worker) Catalog() *catalog.Collection { return w.coll }

@@ -24,7 +24,7 @@ import (
 //
 //	for each column with lexemes: num i16, lexemes u16 { freq f64, word str }
 //
-//	for each indexed expression: 0 i16, fingerprint u64, str with the stored form of a table that has it as the only column
+//	for each indexed expression: 0 i16, fingerprint u64, table str (the stored form of a table with the expression as its only column)
 //
 // Values are in the binary format of the column's type. The decoder ignores columns that the table no longer has or whose type
 // has changed.

@@ -86,7 +86,8 @@ func (c *Collector) Add(row types.Row) {
 
 // place counts a row and chooses its position in the sample. ok is false if the row does not enter the sample.
 func (c *Collector) place() (at int, ok bool) {
-	if c.seen++; len(c.sample) < c.rows {
+	c.seen++
+	if len(c.sample) < c.rows {
 		return len(c.sample), true
 	}
 	i := c.rnd.Int64N(c.seen)
@@ -98,13 +99,15 @@ func (c *Collector) keep(at int, row types.Row) {
 	copied := newSampled(c.seen, row)
 	c.sampleBytes += copied.size()
 	if at == len(c.sample) {
-		if c.sample = append(c.sample, copied); c.sampleBytes >= sampleBytesMax {
+		c.sample = append(c.sample, copied)
+		if c.sampleBytes >= sampleBytesMax {
 			c.rows = len(c.sample)
 		}
 		return
 	}
 	c.sampleBytes -= c.sample[at].size()
-	if c.sample[at] = copied; c.sampleBytes >= 2*sampleBytesMax { // later rows are larger than the first ones
+	c.sample[at] = copied
+	if c.sampleBytes >= 2*sampleBytesMax { // later rows are larger than the first ones
 		c.thin()
 	}
 }
@@ -130,7 +133,7 @@ func (s sampled) size() (bytes int64) {
 	return bytes
 }
 
-// addDocuments counts the lexemes of a row that stands for this number of rows.
+// addDocuments counts the lexemes of a row. represents is the number of rows that it stands for.
 func (c *Collector) addDocuments(row types.Row, represents float64) {
 	for _, d := range c.documents {
 		d.add(row[d.column], represents, min(countedMax, allCountedMax/len(c.documents)), c.rnd)

@@ -65,7 +65,7 @@ func (t *Table) setExpression(f fingerprint, c *Column) {
 }
 
 // ExpressionCollector computes the statistics of indexed expressions. It treats them as the columns of another table, whose rows
-// are expensive. It needs clusterversion.Extensions.
+// are computed only for the sample. It needs clusterversion.Extensions.
 type ExpressionCollector struct {
 	c            *Collector
 	fingerprints []fingerprint
@@ -110,7 +110,7 @@ func (e *ExpressionCollector) FinishInto(t *Table, failed []bool) {
 	}
 }
 
-// oneColumn returns the table as whose only column an expression is stored.
+// oneColumn returns a table with one column of type t. The statistics of an expression are stored as those of such a table.
 func oneColumn(t *types.T) *catalog.Table {
 	return &catalog.Table{Columns: []catalog.Column{{Num: 1, Type: t}}}
 }

@@ -52,7 +52,7 @@ func (c *Collector) CountLexemes() {
 	}
 }
 
-// add adds a document that stands for this number of rows. It keeps at most limit lexemes.
+// add counts the lexemes of a document. represents is the number of rows that it stands for. The counter keeps at most limit lexemes.
 func (c *lexemeCounter) add(doc types.Datum, represents float64, limit int, rnd *rand.Rand) {
 	if doc.IsNull() {
 		return
@@ -110,7 +110,7 @@ func (c *Column) setLexemes(common []Lexeme) {
 }
 
 // HasLexemes reports whether the common lexemes of the column are known.
-func (c *Column) HasLexemes() bool { return c.Lexemes != nil || c.documents != nil }
+func (c *Column) HasLexemes() bool { return c.Lexemes != nil || c.lexemeParts != nil }
 
 // Matching estimates the fraction of rows whose document matches a value of the type tsquery. The column must have lexemes. Like
 // PostgreSQL, it assumes that lexemes are independent, and treats a phrase as a conjunction.
@@ -126,10 +126,11 @@ func (c *Column) Matching(query types.Datum) float64 {
 }
 
 func (c *Column) matching(q *textsearch.Query) float64 {
-	if c.documents != nil {
+	if c.lexemeParts != nil {
 		matches, all := 0.0, 0.0
-		for _, p := range c.documents {
-			matches, all = matches+p.share*p.matching(q), all+p.share
+		for _, p := range c.lexemeParts {
+			matches += p.share * p.matching(q)
+			all += p.share
 		}
 		return matches / all
 	}

@@ -60,7 +60,7 @@ func mergeColumn(column *catalog.Column, parts []Part, total float64) *Column {
 		out.NullFrac += c.NullFrac * share
 		out.AvgWidth += c.AvgWidth * share
 		if c.HasLexemes() {
-			out.documents = append(out.documents, partColumn{c, share})
+			out.lexemeParts = append(out.lexemeParts, partColumn{c, share})
 		}
 		largest, sum = max(largest, c.Distinct), sum+c.Distinct
 		for _, v := range c.Common {

@@ -50,8 +50,8 @@ type Column struct {
 	// Lexemes are the most common lexemes of documents, in ascending order. rareFreq is the assumed frequency of any other lexeme.
 	Lexemes  []Lexeme
 	rareFreq float64
-	// documents replaces Lexemes in merged statistics. Merging the lists would take too long for each plan.
-	documents []partColumn
+	// lexemeParts replaces Lexemes in merged statistics. Merging the lists would take too long for each plan.
+	lexemeParts []partColumn
 }
 
 // CommonValue is a common value with its frequency: the fraction of all rows that have it.

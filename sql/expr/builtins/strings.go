@@ -757,11 +757,11 @@ func trimSet(ec *ctx, s, set []byte, left, right, isText bool) (datum, error) {
 		} else if isText {
 			_, n = utf8.DecodeLastRune(s)
 		}
-		end, rest := s[:n], s[n:]
+		member, rest := s[:n], s[n:]
 		if !left {
-			end, rest = s[len(s)-n:], s[:len(s)-n]
+			member, rest = s[len(s)-n:], s[:len(s)-n]
 		}
-		at := bytes.Index(set, end)
+		at := bytes.Index(set, member)
 		switch {
 		case at >= 0:
 			s = rest
@@ -770,6 +770,7 @@ func trimSet(ec *ctx, s, set []byte, left, right, isText bool) (datum, error) {
 		default:
 			right = false
 		}
+		// The search has read set up to the member. It fails at most twice, so a failure (-1) counts as one step.
 		if err := ec.Step(at + 2); err != nil {
 			return null, err
 		}
