@@ -2,7 +2,7 @@ package sql
 
 import "sync"
 
-// boundedMap is a cache whose keys know the memory of their entries. When it is full, it removes arbitrary entries. With thousands of
+// boundedMap is a cache with a limit on its memory. When it is full, it removes arbitrary entries. With thousands of
 // entries, this is nearly as good as the best policy, and a hit needs no bookkeeping. It is safe for concurrent use.
 type boundedMap[K sizedKey, V any] struct {
 	mu    sync.RWMutex

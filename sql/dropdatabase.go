@@ -13,7 +13,7 @@ import (
 // This file keeps DROP DATABASE from removing a database that sessions use. The statement does not see a session that logs in just
 // before its commit, or whose node does not answer. Such a session ends with its next statement.
 
-// DROP DATABASE waits for other sessions to end, as long as PostgreSQL does. A client that has just disconnected may still have one.
+// DROP DATABASE waits for other sessions to end, because a session may briefly outlive its client. The timeout is PostgreSQL's.
 const (
 	vacateTimeout = 5 * time.Second
 	vacatePollMax = 100 * time.Millisecond
@@ -56,7 +56,7 @@ func (h *schemaSession) Vacate(ctx context.Context, db *catalog.Header, force bo
 	}
 }
 
-// sessionsOf returns the sessions that keep a database, on all nodes that answer.
+// sessionsOf returns the sessions that are connected to a database, on all nodes that answer.
 func (srv *Server) sessionsOf(ctx context.Context, db catalog.ID) ([]Activity, error) {
 	all := srv.Activities()
 	if c := srv.cfg.Cluster; c != nil {

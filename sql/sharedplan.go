@@ -63,7 +63,7 @@ func (s *Session) queryShared(text string) (bool, error) {
 func (s *Session) sharedPlan() *compiled {
 	n := &s.normalizer
 	path := s.pathKey()
-	s.srv.plans.mu.RLock() // not get, for which the key would be allocated
+	s.srv.plans.mu.RLock() // a call of get would allocate the text of the key
 	c := s.srv.plans.m[planKey{text: string(n.Key), path: path, user: s.user, database: uint32(s.database), temp: uint32(s.tempSchema)}]
 	s.srv.plans.mu.RUnlock()
 	if c != nil && s.fresh(c) {

@@ -184,8 +184,8 @@ func (r *Replica) noteTables(b *kv.Batch) {
 	}
 }
 
-// closeBeforeTransfer closes a timestamp for each table whose past has been read here. A leaseholder needs no promises for these
-// reads. Without this step, it could not serve them from the start of a transfer until the next leaseholder has answered.
+// closeBeforeTransfer closes a timestamp for each table in mu.closed. A leaseholder serves follower reads without promises, but it
+// needs them once a transfer begins. Without this step, these reads would wait for the next leaseholder.
 func (r *Replica) closeBeforeTransfer(ctx context.Context) {
 	r.mu.Lock()
 	known := maps.Clone(r.mu.closed)

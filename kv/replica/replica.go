@@ -47,7 +47,7 @@ type Replica struct {
 	// LeaseChanged, which sets leaseTerm.
 	leaseTerm atomic.Uint64
 
-	// transferring is true while TransferLease needs all latches. Reads at closed timestamps do not wait for them.
+	// transferring is true while TransferLease waits for or holds all latches. Reads at closed timestamps do not wait for them.
 	transferring atomic.Bool
 
 	// lostCount is len(mu.lost). nextID is the last command id.

@@ -113,8 +113,8 @@ func (cl *client) tryTransact(level history.Level, body func() error) history.Ou
 	return outcome(err)
 }
 
-// ageSnapshot lets the next statement meet versions that are newer than its snapshot, in some of the calls. It reads a key that
-// nobody writes, so the snapshot can still move.
+// ageSnapshot takes the transaction's snapshot and pauses, in half of the calls. The next statement may then meet newer versions.
+// It reads a key that is never written, so the snapshot can still move.
 func (cl *client) ageSnapshot(table string) error {
 	if cl.rng.IntN(2) == 0 {
 		return nil

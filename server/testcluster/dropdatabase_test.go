@@ -31,7 +31,7 @@ func refused(t *testing.T, s *Session, text, code, message, detail string) {
 	require.Equal(t, []string{code, detail}, []string{SQLState(err), Detail(err)})
 }
 
-// TestDropDatabaseInUse checks that sessions on any node keep a database, and that the statement waits for those that are leaving.
+// TestDropDatabaseInUse checks that a session on any node prevents DROP DATABASE, and that the statement waits for sessions to end.
 func TestDropDatabaseInUse(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := Start(t, Options{})

@@ -82,9 +82,9 @@ type Context struct {
 	// be executed.
 	Policies func(t *catalog.Table, role catalog.ID) (policies []*catalog.Policy, restricted bool, err error)
 	// MayExecute returns an error if a user-defined function f may not be executed. It is called for each such function in the
-	// statement. role is usually 0, which stands for the session's role. This needs the privilege even for calls in other users'
-	// views, defaults and constraints. If MayExecute is nil, everything is allowed. A statement that is only stored or printed is
-	// bound in this way, so the binder must not evaluate calls, not even constant ones.
+	// statement. role is the role that needs the privilege, or 0 for the session's role. The session's role needs it even for calls
+	// in other users' views, defaults and constraints. If MayExecute is nil, everything is allowed. A statement that is only stored or
+	// printed is bound in this way, so the binder must not evaluate calls, not even constant ones.
 	MayExecute func(f *catalog.Function, role catalog.ID) error
 	// OpClass returns the operator family and the input type of a class of B-trees, or of the default class of t if name is empty.
 	// If OpClass is nil, the classes in ON CONFLICT are not compared. The statement must then not be executed.
@@ -322,7 +322,7 @@ type binder struct {
 	uses      []catalog.ID
 	// callsMayWrite is Logical.CallsMayWrite.
 	callsMayWrite bool
-	// referencing is set while the binder fills a TargetWrite that is Referencing.
+	// referencing is set while the binder fills a TargetWrite for the actions of foreign keys. See TargetWrite.Referencing.
 	referencing bool
 	// expanding are the views and functions that are being expanded, the innermost last.
 	expanding []catalog.ID

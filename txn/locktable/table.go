@@ -75,7 +75,7 @@ type txnState struct {
 	meta    kv.TxnMeta // Anchor is a copy; IgnoredSeqs and Siblings are nil
 	held    []*keyState
 	waiting int
-	// guaranteed is at or after the time until which its locks are guaranteed.
+	// guaranteed is an upper bound on the time until which the transaction's locks are guaranteed.
 	guaranteed hlc.Timestamp
 	next       *txnState // next state in the free list
 }
@@ -622,7 +622,7 @@ func (t *Table) OldestSerializable(span keys.Span) hlc.Timestamp {
 // or merge. Locks that conflict with existing ones are dropped, as if they were lost with the lease (I13). The others are
 // guaranteed until the given time.
 func (t *Table) Import(locks []Lock, guaranteed hlc.Timestamp) {
-	t.Guarantee(kv.TxnID{}, guaranteed)
+	t.Guarantee(kv.TxnID{}, guaranteed) // each transaction inherits the table's guarantee when it acquires a lock below
 	var w Waiter
 	for i := range locks {
 		l := &locks[i]

@@ -48,8 +48,8 @@ func (p *Participant) importLocks(locks []locktable.Lock) {
 }
 
 // releaseSilent releases the locks of a transaction without intents whose gateway is silent. The gateway may be alive, and its commit
-// verifies only locks that are no longer guaranteed. So the locks stay until then. As after a change of the lease, later writes
-// of these keys get later timestamps.
+// verifies only locks that are no longer guaranteed. So the locks stay until their guarantee expires. As after a change of the lease,
+// later writes of these keys get later timestamps.
 func (p *Participant) releaseSilent(id kv.TxnID) {
 	now := p.r.Clock().Now()
 	p.noteHeld(id, everything, now)

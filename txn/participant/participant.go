@@ -53,7 +53,7 @@ type Config struct {
 // CoordinatorState says whether a gateway still runs a transaction.
 type CoordinatorState uint8
 
-// The states.
+// These are the values of CoordinatorState.
 const (
 	// CoordinatorUnknown means that the gateway has not answered.
 	CoordinatorUnknown CoordinatorState = iota
