@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/raftgroup/logstore"
 	"github.com/spanlite/spanlite/raftgroup/storeliveness"
@@ -243,17 +244,21 @@ type disowned struct {
 	term    uint64
 	self    ReplicaID
 	members []Member
+	// leaseEnd is the latest end that the leader's lease may have reported.
+	leaseEnd hlc.Timestamp
 }
 
-// disown remembers that a leader has failed while its store still has the support of other stores. Called in the group's turn.
+// disown remembers that a leader has failed while its store still has the support of other stores. Called in the group's turn,
+// after the loss of the lease is published.
 func (h *Host) disown(g *Group) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.mu.disowned[g.id] = disowned{g.term, g.replica, slices.Clone(g.members)}
+	h.mu.disowned[g.id] = disowned{g.term, g.replica, slices.Clone(g.members), h.cfg.Clock.Now().Add(h.cfg.SupportDuration)}
 }
 
 // letGoOfDisowned releases the followers of failed leaders from their promises, so that they can elect a new leader. It repeats
-// this message because messages can be lost.
+// this message because messages can be lost. It waits for the end of the lease, because a failed leader cannot hand over the row
+// locks that it has guaranteed up to this time.
 func (h *Host) letGoOfDisowned() {
 	if h.cfg.Transport == nil {
 		return
@@ -261,6 +266,9 @@ func (h *Host) letGoOfDisowned() {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
 	for id, d := range h.mu.disowned {
+		if h.cfg.Clock.Now() <= d.leaseEnd {
+			continue
+		}
 		for _, m := range d.members {
 			if m.Replica == d.self || m.Store == 0 {
 				continue

@@ -405,7 +405,8 @@ func TestStopWhileWorkersAreBusy(t *testing.T) {
 	require.NoError(t, h.Close())
 }
 
-// TestFailedLeaderIsReplaced checks that a new leader is elected if the leader's replica fails but its store continues.
+// TestFailedLeaderIsReplaced checks that a new leader is elected if the leader's replica fails but its store continues. The new
+// lease must start after the promised end of the old one, because row locks are guaranteed up to this time.
 func TestFailedLeaderIsReplaced(t *testing.T) {
 	c := newTestCluster(t, 3, 3)
 	l := c.leader()
@@ -413,11 +414,16 @@ func TestFailedLeaderIsReplaced(t *testing.T) {
 	for _, s := range c.stores {
 		c.awaitList(s, []string{"a"})
 	}
-	failed := make(chan struct{})
-	require.True(t, l.group().call(func() { l.group().fail(errors.New("disk")); close(failed) }))
-	<-failed
+	failed := make(chan Lease, 1)
+	require.True(t, l.group().call(func() {
+		last := l.group().Lease()
+		l.group().fail(errors.New("disk"))
+		failed <- last
+	}))
+	last := <-failed
 	next := c.leader(l)
 	c.propose(next, "b")
+	require.Greater(t, next.group().Lease().Start, last.Until)
 }
 
 // TestTransferGivenUp checks a transfer whose caller stops waiting and whose target never campaigns. The leader must get its

@@ -27,10 +27,10 @@ import (
 // ways. Neither breaks the guarantee. A planned transfer keeps the locks, and the next lease lasts at least as long again. A
 // restarted leaseholder grants no locks before hlc.Clock.Bound, and no lock is guaranteed beyond that time.
 //
-// In two rare cases, the next leaseholder can grant a lock before the guaranteed time: if a replica fails while its store
-// continues, and if the leaseholder crashes right after a planned transfer. Then two transactions may have the same lock for less
-// than this time. If both write the row, one of them still fails, because the write verifies the lock (lockStatus). But if both
-// have locked the row in order to write something else, both may commit.
+// One gap remains. After a planned transfer, the new leaseholder can lose its lease within this time, in a crash. Its successor
+// then has no handover, and asks the gateways (lostlocks.go). If a gateway does not report its lock, two transactions may have the
+// same lock for less than this time. If both write the row, one of them still fails, because the write verifies the lock
+// (lockStatus). But if both have locked the row in order to write something else, both may commit.
 const lockGood = 800 * time.Millisecond
 
 // guarantee returns the time until which the locks of a transaction are guaranteed. It must be called before the locks are taken or
