@@ -290,7 +290,7 @@ type Op struct {
 
 	// Rows receives the result of a scan. The caller provides it and may reuse it. Send appends to it.
 	Rows *Rows
-	// Filter, if set, processes each row of an OpScan at the leaseholder; see RowFilter.
+	// Filter, if set, processes each row of an OpScan at the leaseholder; see RowFilter. A locking scan must not have one.
 	Filter RowFilter
 	// KeyList, if not nil, restricts an OpScan to these keys. They ascend strictly. Use KeysInSpan for those in the span.
 	KeyList []keys.Key

@@ -156,9 +156,6 @@ func (t *Txn) commitOnePhase(ctx context.Context, late hlc.Timestamp) error {
 		}
 		t.finish(t.meta.WriteTS)
 		t.db.metrics.OnePhase.Add(1)
-		for _, s := range t.lockedSpans {
-			foreign = append(foreign, keys.Span{Start: keys.Clone(s.Start), End: keys.Clone(s.End)})
-		}
 		if len(foreign) > 0 {
 			t.db.submit(job{meta: t.detachedMeta(), unlock: foreign})
 		}

@@ -521,7 +521,7 @@ const unlockNow = 10_000
 // heldSpans returns copies of the spans in which the transaction has in-memory locks. If there are many locks, it returns one
 // span for each table, because a leaseholder checks all locks for each span.
 func (t *Txn) heldSpans() []keys.Span {
-	many := len(t.locks)+len(t.lockedSpans) > unlockSpansMax
+	many := len(t.locks) > unlockSpansMax
 	var spans []keys.Span
 	for i := 0; i < len(t.locks); {
 		low := t.locks[i].Key
@@ -540,9 +540,6 @@ func (t *Txn) heldSpans() []keys.Span {
 		}
 		spans = append(spans, s)
 	}
-	for _, s := range t.lockedSpans {
-		spans = append(spans, s.Span)
-	}
 	if many {
 		return cloneSpans(joinSpans(spans, 1))
 	}
@@ -555,18 +552,16 @@ func (t *Txn) forgetLocks() {
 		clear(l)
 		return l[:0]
 	})
-	clear(t.lockedSpans)
-	t.lockedSpans = t.lockedSpans[:0]
 }
 
-func (t *Txn) holdsLocks() bool { return len(t.locks)+len(t.lockedSpans) > 0 }
+func (t *Txn) holdsLocks() bool { return len(t.locks) > 0 }
 
 // release releases locks and removes intents, after a rollback or a commit without writes. The transaction's status is final.
 func (t *Txn) release(ctx context.Context) {
 	t.abandonInserts()
 	t.stopHeartbeat()
 	interrupted := ctx.Err() != nil
-	if t.spilled.empty() && !(interrupted && (len(t.locks) > unlockNow || len(t.lockedSpans) > 0)) {
+	if t.spilled.empty() && !(interrupted && len(t.locks) > unlockNow) {
 		if t.holdsLocks() {
 			spans := t.heldSpans()
 			t.forgetLocks()

@@ -10,13 +10,6 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// lockedSpan is a span in which a locking scan with a filter may have locked keys.
-type lockedSpan struct {
-	keys.Span
-	strength kv.LockStrength
-	seq      uint32
-}
-
 // prepareLock makes op a locking read.
 func (t *Txn) prepareLock(op *kv.Op) error {
 	if t.opts.ReadOnly {
@@ -72,27 +65,20 @@ func (t *Txn) locked(key []byte, strength kv.LockStrength) bool {
 const lockSearchMax = 16
 
 // scanLocked remembers the locks that a locking scan has taken on the rows from the given offset on. It also moves the snapshot
-// to the newest version that the scan has read in the span. That version may belong to a deleted row, or to one that the filter
-// has removed.
+// to the newest version that the scan has read in the span. That version may belong to a deleted row.
 func (t *Txn) scanLocked(ctx context.Context, op *kv.Op, wait kv.WaitPolicy, offset int) error {
-	newest, key := op.TS, op.Key
-	if op.Filter == nil {
-		for {
-			k, _, ts, next, ok := op.Rows.Next(offset)
-			if !ok {
-				break
-			}
-			t.noteLock(k, ts, op)
-			newest = max(newest, ts)
-			offset = next
+	newest := op.TS
+	for {
+		key, _, ts, next, ok := op.Rows.Next(offset)
+		if !ok {
+			break
 		}
-	} else {
-		// The filter may have removed or changed locked rows, so remember the whole span. Its locks are released together.
-		t.lockedSpans = append(t.lockedSpans, lockedSpan{t.span(op.Key, op.EndKey), op.Lock, op.Seq})
+		t.noteLock(key, ts, op)
+		newest = max(newest, ts)
+		offset = next
 	}
 	// No lock protects the gaps between the rows. They count as read, unless the scan skips locked rows.
-	onlyRows := wait == kv.WaitSkipLocked && op.Filter == nil
-	return t.catchUp(ctx, newest, key, onlyRows && preventsWrites(op.Lock))
+	return t.catchUp(ctx, newest, op.Key, wait == kv.WaitSkipLocked && preventsWrites(op.Lock))
 }
 
 // preventsWrites reports whether a lock keeps other transactions from all changes of its key.
@@ -146,25 +132,18 @@ func (t *Txn) Unlock(ctx context.Context, ks []keys.Key) error {
 
 // unlockSince releases all locks taken after seq (ROLLBACK TO SAVEPOINT).
 func (t *Txn) unlockSince(ctx context.Context, seq uint32) error {
-	n, m := len(t.locks), len(t.lockedSpans)
+	n := len(t.locks)
 	for n > 0 && t.locks[n-1].Seq > seq {
 		n--
 	}
-	for m > 0 && t.lockedSpans[m-1].seq > seq {
-		m--
-	}
-	points, spans := t.locks[n:], t.lockedSpans[m:]
-	if len(points)+len(spans) == 0 {
+	undone := t.locks[n:]
+	if len(undone) == 0 {
 		return nil
 	}
-	b := t.newBatch(len(points) + len(spans))
-	for i := range points {
-		b.Ops[i] = kv.Op{Kind: kv.OpUnlock, Key: points[i].Key, UnlockFrom: seq + 1}
-	}
-	for i := range spans {
-		b.Ops[len(points)+i] = kv.Op{Kind: kv.OpUnlock, Key: spans[i].Start, EndKey: spans[i].End, UnlockFrom: seq + 1}
+	b := t.newBatch(len(undone))
+	for i := range undone {
+		b.Ops[i] = kv.Op{Kind: kv.OpUnlock, Key: undone[i].Key, UnlockFrom: seq + 1}
 	}
 	t.changeLocks(func(l []kv.LockedKey) []kv.LockedKey { return l[:n] })
-	t.lockedSpans = t.lockedSpans[:m]
 	return t.db.cfg.Sender.Send(ctx, b)
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -102,9 +101,6 @@ func (t *Txn) prepared() {
 // keepLocks makes the locks on keys that were not written durable, except those in loose. Afterwards, the transaction has only
 // the locks in loose.
 func (t *Txn) keepLocks(ctx context.Context, loose []keys.Key) error {
-	if err := t.lockRows(ctx); err != nil {
-		return err
-	}
 	fall := make(map[string]bool, len(loose))
 	for _, key := range loose {
 		fall[string(key)] = true
@@ -141,38 +137,6 @@ func (t *Txn) keepLocks(ctx context.Context, loose []keys.Key) error {
 	}
 	t.forgetLocks()
 	t.changeLocks(func(l []kv.LockedKey) []kv.LockedKey { return append(l, rest...) })
-	return nil
-}
-
-// lockRows turns the locks in lockedSpans into locks on single keys. The transaction does not know which rows it has locked
-// there, so it locks all rows that it sees.
-func (t *Txn) lockRows(ctx context.Context) error {
-	for _, s := range t.lockedSpans {
-		var rows kv.Rows
-		for start := []byte(s.Start); start != nil; {
-			resume, err := t.Scan(ctx, start, s.End, ScanOptions{}, &rows)
-			if err != nil {
-				return err
-			}
-			if start = resume; rows.Count > lockedMax {
-				return &kv.TooLargeError{What: "set of locks of a prepared transaction", Size: int64(rows.Count), Limit: lockedMax}
-			}
-		}
-		var ks [][]byte
-		for pos := 0; ; {
-			key, _, ts, next, ok := rows.Next(pos)
-			if !ok {
-				break
-			}
-			pos = next
-			if ts != 0 { // own writes have intents and need no lock
-				ks = append(ks, keys.Clone(key))
-			}
-		}
-		if err := t.GetMany(ctx, ks, Locking{Strength: s.strength}, func(int, []byte, hlc.Timestamp) error { return nil }); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 

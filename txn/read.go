@@ -83,8 +83,8 @@ type ScanOptions struct {
 	Since hlc.Timestamp
 	// Changes also returns the keys that were deleted after Since; see kv.Op.Changes. SharedSnapshot must have accepted the span.
 	Changes bool
-	// Filter runs at the leaseholder. It is not used where the transaction's own writes must be merged with the rows. So the
-	// caller must also accept rows to which Filter was not applied.
+	// Filter runs at the leaseholder. It is not used in a locking scan, or where the transaction's own writes must be merged
+	// with the rows. So the caller must also accept rows to which Filter was not applied.
 	Filter kv.RowFilter
 }
 
@@ -119,7 +119,7 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 		op.MaxBytes = min(op.MaxBytes, lockedPageBytes)
 	}
 	op.Rows, op.Lock, op.RefreshFrom, op.Changes = out, opt.Lock.Strength, opt.Since, opt.Changes
-	if !overlay {
+	if !overlay && op.Lock == kv.LockNone {
 		op.Filter = opt.Filter
 	}
 	if opt.Lock.Strength != kv.LockNone {
@@ -146,7 +146,7 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 			to = resume
 		}
 	}
-	if opt.Lock.Wait == kv.WaitSkipLocked && opt.Lock.Strength != kv.LockNone && opt.Filter == nil {
+	if opt.Lock.Wait == kv.WaitSkipLocked && opt.Lock.Strength != kv.LockNone {
 		for {
 			key, _, _, next, ok := out.Next(at)
 			if !ok {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
-	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // Options has the settings with which a transaction begins.
@@ -71,10 +70,9 @@ type Txn struct {
 	reserved int64
 	// locks has the keys that are locked in the memory of their leaseholders. Invariant: they are sorted by Seq. Changes need
 	// locksMu, because DB.LocksIn reads the slice.
-	locks       []kv.LockedKey
-	locksMu     sync.Mutex
-	lockedSpans []lockedSpan // spans with locks, sorted by seq
-	reads       readSet
+	locks   []kv.LockedKey
+	locksMu sync.Mutex
+	reads   readSet
 	// aside is set by ReadAside.
 	aside    bool
 	observed kv.Observations
@@ -603,13 +601,4 @@ func (t *Txn) Rollback(ctx context.Context) {
 	t.status = statusAborted
 	t.db.metrics.Aborted.Add(1)
 	t.release(ctx)
-}
-
-// span returns [start, end) with copies of the keys in the transaction's memory.
-func (t *Txn) span(start, end []byte) keys.Span {
-	s := keys.Span{Start: t.mem.copy(start)}
-	if end != nil {
-		s.End = t.mem.copy(end)
-	}
-	return s
 }

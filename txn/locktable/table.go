@@ -622,7 +622,9 @@ func (t *Table) OldestSerializable(span keys.Span) hlc.Timestamp {
 // or merge. Locks that conflict with existing ones are dropped, as if they were lost with the lease (I13). The others are
 // guaranteed until the given time.
 func (t *Table) Import(locks []Lock, guaranteed hlc.Timestamp) {
-	t.Guarantee(kv.TxnID{}, guaranteed) // each transaction inherits the table's guarantee when it acquires a lock below
+	t.mu.Lock()
+	t.mu.guaranteed = max(t.mu.guaranteed, guaranteed) // each transaction inherits this when it acquires a lock below
+	t.mu.Unlock()
 	var w Waiter
 	for i := range locks {
 		l := &locks[i]

@@ -22,8 +22,7 @@
 // If it is above the transaction's ReadTS, the coordinator moves ReadTS to it before it uses the result:
 // SERIALIZABLE refreshes earlier reads, READ COMMITTED restarts the statement, and REPEATABLE READ fails with 40001.
 //
-// If the key is locked and the read has WaitSkipLocked, Get returns Found false and TS hlc.Max. A Filter of a
-// locking scan sees rows that are locked already.
+// If the key is locked and the read has WaitSkipLocked, Get returns Found false and TS hlc.Max.
 //
 // Results of OpGet are copied into the capacity of Op.Value, which belongs to the caller.
 //

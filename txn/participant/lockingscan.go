@@ -1,6 +1,8 @@
 package participant
 
 import (
+	"errors"
+
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -19,23 +21,23 @@ func (e *evaluation) settleFirst(c *kv.Conflict, span keys.Span) error {
 // skipAhead is the minimum number of rows that a scan with SKIP LOCKED reads at a time.
 const skipAhead = 64
 
+// errFilteredLocks refuses a scan whose result would not tell the coordinator which locks to verify (I13).
+var errFilteredLocks = errors.New("participant: a locking scan cannot have a filter")
+
 // lockingScan locks each row before it returns it, and reads the newest versions.
 //
 // With SKIP LOCKED, only the returned rows count as read. Skipped rows and the gaps between rows do not. Otherwise, workers of a
 // job queue at SERIALIZABLE would conflict because of jobs that other workers have taken.
 func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
+	if o.Filter != nil {
+		return errFilteredLocks
+	}
 	o.Until = e.p.guarantee(e.b.Txn.ID, e.req.Lease.Until)
 	skip := e.b.Wait == kv.WaitSkipLocked
-	filter := s.Filter
-	s.Filter = nil
 	e.readOptions(&s.ReadOptions, hlc.Max)
 	s.SkipConflicts = skip
-	if filter != nil {
-		filter.Begin()
-	}
 	maxRows := s.MaxRows
 	start, end := o.Key, o.EndKey
-	count := o.Rows.Count
 	taken := int64(0)
 	newestTaken := hlc.Timestamp(0)
 	// Several pages are needed only if rows can be skipped.
@@ -44,7 +46,7 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 		page.Reset()
 		if maxRows > 0 {
 			s.MaxRows = maxRows - taken
-			if skip && filter == nil {
+			if skip {
 				s.MaxRows = max(s.MaxRows, skipAhead)
 			}
 		}
@@ -67,7 +69,7 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 			if !ok {
 				break
 			}
-			if filter == nil && maxRows > 0 && taken == maxRows {
+			if maxRows > 0 && taken == maxRows {
 				resume = keys.Clone(key)
 				if o.Reverse {
 					resume = keys.Next(key)
@@ -91,25 +93,13 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 				e.st.waiting = true
 				return replica.ErrConflict
 			}
-			if filter == nil {
-				o.Rows.Append(key, value, ts)
-				taken++
-				newestTaken = max(newestTaken, ts)
-				if skip {
-					e.req.Cache.AddPoint(key, max(e.req.ReadTS, ts), e.reader())
-				}
+			o.Rows.Append(key, value, ts)
+			taken++
+			newestTaken = max(newestTaken, ts)
+			if skip {
+				e.req.Cache.AddPoint(key, max(e.req.ReadTS, ts), e.reader())
 			}
 			pos = next
-		}
-		if filter != nil {
-			stop, err := e.filterPage(filter, page, o)
-			if err != nil {
-				return err
-			}
-			taken = int64(o.Rows.Count - count)
-			if stop {
-				break
-			}
 		}
 		o.Resume = resume
 		if resume == nil || maxRows > 0 && taken >= maxRows || s.MaxBytes > 0 {
@@ -122,12 +112,7 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 			start = resume
 		}
 	}
-	if filter != nil {
-		if err := filter.Finish(o.Rows); err != nil {
-			return err
-		}
-	}
-	if skip && filter == nil {
+	if skip {
 		if o.TS = newestTaken; o.Lock == kv.LockKeyShare { // the rows can change, but the snapshot may move to o.TS
 			e.noteScan(o, max(e.req.ReadTS, o.TS))
 		}
@@ -159,17 +144,4 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 	o.TS = newest
 	e.noteScan(o, max(e.req.ReadTS, newest))
 	return nil
-}
-
-func (e *evaluation) filterPage(f kv.RowFilter, page *kv.Rows, o *kv.Op) (stop bool, err error) {
-	for pos := 0; ; {
-		key, value, _, next, ok := page.Next(pos)
-		if !ok {
-			return false, nil
-		}
-		if stop, err = f.Next(key, value, o.Rows); stop || err != nil {
-			return stop, err
-		}
-		pos = next
-	}
 }
