@@ -20,19 +20,32 @@ type reindexing struct {
 	named bool
 }
 
+func reindexOptions(stmt *ast.Reindex) (how reindexing, err error) {
+	for _, o := range stmt.Options {
+		switch name := strings.ToLower(o.Name); name {
+		case "verbose":
+			how.verbose, err = optionBool(o)
+		case "concurrently":
+			how.concurrently, err = optionBool(o)
+		case "tablespace":
+			err = sqlstate.Unsupported("option %q of REINDEX", name)
+		default:
+			err = sqlstate.New(sqlstate.SyntaxError, "unrecognized REINDEX option %q", o.Name).At(int(o.Pos))
+		}
+		if err != nil {
+			return how, err
+		}
+	}
+	how.concurrently = how.concurrently || stmt.Concurrently
+	return how, nil
+}
+
 // reindex rebuilds indexes from the rows of their tables under a schema lock. The old data are deleted after the commit. A
 // primary index contains the rows themselves, so it cannot be rebuilt. Its rows are only read, which detects damaged ones.
 func (x *statement) reindex(stmt *ast.Reindex) error {
-	how := reindexing{concurrently: stmt.Concurrently}
-	for _, o := range stmt.Options {
-		switch name := strings.ToLower(o.Name); {
-		case name == "verbose" && o.Value == nil:
-			how.verbose = true
-		case name == "concurrently" && o.Value == nil:
-			how.concurrently = true
-		default:
-			return sqlstate.Unsupported("option %q of REINDEX", o.Name)
-		}
+	how, err := reindexOptions(stmt)
+	if err != nil {
+		return err
 	}
 	if how.concurrently && !x.s.MayCommit() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "REINDEX CONCURRENTLY cannot run inside a transaction block")

@@ -295,3 +295,18 @@ alter table sy alter a set storage main;
 create table sz (a text);
 create table s2 (like sz including storage) inherits (sy);
 drop table sy, sz;
+-- The options of REINDEX take Boolean values.
+create table ro (a int primary key);
+reindex (verbose false) table ro;
+reindex (verbose off, concurrently true) table ro;
+reindex (verbose 0) index ro_pkey;
+reindex (verbose maybe) table ro;
+reindex (nonsense) table ro;
+begin;
+reindex (concurrently false) table ro;
+reindex (concurrently false) table concurrently ro;
+rollback;
+begin;
+reindex (concurrently 1) table ro;
+rollback;
+drop table ro;
