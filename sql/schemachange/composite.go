@@ -260,7 +260,7 @@ func (x *statement) notInKeys(rows types.OID) error {
 				}
 				if k != nil && k.Contains(rows) {
 					return sqlstate.Unsupported("dropping a column of a type whose values are keys of index %q of table %q", ix.Name, t.Name).
-						WithHint("Drop the index and create it again.")
+						WithHint("Drop the index or its constraint first, and create it again afterwards.")
 				}
 			}
 		}

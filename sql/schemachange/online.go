@@ -210,7 +210,7 @@ func (x *statement) alterOnline(stmt *ast.AlterTable, id catalog.ID) error {
 			if err := y.jobMayValidate(t, &t.Checks[added]); err != nil {
 				return nil, err
 			}
-			oid = t.Checks[len(t.Checks)-1].OID
+			oid = t.Checks[added].OID
 		default:
 			fk, err := y.addForeignKey(t, &k)
 			if err != nil {

@@ -125,7 +125,7 @@ func (in *Input) File(kind, name, extension string) (textsearch.File, error) {
 	text, err := in.Read(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		missing := sqlstate.New(sqlstate.ConfigFileError, "could not open %s file %q: No such file or directory", kind, name).
-			WithHint("The file must be in the folder that the option --dictionary-dir of this node names.")
+			WithHint("Start this node with --dictionary-dir, and put the file into that folder.")
 		missing.Cause, err = err, missing
 	}
 	return textsearch.File{Name: name, Text: text}, err
