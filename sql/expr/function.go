@@ -39,11 +39,8 @@ type Function struct {
 	Args     []*types.T // declared types, which may be polymorphic or "any"
 	Variadic bool       // the last parameter is an array (or "any") that takes any number of values
 	ArgNames []string   // for named notation; may be nil
+	// Defaults are the values of the last parameters. For a user-defined function only their number counts (CallOptions.Default).
 	Defaults []types.Datum
-	// DefaultExprs are the default values of parameters of a user-defined function.
-	DefaultExprs []Expr
-	// DefaultErrs has an element for each of DefaultExprs. A call that needs a default fails with its error, unless that is nil.
-	DefaultErrs []error
 	// Extension is the extension to which the function belongs. It is empty for most functions.
 	Extension string
 	// Since is the feature that a call by name needs, if the previous release has the extension without this function.

@@ -26,6 +26,8 @@ type CallOptions struct {
 	// functions are ignored.
 	Users     []*Function
 	UsersOnly bool
+	// Default returns element k of the defaults of a function in Users. It is called only for omitted arguments.
+	Default func(f *Function, k int) (Expr, error)
 }
 
 // candidate is an overload that may match a call. Its parameter list has the length of the argument list.
@@ -655,11 +657,12 @@ func makeCall(s *types.Settings, c *candidate, args []Expr, opt CallOptions) (Ex
 		}
 		if i < len(coerced) && coerced[i] == nil {
 			k := i - (len(f.Args) - len(f.Defaults))
-			if f.DefaultExprs != nil {
-				if err := f.DefaultErrs[k]; err != nil {
+			if f.Routine != nil && opt.Default != nil {
+				x, err := opt.Default(f, k)
+				if err != nil {
 					return nil, err
 				}
-				coerced[i] = f.DefaultExprs[k]
+				coerced[i] = x
 				continue
 			}
 			coerced[i] = &Const{T: f.Args[i], Value: f.Defaults[k]}

@@ -99,7 +99,7 @@ func (b *binder) fieldFunction(value expr.Expr, f *ast.Field) (expr.Expr, error)
 	if kind := b.kindOf(e); err != nil || kind == expr.AggregateFunction || kind == expr.WindowFunction {
 		return nil, err
 	}
-	x, err := b.apply(e, []expr.Expr{value}, expr.CallOptions{Users: fns, UsersOnly: only})
+	x, err := b.apply(e, []expr.Expr{value}, expr.CallOptions{Users: fns, UsersOnly: only, Default: b.parameterDefault})
 	if code := sqlstate.CodeOf(err); code == sqlstate.UndefinedFunction || code == sqlstate.AmbiguousFunction {
 		return nil, nil
 	}
@@ -121,7 +121,7 @@ func (b *binder) kindOf(e *ast.FuncCall) expr.FunctionKind {
 }
 
 func (b *binder) callArgs(e *ast.FuncCall) ([]expr.Expr, expr.CallOptions, error) {
-	opt := expr.CallOptions{Variadic: e.Variadic, Star: e.Star}
+	opt := expr.CallOptions{Variadic: e.Variadic, Star: e.Star, Default: b.parameterDefault}
 	var args []expr.Expr
 	var err error
 	if opt.Users, opt.UsersOnly, err = b.userFunctions(e); err != nil {

@@ -270,17 +270,9 @@ func (b *binder) userFunction(f *catalog.Function) (*expr.Function, error) {
 		fn.Args = append(fn.Args, p.Type)
 		fn.ArgNames = append(fn.ArgNames, p.Name)
 		fn.Variadic = p.Mode == 'v'
-		if p.Default == nil {
-			continue
+		if p.Default != nil {
+			fn.Defaults = append(fn.Defaults, types.Null)
 		}
-		x, err := b.stored(p.Default.SQL, inDefault, nil)
-		if err == nil {
-			x, err = expr.NewAssignment(b.s, x, p.Type, p.Name)
-		}
-		if err != nil && sqlstate.CodeOf(err) != sqlstate.InsufficientPrivilege {
-			return nil, err
-		}
-		fn.Defaults, fn.DefaultExprs, fn.DefaultErrs = append(fn.Defaults, types.Null), append(fn.DefaultExprs, x), append(fn.DefaultErrs, err)
 	}
 	if f.Language == catalog.LanguageInternal {
 		if err := b.internalFunction(fn, f); err != nil {
@@ -299,6 +291,18 @@ func (b *binder) userFunction(f *catalog.Function) (*expr.Function, error) {
 		fn.RetFields = append(fn.RetFields, types.Field{Name: name, Type: p.Type})
 	}
 	return fn, nil
+}
+
+// parameterDefault implements expr.CallOptions.Default. Defaults may call functions with defaults, also recursively.
+func (b *binder) parameterDefault(fn *expr.Function, k int) (expr.Expr, error) {
+	params := slices.DeleteFunc(slices.Clone(fn.Routine.(*catalog.Function).Params), func(p catalog.FunctionParam) bool { return p.Default == nil })
+	b.size.defaults++
+	defer func() { b.size.defaults-- }()
+	x, err := b.stored(params[k].Default.SQL, inDefault, nil)
+	if err != nil {
+		return nil, err
+	}
+	return expr.NewAssignment(b.s, x, params[k].Type, params[k].Name)
 }
 
 // internalFunction completes fn for a function in the language internal. If a scalar function does not fit its built-in function, only

@@ -20,6 +20,9 @@ const (
 type sizeLimit struct {
 	// written counts the expressions that have been entered, and depth those that have not been left yet.
 	written, depth int
+	// defaults counts the defaults of parameters that are being bound, and implied the written expressions that were in such defaults.
+	// These do not raise the limit, because nested defaults grow exponentially.
+	defaults, implied int
 	// done is the size of the finished outermost expressions.
 	done  int
 	sizes map[expr.Expr]int
@@ -29,20 +32,24 @@ type sizeLimit struct {
 func (l *sizeLimit) enter() (start int) {
 	l.written++
 	l.depth++
+	if l.defaults > 0 {
+		l.implied++
+	}
 	return l.written
 }
 
 // leave ends an expression, and reports whether the statement is still within the limit. x is nil after an error.
 func (l *sizeLimit) leave(start int, x expr.Expr) bool {
 	l.depth--
+	limit := maxNodes + nodesPerWritten*(l.written-l.implied)
 	if x == nil || l.written-start < smallExpr {
-		return true
+		return x == nil || l.implied <= limit
 	}
 	total := l.done + l.of(x)
 	if l.depth == 0 {
 		l.done = total
 	}
-	return total <= maxNodes+nodesPerWritten*l.written
+	return max(total, l.implied) <= limit
 }
 
 // of returns the number of nodes in e and in its subqueries.
