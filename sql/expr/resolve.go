@@ -61,6 +61,15 @@ func (r *Registry) Call(s *types.Settings, name string, args []Expr, opt CallOpt
 	return makeCall(s, best, args, opt)
 }
 
+// Choose returns the overload that fits the arguments best, or nil if there is no such function.
+func (r *Registry) Choose(s *types.Settings, name string, args []Expr, opt CallOptions) *Function {
+	argTypes := typesOf(args)
+	if best, err := selectCandidate(s, r.candidates(name, argTypes, opt), argTypes); err == nil && best != nil {
+		return best.fn
+	}
+	return nil
+}
+
 func typesOf(args []Expr) []*types.T {
 	ts := make([]*types.T, len(args))
 	for i, a := range args {

@@ -322,6 +322,8 @@ type binder struct {
 	uses      []catalog.ID
 	// callsMayWrite is Logical.CallsMayWrite.
 	callsMayWrite bool
+	// kinds has the calls whose arguments have chosen an aggregate or a window function among overloads of several kinds.
+	kinds map[*ast.FuncCall]expr.FunctionKind
 	// referencing is set while the binder fills a TargetWrite for the actions of foreign keys. See TargetWrite.Referencing.
 	referencing bool
 	// expanding are the views and functions that are being expanded, the innermost last.

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -25,7 +26,25 @@ func (b *binder) call(e *ast.FuncCall) (expr.Expr, error) {
 }
 
 func (b *binder) callAny(e *ast.FuncCall) (expr.Expr, error) {
-	kind := b.kindOf(e)
+	kind, mixed := b.kindOf(e)
+	if mixed && e.Over == nil && !e.Star && aggregateClause(e) == "" {
+		// The types of the arguments decide. An aggregate binds them again, so its kind is remembered for nested calls.
+		if _, known := b.kinds[e]; !known {
+			args, opt, err := b.callArgs(e)
+			if err != nil {
+				return nil, err
+			}
+			f := b.pc.Registry.Choose(b.s, e.Name.Name, args, opt)
+			if f == nil || !readsRows(f.Kind) {
+				return b.apply(e, args, opt)
+			}
+			if b.kinds == nil {
+				b.kinds = map[*ast.FuncCall]expr.FunctionKind{}
+			}
+			b.kinds[e] = f.Kind
+		}
+		kind = b.kinds[e]
+	}
 	switch kind {
 	case expr.AggregateFunction:
 		if e.Over == nil {
@@ -34,30 +53,50 @@ func (b *binder) callAny(e *ast.FuncCall) (expr.Expr, error) {
 		return b.windowCall(e)
 	case expr.WindowFunction:
 		if e.Over == nil {
-			return nil, errorf(sqlstate.WrongObjectType, e.Pos, "window function %s requires an OVER clause", ObjectName(e.Name))
+			return nil, errNeedsOver(e)
 		}
 		return b.windowCall(e)
 	}
-	if e.Over != nil && len(b.functions(e)) > 0 {
-		return nil, errorf(sqlstate.WrongObjectType, e.Pos, "OVER specified, but %s is not a window function nor an aggregate function", ObjectName(e.Name))
-	}
-	if (e.Distinct || e.Filter != nil || len(e.OrderBy) > 0 || e.WithinGroup) && len(b.functions(e)) > 0 {
-		what := "FILTER"
-		switch {
-		case e.Distinct:
-			what = "DISTINCT"
-		case e.WithinGroup:
-			what = "WITHIN GROUP"
-		case len(e.OrderBy) > 0:
-			what = "ORDER BY"
-		}
-		return nil, errorf(sqlstate.WrongObjectType, e.Pos, "%s specified, but %s is not an aggregate function", what, ObjectName(e.Name))
+	if (e.Over != nil || aggregateClause(e) != "") && len(b.functions(e)) > 0 {
+		return nil, errNoAggregate(e)
 	}
 	args, opt, err := b.callArgs(e)
 	if err != nil {
 		return nil, err
 	}
 	return b.apply(e, args, opt)
+}
+
+// readsRows reports whether the functions of a kind compute their results from several rows.
+func readsRows(k expr.FunctionKind) bool {
+	return k == expr.AggregateFunction || k == expr.WindowFunction
+}
+
+// aggregateClause returns the name of a clause of the call that only aggregates can have, or "" if there is none.
+func aggregateClause(e *ast.FuncCall) string {
+	switch {
+	case e.Distinct:
+		return "DISTINCT"
+	case e.WithinGroup:
+		return "WITHIN GROUP"
+	case len(e.OrderBy) > 0:
+		return "ORDER BY"
+	case e.Filter != nil:
+		return "FILTER"
+	}
+	return ""
+}
+
+// errNoAggregate returns the error for a scalar or set-returning function that is called like an aggregate or a window function.
+func errNoAggregate(e *ast.FuncCall) error {
+	if e.Over != nil {
+		return errorf(sqlstate.WrongObjectType, e.Pos, "OVER specified, but %s is not a window function nor an aggregate function", ObjectName(e.Name))
+	}
+	return errorf(sqlstate.WrongObjectType, e.Pos, "%s specified, but %s is not an aggregate function", cmp.Or(aggregateClause(e), e.Name.Name+"(*)"), ObjectName(e.Name))
+}
+
+func errNeedsOver(e *ast.FuncCall) error {
+	return errorf(sqlstate.WrongObjectType, e.Pos, "window function %s requires an OVER clause", ObjectName(e.Name))
 }
 
 // apply binds a call of a scalar or set-returning function with bound arguments.
@@ -96,7 +135,7 @@ func (b *binder) fieldFunction(value expr.Expr, f *ast.Field) (expr.Expr, error)
 	e := &ast.FuncCall{Pos: pos, Name: ast.ObjectName{Pos: pos, Name: f.Name}, Args: []ast.Expr{f.X}}
 	b.noteMeaning(f, e)
 	fns, only, err := b.userFunctions(e)
-	if kind := b.kindOf(e); err != nil || kind == expr.AggregateFunction || kind == expr.WindowFunction {
+	if kind, _ := b.kindOf(e); err != nil || readsRows(kind) {
 		return nil, err
 	}
 	x, err := b.apply(e, []expr.Expr{value}, expr.CallOptions{Users: fns, UsersOnly: only, Default: b.parameterDefault})
@@ -106,18 +145,20 @@ func (b *binder) fieldFunction(value expr.Expr, f *ast.Field) (expr.Expr, error)
 	return x, err
 }
 
-// kindOf returns the kind of the functions with this name. All overloads have the same kind.
-func (b *binder) kindOf(e *ast.FuncCall) expr.FunctionKind {
-	kind := expr.ScalarFunction
-	for _, f := range b.functions(e) {
-		if e.WithinGroup && f.Kind == expr.AggregateFunction {
-			return f.Kind // rank and similar functions are window functions, too
+// kindOf returns the kind of the functions with the name of a call. Aggregates and window functions take precedence. mixed says
+// that there is such a function and one of another kind, and that a user has defined some of the overloads.
+func (b *binder) kindOf(e *ast.FuncCall) (kind expr.FunctionKind, mixed bool) {
+	fns := b.functions(e)
+	for _, f := range fns {
+		if f.Kind == expr.AggregateFunction && (e.WithinGroup || e.Over == nil && aggregateClause(e) != "") {
+			return f.Kind, false // rank and similar functions are window functions, too
 		}
-		if f.Kind != expr.ScalarFunction {
+		if readsRows(f.Kind) || kind == expr.ScalarFunction {
 			kind = f.Kind
 		}
 	}
-	return kind
+	return kind, readsRows(kind) && slices.ContainsFunc(fns, func(f *expr.Function) bool { return f.Kind != kind }) &&
+		slices.ContainsFunc(fns, func(f *expr.Function) bool { return f.Routine != nil })
 }
 
 func (b *binder) callArgs(e *ast.FuncCall) ([]expr.Expr, expr.CallOptions, error) {
@@ -397,6 +438,14 @@ func (b *binder) aggCall(e *ast.FuncCall) (*AggCall, error) {
 	c, ok := x.(*expr.Call)
 	if !ok {
 		return nil, errorf(sqlstate.WrongObjectType, e.Pos, "%s is not an aggregate function", e.Name.Name)
+	}
+	switch f, _ := c.Fn.Routine.(*catalog.Function); {
+	case !readsRows(c.Fn.Kind):
+		return nil, errNoAggregate(e)
+	case c.Fn.Kind == expr.WindowFunction && e.Over == nil && !e.WithinGroup:
+		return nil, errNeedsOver(e)
+	case f != nil && f.Window && f.Language != catalog.LanguageInternal:
+		return nil, at(sqlstate.Unsupported("a window function in language %s", f.Language), e.Pos)
 	}
 	b.noteCall(e, c)
 	if opt.ArgNames != nil && c.Fn.Kind == expr.AggregateFunction {

@@ -459,13 +459,15 @@ func (b *binder) funcItem(fs *FuncScan, it *nsItem, e ast.Expr, defs []ast.Colum
 	}
 	var x expr.Expr
 	var err error
-	if isCall && b.kindOf(fc) == expr.SetFunction {
+	if isCall && slices.ContainsFunc(b.functions(fc), func(f *expr.Function) bool { return f.Kind == expr.SetFunction }) {
 		var args []expr.Expr
 		var opt expr.CallOptions
 		if args, opt, err = b.callArgs(fc); err == nil {
 			x, err = b.pc.Registry.Call(b.s, fc.Name.Name, args, opt)
 			err = at(b.callError(fc, err), fc.Pos)
-			if c, ok := x.(*expr.Call); ok && err == nil {
+			if c, ok := x.(*expr.Call); ok && readsRows(c.Fn.Kind) {
+				x, err = b.expr(e) // reports that FROM does not allow it
+			} else if ok && err == nil {
 				b.noteCall(fc, c)
 				x, err = b.userCall(fc, c)
 			}

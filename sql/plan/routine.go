@@ -255,8 +255,6 @@ func (b *binder) userFunction(f *catalog.Function) (*expr.Function, error) {
 	switch {
 	case f.Aggregate != nil: // userAggregate adds the rest
 		fn.Kind, fn.FnN, fn.NotStrict, fn.OrderedSet = expr.AggregateFunction, nil, true, f.Aggregate.Kind != 0
-	case f.Window && f.Language != catalog.LanguageInternal:
-		return nil, sqlstate.Unsupported("a window function in language %s", f.Language)
 	case f.Window:
 		fn.Kind = expr.WindowFunction
 	case f.ReturnsSet:
