@@ -29,8 +29,13 @@ func (h *functionHost) Role() catalog.ID                { return h.userID }
 func (h *functionHost) Event() *catalog.Event           { return h.event }
 func (h *functionHost) HidesRows(t *catalog.Table) bool { return (*Session)(h).hidesRows(t) }
 
+// PlanContext implements sysfunc.Host. Any role may have written the definitions, so the context can run no user-defined code.
 func (h *functionHost) PlanContext(coll *catalog.Collection) *plan.Context {
-	return (*Session)(h).planContext(coll, nil)
+	pc := (*Session)(h).planContext(coll, nil)
+	settings := *pc.Eval.Settings
+	pc.Eval = pc.Eval.Nested(nil) // a copy, because a running statement may use the session's context
+	pc.Eval.Settings, pc.Eval.Routines, settings.Domains = &settings, nil, nil
+	return pc
 }
 
 func (h *functionHost) TableStats(ctx context.Context, table catalog.ID) *stats.Table {

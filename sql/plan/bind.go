@@ -372,7 +372,11 @@ const (
 func (b *binder) expand(id catalog.ID) (done func()) {
 	*b.expansions++
 	b.expanding = append(b.expanding, id)
-	return func() { b.expanding = b.expanding[:len(b.expanding)-1] }
+	restore := b.postponeDomains()
+	return func() {
+		b.expanding = b.expanding[:len(b.expanding)-1]
+		restore()
+	}
 }
 
 // expandView is like expand, but for a view. It fails if the view refers to itself, or if the statement gets too large.

@@ -45,3 +45,22 @@ func BindDomainCheck(ctx context.Context, pc *Context, base *types.T, e ast.Expr
 	}
 	return cond, err
 }
+
+// postponeDomains is for binding the views, functions and expressions in the catalog. Until restore is called, a literal that needs
+// the checks of a domain is only read when it is evaluated. These checks may run the code of another role, which must not happen in
+// a statement that merely inspects the object.
+func (b *binder) postponeDomains() (restore func()) {
+	outer := b.s
+	if outer.Domains != nil && outer.Domains != (postponedDomains{}) {
+		s := *outer
+		s.Domains, b.s = postponedDomains{}, &s
+	}
+	return func() { b.s = outer }
+}
+
+// postponedDomains implements types.Domains with the error after which expr.Coerce leaves a literal to the execution.
+type postponedDomains struct{}
+
+func (postponedDomains) CheckDomain(t *types.T, _ types.Datum) error {
+	return sqlstate.New(sqlstate.NoActiveSQLTransaction, "domain %s cannot be checked before the execution", t.Name)
+}

@@ -442,7 +442,7 @@ func (b *binder) inline(f *catalog.Function, c *expr.Call) expr.Expr {
 		return nil
 	}
 	if b.referencing {
-		return nil // reading a literal in the body may run the checks of a domain
+		return nil // the names in the body must be looked up as the owner of the table
 	}
 	if f.Standard != 0 && b.mayCollate(c.Args) {
 		return nil // the collation of the arguments does not apply in such a body

@@ -23,7 +23,6 @@ var _ system.Definer = Definitions{}
 func (d Definitions) printer(coll *catalog.Collection, pretty bool) *deparse.Printer {
 	pc := d.host.PlanContext(coll)
 	pc.Privileges, pc.Policies, pc.MayExecute, pc.SystemViews = nil, nil, nil, false // reading a definition does not use the objects in it
-	pc.Eval = pc.Eval.Nested(nil)                                                    // a copy, because a running statement may use the session's context
 	return &deparse.Printer{Plan: pc, Names: objectNames{d.host, coll}, Pretty: pretty}
 }
 
