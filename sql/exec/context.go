@@ -104,6 +104,8 @@ func (r *run) asOwner(t *catalog.Table, fn func() error) error {
 	if r.c.AsOwner == nil {
 		return fn()
 	}
+	defer func(outer catalog.ID) { r.owner = outer }(r.owner)
+	r.owner = t.OwnerID()
 	return r.c.AsOwner(r.ec, t.OwnerID(), fn)
 }
 
@@ -123,6 +125,8 @@ type run struct {
 	subs []*subState
 	// stats holds the statistics of each node if Analyze is set.
 	stats []NodeStats
+	// owner is the role of the running action of a foreign key, or 0.
+	owner catalog.ID
 	// affected is the number of rows that the statement itself changed.
 	affected int64
 	// writes collects the effects of the statement's DML nodes.

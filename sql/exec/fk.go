@@ -540,33 +540,12 @@ func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.Foreign
 			}
 			continue
 		}
-		if i == 0 {
-			if err := mayUpdate(child); err != nil {
-				return err
-			}
-		}
 		row := append(types.Row(nil), old...)
 		if err := q.newValues(a, child, fk, action, row); err != nil {
 			return err
 		}
 		if _, err := w.replaceOrMove(nil, old, row, key, nil, nil); err != nil {
 			return err
-		}
-	}
-	return nil
-}
-
-// mayUpdate returns the ActionErr of a table with a foreign key, or of another partition to which its rows may move.
-func mayUpdate(child *plan.TableWrite) error {
-	root := func(w *plan.TableWrite) catalog.ID {
-		if n := len(w.Above); n > 0 {
-			return w.Above[n-1].Table.ID
-		}
-		return w.Table.ID
-	}
-	for _, w := range child.Related {
-		if w.ActionErr != nil && root(w) == root(child) {
-			return w.ActionErr
 		}
 	}
 	return nil
@@ -597,6 +576,9 @@ func (q *fkQueue) newValues(a fkAction, child *plan.TableWrite, fk *catalog.Fore
 			key := a.updated[a.w.Table.MustOrdinal(fk.RefColumns[i])]
 			row[ord], err = fk.Types(i, child.Table, a.w.Table).Cascaded(q.r.ec.Settings, key)
 		case catalog.FKSetDefault:
+			if err := child.Refusals.Defaults.Of(q.r.owner); err != nil {
+				return err
+			}
 			if k := slices.IndexFunc(child.Defaults, func(d plan.Computed) bool { return d.Ord == ord }); k >= 0 {
 				row[ord], err = child.Defaults[k].Expr.Eval(q.r.ec, nil)
 			}

@@ -54,18 +54,21 @@ func (r *run) partitionAt(lv *plan.PartitionLevel, row types.Row) (int, error) {
 		}
 		r.schemes[lv.Table] = scheme
 	}
-	key, err := evalKeys(r.ec, lv, row)
+	key, err := r.evalKeys(lv, row)
 	if err != nil {
 		return 0, err
 	}
 	return scheme.Route(key)
 }
 
-func evalKeys(ec *expr.EvalContext, lv *plan.PartitionLevel, row types.Row) ([]types.Datum, error) {
+func (r *run) evalKeys(lv *plan.PartitionLevel, row types.Row) ([]types.Datum, error) {
+	if err := lv.Refusals.Of(r.owner); err != nil {
+		return nil, err
+	}
 	key := make([]types.Datum, len(lv.Keys))
 	for i, k := range lv.Keys {
 		var err error
-		if key[i], err = k.Eval(ec, row); err != nil {
+		if key[i], err = k.Eval(r.ec, row); err != nil {
 			return nil, err
 		}
 	}
@@ -95,7 +98,7 @@ func (w *writer) route(row types.Row) (catalog.ID, error) {
 }
 
 func (w *writer) noPartition(lv *plan.PartitionLevel, row types.Row) error {
-	key, err := evalKeys(w.r.ec, lv, row)
+	key, err := w.r.evalKeys(lv, row)
 	if err != nil {
 		return err
 	}

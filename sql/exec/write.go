@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/rowenc"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -245,6 +246,9 @@ func (r *run) writer(w *plan.TableWrite) *writer {
 // complete computes generated columns and checks the constraints on a single row. It checks policies before that. They apply only
 // to rows that the statement itself writes.
 func (w *writer) complete(row types.Row, policies []plan.Check) error {
+	if err := w.w.Refusals.Row.Of(w.r.owner); err != nil {
+		return err
+	}
 	for _, g := range w.w.Generated {
 		d, err := g.Expr.Eval(w.r.ec, row)
 		if err != nil {
@@ -336,8 +340,16 @@ func (w *writer) entryWanted(i int, row types.Row) (bool, error) {
 	if i >= len(w.w.PartialPredicates) || w.w.PartialPredicates[i] == nil {
 		return true, nil
 	}
-	d, err := w.w.PartialPredicates[i].Eval(w.r.ec, row)
+	d, err := w.evalIndexed(w.w.PartialPredicates[i], row)
 	return d.Bool(), err
+}
+
+// evalIndexed evaluates an expression or the predicate of an index.
+func (w *writer) evalIndexed(e expr.Expr, row types.Row) (types.Datum, error) {
+	if err := w.w.Refusals.Indexes.Of(w.r.owner); err != nil {
+		return types.Null, err
+	}
+	return e.Eval(w.r.ec, row)
 }
 
 // keyValues evaluates the key columns of secondary index i.
@@ -348,7 +360,7 @@ func (w *writer) keyValues(i int, row types.Row, dst []types.Datum) ([]types.Dat
 			dst = append(dst, row[w.t.MustOrdinal(c.Num)])
 			continue
 		}
-		d, err := w.w.IndexExprs[i][j].Eval(w.r.ec, row)
+		d, err := w.evalIndexed(w.w.IndexExprs[i][j], row)
 		if err != nil {
 			return nil, err
 		}

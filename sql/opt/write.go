@@ -14,10 +14,10 @@ import (
 // RETURNING. written says that RETURNING shows the system columns of the written row, rather than those of the input row.
 func (o *optimizer) tableWrite(w *plan.TargetWrite, extra []plan.PhysCol, written bool) (plan.TableWrite, []plan.PhysCol) {
 	done := make(map[catalog.ID]*plan.TableWrite)
-	out := o.lowerWrite(w, done)
+	out := o.lowerWrite(w, done, true)
 	for id, rw := range w.Related {
 		if done[id] == nil {
-			o.lowerWrite(rw, done)
+			o.lowerWrite(rw, done, false)
 		}
 	}
 	out.Related = done
@@ -30,7 +30,7 @@ func (o *optimizer) tableWrite(w *plan.TargetWrite, extra []plan.PhysCol, writte
 // partWrite lowers the target for one partition. The partitioned table itself has already been lowered.
 func (o *optimizer) partWrite(whole *plan.TargetWrite, into *plan.TableWrite, part *plan.TargetWrite, extra []plan.PhysCol, written bool) plan.TableWrite {
 	w := whole.ForPart(part, o.ownSubqueries())
-	out := o.lowerWrite(w, into.Related)
+	out := o.lowerWrite(w, into.Related, false)
 	out.Related, out.Whole = into.Related, into.Table
 	o.returning(w, out, extra, written)
 	return *out
@@ -78,7 +78,9 @@ func rowLayout(cols []plan.ColID) layout {
 	return lay
 }
 
-func (o *optimizer) lowerWrite(w *plan.TargetWrite, done map[catalog.ID]*plan.TableWrite) *plan.TableWrite {
+// lowerWrite lowers the expressions of a table and adds the result to done. named says that the statement names the table. In other
+// tables, a constant that fails matters only to the rows that need it.
+func (o *optimizer) lowerWrite(w *plan.TargetWrite, done map[catalog.ID]*plan.TableWrite, named bool) *plan.TableWrite {
 	t := w.Rel.Table
 	out := &plan.TableWrite{Table: t, Alias: w.Rel.Alias, Access: w.Rel.Access}
 	done[t.ID] = out
@@ -89,6 +91,8 @@ func (o *optimizer) lowerWrite(w *plan.TargetWrite, done map[catalog.ID]*plan.Ta
 			return nil
 		case w.Referencing:
 			return o.lowerUnevaluated(e, lay)
+		case !named:
+			return o.lowerUnevaluated(o.fold(e), lay)
 		}
 		return o.lower(o.fold(e), lay)
 	}
@@ -103,7 +107,7 @@ func (o *optimizer) lowerWrite(w *plan.TargetWrite, done map[catalog.ID]*plan.Ta
 	}
 	out.RowChecks, out.ViewChecks = o.lowerChecks(w.RowChecks, lay), o.lowerChecks(w.ViewChecks, lay)
 	out.Levels, out.Above = o.lowerLevels(w.Levels, lay), o.lowerLevels(w.Above, lay)
-	out.Exclusions, out.Faults, out.ActionErr = w.Exclusions, w.Faults, w.ActionErr
+	out.Exclusions, out.Faults, out.Refusals = w.Exclusions, w.Faults, w.Refusals
 	for _, p := range w.IndexPreds {
 		out.PartialPredicates = append(out.PartialPredicates, lowerOpt(p))
 	}

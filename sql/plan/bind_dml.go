@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -254,32 +253,23 @@ func (b *binder) fillWrite(w *TargetWrite, related map[catalog.ID]*TargetWrite) 
 	return nil
 }
 
-// fillExpressions binds the expressions that a write of one row may evaluate, and sets ActionErr.
+// fillExpressions binds the expressions that a write of one row may evaluate, and sets Refusals.
 func (b *binder) fillExpressions(w *TargetWrite) error {
 	t := w.Rel.Table
-	if outer := b.pc; outer.MayExecute != nil && len(t.ForeignKeys) > 0 {
-		pc := *outer
-		pc.MayExecute = func(f *catalog.Function, role catalog.ID) error {
-			for i := 0; i < len(t.ForeignKeys) && w.ActionErr == nil; i++ {
-				from, _ := b.declaredKey(t, &t.ForeignKeys[i])
-				w.ActionErr = outer.MayExecute(f, cmp.Or(role, from.OwnerID()))
-			}
-			return outer.MayExecute(f, role)
-		}
-		b.pc = &pc
-		defer func() { b.pc = outer }()
-	}
 	it := rowItem(t, t.Name, w.New, nil)
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		if c.Dropped || c.Generated == nil {
 			continue
 		}
-		x, err := b.stored(c.Generated.SQL, inDefault, t, it)
+		x, err := b.refusable(t, &w.Refusals.Row, func() (expr.Expr, error) {
+			x, err := b.stored(c.Generated.SQL, inDefault, t, it)
+			if err != nil {
+				return nil, err
+			}
+			return b.assignStored(x, c.Type, c.Name)
+		})
 		if err != nil {
-			return err
-		}
-		if x, err = b.assignStored(x, c.Type, c.Name); err != nil {
 			return err
 		}
 		w.Generated = append(w.Generated, SetItem{Ord: i, Expr: x})
@@ -297,11 +287,14 @@ func (b *binder) fillExpressions(w *TargetWrite) error {
 func (b *binder) fillChecksAndDefaults(w *TargetWrite, it *nsItem) error {
 	t := w.Rel.Table
 	for _, k := range t.Checks {
-		x, err := b.stored(k.Expr.SQL, inCheck, t, it)
+		x, err := b.refusable(t, &w.Refusals.Row, func() (expr.Expr, error) {
+			x, err := b.stored(k.Expr.SQL, inCheck, t, it)
+			if err != nil {
+				return nil, err
+			}
+			return expr.ToBool(b.s, x, "CHECK")
+		})
 		if err != nil {
-			return err
-		}
-		if x, err = expr.ToBool(b.s, x, "CHECK"); err != nil {
 			return err
 		}
 		w.Checks = append(w.Checks, Check{Name: k.Name, Expr: x})
@@ -314,7 +307,7 @@ func (b *binder) fillChecksAndDefaults(w *TargetWrite, it *nsItem) error {
 		}
 		from, key := b.declaredKey(t, &fk)
 		for i, n := range fk.Columns {
-			d, err := b.defaultExpr(from.Column(key.Columns[i]))
+			d, err := b.refusable(t, &w.Refusals.Defaults, func() (expr.Expr, error) { return b.defaultExpr(from.Column(key.Columns[i])) })
 			if err != nil {
 				return err
 			}
@@ -341,7 +334,7 @@ func (b *binder) fillIndexes(w *TargetWrite, it *nsItem) error {
 			}
 		}
 		if x.Predicate != nil {
-			p, err := b.stored(x.Predicate.SQL, inIndexPred, t, it)
+			p, err := b.refusable(t, &w.Refusals.Indexes, func() (expr.Expr, error) { return b.stored(x.Predicate.SQL, inIndexPred, t, it) })
 			if err != nil {
 				return err
 			}
@@ -351,16 +344,20 @@ func (b *binder) fillIndexes(w *TargetWrite, it *nsItem) error {
 			if ic.Expr == nil {
 				continue
 			}
-			e, err := b.stored(ic.Expr.SQL, inIndexPred, t, it)
+			e, err := b.refusable(t, &w.Refusals.Indexes, func() (expr.Expr, error) {
+				e, err := b.stored(ic.Expr.SQL, inIndexPred, t, it)
+				if err != nil {
+					return nil, err
+				}
+				return b.assignStored(e, ic.Type, "index")
+			})
 			if err != nil {
 				return err
 			}
 			if w.IndexExprs[i] == nil {
 				w.IndexExprs[i] = make([]expr.Expr, len(x.Columns))
 			}
-			if w.IndexExprs[i][j], err = b.assignStored(e, ic.Type, "index"); err != nil {
-				return err
-			}
+			w.IndexExprs[i][j] = e
 		}
 	}
 	return nil
@@ -422,8 +419,10 @@ func (b *binder) relate(id catalog.ID, related map[catalog.ID]*TargetWrite, inbo
 	}
 	w.New = b.newRow(r)
 	r.Cols = w.New
-	defer func(outer bool) { b.referencing = outer }(b.referencing)
-	b.referencing = true
+	// The table has its own limits, so that its owner cannot use up those of the statement.
+	referencing, size, expansions := b.referencing, b.size, b.expansions
+	defer func() { b.referencing, b.size, b.expansions = referencing, size, expansions }()
+	b.referencing, b.size, b.expansions = true, sizeLimit{}, new(int)
 	return b.fillWrite(w, related)
 }
 

@@ -33,9 +33,8 @@ type TargetWrite struct {
 	// Referencing means that only the actions of foreign keys write the table. They run as its owner, but planning runs as the role of
 	// the statement. So planning must not evaluate any part of the table's expressions.
 	Referencing bool
-	// ActionErr is the error of a foreign key's action that updates the table. It is set if the table's owner lacks the privilege
-	// to execute a function in the table's expressions. Actions run as the owner.
-	ActionErr error
+	// Refusals says which roles must not evaluate the table's expressions. The executor must look at it before each evaluation.
+	Refusals WriteRefusals
 	// Related are the tables that foreign keys connect with this table, directly or through cascading actions.
 	Related map[catalog.ID]*TargetWrite
 	// Parts are the leaf partitions of a partitioned table. Levels are the partitioned tables whose keys determine the partition

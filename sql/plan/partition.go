@@ -17,6 +17,8 @@ type PartitionLevel struct {
 	Table *catalog.Table
 	// Keys is the partition key, as expressions over the row.
 	Keys []expr.Expr
+	// Refusals says which roles must not evaluate Keys.
+	Refusals Refusals
 	// At is the position of a partition in Table's list of partitions. This partition is the statement's target or contains it.
 	// At is only set in TargetWrite.Above.
 	At int
@@ -55,9 +57,15 @@ func (b *binder) partitions(r *Relation, writes bool) error {
 	if !r.Table.Partitioned() {
 		return b.descendants(r, writes)
 	}
-	var err error
-	if r.PartitionKeys, err = b.partitionKeys(r.Table, r.Cols); err != nil || r.only {
+	lv, err := b.partitionLevel(r.Table, r.Cols, r.Table)
+	if err != nil {
 		return err
+	}
+	if lv.Refusals.Of(0) == nil { // a read needs the key only to skip partitions
+		r.PartitionKeys = lv.Keys
+	}
+	if r.only {
+		return nil
 	}
 	for _, p := range r.Table.Partitioning.Partitions {
 		t, err := b.partitionTable(p.Table)
@@ -100,20 +108,22 @@ func (w *TargetWrite) ForPart(part *TargetWrite, fn func(expr.Expr) expr.Expr) *
 	return &out
 }
 
-// partitionKeys binds the partition key of a table over a row.
-func (b *binder) partitionKeys(t *catalog.Table, row []ColID) ([]expr.Expr, error) {
-	keys := make([]expr.Expr, len(t.Partitioning.Keys))
+// partitionLevel binds the partition key of t over a row. written is t or the partition that gets the row.
+func (b *binder) partitionLevel(t *catalog.Table, row []ColID, written *catalog.Table) (lv PartitionLevel, err error) {
+	lv = PartitionLevel{Table: t, Keys: make([]expr.Expr, len(t.Partitioning.Keys))}
 	for i, k := range t.Partitioning.Keys {
 		if k.Expr == nil {
-			keys[i] = b.md.Ref(row[t.MustOrdinal(k.Num)])
+			lv.Keys[i] = b.md.Ref(row[t.MustOrdinal(k.Num)])
 			continue
 		}
-		var err error
-		if keys[i], err = b.stored(k.Expr.SQL, inIndexPred, t, rowItem(t, t.Name, row, nil)); err != nil {
-			return nil, err
+		lv.Keys[i], err = b.refusable(written, &lv.Refusals, func() (expr.Expr, error) {
+			return b.stored(k.Expr.SQL, inIndexPred, t, rowItem(t, t.Name, row, nil))
+		})
+		if err != nil {
+			return lv, err
 		}
 	}
-	return keys, nil
+	return lv, nil
 }
 
 // above finds the partitioned tables that contain the target. New rows must be within the target's bounds, and foreign keys can
@@ -125,11 +135,12 @@ func (b *binder) above(w *TargetWrite) error {
 		if err != nil {
 			return err
 		}
-		lv := PartitionLevel{Table: up, Ords: t.ColumnsIn(up)}
-		lv.At = slices.IndexFunc(up.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Table == below.ID })
-		if lv.Keys, err = b.partitionKeys(up, columnsOf(up, w.New, t)); err != nil {
+		lv, err := b.partitionLevel(up, columnsOf(up, w.New, t), t)
+		if err != nil {
 			return err
 		}
+		lv.Ords = t.ColumnsIn(up)
+		lv.At = slices.IndexFunc(up.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Table == below.ID })
 		w.Above = append(w.Above, lv)
 		below = up
 	}
@@ -138,11 +149,11 @@ func (b *binder) above(w *TargetWrite) error {
 
 // divide adds the levels and partitions of a partitioned target to w.
 func (b *binder) divide(w *TargetWrite, t *catalog.Table, row []ColID) error {
-	keys, err := b.partitionKeys(t, row)
+	lv, err := b.partitionLevel(t, row, t)
 	if err != nil {
 		return err
 	}
-	w.Levels = append(w.Levels, PartitionLevel{Table: t, Keys: keys})
+	w.Levels = append(w.Levels, lv)
 	for _, p := range t.Partitioning.Partitions {
 		c, err := b.partitionTable(p.Table)
 		if err != nil {

@@ -83,8 +83,8 @@ type TableWrite struct {
 	Faults     catalog.IdentityFaults
 	// Defaults are column defaults for the SET DEFAULT action.
 	Defaults []Computed
-	// ActionErr is as in TargetWrite.
-	ActionErr error
+	// Refusals is as in TargetWrite.
+	Refusals WriteRefusals
 	// Related are the tables connected by foreign keys, including this one.
 	Related map[catalog.ID]*TableWrite
 	// Levels and Above are as in TargetWrite, with keys over a table row.
