@@ -217,3 +217,40 @@ func TestFailedOnlineChanges(t *testing.T) {
 	c.must(ctx, "CREATE INDEX x ON t (v)")
 	require.Equal(t, 3001, indexEntries(t, ctx, n, "x"))
 }
+
+// TestJobsCheckPrivileges replaces a function after a statement has checked it, and before its job inlines it. The new body calls a
+// function that the owner may not use, and would show the result in an error.
+func TestJobsCheckPrivileges(t *testing.T) {
+	ctx, n := t.Context(), startNode(t, inMemory())
+	root, ddl, other := connectTo(t, ctx, n), connectTo(t, ctx, n), connectTo(t, ctx, n)
+	makeTable(t, ctx, root)
+	root.must(ctx, `CREATE ROLE owner; GRANT CREATE ON SCHEMA public TO owner; ALTER TABLE t OWNER TO owner;
+		CREATE FUNCTION closed(int) RETURNS text IMMUTABLE RETURN 'secret';
+		REVOKE EXECUTE ON FUNCTION closed FROM public;
+		CREATE SCHEMA private;
+		CREATE FUNCTION private.hidden(int) RETURNS text IMMUTABLE RETURN 'secret'`)
+	ddl.must(ctx, "SET ROLE owner")
+	other.must(ctx, "SET ROLE owner; SET check_function_bodies = off")
+	const define = "CREATE OR REPLACE FUNCTION wrapper(int) RETURNS int IMMUTABLE LANGUAGE sql AS "
+	for _, text := range []string{"CREATE INDEX CONCURRENTLY ON t (wrapper(v))", "ALTER TABLE t ADD CHECK (wrapper(v) >= 0)"} {
+		for _, forbidden := range []string{"closed", "private.hidden"} {
+			other.must(ctx, define+"'SELECT $1'")
+			other.must(ctx, "BEGIN; UPDATE t SET v = v WHERE k = 1") // the job waits for this transaction
+			result := make(chan error, 1)
+			go func() { result <- ddl.exec(ctx, text) }()
+			root.await("SELECT count(*) FROM spanlite_jobs WHERE finished IS NULL", "[1]")
+			other.must(ctx, define+"'SELECT "+forbidden+"($1)::int'; COMMIT")
+			err := <-result
+			require.Error(t, err)
+			require.NotContains(t, err.Error(), "secret")
+		}
+	}
+
+	// A role may validate a constraint with a function that only the owner may not use.
+	root.must(ctx, "ALTER TABLE t ADD CHECK (closed(v) <> '')")
+
+	// A stored call needs no privilege on the schema.
+	root.must(ctx, "CREATE INDEX CONCURRENTLY ON t (private.hidden(v))")
+	root.must(ctx, "CREATE EXTENSION fuzzystrmatch SCHEMA private")
+	root.must(ctx, "CREATE INDEX CONCURRENTLY ON t (private.soundex(v::text))")
+}

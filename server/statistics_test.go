@@ -170,8 +170,11 @@ func TestStatisticsOfForbiddenFunctions(t *testing.T) {
 		CREATE FUNCTION secret(text) RETURNS text IMMUTABLE RETURN $1 || 'secret';
 		CREATE FUNCTION wrapper(text) RETURNS text IMMUTABLE RETURN $1;
 		CREATE FUNCTION allowed(text) RETURNS text IMMUTABLE RETURN $1 || 'allowed';
+		CREATE SCHEMA private;
+		CREATE FUNCTION private.hidden(text) RETURNS text IMMUTABLE RETURN $1 || 'hidden';
+		CREATE FUNCTION by_name(text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT private.hidden($1)';
 		CREATE TABLE t (s) AS VALUES ('a');
-		CREATE INDEX x ON t (secret(s), wrapper(s), soundex(s), allowed(s));
+		CREATE INDEX x ON t (secret(s), wrapper(s), soundex(s), allowed(s), by_name(s));
 		CREATE OR REPLACE FUNCTION wrapper(text) RETURNS text IMMUTABLE RETURN secret($1);
 		REVOKE EXECUTE ON FUNCTION secret, soundex FROM public;
 		CREATE ROLE reader;

@@ -231,14 +231,17 @@ func (x *statement) alterOnline(stmt *ast.AlterTable, id catalog.ID) error {
 	return err
 }
 
-// jobMayValidate checks the privileges to evaluate a constraint, because a job does not. It returns errNeedsSession if a job cannot
-// call its functions.
+// jobMayValidate checks the privileges to evaluate a constraint. It returns errNeedsSession if a job cannot call its functions. A
+// job has the privileges of the table's owner, who may lack some of the session's.
 func (x *statement) jobMayValidate(t *catalog.Table, k *catalog.Check) error {
-	_, err := x.bindStored(t, "check constraints", k.Expr.SQL)
-	if err == nil && x.callsRoutines {
+	if _, err := x.bindStored(t, "check constraints", k.Expr.SQL); err != nil {
+		return err
+	}
+	bound, err := x.e.RowHost(x.ctx, x.coll, t, nil).Bind(t, "check constraints", k.Expr.SQL)
+	if x.callsRoutines || err != nil || callsRoutines(bound[0]) {
 		return errNeedsSession
 	}
-	return err
+	return nil
 }
 
 // newValidation returns the job of VALIDATE CONSTRAINT, or nil if there is nothing to do.

@@ -25,7 +25,7 @@ type worker struct {
 	ec   *expr.EvalContext
 	// notice receives the notices. It may be nil.
 	notice func(*sqlstate.Error)
-	// mayExecute is plan.Context.MayExecute. It is nil for a job, whose statement has checked the privileges.
+	// mayExecute is plan.Context.MayExecute. It is nil unless the worker evaluates the expressions of a table.
 	mayExecute func(*catalog.Function, catalog.ID) error
 }
 
@@ -49,33 +49,33 @@ func (e *Executor) newWorker(ctx context.Context, coll *catalog.Collection) *wor
 	return w
 }
 
-// workOn is like work, but with a search path for binding the expressions in the descriptor of t: the schema of t, and public.
-// memory counts the values of these expressions. It may be nil.
+// workOn is like work, but for binding the expressions in the descriptor of t. memory counts the values of these expressions. It may
+// be nil.
 func (e *Executor) workOn(ctx context.Context, t *catalog.Table, at hlc.Timestamp, memory types.Memory) *statement {
 	x := e.work(ctx, at)
-	x.prepareFor(t, memory)
+	x.s.(*worker).actFor(t, memory)
 	return x
 }
 
 // RowHost returns a host that binds and evaluates the expressions of t as background work does. It has no session, so it cannot
-// call user-defined functions unless they are inlined. The owner of t needs EXECUTE on the functions. memory is as for workOn.
+// call user-defined functions unless they are inlined. memory is as for workOn.
 func (e *Executor) RowHost(ctx context.Context, coll *catalog.Collection, t *catalog.Table, memory types.Memory) backfill.Host {
 	w := e.newWorker(ctx, coll.WithPath(coll.Path))
+	w.actFor(t, memory)
+	return (&statement{e: e, s: w, coll: w.coll, ctx: ctx}).rows()
+}
+
+// actFor gives the worker the privileges of the owner of t, and a search path with the schema of t and public. A check by the
+// statement that starts a job is not enough, because the owner can replace a function afterwards.
+func (w *worker) actFor(t *catalog.Table, memory types.Memory) {
+	w.ec.Meter.Memory = memory
+	w.coll.Path = catalog.SearchPath{Database: t.Database, Schemas: []string{w.coll.SchemaName(t.Schema), "public"}, Role: t.OwnerID()}
 	w.mayExecute = func(f *catalog.Function, role catalog.ID) error {
 		if have, _ := w.coll.Privileges(cmp.Or(role, t.OwnerID()), f); have&catalog.PrivExecute == 0 {
 			return catalog.PermissionDenied(f)
 		}
 		return nil
 	}
-	x := &statement{e: e, s: w, coll: w.coll, ctx: ctx}
-	x.prepareFor(t, memory)
-	return x.rows()
-}
-
-// prepareFor sets the search path and the memory with which a statement without a client evaluates the expressions of t.
-func (x *statement) prepareFor(t *catalog.Table, memory types.Memory) {
-	x.s.EvalContext().Meter.Memory = memory
-	x.coll.Path = catalog.SearchPath{Database: t.Database, Schemas: []string{x.coll.SchemaName(t.Schema), "public"}}
 }
 
 func (w *worker) Catalog() *catalog.Collection { return w.coll }
