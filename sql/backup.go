@@ -99,7 +99,7 @@ func (s *Session) backupStatement(p *portal) error {
 	if show, ok := st.(*ast.ShowBackups); ok {
 		return s.showBackups(p, show)
 	}
-	if !(*schemaSession)(s).MayCommit() {
+	if !s.txn.claim() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "%s cannot run inside a transaction block", st.Tag())
 	}
 	if err := s.checkWritable(st); err != nil {

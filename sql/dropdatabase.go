@@ -25,7 +25,7 @@ var errDatabaseDropped = &sqlstate.Error{Code: sqlstate.DatabaseDropped, Severit
 func (h *schemaSession) Vacate(ctx context.Context, db *catalog.Header, force bool) error {
 	s, deadline := (*Session)(h), time.Now().Add(vacateTimeout)
 	// A rollback cannot bring back the sessions that FORCE has ended, and new ones could log in before the commit.
-	if s.txn.inBlock() || !h.MayCommit() {
+	if !s.txn.claim() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "DROP DATABASE cannot run inside a transaction block")
 	}
 	for pause := time.Millisecond; ; pause = min(2*pause, vacatePollMax) {

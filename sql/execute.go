@@ -311,7 +311,7 @@ func planTag(p *plan.Physical, sent, affected int64) Tag {
 // finishStatement ends a statement. If the transaction ends with the statement, it commits the transaction before it sends the
 // command tag.
 func (s *Session) finishStatement(tag Tag, x execution) error {
-	if s.txn.block == blockNone && (x.alone || s.txn.kv != nil) || s.txn.block == blockImplicit && x.commitImplicit {
+	if s.txn.block == blockNone && (x.alone || s.txn.kv != nil) || s.txn.block == blockImplicit && (x.commitImplicit || s.txn.claimed) {
 		if err := s.commitTransaction(); err != nil {
 			return err
 		}

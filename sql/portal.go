@@ -382,7 +382,7 @@ func (s *Session) Execute(name []byte, rowsMax int64) error {
 // itself starts or ends transactions.
 func (s *Session) enterImplicit(p *portal) {
 	if s.txn.block == blockNone && !controlsTransaction(p.stmt.AST) {
-		s.txn.block, s.txn.oneMessage = blockImplicit, false
+		s.txn.block, s.txn.oneMessage, s.txn.statements = blockImplicit, false, 0
 	}
 }
 

@@ -76,10 +76,8 @@ func (s *schemaSession) UserID() catalog.ID { return s.userID }
 // Alone implements schemachange.Session.
 func (s *schemaSession) Alone() bool { return s.txn.block == blockNone }
 
-// MayCommit implements schemachange.Session.
-func (s *schemaSession) MayCommit() bool {
-	return s.txn.block == blockNone || s.txn.block == blockImplicit && s.txn.statements == 0
-}
+// ClaimTransaction implements schemachange.Session.
+func (s *schemaSession) ClaimTransaction() bool { return s.txn.claim() }
 
 // Fill implements schemachange.Session.
 func (s *schemaSession) Fill(ctx context.Context, t *catalog.Table, text string) error {

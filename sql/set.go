@@ -217,7 +217,7 @@ func (s *Session) showColumns(st *ast.Show) ([]Column, error) {
 // discard executes DISCARD.
 func (s *Session) discard(what string) error {
 	if what == "ALL" {
-		if s.txn.block == blockOpen {
+		if !s.txn.claim() {
 			return sqlstate.New(sqlstate.ActiveSQLTransaction, "DISCARD ALL cannot run inside a transaction block")
 		}
 		for _, p := range s.portals {

@@ -38,6 +38,8 @@ type txnState struct {
 	block blockState
 	// oneMessage says in the state blockImplicit that the statements are those of one Query message.
 	oneMessage bool
+	// claimed says in the state blockImplicit that the transaction ends with the running statement.
+	claimed bool
 	// heldBytes is the part of Session.retained that the transaction's savepoints and notifications use.
 	heldBytes int64
 	// kv is the underlying transaction. It is nil until a statement needs one.
@@ -125,6 +127,13 @@ func (s *Session) startModes() {
 // inBlock reports whether statements such as LOCK TABLE are permitted, which have no effect after the end of the transaction.
 func (t *txnState) inBlock() bool {
 	return t.block == blockOpen || t.block == blockImplicit && t.oneMessage
+}
+
+// claim reports whether a statement that is not allowed in a transaction block may run. As in PostgreSQL, it must be alone in its
+// Query message, or the first of a pipeline. In a pipeline it commits at once, so that no later error can undo only a part of it.
+func (t *txnState) claim() bool {
+	t.claimed = t.block == blockImplicit && !t.oneMessage && t.statements == 0
+	return t.block == blockNone || t.claimed
 }
 
 // ensureTxn opens the underlying transaction if there is none yet.
@@ -334,7 +343,7 @@ func (s *Session) transactionEnded(committed bool) {
 		s.usage.Rollbacks.Add(1)
 		s.srv.metrics.Rollbacks.Add(1)
 	}
-	s.txn.block = blockNone
+	s.txn.block, s.txn.claimed = blockNone, false
 	s.txn.started = time.Time{}
 	s.txn.statements, s.txn.queried, s.txn.defined = 0, false, false
 	s.txn.savepoints, s.txn.files = s.txn.savepoints[:0], openFiles{}

@@ -20,7 +20,7 @@ func (s *Session) vacuum(st *ast.Vacuum) error {
 	if err != nil {
 		return err
 	}
-	if !st.AnalyzeOnly && (s.txn.block == blockOpen || s.txn.block == blockImplicit && s.txn.statements > 0) {
+	if !st.AnalyzeOnly && !s.txn.claim() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "VACUUM cannot run inside a transaction block")
 	}
 	if analyze && s.txn.asOf != 0 {

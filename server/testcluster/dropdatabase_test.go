@@ -137,3 +137,37 @@ func TestDropDatabaseInUseOnNewNodes(t *testing.T) {
 		refused(t, admin, "DROP DATABASE shop", "55006", "is being accessed by other users", "There are 2 other sessions using the database.")
 	})
 }
+
+// TestDropDatabaseInPipeline checks that the statement commits at once. Otherwise it could end sessions and then roll back.
+func TestDropDatabaseInPipeline(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		admin := connect(t, c, 1)
+		for _, first := range []string{"DROP DATABASE shop WITH (FORCE)", "VACUUM", "DISCARD ALL"} {
+			exec(t, admin, "DROP DATABASE IF EXISTS shop")
+			exec(t, admin, "CREATE DATABASE shop")
+			var batch pgconn.Batch
+			for _, text := range []string{first, "DROP DATABASE IF EXISTS shop", "SELECT 1 / (random() * 0)"} {
+				batch.ExecParams(text, nil, nil, nil, nil)
+			}
+			_, err := admin.conn.ExecBatch(t.Context(), &batch).ReadAll()
+			require.Equal(t, "22012", SQLState(err), first)
+			require.Empty(t, exec(t, admin, "SELECT 1 FROM pg_database WHERE datname = 'shop'"), first)
+		}
+	})
+}
+
+// TestStatementsOutsideOfBlocks checks that several statements in one message count as a transaction block, also for the first.
+func TestStatementsOutsideOfBlocks(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		s := connect(t, Start(t, Options{}), 1)
+		exec(t, s, `CREATE TABLE t (id int PRIMARY KEY, v int); CREATE INDEX x ON t (v);
+			CREATE TABLE parted (id int) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF parted FOR VALUES IN (1)`)
+		for _, text := range []string{"VACUUM t", "DISCARD ALL", "CLUSTER", "CREATE INDEX CONCURRENTLY ON t (v)", "REINDEX TABLE CONCURRENTLY t",
+			"REINDEX TABLE parted", "DROP INDEX CONCURRENTLY x", "ALTER TABLE parted DETACH PARTITION part CONCURRENTLY"} {
+			refused(t, s, text+"; SELECT", "25001", "cannot run inside a transaction block", "")
+			refused(t, s, "SELECT; "+text, "25001", "cannot run inside a transaction block", "")
+			exec(t, s, text)
+		}
+	})
+}

@@ -45,7 +45,7 @@ func (x *statement) cluster(stmt *ast.Cluster) error {
 	} else if ix == nil {
 		return sqlstate.New(sqlstate.UndefinedObject, "there is no previously clustered index for table %q", t.Name)
 	}
-	if t.Partitioned() && !x.s.MayCommit() {
+	if t.Partitioned() && !x.s.ClaimTransaction() {
 		return clusterInBlock()
 	}
 	if err := x.clusterable(t, ix); err != nil {
@@ -59,7 +59,7 @@ func (x *statement) cluster(stmt *ast.Cluster) error {
 
 // clusterAgain executes CLUSTER without a table: for all tables of the user that have been clustered before.
 func (x *statement) clusterAgain() error {
-	if !x.s.MayCommit() {
+	if !x.s.ClaimTransaction() {
 		return clusterInBlock()
 	}
 	var targets []clusterTarget

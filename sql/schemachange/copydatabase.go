@@ -118,7 +118,7 @@ func (c *objectCopy) fillFromTemplate(from *catalog.Database, store func() error
 			return err
 		}
 	}
-	if !x.s.MayCommit() {
+	if !x.s.ClaimTransaction() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "CREATE DATABASE cannot run inside a transaction block").
 			WithDetail("The template database %q has tables, sequences or large objects.", from.Name)
 	}

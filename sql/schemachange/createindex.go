@@ -18,7 +18,7 @@ func (x *statement) createIndex(stmt *ast.CreateIndex) error {
 	if err := x.checkMethod(stmt); err != nil {
 		return err
 	}
-	if stmt.Concurrently && !x.s.MayCommit() {
+	if stmt.Concurrently && !x.s.ClaimTransaction() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "CREATE INDEX CONCURRENTLY cannot run inside a transaction block")
 	}
 	if !stmt.Concurrently && !x.mayCommitInSteps() {

@@ -78,7 +78,7 @@ func (x *statement) drop(stmt *ast.Drop) error {
 				return sqlstate.New(sqlstate.FeatureNotSupported, "DROP INDEX CONCURRENTLY does not support dropping multiple objects")
 			case stmt.Cascade:
 				return sqlstate.New(sqlstate.FeatureNotSupported, "DROP INDEX CONCURRENTLY does not support CASCADE")
-			case !x.s.MayCommit():
+			case !x.s.ClaimTransaction():
 				return sqlstate.New(sqlstate.ActiveSQLTransaction, "DROP INDEX CONCURRENTLY cannot run inside a transaction block")
 			}
 		}

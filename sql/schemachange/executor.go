@@ -173,9 +173,9 @@ type Session interface {
 	UserID() catalog.ID
 	// Alone reports whether the statement is the only one in its transaction. It may then commit parts of its work separately.
 	Alone() bool
-	// MayCommit reports whether statements that are not allowed in a transaction block may run now. This is the case for the
-	// first statement of an implicit transaction.
-	MayCommit() bool
+	// ClaimTransaction is for statements that are not allowed in a transaction block. It reports whether the statement may run. If
+	// so, the transaction ends with the statement.
+	ClaimTransaction() bool
 	// Setting returns the canonical name of the variable that a statement sets or resets, and its value. It returns an error if
 	// the value is invalid or the role may not set it.
 	Setting(stmt *ast.AlterSetting) (name, value string, err error)

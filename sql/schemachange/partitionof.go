@@ -454,7 +454,7 @@ func (x *statement) detachPartition(id catalog.ID, act *ast.AlterAction) error {
 // detachConcurrently detaches a partition without blocking users of the parent. Their transactions may still access the partition
 // through the parent, within its bounds. The statement therefore waits until the last of them has ended.
 func (x *statement) detachConcurrently(parent, t *catalog.Table) error {
-	if !x.s.MayCommit() {
+	if !x.s.ClaimTransaction() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "ALTER TABLE ... DETACH CONCURRENTLY cannot run inside a transaction block")
 	}
 	if parent.DefaultPartition() != 0 {

@@ -47,7 +47,7 @@ func (x *statement) reindex(stmt *ast.Reindex) error {
 	if err != nil {
 		return err
 	}
-	if how.concurrently && !x.s.MayCommit() {
+	if how.concurrently && !x.s.ClaimTransaction() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "REINDEX CONCURRENTLY cannot run inside a transaction block")
 	}
 	switch stmt.Kind {
@@ -71,7 +71,7 @@ func (x *statement) reindex(stmt *ast.Reindex) error {
 		if err := x.requireOwner(t); err != nil {
 			return err
 		}
-		if t.Partitioned() && !x.s.MayCommit() {
+		if t.Partitioned() && !x.s.ClaimTransaction() {
 			return reindexInBlock(stmt)
 		}
 		if len(t.Indexes) == 0 && t.HasRowID() {
@@ -108,7 +108,7 @@ func (x *statement) reindexOne(stmt *ast.Reindex, how reindexing) error {
 		return err
 	}
 	switch {
-	case t.Partitioned() && !x.s.MayCommit():
+	case t.Partitioned() && !x.s.ClaimTransaction():
 		return reindexInBlock(stmt)
 	case how.concurrently && ix.Constraint == catalog.ConstraintExclusion:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "concurrent index creation for exclusion constraints is not supported")

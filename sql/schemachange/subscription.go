@@ -82,7 +82,7 @@ func (x *statement) addSubscription(name string, p *subscriptionParams) (sub *ca
 
 // outsideBlock returns an error if a statement needs its own transaction and does not have it.
 func (x *statement) outsideBlock(needed bool, what string) error {
-	if needed && !x.s.MayCommit() {
+	if needed && !x.s.ClaimTransaction() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "%s cannot run inside a transaction block", what)
 	}
 	return nil
