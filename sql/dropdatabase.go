@@ -33,6 +33,10 @@ func (h *schemaSession) Vacate(ctx context.Context, db *catalog.Header, force bo
 		if err != nil {
 			return err
 		}
+		// A session that has just left may have dropped this session's database.
+		if err := s.checkDatabase(); err != nil {
+			return err
+		}
 		prepared, err := s.srv.preparedTransactions(ctx)
 		if err != nil {
 			return err

@@ -2,6 +2,7 @@ package testcluster
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"testing"
 	"time"
@@ -135,6 +136,55 @@ func TestDropDatabaseInUseOnNewNodes(t *testing.T) {
 		connectAs(t, c, 2, "root", "shop")
 		connectAs(t, c, 3, "root", "shop")
 		refused(t, admin, "DROP DATABASE shop", "55006", "is being accessed by other users", "There are 2 other sessions using the database.")
+	})
+}
+
+// TestDropDatabaseAfterLockWait has a session that logs in while the statement waits for the lock on the database.
+func TestDropDatabaseAfterLockWait(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		admin, holder := connect(t, c, 1), connect(t, c, 2)
+		exec(t, admin, "CREATE DATABASE shop")
+		exec(t, holder, "BEGIN; ALTER DATABASE shop CONNECTION LIMIT 10")
+		result := make(chan error)
+		go func() {
+			_, err := admin.Exec(t.Context(), "DROP DATABASE shop")
+			result <- err
+		}()
+		time.Sleep(time.Second)
+		connectAs(t, c, 3, "root", "shop")
+		exec(t, holder, "ROLLBACK")
+		require.Equal(t, "55006", SQLState(<-result))
+	})
+}
+
+// TestDropDatabasesOfEachOther lets a session log in at various moments while its database is dropped. It then tries to drop the
+// database of the other session. At most one of the two may succeed.
+func TestDropDatabasesOfEachOther(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		admin := connect(t, c, 1)
+		replicated(t, c, 1)
+		c.Net.SetDelay(5*time.Millisecond, 0)
+		for i := range 40 {
+			one, other := fmt.Sprint("one", i), fmt.Sprint("other", i)
+			exec(t, admin, "CREATE DATABASE "+one+"; CREATE DATABASE "+other)
+			first, result := connectAs(t, c, 2, "root", one), make(chan error, 1)
+			go func() {
+				_, err := first.Exec(t.Context(), "DROP DATABASE "+other)
+				first.Close(t.Context())
+				result <- err
+			}()
+			time.Sleep(time.Duration(i) * 5 * time.Millisecond)
+			cfg, err := c.ConnConfig(3, other)
+			require.NoError(t, err)
+			conn, err := pgconn.ConnectConfig(t.Context(), cfg)
+			if err == nil {
+				_, err = conn.Exec(t.Context(), "DROP DATABASE "+one).ReadAll()
+				_ = conn.Close(t.Context())
+			}
+			require.False(t, <-result == nil && err == nil, "both have succeeded in round %d", i)
+		}
 	})
 }
 

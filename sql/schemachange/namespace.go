@@ -239,6 +239,10 @@ func (x *statement) dropDatabase(stmt *ast.DropDatabase) error {
 	if err := x.coll.LargeObjects(x.ctx, id, func(o *catalog.LargeObject) error { return x.coll.RemoveLargeObject(x.ctx, o) }); err != nil {
 		return err
 	}
+	// Sessions may have logged in while the statement waited for locks.
+	if err := x.s.Vacate(x.ctx, old.Head(), stmt.Force); err != nil {
+		return err
+	}
 	return x.coll.Remove(x.ctx, db)
 }
 
