@@ -17,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/tracing"
+	"github.com/spanlite/spanlite/sql/expr"
 )
 
 // The default ports.
@@ -108,6 +109,9 @@ type Config struct {
 	// Flags has the value of each flag of the process by its name, for reports, which add the defaults. It has no secrets. It is nil
 	// in an embedded node. Node.Reload replaces it, so the node reads it through currentConfig.
 	Flags map[string]string
+
+	// functions are additional built-in functions, for tests.
+	functions []*expr.Function
 }
 
 // Network provides listeners and connections, for other nodes and for clients. Addresses have the form HOST:PORT.

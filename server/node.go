@@ -560,6 +560,9 @@ func (n *Node) openSQL(ctx context.Context) error {
 		return err
 	}
 	registry := bundled.Registry()
+	if n.cfg.functions != nil {
+		registry = registry.Extend(n.cfg.functions, nil)
+	}
 	dictionaries := lexicon.NewLibrary(catalogDB, n.version, n.cfg.DictionaryDir)
 	n.schema = schemachange.New(schemachange.Config{
 		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure,

@@ -6,11 +6,15 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // estimated returns the planner's estimate for the number of rows of a query.
@@ -198,4 +202,27 @@ func TestStatisticsOfExpressionsByThemselves(t *testing.T) {
 	for _, c := range []client{c, other} {
 		c.await("SELECT most_common_vals FROM pg_stats WHERE tablename = 'x'", "[{'cat':1}]")
 	}
+}
+
+// TestAnalystSurvivesPanic checks that a panic in an indexed expression affects neither the node nor the statistics of other tables.
+func TestAnalystSurvivesPanic(t *testing.T) {
+	t.Parallel()
+	var panics atomic.Int32
+	buggy := expr.Func1("buggy", types.Int4, types.Int4, func(ec *expr.EvalContext, d types.Datum) (types.Datum, error) {
+		if ec.Session == nil {
+			panics.Add(1)
+			panic("a bug")
+		}
+		return d, nil
+	})
+	ctx, cfg := t.Context(), inMemory()
+	cfg.functions = []*expr.Function{buggy}
+	c := connectTo(t, ctx, startNode(t, cfg))
+	// One transaction makes all tables due at once. The analyst takes them in random order.
+	c.must(ctx, `DO $$ BEGIN FOR i IN 1..3 LOOP
+		EXECUTE format('CREATE TABLE bad%s (v int); CREATE INDEX ON bad%1$s (buggy(v)); CREATE TABLE good%1$s (v int)', i);
+		EXECUTE format('INSERT INTO bad%s SELECT generate_series(1, 200); INSERT INTO good%1$s TABLE bad%1$s', i);
+	END LOOP; END $$`)
+	c.await("SELECT count(*) FROM pg_stat_user_tables WHERE relname LIKE 'good%' AND last_autoanalyze IS NOT NULL", "[3]")
+	require.Eventually(t, func() bool { return panics.Load() >= 3 }, time.Minute, 20*time.Millisecond)
 }
