@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite"
+	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/server/testcluster"
 )
 
@@ -77,15 +78,19 @@ func TestIsolationCluster(t *testing.T) {
 		t.Skip("for a cluster of our own")
 	}
 	config := threeNodes(t)
+	// The leases must stay in place. After a transfer, recent writes are uncertain for older snapshots, and a read may fail.
+	require.NoError(t, exec(t.Context(), connect(t.Context(), t, config), "ALTER SYSTEM SET spanlite.lease_preferences = 'node=1'"))
 	for _, name := range []string{"isolation_rc", "isolation_rr", "isolation_ser", "for_update_rc", "savepoint_locks", "exclusion", "merge"} {
 		t.Run(name, func(t *testing.T) { runFile(t, config, "testdata/logic/"+name+".test", name, plain, "") })
 	}
 }
 
-// threeNodes starts a cluster. The returned function gives the configuration for a connection to a database. Each call selects
-// the next node in turn.
+// threeNodes starts a cluster whose nodes have the localities node=1 to node=3. The returned function gives the configuration
+// for a connection to a database. Each call selects the next node in turn.
 func threeNodes(t *testing.T) func(database string) *pgconn.Config {
-	c := testcluster.Start(t, testcluster.Options{Nodes: 3})
+	c := testcluster.Start(t, testcluster.Options{Nodes: 3, Config: func(node int, cfg *server.Config) {
+		cfg.Locality = fmt.Sprint("node=", node)
+	}})
 	next := 0
 	return func(database string) *pgconn.Config {
 		if database == "" {
