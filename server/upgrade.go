@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/schemachange"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 // upgradePause is the time between two attempts to upgrade the catalog.
@@ -30,7 +30,7 @@ func (n *Node) upgradeCatalog(ctx context.Context) {
 			return
 		}
 		for _, name := range old {
-			if err := n.sql.Maintain(ctx, name, "REINDEX SYSTEM "+types.QuoteIdent(name)); err == nil {
+			if err := n.sql.Maintain(ctx, name, "REINDEX SYSTEM "+quote.Ident(name)); err == nil {
 				n.log.Info("the definitions of a database are converted to the format of this release", "database", name)
 			} else if ctx.Err() == nil {
 				n.log.Warn("some definitions of a database keep the format of an earlier release; they still work, and the node retries", "database", name, "error", err)

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/settings"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 // This file logs the committed changes of the schema, of roles and of the cluster's settings as events (package server/events). It
@@ -47,7 +47,7 @@ func (s *Session) noteDefinition(st ast.Statement) {
 	}
 	s.txn.defined = true
 	if s.txn.apart && !table.IsZero() { // the statement has committed its descriptors itself
-		name := types.QuoteIdent(table.Name)
+		name := quote.Ident(table.Name)
 		s.logChange(schemaEvent, name, fmt.Sprintf("run %s on %s", st.Tag(), name))
 	}
 }
@@ -87,7 +87,7 @@ func (s *Session) logChanges(coll *catalog.Collection) {
 
 // logChange names the role that has logged in, because a session can change its other roles.
 func (s *Session) logChange(kind, subject, text string) {
-	s.srv.cfg.Logger.Info(types.QuoteIdent(s.args.User)+" has "+text, "event", kind, "subject", subject, "user", s.args.User, "database", s.args.Database)
+	s.srv.cfg.Logger.Info(quote.Ident(s.args.User)+" has "+text, "event", kind, "subject", subject, "user", s.args.User, "database", s.args.Database)
 }
 
 // describeChange describes the change of one descriptor. was is nil for a new object, and is for a dropped one. The result is
@@ -100,7 +100,7 @@ func describeChange(coll *catalog.Collection, was, is catalog.Descriptor) []logg
 		d, verb = was, "dropped"
 	}
 	h := d.Head()
-	c := loggedChange{kind: schemaEvent, subject: types.QuoteIdent(h.Name), incidental: verb == "altered", id: h.ID}
+	c := loggedChange{kind: schemaEvent, subject: quote.Ident(h.Name), incidental: verb == "altered", id: h.ID}
 	details := ""
 	switch d := d.(type) {
 	case *catalog.LargeObject:
@@ -123,11 +123,11 @@ func describeChange(coll *catalog.Collection, was, is catalog.Descriptor) []logg
 			if schema.Temporary() {
 				return nil
 			}
-			c.subject = types.QuoteIdent(schema.Name) + "." + c.subject
+			c.subject = quote.Ident(schema.Name) + "." + c.subject
 		}
 	}
 	if c.incidental && was.Head().Name != h.Name {
-		details = ", formerly " + types.QuoteIdent(was.Head().Name) + details
+		details = ", formerly " + quote.Ident(was.Head().Name) + details
 	}
 	c.text = fmt.Sprintf("%s %s %s%s", verb, d.DescKind(), c.subject, details)
 	return []loggedChange{c}

@@ -139,7 +139,7 @@ func (s *Session) fresh(c *compiled) bool {
 	if c.private || c.user != s.userID || c.noRowSecurity != s.vars.NoRowSecurity || c.replica != s.vars.Planner.Replica || c.generation != s.srv.cfg.Catalog.Generation() || c.statistics != s.srv.cfg.Stats.Generation() {
 		return false
 	}
-	return s.txn.coll == nil || !s.txn.coll.HasChanges() && s.txn.asOf == 0
+	return s.txn.coll == nil || !s.txn.coll.Private() && s.txn.asOf == 0
 }
 
 func sameColumns(a, b []Column) bool {
@@ -267,7 +267,7 @@ func (s *Session) optimize(coll *catalog.Collection, pc *plan.Context, st ast.St
 		return nil, err
 	}
 	c := &compiled{
-		plan: physical, point: exec.CompilePoint(physical), generation: generation, statistics: statistics, private: coll.HasChanges() || s.txn.asOf != 0 || physical.ReadsPast(), user: s.userID, noRowSecurity: s.vars.NoRowSecurity, replica: s.vars.Planner.Replica,
+		plan: physical, point: exec.CompilePoint(physical), generation: generation, statistics: statistics, private: coll.Private() || s.txn.asOf != 0 || physical.ReadsPast(), user: s.userID, noRowSecurity: s.vars.NoRowSecurity, replica: s.vars.Planner.Replica,
 		searchPath: s.vars.SearchPath, params: physical.Params, columns: resultColumns(physical.Result),
 		staleness: tableStaleness(coll, physical.Tables),
 	}

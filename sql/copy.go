@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -469,10 +470,10 @@ func (s *Session) copyQuery(st *ast.Copy) (ast.Statement, []string, error) {
 		if i > 0 {
 			b.WriteString(", ")
 		}
-		b.WriteString(ast.QuoteIdent(c.Name))
+		b.WriteString(quote.Ident(c.Name))
 	}
 	h := rel.Head()
-	b.WriteString(" FROM ONLY " + ast.QuoteIdent(planCatalog{s.txn.coll}.SchemaName(h.Schema)) + "." + ast.QuoteIdent(h.Name))
+	b.WriteString(" FROM ONLY " + quote.Ident(planCatalog{s.txn.coll}.SchemaName(h.Schema)) + "." + quote.Ident(h.Name))
 	parsed, err := parser.Parse(b.String())
 	if err != nil {
 		return nil, nil, err

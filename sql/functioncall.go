@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -89,7 +90,7 @@ func (s *Session) functionCallStatement(f *FunctionCall) (*preparedStatement, er
 		ps.declared = append(ps.declared, t)
 		params[i] = "$" + strconv.Itoa(i+1)
 	}
-	ps.text = "SELECT " + types.QuoteIdent(schema) + "." + types.QuoteIdent(name) + "(" + strings.Join(params, ", ") + ")"
+	ps.text = "SELECT " + quote.Ident(schema) + "." + quote.Ident(name) + "(" + strings.Join(params, ", ") + ")"
 	statements, err := s.parse(ps.text)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -65,7 +66,7 @@ func settingText(st *ast.Set) (string, error) {
 			return "", err
 		}
 		if list {
-			text = quoteName(text)
+			text = quote.Ident(text)
 		}
 		b.WriteString(text)
 	}
@@ -105,19 +106,6 @@ func intervalZone(c *ast.Cast) (string, error) {
 		return "", sqlstate.New(sqlstate.InvalidParameterValue, "cannot specify months or days in time zone interval")
 	}
 	return types.FixedZone(int(iv.Micros / 1e6)).String(), nil
-}
-
-func quoteName(s string) string {
-	plain := s != ""
-	for i, c := range s {
-		if !(c >= 'a' && c <= 'z' || c == '_' || i > 0 && c >= '0' && c <= '9') {
-			plain = false
-		}
-	}
-	if plain {
-		return s
-	}
-	return `"` + strings.ReplaceAll(s, `"`, `""`) + `"`
 }
 
 // reset executes RESET.

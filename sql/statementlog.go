@@ -12,6 +12,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/parser"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -267,7 +268,7 @@ func (s *Session) loggedValue(t *types.T, d types.Datum, secret bool) string {
 	} else if limit > 0 {
 		text = shorten(text, limit)
 	}
-	return "'" + strings.ReplaceAll(text, "'", "''") + "'"
+	return quote.Literal(text)
 }
 
 // logError logs an error or a warning with its statement, if log_min_error_statement asks for it. text is the statement, or ""

@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -212,7 +213,7 @@ func (s *Session) finishPrepared(gid string, commit bool) error {
 	}
 	s.srv.cfg.Schema.AfterPrepared(&s.ctx, row)
 	if commit && row.Changes {
-		s.logChange(schemaEvent, types.QuoteIdent(s.args.Database), "committed a prepared transaction that changes the schema or roles")
+		s.logChange(schemaEvent, quote.Ident(s.args.Database), "committed a prepared transaction that changes the schema or roles")
 	}
 	return s.srv.forgetGID(&s.ctx, row)
 }

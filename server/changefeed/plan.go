@@ -11,8 +11,8 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/logical"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 // Feeds plans and runs the change feeds of a node. It is safe for concurrent use.
@@ -63,7 +63,7 @@ func (f *Feeds) Plan(ctx context.Context, coll *catalog.Collection, st *ast.Crea
 		if table.Persistence == 't' {
 			return job.Spec{}, sqlstate.New(sqlstate.WrongObjectType, "a change feed cannot watch the temporary table %q", table.Name)
 		}
-		name := types.QuoteIdent(coll.ByID(table.Schema).Head().Name) + "." + types.QuoteIdent(table.Name)
+		name := quote.Ident(coll.ByID(table.Schema).Head().Name) + "." + quote.Ident(table.Name)
 		if n := (namedTable{table.ID, name}); !slices.Contains(t.Tables, n) {
 			t.Tables = append(t.Tables, n)
 		}

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/sql/quote"
 )
 
 // TestDump creates the same database on both servers and copies it in all directions. All dumps must be equal.
@@ -101,4 +103,67 @@ func requireSameDump(t *testing.T, want, got string) {
 		t.Errorf("the dumps differ\nwanted:\n%s\ngot:\n%s", firstDifference(want, got), firstDifference(got, want))
 	}
 	require.NotEmpty(t, strings.TrimSpace(want))
+}
+
+// hostileSuffix ends an identifier, a string or a comment that is not quoted correctly, and then runs a statement.
+const hostileSuffix = " X\"'\\$$.,(\n);create role m;--"
+
+var placeholder = regexp.MustCompile(`[@^~][a-z][a-z0-9]*`)
+
+// withHostileNames replaces the placeholders that hostile.sql describes.
+func withHostileNames(script string) string {
+	var out strings.Builder
+	// A placeholder in a string needs another level of quotes. The script has no other quotes in its strings.
+	for i, part := range strings.Split(script, "'") {
+		if i > 0 {
+			out.WriteByte('\'')
+		}
+		out.WriteString(placeholder.ReplaceAllStringFunc(part, func(p string) string {
+			name := p[1:] + hostileSuffix
+			switch {
+			case p[0] == '^':
+				return quote.Literal(name)
+			case p[0] == '~':
+				return quote.Literal(quote.Ident(name))
+			case i%2 == 1:
+				return strings.ReplaceAll(quote.Ident(name), "'", "''")
+			}
+			return quote.Ident(name)
+		}))
+	}
+	return out.String()
+}
+
+// TestDumpHostileNames dumps a database in which all names and strings try to inject SQL. The dump must be equal to that of
+// PostgreSQL, and both servers must load it without a change.
+func TestDumpHostileNames(t *testing.T) {
+	psql := clientProgram(t, "psql")
+	text, err := os.ReadFile("../../testdata/clients/psql/hostile.sql")
+	require.NoError(t, err)
+	_, script, _ := strings.Cut(string(text), "\n\n")
+	// PostgreSQL 15 prints the field of EXTRACT without quotes, so only Spanlite can dump this view.
+	const extract = "CREATE VIEW @extract AS SELECT EXTRACT(^field FROM now()) AS @o"
+	load := func(url, script string) {
+		run(t, []byte(withHostileNames(script)), psql, "-X", "-q", "-v", "ON_ERROR_STOP=1", "-d", url)
+	}
+	servers := map[string]string{"postgres": startPostgres(t), "spanlite": startSpanlite(t)}
+	originals := map[string]string{}
+	for name, server := range servers {
+		originals[name] = createDatabase(t, server, "original")
+		load(originals[name], "CREATE ROLE @role;\n"+script)
+	}
+	requireSameDump(t, dumpText(t, originals["postgres"]), dumpText(t, originals["spanlite"]))
+	for name, server := range servers {
+		url := createDatabase(t, server, "copied")
+		restore(t, originals["spanlite"], url, "plain")
+		requireSameDump(t, dumpText(t, originals[name]), dumpText(t, url))
+	}
+
+	from, to := createDatabase(t, servers["spanlite"], "fields"), createDatabase(t, servers["spanlite"], "fields_copied")
+	load(from, extract)
+	restore(t, from, to, "plain")
+	requireSameDump(t, dumpText(t, from), dumpText(t, to))
+	for _, url := range originals {
+		require.Empty(t, run(t, nil, psql, "-XAtc", "SELECT FROM pg_roles WHERE rolname = 'm'", "-d", url))
+	}
 }

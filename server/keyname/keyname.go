@@ -23,6 +23,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/rowenc"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -119,9 +120,9 @@ func (n *Namer) inTable(t *catalog.Table, key, rest keys.Key) string {
 func (n *Namer) qualified(t *catalog.Table, name string) string {
 	database, schema := n.snapshot.ByID(t.Database), n.snapshot.ByID(t.Schema)
 	if n.uses[name] < 2 || database == nil || schema == nil {
-		return types.QuoteIdent(name)
+		return quote.Ident(name)
 	}
-	return types.QuoteIdent(database.Head().Name) + "." + types.QuoteIdent(schema.Head().Name) + "." + types.QuoteIdent(name)
+	return quote.Ident(database.Head().Name) + "." + quote.Ident(schema.Head().Name) + "." + quote.Ident(name)
 }
 
 const (
@@ -158,7 +159,7 @@ func (n *Namer) literal(v rowenc.KeyValue) string {
 	case types.OIDBool:
 		return fmt.Sprint(v.Datum.Bool())
 	}
-	return "'" + strings.ReplaceAll(text, "'", "''") + "'"
+	return quote.Literal(text)
 }
 
 // printable replaces control characters, so that the data of a user cannot control the terminal of an operator.

@@ -1,5 +1,7 @@
 package ast
 
+import "github.com/spanlite/spanlite/sql/quote"
+
 // Backup is BACKUP INTO, or with Incremental set, BACKUP INTO LATEST IN.
 type Backup struct {
 	Pos
@@ -56,13 +58,13 @@ func (f *formatter) backup(s Statement) {
 		f.str(s.URL)
 		options = s.Options
 	case *ShowBackups:
-		f.w("SHOW BACKUPS IN ", QuoteString(s.URL))
+		f.w("SHOW BACKUPS IN ", quote.Literal(s.URL))
 		options = s.Options
 	case *CreateSchedule:
 		f.w("CREATE SCHEDULE ")
 		f.wIf(s.IfNotExists, "IF NOT EXISTS ")
-		f.w(QuoteIdent(s.Name), " FOR BACKUP INTO ", QuoteString(s.URL), " RECURRING ", QuoteString(s.Recurring))
-		f.wIf(s.Full != "", " FULL BACKUP "+QuoteString(s.Full))
+		f.w(quote.Ident(s.Name), " FOR BACKUP INTO ", quote.Literal(s.URL), " RECURRING ", quote.Literal(s.Recurring))
+		f.wIf(s.Full != "", " FULL BACKUP "+quote.Literal(s.Full))
 		options = s.Options
 	case *DropSchedule:
 		f.w("DROP SCHEDULE ")

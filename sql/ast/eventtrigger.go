@@ -1,6 +1,10 @@
 package ast
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/quote"
+)
 
 // CreateEventTrigger is CREATE EVENT TRIGGER.
 type CreateEventTrigger struct {
@@ -42,7 +46,7 @@ func (f *formatter) createEventTrigger(s *CreateEventTrigger) {
 		f.w(" IN (")
 		for j, v := range c.Values {
 			f.wIf(j > 0, ", ")
-			f.w(QuoteString(v))
+			f.w(quote.Literal(v))
 		}
 		f.w(")")
 	}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/spanlite/spanlite/sql/quote"
 )
 
 // Format returns the SQL text of a node. Parsing the text gives an equal tree, apart from positions. Statements have no
@@ -61,9 +63,9 @@ func (f *formatter) wIf(cond bool, s string) {
 	}
 }
 
-func (f *formatter) ident(s string) { f.w(QuoteIdent(s)) }
+func (f *formatter) ident(s string) { f.w(quote.Ident(s)) }
 
-func (f *formatter) str(s string) { f.w(QuoteString(s)) }
+func (f *formatter) str(s string) { f.w(quote.Literal(s)) }
 
 func (f *formatter) int(n int64) { f.w(strconv.FormatInt(n, 10)) }
 
@@ -109,4 +111,13 @@ func (f *formatter) objectNames(ns []ObjectName) {
 
 func (f *formatter) exprs(es []Expr) {
 	f.list(len(es), func(i int) { f.expr(es[i], lvAny) })
+}
+
+// keyword returns the name of an option or privilege in upper case. Where the grammar also accepts an identifier, the name can be
+// any text. It is then quoted.
+func keyword(name string) string {
+	if strings.Trim(name, "abcdefghijklmnopqrstuvwxyz_ ") != "" {
+		return quote.Ident(name)
+	}
+	return strings.ToUpper(name)
 }

@@ -3,6 +3,8 @@ package ast
 import (
 	"strconv"
 	"strings"
+
+	"github.com/spanlite/spanlite/sql/quote"
 )
 
 // ddl writes a statement that defines an object. It returns false for other statements.
@@ -128,13 +130,18 @@ func (f *formatter) ddl(s Statement) bool {
 			f.name(s.Diff)
 			sep = ", "
 		}
+		if !s.Collation.IsZero() {
+			f.w(sep, "collation = ")
+			f.name(s.Collation)
+			sep = ", "
+		}
 		if !s.Multirange.IsZero() {
 			f.w(sep, "multirange_type_name = ")
 			f.name(s.Multirange)
 			sep = ", "
 		}
 		for _, o := range s.Options {
-			f.w(sep, o.Name, " = ")
+			f.w(sep, quote.Ident(o.Name), " = ")
 			f.expr(o.Value, lvAny)
 			sep = ", "
 		}
@@ -172,7 +179,7 @@ func (f *formatter) ddl(s Statement) bool {
 		f.wIf(s.IfNotExists, "IF NOT EXISTS ")
 		f.ident(s.Name)
 		for _, o := range s.Options {
-			f.w(" ", strings.ToUpper(o.Name))
+			f.w(" ", keyword(o.Name))
 			if v, ok := o.Value.(*String); ok && o.Name == "schema" {
 				f.w(" ")
 				f.ident(v.Value)
@@ -186,7 +193,7 @@ func (f *formatter) ddl(s Statement) bool {
 		f.ident(s.Name)
 		f.w(" UPDATE")
 		if s.Version != nil {
-			f.w(" TO ", QuoteString(*s.Version))
+			f.w(" TO ", quote.Literal(*s.Version))
 		}
 	case *CreateCollation:
 		f.w("CREATE COLLATION ")
@@ -315,7 +322,7 @@ func (f *formatter) createTable(s *CreateTable) {
 				f.w("LIKE ")
 				f.name(e.Table)
 				for _, o := range e.Options {
-					f.w(" ", strings.ToUpper(o))
+					f.w(" ", keyword(o))
 				}
 			}
 		})
@@ -383,7 +390,7 @@ func (f *formatter) columnDef(c *ColumnDef) {
 		f.typeName(c.Type)
 	}
 	if c.Compression != "" {
-		f.w(" COMPRESSION ", c.Compression)
+		f.w(" COMPRESSION ", quote.Ident(c.Compression))
 	}
 	f.collation(c.Collation)
 	f.columnConstraints(c.Constraints)
@@ -614,7 +621,7 @@ func (f *formatter) databaseOptions(opts []Option) {
 		if o.Name == "connection_limit" {
 			f.w(" CONNECTION LIMIT = ")
 		} else {
-			f.w(" ", strings.ToUpper(o.Name), " = ")
+			f.w(" ", keyword(o.Name), " = ")
 		}
 		if o.Value == nil {
 			f.w("DEFAULT")
@@ -642,11 +649,11 @@ func (f *formatter) sequenceOptions(opts []Option) {
 			f.w(" CYCLE")
 		case "minvalue", "maxvalue":
 			f.wIf(num == nil, " NO")
-			f.w(" ", strings.ToUpper(o.Name))
+			f.w(" ", keyword(o.Name))
 		case "increment":
 			f.w(" INCREMENT BY")
 		default:
-			f.w(" ", strings.ToUpper(o.Name))
+			f.w(" ", keyword(o.Name))
 			f.wIf(num != nil && o.Name != "cache", " WITH")
 		}
 		if num != nil {
@@ -783,7 +790,7 @@ func (f *formatter) functionOptions(opts []Option, settings []*AlterSetting) {
 		}
 		switch o.Name {
 		case "language", "parallel", "support":
-			f.w(" ", strings.ToUpper(o.Name), " ")
+			f.w(" ", keyword(o.Name), " ")
 			f.ident(text)
 		case "volatility":
 			f.w(" ", strings.ToUpper(text))
@@ -798,7 +805,7 @@ func (f *formatter) functionOptions(opts []Option, settings []*AlterSetting) {
 		case "security":
 			f.w(" SECURITY ", strings.ToUpper(text))
 		case "cost", "rows":
-			f.w(" ", strings.ToUpper(o.Name), " ")
+			f.w(" ", keyword(o.Name), " ")
 			f.expr(o.Value, lvAny)
 		}
 	}
@@ -817,7 +824,7 @@ func (f *formatter) trigger(s *CreateTrigger) {
 	f.wIf(!s.Before && !s.Instead, " AFTER ")
 	for i, e := range s.Events {
 		f.wIf(i > 0, " OR ")
-		f.w(strings.ToUpper(e))
+		f.w(keyword(e))
 		if e == "update" && s.Columns != nil {
 			for j, c := range s.Columns {
 				f.w([]string{" OF ", ", "}[min(j, 1)])
@@ -839,7 +846,7 @@ func (f *formatter) trigger(s *CreateTrigger) {
 	f.w("(")
 	for i, a := range s.Args {
 		f.wIf(i > 0, ", ")
-		f.w(QuoteString(a))
+		f.w(quote.Literal(a))
 	}
 	f.w(")")
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/spanlite/spanlite/sql/quote"
 )
 
 // The precedence of PostgreSQL's operators, the lowest first. An operand gets parentheses if its precedence is lower than its
@@ -469,12 +471,7 @@ func (f *formatter) funcCall(c *FuncCall) {
 			f.plainCall(c)
 			return
 		}
-		f.w("EXTRACT(")
-		if plainIdent(field.Value) && !quotedWords[field.Value] {
-			f.w(field.Value)
-		} else {
-			f.str(field.Value)
-		}
+		f.w("EXTRACT(", ExtractField(field.Value))
 		arg(" FROM ", 1, lvAny)
 		f.w(")")
 	case FormSubstring:
@@ -644,4 +641,12 @@ func (f *formatter) bound(b FrameBound) {
 		f.w(" ")
 	}
 	f.w([...]string{"UNBOUNDED PRECEDING", "PRECEDING", "CURRENT ROW", "FOLLOWING", "UNBOUNDED FOLLOWING"}[b.Kind])
+}
+
+// ExtractField returns the first argument of EXTRACT as SQL. The grammar accepts any string there.
+func ExtractField(field string) string {
+	if quote.IsPlain(field) {
+		return field
+	}
+	return quote.Literal(field)
 }

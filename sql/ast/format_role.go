@@ -97,7 +97,7 @@ func (f *formatter) grantHead(s *Grant) {
 	f.wIf(s.Revoke && s.GrantOption, "GRANT OPTION FOR ")
 	f.wIf(s.Privileges == nil, "ALL PRIVILEGES")
 	f.list(len(s.Privileges), func(i int) {
-		f.w(strings.ToUpper(s.Privileges[i].Name))
+		f.w(keyword(s.Privileges[i].Name))
 		f.nameList(s.Privileges[i].Columns)
 	})
 }
@@ -160,7 +160,7 @@ func (f *formatter) roleOptions(opts []Option) {
 		case *Bool:
 			f.wIf(v.Value, " ")
 			f.wIf(!v.Value, " NO")
-			f.w(strings.ToUpper(o.Name))
+			f.w(keyword(o.Name))
 			continue
 		case *Row:
 			f.w(" ", map[string]string{"role": "ROLE", "in_role": "IN ROLE", "admin": "ADMIN"}[o.Name], " ")

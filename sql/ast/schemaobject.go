@@ -122,8 +122,8 @@ type CreateRange struct {
 	// Subtype and Multirange may be omitted. Subtype is then nil.
 	Subtype    *TypeName
 	Multirange ObjectName
-	// Diff is the function SUBTYPE_DIFF, or zero.
-	Diff ObjectName
+	// Diff is the function SUBTYPE_DIFF. It and Collation may be zero.
+	Diff, Collation ObjectName
 	// Options are the other options in the order of the source.
 	Options []Option
 }

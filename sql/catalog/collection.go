@@ -130,8 +130,11 @@ func (c *Collection) Txn() Txn { return c.txn }
 // Source returns the source of the committed catalog.
 func (c *Collection) Source() Source { return c.src }
 
-// Generation returns Source.Generation. If HasChanges returns true, plans must not be cached.
+// Generation returns Source.Generation.
 func (c *Collection) Generation() uint64 { return c.src.Generation() }
+
+// Private reports whether the transaction sees another catalog than others do. It must then neither use nor share cached plans.
+func (c *Collection) Private() bool { return c.HasChanges() || c.ReadsDetaching(0) }
 
 // HasChanges reports whether the transaction has changed the catalog.
 func (c *Collection) HasChanges() bool { return len(c.changed) > 0 }

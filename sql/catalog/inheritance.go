@@ -30,19 +30,33 @@ func (c *Collection) OtherTemp(t *Table) bool {
 	return t.Persistence == 't' && t.Schema != c.Path.TempSchema
 }
 
-// ParentsOf returns the partitioned table that contains t, or the tables from which t inherits.
-func (c *Collection) ParentsOf(t *Table) []*Table {
-	ids := t.InheritsFrom
-	if t.Parent != 0 {
-		ids = []ID{t.Parent}
+// appendParents appends the IDs of the table's parents. t may be nil.
+func (t *Table) appendParents(list []ID) []ID {
+	switch {
+	case t == nil:
+		return list
+	case t.Parent != 0:
+		return append(list, t.Parent)
 	}
-	var out []*Table
+	return append(list, t.InheritsFrom...)
+}
+
+// ParentsOf returns the partitioned table that contains t, or the tables from which t inherits.
+func (c *Collection) ParentsOf(t *Table) []*Table { return c.tables(nil, t.appendParents(nil)) }
+
+// tables appends the tables with the IDs. It omits those that do not exist.
+func (c *Collection) tables(list []*Table, ids []ID) []*Table {
 	for _, id := range ids {
-		if up := c.Table(id); up != nil {
-			out = append(out, up)
+		if t := c.Table(id); t != nil {
+			list = append(list, t)
 		}
 	}
-	return out
+	return list
+}
+
+// IsOrInherits reports whether an object is the ancestor, one of its partitions, or a table that inherits from it.
+func (c *Collection) IsOrInherits(id, ancestor ID) bool {
+	return slices.Contains(reachable(id, func(list []ID, of ID) []ID { return c.Table(of).appendParents(list) }), ancestor)
 }
 
 // ColumnParents returns the number of parents from which t inherits a column.
@@ -70,15 +84,16 @@ func (c *Collection) CheckParents(t *Table, name string) int {
 // WithChildren returns a table and its descendants, each once. Tables closer to t come first, and siblings are in the order in
 // which the parent lists them.
 func (c *Collection) WithChildren(t *Table) []*Table {
-	out := []*Table{t}
-	for i := 0; i < len(out); i++ {
-		for _, id := range out[i].ChildrenOf() {
-			if child := c.Table(id); child != nil && !slices.ContainsFunc(out, func(o *Table) bool { return o.ID == id }) {
-				out = append(out, child)
-			}
+	ids := reachable(t.ID, func(list []ID, id ID) []ID {
+		if id == t.ID {
+			return append(list, t.ChildrenOf()...)
 		}
-	}
-	return out
+		if child := c.Table(id); child != nil {
+			return append(list, child.ChildrenOf()...)
+		}
+		return list
+	})
+	return c.tables([]*Table{t}, ids[1:])
 }
 
 // WithPartitions returns a table and its partitions at all levels.

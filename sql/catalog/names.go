@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -452,15 +453,15 @@ func (c *Collection) SchemaName(id ID) string {
 // FullName returns the quoted name of an object, with its schema if it has one.
 func (c *Collection) FullName(h *Header) string {
 	if h.Schema == 0 {
-		return types.QuoteIdent(h.Name)
+		return quote.Ident(h.Name)
 	}
-	return types.QuoteIdent(c.SchemaName(h.Schema)) + "." + types.QuoteIdent(h.Name)
+	return quote.Ident(c.SchemaName(h.Schema)) + "." + quote.Ident(h.Name)
 }
 
 // QualifiedName returns the quoted name of an object. It includes the schema unless the search path finds the object without it.
 func (c *Collection) QualifiedName(ctx context.Context, h *Header) string {
 	if visible, err := c.Visible(ctx, h.ID); err == nil && visible {
-		return types.QuoteIdent(h.Name)
+		return quote.Ident(h.Name)
 	}
 	return c.FullName(h)
 }

@@ -1,6 +1,10 @@
 package catalog
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+)
 
 // The partitioning strategies have the values of pg_partitioned_table.partstrat. They are stored.
 const (
@@ -32,6 +36,9 @@ type Partition struct {
 	// Modulus and Remainder define a hash partition.
 	Modulus   int32 `d:"6"`
 	Remainder int32 `d:"7"`
+	// Detaching means that DETACH PARTITION CONCURRENTLY has begun. Queries on the parent ignore the partition, but schema changes
+	// still apply to it. Nodes of release 0.4.0 skip the field, so they use the partition until it is detached.
+	Detaching bool `d:"8"`
 }
 
 // BoundKind is the kind of a BoundValue.
@@ -119,4 +126,24 @@ func (t *Table) NumsOf(parent *Table, nums []AttNum) []AttNum {
 		}
 	}
 	return out
+}
+
+// ReadsDetaching reports whether the transaction still reads a partition of a table that is being detached. It does if it needs
+// repeatable reads and has used the table before the detach began. With the ID 0, it reports whether there is such a table.
+func (c *Collection) ReadsDetaching(id ID) bool {
+	for _, u := range c.used {
+		if !u.t.Partitioned() || !u.t.Superseded() || id != 0 && u.t.ID != id {
+			continue
+		}
+		if t, ok := c.txn.(interface{ Meta() *kv.TxnMeta }); !ok || t.Meta().Isolation == kv.ReadCommitted {
+			return false
+		}
+		if now := c.Table(u.t.ID); now != nil && slices.ContainsFunc(now.Partitioning.Partitions, func(p Partition) bool {
+			before := u.t.PartitionOf(p.Table)
+			return p.Detaching && before != nil && !before.Detaching
+		}) {
+			return true
+		}
+	}
+	return false
 }

@@ -68,9 +68,9 @@ func (c *Collection) MayReplicate(role ID) bool {
 }
 
 // IsMember reports whether role is group, or a direct or indirect member of it. Such a role may SET ROLE to group. So may
-// superusers, but IsMember does not consider this. Memberships have no cycles, because GRANT prevents them.
+// superusers, but IsMember does not consider this.
 func (c *Collection) IsMember(role, group ID) bool {
-	return c.reaches(role, group, func(*Role) bool { return true })
+	return c.reaches(role, group, anyRole)
 }
 
 // MemberByName is like IsMember, but for names of roles. It returns false if one of them does not exist.
@@ -97,18 +97,40 @@ func (c *Collection) reaches(role, group ID, through func(*Role) bool) bool {
 		db := c.CurrentDatabase()
 		return db != nil && c.reaches(role, c.latest(db).Head().OwnerID(), through)
 	}
-	r := c.presentRole(role)
-	return r != nil && through(r) && slices.ContainsFunc(r.MemberOf, func(m Membership) bool { return c.reaches(m.Role, group, through) })
+	if r := c.presentRole(role); r == nil || len(r.MemberOf) == 0 {
+		return false
+	}
+	return slices.Contains(c.groupsOf(role, through), group)
+}
+
+// groupsOf returns a role and the roles of which it is a direct or indirect member. It follows only the memberships of the roles
+// for which through returns true.
+func (c *Collection) groupsOf(role ID, through func(*Role) bool) []ID {
+	return reachable(role, func(list []ID, id ID) []ID {
+		if r := c.presentRole(id); r != nil && through(r) {
+			return r.appendGroups(list)
+		}
+		return list
+	})
+}
+
+func anyRole(*Role) bool { return true }
+
+// appendGroups appends the roles of which r is a direct member. r may be nil.
+func (r *Role) appendGroups(list []ID) []ID {
+	if r != nil {
+		for _, m := range r.MemberOf {
+			list = append(list, m.Role)
+		}
+	}
+	return list
 }
 
 // IsAdminOf reports whether role may grant and revoke membership in group.
 func (c *Collection) IsAdminOf(role, group ID) bool {
-	if c.IsSuperuser(role) {
-		return true
-	}
-	r := c.presentRole(role)
-	return r != nil && slices.ContainsFunc(r.MemberOf, func(m Membership) bool {
-		return m.Role == group && m.Admin || c.IsAdminOf(m.Role, group)
+	return slices.ContainsFunc(c.groupsOf(role, anyRole), func(id ID) bool {
+		r := c.presentRole(id)
+		return r != nil && (r.Superuser && id == role || slices.ContainsFunc(r.MemberOf, func(m Membership) bool { return m.Role == group && m.Admin }))
 	})
 }
 

@@ -207,6 +207,7 @@ func (e *SnapshotEdit) unlink(old Descriptor) {
 // Finish resolves the types of columns and returns the new snapshot, which is complete up to asOf.
 func (e *SnapshotEdit) Finish(asOf hlc.Timestamp) *Snapshot {
 	e.s.AsOf = max(e.s.AsOf, asOf)
+	e.quarantineCycles()
 	e.resolveTypes()
 	return e.s
 }

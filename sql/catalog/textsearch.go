@@ -7,10 +7,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/spanlite/spanlite/sql/ast"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/textsearch/language"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 // TextSearchConfig chooses the dictionaries for the words of a text.
@@ -135,13 +134,13 @@ func (c *Collection) OptionText(d *TextSearchDict) string {
 			b.WriteString(", ")
 		}
 		if base := c.ByID(d.Base); base != nil && o.Name == BaseOption {
-			o.Value = types.QuoteIdent(c.SchemaName(base.Head().Schema)) + "." + types.QuoteIdent(base.Head().Name)
+			o.Value = quote.Ident(c.SchemaName(base.Head().Schema)) + "." + quote.Ident(base.Head().Name)
 		}
-		b.WriteString(types.QuoteIdent(o.Name) + " = ")
+		b.WriteString(quote.Ident(o.Name) + " = ")
 		if _, err := strconv.ParseFloat(o.Value, 64); err == nil {
 			b.WriteString(o.Value)
 		} else {
-			b.WriteString(ast.QuoteString(o.Value))
+			b.WriteString(quote.Literal(o.Value))
 		}
 	}
 	return b.String()

@@ -378,7 +378,7 @@ func checkColumnTypes(d Descriptor) error {
 		case kindWithin(*t) == 'p':
 			return sqlstate.New(sqlstate.InvalidTableDefinition, "column %q has pseudo-type %s", name, *t)
 		case self != 0 && (*t).Contains(self):
-			return sqlstate.New(sqlstate.InvalidTableDefinition, "composite type %s cannot be made a member of itself", d.Head().Name)
+			return errMemberOfItself(d.Head())
 		}
 		return nil
 	})

@@ -115,7 +115,7 @@ func (p *printer) specialCall(e *ast.FuncCall, arg func(int) operand) bool {
 		if !ok {
 			return false
 		}
-		p.w("EXTRACT(", field.Value, " FROM ")
+		p.w("EXTRACT(", ast.ExtractField(field.Value), " FROM ")
 		p.expr(bare(1), inCall)
 		p.w(")")
 	case ast.FormAtTimeZone:

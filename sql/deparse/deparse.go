@@ -29,6 +29,7 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -240,7 +241,7 @@ func (p *printer) w(parts ...string) {
 	}
 }
 
-func (p *printer) ident(s string) { p.w(ast.QuoteIdent(s)) }
+func (p *printer) ident(s string) { p.w(quote.Ident(s)) }
 
 // paren writes a parenthesis, unless Pretty is set.
 func (p *printer) paren(s string) {
@@ -307,6 +308,6 @@ func (p *printer) list(n int, item func(i int)) {
 // typeName prints a type with its modifier.
 func (p *printer) typeName(t *types.T) string { return p.Names.TypeName(t, t.Typmod) }
 
-func (p *printer) literal(s string) { p.w(ast.QuoteString(s)) }
+func (p *printer) literal(s string) { p.w(quote.Literal(s)) }
 
 func oneOf[T comparable](v T, list ...T) bool { return slices.Contains(list, v) }

@@ -6,6 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -16,7 +17,7 @@ func (p *printer) change(st ast.Statement) {
 	case *ast.Notify:
 		p.line("NOTIFY ", 0, stepStd, 1)
 		if p.ident(s.Channel); s.Payload != "" {
-			p.w(", ", ast.QuoteString(s.Payload))
+			p.w(", ", quote.Literal(s.Payload))
 		}
 	case *ast.Insert:
 		defer p.beginChange("INSERT INTO ", s.With, s.Table, nil)()

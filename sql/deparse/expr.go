@@ -260,13 +260,13 @@ func (p *printer) constantOf(text string, t *types.T, label bool) {
 			p.w(text)
 			return
 		}
-		p.w("'", text, "'")
+		p.literal(text)
 	case types.OIDNumeric:
 		if text[0] >= '0' && text[0] <= '9' && strings.ContainsAny(text, "eE.") {
 			p.w(text)
 			return
 		}
-		p.w("'", text, "'")
+		p.literal(text)
 	default:
 		p.literal(text)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -617,8 +618,8 @@ func (p *printer) item(te ast.TableExpr) {
 				p.w("ONLY ")
 			}
 			name := p.Names.RelationName(rel)
-			if name == ast.QuoteIdent(t.Name.Name) && slices.Contains(p.ctes, t.Name.Name) {
-				p.w(ast.QuoteIdent(t.Name.Schema), ".")
+			if name == quote.Ident(t.Name.Name) && slices.Contains(p.ctes, t.Name.Name) {
+				p.w(quote.Ident(t.Name.Schema), ".")
 			}
 			p.w(name)
 		}
@@ -649,7 +650,7 @@ func (p *printer) item(te ast.TableExpr) {
 }
 
 func (p *printer) sample(t *ast.TableSample) {
-	p.w(" TABLESAMPLE ", t.Method.Name, " (")
+	p.w(" TABLESAMPLE ", quote.Ident(t.Method.Name), " (")
 	p.list(len(t.Args), func(i int) { p.inner(operand{e: t.Args[i]}, inCast) })
 	p.w(")")
 	if t.Repeatable != nil {

@@ -6,6 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -23,7 +24,7 @@ func (p *Printer) Rule(ctx context.Context, rel catalog.Relation, name string, r
 			event = e.Name
 		}
 	}
-	out.w("CREATE RULE ", ast.QuoteIdent(r.Name), " AS\n    ON ", event, " TO ", name)
+	out.w("CREATE RULE ", quote.Ident(r.Name), " AS\n    ON ", event, " TO ", name)
 	bind := func(st ast.Statement) error {
 		for _, s := range plan.WithRuleRows(&pc, st, rel, r.Event, false) {
 			if _, err := plan.Bind(ctx, &pc, s); err != nil {

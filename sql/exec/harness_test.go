@@ -533,6 +533,10 @@ func (*testDB) CastBetween(catalog.ID, catalog.ID) *catalog.Cast { return nil }
 
 func (*testDB) OtherTemp(*catalog.Table) bool { return false }
 
+func (*testDB) IsOrInherits(id, ancestor catalog.ID) bool { return id == ancestor }
+
+func (*testDB) ReadsDetaching(catalog.ID) bool { return false }
+
 func (*testDB) IdentityFaults(*catalog.Table) catalog.IdentityFaults { return catalog.IdentityFaults{} }
 
 func (*testDB) LookupExtension(context.Context, string) (*catalog.Extension, error) { return nil, nil }

@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/rowenc"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -518,7 +519,7 @@ func (w *writer) indexColumns(x *catalog.Index) string {
 		if c.Num == 0 {
 			b.WriteString(w.r.c.IndexColumn(w.t, x, i+1))
 		} else {
-			b.WriteString(types.QuoteIdent(w.t.Column(c.Num).Name))
+			b.WriteString(quote.Ident(w.t.Column(c.Num).Name))
 		}
 	}
 	return b.String()

@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -492,9 +493,9 @@ func isBelow(line string) bool {
 }
 
 func aliased(name, alias string) string {
-	name = types.QuoteIdent(name)
-	if alias != "" && alias != name && types.QuoteIdent(alias) != name {
-		return name + " " + types.QuoteIdent(alias)
+	name = quote.Ident(name)
+	if alias != "" && alias != name && quote.Ident(alias) != name {
+		return name + " " + quote.Ident(alias)
 	}
 	return name
 }

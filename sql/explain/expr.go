@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -55,12 +56,12 @@ func (e *explainer) keys(ks []plan.POrder, in plan.PhysNode) string {
 
 func (e *explainer) column(c plan.PhysCol) string {
 	if c.Qualifier != "" && e.qualify {
-		return types.QuoteIdent(c.Qualifier) + "." + types.QuoteIdent(c.Name)
+		return quote.Ident(c.Qualifier) + "." + quote.Ident(c.Name)
 	}
 	if c.Name == "?column?" {
 		return "(expression)"
 	}
-	return types.QuoteIdent(c.Name)
+	return quote.Ident(c.Name)
 }
 
 func (e *explainer) conj(conds []expr.Expr, cols []plan.PhysCol) string {
@@ -120,7 +121,7 @@ func (e *explainer) text(x expr.Expr, cols []plan.PhysCol) string {
 			}
 			return "(" + e.text(x.Args[0], cols) + " " + x.Op.Name + " " + e.text(x.Args[1], cols) + ")"
 		}
-		return types.QuoteIdent(x.Fn.Name) + "(" + list(x.Args) + ")"
+		return quote.Ident(x.Fn.Name) + "(" + list(x.Args) + ")"
 	case *expr.BoolOp:
 		if x.Op == expr.Not {
 			return "(NOT " + e.text(x.Args[0], cols) + ")"
@@ -202,7 +203,7 @@ func (e *explainer) text(x expr.Expr, cols []plan.PhysCol) string {
 		}
 		return b.String() + " END"
 	case *expr.FieldSelect:
-		return "(" + e.text(x.Arg, cols) + ")." + types.QuoteIdent(x.Name)
+		return "(" + e.text(x.Arg, cols) + ")." + quote.Ident(x.Name)
 	case *expr.Subscript:
 		return e.text(x.Arg, cols) + "[...]"
 	case *expr.Subquery:
@@ -239,5 +240,5 @@ func (e *explainer) constant(c *expr.Const) string {
 		}
 		return text
 	}
-	return "'" + strings.ReplaceAll(text, "'", "''") + "'::" + c.T.String()
+	return quote.Literal(text) + "::" + c.T.String()
 }

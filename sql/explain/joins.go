@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/quote"
 )
 
 // hashJoin prints a hash join. The right input has a Hash node above it.
@@ -81,12 +81,12 @@ func (e *explainer) lookupJoin(n *plan.PLookupJoin, at int, label string) {
 		e.line(at, "%s", p)
 	}
 	e.node(n.Left, body(at), "", false)
-	name := "Index Scan using " + types.QuoteIdent(n.Index.Name)
+	name := "Index Scan using " + quote.Ident(n.Index.Name)
 	switch {
 	case n.Ctid:
 		name = "Tid Scan"
 	case n.Covering && n.Index != &n.Table.Primary:
-		name = "Index Only Scan using " + types.QuoteIdent(n.Index.Name)
+		name = "Index Only Scan using " + quote.Ident(n.Index.Name)
 	}
 	e.lines = append(e.lines, strings.Repeat(" ", body(at))+"->  "+name+" on "+aliased(n.Table.Name, n.Alias)+batched)
 	e.line(body(at), condName(n.Ctid)+"%s", e.conj(n.KeyConds, bothCols(n.Left, n.KeyCols)))

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/quote"
 )
 
 // isScan reports whether n is printed as a single scan of a table.
@@ -48,7 +48,7 @@ func (e *explainer) bitmapScan(n *plan.PTableScan, at int, label string) {
 		e.opt.Stats = slices.Clone(all)
 		e.opt.Stats[n.ID].Rows += all[n.ID].Removed
 	}
-	e.head(&hashNode{PhysBase: found}, body(at), "", "Bitmap Index Scan on "+types.QuoteIdent(n.Index.Name))
+	e.head(&hashNode{PhysBase: found}, body(at), "", "Bitmap Index Scan on "+quote.Ident(n.Index.Name))
 	e.line(body(at), "Index Cond: %s", keyConds)
 }
 
@@ -67,7 +67,7 @@ func (e *explainer) scanTitle(n *plan.PTableScan) string {
 	if n.Reverse {
 		name += " Backward"
 	}
-	return name + " using " + types.QuoteIdent(n.Index.Name) + on
+	return name + " using " + quote.Ident(n.Index.Name) + on
 }
 
 // condName returns the name of the conditions that bound a scan.
@@ -92,9 +92,9 @@ func (e *explainer) bounds(n *plan.PTableScan) string {
 			column = n.Table.Column(n.Index.Columns[i].Num).Name
 		}
 		if e.qualify {
-			return types.QuoteIdent(n.Alias) + "." + types.QuoteIdent(column)
+			return quote.Ident(n.Alias) + "." + quote.Ident(column)
 		}
-		return types.QuoteIdent(column)
+		return quote.Ident(column)
 	}
 	var conds []string
 	for i, p := range n.Bounds.Prefix {

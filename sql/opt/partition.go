@@ -39,8 +39,8 @@ func (o *optimizer) planPartitions(n *plan.Scan, conds []expr.Expr, req *request
 		req = req.all()
 	}
 	var at []int
-	for i := range rel.Partitions {
-		if wanted == nil || wanted[i] {
+	for i, part := range rel.Partitions {
+		if !part.Detached && (wanted == nil || wanted[i]) {
 			at = append(at, i)
 		}
 	}

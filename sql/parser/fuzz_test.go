@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/spanlite/spanlite/sql/ast"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -87,7 +88,7 @@ func FuzzScan(f *testing.F) {
 				t.Fatalf("%q: name %q", sql, tok.text)
 			}
 			if tok.kind == tIdent || tok.kind == tQuoted {
-				again := scanner{src: ast.QuoteIdent(tok.text)}
+				again := scanner{src: quote.Ident(tok.text)}
 				if q := again.next(); q.text != tok.text {
 					t.Fatalf("%q: name %q reads back as %q", sql, tok.text, q.text)
 				}

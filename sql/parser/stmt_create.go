@@ -724,6 +724,12 @@ func (p *parser) createRange(pos ast.Pos, name ast.ObjectName) ast.Statement {
 			s.Diff = p.definedFunction()
 		case "multirange_type_name":
 			s.Multirange = p.objectName()
+		case "collation":
+			if p.peek().kind == tString {
+				s.Collation = ast.ObjectName{Pos: p.pos(), Name: p.stringConst()}
+			} else {
+				s.Collation = p.objectName()
+			}
 		default:
 			o.Value = p.defArg()
 			s.Options = append(s.Options, o)

@@ -10,8 +10,17 @@ import (
 
 // Locate finds the partition that would contain a key of a unique index x of a partitioned table. It returns the partition, its
 // part of the index, and the numbers of the key's columns in the partition. All are nil if no partition accepts the key. values
-// are in the order of columns. table returns a table by ID.
+// are in the order of columns. table returns a table by ID. A partition that is being detached accepts no key.
 func Locate(t *catalog.Table, x *catalog.Index, columns []catalog.AttNum, values []types.Datum, table func(catalog.ID) *catalog.Table) (*catalog.Table, *catalog.Index, []catalog.AttNum, error) {
+	return locate(t, x, columns, values, table, false)
+}
+
+// LocateAny is like Locate, but also finds partitions that are being detached.
+func LocateAny(t *catalog.Table, x *catalog.Index, columns []catalog.AttNum, values []types.Datum, table func(catalog.ID) *catalog.Table) (*catalog.Table, *catalog.Index, []catalog.AttNum, error) {
+	return locate(t, x, columns, values, table, true)
+}
+
+func locate(t *catalog.Table, x *catalog.Index, columns []catalog.AttNum, values []types.Datum, table func(catalog.ID) *catalog.Table, detaching bool) (*catalog.Table, *catalog.Index, []catalog.AttNum, error) {
 	for t.Partitioned() {
 		s, err := Of(t)
 		if err != nil {
@@ -22,7 +31,7 @@ func Locate(t *catalog.Table, x *catalog.Index, columns []catalog.AttNum, values
 			key[i] = values[slices.Index(columns, k.Num)] // a unique index includes the complete partition key
 		}
 		at := s.Find(key)
-		if at < 0 {
+		if at < 0 || t.Partitioning.Partitions[at].Detaching && !detaching {
 			return nil, nil, nil, nil
 		}
 		part := table(t.Partitioning.Partitions[at].Table)

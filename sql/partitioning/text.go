@@ -4,8 +4,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/rowenc"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -50,5 +50,5 @@ func ValueText(t *types.T, v *catalog.BoundValue, s *types.Settings) string {
 	case t.OID == types.OIDInt4 && text[0] != '-', t.OID == types.OIDNumeric && text[0] >= '0' && text[0] <= '9' && strings.Contains(text, "."):
 		return text
 	}
-	return ast.QuoteString(text)
+	return quote.Literal(text)
 }

@@ -31,6 +31,10 @@ type Catalog interface {
 	Table(id catalog.ID) *catalog.Table
 	// OtherTemp reports whether a table is a temporary table of another session.
 	OtherTemp(t *catalog.Table) bool
+	// IsOrInherits reports whether a table is the ancestor or one of its descendants.
+	IsOrInherits(id, ancestor catalog.ID) bool
+	// ReadsDetaching reports whether the transaction still reads the partition that is being detached from a table.
+	ReadsDetaching(id catalog.ID) bool
 	// Functions returns the user-defined functions with the given name, in a schema or along the search path.
 	Functions(ctx context.Context, schema, name string) ([]*catalog.Function, error)
 	// FunctionByID returns a user-defined function, nil if there is none.

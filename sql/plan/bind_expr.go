@@ -2,12 +2,12 @@ package plan
 
 import (
 	"errors"
-	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/stackdepth"
 	"github.com/spanlite/spanlite/sql/types"
@@ -158,7 +158,7 @@ func (b *binder) bindExpr(e ast.Expr) (expr.Expr, error) {
 		}
 		if ref, ok := e.X.(*ast.ColumnRef); ok && err != nil && len(ref.Parts) == 1 {
 			if _, isRow := x.(*expr.RowExpr); isRow {
-				return nil, errorf(sqlstate.UndefinedColumn, ref.Pos, "column %s.%s does not exist", types.QuoteIdent(ref.Parts[0]), types.QuoteIdent(e.Name))
+				return nil, errorf(sqlstate.UndefinedColumn, ref.Pos, "column %s.%s does not exist", quote.Ident(ref.Parts[0]), quote.Ident(e.Name))
 			}
 		}
 		return f, err
@@ -580,12 +580,8 @@ func (b *binder) descends(child, t *types.T) bool {
 	if err != nil || !ok {
 		return false
 	}
-	var below func(*catalog.Table) bool
-	below = func(table *catalog.Table) bool {
-		return table != nil && (types.OID(table.TypeOID) == t.OID || below(b.cat.Table(table.Parent)) ||
-			slices.ContainsFunc(table.InheritsFrom, func(id catalog.ID) bool { return below(b.cat.Table(id)) }))
-	}
-	return below(table)
+	up, ok := b.cat.Owner(catalog.ID(t.OID)).(*catalog.Table)
+	return ok && types.OID(up.TypeOID) == t.OID && b.cat.IsOrInherits(table.ID, up.ID)
 }
 
 // array binds ARRAY[...]. target is the type of the enclosing cast, or nil.

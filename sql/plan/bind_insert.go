@@ -521,6 +521,9 @@ func (b *binder) conflictOptions(e *ast.IndexElem, k *conflictKey) error {
 		if err != nil {
 			return err
 		}
+		if b.pc.QualifyTypes && c.ID >= catalog.FirstUserID {
+			e.Collation.Schema = b.cat.SchemaName(c.Schema) // a stored statement must not depend on the search path
+		}
 		k.collation = types.OID(c.ID)
 	}
 	if e.OpClass.IsZero() || b.pc.OpClass == nil {

@@ -6,6 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -480,7 +481,7 @@ func (c *collations) call(x *expr.Call, s collation) expr.Expr {
 			}
 		case "pg_collation_for":
 			if s.id != 0 && s.strength != conflictingCollations {
-				return expr.NewConst(types.Text, types.NewString(ast.QuoteIdent(c.name(s.id))))
+				return expr.NewConst(types.Text, types.NewString(quote.Ident(c.name(s.id))))
 			}
 		}
 		if k, ok := x.Args[min(1, len(x.Args)-1)].(*expr.Const); !ok || !k.Value.IsNull() { // NULL separates characters

@@ -102,6 +102,8 @@ type Relation struct {
 	PartitionKeys []expr.Expr
 	Extra         []ColID
 	only          bool
+	// Detached means that the relation is a partition that the statement must not read, because it is being detached.
+	Detached bool
 	// hidden[-ord-1] is 1 + the ColID of the hidden column with the ordinal ord. It is 0 if the statement does not use the
 	// column.
 	hidden [-RowKeyOrd]ColID

@@ -73,6 +73,7 @@ func (b *binder) partitions(r *Relation, writes bool) error {
 			return err
 		}
 		c := &Relation{ID: len(b.md.Relations), Source: t, Table: t, Alias: r.Alias, Cols: columnsOf(t, r.Cols, r.Table)}
+		c.Detached = p.Detaching && !b.cat.ReadsDetaching(r.Table.ID)
 		b.md.Relations = append(b.md.Relations, c)
 		b.indexExprs(c)
 		if err := b.partitions(c, writes); err != nil {

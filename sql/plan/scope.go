@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -250,7 +251,7 @@ func (b *binder) bindColumnRef(e *ast.ColumnRef) (expr.Expr, error) {
 			if x, err := b.attribute(e, col); x != nil || err != nil {
 				return x, err
 			}
-			return nil, errorf(sqlstate.UndefinedColumn, e.Pos, "column %s.%s does not exist", types.QuoteIdent(tab), types.QuoteIdent(col))
+			return nil, errorf(sqlstate.UndefinedColumn, e.Pos, "column %s.%s does not exist", quote.Ident(tab), quote.Ident(col))
 		}
 		return b.value(id, e.Pos)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/rowenc"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -531,7 +532,7 @@ func (pc *Context) format(ctx context.Context, tree ast.Node) (string, error) {
 			if err == nil && c.Value.IsNull() {
 				n.SQL = "NULL::" + types.FormatType(c.T, c.T.Typmod, true)
 			} else if err == nil {
-				n.SQL = ast.QuoteString(string(types.AppendText(nil, c.T, c.Value, b.s))) + "::" + types.FormatType(c.T, c.T.Typmod, true)
+				n.SQL = quote.Literal(string(types.AppendText(nil, c.T, c.Value, b.s))) + "::" + types.FormatType(c.T, c.T.Typmod, true)
 			}
 		}
 	})

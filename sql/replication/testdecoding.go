@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/logical"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/rowenc"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -61,7 +62,7 @@ func (p *testDecoding) appendXID(dst []byte, ts hlc.Timestamp) []byte {
 }
 
 func qualified(coll *catalog.Collection, t *catalog.Table) string {
-	return types.QuoteIdent(coll.SchemaName(t.Schema)) + "." + types.QuoteIdent(t.Name)
+	return quote.Ident(coll.SchemaName(t.Schema)) + "." + quote.Ident(t.Name)
 }
 
 func (p *testDecoding) truncate(d *decoder, tables []*catalog.Table) error {
@@ -113,7 +114,7 @@ func (p *testDecoding) appendRow(dst []byte, t *catalog.Table, row types.Row, ke
 		if keyOnly && (row[ord].IsNull() || !t.InIdentity(c.Num)) {
 			continue
 		}
-		dst = fmt.Appendf(dst, " %s[%s]:", types.QuoteIdent(c.Name), c.Type.Plain())
+		dst = fmt.Appendf(dst, " %s[%s]:", quote.Ident(c.Name), c.Type.Plain())
 		if dst, err = p.appendValue(dst, c.Type, row[ord]); err != nil {
 			return nil, err
 		}
@@ -134,5 +135,5 @@ func (p *testDecoding) appendValue(dst []byte, t *types.T, d types.Datum) ([]byt
 	case types.OIDBit, types.OIDVarbit:
 		dst = append(dst, 'B')
 	}
-	return fmt.Appendf(dst, "'%s'", strings.ReplaceAll(string(text), "'", "''")), err
+	return append(dst, quote.Literal(string(text))...), err
 }

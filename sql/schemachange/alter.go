@@ -3,12 +3,12 @@ package schemachange
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/rowenc"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -64,7 +64,17 @@ func (x *statement) alterTable(stmt *ast.AlterTable) error {
 	if err := x.requireOwner(rel); err != nil {
 		return err
 	}
-	if t, ok := rel.(*catalog.Table); !ok || t.Materialized() {
+	if stmt.Kind != ast.ObjectTable { // ALTER TABLE also accepts other kinds of relations
+		if err := requireKind(rel, stmt.Kind); err != nil {
+			return err
+		}
+	}
+	for _, act := range stmt.Actions {
+		if err := appliesTo(act, rel); err != nil {
+			return err
+		}
+	}
+	if _, ok := rel.(*catalog.Table); !ok {
 		return x.alterOther(rel, stmt)
 	}
 	switch act := stmt.Actions[0]; act.Kind {
@@ -88,15 +98,6 @@ func (x *statement) alterTable(stmt *ast.AlterTable) error {
 	return x.alterLocked(stmt, rel.Head().ID)
 }
 
-// needsSchemaLock reports whether an action must wait for the users of the table. Hints for ANALYZE and CLUSTER need not.
-func needsSchemaLock(act *ast.AlterAction) bool {
-	switch act.Kind {
-	case ast.AlterColumnStatistics, ast.AlterColumnSetOptions, ast.ClusterOn, ast.SetWithoutCluster:
-		return false
-	}
-	return true
-}
-
 // alterLocked executes the actions of ALTER TABLE under a schema lock.
 func (x *statement) alterLocked(stmt *ast.AlterTable, id catalog.ID) error {
 	a, err := x.alteration(id)
@@ -105,7 +106,7 @@ func (x *statement) alterLocked(stmt *ast.AlterTable, id catalog.ID) error {
 	}
 	actions := slices.Clone(stmt.Actions)
 	slices.SortStableFunc(actions, func(a, b *ast.AlterAction) int { return cmp.Compare(pass(a), pass(b)) })
-	drops := slices.IndexFunc(actions, func(act *ast.AlterAction) bool { return pass(act) > 0 })
+	drops := slices.IndexFunc(actions, func(act *ast.AlterAction) bool { return pass(act) != passDrop })
 	if drops > 0 && len(a.old.InheritedBy) > 0 && !x.inheriting {
 		// The children must lose a column or constraint before they get another one with the same name.
 		for _, list := range [][]*ast.AlterAction{actions[:drops], actions[drops:]} {
@@ -194,23 +195,6 @@ func (a *alteration) recheckForeignKeys() error {
 	return nil
 }
 
-// pass returns the pass in which an action runs, whatever its position in the statement. Objects are dropped before others are
-// added, and columns are added before other actions refer to them. The passes are PostgreSQL's.
-func pass(act *ast.AlterAction) int {
-	switch act.Kind {
-	case ast.DropColumn, ast.DropConstraint, ast.AlterColumnDropDefault, ast.AlterColumnDropNotNull, ast.AlterColumnDropIdentity,
-		ast.AlterColumnDropExpr:
-		return 0
-	case ast.AlterColumnType:
-		return 1
-	case ast.AddColumn:
-		return 2
-	case ast.AddConstraint:
-		return 4
-	}
-	return 3
-}
-
 // mayChangeLogged returns an error if SET LOGGED and SET UNLOGGED are not possible.
 func (x *statement) mayChangeLogged(rel catalog.Relation) error {
 	if x.coll.IsTemporary(rel.Head().Schema) {
@@ -246,12 +230,6 @@ func (x *statement) alterOther(rel catalog.Relation, stmt *ast.AlterTable) error
 			}
 			continue
 		}
-		if _, ok := rel.(*catalog.Table); ok && (act.Kind == ast.SetStorageOptions || act.Kind == ast.ResetStorageOptions) {
-			if err := x.alterMaterializedOptions(rel.Head().ID, act); err != nil {
-				return err
-			}
-			continue
-		}
 		if v, ok := rel.(*catalog.View); ok && (act.Kind == ast.AlterColumnSetDefault || act.Kind == ast.AlterColumnDropDefault) {
 			if err := x.changeWritten(v.ID, func(t *catalog.Table) error {
 				c, _, ok := t.ColumnByName(act.Name) // t has the columns of the view
@@ -282,14 +260,8 @@ func (x *statement) alterOther(rel catalog.Relation, stmt *ast.AlterTable) error
 			}
 			continue
 		}
-		if act.Kind == ast.RowSecurity {
-			what := strings.ToUpper(act.Value) + " ROW SECURITY"
-			return sqlstate.New(sqlstate.WrongObjectType, "ALTER action %s cannot be performed on relation %q", what, rel.Head().Name).
-				WithDetail("This operation is not supported for %ss.", catalog.KindName(rel))
-		}
 		if act.Kind != ast.ChangeOwner {
-			return sqlstate.New(sqlstate.WrongObjectType, "ALTER action cannot be performed on relation %q", rel.Head().Name).
-				WithDetail("This operation is not supported for %ss.", catalog.KindName(rel))
+			return unsupportedAt(act.Pos, "this ALTER TABLE action")
 		}
 		if err := x.setOwner(rel.Head().ID, act.Value); err != nil {
 			return err
@@ -894,7 +866,7 @@ func (a *alteration) columnType(act *ast.AlterAction) error {
 	if !ok {
 		if act.Using == nil {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "column %q cannot be cast automatically to type %s", c.Name, typ.Plain()).
-				WithHint("You might need to specify \"USING %s::%s\".", types.QuoteIdent(c.Name), types.FormatType(typ, typ.Typmod, true))
+				WithHint("You might need to specify \"USING %s::%s\".", quote.Ident(c.Name), types.FormatType(typ, typ.Typmod, true))
 		}
 		return sqlstate.New(sqlstate.DatatypeMismatch, "result of USING clause for column %q cannot be cast automatically to type %s", c.Name, typ.Plain()).
 			WithHint("You might need to add an explicit cast.")

@@ -1,6 +1,7 @@
 package schemachange
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -27,7 +28,7 @@ func allDependencies(d catalog.Descriptor) (deps []catalog.Dependency) {
 	return deps
 }
 
-// verifyDependencies makes the checks above. start is the catalog snapshot at the start of the statement, and before has the
+// verifyDependencies makes the checks above, and refuses cycles. start is the catalog snapshot at the start of the statement, and before has the
 // changes that the transaction had made by then.
 func (x *statement) verifyDependencies(stmt ast.Statement, start *catalog.Snapshot, before map[catalog.ID]catalog.Descriptor) error {
 	after := changes(x.coll)
@@ -39,6 +40,12 @@ func (x *statement) verifyDependencies(stmt ast.Statement, start *catalog.Snapsh
 		}
 		if is == nil || is == was {
 			continue
+		}
+		// start may lack an object that another node has created. Nothing refers to an object that this statement has created.
+		if earlier := cmp.Or(before[id], x.coll.Original(id)); earlier != nil {
+			if err := x.coll.CheckAcyclic(x.ctx, earlier, is); err != nil {
+				return err
+			}
 		}
 		had := allDependencies(was)
 		for _, dep := range allDependencies(is) {
@@ -121,4 +128,30 @@ func satisfies(is, was catalog.Descriptor, dep catalog.Dependency) bool {
 		c, typ := now.Column(num), old.Column(num).Type
 		return c == nil || c.Dropped || c.Type.OID != typ.OID || c.Type.Typmod != typ.Typmod
 	})
+}
+
+// lockFound locks the descriptors of the tables that find returns. While it waits for a lock, another transaction may give the
+// table a child or a foreign key. So lockFound calls find again until its result is based on locked versions only.
+func (x *statement) lockFound(find func() ([]*catalog.Table, error)) ([]*catalog.Table, error) {
+	for {
+		tables, err := find()
+		if err != nil {
+			return nil, err
+		}
+		current := true
+		// The ascending order avoids deadlocks.
+		for _, t := range slices.SortedFunc(slices.Values(tables), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) }) {
+			now, err := x.coll.Mutable(x.ctx, t.ID)
+			if err != nil {
+				return nil, err
+			}
+			current = current && now != nil && now.Head().Version <= t.Version
+		}
+		if current {
+			return tables, nil
+		}
+		if err := x.e.cfg.Source.Refresh(x.ctx); err != nil {
+			return nil, err
+		}
+	}
 }

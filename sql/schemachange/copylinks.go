@@ -149,7 +149,7 @@ func (c *tableCopy) addForeignKey(from *catalog.Table, fk catalog.ForeignKey) (w
 			return "", err
 		}
 	}
-	return "", x.passDown(before)
+	return "", x.passDown(before, x.requireOwner)
 }
 
 // mayReference reports whether the user may reference columns of a table of the origin in its counterpart.

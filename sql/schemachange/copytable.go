@@ -31,7 +31,7 @@ type tableCopy struct {
 	dropped map[catalog.ID]bool
 	// chosen are the objects to copy, and absent are those that neither have a counterpart nor are copied.
 	chosen, absent map[catalog.ID]bool
-	// err is the first error of provide.
+	// err is the first error of addTable or provide.
 	err error
 }
 
@@ -63,6 +63,9 @@ func (m *foreignCopy) copyTable(root *catalog.Table, as ast.ObjectName, dropped 
 // choose finds the objects to copy, and removes the parts from them that cannot be copied.
 func (c *tableCopy) choose() error {
 	c.addTable(c.root)
+	if c.err != nil {
+		return c.err
+	}
 	tables := len(c.objects)
 	for _, d := range c.objects[:tables] {
 		if h := d.Head(); !c.moves(h) && !c.provide(h.Schema) {
@@ -109,7 +112,10 @@ func (c *tableCopy) addTable(t *catalog.Table) {
 		case !ok || c.chosen[id] || child.Persistence == 't':
 		case c.past && c.x.presentTable(child) != nil:
 			c.x.notice(sqlstate.SuccessfulCompletion, "table %q is already back, and is no longer a part of %q", child.Name, t.Name)
-		case t.Partitioned() || c.past && c.mayBring(child):
+		case t.Partitioned():
+			c.err = cmp.Or(c.err, c.x.requireChild(child, c.x.requireOwner))
+			c.addTable(child)
+		case c.past && c.mayBring(child):
 			c.addTable(child)
 		}
 	}
@@ -148,7 +154,7 @@ func (c *tableCopy) moves(h *catalog.Header) bool {
 func (c *tableCopy) belongs(id catalog.ID) bool {
 	switch d := c.catalog.ByID(id).(type) {
 	case *catalog.Table:
-		return id == c.root.ID || c.belongs(d.Parent) || slices.ContainsFunc(d.InheritsFrom, c.belongs)
+		return c.originCatalog().IsOrInherits(id, c.root.ID)
 	case *catalog.Sequence:
 		return c.belongs(d.OwnedBy.Table)
 	}

@@ -97,7 +97,7 @@ func (x *statement) createIndexLocked(stmt *ast.CreateIndex) error {
 	if err := x.coll.Put(x.ctx, t); err != nil || stmt.Only {
 		return err
 	}
-	return x.passDown(before)
+	return x.passDown(before, x.requireOwner)
 }
 
 // defineIndex returns the result of indexTable, and the new index. It does not add the index to the table.

@@ -2,6 +2,7 @@ package schemachange
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -11,8 +12,36 @@ import (
 
 // This file finds the objects and parts that depend on the targets of a DROP statement.
 
-// close finds everything that depends on the targets.
+// close finds everything that depends on the targets, and locks the descriptors of the tables to drop.
 func (d *dropper) close() error {
+	parts, seen := d.parts, d.seen
+	_, err := d.x.lockFound(func() (tables []*catalog.Table, err error) {
+		d.parts, d.seen = slices.Clone(parts), maps.Clone(seen)
+		for i, t := range d.targets {
+			if now := d.x.coll.Table(t.Head().ID); now != nil {
+				d.targets[i] = now
+			}
+		}
+		if err := d.collect(); err != nil {
+			return nil, err
+		}
+		for _, p := range d.parts {
+			t, ok := p.obj.(*catalog.Table)
+			if !ok || p.kind != wholeObject || t.Persistence == 't' || d.x.coll.Table(t.ID) == nil {
+				continue
+			}
+			tables = append(tables, t)
+			if parent := d.x.coll.Table(t.Parent); parent != nil && !d.seen[partKey{id: parent.ID}] {
+				tables = append(tables, parent) // other statements lock the parent first, too
+			}
+		}
+		return tables, nil
+	})
+	return err
+}
+
+// collect finds everything that depends on the targets in the present catalog snapshot.
+func (d *dropper) collect() error {
 	for _, t := range d.targets {
 		if seq, ok := t.(*catalog.Sequence); ok && seq.Identity {
 			if owner := d.x.coll.Table(seq.OwnedBy.Table); owner != nil && !d.seen[partKey{id: owner.ID}] {

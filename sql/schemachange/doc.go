@@ -46,7 +46,8 @@
 // # Partitioned tables
 //
 // The parent stores the bounds of its partitions. Each partition has its own copy of the parent's indexes, constraints and
-// triggers (partitionparts.go). ATTACH scans the rows before it locks the parent (partitionof.go).
+// triggers (partitionparts.go). ATTACH scans the rows before it locks the parent (partitionof.go). detach.go has the steps
+// of DETACH CONCURRENTLY, and recursion.go the privileges on partitions and other children.
 //
 // # Copies
 //

@@ -276,11 +276,12 @@ func (d *dropper) removePart(p part) error {
 	}
 	if p.kind == columnPart {
 		if t := x.coll.Table(id); t != nil && t.Column(p.column).Dropped {
-			return nil // removed together with the parent's column
+			return nil
 		}
+		// The columns of children depend on the same object, so each is a part of its own.
 		defer func(was bool) { x.inheriting = was }(x.inheriting)
 		x.inheriting = true
-		return x.alterLocked(&ast.AlterTable{Pos: ast.NoPos, Kind: ast.ObjectTable, Actions: []*ast.AlterAction{
+		return x.alterLocked(&ast.AlterTable{Pos: ast.NoPos, Kind: ast.ObjectTable, Only: true, Actions: []*ast.AlterAction{
 			{Pos: ast.NoPos, Kind: ast.DropColumn, Name: p.name, Cascade: true}}}, id)
 	}
 	switch p.kind {

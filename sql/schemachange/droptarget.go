@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -230,7 +231,7 @@ func (x *statement) droppedCollation(stmt *ast.Drop, name catalog.Name) (catalog
 		if err := x.requireOwner(c); err != nil {
 			return nil, err
 		}
-		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop collation %s because it is required by the database system", types.QuoteIdent(c.Name))
+		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop collation %s because it is required by the database system", quote.Ident(c.Name))
 	}
 	return c, nil
 }

@@ -210,3 +210,8 @@ func (m *foreignCopy) noteOIDs() {
 		}
 	}
 }
+
+// originCatalog returns the catalog of the origin, with the objects of all its databases.
+func (m *foreignCopy) originCatalog() *catalog.Collection {
+	return catalog.NewDetached(m.x.e.cfg.Source, m.catalog, 0)
+}

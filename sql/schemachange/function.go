@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -113,7 +114,7 @@ func errFunctionExists(f *catalog.Function) error {
 func (x *statement) errFunctionInSchema(f *catalog.Function) error {
 	schema := x.coll.SchemaName(f.Schema)
 	return sqlstate.New(sqlstate.DuplicateFunction, "function %s already exists in schema %q",
-		strings.TrimPrefix(x.signature(f), types.QuoteIdent(schema)+"."), schema)
+		strings.TrimPrefix(x.signature(f), quote.Ident(schema)+"."), schema)
 }
 
 // putFunction writes a new function. With replace, it may replace a function with the same signature.
@@ -476,9 +477,9 @@ var kindInWords = map[string]string{"function": "a function", "procedure": "a pr
 func (x *statement) signature(f *catalog.Function) string {
 	var b strings.Builder
 	if found, err := x.coll.AllFunctions(x.ctx, "", f.Name); err == nil && !slices.ContainsFunc(found, func(v *catalog.Function) bool { return v.ID == f.ID }) {
-		b.WriteString(types.QuoteIdent(x.coll.SchemaName(f.Schema)) + ".")
+		b.WriteString(quote.Ident(x.coll.SchemaName(f.Schema)) + ".")
 	}
-	b.WriteString(types.QuoteIdent(f.Name) + "(")
+	b.WriteString(quote.Ident(f.Name) + "(")
 	for i, p := range f.Inputs() {
 		if i > 0 {
 			b.WriteByte(',')

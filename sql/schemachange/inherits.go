@@ -33,7 +33,10 @@ func (x *statement) inheritanceParent(name ast.ObjectName, temporary bool) (*cat
 	case t.Persistence == 't' && !temporary:
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot inherit from temporary relation %q", t.Name)
 	}
-	return t, x.requireOwner(t)
+	if err := x.requireOwner(t); err != nil {
+		return nil, err
+	}
+	return x.mutableTable(t.ID) // the columns and constraints may change during the wait for the lock
 }
 
 func inheritedTwice(parent *catalog.Table) error {
@@ -280,8 +283,8 @@ func (a *alteration) addParent(name ast.ObjectName) error {
 	if slices.Contains(t.InheritsFrom, p.ID) {
 		return inheritedTwice(p)
 	}
-	if slices.ContainsFunc(x.coll.WithChildren(t), func(c *catalog.Table) bool { return c.ID == p.ID }) {
-		return sqlstate.New(sqlstate.DuplicateTable, "circular inheritance not allowed").WithDetail("\"%s\" is already a child of \"%s\".", p.Name, t.Name)
+	if x.coll.IsOrInherits(p.ID, t.ID) {
+		return catalog.CircularInheritance(&t.Header, &p.Header)
 	}
 	for _, g := range t.Triggers {
 		if g.Type&catalog.TriggerRow != 0 && (g.OldTable != "" || g.NewTable != "") {
@@ -331,11 +334,13 @@ func (x *statement) keepOwn(t *catalog.Table) {
 // descendants returns the tables that inherit from a table, each after all of its parents.
 func (x *statement) descendants(id catalog.ID) []catalog.ID {
 	var out []catalog.ID
+	seen := map[catalog.ID]bool{}
 	var visit func(id catalog.ID)
 	visit = func(id catalog.ID) {
-		if slices.Contains(out, id) {
+		if seen[id] {
 			return
 		}
+		seen[id] = true
 		if t := x.coll.Table(id); t != nil {
 			for _, c := range slices.Backward(t.InheritedBy) {
 				visit(c)
@@ -413,6 +418,9 @@ func (x *statement) alterDescendants(stmt *ast.AlterTable, before *catalog.Table
 		}
 	}
 	for _, id := range x.descendants(before.ID) {
+		if x.coll.Table(id) == nil {
+			return errUnreadableChild(id)
+		}
 		own := *stmt
 		own.Only, own.Actions = true, nil
 		for _, act := range actions {
@@ -425,7 +433,7 @@ func (x *statement) alterDescendants(stmt *ast.AlterTable, before *catalog.Table
 			}
 		}
 		if len(own.Actions) > 0 {
-			if err := x.alterLocked(&own, id); err != nil {
+			if err := x.alterChild(&own, id); err != nil {
 				return err
 			}
 		}
@@ -451,6 +459,9 @@ func (x *statement) inheritedAction(act *ast.AlterAction, only bool, before, t *
 				from, c = p, col
 				break
 			}
+		}
+		if err := x.requireChild(t, x.requireOwner); err != nil { // also if the column is only merged
+			return nil, err
 		}
 		if have, _, ok := t.ColumnByName(act.Column.Name); ok {
 			if !have.Type.Same(c.Type) || have.Type.Typmod != c.Type.Typmod {
@@ -501,6 +512,9 @@ func (x *statement) inheritedAction(act *ast.AlterAction, only bool, before, t *
 
 // nowOwn calls mark, which marks a column or constraint of a table as its own.
 func (x *statement) nowOwn(id catalog.ID, mark func(t *catalog.Table)) error {
+	if _, err := x.child(id, x.requireOwner); err != nil {
+		return err
+	}
 	t, err := x.mutableTable(id)
 	if err != nil {
 		return err
@@ -524,7 +538,10 @@ func (x *statement) inheritChecks(id catalog.ID, root *catalog.Table) error {
 				continue
 			}
 			if a == nil {
-				var err error
+				_, err := x.child(id, x.requireOwner)
+				if err != nil {
+					return err
+				}
 				if a, err = x.alteration(id); err != nil {
 					return err
 				}

@@ -205,7 +205,7 @@ func (x *statement) chooseConstraintName(owner catalog.Descriptor, columns, labe
 		}
 		for d := range x.coll.All {
 			// The statement may have dropped a constraint of owner that the catalog and its children still have.
-			if has(d, name) && !x.isOrInherits(d.Head().ID, h.ID) {
+			if has(d, name) && !x.coll.IsOrInherits(d.Head().ID, h.ID) {
 				return true
 			}
 		}
@@ -216,13 +216,6 @@ func (x *statement) chooseConstraintName(owner catalog.Descriptor, columns, labe
 		name = makeName(h.Name, columns, label+strconv.Itoa(pass))
 	}
 	return name
-}
-
-// isOrInherits reports whether an object is the ancestor, one of its partitions, or a table that inherits from it.
-func (x *statement) isOrInherits(id, ancestor catalog.ID) bool {
-	t := x.coll.Table(id)
-	below := func(parent catalog.ID) bool { return x.isOrInherits(parent, ancestor) }
-	return id == ancestor || t != nil && (below(t.Parent) || slices.ContainsFunc(t.InheritsFrom, below))
 }
 
 // columnNames joins the names of columns for a generated name.

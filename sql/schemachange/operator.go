@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -253,6 +254,14 @@ func checkOperator(o *catalog.Operator, commutator, negator bool) error {
 // creates one that has no function yet.
 func (x *statement) relatedOperator(o *catalog.Operator, d *ast.DefinitionItem, left, right catalog.ID) (catalog.ID, error) {
 	name := ast.ObjectName{Pos: ast.NoPos, Schema: d.Operator.Schema, Name: d.Operator.Name}
+	if s, ok := d.Value.(*ast.String); ok {
+		name.Name = s.Value
+	}
+	// The name of an operator cannot be quoted, so it must be a single token.
+	if name.Name == "" || len(name.Name) > 63 || strings.Trim(name.Name, "~!@#^&|`?+-*/%<>=") != "" ||
+		strings.Contains(name.Name, "--") || strings.Contains(name.Name, "/*") {
+		return 0, sqlstate.New(sqlstate.InvalidName, "\"%s\" is not a valid operator name", name.Name)
+	}
 	found, id, err := x.operatorWith(name, left, right)
 	if err != nil {
 		return 0, err
@@ -502,7 +511,7 @@ func (x *statement) operatorSignature(o *catalog.Operator) string {
 	}
 	s := o.Name + "(" + name(o.Left) + "," + name(o.Right) + ")"
 	if found, err := x.coll.AllOperators(x.ctx, "", o.Name); err == nil && !slices.ContainsFunc(found, func(v *catalog.Operator) bool { return v.ID == o.ID }) {
-		return types.QuoteIdent(x.coll.SchemaName(o.Schema)) + "." + s
+		return quote.Ident(x.coll.SchemaName(o.Schema)) + "." + s
 	}
 	return s
 }

@@ -192,7 +192,7 @@ func (x *statement) eachLeaf(t *catalog.Table, fn func(*catalog.Table) error) er
 	for _, p := range t.Partitioning.Partitions {
 		c := x.coll.Table(p.Table)
 		if c == nil {
-			return sqlstate.New(sqlstate.DataCorrupted, "the table with OID %d, a partition of %q, cannot be read", p.Table, t.Name)
+			return errUnreadableChild(p.Table)
 		}
 		if err := x.eachLeaf(c, fn); err != nil {
 			return err
@@ -292,7 +292,10 @@ func (x *statement) verifyPartition(parent, t *catalog.Table, p catalog.Partitio
 // attachPartition executes ALTER TABLE ... ATTACH PARTITION. It verifies the rows while others use the parent, and locks the
 // parent only for the last step. If there is a default partition, it locks the parent from the start.
 func (x *statement) attachPartition(id catalog.ID, act *ast.AlterAction) error {
-	parent := x.coll.Table(id)
+	parent, err := x.lockTable(id) // excludes other schema changes, but not the users of the table
+	if err != nil {
+		return err
+	}
 	if !parent.Partitioned() {
 		return notPartitioned(parent)
 	}
@@ -308,6 +311,14 @@ func (x *statement) attachPartition(id catalog.ID, act *ast.AlterAction) error {
 	if err := x.requireOwner(old); err != nil {
 		return err
 	}
+	if old.Partitioned() {
+		if _, err := x.lockFamily(old.ID); err != nil {
+			return err
+		}
+	}
+	if old, err = x.lockTable(old.ID); err != nil {
+		return err
+	}
 	if old.Parent != 0 {
 		return sqlstate.New(sqlstate.WrongObjectType, "%q is already a partition", old.Name)
 	}
@@ -319,10 +330,11 @@ func (x *statement) attachPartition(id catalog.ID, act *ast.AlterAction) error {
 	case len(old.InheritedBy) > 0:
 		return sqlstate.New(sqlstate.WrongObjectType, "cannot attach inheritance parent as partition")
 	}
-	for up := parent; up != nil; up = x.coll.Table(up.Parent) {
-		if up.ID == old.ID {
-			return sqlstate.New(sqlstate.DuplicateTable, "circular inheritance not allowed").WithDetail("%q is already a child of %q.", parent.Name, old.Name)
-		}
+	// Verify this before the change, because the walks over partitions below do not expect a cycle.
+	below := *old
+	below.Parent = id
+	if err := x.coll.CheckAcyclic(x.ctx, old, &below); err != nil {
+		return err
 	}
 	for _, fk := range parent.ForeignKeys {
 		if fk.RefTable == old.ID {
@@ -349,9 +361,6 @@ func (x *statement) attachPartition(id catalog.ID, act *ast.AlterAction) error {
 	if parent, err = x.mutableTable(id); err != nil {
 		return err
 	}
-	if p, at, err = x.partitionBound(parent, old.Name, act.Bound); err != nil {
-		return err // another partition has been added in the meantime
-	}
 	a.t.Parent = id
 	if err := x.checkHeirs(old, a.t, true); err != nil {
 		return err
@@ -362,7 +371,7 @@ func (x *statement) attachPartition(id catalog.ID, act *ast.AlterAction) error {
 	if err := a.finish(); err != nil {
 		return err
 	}
-	if err := x.passDown(a.old); err != nil {
+	if err := x.passDown(a.old, x.requireOwner); err != nil {
 		return err
 	}
 	if parent, err = x.mutableTable(id); err != nil { // a foreign key of the partition may have changed the parent
@@ -428,149 +437,6 @@ func (x *statement) hasAllOf(parent, t *catalog.Table) error {
 	return nil
 }
 
-// detachPartition executes ALTER TABLE ... DETACH PARTITION. The partition becomes an independent table.
-func (x *statement) detachPartition(id catalog.ID, act *ast.AlterAction) error {
-	parent := x.coll.Table(id)
-	if !parent.Partitioned() {
-		return notPartitioned(parent)
-	}
-	t, err := x.coll.ResolveTable(x.ctx, plan.ObjectName(act.Ref))
-	if err != nil {
-		return unplaced(err)
-	}
-	if t.Parent != id {
-		return sqlstate.New(sqlstate.UndefinedTable, "relation %q is not a partition of relation %q", t.Name, parent.Name)
-	}
-	switch act.Value {
-	case "finalize":
-		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot complete detaching partition %q", t.Name).
-			WithDetail("There's no pending concurrent detach.")
-	case "concurrently":
-		return x.detachConcurrently(parent, t)
-	}
-	return x.detach(id, t.ID)
-}
-
-// detachConcurrently detaches a partition without blocking users of the parent. Their transactions may still access the partition
-// through the parent, within its bounds. The statement therefore waits until the last of them has ended.
-func (x *statement) detachConcurrently(parent, t *catalog.Table) error {
-	if !x.s.ClaimTransaction() {
-		return sqlstate.New(sqlstate.ActiveSQLTransaction, "ALTER TABLE ... DETACH CONCURRENTLY cannot run inside a transaction block")
-	}
-	if parent.DefaultPartition() != 0 {
-		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot detach partitions concurrently when a default partition exists")
-	}
-	if x.watched {
-		return x.detach(parent.ID, t.ID)
-	}
-	err := x.e.transact(x.ctx, x.s, func(y *statement) error {
-		y.unlocked = true
-		return y.detach(parent.ID, t.ID)
-	})
-	if err != nil {
-		return err
-	}
-	if err := x.e.drain(x.ctx, parent.ID); err != nil {
-		return err
-	}
-	return x.e.drain(x.ctx, t.ID)
-}
-
-func (x *statement) detach(parentID, id catalog.ID) error {
-	parent, err := x.mutableTable(parentID)
-	if err != nil {
-		return err
-	}
-	t, err := x.mutableTable(id)
-	if err != nil {
-		return err
-	}
-	if err := x.unreferenced(parent, t); err != nil {
-		return err
-	}
-	parent.Partitioning.Partitions = slices.DeleteFunc(parent.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Table == id })
-	if err := x.coll.Put(x.ctx, parent); err != nil {
-		return err
-	}
-	x.keepPlacement(t)
-	t.Parent = 0
-	for ix := range t.AllIndexes {
-		ix.Parent = 0
-	}
-	for i := range t.Checks {
-		t.Checks[i].Inherited = false
-	}
-	for i := range t.ForeignKeys {
-		t.ForeignKeys[i].Parent = 0
-	}
-	var triggers []catalog.ID
-	for _, g := range t.Triggers {
-		if g.Parent != 0 {
-			triggers = append(triggers, g.OID)
-		}
-	}
-	if err := x.coll.Put(x.ctx, t); err != nil {
-		return err
-	}
-	for _, g := range triggers {
-		if err := x.dropTriggerPart(id, g); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// unreferenced returns an error if a row of the partition t is referenced through a foreign key on one of t's parents.
-func (x *statement) unreferenced(parent, t *catalog.Table) error {
-	for ancestor := parent; ancestor != nil; ancestor = x.coll.Table(ancestor.Parent) {
-		for _, in := range ancestor.Inbound {
-			from := x.coll.Table(in.Table)
-			if from == nil || from.Partitioned() {
-				continue
-			}
-			fk := from.ForeignKeyByOID(in.Constraint)
-			if fk == nil {
-				continue
-			}
-			if err := x.unreferencedBy(ancestor, t, from, fk); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// unreferencedBy is like unreferenced, but checks a single foreign key, which references ancestor.
-func (x *statement) unreferencedBy(ancestor, t, from *catalog.Table, fk *catalog.ForeignKey) error {
-	ix := ancestor.IndexByOID(fk.RefIndex)
-	values := make([]types.Datum, len(fk.Columns))
-	return backfill.Scan(x.ctx, x.coll.Txn(), from, func(row types.Row) error {
-		for i, n := range fk.Columns {
-			d := row[from.MustOrdinal(n)]
-			if d.IsNull() {
-				return nil
-			}
-			key, ok, err := fk.Types(i, from, ancestor).Referenced(x.s.EvalContext().Settings, d)
-			if !ok {
-				return err
-			}
-			values[i] = key
-		}
-		leaf, _, _, err := partitioning.Locate(ancestor, ix, fk.RefColumns, values, x.coll.Table)
-		for leaf != nil && leaf.ID != t.ID {
-			leaf = x.coll.Table(leaf.Parent)
-		}
-		if leaf == nil || err != nil {
-			return err
-		}
-		names, text := backfill.KeyText(ancestor, fk.RefColumns, values, x.s.EvalContext().Settings)
-		e := sqlstate.New(sqlstate.ForeignKeyViolation, "removing partition %q violates foreign key constraint %q", t.Name, fk.Name).
-			WithDetail("Key (%s)=(%s) is still referenced from table %q.", names, text, from.Name)
-		e.Schema, e.Table, e.Constraint = x.coll.SchemaName(from.Schema), from.Name, fk.Name
-		return e
-	})
-}
-
 // attachIndex executes ALTER INDEX ... ATTACH PARTITION. Dumps use it to connect the indexes of partitions to the parent's index.
 func (x *statement) attachIndex(parent *catalog.Table, px *catalog.Index, act *ast.AlterAction) error {
 	if !parent.Partitioned() {
@@ -603,6 +469,9 @@ func (x *statement) attachIndex(parent *catalog.Table, px *catalog.Index, act *a
 		return refuse(sqlstate.ObjectNotInPrereqState, "Index %q is not an index on any partition of table %q.", ix.Name, parent.Name)
 	case hasPart(old, px.OID):
 		return refuse(sqlstate.ObjectNotInPrereqState, "Another index is already attached for partition %q.", old.Name)
+	}
+	if err := x.requireChild(old, x.requireOwner); err != nil {
+		return err
 	}
 	t, err := x.mutableTable(old.ID)
 	if err != nil {

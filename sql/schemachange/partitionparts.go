@@ -33,8 +33,14 @@ func (x *statement) alteration(id catalog.ID) (*alteration, error) {
 // passDown adds missing parts to the partitions of a table, at all levels. before is the table as it was before the statement.
 // Indexes that already existed get no parts: if one has none, it was created with ON ONLY and waits for ALTER INDEX ... ATTACH
 // PARTITION.
-func (x *statement) passDown(before *catalog.Table) error {
+func (x *statement) passDown(before *catalog.Table, right childRight) error {
 	return x.eachPartition(before.ID, func(parent *catalog.Table, part catalog.ID) error {
+		if !lacksParts(x.coll.Table(part), parent, before) {
+			return nil
+		}
+		if _, err := x.child(part, right); err != nil {
+			return err
+		}
 		a, err := x.alteration(part)
 		if err != nil {
 			return err
@@ -45,8 +51,33 @@ func (x *statement) passDown(before *catalog.Table) error {
 		if err := a.finish(); err != nil {
 			return err
 		}
-		return x.passDown(a.old)
+		return x.passDown(a.old, right)
 	})
+}
+
+// lacksParts reports whether inherit would change a partition.
+func lacksParts(t, parent, before *catalog.Table) bool {
+	for px := range parent.AllIndexes {
+		if lacksIndex(t, px, before) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(parent.Checks, func(k catalog.Check) bool {
+		return !k.NoInherit && !slices.ContainsFunc(t.Checks, func(o catalog.Check) bool { return o.Name == k.Name && o.Inherited })
+	}) || slices.ContainsFunc(parent.Triggers, func(g catalog.Trigger) bool { return lacksTrigger(t, &g) }) ||
+		slices.ContainsFunc(parent.ForeignKeys, func(fk catalog.ForeignKey) bool { return lacksForeignKey(t, &fk) })
+}
+
+func lacksIndex(t *catalog.Table, px *catalog.Index, before *catalog.Table) bool {
+	return !px.Hidden && !hasPart(t, px.OID) && (before == nil || before.IndexByOID(px.OID) == nil)
+}
+
+func lacksTrigger(t *catalog.Table, g *catalog.Trigger) bool {
+	return g.Type&catalog.TriggerRow != 0 && !slices.ContainsFunc(t.Triggers, func(o catalog.Trigger) bool { return o.Parent == g.OID })
+}
+
+func lacksForeignKey(t *catalog.Table, fk *catalog.ForeignKey) bool {
+	return !slices.ContainsFunc(t.ForeignKeys, func(o catalog.ForeignKey) bool { return o.Parent == fk.OID })
 }
 
 // eachPartition calls fn for the partitions in the current version of a table.
@@ -56,6 +87,9 @@ func (x *statement) eachPartition(id catalog.ID, fn func(parent *catalog.Table, 
 		return nil
 	}
 	for _, p := range t.Partitioning.Partitions {
+		if x.coll.Table(p.Table) == nil {
+			return errUnreadableChild(p.Table)
+		}
 		if err := fn(t, p.Table); err != nil {
 			return err
 		}
@@ -102,7 +136,7 @@ func (a *alteration) inherit(parent, before *catalog.Table) error {
 func (a *alteration) inheritIndexes(parent, before *catalog.Table) error {
 	x, t := a.x, a.t
 	for px := range parent.AllIndexes {
-		if px.Hidden || hasPart(t, px.OID) || before != nil && before.IndexByOID(px.OID) != nil {
+		if !lacksIndex(t, px, before) {
 			continue
 		}
 		if ix := samePart(parent, px, t); ix != nil && (before != nil || catalog.IndexValid(x.coll.Table, t, ix)) {
@@ -235,6 +269,9 @@ func (x *statement) createPartitionedIndex(t *catalog.Table, stmt *ast.CreateInd
 		if err != nil || stmt.Only {
 			return err
 		}
+		if err := y.requireChildren(y.coll.WithPartitions(t)[1:]); err != nil {
+			return err
+		}
 		return y.eachLeaf(t, func(leaf *catalog.Table) error {
 			if small, err := y.small(leaf); small || err != nil || samePart(t, px, leaf) != nil {
 				return err
@@ -285,7 +322,7 @@ func (x *statement) withoutIndexes(made []*ast.CreateIndex, cause error) error {
 // inheritForeignKey uses a matching foreign key as the partition's part of fk. If there is none, it schedules a new one.
 func (a *alteration) inheritForeignKey(parent *catalog.Table, fk catalog.ForeignKey) {
 	t := a.t
-	if slices.ContainsFunc(t.ForeignKeys, func(o catalog.ForeignKey) bool { return o.Parent == fk.OID }) {
+	if !lacksForeignKey(t, &fk) {
 		return
 	}
 	part := fk
@@ -334,7 +371,7 @@ func (a *alteration) addForeignKeyPart(fk catalog.ForeignKey) error {
 func (a *alteration) inheritTriggers(parent *catalog.Table) error {
 	t := a.t
 	for _, g := range parent.Triggers {
-		if g.Type&catalog.TriggerRow == 0 || slices.ContainsFunc(t.Triggers, func(o catalog.Trigger) bool { return o.Parent == g.OID }) {
+		if !lacksTrigger(t, &g) {
 			continue
 		}
 		if there := t.TriggerByName(g.Name); there != nil {
@@ -381,14 +418,18 @@ func (x *statement) dropTriggerPartsOf(id, trigger catalog.ID) error {
 // renameTriggerParts renames the parts of a row trigger of a partitioned table.
 func (x *statement) renameTriggerParts(id, trigger catalog.ID, name string) error {
 	return x.eachPartition(id, func(_ *catalog.Table, part catalog.ID) error {
+		isPart := func(g catalog.Trigger) bool { return g.Parent == trigger }
+		if !slices.ContainsFunc(x.coll.Table(part).Triggers, isPart) {
+			return nil
+		}
+		if _, err := x.child(part, x.requireOwner); err != nil {
+			return err
+		}
 		t, err := x.mutableTable(part)
 		if err != nil {
 			return err
 		}
-		i := slices.IndexFunc(t.Triggers, func(g catalog.Trigger) bool { return g.Parent == trigger })
-		if i < 0 {
-			return nil
-		}
+		i := slices.IndexFunc(t.Triggers, isPart)
 		own := t.Triggers[i].OID
 		if err := nameTrigger(t, &t.Triggers[i], name); err != nil {
 			return err
@@ -466,14 +507,14 @@ func (x *statement) alterPartitions(stmt *ast.AlterTable, before *catalog.Table)
 		}
 		was := x.inheriting
 		x.inheriting = true
-		err := x.alterLocked(&own, part)
+		err := x.alterChild(&own, part)
 		x.inheriting = was
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return x.passDown(before)
+	return x.passDown(before, x.requireOwner)
 }
 
 // partAction returns the action for a partition that corresponds to an action on its parent, or nil if there is none. dropped
@@ -601,7 +642,7 @@ func (a *alteration) ofPartitioned(act *ast.AlterAction, only bool) error {
 	refuse := func(format string, args ...any) *sqlstate.Error {
 		return sqlstate.New(sqlstate.InvalidTableDefinition, format, args...)
 	}
-	parts := only && len(t.Partitioning.Partitions) > 0
+	parts := only && !a.x.inheriting && len(t.Partitioning.Partitions) > 0
 	switch act.Kind {
 	case ast.AddColumn:
 		if parts {

@@ -81,7 +81,11 @@ func (x *statement) reindex(stmt *ast.Reindex) error {
 			}
 			x.notice(sqlstate.SuccessfulCompletion, "table %q has no indexes %s", t.Name, what)
 		}
-		for _, part := range x.coll.WithPartitions(t) {
+		parts := x.coll.WithPartitions(t)
+		if err := x.requireChildren(parts[1:]); err != nil {
+			return err
+		}
+		for _, part := range parts {
 			if err := x.rebuild(part.ID, how, func(*catalog.Index) bool { return true }); err != nil {
 				return err
 			}
@@ -113,8 +117,12 @@ func (x *statement) reindexOne(stmt *ast.Reindex, how reindexing) error {
 	case how.concurrently && ix.Constraint == catalog.ConstraintExclusion:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "concurrent index creation for exclusion constraints is not supported")
 	}
+	parts := x.coll.WithPartitions(t)
+	if err := x.requireChildren(parts[1:]); err != nil {
+		return err
+	}
 	wanted := []catalog.ID{ix.OID}
-	for _, part := range x.coll.WithPartitions(t) {
+	for _, part := range parts {
 		if err := x.rebuild(part.ID, how, func(ix *catalog.Index) bool {
 			if slices.Contains(wanted, ix.Parent) {
 				wanted = append(wanted, ix.OID)
@@ -227,7 +235,7 @@ func (x *statement) reindexed(index string, how reindexing) {
 func (x *statement) rebuildOnline(id catalog.ID, how reindexing, include func(*catalog.Index) bool) error {
 	t := x.coll.Table(id)
 	if t == nil {
-		return sqlstate.New(sqlstate.UndefinedTable, "relation with OID %d does not exist", id)
+		return errNoTable(id)
 	}
 	for i := range t.Indexes {
 		ix := &t.Indexes[i]

@@ -212,7 +212,10 @@ func (x *statement) renameConstraints(t *catalog.Table, stmt *ast.Rename) error 
 	if stmt.Only && len(t.ChildrenOf()) > 0 {
 		return sqlstate.New(sqlstate.InvalidTableDefinition, "inherited constraint %q must be renamed in child tables too", stmt.Old)
 	}
-	tree := x.coll.WithChildren(t)
+	tree, err := x.lockFamily(t.ID)
+	if err != nil {
+		return err
+	}
 	for _, c := range tree {
 		for _, p := range x.coll.ParentsOf(c) {
 			if !slices.ContainsFunc(tree, func(t *catalog.Table) bool { return t.ID == p.ID }) && slices.ContainsFunc(p.Checks, func(k catalog.Check) bool { return k.Name == stmt.Old && !k.NoInherit }) {
@@ -256,7 +259,10 @@ func (x *statement) renameConstraint(old *catalog.Table, from, to string) error 
 
 // renameColumns renames a column of a table and its children.
 func (x *statement) renameColumns(t *catalog.Table, from, to string) error {
-	tree := x.coll.WithChildren(t)
+	tree, err := x.lockFamily(t.ID)
+	if err != nil {
+		return err
+	}
 	for _, c := range tree {
 		for _, p := range x.coll.ParentsOf(c) {
 			if _, _, ok := p.ColumnByName(from); ok && !slices.ContainsFunc(tree, func(t *catalog.Table) bool { return t.ID == p.ID }) {

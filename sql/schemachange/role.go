@@ -568,7 +568,7 @@ func (x *statement) addMember(group, member catalog.ID, admin bool) error {
 	case member == catalog.RoleDatabaseOwner:
 		return sqlstate.New(sqlstate.InternalError, "role %q cannot be a member of any role", x.roleName(member))
 	case x.coll.IsMember(group, member):
-		return sqlstate.New(sqlstate.InvalidGrantOperation, "role %q is a member of role %q", x.roleName(group), x.roleName(member))
+		return catalog.CircularMembership(&catalog.Header{Name: x.roleName(member)}, &catalog.Header{Name: x.roleName(group)})
 	case member < catalog.FirstUserID && x.coll.Original(member) == nil:
 		return sqlstate.Unsupported("membership of the predefined role %q in another role", x.roleName(member))
 	}

@@ -55,7 +55,7 @@ func (x *statement) lockTable(id catalog.ID) (*catalog.Table, error) {
 	}
 	t, ok := d.(*catalog.Table)
 	if !ok {
-		return nil, sqlstate.New(sqlstate.UndefinedTable, "relation with OID %d does not exist", id)
+		return nil, errNoTable(id)
 	}
 	return t, nil
 }

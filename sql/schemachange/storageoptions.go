@@ -135,6 +135,11 @@ func alteredOptions(known map[string]storageOption, options []catalog.Param, act
 // setTableOptions applies SET or RESET to the options of a table.
 func (x *statement) setTableOptions(t *catalog.Table, act *ast.AlterAction) (err error) {
 	was := t.Clone()
+	if t.Partitioned() { // its partitions inherit all of its options
+		if err := x.requireChildren(x.coll.WithPartitions(t)[1:]); err != nil {
+			return err
+		}
+	}
 	if t.Options, err = alteredOptions(tableOptions, t.Options, act); err != nil {
 		return err
 	}
@@ -142,18 +147,6 @@ func (x *statement) setTableOptions(t *catalog.Table, act *ast.AlterAction) (err
 		return err
 	}
 	return x.checkPlacement(was, t)
-}
-
-// alterMaterializedOptions executes SET or RESET for a materialized view.
-func (x *statement) alterMaterializedOptions(id catalog.ID, act *ast.AlterAction) error {
-	t, err := x.mutableTable(id)
-	if err != nil {
-		return err
-	}
-	if err := x.setTableOptions(t, act); err != nil {
-		return err
-	}
-	return x.coll.Put(x.ctx, t)
 }
 
 // check returns an error for a value that the parameter cannot have.

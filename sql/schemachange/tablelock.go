@@ -59,7 +59,7 @@ func (e *Executor) LockTable(ctx context.Context, coll *catalog.Collection, id c
 	rel := coll.ByID(id)
 	t, _ := rel.(*catalog.Table)
 	if rel == nil {
-		return sqlstate.New(sqlstate.UndefinedTable, "relation with OID %d does not exist", id)
+		return errNoTable(id)
 	}
 	txn, ok := coll.Txn().(locker)
 	if !ok || coll.Original(id) == nil {
@@ -119,7 +119,7 @@ func (e *Executor) lockTable(ctx context.Context, coll *catalog.Collection, t *c
 	}
 	for {
 		if coll.Table(t.ID) == nil {
-			return sqlstate.New(sqlstate.UndefinedTable, "relation with OID %d does not exist", t.ID)
+			return errNoTable(t.ID)
 		}
 		t = coll.Table(t.ID)
 		if coll.Original(t.ID) != catalog.Descriptor(t) {

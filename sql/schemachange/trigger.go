@@ -92,7 +92,7 @@ func (x *statement) createTrigger(stmt *ast.CreateTrigger) error {
 		return err
 	}
 	x.replacesTrigger = stmt.OrReplace
-	return x.passDown(old)
+	return x.passDown(old, func(d catalog.Descriptor) error { return x.require(d, catalog.PrivTrigger) })
 }
 
 // triggerConstraint returns the constraint properties of CREATE CONSTRAINT TRIGGER, or nil for other triggers.

@@ -12,60 +12,20 @@ import (
 // truncate gives every index of the tables a new ID. The old data become unreachable with the commit, and remain if the
 // transaction rolls back.
 func (x *statement) truncate(stmt *ast.Truncate) error {
-	var ids []catalog.ID
-	for _, ref := range stmt.Tables {
-		t, err := x.coll.ResolveTable(x.ctx, plan.ObjectName(ref.Name))
-		if err != nil {
-			return err
-		}
-		if t.Materialized() {
-			return sqlstate.New(sqlstate.WrongObjectType, "%q is not a table", t.Name)
-		}
-		if err := x.require(t, catalog.PrivTruncate); err != nil {
-			return err
-		}
-		if t.Partitioned() && ref.Only {
-			return sqlstate.New(sqlstate.WrongObjectType, "cannot truncate only a partitioned table").
-				WithHint("Do not specify the ONLY keyword, or use TRUNCATE ONLY on the partitions directly.")
-		}
-		tables := []*catalog.Table{t}
-		if !ref.Only {
-			tables = x.coll.WithChildren(t)
-		}
-		for i, t := range tables {
-			if !slices.Contains(ids, t.ID) && (i == 0 || !x.coll.OtherTemp(t)) {
-				ids = append(ids, t.ID)
-			}
-		}
+	var cascaded []*catalog.Table
+	tables, err := x.lockFound(func() (tables []*catalog.Table, err error) {
+		tables, cascaded, err = x.truncated(stmt)
+		return tables, err
+	})
+	if err != nil {
+		return err
 	}
-	for i := 0; i < len(ids); i++ {
-		t := x.coll.Table(ids[i])
-		for _, in := range x.referencing(t) {
-			if slices.Contains(ids, in.Table) {
-				continue
-			}
-			from := x.coll.Table(in.Table)
-			if from == nil {
-				continue
-			}
-			if fk := from.ForeignKeyByOID(in.Constraint); fk == nil || fk.Parent != 0 {
-				continue // inherited; the foreign key of the parent is checked instead
-			}
-			if !stmt.Cascade {
-				return sqlstate.New(sqlstate.FeatureNotSupported, "cannot truncate a table referenced in a foreign key constraint").
-					WithDetail("Table %q references %q.", from.Name, t.Name).
-					WithHint("Truncate table %q at the same time, or use TRUNCATE ... CASCADE.", from.Name)
-			}
-			x.notice(sqlstate.SuccessfulCompletion, "truncate cascades to table %q", from.Name)
-			if err := x.require(from, catalog.PrivTruncate); err != nil {
-				return err
-			}
-			ids = append(ids, in.Table)
-			for _, part := range x.coll.WithPartitions(from)[1:] {
-				x.notice(sqlstate.SuccessfulCompletion, "truncate cascades to table %q", part.Name)
-				ids = append(ids, part.ID)
-			}
-		}
+	for _, t := range cascaded {
+		x.notice(sqlstate.SuccessfulCompletion, "truncate cascades to table %q", t.Name)
+	}
+	ids := make([]catalog.ID, len(tables))
+	for i, t := range tables {
+		ids[i] = t.ID
 	}
 	slices.Sort(ids)
 	for _, id := range ids {
@@ -96,6 +56,69 @@ func (x *statement) truncate(stmt *ast.Truncate) error {
 		}
 	}
 	return x.fireTruncate(ids, catalog.TriggerTruncate)
+}
+
+// truncated returns the tables that TRUNCATE empties. CASCADE has added those in cascaded.
+func (x *statement) truncated(stmt *ast.Truncate) (tables, cascaded []*catalog.Table, err error) {
+	seen := map[catalog.ID]bool{}
+	add := func(t *catalog.Table) {
+		if !seen[t.ID] {
+			seen[t.ID], tables = true, append(tables, t)
+		}
+	}
+	for _, ref := range stmt.Tables {
+		t, err := x.coll.ResolveTable(x.ctx, plan.ObjectName(ref.Name))
+		if err != nil {
+			return nil, nil, err
+		}
+		if t.Materialized() {
+			return nil, nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a table", t.Name)
+		}
+		if err := x.require(t, catalog.PrivTruncate); err != nil {
+			return nil, nil, err
+		}
+		if t.Partitioned() && ref.Only {
+			return nil, nil, sqlstate.New(sqlstate.WrongObjectType, "cannot truncate only a partitioned table").
+				WithHint("Do not specify the ONLY keyword, or use TRUNCATE ONLY on the partitions directly.")
+		}
+		family := []*catalog.Table{t}
+		if !ref.Only {
+			family = x.attached(t)
+		}
+		for i, t := range family {
+			if i == 0 || !x.coll.OtherTemp(t) {
+				add(t)
+			}
+		}
+	}
+	for i := 0; i < len(tables); i++ {
+		t := tables[i]
+		for _, in := range x.referencing(t) {
+			if seen[in.Table] {
+				continue
+			}
+			from := x.coll.Table(in.Table)
+			if from == nil {
+				continue
+			}
+			if fk := from.ForeignKeyByOID(in.Constraint); fk == nil || fk.Parent != 0 {
+				continue // inherited; the foreign key of the parent is checked instead
+			}
+			if !stmt.Cascade {
+				return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot truncate a table referenced in a foreign key constraint").
+					WithDetail("Table %q references %q.", from.Name, t.Name).
+					WithHint("Truncate table %q at the same time, or use TRUNCATE ... CASCADE.", from.Name)
+			}
+			if err := x.require(from, catalog.PrivTruncate); err != nil {
+				return nil, nil, err
+			}
+			for _, part := range x.coll.WithPartitions(from) {
+				cascaded = append(cascaded, part)
+				add(part)
+			}
+		}
+	}
+	return tables, cascaded, nil
 }
 
 // fireTruncate runs the BEFORE or the AFTER triggers of TRUNCATE, according to when.

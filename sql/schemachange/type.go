@@ -189,11 +189,8 @@ func (x *statement) createRange(stmt *ast.CreateRange) error {
 	if err != nil {
 		return err
 	}
-	var collation ast.ObjectName
 	for _, o := range stmt.Options {
 		switch o.Name {
-		case "collation":
-			collation = ast.ObjectName{Pos: o.Pos, Name: optionText(o.Value)}
 		case "canonical", "subtype_opclass":
 			if stmt.Subtype != nil {
 				return unsupportedAt(o.Pos, o.Name+" of a range type")
@@ -220,7 +217,7 @@ func (x *statement) createRange(stmt *ast.CreateRange) error {
 		return err
 	}
 	t.Range = &catalog.Range{Subtype: subtype.WithTypmod(-1), Multirange: stmt.Multirange.Name}
-	if t.Range.Collation, err = plan.Collation(x.ctx, x.coll, collation, subtype); err != nil {
+	if t.Range.Collation, err = plan.Collation(x.ctx, x.coll, stmt.Collation, subtype); err != nil {
 		return unplaced(err)
 	}
 	if err := x.orderedByBytes("a range type", subtype.WithCollation(types.OID(t.Range.Collation))); err != nil {

@@ -127,6 +127,9 @@ func (x *statement) typedTables(of *catalog.Type, cascade bool) (tables []catalo
 				return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot alter type %q because it is the type of a typed table", of.Name).
 					WithHint("Use ALTER ... CASCADE to alter the typed tables too.")
 			}
+			if err := x.requireChild(t, x.requireOwner); err != nil {
+				return nil, err
+			}
 			tables = append(tables, t.ID)
 		}
 	}

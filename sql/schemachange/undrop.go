@@ -164,18 +164,13 @@ func (m *foreignCopy) copyDropped(found *DroppedTable, as ast.ObjectName) error 
 
 // lockLineages ensures that only one transaction brings back a table or one of its descendants. It locks the rows of their first
 // descriptors, which no longer exist.
-func (m *foreignCopy) lockLineages(t *catalog.Table) error {
-	if m.x.coll.Table(t.ID) != nil {
-		return nil // detached before the drop
-	}
-	if _, err := m.x.coll.Mutable(m.x.ctx, catalog.ID(t.Lineage())); err != nil {
-		return err
-	}
-	for _, id := range t.ChildrenOf() {
-		if child, ok := m.catalog.ByID(id).(*catalog.Table); ok {
-			if err := m.lockLineages(child); err != nil {
-				return err
-			}
+func (m *foreignCopy) lockLineages(root *catalog.Table) error {
+	for _, t := range m.originCatalog().WithChildren(root) {
+		if m.x.coll.Table(t.ID) != nil {
+			continue // detached before the drop
+		}
+		if _, err := m.x.coll.Mutable(m.x.ctx, catalog.ID(t.Lineage())); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -372,7 +373,7 @@ func (x *statement) refresh(stmt *ast.RefreshMaterializedView) error {
 
 // fillMaterialized inserts the result of the query.
 func (x *statement) fillMaterialized(t *catalog.Table) error {
-	name := types.QuoteIdent(x.coll.SchemaName(t.Schema)) + "." + types.QuoteIdent(t.Name)
+	name := quote.Ident(x.coll.SchemaName(t.Schema)) + "." + quote.Ident(t.Name)
 	return x.s.Fill(x.ctx, t, "INSERT INTO "+name+" SELECT * FROM "+name)
 }
 

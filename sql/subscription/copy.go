@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 )
 
 const (
@@ -124,7 +125,7 @@ func (a *attempt) copyRows(ctx context.Context, p *Publisher, s Session, t *cata
 	if _, err := targetColumns(t, name, columns); err != nil {
 		return err
 	}
-	load, err := s.Prepare(t.OwnerID(), "COPY "+qualified(name)+" ("+list(columns, quote)+") FROM STDIN", nil)
+	load, err := s.Prepare(t.OwnerID(), "COPY "+qualified(name)+" ("+list(columns, quote.Always)+") FROM STDIN", nil)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 )
 
 // A statement on one row waits for a round trip to the leaseholder, which would limit a subscription to a few thousand changes
@@ -137,7 +138,7 @@ func (b *builder) values(rows int) string {
 func (b *builder) insertRows(n int) {
 	rows := "DEFAULT VALUES"
 	if len(b.columns) > 0 {
-		rows = b.eachColumn(func(c *catalog.Column) string { return quote(c.Name) }) + " OVERRIDING SYSTEM VALUE " + b.values(n)
+		rows = b.eachColumn(func(c *catalog.Column) string { return quote.Always(c.Name) }) + " OVERRIDING SYSTEM VALUE " + b.values(n)
 	}
 	b.text = "INSERT INTO " + qualified(b.remote.name) + " " + rows
 }
@@ -145,7 +146,7 @@ func (b *builder) insertRows(n int) {
 func (b *builder) updateRows(n int) {
 	var set, where []string
 	for i, c := range b.columns {
-		if term := quote(c.Name) + " = v.column" + strconv.Itoa(i+1); slices.Contains(b.key, i) {
+		if term := quote.Always(c.Name) + " = v.column" + strconv.Itoa(i+1); slices.Contains(b.key, i) {
 			where = append(where, "t."+term)
 		} else {
 			set = append(set, term)

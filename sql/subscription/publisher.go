@@ -14,6 +14,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -124,22 +125,19 @@ func (p *Publisher) version() int {
 }
 
 // list returns the quoted names, separated by commas.
-func list(names []string, quote func(string) string) string {
+func list(names []string, enclose func(string) string) string {
 	quoted := make([]string, len(names))
 	for i, n := range names {
-		quoted[i] = quote(n)
+		quoted[i] = enclose(n)
 	}
 	return strings.Join(quoted, ", ")
 }
 
-// quote always quotes a name, because the publisher may have other keywords.
-func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
-
-func qualified(n catalog.Name) string { return quote(n.Schema) + "." + quote(n.Name) }
+func qualified(n catalog.Name) string { return quote.Always(n.Schema) + "." + quote.Always(n.Name) }
 
 // Missing returns those of the publications that the publisher does not have.
 func (p *Publisher) Missing(ctx context.Context, publications []string) ([]string, error) {
-	rows, err := p.query(ctx, 1, "SELECT pubname FROM pg_catalog.pg_publication WHERE pubname IN ("+list(publications, ast.QuoteString)+")")
+	rows, err := p.query(ctx, 1, "SELECT pubname FROM pg_catalog.pg_publication WHERE pubname IN ("+list(publications, quote.PortableLiteral)+")")
 	missing := slices.DeleteFunc(slices.Clone(publications), func(name string) bool {
 		return slices.ContainsFunc(rows, func(r []string) bool { return r[0] == name })
 	})
@@ -149,7 +147,7 @@ func (p *Publisher) Missing(ctx context.Context, publications []string) ([]strin
 // Tables returns the names of the tables in the publications.
 func (p *Publisher) Tables(ctx context.Context, publications []string) ([]catalog.Name, error) {
 	rows, err := p.query(ctx, 2, "SELECT DISTINCT schemaname, tablename FROM pg_catalog.pg_publication_tables WHERE pubname IN ("+
-		list(publications, ast.QuoteString)+")")
+		list(publications, quote.PortableLiteral)+")")
 	names := make([]catalog.Name, len(rows))
 	for i, r := range rows {
 		names[i] = catalog.Name{Schema: r[0], Name: r[1], Offset: int(ast.NoPos)}
@@ -159,13 +157,13 @@ func (p *Publisher) Tables(ctx context.Context, publications []string) ([]catalo
 
 // CreateSlot creates the replication slot of a subscription.
 func (p *Publisher) CreateSlot(ctx context.Context, slot string) error {
-	_, err := p.query(ctx, 0, "CREATE_REPLICATION_SLOT "+quote(slot)+" LOGICAL pgoutput NOEXPORT_SNAPSHOT")
+	_, err := p.query(ctx, 0, "CREATE_REPLICATION_SLOT "+quote.Always(slot)+" LOGICAL pgoutput NOEXPORT_SNAPSHOT")
 	return failed(err, "could not create replication slot %q", slot)
 }
 
 // DropSlot drops a replication slot as soon as it is inactive. existed is false if the publisher has no such slot.
 func (p *Publisher) DropSlot(ctx context.Context, slot string) (existed bool, err error) {
-	_, err = p.query(ctx, 0, "DROP_REPLICATION_SLOT "+quote(slot)+" WAIT")
+	_, err = p.query(ctx, 0, "DROP_REPLICATION_SLOT "+quote.Always(slot)+" WAIT")
 	if remoteCode(err) == sqlstate.UndefinedObject {
 		return false, nil
 	}
@@ -177,7 +175,7 @@ func (p *Publisher) beginSnapshot(ctx context.Context, slot string) (LSN, error)
 	if _, err := p.query(ctx, 0, "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ"); err != nil {
 		return 0, failed(err, "table copy could not start transaction on publisher")
 	}
-	rows, err := p.query(ctx, 2, "CREATE_REPLICATION_SLOT "+quote(slot)+" TEMPORARY LOGICAL pgoutput USE_SNAPSHOT")
+	rows, err := p.query(ctx, 2, "CREATE_REPLICATION_SLOT "+quote.Always(slot)+" TEMPORARY LOGICAL pgoutput USE_SNAPSHOT")
 	if err == nil && len(rows) != 1 {
 		err = errors.New("the publisher has returned no position")
 	}
@@ -189,10 +187,10 @@ func (p *Publisher) beginSnapshot(ctx context.Context, slot string) (LSN, error)
 
 // copyQuery returns the published columns of a table, and the query for its published rows.
 func (p *Publisher) copyQuery(ctx context.Context, table catalog.Name, publications []string) (columns []string, query string, err error) {
-	published := "FROM pg_catalog.pg_publication_tables t WHERE t.pubname IN (" + list(publications, ast.QuoteString) +
-		") AND t.schemaname = " + ast.QuoteString(table.Schema) + " AND t.tablename = " + ast.QuoteString(table.Name)
+	published := "FROM pg_catalog.pg_publication_tables t WHERE t.pubname IN (" + list(publications, quote.PortableLiteral) +
+		") AND t.schemaname = " + quote.Literal(table.Schema) + " AND t.tablename = " + quote.Literal(table.Name)
 	query = "SELECT a.attname, c.relkind FROM pg_catalog.pg_class c JOIN pg_catalog.pg_attribute a ON a.attrelid = c.oid WHERE c.oid = " +
-		ast.QuoteString(qualified(table)) + "::pg_catalog.regclass AND a.attnum > 0 AND NOT a.attisdropped"
+		quote.Literal(qualified(table)) + "::pg_catalog.regclass AND a.attnum > 0 AND NOT a.attisdropped"
 	if p.version() >= 12 {
 		query += " AND a.attgenerated = ''"
 	}
@@ -219,7 +217,7 @@ func (p *Publisher) copyQuery(ctx context.Context, table catalog.Name, publicati
 		only = ""
 	}
 	where, err := rowFilter(table, filters)
-	return columns, "SELECT " + list(columns, quote) + " FROM " + only + qualified(table) + where, err
+	return columns, "SELECT " + list(columns, quote.Always) + " FROM " + only + qualified(table) + where, err
 }
 
 // rowFilter returns the WHERE clause for the rows that at least one publication has. Each element of publications has the

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -196,7 +197,7 @@ func (b *builder) change(kind byte, uses []columnUse) {
 		for i, c := range primary.Columns {
 			names[i] = b.table.Column(c.Num).Name
 		}
-		identity = list(names, quote)
+		identity = list(names, quote.Always)
 	case b.table.Partitioned():
 		b.text, identity = b.text+condition+" AND ", "tableoid, ctid"
 	}
@@ -207,11 +208,11 @@ func (b *builder) assignments(uses []columnUse) string {
 	var list []string
 	for i, c := range b.columns {
 		if uses[i]&useSet != 0 {
-			list = append(list, quote(c.Name)+" = "+b.param(c))
+			list = append(list, quote.Always(c.Name)+" = "+b.param(c))
 		}
 	}
 	if list == nil && len(b.columns) > 0 { // the row is written nevertheless, and triggers fire
-		return quote(b.columns[0].Name) + " = " + quote(b.columns[0].Name)
+		return quote.Always(b.columns[0].Name) + " = " + quote.Always(b.columns[0].Name)
 	}
 	return strings.Join(list, ", ")
 }
@@ -219,7 +220,7 @@ func (b *builder) assignments(uses []columnUse) string {
 func (b *builder) condition(uses []columnUse) string {
 	var list []string
 	for i, c := range b.columns {
-		switch name := quote(c.Name); {
+		switch name := quote.Always(c.Name); {
 		case uses[i]&useIsNull != 0:
 			list = append(list, name+" IS NOT DISTINCT FROM NULL") // IS NULL would also find a composite value of NULLs
 		case uses[i]&useCompare == 0:

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/spanlite/spanlite/sql/ast"
+	"github.com/spanlite/spanlite/sql/quote"
 )
 
 const (
@@ -46,7 +46,7 @@ type stream struct {
 // stream starts the replication at a position. The connection cannot be used for anything else afterwards.
 func (p *Publisher) stream(ctx context.Context, o *Options, from LSN) (*stream, error) {
 	command := fmt.Sprintf("START_REPLICATION SLOT %s LOGICAL %s (proto_version '1', publication_names %s",
-		quote(o.Slot), from, ast.QuoteString(list(o.Publications, quote)))
+		quote.Always(o.Slot), from, quote.Literal(list(o.Publications, quote.Always)))
 	if o.Binary && p.version() >= 14 {
 		command += ", binary 'true'"
 	}

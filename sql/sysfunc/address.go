@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -143,15 +143,6 @@ func textsOf(d types.Datum) ([]string, error) {
 	return texts, nil
 }
 
-// quoted returns a qualified name in the syntax of SQL.
-func quoted(names []string) string {
-	parts := make([]string, len(names))
-	for i, n := range names {
-		parts[i] = `"` + strings.ReplaceAll(n, `"`, `""`) + `"`
-	}
-	return strings.Join(parts, ".")
-}
-
 // lookUp returns the first object of a system catalog that meets a condition, or 0.
 func (c *call) lookUp(catalogName, key string, value types.Datum, is func(*systemRow) bool) (catalog.ID, error) {
 	r, err := c.systemRow(c.systemCatalog(catalogName), key, value, is)
@@ -213,7 +204,7 @@ func (c *call) relation(names []string) (catalog.ID, error) {
 		}
 		names = names[1:]
 	}
-	id, err := c.names().LookupReg(types.Regclass, quoted(names))
+	id, err := c.names().LookupReg(types.Regclass, quote.Qualified(names...))
 	return catalog.ID(id), err
 }
 
@@ -317,7 +308,7 @@ func (c *call) routineAddress(kind string, names, args []string) (address, error
 	if len(names) > 2 {
 		return address{}, sqlstate.New(sqlstate.FeatureNotSupported, "cross-database references are not implemented: %s", strings.Join(names, "."))
 	}
-	id, err := c.names().LookupReg(types.Regprocedure, quoted(names)+"("+strings.Join(args, ",")+")")
+	id, err := c.names().LookupReg(types.Regprocedure, quote.Qualified(names...)+"("+strings.Join(args, ",")+")")
 	if sqlstate.CodeOf(err) == sqlstate.UndefinedFunction {
 		return address{}, sqlstate.New(sqlstate.UndefinedFunction, "%s %s does not exist", kind, signature)
 	}
@@ -343,7 +334,7 @@ func (c *call) routineAddress(kind string, names, args []string) (address, error
 func (c *call) operatorAddress(_ string, names, args []string) (address, error) {
 	name := names[len(names)-1]
 	if len(names) > 1 {
-		name = quoted(names[:len(names)-1]) + "." + name
+		name = quote.Qualified(names[:len(names)-1]...) + "." + name
 	}
 	of, err := c.types(args)
 	if err != nil {
@@ -441,7 +432,7 @@ func (c *call) familyMemberAddress(kind string, names, args []string) (address, 
 		return r.id(columns[0]) == family.id && r.get(columns[1]).OID() == of[0] && r.get(columns[2]).OID() == of[1] && r.get(columns[3]).Int() == number.Int()
 	})
 	if id == 0 && err == nil {
-		err = undefinedObject("%s %d (%s, %s) of operator family %s for access method %s does not exist", what, number.Int(), args[0], args[1], ast.QuoteIdent(names[last-1]), names[0])
+		err = undefinedObject("%s %d (%s, %s) of operator family %s for access method %s does not exist", what, number.Int(), args[0], args[1], quote.Ident(names[last-1]), names[0])
 	}
 	return address{catalog: catalogName, id: id}, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/deparse"
 	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -142,7 +143,7 @@ func (n objectNames) TypeName(t *types.T, typmod int32) string {
 	}
 	if types.ByOID(elem.OID) == nil {
 		if visible, err := n.coll.Visible(n.host.Context(), catalog.ID(elem.OID)); err == nil && visible {
-			return ast.QuoteIdent(elem.Name) + brackets
+			return quote.Ident(elem.Name) + brackets
 		}
 		if now := n.coll.TypeByOID(elem.OID); now != nil {
 			elem = now.WithTypmod(elem.Typmod) // a type inside a row type may lack its schema
@@ -177,7 +178,7 @@ func (n objectNames) UserOperatorName(id catalog.ID) string {
 	if operatorVisible(n.host, n.coll, o) {
 		return o.Name
 	}
-	return "OPERATOR(" + ast.QuoteIdent(n.coll.SchemaName(o.Schema)) + "." + o.Name + ")"
+	return "OPERATOR(" + quote.Ident(n.coll.SchemaName(o.Schema)) + "." + o.Name + ")"
 }
 
 // CollationName implements deparse.Names.
@@ -185,13 +186,13 @@ func (n objectNames) CollationName(name ast.ObjectName) string {
 	if c, err := n.coll.LookupCollation(n.host.Context(), plan.ObjectName(name)); err == nil && c != nil {
 		return system.CollationName(n.host.Context(), n.coll, c.ID)
 	}
-	return ast.QuoteIdent(name.Name)
+	return quote.Ident(name.Name)
 }
 
 // FunctionName implements deparse.Names.
 func (n objectNames) FunctionName(name ast.ObjectName) string {
 	if name.Schema == "" || name.Schema == catalog.PgCatalogName || slices.Contains(n.coll.Path.Schemas, name.Schema) {
-		return ast.QuoteIdent(name.Name)
+		return quote.Ident(name.Name)
 	}
-	return ast.QuoteIdent(name.Schema) + "." + ast.QuoteIdent(name.Name)
+	return quote.Ident(name.Schema) + "." + quote.Ident(name.Name)
 }

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -187,17 +187,17 @@ func (c *call) identify(class, id catalog.ID, sub int64) (identity, error) {
 		name = r.text(kinds.name)
 		shown = name
 		if kinds.unique {
-			o.name = ast.QuoteIdent(name)
+			o.name = quote.Ident(name)
 		}
-		o.names, o.text, o.rawName = []string{name}, ast.QuoteIdent(name), name
+		o.names, o.text, o.rawName = []string{name}, quote.Ident(name), name
 	}
 	if kinds.schema != "" {
 		schema := c.coll.SchemaName(r.id(kinds.schema))
-		o.schema, o.names, o.rawSchema = ast.QuoteIdent(schema), []string{schema, name}, schema
+		o.schema, o.names, o.rawSchema = quote.Ident(schema), []string{schema, name}, schema
 		o.text = o.schema + "." + o.text
 		shown = o.text
 		if c.nameVisible(from.Name, id) {
-			shown = ast.QuoteIdent(name)
+			shown = quote.Ident(name)
 		}
 	}
 	o.description = o.kind + " " + shown
@@ -226,7 +226,7 @@ func (c *call) identify(class, id catalog.ID, sub int64) (identity, error) {
 		domain := r.get("contypid").OID()
 		o.kind, o.description = "domain constraint", "constraint "+name
 		o.names, o.args = []string{c.qualifiedType(domain)}, []string{name}
-		o.text = ast.QuoteIdent(name) + " on " + o.names[0]
+		o.text = quote.Ident(name) + " on " + o.names[0]
 	case "pg_trigger", "pg_rewrite", "pg_policy":
 		err = c.identifyPart(&o, r.id(kinds.of), name)
 	case "pg_attrdef":
@@ -240,7 +240,7 @@ func (c *call) identify(class, id catalog.ID, sub int64) (identity, error) {
 			return o, err
 		}
 		o.names = append([]string{method.text("amname")}, o.names...)
-		o.text += " USING " + ast.QuoteIdent(o.names[0])
+		o.text += " USING " + quote.Ident(o.names[0])
 		o.description += " for access method " + o.names[0]
 	case "pg_amop":
 		err = c.identifyMember(&o, r, "operator", "amopfamily", "amoplefttype", "amoprighttype", "amopstrategy", types.Regoperator, "amopopr")
@@ -296,12 +296,12 @@ func (c *call) identifyDefaultACL(o *identity, r *systemRow) {
 	}
 	of := defaultACLKinds[kind]
 	o.names, o.args = []string{role}, []string{string(kind)}
-	o.text = "for role " + ast.QuoteIdent(role)
+	o.text = "for role " + quote.Ident(role)
 	o.description = "default privileges on new " + strings.Replace(of, "tables", "relations", 1) + " belonging to role " + role
 	if id := r.id("defaclnamespace"); id != 0 {
 		schema := c.coll.SchemaName(id)
 		o.names = append(o.names, schema)
-		o.text += " in schema " + ast.QuoteIdent(schema)
+		o.text += " in schema " + quote.Ident(schema)
 		o.description += " in schema " + schema
 	}
 	o.text += " on " + of
@@ -325,7 +325,7 @@ func (c *call) identifyRelation(o *identity, r *systemRow, sub int64) error {
 	}
 	name := column.text("attname")
 	o.names = append(o.names, name)
-	o.text += "." + ast.QuoteIdent(name)
+	o.text += "." + quote.Ident(name)
 	o.description = "column " + name + " of " + o.description
 	return nil
 }
@@ -334,7 +334,7 @@ func (c *call) identifyRelation(o *identity, r *systemRow, sub int64) error {
 func (c *call) identifyPart(o *identity, relation catalog.ID, name string) error {
 	rel, err := c.identify(c.systemCatalog("pg_class").ID, relation, 0)
 	o.names, o.rawSchema = append(rel.names, name), rel.rawSchema
-	o.text = ast.QuoteIdent(name) + " on " + rel.text
+	o.text = quote.Ident(name) + " on " + rel.text
 	kind := o.kind[strings.LastIndexByte(o.kind, ' ')+1:] // messages have "constraint" for a table constraint
 	o.description = kind + " " + name + " on " + rel.description
 	return err

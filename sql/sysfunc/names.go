@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -36,7 +37,7 @@ func (n Names) LookupReg(t *types.T, text string) (types.OID, error) {
 	list, argTypes := text, ""
 	hasArgs := t.OID == types.OIDRegprocedure || t.OID == types.OIDRegoperator
 	if hasArgs {
-		open := strings.IndexByte(text, '(')
+		open := strings.IndexByte(quote.Mask(text), '(')
 		if open < 0 || !strings.HasSuffix(text, ")") {
 			return 0, sqlstate.New(sqlstate.InvalidTextRepresentation, "expected a left parenthesis")
 		}
@@ -162,7 +163,7 @@ func (n Names) lookupType(text string) (types.OID, error) {
 func (n Names) lookupSignature(t *types.T, text string, full catalog.Name, argTypes string) (types.OID, error) {
 	var args []types.OID
 	if strings.TrimSpace(argTypes) != "" {
-		for a := range strings.SplitSeq(argTypes, ",") {
+		for _, a := range quote.Split(argTypes, ",") {
 			if strings.EqualFold(strings.TrimSpace(a), "none") {
 				args = append(args, 0)
 				continue
@@ -295,7 +296,7 @@ func (n Names) RegName(t *types.T, oid types.OID) (string, bool) {
 		}
 	case types.OIDRegnamespace, types.OIDRegrole:
 		if d := coll.ByID(catalog.ID(oid)); d != nil {
-			return ast.QuoteIdent(d.Head().Name), true
+			return quote.Ident(d.Head().Name), true
 		}
 	case types.OIDRegcollation:
 		if c := coll.CollationByID(catalog.ID(oid)); c != nil {
@@ -315,23 +316,23 @@ func (n Names) RegName(t *types.T, oid types.OID) (string, bool) {
 		}
 		if f := n.host.Registry().FunctionByOID(oid); f != nil && f.Extension == "" {
 			if t.OID == types.OIDRegproc {
-				return f.Name, true
+				return quote.Ident(f.Name), true
 			}
 			args := make([]string, len(f.Args))
 			for i, a := range f.Args {
 				args[i] = types.FormatType(a, -1, false)
 			}
-			return ast.QuoteIdent(f.Name) + "(" + strings.Join(args, ",") + ")", true
+			return quote.Ident(f.Name) + "(" + strings.Join(args, ",") + ")", true
 		}
 		if name, in, _, ok := system.FunctionByOID(oid); ok {
 			if t.OID == types.OIDRegproc {
-				return name, true
+				return quote.Ident(name), true
 			}
 			args := make([]string, len(in))
 			for i, a := range in {
 				args[i], _ = n.RegName(types.Regtype, a)
 			}
-			return ast.QuoteIdent(name) + "(" + strings.Join(args, ",") + ")", true
+			return quote.Ident(name) + "(" + strings.Join(args, ",") + ")", true
 		}
 	}
 	return "", false
@@ -345,7 +346,7 @@ func (n Names) operatorName(t *types.T, oid types.OID) (text string) {
 	if o, ok := n.host.Catalog().Object(n.host.Context(), catalog.ID(oid)).(*catalog.Operator); ok {
 		text = o.Name
 		if !operatorVisible(n.host, n.host.Catalog(), o) {
-			text = ast.QuoteIdent(n.host.Catalog().SchemaName(o.Schema)) + "." + text
+			text = quote.Ident(n.host.Catalog().SchemaName(o.Schema)) + "." + text
 		}
 		if t.OID == types.OIDRegoperator {
 			left, right := "NONE", ""
@@ -382,7 +383,7 @@ func (n Names) typeName(coll *catalog.Collection, t *types.T) string {
 	}
 	if types.ByOID(t.OID) == nil {
 		if visible, err := coll.Visible(n.host.Context(), catalog.ID(t.OID)); err == nil && visible {
-			return ast.QuoteIdent(t.Name)
+			return quote.Ident(t.Name)
 		}
 	}
 	return types.FormatType(t, -1, false)
@@ -393,7 +394,7 @@ func (n Names) extensionTypeName(coll *catalog.Collection, t *types.T, typmod in
 	name := types.FormatType(t, typmod, true)
 	visible, err := coll.Visible(n.host.Context(), catalog.ID(t.OID))
 	if e, _ := coll.LookupExtension(n.host.Context(), types.OfExtension(t)); e != nil && err == nil && !visible {
-		return ast.QuoteIdent(coll.SchemaName(e.Schema)) + "." + name
+		return quote.Ident(coll.SchemaName(e.Schema)) + "." + name
 	}
 	return name
 }
@@ -419,9 +420,9 @@ func (n Names) relationName(coll *catalog.Collection, id catalog.ID) (string, bo
 	if name == "" {
 		return "", false
 	}
-	name = ast.QuoteIdent(name)
+	name = quote.Ident(name)
 	if visible, err := coll.Visible(n.host.Context(), id); err == nil && !visible {
-		name = ast.QuoteIdent(coll.SchemaName(d.Head().Schema)) + "." + name
+		name = quote.Ident(coll.SchemaName(d.Head().Schema)) + "." + name
 	}
 	return name, true
 }
@@ -431,7 +432,7 @@ func (n Names) LookupType(oid types.OID) *types.T { return n.host.Catalog().Type
 
 // lookUpRoutine returns a function that is not built in, for regproc and regprocedure. It returns 0 if there is none.
 func (n Names) lookUpRoutine(t *types.T, text string) (types.OID, bool, error) {
-	head, rest, hasArgs := strings.Cut(text, "(")
+	head, rest, hasArgs := quote.Cut(text, "(")
 	name, err := nameOfText(head)
 	if err != nil {
 		return 0, false, err
@@ -446,7 +447,7 @@ func (n Names) lookUpRoutine(t *types.T, text string) (types.OID, bool, error) {
 	}
 	var want []types.OID
 	if rest = strings.TrimSuffix(strings.TrimSpace(rest), ")"); strings.TrimSpace(rest) != "" {
-		for _, a := range strings.Split(rest, ",") {
+		for _, a := range quote.Split(rest, ",") {
 			tn, err := parser.ParseType(strings.TrimSpace(a))
 			if err != nil {
 				return 0, false, err
@@ -473,14 +474,14 @@ func (n Names) lookUpRoutine(t *types.T, text string) (types.OID, bool, error) {
 
 // routineName returns the name of a user-defined function for regproc. For regprocedure, it includes the argument types.
 func (n Names) routineName(t *types.T, f *catalog.Function) string {
-	name := ast.QuoteIdent(f.Name)
+	name := quote.Ident(f.Name)
 	found, err := n.host.Catalog().AllFunctions(n.host.Context(), "", f.Name)
 	visible := false
 	for _, o := range found {
 		visible = visible || o.ID == f.ID
 	}
 	if err != nil || !visible {
-		name = ast.QuoteIdent(n.host.Catalog().SchemaName(f.Schema)) + "." + name
+		name = quote.Ident(n.host.Catalog().SchemaName(f.Schema)) + "." + name
 	}
 	if t.OID == types.OIDRegproc {
 		return name

@@ -10,6 +10,8 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -56,7 +58,7 @@ func (f Functions) functionDef(ctx context.Context, coll *catalog.Collection, u 
 	if u.Procedure {
 		kind = "PROCEDURE"
 	}
-	fmt.Fprintf(&b, "CREATE OR REPLACE %s %s.%s(%s)\n", kind, types.QuoteIdent(coll.SchemaName(u.Schema)), types.QuoteIdent(u.Name), args)
+	fmt.Fprintf(&b, "CREATE OR REPLACE %s %s.%s(%s)\n", kind, quote.Ident(coll.SchemaName(u.Schema)), quote.Ident(u.Name), args)
 	if !u.Procedure {
 		b.WriteString(" RETURNS " + result + "\n")
 	}
@@ -81,28 +83,27 @@ func (f Functions) functionDef(ctx context.Context, coll *catalog.Collection, u 
 		b.WriteString(line + "\n")
 	}
 	for _, s := range u.Settings {
-		value := ast.QuoteString(s.Value)
-		if s.Name == "search_path" {
-			parts := strings.Split(s.Value, ",")
-			for i := range parts {
-				parts[i] = ast.QuoteString(strings.Trim(strings.TrimSpace(parts[i]), `"`))
+		value := quote.Literal(s.Value)
+		if names, ok := settings.SplitNames(s.Value); ok && len(names) > 0 && s.Name == "search_path" {
+			for i := range names {
+				names[i] = quote.Literal(names[i])
 			}
-			value = strings.Join(parts, ", ")
+			value = strings.Join(names, ", ")
 		}
-		fmt.Fprintf(&b, " SET %s TO %s\n", types.QuoteIdent(s.Name), value)
+		fmt.Fprintf(&b, " SET %s TO %s\n", quote.Ident(s.Name), value)
 	}
 	if u.Standard != 0 {
 		return b.String() + f.definitions().body(ctx, coll, u) + "\n"
 	}
-	quote := "$" + strings.ToLower(kind)
-	for strings.Contains(u.Body, quote) {
-		quote += "x"
+	tag := "$" + strings.ToLower(kind)
+	for strings.Contains(u.Body, tag) {
+		tag += "x"
 	}
 	b.WriteString("AS ")
 	if u.Language == catalog.LanguageC {
-		b.WriteString(ast.QuoteString(u.Library) + ", ")
+		b.WriteString(quote.Literal(u.Library) + ", ")
 	}
-	return b.String() + quote + "$" + u.Body + quote + "$\n"
+	return b.String() + tag + "$" + u.Body + tag + "$\n"
 }
 
 // body returns the body of a function that was declared with BEGIN ATOMIC or RETURN. Statements that

@@ -3,6 +3,7 @@ package types
 import (
 	"strings"
 
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -116,7 +117,7 @@ func (a ACLItem) String() string {
 func writeACLName(b *strings.Builder, name string) {
 	for i := range len(name) {
 		if !plainInACL(name[i]) {
-			b.WriteString(`"` + strings.ReplaceAll(name, `"`, `""`) + `"`)
+			b.WriteString(quote.Always(name))
 			return
 		}
 	}

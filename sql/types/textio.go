@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -466,7 +467,7 @@ func parseText(t *T, text string, s *Settings) (Datum, error) {
 				return NewInt(l.Order), nil
 			}
 		}
-		return Null, sqlstate.New(sqlstate.InvalidTextRepresentation, "invalid input value for enum %s: \"%s\"", QuoteIdent(t.Name), text)
+		return Null, sqlstate.New(sqlstate.InvalidTextRepresentation, "invalid input value for enum %s: \"%s\"", quote.Ident(t.Name), text)
 	case t.Family == FamRecord:
 		return parseRecordText(t, text, s)
 	case t.IsRange():

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/spanlite/spanlite/sql/quote"
 )
 
 // Family determines how a Datum or a Vec holds the values of a type.
@@ -511,12 +513,12 @@ func FormatType(t *T, typmod int32, withTypmod bool) string {
 	case OIDInterval:
 		return "interval" + intervalModifier(typmod)
 	}
-	name := QuoteIdent(t.Name)
+	name := quote.Ident(t.Name)
 	if t.Definition != nil {
 		name += precisionModifier(typmod)
 	}
 	if t.Schema != "" {
-		return QuoteIdent(t.Schema) + "." + name
+		return quote.Ident(t.Schema) + "." + name
 	}
 	return name
 }
@@ -602,18 +604,4 @@ func intervalModifier(typmod int32) string {
 		s += "(" + strconv.Itoa(int(prec)) + ")"
 	}
 	return s
-}
-
-// QuoteIdent returns the identifier as written in SQL. It adds double quotes unless the identifier is a plain lower-case name and
-// not a reserved word.
-func QuoteIdent(s string) string {
-	plain := s != ""
-	for i := 0; i < len(s) && plain; i++ {
-		c := s[i]
-		plain = c == '_' || 'a' <= c && c <= 'z' || i > 0 && '0' <= c && c <= '9'
-	}
-	if plain && !quotedKeywords[s] {
-		return s
-	}
-	return `"` + strings.ReplaceAll(s, `"`, `""`) + `"`
 }

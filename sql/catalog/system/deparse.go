@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -15,7 +16,7 @@ import (
 // columnName returns the quoted name of a column.
 func columnName(t *catalog.Table, num catalog.AttNum) string {
 	if c := t.Column(num); c != nil {
-		return types.QuoteIdent(c.Name)
+		return quote.Ident(c.Name)
 	}
 	return "?"
 }
@@ -49,10 +50,11 @@ func IndexColumnDef(ctx context.Context, c *catalog.Collection, d Definer, t *ca
 
 // indexExpression adds parentheses to an expression unless it is a function call.
 func indexExpression(sql string) string {
-	if i := strings.IndexByte(sql, '('); i > 0 && strings.HasSuffix(sql, ")") && !strings.ContainsAny(sql[:i], " +-*/|&<>=~!@#%^") {
+	syntax := quote.Mask(sql)
+	if i := strings.IndexByte(syntax, '('); i > 0 && strings.HasSuffix(syntax, ")") && !strings.ContainsAny(syntax[:i], " +-*/|&<>=~!@#%^:") {
 		depth := 0
 		for j := i; j < len(sql); j++ {
-			switch sql[j] {
+			switch syntax[j] {
 			case '(':
 				depth++
 			case ')':
@@ -69,10 +71,10 @@ func indexExpression(sql string) string {
 // opClassName returns the name of a column's operator class. It includes the schema if the search path does not find the class
 // without it.
 func opClassName(ctx context.Context, c *catalog.Collection, col *catalog.IndexColumn) string {
-	name := types.QuoteIdent(col.OpClass)
+	name := quote.Ident(col.OpClass)
 	if e, ok := c.ByID(col.Extension).(*catalog.Extension); ok {
 		if found, err := c.ExtensionIn(ctx, "", e.Name); found == nil && err == nil {
-			return types.QuoteIdent(c.SchemaName(e.Schema)) + "." + name
+			return quote.Ident(c.SchemaName(e.Schema)) + "." + name
 		}
 	}
 	return name
@@ -88,7 +90,7 @@ func OperatorName(ctx context.Context, c *catalog.Collection, op, extension stri
 	if found, err := c.ExtensionIn(ctx, "", extension); found != nil || err != nil {
 		return op
 	}
-	return "OPERATOR(" + types.QuoteIdent(c.SchemaName(e.Schema)) + "." + op + ")"
+	return "OPERATOR(" + quote.Ident(c.SchemaName(e.Schema)) + "." + op + ")"
 }
 
 // IndexDef returns the CREATE INDEX statement for an index, as pg_get_indexdef does. If pretty is set, the table's name is
@@ -111,7 +113,7 @@ func IndexDef(ctx context.Context, c *catalog.Collection, d Definer, t *catalog.
 	if t.Partitioned() {
 		table = "ONLY " + table // the indexes of the partitions have their own definitions
 	}
-	fmt.Fprintf(&b, "INDEX %s ON %s USING %s (", types.QuoteIdent(x.Name), table, method)
+	fmt.Fprintf(&b, "INDEX %s ON %s USING %s (", quote.Ident(x.Name), table, quote.Ident(method))
 	for i := range x.Columns {
 		if i > 0 {
 			b.WriteString(", ")
@@ -139,10 +141,10 @@ func optionList(options []catalog.Param) string {
 	parts := make([]string, len(options))
 	for i, o := range options {
 		value := o.Value
-		if types.QuoteIdent(value) != value {
-			value = "'" + value + "'"
+		if !quote.IsPlain(value) {
+			value = quote.Literal(value)
 		}
-		parts[i] = o.Name + "=" + value
+		parts[i] = quote.Ident(o.Name) + "=" + value
 	}
 	return "(" + strings.Join(parts, ", ") + ")"
 }
@@ -215,7 +217,7 @@ func ExclusionDef(ctx context.Context, c *catalog.Collection, d Definer, t *cata
 	if method == "" {
 		method = "btree"
 	}
-	b.WriteString("EXCLUDE USING " + method + " (")
+	b.WriteString("EXCLUDE USING " + quote.Ident(method) + " (")
 	for i := range x.Columns {
 		if i > 0 {
 			b.WriteString(", ")

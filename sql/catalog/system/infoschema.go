@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -431,7 +432,7 @@ func isCheckConstraints(r *reader) error {
 		}
 		return notNulls(t, func(name string, c *catalog.Column) error {
 			setConstraint(r, &constraint{name: name, table: t})
-			r.set("check_clause", text(types.QuoteIdent(c.Name)+" IS NOT NULL"))
+			r.set("check_clause", text(quote.Ident(c.Name)+" IS NOT NULL"))
 			return r.emit()
 		})
 	})

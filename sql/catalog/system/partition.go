@@ -168,6 +168,10 @@ func pgInherits(r *reader) error {
 		r.set("inhrelid", oid(id))
 		r.set("inhparent", oid(parent))
 		r.set("inhseqno", number(int64(seq)))
+		if up := r.cat.Table(parent); up != nil {
+			p := up.PartitionOf(id)
+			r.set("inhdetachpending", boolean(p != nil && p.Detaching))
+		}
 		return r.emit()
 	}
 	return r.tables("", "", func(t *catalog.Table) error {

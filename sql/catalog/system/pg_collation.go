@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -51,9 +52,9 @@ func pgCollation(r *reader) error {
 func CollationName(ctx context.Context, c *catalog.Collection, id catalog.ID) string {
 	switch d := c.CollationByID(id); {
 	case d == nil:
-		return types.QuoteIdent(itoa(int(id)))
+		return quote.Ident(itoa(int(id)))
 	case id < catalog.FirstUserID:
-		return types.QuoteIdent(d.Name)
+		return quote.Ident(d.Name)
 	default:
 		return c.QualifiedName(ctx, &d.Header)
 	}

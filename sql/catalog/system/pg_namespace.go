@@ -217,7 +217,11 @@ func pgDescription(r *reader) error {
 		case *catalog.Schema:
 			err = emit(h.ID, classPgNamespace, 0, h.Comment)
 		case *catalog.Type:
-			if err = emit(h.ID, classPgType, 0, h.Comment); err != nil || d.Composite == nil {
+			err = emit(h.ID, classPgType, 0, h.Comment)
+			for i := 0; d.Domain != nil && i < len(d.Domain.Checks) && err == nil; i++ {
+				err = emit(d.Domain.Checks[i].OID, classPgConstraint, 0, d.Domain.Checks[i].Comment)
+			}
+			if err != nil || d.Composite == nil {
 				break
 			}
 			for _, c := range d.Composite.Columns {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/quote"
 )
 
 // ruleEvent returns pg_rewrite.ev_type.
@@ -104,9 +104,9 @@ func RuleDef(ctx context.Context, c *catalog.Collection, d Definer, id catalog.I
 		return "", false
 	}
 	t := catalog.Written(rel)
-	name := types.QuoteIdent(t.Name)
+	name := quote.Ident(t.Name)
 	if visible, err := c.Visible(ctx, t.ID); !pretty || err != nil || !visible {
-		name = types.QuoteIdent(c.SchemaName(t.Schema)) + "." + name
+		name = quote.Ident(c.SchemaName(t.Schema)) + "." + name
 	}
 	if t.ID == id {
 		return "CREATE RULE \"_RETURN\" AS\n    ON SELECT TO " + name + " DO INSTEAD " + d.ViewQuery(ctx, c, rel.(*catalog.View), pretty), true

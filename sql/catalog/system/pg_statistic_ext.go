@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -57,7 +58,7 @@ func StatisticsDef(ctx context.Context, c *catalog.Collection, d Definer, id cat
 		}
 		var names []string
 		for _, n := range s.Columns {
-			names = append(names, types.QuoteIdent(t.Column(n).Name))
+			names = append(names, quote.Ident(t.Column(n).Name))
 		}
 		for _, e := range s.Exprs {
 			names = append(names, indexExpression(d.Expr(ctx, c, t, e.SQL, nil, true)))
@@ -73,7 +74,7 @@ func StatisticsDef(ctx context.Context, c *catalog.Collection, d Definer, id cat
 			}
 			kinds = " (" + strings.Join(some, ", ") + ")"
 		}
-		return "CREATE STATISTICS " + types.QuoteIdent(c.SchemaName(s.Schema)) + "." + types.QuoteIdent(s.Name) + kinds + " ON " + strings.Join(names, ", ") +
+		return "CREATE STATISTICS " + quote.Ident(c.SchemaName(s.Schema)) + "." + quote.Ident(s.Name) + kinds + " ON " + strings.Join(names, ", ") +
 			" FROM ", true
 	}
 	return "", false

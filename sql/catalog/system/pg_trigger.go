@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -58,14 +59,14 @@ func pgTrigger(r *reader) error {
 func triggerCall(ctx context.Context, c *catalog.Collection, g *catalog.Trigger) string {
 	name := "-"
 	if f := c.FunctionOf(g); f != nil {
-		name = types.QuoteIdent(f.Name)
+		name = quote.Ident(f.Name)
 		if found, err := c.Functions(ctx, "", f.Name); f.Schema != catalog.SchemaPgCatalog && (err != nil || len(found) == 0 || found[0].ID != f.ID) {
-			name = types.QuoteIdent(c.SchemaName(f.Schema)) + "." + name
+			name = quote.Ident(c.SchemaName(f.Schema)) + "." + name
 		}
 	}
 	args := make([]string, len(g.Args))
 	for i, a := range g.Args {
-		args[i] = "'" + strings.ReplaceAll(a, "'", "''") + "'"
+		args[i] = quote.Literal(a)
 	}
 	return "EXECUTE FUNCTION " + name + "(" + strings.Join(args, ", ") + ")"
 }
@@ -91,7 +92,7 @@ func TriggerDef(ctx context.Context, c *catalog.Collection, d Definer, id catalo
 			if e.Type == catalog.TriggerUpdate && g.Columns != nil {
 				cols := make([]string, len(g.Columns))
 				for j, n := range g.Columns {
-					cols[j] = types.QuoteIdent(t.Column(n).Name)
+					cols[j] = quote.Ident(t.Column(n).Name)
 				}
 				name += " OF " + strings.Join(cols, ", ")
 			}
@@ -99,15 +100,15 @@ func TriggerDef(ctx context.Context, c *catalog.Collection, d Definer, id catalo
 		}
 		nameOf := func(rel *catalog.Header, short bool) string {
 			if visible, err := c.Visible(ctx, rel.ID); short && err == nil && visible {
-				return types.QuoteIdent(rel.Name)
+				return quote.Ident(rel.Name)
 			}
-			return types.QuoteIdent(c.SchemaName(rel.Schema)) + "." + types.QuoteIdent(rel.Name)
+			return quote.Ident(c.SchemaName(rel.Schema)) + "." + quote.Ident(rel.Name)
 		}
 		kind := "TRIGGER "
 		if g.Constraint != nil {
 			kind = "CONSTRAINT TRIGGER "
 		}
-		def = "CREATE " + kind + types.QuoteIdent(g.Name) + " " + when + " " + strings.Join(events, " OR ") + " ON " + nameOf(&t.Header, pretty)
+		def = "CREATE " + kind + quote.Ident(g.Name) + " " + when + " " + strings.Join(events, " OR ") + " ON " + nameOf(&t.Header, pretty)
 		if k := g.Constraint; k != nil {
 			if from, ok := c.ByID(k.From).(catalog.Relation); ok {
 				def += " FROM " + nameOf(from.Head(), true)
@@ -121,10 +122,10 @@ func TriggerDef(ctx context.Context, c *catalog.Collection, d Definer, id catalo
 			def += " REFERENCING"
 		}
 		if g.OldTable != "" {
-			def += " OLD TABLE AS " + types.QuoteIdent(g.OldTable)
+			def += " OLD TABLE AS " + quote.Ident(g.OldTable)
 		}
 		if g.NewTable != "" {
-			def += " NEW TABLE AS " + types.QuoteIdent(g.NewTable)
+			def += " NEW TABLE AS " + quote.Ident(g.NewTable)
 		}
 		def += " FOR EACH " + each
 		if g.When != nil {

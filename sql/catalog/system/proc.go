@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -122,7 +123,7 @@ func (p *proc) resultText(typeName func(types.OID) string) string {
 	var columns []string
 	for i, m := range p.modes {
 		if m == "t" {
-			columns = append(columns, p.names[i]+" "+typeName(p.all[i]))
+			columns = append(columns, quote.Ident(p.names[i])+" "+typeName(p.all[i]))
 		}
 	}
 	if columns != nil {
@@ -184,7 +185,7 @@ func (p *proc) arguments(identity bool, typeName func(types.OID) string) string 
 			b.WriteString("VARIADIC ")
 		}
 		if i < len(p.names) && p.names[i] != "" {
-			b.WriteString(types.QuoteIdent(p.names[i]) + " ")
+			b.WriteString(quote.Ident(p.names[i]) + " ")
 		}
 		b.WriteString(typeName(t))
 		if d := inputs - 1 - (len(p.args) - len(defaults)); input && len(defaults) > 0 && d >= 0 && d < len(defaults) {

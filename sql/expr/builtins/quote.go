@@ -1,6 +1,10 @@
 package builtins
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/quote"
+)
 
 // quoteLiteral returns s as an SQL literal, which begins with E if s has backslashes.
 func quoteLiteral(ec *ctx, s string) (string, error) {
@@ -12,20 +16,7 @@ func quoteLiteral(ec *ctx, s string) (string, error) {
 	if err := ec.Room(int64(size)); err != nil {
 		return "", err
 	}
-	var b strings.Builder
-	b.Grow(size)
-	if backslashes > 0 {
-		b.WriteByte('E')
-	}
-	b.WriteByte('\'')
-	for i := range len(s) {
-		if s[i] == '\'' || s[i] == '\\' {
-			b.WriteByte(s[i])
-		}
-		b.WriteByte(s[i])
-	}
-	b.WriteByte('\'')
-	return b.String(), nil
+	return quote.PortableLiteral(s), nil
 }
 
 // quotedDatum returns the result of quoteLiteral as a datum.

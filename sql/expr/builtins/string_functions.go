@@ -13,6 +13,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -151,7 +152,7 @@ func stringFunctions() []*expr.Function {
 			}
 			return str(string(rune(n))), nil
 		}),
-		text1("quote_ident", types.QuoteIdent), fn1("quote_literal", text, text, func(ec *ctx, a datum) (datum, error) {
+		text1("quote_ident", quote.Ident), fn1("quote_literal", text, text, func(ec *ctx, a datum) (datum, error) {
 			return quotedDatum(ec, a.Str())
 		}),
 		stable(fnC("quote_literal", text, args(anyelement), func(ec *ctx, c *expr.Call, a []datum) (datum, error) {

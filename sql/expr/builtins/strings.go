@@ -18,6 +18,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -615,7 +616,7 @@ func formatString(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 		case d.IsNull() && verb == 'L':
 			field = "NULL"
 		case verb == 'I':
-			field = types.QuoteIdent(field)
+			field = quote.Ident(field)
 		case verb == 'L':
 			var err error
 			if field, err = quoteLiteral(ec, field); err != nil {

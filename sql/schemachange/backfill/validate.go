@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/partitioning"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/rowenc"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -174,7 +175,7 @@ func indexKeyText(h Host, t *catalog.Table, columns []catalog.IndexColumn, value
 		if c.Num != 0 {
 			col := t.Column(c.Num)
 			typ = col.Type
-			names += types.QuoteIdent(col.Name)
+			names += quote.Ident(col.Name)
 		} else {
 			names += h.Text(t, c.Expr)
 		}

@@ -1,0 +1,150 @@
+package testcluster
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// background runs a statement while the test continues. It returns when the statement has had the time to end or to block. The
+// result waits for the statement and returns its SQLSTATE, which is empty after success.
+func background(t *testing.T, s *Session, text string) (outcome func() string) {
+	done := make(chan error, 1)
+	go func() {
+		_, err := s.Exec(t.Context(), text)
+		done <- err
+	}()
+	time.Sleep(5 * time.Second) // virtual time
+	return func() string {
+		err := <-done
+		if err != nil {
+			require.NotEmpty(t, SQLState(err), "%s: %v", text, err)
+		}
+		return SQLState(err)
+	}
+}
+
+// TestConcurrentCycles lets two transactions on different nodes add one half of a cycle each. At most one may commit.
+func TestConcurrentCycles(t *testing.T) {
+	const partitioned = " (x int) PARTITION BY LIST (x);"
+	cases := []struct{ setup, first, second, drop string }{
+		{"CREATE TABLE a (x int); CREATE TABLE b () INHERITS (a); CREATE TABLE c (x int); CREATE TABLE d () INHERITS (c)",
+			"ALTER TABLE c INHERIT b", "ALTER TABLE a INHERIT d", "DROP TABLE a, b, c, d"},
+		{"CREATE TABLE a" + partitioned + "CREATE TABLE b" + partitioned + "CREATE TABLE c" + partitioned + "CREATE TABLE d" + partitioned +
+			"ALTER TABLE a ATTACH PARTITION b DEFAULT; ALTER TABLE c ATTACH PARTITION d DEFAULT",
+			"ALTER TABLE b ATTACH PARTITION c DEFAULT", "ALTER TABLE d ATTACH PARTITION a DEFAULT", "DROP TABLE a, b, c, d"},
+		{"CREATE ROLE a; CREATE ROLE b IN ROLE a; CREATE ROLE c; CREATE ROLE d IN ROLE c", "GRANT b TO c", "GRANT d TO a", "DROP ROLE a, b, c, d"},
+		{"CREATE ROLE a; CREATE ROLE b", "GRANT a TO b", "ALTER GROUP b ADD USER a", "DROP ROLE a, b"},
+		{"CREATE TYPE a AS (); CREATE DOMAIN b AS a[]; CREATE TYPE c AS (); CREATE TYPE d AS (x c)",
+			"ALTER TYPE c ADD ATTRIBUTE y b", "ALTER TYPE a ADD ATTRIBUTE y d", "DROP TYPE a, b, c, d CASCADE"},
+		{"CREATE VIEW a AS SELECT 1 x; CREATE VIEW b AS SELECT 1 x",
+			"CREATE OR REPLACE VIEW a AS SELECT 1 x, NULL::b y", "CREATE OR REPLACE VIEW b AS SELECT 1 x, NULL::a y", "DROP VIEW a, b"},
+	}
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		one, two := connect(t, c, 1), connect(t, c, 2)
+		for _, level := range []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"} {
+			for _, k := range cases {
+				exec(t, one, k.setup)
+				for _, s := range []*Session{one, two} {
+					exec(t, s, "BEGIN ISOLATION LEVEL "+level+"; SELECT 1")
+				}
+				exec(t, one, k.first)
+				second := background(t, two, k.second)
+				exec(t, one, "COMMIT")
+				require.Contains(t, []string{"42P07", "0LP01", "42P16", "40001"}, second(), "%s: %s", level, k.second)
+				exec(t, two, "ROLLBACK")
+				exec(t, one, k.drop)
+			}
+		}
+	})
+}
+
+// TestChecksAfterWait runs a schema change that waits for another transaction. Its checks must include that transaction's work.
+func TestChecksAfterWait(t *testing.T) {
+	const setup = `CREATE SCHEMA s; SET search_path = s;
+		CREATE TABLE p (id int PRIMARY KEY, v int) PARTITION BY LIST (id); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1);
+		CREATE TABLE q (id int NOT NULL, v int) PARTITION BY LIST (id); CREATE TABLE free (id int NOT NULL, v int);
+		CREATE TABLE base (id int PRIMARY KEY); CREATE TABLE c (p int REFERENCES p); CREATE TABLE loose (b int);
+		INSERT INTO p VALUES (1); INSERT INTO base VALUES (1); INSERT INTO loose VALUES (1)`
+	cases := []struct{ first, second, code, then string }{
+		{"INSERT INTO c VALUES (1)", "ALTER TABLE p DETACH PARTITION p1 CONCURRENTLY", "23503", "SELECT FROM p"},
+		{"INSERT INTO c VALUES (1)", "ALTER TABLE p DETACH PARTITION p1", "23503", "SELECT FROM p"},
+		{"ALTER TABLE p DETACH PARTITION p1", "ALTER TABLE p DETACH PARTITION p1", "42P01", ""},
+		{"ALTER TABLE loose ADD FOREIGN KEY (b) REFERENCES base", "TRUNCATE base", "0A000", ""},
+		{"ALTER TABLE loose ADD FOREIGN KEY (b) REFERENCES base", "DROP TABLE base", "2BP01", ""},
+		{"CREATE TABLE heir () INHERITS (base)", "DROP TABLE base", "2BP01", ""},
+		{"CREATE TABLE q1 PARTITION OF q DEFAULT", "DROP TABLE q", "", "SELECT WHERE to_regclass('q1') IS NULL"},
+		{"CREATE TABLE q1 PARTITION OF q DEFAULT; INSERT INTO q VALUES (1)", "TRUNCATE q", "", "SELECT WHERE NOT EXISTS (TABLE q1)"},
+		{"CREATE TABLE q1 PARTITION OF q DEFAULT", "ALTER TABLE q RENAME v TO w", "", "SELECT count(w) FROM q1"},
+		{"ALTER TABLE q ADD more int", "ALTER TABLE q ATTACH PARTITION free DEFAULT", "42804", ""},
+		{"ALTER TABLE p ATTACH PARTITION free FOR VALUES IN (2)", "ALTER TABLE q ATTACH PARTITION free DEFAULT", "42809", ""},
+		{"ALTER TABLE base ADD more int", "ALTER TABLE free INHERIT base", "42804", ""},
+		{"ALTER TABLE base ADD more int", "CREATE TABLE heir () INHERITS (base)", "", "SELECT count(more) FROM heir"},
+	}
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		one, two := connect(t, c, 1), connect(t, c, 2)
+		exec(t, two, "SET search_path = s; SET default_transaction_isolation = 'read committed'")
+		for _, k := range cases {
+			exec(t, one, setup)
+			exec(t, two, "TABLE loose")
+			exec(t, one, "BEGIN; "+k.first)
+			second := background(t, two, k.second)
+			exec(t, one, "COMMIT")
+			require.Equal(t, k.code, second(), "%s, then %s", k.first, k.second)
+			if k.then != "" {
+				require.Len(t, exec(t, two, k.then), 1, k.then)
+			}
+			exec(t, one, "DROP SCHEMA s CASCADE")
+		}
+	})
+}
+
+// TestDetachConcurrently interrupts the statement while it waits for a reader, and completes it with FINALIZE.
+func TestDetachConcurrently(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{})
+		admin, other := connect(t, c, 1), connect(t, c, 2)
+		code := func(s *Session, text string) string {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			_, err := s.Exec(ctx, text)
+			require.Error(t, err, text)
+			return SQLState(err)
+		}
+		const count, pending = "SELECT count(*) FROM p", "SELECT inhdetachpending FROM pg_inherits WHERE inhrelid = 'p1'::regclass"
+		for _, level := range []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"} {
+			exec(t, admin, `CREATE TABLE p (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE c (p int REFERENCES p);
+				CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1); CREATE TABLE p2 PARTITION OF p FOR VALUES IN (2); INSERT INTO p VALUES (1), (2)`)
+			reader := connect(t, c, 2)
+			exec(t, reader, "BEGIN ISOLATION LEVEL "+level)
+			require.Equal(t, [][]string{{"2"}}, exec(t, reader, count))
+
+			exec(t, admin, "SET statement_timeout = '5s'")
+			require.Equal(t, "57014", code(admin, "ALTER TABLE p DETACH PARTITION p1 CONCURRENTLY"))
+			exec(t, admin, "RESET statement_timeout")
+			require.Equal(t, [][]string{{"t"}}, exec(t, other, pending))
+			require.Equal(t, [][]string{{"1"}}, exec(t, other, count))
+			want := "2"
+			if level == "READ COMMITTED" {
+				want = "1"
+			}
+			require.Equal(t, [][]string{{want}}, exec(t, reader, count), level)
+			require.Equal(t, [][]string{{"1"}}, exec(t, other, count), "the reader's plan is not shared")
+			require.Equal(t, "23514", code(other, "INSERT INTO p VALUES (1)"))
+			require.Equal(t, "23503", code(other, "INSERT INTO c VALUES (1)"))
+			require.Equal(t, "55000", code(other, "ALTER TABLE p DETACH PARTITION p2 CONCURRENTLY"))
+
+			finalize := background(t, admin, "ALTER TABLE p DETACH PARTITION p1 FINALIZE")
+			require.Equal(t, [][]string{{want}}, exec(t, reader, count), level)
+			exec(t, reader, "COMMIT")
+			require.Empty(t, finalize())
+			require.Empty(t, exec(t, other, pending))
+			require.Equal(t, [][]string{{"1"}}, exec(t, other, "TABLE p1"))
+			exec(t, admin, "DROP TABLE p, p1, c")
+		}
+	})
+}
