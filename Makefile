@@ -29,10 +29,13 @@ LINES =
 # Tests in a runtime whose choices the seed determines (server/sim/overlay).
 SEEDED_TEST = $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
-.PHONY: build deb test race difftest pgregress upgradetest fixture lint fuzz soak kills follow backups restorejob migration ranges spread quiet reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients console consoletest generate clean
+.PHONY: build run deb test race difftest pgregress upgradetest fixture lint fuzz soak kills follow backups restorejob migration ranges spread quiet reads largeobjects changefeeds overlay sim simlong reproduce metamorphic parallel mutations bench clients console consoletest generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
+
+run: build        ## a node with its data in ./data
+	bin/spanlite start --store=data
 
 deb: build        ## a Debian package for this machine's architecture, in ./bin (docs/install.md)
 	GO=$(GO) deploy/debian/build.sh bin/spanlite bin
