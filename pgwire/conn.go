@@ -49,7 +49,7 @@ type conn struct {
 	// pipelining means that the last message belongs to the extended protocol. The client then requests the answers with Sync or
 	// Flush.
 	pipelining bool
-	// busy means that the client has sent a message since the last ReadyForQuery. An implicit transaction may then be open.
+	// busy means that a transaction may be open: the last ReadyForQuery has said so, or the client has sent a message since.
 	busy bool
 	// rowColumns and rowFormats describe the current result set.
 	rowColumns []sql.Column
@@ -59,6 +59,8 @@ type conn struct {
 	bind       bindBuffers
 	// reports are the changed settings that will be sent before the next ReadyForQuery.
 	reports []sql.Setting
+	// reported has the values that the client knows. A rollback may restore one before the change was sent.
+	reported map[string]string
 
 	// keepAlive contains the current keep-alive settings of the socket.
 	keepAlive settings.KeepAlive
@@ -81,6 +83,7 @@ func (c *conn) setConn(nc net.Conn) {
 func (c *conn) serve() {
 	c.rd = newReader(c.nc, c.srv.cfg.MessageBytesMax)
 	c.setConn(c.nc)
+	c.reported = map[string]string{}
 	c.ctx, c.stop = context.WithCancel(context.Background())
 	defer c.stop()
 	defer func() { c.nc.Close() }()
@@ -236,7 +239,7 @@ func (c *conn) interrupted(session Session) error {
 	switch {
 	case c.killed.Load():
 		return errShutdown
-	case c.draining.Load() && !c.busy && session.TxnStatus() == sql.TxnIdle:
+	case c.draining.Load() && !c.busy:
 		return errDrained
 	}
 	return nil
@@ -277,10 +280,6 @@ func (c *conn) run() error {
 			return nil
 		case 'S':
 			c.skipToSync = false
-			if err := session.Sync(); err != nil {
-				c.wr.errorMessage('E', err)
-			}
-			session.DeliverNotifications()
 			c.ready(session)
 		case 'Q':
 			err = c.simpleQuery(session, body)
@@ -352,7 +351,6 @@ func (c *conn) answered(session Session, err error) error {
 		}
 		c.wr.errorMessage('E', err)
 	}
-	session.DeliverNotifications()
 	c.ready(session)
 	return nil
 }
@@ -381,16 +379,30 @@ func (c *conn) functionCall(session Session, body []byte) error {
 	return c.answered(session, err)
 }
 
-// ready sends changed settings and then ReadyForQuery.
+// ready ends the implicit transaction. It then sends notifications, changed settings and ReadyForQuery.
 func (c *conn) ready(session Session) {
+	status, err := session.Sync()
+	if err != nil {
+		c.wr.errorMessage('E', err)
+	}
+	session.DeliverNotifications()
 	if k := session.KeepAlive(); k != c.keepAlive {
 		c.setKeepAlive(k)
 	}
+	c.sendReports()
+	c.busy = status != sql.TxnIdle
+	c.wr.readyForQuery(status)
+}
+
+// sendReports sends the settings whose values the client does not know yet.
+func (c *conn) sendReports() {
 	for _, r := range c.reports {
-		c.wr.parameterStatus(r.Name, r.Value)
+		if known, ok := c.reported[r.Name]; !ok || known != r.Value {
+			c.reported[r.Name] = r.Value
+			c.wr.parameterStatus(r.Name, r.Value)
+		}
 	}
-	c.reports, c.busy = c.reports[:0], false
-	c.wr.readyForQuery(session.TxnStatus())
+	c.reports = c.reports[:0]
 }
 
 // setKeepAlive sets the keep-alive options of the socket.

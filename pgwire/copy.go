@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"errors"
 	"io"
 	"time"
 
@@ -70,6 +71,9 @@ func (s *copySource) Next() ([]byte, error) {
 					s.c.nc.SetReadDeadline(time.Time{})
 					continue
 				}
+			}
+			if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // only CopyDone is the end of the data
+				err = fatal(sqlstate.ConnectionFailure, "unexpected EOF on client connection with an open transaction")
 			}
 			s.done = err
 			break

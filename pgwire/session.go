@@ -42,10 +42,9 @@ type Statements interface {
 	Execute(portal []byte, rowsMax int64) error
 	CloseStatement(name []byte)
 	ClosePortal(name []byte)
-	Sync() error
 	CallFunction(f *sql.FunctionCall) error
-	// TxnStatus returns the transaction state for ReadyForQuery.
-	TxnStatus() byte
+	// Sync ends the implicit transaction and returns the status for ReadyForQuery. It is the only source of this status.
+	Sync() (status byte, err error)
 }
 
 // Interrupts ends statements and sessions, and wakes a connection that waits for its client.

@@ -102,8 +102,9 @@ func (c *conn) startup() (err error) {
 	session.SetWake(c.wake)
 	c.session.Store(&session)
 	for _, p := range session.ParameterStatuses() {
-		c.wr.parameterStatus(p.Name, p.Value)
+		c.ParameterStatus(p.Name, p.Value)
 	}
+	c.sendReports()
 	m := c.wr.begin('K')
 	c.wr.uint32(c.pid)
 	c.wr.uint32(c.secret)

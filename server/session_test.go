@@ -61,7 +61,9 @@ func preparedSession(t testing.TB) (*sql.Session, *discardClient) {
 
 // run executes a prepared statement, as the messages Bind, Execute and Sync do.
 func run(t testing.TB, s *sql.Session, name []byte, params ...[]byte) {
-	if err := errors.Join(s.Bind(nil, name, nil, params, nil), s.Execute(nil, 0), s.Sync()); err != nil {
+	err := errors.Join(s.Bind(nil, name, nil, params, nil), s.Execute(nil, 0))
+	_, synced := s.Sync()
+	if err := errors.Join(err, synced); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -161,7 +163,9 @@ func TestSharedPlans(t *testing.T) {
 		}
 	}
 	require.NoError(t, s.Query("BEGIN"))
-	require.Equal(t, byte(sql.TxnOpen), s.TxnStatus())
+	status, err := s.Sync()
+	require.NoError(t, err)
+	require.Equal(t, sql.TxnOpen, status)
 	require.Equal(t, 1, rows("SELECT abalance FROM accounts WHERE aid = 8"))
 	require.Error(t, s.Query("SELECT abalance / 0 FROM accounts WHERE aid = 8"))
 	err := s.Query("SELECT abalance FROM accounts WHERE aid = 8")

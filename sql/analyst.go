@@ -267,7 +267,9 @@ func (a *analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) 
 	defer mem.Close()
 	settings := types.DefaultSettings()
 	settings.Now = types.TimestampFromTime(time.Now())
-	c := &exec.Context{Txn: tx, Eval: expr.NewEvalContext(ctx, settings), Mem: mem, Temp: a.srv.cfg.Temp}
+	c := a.srv.backgroundEnv().NewContext(exec.Statement{
+		Txn: tx, Eval: expr.NewEvalContext(ctx, settings), Mem: mem, FastPaths: exec.FastPaths{ReadAhead: true},
+	})
 	began := time.Now()
 	pace := func() error {
 		worked := time.Since(began)
@@ -283,7 +285,7 @@ func (a *analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) 
 	how := a.srv.sampling(ctx, catalog.NewCollection(a.srv.cfg.Catalog, a.srv.catalogDB(), nil), t, share)
 	how.Target, how.Now = stats.DefaultTarget, settings.Now
 	how.Pace = pace
-	return exec.Analyze(ctx, c, t, how)
+	return exec.Analyze(ctx, &c, t, how)
 }
 
 // sampling returns the options for collecting the statistics of t, without Target and Now. The values of indexed expressions count

@@ -183,8 +183,10 @@ func (s *Session) evalAlone(e ast.Expr) (types.Datum, *types.T, error) {
 	}
 	mem := exec.NewMonitor(s.memory, 0)
 	defer mem.Close()
-	sink := &oneRow{}
-	if _, err := exec.Run(&s.ctx, c.plan, &exec.Context{Eval: s.evalContext(nil), Mem: mem, WorkMem: s.vars.WorkMemBytes, Temp: s.temp}, sink); err != nil {
+	t := s.srv.cfg.DB.Begin(txn.Options{}) // the session's transaction cannot begin before its timestamp is known
+	defer t.Close()
+	sink, x := &oneRow{}, s.newExecContext(t, s.evalContext(nil), mem)
+	if _, err := exec.Run(&s.ctx, c.plan, &x, sink); err != nil {
 		return types.Null, nil, err
 	}
 	if len(sink.row) != 1 {

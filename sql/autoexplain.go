@@ -67,7 +67,7 @@ func (s *Session) logPlan(c *compiled, text string, secret bool, took time.Durat
 		facts = append(facts, explain.Fact{Key: "Settings", Settings: changed})
 	}
 	opt := explain.Options{
-		Costs: true, Verbose: a.Verbose, Stats: stats, Timing: a.Timing, PartsMax: loggedBytesMax / partBytes, IndexColumn: s.indexColumn,
+		Costs: true, Verbose: a.Verbose, Stats: stats, Timing: a.Timing, PartsMax: loggedBytesMax / partBytes, IndexColumn: execHost{s}.IndexColumn,
 	}
 	render := func() string { return explain.Logged(a.Format, shorten(text, loggedBytesMax/2), c.plan, opt, facts) }
 	// The plan may have secrets that the text has not, such as the values of parameters.

@@ -26,7 +26,7 @@ type bulkTxn struct {
 // bulkFor returns the bulk writer for a table, or nil if the transaction must write the rows itself. The caller must close the
 // loader.
 func (s *Session) bulkFor(t *catalog.Table) *bulkTxn {
-	if s.txn.isolation == kv.RepeatableRead || len(s.txn.savepoints) > 0 || !t.Primary.Hidden || t.Partitioned() || len(t.Indexes) > 0 || len(t.ForeignKeys) > 0 || len(t.Triggers) > 0 {
+	if !s.fastPaths() || s.txn.isolation == kv.RepeatableRead || len(s.txn.savepoints) > 0 || !t.Primary.Hidden || t.Partitioned() || len(t.Indexes) > 0 || len(t.ForeignKeys) > 0 || len(t.Triggers) > 0 {
 		return nil
 	}
 	if old, ok := s.txn.coll.Original(t.ID).(*catalog.Table); ok && old != nil && old.Primary.ID == t.Primary.ID {

@@ -41,7 +41,7 @@ type compiled struct {
 	staleness time.Duration
 	// call means that the statement is a CALL of a procedure.
 	call bool
-	// private means that the plan depends on uncommitted DDL or on a catalog of the past, so it cannot be cached.
+	// private means that the plan depends on uncommitted DDL or on a catalog of the past, or that caches are off. It cannot be cached.
 	private bool
 	// user is the role whose privileges were checked. noRowSecurity means that the setting row_security was off.
 	user          catalog.ID
@@ -136,7 +136,7 @@ func (s *Session) refresh(ps *preparedStatement) error {
 
 // fresh reports whether a plan is still valid. This costs a few atomic loads.
 func (s *Session) fresh(c *compiled) bool {
-	if c.private || c.user != s.userID || c.noRowSecurity != s.vars.NoRowSecurity || c.replica != s.vars.Planner.Replica || c.generation != s.srv.cfg.Catalog.Generation() || c.statistics != s.srv.cfg.Stats.Generation() {
+	if c.private || !s.fastPaths() || c.user != s.userID || c.noRowSecurity != s.vars.NoRowSecurity || c.replica != s.vars.Planner.Replica || c.generation != s.srv.cfg.Catalog.Generation() || c.statistics != s.srv.cfg.Stats.Generation() {
 		return false
 	}
 	return s.txn.coll == nil || !s.txn.coll.Private() && s.txn.asOf == 0
@@ -185,11 +185,17 @@ func mayBeUnknownYet(err error) bool {
 	return false
 }
 
-// bindAndOptimize returns a new plan.
+// bindAndOptimize returns a new plan for a statement of the client.
 func (s *Session) bindAndOptimize(st ast.Statement, declared []*types.T) (*compiled, error) {
+	return s.bindWith(st, routine.Arguments{Types: declared}, false)
+}
+
+// bindWith returns a new plan for a statement that can use the parameters and variables of its caller. cursor is true for the
+// query of a cursor.
+func (s *Session) bindWith(st ast.Statement, args routine.Arguments, cursor bool) (*compiled, error) {
 	coll := s.collection()
-	pc := s.planContext(coll, declared)
-	pc.ImplicitCasts = true
+	pc := s.planContext(coll, args.Types)
+	pc.ImplicitCasts, pc.Routine, pc.Cursor = true, args.Scope, cursor
 	c, err := s.optimize(coll, pc, st)
 	if _, isCall := st.(*ast.Call); err == nil && isCall {
 		c.call = true
@@ -267,9 +273,14 @@ func (s *Session) optimize(coll *catalog.Collection, pc *plan.Context, st ast.St
 		return nil, err
 	}
 	c := &compiled{
-		plan: physical, point: exec.CompilePoint(physical), generation: generation, statistics: statistics, private: coll.Private() || s.txn.asOf != 0 || physical.ReadsPast(), user: s.userID, noRowSecurity: s.vars.NoRowSecurity, replica: s.vars.Planner.Replica,
+		plan: physical, generation: generation, statistics: statistics, private: coll.Private() || s.txn.asOf != 0 || physical.ReadsPast(), user: s.userID, noRowSecurity: s.vars.NoRowSecurity, replica: s.vars.Planner.Replica,
 		searchPath: s.vars.SearchPath, params: physical.Params, columns: resultColumns(physical.Result),
 		staleness: tableStaleness(coll, physical.Tables),
+	}
+	if s.fastPaths() {
+		c.point = exec.CompilePoint(physical)
+	} else {
+		c.private = true
 	}
 	if c.params == nil {
 		c.params = []*types.T{}
@@ -341,7 +352,7 @@ func (s *Session) planContext(coll *catalog.Collection, declared []*types.T) *pl
 		MayExecute: s.mayExecute,
 		Past:       s.planPast,
 		Refresh:    s.filling,
-		Replica:    s.vars.Planner.Replica, SystemViews: s.vars.Planner.SystemViews,
+		Replica:    s.vars.Planner.Replica, SystemViews: s.vars.Planner.SystemViews, NoInlining: !s.fastPaths(),
 	}
 }
 
@@ -450,7 +461,7 @@ func (s *Session) planKey(text string, declared []*types.T) planKey {
 // off too, because PostgreSQL would use a bitmap scan instead. Vector indexes have no bitmap scans.
 func disabledMethods(p settings.Planner) opt.Methods {
 	return opt.Methods{
-		HashJoin: p.NoHashJoin, Memoize: p.NoMemoize, MergeJoin: p.NoMergeJoin, NestLoop: p.NoNestLoop,
+		HashJoin: p.NoHashJoin, Memoize: p.NoMemoize || p.NoFastPaths, MergeJoin: p.NoMergeJoin, NestLoop: p.NoNestLoop,
 		IndexScan: p.NoIndexScan && p.NoBitmapScan, BitmapScan: p.NoBitmapScan, VectorScan: p.NoIndexScan, SeqScan: p.NoSeqScan,
 		HashAgg: p.NoHashAgg, Sort: p.NoSort,
 	}
@@ -458,6 +469,9 @@ func disabledMethods(p settings.Planner) opt.Methods {
 
 // disabledRules returns the optimizer's rules that settings disable.
 func disabledRules(p settings.Planner) rule.Set {
+	if p.NoFastPaths {
+		return rule.All
+	}
 	disabled := p.DisabledRules
 	if p.NoPartitionPruning {
 		disabled = disabled.With(rule.PartitionPruning)

@@ -15,7 +15,7 @@ import (
 
 // setConstraints executes SET CONSTRAINTS.
 func (s *Session) setConstraints(st *ast.SetConstraints) error {
-	if s.txn.block == blockNone {
+	if !s.txn.inBlock() {
 		s.warning(sqlstate.NoActiveSQLTransaction, "SET CONSTRAINTS can only be used in transaction blocks")
 	}
 	s.ensureTxn()

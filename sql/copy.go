@@ -227,24 +227,25 @@ func (c *copyInserter) prepare() error {
 			declared = append(declared, col.Type)
 		}
 	}
+	c.rowPlan, err = c.s.enterQuery(&ast.Copy{From: true}, func(again bool) (*compiled, error) {
+		if again { // the columns of the input were resolved before the schema change
+			return nil, errTableChanging()
+		}
+		return c.compile(1, declared[:len(c.columns)])
+	})
+	if err != nil {
+		return err
+	}
 	if c.batchPlan, err = c.compile(copyRowsMax, declared); err != nil {
 		return err
-	}
-	if c.rowPlan, err = c.compile(1, declared[:len(c.columns)]); err != nil {
-		return err
-	}
-	if ok, err := c.s.txn.coll.UseAs(&c.s.ctx, c.rowPlan.plan.Uses, c.rowPlan.plan.Tables); err != nil || !ok {
-		return errors.Join(err, errTableChanging(ok))
 	}
 	c.bulk = c.s.bulkFor(c.table)
 	c.load = &exec.Load{Mem: exec.NewMonitor(c.s.memory, 0)}
 	return nil
 }
 
-func errTableChanging(ok bool) error {
-	if ok {
-		return nil
-	}
+// errTableChanging returns the error for a statement that has waited for a schema change and cannot be planned again.
+func errTableChanging() error {
 	return sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
 }
 
@@ -383,7 +384,7 @@ func (c *copyInserter) finish() error {
 	if c.bulk != nil {
 		return c.bulk.loader.Finish()
 	}
-	err := c.load.Finish(c.s.execContext(nil, nil))
+	err := c.load.Finish(&c.s.ctx, c.s.execContext(nil, c.load.Mem))
 	if c.load.ChecksLate() && err != nil {
 		return c.where(err, int(c.total))
 	}
@@ -404,7 +405,14 @@ func (s *Session) copyTo(st *ast.Copy) (Tag, error) {
 	if err != nil {
 		return Tag{}, err
 	}
-	c, err := s.bindAndOptimize(query, nil)
+	c, err := s.enterQuery(query, func(again bool) (_ *compiled, err error) {
+		if again {
+			if query, columns, err = s.copyQuery(st); err != nil {
+				return nil, err
+			}
+		}
+		return s.bindAndOptimize(query, nil)
+	})
 	if err != nil {
 		return Tag{}, err
 	}
@@ -419,9 +427,6 @@ func (s *Session) copyTo(st *ast.Copy) (Tag, error) {
 	opts, err := copyOptions(st, s.txn.coll, nil, columns)
 	if err != nil {
 		return Tag{}, err
-	}
-	if ok, err := s.txn.coll.UseAs(&s.ctx, c.plan.Uses, c.plan.Tables); err != nil || !ok {
-		return Tag{}, errors.Join(err, errTableChanging(ok))
 	}
 	if err := s.client.CopyOut(opts.Kind == copyfmt.Binary, len(c.columns)); err != nil {
 		return Tag{}, err

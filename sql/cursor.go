@@ -37,8 +37,6 @@ type cursor struct {
 	reads bool
 	// active means that the cursor is reading rows at the moment.
 	active bool
-	// failed means that reading rows has failed. The cursor is then useless, also after ROLLBACK TO SAVEPOINT.
-	failed bool
 	// looped means that a PL/pgSQL loop reads the cursor. The loop can continue after the end of the transaction.
 	looped bool
 	// run is the execution of the query, or nil if it has already ended.
@@ -81,24 +79,11 @@ func (s *Session) declareCursor(p *portal, st *ast.DeclareCursor) error {
 	if _, exists := s.portals[st.Name]; exists {
 		return sqlstate.New(sqlstate.DuplicateCursor, "cursor \"%s\" already exists", st.Name)
 	}
-	t := s.ensureTxn()
-	t.StepStatement()
-	t.SettleNext() // the client gets the first rows early, so later reads must not restart the statement
-	s.txn.queried = true
-	s.setPath(s.txn.coll)
-	coll := s.collection()
-	pc := s.planContext(coll, paramTypes(p))
-	pc.Cursor, pc.ImplicitCasts = true, true
-	c, err := s.optimize(coll, pc, st.Query)
+	c, err := s.enterQuery(st, func(bool) (*compiled, error) { return s.bindWith(st.Query, p.arguments(), true) })
 	if err != nil {
 		return err
 	}
-	if ok, err := s.txn.coll.UseAs(&s.ctx, c.plan.Uses, c.plan.Tables); err != nil || !ok {
-		if err == nil {
-			err = errTableChanging(false)
-		}
-		return err
-	}
+	s.txn.kv.SettleNext() // the client gets the first rows early, so later reads must not restart the statement
 	mem := exec.NewMonitor(s.memory, 0)
 	run, err := exec.Open(&s.ctx, c.plan, s.observe(s.execContext(slices.Clone(p.params), mem), c, p.text))
 	if err != nil {
@@ -119,7 +104,7 @@ func (s *Session) declareCursor(p *portal, st *ast.DeclareCursor) error {
 // messages have stopped.
 func (s *Session) becomeCursor(p *portal) error {
 	if p.done {
-		p.cursor = s.newCursor(nil, nil)
+		p.cursor = s.newCursor(nil, exec.NewMonitor(s.memory, 0))
 		p.cursor.noScroll, p.cursor.skipped = true, p.tag.Count
 		return nil
 	}
@@ -177,23 +162,22 @@ func (s *Session) currentOf(name string, table *catalog.Table) ([]byte, error) {
 	return nil, sqlstate.New(sqlstate.InvalidCursorState, "cursor \"%s\" is not positioned on a row", name)
 }
 
-func paramTypes(p *portal) []*types.T {
-	if p.ps != nil {
-		return p.ps.declared
-	}
-	return nil
-}
-
 // cursorNamed returns the cursor with the given name. A portal created by a Bind message is converted to a cursor.
 func (s *Session) cursorNamed(name string) (*portal, error) {
 	p := s.portals[name]
+	if p != nil && p.failed {
+		return nil, errCannotRun(p)
+	}
 	if p != nil && p.cursor == nil && p.columns != nil && p.compiled != nil {
 		if err := s.becomeCursor(p); err != nil {
 			return nil, err
 		}
 	}
-	if p == nil || p.cursor == nil {
+	if p == nil {
 		return nil, sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", name)
+	}
+	if p.cursor == nil {
+		return nil, errCannotRun(p)
 	}
 	return p, nil
 }
@@ -203,9 +187,6 @@ func (s *Session) fetch(p *portal, st *ast.Fetch) (Tag, error) {
 	target, err := s.cursorNamed(st.Cursor)
 	if err != nil {
 		return Tag{}, err
-	}
-	if target.cursor.failed {
-		return Tag{}, sqlstate.New(sqlstate.ObjectNotInPrereqState, "portal \"%s\" cannot be run", target.name)
 	}
 	tag := Tag{Name: st.Tag(), HasCount: true}
 	emit := func(types.Row) error {
@@ -227,7 +208,7 @@ func (s *Session) fetch(p *portal, st *ast.Fetch) (Tag, error) {
 		}
 	}
 	if err = target.cursor.move(s, st, emit); err != nil {
-		target.cursor.failed = true
+		target.failed = true
 		s.client.Rewind(mark) // an error must not follow rows, so remove those that have not been sent
 	}
 	return tag, err
@@ -414,14 +395,26 @@ func (c *cursor) mayGo(to int64) error {
 	return nil
 }
 
-// settlePortals reads the remaining rows of suspended portals. Their queries must not see later writes of the transaction. If a
-// query fails, the error is returned by the next fetch.
-func (s *Session) settlePortals() {
-	s.unnamedPortal.settle()
-	for _, p := range s.portals {
+// settlePortals reads the remaining rows of all portals except the running one. Their queries must not see later writes of the
+// transaction. As in PostgreSQL, this also applies to a query that is bound and has not started. If a query fails, the next fetch
+// returns the error.
+func (s *Session) settlePortals(running *portal) {
+	s.eachPortal(func(p *portal) {
+		if p == running {
+			return
+		}
+		if p.isUnstartedQuery() && s.txn.block != blockFailed && s.enterPortal(p) == nil && s.openPortal(p, nil) == nil {
+			s.txn.statements++ // a retry of the running statement must not restart the transaction below this portal
+		}
 		p.settle()
-	}
+	})
 	s.settleCursors()
+}
+
+// isUnstartedQuery reports whether the portal has a query that only reads tables, and whose first Execute has not come yet.
+func (p *portal) isUnstartedQuery() bool {
+	return p.compiled != nil && p.run == nil && p.cursor == nil && !p.done && !p.failed && onlyReadsTables(p.compiled.plan) &&
+		asOfQuery(p.stmt.AST) == nil
 }
 
 // settleCursors reads the remaining rows of cursors, but not those of other portals. It is called before a statement that runs
@@ -454,18 +447,23 @@ func (s *Session) holdCursors() error {
 	return nil
 }
 
-// closeCursor executes CLOSE.
-func (s *Session) closeCursor(st *ast.CloseCursor) error {
+// closeCursor executes CLOSE. running is the portal of the statement itself.
+func (s *Session) closeCursor(running *portal, st *ast.CloseCursor) error {
 	if st.Name == "" {
 		for _, p := range s.portals {
-			s.closePortal(p)
+			if p != running {
+				s.closePortal(p)
+			}
 		}
 		return nil
 	}
-	p := s.portals[st.Name]
-	if p == nil {
+	switch p := s.portals[st.Name]; p {
+	case nil:
 		return sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", st.Name)
+	case running:
+		return sqlstate.New(sqlstate.InvalidCursorState, "cannot drop active portal \"%s\"", st.Name)
+	default:
+		s.closePortal(p)
+		return nil
 	}
-	s.closePortal(p)
-	return nil
 }

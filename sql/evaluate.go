@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/lexicon"
 	"github.com/spanlite/spanlite/sql/settings"
@@ -20,6 +21,8 @@ type evaluation struct {
 	ec expr.EvalContext
 	// names resolves values of reg* types for text conversion.
 	names sysfunc.Names
+	// env is the part of the executor's context that all statements share.
+	env exec.Env
 }
 
 // initEvaluation sets the fields that do not change during the session.

@@ -7,9 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
-	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/schemachange"
@@ -17,16 +15,6 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
-
-// execution describes how a portal is executed.
-type execution struct {
-	// alone means that the statement is the only one in its implicit transaction. It commits together with the transaction, and
-	// can be retried as a whole.
-	alone bool
-	// commitImplicit means that the implicit transaction ends with this statement, which is the last one of a simple query.
-	commitImplicit bool
-	extended       bool
-}
 
 // running is the execution of a plan. It can be suspended between two Execute messages.
 type running struct {
@@ -50,11 +38,11 @@ func (s *Session) executePortal(p *portal, rowsMax int64, x execution) error {
 	s.srv.metrics.Statements.Add(1)
 	if p.done {
 		if p.columns == nil {
-			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "portal \"%s\" cannot be run", p.name)
+			return errCannotRun(p)
 		}
-		return s.client.Complete(repeatedTag(p.tag))
+		return s.finishStatement(Tag{Name: p.tag.Name, HasCount: p.tag.HasCount}, x) // there are no more rows
 	}
-	if p.run == nil {
+	if p.run == nil && p.held == nil {
 		p.took = 0
 	}
 	s.endedInside = false
@@ -80,14 +68,18 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) error {
 	if p.run != nil {
 		return s.continuePortal(p, rowsMax, x)
 	}
-	if (s.unnamedPortal.run != nil || len(s.portals) > 0) && !leavesRows(p.stmt.AST) {
-		s.settlePortals()
+	if p.held != nil {
+		return s.sendHeld(p, rowsMax, x)
+	}
+	if (len(s.portals) > 0 || p != &s.unnamedPortal) && !leavesRows(p.stmt.AST) {
+		s.settlePortals(p)
 	}
 	s.advisoryGrants = s.advisoryGrants[:0]
 	if p.compiled == nil {
-		return s.executeUtility(p, x)
+		return s.executeUtility(p, rowsMax, x)
 	}
-	undoes := !s.isFirst() && !s.isPoint(p, rowsMax) && mayWrite(p.compiled.plan)
+	mayCommit := p.compiled.call && !s.txn.inBlock() // a savepoint would prevent this
+	undoes := !s.isFirst() && !s.isPoint(p, rowsMax) && mayWrite(p.compiled.plan) && !mayCommit
 	for attempt := 0; ; attempt++ {
 		before := s.beforeStatement(undoes)
 		err := s.startPortal(p, rowsMax, x)
@@ -95,10 +87,8 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) error {
 			before.finished()
 			return nil
 		}
-		if p.run != nil {
-			p.run.close()
-			p.run = nil
-		}
+		p.release()
+		p.done = false
 		if before.startOver(err, attempt) {
 			continue
 		}
@@ -124,14 +114,6 @@ func leavesRows(st ast.Statement) bool {
 	return false
 }
 
-// repeatedTag returns the command tag for executing a finished portal again. It reports that there are no more rows.
-func repeatedTag(t Tag) Tag {
-	if t.HasCount && t.Name == "SELECT" {
-		t.Count = 0
-	}
-	return t
-}
-
 // startPortal starts the execution of a plan. It opens the transaction if necessary.
 func (s *Session) startPortal(p *portal, rowsMax int64, x execution) error {
 	if err := s.enterPortal(p); err != nil {
@@ -141,7 +123,7 @@ func (s *Session) startPortal(p *portal, rowsMax int64, x execution) error {
 		return s.runPoint(p, x)
 	}
 	if p.compiled.call {
-		defer s.allowTransactionEnd(x)()
+		defer s.allowTransactionEnd()()
 		if call := p.compiled.plan.ProcedureCall(); call != nil && s.mayEndTransaction {
 			return s.callOutside(p, call, x)
 		}
@@ -165,44 +147,57 @@ func (s *Session) startPortal(p *portal, rowsMax int64, x execution) error {
 	return s.runPortal(p, rowsMax, x)
 }
 
-// enterPortal takes the snapshot for a portal's plan and registers the transaction as a user of the plan's tables.
+// enterPortal prepares the transaction for the plan of a portal.
 func (s *Session) enterPortal(p *portal) error {
-	if err := s.srv.refused(); err != nil {
-		return err
-	}
-	if err := s.mayWritePlan(p.compiled.plan, p.stmt.AST); err != nil {
-		return err
-	}
 	if q := asOfQuery(p.stmt.AST); q != nil {
 		if err := s.openAsOf(p, q); err != nil {
 			return err
 		}
 	}
-	c, err := s.planFor(p.ps, p.stmt.AST, p.compiled, p.params)
-	if err != nil {
-		return err
+	_, err := s.enterQuery(p.stmt.AST, func(again bool) (*compiled, error) {
+		if again {
+			err := s.recompile(p)
+			return p.compiled, err
+		}
+		c, err := s.planFor(p.ps, p.stmt.AST, p.compiled, p.params)
+		if err == nil {
+			p.compiled = c
+		}
+		return c, err
+	})
+	return err
+}
+
+// enterQuery prepares the transaction for the execution of a plan, and returns this plan. Portals and all statements that contain a
+// query start here. It checks that the transaction may write if the plan does, takes the snapshot, and registers the transaction
+// as a user of the plan's tables.
+//
+// compile returns the plan of st. enterQuery calls it again if it has waited for a schema change.
+func (s *Session) enterQuery(st ast.Statement, compile func(again bool) (*compiled, error)) (*compiled, error) {
+	if err := s.srv.refused(); err != nil {
+		return nil, err
 	}
-	p.compiled = c
-	s.ensureTxn()
-	s.txn.queried = true
-	s.takeSnapshot(c)
 	for attempt := 0; ; attempt++ {
-		ok, err := s.txn.coll.UseAs(&s.ctx, p.compiled.plan.Uses, p.compiled.plan.Tables)
+		c, err := compile(attempt > 0)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if ok {
-			return nil
+		if err := s.mayWritePlan(c.plan, st); err != nil {
+			return nil, err
 		}
-		if attempt == retriesMax {
-			return sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
+		s.ensureTxn()
+		s.txn.queried = true
+		ownSnapshot := len(s.active) == 0 || s.ownSnapshots // otherwise a running statement still needs the present one
+		if ownSnapshot {
+			s.takeSnapshot(c)
 		}
-		// UseAs has waited for a schema change. The snapshot is too old for the data that the change has written, so take a new
-		// one.
-		if err := s.recompile(p); err != nil {
-			return err
+		if ok, err := s.txn.coll.UseAs(&s.ctx, c.plan.Uses, c.plan.Tables); ok || err != nil {
+			return c, err
 		}
-		s.takeSnapshot(p.compiled)
+		// UseAs has waited for a schema change. The snapshot is too old for the data that the change has written.
+		if !ownSnapshot || attempt == retriesMax {
+			return nil, errTableChanging()
+		}
 	}
 }
 
@@ -264,10 +259,7 @@ func (s *Session) runPortal(p *portal, rowsMax int64, x execution) error {
 		}
 		if rowsMax > 0 && sent >= rowsMax {
 			r.rows += sent
-			if err := s.BeforeOutput(); err != nil {
-				return err
-			}
-			return s.client.Suspended()
+			return s.suspend(p, x)
 		}
 		if isLongResult(p.compiled.plan, sent) {
 			if err := s.BeforeOutput(); err != nil {
@@ -275,8 +267,11 @@ func (s *Session) runPortal(p *portal, rowsMax int64, x execution) error {
 			}
 		}
 	}
-	r.rows += sent
-	tag := planTag(p.compiled.plan, sent, r.cursor.Affected())
+	affected := r.cursor.Affected()
+	if r.rows > 0 { // as in PostgreSQL, the tag of a resumed portal counts only the rows of the last Execute
+		affected = sent
+	}
+	tag := planTag(p.compiled.plan, sent, affected)
 	if p.compiled.call {
 		tag = Tag{Name: "CALL"}
 	}
@@ -306,59 +301,6 @@ func planTag(p *plan.Physical, sent, affected int64) Tag {
 		return Tag{Name: "MERGE", Count: affected, HasCount: true}
 	}
 	return Tag{Name: "SELECT", Count: sent, HasCount: true}
-}
-
-// finishStatement ends a statement. If the transaction ends with the statement, it commits the transaction before it sends the
-// command tag.
-func (s *Session) finishStatement(tag Tag, x execution) error {
-	if s.txn.block == blockNone && (x.alone || s.txn.kv != nil) || s.txn.block == blockImplicit && (x.commitImplicit || s.txn.claimed) {
-		if err := s.commitTransaction(); err != nil {
-			return err
-		}
-	}
-	s.txn.statements++
-	return s.client.Complete(tag)
-}
-
-// execContext returns the context for the executor. Each statement needs a new one, because suspended portals keep theirs.
-func (s *Session) execContext(params []types.Datum, mem *exec.Monitor) *exec.Context {
-	scans := s.srv.cfg.Scans
-	if !s.vars.PushDown {
-		scans = nil
-	}
-	return &exec.Context{
-		AsOwner: s.asOwner, Restricted: s.limits&restricted != 0, Active: &s.active,
-		Vectors: s.srv.cfg.Schema.Vectors(), Postings: s.srv.postings, Remote: scans, ScanPageBytes: s.vars.ScanPageBytes,
-		Workers: s.vars.ParallelWorkers, ForceParallel: s.vars.ForceParallel, PushdownFallbacks: &s.srv.metrics.PushdownFallbacks,
-		Txn: s.txn.kv, Eval: s.evalContext(params), Mem: mem,
-		WorkMem: s.vars.WorkMemBytes, Temp: s.temp,
-		Virtual:     &catalog.VirtualEnv{Catalog: s.txn.coll, Host: (*viewHost)(s)},
-		RowID:       s.srv.cfg.Schema.RowID,
-		SequenceRow: s.srv.cfg.Schema.SequenceRow,
-		SchemaName:  planCatalog{s.txn.coll}.SchemaName,
-		IndexColumn: s.indexColumn,
-		MaySelect:   s.maySelect,
-		HidesRows:   s.hidesRows,
-		Triggers:    s.routines,
-		Deferred:    &s.txn.deferred,
-		Changes:     &s.txn.changes,
-		Replica:     s.vars.Planner.Replica,
-	}
-}
-
-// indexColumn implements exec.Context.IndexColumn.
-func (s *Session) indexColumn(t *catalog.Table, x *catalog.Index, n int) string {
-	return system.IndexColumnDef(&s.ctx, s.collection(), (*viewHost)(s).Definer(), t, x, n, true)
-}
-
-// nestedExecContext is like execContext, but for a statement that runs during the evaluation of ec. It has its own parameters.
-func (s *Session) nestedExecContext(ec *expr.EvalContext, params []types.Datum, mem *exec.Monitor) *exec.Context {
-	outer := s.eval.ec.Params
-	c := s.execContext(params, mem)
-	s.eval.ec.Params = outer
-	c.Eval = ec.Nested(params)
-	s.updateNested(c.Eval)
-	return c
 }
 
 // checkWritable returns an error if the statement writes and the transaction is read-only.
@@ -479,7 +421,7 @@ func (s *Session) prepareRetry(cause error, attempt int) error {
 }
 
 // executeUtility runs a statement without a plan.
-func (s *Session) executeUtility(p *portal, x execution) error {
+func (s *Session) executeUtility(p *portal, rowsMax int64, x execution) error {
 	if s.needsTxn(p.stmt.AST) {
 		if err := s.srv.refused(); err != nil {
 			return err
@@ -489,25 +431,19 @@ func (s *Session) executeUtility(p *portal, x execution) error {
 		}
 	}
 	if _, isDo := p.stmt.AST.(*ast.Do); isDo {
-		defer s.allowTransactionEnd(x)()
+		defer s.allowTransactionEnd()()
 	}
 	s.txn.queried = s.txn.queried || takesSnapshot(p.stmt.AST)
 	query := runsQuery(p.stmt.AST)
 	undoes := query && !s.isFirst()
 	for attempt := 0; ; attempt++ {
 		before := s.beforeStatement(undoes)
-		tag, err := s.utility(p)
+		err := s.startUtility(p, rowsMax, x)
 		if err == nil {
-			p.done, p.tag = true, tag
-			if endsTransaction(p.stmt.AST) {
-				return s.client.Complete(tag)
-			}
-			if err = s.finishStatement(tag, x); err == nil {
-				before.finished()
-				return nil
-			}
+			before.finished()
+			return nil
 		}
-		p.done = false
+		p.done, p.held = false, nil
 		if query && before.startOver(err, attempt) {
 			continue
 		}
@@ -519,6 +455,24 @@ func (s *Session) executeUtility(p *portal, x execution) error {
 			return err
 		}
 	}
+}
+
+// startUtility makes one attempt to run a statement without a plan, and sends its result.
+func (s *Session) startUtility(p *portal, rowsMax int64, x execution) (err error) {
+	if rowsMax > 0 && p.columns != nil {
+		if p.tag, err = s.holdRows(p); err != nil {
+			return err
+		}
+		return s.sendHeld(p, rowsMax, x)
+	}
+	if p.tag, err = s.utility(p); err != nil {
+		return err
+	}
+	p.done = true
+	if endsTransaction(p.stmt.AST) {
+		return s.client.Complete(p.tag)
+	}
+	return s.finishStatement(p.tag, x)
 }
 
 // runsQuery reports whether the server may retry a statement without a plan, because the statement runs a query.
@@ -611,7 +565,7 @@ func (s *Session) utility(p *portal) (Tag, error) {
 	case *ast.Fetch:
 		return s.fetch(p, st)
 	case *ast.CloseCursor:
-		return tag, s.closeCursor(st)
+		return tag, s.closeCursor(p, st)
 	case *ast.Backup, *ast.Restore, *ast.ShowBackups, *ast.CreateSchedule, *ast.DropSchedule:
 		return tag, s.backupStatement(p)
 	case *ast.Vacuum:
@@ -638,7 +592,7 @@ func (s *Session) utility(p *portal) (Tag, error) {
 	}
 	if schemachange.Handles(p.stmt.AST) {
 		s.ensureTxn()
-		return s.executeSchemaChange(p.stmt.AST)
+		return s.executeSchemaChange(p.stmt.AST, p.arguments())
 	}
 	return tag, sqlstate.Unsupported("%s", p.stmt.AST.Tag())
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/exec"
-	"github.com/spanlite/spanlite/sql/parser"
+	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -32,30 +32,11 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (Tag, error) {
 	if err != nil {
 		return Tag{}, err
 	}
-	if err := s.mayWritePlan(ps.compiled.plan, ps.stmt.AST); err != nil {
+	inner := &portal{stmt: ps.stmt, ps: ps, compiled: ps.compiled, params: args}
+	if err := s.enterPortal(inner); err != nil {
 		return Tag{}, err
 	}
-	c := ps.compiled
-	if q := asOfQuery(ps.stmt.AST); q != nil {
-		if err := s.beginAsOf(q); err != nil {
-			return Tag{}, err
-		}
-		if c, err = s.bindAndOptimize(q, ps.declared); err != nil {
-			return Tag{}, err
-		}
-	}
-	s.ensureTxn()
-	s.setPath(s.txn.coll)
-	if c, err = s.planFor(ps, ps.stmt.AST, c, args); err != nil {
-		return Tag{}, err
-	}
-	s.takeSnapshot(c)
-	if ok, err := s.txn.coll.UseAs(&s.ctx, c.plan.Uses, c.plan.Tables); err != nil || !ok {
-		if err == nil {
-			err = errTableChanging(false)
-		}
-		return Tag{}, err
-	}
+	c := inner.compiled
 	mem := exec.NewMonitor(s.memory, 0)
 	defer mem.Close()
 	if c.columns != nil {
@@ -111,37 +92,21 @@ func (s *Session) arguments(ps *preparedStatement, st *ast.Execute) ([]types.Dat
 	return s.evalArguments(st.Args, ps.compiled.params)
 }
 
-// executedQuery returns the query that EXECUTE would run, with the arguments as constants. CREATE TABLE AS uses it like any other
-// query.
-func (s *Session) executedQuery(st *ast.Execute) (*ast.Select, error) {
+// executedQuery returns the query that EXECUTE would run, and its arguments. CREATE TABLE AS uses it like any other query.
+func (s *Session) executedQuery(st *ast.Execute) (*ast.Select, routine.Arguments, error) {
 	ps, err := s.executed(st)
 	if err != nil {
-		return nil, err
+		return nil, routine.Arguments{}, err
 	}
-	if ps.stmt == nil || ps.stmt.AST.Tag() != "SELECT" {
-		return nil, sqlstate.New(sqlstate.WrongObjectType, "prepared statement is not a SELECT")
+	var q *ast.Select
+	if ps.stmt != nil {
+		q, _ = ps.stmt.AST.(*ast.Select)
 	}
-	args, err := s.arguments(ps, st)
-	if err != nil {
-		return nil, err
+	if q == nil {
+		return nil, routine.Arguments{}, sqlstate.New(sqlstate.WrongObjectType, "prepared statement is not a SELECT")
 	}
-	own, err := parser.Parse(ast.Format(ps.stmt.AST)) // a copy of the tree that may be modified
-	if err != nil {
-		return nil, err
-	}
-	q := own[0].AST.(*ast.Select)
-	ast.ReplaceExprs(q, func(e ast.Expr) ast.Expr {
-		p, ok := e.(*ast.Param)
-		if !ok || p.Number > len(args) {
-			return e
-		}
-		t, value := ps.compiled.params[p.Number-1], ast.Expr(&ast.Null{Pos: p.Pos})
-		if d := args[p.Number-1]; !d.IsNull() {
-			value = &ast.String{Pos: p.Pos, Value: string(types.AppendText(nil, t, d, &s.vars.Conversion))}
-		}
-		return &ast.Cast{Pos: p.Pos, X: value, Type: typeNameOf(t)}
-	})
-	return q, nil
+	values, err := s.arguments(ps, st)
+	return q, routine.Arguments{Values: values, Types: ps.compiled.params}, err
 }
 
 // evalArguments evaluates the arguments of EXECUTE and converts them to the given types.

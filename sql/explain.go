@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/explain"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -62,31 +63,21 @@ func readExplainOptions(st *ast.Explain) (*explainOptions, error) {
 	return x, nil
 }
 
-// planExplained plans the statement of EXPLAIN. In a routine, it can use the parameters of EXECUTE and transition tables.
-func (s *Session) planExplained(p *portal, st ast.Statement, declared []*types.T) (*compiled, error) {
-	if p.routine == nil || len(p.routine.Types) == 0 {
-		return s.bindAndOptimize(st, declared)
-	}
-	coll := s.collection()
-	pc := s.planContext(coll, p.routine.Types)
-	pc.ImplicitCasts, pc.Routine = true, p.routine.Scope
-	return s.optimize(coll, pc, st)
-}
-
 // explain returns the rows of EXPLAIN.
 func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 	x, err := readExplainOptions(st)
 	if err != nil {
 		return nil, err
 	}
-	x.Names, x.IndexColumn = s.vars.Conversion.Names, s.indexColumn
+	x.Names, x.IndexColumn = s.vars.Conversion.Names, execHost{s}.IndexColumn
 	if _, ok := st.Statement.(*ast.RefreshMaterializedView); ok {
 		return []types.Row{{types.NewString("Utility statements have no plan structure")}}, nil
 	}
 	var filled catalog.ID
+	args := p.arguments()
 	if c, ok := st.Statement.(*ast.CreateTableAs); ok {
 		of := *st
-		if of.Statement, filled, err = s.explainedQuery(c, x); of.Statement == nil || err != nil {
+		if of.Statement, filled, err = s.explainedQuery(c, &args, x); of.Statement == nil || err != nil {
 			return nil, err
 		}
 		outer := s.filling
@@ -99,23 +90,24 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 		of.Statement = d.Query
 		st = &of
 	}
-	declared := paramTypes(p)
-	ex, executed := st.Statement.(*ast.Execute)
-	if executed {
-		ps, err := s.executed(ex)
-		if err != nil {
+	var ps *preparedStatement
+	if ex, ok := st.Statement.(*ast.Execute); ok {
+		if ps, err = s.executed(ex); err != nil {
 			return nil, err
 		}
 		if ps.compiled == nil {
 			return []types.Row{{types.NewString("Utility statements have no plan structure")}}, nil
 		}
-		args, err := s.arguments(ps, ex)
+		values, err := s.arguments(ps, ex)
 		if err != nil {
 			return nil, err
 		}
+		ps.executions++
 		of := *st
-		of.Statement, declared = ps.stmt.AST, ps.compiled.params
-		st, p = &of, &portal{stmt: ps.stmt, ps: ps, params: args}
+		of.Statement = ps.stmt.AST
+		st, args = &of, routine.Arguments{Values: values, Types: ps.compiled.params}
+	} else if p.scope == nil {
+		ps = p.ps
 	}
 	if !plan.Handles(st.Statement) {
 		return nil, sqlstate.Unsupported("EXPLAIN of %s", st.Statement.Tag())
@@ -128,13 +120,21 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 	s.ensureTxn()
 	s.setPath(s.txn.coll)
 	begin := time.Now()
-	c, err := s.planExplained(p, st.Statement, declared)
-	if err == nil && executed {
-		c = p.ps.compiled // which counts the custom plans
-		p.ps.executions++
+	compile := func(again bool) (*compiled, error) {
+		c, err := s.bindWith(st.Statement, args, false)
+		if err != nil {
+			return nil, err
+		}
+		if ps != nil && ps.compiled != nil && !again {
+			c = ps.compiled // which counts the custom plans
+		}
+		return s.planFor(ps, st.Statement, c, args.Values)
 	}
-	if err == nil {
-		c, err = s.planFor(p.ps, st.Statement, c, p.params)
+	var c *compiled
+	if x.analyze {
+		c, err = s.enterQuery(st.Statement, compile)
+	} else {
+		c, err = compile(false)
 	}
 	if err == nil {
 		err = c.plan.Failure
@@ -159,7 +159,7 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 	}
 	if x.analyze {
 		begin := time.Now()
-		trace, err := s.explainAnalyze(p, c.plan, x)
+		trace, err := s.explainAnalyze(c.plan, args.Values, x)
 		if err != nil {
 			return nil, err
 		}
@@ -189,15 +189,14 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 }
 
 // explainedQuery returns the statement whose plan is that of CREATE TABLE AS, or nil if the relation exists. With ANALYZE, it
-// creates the relation. The returned statement then fills the table with the returned ID.
-func (s *Session) explainedQuery(c *ast.CreateTableAs, x *explainOptions) (ast.Statement, catalog.ID, error) {
+// creates the relation. The returned statement then fills the table with the returned ID. The arguments of EXECUTE replace args.
+func (s *Session) explainedQuery(c *ast.CreateTableAs, args *routine.Arguments, x *explainOptions) (ast.Statement, catalog.ID, error) {
 	own := *c
 	if ex, ok := c.Query.(*ast.Execute); ok {
-		q, err := s.executedQuery(ex)
-		if err != nil {
+		var err error
+		if own.Query, *args, err = s.executedQuery(ex); err != nil {
 			return nil, 0, err
 		}
-		own.Query = q
 	}
 	s.ensureTxn()
 	s.setPath(s.txn.coll)
@@ -213,7 +212,7 @@ func (s *Session) explainedQuery(c *ast.CreateTableAs, x *explainOptions) (ast.S
 		x.Timing = x.Timing && x.analyze
 		create := own
 		create.NoData = c.NoData || x.analyze
-		if _, err := s.executeSchemaChange(&create); id != 0 || err != nil {
+		if _, err := s.executeSchemaChange(&create, *args); id != 0 || err != nil {
 			return nil, 0, err
 		}
 	}
@@ -228,14 +227,11 @@ func (s *Session) explainedQuery(c *ast.CreateTableAs, x *explainOptions) (ast.S
 }
 
 // explainAnalyze executes the plan and returns what this has cost in the cluster.
-func (s *Session) explainAnalyze(p *portal, pl *plan.Physical, x *explainOptions) (kv.TraceCounts, error) {
+func (s *Session) explainAnalyze(pl *plan.Physical, params []types.Datum, x *explainOptions) (kv.TraceCounts, error) {
 	trace := &kv.Trace{}
-	if err := s.mayWritePlan(pl, p.stmt.AST); err != nil {
-		return kv.TraceCounts{}, err
-	}
 	mem := exec.NewMonitor(s.memory, 0)
 	defer mem.Close()
-	c := s.execContext(p.params, mem)
+	c := s.execContext(params, mem)
 	c.Analyze = true
 	s.txn.kv.SetTrace(trace)
 	defer s.txn.kv.SetTrace(nil)

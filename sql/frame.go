@@ -127,16 +127,6 @@ func (s *Session) withRole(role catalog.ID, more limits, f frame) frame {
 	return f
 }
 
-// asOwner runs the action of a foreign key as the owner of the modified table.
-func (s *Session) asOwner(ec *expr.EvalContext, owner catalog.ID, fn func() error) error {
-	return s.within(s.withRole(owner, fixedRole, s.frame), nil, func() error {
-		user := ec.User
-		ec.User = s.user
-		defer func() { ec.User = user }()
-		return fn()
-	})
-}
-
 // maintain runs the code of an object, such as an index expression, as the object's owner and in a security-restricted operation.
 func (s *Session) maintain(owner catalog.ID, fn func() error) error {
 	return s.within(s.withRole(owner, restricted, s.frame), nil, fn)

@@ -37,17 +37,16 @@ func (s *Session) CallFunction(f *FunctionCall) error {
 	defer s.endMessage()
 	s.beginStatement()
 	defer s.ctx.finish()
-	p := &s.unnamedPortal
-	s.closePortal(p)
 	if err := s.compile(ps); err != nil {
 		return s.failed(err, "")
 	}
-	if err := s.bind(ps, nil, f.ArgFormats, f.Args, []int16{f.ResultFormat}); err != nil {
+	p := new(portal) // the client's unnamed portal stays open
+	if err := s.bindPortal(p, ps, f.ArgFormats, f.Args, []int16{f.ResultFormat}); err != nil {
 		return s.failed(err, "")
 	}
 	defer s.closePortal(p)
 	s.logPortal(p)
-	if err := s.executePortal(p, 0, execution{alone: s.txn.block == blockNone, commitImplicit: true}); err != nil {
+	if err := s.executePortal(p, 0, execution{alone: s.txn.block == blockNone, last: true}); err != nil {
 		return s.failed(err, "")
 	}
 	return nil

@@ -148,7 +148,7 @@ func (s *Session) stepAgain(between [][]byte) error {
 			}
 		}
 		st.before = s.client.Mark()
-		s.enterImplicit(&p)
+		s.enterImplicit(p.stmt.AST)
 		if err := s.executePortal(&p, st.rowsMax, execution{extended: true}); err != nil {
 			return err
 		}
@@ -157,7 +157,8 @@ func (s *Session) stepAgain(between [][]byte) error {
 			s.client.Resend(between[i])
 		}
 		if i == len(s.pipeline.steps)-1 {
-			s.unnamedPortal.done, s.unnamedPortal.tag = p.done, p.tag
+			// The rollback has closed the client's portal.
+			s.unnamedPortal.open, s.unnamedPortal.done, s.unnamedPortal.tag = s.txn.block != blockNone, p.done, p.tag
 		}
 	}
 	return nil

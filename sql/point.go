@@ -3,18 +3,19 @@ package sql
 import (
 	"time"
 
-	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// This file executes point statements, which access one row by primary key (exec.Point). Unlike startPortal, it creates no
-// operators, cursor, memory account or context. The session keeps the state that an execution needs for each plan, and reuses it.
+// This file executes point statements, which access one row by primary key (exec.Point). They have the same context as other
+// statements, but no operators and no cursor. The session keeps the state that an execution needs for each plan, and reuses it.
 
-// pointPath contains the state of a session for point statements.
+// pointPath contains the state of a session for point statements. They are never suspended or nested, so they can share one
+// context and one memory account.
 type pointPath struct {
 	ctx    exec.Context
+	mem    *exec.Monitor
 	states map[*compiled]*exec.PointState
 }
 
@@ -44,18 +45,10 @@ func (pp *pointPath) state(c *compiled) *exec.PointState {
 // runPoint executes a point statement completely.
 func (s *Session) runPoint(p *portal, x execution) error {
 	pp := &s.point
-	if pp.ctx.SchemaName == nil {
-		pp.ctx.RowID = s.srv.cfg.Schema.RowID
-		pp.ctx.SequenceRow = s.srv.cfg.Schema.SequenceRow
-		pp.ctx.MaySelect, pp.ctx.HidesRows, pp.ctx.Triggers = s.maySelect, s.hidesRows, s.routines
-		pp.ctx.AsOwner = s.asOwner
-		pp.ctx.IndexColumn = s.indexColumn
-		pp.ctx.Changes = &s.txn.changes
-		pp.ctx.SchemaName = func(id catalog.ID) string { return planCatalog{s.txn.coll}.SchemaName(id) }
+	if pp.mem == nil {
+		pp.mem = exec.NewMonitor(s.memory, 0)
 	}
-	pp.ctx.Txn, pp.ctx.Eval, pp.ctx.Deferred = s.txn.kv, s.evalContext(p.params), &s.txn.deferred
-	pp.ctx.Replica = s.vars.Planner.Replica
-	pp.ctx.WorkMem, pp.ctx.Temp = s.vars.WorkMemBytes, s.temp // for the actions of foreign keys
+	pp.ctx = s.newExecContext(s.txn.kv, s.evalContext(p.params), pp.mem)
 	var sink exec.Sink
 	if p.columns != nil {
 		if err := s.client.BeginRows(p.columns, p.formats); err != nil {
@@ -68,9 +61,8 @@ func (s *Session) runPoint(p *portal, x execution) error {
 	if s.explains() {
 		start = time.Now()
 	}
-	s.active = append(s.active, c.plan)
 	n, err := c.point.Run(&s.ctx, pp.state(c), &pp.ctx, sink)
-	s.active = s.active[:len(s.active)-1]
+	pp.mem.Close()
 	if err != nil {
 		// The state may be inconsistent after an error, so discard it.
 		delete(pp.states, c)

@@ -1,11 +1,13 @@
 package sql
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/routine"
@@ -53,12 +55,25 @@ type portal struct {
 	tag  Tag
 	// took is the execution time so far.
 	took time.Duration
+	// held has the rows of a statement without a plan that the client has not fetched yet, or is nil.
+	held *heldRows
+	// failed means that the portal cannot run any more, also after ROLLBACK TO SAVEPOINT.
+	failed bool
 	// cursor is set for cursors. They stay open until the end of the transaction, or longer with WITH HOLD.
 	cursor *cursor
 	// savepoints is the number of open savepoints when the portal was created. Rolling back to one of them closes the portal.
 	savepoints int
-	// routine has the parameters if a routine runs the statement.
-	routine *routine.Arguments
+	// scope has the names of the parameters if a routine runs the statement.
+	scope *plan.RoutineScope
+}
+
+// arguments returns what a query inside the portal's statement can refer to.
+func (p *portal) arguments() routine.Arguments {
+	args := routine.Arguments{Values: p.params, Scope: p.scope}
+	if p.ps != nil {
+		args.Types = p.ps.declared
+	}
+	return args
 }
 
 // Bind handles the Bind message. It creates a portal from a prepared statement and parameters. It does not keep its arguments.
@@ -78,6 +93,9 @@ func (s *Session) Bind(portalName, statement []byte, paramFormats []int16, param
 }
 
 func (s *Session) bind(ps *preparedStatement, portalName []byte, paramFormats []int16, params [][]byte, resultFormats []int16) error {
+	if err := s.checkBind(ps, paramFormats, params); err != nil {
+		return err
+	}
 	var p *portal
 	if len(portalName) == 0 {
 		p = &s.unnamedPortal
@@ -91,35 +109,31 @@ func (s *Session) bind(ps *preparedStatement, portalName []byte, paramFormats []
 		}
 		p = &portal{name: string(portalName)}
 	}
+	return s.bindPortal(p, ps, paramFormats, params, resultFormats)
+}
+
+// bindPortal opens p with a statement and its parameters.
+func (s *Session) bindPortal(p *portal, ps *preparedStatement, paramFormats []int16, params [][]byte, resultFormats []int16) error {
 	p.params, p.formats = p.params[:0], append(p.formats[:0], resultFormats...)
 	p.text, p.stmt, p.ps = ps.text, ps.stmt, ps
 	s.handling.uses(p)
 	p.compiled, p.columns, p.done = nil, nil, false
 	ps.executions++
-	if ps.stmt != nil {
-		if err := s.checkTxnState(ps.stmt.AST); err != nil {
-			return err
-		}
-	}
-	want := len(ps.declared)
 	if ps.compiled != nil {
 		if err := s.refresh(ps); err != nil {
 			return err
 		}
-		p.compiled = ps.compiled
-		p.columns = ps.compiled.columns
-		want = len(p.compiled.params)
+		p.compiled, p.columns = ps.compiled, ps.compiled.columns
+		if physical := p.compiled.plan; !physical.ReadOnly && !physical.Writes() { // PostgreSQL refuses row locks this early
+			if err := s.mayWritePlan(physical, ps.stmt.AST); err != nil {
+				return err
+			}
+		}
 	} else if ps.stmt != nil {
 		var err error
 		if p.columns, err = s.utilityColumns(ps.stmt.AST); err != nil {
 			return err
 		}
-	}
-	if len(params) != want {
-		return sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement \"%s\" requires %d", len(params), ps.name, want)
-	}
-	if n := len(paramFormats); n > 1 && n != len(params) {
-		return sqlstate.New(sqlstate.ProtocolViolation, "bind message has %d parameter formats but %d parameters", n, len(params))
 	}
 	// As in PostgreSQL, formats are ignored if the statement has no result or its columns are unknown.
 	if n := len(resultFormats); n > 1 && p.columns != nil && n != len(p.columns) {
@@ -134,6 +148,20 @@ func (s *Session) bind(ps *preparedStatement, portalName []byte, paramFormats []
 		s.portals[p.name] = p
 	}
 	return nil
+}
+
+// checkBind returns an error if a Bind message does not fit its statement, or if the transaction has failed.
+func (s *Session) checkBind(ps *preparedStatement, formats []int16, params [][]byte) error {
+	if n := len(formats); n > 1 && n != len(params) {
+		return sqlstate.New(sqlstate.ProtocolViolation, "bind message has %d parameter formats but %d parameters", n, len(params))
+	}
+	if want := len(ps.params()); len(params) != want {
+		return sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement \"%s\" requires %d", len(params), ps.name, want)
+	}
+	if ps.stmt == nil {
+		return s.checkTxnState(nil)
+	}
+	return s.checkTxnState(ps.stmt.AST)
 }
 
 // bindParameters decodes the parameters of a portal and accounts for their memory.
@@ -151,7 +179,7 @@ func (s *Session) bindParameters(p *portal, formats []int16, params [][]byte) er
 		return err
 	}
 	if p.compiled != nil && slices.ContainsFunc(p.compiled.params, mayCheck) {
-		s.enterImplicit(p) // the constraints may call functions, which need a transaction
+		s.enterImplicit(p.stmt.AST) // the constraints may call functions, which need a transaction
 		s.ensureTxn()
 	}
 	for i, raw := range params {
@@ -256,6 +284,9 @@ func (s *Session) findPortal(name []byte) (*portal, error) {
 // no result.
 func (s *Session) DescribePortal(name []byte) ([]Column, []int16, error) {
 	p, err := s.findPortal(name)
+	if err == nil && p.columns != nil {
+		err = s.checkTxnState(nil)
+	}
 	if err != nil {
 		return nil, nil, s.failed(err, "")
 	}
@@ -279,52 +310,54 @@ func (s *Session) closePortal(p *portal) {
 		_ = s.retained.grow(-p.heldBytes)
 		p.heldBytes = 0
 	}
-	if p.run != nil {
-		p.run.close()
-		p.run = nil
-	}
-	if p.cursor != nil {
-		p.cursor.close()
-		p.cursor = nil
-	}
+	p.release()
+	p.failed = false
 	if p.name != "" {
 		delete(s.portals, p.name)
 	}
 }
 
-// closePortals closes all portals.
-func (s *Session) closePortals() {
-	s.closePortal(&s.unnamedPortal)
+// release ends the execution of a portal and frees its rows.
+func (p *portal) release() {
+	if p.run != nil {
+		p.run.close()
+	}
+	if p.cursor != nil {
+		p.cursor.close()
+	}
+	p.run, p.cursor, p.held = nil, nil, nil
+}
+
+// fail ends the execution of a portal. The portal keeps its name until it is closed.
+func (p *portal) fail() {
+	p.release()
+	p.failed = p.open
+}
+
+// outlivesTransaction reports whether the portal is a cursor WITH HOLD whose transaction has committed.
+func (p *portal) outlivesTransaction() bool { return p.cursor != nil && p.cursor.kept }
+
+// eachPortal calls f for all open portals. f may close them.
+func (s *Session) eachPortal(f func(*portal)) {
+	if s.unnamedPortal.open {
+		f(&s.unnamedPortal)
+	}
 	for _, p := range s.portals {
-		s.closePortal(p)
+		f(p)
 	}
 }
 
-// closeRunning closes suspended portals after a statement has failed. Cursors stay open, because the client may roll back to a
-// savepoint.
-func (s *Session) closeRunning() {
-	if s.unnamedPortal.run != nil {
-		s.unnamedPortal.run.close()
-		s.unnamedPortal.run = nil
-	}
-	for _, p := range s.portals {
-		if p.run != nil {
-			s.closePortal(p)
-		}
-	}
+func errCannotRun(p *portal) error {
+	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "portal \"%s\" cannot be run", p.name)
 }
 
 // closeCursors closes all portals at the end of a transaction, except held cursors.
 func (s *Session) closeCursors() {
-	if s.unnamedPortal.run != nil {
-		s.unnamedPortal.run.close()
-		s.unnamedPortal.run = nil
-	}
-	for _, p := range s.portals {
+	s.eachPortal(func(p *portal) {
 		if p.cursor == nil || !p.cursor.held {
 			s.closePortal(p)
 		}
-	}
+	})
 }
 
 // Execute handles the Execute message. It runs a portal for at most rowsMax rows. 0 means no limit.
@@ -344,72 +377,44 @@ func (s *Session) Execute(name []byte, rowsMax int64) error {
 	s.beginStatement()
 	defer s.ctx.finish()
 	s.logPortal(p)
-	if p.cursor != nil {
-		s.pipeline.reset()
-		if err := s.executeCursor(p, rowsMax); err != nil {
-			return s.failed(err, p.text)
-		}
-		return nil
-	}
-	if p.stmt == nil {
-		return s.client.Empty()
-	}
-	if err := s.checkTxnState(p.stmt.AST); err != nil {
+	if err := s.execute(p, rowsMax); err != nil {
 		return s.failed(err, p.text)
 	}
-	// If the client has already sent Sync, no other statement can follow in this implicit transaction. The statement then commits
-	// itself and can be retried as a whole.
-	if s.txn.block == blockNone && s.client.SyncFollows() {
-		if err := s.executePortal(p, rowsMax, execution{alone: true, extended: true}); err != nil {
-			return s.failed(err, p.text)
-		}
-		return nil
-	}
-	s.pipeline.enter(s, p, rowsMax)
-	s.enterImplicit(p)
-	err = s.executePortal(p, rowsMax, execution{extended: true})
-	if err != nil {
-		err = s.repeatPipeline(err, false)
-	}
-	if err != nil {
-		return s.failed(err, p.text)
-	}
-	s.pipeline.leave(s, p.stmt.AST)
 	return nil
 }
 
-// enterImplicit starts an implicit transaction that lasts until the next Sync message. It does nothing if the statement of p
-// itself starts or ends transactions.
-func (s *Session) enterImplicit(p *portal) {
-	if s.txn.block == blockNone && !controlsTransaction(p.stmt.AST) {
-		s.txn.block, s.txn.oneMessage, s.txn.statements = blockImplicit, false, 0
+func (s *Session) execute(p *portal, rowsMax int64) error {
+	var st ast.Statement // nil for a cursor
+	if p.stmt != nil {
+		st = p.stmt.AST
+	} else if p.columns == nil {
+		return s.client.Empty()
 	}
-}
-
-// Sync handles the Sync message. It ends the implicit transaction.
-func (s *Session) Sync() error {
+	if p.failed {
+		return cmp.Or(s.checkTxnState(nil), errCannotRun(p))
+	}
+	if err := s.checkTxnState(st); err != nil {
+		return err
+	}
 	var err error
-	if s.txn.block == blockImplicit {
-		s.beginMessage(stepSync, "")
-		defer s.endMessage()
-		if s.traceMessage("COMMIT", "") {
-			defer s.endTrace()
+	switch {
+	case p.cursor != nil:
+		s.pipeline.reset()
+		err = s.executeCursor(p, rowsMax)
+	case s.txn.block == blockNone && s.isAlone(st):
+		err = s.executePortal(p, rowsMax, execution{alone: true, extended: true})
+	default:
+		s.pipeline.enter(s, p, rowsMax)
+		s.enterImplicit(st)
+		if err = s.executePortal(p, rowsMax, execution{extended: true}); err != nil {
+			err = s.repeatPipeline(err, false)
 		}
-		s.beginStatement()
-		if err = s.commitTransaction(); err != nil {
-			err = s.repeatPipeline(err, true)
+		if err == nil {
+			s.pipeline.leave(s, st)
 		}
-		if err != nil {
-			err = s.failed(err, "")
-		}
-		s.ctx.finish()
 	}
-	s.pipeline.reset()
-	if s.txn.block == blockNone {
-		s.closePortal(&s.unnamedPortal)
-		if len(s.portals) > 0 {
-			s.closeCursors()
-		}
+	if err != nil && !p.done {
+		p.fail()
 	}
 	return err
 }

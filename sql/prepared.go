@@ -37,6 +37,14 @@ type preparedStatement struct {
 	secret, inspected bool
 }
 
+// params returns the types of the parameters. A type is nil if it is neither declared nor inferred.
+func (ps *preparedStatement) params() []*types.T {
+	if ps.compiled != nil {
+		return ps.compiled.params
+	}
+	return ps.declared
+}
+
 // StatementDescription is the answer to Describe for a statement.
 type StatementDescription struct {
 	Params []uint32
@@ -65,6 +73,9 @@ func (s *Session) prepareText(name, text string, paramTypes []uint32) error {
 	if err := cmp.Or(sqlstate.CheckUTF8String(name), sqlstate.CheckUTF8String(text)); err != nil {
 		return err
 	}
+	if name == "" {
+		s.unnamedStatement = nil // also if the new one has an error
+	}
 	statements, err := s.parse(text)
 	if err != nil {
 		return err
@@ -72,13 +83,7 @@ func (s *Session) prepareText(name, text string, paramTypes []uint32) error {
 	if len(statements) > 1 {
 		return sqlstate.New(sqlstate.SyntaxError, "cannot insert multiple commands into a prepared statement")
 	}
-	if _, exists := s.prepared[name]; exists {
-		return sqlstate.New(sqlstate.DuplicatePreparedStatement, "prepared statement \"%s\" already exists", name)
-	}
 	ps := &preparedStatement{name: name, text: text, at: time.Now()}
-	if name == "" {
-		s.unnamedStatement = ps // a new object, because portals may still refer to the old one
-	}
 	if len(statements) == 1 {
 		ps.stmt = &statements[0]
 		// In a failed transaction, Parse accepts only statements that end the transaction.
@@ -100,15 +105,52 @@ func (s *Session) prepareText(name, text string, paramTypes []uint32) error {
 			return err
 		}
 		ps.described = ps.compiled.columns
+	} else if ps.stmt != nil && ps.stmt.Params > 0 {
+		if err := s.inferParameters(ps); err != nil {
+			return err
+		}
 	}
-	if name != "" {
-		return s.keepPrepared(ps)
+	if name == "" {
+		s.unnamedStatement = ps
+		return nil
+	}
+	return s.keepPrepared(ps)
+}
+
+// inferParameters completes the types of the parameters of a statement without a plan, from the query that it contains.
+func (s *Session) inferParameters(ps *preparedStatement) error {
+	q := innerQuery(ps.stmt.AST)
+	if q == nil {
+		return nil
+	}
+	c, err := s.bindAndOptimize(q, ps.declared)
+	if err == nil {
+		ps.declared = c.params
+	}
+	return err
+}
+
+// innerQuery returns the statement with a plan that st contains and that can use the parameters of st, or nil.
+func innerQuery(st ast.Statement) ast.Statement {
+	switch st := st.(type) {
+	case *ast.Explain:
+		return innerQuery(st.Statement)
+	case *ast.CreateTableAs:
+		return innerQuery(st.Query)
+	case *ast.DeclareCursor:
+		return st.Query
+	}
+	if plan.Handles(st) {
+		return st
 	}
 	return nil
 }
 
 // keepPrepared stores a statement under its name.
 func (s *Session) keepPrepared(ps *preparedStatement) error {
+	if _, exists := s.prepared[ps.name]; exists {
+		return sqlstate.New(sqlstate.DuplicatePreparedStatement, "prepared statement \"%s\" already exists", ps.name)
+	}
 	if err := s.retained.grow(preparedSize(ps.text)); err != nil {
 		return err
 	}
@@ -153,34 +195,33 @@ func (s *Session) DescribeStatement(name []byte) (StatementDescription, error) {
 	if err != nil {
 		return StatementDescription{}, s.failed(err, "")
 	}
-	if ps.stmt == nil {
-		return StatementDescription{}, nil
-	}
-	if err := s.checkTxnState(ps.stmt.AST); err != nil {
-		return StatementDescription{}, s.failed(err, ps.text)
-	}
-	var d StatementDescription
-	if ps.compiled != nil {
-		if err := s.refresh(ps); err != nil {
-			return d, s.failed(err, ps.text)
-		}
-		for _, t := range ps.compiled.params {
-			d.Params = append(d.Params, uint32(t.OID))
-		}
-		d.Columns = ps.compiled.columns
-		ps.described = d.Columns
-		return d, nil
-	}
-	for _, t := range ps.declared {
-		if t != nil {
-			d.Params = append(d.Params, uint32(t.OID))
-		}
-	}
-	d.Columns, err = s.utilityColumns(ps.stmt.AST)
+	d, err := s.describePrepared(ps)
 	if err != nil {
 		return d, s.failed(err, ps.text)
 	}
 	return d, nil
+}
+
+func (s *Session) describePrepared(ps *preparedStatement) (d StatementDescription, err error) {
+	switch {
+	case ps.compiled != nil:
+		if s.txn.block != blockFailed {
+			err = s.refresh(ps)
+		}
+		d.Columns = ps.compiled.columns
+		ps.described = d.Columns
+	case ps.stmt != nil:
+		d.Columns, err = s.utilityColumns(ps.stmt.AST)
+	}
+	if err == nil && d.Columns != nil {
+		err = s.checkTxnState(nil) // as in PostgreSQL, a failed transaction can describe only statements without a result
+	}
+	for _, t := range ps.params() {
+		if t != nil {
+			d.Params = append(d.Params, uint32(t.OID))
+		}
+	}
+	return d, err
 }
 
 // CloseStatement handles Close for a statement. Portals created from it stay open.
@@ -196,7 +237,6 @@ func (s *Session) CloseStatement(name []byte) {
 func (s *Session) deallocate(name string) error {
 	if name == "" {
 		s.dropAllPrepared()
-		s.unnamedStatement = nil
 		return nil
 	}
 	if _, ok := s.prepared[name]; !ok {
@@ -208,9 +248,6 @@ func (s *Session) deallocate(name string) error {
 
 // prepareStatement executes PREPARE. source is the text of the statement.
 func (s *Session) prepareStatement(st *ast.Prepare, source string) error {
-	if _, exists := s.prepared[st.Name]; exists {
-		return sqlstate.New(sqlstate.DuplicatePreparedStatement, "prepared statement \"%s\" already exists", st.Name)
-	}
 	ps := &preparedStatement{
 		name: st.Name, text: st.Text, source: source, fromSQL: true, at: time.Now(),
 		stmt: &parser.Statement{AST: st.Query, Text: st.Text},
@@ -220,7 +257,7 @@ func (s *Session) prepareStatement(st *ast.Prepare, source string) error {
 		if err != nil {
 			return err
 		}
-		ps.declared = append(ps.declared, t)
+		ps.declared = append(ps.declared, t.WithTypmod(-1)) // as in PostgreSQL, parameters have no modifiers
 	}
 	if plan.Handles(st.Query) {
 		if err := s.compile(ps); err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/sequence"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -147,7 +148,7 @@ func (s *Session) checkSequence(id types.OID, privileges uint32) error {
 }
 
 // executeSchemaChange runs a DDL statement.
-func (s *Session) executeSchemaChange(st ast.Statement) (Tag, error) {
+func (s *Session) executeSchemaChange(st ast.Statement, args routine.Arguments) (Tag, error) {
 	tag := Tag{Name: st.Tag()}
 	s.filled = nil
 	used := s.tablesInUse()
@@ -156,12 +157,12 @@ func (s *Session) executeSchemaChange(st ast.Statement) (Tag, error) {
 	}
 	if c, ok := st.(*ast.CreateTableAs); ok {
 		if ex, ok := c.Query.(*ast.Execute); ok {
-			q, err := s.executedQuery(ex)
+			q, own, err := s.executedQuery(ex)
 			if err != nil {
 				return tag, err
 			}
 			filled := *c
-			filled.Query, st = q, &filled
+			filled.Query, st, args = q, &filled, own
 			if c.NoData {
 				tag = Tag{Name: "SELECT", HasCount: true}
 			}
@@ -172,6 +173,8 @@ func (s *Session) executeSchemaChange(st ast.Statement) (Tag, error) {
 		}
 	}
 	s.routines.Forget()
+	defer func(outer routine.Arguments) { s.fillArguments = outer }(s.fillArguments)
+	s.fillArguments = args
 	if err := s.srv.cfg.Schema.Execute(&s.ctx, (*schemaSession)(s), st); err != nil {
 		return tag, err
 	}

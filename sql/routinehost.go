@@ -67,7 +67,7 @@ func (h *routineHost) Show(st *parser.Statement, args routine.Arguments) (fields
 		columns, rows, err = s.show(a)
 	case *ast.Explain:
 		columns = explainColumns(a)
-		rows, err = s.explain(&portal{stmt: st, params: args.Values, routine: &args}, a)
+		rows, err = s.explain(routinePortal(st, args), a)
 	}
 	for _, c := range columns {
 		fields = append(fields, types.Field{Name: c.Name, Type: c.Type})
@@ -75,7 +75,7 @@ func (h *routineHost) Show(st *parser.Statement, args routine.Arguments) (fields
 	return fields, rows, err
 }
 
-func (h *routineHost) Utility(st *parser.Statement, params []types.Datum, ts []*types.T) error {
+func (h *routineHost) Utility(st *parser.Statement, args routine.Arguments) error {
 	s := (*Session)(h)
 	if v, ok := st.AST.(*ast.Vacuum); ok && !v.AnalyzeOnly {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "VACUUM cannot be executed from a function")
@@ -92,8 +92,13 @@ func (h *routineHost) Utility(st *parser.Statement, params []types.Datum, ts []*
 			return err
 		}
 	}
-	_, err := s.utility(&portal{stmt: st, text: st.Text, params: params, ps: &preparedStatement{declared: ts}})
+	_, err := s.utility(routinePortal(st, args))
 	return err
+}
+
+// routinePortal returns the portal for a statement without a plan that a routine runs.
+func routinePortal(st *parser.Statement, args routine.Arguments) *portal {
+	return &portal{stmt: st, text: st.Text, params: args.Values, scope: args.Scope, ps: &preparedStatement{declared: args.Types}}
 }
 
 // Physical implements routine.Plan.
@@ -283,8 +288,8 @@ func (s *Session) do(st *ast.Do) (Tag, error) {
 // procedures that it calls. Such a CALL does not run as a query, because a query must end in the transaction in which it began.
 
 // allowTransactionEnd determines whether a CALL or DO of the client may end transactions. This applies until end is called.
-func (s *Session) allowTransactionEnd(x execution) (end func()) {
-	s.mayEndTransaction = s.txn.block == blockNone && x.alone || s.txn.block == blockImplicit && x.extended && s.txn.statements == 0
+func (s *Session) allowTransactionEnd() (end func()) {
+	s.mayEndTransaction = !s.txn.inBlock()
 	return func() { s.mayEndTransaction = false }
 }
 

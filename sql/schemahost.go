@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // This file implements the interface between a session and package schemachange.
@@ -67,6 +68,11 @@ func (s *schemaSession) PlanContext() *plan.Context {
 	return pc
 }
 
+// Parameters implements schemachange.Session.
+func (s *schemaSession) Parameters() ([]*types.T, *plan.RoutineScope) {
+	return slices.Clone(s.fillArguments.Types), s.fillArguments.Scope
+}
+
 // EvalContext implements schemachange.Session.
 func (s *schemaSession) EvalContext() *expr.EvalContext { return (*Session)(s).evalContext(nil) }
 
@@ -80,12 +86,12 @@ func (s *schemaSession) Alone() bool { return s.txn.block == blockNone }
 func (s *schemaSession) ClaimTransaction() bool { return s.txn.claim() }
 
 // Fill implements schemachange.Session.
-func (s *schemaSession) Fill(ctx context.Context, t *catalog.Table, text string) error {
+func (s *schemaSession) Fill(ctx context.Context, t *catalog.Table, st *ast.Insert) error {
 	fill := func() error {
 		outer := s.filling
 		s.filling = t.ID
 		defer func() { s.filling = outer }()
-		return s.insert(ctx, t, text)
+		return s.insert(ctx, t, st)
 	}
 	if t.Materialized() {
 		return s.Maintain(t.OwnerID(), fill)
@@ -123,19 +129,15 @@ func (s *schemaSession) FireEvent(f *catalog.Function, e *catalog.Event) error {
 }
 
 // insert runs the INSERT that fills a new table.
-func (s *schemaSession) insert(ctx context.Context, t *catalog.Table, text string) error {
-	session := (*Session)(s)
-	statements, err := parser.Parse(text)
-	if err != nil {
-		return err
-	}
-	c, err := session.bindAndOptimize(statements[0].AST, nil)
+func (s *schemaSession) insert(ctx context.Context, t *catalog.Table, st *ast.Insert) error {
+	session, args := (*Session)(s), s.fillArguments
+	c, err := session.enterQuery(st, func(bool) (*compiled, error) { return session.bindWith(st, args, false) })
 	if err != nil {
 		return err
 	}
 	mem := exec.NewMonitor(session.memory, 0)
 	defer mem.Close()
-	x := session.observe(session.execContext(nil, mem), c, s.handling.text)
+	x := session.observe(session.execContext(args.Values, mem), c, s.handling.text)
 	// At SERIALIZABLE, a bulk load would fail whenever others write the tables that the query reads.
 	var bulk *bulkTxn
 	if s.txn.isolation == kv.ReadCommitted && !c.plan.CallsMayWrite && !slices.ContainsFunc(c.plan.CTEs, func(w *plan.PCTE) bool { return w.Modifies }) {

@@ -51,8 +51,7 @@ type Config struct {
 	ClusterID uint64
 	// ClusterVersion says which formats all nodes understand. It may be nil.
 	ClusterVersion *clusterversion.Gate
-	// Scans runs scans on the leaseholders. This node also uses it for queries that read several ranges. If it is nil, the
-	// gateway does all work.
+	// Scans runs scans on the leaseholders. This node also uses it for queries that read several ranges.
 	Scans *exec.RemoteScans
 	// Temp is the disk space for sorts and hash tables that do not fit in memory.
 	Temp *exec.TempSpace

@@ -97,6 +97,7 @@ func (srv *Server) NewSession(ctx context.Context, args SessionArgs, client Clie
 	s.vars.AssignInternal("is_superuser", onOff(s.isSuperuser()))
 	s.vars.OnReport = client.ParameterStatus
 	s.initEvaluation()
+	s.initExecution()
 	s.useRole()
 	client.SetConversion(&s.vars.Conversion)
 	s.activity.started, s.activity.state, s.activity.application = time.Now(), "idle", s.vars.ApplicationName
@@ -115,7 +116,7 @@ func (s *Session) Close() {
 	}
 	s.closed = true
 	s.usage.SessionTime.Add(time.Since(s.activity.started).Microseconds())
-	s.closePortals()
+	s.eachPortal(s.closePortal)
 	s.ctx.begin(closeTimeout, errSessionClosed)
 	s.abortTransaction()
 	if err := s.dropTemporary(); err != nil {
@@ -153,17 +154,6 @@ func (s *Session) ParameterStatuses() []Setting {
 
 // ClientCheckInterval returns the interval at which the connection is checked while a statement runs. 0 means never.
 func (s *Session) ClientCheckInterval() time.Duration { return s.vars.ClientCheckInterval }
-
-// TxnStatus returns the transaction status for ReadyForQuery.
-func (s *Session) TxnStatus() byte {
-	switch s.txn.block {
-	case blockOpen:
-		return TxnOpen
-	case blockFailed:
-		return TxnFailed
-	}
-	return TxnIdle
-}
 
 // KeepAlive returns the keep-alive settings for the client's socket.
 func (s *Session) KeepAlive() settings.KeepAlive { return s.vars.KeepAlive }
@@ -204,6 +194,7 @@ func (s *Session) Query(text string) error {
 		defer s.endTrace()
 	}
 	s.closePortal(&s.unnamedPortal)
+	s.unnamedStatement = nil
 	s.pipeline.reset()
 	if s.args.Replication {
 		if done, err := s.replicationCommand(text); done {
@@ -222,7 +213,10 @@ func (s *Session) Query(text string) error {
 		return s.failed(err, text)
 	}
 	if len(statements) == 0 {
-		return s.client.Empty()
+		if err := s.conclude(execution{last: true}, s.client.Empty); err != nil {
+			return s.failed(err, text)
+		}
+		return nil
 	}
 	s.logQuery(statements)
 	begun := true // parsing is part of the first statement
@@ -251,7 +245,13 @@ func (s *Session) parse(text string) ([]parser.Statement, error) {
 	if err := s.reserveSyntax(text); err != nil {
 		return nil, err
 	}
-	statements, err := s.srv.syntax.parse(s.user, text, s.eval.ec.Canceled)
+	var statements []parser.Statement
+	var err error
+	if s.fastPaths() {
+		statements, err = s.srv.syntax.parse(s.user, text, s.eval.ec.Canceled)
+	} else {
+		statements, err = parseQuery(text, s.eval.ec.Canceled)
+	}
 	for i := range statements {
 		for _, name := range statements[i].Truncated {
 			s.notice(sqlstate.New(sqlstate.NameTooLong, "identifier \"%s\" will be truncated to \"%s\"", name, parser.CutName(name)))
@@ -268,15 +268,16 @@ func (s *Session) runSimple(st *parser.Statement, alone, last bool) error {
 	if err := s.checkTxnState(st.AST); err != nil {
 		return err
 	}
-	if s.txn.block == blockNone && !alone && !controlsTransaction(st.AST) {
-		s.txn.block, s.txn.oneMessage = blockImplicit, true
+	if !alone {
+		s.enterImplicit(st.AST)
+		s.txn.oneMessage = true
 	}
 	p := &s.unnamedPortal
 	if err := s.bindDirect(p, st); err != nil {
 		return err
 	}
 	defer s.closePortal(p)
-	return s.executePortal(p, 0, execution{alone: alone, commitImplicit: last})
+	return s.executePortal(p, 0, execution{alone: alone, last: last})
 }
 
 // beginStatement starts the clock and the timeouts of a statement.

@@ -23,7 +23,7 @@ type sharedStatement struct {
 // the original text. It does the same if the statement has an error, because the error's position must refer to the client's
 // text.
 func (s *Session) queryShared(text string) (bool, error) {
-	if s.txn.block == blockFailed || len(text) > planTextMax || !s.normalizer.Normalize(text) {
+	if !s.fastPaths() || s.txn.block == blockFailed || len(text) > planTextMax || !s.normalizer.Normalize(text) {
 		return false, nil
 	}
 	c := s.sharedPlan()
@@ -47,7 +47,7 @@ func (s *Session) queryShared(text string) (bool, error) {
 	p.compiled, p.columns, p.done, p.open = c, c.columns, false, true
 	defer s.closePortal(p)
 	s.logPortal(p)
-	if err := s.executePortal(p, 0, execution{alone: true, commitImplicit: true}); err != nil {
+	if err := s.executePortal(p, 0, execution{alone: true, last: true}); err != nil {
 		if e := sqlstate.From(err); e.ByteOffset > 0 {
 			copied := *e
 			copied.ByteOffset = 0 // the position refers to the text with parameters

@@ -259,7 +259,7 @@ func (c *compiled) epoch() uint64 { return 1 + c.generation + c.statistics }
 // samplePlan returns the text of a plan for spanlite_statements.
 func (s *Session) samplePlan(p *plan.Physical) string {
 	text := s.printSafely(func() string {
-		opt := explain.Options{Costs: true, NoConstants: true, PartsMax: statementPlanMax / partBytes, IndexColumn: s.indexColumn}
+		opt := explain.Options{Costs: true, NoConstants: true, PartsMax: statementPlanMax / partBytes, IndexColumn: execHost{s}.IndexColumn}
 		return strings.Join(explain.Text(p, opt), "\n")
 	})
 	return shorten(text, statementPlanMax)

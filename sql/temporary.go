@@ -2,6 +2,7 @@ package sql
 
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -17,6 +18,8 @@ type ownObjects struct {
 	filling catalog.ID
 	// filled is the number of rows that the last CREATE TABLE AS has inserted.
 	filled *int64
+	// fillArguments are the parameters and variables that the query of CREATE TABLE AS can use.
+	fillArguments routine.Arguments
 }
 
 // dropTemporary drops the session's temporary tables. It implements DISCARD TEMP, and is called at the end of the session.

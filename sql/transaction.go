@@ -139,7 +139,7 @@ func (t *txnState) claim() bool {
 // ensureTxn opens the underlying transaction if there is none yet.
 func (s *Session) ensureTxn() *txn.Txn {
 	if s.txn.kv == nil {
-		if s.txn.block == blockNone || s.txn.block == blockImplicit && s.txn.started.IsZero() {
+		if s.txn.block == blockNone {
 			s.startModes()
 		}
 		s.txn.kv = s.srv.cfg.DB.Begin(txn.Options{
@@ -204,10 +204,7 @@ func (s *Session) commitStatement(chain bool) (Tag, error) {
 			return Tag{}, noTransactionBlock("COMMIT AND CHAIN")
 		}
 		s.warning(sqlstate.NoActiveSQLTransaction, "there is no transaction in progress")
-		if s.txn.block == blockImplicit {
-			return Tag{Name: "COMMIT"}, s.commitTransaction()
-		}
-		return Tag{Name: "COMMIT"}, nil
+		return Tag{Name: "COMMIT"}, s.commitTransaction()
 	case blockFailed:
 		s.abortTransaction()
 		s.chain(chain)
@@ -303,12 +300,11 @@ func (s *Session) commitTransaction() error {
 
 // abortTransaction rolls back the open transaction. It never fails. Locks that it cannot release now are released later.
 func (s *Session) abortTransaction() {
-	s.closeCursors()
-	for _, p := range s.portals {
-		if !p.cursor.kept {
+	s.eachPortal(func(p *portal) {
+		if !p.outlivesTransaction() {
 			s.closePortal(p)
 		}
-	}
+	})
 	if t := s.txn.kv; t != nil {
 		t.Rollback(&s.ctx)
 		s.txn.coll.Release()
@@ -358,13 +354,14 @@ func (s *Session) statementFailed(e *sqlstate.Error) {
 		s.abortTransaction()
 	case blockOpen:
 		s.txn.block = blockFailed
-		if len(s.txn.savepoints) == 0 {
-			s.closeCursors()
-		} else {
-			s.closeRunning()
-		}
+		s.eachPortal(func(p *portal) {
+			if p.savepoints == len(s.txn.savepoints) && !p.outlivesTransaction() {
+				p.fail()
+			}
+		})
 		// Undo the work since the last savepoint now, because it cannot be kept. This releases its locks before the client sends
 		// ROLLBACK.
+		settings := 0
 		switch n := len(s.txn.savepoints); {
 		case s.txn.kv == nil:
 		case n == 0:
@@ -377,7 +374,10 @@ func (s *Session) statementFailed(e *sqlstate.Error) {
 				s.releaseTables(sp)
 			}
 			s.releaseTxnAdvisory(sp.advisory)
+			settings = sp.settings
 		}
+		s.vars.RollbackTo(settings)
+		s.useRole()
 	}
 }
 
@@ -464,7 +464,7 @@ func (s *Session) forgetSavepoints(i int) {
 	}
 }
 
-// revertTo rolls back to the savepoint with index i, which stays open. It closes the cursors that were opened since then.
+// revertTo rolls back to the savepoint with index i, which stays open. It closes the portals that were created since then.
 func (s *Session) revertTo(ctx context.Context, i int) error {
 	sp := s.txn.savepoints[i]
 	if s.txn.coll.HasChanges() {
@@ -484,23 +484,13 @@ func (s *Session) revertTo(ctx context.Context, i int) error {
 	s.txn.readOnly, s.txn.deferrable = sp.readOnly, sp.deferrable
 	s.useRole()
 	s.rollBackFiles(i)
-	if s.unnamedPortal.begunSince(i) {
-		s.closePortal(&s.unnamedPortal)
-	}
-	for _, p := range s.portals {
-		if p.begunSince(i) {
+	s.eachPortal(func(p *portal) {
+		if p.savepoints > i {
 			s.closePortal(p)
 		}
-	}
+	})
 	s.forgetSavepoints(i + 1)
 	return nil
-}
-
-// begunSince reports whether the portal was created after the savepoint with index i and has started. Its rows may come from the
-// part of the transaction that ROLLBACK TO undoes. The result is false for the portal that executes ROLLBACK TO, because it has
-// neither a run nor a cursor.
-func (p *portal) begunSince(i int) bool {
-	return p.savepoints > i && (p.run != nil || p.cursor != nil)
 }
 
 // rollbackTo executes ROLLBACK TO SAVEPOINT. It also ends the failed state.
@@ -512,7 +502,6 @@ func (s *Session) rollbackTo(name string) error {
 	if err != nil {
 		return err
 	}
-	s.settlePortals()
 	if err := s.revertTo(&s.ctx, i); err != nil {
 		if errors.Is(err, txn.ErrFinished) {
 			// A conflict has ended the whole transaction, including its savepoints.

@@ -107,8 +107,10 @@ func takesSnapshot(st ast.Statement) bool {
 // setTransaction executes SET TRANSACTION and SET SESSION CHARACTERISTICS.
 func (s *Session) setTransaction(st *ast.SetTransaction) error {
 	if !st.Session {
-		if s.txn.block == blockNone {
+		if !s.txn.inBlock() {
 			s.warning(sqlstate.NoActiveSQLTransaction, "SET TRANSACTION can only be used in transaction blocks")
+		}
+		if s.txn.block == blockNone {
 			return nil
 		}
 		if st.Snapshot != "" {

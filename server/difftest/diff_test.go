@@ -123,6 +123,8 @@ func urlConfig(url string) func(string) *pgconn.Config {
 // pair has a connection to the same new database on each server.
 type pair struct {
 	postgres, spanlite *client
+	// general means that Spanlite runs without fast paths.
+	general bool
 }
 
 // setUp is run on new connections. With SPANLITE_PARALLEL, scans have small pages, and other goroutines process them. PostgreSQL's
@@ -145,7 +147,19 @@ func needOracle(t *testing.T) {
 
 func newPair(t *testing.T, database string) *pair {
 	needOracle(t)
-	return &pair{newDatabase(t, shared.postgres, database), newDatabase(t, shared.spanlite, database)}
+	return &pair{postgres: newDatabase(t, shared.postgres, database), spanlite: newDatabase(t, shared.spanlite, database)}
+}
+
+// newGeneralPair is like newPair, but Spanlite uses no fast paths, caches and optimizer rules. The setting is a parameter of the
+// connection, so RESET ALL does not undo it.
+func newGeneralPair(t *testing.T, database string) *pair {
+	needOracle(t)
+	general := func(database string) *pgconn.Config {
+		cfg := shared.spanlite(database).Copy()
+		cfg.RuntimeParams["spanlite.fast_paths"] = "off"
+		return cfg
+	}
+	return &pair{postgres: newDatabase(t, shared.postgres, database), spanlite: newDatabase(t, general, database), general: true}
 }
 
 func newDatabase(t *testing.T, config func(string) *pgconn.Config, database string) *client {
@@ -220,6 +234,7 @@ func TestFiles(t *testing.T) {
 		for _, how := range []protocol{simple, extended} {
 			t.Run(name+"/"+string(how), func(t *testing.T) { runFile(t, newPair(t, "diff_"+name+"_"+string(how)), path, how) })
 		}
+		t.Run(name+"/general", func(t *testing.T) { runFile(t, newGeneralPair(t, "diff_"+name+"_general"), path, simple) })
 	}
 }
 
@@ -240,7 +255,7 @@ func runFile(t *testing.T, p *pair, path string, how protocol) {
 				d = "binary " + d
 			}
 		}
-		if d == "" && !p.postgres.failed && how == simple && s.differs == "" && !s.direct {
+		if d == "" && !p.postgres.failed && how == simple && !p.general && s.differs == "" && !s.direct {
 			d = p.otherWays(t.Context(), s.sql)
 		}
 		switch {

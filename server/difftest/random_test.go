@@ -39,6 +39,7 @@ func TestRandom(t *testing.T) {
 	for i := range n {
 		if i%10 == 0 {
 			require.NoError(t, p.spanlite.run(t.Context(), g.methods(), simple).err)
+			require.NoError(t, p.spanlite.run(t.Context(), fmt.Sprintf("set spanlite.fast_paths = %t", i%40 > 0), simple).err)
 		}
 		sql := "/* any order */ " + g.query()
 		d := p.differ(t.Context(), sql, []protocol{simple, extended, binary}[i%3])

@@ -48,7 +48,7 @@ func TestEarlierRelease(t *testing.T) {
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".sql"), func(t *testing.T) {
 			database := upgradeDatabase(path)
-			p := &pair{connect(t, shared.postgres(database)), connect(t, &srv.Config(database).Config)}
+			p := &pair{postgres: connect(t, shared.postgres(database)), spanlite: connect(t, &srv.Config(database).Config)}
 			for _, s := range rest[path] {
 				if d := p.differ(t.Context(), s.sql, simple); d != "" && s.differs == "" {
 					t.Errorf("%s:%d: %s\n   %s", path, s.line, s.sql, d)
@@ -68,7 +68,7 @@ func begin(t *testing.T, path string, earlier *earlierNode) []statement {
 	statements, err := parseFile(path)
 	require.NoError(t, err)
 	database := upgradeDatabase(path)
-	p := &pair{newDatabase(t, shared.postgres, database), newDatabase(t, earlier.config, database)}
+	p := &pair{postgres: newDatabase(t, shared.postgres, database), spanlite: newDatabase(t, earlier.config, database)}
 	defer p.postgres.conn.Close(t.Context())
 	defer p.spanlite.conn.Close(t.Context())
 	run := func(c *client, sql string) error {

@@ -82,3 +82,8 @@ func Written(d Descriptor) *Table {
 	}
 	return nil
 }
+
+// HasRules reports whether a rule applies to an event. replica says that session_replication_role is replica.
+func (t *Table) HasRules(event TriggerType, replica bool) bool {
+	return slices.ContainsFunc(t.Rules, func(r Rule) bool { return r.Event == event && r.Firing.In(replica) })
+}

@@ -458,7 +458,7 @@ func (l *limitOp) extend(b *types.Batch, from, to int) (int, error) {
 	for i, v := range b.Cols {
 		ts[i] = v.T
 	}
-	last := newRowStore(ts, nil)
+	last := newRowStore(ts, NewMonitor(nil, 0)) // one row, like the batch, is not counted
 	one := types.Batch{Cols: b.Cols, N: b.N, Sel: []uint16{uint16(b.RowAt(n - 1))}}
 	if err := last.add(&one); err != nil {
 		return 0, err

@@ -89,7 +89,7 @@ func (r *run) buildNode(n plan.PhysNode) (operator, error) {
 		return newLookupJoin(r, n, in[0])
 	case *plan.PAggregate:
 		a := newAgg(r, in[0], n)
-		if s := scanOf(in[0]); s != nil && r.c.Remote != nil && mergeable(n) {
+		if s := scanOf(in[0]); s != nil && r.c.PushDown && mergeable(n) {
 			s.agg = a
 		}
 		return a, nil

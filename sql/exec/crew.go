@@ -51,14 +51,6 @@ type job struct {
 	panicked any
 }
 
-// forkingTxn is a transaction whose snapshot other goroutines can read.
-type forkingTxn interface {
-	Local(start, end []byte) bool
-	Fork(start, end []byte) txn.Reader
-	Join(fork txn.Reader) bool
-	Discard(fork txn.Reader)
-}
-
 // A job starts only if the free memory is at least jobsRoom times the memory of all jobs of the statement. Jobs are optional, so
 // they must not take the memory that operators need.
 const jobsRoom = 16
@@ -66,13 +58,12 @@ const jobsRoom = 16
 // mayFork reports whether jobs may read the keys in [start, end). Keys of other nodes do not qualify, because more requests would
 // only add round trips.
 func (r *run) mayFork(start, end []byte) bool {
-	return r.mayForkAnywhere() && r.c.Txn.(forkingTxn).Local(start, end)
+	return r.mayForkAnywhere() && r.c.Txn.Local(start, end)
 }
 
 // mayForkAnywhere is like mayFork, but does not check where the keys are.
 func (r *run) mayForkAnywhere() bool {
-	_, ok := r.c.Txn.(forkingTxn)
-	return ok && r.c.Workers != 0 && r.plan != nil && r.onlyReads()
+	return r.c.Workers != 0 && r.plan != nil && r.onlyReads()
 }
 
 // hasHelp reports whether jobs are worthwhile. It is optimistic, because a job that no helper takes costs little.
@@ -103,7 +94,7 @@ func (r *run) startJob(start, end []byte, bytes int64, work func(ctx context.Con
 	if r.c.Mem.room() < jobsRoom*(c.bytes+bytes) || r.c.Mem.Grow(bytes) != nil {
 		return nil
 	}
-	j := &job{work: work, bytes: bytes, fork: r.txn().(forkingTxn).Fork(start, end), done: make(chan struct{})}
+	j := &job{work: work, bytes: bytes, fork: r.txn().Fork(start, end), done: make(chan struct{})}
 	if j.fork == nil {
 		r.c.Mem.Shrink(bytes)
 		return nil
@@ -208,7 +199,7 @@ func (r *run) finishJob(j *job) bool {
 	}
 	fork := j.fork
 	r.releaseJob(j)
-	return r.txn().(forkingTxn).Join(fork)
+	return r.txn().Join(fork)
 }
 
 // dropJob stops a job whose results are not needed. It does nothing if the job is nil, or has been finished or dropped.
@@ -220,7 +211,7 @@ func (r *run) dropJob(j *job) {
 	if r.crew.claim(j, false) == nil {
 		<-j.done
 	}
-	r.c.Txn.(forkingTxn).Discard(j.fork)
+	r.c.Txn.Discard(j.fork)
 	r.releaseJob(j)
 }
 

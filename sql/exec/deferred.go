@@ -54,12 +54,7 @@ func (d *Deferred) Pending() bool {
 }
 
 // events returns the number of deferred checks and triggers that may call functions or take locks.
-func (d *Deferred) events() int {
-	if d == nil {
-		return 0
-	}
-	return len(d.checks) + len(d.actions) + len(d.triggers)
-}
+func (d *Deferred) events() int { return len(d.checks) + len(d.actions) + len(d.triggers) }
 
 // PendingOn reports whether there are pending checks or triggers of a table.
 func (d *Deferred) PendingOn(table catalog.ID) bool {
@@ -104,7 +99,7 @@ func (d *Deferred) Set(oids []catalog.ID, isDeferred bool) {
 
 // defers reports whether a constraint is checked at the end of the transaction.
 func (d *Deferred) defers(oid catalog.ID, deferrable, initially bool) bool {
-	if d == nil || !deferrable {
+	if !deferrable {
 		return false
 	}
 	to := d.named[oid]
@@ -126,7 +121,7 @@ func (d *Deferred) Check(ctx context.Context, c *Context) error {
 		}
 		q := fkQueue{checks: d.checks, actions: d.actions, uniques: d.uniques}
 		d.checks, d.actions, d.uniques = nil, nil, nil
-		if err := q.late(ctx, c); err != nil {
+		if err := q.runAlone(ctx, c, true); err != nil {
 			return err
 		}
 	}
@@ -171,21 +166,24 @@ func (d *Deferred) CheckImmediate(ctx context.Context, c *Context) error {
 		}
 	}
 	d.checks, d.actions, d.uniques = left.checks, left.actions, left.uniques
-	return q.late(ctx, c)
+	return q.runAlone(ctx, c, true)
 }
 
-// late runs deferred checks.
-func (q *fkQueue) late(ctx context.Context, c *Context) error {
+// defers reports whether the execution leaves a constraint to the end of the transaction.
+func (r *run) defers(oid catalog.ID, deferrable, initially bool) bool {
+	return !r.late && r.c.Deferred.defers(oid, deferrable, initially)
+}
+
+// runAlone runs the queue after the executions that have filled it. late says that its checks were deferred.
+func (q *fkQueue) runAlone(ctx context.Context, c *Context, late bool) error {
 	if len(q.checks)+len(q.actions)+len(q.uniques) == 0 {
 		return nil
 	}
-	now := *c
-	now.Deferred = nil
-	r := &run{ctx: ctx, c: &now, ec: c.Eval, plan: &plan.Physical{}}
+	r := &run{ctx: ctx, c: c, ec: c.Eval, plan: &plan.Physical{}, late: late}
 	r.ec.Ctx = ctx
 	r.writes.init(r)
 	q.r = r
-	if c.Virtual != nil && c.Virtual.Catalog.HasChanges() {
+	if c.Virtual.Catalog != nil && c.Virtual.Catalog.HasChanges() {
 		q.checks = slices.DeleteFunc(slices.Clone(q.checks), func(k fkCheck) bool { // the key may have been dropped since
 			t := c.Virtual.Catalog.Table(k.table.ID)
 			return t != nil && t.ForeignKeyByOID(k.fk.OID) == nil

@@ -27,11 +27,6 @@ const (
 	copiesRoom = 8
 )
 
-// snapshotTxn is a transaction whose reads other transactions can reuse.
-type snapshotTxn interface {
-	SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool)
-}
-
 // listCopy is a search's copy of a list, from the first entry on.
 type listCopy struct {
 	postings.List
@@ -41,8 +36,8 @@ type listCopy struct {
 
 // sharedSnapshot returns the timestamp of the list's reads. It returns 0 if the list cannot be exchanged with the cache.
 func (l *entryList) sharedSnapshot() hlc.Timestamp {
-	if t, ok := l.r.txn().(snapshotTxn); ok && l.span == nil && l.r.c.Postings != nil {
-		if ts, ok := t.SharedSnapshot(l.Start, l.End); ok {
+	if l.span == nil && l.r.c.CachePostings {
+		if ts, ok := l.r.txn().SharedSnapshot(l.Start, l.End); ok {
 			return ts
 		}
 	}

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"bytes"
+	"encoding/binary"
 	"slices"
 	"strings"
 
@@ -45,6 +46,14 @@ type fkAction struct {
 	w            *plan.TableWrite
 	in           catalog.InboundKey
 	old, updated types.Row
+}
+
+// event returns the kind of change that an action makes to the referencing rows.
+func (a *fkAction) event(action catalog.FKAction) catalog.TriggerType {
+	if action == catalog.FKCascade && a.updated == nil {
+		return catalog.TriggerDelete
+	}
+	return catalog.TriggerUpdate
 }
 
 // queueAction queues the action of a foreign key for a row of w's table. updated is nil if the row was deleted.
@@ -107,7 +116,7 @@ func (q *fkQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row, moved 
 	if nulls == len(values) || nulls > 0 && !fk.MatchFull {
 		return nil
 	}
-	if deferred := q.r.c.Deferred.defers(fk.OID, fk.Deferrable, fk.Deferred); deferred || moved {
+	if deferred := q.r.defers(fk.OID, fk.Deferrable, fk.Deferred); deferred || moved {
 		rowKey, err := w.codec.appendRowKey(nil, row)
 		if err != nil {
 			return err
@@ -123,13 +132,9 @@ func (q *fkQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row, moved 
 		return nil
 	}
 	// Each distinct value is checked only once.
-	var k []byte
-	k = append(k, byte(fk.OID), byte(fk.OID>>8), byte(fk.OID>>16), byte(fk.OID>>24))
+	k := binary.LittleEndian.AppendUint32(nil, uint32(fk.OID))
 	for i, d := range values {
-		if !d.IsNull() {
-			k = types.AppendBinary(k, w.t.Column(fk.Columns[i]).Type, d)
-		}
-		k = append(k, 0)
+		k = appendMemoKey(k, w.t.Column(fk.Columns[i]).Type, d)
 		values[i] = d.Clone()
 	}
 	if q.seen == nil {
@@ -285,7 +290,7 @@ func (q *fkQueue) run() error {
 	uniques := q.uniques
 	q.uniques = nil
 	for _, u := range uniques {
-		if x := u.of(); q.r.c.Deferred.defers(x.ConstraintOID, x.Deferrable, x.Deferred) {
+		if x := u.of(); q.r.defers(x.ConstraintOID, x.Deferrable, x.Deferred) {
 			q.r.c.Deferred.uniques = append(q.r.c.Deferred.uniques, u)
 		} else if x.Constraint == catalog.ConstraintExclusion {
 			if err := q.excluded(u); err != nil {
@@ -314,6 +319,9 @@ func (q *fkQueue) exists(c fkCheck) error {
 	found, err := q.hasReferenced(c, ref.Table)
 	if err != nil || found {
 		return err
+	}
+	if l := q.r.c.Load; l != nil {
+		return l.postpone(c)
 	}
 	e := sqlstate.New(sqlstate.ForeignKeyViolation, "insert or update on table %q violates foreign key constraint %q", c.table.Name, c.fk.Name)
 	what := "is not present in table \"" + ref.Table.Name + "\"."
@@ -461,7 +469,7 @@ func (q *fkQueue) act(a fkAction) error {
 	}
 	switch action {
 	case catalog.FKNoAction:
-		if q.r.c.Deferred.defers(fk.OID, fk.Deferrable, fk.Deferred) {
+		if q.r.defers(fk.OID, fk.Deferrable, fk.Deferred) {
 			q.r.c.Deferred.actions = append(q.r.c.Deferred.actions, a)
 			return nil
 		}
@@ -470,11 +478,15 @@ func (q *fkQueue) act(a fkAction) error {
 		return q.refuse(a, child.Table, fk, values, false)
 	}
 	from, _ := declared(a.w.Related, child.Table, fk)
-	err := q.r.asOwner(from, func() error { return q.change(a, child, fk, action, values) })
-	if err != nil || action != catalog.FKSetDefault {
+	change, ruled := q.change, from.HasRules(a.event(action), q.r.c.Replica)
+	if ruled {
+		change = q.changeByStatement
+	}
+	err := q.r.asOwner(from, func() error { return change(a, child, fk, action, values) })
+	if err != nil || action != catalog.FKSetDefault && !ruled {
 		return err
 	}
-	// If the default equals the removed key, the rows still refer to it.
+	// The rows still refer to the removed key if the default equals this key, or if a rule has replaced the action.
 	return q.refuse(a, child.Table, fk, values, true)
 }
 
@@ -497,25 +509,24 @@ func (q *fkQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.ForeignKe
 }
 
 // change deletes or updates the rows that refer to a removed key.
-func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.ForeignKey, action catalog.FKAction, values []types.Datum) (err error) {
-	defer recoverAbort(&err) // a point statement has no Cursor that would recover it
+func (q *fkQueue) change(a fkAction, child *plan.TableWrite, fk *catalog.ForeignKey, action catalog.FKAction, values []types.Datum) error {
 	w := q.r.writer(child)
 	hits := newPagedStore(q.r, []*types.T{types.Bytea, types.Bytea}) // keys and encoded rows
 	defer hits.reset()
 	var value []byte
-	err = q.eachReference(a.w.Table, child.Table, fk, values, kv.LockUpdate, 0, func(row types.Row, key []byte) error {
+	err := q.eachReference(a.w.Table, child.Table, fk, values, kv.LockUpdate, 0, func(row types.Row, key []byte) error {
 		value = w.codec.AppendRow(value[:0], row)
 		return hits.addRow(types.Row{types.NewBytes(key), types.NewBytes(value)})
 	})
 	if err != nil {
 		return err
 	}
-	set, event := make([]plan.Computed, len(fk.Columns)), catalog.TriggerUpdate
-	for i, n := range fk.Columns {
-		set[i].Ord = child.Table.MustOrdinal(n)
-	}
-	if action == catalog.FKCascade && a.updated == nil {
-		set, event = nil, catalog.TriggerDelete
+	var set []plan.Computed
+	event := a.event(action)
+	if event == catalog.TriggerUpdate {
+		for _, n := range fk.Columns {
+			set = append(set, plan.Computed{Ord: child.Table.MustOrdinal(n)})
+		}
 	}
 	w.noteSetColumns(set)
 	if err := q.aroundAction(a, child.Table, fk, event); err != nil {

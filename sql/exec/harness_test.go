@@ -2,11 +2,13 @@ package exec_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"sort"
 	"strings"
+	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -19,9 +21,11 @@ import (
 	"github.com/spanlite/spanlite/sql/opt"
 	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/postings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/stats"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/vectorindex"
 	"github.com/spanlite/spanlite/txn"
 )
 
@@ -124,6 +128,33 @@ func (m *memTxn) ScanEach(ctx context.Context, pages []txn.FirstPage) (err error
 	return err
 }
 
+// ScanAny returns plain rows, as a leaseholder may.
+func (m *memTxn) ScanAny(ctx context.Context, spans []keys.Span, _ kv.RowFilter, maxBytes int64, dst *kv.Rows) ([]keys.Span, error) {
+	resume, err := m.Scan(ctx, spans[0].Start, spans[0].End, txn.ScanOptions{MaxBytes: maxBytes}, dst)
+	if resume == nil {
+		return spans[1:], err
+	}
+	return append([]keys.Span{{Start: resume, End: spans[0].End}}, spans[1:]...), err
+}
+
+func (m *memTxn) Insert(ctx context.Context, key, value []byte) error { return m.Put(ctx, key, value) }
+
+func (*memTxn) LockKey(context.Context, []byte, txn.Locking) error { return nil }
+func (*memTxn) ReadAside(bool)                                     {}
+func (*memTxn) Writes() int                                        { return 0 }
+func (*memTxn) WroteSince([]byte, uint32) bool                     { return false }
+func (*memTxn) CanInsert() bool                                    { return false }
+func (*memTxn) VerifyInserts(context.Context) error                { return nil }
+func (*memTxn) Local(_, _ []byte) bool                             { return false }
+func (*memTxn) Fork(_, _ []byte) txn.Reader                        { return nil }
+func (*memTxn) Join(txn.Reader) bool                               { return false }
+func (*memTxn) Discard(txn.Reader)                                 {}
+func (*memTxn) SharedSnapshot(_, _ []byte) (hlc.Timestamp, bool)   { return 0, false }
+func (*memTxn) Isolation() kv.Isolation                            { return kv.ReadCommitted }
+func (*memTxn) ReadTimestamp() hlc.Timestamp                       { return 1 }
+func (*memTxn) Meta() *kv.TxnMeta                                  { return &kv.TxnMeta{} }
+func (*memTxn) Handle() txn.Handle                                 { return txn.Handle{} }
+
 // forkingTxn lets jobs read a memTxn. If flaky is set, some forks are refused, and the results of others are void.
 type forkingTxn struct {
 	*memTxn
@@ -188,8 +219,9 @@ type testDB struct {
 	scattered *scatteredTxn
 	scans     *exec.RemoteScans
 	// workers, if set, forces parallel scans with small pages.
-	workers int
-	forking forkingTxn
+	workers  int
+	forking  forkingTxn
+	deferred exec.Deferred
 }
 
 func newTestDB() *testDB {
@@ -501,10 +533,36 @@ func (db *testDB) context(ec *expr.EvalContext) *exec.Context {
 		db.forking.memTxn = db.kv
 		t, page = &db.forking, 100
 	}
-	return &exec.Context{Txn: t, Workers: db.workers, ForceParallel: true, Remote: db.scans, ScanPageBytes: page, Eval: ec, Mem: db.mem, WorkMem: db.work, Temp: db.temp, RowID: func(context.Context, *catalog.Table) (int64, error) {
-		db.rowIDs++
-		return db.rowIDs, nil
-	}, IndexColumn: func(_ *catalog.Table, x *catalog.Index, n int) string { return x.Columns[n-1].Expr.SQL }}
+	env := &exec.Env{
+		Host: testHost{db: db}, Triggers: testHost{}, Active: new([]*plan.Physical), Deferred: &db.deferred, Changes: new(stats.Changes),
+		Temp: cmp.Or(db.temp, exec.NewTempSpace("", 0, 0)), Remote: cmp.Or(db.scans, new(exec.RemoteScans)), PushdownFallbacks: new(atomic.Int64),
+		Vectors: new(vectorindex.Store), Postings: new(postings.Cache),
+	}
+	return new(env.NewContext(exec.Statement{
+		Txn: t, Eval: ec, Mem: cmp.Or(db.mem, exec.NewMonitor(nil, 0)), WorkMem: db.work, ScanPageBytes: page,
+		FastPaths: exec.FastPaths{PushDown: db.scans != nil, ReadAhead: true, Workers: db.workers, ForceParallel: true},
+	}))
+}
+
+// testHost implements exec.Host for a database without roles. The embedded interfaces stand for what the tests do not use.
+type testHost struct {
+	exec.Host
+	exec.Triggers
+	db *testDB
+}
+
+func (testHost) MaySelect(*catalog.Table, catalog.AttNum) bool                    { return true }
+func (testHost) HidesRows(*catalog.Table) bool                                    { return false }
+func (testHost) SchemaName(catalog.ID) string                                     { return "public" }
+func (testHost) AsOwner(_ *expr.EvalContext, _ catalog.ID, fn func() error) error { return fn() }
+
+func (testHost) IndexColumn(_ *catalog.Table, x *catalog.Index, n int) string {
+	return x.Columns[n-1].Expr.SQL
+}
+
+func (h testHost) RowID(context.Context, *catalog.Table) (int64, error) {
+	h.db.rowIDs++
+	return h.db.rowIDs, nil
 }
 
 func (*testDB) TypeByOID(oid types.OID) *types.T { return types.ByOID(oid) }

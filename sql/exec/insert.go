@@ -217,7 +217,7 @@ func (o *insertOp) checkNotMoved(w *writer, row types.Row) error {
 			return err
 		}
 		return sqlstate.New(sqlstate.FeatureNotSupported, "moving row to another partition during a BEFORE FOR EACH ROW trigger is not supported").
-			WithDetail("Before executing trigger %q, the row was to be in partition \"%s.%s\".", g.Name, o.r.c.SchemaName(w.t.Schema), w.t.Name)
+			WithDetail("Before executing trigger %q, the row was to be in partition \"%s.%s\".", g.Name, o.r.c.Host.SchemaName(w.t.Schema), w.t.Name)
 	}
 	return nil
 }

@@ -228,12 +228,10 @@ func TestDeferred(t *testing.T) {
 	db := newTestDB()
 	db.must(t, "create table parent (id int primary key)")
 	db.must(t, "create table child (id int primary key, p int references parent (id) deferrable initially deferred)")
-	d := &exec.Deferred{}
+	d := &db.deferred
 	run := func(q string) error {
 		p, _, ec := db.prepare(t, q)
-		c := db.context(ec)
-		c.Deferred = d
-		_, err := exec.Run(context.Background(), p, c, nil)
+		_, err := exec.Run(context.Background(), p, db.context(ec), nil)
 		return err
 	}
 	check := func() error {

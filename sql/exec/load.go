@@ -18,19 +18,14 @@ import (
 // lateCheckRows is the number of rows after which a statement checks its keys late. Smaller statements can commit in one phase.
 const lateCheckRows = 16384
 
-// insertingTxn lists the methods of a transaction that late checks need. *txn.Txn implements it.
-type insertingTxn interface {
-	CanInsert() bool
-	Insert(ctx context.Context, key, value []byte) error
-	VerifyInserts(ctx context.Context) error
-}
-
 // Load combines several executions of an INSERT into one statement. COPY uses it.
 type Load struct {
-	// Mem accounts for the rows that the queued triggers need.
+	// Mem accounts for the rows that the queued checks and triggers need.
 	Mem           *Monitor
 	rows          map[tableEvent]*ChangedRows
 	events, ended []TriggerEvent
+	// checks are the checks of constraints that later rows may still satisfy.
+	checks fkQueue
 	// inserted is the number of rows of the earlier executions.
 	inserted int64
 	// lastInsert is the last execution that has checked keys late, or nil.
@@ -40,14 +35,26 @@ type Load struct {
 // ChecksLate reports whether a unique violation may concern a row of an earlier execution.
 func (l *Load) ChecksLate() bool { return l.lastInsert != nil }
 
-// Finish completes the checks of unique keys, and runs the AFTER triggers of all executions.
-func (l *Load) Finish(ctx *Context) error {
+// Finish completes the checks of all executions, and runs their AFTER triggers.
+func (l *Load) Finish(ctx context.Context, c *Context) error {
 	if l.lastInsert != nil {
 		if err := l.lastInsert.verifyKeys(); err != nil {
 			return err
 		}
 	}
-	return fire(ctx, append(l.events, l.ended...))
+	if err := l.checks.runAlone(ctx, c, false); err != nil {
+		return err
+	}
+	return fire(c, append(l.events, l.ended...))
+}
+
+// postponedBytes is the estimated memory of a postponed check, without its values.
+const postponedBytes = 128
+
+// postpone keeps the check of a reference whose row does not exist yet. A later execution may still insert this row.
+func (l *Load) postpone(c fkCheck) error {
+	l.checks.checks = append(l.checks.checks, c)
+	return l.Mem.Grow(postponedBytes + rowSize(c.values))
 }
 
 // maybeStartLateChecks reports whether the keys of the next rows are checked late. This is not the case if the plan has
@@ -57,15 +64,14 @@ func (o *insertOp) maybeStartLateChecks() bool {
 	if r.c.Load != nil {
 		rows += r.c.Load.inserted
 	}
-	if r.writes.inserter == nil && rows >= lateCheckRows && o.n.Conflict == nil && !r.writes.hold && !r.plan.CallsMayWrite && !o.triggered() {
-		if t, ok := r.txn().(insertingTxn); ok && t.CanInsert() {
-			r.writes.inserter = t
-			if r.c.Load != nil {
-				r.c.Load.lastInsert = o
-			}
+	if !r.writes.checksLate && r.c.LateChecks && rows >= lateCheckRows && o.n.Conflict == nil && !r.writes.hold && !r.plan.CallsMayWrite &&
+		!o.triggered() && r.txn().CanInsert() {
+		r.writes.checksLate = true
+		if r.c.Load != nil {
+			r.c.Load.lastInsert = o
 		}
 	}
-	return r.writes.inserter != nil
+	return r.writes.checksLate
 }
 
 // finishKeys is called after the last row of an execution, or with its error.
@@ -75,13 +81,13 @@ func (o *insertOp) finishKeys(err error) error {
 		return o.explain(err)
 	case o.r.c.Load != nil:
 		o.r.c.Load.inserted += o.affected
-	case o.r.writes.inserter != nil:
+	case o.r.writes.checksLate:
 		return o.verifyKeys()
 	}
 	return nil
 }
 
-func (o *insertOp) verifyKeys() error { return o.explain(o.r.writes.inserter.VerifyInserts(o.r.ctx)) }
+func (o *insertOp) verifyKeys() error { return o.explain(o.r.txn().VerifyInserts(o.r.ctx)) }
 
 // explain converts a *txn.ExistsError to a unique violation. It returns other errors unchanged.
 func (o *insertOp) explain(err error) error {

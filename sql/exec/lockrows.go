@@ -48,23 +48,10 @@ type heldRow struct {
 	changed bool
 }
 
-// lockingTxn lists the methods of a transaction that row locks need. *txn.Txn implements it.
-type lockingTxn interface {
-	Isolation() kv.Isolation
-	ReadTimestamp() hlc.Timestamp
-	// Meta contains the number of the last write.
-	Meta() *kv.TxnMeta
-	// WroteSince reports whether the transaction has written a key after the write with the number seq.
-	WroteSince(key []byte, seq uint32) bool
-	// ReadAside starts or ends a phase in which reads are not recorded as reads of the transaction.
-	ReadAside(on bool)
-}
-
 // readsAside reports whether scans below SKIP LOCKED must not be recorded as reads of the transaction. Otherwise the workers of a
 // job queue would conflict at SERIALIZABLE, because each reads the jobs that others have taken.
 func (r *run) readsAside() bool {
-	t, ok := r.c.Txn.(lockingTxn)
-	return ok && r.plan.SkipsLocked && t.Isolation() == kv.Serializable
+	return r.plan.SkipsLocked && r.c.Txn.Isolation() == kv.Serializable
 }
 
 func newLockRows(r *run, in operator, n *plan.PLockRows) *lockRowsOp {
@@ -128,9 +115,7 @@ func (l *lockRowsOp) Open() error {
 		l.in.Close()
 		l.in, l.locks = in, true
 	}
-	if t, ok := l.r.c.Txn.(lockingTxn); ok {
-		l.snapshot, l.lastWrite = t.ReadTimestamp(), t.Meta().Seq
-	}
+	l.snapshot, l.lastWrite = l.r.c.Txn.ReadTimestamp(), l.r.c.Txn.Meta().Seq
 	return l.in.Open()
 }
 
@@ -191,8 +176,8 @@ func (l *lockRowsOp) Next() (*types.Batch, error) {
 				l.rows = append(l.rows, uint16(b.RowAt(k)))
 			}
 			// Reads aside are not verified when the snapshot moves. The scan may have read these rows or their index entries before.
-			if t, ok := l.r.c.Txn.(lockingTxn); ok && !l.r.readsAside() {
-				l.snapshot = t.ReadTimestamp()
+			if !l.r.readsAside() {
+				l.snapshot = l.r.c.Txn.ReadTimestamp()
 			}
 		}
 		n := min(len(l.rows), lockChunk)
@@ -234,11 +219,10 @@ func (l *lockRowsOp) take() (*types.Batch, error) {
 // those that the transaction itself has changed since the snapshot, without locking them.
 func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	v := l.b.Cols[t.KeyOrd]
-	own, _ := l.r.c.Txn.(lockingTxn)
 	ks := make([][]byte, 0, len(l.held))
 	l.held = slices.DeleteFunc(l.held, func(h heldRow) bool {
 		key := v.Bytes[h.at]
-		if own != nil && own.WroteSince(key, l.lastWrite) {
+		if l.r.c.Txn.WroteSince(key, l.lastWrite) {
 			return true
 		}
 		ks = append(ks, bytes.Clone(key))

@@ -86,20 +86,8 @@ func NewMonitor(p *Pool, limitBytes int64) *Monitor {
 	return &Monitor{pool: p, limit: limitBytes}
 }
 
-// source returns the pool of the monitor, or nil.
-func (m *Monitor) source() *Pool {
-	if m == nil {
-		return nil
-	}
-	return m.pool
-}
-
-// Grow accounts for n more bytes. If a limit is reached, it returns an error (53200) and accounts for nothing. A nil Monitor
-// accepts everything.
+// Grow accounts for n more bytes. If a limit is reached, it returns an error (53200) and accounts for nothing.
 func (m *Monitor) Grow(n int64) error {
-	if m == nil {
-		return nil
-	}
 	used := m.used + n
 	if m.limit > 0 && used > m.limit {
 		return outOfMemory(n, m.limit)
@@ -120,9 +108,6 @@ func (m *Monitor) Grow(n int64) error {
 
 // room returns approximately how many more bytes Grow accepts.
 func (m *Monitor) room() int64 {
-	if m == nil {
-		return math.MaxInt64
-	}
 	room := int64(math.MaxInt64)
 	if m.limit > 0 {
 		room = m.limit - m.used
@@ -145,9 +130,6 @@ const monitorSpareBytes = 16 * poolBlockBytes
 
 // Shrink releases n bytes.
 func (m *Monitor) Shrink(n int64) {
-	if m == nil {
-		return
-	}
 	m.used -= n
 	if spare := m.got - max(m.used, 0); spare > 2*monitorSpareBytes {
 		back := (spare - monitorSpareBytes) / poolBlockBytes * poolBlockBytes
@@ -157,26 +139,13 @@ func (m *Monitor) Shrink(n int64) {
 }
 
 // Used returns the number of bytes accounted for at present.
-func (m *Monitor) Used() int64 {
-	if m == nil {
-		return 0
-	}
-	return m.used
-}
+func (m *Monitor) Used() int64 { return m.used }
 
 // Peak returns the maximum of Used so far.
-func (m *Monitor) Peak() int64 {
-	if m == nil {
-		return 0
-	}
-	return m.peak
-}
+func (m *Monitor) Peak() int64 { return m.peak }
 
 // Close returns all memory to the pool. The monitor may be used again.
 func (m *Monitor) Close() {
-	if m == nil {
-		return
-	}
 	if m.pool != nil {
 		m.pool.quota.give(m.got)
 	}

@@ -241,10 +241,7 @@ func (s *scanOp) pieceScan() *remoteScan {
 	if n := len(p.free); n > 0 {
 		scan, p.free = p.free[n-1], p.free[:n-1]
 	} else {
-		scans := RemoteScans{registry: s.r.c.Remote.registry}
-		if m := s.r.c.Mem; m != nil {
-			scans.memory = m.pool
-		}
+		scans := RemoteScans{registry: s.r.c.Remote.registry, memory: s.r.c.Mem.pool}
 		if scan, _ = scans.decode(p.program.program); scan == nil {
 			p.program = nil
 			return nil

@@ -201,9 +201,6 @@ func (pt *Point) setTable(w *plan.TableWrite) bool {
 	if pt.insert == nil && w.Faults != (catalog.IdentityFaults{}) {
 		return false // the operators report the error
 	}
-	if slices.ContainsFunc(w.Table.Indexes, func(x catalog.Index) bool { return x.Vector() }) {
-		return false // a vectorindex.Writer serves one statement, but a PointState reuses its writer
-	}
 	pt.write, pt.table = w, w.Table
 	pt.codec = rowenc.Of(w.Table)
 	for i := range w.Table.Columns {
@@ -242,16 +239,16 @@ func (pt *Point) setInsert(n *plan.PInsert) bool {
 
 // Run executes the statement and returns the number of rows returned or changed. It passes the rows to sink, which may be nil if
 // the statement returns none.
-func (pt *Point) Run(ctx context.Context, st *PointState, c *Context, sink Sink) (int64, error) {
+func (pt *Point) Run(ctx context.Context, st *PointState, c *Context, sink Sink) (_ int64, err error) {
 	r := &st.run
-	r.ctx, r.c, r.ec = ctx, c, c.Eval
+	r.ctx, r.c, r.ec, r.plan = ctx, c, c.Eval, pt.plan
 	r.ec.Ctx = ctx
-	if r.plan == nil {
-		r.plan = pt.plan
+	*c.Active = append(*c.Active, pt.plan)
+	defer func() { *c.Active = (*c.Active)[:len(*c.Active)-1] }()
+	defer recoverAbort(&err)
+	if pt.write != nil {
 		r.writes.init(r)
-		if pt.write != nil {
-			st.w = r.writer(pt.write)
-		}
+		st.w = r.writer(pt.write)
 	}
 	switch {
 	case pt.insert != nil:
@@ -554,12 +551,8 @@ func (pt *Point) runInsert(st *PointState, sink Sink) (int64, error) {
 		}
 		st.row[ord] = d
 	}
-	if pt.table.HasRowID() {
-		id, err := r.c.RowID(r.ctx, pt.table)
-		if err != nil {
-			return 0, err
-		}
-		st.row[len(st.row)-1] = types.NewInt(id)
+	if err := st.w.assignRowID(st.row); err != nil {
+		return 0, err
 	}
 	if err := st.w.complete(st.row, pt.insert.RowChecks); err != nil {
 		return 0, err

@@ -42,7 +42,7 @@ func pushable(n *plan.PTableScan, aggregates bool) bool {
 // push returns the filter for a scan with the given conditions, including the aggregation above it if agg is not nil. It returns
 // nil if a part can be evaluated only at the gateway.
 func (r *run) push(n *plan.PTableScan, conds []expr.Expr, agg *plan.PAggregate) *pushdown {
-	if r.c.Remote == nil {
+	if !r.c.PushDown {
 		return nil
 	}
 	w := expr.NewEncoder(r.c.Remote.registry)
@@ -97,9 +97,7 @@ func (s *scanOp) abandonPushdown(err error) bool {
 	if !evaluating && !decoding {
 		return false
 	}
-	if n := s.r.c.PushdownFallbacks; n != nil {
-		n.Add(1)
-	}
+	s.r.c.PushdownFallbacks.Add(1)
 	s.page.Reset()
 	s.made, s.filters, s.abandoned = [2]bool{true, true}, [2]*pushdown{}, true
 	return true

@@ -45,7 +45,7 @@ func (r *run) settle() {
 
 // readsAhead reports whether the scan should read its next page now, in the background.
 func (s *scanOp) readsAhead() bool {
-	return s.n.Covering && s.batches == s.r.batches && s.r.onlyReads()
+	return s.r.c.ReadAhead && s.n.Covering && s.batches == s.r.batches && s.r.onlyReads()
 }
 
 // onlyReads reports whether the statement neither writes nor uses the session.

@@ -181,7 +181,8 @@ func (s *RemoteScans) decode(program []byte) (*remoteScan, error) {
 	if r.share != nil {
 		ec.Settings.Meter.Memory = r.share
 	}
-	r.run = run{ctx: ec.Ctx, c: &Context{Eval: ec, Mem: NewMonitor(s.memory, 0)}, ec: ec}
+	// A program only decodes and aggregates rows. It has no transaction and no session, so any use of them would panic.
+	r.run = run{ctx: ec.Ctx, c: &Context{Statement: Statement{Eval: ec, Mem: NewMonitor(s.memory, 0)}}, ec: ec}
 	if r.dec, err = newDecoder(t, x, ords, ts, filter); err != nil {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package exec
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
 	"slices"
 	"sync"
@@ -51,7 +50,7 @@ type scanOp struct {
 	done   bool  // the current span has been read completely
 	skip   int64 // number of rows still to skip, for an OFFSET
 	// aside is set if reads are not recorded until the rows are locked (see readsAside).
-	aside lockingTxn
+	aside Txn
 	// State of pushdown. agg is the aggregation above the scan, if leaseholders can compute it partially. filters[0] is the
 	// filter without this aggregation, and filters[1] the one with it. made[i] is set once filters[i] has been determined. The
 	// filter is nil if pushdown is impossible. If the rest of the scan may be read in any order, parts are its spans.
@@ -169,7 +168,7 @@ func (s *scanOp) Open() error {
 	}
 	s.cur, s.start, s.done = -1, nil, true
 	if s.aside = nil; s.n.Aside && s.r.readsAside() {
-		s.aside = s.r.c.Txn.(lockingTxn)
+		s.aside = s.r.c.Txn
 	}
 	s.page.Reset()
 	s.pos = 0
@@ -497,15 +496,10 @@ func (s *scanOp) fetchSpans() error {
 
 func (s *scanOp) pageMax() int64 { return s.first * (pageBytesMax / pageBytesFirst) }
 
-// anyOrderTxn is a transaction that can read several ranges at the same time, and so returns rows in any order.
-type anyOrderTxn interface {
-	ScanAny(ctx context.Context, spans []keys.Span, filter kv.RowFilter, maxBytes int64, dst *kv.Rows) ([]keys.Span, error)
-}
-
 // takeParts turns the rest of the scan into parts that may be read in any order. It returns false if the reader needs the rows in
 // order.
 func (s *scanOp) takeParts() bool {
-	if _, ok := s.r.c.Txn.(anyOrderTxn); !ok || s.n.Ordered || s.n.Reverse || s.n.Limit > 0 || s.filter(s.agg != nil) == nil {
+	if s.n.Ordered || s.n.Reverse || s.n.Limit > 0 || s.filter(s.agg != nil) == nil {
 		return false
 	}
 	if s.bound != nil && !pushable(s.n, false) {
@@ -551,7 +545,7 @@ func (s *scanOp) fetchAny() error {
 	if a := s.takeAhead(grouped); a != nil {
 		rest, err = a.rest, a.err
 	} else {
-		rest, err = s.r.txn().(anyOrderTxn).ScanAny(s.r.ctx, s.parts, rf, s.pageMax(), s.page)
+		rest, err = s.r.txn().ScanAny(s.r.ctx, s.parts, rf, s.pageMax(), s.page)
 	}
 	if s.abandonPushdown(err) {
 		return nil
@@ -562,7 +556,7 @@ func (s *scanOp) fetchAny() error {
 	if err == nil && len(s.parts) > 0 && !s.divide() && s.readsAhead() {
 		ctx, parts, size := s.r.ctx, slices.Clone(s.parts), s.pageMax()
 		s.readAhead(grouped, func(t Txn, page *kv.Rows) ([]keys.Span, error) {
-			return t.(anyOrderTxn).ScanAny(ctx, parts, rf, size, page)
+			return t.ScanAny(ctx, parts, rf, size, page)
 		})
 	}
 	if err != nil || !grouped {

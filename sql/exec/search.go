@@ -168,7 +168,7 @@ func (ls *listSet) list(s inverted.Search) *entryList {
 	l, size := &entryList{r: ls.f.r, key: s.Key}, int64(listBytes)
 	l.Start = ls.codec.appendKey(prefix, ls.x, 0, types.NewBytes(s.Key))
 	l.End, l.next = keys.PrefixEnd(l.Start), l.Start
-	if !s.Span && ls.x.Positions && ls.f.r.c.Remote != nil { // an index with positions shows that all nodes know the packer
+	if !s.Span && ls.x.Positions && ls.f.r.c.PushDown { // an index with positions shows that all nodes know the packer
 		l.packer = &entryPacker{prefix: len(l.Start)}
 	}
 	if s.Span {

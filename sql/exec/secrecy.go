@@ -14,10 +14,8 @@ import (
 
 // maySelect reports whether the role may see all of the given columns.
 func (c *Context) maySelect(t *catalog.Table, nums ...catalog.AttNum) bool {
-	return c.MaySelect == nil || !c.hidesRows(t) && !slices.ContainsFunc(nums, func(num catalog.AttNum) bool { return !c.MaySelect(t, num) })
+	return !c.Host.HidesRows(t) && !slices.ContainsFunc(nums, func(num catalog.AttNum) bool { return !c.Host.MaySelect(t, num) })
 }
-
-func (c *Context) hidesRows(t *catalog.Table) bool { return c.HidesRows != nil && c.HidesRows(t) }
 
 // withRow adds the detail "Failing row contains (...)" to an error. If the role may not see all columns, the detail lists the
 // names and values of the visible ones. Columns that the statement itself has written are visible.
@@ -26,7 +24,7 @@ func (w *writer) withRow(e *sqlstate.Error, row types.Row) *sqlstate.Error {
 	if named := w.w.Whole; named != nil && named.ID != t.ID { // the detail has the columns of the table that the statement names
 		t, row = named, raised(t.ColumnsIn(named), row)
 	}
-	if w.r.c.hidesRows(t) {
+	if w.r.c.Host.HidesRows(t) {
 		return e
 	}
 	var names, values []string

@@ -21,7 +21,7 @@ import (
 // offerBound passes the first key of the worst row that the sort still needs to the scan, if that is possible.
 func (s *sortOp) offerBound(worst types.Datum) {
 	scan, key := s.computedKey()
-	if scan == nil || scan.abandoned || worst.IsNull() || s.r.c.Remote == nil {
+	if scan == nil || scan.abandoned || worst.IsNull() || !s.r.c.PushDown {
 		return
 	}
 	worse := ">"

@@ -3,7 +3,6 @@ package exec_test
 import (
 	"context"
 	"math/rand/v2"
-	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -83,7 +82,7 @@ func TestSortBoundAfterFailedProgram(t *testing.T) {
 	p, err := db.plan(t.Context(), ec, s.AST)
 	require.NoError(t, err)
 	c, failing := db.context(ec), &failingTxn{scatteredTxn: db.scattered}
-	c.Txn, c.PushdownFallbacks = failing, new(atomic.Int64)
+	c.Txn = failing
 	sink := &rowsText{cols: p.Result, s: ec.Settings}
 	_, err = exec.Run(t.Context(), p, c, sink)
 	require.NoError(t, err)

@@ -156,7 +156,7 @@ func (w *writer) afterRow(event catalog.TriggerType, old, row types.Row) error {
 			return err
 		}
 		e.Old, e.Row = was, is
-		if k := g.Constraint; k != nil && c.Deferred.defers(k.OID, k.Deferrable, k.Deferred) {
+		if k := g.Constraint; k != nil && w.r.defers(k.OID, k.Deferrable, k.Deferred) {
 			c.Deferred.triggers = append(c.Deferred.triggers, e)
 		} else {
 			w.r.writes.events = append(w.r.writes.events, e)

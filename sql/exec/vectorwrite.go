@@ -1,8 +1,6 @@
 package exec
 
 import (
-	"context"
-
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/types"
@@ -46,18 +44,12 @@ func (w *writer) vectorEntry(i int, row types.Row) (none vectorindex.Entry, err 
 	return w.vectors[i].Entry(key, values[0])
 }
 
-// sharingTxn is a transaction that can write vector indexes.
-type sharingTxn interface {
-	Handle() txn.Handle
-	LockKey(ctx context.Context, key []byte, lock txn.Locking) error
-}
-
 // vectorTxn implements vectorindex.Txn for a statement.
 type vectorTxn struct{ r *run }
 
 func (t vectorTxn) Put(key, value []byte) error { return t.r.writes.put(key, value) }
 func (t vectorTxn) Delete(key []byte) error     { return t.r.writes.delete(key) }
-func (t vectorTxn) Began() hlc.Timestamp        { return t.r.txn().(sharingTxn).Handle().StartTS }
+func (t vectorTxn) Began() hlc.Timestamp        { return t.r.txn().Handle().StartTS }
 func (t vectorTxn) Share(key []byte) error {
-	return t.r.txn().(sharingTxn).LockKey(t.r.ctx, key, txn.Locking{Strength: kv.LockKeyShare})
+	return t.r.txn().LockKey(t.r.ctx, key, txn.Locking{Strength: kv.LockKeyShare})
 }

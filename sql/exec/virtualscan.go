@@ -66,8 +66,8 @@ func (v *virtualScanOp) fill() error {
 			}
 			look = catalog.Lookup{Active: true, Column: v.n.LookupOrd, Values: values}
 		}
-		env := v.r.c.Virtual
-		if env == nil {
+		env := &v.r.c.Virtual
+		if env.Catalog == nil {
 			return internalError("virtual table %s without an environment", rel.Name)
 		}
 		n := 0
@@ -80,10 +80,7 @@ func (v *virtualScanOp) fill() error {
 			return keep(full)
 		})
 	case *catalog.Sequence:
-		if v.r.c.SequenceRow == nil {
-			return internalError("no reader of sequences")
-		}
-		full, err := v.r.c.SequenceRow(v.r.ctx, rel)
+		full, err := v.r.c.Host.SequenceRow(v.r.ctx, rel)
 		if err != nil {
 			return err
 		}

@@ -46,17 +46,18 @@ type writeSet struct {
 	// deferred is the number of events that the transaction had deferred before the statement. It is set only if the context is
 	// restricted.
 	deferred int
-	// inserter is the transaction if unique keys are checked late (load.go). Otherwise it is nil.
-	inserter insertingTxn
+	// checksLate means that unique keys are checked after they are written (load.go).
+	checksLate bool
 }
-
-// countingTxn is a transaction that counts its writes.
-type countingTxn interface{ Writes() int }
 
 type heldWrite struct{ key, value []byte }
 
+// init prepares the set for a statement. It keeps only the writers of an earlier execution of the same plan.
 func (s *writeSet) init(r *run) {
-	s.r = r
+	*s = writeSet{r: r, writers: s.writers}
+	for _, w := range s.writers {
+		w.vectors = nil
+	}
 	n := 0
 	if r.plan.Kind != plan.KindSelect {
 		n++
@@ -72,18 +73,11 @@ func (s *writeSet) init(r *run) {
 	if r.c.Restricted {
 		s.deferred = r.c.Deferred.events()
 	}
-	if t, ok := r.c.Txn.(countingTxn); ok {
-		s.writesBefore = t.Writes()
-	}
+	s.writesBefore = r.c.Txn.Writes()
 }
 
 // wrote returns the number of writes of the transaction since the statement began.
-func (s *writeSet) wrote() int {
-	if t, ok := s.r.c.Txn.(countingTxn); ok {
-		return t.Writes() - s.writesBefore
-	}
-	return 0
-}
+func (s *writeSet) wrote() int { return s.r.c.Txn.Writes() - s.writesBefore }
 
 // othersWrote reports whether functions or triggers called by the statement have written.
 func (s *writeSet) othersWrote() bool { return s.wrote() > s.ownWrites }
@@ -99,11 +93,11 @@ func (s *writeSet) put(key, value []byte) error {
 
 // insert writes a key of a new row. unique says that the key must not exist.
 func (s *writeSet) insert(key, value []byte, unique bool) error {
-	if s.inserter == nil || !unique {
+	if !s.checksLate || !unique {
 		return s.put(key, value)
 	}
 	s.ownWrites++
-	return s.inserter.Insert(s.r.ctx, key, value)
+	return s.r.txn().Insert(s.r.ctx, key, value)
 }
 
 func (s *writeSet) delete(key []byte) error {
@@ -326,10 +320,7 @@ func (w *writer) tableError(e *sqlstate.Error, column, constraint string) error 
 }
 
 func tableError(r *run, t *catalog.Table, e *sqlstate.Error, column, constraint string) error {
-	e.Table, e.Column, e.Constraint = t.Name, column, constraint
-	if r.c.SchemaName != nil {
-		e.Schema = r.c.SchemaName(t.Schema)
-	}
+	e.Schema, e.Table, e.Column, e.Constraint = r.c.Host.SchemaName(t.Schema), t.Name, column, constraint
 	return e
 }
 
@@ -517,7 +508,7 @@ func (w *writer) indexColumns(x *catalog.Index) string {
 			b.WriteString(", ")
 		}
 		if c.Num == 0 {
-			b.WriteString(w.r.c.IndexColumn(w.t, x, i+1))
+			b.WriteString(w.r.c.Host.IndexColumn(w.t, x, i+1))
 		} else {
 			b.WriteString(quote.Ident(w.t.Column(c.Num).Name))
 		}
@@ -659,7 +650,7 @@ func (w *writer) assignRowID(row types.Row) error {
 	if !w.t.HasRowID() {
 		return nil
 	}
-	id, err := w.r.c.RowID(w.r.ctx, w.t)
+	id, err := w.r.c.Host.RowID(w.r.ctx, w.t)
 	row[len(w.t.Columns)-1] = types.NewInt(id)
 	return err
 }

@@ -122,6 +122,8 @@ type Context struct {
 	// their columns. COPY uses both.
 	NoRules bool
 	Where   ast.Expr
+	// NoInlining keeps the calls of SQL functions that could be replaced by their bodies.
+	NoInlining bool
 	// SetsIdentity lets UPDATE set columns that are GENERATED ALWAYS AS IDENTITY. Subscriptions use it.
 	SetsIdentity bool
 	// scope is set for a statement that was produced by rules (see BindStep).

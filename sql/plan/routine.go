@@ -70,8 +70,8 @@ func TriggerScope() *RoutineScope {
 	return &RoutineScope{Params: []string{"new", "old"}, Labels: []string{"", ""}}
 }
 
-// routineScope returns the scope with the inputs of a function.
-func routineScope(f *catalog.Function) *RoutineScope {
+// ScopeOf returns the scope with the inputs of a function.
+func ScopeOf(f *catalog.Function) *RoutineScope {
 	r := &RoutineScope{}
 	for _, p := range f.Inputs() {
 		r.Params, r.Labels = append(r.Params, p.Name), append(r.Labels, f.Name)
@@ -441,6 +441,9 @@ func (b *binder) inline(f *catalog.Function, c *expr.Call) expr.Expr {
 		f.Result.Family == types.FamRecord || f.Result.OID == types.OIDVoid || slices.Contains(b.expanding, f.ID) || *b.expansions >= maxInlinings {
 		return nil
 	}
+	if b.pc.NoInlining {
+		return nil
+	}
 	if b.referencing {
 		return nil // the names in the body must be looked up as the owner of the table
 	}
@@ -461,7 +464,7 @@ func (b *binder) inline(f *catalog.Function, c *expr.Call) expr.Expr {
 		return nil
 	}
 	pc := *b.pc
-	pc.ParamTypes, pc.ParamValues, pc.Routine = nil, nil, routineScope(f)
+	pc.ParamTypes, pc.ParamValues, pc.Routine = nil, nil, ScopeOf(f)
 	pc.Procedure, pc.ImplicitCasts = nil, f.Standard == 0
 	for _, a := range c.Args {
 		pc.ParamTypes = append(pc.ParamTypes, a.Type())
@@ -541,7 +544,7 @@ func (b *binder) mayCollate(args []expr.Expr) bool {
 func RoutineContext(pc *Context, f *catalog.Function, args []*types.T) *Context {
 	in := *pc
 	in.ParamTypes, in.ParamValues, in.Notes, in.Refresh, in.Procedure, in.QualifyTypes = args, nil, nil, 0, nil, false
-	in.Routine, in.ImplicitCasts = routineScope(f), f.Standard == 0
+	in.Routine, in.ImplicitCasts = ScopeOf(f), f.Standard == 0
 	if f.Standard != 0 && pc.ViewCatalog != nil {
 		in.Catalog = pc.ViewCatalog(f.SearchPath)
 	}

@@ -509,7 +509,7 @@ func (p *parse) definesRoutine() bool {
 func (p *parse) sqlStatement(line at) Stmt {
 	st := &Execute{at: line}
 	first := p.i
-	returnsRows := p.is("select", "with", "insert", "update", "delete", "values", "table")
+	returnsRows := p.is("select", "with", "insert", "update", "delete", "values", "table", "explain", "show")
 	var text strings.Builder
 	from := p.tok().Pos
 	done := from
@@ -528,7 +528,8 @@ func (p *parse) sqlStatement(line at) Stmt {
 		if depth == 0 && isSymbol(t, ";") {
 			break
 		}
-		if returnsRows && depth == 0 && st.Into == nil && isWord(t, "into") && p.i > first && !isWord(&p.toks[p.i-1], "insert") {
+		if returnsRows && depth == 0 && st.Into == nil && isWord(t, "into") && p.i > first && !isWord(&p.toks[p.i-1], "insert") &&
+			!isWord(&p.toks[p.i-1], "merge") {
 			text.WriteString(p.text[done:t.Pos])
 			p.i++
 			st.Into = p.into()

@@ -35,14 +35,15 @@ type Host interface {
 	// Show runs a statement that describes something, such as SHOW and EXPLAIN. It returns no columns for other statements.
 	Show(st *parser.Statement, args Arguments) (columns []types.Field, rows []types.Row, err error)
 	// Utility runs a statement without a plan. It returns an error if the statement is not allowed in a function.
-	Utility(st *parser.Statement, params []types.Datum, ts []*types.T) error
+	Utility(st *parser.Statement, args Arguments) error
 }
 
-// Arguments are the parameters of a statement in EXECUTE.
+// Arguments are the parameters and variables that a caller passes to a statement without a plan. A query inside this statement
+// can use them.
 type Arguments struct {
 	Values []types.Datum
 	Types  []*types.T
-	// Scope names the parameters that are transition tables. It is nil if there are none.
+	// Scope has the names of variables and transition tables. It is nil if the parameters have only numbers.
 	Scope *plan.RoutineScope
 }
 

@@ -187,7 +187,9 @@ func (x *interpreter) run() (types.Datum, error) {
 	leave := x.host.EnterBlock()
 	defer func() {
 		leave()
-		x.mem.Close()
+		if x.mem != nil {
+			x.mem.Close()
+		}
 	}()
 	x.found = &variable{declared: "found", t: types.Bool, value: types.NewBool(false)}
 	x.vars = append(x.vars, binding{"found", "", x.found})
@@ -247,8 +249,10 @@ func (x *interpreter) block(b *plpgsql.Block) (flow, error) {
 	outer := len(x.vars)
 	defer func() {
 		for _, v := range x.vars[outer:] {
-			x.mem.Shrink(v.size)
-			v.size = 0
+			if v.size > 0 {
+				x.mem.Shrink(v.size)
+				v.size = 0
+			}
 		}
 		x.vars = x.vars[:outer]
 	}()

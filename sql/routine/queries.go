@@ -59,13 +59,7 @@ func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (Plan, []types.Datum,
 	for i := range x.vars {
 		ts[i] = x.vars[i].t
 	}
-	declared := slices.Clone(ts)
-	for i, t := range declared {
-		if t == nil {
-			declared[i] = types.NewRecord(nil)
-		}
-	}
-	p, err := x.plan(q.AST, declared, x.scope(), cursor)
+	p, err := x.plan(q.AST, x.declaredTypes(), x.scope(), cursor)
 	if err != nil {
 		for i := range x.vars {
 			if v := x.vars[i].variable; v.t == nil && strings.Contains(strings.ToLower(q.Text), v.declared+".") {
@@ -77,6 +71,26 @@ func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (Plan, []types.Datum,
 	slot.Plan, slot.key, slot.types = p, key, ts
 	p, err = x.choose(q, p, values, cursor)
 	return p, values, err
+}
+
+// declaredTypes returns the types of the variables for the binder. A record without a value has no fields.
+func (x *interpreter) declaredTypes() []*types.T {
+	ts := make([]*types.T, len(x.vars))
+	for i := range x.vars {
+		if ts[i] = x.vars[i].t; ts[i] == nil {
+			ts[i] = types.NewRecord(nil)
+		}
+	}
+	return ts
+}
+
+// arguments returns the variables for a static statement without a plan.
+func (x *interpreter) arguments() Arguments {
+	args := Arguments{Types: x.declaredTypes(), Scope: x.scope()}
+	for i := range x.vars {
+		args.Values = append(args.Values, x.vars[i].value)
+	}
+	return args
 }
 
 // choose returns p, which is valid for all values of the variables, or a plan for the given values if that is probably better.
@@ -188,7 +202,7 @@ type source struct {
 func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, error) {
 	if q.Static != nil {
 		if !plan.Handles(q.Static.AST) {
-			r, err := x.show(&parser.Statement{AST: q.Static.AST}, Arguments{})
+			r, err := x.show(&parser.Statement{AST: q.Static.AST}, x.arguments())
 			if err != nil || r == nil {
 				return nil, cmp.Or(err, error(sqlstate.New(sqlstate.SyntaxError, "%s does not return rows", q.Static.AST.Tag())))
 			}
@@ -404,7 +418,7 @@ func (r *source) close() {
 func (x *interpreter) perform(q *plpgsql.Rows) (int64, error) {
 	if q.Static != nil {
 		if !plan.Handles(q.Static.AST) {
-			return 0, x.utility(&q.Static.Statement, Arguments{})
+			return 0, x.utility(&q.Static.Statement, x.arguments())
 		}
 		if _, call := q.Static.AST.(*ast.Call); call {
 			return 0, x.call(q.Static)
@@ -465,7 +479,7 @@ func (x *interpreter) utility(st *parser.Statement, args Arguments) error {
 	if r, err := x.show(st, args); r != nil || err != nil {
 		return err // the routine ignores the rows
 	}
-	return x.host.Utility(st, nil, nil)
+	return x.host.Utility(st, args)
 }
 
 // Query implements expr.Routines.

@@ -99,15 +99,15 @@ func (r *Runner) runUtility(f *catalog.Function, c *expr.Call, st ast.Statement,
 	defer r.host.EvalContext().Suspend()()
 	defer r.host.EnterBlock()()
 	s := &parser.Statement{AST: st, Text: f.Body}
-	if columns, _, err := r.host.Show(s, Arguments{}); columns != nil || err != nil {
+	own := Arguments{Scope: plan.ScopeOf(f)}
+	_, own.Types = r.keyOf(f, c)
+	for _, a := range args {
+		own.Values = append(own.Values, a.Clone()) // a cursor keeps them after the call
+	}
+	if columns, _, err := r.host.Show(s, own); columns != nil || err != nil {
 		return err
 	}
-	_, ts := r.keyOf(f, c)
-	params := make([]types.Datum, len(args)) // a cursor keeps them after the call
-	for i, a := range args {
-		params[i] = a.Clone()
-	}
-	return r.host.Utility(s, params, ts)
+	return r.host.Utility(s, own)
 }
 
 // notVolatile returns the error for a statement that writes, or may write, if the function is declared STABLE or IMMUTABLE.

@@ -173,11 +173,13 @@ func (x *interpreter) store(v *variable, d types.Datum) error {
 	if size < largeValue {
 		size = 0
 	}
-	if size > 0 && x.mem == nil {
-		x.mem = exec.NewMonitor(x.host.Memory(), 0)
-	}
-	if err := x.mem.Grow(size - v.size); err != nil {
-		return err
+	if size != v.size {
+		if x.mem == nil {
+			x.mem = exec.NewMonitor(x.host.Memory(), 0)
+		}
+		if err := x.mem.Grow(size - v.size); err != nil {
+			return err
+		}
 	}
 	v.value, v.size = d, size
 	return nil

@@ -169,6 +169,8 @@ type Session interface {
 	Notice(*sqlstate.Error)
 	// PlanContext returns the context in which defaults, checks and the queries of views are bound.
 	PlanContext() *plan.Context
+	// Parameters returns the types and names of the caller's parameters and variables, which the query of CREATE TABLE AS can use.
+	Parameters() ([]*types.T, *plan.RoutineScope)
 	EvalContext() *expr.EvalContext
 	UserID() catalog.ID
 	// Alone reports whether the statement is the only one in its transaction. It may then commit parts of its work separately.
@@ -182,7 +184,7 @@ type Session interface {
 	// With calls fn with the given settings. It returns an error if the role may not set them.
 	With(settings []catalog.Param, fn func() error) error
 	// Fill runs a statement that fills a new table or a materialized view. A materialized view is filled as its owner.
-	Fill(ctx context.Context, t *catalog.Table, sql string) error
+	Fill(ctx context.Context, t *catalog.Table, stmt *ast.Insert) error
 	// TempFile creates a temporary file in the space of the session.
 	TempFile() (backfill.TempFile, error)
 	// Jobs returns the runner for the jobs of subscriptions.

@@ -110,7 +110,8 @@ func (n *node) FireEvent(*catalog.Function, *catalog.Event) error               
 func (n *node) Setting(*ast.AlterSetting) (name, value string, err error) {
 	return "", "", sqlstate.Unsupported("settings")
 }
-func (n *node) Fill(context.Context, *catalog.Table, string) error {
+func (n *node) Parameters() ([]*types.T, *plan.RoutineScope) { return nil, nil }
+func (n *node) Fill(context.Context, *catalog.Table, *ast.Insert) error {
 	return sqlstate.Unsupported("queries in this test")
 }
 

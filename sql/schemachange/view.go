@@ -7,7 +7,6 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -22,10 +21,13 @@ type boundQuery struct {
 	temporary bool
 }
 
-// bindQuery binds a query and returns its result columns as columns of a view or of a table.
+// bindQuery binds a query and returns its result columns as columns of a view or of a table. Only the query of a table can use
+// the caller's parameters.
 func (x *statement) bindQuery(q ast.Statement, names []ast.Name, view bool) (*boundQuery, error) {
 	pc := *x.s.PlanContext()
-	pc.ParamTypes = nil
+	if !view {
+		pc.ParamTypes, pc.Routine = x.s.Parameters()
+	}
 	var l *plan.Logical
 	var text string
 	var deps []catalog.Dependency
@@ -39,8 +41,8 @@ func (x *statement) bindQuery(q ast.Statement, names []ast.Name, view bool) (*bo
 	if err != nil {
 		return nil, err
 	}
-	if len(l.Params) > 0 {
-		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $1")
+	if len(l.Params) > len(pc.ParamTypes) {
+		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(l.Params))
 	}
 	if len(names) > len(l.Result) {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "too many column names were specified")
@@ -271,6 +273,9 @@ func (x *statement) createTableAs(stmt *ast.CreateTableAs) error {
 	if err != nil {
 		return err
 	}
+	if stmt.Materialized && x.usesParameters(q, bound) {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "materialized views may not be defined using bound parameters")
+	}
 	if stmt.Materialized && bound.temporary {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "materialized views must not use temporary tables or views")
 	}
@@ -322,7 +327,17 @@ func (x *statement) createTableAs(stmt *ast.CreateTableAs) error {
 		// Statements that modify data are allowed only in the WITH clause of the outermost statement, so move it to the INSERT.
 		insert.With, source.With = q.With, nil
 	}
-	return x.s.Fill(x.ctx, t, ast.Format(insert))
+	return x.s.Fill(x.ctx, t, insert)
+}
+
+// usesParameters reports whether a bound query refers to parameters or variables of the caller. It then has another stored form
+// without them, or none.
+func (x *statement) usesParameters(q *ast.Select, bound *boundQuery) bool {
+	if ts, _ := x.s.Parameters(); len(ts) == 0 {
+		return false
+	}
+	l, text, _, err := x.bindKept(x.s.PlanContext(), q)
+	return err != nil || len(l.Params) > 0 || text != bound.text
 }
 
 // A materialized view is a table with a query. Only REFRESH writes it. REFRESH gives the indexes new IDs, as TRUNCATE does, and
@@ -373,8 +388,9 @@ func (x *statement) refresh(stmt *ast.RefreshMaterializedView) error {
 
 // fillMaterialized inserts the result of the query.
 func (x *statement) fillMaterialized(t *catalog.Table) error {
-	name := quote.Ident(x.coll.SchemaName(t.Schema)) + "." + quote.Ident(t.Name)
-	return x.s.Fill(x.ctx, t, "INSERT INTO "+name+" SELECT * FROM "+name)
+	name := ast.ObjectName{Schema: x.coll.SchemaName(t.Schema), Name: t.Name}
+	all := &ast.SelectCore{Targets: []*ast.Target{{Expr: &ast.Star{}}}, From: []ast.TableExpr{&ast.TableRef{Name: name}}}
+	return x.s.Fill(x.ctx, t, &ast.Insert{Table: &ast.TableRef{Name: name}, Source: &ast.Select{Body: all}})
 }
 
 // dependencies returns the dependencies of a view's query, of a function's body, or of another object that uses functions.

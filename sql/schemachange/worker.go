@@ -88,10 +88,11 @@ func (w *worker) PlanContext() *plan.Context {
 	return &plan.Context{Catalog: w.coll, Registry: w.e.cfg.Registry, Parser: w.e.cfg.Parser, Version: w.e.cfg.Version, Eval: w.ec,
 		MayExecute: w.mayExecute}
 }
-func (w *worker) EvalContext() *expr.EvalContext { return w.ec }
-func (w *worker) UserID() catalog.ID             { return catalog.RoleRoot }
-func (w *worker) Alone() bool                    { return false }
-func (w *worker) ClaimTransaction() bool         { return false }
+func (w *worker) Parameters() ([]*types.T, *plan.RoutineScope) { return nil, nil }
+func (w *worker) EvalContext() *expr.EvalContext               { return w.ec }
+func (w *worker) UserID() catalog.ID                           { return catalog.RoleRoot }
+func (w *worker) Alone() bool                                  { return false }
+func (w *worker) ClaimTransaction() bool                       { return false }
 func (w *worker) Fire(*catalog.Table, *catalog.Trigger, catalog.TriggerType) error {
 	return sqlstate.Unsupported("triggers in the background")
 }
@@ -113,7 +114,7 @@ func (w *worker) Maintain(_ catalog.ID, fn func() error) error { return fn() } /
 func (w *worker) Within(*catalog.Schema, func() error) error {
 	return sqlstate.Unsupported("schemas in the background")
 }
-func (w *worker) Fill(context.Context, *catalog.Table, string) error {
+func (w *worker) Fill(context.Context, *catalog.Table, *ast.Insert) error {
 	return sqlstate.Unsupported("queries in the background")
 }
 func (w *worker) ActiveSlots(context.Context, catalog.ID) (int, error) {

@@ -236,6 +236,8 @@ var effective = []Variable{
 	{Name: "spanlite.disabled_rules", Kind: String, Context: User, Category: catPlanner, Desc: "Sets a comma-separated list of optimizer rules to disable.",
 		parse: parseRules,
 		apply: func(v *Values, s string) { v.Planner.DisabledRules, _ = rule.Parse(s) }},
+	{Name: "spanlite.fast_paths", Kind: Bool, Context: User, Boot: "on", Category: catPlanner, Desc: "Enables the fast paths, caches and optimizer rules. They never change a result.",
+		apply: func(v *Values, s string) { v.Planner.NoFastPaths = s == "off" }},
 	{Name: "spanlite.fence", Kind: String, Context: User, Category: catLock, Desc: "Sets a fencing token (key:token). Transactions fail to commit if the advisory lock has been granted again since.",
 		parse: parseFence,
 		apply: func(v *Values, s string) { v.Fence, _ = readFence(s) }},
@@ -304,6 +306,8 @@ type Planner struct {
 	SystemViews bool
 	// WrittenJoinOrder joins tables in the order of the query.
 	WrittenJoinOrder bool
+	// NoFastPaths turns off all fast paths, caches and rules, in the planner and in the executor.
+	NoFastPaths bool
 
 	DisabledRules rule.Set
 }

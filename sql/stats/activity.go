@@ -100,9 +100,6 @@ type tableChanges struct {
 }
 
 func (c *Changes) of(id catalog.ID) *tableChanges {
-	if c == nil {
-		return new(tableChanges)
-	}
 	// Successive rows usually belong to the same table.
 	for i := len(c.tables) - 1; i >= 0; i-- {
 		if c.tables[i].id == id {
@@ -124,9 +121,6 @@ func (c *Changes) Delete(id catalog.ID) { c.of(id).deleted++ }
 
 // Scan counts scans of an index and the rows that they have read. full means that they were scans of the complete index.
 func (c *Changes) Scan(x Index, full bool, count, rows int64) {
-	if c == nil {
-		return
-	}
 	for i := len(c.scans) - 1; i >= 0; i-- {
 		if s := &c.scans[i]; s.Index == x && s.full == full {
 			s.count += count

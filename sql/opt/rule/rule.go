@@ -144,6 +144,9 @@ func (r Rule) String() string { return names[r] }
 // Set is a set of rules.
 type Set uint64
 
+// All is the set of all rules.
+const All Set = 1<<Count - 1
+
 // Has reports whether the set contains a rule.
 func (s Set) Has(r Rule) bool { return s&(1<<r) != 0 }
 

@@ -1,0 +1,293 @@
+package difftest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/stretchr/testify/require"
+)
+
+// This file sends random sequences of protocol messages to both servers. It compares the replies, and the rows and locks that a
+// second connection sees. protocolgen_test.go generates the sequences. A failing sequence is reduced before it is printed.
+
+const protocolSchema = `
+	create table t(id int primary key, n int, ref int references t deferrable initially deferred);
+	create procedure commits(k int) language plpgsql as $$ begin insert into t values (k, 0) on conflict do nothing; commit; end $$`
+
+// protocolReset restores the rows between two sequences.
+const protocolReset = `drop table if exists u; delete from t; insert into t select i, 0 from generate_series(1, 4) i`
+
+// TestProtocol runs 1,000 sequences, or as many as SPANLITE_PROTOCOL_SEQUENCES says. SPANLITE_PROTOCOL_SEED sets the first seed.
+func TestProtocol(t *testing.T) {
+	p := newPair(t, "protocol")
+	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("protocol")), newPeer(t, p.spanlite, shared.spanlite("protocol"))
+	first, count := numberFromEnv(t, "SPANLITE_PROTOCOL_SEED", 1), numberFromEnv(t, "SPANLITE_PROTOCOL_SEQUENCES", 1000)
+	failures := 0
+	for seed := first; seed < first+count && failures < 10; seed++ {
+		// Half of the sequences run without fast paths. PostgreSQL ignores the setting.
+		setUp := fmt.Sprintf("set spanlite.fast_paths = %t", seed%2 == 0)
+		differ := func(steps []protocolStep) string {
+			return firstDifference(postgres.play(setUp, steps), spanlite.play(setUp, steps))
+		}
+		steps := randomSteps(rand.New(rand.NewPCG(uint64(seed), 0)))
+		if d := differ(steps); d != "" {
+			steps, d = reduce(steps, d, differ)
+			t.Errorf("seed %d, %s:\n%s\n%s", seed, setUp, describeSteps(steps), d)
+			failures++
+		}
+	}
+}
+
+func numberFromEnv(t *testing.T, name string, byDefault int) int {
+	text := os.Getenv(name)
+	if text == "" {
+		return byDefault
+	}
+	n, err := strconv.Atoi(text)
+	require.NoError(t, err, name)
+	return n
+}
+
+// reduce removes all steps that the difference d does not need.
+func reduce(steps []protocolStep, d string, differ func([]protocolStep) string) ([]protocolStep, string) {
+	for i := len(steps) - 1; i >= 0; i-- {
+		fewer := slices.Delete(slices.Clone(steps), i, i+1)
+		if still := differ(fewer); still != "" {
+			steps, d = fewer, still
+		}
+	}
+	return steps, d
+}
+
+func firstDifference(postgres, spanlite []string) string {
+	i := 0
+	for i < len(postgres) && i < len(spanlite) && postgres[i] == spanlite[i] {
+		i++
+	}
+	if i == len(postgres) && i == len(spanlite) {
+		return ""
+	}
+	next := func(lines []string) string { return strings.Join(lines[i:min(i+4, len(lines))], " | ") }
+	return fmt.Sprintf("after: %s\nPostgreSQL: %s\nSpanlite:   %s", strings.Join(postgres[max(i-4, 0):i], " | "), next(postgres), next(spanlite))
+}
+
+// peer plays sequences on one server.
+type peer struct {
+	t      *testing.T
+	config *pgconn.Config
+	// observer looks at rows and locks. It holds the advisory lock blockingKey.
+	observer *pgconn.PgConn
+	// conn sends the sequences. It is nil after a disconnect.
+	conn *pgconn.PgConn
+	// pending has the types of the messages whose replies are not complete.
+	pending []byte
+	// skipping means that the server ignores messages until the next Sync.
+	skipping bool
+	// aborting means that the last reply was an error. PostgreSQL releases its locks only after it has sent the error.
+	aborting bool
+	log      []string
+}
+
+func newPeer(t *testing.T, observer *client, config *pgconn.Config) *peer {
+	p := &peer{t: t, config: config, observer: observer.conn}
+	p.observe(protocolSchema)
+	p.observe(fmt.Sprintf("select pg_advisory_lock(%d)", blockingKey))
+	t.Cleanup(func() {
+		if p.conn != nil {
+			p.conn.Conn().Close()
+		}
+	})
+	return p
+}
+
+// observe runs statements on the second connection, and returns the rows of the last one.
+func (p *peer) observe(sql string) string {
+	ctx, cancel := context.WithTimeout(p.t.Context(), statementTimeout)
+	defer cancel()
+	results, err := p.observer.Exec(ctx, sql).ReadAll()
+	require.NoError(p.t, err, "%s\nafter %q", sql, p.log)
+	return fmt.Sprintf("%s", results[len(results)-1].Rows)
+}
+
+// play runs a sequence from the initial state, and returns what both connections have seen.
+func (p *peer) play(setUp string, steps []protocolStep) []string {
+	if p.conn == nil {
+		var err error
+		p.conn, err = pgconn.ConnectConfig(p.t.Context(), p.config)
+		require.NoError(p.t, err)
+	}
+	require.NoError(p.t, p.conn.Conn().SetDeadline(time.Now().Add(statementTimeout)))
+	p.observe(protocolReset)
+	p.send(&pgproto3.Query{String: setUp})
+	p.await()
+	p.log = nil
+	for _, s := range steps {
+		switch s.action {
+		case onlySend:
+			p.send(s.messages...)
+		case awaitAndLook:
+			p.await()
+			p.look()
+		case cancelWait:
+			p.cancel(s.messages)
+		case disconnect:
+			p.disconnect(s.messages, s.partial)
+			return p.log
+		}
+	}
+	p.send(&pgproto3.Sync{})
+	p.await()
+	p.look()
+	p.send(&pgproto3.Query{String: "commit"})
+	p.await()
+	p.look()
+	log := p.log
+	p.send(&pgproto3.Query{String: "discard all"})
+	p.await()
+	return log
+}
+
+// send queues messages. They go out together when await is called.
+func (p *peer) send(messages ...message) {
+	for _, m := range messages {
+		encoded, err := m.Encode(nil)
+		require.NoError(p.t, err)
+		p.pending = append(p.pending, encoded[0])
+		p.conn.Frontend().Send(m)
+	}
+}
+
+// await sends the queued messages and reads all their replies.
+func (p *peer) await() {
+	p.flush()
+	require.NoError(p.t, p.receive(), "after %q", p.log)
+}
+
+func (p *peer) flush() {
+	if n := len(p.pending); n > 0 && p.pending[n-1] != 'S' && p.pending[n-1] != 'Q' {
+		p.send(&pgproto3.Flush{})
+	}
+	require.NoError(p.t, p.conn.Frontend().Flush())
+}
+
+// receive reads replies until no message is pending, or until the server waits for the data of a COPY.
+func (p *peer) receive() error {
+	for len(p.pending) > 0 {
+		sent := p.pending[0]
+		if strings.IndexByte("Hdcf", sent) >= 0 || p.skipping && sent != 'S' {
+			p.pending = p.pending[1:]
+			continue
+		}
+		reply, err := p.conn.Frontend().Receive()
+		if err != nil {
+			return err
+		}
+		if n, ok := reply.(*pgproto3.NoticeResponse); ok && strings.HasPrefix(n.Message, "skipping cleanup for portal") {
+			continue // a remark of PostgreSQL about its own resources
+		}
+		p.log = append(p.log, describeReply(reply))
+		simple, done := sent == 'Q' || sent == 'F' || sent == 'S', false
+		switch reply.(type) {
+		case *pgproto3.ReadyForQuery:
+			done, p.skipping, p.aborting = true, false, false
+		case *pgproto3.ErrorResponse:
+			done, p.skipping, p.aborting = !simple, !simple, true
+			// PostgreSQL describes the result of a Query before it runs a SELECT, but after it has run any other statement.
+			if n := len(p.log) - 2; sent == 'Q' && n >= 0 && strings.HasPrefix(p.log[n], "columns") {
+				p.log = slices.Delete(p.log, n, n+1)
+			}
+		case *pgproto3.CopyInResponse:
+			end := slices.IndexFunc(p.pending, func(m byte) bool { return m == 'c' || m == 'f' })
+			if end < 0 {
+				p.pending = nil
+				return nil
+			}
+			p.pending = slices.Delete(p.pending, 1, end) // the server ignores Sync during COPY
+		case *pgproto3.ParseComplete, *pgproto3.BindComplete, *pgproto3.CloseComplete, *pgproto3.RowDescription, *pgproto3.NoData,
+			*pgproto3.CommandComplete, *pgproto3.PortalSuspended, *pgproto3.EmptyQueryResponse:
+			done = !simple
+		}
+		if done {
+			p.pending = p.pending[1:]
+		}
+	}
+	return nil
+}
+
+// describeReply returns the parts of a reply that both servers must agree on.
+func describeReply(m pgproto3.BackendMessage) string {
+	switch m := m.(type) {
+	case *pgproto3.ErrorResponse:
+		return m.Severity + " " + m.Code
+	case *pgproto3.NoticeResponse:
+		return m.Severity + " " + m.Code
+	case *pgproto3.ReadyForQuery:
+		return "ready " + string(m.TxStatus)
+	case *pgproto3.CommandComplete:
+		return "complete " + string(m.CommandTag)
+	case *pgproto3.DataRow:
+		return fmt.Sprintf("row %q", m.Values)
+	case *pgproto3.CopyData:
+		return fmt.Sprintf("data %q", m.Data)
+	case *pgproto3.RowDescription:
+		line := "columns"
+		for _, f := range m.Fields {
+			line += fmt.Sprintf(" %s:%d:%d", f.Name, f.DataTypeOID, f.Format)
+		}
+		return line
+	}
+	return strings.Replace(fmt.Sprintf("%T%v", m, m), "*pgproto3.", "", 1)
+}
+
+// look records the committed rows and the locks, as the second connection sees them.
+func (p *peer) look() {
+	p.log = append(p.log, "rows "+p.observe("select id, n, ref, to_regclass('u') is null from t order by id"))
+	if !p.aborting {
+		p.log = append(p.log, "unlocked "+p.observe(fmt.Sprintf(
+			"select array(select id from t order by id for update skip locked), pg_try_advisory_xact_lock(%d)", takenKey)))
+	}
+}
+
+// cancel sends messages with a statement that blocks, and cancels this statement once it waits.
+func (p *peer) cancel(messages []message) {
+	p.await()
+	p.send(messages...)
+	p.flush()
+	received := make(chan error, 1)
+	go func() { received <- p.receive() }()
+	for len(received) == 0 { // an earlier error may prevent the statement
+		results, err := p.observer.Exec(p.t.Context(), "select from pg_locks where locktype = 'advisory' and not granted").ReadAll()
+		if err != nil || len(results[0].Rows) > 0 {
+			err = cmp.Or(err, p.conn.CancelRequest(p.t.Context()))
+			require.NoError(p.t, cmp.Or(<-received, err))
+			return
+		}
+	}
+	require.NoError(p.t, <-received)
+}
+
+// disconnect closes the connection after the replies to the last messages, and in the middle of a message if partial has one.
+func (p *peer) disconnect(last []message, partial []byte) {
+	p.send(last...)
+	p.await()
+	_, err := p.conn.Conn().Write(partial)
+	require.NoError(p.t, err)
+	pid := p.conn.PID()
+	require.NoError(p.t, p.conn.Conn().Close())
+	p.conn, p.pending, p.skipping, p.aborting = nil, nil, false, false
+	for began := time.Now(); p.observe(fmt.Sprintf("select 1 from pg_stat_activity where pid = %d", pid)) != "[]"; {
+		require.Less(p.t, time.Since(began), statementTimeout, "the session has not ended")
+	}
+	p.look()
+	p.observe("begin; lock table t nowait; commit")
+}

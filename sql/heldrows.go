@@ -1,0 +1,66 @@
+package sql
+
+import "github.com/spanlite/spanlite/sql/types"
+
+// heldRows is the result of a statement without a plan, such as SHOW or FETCH, that an Execute message with a row limit has run.
+// Such a statement cannot be suspended. So it runs to its end with heldRows as its Client, and the portal returns the rows in parts.
+type heldRows struct {
+	Client
+	rows []types.Row
+	// grow accounts for the memory of a row until the portal is closed.
+	grow func(bytes int64) error
+}
+
+// holdRows runs the statement of a portal, and keeps its rows in the portal.
+func (s *Session) holdRows(p *portal) (Tag, error) {
+	h := &heldRows{Client: s.client, grow: func(bytes int64) error {
+		err := s.retained.grow(bytes)
+		if err == nil {
+			p.heldBytes += bytes
+		}
+		return err
+	}}
+	p.held, s.client = h, h
+	defer func() { s.client = h.Client }()
+	return s.utility(p)
+}
+
+// Row implements Results.
+func (h *heldRows) Row(row types.Row) error {
+	own, bytes := make(types.Row, len(row)), int64(0)
+	for i, d := range row {
+		own[i], bytes = d.Clone(), bytes+d.Size()
+	}
+	h.rows = append(h.rows, own)
+	return h.grow(bytes)
+}
+
+// Batch implements Results.
+func (h *heldRows) Batch(b *types.Batch, from, to int) error {
+	var row types.Row
+	for i := from; i < to; i++ {
+		row = b.ReadRow(row[:0], b.RowAt(i))
+		if err := h.Row(row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sendHeld sends the next held rows of a portal.
+func (s *Session) sendHeld(p *portal, rowsMax int64, x execution) error {
+	rows := p.held.rows
+	suspends := rowsMax > 0 && rowsMax <= int64(len(rows))
+	if suspends {
+		rows = rows[:rowsMax]
+	}
+	p.held.rows = p.held.rows[len(rows):]
+	if err := s.sendRows(p, p.columns, rows); err != nil {
+		return err
+	}
+	if suspends {
+		return s.suspend(p, x)
+	}
+	p.held, p.done, p.tag.Count = nil, true, int64(len(rows))
+	return s.finishStatement(p.tag, x)
+}
