@@ -141,6 +141,11 @@ func (c *AdminClient) Check(ctx context.Context, id uint64) (bad, silent []keys.
 	return reply.Bad, reply.Silent, err
 }
 
+// Verify compares the rows of all tables with their constraints and indexes. It reads all data.
+func (c *AdminClient) Verify(ctx context.Context) (sql.Verdict, error) {
+	return adminCall[sql.Verdict](ctx, c, callVerify, none{})
+}
+
 // Unreadable returns the catalog objects that the node cannot read, with the reasons.
 func (c *AdminClient) Unreadable(ctx context.Context) ([]string, error) {
 	return adminCall[[]string](ctx, c, callUnreadable, none{})

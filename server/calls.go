@@ -34,6 +34,7 @@ const (
 	callDecided          = "catalog.decided"      // id of a prepared transaction that was decided
 	callDrained          = "catalog.drained"      // drainID -> schemaLockReply
 	callUnreadable       = "catalog.unreadable"   // -> []string
+	callVerify           = "catalog.verify"       // -> sql.Verdict
 	callWithdrawal       = "store.withdrawal"     // withdrawal -> withdrawalReply
 
 	callNotify   = "sql.notify"   // wakes the listeners
@@ -212,6 +213,7 @@ func (n *Node) registerCalls() {
 	handle(n, callClusterReport, running(n, n.handleClusterReport))
 	handle(n, callRangeList, running(n, func(ctx context.Context, _ none) ([]ListedRange, error) { return n.listRanges(ctx) }))
 	handle(n, callRangeAdmin, running(n, n.handleRange))
+	handle(n, callVerify, serving(n, func(ctx context.Context, _ none) (sql.Verdict, error) { return n.sql.Verify(ctx) }))
 	handle(n, callUnreadable, running(n, func(context.Context, none) ([]string, error) {
 		var objects []string
 		for _, u := range n.catalog.Snapshot().Unreadable() {

@@ -31,7 +31,7 @@ func (s *Session) login(ctx context.Context) error {
 			return err
 		}
 	}
-	if db.NoConnections {
+	if db.NoConnections && !s.args.maintenance {
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "database \"%s\" is not currently accepting connections", db.Name)
 	}
 	if have, _ := coll.Privileges(role.ID, db); have&catalog.PrivConnect == 0 {

@@ -21,10 +21,14 @@ func newDebug() *cobra.Command {
 func newDebugCheck(a *admin) *cobra.Command {
 	return &cobra.Command{
 		Use:   "check",
-		Short: "Compare the replicas of all ranges and read the definitions of all objects",
-		Long: `Compare the replicas of all ranges and read the definitions of all objects. This reads all
-data, so give a large cluster a longer --timeout. For the state of the cluster, see
-'spanlite doctor', which reads no data.`,
+		Short: "Verify all replicas, definitions, constraints and indexes",
+		Long: `Compare the replicas of all ranges, and read the definitions of all objects. Verify the rows
+of each table against its foreign keys, unique, exclusion, check and not-null constraints,
+partition bounds and indexes. The command takes no locks, and its output may contain keys
+of rows.
+
+It reads all data, so give a large cluster a longer --timeout. For the state of the cluster,
+see 'spanlite doctor', which reads no data.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.run(func(ctx context.Context, c *server.AdminClient) error {
@@ -52,10 +56,18 @@ data, so give a large cluster a longer --timeout. For the state of the cluster, 
 						failed = append(failed, fmt.Errorf("%s: the replicas on stores %v were not compared: the stores do not answer", r.Range, silent))
 					}
 				}
+				verdict, err := c.Verify(ctx)
+				if err != nil {
+					failed = append(failed, fmt.Errorf("the constraints and indexes were not verified: %w", err))
+				}
+				for _, problem := range verdict.Problems {
+					failed = append(failed, errors.New(problem))
+				}
 				if len(failed) > 0 {
 					return errors.Join(failed...)
 				}
 				fmt.Printf("the replicas of %d ranges agree, and all objects can be read\n", len(ranges))
+				fmt.Printf("the rows of all tables (%d) agree with their constraints and indexes\n", verdict.Tables)
 				return nil
 			})
 		},

@@ -266,27 +266,30 @@ func (x *statement) verifyPartition(parent, t *catalog.Table, p catalog.Partitio
 	p.Table = t.ID
 	next := parent.Clone().(*catalog.Table)
 	next.Partitioning.Partitions = slices.Insert(next.Partitioning.Partitions, at, p)
-	return x.eachLeaf(t, func(leaf *catalog.Table) error {
-		for up, below := next, t; up != nil; up, below = x.coll.Table(up.Parent), up {
-			find, err := x.finder(up, leaf)
-			if err != nil {
-				return err
-			}
-			want := slices.IndexFunc(up.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Table == below.ID })
-			if err := backfill.Scan(x.ctx, x.coll.Txn(), leaf, func(row types.Row) error {
-				got, err := find(row)
-				if err != nil || got == want {
-					return err
-				}
-				e := sqlstate.New(sqlstate.CheckViolation, "partition constraint of relation %q is violated by some row", leaf.Name)
-				e.Schema, e.Table = x.coll.SchemaName(leaf.Schema), leaf.Name
-				return e
-			}); err != nil {
-				return err
-			}
+	return x.eachLeaf(t, func(leaf *catalog.Table) error { return x.verifyBounds(next, t, leaf) })
+}
+
+// verifyBounds returns an error if a row of leaf does not belong to the partition t of parent, or to one of parent's ancestors.
+func (x *statement) verifyBounds(parent, t, leaf *catalog.Table) error {
+	for up, below := parent, t; up != nil; up, below = x.coll.Table(up.Parent), up {
+		find, err := x.finder(up, leaf)
+		if err != nil {
+			return err
 		}
-		return nil
-	})
+		want := slices.IndexFunc(up.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Table == below.ID })
+		if err := backfill.Scan(x.ctx, x.coll.Txn(), leaf, func(row types.Row) error {
+			got, err := find(row)
+			if err != nil || got == want {
+				return err
+			}
+			e := sqlstate.New(sqlstate.CheckViolation, "partition constraint of relation %q is violated by some row", leaf.Name)
+			e.Schema, e.Table = x.coll.SchemaName(leaf.Schema), leaf.Name
+			return e
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // attachPartition executes ALTER TABLE ... ATTACH PARTITION. It verifies the rows while others use the parent, and locks the

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/hnsw"
+	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // Txn is the transaction of a Writer.
@@ -87,4 +88,18 @@ func (ix *Index) add(position []byte, e Entry, put func(key, value []byte) error
 		return err
 	}
 	return put(ix.rowKey(e.primaryKey), rowValue(e.vector))
+}
+
+// RowEntry returns the row entry that a row with the entry e has. ok is false if the index omits the row.
+func (ix *Index) RowEntry(e Entry) (key, value []byte, ok bool) {
+	if e.vector == nil {
+		return nil, nil, false
+	}
+	return ix.rowKey(e.primaryKey), rowValue(e.vector), true
+}
+
+// RowEntries returns the span of all row entries.
+func (ix *Index) RowEntries() keys.Span {
+	start := ix.rowKey(nil)
+	return keys.Span{Start: start, End: keys.PrefixEnd(start)}
 }

@@ -170,23 +170,27 @@ func (w *indexEncoder) add(ctx context.Context, out *Writer, row types.Row) erro
 		return w.addToGraphs(ctx, row)
 	}
 	return w.entries(row, func() error {
-		if w.side {
-			return out.Put(ctx, w.ix, w.key, w.value)
-		}
-		if w.exclusive && !w.unique.add(w.key) {
+		if w.exclusive && !w.side && !w.unique.add(w.key) {
 			return w.duplicate(w.values)
 		}
-		if w.ix.Constraint == catalog.ConstraintExclusion {
-			if err := w.exclusions.add(w); err != nil {
-				return err
-			}
-		} else if w.ix.Deferrable {
-			if err := w.deferrable(); err != nil {
-				return err
-			}
+		if err := w.checkConstraint(); err != nil {
+			return err
 		}
 		return out.Put(ctx, w.ix, w.key, w.value)
 	})
+}
+
+// checkConstraint compares the row of the present entry with the earlier rows, for the constraints that keys alone do not enforce.
+func (w *indexEncoder) checkConstraint() error {
+	switch {
+	case w.side:
+		return nil
+	case w.ix.Constraint == catalog.ConstraintExclusion:
+		return w.exclusions.add(w)
+	case w.ix.Deferrable:
+		return w.deferrable()
+	}
+	return nil
 }
 
 // deferrable returns an error if an earlier row has the same values in a deferrable constraint. The keys of the index do not show

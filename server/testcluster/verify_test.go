@@ -1,0 +1,70 @@
+package testcluster
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/sql"
+)
+
+// verify returns the problems that 'spanlite debug check' finds in the rows.
+func verify(ctx context.Context, t *testing.T, c *Cluster) []string {
+	t.Helper()
+	var v sql.Verdict
+	require.NoError(t, c.Admin(1, func(a *server.AdminClient) (err error) {
+		v, err = a.Verify(ctx)
+		return err
+	}))
+	return v.Problems
+}
+
+// connectTo opens a session with the default settings.
+func connectTo(t *testing.T, c *Cluster, node int, database string) *Session {
+	t.Helper()
+	cfg, err := c.ConnConfig(node, database)
+	require.NoError(t, err)
+	conn, err := pgconn.ConnectConfig(t.Context(), cfg)
+	require.NoError(t, err)
+	return &Session{conn}
+}
+
+// TestVerifyFindsPlantedFaults breaks each kind of constraint and index. Most faults come from redefining the immutable function f.
+func TestVerifyFindsPlantedFaults(t *testing.T) {
+	ctx := t.Context()
+	c := Start(t, Options{Nodes: 1})
+	s := connectTo(t, c, 1, "defaultdb")
+	defer s.Close(ctx)
+	f := func(result string) string {
+		return "create or replace function f(i int) returns int language plpgsql immutable as 'begin return " + result + "; end'"
+	}
+	const table, rows = "create table t(id int primary key, n int); ", "; insert into t values (1, 1), (2, 2)"
+	for _, k := range []struct{ setUp, fault, problem string }{
+		{table + "alter table t add foreign key (n) references t" + rows,
+			"set local session_replication_role = replica; update t set n = 9", `violates foreign key constraint "t_n_fkey". Key (n)=(9)`},
+		{table + "alter table t add unique (n) deferrable" + rows,
+			"set local session_replication_role = replica; update t set n = 9", "Key (n)=(9) is duplicated"},
+		{table + "alter table t add check (f(n) > 0)" + rows, f("-i"), `check constraint "t_n_check"`},
+		{table + "create index on t (f(n))" + rows, f("-i"), "lacks the entry of a row. The row has the primary key (id)=(1)"},
+		{table + "create index on t (n) where f(n) > 0" + rows, f("i - 1"), "has 2 entries instead of 1"},
+		{table + "create unique index on t (f(n))" + rows, f("1"), "has the entry of another row for a unique key"},
+		{table + "create index on t using gin ((array[f(n)]))" + rows, f("-i"), "lacks the entry of a row"},
+		{table + "create index on t using hnsw ((array[f(n), 1]::vector(2)) vector_l2_ops)" + rows, f("-i"), "has an outdated entry"},
+		{table + "alter table t add exclude using gist (int4range(n, f(n) + 1) with &&)" + rows, f("9"), "conflicts with key"},
+		{"create table t(id int, n int) partition by list (f(n)); create table t1 partition of t for values in (1, 2)" + rows,
+			f("-i"), `partition constraint of relation "t1" is violated`},
+	} {
+		for _, text := range []string{"create extension if not exists vector; drop table if exists t", f("i"), k.setUp} {
+			_, err := s.Exec(ctx, text)
+			require.NoError(t, err, text)
+		}
+		require.Empty(t, verify(ctx, t, c), k.setUp)
+		_, err := s.Exec(ctx, k.fault)
+		require.NoError(t, err, k.fault)
+		require.Contains(t, strings.Join(verify(ctx, t, c), "\n"), k.problem, k.setUp)
+	}
+}

@@ -1,0 +1,105 @@
+package backfill
+
+import (
+	"bytes"
+	"context"
+	"hash/maphash"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/rowenc"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// CompareIndex returns an error if an index does not have exactly the entries that a new build would write, or if the rows violate
+// its constraint. The transaction of h must read a fixed snapshot. Of a vector index, it compares only the row entries.
+//
+// It compares a checksum of the computed entries with one of the stored entries, which needs neither sorting nor memory. Only if
+// they differ does it look up each entry.
+func CompareIndex(ctx context.Context, h Host, t *catalog.Table, ix *catalog.Index) error {
+	w, err := newIndexEncoder(h, t, rowenc.Of(t), ix)
+	if err != nil {
+		return err
+	}
+	span := t.IndexSpan(ix)
+	if w.vector != nil {
+		span = w.vector.RowEntries()
+	}
+	computed := checksum{seed: maphash.MakeSeed()}
+	stored := computed
+	err = w.eachEntry(ctx, func() error {
+		computed.add(w.key, w.value)
+		return w.checkConstraint()
+	})
+	if err != nil {
+		return err
+	}
+	err = catalog.ScanAll(ctx, h.Txn(), span, func(key, value []byte) error {
+		stored.add(key, value)
+		return nil
+	})
+	if err != nil || computed == stored {
+		return err
+	}
+	if err := w.eachEntry(ctx, func() error { return w.lookUp(ctx) }); err != nil {
+		return err
+	}
+	return sqlstate.New(sqlstate.IndexCorrupted, "index %q has %d entries instead of %d", ix.Name, stored.count, computed.count)
+}
+
+// checksum summarises a multiset of entries, whatever their order.
+type checksum struct {
+	seed  maphash.Seed
+	count int64
+	sum   uint64
+}
+
+func (c *checksum) add(key, value []byte) {
+	c.count++
+	c.sum += maphash.Comparable(c.seed, [2]uint64{maphash.Bytes(c.seed, key), maphash.Bytes(c.seed, value)})
+}
+
+// eachEntry calls fn for the entries of all rows. The entry is in w.key and w.value.
+func (w *indexEncoder) eachEntry(ctx context.Context, fn func() error) error {
+	return Scan(ctx, w.h.Txn(), w.t, func(row types.Row) error {
+		if w.vector == nil {
+			return w.entries(row, fn)
+		}
+		e, err := w.vectorEntry(row)
+		if err != nil {
+			return err
+		}
+		key, value, ok := w.vector.RowEntry(e)
+		if !ok {
+			return nil
+		}
+		w.row, w.key, w.value = row, key, value
+		return fn()
+	})
+}
+
+// lookUp returns an error unless the index has the present entry.
+func (w *indexEncoder) lookUp(ctx context.Context) error {
+	value, ok, err := w.h.Txn().Get(ctx, w.key, kv.LockNone)
+	if err != nil || ok && bytes.Equal(value, w.value) {
+		return err
+	}
+	problem := "lacks the entry of a row"
+	if ok && w.exclusive {
+		problem = "has the entry of another row for a unique key"
+	} else if ok {
+		problem = "has an outdated entry for a row"
+	}
+	e := sqlstate.New(sqlstate.IndexCorrupted, "index %q %s", w.ix.Name, problem)
+	if w.t.HasRowID() {
+		return e
+	}
+	var nums []catalog.AttNum
+	var values []types.Datum
+	for _, c := range w.t.Primary.Columns {
+		nums, values = append(nums, c.Num), append(values, w.row[w.t.MustOrdinal(c.Num)])
+	}
+	names, text := KeyText(w.t, nums, values, w.h.EvalContext().Settings)
+	return e.WithDetail("The row has the primary key (%s)=(%s).", names, text)
+}

@@ -1,0 +1,59 @@
+package schemachange
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
+)
+
+// Verify compares the rows of a table with its constraints, partition bounds and indexes. It returns one error for each of these
+// that is violated or could not be verified. The transaction of s must read a fixed snapshot.
+//
+// It is the judge of the code that enforces constraints while statements write (package exec), and shares none of this code. It
+// skips constraints that are NOT VALID and indexes that are not complete.
+func (e *Executor) Verify(ctx context.Context, s Session, t *catalog.Table) (problems []error) {
+	if t.Partitioned() {
+		return nil // its partitions have the rows, and copies of its constraints and indexes
+	}
+	x := &statement{e: e, s: s, coll: s.Catalog(), ctx: ctx}
+	h := x.rows()
+	verify := func(fn func() error) {
+		if err := s.Maintain(t.OwnerID(), fn); err != nil {
+			problems = append(problems, err)
+		}
+	}
+	var notNull backfill.Conditions
+	for _, c := range t.Columns {
+		if c.NotNull && !c.Dropped {
+			notNull.NotNull = append(notNull.NotNull, c.Num)
+		}
+	}
+	verify(func() error { return backfill.Validate(ctx, h, t, &notNull) })
+	for _, k := range t.Checks {
+		if k.NotValid {
+			continue
+		}
+		verify(func() error {
+			bound, err := h.Bind(t, "check constraints", k.Expr.SQL)
+			if err != nil {
+				return err
+			}
+			return backfill.Validate(ctx, h, t, &backfill.Conditions{Checks: []backfill.Check{{Name: k.Name, Cond: bound[0]}}})
+		})
+	}
+	for i := range t.ForeignKeys {
+		if fk := &t.ForeignKeys[i]; !fk.NotValid {
+			verify(func() error { return backfill.ValidateForeignKey(ctx, h, t, fk) })
+		}
+	}
+	for i := range t.Indexes {
+		if ix := &t.Indexes[i]; ix.State.Readable() {
+			verify(func() error { return backfill.CompareIndex(ctx, h, t, ix) })
+		}
+	}
+	if parent := x.coll.Table(t.Parent); parent != nil && parent.Partitioned() {
+		verify(func() error { return x.verifyBounds(parent, t, t) })
+	}
+	return problems
+}

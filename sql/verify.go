@@ -1,0 +1,70 @@
+package sql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// Verdict is the result of Server.Verify.
+type Verdict struct {
+	// Tables is the number of tables that were read.
+	Tables int
+	// Problems has a line for each constraint or index that is violated or could not be verified.
+	Problems []string
+}
+
+// Verify compares the rows of all tables with their constraints, partition bounds and indexes. It reads each database at one
+// timestamp and takes no locks, so applications can continue. The problems may contain values of rows.
+func (srv *Server) Verify(ctx context.Context) (v Verdict, err error) {
+	if err := srv.cfg.Catalog.Refresh(ctx); err != nil {
+		return v, err
+	}
+	for d := range srv.cfg.Catalog.Snapshot().All {
+		if db, ok := d.(*catalog.Database); ok {
+			err := srv.verifyDatabase(ctx, db.Name, &v)
+			if err != nil && sqlstate.CodeOf(err) != sqlstate.InvalidCatalogName { // it may have been dropped meanwhile
+				return v, fmt.Errorf("verify database %q: %w", db.Name, err)
+			}
+		}
+	}
+	slices.Sort(v.Problems)
+	return v, nil
+}
+
+func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) error {
+	s, err := srv.maintenanceSession(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	s.ctx.begin(0, nil)
+	defer s.ctx.finish()
+	s.txn.block = blockOpen
+	if err := s.openPast(srv.cfg.DB.Now(), false); err != nil {
+		return err
+	}
+	coll := s.collection()
+	for d := range coll.All {
+		t, ok := d.(*catalog.Table)
+		if !ok || t.Database != s.database {
+			continue
+		}
+		for _, problem := range srv.cfg.Schema.Verify(&s.ctx, (*schemaSession)(s), t) {
+			if err := s.ctx.cause(); err != nil {
+				return err
+			}
+			e := sqlstate.From(problem)
+			line := fmt.Sprintf("database %q, table %q.%q: %s", name, coll.SchemaName(t.Schema), t.Name, e.Message)
+			if e.Detail != "" {
+				line += ". " + e.Detail
+			}
+			v.Problems = append(v.Problems, line)
+		}
+		v.Tables++
+	}
+	return nil
+}
