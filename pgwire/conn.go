@@ -6,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"runtime/debug"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -92,17 +92,14 @@ func (c *conn) serve() {
 			session.Close()
 		}
 	}()
-	defer func() {
-		// A bug in one statement must not stop the node. Close the session, which rolls back its transaction, and send an error
-		// to the client.
-		if r := recover(); r != nil {
-			c.log.Error("a bug has caused a panic in a session, which is closed and rolled back; please report this", "panic", r, "stack", string(debug.Stack()))
-			c.fail(fatal(sqlstate.InternalError, "internal error: %v", r))
+	err := guard.Run(func() error {
+		if err := c.startup(); err != nil {
+			return err
 		}
-	}()
-	err := c.startup()
-	if err == nil {
-		err = c.run()
+		return c.run()
+	})
+	if guard.Log(c.log, err, "a session, which is closed and rolled back") {
+		err = fatal(sqlstate.InternalError, "%s", sqlstate.From(err).Message)
 	}
 	c.fail(err)
 	if errors.Is(err, errDrained) {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -171,6 +172,7 @@ func (c *conn) Row(row types.Row) error {
 
 // value appends the length and the encoded form of a value, which must not be NULL.
 func (c *conn) value(d types.Datum, col int) (err error) {
+	defer guard.Mismatch(&err) // the caller must get an error, to remove the incomplete message
 	w := &c.wr
 	t := c.rowColumns[col].Type
 	binaryFormat := formatOf(c.rowFormats, col) != 0

@@ -18,6 +18,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/tracing"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/extension/bundled"
 )
 
 // The default ports.
@@ -112,6 +113,14 @@ type Config struct {
 
 	// functions are additional built-in functions, for tests.
 	functions []*expr.Function
+}
+
+// registry returns the built-in functions and operators.
+func (c *Config) registry() *expr.Registry {
+	if c.functions == nil {
+		return bundled.Registry()
+	}
+	return bundled.Registry().Extend(c.functions, nil)
 }
 
 // Network provides listeners and connections, for other nodes and for clients. Addresses have the form HOST:PORT.

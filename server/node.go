@@ -40,7 +40,6 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
-	"github.com/spanlite/spanlite/sql/extension/bundled"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/lexicon"
 	"github.com/spanlite/spanlite/sql/schemachange"
@@ -337,7 +336,7 @@ func (n *Node) serveRPC(context.Context) error {
 		clientCreds = newCallerCredentials(n.certs.nodeClient)
 	}
 	n.memory = exec.NewPool(n.cfg.SQLMemoryBytes)
-	n.scans = exec.NewRemoteScans(bundled.Registry(), n.memory)
+	n.scans = exec.NewRemoteScans(n.cfg.registry(), n.memory, n.log)
 	n.service = rpc.NewService(rpc.ServiceConfig{Clock: n.clock, Codec: n.scans.Codec()})
 	n.registerCalls()
 	n.transport = transport.NewGRPC(transport.GRPCConfig{
@@ -559,10 +558,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	registry := bundled.Registry()
-	if n.cfg.functions != nil {
-		registry = registry.Extend(n.cfg.functions, nil)
-	}
+	registry := n.cfg.registry()
 	dictionaries := lexicon.NewLibrary(catalogDB, n.version, n.cfg.DictionaryDir)
 	n.schema = schemachange.New(schemachange.Config{
 		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure,

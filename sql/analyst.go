@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"runtime/debug"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -17,7 +16,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/stats"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
@@ -132,7 +131,9 @@ func (a *analyst) serve(ctx context.Context, due []catalog.ID) error {
 		if ctx.Err() != nil || !cache.Stale(t.ID) {
 			continue
 		}
-		if err := a.collect(ctx, t); err != nil && firstErr == nil {
+		err := guard.Run(func() error { return a.collect(ctx, t) }) // it evaluates indexed expressions
+		guard.Log(a.srv.cfg.Logger, err, "the collection of statistics", "table", t.ID)
+		if err != nil && firstErr == nil {
 			firstErr = fmt.Errorf("collect statistics of %s: %w", t.Name, err)
 		}
 	}
@@ -254,13 +255,7 @@ func sameIndexedExpressions(a, b *catalog.Table) bool {
 }
 
 // read returns the statistics of a table at a timestamp.
-func (a *analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) (_ *stats.Table, err error) {
-	defer func() { // users choose the indexed expressions, so a bug in a function must not stop the node
-		if p := recover(); p != nil {
-			a.srv.cfg.Logger.Error("a bug has caused a panic while statistics were collected; please report this", "table", t.ID, "panic", p, "stack", string(debug.Stack()))
-			err = sqlstate.New(sqlstate.InternalError, "internal error")
-		}
-	}()
+func (a *analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) (*stats.Table, error) {
 	tx := a.srv.cfg.DB.Begin(txn.Options{Isolation: kv.RepeatableRead, AsOf: at, Name: "statistics"})
 	defer tx.Close()
 	mem := exec.NewMonitor(a.srv.cfg.Memory, 0)

@@ -2,13 +2,13 @@ package sql
 
 import (
 	"math/rand/v2"
-	"runtime/debug"
 	"strings"
 	"time"
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/explain"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -89,11 +89,12 @@ func (s *Session) logPlan(c *compiled, text string, secret bool, took time.Durat
 // printSafely returns the result of print, which prints a plan or a statement that no client has asked for. A defect in print must
 // not end the session, because its statement may have committed.
 func (s *Session) printSafely(print func() string) (text string) {
-	defer func() {
-		if r := recover(); r != nil {
-			s.srv.cfg.Logger.Error("panic while printing a plan", "panic", r, "stack", string(debug.Stack()))
-			text = "(cannot be printed)"
-		}
-	}()
-	return print()
+	err := guard.Run(func() error {
+		text = print()
+		return nil
+	})
+	if guard.Log(s.srv.cfg.Logger, err, "the printing of a plan") {
+		return "(cannot be printed)"
+	}
+	return text
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/opt"
 	"github.com/spanlite/spanlite/sql/opt/rule"
 	"github.com/spanlite/spanlite/sql/parser"
@@ -107,7 +108,7 @@ func (s *Session) compile(ps *preparedStatement) (err error) {
 	var c *compiled
 	if ps.replicated {
 		c, err = s.compileReplicated(ps)
-	} else {
+	} else if err = s.renewParameterTypes(ps); err == nil {
 		c, err = s.compileStatement(ps.stmt, ps.declared)
 	}
 	if err != nil {
@@ -289,7 +290,8 @@ func (s *Session) optimize(coll *catalog.Collection, pc *plan.Context, st ast.St
 }
 
 // planOf returns the plan of a statement, including the commands that rules add.
-func (s *Session) planOf(pc *plan.Context, st ast.Statement) (*plan.Physical, error) {
+func (s *Session) planOf(pc *plan.Context, st ast.Statement) (_ *plan.Physical, err error) {
+	defer guard.Mismatch(&err) // constants are evaluated during planning
 	steps, params, ruled, err := plan.Rewrite(&s.ctx, pc, st)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/schemachange"
@@ -61,7 +62,8 @@ func (s *Session) executePortal(p *portal, rowsMax int64, x execution) error {
 }
 
 // advancePortal runs a portal that has not finished.
-func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) error {
+func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err error) {
+	defer guard.Mismatch(&err)
 	if err := s.checkDatabase(); err != nil {
 		return err
 	}
@@ -338,6 +340,9 @@ func (s *Session) recompile(p *portal) error {
 		c, err = s.compileStatement(p.stmt, nil)
 	}
 	if err != nil {
+		return err
+	}
+	if err := s.convertParameters(p, c.params); err != nil {
 		return err
 	}
 	p.compiled = c

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/sql/ast"
@@ -142,6 +143,47 @@ func innerQuery(st ast.Statement) ast.Statement {
 	}
 	if plan.Handles(st) {
 		return st
+	}
+	return nil
+}
+
+// renewParameterTypes declares the parameters of a statement before it gets another plan. They keep the types of the first plan,
+// because the client knows these. But the definition of such a type may have changed since.
+func (s *Session) renewParameterTypes(ps *preparedStatement) error {
+	if ps.compiled == nil || ps == &s.shared { // the client of a shared plan has sent literals
+		return nil
+	}
+	declared := slices.Clone(ps.compiled.params)
+	for i, t := range declared {
+		if types.ByOID(t.OID) != nil {
+			continue
+		}
+		now := s.collection().TypeByOID(t.OID)
+		if now == nil {
+			return sqlstate.New(sqlstate.UndefinedObject, "type with OID %d does not exist", t.OID)
+		}
+		declared[i] = now
+	}
+	ps.declared = declared
+	return nil
+}
+
+// convertParameters gives the parameters of a portal the types of its next plan. These differ from the present ones if a schema change
+// has come between Bind and Execute.
+func (s *Session) convertParameters(p *portal, to []*types.T) error {
+	for i, d := range p.params {
+		from := p.compiled.params[i]
+		if d.IsNull() || from.SameShape(to[i]) {
+			continue
+		}
+		text := types.TextOf(from, d, &s.vars.Conversion)
+		if p.ps == &s.shared {
+			text = s.normalizer.Literals[i].Text
+		}
+		var err error
+		if p.params[i], err = types.ParseText(to[i], text, &s.vars.Conversion); err != nil {
+			return err
+		}
 	}
 	return nil
 }

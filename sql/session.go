@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/replication"
@@ -311,6 +312,7 @@ func (s *Session) failed(err error, text string) error {
 	}
 	s.handling.failed = true
 	s.logError(e, text)
+	guard.Log(s.srv.cfg.Logger, e, "a statement, which fails")
 	s.statementFailed(e)
 	if e.Code == sqlstate.DeadlockDetected {
 		s.usage.Deadlocks.Add(1)

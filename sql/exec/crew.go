@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/txn"
 )
 
@@ -46,9 +47,8 @@ type job struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	done     chan struct{}
-	err      error
-	panicked any
+	done chan struct{}
+	err  error
 }
 
 // A job starts only if the free memory is at least jobsRoom times the memory of all jobs of the statement. Jobs are optional, so
@@ -161,11 +161,18 @@ func (c *crew) removeLocked(i int) *job {
 	return j
 }
 
-// run does the work of the job. It records an error or a panic for finishJob.
+// run does the work of the job. It records an error for finishJob.
 func (j *job) run() {
 	defer close(j.done)
-	defer func() { j.panicked = recover() }()
-	j.err = j.work(j.ctx, j.fork)
+	j.err = helping(func() error { return j.work(j.ctx, j.fork) })
+}
+
+// helping does a part of a statement's work on another goroutine than the statement's. It returns an abort or a panic as an error.
+func helping(work func() error) error {
+	return guard.Run(func() (err error) {
+		defer recoverAbort(&err)
+		return work()
+	})
 }
 
 // closed reports whether c is closed. It does not wait.
@@ -179,7 +186,7 @@ func closed(c <-chan struct{}) bool {
 }
 
 // finishJob waits for a job to end, and runs queued jobs in the meantime. It reports whether the results are valid. If so, the
-// job's reads have become reads of the transaction. If the job has panicked, finishJob panics too.
+// job's reads have become reads of the transaction. If the job has panicked, finishJob aborts the statement.
 func (r *run) finishJob(j *job) bool {
 	for !closed(j.done) {
 		next := r.crew.claim(j, true)
@@ -190,10 +197,10 @@ func (r *run) finishJob(j *job) bool {
 		r.callHelper()
 		next.run()
 	}
-	if j.err != nil || j.panicked != nil {
+	if j.err != nil {
 		r.dropJob(j)
-		if j.panicked != nil {
-			panic(j.panicked)
+		if guard.Panicked(j.err) {
+			panic(abort{j.err})
 		}
 		return false
 	}

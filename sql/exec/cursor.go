@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/partitioning"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -188,17 +189,12 @@ func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err er
 		c.run.batches++
 		c.run.settle()
 		ec.Params, ec.Subqueries = params, subqueries
-		switch p := recover().(type) {
-		case nil:
-		case abort:
-			b, err = nil, p.err
-		default:
-			panic(p)
-		}
 		if err != nil {
 			c.err = err
 		}
 	}()
+	defer guard.Mismatch(&err)
+	defer recoverAbort(&err)
 	return fn()
 }
 

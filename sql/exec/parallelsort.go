@@ -20,8 +20,8 @@ type parallelSort struct {
 	op      *sortOp
 	running atomic.Int32
 	wg      sync.WaitGroup
-	// panicked is the first panic of a goroutine. An abort means that the statement has been cancelled.
-	panicked atomic.Pointer[any]
+	// failed is the first error of a goroutine.
+	failed atomic.Pointer[error]
 }
 
 // sort sorts the entries of the operator. All goroutines have ended when it returns or panics.
@@ -29,8 +29,8 @@ func (p *parallelSort) sort() {
 	defer p.wg.Wait()
 	quicksort(p.op.order, p.op.comparison(p.op.r.ec), p.offer)
 	p.wg.Wait()
-	if v := p.panicked.Load(); v != nil {
-		panic(*v)
+	if err := p.failed.Load(); err != nil {
+		panic(abort{*err})
 	}
 }
 
@@ -48,12 +48,13 @@ func (p *parallelSort) offer(part []sortEntry, depth int) bool {
 	p.running.Add(1)
 	p.wg.Go(func() {
 		defer p.running.Add(-1)
-		defer func() {
-			if v := recover(); v != nil {
-				p.panicked.CompareAndSwap(nil, &v)
-			}
-		}()
-		quicksortPart(part, p.op.comparison(ec), depth, nil)
+		err := helping(func() error {
+			quicksortPart(part, p.op.comparison(ec), depth, nil)
+			return nil
+		})
+		if err != nil {
+			p.failed.CompareAndSwap(nil, &err)
+		}
 	})
 	return true
 }

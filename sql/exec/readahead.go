@@ -3,6 +3,7 @@ package exec
 import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/plan"
 )
 
@@ -25,8 +26,6 @@ type pageAhead struct {
 	err  error
 	// grouped is set if the page may contain groups instead of rows.
 	grouped bool
-	// panicked is the value of a panic in the goroutine. takeAhead raises it again.
-	panicked any
 }
 
 // txn returns the transaction. Nothing else uses it until the next page is read ahead.
@@ -64,9 +63,11 @@ func (s *scanOp) readAhead(grouped bool, read func(t Txn, page *kv.Rows) ([]keys
 	s.ahead, s.spare, s.r.reading = a, nil, a
 	go func() {
 		defer close(a.done)
-		defer func() { a.panicked = recover() }()
 		a.page.Reset()
-		a.rest, a.err = read(t, a.page)
+		a.err = helping(func() (err error) {
+			a.rest, err = read(t, a.page)
+			return err
+		})
 	}()
 }
 
@@ -79,8 +80,8 @@ func (s *scanOp) takeAhead(grouped bool) *pageAhead {
 	}
 	s.ahead = nil
 	<-a.done
-	if a.panicked != nil {
-		panic(a.panicked)
+	if guard.Panicked(a.err) {
+		panic(abort{a.err})
 	}
 	s.page, s.spare = a.page, s.page
 	if a.grouped != grouped {

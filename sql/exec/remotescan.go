@@ -5,12 +5,14 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -48,11 +50,19 @@ const groupingTrial = 8 * types.BatchSize
 type RemoteScans struct {
 	registry *expr.Registry
 	memory   *Pool
+	log      *slog.Logger
 }
 
 // NewRemoteScans returns a RemoteScans that accounts for its memory in the given pool.
-func NewRemoteScans(r *expr.Registry, memory *Pool) *RemoteScans {
-	return &RemoteScans{registry: r, memory: memory}
+func NewRemoteScans(r *expr.Registry, memory *Pool, log *slog.Logger) *RemoteScans {
+	return &RemoteScans{registry: r, memory: memory, log: log}
+}
+
+// guarded does work for a program. It runs on a goroutine of the KV layer, which a panic would end together with the node.
+func (s *RemoteScans) guarded(work func() error) error {
+	err := helping(work)
+	guard.Log(s.log, err, "the conditions or aggregates of a scan, which the gateway evaluates instead")
+	return err
 }
 
 // Codec returns the functions with which package kv encodes and decodes row filters and their errors.
@@ -120,7 +130,16 @@ type scanBuffers struct {
 
 var scanBufferPool = sync.Pool{New: func() any { return new(scanBuffers) }}
 
-func (s *RemoteScans) decode(program []byte) (*remoteScan, error) {
+// decode returns a remoteScan for a program.
+func (s *RemoteScans) decode(program []byte) (r *remoteScan, err error) {
+	err = s.guarded(func() (err error) {
+		r, err = s.load(program)
+		return err
+	})
+	return r, err
+}
+
+func (s *RemoteScans) load(program []byte) (*remoteScan, error) {
 	d := expr.NewDecoder(program, s.registry, nil)
 	if v := d.Version(); v != programVersion {
 		return nil, fmt.Errorf("exec: remote scan has version %d, but this release supports only version %d", v, programVersion)
@@ -243,7 +262,7 @@ func (r *remoteScan) Next(key keys.Key, value []byte, out *kv.Rows) (bool, error
 		return false, nil
 	}
 	r.fill = min(2*r.fill, types.BatchSize)
-	err := r.work(out)
+	err := r.s.guarded(func() error { return r.work(out) })
 	if err != nil {
 		r.release() // the caller does not call Finish
 	}
@@ -337,6 +356,10 @@ func (r *remoteScan) evaluate(out *kv.Rows) error {
 // Finish implements kv.RowFilter.
 func (r *remoteScan) Finish(out *kv.Rows) error {
 	defer r.release()
+	return r.s.guarded(func() error { return r.finish(out) })
+}
+
+func (r *remoteScan) finish(out *kv.Rows) error {
 	if err := r.work(out); err != nil {
 		return err
 	}

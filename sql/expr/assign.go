@@ -228,8 +228,10 @@ func setJSON(ec *EvalContext, v types.JSONValue, path []types.Datum, depth int, 
 	}
 	switch v.Kind() {
 	case types.JSONObject:
-		key := string(types.AppendText(nil, types.Int4, step, nil))
-		if !isIndex {
+		var key string
+		if isIndex {
+			key = itoa(int(step.Int()))
+		} else {
 			key = step.Str()
 		}
 		members, err := v.Members(ec.Meter)

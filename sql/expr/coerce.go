@@ -340,7 +340,9 @@ func commonType(context string, ts []*types.T) (*types.T, error) {
 			same = false
 		case best == nil:
 			best = t
-		case !best.Same(t):
+		case best.Same(t):
+			best = best.Merge(t)
+		default:
 			same = false
 			switch {
 			case best.Category != t.Category:

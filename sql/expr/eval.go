@@ -519,6 +519,11 @@ func (e *FieldSelect) Eval(ec *EvalContext, row types.Row) (types.Datum, error) 
 	if e.Index >= len(r.Fields) {
 		return types.Null, nil // the column was added after the row was stored
 	}
+	if have := r.FieldType(e.Arg.Type(), e.Index); have.OID != e.T.OID && have.OID != types.OIDUnknown && !sameValues(have, e.T) {
+		// The row is older or newer than the plan, and its type has changed in between.
+		return types.Null, sqlstate.New(sqlstate.DatatypeMismatch, "attribute %d has wrong type", e.Index+1).
+			WithDetail("Table has type %s, but query expects %s.", have.Plain(), e.T.Plain())
+	}
 	return r.Fields[e.Index], nil
 }
 

@@ -68,6 +68,8 @@ type Function struct {
 	// OrderedSet marks an aggregate called as f(direct) WITHIN GROUP (ORDER BY args). Args has the direct arguments first and
 	// then the sorted ones.
 	OrderedSet bool
+	// Hypothetical marks an ordered-set aggregate whose direct arguments are a row, which it compares with the sorted rows.
+	Hypothetical bool
 
 	// Exactly one of the implementations of a scalar function is set. Unless NotStrict is set, no argument is NULL.
 	Fn1 func(ec *EvalContext, a types.Datum) (types.Datum, error)

@@ -485,6 +485,7 @@ func resolveGenerics(params, args []*types.T) (generics, error) {
 			if g.elem == nil {
 				g.elem = a
 			}
+			g.elem = g.elem.Merge(a)
 		case types.OIDAnyArray:
 			needElem = true
 			if a.OID == types.OIDUnknown {
@@ -497,6 +498,9 @@ func resolveGenerics(params, args []*types.T) (generics, error) {
 			if g.array != nil && g.array.OID != a.OID {
 				return g, sqlstate.New(sqlstate.DatatypeMismatch, "arguments declared \"anyarray\" are not all alike").
 					WithDetail("%s versus %s", g.array.Plain(), a.Plain())
+			}
+			if g.array != nil {
+				a = a.Merge(g.array)
 			}
 			g.array = a
 		case types.OIDAnyRange, types.OIDAnyMultirange:
@@ -540,7 +544,10 @@ func resolveGenerics(params, args []*types.T) (generics, error) {
 			return g, sqlstate.New(sqlstate.DatatypeMismatch, "argument declared %s is not consistent with argument declared %s", "anyarray", "anyelement").
 				WithDetail("%s versus %s", g.array.Plain(), g.elem.Plain())
 		}
-		g.elem = elem
+		if g.elem != nil && g.elem.Merge(elem) != g.elem {
+			g.array = g.array.Shapeless()
+		}
+		g.elem = g.array.Elem
 	}
 	if g.ranges != nil {
 		if g.elem != nil && g.elem.OID != g.ranges.Subtype.OID {
@@ -686,6 +693,9 @@ func makeCall(s *types.Settings, c *candidate, args []Expr, opt CallOptions) (Ex
 	call.T = f.Ret
 	if call.T.IsPolymorphic() {
 		call.T = g.actual(f.Ret).WithTypmod(-1)
+		if f.Routine != nil {
+			call.T = call.T.Shapeless() // the function may return any record
+		}
 	}
 	if len(f.RetFields) > 0 && f.Ret.OID == types.OIDRecord {
 		fields := make([]types.Field, len(f.RetFields))

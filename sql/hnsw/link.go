@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/spanlite/spanlite/sql/guard"
 )
 
 // Link connects the nodes in batches, as in Manohar et al., "ParlayANN", PPoPP 2024. First each node of a batch finds its links in
@@ -91,7 +93,9 @@ func pace(ctx context.Context) func(int) error {
 func inParallel(linkers []linker, work func(l *linker, part int) error) error {
 	var group errgroup.Group
 	for i := range linkers {
-		group.Go(func() error { return work(&linkers[i], i) })
+		group.Go(func() error {
+			return guard.Run(func() error { return work(&linkers[i], i) })
+		})
 	}
 	return group.Wait()
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -31,6 +31,8 @@ const (
 type Worker interface {
 	// Run continues a job from its saved state. The job has succeeded if Run returns nil. After an error, the Runner calls Run
 	// again, unless the error is Permanent or Pause. Operators see the error, so it must not contain secrets.
+	//
+	// A panic pauses the job. If Run starts goroutines, they must call guard.Run, and Run must return their errors.
 	//
 	// ctx ends if the node stops, if another node claims the job, or if a statement pauses, cancels or changes it.
 	Run(ctx context.Context, run *Run) error
@@ -108,15 +110,6 @@ func (run *Run) HandOver(ctx context.Context, to keys.NodeID) error {
 		return err
 	}
 	return ErrTaken
-}
-
-// Recover turns a panic into an error that pauses the job. The panic would otherwise stop each node that claims the job. A Worker
-// defers Recover in the goroutines that it starts for users' code.
-func (run *Run) Recover(err *error) {
-	if p := recover(); p != nil {
-		run.Runner.cfg.Logger.Error("a bug has caused a panic in a job, which is paused; please report this", "job", run.Job.ID, "panic", p, "stack", string(debug.Stack()))
-		*err = Pause(fmt.Errorf("internal error: %v", p))
-	}
 }
 
 // Config configures a Runner.
@@ -289,16 +282,21 @@ func logEnd(log *slog.Logger, j *Job) {
 }
 
 // attempt calls the Worker once.
-func (r *Runner) attempt(ctx context.Context, j *Job) (err error) {
+func (r *Runner) attempt(ctx context.Context, j *Job) error {
 	w, run := r.workers[j.Kind], &Run{Job: j, Runner: r}
-	defer run.Recover(&err)
-	if j.Status == Running {
-		return w.Run(ctx, run)
+	err := guard.Run(func() error {
+		if j.Status == Running {
+			return w.Run(ctx, run)
+		}
+		if c, ok := w.(Cleaner); ok {
+			return c.Clean(ctx, run)
+		}
+		return nil
+	})
+	if guard.Log(r.cfg.Logger, err, "a job, which is paused", "job", j.ID) {
+		return Pause(err)
 	}
-	if c, ok := w.(Cleaner); ok {
-		return c.Clean(ctx, run)
-	}
-	return nil
+	return err
 }
 
 // conclude records the result of an attempt.

@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // request says what the nodes above need from a node.
@@ -668,7 +669,7 @@ func (o *optimizer) lowerKeys(keys []plan.SortKey, lay layout) []plan.POrder {
 
 func constInt(e expr.Expr) (float64, bool) {
 	c, ok := e.(*expr.Const)
-	if !ok || c.Value.IsNull() {
+	if !ok || c.Value.Family() != types.FamInt {
 		return 0, false
 	}
 	return float64(c.Value.Int()), true

@@ -409,7 +409,20 @@ func (b *binder) aggCall(e *ast.FuncCall) (*AggCall, error) {
 		}
 	}
 	if e.WithinGroup {
-		if hypothetical[e.Name.Name] || slices.ContainsFunc(opt.Users, isHypothetical) {
+		all := slices.Clone(args)
+		for _, o := range order {
+			all = append(all, o.Expr)
+		}
+		switch f := b.pc.Registry.Choose(b.s, e.Name.Name, all, opt); {
+		case f == nil || !f.OrderedSet:
+		case e.Over != nil:
+			return nil, errorf(sqlstate.FeatureNotSupported, e.Pos, "OVER is not supported for ordered-set aggregate %s", ObjectName(e.Name))
+		case !f.Hypothetical:
+			if want := directArguments(f); len(args) != want {
+				return nil, errNoOrderedSet(e, all).WithHint("There is an ordered-set aggregate %s, but it requires %d direct argument%s, not %d.",
+					e.Name.Name, want, map[bool]string{false: "s"}[want == 1], len(args))
+			}
+		default:
 			if args, err = b.hypotheticalArgs(e, args, order); err != nil {
 				return nil, err
 			}
@@ -451,7 +464,7 @@ func (b *binder) aggCall(e *ast.FuncCall) (*AggCall, error) {
 	if opt.ArgNames != nil && c.Fn.Kind == expr.AggregateFunction {
 		return nil, errorf(sqlstate.FeatureNotSupported, e.Pos, "aggregates cannot use named arguments")
 	}
-	if c.Fn.OrderedSet && !e.WithinGroup && e.Over == nil {
+	if c.Fn.OrderedSet && !e.WithinGroup {
 		return nil, errorf(sqlstate.WrongObjectType, e.Pos, "WITHIN GROUP is required for ordered-set aggregate %s", e.Name.Name)
 	}
 	if !c.Fn.OrderedSet && e.WithinGroup {
@@ -522,31 +535,36 @@ func (b *binder) aggCall(e *ast.FuncCall) (*AggCall, error) {
 	return ac, nil
 }
 
-// hypothetical are the hypothetical-set aggregates. Their direct arguments form a row that is ranked within the group.
-var hypothetical = map[string]bool{"rank": true, "dense_rank": true, "percent_rank": true, "cume_dist": true}
+// directArguments returns the number of arguments before WITHIN GROUP of an ordered-set aggregate that is not hypothetical.
+func directArguments(f *expr.Function) int {
+	if user, ok := f.Routine.(*catalog.Function); ok {
+		return int(user.Aggregate.Direct)
+	}
+	return len(f.Args) - 1
+}
 
-func isHypothetical(user *expr.Function) bool {
-	f, ok := user.Routine.(*catalog.Function)
-	return ok && f.Aggregate != nil && f.Aggregate.Kind == 'h'
+// errNoOrderedSet returns the error for an ordered-set aggregate whose arguments are divided in the wrong place.
+func errNoOrderedSet(e *ast.FuncCall, args []expr.Expr) *sqlstate.Error {
+	names := make([]string, len(args))
+	for i, a := range args {
+		names[i] = a.Type().Plain()
+	}
+	return errorf(sqlstate.UndefinedFunction, e.Pos, "function %s(%s) does not exist", ObjectName(e.Name), strings.Join(names, ", "))
 }
 
 // hypotheticalArgs converts each direct argument and the ORDER BY expression that it is compared with to a common type.
 func (b *binder) hypotheticalArgs(e *ast.FuncCall, args []expr.Expr, order []SortExpr) ([]expr.Expr, error) {
 	if len(args) != len(order) {
-		var names []string
-		for _, a := range args {
-			names = append(names, a.Type().Plain())
-		}
 		for _, o := range order {
-			names = append(names, o.Expr.Type().Plain())
+			args = append(args, o.Expr)
 		}
-		return nil, errorf(sqlstate.UndefinedFunction, e.Pos, "function %s(%s) does not exist", e.Name.Name, strings.Join(names, ", ")).
+		return nil, errNoOrderedSet(e, args).
 			WithHint("To use the hypothetical-set aggregate %s, the number of hypothetical direct arguments (here %d) must match the number of ordering columns (here %d).",
-				e.Name.Name, len(args), len(order))
+				e.Name.Name, len(args)-len(order), len(order))
 	}
 	for i := range args {
 		pair := []expr.Expr{args[i], order[i].Expr}
-		t, err := expr.CommonType("WITHIN GROUP", pair)
+		t, err := expr.CommonTypeOf("WITHIN GROUP", order[i].Expr.Type(), args[i].Type())
 		if err == nil {
 			pair, err = b.coerceAll("WITHIN GROUP", pair, t, location(e.Args[i]))
 		}
@@ -602,7 +620,7 @@ func (b *binder) windowCall(e *ast.FuncCall) (expr.Expr, error) {
 	if e.Distinct {
 		return nil, errorf(sqlstate.FeatureNotSupported, e.Pos, "DISTINCT is not implemented for window functions")
 	}
-	if len(e.OrderBy) > 0 {
+	if len(e.OrderBy) > 0 && !e.WithinGroup {
 		return nil, errorf(sqlstate.FeatureNotSupported, e.Pos, "aggregate ORDER BY is not implemented for window functions")
 	}
 	if len(e.Args) == 0 && !e.Star && e.Name.Name == "count" {

@@ -185,7 +185,7 @@ func (b *binder) recursiveCTE(c *ast.CTE) error {
 	// The columns of a recursive query get new ColIDs.
 	own := &Project{Input: base.node}
 	for i, oc := range base.cols {
-		id := b.newColumn(Column{Name: sc.names[i], T: b.md.Columns[oc.id].T})
+		id := b.newColumn(Column{Name: sc.names[i], T: b.md.Columns[oc.id].T.Shapeless()}) // the other term may have other records
 		own.Items = append(own.Items, Item{ID: id, Expr: b.md.Ref(oc.id)})
 		cte.Cols[i] = id
 	}

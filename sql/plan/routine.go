@@ -255,6 +255,7 @@ func (b *binder) userFunction(f *catalog.Function) (*expr.Function, error) {
 	switch {
 	case f.Aggregate != nil: // userAggregate adds the rest
 		fn.Kind, fn.FnN, fn.NotStrict, fn.OrderedSet = expr.AggregateFunction, nil, true, f.Aggregate.Kind != 0
+		fn.Hypothetical = f.Aggregate.Kind == 'h'
 	case f.Window:
 		fn.Kind = expr.WindowFunction
 	case f.ReturnsSet:

@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/job"
 )
 
@@ -319,6 +320,7 @@ func (e *Executor) resume(ctx context.Context, j *job.Job) error {
 	e.wg.Go(func() {
 		defer e.jobs.Release(j)
 		if err := e.runJob(e.ctx, j); err != nil && e.ctx.Err() == nil {
+			guard.Log(e.log, err, "a schema change, which is undone", "job", j.ID)
 			e.log.Warn("an interrupted schema change has failed and is undone; run its statement again", "event", "job", "subject", jobName(j),
 				"table", j.Table, "object", j.Object, "error", err)
 		}
@@ -341,7 +343,7 @@ func (e *Executor) runJob(ctx context.Context, j *job.Job) error {
 		memory = e.cfg.JobMemory()
 		defer memory.Forget()
 	}
-	err := work(ctx, j, memory)
+	err := guard.Run(func() error { return work(ctx, j, memory) })
 	if err == nil || e.ctx.Err() != nil {
 		return err
 	}

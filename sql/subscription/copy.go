@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/quote"
 )
 
@@ -37,9 +38,8 @@ func (a *attempt) copyTables(ctx context.Context) error {
 	// A failure does not cancel the other copier, whose work would be lost.
 	var group errgroup.Group
 	for range min(copiersMax, len(pending)) {
-		group.Go(func() (err error) {
-			defer a.run.Recover(&err)
-			return a.copier(ctx, queue)
+		group.Go(func() error {
+			return guard.Run(func() error { return a.copier(ctx, queue) })
 		})
 	}
 	return group.Wait()

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/quote"
 )
 
@@ -73,7 +74,7 @@ func (p *Publisher) stream(ctx context.Context, o *Options, from LSN) (*stream, 
 	s.wg.Go(func() { s.sendStatuses(ctx) })
 	s.wg.Go(func() {
 		defer close(s.messages)
-		s.err = failed(s.receive(ctx, frontend), "could not receive data from WAL stream")
+		s.err = failed(guard.Run(func() error { return s.receive(ctx, frontend) }), "could not receive data from WAL stream")
 	})
 	return s, nil
 }

@@ -58,6 +58,15 @@ func (r *Record) Append(name string, t *T, d Datum) {
 	r.Fields, r.Types, r.Names = append(r.Fields, d), append(r.Types, t), append(r.Names, name)
 }
 
+// FieldType returns the type of field i of r, which is a value of type t. The value decides if it contradicts t, because t may
+// describe another anonymous record, or another version of a composite type.
+func (r *Record) FieldType(t *T, i int) *T {
+	if i < len(t.Fields) && (i >= len(r.Types) || r.Types[i].Same(t.Fields[i].Type)) {
+		return t.Fields[i].Type
+	}
+	return r.Types[i]
+}
+
 // Bounds is one subscript. A plain index has only Upper.
 type Bounds struct {
 	Lower, Upper       int32

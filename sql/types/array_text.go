@@ -18,7 +18,7 @@ func appendArrayText(dst []byte, t *T, a *Array, s *Settings) []byte {
 			if i > 0 {
 				dst = append(dst, ' ')
 			}
-			dst = strconv.AppendInt(dst, e.n, 10)
+			dst = strconv.AppendInt(dst, e.Int(), 10)
 		}
 		return dst
 	}
@@ -125,13 +125,7 @@ func appendRecordText(dst []byte, t *T, r *Record, s *Settings) []byte {
 		if f.IsNull() {
 			continue
 		}
-		ft := Text
-		switch {
-		case i < len(t.Fields):
-			ft = t.Fields[i].Type
-		case i < len(r.Types):
-			ft = r.Types[i]
-		}
+		ft := r.FieldType(t, i)
 		start := len(dst)
 		dst = appendText(dst, ft, f, s)
 		if !m.extend(dst, len(dst)-start) {

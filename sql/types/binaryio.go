@@ -20,20 +20,20 @@ func appendBinary(dst []byte, t *T, d Datum) []byte {
 	}
 	switch t.OID {
 	case OIDBool, OIDChar:
-		return append(dst, byte(d.n))
+		return append(dst, byte(d.Int()))
 	case OIDInt2:
-		return be.AppendUint16(dst, uint16(d.n))
+		return be.AppendUint16(dst, uint16(d.Int()))
 	case OIDInt4, OIDDate, OIDOid, OIDXid, OIDCid:
-		return be.AppendUint32(dst, uint32(d.n))
+		return be.AppendUint32(dst, uint32(d.Int()))
 	case OIDInt8, OIDTime, OIDTimestamp, OIDTimestampTZ, OIDPgLSN, OIDXid8, OIDMoney:
-		return be.AppendUint64(dst, uint64(d.n))
+		return be.AppendUint64(dst, uint64(d.Int()))
 	case OIDFloat4:
 		return be.AppendUint32(dst, math.Float32bits(float32(d.Float())))
 	case OIDFloat8:
 		if d.Float() != d.Float() {
 			return be.AppendUint64(dst, floatNaN)
 		}
-		return be.AppendUint64(dst, uint64(d.n))
+		return be.AppendUint64(dst, math.Float64bits(d.Float()))
 	case OIDNumeric:
 		return appendNumericBinary(dst, d.Numeric())
 	case OIDTimeTZ:
@@ -65,7 +65,7 @@ func appendBinary(dst []byte, t *T, d Datum) []byte {
 	case t.hasCodec():
 		return t.Definition.Send(dst, d.Bytes())
 	case t.IsReg():
-		return be.AppendUint32(dst, uint32(d.n))
+		return be.AppendUint32(dst, uint32(d.Int()))
 	case t.IsEnum():
 		return appendText(dst, t, d, nil)
 	case d.fam == FamRecord:
@@ -293,13 +293,7 @@ func appendSized(dst []byte, t *T, d Datum) []byte {
 func appendRecordBinary(dst []byte, t *T, r *Record) []byte {
 	dst = be.AppendUint32(dst, uint32(len(r.Fields)))
 	for i, f := range r.Fields {
-		ft := Text
-		switch {
-		case i < len(t.Fields):
-			ft = t.Fields[i].Type
-		case i < len(r.Types):
-			ft = r.Types[i]
-		}
+		ft := r.FieldType(t, i)
 		dst = be.AppendUint32(dst, uint32(ft.OID))
 		dst = appendSized(dst, ft, f)
 	}

@@ -96,7 +96,7 @@ func coerceBits(d Datum, t *T, explicit bool) (Datum, error) {
 // castIntToBits returns the lowest bits of an integer, as many as the type has.
 func castIntToBits(_ *Settings, d Datum, _, to *T, _ bool) (Datum, error) {
 	out := make([]byte, max(int(to.Typmod), 1))
-	v := d.n
+	v := d.Int()
 	for i := len(out) - 1; i >= 0; i-- {
 		out[i] = '0' + byte(v&1)
 		v >>= 1

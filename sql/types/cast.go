@@ -169,12 +169,12 @@ func CoerceTypmod(d Datum, t *T, explicit bool) (Datum, error) {
 		v, err := applyNumericTypmod(d.Numeric(), t.Typmod)
 		return NewNumeric(v), err
 	case OIDTimestamp, OIDTimestampTZ:
-		if IsInfinite(d.n) {
+		if IsInfinite(d.Int()) {
 			return d, nil
 		}
-		return NewInt(roundMicros(d.n, t.Typmod)), nil
+		return NewInt(roundMicros(d.Int(), t.Typmod)), nil
 	case OIDTime:
-		return NewInt(roundMicros(d.n, t.Typmod)), nil
+		return NewInt(roundMicros(d.Int(), t.Typmod)), nil
 	case OIDTimeTZ:
 		v := d.TimeTZ()
 		v.Micros = roundMicros(v.Micros, t.Typmod)
@@ -222,8 +222,7 @@ func castToText(s *Settings, d Datum, from, to *T, explicit bool) (Datum, error)
 	if err != nil {
 		return Null, err
 	}
-	out := NewBytes(b)
-	out.fam = to.Family
+	out := NewBytesOf(to.Family, b)
 	if to.OID == OIDName {
 		return NewString(TruncateName(out.Str())), nil
 	}
@@ -444,7 +443,7 @@ func intLimits(t *T) (lo, hi int64, name string) {
 
 func castIntToInt(_ *Settings, d Datum, _, to *T, _ bool) (Datum, error) {
 	lo, hi, name := intLimits(to)
-	if d.n < lo || d.n > hi {
+	if d.Int() < lo || d.Int() > hi {
 		return Null, errOutOfRange(name)
 	}
 	return d, nil
@@ -452,13 +451,13 @@ func castIntToInt(_ *Settings, d Datum, _, to *T, _ bool) (Datum, error) {
 
 func castIntToFloat(_ *Settings, d Datum, _, to *T, _ bool) (Datum, error) {
 	if to.OID == OIDFloat4 {
-		return NewFloat(float64(float32(d.n))), nil
+		return NewFloat(float64(float32(d.Int()))), nil
 	}
-	return NewFloat(float64(d.n)), nil
+	return NewFloat(float64(d.Int())), nil
 }
 
 func castIntToNumeric(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	return NewNumeric(NumericFromInt(d.n)), nil
+	return NewNumeric(NumericFromInt(d.Int())), nil
 }
 
 func castFloatToInt(_ *Settings, d Datum, _, to *T, _ bool) (Datum, error) {
@@ -526,28 +525,28 @@ func castNumericToFloat(_ *Settings, d Datum, _, to *T, _ bool) (Datum, error) {
 }
 
 func castIntToBool(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	return NewBool(d.n != 0), nil
+	return NewBool(d.Int() != 0), nil
 }
 
-func castBoolToInt(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) { return NewInt(d.n), nil }
+func castBoolToInt(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) { return NewInt(d.Int()), nil }
 
 func castIntToOID(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	if d.n < 0 || d.n > math.MaxUint32 {
+	if d.Int() < 0 || d.Int() > math.MaxUint32 {
 		return Null, sqlstate.New(sqlstate.NumericOutOfRange, "OID out of range")
 	}
 	return d, nil
 }
 
 func castSignedToOID(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	return NewOID(OID(uint32(d.n))), nil
+	return NewOID(OID(uint32(d.Int()))), nil
 }
 
 func castOIDToInt4(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	return NewInt(int64(int32(d.n))), nil
+	return NewInt(int64(int32(d.Int()))), nil
 }
 
 func castXid8ToXid(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	return NewInt(int64(uint32(d.n))), nil
+	return NewInt(int64(uint32(d.Int()))), nil
 }
 
 func castTextToBpchar(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
@@ -567,7 +566,7 @@ func castTextToName(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
 }
 
 func castCharToText(_ *Settings, d Datum, _, to *T, _ bool) (Datum, error) {
-	return NewBytesOf(to.Family, appendCharType(nil, byte(d.n))), nil
+	return NewBytesOf(to.Family, appendCharType(nil, byte(d.Int()))), nil
 }
 
 func castTextToChar(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
@@ -575,19 +574,19 @@ func castTextToChar(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
 }
 
 func castCharToInt(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	return NewInt(int64(int8(d.n))), nil
+	return NewInt(int64(int8(d.Int()))), nil
 }
 
 func castIntToChar(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	if d.n < math.MinInt8 || d.n > math.MaxInt8 {
+	if d.Int() < math.MinInt8 || d.Int() > math.MaxInt8 {
 		return Null, sqlstate.New(sqlstate.NumericOutOfRange, "\"char\" out of range")
 	}
-	return NewInt(int64(byte(d.n))), nil
+	return NewInt(int64(byte(d.Int()))), nil
 }
 
 func castBoolToText(_ *Settings, d Datum, _, to *T, _ bool) (Datum, error) {
 	text := "false"
-	if d.n != 0 {
+	if d.Int() != 0 {
 		text = "true"
 	}
 	return NewBytesOf(to.Family, []byte(text)), nil
@@ -623,7 +622,7 @@ func TimestampToDate(ts int64) int64 {
 // timestamp and infinity.
 func Saturated(cast CastFunc) CastFunc {
 	return func(s *Settings, d Datum, from, to *T, explicit bool) (Datum, error) {
-		if d.n != DateInfinity && d.n >= endTimestamp/MicrosPerDay {
+		if d.Int() != DateInfinity && d.Int() >= endTimestamp/MicrosPerDay {
 			return NewInt(endTimestamp), nil
 		}
 		return cast(s, d, from, to, explicit)
@@ -631,12 +630,12 @@ func Saturated(cast CastFunc) CastFunc {
 }
 
 func castDateToTimestamp(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	ts, err := DateToTimestamp(d.n)
+	ts, err := DateToTimestamp(d.Int())
 	return NewInt(ts), err
 }
 
 func castDateToTimestampTZ(s *Settings, d Datum, _, _ *T, explicit bool) (Datum, error) {
-	ts, err := DateToTimestamp(d.n)
+	ts, err := DateToTimestamp(d.Int())
 	if err != nil || IsInfinite(ts) {
 		return NewInt(ts), err
 	}
@@ -647,55 +646,57 @@ func castDateToTimestampTZ(s *Settings, d Datum, _, _ *T, explicit bool) (Datum,
 }
 
 func castTimestampToTZ(s *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	return NewInt(FromLocal(d.n, s.Location)), nil
+	return NewInt(FromLocal(d.Int(), s.Location)), nil
 }
 
 func castTimestampFromTZ(s *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	return NewInt(ToLocal(d.n, s.Location)), nil
+	return NewInt(ToLocal(d.Int(), s.Location)), nil
 }
 
 func castTimestampToDate(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	return NewInt(TimestampToDate(d.n)), nil
+	return NewInt(TimestampToDate(d.Int())), nil
 }
 
 func castTimestampTZToDate(s *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	return NewInt(TimestampToDate(ToLocal(d.n, s.Location))), nil
+	return NewInt(TimestampToDate(ToLocal(d.Int(), s.Location))), nil
 }
 
 func castTimestampToTime(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	if IsInfinite(d.n) {
+	if IsInfinite(d.Int()) {
 		return Null, nil
 	}
-	_, us := SplitTimestamp(d.n)
+	_, us := SplitTimestamp(d.Int())
 	return NewInt(us), nil
 }
 
 func castTimestampTZToTime(s *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	if IsInfinite(d.n) {
+	if IsInfinite(d.Int()) {
 		return Null, nil
 	}
-	_, us := SplitTimestamp(ToLocal(d.n, s.Location))
+	_, us := SplitTimestamp(ToLocal(d.Int(), s.Location))
 	return NewInt(us), nil
 }
 
 func castTimestampTZToTimeTZ(s *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	if IsInfinite(d.n) {
+	if IsInfinite(d.Int()) {
 		return Null, nil
 	}
-	off, _ := ZoneOffset(d.n, s.Location)
-	_, us := SplitTimestamp(d.n + int64(off)*MicrosPerSecond)
+	off, _ := ZoneOffset(d.Int(), s.Location)
+	_, us := SplitTimestamp(d.Int() + int64(off)*MicrosPerSecond)
 	return NewTimeTZ(TimeTZ{Micros: us, Zone: int32(-off)}), nil
 }
 
 func castTimeToTimeTZ(s *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
 	off, _ := ZoneOffset(s.Now, s.Location)
-	return NewTimeTZ(TimeTZ{Micros: d.n, Zone: int32(-off)}), nil
+	return NewTimeTZ(TimeTZ{Micros: d.Int(), Zone: int32(-off)}), nil
 }
 
-func castTimeTZToTime(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) { return NewInt(d.n), nil }
+func castTimeTZToTime(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
+	return NewInt(d.TimeTZ().Micros), nil
+}
 
 func castTimeToInterval(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	return NewInterval(Interval{Micros: d.n}), nil
+	return NewInterval(Interval{Micros: d.Int()}), nil
 }
 
 func castIntervalToTime(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {

@@ -14,7 +14,7 @@ import (
 func Compare(a, b Datum) int {
 	switch a.fam {
 	case FamInt, FamBool:
-		return cmpInt(a.n, b.n)
+		return cmpInt(a.n, b.Int())
 	case FamFloat:
 		return cmpFloat(a.Float(), b.Float())
 	case FamString:
@@ -45,13 +45,22 @@ func Compare(a, b Datum) int {
 	return 0
 }
 
+// compareParts is like CompareNulls for the parts of arrays, records and ranges. Anonymous records have one type but any fields, so
+// their parts may have different families. These sort by family.
+func compareParts(a, b Datum) int {
+	if a.fam != b.fam && a.fam != FamNull && b.fam != FamNull {
+		return cmpInt(int64(a.fam), int64(b.fam))
+	}
+	return CompareNulls(a, b)
+}
+
 // Equal reports whether two values of the same family are equal. Neither value is NULL.
 func Equal(a, b Datum) bool {
 	switch a.fam {
 	case FamInt, FamBool:
-		return a.n == b.n
+		return a.n == b.Int()
 	case FamString:
-		return a.n == b.n && a.Str() == b.Str()
+		return a.Str() == b.Str()
 	case FamBpchar:
 		return EqualPadded(a.Bytes(), b.Bytes())
 	}
@@ -190,7 +199,7 @@ func trimBlanks(b []byte) []byte {
 // compareArrays orders arrays by elements, then by number of elements, dimensions and lower bounds.
 func compareArrays(a, b *Array) int {
 	for i := range min(len(a.Elems), len(b.Elems)) {
-		if c := CompareNulls(a.Elems[i], b.Elems[i]); c != 0 {
+		if c := compareParts(a.Elems[i], b.Elems[i]); c != 0 {
 			return c
 		}
 	}
@@ -215,11 +224,7 @@ func compareArrays(a, b *Array) int {
 
 func compareRecords(a, b *Record) int {
 	for i := range min(len(a.Fields), len(b.Fields)) {
-		x, y := a.Fields[i], b.Fields[i]
-		if x.fam != y.fam && x.fam != FamNull && y.fam != FamNull {
-			return cmpInt(int64(x.fam), int64(y.fam))
-		}
-		if c := CompareNulls(x, y); c != 0 {
+		if c := compareParts(a.Fields[i], b.Fields[i]); c != 0 {
 			return c
 		}
 	}

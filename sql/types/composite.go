@@ -46,6 +46,27 @@ func (t *T) SameShape(u *T) bool {
 	return true
 }
 
+// Shapeless returns t without the fields of an anonymous record, or of the anonymous records in an array. It returns other types
+// unchanged. All anonymous records have the same OID, so a value that can have several origins must not keep the fields of one.
+func (t *T) Shapeless() *T {
+	switch t.OID {
+	case OIDRecord:
+		return RecordT
+	case OIDRecordArray:
+		return ArrayOf(RecordT)
+	}
+	return t
+}
+
+// Merge returns the type of a value that has either type t or type u. Both have the same OID. The result is t, unless they are
+// anonymous records with different fields.
+func (t *T) Merge(u *T) *T {
+	if t.SameShape(u) {
+		return t
+	}
+	return t.Shapeless()
+}
+
 // CompareRows orders two rows as the comparison operators do, or tests only whether they are equal. It returns an error if it
 // reaches two fields of different types, or of a type that cannot be compared.
 func CompareRows(a, b *Record, equality bool) (int, error) {

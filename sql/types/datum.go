@@ -10,7 +10,8 @@ import (
 )
 
 // Datum is one SQL value or NULL. The zero Datum is NULL. The Family of the value's type determines what the Datum holds (see the
-// package comment). An accessor of another family returns a meaningless value; only a bug in the planner leads to such a call.
+// package comment). Each accessor checks the family, and panics with a Mismatch if it is another one. All accessors except
+// Interval accept NULL, and return a zero value for it.
 //
 // A Datum has 24 bytes and is passed by value. Copies share variable-length contents, which must not change.
 type Datum struct {
@@ -18,6 +19,37 @@ type Datum struct {
 	n   int64          // the number, or the length of the bytes at p
 	x   int32          // numeric: scale; timetz: time zone
 	fam Family
+}
+
+// families is a set of families.
+type families uint32
+
+// byteFamilies are the families whose values are stored as bytes at p.
+const byteFamilies families = 1<<FamString | 1<<FamBpchar | 1<<FamJSONB | 1<<FamInet | 1<<FamCitext
+
+func (s families) has(f Family) bool { return s&(1<<(f&31)) != 0 }
+
+// Mismatch is the panic of an accessor that has met a value of another family. Only a bug causes it, usually one of the binder.
+// Package guard turns it into an error of the statement.
+type Mismatch struct{ have, want Family }
+
+// Error implements error.
+func (m Mismatch) Error() string {
+	return "a value of family " + familyNames[m.have] + " is used as " + familyNames[m.want]
+}
+
+var familyNames = [...]string{
+	FamNull: "null", FamBool: "boolean", FamInt: "integer", FamFloat: "float", FamNumeric: "numeric", FamString: "string",
+	FamBpchar: "bpchar", FamTimeTZ: "timetz", FamInterval: "interval", FamJSONB: "jsonb", FamInet: "inet", FamArray: "array",
+	FamRecord: "record", FamCitext: "citext", FamRange: "range", FamMultirange: "multirange",
+}
+
+// expect panics unless f is want or FamNull. The accessors pass it no Datum, so that they stay within the compiler's budget for
+// inlining.
+func (f Family) expect(want Family) {
+	if f != want && f != FamNull {
+		panic(Mismatch{f, want})
+	}
 }
 
 // Row has the values of one row in the order of its columns.
@@ -69,9 +101,10 @@ func NewBpchar(s string) Datum {
 // NewBytesOf returns a value of a family that is stored as bytes (FamString, FamBpchar, FamJSONB, FamInet, FamCitext). The value
 // aliases b, which must be valid for the family.
 func NewBytesOf(fam Family, b []byte) Datum {
-	d := NewBytes(b)
-	d.fam = fam
-	return d
+	if !fam.byteHeld() {
+		panic(Mismatch{FamString, fam})
+	}
+	return Datum{p: unsafe.Pointer(unsafe.SliceData(b)), n: int64(len(b)), fam: fam}
 }
 
 // NewNumeric returns a numeric.
@@ -109,53 +142,96 @@ func (d Datum) IsNull() bool { return d.fam == FamNull }
 func (d Datum) Family() Family { return d.fam }
 
 // Bool returns a boolean. It returns false for NULL.
-func (d Datum) Bool() bool { return d.n != 0 && d.fam == FamBool }
+func (d Datum) Bool() bool {
+	d.fam.expect(FamBool)
+	return d.n != 0
+}
 
 // Int returns a value of FamInt (or a boolean as 0 or 1).
-func (d Datum) Int() int64 { return d.n }
+func (d Datum) Int() int64 {
+	if d.fam > FamInt { // neither FamNull nor FamBool
+		panic(Mismatch{d.fam, FamInt})
+	}
+	return d.n
+}
 
 // OID returns an object identifier.
-func (d Datum) OID() OID { return OID(d.n) }
+func (d Datum) OID() OID { return OID(d.Int()) }
 
 // Float returns a value of FamFloat.
-func (d Datum) Float() float64 { return math.Float64frombits(uint64(d.n)) }
+func (d Datum) Float() float64 {
+	d.fam.expect(FamFloat)
+	return math.Float64frombits(uint64(d.n))
+}
 
 // Bytes returns the contents of a value that is stored as bytes, without copying.
-func (d Datum) Bytes() []byte { return unsafe.Slice((*byte)(d.p), int(d.n)) }
+func (d Datum) Bytes() []byte {
+	if !(byteFamilies | 1<<FamNull).has(d.fam) {
+		panic(Mismatch{d.fam, FamString})
+	}
+	return unsafe.Slice((*byte)(d.p), int(d.n))
+}
 
 // Str is like Bytes but returns a string. The string is valid only as long as the memory that the Datum aliases.
-func (d Datum) Str() string { return unsafe.String((*byte)(d.p), int(d.n)) }
+func (d Datum) Str() string {
+	if !(byteFamilies | 1<<FamNull).has(d.fam) {
+		panic(Mismatch{d.fam, FamString})
+	}
+	return unsafe.String((*byte)(d.p), int(d.n))
+}
 
 // Numeric returns a value of FamNumeric.
 func (d Datum) Numeric() Numeric {
+	d.fam.expect(FamNumeric)
 	return Numeric{coef: d.n, scale: d.x, big: (*apd.Decimal)(d.p)}
 }
 
 // Interval returns a value of FamInterval.
-func (d Datum) Interval() Interval { return *(*Interval)(d.p) }
+func (d Datum) Interval() Interval {
+	if d.fam != FamInterval {
+		panic(Mismatch{d.fam, FamInterval})
+	}
+	return *(*Interval)(d.p)
+}
 
 // TimeTZ returns a value of FamTimeTZ.
-func (d Datum) TimeTZ() TimeTZ { return TimeTZ{Micros: d.n, Zone: d.x} }
+func (d Datum) TimeTZ() TimeTZ {
+	d.fam.expect(FamTimeTZ)
+	return TimeTZ{Micros: d.n, Zone: d.x}
+}
 
 // Array returns a value of FamArray. Callers must not change it.
-func (d Datum) Array() *Array { return (*Array)(d.p) }
+func (d Datum) Array() *Array {
+	d.fam.expect(FamArray)
+	return (*Array)(d.p)
+}
 
 // Record returns a value of FamRecord. Callers must not change it.
-func (d Datum) Record() *Record { return (*Record)(d.p) }
+func (d Datum) Record() *Record {
+	d.fam.expect(FamRecord)
+	return (*Record)(d.p)
+}
 
 // Range returns a value of FamRange. Callers must not change it.
-func (d Datum) Range() *Range { return (*Range)(d.p) }
+func (d Datum) Range() *Range {
+	d.fam.expect(FamRange)
+	return (*Range)(d.p)
+}
 
 // Multirange returns a value of FamMultirange. Callers must not change it.
-func (d Datum) Multirange() *Multirange { return (*Multirange)(d.p) }
+func (d Datum) Multirange() *Multirange {
+	d.fam.expect(FamMultirange)
+	return (*Multirange)(d.p)
+}
 
 // JSON returns a value of FamJSONB.
-func (d Datum) JSON() JSONValue { return JSONValue(d.Bytes()) }
+func (d Datum) JSON() JSONValue {
+	d.fam.expect(FamJSONB)
+	return unsafe.Slice((*byte)(d.p), int(d.n))
+}
 
 // byteHeld reports whether values of the family are stored as bytes at p.
-func (f Family) byteHeld() bool {
-	return f == FamString || f == FamBpchar || f == FamJSONB || f == FamInet || f == FamCitext
-}
+func (f Family) byteHeld() bool { return byteFamilies.has(f) }
 
 // Clone returns a Datum that owns its memory.
 func (d Datum) Clone() Datum {

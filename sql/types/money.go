@@ -99,10 +99,10 @@ func parseMoney(text string) (Datum, error) {
 }
 
 func castIntToMoney(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	if d.n > math.MaxInt64/100 || d.n < math.MinInt64/100 {
+	if d.Int() > math.MaxInt64/100 || d.Int() < math.MinInt64/100 {
 		return Null, errOutOfRange("bigint")
 	}
-	return NewInt(d.n * 100), nil
+	return NewInt(d.Int() * 100), nil
 }
 
 func castNumericToMoney(s *Settings, d Datum, _, _ *T, explicit bool) (Datum, error) {
@@ -114,5 +114,5 @@ func castNumericToMoney(s *Settings, d Datum, _, _ *T, explicit bool) (Datum, er
 }
 
 func castMoneyToNumeric(_ *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
-	return NewNumeric(NumericFromParts(d.n, 2)), nil
+	return NewNumeric(NumericFromParts(d.Int(), 2)), nil
 }

@@ -89,16 +89,16 @@ func (of *RangeOf) next(d Datum, inclusive bool) (Datum, bool, error) {
 		limit, name = math.MaxInt32, "integer"
 	case OIDDate:
 		switch {
-		case d.n == DateInfinity || d.n == DateNegInfinity:
+		case d.Int() == DateInfinity || d.Int() == DateNegInfinity:
 			return d, inclusive, nil
-		case d.n+1 >= endDate:
+		case d.Int()+1 >= endDate:
 			return Null, false, sqlstate.New(sqlstate.DatetimeFieldOverflow, "date out of range")
 		}
 	}
-	if d.n == limit {
+	if d.Int() == limit {
 		return Null, false, errOutOfRange(name)
 	}
-	return NewInt(d.n + 1), !inclusive, nil
+	return NewInt(d.Int() + 1), !inclusive, nil
 }
 
 // bound is an end of a range.

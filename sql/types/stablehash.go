@@ -19,17 +19,17 @@ func StableHash(t *T, d Datum, seed uint64) uint64 {
 	case FamInt:
 		if t.IsEnum() {
 			for _, l := range t.Labels {
-				if l.Order == d.n {
+				if l.Order == d.Int() {
 					return hashWord(uint32(l.OID), seed)
 				}
 			}
 		}
 		if t.Len == 8 {
-			return hashInt8(d.n, seed)
+			return hashInt8(d.Int(), seed)
 		}
-		return hashWord(uint32(d.n), seed)
+		return hashWord(uint32(d.Int()), seed)
 	case FamBool:
-		return hashWord(uint32(d.n), seed)
+		return hashWord(uint32(d.Int()), seed)
 	case FamFloat:
 		f := d.Float()
 		bits := math.Float64bits(f)
@@ -140,7 +140,7 @@ func hashElems(t *T, d Datum, seed uint64) uint64 {
 	if t.OID == OIDOidVector || t.OID == OIDInt2Vector {
 		var b []byte
 		for _, e := range elems {
-			b = appendLittle(b, uint64(e.n), int(t.Elem.Len))
+			b = appendLittle(b, uint64(e.Int()), int(t.Elem.Len))
 		}
 		return hashRaw(b, seed)
 	}

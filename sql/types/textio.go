@@ -22,14 +22,14 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 	}
 	switch t.OID {
 	case OIDBool:
-		if d.n != 0 {
+		if d.Int() != 0 {
 			return append(dst, 't')
 		}
 		return append(dst, 'f')
 	case OIDInt2, OIDInt4, OIDInt8, OIDOid, OIDXid, OIDCid:
-		return strconv.AppendInt(dst, d.n, 10)
+		return strconv.AppendInt(dst, d.Int(), 10)
 	case OIDXid8:
-		return strconv.AppendUint(dst, uint64(d.n), 10)
+		return strconv.AppendUint(dst, uint64(d.Int()), 10)
 	case OIDFloat4:
 		return AppendFloat(dst, d.Float(), 32, s.ExtraFloatDigits)
 	case OIDFloat8:
@@ -44,19 +44,19 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 	case OIDUUID:
 		return appendUUID(dst, d.Bytes())
 	case OIDMoney:
-		return appendMoney(dst, d.n)
+		return appendMoney(dst, d.Int())
 	case OIDMacaddr, OIDMacaddr8:
 		return appendMacaddr(dst, d.Bytes())
 	case OIDDate:
-		return appendDate(dst, d.n, s)
+		return appendDate(dst, d.Int(), s)
 	case OIDTime:
-		return appendClock(dst, d.n)
+		return appendClock(dst, d.Int())
 	case OIDTimeTZ:
 		return appendTimeTZ(dst, d.TimeTZ())
 	case OIDTimestamp:
-		return appendTimestamp(dst, d.n, nil, s)
+		return appendTimestamp(dst, d.Int(), nil, s)
 	case OIDTimestampTZ:
-		return appendTimestamp(dst, d.n, s.Location, s)
+		return appendTimestamp(dst, d.Int(), s.Location, s)
 	case OIDInterval:
 		return AppendInterval(dst, d.Interval(), s.IntervalStyle)
 	case OIDJSONB:
@@ -64,11 +64,11 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 	case OIDInet, OIDCidr:
 		return appendInet(dst, d, t.OID == OIDCidr)
 	case OIDChar:
-		return appendCharType(dst, byte(d.n))
+		return appendCharType(dst, byte(d.Int()))
 	case OIDPgLSN:
 		start := len(dst)
-		dst = strconv.AppendUint(dst, uint64(d.n)>>32, 16)
-		dst = strconv.AppendUint(append(dst, '/'), uint64(d.n)&0xffffffff, 16)
+		dst = strconv.AppendUint(dst, uint64(d.Int())>>32, 16)
+		dst = strconv.AppendUint(append(dst, '/'), uint64(d.Int())&0xffffffff, 16)
 		return upperHex(dst, start)
 	case OIDTid:
 		return appendTid(dst, d)
@@ -91,17 +91,17 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 	case t.IsMultirange():
 		return appendMultirangeText(dst, t.Ranges, d.Multirange(), s)
 	case t.IsEnum():
-		if l, ok := t.Label(d.n); ok {
+		if l, ok := t.Label(d.Int()); ok {
 			return append(dst, l.Name...)
 		}
-		return strconv.AppendInt(dst, d.n, 10)
+		return strconv.AppendInt(dst, d.Int(), 10)
 	}
 	// t is a pseudo-type, or its family is not that of the value. Use the family of the value.
 	switch d.fam {
 	case FamRecord:
 		return appendRecordText(dst, t, d.Record(), s)
 	case FamInt:
-		return strconv.AppendInt(dst, d.n, 10)
+		return strconv.AppendInt(dst, d.Int(), 10)
 	case FamBool:
 		return appendText(dst, Bool, d, s)
 	case FamFloat:
@@ -424,9 +424,7 @@ func parseText(t *T, text string, s *Settings) (Datum, error) {
 	case OIDName:
 		return NewString(TruncateName(text)), nil
 	case OIDVarchar, OIDBpchar:
-		d := NewString(text)
-		d.fam = t.Family
-		return CoerceTypmod(d, t, false)
+		return CoerceTypmod(NewBytesOf(t.Family, NewString(text).Bytes()), t, false)
 	case OIDAclitem:
 		a, err := ParseACLItem(text)
 		return NewString(a.String()), err

@@ -65,6 +65,8 @@ type Vec struct {
 	// literals. Operators never receive one.
 	Const bool
 
+	// fam is the family of T at the time of Init, and rep follows from it.
+	fam   Family
 	rep   rep
 	n     int
 	arena []byte
@@ -105,7 +107,7 @@ func NewVec(t *T) *Vec {
 // Init makes v an empty vector of type t. It reuses memory if possible.
 func (v *Vec) Init(t *T) {
 	v.T = t
-	v.rep = repOf(t.Family)
+	v.fam, v.rep = t.Family, repOf(t.Family)
 	v.Reset()
 }
 
@@ -230,7 +232,7 @@ func (v *Vec) Set(i int, d Datum) {
 	}
 	switch v.rep {
 	case repInt:
-		v.Ints[i] = d.n
+		v.Ints[i] = d.Int()
 	case repFloat:
 		v.Floats[i] = d.Float()
 	case repBytes:
@@ -250,11 +252,11 @@ func (v *Vec) Get(i int) Datum {
 	}
 	switch v.rep {
 	case repInt:
-		return Datum{n: v.Ints[i], fam: v.T.Family}
+		return Datum{n: v.Ints[i], fam: v.fam}
 	case repFloat:
 		return NewFloat(v.Floats[i])
 	case repBytes:
-		return NewBytesOf(v.T.Family, v.Bytes[i])
+		return NewBytesOf(v.fam, v.Bytes[i])
 	}
 	return v.Datums[i]
 }

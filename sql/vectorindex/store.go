@@ -17,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/guard"
 )
 
 // Config configures a Store.
@@ -124,7 +125,12 @@ func (s *Store) serve(ctx context.Context, q *queue, work func(context.Context, 
 		pause = workPause
 		due := q.take()
 		for _, id := range slices.SortedFunc(maps.Keys(due), func(a, b indexID) int { return cmp.Compare(a.index, b.index) }) {
-			again, err := work(ctx, id, due[id])
+			var again bool
+			err := guard.Run(func() (err error) {
+				again, err = work(ctx, id, due[id])
+				return err
+			})
+			guard.Log(s.cfg.Logger, err, "the maintenance of a vector index, which is retried", "table", id.table)
 			if errors.Is(err, errBusy) {
 				again = true
 			} else if _, x := s.resolve(id); err != nil && x != nil && ctx.Err() == nil {

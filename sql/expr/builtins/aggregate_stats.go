@@ -160,9 +160,11 @@ func (s *numericMoments) add(_ *ctx, a []datum) error {
 	if a[0].IsNull() {
 		return nil
 	}
-	x := types.NumericFromInt(a[0].Int())
+	var x types.Numeric
 	if a[0].Family() == types.FamNumeric {
 		x = a[0].Numeric()
+	} else {
+		x = types.NumericFromInt(a[0].Int())
 	}
 	s.addSums(1, x, x.MulWide(x))
 	return nil

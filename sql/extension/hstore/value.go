@@ -73,7 +73,7 @@ type reader struct {
 
 func (s encoded) read() reader {
 	size := binary.BigEndian.Uint32(s[len(s)-numberBytes:]) >> 1
-	return reader{texts: unsafe.String(&s[0], size), ends: s[size+1+numberBytes:]}
+	return reader{texts: types.NewBytes(s[:size]).Str(), ends: s[size+1+numberBytes:]}
 }
 
 // read returns a reader of a value that is not NULL.
