@@ -111,8 +111,16 @@ type Config struct {
 	// in an embedded node. Node.Reload replaces it, so the node reads it through currentConfig.
 	Flags map[string]string
 
+	// PauseJobs makes the node pause the jobs that it would continue. It also stops the collection of statistics and the maintenance
+	// of vector indexes.
+	PauseJobs bool
+	// LastCrash is the runtime's report of the crash that has ended the node's previous process, or nil.
+	LastCrash []byte
+
 	// functions are additional built-in functions, for tests.
 	functions []*expr.Function
+	// beforeAccount is called before a schema change or a vector index opens an account of memory, for tests. It may be nil.
+	beforeAccount func()
 }
 
 // registry returns the built-in functions and operators.

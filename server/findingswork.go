@@ -53,8 +53,15 @@ func (n *Node) readSchedules(ctx context.Context, w *doctor.Work) error {
 
 func (n *Node) readJobs(ctx context.Context, w *doctor.Work) error {
 	jobs, err := n.jobs.List(ctx)
-	for _, j := range jobs {
+	if err != nil {
+		return err
+	}
+	changes, err := n.schema.Jobs(ctx)
+	for _, j := range append(jobs, changes...) {
 		switch {
+		case j.Status == job.Paused && j.Crashed():
+			w.Jobs = append(w.Jobs, doctor.Job{ID: j.ID, Kind: j.Kind.String(), Crashed: true})
+		case j.Kind.SchemaChange() && j.Status != job.Paused:
 		case j.Kind == job.Backup && j.Status == job.Failed:
 			w.FailedBackup, w.FailedAt = j.ID, j.Finished.Time()
 		case j.Kind == job.Backup && j.Status == job.Succeeded:

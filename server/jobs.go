@@ -49,6 +49,17 @@ func (n *Node) seemsLive(node keys.NodeID) bool {
 	return all[i].Supports || all[i].Silent < jobSilenceMax
 }
 
+// schemaAccount opens an account in the memory for queries.
+func (n *Node) schemaAccount() schemachange.Account {
+	if n.cfg.beforeAccount != nil {
+		n.cfg.beforeAccount()
+	}
+	return exec.NewMonitor(n.memory, 0)
+}
+
+// LabelCrashes prepares the process, so that the report of a crash names the job that has caused it. See Config.LastCrash.
+func LabelCrashes() { job.LabelCrashes() }
+
 // jobShare implements schemachange.Share.
 type jobShare struct {
 	*exec.Pool

@@ -128,7 +128,7 @@ func (a *analyst) serve(ctx context.Context, due []catalog.ID) error {
 	}
 	var firstErr error // a failure must not affect the other tables
 	for _, t := range tables {
-		if ctx.Err() != nil || !cache.Stale(t.ID) {
+		if ctx.Err() != nil || !cache.Stale(t.ID) || a.srv.cfg.PauseStatistics {
 			continue
 		}
 		err := guard.Run(func() error { return a.collect(ctx, t) }) // it evaluates indexed expressions

@@ -74,6 +74,8 @@ type Config struct {
 	Waits catalog.Waits
 	// Tracer records distributed traces. It may be nil.
 	Tracer Tracer
+	// PauseStatistics keeps the node from collecting statistics in the background, which evaluates indexed expressions.
+	PauseStatistics bool
 }
 
 // Server is the SQL layer of one node. It creates sessions and contains their shared state. It is safe for concurrent use.

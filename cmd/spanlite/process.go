@@ -44,6 +44,9 @@ func runNode(o *startOptions, args []string) error {
 	stops, hangups := make(chan os.Signal, 2), make(chan os.Signal, 1)
 	signal.Notify(stops, syscall.SIGTERM, os.Interrupt)
 	signal.Notify(hangups, syscall.SIGHUP)
+	server.LabelCrashes()
+	crash := lastCrash(o)
+	reportCrashes(o)
 	log, err := openLog(o.log, o.cfg.ListenAddr)
 	if err != nil {
 		return err
@@ -51,6 +54,7 @@ func runNode(o *startOptions, args []string) error {
 	p := &process{args: args, started: o, log: log, cfg: o.cfg}
 	o.warnOfVariables(p.log.own())
 	p.cfg.Logger, p.cfg.FlushLog, p.cfg.CaptureLogs = log.Logger, log.flush, true
+	p.cfg.LastCrash = crash
 
 	addSpareProcessors()
 	tuneMalloc()
@@ -120,6 +124,7 @@ func (p *process) run(ctx context.Context) error {
 func (p *process) serve(ctx context.Context) error {
 	p.mu.Lock()
 	cfg := p.cfg
+	p.cfg.LastCrash = nil // a crash counts once
 	p.mu.Unlock()
 	tellSystemd("", "starting; a node of a cluster waits for most other nodes, or for 'spanlite init'")
 	node, err := server.Start(ctx, cfg)
@@ -129,6 +134,7 @@ func (p *process) serve(ctx context.Context) error {
 		}
 		return err
 	}
+	reportCrashes(p.started) // the store may be new
 	p.setNode(node)
 	tryPrint(os.Stdout, banner(node, cfg))
 	tellSystemd(daemon.SdNotifyReady, fmt.Sprintf("n%d serves SQL at %s", node.ID(), node.SQLAddr()))

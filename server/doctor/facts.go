@@ -135,6 +135,8 @@ type Job struct {
 	// Continuous is true if the job follows the changes of this cluster and never ends.
 	Continuous      bool
 	Paused, Failing bool
+	// Crashed is true if the job has paused itself because it has ended its node twice.
+	Crashed bool
 	// Protected is the time since which the job keeps old versions, or zero.
 	Protected time.Time
 }

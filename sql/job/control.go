@@ -125,7 +125,7 @@ func (r *Runner) change(ctx context.Context, txn catalog.Txn, id uint64, fn func
 	switch {
 	case err != nil:
 		return err
-	case j.Kind.SchemaChange():
+	case j.Kind.SchemaChange() && j.Status != Paused:
 		return sqlstate.New(sqlstate.WrongObjectType, "job %d belongs to a schema change", id).WithHint("Cancel its statement instead.")
 	case j.Status.Ended():
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "job %d has ended with the status %s", id, j.Status)
@@ -151,6 +151,9 @@ func (r *Runner) change(ctx context.Context, txn catalog.Txn, id uint64, fn func
 func (j *Job) SetStatus(s Status) error {
 	if j.Status != Running && j.Status != Paused && j.Status != s {
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "job %d is %s", j.ID, j.Status)
+	}
+	if s == Running {
+		j.Crashes = 0
 	}
 	j.Status = s
 	return nil

@@ -10,6 +10,8 @@
 //	   │         │   └────> Failing ────> Failed
 //	   └─────────┴────────> Cancelling ─> Cancelled
 //
+// A job of either family pauses itself after it has ended a process twice (crash.go).
+//
 // # Adding a kind of job
 //
 // Add a Kind, implement Worker, and list it in jobWorkers in server/jobs.go:

@@ -20,6 +20,9 @@ import (
 //	format u8, kind u8, then uvarints: node, process, created, table, object, flags, valid from, rows,
 //	then byte strings (a uvarint length and the bytes): next, and after a uvarint number of them the spans, two each
 //
+// The lowest 32 bits of flags are the Flags. The next byte is the status of a schema change, and the one after it is Crashes. Release
+// 0.4.0 keeps these two bytes but ignores them.
+//
 // Jobs of a Runner have format 2, which continues with
 //
 //	uvarints: status, epoch, creator, finished, fraction (IEEE 754), high water, protected,
@@ -42,10 +45,13 @@ type Job struct {
 	Rows  uint64
 	Next  keys.Key
 	Spans []keys.Span
+	// Status of a schema change is Running, Paused or Cancelling.
+	Status Status
+	// Crashes counts the processes that the job has ended since it was created or resumed.
+	Crashes uint8
 
 	// The remaining fields belong to the jobs of a Runner.
 
-	Status Status
 	// Epoch grows with each claim, and with each change by a statement. A Run of an earlier epoch cannot write the row.
 	Epoch uint64
 	// Cluster is the ID of the cluster in which the job may run.
@@ -137,8 +143,11 @@ func (k Kind) String() string { return kindNames[k] }
 // SchemaChange reports whether package schemachange runs the jobs of this kind.
 func (k Kind) SchemaChange() bool { return k < Backup }
 
+// Pausable reports whether jobs of this kind can be paused. The others only delete data, and evaluate nothing that a user has written.
+func (k Kind) Pausable() bool { return k == Index || k == Constraint || !k.SchemaChange() }
+
 // Flags say what happens at the end of a job. The values are stored, so they must not change.
-type Flags uint64
+type Flags uint32
 
 const (
 	// Unique makes the index a UNIQUE constraint.
@@ -162,7 +171,11 @@ func (j *Job) Key() keys.Key { return catalog.SystemKey(catalog.SysJobs, j.ID) }
 // Encode returns the value of the job's row.
 func (j *Job) Encode() []byte {
 	b := []byte{formatSchemaChange, byte(j.Kind)}
-	for _, n := range []uint64{uint64(j.Node), j.Process, uint64(j.Created), uint64(j.Table), uint64(j.Object), uint64(j.Flags), uint64(j.ValidFrom), j.Rows} {
+	flags := uint64(j.Flags) | uint64(j.Crashes)<<40
+	if j.Kind.SchemaChange() {
+		flags |= uint64(j.Status) << 32
+	}
+	for _, n := range []uint64{uint64(j.Node), j.Process, uint64(j.Created), uint64(j.Table), uint64(j.Object), flags, uint64(j.ValidFrom), j.Rows} {
 		b = binary.AppendUvarint(b, n)
 	}
 	text := func(k keys.Key) { b = append(binary.AppendUvarint(b, uint64(len(k))), k...) }
@@ -222,7 +235,12 @@ func Decode(key, value []byte) (*Job, error) {
 	j.Created = hlc.Timestamp(number(math.MaxUint64))
 	j.Table = catalog.ID(number(math.MaxUint32))
 	j.Object = catalog.ID(number(math.MaxUint32))
-	j.Flags = Flags(number(math.MaxUint64))
+	flags := number(1<<48 - 1)
+	j.Flags, j.Status, j.Crashes = Flags(flags), Status(flags>>32), uint8(flags>>40)
+	bad = bad || j.Status > Cancelling
+	if j.Status == Paused {
+		j.explainPause() // the row of a schema change has no error
+	}
 	j.ValidFrom = hlc.Timestamp(number(math.MaxUint64))
 	j.Rows = number(math.MaxUint64)
 	j.Next = text()

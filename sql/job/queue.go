@@ -1,6 +1,7 @@
 package job
 
 import (
+	"sync/atomic"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -37,6 +38,9 @@ type Queue struct {
 	db      catalog.DB
 	node    keys.NodeID
 	process uint64
+	// culprit and pauseAll are those of Start. culprit becomes 0 when its crash has been counted.
+	culprit  atomic.Uint64
+	pauseAll bool
 	// wake makes the Runner read the jobs.
 	wake chan struct{}
 
@@ -48,11 +52,13 @@ type Queue struct {
 }
 
 // NewQueue returns the queue of a new process.
-func NewQueue(db catalog.DB, node keys.NodeID) *Queue {
-	return &Queue{
-		db: db, node: node, process: uint64(db.Now()), wake: make(chan struct{}, 1),
+func NewQueue(db catalog.DB, node keys.NodeID, start Start) *Queue {
+	q := &Queue{
+		db: db, node: node, process: uint64(db.Now()), pauseAll: start.PauseAll, wake: make(chan struct{}, 1),
 		active: map[uint64]bool{}, attached: map[*catalog.Collection][]*Job{},
 	}
+	q.culprit.Store(start.Culprit)
+	return q
 }
 
 // New returns a job that this process works on until Release. Its row does not exist yet.
@@ -121,14 +127,15 @@ func (q *Queue) Take(coll *catalog.Collection) []*Job {
 	return jobs
 }
 
-// Claim makes this process the owner of a job.
+// Claim makes this process the owner of a job. The job may be paused afterwards. The caller must call Release in any case.
 func (q *Queue) Claim(ctx context.Context, j *Job) error {
 	mine := *j
-	mine.Node, mine.Process = q.node, q.process
+	q.takeOver(&mine)
 	if err := q.replace(ctx, j, &mine); err != nil {
 		return err
 	}
 	*j = mine
+	q.tookOver(j)
 	q.activate(j.ID)
 	return nil
 }

@@ -218,10 +218,14 @@ func (r *Runner) claim(ctx context.Context, j *Job) error {
 	// A transaction can hold the lock of the row for a long time. The other jobs must not wait for it.
 	bounded, cancel := context.WithTimeout(ctx, retryMax)
 	defer cancel()
-	j, err := r.update(bounded, j, func(j *Job) { j.Node, j.Process, j.Epoch = r.q.node, r.q.process, j.Epoch+1 })
+	j, err := r.update(bounded, j, func(j *Job) {
+		r.q.takeOver(j)
+		j.Epoch++
+	})
 	if err != nil {
 		return err
 	}
+	r.q.tookOver(j)
 	r.q.activate(j.ID)
 	ctx, stop := context.WithCancel(ctx)
 	r.tasks[j.ID] = task{claimed: j, cancel: stop}
@@ -242,7 +246,7 @@ func (r *Runner) work(ctx context.Context, j *Job) {
 	log.Info("a job runs on this node", "status", j.Status.String())
 	for pause := retryMin; j.Status != Paused && !j.Status.Ended(); {
 		began, status := time.Now(), j.Status
-		failure := r.attempt(ctx, j)
+		failure := j.Work(ctx, func() error { return r.attempt(ctx, j) })
 		if ctx.Err() != nil {
 			return
 		}

@@ -59,7 +59,11 @@ func withCluster(t *testing.T, fn func(c *cluster)) {
 
 // start starts a node, and makes its first sweep.
 func (c *cluster) start(node keys.NodeID, clusterID string) *job.Runner {
-	q := job.NewQueue(c.db, node)
+	return c.startWith(node, clusterID, job.Start{})
+}
+
+func (c *cluster) startWith(node keys.NodeID, clusterID string, start job.Start) *job.Runner {
+	q := job.NewQueue(c.db, node, start)
 	r := job.NewRunner(job.Config{
 		Queue: q, Cluster: clusterID, Logger: slog.New(slog.DiscardHandler),
 		Live:       func(n keys.NodeID) bool { return uint32(n) != c.dead.Load() },

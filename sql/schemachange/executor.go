@@ -52,6 +52,8 @@ type Config struct {
 	// VectorBytes is the part of this memory that the graphs of vector indexes may use. They also need the node's Clock.
 	VectorBytes int64
 	Clock       *hlc.Clock
+	// Start says which jobs this process must not continue. PauseAll also stops the maintenance of vector indexes.
+	Start job.Start
 	// Version says what all nodes understand. May be nil.
 	Version *clusterversion.Gate
 }
@@ -205,7 +207,7 @@ func New(cfg Config) *Executor {
 	e := &Executor{
 		Counters: sequence.New(cfg.DB),
 		cfg:      cfg, log: cfg.Logger, lifts: make(map[*catalog.Collection][]func(context.Context)),
-		jobs: job.NewQueue(cfg.DB, cfg.Source.Node()), temps: make(map[catalog.ID]*job.Job),
+		jobs: job.NewQueue(cfg.DB, cfg.Source.Node(), cfg.Start), temps: make(map[catalog.ID]*job.Job),
 	}
 	if e.log == nil {
 		e.log = slog.New(slog.DiscardHandler)
@@ -213,7 +215,9 @@ func New(cfg Config) *Executor {
 	e.ctx, e.cancel = context.WithCancel(context.Background())
 	e.vectors = e.newVectorStore()
 	e.wg.Go(e.sweepLoop)
-	e.wg.Go(func() { e.vectors.Run(e.ctx) })
+	if !cfg.Start.PauseAll {
+		e.wg.Go(func() { e.vectors.Run(e.ctx) })
+	}
 	return e
 }
 

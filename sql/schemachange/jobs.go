@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/tick"
@@ -252,7 +253,7 @@ func (e *Executor) Sweep(ctx context.Context) error {
 	live := func(node keys.NodeID) bool {
 		return slices.ContainsFunc(holders, func(h lease.Holder) bool { return h.Node == node })
 	}
-	jobs = slices.DeleteFunc(jobs, func(j *job.Job) bool { return !e.jobs.Abandoned(j, live) })
+	jobs = slices.DeleteFunc(jobs, func(j *job.Job) bool { return j.Status == job.Paused || !e.jobs.Abandoned(j, live) })
 	if len(jobs) == 0 {
 		return nil
 	}
@@ -316,6 +317,11 @@ func (e *Executor) resume(ctx context.Context, j *job.Job) error {
 	case err != nil:
 		return err
 	}
+	if j.Status == job.Paused {
+		e.jobs.Release(j)
+		e.log.Warn("an interrupted schema change is paused; resume or cancel its job", "event", "job", "subject", jobName(j), "error", j.Error)
+		return nil
+	}
 	e.log.Info("this node continues an interrupted schema change", "event", "job", "subject", jobName(j), "table", j.Table, "object", j.Object, "rows", j.Rows)
 	e.wg.Go(func() {
 		defer e.jobs.Release(j)
@@ -343,7 +349,12 @@ func (e *Executor) runJob(ctx context.Context, j *job.Job) error {
 		memory = e.cfg.JobMemory()
 		defer memory.Forget()
 	}
-	err := guard.Run(func() error { return work(ctx, j, memory) })
+	var err error = sqlstate.New(sqlstate.QueryCanceled, "job %d was cancelled", j.ID)
+	if j.Status != job.Cancelling {
+		err = guard.Run(func() error {
+			return j.Work(ctx, func() error { return work(ctx, j, memory) })
+		})
+	}
 	if err == nil || e.ctx.Err() != nil {
 		return err
 	}

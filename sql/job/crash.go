@@ -1,0 +1,92 @@
+package job
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"regexp"
+	"runtime/pprof"
+	"strconv"
+
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// This file keeps a job from ending one node after the other.
+//
+// Package guard contains panics, but Go cannot recover from some errors, such as a stack overflow. The runtime then prints the stack
+// of the failed goroutine. The goroutines of a job have a label with its ID, so the next process can tell which job was at fault.
+// It counts the crash when it claims this job. A kill or a power failure leaves no such report, and counts for no job.
+
+// crashesMax is the number of crashes after which a job is paused.
+const crashesMax = 2
+
+// Start says what a new process must know before it claims jobs.
+type Start struct {
+	// Culprit is the job that has ended the previous process of the node, or 0.
+	Culprit uint64
+	// PauseAll makes the process pause the jobs of other processes instead of continuing them.
+	PauseAll bool
+}
+
+// LabelCrashes makes the runtime print the labels of goroutines in the report of a crash.
+func LabelCrashes() {
+	_ = os.Setenv("GODEBUG", os.Getenv("GODEBUG")+",tracebacklabels=1") // the name and the value are valid
+}
+
+// Work calls fn with the label of the job. The goroutines that fn starts inherit the label.
+func (j *Job) Work(ctx context.Context, fn func() error) (err error) {
+	pprof.Do(ctx, pprof.Labels("job", strconv.FormatUint(j.ID, 10)), func(context.Context) { err = fn() })
+	return err
+}
+
+var (
+	goroutineHeader = regexp.MustCompile(`(?m)^goroutine \d+ .*\]:$`)
+	jobLabel        = regexp.MustCompile(`labels:\{.*"job": "(\d+)"`)
+)
+
+// Culprit returns the job whose goroutine has failed, or 0. output ends with the runtime's report of a crash, in which this goroutine
+// comes first.
+func Culprit(output []byte) uint64 {
+	output = append([]byte("\n"), output...)
+	start := max(bytes.LastIndex(output, []byte("\nfatal error: ")), bytes.LastIndex(output, []byte("\npanic: ")))
+	if start < 0 {
+		return 0
+	}
+	m := jobLabel.FindSubmatch(goroutineHeader.Find(output[start:]))
+	if m == nil {
+		return 0
+	}
+	id, _ := strconv.ParseUint(string(m[1]), 10, 64) // 0 after an error
+	return id
+}
+
+// takeOver makes this process the owner of j. It pauses j if the job has ended too many processes, or if the operator has asked for
+// it. The caller writes the row, and then calls tookOver.
+func (q *Queue) takeOver(j *Job) {
+	inherited := j.Node != q.node || j.Process != q.process
+	j.Node, j.Process = q.node, q.process
+	if !inherited || !j.Kind.Pausable() || j.Status != Running {
+		return
+	}
+	if j.ID == q.culprit.Load() {
+		j.Crashes++
+	}
+	if j.Crashed() || q.pauseAll {
+		j.Status = Paused
+		j.explainPause()
+	}
+}
+
+// tookOver notes that the crash of a job has been counted.
+func (q *Queue) tookOver(j *Job) { q.culprit.CompareAndSwap(j.ID, 0) }
+
+// Crashed reports whether the job has ended so many processes that it must not run.
+func (j *Job) Crashed() bool { return j.Crashes >= crashesMax }
+
+// explainPause sets the error of a job that takeOver has paused.
+func (j *Job) explainPause() {
+	j.Code, j.Error = sqlstate.QueryCanceled, "a node was started with --pause-jobs"
+	if j.Crashed() {
+		j.Code, j.Error = sqlstate.InternalError, "the job has ended its node twice"
+	}
+}
