@@ -3,6 +3,7 @@ package sql
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -52,6 +53,8 @@ type compiled struct {
 	// searchPath is the setting with which names were resolved.
 	searchPath []string
 	params     []*types.T
+	// labels are the enum labels in the literals of the statement.
+	labels types.Labels
 	// columns is nil if the statement returns no rows.
 	columns []Column
 	// customPlans counts the plans for particular parameters that were made instead of this one, and customCost has the sum of their
@@ -110,6 +113,10 @@ func (s *Session) compile(ps *preparedStatement) (err error) {
 		c, err = s.compileReplicated(ps)
 	} else if err = s.renewParameterTypes(ps); err == nil {
 		c, err = s.compileStatement(ps.stmt, ps.declared)
+		if old := ps.compiled; old != nil && len(old.labels) > 0 && ps != &s.shared && sqlstate.CodeOf(err) == sqlstate.InvalidTextRepresentation {
+			// A label may have been renamed. The plan is not cached, because the same text is an error in a new statement.
+			c, err = s.replan(ps.stmt.AST, old, ps.declared, nil)
+		}
 	}
 	if err != nil {
 		return err
@@ -233,7 +240,7 @@ func (s *Session) choosePlan(c *compiled, custom func() (*compiled, error)) (*co
 	}
 	tried := c.customPlans.Load()
 	switch {
-	case s.vars.PlanCacheMode == "force_custom_plan" || c.private && c.plan.ReadsPast():
+	case s.vars.PlanCacheMode == "force_custom_plan" || c.plan.NeedsParams || c.private && c.plan.ReadsPast():
 	case s.vars.PlanCacheMode == "force_generic_plan" || !c.plan.Guessed:
 		return c, nil
 	case tried >= triedPlans:
@@ -252,21 +259,37 @@ func (s *Session) choosePlan(c *compiled, custom func() (*compiled, error)) (*co
 
 // customPlan returns a plan of a prepared statement for the given parameters only. c is the plan for all parameters.
 func (s *Session) customPlan(st ast.Statement, c *compiled, params []types.Datum) (*compiled, error) {
-	coll := s.collection()
-	pc := s.planContext(coll, c.params)
-	pc.ImplicitCasts = true
-	pc.ParamValues = params
-	custom, err := s.optimize(coll, pc, st)
+	custom, err := s.replan(st, c, c.params, params)
 	if err != nil {
 		return nil, err
 	}
-	custom.params, custom.columns, custom.call = c.params, c.columns, c.call
+	custom.params = c.params
 	return custom, nil
+}
+
+// replan returns another plan of a prepared statement, which has had the plan c. values are those of the parameters, or nil.
+func (s *Session) replan(st ast.Statement, c *compiled, params []*types.T, values []types.Datum) (*compiled, error) {
+	coll := s.collection()
+	pc := s.planContext(coll, params)
+	pc.ImplicitCasts, pc.ParamValues, pc.Labels = true, values, c.labels
+	next, err := s.optimize(coll, pc, st)
+	if err != nil {
+		return nil, err
+	}
+	next.call = c.call
+	if c.call || values != nil {
+		next.columns = c.columns
+	}
+	return next, nil
 }
 
 // optimize binds a statement in a context and returns its plan.
 func (s *Session) optimize(coll *catalog.Collection, pc *plan.Context, st ast.Statement) (*compiled, error) {
 	generation, statistics := coll.Generation(), s.srv.cfg.Stats.Generation()
+	labels, conversion := types.Labels{}, pc.Eval.Settings
+	maps.Copy(labels, pc.Labels)
+	defer func(outer types.Labels) { conversion.Labels = outer }(conversion.Labels)
+	conversion.Labels = labels
 	step := s.beginStep("plan")
 	physical, err := s.planOf(pc, st)
 	s.endStep(step, err)
@@ -276,7 +299,7 @@ func (s *Session) optimize(coll *catalog.Collection, pc *plan.Context, st ast.St
 	c := &compiled{
 		plan: physical, generation: generation, statistics: statistics, private: coll.Private() || s.txn.asOf != 0 || physical.ReadsPast(), user: s.userID, noRowSecurity: s.vars.NoRowSecurity, replica: s.vars.Planner.Replica,
 		searchPath: s.vars.SearchPath, params: physical.Params, columns: resultColumns(physical.Result),
-		staleness: tableStaleness(coll, physical.Tables),
+		staleness: tableStaleness(coll, physical.Tables), labels: labels,
 	}
 	if s.fastPaths() {
 		c.point = exec.CompilePoint(physical)

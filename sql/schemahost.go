@@ -79,6 +79,14 @@ func (s *schemaSession) EvalContext() *expr.EvalContext { return (*Session)(s).e
 // UserID implements schemachange.Session.
 func (s *schemaSession) UserID() catalog.ID { return s.userID }
 
+// SessionUserID implements schemachange.Session.
+func (s *schemaSession) SessionUserID() catalog.ID {
+	if r, err := (*Session)(s).collection().Role(&s.ctx, s.vars.SessionUser); err == nil {
+		return r.ID
+	}
+	return 0
+}
+
 // Alone implements schemachange.Session.
 func (s *schemaSession) Alone() bool { return s.txn.block == blockNone }
 

@@ -110,7 +110,7 @@ func intervalZone(c *ast.Cast) (string, error) {
 
 // reset executes RESET.
 func (s *Session) reset(st *ast.Reset) error {
-	if st.Name == "" || strings.EqualFold(st.Name, "all") {
+	if st.Name == "" {
 		s.vars.ResetAll()
 		return nil
 	}

@@ -108,7 +108,7 @@ const (
 	DropConstraint                                 // Name, IfExists, Cascade
 	SetStorageOptions                              // Options
 	ResetStorageOptions                            // Options
-	ChangeOwner                                    // Value
+	ChangeOwner                                    // Owner
 	SetLogged
 	SetUnlogged
 	SetTableSpace     // Value
@@ -144,7 +144,19 @@ type AlterAction struct {
 	Options    []Option
 	Ref        ObjectName
 	Bound      *PartitionBound
+	Owner      RoleSpec
+	Triggers   TriggerChoice
 }
+
+// TriggerChoice says which triggers ENABLE TRIGGER and DISABLE TRIGGER affect.
+type TriggerChoice uint8
+
+// The choices. AllTriggers includes the internal triggers of constraints.
+const (
+	NamedTrigger TriggerChoice = iota
+	UserTriggers
+	AllTriggers
+)
 
 // Rename is ALTER ... RENAME. Kind is the kind of the renamed object. If a column, attribute or constraint is renamed, Old is its
 // name, Object is the relation that contains it, and the field Of is the kind of that relation.
@@ -180,5 +192,5 @@ type AlterOwner struct {
 	Object  ObjectName
 	Args    []FuncArg
 	HasArgs bool
-	Owner   string
+	Owner   RoleSpec
 }

@@ -364,3 +364,8 @@ func (*ArrayQuery) exprNode()   {}
 func (*Row) exprNode()          {}
 func (*SessionValue) exprNode() {}
 func (*CurrentOf) exprNode()    {}
+
+// IsUnnest reports whether the call is the UNNEST of the SQL standard, which takes several arrays in FROM.
+func (e *FuncCall) IsUnnest() bool {
+	return e.Name.Name == "unnest" && (e.Name.Schema == "" || e.Name.Schema == "pg_catalog")
+}

@@ -105,7 +105,7 @@ func (f *formatter) alterAction(a *AlterAction) {
 		f.relOptions(a.Options)
 	case ChangeOwner:
 		f.w("OWNER TO ")
-		f.roleName(a.Value)
+		f.roleSpec(a.Owner)
 	case SetLogged:
 		f.w("SET LOGGED")
 	case SetUnlogged:
@@ -160,9 +160,12 @@ func (f *formatter) alterAction(a *AlterAction) {
 		f.ident(a.Name)
 	case TriggerSwitch:
 		f.w(strings.ToUpper(a.Value), " TRIGGER ")
-		if a.Name == "all" || a.Name == "user" {
-			f.w(strings.ToUpper(a.Name))
-		} else {
+		switch a.Triggers {
+		case AllTriggers:
+			f.w("ALL")
+		case UserTriggers:
+			f.w("USER")
+		default:
 			f.ident(a.Name)
 		}
 	}

@@ -33,7 +33,7 @@ func (f *formatter) ddl(s Statement) bool {
 		f.w("ALTER ", s.Kind.String(), " ")
 		f.object(s.Kind, s.Object, FuncArgs{s.HasArgs, s.Args})
 		f.w(" OWNER TO ")
-		f.roleName(s.Owner)
+		f.roleSpec(s.Owner)
 	case *CreateIndex:
 		f.createIndex(s)
 	case *CreateDatabase:
@@ -58,9 +58,9 @@ func (f *formatter) ddl(s Statement) bool {
 			f.w(" ")
 			f.ident(s.Name)
 		}
-		if s.Authorization != "" {
+		if s.Authorization.Given() {
 			f.w(" AUTHORIZATION ")
-			f.roleName(s.Authorization)
+			f.roleSpec(s.Authorization)
 		}
 		for _, e := range s.Elements {
 			f.w(" ")

@@ -97,7 +97,14 @@ func (f *formatter) grantHead(s *Grant) {
 	f.wIf(s.Revoke && s.GrantOption, "GRANT OPTION FOR ")
 	f.wIf(s.Privileges == nil, "ALL PRIVILEGES")
 	f.list(len(s.Privileges), func(i int) {
-		f.w(keyword(s.Privileges[i].Name))
+		switch name := s.Privileges[i].Name; name {
+		case "":
+			f.w("ALL")
+		case "all":
+			f.ident(name)
+		default:
+			f.w(keyword(name))
+		}
 		f.nameList(s.Privileges[i].Columns)
 	})
 }
@@ -144,16 +151,6 @@ func (f *formatter) roleSpec(r RoleSpec) {
 	f.ident(r.Name)
 }
 
-// roleName writes a role whose name is stored as a string.
-func (f *formatter) roleName(name string) {
-	switch name {
-	case "current_user", "current_role", "session_user":
-		f.w(strings.ToUpper(name))
-		return
-	}
-	f.ident(name)
-}
-
 func (f *formatter) roleOptions(opts []Option) {
 	for _, o := range opts {
 		switch v := o.Value.(type) {
@@ -164,7 +161,7 @@ func (f *formatter) roleOptions(opts []Option) {
 			continue
 		case *Row:
 			f.w(" ", map[string]string{"role": "ROLE", "in_role": "IN ROLE", "admin": "ADMIN"}[o.Name], " ")
-			f.list(len(v.Elems), func(i int) { f.roleName(v.Elems[i].(*String).Value) })
+			f.list(len(v.Elems), func(i int) { f.roleSpec(RoleOf(v.Elems[i])) })
 			continue
 		}
 		f.w(" ", strings.ToUpper(strings.ReplaceAll(o.Name, "_", " ")), " ")

@@ -83,7 +83,11 @@ func (f *formatter) statement(s Statement) {
 		f.reset(s)
 	case *Show:
 		f.w("SHOW ")
-		f.variable(s.Name)
+		if s.Name == "all" { // PostgreSQL too takes the quoted name for the keyword here
+			f.w("ALL")
+		} else {
+			f.variable(s.Name)
+		}
 	case *Discard:
 		f.w("DISCARD ", s.What)
 	case *Prepare:
@@ -226,10 +230,6 @@ func (f *formatter) modes(m TransactionModes) {
 }
 
 func (f *formatter) variable(name string) {
-	if name == "all" {
-		f.w("ALL")
-		return
-	}
 	f.parts(strings.Split(name, "."))
 }
 

@@ -17,11 +17,12 @@ type CreateOperatorGroup struct {
 // AlterOperatorGroup is ALTER OPERATOR CLASS or ALTER OPERATOR FAMILY. One of the fields after Using is set.
 type AlterOperatorGroup struct {
 	Pos
-	Kind                   ObjectKind
-	Name                   ObjectName
-	Using                  string
-	NewName, Schema, Owner string
-	Add, Drop              []GroupMember
+	Kind            ObjectKind
+	Name            ObjectName
+	Using           string
+	NewName, Schema string
+	Owner           RoleSpec
+	Add, Drop       []GroupMember
 }
 
 // GroupMember is an item of an operator class or family. Kind is ObjectOperator, ObjectFunction, or ObjectType for STORAGE.
@@ -71,9 +72,9 @@ func (f *formatter) alterOperatorGroup(s *AlterOperatorGroup) {
 	case s.Schema != "":
 		f.w(" SET SCHEMA ")
 		f.ident(s.Schema)
-	case s.Owner != "":
+	case s.Owner.Given():
 		f.w(" OWNER TO ")
-		f.roleName(s.Owner)
+		f.roleSpec(s.Owner)
 	}
 	f.groupMembers(" ADD ", s.Add)
 	f.groupMembers(" DROP ", s.Drop)

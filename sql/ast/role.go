@@ -8,6 +8,9 @@ type RoleSpec struct {
 	Keyword string
 }
 
+// Given reports whether r is not the zero value, which stands for an omitted role.
+func (r RoleSpec) Given() bool { return r.Name != "" || r.Keyword != "" }
+
 // CreateRole is CREATE ROLE, USER or GROUP. The names of Options are superuser, createdb, createrole, inherit, login, replication
 // and bypassrls (with a *Bool), password (with a *String or *Null), connection_limit, valid_until, in_role, role and admin.
 type CreateRole struct {
@@ -108,4 +111,25 @@ type AlterDefaultPrivileges struct {
 	ForRoles []RoleSpec
 	Schemas  []Name
 	Grant    *Grant
+}
+
+// sessionRoles are the keywords that stand for a role of the session.
+var sessionRoles = []SessionValueKind{CurrentUser, CurrentRole, SessionUser}
+
+// Expr returns the role as an element of an option's value. PUBLIC becomes a name, which no role can have.
+func (r RoleSpec) Expr() Expr {
+	for _, k := range sessionRoles {
+		if r.Keyword == k.String() {
+			return &SessionValue{Pos: r.Pos, Kind: k, Precision: -1}
+		}
+	}
+	return &String{Pos: r.Pos, Value: r.Name + r.Keyword}
+}
+
+// RoleOf is the inverse of RoleSpec.Expr.
+func RoleOf(e Expr) RoleSpec {
+	if v, ok := e.(*SessionValue); ok {
+		return RoleSpec{Pos: v.Pos, Keyword: v.Kind.String()}
+	}
+	return RoleSpec{Pos: e.Position(), Name: e.(*String).Value}
 }

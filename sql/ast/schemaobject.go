@@ -31,7 +31,7 @@ type CreateSchema struct {
 	Pos
 	Name          string // empty if the schema has the name of the role Authorization
 	IfNotExists   bool
-	Authorization string
+	Authorization RoleSpec
 	Elements      []Statement
 }
 

@@ -80,6 +80,11 @@ func parse(locale string) (language.Tag, bool) {
 			if !slices.Contains(optionTypes[key], tag.TypeForKey(key)) {
 				return tag, false
 			}
+			if tag.TypeForKey(key) == "" { // x/text ignores an option without a value
+				if tag, err = tag.SetTypeForKey(key, "true"); err != nil {
+					return tag, false
+				}
+			}
 		}
 	}
 	return tag, true

@@ -749,7 +749,7 @@ func (p *printer) funcTable(t *ast.FuncTable) {
 
 func isUnnest(e ast.Expr) bool {
 	f, ok := e.(*ast.FuncCall)
-	return ok && f.Name.Name == "unnest" && len(f.Args) > 0
+	return ok && f.IsUnnest() && len(f.Args) > 0
 }
 
 // separateFunctions returns the functions of a FROM item. It replaces unnest(a, b) by unnest(a) and unnest(b).

@@ -40,10 +40,15 @@ func (r *run) cte(n *plan.PCTE) *cteState {
 	return s
 }
 
-// modifyingCTEs runs the WITH queries that write, in the order of the statement.
-func (r *run) modifyingCTEs() error {
-	for _, n := range r.plan.CTEs {
-		if n.Modifies {
+// modifyingCTEs runs the WITH queries that write, either those that have a reader or the others. The order matters if two of them
+// change the same row, because the first change wins. As in PostgreSQL, those without a reader run after the main query, last to first.
+func (r *run) modifyingCTEs(read bool) error {
+	order := slices.All(r.plan.CTEs)
+	if !read {
+		order = slices.Backward(r.plan.CTEs)
+	}
+	for _, n := range order {
+		if n.Modifies && n.Read == read {
 			if err := r.cte(n).fill(); err != nil {
 				return err
 			}

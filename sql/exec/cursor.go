@@ -275,7 +275,7 @@ func (c *Cursor) steps() error {
 // begin runs all writes of a statement.
 func (c *Cursor) begin() error {
 	r := &c.run
-	if err := r.modifyingCTEs(); err != nil {
+	if err := r.modifyingCTEs(true); err != nil {
 		return err
 	}
 	if err := c.root.Open(); err != nil {
@@ -292,6 +292,9 @@ func (c *Cursor) begin() error {
 		if err := c.readAll(); err != nil {
 			return err
 		}
+	}
+	if err := r.modifyingCTEs(false); err != nil {
+		return err
 	}
 	return r.writes.finish()
 }

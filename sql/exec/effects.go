@@ -13,7 +13,7 @@ import (
 // are several such calls, their order is kept as well.
 func (r *run) effects(e expr.Expr) (n int) {
 	expr.Walk(e, func(e expr.Expr) bool {
-		if f := expr.FunctionOf(e); f != nil && f.Volatility == expr.Volatile && !f.NoSideEffects && !(f.Routine == nil && r.settled(f.Name)) {
+		if f := expr.FunctionOf(e); f != nil && f.Volatility == expr.Volatile && !f.NoSideEffects && !r.settled(f) {
 			n++
 		}
 		if q, ok := e.(*expr.Subquery); ok {
@@ -25,8 +25,8 @@ func (r *run) effects(e expr.Expr) (n int) {
 }
 
 // settled reports whether a function reads a sequence value of the session that cannot change during the statement.
-func (r *run) settled(name string) bool {
-	return (name == "currval" || name == "lastval") && !r.plan.TakesNumbers && !r.plan.CallsMayWrite
+func (r *run) settled(f *expr.Function) bool {
+	return f.ReadsSequence && !r.plan.TakesNumbers && !r.plan.CallsMayWrite
 }
 
 func (r *run) planEffects(p plan.PhysNode) (n int) {

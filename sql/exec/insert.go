@@ -440,7 +440,7 @@ func (o *insertOp) conflict(to insertInto, hit *uniqueKey, value []byte, row typ
 		}
 		value = longbytes.Clone(v)
 	}
-	if o.touched[string(rowKey)] {
+	if o.touched[string(rowKey)] || o.r.writes.hasRow(rowKey) {
 		return sqlstate.New(sqlstate.CardinalityViolation, "ON CONFLICT DO UPDATE command cannot affect row a second time").
 			WithHint("Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")
 	}

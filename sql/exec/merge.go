@@ -137,7 +137,7 @@ func (o *mergeOp) chunk(t *targetRows, from, to int) error {
 		fresh = sizedRow(fresh, len(t.old))
 		m := &rows[i]
 		if m.key != nil {
-			if o.changed[string(m.key)] {
+			if o.changed[string(m.key)] || o.r.writes.hasRow(m.key) {
 				return errMergedTwice()
 			}
 			if err := o.lookAgain(t, m, fresh); err != nil {

@@ -255,7 +255,7 @@ func (s *scanOp) pieceScan() *remoteScan {
 // and may be so for the aggregates of extensions.
 func rounds(n *plan.PAggregate) bool {
 	return slices.ContainsFunc(n.Aggs, func(a plan.PAgg) bool {
-		return (a.Call.T.Family == types.FamFloat || a.Call.Fn.Extension != "") && a.Call.Fn.Name != "min" && a.Call.Fn.Name != "max"
+		return (a.Call.T.Family == types.FamFloat || a.Call.Fn.Extension != "") && !a.Call.Fn.IsMinMax()
 	})
 }
 

@@ -42,7 +42,7 @@ type targetTable struct {
 const lockChunk = 512
 
 // each calls fn for every row to be changed, with its input row, table row and key. It calls fn once for each table row, even if
-// the row has several join partners.
+// the row has several join partners. It skips rows that a WITH query of the statement has changed.
 func (t *targetRows) each(fn func(in, old types.Row, key []byte) error) error {
 	defer t.store.reset()
 	for {
@@ -98,7 +98,7 @@ func (t *targetRows) eachStored(fn func(in, old types.Row, key []byte) error) er
 		seen = make(map[string]bool, t.store.len())
 	}
 	for i := range t.store.len() {
-		if key, ok := t.row(i); ok && !seen[string(key)] {
+		if key, ok := t.row(i); ok && !seen[string(key)] && !t.r.writes.hasRow(key) {
 			if t.joined {
 				seen[string(key)] = true
 			}

@@ -133,6 +133,13 @@ func (s *writeSet) overlay(key []byte) (value []byte, ok bool) {
 	return s.held[i].value, true
 }
 
+// hasRow reports whether a part of the statement has already written or deleted the row with a key. It knows only held writes. That
+// suffices, because a statement with several writing parts holds all of them.
+func (s *writeSet) hasRow(rowKey []byte) bool {
+	_, ok := s.overlay(rowKey)
+	return ok
+}
+
 // finish applies the held writes, checks foreign keys, and runs AFTER triggers.
 func (s *writeSet) finish() error {
 	if s.hold {

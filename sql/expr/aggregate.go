@@ -50,7 +50,7 @@ func (a UserAggregate) collated(collation types.OID) *UserAggregate {
 // would take quadratic time.
 func (a *UserAggregate) appends() bool {
 	c, ok := a.Step.(*Call)
-	if !ok || c.Fn.Routine != nil || c.Fn.Name != "array_append" {
+	if !ok || !c.Fn.Appends {
 		return false
 	}
 	state, ok := c.Args[0].(*Param)

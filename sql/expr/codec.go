@@ -44,12 +44,6 @@ const (
 	codeArray
 )
 
-// settingsOnly has the stable functions that depend only on types.Settings. The settings are sent with the expression.
-var settingsOnly = map[string]bool{
-	"age": true, "concat": true, "concat_ws": true, "date_part": true, "date_trunc": true, "extract": true, "timezone": true,
-	"to_char": true, "to_date": true, "to_number": true, "to_timestamp": true, "+": true, "-": true,
-}
-
 // Encoder appends encoded expressions to Buf. It clears OK if it reaches something that cannot be encoded.
 type Encoder struct {
 	Buf []byte
@@ -175,7 +169,7 @@ next:
 
 // Call appends a call of a function or aggregate with its arguments.
 func (w *Encoder) Call(c *Call) {
-	if c.Fn.AsksSession || c.Fn.Volatility == Volatile || c.Fn.Volatility == Stable && !settingsOnly[c.Fn.Name] {
+	if c.Fn.AsksSession || c.Fn.Volatility == Volatile || c.Fn.Volatility == Stable && !c.Fn.SettingsOnly {
 		w.OK = false
 		return
 	}

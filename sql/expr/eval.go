@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -392,6 +393,12 @@ func (e *ArrayExpr) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 			return types.Null, err
 		}
 		elems = append(elems, d)
+	}
+	if e.T.OID == types.OIDOidVector || e.T.OID == types.OIDInt2Vector {
+		if e.Nested || slices.ContainsFunc(elems, types.Datum.IsNull) {
+			return types.Null, sqlstate.New(sqlstate.DatatypeMismatch, "array is not a valid %s", e.T.Name)
+		}
+		return types.NewArrayDatum(types.NewVector(e.T.Elem, elems)), nil
 	}
 	if !e.Nested {
 		return types.NewArrayDatum(types.NewArray(e.T.Elem, elems)), nil

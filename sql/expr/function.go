@@ -70,6 +70,7 @@ type Function struct {
 	OrderedSet bool
 	// Hypothetical marks an ordered-set aggregate whose direct arguments are a row, which it compares with the sorted rows.
 	Hypothetical bool
+	Properties
 
 	// Exactly one of the implementations of a scalar function is set. Unless NotStrict is set, no argument is NULL.
 	Fn1 func(ec *EvalContext, a types.Datum) (types.Datum, error)

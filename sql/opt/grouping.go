@@ -22,8 +22,9 @@ func (o *optimizer) planWindow(n *plan.Window, req *request) *phys {
 	plan.EachExpr(n, func(e expr.Expr) { sub = sub.with(e) })
 	// Compute the partition and order expressions as columns, so that the input can be sorted by them.
 	var items []plan.Item
+	input := plan.SetOf(n.Input.Columns(nil))
 	column := func(e expr.Expr) plan.ColID {
-		if ref, ok := e.(*expr.ColumnRef); ok {
+		if ref, ok := e.(*expr.ColumnRef); ok && input.Has(plan.ColID(ref.Ordinal)) { // not a column of an outer query
 			return plan.ColID(ref.Ordinal)
 		}
 		id := o.md.NewColumn(plan.Column{Name: "?column?", T: e.Type()})

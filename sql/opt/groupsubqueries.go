@@ -4,7 +4,6 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/opt/rule"
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 // decorrelateRows is the minimum number of outer rows for which it is cheaper to compute a correlated aggregate for all groups at
@@ -121,6 +120,17 @@ func (o *optimizer) groupSubquery(s *expr.Subquery, in plan.Node, rows float64) 
 	if !ok || len(agg.Keys) > 0 || agg.Sets != nil {
 		return nil, nil
 	}
+	// The join returns NULLs where the subquery would aggregate no rows. empty has the aggregates that must return another value.
+	empty := map[plan.ColID]expr.Expr{}
+	for _, a := range agg.Aggs {
+		d, known := a.Call.Call.Fn.ValueForNoRows()
+		if !known {
+			return nil, nil
+		}
+		if !d.IsNull() {
+			empty[a.ID] = expr.NewConst(a.Call.Call.T, d)
+		}
+	}
 	if !o.allAtOnce(agg.Input, left, rows) {
 		return nil, nil
 	}
@@ -171,16 +181,9 @@ func (o *optimizer) groupSubquery(s *expr.Subquery, in plan.Node, rows float64) 
 			grouped.Keys = append(grouped.Keys, plan.Item{ID: id, Expr: c.Args[k]})
 		}
 	}
-	zero := map[plan.ColID]bool{}
-	for _, a := range agg.Aggs {
-		switch a.Call.Call.Fn.Name {
-		case "count", "regr_count":
-			zero[a.ID] = true
-		}
-	}
 	value = plan.Substitute(value, func(id plan.ColID) expr.Expr {
-		if zero[id] {
-			return &expr.Coalesce{Args: []expr.Expr{o.md.Ref(id), expr.NewConst(types.Int8, types.NewInt(0))}, T: types.Int8}
+		if e := empty[id]; e != nil {
+			return &expr.Coalesce{Args: []expr.Expr{o.md.Ref(id), e}, T: e.Type()}
 		}
 		return nil
 	})

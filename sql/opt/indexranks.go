@@ -98,7 +98,7 @@ type ranker struct {
 // fromExcerpt replaces the document by its excerpt, if e is a rank for which this makes no difference.
 func (r *ranker) fromExcerpt(e expr.Expr) expr.Expr {
 	c, ok := e.(*expr.Call)
-	if !ok || c.Fn.Routine != nil || c.Fn.Name != "ts_rank" && c.Fn.Name != "ts_rank_cd" {
+	if !ok || !c.Fn.Ranks {
 		return e
 	}
 	at := slices.Index(c.Fn.Args, types.TSVector)

@@ -96,7 +96,7 @@ func (m *keyMatcher) match(e expr.Expr) (plan.KeyCond, bool) {
 		if e.Op == nil || e.Op.UserDefined || len(e.Args) != 2 {
 			break
 		}
-		k, ok := m.operator(e.Args[0], e.Op.Name, e.Args[1])
+		k, ok := m.operator(e.Args[0], e.Op.Strategy(), e.Args[1])
 		if !ok {
 			k, ok = m.operator(e.Args[1], e.Op.Commutator, e.Args[0])
 		}

@@ -29,8 +29,7 @@ func (o *optimizer) minMaxByIndex(n *plan.Aggregate, having []expr.Expr, req *re
 	items := make([]plan.Item, 0, len(n.Aggs))
 	for _, a := range n.Aggs {
 		c := a.Call
-		name := c.Call.Fn.Name
-		if name != "min" && name != "max" || c.Filter != nil || len(c.Call.Args) != 1 {
+		if !c.Call.Fn.IsMinMax() || c.Filter != nil {
 			return nil
 		}
 		ref, ok := c.Call.Args[0].(*expr.ColumnRef)
@@ -42,7 +41,8 @@ func (o *optimizer) minMaxByIndex(n *plan.Aggregate, having []expr.Expr, req *re
 		if col.Rel != scan.Rel || col.Ord < 0 {
 			return nil
 		}
-		order := []plan.SortKey{{ID: id, Desc: name == "max", NullsFirst: name == "max"}}
+		desc := c.Call.Fn.Extreme == expr.Max
+		order := []plan.SortKey{{ID: id, Desc: desc, NullsFirst: desc}}
 		all := append(conds[:len(conds):len(conds)], &expr.IsNull{Arg: ref, Not: true})
 		found := false
 		for _, p := range o.paths(scan, all, &request{cols: plan.SetOf([]plan.ColID{id}), order: order}) {

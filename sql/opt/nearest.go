@@ -111,7 +111,7 @@ func (near *nearest) isServedBy(rel *plan.Relation, x *catalog.Index) bool {
 	}
 	class, call := vectorindex.ClassOf(x.Method, &x.Columns[0]), near.distance
 	m := keyMatcher{rel: rel, x: x}
-	return call.Op.Name == class.Operator && call.Fn.Extension == class.Extension() && class.Takes(call.Args[near.query].Type()) &&
+	return call.Op.Strategy() == class.Operator && call.Fn.Extension == class.Extension() && class.Takes(call.Args[near.query].Type()) &&
 		m.is(stripRelabel(call.Args[1-near.query]), 0)
 }
 

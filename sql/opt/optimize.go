@@ -1,6 +1,8 @@
 package opt
 
 import (
+	"cmp"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/opt/rule"
@@ -141,7 +143,8 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 		}
 		p.Uses[i] = mode
 	}
-	p.Subqueries, p.Failure, p.Guessed = l.Meta.Subqueries, o.failure, o.guessed
+	p.Subqueries, p.Failure, p.Guessed = l.Meta.Subqueries, cmp.Or(o.failure, l.Meta.Failure), o.guessed || l.Meta.NeedsParams
+	p.NeedsParams = l.Meta.NeedsParams
 	return p, nil
 }
 
@@ -195,7 +198,7 @@ func (o *optimizer) noteUses(n plan.PhysNode) {
 func (o *optimizer) number(p *plan.Physical) {
 	o.reads = make(map[catalog.ID]int)
 	calls := func(f *expr.Function) {
-		p.TakesNumbers = p.TakesNumbers || f.Name == "nextval" || f.Name == "setval"
+		p.TakesNumbers = p.TakesNumbers || f.SetsSequence
 		p.CallsStable = p.CallsStable || f.ReadsSnapshot()
 		p.AsksSession = p.AsksSession || f.Routine != nil || f.AsksSession || f.Volatility == expr.Volatile
 	}

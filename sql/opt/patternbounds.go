@@ -11,10 +11,10 @@ import (
 // patternSargs returns the search arguments for a condition that matches a column with a pattern. cond is the index of the
 // condition.
 func (o *optimizer) patternSargs(match *expr.Call, ord, cond int, t *types.T) []sarg {
-	if !o.applies(rule.PatternBounds) || match.Op.UserDefined {
+	if !o.applies(rule.PatternBounds) {
 		return nil
 	}
-	switch match.Op.Name {
+	switch match.Op.Strategy() {
 	case "~~":
 		return likeSargs(ord, cond, t, match.Args[1])
 	case "~":

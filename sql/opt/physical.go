@@ -777,7 +777,7 @@ func (o *optimizer) planCTE(c *plan.CTE) *plan.PCTE {
 	if p := o.ctes[c.ID]; p != nil {
 		return p
 	}
-	p := &plan.PCTE{ID: c.ID, Name: c.Name, UnionAll: c.UnionAll, Modifies: c.Modifies}
+	p := &plan.PCTE{ID: c.ID, Name: c.Name, UnionAll: c.UnionAll, Modifies: c.Modifies, Read: c.Refs > 0}
 	o.ctes[c.ID] = p
 	for _, id := range c.Cols {
 		p.Types = append(p.Types, o.md.Columns[id].T)

@@ -89,13 +89,13 @@ func (o *optimizer) rangePath(rel *plan.Relation, x *catalog.Index, group []int,
 // rangeCond returns the search in a column of an index that evaluates the condition e.
 func (o *optimizer) rangeCond(scan *plan.Scan, x *catalog.Index, column int, e expr.Expr) (plan.KeyCond, bool) {
 	call, ok := e.(*expr.Call)
-	if !ok || call.Op == nil || call.Op.Left == nil || call.Op.UserDefined || !o.applies(rule.RangeSearches) {
+	if !ok || call.Op == nil || call.Op.Left == nil || !o.applies(rule.RangeSearches) {
 		return plan.KeyCond{}, false
 	}
 	m := newKeyMatcher(scan, x)
 	operands := [2]*types.T{call.Op.Left, call.Op.Right}
 	for side, t := range operands {
-		op, value := call.Op.Name, call.Args[1-side]
+		op, value := call.Op.Strategy(), call.Args[1-side]
 		if !slices.Contains(searchedOperators[t.OID], op) || !m.is(stripRelabel(call.Args[side]), column) || !isFixed(value, m.own) {
 			continue
 		}

@@ -208,13 +208,13 @@ func (o *optimizer) callSelectivity(e *expr.Call) float64 {
 		if s, ok := o.textSelectivity(e); ok {
 			return s
 		}
-		switch e.Op.Name {
+		switch e.Op.Strategy() {
 		case "~~", "~", "~~*", "~*", "@>", "<@", "&&", "?", "?|", "?&", "@", "@?", "@@", "%", "<%", "%>", "<<%", "%>>":
 			return o.tried(e, selMatch)
 		case "!~~", "!~", "!~~*", "!~*":
 			return o.tried(e, 1-selMatch)
 		}
-		if slices.Contains(searchedOperators[e.Op.Left.OID], e.Op.Name) {
+		if slices.Contains(searchedOperators[e.Op.Left.OID], e.Op.Strategy()) {
 			return o.tried(e, selMatch)
 		}
 		return selOther
@@ -274,7 +274,7 @@ func (o *optimizer) callSelectivity(e *expr.Call) float64 {
 // textSelectivity estimates a full-text search from the common lexemes of a column. It returns false if e is another condition, or
 // if the lexemes or the query are unknown.
 func (o *optimizer) textSelectivity(e *expr.Call) (float64, bool) {
-	if e.Op.Name != "@@" && e.Op.Name != "@@@" {
+	if e.Op.Strategy() != "@@" && e.Op.Strategy() != "@@@" {
 		return 0, false
 	}
 	for i, arg := range e.Args {

@@ -2,6 +2,7 @@ package parser
 
 import (
 	"strconv"
+	"strings"
 
 	gast "github.com/pingcap/tidb/pkg/parser/ast"
 	"github.com/pingcap/tidb/pkg/parser/opcode"
@@ -30,7 +31,10 @@ func (p *parser) buildExpr(n gast.ExprNode) ast.Expr {
 		x := p.operand(n.V)
 		name := p.toks[at].text
 		// As in PostgreSQL, a minus before a number is part of the number, even if the number is in brackets.
-		if num, ok := x.(*ast.Number); ok && name == "-" && num.Text[0] != '-' {
+		if num, ok := x.(*ast.Number); ok && name == "-" {
+			if digits, negative := strings.CutPrefix(num.Text, "-"); negative {
+				return &ast.Number{Pos: pos, Text: digits}
+			}
 			return &ast.Number{Pos: pos, Text: "-" + num.Text}
 		}
 		return &ast.Unary{Pos: pos, Op: ast.Operator{Name: name}, X: x}

@@ -124,6 +124,9 @@ func (n *Normalizer) Normalize(sql string) bool {
 						break // -5::text is -(5::text)
 					}
 					lit.Text, lit.Pos = "-"+t.text, int(prev.pos)
+					if (prev2.kind == '(' || prev2.text == "-") && numberKind(lit.Text) != numberKind(t.text) {
+						return false // a second minus, as in -(-2147483648), would change the type
+					}
 				}
 				lit.Kind = numberKind(lit.Text)
 			}

@@ -60,7 +60,7 @@ func (p *parser) alter() ast.Statement {
 	case ast.ObjectLargeObject:
 		object := ast.ObjectName{Pos: p.pos(), Name: p.number().Text}
 		p.expect(kwOwner, kwTo)
-		return &ast.AlterOwner{Pos: pos, Kind: kind, Object: object, Owner: p.roleName()}
+		return &ast.AlterOwner{Pos: pos, Kind: kind, Object: object, Owner: p.roleSpec()}
 	case ast.ObjectSchema, ast.ObjectFunction, ast.ObjectProcedure, ast.ObjectRoutine, ast.ObjectAggregate,
 		ast.ObjectCollation, ast.ObjectStatistics, ast.ObjectExtension,
 		ast.ObjectTextSearchConfig, ast.ObjectTextSearchDict:
@@ -125,7 +125,7 @@ func (p *parser) moveOrOwn(pos ast.Pos, kind ast.ObjectKind, name ast.ObjectName
 		return &ast.AlterSchema{Pos: pos, Kind: kind, Object: name, Args: args.Args, HasArgs: args.Given, Schema: p.colID().Text}
 	}
 	p.expect(kwOwner, kwTo)
-	return &ast.AlterOwner{Pos: pos, Kind: kind, Object: name, Args: args.Args, HasArgs: args.Given, Owner: p.roleName()}
+	return &ast.AlterOwner{Pos: pos, Kind: kind, Object: name, Args: args.Args, HasArgs: args.Given, Owner: p.roleSpec()}
 }
 
 // alterRelation parses ALTER TABLE and similar statements after the kind of object.
@@ -234,7 +234,7 @@ func (p *parser) alterAction() *ast.AlterAction {
 	case kwOwner:
 		p.i++
 		p.expect(kwTo)
-		a.Kind, a.Value = ast.ChangeOwner, p.roleName()
+		a.Kind, a.Owner = ast.ChangeOwner, p.roleSpec()
 	case kwSet:
 		p.i++
 		switch {
@@ -306,10 +306,12 @@ func (p *parser) alterAction() *ast.AlterAction {
 		}
 		p.expect(kwTrigger)
 		a.Kind = ast.TriggerSwitch
-		if p.is(kwAll) || p.is(kwUser) {
-			a.Name = p.peek().text
-			p.i++
-		} else {
+		switch {
+		case p.accept(kwAll):
+			a.Triggers = ast.AllTriggers
+		case p.accept(kwUser):
+			a.Triggers = ast.UserTriggers
+		default:
 			a.Name = p.colID().Text
 		}
 	case kwAttach:
@@ -440,7 +442,7 @@ func (p *parser) alterRole(pos ast.Pos) ast.Statement {
 	role := p.roleSpec()
 	switch {
 	case p.accept2(kwRename, kwTo):
-		return &ast.Rename{Pos: pos, Kind: ast.ObjectRole, Object: ast.ObjectName{Pos: role.Pos, Name: role.Name}, New: p.roleName()}
+		return &ast.Rename{Pos: pos, Kind: ast.ObjectRole, Object: ast.ObjectName{Pos: role.Pos, Name: p.roleName(role)}, New: p.roleName(p.roleSpec())}
 	case group:
 		s := &ast.AlterRole{Pos: pos, Name: role}
 		switch {
@@ -483,7 +485,7 @@ func (p *parser) alterDatabase(pos ast.Pos) ast.Statement {
 	case p.accept2(kwRename, kwTo):
 		return &ast.Rename{Pos: pos, Kind: ast.ObjectDatabase, Object: object, New: p.colID().Text}
 	case p.accept2(kwOwner, kwTo):
-		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectDatabase, Object: object, Owner: p.roleName()}
+		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectDatabase, Object: object, Owner: p.roleSpec()}
 	case p.accept2(kwRefresh, kwCollation):
 		p.expect(kwVersion)
 		return &ast.AlterDatabase{Pos: pos, Name: name.Text, RefreshCollation: true}
@@ -529,7 +531,7 @@ func (p *parser) alterType(pos ast.Pos) ast.Statement {
 	case p.accept2(kwSet, kwSchema):
 		return &ast.AlterSchema{Pos: pos, Kind: ast.ObjectType, Object: name, Schema: p.colID().Text}
 	case p.accept2(kwOwner, kwTo):
-		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectType, Object: name, Owner: p.roleName()}
+		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectType, Object: name, Owner: p.roleSpec()}
 	case p.is(kwSet):
 		p.unsupported(pos, "ALTER TYPE of a base type")
 	}
@@ -607,7 +609,7 @@ func (p *parser) alterDomain(pos ast.Pos) ast.Statement {
 	case p.accept2(kwSet, kwSchema):
 		return &ast.AlterSchema{Pos: pos, Kind: ast.ObjectDomain, Object: name, Schema: p.colID().Text}
 	case p.accept2(kwOwner, kwTo):
-		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectDomain, Object: name, Owner: p.roleName()}
+		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectDomain, Object: name, Owner: p.roleSpec()}
 	default:
 		p.fail()
 	}

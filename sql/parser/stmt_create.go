@@ -313,7 +313,7 @@ func (p *parser) createSchema(pos ast.Pos) ast.Statement {
 		s.Name = p.colID().Text
 	}
 	if p.accept(kwAuthorization) {
-		s.Authorization = p.roleName()
+		s.Authorization = p.roleSpec()
 	} else if s.Name == "" {
 		p.fail()
 	}

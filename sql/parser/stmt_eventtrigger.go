@@ -42,7 +42,7 @@ func (p *parser) alterEventTrigger(pos ast.Pos) ast.Statement {
 		return &ast.Rename{Pos: pos, Kind: ast.ObjectEventTrigger, Object: ast.ObjectName{Pos: name.Pos, Name: name.Text}, New: p.colID().Text}
 	}
 	if p.accept2(kwOwner, kwTo) {
-		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectEventTrigger, Object: ast.ObjectName{Pos: name.Pos, Name: name.Text}, Owner: p.roleName()}
+		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectEventTrigger, Object: ast.ObjectName{Pos: name.Pos, Name: name.Text}, Owner: p.roleSpec()}
 	}
 	s := &ast.AlterEventTrigger{Pos: pos, Name: name.Text, Firing: "disable"}
 	if !p.accept(kwDisable) {

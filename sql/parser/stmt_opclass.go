@@ -44,7 +44,7 @@ func (p *parser) alterOperatorGroup(pos ast.Pos, kind ast.ObjectKind) ast.Statem
 		s.Schema = p.colID().Text
 	default:
 		p.expect(kwOwner, kwTo)
-		s.Owner = p.roleName()
+		s.Owner = p.roleSpec()
 	}
 	return s
 }

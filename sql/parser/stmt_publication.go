@@ -27,7 +27,7 @@ func (p *parser) alterPublication(pos ast.Pos) ast.Statement {
 		return &ast.Rename{Pos: pos, Kind: ast.ObjectPublication, Object: object, New: p.colID().Text}
 	}
 	if p.accept2(kwOwner, kwTo) {
-		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectPublication, Object: object, Owner: p.roleName()}
+		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectPublication, Object: object, Owner: p.roleSpec()}
 	}
 	s := &ast.AlterPublication{Pos: pos, Name: name.Text, Action: upper(p.peek().text)}
 	if !p.accept(kwAdd) && !p.accept(kwDrop) {

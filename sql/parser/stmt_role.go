@@ -23,11 +23,14 @@ func (p *parser) roleSpec() ast.RoleSpec {
 	return r
 }
 
-// roleName parses a role. It returns keywords such as current_user as names.
-func (p *parser) roleName() string {
-	r := p.roleSpec()
-	if r.Keyword != "" {
-		return r.Keyword
+// roleName returns the name of a role that is created or renamed, for which no keyword may stand.
+func (p *parser) roleName(r ast.RoleSpec) string {
+	switch r.Keyword {
+	case "":
+	case "public":
+		p.errorAt(r.Pos, sqlstate.ReservedName, "role name \"%s\" is reserved", r.Keyword)
+	default:
+		p.errorAt(r.Pos, sqlstate.ReservedName, "%s cannot be used as a role name here", upper(r.Keyword))
 	}
 	return r.Name
 }
@@ -45,9 +48,7 @@ func (p *parser) createRole(pos ast.Pos) ast.Statement {
 	p.i++
 	s.IfNotExists = p.ifNotExists()
 	s.Name = p.roleSpec()
-	if s.Name.Keyword != "" {
-		p.errorAt(s.Name.Pos, sqlstate.ReservedName, "role name \"%s\" is reserved", s.Name.Keyword)
-	}
+	p.roleName(s.Name)
 	p.accept(kwWith)
 	s.Options = p.roleOptions(true)
 	return s
@@ -65,11 +66,7 @@ func (p *parser) roleOptions(create bool) []ast.Option {
 		roles := func(name string) {
 			row := &ast.Row{Pos: p.pos()}
 			for _, r := range p.roleList() {
-				n := r.Name
-				if n == "" {
-					n = r.Keyword
-				}
-				row.Elems = append(row.Elems, &ast.String{Pos: r.Pos, Value: n})
+				row.Elems = append(row.Elems, r.Expr())
 			}
 			o.Name, o.Value = name, row
 		}
@@ -164,7 +161,7 @@ func (p *parser) privileges(pos ast.Pos, revoke bool) *ast.Grant {
 		p.i++
 		p.accept(kwPrivileges)
 		if p.isPunct('(') {
-			s.Privileges = []ast.Privilege{{Pos: pos, Name: "all", Columns: p.nameList()}}
+			s.Privileges = []ast.Privilege{{Pos: pos, Columns: p.nameList()}}
 		}
 		return s
 	}

@@ -20,7 +20,7 @@ func (p *parser) alterSubscription(pos ast.Pos) ast.Statement {
 	case p.accept2(kwRename, kwTo):
 		return &ast.Rename{Pos: pos, Kind: ast.ObjectSubscription, Object: object, New: p.colID().Text}
 	case p.accept2(kwOwner, kwTo):
-		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectSubscription, Object: object, Owner: p.roleName()}
+		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectSubscription, Object: object, Owner: p.roleSpec()}
 	case p.accept(kwEnable):
 		s.Action = ast.SubscriptionEnable
 	case p.accept(kwDisable):

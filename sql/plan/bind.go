@@ -74,6 +74,8 @@ type Context struct {
 	// ParamValues are the values of $1, $2, ... for a plan that is used only once. If it is nil, the plan is valid for all
 	// values. Otherwise, ParamTypes has all types.
 	ParamValues []types.Datum
+	// Labels are the enum labels that an earlier plan of the statement has found. The session applies them (types.Settings).
+	Labels types.Labels
 	// ViewCatalog returns the catalog with the search path of a view. If it is nil, Catalog is used.
 	ViewCatalog func(searchPath []string) Catalog
 	// Refresh is the materialized view that the statement fills, or 0. The statement may write this view. Reading the view means

@@ -274,8 +274,6 @@ func (lv *level) projectSets(node Node, used ColSet) Node {
 func (b *binder) aggregate(e *ast.FuncCall) (expr.Expr, error) {
 	lv := b.level
 	switch {
-	case len(e.Args) == 0 && !e.Star && !e.WithinGroup && e.Name.Name == "count":
-		return nil, errCountOfNothing(e.Pos)
 	case lv.inAgg && lv.clause.name == inFilter.name:
 		return nil, errorf(sqlstate.GroupingError, e.Pos, "aggregate functions are not allowed in FILTER")
 	case lv.inAgg:
@@ -291,6 +289,9 @@ func (b *binder) aggregate(e *ast.FuncCall) (expr.Expr, error) {
 	target := b.levelOf(ac.eachExpr)
 	if target.inAgg {
 		return nil, errorf(sqlstate.GroupingError, e.Pos, "aggregate function calls cannot be nested")
+	}
+	if pos, ok := target.aggregateIn(ac); ok {
+		return nil, errorf(sqlstate.GroupingError, pos, "aggregate function calls cannot be nested")
 	}
 	if target.clause.noAgg {
 		return nil, errorf(sqlstate.GroupingError, e.Pos, "aggregate functions are not allowed in %s", target.clause.name)
@@ -315,8 +316,16 @@ func (b *binder) aggregate(e *ast.FuncCall) (expr.Expr, error) {
 	return b.ref(id, ast.NoPos), nil
 }
 
-func errCountOfNothing(pos ast.Pos) error {
-	return errorf(sqlstate.WrongObjectType, pos, "count(*) must be used to call a parameterless aggregate function")
+// aggregateIn reports whether a call uses a GROUPING or an aggregate of the level, and returns its position if that is known.
+func (lv *level) aggregateIn(ac *AggCall) (ast.Pos, bool) {
+	used := ColSet{}
+	ac.eachExpr(func(e expr.Expr) { FreeOf(e, func(id ColID) { used.Add(id) }) })
+	for _, u := range lv.grouping {
+		if used.Has(u.id) {
+			return u.pos, true
+		}
+	}
+	return ast.NoPos, slices.ContainsFunc(lv.aggs, func(a AggItem) bool { return used.Has(a.ID) })
 }
 
 // levelOf finds the query level that an aggregate or GROUPING with the given expressions belongs to.
@@ -382,10 +391,6 @@ func mapSort(keys []SortExpr, fn func(expr.Expr) expr.Expr) []SortExpr {
 	}
 	return out
 }
-
-// inOrder are the aggregates whose result depends on the order of their input.
-var inOrder = map[string]bool{"array_agg": true, "string_agg": true, "json_agg": true, "jsonb_agg": true,
-	"json_object_agg": true, "jsonb_object_agg": true}
 
 // aggCall binds arguments, ORDER BY and FILTER of an aggregate or window function.
 func (b *binder) aggCall(e *ast.FuncCall) (*AggCall, error) {
@@ -455,6 +460,8 @@ func (b *binder) aggCall(e *ast.FuncCall) (*AggCall, error) {
 	switch f, _ := c.Fn.Routine.(*catalog.Function); {
 	case !readsRows(c.Fn.Kind):
 		return nil, errNoAggregate(e)
+	case c.Fn.Kind == expr.AggregateFunction && len(c.Args) == 0 && !e.Star:
+		return nil, errorf(sqlstate.WrongObjectType, e.Pos, "%s(*) must be used to call a parameterless aggregate function", ObjectName(e.Name))
 	case c.Fn.Kind == expr.WindowFunction && e.Over == nil && !e.WithinGroup:
 		return nil, errNeedsOver(e)
 	case f != nil && f.Window && f.Language != catalog.LanguageInternal:
@@ -511,7 +518,7 @@ func (b *binder) aggCall(e *ast.FuncCall) (*AggCall, error) {
 	if err := b.userAggregate(e, c); err != nil {
 		return nil, err
 	}
-	if e.Distinct && len(order) == 0 && !e.WithinGroup && (inOrder[c.Fn.Name] || c.Fn.Routine != nil) {
+	if e.Distinct && len(order) == 0 && !e.WithinGroup && (c.Fn.OrderMatters || c.Fn.Routine != nil) {
 		// PostgreSQL removes duplicates by sorting, so DISTINCT determines the order of the input.
 		for _, a := range c.Args {
 			if a.Type().Orderable() {
@@ -622,9 +629,6 @@ func (b *binder) windowCall(e *ast.FuncCall) (expr.Expr, error) {
 	}
 	if len(e.OrderBy) > 0 && !e.WithinGroup {
 		return nil, errorf(sqlstate.FeatureNotSupported, e.Pos, "aggregate ORDER BY is not implemented for window functions")
-	}
-	if len(e.Args) == 0 && !e.Star && e.Name.Name == "count" {
-		return nil, errCountOfNothing(e.Pos)
 	}
 	lv.inWindow = true
 	ac, err := b.aggCall(e)
@@ -804,6 +808,6 @@ func (b *binder) groupingCall(e *ast.Grouping) (expr.Expr, error) {
 	lv.hasAggs = true
 	id := b.newColumn(Column{Name: "grouping", T: types.Int4})
 	b.owner[id] = lv
-	lv.grouping = append(lv.grouping, groupingUse{id: id, args: args, exprs: e.Args, below: lv != b.level})
+	lv.grouping = append(lv.grouping, groupingUse{id: id, pos: e.Pos, args: args, exprs: e.Args, below: lv != b.level})
 	return b.ref(id, e.Pos), nil
 }

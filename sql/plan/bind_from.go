@@ -446,7 +446,7 @@ func isScalarFunc(f FuncItem) bool {
 // funcItem adds one function of a FROM item. unnest with several arguments becomes several functions.
 func (b *binder) funcItem(fs *FuncScan, it *nsItem, e ast.Expr, defs []ast.ColumnType, te *ast.FuncTable) error {
 	fc, isCall := e.(*ast.FuncCall)
-	if isCall && fc.Name.Name == "unnest" && len(fc.Args) > 1 {
+	if isCall && fc.IsUnnest() && len(fc.Args) > 1 {
 		for _, a := range fc.Args {
 			one := *fc
 			one.Args = []ast.Expr{a}

@@ -468,6 +468,16 @@ func (g *grouping) dependent(id ColID) bool {
 		}
 	}
 	g.b.use(pk.ConstraintOID) // without the primary key, the query would be invalid
+	if !c.Rel.only && len(c.Rel.Table.InheritedBy) > 0 {
+		// The key is not unique over the children. As in PostgreSQL, the column has the value of any row of the group.
+		x, err := g.b.pc.Registry.Call(g.b.s, "spanlite_first", []expr.Expr{g.b.md.Ref(id)}, expr.CallOptions{})
+		if err != nil {
+			return false
+		}
+		g.b.level.aggs = append(g.b.level.aggs, AggItem{ID: id, Call: &AggCall{Call: x.(*expr.Call)}})
+		g.made.Add(id)
+		return true
+	}
 	at := g.key(g.b.md.Ref(id))
 	for i := range g.sets {
 		g.sets[i] = union(g.sets[i], []int{at})

@@ -500,7 +500,11 @@ func (b *binder) onConflict(ins *Insert, w *writeTarget, s *ast.Insert) error {
 		}
 	}
 	if len(oc.Elems) > 0 && len(c.Arbiters) == 0 && !b.pc.Unplanned && b.pc.Notes == nil {
-		return errorf(sqlstate.InvalidColumnReference, ast.NoPos, "there is no unique or exclusion constraint matching the ON CONFLICT specification")
+		err := errorf(sqlstate.InvalidColumnReference, ast.NoPos, "there is no unique or exclusion constraint matching the ON CONFLICT specification")
+		if !b.md.NeedsParams {
+			return err
+		}
+		b.md.Failure = err
 	}
 	ins.Conflict = c
 	return nil
@@ -594,7 +598,8 @@ func (b *binder) inferArbiters(ins *Insert, w *writeTarget, s *ast.Insert) ([]*c
 			return nil, err
 		}
 	}
-	var where []expr.Expr
+	var where expr.Expr
+	hasParams := false
 	if oc.Where != nil {
 		lv := b.level
 		old := lv.items
@@ -604,7 +609,12 @@ func (b *binder) inferArbiters(ins *Insert, w *writeTarget, s *ast.Insert) ([]*c
 		if err != nil {
 			return nil, err
 		}
-		where = expr.Conjuncts(x)
+		where, _ = expr.Fold(b.pc.Eval, x)
+		expr.Walk(where, func(e expr.Expr) bool {
+			_, isParam := e.(*expr.Param)
+			hasParams = hasParams || isParam
+			return true
+		})
 	}
 	var out []*catalog.Index
 	match := func(x *catalog.Index, i int) {
@@ -612,10 +622,11 @@ func (b *binder) inferArbiters(ins *Insert, w *writeTarget, s *ast.Insert) ([]*c
 		if !x.Unique && !x.Deferrable || x.Constraint == catalog.ConstraintExclusion || !catalog.IndexValid(b.cat.Table, t, x) {
 			return
 		}
-		if i >= 0 && ins.IndexPreds[i] != nil && slices.ContainsFunc(expr.Conjuncts(ins.IndexPreds[i]), func(pred expr.Expr) bool {
-			return !slices.ContainsFunc(where, func(cond expr.Expr) bool { return Implies(cond, pred) })
-		}) {
-			return
+		if i >= 0 && ins.IndexPreds[i] != nil {
+			if pred, _ := expr.Fold(b.pc.Eval, ins.IndexPreds[i]); where == nil || !Implies(where, pred) {
+				b.md.NeedsParams = b.md.NeedsParams || hasParams
+				return
+			}
 		}
 		n := 0
 		for j, ic := range x.Columns {

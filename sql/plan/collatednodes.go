@@ -216,7 +216,7 @@ func (c *collations) aggCall(a *AggCall) *AggCall {
 	for i, x := range a.Call.Args {
 		if !a.Distinct {
 			args[i] = c.expr(x)
-		} else if args[i] = c.group(x); a.Call.Fn.Name != "count" && x.Type().CollationOf() != 0 && c.loose(c.of(x)) {
+		} else if args[i] = c.group(x); !a.Call.Fn.Counts && x.Type().CollationOf() != 0 && c.loose(c.of(x)) {
 			c.unsupported(c.of(x))
 		}
 	}
@@ -230,7 +230,7 @@ func (c *collations) aggCall(a *AggCall) *AggCall {
 
 // extreme returns the collation of the argument of min or max if it does not order by bytes.
 func (c *collations) extreme(a *AggCall) collation {
-	if name := a.Call.Fn.Name; a.Call.Fn.Routine != nil || name != "min" && name != "max" || len(a.Call.Args) != 1 || a.Call.Args[0].Type().CollationOf() == 0 {
+	if !a.Call.Fn.IsMinMax() || a.Call.Args[0].Type().CollationOf() == 0 {
 		return collation{}
 	}
 	s := c.of(a.Call.Args[0])

@@ -1,7 +1,8 @@
 package plan
 
 import (
-	"strings"
+	"fmt"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -432,10 +433,10 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 			break
 		}
 		c.determined(s, "string comparison")
-		c.patterns(x.Op.Name, s)
+		c.patterns(x.Op.Fn, s)
 		if c.err == nil && x.Op.Compare != expr.CmpNone && c.keyed(s, x.Op.Compare) {
 			keys := c.keysOf([]expr.Expr{x.Left, x.Right}, s, c.loose(s))
-			return c.built(c.b.pc.Registry.NewScalarArray(c.b.s, x.Op.Name, keys[0], keys[1], x.All))
+			return c.built(c.b.pc.Registry.NewScalarArray(c.b.s, x.Op.Compare.String(), keys[0], keys[1], x.All))
 		}
 	case *expr.InList:
 		if x.Arg.Type().CollationOf() != 0 && c.loose(s) {
@@ -473,29 +474,8 @@ func (c *collations) call(x *expr.Call, s collation) expr.Expr {
 	if len(x.Args) == 0 || x.Args[0].Type().CollationOf() == 0 && x.Args[0].Type().Family != types.FamRecord {
 		return x
 	}
-	if x.Op == nil {
-		switch x.Fn.Name {
-		case "lower", "upper", "initcap":
-			if c.determined(s, x.Fn.Name+"() function"); c.err == nil && !c.byBytes(s.id) {
-				return c.function("spanlite_"+x.Fn.Name, x.Args[0], expr.NewConst(types.Text, types.NewString(c.locale(s))))
-			}
-		case "pg_collation_for":
-			if s.id != 0 && s.strength != conflictingCollations {
-				return expr.NewConst(types.Text, types.NewString(quote.Ident(c.name(s.id))))
-			}
-		}
-		if k, ok := x.Args[min(1, len(x.Args)-1)].(*expr.Const); !ok || !k.Value.IsNull() { // NULL separates characters
-			c.patterns(x.Fn.Name, s)
-		}
-		return x
-	}
-	c.patterns(x.Op.Name, s)
-	if like, ok := strings.CutSuffix(x.Op.Name, "~~*"); ok && c.err == nil && !c.byBytes(s.id) && x.Args[0].Type().Family == types.FamString {
-		locale := expr.NewConst(types.Text, types.NewString(c.locale(s))) // ILIKE converts to lower case by the rules of the language
-		return c.built(c.b.pc.Registry.Operator(c.b.s, like+"~~", c.function("spanlite_lower", x.Args[0], locale), c.function("spanlite_lower", x.Args[1], locale)))
-	}
-	if x.Op.Compare == expr.CmpNone {
-		return x
+	if x.Op == nil || x.Op.Compare == expr.CmpNone {
+		return c.applied(x, s)
 	}
 	t := x.Args[0].Type()
 	if t.CollationOf() != 0 {
@@ -505,7 +485,37 @@ func (c *collations) call(x *expr.Call, s collation) expr.Expr {
 		return x
 	}
 	keys := c.keysOf(x.Args, s, c.loose(s))
-	return c.built(c.b.pc.Registry.Operator(c.b.s, x.Op.Name, keys[0], keys[1]))
+	return c.built(c.b.pc.Registry.Operator(c.b.s, x.Op.Compare.String(), keys[0], keys[1]))
+}
+
+// applied applies a collation to a call that is not a comparison.
+func (c *collations) applied(x *expr.Call, s collation) expr.Expr {
+	if k, ok := x.Args[min(1, len(x.Args)-1)].(*expr.Const); !ok || !k.Value.IsNull() || x.Op != nil { // NULL separates characters
+		c.patterns(x.Fn, s)
+	}
+	use := x.Fn.UsesCollation
+	switch {
+	case use == expr.ConvertsCase:
+		c.determined(s, fmt.Sprintf("%s() function", x.Fn.Name))
+	case use == expr.NamesCollation && s.id != 0 && s.strength != conflictingCollations:
+		return expr.NewConst(types.Text, types.NewString(quote.Ident(c.name(s.id))))
+	}
+	if c.err != nil || c.byBytes(s.id) {
+		return x
+	}
+	locale := expr.NewConst(types.Text, types.NewString(c.locale(s)))
+	switch {
+	case use == expr.ConvertsCase, use == expr.EditsElements && c.loose(s):
+		return c.function(x.Fn.InLocale, append(slices.Clip(x.Args), locale)...)
+	case (use == expr.MatchesILike || use == expr.MatchesNotILike) && x.Args[0].Type().Family == types.FamString:
+		// ILIKE converts to lower case by the rules of the language.
+		like := map[expr.CollationUse]string{expr.MatchesILike: "~~", expr.MatchesNotILike: "!~~"}[use]
+		return c.built(c.b.pc.Registry.Operator(c.b.s, like, c.function("spanlite_lower", x.Args[0], locale), c.function("spanlite_lower", x.Args[1], locale)))
+	case use == expr.MatchesElements && c.loose(s), use == expr.OrdersElements:
+		// Only the first two arguments are texts.
+		return x.WithChildren(append(c.keysOf(x.Args[:2], s, c.loose(s)), x.Args[2:]...))
+	}
+	return x
 }
 
 // equality returns an equality comparison that IS DISTINCT FROM or NULLIF contains.
@@ -517,21 +527,20 @@ func (c *collations) equality(eq *expr.Call, s collation) *expr.Call {
 }
 
 // patterns reports an error if an operator or function searches texts in a way that the collation does not permit.
-func (c *collations) patterns(name string, s collation) {
+func (c *collations) patterns(f *expr.Function, s collation) {
 	what := ""
-	switch name {
-	case "~~", "!~~":
+	switch f.UsesCollation {
+	case expr.MatchesLike:
 		what = "LIKE"
-	case "~~*", "!~~*":
+	case expr.MatchesILike, expr.MatchesNotILike:
 		c.determined(s, "ILIKE")
 		what = "ILIKE"
-	case "~", "!~", "~*", "!~*":
+	case expr.MatchesRegexp:
 		c.determined(s, "regular expression")
 		what = "regular expressions"
-	case "regexp_match", "regexp_matches", "regexp_replace", "regexp_split_to_table", "regexp_split_to_array", "regexp_count",
-		"regexp_instr", "regexp_like", "regexp_substr":
+	case expr.SearchesRegexp:
 		what = "regular expressions"
-	case "position", "strpos", "replace", "split_part", "string_to_array", "string_to_table", "starts_with", "^@":
+	case expr.SearchesText:
 		what = "substring searches"
 	}
 	if what != "" && c.loose(s) {

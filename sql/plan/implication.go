@@ -7,12 +7,109 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// Implies reports whether each row for which cond is true also fulfills pred. It recognizes equal conditions, and comparisons of
-// the same expression with constants: a > 5 implies a > 0 and a <> 3. It may return false for other implications.
+// Implies reports whether each row for which cond is true also fulfills pred. It recognizes equal conditions, AND and OR, conditions
+// that reject NULL, and comparisons of the same expression with constants: a > 5 implies a > 0, a <> 3 and a IS NOT NULL. It may
+// return false for other implications.
 func Implies(cond, pred expr.Expr) bool {
+	budget := implicationSteps
+	return implies(cond, pred, &budget)
+}
+
+// implicationSteps limits the pairs of conditions that Implies compares. Nested ANDs and ORs would need exponentially many.
+const implicationSteps = 2000
+
+func implies(cond, pred expr.Expr, budget *int) bool {
+	if *budget--; *budget < 0 {
+		return false
+	}
+	cond, pred = plainCondition(cond), plainCondition(pred)
 	if ExprKey(cond) == ExprKey(pred) {
 		return true
 	}
+	from := func(c expr.Expr) bool { return implies(c, pred, budget) }
+	to := func(p expr.Expr) bool { return implies(cond, p, budget) }
+	switch {
+	case operands(pred, expr.And) != nil:
+		return all(operands(pred, expr.And), to)
+	case operands(cond, expr.Or) != nil:
+		return all(operands(cond, expr.Or), from)
+	case slices.ContainsFunc(operands(pred, expr.Or), to), slices.ContainsFunc(operands(cond, expr.And), from):
+		return true
+	}
+	switch p := pred.(type) {
+	case *expr.IsNull:
+		return p.Not && p.Arg.Type().Family != types.FamRecord && needsValue(cond, ExprKey(p.Arg))
+	case *expr.InList:
+		return !p.Not && impliesList(cond, p)
+	}
+	return impliesComparison(cond, pred)
+}
+
+func all(list []expr.Expr, f func(expr.Expr) bool) bool {
+	return !slices.ContainsFunc(list, func(e expr.Expr) bool { return !f(e) })
+}
+
+// operands returns the operands of e if it is an AND or an OR of the given kind, and nil otherwise.
+func operands(e expr.Expr, kind expr.BoolOpKind) []expr.Expr {
+	if op, ok := e.(*expr.BoolOp); ok && op.Op == kind {
+		return op.Args
+	}
+	return nil
+}
+
+// plainCondition returns x for x = true and x IS TRUE, which are true for the same rows.
+func plainCondition(e expr.Expr) expr.Expr {
+	switch x := e.(type) {
+	case *expr.IsTruth:
+		if x.Want == expr.IsTrue && !x.Not {
+			return x.Arg
+		}
+	case *expr.Call:
+		if x.Op == nil || x.Op.Compare != expr.CmpEQ {
+			break
+		}
+		if k, ok := x.Args[1].(*expr.Const); ok && k.Value.Family() == types.FamBool {
+			if k.Value.Bool() {
+				return x.Args[0]
+			}
+			return &expr.BoolOp{Op: expr.Not, Args: x.Args[:1]}
+		}
+	}
+	return e
+}
+
+// needsValue reports whether e is NULL whenever the expression with the given ExprKey is NULL.
+func needsValue(e expr.Expr, key string) bool {
+	switch x := e.(type) {
+	case *expr.Call:
+		if !x.Fn.NotStrict && slices.ContainsFunc(x.Args, func(a expr.Expr) bool { return needsValue(a, key) }) {
+			return true
+		}
+	case *expr.Cast:
+		if needsValue(x.Arg, key) {
+			return true
+		}
+	case *expr.InList:
+		return needsValue(x.Arg, key)
+	}
+	return ExprKey(e) == key
+}
+
+// impliesList reports whether cond implies an IN list.
+func impliesList(cond expr.Expr, pred *expr.InList) bool {
+	listed := func(d types.Datum) bool {
+		return slices.ContainsFunc(pred.List, func(e types.Datum) bool { return e.Family() == d.Family() && types.Equal(d, e) })
+	}
+	if in, ok := cond.(*expr.InList); ok {
+		return !in.Not && ExprKey(in.Arg) == ExprKey(pred.Arg) && len(in.List)*len(pred.List) <= implicationSteps &&
+			!slices.ContainsFunc(in.List, func(d types.Datum) bool { return !listed(d) })
+	}
+	c, ok := comparisonOf(cond)
+	return ok && c.op == expr.CmpEQ && c.key == ExprKey(pred.Arg) && listed(c.value)
+}
+
+// impliesComparison reports whether pred is a comparison with a constant that cond implies.
+func impliesComparison(cond, pred expr.Expr) bool {
 	p, ok := comparisonOf(pred)
 	if !ok {
 		return false

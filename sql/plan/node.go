@@ -22,6 +22,10 @@ type Metadata struct {
 	CTEs []*CTE
 	// Subqueries counts the subqueries in expressions. The count provides expr.Subquery.ID.
 	Subqueries int
+	// NeedsParams says that the indexes of ON CONFLICT depend on the values of parameters, so each execution needs its own plan.
+	// Failure is the error of an execution without such a plan, if there is no index then.
+	NeedsParams bool
+	Failure     error
 }
 
 // Column describes the column with one ColID.

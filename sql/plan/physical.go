@@ -51,6 +51,8 @@ type Physical struct {
 	Nodes, Subqueries int
 	// Guessed says that the number of rows depends on the values of parameters, so that another plan may be better for some values.
 	Guessed bool
+	// NeedsParams says that only a plan for the values of the parameters is correct. It implies Guessed.
+	NeedsParams bool
 	// Ruled says that rules have replaced the statement by Steps. They run one after the other instead of Root. Steps may be
 	// empty.
 	Ruled bool
@@ -558,6 +560,8 @@ type PCTE struct {
 	Rec      PhysNode // the recursive term, or nil
 	UnionAll bool
 	Modifies bool
+	// Read says that the statement refers to the query.
+	Read bool
 	// Correlated says that the query refers to outer rows. It then has only one reader, and runs again for each outer row.
 	Correlated bool
 	// WorkTables are the recursive queries that contain this query and whose previous iteration it reads. It runs again in each

@@ -46,6 +46,7 @@ type level struct {
 
 // groupingUse is a call of GROUPING(...). It is resolved after the grouping keys are known.
 type groupingUse struct {
+	pos  ast.Pos
 	id   ColID
 	args []expr.Expr
 	// exprs are the arguments in the syntax tree.

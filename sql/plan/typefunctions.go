@@ -76,10 +76,10 @@ func (b *binder) mayEvaluate(e expr.Expr) (err error) {
 
 // mayUseOperator checks an operator if it is a comparison. o may be nil.
 func (b *binder) mayUseOperator(o *expr.Operator) error {
-	if o == nil || o.UserDefined || !isComparison(o.Name) {
+	if o == nil || !isComparison(o.Strategy()) {
 		return nil
 	}
-	return b.mayCompare(o.Name, o.Right)
+	return b.mayCompare(o.Strategy(), o.Right)
 }
 
 func (b *binder) mayCompare(name string, t *types.T) error {

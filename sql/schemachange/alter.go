@@ -263,7 +263,7 @@ func (x *statement) alterOther(rel catalog.Relation, stmt *ast.AlterTable) error
 		if act.Kind != ast.ChangeOwner {
 			return unsupportedAt(act.Pos, "this ALTER TABLE action")
 		}
-		if err := x.setOwner(rel.Head().ID, act.Value); err != nil {
+		if err := x.setOwner(rel.Head().ID, act.Owner); err != nil {
 			return err
 		}
 	}
@@ -303,7 +303,7 @@ func (a *alteration) action(act *ast.AlterAction) error {
 		a.retyped[act.Name] = true
 		return a.columnType(act)
 	case ast.ChangeOwner:
-		role, err := x.role(act.Value)
+		role, err := x.role(act.Owner)
 		if err != nil {
 			return err
 		}
@@ -474,7 +474,7 @@ var firings = map[string]catalog.Firing{
 // switchTriggers executes ENABLE and DISABLE TRIGGER. ALL includes the internal triggers by which PostgreSQL enforces
 // constraints.
 func (a *alteration) switchTriggers(act *ast.AlterAction) error {
-	if act.Name != "all" && act.Name != "user" {
+	if act.Triggers == ast.NamedTrigger {
 		g := a.t.TriggerByName(act.Name)
 		if g == nil {
 			return undefinedTrigger(a.t, act.Name)
@@ -485,7 +485,7 @@ func (a *alteration) switchTriggers(act *ast.AlterAction) error {
 	for i := range a.t.Triggers {
 		a.t.Triggers[i].Firing = firings[act.Value]
 	}
-	if act.Name == "user" {
+	if act.Triggers == ast.UserTriggers {
 		return nil
 	}
 	if role, ok := a.x.coll.ByID(a.x.s.UserID()).(*catalog.Role); !ok || !role.Superuser {

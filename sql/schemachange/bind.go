@@ -142,7 +142,7 @@ func (x *statement) bindIn(pc *plan.Context, t *catalog.Table, what string, expr
 			case *expr.Subquery:
 				query = true
 			case *expr.Call:
-				keyed = keyed || e.Fn.Name == "spanlite_collation_key"
+				keyed = keyed || e.Fn.UsesCollation == expr.MakesKey
 			}
 			return e
 		})

@@ -13,8 +13,11 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/rowenc"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sequence"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // CREATE DATABASE ... TEMPLATE, UNDROP TABLE and RESTORE all copy objects from an origin: the cluster's present, its past, or a
@@ -25,8 +28,8 @@ import (
 //  3. put stores the descriptors in the transaction. Its commit makes the data reachable.
 //
 // Keys and values are copied as they are, apart from the prefix of the key. This is possible because rows identify the labels of
-// enums and the attributes of composite types by numbers that a copy keeps. OIDs in columns of type oid or regclass still refer
-// to the objects of the origin.
+// enums and the attributes of composite types by numbers that a copy keeps. Only values of the reg* types, such as regclass,
+// get the new OIDs. A value of type oid is a plain number, and stays.
 
 // Origin is the key space of a cluster at one timestamp.
 type Origin interface {
@@ -255,6 +258,8 @@ type dataCopy struct {
 	from  Origin
 	out   *backfill.Copier
 	bytes int64
+	// keepsOIDs is set if some table does not permit new OIDs in its rows. Then none gets them, so that foreign keys still hold.
+	keepsOIDs bool
 }
 
 // systemRow is a row of a system table that belongs to an object, such as the counter of a sequence.
@@ -289,8 +294,12 @@ func (c *objectCopy) copyData(ctx context.Context, from Origin, more func(*backf
 
 func (d *dataCopy) tables() error {
 	done, all := 0, 0
-	for range d.eachTable {
+	for from := range d.eachTable {
 		all++
+		if !d.keepsOIDs && !rowenc.Of(from).CanMapOIDs() {
+			d.keepsOIDs = true
+			d.x.warning(sqlstate.Warning, "values of types such as regclass keep their old OIDs, because table %q depends on the numbers", from.Name)
+		}
 	}
 	for from, to := range d.eachTable {
 		advance := func() error {
@@ -316,6 +325,14 @@ func (d *dataCopy) table(from, to *catalog.Table, advance func() error) error {
 	for ix := range to.AllIndexes {
 		live[ix.ID] = true
 	}
+	codec := rowenc.Of(from)
+	withOIDs := map[uint32]*catalog.Index{} // by the ID of the copy
+	if !d.keepsOIDs && codec.HasOIDs() {
+		for ix := range from.AllIndexes {
+			withOIDs[d.indexes[ix.ID]] = ix
+		}
+	}
+	newOID := func(old types.OID) types.OID { return cmp.Or(types.OID(d.ids[catalog.ID(old)]), old) }
 	var renamed keys.Key
 	return d.from.Scan(d.ctx, from.Span(), func(key, value []byte) error {
 		_, rest, _ := keys.DecodeTable(key)
@@ -331,6 +348,13 @@ func (d *dataCopy) table(from, to *catalog.Table, advance func() error) error {
 			if err := advance(); err != nil {
 				return err
 			}
+		}
+		if ix := withOIDs[index]; ix != nil {
+			var err error
+			if key, value, err = codec.MapOIDs(ix, key, value, newOID); err != nil {
+				return err
+			}
+			_, rest, _ = keys.DecodeTable(key)
 		}
 		renamed = append(keys.IndexPrefix(renamed[:0], uint32(to.ID), index), rest[4:]...)
 		return d.out.Put(renamed, value)

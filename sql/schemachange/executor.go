@@ -175,6 +175,8 @@ type Session interface {
 	Parameters() ([]*types.T, *plan.RoutineScope)
 	EvalContext() *expr.EvalContext
 	UserID() catalog.ID
+	// SessionUserID returns the role that SESSION_USER stands for.
+	SessionUserID() catalog.ID
 	// Alone reports whether the statement is the only one in its transaction. It may then commit parts of its work separately.
 	Alone() bool
 	// ClaimTransaction is for statements that are not allowed in a transaction block. It reports whether the statement may run. If

@@ -221,7 +221,7 @@ func (x *statement) grantChange(stmt *ast.Grant, kind catalog.Kind, what string)
 	for _, p := range stmt.Privileges {
 		bits, known := privilegeBits[p.Name]
 		switch {
-		case p.Name == "all":
+		case p.Name == "": // ALL (columns)
 			bits = catalog.ColumnRights
 		case !known && p.Name != "alter system" && p.Name != "set":
 			return nil, sqlstate.New(sqlstate.SyntaxError, "unrecognized privilege type \"%s\"", p.Name)

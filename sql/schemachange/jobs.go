@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/tick"
@@ -17,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
 const (

@@ -17,7 +17,7 @@ func (x *statement) createSchema(stmt *ast.CreateSchema) error {
 		}
 	}
 	owner := x.s.UserID()
-	if stmt.Authorization != "" {
+	if stmt.Authorization.Given() {
 		role, err := x.role(stmt.Authorization)
 		if err != nil {
 			return err
@@ -148,7 +148,7 @@ func (x *statement) createDatabase(stmt *ast.CreateDatabase) error {
 	for _, o := range stmt.Options {
 		switch value := optionText(o.Value); o.Name {
 		case "owner":
-			role, err := x.role(value)
+			role, err := x.coll.Role(x.ctx, value)
 			if err != nil {
 				return err
 			}

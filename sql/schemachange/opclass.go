@@ -345,7 +345,7 @@ func (x *statement) alterOperatorGroup(stmt *ast.AlterOperatorGroup) error {
 	switch {
 	case err != nil:
 		return err
-	case stmt.Owner != "":
+	case stmt.Owner.Given():
 		return x.setOwner(found.ID, stmt.Owner)
 	case (stmt.Add != nil || stmt.Drop != nil) && !x.superuser():
 		return denied("must be superuser to alter an operator family")

@@ -11,18 +11,22 @@ import (
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-// role returns the role with a name. It also accepts CURRENT_USER and similar keywords.
-func (x *statement) role(name string) (*catalog.Role, error) {
-	switch name {
-	case "current_user", "current_role", "session_user":
-		if r, ok := x.coll.ByID(x.s.UserID()).(*catalog.Role); ok {
-			return r, nil
-		}
+// role returns the role that a name or a keyword such as CURRENT_USER stands for. PUBLIC is not a role.
+func (x *statement) role(r ast.RoleSpec) (*catalog.Role, error) {
+	id := x.s.UserID()
+	switch r.Keyword {
+	case "", "public":
+		return x.coll.Role(x.ctx, r.Name+r.Keyword)
+	case "session_user":
+		id = x.s.SessionUserID()
 	}
-	return x.coll.Role(x.ctx, name)
+	if role, ok := x.coll.ByID(id).(*catalog.Role); ok {
+		return role, nil
+	}
+	return nil, sqlstate.New(sqlstate.UndefinedObject, "invalid role OID: %d", id)
 }
 
-func (x *statement) setOwner(id catalog.ID, owner string) error {
+func (x *statement) setOwner(id catalog.ID, owner ast.RoleSpec) error {
 	role, err := x.role(owner)
 	if err != nil {
 		return err

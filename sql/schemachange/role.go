@@ -23,17 +23,14 @@ import (
 
 // roleSpec returns the ID of a role in a statement, or 0 for PUBLIC.
 func (x *statement) roleSpec(r ast.RoleSpec) (catalog.ID, error) {
-	switch r.Keyword {
-	case "public":
+	if r.Keyword == "public" {
 		return 0, nil
-	case "":
-		role, err := x.coll.Role(x.ctx, r.Name)
-		if err != nil {
-			return 0, err
-		}
-		return role.ID, nil
 	}
-	return x.s.UserID(), nil
+	role, err := x.role(r)
+	if err != nil {
+		return 0, err
+	}
+	return role.ID, nil
 }
 
 // roleIDs returns the IDs of roles in a list that must not contain PUBLIC.
@@ -175,7 +172,7 @@ func (x *statement) roleOptions(r *catalog.Role, opts []ast.Option) error {
 		case "in_role", "role", "admin":
 			row, _ := o.Value.(*ast.Row)
 			for _, e := range row.Elems {
-				role, err := x.role(optionText(e))
+				role, err := x.role(ast.RoleOf(e))
 				if err != nil {
 					return err
 				}

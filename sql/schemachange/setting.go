@@ -115,7 +115,7 @@ func (x *statement) clusterSettings(stmt *ast.AlterSetting, list func(*catalog.C
 
 // changeSettings applies SET or RESET to a list of settings.
 func (x *statement) changeSettings(stmt *ast.AlterSetting, list *[]catalog.Param) error {
-	if stmt.Reset != nil && (stmt.Reset.Name == "" || stmt.Reset.Name == "all") {
+	if stmt.Reset != nil && stmt.Reset.Name == "" {
 		// Other users must not remove what a superuser has set for them, such as log_statement.
 		*list = slices.DeleteFunc(*list, func(p catalog.Param) bool {
 			v, known := settings.Lookup(p.Name)

@@ -511,6 +511,7 @@ func castNumericToInt(_ *Settings, d Datum, _, to *T, _ bool) (Datum, error) {
 func castNumericToFloat(_ *Settings, d Datum, _, to *T, _ bool) (Datum, error) {
 	v := d.Numeric()
 	f, ok := v.Float64()
+	ok = ok && (f != 0 || v.Sign() == 0)
 	name := "double precision"
 	if to.OID == OIDFloat4 {
 		name = "real"

@@ -54,8 +54,37 @@ type Settings struct {
 	Domains Domains
 	// Casts finds user-defined casts while a statement is bound (expr.Casts). It is nil at all other times.
 	Casts any
+	// Labels is set while a statement is planned, and nil at all other times.
+	Labels Labels
 	// Meter limits the time and memory of conversions. If it is nil, there are no limits.
 	Meter *Meter
+}
+
+// Labels has the enum labels that the literals of a statement contain, with their Order. Input adds to it. Input also looks up unknown
+// labels in it, so that a prepared statement keeps its meaning after a label is renamed.
+type Labels map[labelOf]int64
+
+type labelOf struct {
+	enum OID
+	name string
+}
+
+// label returns the Order of a label of an enum.
+func (s *Settings) label(t *T, name string) (order int64, ok bool) {
+	var seen Labels
+	if s != nil {
+		seen = s.Labels
+	}
+	for _, l := range t.Labels {
+		if l.Name == name {
+			if seen != nil {
+				seen[labelOf{t.OID, l.Name}] = l.Order
+			}
+			return l.Order, true
+		}
+	}
+	order, ok = seen[labelOf{t.OID, name}]
+	return order, ok
 }
 
 // meter returns the Meter of s, which may be nil.

@@ -460,10 +460,8 @@ func parseText(t *T, text string, s *Settings) (Datum, error) {
 	case t.IsReg():
 		return parseReg(t, text, s)
 	case t.IsEnum():
-		for _, l := range t.Labels {
-			if l.Name == text {
-				return NewInt(l.Order), nil
-			}
+		if order, ok := s.label(t, text); ok {
+			return NewInt(order), nil
 		}
 		return Null, sqlstate.New(sqlstate.InvalidTextRepresentation, "invalid input value for enum %s: \"%s\"", quote.Ident(t.Name), text)
 	case t.Family == FamRecord:

@@ -430,7 +430,7 @@ func collectingAggregates() []*expr.Function {
 		}
 		// Only the first pair of arguments is declared. The binder ensures that there are as many direct as sorted arguments.
 		h := agg(k, ret, args(any_), func(*expr.Call) expr.AggState { return newStatesOf(hypothetical{kind: k}) })
-		h.Hypothetical = true
+		h.Hypothetical, h.NoRows = true, 0 // the row has a rank in an empty group too
 		f = append(f, orderedSet(variadic(h)))
 	}
 	return f

@@ -448,11 +448,11 @@ func statisticAggregates() []*expr.Function {
 	}
 	for _, name := range []string{"corr", "covar_pop", "covar_samp", "regr_avgx", "regr_avgy", "regr_count", "regr_intercept", "regr_r2",
 		"regr_slope", "regr_sxx", "regr_sxy", "regr_syy"} {
-		ret := float8
+		a := agg(name, float8, args(float8, float8), func(*expr.Call) expr.AggState { return newStatesOf(regression{kind: name}) })
 		if name == "regr_count" {
-			ret = int8
+			counting(a).Ret = int8
 		}
-		f = append(f, agg(name, ret, args(float8, float8), func(*expr.Call) expr.AggState { return newStatesOf(regression{kind: name}) }))
+		f = append(f, a)
 	}
 	for name, or := range map[string]bool{"bool_and": false, "every": false, "bool_or": true} {
 		f = append(f, agg(name, boolean, args(boolean), func(*expr.Call) expr.AggState { return newStatesOf(boolAccumulator{or: or}) }))

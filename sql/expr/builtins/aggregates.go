@@ -7,15 +7,22 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// agg defines an aggregate.
+// agg defines an aggregate that returns NULL for no rows.
 func agg(name string, ret *types.T, as []*types.T, f func(*expr.Call) expr.AggState) *expr.Function {
-	return &expr.Function{Name: name, Kind: expr.AggregateFunction, Ret: ret, Args: as, Agg: f, NotStrict: true}
+	return &expr.Function{Name: name, Kind: expr.AggregateFunction, Ret: ret, Args: as, Agg: f, NotStrict: true,
+		Properties: expr.Properties{NoRows: expr.NullForNoRows}}
+}
+
+// counting marks an aggregate that counts rows.
+func counting(f *expr.Function) *expr.Function {
+	f.NoRows, f.Counts = expr.ZeroForNoRows, true
+	return f
 }
 
 func aggregateFunctions() []*expr.Function {
 	f := []*expr.Function{
-		agg("count", int8, nil, func(*expr.Call) expr.AggState { return &countState{star: true} }),
-		agg("count", int8, args(any_), func(*expr.Call) expr.AggState { return &countState{} }),
+		counting(agg("count", int8, nil, func(*expr.Call) expr.AggState { return &countState{star: true} })),
+		counting(agg("count", int8, args(any_), func(*expr.Call) expr.AggState { return &countState{} })),
 		agg("sum", int8, args(int2), func(*expr.Call) expr.AggState { return &intSumState{} }),
 		agg("sum", int8, args(int4), func(*expr.Call) expr.AggState { return &intSumState{} }),
 		agg("sum", numeric, args(int8), func(*expr.Call) expr.AggState { return &wideSumState{} }),
@@ -475,10 +482,10 @@ type extremeState struct {
 
 // MinMax returns the aggregates min and max for an ordered type.
 func MinMax(t *types.T) []*expr.Function {
-	return []*expr.Function{
-		agg("min", t, args(t), func(c *expr.Call) expr.AggState { return newExtreme(c, false) }),
-		agg("max", t, args(t), func(c *expr.Call) expr.AggState { return newExtreme(c, true) }),
-	}
+	least := agg("min", t, args(t), func(c *expr.Call) expr.AggState { return newExtreme(c, false) })
+	greatest := agg("max", t, args(t), func(c *expr.Call) expr.AggState { return newExtreme(c, true) })
+	least.Extreme, greatest.Extreme = expr.Min, expr.Max
+	return []*expr.Function{least, greatest}
 }
 
 func newExtreme(c *expr.Call, max bool) expr.AggState {

@@ -307,32 +307,10 @@ func arrayFunctions() []*expr.Function {
 			return newArray(types.NewArray(int4, out)), nil
 		})),
 		nullable(fn2("array_remove", anycompatiblearr, anycompatiblearr, anycompatible, func(_ *ctx, a, b datum) (datum, error) {
-			if a.IsNull() {
-				return null, nil
-			}
-			arr := a.Array()
-			if len(arr.Dims) > 1 {
-				return null, errf(sqlstate.FeatureNotSupported, "removing elements from multidimensional arrays is not supported")
-			}
-			kept := slices.DeleteFunc(slices.Clone(arr.Elems), func(e datum) bool { return types.CompareNulls(e, b) == 0 })
-			out := types.NewArray(arr.Elem, kept)
-			if len(out.Dims) > 0 {
-				out.Dims[0].Lower = arr.Dims[0].Lower
-			}
-			return newArray(out), nil
+			return removeElements(a, equalTo(b))
 		})),
 		nullable(fnN("array_replace", anycompatiblearr, args(anycompatiblearr, anycompatible, anycompatible), func(_ *ctx, a []datum) (datum, error) {
-			if a[0].IsNull() {
-				return null, nil
-			}
-			out := *a[0].Array()
-			out.Elems = slices.Clone(out.Elems)
-			for i, e := range out.Elems {
-				if types.CompareNulls(e, a[1]) == 0 {
-					out.Elems[i] = a[2]
-				}
-			}
-			return newArray(&out), nil
+			return replaceElements(a[0], equalTo(a[1]), a[2]), nil
 		})),
 		stable(fnN("array_to_string", text, args(anyarray, text), toString)),
 		stable(nullable(fnN("array_to_string", text, args(anyarray, text, text), toString))),
@@ -408,4 +386,40 @@ func enumFunctions() []*expr.Function {
 		stable(nullable(fnC("enum_range", anyarray, args(anyenum), rng))),
 		stable(nullable(fnC("enum_range", anyarray, args(anyenum, anyenum), rng))),
 	}
+}
+
+// equalTo returns a test for elements that are not distinct from d.
+func equalTo(d datum) func(datum) bool {
+	return func(e datum) bool { return types.CompareNulls(e, d) == 0 }
+}
+
+// removeElements returns an array without the elements that match. The array may be NULL.
+func removeElements(a datum, matches func(datum) bool) (datum, error) {
+	if a.IsNull() {
+		return null, nil
+	}
+	arr := a.Array()
+	if len(arr.Dims) > 1 {
+		return null, errf(sqlstate.FeatureNotSupported, "removing elements from multidimensional arrays is not supported")
+	}
+	out := types.NewArray(arr.Elem, slices.DeleteFunc(slices.Clone(arr.Elems), matches))
+	if len(out.Dims) > 0 {
+		out.Dims[0].Lower = arr.Dims[0].Lower
+	}
+	return newArray(out), nil
+}
+
+// replaceElements returns an array with another value for the elements that match. The array may be NULL.
+func replaceElements(a datum, matches func(datum) bool, with datum) datum {
+	if a.IsNull() {
+		return null
+	}
+	out := *a.Array()
+	out.Elems = slices.Clone(out.Elems)
+	for i, e := range out.Elems {
+		if matches(e) {
+			out.Elems[i] = with
+		}
+	}
+	return newArray(&out)
 }

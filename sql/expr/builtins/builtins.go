@@ -2,10 +2,14 @@
 // is one file for each family.
 //
 // A family is a Go function that returns a table of definitions. Registry collects the tables, looks up PostgreSQL's OIDs in
-// function_oids.txt and operator_oids.txt, and indexes the definitions. Extensions add theirs through package extension.
+// function_oids.txt and operator_oids.txt, and indexes the definitions. The command sql/catalog/system/gen writes these files.
+// Extensions add theirs through package extension.
 //
 // A definition has the name, the argument types, the result type and the implementation. By default, a function is immutable and
 // strict, which means that it returns NULL if an argument is NULL.
+//
+// Other packages know a function only by its expr.Properties. A definition sets its own, and properties.go has those that several
+// definitions share.
 //
 // Functions that need the catalog, other sessions or the cluster are declared in system_table.go. The expr.System of the
 // evaluation context implements them.
@@ -17,7 +21,7 @@
 //
 // # Not done here
 //
-// XML is missing. Comparison and case conversion of text do not depend on the locale.
+// XML is missing. Functions compare texts by bytes. For other collations, the binder replaces them by those of collation.go.
 package builtins
 
 import (
@@ -45,6 +49,7 @@ var Registry = sync.OnceValue(func() *expr.Registry {
 		regexpOperators(), arrayOperators(), jsonOperators(), jsonPathOperators(), bitOperators(), networkOperators(),
 		macaddrOperators(), moneyOperators(), lsnOperators(), shapeOperators(), textSearchOperators(), rangeOperators(),
 	)
+	shareProperties(functions, operators)
 	oids := functionOIDs()
 	for _, f := range functions {
 		f.OID = oids[Signature(f)]

@@ -2,6 +2,8 @@ package builtins
 
 import (
 	"bytes"
+	"cmp"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/collate"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -71,6 +73,16 @@ func collationFunctions() []*expr.Function {
 		}))
 	}
 	return append(f,
+		nullable(fnN("spanlite_array_remove", anycompatiblearr, args(anycompatiblearr, anycompatible, text), func(ec *ctx, a []datum) (datum, error) {
+			m := looseMatcher{ec: ec, value: a[1], locale: a[2].Str()}
+			d, err := removeElements(a[0], m.matches)
+			return d, cmp.Or(m.err, err)
+		})),
+		nullable(fnN("spanlite_array_replace", anycompatiblearr, args(anycompatiblearr, anycompatible, anycompatible, text), func(ec *ctx, a []datum) (datum, error) {
+			m := looseMatcher{ec: ec, value: a[1], locale: a[3].Str()}
+			d := replaceElements(a[0], m.matches, a[2])
+			return d, m.err
+		})),
 		agg("spanlite_first", types.AnyElement, args(types.AnyElement), func(c *expr.Call) expr.AggState {
 			return &extremeState{t: c.Args[0].Type(), first: true}
 		}),
@@ -81,4 +93,37 @@ func collationFunctions() []*expr.Function {
 			}
 			return types.NewBytes(s), nil
 		}))
+}
+
+// looseMatcher finds the texts that a nondeterministic collation does not distinguish from a value.
+type looseMatcher struct {
+	ec     *ctx
+	value  datum
+	locale string
+	// want has the weights of value, once they are known.
+	want []byte
+	// err is the first error. No text matches after it.
+	err error
+}
+
+func (m *looseMatcher) matches(d datum) bool {
+	if d.IsNull() || m.value.IsNull() || d.Family() != types.FamString && d.Family() != types.FamBpchar {
+		return types.CompareNulls(d, m.value) == 0
+	}
+	if m.want == nil {
+		m.want = m.weights(m.value)
+	}
+	return bytes.Equal(m.weights(d), m.want) && m.err == nil
+}
+
+func (m *looseMatcher) weights(d datum) []byte {
+	s := d.Str()
+	if d.Family() == types.FamBpchar {
+		s = strings.TrimRight(s, " ")
+	}
+	m.err = cmp.Or(m.err, m.ec.Step(len(s)), checkRoom(m.ec, 16*int64(len(s))))
+	if m.err != nil {
+		return nil
+	}
+	return collate.AppendWeights([]byte{}, m.locale, s)
 }

@@ -2,6 +2,7 @@ package builtins
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/types"
@@ -32,6 +33,8 @@ func comparisonOperators() []*expr.Operator {
 		uuid, jsonb, inet, types.Bit, types.Varbit, types.Macaddr, types.Macaddr8, types.PgLSN, types.Xid8, types.Money, types.Tid, types.TSVector, types.TSQuery, types.OidVector, anyarray, anyenum, types.AnyRange, types.AnyMultirange, record) {
 		ops = append(ops, Comparisons(t, t)...)
 	}
+	// Without these, a text would be cut to the length of a name before the comparison.
+	ops = slices.Concat(ops, Comparisons(name, text), Comparisons(text, name))
 	add(types.Xid, types.Xid, expr.CmpEQ, expr.CmpNE)
 	add(types.Xid, int4, expr.CmpEQ, expr.CmpNE)
 	add(types.Cid, types.Cid, expr.CmpEQ)

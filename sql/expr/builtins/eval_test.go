@@ -94,7 +94,7 @@ func TestBatchAgainstRows(t *testing.T) {
 					if got := out.Get(i); types.CompareNulls(got, want) != 0 || got.IsNull() != want.IsNull() {
 						t.Fatalf("%s: row %d of %d: batch has %s, row %s", text, i, n, show(e.Type(), got), show(e.Type(), want))
 					}
-					if want.Bool() {
+					if want.Family() == types.FamBool && want.Bool() {
 						kept = append(kept, uint16(i))
 					}
 				}

@@ -156,7 +156,7 @@ func stringFunctions() []*expr.Function {
 			return quotedDatum(ec, a.Str())
 		}),
 		stable(fnC("quote_literal", text, args(anyelement), func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-			s, err := textForm(ec, c.Args[0].Type(), a[0])
+			s, err := castText(ec, c.Args[0].Type(), a[0])
 			if err != nil {
 				return null, err
 			}
@@ -172,7 +172,7 @@ func stringFunctions() []*expr.Function {
 			if a[0].IsNull() {
 				return str("NULL"), nil
 			}
-			s, err := textForm(ec, c.Args[0].Type(), a[0])
+			s, err := castText(ec, c.Args[0].Type(), a[0])
 			if err != nil {
 				return null, err
 			}

@@ -483,11 +483,11 @@ func textForm(ec *ctx, t *types.T, d datum) (string, error) {
 
 // castText returns the result of a cast to text. For booleans and char(n), it differs from the output text.
 func castText(ec *ctx, t *types.T, d datum) (string, error) {
-	switch {
-	case t == boolean:
-		return strconv.FormatBool(d.Bool()), nil
-	case t.OID == types.OIDBpchar:
-		return strings.TrimRight(d.Str(), " "), nil
+	if types.HasCast(t.Basic().OID, types.OIDText) {
+		if cast, _, _ := types.FindCast(t, text); cast != nil {
+			s, err := cast(ec.Settings, d, t, text, true)
+			return s.Str(), err
+		}
 	}
 	return types.LongTextOf(t, d, ec.Settings)
 }

@@ -95,6 +95,7 @@ func nextNumber(next func(expr.Sequences, context.Context, types.OID, []int64) e
 		}
 		return types.NewInt(n[0]), nil
 	}))
+	f.SetsSequence = true
 	// If all rows use the same sequence, the kernel takes their numbers with a single call.
 	f.Batch = func(ec *ctx, args []*types.Vec, sel []uint16, n int, out *types.Vec) error {
 		if err := needSequences(ec); err != nil {

@@ -1,6 +1,6 @@
 // Command gen reads the system relations of a running PostgreSQL 15 server. It writes their column definitions to
-// ../columns_gen.go. It also writes the rows of relations that describe the system itself to ../static.gz, and the locales of the
-// ICU collations to ../../collations.txt:
+// ../columns_gen.go. It also writes the rows of relations that describe the system itself to ../static.gz, the locales of the
+// ICU collations to ../../collations.txt, and the OIDs of functions and operators to sql/expr/builtins:
 //
 //	go run ./sql/catalog/system/gen -url postgresql://postgres@127.0.0.1/postgres
 //
@@ -60,13 +60,25 @@ func main() {
 	if err := contents(ctx, conn, filepath.Join(*dir, "static.gz")); err != nil {
 		log.Fatal(err)
 	}
-	var locales bytes.Buffer
-	if _, err := conn.PgConn().CopyTo(ctx, &locales, "copy (select colliculocale from pg_collation where collprovider = 'i' order by oid) to stdout"); err != nil {
-		log.Fatal(err)
+	for _, l := range lists {
+		var lines bytes.Buffer
+		if _, err := conn.PgConn().CopyTo(ctx, &lines, "copy ("+l.query+") to stdout"); err != nil {
+			log.Fatal(err)
+		}
+		if err := os.WriteFile(filepath.Join(*dir, l.file), lines.Bytes(), 0o644); err != nil {
+			log.Fatal(err)
+		}
 	}
-	if err := os.WriteFile(filepath.Join(*dir, "..", "collations.txt"), locales.Bytes(), 0o644); err != nil {
-		log.Fatal(err)
-	}
+}
+
+// lists are the text files, each with the query for its lines. The only built-in function of information_schema is _pg_expandarray.
+var lists = []struct{ file, query string }{
+	{"../collations.txt", "select colliculocale from pg_collation where collprovider = 'i' order by oid"},
+	{"../../expr/builtins/function_oids.txt",
+		`select format('%s %s(%s)', oid, proname, array_to_string(proargtypes, ',')) from pg_proc
+		where oid < 10000 or proname = '_pg_expandarray' order by oid`},
+	{"../../expr/builtins/operator_oids.txt", `select format('%s %s(%s,%s) %s %s', o.oid, oprname, oprleft, oprright, p.oid, proname)
+		from pg_operator o join pg_proc p on p.oid = oprcode order by o.oid`},
 }
 
 func columns(ctx context.Context, conn *pgx.Conn, file string) error {

@@ -1,0 +1,121 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// errorLog collects the errors that nodes log.
+type errorLog struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *errorLog) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+func (l *errorLog) has(text string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strings.Contains(l.text.String(), text)
+}
+
+// TestPlantedPanics plants a panic in each kind of background work, and checks that all three nodes keep serving.
+func TestPlantedPanics(t *testing.T) {
+	t.Parallel()
+	// The bug strikes only below the function that planted names.
+	var planted atomic.Pointer[string]
+	var strikes atomic.Int32
+	bug := func() {
+		if name := planted.Load(); name != nil && bytes.Contains(debug.Stack(), []byte(*name)) {
+			strikes.Add(1)
+			panic("a planted bug")
+		}
+	}
+	plant := func(name string) {
+		strikes.Store(0)
+		planted.Store(&name)
+	}
+	buggy := expr.Func1("buggy", types.Int4, types.Int4, func(_ *expr.EvalContext, d types.Datum) (types.Datum, error) {
+		if d.Int() == 1500 {
+			bug()
+		}
+		return d, nil
+	})
+	confused := expr.Func1("confused", types.Int4, types.Int4, func(_ *expr.EvalContext, d types.Datum) (types.Datum, error) {
+		return d.Array().Elems[0], nil
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	var log errorLog
+	var clients []client
+	var join []string
+	for range 3 {
+		cfg := inMemory()
+		cfg.Join, cfg.functions, cfg.beforeAccount = join, []*expr.Function{buggy, confused}, bug
+		cfg.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError}))
+		n := startNode(t, cfg)
+		join = []string{n.ListenAddr()}
+		clients = append(clients, connectTo(t, ctx, n))
+	}
+	c := clients[0]
+	c.must(ctx, "CREATE TABLE t (k int PRIMARY KEY, v int); INSERT INTO t SELECT i, i FROM generate_series(1, 3000) i")
+	allServe := func() {
+		t.Helper()
+		require.Positive(t, strikes.Load(), "the bug has not struck")
+		for _, c := range clients {
+			c.must(ctx, "UPDATE t SET v = 1 WHERE k = 1")
+		}
+	}
+
+	plant("buildIndex")
+	require.Equal(t, "XX000", code(c.exec(ctx, "CREATE INDEX CONCURRENTLY i ON t (buggy(v))")))
+	require.Equal(t, "0", c.line("SELECT count(*) FROM pg_class WHERE relname = 'i'"))
+	allServe()
+
+	plant("validateConstraint")
+	c.must(ctx, "ALTER TABLE t ADD CONSTRAINT c CHECK (buggy(v) > 0) NOT VALID")
+	require.Equal(t, "XX000", code(c.exec(ctx, "ALTER TABLE t VALIDATE CONSTRAINT c")))
+	c.await("SELECT count(*) FROM spanlite_jobs WHERE kind IN ('create index', 'validate constraint')", "0")
+	allServe()
+
+	// The gateway evaluates the condition itself after the leaseholder has failed.
+	plant("remoteScan")
+	for _, c := range clients {
+		require.Equal(t, "2000", c.line("SELECT count(*) FROM t WHERE buggy(v) > 1000"))
+	}
+	allServe()
+
+	plant("mergeInBackground")
+	c.must(ctx, "CREATE EXTENSION vector; CREATE TABLE e (v vector(64)); CREATE INDEX ON e USING hnsw (v vector_l2_ops)")
+	for round := 0; strikes.Load() == 0; round++ {
+		c.must(ctx, fmt.Sprintf("INSERT INTO e SELECT array_fill(%d + random(), '{64}') FROM generate_series(1, 5); SELECT pg_sleep(0.02)", round))
+	}
+	allServe()
+	require.Equal(t, "1", c.line("SELECT count(*) FROM (SELECT FROM e ORDER BY v <-> array_fill(1, '{64}')::vector LIMIT 1) x"))
+	for _, work := range []string{"a statement", "the conditions or aggregates of a scan", "the maintenance of a vector index"} {
+		require.Eventually(t, func() bool { return log.has("panic in " + work) }, time.Minute, time.Millisecond, work)
+	}
+
+	// A value of the wrong family fails only its statement.
+	for _, q := range []string{"SELECT confused(1)", "SELECT confused(v) FROM t", "UPDATE t SET v = confused(v) WHERE k = 1", "CREATE INDEX ON t (confused(v))"} {
+		require.Equal(t, "XX000", code(c.exec(ctx, q)), q)
+		allServe()
+	}
+}

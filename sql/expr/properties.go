@@ -1,0 +1,94 @@
+package expr
+
+import "github.com/spanlite/spanlite/sql/types"
+
+// Properties are the facts about a function on which the binder, the optimizer and the executor rely. They never infer anything from
+// a name, because users can define functions and operators with any name. The zero value promises nothing, and all user-defined
+// functions have it.
+type Properties struct {
+	// Extreme is set if the aggregate returns the first or the last of its arguments in the order of their type.
+	Extreme Extreme
+	// NoRows is the result of the aggregate for no rows.
+	NoRows EmptyResult
+	// Counts says that the result of the aggregate depends only on the number of its arguments that are not NULL.
+	Counts bool
+	// OrderMatters says that the result of the aggregate shows the order of its input.
+	OrderMatters bool
+
+	// Appends says that the function returns its first argument, an array, with the second one at its end.
+	Appends bool
+	// Ranks says that the function ranks a tsvector by the tsquery that follows it. It reads only the lexemes of this query, unless a
+	// further argument asks for the length of the document.
+	Ranks bool
+	// SetsSequence says that the function changes the values that a session has last taken from sequences. ReadsSequence says that
+	// it returns such a value, and does nothing else.
+	SetsSequence, ReadsSequence bool
+	// SettingsOnly says that the stable function depends only on types.Settings. These are sent with an expression, so another node
+	// can evaluate the function.
+	SettingsOnly bool
+
+	// UsesCollation says how the function depends on the collation of its arguments. The order of comparison operators is in
+	// Operator.Compare instead.
+	UsesCollation CollationUse
+	// InLocale is the built-in function that replaces a function with ConvertsCase or EditsElements in other collations. It takes the
+	// locale as an additional argument.
+	InLocale string
+}
+
+// Extreme says which end of an order an aggregate returns.
+type Extreme uint8
+
+// The values of Extreme, except for that of all other aggregates.
+const (
+	Min Extreme = iota + 1
+	Max
+)
+
+// IsMinMax reports whether the aggregate is min or max.
+func (p *Properties) IsMinMax() bool { return p.Extreme != 0 }
+
+// EmptyResult is the result of an aggregate for no rows.
+type EmptyResult uint8
+
+// The known results. An aggregate with ZeroForNoRows returns a bigint, and never NULL.
+const (
+	NullForNoRows EmptyResult = iota + 1
+	ZeroForNoRows
+)
+
+// ValueForNoRows returns the result of the aggregate for no rows. ok is false if it is unknown.
+func (p *Properties) ValueForNoRows() (d types.Datum, ok bool) {
+	if p.NoRows == ZeroForNoRows {
+		return types.NewInt(0), true
+	}
+	return types.Null, p.NoRows == NullForNoRows
+}
+
+// CollationUse is the way in which a function depends on a collation.
+type CollationUse uint8
+
+// The uses of collations.
+const (
+	IgnoresCollation CollationUse = iota
+	ConvertsCase                  // by the rules of the language
+	NamesCollation                // returns the name of the collation
+	MatchesLike
+	MatchesILike
+	MatchesNotILike
+	MatchesRegexp   // an operator, which needs a determined collation
+	SearchesRegexp  // a function
+	SearchesText    // for a substring
+	MatchesElements // tests elements of arrays for equality, and returns none of them
+	EditsElements   // removes or replaces the elements that equal an argument
+	OrdersElements  // compares a value with the elements of an array
+	MakesKey        // returns the key of a text for a locale, which depends on the version of the collation
+)
+
+// Strategy returns the name under which operator classes and estimates know a built-in operator, or one of an extension. It is empty
+// for a user-defined operator, whose name says nothing about its meaning.
+func (o *Operator) Strategy() string {
+	if o.UserDefined {
+		return ""
+	}
+	return o.Name
+}

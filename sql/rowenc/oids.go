@@ -1,0 +1,163 @@
+package rowenc
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// This file replaces the OIDs in values of the reg* types, for a copy of a table whose objects have new OIDs. It evaluates no
+// expression. This works because the results of indexed expressions and predicates stay the same if all objects are renumbered, unless
+// they expose an OID as a number.
+
+func hasOIDs(t *types.T) bool { return t != nil && t.ContainsFunc((*types.T).IsReg) }
+
+// HasOIDs reports whether the rows or index entries can contain values of reg* types.
+func (c *Codec) HasOIDs() bool {
+	for x := range c.Table.AllIndexes {
+		if slices.ContainsFunc(x.Columns, func(k catalog.IndexColumn) bool { return k.Num == 0 && hasOIDs(k.Type) }) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(c.Table.Columns, func(col catalog.Column) bool { return !col.Dropped && hasOIDs(col.Type) })
+}
+
+// CanMapOIDs reports whether MapOIDs keeps the rows and all indexes consistent.
+func (c *Codec) CanMapOIDs() bool {
+	if !c.HasOIDs() {
+		return true
+	}
+	t := c.Table
+	var inRowKey bool
+	for x := range t.AllIndexes { // the primary index is the first
+		plain := !x.Inverted() && !x.Vector() && c.index(x).trees == nil
+		for _, k := range x.Columns {
+			kt := k.Type
+			if k.Num != 0 {
+				kt = t.Column(k.Num).Type
+			}
+			switch {
+			case k.Num == 0 && kt.Contains(types.OIDOid):
+				return false
+			case !hasOIDs(kt):
+			case !plain || !kindOf(kt).exact():
+				return false
+			case x == &t.Primary:
+				inRowKey = true
+			}
+		}
+		included := slices.ContainsFunc(x.Include, func(n catalog.AttNum) bool { return hasOIDs(t.Column(n).Type) })
+		if !plain && (included || inRowKey && !x.Inverted()) {
+			return false
+		}
+	}
+	if p := t.Partitioning; p != nil && p.Strategy == catalog.PartitionByHash {
+		for _, k := range p.Keys {
+			if k.Num == 0 || hasOIDs(t.Column(k.Num).Type) {
+				return false // the row would belong to another partition
+			}
+		}
+	}
+	return !slices.ContainsFunc(t.Columns, func(col catalog.Column) bool { return col.Generated != nil && col.Type.Contains(types.OIDOid) })
+}
+
+// MapOIDs returns a row or an entry of index x with the OIDs that to returns. CanMapOIDs must be true.
+func (c *Codec) MapOIDs(x *catalog.Index, key, value []byte, to func(types.OID) types.OID) (k, v []byte, err error) {
+	l := c.index(x)
+	if x.Vector() || l.trees != nil {
+		return key, value, nil
+	}
+	k = slices.Clone(key)
+	rest, err := mapKey(k[len(l.prefix):], l.cols, to)
+	if err != nil {
+		return nil, nil, err
+	}
+	if l == c.primary {
+		row := make(types.Row, len(c.Table.Columns))
+		if err := c.DecodeRow(row, key, value); err != nil {
+			return nil, nil, err
+		}
+		for i := range row {
+			row[i] = mapOIDs(c.Table.Columns[i].Type, row[i], to)
+		}
+		return k, c.AppendRow(nil, row), nil
+	}
+	v = slices.Clone(value)
+	pk, extra, err := splitEntry(v)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, b := range [][]byte{rest, pk} { // the primary key is in one or both of these places
+		if len(b) == 0 {
+			continue
+		}
+		if _, err := mapKey(b, c.primary.cols, to); err != nil {
+			return nil, nil, err
+		}
+	}
+	if len(l.extra) == 0 {
+		return k, v, nil
+	}
+	v = v[:len(v)-len(extra)]
+	for i, ord := range l.extra {
+		t := c.Table.Columns[ord].Type
+		d, err := extraColumn(value, i, t)
+		if err != nil {
+			return nil, nil, err
+		}
+		if d.IsNull() {
+			v = append(v, 0)
+			continue
+		}
+		b := appendAny(nil, t, mapOIDs(t, d, to))
+		v = append(binary.AppendUvarint(v, uint64(len(b))+1), b...)
+	}
+	return k, v, nil
+}
+
+// mapKey replaces the OIDs in encoded key columns, in place. It returns the bytes after the columns.
+func mapKey(b []byte, cols []keyColumn, to func(types.OID) types.OID) (rest []byte, err error) {
+	for i := range cols {
+		col := &cols[i]
+		n, err := skipKey(b, col.t, col.kind, col.desc)
+		if err != nil {
+			return nil, err
+		}
+		if hasOIDs(col.t) {
+			d, _, err := decodeKey(b, col.t, col.kind, col.desc)
+			if err != nil {
+				return nil, err
+			}
+			if _, err := col.append(b[:0], mapOIDs(col.t, d, to)); err != nil { // all OIDs have the same length
+				return nil, err
+			}
+		}
+		b = b[n:]
+	}
+	return b, nil
+}
+
+// mapOIDs replaces the OIDs in a value.
+func mapOIDs(t *types.T, d types.Datum, to func(types.OID) types.OID) types.Datum {
+	if d.IsNull() || !hasOIDs(t) {
+		return d
+	}
+	switch t = t.Basic(); {
+	case t.IsReg():
+		return types.NewOID(to(d.OID()))
+	case t.IsArray():
+		d = d.Clone()
+		for i, e := range d.Array().Elems {
+			d.Array().Elems[i] = mapOIDs(t.Elem, e, to)
+		}
+	case t.Family == types.FamRecord:
+		d = d.Clone()
+		r := d.Record()
+		for i, f := range r.Fields {
+			r.Fields[i] = mapOIDs(r.FieldType(t, i), f, to)
+		}
+	}
+	return d
+}
