@@ -168,7 +168,7 @@ func TestSharedPlans(t *testing.T) {
 	require.Equal(t, sql.TxnOpen, status)
 	require.Equal(t, 1, rows("SELECT abalance FROM accounts WHERE aid = 8"))
 	require.Error(t, s.Query("SELECT abalance / 0 FROM accounts WHERE aid = 8"))
-	err := s.Query("SELECT abalance FROM accounts WHERE aid = 8")
+	err = s.Query("SELECT abalance FROM accounts WHERE aid = 8")
 	require.Equal(t, sqlstate.InFailedSQLTransaction, sqlstate.CodeOf(err))
 	require.NoError(t, s.Query("END;"))
 	require.NoError(t, s.Query("ALTER TABLE accounts DROP COLUMN filler"))
