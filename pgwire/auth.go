@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
@@ -131,6 +132,7 @@ const pipeIterationsMax = 100_000
 func (c *conn) scramExchange(user string) error {
 	denied := fatal(sqlstate.InvalidPassword, "password authentication failed for user \"%s\"", user)
 	known := false
+	var storedKey []byte
 	server, err := scram.SHA256.NewServer(func(string) (scram.StoredCredentials, error) {
 		secret, ok, err := c.backend.Auth.Credentials(user)
 		if err != nil {
@@ -140,6 +142,7 @@ func (c *conn) scramExchange(user string) error {
 		if known = ok && (!inProcess || secret.Iters <= pipeIterationsMax); !known {
 			return c.srv.decoyCredentials(user), nil
 		}
+		storedKey = secret.StoredKey
 		return secret, nil
 	})
 	if err != nil {
@@ -177,6 +180,10 @@ func (c *conn) scramExchange(user string) error {
 	}
 	reply, err = conversation.Step(string(body))
 	if err != nil || !conversation.Valid() || !known {
+		return denied
+	}
+	// The client can delay its proof. The name may belong to another role by now, or the password may have changed.
+	if now, ok, err := c.backend.Auth.Credentials(user); err != nil || !ok || !bytes.Equal(now.StoredKey, storedKey) {
 		return denied
 	}
 	c.authRequest(authSASLFinal, []byte(reply))

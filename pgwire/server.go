@@ -16,6 +16,7 @@ import (
 
 	"github.com/xdg-go/scram"
 
+	"github.com/spanlite/spanlite/sql/audit"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -49,7 +50,7 @@ type Backend struct {
 	// Node is included in the process IDs of sessions.
 	Node uint32
 	// Audit receives successful and failed log-ins. It may be nil.
-	Audit *slog.Logger
+	Audit *audit.Log
 }
 
 // Server accepts and handles connections. Its methods are safe for concurrent use.

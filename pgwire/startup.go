@@ -89,6 +89,9 @@ func (c *conn) startup() (err error) {
 	if method, err = c.authenticate(args.User, args.Database); err != nil {
 		return err
 	}
+	if err := c.backend.Audit.Admit(c.ctx, args.User); err != nil {
+		return err
+	}
 	c.rd.limit = c.srv.cfg.MessageBytesMax
 	c.srv.register(c)
 	args.RemoteAddr = c.nc.RemoteAddr().String()
@@ -125,10 +128,11 @@ func (c *conn) auditLogin(args *sql.SessionArgs, method Method, err error) {
 	attrs := []slog.Attr{slog.String("user", args.User), slog.String("database", args.Database), slog.String("client", c.nc.RemoteAddr().String()), slog.Uint64("pid", uint64(c.pid))}
 	if err != nil {
 		attrs = append(attrs, slog.String("code", string(sqlstate.CodeOf(err))), slog.String("error", err.Error()))
-		log.LogAttrs(c.ctx, slog.LevelWarn, "login refused", attrs...)
+		host, _, _ := net.SplitHostPort(c.nc.RemoteAddr().String()) // empty for a Unix socket
+		log.Limited("host "+host, slog.LevelWarn, "login refused", attrs...)
 		return
 	}
-	log.LogAttrs(c.ctx, slog.LevelInfo, "login", append(attrs, slog.String("method", method.String()))...)
+	log.Record(args.User, "login", append(attrs, slog.String("method", method.String()))...)
 }
 
 // answerSSL accepts or refuses an SSLRequest. If it accepts, it performs the TLS handshake and replaces the connection.

@@ -1,10 +1,12 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 
 	"github.com/spanlite/spanlite/server/logfile"
+	"github.com/spanlite/spanlite/sql/audit"
 )
 
 // openAudit opens the audit log. It has a line of JSON for each log-in and for each change of the schema, roles, privileges and
@@ -18,6 +20,23 @@ func (n *Node) openAudit() error {
 		return fmt.Errorf("--audit-log: %w", err)
 	}
 	n.auditFile = f
-	n.audit = slog.New(slog.NewJSONHandler(f, nil)).With("node", n.identity.Node)
+	n.audit = audit.New(f, n.log, slog.Any("node", n.identity.Node))
 	return nil
+}
+
+// reopenAudit opens the path of the audit log again.
+func (n *Node) reopenAudit() error {
+	if err := n.audit.Err(); errors.Is(err, audit.ErrBlocked) {
+		return err // the write holds the file
+	}
+	return n.auditFile.Reopen()
+}
+
+// closeAudit writes the remaining lines of the audit log, and closes it.
+func (n *Node) closeAudit() error {
+	err := n.audit.Close()
+	if errors.Is(err, audit.ErrBlocked) {
+		return err
+	}
+	return errors.Join(err, n.auditFile.Close())
 }

@@ -113,6 +113,10 @@ func TestConsoleLogin(t *testing.T) {
 func TestConsoleSessionEnds(t *testing.T) {
 	for statement, want := range map[string]int{
 		"REVOKE pg_monitor FROM mona":                                                   http.StatusForbidden,
+		"ALTER ROLE mona NOLOGIN":                                                       http.StatusForbidden,
+		"ALTER ROLE mona PASSWORD NULL":                                                 http.StatusForbidden,
+		"ALTER ROLE mona SUPERUSER PASSWORD 'new'":                                      http.StatusForbidden,
+		"ALTER ROLE mona VALID UNTIL '2001-01-01'":                                      http.StatusForbidden,
 		"DROP ROLE mona; CREATE USER mona SUPERUSER":                                    http.StatusForbidden,
 		"ALTER ROLE mona RENAME TO old; CREATE USER mona SUPERUSER":                     http.StatusOK,
 		"SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'mona'": http.StatusUnauthorized,

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/server/console"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // consoleNode gives the console access to a node.
@@ -41,8 +43,15 @@ func (c *consoleNode) Rights(ctx context.Context, name string) func() console.Ri
 	roles := func() *catalog.Collection { return catalog.NewCollection(c.catalog, nil, nil) }
 	role, err := roles().Role(ctx, name)
 	return func() console.Rights {
-		switch now := roles(); {
-		case err != nil || !role.Login:
+		if err != nil {
+			return console.None
+		}
+		now := roles()
+		present, _ := now.ByID(role.ID).(*catalog.Role)
+		switch {
+		case present == nil || !present.Login || present.Password != role.Password:
+			return console.None
+		case present.Password != "" && present.ValidUntil != 0 && present.ValidUntil < types.TimestampFromTime(time.Now()):
 			return console.None
 		case now.IsSuperuser(role.ID):
 			return console.Act
@@ -89,9 +98,8 @@ func (c *consoleNode) Recommission(ctx context.Context, node uint32) error {
 
 // Audit implements console.Node.
 func (c *consoleNode) Audit(role string, peer pgwire.Peer, action string, node uint32) {
-	if c.audit != nil {
-		c.audit.Info("console action", "user", role, "client", peer.Addr.String(), "action", action, "subject", keys.NodeID(node).String())
-	}
+	c.audit.Record(role, "console action", slog.String("user", role), slog.String("client", peer.Addr.String()),
+		slog.String("action", action), slog.String("subject", keys.NodeID(node).String()))
 }
 
 // decommissionPoll is how often finishDecommission checks whether replicas are left.

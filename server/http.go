@@ -142,6 +142,9 @@ func (n *Node) health(ctx context.Context) error {
 	case n.draining.Load():
 		return errDraining
 	}
+	if err := n.audit.Err(); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	switch _, err := liveness.Settings(ctx, n.dist); {

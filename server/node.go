@@ -36,6 +36,7 @@ import (
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/logfile"
 	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/audit"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/catalog/system"
@@ -80,7 +81,7 @@ type logs struct {
 	// watcher is set when the store is open.
 	watcher atomic.Pointer[clusterwatch.Watcher]
 	// audit is nil if there is no audit log.
-	audit     *slog.Logger
+	audit     *audit.Log
 	auditFile *logfile.File
 }
 

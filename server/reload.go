@@ -20,7 +20,7 @@ func (n *Node) Reload(cfg Config) error {
 		}
 	}
 	if n.auditFile != nil {
-		if err := n.auditFile.Reopen(); err != nil {
+		if err := n.reopenAudit(); err != nil {
 			errs = append(errs, fmt.Errorf("--audit-log: %w", err))
 		}
 	}

@@ -183,7 +183,7 @@ func (n *Node) stop() error {
 		add(n.engine.Close())
 	}
 	if n.auditFile != nil {
-		add(n.auditFile.Close())
+		add(n.closeAudit())
 	}
 	for _, l := range []net.Listener{n.listen, n.sqlListen, n.httpListen} {
 		if l != nil {

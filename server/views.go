@@ -93,8 +93,8 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 		return nil
 	}
 	conflicts := conflictsView(c)
-	// Both views show keys, and spanlite_conflicts also shows statements of other users.
-	ranges.Readers, conflicts.Readers = catalog.RoleReadAllStats, catalog.RoleReadAllStats
+	// spanlite_ranges shows only the few keys at which ranges begin. spanlite_conflicts shows any key that users contend for.
+	ranges.Readers, conflicts.Readers = catalog.RoleReadAllStats, catalog.RoleRoot
 	return []*catalog.Virtual{
 		nodes, ranges, c.jobsView(), c.droppedTablesView(), c.eventsView(), conflicts, c.statementsView(), featuresView(),
 		c.placementView(), (*backups)(c).schedulesView(), (*Node)(c).findingsView(), tablesView(), indexesView(),

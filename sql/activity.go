@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/replication"
 )
@@ -26,6 +27,8 @@ type activity struct {
 	txnStarted  time.Time
 	// queryID is the latest statement's queryid in pg_stat_statements.
 	queryID atomic.Int64
+	// snapshots are the snapshots that the open transaction has exported.
+	snapshots []hlc.Timestamp
 }
 
 // Activity is a row of pg_stat_activity.
@@ -52,6 +55,8 @@ type Activity struct {
 	TableLocks []catalog.TableLockInfo `json:",omitempty"`
 	// AdvisoryLocks are the advisory locks that the session holds.
 	AdvisoryLocks []AdvisoryLock `json:",omitempty"`
+	// Snapshots are the snapshots that the open transaction has exported.
+	Snapshots []hlc.Timestamp `json:",omitempty"`
 	// Replication is set for a replication connection, and Stream while it sends changes.
 	Replication bool                `json:",omitempty"`
 	Stream      *replication.Status `json:",omitempty"`
@@ -126,7 +131,7 @@ func (s *Session) Activity() Activity {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return Activity{
-		Txn: id, XID: xid, TableLocks: locks, AdvisoryLocks: advisory,
+		Txn: id, XID: xid, TableLocks: locks, AdvisoryLocks: advisory, Snapshots: a.snapshots,
 		PID: s.args.PID, User: s.args.User, Database: s.args.Database, RemoteAddr: s.args.RemoteAddr,
 		BackendStart: a.started, QueryStart: a.queryStart, StateChange: a.changed,
 		State: a.state, Query: hideSecrets(a.query), SessionID: s.id,

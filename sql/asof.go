@@ -58,11 +58,25 @@ func (s *Session) openPast(ts hlc.Timestamp, anyReplica bool) error {
 
 // pastCatalog returns the catalog as of the timestamp of a transaction in the past.
 func (s *Session) pastCatalog(t *txn.Txn) (*catalog.Collection, error) {
+	// Each such transaction has its own copy of the catalog. Its size is likely to be that of the present one.
+	mem, expected := exec.NewMonitor(s.memory, 0), s.srv.cfg.Catalog.Snapshot().MemoryBytes()
+	if err := mem.Grow(expected); err != nil {
+		return nil, err
+	}
 	coll, err := catalog.NewHistorical(&s.ctx, s.srv.cfg.Catalog, catalogTxn{t})
 	if err == nil && coll.ByID(s.database) == nil {
 		err = sqlstate.New(sqlstate.InvalidParameterValue, "the requested time is before the database was created")
 	}
-	return coll, err
+	if err == nil {
+		mem.Close()
+		err = mem.Grow(coll.MemoryBytes())
+	}
+	if err != nil {
+		mem.Close()
+		return nil, err
+	}
+	coll.AtRelease(mem.Close)
+	return coll, nil
 }
 
 // dropPast closes the underlying transaction and leaves the state of the transaction block unchanged.
@@ -130,6 +144,9 @@ func (s *Session) asOfTimestamp(e ast.Expr) (hlc.Timestamp, error) {
 
 // pastTimestamp returns the timestamp for the value of AS OF SYSTEM TIME at a position in the statement.
 func (s *Session) pastTimestamp(d types.Datum, t *types.T, pos ast.Pos) (_ hlc.Timestamp, err error) {
+	if !s.mayReadPast() {
+		return 0, errReadPast()
+	}
 	if d.IsNull() {
 		return 0, sqlstate.New(sqlstate.NullValueNotAllowed, "AS OF SYSTEM TIME must not be null").At(pos.Offset())
 	}

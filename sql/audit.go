@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"errors"
 	"log/slog"
 	"regexp"
 	"slices"
@@ -8,21 +9,121 @@ import (
 
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/parser"
+	"github.com/spanlite/spanlite/sql/settings"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// The audit log contains every statement that has changed the schema, roles, privileges or settings of the cluster. Package
-// pgwire adds log-ins. Statements are logged after they have run, so their transactions may still roll back.
+// The audit log (package audit) contains every statement that has changed the schema, roles, privileges or settings of the cluster.
+// A statement is logged after it has run, with a number. A later line of the session names this number and the outcome of the
+// transaction. The log also has refusals and changes of the role. Package pgwire adds log-ins.
 
-// audit logs a statement.
+// The outcomes of audited statements.
+const (
+	auditCommit   = "commit"
+	auditRollback = "rollback"
+	auditPrepare  = "prepare"
+	auditUnknown  = "outcome unknown"
+)
+
+// auditTrail is a session's state for the audit log.
+type auditTrail struct {
+	// last is the number of the last logged statement. pending are the numbers of those without an outcome, in ascending order.
+	last    int
+	pending []int
+	// roles are the roles that the session has assumed.
+	roles map[uint32]bool
+}
+
+// auditAttrs returns the attributes that identify the session, and then more.
+func (s *Session) auditAttrs(more ...slog.Attr) []slog.Attr {
+	return append([]slog.Attr{
+		slog.String("user", s.user), slog.String("session_user", s.eval.ec.SessionUser), slog.String("login", s.args.User),
+		slog.String("database", s.args.Database), slog.String("client", s.args.RemoteAddr), slog.Uint64("pid", uint64(s.args.PID)),
+	}, more...)
+}
+
+// audit logs a statement that takes effect when the transaction commits.
 func (s *Session) audit(st ast.Statement) {
 	log := s.srv.cfg.Audit
 	if log == nil {
 		return
 	}
-	log.LogAttrs(&s.ctx, slog.LevelInfo, "statement", slog.String("tag", st.Tag()), slog.String("user", s.user),
-		slog.String("session_user", s.vars.SessionUser), slog.String("login", s.args.User), slog.String("database", s.args.Database),
-		slog.String("client", s.args.RemoteAddr), slog.Uint64("pid", uint64(s.args.PID)), slog.String("statement", hideS3Credentials(ast.Format(withoutPassword(st)))))
+	s.trail.last++
+	s.trail.pending = append(s.trail.pending, s.trail.last)
+	log.Record(s.args.User, "statement", s.auditAttrs(slog.Int("number", s.trail.last), slog.String("tag", st.Tag()), slog.String("statement", auditText(st)))...)
 }
+
+// auditCommitted logs a statement that has already taken effect.
+func (s *Session) auditCommitted(st ast.Statement) {
+	before := s.trail.last
+	s.audit(st)
+	s.auditOutcome(auditCommit, before)
+}
+
+// auditOutcome logs the outcome of the pending statements whose numbers are above after.
+func (s *Session) auditOutcome(outcome string, after int, more ...slog.Attr) {
+	first, _ := slices.BinarySearch(s.trail.pending, after+1)
+	if numbers := s.trail.pending[first:]; len(numbers) > 0 {
+		s.srv.cfg.Audit.Record(s.args.User, outcome, s.auditAttrs(append(more, slog.Any("numbers", numbers))...)...)
+		s.trail.pending = s.trail.pending[:first]
+	}
+}
+
+// auditEnd logs the outcome of a transaction.
+func (s *Session) auditEnd(committed bool) {
+	if committed {
+		s.auditOutcome(auditCommit, 0)
+	} else {
+		s.auditOutcome(auditRollback, 0)
+	}
+}
+
+// auditRefusal logs an error if it is about a missing privilege. text is the client's statement.
+func (s *Session) auditRefusal(err error, text string) {
+	e, ok := errors.AsType[*sqlstate.Error](err)
+	if log := s.srv.cfg.Audit; log != nil && ok && e.Code == sqlstate.InsufficientPrivilege {
+		const textBytesMax = 1000
+		log.Limited("role "+s.args.User, slog.LevelWarn, "statement refused", s.auditAttrs(slog.String("code", string(e.Code)),
+			slog.String("error", e.Message), slog.String("statement", parser.WithoutConstants(text, textBytesMax)))...)
+	}
+}
+
+// auditRole logs SET ROLE or SET SESSION AUTHORIZATION. Some applications change the role for each request. So the log is certain to
+// have only the session's first use of each role.
+func (s *Session) auditRole(event string, role settings.Role) {
+	log := s.srv.cfg.Audit
+	if log == nil {
+		return
+	}
+	attrs := s.auditAttrs(slog.String("role", role.Name))
+	if s.trail.roles[role.OID] {
+		log.Limited("role changes of "+s.args.User, slog.LevelInfo, event, attrs...)
+		return
+	}
+	if s.trail.roles == nil {
+		s.trail.roles = map[uint32]bool{}
+	}
+	s.trail.roles[role.OID] = true
+	log.Record(s.args.User, event, attrs...)
+}
+
+// auditText returns a statement without secrets. It hides only parts of string constants, so no name or string can hide the rest of
+// the statement. The body of a function stays complete, because it is code and all roles can read it.
+func auditText(st ast.Statement) string {
+	text := ast.Format(withoutPassword(st))
+	if _, ok := st.(*ast.CreateFunction); ok {
+		return text
+	}
+	return quotedToken.ReplaceAllStringFunc(text, func(token string) string {
+		if token[0] == '"' {
+			return token
+		}
+		return hideS3Credentials(token)
+	})
+}
+
+// quotedToken matches the quoted identifiers and strings in the output of ast.Format.
+var quotedToken = regexp.MustCompile(`"[^"]*"|'[^']*'`)
 
 const hiddenPassword = "********"
 
@@ -106,7 +207,7 @@ var secretStart = regexp.MustCompile(`(?is)(password)\b.*|(?:['"$:=]|/\*|--).*`)
 // hideMistyped is like hideStrings, for a text in which the quotes of a secret may be wrong or missing.
 func hideMistyped(query string) string { return secretStart.ReplaceAllString(query, "${1} ...") }
 
-// hideS3Credentials is like hideSecrets, for a statement whose other secrets are already hidden.
+// hideS3Credentials is like hideSecrets, for one string constant.
 func hideS3Credentials(query string) string {
 	return s3Credentials.ReplaceAllString(query, "${1}"+hiddenPassword)
 }

@@ -127,7 +127,7 @@ func (s *Session) backup(p *portal, st *ast.Backup) error {
 	if err != nil {
 		return err
 	}
-	s.audit(st)
+	s.auditCommitted(st)
 	row := types.Row{types.NewInt(int64(job)), types.Null, types.Null, types.Null}
 	if !o.detached {
 		b, err := s.srv.cfg.Backups.Wait(&s.ctx, job)
@@ -187,7 +187,7 @@ func (s *Session) scheduleChanged(st ast.Statement, err error, lenient bool, cod
 		return nil
 	}
 	if err == nil {
-		s.audit(st)
+		s.auditCommitted(st)
 	}
 	return err
 }

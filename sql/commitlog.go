@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/catalog"
 )
 
 // This file records recent commits. A serialization failure is caused by a version of a row, which contains only the timestamp of
@@ -24,6 +25,7 @@ type commitLog struct {
 type committedTxn struct {
 	ts                       hlc.Timestamp
 	pid                      uint32
+	userID                   catalog.ID
 	user, application, query string
 	started                  time.Time
 }
@@ -40,7 +42,7 @@ func (s *Session) noteCommit(ts hlc.Timestamp) {
 	}
 	l := &s.srv.commits
 	l.mu.Lock()
-	l.ring[l.next] = committedTxn{ts, s.args.PID, s.args.User, s.vars.ApplicationName, query, s.txn.started}
+	l.ring[l.next] = committedTxn{ts, s.args.PID, s.loginUserID, s.args.User, s.vars.ApplicationName, query, s.txn.started}
 	l.next = (l.next + 1) % commitsKept
 	l.mu.Unlock()
 }
@@ -61,7 +63,7 @@ func (srv *Server) Committer(ts hlc.Timestamp) (TxnInfo, bool) {
 	defer l.mu.Unlock()
 	for i := range l.ring {
 		if c := &l.ring[i]; c.ts == ts && ts != 0 {
-			return TxnInfo{Node: srv.cfg.Node, PID: c.pid, User: c.user, Application: c.application, State: "committed",
+			return TxnInfo{Node: srv.cfg.Node, PID: c.pid, User: c.user, UserID: c.userID, Application: c.application, State: "committed",
 				Query: hideSecrets(c.query), Started: c.started}, true
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -26,6 +27,7 @@ type TxnInfo struct {
 	Node        keys.NodeID `json:"node"`
 	PID         uint32      `json:"pid"`
 	User        string      `json:"user"`
+	UserID      catalog.ID  `json:"user_id,omitempty"`
 	Application string      `json:"application"`
 	State       string      `json:"state"`
 	// Query is the current statement of the session, or its last one.
@@ -93,7 +95,7 @@ func (srv *Server) DescribeTxn(id kv.TxnID) (TxnInfo, bool) {
 	srv.mu.Unlock()
 	if s != nil {
 		a := s.Activity()
-		out.PID, out.User, out.Application, out.State, out.Query = a.PID, a.User, a.ApplicationName, a.State, a.Query
+		out.PID, out.User, out.UserID, out.Application, out.State, out.Query = a.PID, a.User, a.UserID, a.ApplicationName, a.State, a.Query
 	}
 	return out, true
 }
@@ -107,7 +109,7 @@ func (srv *Server) describeReader(id kv.TxnID) (out TxnInfo, ok bool) {
 		}
 		if t := c.Holder(); t.ID == id {
 			a := s.Activity()
-			out, ok = TxnInfo{Node: srv.cfg.Node, PID: a.PID, User: a.User, Application: a.ApplicationName, State: a.State, Query: a.Query, Started: t.StartTS.Time()}, true
+			out, ok = TxnInfo{Node: srv.cfg.Node, PID: a.PID, User: a.User, UserID: a.UserID, Application: a.ApplicationName, State: a.State, Query: a.Query, Started: t.StartTS.Time()}, true
 		}
 	})
 	return out, ok
@@ -157,7 +159,9 @@ func (s *Session) committer(ts hlc.Timestamp) *TxnInfo {
 type place struct {
 	relation                  catalog.Descriptor
 	schema, table, index, key string
-	whole                     bool // the table itself instead of a row
+	// columns are the columns of the table from which key is computed.
+	columns []catalog.AttNum
+	whole   bool // the table itself instead of a row
 }
 
 // placeOf returns the index that contains a key, and the values of its columns. If the key is not in a table, the result has no
@@ -200,6 +204,11 @@ func (s *Session) placeOf(key keys.Key) (p place) {
 			name, typ := "expression", x.Columns[i].Type
 			if c := t.Column(x.Columns[i].Num); x.Columns[i].Num != 0 && c != nil {
 				name, typ = c.Name, c.Type
+			}
+			if k := &x.Columns[i]; k.Expr != nil {
+				p.columns = append(p.columns, 0) // as in PostgreSQL, an expression needs the privilege on the table
+			} else {
+				p.columns = append(p.columns, k.Num)
 			}
 			text := "null"
 			if !d.IsNull() {
@@ -331,7 +340,7 @@ func (s *Session) visibleInfo(t *TxnInfo) *TxnInfo {
 		return t
 	}
 	coll := catalog.NewCollection(s.srv.cfg.Catalog, nil, nil) // the session's own transaction may be unusable
-	if r, err := coll.Role(context.Background(), t.User); err == nil && s.mayWatch(coll, r.ID) {
+	if s.mayWatch(coll, t.UserID) {
 		return t
 	}
 	hidden := *t
@@ -339,7 +348,7 @@ func (s *Session) visibleInfo(t *TxnInfo) *TxnInfo {
 	return &hidden
 }
 
-// visiblePlace returns the part of a location that the client may see. It includes the key only if the client may read the row.
+// visiblePlace returns the part of a location that the client may see. It includes the key only if the client may read its columns.
 func (s *Session) visiblePlace(p place) place {
 	t, ok := p.relation.(*catalog.Table)
 	if !ok {
@@ -348,7 +357,11 @@ func (s *Session) visiblePlace(p place) place {
 	coll := catalog.NewCollection(s.srv.cfg.Catalog, nil, nil)
 	coll.Path.Database = s.database
 	have, _ := coll.Privileges(s.userID, t)
-	if subject, _ := coll.Subject(t, s.userID); subject || (have|coll.AnyColumnPrivileges(s.userID, t))&catalog.PrivSelect == 0 {
+	hidden := func(num catalog.AttNum) bool {
+		column, _ := coll.ColumnPrivileges(s.userID, t, num)
+		return (have|column)&catalog.PrivSelect == 0
+	}
+	if subject, _ := coll.Subject(t, s.userID); subject || slices.ContainsFunc(p.columns, hidden) {
 		p.key = ""
 	}
 	return p

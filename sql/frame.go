@@ -46,6 +46,10 @@ type identity struct {
 	database catalog.ID
 	// loginUserID is the authenticated role, which never changes. sessionUserID is the role set by SET SESSION AUTHORIZATION.
 	loginUserID, sessionUserID catalog.ID
+	// clientRole and clientRoleID are the role that is current outside of SECURITY DEFINER functions.
+	clientRole   string
+	clientRoleID catalog.ID
+	assumed      assumedRoles
 	// frame contains the current role and its limits. Only within and useRole change it.
 	frame
 }

@@ -94,13 +94,16 @@ func (s *Session) storedSettings(list []catalog.Param, source string) {
 func (s *Session) startWith(name, value, source string) error {
 	switch strings.ToLower(name) {
 	case "role":
-		if _, err := s.permittedRole(value); err != nil {
+		role, err := s.permittedRole(value)
+		if err != nil {
 			return err
 		}
+		value = role.Value()
 	case "session_authorization":
 		if value != s.args.User {
 			return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to set session authorization \"%s\"", value)
 		}
+		value = s.loginRole().Value()
 	}
 	if source == "client" {
 		if err := s.mayAssign(name); err != nil {
@@ -206,7 +209,7 @@ func (s *Session) warnOfRole(setting, name string) {
 	case "role":
 		_, err = s.permittedRole(name)
 	case "session_authorization":
-		err = s.permittedSessionUser(name)
+		_, err = s.permittedSessionUser(name)
 	default:
 		return
 	}

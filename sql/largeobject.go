@@ -225,7 +225,7 @@ func (s *Session) openLargeObject(id catalog.ID, writes bool) (*largeObjectFile,
 	if err != nil {
 		return nil, err
 	}
-	if !thenAndNow(s.txn.coll, s.userID, o, now, holds(s.txn.coll, s.userID, need)) && !s.vars.OpenLargeObjects {
+	if !s.thenAndNow(s.txn.coll, s.userID, o, now, holds(s.userID, need)) && !s.vars.OpenLargeObjects {
 		return nil, catalog.PermissionDenied(o)
 	}
 	return &largeObjectFile{Object: largeobject.Open(s.txn.kv, &s.txn.files.cache, o), writes: writes, savepoints: len(s.txn.savepoints)}, nil

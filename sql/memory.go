@@ -58,7 +58,7 @@ func (s *Session) openMemory() {
 	s.message, s.syntax = exec.NewMonitor(s.memory, 0), exec.NewMonitor(s.memory, 0)
 	s.vars.Grow = s.retained.grow
 	s.reserveWrites = s.holdInTxn
-	m := &types.Meter{Interrupted: s.eval.ec.Canceled}
+	m := &types.Meter{Interrupted: s.eval.ec.Canceled, Temporary: s.growTemporary}
 	if s.memory != nil {
 		m.Memory = s.memory
 	}

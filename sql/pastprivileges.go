@@ -2,6 +2,7 @@ package sql
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -11,7 +12,30 @@ import (
 )
 
 // This file has the rules of access for reads of the past. Such a read uses old definitions. It must not bring back access that has
-// been removed, and a new grant must not expose what was removed before it.
+// been removed, and a new grant must not expose what was removed before it. So a role needs two permissions for each row: that of the
+// present catalog, and that of the catalog of the past with its own roles and memberships. A superuser needs only the first one.
+
+// mayReadPast reports whether the current role may choose a time in the past.
+func (s *Session) mayReadPast() bool {
+	return s.collection().HasRightsOf(s.userID, catalog.RoleReadPast)
+}
+
+func errReadPast() error {
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to read the past").
+		WithHint("Only superusers and roles with the privileges of pg_read_past may read the past.")
+}
+
+// pastRights returns the catalog with the rights of the time that the transaction reads. It returns nil if these do not matter.
+func (s *Session) pastRights(role catalog.ID) *catalog.Collection {
+	if s.txn.asOf == 0 {
+		return nil
+	}
+	// A view or a SECURITY DEFINER function must not gain from its owner's promotion, unless the client is a superuser, too.
+	if coll := s.collection(); !coll.IsSuperuser(role) || !coll.IsSuperuser(s.clientRoleID) {
+		return coll.WithPastRights()
+	}
+	return nil
+}
 
 // present returns the current catalog and the object's current version. If the object has been dropped since the time that the
 // transaction reads, it returns the last version.
@@ -56,18 +80,78 @@ func (s *Session) presentLargeObject(o *catalog.LargeObject) (*catalog.LargeObje
 	return now, nil
 }
 
-// thenAndNow reports whether both the version of an object that a statement reads and its present version permit something to a
-// role. The present owner needs only the permission of the present version.
-func thenAndNow(coll *catalog.Collection, role catalog.ID, then, now catalog.Descriptor, permits func(catalog.Descriptor) bool) bool {
-	return permits(now) && (then == now || coll.Owns(role, now.Head()) || permits(then))
+// permission reports whether a catalog permits something on a version of an object.
+type permission func(*catalog.Collection, catalog.Descriptor) bool
+
+// thenAndNow reports whether a role has a permission on the present version of an object, and had it on the version that a
+// statement reads. coll has the present rights.
+func (s *Session) thenAndNow(coll *catalog.Collection, role catalog.ID, then, now catalog.Descriptor, permits permission) bool {
+	past := s.pastRights(role)
+	return permits(coll, now) && (past == nil || past.ByID(role) != nil && permits(past, then))
 }
 
-// holds returns a function that reports whether a role has all of the given privileges on an object.
-func holds(coll *catalog.Collection, role catalog.ID, privileges uint32) func(catalog.Descriptor) bool {
-	return func(d catalog.Descriptor) bool {
+// holds returns the permission of a role that has all of the given privileges on an object.
+func holds(role catalog.ID, privileges uint32) permission {
+	return func(coll *catalog.Collection, d catalog.Descriptor) bool {
 		have, _ := coll.Privileges(role, d)
 		return have&privileges == privileges
 	}
+}
+
+// checkReached returns an error if a role could not name an object at the time that the transaction reads.
+func (s *Session) checkReached(role catalog.ID, d catalog.Descriptor) error {
+	past := s.pastRights(role)
+	if past == nil {
+		return nil
+	}
+	if db := past.CurrentDatabase(); role == s.loginUserID && db != nil && !holds(role, catalog.PrivConnect)(past, db) {
+		return catalog.PermissionDenied(db)
+	}
+	schema, ok := past.ByID(d.Head().Schema).(*catalog.Schema)
+	if ok && schema.ID != past.Path.TempSchema && !holds(role, catalog.PrivUsage)(past, schema) {
+		return catalog.PermissionDenied(schema)
+	}
+	return nil
+}
+
+// checkViewRights returns an error if a view no longer reads with the same rights, and the client lacks those of its owners.
+func (s *Session) checkViewRights(coll *catalog.Collection, then, now *catalog.View) error {
+	same := func(option string) bool { return then.IsSet(option) == now.IsSet(option) }
+	if then.OwnerID() == now.OwnerID() && same("security_invoker") && same("security_barrier") ||
+		coll.Owns(s.clientRoleID, &then.Header) && coll.Owns(s.clientRoleID, &now.Header) {
+		return nil
+	}
+	return catalog.PermissionDenied(then).WithDetail("The owner or the security options of the view have changed since the requested time.")
+}
+
+// pastPolicies returns the policies for a read of the past. list and restricted are the result for the present version of the table.
+// A row must pass the policies of both times. If both restrict the role in different ways, the read is refused.
+func (s *Session) pastPolicies(role catalog.ID, then, now *catalog.Table, list []*catalog.Policy, restricted bool) ([]*catalog.Policy, bool, error) {
+	past := s.pastRights(role)
+	if past == nil {
+		return list, restricted, nil
+	}
+	earlier, wasRestricted, err := s.policiesIn(past, then, role)
+	switch {
+	case err != nil:
+		return nil, false, err
+	case !restricted:
+		return earlier, wasRestricted, nil
+	case wasRestricted && !slices.Equal(readConditions(earlier), readConditions(list)):
+		return nil, false, catalog.PermissionDenied(then).WithDetail("The row-level security policies for the role have changed since the requested time.")
+	}
+	return list, true, s.checkPoliciesApply(then, now, list)
+}
+
+// readConditions returns the conditions that policies have for SELECT, in a form for comparisons.
+func readConditions(policies []*catalog.Policy) (conds []string) {
+	for _, p := range policies {
+		if p.Using != nil && p.For('r') {
+			conds = append(conds, strconv.FormatBool(p.Restrictive)+p.Using.SQL)
+		}
+	}
+	slices.Sort(conds)
+	return conds
 }
 
 // checkMoved returns an error if an object has been moved to a schema that the role may not use. If that schema has been dropped,
@@ -79,7 +163,7 @@ func checkMoved(coll *catalog.Collection, role catalog.ID, then, now catalog.Des
 	switch schema := coll.ByID(now.Head().Schema); {
 	case schema == nil && !coll.Owns(role, now.Head()):
 		return catalog.PermissionDenied(then)
-	case schema != nil && !holds(coll, role, catalog.PrivUsage)(schema):
+	case schema != nil && !holds(role, catalog.PrivUsage)(coll, schema):
 		return catalog.PermissionDenied(schema)
 	}
 	return nil
@@ -92,9 +176,8 @@ func (s *Session) checkSuperseded(coll *catalog.Collection, then, now *catalog.F
 	if coll.ByID(then.ID) != nil && sameBehavior(then, now) {
 		return nil
 	}
-	client, err := coll.Role(&s.ctx, s.clientRole())
-	if err != nil || coll.Owns(client.ID, &then.Header) && coll.Owns(client.ID, &now.Header) {
-		return err
+	if coll.Owns(s.clientRoleID, &then.Header) && coll.Owns(s.clientRoleID, &now.Header) {
+		return nil
 	}
 	return catalog.PermissionDenied(then).
 		WithDetail("The function has been changed or dropped since the requested time. Only its owner may run the old definition.")

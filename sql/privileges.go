@@ -2,8 +2,6 @@ package sql
 
 import (
 	"cmp"
-	"context"
-	"strings"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/ast"
@@ -11,18 +9,17 @@ import (
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/sequence"
-	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// This file checks the privileges of the session's role on the relations of a statement, and implements SET ROLE. The access
+// This file checks the privileges of the session's role on the relations of a statement. The access
 // control lists are in sql/catalog/acl.go. The privileges for schema changes are checked in sql/schemachange/permission.go.
 //
 // Privileges are checked when a statement is bound. The plan is valid only for this role and this state of the catalog. A REVOKE
 // therefore also affects prepared statements and cached plans.
 
-// noRole is the ID of the current role after it has been dropped.
+// noRole is the ID of a current role that the session may no longer use. It has only the privileges of PUBLIC.
 const noRole = ^catalog.ID(0)
 
 // isSuperuser reports whether the session's current role is a superuser.
@@ -36,12 +33,17 @@ func (s *Session) checkAccess(a *plan.Access) error {
 	}
 	role := cmp.Or(a.Role, s.userID)
 	if a.Direct {
-		if err := checkMoved(coll, role, a.Rel, now); err != nil {
+		if err := cmp.Or(checkMoved(coll, role, a.Rel, now), s.checkReached(role, a.Rel)); err != nil {
 			return err
 		}
 	}
-	if !thenAndNow(coll, role, a.Rel, now, func(rel catalog.Descriptor) bool { return s.mayAccess(coll, role, rel, a) }) {
+	if !s.thenAndNow(coll, role, a.Rel, now, func(c *catalog.Collection, rel catalog.Descriptor) bool { return s.mayAccess(c, role, rel, a) }) {
 		return catalog.PermissionDenied(a.Rel)
+	}
+	if v, ok := a.Rel.(*catalog.View); ok && s.txn.asOf != 0 {
+		if present, ok := now.(*catalog.View); ok {
+			return s.checkViewRights(coll, v, present)
+		}
 	}
 	return nil
 }
@@ -83,7 +85,7 @@ func (s *Session) mayWatch(coll *catalog.Collection, user catalog.ID) bool {
 // maySelect reports whether the current role may read the column num of a table, or all columns if num is 0.
 func (s *Session) maySelect(t *catalog.Table, num catalog.AttNum) bool {
 	coll, now, err := s.present(t)
-	return err == nil && thenAndNow(coll, s.userID, t, now, func(d catalog.Descriptor) bool {
+	return err == nil && s.thenAndNow(coll, s.userID, t, now, func(coll *catalog.Collection, d catalog.Descriptor) bool {
 		have, _ := coll.Privileges(s.userID, d)
 		column, _ := coll.ColumnPrivileges(s.userID, d, num)
 		return (have|column)&catalog.PrivSelect != 0
@@ -97,10 +99,15 @@ func (s *Session) policies(t *catalog.Table, role catalog.ID) (list []*catalog.P
 	if err != nil {
 		return nil, false, err
 	}
-	then, t := t, rel.(*catalog.Table)
-	if role == 0 {
-		role = s.userID
+	now, role := rel.(*catalog.Table), cmp.Or(role, s.userID)
+	if list, restricted, err = s.policiesIn(coll, now, role); err != nil {
+		return nil, false, err
 	}
+	return s.pastPolicies(role, t, now, list, restricted)
+}
+
+// policiesIn is like policies, for one version of the table and the rights in one catalog.
+func (s *Session) policiesIn(coll *catalog.Collection, t *catalog.Table, role catalog.ID) (list []*catalog.Policy, restricted bool, err error) {
 	restricted, owner := coll.Subject(t, role)
 	if !restricted {
 		return nil, false, nil
@@ -117,20 +124,16 @@ func (s *Session) policies(t *catalog.Table, role catalog.ID) (list []*catalog.P
 			list = append(list, &t.Policies[i])
 		}
 	}
-	if s.txn.asOf != 0 {
-		err = s.checkPoliciesApply(then, t, list)
-	}
-	return list, true, err
+	return list, true, nil
 }
 
 // hidesRows reports whether policies restrict the rows of a table that the current role can see.
 func (s *Session) hidesRows(t *catalog.Table) bool {
 	coll, now, err := s.present(t)
-	if err != nil {
-		return true
-	}
-	subject, _ := coll.Subject(now.(*catalog.Table), s.userID)
-	return subject
+	return err != nil || !s.thenAndNow(coll, s.userID, t, now, func(coll *catalog.Collection, d catalog.Descriptor) bool {
+		subject, _ := coll.Subject(d.(*catalog.Table), s.userID)
+		return !subject
+	})
 }
 
 // checkSequence returns an error if the current role has none of the given privileges on a sequence. It also returns an error if
@@ -172,6 +175,9 @@ func (s *Session) executeSchemaChange(st ast.Statement, args routine.Arguments) 
 			return tag, err
 		}
 	}
+	if err := s.srv.cfg.Audit.Admit(&s.ctx, s.args.User); err != nil {
+		return tag, err
+	}
 	s.routines.Forget()
 	defer func(outer routine.Arguments) { s.fillArguments = outer }(s.fillArguments)
 	s.fillArguments = args
@@ -185,125 +191,16 @@ func (s *Session) executeSchemaChange(st ast.Statement, args routine.Arguments) 
 	if s.txn.isolation == kv.RepeatableRead && s.txn.kv != nil {
 		s.txn.kv.KeepSnapshot()
 	}
-	s.audit(st)
+	if s.txn.apart {
+		s.auditCommitted(st)
+	} else {
+		s.audit(st)
+	}
 	s.noteDefinition(st)
 	if _, ok := st.(*ast.CreateTableAs); ok && s.filled != nil {
 		tag = Tag{Name: "SELECT", Count: *s.filled, HasCount: true}
 	}
 	return tag, nil
-}
-
-// setRole executes SET ROLE and SET SESSION AUTHORIZATION. The role is stored as a setting, so that rollbacks restore it. useRole
-// then applies it.
-func (s *Session) setRole(st *ast.Set) error {
-	v, _ := settings.Lookup("role")
-	_, name := s.vars.Origin(v)
-	if !st.Default {
-		var err error
-		if name, err = settingText(st); err != nil {
-			return err
-		}
-	}
-	if strings.EqualFold(st.Name, "session_authorization") {
-		if st.Default {
-			name = s.args.User
-		}
-		return s.assignSessionUser(name, st.Local)
-	}
-	return s.assignRole(name, st.Local)
-}
-
-// assignRole sets the current role. "none" means the session user.
-func (s *Session) assignRole(name string, local bool) error {
-	if err := s.mayChangeRole("role"); err != nil {
-		return err
-	}
-	if _, err := s.permittedRole(name); err != nil {
-		return err
-	}
-	if err := s.vars.Assign("role", name, local); err != nil {
-		return err
-	}
-	s.useRole()
-	return nil
-}
-
-// permittedRole returns the role for SET ROLE, or 0 for "none". It returns an error if the session may not assume the role.
-func (s *Session) permittedRole(name string) (catalog.ID, error) {
-	if name == "none" {
-		return 0, nil
-	}
-	coll := s.collection()
-	r, err := coll.Role(&s.ctx, name)
-	if err != nil {
-		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "role \"%s\" does not exist", name)
-	}
-	if !coll.IsSuperuser(s.sessionUserID) && !coll.IsMember(s.sessionUserID, r.ID) {
-		return 0, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to set role \"%s\"", name)
-	}
-	return r.ID, nil
-}
-
-// assignSessionUser sets the session user, which also resets SET ROLE. Only a session that has authenticated as a superuser may
-// choose another user. The current role does not matter.
-func (s *Session) assignSessionUser(name string, local bool) error {
-	if err := s.mayChangeRole("session_authorization"); err != nil {
-		return err
-	}
-	if err := s.permittedSessionUser(name); err != nil {
-		return err
-	}
-	for _, v := range []Setting{{"session_authorization", name}, {"role", "none"}} {
-		if err := s.vars.Assign(v.Name, v.Value, local); err != nil {
-			return err
-		}
-	}
-	s.useRole()
-	return nil
-}
-
-// permittedSessionUser returns an error if the session may not change to a role with SET SESSION AUTHORIZATION.
-func (s *Session) permittedSessionUser(name string) error {
-	coll := s.collection()
-	if _, err := coll.Role(&s.ctx, name); err != nil {
-		return sqlstate.New(sqlstate.InvalidParameterValue, "role \"%s\" does not exist", name)
-	}
-	if name != s.args.User && !coll.IsSuperuser(s.loginUserID) {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to set session authorization \"%s\"", name)
-	}
-	return nil
-}
-
-// useRole applies the settings "session_authorization" and "role" to the session. It does nothing in an execution frame with
-// limits, which determines the role itself.
-func (s *Session) useRole() {
-	if s.limits != 0 {
-		return
-	}
-	if user := s.vars.SessionUser; user != s.eval.ec.SessionUser {
-		s.eval.ec.SessionUser, s.sessionUserID = user, noRole
-		if r, err := s.collection().Role(context.WithoutCancel(&s.ctx), user); err == nil {
-			s.sessionUserID = r.ID
-		}
-	}
-	name := s.clientRole()
-	if name == s.user {
-		return
-	}
-	s.user, s.userID = name, noRole
-	if r, err := s.collection().Role(context.WithoutCancel(&s.ctx), name); err == nil {
-		s.userID = r.ID
-	}
-	s.eval.ec.User = name
-	s.vars.AssignInternal("is_superuser", onOff(s.isSuperuser()))
-}
-
-// clientRole returns the name of the role that is current outside of SECURITY DEFINER functions.
-func (s *Session) clientRole() string {
-	if name := s.vars.Role; name != "" && name != "none" {
-		return name
-	}
-	return s.vars.SessionUser
 }
 
 // mayExecute implements plan.Context.MayExecute.
@@ -313,7 +210,7 @@ func (s *Session) mayExecute(f *catalog.Function, role catalog.ID) error {
 	if err != nil {
 		return err
 	}
-	if !thenAndNow(coll, role, f, now, holds(coll, role, catalog.PrivExecute)) {
+	if !s.thenAndNow(coll, role, f, now, holds(role, catalog.PrivExecute)) {
 		return catalog.PermissionDenied(f)
 	}
 	if s.txn.asOf == 0 {

@@ -28,7 +28,7 @@ func (s *Session) restore(st *ast.Restore) error {
 	if err != nil {
 		return err
 	}
-	s.audit(st)
+	s.auditCommitted(st)
 	j, err := s.srv.cfg.Jobs.Wait(&s.ctx, id)
 	if j == nil {
 		s.warning(sqlstate.QueryCanceled, "job %d continues; CANCEL JOB %d ends it", id, id)

@@ -80,12 +80,7 @@ func (s *schemaSession) EvalContext() *expr.EvalContext { return (*Session)(s).e
 func (s *schemaSession) UserID() catalog.ID { return s.userID }
 
 // SessionUserID implements schemachange.Session.
-func (s *schemaSession) SessionUserID() catalog.ID {
-	if r, err := (*Session)(s).collection().Role(&s.ctx, s.vars.SessionUser); err == nil {
-		return r.ID
-	}
-	return 0
-}
+func (s *schemaSession) SessionUserID() catalog.ID { return s.sessionUserID }
 
 // Alone implements schemachange.Session.
 func (s *schemaSession) Alone() bool { return s.txn.block == blockNone }

@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/audit"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/exec"
@@ -67,7 +68,7 @@ type Config struct {
 	// StatementLog receives the lines that settings such as log_statement ask for. The default is Logger.
 	StatementLog *slog.Logger
 	// Audit receives the changes of the schema, roles, privileges and settings. It may be nil.
-	Audit *slog.Logger
+	Audit *audit.Log
 	// Backups executes the statements about backups.
 	Backups Backups
 	// Waits registers waits for tables with the deadlock detector. It may be nil.

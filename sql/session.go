@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -46,6 +47,7 @@ type Session struct {
 	activity      activity
 	handling      message // statementlog.go
 	tracing       tracing
+	trail         auditTrail
 	notices       *notify.Session
 	routines      *routine.Runner
 	slots         *replication.Session
@@ -73,7 +75,6 @@ func (srv *Server) NewSession(ctx context.Context, args SessionArgs, client Clie
 	s.routines = routine.NewRunner((*routineHost)(s))
 	s.ctx.parent = ctx
 	s.eval.ec.Ctx = &s.ctx
-	s.vars.AssignInternal("session_authorization", args.User)
 	s.vars.AssignInternal("max_connections", strconv.Itoa(srv.cfg.MaxConnections))
 	for name, value := range srv.cfg.Settings {
 		s.vars.AssignInternal(name, value)
@@ -81,6 +82,7 @@ func (srv *Server) NewSession(ctx context.Context, args SessionArgs, client Clie
 	if err := s.login(ctx); err != nil {
 		return nil, fatalError(err)
 	}
+	s.vars.AssignInternal("session_authorization", s.loginRole().Value())
 	if err := s.checkReplicationLogin(); err != nil {
 		return nil, fatalError(err)
 	}
@@ -291,6 +293,8 @@ func (s *Session) beginStatement() {
 	now := time.Now()
 	s.eval.startStatement(now)
 	s.beginObserved(now)
+	s.useRole()
+	s.temp.SetLimit(s.vars.TempLimitBytes)
 	if s.txn.coll != nil {
 		s.txn.coll.BeginStatement()
 	}
@@ -313,6 +317,7 @@ func (s *Session) failed(err error, text string) error {
 	s.handling.failed = true
 	s.logError(e, text)
 	guard.Log(s.srv.cfg.Logger, e, "a statement, which fails")
+	s.auditRefusal(e, cmp.Or(text, s.activity.query))
 	s.statementFailed(e)
 	if e.Code == sqlstate.DeadlockDetected {
 		s.usage.Deadlocks.Add(1)

@@ -212,7 +212,7 @@ func (s *Session) discard(what string) error {
 			s.closePortal(p)
 		}
 		s.vars.ResetAll()
-		if err := s.assignSessionUser(s.args.User, false); err != nil { // also resets SET ROLE
+		if err := s.assumeSessionUser(s.loginRole(), false); err != nil { // also resets SET ROLE
 			return err
 		}
 		s.dropAllPrepared()

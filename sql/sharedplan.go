@@ -61,6 +61,7 @@ func (s *Session) queryShared(text string) (bool, error) {
 // sharedPlan returns the plan of the last normalized statement, or nil if it is not a point statement. It also returns nil the first
 // time that it sees a key with a string literal.
 func (s *Session) sharedPlan() *compiled {
+	s.useRole() // the statement has not begun yet
 	n := &s.normalizer
 	path := s.pathKey()
 	s.srv.plans.mu.RLock() // a call of get would allocate the text of the key
@@ -73,7 +74,7 @@ func (s *Session) sharedPlan() *compiled {
 		s.srv.metrics.PlanHits.Add(1)
 		return c
 	}
-	if s.txn.coll != nil && s.txn.coll.HasChanges() || s.txn.asOf != 0 {
+	if s.txn.coll != nil && s.txn.coll.Private() || s.txn.asOf != 0 {
 		return nil
 	}
 	// A string that stays in the key, such as the words of a search, may differ each time. Each such statement would be planned twice.

@@ -3,6 +3,7 @@ package sql
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"github.com/spanlite/spanlite/kv"
@@ -15,8 +16,8 @@ import (
 
 // This file shares snapshots between sessions, as parallel dumps need it: pg_export_snapshot returns the identifier of a snapshot,
 // and SET TRANSACTION SNAPSHOT uses it. A snapshot is a timestamp, so the identifier contains nothing else, and it is valid on all
-// nodes. In contrast to PostgreSQL, it stays valid after the end of the transaction that exported it, as long as the versions of
-// that time are kept.
+// nodes. Anybody can therefore make up an identifier. So a role that may not read the past can import only a snapshot whose
+// exporting transaction is still open, as in PostgreSQL. Other roles can use it as long as the versions of that time are kept.
 
 var snapshotID = regexp.MustCompile(`^([0-9A-F]{8})-([0-9A-F]{8})-1$`)
 
@@ -36,6 +37,7 @@ func (s *Session) exportSnapshot(*expr.EvalContext, []types.Datum) (types.Datum,
 	if err := t.Settle(&s.ctx); err != nil { // a settled snapshot does not move
 		return types.Null, err
 	}
+	s.activity.export(t.ReadTimestamp())
 	return types.NewString(snapshotName(t.ReadTimestamp())), nil
 }
 
@@ -63,10 +65,43 @@ func (s *Session) importSnapshot(st *ast.SetTransaction) error {
 	if clock := s.srv.cfg.DB.Clock(); ts.Sub(clock.Now()) > clock.MaxOffset() {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid snapshot identifier: \"%s\"", st.Snapshot)
 	}
+	if !s.mayReadPast() && !s.collection().MayReplicate(s.userID) && !s.isExported(ts) {
+		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid snapshot identifier: \"%s\"", st.Snapshot).
+			WithDetail("No open transaction has exported this snapshot.")
+	}
 	if err := s.waitUntil(ts); err != nil {
 		return err
 	}
 	return s.openPast(ts, false)
+}
+
+// isExported reports whether an open transaction in the session's database has exported a snapshot.
+func (s *Session) isExported(ts hlc.Timestamp) bool {
+	return slices.ContainsFunc(s.srv.clusterActivities(&s.ctx), func(a Activity) bool {
+		return a.DatabaseID == s.database && slices.Contains(a.Snapshots, ts)
+	})
+}
+
+// exportedMax is the number of exported snapshots that a transaction remembers.
+const exportedMax = 100
+
+// export makes a snapshot known to other sessions until the end of the transaction.
+func (a *activity) export(ts hlc.Timestamp) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !slices.Contains(a.snapshots, ts) {
+		// Readers keep the old slice.
+		a.snapshots = append(slices.Clone(a.snapshots[max(len(a.snapshots)-exportedMax+1, 0):]), ts)
+	}
+}
+
+// endExports is called at the end of a transaction.
+func (a *activity) endExports() {
+	if a.snapshots != nil { // only this goroutine writes it
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.snapshots = nil
+	}
 }
 
 // waitUntil waits until the clock of this node has reached ts.

@@ -62,7 +62,7 @@ func (b *beginning) startOver(err error, attempt int) bool {
 	s.countRetry(err)
 	s.notices.RollbackTo(b.notices)
 	s.closeFiles(func(f *largeObjectFile) bool { return f.opened > b.files })
-	return !b.undoes || b.savepoint.Rollback() == nil
+	return !b.undoes || b.savepoint.Rollback(err) == nil
 }
 
 // rewind removes the answers and the session-level advisory locks of the statement. It returns false if this is impossible.

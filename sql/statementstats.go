@@ -291,10 +291,10 @@ func (s *Session) findCounter(p *portal) *statementCounter {
 		case *ast.Prepare, *ast.Execute, *ast.Deallocate:
 			return nil // the executed statement is counted instead
 		}
-		h := fnv.New64a()
-		h.Write([]byte(p.stmt.Text))
+		text, h := utilityText(p.stmt), fnv.New64a()
+		h.Write([]byte(text))
 		key.ID = int64(h.Sum64())
-		return s.srv.statements.counter(key, func() string { return hideSecrets(p.stmt.Text) })
+		return s.srv.statements.counter(key, func() string { return text })
 	}
 	c := p.compiled.counter.Load()
 	if c == nil || c.removed.Load() {
@@ -308,6 +308,35 @@ func (s *Session) findCounter(p *portal) *statementCounter {
 		p.compiled.counter.Store(c)
 	}
 	return c
+}
+
+// utilityText returns a statement without a plan, and hides its constants.
+func utilityText(st *parser.Statement) string {
+	hidden := func(set *ast.Set) *ast.Set {
+		c := *set
+		c.Values = []ast.Expr{&ast.String{}}
+		return &c
+	}
+	text := st.Text
+	switch st := st.AST.(type) {
+	case *ast.Begin:
+		if st.Modes.AsOf == nil && !strings.ContainsAny(text, "-/") {
+			return text // frequent, and has neither constants nor comments
+		}
+	case *ast.Commit:
+		if !strings.ContainsAny(text, "-/") {
+			return text
+		}
+	case *ast.Set: // the value can also be a bare word
+		text = ast.Format(hidden(st))
+	case *ast.AlterSetting:
+		if st.Set != nil {
+			c := *st
+			c.Set = hidden(st.Set)
+			text = ast.Format(&c)
+		}
+	}
+	return parser.WithoutConstants(text, statementTextMax)
 }
 
 // Statements returns the statistics of the statements of all nodes that answer, with or without the plans.

@@ -92,6 +92,7 @@ type savepoint struct {
 	deferred             exec.Deferred
 	advisory             int // length of txnState.advisory
 	uses                 catalog.Uses
+	audited              int // auditTrail.last
 }
 
 // controlsTransaction reports whether a statement begins or ends transactions. Such a statement starts no implicit transaction.
@@ -279,6 +280,7 @@ func (s *Session) commitTransaction() error {
 	if err != nil {
 		if kv.IsAmbiguous(err) {
 			s.srv.cfg.Schema.AfterUnknown(s.txn.coll)
+			s.auditOutcome(auditUnknown, 0)
 		}
 		s.abortTransaction()
 		return err
@@ -323,12 +325,15 @@ func (s *Session) transactionEnded(committed bool) {
 			p.cursor.kept = true
 		}
 	}
+	s.auditEnd(committed)
 	s.vars.EndTxn(committed)
 	s.notices.End(&s.ctx, committed)
 	s.releaseTxnAdvisory(0)
 	s.txn.kv, s.txn.coll = nil, nil
 	s.view.Store(nil)
 	s.number.Store(0)
+	s.activity.endExports()
+	s.tempBytes.endTransaction()
 	s.txn.asOf, s.txn.anyReplica = 0, false
 	s.txn.deferred.Reset()
 	s.srv.cfg.Stats.Record(&s.txn.changes, committed, s.usage)
@@ -399,7 +404,7 @@ func (s *Session) pushSavepoint(name string) {
 	s.txn.savepoints = append(s.txn.savepoints, savepoint{
 		name: name, kv: t.Savepoint(), settings: s.vars.Mark(), notices: s.notices.Mark(), readOnly: s.txn.readOnly, deferrable: s.txn.deferrable,
 		deferred: s.txn.deferred.Mark(), advisory: len(s.txn.advisory),
-		uses: s.txn.coll.MarkUses(),
+		uses: s.txn.coll.MarkUses(), audited: s.trail.last,
 	})
 }
 
@@ -478,6 +483,7 @@ func (s *Session) revertTo(ctx context.Context, i int) error {
 	if err := s.txn.coll.RolledBackTo(ctx); err != nil {
 		return err
 	}
+	s.auditOutcome(auditRollback, sp.audited)
 	s.vars.RollbackTo(sp.settings)
 	s.txn.deferred = sp.deferred.Mark()
 	s.notices.RollbackTo(sp.notices)
@@ -545,8 +551,9 @@ func (t subtransaction) Release() {
 }
 
 // Rollback implements routine.Subtransaction.
-func (t subtransaction) Rollback() error {
+func (t subtransaction) Rollback(cause error) error {
 	s := t.s
+	s.auditRefusal(cause, s.activity.query) // the client does not get the error
 	s.settleCursors()
 	if err := s.revertTo(context.WithoutCancel(&s.ctx), t.depth); err != nil {
 		return err

@@ -3,6 +3,7 @@ package sql
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -34,10 +35,14 @@ func (s *Session) prepareTransaction(st *ast.PrepareTransaction) (Tag, error) {
 		return Tag{Name: "ROLLBACK"}, nil
 	}
 	if err := s.prepareAs(st.ID); err != nil {
+		if kv.IsAmbiguous(err) {
+			s.auditOutcome(auditUnknown, 0)
+		}
 		s.abortTransaction()
 		return Tag{}, err
 	}
 	t, coll := s.txn.kv, s.txn.coll
+	s.auditOutcome(auditPrepare, 0, slog.String("gid", st.ID))
 	s.srv.cfg.Schema.AfterPrepare(coll)
 	coll.Release()
 	s.transactionEnded(true)
@@ -212,6 +217,13 @@ func (s *Session) finishPrepared(gid string, commit bool) error {
 		return err
 	}
 	s.srv.cfg.Schema.AfterPrepared(&s.ctx, row)
+	if row.Changes {
+		outcome := auditRollback
+		if commit {
+			outcome = auditCommit
+		}
+		s.srv.cfg.Audit.Record(s.args.User, outcome+" prepared", s.auditAttrs(slog.String("gid", gid))...)
+	}
 	if commit && row.Changes {
 		s.logChange(schemaEvent, quote.Ident(s.args.Database), "committed a prepared transaction that changes the schema or roles")
 	}

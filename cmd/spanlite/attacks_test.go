@@ -492,7 +492,7 @@ func hiddenRows(t *testing.T, v *victim) {
 	v.must(t, c, "rollback")
 	// Rows that were visible before must be hidden after row security was enabled. A role must not get around this by declaring a
 	// function LEAKPROOF.
-	v.must(t, v.root, "create table open (a int); insert into open values (1); grant select on open to eve")
+	v.must(t, v.root, "create table open (a int); insert into open values (1); grant select on open to eve; grant pg_read_past to eve")
 	past := "begin as of system time '" + v.must(t, v.root, "select clock_timestamp()") + "'; select count(*) from open"
 	require.Equal(t, "1", v.must(t, c, past))
 	v.must(t, c, "rollback")

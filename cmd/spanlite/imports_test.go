@@ -67,6 +67,7 @@ var mayImport = []struct{ pkg, may string }{
 	// SQL. These packages know batches (kv) and transactions (txn), but neither replicas nor Raft groups.
 	{"sql/sqlstate", "kv"},
 	{"sql/stackdepth", "sql/sqlstate"},
+	{"sql/audit", "sql/sqlstate"},
 	{"sql/regex", ""},
 	{"sql/jsonpath", "sql/regex"},
 	{"sql/trigram", ""},
@@ -139,10 +140,10 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/replication", "kv sql/catalog sql/expr sql/logical sql/replication/slot sql/rowenc sql/settings sql/sqlstate sql/types"},
 	{"sql/explain", "sql/catalog sql/exec sql/expr sql/plan sql/types"},
 	{"sql/routine", "sql/ast sql/catalog sql/exec sql/expr sql/parser sql/plan sql/plpgsql sql/sqlstate sql/types txn"},
-	{"sql/sysfunc", "kv sql/ast sql/catalog sql/catalog/system sql/deparse sql/expr sql/parser sql/plan sql/sqlstate sql/stats sql/types"},
+	{"sql/sysfunc", "kv sql/ast sql/catalog sql/catalog/system sql/deparse sql/expr sql/parser sql/plan sql/settings sql/sqlstate sql/stats sql/types"},
 	{"sql", "kv sql/... sql/guard txn"},
 
-	{"pgwire", "sql sql/guard sql/settings sql/sqlstate sql/types"},
+	{"pgwire", "sql sql/audit sql/guard sql/settings sql/sqlstate sql/types"},
 
 	// A node and its users. The server connects the layers, so it imports all of them.
 	{"server/doctor", ""},

@@ -72,7 +72,7 @@ func (o *startOptions) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&cfg.Locality, "locality", "", "where the node is: region=..,zone=..")
 	f.StringVar(&cfg.CertsDir, "certs-dir", "", "folder with ca.crt, node.crt, node.key")
 	f.BoolVar(&cfg.Insecure, "insecure", false, "no encryption and no passwords, on any address")
-	f.StringVar(&cfg.AuditLog, "audit-log", "", "file for log-ins and changes of schema, roles, privileges and settings; empty for none")
+	f.StringVar(&cfg.AuditLog, "audit-log", "", "file for log-ins, refusals and changes of schema, roles, privileges and settings; empty for none")
 	f.StringVar(&cfg.DictionaryDir, "dictionary-dir", "", "folder with the files for new text search dictionaries, like PostgreSQL's tsearch_data; empty for none")
 	f.StringVar(&cfg.OTLPEndpoint, "otlp-endpoint", "", "collector that receives traces by OTLP over gRPC, such as http://localhost:4317; empty for none")
 	f.Var((*byteSize)(&cfg.CacheBytes), "cache", "size of the block cache, such as 512MB or 2GiB (default a quarter of the memory)")

@@ -36,7 +36,8 @@ type Node interface {
 	Dial(peer pgwire.Peer) (*pgwire.Pipe, error)
 	// RoleWithoutPassword returns the role as which a browser can log in without a password, or "".
 	RoleWithoutPassword(peer pgwire.Peer) string
-	// Rights looks up a role. The result returns the present rights of this role, also after a rename. It needs no quorum.
+	// Rights looks up a role. The result returns the present rights of this role, also after a rename. These are None
+	// once the role may not log in, or its password has changed or expired. It needs no quorum.
 	Rights(ctx context.Context, role string) func() Rights
 	// Status returns the type Status of web/src/api.ts. It needs no quorum.
 	Status(ctx context.Context) (any, error)

@@ -23,6 +23,8 @@ type Collection struct {
 
 	// historical is the catalog snapshot of an AS OF SYSTEM TIME transaction, or nil.
 	historical *Snapshot
+	// pastRights is set by WithPastRights.
+	pastRights bool
 
 	// Waits registers the transaction's waits for tables with the deadlock detector. LockTimeout limits each wait if it is not
 	// zero. The session sets both.
@@ -105,6 +107,9 @@ func NewHistorical(ctx context.Context, src Source, txn Txn) (*Collection, error
 	}
 	return &Collection{src: src, txn: txn, historical: s}, nil
 }
+
+// MemoryBytes returns the estimated memory of the committed catalog that c uses.
+func (c *Collection) MemoryBytes() int64 { return c.snapshot().MemoryBytes() }
 
 // NewDetached returns a read-only catalog with the descriptors of s, as a session in a database sees it. It has no transaction.
 func NewDetached(src Source, s *Snapshot, database ID) *Collection {

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"fmt"
 	"slices"
 )
 
@@ -21,9 +22,11 @@ const (
 	roleReadServerFiles  ID = 4569
 	roleWriteServerFiles ID = 4570
 	roleExecuteProgram   ID = 4571
+	// RoleReadPast may use AS OF SYSTEM TIME. PostgreSQL lacks this role, and its releases do not use the OID.
+	RoleReadPast ID = 9471
 )
 
-// PredefinedRoles are PostgreSQL's predefined roles, in its order. They are not stored and cannot be changed.
+// PredefinedRoles are PostgreSQL's predefined roles, in its order, and then those of Spanlite. They are not stored and cannot be changed.
 var PredefinedRoles = []*Role{
 	predefined(RoleDatabaseOwner, "pg_database_owner"),
 	predefined(RoleReadAllData, "pg_read_all_data"),
@@ -37,6 +40,7 @@ var PredefinedRoles = []*Role{
 	predefined(roleExecuteProgram, "pg_execute_server_program"),
 	predefined(RoleSignalBackend, "pg_signal_backend"),
 	predefined(RoleCheckpoint, "pg_checkpoint"),
+	predefined(RoleReadPast, "pg_read_past"),
 }
 
 func predefined(id ID, name string, memberOf ...ID) *Role {
@@ -138,7 +142,7 @@ func (c *Collection) IsAdminOf(role, group ID) bool {
 // been revoked must not apply to any time.
 func (c *Collection) presentRole(id ID) *Role {
 	d := c.ByID(id)
-	if c.historical != nil && (d == nil || c.historical.ByID(id) != nil) {
+	if c.historical != nil && !c.pastRights && (d == nil || c.historical.ByID(id) != nil) {
 		d = c.src.Snapshot().ByID(id)
 	}
 	r, _ := d.(*Role)
@@ -148,10 +152,26 @@ func (c *Collection) presentRole(id ID) *Role {
 // latest returns the present version of an object in a catalog of the past. It returns d itself in other catalogs, and if the
 // object no longer exists.
 func (c *Collection) latest(d Descriptor) Descriptor {
-	if c.historical != nil {
+	if c.historical != nil && !c.pastRights {
 		if now := c.src.Snapshot().ByID(d.Head().ID); now != nil && now.DescKind() == d.DescKind() {
 			return now
 		}
 	}
 	return d
+}
+
+// WithPastRights returns a copy of a catalog of the past in which roles and privileges are those of that time, too.
+func (c *Collection) WithPastRights() *Collection {
+	then := c.WithPath(c.Path)
+	then.pastRights = true
+	return then
+}
+
+// RoleName returns the present name of a role. A role that no longer exists does not keep its name, because policies compare
+// current_user with names, and another role may have got it.
+func (c *Collection) RoleName(id ID) string {
+	if r := c.presentRole(id); r != nil {
+		return r.Name
+	}
+	return fmt.Sprintf("unknown (OID=%d)", id)
 }

@@ -86,7 +86,8 @@ func (s *Snapshot) All(yield func(Descriptor) bool) {
 }
 
 // TablesValidFrom returns a timestamp at which all tables, except temporary ones, already had their definitions in s. Earlier rows
-// may violate their constraints, or be missing from their indexes.
+// may violate their constraints, or be missing from their indexes. The same holds for roles, views and functions, because
+// they decide who may read these rows.
 func (s *Snapshot) TablesValidFrom(clock *hlc.Clock) hlc.Timestamp {
 	if s.tablesFrom.Load() == 0 {
 		// The node has read or committed all descriptors, so its clock has passed their commits.
@@ -104,6 +105,12 @@ func (s *Snapshot) Date(now hlc.Timestamp) {
 		t.rt.committedBy = now
 	}
 	s.undated = nil
+}
+
+// MemoryBytes returns the estimated memory of the descriptors, and of their indexes in s.
+func (s *Snapshot) MemoryBytes() int64 {
+	const decodedFactor, entryBytes = 6, 1000
+	return decodedFactor*int64(s.bytes) + entryBytes*int64(s.Len())
 }
 
 // Len returns the number of descriptors.
@@ -154,9 +161,6 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 	}
 	if t, ok := d.(*Table); ok {
 		t.rt = newTableRuntime()
-		if t.Persistence != 't' {
-			e.s.tablesFrom = new(atomic.Uint64)
-		}
 		if old, ok := old.(*Table); ok {
 			t.setPrevious(old)
 		}
@@ -165,6 +169,9 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 		} else if t.ValidFrom != 0 {
 			e.s.undated = append(e.s.undated, t)
 		}
+	}
+	if e.s.decidesReads(d) {
+		e.s.tablesFrom = new(atomic.Uint64)
 	}
 	e.put[id] = true
 	e.s.bytes += sizeOf(d) - sizeOf(old)
@@ -177,6 +184,20 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 	for _, p := range parts {
 		e.s.owners.ReplaceOrInsert(partItem{part: p, owner: id})
 	}
+}
+
+// decidesReads reports whether an object may affect which rows other sessions can read.
+func (s *Snapshot) decidesReads(d Descriptor) bool {
+	switch d := d.(type) {
+	case *Table:
+		return d.Persistence != 't'
+	case *Schema:
+		return !d.Temporary()
+	case *Sequence:
+		return false
+	}
+	sc, ok := s.ByID(d.Head().Schema).(*Schema)
+	return !ok || !sc.Temporary()
 }
 
 // Remove removes a descriptor.

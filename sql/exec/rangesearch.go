@@ -72,7 +72,7 @@ func (w *writer) updateSideEntries(i int, old, row types.Row) error {
 	}
 	for _, key := range now {
 		if !has(was, key) {
-			if err := w.r.writes.put(key, value); err != nil {
+			if err := w.put(key, value); err != nil {
 				return err
 			}
 		}

@@ -44,7 +44,16 @@ func (r *run) settle() {
 
 // readsAhead reports whether the scan should read its next page now, in the background.
 func (s *scanOp) readsAhead() bool {
-	return s.r.c.ReadAhead && s.n.Covering && s.batches == s.r.batches && s.r.onlyReads()
+	return s.r.c.ReadAhead && s.n.Covering && s.batches == s.r.batches && s.r.onlyReads() && s.reserveAhead()
+}
+
+// reserveAhead accounts for the two pages of a scan that reads ahead, until the scan is closed. It returns false if memory is short.
+func (s *scanOp) reserveAhead() bool {
+	const room = 4 // leave most of the free memory to the operators that need it
+	if bytes := 2 * s.pageMax(); s.aheadBytes == 0 && s.r.c.Mem.room() >= room*bytes && s.r.c.Mem.Grow(bytes) == nil {
+		s.aheadBytes = bytes
+	}
+	return s.aheadBytes > 0
 }
 
 // onlyReads reports whether the statement neither writes nor uses the session.

@@ -67,9 +67,10 @@ type scanOp struct {
 	bound expr.Expr
 	// ahead is the next page, if it is already being read. spare is a page buffer for reuse. batches is the value of run.batches
 	// when the scan began.
-	ahead   *pageAhead
-	spare   *kv.Rows
-	batches int
+	ahead      *pageAhead
+	aheadBytes int64 // see reserveAhead
+	spare      *kv.Rows
+	batches    int
 	// parallel has the pieces that come before the rest of the scan.
 	parallel parallelScan
 	results  *types.Batch
@@ -142,6 +143,10 @@ func (s *scanOp) Close() {
 	s.count()
 	s.closeFinder()
 	s.rescans.close()
+	if s.aheadBytes > 0 {
+		s.r.c.Mem.Shrink(s.aheadBytes)
+		s.aheadBytes = 0
+	}
 	for _, p := range []**kv.Rows{&s.page, &s.look, &s.spare} {
 		if *p != nil {
 			(*p).Reset()

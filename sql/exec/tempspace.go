@@ -3,6 +3,7 @@ package exec
 import (
 	"errors"
 	"os"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -14,6 +15,8 @@ import (
 type TempSpace struct {
 	dir          string
 	bytes, files quota
+	// own is the temp_file_limit of a session's share in bytes, or nil.
+	own atomic.Pointer[int64]
 }
 
 // NewTempSpace returns a space of at most bytesMax bytes and filesMax files, where 0 means unlimited. The folder dir must exist.
@@ -28,6 +31,16 @@ func (t *TempSpace) SessionShare() *TempSpace {
 		return nil
 	}
 	return &TempSpace{dir: t.dir, bytes: quota{parent: &t.bytes, part: sessionPart}, files: quota{parent: &t.files, part: sessionPart}}
+}
+
+// SetLimit applies the setting temp_file_limit to the share of a session. A negative number removes the limit.
+func (t *TempSpace) SetLimit(bytes int64) {
+	if t == nil {
+		return
+	}
+	if old := t.own.Load(); old == nil && bytes >= 0 || old != nil && *old != bytes {
+		t.own.Store(new(bytes))
+	}
 }
 
 // Used returns the number of bytes in use.
@@ -76,6 +89,9 @@ func (t *TempSpace) close(f *os.File, bytes int64) {
 func (t *TempSpace) grow(n int64) error {
 	if t == nil {
 		return nil
+	}
+	if limit := t.own.Load(); limit != nil && *limit >= 0 && t.bytes.used.Load()+n > *limit {
+		return sqlstate.New(sqlstate.ConfigurationLimitExceeded, "temporary file size exceeds temp_file_limit (%dkB)", *limit>>10)
 	}
 	if _, ok := t.bytes.take(n); ok {
 		return nil

@@ -18,7 +18,7 @@ func (w *writer) updateVector(i int, old, row types.Row) error {
 		w.vectors = make([]*vectorindex.Writer, len(w.t.Indexes))
 	}
 	if w.vectors[i] == nil {
-		w.vectors[i] = w.r.c.Vectors.NewWriter(vectorindex.Of(w.t, x), vectorTxn{w.r})
+		w.vectors[i] = w.r.c.Vectors.NewWriter(vectorindex.Of(w.t, x), vectorTxn{w.r, w})
 	}
 	was, err := w.vectorEntry(i, old)
 	if err != nil {
@@ -45,9 +45,12 @@ func (w *writer) vectorEntry(i int, row types.Row) (none vectorindex.Entry, err 
 }
 
 // vectorTxn implements vectorindex.Txn for a statement.
-type vectorTxn struct{ r *run }
+type vectorTxn struct {
+	r *run
+	w *writer
+}
 
-func (t vectorTxn) Put(key, value []byte) error { return t.r.writes.put(key, value) }
+func (t vectorTxn) Put(key, value []byte) error { return t.w.put(key, value) }
 func (t vectorTxn) Delete(key []byte) error     { return t.r.writes.delete(key) }
 func (t vectorTxn) Began() hlc.Timestamp        { return t.r.txn().Handle().StartTS }
 func (t vectorTxn) Share(key []byte) error {

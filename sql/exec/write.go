@@ -188,6 +188,29 @@ type writer struct {
 	vectors []*vectorindex.Writer
 }
 
+// put and insertKey write a key of the table, like the methods of writeSet.
+func (w *writer) put(key, value []byte) error {
+	if err := w.account(key, value); err != nil {
+		return err
+	}
+	return w.r.writes.put(key, value)
+}
+
+func (w *writer) insertKey(key, value []byte, unique bool) error {
+	if err := w.account(key, value); err != nil {
+		return err
+	}
+	return w.r.writes.insert(key, value, unique)
+}
+
+// account applies temp_file_limit to a write.
+func (w *writer) account(key, value []byte) error {
+	if w.t.Persistence != 't' {
+		return nil
+	}
+	return w.r.ec.Meter.WriteTemporary(len(key) + len(value))
+}
+
 // dependencies computes indexOrds, deferrable and excludes.
 func (w *writer) dependencies() {
 	w.indexOrds = make([][]int, len(w.t.Indexes))
@@ -569,7 +592,7 @@ func (w *writer) putRow(row types.Row) error {
 		return err
 	}
 	w.encode(row)
-	if err := w.r.writes.insert(w.key, w.value, !w.t.HasRowID()); err != nil {
+	if err := w.insertKey(w.key, w.value, !w.t.HasRowID()); err != nil {
 		return err
 	}
 	for i := range w.t.Indexes {
@@ -599,7 +622,7 @@ func (w *writer) putRow(row types.Row) error {
 			}
 		}
 		if ok {
-			if err := w.r.writes.insert(key, value, exclusive && w.t.Indexes[i].Unique); err != nil {
+			if err := w.insertKey(key, value, exclusive && w.t.Indexes[i].Unique); err != nil {
 				return err
 			}
 		}
@@ -717,7 +740,7 @@ func (w *writer) update(old, row types.Row, oldKey []byte) error {
 			return err
 		}
 	}
-	if err := w.r.writes.put(w.key, w.value); err != nil {
+	if err := w.put(w.key, w.value); err != nil {
 		return err
 	}
 	for i := range w.t.Indexes {
@@ -773,7 +796,7 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 		}
 	}
 	if ok && inserts {
-		return w.r.writes.put(key, value)
+		return w.put(key, value)
 	}
 	return nil
 }

@@ -129,7 +129,7 @@ func (o *optimizer) planAll(n plan.Node, req *request) []*phys {
 		return []*phys{o.plan(n, req)}
 	}
 	out := []*phys{o.plan(n, &request{cols: req.cols})}
-	if p := o.plan(n, req); p.order.satisfies(req.order) {
+	if p := o.secondAttempt(func() *phys { return o.plan(n, req) }); p != nil && p.order.satisfies(req.order) {
 		out = append(out, p)
 	}
 	return out

@@ -17,6 +17,7 @@ func (o *optimizer) inlineWith(n *plan.CTEScan) plan.Node {
 	if !correlated && (c.Refs != 1 || c.Materialize == 1 || anyVolatile(c.Plan) || !o.applies(rule.InlineWith)) {
 		return nil
 	}
+	o.countNode() // each reference to a correlated query becomes a copy
 	p := &plan.Project{Input: c.Plan}
 	for i, id := range n.Cols {
 		p.Items = append(p.Items, plan.Item{ID: id, Expr: o.md.Ref(c.Cols[i])})

@@ -395,7 +395,7 @@ func (o *optimizer) planBinary(n *plan.Join, req *request) []*phys {
 	if n.Kind == plan.SemiJoin {
 		o.distinctLookups(a, ll, r, j)
 	}
-	if p := o.parameterizedJoin(n, l, rl, r.cost(), out); p != nil {
+	if p := o.secondAttempt(func() *phys { return o.parameterizedJoin(n, l, rl, r.cost(), out) }); p != nil {
 		a.add(p)
 	}
 	return a.list

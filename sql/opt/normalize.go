@@ -12,6 +12,7 @@ import (
 // normalize rewrites a logical tree and pushes conds down as far as possible. The result has the same columns, and only rows that
 // satisfy conds.
 func (o *optimizer) normalize(n plan.Node, conds []expr.Expr) plan.Node {
+	o.step(100)
 	conds = o.split(conds)
 	if len(conds) > 0 && !o.pushesDown(n) {
 		return filter(o.normalize(n, nil), conds)

@@ -43,6 +43,9 @@ type optimizer struct {
 	// cteList has the values of ctes in the order of their definition or first use.
 	cteList []*plan.PCTE
 	cteRows map[int]float64
+	// cteEstimates has the results of estimateRows for WITH queries.
+	cteEstimates map[*plan.CTE]float64
+	effort       effort
 	// skipsLocked is the value for plan.Physical.SkipsLocked.
 	skipsLocked bool
 	// singles counts the FROM items that singleRows has replaced by a CTE with a single row. Their IDs are -1, -2, ....
@@ -103,7 +106,8 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 		}
 	}()
 	o := &optimizer{cfg: cfg, md: l.Meta, ctes: make(map[int]*plan.PCTE), cteRows: make(map[int]float64),
-		unlocked: l.ReadOnly || l.Kind == plan.KindUpdate || l.Kind == plan.KindDelete}
+		cteEstimates: make(map[*plan.CTE]float64),
+		unlocked:     l.ReadOnly || l.Kind == plan.KindUpdate || l.Kind == plan.KindDelete}
 	p = &plan.Physical{Kind: l.Kind, Result: l.Result, Params: l.Params, Relations: l.Relations, ReadOnly: l.ReadOnly, AsOf: l.AsOf,
 		CallsMayWrite: l.CallsMayWrite, CurrentRows: l.CurrentRows, Reversible: l.Reversible}
 	for _, r := range l.Relations {

@@ -53,6 +53,7 @@ func (o *optimizer) planPartitions(n *plan.Scan, conds []expr.Expr, req *request
 	var parts []*phys
 	ordered := 0
 	for _, i := range at {
+		o.countNode()
 		p := o.planScan(&plan.Scan{Rel: rel.Partition(i), Lock: n.Lock}, conds, req)
 		if p.order.satisfies(req.order) {
 			ordered++

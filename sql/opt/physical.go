@@ -90,16 +90,9 @@ func (o *optimizer) baseOf(cols []plan.PhysCol, rows, startup, total float64) pl
 	return plan.PhysBase{Cols: cols, Rows: max(math.Round(rows), 1), Startup: startup, Total: total, Width: width(cols)}
 }
 
-// step counts work for the statement's meter. If the statement has been cancelled, step panics, and Optimize recovers.
-func (o *optimizer) step(n int) {
-	if err := o.cfg.Eval.Step(n); err != nil {
-		panic(err)
-	}
-}
-
 // plan plans a normalised logical node.
 func (o *optimizer) plan(n plan.Node, req *request) *phys {
-	o.step(1000)
+	o.countNode()
 	switch n := n.(type) {
 	case *plan.Scan:
 		return o.planScan(n, nil, req)
@@ -792,7 +785,7 @@ func (o *optimizer) planCTE(c *plan.CTE) *plan.PCTE {
 	}
 	ph := o.arrangeCTE(c.Plan, c.Cols)
 	p.Plan = ph.node
-	o.cteRows[c.ID] = ph.rows()
+	o.cteRows[c.ID] = min(ph.rows(), rowsMax)
 	if c.Rec != nil {
 		o.cteRows[c.ID] *= 10
 		p.Rec = o.arrangeCTE(c.Rec, c.RecCols).node

@@ -448,8 +448,12 @@ func relabels(from, to *types.T) bool {
 	return oid(from) && oid(to)
 }
 
+// rowsMax limits the estimates of WITH queries, so that their products stay finite. PostgreSQL has the same limit.
+const rowsMax = 1e100
+
 // estimateRows estimates the number of rows of a logical tree that has not been planned yet.
 func (o *optimizer) estimateRows(n plan.Node) float64 {
+	o.step(10)
 	switch n := n.(type) {
 	case *plan.Scan:
 		return o.tableRows(n.Rel)
@@ -476,7 +480,13 @@ func (o *optimizer) estimateRows(n plan.Node) float64 {
 	case *plan.SetOp:
 		return o.estimateRows(n.Left) + o.estimateRows(n.Right)
 	case *plan.CTEScan:
-		return o.estimateRows(n.CTE.Plan)
+		// Each WITH query may refer to the one before it several times.
+		rows, ok := o.cteEstimates[n.CTE]
+		if !ok {
+			rows = min(o.estimateRows(n.CTE.Plan), rowsMax)
+			o.cteEstimates[n.CTE] = rows
+		}
+		return rows
 	case *plan.WorkTable:
 		return 100
 	}

@@ -36,6 +36,9 @@ func (b *binder) bindExpr(e ast.Expr) (expr.Expr, error) {
 	if err := stackdepth.Check(); err != nil {
 		return nil, err
 	}
+	if err := b.pc.Eval.Step(100); err != nil {
+		return nil, err
+	}
 	switch e := e.(type) {
 	case *ast.Null:
 		return expr.NewNull(), nil

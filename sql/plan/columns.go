@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -73,6 +74,19 @@ func FreeColumns(n Node) ColSet {
 	return free
 }
 
+// freeColumns returns the free columns of a WITH query. It remembers them, because each WITH query may refer to the one
+// before it several times.
+func (c *CTE) freeColumns() ColSet {
+	if c.free == nil {
+		free := FreeColumns(c.Plan)
+		if c.Rec != nil {
+			collectFree(c.Rec, free)
+		}
+		c.free = free
+	}
+	return c.free
+}
+
 func collectFree(n Node, free ColSet) {
 	produced := ColSet{}
 	own := ColSet{}
@@ -86,9 +100,8 @@ func collectFree(n Node, free ColSet) {
 	case *Values:
 		produced = ColSet{}
 	case *CTEScan:
-		if n.CTE.Rec != nil { // other correlated WITH queries are inlined
-			collectFree(n.CTE.Plan, own)
-			collectFree(n.CTE.Rec, own)
+		if !n.CTE.Modifies { // such a query is at the top level
+			maps.Copy(own, n.CTE.freeColumns())
 		}
 	case *WorkTable:
 	case *Insert:

@@ -359,6 +359,8 @@ type CTE struct {
 	// Modifies says that the query is INSERT, UPDATE or DELETE. It then runs to completion even if not all of its rows are read.
 	Modifies bool
 	Volatile bool
+	// free is the result of freeColumns, or nil.
+	free ColSet
 }
 
 // CTEScan reads a WITH query. Cols[i] is the i-th column of the query.

@@ -98,10 +98,10 @@ type Transaction interface {
 
 // Subtransaction is a part of a transaction that can be rolled back separately.
 type Subtransaction interface {
-	// Release keeps the changes. Rollback undoes them, and also works after the statement was cancelled. The caller must call
-	// exactly one of them.
+	// Release keeps the changes. Rollback undoes them because of an error, and also works after the statement was cancelled.
+	// The caller must call exactly one of them.
 	Release()
-	Rollback() error
+	Rollback(cause error) error
 }
 
 // Cursors are the cursors of the session. They outlive the routine that opens them.

@@ -280,7 +280,7 @@ func (x *interpreter) block(b *plpgsql.Block) (flow, error) {
 		sub.Release()
 		return end, err
 	}
-	if rollbackErr := sub.Rollback(); errors.Is(rollbackErr, txn.ErrFinished) {
+	if rollbackErr := sub.Rollback(err); errors.Is(rollbackErr, txn.ErrFinished) {
 		return end, err // a conflict has ended the whole transaction
 	} else if rollbackErr != nil {
 		return end, rollbackErr

@@ -18,7 +18,9 @@ type Loader struct {
 // NewLoader returns a Loader for t, which has no secondary indexes. The caller must close it.
 func (e *Executor) NewLoader(ctx context.Context, s Session, t *catalog.Table) *Loader {
 	x := &statement{e: e, s: s, coll: s.Catalog(), ctx: ctx, direct: true}
-	return &Loader{x, t, backfill.NewWriter(ctx, x.rows(), t, &t.Primary)}
+	out := backfill.NewWriter(ctx, x.rows(), t, &t.Primary)
+	out.Temporary = false // the executor has counted the rows
+	return &Loader{x, t, out}
 }
 
 // Put writes a row. It copies key and value.

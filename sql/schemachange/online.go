@@ -46,8 +46,11 @@ func tableInUse(err error) bool {
 	return code == sqlstate.LockNotAvailable || code == sqlstate.CannotConnectNow
 }
 
-// small reports whether a table has at most smallRows rows.
+// small reports whether a table has at most smallRows rows. A temporary table always counts as small, because it has no other users.
 func (x *statement) small(t *catalog.Table) (bool, error) {
+	if t.Persistence == 't' {
+		return true, nil
+	}
 	b := kv.Batch{Header: kv.Header{ReadTS: x.e.cfg.DB.Now()}}
 	span := t.IndexSpan(&t.Primary)
 	b.Ops = []kv.Op{{Kind: kv.OpScan, Key: span.Start, EndKey: span.End, MaxRows: smallRows + 1, Rows: new(kv.Rows)}}

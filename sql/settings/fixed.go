@@ -168,7 +168,6 @@ var fixed = []Variable{
 	{Name: "syslog_sequence_numbers", Kind: Bool, Context: Sighup, Boot: "on", Category: "Reporting and Logging / Where to Log", Desc: "Add sequence number to syslog messages to avoid duplicate suppression."},
 	{Name: "syslog_split_messages", Kind: Bool, Context: Sighup, Boot: "on", Category: "Reporting and Logging / Where to Log", Desc: "Split messages sent to syslog by lines and to fit into 1024 bytes."},
 	{Name: "tcp_user_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 2147483647, Category: "Connections and Authentication / Connection Settings", Desc: "TCP user timeout."},
-	{Name: "temp_file_limit", Kind: Integer, Context: Superuser, Unit: "kB", Boot: "-1", Min: -1, Max: 2147483647, Category: "Resource Usage / Disk", Desc: "Limits the total size of all temporary files used by each process."},
 	{Name: "timezone_abbreviations", Kind: String, Context: User, Boot: "Default", Category: "Client Connection Defaults / Locale and Formatting", Desc: "Selects a file of time zone abbreviations."},
 	{Name: "trace_notify", Kind: Bool, Context: User, Boot: "off", Category: "Developer Options", Desc: "Generates debugging output for LISTEN and NOTIFY."},
 	{Name: "trace_recovery_messages", Kind: Enum, Context: Sighup, Boot: "log", Values: []string{"debug5", "debug4", "debug3", "debug2", "debug1", "log", "notice", "warning", "error"}, Category: "Developer Options", Desc: "Enables logging of recovery-related debugging information."},

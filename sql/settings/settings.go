@@ -590,6 +590,9 @@ func (v *Variable) Limits() (least, most string) {
 
 // show converts a canonical value to the form that SHOW prints. Numbers have the largest unit in which they are integers.
 func (v *Variable) show(value string) string {
+	if v.holdsRole {
+		return ParseRole(value).Name
+	}
 	all, own := v.units()
 	if own == 0 {
 		return value

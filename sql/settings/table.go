@@ -75,6 +75,8 @@ type Variable struct {
 	complete func(value, current string) string
 	// apply copies a value to the fields of Values. It cannot fail.
 	apply func(v *Values, value string)
+	// holdsRole means that the value is the result of Role.Value.
+	holdsRole bool
 }
 
 const (
@@ -217,7 +219,8 @@ var effective = []Variable{
 	{Name: "restrict_nonsystem_relation_kind", Kind: String, Context: User, Category: catClient, Desc: "Prohibits access to non-system relations of specified kinds.",
 		parse: parseRelationKinds,
 		apply: func(v *Values, s string) { v.Planner.SystemViews = slices.Contains(nameList(s), "view") }},
-	{Name: "role", Kind: String, Context: User, Boot: "none", NoReset: true, Hidden: true, Category: catClient, Desc: "Sets the current role.", apply: func(v *Values, s string) { v.Role = s }},
+	{Name: "role", Kind: String, Context: User, Boot: "none", NoReset: true, Hidden: true, Category: catClient, Desc: "Sets the current role.",
+		holdsRole: true, apply: func(v *Values, s string) { v.Role = ParseRole(s) }},
 	{Name: "row_security", Kind: Bool, Context: User, Boot: "on", Category: catClient, Desc: "Enable row security.",
 		apply: func(v *Values, s string) { v.NoRowSecurity = s == "off" }},
 	{Name: "search_path", Kind: String, Context: User, Boot: `"$user", public`, Category: catClient, Desc: "Sets the schema search order for names that are not schema-qualified.",
@@ -226,7 +229,7 @@ var effective = []Variable{
 	{Name: "server_version", Kind: String, Context: Internal, Boot: ServerVersion, Report: true, Category: catPreset, Desc: "Shows the server version."},
 	{Name: "server_version_num", Kind: Integer, Context: Internal, Boot: ServerVersionNum, Min: 150018, Max: 150018, Category: catPreset, Desc: "Shows the server version as an integer."},
 	{Name: "session_authorization", Kind: String, Context: User, Report: true, NoReset: true, Hidden: true, Category: catClient, Desc: "Sets the session user name.",
-		apply: func(v *Values, s string) { v.SessionUser = s }},
+		holdsRole: true, apply: func(v *Values, s string) { v.SessionUser = ParseRole(s) }},
 	{Name: "session_replication_role", Kind: Enum, Context: Superuser, Boot: "origin", Values: []string{"origin", "replica", "local"}, Category: catClient, Desc: "Sets the session's behavior for triggers and rewrite rules.",
 		apply: func(v *Values, s string) { v.Planner.Replica = s == "replica" }},
 	placementVariable("constraints", "Sets the localities of the replicas of tables."),
@@ -263,6 +266,8 @@ var effective = []Variable{
 		apply: func(v *Values, s string) { v.KeepAlive.Idle = time.Duration(atoi(s)) * time.Second }},
 	{Name: "tcp_keepalives_interval", Kind: Integer, Context: User, Boot: "15", Unit: "s", Max: 32767, Category: catConnection, Desc: "Time between TCP keepalive retransmits.",
 		apply: func(v *Values, s string) { v.KeepAlive.Interval = time.Duration(atoi(s)) * time.Second }},
+	{Name: "temp_file_limit", Kind: Integer, Context: Superuser, Unit: "kB", Boot: "-1", Min: -1, Max: 2147483647, Category: "Resource Usage / Disk", Desc: "Limits the total size of all temporary files used by each process.",
+		apply: func(v *Values, s string) { v.TempLimitBytes = atoi(s) << 10 }},
 	{Name: "TimeZone", Kind: String, Context: User, Boot: "UTC", Report: true, Category: catLocale, Desc: "Sets the time zone for displaying and interpreting time stamps.",
 		parse: parseTimeZone, apply: applyTimeZone},
 	{Name: "transaction_deferrable", Kind: Bool, Context: User, Boot: "off", NoReset: true, Category: catClient, Desc: "Whether to defer a read-only serializable transaction until it can be executed with no possible serialization failures."},
@@ -352,15 +357,17 @@ type Values struct {
 	// ScanPageBytes is the size of the first page of a scan in bytes.
 	ScanPageBytes int64
 	// Role is the role set by SET ROLE. "" and "none" mean the session user.
-	Role       string
+	Role       Role
 	SearchPath []string
 	// SenderTimeout is the time after which a replication stream to a silent client ends. 0 means never.
 	SenderTimeout time.Duration
-	// SessionUser is the name of the session user.
-	SessionUser string
+	// SessionUser is the session user.
+	SessionUser Role
 	// StatisticsTarget limits the size of the statistics that ANALYZE collects for each column.
 	StatisticsTarget int
-	WorkMemBytes     int64
+	// TempLimitBytes is temp_file_limit. A negative number means no limit.
+	TempLimitBytes int64
+	WorkMemBytes   int64
 }
 
 // KeepAlive contains the TCP keep-alive settings, by which the server detects dead clients. After Idle without data, it sends a

@@ -6,6 +6,8 @@ import "unsafe"
 // call Room before they make a value that may be much larger than their input. A nil Meter sets no limits. A Meter belongs to one
 // goroutine.
 type Meter struct {
+	// Temporary accounts for n bytes that are written to temporary tables. It is nil without a session, which has no such tables.
+	Temporary func(n int64) error
 	// Interrupted returns an error if the work must stop. If the function is nil, the work is never interrupted.
 	Interrupted func() error
 	// Memory accounts for large values. If it is nil, memory is not limited.
@@ -42,6 +44,14 @@ func (m *Meter) Step(n int) error {
 		return nil
 	}
 	return m.Interrupted()
+}
+
+// WriteTemporary returns an error if the session may not write n more bytes to its temporary tables.
+func (m *Meter) WriteTemporary(n int) error {
+	if m == nil || m.Temporary == nil {
+		return nil
+	}
+	return m.Temporary(int64(n))
 }
 
 // Room returns an error if there is not enough memory for a value of n bytes.

@@ -26,6 +26,9 @@ const (
 // Writer writes the data of new indexes, which can be the primary index of a new table. Nobody else can access these indexes
 // yet. One goroutine at a time may use it.
 type Writer struct {
+	// Temporary means that the writes count against temp_file_limit. NewWriter sets it for a temporary table.
+	Temporary bool
+
 	h       BuildHost
 	db      catalog.DB
 	buffers map[*catalog.Index]*sortBuffer
@@ -39,7 +42,7 @@ type Writer struct {
 
 // NewWriter returns a Writer for indexes of t. The caller must close it.
 func NewWriter(ctx context.Context, h BuildHost, t *catalog.Table, indexes ...*catalog.Index) *Writer {
-	w := &Writer{h: h, db: h.Direct(), buffers: map[*catalog.Index]*sortBuffer{}, room: writeBytes}
+	w := &Writer{h: h, db: h.Direct(), buffers: map[*catalog.Index]*sortBuffer{}, room: writeBytes, Temporary: t.Persistence == 't'}
 	for _, ix := range indexes {
 		w.spans = append(w.spans, t.IndexSpan(ix))
 	}
@@ -50,6 +53,11 @@ func NewWriter(ctx context.Context, h BuildHost, t *catalog.Table, indexes ...*c
 
 // Put writes an entry of ix. It copies key and value.
 func (w *Writer) Put(ctx context.Context, ix *catalog.Index, key, value []byte) error {
+	if w.Temporary {
+		if err := w.h.EvalContext().Meter.WriteTemporary(len(key) + len(value)); err != nil {
+			return err
+		}
+	}
 	if w.db == nil {
 		return w.h.Txn().Put(ctx, bytes.Clone(key), bytes.Clone(value))
 	}

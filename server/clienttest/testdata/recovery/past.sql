@@ -84,7 +84,7 @@ select distinct pg_typeof(m) from texts;
 -- The present privileges and policies apply.
 create role reader;
 create role team;
-grant team to reader;
+grant team, pg_read_past to reader;
 create schema private;
 grant usage on schema private to reader;
 create table revoked as select 1 as n;

@@ -25,3 +25,7 @@ select count(*) from large where a not in (select nullif(a, 0) from large);
 -- A LATERAL item does not delay a join that would otherwise be a cross product.
 select count(*) from large a, large b join lateral (values (a.a)) s (x) on b.a = s.x;
 select count(*) from large a, large b join lateral (values (a.a), (-1)) s (x) on b.a = s.x;
+
+-- A WITH query is correlated through the one before it.
+SELECT (WITH a0 AS (SELECT n AS x), a1 AS (SELECT p.x + q.x AS x FROM a0 p, a0 q) SELECT sum(p.x * q.x) FROM a1 p, a1 q)
+FROM generate_series(1, 3) n ORDER BY 1;

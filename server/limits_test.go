@@ -1,0 +1,95 @@
+package server
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestNestedPlanning plans queries whose work would double with each of 40 levels.
+func TestNestedPlanning(t *testing.T) {
+	const levels = 40
+	chain := func(with, first, step string) string {
+		text := with + " a0 as (" + first + ")"
+		for i := 1; i < levels; i++ {
+			text += fmt.Sprintf(", a%d as (%s)", i, strings.NewReplacer("@", fmt.Sprint("a", i-1), "#", fmt.Sprint("a", i)).Replace(step))
+		}
+		return text + fmt.Sprint(" select count(*) from a", levels-1)
+	}
+	nest := func(text, around string) string {
+		for range levels {
+			text = strings.Replace(around, "@", text, 1)
+		}
+		return text
+	}
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, `create table t (a int primary key, b int); create index on t (b); create table p (a int, b int) partition by list (a);
+		create table p1 partition of p for values in (1); create table p2 partition of p default; set statement_timeout = '30s'`)
+	require.Equal(t, "[1]", c.line(chain("with", "select 1 x", "select p.x from @ p, @ q")))
+	for _, text := range []string{
+		chain("with", "select a x from t", "select p.x from @ p join @ q using (x)"),
+		chain("with recursive", "select 1 x", "select p.x from @ p, @ q union select x from #"),
+		nest("select 1 x", "with a as (@) select p.x from a p, a q"),
+		nest("select a from t", "select a from t where b in (@)"),
+		nest("select a from t", "select t.a from t join (@) s using (a) group by t.a"),
+		nest("select a from t", "select s.a from t left join (@) s using (a) order by 1"),
+	} {
+		c.must(ctx, text)
+	}
+	// These plans have a copy of the subquery for each partition, or for the second check of a locked row.
+	c.must(ctx, "set statement_timeout = '100ms'")
+	for _, text := range []string{nest("select a from p", "select a from p where b = (@)"), nest("select a from t", "select a from t where b = (@) for update")} {
+		require.Contains(t, []string{"57014", "53200"}, code(c.exec(ctx, text)))
+	}
+}
+
+// TestPastCatalogMemory checks that the copies of the catalog for AS OF SYSTEM TIME count as the memory of queries.
+func TestPastCatalogMemory(t *testing.T) {
+	ctx, cfg := t.Context(), inMemory()
+	cfg.SQLMemoryBytes = 64 << 20
+	n := startNode(t, cfg)
+	first := connectTo(t, ctx, n)
+	first.must(ctx, "create table t (); comment on table t is '"+strings.Repeat("x", 1<<20)+"'")
+	const begin = "begin as of system time clock_timestamp()"
+	for range 20 {
+		first.must(ctx, begin+"; commit")
+	}
+	var err error
+	for i := 0; i < 20 && err == nil; i++ {
+		err = connectTo(t, ctx, n).exec(ctx, begin)
+	}
+	require.Equal(t, "53200", code(err))
+}
+
+// TestTempFileLimit fills temporary tables and files in several ways.
+func TestTempFileLimit(t *testing.T) {
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, "set temp_file_limit = '1MB'; set work_mem = '64kB'; create temp table t (i int, s text)")
+	const third = "insert into t select i, repeat('x', 150) from generate_series(1, 2000) i"
+	for range 10 { // space that has been freed does not count
+		c.must(ctx, third)
+		c.must(ctx, "update t set i = i + 1")
+		c.must(ctx, "delete from t")
+	}
+	c.must(ctx, third)
+	c.must(ctx, third)
+	for _, text := range []string{
+		third,
+		"insert into t values (0, repeat('x', 500000))",
+		"update t set s = s || s",
+		"create temp table u as select repeat('x', 100) from generate_series(1, 5000)",
+		"create index on t (s)",
+		"create index concurrently on t (s)",
+		"alter table t add more text default repeat(random()::text, 20)",
+		"select count(*) from (select repeat('x', 100) || i from generate_series(1, 50000) i order by 1 offset 0) s",
+	} {
+		require.Equal(t, "53400", code(c.exec(ctx, text)), text)
+	}
+	c.must(ctx, "reset work_mem; create table lasting as select repeat('x', 100) from generate_series(1, 15000)")
+	c.must(ctx, "truncate t")
+	c.must(ctx, third)
+}

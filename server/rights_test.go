@@ -1,0 +1,199 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/require"
+)
+
+// TestSessionsFollowRoles changes the roles of open sessions.
+func TestSessionsFollowRoles(t *testing.T) {
+	ctx, n := t.Context(), startNode(t, inMemory())
+	root := connectTo(t, ctx, n)
+	const secret, mine = "select count(*) from pg_authid", "table of_side"
+	root.must(ctx, "create role side; create table of_side (); grant select on of_side to side")
+	for _, c := range []struct{ before, change, after, use string }{
+		{"set role side", "drop role kim; create role kim superuser", "reset role", secret},
+		{"set role side", "drop role kim; create role kim superuser", "discard all", secret},
+		{"set role side", "drop role kim; create role kim superuser", "reset session authorization", secret},
+		{"begin; set local role side", "drop role kim; create role kim superuser", "commit", secret},
+		{"set role side", "alter role kim rename to old; create role kim superuser", "set role none", secret},
+		{"select 1", "drop role kim; create role kim superuser", "select 1", "set session authorization kim"},
+		{"set role other; begin; set role side", "drop role other; create role other superuser", "rollback", secret},
+		{"set role side", "revoke side from kim", "select 1", mine},
+		{"set role side", "drop role kim", "select 1", mine},
+	} {
+		root.must(ctx, "drop role if exists kim, old, other; create role other; create role kim login in role side, other")
+		kim := connectAsRole(t, n, "kim")
+		for _, text := range strings.Split(c.before, "; ") {
+			kim.must(ctx, text)
+		}
+		root.must(ctx, c.change)
+		kim.must(ctx, c.after)
+		require.Equal(t, "42501", code(kim.exec(ctx, c.use)), "%+v", c)
+		require.NotEqual(t, "[kim]", kim.line("select current_user"), "%+v", c)
+	}
+
+	// Another session of the role has just planned the statement.
+	root.must(ctx, "create role one login in role side; create role two login in role side; alter table of_side add id int primary key")
+	one, two := connectAsRole(t, n, "one"), connectAsRole(t, n, "two")
+	one.must(ctx, "set role side")
+	two.must(ctx, "set role side")
+	root.must(ctx, "revoke side from one")
+	const shared = "select id from of_side where id = 1"
+	for range 3 {
+		two.must(ctx, shared)
+	}
+	require.Equal(t, "42501", code(one.exec(ctx, shared)))
+
+	root.must(ctx, "create role boss login superuser")
+	boss := connectAsRole(t, n, "boss")
+	boss.must(ctx, "set session authorization root")
+	root.must(ctx, "alter role boss nosuperuser")
+	require.Equal(t, "42501", code(boss.exec(ctx, secret)))
+	boss.must(ctx, "reset session authorization")
+	root.must(ctx, "alter role boss rename to chief")
+	require.Equal(t, "[chief chief off]", boss.line("select current_user, session_user, current_setting('is_superuser')"))
+}
+
+// TestReadsOfThePast removes a row and then opens the table. No way to read the past may show the row.
+func TestReadsOfThePast(t *testing.T) {
+	ctx, n := t.Context(), startNode(t, inMemory())
+	root := connectTo(t, ctx, n)
+	root.must(ctx, "create role eve login; create role team; create role weak")
+	eve := connectAsRole(t, n, "eve")
+	root.must(ctx, "create table open (); grant select on open to eve")
+	now := func() string { return "'" + strings.Trim(root.line("select clock_timestamp()::text"), "[]") + "'" }
+	for _, form := range []string{
+		"table open as of system time %s", "begin as of system time %s", "copy (table open as of system time %s) to stdout",
+		"create temp table copied as table open as of system time %s", "explain table open as of system time %s",
+	} {
+		text := fmt.Sprintf(form, now())
+		require.Equal(t, "42501", code(eve.exec(ctx, text)), text)
+		eve.must(ctx, "rollback")
+	}
+
+	const imports = "begin isolation level repeatable read; set transaction snapshot '%s'"
+	exporter := connectTo(t, ctx, n)
+	exporter.must(ctx, "begin isolation level repeatable read")
+	snapshot := strings.Trim(exporter.line("select pg_export_snapshot()"), "[]")
+	eve.must(ctx, fmt.Sprintf(imports, snapshot)+"; table open; rollback")
+	exporter.must(ctx, "commit")
+	require.Equal(t, "22023", code(eve.exec(ctx, fmt.Sprintf(imports, snapshot))))
+	eve.must(ctx, "rollback")
+
+	root.must(ctx, "grant pg_read_past to eve")
+	const secured = "grant select on s.t to eve; alter table s.t enable row level security; create policy p on s.t using (who = 'eve')"
+	for _, c := range []struct{ then, now, from string }{
+		{secured, "alter policy p on s.t using (true)", "t"},
+		{secured, "create policy more on s.t using (true)", "t"},
+		{secured, "alter table s.t disable row level security", "t"},
+		{secured, "alter role eve bypassrls", "t"},
+		{secured, "alter table s.t owner to eve", "t"},
+		{secured + "; create policy more on s.t to team using (true)", "grant team to eve", "t"},
+		{"select", "alter table s.t owner to eve", "t"},
+		{"select", "grant pg_read_all_data to eve", "t"},
+		{"grant select on s.t to team", "grant team to eve", "t"},
+		{"grant select on s.t to eve; revoke usage on schema s from eve", "grant usage on schema s to eve", "t"},
+		{"grant select on s.v to eve; alter view s.v owner to weak", "alter view s.v owner to root", "v"},
+		{"grant select on s.v to eve; alter view s.v owner to weak", "alter role weak superuser", "v"},
+		{"grant select on s.v to eve", "alter view s.v owner to weak", "v"},
+		{"grant select on s.v to eve", "alter view s.v set (security_invoker)", "v"},
+		{"grant select on s.v to team", "grant team to eve", "v"},
+		{"grant select on s.v to eve; create or replace view s.v as select who from s.t where false", "create or replace view s.v as table s.t", "v"},
+	} {
+		root.must(ctx, `create schema s; grant usage on schema s to eve; create table s.t (who text); create view s.v as table s.t;
+			insert into s.t values ('eve'), ('secret'); `+c.then)
+		eve.must(ctx, "set spanlite.max_staleness = '1min'")
+		eve.must(ctx, "table open") // from now on, stale reads of the new table are possible
+		before := now()
+		root.must(ctx, "delete from s.t where who = 'secret'")
+		root.must(ctx, c.now)
+		for _, text := range []string{
+			"select who from s." + c.from + " as of system time " + before, "select who from s." + c.from,
+		} {
+			rows, err := eve.query(ctx, text)
+			if err != nil {
+				require.Equal(t, "42501", code(err), "%+v: %v", c, err)
+			}
+			require.NotContains(t, rows, "[secret]", "%+v: %s", c, text)
+		}
+		root.must(ctx, "drop schema s cascade; revoke team, pg_read_all_data from eve; alter role eve nobypassrls; alter role weak nosuperuser")
+	}
+}
+
+// TestSmallLeaks checks that errors and views show no values that the role may not read.
+func TestSmallLeaks(t *testing.T) {
+	ctx, n := t.Context(), startNode(t, inMemory())
+	root := connectTo(t, ctx, n)
+	root.must(ctx, `create role eve login; create role watcher login in role pg_monitor; create table t (k text primary key, v int);
+		insert into t values ('hush', 1); grant select (v), update (v) on t to eve`)
+	for _, text := range []string{"set app.key = 'hush'", "set app.key = hush", "comment on table t is 'hush'", "do $$begin /* hush */ end$$",
+		"alter role eve set app.key to hush"} {
+		root.must(ctx, text)
+	}
+	watcher := connectAsRole(t, n, "watcher")
+	require.Equal(t, "[0 t]", watcher.line("select count(*) filter (where query like '%hush%'), bool_or(query like 'SET%') from spanlite_statements"))
+	require.Equal(t, "42501", code(watcher.exec(ctx, "table spanlite_conflicts")))
+
+	root.must(ctx, "begin; update t set v = 2")
+	e, ok := errors.AsType[*pgconn.PgError](connectAsRole(t, n, "eve").exec(ctx, "select v from t for update nowait"))
+	require.True(t, ok)
+	require.Contains(t, e.Detail, `a row of table "t"`)
+}
+
+func TestAuditLog(t *testing.T) {
+	ctx, cfg := t.Context(), inMemory()
+	cfg.AuditLog = filepath.Join(t.TempDir(), "audit")
+	n := startNode(t, cfg)
+	c := connectTo(t, ctx, n)
+	for _, text := range []string{
+		`create role "s3:?"; create role eve`, `grant "s3:?", pg_read_all_data to eve`,
+		"begin; create table a (); rollback",
+		"begin; create table b (); savepoint s; create table c (); rollback to s; create table d (); commit",
+		"alter role eve set app.url = 's3://b?AWS_SECRET_ACCESS_KEY=hush'",
+		"set role eve", "drop table b", "do $$begin drop table d; exception when others then null; end$$",
+	} {
+		_ = c.exec(ctx, text) // the log has the outcome
+	}
+	_, err := pgconn.Connect(ctx, "postgresql://"+strings.Repeat("%01", 9000)+"@"+n.SQLAddr()+"/x?sslmode=disable")
+	require.Error(t, err)
+
+	text, err := os.ReadFile(cfg.AuditLog)
+	require.NoError(t, err)
+	var got []string
+	for line := range strings.Lines(string(text)) {
+		require.Less(t, len(line), 3000)
+		var l struct {
+			Msg, Statement, Role string
+			Numbers              []int
+		}
+		require.NoError(t, json.Unmarshal([]byte(line), &l))
+		got = append(got, strings.TrimSuffix(fmt.Sprint(l.Msg, ":", l.Statement, l.Role, l.Numbers), "[]"))
+	}
+	require.Equal(t, []string{
+		"login:", `statement:CREATE ROLE "s3:?"`, "statement:CREATE ROLE eve", "commit:[1 2]",
+		`statement:GRANT "s3:?", pg_read_all_data TO eve`, "commit:[3]", "statement:CREATE TABLE a ()", "rollback:[4]",
+		"statement:CREATE TABLE b ()", "statement:CREATE TABLE c ()", "rollback:[6]", "statement:CREATE TABLE d ()", "commit:[5 7]",
+		"statement:ALTER ROLE eve SET app.url TO 's3://b?********'", "commit:[8]",
+		"set role:eve", "statement refused:drop table b", "statement refused:do ?", "login refused:",
+	}, got)
+}
+
+func connectAsRole(t *testing.T, n *Node, role string) client {
+	cfg, err := pgconn.ParseConfig(n.URL())
+	require.NoError(t, err)
+	cfg.User = role
+	c, err := pgconn.ConnectConfig(t.Context(), cfg)
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = c.Close(context.Background()) })
+	return client{t, c}
+}
