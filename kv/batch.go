@@ -135,7 +135,8 @@ const OwnWrite = 1
 // OpKind is the type of an Op. It determines which fields of the Op are arguments and which are results.
 type OpKind uint8
 
-// The operations. "Results" lists the fields that Send sets.
+// The operations. "Results" lists the fields that Send sets. request.go has the properties of each. The numbers are sent to other
+// nodes, so a new kind goes at the end.
 const (
 	OpInvalid OpKind = iota
 
@@ -147,21 +148,7 @@ const (
 	// nil and Withheld is its size. The lock, the read and the other results are as usual. MaxBytes needs clusterversion.Extensions.
 	OpGet
 	// OpScan reads the keys from Key to EndKey (exclusive) in key order, or in reverse order if Reverse is set. It stops after
-	// MaxRows rows or MaxBytes bytes; 0 means no limit. With Lock, it locks each key that it returns. It skips rows whose version
-	// is at or below RefreshFrom. Results: Rows, Resume, and with Lock also Until.
-	//
-	// With History, it returns all versions and range tombstones above RefreshFrom and up to the batch's ReadTS, in the format of
-	// HistoryFlags. The batch must have no transaction, and only MaxBytes limits the page. If Resume is the key of the last
-	// version, this key has further versions. Range tombstones may reach beyond Resume. Package kv/changes handles these details.
-	//
-	// With Changes, it returns each key's visible version or tombstone if this is above RefreshFrom, in the format of HistoryFlags.
-	// The caller can so update a copy of the span from RefreshFrom to its snapshot. Conflicts are those of a plain read of the
-	// span. If garbage collection or a range tombstone hides changes, the error is a BeforeGCError. Changes excludes Reverse, Lock
-	// and Filter.
-	//
-	// With a KeyList, it reads the listed keys of the span, each like an OpGet. It ignores intents and uncertain versions of other
-	// keys. The timestamp cache records a long list as one span. Several ranges are read at the same time, and MaxBytes applies to
-	// each. No further ranges are asked once they have returned MaxBytes together. KeyList excludes Reverse, Lock, History and Changes.
+	// MaxRows rows or MaxBytes bytes; 0 means no limit. Mode says what it returns. Results: Rows, Resume.
 	OpScan
 	// OpPut writes Value at Key. In a transaction, it writes a durable intent, unless the batch also has an OpEndTxn. Results:
 	// Found, which is true if it has written an intent and other transactions wait for the lock on Key.
@@ -197,7 +184,8 @@ const (
 	// If EndKey is set, OpVerifyLock changes nothing. It only checks whether the range still has all locks that the transaction
 	// has taken since RefreshFrom. If some may have been lost, TS is zero.
 	OpVerifyLock
-	// OpEndTxn commits or aborts the batch's transaction; see EndTxn. Results: TxnStatus.
+	// OpEndTxn commits or aborts the batch's transaction; see EndTxn. Results: TxnStatus, and TS, the timestamp of the record that it
+	// has written.
 	OpEndTxn
 	// OpHeartbeatTxn tells the transaction's record, anchored at Key, that the coordinator is alive. The first heartbeat creates
 	// the record. TS is the time at which the heartbeat was sent. Results: TxnStatus.
@@ -251,6 +239,8 @@ const (
 	// range. Results: TS, the closed timestamp, and Result, an index of the range's log. No later entry writes the keys at or below
 	// TS, except to resolve intents.
 	OpClose
+
+	opKindEnd
 )
 
 // Op is one operation with its results. OpKind says which fields are used. It is a struct and not an interface, so that a batch
@@ -263,8 +253,7 @@ type Op struct {
 	Lock     LockStrength
 	IfAbsent bool
 	Exists   bool // result
-	History  bool
-	Changes  bool
+	Mode     ScanMode
 	Withheld uint32 // result of OpGet
 
 	Key, EndKey keys.Key
@@ -292,7 +281,7 @@ type Op struct {
 	Rows *Rows
 	// Filter, if set, processes each row of an OpScan at the leaseholder; see RowFilter. A locking scan must not have one.
 	Filter RowFilter
-	// KeyList, if not nil, restricts an OpScan to these keys. They ascend strictly. Use KeysInSpan for those in the span.
+	// KeyList has the keys of ScanKeys, and is nil otherwise. They ascend strictly. Use KeysInSpan for those in the span.
 	KeyList []keys.Key
 	// AnyOrder permits kv/dist to read several ranges of an OpScan at the same time. It reads one page of each, so MaxBytes
 	// applies to each range. Afterwards, Rest has the spans that remain to be read, and Resume is nil.
@@ -410,16 +399,6 @@ type GCRequest struct {
 type GCKey struct {
 	Key keys.Key
 	TS  hlc.Timestamp
-}
-
-// IsWrite reports whether the operation changes replicated state and therefore goes through the log.
-func (k OpKind) IsWrite() bool {
-	switch k {
-	case OpPut, OpDelete, OpDeleteRange, OpIncrement, OpCompareAndPut, OpEndTxn,
-		OpHeartbeatTxn, OpPushTxn, OpRecoverTxn, OpResolveIntent, OpGC, OpClear, OpKeepLock, OpPutRows:
-		return true
-	}
-	return false
 }
 
 // Span returns the span of keys that the operation uses.

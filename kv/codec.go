@@ -233,12 +233,7 @@ func appendOp(dst []byte, o *Op) []byte {
 	if o.IfAbsent {
 		f |= opIfAbsent
 	}
-	if o.History {
-		f |= opHistory
-	}
-	if o.Changes {
-		f |= opChanges
-	}
+	f |= scanModes[o.Mode].bit
 	if o.Key != nil {
 		f |= opKey
 		dst = appendBytes(dst, o.Key)
@@ -324,8 +319,7 @@ func appendOp(dst []byte, o *Op) []byte {
 		f |= opAhead
 		dst = appendU64(dst, uint64(o.Ahead))
 	}
-	if o.KeyList != nil {
-		f |= opKeyList
+	if o.Mode == ScanKeys {
 		dst = appendKeyList(dst, o.KeysInSpan())
 	}
 	putU32(dst[at:], f)
@@ -339,7 +333,7 @@ func putU32(b []byte, v uint32) {
 func (c Codec) decodeOp(r *wireReader, o *Op) error {
 	rows := o.Rows
 	*o = Op{
-		Kind: OpKind(r.enum(uint8(OpClose), "operation")),
+		Kind: OpKind(r.enum(uint8(opKindEnd-1), "operation")),
 		Lock: LockStrength(r.enum(uint8(LockUpdate), "lock strength")),
 	}
 	if o.Kind == OpInvalid {
@@ -358,7 +352,15 @@ func (c Codec) decodeOp(r *wireReader, o *Op) error {
 	}
 	has := func(bit uint32) bool { return f&bit != 0 && r.err == nil }
 	o.Reverse, o.Commit, o.IfAbsent = has(opReverse), has(opCommit), has(opIfAbsent)
-	o.History, o.Changes = has(opHistory), has(opChanges)
+	for m := range scanModes {
+		if !has(scanModes[m].bit) {
+			continue
+		}
+		if o.Mode != ScanRows {
+			r.fail("several scan modes")
+		}
+		o.Mode = ScanMode(m)
+	}
 	if has(opKey) {
 		o.Key = r.bytes()
 	}

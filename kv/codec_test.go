@@ -76,9 +76,9 @@ func sampleBatch() *Batch {
 	b.Ops = []Op{
 		{Kind: OpGet, Key: keys.Key("k"), Lock: LockUpdate, Seq: 3},
 		{Kind: OpScan, Key: keys.Key("k"), EndKey: keys.Key("z"), Reverse: true, MaxRows: 1, MaxBytes: 2, Filter: upperFilter{"f"}, Rows: &Rows{}},
-		{Kind: OpScan, Key: keys.Key("k"), EndKey: keys.Key("z"), KeyList: []keys.Key{keys.Key("k"), keys.Key("m")}, Rows: &Rows{}},
-		{Kind: OpScan, Key: keys.Key("k"), EndKey: keys.Key("z"), KeyList: []keys.Key{}, Rows: &Rows{}},
-		{Kind: OpScan, Key: keys.Key("k"), EndKey: keys.Key("z"), Changes: true, RefreshFrom: 5, Rows: &Rows{}},
+		{Kind: OpScan, Key: keys.Key("k"), EndKey: keys.Key("z"), Mode: ScanKeys, KeyList: []keys.Key{keys.Key("k"), keys.Key("m")}, Rows: &Rows{}},
+		{Kind: OpScan, Key: keys.Key("k"), EndKey: keys.Key("z"), Mode: ScanKeys, KeyList: []keys.Key{}, Rows: &Rows{}},
+		{Kind: OpScan, Key: keys.Key("k"), EndKey: keys.Key("z"), Mode: ScanChanges, RefreshFrom: 5, Rows: &Rows{}},
 		{Kind: OpPut, Key: keys.Key("k"), Value: []byte{}},
 		{Kind: OpCompareAndPut, Key: keys.Key("k"), Value: []byte("v"), Expected: []byte("e")},
 		{Kind: OpIncrement, Key: keys.Key("k"), Delta: -5},
@@ -204,8 +204,11 @@ func TestEveryFieldIsEncoded(t *testing.T) {
 			continue
 		}
 		op := Op{Kind: OpPut}
-		if f.Name == "KeyList" {
-			op.EndKey = keys.KeyMax // only the keys in the span are sent
+		switch f.Name {
+		case "KeyList":
+			op.Mode, op.EndKey = ScanKeys, keys.KeyMax // only the keys in the span are sent
+		case "Mode":
+			op.KeyList = []keys.Key{}
 		}
 		setNonZero(t, reflect.ValueOf(&op).Elem().Field(i))
 		var got Batch

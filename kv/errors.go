@@ -88,11 +88,12 @@ const (
 	RetryLockLost                        // a lock may have been lost together with its leaseholder (I13)
 	RetryPushed                          // a concurrent reader moved the commit timestamp
 	RetryLate                            // the commit would be later than its deadline
+	RetryRowMoved                        // a row to be locked has another key now; only coordinators use this reason
 )
 
 // String describes the reason in words.
 func (r RetryReason) String() string {
-	return [...]string{"a concurrent write changed what was read", "a newer version exists", "a read was uncertain", "a lock was lost", "the commit timestamp was pushed", "the commit came too late"}[r]
+	return [...]string{"a concurrent write changed what was read", "a newer version exists", "a read was uncertain", "a lock was lost", "the commit timestamp was pushed", "the commit came too late", "a row has moved to another key"}[r]
 }
 
 // RetryError means that the transaction cannot continue at its timestamps. It may restart at or above RetryTS, with the same id
@@ -116,6 +117,12 @@ func IsLate(err error) bool {
 	r, ok := errors.AsType[*RetryError](err)
 	return ok && r.Reason == RetryLate
 }
+
+// LeftPartitionError means that another transaction has moved a row to another partition while a statement was about to lock it.
+// Only coordinators return it. SQLSTATE 40001.
+type LeftPartitionError struct{}
+
+func (*LeftPartitionError) Error() string { return "the row has moved to another partition" }
 
 // RefreshFailedError means that a span has changed since the transaction read it. Package txn handles it.
 type RefreshFailedError struct{ Conflict Conflict }

@@ -6,7 +6,7 @@ import (
 	"github.com/spanlite/spanlite/kv/longbytes"
 )
 
-// HistoryFlags describe a pair in the result of a scan with Op.History. They are the last byte of the pair's value:
+// HistoryFlags describe a pair in the result of a scan with ScanHistory. They are the last byte of the pair's value:
 //
 //	+---------+----------+
 //	| payload | flags u8 |
@@ -28,7 +28,7 @@ const (
 	HistorySpan
 )
 
-// AppendHistory adds a pair to the result of a scan with Op.History.
+// AppendHistory adds a pair to the result of a scan with ScanHistory.
 func (r *Rows) AppendHistory(key keys.Key, payload []byte, ts hlc.Timestamp, flags HistoryFlags) {
 	r.appendHeader(len(key), len(payload)+1, ts)
 	r.Buf = append(longbytes.Append(append(r.Buf, key...), payload), byte(flags))

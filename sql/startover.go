@@ -8,8 +8,8 @@ import (
 )
 
 // At READ COMMITTED, each statement has its own snapshot. If the statement has read a value that may have been written before it
-// began (txn.Uncertain), it starts over with a later snapshot. This applies to the statements of clients and to those of PL/pgSQL
-// functions.
+// began, it starts over with a later snapshot. So does a statement that has waited for a row whose primary key has changed
+// (txn.NeedsNewSnapshot). This applies to the statements of clients and to those of PL/pgSQL functions.
 
 // beginning is the state before a statement, to which the session returns before the statement starts over.
 type beginning struct {
@@ -53,7 +53,7 @@ func (b *beginning) finished() {
 // which can run again. Otherwise it has changed nothing.
 func (b *beginning) startOver(err error, attempt int) bool {
 	s, t := b.s, b.s.txn.kv
-	if attempt >= retriesMax || !txn.Uncertain(err) || s.ctx.cause() != nil || s.endedInside != b.ended || s.txn.asOf != 0 ||
+	if attempt >= retriesMax || !txn.NeedsNewSnapshot(err) || s.ctx.cause() != nil || s.endedInside != b.ended || s.txn.asOf != 0 ||
 		t == nil || !t.Open() || t.Isolation() != kv.ReadCommitted || !b.undoes && t.Writes() != b.writes ||
 		s.txn.files.movedSince(b.files) || !b.rewind() {
 		b.finished()

@@ -30,13 +30,16 @@ const (
 )
 
 // Commit makes the transaction's writes durable and visible. Afterwards, CommitTimestamp returns the commit timestamp. After a
-// *kv.RetryError, the transaction is still open, and the caller must restart it or roll it back. After a *kv.AmbiguousError, the
+// *kv.RetryError, the caller must restart the transaction or roll it back. After a *kv.AmbiguousError, the
 // transaction has either committed or never will.
 func (t *Txn) Commit(ctx context.Context) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
 	if err := t.VerifyInserts(ctx); err != nil {
+		return err
+	}
+	if err := t.recordForCommit(ctx); err != nil {
 		return err
 	}
 	if !t.HasWrites() && len(t.fences) == 0 {
@@ -73,14 +76,43 @@ func (t *Txn) Commit(ctx context.Context) error {
 			continue
 		}
 		if !ok || retry.Reason == kv.RetryLate || t.status != statusOpen || t.meta.Isolation != kv.Serializable || retry.RetryTS <= t.meta.ReadTS {
-			return t.commitFailed(err)
+			return t.giveUp(ctx, err)
 		}
 		// The transaction must commit at a later timestamp. This is possible if all its reads are still valid at that timestamp.
 		if err := t.moveUp(ctx, retry.RetryTS, retry.Reason, retry.Conflict); err != nil {
-			return t.commitFailed(err)
+			return t.giveUp(ctx, err)
 		}
 	}
-	return t.commitFailed(&kv.RetryError{Reason: kv.RetryPushed, RetryTS: t.db.cfg.Clock.Now()})
+	return t.giveUp(ctx, &kv.RetryError{Reason: kv.RetryPushed, RetryTS: t.db.cfg.Clock.Now()})
+}
+
+// staging says how far the parallel commits of an epoch have come.
+type staging uint8
+
+const (
+	notStaged staging = iota
+	// stagedOnce means that one attempt was sent. If it has failed, the record or one of its intents is missing.
+	stagedOnce
+	// maybeComplete means that a STAGING record and all of its intents may exist, possibly from different attempts.
+	maybeComplete
+)
+
+// giveUp ends a commit whose last step has failed with err.
+//
+// If a STAGING record has all of its intents, the transaction is committed, whatever the coordinator does next. Any other transaction
+// can find this out before a rollback arrives. So if this is possible, giveUp decides the record before it reports a failure (I14).
+// It returns nil if the transaction has committed. Its reads were verified at the timestamp of the record.
+func (t *Txn) giveUp(ctx context.Context, err error) error {
+	if t.staging == maybeComplete && t.status == statusOpen && !kv.IsAmbiguous(err) && !kv.IsLate(err) {
+		outcome := t.recover(ctx, &kv.AmbiguousError{Cause: err})
+		if outcome == nil {
+			return nil
+		}
+		if kv.IsAmbiguous(outcome) {
+			err = outcome
+		}
+	}
+	return t.commitFailed(err)
 }
 
 // finish marks the transaction as committed at ts.
@@ -255,6 +287,9 @@ func (t *Txn) commitParallel(ctx context.Context, late hlc.Timestamp) error {
 	var contended, rest []keys.Key // keys for which other transactions wait, and all other keys
 	for range commitMovesMax {
 		t.db.metrics.CommitRounds.Add(1)
+		if n > 0 {
+			t.staging = min(t.staging+1, maybeComplete)
+		}
 		err := t.db.cfg.Sender.Send(ctx, b)
 		if err != nil {
 			if kv.IsAmbiguous(err) {
@@ -272,6 +307,7 @@ func (t *Txn) commitParallel(ctx context.Context, late hlc.Timestamp) error {
 		for i := range b.Ops {
 			switch o := &b.Ops[i]; {
 			case o.Kind == kv.OpEndTxn:
+				staged = max(staged, o.TS) // the range of the record may have moved the commit, after verifying the reads
 			case o.Found:
 				contended = append(contended, o.Key)
 			default:
@@ -286,7 +322,8 @@ func (t *Txn) commitParallel(ctx context.Context, late hlc.Timestamp) error {
 			return nil
 		}
 		// The timestamp of a write is above that of the record. Verify the reads at the later timestamp and write the STAGING
-		// record again. The intents stay.
+		// record again. The intents stay. Release 0.4.0 does not report the record's timestamp, so the record may be complete.
+		t.staging = maybeComplete
 		if t.meta.Isolation == kv.Serializable {
 			if err := t.moveUp(ctx, t.meta.WriteTS, kv.RetryPushed, kv.Conflict{}); err != nil {
 				return err

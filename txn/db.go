@@ -217,11 +217,10 @@ func Retryable(err error) bool {
 	return ok
 }
 
-// Uncertain reports whether err means that a value may have been written before the snapshot was taken. A statement with a
-// snapshot of its own can then restart at a later one.
-func Uncertain(err error) bool {
+// NeedsNewSnapshot reports whether a statement with a snapshot of its own can continue after err if it starts over.
+func NeedsNewSnapshot(err error) bool {
 	r, ok := errors.AsType[*kv.RetryError](err)
-	return ok && r.Reason == kv.RetryUncertain
+	return ok && (r.Reason == kv.RetryUncertain || r.Reason == kv.RetryRowMoved)
 }
 
 // backoff waits before the next attempt. The first attempts do not wait, and later ones wait longer and longer.

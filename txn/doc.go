@@ -29,6 +29,9 @@
 // changed, the error is a *kv.RetryError. READ COMMITTED takes a new timestamp per statement (StepStatement).
 // REPEATABLE READ keeps its timestamp after the first read, unless a read was uncertain.
 //
+// A lock stands in for a read only while it is held. unrecorded.go keeps such reads valid afterwards. moved.go finds
+// the rows that have moved to another key while a statement at READ COMMITTED has waited for them.
+//
 // # Failure
 //
 // The coordinator may die at any point. If this happens before the STAGING record is durable, the next transaction
@@ -60,6 +63,8 @@
 //	                                  participant TestRecovery
 //	  in a parallel commit, with  recovery finds all writes: it is committed
 //	  all writes durable              txn TestDeadCoordinator, participant TestRecovery
+//	  gives up after it has       it decides the record before it reports a failure
+//	  staged its record               txn TestFailedCommitStaysFailed
 //	  before intents are resolved other transactions ask the record
 //	                                  txn TestDeadCoordinator,
 //	                                  participant TestLargeTransactionIsCleared

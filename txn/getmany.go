@@ -104,12 +104,19 @@ func (t *Txn) sendGets(ctx context.Context, b *kv.Batch, lock Locking) error {
 	if !preventsWrites(lock.Strength) && t.meta.ReadTS != snapshot && len(b.Ops) > 1 {
 		return t.readAgain(ctx, b.Ops, lock)
 	}
+	var gone []keys.Span
 	for i := range b.Ops {
-		if op := &b.Ops[i]; !skipped(op, lock) {
-			t.notePoint(op.Key, lock.Strength)
+		op := &b.Ops[i]
+		if skipped(op, lock) {
+			continue
+		}
+		t.noteLockedVersion(op.Key, snapshot, op.TS)
+		t.notePoint(op.Key, lock.Strength)
+		if t.follows(lock) && t.vanished(op) {
+			gone = append(gone, keys.Span{Start: op.Key})
 		}
 	}
-	return nil
+	return t.CheckMoved(ctx, gone, snapshot)
 }
 
 // readAgain replaces the results of locking reads by the versions in the present snapshot, and notes the reads. LockKeyShare permits

@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // unverifiedInserts describes the writes from a call of Insert to the next call of VerifyInserts. They succeed or are rolled back
@@ -69,7 +70,7 @@ func (t *Txn) VerifyInserts(ctx context.Context) error {
 	if err := t.spill(ctx); err != nil {
 		return err
 	}
-	t.inserts = unverifiedInserts{}
+	t.inserts, t.reads.inserted = unverifiedInserts{}, t.meta.Seq
 	return nil
 }
 
@@ -87,6 +88,11 @@ func (t *Txn) checkInserted(ctx context.Context, ops []kv.Op) error {
 	// The error reveals the row, so the isolation level decides as for a locking read.
 	if err := t.catchUp(ctx, first.TS, first.Key, false); err != nil {
 		return err
+	}
+	// The transaction can continue after a rollback to a savepoint. The leaseholder has not recorded this read.
+	if first.TS != 0 && t.meta.Isolation != kv.ReadCommitted {
+		t.noteRead(first.Key, nil)
+		t.noteUnrecorded(unrecordedRead{span: keys.Span{Start: first.Key}, upTo: first.TS})
 	}
 	return &ExistsError{bytes.Clone(first.Key), bytes.Clone(first.Value)}
 }

@@ -67,7 +67,7 @@ const lockSearchMax = 16
 // scanLocked remembers the locks that a locking scan has taken on the rows from the given offset on. It also moves the snapshot
 // to the newest version that the scan has read in the span. That version may belong to a deleted row.
 func (t *Txn) scanLocked(ctx context.Context, op *kv.Op, wait kv.WaitPolicy, offset int) error {
-	newest := op.TS
+	newest, sent, first := op.TS, t.meta.ReadTS, len(t.locks)
 	for {
 		key, _, ts, next, ok := op.Rows.Next(offset)
 		if !ok {
@@ -78,7 +78,14 @@ func (t *Txn) scanLocked(ctx context.Context, op *kv.Op, wait kv.WaitPolicy, off
 		offset = next
 	}
 	// No lock protects the gaps between the rows. They count as read, unless the scan skips locked rows.
-	return t.catchUp(ctx, newest, op.Key, wait == kv.WaitSkipLocked && preventsWrites(op.Lock))
+	protected := wait == kv.WaitSkipLocked && preventsWrites(op.Lock)
+	if err := t.catchUp(ctx, newest, op.Key, protected); err != nil || !protected {
+		return err
+	}
+	for _, l := range t.locks[first:] {
+		t.noteLockedVersion(l.Key, sent, l.ReadTS)
+	}
+	return nil
 }
 
 // preventsWrites reports whether a lock keeps other transactions from all changes of its key.
@@ -89,8 +96,9 @@ func preventsWrites(s kv.LockStrength) bool { return s > kv.LockKeyShare }
 // anything before. READ COMMITTED continues, because it always uses the newest versions of locked rows. Call catchUp before the
 // current read is added to the transaction's reads.
 //
-// protected means that locks keep the result of the current read from changing, so it is valid at any later snapshot. Otherwise the
-// leaseholder guarantees it only up to ts, and the snapshot moves no further.
+// protected means that locks keep the result of the current read from changing, so it is valid at any later snapshot. This lasts only
+// as long as the locks, so the caller must call noteLockedVersion. Otherwise the leaseholder guarantees the read only up to ts, and the
+// snapshot moves no further.
 func (t *Txn) catchUp(ctx context.Context, ts hlc.Timestamp, key []byte, protected bool) error {
 	if ts <= t.meta.ReadTS {
 		return nil
@@ -130,8 +138,11 @@ func (t *Txn) Unlock(ctx context.Context, ks []keys.Key) error {
 	return err
 }
 
-// unlockSince releases all locks taken after seq (ROLLBACK TO SAVEPOINT).
-func (t *Txn) unlockSince(ctx context.Context, seq uint32) error {
+// UnlockSince releases all locks taken after the sequence number seq. The transaction must have no writes after seq.
+func (t *Txn) UnlockSince(ctx context.Context, seq uint32) error {
+	if err := t.keepReadsSince(ctx, seq); err != nil {
+		return err // the locks stay, and the commit verifies the reads again
+	}
 	n := len(t.locks)
 	for n > 0 && t.locks[n-1].Seq > seq {
 		n--

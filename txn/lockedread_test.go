@@ -10,6 +10,8 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/txn"
 )
 
@@ -136,4 +138,105 @@ func TestKeyShareWithSkipLocked(t *testing.T) {
 	value, err := read(ctx, x, "a")
 	require.NoError(t, err)
 	require.Equal(t, "first", value)
+}
+
+// lockedReads has the reads of the key b that rely on a lock, or on an intent, to stay valid.
+var lockedReads = map[string]func(context.Context, *txn.Txn) error{
+	"get": func(ctx context.Context, x *txn.Txn) error {
+		_, _, err := x.Get(ctx, key("b"), txn.ForUpdate)
+		return err
+	},
+	"get many": func(ctx context.Context, x *txn.Txn) error {
+		return x.GetMany(ctx, [][]byte{key("b"), key("c")}, txn.ForUpdate, func(int, []byte, hlc.Timestamp) error { return nil })
+	},
+	"skip locked": func(ctx context.Context, x *txn.Txn) error {
+		_, err := all(ctx, x, "b", "d", txn.ScanOptions{Lock: txn.Locking{Strength: kv.LockUpdate, Wait: kv.WaitSkipLocked}})
+		return err
+	},
+}
+
+// TestReadOutlastsLock ends a lock in each possible way. A writer with an earlier snapshot must then commit above the read.
+func TestReadOutlastsLock(t *testing.T) {
+	for name, lockedRead := range lockedReads {
+		for _, end := range []string{"read only", "commit", "savepoint", "savepoint at repeatable read", "prepare"} {
+			t.Run(name+"/"+end, func(t *testing.T) {
+				ctx, c, opts := t.Context(), newCluster(t, txn.Config{}), serializable
+				if end == "savepoint at repeatable read" {
+					opts.Isolation = kv.RepeatableRead
+				}
+				x := c.db.Begin(opts)
+				defer x.Close()
+				c.put("b", "newer than x", "c", "newer than x")
+				w := c.db.Begin(serializable)
+				defer w.Close()
+				before := x.Savepoint()
+				require.NoError(t, lockedRead(ctx, x))
+				require.Greater(t, x.ReadTimestamp(), w.ReadTimestamp())
+				switch end {
+				case "read only":
+					require.NoError(t, x.Commit(ctx))
+				case "commit":
+					require.NoError(t, errors.Join(write(ctx, x, "a", "x"), x.Commit(ctx)))
+				case "prepare":
+					require.NoError(t, write(ctx, x, "a", "x"))
+					require.NoError(t, x.Prepare(ctx, []keys.Key{key("b"), key("c")}, func(context.Context, kv.TxnID, keys.Key) error { return nil }))
+				default:
+					require.NoError(t, x.RollbackTo(ctx, before))
+				}
+				require.NoError(t, errors.Join(write(ctx, w, "b", "w"), w.Commit(ctx)))
+				require.Greater(t, w.CommitTimestamp(), x.ReadTimestamp())
+			})
+		}
+	}
+}
+
+// TestWrittenRowNeedsNoRefresh guards the speed of contended updates.
+func TestWrittenRowNeedsNoRefresh(t *testing.T) {
+	ctx, c := t.Context(), newCluster(t, txn.Config{})
+	x := c.db.Begin(serializable)
+	defer x.Close()
+	c.put("b", "newer than x")
+	require.NoError(t, errors.Join(lockedReads["get"](ctx, x), write(ctx, x, "b", "x"), x.Commit(ctx)))
+	require.Zero(t, c.db.Metrics().Refreshes.Load())
+}
+
+// TestUndoneReadsStayValid changes a key after a rollback to a savepoint has undone the statement that has read it. The transaction
+// then writes a key whose last reader forces it to commit after this change.
+func TestUndoneReadsStayValid(t *testing.T) {
+	insert := func(ctx context.Context, x *txn.Txn) error {
+		return errors.Join(x.Insert(ctx, key("b"), []byte("x")), x.VerifyInserts(ctx))
+	}
+	for name, test := range map[string]func(context.Context, *cluster, *txn.Txn, txn.Savepoint){
+		"blind write after a locked read": func(ctx context.Context, c *cluster, x *txn.Txn, s txn.Savepoint) {
+			require.NoError(t, errors.Join(lockedReads["get"](ctx, x), x.RollbackTo(ctx, s)))
+			x.Release(s)
+			c.put("b", "changed")
+			require.NoError(t, write(ctx, x, "b", "x"))
+		},
+		"insert of an existing key": func(ctx context.Context, c *cluster, x *txn.Txn, s txn.Savepoint) {
+			c.put("b", "exists")
+			var exists *txn.ExistsError
+			require.ErrorAs(t, insert(ctx, x), &exists)
+			require.NoError(t, x.RollbackTo(ctx, s))
+			c.put("b", "")
+		},
+	} {
+		ctx, c := t.Context(), newCluster(t, txn.Config{})
+		x := c.db.Begin(serializable)
+		defer x.Close()
+		test(ctx, c, x, x.Savepoint())
+		c.now("a", "b")
+		var retry *kv.RetryError
+		require.ErrorAs(t, errors.Join(write(ctx, x, "a", "x"), x.Commit(ctx)), &retry, name)
+	}
+	// The intent of an insert blocks other writers until the commit. They must not get an earlier timestamp afterwards.
+	ctx, c := t.Context(), newCluster(t, txn.Config{})
+	w := c.db.Begin(serializable)
+	defer w.Close()
+	x := c.db.Begin(serializable)
+	defer x.Close()
+	s := x.Savepoint()
+	require.NoError(t, errors.Join(insert(ctx, x), x.RollbackTo(ctx, s), write(ctx, x, "a", "x"), x.Commit(ctx)))
+	require.NoError(t, errors.Join(write(ctx, w, "b", "w"), w.Commit(ctx)))
+	require.Greater(t, w.CommitTimestamp(), x.CommitTimestamp())
 }

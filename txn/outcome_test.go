@@ -2,6 +2,7 @@ package txn_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -183,5 +184,40 @@ func TestSpillLostAnswer(t *testing.T) {
 		tx.Close()
 		require.True(t, lost.Load())
 		require.Equal(t, want, c.now("a", "z"))
+	}
+}
+
+// oldLeaseholders is a kv.Sender whose replies lack the timestamp of a transaction record, as those of release 0.4.0 do.
+type oldLeaseholders struct{ kv.Sender }
+
+func (s oldLeaseholders) Send(ctx context.Context, b *kv.Batch) error {
+	if o := &b.Ops[0]; o.Kind == kv.OpEndTxn && !o.End.Commit {
+		return errors.New("the rollback is delayed")
+	}
+	err := s.Sender.Send(ctx, b)
+	if o := &b.Ops[len(b.Ops)-1]; o.Kind == kv.OpEndTxn {
+		o.TS = 0
+	}
+	return err
+}
+
+// TestFailedCommitStaysFailed lets the range of the record move a parallel commit, which is then complete. The transaction's read is
+// valid at this timestamp, but not at the present. The answer must agree with what other transactions see.
+func TestFailedCommitStaysFailed(t *testing.T) {
+	for _, old := range []bool{false, true} {
+		ctx, c := t.Context(), newCluster(t, txn.Config{}, "m")
+		db := c.db
+		if old {
+			db = txn.NewDB(txn.Config{Sender: oldLeaseholders{c.dist}, Clock: c.clock, Node: 1})
+			t.Cleanup(db.Close)
+		}
+		x := db.Begin(serializable)
+		_, err := read(ctx, x, "b")
+		require.NoError(t, errors.Join(err, write(ctx, x, "a", "x"), write(ctx, x, "z", "x")))
+		c.now("a", "b")
+		c.put("b", "later")
+		err = x.Commit(ctx)
+		x.Close()
+		require.Equal(t, err == nil, c.now("a", "b") == "a=x ", "%v", err)
 	}
 }

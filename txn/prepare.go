@@ -41,6 +41,9 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 	if err := t.spill(ctx); err != nil {
 		return err
 	}
+	if err := t.recordForCommit(ctx); err != nil {
+		return err
+	}
 	if err := t.keepLocks(ctx, loose); err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // Locking says how a read locks the rows that it returns. The zero value takes no locks.
@@ -14,7 +15,7 @@ type Locking struct {
 	Strength kv.LockStrength
 	Wait     kv.WaitPolicy
 	// Present means that Get and GetMany do not lock absent keys, and do not wait if another transaction has locked them. It has
-	// an effect only at READ COMMITTED.
+	// an effect only at READ COMMITTED. It is for rows of tables: the read fails if a row has moved since the snapshot (CheckMoved).
 	Present bool
 }
 
@@ -60,8 +61,15 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 			return nil, false, nil
 		}
 		t.noteLock(key, op.TS, op)
+		sent := t.meta.ReadTS
 		if err := t.catchUp(ctx, op.TS, key, preventsWrites(lock.Strength)); err != nil {
 			return nil, false, err
+		}
+		t.noteLockedVersion(key, sent, op.TS)
+		if t.follows(lock) && t.vanished(op) && !buffered {
+			if err := t.CheckMoved(ctx, []keys.Span{{Start: key}}, sent); err != nil {
+				return nil, false, err
+			}
 		}
 	}
 	t.notePoint(key, lock.Strength)
@@ -81,7 +89,7 @@ type ScanOptions struct {
 	Lock     Locking
 	// Since skips rows that were committed at or before this timestamp.
 	Since hlc.Timestamp
-	// Changes also returns the keys that were deleted after Since; see kv.Op.Changes. SharedSnapshot must have accepted the span.
+	// Changes also returns the keys that were deleted after Since; see kv.ScanChanges. SharedSnapshot must have accepted the span.
 	Changes bool
 	// Filter runs at the leaseholder. It is not used in a locking scan, or where the transaction's own writes must be merged
 	// with the rows. So the caller must also accept rows to which Filter was not applied.
@@ -118,7 +126,10 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 	if opt.Lock.Strength != kv.LockNone && op.MaxBytes > 0 {
 		op.MaxBytes = min(op.MaxBytes, lockedPageBytes)
 	}
-	op.Rows, op.Lock, op.RefreshFrom, op.Changes = out, opt.Lock.Strength, opt.Since, opt.Changes
+	op.Rows, op.Lock, op.RefreshFrom = out, opt.Lock.Strength, opt.Since
+	if opt.Changes {
+		op.Mode = kv.ScanChanges
+	}
 	if !overlay && op.Lock == kv.LockNone {
 		op.Filter = opt.Filter
 	}
@@ -144,6 +155,11 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 			from = resume
 		} else {
 			to = resume
+		}
+	}
+	if t.follows(opt.Lock) && op.TS > t.meta.ReadTS {
+		if err := t.CheckMoved(ctx, []keys.Span{{Start: from, End: to}}, t.meta.ReadTS); err != nil {
+			return nil, err
 		}
 	}
 	if opt.Lock.Wait == kv.WaitSkipLocked && opt.Lock.Strength != kv.LockNone {

@@ -20,9 +20,19 @@ type readSet struct {
 	// This has two benefits. A contended row is not held while the transaction verifies rows that it has updated before. And
 	// transactions that insert thousands of scattered rows do not have to verify joined spans, which could conflict with other
 	// inserts.
-	locked []keys.Key
+	locked []lockedRead
+	// unrecorded has the reads that no leaseholder has recorded at the snapshot; see unrecorded.go.
+	unrecorded []unrecordedRead
+	// inserted is the sequence number of the last Insert that has been verified.
+	inserted uint32
 	// coarse is set once spans have been joined because there were too many.
 	coarse bool
+}
+
+// lockedRead is a key that was read under a lock. seq is the transaction's sequence number after the lock was taken.
+type lockedRead struct {
+	key keys.Key
+	seq uint32
 }
 
 // lockedReadsMax is the maximum length of readSet.locked for keys that the transaction has not written yet. An INSERT of a
@@ -32,7 +42,8 @@ const lockedReadsMax = 8192
 func (r *readSet) reset() {
 	clear(r.spans)
 	clear(r.locked)
-	r.spans, r.locked, r.coarse = r.spans[:0], r.locked[:0], false
+	clear(r.unrecorded)
+	*r = readSet{spans: r.spans[:0], locked: r.locked[:0], unrecorded: r.unrecorded[:0]}
 }
 
 func (r *readSet) empty() bool { return len(r.spans)+len(r.locked) == 0 }
@@ -116,7 +127,8 @@ func (r *sortedReads) flush() {
 
 // notePoint is like noteRead, but for a single key. s is the strength of the lock under which the key was read.
 func (t *Txn) notePoint(key []byte, s kv.LockStrength) {
-	if s < kv.LockNoKeyUpdate {
+	// At REPEATABLE READ, the snapshot can still move after a rollback to a savepoint has released the lock.
+	if s < kv.LockNoKeyUpdate || t.meta.Isolation == kv.RepeatableRead && len(t.savepoints) > 0 {
 		t.noteRead(key, nil)
 		return
 	}
@@ -132,14 +144,14 @@ func (t *Txn) notePoint(key []byte, s kv.LockStrength) {
 			break
 		}
 	}
-	r.locked = append(r.locked, t.mem.copy(key))
+	r.locked = append(r.locked, lockedRead{t.mem.copy(key), t.meta.Seq})
 	if len(r.locked) <= lockedReadsMax {
 		return
 	}
 	t.forgetWritten()
 	if len(r.locked) > lockedReadsMax/2 {
-		for _, key := range r.locked {
-			r.add(&t.mem, key, nil, t.db.cfg.ReadSpansMax)
+		for _, l := range r.locked {
+			r.add(&t.mem, l.key, nil, t.db.cfg.ReadSpansMax)
 		}
 		r.locked = r.locked[:0]
 	}
@@ -151,10 +163,13 @@ func (t *Txn) forgetWritten() {
 	if len(t.savepoints) > 0 || t.buf.len() == 0 {
 		return
 	}
-	t.reads.locked = slices.DeleteFunc(t.reads.locked, func(key keys.Key) bool {
-		_, written := t.buf.get(key)
-		return written
-	})
+	written := func(key keys.Key) bool {
+		_, ok := t.buf.get(key)
+		return ok
+	}
+	r := &t.reads
+	r.locked = slices.DeleteFunc(r.locked, func(l lockedRead) bool { return written(l.key) })
+	r.unrecorded = slices.DeleteFunc(r.unrecorded, func(u unrecordedRead) bool { return u.locked && written(u.span.Start) })
 }
 
 // readSpans returns the reads that must be valid at the commit. The result is valid until the next read.
@@ -164,8 +179,8 @@ func (t *Txn) readSpans() []keys.Span {
 		return t.reads.spans
 	}
 	all := slices.Clone(t.reads.spans)
-	for _, key := range t.reads.locked {
-		all = append(all, keys.Span{Start: key})
+	for _, l := range t.reads.locked {
+		all = append(all, keys.Span{Start: l.key})
 	}
 	return all
 }

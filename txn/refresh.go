@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/invariant"
+	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // moveUp is like moveTo, but moves to the present time if that is later. This may make the next move unnecessary.
@@ -52,13 +53,21 @@ func (t *Txn) moveTo(ctx context.Context, ts hlc.Timestamp, reason kv.RetryReaso
 
 // refresh verifies that nothing that was read has changed in (ReadTS, to].
 func (t *Txn) refresh(ctx context.Context, to hlc.Timestamp) error {
-	spans := t.readSpans()
-	if len(spans) == 0 {
+	return t.refreshSpans(ctx, t.readSpans(), to)
+}
+
+// refreshSpans verifies that spans have not changed in (ReadTS, to], and that the unrecorded reads are valid up to to.
+func (t *Txn) refreshSpans(ctx context.Context, spans []keys.Span, to hlc.Timestamp) error {
+	unrecorded := t.reads.unrecorded
+	if len(spans)+len(unrecorded) == 0 {
 		return nil
 	}
-	ops := make([]kv.Op, len(spans))
+	ops := make([]kv.Op, len(spans), len(spans)+len(unrecorded))
 	for i, s := range spans {
 		ops[i] = kv.Op{Kind: kv.OpRefresh, Key: s.Start, EndKey: s.End, RefreshFrom: t.meta.ReadTS}
+	}
+	for _, u := range unrecorded {
+		ops = append(ops, kv.Op{Kind: kv.OpRefresh, Key: u.span.Start, EndKey: u.span.End, RefreshFrom: u.upTo})
 	}
 	t.db.metrics.Refreshes.Add(1)
 	// Use a separate batch. The reply to t.batch may have caused this refresh.
@@ -67,6 +76,8 @@ func (t *Txn) refresh(ctx context.Context, to hlc.Timestamp) error {
 	b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: t.db.cfg.Node}, Ops: ops}
 	err := t.db.cfg.Sender.Send(ctx, &b)
 	if err == nil {
+		clear(unrecorded)
+		t.reads.unrecorded = unrecorded[:0]
 		return nil
 	}
 	if f, ok := errors.AsType[*kv.RefreshFailedError](err); ok {

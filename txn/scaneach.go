@@ -49,7 +49,9 @@ func (t *Txn) ScanEach(ctx context.Context, pages []FirstPage) (err error) {
 	for i, p := range together {
 		op := &b.Ops[i]
 		op.Kind, op.Key, op.EndKey, op.Rows, op.MaxBytes = kv.OpScan, p.Start, p.End, p.Rows, p.MaxBytes
-		op.RefreshFrom, op.Changes = p.ChangesSince, p.ChangesSince != 0
+		if p.ChangesSince != 0 {
+			op.Mode, op.RefreshFrom = kv.ScanChanges, p.ChangesSince
+		}
 	}
 	if err := t.send(ctx, b); err != nil {
 		return err

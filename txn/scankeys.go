@@ -31,7 +31,7 @@ func (t *Txn) ScanKeys(ctx context.Context, ks [][]byte, filter kv.RowFilter, ma
 	}
 	b := t.newBatch(1)
 	op := &b.Ops[0]
-	op.Kind, op.Key, op.EndKey, op.KeyList = kv.OpScan, ks[0], keys.Next(ks[len(ks)-1]), ks
+	op.Kind, op.Mode, op.Key, op.EndKey, op.KeyList = kv.OpScan, kv.ScanKeys, ks[0], keys.Next(ks[len(ks)-1]), ks
 	op.Rows, op.Filter, op.MaxBytes = dst, filter, maxBytes
 	overlay := t.buf.anyOf(ks)
 	if overlay {

@@ -12,7 +12,7 @@ import (
 // SERIALIZABLE. Callers use it before the client gets rows, because a statement cannot restart after that.
 //
 // For this, Settle may move the snapshot to the latest time of all clocks. If an earlier read is not valid there, it returns an
-// error for which Uncertain is true.
+// error for which NeedsNewSnapshot is true.
 //
 // The latest clock is late enough. Before a client learns of a commit, the clock of its node has reached the commit's timestamp.
 // So no commit that ended before the clocks were read has a later timestamp than the latest of them.

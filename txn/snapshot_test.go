@@ -50,7 +50,7 @@ func TestUncertainReadMovesSnapshot(t *testing.T) {
 			value, _, err := x.Get(ctx, key("z"), txn.Locking{})
 			if changed {
 				require.True(t, txn.Retryable(err), "%v: %v", level, err)
-				require.Equal(t, level != kv.Serializable, txn.Uncertain(err), "%v", level)
+				require.Equal(t, level != kv.Serializable, txn.NeedsNewSnapshot(err), "%v", level)
 			} else {
 				require.NoError(t, err, "%v", level)
 				require.Equal(t, "1", string(value))

@@ -103,6 +103,7 @@ type Txn struct {
 	locksGood hlc.Timestamp
 	// locksFrom is the time at which all locks were verified (verifyEach), or zero.
 	locksFrom  hlc.Timestamp
+	staging    staging
 	commitTS   hlc.Timestamp
 	resolution Resolution
 
@@ -195,7 +196,7 @@ func (t *Txn) reset() {
 	t.used, t.settleNext, t.hasLocks, t.registered, t.aside, t.stale = false, false, false, false, false, false
 	t.savepoints, t.writes = t.savepoints[:0], 0
 	t.fences, t.trace, t.deadline, t.locksGood, t.locksFrom = nil, nil, 0, 0, 0
-	t.commitTS, t.resolution = 0, Resolution{}
+	t.staging, t.commitTS, t.resolution = notStaged, 0, Resolution{}
 	t.end = kv.EndTxn{}
 	t.batch, t.spillOps = kv.Batch{Ops: t.batch.Ops[:0]}, nil
 	if cap(t.rows.Buf) > 1<<20 {
@@ -357,7 +358,7 @@ func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 	if !t.spilled.empty() {
 		t.meta.IgnoredSeqs = append(t.meta.IgnoredSeqs, kv.SeqRange{From: s.seq + 1, To: t.meta.Seq})
 	}
-	return t.unlockSince(ctx, s.seq)
+	return t.UnlockSince(ctx, s.seq)
 }
 
 // nextSeq returns the sequence number for a write or a lock.
@@ -480,8 +481,8 @@ func (t *Txn) send(ctx context.Context, b *kv.Batch) error {
 	if rows != nil {
 		base = *rows
 	}
-	b.AnyReplica = (t.stale || t.opts.AnyReplica) && t.meta.UncertaintyLimit <= t.meta.ReadTS && t.spilled.empty() && plainReads(b.Ops)
-	b.Fresh = !t.used && !t.stale && t.opts.AsOf.IsZero() && plainReads(b.Ops)
+	b.AnyReplica = (t.stale || t.opts.AnyReplica) && t.meta.UncertaintyLimit <= t.meta.ReadTS && t.spilled.empty() && kv.PlainReads(b.Ops)
+	b.Fresh = !t.used && !t.stale && t.opts.AsOf.IsZero() && kv.PlainReads(b.Ops)
 	if t.forked {
 		b.Wait = kv.WaitError
 		return t.db.cfg.Sender.Send(ctx, b)
@@ -508,16 +509,6 @@ func (t *Txn) send(ctx context.Context, b *kv.Batch) error {
 		}
 	}
 	return &kv.RetryError{Reason: kv.RetryUncertain, RetryTS: t.db.cfg.Clock.Now()}
-}
-
-// plainReads reports whether all operations are reads without locks.
-func plainReads(ops []kv.Op) bool {
-	for i := range ops {
-		if o := &ops[i]; o.Kind != kv.OpGet && o.Kind != kv.OpScan || o.Lock != kv.LockNone {
-			return false
-		}
-	}
-	return true
 }
 
 // uncertainRetriesMax limits how often one request moves the snapshot. Each move goes past one value in the uncertainty interval.
@@ -568,7 +559,7 @@ func (t *Txn) Restart(ctx context.Context, cause error) error {
 			// Reads under these locks no longer count (I13).
 			t.locks[i].ReadTS = hlc.Max
 		}
-		t.used, t.deadline = false, 0
+		t.used, t.deadline, t.staging = false, 0, notStaged
 		t.savepoints = t.savepoints[:0]
 		t.meta.Epoch++
 		t.meta.IgnoredSeqs = t.meta.IgnoredSeqs[:0]

@@ -24,6 +24,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -79,6 +80,19 @@ func AwaitPrepared(ctx context.Context, sender kv.Sender, span keys.Span, ts hlc
 	return Read(ctx, sender, span, ts.Prev(), ts, func(Change) error { return nil })
 }
 
+// Impatient is a kv.Sender that limits the wait for other transactions. The *kv.LockNotAvailableError has the first key that is in
+// the way.
+type Impatient struct {
+	Sender kv.Sender
+	Wait   time.Duration
+}
+
+// Send implements kv.Sender.
+func (s Impatient) Send(ctx context.Context, b *kv.Batch) error {
+	b.LockTimeoutMicros = s.Wait.Microseconds()
+	return s.Sender.Send(ctx, b)
+}
+
 // reader is the state of one call of Read.
 type reader struct {
 	sender kv.Sender
@@ -111,7 +125,7 @@ var errMalformed = errors.New("changes: malformed page")
 func (r *reader) readPage(ctx context.Context, span keys.Span, after hlc.Timestamp, tombstones bool) (resume keys.Key, err error) {
 	r.rows.Reset()
 	b := kv.Batch{Header: kv.Header{ReadTS: r.upTo}, Ops: []kv.Op{{
-		Kind: kv.OpScan, History: true, Key: span.Start, EndKey: span.End, RefreshFrom: after, MaxBytes: pageBytes, Rows: &r.rows,
+		Kind: kv.OpScan, Mode: kv.ScanHistory, Key: span.Start, EndKey: span.End, RefreshFrom: after, MaxBytes: pageBytes, Rows: &r.rows,
 	}}}
 	if err := r.sender.Send(ctx, &b); err != nil {
 		return nil, err

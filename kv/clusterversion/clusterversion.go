@@ -53,7 +53,7 @@ const (
 	SnapshotOutcomes Feature = 4
 	// RandomLogGenerations is version 2 of the files of the Raft log.
 	RandomLogGenerations Feature = 4
-	// History is kv.Op.History.
+	// History is kv.ScanHistory.
 	History Feature = 4
 	// ConditionalWrites is kv.Op.IfAbsent.
 	ConditionalWrites Feature = 4
@@ -63,8 +63,8 @@ const (
 	Jobs Feature = 4
 	// Monitoring is the rows of events and of the history of metrics, and the calls and fields with which nodes observe each other.
 	Monitoring Feature = 4
-	// Extensions is the types of extensions other than citext, the indexes and dictionaries that came with them, kv.Op.Changes,
-	// kv.Op.KeyList, kv.Op.Withheld, and the statistics of lexemes and of indexed expressions.
+	// Extensions is the types of extensions other than citext, the indexes and dictionaries that came with them, kv.ScanChanges,
+	// kv.ScanKeys, kv.Op.Withheld, and the statistics of lexemes and of indexed expressions.
 	Extensions Feature = 4
 )
 

@@ -19,17 +19,19 @@ func (s *Sender) divide(ctx context.Context, b *kv.Batch, began time.Time) error
 	reads, ordered := false, b.MaxRows != 0 || b.MaxBytes != 0
 	end := -1
 	for i := range b.Ops {
-		switch o := &b.Ops[i]; o.Kind {
-		case kv.OpScan:
-			reads = true
-			if (o.MaxRows != 0 || o.MaxBytes != 0) && !o.AnyOrder && o.KeyList == nil {
+		o := &b.Ops[i]
+		if err := o.Check(); err != nil {
+			return err
+		}
+		reads = reads || o.Kind.Effect() == kv.ReadsRows
+		switch o.Kind.Division() {
+		case kv.DivideScan:
+			if (o.MaxRows != 0 || o.MaxBytes != 0) && !o.AnyOrder && o.Mode != kv.ScanKeys {
 				ordered = ordered || !s.inOneRemoteRange(o)
 			}
-		case kv.OpGet:
-			reads = true
-		case kv.OpClose:
+		case kv.DivideNever:
 			return &kv.CrossRangeError{}
-		case kv.OpEndTxn:
+		case kv.DivideEnd:
 			if o.End != nil && o.End.OnePhase {
 				return &kv.CrossRangeError{}
 			}
@@ -165,12 +167,12 @@ func recyclePages(parts []*part) {
 	}
 }
 
-// listPage counts the bytes that the parts of a scan with a KeyList have returned. Each part may return a whole page, and each key
+// listPage counts the bytes that the parts of a scan of listed keys have returned. Each part may return a whole page, and each key
 // may be in another range. So no further parts begin once there is a page.
 type listPage struct{ bytes atomic.Int64 }
 
 func (l *listPage) add(p *part) {
-	if o := &p.batch.Ops[0]; o.KeyList != nil {
+	if o := &p.batch.Ops[0]; o.Mode == kv.ScanKeys {
 		l.bytes.Add(int64(len(o.Rows.Buf)))
 	}
 }
@@ -178,7 +180,7 @@ func (l *listPage) add(p *part) {
 // postpone reports whether p must be left for the next page. If so, it sets the result of p.
 func (l *listPage) postpone(p *part) bool {
 	o := &p.batch.Ops[0]
-	if len(p.batch.Ops) > 1 || o.KeyList == nil || o.MaxBytes == 0 || l.bytes.Load() < o.MaxBytes {
+	if len(p.batch.Ops) > 1 || o.Mode != kv.ScanKeys || o.MaxBytes == 0 || l.bytes.Load() < o.MaxBytes {
 		return false
 	}
 	o.Resume = o.Key
@@ -237,7 +239,7 @@ func (s *Sender) cut(ctx context.Context, b *kv.Batch) ([]*part, []leftover, err
 				break
 			}
 			piece := o
-			if piece.Key = key; o.KeyList != nil && !bytes.Equal(key, o.Key) { // skip the ranges without listed keys
+			if piece.Key = key; o.Mode == kv.ScanKeys && !bytes.Equal(key, o.Key) { // skip the ranges without listed keys
 				listed := piece.KeysInSpan()
 				if len(listed) == 0 {
 					break
@@ -254,12 +256,12 @@ func (s *Sender) cut(ctx context.Context, b *kv.Batch) ([]*part, []leftover, err
 			if bytes.Compare(e.desc.End, o.EndKey) < 0 {
 				piece.EndKey = e.desc.End
 			}
-			if o.Kind == kv.OpPutRows {
+			if o.Kind.Division() == kv.DivideRows {
 				rows := kv.Rows{Buf: o.Value}
 				n := rows.Until(piece.EndKey)
 				piece.Value, o.Value = o.Value[:n], o.Value[n:]
 			}
-			if o.Kind != kv.OpPutRows || len(piece.Value) > 0 {
+			if o.Kind.Division() != kv.DivideRows || len(piece.Value) > 0 {
 				add(e, i, piece)
 			}
 			key = piece.EndKey
@@ -282,10 +284,10 @@ func (e *OutsideError) Error() string {
 // gather copies the results of the parts into b.
 func gather(b *kv.Batch, parts []*part) {
 	for i := range b.Ops {
-		switch o := &b.Ops[i]; o.Kind {
-		case kv.OpResolveIntent:
+		switch o := &b.Ops[i]; o.Kind.Division() {
+		case kv.DivideResumable:
 			o.Resume = nil
-		case kv.OpVerifyLock:
+		case kv.DivideEarliest:
 			o.TS = hlc.Max
 		}
 	}
@@ -294,24 +296,17 @@ func gather(b *kv.Batch, parts []*part) {
 	for _, p := range parts {
 		for j, i := range p.from {
 			src := &p.batch.Ops[j]
-			if src.Kind == kv.OpScan {
-				pieces[i] = append(pieces[i], src)
-				continue
-			}
 			dst := &b.Ops[i]
-			if dst.EndKey != nil {
-				// Combine the results for the parts of the span. OpVerifyLock returns the earliest time until which locks are
-				// guaranteed. OpResolveIntent returns the lowest key at which a range has stopped. Intents after this key may be
-				// resolved twice, which is harmless.
-				if src.Kind == kv.OpVerifyLock {
-					dst.TS = min(dst.TS, src.TS)
-				}
-				if src.Kind == kv.OpResolveIntent && src.Resume != nil && (dst.Resume == nil || bytes.Compare(src.Resume, dst.Resume) < 0) {
-					dst.Resume = src.Resume
-				}
-				continue
+			switch how := src.Kind.Division(); {
+			case how == kv.DivideScan:
+				pieces[i] = append(pieces[i], src)
+			case dst.EndKey == nil:
+				*dst = *src
+			case how == kv.DivideEarliest:
+				dst.TS = min(dst.TS, src.TS)
+			case how == kv.DivideResumable && src.Resume != nil && (dst.Resume == nil || bytes.Compare(src.Resume, dst.Resume) < 0):
+				dst.Resume = src.Resume // the keys after it may be processed twice, which is harmless
 			}
-			*dst = *src
 		}
 	}
 	for i, list := range pieces {
@@ -499,7 +494,7 @@ func (s *Sender) spanInOrder(ctx context.Context, b *kv.Batch, o *kv.Op, rows, s
 		got := &sub.Ops[0]
 		o.Rows, o.Resume = got.Rows, got.Resume
 		o.TS, o.Until = max(o.TS, got.TS), earlierOf(o.Until, got.Until)
-		if o.Kind != kv.OpScan && o.Kind != kv.OpResolveIntent {
+		if how := o.Kind.Division(); how != kv.DivideScan && how != kv.DivideResumable {
 			o.Resume = nil
 		}
 		spent := rows.spent() || size.spent()

@@ -487,17 +487,11 @@ func (s *Sender) sendTo(ctx context.Context, r kv.ReplicaDescriptor, e *entry, b
 	return err
 }
 
-// idempotent reports whether b may be executed again after it may have taken effect. This is not the case for a transaction's
-// writes: the first intent may have been committed and resolved in the meantime, and a second one would be wrong.
+// idempotent reports whether b may be executed again after it may have taken effect.
 func idempotent(b *kv.Batch) bool {
 	for i := range b.Ops {
-		switch o := &b.Ops[i]; o.Kind {
-		case kv.OpPut, kv.OpDelete, kv.OpDeleteRange, kv.OpClear, kv.OpIncrement, kv.OpCompareAndPut, kv.OpKeepLock, kv.OpPutRows:
+		if !b.Ops[i].Idempotent() {
 			return false
-		case kv.OpEndTxn:
-			if o.End == nil || o.End.Commit {
-				return false
-			}
 		}
 	}
 	return true

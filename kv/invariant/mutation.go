@@ -10,6 +10,8 @@ const (
 	SkipRefresh Mutation = "skip-refresh"
 	// SkipTimestampCache lets writes ignore reads at later timestamps (I12).
 	SkipTimestampCache Mutation = "skip-timestamp-cache"
+	// TrustLocks lets a lock stand in for a read at a later snapshot, even after the lock is released (I12).
+	TrustLocks Mutation = "trust-locks"
 	// ForgetReads starts a lease without the assumption that every key was read before (I8).
 	ForgetReads Mutation = "forget-reads"
 	// EternalLease lets a leader serve requests after its lease has expired (I6).
@@ -41,5 +43,5 @@ const (
 // Mutations has all mutations.
 var Mutations = []Mutation{
 	SkipRefresh, SkipTimestampCache, ForgetReads, EternalLease, WholeLease, IgnoreTerm, ForgetLocks, SkipSync, EarlyAck, IgnoreIntents, IgnoreUncertainty,
-	ForgetClosed, IgnoreClosed, ForgetReplicas,
+	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks,
 }

@@ -17,6 +17,7 @@
 //	0x06 name                     system rows: node records,         } "global" keys,
 //	                              id allocators, settings, ...       } versioned by MVCC
 //	0x10 tableID(4) indexID(4) .. table data                         }
+//	0x10 tableID(4) 0(4) u8 ..    tombstones that mark moved rows    }
 //	0xff                          KeyMax, past every global key
 //
 // Global keys start at KeyMin (0x05). Range 1 always spans [KeyMin, SystemEnd). The range directory and the system rows never
@@ -119,9 +120,32 @@ func TablePrefix(dst []byte, tableID uint32) Key {
 	return binary.BigEndian.AppendUint32(dst, tableID)
 }
 
-// IndexPrefix appends the prefix of one index's entries to dst. The primary index of a table has id 1.
+// IndexPrefix appends the prefix of one index's entries to dst. System tables have one index, with the id 1.
 func IndexPrefix(dst []byte, tableID, indexID uint32) Key {
 	return binary.BigEndian.AppendUint32(TablePrefix(dst, tableID), indexID)
+}
+
+// Move says where a row has gone.
+type Move byte
+
+// The kinds of moves.
+const (
+	ToOtherKey Move = iota + 1
+	ToOtherPartition
+)
+
+// Moved returns the key whose tombstone says that the row with the key row has moved. The keys of one table keep their order.
+//
+//	table prefix(5) 0(4) how(1), then the rest of row
+func Moved(row Key, how Move) Key {
+	table, rest, _ := DecodeTable(row)
+	return append(append(IndexPrefix(make(Key, 0, len(row)+5), table, 0), byte(how)), rest...)
+}
+
+// DecodeMoved returns the arguments of Moved for its result.
+func DecodeMoved(k Key) (row Key, how Move) {
+	table, rest, _ := DecodeTable(k)
+	return append(TablePrefix(nil, table), rest[5:]...), Move(rest[4])
 }
 
 // DecodeTable returns the table id of a key, and the rest after it. ok is false if it is not a key of a table.

@@ -31,7 +31,7 @@ type HistoryOptions struct {
 	Keys []keys.Key
 }
 
-// History appends the versions and range tombstones of [start, end) in an interval of timestamps to rows. kv.Op.History
+// History appends the versions and range tombstones of [start, end) in an interval of timestamps to rows. kv.ScanHistory
 // describes the result. History returns a *kv.IntentError for intents that may become such versions.
 func (c *Cursor) History(start, end keys.Key, o *HistoryOptions, rows *kv.Rows) (resume keys.Key, err error) {
 	if bytes.Compare(start, end) >= 0 || o.After >= o.UpTo {

@@ -16,7 +16,7 @@ type ScanOptions struct {
 	Reverse bool
 	// Since, if not zero, excludes rows whose version is at or below Since.
 	Since hlc.Timestamp
-	// Changes also returns the keys that were deleted after Since; see kv.Op.Changes. It excludes Reverse and Filter.
+	// Changes also returns the keys that were deleted after Since; see kv.ScanChanges. It excludes Reverse and Filter.
 	Changes bool
 	// MaxRows and MaxBytes limit the page. It ends once it has this many rows, or this many bytes in the buffer. 0 means no
 	// limit. A page has at least one row, if there is any.

@@ -64,8 +64,7 @@ func Put(w *storage.Batch, key keys.Key, ts hlc.Timestamp, value []byte, prev Ne
 	d.addVersion(key, len(value), prev.HasVersions)
 }
 
-// Delete writes a tombstone. Its parameters are those of Put. It writes one even if the key has no versions, so the caller should
-// check this first.
+// Delete writes a tombstone. Its parameters are those of Put. It writes one even if the key has no versions.
 func Delete(w *storage.Batch, key keys.Key, ts hlc.Timestamp, prev Newest, d *Stats) {
 	checkAscending(key, ts, prev)
 	w.PutVersion(key, ts, flagTombstone, nil)

@@ -59,7 +59,7 @@ type closedTable struct {
 
 // followerMayServe reports whether the batch is a read that needs no lease once its timestamp is closed.
 func followerMayServe(b *kv.Batch) bool {
-	return b.AnyReplica && b.Txn != nil && b.Txn.UncertaintyLimit <= b.Txn.ReadTS && plainReads(b)
+	return b.AnyReplica && b.Txn != nil && b.Txn.UncertaintyLimit <= b.Txn.ReadTS && kv.PlainReads(b.Ops)
 }
 
 // readAsFollower serves the batch if its timestamp is closed. Otherwise, it returns a NotLeaseholderError. It never waits.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/latch"
 	"github.com/spanlite/spanlite/kv/outcome"
@@ -149,41 +150,43 @@ func (req *Request) declare(write bool) {
 	for i := range ops {
 		o := &ops[i]
 		l := latch.Latch{Span: keys.Span{Start: o.Key, End: o.EndKey}}
-		switch o.Kind {
-		case kv.OpCommitted:
+		switch how := o.Kind.Latching(); how {
+		case kv.LatchReadKey:
 			if o.EndKey != nil {
 				continue // the operation concerns a transaction and not single intents
 			}
-		case kv.OpScan:
-			if o.KeyList != nil && !write {
+		case kv.LatchScan:
+			if o.Mode == kv.ScanKeys && !write {
 				for _, key := range o.KeysInSpan() {
 					req.latches = append(req.latches, latch.Latch{Span: keys.Span{Start: key}})
 				}
 				continue
 			}
-			if o.History {
+			if o.Mode == kv.ScanHistory {
 				req.latches = append(req.latches, latch.Latch{Span: backfills})
 			}
-		case kv.OpGet, kv.OpRefresh, kv.OpVerifyLock, kv.OpQueryIntent, kv.OpUnlock, kv.OpClose:
-		case kv.OpPut, kv.OpDelete, kv.OpIncrement, kv.OpCompareAndPut, kv.OpDeleteRange, kv.OpClear, kv.OpResolveIntent, kv.OpKeepLock:
+		case kv.LatchRead:
+		case kv.LatchWrite:
 			l.Write = true
-		case kv.OpPutRows:
+		case kv.LatchBackfill:
 			// Only reads of the history meet these keys. The other latch delays splits, and the deletion of the keys after a
 			// failure.
 			req.latches = append(req.latches, latch.Latch{Span: keys.Span{Start: slices.Concat(backfills.Start, o.Key)}, Write: true})
 			l.End, l.Write = nil, true
-		case kv.OpEndTxn, kv.OpHeartbeatTxn:
+		case kv.LatchOwnRecord:
 			if req.Batch.Txn == nil {
 				continue
 			}
 			l = latch.Latch{Span: keys.Span{Start: req.recordKey(req.Batch.Txn.ID)}, Write: true}
-		case kv.OpPushTxn, kv.OpRecoverTxn, kv.OpQueryTxn, kv.OpQueryOutcome:
+		case kv.LatchReadRecord, kv.LatchWriteRecord:
 			if o.PushTxn == nil {
 				continue
 			}
-			l = latch.Latch{Span: keys.Span{Start: req.recordKey(o.PushTxn.ID)}, Write: o.Kind != kv.OpQueryTxn}
-		default:
+			l = latch.Latch{Span: keys.Span{Start: req.recordKey(o.PushTxn.ID)}, Write: how == kv.LatchWriteRecord}
+		case kv.LatchOnDemand:
 			continue
+		default:
+			invariant.Failf("replica: %v has the unknown latches %d", o.Kind, how)
 		}
 		if write {
 			l.Start, l.End = req.copyKey(l.Start), req.copyKey(l.End)

@@ -18,10 +18,11 @@ import (
 func (r *Replica) Send(ctx context.Context, b *kv.Batch) error {
 	write := false
 	for i := range b.Ops {
-		if b.Ops[i].Kind.IsWrite() {
-			write = true
-			break
+		o := &b.Ops[i]
+		if err := o.Check(); err != nil {
+			return err
 		}
+		write = write || o.Kind.IsWrite()
 	}
 	if b.Now != 0 {
 		r.cfg.Clock.Update(b.Now)
@@ -83,7 +84,7 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 		serve = max(t.ReadTS, t.WriteTS)
 	}
 	r.cfg.Clock.Update(serve)
-	if write || b.Txn == nil || !plainReads(b) {
+	if write || b.Txn == nil || !kv.PlainReads(b.Ops) {
 		req.Now = r.cfg.Clock.Now()
 		serve = req.Now.Add(r.cfg.Clock.MaxOffset())
 		if b.Txn == nil {
@@ -181,7 +182,7 @@ func (r *Replica) complete(ctx context.Context, req *Request) error {
 			return &kv.BeforeGCError{TS: req.ReadTS, Threshold: threshold}
 		}
 		for i := range req.Batch.Ops {
-			if o := &req.Batch.Ops[i]; o.History && o.RefreshFrom < threshold {
+			if o := &req.Batch.Ops[i]; o.Mode == kv.ScanHistory && o.RefreshFrom < threshold {
 				return &kv.BeforeGCError{TS: o.RefreshFrom, Threshold: threshold}
 			}
 		}
@@ -221,21 +222,9 @@ func (r *Replica) unlatch(req *Request) {
 	}
 }
 
-// plainReads reports whether the batch consists of reads without locks.
-func plainReads(b *kv.Batch) bool {
-	for i := range b.Ops {
-		o := &b.Ops[i]
-		if o.Lock != kv.LockNone || o.Kind != kv.OpGet && o.Kind != kv.OpScan {
-			return false
-		}
-	}
-	return true
-}
-
 func readsAtTS(b *kv.Batch) bool {
 	for i := range b.Ops {
-		switch b.Ops[i].Kind {
-		case kv.OpGet, kv.OpScan, kv.OpRefresh, kv.OpVerifyLock:
+		if e := b.Ops[i].Kind.Effect(); e == kv.ReadsRows || e == kv.VerifiesRows {
 			return true
 		}
 	}
@@ -284,7 +273,7 @@ func (r *Replica) readInconsistent(ctx context.Context, req *Request) error {
 	if err := r.checkBounds(req.Batch); err != nil {
 		return err
 	}
-	if !plainReads(req.Batch) {
+	if !kv.PlainReads(req.Batch.Ops) {
 		return errInconsistentWrite
 	}
 	req.NoIntents = true

@@ -40,7 +40,7 @@ func mayStream(b *kv.Batch) bool {
 		return false
 	}
 	o := &b.Ops[0]
-	return o.Lock == kv.LockNone && o.KeyList == nil && o.MaxRows == 0 && pageBytesMin <= o.MaxBytes && o.MaxBytes <= pageBytesMax
+	return o.Lock == kv.LockNone && o.Mode != kv.ScanKeys && o.MaxRows == 0 && pageBytesMin <= o.MaxBytes && o.MaxBytes <= pageBytesMax
 }
 
 // position returns the bound of a scan that moves from page to page.

@@ -124,7 +124,7 @@ func (s *Store) admit(d *kv.RangeDescriptor, b *kv.Batch) error {
 func (s *Store) adds(b *kv.Batch) bool {
 	for i := range b.Ops {
 		o := &b.Ops[i]
-		if o.Kind != kv.OpPut && o.Kind != kv.OpPutRows || bytes.Compare(o.Key, keys.TableMin) < 0 {
+		if o.Kind.Effect() != kv.AddsRows || bytes.Compare(o.Key, keys.TableMin) < 0 {
 			continue
 		}
 		if s.cfg.Essential == nil || !s.cfg.Essential(o.Key) {

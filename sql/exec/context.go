@@ -27,6 +27,10 @@ type Txn interface {
 	ScanEach(ctx context.Context, pages []txn.FirstPage) error
 	ScanAny(ctx context.Context, spans []keys.Span, filter kv.RowFilter, maxBytes int64, dst *kv.Rows) ([]keys.Span, error)
 	LockKey(ctx context.Context, key []byte, lock txn.Locking) error
+	// UnlockSince releases the locks since Meta().Seq was seq.
+	UnlockSince(ctx context.Context, seq uint32) error
+	// CheckMoved fails if a row in one of the spans has moved to another key after the timestamp since (moved.go).
+	CheckMoved(ctx context.Context, spans []keys.Span, since hlc.Timestamp) error
 	// Newest calls f. Reads within f return the newest committed versions instead of those of the snapshot.
 	Newest(f func() error) error
 	// ReadAside starts or ends a phase in which reads are not recorded as reads of the transaction.

@@ -640,8 +640,10 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 	for start, end := prefix, []byte(keys.PrefixEnd(prefix)); start != nil; {
 		page.Reset()
 		var resume []byte
+		var readAt hlc.Timestamp
 		err := q.r.txn().Newest(func() (err error) {
 			resume, err = q.r.txn().Scan(q.r.ctx, start, end, scan, &page)
+			readAt = q.r.txn().ReadTimestamp()
 			return err
 		})
 		if err != nil {
@@ -664,17 +666,28 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 			}
 			rowKeys = append(rowKeys, key)
 		}
-		err = q.r.txn().GetMany(q.r.ctx, rowKeys, txn.Locking{Strength: strength}, func(i int, value []byte, _ hlc.Timestamp) error {
-			if value == nil || limit > 0 && count >= limit {
+		var lost lostRows
+		err = q.r.txn().GetMany(q.r.ctx, rowKeys, txn.Locking{Strength: strength}, func(i int, value []byte, ts hlc.Timestamp) (err error) {
+			if limit > 0 && count >= limit {
 				return nil
 			}
-			if ok, err := refers(rowKeys[i], value); !ok || err != nil {
+			ok := value != nil
+			if ok {
+				ok, err = refers(rowKeys[i], value)
+			}
+			if !ok || err != nil {
+				if ts > readAt {
+					lost.add(rowKeys[i])
+				}
 				return err
 			}
 			count++
 			return fn(row, rowKeys[i])
 		})
 		if err != nil || limit > 0 && count >= limit {
+			return err
+		}
+		if err := lost.check(q.r, readAt); err != nil {
 			return err
 		}
 		start = bytes.Clone(resume)

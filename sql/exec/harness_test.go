@@ -80,6 +80,10 @@ func (m *memTxn) XID() uint32 { return 3 }
 
 func (m *memTxn) Newest(f func() error) error { return f() }
 
+func (m *memTxn) CheckMoved(context.Context, []keys.Span, hlc.Timestamp) error { return nil }
+
+func (m *memTxn) UnlockSince(context.Context, uint32) error { return nil }
+
 func (m *memTxn) Scan(_ context.Context, start, end []byte, opt txn.ScanOptions, dst *kv.Rows) ([]byte, error) {
 	m.reads++
 	lo, _ := m.find(start)

@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"bytes"
+	"errors"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -88,6 +90,8 @@ type insertOp struct {
 	into []insertInto
 	// touched holds the keys of rows that this command has inserted or updated, for ON CONFLICT DO UPDATE.
 	touched map[string]bool
+	// awaited is the key of the row for which the current upsert has waited last.
+	awaited []byte
 	keys    []uniqueKey
 }
 
@@ -302,7 +306,29 @@ func (o *insertOp) returning(to insertInto, row types.Row, xmax int64) error {
 }
 
 // upsert inserts one row under ON CONFLICT.
+//
+// It locks an index entry before the entry's row. Other writers lock the row first, and need the entry when they commit a deletion
+// or a new key. So upsert releases its locks before it waits for a row, and looks for conflicts again afterwards.
 func (o *insertOp) upsert(to insertInto, row types.Row) error {
+	t := o.r.txn()
+	for o.awaited = nil; ; {
+		seq := t.Meta().Seq
+		if err := o.tryUpsert(to, row); err != errRowIsLocked {
+			return err
+		}
+		if err := t.UnlockSince(o.r.ctx, seq); err != nil {
+			return err
+		}
+		if _, _, err := o.get(o.awaited); err != nil {
+			return err
+		}
+	}
+}
+
+// errRowIsLocked means that another transaction has locked the conflicting row. insertOp.awaited is its key.
+var errRowIsLocked = errors.New("exec: the conflicting row is locked")
+
+func (o *insertOp) tryUpsert(to insertInto, row types.Row) error {
 	c := to.n.Conflict
 	var err error
 	if o.keys, err = to.w.uniqueKeys(o.keys[:0], 0, row, nil); err != nil {
@@ -363,8 +389,22 @@ func (o *insertOp) upsert(to insertInto, row types.Row) error {
 	return o.conflict(to, hit, hitValue, row)
 }
 
-func (o *insertOp) get(key []byte) ([]byte, bool, error) {
-	value, ok, err := o.r.txn().Get(o.r.ctx, key, txn.Locking{Strength: kv.LockUpdate})
+func (o *insertOp) get(key []byte) ([]byte, bool, error) { return o.lock(key, kv.WaitBlock) }
+
+// rowOfEntry is like get, but returns errRowIsLocked instead of waiting for a row for the first time.
+func (o *insertOp) rowOfEntry(key []byte) ([]byte, bool, error) {
+	if bytes.Equal(key, o.awaited) {
+		return o.get(key)
+	}
+	value, ok, err := o.lock(key, kv.WaitError)
+	if _, taken := errors.AsType[*kv.LockNotAvailableError](err); taken {
+		o.awaited, err = key, errRowIsLocked
+	}
+	return value, ok, err
+}
+
+func (o *insertOp) lock(key []byte, wait kv.WaitPolicy) ([]byte, bool, error) {
+	value, ok, err := o.r.txn().Get(o.r.ctx, key, txn.Locking{Strength: kv.LockUpdate, Wait: wait})
 	if err != nil {
 		return nil, false, err
 	}
@@ -431,7 +471,7 @@ func (o *insertOp) conflict(to insertInto, hit *uniqueKey, value []byte, row typ
 		if rowKey, err = to.w.codec.rowKeyOfEntry(nil, hit.index, hit.key, value); err != nil {
 			return err
 		}
-		v, ok, err := o.get(rowKey)
+		v, ok, err := o.rowOfEntry(rowKey)
 		if err != nil {
 			return err
 		}

@@ -29,6 +29,8 @@ type mergeOp struct {
 	into    []*writer
 	// insertBytes is the size of inserts.
 	insertBytes int64
+	// snapshot is a timestamp at which the input is valid.
+	snapshot hlc.Timestamp
 }
 
 // mergeInto is a table whose rows are changed, with its plan and writer.
@@ -72,6 +74,7 @@ func (o *mergeOp) execute() error {
 	if err != nil {
 		return err
 	}
+	o.snapshot = o.r.txn().ReadTimestamp()
 	t := &targetRows{r: o.r, store: store, codec: o.w.codec, old: o.n.Old, rowKey: o.n.RowKey, xmin: o.n.Xmin, target: make(types.Row, len(o.n.Old))}
 	t.tables = targetTables(o.parts, func(p mergeInto) (*writer, []int) { return p.w, p.n.Old })
 	size := lockChunk
@@ -234,6 +237,11 @@ func (o *mergeOp) lookAgain(t *targetRows, m *mergeRow, fresh types.Row) error {
 			return err
 		}
 		if joined, err = allTrue(o.r.ec, o.n.On, t.input); err != nil {
+			return err
+		}
+	}
+	if !joined {
+		if err := (lostRows{{Start: m.key}}).check(o.r, o.snapshot); err != nil {
 			return err
 		}
 	}

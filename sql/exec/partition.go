@@ -216,6 +216,9 @@ func (w *writer) replaceOrMove(top *writer, old, row types.Row, oldKey []byte, p
 	if err := w.deleteRow(old, oldKey); err != nil {
 		return false, err
 	}
+	if err := w.markMoved(oldKey, to); err != nil {
+		return false, err
+	}
 	if err := to.putRow(now); err != nil {
 		return false, err
 	}

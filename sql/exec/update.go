@@ -379,6 +379,13 @@ func (o *updateOp) move(rows []pendingUpdate) error {
 		}
 	}
 	for _, p := range rows {
+		key, err := p.to.w.codec.appendRowKey(p.to.w.key[:0], p.row)
+		if err == nil && !bytes.Equal(key, p.key) {
+			err = p.from.w.markMoved(p.key, p.to.w)
+		}
+		if err != nil {
+			return err
+		}
 		if err := p.to.w.putRow(p.row); err != nil {
 			return err
 		}

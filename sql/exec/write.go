@@ -739,6 +739,9 @@ func (w *writer) update(old, row types.Row, oldKey []byte) error {
 		if err := w.r.writes.delete(oldKey); err != nil {
 			return err
 		}
+		if err := w.markMoved(oldKey, w); err != nil {
+			return err
+		}
 	}
 	if err := w.put(w.key, w.value); err != nil {
 		return err

@@ -5,7 +5,7 @@
 // a node keeps the lists that its searches have read, packed into blocks.
 //
 // A List is a copy of the beginning of a posting list at one timestamp. Nothing invalidates it. Instead, each search asks the
-// leaseholder for the entries that have changed at or after this timestamp (kv.Op.Changes), and applies them:
+// leaseholder for the entries that have changed at or after this timestamp (kv.ScanChanges), and applies them:
 //
 //	Cache ── Get ──> List ── Apply ──> List at the snapshot ── Extend ──> longer List ── Put ──> Cache
 //	                           ^                                  ^

@@ -32,6 +32,9 @@ func fromControl(err error) *Error {
 	if e, ok := errors.AsType[*kv.RetryError](err); ok {
 		return serialization(e.Reason.String(), e.Conflict)
 	}
+	if _, ok := errors.AsType[*kv.LeftPartitionError](err); ok {
+		return New(SerializationFailure, "tuple to be locked was already moved to another partition due to concurrent update")
+	}
 	if e, ok := errors.AsType[*kv.RefreshFailedError](err); ok {
 		return serialization(kv.RetrySerializable.String(), e.Conflict)
 	}

@@ -357,8 +357,10 @@ func (e *evaluation) op(i int) error {
 	case kv.OpClose:
 		return e.closeSpan(o)
 	}
-	return fmt.Errorf("participant: unknown operation %d", o.Kind)
+	return fmt.Errorf("%w: %v", errNoEvaluation, o.Kind)
 }
+
+var errNoEvaluation = errors.New("participant: the operation has no evaluation")
 
 var errNeedsTxn = errors.New("participant: the operation needs a transaction")
 
@@ -478,11 +480,11 @@ func (e *evaluation) scan(i int, o *kv.Op) error {
 	*s = mvcc.ScanOptions{Reverse: o.Reverse, Since: o.RefreshFrom, MaxRows: least(o.MaxRows, e.rows), MaxBytes: least(o.MaxBytes, e.bytes), Filter: o.Filter}
 	var err error
 	switch {
-	case o.KeyList != nil:
+	case o.Mode == kv.ScanKeys:
 		err = e.scanKeys(o, s)
-	case o.History:
+	case o.Mode == kv.ScanHistory:
 		err = e.historyScan(o, s.MaxBytes)
-	case o.Changes:
+	case o.Mode == kv.ScanChanges:
 		err = e.changesScan(o, s)
 	case o.Lock != kv.LockNone && e.b.Txn != nil:
 		err = e.lockingScan(o, s)

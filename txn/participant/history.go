@@ -10,12 +10,12 @@ import (
 	"github.com/spanlite/spanlite/kv/replica"
 )
 
-var errHistory = errors.New("participant: the history is read forwards, at the leaseholder, and outside of transactions")
+var errHistory = errors.New("participant: the history is read at the leaseholder, and outside of transactions")
 
-// historyScan evaluates an OpScan with History. Like any read, it enters the timestamp cache, so its result is final.
+// historyScan evaluates an OpScan with kv.ScanHistory. Like any read, it enters the timestamp cache, so its result is final.
 func (e *evaluation) historyScan(o *kv.Op, maxBytes int64) error {
 	req := e.req
-	if e.b.Txn != nil || req.Cache == nil || o.Reverse || o.Filter != nil {
+	if e.b.Txn != nil || req.Cache == nil {
 		return errHistory
 	}
 	resume, err := e.c.History(o.Key, o.EndKey, &mvcc.HistoryOptions{
@@ -64,13 +64,8 @@ func (p *Participant) pushUndecided(ctx context.Context, req *replica.Request, s
 	return kv.Sleep(ctx, p.cfg.PushAfter)
 }
 
-var errChanges = errors.New("participant: changes are read forwards, and without locks or a filter")
-
-// changesScan evaluates an OpScan with Changes.
+// changesScan evaluates an OpScan with kv.ScanChanges.
 func (e *evaluation) changesScan(o *kv.Op, s *mvcc.ScanOptions) error {
-	if o.Reverse || o.Filter != nil || o.Lock != kv.LockNone {
-		return errChanges
-	}
 	s.Changes = true
 	if err := e.plainScan(o, s); err != nil {
 		return err

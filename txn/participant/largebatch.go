@@ -2,7 +2,6 @@ package participant
 
 import (
 	"bytes"
-	"errors"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -35,13 +34,8 @@ func manyLookups(b *kv.Batch) bool {
 	return ok1 && ok2 && first == table
 }
 
-var errKeyListOptions = errors.New("participant: a scan with a KeyList cannot use Reverse, Lock, History or Changes")
-
-// scanKeys evaluates an OpScan with a KeyList.
+// scanKeys evaluates an OpScan with kv.ScanKeys.
 func (e *evaluation) scanKeys(o *kv.Op, s *mvcc.ScanOptions) error {
-	if o.Reverse || o.History || o.Changes || o.Lock != kv.LockNone {
-		return errKeyListOptions
-	}
 	ks := o.KeysInSpan()
 	e.readOptions(&s.ReadOptions, e.req.ReadTS)
 	if alone := len(e.b.Ops) == 1; alone && e.req.NoIntents {

@@ -1,8 +1,6 @@
 package participant
 
 import (
-	"errors"
-
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -21,17 +19,11 @@ func (e *evaluation) settleFirst(c *kv.Conflict, span keys.Span) error {
 // skipAhead is the minimum number of rows that a scan with SKIP LOCKED reads at a time.
 const skipAhead = 64
 
-// errFilteredLocks refuses a scan whose result would not tell the coordinator which locks to verify (I13).
-var errFilteredLocks = errors.New("participant: a locking scan cannot have a filter")
-
 // lockingScan locks each row before it returns it, and reads the newest versions.
 //
 // With SKIP LOCKED, only the returned rows count as read. Skipped rows and the gaps between rows do not. Otherwise, workers of a
 // job queue at SERIALIZABLE would conflict because of jobs that other workers have taken.
 func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
-	if o.Filter != nil {
-		return errFilteredLocks
-	}
 	o.Until = e.p.guarantee(e.b.Txn.ID, e.req.Lease.Until)
 	skip := e.b.Wait == kv.WaitSkipLocked
 	e.readOptions(&s.ReadOptions, hlc.Max)

@@ -96,12 +96,10 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 		e.inOrder(o.Key, commit, t.ID)
 		if o.Kind == kv.OpPut {
 			mvcc.Put(e.write(), o.Key, commit, o.Value, n, &e.req.Stats)
-		} else if n.HasVersions || n.TS != 0 {
-			mvcc.Delete(e.write(), o.Key, commit, n, &e.req.Stats)
 		} else {
-			// The key does not exist, so there is nothing to delete. Later writes of the key must be above this commit.
-			// Otherwise, their values would survive the deletion.
-			e.req.Cache.AddPoint(o.Key, commit, t.ID)
+			// An absent key gets a tombstone too, as if an intent were resolved. It keeps later writes above this commit, and it
+			// can mark a moved row (keys.Moved).
+			mvcc.Delete(e.write(), o.Key, commit, n, &e.req.Stats)
 		}
 	}
 	if hasRecord {

@@ -151,7 +151,7 @@ func (e *evaluation) endTxn(o *kv.Op) error {
 		rec.Status = kv.TxnStaging
 	}
 	e.writeRecord(o.Key, rec)
-	o.TxnStatus = rec.Status
+	o.TxnStatus, o.TS = rec.Status, t.WriteTS
 	if rec.Status == kv.TxnCommitted {
 		e.st.ended, e.st.status = true, kv.TxnCommitted
 		e.committed(t)
