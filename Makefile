@@ -128,7 +128,7 @@ parallel:         ## SQL with parallel scans, look-ups and sorts forced for smal
 	SPANLITE_PARALLEL=1 $(GO) test -count=1 -timeout 60m -run 'TestLogic|TestFiles|TestRandom|TestTPCH' ./server/logictest ./server/difftest
 
 mutations: overlay ## builds that lack one protection each: the checkers must notice
-	$(SEEDED_TEST) -tags seeded,mutation -run TestMutations ./server/sim
+	$(SEEDED_TEST) -tags seeded,mutation -run TestMutations ./server/sim ./server/sim/interleave
 
 bench: $(if $(SPANLITE),,build) ## Spanlite and PostgreSQL in turn, on the lines that match LINES (docs/benchmarks.md)
 	@$(GO) build -o bin/bench ./server/bench

@@ -53,6 +53,7 @@
 // add a protection to the protocol, add a mutation too. These anomalies are typical:
 //
 //	skip-refresh, skip-timestamp-cache, forget-reads   G-single
+//	trust-locks                                        G2
 //	eternal-lease                                      not linearizable
 //	forget-locks                                       the bank's sum
 //	skip-sync                                          a failure that no history shows
@@ -63,6 +64,9 @@
 //	ignore-term                                        lost write
 //	forget-closed, ignore-closed                       a stale read that cannot be repeated
 //	forget-replicas                                    lost redundancy
+//
+// A workload finds only the faults of the statements that it sends, and a mutation only tests a protection that exists. So lists
+// uses every form of read and write, and package interleave enumerates their combinations without faults.
 //
 // The mutation ignore-term does more than disable a check: if a command is lost because a lease has ended, it is proposed again
 // under the next lease. Otherwise, the mutation would have no effect, because a lease cannot end and begin again between

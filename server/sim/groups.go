@@ -12,6 +12,14 @@ import (
 
 const groupKeys = 1 << 20
 
+// groupCounts has the statements that count the rows of a group.
+var groupCounts = []string{
+	"SELECT count(*) FROM groups WHERE g = %d",
+	"SELECT count(*) FROM (SELECT FROM groups WHERE g = %d FOR UPDATE) x",
+	"SELECT count(*) FROM (SELECT FROM groups WHERE g = %d FOR KEY SHARE) x",
+	"WITH x AS (UPDATE groups SET g = g WHERE g = %d RETURNING id) SELECT count(*) FROM x",
+}
+
 // groups is a workload for predicates. A transaction uses an index to count the rows of a group, and inserts a row if there are
 // none. At SERIALIZABLE, no group may ever have two rows (G2 with phantoms). At the end, all acknowledged rows must exist. Rows
 // whose insertion has failed must not exist.
@@ -45,7 +53,7 @@ func (w *groups) step(cl *client) {
 	w.mu.Unlock()
 	tried := false
 	o := cl.transact(cl.r.cfg.Level, func() error {
-		rows, err := cl.s.Exec(cl.ctx, fmt.Sprintf("SELECT count(*) FROM groups WHERE g = %d", group))
+		rows, err := cl.s.Exec(cl.ctx, fmt.Sprintf(oneOf(cl.rng, groupCounts...), group))
 		if err != nil || rows[0][0] != "0" {
 			return err
 		}

@@ -14,7 +14,34 @@ import (
 // listKeys is the number of lists. It is small, so that transactions conflict.
 const listKeys = 8
 
-// lists is a workload with lists. Each transaction has one to four steps on random lists. A step is an append or a read.
+// listAppends has the statements that append the number $n to the list $k.
+var listAppends = []string{
+	"UPDATE lists SET v = v || '$n,' WHERE k = $k",
+	"UPDATE lists SET v = v || '$n,' WHERE k BETWEEN $k AND $k",
+	"UPDATE lists SET v = v || '$n,' WHERE k IN ($k, -1) AND v <> 'x'",
+	"INSERT INTO lists VALUES ($k, '') ON CONFLICT (k) DO UPDATE SET v = lists.v || '$n,'",
+	"MERGE INTO lists USING (VALUES ($k)) s (id) ON k = id WHEN MATCHED THEN UPDATE SET v = v || '$n,'",
+	"SAVEPOINT s; UPDATE lists SET v = v || '$n,' WHERE k = $k; RELEASE s",
+}
+
+// listReads has the ways to read the list $k. The statement query returns it, and after follows. The lock is chosen separately.
+var listReads = []struct{ query, after string }{
+	{query: "SELECT v FROM lists WHERE k = $k $lock"},
+	{query: "SELECT v FROM lists WHERE k IN ($k, -1) $lock"},
+	{query: "SELECT v FROM lists WHERE k >= $k ORDER BY k LIMIT 1 $lock"},
+	{query: "DECLARE c CURSOR FOR SELECT v FROM lists WHERE k = $k $lock; FETCH c", after: "CLOSE c"},
+	{query: "SAVEPOINT s; SELECT v FROM lists WHERE k = $k $lock", after: "ROLLBACK TO s; RELEASE s"},
+	// Writes whose conditions match nothing, and checks of unique and foreign keys, lock the row before it is read.
+	{query: "UPDATE lists SET v = '' WHERE k = $k AND v = 'x'; SELECT v FROM lists WHERE k = $k"},
+	{query: "INSERT INTO lists VALUES ($k, '') ON CONFLICT DO NOTHING; SELECT v FROM lists WHERE k = $k"},
+	{query: "SAVEPOINT s; INSERT INTO list_users VALUES ($k); ROLLBACK TO s; RELEASE s; SELECT v FROM lists WHERE k = $k"},
+}
+
+// listLocks has the locking clauses. Half of all reads have none.
+var listLocks = []string{"", "", "", "", "FOR UPDATE", "FOR NO KEY UPDATE", "FOR SHARE", "FOR KEY SHARE"}
+
+// lists is a workload with lists. Each transaction has one to four steps on random lists. A step is an append or a read, in one of the
+// forms that package interleave enumerates.
 type lists struct {
 	mu    sync.Mutex
 	next  int
@@ -26,33 +53,33 @@ func (*lists) tables() (string, int) { return "lists", listKeys }
 
 func (*lists) setup(s *testcluster.Session) error {
 	_, err := s.Exec(context.Background(), fmt.Sprintf(
-		"CREATE TABLE lists (k int PRIMARY KEY, v text NOT NULL); INSERT INTO lists SELECT g, '' FROM generate_series(0, %d) g", listKeys-1))
+		"CREATE TABLE lists (k int PRIMARY KEY, v text NOT NULL); INSERT INTO lists SELECT g, '' FROM generate_series(0, %d) g;"+
+			"CREATE TABLE list_users (k int REFERENCES lists)", listKeys-1))
 	return err
 }
 
 func (w *lists) step(cl *client) {
 	txn := history.ListTxn{Client: fmt.Sprintf("client %d", cl.id), Begin: now()}
 	txn.Outcome = cl.transact(cl.r.cfg.Level, func() error {
-		for range 1 + cl.rng.IntN(4) {
-			op := history.ListOp{Key: cl.rng.IntN(listKeys)}
-			var err error
-			if cl.rng.IntN(2) == 0 {
-				w.mu.Lock()
-				w.next++
-				op.Append = w.next
-				w.mu.Unlock()
-				txn.Ops = append(txn.Ops, op) // before the statement runs, because it may take effect even if it returns an error
-				_, err = cl.s.Exec(cl.ctx, fmt.Sprintf("UPDATE lists SET v = v || '%d,' WHERE k = %d", op.Append, op.Key))
-			} else {
-				var rows [][]string
-				rows, err = cl.s.Exec(cl.ctx, fmt.Sprintf("SELECT v FROM lists WHERE k = %d", op.Key))
-				if err == nil {
-					op.Read, err = parseList(rows)
-					txn.Ops = append(txn.Ops, op)
-				}
+		steps, key, appends := 1+cl.rng.IntN(4), cl.rng.IntN(listKeys), cl.rng.IntN(2) == 0
+		// Half of the transactions read one list of a pair and append to the other, with a pause. Two of them can form a write skew.
+		skew := cl.rng.IntN(2) == 0
+		if skew {
+			steps, key = 2, key%4
+		}
+		for range steps {
+			step := w.read
+			if appends {
+				step = w.add
 			}
-			if err != nil {
+			if err := step(cl, &txn, key); err != nil {
 				return err
+			}
+			if skew {
+				key, appends = key^1, !appends
+				pause(cl.ctx, upTo(cl.rng, thinkTime))
+			} else {
+				key, appends = cl.rng.IntN(listKeys), cl.rng.IntN(2) == 0
 			}
 		}
 		return nil
@@ -61,6 +88,33 @@ func (w *lists) step(cl *client) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.txns = append(w.txns, txn)
+}
+
+// add appends a new number to a list.
+func (w *lists) add(cl *client, txn *history.ListTxn, key int) error {
+	w.mu.Lock()
+	w.next++
+	n := w.next
+	w.mu.Unlock()
+	// Note the step first, because the statement may take effect even if it returns an error.
+	txn.Ops = append(txn.Ops, history.ListOp{Key: key, Append: n})
+	_, err := cl.s.Exec(cl.ctx, strings.NewReplacer("$k", strconv.Itoa(key), "$n", strconv.Itoa(n)).Replace(oneOf(cl.rng, listAppends...)))
+	return err
+}
+
+func (w *lists) read(cl *client, txn *history.ListTxn, key int) error {
+	form := oneOf(cl.rng, listReads...)
+	rows, err := cl.s.Exec(cl.ctx, strings.NewReplacer("$k", strconv.Itoa(key), "$lock", oneOf(cl.rng, listLocks...)).Replace(form.query))
+	if err != nil {
+		return err
+	}
+	op := history.ListOp{Key: key}
+	op.Read, err = parseList(rows)
+	txn.Ops = append(txn.Ops, op)
+	if err == nil && form.after != "" {
+		_, err = cl.s.Exec(cl.ctx, form.after)
+	}
+	return err
 }
 
 func parseList(rows [][]string) ([]int, error) {

@@ -27,6 +27,7 @@ var mutants = map[invariant.Mutation]struct {
 }{
 	invariant.SkipRefresh:        {history.Serializable, []Fault{MoveLease, Split}},
 	invariant.SkipTimestampCache: {history.Serializable, []Fault{Split}},
+	invariant.TrustLocks:         {history.Serializable, []Fault{Split}},
 	invariant.ForgetReads:        {history.Serializable, []Fault{MoveLease}},
 	invariant.EternalLease:       {history.Serializable, []Fault{Isolate, OneWay}},
 	invariant.WholeLease:         {history.Serializable, []Fault{JumpClock, Isolate}},

@@ -17,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/server/testcluster"
 	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/rowenc"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -485,7 +486,16 @@ func (n *nemesis) rowKey(ctx context.Context, node int, table string, row int) (
 	if row == 0 {
 		return keys.TablePrefix(nil, uint32(id)), nil
 	}
-	return rowenc.AppendKey(keys.IndexPrefix(nil, uint32(id), 1), types.Int4, types.NewInt(int64(row)), false, false)
+	running := n.r.c.Node(node)
+	if running == nil {
+		return nil, testcluster.ErrDown
+	}
+	_, src := running.Catalog()
+	t, ok := src.Snapshot().ByID(catalog.ID(id)).(*catalog.Table)
+	if !ok {
+		return nil, fmt.Errorf("node %d does not know table %s", node, table)
+	}
+	return rowenc.AppendKey(t.IndexSpan(&t.Primary).Start, types.Int4, types.NewInt(int64(row)), false, false)
 }
 
 // calm ends all faults and waits until each node serves requests.
