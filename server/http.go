@@ -115,7 +115,8 @@ func secureHeaders(h http.Handler) http.Handler {
 	})
 }
 
-// serveHealth answers 200 if the node is ready and can read range 1. With ?live=1, it answers 200 as soon as the process runs.
+// serveHealth answers 200 if the node is ready, can read range 1 and has a catalog lease. With ?live=1, it answers 200 as
+// soon as the process runs.
 func (n *Node) serveHealth(w http.ResponseWriter, r *http.Request) {
 	if !r.URL.Query().Has("live") {
 		if err := n.health(r.Context()); err != nil {
@@ -149,7 +150,7 @@ func (n *Node) health(ctx context.Context) error {
 	defer cancel()
 	switch _, err := liveness.Settings(ctx, n.dist); {
 	case err == nil:
-		return nil
+		return n.catalog.Check() // without a catalog lease, no statement can commit
 	case n.cutOff():
 		return errors.New("no quorum: this node does not reach a majority of the nodes; 'spanlite doctor' names the missing ones")
 	case ctx.Err() != nil:

@@ -47,6 +47,11 @@ func (t catalogTxn) Get(ctx context.Context, key []byte, lock kv.LockStrength) (
 	return value, ok, err
 }
 
+// GetMany implements catalog.Txn.
+func (t catalogTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
+	return t.Newest(func() error { return t.AtSnapshot().GetMany(ctx, keys, fn) })
+}
+
 // LockKey locks a key without reading it.
 func (t catalogTxn) LockKey(ctx context.Context, key []byte, lock kv.LockStrength, wait kv.WaitPolicy) error {
 	return t.Txn.LockKey(ctx, key, txn.Locking{Strength: lock, Wait: wait})
@@ -95,6 +100,11 @@ type snapshotTxn struct{ catalogTxn }
 // Get implements catalog.Txn.
 func (t snapshotTxn) Get(ctx context.Context, key []byte, lock kv.LockStrength) (value []byte, ok bool, err error) {
 	return t.Txn.Get(ctx, key, txn.Locking{Strength: lock})
+}
+
+// GetMany implements catalog.Txn.
+func (t snapshotTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
+	return t.Txn.GetMany(ctx, keys, txn.Locking{}, func(i int, value []byte, _ hlc.Timestamp) error { return fn(i, value) })
 }
 
 // ScanPage implements catalog.Txn.

@@ -1,11 +1,18 @@
 package testcluster
 
 import (
+	"context"
 	"fmt"
+	"strconv"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/sql/catalog"
 )
 
 // TestCatalogIsCurrentEverywhere changes functions, views and privileges on one node after the other. No schema lock protects
@@ -57,5 +64,110 @@ func TestIndexOverSlowNetwork(t *testing.T) {
 				exec(t, s, fmt.Sprintf("CREATE INDEX i%d_%d ON t (v)", i, leader))
 			}
 		}
+	})
+}
+
+// TestLargeSchemaChanges changes 1,000 tables at once, on the node that has the catalog's lease. Each message between nodes takes
+// 200 ms. No statement may fail on any node.
+func TestLargeSchemaChanges(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Config: func(node int, cfg *server.Config) { cfg.Locality = fmt.Sprint("node=", node) }})
+		s := connect(t, c, 1)
+		exec(t, s, "CREATE TABLE hits (node int PRIMARY KEY, n int); INSERT INTO hits VALUES (1, 0), (2, 0), (3, 0); CREATE ROLE r")
+		exec(t, s, "ALTER SYSTEM SET spanlite.lease_preferences = 'node=1'")
+		replicated(t, c, 1)
+		moveLease(t, c, 1, 1)
+		moveLease(t, c, 2, 1)
+		migration, err := c.ConnConfig(1, "postgres")
+		require.NoError(t, err)
+		conn, err := pgconn.ConnectConfig(t.Context(), migration)
+		require.NoError(t, err)
+		m := &Session{conn}
+		for from := 1; from <= 3; from++ {
+			for _, to := range []int{from%3 + 1, (from+1)%3 + 1} {
+				c.Net.Slow(HostName(from), HostName(to), 200*time.Millisecond)
+			}
+		}
+		var clients sync.WaitGroup
+		defer clients.Wait()
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		for node := 1; node <= 3; node++ {
+			client := connect(t, c, node)
+			clients.Go(func() {
+				for ; ctx.Err() == nil; time.Sleep(time.Second) {
+					if _, err := client.Exec(t.Context(), fmt.Sprintf("UPDATE hits SET n = n + 1 WHERE node = %d", node)); err != nil {
+						t.Errorf("node %d: %v", node, err)
+						return
+					}
+				}
+			})
+		}
+		for _, text := range []string{
+			"DO $$ BEGIN FOR i IN 1..1000 LOOP EXECUTE format('CREATE TABLE t%s (id serial PRIMARY KEY, v text)', i); END LOOP; END $$",
+			"GRANT SELECT ON ALL TABLES IN SCHEMA public TO r",
+			"CREATE DATABASE copy TEMPLATE postgres",
+		} {
+			began := time.Now()
+			exec(t, m, text)
+			t.Logf("%.20s: %s", text, time.Since(began))
+			time.Sleep(20 * time.Second) // longer than a lease
+			_, first := c.Node(1).Catalog()
+			for node := 2; node <= 3; node++ {
+				_, src := c.Node(node).Catalog()
+				require.Equal(t, first.Snapshot().Len(), src.Snapshot().Len())
+			}
+		}
+		m.Close(t.Context())
+	})
+}
+
+// TestIDsWrapAround moves the counter of IDs to its end. New objects must then skip the IDs of existing and recently dropped ones.
+func TestIDsWrapAround(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.GCTTL = time.Minute }})
+		s, open := connect(t, c, 1), connect(t, c, 1)
+		db, _ := c.Node(1).Catalog()
+		oid := func(table string) int {
+			n, err := strconv.Atoi(exec(t, s, "SELECT '"+table+"'::regclass::oid")[0][0])
+			require.NoError(t, err)
+			return n
+		}
+		// moveTo makes id the next ID, in the next lap.
+		moveTo := func(id int) {
+			now, err := db.Increment(t.Context(), catalog.IDCounterKey(), 0, 0)
+			require.NoError(t, err)
+			_, err = db.Increment(t.Context(), catalog.IDCounterKey(), catalog.IDCount-now%catalog.IDCount+int64(id)-int64(catalog.FirstUserID), 0)
+			require.NoError(t, err)
+		}
+		exec(t, s, "CREATE TABLE a (); CREATE TABLE b ()")
+		require.Equal(t, 4, oid("b")-oid("a"), "a table, its primary index, its row type and its array type")
+		exec(t, s, "CREATE TABLE kept (id serial PRIMARY KEY, v text UNIQUE DEFAULT 'x'); TRUNCATE kept; INSERT INTO kept DEFAULT VALUES")
+		exec(t, s, "CREATE TABLE dropped AS SELECT 1 AS n")
+		dropped := oid("dropped")
+		exec(t, s, "DROP TABLE dropped")
+		exec(t, open, "BEGIN ISOLATION LEVEL READ COMMITTED; CREATE TABLE uncommitted AS SELECT 2 AS n")
+
+		moveTo(int(catalog.FirstUserID) - 5)
+		for i := range 20 {
+			exec(t, s, fmt.Sprintf("CREATE TYPE e%d AS ENUM ('x'); CREATE TABLE t%[1]d (id serial PRIMARY KEY, e e%[1]d); INSERT INTO t%[1]d (e) VALUES ('x')", i))
+			require.NotEqual(t, dropped, oid(fmt.Sprint("t", i)))
+			require.Equal(t, [][]string{{"1", "x"}}, exec(t, s, fmt.Sprint("TABLE t", i)))
+		}
+		require.Less(t, oid("t19"), oid("t0"))
+		exec(t, open, "COMMIT")
+		require.Empty(t, exec(t, s, `SELECT oid FROM (SELECT oid FROM pg_class UNION ALL SELECT oid FROM pg_type UNION ALL SELECT oid FROM pg_constraint
+			UNION ALL SELECT oid FROM pg_attrdef UNION ALL SELECT oid FROM pg_enum) x WHERE oid >= 16384 GROUP BY oid HAVING count(*) > 1`))
+		require.Equal(t, [][]string{{"1", "x", "2"}}, exec(t, s, "SELECT * FROM kept, uncommitted"))
+		exec(t, s, "UNDROP TABLE dropped; DROP TABLE dropped")
+
+		// After garbage collection, the ID is free again.
+		within(t, 3*time.Hour, func() bool {
+			time.Sleep(5 * time.Minute)
+			moveTo(dropped)
+			exec(t, s, "DROP TABLE IF EXISTS again; CREATE TABLE again (n int)")
+			return oid("again") == dropped
+		})
+		require.Empty(t, exec(t, s, "TABLE again"))
 	})
 }

@@ -42,6 +42,7 @@ type Collection struct {
 	began   hlc.Timestamp
 
 	changed map[ID]*change
+	ids     idBlock
 	// growth is the number of bytes by which the changes make the catalog larger.
 	growth int
 	names  map[nameKey]nameTarget // a zero target means that the name is removed
@@ -126,7 +127,7 @@ func (c *Collection) Reset(txn Txn) {
 		c.epoch = c.epochs.Epoch()
 	}
 	c.forgetChanges()
-	c.shared, c.handedOver = nil, false
+	c.shared, c.handedOver, c.ids = nil, false, idBlock{}
 }
 
 // Txn returns the transaction.

@@ -35,7 +35,8 @@
 //
 // A descriptor's ID is its OID in pg_catalog and never changes. IDs below FirstUserID are assigned by this package or, for
 // built-in types and relations, by PostgreSQL. Indexes and constraints have their own OIDs from the same counter. In addition, an
-// index has a number that identifies its data (Index.ID). It changes when the data are rewritten.
+// index has a number that identifies its data (Index.ID). It changes when the data are rewritten. The counter wraps
+// around, and allocate.go says when an ID is used again.
 //
 // # Related packages
 //

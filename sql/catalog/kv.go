@@ -13,6 +13,9 @@ type Txn interface {
 	// Get reads the newest visible value of key, including the transaction's own writes. If lock is not LockNone, it locks the
 	// key first. The value is valid until the next call.
 	Get(ctx context.Context, key []byte, lock kv.LockStrength) (value []byte, ok bool, err error)
+	// GetMany is like Get without a lock, but reads all keys in one round. It calls fn for each key in order. value is nil if the
+	// key does not exist, and is valid only during the call.
+	GetMany(ctx context.Context, keys [][]byte, fn func(i int, value []byte) error) error
 	// ScanPage appends pairs of [start, end) to dst, including the transaction's own writes. It returns the start of the next
 	// page, or nil at the end. If maxRows is 0, the implementation chooses the size of a page.
 	ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) (resume []byte, err error)
@@ -37,6 +40,20 @@ type DB interface {
 	Send(ctx context.Context, b *kv.Batch) error
 	// Now returns the node's clock.
 	Now() hlc.Timestamp
+}
+
+// GetEach implements Txn.GetMany with Txn.Get, for stores that need no round trips.
+func GetEach(ctx context.Context, txn Txn, keys [][]byte, fn func(i int, value []byte) error) error {
+	for i, key := range keys {
+		value, _, err := txn.Get(ctx, key, kv.LockNone)
+		if err == nil {
+			err = fn(i, value)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ScanAll reads all pairs of span.

@@ -88,7 +88,7 @@ func (c *Collection) CreateLargeObject(ctx context.Context, id, owner ID, chunke
 	for chosen := id; ; {
 		if id == 0 {
 			var err error
-			if chosen, err = c.AllocateIDs(ctx, 1); err != nil {
+			if chosen, err = c.NewID(ctx); err != nil {
 				return nil, err
 			}
 		}

@@ -57,6 +57,10 @@ func (t *memTxn) Get(_ context.Context, key []byte, _ kv.LockStrength) ([]byte, 
 	return v, ok, nil
 }
 
+func (t *memTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
+	return GetEach(ctx, t, keys, fn)
+}
+
 func (t *memTxn) ScanPage(_ context.Context, start, end []byte, maxRows int64, dst *kv.Rows) ([]byte, error) {
 	if maxRows == 0 {
 		maxRows = 3 // so that scans have several pages

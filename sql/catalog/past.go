@@ -27,6 +27,19 @@ func (t PastTxn) Get(ctx context.Context, key []byte, _ kv.LockStrength) ([]byte
 	return b.Ops[0].Value, b.Ops[0].Found, err
 }
 
+// GetMany implements Txn.
+func (t PastTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
+	b := kv.Batch{Header: kv.Header{ReadTS: t.At}, Ops: make([]kv.Op, len(keys))}
+	for i, key := range keys {
+		b.Ops[i] = kv.Op{Kind: kv.OpGet, Key: key}
+	}
+	err := t.Sender.Send(ctx, &b)
+	for i := 0; i < len(keys) && err == nil; i++ {
+		err = fn(i, b.Ops[i].Value)
+	}
+	return err
+}
+
 // ScanPage implements Txn.
 func (t PastTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) ([]byte, error) {
 	b := kv.Batch{Header: kv.Header{ReadTS: t.At}, Ops: []kv.Op{{Kind: kv.OpScan, Key: start, EndKey: end, MaxRows: maxRows, Rows: dst}}}

@@ -21,19 +21,6 @@ const descriptorBytesMax = 4 << 20
 // times its size in the memory of each node.
 const catalogBytesMax = 256 << 20
 
-// AllocateIDs returns the first of n new consecutive IDs. If the transaction rolls back, they remain unused.
-func (c *Collection) AllocateIDs(ctx context.Context, n int) (ID, error) {
-	end, err := c.db.Increment(ctx, nextIDKey, int64(n), 0)
-	if err != nil {
-		return 0, err
-	}
-	first := int64(FirstUserID) + end - int64(n)
-	if first+int64(n) > int64(firstExtensionObject) {
-		return 0, sqlstate.New(sqlstate.ProgramLimitExceeded, "out of object identifiers")
-	}
-	return ID(first), nil
-}
-
 // Mutable locks a descriptor until the transaction ends, and returns a modifiable copy of its newest version. It returns nil if
 // the object has been dropped. The caller passes the modified copy to Put.
 func (c *Collection) Mutable(ctx context.Context, id ID) (Descriptor, error) {
@@ -505,23 +492,21 @@ func LoadSnapshot(ctx context.Context, txn Txn) (*Snapshot, error) {
 // UpdateSnapshot returns s with all changes that were committed up to the transaction's read timestamp, and the table versions
 // that these changes have superseded.
 func UpdateSnapshot(ctx context.Context, txn Txn, s *Snapshot) (now *Snapshot, superseded []*Table, err error) {
-	type stale struct {
-		id      ID
-		version uint32
-	}
-	var changed []stale
+	// live and changed are in the order of IDs.
+	live, changed := make([]ID, 0, s.Len()), []ID(nil)
 	present := 0
 	err = ScanAll(ctx, txn, SystemSpan(sysVersions), func(key, value []byte) error {
 		id, version, err := decodeVersion(key, value)
 		if err != nil {
 			return err
 		}
+		live = append(live, id)
 		d := s.ByID(id)
 		if d != nil {
 			present++
 		}
 		if d == nil || d.Head().Version != version {
-			changed = append(changed, stale{id, version})
+			changed = append(changed, id)
 		}
 		return nil
 	})
@@ -535,49 +520,45 @@ func UpdateSnapshot(ctx context.Context, txn Txn, s *Snapshot) (now *Snapshot, s
 	}
 	e := s.Edit()
 	if present != s.Len() {
-		live := make(map[ID]bool, present)
-		err = ScanAll(ctx, txn, SystemSpan(sysVersions), func(key, value []byte) error {
-			id, _, err := decodeVersion(key, value)
-			live[id] = true
-			return err
-		})
-		if err != nil {
-			return nil, nil, err
-		}
-		s.All(func(d Descriptor) bool {
-			if id := d.Head().ID; !live[id] {
-				e.Remove(id)
+		for d := range s.All {
+			if _, ok := slices.BinarySearch(live, d.Head().ID); !ok {
+				e.Remove(d.Head().ID)
 				if t, ok := d.(*Table); ok {
 					superseded = append(superseded, t)
 				}
 			}
-			return true
-		})
+		}
 	}
 	for _, u := range s.unreadable {
 		// Read unreadable descriptors again. An object or type that they refer to may have been missing, and may exist now.
-		if e.s.ByID(u.ID) == Descriptor(u) && !slices.ContainsFunc(changed, func(c stale) bool { return c.id == u.ID }) {
-			changed = append(changed, stale{u.ID, u.Version})
+		if at, ok := slices.BinarySearch(changed, u.ID); !ok && e.s.ByID(u.ID) == Descriptor(u) {
+			changed = slices.Insert(changed, at, u.ID)
 		}
 	}
+	// One round reads all descriptors, because the catalog may be far away.
+	rows := make([][]byte, len(changed))
+	for i, id := range changed {
+		rows[i] = DescriptorKey(id)
+	}
 	var unreadable []*Unreadable
-	for _, ch := range changed {
-		value, ok, err := txn.Get(ctx, DescriptorKey(ch.id), kv.LockNone)
-		if err != nil {
-			return nil, nil, err
+	err = txn.GetMany(ctx, rows, func(i int, value []byte) error {
+		id := changed[i]
+		if value == nil {
+			return fmt.Errorf("catalog: descriptor %d has a version but no row", id)
 		}
-		if !ok {
-			return nil, nil, fmt.Errorf("catalog: descriptor %d has a version but no row", ch.id)
-		}
-		if t, ok := s.ByID(ch.id).(*Table); ok {
+		if t, ok := s.ByID(id).(*Table); ok {
 			superseded = append(superseded, t)
 		}
-		d := decodeOrSalvage(ch.id, value)
+		d := decodeOrSalvage(id, value)
 		if u, ok := d.(*Unreadable); ok {
 			unreadable = append(unreadable, u)
 		} else {
 			e.Put(d)
 		}
+		return nil
+	})
+	if err != nil {
+		return nil, nil, err
 	}
 	if err := e.identify(ctx, txn, unreadable); err != nil {
 		return nil, nil, err

@@ -11,21 +11,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// newID returns a new OID. A statement allocates them in blocks.
-func (x *statement) newID() (catalog.ID, error) {
-	if x.idsLeft == 0 {
-		const block = 8
-		first, err := x.coll.AllocateIDs(x.ctx, block)
-		if err != nil {
-			return 0, err
-		}
-		x.nextID, x.idsLeft = first, block
-	}
-	id := x.nextID
-	x.nextID++
-	x.idsLeft--
-	return id, nil
-}
+// newID returns a new OID.
+func (x *statement) newID() (catalog.ID, error) { return x.coll.NewID(x.ctx) }
 
 // columnsByName returns the numbers of the columns that a constraint names.
 func columnsByName(t *catalog.Table, names []ast.Name, what string) ([]catalog.AttNum, error) {

@@ -473,6 +473,10 @@ func (t originTxn) Get(ctx context.Context, key []byte, _ kv.LockStrength) (valu
 	return value, ok, err
 }
 
+func (t originTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
+	return catalog.GetEach(ctx, t, keys, fn)
+}
+
 func (t originTxn) ScanPage(ctx context.Context, start, end []byte, _ int64, dst *kv.Rows) ([]byte, error) {
 	return nil, t.Scan(ctx, keys.Span{Start: start, End: end}, func(key, value []byte) error {
 		dst.Append(key, value, 0)

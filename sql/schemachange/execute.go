@@ -17,9 +17,6 @@ type statement struct {
 	coll *catalog.Collection
 	ctx  context.Context
 
-	// nextID is the next unused OID, and idsLeft is the number of allocated OIDs.
-	nextID  catalog.ID
-	idsLeft int
 	// direct means that data of new indexes may be written outside of the transaction. This requires that the transaction's
 	// snapshot can move forward to see them.
 	direct bool

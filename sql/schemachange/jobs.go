@@ -221,11 +221,15 @@ func (e *Executor) finishGuard(ctx context.Context, j *job.Job) error {
 	return e.jobs.Delete(ctx, j)
 }
 
-// sweepLoop calls Sweep periodically until Close.
+// sweepLoop calls Sweep periodically until Close. It also discards the cached numbers of dropped objects.
 func (e *Executor) sweepLoop() {
-	for {
+	for pruned := time.Now(); ; {
 		if err := e.Sweep(e.ctx); err != nil && e.ctx.Err() == nil {
 			e.log.Warn("the jobs of schema changes cannot run, so interrupted changes and the deletion of dropped data wait; the node retries", "error", err)
+		}
+		if time.Since(pruned) > time.Minute {
+			e.Counters.Prune(e.cfg.Source.Snapshot())
+			pruned = time.Now()
 		}
 		select {
 		case <-tick.After(sweepInterval):

@@ -165,7 +165,7 @@ func (x *statement) restartSequencesOf(ids []catalog.ID) error {
 
 // renumber gives all indexes of a table new IDs, so that the table is empty.
 //
-// The IDs come from a counter of the cluster, so they are never reused. A rollback would reset a counter in the descriptor, but
+// The IDs come from a counter of the cluster, which skips those with old data. A rollback would reset a counter in the descriptor, but
 // it does not remove data that were written outside of the transaction.
 func (x *statement) renumber(t *catalog.Table) error {
 	for ix := range t.AllIndexes {

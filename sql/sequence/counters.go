@@ -9,6 +9,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -71,6 +72,15 @@ func (c *numberCache) drop(k cacheKey) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.entries, k)
+}
+
+// Prune discards the numbers of objects that are not in s. It must run regularly, because a later object can get the same ID.
+func (c *Counters) Prune(s *catalog.Snapshot) {
+	for _, cache := range []*numberCache{&c.sequences, &c.rowIDs} {
+		cache.mu.Lock()
+		maps.DeleteFunc(cache.entries, func(k cacheKey, _ *block) bool { return s.ByID(k.id) == nil })
+		cache.mu.Unlock()
+	}
 }
 
 // Key returns the key of a sequence's counter.

@@ -240,3 +240,8 @@ func apply(data, writes map[string][]byte) {
 		}
 	}
 }
+
+// GetMany implements catalog.Txn.
+func (t *Txn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
+	return catalog.GetEach(ctx, t, keys, fn)
+}

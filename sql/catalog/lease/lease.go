@@ -7,6 +7,9 @@
 // snapshot (Publish) and increments a counter. Every node reads this counter about once a second. If it has changed, the node
 // reads the changed rows (Refresh).
 //
+// One goroutine follows the counter, and another one renews the lease. So a large change cannot make a lease expire. This is safe
+// because the lease's row says how recent the snapshot is, and schema changes wait for a node that is behind.
+//
 // New objects are visible on all nodes at once: if a node does not know a name, it looks the name up in the key space
 // (catalog.Collection).
 //
@@ -128,8 +131,8 @@ type Source struct {
 	// usable is closed and replaced whenever a schema lock may have been released. renewed is closed and replaced whenever the
 	// lease has been extended. mu protects both.
 	usable, renewed chan struct{}
-	// Sending to pollNow makes poll run a step immediately. Await does this if there is no valid lease.
-	pollNow chan struct{}
+	// Sending to renewNow starts a renewal immediately.
+	renewNow chan struct{}
 
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -157,7 +160,7 @@ func Open(ctx context.Context, cfg Config) (*Source, error) {
 	}
 	s := &Source{
 		cfg: cfg, turn: make(chan struct{}, 1), renewal: make(chan struct{}, 1),
-		usable: make(chan struct{}), renewed: make(chan struct{}), pollNow: make(chan struct{}, 1),
+		usable: make(chan struct{}), renewed: make(chan struct{}), renewNow: make(chan struct{}, 1),
 	}
 	s.term.Store(&term{})
 	if err := cfg.DB.Run(ctx, catalog.Bootstrap); err != nil {
@@ -185,8 +188,8 @@ func Open(ctx context.Context, cfg Config) (*Source, error) {
 		}
 	}
 	ctx, s.cancel = context.WithCancel(context.Background())
-	s.wg.Add(1)
-	go s.poll(ctx)
+	s.wg.Go(func() { s.keepLease(ctx) })
+	s.wg.Go(func() { s.followChanges(ctx) })
 	return s, nil
 }
 
@@ -384,10 +387,7 @@ func (s *Source) Await(ctx context.Context) (deadline hlc.Timestamp, err error) 
 			defer timer.Stop()
 			timeout = timer.C
 		}
-		select {
-		case s.pollNow <- struct{}{}:
-		default:
-		}
+		s.renewSoon()
 		select {
 		case <-renewed:
 		case <-timeout:
@@ -405,52 +405,83 @@ const awaitMax = 10 * time.Second
 // have changed in between.
 func (s *Source) Epoch() uint64 { return s.epoch.Load() }
 
-// poll updates the snapshot and renews the lease periodically.
-func (s *Source) poll(ctx context.Context) {
-	defer s.wg.Done()
+// keepLease renews the lease until ctx ends.
+func (s *Source) keepLease(ctx context.Context) {
+	s.repeat(ctx, s.renewNow, s.renew,
+		"the catalog lease cannot be renewed; statements on this node will wait or fail until it reaches the catalog's range",
+		"the catalog lease is renewed, so this node runs statements again")
+}
+
+// renewSoon wakes keepLease.
+func (s *Source) renewSoon() {
+	select {
+	case s.renewNow <- struct{}{}:
+	default:
+	}
+}
+
+// followChanges updates the snapshot until ctx ends.
+func (s *Source) followChanges(ctx context.Context) {
+	s.repeat(ctx, nil, func(ctx context.Context) error {
+		if s.cfg.Alone() {
+			return nil
+		}
+		before := s.snapshot.Load().AsOf
+		err := s.follow(ctx, fullInterval)
+		if s.snapshot.Load().AsOf != before {
+			s.renewSoon() // AwaitAdopted waits for the row
+		}
+		if s.Check() != nil {
+			return nil // keepLease reports this, and reads the catalog when it acquires a lease
+		}
+		return err
+	}, "changes of the catalog cannot be read; schema changes on other nodes wait for this node", "changes of the catalog are read again")
+}
+
+// repeat runs step periodically, and after each value from now. It logs the message failed after a failure, and
+// recovered after the next success.
+//
+// A timeout frees a step that waits for a dead node. But reading a large catalog from far away may take longer than any fixed
+// time. So the timeout doubles whenever it expires.
+func (s *Source) repeat(ctx context.Context, now <-chan struct{}, step func(context.Context) error, failed, recovered string) {
 	timer := time.NewTimer(s.cfg.PollInterval)
 	defer timer.Stop()
 	var failing time.Time // time of the first of several failures
-	for {
+	for timeout := s.cfg.Duration / 3; ; {
 		select {
 		case <-timer.C:
-		case <-s.pollNow:
+		case <-now:
 		case <-ctx.Done():
 			return
 		}
-		pause := s.cfg.PollInterval
-		switch err := s.step(ctx); {
+		bounded, cancel := context.WithTimeout(ctx, timeout)
+		err := step(bounded)
+		if err == nil {
+			timeout = s.cfg.Duration / 3
+		} else if bounded.Err() != nil {
+			timeout = min(2*timeout, stepTimeoutMax)
+		}
+		cancel()
+		switch {
 		case ctx.Err() != nil:
 			return
-		case err != nil:
-			pause /= 5
-			if failing.IsZero() {
-				failing = time.Now()
-				s.cfg.Logger.Warn("the catalog lease cannot be renewed; statements on this node will wait or fail until it reaches the catalog's range", "error", err)
-			}
-		case !failing.IsZero():
-			s.cfg.Logger.Info("the catalog lease is renewed, so this node runs statements again", "after", time.Since(failing))
+		case err != nil && failing.IsZero():
+			failing = time.Now()
+			s.cfg.Logger.Warn(failed, "error", err)
+		case err == nil && !failing.IsZero():
+			s.cfg.Logger.Info(recovered, "after", time.Since(failing))
 			failing = time.Time{}
 		}
-		if s.awaited.Load() {
-			pause = min(pause, s.cfg.PollInterval/5)
+		pause := s.cfg.PollInterval
+		if err != nil || s.awaited.Load() {
+			pause /= 5
 		}
 		timer.Reset(tick.Until(pause))
 	}
 }
 
-// step does the work of one round of poll.
-func (s *Source) step(ctx context.Context) error {
-	if s.cfg.Alone() {
-		return s.becomeAlone(ctx)
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Duration/3)
-	defer cancel()
-	if err := s.follow(ctx, fullInterval); err != nil {
-		return err
-	}
-	return s.renew(ctx)
-}
+// stepTimeoutMax is the longest timeout of repeat.
+const stepTimeoutMax = 5 * time.Minute
 
 // Sync updates the snapshot so that it includes every change that any node has acknowledged before the call. If there is none,
 // this costs one read of a counter. On a single node it is free.
@@ -578,7 +609,10 @@ func (s *Source) renew(ctx context.Context) error {
 			s.term.Store(old.with(g))
 		}
 	}
-	ended, err := s.write(ctx, &r)
+	// A write that takes longer is useless, because the lease expires meanwhile.
+	writing, cancel := context.WithTimeout(ctx, s.cfg.Duration/3)
+	defer cancel()
+	ended, err := s.write(writing, &r)
 	if err != nil {
 		return fmt.Errorf("renew the catalog lease: %w", err)
 	}

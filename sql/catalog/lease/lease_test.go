@@ -302,3 +302,13 @@ func TestIdleRenewal(t *testing.T) {
 	p.promise(2, s.Now().Add(time.Hour))
 	require.True(t, writes())
 }
+
+// step does one round of both background goroutines.
+func (s *Source) step(ctx context.Context) error {
+	if !s.cfg.Alone() {
+		if err := s.follow(ctx, fullInterval); err != nil {
+			return err
+		}
+	}
+	return s.renew(ctx)
+}
