@@ -2,6 +2,7 @@ package raftgroup
 
 import (
 	"bytes"
+	"fmt"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -47,6 +48,10 @@ func (g *Group) receive(in *inbound) {
 			}
 			return
 		}
+	case raftpb.MsgHeartbeat:
+		if g.lostEntries(&m) {
+			return
+		}
 	case raftpb.MsgTimeoutNow:
 		if g.fortified() && m.From != uint64(g.fortify.mine.Leader) {
 			return
@@ -70,6 +75,26 @@ func (g *Group) receive(in *inbound) {
 			g.h.wake(g)
 		}
 	}
+}
+
+// lostEntries reports whether a heartbeat proves that the log has lost entries after their sync. If so, it ends the store.
+//
+// The commit index in a heartbeat is at most the last index that this replica has acknowledged to the sender. The replica
+// acknowledges only synced entries (I1), and never removes committed ones from the end of its log. So a shorter log is damaged.
+// The replica cannot just fetch the entries again: the store may also have lost votes, and promises for other groups.
+func (g *Group) lostEntries(heartbeat *raftpb.Message) bool {
+	if heartbeat.Commit <= g.log.Last() {
+		return false
+	}
+	// Raft ignores earlier terms, and may know a Raft snapshot that the log does not have yet.
+	if st := g.rn.BasicStatus(); heartbeat.Term < st.Term || heartbeat.Commit <= st.Commit {
+		return false
+	}
+	err := &CorruptionError{File: g.h.cfg.Dir, Reason: fmt.Sprintf(
+		"the disk has lost synced writes: the log of %s ends at entry %d, but this store has acknowledged entry %d", g.id, g.log.Last(), heartbeat.Commit)}
+	g.h.onFatal(err)
+	g.fail(err)
+	return true
 }
 
 func (g *Group) send(m *raftpb.Message) {

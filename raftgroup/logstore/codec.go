@@ -81,6 +81,9 @@ type CorruptionError struct {
 }
 
 func (e *CorruptionError) Error() string {
+	if e.Offset == 0 {
+		return fmt.Sprintf("logstore: %s is corrupt: %s", e.File, e.Reason)
+	}
 	return fmt.Sprintf("logstore: %s is corrupt at offset %d: %s", e.File, e.Offset, e.Reason)
 }
 
