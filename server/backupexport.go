@@ -9,7 +9,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/changes"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
@@ -35,6 +34,8 @@ type exportRequest struct {
 	Marker string       `json:"marker,omitempty"`
 	Layer  backup.Layer `json:"layer"`
 	Spans  []keys.Span  `json:"spans"`
+	// Stuck has the prepared transactions that a full layer omits. A node that ignores this field fails.
+	Stuck []kv.TxnMeta `json:"stuck,omitempty"`
 }
 
 type exportReply struct {
@@ -55,20 +56,24 @@ func (n *Node) exportForPeer(ctx context.Context, req exportRequest) (reply expo
 			return reply, fmt.Errorf("%s is another folder on this node: %w", loc, err)
 		}
 	}
-	reply.Files, err = n.export(ctx, loc.NewWriter(req.Layer), req.Layer.After, req.Layer.UpTo, req.Spans)
+	reply.Files, err = n.export(ctx, loc.NewWriter(req.Layer), req.Layer.After, req.Layer.UpTo, req.Spans, req.Stuck)
 	reply.Now = n.clock.Now()
 	return reply, err
 }
 
 // export writes the versions of spans in (after, upTo], or the rows at upTo if after is zero. The spans must be in key order.
-func (n *Node) export(ctx context.Context, w *backup.Writer, after, upTo hlc.Timestamp, spans []keys.Span) ([]backup.File, error) {
+func (n *Node) export(ctx context.Context, w *backup.Writer, after, upTo hlc.Timestamp, spans []keys.Span, stuck []kv.TxnMeta) ([]backup.File, error) {
 	n.clock.Update(upTo)
+	var rows kv.Sender = (*backupSender)(n)
+	if len(stuck) > 0 {
+		rows = omittingSender{n.dist, stuck}
+	}
 	add := func(r backup.Record) error { return w.Add(ctx, r) }
 	for _, span := range spans {
 		var err error
 		if after == 0 {
 			for span.Start != nil && err == nil {
-				span.Start, err = n.exportPage(ctx, span, upTo, exportPageBytes, add)
+				span.Start, err = exportPage(ctx, rows, span, upTo, exportPageBytes, add)
 			}
 		} else {
 			err = n.exportChanges(ctx, span, after, upTo, add)
@@ -80,23 +85,14 @@ func (n *Node) export(ctx context.Context, w *backup.Writer, after, upTo hlc.Tim
 	return w.Finish(ctx)
 }
 
-// awaitPrepared waits for the prepared transactions whose system rows a full backup at ts would otherwise miss.
-func (n *Node) awaitPrepared(ctx context.Context, ts hlc.Timestamp) error {
-	if !n.version.Active(clusterversion.History) {
-		return nil // no later layer continues the backup
-	}
-	system := keys.Span{Start: keys.SystemMin, End: keys.TablePrefix(nil, keys.FirstUserTable)}
-	return changes.AwaitPrepared(ctx, (*backupSender)(n), system, ts)
-}
-
 // exportPage calls add for the first rows of a span. It returns the key at which the next page begins, or nil after the last one.
-func (n *Node) exportPage(ctx context.Context, span keys.Span, at hlc.Timestamp, bytes int64, add func(backup.Record) error) (keys.Key, error) {
+func exportPage(ctx context.Context, sender kv.Sender, span keys.Span, at hlc.Timestamp, bytes int64, add func(backup.Record) error) (keys.Key, error) {
 	var rows kv.Rows
 	b := kv.Batch{
 		Header: kv.Header{ReadTS: at, MaxBytes: bytes},
 		Ops:    []kv.Op{{Kind: kv.OpScan, Key: span.Start, EndKey: span.End, Rows: &rows}},
 	}
-	if err := (*backupSender)(n).Send(ctx, &b); err != nil {
+	if err := sender.Send(ctx, &b); err != nil {
 		return nil, err
 	}
 	for key, value, _, pos, ok := rows.Next(0); ok; key, value, _, pos, ok = rows.Next(pos) {

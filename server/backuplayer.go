@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/objectstore"
@@ -49,9 +50,9 @@ type layerWriter struct {
 }
 
 // writeLayer writes a layer, or continues the work of an earlier attempt. It calls report, unless it is nil, with the fraction that
-// is done.
+// is done. mayOmit lets a full layer omit stuck transactions (backupprepared.go).
 func (n *Node) writeLayer(
-	ctx context.Context, loc *backup.Location, place backupPlace, layer backup.Layer, report func(context.Context, float64) error,
+	ctx context.Context, loc *backup.Location, place backupPlace, layer backup.Layer, mayOmit bool, report func(context.Context, float64) error,
 ) (*backup.Manifest, error) {
 	m := &backup.Manifest{Layer: layer, Format: n.engine.Format(), Cluster: n.ClusterID(), Release: release}
 	if layer.Kind != backup.Archive { // each attempt at an archive layer has another end
@@ -62,17 +63,24 @@ func (n *Node) writeLayer(
 			return nil, err
 		}
 	}
+	var stuck []kv.TxnMeta
+	var err error
 	if layer.Kind == backup.Full {
-		if err := n.awaitPrepared(ctx, layer.UpTo); err != nil {
+		if stuck, err = n.awaitPrepared(ctx, layer.UpTo, mayOmit); err != nil {
 			return nil, err
 		}
 	}
-	w := &layerWriter{n: n, loc: loc, request: exportRequest{Place: place, Layer: layer}, local: make(chan struct{}, exportsPerNode)}
+	m.Final = len(stuck) > 0
+	w := &layerWriter{n: n, loc: loc, request: exportRequest{Place: place, Layer: layer, Stuck: stuck}, local: make(chan struct{}, exportsPerNode)}
 	if err := w.writeRest(ctx, m, report); err != nil {
 		return nil, err
 	}
-	var err error
-	if m.Later, err = n.export(ctx, loc.NewWriter(layer), layer.UpTo, n.clock.Now(), backup.CounterSpans()); err != nil {
+	for i := range stuck {
+		if undecided, err := n.isUndecided(ctx, &stuck[i]); err != nil || !undecided {
+			return nil, cmp.Or(err, errOmittedDecided)
+		}
+	}
+	if m.Later, err = n.export(ctx, loc.NewWriter(layer), layer.UpTo, n.clock.Now(), backup.CounterSpans(), nil); err != nil {
 		return nil, err
 	}
 	return m, loc.Commit(ctx, m)
@@ -105,7 +113,11 @@ func (w *layerWriter) writeRest(ctx context.Context, m *backup.Manifest, report 
 				return context.Cause(ctx)
 			}
 			if report != nil && time.Since(saved) >= layerSaveInterval {
-				if err := cmp.Or(w.loc.SaveProgress(ctx, m), report(ctx, 1-float64(left)/float64(total+1))); err != nil {
+				var err error
+				if !m.Final { // the next attempt may not omit the same transactions
+					err = w.loc.SaveProgress(ctx, m)
+				}
+				if err := cmp.Or(err, report(ctx, 1-float64(left)/float64(total+1))); err != nil {
 					return err
 				}
 				saved = time.Now()
@@ -171,7 +183,7 @@ func (w *layerWriter) exportHere(ctx context.Context, t *exportTask) (err error)
 		return context.Cause(ctx)
 	}
 	layer := w.request.Layer
-	t.files, err = w.n.export(ctx, w.loc.NewWriter(layer), layer.After, layer.UpTo, t.spans)
+	t.files, err = w.n.export(ctx, w.loc.NewWriter(layer), layer.After, layer.UpTo, t.spans, w.request.Stuck)
 	return err
 }
 

@@ -61,7 +61,7 @@ func (n *Node) handleBackupPage(ctx context.Context, req pageRequest) (p backupP
 	if err := liveness.Protect(ctx, n.dist, req.Name, p.At, time.Now().Add(backupPatience)); err != nil {
 		return p, err
 	}
-	p.Next, err = n.exportPage(ctx, keys.Span{Start: req.From, End: backupSpan.End}, p.At, backupPageBytes, func(r backup.Record) error {
+	p.Next, err = exportPage(ctx, (*backupSender)(n), keys.Span{Start: req.From, End: backupSpan.End}, p.At, backupPageBytes, func(r backup.Record) error {
 		p.Rows, p.Count = backup.AppendLegacyRow(p.Rows, r.Key, r.Value), p.Count+1
 		return nil
 	})

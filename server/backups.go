@@ -211,6 +211,12 @@ func (b *backups) Start(ctx context.Context, req sql.BackupRequest) (uint64, err
 		if layer = (backup.Layer{Kind: backup.Incremental, After: layers.LastBackup()}); layer.After == 0 {
 			return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "%s holds no full backup to continue", loc)
 		}
+		if final, err := loc.EndsChain(ctx, layers, layer.After); err != nil {
+			return 0, backupError(err)
+		} else if final {
+			return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "the last backup in %s cannot be continued", loc).
+				WithDetail("It omits a prepared transaction that can commit at an earlier time.").WithHint("Take a full backup.")
+		}
 	}
 	if layer.UpTo, err = (*Node)(b).laterThanAll(ctx); err != nil {
 		return 0, err
@@ -312,7 +318,7 @@ func (w *backupWorker) write(ctx context.Context, run *job.Run, spec backupJob) 
 		return nil, err
 	}
 	defer loc.Close()
-	return (*Node)(w).writeLayer(ctx, loc, spec.Place, spec.Layer, reportTo(run, spec.Layer))
+	return (*Node)(w).writeLayer(ctx, loc, spec.Place, spec.Layer, true, reportTo(run, spec.Layer))
 }
 
 // reportTo returns a function that shows the progress of a layer in spanlite_jobs. Each attempt begins with the fraction 0, which

@@ -123,7 +123,7 @@ func TestBackupAndRestore(t *testing.T) {
 }
 
 // TestBackupBesidePrepared checks that a backup does not include prepared transactions. In the restored cluster, their tables and
-// names must be free. If a prepared transaction blocks the backup, the error must name it.
+// names must be free.
 func TestBackupBesidePrepared(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -131,6 +131,7 @@ func TestBackupBesidePrepared(t *testing.T) {
 	a, admin := connectTo(t, ctx, n), n.Admin()
 	defer admin.Close()
 	a.must(ctx, "CREATE TABLE t (id int PRIMARY KEY, v int); CREATE TABLE u (id int PRIMARY KEY); INSERT INTO t VALUES (1, 10), (2, 20)")
+	a.must(ctx, enablePrepared)
 	a.must(ctx, "BEGIN; UPDATE t SET v = 11 WHERE id = 1; PREPARE TRANSACTION 'rows'")
 	a.must(ctx, "BEGIN; ALTER TABLE u ADD w int; PREPARE TRANSACTION 'ddl'")
 	dir := filepath.Join(t.TempDir(), "backup")
@@ -146,26 +147,49 @@ func TestBackupBesidePrepared(t *testing.T) {
 	rows, err := b.query(ctx, "SELECT v FROM t ORDER BY id")
 	require.NoError(t, err)
 	require.Equal(t, []string{"[11]", "[21]"}, rows)
-
-	a.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT v FROM t WHERE id = 2; INSERT INTO t VALUES (3, 30); PREPARE TRANSACTION 'first'")
-	a.must(ctx, "UPDATE t SET v = 21 WHERE id = 2")
-	dir = filepath.Join(t.TempDir(), "another")
-	_, err = admin.Backup(ctx, fullBackup(dir), nil)
-	require.ErrorContains(t, err, "the prepared transaction 'first' has to be decided first")
-	a.must(ctx, "COMMIT PREPARED 'first'")
-	_, err = admin.Backup(ctx, fullBackup(dir), nil)
-	require.NoError(t, err)
 }
 
-// TestBackupAwaitsPreparedSchemaChange checks that a backup does not pass a transaction that has only written the catalog.
+// TestBackupOmitsStuck takes backups beside prepared transactions that cannot commit any later.
+func TestBackupOmitsStuck(t *testing.T) {
+	t.Parallel()
+	ctx, n, dir := t.Context(), startNode(t, inMemory()), t.TempDir()
+	a := connectTo(t, ctx, n)
+	restored := func() client {
+		cfg := Config{StoreDir: filepath.Join(t.TempDir(), "store"), ListenAddr: "127.0.0.1:0", SQLAddr: "127.0.0.1:0"}
+		_, err := Restore(ctx, cfg, snapshotIn(t, dir, 0), nil)
+		require.NoError(t, err)
+		return connectTo(t, ctx, startNode(t, cfg))
+	}
+	a.must(ctx, enablePrepared)
+	a.must(ctx, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT i, 0 FROM generate_series(1, 6) i")
+	const begin = "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT v FROM t WHERE id = 1; "
+	a.must(ctx, begin+"UPDATE t SET v = 1 WHERE id IN (2, 4); CREATE TABLE u (); PREPARE TRANSACTION 'first'")
+	a.must(ctx, begin+"DELETE FROM t WHERE id IN (3, 5); INSERT INTO t VALUES (7, 1); PREPARE TRANSACTION 'second'")
+	a.must(ctx, "UPDATE t SET v = 9 WHERE id IN (1, 6)")
+	const state = "SELECT string_agg(id || '=' || v, ' ' ORDER BY id), to_regclass('u') IS NOT NULL FROM t"
+	a.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
+	require.Equal(t, "[1=9 2=0 3=0 4=0 5=0 6=9 f]", restored().line(state))
+
+	// An incremental backup would miss the commits.
+	a.must(ctx, "COMMIT PREPARED 'first'")
+	a.must(ctx, "COMMIT PREPARED 'second'")
+	require.ErrorContains(t, a.exec(ctx, fmt.Sprintf("BACKUP INTO LATEST IN '%s'", dir)), "cannot be continued")
+	a.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
+	require.Equal(t, "[1=9 2=1 4=1 6=9 7=1 t]", restored().line(state))
+}
+
+// TestBackupAwaitsPreparedSchemaChange checks that an incremental backup does not pass a transaction that has only written the catalog.
 func TestBackupAwaitsPreparedSchemaChange(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	c := connectTo(t, ctx, startNode(t, inMemory()))
+	dir := t.TempDir()
+	c.must(ctx, enablePrepared)
 	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v")
+	c.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
 	c.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT v FROM t; CREATE TABLE u (); PREPARE TRANSACTION 'ddl'")
 	c.must(ctx, "UPDATE t SET v = 2")
-	require.ErrorContains(t, c.exec(ctx, fmt.Sprintf("BACKUP INTO '%s'", t.TempDir())), "the prepared transaction 'ddl'")
+	require.ErrorContains(t, c.exec(ctx, fmt.Sprintf("BACKUP INTO LATEST IN '%s'", dir)), "the prepared transaction 'ddl'")
 }
 
 // TestInterruptedRestore checks that a node does not start on an incomplete restore.

@@ -359,7 +359,7 @@ func (s *scheduleRun) writeBackups(ctx context.Context, p scheduleProgress) (err
 	for {
 		for len(p.Pending) > 0 {
 			layer, rest := p.Pending[0], p.Pending[1:]
-			if _, err := s.n.writeLayer(ctx, s.loc, s.place(), layer, reportTo(s.run, layer)); err != nil {
+			if _, err := s.n.writeLayer(ctx, s.loc, s.place(), layer, false, reportTo(s.run, layer)); err != nil {
 				return err
 			}
 			p, err = s.update(ctx, s.run.Checkpoint, func(p *scheduleProgress) {
@@ -435,7 +435,7 @@ func (s *scheduleRun) archive(ctx context.Context, after hlc.Timestamp) error {
 		if layer.UpTo <= after {
 			continue
 		}
-		if _, err := s.n.writeLayer(ctx, s.loc, s.place(), layer, nil); err != nil {
+		if _, err := s.n.writeLayer(ctx, s.loc, s.place(), layer, false, nil); err != nil {
 			return err
 		}
 		if _, err := s.update(ctx, s.run.Checkpoint, func(p *scheduleProgress) { p.Archived = layer.UpTo }); err != nil {

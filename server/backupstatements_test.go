@@ -246,6 +246,7 @@ func TestScheduleKeepsError(t *testing.T) {
 	ctx, n := t.Context(), startNode(t, inMemory())
 	c := connectTo(t, ctx, n)
 	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v")
+	c.must(ctx, enablePrepared)
 	c.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT * FROM t; CREATE TABLE u (); PREPARE TRANSACTION 'stuck'")
 	c.must(ctx, "UPDATE t SET v = 2")
 	require.NoError(t, (*backups)(n).CreateSchedule(ctx, sql.BackupSchedule{
@@ -315,10 +316,10 @@ func TestLayerContinues(t *testing.T) {
 		Layer: backup.Layer{Kind: backup.Full, UpTo: moment(t, n)}, Cluster: n.ClusterID(),
 		Spans: []keys.Span{{Start: keys.TableMin, End: keys.TablePrefix(nil, keys.FirstUserTable)}},
 	}
-	begun.Files, err = n.export(ctx, loc.NewWriter(begun.Layer), 0, begun.UpTo, begun.Spans)
+	begun.Files, err = n.export(ctx, loc.NewWriter(begun.Layer), 0, begun.UpTo, begun.Spans, nil)
 	require.NoError(t, err)
 	require.NoError(t, loc.SaveProgress(ctx, begun))
-	m, err := n.writeLayer(ctx, loc, place, begun.Layer, func(context.Context, float64) error { return nil })
+	m, err := n.writeLayer(ctx, loc, place, begun.Layer, false, func(context.Context, float64) error { return nil })
 	require.NoError(t, err)
 	require.Len(t, m.Files, 2)
 	require.Equal(t, begun.Files[0], m.Files[0])

@@ -30,7 +30,7 @@ func TestHistoryIsInvisible(t *testing.T) {
 	}
 	before := n.clock.Now()
 	require.NoError(t, n.db.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: catalog.SystemKey(catalog.SysHistory, 1), Value: []byte{1}}}}))
-	_, err = n.exportPage(ctx, span, n.clock.Now(), exportPageBytes, refuse)
+	_, err = exportPage(ctx, (*backupSender)(n), span, n.clock.Now(), exportPageBytes, refuse)
 	require.NoError(t, err)
 	require.NoError(t, n.exportChanges(ctx, span, before, n.clock.Now(), refuse))
 	require.NoError(t, n.db.Clear(ctx, span.Start, span.End))

@@ -19,6 +19,7 @@ func TestPreparedTransactions(t *testing.T) {
 	defer cancel()
 	nodes := threeNodes(t)
 	a, b := connectTo(t, ctx, nodes[0]), connectTo(t, ctx, nodes[1])
+	a.must(ctx, enablePrepared)
 	a.must(ctx, "CREATE TABLE t (id int PRIMARY KEY, v int UNIQUE); INSERT INTO t VALUES (1, 10), (2, 20), (3, 30)")
 	a.must(ctx, "CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES t)")
 
@@ -93,6 +94,7 @@ func TestPreparedSurvivesRestart(t *testing.T) {
 	n, err := Start(ctx, cfg)
 	require.NoError(t, err)
 	c := connectTo(t, ctx, n)
+	c.must(ctx, enablePrepared)
 	c.must(ctx, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0), (2, 0)")
 	c.must(ctx, "BEGIN; UPDATE t SET v = 1 WHERE id = 1; SELECT * FROM t WHERE id = 2 FOR UPDATE; PREPARE TRANSACTION 'keep'")
 	c.must(ctx, "BEGIN; INSERT INTO t VALUES (3, 3); PREPARE TRANSACTION 'drop'")
@@ -127,6 +129,7 @@ func TestReadersOfPrepared(t *testing.T) {
 	defer cancel()
 	nodes := threeNodes(t)
 	a, b := connectTo(t, ctx, nodes[0]), connectTo(t, ctx, nodes[1])
+	a.must(ctx, enablePrepared)
 	a.must(ctx, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 10), (2, 20); CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (1)")
 	for _, level := range []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"} {
 		a.must(ctx, "BEGIN ISOLATION LEVEL "+level+"; SELECT count(*) FROM u; UPDATE t SET v = v + 1; PREPARE TRANSACTION 'p'")
@@ -169,6 +172,7 @@ func TestPreparedSchemaChange(t *testing.T) {
 	defer cancel()
 	nodes := threeNodes(t)
 	a, b, c := connectTo(t, ctx, nodes[0]), connectTo(t, ctx, nodes[1]), connectTo(t, ctx, nodes[2])
+	a.must(ctx, enablePrepared)
 	blocked := func(c client, text string) {
 		t.Helper()
 		err := c.exec(ctx, "BEGIN; SET LOCAL lock_timeout = 100; "+text)
@@ -239,6 +243,7 @@ func TestPreparedAdvisoryLocks(t *testing.T) {
 	defer cancel()
 	n := startNode(t, inMemory())
 	a, b := connectTo(t, ctx, n), connectTo(t, ctx, n)
+	a.must(ctx, enablePrepared)
 	try := func(c client, call string) string {
 		t.Helper()
 		rows, err := c.query(ctx, "SELECT pg_try_advisory_"+call)
@@ -278,6 +283,7 @@ func TestPreparedLocks(t *testing.T) {
 	n, err := Start(ctx, cfg)
 	require.NoError(t, err)
 	a := connectTo(t, ctx, n)
+	a.must(ctx, enablePrepared)
 	a.must(ctx, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT i, 0 FROM generate_series(1, 5) i; CREATE TABLE child (parent int REFERENCES t)")
 	a.must(ctx, "BEGIN; SELECT * FROM t WHERE id = 1 FOR KEY SHARE; SELECT * FROM t WHERE id = 2 FOR SHARE; SELECT * FROM t WHERE id = 3 FOR NO KEY UPDATE; SELECT * FROM t WHERE id = 4 FOR UPDATE; INSERT INTO child VALUES (5); PREPARE TRANSACTION 'one'")
 	a.must(ctx, "BEGIN; INSERT INTO child VALUES (5); SELECT * FROM t WHERE v = 0 AND id IN (1, 2) FOR KEY SHARE; PREPARE TRANSACTION 'two'")
@@ -318,7 +324,9 @@ func TestMaxPreparedTransactions(t *testing.T) {
 	root, user := connectTo(t, ctx, n), connectTo(t, ctx, n)
 	root.must(ctx, "CREATE ROLE app")
 	user.must(ctx, "SET ROLE app")
-	require.Equal(t, "[262143]", user.line("SHOW max_prepared_transactions"))
+	require.Equal(t, "[0]", user.line("SHOW max_prepared_transactions"))
+	require.Equal(t, "55000", code(user.exec(ctx, "BEGIN; PREPARE TRANSACTION 'by default'")))
+	root.must(ctx, enablePrepared)
 	require.Equal(t, "42501", code(user.exec(ctx, "ALTER SYSTEM SET max_prepared_transactions = 1")))
 	require.Equal(t, "55P02", code(user.exec(ctx, "SET max_prepared_transactions = 1")))
 	require.Equal(t, "55P02", code(user.exec(ctx, "ALTER ROLE app SET max_prepared_transactions = 1")))
@@ -356,6 +364,9 @@ func TestMaxPreparedTransactions(t *testing.T) {
 	root.must(ctx, "ROLLBACK PREPARED '"+gid+"'")
 	user.must(ctx, "BEGIN; PREPARE TRANSACTION 'second'")
 	require.Equal(t, "53200", code(user.exec(ctx, "BEGIN; PREPARE TRANSACTION 'third'")))
-	root.must(ctx, "ALTER SYSTEM RESET max_prepared_transactions")
+	root.must(ctx, enablePrepared)
 	user.must(ctx, "BEGIN; PREPARE TRANSACTION 'third'")
 }
+
+// enablePrepared permits any number of prepared transactions.
+const enablePrepared = "ALTER SYSTEM SET max_prepared_transactions = 262143"

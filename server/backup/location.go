@@ -214,6 +214,13 @@ func (l *Location) Prune(ctx context.Context, oldest hlc.Timestamp) error {
 	if err != nil {
 		return err
 	}
+	// A final layer cannot replace the earlier ones.
+	for base, ok := layers.lastFull(oldest); ok && layers[0] != base; base, ok = layers.lastFull(oldest) {
+		if final, err := l.EndsChain(ctx, layers, base.UpTo); err != nil || !final {
+			break // checkBase reports the error
+		}
+		oldest = base.UpTo.Prev()
+	}
 	if err := l.checkBase(ctx, layers, oldest); err != nil {
 		return err
 	}
@@ -238,6 +245,16 @@ func (l *Location) Prune(ctx context.Context, oldest hlc.Timestamp) error {
 		}
 	}
 	return nil
+}
+
+// EndsChain reports whether a full layer ends at ts that no layer may continue (Manifest.Final).
+func (l *Location) EndsChain(ctx context.Context, layers Layers, ts hlc.Timestamp) (bool, error) {
+	full, ok := layers.lastFull(ts)
+	if !ok || full.UpTo != ts {
+		return false, nil
+	}
+	m, err := l.Manifest(ctx, full)
+	return err == nil && m.Final, err
 }
 
 // checkBase returns an error unless the full layer that replaces all those before oldest has its files.

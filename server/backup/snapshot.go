@@ -44,13 +44,14 @@ type Snapshot struct {
 
 // At returns the snapshot at ts, or the latest one if ts is zero. It returns a NotRestorableError if the layers do not cover ts.
 func (l *Location) At(ctx context.Context, ts hlc.Timestamp) (*Snapshot, error) {
-	var previous []Layer
+	var previous, final []Layer
 	for {
 		layers, err := l.Layers(ctx)
 		if err != nil {
 			return nil, err
 		}
 		at := cmp.Or(ts, layers.end())
+		layers = slices.DeleteFunc(layers, func(l Layer) bool { return slices.Contains(final, l) })
 		path, err := layers.path(at)
 		if err != nil {
 			return nil, err
@@ -62,6 +63,10 @@ func (l *Location) At(ctx context.Context, ts hlc.Timestamp) (*Snapshot, error) 
 		}
 		if err != nil {
 			return nil, err
+		}
+		if manifests[0].Final && len(path) > 1 {
+			final = append(final, path[0])
+			continue // the later layers continue an earlier full one
 		}
 		return &Snapshot{Time: at, Format: manifests[len(manifests)-1].Format, loc: l, layers: manifests, runsMax: runsMax}, nil
 	}

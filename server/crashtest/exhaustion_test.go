@@ -56,6 +56,7 @@ func TestExhaustion(t *testing.T) {
 	ann := v.connect("ann")
 	v.must(ann, `create table own.t (id int primary key, n int); insert into own.t select g, 0 from generate_series(1, 100) g`)
 	eve := v.connect("eve")
+	v.must(v.root, `alter system set max_prepared_transactions = 100`)
 	v.must(eve, exhaustionSetup)
 	eve.Close(context.Background())
 

@@ -36,6 +36,7 @@ func TestPreparedSurvives(t *testing.T) {
 			}
 		}
 	}
+	require.NoError(t, exec(c.nodes[0], "ALTER SYSTEM SET max_prepared_transactions = 10"))
 	require.NoError(t, exec(c.nodes[0], `CREATE TABLE a (id int PRIMARY KEY, v int); CREATE TABLE b (id int PRIMARY KEY, v int);
 		INSERT INTO a VALUES (1, 0); INSERT INTO b VALUES (1, 0)`))
 	require.NoError(t, exec(c.nodes[0], "BEGIN; UPDATE a SET v = 1; UPDATE b SET v = 1; PREPARE TRANSACTION 'both'"))

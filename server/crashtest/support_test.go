@@ -223,6 +223,7 @@ func plantSecrets(t *testing.T, p *process, conn *pgx.Conn, shopURL string) {
 		DO $$ BEGIN PERFORM 47110815; END $$
 		CREATE VIEW v AS VALUES (47110815)
 		COMMENT ON TABLE t IS 'hush-description'
+		ALTER SYSTEM SET max_prepared_transactions = 10
 		BEGIN; INSERT INTO t VALUES ('hush-prepared'); PREPARE TRANSACTION 'hush-gid'
 		ROLLBACK PREPARED 'hush-gid'
 		!BACKUP INTO 's3://bucket/x?AWS_ACCESS_KEY_ID=hush-id&AWS_SECRET_ACCESS_KEY=hush-s3&AWS_ENDPOINT=`+server.URL+`'

@@ -40,6 +40,9 @@ func TestCluster(t *testing.T) {
 				cfg.SQLMemoryBytes = 256 << 20 // endless recursion must exhaust the stack first
 				cfg.DictionaryDir = DictionaryDir()
 			}})
+			first, err := c.ConnConfig(1, "defaultdb")
+			require.NoError(t, err)
+			require.NoError(t, enablePrepared(t.Context(), first))
 			defer c.Disturb(seed)()
 			rng := rand.New(rand.NewPCG(seed, 0x64696666))
 			rng.Shuffle(len(paths), func(i, j int) { paths[i], paths[j] = paths[j], paths[i] })

@@ -78,6 +78,10 @@ func runAll(m *testing.M) int {
 		}
 		return &srv.Config(database).Config
 	}
+	if err := enablePrepared(ctx, s.spanlite("")); err != nil {
+		fmt.Fprintln(os.Stderr, "configure spanlite:", err)
+		return 1
+	}
 	shared = s
 	code := m.Run()
 	if n := panics.count.Load(); n > 0 {
@@ -85,6 +89,15 @@ func runAll(m *testing.M) int {
 		return 1
 	}
 	return code
+}
+
+// enablePrepared gives a cluster the limit on prepared transactions that startOracle gives PostgreSQL.
+func enablePrepared(ctx context.Context, cfg *pgconn.Config) error {
+	conn, err := pgconn.ConnectConfig(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	return errors.Join(conn.Exec(ctx, "ALTER SYSTEM SET max_prepared_transactions = 10").Close(), conn.Close(ctx))
 }
 
 // panicLog prints and counts the panics that a node logs. It discards all other messages.

@@ -45,6 +45,7 @@ func TestEarlierRelease(t *testing.T) {
 	srv, err := spanlite.Start(t.Context(), spanlite.Options{Dir: dir, NoSocket: true, MemoryBytes: 1 << 30, DictionaryDir: DictionaryDir()})
 	require.NoError(t, err)
 	defer srv.Close()
+	require.NoError(t, enablePrepared(t.Context(), &srv.Config("defaultdb").Config))
 	for _, path := range paths {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".sql"), func(t *testing.T) {
 			database := upgradeDatabase(path)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -144,6 +145,7 @@ func TestDecodingPassesOpenTransactions(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := Start(t, Options{Nodes: 1})
 		n, s, open := c.Node(1), connect(t, c, 1), connect(t, c, 1)
+		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 10")
 		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
 		stream := newStream(n, n.Clock().Now(), 0)
 		for i, isolation := range []string{"READ COMMITTED", "SERIALIZABLE"} {
@@ -164,6 +166,7 @@ func TestDecodingAwaitsPreparedSchemaChange(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := Start(t, Options{Nodes: 1})
 		n, s := c.Node(1), connect(t, c, 1)
+		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 10")
 		exec(t, s, "CREATE TABLE other AS SELECT 1 AS k")
 		exec(t, s, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT * FROM other; CREATE TABLE t (k int); PREPARE TRANSACTION 'p'")
 		exec(t, s, "UPDATE other SET k = 2")
@@ -177,6 +180,37 @@ func TestDecodingAwaitsPreparedSchemaChange(t *testing.T) {
 		exec(t, s, "INSERT INTO t VALUES (1)")
 		readUpTo(t, stream, n.Clock().Now(), &r)
 		require.Equal(t, []string{"t(>1)"}, r.lines)
+	})
+}
+
+// TestDecodingIgnoresOtherDatabases is like TestDecodingAwaitsPreparedSchemaChange, but the transaction is in another database.
+func TestDecodingIgnoresOtherDatabases(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 1})
+		n, s := c.Node(1), connect(t, c, 1)
+		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 10")
+		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
+		cfg, err := c.ConnConfig(1, "postgres")
+		require.NoError(t, err)
+		conn, err := pgconn.ConnectConfig(t.Context(), cfg)
+		require.NoError(t, err)
+		other := &Session{conn}
+		defer other.Close(t.Context())
+		earlier := newStream(n, n.Clock().Now(), 0)
+		exec(t, other, "CREATE TABLE other AS SELECT 1 AS k")
+		exec(t, other, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT * FROM other; CREATE TABLE u (k serial); CREATE ROLE r; PREPARE TRANSACTION 'p'")
+		exec(t, other, "UPDATE other SET k = 2")
+		exec(t, s, "SET statement_timeout = '10s'; SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
+		exec(t, s, "INSERT INTO t VALUES (1)")
+		require.Len(t, exec(t, s, "SELECT data FROM pg_logical_slot_get_changes('s', NULL, NULL)"), 3)
+		var r recorder
+		readUpTo(t, earlier, n.Clock().Now(), &r)
+		exec(t, other, "COMMIT PREPARED 'p'")
+		exec(t, s, "ALTER TABLE t OWNER TO r; INSERT INTO t VALUES (2)")
+		readUpTo(t, earlier, n.Clock().Now(), &r)
+		require.Equal(t, []string{"t(>1)", "t(>2)"}, r.lines)
+		role, err := earlier.Catalog().Role(t.Context(), "r")
+		require.True(t, err == nil && role != nil, "the stream has missed the commit")
 	})
 }
 

@@ -122,6 +122,7 @@ func TestFindingsOfForgottenWork(t *testing.T) {
 		s, idle, waiter := connect(t, c, 1), connect(t, c, 1), connect(t, c, 1)
 		exec(t, s, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0), (2, 0)")
 		exec(t, s, "SELECT pg_create_logical_replication_slot('forgotten', 'test_decoding')")
+		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 10")
 		exec(t, s, "BEGIN; UPDATE t SET v = 1 WHERE id = 2; PREPARE TRANSACTION 'forgotten'")
 		exec(t, idle, "BEGIN; UPDATE t SET v = 1 WHERE id = 1")
 		waited := make(chan error)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -28,7 +29,12 @@ type renewal struct{ old, table *catalog.Table }
 
 // loadEpoch reads the whole catalog at ts.
 func (s *Stream) loadEpoch(ctx context.Context, ts hlc.Timestamp) (*epoch, error) {
-	if err := changes.AwaitPrepared(ctx, s.sender, catalog.DescriptorSpan(), ts); err != nil {
+	if err := s.readDescriptors(ctx, func(sender kv.Sender, spans []keys.Span) (err error) {
+		for i := 0; i < len(spans) && err == nil; i++ {
+			err = changes.AwaitPrepared(ctx, sender, spans[i], ts)
+		}
+		return err
+	}); err != nil {
 		return nil, err
 	}
 	snapshot, err := catalog.LoadSnapshot(ctx, catalog.PastTxn{Sender: s.sender, At: ts})

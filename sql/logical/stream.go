@@ -78,7 +78,8 @@ type Stream struct {
 	resolved hlc.Timestamp
 	epoch    *epoch
 	// length is the length with which the next window is tried first.
-	length time.Duration
+	length  time.Duration
+	foreign foreignWrites
 }
 
 // NewStream returns a stream. It reads nothing yet.
@@ -114,6 +115,9 @@ func (s *Stream) Next(ctx context.Context, h Handler) (resolved hlc.Timestamp, e
 // If the history is gone, the error is a *kv.BeforeGCError. After any error, h may have received a part of the window. The next call
 // starts at Resolved again.
 func (s *Stream) Read(ctx context.Context, limit hlc.Timestamp, h Handler) (resolved hlc.Timestamp, err error) {
+	if err := s.forgetForeign(ctx); err != nil {
+		return s.resolved, err
+	}
 	if s.epoch == nil {
 		if s.epoch, err = s.loadEpoch(ctx, s.resolved); err != nil {
 			return s.resolved, err

@@ -142,7 +142,7 @@ var errFound = errors.New("logical: found")
 
 // hasChange reports whether the transaction has made a change in span for which f returns true.
 func (o *output) hasChange(ctx context.Context, span keys.Span, f func(*change) bool) (bool, error) {
-	err := o.s.eachChange(ctx, span, o.ts.Prev(), o.ts, func(c *change) error {
+	err := eachChange(ctx, o.s.sender, span, o.ts.Prev(), o.ts, func(c *change) error {
 		if f(c) {
 			return errFound
 		}
@@ -245,7 +245,7 @@ func (o *output) storedRowsOfKind(ctx context.Context, st *storedTable, k kind) 
 		}
 		return o.row(&c)
 	}
-	return o.s.eachChange(ctx, t.IndexSpan(&t.Primary), o.ts.Prev(), o.ts, func(c *change) error {
+	return eachChange(ctx, o.s.sender, t.IndexSpan(&t.Primary), o.ts.Prev(), o.ts, func(c *change) error {
 		if c.table = t; !st.split || c.kind() != kindUpdate {
 			return emit(*c)
 		}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -51,7 +52,7 @@ func (w *window) read(ctx context.Context) error {
 		return err
 	}
 	var err error
-	w.changes, err = w.collect(ctx, spansOf(w.epochs), w.s.cfg.WindowBytes, func(c *change) bool {
+	w.changes, err = w.collect(ctx, w.s.sender, spansOf(w.epochs), w.s.cfg.WindowBytes, func(c *change) bool {
 		c.table, c.index = w.epochAt(c.ts).owner(c.key)
 		return c.table != nil && (c.isRow() || !w.s.cfg.WholeUpdates && c.mayHandOver())
 	})
@@ -72,7 +73,11 @@ func (w *window) readEpochs(ctx context.Context) error {
 	if w.isInstant() {
 		limit = 0 // the catalog has its own limit
 	}
-	rows, err := w.collect(ctx, []keys.Span{catalog.DescriptorSpan()}, limit, func(*change) bool { return true })
+	var rows []change
+	err := w.s.readDescriptors(ctx, func(sender kv.Sender, spans []keys.Span) (err error) {
+		rows, err = w.collect(ctx, sender, spans, limit, func(*change) bool { return true })
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -99,11 +104,11 @@ func (w *window) epochAt(ts hlc.Timestamp) *epoch {
 
 // collect returns the changes in the spans for which keep returns true, in the order of their timestamps and keys. It returns a
 // *fullError if they need more than limit bytes. 0 means no limit.
-func (w *window) collect(ctx context.Context, spans []keys.Span, limit int, keep func(*change) bool) ([]change, error) {
+func (w *window) collect(ctx context.Context, sender kv.Sender, spans []keys.Span, limit int, keep func(*change) bool) ([]change, error) {
 	var list []change
 	w.bytes = 0
 	for _, span := range spans {
-		err := w.s.eachChange(ctx, span, w.after, w.upTo, func(c *change) error {
+		err := eachChange(ctx, sender, span, w.after, w.upTo, func(c *change) error {
 			if !keep(c) {
 				return nil
 			}
@@ -155,9 +160,9 @@ func byTimestamp(list []change) iter.Seq[[]change] {
 // eachChange calls fn for the versions that have changed a key in span. The change is valid only during the call.
 //
 // It leaves out range tombstones. They only remove indexes that no table has any more.
-func (s *Stream) eachChange(ctx context.Context, span keys.Span, after, upTo hlc.Timestamp, fn func(*change) error) error {
+func eachChange(ctx context.Context, sender kv.Sender, span keys.Span, after, upTo hlc.Timestamp, fn func(*change) error) error {
 	var c change
-	return changes.Read(ctx, s.sender, span, after, upTo, func(v changes.Change) error {
+	return changes.Read(ctx, sender, span, after, upTo, func(v changes.Change) error {
 		if v.Value == nil && v.Previous == nil {
 			return nil
 		}

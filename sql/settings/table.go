@@ -246,7 +246,7 @@ var effective = []Variable{
 		apply: func(v *Values, s string) { v.Fence, _ = readFence(s) }},
 	{Name: "spanlite." + StalenessOption, Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets how old the data of read-only transactions and single queries may be, so that the nearest replica can serve them.",
 		apply: func(v *Values, s string) { v.MaxStaleness = millis(s) }},
-	{Name: MaxPrepared, Kind: Integer, Context: Sighup, Cluster: true, Boot: "262143", Max: PreparedUnlimited, Category: "Resource Usage / Memory", Desc: "Sets the maximum number of simultaneously prepared transactions."},
+	{Name: MaxPrepared, Kind: Integer, Context: Sighup, Cluster: true, Boot: "0", Max: PreparedUnlimited, Category: "Resource Usage / Memory", Desc: "Sets the maximum number of simultaneously prepared transactions."},
 	{Name: MaxSlotAge, Kind: Integer, Context: Sighup, Cluster: true, Unit: "s", Boot: "86400", Min: 1, Max: 1<<31 - 1, Category: "Replication / Sending Servers", Desc: "Sets how far a replication slot may fall behind before it is lost."},
 	{Name: "spanlite.push_down", Kind: Bool, Context: User, Boot: "on", Category: catPlanner, Desc: "Enables filtering and partial aggregation of rows on the leaseholders of their ranges.",
 		apply: func(v *Values, s string) { v.PushDown = s == "on" }},
@@ -295,7 +295,7 @@ const MaxSlotAge = "spanlite.max_slot_age"
 const (
 	// MaxPrepared is the name of the cluster setting that limits the number of prepared transactions.
 	MaxPrepared = "max_prepared_transactions"
-	// PreparedUnlimited is its default and its maximum. Prepared transactions are not counted with this value.
+	// PreparedUnlimited is its maximum. Prepared transactions are not counted with this value.
 	PreparedUnlimited = 262143
 )
 

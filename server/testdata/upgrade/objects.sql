@@ -158,6 +158,7 @@ insert into newer values (1, '$1,234.50', '(1,2)');
 create database other;
 
 -- A prepared transaction
+alter system set max_prepared_transactions = 10;
 begin;
 insert into log values (77, 'prepared');
 prepare transaction 'pending';

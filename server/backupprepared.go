@@ -1,0 +1,106 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/changes"
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/catalog"
+)
+
+// A backup moves the commits of prepared transactions beyond its timestamp. This is impossible for a SERIALIZABLE transaction whose
+// reads are stale. Such a transaction is stuck: if it ever commits, it does so at a timestamp that the backup covers.
+//
+// The full backup of a BACKUP statement omits stuck transactions. Its rows are those that a rollback would leave, which is a
+// consistent state because no transaction can read or overwrite undecided writes. Two rules keep this safe:
+//
+//   - The transactions must be undecided until all rows are read. Otherwise the backup could have a part of their writes.
+//   - No layer continues the backup (backup.Manifest.Final), because it would miss their commits.
+//
+// Schedules need layers that can be continued, so they wait for the decision.
+
+// stuckWait is how long a read waits before it asks whether the transaction in its way is stuck.
+const stuckWait = 100 * time.Millisecond
+
+// awaitPrepared makes sure that no prepared transaction commits at or below ts, except those that it returns. It returns none unless
+// mayOmit is set. Each prepared transaction has an intent in the system tables, so these are enough.
+func (n *Node) awaitPrepared(ctx context.Context, ts hlc.Timestamp, mayOmit bool) (stuck []kv.TxnMeta, err error) {
+	if !n.version.Active(clusterversion.History) {
+		return nil, nil // no later layer continues the backup
+	}
+	rest := keys.Span{Start: keys.SystemMin, End: keys.TablePrefix(nil, keys.FirstUserTable)}
+	for wait := stuckWait; mayOmit && wait < backupWait; {
+		err := changes.AwaitPrepared(ctx, changes.Impatient{Sender: n.dist, Wait: wait}, rest, ts)
+		busy, ok := errors.AsType[*kv.LockNotAvailableError](err)
+		if !ok {
+			return stuck, err
+		}
+		if holder := busy.Conflict.Holder; !hasTxn(stuck, holder.ID) {
+			if prepared, err := n.isUndecided(ctx, &holder); err != nil {
+				return nil, err
+			} else if !prepared || wait < time.Second { // a slow push must not make the backup final
+				wait *= 4
+				continue
+			}
+			stuck = append(stuck, holder)
+		}
+		rest.Start, wait = keys.Next(busy.Conflict.Key), stuckWait
+	}
+	return stuck, changes.AwaitPrepared(ctx, (*backupSender)(n), rest, ts)
+}
+
+func hasTxn(list []kv.TxnMeta, id kv.TxnID) bool {
+	return slices.ContainsFunc(list, func(t kv.TxnMeta) bool { return t.ID == id })
+}
+
+// isUndecided reports whether a transaction is prepared.
+func (n *Node) isUndecided(ctx context.Context, t *kv.TxnMeta) (bool, error) {
+	rec, err := (&catalog.Prepared{ID: t.ID, Anchor: t.Anchor}).Record(ctx, sql.CatalogDB(n.db))
+	return rec != nil && rec.Status == kv.TxnPrepared, err
+}
+
+var errOmittedDecided = errors.New("a prepared transaction was decided during the backup")
+
+// omittingSender is a kv.Sender for batches with one forward scan. The scan ignores the intents of the stuck transactions.
+//
+// A transaction ignores its own intents of earlier epochs. So the scan reads as the next epoch of the transaction whose intent is at its
+// start. It ends before the intent of any other stuck transaction.
+type omittingSender struct {
+	sender kv.Sender
+	stuck  []kv.TxnMeta
+}
+
+// Send implements kv.Sender.
+func (s omittingSender) Send(ctx context.Context, b *kv.Batch) error {
+	scan, end := b.Ops[0], b.Ops[0].EndKey
+	for began := time.Now(); ; {
+		scan.Rows.Reset()
+		b.Ops[0] = scan
+		err := changes.Impatient{Sender: s.sender, Wait: stuckWait}.Send(ctx, b)
+		busy, ok := errors.AsType[*kv.LockNotAvailableError](err)
+		switch {
+		case !ok:
+			if b.Ops[0].Resume == nil && !bytes.Equal(scan.EndKey, end) {
+				b.Ops[0].Resume = scan.EndKey
+			}
+			return err
+		case !hasTxn(s.stuck, busy.Conflict.Holder.ID):
+			if time.Since(began) > backupWait {
+				return err
+			}
+		case !bytes.Equal(busy.Conflict.Key, scan.Key):
+			scan.EndKey = keys.Clone(busy.Conflict.Key)
+		default:
+			t, ts := &busy.Conflict.Holder, b.ReadTS
+			b.Txn = &kv.TxnMeta{ID: t.ID, Epoch: t.Epoch + 1, ReadTS: ts, WriteTS: ts, UncertaintyLimit: ts}
+		}
+	}
+}
