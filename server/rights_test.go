@@ -99,6 +99,7 @@ func TestReadsOfThePast(t *testing.T) {
 		{secured, "alter role eve bypassrls", "t"},
 		{secured, "alter table s.t owner to eve", "t"},
 		{secured + "; create policy more on s.t to team using (true)", "grant team to eve", "t"},
+		{secured + "; alter policy p on s.t using (pg_has_role('team', 'member'))", "grant team to eve", "t"},
 		{"select", "alter table s.t owner to eve", "t"},
 		{"select", "grant pg_read_all_data to eve", "t"},
 		{"grant select on s.t to team", "grant team to eve", "t"},
@@ -128,6 +129,13 @@ func TestReadsOfThePast(t *testing.T) {
 		}
 		root.must(ctx, "drop schema s cascade; revoke team, pg_read_all_data from eve; alter role eve nobypassrls; alter role weak nosuperuser")
 	}
+
+	root.must(ctx, "grant select on open to team; grant pg_read_past to team")
+	before := now()
+	root.must(ctx, "grant team to eve")
+	eve.must(ctx, "set role team")
+	eve.must(ctx, "table open as of system time "+now())
+	require.Equal(t, "42501", code(eve.exec(ctx, "table open as of system time "+before)))
 }
 
 // TestSmallLeaks checks that errors and views show no values that the role may not read.

@@ -21,11 +21,14 @@ type functionHost Session
 
 var _ sysfunc.Host = (*functionHost)(nil)
 
-func (h *functionHost) Context() context.Context        { return &h.ctx }
-func (h *functionHost) Catalog() *catalog.Collection    { return (*Session)(h).collection() }
-func (h *functionHost) Registry() *expr.Registry        { return h.srv.cfg.Registry }
-func (h *functionHost) Settings() *types.Settings       { return &h.vars.Conversion }
-func (h *functionHost) Role() catalog.ID                { return h.userID }
+func (h *functionHost) Context() context.Context     { return &h.ctx }
+func (h *functionHost) Catalog() *catalog.Collection { return (*Session)(h).collection() }
+func (h *functionHost) Registry() *expr.Registry     { return h.srv.cfg.Registry }
+func (h *functionHost) Settings() *types.Settings    { return &h.vars.Conversion }
+func (h *functionHost) Role() catalog.ID             { return h.userID }
+
+// PastRights implements sysfunc.Host.
+func (h *functionHost) PastRights() *catalog.Collection { return (*Session)(h).pastRights(h.userID) }
 func (h *functionHost) Event() *catalog.Event           { return h.event }
 func (h *functionHost) HidesRows(t *catalog.Table) bool { return (*Session)(h).hidesRows(t) }
 

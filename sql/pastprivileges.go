@@ -87,7 +87,12 @@ type permission func(*catalog.Collection, catalog.Descriptor) bool
 // statement reads. coll has the present rights.
 func (s *Session) thenAndNow(coll *catalog.Collection, role catalog.ID, then, now catalog.Descriptor, permits permission) bool {
 	past := s.pastRights(role)
-	return permits(coll, now) && (past == nil || past.ByID(role) != nil && permits(past, then))
+	return permits(coll, now) && (past == nil || past.ByID(role) != nil && permits(past, then) && s.couldAssume(coll, past))
+}
+
+// couldAssume reports whether the session's user could use SET ROLE for the client's role in the past.
+func (s *Session) couldAssume(present, past *catalog.Collection) bool {
+	return present.IsSuperuser(s.sessionUserID) || mayAssume(past, s.sessionUserID, s.clientRoleID)
 }
 
 // holds returns the permission of a role that has all of the given privileges on an object.

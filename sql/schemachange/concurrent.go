@@ -79,7 +79,7 @@ func removesParts(stmt ast.Statement) bool {
 func (x *statement) lockNeeded(needed []catalog.Dependency, start *catalog.Snapshot, changed map[catalog.ID]catalog.Descriptor) (bool, error) {
 	slices.SortFunc(needed, func(a, b catalog.Dependency) int { return int(a.ID) - int(b.ID) })
 	for _, dep := range needed {
-		was := start.ByID(dep.ID)
+		was := cmp.Or(start.ByID(dep.ID), x.e.cfg.Source.Snapshot().ByID(dep.ID)) // start may lack a new object of another node
 		if _, own := changed[dep.ID]; own || was == nil {
 			continue
 		}

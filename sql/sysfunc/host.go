@@ -20,6 +20,8 @@ type Host interface {
 	Settings() *types.Settings
 	// Role returns the current role.
 	Role() catalog.ID
+	// PastRights returns the catalog with the rights of the time that the transaction reads, or nil if only the present ones count.
+	PastRights() *catalog.Collection
 	// PlanContext returns a context for binding stored queries.
 	PlanContext(*catalog.Collection) *plan.Context
 	// HidesRows reports whether row-level security restricts the current role's access to a table.

@@ -29,8 +29,21 @@ var privilegeNames = map[string]struct {
 
 // hasPrivilege implements has_table_privilege and similar functions with the arguments ([user,] object [, column], privileges).
 // Everybody may use built-in objects without a descriptor, such as functions and languages.
+//
+// Policies and views use these functions to choose rows. So in a read of the past, the privilege must also have existed at that time.
 func (c *call) hasPrivilege() (types.Datum, error) {
-	ec, coll, args := c.ec, c.coll, c.args
+	now, err := c.hasPrivilegeIn(c.coll)
+	if err != nil || now.IsNull() || !now.Bool() {
+		return now, err
+	}
+	if past := c.host.PastRights(); past != nil {
+		return c.hasPrivilegeIn(past)
+	}
+	return now, nil
+}
+
+func (c *call) hasPrivilegeIn(coll *catalog.Collection) (types.Datum, error) {
+	ec, args := c.ec, c.args
 	kind := strings.TrimSuffix(strings.TrimPrefix(c.name, "has_"), "_privilege")
 	role, withUser, anyColumn := c.host.Role(), 3, kind == "any_column"
 	switch {

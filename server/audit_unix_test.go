@@ -1,0 +1,37 @@
+//go:build unix
+
+package server
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestBlockedAuditLog fills a pipe that nobody reads. Sessions must continue, and the node must say that it is not healthy.
+func TestBlockedAuditLog(t *testing.T) {
+	ctx, cfg := t.Context(), inMemory()
+	cfg.AuditLog = filepath.Join(t.TempDir(), "audit")
+	require.NoError(t, syscall.Mkfifo(cfg.AuditLog, 0o600))
+	pipe, err := os.OpenFile(cfg.AuditLog, os.O_RDWR, 0)
+	require.NoError(t, err)
+	var reading sync.WaitGroup
+	t.Cleanup(func() { // after the node has stopped
+		require.NoError(t, pipe.Close())
+		reading.Wait()
+	})
+	n := startNode(t, cfg)
+	connectTo(t, ctx, n).must(ctx, "comment on schema public is '"+strings.Repeat("x", 2<<20)+"'")
+	connectTo(t, ctx, n).must(ctx, "create table t ()")
+	require.ErrorContains(t, n.health(ctx), "audit log")
+
+	reading.Go(func() { _, _ = io.Copy(io.Discard, pipe) })
+	require.Eventually(t, func() bool { return n.health(ctx) == nil }, time.Minute, time.Millisecond)
+}
