@@ -51,7 +51,7 @@ func (a *Anomaly) Error() string {
 
 // Explore runs all histories of a program, and adds them to totals. It returns an *Anomaly for the first one that is not serializable.
 func Explore(s Server, p *Program, totals *Totals) error {
-	x := explorer{s: s, p: p, totals: totals, serial: make(map[string]map[string]bool)}
+	x := explorer{s: s, p: p, totals: totals, readsC: true, serial: make(map[string]map[string]bool)}
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	for i := range p.Txns {
@@ -68,6 +68,7 @@ func Explore(s Server, p *Program, totals *Totals) error {
 	if err := x.readRows(); err != nil {
 		return err
 	}
+	x.readsC = len(x.rows[1]) > 0 || strings.Contains(p.String(), "INTO c")
 	totals.Programs++
 	for more := true; more; more = x.backtrack() {
 		if err := x.history(); err != nil {
@@ -88,6 +89,8 @@ type explorer struct {
 	order []int
 	// rows has the present rows of t and c.
 	rows [2][]string
+	// readsC is false if c is known to stay empty.
+	readsC bool
 	// serial has the outcomes of all serial orders for a set of transactions.
 	serial map[string]map[string]bool
 }
@@ -244,7 +247,8 @@ func (x *explorer) exec(text string) ([]string, error) {
 }
 
 func (x *explorer) readRows() (err error) {
-	if x.rows[0], err = x.exec("SELECT k, v, u FROM t ORDER BY k"); err == nil {
+	x.rows[0], err = x.exec("SELECT k, v, u FROM t ORDER BY k")
+	if err == nil && x.readsC {
 		x.rows[1], err = x.exec("SELECT k, parent FROM c ORDER BY k")
 	}
 	return err

@@ -17,7 +17,7 @@ func TestMutations(t *testing.T) {
 		for _, l := range []layout{oneRange, severalRanges} {
 			invariant.Mutate(m)
 			var totals Totals
-			_, err := exploreOn(t, l, Basic(), &totals)
+			err := exploreOn(t, l, &totals, Basic()...)
 			var anomaly *Anomaly
 			require.ErrorAs(t, err, &anomaly, "%s, %s", m, l.name)
 			t.Logf("%s, %s: history %d is %v", m, l.name, totals.Histories, anomaly)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"strconv"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -165,19 +164,12 @@ func (*output) ParameterStatus(string, string)            {}
 func (*output) SetConversion(*types.Settings)             {}
 func (*output) SyncFollows() bool                         { return false }
 
-// exploreOn runs programs on a new cluster. It returns the first failure and the position of its program.
-func exploreOn(t *testing.T, l layout, programs []*Program, totals *Totals) (at int, err error) {
-	var progress atomic.Bool
-	testcluster.SimulateSeed(t, 1, &progress, func(t *testing.T) {
-		c := startCluster(t, l)
-		for at = range programs {
-			progress.Store(true)
-			if err = Explore(c, programs[at], totals); err != nil {
-				return
-			}
-		}
-	})
-	return at, err
+// exploreOn runs each program on a new cluster, because old versions and intents slow a cluster down. It returns the first failure.
+func exploreOn(t *testing.T, l layout, totals *Totals, programs ...*Program) (err error) {
+	for i := 0; i < len(programs) && err == nil; i++ {
+		testcluster.Simulate(t, func(t *testing.T) { err = Explore(startCluster(t, l), programs[i], totals) })
+	}
+	return err
 }
 
 // number returns the value of an environment variable, or 0.
@@ -190,44 +182,34 @@ func number(t *testing.T, name string) int {
 	return n
 }
 
-// programsPerCluster limits the old versions in a cluster, which slow it down.
-const programsPerCluster = 8
-
 func TestSpanlite(t *testing.T) {
 	var totals Totals
 	defer func() { t.Logf("%+v", totals) }()
 	histories := number(t, "SPANLITE_HISTORIES")
 	if histories == 0 {
 		basic := Basic()
-		for l, programs := range map[layout][]*Program{oneRange: basic, severalRanges: basic, threeNodes: basic[4:5]} {
-			_, err := exploreOn(t, l, programs, &totals)
-			require.NoError(t, err, l.name)
-		}
+		require.NoError(t, exploreOn(t, oneRange, &totals, basic...))
+		require.NoError(t, exploreOn(t, severalRanges, &totals, basic...))
+		require.NoError(t, exploreOn(t, threeNodes, &totals, basic[4])) // FOR UPDATE
 		return
 	}
 	first := number(t, "SPANLITE_FIRST_PROGRAM")
-	var batch []*Program
 	for n, p := range Programs() {
 		if n < first {
 			continue
 		}
-		batch = append(batch, p)
-		if len(batch) < programsPerCluster {
-			continue
-		}
 		layouts := []layout{oneRange, severalRanges}
-		if n/programsPerCluster%16 == 0 {
+		if n%50 == 0 { // three nodes are several times slower
 			layouts = append(layouts, threeNodes)
-			t.Logf("program %d: %+v", n, totals)
+			t.Logf("before program %d: %+v", n, totals)
 		}
 		for _, l := range layouts {
-			if at, err := exploreOn(t, l, batch, &totals); err != nil {
-				t.Errorf("program %d, %s: %v", n+1-len(batch)+at, l.name, err)
+			if err := exploreOn(t, l, &totals, p); err != nil {
+				t.Errorf("program %d, %s: %v", n, l.name, err)
 			}
 		}
 		if totals.Histories >= histories {
 			return
 		}
-		batch = batch[:0]
 	}
 }
