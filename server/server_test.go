@@ -29,6 +29,14 @@ func startNode(t testing.TB, cfg Config) *Node {
 	return n
 }
 
+// TestHealthNeedsCatalogLease checks that a node is not healthy while it refuses all commits.
+func TestHealthNeedsCatalogLease(t *testing.T) {
+	n := startNode(t, inMemory())
+	require.NoError(t, n.health(t.Context()))
+	n.catalog.Close()
+	require.ErrorContains(t, n.health(t.Context()), "catalog lease")
+}
+
 func TestHTTP(t *testing.T) {
 	n := startNode(t, inMemory())
 	c := connectTo(t, t.Context(), n)
