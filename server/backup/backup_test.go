@@ -307,3 +307,19 @@ func TestPruneNeedsIntactBase(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, layers, 2)
 }
+
+// TestFinalLayerIsNotContinued puts a final layer into a chain. Later moments must come from the earlier full layer, also after Prune.
+func TestFinalLayerIsNotContinued(t *testing.T) {
+	ctx, h, l := t.Context(), randomHistory(rand.New(rand.NewPCG(1, 0)), 30), create(t, t.TempDir(), nil)
+	h.write(t, l, layer(Full, 0, 5))
+	h.write(t, l, layer(Incremental, 5, 20))
+	require.NoError(t, l.Commit(ctx, &Manifest{Layer: layer(Full, 0, 10), Format: clusterversion.Latest, Cluster: l.Cluster(), Final: true}))
+	require.NoError(t, l.Prune(ctx, at(12)))
+	for second, want := range map[int]map[string]string{10: {}, 15: h.rows(at(15), everything)} {
+		s, err := l.At(ctx, at(second))
+		require.NoError(t, err)
+		got, err := scan(t, s, everything, func() {})
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+}
