@@ -27,6 +27,10 @@
 // cursor, in a view, a function or a subquery, with parameters instead of literals, and so on. The text of the query determines
 // the way. With SPANLITE_DIFFTEST_WAYS=all, each query runs in all ways. The directive @direct exempts a query.
 //
+// Each file also runs with spanlite.fast_paths = off, so the general path and its shortcuts must give the same answers.
+//
+// TestProtocol sends random sequences of protocol messages instead of statements (protocol_test.go).
+//
 // TestCluster runs some of the files on three nodes while ranges are split and leases move (cluster_test.go). With
 // SPANLITE_DIFFTEST_CLUSTER=n, it runs all files with n seeds.
 //
