@@ -39,6 +39,9 @@ func (w *writer) errorMessage(typ byte, err error) {
 	if e.Code == sqlstate.FeatureNotSupported && e.Message == stalePlan {
 		w.errorField('R', stalePlanRoutine)
 	}
+	if typ == 'N' {
+		w.errorField('L', "0") // PostgreSQL sends the line of its source code, and some listeners expect the field
+	}
 	w.out = append(w.out, 0)
 	w.end(m)
 }

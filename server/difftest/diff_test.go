@@ -251,6 +251,9 @@ func TestFiles(t *testing.T) {
 	}
 }
 
+// showsPlan matches statements that always keep the optimizer's rules, like those with the directive @optimized.
+var showsPlan = regexp.MustCompile(`(?i)^\s*explain\b`)
+
 // reportsPerTemplate limits how often a statement with placeholders is reported without -v.
 const reportsPerTemplate = 3
 
@@ -262,7 +265,14 @@ func runFile(t *testing.T, p *pair, path string, how protocol) {
 	reported := map[int]int{}
 	expected := map[int]string{} // for each template, the complaint if none of its statements differs as expected
 	for _, s := range statements {
+		lifted := p.general && (s.optimized || showsPlan.MatchString(s.sql))
+		if lifted {
+			p.spanlite.run(t.Context(), "set spanlite.fast_paths = on", simple)
+		}
 		d := p.differ(t.Context(), s.sql, how)
+		if lifted {
+			p.spanlite.run(t.Context(), "reset spanlite.fast_paths", simple)
+		}
 		if d == "" && how == extended && repeatable.MatchString(s.sql) {
 			if d = p.differ(t.Context(), s.sql, binary); d != "" {
 				d = "binary " + d

@@ -14,6 +14,7 @@ import (
 //	                             and {x.2} by each of them independently of {x}
 //	-- @differs why              the answers to the next statement are meant to differ
 //	-- @direct why               the next query differs in one of the other ways (ways_test.go), so it runs in none
+//	-- @optimized why            the next statement depends on its plan, so it uses the fast paths in all runs
 //
 // A statement with placeholders runs with all combinations.
 
@@ -27,6 +28,8 @@ type statement struct {
 	differs string
 	// direct means that the statement does not run in other ways.
 	direct bool
+	// optimized means that the statement never runs without fast paths.
+	optimized bool
 }
 
 var placeholder = regexp.MustCompile(`\{([a-z_]+[0-9]*)(?:\.[0-9])?\}`)
@@ -46,7 +49,7 @@ func parseStatements(path, content string) ([]statement, error) {
 	lists := map[string][]string{}
 	var sql []string
 	var differs string
-	var direct bool
+	var direct, optimized bool
 	start, template := 0, 0
 	for i, line := range strings.Split(content, "\n") {
 		if directive, ok := strings.CutPrefix(line, "-- @"); ok && len(sql) == 0 {
@@ -62,6 +65,8 @@ func parseStatements(path, content string) ([]statement, error) {
 				differs = rest
 			case "direct":
 				direct = true
+			case "optimized":
+				optimized = true
 			default:
 				return nil, fmt.Errorf("%s:%d: unknown directive @%s", path, i+1, word)
 			}
@@ -82,9 +87,9 @@ func parseStatements(path, content string) ([]statement, error) {
 		text = strings.TrimSuffix(strings.TrimRight(text, " \t"), ";")
 		template++
 		for _, s := range expand(text, lists) {
-			out = append(out, statement{line: start, sql: s, template: template, differs: differs, direct: direct})
+			out = append(out, statement{line: start, sql: s, template: template, differs: differs, direct: direct, optimized: optimized})
 		}
-		sql, differs, direct = nil, "", false
+		sql, differs, direct, optimized = nil, "", false, false
 	}
 	if len(sql) > 0 {
 		return nil, fmt.Errorf("%s:%d: statement without an end", path, start)

@@ -200,10 +200,22 @@ func (b *binder) callArgs(e *ast.FuncCall) ([]expr.Expr, expr.CallOptions, error
 			if err != nil {
 				return nil, opt, err
 			}
-			args = append(args, x)
+			// As in PostgreSQL, a parameter of type void is no argument. Drivers send one for each OUT parameter of a function.
+			if !isParam(a) || x.Type().OID != types.OIDVoid {
+				args = append(args, x)
+			}
 		}
 	}
 	return args, opt, nil
+}
+
+// isParam reports whether an expression is a parameter, with or without a cast.
+func isParam(e ast.Expr) bool {
+	if c, ok := e.(*ast.Cast); ok {
+		e = c.X
+	}
+	_, ok := e.(*ast.Param)
+	return ok
 }
 
 // setCall adds a set-returning call to the select list.

@@ -112,6 +112,7 @@ insert into words values ('créme');
 set enable_seqscan = off;
 select count(*) from words where unaccent(w) = 'creme';
 create function plan_of(query text) returns setof text language plpgsql as $$begin return query execute 'explain ' || query; end$$;
+-- @optimized it looks at the plan
 select count(*) from plan_of($$select * from words where unaccent(w) = 'creme'$$) line where line ~ 'Index Cond';
 
 set client_min_messages = warning;

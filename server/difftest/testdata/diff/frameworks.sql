@@ -16,6 +16,7 @@ comment on table "posts" is 'What users write';
 comment on column "posts"."status" is 'enum';
 insert into "users" ("email", "encrypted_password", "roles", "settings", "created_at", "updated_at") values ('a@b.c', 'x', '{admin,editor}', '{"theme":"dark","n":{"a":[1,2]}}', '2024-01-01 10:00:00', '2024-01-01 10:00:00') returning "id";
 insert into "users" ("email", "created_at", "updated_at") values ('d@e.f', '2024-01-02 10:00:00.123456', '2024-01-02 10:00:00'), ('g@h.i', '2024-01-03 10:00:00', '2024-01-03 10:00:00') on conflict do nothing returning "id";
+-- @optimized the order of the join determines the serial numbers
 insert into "posts" ("user_id", "title", "body", "status", "published_at", "created_at", "updated_at") select u.id, 'Post ' || g, repeat('x', g), g % 3, timestamp '2024-01-01' + g * interval '1 day', timestamp '2024-01-01' + g * interval '1 hour', '2024-02-01' from users u, generate_series(1, 20) g;
 select "users".* from "users" where "users"."email" = 'a@b.c' order by "users"."id" asc limit 1;
 select 1 as one from "users" where lower("users"."email") = lower('A@b.c') and "users"."id" != 2 limit 1;

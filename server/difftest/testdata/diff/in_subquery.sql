@@ -23,7 +23,9 @@ select count(*) from large where b = 11 or a not in (select a + 10000 from large
 select count(*) from large where b = 11 or (a, b) not in (select a + 10000, b from large);
 select count(*) from large where a not in (select nullif(a, 0) from large);
 -- A LATERAL item does not delay a join that would otherwise be a cross product.
+-- @optimized a cross product takes too long
 select count(*) from large a, large b join lateral (values (a.a)) s (x) on b.a = s.x;
+-- @optimized a cross product takes too long
 select count(*) from large a, large b join lateral (values (a.a), (-1)) s (x) on b.a = s.x;
 
 -- A WITH query is correlated through the one before it.

@@ -246,6 +246,8 @@ RESET ROLE;
 SELECT tableoid::regclass::text, * FROM p ORDER BY id;
 DROP TABLE p CASCADE;
 DROP ROLE inherit_r1;
+DROP OWNED BY inherit_r1;
+DROP ROLE inherit_r1;
 
 -- Views and rules.
 CREATE TABLE p (id int, n text, CHECK (n <> 'bad'));

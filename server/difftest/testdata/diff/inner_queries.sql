@@ -57,3 +57,7 @@ set default_transaction_read_only = on;
 insert into shop values (51); insert into shop values (52);
 reset default_transaction_read_only;
 select count(*) from shop;
+
+-- A parameter of type void is no argument.
+prepare with_void(void) as select abs(-1, $1), length($2::void, 'abc');
+execute with_void(null, null);

@@ -93,6 +93,7 @@ create trigger b after insert or update or delete on t for each row execute func
 create trigger c before insert or update or delete on t for each statement execute function note();
 create trigger d after insert or update or delete on t for each statement execute function note();
 create trigger e after update of name on t for each statement execute function note();
+-- @optimized the order of the join determines that of the triggers
 merge into t using (values (8, 13), (9, 14), (2, 1), (30, 30)) x(i, n) on t.id = i
   when matched and n = 1 then delete
   when matched then update set v = n
