@@ -253,7 +253,7 @@ func (e *Executor) transact(ctx context.Context, s Session, fn func(x *statement
 	coll, err := e.run(ctx, func(ctx context.Context, coll *catalog.Collection) error {
 		if s != nil {
 			own := s.Catalog()
-			coll.Path, coll.LockTimeout = own.Path, own.LockTimeout
+			coll.Path, coll.LockTimeout, coll.Waits = own.Path, own.LockTimeout, own.Waits
 			if t, ok := coll.Txn().(interface{ SetLockTimeout(time.Duration) }); ok {
 				t.SetLockTimeout(own.LockTimeout)
 			}

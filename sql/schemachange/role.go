@@ -346,13 +346,13 @@ func (x *statement) dropRole(stmt *ast.DropRole) error {
 // dependentOnRole returns descriptions, in PostgreSQL's words, of the objects that prevent a role from being dropped. Objects in
 // other databases are only counted.
 func (x *statement) dependentOnRole(role catalog.ID) (details []string, err error) {
-	elsewhere := map[string]int{}
+	elsewhere := map[catalog.ID]int{}
 	note := func(d catalog.Descriptor, text string) {
 		db, _ := x.coll.ByID(d.Head().Database).(*catalog.Database)
 		if db == nil || db.ID == x.coll.Path.Database {
 			details = append(details, text)
 		} else {
-			elsewhere[db.Name]++
+			elsewhere[db.ID]++
 		}
 	}
 	visit := func(d catalog.Descriptor) {
@@ -408,12 +408,12 @@ func (x *statement) dependentOnRole(role catalog.ID) (details []string, err erro
 	}); err != nil {
 		return nil, err
 	}
-	for _, name := range slices.Sorted(maps.Keys(elsewhere)) {
+	for _, db := range slices.Sorted(maps.Keys(elsewhere)) {
 		what := "objects"
-		if elsewhere[name] == 1 {
+		if elsewhere[db] == 1 {
 			what = "object"
 		}
-		details = append(details, strconv.Itoa(elsewhere[name])+" "+what+" in database "+name)
+		details = append(details, strconv.Itoa(elsewhere[db])+" "+what+" in database "+x.coll.ByID(db).Head().Name)
 	}
 	return details, nil
 }
