@@ -40,6 +40,6 @@ func TestCopiesHaveNewOIDs(t *testing.T) {
 	} {
 		rows, err := c.query(ctx, q[0])
 		require.NoError(t, err, q[0])
-		require.Equal(t, []string{q[1]}, rows, q[0])
+		require.Equal(t, []string{"[" + q[1] + "]"}, rows, q[0])
 	}
 }

@@ -61,7 +61,7 @@ func TestPlantedPanics(t *testing.T) {
 	confused := expr.Func1("confused", types.Int4, types.Int4, func(_ *expr.EvalContext, d types.Datum) (types.Datum, error) {
 		return d.Array().Elems[0], nil
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	var log errorLog
 	var clients []client
@@ -86,19 +86,20 @@ func TestPlantedPanics(t *testing.T) {
 
 	plant("buildIndex")
 	require.Equal(t, "XX000", code(c.exec(ctx, "CREATE INDEX CONCURRENTLY i ON t (buggy(v))")))
-	require.Equal(t, "0", c.line("SELECT count(*) FROM pg_class WHERE relname = 'i'"))
+	require.Equal(t, "[0]", c.line("SELECT count(*) FROM pg_class WHERE relname = 'i'"))
 	allServe()
 
 	plant("validateConstraint")
 	c.must(ctx, "ALTER TABLE t ADD CONSTRAINT c CHECK (buggy(v) > 0) NOT VALID")
 	require.Equal(t, "XX000", code(c.exec(ctx, "ALTER TABLE t VALIDATE CONSTRAINT c")))
-	c.await("SELECT count(*) FROM spanlite_jobs WHERE kind IN ('create index', 'validate constraint')", "0")
+	c.await("SELECT count(*) FROM spanlite_jobs WHERE kind IN ('create index', 'validate constraint')", "[0]")
 	allServe()
 
 	// The gateway evaluates the condition itself after the leaseholder has failed.
 	plant("remoteScan")
 	for _, c := range clients {
-		require.Equal(t, "2000", c.line("SELECT count(*) FROM t WHERE buggy(v) > 1000"))
+		c.must(ctx, "SET spanlite.scan_page_size = 100") // the first page of a scan has plain rows
+		require.Equal(t, "[2000]", c.line("SELECT count(*) FROM t WHERE buggy(v) > 1000"))
 	}
 	allServe()
 
@@ -108,7 +109,7 @@ func TestPlantedPanics(t *testing.T) {
 		c.must(ctx, fmt.Sprintf("INSERT INTO e SELECT array_fill(%d + random(), '{64}') FROM generate_series(1, 5); SELECT pg_sleep(0.02)", round))
 	}
 	allServe()
-	require.Equal(t, "1", c.line("SELECT count(*) FROM (SELECT FROM e ORDER BY v <-> array_fill(1, '{64}')::vector LIMIT 1) x"))
+	require.Equal(t, "[1]", c.line("SELECT count(*) FROM (SELECT FROM e ORDER BY v <-> array_fill(1, '{64}')::vector LIMIT 1) x"))
 	for _, work := range []string{"a statement", "the conditions or aggregates of a scan", "the maintenance of a vector index"} {
 		require.Eventually(t, func() bool { return log.has("panic in " + work) }, time.Minute, time.Millisecond, work)
 	}

@@ -186,10 +186,12 @@ func TestExamine(t *testing.T) {
 				{ID: 4, Kind: "changefeed", Continuous: true, Failing: true, Protected: ago(time.Minute)},
 				{ID: 5, Kind: "subscription", Paused: true},
 				{ID: 6, Kind: "subscription", Paused: true, Failing: true},
+				{ID: 7, Kind: "create index", Crashed: true},
 			}
 		}, `warning gc-held 0: Job 2 (backup) is paused, and keeps the old versions of the last 5 hours on the disks.
 			warning gc-held 0: Job 3 (changefeed) is behind, and keeps the old versions of the last 5 hours on the disks.
 			warning job-failing 0: Job 6 (subscription) has stopped after an error.
+			warning job-crashed 0: Job 7 (create index) has ended its node twice, and has paused itself.
 			notice job-failing 0: Job 4 (changefeed) retries after an error.`},
 		{"prepared", 1, func(f *Facts) { f.Work.Prepared = []time.Time{ago(time.Second), ago(3 * time.Hour), ago(time.Hour)} },
 			"warning prepared-transaction 0: 2 prepared transactions have kept locks for up to 3 hours."},

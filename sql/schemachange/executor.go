@@ -285,6 +285,12 @@ func (e *Executor) transact(ctx context.Context, s Session, fn func(x *statement
 // run runs fn in a new transaction and commits it. After a conflict it runs fn again. It returns the catalog that the last
 // attempt has used, or nil if there was none. The caller must release it, also after an error.
 func (e *Executor) run(ctx context.Context, fn func(ctx context.Context, coll *catalog.Collection) error) (coll *catalog.Collection, err error) {
+	returned := false
+	defer func() {
+		if !returned && coll != nil { // fn has panicked, and later schema changes would wait for its tables forever
+			coll.Release()
+		}
+	}()
 	err = e.cfg.DB.Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
 		if coll != nil {
 			coll.Release()
@@ -295,6 +301,7 @@ func (e *Executor) run(ctx context.Context, fn func(ctx context.Context, coll *c
 		}
 		return e.lease(ctx, txn, coll)
 	})
+	returned = true
 	return coll, err
 }
 

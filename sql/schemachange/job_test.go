@@ -10,15 +10,18 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 // restart simulates a new process of the node. The work of the old one remains unfinished.
-func (n *node) restart() {
+func (n *node) restart() { n.restartWith(job.Start{}) }
+
+func (n *node) restartWith(start job.Start) {
 	n.ex.Close()
-	n.ex = schemachange.New(schemachange.Config{DB: n.db, Source: n.src, Registry: n.reg, Parser: stored{}})
+	n.ex = schemachange.New(schemachange.Config{DB: n.db, Source: n.src, Registry: n.reg, Parser: stored{}, Start: start})
 	n.t.Cleanup(n.ex.Close)
 }
 
@@ -91,6 +94,61 @@ func TestResume(t *testing.T) {
 			}
 			require.Equal(t, catalog.IndexPublic, x.State)
 			require.Equal(t, 13000, n.db.Entries(n.table("t").IndexSpan(x)))
+		})
+	}
+}
+
+// TestPausedAfterCrashes checks that an index job pauses itself after it has ended two processes, and that it can then be cancelled or
+// resumed.
+func TestPausedAfterCrashes(t *testing.T) {
+	for _, next := range []job.Status{job.Cancelling, job.Running} {
+		t.Run(next.String(), func(t *testing.T) {
+			ctx, n := t.Context(), newNode(t)
+			n.exec("CREATE TABLE t (k int PRIMARY KEY, v int)")
+			var rows []types.Row
+			for k := range int64(13000) {
+				rows = append(rows, types.Row{types.NewInt(k), types.NewInt(k)})
+			}
+			n.insert("t", rows...)
+			n.db.OnCommit(func(writes int) error {
+				if writes < 512 {
+					return nil
+				}
+				n.ex.Close()
+				return errRefused
+			})
+			n.alone = true
+			require.ErrorIs(t, n.try("CREATE INDEX CONCURRENTLY i ON t (v)"), errRefused)
+			n.db.OnCommit(nil)
+			only := func() *job.Job {
+				jobs, err := n.ex.Jobs(ctx)
+				require.NoError(t, err)
+				require.Len(t, jobs, 1)
+				return jobs[0]
+			}
+			// The second process claims the job, and ends before it has done anything.
+			crash := job.Start{Culprit: only().ID}
+			require.NoError(t, job.NewQueue(n.db, n.src.Node(), crash).Claim(ctx, only()))
+			require.Equal(t, job.Running, only().Status)
+			n.restartWith(crash)
+			require.Eventually(t, func() bool { return only().Status == job.Paused }, 20*time.Second, time.Millisecond)
+			require.True(t, only().Crashed())
+			n.restart()
+			require.NoError(t, n.ex.Sweep(ctx))
+			require.Equal(t, job.Paused, only().Status)
+
+			txn := n.db.Begin()
+			coll := catalog.NewCollection(nil, n.db, txn)
+			runner := job.NewRunner(job.Config{Queue: n.ex.Queue()})
+			require.NoError(t, runner.Change(ctx, coll, crash.Culprit, func(j *job.Job) error { return j.SetStatus(next) }))
+			txn.Commit()
+			coll.Release()
+			n.restart()
+			n.noJobs()
+			n.begin()
+			x := n.table("t").IndexByName("i")
+			require.Equal(t, next == job.Running, x != nil && x.State == catalog.IndexPublic)
+			require.Equal(t, next == job.Cancelling, x == nil)
 		})
 	}
 }
