@@ -717,6 +717,8 @@ func (b *binder) window(w *ast.Window) (*windowSpec, error) {
 	return spec, err
 }
 
+var frameModes = [...]string{"RANGE", "ROWS", "GROUPS"}
+
 // frame resolves the frame clause for one function.
 func (b *binder) frame(spec *windowSpec, item *WindowItem) error {
 	f := spec.frame
@@ -742,7 +744,7 @@ func (b *binder) frame(spec *windowSpec, item *WindowItem) error {
 		if bound.Kind != ast.OffsetPreceding && bound.Kind != ast.OffsetFollowing {
 			continue
 		}
-		x, err := b.expr(bound.Offset)
+		x, err := b.exprIn(clause{name: "window " + frameModes[f.Mode], noAgg: true, noWin: true, noSet: true}, bound.Offset)
 		if err != nil {
 			return err
 		}
@@ -785,7 +787,7 @@ func (b *binder) frame(spec *windowSpec, item *WindowItem) error {
 				return at(err, bound.Offset.Position())
 			}
 		}
-		if err := b.refuseVariables(x, bound.Offset.Position(), [...]string{"RANGE", "ROWS", "GROUPS"}[f.Mode]); err != nil {
+		if err := b.refuseVariables(x, bound.Offset.Position(), frameModes[f.Mode]); err != nil {
 			return err
 		}
 		item.Offset[i] = x

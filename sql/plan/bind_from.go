@@ -161,7 +161,7 @@ func (b *binder) sample(r *Relation, s *ast.TableSample) (expr.Expr, error) {
 		if e == nil {
 			continue
 		}
-		x, err := b.expr(e)
+		x, err := b.exprIn(inSample, e)
 		if err != nil {
 			return nil, err
 		}

@@ -588,7 +588,7 @@ func (b *binder) inferArbiters(ins *Insert, w *writeTarget, s *ast.Insert) ([]*c
 		lv := b.level
 		old := lv.items
 		lv.items = []*nsItem{it}
-		x, err := b.expr(e.Expr)
+		x, err := b.exprIn(inIndexKey, e.Expr)
 		lv.items = old
 		if err != nil {
 			return nil, err
@@ -604,12 +604,15 @@ func (b *binder) inferArbiters(ins *Insert, w *writeTarget, s *ast.Insert) ([]*c
 		lv := b.level
 		old := lv.items
 		lv.items = []*nsItem{it}
-		x, err := b.boolExpr(oc.Where, "WHERE")
+		err := b.in(inIndexPred, func() (err error) {
+			where, err = b.boolExpr(oc.Where, "WHERE")
+			return err
+		})
 		lv.items = old
 		if err != nil {
 			return nil, err
 		}
-		where, _ = expr.Fold(b.pc.Eval, x)
+		where, _ = expr.Fold(b.pc.Eval, where)
 		expr.Walk(where, func(e expr.Expr) bool {
 			_, isParam := e.(*expr.Param)
 			hasParams = hasParams || isParam

@@ -503,6 +503,7 @@ func (b *binder) selectCore(q *ast.Select, core *ast.SelectCore, opt queryOption
 			lv.named[w.Name] = w
 		}
 	}
+	lv.clause = inTargets
 	targets, err := b.targets(core.Targets)
 	if err != nil {
 		return nil, err

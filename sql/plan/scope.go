@@ -68,6 +68,8 @@ type clause struct {
 }
 
 var (
+	// inOther is the clause of a new level. Only the clauses that say so permit aggregates and window functions.
+	inOther     = clause{name: "this part of a statement", noAgg: true, noWin: true, noSet: true}
 	inTargets   = clause{name: "SELECT"}
 	inWhere     = clause{name: "WHERE", noAgg: true, noWin: true, noSet: true}
 	inHaving    = clause{name: "HAVING", noWin: true, noSet: true}
@@ -84,12 +86,23 @@ var (
 	inMergeWhen = clause{name: "MERGE WHEN conditions", noAgg: true, noWin: true, noSet: true}
 	inFilter    = clause{name: "FILTER", noAgg: true, noWin: true, noSet: true}
 	inWindowDef = clause{name: "window definitions", noWin: true}
+	inSample    = clause{name: "functions in FROM", noAgg: true, noWin: true, noSet: true}
+	inIndexKey  = clause{name: "index expressions", noAgg: true, noWin: true, noSet: true}
 	inCheck     = clause{name: "check constraints", noAgg: true, noWin: true, noSet: true}
 	inDefault   = clause{name: "DEFAULT expressions", noAgg: true, noWin: true, noSet: true}
 	inPolicy    = clause{name: "policy expressions", noAgg: true, noWin: true, noSet: true}
 	inCopyWhere = clause{name: "COPY FROM WHERE conditions", noAgg: true, noWin: true, noSet: true}
 	inIndexPred = clause{name: "index predicates", noAgg: true, noWin: true, noSet: true}
 )
+
+// exprIn binds an expression in a clause.
+func (b *binder) exprIn(c clause, e ast.Expr) (x expr.Expr, err error) {
+	err = b.in(c, func() error {
+		x, err = b.expr(e)
+		return err
+	})
+	return x, err
+}
 
 // in calls fn with c as the current clause.
 func (b *binder) in(c clause, fn func() error) error {
@@ -103,7 +116,7 @@ func (b *binder) in(c clause, fn func() error) error {
 // push starts a new query level. The returned function ends it.
 func (b *binder) push() (*level, func()) {
 	old := b.level
-	b.level = &level{parent: old, clause: inTargets, aggPos: ast.NoPos}
+	b.level = &level{parent: old, clause: inOther, aggPos: ast.NoPos}
 	oldCTEs := b.ctes
 	return b.level, func() { b.level, b.ctes = old, oldCTEs }
 }

@@ -295,6 +295,9 @@ func (x *statement) verifyBounds(parent, t, leaf *catalog.Table) error {
 // attachPartition executes ALTER TABLE ... ATTACH PARTITION. It verifies the rows while others use the parent, and locks the
 // parent only for the last step. If there is a default partition, it locks the parent from the start.
 func (x *statement) attachPartition(id catalog.ID, act *ast.AlterAction) error {
+	if act.Bound == nil { // the parser accepts this for indexes
+		return sqlstate.New(sqlstate.SyntaxError, "syntax error at end of input")
+	}
 	parent, err := x.lockTable(id) // excludes other schema changes, but not the users of the table
 	if err != nil {
 		return err

@@ -43,3 +43,8 @@ select of_multiranges(11.2, '{[4,7)}');
 -- An error in a batch that is larger than the one before.
 select (1 / (i - 3))::text from (select 1 as i union all select generate_series(1, 5) offset 0) s;
 select repeat('x', i), (1 / (i - 90))::text, i::text from (select 1 as i union all select generate_series(1, 100) offset 0) s;
+
+create table unbounded (i int) partition by list (i);
+create table unbounded_part (i int);
+-- @differs PostgreSQL also has a position
+alter table unbounded attach partition unbounded_part;

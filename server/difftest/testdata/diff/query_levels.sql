@@ -36,3 +36,15 @@ select (select lag(b, i) over (order by b) from generate_series(1,1) b) from gen
 select (select sum(b) over (rows i preceding) from generate_series(1,1) b) from generate_series(1,2) a(i) group by i;
 select (select x from (select grouping(i) x) s) from generate_series(1,2) a(i) group by rollup(i);
 select (with c as (select grouping(i) x) select x from c) from generate_series(1,2) a(i) group by rollup(i);
+
+-- Clauses that are evaluated before the rows are grouped
+create table t (k int primary key);
+select count(*) from t tablesample bernoulli (10) repeatable (grouping(null));
+select count(*) from t tablesample bernoulli (sum(1));
+select count(*) from t tablesample bernoulli (rank() over ());
+select sum(k) over (rows sum(1) preceding) from t group by k;
+insert into t values (1) on conflict (k) where sum(k) > 0 do nothing;
+insert into t values (1) on conflict ((rank() over ())) do nothing;
+create table arr (a int[]);
+-- @differs PostgreSQL names the clause
+insert into arr (a[count(*)]) values (1);
