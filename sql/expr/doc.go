@@ -25,6 +25,6 @@
 //
 // # The registry
 //
-// Package builtins defines the functions, operators and aggregates and builds the Registry from them. This package does not refer
-// to any of them by name.
+// Package builtins defines the functions, operators and aggregates and builds the Registry from them. This package looks up the
+// comparison operators by name, for constructs such as CASE and IN. All other knowledge about a function is in its Properties.
 package expr

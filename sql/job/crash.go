@@ -49,7 +49,7 @@ var (
 func Culprit(output []byte) uint64 {
 	output = append([]byte("\n"), output...)
 	start := max(bytes.LastIndex(output, []byte("\nfatal error: ")), bytes.LastIndex(output, []byte("\npanic: ")))
-	if start < 0 {
+	if start < 0 || bytes.LastIndex(output, []byte("\nSIG")) > start { // a signal from outside has caused the last report
 		return 0
 	}
 	m := jobLabel.FindSubmatch(goroutineHeader.Find(output[start:]))

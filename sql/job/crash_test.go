@@ -47,6 +47,7 @@ func TestCulprit(t *testing.T) {
 		report, err := cmd.CombinedOutput()
 		require.Error(t, err)
 		require.Equal(t, want, job.Culprit(report), "%s", report)
+		require.Zero(t, job.Culprit(append(report, "SIGQUIT: quit\n"...)))
 	}
 }
 

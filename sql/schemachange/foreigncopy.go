@@ -200,12 +200,12 @@ func (m *foreignCopy) adoptPolicies(t *catalog.Table) {
 	t.Policies = kept
 }
 
-// noteOIDs tells the client about the columns whose values name objects by OID.
+// noteOIDs tells the client about the columns whose values name objects by OID. Only the copied objects have new OIDs.
 func (m *foreignCopy) noteOIDs() {
 	for from, to := range m.eachTable {
 		for _, c := range from.Live {
 			if c.Type.ContainsFunc((*types.T).IsReg) {
-				m.x.notice(sqlstate.SuccessfulCompletion, "column %q of table %q keeps the OIDs that objects had in the backup", c.Name, to.Name)
+				m.x.notice(sqlstate.SuccessfulCompletion, "column %q of table %q keeps the old OIDs of objects that are not restored with it", c.Name, to.Name)
 			}
 		}
 	}

@@ -9,7 +9,12 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-var builtinProcs = fromStatic(nil)
+// builtinProcs omits the two functions of information_schema that take rows of system catalogs. pg_type lacks the types of these rows,
+// and tools such as sqlsmith expect to find the type of each parameter.
+var builtinProcs = fromStatic(func(_ *reader, row types.Row) bool {
+	const proname = 1
+	return row[proname].Str() != "_pg_truetypid" && row[proname].Str() != "_pg_truetypmod"
+})
 
 // pgProc returns the built-in and user-defined functions, and those of extensions.
 func pgProc(r *reader) error {

@@ -51,3 +51,4 @@ create operator class backwards_ops for type int using btree as operator 1 >, op
 create table by_class (a int) partition by range (a backwards_ops);
 select pg_describe_object(classid, objid, objsubid), refclassid::regclass, deptype from pg_depend
   where refobjid in ('odd'::regproc, (select oid from pg_opclass where opcname = 'backwards_ops')) and deptype = 'n' order by 1;
+select proname from pg_proc, unnest(proargtypes) t where t not in (select oid from pg_type);
