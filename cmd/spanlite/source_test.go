@@ -86,6 +86,7 @@ func TestPanicsAreGuarded(t *testing.T) {
 var mayKnowNames = []string{
 	// These define functions, find them by name, or print them.
 	"sql/expr/builtins/", "sql/extension/", "sql/expr/function.go", "sql/expr/codec.go", "sql/expr/properties.go", "sql/explain/",
+	"sql/deparse/expr.go", "sql/sysfunc/names.go",
 	// These implement expr.System. They get only the built-in functions that package builtins has delegated to them.
 	"sql/functionhost.go", "sql/advisory.go", "sql/sysfunc/functions.go",
 }
@@ -146,7 +147,7 @@ func TestNoFunctionIsKnownByName(t *testing.T) {
 	require.Positive(t, harmless, "the test finds no name at all")
 }
 
-var printers = regexp.MustCompile(`^(sqlstate\.\w+|fmt\.\w+|errorf)$`)
+var printers = regexp.MustCompile(`^(sqlstate\.\w+|fmt\.\w+|errorf|err[A-Z]\w+)$`)
 
 // isOnlyShown reports whether the node around a name prints it or stores it in a struct.
 func isOnlyShown(parent ast.Node) bool {

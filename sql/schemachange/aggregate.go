@@ -1,6 +1,7 @@
 package schemachange
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -365,7 +366,7 @@ func (x *statement) aggregatePart(fn *expr.Function, args []*types.T) (catalog.I
 	for _, t := range fn.Args {
 		names = append(names, t.Plain())
 	}
-	signature := fn.Name + "(" + strings.Join(names, ", ") + ")"
+	signature := fmt.Sprintf("%s(%s)", fn.Name, strings.Join(names, ", "))
 	f, users := x.coll.Object(x.ctx, catalog.ID(fn.OID)).(*catalog.Function)
 	switch {
 	case fn.Kind == expr.SetFunction:

@@ -91,7 +91,7 @@ func (x *statement) checkExcluding(ix *catalog.Index, c *catalog.IndexColumn) er
 		takes, family = class.Takes, class.FamilyName
 	} else if c.Exclude == "=" || c.Exclude == "<>" && ix.Method == catalog.MethodGiST {
 		return nil // all classes of extensions have these operators
-	} else if o := x.classOperator(ix.Method, c); o != nil && o.Commutator != o.Name {
+	} else if o := x.classOperator(ix.Method, c); o != nil && o.Commutator != o.Strategy() {
 		return errNotCommutative(o.Name, o.Right.Plain())
 	} else if o != nil {
 		return nil
