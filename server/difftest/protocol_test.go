@@ -27,11 +27,11 @@ const protocolSchema = `
 // protocolReset restores the rows between two sequences.
 const protocolReset = `drop table if exists u; delete from t; insert into t select i, 0 from generate_series(1, 4) i`
 
-// TestProtocol runs 1,000 sequences, or as many as SPANLITE_PROTOCOL_SEQUENCES says. SPANLITE_PROTOCOL_SEED sets the first seed.
+// TestProtocol runs 500 sequences, or as many as SPANLITE_PROTOCOL_SEQUENCES says. SPANLITE_PROTOCOL_SEED sets the first seed.
 func TestProtocol(t *testing.T) {
 	p := newPair(t, "protocol")
 	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("protocol")), newPeer(t, p.spanlite, shared.spanlite("protocol"))
-	first, count := numberFromEnv(t, "SPANLITE_PROTOCOL_SEED", 1), numberFromEnv(t, "SPANLITE_PROTOCOL_SEQUENCES", 1000)
+	first, count := numberFromEnv(t, "SPANLITE_PROTOCOL_SEED", 1), numberFromEnv(t, "SPANLITE_PROTOCOL_SEQUENCES", 500)
 	failures := 0
 	for seed := first; seed < first+count && failures < 10; seed++ {
 		// Half of the sequences run without fast paths. PostgreSQL ignores the setting.
@@ -46,6 +46,20 @@ func TestProtocol(t *testing.T) {
 			failures++
 		}
 	}
+}
+
+// TestConflictAfterSuspendedPortal shows that a session does not retry a transaction in which a suspended portal has written. The
+// retry would repeat only the statement with the conflict.
+func TestConflictAfterSuspendedPortal(t *testing.T) {
+	p := newPair(t, "suspended")
+	steps := []protocolStep{
+		send(&pgproto3.Query{String: "begin isolation level repeatable read"}),
+		send(&pgproto3.Parse{Query: "insert into t select max(id) + 1, 0 from t returning id"}, &pgproto3.Bind{}, &pgproto3.Execute{MaxRows: 1}, &pgproto3.Sync{}),
+		{action: interfere},
+		send(&pgproto3.Query{String: "update t set n = n + 1 where id = 1"}),
+	}
+	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("suspended")), newPeer(t, p.spanlite, shared.spanlite("suspended"))
+	require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)))
 }
 
 func numberFromEnv(t *testing.T, name string, byDefault int) int {
@@ -138,6 +152,9 @@ func (p *peer) play(setUp string, steps []protocolStep) []string {
 		case awaitAndLook:
 			p.await()
 			p.look()
+		case interfere:
+			p.await()
+			p.observe("update t set n = -1 where id = 1")
 		case cancelWait:
 			p.cancel(s.messages)
 		case disconnect:

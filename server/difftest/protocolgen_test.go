@@ -32,6 +32,7 @@ type stepAction string
 const (
 	onlySend     stepAction = "send"
 	awaitAndLook stepAction = "await"
+	interfere    stepAction = "interfere" // the observer updates a row
 	cancelWait   stepAction = "cancel"
 	disconnect   stepAction = "disconnect"
 )

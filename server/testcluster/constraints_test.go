@@ -220,7 +220,9 @@ func (g schemaGenerator) fill(text string) string {
 
 // reference returns the options of a foreign key.
 func (g schemaGenerator) reference() string {
-	action := func() string { return g.oneOf("cascade", "cascade", "set null", "set default", "restrict", "no action") }
+	action := func() string {
+		return g.oneOf("cascade", "cascade", "set null", "set default", "restrict", "no action")
+	}
 	return g.oneOf("", "", " match full") + " on delete " + action() + " on update " + action() +
 		g.oneOf("", "", " deferrable", " deferrable initially deferred")
 }

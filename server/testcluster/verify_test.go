@@ -53,7 +53,8 @@ func TestVerifyFindsPlantedFaults(t *testing.T) {
 		{table + "create index on t (n) where f(n) > 0" + rows, f("i - 1"), "has 2 entries instead of 1"},
 		{table + "create unique index on t (f(n))" + rows, f("1"), "has the entry of another row for a unique key"},
 		{table + "create index on t using gin ((array[f(n)]))" + rows, f("-i"), "lacks the entry of a row"},
-		{table + "create index on t using hnsw ((array[f(n), 1]::vector(2)) vector_l2_ops)" + rows, f("-i"), "has an outdated entry"},
+		{table + "create function v(i int) returns vector language plpgsql immutable as 'begin return array[f(i), 1]; end'; " +
+			"create index on t using hnsw ((v(n)::vector(2)) vector_l2_ops)" + rows, f("-i"), "has an outdated entry"},
 		{table + "alter table t add exclude using gist (int4range(n, f(n) + 1) with &&)" + rows, f("9"), "conflicts with key"},
 		{"create table t(id int, n int) partition by list (f(n)); create table t1 partition of t for values in (1, 2)" + rows,
 			f("-i"), `partition constraint of relation "t1" is violated`},

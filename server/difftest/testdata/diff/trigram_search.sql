@@ -15,6 +15,7 @@ explain (costs off) select id from a where s %> 'apple';
 create function indexed(query text) returns bool language plpgsql as $$declare line text; begin
   for line in execute 'explain ' || query loop if line ~ 'Index Cond.*%' then return true; end if; end loop; return false; end $$;
 -- @each cond = 'pear' % s | 'pear' <% s | 'pear' <<% s | s %>> 'pear' | s % 'plum' or s like '%een%' | s <% 'pear'
+-- @optimized it looks at the plan
 select indexed($$select id from a where {cond}$$);
 prepare similar_to(text) as select count(*), sum(id) from a where s % $1;
 
