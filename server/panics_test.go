@@ -98,9 +98,19 @@ func TestPlantedPanics(t *testing.T) {
 	// The gateway evaluates the condition itself after the leaseholder has failed.
 	plant("remoteScan")
 	for _, c := range clients {
-		c.must(ctx, "SET spanlite.scan_page_size = 100") // the first page of a scan has plain rows
+		c.must(ctx, "SET max_parallel_workers_per_gather = 0; SET spanlite.scan_page_size = 100") // the first page of a scan has plain rows
 		require.Equal(t, "[2000]", c.line("SELECT count(*) FROM t WHERE buggy(v) > 1000"))
 	}
+	allServe()
+
+	// The helpers of a statement evaluate the condition on the node of the leaseholder.
+	plant("exec.(*job).run")
+	var codes []string
+	for _, c := range clients {
+		c.must(ctx, "RESET max_parallel_workers_per_gather; SET force_parallel_mode = on")
+		codes = append(codes, code(c.exec(ctx, "SELECT count(*) FROM t WHERE buggy(v) > 1000")))
+	}
+	require.Contains(t, codes, "XX000")
 	allServe()
 
 	plant("mergeInBackground")
