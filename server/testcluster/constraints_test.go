@@ -150,7 +150,7 @@ func (r *constraintRun) attempt(ctx context.Context, s *Session, g schemaGenerat
 
 // expectedErrors are the prefixes of the SQLSTATEs with which random statements may fail: violations, conflicts, and schema changes
 // that do not fit the present schema.
-var expectedErrors = []string{"21000", "23", "27000", "2BP01", "40001", "40P01", "42701", "42703", "42704", "42710", "42809", "42P01", "42P07", "55"}
+var expectedErrors = []string{"21000", "23", "27000", "2BP01", "40001", "40P01", "42701", "42703", "42704", "42710", "42804", "42809", "42P01", "42P07", "55"}
 
 // exec runs a statement, and reports whether it has succeeded.
 func (r *constraintRun) exec(ctx context.Context, s *Session, text string) bool {
