@@ -370,6 +370,9 @@ func (f *fuzzer) arguments(params []string) []string {
 			t = elem
 		}
 		args[i] = f.valueOf(t)
+		if f.rng.IntN(12) == 0 {
+			args[i] = pick(f, []string{"null", "''", "'1'", "'{}'", "pg_sleep(0)"}) // types that are unknown or have no arrays
+		}
 	}
 	return args
 }

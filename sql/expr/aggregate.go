@@ -260,5 +260,8 @@ func ActualType(t *types.T, params, args []*types.T) (*types.T, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := g.missing(t); err != nil {
+		return nil, err
+	}
 	return g.actual(t), nil
 }

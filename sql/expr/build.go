@@ -551,21 +551,23 @@ func NewArrayOf(s *types.Settings, arrayType *types.T, elems []Expr) (Expr, erro
 		return NewCast(s, a, arrayType)
 	}
 	out := make([]Expr, len(elems))
-	nested := false
+	// If one element is an array, all must become arrays.
+	nested := slices.ContainsFunc(elems, func(e Expr) bool {
+		_, written := e.(*ArrayExpr)
+		return written || e.Type().IsArray() && e.Type().OID != types.OIDInt2Vector && e.Type().OID != types.OIDOidVector
+	})
+	to := arrayType.Elem
+	if nested {
+		to = arrayType
+	}
 	for i, e := range elems {
-		to := arrayType.Elem
 		if inner, ok := e.(*ArrayExpr); ok {
-			nested = true
 			c, err := NewArrayOf(s, arrayType, inner.Elems)
 			if err != nil {
 				return nil, err
 			}
 			out[i] = c
 			continue
-		}
-		if e.Type().IsArray() && e.Type().OID != types.OIDInt2Vector && e.Type().OID != types.OIDOidVector {
-			nested = true
-			to = arrayType
 		}
 		c, err := NewCast(s, e, to)
 		if err != nil {

@@ -218,6 +218,8 @@ func compareArgs(ec *EvalContext, c *Call, row types.Row) (a, b, equal types.Dat
 		return a, b, types.Null, err
 	}
 	switch {
+	case c.Op == nil: // rows whose fields may differ, see makeOperatorCall
+		equal, err = c.Fn.Fn2(ec, a, b)
 	case c.Op.Compare == CmpEQ:
 		equal = types.NewBool(types.Equal(a, b))
 	case c.Fn.Routine != nil && c.Fn.FnN != nil:

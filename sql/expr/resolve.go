@@ -608,6 +608,22 @@ func sameRanges(ranges **types.RangeOf, param, arg *types.T) error {
 	return nil
 }
 
+// missing returns an error if the arguments do not determine the type that t stands for.
+func (g *generics) missing(t *types.T) error {
+	switch t.OID {
+	case types.OIDAnyRange, types.OIDAnyMultirange:
+		if g.ranges == nil {
+			return unknownGeneric("type " + t.Name)
+		}
+	case types.OIDAnyArray, types.OIDAnyCompatibleArray:
+		if elem := g.actual(variadicElem(t)); g.actual(t) == nil && elem != nil {
+			return &sqlstate.Error{Code: sqlstate.UndefinedObject, Position: sqlstate.NoPosition,
+				Message: "could not find array type for data type " + elem.Plain()}
+		}
+	}
+	return nil
+}
+
 // actual returns the type that a polymorphic type such as anyelement stands for in this call. It returns other types unchanged.
 func (g *generics) actual(t *types.T) *types.T {
 	switch t.OID {
@@ -637,6 +653,11 @@ func makeCall(s *types.Settings, c *candidate, args []Expr, opt CallOptions) (Ex
 	g, err := resolveGenerics(c.args, typesOf(args))
 	if err != nil {
 		return nil, err
+	}
+	for _, t := range append(slices.Clip(f.Args), f.Ret) {
+		if err := g.missing(t); err != nil && (t == f.Ret || c.expanded || slices.Contains(c.args, t)) {
+			return nil, err
+		}
 	}
 	coerced := make([]Expr, len(args), max(len(args), len(f.Args)))
 	for i, a := range args {

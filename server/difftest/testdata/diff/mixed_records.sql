@@ -22,6 +22,10 @@ select row(1, r) from (values (row(row(array[1]))), (row(row('hello'::text)))) x
 select array_agg(r), json_agg(r) from (values (row(array[1])), (row('hello'::text))) x(r);
 with recursive w(n, r) as (select 1, row(array[1]) union all select n + 1, row('hello'::text) from w where n < 3) select r from w;
 with recursive w(n, r) as (select 1, array[row(array[1])] union all select n + 1, r || row('hello'::text) from w where n < 3) select r from w;
+select nullif(row(), row());
+select nullif(r, row(1)) from (values (row(1)), (row(2)), (null)) x(r);
+select nullif(row(1), row('a'::text));
+select r is distinct from s from (values (row(1), row(1)), (null, row('a'::text))) x(r, s);
 create function second_of(anyelement, anyelement) returns anyelement language plpgsql as 'begin return $2; end';
 select (second_of(row(array[1]), row('hello'::text))).f1;
 

@@ -13,7 +13,7 @@ select count(*) from pg_proc where proname = 'lower' and proargtypes = array['te
 select '1 2'::oidvector = array[1, 2]::oidvector;
 -- @differs this is the only vector of PostgreSQL that begins at 1
 select array_dims(array[1, 2]::oidvector);
-select array[1, null]::oidvector;
+select array[1, null]::oidvector::text;
 
 -- Numbers and their signs
 select - -2147483648, pg_typeof(-(-2147483648)), pg_typeof(- - -2147483648), - -9223372036854775808, - -1.5;
@@ -75,3 +75,14 @@ execute low;
 alter type mood rename value 'sad' to 'blue';
 execute low;
 select 'sad'::mood, '{sad}'::mood[];
+
+-- The arguments must determine each polymorphic type.
+select range_contains_elem(null, 1);
+select elem_contained_by_multirange(1, '{}');
+select array_fill(pg_sleep(0), '{1}');
+select array_append(null, pg_sleep(0));
+
+-- If one element is an array, all are.
+select array['{1}', array(select 2)]::int[], array[array[1], '{2}']::int[];
+-- @differs PostgreSQL has the position of the element
+select array[1, array(select 2)]::int[];
