@@ -404,7 +404,7 @@ func (s *Session) settlePortals(running *portal) {
 			return
 		}
 		if p.isUnstartedQuery() && s.txn.block != blockFailed && s.enterPortal(p) == nil && s.openPortal(p, nil) == nil {
-			s.txn.statements++ // a retry of the running statement must not restart the transaction below this portal
+			s.txn.readAhead = true
 		}
 		p.settle()
 	})

@@ -383,7 +383,9 @@ func (s *Session) mayRetry(err error, attempt int, x execution) bool {
 
 // isFirst reports whether no statement has run in the transaction yet. The first statement can be repeated together with the
 // transaction.
-func (s *Session) isFirst() bool { return s.txn.statements == 0 && len(s.txn.savepoints) == 0 }
+func (s *Session) isFirst() bool {
+	return s.txn.statements == 0 && len(s.txn.savepoints) == 0 && !s.txn.readAhead
+}
 
 // BeforeOutput is called before rows of an unfinished statement are sent to the client. Afterwards the statement cannot start
 // over. Therefore none of its later reads may be uncertain.

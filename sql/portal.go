@@ -124,11 +124,6 @@ func (s *Session) bindPortal(p *portal, ps *preparedStatement, paramFormats []in
 			return err
 		}
 		p.compiled, p.columns = ps.compiled, ps.compiled.columns
-		if physical := p.compiled.plan; !physical.ReadOnly && !physical.Writes() { // PostgreSQL refuses row locks this early
-			if err := s.mayWritePlan(physical, ps.stmt.AST); err != nil {
-				return err
-			}
-		}
 	} else if ps.stmt != nil {
 		var err error
 		if p.columns, err = s.utilityColumns(ps.stmt.AST); err != nil {

@@ -77,6 +77,9 @@ type txnState struct {
 	// statements is the number of finished statements. After the first one, the client has received results, so the server cannot
 	// restart the transaction without telling the client.
 	statements int
+	// readAhead means that a portal has read its rows before its first Execute. A restart would leave it with rows of another
+	// transaction.
+	readAhead bool
 }
 
 // savepoint is an open savepoint.
@@ -344,7 +347,7 @@ func (s *Session) transactionEnded(committed bool) {
 		s.usage.Rollbacks.Add(1)
 		s.srv.metrics.Rollbacks.Add(1)
 	}
-	s.txn.block, s.txn.claimed = blockNone, false
+	s.txn.block, s.txn.claimed, s.txn.readAhead = blockNone, false, false
 	s.txn.started = time.Time{}
 	s.txn.statements, s.txn.queried, s.txn.defined = 0, false, false
 	s.txn.savepoints, s.txn.files = s.txn.savepoints[:0], openFiles{}

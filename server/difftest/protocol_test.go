@@ -109,7 +109,9 @@ type peer struct {
 	skipping bool
 	// aborting means that the last reply was an error. PostgreSQL releases its locks only after it has sent the error.
 	aborting bool
-	log      []string
+	// failed means that the last ReadyForQuery has reported a failed transaction.
+	failed bool
+	log    []string
 }
 
 func newPeer(t *testing.T, observer *client, config *pgconn.Config) *peer {
@@ -199,6 +201,7 @@ func (p *peer) flush() {
 
 // receive reads replies until no message is pending, or until the server waits for the data of a COPY.
 func (p *peer) receive() error {
+	described := false // the last reply has described the result of a Query
 	for len(p.pending) > 0 {
 		sent := p.pending[0]
 		if strings.IndexByte("Hdcf", sent) >= 0 || p.skipping && sent != 'S' {
@@ -212,16 +215,20 @@ func (p *peer) receive() error {
 		if n, ok := reply.(*pgproto3.NoticeResponse); ok && strings.HasPrefix(n.Message, "skipping cleanup for portal") {
 			continue // a remark of PostgreSQL about its own resources
 		}
-		p.log = append(p.log, describeReply(reply))
+		line := describeReply(reply)
+		if p.failed && line == "ERROR 55000" {
+			line = "ERROR 25P02" // both are true of a failed portal in a failed transaction, and the servers may choose differently
+		}
+		p.log = append(p.log, line)
 		simple, done := sent == 'Q' || sent == 'F' || sent == 'S', false
-		switch reply.(type) {
+		switch reply := reply.(type) {
 		case *pgproto3.ReadyForQuery:
-			done, p.skipping, p.aborting = true, false, false
+			done, p.skipping, p.aborting, p.failed = true, false, false, reply.TxStatus == 'E'
 		case *pgproto3.ErrorResponse:
 			done, p.skipping, p.aborting = !simple, !simple, true
 			// PostgreSQL describes the result of a Query before it runs a SELECT, but after it has run any other statement.
-			if n := len(p.log) - 2; sent == 'Q' && n >= 0 && strings.HasPrefix(p.log[n], "columns") {
-				p.log = slices.Delete(p.log, n, n+1)
+			if described {
+				p.log = slices.Delete(p.log, len(p.log)-2, len(p.log)-1)
 			}
 		case *pgproto3.CopyInResponse:
 			end := slices.IndexFunc(p.pending, func(m byte) bool { return m == 'c' || m == 'f' })
@@ -234,6 +241,8 @@ func (p *peer) receive() error {
 			*pgproto3.CommandComplete, *pgproto3.PortalSuspended, *pgproto3.EmptyQueryResponse:
 			done = !simple
 		}
+		_, isDescription := reply.(*pgproto3.RowDescription)
+		described = isDescription && sent == 'Q'
 		if done {
 			p.pending = p.pending[1:]
 		}

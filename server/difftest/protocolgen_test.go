@@ -3,6 +3,7 @@ package difftest
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -77,6 +78,8 @@ var protocolStatements = []string{
 // stepGenerator makes the steps of one sequence.
 type stepGenerator struct {
 	*rand.Rand
+	// statements and begins are the texts from which the sequence chooses.
+	statements, begins []string
 	// params says which prepared statements probably have a parameter.
 	params map[string]bool
 	// returning means that a portal may have a statement that writes and returns rows.
@@ -84,7 +87,15 @@ type stepGenerator struct {
 }
 
 func randomSteps(r *rand.Rand) (steps []protocolStep) {
-	g := &stepGenerator{Rand: r, params: map[string]bool{}}
+	g := &stepGenerator{Rand: r, statements: protocolStatements, begins: []string{"begin", "begin; savepoint s"}, params: map[string]bool{}}
+	// Sequences with read-only transactions omit two forms. PostgreSQL refuses FOR UPDATE already at Bind. If the transaction has
+	// failed, AND CHAIN forgets its mode, contrary to the manual.
+	if g.IntN(3) == 0 {
+		g.begins = append(g.begins, "rollback; begin read only")
+		g.statements = slices.DeleteFunc(slices.Clone(g.statements), func(text string) bool {
+			return strings.HasSuffix(text, "for update") || strings.HasSuffix(text, "and chain")
+		})
+	}
 	for range 2 + g.IntN(14) {
 		steps = append(steps, g.step())
 		if g.IntN(3) == 0 {
@@ -132,13 +143,16 @@ func (g *stepGenerator) step() protocolStep {
 	case n < 71:
 		return send(&pgproto3.Flush{})
 	case n < 76:
-		return send(&pgproto3.Query{String: g.oneOf("begin", "begin", "begin; savepoint s", "begin; savepoint s", "rollback; begin read only")}, closeUnnamed)
+		return send(&pgproto3.Query{String: g.oneOf(g.begins...)}, closeUnnamed)
 	case n < 86:
 		return send(&pgproto3.Query{String: g.literal()}, closeUnnamed)
 	case n < 91:
 		return send(&pgproto3.Query{String: g.literal() + "; " + g.literal()}, closeUnnamed)
 	case n < 93:
-		return send(append(g.once(g.oneOf("vacuum t", "call commits("+g.number()+")")), closeUnnamed)...)
+		if g.IntN(2) == 0 { // PostgreSQL refuses a second VACUUM before Sync, although the first one has committed
+			return send(append(g.once("vacuum t"), closeUnnamed, &pgproto3.Sync{})...)
+		}
+		return send(append(g.once("call commits("+g.number()+")"), closeUnnamed)...)
 	case n < 94:
 		const int4abs = 1251
 		return send(&pgproto3.FunctionCall{Function: int4abs, Arguments: [][]byte{[]byte(g.oneOf("-1", "x"))}})
@@ -158,11 +172,11 @@ func (g *stepGenerator) oneOf(texts ...string) string { return texts[g.IntN(len(
 func (g *stepGenerator) number() string               { return strconv.Itoa(1 + g.IntN(8)) }
 
 func (g *stepGenerator) literal() string {
-	return strings.Replace(g.oneOf(protocolStatements...), "#", g.number(), 1)
+	return strings.Replace(g.oneOf(g.statements...), "#", g.number(), 1)
 }
 
 func (g *stepGenerator) parse(name string) message {
-	text := strings.Replace(g.oneOf(protocolStatements...), "#", g.oneOf("$1", g.number()), 1)
+	text := strings.Replace(g.oneOf(g.statements...), "#", g.oneOf("$1", g.number()), 1)
 	g.params[name] = strings.Contains(text, "$1")
 	g.returning = g.returning || strings.Contains(text, "returning") || text == "execute q"
 	return &pgproto3.Parse{Name: name, Query: text}
