@@ -497,7 +497,7 @@ func ScalarArrayOf(s *types.Settings, o *Operator, left, right Expr, all bool) (
 		}
 		leftT, rightT = g.actual(leftT), g.actual(rightT)
 	}
-	if leftT.OID == types.OIDRecord {
+	if leftT.OID == types.OIDRecord && left.Type().Family == types.FamRecord { // an unknown literal must be read as a record
 		leftT = left.Type()
 	}
 	if rightT.OID == types.OIDRecord {

@@ -26,6 +26,8 @@ select nullif(row(), row());
 select nullif(r, row(1)) from (values (row(1)), (row(2)), (null)) x(r);
 select nullif(row(1), row('a'::text));
 select r is distinct from s from (values (row(1), row(1)), (null, row('a'::text))) x(r, s);
+select '' >= any (array[row(1)]);
+select null = any (array[row(1)]);
 create function second_of(anyelement, anyelement) returns anyelement language plpgsql as 'begin return $2; end';
 select (second_of(row(array[1]), row('hello'::text))).f1;
 
