@@ -1,12 +1,12 @@
 package job
 
 import (
-	"sync/atomic"
 	"context"
 	"encoding/binary"
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"

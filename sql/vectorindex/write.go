@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv/hlc"
-	"github.com/spanlite/spanlite/sql/hnsw"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/hnsw"
 )
 
 // Txn is the transaction of a Writer.
