@@ -283,6 +283,9 @@ func (s *Session) replan(st ast.Statement, c *compiled, params []*types.T, value
 	return next, nil
 }
 
+// replansMax limits how often a statement is planned again because the catalog has changed meanwhile.
+const replansMax = 3
+
 // optimize binds a statement in a context and returns its plan.
 func (s *Session) optimize(coll *catalog.Collection, pc *plan.Context, st ast.Statement) (*compiled, error) {
 	generation, statistics := coll.Generation(), s.srv.cfg.Stats.Generation()
@@ -292,6 +295,15 @@ func (s *Session) optimize(coll *catalog.Collection, pc *plan.Context, st ast.St
 	conversion.Labels = labels
 	step := s.beginStep("plan")
 	physical, err := s.planOf(pc, st)
+	// A schema change may have committed between two look-ups of the binder. enterQuery detects this for a plan, but an error would
+	// reach the client although it is true neither before nor after the change.
+	for range replansMax {
+		if err == nil || coll.Generation() == generation || s.ctx.cause() != nil {
+			break
+		}
+		generation = coll.Generation()
+		physical, err = s.planOf(pc, st)
+	}
 	s.endStep(step, err)
 	if err != nil {
 		return nil, err

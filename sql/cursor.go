@@ -194,7 +194,8 @@ func (s *Session) fetch(p *portal, st *ast.Fetch) (Tag, error) {
 		return nil
 	}
 	mark := s.client.Mark()
-	if !st.Move {
+	undescribed := p.open && p.ps != nil && p.columns == nil // the cursor did not exist when the client bound this statement
+	if !st.Move && !undescribed {
 		formats := p.formats
 		if p.ps == nil && target.cursor.binary {
 			formats = []int16{1}

@@ -401,10 +401,12 @@ func smallBatch(ts []*types.T) *types.Batch {
 	return b
 }
 
-// emit evaluates RETURNING and passes the row to sink. full is the table row followed by the input row.
-func (pt *Point) emit(st *PointState, exprs []expr.Expr, full types.Row, sink Sink) error {
+// finish ends a statement that has changed its row. It evaluates RETURNING, runs the checks and actions of foreign keys, and only
+// then passes the result to sink. full is the table row followed by the input row.
+func (pt *Point) finish(st *PointState, full types.Row, sink Sink) error {
+	exprs := pt.write.Returning
 	if exprs == nil || sink == nil {
-		return nil
+		return st.run.writes.finish()
 	}
 	if st.ret == nil {
 		st.ret = smallBatch(pt.plan.Root.Phys().Types())
@@ -417,6 +419,9 @@ func (pt *Point) emit(st *PointState, exprs []expr.Expr, full types.Row, sink Si
 			return err
 		}
 		st.ret.Cols[i].Append(d)
+	}
+	if err := st.run.writes.finish(); err != nil {
+		return err
 	}
 	return sink.Rows(st.ret)
 }
@@ -518,11 +523,8 @@ func (pt *Point) runUpdate(st *PointState, sink Sink) (int64, error) {
 		if st.full, err = st.w.appendSystem(st.full, pt.update.System, st.row, 0); err != nil {
 			return 0, err
 		}
-		if err := pt.emit(st, pt.update.Returning, st.full, sink); err != nil {
-			return 0, err
-		}
 	}
-	return 1, st.run.writes.finish()
+	return 1, pt.finish(st, st.full, sink)
 }
 
 func (pt *Point) runDelete(st *PointState, sink Sink) (int64, error) {
@@ -534,11 +536,8 @@ func (pt *Point) runDelete(st *PointState, sink Sink) (int64, error) {
 	}
 	if pt.delete.Returning != nil {
 		st.full = append(append(st.full[:0], st.old...), st.in...)
-		if err := pt.emit(st, pt.delete.Returning, st.full, sink); err != nil {
-			return 0, err
-		}
 	}
-	return 1, st.run.writes.finish()
+	return 1, pt.finish(st, st.full, sink)
 }
 
 func (pt *Point) runInsert(st *PointState, sink Sink) (int64, error) {
@@ -574,10 +573,7 @@ func (pt *Point) runInsert(st *PointState, sink Sink) (int64, error) {
 		}
 		st.full = full
 	}
-	if err := pt.emit(st, pt.insert.Returning, full, sink); err != nil {
-		return 0, err
-	}
-	return 1, r.writes.finish()
+	return 1, pt.finish(st, full, sink)
 }
 
 // checkUnique verifies that no other row has the same unique keys as the new row.
