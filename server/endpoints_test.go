@@ -77,6 +77,7 @@ var endPoints = map[string]audience{
 	"call catalog.fences":       administrators,
 	"call catalog.unfence":      administrators,
 	"call catalog.unreadable":   administrators,
+	"call catalog.verify":       administrators,
 	"call cluster.report":       administrators,
 	"call doctor.farewell":      administrators,
 	"call doctor.findings":      administrators,

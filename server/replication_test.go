@@ -323,7 +323,7 @@ func TestRevokedReplication(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	c := connectTo(t, ctx, startNode(t, inMemory()))
-	c.must(ctx, "CREATE ROLE r REPLICATION")
+	c.must(ctx, "CREATE ROLE r REPLICATION IN ROLE pg_read_past")
 	then := strings.Trim(c.line("SELECT clock_timestamp()"), "[]")
 	c.must(ctx, "ALTER ROLE r NOREPLICATION; SET ROLE r")
 	c.must(ctx, "BEGIN AS OF SYSTEM TIME '"+then+"'")

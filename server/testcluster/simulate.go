@@ -36,16 +36,21 @@ func SimulateSeed(t *testing.T, seed uint64, progress *atomic.Bool, f func(t *te
 
 func simulate(t *testing.T, progress *atomic.Bool, f func(t *testing.T)) {
 	t.Helper()
-	// Pools can have objects with channels of an earlier simulation, which must not be used in another one. Two garbage
-	// collections empty the pools.
-	runtime.GC()
-	runtime.GC()
+	emptyPools()
+	defer emptyPools()
 	done := make(chan struct{})
 	var watchdog sync.WaitGroup
 	watchdog.Go(func() { watchForHang(t.Name(), progress, done) })
 	defer watchdog.Wait()
 	defer close(done)
 	synctest.Test(t, f)
+}
+
+// emptyPools empties all instances of sync.Pool, which takes two garbage collections. Their objects can have channels, and a
+// channel of a simulation must not be used outside of it.
+func emptyPools() {
+	runtime.GC()
+	runtime.GC()
 }
 
 // watchForHang prints all goroutines and ends the process if a simulation hangs.
