@@ -44,6 +44,16 @@ func TestNestedPlanning(t *testing.T) {
 	for _, text := range []string{nest("select a from p", "select a from p where b = (@)"), nest("select a from t", "select a from t where b = (@) for update")} {
 		require.Contains(t, []string{"57014", "53200"}, code(c.exec(ctx, text)))
 	}
+
+	c.must(ctx, "reset statement_timeout")
+	c.must(ctx, "create table r0 (x int)")
+	for i := 1; i < levels; i++ {
+		c.must(ctx, fmt.Sprintf(`create table r%d (x int);
+			create rule twice as on insert to r%[1]d do also (insert into r%d values (new.x); insert into r%[2]d values (new.x))`, i, i-1))
+	}
+	c.must(ctx, "insert into r3 values (1)")
+	require.Equal(t, "[8]", c.line("select count(*) from r0"))
+	require.Equal(t, "54001", code(c.exec(ctx, fmt.Sprintf("insert into r%d values (1)", levels-1))))
 }
 
 // TestPastCatalogMemory checks that the copies of the catalog for AS OF SYSTEM TIME count as the memory of queries.

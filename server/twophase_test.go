@@ -318,6 +318,24 @@ func TestPreparedLocks(t *testing.T) {
 	require.Equal(t, []string{"[1]", "[5]"}, rows)
 }
 
+// TestPrepareImplicit prepares the implicit transaction of a Query message. Its writes must not be committed meanwhile.
+func TestPrepareImplicit(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, "CREATE TABLE t (id int PRIMARY KEY)")
+	require.Equal(t, "55000", code(c.exec(ctx, "INSERT INTO t VALUES (1); PREPARE TRANSACTION 'off'")))
+	c.must(ctx, enablePrepared)
+	c.must(ctx, "PREPARE TRANSACTION 'alone'")
+	c.must(ctx, "INSERT INTO t VALUES (2); PREPARE TRANSACTION 'last'")
+	c.must(ctx, "INSERT INTO t VALUES (3); PREPARE TRANSACTION 'middle'; INSERT INTO t VALUES (4)")
+	require.Equal(t, byte('I'), c.c.TxStatus())
+	require.Equal(t, "[2]", c.line("SELECT count(*) FROM pg_prepared_xacts"))
+	c.must(ctx, "ROLLBACK PREPARED 'last'")
+	c.must(ctx, "COMMIT PREPARED 'middle'")
+	require.Equal(t, "[{3,4}]", c.line("SELECT array_agg(id ORDER BY id) FROM t"))
+}
+
 func TestMaxPreparedTransactions(t *testing.T) {
 	t.Parallel()
 	ctx, n := t.Context(), startNode(t, inMemory())

@@ -29,7 +29,10 @@ func (s *Session) prepareTransaction(st *ast.PrepareTransaction) (Tag, error) {
 	switch s.txn.block {
 	case blockNone, blockImplicit:
 		s.warning(sqlstate.NoActiveSQLTransaction, "there is no transaction in progress")
-		return Tag{Name: "ROLLBACK"}, nil
+		// As in PostgreSQL, the earlier statements of the same Query message are prepared.
+		if s.txn.block == blockNone || !s.txn.oneMessage {
+			return Tag{Name: "ROLLBACK"}, nil
+		}
 	case blockFailed:
 		s.abortTransaction()
 		return Tag{Name: "ROLLBACK"}, nil

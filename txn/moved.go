@@ -18,7 +18,7 @@ import (
 // So a transaction that moves a row also deletes the key keys.Moved of the row's old key. This marker never has a value. Its
 // tombstone commits together with the move, readers do not see it, and garbage collection removes it like any other.
 //
-// A statement looks for markers only if it has met a newer version, and the row is gone or no longer matches. The mover held the
+// A statement looks for markers only if it has met a newer version, which may be a deletion or another row. The mover held the
 // row's lock until its commit, and this node's clock has passed that commit (catchUp). So a refresh of the marker from the
 // statement's snapshot to the present fails if the row has moved.
 

@@ -666,7 +666,7 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 			}
 			rowKeys = append(rowKeys, key)
 		}
-		var lost lostRows
+		var newer changedKeys
 		err = q.r.txn().GetMany(q.r.ctx, rowKeys, txn.Locking{Strength: strength}, func(i int, value []byte, ts hlc.Timestamp) (err error) {
 			if limit > 0 && count >= limit {
 				return nil
@@ -675,10 +675,10 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 			if ok {
 				ok, err = refers(rowKeys[i], value)
 			}
+			if ts > readAt {
+				newer.add(rowKeys[i])
+			}
 			if !ok || err != nil {
-				if ts > readAt {
-					lost.add(rowKeys[i])
-				}
 				return err
 			}
 			count++
@@ -687,7 +687,7 @@ func (q *fkQueue) eachReference(parent, child *catalog.Table, fk *catalog.Foreig
 		if err != nil || limit > 0 && count >= limit {
 			return err
 		}
-		if err := lost.check(q.r, readAt); err != nil {
+		if err := newer.check(q.r, readAt); err != nil {
 			return err
 		}
 		start = bytes.Clone(resume)

@@ -205,17 +205,7 @@ func (l *lockRowsOp) Next() (*types.Batch, error) {
 func (l *lockRowsOp) take() (*types.Batch, error) {
 	if h := l.held[0]; h.changed {
 		l.held = l.held[1:]
-		b, err := l.recheckRow(int(h.at))
-		if b != nil || err != nil {
-			return b, err
-		}
-		var lost lostRows // the newest version may be another row that has taken the key
-		for i := range l.n.Targets {
-			if t := &l.n.Targets[i]; t.Wait != kv.WaitSkipLocked {
-				lost.add(l.b.Cols[t.KeyOrd].Bytes[h.at])
-			}
-		}
-		return nil, lost.check(l.r, l.snapshot)
+		return l.recheckRow(int(h.at))
 	}
 	l.out.Cols, l.out.N, l.out.Sel = l.b.Cols, l.b.N, l.out.SelBuffer()
 	for len(l.held) > 0 && !l.held[0].changed {
@@ -242,14 +232,15 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 		return nil
 	}
 	kept := l.held[:0]
-	var lost lostRows
+	var newer changedKeys
 	err := l.r.txn().GetMany(l.r.ctx, ks, txn.Locking{Strength: t.Strength, Wait: t.Wait}, func(i int, value []byte, ts hlc.Timestamp) error {
 		if value != nil {
 			h := l.held[i]
 			h.changed = h.changed || ts > l.snapshot
 			kept = append(kept, h)
-		} else if t.Wait != kv.WaitSkipLocked && ts > l.snapshot {
-			lost.add(ks[i])
+		}
+		if t.Wait != kv.WaitSkipLocked && ts > l.snapshot {
+			newer.add(ks[i])
 		}
 		if i == len(ks)-1 {
 			l.held = kept
@@ -259,7 +250,7 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	if err != nil {
 		return err
 	}
-	return lost.check(l.r, l.snapshot)
+	return newer.check(l.r, l.snapshot)
 }
 
 // recheckRow evaluates the query for the newest version of row i of the input batch. It returns nil if that version does not

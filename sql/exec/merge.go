@@ -169,8 +169,12 @@ func (o *mergeOp) lock(t *targetRows, rows []*mergeRow, lock txn.Locking) error 
 	}
 	var fresh types.Row
 	room := o.r.keyPageBytes()
-	return o.r.txn().GetMany(o.r.ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+	var changed changedKeys
+	err := o.r.txn().GetMany(o.r.ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
 		m := rows[i]
+		if ts > o.snapshot {
+			changed.add(m.key)
+		}
 		m.same = ts == 0 // the transaction's own version
 		if m.same || value == nil {
 			return nil
@@ -186,6 +190,10 @@ func (o *mergeOp) lock(t *targetRows, rows []*mergeRow, lock txn.Locking) error 
 		}
 		return nil
 	})
+	if err != nil {
+		return err
+	}
+	return changed.check(o.r, o.snapshot)
 }
 
 func errMergedTwice() error {
@@ -237,11 +245,6 @@ func (o *mergeOp) lookAgain(t *targetRows, m *mergeRow, fresh types.Row) error {
 			return err
 		}
 		if joined, err = allTrue(o.r.ec, o.n.On, t.input); err != nil {
-			return err
-		}
-	}
-	if !joined {
-		if err := (lostRows{{Start: m.key}}).check(o.r, o.snapshot); err != nil {
 			return err
 		}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // An UPDATE of the primary key or the partition key deletes the row's old key. A statement that has waited for the row must not
-// take this for a DELETE. So the writer marks the old key, and each operator that drops a row after locking it looks for the mark.
+// take this for a DELETE. So the writer marks the old key, and each operator that locks a newer version looks for the mark.
 // The statement then starts over, or fails as in PostgreSQL if the row has left its partition. txn/moved.go has the protocol.
 
 // markMoved marks the key that a row gives up. to is the writer of the table that has the row afterwards.
@@ -20,13 +20,14 @@ func (w *writer) markMoved(oldKey []byte, to *writer) error {
 	return w.r.writes.delete(keys.Moved(oldKey, how))
 }
 
-// lostRows collects the rows that a statement has read and locked, but drops because of their newest versions.
-type lostRows []keys.Span
+// changedKeys collects the keys that have changed between a statement's read and its lock. Their rows may be lost to the statement even
+// if the newest version satisfies its conditions, because another row can have taken the key.
+type changedKeys []keys.Span
 
-func (l *lostRows) add(key []byte) { *l = append(*l, keys.Span{Start: bytes.Clone(key)}) }
+func (l *changedKeys) add(key []byte) { *l = append(*l, keys.Span{Start: bytes.Clone(key)}) }
 
 // check returns an error if one of the rows has moved after the snapshot at which it was read.
-func (l lostRows) check(r *run, snapshot hlc.Timestamp) error {
+func (l changedKeys) check(r *run, snapshot hlc.Timestamp) error {
 	if len(l) == 0 {
 		return nil
 	}

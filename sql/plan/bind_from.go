@@ -449,7 +449,7 @@ func (b *binder) funcItem(fs *FuncScan, it *nsItem, e ast.Expr, defs []ast.Colum
 	if isCall && fc.IsUnnest() && len(fc.Args) > 1 {
 		for _, a := range fc.Args {
 			one := *fc
-			one.Args = []ast.Expr{a}
+			one.Name.Schema, one.Args = catalog.PgCatalogName, []ast.Expr{a} // a user's unnest must not take its place
 			if err := b.funcItem(fs, it, &one, nil, te); err != nil {
 				return err
 			}

@@ -177,7 +177,12 @@ func BindRuled(ctx context.Context, pc *Context, stmt ast.Statement) (*Logical, 
 type rewriter struct {
 	ctx context.Context
 	pc  *Context
+	// commands is the number of commands that rules have produced so far.
+	commands int
 }
+
+// maxRuleCommands limits the commands for one statement. Their number can double with each table in a chain of rules.
+const maxRuleCommands = 20_000
 
 // tag marks the step whose row count the client receives. This is the original statement if it is among the steps. Otherwise it
 // is the last DO INSTEAD command of the same type.
@@ -244,6 +249,9 @@ func (w *rewriter) rewrite(s *Step) ([]*Step, error) {
 			own := *rows
 			own.once = r.When == nil && runsOnce(s.Stmt, commands[0])
 			for _, command := range withRows(w.pc, commands[0], &own) {
+				if w.commands++; w.commands > maxRuleCommands {
+					return nil, sqlstate.New(sqlstate.StatementTooComplex, "rules expand the statement to more than %d commands", maxRuleCommands)
+				}
 				scope := inner
 				if list := returningOf(command); *list != nil {
 					if r.Instead && r.When == nil && c.returning != nil && !returns {

@@ -87,3 +87,10 @@ select relowner::regrole::text = session_user from pg_class where oid = 'g'::reg
 create policy p on g to session_user using (true);
 select roles = array[session_user] from pg_policies where tablename = 'g';
 rollback;
+
+-- unnest with several arguments is always the built-in function.
+create function unnest(int[]) returns setof int language sql as 'values (7)';
+select * from unnest(array[1, 2], array[3, 4]);
+create view unnest_pairs as select * from unnest(array[1, 2], array[3, 4]) u(a, b);
+select * from unnest_pairs;
+drop function unnest(int[]);
