@@ -115,8 +115,8 @@ func secureHeaders(h http.Handler) http.Handler {
 	})
 }
 
-// serveHealth answers 200 if the node is ready, can read range 1 and has a catalog lease. With ?live=1, it answers 200 as
-// soon as the process runs.
+// serveHealth answers 200 if the node is ready, can write its audit log, can read range 1 and has a catalog lease. With
+// ?live=1, it answers 200 as soon as the process runs.
 func (n *Node) serveHealth(w http.ResponseWriter, r *http.Request) {
 	if !r.URL.Query().Has("live") {
 		if err := n.health(r.Context()); err != nil {

@@ -16,8 +16,8 @@ import (
 
 // This file shares snapshots between sessions, as parallel dumps need it: pg_export_snapshot returns the identifier of a snapshot,
 // and SET TRANSACTION SNAPSHOT uses it. A snapshot is a timestamp, so the identifier contains nothing else, and it is valid on all
-// nodes. Anybody can therefore make up an identifier. So a role that may not read the past can import only a snapshot whose
-// exporting transaction is still open, as in PostgreSQL. Other roles can use it as long as the versions of that time are kept.
+// nodes. Anybody can therefore make up an identifier. So an ordinary role can import only a snapshot whose exporting transaction is
+// still open, as in PostgreSQL. Roles that may read the past or replicate can use it as long as the versions of that time are kept.
 
 var snapshotID = regexp.MustCompile(`^([0-9A-F]{8})-([0-9A-F]{8})-1$`)
 

@@ -100,7 +100,7 @@ const (
 // giveUp ends a commit whose last step has failed with err.
 //
 // If a STAGING record has all of its intents, the transaction is committed, whatever the coordinator does next. Any other transaction
-// can find this out before a rollback arrives. So if this is possible, giveUp decides the record before it reports a failure (I14).
+// can find this out before a rollback arrives. So if the record may be complete, giveUp decides the record before it reports a failure (I14).
 // It returns nil if the transaction has committed. Its reads were verified at the timestamp of the record.
 func (t *Txn) giveUp(ctx context.Context, err error) error {
 	if t.staging == maybeComplete && t.status == statusOpen && !kv.IsAmbiguous(err) && !kv.IsLate(err) {

@@ -247,7 +247,7 @@ func (l *Location) Prune(ctx context.Context, oldest hlc.Timestamp) error {
 	return nil
 }
 
-// EndsChain reports whether a full layer ends at ts that no layer may continue (Manifest.Final).
+// EndsChain reports whether a full layer ends at ts and is final. No layer may continue a final one (Manifest.Final).
 func (l *Location) EndsChain(ctx context.Context, layers Layers, ts hlc.Timestamp) (bool, error) {
 	full, ok := layers.lastFull(ts)
 	if !ok || full.UpTo != ts {

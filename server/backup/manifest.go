@@ -29,7 +29,7 @@ type Manifest struct {
 	Files []File      `json:"files"`
 	// Later has the versions of counters from UpTo until Files were written (counters.go).
 	Later []File `json:"later,omitempty"`
-	// Final means that no layer may continue this full one. It omits a prepared transaction that can commit at or before UpTo.
+	// Final means that no layer may continue this full one. This layer omits a prepared transaction that can commit at or before UpTo.
 	Final bool `json:"final,omitempty"`
 }
 

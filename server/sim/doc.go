@@ -65,8 +65,8 @@
 //	forget-closed, ignore-closed                       a stale read that cannot be repeated
 //	forget-replicas                                    lost redundancy
 //
-// A workload finds only the faults of the statements that it sends, and a mutation only tests a protection that exists. So lists
-// uses every form of read and write, and package interleave enumerates their combinations without faults.
+// A workload finds only the faults of the statements that it sends, and a mutation only tests a protection that exists. So the
+// workload lists uses every form of read and write, and package interleave enumerates their combinations without faults.
 //
 // The mutation ignore-term does more than disable a check: if a command is lost because a lease has ended, it is proposed again
 // under the next lease. Otherwise, the mutation would have no effect, because a lease cannot end and begin again between

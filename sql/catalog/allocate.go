@@ -12,7 +12,7 @@ import (
 // IDs come from one counter of the cluster. The counter only grows, but its IDs wrap around after IDCount numbers, as
 // PostgreSQL's OIDs do. From the second lap on, an ID is skipped in these cases:
 //
-//   - An object or a part has it, or an index has it as the number of its data, or it is the lineage of a table.
+//   - The catalog uses it: as the OID of an object or a part, as the number of an index's data, or as the lineage of a table.
 //   - The key space has a trace of it: any version, tombstone or intent of its descriptor or of a table's data.
 //
 // The second rule covers uncommitted objects and data that wait for their deletion. It also keeps the ID of a dropped object out of use

@@ -139,7 +139,7 @@ func (c *Collection) Source() Source { return c.src }
 // Generation returns Source.Generation.
 func (c *Collection) Generation() uint64 { return c.src.Generation() }
 
-// Private reports whether the transaction sees another catalog than others do. It must then neither use nor share cached plans.
+// Private reports whether the transaction sees a different catalog from other transactions. It must then neither use nor share cached plans.
 func (c *Collection) Private() bool { return c.HasChanges() || c.ReadsDetaching(0) }
 
 // HasChanges reports whether the transaction has changed the catalog.

@@ -167,7 +167,7 @@ func (j *job) run() {
 	j.err = helping(func() error { return j.work(j.ctx, j.fork) })
 }
 
-// helping does a part of a statement's work on another goroutine than the statement's. It returns an abort or a panic as an error.
+// helping calls work, and returns an abort or a panic as an error. Each goroutine that helps a statement does its work within it.
 func helping(work func() error) error {
 	return guard.Run(func() (err error) {
 		defer recoverAbort(&err)

@@ -20,8 +20,8 @@ func (w *writer) markMoved(oldKey []byte, to *writer) error {
 	return w.r.writes.delete(keys.Moved(oldKey, how))
 }
 
-// changedKeys collects the keys that have changed between a statement's read and its lock. Their rows may be lost to the statement even
-// if the newest version satisfies its conditions, because another row can have taken the key.
+// changedKeys collects the keys that have changed between a statement's read and its lock. The row of such a key may have moved even
+// if the newest version satisfies the statement's conditions, because another row can have taken the key.
 type changedKeys []keys.Span
 
 func (l *changedKeys) add(key []byte) { *l = append(*l, keys.Span{Start: bytes.Clone(key)}) }

@@ -38,7 +38,7 @@ type Properties struct {
 // Extreme says which end of an order an aggregate returns.
 type Extreme uint8
 
-// The values of Extreme, except for that of all other aggregates.
+// The ends of an order. All other aggregates have the zero value.
 const (
 	Min Extreme = iota + 1
 	Max

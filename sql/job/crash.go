@@ -13,14 +13,15 @@ import (
 
 // This file keeps a job from ending one node after the other.
 //
-// Package guard contains panics, but Go cannot recover from some errors, such as a stack overflow. The runtime then prints the stack
+// Package guard recovers from panics, but Go cannot recover from some errors, such as a stack overflow. The runtime then prints the stack
 // of the failed goroutine. The goroutines of a job have a label with its ID, so the next process can tell which job was at fault.
-// It counts the crash when it claims this job. A kill or a power failure leaves no such report, and counts for no job.
+// It counts the crash when it claims this job. Other nodes do not know of the crash until then. A kill or a power failure leaves no
+// such report, and counts for no job.
 
 // crashesMax is the number of crashes after which a job is paused.
 const crashesMax = 2
 
-// Start says what a new process must know before it claims jobs.
+// Start has the facts that a new process needs before it claims jobs.
 type Start struct {
 	// Culprit is the job that has ended the previous process of the node, or 0.
 	Culprit uint64

@@ -63,7 +63,7 @@ func (c *Codec) CanMapOIDs() bool {
 	return !slices.ContainsFunc(t.Columns, func(col catalog.Column) bool { return col.Generated != nil && col.Type.Contains(types.OIDOid) })
 }
 
-// MapOIDs returns a row or an entry of index x with the OIDs that to returns. CanMapOIDs must be true.
+// MapOIDs returns a row or an entry of index x in which the function to has replaced each OID. CanMapOIDs must be true.
 func (c *Codec) MapOIDs(x *catalog.Index, key, value []byte, to func(types.OID) types.OID) (k, v []byte, err error) {
 	l := c.index(x)
 	if x.Vector() || l.trees != nil {

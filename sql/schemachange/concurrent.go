@@ -41,7 +41,8 @@ func (x *statement) verifyDependencies(stmt ast.Statement, start *catalog.Snapsh
 		if is == nil || is == was {
 			continue
 		}
-		// start may lack an object that another node has created. Nothing refers to an object that this statement has created.
+		// Use Original, because start may lack an object that another node has created. An object that this statement has created
+		// cannot close a cycle, because nothing refers to it.
 		if earlier := cmp.Or(before[id], x.coll.Original(id)); earlier != nil {
 			if err := x.coll.CheckAcyclic(x.ctx, earlier, is); err != nil {
 				return err

@@ -10,7 +10,7 @@ import (
 // Verify compares the rows of a table with its constraints, partition bounds and indexes. It returns one error for each of these
 // that is violated or could not be verified. The transaction of s must read a fixed snapshot.
 //
-// It is the judge of the code that enforces constraints while statements write (package exec), and shares none of this code. It
+// It does not use the checks of package exec, which enforce constraints while statements write. So it finds their mistakes. It
 // skips constraints that are NOT VALID and indexes that are not complete.
 func (e *Executor) Verify(ctx context.Context, s Session, t *catalog.Table) (problems []error) {
 	if t.Partitioned() {

@@ -356,12 +356,12 @@ type Values struct {
 	ForceParallel   bool
 	// ScanPageBytes is the size of the first page of a scan in bytes.
 	ScanPageBytes int64
-	// Role is the role set by SET ROLE. "" and "none" mean the session user.
+	// Role is the role set by SET ROLE. The OID 0 means the session user.
 	Role       Role
 	SearchPath []string
 	// SenderTimeout is the time after which a replication stream to a silent client ends. 0 means never.
 	SenderTimeout time.Duration
-	// SessionUser is the session user.
+	// SessionUser is the role that has logged in, or the one set by SET SESSION AUTHORIZATION.
 	SessionUser Role
 	// StatisticsTarget limits the size of the statistics that ANALYZE collects for each column.
 	StatisticsTarget int
