@@ -240,10 +240,22 @@ func describeError(err error) string {
 	}
 	out := fmt.Sprintf("%s @%d %s", e.Code, e.Position, e.Message)
 	if e.Detail != "" {
-		out += " DETAIL: " + e.Detail
+		out += " DETAIL: " + sortDatabases(e.Detail)
 	}
 	if e.Hint != "" {
 		out += " HINT: " + e.Hint
 	}
 	return out
+}
+
+// otherDatabases matches the lines in which DROP ROLE counts the role's objects in other databases.
+var otherDatabases = regexp.MustCompile(`(?m)(^\d+ objects? in database .*\n?)+`)
+
+// sortDatabases sorts these lines in the detail of an error. Their order in PostgreSQL depends on where pg_shdepend had free space.
+func sortDatabases(detail string) string {
+	return otherDatabases.ReplaceAllStringFunc(detail, func(block string) string {
+		lines := strings.Split(strings.TrimSuffix(block, "\n"), "\n")
+		slices.Sort(lines)
+		return strings.Join(lines, "\n") + "\n"
+	})
 }

@@ -41,7 +41,7 @@ func (h *fakeHost) NoteQuery()                     {}
 func (h *fakeHost) EnterBlock() (leave func())     { return func() { h.note("end") } }
 func (h *fakeHost) Begin() Subtransaction          { h.note("begin"); return h }
 func (h *fakeHost) Release()                       { h.note("release") }
-func (h *fakeHost) Rollback() error                { h.note("rollback"); return nil }
+func (h *fakeHost) Rollback(error) error           { h.note("rollback"); return nil }
 
 func (h *fakeHost) MayEnd(bool) error {
 	if h.block {

@@ -47,12 +47,30 @@ type cacheKey struct {
 // block is the unused part of an allocation. It contains the numbers next, next+step and so on. left is the number of unused
 // numbers.
 type block struct {
-	mu   sync.Mutex
+	// busy has an element while a caller uses the block. It is no mutex, because the caller may wait for an allocation.
+	busy chan struct{}
 	next int64
 	left int64
 	// size is the number of numbers in the last allocation.
 	size int64
 }
+
+// acquire waits until no other caller uses the block. The caller must then call release.
+func (b *block) acquire(ctx context.Context) error {
+	select {
+	case b.busy <- struct{}{}:
+		return nil
+	default: // ctx.Done may allocate
+	}
+	select {
+	case b.busy <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (b *block) release() { <-b.busy }
 
 func (c *numberCache) get(k cacheKey) *block {
 	c.mu.Lock()
@@ -62,7 +80,7 @@ func (c *numberCache) get(k cacheKey) *block {
 	}
 	b := c.entries[k]
 	if b == nil {
-		b = &block{}
+		b = &block{busy: make(chan struct{}, 1)}
 		c.entries[k] = b
 	}
 	return b
@@ -109,8 +127,10 @@ func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid ty
 	}
 	b := c.sequences.get(cacheKey{seq.ID, seq.Incarnation})
 	if seq.Cache > 1 {
-		b.mu.Lock()
-		defer b.mu.Unlock()
+		if err := b.acquire(ctx); err != nil {
+			return err
+		}
+		defer b.release()
 	} else {
 		b = &block{}
 	}
@@ -318,8 +338,10 @@ const rowIDBlocksAhead = 32
 // RowID returns a new hidden row ID for a table without a primary key.
 func (c *Counters) RowID(ctx context.Context, t *catalog.Table) (int64, error) {
 	b := c.rowIDs.get(cacheKey{id: t.ID})
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	if err := b.acquire(ctx); err != nil {
+		return 0, err
+	}
+	defer b.release()
 	if b.left == 0 {
 		n := max(minRowIDs, min(maxRowIDs, 2*b.size))
 		end, err := c.db.Increment(ctx, catalog.SystemKey(catalog.SysRowIDs, uint64(t.ID)), n, rowIDBlocksAhead*n)

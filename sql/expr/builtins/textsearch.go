@@ -142,9 +142,12 @@ func filterWeights(_ *ctx, v textsearch.Vector, weights datum) (textsearch.Vecto
 	return v.Filter(set), nil
 }
 
-func arrayToVector(_ *ctx, a datum) (datum, error) {
-	var lexemes []textsearch.Lexeme
+func arrayToVector(ec *ctx, a datum) (datum, error) {
+	lexemes := make([]textsearch.Lexeme, 0, len(a.Array().Elems))
 	for _, e := range a.Array().Elems {
+		if err := ec.Step(1); err != nil {
+			return null, err
+		}
 		switch {
 		case e.IsNull():
 			return null, errf(sqlstate.NullValueNotAllowed, "lexeme array may not contain nulls")
