@@ -288,7 +288,11 @@ func (t *Txn) commitParallel(ctx context.Context, late hlc.Timestamp) error {
 	for range commitMovesMax {
 		t.db.metrics.CommitRounds.Add(1)
 		if n > 0 {
-			t.staging = min(t.staging+1, maybeComplete)
+			if t.staging == notStaged {
+				t.staging = stagedOnce
+			} else {
+				t.staging = maybeComplete
+			}
 		}
 		err := t.db.cfg.Sender.Send(ctx, b)
 		if err != nil {

@@ -41,7 +41,7 @@ const longQuery = "SELECT repeat('x', 1000), 1 / (n = 0)::int FROM t, generate_s
 
 func readSlowly(query string) func(context.Context, *Session, func()) error {
 	return func(ctx context.Context, s *Session, between func()) error {
-		rows := s.conn.Exec(ctx, "SET default_transaction_isolation = 'read committed'; "+query)
+		rows := s.conn.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; "+query)
 		defer rows.Close()
 		rows.NextResult() // skip the result of SET
 		for rows.NextResult() {

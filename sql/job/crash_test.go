@@ -14,7 +14,13 @@ import (
 	"github.com/spanlite/spanlite/sql/job"
 )
 
-func overflow(n int) int { return overflow(n+1) + 1 }
+// overflow recurses until the stack overflows.
+func overflow(depth int) {
+	if depth < 0 {
+		panic("the stack has no limit")
+	}
+	overflow(depth + 1)
+}
 
 // TestCulprit lets processes crash, and reads their reports.
 func TestCulprit(t *testing.T) {

@@ -362,7 +362,7 @@ func stripNulls(ec *ctx, v types.JSONValue) (types.JSONValue, error) {
 			}
 			kept = append(kept, m)
 		}
-		return types.JSONFromMembers(kept), nil
+		return types.JSONFromMembers(kept), ec.Step(len(v)) // each level copies all levels below it
 	case types.JSONArray:
 		elems, err := v.Elems(ec.Meter)
 		if err != nil {
@@ -373,7 +373,7 @@ func stripNulls(ec *ctx, v types.JSONValue) (types.JSONValue, error) {
 				return nil, err
 			}
 		}
-		return types.JSONFromArray(elems), nil
+		return types.JSONFromArray(elems), ec.Step(len(v))
 	}
 	return v, nil
 }
