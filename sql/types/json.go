@@ -344,6 +344,9 @@ func (p *jsonParser) escapedStr(start int) (string, error) {
 	p.buf = longbytes.AppendString(p.buf[:0], p.s[start:p.i])
 	high := rune(-1) // the first half of a surrogate pair
 	for p.i < len(p.s) {
+		if err := p.meter.Step(1); err != nil {
+			return "", err
+		}
 		c := p.s[p.i]
 		isU := c == '\\' && p.i+1 < len(p.s) && p.s[p.i+1] == 'u'
 		if high >= 0 && !isU && p.build {

@@ -26,13 +26,13 @@ func (style jsonStyle) json(ec *expr.EvalContext, h types.Datum) (types.Datum, e
 				return types.Null, err
 			}
 		}
-		if err := ec.Step(size); err != nil {
-			return types.Null, err
-		}
 		if i > 0 {
 			out = append(out, ", "...)
 		}
 		out = style.appendValue(append(types.AppendJSONString(out, p.key), ": "...), p)
+		if err := ec.Step(size); err != nil {
+			return types.Null, err
+		}
 	}
 	return types.NewBytes(append(out, '}')), nil
 }
