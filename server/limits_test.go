@@ -56,6 +56,73 @@ func TestNestedPlanning(t *testing.T) {
 	require.Equal(t, "54001", code(c.exec(ctx, fmt.Sprintf("insert into r%d values (1)", levels-1))))
 }
 
+// TestLargeLists sends short statements whose lists multiply, and lists that the protocol cannot describe.
+func TestLargeLists(t *testing.T) {
+	list := func(item string, n int) string { return strings.Repeat(item+", ", n-1) + item }
+	const from = " from (select 1 a) t group by "
+	cube := "cube(" + list("a", 12) + ")"
+	var sums []string
+	for i := range 2000 {
+		sums = append(sums, fmt.Sprint("a + ", i))
+	}
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	for text, want := range map[string]string{
+		"select 1" + from + cube + ", " + cube:                                 "54001",
+		"select 1" + from + cube + ", grouping sets(" + list(cube, 20) + ")":   "54001",
+		"select 1" + from + "rollup(" + list("a", 30_000) + ")":                "54001",
+		"select 1" + from + strings.Join(sums, ", "):                           "54011",
+		"select " + list("1", 70_000):                                          "54011",
+		"values (" + list("1", 70_000) + ")":                                   "54011",
+		"select " + list("*", 300) + " from (select " + list("1", 300) + ") t": "54011",
+	} {
+		require.Equal(t, want, code(c.exec(ctx, text)), "%.80s", text)
+	}
+	// The two sets differ only in keys whose positions are 256 apart.
+	all := strings.Join(sums[:257], ", ")
+	require.Equal(t, "[3]", c.line("select count(*) from (select 1"+from+"distinct grouping sets(("+all+"), a + 0, a + 256)) s"))
+}
+
+// TestNestedDomains cancels the check of a domain whose work doubles with each level.
+func TestNestedDomains(t *testing.T) {
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	c.must(ctx, "create domain d0 int")
+	for i := 1; i <= 40; i++ {
+		c.must(ctx, fmt.Sprintf("create domain d%d int check (value::d%d = value::d%[2]d)", i, i-1))
+	}
+	c.must(ctx, "set statement_timeout = '100ms'")
+	require.Equal(t, "57014", code(c.exec(ctx, "select 1::d40")))
+}
+
+// TestNestedTypes builds composite types whose number of fields doubles with each level.
+func TestNestedTypes(t *testing.T) {
+	const levels = 40
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	// firstError runs a statement for each level. @ is the level below, and # the level itself.
+	firstError := func(statement string) string {
+		for i := 1; i < levels; i++ {
+			if err := c.exec(ctx, strings.NewReplacer("@", fmt.Sprint(i-1), "#", fmt.Sprint(i)).Replace(statement)); err != nil {
+				return code(err)
+			}
+		}
+		return ""
+	}
+	c.must(ctx, "create type a0 as (x int); create table b0 (x int); create type c0 as (x int); create view d0 as select 1 x")
+	require.Equal(t, "54000", firstError("create type a# as (x a@, y a@[])"))
+	require.Equal(t, "54000", firstError("create table b# (x b@, y b@)"))
+	require.Equal(t, "54000", firstError("create view d# as select null::d@ x, null::d@ y"))
+	require.Empty(t, firstError("create type c# as (x c@)"))
+	require.Equal(t, "54000", firstError("alter type c# add attribute y c@"))
+
+	query := "select 1 x"
+	for range levels {
+		query = "select row(x, x) x from (" + query + " offset 0) s"
+	}
+	require.Equal(t, "54000", code(c.exec(ctx, query)))
+}
+
 // TestPastCatalogMemory checks that the copies of the catalog for AS OF SYSTEM TIME count as the memory of queries.
 func TestPastCatalogMemory(t *testing.T) {
 	ctx, cfg := t.Context(), inMemory()
@@ -96,6 +163,7 @@ func TestTempFileLimit(t *testing.T) {
 		"create index concurrently on t (s)",
 		"alter table t add more text default repeat(random()::text, 20)",
 		"select count(*) from (select repeat('x', 100) || i from generate_series(1, 50000) i order by 1 offset 0) s",
+		"declare held cursor with hold for select repeat('x', 100) || i from generate_series(1, 50000) i",
 	} {
 		require.Equal(t, "53400", code(c.exec(ctx, text)), text)
 	}

@@ -48,6 +48,10 @@ func (c sessionDomains) check(t, outer *types.T, d types.Datum) error {
 	if err := stackdepth.Check(); err != nil {
 		return err
 	}
+	// Each constraint can check other domains several times, so the work can grow exponentially.
+	if err := c.s.eval.ec.Step(100); err != nil {
+		return err
+	}
 	conditions, err := c.conditions(t)
 	if err != nil {
 		return err

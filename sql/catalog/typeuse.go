@@ -254,7 +254,18 @@ func (c *Collection) resolveTypes(d Descriptor) error {
 	if t, ok := d.(*Type); ok {
 		t.t = t.makeSQLType(c.SchemaName(t.Schema))
 	}
-	return nil
+	return checkNestedFields(d)
+}
+
+// checkNestedFields returns an error if the types in a descriptor together exceed types.NestedFieldsMax.
+func checkNestedFields(d Descriptor) error {
+	n := 0
+	return heldTypes(d, func(part, _ string, t **types.T) error {
+		if *t != nil && part != "index" {
+			n += 1 + (*t).NestedFields()
+		}
+		return types.CheckNestedFields(n)
+	})
 }
 
 // keepTypes prevents others from changing or dropping the types in a descriptor until the transaction ends. It also updates the

@@ -26,6 +26,9 @@ func (b *binder) expr(e ast.Expr) (expr.Expr, error) {
 	if !b.size.leave(start, x) {
 		return nil, errTooLarge(e.Position())
 	}
+	if x != nil {
+		err = types.CheckNestedFields(x.Type().NestedFields())
+	}
 	if err == nil && b.pc.Notes != nil {
 		b.noteExpr(e, x)
 	}

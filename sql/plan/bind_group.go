@@ -25,6 +25,14 @@ type grouping struct {
 // maxGroupingSets is PostgreSQL's limit.
 const maxGroupingSets = 4096
 
+// checkSetCount returns an error if n grouping sets are too many. Callers ask before they build the sets.
+func checkSetCount(n int, e ast.Expr) error {
+	if n > maxGroupingSets {
+		return errorf(sqlstate.StatementTooComplex, e.Position(), "too many grouping sets present (maximum %d)", maxGroupingSets)
+	}
+	return nil
+}
+
 // groupBy binds the GROUP BY clause. It returns nil if there is none.
 func (b *binder) groupBy(core *ast.SelectCore, targets []target) (*grouping, error) {
 	if len(core.GroupBy) == 0 {
@@ -41,14 +49,17 @@ func (b *binder) groupBy(core *ast.SelectCore, targets []target) (*grouping, err
 		if _, ok := e.(*ast.GroupingSet); ok {
 			single = false
 		}
+		if err := checkSetCount(len(sets)*len(alt), e); err != nil {
+			return nil, err
+		}
+		if err := b.pc.Eval.Step(len(sets) * len(alt) * len(g.keys)); err != nil {
+			return nil, err
+		}
 		var product [][]int
 		for _, s := range sets {
 			for _, a := range alt {
 				product = append(product, union(s, a))
 			}
-		}
-		if len(product) > maxGroupingSets {
-			return nil, errorf(sqlstate.StatementTooComplex, e.Position(), "too many grouping sets present (maximum %d)", maxGroupingSets)
 		}
 		sets = product
 	}
@@ -61,34 +72,32 @@ func (b *binder) groupBy(core *ast.SelectCore, targets []target) (*grouping, err
 	return g, nil
 }
 
+// union returns the keys of a, followed by the other keys of b.
 func union(a, b []int) []int {
-	out := append([]int(nil), a...)
-next:
-	for _, x := range b {
-		for _, y := range out {
-			if x == y {
-				continue next
-			}
+	var has [maxTargets]bool
+	for _, key := range a {
+		has[key] = true
+	}
+	out := slices.Clone(a)
+	for _, key := range b {
+		if !has[key] {
+			has[key], out = true, append(out, key)
 		}
-		out = append(out, x)
 	}
 	return out
 }
 
 func distinctSets(sets [][]int) [][]int {
-	var out [][]int
-	seen := map[string]bool{}
-	for _, s := range sets {
-		k := make([]byte, 256)
-		for _, i := range s {
-			k[i&255]++
+	seen := map[[maxTargets]bool]bool{}
+	return slices.DeleteFunc(sets, func(s []int) bool {
+		var has [maxTargets]bool
+		for _, key := range s {
+			has[key] = true
 		}
-		if !seen[string(k)] {
-			seen[string(k)] = true
-			out = append(out, s)
-		}
-	}
-	return out
+		repeated := seen[has]
+		seen[has] = true
+		return repeated
+	})
 }
 
 // expand returns the grouping sets of a GROUP BY item, each as positions in keys.
@@ -108,6 +117,9 @@ func (g *grouping) expand(e ast.Expr, targets []target) ([][]int, error) {
 			if err != nil {
 				return nil, err
 			}
+			if err := checkSetCount(len(out)+len(alt), gs); err != nil {
+				return nil, err
+			}
 			out = append(out, alt...)
 		}
 		return out, nil
@@ -122,13 +134,14 @@ func (g *grouping) expand(e ast.Expr, targets []target) ([][]int, error) {
 	}
 	var out [][]int
 	if gs.Kind == ast.GroupingRollup {
-		for n := len(parts); n >= 0; n-- {
-			var s []int
-			for _, p := range parts[:n] {
-				s = union(s, p)
-			}
-			out = append(out, s)
+		if err := checkSetCount(len(parts)+1, gs); err != nil {
+			return nil, err
 		}
+		out = append(out, nil)
+		for i, p := range parts {
+			out = append(out, union(out[i], p))
+		}
+		slices.Reverse(out)
 		return out, nil
 	}
 	if len(parts) > 12 {
@@ -228,14 +241,18 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 	if !x.Type().Equatable() {
 		return nil, errorf(sqlstate.UndefinedFunction, e.Position(), "could not identify an equality operator for type %s", x.Type().Plain())
 	}
+	fields := []expr.Expr{x}
 	if row, ok := x.(*expr.RowExpr); ok {
-		var out []int
-		for _, f := range row.Fields {
-			out = union(out, []int{g.key(f)})
-		}
-		return out, nil
+		fields = row.Fields
 	}
-	return []int{g.key(x)}, nil
+	var keys []int
+	for _, f := range fields {
+		keys = append(keys, g.key(f))
+	}
+	if err := checkTargetCount(len(g.keys)); err != nil {
+		return nil, err
+	}
+	return union(nil, keys), nil
 }
 
 // sameSubqueries returns the first target that is written like e, if e has a subquery. Otherwise it returns -1. x is the bound form

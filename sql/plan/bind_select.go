@@ -336,6 +336,9 @@ func (b *binder) values(v *ast.Values, opt queryOptions) (*boundQuery, error) {
 	out := &Values{}
 	v = b.expandValues(v)
 	width := len(v.Rows[0])
+	if err := checkTargetCount(width); err != nil {
+		return nil, err
+	}
 	for _, r := range v.Rows {
 		if len(r) != width {
 			pos := v.Pos
@@ -419,6 +422,9 @@ type target struct {
 func (b *binder) targets(list []*ast.Target) ([]target, error) {
 	var out []target
 	for _, t := range list {
+		if err := checkTargetCount(len(out)); err != nil { // each * can add many
+			return nil, err
+		}
 		switch e := t.Expr.(type) {
 		case *ast.Star:
 			if fields := b.fieldsOfVariable(e); fields != nil {
@@ -470,7 +476,17 @@ func (b *binder) targets(list []*ast.Target) ([]target, error) {
 		}
 		out = append(out, target{name: name, x: x, pos: t.Expr.Position(), source: t.Expr})
 	}
-	return out, nil
+	return out, checkTargetCount(len(out))
+}
+
+// maxTargets is PostgreSQL's limit for the columns of a query, and for its grouping keys.
+const maxTargets = 1664
+
+func checkTargetCount(n int) error {
+	if n > maxTargets {
+		return sqlstate.New(sqlstate.TooManyColumns, "target lists can have at most %d entries", maxTargets)
+	}
+	return nil
 }
 
 // sortItem is an ORDER BY item of a query that is being bound. It is either a select list position or an expression.

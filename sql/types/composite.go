@@ -9,6 +9,40 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
+// NestedFieldsMax limits T.NestedFields. Forty types that each contain the previous one twice have 2^40 fields. The walks over a
+// type visit every field and cannot be cancelled, so the catalog and the binder refuse larger types.
+const NestedFieldsMax = 100_000
+
+// CheckNestedFields returns an error if n exceeds NestedFieldsMax.
+func CheckNestedFields(n int) error {
+	if n <= NestedFieldsMax {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "composite types can have at most %d fields", NestedFieldsMax).
+		WithDetail("The fields of nested composite types count each time they occur.")
+}
+
+// NestedFields returns the number of fields at all levels of t. It returns NestedFieldsMax+1 if there are more.
+func (t *T) NestedFields() int {
+	switch t = t.Basic(); {
+	case t.Elem != nil:
+		return t.Elem.NestedFields()
+	case t.Ranges != nil:
+		return t.Ranges.Subtype.NestedFields()
+	}
+	return t.nestedFields
+}
+
+func countNested(fields []Field) int {
+	n := len(fields)
+	for _, f := range fields {
+		if f.Type != nil {
+			n += f.Type.NestedFields()
+		}
+	}
+	return min(n, NestedFieldsMax+1)
+}
+
 // Contains reports whether values of t can contain values of the type with the OID. The type may be t itself, its element type,
 // its base type, or the type of a field.
 func (t *T) Contains(oid OID) bool {

@@ -130,7 +130,7 @@ func cmpBounds(a, b bound) int {
 	case bInf:
 		return -side(b)
 	}
-	if c := Compare(a.value, b.value); c != 0 {
+	if c := compareParts(a.value, b.value); c != 0 {
 		return c
 	}
 	at := func(b bound) int64 {

@@ -88,6 +88,8 @@ type T struct {
 	// names and fieldTypes have the names and types of Fields. Rows of a named composite type share them.
 	names      []string
 	fieldTypes []*T
+	// nestedFields is the result of NestedFields for a composite type or a record.
+	nestedFields int
 	// Schema qualifies the name of a user-defined type when it is printed. It is empty for built-in types.
 	Schema string
 }
@@ -336,14 +338,14 @@ func NewEnum(oid, arrayOID OID, schema, name string, labels []EnumLabel) *T {
 // NewRecord describes an anonymous record whose columns are known.
 func NewRecord(fields []Field) *T {
 	t := *RecordT
-	t.Fields = fields
+	t.Fields, t.nestedFields = fields, countNested(fields)
 	return &t
 }
 
 // NewComposite describes a named composite type, such as a table's row type.
 func NewComposite(oid, arrayOID OID, schema, name string, fields []Field) *T {
 	t := &T{OID: oid, Name: name, Schema: schema, Typmod: -1, Family: FamRecord, Category: CatComposite, Kind: 'c',
-		Len: -1, ArrayOID: arrayOID, Fields: fields}
+		Len: -1, ArrayOID: arrayOID, Fields: fields, nestedFields: countNested(fields)}
 	t.names, t.fieldTypes = rowShape(fields)
 	return t
 }

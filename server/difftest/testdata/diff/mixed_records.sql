@@ -46,6 +46,10 @@ select percentile_disc() within group (order by i, i) from generate_series(1, 3)
 select rank(1, 2) within group (order by i) from generate_series(1, 3) i;
 select rank(array[1]) within group (order by i::text) from generate_series(1, 3) i;
 
+-- The bounds of two ranges have different types.
+-- @differs PostgreSQL refuses to compare fields of different types
+select count(*) from (select c from (values (row('[1,2]'::numrange)), (row('[2020-01-01,)'::daterange))) v(c) order by c offset 0) s;
+
 -- A prepared statement outlives a change of the type of a parameter.
 create type pair as (a int[], b int);
 prepare first_of(pair) as select ($1).a::text;
