@@ -1,10 +1,14 @@
 package sql
 
 import (
+	"errors"
 	"math"
 	"slices"
 	"time"
 
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
@@ -43,11 +47,18 @@ type cursor struct {
 	run *exec.Cursor
 	// opener is the frame in which the cursor was opened. Only its role and limits are used.
 	opener frame
+	// snapshot is the read timestamp, and lastWrite the number of the transaction's last write, when the cursor was opened.
+	snapshot  hlc.Timestamp
+	lastWrite uint32
 }
 
 // newCursor returns a cursor for the remaining rows of run, which may be nil.
 func (s *Session) newCursor(run *exec.Cursor, mem *exec.Monitor) *cursor {
-	return &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: time.Now(), opener: s.frame}
+	c := &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: time.Now(), opener: s.frame}
+	if t := s.txn.kv; t != nil {
+		c.snapshot, c.lastWrite = t.ReadTimestamp(), t.Meta().Seq
+	}
+	return c
 }
 
 func (c *cursor) close() {
@@ -156,10 +167,30 @@ func (s *Session) currentOf(name string, table *catalog.Table) ([]byte, error) {
 			return nil, err
 		}
 		if ok {
-			return row[len(p.columns)+i].Bytes(), nil
+			key := row[len(p.columns)+i].Bytes()
+			return key, c.checkNotMoved(s, key)
 		}
 	}
 	return nil, sqlstate.New(sqlstate.InvalidCursorState, "cursor \"%s\" is not positioned on a row", name)
+}
+
+// checkNotMoved returns an error if a row of the cursor has got another key since the cursor was opened. The cursor knows only the
+// old key, which is now empty or belongs to another row.
+func (c *cursor) checkNotMoved(s *Session, key keys.Key) error {
+	const message = "WHERE CURRENT OF cannot find a row whose primary key or partition has changed"
+	t := s.txn.kv
+	if t.HasMoved(key, c.lastWrite) {
+		return sqlstate.New(sqlstate.FeatureNotSupported, message).WithHint("Name the row by its new key.")
+	}
+	if c.locks {
+		return nil
+	}
+	err := t.CheckMoved(&s.ctx, []keys.Span{{Start: key}}, c.snapshot)
+	if retry, ok := errors.AsType[*kv.RetryError](err); ok && retry.Reason == kv.RetryRowMoved {
+		// A new snapshot for the statement would not help, so the client must repeat the transaction.
+		return sqlstate.New(sqlstate.SerializationFailure, message).WithHint("Declare the cursor with FOR UPDATE.")
+	}
+	return err
 }
 
 // cursorNamed returns the cursor with the given name. A portal created by a Bind message is converted to a cursor.

@@ -53,6 +53,12 @@ func (t *Txn) CheckMoved(ctx context.Context, spans []keys.Span, since hlc.Times
 	return &kv.RetryError{Reason: kv.RetryRowMoved, RetryTS: meta.WriteTS, Conflict: kv.Conflict{Key: row, Since: marker.Conflict.Since}}
 }
 
+// HasMoved reports whether this transaction has moved the row with a key after its write with the number seq. It has the limits of
+// WroteSince.
+func (t *Txn) HasMoved(key keys.Key, seq uint32) bool {
+	return t.WroteSince(keys.Moved(key, keys.ToOtherKey), seq) || t.WroteSince(keys.Moved(key, keys.ToOtherPartition), seq)
+}
+
 // follows reports whether a locking read must look for rows that have moved. A read with SKIP LOCKED may skip them.
 func (t *Txn) follows(lock Locking) bool {
 	return t.presentOnly(lock) && lock.Wait != kv.WaitSkipLocked

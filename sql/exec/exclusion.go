@@ -36,7 +36,8 @@ func (q *fkQueue) exclude(w *writer, old, row types.Row) error {
 			}
 			continue
 		}
-		if old != nil {
+		// A queued check finds its row by the primary key, so a row that gets another key needs a new check.
+		if old != nil && !w.movesRow(old, row) {
 			was, err := w.excluding(i, old)
 			if err != nil {
 				return err

@@ -216,18 +216,27 @@ func (l *lockRowsOp) take() (*types.Batch, error) {
 }
 
 // lock locks the held rows of one table. It drops the rows that have been deleted or are skipped. As in PostgreSQL, it also drops
-// those that the transaction itself has changed since the snapshot, without locking them.
+// those that the transaction itself has changed since the snapshot, without locking them. For UPDATE and DELETE, such a row is an
+// error, because a function of the statement has changed it.
 func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	v := l.b.Cols[t.KeyOrd]
 	ks := make([][]byte, 0, len(l.held))
+	var modified bool
 	l.held = slices.DeleteFunc(l.held, func(h heldRow) bool {
 		key := v.Bytes[h.at]
 		if l.r.c.Txn.WroteSince(key, l.lastWrite) {
+			modified = modified || l.n.ForChange && !l.r.writes.hasRow(key)
 			return true
 		}
 		ks = append(ks, bytes.Clone(key))
 		return false
 	})
+	if modified && l.r.writes.othersWrote() {
+		if l.r.plan.Kind == plan.KindDelete {
+			return errAlreadyModified("deleted")
+		}
+		return errAlreadyModified("updated")
+	}
 	if len(ks) == 0 {
 		return nil
 	}

@@ -2,14 +2,25 @@ package exec
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // An UPDATE of the primary key or the partition key deletes the row's old key. A statement that has waited for the row must not
 // take this for a DELETE. So the writer marks the old key, and each operator that locks a newer version looks for the mark.
 // The statement then starts over, or fails as in PostgreSQL if the row has left its partition. txn/moved.go has the protocol.
+
+// movesRow reports whether an update changes the primary key of a row.
+func (w *writer) movesRow(old, row types.Row) bool {
+	return slices.ContainsFunc(w.t.Primary.Columns, func(c catalog.IndexColumn) bool {
+		ord := w.t.MustOrdinal(c.Num)
+		return differ(old[ord], row[ord])
+	})
+}
 
 // markMoved marks the key that a row gives up. to is the writer of the table that has the row afterwards.
 func (w *writer) markMoved(oldKey []byte, to *writer) error {

@@ -300,6 +300,10 @@ func (w *writer) unchanged(read []int, old types.Row, key []byte) error {
 	if w.r.plan.Kind == plan.KindMerge && len(w.t.Triggers) == 0 {
 		change = "updated or deleted"
 	}
+	return errAlreadyModified(change)
+}
+
+func errAlreadyModified(change string) error {
 	return sqlstate.New(sqlstate.TriggeredDataChange, "tuple to be %s was already modified by an operation triggered by the current command", change).
 		WithHint("Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.")
 }

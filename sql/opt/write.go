@@ -216,6 +216,9 @@ func (o *optimizer) writeSource(rel *plan.Relation, source plan.Node, need plan.
 	}
 	locks := &plan.LockRows{Input: source, Targets: []plan.LockTarget{{Rel: rel, RowLock: plan.RowLock{Strength: lock}}}}
 	in = o.planLockRows(locks, &request{cols: need}, true)
+	if n, ok := in.node.(*plan.PLockRows); ok {
+		n.ForChange = true
+	}
 	lay := in.layout()
 	if rel.Divided() {
 		eachScan(in.node, func(s *plan.PTableScan) {

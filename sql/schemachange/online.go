@@ -124,7 +124,8 @@ func (x *statement) begin(fn func(y *statement) (*job.Job, error)) error {
 
 // errNeedsSession is the error if a job cannot make a change because it calls user-defined functions. These must run in the
 // session's transaction, as the owner of the table. Only CREATE INDEX CONCURRENTLY returns the error to the client.
-var errNeedsSession = sqlstate.Unsupported("CREATE INDEX CONCURRENTLY with calls of user-defined functions")
+var errNeedsSession = sqlstate.Unsupported("CREATE INDEX CONCURRENTLY with calls of user-defined functions").
+	WithHint("Omit CONCURRENTLY. The build then blocks writers.")
 
 // createIndexOnline builds an index while others write. If the index calls user-defined functions, it is built under a schema
 // lock instead.
@@ -187,6 +188,9 @@ func (x *statement) alterOnline(stmt *ast.AlterTable, id catalog.ID) error {
 	err := x.begin(func(y *statement) (*job.Job, error) {
 		t, err := y.lockTable(id)
 		if err != nil {
+			return nil, err
+		}
+		if err := y.requireOwner(t); err != nil {
 			return nil, err
 		}
 		act := stmt.Actions[0]

@@ -29,3 +29,19 @@ create table p2 partition of p for values in (2);
 insert into p values (1, 0);
 with u as (update p set id = 2 returning n) update p set n = 9 from u;
 table p;
+
+-- A function in the condition changes a row that the statement is about to change.
+create table c (id int primary key, n int);
+insert into c values (1, 0);
+create function raise_all() returns int language sql as 'update c set n = n + 100; select 1';
+create function delete_all() returns int language sql as 'delete from c; select 1';
+update c set n = n + 1 where raise_all() = 1;
+update c set n = n + 1 where delete_all() = 1;
+update c set n = n + 1 where id = 1 and raise_all() = 1;
+delete from c where raise_all() = 1;
+table c;
+-- The statement does not see the rows that its functions insert.
+insert into c select i, 0 from generate_series(2, 5000) i;
+create function copy_row(i int) returns bool language sql as 'insert into c select i + 10000, 0 where i % 100 = 0; select true';
+update c set n = n + 1 where copy_row(id);
+select count(*), sum(n) from c;

@@ -115,3 +115,21 @@ rollback to s;
 fetch all from d;
 fetch relative 0 from d;
 rollback;
+
+-- The current row has got another primary key, and another row has taken the old one.
+create table rekeyed (id int primary key, name text);
+insert into rekeyed values (1, 'old'), (2, 'other');
+begin;
+declare k cursor for select * from rekeyed order by id for update;
+fetch k;
+savepoint before_move;
+update rekeyed set id = 7 where current of k;
+insert into rekeyed values (1, 'new');
+-- @differs PostgreSQL follows the row to its new key
+delete from rekeyed where current of k;
+rollback to before_move;
+update rekeyed set id = 8 where current of k;
+fetch k;
+update rekeyed set id = 1 where current of k;
+commit;
+table rekeyed order by id;

@@ -136,3 +136,16 @@ select date '2001-01-01' <-> '2002-01-01', time '10:00' <-> '12:30', interval '1
   timestamptz 'infinity' <-> '2001-01-01';
 select 2147483647 <-> -1;
 select true <-> false;
+
+-- A row gets another primary key before its check runs.
+create table moving (id int primary key, v int, exclude (v with =) initially deferred);
+insert into moving values (1, 1), (2, 2);
+do $$ begin update moving set v = 1 where id = 2; update moving set id = 3 where id = 2; end $$;
+do $$ begin insert into moving values (4, 1); update moving set id = 5 where id = 4; end $$;
+do $$ begin update moving set v = 7 where id = 2; update moving set id = 3 where id = 2; end $$;
+table moving order by id;
+create table moving_at_once (id int primary key, v int, exclude (v with =));
+insert into moving_at_once values (1, 1);
+create function move_second() returns trigger language plpgsql as 'begin update moving_at_once set id = 20 where id = 2; return new; end';
+create trigger move_second before insert on moving_at_once for each row execute function move_second();
+insert into moving_at_once values (2, 1), (3, 3);

@@ -78,3 +78,9 @@ update parent set id = 60 where id = 6;
 set client_min_messages = warning;
 drop owned by foreign_key_owner cascade;
 drop role foreign_key_owner;
+
+-- The privilege REFERENCES also suffices for a foreign key that is added while others write.
+set role foreign_key_owner;
+create table added_later (id int);
+alter table added_later add foreign key (id) references parent;
+reset role;
