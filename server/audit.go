@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -39,4 +40,15 @@ func (n *Node) closeAudit() error {
 		return err
 	}
 	return errors.Join(err, n.auditFile.Close())
+}
+
+// audited wraps the handler of a command of the CLI, and logs each success. The line omits the request, which may contain secrets.
+func audited[Req, Reply any](n *Node, action string, f func(context.Context, Req) (Reply, error)) func(context.Context, Req) (Reply, error) {
+	return func(ctx context.Context, req Req) (Reply, error) {
+		reply, err := f(ctx, req)
+		if err == nil && n.stage.Load() >= stageSQL { // the log is not open before
+			n.audit.Record("", "admin action", slog.String("action", action))
+		}
+		return reply, err
+	}
 }

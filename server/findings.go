@@ -267,6 +267,9 @@ func (n *Node) readVitals(context.Context) (doctor.Vitals, error) {
 			"range-max-bytes": strconv.FormatInt(n.cfg.RangeMaxBytes, 10),
 		},
 	}
+	if err := n.audit.Err(); err != nil {
+		v.AuditError = err.Error()
+	}
 	if n.certs == nil {
 		for _, l := range []net.Listener{n.listen, n.sqlListen, n.httpListen} {
 			if l != nil {

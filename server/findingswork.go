@@ -61,6 +61,8 @@ func (n *Node) readJobs(ctx context.Context, w *doctor.Work) error {
 		switch {
 		case j.Status == job.Paused && j.Crashed():
 			w.Jobs = append(w.Jobs, doctor.Job{ID: j.ID, Kind: j.Kind.String(), Crashed: true})
+		case j.PausedAtStart():
+			w.Jobs = append(w.Jobs, doctor.Job{ID: j.ID, Kind: j.Kind.String(), PausedAtStart: true})
 		case j.Kind.SchemaChange() && j.Status != job.Paused:
 		case j.Kind == job.Backup && j.Status == job.Failed:
 			w.FailedBackup, w.FailedAt = j.ID, j.Finished.Time()

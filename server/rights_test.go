@@ -168,6 +168,7 @@ func TestAuditLog(t *testing.T) {
 		"begin; create table a (); rollback",
 		"begin; create table b (); savepoint s; create table c (); rollback to s; create table d (); commit",
 		"alter role eve set app.url = 's3://b?AWS_SECRET_ACCESS_KEY=hush'",
+		"create table big as select i % 50000 x from generate_series(0, 50000) i", "create unique index concurrently on big (x)",
 		"set role eve", "drop table b", "do $$begin drop table d; exception when others then null; end$$",
 	} {
 		_ = c.exec(ctx, text) // the log has the outcome
@@ -192,6 +193,8 @@ func TestAuditLog(t *testing.T) {
 		`statement:GRANT "s3:?", pg_read_all_data TO eve`, "commit:[3]", "statement:CREATE TABLE a ()", "rollback:[4]",
 		"statement:CREATE TABLE b ()", "statement:CREATE TABLE c ()", "rollback:[6]", "statement:CREATE TABLE d ()", "commit:[5 7]",
 		"statement:ALTER ROLE eve SET app.url TO 's3://b?********'", "commit:[8]",
+		"statement:CREATE TABLE big AS SELECT i % 50000 AS x FROM generate_series(0, 50000) AS i", "commit:[9]",
+		"statement:CREATE UNIQUE INDEX CONCURRENTLY ON big (x)", "outcome unknown:[10]",
 		"set role:eve", "statement refused:drop table b", "statement refused:do ?", "login refused:",
 	}, got)
 }

@@ -30,6 +30,8 @@ type auditTrail struct {
 	// last is the number of the last logged statement. pending are the numbers of those without an outcome, in ascending order.
 	last    int
 	pending []int
+	// running is the schema change that is running and has not been logged yet, or nil.
+	running ast.Statement
 	// roles are the roles that the session has assumed.
 	roles map[uint32]bool
 }
@@ -58,6 +60,33 @@ func (s *Session) auditCommitted(st ast.Statement) {
 	before := s.trail.last
 	s.audit(st)
 	s.auditOutcome(auditCommit, before)
+}
+
+// auditSchemaChange calls run, and logs the statement if it has had an effect. A statement that commits in steps is logged before its
+// first commit (auditRunning), because its job can outlive the session and the process.
+func (s *Session) auditSchemaChange(st ast.Statement, run func() error) error {
+	defer func(outer ast.Statement) { s.trail.running = outer }(s.trail.running)
+	s.trail.running = st
+	before := s.trail.last
+	if err := run(); err != nil {
+		if s.trail.running == nil {
+			s.auditOutcome(auditUnknown, before)
+		}
+		return err
+	}
+	s.auditRunning()
+	if s.txn.apart {
+		s.auditOutcome(auditCommit, before)
+	}
+	return nil
+}
+
+// auditRunning logs the running schema change, unless it is logged already.
+func (s *Session) auditRunning() {
+	if s.trail.running != nil {
+		s.audit(s.trail.running)
+		s.trail.running = nil
+	}
 }
 
 // auditOutcome logs the outcome of the pending statements whose numbers are above after.

@@ -412,6 +412,7 @@ func (s *Session) prepareRetry(cause error, attempt int) error {
 	if t == nil {
 		return nil
 	}
+	s.auditEnd(false)
 	s.txn.coll.Release()
 	s.txn.deferred.Reset()
 	s.notices.RollbackTo(notify.Mark{})

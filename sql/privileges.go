@@ -181,20 +181,18 @@ func (s *Session) executeSchemaChange(st ast.Statement, args routine.Arguments) 
 	s.routines.Forget()
 	defer func(outer routine.Arguments) { s.fillArguments = outer }(s.fillArguments)
 	s.fillArguments = args
-	if err := s.srv.cfg.Schema.Execute(&s.ctx, (*schemaSession)(s), st); err != nil {
-		return tag, err
-	}
-	s.txn.apart = s.txn.kv != nil && (*schemaSession)(s).Alone() && !s.txn.kv.HasWrites() && !s.txn.coll.HasChanges()
-	if err := s.checkDropped(used); err != nil {
+	err := s.auditSchemaChange(st, func() error {
+		if err := s.srv.cfg.Schema.Execute(&s.ctx, (*schemaSession)(s), st); err != nil {
+			return err
+		}
+		s.txn.apart = s.txn.kv != nil && (*schemaSession)(s).Alone() && !s.txn.kv.HasWrites() && !s.txn.coll.HasChanges()
+		return s.checkDropped(used)
+	})
+	if err != nil {
 		return tag, err
 	}
 	if s.txn.isolation == kv.RepeatableRead && s.txn.kv != nil {
 		s.txn.kv.KeepSnapshot()
-	}
-	if s.txn.apart {
-		s.auditCommitted(st)
-	} else {
-		s.audit(st)
 	}
 	s.noteDefinition(st)
 	if _, ok := st.(*ast.CreateTableAs); ok && s.filled != nil {

@@ -85,6 +85,9 @@ func (s *schemaSession) SessionUserID() catalog.ID { return s.sessionUserID }
 // Alone implements schemachange.Session.
 func (s *schemaSession) Alone() bool { return s.txn.block == blockNone }
 
+// BeforeSeparateCommit implements schemachange.Session.
+func (s *schemaSession) BeforeSeparateCommit() { (*Session)(s).auditRunning() }
+
 // ClaimTransaction implements schemachange.Session.
 func (s *schemaSession) ClaimTransaction() bool { return s.txn.claim() }
 

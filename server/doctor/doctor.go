@@ -64,7 +64,7 @@ type Finding struct {
 // before their effects, and present problems before past ones.
 var checks = []func(*exam){
 	checkQuorum, checkDownNodes, checkDisks, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
-	checkDecommissions, checkReplication, checkPlacement, checkCertificates, checkConnections, checkBlockers, checkPrepared,
+	checkDecommissions, checkReplication, checkPlacement, checkCertificates, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
 	checkSchedules, checkLastBackup, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
 	checkRedundancy, checkMissingFacts, checkDiskHistory, checkNoSchedule,
 }

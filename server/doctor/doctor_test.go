@@ -187,12 +187,16 @@ func TestExamine(t *testing.T) {
 				{ID: 5, Kind: "subscription", Paused: true},
 				{ID: 6, Kind: "subscription", Paused: true, Failing: true},
 				{ID: 7, Kind: "create index", Crashed: true},
+				{ID: 8, Kind: "changefeed", PausedAtStart: true},
 			}
 		}, `warning gc-held 0: Job 2 (backup) is paused, and keeps the old versions of the last 5 hours on the disks.
 			warning gc-held 0: Job 3 (changefeed) is behind, and keeps the old versions of the last 5 hours on the disks.
 			warning job-failing 0: Job 6 (subscription) has stopped after an error.
 			warning job-crashed 0: Job 7 (create index) has ended its node twice, and has paused itself.
+			warning job-paused 0: Job 8 (changefeed) is paused because a node was started with --pause-jobs.
 			notice job-failing 0: Job 4 (changefeed) retries after an error.`},
+		{"audit log", 1, func(f *Facts) { f.Nodes[0].Vitals.AuditError = "the audit log cannot be written" },
+			"critical audit-log 1: n1 fails its health check: the audit log cannot be written."},
 		{"prepared", 1, func(f *Facts) { f.Work.Prepared = []time.Time{ago(time.Second), ago(3 * time.Hour), ago(time.Hour)} },
 			"warning prepared-transaction 0: 2 prepared transactions have kept locks for up to 3 hours."},
 		{"blocker", 3, func(f *Facts) { f.Work.Blockers = []Blocker{{2, 4711, 3, ago(40 * time.Second)}} },

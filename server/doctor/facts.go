@@ -85,6 +85,9 @@ type Vitals struct {
 	FailedReplicas    int `json:"failed_replicas,omitempty"`
 	DifferingReplicas int `json:"differing_replicas,omitempty"`
 
+	// AuditError says why the audit log cannot be written, or is empty.
+	AuditError string `json:"audit_error,omitempty"`
+
 	Connections    int `json:"connections"`
 	MaxConnections int `json:"max_connections"`
 	// NodeExpiry and AuthorityExpiry are zero unless the certificate expires soon.
@@ -137,6 +140,8 @@ type Job struct {
 	Paused, Failing bool
 	// Crashed is true if the job has paused itself because it has ended its node twice.
 	Crashed bool
+	// PausedAtStart is true if a node with --pause-jobs has paused the job.
+	PausedAtStart bool
 	// Protected is the time since which the job keeps old versions, or zero.
 	Protected time.Time
 }

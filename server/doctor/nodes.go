@@ -168,6 +168,15 @@ func checkConnections(e *exam) {
 	}
 }
 
+func checkAuditLogs(e *exam) {
+	for _, n := range e.answering() {
+		if cause := n.Vitals.AuditError; cause != "" {
+			e.report(Critical, "audit-log", n.ID, "%s fails its health check: %s.", n.ID, cause).
+				remedy("df -h").hint("Run this %s, and repair the disk or the file of --audit-log. Otherwise the node will refuse logins.", n.place())
+		}
+	}
+}
+
 // groups describes the values that nodes have, as in "n1 and n2 have 4h, n3 has 1h". It returns "" if all have the same one.
 func groups(nodes []Node, value func(Node) string, singular, plural string) string {
 	var values []string

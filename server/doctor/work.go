@@ -113,6 +113,9 @@ func checkJobs(e *exam) {
 		case j.Crashed:
 			e.report(Warning, "job-crashed", 0, "Job %d (%s) has ended its node twice, and has paused itself.", j.ID, j.Kind).
 				statement("CANCEL JOB %d", j.ID).hint("This is a bug. Please report it with the stack from the node's log. RESUME JOB tries again.")
+		case j.PausedAtStart:
+			e.report(Warning, "job-paused", 0, "Job %d (%s) is paused because a node was started with --pause-jobs.", j.ID, j.Kind).
+				statement("RESUME JOB %d", j.ID).hint("If this job has ended its node, use CANCEL JOB instead.")
 		case held && j.Paused:
 			e.report(Warning, "gc-held", 0, "Job %d (%s) is paused, and keeps the old versions of the last %s on the disks.", j.ID, j.Kind, period(e.Now.Sub(j.Protected))).
 				statement("RESUME JOB %d", j.ID).hint("If you no longer need the job, use CANCEL JOB instead.")

@@ -48,7 +48,7 @@ func TestVerifyFindsPlantedFaults(t *testing.T) {
 			"set local session_replication_role = replica; update t set n = 9", `violates foreign key constraint "t_n_fkey". Key (n)=(9)`},
 		{table + "alter table t add unique (n) deferrable" + rows,
 			"set local session_replication_role = replica; update t set n = 9", "Key (n)=(9) is duplicated"},
-		{table + "alter table t add check (f(n) > 0)" + rows, f("-i"), `check constraint "t_n_check"`},
+		{table + "alter table t add check (f(n) > 0)" + rows, f("-i"), `"t_n_check" of relation "t" is violated by some row. The row has the primary key (id)=(1)`},
 		{table + "create index on t (f(n))" + rows, f("-i"), "lacks the entry of a row. The row has the primary key (id)=(1)"},
 		{table + "create index on t (n) where f(n) > 0" + rows, f("i - 1"), "has 2 entries instead of 1"},
 		{table + "create unique index on t (f(n))" + rows, f("1"), "has the entry of another row for a unique key"},

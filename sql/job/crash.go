@@ -84,9 +84,15 @@ func (q *Queue) tookOver(j *Job) { q.culprit.CompareAndSwap(j.ID, 0) }
 // Crashed reports whether the job has ended so many processes that it must not run.
 func (j *Job) Crashed() bool { return j.Crashes >= crashesMax }
 
+// pausedAtStart is the error of a job that Start.PauseAll has paused.
+const pausedAtStart = "a node was started with --pause-jobs"
+
+// PausedAtStart reports whether the job is paused because of Start.PauseAll.
+func (j *Job) PausedAtStart() bool { return j.Status == Paused && j.Error == pausedAtStart }
+
 // explainPause sets the error of a job that takeOver has paused.
 func (j *Job) explainPause() {
-	j.Code, j.Error = sqlstate.QueryCanceled, "a node was started with --pause-jobs"
+	j.Code, j.Error = sqlstate.QueryCanceled, pausedAtStart
 	if j.Crashed() {
 		j.Code, j.Error = sqlstate.InternalError, "the job has ended its node twice"
 	}

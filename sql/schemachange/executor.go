@@ -179,6 +179,8 @@ type Session interface {
 	SessionUserID() catalog.ID
 	// Alone reports whether the statement is the only one in its transaction. It may then commit parts of its work separately.
 	Alone() bool
+	// BeforeSeparateCommit is called before each such commit. The part lasts even if the statement fails afterwards.
+	BeforeSeparateCommit()
 	// ClaimTransaction is for statements that are not allowed in a transaction block. It reports whether the statement may run. If
 	// so, the transaction ends with the statement.
 	ClaimTransaction() bool
@@ -265,6 +267,9 @@ func (e *Executor) transact(ctx context.Context, s Session, fn func(x *statement
 		if s != nil {
 			if err := x.checkChanges(nil); err != nil {
 				return err
+			}
+			if coll.HasChanges() {
+				s.BeforeSeparateCommit()
 			}
 		}
 		return e.BeforeCommit(ctx, coll)

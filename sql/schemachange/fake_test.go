@@ -104,6 +104,7 @@ func (n *node) TempFile() (backfill.TempFile, error)                            
 func (n *node) EvalContext() *expr.EvalContext                                   { return n.ec }
 func (n *node) UserID() catalog.ID                                               { return catalog.RoleRoot }
 func (n *node) SessionUserID() catalog.ID                                        { return catalog.RoleRoot }
+func (n *node) BeforeSeparateCommit()                                            {}
 func (n *node) Alone() bool                                                      { return n.alone }
 func (n *node) ClaimTransaction() bool                                           { return true }
 func (n *node) Fire(*catalog.Table, *catalog.Trigger, catalog.TriggerType) error { return nil }

@@ -23,7 +23,7 @@ func (e *Executor) Verify(ctx context.Context, s Session, t *catalog.Table) (pro
 			problems = append(problems, err)
 		}
 	}
-	var notNull backfill.Conditions
+	notNull := backfill.Conditions{NameRow: true}
 	for _, c := range t.Columns {
 		if c.NotNull && !c.Dropped {
 			notNull.NotNull = append(notNull.NotNull, c.Num)
@@ -39,7 +39,7 @@ func (e *Executor) Verify(ctx context.Context, s Session, t *catalog.Table) (pro
 			if err != nil {
 				return err
 			}
-			return backfill.Validate(ctx, h, t, &backfill.Conditions{Checks: []backfill.Check{{Name: k.Name, Cond: bound[0]}}})
+			return backfill.Validate(ctx, h, t, &backfill.Conditions{Checks: []backfill.Check{{Name: k.Name, Cond: bound[0]}}, NameRow: true})
 		})
 	}
 	for i := range t.ForeignKeys {

@@ -92,6 +92,7 @@ func (w *worker) Parameters() ([]*types.T, *plan.RoutineScope) { return nil, nil
 func (w *worker) EvalContext() *expr.EvalContext               { return w.ec }
 func (w *worker) UserID() catalog.ID                           { return catalog.RoleRoot }
 func (w *worker) SessionUserID() catalog.ID                    { return catalog.RoleRoot }
+func (w *worker) BeforeSeparateCommit()                        {}
 func (w *worker) Alone() bool                                  { return false }
 func (w *worker) ClaimTransaction() bool                       { return false }
 func (w *worker) Fire(*catalog.Table, *catalog.Trigger, catalog.TriggerType) error {

@@ -91,15 +91,19 @@ func (w *indexEncoder) lookUp(ctx context.Context) error {
 	} else if ok {
 		problem = "has an outdated entry for a row"
 	}
-	e := sqlstate.New(sqlstate.IndexCorrupted, "index %q %s", w.ix.Name, problem)
-	if w.t.HasRowID() {
+	return withRowKey(sqlstate.New(sqlstate.IndexCorrupted, "index %q %s", w.ix.Name, problem), w.h, w.t, w.row)
+}
+
+// withRowKey adds the primary key of a row to an error, if the table has one.
+func withRowKey(e *sqlstate.Error, h Host, t *catalog.Table, row types.Row) error {
+	if t.HasRowID() {
 		return e
 	}
 	var nums []catalog.AttNum
 	var values []types.Datum
-	for _, c := range w.t.Primary.Columns {
-		nums, values = append(nums, c.Num), append(values, w.row[w.t.MustOrdinal(c.Num)])
+	for _, c := range t.Primary.Columns {
+		nums, values = append(nums, c.Num), append(values, row[t.MustOrdinal(c.Num)])
 	}
-	names, text := KeyText(w.t, nums, values, w.h.EvalContext().Settings)
+	names, text := KeyText(t, nums, values, h.EvalContext().Settings)
 	return e.WithDetail("The row has the primary key (%s)=(%s).", names, text)
 }

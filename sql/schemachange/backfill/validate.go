@@ -18,6 +18,8 @@ import (
 type Conditions struct {
 	NotNull []catalog.AttNum
 	Checks  []Check
+	// NameRow adds the primary key of the row to the errors of Validate. PostgreSQL's errors lack it.
+	NameRow bool
 }
 
 // Check is a CHECK constraint, bound over a row of its table.
@@ -58,7 +60,13 @@ func Validate(ctx context.Context, h Host, t *catalog.Table, c *Conditions) erro
 	if len(c.NotNull) == 0 && len(c.Checks) == 0 {
 		return nil
 	}
-	return Scan(ctx, h.Txn(), t, func(row types.Row) error { return c.row(h, t, row) })
+	return Scan(ctx, h.Txn(), t, func(row types.Row) error {
+		err := c.row(h, t, row)
+		if err != nil && c.NameRow {
+			return withRowKey(sqlstate.From(err), h, t, row)
+		}
+		return err
+	})
 }
 
 // maxKnownKeys is the maximum number of keys that are cached while a foreign key is validated.
