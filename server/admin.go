@@ -57,6 +57,9 @@ func (n *Node) handleDrain(ctx context.Context, req nodeRequest) (nodeReply, err
 	if err := n.registry.SetState(ctx, n.dist, n.identity.Node, liveness.Draining); err != nil {
 		return nodeReply{}, err
 	}
+	if !n.draining.Load() {
+		n.auditAction("node drain", n.identity.Node)
+	}
 	_ = n.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
 	waitCtx, cancel := context.WithTimeout(ctx, drainCallTimeout)
 	defer cancel()
@@ -105,6 +108,7 @@ func (n *Node) handleDecommission(ctx context.Context, req nodeRequest) (reply n
 		if obstacle != nil {
 			return reply, fmt.Errorf("%s cannot be decommissioned: %w", id, obstacle)
 		}
+		n.auditAction("node decommission", id)
 	}
 	return n.continueDecommission(ctx, rec)
 }
@@ -191,6 +195,7 @@ func (n *Node) handleRecommission(ctx context.Context, req nodeRequest) (nodeRep
 	if err := n.setState(ctx, id, liveness.Live); err != nil {
 		return nodeReply{}, err
 	}
+	n.auditAction("node recommission", id)
 	_ = n.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
 	return n.nodeReply(ctx, id)
 }

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -10,8 +9,9 @@ import (
 	"github.com/spanlite/spanlite/sql/audit"
 )
 
-// openAudit opens the audit log. It has a line of JSON for each log-in and for each change of the schema, roles, privileges and
-// settings (sql/audit.go). The node never deletes its lines. Other programs may rotate the file (see Node.Reload).
+// openAudit opens the audit log. It has a line of JSON for each log-in, each command of an operator, and each change of the schema,
+// roles, privileges and settings (sql/audit.go). The node never deletes its lines. Other programs may rotate the file
+// (see Node.Reload).
 func (n *Node) openAudit() error {
 	if n.cfg.AuditLog == "" {
 		return nil
@@ -42,13 +42,15 @@ func (n *Node) closeAudit() error {
 	return errors.Join(err, n.auditFile.Close())
 }
 
-// audited wraps the handler of a command of the CLI, and logs each success. The line omits the request, which may contain secrets.
-func audited[Req, Reply any](n *Node, action string, f func(context.Context, Req) (Reply, error)) func(context.Context, Req) (Reply, error) {
-	return func(ctx context.Context, req Req) (Reply, error) {
-		reply, err := f(ctx, req)
-		if err == nil && n.stage.Load() >= stageSQL { // the log is not open before
-			n.audit.Record("", "admin action", slog.String("action", action))
-		}
-		return reply, err
+// auditAction logs a command of the CLI or the console that has changed the cluster. subject names what it has changed.
+func (n *Node) auditAction(action string, subject any) {
+	n.auditLog().Record("", "admin action", slog.String("action", action), slog.String("subject", fmt.Sprint(subject)))
+}
+
+// auditLog returns the audit log, or nil if there is none or the node has not opened it yet.
+func (n *Node) auditLog() *audit.Log {
+	if n.stage.Load() < stageSQL {
+		return nil
 	}
+	return n.audit
 }

@@ -42,18 +42,30 @@ func (n *Node) registerBackupCalls() {
 		}
 		return err == nil, nil
 	}))
-	handle(n, callBackupStart, serving(n, audited(n, "backup", func(ctx context.Context, req sql.BackupRequest) (uint64, error) {
+	handle(n, callBackupStart, serving(n, func(ctx context.Context, req sql.BackupRequest) (uint64, error) {
 		req.Creator = catalog.RoleRoot
-		return b.Start(ctx, req)
-	})))
+		id, err := b.Start(ctx, req)
+		if err == nil {
+			n.auditAction("backup", id)
+		}
+		return id, err
+	}))
 	handle(n, callBackupStatus, serving(n, b.status))
-	handle(n, callScheduleCreate, serving(n, audited(n, "backup schedule create", func(ctx context.Context, s sql.BackupSchedule) (none, error) {
+	handle(n, callScheduleCreate, serving(n, func(ctx context.Context, s sql.BackupSchedule) (none, error) {
 		s.Creator = catalog.RoleRoot
-		return none{}, b.CreateSchedule(ctx, s)
-	})))
-	handle(n, callScheduleDrop, serving(n, audited(n, "backup schedule drop", func(ctx context.Context, name string) (none, error) {
-		return none{}, b.DropSchedule(ctx, name)
-	})))
+		err := b.CreateSchedule(ctx, s)
+		if err == nil {
+			n.auditAction("backup schedule create", s.Name)
+		}
+		return none{}, err
+	}))
+	handle(n, callScheduleDrop, serving(n, func(ctx context.Context, name string) (none, error) {
+		err := b.DropSchedule(ctx, name)
+		if err == nil {
+			n.auditAction("backup schedule drop", name)
+		}
+		return none{}, err
+	}))
 	handle(n, callScheduleList, serving(n, func(ctx context.Context, _ none) ([]ScheduleInfo, error) { return b.schedules(ctx) }))
 }
 

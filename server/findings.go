@@ -267,7 +267,7 @@ func (n *Node) readVitals(context.Context) (doctor.Vitals, error) {
 			"range-max-bytes": strconv.FormatInt(n.cfg.RangeMaxBytes, 10),
 		},
 	}
-	if err := n.audit.Err(); err != nil {
+	if err := n.auditLog().Err(); err != nil {
 		v.AuditError = err.Error()
 	}
 	if n.certs == nil {

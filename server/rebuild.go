@@ -71,6 +71,7 @@ func (n *Node) handleRebuild(ctx context.Context, req nodeRequest) (reply rebuil
 		if err := n.registry.SetState(ctx, n.dist, req.Node, liveness.Decommissioned); err != nil {
 			return reply, err
 		}
+		n.auditAction("node rebuild", req.Node)
 	}
 	n.store.ClusterChanged()
 	return reply, nil

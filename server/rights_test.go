@@ -175,6 +175,11 @@ func TestAuditLog(t *testing.T) {
 	}
 	_, err := pgconn.Connect(ctx, "postgresql://"+strings.Repeat("%01", 9000)+"@"+n.SQLAddr()+"/x?sslmode=disable")
 	require.Error(t, err)
+	require.NoError(t, c.c.Close(ctx))
+	for range 2 { // the CLI repeats the call
+		_, err = n.handleDrain(ctx, nodeRequest{})
+		require.NoError(t, err)
+	}
 
 	text, err := os.ReadFile(cfg.AuditLog)
 	require.NoError(t, err)
@@ -182,11 +187,11 @@ func TestAuditLog(t *testing.T) {
 	for line := range strings.Lines(string(text)) {
 		require.Less(t, len(line), 3000)
 		var l struct {
-			Msg, Statement, Role string
-			Numbers              []int
+			Msg, Statement, Role, Subject string
+			Numbers                       []int
 		}
 		require.NoError(t, json.Unmarshal([]byte(line), &l))
-		got = append(got, strings.TrimSuffix(fmt.Sprint(l.Msg, ":", l.Statement, l.Role, l.Numbers), "[]"))
+		got = append(got, strings.TrimSuffix(fmt.Sprint(l.Msg, ":", l.Statement, l.Role, l.Subject, l.Numbers), "[]"))
 	}
 	require.Equal(t, []string{
 		"login:", `statement:CREATE ROLE "s3:?"`, "statement:CREATE ROLE eve", "commit:[1 2]",
@@ -195,7 +200,7 @@ func TestAuditLog(t *testing.T) {
 		"statement:ALTER ROLE eve SET app.url TO 's3://b?********'", "commit:[8]",
 		"statement:CREATE TABLE big AS SELECT i % 50000 AS x FROM generate_series(0, 50000) AS i", "commit:[9]",
 		"statement:CREATE UNIQUE INDEX CONCURRENTLY ON big (x)", "outcome unknown:[10]",
-		"set role:eve", "statement refused:drop table b", "statement refused:do ?", "login refused:",
+		"set role:eve", "statement refused:drop table b", "statement refused:do ?", "login refused:", "admin action:n1",
 	}, got)
 }
 
