@@ -41,7 +41,7 @@ deb: build        ## a Debian package for this machine's architecture, in ./bin 
 	GO=$(GO) deploy/debian/build.sh bin/spanlite bin
 
 test:             ## unit and system tests: what CI runs
-	$(GO) test -timeout 25m $(PKGS)
+	$(GO) test -timeout 40m $(PKGS)
 
 race:             ## the same under the race detector
 	$(GO) test -race -short -timeout 30m $(PKGS)

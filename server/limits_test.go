@@ -81,6 +81,9 @@ func TestLargeLists(t *testing.T) {
 	// The two sets differ only in keys whose positions are 256 apart.
 	all := strings.Join(sums[:257], ", ")
 	require.Equal(t, "[3]", c.line("select count(*) from (select 1"+from+"distinct grouping sets(("+all+"), a + 0, a + 256)) s"))
+	// A column that depends on the primary key becomes one more key.
+	c.must(ctx, "create table keyed (a int primary key, b int)")
+	c.must(ctx, "select b from keyed group by a, rollup(("+strings.Join(sums[:1663], ", ")+"))")
 }
 
 // TestNestedDomains cancels the check of a domain whose work doubles with each level.

@@ -14,8 +14,8 @@ import (
 )
 
 // The audit log (package audit) contains every statement that has changed the schema, roles, privileges or settings of the cluster.
-// A statement is logged after it has run, with a number. A later line of the session names this number and the outcome of the
-// transaction. The log also has refusals and changes of the role. Package pgwire adds log-ins.
+// A statement is logged with a number, after it has run and before anything of it commits. A later line of the session names this
+// number and the outcome. The log also has refusals and changes of the role. Package pgwire adds log-ins.
 
 // The outcomes of audited statements.
 const (
@@ -62,14 +62,14 @@ func (s *Session) auditCommitted(st ast.Statement) {
 	s.auditOutcome(auditCommit, before)
 }
 
-// auditSchemaChange calls run, and logs the statement if it has had an effect. A statement that commits in steps is logged before its
-// first commit (auditRunning), because its job can outlive the session and the process.
+// auditSchemaChange calls run, and logs the statement if it succeeds. A statement that commits in steps is logged before its first
+// commit (auditRunning), because its job can outlive the session and the process.
 func (s *Session) auditSchemaChange(st ast.Statement, run func() error) error {
 	defer func(outer ast.Statement) { s.trail.running = outer }(s.trail.running)
 	s.trail.running = st
 	before := s.trail.last
 	if err := run(); err != nil {
-		if s.trail.running == nil {
+		if logged := s.trail.running == nil; logged {
 			s.auditOutcome(auditUnknown, before)
 		}
 		return err

@@ -47,8 +47,9 @@ type cursor struct {
 	run *exec.Cursor
 	// opener is the frame in which the cursor was opened. Only its role and limits are used.
 	opener frame
-	// snapshot is the read timestamp, and lastWrite the number of the transaction's last write, when the cursor was opened.
-	snapshot  hlc.Timestamp
+	// snapshot is the read timestamp with which the cursor was opened.
+	snapshot hlc.Timestamp
+	// lastWrite is the number of the transaction's last write before that.
 	lastWrite uint32
 }
 

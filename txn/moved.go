@@ -22,9 +22,9 @@ import (
 // row's lock until its commit, and this node's clock has passed that commit (catchUp). So a refresh of the marker from the
 // statement's snapshot to the present fails if the row has moved.
 
-// CheckMoved returns an error if a row in one of the spans has moved after the timestamp since. The caller must have locked the
-// rows. A *kv.RetryError with kv.RetryRowMoved means that the statement finds the row with a new snapshot. A
-// *kv.LeftPartitionError means that the row is in another partition.
+// CheckMoved returns an error if a row in one of the spans has moved after the timestamp since. The result stays true only if
+// the caller has locked the rows. A *kv.RetryError with kv.RetryRowMoved means that the statement finds the row with a new snapshot.
+// A *kv.LeftPartitionError means that the row is in another partition.
 func (t *Txn) CheckMoved(ctx context.Context, spans []keys.Span, since hlc.Timestamp) error {
 	if len(spans) == 0 || t.meta.Isolation != kv.ReadCommitted {
 		return nil

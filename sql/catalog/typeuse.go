@@ -254,10 +254,11 @@ func (c *Collection) resolveTypes(d Descriptor) error {
 	if t, ok := d.(*Type); ok {
 		t.t = t.makeSQLType(c.SchemaName(t.Schema))
 	}
-	return checkNestedFields(d)
+	return nil
 }
 
-// checkNestedFields returns an error if the types in a descriptor together exceed types.NestedFieldsMax.
+// checkNestedFields returns an error if the types in a descriptor together exceed types.NestedFieldsMax. The keys of indexes
+// do not count, because they repeat the columns.
 func checkNestedFields(d Descriptor) error {
 	n := 0
 	return heldTypes(d, func(part, _ string, t **types.T) error {
@@ -320,7 +321,10 @@ func (c *Collection) resolveChanged() error {
 		if err != nil {
 			return err
 		}
-		return c.resolveTypes(ch.desc)
+		if err := c.resolveTypes(ch.desc); err != nil {
+			return err
+		}
+		return checkNestedFields(ch.desc)
 	}
 	for id := range c.changed {
 		if err := derive(id); err != nil {

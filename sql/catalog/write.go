@@ -184,6 +184,9 @@ func (c *Collection) PutCopy(ctx context.Context, d Descriptor) error {
 	if err := c.resolveTypes(d); err != nil {
 		return err
 	}
+	if err := checkNestedFields(d); err != nil {
+		return err
+	}
 	if err := checkColumnTypes(d); err != nil {
 		return err
 	}

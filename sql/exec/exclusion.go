@@ -37,7 +37,7 @@ func (q *fkQueue) exclude(w *writer, old, row types.Row) error {
 			continue
 		}
 		// A queued check finds its row by the primary key, so a row that gets another key needs a new check.
-		if old != nil && !w.movesRow(old, row) {
+		if old != nil && !w.changesPrimaryKey(old, row) {
 			was, err := w.excluding(i, old)
 			if err != nil {
 				return err

@@ -189,7 +189,7 @@ func (q *fkQueue) updated(w *writer, old, row types.Row) error {
 		// Check the reference again if the primary key has changed. A transaction that deletes the referenced row may be waiting
 		// for the lock on the row's old key, and would not find the new one. A deferred check also finds its row by the primary
 		// key.
-		moved := !changed && w.movesRow(old, row)
+		moved := !changed && w.changesPrimaryKey(old, row)
 		if changed || moved {
 			if err := q.check(w, fk, row, moved); err != nil {
 				return err

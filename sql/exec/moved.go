@@ -14,8 +14,8 @@ import (
 // take this for a DELETE. So the writer marks the old key, and each operator that locks a newer version looks for the mark.
 // The statement then starts over, or fails as in PostgreSQL if the row has left its partition. txn/moved.go has the protocol.
 
-// movesRow reports whether an update changes the primary key of a row.
-func (w *writer) movesRow(old, row types.Row) bool {
+// changesPrimaryKey reports whether an update changes the primary key of a row.
+func (w *writer) changesPrimaryKey(old, row types.Row) bool {
 	return slices.ContainsFunc(w.t.Primary.Columns, func(c catalog.IndexColumn) bool {
 		ord := w.t.MustOrdinal(c.Num)
 		return differ(old[ord], row[ord])

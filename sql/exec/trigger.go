@@ -303,6 +303,8 @@ func (w *writer) unchanged(read []int, old types.Row, key []byte) error {
 	return errAlreadyModified(change)
 }
 
+// errAlreadyModified is the error for a row that a trigger or a function has changed before its statement could. change is "updated"
+// or "deleted".
 func errAlreadyModified(change string) error {
 	return sqlstate.New(sqlstate.TriggeredDataChange, "tuple to be %s was already modified by an operation triggered by the current command", change).
 		WithHint("Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.")

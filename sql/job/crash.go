@@ -84,7 +84,7 @@ func (q *Queue) tookOver(j *Job) { q.culprit.CompareAndSwap(j.ID, 0) }
 // Crashed reports whether the job has ended so many processes that it must not run.
 func (j *Job) Crashed() bool { return j.Crashes >= crashesMax }
 
-// pausedAtStart is the error of a job that Start.PauseAll has paused.
+// pausedAtStart is the error of a job that Start.PauseAll has paused. Stored jobs contain the text, so it must not change.
 const pausedAtStart = "a node was started with --pause-jobs"
 
 // PausedAtStart reports whether the job is paused because of Start.PauseAll.

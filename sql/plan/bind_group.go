@@ -72,13 +72,19 @@ func (b *binder) groupBy(core *ast.SelectCore, targets []target) (*grouping, err
 	return g, nil
 }
 
-// union returns the keys of a, followed by the other keys of b.
-func union(a, b []int) []int {
-	var has [maxTargets]bool
-	for _, key := range a {
+// keySet is a set of positions in grouping.keys. It fits the keys of a GROUP BY clause, because grouping.columns limits them.
+type keySet [targetsMax]bool
+
+func makeKeySet(keys []int) (has keySet) {
+	for _, key := range keys {
 		has[key] = true
 	}
-	out := slices.Clone(a)
+	return has
+}
+
+// union returns the keys of a, followed by the other keys of b.
+func union(a, b []int) []int {
+	has, out := makeKeySet(a), slices.Clone(a)
 	for _, key := range b {
 		if !has[key] {
 			has[key], out = true, append(out, key)
@@ -88,12 +94,9 @@ func union(a, b []int) []int {
 }
 
 func distinctSets(sets [][]int) [][]int {
-	seen := map[[maxTargets]bool]bool{}
+	seen := map[keySet]bool{}
 	return slices.DeleteFunc(sets, func(s []int) bool {
-		var has [maxTargets]bool
-		for _, key := range s {
-			has[key] = true
-		}
+		has := makeKeySet(s)
 		repeated := seen[has]
 		seen[has] = true
 		return repeated
@@ -496,8 +499,10 @@ func (g *grouping) dependent(id ColID) bool {
 		return true
 	}
 	at := g.key(g.b.md.Ref(id))
-	for i := range g.sets {
-		g.sets[i] = union(g.sets[i], []int{at})
+	for i, set := range g.sets {
+		if !slices.Contains(set, at) { // the key may be beyond the size of a keySet
+			g.sets[i] = append(set, at)
+		}
 	}
 	g.made.Add(id)
 	return true

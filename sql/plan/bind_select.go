@@ -479,12 +479,12 @@ func (b *binder) targets(list []*ast.Target) ([]target, error) {
 	return out, checkTargetCount(len(out))
 }
 
-// maxTargets is PostgreSQL's limit for the columns of a query, and for its grouping keys.
-const maxTargets = 1664
+// targetsMax is PostgreSQL's limit for the columns of a query, and for its grouping keys.
+const targetsMax = 1664
 
 func checkTargetCount(n int) error {
-	if n > maxTargets {
-		return sqlstate.New(sqlstate.TooManyColumns, "target lists can have at most %d entries", maxTargets)
+	if n > targetsMax {
+		return sqlstate.New(sqlstate.TooManyColumns, "target lists can have at most %d entries", targetsMax)
 	}
 	return nil
 }

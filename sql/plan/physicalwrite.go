@@ -15,7 +15,7 @@ type PLockRows struct {
 	// AsRead says that the input returns every row that it reads. If the reader takes all rows, the input can then lock them
 	// while it reads.
 	AsRead bool
-	// ForChange says that UPDATE or DELETE changes the rows.
+	// ForChange is true if UPDATE or DELETE takes the locks. A row that a function of the statement has changed is then an error.
 	ForChange bool
 	// Recheck is used if a table row has changed before it was locked. It computes the input row again from one row of each FROM
 	// item. Sources are these items.

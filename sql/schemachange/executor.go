@@ -179,7 +179,7 @@ type Session interface {
 	SessionUserID() catalog.ID
 	// Alone reports whether the statement is the only one in its transaction. It may then commit parts of its work separately.
 	Alone() bool
-	// BeforeSeparateCommit is called before each such commit. The part lasts even if the statement fails afterwards.
+	// BeforeSeparateCommit is called before the statement commits a part of its work. That part stays if the statement fails later.
 	BeforeSeparateCommit()
 	// ClaimTransaction is for statements that are not allowed in a transaction block. It reports whether the statement may run. If
 	// so, the transaction ends with the statement.
@@ -264,15 +264,19 @@ func (e *Executor) transact(ctx context.Context, s Session, fn func(x *statement
 		if err := fn(x); err != nil {
 			return err
 		}
-		if s != nil {
-			if err := x.checkChanges(nil); err != nil {
-				return err
-			}
-			if coll.HasChanges() {
-				s.BeforeSeparateCommit()
-			}
+		if s == nil {
+			return e.BeforeCommit(ctx, coll)
 		}
-		return e.BeforeCommit(ctx, coll)
+		if err := x.checkChanges(nil); err != nil {
+			return err
+		}
+		if err := e.BeforeCommit(ctx, coll); err != nil {
+			return err
+		}
+		if coll.HasChanges() {
+			s.BeforeSeparateCommit()
+		}
+		return nil
 	})
 	if coll == nil {
 		return err

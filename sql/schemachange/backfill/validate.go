@@ -63,7 +63,8 @@ func Validate(ctx context.Context, h Host, t *catalog.Table, c *Conditions) erro
 	return Scan(ctx, h.Txn(), t, func(row types.Row) error {
 		err := c.row(h, t, row)
 		if err != nil && c.NameRow {
-			return withRowKey(sqlstate.From(err), h, t, row)
+			own := *sqlstate.From(err) // the error may be shared
+			return withRowKey(&own, h, t, row)
 		}
 		return err
 	})
