@@ -39,7 +39,7 @@ func (s *Session) initExecution() {
 func (s *Session) newExecContext(t exec.Txn, ec *expr.EvalContext, mem *exec.Monitor) exec.Context {
 	st := exec.Statement{
 		Txn: t, Eval: ec, Mem: mem, Virtual: catalog.VirtualEnv{Catalog: s.txn.coll, Host: (*viewHost)(s)},
-		Restricted: s.limits&restricted != 0, Replica: s.vars.Planner.Replica,
+		Restricted: s.limits&restricted != 0, Stable: s.stable, Replica: s.vars.Planner.Replica,
 		WorkMem: s.vars.WorkMemBytes, ScanPageBytes: s.vars.ScanPageBytes,
 	}
 	if s.fastPaths() {

@@ -32,6 +32,8 @@ type frame struct {
 	// outerSnapshots is the value of ownSnapshots outside of the running statement. AFTER triggers use this value, because they
 	// run when the statement has read all its rows.
 	ownSnapshots, outerSnapshots bool
+	// stable means that the innermost function is not volatile.
+	stable bool
 	// mayEndTransaction means that the code may execute COMMIT and ROLLBACK.
 	mayEndTransaction bool
 	// firing are the tables whose triggers are running. The innermost is last.

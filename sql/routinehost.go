@@ -55,6 +55,7 @@ func (h *routineHost) Enter(f *catalog.Function, e *exec.TriggerEvent, body func
 		in = s.withRole(f.Owner, fixedRole, in)
 	}
 	in.mayEndTransaction = in.mayEndTransaction && f.Procedure && plpgsql && !f.SecurityDefiner && len(f.Settings) == 0
+	in.stable = f.Volatility != 'v'
 	in.ownSnapshots, in.outerSnapshots = in.ownSnapshots && plpgsql && f.Volatility == 'v', false
 	return s.within(in, f.Settings, body)
 }

@@ -62,6 +62,9 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 		return nil, nil
 	}
 	t.db.metrics.Spills.Add(1)
+	for _, b := range t.baselines {
+		b.buf = nil
+	}
 	t.forgetWritten() // while the buffer still has the writes
 	t.spillOps = slices.Grow(t.spillOps[:0], n)[:n]
 	ops := t.spillOps

@@ -94,7 +94,8 @@ type Txn struct {
 	registered  bool
 	heartbeat   *heartbeat
 	savepoints  []uint32 // sequence numbers of the open savepoints, in ascending order
-	writes      int      // number of calls of Put, Delete and Update
+	baselines   []*Baseline
+	writes      int // number of calls of Put, Delete and Update
 	lockTimeout int64
 	trace       *kv.Trace
 	fences      []kv.Fence

@@ -35,9 +35,7 @@ func (v *View) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst
 	}
 	if t.meta.Seq != v.at.seq {
 		past := t.buf.asOf(v.at.seq, keys.Span{Start: start, End: end})
-		buf, ignored := t.buf, t.meta.IgnoredSeqs
-		t.buf, t.meta.IgnoredSeqs = past, t.ignoredAfter(v.at.seq)
-		defer func() { t.buf, t.meta.IgnoredSeqs = buf, ignored }()
+		defer t.hideWritesAfter(v.at.seq, &past)()
 	}
 	return t.Scan(ctx, start, end, opt, dst)
 }

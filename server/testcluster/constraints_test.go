@@ -249,6 +249,8 @@ func (g schemaGenerator) schema() []string {
 		", foreign key (child, part) references child"+g.reference()+")",
 		"create function adjust() returns trigger language plpgsql as 'begin new.u = new.u / 2 * 2; return new; end'",
 		"create function note() returns trigger language plpgsql as 'begin insert into audit values (1); return null; end'",
+		"create function renumber(int) returns int language plpgsql as 'begin update child set u = (u + 5) % 12 where id = $1; return $1; end'",
+		"create function disown(int) returns int language sql as 'delete from child where id = $1 returning id'",
 		fmt.Sprintf("insert into counter select i, 0, i, 0 from generate_series(0, %d) i", counterRows-1))
 	for _, extra := range g.extras() {
 		if g.IntN(3) == 0 {
@@ -357,6 +359,9 @@ func (g schemaGenerator) change() string {
 		"delete from child where id = #20 and part = #2",
 		"delete from child where u = #12",
 		"with gone as (delete from child where id = #20 returning *) insert into child"+columns+" select #20, part, a, b, u, words, during, e from gone",
+		"with changed as (update child set u = #12, words = 'w#4' where id = #20 returning id) select renumber(id) from changed",
+		"with added as (insert into leaf values (#10, #20, #2, null) returning child) select disown(child) from added",
+		"update child set u = #12 where id % 5 = #5 returning renumber(id), (select count(*) from child)",
 		"merge into child c using (select #20 as id) s on c.id = s.id when matched and u > 6 then delete when matched then update set u = #12 "+
 			"when not matched then insert "+columns+" values "+row,
 		"insert into leaf select #10, id, part, (select max(id) from leaf) from child order by id offset #4 limit 1",

@@ -42,6 +42,7 @@ type Txn interface {
 	// Writes counts the writes. WroteSince reports whether the transaction has written a key after the write with the number seq.
 	Writes() int
 	WroteSince(key []byte, seq uint32) bool
+	Baseline() *txn.Baseline
 
 	// These methods check unique keys late (load.go).
 	CanInsert() bool
@@ -84,7 +85,7 @@ type Context struct {
 // env makes the embedded field of Context private.
 type env = Env
 
-// Env is the part of the context that all executions of a session share. No field may be nil, and none may change after the first
+// Env is the part of the context that all executions of a session share. No exported field may be nil, or change after the first
 // call of NewContext.
 type Env struct {
 	Host     Host
@@ -106,6 +107,8 @@ type Env struct {
 	Postings *postings.Cache
 
 	checked bool
+	// baseline is run.baseline of the innermost execution.
+	baseline *txn.Baseline
 }
 
 // Host does the work that depends on the roles and the catalog of a session.
@@ -141,6 +144,8 @@ type Statement struct {
 	Virtual catalog.VirtualEnv
 	// Restricted forbids deferring checks and triggers to the end of the transaction, where they would run as another role.
 	Restricted bool
+	// Stable says that the execution belongs to a function that is not volatile. It sees no more writes than its caller.
+	Stable bool
 	// Replica says that session_replication_role is replica. Ordinary triggers do not fire, and foreign keys are not checked.
 	Replica bool
 	// WorkMem is the number of bytes that an operator may hold before it uses temporary files. 0 means 64 MB.
@@ -181,6 +186,8 @@ func (e *Env) check() {
 	e.checked = true
 	v := reflect.ValueOf(e).Elem()
 	for i := range v.NumField() {
-		invariant.Check(!v.Field(i).IsZero(), "exec.Env.%s is nil", v.Type().Field(i).Name)
+		if f := v.Type().Field(i); f.IsExported() {
+			invariant.Check(!v.Field(i).IsZero(), "exec.Env.%s is nil", f.Name)
+		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // asOwner calls fn as the owner of a table.
@@ -44,6 +45,8 @@ type run struct {
 	affected int64
 	// writes collects the effects of the statement's DML nodes.
 	writes writeSet
+	// baseline hides the writes of the statement from its reads, or is nil. The query of a stable function has its caller's.
+	baseline *txn.Baseline
 	// schemes caches the partitioning schemes of the partitioned tables that the statement writes.
 	schemes map[*catalog.Table]*partitioning.Scheme
 	// reading is the page that another goroutine is reading, or nil. batches is the number of batches that the cursor has
@@ -184,7 +187,13 @@ func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err er
 	ec.Params, ec.Subqueries = c.params, c.subqueries
 	active := c.run.c.Active
 	*active = append(*active, c.run.plan)
+	outer := c.run.c.baseline
+	if c.run.c.Stable {
+		c.run.baseline = outer
+	}
+	c.run.c.baseline = c.run.baseline
 	defer func() {
+		c.run.c.baseline, c.run.baseline = outer, nil
 		*active = (*active)[:len(*active)-1]
 		c.run.batches++
 		c.run.settle()
@@ -274,7 +283,24 @@ func (c *Cursor) steps() error {
 
 // begin runs all writes of a statement.
 func (c *Cursor) begin() error {
+	if err := c.write(); err != nil {
+		return err
+	}
+	return c.run.writes.finish()
+}
+
+// write opens the operators and runs those that write.
+func (c *Cursor) write() error {
 	r := &c.run
+	if r.writes.hide && r.plan.CallsMayWrite {
+		b := r.txn().Baseline()
+		r.baseline, r.c.baseline = b, b
+		defer func() {
+			b.Close()
+			r.baseline, r.c.baseline = nil, nil
+			r.writes.held = nil // the transaction has the writes
+		}()
+	}
 	if err := r.modifyingCTEs(true); err != nil {
 		return err
 	}
@@ -288,15 +314,12 @@ func (c *Cursor) begin() error {
 			return err
 		}
 		r.affected = d.count()
-	} else if r.writes.hold {
+	} else if r.writes.hide {
 		if err := c.readAll(); err != nil {
 			return err
 		}
 	}
-	if err := r.modifyingCTEs(false); err != nil {
-		return err
-	}
-	return r.writes.finish()
+	return r.modifyingCTEs(false)
 }
 
 // readAll reads all rows of a SELECT before the writes of its WITH queries become visible.

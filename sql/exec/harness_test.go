@@ -147,6 +147,7 @@ func (*memTxn) LockKey(context.Context, []byte, txn.Locking) error { return nil 
 func (*memTxn) ReadAside(bool)                                     {}
 func (*memTxn) Writes() int                                        { return 0 }
 func (*memTxn) WroteSince([]byte, uint32) bool                     { return false }
+func (*memTxn) Baseline() *txn.Baseline                            { return nil }
 func (*memTxn) CanInsert() bool                                    { return false }
 func (*memTxn) VerifyInserts(context.Context) error                { return nil }
 func (*memTxn) Local(_, _ []byte) bool                             { return false }

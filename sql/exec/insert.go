@@ -28,7 +28,7 @@ func newReturning(r *run, exprs []expr.Expr, ts []*types.T) *returning {
 		return nil
 	}
 	if slices.ContainsFunc(exprs, readsTables) {
-		r.writes.hold = true // RETURNING must not see the writes of the statement
+		r.writes.hide = true // RETURNING must not see the writes of the statement
 	}
 	return &returning{r: r, store: newPagedStore(r, ts)}
 }
@@ -104,7 +104,7 @@ type insertInto struct {
 func newInsert(r *run, in operator, n *plan.PInsert) (*insertOp, error) {
 	o := &insertOp{n: n, changeOp: changeOp{r: r, in: in, w: r.writer(&n.TableWrite), ret: newReturning(r, n.Returning, n.Types())}}
 	if c := n.Conflict; c != nil && c.DoUpdate && r.mayDelayWrites() || r.readsAfterWrites(nil, n.ViewChecks) && !o.skipsExcluded() {
-		r.writes.hold = true
+		r.writes.hide = true
 	}
 	if n.Table.Partitioned() {
 		o.parts = make(map[catalog.ID]insertInto, len(n.Parts))

@@ -64,7 +64,7 @@ func (o *insertOp) maybeStartLateChecks() bool {
 	if r.c.Load != nil {
 		rows += r.c.Load.inserted
 	}
-	if !r.writes.checksLate && r.c.LateChecks && rows >= lateCheckRows && o.n.Conflict == nil && !r.writes.hold && !r.plan.CallsMayWrite &&
+	if !r.writes.checksLate && r.c.LateChecks && rows >= lateCheckRows && o.n.Conflict == nil && !r.writes.hide && !r.plan.CallsMayWrite &&
 		!o.triggered() && r.txn().CanInsert() {
 		r.writes.checksLate = true
 		if r.c.Load != nil {

@@ -116,6 +116,9 @@ func (l *lockRowsOp) Open() error {
 		l.in, l.locks = in, true
 	}
 	l.snapshot, l.lastWrite = l.r.c.Txn.ReadTimestamp(), l.r.c.Txn.Meta().Seq
+	if b := l.r.baseline; b != nil {
+		l.lastWrite = b.Seq()
+	}
 	return l.in.Open()
 }
 

@@ -31,6 +31,9 @@ type pageAhead struct {
 // txn returns the transaction. Nothing else uses it until the next page is read ahead.
 func (r *run) txn() Txn {
 	r.settle()
+	if r.baseline != nil {
+		return baselineTxn{r.c.Txn, r.baseline}
+	}
 	return r.c.Txn
 }
 

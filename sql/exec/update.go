@@ -194,6 +194,8 @@ type pendingUpdate struct {
 	key      []byte
 	// from is the table that contains the row. to is the table for the new version, which may be another partition.
 	from, to updateOf
+	// returned is the input of RETURNING, if its functions must see the written row.
+	returned types.Row
 }
 
 // targetTables converts the partitions of a table to the form that targetRows needs.
@@ -214,7 +216,7 @@ func (o *updateOp) execute() error {
 		return err
 	}
 	t := &targetRows{r: o.r, in: o.in, store: newPagedStore(o.r, o.n.Input.Phys().Types()), codec: o.w.codec,
-		old: o.n.Old, rowKey: o.n.RowKey, joined: o.n.Joined, inPlace: o.n.InPlace && !o.r.writes.hold}
+		old: o.n.Old, rowKey: o.n.RowKey, joined: o.n.Joined, inPlace: o.n.InPlace && !o.r.writes.hide}
 	t.tables = targetTables(o.parts, func(p updateOf) (*writer, []int) { return p.w, p.n.Old })
 	var full, row types.Row
 	var moving []pendingUpdate
@@ -255,15 +257,17 @@ func (o *updateOp) execute() error {
 			if full, err = to.w.appendSystem(append(append(full[:0], now...), in...), to.n.System, now, 0); err != nil {
 				return err
 			}
-			if err := o.ret.add(to.n.Returning, full); err != nil {
-				return err
-			}
 		}
 		if late || to.w != of.w {
 			// Write this row later, because the old keys of all rows must be deleted before new ones are written.
 			p := pendingUpdate{old: cloneRow(old), row: cloneRow(now), key: bytes.Clone(key), from: of, to: to}
+			if o.r.plan.CallsMayWrite {
+				p.returned = cloneRow(full)
+			} else if err := o.ret.add(to.n.Returning, full); err != nil {
+				return err
+			}
 			moving = append(moving, p)
-			return o.r.c.Mem.Grow(rowSize(p.old) + rowSize(p.row))
+			return o.r.c.Mem.Grow(rowSize(p.old) + rowSize(p.row) + rowSize(p.returned))
 		}
 		if err := of.w.unchanged(of.n.Old, old, key); err != nil {
 			return err
@@ -271,12 +275,23 @@ func (o *updateOp) execute() error {
 		if err := of.w.checkKeys(old, row, key); err != nil {
 			return err
 		}
-		return of.w.update(old, row, key)
+		if err := of.w.update(old, row, key); err != nil {
+			return err
+		}
+		return o.ret.add(to.n.Returning, full)
 	})
 	if err != nil || len(moving) == 0 {
 		return err
 	}
-	return o.move(moving)
+	if err := o.move(moving); err != nil || !o.r.plan.CallsMayWrite {
+		return err
+	}
+	for _, p := range moving {
+		if err := o.ret.add(p.to.n.Returning, p.returned); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // readsAfterWrites reports whether new values or the checks of views may read the table. They must see it as it was
@@ -435,7 +450,7 @@ func (o *deleteOp) execute() error {
 		return err
 	}
 	t := &targetRows{r: o.r, in: o.in, store: newPagedStore(o.r, o.n.Input.Phys().Types()), codec: o.w.codec,
-		old: o.n.Old, rowKey: o.n.RowKey, joined: o.n.Joined, inPlace: o.n.InPlace && !o.r.writes.hold}
+		old: o.n.Old, rowKey: o.n.RowKey, joined: o.n.Joined, inPlace: o.n.InPlace && !o.r.writes.hide}
 	t.tables = targetTables(o.parts, func(p deleteFrom) (*writer, []int) { return p.w, p.n.Old })
 	var full types.Row
 	return t.each(func(in, old types.Row, key []byte) error {

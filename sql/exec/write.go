@@ -26,12 +26,16 @@ type dmlOperator interface {
 	count() int64
 }
 
-// writeSet collects the writes of a statement. If one node of the plan writes, the writes go directly to the transaction. If
-// several nodes write (WITH queries), none may see the writes of another. The writes are then held back until all nodes have run.
-// Uniqueness checks include the held writes.
+// writeSet collects the writes of a statement. They usually go directly to the transaction. But a statement must not see its own
+// writes, so they are hidden if it may read afterwards, as it does with WITH queries that write. There are two ways to hide them:
+//
+//   - The set holds them back until all nodes have run. Uniqueness checks include the held writes.
+//   - Triggers and volatile functions must see each write at once. If the statement calls any, the writes go to the transaction, and
+//     the statement reads through run.baseline.
 type writeSet struct {
-	r     *run
-	hold  bool
+	r    *run
+	hide bool
+	// held has the hidden writes, and byKey their positions. With a baseline, only the keys are kept.
 	held  []heldWrite
 	byKey map[string]int
 	fk    fkQueue
@@ -68,13 +72,16 @@ func (s *writeSet) init(r *run) {
 		}
 	}
 	// If a WITH query of a SELECT writes, the SELECT must not see these writes.
-	s.hold = n > 1 || n == 1 && r.plan.Kind == plan.KindSelect
+	s.hide = n > 1 || n == 1 && r.plan.Kind == plan.KindSelect
 	s.fk.r = r
 	if r.c.Restricted {
 		s.deferred = r.c.Deferred.events()
 	}
 	s.writesBefore = r.c.Txn.Writes()
 }
+
+// holds reports whether the set holds the writes back.
+func (s *writeSet) holds() bool { return s.hide && s.r.baseline == nil }
 
 // wrote returns the number of writes of the transaction since the statement began.
 func (s *writeSet) wrote() int { return s.r.c.Txn.Writes() - s.writesBefore }
@@ -83,12 +90,22 @@ func (s *writeSet) wrote() int { return s.r.c.Txn.Writes() - s.writesBefore }
 func (s *writeSet) othersWrote() bool { return s.wrote() > s.ownWrites }
 
 func (s *writeSet) put(key, value []byte) error {
-	if !s.hold {
-		s.ownWrites++
-		return s.r.txn().Put(s.r.ctx, key, value)
+	if s.holds() {
+		return s.keep(key, longbytes.Concat(value))
 	}
-	s.keep(key, longbytes.Concat(value))
-	return s.r.c.Mem.Grow(int64(len(key) + len(value)))
+	if err := s.note(key); err != nil {
+		return err
+	}
+	return s.r.txn().Put(s.r.ctx, key, value)
+}
+
+// note records a write that goes directly to the transaction.
+func (s *writeSet) note(key []byte) error {
+	s.ownWrites++
+	if s.hide {
+		return s.keep(key, nil)
+	}
+	return nil
 }
 
 // insert writes a key of a new row. unique says that the key must not exist.
@@ -101,29 +118,31 @@ func (s *writeSet) insert(key, value []byte, unique bool) error {
 }
 
 func (s *writeSet) delete(key []byte) error {
-	if !s.hold {
-		s.ownWrites++
-		return s.r.txn().Delete(s.r.ctx, key)
+	if s.holds() {
+		return s.keep(key, nil)
 	}
-	s.keep(key, nil)
-	return nil
+	if err := s.note(key); err != nil {
+		return err
+	}
+	return s.r.txn().Delete(s.r.ctx, key)
 }
 
-func (s *writeSet) keep(key, value []byte) {
+func (s *writeSet) keep(key, value []byte) error {
 	if s.byKey == nil {
 		s.byKey = make(map[string]int)
 	}
 	if i, ok := s.byKey[string(key)]; ok {
 		s.held[i].value = value
-		return
+	} else {
+		s.byKey[string(key)] = len(s.held)
+		s.held = append(s.held, heldWrite{bytes.Clone(key), value})
 	}
-	s.byKey[string(key)] = len(s.held)
-	s.held = append(s.held, heldWrite{bytes.Clone(key), value})
+	return s.r.c.Mem.Grow(int64(len(key) + len(value)))
 }
 
 // overlay returns the held write for a key, if there is one. The value is nil for a deletion.
 func (s *writeSet) overlay(key []byte) (value []byte, ok bool) {
-	if !s.hold {
+	if !s.holds() {
 		return nil, false
 	}
 	i, ok := s.byKey[string(key)]
@@ -133,30 +152,27 @@ func (s *writeSet) overlay(key []byte) (value []byte, ok bool) {
 	return s.held[i].value, true
 }
 
-// hasRow reports whether a part of the statement has already written or deleted the row with a key. It knows only held writes. That
-// suffices, because a statement with several writing parts holds all of them.
+// hasRow reports whether a part of the statement has already written or deleted the row with a key. It knows only hidden writes.
+// That suffices, because a statement with several writing parts hides all of them.
 func (s *writeSet) hasRow(rowKey []byte) bool {
-	_, ok := s.overlay(rowKey)
+	_, ok := s.byKey[string(rowKey)]
 	return ok
 }
 
 // finish applies the held writes, checks foreign keys, and runs AFTER triggers.
 func (s *writeSet) finish() error {
-	if s.hold {
-		s.hold = false
-		for _, w := range s.held {
-			s.ownWrites++
-			var err error
-			if w.value == nil {
-				err = s.r.txn().Delete(s.r.ctx, w.key)
-			} else {
-				err = s.r.txn().Put(s.r.ctx, w.key, w.value)
-			}
-			if err != nil {
-				return err
-			}
+	held := s.held
+	s.hide, s.held, s.byKey = false, nil, nil
+	for _, w := range held {
+		var err error
+		if w.value == nil {
+			err = s.delete(w.key)
+		} else {
+			err = s.put(w.key, w.value)
 		}
-		s.held, s.byKey = nil, nil
+		if err != nil {
+			return err
+		}
 	}
 	if err := s.fk.run(); err != nil {
 		return err

@@ -1,0 +1,64 @@
+-- A statement does not see its own writes, but its triggers and volatile functions see each of them at once.
+create table o (id int primary key, e int unique, pad text);
+create function add_row(int, int) returns int language plpgsql as 'begin insert into o values ($1, $2); return $1; end';
+create function set_e(int, int) returns int language plpgsql as 'begin update o set e = $2 where id = $1; return $1; end';
+create function drop_row(int) returns int language sql as 'delete from o where id = $1 returning id';
+create function e_now(int) returns int language plpgsql as 'begin return (select e from o where id = $1); end';
+create function e_before(int) returns int language plpgsql stable as 'begin return (select e from o where id = $1); end';
+create function e_through(int) returns int language plpgsql stable as 'begin return e_now($1); end';
+create function e_within(int) returns int language plpgsql as 'begin return (select e_before($1) from o limit 1); end';
+with a as (insert into o values (1, 1) returning id) select add_row(2, 1) from a;
+with a as (insert into o values (1, 1) returning id) select add_row(id, 2) from a;
+with a as (insert into o values (1, 1) returning id) select e_now(id), e_before(id), e_through(id), e_within(id), (select count(*) from o) from a;
+with a as (update o set e = 2 returning id) select set_e(id, 3), e_before(id), (select e from o where o.id = a.id) from a;
+select * from o where e = 3;
+select * from o where e = 2;
+with a as (update o set e = 4 returning id) select drop_row(id), (select count(*) from o) from a;
+table o;
+
+-- A function that catches an error undoes only its own writes.
+create function try_add(int, int) returns int language plpgsql as
+  'begin insert into o values (100, 100); insert into o values ($1, $2); return 1; exception when unique_violation then return 0; end';
+with a as (insert into o values (1, 1), (2, 2) returning id) select try_add(id, 7), (select count(*) from o where o.id >= a.id) from a;
+table o order by id;
+
+-- The functions of RETURNING see the written row.
+update o set e = e + 10 returning e_now(id), e_before(id);
+update o set pad = 'x' returning set_e(id, id + 20);
+update o set e = e + 100 returning set_e(id, id + 30);
+table o order by id;
+
+create table child (id int references o);
+create function add_child(int) returns int language sql as 'insert into child values ($1) returning id';
+with a as (insert into o values (5, 5) returning id) select add_child(id) from a;
+
+create table account (id int primary key, n int);
+insert into account values (1, 0);
+create table event (a int);
+create function count_event() returns trigger language plpgsql as 'begin update account set n = n + 1 where id = new.a; return new; end';
+create trigger count_event before insert on event for each row execute function count_event();
+with a as (update account set n = n + 100 returning id) insert into event select id from a;
+table account;
+with e as (insert into event values (1) returning a) update account set n = 0 from e where id = a;
+table account;
+
+-- Each kind of read ignores the writes, also those that have left the transaction's buffer.
+create table q (id int primary key, e int, tags int[], pad text);
+create index on q (e);
+create index on q using gin (tags);
+create function next_e() returns trigger language plpgsql as
+  'begin new.e := coalesce(new.e, (select max(e) + 1 from q), 1); new.tags := array[new.e]; return new; end';
+create trigger next_e before insert or update on q for each row execute function next_e();
+insert into q values (1), (2), (3) returning e, (select count(*) from q);
+begin;
+update q set pad = 'earlier' where id = 2;
+with i as (insert into q values (4) returning id) select q.id from i, q order by 1 for update of q;
+with i as (insert into q values (5) returning id) update q set pad = 'all' where exists (select from i) and id <> 2 returning id;
+with d as (delete from q where id < 3 returning id) update q set e = e + 10 where (select count(*) from d) > 0 returning id, e;
+update q set pad = 'kept' where id = 3;
+with u as (update q set pad = 'new', e = -e returning id),
+     i as (insert into q select i, i, null, repeat(md5(i::text), 400) from generate_series(100, 2100) i, (select count(*) from u) c returning id)
+select (select count(*) from i), (select count(*) from q), (select pad from q where id = 3), (select string_agg(pad, ' ' order by id) from q where e > 0),
+       (select count(*) from q where tags && array[13, 100, -13]), (select count(*) from i join q using (id)), (select count(*) from u join q using (id));
+select count(*), sum(e) from q;
+commit;
