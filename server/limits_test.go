@@ -61,20 +61,26 @@ func TestLargeLists(t *testing.T) {
 	list := func(item string, n int) string { return strings.Repeat(item+", ", n-1) + item }
 	const from = " from (select 1 a) t group by "
 	cube := "cube(" + list("a", 12) + ")"
-	var sums []string
+	var sums, names []string
 	for i := range 2000 {
+		names = append(names, fmt.Sprint("1 a", i))
 		sums = append(sums, fmt.Sprint("a + ", i))
 	}
+	wide := " from (select " + strings.Join(names[:1600], ", ") + ") t"
 	ctx := t.Context()
 	c := connectTo(t, ctx, startNode(t, inMemory()))
 	for text, want := range map[string]string{
-		"select 1" + from + cube + ", " + cube:                                 "54001",
-		"select 1" + from + cube + ", grouping sets(" + list(cube, 20) + ")":   "54001",
-		"select 1" + from + "rollup(" + list("a", 30_000) + ")":                "54001",
-		"select 1" + from + strings.Join(sums, ", "):                           "54011",
-		"select " + list("1", 70_000):                                          "54011",
-		"values (" + list("1", 70_000) + ")":                                   "54011",
-		"select " + list("*", 300) + " from (select " + list("1", 300) + ") t": "54011",
+		"select 1" + from + cube + ", " + cube:                                                     "54001",
+		"select 1" + from + cube + ", grouping sets(" + list(cube, 20) + ")":                       "54001",
+		"select 1" + from + "rollup(" + list("a", 30_000) + ")":                                    "54001",
+		"select 1" + from + strings.Join(sums, ", "):                                               "54011",
+		"select " + list("1", 70_000):                                                              "54011",
+		"select row(" + list("t.*", 30_000) + ")" + wide:                                           "54011",
+		"select 1" + wide + ", lateral (values (" + list("t.*", 30_000) + ")) v":                   "54011",
+		"select count(*) over (partition by " + strings.Join(sums, ", ") + ") from (select 1 a) t": "54011",
+		"select 1 a order by " + list("a", 60_000):                                                 "54011",
+		"values (" + list("1", 70_000) + ")":                                                       "54011",
+		"select " + list("*", 300) + " from (select " + list("1", 300) + ") t":                     "54011",
 	} {
 		require.Equal(t, want, code(c.exec(ctx, text)), "%.80s", text)
 	}
@@ -116,6 +122,8 @@ func TestNestedTypes(t *testing.T) {
 	require.Equal(t, "54000", firstError("create type a# as (x a@, y a@[])"))
 	require.Equal(t, "54000", firstError("create table b# (x b@, y b@)"))
 	require.Equal(t, "54000", firstError("create view d# as select null::d@ x, null::d@ y"))
+	c.must(ctx, "create type e0 as (x int)")
+	require.Equal(t, "54000", firstError("create domain de@ as e@[]; create type e# as (x de@, y de@)"))
 	require.Empty(t, firstError("create type c# as (x c@)"))
 	require.Equal(t, "54000", firstError("alter type c# add attribute y c@"))
 

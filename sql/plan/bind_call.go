@@ -691,6 +691,9 @@ func (b *binder) window(w *ast.Window) (*windowSpec, error) {
 		spec.partition, spec.order = base.partition, base.order
 	}
 	err := b.in(inWindowDef, func() error {
+		if err := checkTargetCount(len(w.PartitionBy) + len(w.OrderBy)); err != nil {
+			return err
+		}
 		for _, p := range w.PartitionBy {
 			x, err := b.expr(p)
 			if err != nil {

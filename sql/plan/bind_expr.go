@@ -627,6 +627,9 @@ func (b *binder) row(e *ast.Row) (expr.Expr, error) {
 // rowFields binds the fields of a row constructor.
 func (b *binder) rowFields(e *ast.Row) (fields []expr.Expr, err error) {
 	for _, el := range b.expandVariables(e.Elems) {
+		if len(fields) > targetsMax {
+			break
+		}
 		if star, ok := el.(*ast.Star); ok {
 			cols, err := b.expandStar(star)
 			if err != nil {
@@ -646,6 +649,9 @@ func (b *binder) rowFields(e *ast.Row) (fields []expr.Expr, err error) {
 			return nil, err
 		}
 		fields = append(fields, x)
+	}
+	if len(fields) > targetsMax {
+		return nil, errorf(sqlstate.TooManyColumns, e.Pos, "ROW expressions can have at most %d entries", targetsMax)
 	}
 	return fields, nil
 }

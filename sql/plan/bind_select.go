@@ -605,6 +605,9 @@ func (b *binder) selectCore(q *ast.Select, core *ast.SelectCore, opt queryOption
 
 // orderBy resolves ORDER BY. A single name refers to an output column first, and to an input column second.
 func (b *binder) orderBy(list []*ast.SortBy, targets []target) ([]sortItem, error) {
+	if err := checkTargetCount(len(list)); err != nil {
+		return nil, err
+	}
 	var out []sortItem
 	for _, o := range list {
 		it := sortItem{target: -1, pos: location(o.Expr), id: NoCol}

@@ -129,6 +129,9 @@ func (b *binder) expandVariables(list []ast.Expr) []ast.Expr {
 		for _, f := range b.fieldsOfVariable(s) {
 			out = append(out, f)
 		}
+		if len(out) > targetsMax {
+			break // the callers refuse the list
+		}
 	}
 	return out
 }
@@ -143,7 +146,10 @@ func (b *binder) expandValues(v *ast.Values) *ast.Values {
 	for _, r := range v.Rows {
 		var row []ast.Expr
 		for _, e := range b.expandVariables(r) {
-			row = append(row, b.columnRefs(e)...)
+			if row = append(row, b.columnRefs(e)...); len(row) > targetsMax {
+				out.Rows = [][]ast.Expr{row} // the caller refuses it
+				return out
+			}
 		}
 		out.Rows = append(out.Rows, row)
 	}

@@ -54,7 +54,10 @@ func (t *T) ContainsFunc(f func(*T) bool) bool {
 	if f(t) {
 		return true
 	}
-	if t.Domain != nil && t.Domain.Base.ContainsFunc(f) || t.Elem != nil && t.Elem.ContainsFunc(f) || t.Ranges != nil && t.Ranges.Subtype.ContainsFunc(f) {
+	if t.Domain != nil {
+		return t.Domain.Base.ContainsFunc(f) // the other parts of a domain are those of its base
+	}
+	if t.Elem != nil && t.Elem.ContainsFunc(f) || t.Ranges != nil && t.Ranges.Subtype.ContainsFunc(f) {
 		return true
 	}
 	return slices.ContainsFunc(t.Fields, func(field Field) bool { return field.Type.ContainsFunc(f) })

@@ -162,7 +162,7 @@ func hashNumeric(b []byte, seed uint64) uint64 {
 	if sign := be.Uint16(b[4:]); sign&0xC000 == 0xC000 {
 		return seed // NaN and infinity
 	}
-	digits := make([]byte, 0, len(b))
+	digits := make([]byte, 0, 32) // on the stack
 	for d := b[8:]; len(d) >= 2; d = d[2:] {
 		n := be.Uint16(d)
 		if n == 0 && len(digits) == 0 {
@@ -207,6 +207,7 @@ func hashJSON(v JSONValue, seed uint64) uint64 {
 	const object, array = 0x20000000, 0x40000000
 	h := uint64(0)
 	scalar := func(x uint64) { h = rotateHalves(h) ^ x }
+	var number []byte
 	var add func(v JSONValue)
 	add = func(v JSONValue) {
 		switch v.Kind() {
@@ -224,7 +225,8 @@ func hashJSON(v JSONValue, seed uint64) uint64 {
 		case JSONString:
 			scalar(hashRaw(v.Text(), seed))
 		case JSONNumber:
-			scalar(hashNumeric(appendNumericBinary(nil, v.Numeric()), seed))
+			number = appendNumericBinary(number[:0], v.Numeric())
+			scalar(hashNumeric(number, seed))
 		case JSONArray:
 			h ^= array<<32 | array
 			for i := range v.Len() {
