@@ -8,33 +8,38 @@ import (
 
 // Baseline is the state of a transaction's own writes at one moment. A statement reads through it to ignore the later writes, while
 // its functions and triggers see them. Unlike a View, it does not fix the snapshot.
-//
-// It is a savepoint, so the buffer and the intents keep the writes that later ones replace.
-type Baseline struct {
+type Baseline interface {
+	// Enter hides the later writes from the reads of the transaction, until leave is called. Meanwhile, the transaction behaves as
+	// after a rollback to the baseline that has kept all locks. It may take locks, but must not write.
+	Enter() (leave func())
+	// Close releases the writes that only the baseline needs.
+	Close()
+}
+
+// baseline is a savepoint, so the buffer and the intents keep the writes that later ones replace.
+type baseline struct {
 	t  *Txn
 	at Savepoint
 	// buf has the buffered writes of the baseline. A spill sets it to nil, because it frees their memory.
 	buf *writeBuffer
 }
 
-// Baseline returns the present state in constant time. The caller must close it before a rollback to an earlier savepoint.
-func (t *Txn) Baseline() *Baseline {
-	b := &Baseline{t: t, at: t.Savepoint(), buf: &writeBuffer{tree: t.buf.index().Clone()}}
+// Baseline returns the present state, without a copy of the writes. The caller must close it before a rollback to an earlier savepoint.
+func (t *Txn) Baseline() Baseline {
+	b := &baseline{t: t, at: t.Savepoint(), buf: &writeBuffer{}}
+	if t.buf.len() > 0 {
+		b.buf.tree = t.buf.index().Clone()
+	}
 	t.baselines = append(t.baselines, b)
 	return b
 }
 
-// Seq returns the sequence number of the last write or lock before the baseline.
-func (b *Baseline) Seq() uint32 { return b.at.seq }
-
-// Close releases the writes that only the baseline needs.
-func (b *Baseline) Close() {
-	b.t.baselines = slices.DeleteFunc(b.t.baselines, func(other *Baseline) bool { return other == b })
+func (b *baseline) Close() {
+	b.t.baselines = slices.DeleteFunc(b.t.baselines, func(other *baseline) bool { return other == b })
 	b.t.Release(b.at)
 }
 
-// Enter hides the later writes from the reads of the transaction, until leave is called. The caller must not write or lock meanwhile.
-func (b *Baseline) Enter() (leave func()) {
+func (b *baseline) Enter() (leave func()) {
 	if b.buf == nil {
 		b.buf = new(b.t.buf.asOf(b.at.seq, keys.Span{Start: keys.KeyMin, End: keys.KeyMax}))
 	}

@@ -94,7 +94,7 @@ type Txn struct {
 	registered  bool
 	heartbeat   *heartbeat
 	savepoints  []uint32 // sequence numbers of the open savepoints, in ascending order
-	baselines   []*Baseline
+	baselines   []*baseline
 	writes      int // number of calls of Put, Delete and Update
 	lockTimeout int64
 	trace       *kv.Trace

@@ -9,39 +9,54 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// baselineTxn is a transaction whose plain reads do not see the writes of the running statement. Locking reads see all writes,
-// because the checks of keys rely on them.
+// baselineTxn is a transaction whose reads do not see the writes of the running statement.
 type baselineTxn struct {
 	Txn
-	baseline *txn.Baseline
+	baseline txn.Baseline
 }
 
-// enter starts a read with a lock, which may be none.
-func (t baselineTxn) enter(lock txn.Locking) (leave func()) {
-	if lock.Strength != kv.LockNone {
-		return func() {}
+// txn returns the transaction as the statement's queries see it. Nothing else uses it until the next page is read ahead.
+func (r *run) txn() Txn {
+	if r.baseline != nil {
+		return baselineTxn{r.withWrites(), r.baseline}
 	}
-	return t.baseline.Enter()
+	return r.withWrites()
+}
+
+// withWrites is like txn, but its reads see all writes. The checks of keys and constraints must use it.
+func (r *run) withWrites() Txn {
+	r.settle()
+	return r.c.Txn
+}
+
+// setBaseline hides the following writes from the statement, and from its stable functions, until end is called.
+func (r *run) setBaseline() (end func()) {
+	r.baseline = r.withWrites().Baseline()
+	r.c.baseline = r.baseline
+	return func() {
+		r.baseline.Close()
+		r.baseline, r.c.baseline, r.writes.written = nil, nil, nil
+	}
 }
 
 func (t baselineTxn) Get(ctx context.Context, key []byte, lock txn.Locking) ([]byte, bool, error) {
-	defer t.enter(lock)()
+	defer t.baseline.Enter()()
 	return t.Txn.Get(ctx, key, lock)
 }
 
 // GetMany leaves the baseline while it calls f, because f may evaluate a function that writes.
 func (t baselineTxn) GetMany(ctx context.Context, ks [][]byte, lock txn.Locking, f func(int, []byte, hlc.Timestamp) error) error {
-	leave := t.enter(lock)
+	leave := t.baseline.Enter()
 	defer func() { leave() }()
 	return t.Txn.GetMany(ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
 		leave()
-		defer func() { leave = t.enter(lock) }()
+		defer func() { leave = t.baseline.Enter() }()
 		return f(i, value, ts)
 	})
 }
 
 func (t baselineTxn) Scan(ctx context.Context, start, end []byte, opt txn.ScanOptions, dst *kv.Rows) ([]byte, error) {
-	defer t.enter(opt.Lock)()
+	defer t.baseline.Enter()()
 	return t.Txn.Scan(ctx, start, end, opt, dst)
 }
 

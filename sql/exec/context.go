@@ -42,7 +42,7 @@ type Txn interface {
 	// Writes counts the writes. WroteSince reports whether the transaction has written a key after the write with the number seq.
 	Writes() int
 	WroteSince(key []byte, seq uint32) bool
-	Baseline() *txn.Baseline
+	Baseline() txn.Baseline
 
 	// These methods check unique keys late (load.go).
 	CanInsert() bool
@@ -108,7 +108,7 @@ type Env struct {
 
 	checked bool
 	// baseline is run.baseline of the innermost execution.
-	baseline *txn.Baseline
+	baseline txn.Baseline
 }
 
 // Host does the work that depends on the roles and the catalog of a session.

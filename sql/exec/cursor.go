@@ -46,7 +46,7 @@ type run struct {
 	// writes collects the effects of the statement's DML nodes.
 	writes writeSet
 	// baseline hides the writes of the statement from its reads, or is nil. The query of a stable function has its caller's.
-	baseline *txn.Baseline
+	baseline txn.Baseline
 	// schemes caches the partitioning schemes of the partitioned tables that the statement writes.
 	schemes map[*catalog.Table]*partitioning.Scheme
 	// reading is the page that another goroutine is reading, or nil. batches is the number of batches that the cursor has
@@ -292,14 +292,8 @@ func (c *Cursor) begin() error {
 // write opens the operators and runs those that write.
 func (c *Cursor) write() error {
 	r := &c.run
-	if r.writes.hide && r.plan.CallsMayWrite {
-		b := r.txn().Baseline()
-		r.baseline, r.c.baseline = b, b
-		defer func() {
-			b.Close()
-			r.baseline, r.c.baseline = nil, nil
-			r.writes.held = nil // the transaction has the writes
-		}()
+	if r.writes.hide {
+		defer r.setBaseline()()
 	}
 	if err := r.modifyingCTEs(true); err != nil {
 		return err
@@ -322,7 +316,7 @@ func (c *Cursor) write() error {
 	return r.modifyingCTEs(false)
 }
 
-// readAll reads all rows of a SELECT before the writes of its WITH queries become visible.
+// readAll reads all rows of a SELECT while the writes of its WITH queries are hidden.
 func (c *Cursor) readAll() error {
 	store := newPagedStore(&c.run, c.run.plan.Root.Phys().Types())
 	c.rows = &storeReader{s: store}

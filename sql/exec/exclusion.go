@@ -70,14 +70,14 @@ func (w *writer) excluding(i int, row types.Row) ([]types.Datum, error) {
 // excluded verifies that no row conflicts with the row of a check, if that row still exists.
 func (q *fkQueue) excluded(u uniqueCheck) error {
 	w := q.r.writer(u.w)
-	if _, _, err := q.r.c.Txn.Get(q.r.ctx, u.key, txn.ForUpdate); err != nil {
+	if _, _, err := q.r.withWrites().Get(q.r.ctx, u.key, txn.ForUpdate); err != nil {
 		return err
 	}
 	own, _, _, _, err := w.entry(u.index, u.row)
 	if err != nil {
 		return err
 	}
-	if _, there, err := q.r.c.Txn.Get(q.r.ctx, own, txn.Locking{}); !there || err != nil {
+	if _, there, err := q.r.withWrites().Get(q.r.ctx, own, txn.Locking{}); !there || err != nil {
 		return err
 	}
 	values, err := w.excluding(u.index, u.row)
@@ -121,10 +121,7 @@ func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) ([]type
 		if err != nil {
 			return nil, err
 		}
-		stored, ok, err := w.r.c.Txn.Get(w.r.ctx, rowKey, txn.Locking{Strength: kv.LockKeyShare})
-		if held, is := w.r.writes.overlay(rowKey); is {
-			stored, ok = held, held != nil
-		}
+		stored, ok, err := w.r.withWrites().Get(w.r.ctx, rowKey, txn.Locking{Strength: kv.LockKeyShare})
 		if !ok || err != nil {
 			return nil, err
 		}
@@ -141,14 +138,6 @@ func (w *writer) conflicting(i int, ownKey []byte, values []types.Datum) ([]type
 		return other, nil
 	}
 	for _, span := range spans {
-		// The transaction does not contain the writes that the statement still holds back, so search them too.
-		for _, h := range w.r.writes.held {
-			if h.value != nil && bytes.Compare(h.key, span.Start) >= 0 && bytes.Compare(h.key, span.End) < 0 {
-				if other, err := test(h.key, h.value); other != nil || err != nil {
-					return other, err
-				}
-			}
-		}
 		if other, err := w.searchSpan(span, test); other != nil || err != nil {
 			return other, err
 		}
@@ -167,7 +156,7 @@ func (w *writer) searchSpan(span rowenc.ExclusionSpan, test func(key, value []by
 	start, end := span.Start, span.End
 	for {
 		page.Reset()
-		resume, err := w.r.c.Txn.Scan(w.r.ctx, start, end, opt, &page)
+		resume, err := w.r.withWrites().Scan(w.r.ctx, start, end, opt, &page)
 		if err != nil {
 			return nil, err
 		}

@@ -147,7 +147,6 @@ func (*memTxn) LockKey(context.Context, []byte, txn.Locking) error { return nil 
 func (*memTxn) ReadAside(bool)                                     {}
 func (*memTxn) Writes() int                                        { return 0 }
 func (*memTxn) WroteSince([]byte, uint32) bool                     { return false }
-func (*memTxn) Baseline() *txn.Baseline                            { return nil }
 func (*memTxn) CanInsert() bool                                    { return false }
 func (*memTxn) VerifyInserts(context.Context) error                { return nil }
 func (*memTxn) Local(_, _ []byte) bool                             { return false }
@@ -203,6 +202,18 @@ func (m *memTxn) Delete(_ context.Context, key []byte) error {
 	}
 	return nil
 }
+
+func (m *memTxn) Baseline() txn.Baseline { return memBaseline{m, m.clone()} }
+
+type memBaseline struct{ present, past *memTxn }
+
+func (b memBaseline) Enter() (leave func()) {
+	keys, values := b.present.keys, b.present.values
+	b.present.keys, b.present.values = b.past.keys, b.past.values
+	return func() { b.present.keys, b.present.values = keys, values }
+}
+
+func (memBaseline) Close() {}
 
 func (m *memTxn) clone() *memTxn {
 	return &memTxn{keys: slices.Clone(m.keys), values: slices.Clone(m.values)}

@@ -103,7 +103,7 @@ type insertInto struct {
 
 func newInsert(r *run, in operator, n *plan.PInsert) (*insertOp, error) {
 	o := &insertOp{n: n, changeOp: changeOp{r: r, in: in, w: r.writer(&n.TableWrite), ret: newReturning(r, n.Returning, n.Types())}}
-	if c := n.Conflict; c != nil && c.DoUpdate && r.mayDelayWrites() || r.readsAfterWrites(nil, n.ViewChecks) && !o.skipsExcluded() {
+	if c := n.Conflict; c != nil && c.DoUpdate && r.mayReread() || r.readsAfterWrites(nil, n.ViewChecks) {
 		r.writes.hide = true
 	}
 	if n.Table.Partitioned() {
@@ -113,14 +113,6 @@ func newInsert(r *run, in operator, n *plan.PInsert) (*insertOp, error) {
 		}
 	}
 	return o, nil
-}
-
-// skipsExcluded reports whether ON CONFLICT DO NOTHING may search an exclusion constraint. The search does not find held writes.
-func (o *insertOp) skipsExcluded() bool {
-	excludes := func(n *plan.PInsert) bool {
-		return slices.ContainsFunc(n.Table.Indexes, func(x catalog.Index) bool { return x.Constraint == catalog.ConstraintExclusion })
-	}
-	return o.n.Conflict != nil && (excludes(o.n) || slices.ContainsFunc(o.n.Parts, excludes))
 }
 
 // triggered reports whether the table or one of its partitions has triggers.
@@ -404,14 +396,7 @@ func (o *insertOp) rowOfEntry(key []byte) ([]byte, bool, error) {
 }
 
 func (o *insertOp) lock(key []byte, wait kv.WaitPolicy) ([]byte, bool, error) {
-	value, ok, err := o.r.txn().Get(o.r.ctx, key, txn.Locking{Strength: kv.LockUpdate, Wait: wait})
-	if err != nil {
-		return nil, false, err
-	}
-	if held, is := o.r.writes.overlay(key); is {
-		return held, held != nil, nil
-	}
-	return value, ok, nil
+	return o.r.withWrites().Get(o.r.ctx, key, txn.Locking{Strength: kv.LockUpdate, Wait: wait})
 }
 
 // excluded reports whether ON CONFLICT DO NOTHING must skip a row because of an exclusion constraint.
@@ -432,7 +417,7 @@ func (to insertInto) excluded(row types.Row) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if _, _, err := to.w.r.c.Txn.Get(to.w.r.ctx, key, txn.ForUpdate); err != nil {
+		if _, _, err := to.w.r.withWrites().Get(to.w.r.ctx, key, txn.ForUpdate); err != nil {
 			return false, err
 		}
 		if other, err := to.w.conflicting(i, nil, values); other != nil || err != nil {

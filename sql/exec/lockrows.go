@@ -116,9 +116,6 @@ func (l *lockRowsOp) Open() error {
 		l.in, l.locks = in, true
 	}
 	l.snapshot, l.lastWrite = l.r.c.Txn.ReadTimestamp(), l.r.c.Txn.Meta().Seq
-	if b := l.r.baseline; b != nil {
-		l.lastWrite = b.Seq()
-	}
 	return l.in.Open()
 }
 
@@ -227,8 +224,8 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	var modified bool
 	l.held = slices.DeleteFunc(l.held, func(h heldRow) bool {
 		key := v.Bytes[h.at]
-		if l.r.c.Txn.WroteSince(key, l.lastWrite) {
-			modified = modified || l.n.ForChange && !l.r.writes.hasRow(key)
+		if l.r.c.Txn.WroteSince(key, l.lastWrite) && !l.r.writes.hasRow(key) {
+			modified = l.n.ForChange
 			return true
 		}
 		ks = append(ks, bytes.Clone(key))

@@ -44,7 +44,7 @@ type MergeStats struct{ Inserted, Updated, Deleted, Skipped int64 }
 
 func newMerge(r *run, in operator, n *plan.PMerge) *mergeOp {
 	o := &mergeOp{n: n, changeOp: changeOp{r: r, in: in, w: r.writer(&n.TableWrite)}, stats: &MergeStats{}, changed: make(map[string]bool)}
-	r.writes.hide = r.writes.hide || r.mayDelayWrites()
+	r.writes.hide = r.writes.hide || r.mayReread()
 	if s := r.stat(n); s != nil {
 		s.Merge = o.stats
 	}

@@ -213,6 +213,9 @@ func (w *writer) replaceOrMove(top *writer, old, row types.Row, oldKey []byte, p
 	if err := w.unchanged(nil, old, oldKey); err != nil {
 		return false, err
 	}
+	if err := to.stillAbsent(now, nil); err != nil {
+		return false, err
+	}
 	if err := w.deleteRow(old, oldKey); err != nil {
 		return false, err
 	}

@@ -514,6 +514,9 @@ func (pt *Point) runUpdate(st *PointState, sink Sink) (int64, error) {
 	if err := st.w.checkViews(pt.update.ViewChecks, st.row); err != nil {
 		return 0, err
 	}
+	if err := st.w.unchanged(nil, st.old, st.key); err != nil {
+		return 0, err
+	}
 	if err := st.w.update(st.old, st.row, st.key); err != nil {
 		return 0, err
 	}
@@ -531,7 +534,7 @@ func (pt *Point) runDelete(st *PointState, sink Sink) (int64, error) {
 	if ok, err := pt.lockRow(st); !ok || err != nil {
 		return 0, err
 	}
-	if err := st.w.remove(st.old, st.key); err != nil {
+	if _, err := st.w.discard(nil, st.old, st.key); err != nil {
 		return 0, err
 	}
 	if pt.delete.Returning != nil {

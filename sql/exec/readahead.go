@@ -28,15 +28,6 @@ type pageAhead struct {
 	grouped bool
 }
 
-// txn returns the transaction. Nothing else uses it until the next page is read ahead.
-func (r *run) txn() Txn {
-	r.settle()
-	if r.baseline != nil {
-		return baselineTxn{r.c.Txn, r.baseline}
-	}
-	return r.c.Txn
-}
-
 // settle waits for the page that is being read ahead.
 func (r *run) settle() {
 	if a := r.reading; a != nil {

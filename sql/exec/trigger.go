@@ -283,7 +283,7 @@ func (w *writer) unchanged(read []int, old types.Row, key []byte) error {
 	if !w.r.writes.othersWrote() {
 		return nil
 	}
-	value, ok, err := w.r.txn().Get(w.r.ctx, key, lockFor(false))
+	value, ok, err := w.r.withWrites().Get(w.r.ctx, key, lockFor(false))
 	if err != nil {
 		return err
 	}
@@ -335,7 +335,7 @@ func (w *writer) lockKeys(old, row types.Row, key []byte) error {
 	if row != nil && !w.changesKeys(old, row) {
 		return nil
 	}
-	_, _, err := w.r.txn().Get(w.r.ctx, key, txn.ForUpdate)
+	_, _, err := w.r.withWrites().Get(w.r.ctx, key, txn.ForUpdate)
 	return err
 }
 

@@ -177,6 +177,9 @@ type updateOf struct {
 
 func newUpdate(r *run, in operator, n *plan.PUpdate) (*updateOp, error) {
 	o := &updateOp{n: n, changeOp: changeOp{r: r, in: in, w: r.writer(&n.TableWrite), ret: newReturning(r, n.Returning, n.Types())}}
+	if r.readsAfterWrites(n.Set, n.ViewChecks) {
+		r.writes.hide = true
+	}
 	if n.Parts != nil {
 		o.parts = make(map[catalog.ID]updateOf, len(n.Parts))
 		for _, p := range n.Parts {
@@ -220,7 +223,6 @@ func (o *updateOp) execute() error {
 	t.tables = targetTables(o.parts, func(p updateOf) (*writer, []int) { return p.w, p.n.Old })
 	var full, row types.Row
 	var moving []pendingUpdate
-	late := o.n.KeyChanged || o.r.readsAfterWrites(o.n.Set, o.n.ViewChecks)
 	err := t.each(func(in, old types.Row, key []byte) error {
 		of := updateOf{o.w, o.n}
 		if o.parts != nil {
@@ -258,7 +260,7 @@ func (o *updateOp) execute() error {
 				return err
 			}
 		}
-		if late || to.w != of.w {
+		if o.n.KeyChanged || to.w != of.w {
 			// Write this row later, because the old keys of all rows must be deleted before new ones are written.
 			p := pendingUpdate{old: cloneRow(old), row: cloneRow(now), key: bytes.Clone(key), from: of, to: to}
 			if o.r.plan.CallsMayWrite {
@@ -294,18 +296,14 @@ func (o *updateOp) execute() error {
 	return nil
 }
 
-// readsAfterWrites reports whether new values or the checks of views may read the table. They must see it as it was
-// before the statement, so all rows are computed before the first is written.
+// readsAfterWrites reports whether new values or the checks of views may read the table that the statement writes.
 func (r *run) readsAfterWrites(set []plan.Computed, views []plan.Check) bool {
-	return r.mayDelayWrites() && (slices.ContainsFunc(set, func(s plan.Computed) bool { return readsTables(s.Expr) }) ||
+	return r.mayReread() && (slices.ContainsFunc(set, func(s plan.Computed) bool { return readsTables(s.Expr) }) ||
 		slices.ContainsFunc(views, func(k plan.Check) bool { return readsTables(k.Expr) }))
 }
 
-// mayDelayWrites reports whether the statement must hide its writes from stable functions or subqueries, and can do so.
-// Volatile functions and triggers must see each write at once.
-func (r *run) mayDelayWrites() bool {
-	return (r.plan.CallsStable || r.plan.RereadsWritten) && !r.plan.CallsMayWrite
-}
+// mayReread reports whether stable functions or subqueries may read what the statement writes.
+func (r *run) mayReread() bool { return r.plan.CallsStable || r.plan.RereadsWritten }
 
 // place returns the partition to which an updated row belongs, and the row with the columns of that partition. The row is nil if
 // a trigger prevents the move.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
-	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -26,19 +25,14 @@ type dmlOperator interface {
 	count() int64
 }
 
-// writeSet collects the writes of a statement. They usually go directly to the transaction. But a statement must not see its own
-// writes, so they are hidden if it may read afterwards, as it does with WITH queries that write. There are two ways to hide them:
-//
-//   - The set holds them back until all nodes have run. Uniqueness checks include the held writes.
-//   - Triggers and volatile functions must see each write at once. If the statement calls any, the writes go to the transaction, and
-//     the statement reads through run.baseline.
+// writeSet passes the writes of a statement to the transaction, and collects the work that follows from them.
 type writeSet struct {
-	r    *run
-	hide bool
-	// held has the hidden writes, and byKey their positions. With a baseline, only the keys are kept.
-	held  []heldWrite
-	byKey map[string]int
-	fk    fkQueue
+	r *run
+	// hide means that the statement reads after it has begun to write, as it does with WITH queries that write. It must not see its
+	// own writes, so it reads through a baseline (baseline.go). written then has the keys that it has written.
+	hide    bool
+	written map[string]bool
+	fk      fkQueue
 	// events holds the pending AFTER triggers for rows, and ended holds those for statements.
 	events, ended []TriggerEvent
 	// rows holds the transition tables of the statement.
@@ -53,8 +47,6 @@ type writeSet struct {
 	// checksLate means that unique keys are checked after they are written (load.go).
 	checksLate bool
 }
-
-type heldWrite struct{ key, value []byte }
 
 // init prepares the set for a statement. It keeps only the writers of an earlier execution of the same plan.
 func (s *writeSet) init(r *run) {
@@ -80,9 +72,6 @@ func (s *writeSet) init(r *run) {
 	s.writesBefore = r.c.Txn.Writes()
 }
 
-// holds reports whether the set holds the writes back.
-func (s *writeSet) holds() bool { return s.hide && s.r.baseline == nil }
-
 // wrote returns the number of writes of the transaction since the statement began.
 func (s *writeSet) wrote() int { return s.r.c.Txn.Writes() - s.writesBefore }
 
@@ -90,23 +79,35 @@ func (s *writeSet) wrote() int { return s.r.c.Txn.Writes() - s.writesBefore }
 func (s *writeSet) othersWrote() bool { return s.wrote() > s.ownWrites }
 
 func (s *writeSet) put(key, value []byte) error {
-	if s.holds() {
-		return s.keep(key, longbytes.Concat(value))
-	}
 	if err := s.note(key); err != nil {
 		return err
 	}
-	return s.r.txn().Put(s.r.ctx, key, value)
+	return s.r.withWrites().Put(s.r.ctx, key, value)
 }
 
-// note records a write that goes directly to the transaction.
+func (s *writeSet) delete(key []byte) error {
+	if err := s.note(key); err != nil {
+		return err
+	}
+	return s.r.withWrites().Delete(s.r.ctx, key)
+}
+
+// note records that the statement itself writes a key.
 func (s *writeSet) note(key []byte) error {
 	s.ownWrites++
-	if s.hide {
-		return s.keep(key, nil)
+	if s.r.baseline == nil {
+		return nil
 	}
-	return nil
+	if s.written == nil {
+		s.written = make(map[string]bool)
+	}
+	s.written[string(key)] = true
+	return s.r.c.Mem.Grow(int64(len(key)))
 }
+
+// hasRow reports whether a part of the statement has already written or deleted the row with a key. It knows only hidden writes.
+// That suffices, because a statement with several writing parts hides all of them.
+func (s *writeSet) hasRow(rowKey []byte) bool { return s.written[string(rowKey)] }
 
 // insert writes a key of a new row. unique says that the key must not exist.
 func (s *writeSet) insert(key, value []byte, unique bool) error {
@@ -117,63 +118,8 @@ func (s *writeSet) insert(key, value []byte, unique bool) error {
 	return s.r.txn().Insert(s.r.ctx, key, value)
 }
 
-func (s *writeSet) delete(key []byte) error {
-	if s.holds() {
-		return s.keep(key, nil)
-	}
-	if err := s.note(key); err != nil {
-		return err
-	}
-	return s.r.txn().Delete(s.r.ctx, key)
-}
-
-func (s *writeSet) keep(key, value []byte) error {
-	if s.byKey == nil {
-		s.byKey = make(map[string]int)
-	}
-	if i, ok := s.byKey[string(key)]; ok {
-		s.held[i].value = value
-	} else {
-		s.byKey[string(key)] = len(s.held)
-		s.held = append(s.held, heldWrite{bytes.Clone(key), value})
-	}
-	return s.r.c.Mem.Grow(int64(len(key) + len(value)))
-}
-
-// overlay returns the held write for a key, if there is one. The value is nil for a deletion.
-func (s *writeSet) overlay(key []byte) (value []byte, ok bool) {
-	if !s.holds() {
-		return nil, false
-	}
-	i, ok := s.byKey[string(key)]
-	if !ok {
-		return nil, false
-	}
-	return s.held[i].value, true
-}
-
-// hasRow reports whether a part of the statement has already written or deleted the row with a key. It knows only hidden writes.
-// That suffices, because a statement with several writing parts hides all of them.
-func (s *writeSet) hasRow(rowKey []byte) bool {
-	_, ok := s.byKey[string(rowKey)]
-	return ok
-}
-
-// finish applies the held writes, checks foreign keys, and runs AFTER triggers.
+// finish checks foreign keys and runs AFTER triggers.
 func (s *writeSet) finish() error {
-	held := s.held
-	s.hide, s.held, s.byKey = false, nil, nil
-	for _, w := range held {
-		var err error
-		if w.value == nil {
-			err = s.delete(w.key)
-		} else {
-			err = s.put(w.key, w.value)
-		}
-		if err != nil {
-			return err
-		}
-	}
 	if err := s.fk.run(); err != nil {
 		return err
 	}
@@ -500,11 +446,8 @@ func (w *writer) checkAbsent(ks []uniqueKey, rows func(i int) types.Row) error {
 	for i, k := range ks {
 		list[i] = k.key
 	}
-	return w.r.txn().GetMany(w.r.ctx, list, txn.ForUpdate, func(i int, value []byte, _ hlc.Timestamp) error {
+	return w.r.withWrites().GetMany(w.r.ctx, list, txn.ForUpdate, func(i int, value []byte, _ hlc.Timestamp) error {
 		exists := value != nil
-		if held, ok := w.r.writes.overlay(list[i]); ok {
-			exists = held != nil
-		}
 		if seen != nil {
 			exists = exists || seen[string(list[i])]
 			seen[string(list[i])] = true
@@ -514,6 +457,19 @@ func (w *writer) checkAbsent(ks []uniqueKey, rows func(i int) types.Row) error {
 		}
 		return nil
 	})
+}
+
+// stillAbsent repeats the check of a row's new keys if a function of the statement has written. The function may have taken one of
+// them since the first check. old is as for uniqueKeys.
+func (w *writer) stillAbsent(row, old types.Row) error {
+	if !w.r.writes.othersWrote() {
+		return nil
+	}
+	ks, err := w.uniqueKeys(nil, 0, row, old)
+	if err != nil {
+		return err
+	}
+	return w.checkAbsent(ks, func(int) types.Row { return row })
 }
 
 // duplicate returns the unique violation error (23505) for a row.
@@ -583,6 +539,9 @@ func (w *writer) valuesText(x *catalog.Index, vals []types.Datum) string {
 
 // insert writes a new row. The caller must have checked that its keys do not exist, unless they are checked late.
 func (w *writer) insert(row types.Row) error {
+	if err := w.stillAbsent(row, nil); err != nil {
+		return err
+	}
 	if err := w.putRow(row); err != nil {
 		return err
 	}
@@ -629,7 +588,7 @@ func (w *writer) putRow(row types.Row) error {
 			return err
 		}
 		if ok && exclusive && !w.t.Indexes[i].State.Readable() {
-			held, err := w.heldEntry(key)
+			held, err := w.lockEntry(key)
 			if err != nil {
 				return err
 			}
@@ -724,6 +683,9 @@ func (w *writer) replace(old, row types.Row, oldKey []byte, policies, views []pl
 		return false, err
 	}
 	if err := w.unchanged(nil, old, oldKey); err != nil {
+		return false, err
+	}
+	if err := w.stillAbsent(row, old); err != nil {
 		return false, err
 	}
 	return true, w.update(old, row, oldKey)
@@ -828,7 +790,7 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 // because the index build may have read the row before the change. Without it, the build could insert an entry for the old row at
 // a timestamp before the change. Only SERIALIZABLE would detect that, because it checks at the commit that the key is still free.
 func (w *writer) ownsEntry(i int, key, value []byte) (bool, error) {
-	held, err := w.heldEntry(key)
+	held, err := w.lockEntry(key)
 	if held == nil || err != nil {
 		return err == nil, err
 	}
@@ -841,17 +803,13 @@ func (w *writer) ownsEntry(i int, key, value []byte) (bool, error) {
 	return bytes.Equal(has, own), err
 }
 
-// heldEntry locks a key and returns its value as the statement sees it, including held writes. It returns nil if there is no
-// value.
-func (w *writer) heldEntry(key []byte) ([]byte, error) {
-	value, ok, err := w.r.txn().Get(w.r.ctx, key, txn.ForUpdate)
+// lockEntry locks a key and returns its value, or nil if there is none.
+func (w *writer) lockEntry(key []byte) ([]byte, error) {
+	value, ok, err := w.r.withWrites().Get(w.r.ctx, key, txn.ForUpdate)
 	if err != nil || !ok {
-		value = nil
+		return nil, err
 	}
-	if held, is := w.r.writes.overlay(key); is {
-		value = held
-	}
-	return value, err
+	return value, nil
 }
 
 // lockFor returns the lock for changing a row. Deletions and changes of the key need a stronger lock than other updates.

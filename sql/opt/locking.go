@@ -13,7 +13,7 @@ import (
 // all says that every row of the result will be read. In this case, a scan without conditions also locks the rows that it reads.
 func (o *optimizer) planLockRows(n *plan.LockRows, req *request, all bool) *phys {
 	single := lockable(n.Input, n.Targets)
-	if single && !o.locksLate {
+	if single {
 		ph := o.plan(n.Input, req)
 		if scans := scansOf(ph.node); scans != nil && !slices.ContainsFunc(scans, func(s *plan.PTableScan) bool { return !whole(s) || !all && !singleRow(s) }) {
 			for _, s := range scans {

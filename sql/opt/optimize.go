@@ -2,7 +2,6 @@ package opt
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -49,8 +48,6 @@ type optimizer struct {
 	effort       effort
 	// skipsLocked is the value for plan.Physical.SkipsLocked.
 	skipsLocked bool
-	// locksLate keeps locks out of scans. A locking scan would see the rows that the statement's WITH queries have written.
-	locksLate bool
 	// singles counts the FROM items that singleRows has replaced by a CTE with a single row. Their IDs are -1, -2, ....
 	singles int
 	// residual has the remaining selectivity of an OR after splitDisjunctions has derived conditions on single tables from it.
@@ -121,7 +118,6 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 			p.CallsMayWrite = p.CallsMayWrite || len(t.Triggers) > 0 && !l.ReadOnly
 		}
 	}
-	o.locksLate = p.CallsMayWrite && slices.ContainsFunc(l.Meta.CTEs, func(c *plan.CTE) bool { return c.Modifies })
 	for _, r := range l.Meta.Relations {
 		o.noteWhole(r)
 	}

@@ -42,6 +42,32 @@ table account;
 with e as (insert into event values (1) returning a) update account set n = 0 from e where id = a;
 table account;
 
+-- A function writes between the checks of a row and its write.
+truncate o cascade;
+insert into o values (1, 1);
+update o set pad = set_e(1, 8) where id = 1;
+update o set pad = drop_row(1) where id = 1;
+delete from o where id = 1 and set_e(1, e + 1) = 1;
+insert into o select i, i from generate_series(2, 3) i returning case when id = 2 then add_row(7, 3) end;
+insert into o select i, i from generate_series(2, 3) i returning case when id = 2 then add_row(3, 7) end;
+create view checked as select * from o where e <> 2 or add_row(7, 2) > 0 with check option;
+insert into checked values (2, 2);
+insert into checked values (2, 2) on conflict do nothing;
+insert into checked values (1, 5) on conflict (id) do update set e = 2;
+table o;
+
+-- The plan does not show that these statements call a function that writes.
+create function add_through(int, int) returns int language plpgsql stable as 'begin return add_row($1, $2); end';
+with a as (insert into o values (5, 5) returning id) select add_through(6, 5) from a;
+create domain adding as int check (value <> 9 or add_row(7, 9) > 0);
+with a as (insert into o values (5, 9) returning e) select e::adding from a;
+
+-- Subqueries do not see the writes, whatever else the statement calls.
+insert into o values (2, 2), (3, 3);
+update o set pad = (select count(pad) from o x where x.id <= o.id) + 0 * e_now(1) returning id, pad;
+insert into o values (5, 5) returning e_now(5), (select count(*) from (select from o for update) x);
+with old as (select e from o where id = 1 for update), u as (update o set e = 11 where id = 1 returning e) select old.e, u.e from old, u;
+
 -- Each kind of read ignores the writes, also those that have left the transaction's buffer.
 create table q (id int primary key, e int, tags int[], pad text);
 create index on q (e);
