@@ -265,9 +265,9 @@ func (s *Session) executeCursor(p *portal, rowsMax int64) error {
 	case err != nil:
 		return err
 	case sent == rowsMax:
-		return s.client.Suspended()
+		return s.conclude(execution{extended: true}, s.client.Suspended)
 	}
-	return s.client.Complete(Tag{Name: "SELECT", Count: sent, HasCount: true})
+	return s.finishStatement(Tag{Name: "SELECT", Count: sent, HasCount: true}, execution{extended: true})
 }
 
 // enter marks the cursor as active until the caller calls the returned function. The functions that its query calls use the

@@ -395,6 +395,7 @@ func (s *Session) execute(p *portal, rowsMax int64) error {
 	switch {
 	case p.cursor != nil:
 		s.pipeline.reset()
+		s.enterImplicit(st)
 		err = s.executeCursor(p, rowsMax)
 	case s.txn.block == blockNone && s.isAlone(st):
 		err = s.executePortal(p, rowsMax, execution{alone: true, extended: true})

@@ -62,6 +62,18 @@ func TestConflictAfterSuspendedPortal(t *testing.T) {
 	require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)))
 }
 
+// TestCursorStartsPipeline shows that an Execute message for a held cursor is a statement of the implicit transaction.
+func TestCursorStartsPipeline(t *testing.T) {
+	p := newPair(t, "held")
+	steps := []protocolStep{
+		send(&pgproto3.Query{String: "declare c cursor with hold for select id from t order by id"}),
+		send(&pgproto3.Execute{Portal: "c"}),
+		send(&pgproto3.Query{String: "vacuum t"}, &pgproto3.Sync{}),
+	}
+	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("held")), newPeer(t, p.spanlite, shared.spanlite("held"))
+	require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)))
+}
+
 func numberFromEnv(t *testing.T, name string, byDefault int) int {
 	text := os.Getenv(name)
 	if text == "" {
