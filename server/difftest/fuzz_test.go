@@ -385,6 +385,7 @@ func (f *fuzzer) callFunctions(n int) {
 	}
 	// Each row has the kind, the name, and the types of the parameters.
 	routines, err := f.conn.Exec(f.t.Context(), `
+		set local statement_timeout = 0;
 		select prokind::text, quote_ident(proname), array_to_string(proargtypes::regtype[], ';') from pg_proc
 		where not array['internal', 'cstring']::regtype[] && proargtypes::regtype[] and proname !~ '^pg_sleep'
 			and oid not in (select oprcode from pg_operator)
@@ -396,7 +397,7 @@ func (f *fuzzer) callFunctions(n int) {
 			f.send(f.fill(pick(f, edgeStatements), f.fill(pick(f, wrappers), f.anyValue())))
 			continue
 		}
-		r := pick(f, routines[0].Rows)
+		r := pick(f, routines[1].Rows)
 		params := strings.FieldsFunc(string(r[2]), func(r rune) bool { return r == ';' })
 		args, from := f.arguments(params), ""
 		if len(args) > 0 && f.rng.IntN(2) == 0 { // columns use other code than constants

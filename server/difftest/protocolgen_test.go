@@ -84,10 +84,14 @@ type stepGenerator struct {
 	params map[string]bool
 	// returning means that a portal may have a statement that writes and returns rows.
 	returning bool
+	// parsesFetch means that Parse messages may contain FETCH. Describe messages then name only cursors, because PostgreSQL 15
+	// crashes if it describes a FETCH whose cursor is gone.
+	parsesFetch bool
 }
 
 func randomSteps(r *rand.Rand) (steps []protocolStep) {
 	g := &stepGenerator{Rand: r, statements: protocolStatements, begins: []string{"begin", "begin; savepoint s"}, params: map[string]bool{}}
+	g.parsesFetch = g.IntN(2) == 0
 	// Sequences with read-only transactions omit two forms. PostgreSQL refuses FOR UPDATE already at Bind. If the transaction has
 	// failed, AND CHAIN forgets its mode, contrary to the manual.
 	if g.IntN(3) == 0 {
@@ -132,6 +136,8 @@ func (g *stepGenerator) step() protocolStep {
 		return send(g.bind(portal, statement))
 	case n < 61:
 		return send(g.execute(existing)...)
+	case n < 66 && g.parsesFetch:
+		return send(&pgproto3.Describe{ObjectType: 'P', Name: g.oneOf("c", "query")})
 	case n < 64:
 		return send(&pgproto3.Describe{ObjectType: 'P', Name: existing})
 	case n < 66:
@@ -177,6 +183,9 @@ func (g *stepGenerator) literal() string {
 
 func (g *stepGenerator) parse(name string) message {
 	text := strings.Replace(g.oneOf(g.statements...), "#", g.oneOf("$1", g.number()), 1)
+	if strings.HasPrefix(text, "fetch") && !g.parsesFetch {
+		return g.parse(name)
+	}
 	g.params[name] = strings.Contains(text, "$1")
 	g.returning = g.returning || strings.Contains(text, "returning") || text == "execute q"
 	return &pgproto3.Parse{Name: name, Query: text}
