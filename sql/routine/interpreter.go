@@ -100,7 +100,7 @@ func (r *Runner) interpret(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 	}
 	name, _ := ec.Settings.Names.RegName(types.Regprocedure, types.OID(f.ID))
 	x := &interpreter{Runner: r, ec: ec, program: p, name: name, function: f, rows: rows, collation: c.Collation}
-	if c.T.OID != types.OIDVoid {
+	if f.Result.OID != types.OIDVoid || rows != nil { // a polymorphic result or the element of a set can be void too
 		x.result = c.T
 	}
 	if f.Procedure { // CALL has an argument for each OUT parameter
@@ -176,7 +176,7 @@ func Parse(f *catalog.Function) (*plpgsql.Routine, error) {
 		returns.NoValue = "in function with OUT parameters"
 	case f.Procedure:
 		returns.NoValue = plpgsql.InProcedure
-	case f.Result.OID == types.OIDVoid, f.Result.OID == types.OIDEventTrigger:
+	case f.Result.OID == types.OIDVoid && !f.ReturnsSet, f.Result.OID == types.OIDEventTrigger:
 		returns = plpgsql.ReturnsVoid
 	}
 	return plpgsql.Parse(f.Body, f.Name, params, returns)

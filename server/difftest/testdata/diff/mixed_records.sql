@@ -67,3 +67,13 @@ execute by_value(1);
 alter table changing alter v type int[] using array[v];
 -- @differs PostgreSQL converts the argument before it makes the new plan
 execute by_value('{1}');
+
+-- A result of PL/pgSQL can be void although the function returns a value.
+create function returns_argument(anyelement) returns anyelement language plpgsql as 'begin return $1; end';
+-- @differs PostgreSQL refuses an argument of type void
+select returns_argument(pg_sleep(0));
+create function returns_voids(anyelement) returns setof anyelement language plpgsql as 'begin return next $1; return query select $1; end';
+-- @differs PostgreSQL refuses an argument of type void
+select count(*) from (select returns_voids(pg_sleep(0))) s;
+create function returns_void_set() returns setof void language plpgsql as 'begin return query select pg_sleep(0); end';
+select count(*) from (select returns_void_set()) s;
