@@ -56,6 +56,9 @@ func (h *routineHost) Enter(f *catalog.Function, e *exec.TriggerEvent, body func
 	}
 	in.mayEndTransaction = in.mayEndTransaction && f.Procedure && plpgsql && !f.SecurityDefiner && len(f.Settings) == 0
 	in.stable = f.Volatility != 'v'
+	if !in.stable {
+		defer s.eval.env.ShowWrites()()
+	}
 	in.ownSnapshots, in.outerSnapshots = in.ownSnapshots && plpgsql && f.Volatility == 'v', false
 	return s.within(in, f.Settings, body)
 }

@@ -39,6 +39,14 @@ func (r *run) setBaseline() (end func()) {
 	}
 }
 
+// ShowWrites lets the following executions see all writes, until restore is called. A volatile function calls it, because the stable
+// functions that it calls must see its writes.
+func (e *Env) ShowWrites() (restore func()) {
+	outer := e.baseline
+	e.baseline = nil
+	return func() { e.baseline = outer }
+}
+
 func (t baselineTxn) Get(ctx context.Context, key []byte, lock txn.Locking) ([]byte, bool, error) {
 	defer t.baseline.Enter()()
 	return t.Txn.Get(ctx, key, lock)

@@ -216,8 +216,8 @@ func (l *lockRowsOp) take() (*types.Batch, error) {
 }
 
 // lock locks the held rows of one table. It drops the rows that have been deleted or are skipped. As in PostgreSQL, it also drops
-// those that the transaction itself has changed since the snapshot, without locking them. For UPDATE and DELETE, such a row is an
-// error, because a function of the statement has changed it.
+// those that a function of the statement has changed since the operator was opened, without locking them. For UPDATE and DELETE, such
+// a row is an error. Rows that the statement's WITH queries have changed stay.
 func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	v := l.b.Cols[t.KeyOrd]
 	ks := make([][]byte, 0, len(l.held))

@@ -599,7 +599,7 @@ func (pt *Point) checkUnique(st *PointState) error {
 	if st.key, err = pt.codec.AppendRowKey(st.key[:0], st.row); err != nil {
 		return err
 	}
-	_, exists, err := st.run.txn().Get(st.run.ctx, st.key, txn.Locking{Strength: kv.LockUpdate})
+	_, exists, err := st.run.withWrites().Get(st.run.ctx, st.key, txn.Locking{Strength: kv.LockUpdate})
 	if err != nil {
 		return err
 	}

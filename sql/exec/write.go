@@ -41,6 +41,8 @@ type writeSet struct {
 	// writesBefore is the number of writes of the transaction before the statement. ownWrites is the number of writes by the
 	// statement itself, without those of the functions and triggers that it calls.
 	writesBefore, ownWrites int
+	// othersAtCheck is the number of writes by functions and triggers at the last check of keys.
+	othersAtCheck int
 	// deferred is the number of events that the transaction had deferred before the statement. It is set only if the context is
 	// restricted.
 	deferred int
@@ -102,7 +104,8 @@ func (s *writeSet) note(key []byte) error {
 		s.written = make(map[string]bool)
 	}
 	s.written[string(key)] = true
-	return s.r.c.Mem.Grow(int64(len(key)))
+	const mapEntryBytes = 32
+	return s.r.c.Mem.Grow(mapEntryBytes + int64(len(key)))
 }
 
 // hasRow reports whether a part of the statement has already written or deleted the row with a key. It knows only hidden writes.
@@ -438,6 +441,7 @@ func (w *writer) checkAbsent(ks []uniqueKey, rows func(i int) types.Row) error {
 	if len(ks) == 0 {
 		return nil
 	}
+	w.r.writes.othersAtCheck = w.r.writes.wrote() - w.r.writes.ownWrites
 	list := make([][]byte, len(ks))
 	var seen map[string]bool
 	if len(ks) > 1 {
@@ -459,12 +463,14 @@ func (w *writer) checkAbsent(ks []uniqueKey, rows func(i int) types.Row) error {
 	})
 }
 
-// stillAbsent repeats the check of a row's new keys if a function of the statement has written. The function may have taken one of
-// them since the first check. old is as for uniqueKeys.
+// stillAbsent repeats the check of a row's new keys if a function of the statement has written since the first check. The function
+// may have taken one of them. old is as for uniqueKeys.
 func (w *writer) stillAbsent(row, old types.Row) error {
-	if !w.r.writes.othersWrote() {
+	s := &w.r.writes
+	if s.wrote()-s.ownWrites == s.othersAtCheck {
 		return nil
 	}
+	defer func(first int) { s.othersAtCheck = first }(s.othersAtCheck) // the other rows of the chunk are not checked again
 	ks, err := w.uniqueKeys(nil, 0, row, old)
 	if err != nil {
 		return err

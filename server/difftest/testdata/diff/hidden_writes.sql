@@ -68,6 +68,17 @@ update o set pad = (select count(pad) from o x where x.id <= o.id) + 0 * e_now(1
 insert into o values (5, 5) returning e_now(5), (select count(*) from (select from o for update) x);
 with old as (select e from o where id = 1 for update), u as (update o set e = 11 where id = 1 returning e) select old.e, u.e from old, u;
 
+-- Reading xmin must not write the old row again.
+begin;
+insert into o values (20, 20);
+with u as (update o set e = 21 where id = 20 returning id) select count(o.xmin::text) from o, u where o.id = 20;
+select e from o where id = 20;
+commit;
+
+-- A stable function sees the writes of the volatile function that calls it.
+create function add_and_read(int) returns int language plpgsql as 'begin insert into o values ($1, $1); return e_before($1); end';
+with a as (insert into o values (30, 30) returning id) select add_and_read(31) from a;
+
 -- Each kind of read ignores the writes, also those that have left the transaction's buffer.
 create table q (id int primary key, e int, tags int[], pad text);
 create index on q (e);
