@@ -17,7 +17,7 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// This file tests who can use the console, and for how long. TestConsole in server/crashtest tests the pages.
+// This file tests who can use the console, and for how long. TestConsole in spanlitetest/suite/crashtest tests the pages.
 
 // browser is a client of the console's API.
 type browser struct {

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This file tests replication connections and slots with the client library pglogrepl. server/crashtest has the test with a
+// This file tests replication connections and slots with the client library pglogrepl. spanlitetest/suite/crashtest has the test with a
 // PostgreSQL subscriber.
 
 // replicator is a replication connection.

@@ -20,8 +20,8 @@ import (
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
-	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/settings"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
 
 // This file chooses the contents of 'spanlite debug zip'. Package report has the rules for them.

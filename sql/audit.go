@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/ast"
-	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
 
 // The audit log (package audit) contains every statement that has changed the schema, roles, privileges or settings of the cluster.

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/exec"
-	"github.com/spanlite/spanlite/sql/explain"
 	"github.com/spanlite/spanlite/sql/guard"
+	"github.com/spanlite/spanlite/sql/plan/explain"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // This file logs the plans of slow statements, like PostgreSQL's library auto_explain.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/settings"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // This file logs the committed changes of the schema, of roles and of the cluster's settings as events (package server/events). It

@@ -7,7 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/sql/stats"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/txn"
 )
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // This file implements SET CONSTRAINTS and the checks of deferred constraints (exec.Deferred).

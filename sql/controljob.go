@@ -1,9 +1,9 @@
 package sql
 
 import (
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // controlJob executes PAUSE JOB, RESUME JOB and CANCEL JOB. They take effect when the transaction commits.

@@ -51,7 +51,7 @@
 // Other packages do parts of the work for a session. Each declares what it needs from the session as an interface:
 //
 //	sql/routine         functions, procedures, triggers       routinehost.go
-//	sql/sysfunc         functions that read the catalog       functionhost.go
+//	sql/expr/sysfunc         functions that read the catalog       functionhost.go
 //	sql/catalog/system  system views                          viewhost.go
 //	sql/schemachange    DDL                                   schemahost.go
 //	sql/notify          LISTEN and NOTIFY                     notifyhost.go

@@ -9,10 +9,10 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/lexicon"
+	"github.com/spanlite/spanlite/sql/expr/sysfunc"
+	"github.com/spanlite/spanlite/sql/search/lexicon"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/sysfunc"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

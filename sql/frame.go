@@ -3,10 +3,10 @@ package sql
 import (
 	"cmp"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // frame contains the role and the limits of the code that a session currently runs. Functions, triggers and expressions stored in

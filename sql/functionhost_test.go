@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/expr/sysfunc"
 	"github.com/spanlite/spanlite/sql/extension/bundled"
-	"github.com/spanlite/spanlite/sql/sysfunc"
 )
 
 // refused are functions that return the error 0A000 when they are called. They can be parsed and bound, so that tools can explain

@@ -1,6 +1,6 @@
 package sql
 
-import "github.com/spanlite/spanlite/sql/ast"
+import "github.com/spanlite/spanlite/sql/syntax/ast"
 
 // This file owns the implicit transaction, which contains the statements outside of a transaction block.
 //

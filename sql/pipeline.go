@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/spanlite/spanlite/sql/ast"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // This file repeats pipelines of the extended protocol after conflicts, as repeat.go does for simple queries. A pipeline is a

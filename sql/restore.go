@@ -2,10 +2,10 @@ package sql
 
 import (
 	"github.com/spanlite/spanlite/kv/hlc"
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // RestoreRequest describes the restore of a database or table into a running cluster.

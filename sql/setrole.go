@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // This file implements SET ROLE and SET SESSION AUTHORIZATION. The roles are stored as settings, so that rollbacks restore them.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/sql/parser"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
 
 // TestSharedPlanAdmission checks the two facts that keep sharedPlan from planning each new search twice.

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/kv/invariant"
-	"github.com/spanlite/spanlite/sql/ast"
-	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
 
 // syntaxCache has the syntax trees of texts that clients send repeatedly. Many drivers send the whole text with each execution, and

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/search/textsearch"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/textsearch"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

@@ -5,12 +5,12 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/stats"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // vacuum executes VACUUM and ANALYZE. VACUUM only compacts vector indexes, because old versions are deleted automatically when they

@@ -8,8 +8,8 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/expr/sysfunc"
 	"github.com/spanlite/spanlite/sql/settings"
-	"github.com/spanlite/spanlite/sql/sysfunc"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

@@ -48,7 +48,7 @@
 //	                  record by its intents, as any transaction may.
 //
 // This list has each possible failure, its consequence, and the test that shows it (txn: this package's tests;
-// participant: txn/participant; crash: server/crashtest). Package server/sim produces all of them at random.
+// participant: txn/participant; crash: spanlitetest/suite/crashtest). Package spanlitetest/suite/sim produces all of them at random.
 //
 //	the coordinator
 //	  before it commits           its buffer is lost; its locks are released once its

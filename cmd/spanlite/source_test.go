@@ -78,17 +78,17 @@ func TestPanicsAreGuarded(t *testing.T) {
 			files = append(files, path)
 		}
 	})
-	require.ElementsMatch(t, []string{"sql/guard/guard.go", "sql/exec/paging.go", "sql/geometry/shape.go", "sql/jsonpath/parse.go",
-		"sql/opt/optimize.go", "sql/parser/parse.go", "sql/plpgsql/parse.go", "sql/regex/regex.go"}, files)
+	require.ElementsMatch(t, []string{"sql/guard/guard.go", "sql/exec/paging.go", "sql/types/geometry/shape.go", "sql/types/jsonpath/parse.go",
+		"sql/plan/opt/optimize.go", "sql/syntax/parser/parse.go", "sql/syntax/plpgsql/parse.go", "sql/types/regex/regex.go"}, files)
 }
 
 // mayKnowNames are the prefixes of the files that may read the name of a function or operator for any purpose.
 var mayKnowNames = []string{
 	// These define functions, find them by name, or print them.
-	"sql/expr/builtins/", "sql/extension/", "sql/expr/function.go", "sql/expr/codec.go", "sql/expr/properties.go", "sql/explain/",
-	"sql/deparse/expr.go", "sql/sysfunc/names.go",
+	"sql/expr/builtins/", "sql/extension/", "sql/expr/function.go", "sql/expr/codec.go", "sql/expr/properties.go", "sql/plan/explain/",
+	"sql/plan/deparse/expr.go", "sql/expr/sysfunc/names.go",
 	// These implement expr.System. They get only the built-in functions that package builtins has delegated to them.
-	"sql/functionhost.go", "sql/advisory.go", "sql/sysfunc/functions.go",
+	"sql/functionhost.go", "sql/advisory.go", "sql/expr/sysfunc/functions.go",
 }
 
 // TestNoFunctionIsKnownByName checks that all other code only puts the name of an expr.Function or expr.Operator into a message or

@@ -1,7 +1,7 @@
 package invariant
 
 // Mutation is the name of a protection that a build with the tag "mutation" can disable. This proves that the checkers of
-// server/sim detect the missing protection. In all other builds, Mutated always returns false and costs nothing.
+// spanlitetest/suite/sim detect the missing protection. In all other builds, Mutated always returns false and costs nothing.
 type Mutation string
 
 // The mutations.

@@ -1,4 +1,4 @@
-// These tests run feeds on a node in this process. server/crashtest kills nodes under a feed.
+// These tests run feeds on a node in this process. spanlitetest/suite/crashtest kills nodes under a feed.
 package changefeed_test
 
 import (
@@ -22,7 +22,7 @@ import (
 	"github.com/spanlite/spanlite/server/changefeed/feedtest"
 	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/server/objectstore/s3test"
-	"github.com/spanlite/spanlite/server/testcluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 )
 
 const quickly = "resolved = '1ms', min_checkpoint_frequency = '1ms'"

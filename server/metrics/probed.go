@@ -12,7 +12,7 @@ import (
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/replication/slot"
-	"github.com/spanlite/spanlite/sql/subscription"
+	"github.com/spanlite/spanlite/sql/replication/subscription"
 )
 
 // Probed has the sources of the probed metrics. All fields are required.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"github.com/spanlite/spanlite/sql/fields"
+	"github.com/spanlite/spanlite/sql/catalog/fields"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

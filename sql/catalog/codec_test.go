@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/sql/fields"
+	"github.com/spanlite/spanlite/sql/catalog/fields"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

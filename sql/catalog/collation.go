@@ -7,9 +7,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/spanlite/spanlite/sql/collate"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/collate"
 )
 
 // Collation determines the order of texts, and how they are converted to upper and lower case.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
-	"github.com/spanlite/spanlite/sql/textsearch/language"
+	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 )
 
 // Extension is a PostgreSQL extension that is installed in a database. Its functions and operators are built in (package

@@ -64,7 +64,7 @@ const (
 //	table 13 large objects database, id u64           -> descriptor (largeobject.go)
 //	table 14 their data    database, id, page u64     -> a page of an object without chunks (largechunk.go)
 //	table 15 slots         name                       -> package sql/replication/slot
-//	table 17 subscribed tables job u64, table u64     -> package sql/subscription
+//	table 17 subscribed tables job u64, table u64     -> package sql/replication/subscription
 //	table 18 events        kind, time u64, node, number -> package server/events
 //	table 19 history       tier, end, node u64        -> package server/history
 //	table 20 dictionary files digest, piece u32       -> dictionaryfile.go

@@ -3,7 +3,7 @@ package catalog
 import "slices"
 
 // RangeTree is an interval tree in an index. It finds the ranges that overlap, contain or lie within another one (see
-// sql/rowenc/rangetree.go).
+// sql/catalog/rowenc/rangetree.go).
 type RangeTree struct {
 	// Column is the position of the range or multirange in the index.
 	Column int

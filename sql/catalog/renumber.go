@@ -3,8 +3,8 @@ package catalog
 import (
 	"reflect"
 
-	"github.com/spanlite/spanlite/sql/ast"
-	"github.com/spanlite/spanlite/sql/fields"
+	"github.com/spanlite/spanlite/sql/catalog/fields"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

@@ -8,7 +8,7 @@ type Subscription struct {
 	Job    uint64 `d:"2"`
 }
 
-// SysSubscribedTables is the system table with the state of each table of a subscription. See package sql/subscription.
+// SysSubscribedTables is the system table with the state of each table of a subscription. See package sql/replication/subscription.
 const SysSubscribedTables uint32 = 17
 
 // classSubscription is the name space of subscriptions. The parent is the database.

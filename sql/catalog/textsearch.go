@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/textsearch/language"
 )
 
 // TextSearchConfig chooses the dictionaries for the words of a text.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/stats"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

@@ -10,12 +10,12 @@ import (
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/postings"
-	"github.com/spanlite/spanlite/sql/stats"
+	"github.com/spanlite/spanlite/sql/search/postings"
+	"github.com/spanlite/spanlite/sql/search/vectorindex"
 	"github.com/spanlite/spanlite/sql/types"
-	"github.com/spanlite/spanlite/sql/vectorindex"
 	"github.com/spanlite/spanlite/txn"
 )
 

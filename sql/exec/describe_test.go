@@ -10,8 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/spanlite/spanlite/sql/ast"
-	"github.com/spanlite/spanlite/sql/parser"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
 
 // TestDescribe compares the result of Describe for prepared statements with PostgreSQL's in testdata/describe.txt. The result

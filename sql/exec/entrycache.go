@@ -7,7 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
-	"github.com/spanlite/spanlite/sql/postings"
+	"github.com/spanlite/spanlite/sql/search/postings"
 	"github.com/spanlite/spanlite/txn"
 )
 

@@ -5,9 +5,9 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/postings"
-	"github.com/spanlite/spanlite/sql/rowenc"
+	"github.com/spanlite/spanlite/sql/search/postings"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

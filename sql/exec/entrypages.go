@@ -8,7 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/sql/postings"
+	"github.com/spanlite/spanlite/sql/search/postings"
 	"github.com/spanlite/spanlite/txn"
 )
 

@@ -3,7 +3,7 @@ package exec
 import (
 	"bytes"
 
-	"github.com/spanlite/spanlite/sql/inverted"
+	"github.com/spanlite/spanlite/sql/search/inverted"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/stats"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

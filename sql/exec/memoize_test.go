@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/spanlite/spanlite/sql/exec"
-	"github.com/spanlite/spanlite/sql/opt"
+	"github.com/spanlite/spanlite/sql/plan/opt"
 )
 
 // TestMemoize runs queries that repeat the same values, with and without a cache. The caches hold all results, a few of them, or

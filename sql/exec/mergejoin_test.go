@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"github.com/spanlite/spanlite/sql/exec"
-	"github.com/spanlite/spanlite/sql/explain"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
-	"github.com/spanlite/spanlite/sql/opt"
-	"github.com/spanlite/spanlite/sql/parser"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/explain"
+	"github.com/spanlite/spanlite/sql/plan/opt"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
 
 // TestMergeJoin compares the results of merge joins with those of hash joins. The tables have several batches, and groups of one

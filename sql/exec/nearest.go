@@ -7,8 +7,8 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/search/vectorindex"
 	"github.com/spanlite/spanlite/sql/types"
-	"github.com/spanlite/spanlite/sql/vectorindex"
 	"github.com/spanlite/spanlite/txn"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spanlite/spanlite/sql/ast"
-	"github.com/spanlite/spanlite/sql/explain"
-	"github.com/spanlite/spanlite/sql/parser"
+	"github.com/spanlite/spanlite/sql/plan/explain"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
 
 var rewritePlans = flag.Bool("rewrite-plans", false, "rewrite testdata/plans.txt with the plans as they are")

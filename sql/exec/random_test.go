@@ -14,8 +14,8 @@ import (
 
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
-	"github.com/spanlite/spanlite/sql/opt"
-	"github.com/spanlite/spanlite/sql/parser"
+	"github.com/spanlite/spanlite/sql/plan/opt"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
 
 var (

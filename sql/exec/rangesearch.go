@@ -6,8 +6,8 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/rowenc"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -80,7 +80,7 @@ func (w *writer) updateSideEntries(i int, old, row types.Row) error {
 	return nil
 }
 
-// sideEntries returns the keys of the side entries of a row in index i, and their common value (see sql/rowenc/rangetree.go).
+// sideEntries returns the keys of the side entries of a row in index i, and their common value (see sql/catalog/rowenc/rangetree.go).
 func (w *writer) sideEntries(i int, row types.Row) (entries [][]byte, value []byte, err error) {
 	values, err := w.indexedValues(i, row, nil)
 	if values == nil || err != nil {

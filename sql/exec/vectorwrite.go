@@ -3,8 +3,8 @@ package exec
 import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/search/vectorindex"
 	"github.com/spanlite/spanlite/sql/types"
-	"github.com/spanlite/spanlite/sql/vectorindex"
 	"github.com/spanlite/spanlite/txn"
 )
 

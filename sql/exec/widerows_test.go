@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/sql/exec"
-	"github.com/spanlite/spanlite/sql/opt"
+	"github.com/spanlite/spanlite/sql/plan/opt"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

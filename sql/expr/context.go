@@ -6,8 +6,8 @@ import (
 	"runtime/metrics"
 	"time"
 
+	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/textsearch/language"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // This file builds the nodes of a SELECT that follow grouping: windows, set-returning functions, the select list, DISTINCT and

@@ -1,6 +1,6 @@
 // Package plan binds SQL statements and defines query plans.
 //
-// Binding resolves the names and types in a syntax tree. The result is a tree of logical operators, which the optimizer (sql/opt)
+// Binding resolves the names and types in a syntax tree. The result is a tree of logical operators, which the optimizer (sql/plan/opt)
 // rewrites. The optimizer then chooses physical operators, which the executor (sql/exec) runs.
 //
 //	ast.Statement --Bind--> *Logical --opt.Optimize--> *Physical --exec.Run--> rows

@@ -1,6 +1,6 @@
 package plan
 
-import "github.com/spanlite/spanlite/sql/ast"
+import "github.com/spanlite/spanlite/sql/syntax/ast"
 
 // OutputName returns the name that PostgreSQL gives to a select list item without AS (FigureColname in parse_target.c).
 func OutputName(e ast.Expr) string {

@@ -3,8 +3,8 @@ package plan
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // sortRecursive returns the queries of a WITH RECURSIVE clause in an order in which each query follows those that it reads. The

@@ -1,9 +1,9 @@
 package plan
 
 import (
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // BETWEEN, IN, comparisons of rows and some other constructs contain an operand more than once. The bound expression shares the

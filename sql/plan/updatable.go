@@ -5,10 +5,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // INSERT, UPDATE, DELETE and MERGE can have a simple view as their target. They then write the underlying table. A view is simple

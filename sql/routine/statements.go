@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/plpgsql"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/plpgsql"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

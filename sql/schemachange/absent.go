@@ -3,10 +3,10 @@ package schemachange
 import (
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // onlyBuiltin are the kinds of objects that users cannot create. DROP has nothing to do, but scripts use it with IF EXISTS. The

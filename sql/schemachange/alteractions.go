@@ -3,9 +3,9 @@ package schemachange
 import (
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // alterAction has the properties of an action of ALTER TABLE, ALTER VIEW, ALTER MATERIALIZED VIEW and ALTER SEQUENCE.

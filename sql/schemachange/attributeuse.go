@@ -3,8 +3,8 @@ package schemachange
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // eachStored calls fn for the stored expressions and queries of d that can use the attributes of a composite type. p is the object

@@ -10,7 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
-	"github.com/spanlite/spanlite/sql/vectorindex"
+	"github.com/spanlite/spanlite/sql/search/vectorindex"
 )
 
 // rowHost implements backfill.BuildHost for a statement. The collection provides Txn, Table and SchemaName.

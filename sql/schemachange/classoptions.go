@@ -6,10 +6,10 @@ import (
 	"strconv"
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/inverted"
+	"github.com/spanlite/spanlite/sql/search/inverted"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // setClassOptions checks the options of a column's operator class, such as gist_ltree_ops (siglen = 100). Like storage parameters, they

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 func (x *statement) createSchema(stmt *ast.CreateSchema) error {

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 func itoa(n int) string { return strconv.Itoa(n) }

@@ -1,9 +1,9 @@
 package schemachange
 
 import (
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // A statement on a table also changes its partitions and the tables that inherit from it. A statement on a composite type changes

@@ -3,10 +3,10 @@ package schemachange
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // alterSetting executes ALTER ROLE, ALTER DATABASE and ALTER SYSTEM with SET or RESET. New sessions start with these values. They

@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/search/vectorindex"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
-	"github.com/spanlite/spanlite/sql/vectorindex"
 )
 
 // storageOption is a storage parameter of PostgreSQL. Its value is an integer or a number from lo to hi, a boolean, or an element

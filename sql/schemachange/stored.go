@@ -3,9 +3,9 @@ package schemachange
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // Views, rules, policies, trigger conditions and functions with a body in standard SQL are stored as syntax trees that identify all

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/replication/subscription"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/subscription"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // This file executes the statements about subscriptions. Package subscription explains how they are stored.

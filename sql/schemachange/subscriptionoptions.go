@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/ast"
+	"github.com/spanlite/spanlite/sql/replication/subscription"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/subscription"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // subscriptionParams are the options of a statement about a subscription. Those that are not stored have a field here.

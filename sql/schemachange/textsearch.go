@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/textsearch/language"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // textSearchKind returns the kind of descriptors for a kind of object, or 0 if it has nothing to do with full-text search.

@@ -1,9 +1,9 @@
 package schemachange
 
 import (
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // A typed table (CREATE TABLE ... OF type) has the columns of a composite type. They change only with the type, by ALTER TYPE ...

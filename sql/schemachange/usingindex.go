@@ -3,9 +3,9 @@ package schemachange
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/sql/ast"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // useIndex executes ADD PRIMARY KEY USING INDEX and ADD UNIQUE USING INDEX: an existing unique index becomes a constraint. The

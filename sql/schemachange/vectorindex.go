@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/search/vectorindex"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/vectorindex"
 )
 
 // Vectors returns the node's store of vector indexes. The Executor runs its background work.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/hba"
-	"github.com/spanlite/spanlite/sql/opt/rule"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

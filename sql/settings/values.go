@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/hba"
-	"github.com/spanlite/spanlite/sql/opt/rule"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )

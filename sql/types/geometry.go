@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/spanlite/spanlite/sql/geometry"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types/geometry"
 )
 
 // The geometric types. A Datum holds the binary form of the shape (see package geometry).

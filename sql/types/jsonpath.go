@@ -3,8 +3,8 @@ package types
 import (
 	"errors"
 
-	"github.com/spanlite/spanlite/sql/jsonpath"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types/jsonpath"
 )
 
 // A Datum holds a jsonpath as the text that PostgreSQL prints for it.

@@ -1,6 +1,6 @@
 package types
 
-import "github.com/spanlite/spanlite/sql/textsearch"
+import "github.com/spanlite/spanlite/sql/search/textsearch"
 
 // The types of full-text search. A Datum holds the encoding of package textsearch.
 var (

@@ -5,10 +5,10 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/collate"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/collate"
 	"golang.org/x/text/cases"
 	"golang.org/x/text/language"
 )

@@ -2,8 +2,8 @@ package builtins
 
 import (
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/geometry"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/geometry"
 )
 
 // Shorthands for the shapes. The type parameters below stand for these and for float64, int and bool.

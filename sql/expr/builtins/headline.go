@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/textsearch/language"
+	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/spanlite/spanlite/sql/jsonpath"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/jsonpath"
 )
 
 // pathItem is a value during the evaluation of a path. It is JSON, or a time that datetime() has converted from a string.

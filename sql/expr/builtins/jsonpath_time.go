@@ -5,9 +5,9 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/jsonpath"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/jsonpath"
 )
 
 // pathTime is the result of datetime() for a string: a date, time or timestamp.

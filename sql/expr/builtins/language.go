@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/textsearch/language"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

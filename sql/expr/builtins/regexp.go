@@ -5,8 +5,8 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"github.com/spanlite/spanlite/sql/regex"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types/regex"
 )
 
 // reFlags has the options of a call: those of the regular expression, and whether to find all matches.

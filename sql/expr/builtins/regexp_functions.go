@@ -7,9 +7,9 @@ import (
 
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/regex"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/regex"
 )
 
 func matchFn(fold, not bool) func(*ctx, datum, datum) (datum, error) {

@@ -2,8 +2,8 @@ package builtins
 
 import (
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/search/textsearch"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/textsearch"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

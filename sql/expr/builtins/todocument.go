@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/search/textsearch"
+	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/textsearch"
-	"github.com/spanlite/spanlite/sql/textsearch/language"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

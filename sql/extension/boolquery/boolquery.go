@@ -18,7 +18,7 @@ package boolquery
 import (
 	"encoding/binary"
 
-	"github.com/spanlite/spanlite/sql/inverted"
+	"github.com/spanlite/spanlite/sql/search/inverted"
 )
 
 // The instructions of a program.

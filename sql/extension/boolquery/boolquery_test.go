@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spanlite/spanlite/sql/inverted"
-	"github.com/spanlite/spanlite/sql/inverted/invertedtest"
+	"github.com/spanlite/spanlite/sql/search/inverted"
+	"github.com/spanlite/spanlite/sql/search/inverted/invertedtest"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )

@@ -4,7 +4,7 @@ package btreegin
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/extension"
-	"github.com/spanlite/spanlite/sql/inverted"
+	"github.com/spanlite/spanlite/sql/search/inverted"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/extension"
-	"github.com/spanlite/spanlite/sql/inverted"
+	"github.com/spanlite/spanlite/sql/search/inverted"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

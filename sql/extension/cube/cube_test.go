@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/sql/inverted"
-	"github.com/spanlite/spanlite/sql/inverted/invertedtest"
+	"github.com/spanlite/spanlite/sql/search/inverted"
+	"github.com/spanlite/spanlite/sql/search/inverted/invertedtest"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

@@ -13,9 +13,9 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/extension/cube"
-	"github.com/spanlite/spanlite/sql/geometry"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/geometry"
 )
 
 // Extension describes earthdistance.

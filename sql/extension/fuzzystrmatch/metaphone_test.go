@@ -1,6 +1,6 @@
 package fuzzystrmatch
 
-// server/difftest/testdata/diff/phonetic.sql compares the codes with those of PostgreSQL.
+// spanlitetest/suite/difftest/testdata/diff/phonetic.sql compares the codes with those of PostgreSQL.
 
 import (
 	"context"

@@ -17,7 +17,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/extension/boolquery"
-	"github.com/spanlite/spanlite/sql/inverted"
+	"github.com/spanlite/spanlite/sql/search/inverted"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

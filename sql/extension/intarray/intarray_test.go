@@ -1,6 +1,6 @@
 package intarray
 
-// server/difftest compares the functions and operators with PostgreSQL. These tests cover what its short arrays do not reach.
+// spanlitetest/suite/difftest compares the functions and operators with PostgreSQL. These tests cover what its short arrays do not reach.
 
 import (
 	"bytes"

@@ -1,6 +1,6 @@
 package ltree
 
-// server/difftest compares the functions and operators with PostgreSQL. These tests compare matching with a slow model, and check that
+// spanlitetest/suite/difftest compares the functions and operators with PostgreSQL. These tests compare matching with a slow model, and check that
 // indexes miss no row.
 
 import (
@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spanlite/spanlite/sql/inverted"
-	"github.com/spanlite/spanlite/sql/inverted/invertedtest"
+	"github.com/spanlite/spanlite/sql/search/inverted"
+	"github.com/spanlite/spanlite/sql/search/inverted/invertedtest"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )

@@ -1,6 +1,6 @@
 package pgcrypto
 
-// server/difftest/testdata/diff/extensions.sql compares the hashes with those of PostgreSQL.
+// spanlitetest/suite/difftest/testdata/diff/extensions.sql compares the hashes with those of PostgreSQL.
 
 import (
 	"context"

@@ -9,9 +9,9 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/extension"
+	"github.com/spanlite/spanlite/sql/search/trigram"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/trigram"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

@@ -4,9 +4,9 @@ import (
 	"strconv"
 
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/inverted"
+	"github.com/spanlite/spanlite/sql/search/inverted"
+	"github.com/spanlite/spanlite/sql/search/trigram"
 	"github.com/spanlite/spanlite/sql/settings"
-	"github.com/spanlite/spanlite/sql/trigram"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

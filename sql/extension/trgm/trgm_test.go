@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/sql/inverted"
-	"github.com/spanlite/spanlite/sql/trigram"
+	"github.com/spanlite/spanlite/sql/search/inverted"
+	"github.com/spanlite/spanlite/sql/search/trigram"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

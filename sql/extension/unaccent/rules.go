@@ -8,9 +8,9 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"github.com/spanlite/spanlite/sql/search/textsearch"
+	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/textsearch"
-	"github.com/spanlite/spanlite/sql/textsearch/language"
 )
 
 // rules replace parts of a text. The longest match wins.

@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/sql/search/textsearch"
+	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/textsearch"
-	"github.com/spanlite/spanlite/sql/textsearch/language"
 )
 
 func replace(r *rules, text string) (string, error) {

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/hnsw"
+	"github.com/spanlite/spanlite/sql/search/hnsw"
 	"github.com/spanlite/spanlite/sql/types"
 )
 

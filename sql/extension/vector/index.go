@@ -5,10 +5,10 @@ import (
 	"strconv"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/hnsw"
+	"github.com/spanlite/spanlite/sql/search/hnsw"
+	"github.com/spanlite/spanlite/sql/search/vectorindex"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/types"
-	"github.com/spanlite/spanlite/sql/vectorindex"
 )
 
 // indexClasses returns the operator classes of a type. Indexes of the access method ivfflat are also HNSW graphs.

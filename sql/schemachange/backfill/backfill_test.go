@@ -14,12 +14,12 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/catalogtest"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/job"
-	"github.com/spanlite/spanlite/sql/rowenc"
+	"github.com/spanlite/spanlite/sql/search/vectorindex"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
-	"github.com/spanlite/spanlite/sql/vectorindex"
 )
 
 // The tests use a host without a session or a catalog. Its tables have two columns: the primary key k, and v.

@@ -3,8 +3,8 @@ package backfill
 import (
 	"context"
 
+	"github.com/spanlite/spanlite/sql/search/vectorindex"
 	"github.com/spanlite/spanlite/sql/types"
-	"github.com/spanlite/spanlite/sql/vectorindex"
 )
 
 // vectorEntry returns the entry of a row in a vector index.

@@ -1,0 +1,121 @@
+package clienttest
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// psqlExceptions lists intended differences in the output of psql, with their reasons. Matching lines are removed from both
+// outputs before the comparison.
+var psqlExceptions = []struct{ command, line, reason string }{
+	{`\d pg_`, `(?s)Indexes:\n(    .*?\n)+`, "the system relations are virtual and have no indexes"},
+	{`\dS pg_`, `(?s)Indexes:\n(    .*?\n)+`, "the system relations are virtual and have no indexes"},
+	{`\dnS`, ` pg_toast .*\n|\(\d+ rows\)\n`, "there are no TOAST tables"},
+	{`\l`, ` defaultdb .*\n`, "the size is an estimate"},
+	{`\dT int`, `.*range.*\n|\(\d+ rows\)\n`, "there are no range types"},
+	{`\conninfo`, `port "\d+"`, "the port"},
+	{`\dconfig work_`, ` work_mem .*\n`, "the default differs"},
+}
+
+// psqlSkipped lists commands whose output is not compared.
+var psqlSkipped = map[string]string{
+	`\sf upper(text)`:              "a built-in function is Go, and has no text in SQL",
+	`\d information_schema.tables`: "its columns are of the types beneath PostgreSQL's domains",
+}
+
+var (
+	size   = regexp.MustCompile(`\b\d+ (bytes|kB|MB)\b`)
+	spaces = regexp.MustCompile(`[ -]+`)
+)
+
+func TestPsql(t *testing.T) {
+	psql := clientProgram(t, "psql")
+	postgres, ours := createDatabase(t, startPostgres(t), "rich"), createDatabase(t, startSpanlite(t), "rich")
+	schema, err := filepath.Abs("../../../testdata/clients/psql/schema.sql")
+	require.NoError(t, err)
+	// Spanlite has a second superuser, because some tools expect it.
+	execSQL(t, postgres, "create role postgres superuser createdb createrole replication bypassrls login")
+	for _, url := range []string{postgres, ours} {
+		runPsql(t, psql, url, "-v", "ON_ERROR_STOP=1", "-f", schema)
+	}
+	b, err := os.ReadFile("../../../testdata/clients/psql/commands.txt")
+	require.NoError(t, err)
+	var script strings.Builder
+	commands := strings.Split(strings.TrimSpace(string(b)), "\n")
+	for _, c := range commands {
+		fmt.Fprintf(&script, "\\echo ==\n%s\n", c)
+	}
+	file := filepath.Join(t.TempDir(), "commands.sql")
+	require.NoError(t, os.WriteFile(file, []byte(script.String()), 0o644))
+	want := strings.Split(runPsql(t, psql, postgres, "-f", file), "==\n")[1:]
+	got := strings.Split(runPsql(t, psql, ours, "-f", file), "==\n")[1:]
+	require.Len(t, got, len(commands))
+	require.Len(t, want, len(commands))
+	agreed := 0
+	for i, c := range commands {
+		if psqlSkipped[c] != "" {
+			continue
+		}
+		w, g := comparable(c, want[i]), comparable(c, got[i])
+		if w != g {
+			t.Errorf("%s\nPostgreSQL:\n%s\nSpanlite:\n%s", c, firstDifference(w, g), firstDifference(g, w))
+			continue
+		}
+		agreed++
+	}
+	t.Logf("%d of %d commands print the same, %d are not compared", agreed, len(commands), len(psqlSkipped))
+}
+
+// runPsql returns the output of psql, including messages.
+func runPsql(t *testing.T, psql, url string, args ...string) string {
+	cmd := exec.Command(psql, append([]string{"-X", "-q", url}, args...)...)
+	cmd.Env = append(os.Environ(), "PGTZ=UTC", "LC_ALL=C.UTF-8", "PAGER=")
+	var out bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &out
+	if err := cmd.Run(); err != nil && len(args) > 2 {
+		t.Fatalf("psql: %v\n%s", err, out.String())
+	}
+	return out.String()
+}
+
+// comparable removes intended differences from an output. It also removes the padding of the columns, because its width depends
+// on these differences.
+func comparable(command, out string) string {
+	for _, e := range psqlExceptions {
+		if strings.HasPrefix(command, e.command) {
+			out = regexp.MustCompile(e.line).ReplaceAllString(out, "")
+		}
+	}
+	out = regexp.MustCompile(`psql:[^ ]*:\d+: `).ReplaceAllString(out, "")
+	out = size.ReplaceAllString(out, "SIZE")
+	if strings.HasPrefix(command, `\dAf`) { // the order of the types is undefined
+		lines := strings.Split(out, "\n")
+		for i := range lines {
+			words := strings.FieldsFunc(lines[i], func(r rune) bool { return strings.ContainsRune(" ,|", r) })
+			slices.Sort(words)
+			lines[i] = strings.Join(words, " ")
+		}
+		out = strings.Join(lines, "\n")
+	}
+	return spaces.ReplaceAllString(out, " ")
+}
+
+// firstDifference returns the lines of a from the first difference to b on.
+func firstDifference(a, b string) string {
+	la, lb := strings.Split(a, "\n"), strings.Split(b, "\n")
+	for i := range la {
+		if i >= len(lb) || la[i] != lb[i] {
+			return strings.Join(la[i:min(i+6, len(la))], "\n")
+		}
+	}
+	return "(nothing more)"
+}

@@ -1,0 +1,68 @@
+package difftest
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
+)
+
+// clusterFiles is the number of files in an ordinary run of TestCluster. SPANLITE_DIFFTEST_CLUSTER=n runs all files with n seeds.
+const clusterFiles = 6
+
+// TestCluster runs the files on three nodes. Meanwhile, ranges are split at random keys, and leases move. Each file uses a random
+// node and protocol. The answers must be those of PostgreSQL.
+func TestCluster(t *testing.T) {
+	needOracle(t)
+	if testing.Short() {
+		t.Skip("a cluster")
+	}
+	paths, err := filepath.Glob("testdata/diff/*.sql")
+	require.NoError(t, err)
+	seeds, count := 1, clusterFiles
+	if s := os.Getenv("SPANLITE_DIFFTEST_CLUSTER"); s != "" {
+		seeds, err = strconv.Atoi(s)
+		require.NoError(t, err)
+		count = len(paths)
+	}
+	for seed := range uint64(seeds) {
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			c := testcluster.Start(t, testcluster.Options{Seed: seed, Config: func(_ int, cfg *server.Config) {
+				cfg.SQLMemoryBytes = 256 << 20 // endless recursion must exhaust the stack first
+				cfg.DictionaryDir = DictionaryDir()
+			}})
+			first, err := c.ConnConfig(1, "defaultdb")
+			require.NoError(t, err)
+			require.NoError(t, enablePrepared(t.Context(), first))
+			defer c.Disturb(seed)()
+			rng := rand.New(rand.NewPCG(seed, 0x64696666))
+			rng.Shuffle(len(paths), func(i, j int) { paths[i], paths[j] = paths[j], paths[i] })
+			for _, path := range paths[:count] {
+				name := strings.TrimSuffix(filepath.Base(path), ".sql")
+				node, how := 1+rng.IntN(c.Nodes()), []protocol{simple, extended}[rng.IntN(2)]
+				t.Run(name, func(t *testing.T) {
+					t.Logf("node %d, %s", node, how)
+					config := func(database string) *pgconn.Config {
+						if database == "" {
+							database = "defaultdb"
+						}
+						cfg, err := c.ConnConfig(node, database)
+						require.NoError(t, err)
+						return cfg
+					}
+					database := "cluster_" + name
+					runFile(t, &pair{postgres: newDatabase(t, shared.postgres, database), spanlite: newDatabase(t, config, database)}, path, how)
+				})
+			}
+		})
+	}
+}

@@ -1,0 +1,158 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/sim/history"
+	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
+)
+
+// listKeys is the number of lists. It is small, so that transactions conflict.
+const listKeys = 8
+
+// listAppends has the statements that append the number $n to the list $k.
+var listAppends = []string{
+	"UPDATE lists SET v = v || '$n,' WHERE k = $k",
+	"UPDATE lists SET v = v || '$n,' WHERE k BETWEEN $k AND $k",
+	"UPDATE lists SET v = v || '$n,' WHERE k IN ($k, -1) AND v <> 'x'",
+	"INSERT INTO lists VALUES ($k, '') ON CONFLICT (k) DO UPDATE SET v = lists.v || '$n,'",
+	"MERGE INTO lists USING (VALUES ($k)) s (id) ON k = id WHEN MATCHED THEN UPDATE SET v = v || '$n,'",
+	"SAVEPOINT s; UPDATE lists SET v = v || '$n,' WHERE k = $k; RELEASE s",
+}
+
+// listReads has the ways to read the list $k. The statement query returns it, and after follows. The lock is chosen separately.
+var listReads = []struct{ query, after string }{
+	{query: "SELECT v FROM lists WHERE k = $k $lock"},
+	{query: "SELECT v FROM lists WHERE k IN ($k, -1) $lock"},
+	{query: "SELECT v FROM lists WHERE k >= $k ORDER BY k LIMIT 1 $lock"},
+	{query: "DECLARE c CURSOR FOR SELECT v FROM lists WHERE k = $k $lock; FETCH c", after: "CLOSE c"},
+	{query: "SAVEPOINT s; SELECT v FROM lists WHERE k = $k $lock", after: "ROLLBACK TO s; RELEASE s"},
+	// Writes whose conditions match nothing, and checks of unique and foreign keys, lock the row before it is read.
+	{query: "UPDATE lists SET v = '' WHERE k = $k AND v = 'x'; SELECT v FROM lists WHERE k = $k"},
+	{query: "INSERT INTO lists VALUES ($k, '') ON CONFLICT DO NOTHING; SELECT v FROM lists WHERE k = $k"},
+	{query: "SAVEPOINT s; INSERT INTO list_users VALUES ($k); ROLLBACK TO s; RELEASE s; SELECT v FROM lists WHERE k = $k"},
+}
+
+// listLocks has the locking clauses. Half of all reads have none.
+var listLocks = []string{"", "", "", "", "FOR UPDATE", "FOR NO KEY UPDATE", "FOR SHARE", "FOR KEY SHARE"}
+
+// lists is a workload with lists. Each transaction has one to four steps on random lists. A step is an append or a read, in one of the
+// forms that package interleave enumerates.
+type lists struct {
+	mu    sync.Mutex
+	next  int
+	txns  []history.ListTxn
+	final map[int][]int
+}
+
+func (*lists) tables() (string, int) { return "lists", listKeys }
+
+func (*lists) setup(s *testcluster.Session) error {
+	_, err := s.Exec(context.Background(), fmt.Sprintf(
+		"CREATE TABLE lists (k int PRIMARY KEY, v text NOT NULL); INSERT INTO lists SELECT g, '' FROM generate_series(0, %d) g;"+
+			"CREATE TABLE list_users (k int REFERENCES lists)", listKeys-1))
+	return err
+}
+
+func (w *lists) step(cl *client) {
+	txn := history.ListTxn{Client: fmt.Sprintf("client %d", cl.id), Begin: now()}
+	txn.Outcome = cl.transact(cl.r.cfg.Level, func() error {
+		steps, key, appends := 1+cl.rng.IntN(4), cl.rng.IntN(listKeys), cl.rng.IntN(2) == 0
+		// Half of the transactions read one list of a pair and append to the other, with a pause. Two of them can form a write skew.
+		skew := cl.rng.IntN(2) == 0
+		if skew {
+			steps, key = 2, key%4
+		}
+		for range steps {
+			step := w.read
+			if appends {
+				step = w.add
+			}
+			if err := step(cl, &txn, key); err != nil {
+				return err
+			}
+			if skew {
+				key, appends = key^1, !appends
+				pause(cl.ctx, upTo(cl.rng, thinkTime))
+			} else {
+				key, appends = cl.rng.IntN(listKeys), cl.rng.IntN(2) == 0
+			}
+		}
+		return nil
+	})
+	txn.End = now()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.txns = append(w.txns, txn)
+}
+
+// add appends a new number to a list.
+func (w *lists) add(cl *client, txn *history.ListTxn, key int) error {
+	w.mu.Lock()
+	w.next++
+	n := w.next
+	w.mu.Unlock()
+	// Note the step first, because the statement may take effect even if it returns an error.
+	txn.Ops = append(txn.Ops, history.ListOp{Key: key, Append: n})
+	_, err := cl.s.Exec(cl.ctx, strings.NewReplacer("$k", strconv.Itoa(key), "$n", strconv.Itoa(n)).Replace(oneOf(cl.rng, listAppends...)))
+	return err
+}
+
+func (w *lists) read(cl *client, txn *history.ListTxn, key int) error {
+	form := oneOf(cl.rng, listReads...)
+	rows, err := cl.s.Exec(cl.ctx, strings.NewReplacer("$k", strconv.Itoa(key), "$lock", oneOf(cl.rng, listLocks...)).Replace(form.query))
+	if err != nil {
+		return err
+	}
+	op := history.ListOp{Key: key}
+	op.Read, err = parseList(rows)
+	txn.Ops = append(txn.Ops, op)
+	if err == nil && form.after != "" {
+		_, err = cl.s.Exec(cl.ctx, form.after)
+	}
+	return err
+}
+
+func parseList(rows [][]string) ([]int, error) {
+	if len(rows) != 1 || len(rows[0]) != 1 {
+		return nil, fmt.Errorf("want one list, got %v", rows)
+	}
+	list := []int{}
+	for n := range strings.SplitSeq(rows[0][0], ",") {
+		if n == "" {
+			continue
+		}
+		v, err := strconv.Atoi(n)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, v)
+	}
+	return list, nil
+}
+
+func (w *lists) finish(s *testcluster.Session) error {
+	rows, err := s.Exec(context.Background(), "SELECT k, v FROM lists")
+	if err != nil {
+		return err
+	}
+	w.final = make(map[int][]int)
+	for _, row := range rows {
+		k, err := strconv.Atoi(row[0])
+		if err != nil {
+			return err
+		}
+		if w.final[k], err = parseList([][]string{row[1:]}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *lists) check(level history.Level) []history.Anomaly {
+	return history.CheckLists(w.txns, w.final, level)
+}

@@ -1,0 +1,125 @@
+//go:build mutation
+
+package sim
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/spanlite/spanlite/kv/invariant"
+	"github.com/spanlite/spanlite/spanlitetest/suite/sim/history"
+)
+
+// mutants has the faults under which each mutation is detected soonest.
+var mutants = map[invariant.Mutation]struct {
+	level  history.Level
+	faults []Fault
+}{
+	invariant.SkipRefresh:        {history.Serializable, []Fault{MoveLease, Split}},
+	invariant.SkipTimestampCache: {history.Serializable, []Fault{Split}},
+	invariant.TrustLocks:         {history.Serializable, []Fault{Split}},
+	invariant.ForgetReads:        {history.Serializable, []Fault{MoveLease}},
+	invariant.EternalLease:       {history.Serializable, []Fault{Isolate, OneWay}},
+	invariant.WholeLease:         {history.Serializable, []Fault{JumpClock, Isolate}},
+	invariant.IgnoreTerm:         {history.Serializable, []Fault{Isolate, MoveLease, MoveLease, MoveLease}},
+	invariant.IgnoreUncertainty:  {history.Serializable, []Fault{JumpClock, SlowLink}},
+	invariant.ForgetLocks:        {history.ReadCommitted, []Fault{MoveLease}},
+	invariant.SkipSync:           {history.Serializable, []Fault{CrashAll}},
+	invariant.EarlyAck:           {history.Serializable, []Fault{Crash, Isolate}},
+	invariant.IgnoreIntents:      {history.Serializable, []Fault{Split, SlowLink}},
+	invariant.ForgetClosed:       {history.ReadCommitted, []Fault{Split}},
+	invariant.IgnoreClosed:       {history.ReadCommitted, []Fault{Isolate, Split}},
+	invariant.ForgetReplicas:     {history.Serializable, []Fault{Decommission}},
+}
+
+// mutationSeeds is the number of runs in which a mutation must be detected.
+const mutationSeeds = 20
+
+// mutate disables a protection until the test ends, and returns the run with a seed.
+func mutate(t *testing.T, m invariant.Mutation) func(seed int) *Result {
+	how, ok := mutants[m]
+	require.True(t, ok, "no faults are listed for this mutation")
+	invariant.Mutate(m)
+	t.Cleanup(func() { invariant.Mutate("") })
+	return func(seed int) *Result {
+		return Run(t, Config{Seed: uint64(seed), Level: how.level, Faults: how.faults, Duration: 20 * time.Second, Clients: 5})
+	}
+}
+
+// TestMutations disables one protection at a time. If no run detects this, the checkers, the clients or the faults are too weak.
+//
+// SPANLITE_SIM_REPEATS is the number of times that the failing seed runs again, each time in a new process. At least 95 % of
+// these runs must have the same course and the same failure.
+func TestMutations(t *testing.T) {
+	repeats := number(t, "SPANLITE_SIM_REPEATS", 0)
+	for _, m := range invariant.Mutations {
+		t.Run(string(m), func(t *testing.T) {
+			run := mutate(t, m)
+			for seed := range mutationSeeds {
+				if r := run(seed); len(r.Anomalies) > 0 {
+					t.Logf("caught with seed %d: %s", seed, verdict(r))
+					repeat(t, m, seed, verdict(r), repeats)
+					return
+				}
+			}
+			t.Errorf("not caught in %d runs", mutationSeeds)
+		})
+	}
+}
+
+// verdict returns the fingerprint of a run and the kinds of its anomalies.
+func verdict(r *Result) string {
+	var names []string
+	for _, a := range r.Anomalies {
+		names = append(names, a.Name)
+	}
+	slices.Sort(names)
+	return fmt.Sprintf("fingerprint %016x, anomalies %q", r.Fingerprint, slices.Compact(names))
+}
+
+// repeat runs TestMutant in new processes, and counts those with the wanted verdict.
+func repeat(t *testing.T, m invariant.Mutation, seed int, want string, times int) {
+	if times == 0 {
+		return
+	}
+	var same atomic.Int64
+	var g errgroup.Group
+	g.SetLimit(runtime.NumCPU())
+	for range times {
+		g.Go(func() error {
+			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestMutant$", "-test.v")
+			cmd.Env = append(os.Environ(), "SPANLITE_SIM_MUTATION="+string(m), fmt.Sprintf("SPANLITE_SIM_SEED=%d", seed))
+			out, err := cmd.CombinedOutput()
+			if err == nil && strings.Contains(string(out), want) {
+				same.Add(1)
+			} else {
+				t.Logf("another course (%v): %.500s", err, out)
+			}
+			return nil
+		})
+	}
+	require.NoError(t, g.Wait())
+	t.Logf("reproduced in %d of %d runs", same.Load(), times)
+	require.GreaterOrEqual(t, 100*int(same.Load()), 95*times)
+}
+
+// TestMutant runs SPANLITE_SIM_SEED with the mutation SPANLITE_SIM_MUTATION, and logs the result.
+func TestMutant(t *testing.T) {
+	m := os.Getenv("SPANLITE_SIM_MUTATION")
+	if m == "" {
+		t.Skip("SPANLITE_SIM_MUTATION is not set")
+	}
+	r := mutate(t, invariant.Mutation(m))(number(t, "SPANLITE_SIM_SEED", 0))
+	t.Log(verdict(r))
+	t.Log(r)
+}

@@ -1,0 +1,96 @@
+package testcluster
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// disturbEvery is the time between two disturbances.
+const disturbEvery = 150 * time.Millisecond
+
+// Disturb splits ranges at random keys, mostly between rows of tables, and transfers leases to random nodes, until stop is called.
+func (c *Cluster) Disturb(seed uint64) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		rng := rand.New(rand.NewPCG(seed, 0x73706c69))
+		tick := time.NewTicker(disturbEvery)
+		defer tick.Stop()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick.C:
+			}
+			// Ignore errors: there may be no table, a boundary already, or no replica on the node.
+			if rng.IntN(2) == 0 {
+				_ = c.splitSomewhere(ctx, rng)
+			} else {
+				_ = c.transferSomeLease(ctx, rng)
+			}
+		}
+	}()
+	return func() {
+		cancel()
+		<-done
+	}
+}
+
+// splitSomewhere splits a range at a small integer in the primary key of a table in the newest database. It guesses the id of the
+// table. Ids are allocated in order, and the id of a table's first index is three higher than that of the table.
+func (c *Cluster) splitSomewhere(ctx context.Context, rng *rand.Rand) error {
+	s, err := c.Connect(ctx, 1)
+	if err != nil {
+		return err
+	}
+	defer s.Close(context.WithoutCancel(ctx))
+	rows, err := s.Exec(ctx, "select max(oid) from pg_database")
+	if err != nil {
+		return err
+	}
+	database, err := strconv.ParseUint(rows[0][0], 10, 32)
+	if err != nil {
+		return err
+	}
+	table := uint32(database) + rng.Uint32N(100)
+	key, err := rowenc.AppendKey(keys.IndexPrefix(nil, table, table+3), types.Int4, types.NewInt(int64(rng.IntN(20))), false, false)
+	if err != nil {
+		return err
+	}
+	return c.Admin(1, func(a *server.AdminClient) error {
+		_, err := a.Split(ctx, 0, key)
+		return err
+	})
+}
+
+// transferSomeLease transfers the lease of a random range with tables to a random node. It spares ranges with system data, because
+// sequences skip numbers when their lease moves.
+func (c *Cluster) transferSomeLease(ctx context.Context, rng *rand.Rand) error {
+	ranges, err := c.Ranges(ctx, 1)
+	if err != nil {
+		return err
+	}
+	ranges = slices.DeleteFunc(ranges, func(r sql.RangeInfo) bool {
+		table, _, ok := keys.DecodeTable(r.Start)
+		return !ok || table < uint32(catalog.FirstUserID)
+	})
+	if len(ranges) == 0 {
+		return nil
+	}
+	r := ranges[rng.IntN(len(ranges))]
+	return c.Admin(1, func(a *server.AdminClient) error {
+		_, err := a.TransferLease(ctx, uint64(r.Range), uint32(1+rng.IntN(c.Nodes())))
+		return err
+	})
+}

@@ -1,0 +1,198 @@
+package sysfunc
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/deparse"
+	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// Definitions implements system.Definer. It converts expressions and queries of the catalog to SQL with package deparse. Names
+// are qualified if the session's search path does not find them.
+type Definitions struct{ host Host }
+
+var _ system.Definer = Definitions{}
+
+func (d Definitions) printer(coll *catalog.Collection, pretty bool) *deparse.Printer {
+	pc := d.host.PlanContext(coll)
+	pc.Privileges, pc.Policies, pc.MayExecute, pc.SystemViews = nil, nil, nil, false // reading a definition does not use the objects in it
+	return &deparse.Printer{Plan: pc, Names: objectNames{d.host, coll}, Pretty: pretty}
+}
+
+// Expr implements system.Definer.
+func (d Definitions) Expr(ctx context.Context, coll *catalog.Collection, t *catalog.Table, text string, to *types.T, pretty bool) string {
+	out, err := d.printer(coll, pretty).Expr(ctx, t, text, to)
+	if err != nil {
+		if text, err = plan.StoredText(ctx, d.host.PlanContext(coll), t, text); err != nil {
+			return ""
+		}
+		return system.ShowExpr(ctx, coll, text)
+	}
+	return out
+}
+
+// stored returns a stored statement as SQL, for constructs that package deparse cannot print.
+func (d Definitions) stored(ctx context.Context, coll *catalog.Collection, text string) string {
+	text, _ = plan.StoredText(ctx, d.host.PlanContext(coll), nil, text)
+	return text
+}
+
+// ViewQuery implements system.Definer.
+func (d Definitions) ViewQuery(ctx context.Context, coll *catalog.Collection, v *catalog.View, pretty bool) string {
+	out, err := d.printer(coll, pretty).View(ctx, v)
+	if err != nil {
+		return " " + d.stored(ctx, coll, v.Query) + ";"
+	}
+	return out
+}
+
+// TriggerCondition implements system.Definer.
+func (d Definitions) TriggerCondition(ctx context.Context, coll *catalog.Collection, t *catalog.Table, g *catalog.Trigger, pretty bool) string {
+	q, err := plan.Query(ctx, d.host.PlanContext(coll), g.When.SQL)
+	if err == nil {
+		var text string
+		if text, err = d.printer(coll, pretty).TriggerCondition(ctx, t, q); err == nil {
+			return text
+		}
+	}
+	return strings.TrimPrefix(d.stored(ctx, coll, g.When.SQL), "SELECT ")
+}
+
+// Rule implements system.Definer.
+func (d Definitions) Rule(ctx context.Context, coll *catalog.Collection, rel catalog.Relation, name string, r *catalog.Rule, pretty bool) string {
+	text, err := d.printer(coll, pretty).Rule(ctx, rel, name, r)
+	if err == nil {
+		return text
+	}
+	// The rule is returned as it was written, which is sufficient for dumps.
+	st := &ast.CreateRule{Name: r.Name, Instead: r.Instead}
+	for _, e := range catalog.TriggerEvents {
+		if e.Type == r.Event {
+			st.Event = strings.ToLower(e.Name)
+		}
+	}
+	st.Table = ast.ObjectName{Schema: coll.SchemaName(rel.Head().Schema), Name: rel.Head().Name}
+	if r.When != nil {
+		st.When, _ = parser.ParseExpr(d.stored(ctx, coll, r.When.SQL))
+	}
+	for _, a := range r.Actions {
+		if one, err := parser.ParseOne(d.stored(ctx, coll, a)); err == nil {
+			st.Actions = append(st.Actions, one.AST)
+		}
+	}
+	return ast.Format(st) + ";"
+}
+
+// UpdatableEvents implements system.Definer.
+func (d Definitions) UpdatableEvents(ctx context.Context, coll *catalog.Collection, rel catalog.Relation, triggers bool, cols []catalog.AttNum) catalog.TriggerType {
+	return plan.UpdatableEvents(ctx, d.printer(coll, false).Plan, rel, triggers, cols)
+}
+
+// ColumnName implements system.Definer.
+func (d Definitions) ColumnName(t *catalog.Table, text string) string {
+	e, err := plan.Tree(d.host.Context(), d.host.PlanContext(d.host.Catalog()), t, text)
+	if err != nil {
+		return "expr"
+	}
+	if name := plan.OutputName(e); name != "?column?" {
+		return name
+	}
+	return "expr"
+}
+
+// exprOf implements pg_get_expr. It determines the type of the expression from the column to which the text belongs.
+func (d Definitions) exprOf(ctx context.Context, coll *catalog.Collection, text string, relation catalog.ID, pretty bool) string {
+	t := coll.Table(relation)
+	if bound, ok := system.PartitionBound(coll, t, d.host.Settings()); ok && (text == "DEFAULT" || strings.HasPrefix(text, "FOR VALUES ")) {
+		return bound
+	}
+	var to *types.T
+	if t != nil {
+		i := slices.IndexFunc(t.Columns, func(c catalog.Column) bool {
+			return c.Default != nil && c.Default.SQL == text || c.Generated != nil && c.Generated.SQL == text
+		})
+		if i >= 0 {
+			to = t.Columns[i].Type
+		}
+	}
+	return d.Expr(ctx, coll, t, text, to, pretty)
+}
+
+// objectNames returns the names of objects. They are qualified unless the search path of the Collection finds the object.
+type objectNames struct {
+	host Host
+	coll *catalog.Collection
+}
+
+// TypeName implements deparse.Names.
+func (n objectNames) TypeName(t *types.T, typmod int32) string {
+	elem, brackets := t, ""
+	for elem.IsArray() && !elem.IsDomain() && elem.OID != types.OIDInt2Vector && elem.OID != types.OIDOidVector {
+		elem, brackets = elem.Elem, brackets+"[]"
+	}
+	if types.OfExtension(elem) != "" {
+		return Names{n.host}.extensionTypeName(n.coll, elem, typmod) + brackets
+	}
+	if types.ByOID(elem.OID) == nil {
+		if visible, err := n.coll.Visible(n.host.Context(), catalog.ID(elem.OID)); err == nil && visible {
+			return quote.Ident(elem.Name) + brackets
+		}
+		if now := n.coll.TypeByOID(elem.OID); now != nil {
+			elem = now.WithTypmod(elem.Typmod) // a type inside a row type may lack its schema
+		}
+	}
+	return types.FormatType(elem, typmod, true) + brackets
+}
+
+// RelationName implements deparse.Names.
+func (n objectNames) RelationName(rel catalog.Relation) string {
+	h := rel.Head()
+	return n.coll.QualifiedName(n.host.Context(), h)
+}
+
+// OperatorName implements deparse.Names.
+func (n objectNames) OperatorName(op, extension string, left, right *types.T) string {
+	if extension == "" {
+		if plan.Captures(n.host.Context(), n.host.PlanContext(n.coll), op, left, right) {
+			return "OPERATOR(pg_catalog." + op + ")"
+		}
+		return op
+	}
+	return system.OperatorName(n.host.Context(), n.coll, op, extension)
+}
+
+// UserOperatorName implements deparse.Names.
+func (n objectNames) UserOperatorName(id catalog.ID) string {
+	o := n.coll.OperatorByID(id)
+	if o == nil {
+		return "?"
+	}
+	if operatorVisible(n.host, n.coll, o) {
+		return o.Name
+	}
+	return "OPERATOR(" + quote.Ident(n.coll.SchemaName(o.Schema)) + "." + o.Name + ")"
+}
+
+// CollationName implements deparse.Names.
+func (n objectNames) CollationName(name ast.ObjectName) string {
+	if c, err := n.coll.LookupCollation(n.host.Context(), plan.ObjectName(name)); err == nil && c != nil {
+		return system.CollationName(n.host.Context(), n.coll, c.ID)
+	}
+	return quote.Ident(name.Name)
+}
+
+// FunctionName implements deparse.Names.
+func (n objectNames) FunctionName(name ast.ObjectName) string {
+	if name.Schema == "" || name.Schema == catalog.PgCatalogName || slices.Contains(n.coll.Path.Schemas, name.Schema) {
+		return quote.Ident(name.Name)
+	}
+	return quote.Ident(name.Schema) + "." + quote.Ident(name.Name)
+}

@@ -1,0 +1,39 @@
+package sysfunc
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// Host is the session that calls a function.
+type Host interface {
+	// Context returns the context of the running statement.
+	Context() context.Context
+	// Catalog returns the catalog as the session sees it.
+	Catalog() *catalog.Collection
+	Registry() *expr.Registry
+	Settings() *types.Settings
+	// Role returns the current role.
+	Role() catalog.ID
+	// PastRights returns the catalog with the rights of the time that the transaction reads, or nil if only the present ones count.
+	PastRights() *catalog.Collection
+	// PlanContext returns a context for binding stored queries.
+	PlanContext(*catalog.Collection) *plan.Context
+	// HidesRows reports whether row-level security restricts the current role's access to a table.
+	HidesRows(*catalog.Table) bool
+	// Event returns the event of the running event trigger, or nil.
+	Event() *catalog.Event
+	// TableStats returns the statistics of a table, or nil if there are none.
+	TableStats(ctx context.Context, table catalog.ID) *stats.Table
+}
+
+// NamesOf returns the Names of a session.
+func NamesOf(host Host) Names { return Names{host} }
+
+// DefinitionsOf returns the Definitions of a session.
+func DefinitionsOf(host Host) Definitions { return Definitions{host} }

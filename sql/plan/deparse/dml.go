@@ -1,0 +1,292 @@
+package deparse
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// change prints a command of a rule or a function.
+func (p *printer) change(st ast.Statement) {
+	defer func(indent int) { p.indent = indent }(p.indent)
+	switch s := st.(type) {
+	case *ast.Notify:
+		p.line("NOTIFY ", 0, stepStd, 1)
+		if p.ident(s.Channel); s.Payload != "" {
+			p.w(", ", quote.Literal(s.Payload))
+		}
+	case *ast.Insert:
+		defer p.beginChange("INSERT INTO ", s.With, s.Table, nil)()
+		p.insert(s, p.notes.Relations[s.Table])
+		p.changeReturning(s.Returning)
+	case *ast.Update:
+		defer p.beginChange("UPDATE ", s.With, s.Table, s.From)()
+		p.assignments(s.Set, p.notes.Relations[s.Table])
+		p.from(" FROM ", s.From)
+		p.changeWhere(s.Where)
+		p.changeReturning(s.Returning)
+	case *ast.Delete:
+		defer p.beginChange("DELETE FROM ", s.With, s.Table, s.Using)()
+		p.from(" USING ", s.Using)
+		p.changeWhere(s.Where)
+		p.changeReturning(s.Returning)
+	case *ast.Merge:
+		defer p.beginChange("MERGE INTO ", s.With, s.Table, []ast.TableExpr{s.Source})()
+		p.merge(s)
+	case *ast.Select:
+		p.query(s, queryForm{visible: true})
+	default:
+		p.fail("%T", st)
+	}
+}
+
+// beginChange enters a statement that changes rows, and prints it up to its target. end leaves the statement.
+func (p *printer) beginChange(verb string, with *ast.With, target *ast.TableRef, from []ast.TableExpr) (end func()) {
+	p.pushScope(append([]ast.TableExpr{target}, from...))
+	if with != nil {
+		p.with(with)
+	}
+	p.indent += stepStd
+	p.w(" ", verb)
+	rel := p.notes.Relations[target]
+	if rel == nil {
+		p.fail("target %s", target.Name.Name)
+		return p.popScope
+	}
+	if target.Only {
+		p.w("ONLY ")
+	}
+	p.w(p.Names.RelationName(rel))
+	if name := p.printedName(target); target.Alias.Name != "" || name != target.Name.Name {
+		if verb == "INSERT INTO " {
+			p.w(" AS")
+		}
+		p.w(" ")
+		p.ident(name)
+	}
+	return p.popScope
+}
+
+func (p *printer) merge(s *ast.Merge) {
+	rel := p.notes.Relations[s.Table]
+	p.from(" USING ", []ast.TableExpr{s.Source})
+	p.line(" ON ", -stepStd, stepStd, 2)
+	p.expr(operand{e: s.On, to: types.Bool}, nil)
+	for _, when := range s.Whens {
+		p.line(" WHEN ", -stepStd, stepStd, 2)
+		if !when.Matched {
+			p.w("NOT ")
+		}
+		p.w("MATCHED")
+		if when.Cond != nil {
+			p.line(" AND ", -stepStd, stepStd, 3)
+			p.expr(operand{e: when.Cond, to: types.Bool}, nil)
+		}
+		p.line(" THEN ", -stepStd, stepStd, 3)
+		switch action := when.Action.(type) {
+		case *ast.Insert:
+			p.w("INSERT")
+			if p.insertColumns(action, rel); action.Source == nil {
+				p.w(" DEFAULT VALUES")
+				break
+			}
+			p.overriding(action, " ", "")
+			p.line(" VALUES (", -stepStd, stepStd, 4)
+			p.insertRow(action, action.Source.Body.(*ast.Values).Rows[0], rel, ", ")
+		case *ast.Update:
+			p.w("UPDATE")
+			p.assignments(action.Set, rel)
+		case *ast.Delete:
+			p.w("DELETE")
+		default:
+			p.w("DO NOTHING")
+		}
+	}
+}
+
+// assignments prints the SET clause of an UPDATE.
+func (p *printer) assignments(set []*ast.Assignment, rel catalog.Relation) {
+	p.w(" SET ")
+	p.list(len(set), func(i int) {
+		a := set[i]
+		row, isRow := a.Value.(*ast.Row)
+		switch {
+		case !a.Multi:
+			p.assignment(a.Columns[0], a.Value, rel)
+		case isRow && len(row.Elems) == len(a.Columns) && !slices.ContainsFunc(row.Elems, isStar):
+			p.list(len(a.Columns), func(j int) { p.assignment(a.Columns[j], row.Elems[j], rel) })
+		default:
+			p.w("(")
+			p.list(len(a.Columns), func(j int) { p.targetColumn(a.Columns[j]) })
+			p.w(") = ")
+			if sub, ok := a.Value.(*ast.Subquery); ok {
+				p.w("(")
+				p.subquery(sub.Query)
+				p.w(")")
+			} else if isRow {
+				p.w("ROW(")
+				p.list(len(row.Elems), func(j int) { p.expr(operand{e: row.Elems[j]}, nil) })
+				p.w(")")
+			}
+		}
+	})
+}
+
+func (p *printer) assignment(c *ast.InsertColumn, value ast.Expr, rel catalog.Relation) {
+	p.targetColumn(c)
+	p.w(" = ")
+	p.assigned(value, rel, c)
+}
+
+// targetColumn prints a column, or the part of it, that a statement writes.
+func (p *printer) targetColumn(c *ast.InsertColumn) {
+	p.ident(c.Name)
+	for _, part := range c.Indirection {
+		if part.Field == "" {
+			p.index(part.Index, nil)
+			continue
+		}
+		p.w(".")
+		p.ident(part.Field)
+	}
+}
+
+// assigned prints a value that is assigned to a column, or to a part of it.
+func (p *printer) assigned(e ast.Expr, rel catalog.Relation, column *ast.InsertColumn) {
+	if _, ok := e.(*ast.Default); ok {
+		p.w("DEFAULT")
+		return
+	}
+	o := operand{e: e}
+	if rel != nil {
+		cols := rel.Cols()
+		if i := slices.IndexFunc(cols, func(c catalog.Column) bool { return c.Name == column.Name && !c.Dropped }); i >= 0 {
+			o.to = plan.PartType(cols[i].Type, column.Indirection).WithTypmod(-1)
+		}
+	}
+	p.expr(o, nil)
+}
+
+func (p *printer) onConflict(c *ast.OnConflict, rel catalog.Relation) {
+	p.w(" ON CONFLICT")
+	if len(c.Elems) > 0 {
+		qualify := p.qualify
+		p.qualify = false // the elements and the predicate can only contain columns of the table
+		p.w("(")
+		p.list(len(c.Elems), func(i int) { p.arbiter(c.Elems[i]) })
+		p.w(")")
+		p.changeWhere(c.Where)
+		p.qualify = qualify
+	} else if c.Constraint != "" {
+		p.w(" ON CONSTRAINT ")
+		p.ident(c.Constraint)
+	}
+	if !c.DoUpdate {
+		p.w(" DO NOTHING")
+		return
+	}
+	p.w(" DO UPDATE")
+	p.assignments(c.Set, rel)
+	p.changeWhere(c.UpdateWhere)
+}
+
+// arbiter prints a column or expression of ON CONFLICT (...).
+func (p *printer) arbiter(e *ast.IndexElem) {
+	if _, isCall := e.Expr.(*ast.FuncCall); isCall {
+		p.expr(operand{e: e.Expr}, nil)
+	} else if e.Expr != nil {
+		p.w("(")
+		p.expr(operand{e: e.Expr}, nil)
+		p.w(")")
+	} else {
+		p.ident(e.Column)
+	}
+	if !e.Collation.IsZero() {
+		p.w(" COLLATE ", p.Names.CollationName(e.Collation))
+	}
+	if !e.OpClass.IsZero() {
+		p.w(" ")
+		p.ident(e.OpClass.Name)
+	}
+}
+
+// insertColumns prints the column list of an INSERT.
+func (p *printer) insertColumns(s *ast.Insert, rel catalog.Relation) {
+	if s.Source == nil {
+		return
+	}
+	if len(s.Columns) == 0 { // earlier releases did not store the list
+		names := relationColumns(rel)
+		for _, name := range names[:min(len(names), len(p.bodyTypes(s.Source.Body)))] {
+			s.Columns = append(s.Columns, &ast.InsertColumn{Name: name})
+		}
+	}
+	p.w(" (")
+	p.list(len(s.Columns), func(i int) { p.targetColumn(s.Columns[i]) })
+	p.w(")")
+}
+
+// overriding prints the OVERRIDING clause of an INSERT between two texts, if there is one.
+func (p *printer) overriding(s *ast.Insert, before, after string) {
+	if s.Overriding != ast.OverridingNone {
+		p.w(before, [...]string{ast.OverridingUser: "OVERRIDING USER VALUE", ast.OverridingSystem: "OVERRIDING SYSTEM VALUE"}[s.Overriding], after)
+	}
+}
+
+// insertRow prints the values of a row and the closing parenthesis.
+func (p *printer) insertRow(s *ast.Insert, row []ast.Expr, rel catalog.Relation, comma string) {
+	for i, e := range row[:min(len(row), len(s.Columns))] {
+		if i > 0 {
+			p.w(comma)
+		}
+		p.assigned(e, rel, s.Columns[i])
+	}
+	p.w(")")
+}
+
+func (p *printer) insert(s *ast.Insert, rel catalog.Relation) {
+	p.insertColumns(s, rel)
+	p.w(" ")
+	p.overriding(s, "", " ")
+	v := s.Values()
+	switch {
+	case s.Source == nil:
+		p.w("DEFAULT VALUES")
+	case v == nil:
+		form := queryForm{}
+		for range s.Columns {
+			form.types = append(form.types, types.Any) // the target columns determine the types of literals
+		}
+		p.query(s.Source, form)
+	case len(v.Rows) == 1:
+		p.line("VALUES (", -stepStd, stepStd, 2)
+		p.insertRow(s, v.Rows[0], rel, ", ")
+	default:
+		p.w("VALUES ")
+		p.list(len(v.Rows), func(r int) {
+			p.w("(")
+			p.insertRow(s, v.Rows[r], rel, ",")
+		})
+	}
+	if s.OnConflict != nil {
+		p.onConflict(s.OnConflict, rel)
+	}
+}
+
+func (p *printer) changeWhere(e ast.Expr) {
+	if e != nil {
+		p.line(" WHERE ", -stepStd, stepStd, 1)
+		p.expr(operand{e: e, to: types.Bool}, nil)
+	}
+}
+
+func (p *printer) changeReturning(list []*ast.Target) {
+	if len(list) > 0 {
+		p.line(" RETURNING", -stepStd, stepStd, 1)
+		p.targets(&ast.SelectCore{Targets: list}, queryForm{visible: true})
+	}
+}

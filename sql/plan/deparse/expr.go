@@ -1,0 +1,857 @@
+package deparse
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// expr prints an operand. outer is its context, or nil if there is none.
+func (p *printer) expr(o operand, outer *place) {
+	if p.err != nil {
+		return
+	}
+	o.e = p.unwrap(o.e)
+	if t := p.converted(o); t != nil {
+		p.cast(operand{e: o.e}, t, relabels(p.typeOf(o.e), t))
+		return
+	}
+	if outer == nil && p.hides(o) {
+		outer = inCast
+		if relabels(p.typeOf(o.e), o.to.WithTypmod(-1)) {
+			outer = inRelabel
+		}
+		p.inner(operand{e: o.e}, outer)
+		return
+	}
+	switch e := o.e.(type) {
+	case *ast.Null:
+		t := o.to
+		if t == nil || t.OID == types.OIDUnknown {
+			t = types.Text
+		}
+		p.w("NULL::", p.typeName(t.Basic()))
+	case *ast.String:
+		p.constant(e.Value, o.to)
+	case *ast.Const:
+		p.typed(e, true)
+	case *ast.BitString:
+		bits, err := types.BitsOfDigits(e.Digits, e.Hex)
+		if err != nil {
+			p.fail("bit string")
+			return
+		}
+		p.literal(string(types.AppendText(nil, types.Bit, bits, p.Plan.Eval.Settings)))
+		p.w("::", types.FormatType(types.Bit, -1, true))
+	case *ast.Bool:
+		p.w(strconv.FormatBool(e.Value))
+	case *ast.Number:
+		p.number(e, false)
+	case *ast.ColumnRef:
+		p.column(e)
+	case *ast.Binary:
+		p.binary(e)
+	case *ast.Unary:
+		p.paren("(")
+		p.w(p.operatorName(e.Op, nil, p.typeOf(e.X)), " ")
+		c, _ := p.notes.Exprs[e].(*expr.Call)
+		p.inner(operand{e: e.X, to: argType(c, 0), implicit: true}, &place{form: formOperator})
+		p.paren(")")
+	case *ast.And:
+		p.logical("AND", formAnd, e.Args)
+	case *ast.Or:
+		p.logical("OR", formOr, e.Args)
+	case *ast.Not:
+		p.not(func() { p.inner(operand{e: e.X, to: types.Bool}, &place{form: formNot}) })
+	case *ast.IsNull:
+		p.test(operand{e: e.X, implicit: true}, " IS NULL", " IS NOT NULL", e.Not)
+	case *ast.IsBool:
+		name := [...]string{"TRUE", "FALSE", "UNKNOWN"}[e.Value]
+		p.test(operand{e: e.X, to: types.Bool}, " IS "+name, " IS NOT "+name, e.Not)
+	case *ast.IsDistinct:
+		p.isDistinct(e)
+	case *ast.Between:
+		p.between(e)
+	case *ast.In:
+		p.in(e)
+	case *ast.Match:
+		p.match(e)
+	case *ast.Quantified:
+		p.quantified(e)
+	case *ast.Case:
+		p.caseExpr(e)
+	case *ast.Coalesce:
+		p.variadic("COALESCE", e.Args, p.typeOf(e))
+	case *ast.MinMax:
+		name := "GREATEST"
+		if e.Least {
+			name = "LEAST"
+		}
+		p.variadic(name, e.Args, p.typeOf(e))
+	case *ast.NullIf:
+		_, l, r := p.implied(&e.Implied, "=", p.typeOf(e.L), p.typeOf(e.R))
+		p.w("NULLIF(")
+		p.expr(operand{e.L, l, true}, inCall)
+		p.w(", ")
+		p.expr(operand{e.R, r, true}, inCall)
+		p.w(")")
+	case *ast.Grouping:
+		p.w("GROUPING(")
+		p.list(len(e.Args), func(i int) { p.expr(operand{e: e.Args[i], implicit: true}, inCall) })
+		p.w(")")
+	case *ast.Cast:
+		p.explicitCast(e)
+	case *ast.Collate:
+		p.paren("(")
+		p.inner(operand{e: e.X, implicit: true}, inAny)
+		p.w(" COLLATE ")
+		p.w(p.Names.CollationName(e.Collation))
+		p.paren(")")
+	case *ast.Subscript:
+		p.subscript(e)
+	case *ast.Star: // a whole row
+		p.row(e)
+	case *ast.Param:
+		p.param(e.Number)
+	case *ast.Field:
+		if len(p.notes.Columns[e]) == 1 {
+			p.noted(p.notes.Columns[e][0])
+			return
+		}
+		switch e.X.(type) {
+		case *ast.Field, *ast.Subscript:
+			p.expr(operand{e: e.X, implicit: true}, &place{form: formField})
+		default:
+			p.w("(")
+			p.expr(operand{e: e.X, implicit: true}, &place{form: formField})
+			p.w(")")
+		}
+		p.w(".")
+		p.ident(e.Name)
+	case *ast.Subquery:
+		p.w("(")
+		p.subquery(e.Query)
+		p.w(")")
+	case *ast.Exists:
+		p.w("(EXISTS (")
+		p.subquery(e.Query)
+		p.w("))")
+	case *ast.ArrayQuery:
+		p.w("ARRAY(")
+		p.subquery(e.Query)
+		p.w(")")
+	case *ast.Array:
+		p.array(e, p.arrayType(e, o.to))
+	case *ast.Row:
+		p.rowConstructor(e)
+	case *ast.SessionValue:
+		p.w(strings.ToUpper(e.Kind.String()))
+		if e.Precision >= 0 && e.Kind <= ast.LocalTimestamp && e.Kind != ast.CurrentDate {
+			p.w("(", strconv.Itoa(e.Precision), ")")
+		}
+	case *ast.FuncCall:
+		p.call(e)
+	default:
+		p.fail("expression %T", e)
+	}
+}
+
+// cast prints the conversion of arg to t.
+func (p *printer) cast(arg operand, t *types.T, relabel bool) {
+	in := inCast
+	if relabel {
+		in = inRelabel
+	}
+	p.paren("(")
+	p.inner(arg, in)
+	p.paren(")")
+	p.w("::", p.typeName(t))
+}
+
+func (p *printer) explicitCast(e *ast.Cast) {
+	t := p.typeOf(e)
+	switch x := e.X.(type) {
+	case *ast.String:
+		if p.notes.Exprs[e] == nil {
+			p.fail("cast")
+			return
+		}
+		if t.Typmod == -1 {
+			p.constantOf(x.Value, t, true)
+			return
+		}
+		p.constantOf(x.Value, t.WithTypmod(-1), false)
+		p.w("::", p.typeName(t))
+		return
+	case *ast.Const:
+		p.typed(x, false)
+		p.w("::", p.typeName(t))
+		return
+	case *ast.Null:
+		p.w("NULL::", p.typeName(t))
+		return
+	case *ast.Array:
+		if t.IsArray() {
+			p.array(x, t)
+			return
+		}
+	}
+	p.cast(operand{e: e.X}, t, relabels(p.typeOf(e.X), t))
+}
+
+// typed prints a constant that has a type. If label is set, a cast follows unless the constant already shows its type.
+func (p *printer) typed(e *ast.Const, label bool) {
+	c, ok := p.notes.Exprs[e].(*expr.Const)
+	if !ok {
+		p.fail("constant")
+		return
+	}
+	if c.Value.IsNull() {
+		p.w("NULL")
+		if label {
+			p.w("::", p.typeName(c.T))
+		}
+		return
+	}
+	hasModifier := c.T.OID == types.OIDInterval && c.T.Typmod != -1 // the value depends on the modifier, so print both
+	p.constantOf(string(types.AppendText(nil, c.T, c.Value, p.Plan.Eval.Settings)), c.T, label && !hasModifier)
+	if label && hasModifier {
+		p.w("::", p.typeName(c.T))
+	}
+}
+
+// constant prints a string literal as a constant of type t.
+func (p *printer) constant(text string, t *types.T) {
+	if t != nil && t.OID == types.OIDAny {
+		p.literal(text) // the context accepts an untyped literal
+		return
+	}
+	if t == nil || t.OID == types.OIDUnknown || t.Kind == 'p' {
+		t = types.Text
+	}
+	p.constantOf(text, t, true)
+}
+
+// constantOf prints the value of type t that text represents. If label is set, a cast follows unless the constant already shows
+// its type.
+func (p *printer) constantOf(text string, t *types.T, label bool) {
+	s := p.Plan.Eval.Settings
+	if d, err := types.ParseText(t.WithTypmod(-1), text, s); err == nil {
+		text = string(types.AppendText(nil, t, d, s))
+	}
+	switch t.OID {
+	case types.OIDBool:
+		switch text {
+		case "t":
+			text = "true"
+		case "f":
+			text = "false"
+		}
+		p.w(text)
+		return
+	case types.OIDInt4:
+		if !strings.HasPrefix(text, "-") {
+			p.w(text)
+			return
+		}
+		p.literal(text)
+	case types.OIDNumeric:
+		if text[0] >= '0' && text[0] <= '9' && strings.ContainsAny(text, "eE.") {
+			p.w(text)
+			return
+		}
+		p.literal(text)
+	default:
+		p.literal(text)
+	}
+	if label {
+		p.w("::", p.Names.TypeName(t, -1))
+	}
+}
+
+// number prints a numeric constant. If label is set, a cast always follows.
+func (p *printer) number(e *ast.Number, label bool) {
+	t := p.typeOf(e)
+	if t.OID == types.OIDUnknown {
+		p.w(e.Text)
+		return
+	}
+	before := len(p.buf)
+	p.constantOf(e.Text, t, true)
+	if label && !strings.Contains(string(p.buf[before:]), "::") {
+		p.w("::", p.Names.TypeName(t, -1))
+	}
+}
+
+func (p *printer) column(e *ast.ColumnRef) {
+	if n := p.notes.Columns[e]; len(n) == 1 {
+		p.noted(n[0])
+		return
+	}
+	if f, ok := p.notes.Exprs[e].(*expr.FieldSelect); ok {
+		if param, ok := f.Arg.(*expr.Param); ok {
+			p.paramField(param, e.Parts[len(e.Parts)-1])
+			return
+		}
+	}
+	p.row(e)
+}
+
+func (p *printer) rowConstructor(e *ast.Row) {
+	var fields []types.Field
+	if x, ok := p.notes.Exprs[e].(*expr.RowExpr); ok && x.Converted != nil && len(x.Fields) == len(e.Elems) {
+		fields = x.Converted.Fields
+	}
+	p.w("ROW(")
+	p.list(len(e.Elems), func(i int) {
+		o := operand{e: e.Elems[i], implicit: true}
+		if fields != nil {
+			o.to = fields[i].Type.WithTypmod(-1)
+		}
+		p.expr(o, inCall)
+		p.wholeRow(o.e)
+	})
+	p.w(")")
+}
+
+// row prints a reference to a whole row, or to a parameter by its name.
+func (p *printer) row(e ast.Expr) {
+	if param, ok := p.notes.Exprs[e].(*expr.Param); ok {
+		p.param(param.N)
+		return
+	}
+	row, ok := p.notes.Rows[e]
+	if !ok {
+		p.fail("a name that is no column")
+		return
+	}
+	if x := p.notes.Exprs[e]; x != nil && x.Type().Family != types.FamRecord { // a function in FROM with a single column
+		p.noted(row)
+		return
+	}
+	p.ident(p.qualifier(row))
+	p.w(".*")
+}
+
+// param prints the parameter $n of a function, or the row new or old in the condition of a trigger.
+func (p *printer) param(n int) {
+	if p.function == nil {
+		p.w(plan.TriggerScope().Params[n-1], ".*")
+		return
+	}
+	name := p.function.Inputs()[n-1].Name
+	if name == "" {
+		p.w("$", strconv.Itoa(n))
+		return
+	}
+	if p.findItem(func(scopeItem) bool { return true }) != nil { // a column could have the same name
+		p.ident(p.function.Name)
+		p.w(".")
+	}
+	p.ident(name)
+}
+
+func (p *printer) paramField(param *expr.Param, field string) {
+	if p.function == nil {
+		p.w(plan.TriggerScope().Params[param.N-1])
+	} else {
+		p.w("(")
+		p.param(param.N)
+		p.w(")")
+	}
+	p.w(".")
+	p.ident(field)
+}
+
+// isWholeRow reports whether e is the name of a FROM item, which represents its row.
+func (p *printer) isWholeRow(e ast.Expr) bool {
+	_, row := p.notes.Rows[e]
+	x := p.notes.Exprs[e]
+	return row && x != nil && x.Type().Family == types.FamRecord
+}
+
+// wholeRow writes a cast after item.*, so that it means the row rather than its columns.
+func (p *printer) wholeRow(e ast.Expr) {
+	if c, ok := e.(*ast.Cast); ok && p.typeOf(c.X).Same(p.typeOf(c)) {
+		e = c.X
+	}
+	if p.isWholeRow(e) {
+		p.w("::", p.Names.TypeName(p.notes.Exprs[e].Type(), -1))
+	}
+}
+
+func (p *printer) noted(c plan.NotedColumn) {
+	if p.value {
+		p.w("VALUE")
+		return
+	}
+	if item := p.qualifier(c); p.qualify && item != "" {
+		p.ident(item)
+		p.w(".")
+	}
+	p.ident(p.columnName(c))
+}
+
+func (p *printer) binary(e *ast.Binary) {
+	var l, r *types.T
+	if c, ok := p.notes.Exprs[e].(*expr.Call); ok && len(c.Args) == 2 {
+		l, r = argType(c, 0), argType(c, 1)
+	} else {
+		l, r = p.operator(e.Op.Name, p.typeOf(e.L), p.typeOf(e.R))
+	}
+	p.infix(e.Op, operand{e.L, l, true}, operand{e.R, r, true})
+}
+
+func (p *printer) infix(op ast.Operator, l, r operand) {
+	left, right := l.to, r.to
+	if left == nil || right == nil {
+		left, right = p.typeOf(l.e), p.typeOf(r.e)
+	}
+	if comparesMixed(op.Name, p.typeOf(l.e), p.typeOf(r.e)) {
+		l.to, r.to = nil, nil
+	}
+	p.paren("(")
+	p.inner(l, &place{form: formOperator, op: op.Name, left: true})
+	p.w(" ", p.operatorName(op, left, right), " ")
+	p.inner(r, &place{form: formOperator, op: op.Name})
+	p.paren(")")
+}
+
+// operatorName returns the printed name of an operator. l and r are the types of its operands, which may be unknown.
+func (p *printer) operatorName(op ast.Operator, l, r *types.T) string {
+	if op.OID != 0 {
+		if x, ok := p.Plan.Catalog.ByID(catalog.ID(op.OID)).(*catalog.Extension); ok {
+			return p.Names.OperatorName(op.Name, x.Name, l, r)
+		}
+		return p.Names.UserOperatorName(catalog.ID(op.OID))
+	}
+	extension := ""
+	if o, err := p.Plan.Registry.FindOperator(op.Name, l, r); err == nil {
+		extension = cmp.Or(o.Fn.Extension, types.OfExtension(o.Right))
+	} else {
+		for name, registry := range p.Plan.Registry.Extensions {
+			if _, err := registry.FindOperator(op.Name, l, r); err == nil {
+				extension = name
+			}
+		}
+	}
+	return p.Names.OperatorName(op.Name, extension, l, r)
+}
+
+// comparesMixed reports whether op compares dates and timestamps of different types, or text and name. PostgreSQL has operators
+// for these. Here the operands have implicit conversions, which are not printed.
+func comparesMixed(op string, l, r *types.T) bool {
+	both := func(oids ...types.OID) bool { return oneOf(l.OID, oids...) && oneOf(r.OID, oids...) }
+	return l.OID != r.OID && oneOf(op, "=", "<>", "!=", "<", "<=", ">", ">=") &&
+		(both(types.OIDDate, types.OIDTimestamp, types.OIDTimestampTZ) || both(types.OIDText, types.OIDName))
+}
+
+func (p *printer) logical(word string, f form, args []ast.Expr) {
+	p.paren("(")
+	for i, a := range args {
+		if i > 0 {
+			p.w(" ", word, " ")
+		}
+		p.inner(operand{e: a, to: types.Bool}, &place{form: f})
+	}
+	p.paren(")")
+}
+
+func (p *printer) not(arg func()) {
+	p.paren("(")
+	p.w("NOT ")
+	arg()
+	p.paren(")")
+}
+
+func (p *printer) test(arg operand, yes, no string, not bool) {
+	p.paren("(")
+	p.inner(arg, inTest)
+	if not {
+		p.w(no)
+	} else {
+		p.w(yes)
+	}
+	p.paren(")")
+}
+
+func (p *printer) isDistinct(e *ast.IsDistinct) {
+	switch {
+	case isNull(e.R):
+		p.test(operand{e: e.L, implicit: true}, " IS NULL", " IS NOT NULL", !e.Not)
+		return
+	case isNull(e.L):
+		p.test(operand{e: e.R, implicit: true}, " IS NULL", " IS NOT NULL", !e.Not)
+		return
+	}
+	_, l, r := p.implied(&e.Implied, "=", p.typeOf(e.L), p.typeOf(e.R))
+	if comparesMixed("=", p.typeOf(e.L), p.typeOf(e.R)) {
+		l, r = nil, nil
+	}
+	print := func() {
+		p.paren("(")
+		p.inner(operand{e.L, l, true}, inTest)
+		p.w(" IS DISTINCT FROM ")
+		p.inner(operand{e.R, r, true}, inTest)
+		p.paren(")")
+	}
+	if e.Not {
+		p.not(print)
+	} else {
+		print()
+	}
+}
+
+// implied returns the operator that a node applies without naming it, and the types to which it converts its operands.
+func (p *printer) implied(in *ast.Implied, name string, left, right *types.T) (op ast.Operator, l, r *types.T) {
+	var users []*expr.Operator
+	for _, id := range in.Operators {
+		if o := p.notes.Operators[id]; o != nil && o.Name == name {
+			users = append(users, o)
+		}
+	}
+	if users != nil {
+		if o, _ := p.Plan.Registry.FindUserOperator(p.Plan.Eval.Settings, name, users, false, left, right); o != nil {
+			l, r = operandTypes(o, left, right)
+			return ast.Operator{Name: name, OID: ast.OID(o.OID)}, l, r
+		}
+	}
+	l, r = p.operator(name, left, right)
+	return ast.Operator{Name: name}, l, r
+}
+
+// onlyImplied returns the operator of a node that applies only one.
+func onlyImplied(in *ast.Implied, name string) ast.Operator {
+	if len(in.Operators) == 1 {
+		return ast.Operator{Name: name, OID: in.Operators[0]}
+	}
+	return ast.Operator{Name: name}
+}
+
+func (p *printer) compare(in *ast.Implied, name string, l, r ast.Expr) {
+	op, lt, rt := p.implied(in, name, p.typeOf(l), p.typeOf(r))
+	p.infix(op, operand{l, lt, true}, operand{r, rt, true})
+}
+
+// between prints BETWEEN as two comparisons.
+func (p *printer) between(e *ast.Between) {
+	within := func(lo, hi ast.Expr) {
+		p.paren("(")
+		if e.Not {
+			p.compare(&e.Implied, "<", e.X, lo)
+			p.w(" OR ")
+			p.compare(&e.Implied, ">", e.X, hi)
+		} else {
+			p.compare(&e.Implied, ">=", e.X, lo)
+			p.w(" AND ")
+			p.compare(&e.Implied, "<=", e.X, hi)
+		}
+		p.paren(")")
+	}
+	if !e.Symmetric {
+		within(e.Low, e.High)
+		return
+	}
+	between := " OR "
+	if e.Not {
+		between = " AND "
+	}
+	p.paren("(")
+	within(e.Low, e.High)
+	p.w(between)
+	within(e.High, e.Low)
+	p.paren(")")
+}
+
+// inList divides the values of x IN (...). Values that do not depend on the row form an array. The others are compared
+// individually.
+type inList struct {
+	array, each []ast.Expr
+	elem        *types.T
+}
+
+func (p *printer) inParts(e *ast.In) inList {
+	var in inList
+	for _, x := range e.List {
+		if p.constantInRow(x) {
+			in.array = append(in.array, x)
+		} else {
+			in.each = append(in.each, x)
+		}
+	}
+	if len(in.array) > 1 {
+		ts := []*types.T{p.typeOf(e.X)}
+		for _, x := range in.array {
+			ts = append(ts, p.typeOf(x))
+		}
+		t, err := expr.CommonTypeOf("IN", ts...)
+		if err == nil && types.ArrayOf(t) != nil {
+			in.elem = t.WithTypmod(-1)
+			return in
+		}
+	}
+	in.array, in.each = nil, e.List
+	return in
+}
+
+func (p *printer) constantInRow(e ast.Expr) bool {
+	x := p.notes.Exprs[e]
+	return x == nil || expr.IsRowIndependent(x)
+}
+
+func (p *printer) in(e *ast.In) {
+	if e.Query != nil {
+		print := func() {
+			p.w("(")
+			p.expr(operand{e: e.X, implicit: true}, nil)
+			op := p.operatorName(onlyImplied(&e.Implied, "="), p.typeOf(e.X), p.typeOf(e.X))
+			if op == "=" {
+				op = "IN"
+			} else {
+				op += " ANY"
+			}
+			p.w(" ", op, " (")
+			p.subquery(e.Query)
+			p.w("))")
+		}
+		if e.Not {
+			p.not(print)
+		} else {
+			print()
+		}
+		return
+	}
+	op, quantifier, word := "=", "ANY", " OR "
+	if e.Not {
+		op, quantifier, word = "<>", "ALL", " AND "
+	}
+	parts := p.inParts(e)
+	array := func() {
+		o, l, r := p.implied(&e.Implied, op, p.typeOf(e.X), parts.elem)
+		arr := &ast.Array{Elems: parts.array}
+		p.scalarArray(o, quantifier, operand{e.X, l, true}, func() {
+			t := types.ArrayOf(parts.elem)
+			if r != nil && r.OID != parts.elem.OID {
+				p.paren("(")
+				p.array(arr, t)
+				p.paren(")")
+				p.w("::", p.typeName(types.ArrayOf(r)))
+				return
+			}
+			p.array(arr, t)
+		})
+	}
+	n := len(parts.each)
+	if parts.array != nil {
+		n++
+	}
+	if n == 1 && parts.array != nil {
+		array()
+		return
+	}
+	if n > 1 {
+		p.paren("(")
+	}
+	if parts.array != nil {
+		if p.Pretty {
+			p.w("(")
+		}
+		array()
+		if p.Pretty {
+			p.w(")")
+		}
+		p.w(word)
+	}
+	for i, x := range parts.each {
+		if i > 0 {
+			p.w(word)
+		}
+		p.compare(&e.Implied, op, e.X, x)
+	}
+	if n > 1 {
+		p.paren(")")
+	}
+}
+
+func (p *printer) scalarArray(op ast.Operator, quantifier string, l operand, array func()) {
+	p.paren("(")
+	p.inner(l, inAny)
+	p.w(" ", p.operatorName(op, l.to, l.to), " ", quantifier, " (")
+	array()
+	p.w(")")
+	p.paren(")")
+}
+
+func (p *printer) quantified(e *ast.Quantified) {
+	quantifier := "ANY"
+	if e.All {
+		quantifier = "ALL"
+	}
+	if e.Query != nil {
+		p.w("(")
+		if row, ok := e.X.(*ast.Row); ok {
+			p.w("(")
+			p.list(len(row.Elems), func(i int) { p.expr(operand{e: row.Elems[i], implicit: true}, inCall) })
+			p.w(")")
+		} else {
+			p.expr(operand{e: e.X, implicit: true}, nil)
+		}
+		op := p.operatorName(e.Op, p.typeOf(e.X), p.typeOf(e.X))
+		if op == "=" && !e.All {
+			op = "IN"
+		} else {
+			op += " " + quantifier
+		}
+		p.w(" ", op, " (")
+		p.subquery(e.Query)
+		p.w("))")
+		return
+	}
+	var l, r *types.T
+	if x, ok := p.notes.Exprs[e].(*expr.ScalarArray); ok {
+		l, r = x.Left.Type(), x.Right.Type()
+	}
+	p.scalarArray(e.Op, quantifier, operand{e.X, l, true}, func() {
+		p.inner(operand{e.Array, r, true}, inAny)
+		if _, ok := p.unwrap(e.Array).(*ast.Subquery); ok { // without a cast, it would be a set of values
+			p.w("::", p.typeName(p.typeOf(e.Array)))
+		}
+	})
+}
+
+func (p *printer) match(e *ast.Match) {
+	op := [...]string{ast.Like: "~~", ast.ILike: "~~*", ast.SimilarTo: "~"}[e.Kind]
+	if e.Not {
+		op = "!" + op
+	}
+	var l, r *types.T
+	if c, ok := p.notes.Exprs[e].(*expr.Call); ok {
+		l, r = argType(c, 0), argType(c, 1)
+	}
+	left := operand{e.X, l, true}
+	if e.Kind != ast.SimilarTo && e.Escape == nil {
+		p.infix(onlyImplied(&e.Implied, op), left, operand{e.Pattern, r, true})
+		return
+	}
+	fn := "like_escape"
+	if e.Kind == ast.SimilarTo {
+		fn = "similar_to_escape"
+	}
+	p.paren("(")
+	p.inner(left, &place{form: formOperator})
+	p.w(" ", p.operatorName(onlyImplied(&e.Implied, op), l, r), " ", fn, "(")
+	p.expr(operand{e.Pattern, types.Text, true}, inCall)
+	if e.Escape != nil {
+		p.w(", ")
+		p.expr(operand{e.Escape, types.Text, true}, inCall)
+	}
+	p.w(")")
+	p.paren(")")
+}
+
+func (p *printer) caseExpr(e *ast.Case) {
+	t := p.typeOf(e)
+	p.line("CASE", 0, stepVar, 0)
+	if e.Operand != nil {
+		p.w(" ")
+		p.expr(operand{e: e.Operand, implicit: true}, inCall)
+	}
+	for _, when := range e.Whens {
+		p.space("", " ")
+		p.line("WHEN ", 0, 0, 0)
+		if e.Operand != nil {
+			_, _, r := p.implied(&e.Implied, "=", p.typeOf(e.Operand), p.typeOf(when.Cond))
+			p.expr(operand{when.Cond, r, true}, inCall)
+		} else {
+			p.expr(operand{e: when.Cond, to: types.Bool}, inCall)
+		}
+		p.w(" THEN ")
+		p.expr(operand{when.Result, t, true}, inCall)
+	}
+	p.space("", " ")
+	p.line("ELSE ", 0, 0, 0)
+	if e.Else != nil {
+		p.expr(operand{e.Else, t, true}, inCall)
+	} else {
+		p.w("NULL::", p.typeName(t))
+	}
+	p.space("", " ")
+	p.line("END", -stepVar, 0, 0)
+}
+
+func (p *printer) variadic(name string, args []ast.Expr, t *types.T) {
+	p.w(name, "(")
+	p.list(len(args), func(i int) { p.expr(operand{args[i], t.WithTypmod(-1), true}, inCall) })
+	p.w(")")
+}
+
+// arrayType returns the type of ARRAY[...]. required is the type that the context requires, or nil.
+func (p *printer) arrayType(e *ast.Array, required *types.T) *types.T {
+	t := p.typeOf(e)
+	if required != nil && required.IsArray() && !required.IsPolymorphic() && t.OID == types.OIDUnknown {
+		return required
+	}
+	return t
+}
+
+func (p *printer) array(e *ast.Array, t *types.T) {
+	p.w("ARRAY[")
+	p.list(len(e.Elems), func(i int) {
+		if inner, ok := e.Elems[i].(*ast.Array); ok {
+			p.array(inner, t)
+			return
+		}
+		var elem *types.T
+		if t.Elem != nil {
+			elem = t.Elem.WithTypmod(-1)
+		}
+		p.expr(operand{e.Elems[i], elem, true}, inCall)
+	})
+	p.w("]")
+	if len(e.Elems) == 0 {
+		p.w("::", p.typeName(t))
+	}
+}
+
+func (p *printer) subscript(e *ast.Subscript) {
+	_, isColumn := e.X.(*ast.ColumnRef)
+	_, isField := e.X.(*ast.Field)
+	_, isParam := p.notes.Exprs[e.X].(*expr.Param)
+	if (isColumn || isField) && !isParam {
+		p.expr(operand{e: e.X, implicit: true}, inCall)
+	} else {
+		p.w("(")
+		p.expr(operand{e: e.X, implicit: true}, inCall)
+		p.w(")")
+	}
+	index := types.Int4
+	if t := p.typeOf(e.X); t.OID == types.OIDJSONB {
+		index = types.Text
+	} else if def := t.Subscript(); def != nil {
+		index = def.Key
+	}
+	for _, ix := range e.Indexes {
+		p.index(ix, index)
+	}
+}
+
+// index prints a subscript or a slice. t is the type of subscripts, or nil if it is not known.
+func (p *printer) index(ix ast.Index, t *types.T) {
+	p.w("[")
+	if ix.Lower != nil {
+		p.expr(operand{e: ix.Lower, to: t}, inCall)
+	}
+	if ix.Slice {
+		p.w(":")
+	}
+	if ix.Upper != nil {
+		p.expr(operand{e: ix.Upper, to: t}, inCall)
+	}
+	p.w("]")
+}

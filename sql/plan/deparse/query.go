@@ -1,0 +1,840 @@
+package deparse
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// queryForm describes the context of a query.
+type queryForm struct {
+	// names are the column names of a view, which replace those of the query.
+	names []string
+	// visible means that readers of the query see its column names, as with a view. An unnamed column is then printed with AS
+	// "?column?".
+	visible bool
+	// types are the result types if a set operation determines them.
+	types []*types.T
+}
+
+// subquery prints the query of a subquery in an expression.
+func (p *printer) subquery(q *ast.Select) { p.query(q, queryForm{}) }
+
+// query prints a query and restores the indentation.
+func (p *printer) query(q *ast.Select, form queryForm) {
+	if p.err != nil {
+		return
+	}
+	indent, qualify := p.indent, p.qualify
+	p.qualify = true
+	defer func() { p.indent, p.qualify = indent, qualify }()
+	if q.Into != nil || q.AsOf != nil {
+		p.fail("INTO or AS OF")
+		return
+	}
+	core, _ := q.Body.(*ast.SelectCore)
+	var from []ast.TableExpr
+	if core != nil {
+		from = core.From
+	}
+	p.pushScope(from)
+	defer p.popScope()
+	if q.With != nil {
+		p.with(q.With)
+	}
+	p.body(q.Body, form, true)
+	if len(q.OrderBy) > 0 {
+		p.line(" ORDER BY ", -stepStd, stepStd, 1)
+		if core == nil {
+			p.positions(q.OrderBy, q.Body, form)
+		} else {
+			p.sortKeys(q.OrderBy, core)
+		}
+	}
+	if q.Offset != nil {
+		p.line(" OFFSET ", -stepStd, stepStd, 0)
+		p.expr(operand{e: q.Offset, to: types.Int8}, nil)
+	}
+	switch {
+	case q.Limit == nil:
+	case q.WithTies:
+		p.line(" FETCH FIRST ", -stepStd, stepStd, 0)
+		p.w("(")
+		p.expr(operand{e: q.Limit, to: types.Int8}, nil)
+		p.w(") ROWS WITH TIES")
+	case isNull(q.Limit):
+		p.line(" LIMIT ALL", -stepStd, stepStd, 0)
+	default:
+		p.line(" LIMIT ", -stepStd, stepStd, 0)
+		p.expr(operand{e: q.Limit, to: types.Int8}, nil)
+	}
+	for _, l := range q.Locking {
+		for _, it := range p.scopes[len(p.scopes)-1] {
+			if len(l.Of) > 0 && !slices.ContainsFunc(l.Of, func(n ast.ObjectName) bool { return n.Name == it.name }) {
+				continue
+			}
+			p.line([...]string{ast.ForKeyShare: " FOR KEY SHARE", ast.ForShare: " FOR SHARE", ast.ForNoKeyUpdate: " FOR NO KEY UPDATE", ast.ForUpdate: " FOR UPDATE"}[l.Strength], -stepStd, stepStd, 0)
+			p.w(" OF ")
+			p.ident(it.printed)
+			switch l.Wait {
+			case ast.LockSkipLocked:
+				p.w(" SKIP LOCKED")
+			case ast.LockNoWait:
+				p.w(" NOWAIT")
+			}
+		}
+	}
+}
+
+func (p *printer) with(w *ast.With) {
+	p.indent += stepStd
+	p.space(" ", "")
+	word := "WITH "
+	if w.Recursive {
+		word = "WITH RECURSIVE "
+	}
+	for _, c := range w.CTEs {
+		p.ctes = append(p.ctes, c.Name)
+	}
+	for _, c := range w.CTEs {
+		p.w(word)
+		word = ", "
+		p.ident(c.Name)
+		if len(c.Columns) > 0 {
+			p.w("(")
+			p.list(len(c.Columns), func(i int) { p.ident(c.Columns[i].Text) })
+			p.w(")")
+		}
+		p.w(" AS ")
+		switch c.Materialize {
+		case ast.MaterializeAlways:
+			p.w("MATERIALIZED ")
+		case ast.MaterializeNever:
+			p.w("NOT MATERIALIZED ")
+		}
+		p.w("(")
+		p.line("", 0, 0, 0)
+		if q, ok := c.Statement.(*ast.Select); ok {
+			p.query(q, queryForm{visible: true})
+		} else {
+			p.change(c.Statement)
+		}
+		p.line("", 0, 0, 0)
+		p.w(")")
+		p.traversal(c)
+	}
+	p.indent -= stepStd
+	p.space("", " ")
+	p.line("", 0, 0, 0)
+}
+
+// traversal prints the SEARCH and CYCLE clauses of a WITH query.
+func (p *printer) traversal(c *ast.CTE) {
+	names := func(ns []ast.Name) { p.list(len(ns), func(i int) { p.ident(ns[i].Text) }) }
+	if s := c.Search; s != nil {
+		p.w(" SEARCH ")
+		if s.Breadth {
+			p.w("BREADTH")
+		} else {
+			p.w("DEPTH")
+		}
+		p.w(" FIRST BY ")
+		names(s.Columns)
+		p.w(" SET ")
+		p.ident(s.Sequence)
+	}
+	if y := c.Cycle; y != nil {
+		p.w(" CYCLE ")
+		names(y.Columns)
+		p.w(" SET ")
+		p.ident(y.Mark)
+		if y.Found != nil {
+			t := p.typeOf(y.Found)
+			if t == nil || t.OID == types.OIDUnknown {
+				t = p.typeOf(y.Other)
+			}
+			if t == nil || t.OID == types.OIDUnknown {
+				t = types.Text
+			}
+			p.w(" TO ")
+			p.expr(operand{e: y.Found, to: t}, nil)
+			p.w(" DEFAULT ")
+			p.expr(operand{e: y.Other, to: t}, nil)
+		}
+		p.w(" USING ")
+		p.ident(y.Path)
+	}
+}
+
+// body prints the part of a query before ORDER BY.
+func (p *printer) body(b ast.QueryBody, form queryForm, top bool) {
+	switch b := b.(type) {
+	case *ast.SelectCore:
+		p.core(b, form)
+	case *ast.Values:
+		p.indent += stepStd
+		p.space(" ", "")
+		p.values(b)
+	case *ast.SetOp:
+		if form.types == nil {
+			form.types = p.bodyTypes(b)
+		}
+		p.setOp(b, form)
+	case *ast.Select:
+		p.query(b, form)
+	default:
+		p.fail("query %T", b)
+	}
+}
+
+// bareBody removes parentheses around a query, unless they contain clauses such as WITH or ORDER BY.
+func bareBody(b ast.QueryBody) ast.QueryBody {
+	for {
+		q, ok := b.(*ast.Select)
+		if !ok || q.With != nil || q.OrderBy != nil || q.Limit != nil || q.Offset != nil || q.Locking != nil {
+			return b
+		}
+		b = q.Body
+	}
+}
+
+func (p *printer) setOp(b *ast.SetOp, form queryForm) {
+	left, right := bareBody(b.Left), bareBody(b.Right)
+	step := 0
+	need := false
+	if l, ok := left.(*ast.SetOp); ok && (l.Kind != b.Kind || l.All != b.All) {
+		need, step = true, stepStd
+	}
+	if need {
+		p.w("(")
+		p.line("", step, 0, 0)
+	}
+	p.branch(left, form)
+	if need {
+		p.line(") ", -step, 0, 0)
+	} else {
+		p.space("", " ")
+		p.line("", 0, 0, 0)
+	}
+	p.w([...]string{ast.Union: "UNION ", ast.Intersect: "INTERSECT ", ast.Except: "EXCEPT "}[b.Kind])
+	if b.All {
+		p.w("ALL ")
+	}
+	step = 0
+	_, need = right.(*ast.SetOp)
+	if need {
+		p.w("(")
+		step = stepStd
+	}
+	p.line("", step, 0, 0)
+	form.visible = false // the left side determines the names
+	p.branch(right, form)
+	p.indent -= step
+	if need {
+		p.line(")", 0, 0, 0)
+	}
+}
+
+// branch prints one side of a set operation.
+func (p *printer) branch(b ast.QueryBody, form queryForm) {
+	if s, ok := b.(*ast.SetOp); ok {
+		p.setOp(s, form)
+		return
+	}
+	q, complete := b.(*ast.Select)
+	if !complete {
+		q = &ast.Select{Body: b}
+	}
+	if complete {
+		p.w("(")
+	}
+	p.query(q, form)
+	if complete {
+		p.w(")")
+	}
+}
+
+// bodyTypes returns the types of a query's columns.
+func (p *printer) bodyTypes(b ast.QueryBody) []*types.T {
+	switch b := bareBody(b).(type) {
+	case *ast.Select:
+		return p.bodyTypes(b.Body)
+	case *ast.SetOp:
+		l, r := p.bodyTypes(b.Left), p.bodyTypes(b.Right)
+		for i := range l {
+			if i < len(r) {
+				if t, err := expr.CommonTypeOf("UNION", l[i], r[i]); err == nil {
+					l[i] = t
+				}
+			}
+		}
+		return l
+	case *ast.Values:
+		var out []*types.T
+		for i := range b.Rows[0] {
+			var col []*types.T
+			for _, row := range b.Rows {
+				col = append(col, p.typeOf(row[i]))
+			}
+			t, err := expr.CommonTypeOf("VALUES", col...)
+			if err != nil {
+				t = types.Text
+			}
+			out = append(out, t)
+		}
+		return out
+	case *ast.SelectCore:
+		var out []*types.T
+		for _, t := range b.Targets {
+			if cols, ok := p.notes.Columns[t.Expr]; ok && isStar(t.Expr) {
+				for _, c := range cols {
+					out = append(out, c.T)
+				}
+				continue
+			}
+			out = append(out, p.typeOf(t.Expr))
+		}
+		return out
+	}
+	return nil
+}
+
+func isStar(e ast.Expr) bool {
+	_, ok := e.(*ast.Star)
+	return ok
+}
+
+func (p *printer) values(v *ast.Values) {
+	ts := p.bodyTypes(v)
+	p.w("VALUES ")
+	p.list(len(v.Rows), func(r int) {
+		p.w("(")
+		for i, e := range v.Rows[r] {
+			if i > 0 {
+				p.w(",")
+			}
+			p.expr(operand{e: e, to: ts[i]}, nil)
+			p.wholeRow(e)
+		}
+		p.w(")")
+	})
+}
+
+func (p *printer) core(c *ast.SelectCore, form queryForm) {
+	p.indent += stepStd
+	p.space(" ", "")
+	p.w("SELECT")
+	switch {
+	case len(c.DistinctOn) > 0:
+		p.w(" DISTINCT ON (")
+		p.list(len(c.DistinctOn), func(i int) { p.groupKey(c.DistinctOn[i], c) })
+		p.w(")")
+	case c.Distinct:
+		p.w(" DISTINCT")
+	}
+	p.targets(c, form)
+	p.from(" FROM ", c.From)
+	if c.Where != nil {
+		p.line(" WHERE ", -stepStd, stepStd, 1)
+		p.expr(operand{e: c.Where, to: types.Bool}, nil)
+	}
+	if len(c.GroupBy) > 0 {
+		p.line(" GROUP BY ", -stepStd, stepStd, 1)
+		if c.GroupDistinct {
+			p.w("DISTINCT ")
+		}
+		var keys []ast.Expr
+		for _, e := range c.GroupBy {
+			if row, ok := e.(*ast.Row); ok && !row.Explicit { // (a, b) means a, b
+				keys = append(keys, row.Elems...)
+			} else {
+				keys = append(keys, e)
+			}
+		}
+		p.list(len(keys), func(i int) { p.grouping(keys[i], c) })
+	}
+	if c.Having != nil {
+		p.line(" HAVING ", -stepStd, stepStd, 0)
+		p.expr(operand{e: c.Having, to: types.Bool}, nil)
+	}
+	for i, w := range c.Windows {
+		if i == 0 {
+			p.line(" WINDOW ", -stepStd, stepStd, 1)
+		} else {
+			p.w(", ")
+		}
+		p.ident(w.Name)
+		p.w(" AS ")
+		p.window(w)
+	}
+}
+
+func (p *printer) grouping(e ast.Expr, c *ast.SelectCore) {
+	set, ok := e.(*ast.GroupingSet)
+	if !ok {
+		if row, isRow := e.(*ast.Row); isRow {
+			p.w("(")
+			p.list(len(row.Elems), func(i int) { p.groupKey(row.Elems[i], c) })
+			p.w(")")
+			return
+		}
+		p.groupKey(e, c)
+		return
+	}
+	switch set.Kind {
+	case ast.GroupingEmpty:
+		p.w("()")
+		return
+	case ast.GroupingRollup:
+		p.w("ROLLUP(")
+	case ast.GroupingCube:
+		p.w("CUBE(")
+	default:
+		p.w("GROUPING SETS (")
+	}
+	p.list(len(set.Items), func(i int) {
+		item := set.Items[i]
+		_, nested := item.(*ast.GroupingSet)
+		_, row := item.(*ast.Row)
+		if set.Kind == ast.GroupingSets && !nested && !row {
+			p.w("(")
+			p.groupKey(item, c)
+			p.w(")")
+			return
+		}
+		p.grouping(item, c)
+	})
+	p.w(")")
+}
+
+// target is a select list item: an expression, or one column of an expanded star.
+type target struct {
+	e     ast.Expr
+	noted *plan.NotedColumn
+	name  string // name of the column
+}
+
+// expand returns the select list with expanded stars.
+func (p *printer) expand(c *ast.SelectCore) []target {
+	var out []target
+	for _, t := range c.Targets {
+		switch e := t.Expr.(type) {
+		case *ast.Star:
+			cols := p.notes.Columns[e]
+			for i := range cols {
+				out = append(out, target{noted: &cols[i], name: cols[i].Name})
+			}
+		default:
+			name := t.As
+			if name == "" {
+				name = plan.OutputName(e)
+			}
+			out = append(out, target{e: e, name: name})
+		}
+	}
+	return out
+}
+
+func (p *printer) targets(c *ast.SelectCore, form queryForm) {
+	list := p.expand(c)
+	if form.names != nil && len(list) > len(form.names) {
+		list = list[:len(form.names)] // skip columns that were added after the view was created
+	}
+	for i, t := range list {
+		if i == 0 {
+			p.w(" ")
+		} else {
+			p.w(", ")
+		}
+		own := "" // the name that the column would have without AS
+		text := p.aside(func() {
+			if c := p.columnOf(t); c != nil {
+				p.noted(*c)
+				own = p.columnName(*c)
+			} else {
+				o := operand{e: t.e, implicit: true}
+				if i < len(form.types) && isLiteral(t.e) {
+					o.to = form.types[i]
+				}
+				p.expr(o, nil)
+				p.wholeRow(t.e)
+				if !form.visible {
+					own = "?column?"
+				}
+			}
+			name := t.name
+			if i < len(form.names) {
+				name = form.names[i]
+			}
+			if own == "" || own != name {
+				p.w(" AS ")
+				p.ident(name)
+			}
+		})
+		if strings.HasPrefix(text, "\n") {
+			p.buf = []byte(strings.TrimRight(string(p.buf), " "))
+		} else if i > 0 {
+			p.line("", -stepStd, stepStd, stepVar)
+		}
+		p.w(text)
+	}
+}
+
+// columnOf returns the column of a select list item, or nil if the item is another expression.
+func (p *printer) columnOf(t target) *plan.NotedColumn {
+	if t.noted != nil {
+		return t.noted
+	}
+	if cols := p.notes.Columns[p.unwrap(t.e)]; len(cols) == 1 && !isStar(p.unwrap(t.e)) {
+		return &cols[0]
+	}
+	return nil
+}
+
+// selectItem resolves a position or an output name in GROUP BY or ORDER BY. It returns the expression in the select list.
+func (p *printer) selectItem(e ast.Expr, c *ast.SelectCore) ast.Expr {
+	list := p.expand(c)
+	switch k := e.(type) {
+	case *ast.Number:
+		n, err := strconv.Atoi(k.Text)
+		if err != nil || n < 1 || n > len(list) {
+			p.fail("position %s", k.Text)
+			return e
+		}
+		return p.asExpr(list[n-1])
+	case *ast.ColumnRef:
+		if len(k.Parts) != 1 || len(p.notes.Columns[k]) == 1 {
+			return e
+		}
+		for _, t := range list {
+			if t.name == k.Parts[0] {
+				return p.asExpr(t)
+			}
+		}
+	}
+	return e
+}
+
+// asExpr returns a select list item as an expression.
+func (p *printer) asExpr(t target) ast.Expr {
+	if t.e != nil {
+		return t.e
+	}
+	ref := &ast.ColumnRef{Parts: []string{t.noted.Item, t.noted.Name}}
+	p.notes.Columns[ref], p.notes.Exprs[ref] = []plan.NotedColumn{*t.noted}, &expr.ColumnRef{T: t.noted.T}
+	return ref
+}
+
+// positions prints the ORDER BY of a set operation, which consists of positions.
+func (p *printer) positions(keys []*ast.SortBy, b ast.QueryBody, form queryForm) {
+	first := bareBody(b)
+	for {
+		if s, ok := first.(*ast.SetOp); ok {
+			first = bareBody(s.Left)
+			continue
+		}
+		if q, ok := first.(*ast.Select); ok {
+			first = q.Body
+			continue
+		}
+		break
+	}
+	var names []string
+	if c, ok := first.(*ast.SelectCore); ok {
+		for _, t := range p.expand(c) {
+			names = append(names, t.name)
+		}
+	}
+	plain := make([]*ast.SortBy, len(keys))
+	for i, k := range keys {
+		n := *k
+		plain[i] = &n
+		switch e := k.Expr.(type) {
+		case *ast.Number:
+			n.Expr = e
+		case *ast.ColumnRef:
+			at := -1
+			for j, name := range names {
+				if name == e.Parts[len(e.Parts)-1] {
+					at = j
+				}
+			}
+			if at < 0 {
+				p.fail("ORDER BY of a set operation")
+				return
+			}
+			n.Expr = &ast.Number{Text: strconv.Itoa(at + 1)}
+		default:
+			p.fail("ORDER BY of a set operation")
+			return
+		}
+	}
+	p.list(len(plain), func(i int) {
+		p.w(plain[i].Expr.(*ast.Number).Text)
+		if plain[i].Direction == ast.SortDesc {
+			p.w(" DESC")
+			if plain[i].Nulls == ast.NullsLast {
+				p.w(" NULLS LAST")
+			}
+		} else if plain[i].Nulls == ast.NullsFirst {
+			p.w(" NULLS FIRST")
+		}
+	})
+}
+
+func (p *printer) from(keyword string, items []ast.TableExpr) {
+	for i, it := range items {
+		if i == 0 {
+			p.line(keyword, -stepStd, stepStd, 2)
+			p.item(it)
+			continue
+		}
+		p.w(", ")
+		text := p.aside(func() { p.item(it) })
+		p.line("", -stepStd, stepStd, stepVar)
+		p.w(text)
+	}
+}
+
+// item prints a FROM item.
+func (p *printer) item(te ast.TableExpr) {
+	if p.err != nil {
+		return
+	}
+	switch t := te.(type) {
+	case *ast.TableRef:
+		rel := p.notes.Relations[t]
+		if rel == nil {
+			p.ident(t.Name.Name)
+		} else {
+			if t.Only {
+				p.w("ONLY ")
+			}
+			name := p.Names.RelationName(rel)
+			if name == quote.Ident(t.Name.Name) && slices.Contains(p.ctes, t.Name.Name) {
+				p.w(quote.Ident(t.Name.Schema), ".")
+			}
+			p.w(name)
+		}
+		if printed := p.printedName(t); t.Alias.Name != "" || printed != t.Name.Name || p.columns[t] != nil && p.columns[t].Listed {
+			p.w(" ")
+			p.ident(printed)
+		}
+		p.aliasColumns(t)
+		if t.Sample != nil {
+			p.sample(t.Sample)
+		}
+	case *ast.SubqueryTable:
+		if t.Lateral {
+			p.w("LATERAL ")
+		}
+		p.w("(")
+		p.query(t.Query, queryForm{visible: true})
+		p.w(") ")
+		p.ident(p.printedName(t))
+		p.aliasColumns(t)
+	case *ast.FuncTable:
+		p.funcTable(t)
+	case *ast.Join:
+		p.join(t)
+	default:
+		p.fail("FROM item %T", te)
+	}
+}
+
+func (p *printer) sample(t *ast.TableSample) {
+	p.w(" TABLESAMPLE ", quote.Ident(t.Method.Name), " (")
+	p.list(len(t.Args), func(i int) { p.inner(operand{e: t.Args[i]}, inCast) })
+	p.w(")")
+	if t.Repeatable != nil {
+		p.w(" REPEATABLE (")
+		p.expr(operand{e: t.Repeatable}, nil)
+		p.w(")")
+	}
+}
+
+func relationColumns(rel catalog.Relation) []string {
+	if rel == nil {
+		return nil
+	}
+	var names []string
+	for _, c := range rel.Cols() {
+		if !c.Hidden && !c.Dropped {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
+// aliasColumns prints the column names of an alias, if they are necessary.
+func (p *printer) aliasColumns(te ast.TableExpr) {
+	if n := p.columns[te]; n != nil && n.Listed {
+		p.w("(")
+		p.list(len(n.Columns), func(i int) { p.ident(n.Columns[i]) })
+		p.w(")")
+	}
+}
+
+// usesItems reports whether an expression refers to columns of the current query's FROM items.
+func (p *printer) usesItems(e ast.Expr) (uses bool) {
+	scope := p.scopes[len(p.scopes)-1]
+	ast.EachNode(e, func(n any) {
+		if c, ok := n.(*ast.ColumnRef); ok && len(p.notes.Columns[c]) == 1 {
+			uses = uses || slices.ContainsFunc(scope, func(it scopeItem) bool { return it.te == p.notes.Columns[c][0].From })
+		}
+	})
+	return uses
+}
+
+func (p *printer) funcTable(t *ast.FuncTable) {
+	funcs := separateFunctions(t)
+	lateral := t.Lateral
+	for _, f := range funcs {
+		lateral = lateral || p.usesItems(f.Func)
+	}
+	if lateral {
+		p.w("LATERAL ")
+	}
+	// A column definition list does not include the ordinality column. With both, PostgreSQL requires ROWS FROM.
+	single := len(funcs) == 1 && (len(funcs[0].ColumnDefs) == 0 || !t.Ordinality)
+	switch {
+	case single:
+		c, isCast := funcs[0].Func.(*ast.Cast)
+		if isCast {
+			p.w("CAST(")
+		}
+		p.expr(operand{e: funcs[0].Func, implicit: true}, nil)
+		if isCast {
+			p.w(" AS ", p.typeName(p.typeOf(c)), ")")
+		}
+	case !slices.ContainsFunc(funcs, func(f ast.FuncTableItem) bool { return !isUnnest(f.Func) }):
+		p.w("UNNEST(")
+		p.list(len(funcs), func(i int) { p.expr(operand{e: funcs[i].Func.(*ast.FuncCall).Args[0], implicit: true}, inCall) })
+		p.w(")")
+	default:
+		p.w("ROWS FROM(")
+		p.list(len(funcs), func(i int) {
+			p.expr(operand{e: funcs[i].Func, implicit: true}, nil)
+			if len(funcs[i].ColumnDefs) > 0 {
+				p.w(" AS ")
+				p.columnDefs(funcs[i].ColumnDefs)
+			}
+		})
+		p.w(")")
+	}
+	if t.Ordinality {
+		p.w(" WITH ORDINALITY")
+	}
+	p.w(" ")
+	p.ident(p.printedName(t))
+	if single && len(funcs[0].ColumnDefs) > 0 {
+		p.columnDefs(funcs[0].ColumnDefs)
+		return
+	}
+	p.w("(")
+	cols := p.columns[t].Columns
+	for labels := p.notes.Items[t].Labels; len(cols) > 1 && labels[len(cols)-1] == ""; {
+		cols = cols[:len(cols)-1] // the column is newer than the query
+	}
+	p.list(len(cols), func(i int) { p.ident(cols[i]) })
+	p.w(")")
+}
+
+func isUnnest(e ast.Expr) bool {
+	f, ok := e.(*ast.FuncCall)
+	return ok && f.IsUnnest() && len(f.Args) > 0
+}
+
+// separateFunctions returns the functions of a FROM item. It replaces unnest(a, b) by unnest(a) and unnest(b).
+func separateFunctions(t *ast.FuncTable) []ast.FuncTableItem {
+	var out []ast.FuncTableItem
+	for _, f := range t.Funcs {
+		if len(f.ColumnDefs) == 0 {
+			f.ColumnDefs = t.ColumnDefs
+		}
+		if !isUnnest(f.Func) || len(f.Func.(*ast.FuncCall).Args) == 1 {
+			out = append(out, f)
+			continue
+		}
+		for _, arg := range f.Func.(*ast.FuncCall).Args {
+			one := *f.Func.(*ast.FuncCall)
+			one.Args = []ast.Expr{arg}
+			out = append(out, ast.FuncTableItem{Func: &one})
+		}
+	}
+	return out
+}
+
+// columnDefs prints a column definition list.
+func (p *printer) columnDefs(defs []ast.ColumnType) {
+	p.w("(")
+	p.list(len(defs), func(i int) {
+		t, err := plan.ResolveType(p.Plan.Eval.Ctx, p.Plan.Catalog, defs[i].Type)
+		if err != nil {
+			p.fail("type of column %s", defs[i].Name)
+			return
+		}
+		p.ident(defs[i].Name)
+		p.w(" ", p.typeName(t))
+		if c := defs[i].Collation; !c.IsZero() {
+			p.w(" COLLATE ")
+			p.ident(c.Name)
+		}
+	})
+	p.w(")")
+}
+
+func (p *printer) join(j *ast.Join) {
+	if j.Natural {
+		p.fail("NATURAL JOIN")
+		return
+	}
+	alias := j.Alias.Name != ""
+	if !p.Pretty || alias {
+		p.w("(")
+	}
+	p.item(j.Left)
+	word := [...]string{ast.InnerJoin: " JOIN ", ast.LeftJoin: " LEFT JOIN ", ast.RightJoin: " RIGHT JOIN ", ast.FullJoin: " FULL JOIN ", ast.CrossJoin: " CROSS JOIN "}[j.Kind]
+	p.line(word, -stepStd, stepStd, stepJoin)
+	right, nested := j.Right.(*ast.Join)
+	nested = nested && p.Pretty && right.Alias.Name == ""
+	if nested {
+		p.w("(")
+	}
+	p.item(j.Right)
+	if nested {
+		p.w(")")
+	}
+	switch {
+	case len(j.Using) > 0:
+		p.w(" USING (")
+		p.list(len(j.Using), func(i int) { p.ident(p.columns[j].Using[i]) })
+		p.w(")")
+		if j.UsingAlias != "" && !ast.IsHidden(j.UsingAlias) {
+			p.w(" AS ")
+			p.ident(j.UsingAlias)
+		}
+	case j.On != nil:
+		p.w(" ON ")
+		p.paren("(")
+		p.expr(operand{e: j.On, to: types.Bool}, nil)
+		p.paren(")")
+	case j.Kind != ast.InnerJoin && j.Kind != ast.CrossJoin:
+		p.w(" ON TRUE")
+	}
+	if !p.Pretty || alias {
+		p.w(")")
+	}
+	if alias {
+		p.w(" ")
+		p.ident(p.printedName(j))
+		p.aliasColumns(j)
+	}
+}

@@ -1,0 +1,78 @@
+package deparse
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// Rule prints CREATE RULE with a semicolon. name is the printed name of the relation.
+func (p *Printer) Rule(ctx context.Context, rel catalog.Relation, name string, r *catalog.Rule) (string, error) {
+	pc := *p.Plan
+	if pc.ViewCatalog != nil {
+		pc.Catalog = pc.ViewCatalog(nil)
+	}
+	out := p.start(ctx, &pc)
+	out.qualify, out.scopes = true, [][]scopeItem{{{printed: "old"}, {printed: "new"}}}
+	event := ""
+	for _, e := range catalog.TriggerEvents {
+		if e.Type == r.Event {
+			event = e.Name
+		}
+	}
+	out.w("CREATE RULE ", quote.Ident(r.Name), " AS\n    ON ", event, " TO ", name)
+	bind := func(st ast.Statement) error {
+		for _, s := range plan.WithRuleRows(&pc, st, rel, r.Event, false) {
+			if _, err := plan.Bind(ctx, &pc, s); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if r.When != nil {
+		e, err := plan.Tree(ctx, &pc, nil, r.When.SQL)
+		if err != nil {
+			return "", err
+		}
+		if err := bind(&ast.Select{Body: &ast.SelectCore{Targets: []*ast.Target{{Pos: ast.NoPos, Expr: e}}}}); err != nil {
+			return "", err
+		}
+		out.indent = stepStd
+		out.w("\n   WHERE ")
+		out.expr(operand{e: e, to: types.Bool}, nil)
+	}
+	out.w(" DO ")
+	if r.Instead {
+		out.w("INSTEAD ")
+	}
+	switch len(r.Actions) {
+	case 0:
+		out.w("NOTHING")
+	case 1:
+	default:
+		out.w("(")
+	}
+	for _, text := range r.Actions {
+		st, err := plan.Statements(ctx, &pc, text)
+		if err != nil {
+			return "", err
+		}
+		if err := bind(st[0]); err != nil {
+			return "", err
+		}
+		out.indent = 0
+		out.change(st[0])
+		if len(r.Actions) > 1 {
+			out.w(";\n")
+		}
+	}
+	if len(r.Actions) > 1 {
+		out.w(")")
+	}
+	out.w(";")
+	return string(out.buf), out.err
+}

@@ -1,0 +1,647 @@
+package opt
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// sarg is a condition that an index can evaluate ("search argument"): key op value. The value does not depend on the scanned
+// table.
+type sarg struct {
+	// ord is the ordinal of a column, or the number of an indexed expression (see indexedExprs).
+	ord    int
+	op     expr.CompareOp // CmpEQ for Values, Array and IsNull
+	value  expr.Expr
+	values []expr.Expr
+	array  expr.Expr
+	isNull bool
+	// cond is the index of the condition in the list that it came from. exact says that the index bounds imply the condition, so
+	// that it need not be tested again.
+	cond  int
+	exact bool
+}
+
+// sargs extracts the search arguments for a relation from conds.
+func (o *optimizer) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
+	ords := make(map[plan.ColID]int, len(rel.Cols))
+	own := plan.ColSet{}
+	for i, id := range rel.Cols {
+		if id != plan.NoCol {
+			ords[id] = i
+			own.Add(id)
+		}
+	}
+	rel.EachHidden(func(ord int, id plan.ColID) {
+		if own.Add(id); ord == plan.CtidOrd && rel.Table != nil {
+			ords[id] = ord
+		}
+	})
+	indexed := o.indexedExprs(rel)
+	column := func(e expr.Expr) (int, bool) {
+		e = stripRelabel(e)
+		if ref, ok := e.(*expr.ColumnRef); ok {
+			ord, ok := ords[plan.ColID(ref.Ordinal)]
+			return ord, ok
+		}
+		if indexed == nil || !mentions(e, own) {
+			return 0, false
+		}
+		x, ok := indexed[plan.ExprKey(e)]
+		return x.ord, ok
+	}
+	fixed := func(e expr.Expr) bool { return isFixed(e, own) }
+	typeOf := func(ord int) *types.T {
+		if ord < 0 {
+			return plan.HiddenType(ord)
+		}
+		if cols := rel.Source.Cols(); ord < len(cols) {
+			return cols[ord].Type
+		}
+		for _, x := range indexed {
+			if x.ord == ord {
+				return x.t
+			}
+		}
+		return types.Unknown
+	}
+	var out []sarg
+	var visit func(i int, e expr.Expr)
+	visit = func(i int, e expr.Expr) {
+		switch e := e.(type) {
+		case *expr.Call:
+			if e.Op == nil || e.Op.Compare == expr.CmpNone || e.Op.Compare == expr.CmpNE {
+				if ord, ok := column(e.Args[0]); ok && e.Op != nil {
+					out = append(out, o.patternSargs(e, ord, i, typeOf(ord))...)
+				}
+				return
+			}
+			op := e.Op.Compare
+			ord, ok := column(e.Args[0])
+			value := e.Args[1]
+			if !ok {
+				ord, ok = column(e.Args[1])
+				value, op = e.Args[0], op.Commuted()
+			}
+			if ok && fixed(value) && sameFamily(value, typeOf(ord)) {
+				s := sarg{ord: ord, op: op, cond: i, exact: true}
+				if op == expr.CmpEQ {
+					s.values = []expr.Expr{value}
+				} else {
+					s.value = value
+				}
+				out = append(out, s)
+			}
+		case *expr.InList:
+			if e.Not {
+				return
+			}
+			if ord, ok := column(e.Arg); ok && e.ElemT.Family == typeOf(ord).Family {
+				s := sarg{ord: ord, op: expr.CmpEQ, cond: i, exact: true, values: []expr.Expr{}}
+				for _, d := range e.List {
+					s.values = append(s.values, expr.NewConst(e.ElemT, d))
+				}
+				out = append(out, s)
+			}
+		case *expr.ScalarArray:
+			if e.All || e.Op.Compare != expr.CmpEQ {
+				return
+			}
+			ord, ok := column(e.Left)
+			if !ok || !fixed(e.Right) || e.Right.Type().Elem.Family != typeOf(ord).Family {
+				return
+			}
+			s := sarg{ord: ord, op: expr.CmpEQ, cond: i, exact: true}
+			if a, isExpr := e.Right.(*expr.ArrayExpr); isExpr && !a.Nested {
+				s.values = a.Elems
+			} else {
+				s.array = e.Right
+			}
+			out = append(out, s)
+		case *expr.IsNull:
+			if ord, ok := column(e.Arg); ok && !e.Not {
+				out = append(out, sarg{ord: ord, op: expr.CmpEQ, isNull: true, cond: i, exact: true})
+			}
+		case *expr.ColumnRef:
+			if ord, ok := column(e); ok && e.T.OID == types.OIDBool {
+				out = append(out, sarg{ord: ord, op: expr.CmpEQ, values: []expr.Expr{boolTrue}, cond: i, exact: true})
+			}
+		case *expr.BoolOp:
+			switch e.Op {
+			case expr.Or:
+				if implied := o.listedValues(rel, e, i); implied != nil {
+					out = append(out, implied...)
+					return
+				}
+				// Treat x = 1 OR x = 2 as x IN (1, 2).
+				n := len(out)
+				oneEach := true
+				for k, a := range e.Args {
+					visit(i, a)
+					oneEach = oneEach && len(out) == n+k+1
+				}
+				alts := out[n:]
+				if !oneEach {
+					if out = out[:n]; o.applies(rule.RowBounds) {
+						out = append(out, rowBound(e, i, column, fixed, typeOf)...)
+					}
+					return
+				}
+				s := sarg{ord: alts[0].ord, op: expr.CmpEQ, cond: i, exact: true}
+				for _, a := range alts {
+					if a.ord != s.ord || a.op != expr.CmpEQ || a.values == nil {
+						out = out[:n]
+						return
+					}
+					s.values, s.exact = append(s.values, a.values...), s.exact && a.exact
+				}
+				out = append(out[:n], s)
+			case expr.Not:
+				if ord, ok := column(e.Args[0]); ok && e.Args[0].Type().OID == types.OIDBool {
+					out = append(out, sarg{ord: ord, op: expr.CmpEQ, values: []expr.Expr{expr.NewConst(types.Bool, types.False)}, cond: i, exact: true})
+				}
+			}
+		}
+	}
+	for i, c := range conds {
+		visit(i, c)
+	}
+	return out
+}
+
+// isFixed reports whether an expression has the same value for all rows of a scan that returns the given columns.
+func isFixed(e expr.Expr, scanned plan.ColSet) bool {
+	return !mentions(e, scanned) && !volatile(e) && !hasSubqueryCorrelated(e)
+}
+
+// hasSubqueryCorrelated reports whether e contains a subquery that cannot be part of index bounds. The executor evaluates bounds
+// when it opens the scan, and only supports uncorrelated subqueries there.
+func hasSubqueryCorrelated(e expr.Expr) bool {
+	found := false
+	expr.Walk(e, func(e expr.Expr) bool {
+		if s, ok := e.(*expr.Subquery); ok && (s.Kind != expr.SubScalar && s.Kind != expr.SubArray || len(plan.FreeColumns(s.Plan.(*plan.Subplan).Root)) > 0) {
+			found = true
+		}
+		return !found
+	})
+	return found
+}
+
+func sameFamily(e expr.Expr, t *types.T) bool {
+	et := e.Type()
+	if et.Family != t.Family {
+		return false
+	}
+	if t.Family != types.FamInt {
+		return true
+	}
+	// Types of one family can have different units, as date and timestamp do.
+	return et.OID == t.OID || relabels(et, t) || relabels(t, et)
+}
+
+// path is one way to read a table: an index and its bounds.
+type path struct {
+	index    *catalog.Index
+	bounds   *plan.Bounds
+	used     map[int]bool // conditions that the bounds imply
+	served   map[int]bool // conditions of bounds.Keys that the scan tests again
+	sel      float64      // fraction of the table's rows that is within the bounds
+	points   float64      // number of distinct key prefixes
+	unique   bool         // each point has at most one row
+	fixed    map[int]bool // ordinals of columns with a single value; they do not affect the order
+	excerpt  *plan.ColID  // the column that gets the excerpts of a search, if any
+	covering bool
+	reverse  bool
+	ordered  bool // returns the rows in the requested order
+	startup  float64
+	cost     float64
+	rows     float64 // rows that the index returns
+}
+
+// maxPointRanges is the maximum number of combinations of the values in IN lists for several columns.
+const maxPointRanges = 1000
+
+// paths returns the possible ways to read a table under the given conditions.
+func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path {
+	rel, t, need, order := n.Rel, n.Rel.Table, req.with(conds...).cols, req.order
+	ss := o.sargs(rel, conds)
+	rows := o.tableRows(rel)
+	var out, matched []*path
+	for x := range t.AllIndexes {
+		if !x.State.Readable() || x.Vector() {
+			continue
+		}
+		if x.Predicate != nil && !o.impliesPredicate(rel, x, conds) {
+			continue
+		}
+		if x.Inverted() {
+			if p := o.invertedPath(newKeyMatcher(n, x), conds, req.cols, rows); p != nil {
+				out = append(out, p)
+			}
+			continue
+		}
+		out = append(out, o.rangePaths(n, x, conds, ss)...)
+		p := o.matchIndex(rel, x, ss)
+		if matched = append(matched, p); x == &t.Primary && p.points > maxPointRanges {
+			matched = append(matched, o.matchIndex(rel, x, nil)) // reading all rows may be cheaper than finding so many
+		}
+	}
+	for _, p := range matched {
+		x := p.index
+		p.covering = x == &t.Primary || covers(t, x, rel, need)
+		if p.bounds == nil && x != &t.Primary && len(order) == 0 && !p.covering && x.Predicate == nil {
+			continue
+		}
+		p.rows = max(rows*p.sel, 1)
+		if p.unique {
+			p.rows = min(p.rows, p.points)
+		}
+		perRow := costScanRow
+		if !p.covering {
+			perRow += costLookup
+		}
+		p.startup = costSeek
+		switch {
+		case p.unique:
+			p.cost = costLookup + (p.points-1)*costLookup*0.8
+			if !p.covering {
+				p.cost += p.rows * costLookup
+			}
+		default:
+			p.cost = costSeek*p.points + p.rows*perRow
+		}
+		p.cost += p.rows * p.filterCost(conds)
+		if sequential := x == &t.Primary && p.bounds == nil; sequential && o.cfg.Disable.SeqScan || !sequential && o.cfg.Disable.IndexScan {
+			p.cost += costDisabled
+		}
+		if len(order) > 0 {
+			p.ordered, p.reverse = o.matchOrder(rel, x, p, order)
+			switch {
+			case p.reverse:
+				p.cost *= 1.1
+			case p.ordered:
+				p.cost *= 1.05 // the ranges are scanned one after the other
+			}
+		}
+		out = append(out, p)
+	}
+	if p := o.matchCtid(t, ss); p != nil {
+		p.rows = p.points
+		p.cost = costLookup + (p.points-1)*costLookup*0.8 + p.rows*costCond*float64(len(conds)-1)
+		out = append(out, p)
+	}
+	return out
+}
+
+// matchCtid returns the path that finds rows by their ctid, or nil if no condition gives it.
+func (o *optimizer) matchCtid(t *catalog.Table, ss []sarg) *path {
+	eq := bestEqual(ss, plan.CtidOrd)
+	if eq == nil || eq.isNull {
+		return nil
+	}
+	p := &path{index: &t.Primary, used: map[int]bool{eq.cond: eq.exact}, points: float64(len(eq.values)), unique: true, covering: true}
+	if eq.array != nil {
+		p.points = 10
+	}
+	p.sel = min(p.points/max(o.rowsOf(t), 1), 1)
+	p.bounds = &plan.Bounds{Ctid: true, Prefix: []plan.KeyPart{{Values: eq.values, Array: eq.array, T: types.Tid}}}
+	return p
+}
+
+// rowsOf returns the number of rows of a table according to its statistics.
+func (o *optimizer) rowsOf(t *catalog.Table) float64 {
+	if st := o.table(t.ID); st != nil {
+		return max(st.Rows, 1)
+	}
+	return defaultRows
+}
+
+// covers reports whether a secondary index contains all needed columns.
+func covers(t *catalog.Table, x *catalog.Index, rel *plan.Relation, need plan.ColSet) bool {
+	have := map[catalog.AttNum]bool{}
+	for _, c := range x.Columns {
+		if c.Expr == nil {
+			have[c.Num] = true
+		}
+	}
+	for _, n := range x.Include {
+		have[n] = true
+	}
+	for _, c := range t.Primary.Columns {
+		// Only values of these types can be decoded from a key.
+		switch t.Column(c.Num).Type.Family {
+		case types.FamInt, types.FamBool, types.FamString, types.FamInet:
+			have[c.Num] = true
+		}
+	}
+	for i, id := range rel.Cols {
+		if id != plan.NoCol && need.Has(id) && !have[t.Columns[i].Num] {
+			return false
+		}
+	}
+	// The xmin of an index entry may be too old, because the entry is not written again when other columns of its row change.
+	return !need.Has(rel.Hidden(plan.XminOrd))
+}
+
+// matchIndex returns the path with the tightest bounds on an index. It returns nil if the index cannot be used, as for an
+// inverted index, which invertedPath handles.
+func (o *optimizer) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sarg) *path {
+	if !x.StoredAsBTree() {
+		return nil
+	}
+	t := rel.Table
+	p := &path{index: x, used: map[int]bool{}, sel: 1, points: 1, fixed: map[int]bool{}}
+	b := &plan.Bounds{}
+	rows := o.rowsOf(t)
+	allEqual := true
+	for i, ic := range x.Columns {
+		ord, ok := o.keyOrd(rel, x, i)
+		if !ok {
+			allEqual = false
+			break
+		}
+		if eq := bestEqual(ss, ord); eq != nil {
+			part := plan.KeyPart{Values: eq.values, Array: eq.array, IsNull: eq.isNull, T: ic.Type}
+			if part.T == nil {
+				part.T = t.Columns[ord].Type
+			}
+			n := float64(len(eq.values))
+			if eq.array != nil {
+				n = 10
+			}
+			if eq.isNull {
+				n = 1
+				allEqual = false
+			}
+			if p.points > 1 && n > 1 && p.points*n > maxPointRanges {
+				allEqual = false
+				break
+			}
+			p.points *= n
+			p.sel *= min(1, o.ordSel(rel, ord, eq, n))
+			if n == 1 && eq.array == nil {
+				p.fixed[ord] = true
+			}
+			b.Prefix = append(b.Prefix, part)
+			if eq.exact {
+				p.used[eq.cond] = true
+			}
+			// Other equalities on the same column remain conditions.
+			continue
+		}
+		allEqual = false
+		for i := range ss {
+			s := &ss[i]
+			if s.ord != ord || s.op == expr.CmpEQ || ic.Tree {
+				continue
+			}
+			switch s.op {
+			case expr.CmpGT, expr.CmpGE:
+				if b.Lower == nil {
+					b.Lower = &plan.RangeEnd{Expr: s.value, Inclusive: s.op == expr.CmpGE}
+					if s.exact {
+						p.used[s.cond] = true
+					}
+				}
+			case expr.CmpLT, expr.CmpLE:
+				if b.Upper == nil {
+					b.Upper = &plan.RangeEnd{Expr: s.value, Inclusive: s.op == expr.CmpLE}
+					if s.exact {
+						p.used[s.cond] = true
+					}
+				}
+			}
+		}
+		if b.Lower != nil || b.Upper != nil {
+			b.SkipNulls = true
+			p.sel *= o.rangeSel(rel, ord, b)
+		}
+		break
+	}
+	if len(b.Prefix) > 0 || b.Lower != nil || b.Upper != nil {
+		p.bounds = b
+	}
+	p.unique = allEqual && x.Unique && len(b.Prefix) == len(x.Columns)
+	if p.unique {
+		p.sel = min(p.points/rows, 1)
+	}
+	return p
+}
+
+// bestEqual returns the equality condition on column ord that allows the fewest values, or nil if there is none.
+func bestEqual(ss []sarg, ord int) *sarg {
+	var best *sarg
+	for i := range ss {
+		s := &ss[i]
+		if s.ord != ord || s.op != expr.CmpEQ {
+			continue
+		}
+		size := func(s *sarg) int {
+			if s.array != nil {
+				return 10
+			}
+			return len(s.values)
+		}
+		if best == nil || size(s) < size(best) {
+			best = s
+		}
+	}
+	return best
+}
+
+// columnStats returns the statistics of a column or an indexed expression, or nil if there are none.
+func (o *optimizer) columnStats(rel *plan.Relation, ord int) *stats.Column {
+	t := rel.Table
+	if st := o.table(t.ID); st != nil && ord < len(t.Columns) {
+		return st.Column(&t.Columns[ord])
+	}
+	for _, x := range o.indexedExprs(rel) {
+		if x.ord == ord {
+			return x.stats
+		}
+	}
+	return nil
+}
+
+func (o *optimizer) ordSel(rel *plan.Relation, ord int, s *sarg, n float64) float64 {
+	t, c := rel.Table, o.columnStats(rel, ord)
+	if c == nil {
+		if s.isNull {
+			return selNull
+		}
+		if ord < len(t.Columns) && t.Columns[ord].Type.OID == types.OIDBool {
+			return 0.5
+		}
+		return selEqual * n
+	}
+	if s.isNull {
+		return c.NullFrac
+	}
+	total := 0.0
+	for _, v := range s.values {
+		if k, ok := v.(*expr.Const); ok {
+			total += c.Equal(k.Value)
+		} else {
+			total += c.EqualUnknown()
+		}
+	}
+	if s.array != nil {
+		total = c.EqualUnknown() * n
+	}
+	return total
+}
+
+func (o *optimizer) rangeSel(rel *plan.Relation, ord int, b *plan.Bounds) float64 {
+	var lo, hi float64 = -1, -1
+	if c := o.columnStats(rel, ord); c != nil {
+		if b.Lower != nil {
+			lo = selRange
+			if v, ok := o.estimated(b.Lower.Expr); ok {
+				lo = 1 - c.NullFrac - c.Below(v, !b.Lower.Inclusive)
+			}
+		}
+		if b.Upper != nil {
+			hi = selRange
+			if v, ok := o.estimated(b.Upper.Expr); ok {
+				hi = c.Below(v, b.Upper.Inclusive)
+			}
+		}
+		if lo >= 0 && hi >= 0 {
+			return max(lo+hi-1+c.NullFrac, 0.0001)
+		}
+		return max(lo, hi, 0.0001)
+	}
+	if b.Lower != nil && b.Upper != nil {
+		return selBetween
+	}
+	return selRange
+}
+
+// matchOrder reports whether an index scan can return the requested order, and whether it must then run backwards. Columns that
+// the bounds fix to one value are ignored.
+func (o *optimizer) matchOrder(rel *plan.Relation, x *catalog.Index, p *path, order []plan.SortKey) (ok, reverse bool) {
+	t := rel.Table
+	if x.Inverted() {
+		return false, false
+	}
+	// A scan returns rows in key order, even if it reads several ranges. So each index column must have a fixed value or be the
+	// next column of the requested order.
+	i := 0
+	dir := 0 // 1 is forward, -1 backward
+	for j, ic := range keyColumns(t, x) {
+		if i == len(order) {
+			break
+		}
+		ord, ok := 0, false
+		if j < len(x.Columns) {
+			ord, ok = o.keyOrd(rel, x, j)
+		} else {
+			ord, ok = t.MustOrdinal(ic.Num), true
+		}
+		if !ok {
+			return false, false
+		}
+		for i < len(order) && o.fixedKey(rel, p, order[i].ID) {
+			i++
+		}
+		if i == len(order) {
+			break
+		}
+		if p.fixed[ord] {
+			continue
+		}
+		if ic.Tree || !o.isKey(rel, ord, order[i].ID) {
+			return false, false
+		}
+		want := 1
+		if order[i].Desc != ic.Desc {
+			want = -1
+		}
+		nulls := order[i].NullsFirst
+		if ic.Expr != nil || !t.Columns[ord].NotNull && !isPrimary(t, ic.Num) {
+			indexFirst := ic.NullsFirst
+			if want < 0 {
+				indexFirst = !indexFirst
+			}
+			if nulls != indexFirst {
+				return false, false
+			}
+		}
+		if dir != 0 && dir != want {
+			return false, false
+		}
+		dir = want
+		i++
+	}
+	for i < len(order) && o.fixedKey(rel, p, order[i].ID) {
+		i++
+	}
+	if i < len(order) {
+		// The columns after a unique key do not affect the order.
+		if x.Unique && allNotNull(t, x) && dir != 0 && o.coversUnique(rel, x, order[:i], p) {
+			return true, dir < 0
+		}
+		return false, false
+	}
+	return true, dir < 0
+}
+
+// keyColumns returns the columns by which an index is ordered. A secondary index ends with the primary key.
+func keyColumns(t *catalog.Table, x *catalog.Index) []catalog.IndexColumn {
+	if x == &t.Primary {
+		return x.Columns
+	}
+	cols := x.Columns[:len(x.Columns):len(x.Columns)]
+next:
+	for _, pc := range t.Primary.Columns {
+		for _, c := range x.Columns {
+			if c.Num == pc.Num {
+				continue next
+			}
+		}
+		cols = append(cols, pc)
+	}
+	return cols
+}
+
+func (o *optimizer) coversUnique(rel *plan.Relation, x *catalog.Index, order []plan.SortKey, p *path) bool {
+	for _, ic := range x.Columns {
+		ord := rel.Table.MustOrdinal(ic.Num)
+		found := p.fixed[ord]
+		for _, k := range order {
+			found = found || k.ID == rel.Cols[ord]
+		}
+		if !found {
+			return false
+		}
+	}
+	return true
+}
+
+func isPrimary(t *catalog.Table, n catalog.AttNum) bool {
+	for _, c := range t.Primary.Columns {
+		if c.Num == n {
+			return true
+		}
+	}
+	return false
+}
+
+func allNotNull(t *catalog.Table, x *catalog.Index) bool {
+	for _, ic := range x.Columns {
+		if ic.Expr != nil || !t.Columns[t.MustOrdinal(ic.Num)].NotNull && !isPrimary(t, ic.Num) {
+			return false
+		}
+	}
+	return true
+}
+
+func (o *optimizer) fixedKey(rel *plan.Relation, p *path, id plan.ColID) bool {
+	ord := slices.Index(rel.Cols, id) // a partition shares the ColIDs of its table
+	return ord >= 0 && p.fixed[ord]
+}

@@ -1,0 +1,29 @@
+package opt
+
+import (
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+)
+
+// decorrelateLateral turns a LATERAL subquery into an ordinary join. Conditions in the subquery that refer to the left side
+// become join conditions. left has the columns of the left side.
+func (o *optimizer) decorrelateLateral(j *plan.Join, left plan.ColSet) plan.Node {
+	if !o.applies(rule.DecorrelateLateral) {
+		return j
+	}
+	lateral := false
+	for id := range plan.FreeColumns(j.Right) {
+		lateral = lateral || left.Has(id)
+	}
+	if !lateral {
+		return j
+	}
+	right, pulled, ok := o.pullCorrelated(j.Right, left)
+	if !ok {
+		return j
+	}
+	c := *j
+	c.Right = right
+	c.On = append(c.On[:len(c.On):len(c.On)], pulled...)
+	return &c
+}

@@ -1,0 +1,89 @@
+package opt
+
+import (
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+)
+
+// Estimates treat an indexed expression with statistics like a column. It gets a ColID for this purpose, which no plan contains.
+
+// analyzedExpr is an indexed expression with statistics.
+type analyzedExpr struct {
+	// parts has the statistics for each table or partition that has them. The expression is column 0.
+	parts []stats.Part
+	// ref stands for the expression. It is nil until an estimate needs it.
+	ref *expr.ColumnRef
+}
+
+// keyStats returns the statistics of an expression in an index of a relation, or nil.
+func (o *optimizer) keyStats(rel *plan.Relation, key *catalog.IndexColumn) *stats.Column {
+	if !o.applies(rule.ExpressionStatistics) {
+		return nil
+	}
+	return o.table(rel.Table.ID).Expression(rel.Table, key)
+}
+
+// analyzedExprs returns the indexed expressions with statistics by their keys (plan.ExprKey). Partitions share the ColIDs of their
+// table, so their expressions have the same key.
+func (o *optimizer) analyzedExprs() map[string]*analyzedExpr {
+	if o.analyzed != nil {
+		return o.analyzed
+	}
+	o.analyzed, o.exprStats = map[string]*analyzedExpr{}, map[plan.ColID]*stats.Table{}
+	for _, rel := range o.md.Relations {
+		if rel.IndexExprs == nil || rel.Divided() {
+			continue
+		}
+		seen := map[string]bool{}
+		for x := range rel.Table.AllIndexes {
+			for i, e := range rel.IndexExprs[x.ID] {
+				st := o.keyStats(rel, &x.Columns[i])
+				if st == nil || e == nil || expr.IsRowIndependent(e) {
+					continue
+				}
+				key := plan.ExprKey(stripRelabel(e))
+				if seen[key] {
+					continue
+				}
+				seen[key] = true
+				if o.analyzed[key] == nil {
+					o.analyzed[key] = &analyzedExpr{}
+				}
+				part := &stats.Table{Rows: o.rowsOf(rel.Table), Columns: map[catalog.AttNum]*stats.Column{0: st}}
+				o.analyzed[key].parts = append(o.analyzed[key].parts, stats.Part{Table: part, Num: func(catalog.AttNum) catalog.AttNum { return 0 }})
+			}
+		}
+	}
+	return o.analyzed
+}
+
+// operand returns the column whose statistics describe e. It returns false if e is neither a column nor an indexed expression with
+// statistics. Most functions are not leakproof, so expressions over guarded columns have no statistics.
+func (o *optimizer) operand(e expr.Expr) (*expr.ColumnRef, bool) {
+	switch e := stripRelabel(e).(type) {
+	case *expr.ColumnRef:
+		return e, true
+	case *expr.Const, *expr.Param:
+		return nil, false
+	}
+	if len(o.analyzedExprs()) == 0 || o.readsGuarded(e) {
+		return nil, false
+	}
+	a := o.analyzed[plan.ExprKey(stripRelabel(e))]
+	if a == nil {
+		return nil, false
+	}
+	if a.ref == nil {
+		whole := a.parts[0].Table
+		t := whole.Columns[0].Type
+		if len(a.parts) > 1 {
+			whole = stats.Merge(0, a.parts, []*catalog.Column{{Type: t}})
+		}
+		id := o.md.NewColumn(plan.Column{Name: "?column?", T: t})
+		a.ref, o.exprStats[id] = o.md.Ref(id), whole
+	}
+	return a.ref, true
+}

@@ -1,0 +1,38 @@
+package opt
+
+import (
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+)
+
+// inlineWith returns the query for a reference to a WITH query, or nil if the WITH query has to run separately.
+func (o *optimizer) inlineWith(n *plan.CTEScan) plan.Node {
+	c := n.CTE
+	if c.Rec != nil || c.Modifies {
+		return nil
+	}
+	// A correlated query cannot run separately.
+	correlated := len(plan.FreeColumns(c.Plan)) > 0
+	if !correlated && (c.Refs != 1 || c.Materialize == 1 || anyVolatile(c.Plan) || !o.applies(rule.InlineWith)) {
+		return nil
+	}
+	o.countNode() // each reference to a correlated query becomes a copy
+	p := &plan.Project{Input: c.Plan}
+	for i, id := range n.Cols {
+		p.Items = append(p.Items, plan.Item{ID: id, Expr: o.md.Ref(c.Cols[i])})
+	}
+	return p
+}
+
+func anyVolatile(n plan.Node) bool {
+	v := false
+	plan.EachExpr(n, func(e expr.Expr) { v = v || volatile(e) })
+	if _, ok := n.(*plan.LockRows); ok {
+		return true
+	}
+	for _, in := range n.Inputs() {
+		v = v || anyVolatile(in)
+	}
+	return v
+}

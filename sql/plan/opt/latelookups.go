@@ -1,0 +1,85 @@
+package opt
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+)
+
+// lateLookups plans a sort with a limit over a full-text search, if the index alone can compute the sort keys. Only the rows that
+// the sort returns are then read from the table, and only they get the other items of the projection. lateLookups returns nil if
+// the query has another form.
+func (o *optimizer) lateLookups(input plan.Node, keys []plan.SortKey, req *request, count, offset expr.Expr) *phys {
+	p, ok := input.(*plan.Project)
+	if !ok || count == nil || !o.applies(rule.LateLookups) {
+		return nil
+	}
+	s, _ := searchedTable(p.Input)
+	if s == nil {
+		return nil
+	}
+	// early is the projection below the sort, and late has the items above it. sorted are the columns of early, and needed those that
+	// late reads from the table.
+	early, late := &plan.Project{Input: p.Input}, []plan.Item(nil)
+	sorted, needed := plan.ColSet{}, plan.ColSet{}
+	for _, it := range p.Items {
+		switch {
+		case slices.ContainsFunc(keys, func(k plan.SortKey) bool { return k.ID == it.ID }):
+			sorted.Add(it.ID)
+			early.Items, late = append(early.Items, it), append(late, plan.Item{ID: it.ID, Expr: o.md.Ref(it.ID)})
+		case req.cols.Has(it.ID):
+			late = append(late, it)
+			plan.FreeOf(it.Expr, func(id plan.ColID) { needed.Add(id) })
+		}
+	}
+	var primary []expr.Expr
+	for _, c := range s.Rel.Table.Primary.Columns {
+		id := s.Rel.Cols[s.Rel.Table.MustOrdinal(c.Num)]
+		if id == plan.NoCol {
+			return nil
+		}
+		primary = append(primary, o.md.Ref(id))
+		if !sorted.Has(id) {
+			sorted.Add(id)
+			early.Items = append(early.Items, plan.Item{ID: id, Expr: o.md.Ref(id)})
+		}
+	}
+	for id := range sorted {
+		delete(needed, id)
+	}
+	if cols, _ := o.scanCols(s.Rel, needed); len(cols) == 0 {
+		return nil
+	}
+	in := o.plan(early, &request{cols: sorted})
+	if !readsOnlySearch(in.node) {
+		return nil
+	}
+	joined := o.joinRows(o.sortPhys(in, keys, count, offset), s.Rel, primary, needed, req.limit)
+	return &phys{node: o.projectPhys(joined, late).node, order: orderedBy(keys)}
+}
+
+// readsOnlySearch reports whether n is a search in an inverted index that does not read the table, or a projection of one.
+func readsOnlySearch(n plan.PhysNode) bool {
+	if p, ok := n.(*plan.PProject); ok {
+		n = p.Input
+	}
+	s, ok := n.(*plan.PTableScan)
+	return ok && s.Index.Inverted() && s.Covering
+}
+
+// joinRows adds the needed columns of a table to rows that have its primary key. About limit rows will be read.
+func (o *optimizer) joinRows(in *phys, rel *plan.Relation, primary []expr.Expr, needed plan.ColSet, limit float64) *phys {
+	t := rel.Table
+	node := &plan.PLookupJoin{Kind: plan.InnerJoin, Left: in.node, Table: t, Alias: rel.Alias, Index: &t.Primary, Covering: true, Late: true}
+	node.RightCols, node.Ords = o.scanCols(rel, needed)
+	node.Keys = o.lowerAll(primary, in.layout())
+	cols := slices.Concat(in.cols(), node.RightCols)
+	for i := range cols {
+		node.Out = append(node.Out, i)
+	}
+	rows := min(in.rows(), max(limit, 1))
+	node.PhysBase = o.baseOf(cols, rows, in.base().Startup, in.cost()+costLookup+rows*costBatchRead)
+	return &phys{node: node}
+}

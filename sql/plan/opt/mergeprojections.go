@@ -1,0 +1,41 @@
+package opt
+
+import (
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+)
+
+// mergeProjections combines a projection with those directly below it, unless an expression would then be evaluated more often.
+func (o *optimizer) mergeProjections(p *plan.Project) plan.Node {
+	if !o.applies(rule.MergeProjections) {
+		return p
+	}
+	for {
+		in, ok := p.Input.(*plan.Project)
+		if !ok {
+			break
+		}
+		uses := make(map[plan.ColID]int)
+		for _, it := range p.Items {
+			plan.FreeOf(it.Expr, func(id plan.ColID) { uses[id]++ })
+		}
+		items := make(map[plan.ColID]expr.Expr)
+		for _, it := range in.Items {
+			items[it.ID] = it.Expr
+			switch it.Expr.(type) {
+			case *expr.ColumnRef, *expr.Const, *expr.Param:
+				continue
+			}
+			if volatile(it.Expr) || uses[it.ID] > 1 || hasSubquery(it.Expr) {
+				return p
+			}
+		}
+		c := &plan.Project{Input: in.Input, Items: make([]plan.Item, len(p.Items))}
+		for i, it := range p.Items {
+			c.Items[i] = plan.Item{ID: it.ID, Expr: plan.Substitute(it.Expr, func(id plan.ColID) expr.Expr { return items[id] })}
+		}
+		p = c
+	}
+	return p
+}

@@ -1,0 +1,33 @@
+package opt
+
+import (
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+)
+
+// noteNarrowed records the fraction of a column's distinct values that remain after the conditions of a leaf. Joins on the column
+// use it for their estimate. Otherwise a restriction that transitiveConditions has copied to the other side of an equality
+// would count twice.
+func (o *optimizer) noteNarrowed(l *leaf) {
+	if l.scan == nil || !o.applies(rule.NarrowedColumns) {
+		return
+	}
+	for i, c := range l.conds {
+		id, ok := constraint(c)
+		if !ok {
+			continue
+		}
+		if o.narrow == nil {
+			o.narrow = make(map[plan.ColID]float64)
+		}
+		// Estimate all conditions on the column together, because two bounds make a range.
+		own := []expr.Expr{c}
+		for j, d := range l.conds {
+			if other, ok := constraint(d); ok && j != i && other == id {
+				own = append(own, d)
+			}
+		}
+		o.narrow[id] = o.conjunction(own)
+	}
+}

@@ -1,0 +1,143 @@
+package opt
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/search/vectorindex"
+)
+
+// A vector index serves ORDER BY column <-> value LIMIT n. The plan keeps its sort, and the scan below it returns only the nearest
+// rows (plan.PSort.Nearest). This is not a rule of package rule, because the index is approximate and can change an answer.
+
+const (
+	costGraphSearch = 8.0    // searching a vector index, without the look-ups of its rows
+	costCandidate   = 0.5    // finding one more candidate in it
+	costElement     = 0.0002 // reading one element of a vector, and adding it to a distance
+)
+
+// nearest is a distance by which a top-N sort orders the rows of a table.
+type nearest struct {
+	// distance is an expression over the columns of scan. distance.Args[query] is the same for all rows.
+	distance *expr.Call
+	query    int
+	scan     *plan.Scan
+	conds    []expr.Expr
+	// rows is the estimated number of rows that the scan must return. rowCost is the cost of one distance.
+	rows, rowCost float64
+}
+
+// planNearest returns the cheaper of two plans: exact, which sorts all rows of the input, or a sort of rows from vector indexes.
+func (o *optimizer) planNearest(input plan.Node, req *request, exact *phys, count, offset expr.Expr) *phys {
+	if _, sorts := exact.node.(*plan.PSort); !sorts || count == nil || len(req.order) == 0 ||
+		req.order[0].Desc || req.order[0].NullsFirst || o.cfg.Disable.VectorScan {
+		return exact
+	}
+	near := findNearest(input, o.md.Ref(req.order[0].ID), nil)
+	if near == nil || !near.isIndexed(near.scan.Rel) || anyVolatile(input) {
+		return exact
+	}
+	scanned := o.tableRows(near.scan.Rel) * o.conjunction(near.conds)
+	near.rows = req.limit * max(scanned/exact.rows(), 1)
+
+	outer := o.nearest
+	o.nearest = near
+	p := o.sortPhys(o.plan(input, req), req.order, count, offset)
+	o.nearest = outer
+	sort, sorts := p.node.(*plan.PSort)
+	if !sorts || p.cost()+p.rows()*near.rowCost >= exact.cost()+exact.rows()*near.rowCost {
+		return exact
+	}
+	sort.Nearest = true
+	return p
+}
+
+// findNearest follows a sort key down to the table whose columns it uses. It passes only monotonic nodes: omitting a row of the
+// table must only remove rows from their result. conds are the conditions directly above n.
+func findNearest(n plan.Node, key expr.Expr, conds []expr.Expr) *nearest {
+	switch n := n.(type) {
+	case *plan.Project:
+		return findNearest(n.Input, plan.Substitute(key, func(id plan.ColID) expr.Expr {
+			if i := slices.IndexFunc(n.Items, func(it plan.Item) bool { return it.ID == id }); i >= 0 {
+				return n.Items[i].Expr
+			}
+			return nil
+		}), nil)
+	case *plan.Filter:
+		return findNearest(n.Input, key, n.Conds)
+	case *plan.Join:
+		left, right := mentions(key, plan.SetOf(n.Left.Columns(nil))), mentions(key, plan.SetOf(n.Right.Columns(nil)))
+		switch {
+		case left && !right && n.Kind != plan.FullJoin && n.Kind != plan.RightJoin:
+			return findNearest(n.Left, key, nil)
+		case right && !left && n.Kind == plan.InnerJoin:
+			// With LATERAL, the distance can be from another value for each left row. One search cannot serve them all.
+			if near := findNearest(n.Right, key, nil); near != nil && !mentions(near.distance, plan.SetOf(n.Left.Columns(nil))) {
+				return near
+			}
+		}
+	case *plan.Scan:
+		call, ok := key.(*expr.Call)
+		if !ok || call.Op == nil || len(call.Args) != 2 || n.Rel.Table == nil {
+			return nil
+		}
+		own := plan.SetOf(n.Columns(nil))
+		if query := slices.IndexFunc(call.Args, func(e expr.Expr) bool { return isFixed(e, own) }); query >= 0 {
+			return &nearest{distance: call, query: query, scan: n, conds: conds}
+		}
+	}
+	return nil
+}
+
+// isIndexed reports whether a table or one of its partitions has an index for the distance. It sets rowCost.
+func (near *nearest) isIndexed(rel *plan.Relation) bool {
+	if rel.Divided() {
+		return slices.ContainsFunc(rel.Partitions, near.isIndexed)
+	}
+	for x := range rel.Table.AllIndexes {
+		if near.isServedBy(rel, x) {
+			near.rowCost = costElement * float64(vectorindex.Dimensions(x.Columns[0].Type))
+			return true
+		}
+	}
+	return false
+}
+
+func (near *nearest) isServedBy(rel *plan.Relation, x *catalog.Index) bool {
+	if !x.Vector() || !x.State.Readable() {
+		return false
+	}
+	class, call := vectorindex.ClassOf(x.Method, &x.Columns[0]), near.distance
+	m := keyMatcher{rel: rel, x: x}
+	return call.Op.Strategy() == class.Operator && call.Fn.Extension == class.Extension() && class.Takes(call.Args[near.query].Type()) &&
+		m.is(stripRelabel(call.Args[1-near.query]), 0)
+}
+
+// nearestPath returns the cheapest path through a vector index, and the number of its rows that satisfy conds. other is the best path
+// without such an index, and rows is its number of rows. nearestPath returns nil unless it finds a cheaper path.
+func (o *optimizer) nearestPath(rel *plan.Relation, conds []expr.Expr, other *path, rows float64) (best *path, bestRows float64) {
+	near := o.nearest
+	if near == nil {
+		return nil, 0
+	}
+	least := other.cost + sortCost(rows) + rows*near.rowCost
+	for x := range rel.Table.AllIndexes {
+		if !near.isServedBy(rel, x) || x.Predicate != nil && !o.impliesPredicate(rel, x, conds) {
+			continue
+		}
+		// A candidate may have changed, so the scan tests all conditions. Those of the predicate remove few rows.
+		sel := o.conjunction(conds)
+		if x.Predicate != nil {
+			sel = min(sel/o.conjunction(expr.Conjuncts(rel.IndexPredicates[x.ID])), 1)
+		}
+		p := &path{index: x, rows: near.rows / max(sel, 1e-9), bounds: &plan.Bounds{Near: &plan.Near{Distance: near.distance, Query: near.query}}}
+		p.startup = costGraphSearch + p.rows*costCandidate
+		p.cost = p.startup + p.rows*(costLookup+costCond*float64(len(conds)))
+		if p.cost < least {
+			best, least = p, p.cost
+		}
+	}
+	return best, min(rows, near.rows)
+}

@@ -1,0 +1,276 @@
+package opt
+
+import (
+	"cmp"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// Config holds the inputs of Optimize other than the statement.
+type Config struct {
+	// Eval evaluates constant expressions.
+	Eval *expr.EvalContext
+	// Registry builds the comparisons that rules need.
+	Registry *expr.Registry
+	// Stats returns the statistics of a table, or nil if it has none. Stats itself may be nil.
+	Stats func(catalog.ID) *stats.Table
+	// Disable has the methods that PostgreSQL's enable_* settings have disabled. The optimizer only uses them if there is no
+	// other way.
+	Disable Methods
+	// DisabledRules are the rules that the optimizer must not apply.
+	DisabledRules rule.Set
+}
+
+// Methods are the planner methods that can be disabled.
+type Methods struct {
+	HashJoin, MergeJoin, NestLoop, IndexScan, BitmapScan, VectorScan, SeqScan, HashAgg, Memoize, Sort bool
+}
+
+// costDisabled is added to the cost of a disabled method.
+const costDisabled = 1e10
+
+// optimizer is the state of planning one statement.
+type optimizer struct {
+	cfg  *Config
+	md   *plan.Metadata
+	ctes map[int]*plan.PCTE
+	// cteList has the values of ctes in the order of their definition or first use.
+	cteList []*plan.PCTE
+	cteRows map[int]float64
+	// cteEstimates has the results of estimateRows for WITH queries.
+	cteEstimates map[*plan.CTE]float64
+	effort       effort
+	// skipsLocked is the value for plan.Physical.SkipsLocked.
+	skipsLocked bool
+	// singles counts the FROM items that singleRows has replaced by a CTE with a single row. Their IDs are -1, -2, ....
+	singles int
+	// residual has the remaining selectivity of an OR after splitDisjunctions has derived conditions on single tables from it.
+	residual map[expr.Expr]float64
+	// narrow has the fraction of a column's distinct values that remain after a condition (see noteNarrowed).
+	narrow map[plan.ColID]float64
+	// keyColumns has the columns for merge join keys that are expressions. The input is sorted by these columns.
+	keyColumns map[expr.Expr]plan.ColID
+	// computed has the expressions of columns for ordersBy.
+	computed map[plan.ColID]expr.Expr
+	// nearest is set while planNearest plans the input of a sort.
+	nearest *nearest
+	// unlocked says that the statement does not lock rows while it reads them.
+	unlocked bool
+	// guessed is the value for plan.Physical.Guessed.
+	guessed bool
+	// exprKeys has the results of indexedExprs.
+	exprKeys map[*plan.Relation]map[string]indexedExpr
+	// outer are the layouts of the outer rows of a subquery or lateral item, the nearest last.
+	outer []layout
+	nodes int
+	// partitionedStats has the statistics of partitioned tables, which are computed from those of their partitions.
+	partitionedStats map[catalog.ID]*stats.Table
+	// inheritedStats has the statistics of relations whose table has descendants, by Relation.ID.
+	inheritedStats map[int]*stats.Table
+	// analyzed has the result of analyzedExprs. exprStats has the statistics of the columns that stand for these expressions.
+	analyzed  map[string]*analyzedExpr
+	exprStats map[plan.ColID]*stats.Table
+	// guarded has the relations whose columns pass a filter with a Barrier.
+	guarded map[*plan.Relation]bool
+	// constantsFail says that evaluating a constant expression has failed. failure is the error of the first such expression that
+	// is part of the plan.
+	constantsFail bool
+	failure       error
+	// reads counts the nodes of the physical plan that read each table.
+	reads map[catalog.ID]int
+	// uses has the tables that the statement locks or changes.
+	uses map[catalog.ID]catalog.UseMode
+}
+
+// applies reports whether a rule is enabled.
+func (o *optimizer) applies(r rule.Rule) bool { return !o.cfg.DisabledRules.Has(r) }
+
+// Optimize returns the physical plan for a bound statement. It returns an error with SQLSTATE 0A000 for an unsupported feature.
+// An inconsistent plan is a bug. It gives the error XX000 rather than a panic, so that the node keeps running.
+func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
+	defer func() {
+		switch e := recover().(type) {
+		case nil:
+		case *sqlstate.Error:
+			p, err = nil, e
+		case string:
+			p, err = nil, sqlstate.New(sqlstate.InternalError, "%s", e)
+		default:
+			panic(e)
+		}
+	}()
+	o := &optimizer{cfg: cfg, md: l.Meta, ctes: make(map[int]*plan.PCTE), cteRows: make(map[int]float64),
+		cteEstimates: make(map[*plan.CTE]float64),
+		unlocked:     l.ReadOnly || l.Kind == plan.KindUpdate || l.Kind == plan.KindDelete}
+	p = &plan.Physical{Kind: l.Kind, Result: l.Result, Params: l.Params, Relations: l.Relations, ReadOnly: l.ReadOnly, AsOf: l.AsOf,
+		CallsMayWrite: l.CallsMayWrite, CurrentRows: l.CurrentRows, Reversible: l.Reversible}
+	for _, r := range l.Relations {
+		if t, ok := r.(*catalog.Table); ok {
+			p.Tables = append(p.Tables, t)
+		}
+		if t := catalog.Written(r); t != nil {
+			p.CallsMayWrite = p.CallsMayWrite || len(t.Triggers) > 0 && !l.ReadOnly
+		}
+	}
+	for _, r := range l.Meta.Relations {
+		o.noteWhole(r)
+	}
+	root := o.normalize(l.Root, nil)
+	// Run data-modifying WITH queries first, in the order of the statement, even if their rows are not read.
+	for _, c := range l.Meta.CTEs {
+		if c.Modifies {
+			o.planCTE(c)
+		}
+	}
+	if l.OutCols == nil {
+		p.Root = o.plan(root, &request{cols: plan.ColSet{}}).node
+	} else {
+		ph := o.plan(root, &request{cols: plan.SetOf(l.OutCols)})
+		p.Root = o.arrange(ph, l.OutCols).node
+	}
+	p.CTEs, p.SkipsLocked = o.cteList, o.skipsLocked
+	o.number(p)
+	if !p.CallsMayWrite && !p.CallsStable {
+		o.writeInPlace(p.Root)
+	}
+	p.Uses = make([]catalog.UseMode, len(p.Tables))
+	for i, t := range p.Tables {
+		mode, noted := o.uses[t.ID]
+		if !noted || o.reads[t.ID] > 0 {
+			mode = max(mode, catalog.UseRead)
+		}
+		p.Uses[i] = mode
+	}
+	p.Subqueries, p.Failure, p.Guessed = l.Meta.Subqueries, cmp.Or(o.failure, l.Meta.Failure), o.guessed || l.Meta.NeedsParams
+	p.NeedsParams = l.Meta.NeedsParams
+	return p, nil
+}
+
+// writeInPlace marks an UPDATE or DELETE that can write each row before it reads the next one. Otherwise the executor reads all
+// rows first, to avoid the Halloween problem. In-place writes are safe if the only read of the table is one scan in primary key
+// order and the primary key does not change.
+func (o *optimizer) writeInPlace(root plan.PhysNode) {
+	switch n := root.(type) {
+	case *plan.PUpdate:
+		n.InPlace = n.Parts == nil && scansOf(n.Input) != nil && !n.KeyChanged && o.reads[n.Table.ID] == 1
+	case *plan.PDelete:
+		n.InPlace = n.Parts == nil && scansOf(n.Input) != nil && o.reads[n.Table.ID] == 1
+	}
+}
+
+// noteUses records the tables that a node locks or changes.
+func (o *optimizer) noteUses(n plan.PhysNode) {
+	var uses map[catalog.ID]catalog.UseMode
+	switch n := n.(type) {
+	case *plan.PInsert:
+		uses = n.Uses()
+	case *plan.PUpdate:
+		uses = n.Uses()
+	case *plan.PDelete:
+		uses = n.Uses()
+	case *plan.PMerge:
+		uses = n.Uses()
+	case *plan.PTableScan:
+		if n.Lock != nil {
+			uses = map[catalog.ID]catalog.UseMode{n.Table.ID: catalog.UseLock}
+		}
+	case *plan.PLookupJoin:
+		if n.Lock != nil {
+			uses = map[catalog.ID]catalog.UseMode{n.Table.ID: catalog.UseLock}
+		}
+	case *plan.PLockRows:
+		uses = make(map[catalog.ID]catalog.UseMode)
+		for i := range n.Targets {
+			uses[n.Targets[i].Table.ID] = catalog.UseLock
+		}
+	}
+	for id, mode := range uses {
+		if o.uses == nil {
+			o.uses = make(map[catalog.ID]catalog.UseMode)
+		}
+		o.uses[id] = max(o.uses[id], mode)
+	}
+}
+
+// number assigns the IDs of nodes, and counts the reads of each table.
+func (o *optimizer) number(p *plan.Physical) {
+	o.reads = make(map[catalog.ID]int)
+	calls := func(f *expr.Function) {
+		p.TakesNumbers = p.TakesNumbers || f.SetsSequence
+		p.CallsStable = p.CallsStable || f.ReadsSnapshot()
+		p.AsksSession = p.AsksSession || f.Routine != nil || f.AsksSession || f.Volatility == expr.Volatile
+	}
+	depth := 0 // of subqueries
+	read := func(id catalog.ID) {
+		o.reads[id]++
+		_, written := o.uses[id] // a node that writes is visited before its subqueries
+		p.RereadsWritten = p.RereadsWritten || written && depth > 0
+	}
+	var visit func(n plan.PhysNode)
+	visit = func(n plan.PhysNode) {
+		o.noteUses(n)
+		n.Phys().ID = o.nodes
+		o.nodes++
+		switch n := n.(type) {
+		case *plan.PTableScan:
+			read(n.Table.ID)
+		case *plan.PLookupJoin:
+			read(n.Table.ID)
+		case *plan.PVirtualScan:
+			p.AsksSession = true
+		case *plan.PLockRows:
+			visit(n.Recheck)
+		case *plan.PAggregate:
+			for _, a := range n.Aggs {
+				calls(a.Call.Fn)
+			}
+		case *plan.PWindow:
+			for _, f := range n.Funcs {
+				calls(f.Call.Call.Fn)
+			}
+		}
+		for _, k := range n.Kids() {
+			visit(k)
+		}
+		plan.EachPhysExpr(n, func(e expr.Expr) {
+			expr.Walk(e, func(e expr.Expr) bool {
+				p.AsksSession = p.AsksSession || asksSession(e.Type())
+				if q, ok := e.(*expr.Subquery); ok {
+					depth++
+					visit(q.Plan.(*plan.Subplan).Phys)
+					depth--
+				}
+				if f := expr.FunctionOf(e); f != nil {
+					calls(f)
+				}
+				return true
+			})
+		})
+	}
+	visit(p.Root)
+	depth++ // a subquery may be the first to read a WITH query
+	for _, c := range p.CTEs {
+		visit(c.Plan)
+		if c.Rec != nil {
+			visit(c.Rec)
+		}
+	}
+	p.Nodes = o.nodes
+}
+
+// asksSession reports whether the text form of a type's values depends on the catalog.
+func asksSession(t *types.T) bool {
+	if t.Elem != nil {
+		t = t.Elem
+	}
+	return t.IsReg() || t.IsDomain() || t.Family == types.FamRecord
+}
+
+// Plan is a physical plan.
+type Plan = plan.Physical

@@ -1,0 +1,71 @@
+package opt
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog/partitioning"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+)
+
+// partitionConds returns the conditions on the partition key, which can exclude partitions.
+func (o *optimizer) partitionConds(rel *plan.Relation, conds []expr.Expr) []plan.PruneCond {
+	if !o.applies(rule.PartitionPruning) {
+		return nil
+	}
+	var out []plan.PruneCond
+	ss := o.sargs(rel, conds)
+	for i, k := range rel.PartitionKeys {
+		if ref, ok := k.(*expr.ColumnRef); ok {
+			ord := slices.Index(rel.Cols, plan.ColID(ref.Ordinal))
+			for _, s := range ss {
+				if s.ord != ord {
+					continue
+				}
+				c := plan.PruneCond{Key: i, Op: s.op, Values: s.values, Array: s.array, IsNull: s.isNull}
+				if s.value != nil {
+					c.Values = []expr.Expr{s.value}
+				}
+				out = append(out, c)
+			}
+			continue
+		}
+		key, own := plan.ExprKey(k), plan.SetOf(rel.Cols)
+		for _, c := range conds {
+			call, ok := c.(*expr.Call)
+			if !ok || call.Op == nil || call.Op.Compare == expr.CmpNone || call.Op.Compare == expr.CmpNE {
+				continue
+			}
+			op, of, value := call.Op.Compare, call.Args[0], call.Args[1]
+			if plan.ExprKey(of) != key {
+				op, of, value = op.Commuted(), value, of
+			}
+			if plan.ExprKey(of) == key && isFixed(value, own) && sameFamily(value, k.Type()) {
+				out = append(out, plan.PruneCond{Key: i, Op: op, Values: []expr.Expr{value}})
+			}
+		}
+	}
+	return out
+}
+
+// constantConds returns the conditions whose values are known during planning.
+func constantConds(conds []plan.PruneCond) []partitioning.Cond {
+	var out []partitioning.Cond
+next:
+	for _, c := range conds {
+		if c.Array != nil {
+			continue
+		}
+		known := partitioning.Cond{Key: c.Key, Op: c.Op, IsNull: c.IsNull}
+		for _, v := range c.Values {
+			k, ok := v.(*expr.Const)
+			if !ok {
+				continue next
+			}
+			known.Values = append(known.Values, k.Value)
+		}
+		out = append(out, known)
+	}
+	return out
+}

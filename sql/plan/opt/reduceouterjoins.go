@@ -1,0 +1,100 @@
+package opt
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+)
+
+// reduceOuterJoin turns an outer join into an inner join, or a full join into a left join, if the conditions above it reject
+// unmatched rows. An unmatched row has NULL in all columns of the other side.
+func (o *optimizer) reduceOuterJoin(n *plan.Join, conds []expr.Expr) *plan.Join {
+	if n.Kind != plan.LeftJoin && n.Kind != plan.FullJoin || !o.applies(rule.ReduceOuterJoins) {
+		return n
+	}
+	left, right := plan.SetOf(n.Left.Columns(nil)), plan.SetOf(n.Right.Columns(nil))
+	rejectsLeft := slices.ContainsFunc(conds, func(e expr.Expr) bool { return rejectsNull(e, left) })
+	rejectsRight := slices.ContainsFunc(conds, func(e expr.Expr) bool { return rejectsNull(e, right) })
+	c := *n
+	switch {
+	case rejectsRight && (rejectsLeft || n.Kind == plan.LeftJoin):
+		c.Kind = plan.InnerJoin
+	case rejectsLeft && n.Kind == plan.FullJoin:
+		c.Kind = plan.LeftJoin
+	case rejectsRight:
+		c.Kind, c.Left, c.Right = plan.LeftJoin, n.Right, n.Left
+	}
+	return &c
+}
+
+// rejectsNull reports whether e cannot be true if all of cols are NULL.
+func rejectsNull(e expr.Expr, cols plan.ColSet) bool {
+	switch e := e.(type) {
+	case *expr.Call:
+		if e.Fn.NotStrict || e.Fn.Kind != expr.ScalarFunction {
+			return false
+		}
+		for _, a := range e.Args {
+			if nullIfNull(a, cols) {
+				return true
+			}
+		}
+	case *expr.BoolOp:
+		switch e.Op {
+		case expr.And:
+			for _, a := range e.Args {
+				if rejectsNull(a, cols) {
+					return true
+				}
+			}
+		case expr.Or:
+			for _, a := range e.Args {
+				if !rejectsNull(a, cols) {
+					return false
+				}
+			}
+			return true
+		case expr.Not:
+			return nullIfNull(e.Args[0], cols)
+		}
+	case *expr.IsNull:
+		return e.Not && nullIfNull(e.Arg, cols)
+	case *expr.IsTruth:
+		return !e.Not && e.Want != expr.IsUnknown && nullIfNull(e.Arg, cols)
+	case *expr.InList:
+		return nullIfNull(e.Arg, cols)
+	case *expr.ScalarArray:
+		return !e.All && nullIfNull(e.Left, cols)
+	case *expr.ColumnRef:
+		return cols.Has(plan.ColID(e.Ordinal))
+	}
+	return false
+}
+
+// nullIfNull reports whether e is NULL if all of cols are NULL.
+func nullIfNull(e expr.Expr, cols plan.ColSet) bool {
+	switch e := e.(type) {
+	case *expr.ColumnRef:
+		return cols.Has(plan.ColID(e.Ordinal))
+	case *expr.Cast:
+		return nullIfNull(e.Arg, cols)
+	case *expr.Call:
+		if e.Fn.NotStrict || e.Fn.Kind != expr.ScalarFunction {
+			return false
+		}
+		for _, a := range e.Args {
+			if nullIfNull(a, cols) {
+				return true
+			}
+		}
+	case *expr.InList:
+		return nullIfNull(e.Arg, cols)
+	case *expr.BoolOp:
+		if e.Op == expr.Not {
+			return nullIfNull(e.Args[0], cols)
+		}
+	}
+	return false
+}

@@ -1,0 +1,184 @@
+// Package rule defines the names of the optimizer's rules, so that tests and developers can disable them. A rule makes plans
+// faster and never changes a result.
+//
+// Each rule has its own file and scenarios. For example, the rule merge_projections is in sql/plan/opt/mergeprojections.go, and
+// sql/plan/opt/testdata/rules/merge_projections.txt shows its effect.
+package rule
+
+import (
+	"fmt"
+	"strings"
+)
+
+// A Rule rewrites queries, finds a way to read or join tables, or improves estimates.
+type Rule uint8
+
+// Rules that rewrite the logical plan.
+const (
+	// CommonConjuncts rewrites (a AND b) OR (a AND c) as a AND (b OR c).
+	CommonConjuncts Rule = iota
+	// DateComparisons compares a date with a constant timestamp as two dates.
+	DateComparisons
+	// DecorrelateLateral turns the conditions of a LATERAL subquery into conditions of the join.
+	DecorrelateLateral
+	// GroupSubqueries computes a correlated aggregate for all outer rows at once.
+	GroupSubqueries
+	// ImpliedConditions derives conditions on the nullable side of an outer join from conditions on the other side.
+	ImpliedConditions
+	// InlineQueries puts a function in FROM that returns a tsquery into the expressions that use it.
+	InlineQueries
+	// InlineWith replaces the only reference to a WITH query by the query.
+	InlineWith
+	// MergeProjections combines adjacent projections.
+	MergeProjections
+	// PushDownConditions tests conditions before grouping, set operations and similar steps.
+	PushDownConditions
+	// ReduceOuterJoins turns outer joins into inner joins where a condition rejects unmatched rows.
+	ReduceOuterJoins
+	// TransitiveConditions derives b = 1 from a = b and a = 1.
+	TransitiveConditions
+	// UnnestSubqueries turns EXISTS, IN and NOT IN into joins.
+	UnnestSubqueries
+
+	// CatalogJoinsLast joins catalog relations last if no condition refers to them.
+	CatalogJoinsLast
+	// CatalogLookups looks up the rows of a catalog relation for each outer row.
+	CatalogLookups
+	// DependentKeys ignores grouping keys that depend on the primary key when it looks for a suitable order.
+	DependentKeys
+	// DisjunctiveScans reads an index for each side of an OR.
+	DisjunctiveScans
+	// DistinctLookups starts a semi join with the distinct keys of the inner side.
+	DistinctLookups
+	// ExpressionIndexes finds rows in B-tree indexes on expressions.
+	ExpressionIndexes
+	// IndexRanks computes the ranks of a full-text search from the entries of the index.
+	IndexRanks
+	// InvertedIndexes finds rows in GIN indexes.
+	InvertedIndexes
+	// JoinOrder joins tables in the cheapest order instead of the written order.
+	JoinOrder
+	// LateLookups reads only the best rows of a full-text search from the table.
+	LateLookups
+	// LookupJoins finds the matching rows for each outer row in an index.
+	LookupJoins
+	// MinMaxIndexes reads the minimum or maximum of a column from the end of an index.
+	MinMaxIndexes
+	// ParameterizedJoins runs the inner side of a join for each outer row, with the join's conditions pushed into it.
+	ParameterizedJoins
+	// PartialIndexes uses an index with the predicate p if the conditions of a query imply p.
+	PartialIndexes
+	// PartitionLookups reads one partition for each outer row: the one that can have matching rows.
+	PartitionLookups
+	// PartitionPruning skips partitions that cannot have matching rows.
+	PartitionPruning
+	// PatternBounds turns LIKE 'abc%' into a range of an index.
+	PatternBounds
+	// RangeSearches finds ranges and networks in an index by &&, @>, <@, << and similar operators, also for each row of a join.
+	RangeSearches
+	// RowBounds turns (a, b) > (1, 2) into a range of an index.
+	RowBounds
+	// SplitDisjunctions derives conditions on single tables from an OR over several tables.
+	SplitDisjunctions
+
+	// EstimatedValues computes the present value of expressions such as now() for estimates.
+	EstimatedValues
+	// ExpressionStatistics uses the statistics of indexed expressions.
+	ExpressionStatistics
+	// ExtendedStatistics uses the results of CREATE STATISTICS for columns that depend on each other.
+	ExtendedStatistics
+	// KeyJoinEstimates expects one match for each row in a join on a composite key.
+	KeyJoinEstimates
+	// NarrowedColumns expects fewer distinct values in a column that a condition restricts.
+	NarrowedColumns
+
+	// Count is the number of rules.
+	Count
+)
+
+var names = [Count]string{
+	CommonConjuncts:      "common_conjuncts",
+	DateComparisons:      "date_comparisons",
+	DecorrelateLateral:   "decorrelate_lateral",
+	GroupSubqueries:      "group_subqueries",
+	ImpliedConditions:    "implied_conditions",
+	InlineQueries:        "inline_queries",
+	InlineWith:           "inline_with",
+	MergeProjections:     "merge_projections",
+	PushDownConditions:   "push_down_conditions",
+	ReduceOuterJoins:     "reduce_outer_joins",
+	TransitiveConditions: "transitive_conditions",
+	UnnestSubqueries:     "unnest_subqueries",
+
+	CatalogJoinsLast:   "catalog_joins_last",
+	CatalogLookups:     "catalog_lookups",
+	DependentKeys:      "dependent_keys",
+	DisjunctiveScans:   "disjunctive_scans",
+	DistinctLookups:    "distinct_lookups",
+	ExpressionIndexes:  "expression_indexes",
+	IndexRanks:         "index_ranks",
+	InvertedIndexes:    "inverted_indexes",
+	JoinOrder:          "join_order",
+	LateLookups:        "late_lookups",
+	LookupJoins:        "lookup_joins",
+	MinMaxIndexes:      "min_max_indexes",
+	ParameterizedJoins: "parameterized_joins",
+	PartialIndexes:     "partial_indexes",
+	PartitionLookups:   "partition_lookups",
+	PartitionPruning:   "partition_pruning",
+	PatternBounds:      "pattern_bounds",
+	RangeSearches:      "range_searches",
+	RowBounds:          "row_bounds",
+	SplitDisjunctions:  "split_disjunctions",
+
+	EstimatedValues:      "estimated_values",
+	ExpressionStatistics: "expression_statistics",
+	ExtendedStatistics:   "extended_statistics",
+	KeyJoinEstimates:     "key_join_estimates",
+	NarrowedColumns:      "narrowed_columns",
+}
+
+// String returns the name of a rule.
+func (r Rule) String() string { return names[r] }
+
+// Set is a set of rules.
+type Set uint64
+
+// All is the set of all rules.
+const All Set = 1<<Count - 1
+
+// Has reports whether the set contains a rule.
+func (s Set) Has(r Rule) bool { return s&(1<<r) != 0 }
+
+// With returns the set with another rule.
+func (s Set) With(r Rule) Set { return s | 1<<r }
+
+// String returns the names of the rules in a set, separated by commas.
+func (s Set) String() string {
+	var all []string
+	for r := range Count {
+		if s.Has(r) {
+			all = append(all, r.String())
+		}
+	}
+	return strings.Join(all, ", ")
+}
+
+// Parse parses a list of rule names separated by commas.
+func Parse(list string) (Set, error) {
+	var s Set
+next:
+	for name := range strings.SplitSeq(list, ",") {
+		if name = strings.TrimSpace(name); name == "" {
+			continue
+		}
+		for r := range Count {
+			if strings.EqualFold(r.String(), name) {
+				s |= 1 << r
+				continue next
+			}
+		}
+		return 0, fmt.Errorf("there is no rule %q", name)
+	}
+	return s, nil
+}

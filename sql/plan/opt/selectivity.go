@@ -1,0 +1,534 @@
+package opt
+
+import (
+	"math"
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// PostgreSQL's default selectivities (selfuncs.h).
+const (
+	selEqual   = 0.005
+	selRange   = 1.0 / 3
+	selBetween = 0.005
+	selMatch   = 0.005
+	selOther   = 0.5
+	selNull    = 0.005
+)
+
+func (o *optimizer) table(id catalog.ID) *stats.Table {
+	if o.cfg.Stats == nil {
+		return nil
+	}
+	if whole, ok := o.partitionedStats[id]; ok {
+		return whole
+	}
+	return o.cfg.Stats(id)
+}
+
+// relation returns the statistics of all rows that a relation has.
+func (o *optimizer) relation(r *plan.Relation) *stats.Table {
+	if all, ok := o.inheritedStats[r.ID]; ok {
+		return all
+	}
+	return o.table(r.Table.ID)
+}
+
+func (o *optimizer) tableRows(r *plan.Relation) float64 {
+	if r.Table == nil {
+		return 200
+	}
+	if s := o.relation(r); s != nil && s.Rows >= 1 {
+		return s.Rows
+	}
+	// An empty table will probably be filled soon.
+	return defaultRows
+}
+
+// column returns the statistics of a column and the number of rows of its table.
+func (o *optimizer) column(id plan.ColID) (*stats.Column, float64) {
+	if s := o.exprStats[id]; s != nil {
+		return s.Columns[0], s.Rows
+	}
+	c := &o.md.Columns[id]
+	if c.Rel == nil || c.Rel.Table == nil || c.Ord < 0 {
+		return nil, 0
+	}
+	s := o.relation(c.Rel)
+	if s == nil {
+		return nil, defaultRows
+	}
+	return s.Column(&c.Rel.Table.Columns[c.Ord]), max(s.Rows, 1)
+}
+
+// distinct estimates the number of distinct values of a column among rows.
+func (o *optimizer) distinct(id plan.ColID, rows float64) float64 {
+	st, tableRows := o.column(id)
+	if st != nil {
+		return min(max(st.Distinct, 1), rows)
+	}
+	c := &o.md.Columns[id]
+	if tableRows > 0 && c.Rel.Table != nil {
+		if o.uniqueColumn(c) {
+			return min(tableRows, max(rows, 1))
+		}
+	}
+	if c.T.OID == types.OIDBool {
+		return 2
+	}
+	return min(200, max(rows, 1))
+}
+
+// joined estimates the number of distinct values of a join column in the rows that satisfy the other conditions on this column.
+func (o *optimizer) joined(id plan.ColID) float64 {
+	d := o.distinct(id, math.Inf(1))
+	if share, ok := o.narrow[id]; ok {
+		d *= share
+	}
+	return d
+}
+
+// uniqueColumn reports whether a column alone is a unique key.
+func (o *optimizer) uniqueColumn(c *plan.Column) bool {
+	t := c.Rel.Table
+	for x := range t.AllIndexes {
+		if x.Unique && len(x.Columns) == 1 && x.Predicate == nil && x.State.Readable() && x.Columns[0].Expr == nil && t.MustOrdinal(x.Columns[0].Num) == c.Ord {
+			return true
+		}
+	}
+	return false
+}
+
+// selectivity estimates the fraction of rows that satisfy a condition.
+func (o *optimizer) selectivity(e expr.Expr) float64 {
+	if s, ok := o.residual[e]; ok {
+		return s
+	}
+	switch e := e.(type) {
+	case *expr.Const:
+		if e.Value.Bool() {
+			return 1
+		}
+		return 0
+	case *expr.BoolOp:
+		switch e.Op {
+		case expr.And:
+			return o.conjunction(e.Args)
+		case expr.Or:
+			none := 1.0
+			for _, a := range e.Args {
+				none *= 1 - o.selectivity(a)
+			}
+			return 1 - none
+		}
+		return 1 - o.selectivity(e.Args[0])
+	case *expr.IsNull:
+		s := selNull
+		if ref, ok := o.operand(e.Arg); ok {
+			if st, _ := o.column(plan.ColID(ref.Ordinal)); st != nil {
+				s = st.NullFrac
+			}
+			if o.md.Columns[ref.Ordinal].NotNull {
+				s = 0
+			}
+		}
+		if e.Not {
+			return 1 - s
+		}
+		return s
+	case *expr.ColumnRef:
+		if st, _ := o.column(plan.ColID(e.Ordinal)); st != nil {
+			return st.Equal(types.True)
+		}
+		return selOther
+	case *expr.Call:
+		return o.callSelectivity(e)
+	case *expr.InList:
+		s := 0.0
+		if ref, ok := o.operand(e.Arg); ok {
+			for _, d := range e.List {
+				s += o.equalSel(plan.ColID(ref.Ordinal), d, true)
+			}
+		} else {
+			s = selEqual * float64(len(e.List))
+		}
+		s = min(s, 1)
+		if e.Not {
+			return 1 - s
+		}
+		return s
+	case *expr.ScalarArray:
+		n := 10.0
+		if a, ok := e.Right.(*expr.ArrayExpr); ok {
+			n = float64(len(a.Elems))
+		}
+		if c, ok := e.Right.(*expr.Const); ok && !c.Value.IsNull() {
+			n = float64(len(c.Value.Array().Elems))
+		}
+		each := selOther
+		if e.Op.Compare == expr.CmpEQ {
+			each = selEqual
+			if ref, ok := o.operand(e.Left); ok {
+				each = o.equalSel(plan.ColID(ref.Ordinal), types.Null, false)
+			}
+		}
+		if e.All {
+			return math.Pow(each, n)
+		}
+		return min(each*n, 1)
+	}
+	return selOther
+}
+
+func (o *optimizer) equalSel(id plan.ColID, v types.Datum, known bool) float64 {
+	st, rows := o.column(id)
+	switch {
+	case st != nil && known:
+		return st.Equal(v)
+	case st != nil:
+		return st.EqualUnknown()
+	case rows > 0 && o.uniqueColumn(&o.md.Columns[id]):
+		return 1 / rows
+	case o.md.Columns[id].T.OID == types.OIDBool:
+		return 0.5
+	}
+	return selEqual
+}
+
+func (o *optimizer) callSelectivity(e *expr.Call) float64 {
+	if e.Op == nil || e.Op.Left == nil {
+		return selOther
+	}
+	if e.Op.Compare == expr.CmpNone {
+		if s, ok := o.textSelectivity(e); ok {
+			return s
+		}
+		switch e.Op.Strategy() {
+		case "~~", "~", "~~*", "~*", "@>", "<@", "&&", "?", "?|", "?&", "@", "@?", "@@", "%", "<%", "%>", "<<%", "%>>":
+			return o.tried(e, selMatch)
+		case "!~~", "!~", "!~~*", "!~*":
+			return o.tried(e, 1-selMatch)
+		}
+		if slices.Contains(searchedOperators[e.Op.Left.OID], e.Op.Strategy()) {
+			return o.tried(e, selMatch)
+		}
+		return selOther
+	}
+	l, r := stripRelabel(e.Args[0]), stripRelabel(e.Args[1])
+	op := e.Op.Compare
+	lc, lok := o.operand(l)
+	rc, rok := o.operand(r)
+	if lok && rok {
+		// This is a join condition.
+		if op == expr.CmpEQ {
+			return 1 / max(o.joined(plan.ColID(lc.Ordinal)), o.joined(plan.ColID(rc.Ordinal)), 1)
+		}
+		return selRange
+	}
+	if rok {
+		lc, l, r, lok = rc, r, l, true
+		op = op.Commuted()
+	}
+	if !lok {
+		if op == expr.CmpEQ {
+			return selEqual
+		}
+		return selRange
+	}
+	id := plan.ColID(lc.Ordinal)
+	st, _ := o.column(id)
+	if op == expr.CmpEQ || op == expr.CmpNE {
+		k, known := r.(*expr.Const)
+		s := 0.0
+		if known {
+			s = o.equalSel(id, k.Value, true)
+		} else {
+			o.guessEqual(id, r)
+			s = o.equalSel(id, types.Null, false)
+		}
+		if op == expr.CmpNE {
+			return max(1-s, 0)
+		}
+		return s
+	}
+	v, known := o.estimated(r)
+	if st == nil || !known {
+		return selRange
+	}
+	switch op {
+	case expr.CmpLT:
+		return st.Below(v, false)
+	case expr.CmpLE:
+		return st.Below(v, true)
+	case expr.CmpGT:
+		return max(1-st.NullFrac-st.Below(v, true), 0)
+	}
+	return max(1-st.NullFrac-st.Below(v, false), 0)
+}
+
+// textSelectivity estimates a full-text search from the common lexemes of a column. It returns false if e is another condition, or
+// if the lexemes or the query are unknown.
+func (o *optimizer) textSelectivity(e *expr.Call) (float64, bool) {
+	if e.Op.Strategy() != "@@" && e.Op.Strategy() != "@@@" {
+		return 0, false
+	}
+	for i, arg := range e.Args {
+		ref, ok := o.operand(arg)
+		if !ok || o.readsGuarded(ref) || ref.T.Basic().OID != types.OIDTSVector || e.Args[1-i].Type().OID != types.OIDTSQuery {
+			continue
+		}
+		if st, _ := o.column(plan.ColID(ref.Ordinal)); st != nil && st.HasLexemes() {
+			if query, ok := o.estimated(e.Args[1-i]); ok {
+				return st.Matching(query), true
+			}
+		}
+	}
+	return 0, false
+}
+
+// triedMin is the minimum number of values in the statistics for an estimate by tried.
+const triedMin = 10
+
+// tried estimates the selectivity of a condition on one column by evaluating it for the column's values in the statistics. If
+// there are too few values, it returns the given default.
+func (o *optimizer) tried(e *expr.Call, otherwise float64) float64 {
+	other := 1 // the position of the operand that is not the column
+	if _, ok := o.operand(e.Args[0]); !ok {
+		other = 0
+	}
+	ref, ok := o.operand(e.Args[1-other])
+	if !ok {
+		o.estimated(e.Args[1]) // marks the plan as guessed if the value depends on parameters
+		return otherwise
+	}
+	value, known := o.estimated(e.Args[other])
+	if !known || e.Fn.Volatility == expr.Volatile || e.Op.UserDefined || o.readsGuarded(ref) {
+		return otherwise
+	}
+	call := *e
+	call.Args = slices.Clone(e.Args)
+	call.Args[other] = expr.NewConst(e.Args[other].Type(), value)
+	st, _ := o.column(plan.ColID(ref.Ordinal))
+	if st == nil || len(st.Common)+len(st.Histogram) < triedMin {
+		return otherwise
+	}
+	holds := func(v types.Datum) bool {
+		call.Args[1-other] = expr.NewConst(e.Args[1-other].Type(), v)
+		d, err := call.Eval(o.cfg.Eval, nil)
+		return err == nil && d.Bool()
+	}
+	common, sel := 0.0, 0.0
+	for _, c := range st.Common {
+		common += c.Freq
+		if holds(c.Value) {
+			sel += c.Freq
+		}
+	}
+	if n := len(st.Histogram); n > 0 {
+		hits := 0.0
+		for _, v := range st.Histogram {
+			if holds(v) {
+				hits++
+			}
+		}
+		// A histogram has about a hundred values, too few to estimate a rare condition.
+		share := min(max(hits/float64(n), otherwise/10), 1)
+		sel += share * max(1-st.NullFrac-common, 0)
+	}
+	return min(max(sel, 1e-5), 1)
+}
+
+// conjunction estimates the selectivity of several conditions together. Two bounds on one column are treated as a range.
+func (o *optimizer) conjunction(es []expr.Expr) float64 {
+	s := 1.0
+	type bounds struct{ lo, hi float64 }
+	ranges := map[plan.ColID]*bounds{}
+	var done map[int]bool
+	var dependent map[int]float64
+	if len(es) > 1 {
+		s, done = o.keyJoins(es)
+		dependent = o.dependent(es)
+	}
+	for i, e := range es {
+		if done[i] {
+			continue
+		}
+		if factor, ok := dependent[i]; ok {
+			s *= factor
+			continue
+		}
+		if c, ok := e.(*expr.Call); ok && c.Op != nil && c.Op.Left != nil {
+			op := c.Op.Compare
+			ref, isRef := o.operand(c.Args[0])
+			other := c.Args[1]
+			if !isRef {
+				ref, isRef = o.operand(c.Args[1])
+				op, other = op.Commuted(), c.Args[0]
+			}
+			_, otherRef := o.operand(other)
+			if isRef && !otherRef && op >= expr.CmpLT {
+				id := plan.ColID(ref.Ordinal)
+				b := ranges[id]
+				if b == nil {
+					b = &bounds{-1, -1}
+					ranges[id] = b
+				}
+				if op == expr.CmpLT || op == expr.CmpLE {
+					b.hi = o.callSelectivity(c)
+				} else {
+					b.lo = o.callSelectivity(c)
+				}
+				continue
+			}
+		}
+		s *= o.selectivity(e)
+	}
+	for id, b := range ranges {
+		switch {
+		case b.lo >= 0 && b.hi >= 0:
+			if st, _ := o.column(id); st != nil {
+				s *= max(b.lo+b.hi-1+st.NullFrac, selBetween/50)
+			} else {
+				s *= selBetween
+			}
+		case b.lo >= 0:
+			s *= b.lo
+		default:
+			s *= b.hi
+		}
+	}
+	return min(max(s, 0), 1)
+}
+
+// stripRelabel removes casts that change neither the representation nor the order of a value. Examples are casts between string
+// types, from a narrow integer to a wide one, and between oid and its aliases.
+func stripRelabel(e expr.Expr) expr.Expr {
+	for {
+		c, ok := e.(*expr.Cast)
+		if !ok || !relabels(c.Arg.Type(), c.T) {
+			return e
+		}
+		e = c.Arg
+	}
+}
+
+func relabels(from, to *types.T) bool {
+	if to.Typmod != -1 && to.Typmod != from.Typmod || from.Family != to.Family {
+		return false
+	}
+	if fn, _, ok := types.FindCast(from, to); ok && fn == nil {
+		return true
+	}
+	width := func(t *types.T) int {
+		switch t.OID {
+		case types.OIDInt2:
+			return 2
+		case types.OIDInt4:
+			return 4
+		case types.OIDInt8:
+			return 8
+		}
+		return 0
+	}
+	text := func(t *types.T) bool {
+		return t.OID == types.OIDText || t.OID == types.OIDVarchar || t.OID == types.OIDName
+	}
+	oid := func(t *types.T) bool { return t.OID == types.OIDOid || t.IsReg() }
+	switch {
+	case width(from) > 0 && width(to) >= width(from):
+		return true
+	case text(from) && to.OID == types.OIDText, from.OID == types.OIDText && to.OID == types.OIDVarchar && to.Typmod == -1:
+		return true
+	}
+	return oid(from) && oid(to)
+}
+
+// rowsMax limits the estimates of WITH queries, so that their products stay finite. PostgreSQL has the same limit.
+const rowsMax = 1e100
+
+// estimateRows estimates the number of rows of a logical tree that has not been planned yet.
+func (o *optimizer) estimateRows(n plan.Node) float64 {
+	o.step(10)
+	switch n := n.(type) {
+	case *plan.Scan:
+		return o.tableRows(n.Rel)
+	case *plan.Filter:
+		return max(o.estimateRows(n.Input)*o.conjunction(n.Conds), 1)
+	case *plan.Values:
+		return float64(len(n.Rows))
+	case *plan.FuncScan:
+		return 100
+	case *plan.Join:
+		l, r := o.estimateRows(n.Left), o.estimateRows(n.Right)
+		return joinRows(n.Kind, l, r, o.conjunction(n.On))
+	case *plan.Aggregate:
+		if len(n.Keys) == 0 {
+			return 1
+		}
+		return o.groups(n.Keys, o.estimateRows(n.Input))
+	case *plan.Limit:
+		rows := o.estimateRows(n.Input)
+		if c, ok := n.Count.(*expr.Const); ok && !c.Value.IsNull() {
+			rows = min(rows, float64(c.Value.Int()))
+		}
+		return max(rows, 1)
+	case *plan.SetOp:
+		return o.estimateRows(n.Left) + o.estimateRows(n.Right)
+	case *plan.CTEScan:
+		// Each WITH query may refer to the one before it several times.
+		rows, ok := o.cteEstimates[n.CTE]
+		if !ok {
+			rows = min(o.estimateRows(n.CTE.Plan), rowsMax)
+			o.cteEstimates[n.CTE] = rows
+		}
+		return rows
+	case *plan.WorkTable:
+		return 100
+	}
+	rows := 1.0
+	for _, in := range n.Inputs() {
+		rows *= o.estimateRows(in)
+	}
+	return rows
+}
+
+func joinRows(kind plan.JoinKind, l, r, sel float64) float64 {
+	inner := l * r * sel
+	switch kind {
+	case plan.LeftJoin:
+		return max(inner, l)
+	case plan.FullJoin:
+		return max(inner, l+r-min(l, r))
+	case plan.SemiJoin:
+		return max(min(l, inner), 1)
+	case plan.AntiJoin:
+		return max(l-min(l, inner), max(l*0.1, 1))
+	}
+	return max(inner, 1)
+}
+
+// groups estimates the number of distinct keys in this number of rows.
+func (o *optimizer) groups(keys []plan.Item, rows float64) float64 {
+	n, done := 1.0, map[int]bool(nil)
+	if len(keys) > 1 {
+		n, done = o.knownGroups(keys)
+	}
+	for i, k := range keys {
+		if done[i] {
+			continue
+		}
+		d := 200.0
+		if ref, ok := o.operand(k.Expr); ok {
+			d = o.distinct(plan.ColID(ref.Ordinal), rows)
+		} else if k.Expr.Type().OID == types.OIDBool {
+			d = 2
+		}
+		n *= d
+	}
+	return max(min(n, rows), 1)
+}

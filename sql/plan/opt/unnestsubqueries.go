@@ -1,0 +1,175 @@
+package opt
+
+import (
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+)
+
+// Subqueries in conditions become joins (Kim, "On Optimizing an SQL-like Nested Query", 1982; Galindo-Legaria and Joshi,
+// "Orthogonal Optimization of Subqueries and Aggregation", 2001). The executor runs all other subqueries once for each row.
+
+// unnestSubquery turns a condition on the rows of in, such as EXISTS or IN, into a semi or anti join. It returns nil if this is
+// not possible. The subquery's projections are merged into the join conditions, because nothing else reads its columns. If only a
+// table scan remains, the join can look up its rows in an index.
+func (o *optimizer) unnestSubquery(in plan.Node, cond expr.Expr) plan.Node {
+	if !o.applies(rule.UnnestSubqueries) {
+		return nil
+	}
+	j := o.existential(in, cond)
+	if j == nil {
+		return nil
+	}
+	for {
+		p, ok := j.Right.(*plan.Project)
+		if !ok {
+			return j
+		}
+		items := make(map[plan.ColID]expr.Expr, len(p.Items))
+		for _, it := range p.Items {
+			if volatile(it.Expr) || hasSubquery(it.Expr) {
+				return j
+			}
+			items[it.ID] = it.Expr
+		}
+		for i, e := range j.On {
+			j.On[i] = plan.Substitute(e, func(id plan.ColID) expr.Expr { return items[id] })
+		}
+		j.Right = p.Input
+	}
+}
+
+// existential builds the join for unnestSubquery, or returns nil.
+func (o *optimizer) existential(in plan.Node, cond expr.Expr) *plan.Join {
+	negate := false
+	if b, ok := cond.(*expr.BoolOp); ok && b.Op == expr.Not {
+		negate, cond = true, b.Args[0]
+	}
+	s, ok := cond.(*expr.Subquery)
+	if !ok {
+		return nil
+	}
+	sp := s.Plan.(*plan.Subplan)
+	left := plan.SetOf(in.Columns(nil))
+	kind := plan.SemiJoin
+	if negate {
+		kind = plan.AntiJoin
+	}
+	switch s.Kind {
+	case expr.SubExists:
+		if len(plan.FreeColumns(sp.Root)) == 0 {
+			return nil // an uncorrelated EXISTS runs only once
+		}
+		root := stripForExists(sp.Root)
+		right, pulled, ok := o.pullCorrelated(root, left)
+		if !ok {
+			return nil
+		}
+		return &plan.Join{Kind: kind, Left: in, Right: right, On: pulled}
+	case expr.SubAny:
+		if negate && !o.neverNull(s.Test, in, sp.Root) {
+			return nil
+		}
+		right, pulled, ok := o.pullCorrelated(sp.Root, left)
+		if !ok {
+			return nil
+		}
+		return &plan.Join{Kind: kind, Left: in, Right: right, On: append(expr.Conjuncts(s.Test), pulled...)}
+	case expr.SubAll:
+		// x <> ALL (q) is NOT (x = ANY (q)).
+		if negate {
+			return nil
+		}
+		c, ok := s.Test.(*expr.Call)
+		if !ok || c.Op == nil || c.Op.Compare != expr.CmpNE {
+			return nil
+		}
+		eq, err := o.cfg.Registry.Operator(o.cfg.Eval.Settings, "=", c.Args[0], c.Args[1])
+		if err != nil {
+			return nil
+		}
+		if len(plan.FreeColumns(sp.Root)) > 0 {
+			if !o.neverNull(eq, in, sp.Root) {
+				return nil
+			}
+			right, pulled, ok := o.pullCorrelated(sp.Root, left)
+			if !ok {
+				return nil
+			}
+			return &plan.Join{Kind: plan.AntiJoin, Left: in, Right: right, On: append([]expr.Expr{eq}, pulled...)}
+		}
+		return &plan.Join{Kind: plan.AntiJoin, Left: in, Right: sp.Root, On: []expr.Expr{eq}, NullAware: !o.neverNull(eq, in, sp.Root)}
+	}
+	return nil
+}
+
+// neverNull reports whether the operands of a comparison are never NULL. This holds if they are NOT NULL columns of tables, and
+// no outer join below can add NULLs.
+func (o *optimizer) neverNull(test expr.Expr, nodes ...plan.Node) bool {
+	for _, n := range nodes {
+		if hasOuterJoin(n) {
+			return false
+		}
+	}
+	ok := true
+	for _, e := range expr.Conjuncts(test) {
+		c, isCall := e.(*expr.Call)
+		if !isCall || c.Op == nil || c.Op.Compare == expr.CmpNone {
+			return false
+		}
+		for _, a := range c.Args {
+			switch a := a.(type) {
+			case *expr.ColumnRef:
+				ok = ok && o.md.Columns[a.Ordinal].NotNull
+			case *expr.Const:
+				ok = ok && !a.Value.IsNull()
+			default:
+				ok = false
+			}
+		}
+	}
+	return ok
+}
+
+func hasOuterJoin(n plan.Node) bool {
+	switch n := n.(type) {
+	case *plan.Join:
+		if n.Kind != plan.InnerJoin && n.Kind != plan.SemiJoin && n.Kind != plan.AntiJoin {
+			return true
+		}
+	case *plan.Aggregate:
+		if n.Sets != nil {
+			return true
+		}
+	case *plan.SetOp, *plan.CTEScan, *plan.WorkTable:
+		return true
+	}
+	for _, in := range n.Inputs() {
+		if hasOuterJoin(in) {
+			return true
+		}
+	}
+	return false
+}
+
+// stripForExists removes the parts of a query that do not affect whether it returns a row.
+func stripForExists(n plan.Node) plan.Node {
+	for {
+		switch x := n.(type) {
+		case *plan.Project:
+			n = x.Input
+		case *plan.Sort:
+			n = x.Input
+		case *plan.Distinct:
+			n = x.Input
+		case *plan.Limit:
+			c, ok := x.Count.(*expr.Const)
+			if x.Count != nil && (!ok || c.Value.IsNull() || c.Value.Int() < 1) || x.Offset != nil {
+				return n
+			}
+			n = x.Input
+		default:
+			return n
+		}
+	}
+}

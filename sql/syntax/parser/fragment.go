@@ -1,0 +1,86 @@
+package parser
+
+import (
+	gast "github.com/pingcap/tidb/pkg/parser/ast"
+
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// Each function in this file parses a part of a statement with the grammar: it writes a fragment, parses it and builds our tree.
+
+// expr parses an expression.
+func (p *parser) expr() ast.Expr {
+	return p.exprFragment(func() { p.rwExpr() })
+}
+
+// bExpr parses a restricted expression, such as the default of a column. AND, IN, COLLATE and NOT after it do not belong to it.
+func (p *parser) bExpr() ast.Expr {
+	return p.exprFragment(func() { p.rwLevel(lvCompare, modeB) })
+}
+
+// funcExpr parses a function call or another operand without operators.
+func (p *parser) funcExpr() ast.Expr {
+	return p.exprFragment(func() { p.rwPrimary() })
+}
+
+func (p *parser) exprFragment(write func()) ast.Expr {
+	p.step(1)
+	if e := p.simpleExpr(); e != nil {
+		return e
+	}
+	outer := p.pushFragment()
+	p.emit("SELECT", p.i)
+	write()
+	fields := p.run().(*gast.SelectStmt).Fields.Fields
+	e := p.buildExpr(fields[0].Expr)
+	p.popFragment(outer)
+	return e
+}
+
+// simpleExpr parses a constant, a parameter or a keyword without using the grammar. It returns nil if the next token could
+// continue the expression.
+func (p *parser) simpleExpr() ast.Expr {
+	t := p.peek()
+	switch t.kind {
+	case tInteger, tFloat, tString, tParam:
+	case tIdent:
+		switch t.kw {
+		case kwNull, kwTrue, kwFalse, kwDefault, kwCurrentTimestamp, kwCurrentDate, kwLocaltimestamp:
+		default:
+			return nil
+		}
+	default:
+		return nil
+	}
+	switch p.peekAt(1).kind {
+	case ',', ')', tEOF, ';':
+	default:
+		return nil
+	}
+	if t.kind == tParam {
+		p.checkParam(t)
+	}
+	p.i++
+	return p.leaf(p.i - 1)
+}
+
+// exprList parses expressions separated by commas.
+func (p *parser) exprList() []ast.Expr {
+	var list []ast.Expr
+	for {
+		list = append(list, p.expr())
+		if !p.acceptPunct(',') {
+			return list
+		}
+	}
+}
+
+// query parses a query.
+func (p *parser) query() *ast.Select {
+	at := p.i
+	outer := p.pushFragment()
+	p.rwQuery()
+	q := p.buildQuery(p.run(), at)
+	p.popFragment(outer)
+	return q
+}

@@ -1,0 +1,57 @@
+package parser
+
+import "github.com/spanlite/spanlite/sql/syntax/ast"
+
+func (p *parser) createEventTrigger(pos ast.Pos) ast.Statement {
+	p.expect(kwEvent, kwTrigger)
+	s := &ast.CreateEventTrigger{Pos: pos, Name: p.colID().Text}
+	p.expect(kwOn)
+	s.Event = p.label().Text
+	if p.accept(kwWhen) {
+		for {
+			c := ast.EventFilter{Variable: p.colID().Text}
+			p.expect(kwIn)
+			p.expectPunct('(')
+			for {
+				c.Values = append(c.Values, p.stringConst())
+				if !p.acceptPunct(',') {
+					break
+				}
+			}
+			p.expectPunct(')')
+			s.When = append(s.When, c)
+			if !p.accept(kwAnd) {
+				break
+			}
+		}
+	}
+	p.expect(kwExecute)
+	if !p.accept(kwProcedure) {
+		p.expect(kwFunction)
+	}
+	s.Function = p.functionName()
+	p.expectPunct('(')
+	p.expectPunct(')')
+	return s
+}
+
+// alterEventTrigger parses ALTER EVENT TRIGGER after the keywords.
+func (p *parser) alterEventTrigger(pos ast.Pos) ast.Statement {
+	name := p.colID()
+	if p.accept2(kwRename, kwTo) {
+		return &ast.Rename{Pos: pos, Kind: ast.ObjectEventTrigger, Object: ast.ObjectName{Pos: name.Pos, Name: name.Text}, New: p.colID().Text}
+	}
+	if p.accept2(kwOwner, kwTo) {
+		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectEventTrigger, Object: ast.ObjectName{Pos: name.Pos, Name: name.Text}, Owner: p.roleSpec()}
+	}
+	s := &ast.AlterEventTrigger{Pos: pos, Name: name.Text, Firing: "disable"}
+	if !p.accept(kwDisable) {
+		p.expect(kwEnable)
+		s.Firing = "enable"
+		if p.is(kwAlways) || p.is(kwReplica) {
+			s.Firing += " " + p.peek().text
+			p.i++
+		}
+	}
+	return s
+}

@@ -1,0 +1,84 @@
+package parser
+
+import "github.com/spanlite/spanlite/sql/syntax/ast"
+
+// createTextSearch parses CREATE TEXT SEARCH CONFIGURATION and similar statements.
+func (p *parser) createTextSearch(pos ast.Pos) ast.Statement {
+	s := &ast.CreateTextSearch{Pos: pos}
+	s.Kind, _ = p.objectKind()
+	s.Name = p.objectName()
+	s.Options = p.textSearchOptions()
+	return s
+}
+
+// textSearchOptions is like relOptions, but parses names as such.
+func (p *parser) textSearchOptions() []ast.Option {
+	var opts []ast.Option
+	p.expectPunct('(')
+	for {
+		n := p.label()
+		o := ast.Option{Pos: n.Pos, Name: n.Text}
+		if p.acceptOp("=") {
+			if isName(p.peek(), columnName) {
+				name := p.objectName()
+				o.Value = &ast.ColumnRef{Pos: name.Pos, Parts: []string{name.Name}}
+				if name.Schema != "" {
+					o.Value = &ast.ColumnRef{Pos: name.Pos, Parts: []string{name.Schema, name.Name}}
+				}
+			} else {
+				o.Value = p.defArg()
+			}
+		}
+		opts = append(opts, o)
+		if !p.acceptPunct(',') {
+			break
+		}
+	}
+	p.expectPunct(')')
+	return opts
+}
+
+// alterTextSearch parses the actions of ALTER TEXT SEARCH CONFIGURATION and DICTIONARY that other objects do not have. It returns
+// nil if there is none.
+func (p *parser) alterTextSearch(pos ast.Pos, kind ast.ObjectKind, name ast.ObjectName) ast.Statement {
+	if kind == ast.ObjectTextSearchDict && p.isPunct('(') {
+		return &ast.AlterTextSearchDict{Pos: pos, Name: name, Options: p.textSearchOptions()}
+	}
+	s := &ast.AlterTextSearchConfig{Pos: pos, Name: name}
+	switch {
+	case kind != ast.ObjectTextSearchConfig:
+		return nil
+	case p.accept2(kwAdd, kwMapping):
+		s.Action = ast.AddMapping
+	case p.accept2(kwAlter, kwMapping):
+		s.Action = ast.AlterMapping
+	case p.accept2(kwDrop, kwMapping):
+		s.Action = ast.DropMapping
+		s.IfExists = p.ifExists()
+	default:
+		return nil
+	}
+	if s.Action != ast.AlterMapping || !p.is(kwReplace) {
+		p.expect(kwFor)
+		for {
+			s.Tokens = append(s.Tokens, p.colID())
+			if !p.acceptPunct(',') {
+				break
+			}
+		}
+	}
+	if s.Action == ast.DropMapping {
+		return s
+	}
+	if s.Action == ast.AlterMapping && p.accept(kwReplace) {
+		s.Action = ast.ReplaceMapping
+		s.Replaced = p.objectName()
+	}
+	p.expect(kwWith)
+	for {
+		s.Dictionaries = append(s.Dictionaries, p.objectName())
+		if s.Action == ast.ReplaceMapping || !p.acceptPunct(',') {
+			return s
+		}
+	}
+}

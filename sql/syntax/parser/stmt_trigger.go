@@ -1,0 +1,115 @@
+package parser
+
+import (
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// createTrigger parses CREATE TRIGGER from the keyword TRIGGER on. constraint says that the statement is CREATE CONSTRAINT
+// TRIGGER.
+func (p *parser) createTrigger(pos ast.Pos, replace, constraint bool) ast.Statement {
+	p.expect(kwTrigger)
+	s := &ast.CreateTrigger{Pos: pos, OrReplace: replace, Name: p.colID().Text}
+	switch {
+	case constraint:
+		p.expect(kwAfter)
+	case p.accept(kwBefore):
+		s.Before = true
+	case p.accept(kwAfter):
+	case p.accept2(kwInstead, kwOf):
+		s.Instead = true
+	default:
+		p.fail()
+	}
+	for {
+		t := p.peek()
+		switch t.kw {
+		case kwInsert, kwDelete, kwUpdate, kwTruncate:
+			p.i++
+			for _, e := range s.Events {
+				if e == t.text {
+					p.bail(sqlstate.New(sqlstate.SyntaxError, "duplicate trigger events specified at or near \"%s\"", p.src[t.pos:t.end]).At(int(t.pos)))
+				}
+			}
+			s.Events = append(s.Events, t.text)
+			if t.kw == kwUpdate && p.accept(kwOf) {
+				for {
+					s.Columns = append(s.Columns, p.colID().Text)
+					if !p.acceptPunct(',') {
+						break
+					}
+				}
+			}
+		default:
+			p.fail()
+		}
+		if !p.accept(kwOr) {
+			break
+		}
+	}
+	p.expect(kwOn)
+	s.Table = p.objectName()
+	switch {
+	case constraint:
+		if p.accept(kwFrom) {
+			s.From = p.objectName()
+		}
+		s.Constraint = &ast.Deferral{}
+		p.deferral(s.Constraint)
+		p.expect(kwFor)
+		p.accept(kwEach)
+		p.expect(kwRow)
+		s.Row = true
+	case p.accept(kwReferencing):
+		for len(s.Referencing) == 0 || p.is(kwOld) || p.is(kwNew) {
+			s.Referencing = append(s.Referencing, p.transitionName())
+		}
+	}
+	if !constraint && p.accept(kwFor) {
+		p.accept(kwEach)
+		if s.Row = p.accept(kwRow); !s.Row {
+			p.expect(kwStatement)
+		}
+	}
+	if p.accept(kwWhen) {
+		p.expectPunct('(')
+		s.When = p.expr()
+		p.expectPunct(')')
+	}
+	p.expect(kwExecute)
+	if !p.accept(kwProcedure) {
+		p.expect(kwFunction)
+	}
+	s.Function = p.functionName()
+	p.expectPunct('(')
+	for !p.acceptPunct(')') {
+		t := p.peek()
+		switch t.kind {
+		case tString:
+			s.Args = append(s.Args, p.stringConst())
+		case tInteger, tFloat, tIdent, tQuoted:
+			s.Args = append(s.Args, t.text)
+			p.i++
+		default:
+			p.fail()
+		}
+		if !p.acceptPunct(',') {
+			p.expectPunct(')')
+			break
+		}
+	}
+	return s
+}
+
+func (p *parser) transitionName() *ast.TransitionName {
+	n := &ast.TransitionName{Pos: p.pos(), New: p.accept(kwNew)}
+	if !n.New {
+		p.expect(kwOld)
+	}
+	if n.Table = p.accept(kwTable); !n.Table {
+		p.expect(kwRow)
+	}
+	p.accept(kwAs)
+	n.Name = p.colID().Text
+	return n
+}
