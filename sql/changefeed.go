@@ -6,7 +6,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -44,7 +44,7 @@ func (s *Session) createChangefeed(p *portal, st *ast.CreateChangefeed) error {
 	tables := make([]*catalog.Table, len(st.Tables))
 	for i, name := range st.Tables {
 		var err error
-		if tables[i], err = s.txn.coll.ResolveTable(&s.ctx, plan.ObjectName(name)); err != nil {
+		if tables[i], err = s.txn.coll.ResolveTable(&s.ctx, bind.ObjectName(name)); err != nil {
 			return err
 		}
 	}

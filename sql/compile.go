@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/plan/opt"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 	"github.com/spanlite/spanlite/sql/routine"
@@ -93,7 +94,7 @@ func (s *Session) collection() *catalog.Collection {
 
 // resolveType returns the type that a type name in a statement refers to.
 func (s *Session) resolveType(n *ast.TypeName) (*types.T, error) {
-	return plan.ResolveType(&s.ctx, s.collection(), n)
+	return bind.ResolveType(&s.ctx, s.collection(), n)
 }
 
 // setPath sets the search path of a collection to that of the session.
@@ -287,7 +288,7 @@ func (s *Session) replan(st ast.Statement, c *compiled, params []*types.T, value
 const replansMax = 3
 
 // optimize binds a statement in a context and returns its plan.
-func (s *Session) optimize(coll *catalog.Collection, pc *plan.Context, st ast.Statement) (*compiled, error) {
+func (s *Session) optimize(coll *catalog.Collection, pc *bind.Context, st ast.Statement) (*compiled, error) {
 	generation, statistics := coll.Generation(), s.srv.cfg.Stats.Generation()
 	labels, conversion := types.Labels{}, pc.Eval.Settings
 	maps.Copy(labels, pc.Labels)
@@ -325,14 +326,14 @@ func (s *Session) optimize(coll *catalog.Collection, pc *plan.Context, st ast.St
 }
 
 // planOf returns the plan of a statement, including the commands that rules add.
-func (s *Session) planOf(pc *plan.Context, st ast.Statement) (_ *plan.Physical, err error) {
+func (s *Session) planOf(pc *bind.Context, st ast.Statement) (_ *plan.Physical, err error) {
 	defer guard.Mismatch(&err) // constants are evaluated during planning
-	steps, params, ruled, err := plan.Rewrite(&s.ctx, pc, st)
+	steps, params, ruled, err := bind.Rewrite(&s.ctx, pc, st)
 	if err != nil {
 		return nil, err
 	}
 	if !ruled {
-		logical, err := plan.Bind(&s.ctx, pc, st)
+		logical, err := bind.Statement(&s.ctx, pc, st)
 		if err != nil {
 			return nil, err
 		}
@@ -340,7 +341,7 @@ func (s *Session) planOf(pc *plan.Context, st ast.Statement) (_ *plan.Physical, 
 	}
 	whole := plan.NewSequence(st)
 	for _, step := range steps {
-		logical, err := plan.BindStep(&s.ctx, pc, step, params)
+		logical, err := bind.BindStep(&s.ctx, pc, step, params)
 		if err != nil {
 			return nil, err
 		}
@@ -358,7 +359,7 @@ func (s *Session) planOf(pc *plan.Context, st ast.Statement) (_ *plan.Physical, 
 	return whole, nil
 }
 
-func (s *Session) optimizeOne(pc *plan.Context, logical *plan.Logical) (*plan.Physical, error) {
+func (s *Session) optimizeOne(pc *bind.Context, logical *plan.Logical) (*plan.Physical, error) {
 	if logical.AsOf != nil && s.txn.asOf == 0 {
 		return nil, sqlstate.Unsupported("AS OF SYSTEM TIME in a subquery or nested statement").
 			WithHint("BEGIN AS OF SYSTEM TIME makes all of a transaction read the past.")
@@ -369,9 +370,9 @@ func (s *Session) optimizeOne(pc *plan.Context, logical *plan.Logical) (*plan.Ph
 }
 
 // planContext returns the context for the binder.
-func (s *Session) planContext(coll *catalog.Collection, declared []*types.T) *plan.Context {
+func (s *Session) planContext(coll *catalog.Collection, declared []*types.T) *bind.Context {
 	s.eval.ec.SearchPath = s.vars.SearchPath
-	return &plan.Context{
+	return &bind.Context{
 		OpClass:    system.BtreeClass,
 		Catalog:    planCatalog{coll},
 		Registry:   s.srv.cfg.Registry,
@@ -379,7 +380,7 @@ func (s *Session) planContext(coll *catalog.Collection, declared []*types.T) *pl
 		Version:    s.srv.cfg.ClusterVersion,
 		Eval:       &s.eval.ec,
 		ParamTypes: slices.Clone(declared),
-		ViewCatalog: func(searchPath []string) plan.Catalog {
+		ViewCatalog: func(searchPath []string) bind.Catalog {
 			path := coll.Path
 			path.Schemas, path.Role = searchPath, 0
 			return planCatalog{coll.WithPath(path)}
@@ -407,14 +408,14 @@ func resultColumns(result []plan.ResultColumn) []Column {
 // planCatalog adapts a Collection to the binder's interface.
 type planCatalog struct{ *catalog.Collection }
 
-// Relation implements plan.Catalog.
+// Relation implements bind.Catalog.
 func (c planCatalog) Relation(ctx context.Context, name ast.ObjectName) (catalog.Relation, error) {
-	return c.ResolveRelation(ctx, plan.ObjectName(name))
+	return c.ResolveRelation(ctx, bind.ObjectName(name))
 }
 
-// Type implements plan.Catalog.
+// Type implements bind.Catalog.
 func (c planCatalog) Type(ctx context.Context, name *ast.TypeName) (*types.T, error) {
-	return plan.ResolveType(ctx, c.Collection, name)
+	return bind.ResolveType(ctx, c.Collection, name)
 }
 
 // PostgresFunction reports whether PostgreSQL has a function with the name.
@@ -442,12 +443,12 @@ func (PostgresNames) FunctionOf(source string, args int) types.OID {
 func (PostgresNames) HasObject(catalog, name string) bool { return system.HasObject(catalog, name) }
 
 // CatalogParser returns the parser for SQL texts in the catalog.
-func CatalogParser() plan.Parser { return catalogParser{} }
+func CatalogParser() bind.Parser { return catalogParser{} }
 
 // catalogParser parses SQL texts in the catalog.
 type catalogParser struct{}
 
-// ParseExpr implements plan.Parser.
+// ParseExpr implements bind.Parser.
 func (catalogParser) ParseExpr(text string) (ast.Expr, error) { return parser.ParseExpr(text) }
 
 // CheckProcedure implements schemachange.Config.CheckProcedure.
@@ -464,7 +465,7 @@ func CheckProcedure(f *catalog.Function, ec *expr.EvalContext, warn func(*sqlsta
 	return nil
 }
 
-// ParseStatements implements plan.Parser.
+// ParseStatements implements bind.Parser.
 func (catalogParser) ParseStatements(text string) ([]ast.Statement, error) {
 	statements, err := parser.Parse(text)
 	if err != nil {

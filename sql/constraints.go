@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -213,7 +214,7 @@ func (s *Session) checkIdle(st ast.Statement, used map[catalog.ID]string) error 
 		}
 	}
 	for _, n := range names {
-		rel, err := s.txn.coll.LookupRelation(&s.ctx, plan.ObjectName(n))
+		rel, err := s.txn.coll.LookupRelation(&s.ctx, bind.ObjectName(n))
 		if err != nil || rel == nil {
 			continue
 		}
@@ -237,7 +238,7 @@ func (s *Session) checkIdle(st ast.Statement, used map[catalog.ID]string) error 
 
 // referencedBy returns the table that a foreign key references, or nil if there is no such key.
 func (s *Session) referencedBy(table ast.ObjectName, key string) *catalog.Table {
-	rel, err := s.txn.coll.LookupRelation(&s.ctx, plan.ObjectName(table))
+	rel, err := s.txn.coll.LookupRelation(&s.ctx, bind.ObjectName(table))
 	t, ok := rel.(*catalog.Table)
 	if !ok || err != nil {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/copyfmt"
 	"github.com/spanlite/spanlite/sql/exec"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -41,7 +41,7 @@ func (s *Session) copy(p *portal, st *ast.Copy) (Tag, error) {
 
 // copyTable resolves the table and the columns of a COPY statement.
 func (s *Session) copyTable(st *ast.Copy) (catalog.Relation, []catalog.Column, error) {
-	rel, err := s.txn.coll.ResolveRelation(&s.ctx, plan.ObjectName(st.Table.Name))
+	rel, err := s.txn.coll.ResolveRelation(&s.ctx, bind.ObjectName(st.Table.Name))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -22,7 +22,7 @@
 //
 // Statements without a plan (SET, BEGIN, COPY, DDL and others) run in executeUtility instead.
 //
-// compileStatement finds the plan in the cache, or makes it with plan.Bind and opt.Optimize. The key is the text of the statement
+// compileStatement finds the plan in the cache, or makes it with bind.Statement and opt.Optimize. The key is the text of the statement
 // with all settings that its meaning depends on. A plan is valid until the catalog or the statistics change. Two shortcuts
 // serve statements on single rows: queryShared (sharedplan.go) reuses the plan of a query that differs only in its literals, and
 // runPoint (point.go) reads or writes a row by its primary key without operators. The setting spanlite.fast_paths turns off all

@@ -3,7 +3,7 @@ package sql
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/stackdepth"
 	"github.com/spanlite/spanlite/sql/types"
@@ -94,11 +94,11 @@ func (c sessionDomains) conditions(t *types.T) ([]expr.Expr, error) {
 			bound[i] = builtinCheck(t.Domain.Base, k)
 			continue
 		}
-		e, err := plan.Tree(&s.ctx, pc, catalog.ValueRow(t.Domain.Base), k.SQL)
+		e, err := bind.Tree(&s.ctx, pc, catalog.ValueRow(t.Domain.Base), k.SQL)
 		if err != nil {
 			return nil, err
 		}
-		if bound[i], err = plan.BindDomainCheck(&s.ctx, pc, t.Domain.Base, e); err != nil {
+		if bound[i], err = bind.BindDomainCheck(&s.ctx, pc, t.Domain.Base, e); err != nil {
 			return nil, err
 		}
 	}

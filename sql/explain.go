@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/plan/explain"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -109,7 +110,7 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 	} else if p.scope == nil {
 		ps = p.ps
 	}
-	if !plan.Handles(st.Statement) {
+	if !bind.Handles(st.Statement) {
 		return nil, sqlstate.Unsupported("EXPLAIN of %s", st.Statement.Tag())
 	}
 	if q := asOfQuery(st.Statement); q != nil {
@@ -200,7 +201,7 @@ func (s *Session) explainedQuery(c *ast.CreateTableAs, args *routine.Arguments, 
 	}
 	s.ensureTxn()
 	s.setPath(s.txn.coll)
-	find := func() (catalog.ID, error) { return s.collection().LookupOID(&s.ctx, plan.ObjectName(c.Name)) }
+	find := func() (catalog.ID, error) { return s.collection().LookupOID(&s.ctx, bind.ObjectName(c.Name)) }
 	if id, err := find(); err != nil {
 		return nil, 0, err
 	} else if id != 0 || x.analyze {

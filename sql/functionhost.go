@@ -10,7 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/sysfunc"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -33,7 +33,7 @@ func (h *functionHost) Event() *catalog.Event           { return h.event }
 func (h *functionHost) HidesRows(t *catalog.Table) bool { return (*Session)(h).hidesRows(t) }
 
 // PlanContext implements sysfunc.Host. Any role may have written the definitions, so the context can run no user-defined code.
-func (h *functionHost) PlanContext(coll *catalog.Collection) *plan.Context {
+func (h *functionHost) PlanContext(coll *catalog.Collection) *bind.Context {
 	pc := (*Session)(h).planContext(coll, nil)
 	settings := *pc.Eval.Settings
 	pc.Eval = pc.Eval.Nested(nil) // a copy, because a running statement may use the session's context

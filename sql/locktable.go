@@ -2,7 +2,7 @@ package sql
 
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -15,7 +15,7 @@ func (s *Session) lockTables(st *ast.Lock) error {
 	s.ensureTxn()
 	l := &relationLocker{s: s, st: st, views: map[catalog.ID]bool{}}
 	for _, t := range st.Tables {
-		rel, err := s.collection().ResolveRelation(&s.ctx, plan.ObjectName(t.Name))
+		rel, err := s.collection().ResolveRelation(&s.ctx, bind.ObjectName(t.Name))
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -209,7 +209,7 @@ func (s *Session) checkPoliciesApply(then, now *catalog.Table, policies []*catal
 		if p.Using == nil || !p.For('r') {
 			continue
 		}
-		_, err := plan.PolicyQuery(&s.ctx, pc, then, p.Using.SQL)
+		_, err := bind.PolicyQuery(&s.ctx, pc, then, p.Using.SQL)
 		missing := err != nil && sqlstate.CodeOf(err) == sqlstate.DataCorrupted // the binder reports other errors
 		if missing || !sameColumnNames(p.Using, then, now) {
 			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "policy %q for table %q uses an object that did not exist at the requested time", p.Name, then.Name).

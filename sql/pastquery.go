@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -120,8 +121,8 @@ func (s *Session) withFixedTime(st *ast.CreateTableAs) (ast.Statement, error) {
 	return &fixed, nil
 }
 
-// planPast implements plan.Context.Past.
-func (s *Session) planPast(pc *plan.Context, q *plan.PastQuery) (*catalog.Virtual, []plan.ResultColumn, error) {
+// planPast implements bind.Context.Past.
+func (s *Session) planPast(pc *bind.Context, q *bind.PastQuery) (*catalog.Virtual, []plan.ResultColumn, error) {
 	ts, err := s.timeOf(q)
 	if err != nil {
 		return nil, nil, err
@@ -163,7 +164,7 @@ func (s *Session) planPast(pc *plan.Context, q *plan.PastQuery) (*catalog.Virtua
 }
 
 // timeOf returns the timestamp of a query. It returns the present if the time is not known yet.
-func (s *Session) timeOf(q *plan.PastQuery) (hlc.Timestamp, error) {
+func (s *Session) timeOf(q *bind.PastQuery) (hlc.Timestamp, error) {
 	if q.Time == nil {
 		return s.srv.cfg.DB.Now(), nil
 	}
@@ -176,7 +177,7 @@ func (s *Session) timeOf(q *plan.PastQuery) (hlc.Timestamp, error) {
 }
 
 // planAt plans a query with the catalog of a timestamp. pc is the context of the statement that contains the query.
-func (s *Session) planAt(ts hlc.Timestamp, pc *plan.Context, q *plan.PastQuery) (physical *plan.Physical, err error) {
+func (s *Session) planAt(ts hlc.Timestamp, pc *bind.Context, q *bind.PastQuery) (physical *plan.Physical, err error) {
 	past, err := s.beginPast(ts)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -64,7 +65,7 @@ type portal struct {
 	// savepoints is the number of open savepoints when the portal was created. Rolling back to one of them closes the portal.
 	savepoints int
 	// scope has the names of the parameters if a routine runs the statement.
-	scope *plan.RoutineScope
+	scope *bind.RoutineScope
 }
 
 // arguments returns what a query inside the portal's statement can refer to.
@@ -240,7 +241,7 @@ func (s *Session) bindDirect(p *portal, st *parser.Statement) error {
 	p.params, p.formats = p.params[:0], p.formats[:0]
 	p.text, p.stmt, p.ps = st.Text, st, nil
 	p.compiled, p.columns, p.done = nil, nil, false
-	if plan.Handles(st.AST) {
+	if bind.Handles(st.AST) {
 		if st.Params > 0 {
 			return noParameter(st)
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
@@ -101,7 +101,7 @@ func (s *Session) prepareText(name, text string, paramTypes []uint32) error {
 		}
 		ps.declared = append(ps.declared, t)
 	}
-	if ps.stmt != nil && plan.Handles(ps.stmt.AST) {
+	if ps.stmt != nil && bind.Handles(ps.stmt.AST) {
 		if err := s.compile(ps); err != nil {
 			return err
 		}
@@ -141,7 +141,7 @@ func innerQuery(st ast.Statement) ast.Statement {
 	case *ast.DeclareCursor:
 		return st.Query
 	}
-	if plan.Handles(st) {
+	if bind.Handles(st) {
 		return st
 	}
 	return nil
@@ -301,7 +301,7 @@ func (s *Session) prepareStatement(st *ast.Prepare, source string) error {
 		}
 		ps.declared = append(ps.declared, t.WithTypmod(-1)) // as in PostgreSQL, parameters have no modifiers
 	}
-	if plan.Handles(st.Query) {
+	if bind.Handles(st.Query) {
 		if err := s.compile(ps); err != nil {
 			return err
 		}

@@ -201,7 +201,7 @@ func (s *Session) executeSchemaChange(st ast.Statement, args routine.Arguments) 
 	return tag, nil
 }
 
-// mayExecute implements plan.Context.MayExecute.
+// mayExecute implements bind.Context.MayExecute.
 func (s *Session) mayExecute(f *catalog.Function, role catalog.ID) error {
 	role = cmp.Or(role, s.userID)
 	coll, now, err := s.present(f)

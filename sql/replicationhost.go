@@ -11,7 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/replication"
 	"github.com/spanlite/spanlite/sql/replication/slot"
 	"github.com/spanlite/spanlite/sql/settings"
@@ -38,7 +38,7 @@ func (h *replicationHost) Present() (hlc.Timestamp, error) {
 }
 
 func (h *replicationHost) BindFilter(coll *catalog.Collection, t *catalog.Table, stored string) (expr.Expr, error) {
-	return plan.BindRowCondition(&h.ctx, (*Session)(h).planContext(coll, nil), t, stored)
+	return bind.BindRowCondition(&h.ctx, (*Session)(h).planContext(coll, nil), t, stored)
 }
 
 func (h *replicationHost) Reserve(bytes int64) (release func(), err error) {

@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -23,7 +24,7 @@ type routineHost Session
 
 var _ routine.Host = (*routineHost)(nil)
 
-func (h *routineHost) Catalog() plan.Catalog          { return planCatalog{(*Session)(h).collection()} }
+func (h *routineHost) Catalog() bind.Catalog          { return planCatalog{(*Session)(h).collection()} }
 func (h *routineHost) EvalContext() *expr.EvalContext { return &h.eval.ec }
 func (h *routineHost) Memory() *exec.Pool             { return h.memory }
 func (h *routineHost) Notice(e *sqlstate.Error)       { (*Session)(h).notice(e) }
@@ -108,12 +109,12 @@ func routinePortal(st *parser.Statement, args routine.Arguments) *portal {
 // Physical implements routine.Plan.
 func (c *compiled) Physical() *plan.Physical { return c.plan }
 
-func (h *routineHost) PlanContext() *plan.Context {
+func (h *routineHost) PlanContext() *bind.Context {
 	s := (*Session)(h)
 	return s.planContext(s.collection(), nil)
 }
 
-func (h *routineHost) Plan(pc *plan.Context, st ast.Statement) (routine.Plan, error) {
+func (h *routineHost) Plan(pc *bind.Context, st ast.Statement) (routine.Plan, error) {
 	s := (*Session)(h)
 	c, err := s.optimize(s.collection(), pc, st)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -62,14 +63,14 @@ func (s *schemaSession) Notice(e *sqlstate.Error) { (*Session)(s).notice(e) }
 
 // PlanContext implements schemachange.Session. The context has no privilege checks: the relations of a view are checked when the
 // view is used, with the privileges of its owner.
-func (s *schemaSession) PlanContext() *plan.Context {
+func (s *schemaSession) PlanContext() *bind.Context {
 	pc := (*Session)(s).planContext((*Session)(s).collection(), nil)
 	pc.Privileges, pc.Policies, pc.ImplicitCasts = nil, nil, true
 	return pc
 }
 
 // Parameters implements schemachange.Session.
-func (s *schemaSession) Parameters() ([]*types.T, *plan.RoutineScope) {
+func (s *schemaSession) Parameters() ([]*types.T, *bind.RoutineScope) {
 	return slices.Clone(s.fillArguments.Types), s.fillArguments.Scope
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/job"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/replication/subscription"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -116,7 +116,7 @@ func (a *applySession) Prepare(role catalog.ID, text string, params []*types.T) 
 		defer s.ctx.finish()
 		// The frame also covers the conversion of the values, which evaluates the checks of domains.
 		return s.maintain(role, func() error {
-			if ps.compiled == nil && plan.Handles(st.AST) {
+			if ps.compiled == nil && bind.Handles(st.AST) {
 				if err := s.compile(ps); err != nil {
 					return err
 				}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/kv/invariant"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
@@ -59,7 +59,7 @@ func (c *syntaxCache) parse(user, text string, interrupted func() error) ([]pars
 
 // mayBeModified reports whether the execution of a statement may modify its tree.
 func mayBeModified(st parser.Statement) bool {
-	return !plan.Handles(st.AST) && !controlsTransaction(st.AST)
+	return !bind.Handles(st.AST) && !controlsTransaction(st.AST)
 }
 
 // parseQuery parses the text of a message. See parser.ParseLong.

@@ -8,7 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/exec"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -121,7 +121,7 @@ func (s *Session) tablesToVacuum(st *ast.Vacuum) (tables []*catalog.Table, err e
 		verb = "analyze"
 	}
 	for _, t := range st.Tables {
-		name := plan.ObjectName(t.Name)
+		name := bind.ObjectName(t.Name)
 		rel, err := coll.LookupRelation(&s.ctx, name)
 		if err != nil {
 			return nil, err

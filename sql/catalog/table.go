@@ -180,8 +180,8 @@ func (c *IndexColumn) ValueType(t *Table) *types.T {
 
 // Expr is a stored expression with its dependencies.
 type Expr struct {
-	// SQL is an encoded syntax tree (ast.Encode). Expressions over a row of a table contain no names (see plan.Analyze). Queries,
-	// rules and policies contain only the names of relations and columns (see plan.Resolve). The first release stored SQL text
+	// SQL is an encoded syntax tree (ast.Encode). Expressions over a row of a table contain no names (see bind.Analyze). Queries,
+	// rules and policies contain only the names of relations and columns (see bind.Resolve). The first release stored SQL text
 	// instead.
 	SQL       string       `d:"1"`
 	Columns   []AttNum     `d:"2"` // in the same table

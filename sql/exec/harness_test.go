@@ -19,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/plan/opt"
 	"github.com/spanlite/spanlite/sql/search/postings"
 	"github.com/spanlite/spanlite/sql/search/vectorindex"
@@ -365,7 +366,7 @@ func (db *testDB) createTable(s *ast.CreateTable) error {
 		if !ok {
 			continue
 		}
-		ct, err := plan.ResolveType(context.Background(), db, cd.Type)
+		ct, err := bind.ResolveType(context.Background(), db, cd.Type)
 		if err != nil {
 			return err
 		}
@@ -439,7 +440,7 @@ func (db *testDB) eval(ctx context.Context) *expr.EvalContext {
 }
 
 func (db *testDB) bind(ctx context.Context, ec *expr.EvalContext, stmt ast.Statement) (*plan.Logical, error) {
-	return plan.Bind(ctx, &plan.Context{Catalog: db, Registry: builtins.Registry(), Parser: testParser{}, Eval: ec}, stmt)
+	return bind.Statement(ctx, &bind.Context{Catalog: db, Registry: builtins.Registry(), Parser: testParser{}, Eval: ec}, stmt)
 }
 
 func (db *testDB) plan(ctx context.Context, ec *expr.EvalContext, stmt ast.Statement) (*plan.Physical, error) {

@@ -29,56 +29,8 @@ func (a *Access) Named() []catalog.AttNum {
 	return slices.Concat(read, a.Inserted, a.Updated)
 }
 
-// columnOfView identifies a column of a view, and the use of that view.
-type columnOfView struct {
-	access *Access
-	num    catalog.AttNum
-}
-
-// showsAs records that the statement's column id is column num of a view. A statement that writes through nested views has
-// several views for one column.
-func (b *binder) showsAs(id ColID, access *Access, num catalog.AttNum) {
-	if access == nil {
-		return
-	}
-	if b.viewColumns == nil {
-		b.viewColumns = map[ColID][]columnOfView{}
-	}
-	if c := (columnOfView{access, num}); !slices.Contains(b.viewColumns[id], c) {
-		b.viewColumns[id] = append(b.viewColumns[id], c)
-	}
-}
-
-// access records that the statement uses a relation. It returns nil if privileges are not checked.
-func (b *binder) access(rel catalog.Relation, privileges uint32) *Access {
-	if b.pc.Privileges == nil {
-		return nil
-	}
-	a := &Access{Rel: rel, Privileges: privileges, Role: b.role, Direct: b.viewDepth == 0}
-	b.accesses = append(b.accesses, a)
-	return a
-}
-
-// selects records that an expression of the user reads a column. Expressions of the schema, such as checks and defaults, may read
-// any column.
-func (b *binder) selects(id ColID) {
-	if b.pc.Privileges == nil || b.trusted && (b.guarding == nil || b.md.Columns[id].Rel == b.guarding.rel) {
-		return // a policy may read its own row, but its subqueries need privileges
-	}
-	for _, v := range b.viewColumns[id] {
-		v.access.selects(v.num, b.inRow)
-	}
-	if c := &b.md.Columns[id]; c.Rel != nil && c.Rel.Access != nil {
-		switch {
-		case c.Ord >= 0:
-			c.Rel.Access.selects(c.Rel.Source.Cols()[c.Ord].Num, b.inRow)
-		case c.Ord != RowKeyOrd: // a system column, whose ordinal is its number
-			c.Rel.Access.selects(catalog.AttNum(c.Ord), b.inRow)
-		}
-	}
-}
-
-func (a *Access) selects(num catalog.AttNum, inRow bool) {
+// Selects records that a column is read, by its name or as a part of the whole row.
+func (a *Access) Selects(num catalog.AttNum, inRow bool) {
 	a.Privileges |= catalog.PrivSelect
 	if !inRow {
 		a.InRows = slices.DeleteFunc(a.InRows, func(n catalog.AttNum) bool { return n == num })
@@ -90,15 +42,15 @@ func (a *Access) selects(num catalog.AttNum, inRow bool) {
 	}
 }
 
-// needs adds required privileges on the relation.
-func (a *Access) needs(privileges uint32) {
+// Needs adds required privileges on the relation.
+func (a *Access) Needs(privileges uint32) {
 	if a != nil {
 		a.Privileges |= privileges
 	}
 }
 
-// writes records that a column is written. The privilege is INSERT or UPDATE.
-func (a *Access) writes(num catalog.AttNum, privilege uint32) {
+// Writes records that a column is written. The privilege is INSERT or UPDATE.
+func (a *Access) Writes(num catalog.AttNum, privilege uint32) {
 	switch {
 	case a == nil:
 	case privilege == catalog.PrivInsert:
@@ -108,8 +60,8 @@ func (a *Access) writes(num catalog.AttNum, privilege uint32) {
 	}
 }
 
-// inserts records the columns, given by ordinal, that an INSERT writes.
-func (a *Access) inserts(t *catalog.Table, ords []int) {
+// Inserts records the columns, given by ordinal, that an INSERT writes.
+func (a *Access) Inserts(t *catalog.Table, ords []int) {
 	if a != nil {
 		for _, i := range ords {
 			a.Inserted = append(a.Inserted, t.Columns[i].Num)
@@ -117,24 +69,11 @@ func (a *Access) inserts(t *catalog.Table, ords []int) {
 	}
 }
 
-func (a *Access) updates(t *catalog.Table, set []SetItem) {
+// Updates records the columns that an UPDATE writes.
+func (a *Access) Updates(t *catalog.Table, set []SetItem) {
 	if a != nil {
 		for _, item := range set {
 			a.Updated = append(a.Updated, t.Columns[item.Ord].Num)
 		}
 	}
-}
-
-// checkAccesses checks the privileges for all relations that the statement uses.
-func (b *binder) checkAccesses() error {
-	for _, a := range b.accesses {
-		if err := b.pc.Privileges(a); err != nil {
-			return err
-		}
-	}
-	// A view with such a locking clause can be defined, but not read.
-	if b.pc.Privileges != nil && b.pc.Notes == nil && b.unlockableRel != nil {
-		return b.unlockableRel
-	}
-	return nil
 }

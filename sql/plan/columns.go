@@ -178,11 +178,11 @@ func MapExprs(n Node, fn func(expr.Expr) expr.Expr, copy bool) Node {
 		return &c
 	case *FuncScan:
 		c := *n
-		c.Funcs = mapFuncs(n.Funcs, fn)
+		c.Funcs = MapFuncs(n.Funcs, fn)
 		return &c
 	case *ProjectSet:
 		c := *n
-		c.Items = mapFuncs(n.Items, fn)
+		c.Items = MapFuncs(n.Items, fn)
 		return &c
 	case *Filter:
 		c := *n
@@ -201,17 +201,17 @@ func MapExprs(n Node, fn func(expr.Expr) expr.Expr, copy bool) Node {
 		c.Keys = items(n.Keys)
 		c.Aggs = make([]AggItem, len(n.Aggs))
 		for i, a := range n.Aggs {
-			c.Aggs[i] = AggItem{ID: a.ID, Call: a.Call.mapExprs(fn)}
+			c.Aggs[i] = AggItem{ID: a.ID, Call: a.Call.MapExprs(fn)}
 		}
 		return &c
 	case *Window:
 		c := *n
 		c.Partition = list(n.Partition)
-		c.OrderBy = mapSort(n.OrderBy, fn)
+		c.OrderBy = MapSort(n.OrderBy, fn)
 		c.Funcs = make([]WindowItem, len(n.Funcs))
 		for i, f := range n.Funcs {
 			c.Funcs[i] = f
-			c.Funcs[i].Call = f.Call.mapExprs(fn)
+			c.Funcs[i].Call = f.Call.MapExprs(fn)
 			c.Funcs[i].Offset = [2]expr.Expr{opt(f.Offset[0]), opt(f.Offset[1])}
 		}
 		return &c
@@ -252,7 +252,8 @@ func MapExprs(n Node, fn func(expr.Expr) expr.Expr, copy bool) Node {
 	return n
 }
 
-func mapFuncs(fs []FuncItem, fn func(expr.Expr) expr.Expr) []FuncItem {
+// MapFuncs returns a copy of the calls with each expression replaced.
+func MapFuncs(fs []FuncItem, fn func(expr.Expr) expr.Expr) []FuncItem {
 	out := make([]FuncItem, len(fs))
 	for i, f := range fs {
 		out[i] = f
@@ -493,8 +494,8 @@ func writeKey(b *strings.Builder, e expr.Expr) {
 	b.WriteByte(')')
 }
 
-// aggKey is like ExprKey, but for aggregate calls.
-func aggKey(ac *AggCall) string {
+// AggKey is like ExprKey, but for aggregate calls.
+func AggKey(ac *AggCall) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v%v", ac.Distinct, ac.Star)
 	writeKey(&b, ac.Call)
@@ -508,3 +509,47 @@ func aggKey(ac *AggCall) string {
 	}
 	return b.String()
 }
+
+// EachExpr calls fn for the expressions of the call.
+func (ac *AggCall) EachExpr(fn func(expr.Expr)) {
+	for _, a := range ac.Call.Args {
+		fn(a)
+	}
+	for _, o := range ac.OrderBy {
+		fn(o.Expr)
+	}
+	if ac.Filter != nil {
+		fn(ac.Filter)
+	}
+}
+
+// MapExprs returns a copy with each expression replaced.
+func (ac *AggCall) MapExprs(fn func(expr.Expr) expr.Expr) *AggCall {
+	n := *ac
+	args := make([]expr.Expr, len(ac.Call.Args))
+	for i, a := range ac.Call.Args {
+		args[i] = fn(a)
+	}
+	n.Call = ac.Call.WithChildren(args).(*expr.Call)
+	n.OrderBy = MapSort(ac.OrderBy, fn)
+	if ac.Filter != nil {
+		n.Filter = fn(ac.Filter)
+	}
+	return &n
+}
+
+// MapSort returns a copy of the keys with each expression replaced.
+func MapSort(keys []SortExpr, fn func(expr.Expr) expr.Expr) []SortExpr {
+	if keys == nil {
+		return nil
+	}
+	out := make([]SortExpr, len(keys))
+	for i, k := range keys {
+		out[i] = k
+		out[i].Expr = fn(k.Expr)
+	}
+	return out
+}
+
+// keySettings are the settings with which ExprKey prints constants.
+var keySettings = types.DefaultSettings()

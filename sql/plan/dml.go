@@ -187,3 +187,19 @@ func (n *Update) Inputs() []Node { return []Node{n.Source} }
 
 // Inputs implements Node.
 func (n *Delete) Inputs() []Node { return []Node{n.Source} }
+
+// InsteadOf calls the INSTEAD OF triggers of a view for each row that a statement would change.
+type InsteadOf struct {
+	TargetWrite
+	Event  catalog.TriggerType
+	Source Node
+	// Old and Set are as in rowChange.
+	Old []ColID
+	Set []SetItem
+}
+
+// Columns implements Node.
+func (n *InsteadOf) Columns(dst []ColID) []ColID { return n.returned(dst) }
+
+// Inputs implements Node.
+func (n *InsteadOf) Inputs() []Node { return []Node{n.Source} }

@@ -1,12 +1,9 @@
-// Package plan binds SQL statements and defines query plans.
+// Package plan defines query plans. The packages below it create and print them:
 //
-// Binding resolves the names and types in a syntax tree. The result is a tree of logical operators, which the optimizer (sql/plan/opt)
-// rewrites. The optimizer then chooses physical operators, which the executor (sql/exec) runs.
+//	ast.Statement --bind.Statement--> *Logical --opt.Optimize--> *Physical --exec.Run--> rows
 //
-//	ast.Statement --Bind--> *Logical --opt.Optimize--> *Physical --exec.Run--> rows
-//
-// Bind looks up every name in the catalog and in the enclosing queries. It determines the type of every expression and parameter
-// by PostgreSQL's rules, and it checks grouping.
+// A logical plan says what a statement computes, and a physical plan says how. Package explain prints physical plans, and package
+// deparse prints stored queries as SQL.
 //
 // # Columns
 //

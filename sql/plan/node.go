@@ -44,9 +44,9 @@ type Column struct {
 	ViewNum catalog.AttNum
 }
 
-// shownAs describes a column of a subquery or WITH query that returns c. It keeps the table column of c, because clients receive
+// ShownAs describes a column of a subquery or WITH query that returns c. It keeps the table column of c, because clients receive
 // it in the description of the result.
-func (c Column) shownAs(name string) Column {
+func (c Column) ShownAs(name string) Column {
 	out := Column{Name: name, T: c.T, View: c.View, ViewNum: c.ViewNum}
 	switch {
 	case c.Rel == nil:
@@ -105,7 +105,8 @@ type Relation struct {
 	Partitions    []*Relation
 	PartitionKeys []expr.Expr
 	Extra         []ColID
-	only          bool
+	// Only is set if the statement names the table with ONLY.
+	Only bool
 	// Detached means that the relation is a partition that the statement must not read, because it is being detached.
 	Detached bool
 	// hidden[-ord-1] is 1 + the ColID of the hidden column with the ordinal ord. It is 0 if the statement does not use the
@@ -118,6 +119,9 @@ type Relation struct {
 
 // Hidden returns the ColID of a hidden column, NoCol if the statement does not use it.
 func (r *Relation) Hidden(ord int) ColID { return r.hidden[-ord-1] - 1 }
+
+// SetHidden records that the statement uses a hidden column.
+func (r *Relation) SetHidden(ord int, id ColID) { r.hidden[-ord-1] = id + 1 }
 
 // EachHidden calls fn for each hidden column that the statement uses.
 func (r *Relation) EachHidden(fn func(ord int, id ColID)) {

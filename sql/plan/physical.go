@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -568,4 +569,63 @@ type PCTE struct {
 	// of their iterations.
 	WorkTables []*PCTE
 	Types      []*types.T
+}
+
+// ReadsTables reports whether the statement reads tables. An INSERT of constant rows does not.
+func (p *Physical) ReadsTables() bool {
+	if len(p.Relations) == 0 {
+		return false
+	}
+	insert, ok := p.Root.(*PInsert)
+	if !ok || p.Subqueries > 0 || len(p.CTEs) > 0 {
+		return true
+	}
+	_, values := insert.Input.(*PValues)
+	return !values
+}
+
+// ProcedureCall returns the procedure call in the plan of a CALL. It returns nil for other statements.
+func (p *Physical) ProcedureCall() *PFunc {
+	root := p.Root
+	if project, ok := root.(*PProject); ok {
+		root = project.Input
+	}
+	if f, ok := root.(*PFuncScan); ok && len(f.Funcs) == 1 {
+		return &f.Funcs[0]
+	}
+	return nil
+}
+
+// Outputs returns the OUT parameters in the result of a procedure.
+func (f *PFunc) Outputs(result types.Datum) types.Row {
+	if result.Family() == types.FamRecord && !f.Whole {
+		return result.Record().Fields
+	}
+	return types.Row{result}
+}
+
+// ReadsPast reports whether the plan contains the result of a PastQuery. Such a plan is valid for one execution.
+func (p *Physical) ReadsPast() bool {
+	return slices.ContainsFunc(p.Relations, func(r catalog.Relation) bool {
+		v, ok := r.(*catalog.Virtual)
+		return ok && v.Stream != nil
+	})
+}
+
+// CheckRowTypes returns an error if the fields of a function's record do not fit the columns that the query expects.
+func CheckRowTypes(returned, expected []*types.T) error {
+	err := sqlstate.New(sqlstate.DatatypeMismatch, "function return row and query-specified return row do not match")
+	if len(returned) != len(expected) {
+		attributes := "attributes"
+		if len(returned) == 1 {
+			attributes = "attribute"
+		}
+		return err.WithDetail("Returned row contains %d %s, but query expects %d.", len(returned), attributes, len(expected))
+	}
+	for i, t := range returned {
+		if t.Basic().OID != expected[i].Basic().OID {
+			return err.WithDetail("Returned type %s at ordinal position %d, but query expects %s.", t.Plain(), i+1, expected[i].Plain())
+		}
+	}
+	return nil
 }

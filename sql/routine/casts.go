@@ -2,7 +2,7 @@ package routine
 
 import (
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -20,7 +20,7 @@ func (r *Runner) castPlan(from, to *types.T) (Plan, error) {
 	}
 	pc := r.host.PlanContext()
 	pc.ParamTypes = []*types.T{from}
-	cast := &ast.Target{Pos: ast.NoPos, Expr: plan.CastTo(&ast.Param{Pos: ast.NoPos, Number: 1}, to)}
+	cast := &ast.Target{Pos: ast.NoPos, Expr: bind.CastTo(&ast.Param{Pos: ast.NoPos, Number: 1}, to)}
 	p, err := r.host.Plan(pc, &ast.Select{Pos: ast.NoPos, Body: &ast.SelectCore{Pos: ast.NoPos, Targets: []*ast.Target{cast}}})
 	if err != nil {
 		return nil, err
@@ -34,7 +34,7 @@ func (r *Runner) castPlan(from, to *types.T) (Plan, error) {
 
 // runCast converts d with a result of castPlan.
 func (r *Runner) runCast(ec *expr.EvalContext, p Plan, d types.Datum) (out types.Datum, err error) {
-	unconverted := &sqlBody{casts: make([]plan.ResultCast, 1)}
+	unconverted := &sqlBody{casts: make([]bind.ResultCast, 1)}
 	err = r.runStatement(ec, unconverted, p, []types.Datum{d}, true, func(row types.Row) error {
 		out = row[0]
 		return nil

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
@@ -87,7 +87,7 @@ func (x *interpreter) cursorScope(b *boundCursor, args []plpgsql.Argument) ([]bi
 // planCursor plans the query of a cursor.
 func (x *interpreter) planCursor(q *plpgsql.Rows) (Plan, *parser.Statement, []types.Datum, error) {
 	if q.Static != nil {
-		if !plan.Handles(q.Static.AST) {
+		if !bind.Handles(q.Static.AST) {
 			return nil, nil, nil, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", q.Static.AST.Tag())
 		}
 		p, params, err := x.compile(q.Static, true)
@@ -100,7 +100,7 @@ func (x *interpreter) planCursor(q *plpgsql.Rows) (Plan, *parser.Statement, []ty
 	if len(statements) != 1 {
 		return nil, nil, nil, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open multi-query plan as cursor")
 	}
-	if !plan.Handles(statements[0].AST) {
+	if !bind.Handles(statements[0].AST) {
 		return nil, nil, nil, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", statements[0].AST.Tag())
 	}
 	p, err := x.plan(statements[0].AST, ts, scope, true)

@@ -5,6 +5,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
@@ -18,7 +19,7 @@ type Host interface {
 	Cursors
 
 	// Catalog returns the catalog as the session sees it.
-	Catalog() plan.Catalog
+	Catalog() bind.Catalog
 	// FunctionOf returns the function of a trigger, or nil if it does not exist.
 	FunctionOf(g *catalog.Trigger) *catalog.Function
 	// EvalContext returns the evaluation context of the session's statement.
@@ -44,7 +45,7 @@ type Arguments struct {
 	Values []types.Datum
 	Types  []*types.T
 	// Scope has the names of variables and transition tables. It is nil if the parameters have only numbers.
-	Scope *plan.RoutineScope
+	Scope *bind.RoutineScope
 }
 
 // Plan is a planned statement. It stays valid while Planner.Fresh reports true.
@@ -53,8 +54,8 @@ type Plan interface{ Physical() *plan.Physical }
 // Planner plans and runs the statements of bodies.
 type Planner interface {
 	// PlanContext returns a new context for Plan. The caller adds the parameters.
-	PlanContext() *plan.Context
-	Plan(pc *plan.Context, st ast.Statement) (Plan, error)
+	PlanContext() *bind.Context
+	Plan(pc *bind.Context, st ast.Statement) (Plan, error)
 	Fresh(p Plan) bool
 	// Choose returns p, or the result of custom. p is valid for all values of the variables, and custom makes a plan for the present
 	// ones.

@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
@@ -109,7 +110,7 @@ func (x *interpreter) choose(q *plpgsql.SQL, p Plan, values []types.Datum, curso
 }
 
 // plan plans a statement of the routine. cursor is true for the query of a cursor.
-func (x *interpreter) plan(st ast.Statement, params []*types.T, scope *plan.RoutineScope, cursor bool) (Plan, error) {
+func (x *interpreter) plan(st ast.Statement, params []*types.T, scope *bind.RoutineScope, cursor bool) (Plan, error) {
 	pc := x.host.PlanContext()
 	pc.ParamTypes, pc.Routine, pc.Cursor, pc.ImplicitCasts = params, scope, cursor, true
 	return x.host.Plan(pc, st)
@@ -201,7 +202,7 @@ type source struct {
 // open starts a static statement or, for EXECUTE, the statement in its text. It passes read to start.
 func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, error) {
 	if q.Static != nil {
-		if !plan.Handles(q.Static.AST) {
+		if !bind.Handles(q.Static.AST) {
 			r, err := x.show(&parser.Statement{AST: q.Static.AST}, x.arguments())
 			if err != nil || r == nil {
 				return nil, cmp.Or(err, error(sqlstate.New(sqlstate.SyntaxError, "%s does not return rows", q.Static.AST.Tag())))
@@ -218,7 +219,7 @@ func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, 
 	if err != nil {
 		return nil, err
 	}
-	if len(statements) == 1 && !plan.Handles(statements[0].AST) {
+	if len(statements) == 1 && !bind.Handles(statements[0].AST) {
 		if r, err := x.show(&statements[0], Arguments{params, ts, scope}); r != nil || err != nil {
 			if err == nil {
 				err = read(r)
@@ -226,7 +227,7 @@ func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, 
 			return r, err
 		}
 	}
-	if len(statements) != 1 || !plan.Handles(statements[0].AST) {
+	if len(statements) != 1 || !bind.Handles(statements[0].AST) {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "EXECUTE of a statement that returns no rows")
 	}
 	p, err := x.plan(statements[0].AST, ts, scope, false)
@@ -251,7 +252,7 @@ func (x *interpreter) show(st *parser.Statement, args Arguments) (*source, error
 
 // dynamic evaluates the text and the parameters of an EXECUTE. Transition tables are additional parameters. scope contains their
 // names, or is nil if there are none.
-func (x *interpreter) dynamic(q *plpgsql.Rows) (statements []parser.Statement, params []types.Datum, ts []*types.T, scope *plan.RoutineScope, err error) {
+func (x *interpreter) dynamic(q *plpgsql.Rows) (statements []parser.Statement, params []types.Datum, ts []*types.T, scope *bind.RoutineScope, err error) {
 	text, null, err := x.text(q.Dynamic)
 	if err != nil {
 		return nil, nil, nil, nil, err
@@ -271,7 +272,7 @@ func (x *interpreter) dynamic(q *plpgsql.Rows) (statements []parser.Statement, p
 			continue
 		}
 		if scope == nil {
-			scope = &plan.RoutineScope{Tables: make([]string, len(ts))}
+			scope = &bind.RoutineScope{Tables: make([]string, len(ts))}
 		}
 		params, ts, scope.Tables = append(params, v.value), append(ts, v.t), append(scope.Tables, v.table)
 	}
@@ -417,7 +418,7 @@ func (r *source) close() {
 // perform runs a statement to its end. It returns the number of rows that the statement has returned or written.
 func (x *interpreter) perform(q *plpgsql.Rows) (int64, error) {
 	if q.Static != nil {
-		if !plan.Handles(q.Static.AST) {
+		if !bind.Handles(q.Static.AST) {
 			return 0, x.utility(&q.Static.Statement, x.arguments())
 		}
 		if _, call := q.Static.AST.(*ast.Call); call {
@@ -436,7 +437,7 @@ func (x *interpreter) perform(q *plpgsql.Rows) (int64, error) {
 	n := int64(0)
 	for i := range statements {
 		st := &statements[i]
-		if !plan.Handles(st.AST) {
+		if !bind.Handles(st.AST) {
 			n, err = 0, x.utility(st, Arguments{params, ts, scope})
 		} else {
 			var p Plan
@@ -490,7 +491,7 @@ func (r *Runner) Query(ec *expr.EvalContext, name, text string, read expr.QueryR
 		if err != nil {
 			return err
 		}
-		if len(statements) != 1 || !plan.Handles(statements[0].AST) {
+		if len(statements) != 1 || !bind.Handles(statements[0].AST) {
 			return sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s as cursor", name)
 		}
 		x := &interpreter{Runner: r, ec: ec, function: f}

@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/plan/opt"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -31,7 +32,7 @@ func (h *fakeHost) note(format string, args ...any) {
 	h.log = append(h.log, fmt.Sprintf(format, args...))
 }
 
-func (h *fakeHost) Catalog() plan.Catalog          { return emptyCatalog{} }
+func (h *fakeHost) Catalog() bind.Catalog          { return emptyCatalog{} }
 func (h *fakeHost) EvalContext() *expr.EvalContext { return h.ec }
 func (h *fakeHost) Notice(e *sqlstate.Error)       { h.note("%s: %s", e.Severity, e.Message) }
 func (h *fakeHost) PlanKey() string                { return "" }
@@ -56,7 +57,7 @@ func (h *fakeHost) End(commit, chain bool) error {
 }
 
 // emptyCatalog contains only the built-in types and functions.
-type emptyCatalog struct{ plan.Catalog }
+type emptyCatalog struct{ bind.Catalog }
 
 func (emptyCatalog) LookupType(context.Context, catalog.Name) (*types.T, error) { return nil, nil }
 func (emptyCatalog) Functions(context.Context, string, string) ([]*catalog.Function, error) {
@@ -66,17 +67,17 @@ func (emptyCatalog) Functions(context.Context, string, string) ([]*catalog.Funct
 func (emptyCatalog) HasCasts() bool            { return false }
 func (emptyCatalog) HasAlteredFunctions() bool { return false }
 
-func (h *fakeHost) PlanContext() *plan.Context {
-	return &plan.Context{Catalog: emptyCatalog{}, Registry: builtins.Registry(), Eval: h.ec}
+func (h *fakeHost) PlanContext() *bind.Context {
+	return &bind.Context{Catalog: emptyCatalog{}, Registry: builtins.Registry(), Eval: h.ec}
 }
 
 type fakePlan struct{ physical *plan.Physical }
 
 func (p fakePlan) Physical() *plan.Physical { return p.physical }
 
-func (h *fakeHost) Plan(pc *plan.Context, st ast.Statement) (Plan, error) {
+func (h *fakeHost) Plan(pc *bind.Context, st ast.Statement) (Plan, error) {
 	h.note("plan")
-	logical, err := plan.Bind(h.ec.Ctx, pc, st)
+	logical, err := bind.Statement(h.ec.Ctx, pc, st)
 	if err != nil {
 		return nil, err
 	}

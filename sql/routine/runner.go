@@ -6,7 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -105,7 +105,7 @@ func (r *Runner) CallRoutine(ec *expr.EvalContext, c *expr.Call, args []types.Da
 
 // BindCall implements expr.Routines.
 func (r *Runner) BindCall(ec *expr.EvalContext, id types.OID, args []*types.T) (expr.Expr, error) {
-	return plan.BindCall(ec.Ctx, r.host.PlanContext(), catalog.ID(id), args)
+	return bind.BindCall(ec.Ctx, r.host.PlanContext(), catalog.ID(id), args)
 }
 
 // CallRoutineSet implements expr.Routines. It computes all rows at once, because all statements must run even if the caller does

@@ -5,6 +5,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
@@ -17,7 +18,7 @@ type sqlBody struct {
 	statements []Plan
 	asts       []ast.Statement
 	// casts convert the columns of the last statement from their types to those of the result.
-	casts    []plan.ResultCast
+	casts    []bind.ResultCast
 	from, to []*types.T
 	// whole means that the last statement has a single column, which is the record to return.
 	whole bool
@@ -99,7 +100,7 @@ func (r *Runner) runUtility(f *catalog.Function, c *expr.Call, st ast.Statement,
 	defer r.host.EvalContext().Suspend()()
 	defer r.host.EnterBlock()()
 	s := &parser.Statement{AST: st, Text: f.Body}
-	own := Arguments{Scope: plan.ScopeOf(f)}
+	own := Arguments{Scope: bind.ScopeOf(f)}
 	_, own.Types = r.keyOf(f, c)
 	for _, a := range args {
 		own.Values = append(own.Values, a.Clone()) // a cursor keeps them after the call
@@ -219,12 +220,12 @@ func (r *Runner) planBody(f *catalog.Function, c *expr.Call, argTypes []*types.T
 	pc := r.host.PlanContext()
 	b := &sqlBody{}
 	var err error
-	if b.asts, err = plan.Body(r.host.EvalContext().Ctx, pc, f); err != nil {
+	if b.asts, err = bind.Body(r.host.EvalContext().Ctx, pc, f); err != nil {
 		return nil, err
 	}
-	pc = plan.RoutineContext(pc, f, argTypes)
+	pc = bind.RoutineContext(pc, f, argTypes)
 	for _, st := range b.asts {
-		if !plan.Handles(st) {
+		if !bind.Handles(st) {
 			b.statements = append(b.statements, nil)
 			continue
 		}
@@ -239,7 +240,7 @@ func (r *Runner) planBody(f *catalog.Function, c *expr.Call, argTypes []*types.T
 		return b, nil
 	}
 	result := b.statements[len(b.statements)-1].Physical().Result
-	if b.casts, b.whole, err = plan.RoutineCasts(pc.Catalog, f, c.T, result); err != nil {
+	if b.casts, b.whole, err = bind.RoutineCasts(pc.Catalog, f, c.T, result); err != nil {
 		return nil, err
 	}
 	for i, col := range result {

@@ -4,7 +4,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/syntax/plpgsql"
@@ -172,7 +172,7 @@ func (r *Runner) programOfTrigger(t *catalog.Table, g *catalog.Trigger, f *catal
 	c := &triggerProgram{row: catalog.RowType(t)}
 	c.rows = types.ArrayOf(c.row)
 	if g.When != nil {
-		q, err := plan.Query(r.host.EvalContext().Ctx, r.host.PlanContext(), g.When.SQL)
+		q, err := bind.Query(r.host.EvalContext().Ctx, r.host.PlanContext(), g.When.SQL)
 		if err != nil {
 			return nil, err
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
@@ -51,7 +51,7 @@ func (x *interpreter) declare(d *plpgsql.Variable) (*variable, error) {
 		if d.LikeColumn == nil {
 			v.t = collated(v.t, x.collation)
 		}
-		own, err := plan.Collation(x.ec.Ctx, x.host.Catalog(), d.Collation, v.t)
+		own, err := bind.Collation(x.ec.Ctx, x.host.Catalog(), d.Collation, v.t)
 		if err != nil {
 			return nil, err
 		}
@@ -113,7 +113,7 @@ func (x *interpreter) declaredType(d *plpgsql.Variable) (*types.T, error) {
 	if err != nil {
 		return nil, err
 	}
-	return plan.ResolveType(x.ec.Ctx, x.host.Catalog(), name)
+	return bind.ResolveType(x.ec.Ctx, x.host.Catalog(), name)
 }
 
 func (x *interpreter) relation(parts []string) (catalog.Relation, error) {
@@ -121,7 +121,7 @@ func (x *interpreter) relation(parts []string) (catalog.Relation, error) {
 	if len(parts) > 1 {
 		name.Schema = parts[len(parts)-2]
 	}
-	return x.host.Catalog().ResolveRelation(x.ec.Ctx, plan.ObjectName(name))
+	return x.host.Catalog().ResolveRelation(x.ec.Ctx, bind.ObjectName(name))
 }
 
 // variable returns the variable with a name, or the parameter with a number.
@@ -206,7 +206,7 @@ func (x *interpreter) convert(d types.Datum, from, to *types.T) (types.Datum, er
 		}
 		return d, x.ec.Settings.CheckDomain(to, d)
 	}
-	if from.OID != to.OID && plan.AssignsByUserCast(x.host.Catalog(), from, to) {
+	if from.OID != to.OID && bind.AssignsByUserCast(x.host.Catalog(), from, to) {
 		return x.userCast(d, from, to)
 	}
 	if d.IsNull() {
@@ -359,7 +359,7 @@ func (x *interpreter) replacedUnchecked(v *variable, t *types.T, old types.Datum
 		to = def.Value
 	}
 	mayBeLiteral := from.OID == types.OIDText && to.OID != types.OIDText
-	if mayBeLiteral || t.IsArray() && plan.AssignsByUserCast(x.host.Catalog(), from, to) {
+	if mayBeLiteral || t.IsArray() && bind.AssignsByUserCast(x.host.Catalog(), from, to) {
 		var err error
 		if d, err = x.convert(d, from, to); err != nil {
 			return types.Null, err
@@ -374,13 +374,13 @@ func (x *interpreter) replacedUnchecked(v *variable, t *types.T, old types.Datum
 }
 
 // scope returns the variables for the binder.
-func (x *interpreter) scope() *plan.RoutineScope {
-	sc := &plan.RoutineScope{Conflicts: plan.ConflictsFail}
+func (x *interpreter) scope() *bind.RoutineScope {
+	sc := &bind.RoutineScope{Conflicts: bind.ConflictsFail}
 	switch {
 	case x.ColumnsFirst:
-		sc.Conflicts = plan.ColumnsFirst
+		sc.Conflicts = bind.ColumnsFirst
 	case x.VariablesFirst:
-		sc.Conflicts = plan.VariablesFirst
+		sc.Conflicts = bind.VariablesFirst
 	}
 	for _, v := range x.vars {
 		sc.Params, sc.Labels, sc.Tables = append(sc.Params, v.name), append(sc.Labels, v.label), append(sc.Tables, v.table)

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -46,7 +46,7 @@ func (x *statement) dropBuiltin(stmt *ast.Drop, n ast.ObjectName) error {
 	case ast.ObjectForeignDataWrapper:
 		kind = "foreign-data wrapper"
 	case ast.ObjectForeignTable:
-		rel, err := x.coll.LookupRelation(x.ctx, plan.ObjectName(n))
+		rel, err := x.coll.LookupRelation(x.ctx, bind.ObjectName(n))
 		if err != nil {
 			return err
 		}
@@ -55,7 +55,7 @@ func (x *statement) dropBuiltin(stmt *ast.Drop, n ast.ObjectName) error {
 		}
 		code = sqlstate.UndefinedTable
 	case ast.ObjectTextSearchTemplate:
-		if _, from, _ := x.coll.LookupTemplate(x.ctx, plan.ObjectName(n)); from != 0 {
+		if _, from, _ := x.coll.LookupTemplate(x.ctx, bind.ObjectName(n)); from != 0 {
 			extension := x.describe(x.coll.ByID(from))
 			return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s %s because %s requires it", kind, nameText(n), extension).
 				WithHint("You can drop %s instead.", extension)

@@ -9,7 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -303,7 +303,7 @@ func (x *statement) aggregateState(f *catalog.Function, opts aggregateOptions, p
 	if s.FinalExtra {
 		finalArgs = append(finalArgs, in...)
 	}
-	fn, result, err := plan.FindFunction(x.ctx, x.s.PlanContext(), o.Func, finalArgs)
+	fn, result, err := bind.FindFunction(x.ctx, x.s.PlanContext(), o.Func, finalArgs)
 	if err != nil {
 		return nil, err
 	}
@@ -346,7 +346,7 @@ func (x *statement) movingAggregate(f *catalog.Function, opts aggregateOptions, 
 
 // aggregateFunction finds a function that computes the next state, and records whether it is strict.
 func (x *statement) aggregateFunction(name ast.ObjectName, args []*types.T, state *types.T, what string, strict *bool) (catalog.ID, error) {
-	fn, result, err := plan.FindFunction(x.ctx, x.s.PlanContext(), name, args)
+	fn, result, err := bind.FindFunction(x.ctx, x.s.PlanContext(), name, args)
 	if err != nil {
 		return 0, err
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -43,7 +43,7 @@ func (x *statement) alterTable(stmt *ast.AlterTable) error {
 	if stmt.Kind == ast.ObjectIndex {
 		return x.alterIndex(stmt)
 	}
-	name := plan.ObjectName(stmt.Name)
+	name := bind.ObjectName(stmt.Name)
 	rel, err := x.coll.LookupRelation(x.ctx, name)
 	if err != nil {
 		return err
@@ -788,7 +788,7 @@ func (a *alteration) columnType(act *ast.AlterAction) error {
 	if err != nil {
 		return unplaced(err)
 	}
-	collation, err := plan.Collation(x.ctx, x.coll, act.Collation, typ)
+	collation, err := bind.Collation(x.ctx, x.coll, act.Collation, typ)
 	if err != nil {
 		return unplaced(err)
 	}

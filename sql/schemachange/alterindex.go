@@ -4,14 +4,14 @@ import (
 	"strconv"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // alterIndex executes ALTER INDEX.
 func (x *statement) alterIndex(stmt *ast.AlterTable) error {
-	name := plan.ObjectName(stmt.Name)
+	name := bind.ObjectName(stmt.Name)
 	old, ix, err := x.coll.ResolveIndex(x.ctx, name)
 	if err != nil {
 		return err

@@ -4,12 +4,12 @@ import (
 	"cmp"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// Defaults, constraints, partition keys and index expressions are stored as trees without names (see plan.Analyze), so a rename
+// Defaults, constraints, partition keys and index expressions are stored as trees without names (see bind.Analyze), so a rename
 // does not affect them.
 
 // analyze returns an expression in its stored form, and the user-defined functions and types that it depends on. t is the table
@@ -21,17 +21,17 @@ func (x *statement) analyze(t *catalog.Table, e ast.Expr, to *types.T) (stored s
 		pc = x.planContext(t)
 	}
 	pc.ImplicitCasts, pc.MayExecute = true, nil
-	return plan.Analyze(x.ctx, pc, t, e, to)
+	return bind.Analyze(x.ctx, pc, t, e, to)
 }
 
 // tree returns the tree of a stored expression. t is the table whose columns the expression can use, or nil.
 func (x *statement) tree(t *catalog.Table, e *catalog.Expr) (ast.Expr, error) {
-	return plan.Tree(x.ctx, x.s.PlanContext(), t, e.SQL)
+	return bind.Tree(x.ctx, x.s.PlanContext(), t, e.SQL)
 }
 
 // text returns a stored expression as SQL, for messages.
 func (x *statement) text(t *catalog.Table, e *catalog.Expr) string {
-	text, err := plan.StoredText(x.ctx, x.s.PlanContext(), t, e.SQL)
+	text, err := bind.StoredText(x.ctx, x.s.PlanContext(), t, e.SQL)
 	if err != nil {
 		return "?"
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -179,7 +179,7 @@ func (x *statement) routineType(f *catalog.Function, n *ast.TypeName, result boo
 	if sqlstate.CodeOf(err) != sqlstate.UndefinedObject {
 		return t, err
 	}
-	shell, _ := plan.ResolveTypeOrShell(x.ctx, x.coll, n)
+	shell, _ := bind.ResolveTypeOrShell(x.ctx, x.coll, n)
 	verb := "accept"
 	if result {
 		verb = "return"

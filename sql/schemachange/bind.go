@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -15,7 +16,7 @@ import (
 
 // scratchCatalog adds a table that does not exist yet to the catalog that the binder sees.
 type scratchCatalog struct {
-	plan.Catalog
+	bind.Catalog
 	t *catalog.Table
 }
 
@@ -49,7 +50,7 @@ func (c scratchCatalog) TypeByOID(oid types.OID) *types.T {
 	return t
 }
 
-func (x *statement) planContext(t *catalog.Table) *plan.Context {
+func (x *statement) planContext(t *catalog.Table) *bind.Context {
 	pc := *x.s.PlanContext()
 	pc.Catalog = scratchCatalog{pc.Catalog, t}
 	pc.Privileges, pc.ParamTypes = nil, nil
@@ -59,7 +60,7 @@ func (x *statement) planContext(t *catalog.Table) *plan.Context {
 
 // storingContext is like planContext for expressions that are stored but not evaluated. It does not require the privilege to call their
 // functions. Each use binds the expressions again, and checks the privilege then.
-func (x *statement) storingContext(t *catalog.Table) *plan.Context {
+func (x *statement) storingContext(t *catalog.Table) *bind.Context {
 	pc := x.planContext(t)
 	pc.MayExecute = nil
 	return pc
@@ -94,8 +95,8 @@ func selectOver(t *catalog.Table, exprs ...ast.Expr) *ast.Select {
 	return &ast.Select{Body: core}
 }
 
-func (x *statement) bindIn(pc *plan.Context, t *catalog.Table, what string, exprs []ast.Expr) ([]expr.Expr, error) {
-	l, err := plan.Bind(x.ctx, pc, selectOver(t, exprs...))
+func (x *statement) bindIn(pc *bind.Context, t *catalog.Table, what string, exprs []ast.Expr) ([]expr.Expr, error) {
+	l, err := bind.Statement(x.ctx, pc, selectOver(t, exprs...))
 	if err != nil {
 		return nil, err
 	}
@@ -133,7 +134,7 @@ func (x *statement) bindIn(pc *plan.Context, t *catalog.Table, what string, expr
 				c := *e
 				col := &l.Meta.Columns[e.Ordinal]
 				if col.Rel != nil && col.Ord == plan.TableOIDOrd && (what == "check constraints" || what == "column generation expressions") {
-					return plan.TableOID(t)
+					return bind.TableOID(t)
 				}
 				if c.Ordinal = col.Ord; col.Rel == nil || col.Ord < 0 {
 					system = col.Name
@@ -168,8 +169,8 @@ func (x *statement) bindIn(pc *plan.Context, t *catalog.Table, what string, expr
 // cast, the results contain it.
 func (x *statement) bindAssigned(t *catalog.Table, what string, e ast.Expr, to *types.T) (ast.Expr, expr.Expr, error) {
 	bound, err := x.bindOver(t, what, e)
-	if err == nil && plan.AssignsByUserCast(x.coll, bound[0].Type(), to) {
-		e = plan.CastTo(e, to)
+	if err == nil && bind.AssignsByUserCast(x.coll, bound[0].Type(), to) {
+		e = bind.CastTo(e, to)
 		bound, err = x.bindOver(t, what, e)
 	}
 	if err != nil {
@@ -280,12 +281,12 @@ func (x *statement) checkDefault(c *catalog.Column, sql string) error {
 	return err
 }
 
-func (x *statement) bindDefaultIn(contextOf func(*catalog.Table) *plan.Context, c *catalog.Column, sql string) (expr.Expr, error) {
+func (x *statement) bindDefaultIn(contextOf func(*catalog.Table) *bind.Context, c *catalog.Column, sql string) (expr.Expr, error) {
 	col := *c
 	col.Num, col.Default, col.Generated, col.Identity = 1, &catalog.Expr{SQL: sql}, nil, 0
 	t := &catalog.Table{Header: catalog.Header{ID: 1, Name: "\x00default"}, Columns: []catalog.Column{col}}
 	t.Primary = catalog.Index{ID: 1, Hidden: true}
-	l, err := plan.Bind(x.ctx, contextOf(t), &ast.Insert{Table: &ast.TableRef{Name: ast.ObjectName{Name: t.Name, Pos: ast.NoPos}}})
+	l, err := bind.Statement(x.ctx, contextOf(t), &ast.Insert{Table: &ast.TableRef{Name: ast.ObjectName{Name: t.Name, Pos: ast.NoPos}}})
 	if err != nil {
 		if e, ok := err.(*sqlstate.Error); ok && e.Code == sqlstate.DatatypeMismatch {
 			return nil, x.defaultMismatch(c, sql, e)

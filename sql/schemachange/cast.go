@@ -3,7 +3,7 @@ package schemachange
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -15,8 +15,8 @@ func badCast(format string, args ...any) *sqlstate.Error {
 
 // castTypes resolves the source and target type of a cast.
 func (x *statement) castTypes(args ast.FuncArgs) (from, to *types.T, err error) {
-	if from, err = plan.ResolveType(x.ctx, x.coll, args.Args[0].Type); err == nil {
-		to, err = plan.ResolveType(x.ctx, x.coll, args.Args[1].Type)
+	if from, err = bind.ResolveType(x.ctx, x.coll, args.Args[0].Type); err == nil {
+		to, err = bind.ResolveType(x.ctx, x.coll, args.Args[1].Type)
 	}
 	return from, to, err
 }

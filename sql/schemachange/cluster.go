@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -23,7 +23,7 @@ func (x *statement) cluster(stmt *ast.Cluster) error {
 	if stmt.Table.IsZero() {
 		return x.clusterAgain()
 	}
-	rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(stmt.Table))
+	rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(stmt.Table))
 	if err != nil {
 		return unplaced(err)
 	}

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -82,7 +82,7 @@ func (x *statement) collationOptions(stmt *ast.CreateCollation) (*catalog.Collat
 		if from.IsZero() {
 			from = ast.ObjectName{Pos: given["from"].Pos, Name: text("from")}
 		}
-		c, err := plan.LookupCollation(x.ctx, x.coll, from)
+		c, err := bind.LookupCollation(x.ctx, x.coll, from)
 		if err != nil {
 			return nil, unplaced(err)
 		}
@@ -211,7 +211,7 @@ func optionBool(o ast.Option) (bool, error) {
 
 // refreshCollation executes ALTER COLLATION ... REFRESH VERSION.
 func (x *statement) refreshCollation(stmt *ast.AlterCollation) error {
-	c, err := plan.LookupCollation(x.ctx, x.coll, stmt.Name)
+	c, err := bind.LookupCollation(x.ctx, x.coll, stmt.Name)
 	if err != nil {
 		return unplaced(err)
 	}
@@ -234,7 +234,7 @@ func (x *statement) refreshCollation(stmt *ast.AlterCollation) error {
 
 // renameCollation executes ALTER COLLATION ... RENAME TO and SET SCHEMA. An empty name or schema stays the same.
 func (x *statement) renameCollation(n ast.ObjectName, name, schema string) error {
-	c, err := plan.LookupCollation(x.ctx, x.coll, n)
+	c, err := bind.LookupCollation(x.ctx, x.coll, n)
 	if err != nil {
 		return unplaced(err)
 	}

@@ -2,7 +2,7 @@ package schemachange
 
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -16,7 +16,7 @@ func (x *statement) commentOn(stmt *ast.Comment) error {
 	if stmt.Text != nil {
 		text = *stmt.Text
 	}
-	name := plan.ObjectName(stmt.Object)
+	name := bind.ObjectName(stmt.Object)
 	switch stmt.Kind {
 	case ast.ObjectLargeObject:
 		return x.changeLargeObject(stmt.Object, func(o *catalog.LargeObject) error {
@@ -195,7 +195,7 @@ func commentConstraint(t *catalog.Table, name, text string) bool {
 
 // objectID resolves the name of an object that has its own descriptor.
 func (x *statement) objectID(kind ast.ObjectKind, n ast.ObjectName) (catalog.ID, error) {
-	name := plan.ObjectName(n)
+	name := bind.ObjectName(n)
 	switch kind {
 	case ast.ObjectTable, ast.ObjectView, ast.ObjectSequence, ast.ObjectMaterializedView:
 		rel, err := x.coll.ResolveRelation(x.ctx, name)
@@ -251,7 +251,7 @@ func (x *statement) objectID(kind ast.ObjectKind, n ast.ObjectName) (catalog.ID,
 		return 0, sqlstate.New(sqlstate.UndefinedObject, "type %q does not exist", name.String())
 	}
 	if kind == ast.ObjectCollation {
-		c, err := plan.LookupCollation(x.ctx, x.coll, n)
+		c, err := bind.LookupCollation(x.ctx, x.coll, n)
 		if err != nil {
 			return 0, unplaced(err)
 		}

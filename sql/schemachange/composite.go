@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -62,7 +62,7 @@ func (x *statement) addAttribute(t *catalog.Type, def *ast.ColumnDef) error {
 	if err != nil {
 		return err
 	}
-	collation, err := plan.Collation(x.ctx, x.coll, def.Collation, typ)
+	collation, err := bind.Collation(x.ctx, x.coll, def.Collation, typ)
 	if err != nil {
 		return unplaced(err)
 	}
@@ -77,7 +77,7 @@ func (x *statement) addAttribute(t *catalog.Type, def *ast.ColumnDef) error {
 
 // mutableComposite returns a composite type for modification.
 func (x *statement) mutableComposite(n ast.ObjectName) (*catalog.Type, error) {
-	name := plan.ObjectName(n)
+	name := bind.ObjectName(n)
 	old, err := x.coll.LookupComposite(x.ctx, name)
 	if err != nil {
 		return nil, err
@@ -191,7 +191,7 @@ func (x *statement) attributeTypeChange(t *catalog.Type, act *ast.AlterAction) e
 				WithDetail("rule _RETURN on %s depends on column %q", x.describe(u.obj), c.Name)
 		}
 	}
-	collation, err := plan.Collation(x.ctx, x.coll, act.Collation, typ)
+	collation, err := bind.Collation(x.ctx, x.coll, act.Collation, typ)
 	if err != nil {
 		return unplaced(err)
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -185,7 +185,7 @@ func (x *statement) addForeignKey(t *catalog.Table, k *ast.TableConstraint) (*ca
 	if r.Table.Schema == "" && r.Table.Name == t.Name || r.Table.Schema == x.coll.SchemaName(t.Schema) && r.Table.Name == t.Name {
 		own = true
 	} else {
-		rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(r.Table))
+		rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(r.Table))
 		if err != nil {
 			return nil, err
 		}

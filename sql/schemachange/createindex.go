@@ -7,7 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -24,7 +24,7 @@ func (x *statement) createIndex(stmt *ast.CreateIndex) error {
 	if !stmt.Concurrently && !x.mayCommitInSteps() {
 		return x.createIndexLocked(stmt)
 	}
-	rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(stmt.Table))
+	rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(stmt.Table))
 	if err != nil {
 		return unplaced(err)
 	}
@@ -113,7 +113,7 @@ func (x *statement) defineIndex(stmt *ast.CreateIndex) (*catalog.Table, *catalog
 // indexTable returns the table to index, for modification. It returns nil if the index exists and the statement has IF NOT
 // EXISTS.
 func (x *statement) indexTable(stmt *ast.CreateIndex) (*catalog.Table, error) {
-	rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(stmt.Table))
+	rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(stmt.Table))
 	if err != nil {
 		return nil, unplaced(err)
 	}
@@ -151,7 +151,7 @@ func distinctLabel(label []string, word string) []string {
 
 // labelOf returns the part of an index's generated name that stands for an expression.
 func labelOf(e ast.Expr) string {
-	if name := plan.OutputName(e); name != "?column?" {
+	if name := bind.OutputName(e); name != "?column?" {
 		return name
 	}
 	return "expr"
@@ -209,7 +209,7 @@ func (x *statement) newIndex(t *catalog.Table, stmt *ast.CreateIndex) (*catalog.
 				return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "column %q has pseudo-type record", label[len(label)-1])
 			}
 		}
-		collation, err := plan.Collation(x.ctx, x.coll, el.Collation, c.Source(t))
+		collation, err := bind.Collation(x.ctx, x.coll, el.Collation, c.Source(t))
 		if err != nil {
 			return nil, unplaced(err)
 		}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -286,7 +286,7 @@ func (x *statement) addColumn(t *catalog.Table, def *ast.ColumnDef, schema *cata
 		col.Type = typ
 	}
 	var err error
-	if col.Collation, err = plan.Collation(x.ctx, x.coll, def.Collation, col.Type); err != nil {
+	if col.Collation, err = bind.Collation(x.ctx, x.coll, def.Collation, col.Type); err != nil {
 		return nil, err
 	}
 	if def.Storage != "" {
@@ -431,7 +431,7 @@ func (x *statement) isNull(e ast.Expr, t *types.T) bool {
 		case *ast.Null:
 			return t.Typmod == -1 || inherent
 		case *ast.Cast:
-			from, err := plan.ResolveType(x.ctx, x.coll, n.Type)
+			from, err := bind.ResolveType(x.ctx, x.coll, n.Type)
 			if err != nil || from.OID != t.OID || from.Typmod != t.Typmod {
 				return false
 			}

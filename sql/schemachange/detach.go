@@ -6,7 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/partitioning"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -30,7 +30,7 @@ func (x *statement) detachPartition(id catalog.ID, act *ast.AlterAction) error {
 	if !parent.Partitioned() {
 		return notPartitioned(parent)
 	}
-	t, err := x.coll.ResolveTable(x.ctx, plan.ObjectName(act.Ref))
+	t, err := x.coll.ResolveTable(x.ctx, bind.ObjectName(act.Ref))
 	if err != nil {
 		return unplaced(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -23,7 +23,7 @@ func (x *statement) newTextSearchDict(options []ast.Option) (catalog.Descriptor,
 			d.Options = append(d.Options, catalog.Param{Name: o.Name, Value: dictOption(o)})
 			continue
 		}
-		t, extension, err := x.coll.LookupTemplate(x.ctx, plan.ObjectName(nameOption(o)))
+		t, extension, err := x.coll.LookupTemplate(x.ctx, bind.ObjectName(nameOption(o)))
 		if err != nil {
 			return nil, err
 		}

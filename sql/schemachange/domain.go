@@ -6,7 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -25,7 +25,7 @@ func (x *statement) createDomain(stmt *ast.CreateDomain) error {
 	if base.Kind == 'p' {
 		return sqlstate.New(sqlstate.DatatypeMismatch, "%q is not a valid base type for a domain", base.Name).At(int(stmt.Type.Pos))
 	}
-	collation, err := plan.Collation(x.ctx, x.coll, stmt.Collation, base)
+	collation, err := bind.Collation(x.ctx, x.coll, stmt.Collation, base)
 	if err != nil {
 		return unplaced(err)
 	}
@@ -99,7 +99,7 @@ func (x *statement) addDomainCheck(t *catalog.Type, name string, e ast.Expr, not
 	}
 	pc := *x.s.PlanContext()
 	pc.Privileges, pc.ParamTypes, pc.MayExecute, pc.QualifyTypes = nil, nil, nil, true
-	if _, err := plan.BindDomainCheck(x.ctx, &pc, d.Base, e); err != nil {
+	if _, err := bind.BindDomainCheck(x.ctx, &pc, d.Base, e); err != nil {
 		return nil, err
 	}
 	stored, uses, err := x.analyze(t.ValueRow(), e, types.Bool)
@@ -118,7 +118,7 @@ func (x *statement) addDomainCheck(t *catalog.Type, name string, e ast.Expr, not
 
 // mutableDomain returns a domain for modification.
 func (x *statement) mutableDomain(n ast.ObjectName) (*catalog.Type, error) {
-	name := plan.ObjectName(n)
+	name := bind.ObjectName(n)
 	typ, err := x.coll.LookupType(x.ctx, name)
 	if err != nil {
 		return nil, err
@@ -243,7 +243,7 @@ func (x *statement) domainCondition(t *catalog.Type, k *catalog.Expr) (expr.Expr
 	if err != nil {
 		return nil, err
 	}
-	return plan.BindDomainCheck(x.ctx, &pc, t.Domain.Base, e)
+	return bind.BindDomainCheck(x.ctx, &pc, t.Domain.Base, e)
 }
 
 func (x *statement) validateDomainCheck(t *catalog.Type, k *catalog.Expr) error {

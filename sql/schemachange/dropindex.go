@@ -4,14 +4,14 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 func (x *statement) dropIndexes(stmt *ast.Drop) error {
 	for _, n := range stmt.Names {
-		name := plan.ObjectName(n)
+		name := bind.ObjectName(n)
 		old, ix, err := x.coll.ResolveIndex(x.ctx, name)
 		if err != nil {
 			return err

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -65,7 +65,7 @@ func descriptorKind(k ast.ObjectKind) catalog.Kind {
 
 // findTarget is like dropTarget, but returns an error for a descriptor that cannot be decoded.
 func (x *statement) findTarget(stmt *ast.Drop, n ast.ObjectName) (catalog.Descriptor, error) {
-	name := plan.ObjectName(n)
+	name := bind.ObjectName(n)
 	switch stmt.Kind {
 	case ast.ObjectSchema:
 		sc, err := x.coll.LookupSchema(x.ctx, n.Name)
@@ -188,7 +188,7 @@ func (x *statement) droppedRelation(stmt *ast.Drop, name catalog.Name) (catalog.
 
 // droppedRoutine is findTarget for functions, procedures and aggregates.
 func (x *statement) droppedRoutine(stmt *ast.Drop, n ast.ObjectName) (catalog.Descriptor, error) {
-	name := plan.ObjectName(n)
+	name := bind.ObjectName(n)
 	var args ast.FuncArgs
 	if i := slices.IndexFunc(stmt.Names, func(m ast.ObjectName) bool { return m == n }); i < len(stmt.Args) {
 		args = stmt.Args[i]
@@ -251,7 +251,7 @@ func (x *statement) dropsNothing(stmt *ast.Drop, has func(*catalog.Table) bool) 
 	if !stmt.IfExists {
 		return false, nil
 	}
-	rel, err := x.coll.LookupRelation(x.ctx, plan.ObjectName(stmt.On))
+	rel, err := x.coll.LookupRelation(x.ctx, bind.ObjectName(stmt.On))
 	if err != nil {
 		return false, err
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/sequence"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/job"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/search/lexicon"
 	"github.com/spanlite/spanlite/sql/search/vectorindex"
@@ -31,7 +31,7 @@ type Config struct {
 	Source   *lease.Source
 	Registry *expr.Registry
 	// Parser parses the texts in descriptors, for work without a session.
-	Parser plan.Parser
+	Parser bind.Parser
 	// CheckProcedure returns the syntax errors in the body of a PL/pgSQL function. It also applies the additional checks that the
 	// session of ec has turned on.
 	CheckProcedure func(f *catalog.Function, ec *expr.EvalContext, warn func(*sqlstate.Error)) error
@@ -170,9 +170,9 @@ type Session interface {
 	// Notice sends a NOTICE or WARNING to the client.
 	Notice(*sqlstate.Error)
 	// PlanContext returns the context in which defaults, checks and the queries of views are bound.
-	PlanContext() *plan.Context
+	PlanContext() *bind.Context
 	// Parameters returns the types and names of the caller's parameters and variables, which the query of CREATE TABLE AS can use.
-	Parameters() ([]*types.T, *plan.RoutineScope)
+	Parameters() ([]*types.T, *bind.RoutineScope)
 	EvalContext() *expr.EvalContext
 	UserID() catalog.ID
 	// SessionUserID returns the role that SESSION_USER stands for.

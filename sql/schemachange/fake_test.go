@@ -14,7 +14,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
 	"github.com/spanlite/spanlite/sql/job"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -97,8 +97,8 @@ func (n *node) Within(schema *catalog.Schema, fn func() error) error {
 	return fn()
 }
 func (n *node) Notice(e *sqlstate.Error) { n.notices = append(n.notices, e.Severity+": "+e.Message) }
-func (n *node) PlanContext() *plan.Context {
-	return &plan.Context{Catalog: n.coll, Registry: n.reg, Parser: stored{}, Eval: n.ec}
+func (n *node) PlanContext() *bind.Context {
+	return &bind.Context{Catalog: n.coll, Registry: n.reg, Parser: stored{}, Eval: n.ec}
 }
 func (n *node) TempFile() (backfill.TempFile, error)                             { return nil, errors.ErrUnsupported }
 func (n *node) EvalContext() *expr.EvalContext                                   { return n.ec }
@@ -112,7 +112,7 @@ func (n *node) FireEvent(*catalog.Function, *catalog.Event) error               
 func (n *node) Setting(*ast.AlterSetting) (name, value string, err error) {
 	return "", "", sqlstate.Unsupported("settings")
 }
-func (n *node) Parameters() ([]*types.T, *plan.RoutineScope) { return nil, nil }
+func (n *node) Parameters() ([]*types.T, *bind.RoutineScope) { return nil, nil }
 func (n *node) Fill(context.Context, *catalog.Table, *ast.Insert) error {
 	return sqlstate.Unsupported("queries in this test")
 }
@@ -123,7 +123,7 @@ func (n *node) Vacate(context.Context, *catalog.Header, bool) error { return nil
 
 // text returns a stored expression as SQL.
 func (n *node) text(t *catalog.Table, e *catalog.Expr) string {
-	text, err := plan.StoredText(context.Background(), n.PlanContext(), t, e.SQL)
+	text, err := bind.StoredText(context.Background(), n.PlanContext(), t, e.SQL)
 	require.NoError(n.t, err)
 	return text
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -404,12 +405,12 @@ func (x *statement) functionBody(f *catalog.Function, stmt *ast.CreateFunction) 
 		f.SearchPath = x.coll.Path.Schemas
 		defer func() { f.SearchPath = nil }() // the stored body has no names to resolve
 	}
-	in := plan.RoutineContext(&pc, f, args)
+	in := bind.RoutineContext(&pc, f, args)
 	in.QualifyTypes, in.ImplicitCasts, in.Unplanned = f.Standard != 0, true, true
 	var texts []string
 	var last *plan.Logical
 	for _, st := range body {
-		if !plan.Handles(st) {
+		if !bind.Handles(st) {
 			if f.Standard != 0 {
 				return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not yet supported in unquoted SQL function body", ast.CommandName(st))
 			}
@@ -417,7 +418,7 @@ func (x *statement) functionBody(f *catalog.Function, stmt *ast.CreateFunction) 
 			continue
 		}
 		if f.Standard == 0 {
-			l, err := plan.BindRuled(x.ctx, in, st)
+			l, err := bind.BindRuled(x.ctx, in, st)
 			if err != nil {
 				return placed(err, stmt.BodyPos)
 			}
@@ -445,7 +446,7 @@ func (x *statement) functionBody(f *catalog.Function, stmt *ast.CreateFunction) 
 		return sqlstate.New(sqlstate.InvalidFunctionDefinition, "return type mismatch in function declared to return %s", f.Result.Plain()).
 			WithDetail("Function's final statement must be SELECT or INSERT/UPDATE/DELETE RETURNING.")
 	}
-	_, _, err := plan.RoutineCasts(x.coll, f, resultType(f), last.Result)
+	_, _, err := bind.RoutineCasts(x.coll, f, resultType(f), last.Result)
 	return err
 }
 
@@ -563,7 +564,7 @@ func (x *statement) argumentTypes(args ast.FuncArgs) ([]*types.T, error) {
 		if a.Mode == ast.ArgOut {
 			continue
 		}
-		t, err := plan.ResolveTypeOrShell(x.ctx, x.coll, a.Type)
+		t, err := bind.ResolveTypeOrShell(x.ctx, x.coll, a.Type)
 		if err != nil {
 			return nil, err
 		}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -107,7 +107,7 @@ func (x *statement) grantTargets(stmt *ast.Grant) ([]catalog.ID, error) {
 		}
 		if !stmt.On.AllInSchema {
 			if kind, _ := grantKind(stmt.On.Kind); kind == catalog.KindType {
-				t, err := x.coll.LookupType(x.ctx, plan.ObjectName(n))
+				t, err := x.coll.LookupType(x.ctx, bind.ObjectName(n))
 				if err != nil {
 					return nil, err
 				}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -18,7 +18,7 @@ import (
 
 // inheritanceParent returns a table from which another table can inherit.
 func (x *statement) inheritanceParent(name ast.ObjectName, temporary bool) (*catalog.Table, error) {
-	rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(name))
+	rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(name))
 	if err != nil {
 		return nil, unplaced(err)
 	}
@@ -305,7 +305,7 @@ func (a *alteration) dropParent(name ast.ObjectName) error {
 	if err := a.changesParents(); err != nil {
 		return err
 	}
-	p, err := x.coll.ResolveTable(x.ctx, plan.ObjectName(name))
+	p, err := x.coll.ResolveTable(x.ctx, bind.ObjectName(name))
 	if err != nil {
 		return unplaced(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -15,7 +15,7 @@ import (
 // like returns the columns and constraints of the table in a LIKE clause, as if they had been written in the statement.
 func (x *statement) like(l *ast.LikeClause) ([]ast.TableElement, error) {
 	var out []ast.TableElement
-	if of, err := x.coll.LookupComposite(x.ctx, plan.ObjectName(l.Table)); of != nil || err != nil {
+	if of, err := x.coll.LookupComposite(x.ctx, bind.ObjectName(l.Table)); of != nil || err != nil {
 		if err == nil {
 			err = x.requireType(x.coll.TypeByOID(types.OID(of.ID)))
 		}
@@ -34,7 +34,7 @@ func (x *statement) like(l *ast.LikeClause) ([]ast.TableElement, error) {
 		}
 		return out, nil
 	}
-	src, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(l.Table))
+	src, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(l.Table))
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +124,7 @@ func (x *statement) copyLike(t *catalog.Table, elements []ast.TableElement) erro
 		if !ok {
 			continue
 		}
-		rel, err := x.coll.LookupRelation(x.ctx, plan.ObjectName(l.Table))
+		rel, err := x.coll.LookupRelation(x.ctx, bind.ObjectName(l.Table))
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -47,7 +47,7 @@ func requireKind(rel catalog.Relation, kind ast.ObjectKind) error {
 	return nil
 }
 
-func nameText(n ast.ObjectName) string { return plan.ObjectName(n).String() }
+func nameText(n ast.ObjectName) string { return bind.ObjectName(n).String() }
 
 func (x *statement) notice(code sqlstate.Code, format string, args ...any) {
 	x.tell("NOTICE", sqlstate.New(code, format, args...))

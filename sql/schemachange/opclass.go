@@ -8,7 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -44,7 +44,7 @@ func (x *statement) createOperatorGroup(stmt *ast.CreateOperatorGroup) error {
 	if stmt.Kind == ast.ObjectOperatorFamily {
 		return x.putNewFamily(g)
 	}
-	t, err := plan.ResolveType(x.ctx, x.coll, stmt.Type)
+	t, err := bind.ResolveType(x.ctx, x.coll, stmt.Type)
 	if err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (x *statement) setStorageType(g *catalog.OperatorGroup, name *ast.TypeName)
 	if g.Family == 0 {
 		return sqlstate.New(sqlstate.SyntaxError, "STORAGE cannot be specified in ALTER OPERATOR FAMILY")
 	}
-	t, err := plan.ResolveType(x.ctx, x.coll, name)
+	t, err := bind.ResolveType(x.ctx, x.coll, name)
 	switch {
 	case err != nil || catalog.ID(t.OID) == g.Type:
 		return err

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -364,7 +364,7 @@ func (x *statement) operandTypes(args ast.FuncArgs) (ids [2]catalog.ID, names [2
 		if a.Type == nil {
 			continue
 		}
-		t, err := plan.ResolveType(x.ctx, x.coll, a.Type)
+		t, err := bind.ResolveType(x.ctx, x.coll, a.Type)
 		if err != nil {
 			return ids, names, err
 		}

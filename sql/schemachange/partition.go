@@ -9,7 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/partitioning"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -84,7 +84,7 @@ func (x *statement) partitionBy(t *catalog.Table, spec *ast.PartitionSpec, gener
 			}
 		}
 		var err error
-		if k.Collation, err = plan.Collation(x.ctx, x.coll, el.Collation, k.Source(t)); err != nil {
+		if k.Collation, err = bind.Collation(x.ctx, x.coll, el.Collation, k.Source(t)); err != nil {
 			return err
 		}
 		if err := x.setKeyClass(strategy, &k, el.OpClass); err != nil {
@@ -111,7 +111,7 @@ func isRowOf(t *catalog.Table, plain, el *ast.IndexElem) bool {
 func (x *statement) partitionOrder(t *catalog.Table, strategy byte, k *catalog.IndexColumn, el *ast.IndexElem) (catalog.TextOrder, error) {
 	id := catalog.ID(k.ValueType(t).CollationOf())
 	if id != 0 && k.Expr != nil && el.Collation.IsZero() {
-		l, err := plan.Bind(x.ctx, x.planContext(bare(t)), selectOver(t, el.Expr))
+		l, err := bind.Statement(x.ctx, x.planContext(bare(t)), selectOver(t, el.Expr))
 		if err != nil {
 			return catalog.TextOrder{}, err
 		}

@@ -6,7 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/partitioning"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -15,7 +15,7 @@ import (
 
 // partitionParent returns the parent of a new partition, for modification.
 func (x *statement) partitionParent(name ast.ObjectName, temporary bool) (*catalog.Table, error) {
-	rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(name))
+	rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(name))
 	if err != nil {
 		return nil, unplaced(err)
 	}
@@ -305,7 +305,7 @@ func (x *statement) attachPartition(id catalog.ID, act *ast.AlterAction) error {
 	if !parent.Partitioned() {
 		return notPartitioned(parent)
 	}
-	rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(act.Ref))
+	rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(act.Ref))
 	if err != nil {
 		return unplaced(err)
 	}
@@ -449,7 +449,7 @@ func (x *statement) attachIndex(parent *catalog.Table, px *catalog.Index, act *a
 		return sqlstate.New(sqlstate.WrongObjectType, "ALTER action ATTACH PARTITION cannot be performed on relation %q", px.Name).
 			WithDetail("This operation is not supported for indexes.")
 	}
-	name := plan.ObjectName(act.Ref)
+	name := bind.ObjectName(act.Ref)
 	old, ix, err := x.coll.ResolveIndex(x.ctx, name)
 	if err != nil {
 		return err

@@ -2,7 +2,7 @@ package schemachange
 
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -51,7 +51,7 @@ func (x *statement) usableType(n *ast.TypeName) (*types.T, error) {
 	if n.PctType {
 		return x.columnType(n.Name)
 	}
-	t, err := plan.ResolveType(x.ctx, x.coll, n)
+	t, err := bind.ResolveType(x.ctx, x.coll, n)
 	if err != nil {
 		return nil, err
 	}

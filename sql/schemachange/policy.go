@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -26,7 +27,7 @@ func (x *statement) policy(stmt *ast.CreatePolicy) error {
 	if err != nil {
 		return err
 	}
-	rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(stmt.Table))
+	rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(stmt.Table))
 	if err != nil {
 		return unplaced(err)
 	}
@@ -125,7 +126,7 @@ func (x *statement) policyCondition(t *catalog.Table, e ast.Expr) (*catalog.Expr
 	pc := *x.s.PlanContext()
 	pc.Privileges, pc.ParamTypes = nil, nil // defining a condition requires no privileges on the objects in it
 	pc.Policy, pc.QualifyTypes = true, true
-	l, text, deps, err := x.bindKept(&pc, plan.RowsWhere(&pc, t, e))
+	l, text, deps, err := x.bindKept(&pc, bind.RowsWhere(&pc, t, e))
 	if err != nil {
 		return nil, err
 	}
@@ -140,7 +141,7 @@ func (x *statement) policyCondition(t *catalog.Table, e ast.Expr) (*catalog.Expr
 
 // changePolicy calls change for a policy that a statement names.
 func (x *statement) changePolicy(table ast.ObjectName, name string, change func(*catalog.Table, *catalog.Policy) error) error {
-	rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(table))
+	rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(table))
 	if err != nil {
 		return unplaced(err)
 	}

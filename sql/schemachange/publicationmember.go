@@ -6,7 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -72,7 +72,7 @@ func (x *statement) resolveListed(objects []ast.PublicationObject) (list []liste
 func (x *statement) resolveObject(o *ast.PublicationObject) ([]catalog.Descriptor, error) {
 	switch {
 	case o.Table != nil:
-		rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(o.Table.Name))
+		rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(o.Table.Name))
 		found := []catalog.Descriptor{rel}
 		if t, ok := rel.(*catalog.Table); ok && !o.Table.Only && !t.Partitioned() {
 			for _, id := range x.descendants(t.ID) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -55,9 +55,9 @@ func (x *statement) reindex(stmt *ast.Reindex) error {
 		how.named = true
 		return x.reindexOne(stmt, how)
 	case "TABLE":
-		rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(stmt.Name))
+		rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(stmt.Name))
 		if err != nil {
-			if _, ix, _ := x.coll.ResolveIndex(x.ctx, plan.ObjectName(stmt.Name)); ix == nil {
+			if _, ix, _ := x.coll.ResolveIndex(x.ctx, bind.ObjectName(stmt.Name)); ix == nil {
 				return unplaced(err)
 			}
 		}
@@ -97,7 +97,7 @@ func (x *statement) reindex(stmt *ast.Reindex) error {
 
 // reindexOne executes REINDEX INDEX.
 func (x *statement) reindexOne(stmt *ast.Reindex, how reindexing) error {
-	name := plan.ObjectName(stmt.Name)
+	name := bind.ObjectName(stmt.Name)
 	t, ix, err := x.coll.ResolveIndex(x.ctx, name)
 	if err != nil {
 		return err

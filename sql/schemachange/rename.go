@@ -5,13 +5,13 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 func (x *statement) rename(stmt *ast.Rename) error {
-	name := plan.ObjectName(stmt.Object)
+	name := bind.ObjectName(stmt.Object)
 	missing := func(code sqlstate.Code, what string) error {
 		if stmt.IfExists {
 			x.notice(sqlstate.SuccessfulCompletion, "%s %q does not exist, skipping", what, name.String())
@@ -368,7 +368,7 @@ func (x *statement) setSchema(stmt *ast.AlterSchema) error {
 	if stmt.Kind == ast.ObjectExtension {
 		return x.moveExtension(stmt)
 	}
-	name := plan.ObjectName(stmt.Object)
+	name := bind.ObjectName(stmt.Object)
 	if stmt.IfExists {
 		if oid, err := x.coll.LookupOID(x.ctx, name); err != nil {
 			return err

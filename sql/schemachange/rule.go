@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -126,7 +127,7 @@ func duplicateRule(t *catalog.Table, name string) error {
 
 // bindRule is like bindKept for a command of a rule, or for its condition, which is an expression. If unqualified is set, the
 // columns of old and new need no prefix.
-func (x *statement) bindRule(pc *plan.Context, rel catalog.Relation, event catalog.TriggerType, part ast.Node, unqualified bool) (*plan.Logical, string, []catalog.Dependency, error) {
+func (x *statement) bindRule(pc *bind.Context, rel catalog.Relation, event catalog.TriggerType, part ast.Node, unqualified bool) (*plan.Logical, string, []catalog.Dependency, error) {
 	if err := rowsOfRule(event, part); err != nil {
 		return nil, "", nil, err
 	}
@@ -137,7 +138,7 @@ func (x *statement) bindRule(pc *plan.Context, rel catalog.Relation, event catal
 	}
 	in := *pc
 	in.ParamTypes, in.Policies = nil, nil
-	l, stored, deps, err := x.bindParts(&in, part, plan.WithRuleRows(&in, command, rel, event, unqualified)...)
+	l, stored, deps, err := x.bindParts(&in, part, bind.WithRuleRows(&in, command, rel, event, unqualified)...)
 	if err == nil && len(l.Params) > 0 {
 		err = sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $1")
 	}

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -48,7 +48,7 @@ func (x *statement) sequenceOptions(seq *catalog.Sequence, opts []ast.Option, cr
 			if err != nil {
 				return nil, err
 			}
-			t, err := plan.ResolveType(x.ctx, x.coll, tn)
+			t, err := bind.ResolveType(x.ctx, x.coll, tn)
 			if err != nil {
 				return nil, err
 			}
@@ -284,7 +284,7 @@ func (x *statement) ownedBy(seq *catalog.Sequence, opts []ast.Option) (catalog.C
 }
 
 func (x *statement) mutableSequence(name ast.ObjectName, ifExists bool) (*catalog.Sequence, error) {
-	rel, err := x.coll.LookupRelation(x.ctx, plan.ObjectName(name))
+	rel, err := x.coll.LookupRelation(x.ctx, bind.ObjectName(name))
 	if err != nil {
 		return nil, err
 	}
@@ -293,7 +293,7 @@ func (x *statement) mutableSequence(name ast.ObjectName, ifExists bool) (*catalo
 			x.notice(sqlstate.SuccessfulCompletion, "relation %q does not exist, skipping", nameText(name))
 			return nil, nil
 		}
-		return nil, unplaced(catalog.UndefinedRelation(plan.ObjectName(name)))
+		return nil, unplaced(catalog.UndefinedRelation(bind.ObjectName(name)))
 	}
 	if _, ok := rel.(*catalog.Sequence); !ok {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a sequence", rel.Head().Name)
@@ -307,7 +307,7 @@ func (x *statement) mutableSequence(name ast.ObjectName, ifExists bool) (*catalo
 	}
 	seq, ok := d.(*catalog.Sequence)
 	if !ok {
-		return nil, catalog.UndefinedRelation(plan.ObjectName(name))
+		return nil, catalog.UndefinedRelation(bind.ObjectName(name))
 	}
 	return seq, nil
 }

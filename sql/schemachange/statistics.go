@@ -6,7 +6,7 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -24,7 +24,7 @@ func (x *statement) createStatistics(stmt *ast.CreateStatistics) error {
 	if !ok {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "only a single relation is allowed in CREATE STATISTICS")
 	}
-	rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(ref.Name))
+	rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(ref.Name))
 	if err != nil {
 		return err
 	}

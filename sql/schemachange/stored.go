@@ -5,23 +5,24 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // Views, rules, policies, trigger conditions and functions with a body in standard SQL are stored as syntax trees that identify all
-// objects by number (see plan.Resolve). So no rename, and no new or dropped column, has to change them.
+// objects by number (see bind.Resolve). So no rename, and no new or dropped column, has to change them.
 
 // bindKept binds a statement to be stored, and returns its stored form and dependencies.
-func (x *statement) bindKept(pc *plan.Context, stmt ast.Statement) (l *plan.Logical, stored string, deps []catalog.Dependency, err error) {
+func (x *statement) bindKept(pc *bind.Context, stmt ast.Statement) (l *plan.Logical, stored string, deps []catalog.Dependency, err error) {
 	stmt = ast.Clone(stmt)
 	return x.bindParts(pc, stmt, stmt)
 }
 
 // bindParts binds statements that share the nodes of tree, and returns the stored form of tree. It modifies tree. l is the plan of
 // the last statement. It must not be executed, because the privilege to call functions is only checked when tree is used.
-func (x *statement) bindParts(pc *plan.Context, tree ast.Node, parts ...ast.Statement) (l *plan.Logical, stored string, deps []catalog.Dependency, err error) {
+func (x *statement) bindParts(pc *bind.Context, tree ast.Node, parts ...ast.Statement) (l *plan.Logical, stored string, deps []catalog.Dependency, err error) {
 	in := *pc
-	in.QualifyTypes, in.Notes, in.MayExecute = true, plan.NewNotes(), nil
+	in.QualifyTypes, in.Notes, in.MayExecute = true, bind.NewNotes(), nil
 	for _, st := range parts {
 		var more []catalog.Dependency
 		if l, more, err = x.bindUses(&in, st); err != nil {
@@ -33,7 +34,7 @@ func (x *statement) bindParts(pc *plan.Context, tree ast.Node, parts ...ast.Stat
 		ast.Pos
 		Tree ast.Node
 	}{Tree: tree} // so that Resolve can replace a whole expression
-	if err := plan.Resolve(&in, root); err != nil {
+	if err := bind.Resolve(&in, root); err != nil {
 		return nil, "", nil, err
 	}
 	ast.EachNode(root, func(n any) {
@@ -63,7 +64,7 @@ func withDependencies(deps, more []catalog.Dependency) []catalog.Dependency {
 }
 
 // bindUses binds a statement and returns its dependencies.
-func (x *statement) bindUses(pc *plan.Context, stmt ast.Statement) (l *plan.Logical, deps []catalog.Dependency, err error) {
+func (x *statement) bindUses(pc *bind.Context, stmt ast.Statement) (l *plan.Logical, deps []catalog.Dependency, err error) {
 	in := *pc
 	var uses []*plan.Access
 	in.Privileges = func(a *plan.Access) error {
@@ -75,7 +76,7 @@ func (x *statement) bindUses(pc *plan.Context, stmt ast.Statement) (l *plan.Logi
 		}
 		return pc.Privileges(a)
 	}
-	if l, err = plan.Bind(x.ctx, &in, stmt); err != nil {
+	if l, err = bind.Statement(x.ctx, &in, stmt); err != nil {
 		return nil, nil, err
 	}
 	for _, a := range uses {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -24,7 +24,7 @@ func textSearchKind(kind ast.ObjectKind) catalog.Kind {
 
 // textSearch returns the configuration or dictionary with a name.
 func (x *statement) textSearch(kind catalog.Kind, n ast.ObjectName) (catalog.Descriptor, error) {
-	d, err := x.coll.LookupTextSearch(x.ctx, kind, plan.ObjectName(n))
+	d, err := x.coll.LookupTextSearch(x.ctx, kind, bind.ObjectName(n))
 	return d, unplaced(err)
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -102,7 +103,7 @@ func (x *statement) triggerConstraint(stmt *ast.CreateTrigger) (*catalog.Trigger
 	}
 	k := &catalog.TriggerConstraint{Deferrable: stmt.Constraint.Deferrable, Deferred: stmt.Constraint.Deferred}
 	if !stmt.From.IsZero() {
-		rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(stmt.From))
+		rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(stmt.From))
 		if err != nil {
 			return nil, unplaced(err)
 		}
@@ -200,7 +201,7 @@ func duplicateTrigger(t *catalog.Table, name string) error {
 
 // triggerTable resolves the table or view of a trigger.
 func (x *statement) triggerTable(name ast.ObjectName, when catalog.TriggerType) (*catalog.Table, error) {
-	rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(name))
+	rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(name))
 	if err != nil {
 		return nil, unplaced(err)
 	}
@@ -252,9 +253,9 @@ func (x *statement) triggerFunction(name ast.ObjectName) (catalog.ID, error) {
 }
 
 // bindTrigger is like bindKept for the query that computes the condition of a trigger on t. The dependencies do not include t.
-func (x *statement) bindTrigger(pc *plan.Context, t *catalog.Table, query ast.Statement) (*plan.Logical, string, []catalog.Dependency, error) {
+func (x *statement) bindTrigger(pc *bind.Context, t *catalog.Table, query ast.Statement) (*plan.Logical, string, []catalog.Dependency, error) {
 	in, row := *pc, catalog.RowType(t)
-	in.Privileges, in.Routine, in.ParamTypes = nil, plan.TriggerScope(), []*types.T{row, row}
+	in.Privileges, in.Routine, in.ParamTypes = nil, bind.TriggerScope(), []*types.T{row, row}
 	l, stored, deps, err := x.bindKept(&in, query)
 	return l, stored, slices.DeleteFunc(deps, func(d catalog.Dependency) bool { return d.ID == t.ID }), err
 }
@@ -365,7 +366,7 @@ func (x *statement) writtenRelation(name ast.ObjectName) (catalog.Relation, erro
 			return nil, err
 		}
 	}
-	rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(name))
+	rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(name))
 	if err != nil {
 		return nil, unplaced(err)
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -67,7 +67,7 @@ func (x *statement) truncated(stmt *ast.Truncate) (tables, cascaded []*catalog.T
 		}
 	}
 	for _, ref := range stmt.Tables {
-		t, err := x.coll.ResolveTable(x.ctx, plan.ObjectName(ref.Name))
+		t, err := x.coll.ResolveTable(x.ctx, bind.ObjectName(ref.Name))
 		if err != nil {
 			return nil, nil, err
 		}

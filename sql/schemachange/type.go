@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -105,7 +105,7 @@ func (x *statement) createEnum(stmt *ast.CreateEnum) error {
 }
 
 func (x *statement) alterEnum(stmt *ast.AlterEnum) error {
-	typ, err := x.coll.LookupType(x.ctx, plan.ObjectName(stmt.Name))
+	typ, err := x.coll.LookupType(x.ctx, bind.ObjectName(stmt.Name))
 	if err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ func (x *statement) createRange(stmt *ast.CreateRange) error {
 	if stmt.Subtype == nil {
 		return sqlstate.New(sqlstate.SyntaxError, "type attribute \"subtype\" is required")
 	}
-	subtype, err := plan.ResolveType(x.ctx, x.coll, stmt.Subtype)
+	subtype, err := bind.ResolveType(x.ctx, x.coll, stmt.Subtype)
 	if err != nil {
 		return unplaced(err)
 	}
@@ -217,7 +217,7 @@ func (x *statement) createRange(stmt *ast.CreateRange) error {
 		return err
 	}
 	t.Range = &catalog.Range{Subtype: subtype.WithTypmod(-1), Multirange: stmt.Multirange.Name}
-	if t.Range.Collation, err = plan.Collation(x.ctx, x.coll, stmt.Collation, subtype); err != nil {
+	if t.Range.Collation, err = bind.Collation(x.ctx, x.coll, stmt.Collation, subtype); err != nil {
 		return unplaced(err)
 	}
 	if err := x.orderedByBytes("a range type", subtype.WithCollation(types.OID(t.Range.Collation))); err != nil {

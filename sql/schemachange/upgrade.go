@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -29,7 +29,7 @@ func changesNames(stmt ast.Statement) bool {
 	return false
 }
 
-// eachRowExpr calls fn for the stored expressions of d that are not queries. row and to are as in plan.Analyze.
+// eachRowExpr calls fn for the stored expressions of d that are not queries. row and to are as in bind.Analyze.
 func eachRowExpr(d catalog.Descriptor, fn func(e *catalog.Expr, row *catalog.Table, to *types.T)) {
 	one := func(e *catalog.Expr, row *catalog.Table, to *types.T) {
 		if e != nil {
@@ -178,7 +178,7 @@ func (x *statement) convert(d catalog.Descriptor) (err error) {
 
 // upgradeContext returns the context in which outdated texts are bound. It checks no privileges, because the texts belong to other
 // roles and are not executed.
-func (x *statement) upgradeContext(searchPath []string) *plan.Context {
+func (x *statement) upgradeContext(searchPath []string) *bind.Context {
 	pc := *x.s.PlanContext()
 	pc.ImplicitCasts, pc.Privileges, pc.Policies, pc.MayExecute, pc.ParamTypes = false, nil, nil, nil, nil
 	if pc.ViewCatalog != nil {
@@ -200,7 +200,7 @@ func (x *statement) upgradeExpr(e *catalog.Expr, row *catalog.Table, to *types.T
 	if row != nil {
 		row = bare(row)
 	}
-	stored, uses, err := plan.Analyze(x.ctx, x.upgradeContext(x.coll.Path.Schemas), row, tree, to)
+	stored, uses, err := bind.Analyze(x.ctx, x.upgradeContext(x.coll.Path.Schemas), row, tree, to)
 	if err == nil {
 		e.SQL, e.DependsOn = stored, dependOnAll(e.DependsOn, uses) // release 0.1 did not record all dependencies
 	}
@@ -229,16 +229,16 @@ func (x *statement) upgradeKept(k keptText) error {
 }
 
 // keptTrees returns the statements of a stored text, or the condition of a rule.
-func (x *statement) keptTrees(pc *plan.Context, k keptText) (trees []ast.Node, err error) {
+func (x *statement) keptTrees(pc *bind.Context, k keptText) (trees []ast.Node, err error) {
 	switch {
 	case k.row != nil:
-		q, err := plan.PolicyQuery(x.ctx, pc, k.row, *k.text)
+		q, err := bind.PolicyQuery(x.ctx, pc, k.row, *k.text)
 		return []ast.Node{q}, err
 	case k.condition:
-		cond, err := plan.Tree(x.ctx, pc, nil, *k.text)
+		cond, err := bind.Tree(x.ctx, pc, nil, *k.text)
 		return []ast.Node{cond}, err
 	}
-	list, err := plan.Statements(x.ctx, pc, *k.text)
+	list, err := bind.Statements(x.ctx, pc, *k.text)
 	for _, st := range list {
 		trees = append(trees, st)
 	}
@@ -246,7 +246,7 @@ func (x *statement) keptTrees(pc *plan.Context, k keptText) (trees []ast.Node, e
 }
 
 // bindAgain returns the present stored form of a result of keptTrees.
-func (x *statement) bindAgain(pc *plan.Context, k keptText, tree ast.Node) (stored string, deps []catalog.Dependency, err error) {
+func (x *statement) bindAgain(pc *bind.Context, k keptText, tree ast.Node) (stored string, deps []catalog.Dependency, err error) {
 	in := *pc
 	switch {
 	case k.rule != nil:
@@ -260,7 +260,7 @@ func (x *statement) bindAgain(pc *plan.Context, k keptText, tree ast.Node) (stor
 		if err != nil {
 			return "", nil, err
 		}
-		in = *plan.RoutineContext(pc, f, f.InputTypes())
+		in = *bind.RoutineContext(pc, f, f.InputTypes())
 	case k.row != nil:
 		in.Policy = true
 	}

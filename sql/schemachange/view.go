@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -34,7 +35,7 @@ func (x *statement) bindQuery(q ast.Statement, names []ast.Name, view bool) (*bo
 	var err error
 	if query, ok := q.(*ast.Select); ok && query.AsOf != nil {
 		l = new(plan.Logical)
-		l.Result, err = plan.PastResult(x.ctx, &pc, query)
+		l.Result, err = bind.PastResult(x.ctx, &pc, query)
 	} else {
 		l, text, deps, err = x.bindKept(&pc, q)
 	}
@@ -196,7 +197,7 @@ func (x *statement) checkOption(v *catalog.View) error {
 	}
 	pc := *x.s.PlanContext()
 	pc.Privileges, pc.MayExecute = nil, nil
-	_, err := plan.UpdatableColumns(x.ctx, &pc, v)
+	_, err := bind.UpdatableColumns(x.ctx, &pc, v)
 	if e, ok := err.(*sqlstate.Error); ok && e.Code == sqlstate.ObjectNotInPrereqState {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "WITH CHECK OPTION is supported only on automatically updatable views").WithHint("%s", e.Detail)
 	}
@@ -341,12 +342,12 @@ func (x *statement) usesParameters(q *ast.Select, bound *boundQuery) bool {
 }
 
 // A materialized view is a table with a query. Only REFRESH writes it. REFRESH gives the indexes new IDs, as TRUNCATE does, and
-// inserts the result of the query. The binder treats the view as its query in this statement (plan.Context.Refresh), and as a
+// inserts the result of the query. The binder treats the view as its query in this statement (bind.Context.Refresh), and as a
 // table in all others.
 
 // refresh executes REFRESH MATERIALIZED VIEW.
 func (x *statement) refresh(stmt *ast.RefreshMaterializedView) error {
-	rel, err := x.coll.ResolveRelation(x.ctx, plan.ObjectName(stmt.Name))
+	rel, err := x.coll.ResolveRelation(x.ctx, bind.ObjectName(stmt.Name))
 	if err != nil {
 		return err
 	}

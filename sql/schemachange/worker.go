@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 
@@ -11,7 +12,6 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/job"
-	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/search/lexicon"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -25,7 +25,7 @@ type worker struct {
 	ec   *expr.EvalContext
 	// notice receives the notices. It may be nil.
 	notice func(*sqlstate.Error)
-	// mayExecute is plan.Context.MayExecute. It is nil unless the worker evaluates the expressions of a table.
+	// mayExecute is bind.Context.MayExecute. It is nil unless the worker evaluates the expressions of a table.
 	mayExecute func(*catalog.Function, catalog.ID) error
 }
 
@@ -84,11 +84,11 @@ func (w *worker) Notice(e *sqlstate.Error) {
 		w.notice(e)
 	}
 }
-func (w *worker) PlanContext() *plan.Context {
-	return &plan.Context{Catalog: w.coll, Registry: w.e.cfg.Registry, Parser: w.e.cfg.Parser, Version: w.e.cfg.Version, Eval: w.ec,
+func (w *worker) PlanContext() *bind.Context {
+	return &bind.Context{Catalog: w.coll, Registry: w.e.cfg.Registry, Parser: w.e.cfg.Parser, Version: w.e.cfg.Version, Eval: w.ec,
 		MayExecute: w.mayExecute}
 }
-func (w *worker) Parameters() ([]*types.T, *plan.RoutineScope) { return nil, nil }
+func (w *worker) Parameters() ([]*types.T, *bind.RoutineScope) { return nil, nil }
 func (w *worker) EvalContext() *expr.EvalContext               { return w.ec }
 func (w *worker) UserID() catalog.ID                           { return catalog.RoleRoot }
 func (w *worker) SessionUserID() catalog.ID                    { return catalog.RoleRoot }

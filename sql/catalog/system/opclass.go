@@ -74,7 +74,7 @@ func DefaultOpClass(method string, t *types.T) *OpClass {
 	return findOpClass(method, func(c *OpClass) bool { return c.Default && c.Takes == takes })
 }
 
-// BtreeClass implements plan.Context.OpClass. The classes of extensions have the family 0.
+// BtreeClass implements bind.Context.OpClass. The classes of extensions have the family 0.
 func BtreeClass(name string, t *types.T) (family catalog.ID, takes types.OID, exists bool) {
 	class := OpClassNamed("", name)
 	if name == "" {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/plan/deparse"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -31,7 +31,7 @@ func (d Definitions) printer(coll *catalog.Collection, pretty bool) *deparse.Pri
 func (d Definitions) Expr(ctx context.Context, coll *catalog.Collection, t *catalog.Table, text string, to *types.T, pretty bool) string {
 	out, err := d.printer(coll, pretty).Expr(ctx, t, text, to)
 	if err != nil {
-		if text, err = plan.StoredText(ctx, d.host.PlanContext(coll), t, text); err != nil {
+		if text, err = bind.StoredText(ctx, d.host.PlanContext(coll), t, text); err != nil {
 			return ""
 		}
 		return system.ShowExpr(ctx, coll, text)
@@ -41,7 +41,7 @@ func (d Definitions) Expr(ctx context.Context, coll *catalog.Collection, t *cata
 
 // stored returns a stored statement as SQL, for constructs that package deparse cannot print.
 func (d Definitions) stored(ctx context.Context, coll *catalog.Collection, text string) string {
-	text, _ = plan.StoredText(ctx, d.host.PlanContext(coll), nil, text)
+	text, _ = bind.StoredText(ctx, d.host.PlanContext(coll), nil, text)
 	return text
 }
 
@@ -56,7 +56,7 @@ func (d Definitions) ViewQuery(ctx context.Context, coll *catalog.Collection, v 
 
 // TriggerCondition implements system.Definer.
 func (d Definitions) TriggerCondition(ctx context.Context, coll *catalog.Collection, t *catalog.Table, g *catalog.Trigger, pretty bool) string {
-	q, err := plan.Query(ctx, d.host.PlanContext(coll), g.When.SQL)
+	q, err := bind.Query(ctx, d.host.PlanContext(coll), g.When.SQL)
 	if err == nil {
 		var text string
 		if text, err = d.printer(coll, pretty).TriggerCondition(ctx, t, q); err == nil {
@@ -93,16 +93,16 @@ func (d Definitions) Rule(ctx context.Context, coll *catalog.Collection, rel cat
 
 // UpdatableEvents implements system.Definer.
 func (d Definitions) UpdatableEvents(ctx context.Context, coll *catalog.Collection, rel catalog.Relation, triggers bool, cols []catalog.AttNum) catalog.TriggerType {
-	return plan.UpdatableEvents(ctx, d.printer(coll, false).Plan, rel, triggers, cols)
+	return bind.UpdatableEvents(ctx, d.printer(coll, false).Plan, rel, triggers, cols)
 }
 
 // ColumnName implements system.Definer.
 func (d Definitions) ColumnName(t *catalog.Table, text string) string {
-	e, err := plan.Tree(d.host.Context(), d.host.PlanContext(d.host.Catalog()), t, text)
+	e, err := bind.Tree(d.host.Context(), d.host.PlanContext(d.host.Catalog()), t, text)
 	if err != nil {
 		return "expr"
 	}
-	if name := plan.OutputName(e); name != "?column?" {
+	if name := bind.OutputName(e); name != "?column?" {
 		return name
 	}
 	return "expr"
@@ -161,7 +161,7 @@ func (n objectNames) RelationName(rel catalog.Relation) string {
 // OperatorName implements deparse.Names.
 func (n objectNames) OperatorName(op, extension string, left, right *types.T) string {
 	if extension == "" {
-		if plan.Captures(n.host.Context(), n.host.PlanContext(n.coll), op, left, right) {
+		if bind.Captures(n.host.Context(), n.host.PlanContext(n.coll), op, left, right) {
 			return "OPERATOR(pg_catalog." + op + ")"
 		}
 		return op
@@ -183,7 +183,7 @@ func (n objectNames) UserOperatorName(id catalog.ID) string {
 
 // CollationName implements deparse.Names.
 func (n objectNames) CollationName(name ast.ObjectName) string {
-	if c, err := n.coll.LookupCollation(n.host.Context(), plan.ObjectName(name)); err == nil && c != nil {
+	if c, err := n.coll.LookupCollation(n.host.Context(), bind.ObjectName(name)); err == nil && c != nil {
 		return system.CollationName(n.host.Context(), n.coll, c.ID)
 	}
 	return quote.Ident(name.Name)

@@ -6,7 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -23,7 +23,7 @@ type Host interface {
 	// PastRights returns the catalog with the rights of the time that the transaction reads, or nil if only the present ones count.
 	PastRights() *catalog.Collection
 	// PlanContext returns a context for binding stored queries.
-	PlanContext(*catalog.Collection) *plan.Context
+	PlanContext(*catalog.Collection) *bind.Context
 	// HidesRows reports whether row-level security restricts the current role's access to a table.
 	HidesRows(*catalog.Table) bool
 	// Event returns the event of the running event trigger, or nil.

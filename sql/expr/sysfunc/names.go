@@ -8,7 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -87,7 +87,7 @@ func (n Names) LookupReg(t *types.T, text string) (types.OID, error) {
 		}
 		return types.OID(r.ID), nil
 	case types.OIDRegcollation:
-		c, err := plan.LookupCollation(ctx, coll, ast.ObjectName{Pos: ast.NoPos, Schema: full.Schema, Name: full.Name})
+		c, err := bind.LookupCollation(ctx, coll, ast.ObjectName{Pos: ast.NoPos, Schema: full.Schema, Name: full.Name})
 		if err != nil {
 			return 0, err
 		}
@@ -144,7 +144,7 @@ func (n Names) lookupType(text string) (types.OID, error) {
 	if err != nil {
 		return 0, err
 	}
-	typ, err := plan.ResolveType(n.host.Context(), n.host.Catalog(), tn)
+	typ, err := bind.ResolveType(n.host.Context(), n.host.Catalog(), tn)
 	if err == nil {
 		return typ.OID, nil
 	}
@@ -452,7 +452,7 @@ func (n Names) lookUpRoutine(t *types.T, text string) (types.OID, bool, error) {
 			if err != nil {
 				return 0, false, err
 			}
-			at, err := plan.ResolveType(n.host.Context(), n.host.Catalog(), tn)
+			at, err := bind.ResolveType(n.host.Context(), n.host.Catalog(), tn)
 			if err != nil {
 				return 0, false, err
 			}

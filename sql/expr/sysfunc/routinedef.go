@@ -8,7 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -110,7 +110,7 @@ func (f Functions) functionDef(ctx context.Context, coll *catalog.Collection, u 
 // package deparse cannot print are returned as stored.
 func (d Definitions) body(ctx context.Context, coll *catalog.Collection, u *catalog.Function) string {
 	p := d.printer(coll, false)
-	statements, err := plan.Statements(ctx, p.Plan, u.Body)
+	statements, err := bind.Statements(ctx, p.Plan, u.Body)
 	if err != nil {
 		return u.Body
 	}

@@ -8,8 +8,8 @@
 //
 // # How it works
 //
-// The catalog stores expressions and queries as syntax trees, which get their present names from plan.Tree and plan.Query. To
-// print one, the package binds the tree. The binder records in plan.Notes what each node of the syntax tree means. The printer
+// The catalog stores expressions and queries as syntax trees, which get their present names from bind.Tree and bind.Query. To
+// print one, the package binds the tree. The binder records in bind.Notes what each node of the syntax tree means. The printer
 // walks the syntax tree and gets types, columns and calls from the notes. It cannot use the logical plan, which no longer has the
 // form of the query.
 //
@@ -27,7 +27,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -53,7 +53,7 @@ type Names interface {
 // Printer prints expressions and queries of the catalog. It must not be used concurrently.
 type Printer struct {
 	// Plan is the context for binding.
-	Plan  *plan.Context
+	Plan  *bind.Context
 	Names Names
 	// Pretty omits unnecessary parentheses.
 	Pretty bool
@@ -67,7 +67,7 @@ func (e *unknownError) Error() string { return "deparse: " + e.what }
 // printer is the state of printing one expression or query.
 type printer struct {
 	*Printer
-	notes *plan.Notes
+	notes *bind.Notes
 	buf   []byte
 	// indent is the indentation of the current clause in columns.
 	indent int
@@ -84,12 +84,12 @@ type printer struct {
 	// ctes has the names of the WITH queries that have been printed. Relations with these names need their schema.
 	ctes []string
 	// columns has the printed names of the columns of FROM items.
-	columns map[ast.TableExpr]*plan.ItemNames
+	columns map[ast.TableExpr]*bind.ItemNames
 	err     error
 }
 
-func (p *Printer) start(ctx context.Context, pc *plan.Context) *printer {
-	pc.Notes, pc.QualifyTypes = plan.NewNotes(), true // Names omits schemas that the search path makes unnecessary
+func (p *Printer) start(ctx context.Context, pc *bind.Context) *printer {
+	pc.Notes, pc.QualifyTypes = bind.NewNotes(), true // Names omits schemas that the search path makes unnecessary
 	pc.Privileges, pc.ParamTypes = nil, nil
 	return &printer{Printer: p, notes: pc.Notes}
 }
@@ -99,7 +99,7 @@ const scratchName = "\x00row"
 
 // rowCatalog is a catalog with an additional table named scratchName.
 type rowCatalog struct {
-	plan.Catalog
+	bind.Catalog
 	t *catalog.Table
 }
 
@@ -113,7 +113,7 @@ func (c rowCatalog) ResolveRelation(ctx context.Context, name catalog.Name) (cat
 // Expr prints a stored expression over a row of t, which may be nil. If to is set, the expression is converted to that type by
 // assignment, like a default.
 func (p *Printer) Expr(ctx context.Context, t *catalog.Table, text string, to *types.T) (string, error) {
-	tree, err := plan.Decode(ctx, p.Plan, t, text)
+	tree, err := bind.Decode(ctx, p.Plan, t, text)
 	if err != nil {
 		return "", err
 	}
@@ -135,7 +135,7 @@ func (p *Printer) Expr(ctx context.Context, t *catalog.Table, text string, to *t
 		pc.Catalog = rowCatalog{pc.Catalog, row}
 		core.From = []ast.TableExpr{&ast.TableRef{Name: ast.ObjectName{Name: scratchName, Pos: ast.NoPos}, Alias: ast.Alias{Name: t.Name}}}
 	}
-	if _, err := plan.Bind(ctx, &pc, &ast.Select{Body: core}); err != nil {
+	if _, err := bind.Statement(ctx, &pc, &ast.Select{Body: core}); err != nil {
 		return "", err
 	}
 	if to != nil && to.Typmod != -1 {
@@ -145,7 +145,7 @@ func (p *Printer) Expr(ctx context.Context, t *catalog.Table, text string, to *t
 	return string(out.buf), out.err
 }
 
-// policy prints the condition of a policy (see plan.RowsWhere).
+// policy prints the condition of a policy (see bind.RowsWhere).
 func (p *Printer) policy(ctx context.Context, tree ast.Node) (string, error) {
 	q, _ := tree.(*ast.Select)
 	if q == nil {
@@ -160,7 +160,7 @@ func (p *Printer) policy(ctx context.Context, tree ast.Node) (string, error) {
 		pc.Catalog = pc.ViewCatalog(nil)
 	}
 	out := p.start(ctx, &pc)
-	if _, err := plan.Bind(ctx, &pc, q); err != nil {
+	if _, err := bind.Statement(ctx, &pc, q); err != nil {
 		return "", err
 	}
 	out.pushScope(core.From)
@@ -170,7 +170,7 @@ func (p *Printer) policy(ctx context.Context, tree ast.Node) (string, error) {
 
 // View prints the query of a view and a semicolon.
 func (p *Printer) View(ctx context.Context, v *catalog.View) (string, error) {
-	q, err := plan.Query(ctx, p.Plan, v.Query)
+	q, err := bind.Query(ctx, p.Plan, v.Query)
 	if err != nil {
 		return "", err
 	}
@@ -180,7 +180,7 @@ func (p *Printer) View(ctx context.Context, v *catalog.View) (string, error) {
 	}
 	out := p.start(ctx, &pc)
 	out.qualify = true
-	if _, err := plan.Bind(ctx, &pc, q); err != nil {
+	if _, err := bind.Statement(ctx, &pc, q); err != nil {
 		return "", err
 	}
 	names := make([]string, len(v.Columns))
@@ -196,10 +196,10 @@ func (p *Printer) View(ctx context.Context, v *catalog.View) (string, error) {
 func (p *Printer) TriggerCondition(ctx context.Context, t *catalog.Table, q *ast.Select) (string, error) {
 	row := catalog.RowType(t)
 	pc := *p.Plan
-	pc.Routine, pc.ParamTypes = plan.TriggerScope(), []*types.T{row, row}
-	pc.Notes, pc.Privileges = plan.NewNotes(), nil
+	pc.Routine, pc.ParamTypes = bind.TriggerScope(), []*types.T{row, row}
+	pc.Notes, pc.Privileges = bind.NewNotes(), nil
 	out := &printer{Printer: p, notes: pc.Notes, qualify: true}
-	if _, err := plan.Bind(ctx, &pc, q); err != nil {
+	if _, err := bind.Statement(ctx, &pc, q); err != nil {
 		return "", err
 	}
 	out.expr(operand{e: q.Body.(*ast.SelectCore).Targets[0].Expr, to: types.Bool}, nil)
@@ -208,10 +208,10 @@ func (p *Printer) TriggerCondition(ctx context.Context, t *catalog.Table, q *ast
 
 // Body prints a statement in the body of an SQL-standard function, without a semicolon.
 func (p *Printer) Body(ctx context.Context, f *catalog.Function, st ast.Statement) (string, error) {
-	pc := *plan.RoutineContext(p.Plan, f, f.InputTypes())
-	pc.Notes, pc.Privileges = plan.NewNotes(), nil
+	pc := *bind.RoutineContext(p.Plan, f, f.InputTypes())
+	pc.Notes, pc.Privileges = bind.NewNotes(), nil
 	out := &printer{Printer: p, notes: pc.Notes, function: f, qualify: true, indent: 1}
-	if _, err := plan.Bind(ctx, &pc, st); err != nil {
+	if _, err := bind.Statement(ctx, &pc, st); err != nil {
 		return "", err
 	}
 	q, isQuery := st.(*ast.Select)

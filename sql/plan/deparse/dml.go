@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -165,7 +165,7 @@ func (p *printer) assigned(e ast.Expr, rel catalog.Relation, column *ast.InsertC
 	if rel != nil {
 		cols := rel.Cols()
 		if i := slices.IndexFunc(cols, func(c catalog.Column) bool { return c.Name == column.Name && !c.Dropped }); i >= 0 {
-			o.to = plan.PartType(cols[i].Type, column.Indirection).WithTypmod(-1)
+			o.to = bind.PartType(cols[i].Type, column.Indirection).WithTypmod(-1)
 		}
 	}
 	p.expr(o, nil)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -342,7 +342,7 @@ func (p *printer) row(e ast.Expr) {
 // param prints the parameter $n of a function, or the row new or old in the condition of a trigger.
 func (p *printer) param(n int) {
 	if p.function == nil {
-		p.w(plan.TriggerScope().Params[n-1], ".*")
+		p.w(bind.TriggerScope().Params[n-1], ".*")
 		return
 	}
 	name := p.function.Inputs()[n-1].Name
@@ -359,7 +359,7 @@ func (p *printer) param(n int) {
 
 func (p *printer) paramField(param *expr.Param, field string) {
 	if p.function == nil {
-		p.w(plan.TriggerScope().Params[param.N-1])
+		p.w(bind.TriggerScope().Params[param.N-1])
 	} else {
 		p.w("(")
 		p.param(param.N)
@@ -386,7 +386,7 @@ func (p *printer) wholeRow(e ast.Expr) {
 	}
 }
 
-func (p *printer) noted(c plan.NotedColumn) {
+func (p *printer) noted(c bind.NotedColumn) {
 	if p.value {
 		p.w("VALUE")
 		return

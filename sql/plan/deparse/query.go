@@ -7,7 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -417,7 +417,7 @@ func (p *printer) grouping(e ast.Expr, c *ast.SelectCore) {
 // target is a select list item: an expression, or one column of an expanded star.
 type target struct {
 	e     ast.Expr
-	noted *plan.NotedColumn
+	noted *bind.NotedColumn
 	name  string // name of the column
 }
 
@@ -434,7 +434,7 @@ func (p *printer) expand(c *ast.SelectCore) []target {
 		default:
 			name := t.As
 			if name == "" {
-				name = plan.OutputName(e)
+				name = bind.OutputName(e)
 			}
 			out = append(out, target{e: e, name: name})
 		}
@@ -488,7 +488,7 @@ func (p *printer) targets(c *ast.SelectCore, form queryForm) {
 }
 
 // columnOf returns the column of a select list item, or nil if the item is another expression.
-func (p *printer) columnOf(t target) *plan.NotedColumn {
+func (p *printer) columnOf(t target) *bind.NotedColumn {
 	if t.noted != nil {
 		return t.noted
 	}
@@ -528,7 +528,7 @@ func (p *printer) asExpr(t target) ast.Expr {
 		return t.e
 	}
 	ref := &ast.ColumnRef{Parts: []string{t.noted.Item, t.noted.Name}}
-	p.notes.Columns[ref], p.notes.Exprs[ref] = []plan.NotedColumn{*t.noted}, &expr.ColumnRef{T: t.noted.T}
+	p.notes.Columns[ref], p.notes.Exprs[ref] = []bind.NotedColumn{*t.noted}, &expr.ColumnRef{T: t.noted.T}
 	return ref
 }
 
@@ -776,7 +776,7 @@ func separateFunctions(t *ast.FuncTable) []ast.FuncTableItem {
 func (p *printer) columnDefs(defs []ast.ColumnType) {
 	p.w("(")
 	p.list(len(defs), func(i int) {
-		t, err := plan.ResolveType(p.Plan.Eval.Ctx, p.Plan.Catalog, defs[i].Type)
+		t, err := bind.ResolveType(p.Plan.Eval.Ctx, p.Plan.Catalog, defs[i].Type)
 		if err != nil {
 			p.fail("type of column %s", defs[i].Name)
 			return

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -25,20 +25,20 @@ func (p *Printer) Rule(ctx context.Context, rel catalog.Relation, name string, r
 		}
 	}
 	out.w("CREATE RULE ", quote.Ident(r.Name), " AS\n    ON ", event, " TO ", name)
-	bind := func(st ast.Statement) error {
-		for _, s := range plan.WithRuleRows(&pc, st, rel, r.Event, false) {
-			if _, err := plan.Bind(ctx, &pc, s); err != nil {
+	analyze := func(st ast.Statement) error {
+		for _, s := range bind.WithRuleRows(&pc, st, rel, r.Event, false) {
+			if _, err := bind.Statement(ctx, &pc, s); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
 	if r.When != nil {
-		e, err := plan.Tree(ctx, &pc, nil, r.When.SQL)
+		e, err := bind.Tree(ctx, &pc, nil, r.When.SQL)
 		if err != nil {
 			return "", err
 		}
-		if err := bind(&ast.Select{Body: &ast.SelectCore{Targets: []*ast.Target{{Pos: ast.NoPos, Expr: e}}}}); err != nil {
+		if err := analyze(&ast.Select{Body: &ast.SelectCore{Targets: []*ast.Target{{Pos: ast.NoPos, Expr: e}}}}); err != nil {
 			return "", err
 		}
 		out.indent = stepStd
@@ -57,11 +57,11 @@ func (p *Printer) Rule(ctx context.Context, rel catalog.Relation, name string, r
 		out.w("(")
 	}
 	for _, text := range r.Actions {
-		st, err := plan.Statements(ctx, &pc, text)
+		st, err := bind.Statements(ctx, &pc, text)
 		if err != nil {
 			return "", err
 		}
-		if err := bind(st[0]); err != nil {
+		if err := analyze(st[0]); err != nil {
 			return "", err
 		}
 		out.indent = 0

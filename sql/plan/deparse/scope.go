@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
@@ -25,7 +25,7 @@ func namedItems(items []ast.TableExpr) (named []ast.TableExpr) {
 		if j, ok := te.(*ast.Join); ok {
 			named = append(named, namedItems([]ast.TableExpr{j.Left, j.Right})...)
 		}
-		if plan.ItemName(te) != "" {
+		if bind.ItemName(te) != "" {
 			named = append(named, te)
 		}
 	}
@@ -35,13 +35,13 @@ func namedItems(items []ast.TableExpr) (named []ast.TableExpr) {
 // pushScope enters a query with the given FROM items.
 func (p *printer) pushScope(from []ast.TableExpr) {
 	if p.columns == nil {
-		p.columns = map[ast.TableExpr]*plan.ItemNames{}
+		p.columns = map[ast.TableExpr]*bind.ItemNames{}
 	}
-	maps.Copy(p.columns, plan.ColumnNames(from, p.notes))
+	maps.Copy(p.columns, bind.ColumnNames(from, p.notes))
 	p.scopes = append(p.scopes, nil)
 	scope := &p.scopes[len(p.scopes)-1]
 	for _, te := range namedItems(from) {
-		it := scopeItem{te: te, name: plan.ItemName(te)}
+		it := scopeItem{te: te, name: bind.ItemName(te)}
 		present := it.name
 		if t, ok := te.(*ast.TableRef); ok && t.Alias.Name == "" {
 			present = t.Name.Name
@@ -68,13 +68,13 @@ func (p *printer) findItem(matches func(scopeItem) bool) *scopeItem {
 
 // printedName returns the printed name of a FROM item.
 func (p *printer) printedName(te ast.TableExpr) string {
-	return p.qualifier(plan.NotedColumn{From: te, Item: plan.ItemName(te)})
+	return p.qualifier(bind.NotedColumn{From: te, Item: bind.ItemName(te)})
 }
 
 // qualifier returns the printed name of the FROM item to which a column or a whole row belongs. It is empty for a column that a
 // join has merged.
-func (p *printer) qualifier(c plan.NotedColumn) string {
-	if c.From == nil || c.Item != "" && c.Item != plan.ItemName(c.From) { // old, new, excluded, or USING (...) AS name
+func (p *printer) qualifier(c bind.NotedColumn) string {
+	if c.From == nil || c.Item != "" && c.Item != bind.ItemName(c.From) { // old, new, excluded, or USING (...) AS name
 		if ast.IsHidden(c.Item) {
 			return ""
 		}
@@ -87,7 +87,7 @@ func (p *printer) qualifier(c plan.NotedColumn) string {
 }
 
 // columnName returns the printed name of a column.
-func (p *printer) columnName(c plan.NotedColumn) string {
+func (p *printer) columnName(c bind.NotedColumn) string {
 	if n := p.columns[c.From]; c.From != nil && n != nil && c.Place < len(n.Columns) {
 		return n.Columns[c.Place]
 	}

@@ -15,7 +15,7 @@ type CreateRule struct {
 // Tag implements Statement.
 func (*CreateRule) Tag() string { return "CREATE RULE" }
 
-// RuleRows is a FROM item for the old and new rows in the command of a rule. The binder in sql/plan creates it. Only the binder
+// RuleRows is a FROM item for the old and new rows in the command of a rule. The binder in sql/plan/bind creates it. Only the binder
 // knows the type of the field rows.
 type RuleRows struct {
 	Pos

@@ -1,0 +1,298 @@
+package bind
+
+import (
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+)
+
+// This file applies the collations to the nodes of a plan: sorts, groups, windows, DISTINCT and set operations.
+
+// node applies the collations to a tree.
+func (c *collations) node(n plan.Node) plan.Node {
+	if n == nil {
+		return nil
+	}
+	if in := n.Inputs(); len(in) > 0 {
+		out := make([]plan.Node, len(in))
+		for i := range in {
+			out[i] = c.node(in[i])
+		}
+		n = plan.WithInputs(n, out)
+	}
+	switch n := n.(type) {
+	case *plan.Sort:
+		return c.sort(n)
+	case *plan.Limit:
+		out := *n
+		out.Count, out.Offset, out.TieKeys = c.top(n.Count), c.top(n.Offset), c.sortKeys(n.TieKeys)
+		return &out
+	case *plan.Aggregate:
+		return c.aggregate(n)
+	case *plan.Window:
+		out := *n
+		out.Partition = nil
+		for _, e := range n.Partition {
+			out.Partition = append(out.Partition, c.group(e))
+		}
+		out.OrderBy = c.sortExprs(n.OrderBy)
+		out.Funcs = make([]plan.WindowItem, len(n.Funcs))
+		for i, f := range n.Funcs {
+			if c.extreme(f.Call).id != 0 {
+				c.unsupported(c.extreme(f.Call))
+			}
+			f.Call = c.aggCall(f.Call)
+			f.Offset = [2]expr.Expr{c.expr(f.Offset[0]), c.expr(f.Offset[1])}
+			out.Funcs[i] = f
+		}
+		return &out
+	case *plan.SetOp:
+		return c.setOp(n)
+	case *plan.Distinct:
+		return c.distinct(n)
+	}
+	return plan.MapExprs(n, c.top, true)
+}
+
+// sortKeys replaces columns by their keys.
+func (c *collations) sortKeys(keys []plan.SortKey) []plan.SortKey {
+	if keys == nil {
+		return nil
+	}
+	out := make([]plan.SortKey, len(keys))
+	for i, k := range keys {
+		if id, ok := c.keys[k.ID]; ok {
+			k.ID = id
+		}
+		out[i] = k
+	}
+	return out
+}
+
+func (c *collations) sort(n *plan.Sort) plan.Node {
+	for _, k := range n.Keys {
+		s := c.column(k.ID)
+		if s.strength == conflictingCollations {
+			c.mismatch(s)
+		} else if c.b.md.Columns[k.ID].T.CollationOf() != 0 {
+			c.determined(s, "string comparison")
+		}
+	}
+	if c.err != nil {
+		return n
+	}
+	ids := make([]plan.ColID, len(n.Keys))
+	for i, k := range n.Keys {
+		ids[i] = k.ID
+	}
+	in, keys := c.project(n.Input, ids, func(s collation) bool { return !c.byBytes(s.id) })
+	if keys == nil {
+		return n
+	}
+	return &plan.Sort{Input: in, Keys: c.sortKeys(n.Keys)}
+}
+
+// project adds the keys of columns to a node. It does this for the columns whose collation needs them. It returns the IDs of the
+// keys, or nil if there are none.
+func (c *collations) project(in plan.Node, ids []plan.ColID, needs func(collation) bool) (plan.Node, map[plan.ColID]plan.ColID) {
+	var keys map[plan.ColID]plan.ColID
+	p := &plan.Project{Input: in}
+	below := plan.SetOf(in.Columns(nil))
+	for _, id := range ids {
+		s, t := c.column(id), c.b.md.Columns[id].T
+		if c.err != nil || !c.ordered(s, t) || !needs(s) {
+			continue
+		}
+		if keys == nil {
+			keys = map[plan.ColID]plan.ColID{}
+		}
+		have, ok := c.keys[id]
+		if !ok || !below.Has(have) {
+			x := c.key(c.b.md.Ref(id), s, c.loose(s))
+			have = c.b.newColumn(plan.Column{Name: "?column?", T: x.Type()})
+			c.keys[id] = have
+			below.Add(have)
+			p.Items = append(p.Items, plan.Item{ID: have, Expr: x})
+		}
+		keys[id] = have
+	}
+	if len(p.Items) == 0 {
+		return in, keys
+	}
+	for _, id := range unique(in.Columns(nil)) {
+		p.Items = append(p.Items, plan.Item{ID: id, Expr: c.b.md.Ref(id)})
+	}
+	return p, keys
+}
+
+func (c *collations) distinct(n *plan.Distinct) plan.Node {
+	in, keys := c.project(n.Input, n.On, c.loose)
+	if keys == nil {
+		return n
+	}
+	out := &plan.Distinct{Input: in}
+	for _, id := range n.On {
+		if k, ok := keys[id]; ok {
+			id = k
+		}
+		out.On = append(out.On, id)
+	}
+	return out
+}
+
+// setOp replaces a set operation that cannot compare texts by their bytes. UNION becomes DISTINCT, and INTERSECT and EXCEPT become
+// joins. The result has the texts of the left side.
+func (c *collations) setOp(n *plan.SetOp) plan.Node {
+	var loose []plan.ColID
+	for _, id := range n.Cols {
+		if s := c.column(id); c.loose(s) { // column reports conflicts
+			loose = append(loose, id)
+		}
+	}
+	switch {
+	case c.err != nil || loose == nil || n.Kind == plan.Union && n.All:
+		return n
+	case n.All:
+		c.unsupported(c.column(loose[0]))
+		return n
+	case n.Kind == plan.Union:
+		all := *n
+		all.All = true
+		return c.distinct(&plan.Distinct{Input: &all, On: n.Cols})
+	}
+	join := &plan.Join{Kind: plan.SemiJoin, Left: n.Left, Right: n.Right}
+	if n.Kind == plan.Except {
+		join.Kind = plan.AntiJoin
+	}
+	for i, id := range n.Cols {
+		var l, r expr.Expr = c.b.md.Ref(n.LeftCols[i]), c.b.md.Ref(n.RightCols[i])
+		if s := c.column(id); c.loose(s) {
+			l, r = c.key(l, s, true), c.key(r, s, true)
+		}
+		join.On = append(join.On, c.built(c.b.pc.Registry.NewIsDistinct(c.b.s, l, r, true)))
+	}
+	p := &plan.Project{Input: join}
+	for i, id := range n.Cols {
+		p.Items = append(p.Items, plan.Item{ID: id, Expr: c.b.md.Ref(n.LeftCols[i])})
+	}
+	return c.distinct(&plan.Distinct{Input: p, On: n.Cols})
+}
+
+// group returns the expression by which the rows of a group are equal.
+func (c *collations) group(e expr.Expr) expr.Expr {
+	s := c.of(e)
+	if e = c.expr(e); c.err == nil && e.Type().CollationOf() != 0 && c.loose(s) {
+		return c.key(e, s, true)
+	}
+	return e
+}
+
+func (c *collations) sortExprs(keys []plan.SortExpr) []plan.SortExpr {
+	out := make([]plan.SortExpr, len(keys))
+	for i, k := range keys {
+		s := c.of(k.Expr)
+		if s.strength == conflictingCollations {
+			c.mismatch(s)
+		}
+		if t := k.Expr.Type(); c.ordered(s, t) {
+			k.Expr = c.key(c.expr(k.Expr), s, c.loose(s))
+		} else {
+			k.Expr = c.expr(k.Expr)
+		}
+		out[i] = k
+	}
+	return out
+}
+
+func (c *collations) aggCall(a *plan.AggCall) *plan.AggCall {
+	out := *a
+	out.OrderBy = c.sortExprs(a.OrderBy)
+	if a.Call.Fn.OrderedSet {
+		for _, k := range a.OrderBy {
+			if s := c.of(k.Expr); c.ordered(s, k.Expr.Type()) {
+				c.unsupported(s)
+			}
+		}
+	}
+	args := make([]expr.Expr, len(a.Call.Args))
+	for i, x := range a.Call.Args {
+		if !a.Distinct {
+			args[i] = c.expr(x)
+		} else if args[i] = c.group(x); !a.Call.Fn.Counts && x.Type().CollationOf() != 0 && c.loose(c.of(x)) {
+			c.unsupported(c.of(x))
+		}
+	}
+	out.Call = a.Call.WithChildren(args).(*expr.Call)
+	if a.Call.Fn.Routine != nil {
+		out.Call.Collation = c.inputs(a.Call).ofCall(a.Call.Fn)
+	}
+	out.Filter = c.expr(a.Filter)
+	return &out
+}
+
+// extreme returns the collation of the argument of min or max if it does not order by bytes.
+func (c *collations) extreme(a *plan.AggCall) collation {
+	if !a.Call.Fn.IsMinMax() || a.Call.Args[0].Type().CollationOf() == 0 {
+		return collation{}
+	}
+	s := c.of(a.Call.Args[0])
+	c.determined(s, "string comparison")
+	if !c.ordered(s, a.Call.Args[0].Type()) {
+		return collation{}
+	}
+	return s
+}
+
+func (c *collations) aggregate(n *plan.Aggregate) plan.Node {
+	out := *n
+	out.Keys = make([]plan.Item, len(n.Keys))
+	for i, k := range n.Keys {
+		if s := c.of(k.Expr); s.strength == conflictingCollations {
+			c.mismatch(s)
+		}
+		out.Keys[i] = plan.Item{ID: k.ID, Expr: c.expr(k.Expr)}
+	}
+	out.Aggs = make([]plan.AggItem, len(n.Aggs), len(n.Aggs)+len(n.Keys))
+	var texts []plan.Item // the results of min and max, which are keys
+	for i, a := range n.Aggs {
+		s := c.extreme(a.Call)
+		a.Call = c.aggCall(a.Call)
+		if s.id != 0 && c.err == nil {
+			call := a.Call.Call.WithChildren(c.keysOf(a.Call.Call.Args, s, false))
+			a.Call.Call = call.(*expr.Call)
+			id := c.b.newColumn(plan.Column{Name: "?column?", T: call.Type()})
+			texts = append(texts, plan.Item{ID: a.ID, Expr: c.decoded(c.b.md.Ref(id), n.Aggs[i].Call.Call.T, s)})
+			a.ID = id
+		}
+		out.Aggs[i] = a
+	}
+	c.looseKeys(&out)
+	if len(texts) == 0 {
+		return &out
+	}
+	for _, id := range unique(out.Columns(nil)) {
+		texts = append(texts, plan.Item{ID: id, Expr: c.b.md.Ref(id)})
+	}
+	return &plan.Project{Input: &out, Items: texts}
+}
+
+// looseKeys groups by weights where the collation does not distinguish texts with different bytes. The result of such a key is the
+// first text of the group.
+func (c *collations) looseKeys(n *plan.Aggregate) {
+	for i, k := range n.Keys {
+		s, t := c.column(k.ID), k.Expr.Type()
+		if c.err != nil || t.CollationOf() == 0 || !c.loose(s) {
+			continue
+		}
+		if n.Sets != nil || t.IsArray() {
+			c.unsupported(s)
+			return
+		}
+		first, ok := c.function("spanlite_first", k.Expr).(*expr.Call)
+		if !ok {
+			return
+		}
+		key := c.key(k.Expr, s, true)
+		n.Keys[i] = plan.Item{ID: c.b.newColumn(plan.Column{Name: "?column?", T: key.Type()}), Expr: key}
+		n.Aggs = append(n.Aggs, plan.AggItem{ID: k.ID, Call: &plan.AggCall{Call: first}})
+	}
+}

@@ -1,0 +1,70 @@
+package bind
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// CollationLookup finds collations.
+type CollationLookup interface {
+	// LookupCollation returns the collation with the name. It returns nil if the collation does not exist.
+	LookupCollation(ctx context.Context, name catalog.Name) (*catalog.Collation, error)
+	// CollationByID returns the collation with the ID. It returns nil if the collation does not exist.
+	CollationByID(id catalog.ID) *catalog.Collation
+}
+
+// Collation returns the collation of a COLLATE clause for a column or value of type t. It returns 0 if n is zero, or if t has the
+// collation anyway.
+func Collation(ctx context.Context, cat CollationLookup, n ast.ObjectName, t *types.T) (catalog.ID, error) {
+	if n.IsZero() {
+		return 0, nil
+	}
+	c, err := collationOf(ctx, cat, n, t)
+	if err != nil || types.OID(c.ID) == t.CollationOf() {
+		return 0, err
+	}
+	return c.ID, nil
+}
+
+func collationOf(ctx context.Context, cat CollationLookup, n ast.ObjectName, t *types.T) (*catalog.Collation, error) {
+	if t.CollationOf() == 0 {
+		return nil, errorf(sqlstate.DatatypeMismatch, n.Pos, "collations are not supported by type %s", t.Plain())
+	}
+	return LookupCollation(ctx, cat, n)
+}
+
+// LookupCollation returns the collation with the name. The error is 42704 if the collation does not exist.
+func LookupCollation(ctx context.Context, cat CollationLookup, n ast.ObjectName) (*catalog.Collation, error) {
+	name := ObjectName(n)
+	c, err := cat.LookupCollation(ctx, name)
+	if err == nil && c == nil {
+		err = errorf(sqlstate.UndefinedObject, n.Pos, "collation %q for encoding \"UTF8\" does not exist", name.String())
+	}
+	return c, err
+}
+
+// collate applies the COLLATE clause e to the value x.
+func (b *binder) collate(e *ast.Collate, x expr.Expr) (expr.Expr, error) {
+	name := e.Collation
+	name.Pos = e.Pos
+	c, err := collationOf(b.ctx, b.cat, name, x.Type())
+	if err != nil {
+		return nil, err
+	}
+	b.use(c.ID)
+	if b.pc.QualifyTypes && c.ID >= catalog.FirstUserID {
+		e.OID, e.Collation.Schema = ast.OID(c.ID), b.cat.SchemaName(c.Schema)
+	}
+	b.collated = true
+	out := expr.NewCollate(x, types.OID(c.ID))
+	if b.collatePos == nil {
+		b.collatePos = map[*expr.Cast]ast.Pos{}
+	}
+	b.collatePos[out] = e.Pos
+	return out, nil
+}

@@ -1,0 +1,34 @@
+package bind
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+)
+
+// BindRowCondition binds a stored condition over a row of a table. The result expects the columns by their ordinals.
+func BindRowCondition(ctx context.Context, pc *Context, t *catalog.Table, stored string) (expr.Expr, error) {
+	b := newBinder(ctx, pc)
+	cols := b.newRow(&plan.Relation{Source: t, Table: t, Alias: t.Name})
+	x, err := b.stored(stored, inCheck, t, rowItem(t, t.Name, cols, nil))
+	if err != nil {
+		return nil, err
+	}
+	if x, err = expr.ToBool(b.s, x, "WHERE"); err != nil {
+		return nil, err
+	}
+	c := b.newCollations()
+	if x = c.top(x); c.err != nil {
+		return nil, c.err
+	}
+	return expr.Transform(x, func(e expr.Expr) expr.Expr {
+		if ref, ok := e.(*expr.ColumnRef); ok {
+			column := *ref
+			column.Ordinal = b.md.Columns[ref.Ordinal].Ord
+			return &column
+		}
+		return e
+	}), nil
+}

@@ -1,0 +1,267 @@
+package bind
+
+import (
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// subplan binds a subquery in an expression. It may refer to columns of the enclosing queries.
+func (b *binder) subplan(q *ast.Select) (*plan.Subplan, *boundQuery, error) {
+	bq, err := b.query(q, queryOptions{})
+	if err != nil {
+		return nil, nil, err
+	}
+	sp := &plan.Subplan{Root: bq.node}
+	for _, c := range bq.cols {
+		sp.Cols = append(sp.Cols, c.id)
+	}
+	return sp, bq, nil
+}
+
+func (b *binder) newSubquery(kind expr.SubqueryKind, sp *plan.Subplan, t *types.T) *expr.Subquery {
+	s := &expr.Subquery{Kind: kind, Plan: sp, T: t, ID: b.md.Subqueries}
+	b.md.Subqueries++
+	s.Correlated = len(plan.FreeColumns(sp.Root)) > 0
+	return s
+}
+
+func (b *binder) scalarSubquery(e *ast.Subquery) (expr.Expr, error) {
+	sp, bq, err := b.subplan(e.Query)
+	if err != nil {
+		return nil, err
+	}
+	if len(bq.cols) != 1 {
+		return nil, errorf(sqlstate.SyntaxError, e.Pos, "subquery must return only one column")
+	}
+	return b.newSubquery(expr.SubScalar, sp, b.md.Columns[sp.Cols[0]].T), nil
+}
+
+// in_ binds [NOT] IN.
+func (b *binder) in_(e *ast.In) (expr.Expr, error) {
+	if e.Query != nil {
+		return b.quantifiedQuery(e.Not, e.X, e.Query, e.OpPos, func(l, r expr.Expr) (expr.Expr, error) { return b.inTest(e, l, r) })
+	}
+	x, err := b.expr(e.X)
+	if err != nil {
+		return nil, err
+	}
+	list, err := b.exprs(e.List)
+	if err != nil {
+		return nil, err
+	}
+	for i, it := range list {
+		// With several literals, PostgreSQL compares with an array of regclass. With one, it reads the literal as an oid.
+		if len(list) > 1 && x.Type().IsReg() && it.Type().OID == types.OIDUnknown {
+			if list[i], _, err = expr.Coerce(b.s, it, x.Type(), types.CastImplicit); err != nil {
+				return nil, at(err, e.List[i].Position())
+			}
+		}
+	}
+	registry := b.implied(&e.Implied)
+	if r, err := b.inArray(registry, x, list, e.Not); r != nil || err != nil {
+		return r, at(err, e.Pos)
+	}
+	r, err := registry.NewIn(b.s, x, list, e.Not)
+	return r, at(err, e.Pos)
+}
+
+// inTest compares l with a row of the query of [NOT] IN. The result must be true for any row, or for all rows with NOT.
+func (b *binder) inTest(e *ast.In, l, r expr.Expr) (expr.Expr, error) {
+	user := false
+	registry := b.pc.Registry.WithUserOperators(func(name string, left, right *types.T) (*expr.Operator, error) {
+		o, err := b.impliedOperator(&e.Implied, name, left, right)
+		user = user || o != nil
+		return o, err
+	})
+	test, err := b.op(registry, "=", l, r, e.OpPos)
+	switch {
+	case err != nil || !e.Not:
+		return test, err
+	case user: // <> need not be the opposite of a user-defined =
+		if test, err = expr.ToBool(b.s, test, "NOT"); err != nil {
+			return nil, at(err, e.OpPos)
+		}
+		return &expr.BoolOp{Op: expr.Not, Args: []expr.Expr{test}}, nil
+	}
+	return b.op(b.pc.Registry, "<>", l, r, e.OpPos)
+}
+
+// inArray turns x IN ($1, f(), ...) into a comparison with an array, which an index scan can use. It returns nil for rows and for
+// lists of literals, which NewIn handles.
+func (b *binder) inArray(registry *expr.Registry, x expr.Expr, list []expr.Expr, not bool) (expr.Expr, error) {
+	if len(list) < 2 {
+		return nil, nil
+	}
+	if _, isRow := x.(*expr.RowExpr); isRow {
+		return nil, nil
+	}
+	literal := true
+	all := []expr.Expr{x}
+	for _, it := range list {
+		if _, ok := it.(*expr.Const); !ok {
+			literal = false
+		}
+		if !expr.IsRowIndependent(it) {
+			return nil, nil
+		}
+		if it.Type().IsArray() || it.Type().Family == types.FamRecord {
+			return nil, nil
+		}
+		all = append(all, it)
+	}
+	if literal {
+		return nil, nil
+	}
+	t, err := expr.CommonType("", all)
+	if err != nil || t == nil || types.ArrayOf(t) == nil {
+		return nil, nil
+	}
+	elems := make([]expr.Expr, len(list))
+	for i, it := range list {
+		c, ok, err := expr.Coerce(b.s, it, t.WithTypmod(-1), types.CastImplicit)
+		if err != nil || !ok {
+			return nil, err
+		}
+		elems[i] = c
+	}
+	arr := &expr.ArrayExpr{Elems: elems, T: types.ArrayOf(t.WithTypmod(-1))}
+	op := "="
+	if not {
+		op = "<>"
+	}
+	return registry.NewScalarArray(b.s, op, x, arr, not)
+}
+
+// quantified binds op ANY / op ALL.
+func (b *binder) quantified(e *ast.Quantified) (expr.Expr, error) {
+	if e.Query != nil {
+		return b.quantifiedQuery(e.All, e.X, e.Query, e.Pos, func(l, r expr.Expr) (expr.Expr, error) { return b.operator(&e.Op, l, r, e.Pos) })
+	}
+	x, err := b.expr(e.X)
+	if err != nil {
+		return nil, err
+	}
+	arr, err := b.expr(e.Array)
+	if err != nil {
+		return nil, err
+	}
+	elem, err := expr.ElementOf(arr)
+	if err != nil {
+		return nil, at(err, e.Pos)
+	}
+	o, err := b.userOperator(&e.Op, x, elem)
+	if err != nil {
+		return nil, at(err, e.Pos)
+	}
+	if o != nil {
+		if err := b.mayApply(o); err != nil {
+			return nil, err
+		}
+		r, err := expr.ScalarArrayOf(b.s, o, x, arr, e.All)
+		return r, at(err, e.Pos)
+	}
+	r, err := b.pc.Registry.NewScalarArray(b.s, e.Op.Name, x, arr, e.All)
+	return r, at(b.inSchema(&e.Op, r, err, x, elem), e.Pos)
+}
+
+// quantifiedQuery binds x op ANY|ALL (query). In the logical plan, Left of the expr.Subquery is empty, and Test compares ColIDs
+// of the enclosing query with those of the subquery. So the optimizer can use Test as a join condition without changes. Lowering
+// the plan fills in Left.
+func (b *binder) quantifiedQuery(all bool, x ast.Expr, q *ast.Select, pos ast.Pos, compare func(l, r expr.Expr) (expr.Expr, error)) (expr.Expr, error) {
+	var left []expr.Expr
+	var err error
+	if row, ok := x.(*ast.Row); ok {
+		left, err = b.rowFields(row)
+	} else {
+		var l expr.Expr
+		l, err = b.expr(x)
+		left = []expr.Expr{l}
+		if r, ok := l.(*expr.RowExpr); ok && !isRowReference(x) {
+			left = r.Fields
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	sp, bq, err := b.subplan(q)
+	if err != nil {
+		return nil, err
+	}
+	switch {
+	case len(bq.cols) < len(left):
+		return nil, errorf(sqlstate.SyntaxError, pos, "subquery has too few columns")
+	case len(bq.cols) > len(left):
+		return nil, errorf(sqlstate.SyntaxError, pos, "subquery has too many columns")
+	}
+	right := make([]expr.Expr, len(left))
+	for i, c := range bq.cols {
+		right[i] = b.ref(c.id, ast.NoPos)
+	}
+	test, err := compare(rowOf(left), rowOf(right))
+	if err != nil {
+		return nil, err
+	}
+	if t := test.Type(); t.OID != types.OIDBool {
+		return nil, errorf(sqlstate.DatatypeMismatch, pos, "row comparison operator must yield type boolean, not type %s", t.Plain())
+	}
+	kind := expr.SubAny
+	if all {
+		kind = expr.SubAll
+	}
+	s := b.newSubquery(kind, sp, types.Bool)
+	s.Test = test
+	return s, nil
+}
+
+// isRowReference reports whether an expression that has a row as its value is a reference to that row, and not a constructor.
+func isRowReference(e ast.Expr) bool {
+	switch e.(type) {
+	case *ast.ColumnRef, *ast.Star:
+		return true
+	}
+	return false
+}
+
+func rowOf(fields []expr.Expr) expr.Expr {
+	if len(fields) == 1 {
+		return fields[0]
+	}
+	return expr.NewRow(fields, nil)
+}
+
+// rowSubquery binds (a, b) op (SELECT x, y ...).
+func (b *binder) rowSubquery(e *ast.Binary, row *ast.Row, sub *ast.Subquery) (expr.Expr, error) {
+	left, err := b.rowFields(row)
+	if err != nil {
+		return nil, err
+	}
+	sp, bq, err := b.subplan(sub.Query)
+	if err != nil {
+		return nil, err
+	}
+	if len(bq.cols) != len(left) {
+		what := "few"
+		if len(bq.cols) > len(left) {
+			what = "many"
+		}
+		return nil, errorf(sqlstate.SyntaxError, e.Pos, "subquery has too %s columns", what)
+	}
+	rec := b.rowValue(sp, bq)
+	fields := make([]expr.Expr, len(left))
+	for i := range fields {
+		fields[i] = &expr.FieldSelect{Arg: rec, Index: i, T: rec.T.Fields[i].Type, Name: rec.T.Fields[i].Name}
+	}
+	return b.operator(&e.Op, rowOf(left), rowOf(fields), e.Pos)
+}
+
+// rowValue returns a subquery that produces a single record.
+func (b *binder) rowValue(sp *plan.Subplan, bq *boundQuery) *expr.Subquery {
+	fields := make([]types.Field, len(bq.cols))
+	for i, c := range bq.cols {
+		fields[i] = types.Field{Name: c.name, Type: b.md.Columns[c.id].T}
+	}
+	return b.newSubquery(expr.SubRow, sp, types.NewRecord(fields))
+}
