@@ -84,8 +84,8 @@ type Header struct {
 	// Trace, if set, collects the costs of the batch. If the leaseholder is on another node, only lock waits are reported.
 	Trace *Trace
 
-	// TraceParent, if set, asks the leaseholder on another node to add the batch to a distributed trace. It needs
-	// clusterversion.Monitoring. TraceSpan is the span of the batch on this node, or nil. It is not sent over the network.
+	// TraceParent, if set, asks the leaseholder on another node to add the batch to a distributed trace.
+	// TraceSpan is the span of the batch on this node, or nil. It is not sent over the network.
 	TraceParent *TraceParent
 	TraceSpan   TraceSpan
 }
@@ -145,7 +145,7 @@ const (
 	// Result. Result is OwnWrite for the transaction's own intent, even a deletion. TS is then that of the newest committed version.
 	//
 	// The OpGets with MaxBytes that a range receives in one batch share the sum of these limits. If a value does not fit, Value is
-	// nil and Withheld is its size. The lock, the read and the other results are as usual. MaxBytes needs clusterversion.Extensions.
+	// nil and Withheld is its size. The lock, the read and the other results are as usual.
 	OpGet
 	// OpScan reads the keys from Key to EndKey (exclusive) in key order, or in reverse order if Reverse is set. It stops after
 	// MaxRows rows or MaxBytes bytes; 0 means no limit. Mode says what it returns. Results: Rows, Resume.

@@ -16,7 +16,7 @@ import (
 //	| lockTimeout u64 | maxRows u64 | maxBytes u64 | [trace parent as bytes] | [TxnMeta as bytes] | op count u32 | ops ... |
 //	+-----------------+-------------+--------------+-------------------------+--------------------+--------------+---------+
 //	flags: bit 0 a transaction follows, bit 1 inconsistent, bit 2 the reply shall have the lock waits, bit 3 fresh,
-//	bit 4 any replica (clusterversion.FollowerReads), bit 5 a trace parent follows (clusterversion.Monitoring)
+//	bit 4 any replica, bit 5 a trace parent follows
 //	trace parent: the ID of the trace, 16 bytes, and that of the span, 8 bytes
 //
 //	Op:
@@ -76,10 +76,10 @@ const (
 	opPushedTS
 	opUntil
 	opAhead
-	opIfAbsent    // a flag; clusterversion.ConditionalWrites
-	opHistory     // a flag; clusterversion.History
-	opChanges     // a flag; clusterversion.Extensions
-	opKeyList     // clusterversion.Extensions
+	opIfAbsent // a flag
+	opHistory  // a flag
+	opChanges  // a flag
+	opKeyList
 	opFieldsKnown = 1<<iota - 1
 )
 
@@ -96,7 +96,7 @@ const (
 	resRecord
 	resUntil
 	resExists
-	resWithheld    // only if an OpGet has MaxBytes; clusterversion.Extensions
+	resWithheld    // only if an OpGet has MaxBytes
 	resFieldsKnown = 1<<iota - 1
 )
 

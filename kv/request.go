@@ -157,16 +157,15 @@ const (
 	ScanRows ScanMode = iota
 	// ScanKeys reads the keys of the span that are in KeyList, each like an OpGet. It ignores intents and uncertain versions of other
 	// keys. The timestamp cache records a long list as one span. Several ranges are read at the same time, and MaxBytes applies to
-	// each. No further ranges are asked once they have returned MaxBytes together. It needs clusterversion.Extensions.
+	// each. No further ranges are asked once they have returned MaxBytes together.
 	ScanKeys
 	// ScanHistory returns all versions and range tombstones above RefreshFrom and up to the batch's ReadTS, in the format of
 	// HistoryFlags. The batch must have no transaction, and only MaxBytes limits the page. If Resume is the key of the last version,
-	// this key has further versions. Range tombstones may reach beyond Resume. Package kv/changes handles these details. It needs
-	// clusterversion.History.
+	// this key has further versions. Range tombstones may reach beyond Resume. Package kv/changes handles these details.
 	ScanHistory
 	// ScanChanges returns each key's visible version or tombstone if this is above RefreshFrom, in the format of HistoryFlags. The
 	// caller can so update a copy of the span from RefreshFrom to its snapshot. Conflicts are those of a plain read of the span. If
-	// garbage collection or a range tombstone hides changes, the error is a BeforeGCError. It needs clusterversion.Extensions.
+	// garbage collection or a range tombstone hides changes, the error is a BeforeGCError.
 	ScanChanges
 
 	scanModeEnd

@@ -7,7 +7,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/raftgroup/transport"
@@ -28,8 +27,6 @@ type Config struct {
 	SnapshotDir string
 	// Transport connects this store with the others. It is nil if the cluster has only one store. The Host starts and closes it.
 	Transport transport.Transport
-	// Version is the cluster version.
-	Version *clusterversion.Gate
 	// Seed is the seed of the random election delays. Default: derived from Store and the clock.
 	Seed uint64
 

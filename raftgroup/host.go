@@ -96,7 +96,7 @@ func NewHost(cfg Config) (*Host, error) {
 		return nil, err
 	}
 	log, err := logstore.Open(logstore.Options{
-		FS: cfg.FS, Dir: cfg.Dir, Version: cfg.Version, SegmentSize: cfg.SegmentSize, CacheBytes: cfg.CacheBytes,
+		FS: cfg.FS, Dir: cfg.Dir, SegmentSize: cfg.SegmentSize, CacheBytes: cfg.CacheBytes,
 		Fatal: h.onFatal, SlowSync: cfg.Events.SlowSync, Synced: h.noteSync,
 	})
 	if err != nil {
@@ -105,7 +105,7 @@ func NewHost(cfg Config) (*Host, error) {
 	h.log = log
 	if cfg.Transport != nil {
 		h.liveness, err = storeliveness.New(storeliveness.Config{
-			Store: cfg.Store, Clock: cfg.Clock, Duration: cfg.SupportDuration, Interval: cfg.SupportInterval, Version: cfg.Version,
+			Store: cfg.Store, Clock: cfg.Clock, Duration: cfg.SupportDuration, Interval: cfg.SupportInterval,
 			Send:      func(to StoreID, m *storeliveness.Message) { _ = cfg.Transport.Send(to, transport.Liveness, m) },
 			Persist:   func(state []byte) error { return log.Sync(log.SetBlob(livenessBlob, state)) },
 			Withdrawn: h.supportWithdrawn,

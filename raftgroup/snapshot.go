@@ -13,7 +13,6 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/raftgroup/logstore"
 	"github.com/spanlite/spanlite/raftgroup/transport"
 )
@@ -110,18 +109,12 @@ func (h *Host) sendSnapshot(ctx context.Context, src SnapshotSource, meta *Snaps
 	if err != nil {
 		return 0, 0, err
 	}
-	kind := byte('M')
-	if h.cfg.Version.Active(clusterversion.SnapshotOffers) {
-		kind = 'O'
-	}
-	if err := s.Send(appendSnapshotMeta([]byte{kind}, meta, from, to.Replica, term)); err != nil {
+	if err := s.Send(appendSnapshotMeta([]byte{'O'}, meta, from, to.Replica, term)); err != nil {
 		return 0, 0, err
 	}
-	if kind == 'O' {
-		// The source reads the whole range before it writes the first file. A refusal must come before this work.
-		if _, err := s.Recv(); err != nil {
-			return 0, 0, fmt.Errorf("offer a Raft snapshot: %w", err)
-		}
+	// The source reads the whole range before it writes the first file. A refusal must come before this work.
+	if _, err := s.Recv(); err != nil {
+		return 0, 0, fmt.Errorf("offer a Raft snapshot: %w", err)
 	}
 	pace := func(n int) error { return h.throttle.pace(ctx, snapshotsOut, n, h.degraded(meta.Members)) }
 	for ; ; files++ {

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/sql"
@@ -26,13 +25,6 @@ func (c *AdminClient) Backup(ctx context.Context, req sql.BackupRequest, progres
 		return info, err
 	}
 	store.Close()
-	v, err := callAddr[NodeVersion](ctx, c.dialer, c.addr, callNodeVersion, 0)
-	if err != nil && !isUnknownCall(err) { // the previous release does not know the call
-		return info, c.describe(err)
-	}
-	if v.Format < clusterversion.Version(clusterversion.BackupLayers) && !req.Incremental && len(req.Key) == 0 {
-		return c.legacyBackup(ctx, req.URL, progress)
-	}
 	id, err := adminCall[uint64](ctx, c, callBackupStart, req)
 	if err != nil {
 		return info, err

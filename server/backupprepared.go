@@ -9,7 +9,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/changes"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql"
@@ -33,9 +32,6 @@ const stuckWait = 100 * time.Millisecond
 // awaitPrepared makes sure that no prepared transaction commits at or below ts, except those that it returns. It returns none unless
 // mayOmit is set. Each prepared transaction has an intent in the system tables, so these are enough.
 func (n *Node) awaitPrepared(ctx context.Context, ts hlc.Timestamp, mayOmit bool) (stuck []kv.TxnMeta, err error) {
-	if !n.version.Active(clusterversion.History) {
-		return nil, nil // no later layer continues the backup
-	}
 	rest := keys.Span{Start: keys.SystemMin, End: keys.TablePrefix(nil, keys.FirstUserTable)}
 	for wait := stuckWait; mayOmit && wait < backupWait; {
 		err := changes.AwaitPrepared(ctx, changes.Impatient{Sender: n.dist, Wait: wait}, rest, ts)

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
@@ -33,7 +32,6 @@ type backups Node
 
 func (n *Node) registerBackupCalls() {
 	b := (*backups)(n)
-	handle(n, callBackupPage, running(n, n.handleBackupPage))
 	handle(n, callBackupExport, serving(n, n.exportForPeer))
 	handle(n, callBackupSees, serving(n, func(ctx context.Context, p backupPlace) (bool, error) {
 		loc, err := p.open(ctx)
@@ -150,10 +148,6 @@ func keyOf(t sql.BackupTarget) (backup.Key, error) {
 
 // prepare opens a location for new layers. It creates the location if create is set.
 func (b *backups) prepare(ctx context.Context, t sql.BackupTarget, create bool) (loc *backup.Location, p backupPlace, err error) {
-	if !b.version.Active(clusterversion.BackupLayers) {
-		return nil, p, sqlstate.New(sqlstate.ObjectNotInPrereqState, "this kind of backup needs a finalised upgrade").
-			WithHint("Until then, 'spanlite backup' makes full backups without encryption.")
-	}
 	key, err := keyOf(t)
 	if err != nil {
 		return nil, p, backupError(err)

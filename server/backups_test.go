@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/sql"
@@ -38,27 +37,6 @@ func restoredClient(t *testing.T, url string, at hlc.Timestamp) client {
 	_, err := Restore(t.Context(), cfg, snapshotIn(t, url, at), nil)
 	require.NoError(t, err)
 	return connectTo(t, t.Context(), startNode(t, cfg))
-}
-
-// TestBackupBeforeFinalization checks that a cluster of the previous version makes full backups in the previous format, and refuses
-// the others.
-func TestBackupBeforeFinalization(t *testing.T) {
-	ctx, dir, cfg := t.Context(), t.TempDir(), inMemory()
-	cfg.MaxVersion = clusterversion.Previous
-	n := startNode(t, cfg)
-	c, admin := connectTo(t, ctx, n), n.Admin()
-	defer admin.Close()
-	c.must(ctx, "CREATE TABLE t AS SELECT 7 AS v")
-	require.Equal(t, "55000", code(c.exec(ctx, "ALTER SYSTEM SET max_prepared_transactions = 0")))
-	require.Equal(t, "55000", code(c.exec(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))))
-	_, err := admin.Backup(ctx, sql.BackupRequest{BackupTarget: sql.BackupTarget{URL: dir, Key: make([]byte, 32)}}, nil)
-	require.ErrorContains(t, err, "finalised")
-	_, err = admin.Backup(ctx, fullBackup(dir), nil)
-	require.NoError(t, err)
-	require.FileExists(t, filepath.Join(dir, "MANIFEST.json"))
-	_, err = admin.Backup(ctx, fullBackup(dir), nil)
-	require.ErrorContains(t, err, "not empty")
-	require.Equal(t, "[7]", restoredClient(t, dir, 0).line("SELECT v FROM t"))
 }
 
 // TestBackupAndRestore takes a backup while money is transferred. It must have the right total and all other data of one
@@ -229,11 +207,4 @@ func TestBackupTargets(t *testing.T) {
 	require.Empty(t, entries)
 	require.NoError(t, Config{StoreDir: "./a:b"}.Validate())
 	require.NoError(t, Config{StoreDir: "/data/a:b"}.Validate())
-}
-
-// TestRestoreEarlierFormat restores a backup of cluster version 3, in the format of release 0.3.0.
-func TestRestoreEarlierFormat(t *testing.T) {
-	dir, err := filepath.Abs("testdata/backup-format-3")
-	require.NoError(t, err)
-	require.Equal(t, "[100 5050 t]", restoredClient(t, dir, 0).line("SELECT count(*), sum(v), nextval('from_backup_id_seq') > 100 FROM from_backup WHERE v > 0"))
 }

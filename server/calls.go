@@ -52,7 +52,6 @@ const (
 	callRecoveryLast   = "recovery.last"   // -> store.Recovery
 	callRecoveryStart  = "recovery.start"  // recovery.Plan
 
-	callBackupPage     = "backup"          // pageRequest -> backupPage
 	callBackupExport   = "backup.export"   // exportRequest -> exportReply
 	callBackupSees     = "backup.sees"     // backupPlace -> bool
 	callBackupStart    = "backup.start"    // sql.BackupRequest -> job id

@@ -75,7 +75,6 @@ func (n *Node) admitClients(context.Context) error {
 	pages := newMux(n.readyPages())
 	n.pages.Store(&pages)
 	n.wire.Open(pgwire.Backend{NewSession: n.newSession, Auth: auth, Node: uint32(n.identity.Node), Audit: n.audit})
-	n.spawn(n.upgradeCatalog)
 	return nil
 }
 

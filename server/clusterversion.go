@@ -156,7 +156,6 @@ func (n *Node) resumeFinalization() {
 		n.commonLog().Info("the upgrade is finalised: new features are on, and nodes cannot go back to the earlier release",
 			events.About(events.Upgrade, "cluster"), "cluster_version", target)
 		n.journal.Wake()
-		close(n.finalized)
 		n.store.ClusterChanged()
 	})
 }

@@ -94,7 +94,7 @@ type Config struct {
 	// DrainTimeout is how long a draining node then waits for open transactions. Default 15 s.
 	DrainTimeout time.Duration
 
-	// MaxVersion is the highest cluster version that the node supports. Tests lower it to simulate the previous release. Default
+	// MaxVersion is the highest cluster version that the node supports. Tests raise it to simulate the next release. Default
 	// clusterversion.Latest.
 	MaxVersion clusterversion.Version
 

@@ -7,8 +7,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/spanlite/spanlite/kv/clusterversion"
 )
 
 // withSynonyms returns the configuration of a node whose folder for dictionaries has the file terms.syn.
@@ -63,31 +61,4 @@ func TestOwnUnaccentRules(t *testing.T) {
 	c := connectTo(t, ctx, startNode(t, cfg))
 	c.must(ctx, "CREATE EXTENSION unaccent; SELECT unaccent('ä'); ALTER TEXT SEARCH DICTIONARY unaccent (RULES = german)")
 	require.Equal(t, "[aeé]", c.line("SELECT unaccent('äé')"))
-}
-
-// TestDictionariesBeforeFinalization checks that dictionaries give the lexemes of the previous release.
-func TestDictionariesBeforeFinalization(t *testing.T) {
-	ctx, cfg := t.Context(), withSynonyms(t)
-	cfg.MaxVersion = clusterversion.Previous
-	c := connectTo(t, ctx, startNode(t, cfg))
-	require.Equal(t, "55000", code(c.exec(ctx, "CREATE TEXT SEARCH DICTIONARY terms (TEMPLATE = synonym, SYNONYMS = terms)")))
-	c.must(ctx, "CREATE EXTENSION unaccent")
-	require.Equal(t, "[e㎒]", c.line("SELECT unaccent('é㎒')"))
-}
-
-// TestFunctionsBeforeFinalization checks that statements cannot use what nodes of the previous release lack.
-func TestFunctionsBeforeFinalization(t *testing.T) {
-	ctx, cfg := t.Context(), withSynonyms(t)
-	cfg.MaxVersion = clusterversion.Previous
-	c := connectTo(t, ctx, startNode(t, cfg))
-	c.must(ctx, "CREATE EXTENSION pg_trgm; CREATE EXTENSION fuzzystrmatch; SELECT soundex('a'), 'a' <-> 'b', to_tsvector('german', 'a')")
-	for _, statement := range []string{
-		"SELECT to_tsvector('greek', 'a')",
-		"SELECT dmetaphone('a')",
-		"SELECT similarity_dist('a', 'b')",
-		"CREATE OPERATOR <=> (LEFTARG = text, RIGHTARG = text, FUNCTION = similarity)",
-		"REVOKE ALL ON FUNCTION similarity FROM PUBLIC",
-	} {
-		require.Equal(t, "55000", code(c.exec(ctx, statement)), statement)
-	}
 }

@@ -65,7 +65,6 @@ var endPoints = map[string]audience{
 	"/spanlite.Raft/Image":  administrators,
 
 	"call admin":                administrators,
-	"call backup":               administrators,
 	"call backup.export":        administrators,
 	"call backup.sees":          administrators,
 	"call backup.start":         administrators,

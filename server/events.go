@@ -15,7 +15,6 @@ import (
 	"google.golang.org/grpc/grpclog"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/placement"
 	"github.com/spanlite/spanlite/server/clusterwatch"
@@ -117,7 +116,7 @@ func (n *Node) startJournal(context.Context) error {
 
 // storesEvents reports whether the node writes its events. A single node in memory does not, because its store ends with it.
 func (n *Node) storesEvents() bool {
-	return n.version.Active(clusterversion.Monitoring) && (n.onDisk() || !n.alone())
+	return n.onDisk() || !n.alone()
 }
 
 // closeLog logs the summaries and the stop. After an orderly drain, it also writes the last events.

@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/spanlite/spanlite/kv/clusterversion"
 )
 
 // TestEventsOfChanges checks which statements become events, and that the events outlast a restart.
@@ -47,22 +45,4 @@ func TestEventsOfChanges(t *testing.T) {
 1|info|schema|s|root has dropped schema s, dropped table s.a, dropped view s.b
 1|info|node|n1|n1 stops
 1|info|node|n1|n1 has started and serves clients`, strings.NewReplacer("[", "", "]", "").Replace(strings.Join(rows, "\n")))
-}
-
-// TestLogSettingsBeforeFinalization checks that the catalog gets no settings that nodes of the previous release reject.
-func TestLogSettingsBeforeFinalization(t *testing.T) {
-	ctx, cfg := t.Context(), inMemory()
-	cfg.MaxVersion = clusterversion.Previous
-	before, after := connectTo(t, ctx, startNode(t, cfg)), connectTo(t, ctx, startNode(t, inMemory()))
-	for _, text := range []string{
-		"ALTER SYSTEM SET log_statement = 'all'", "ALTER SYSTEM SET shared_preload_libraries = 'auto_explain'",
-		`ALTER ROLE root SET "LOG_lock_waits" = on`, "ALTER ROLE ALL SET log_duration FROM CURRENT",
-		"ALTER DATABASE template1 SET auto_explain.log_min_duration = 0",
-	} {
-		require.Equal(t, "55000", code(before.exec(ctx, text)), text)
-		after.must(ctx, text)
-	}
-	for _, text := range []string{"SET log_statement = 'all'", "ALTER SYSTEM RESET log_statement", "ALTER SYSTEM SET deadlock_timeout = '2s'"} {
-		before.must(ctx, text)
-	}
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // A node ends at once if its disk fails, and its log may be on the same disk. So it tells the other nodes, whose logs and findings
-// then name the cause. Like callVitals, the call does not wait for clusterversion.Monitoring.
+// then name the cause.
 
 const callFarewell = "doctor.farewell" // keys.NodeID
 

@@ -25,9 +25,7 @@ import (
 
 const (
 	callFindings = "doctor.findings" // -> Diagnosis
-	// callVitals does not wait for clusterversion.Monitoring, because findings matter most during an upgrade. The previous release
-	// answers that it does not know the call.
-	callVitals = "doctor.vitals" // -> *doctor.Vitals
+	callVitals   = "doctor.vitals"   // -> *doctor.Vitals
 )
 
 const (

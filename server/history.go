@@ -20,7 +20,7 @@ func (n *Node) recordHistory(context.Context) error {
 		n.spawn(func(ctx context.Context) {
 			history.Record(ctx, history.Config{
 				Node: n.identity.Node, DB: n.db, Metrics: n.metrics, BusyRanges: n.store.BusyRanges, Maintains: n.firstLiveNode,
-				Version: n.version, Logger: n.log,
+				Logger: n.log,
 			})
 		})
 	}

@@ -31,7 +31,7 @@ func (n *Node) changefeeds() *changefeed.Feeds {
 func (n *Node) newJobRunner() *job.Runner {
 	return job.NewRunner(job.Config{
 		Queue: n.schema.Queue(), Cluster: n.ClusterID(), Live: n.seemsLive, Protection: liveness.LastingProtection,
-		Version: n.version, Logger: n.log,
+		Logger: n.log,
 	})
 }
 

@@ -84,7 +84,7 @@ func scheduleState(j *job.Job) (state metrics.Schedule, err error) {
 func (n *Node) openTracer(ctx context.Context) (err error) {
 	if n.cfg.OTLPEndpoint != "" {
 		n.tracer, err = tracing.New(ctx, tracing.Config{
-			Endpoint: n.cfg.OTLPEndpoint, Node: n.identity.Node, Cluster: n.ClusterID(), Release: release, Version: n.version,
+			Endpoint: n.cfg.OTLPEndpoint, Node: n.identity.Node, Cluster: n.ClusterID(), Release: release,
 			Metrics: &n.traceMetrics, Logger: n.log,
 		})
 	}

@@ -160,9 +160,8 @@ type lifecycle struct {
 	draining atomic.Bool
 	// drained is closed when the drain is complete.
 	drained chan struct{}
-	// finalizing is true once a goroutine finalises the upgrade. It closes finalized when it is done.
+	// finalizing is true once a goroutine finalises the upgrade.
 	finalizing atomic.Bool
-	finalized  chan struct{}
 
 	failure chan error
 	// abortStart makes Start return an error. It does nothing during a restore.
@@ -215,7 +214,7 @@ func newNode(cfg Config) *Node {
 	n := &Node{cfg: cfg, descriptors: shareDescriptors(descriptorLimit())}
 	n.failure, n.initialise, n.identified = make(chan error, 1), make(chan struct{}), make(chan struct{})
 	n.abortStart = func(error) {}
-	n.drained, n.finalized = make(chan struct{}), make(chan struct{})
+	n.drained = make(chan struct{})
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.openLog()
 	return n
@@ -350,7 +349,7 @@ func (n *Node) serveRPC(context.Context) error {
 		},
 	})
 	n.dialer = rpc.NewDialer(rpc.Config{
-		Clock: n.clock, Credentials: clientCreds, Dial: dialSocket(n.cfg.Network), Codec: n.scans.Codec(), Version: n.version,
+		Clock: n.clock, Credentials: clientCreds, Dial: dialSocket(n.cfg.Network), Codec: n.scans.Codec(),
 		Identity: func() storage.Identity { return n.identity }, Silent: n.silent, Impaired: n.impaired, Nodes: n.otherNodes,
 		Resolve: func(id keys.NodeID) (string, bool) {
 			if n.registry == nil {
@@ -397,7 +396,7 @@ func (n *Node) openStore(context.Context) error {
 	n.raftMetrics = new(raftgroup.Metrics)
 	raft := raftgroup.Config{
 		FS: n.fs, Dir: n.fs.PathJoin(n.dir, "log"), SnapshotDir: n.fs.PathJoin(n.dir, "snapshots"), Metrics: n.raftMetrics,
-		SupportDuration: supportDuration(n.cfg.MaxOffset), SupportInterval: supportInterval, Version: n.version,
+		SupportDuration: supportDuration(n.cfg.MaxOffset), SupportInterval: supportInterval,
 		Events: n.raftEvents(),
 	}
 	if inMemory {
@@ -430,7 +429,6 @@ func (n *Node) openStore(context.Context) error {
 		Unmetered:           catalog.SystemSpan(catalog.SysHistory),
 		Placement:           placement.Config{TimeUntilDead: n.cfg.TimeUntilStoreDead},
 		Policies:            n.Policies,
-		Version:             n.version,
 		Events:              n.storeEvents(),
 	})
 	if err != nil {
@@ -439,7 +437,7 @@ func (n *Node) openStore(context.Context) error {
 	n.registry.SetStoreAlive(n.store.Host().StoreAlive)
 	n.dist = dist.New(dist.Config{
 		Clock: n.clock, LocalStore: n.identity.Store, Local: n.tracer.Store(n.store), LocalFirstRange: n.store.FirstRange,
-		Transport: n.tracer.Transport(n.dialer), Nodes: n.registry.Nodes, Distance: n.registry.Distance, Version: n.version,
+		Transport: n.tracer.Transport(n.dialer), Nodes: n.registry.Nodes, Distance: n.registry.Distance,
 	})
 	n.sender.s.Store(n.dist)
 	n.stage.Store(stageStore)
@@ -544,7 +542,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	if err := n.openAudit(); err != nil {
 		return err
 	}
-	n.db = txn.NewDB(txn.Config{Sender: n.dist, Clock: n.clock, LatestClock: n.latestClock, Node: n.identity.Node, Version: n.version, Logger: n.log})
+	n.db = txn.NewDB(txn.Config{Sender: n.dist, Clock: n.clock, LatestClock: n.latestClock, Node: n.identity.Node, Logger: n.log})
 	catalogDB := sql.CatalogDB(n.db)
 	var err error
 	n.catalog, err = lease.Open(ctx, lease.Config{
@@ -560,10 +558,10 @@ func (n *Node) openSQL(ctx context.Context) error {
 		return err
 	}
 	registry := n.cfg.registry()
-	dictionaries := lexicon.NewLibrary(catalogDB, n.version, n.cfg.DictionaryDir)
+	dictionaries := lexicon.NewLibrary(catalogDB, n.cfg.DictionaryDir)
 	n.schema = schemachange.New(schemachange.Config{
 		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure,
-		Postgres: sql.PostgresNames{}, Peers: (*schemaLockPeers)(n), Placer: (*cluster)(n), Logger: n.log, Version: n.version,
+		Postgres: sql.PostgresNames{}, Peers: (*schemaLockPeers)(n), Placer: (*cluster)(n), Logger: n.log,
 		GCTTL: n.cfg.GCTTL, Dictionaries: dictionaries, Memory: n.schemaAccount,
 		Clock: n.clock, VectorBytes: n.cfg.SQLMemoryBytes / 2, JobMemory: n.jobMemory,
 		Start: job.Start{Culprit: job.Culprit(n.cfg.LastCrash), PauseAll: n.cfg.PauseJobs},
@@ -578,7 +576,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 		Memory: n.memory, PostingBytes: n.cfg.SQLMemoryBytes / 16, Scans: n.scans, PauseStatistics: n.cfg.PauseJobs,
 		Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
 		GCTTL: n.cfg.GCTTL, Cluster: (*cluster)(n), Logger: n.log, StatementLog: n.loggers.Verbatim(), Audit: n.audit, Backups: (*backups)(n),
-		Waits: (*tableWaits)(n), ClusterVersion: n.version, Changefeeds: n.changefeeds(), Tracer: tracer, Dictionaries: dictionaries,
+		Waits: (*tableWaits)(n), Changefeeds: n.changefeeds(), Tracer: tracer, Dictionaries: dictionaries,
 		ClusterID: binary.BigEndian.Uint64(n.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
 	n.openMetrics()

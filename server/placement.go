@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/placement"
 	"github.com/spanlite/spanlite/sql"
@@ -26,9 +25,6 @@ type policyCache struct {
 	mu         sync.Mutex
 	generation uint64
 	policies   *placement.Policies
-	// none applies until the upgrade is finalised. The catalog may have policies before that, because the previous release
-	// stores any setting whose name has a dot.
-	none placement.Policies
 }
 
 // Policies returns the placement policies. It returns nil while the node starts or has no catalog lease, because they may have
@@ -38,9 +34,6 @@ func (n *Node) Policies() *placement.Policies {
 		return nil
 	}
 	c := &n.policies
-	if !n.version.Active(clusterversion.Placement) {
-		return &c.none
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if g := n.catalog.Generation(); g != c.generation {
@@ -127,9 +120,6 @@ func (c *cluster) placementInput() (placement.Config, []placement.Store) {
 
 // CheckPlacement implements schemachange.Placer.
 func (c *cluster) CheckPlacement(ctx context.Context, p, cluster schemachange.Placement) error {
-	if !c.version.Active(clusterversion.Placement) {
-		return sqlstate.NotFinalized("placement policies need a finalised upgrade")
-	}
 	policy, err := placement.ParsePolicy(placement.PolicyText(p))
 	if err != nil {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid placement policy: %v", err)

@@ -38,7 +38,7 @@ var (
 	errNoSQL    = errors.New("the node is still starting")
 )
 
-// reportRequest asks for the report of a node. The previous release ignores CPU.
+// reportRequest asks for the report of a node.
 type reportRequest struct {
 	nodeRequest
 	CPU time.Duration `json:"cpu,omitempty"`

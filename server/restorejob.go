@@ -26,9 +26,6 @@ type restoreJob struct {
 
 // StartRestore implements sql.Backups.
 func (b *backups) StartRestore(ctx context.Context, req sql.RestoreRequest) (uint64, error) {
-	if err := b.jobs.CheckVersion(job.Restore); err != nil {
-		return 0, err
-	}
 	key, err := keyOf(req.BackupTarget)
 	if err != nil {
 		return 0, backupError(err)

@@ -24,8 +24,8 @@ import (
 
 // The folder testdata/upgrade has for each earlier release
 //
-//	0.1.0.tar.gz   a store that this release has filled with the objects in objects.sql
-//	0.1.0.test     statements, and the answers of this release
+//	0.4.0.tar.gz   a store that this release has filled with the objects in objects.sql
+//	0.4.0.test     statements, and the answers of this release
 //
 // make fixture adds them for the present release. changes.test has statements for the stores of all releases.
 const upgradeFolder = "testdata/upgrade"
@@ -45,7 +45,6 @@ func TestUpgrade(t *testing.T) {
 			unpackStore(t, archive, cfg.StoreDir)
 			n := startNode(t, cfg)
 			require.NoError(t, n.FinalizeUpgrade(t.Context()))
-			require.Eventually(t, func() bool { return len(n.oldDatabases()) == 0 }, time.Minute, 10*time.Millisecond)
 			answerStatements(t, name+".test", n.URL())
 			answerStatements(t, upgradeFolder+"/changes.test", n.URL())
 		})

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/tick"
@@ -287,12 +286,10 @@ func (a *analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) 
 // against memory, which may be nil.
 func (s *Server) sampling(ctx context.Context, coll *catalog.Collection, t *catalog.Table, memory *exec.Pool) exec.Sampling {
 	how := exec.Sampling{Seed: rand.Uint64()}
-	if s.cfg.ClusterVersion.Active(clusterversion.Extensions) {
-		var values types.Memory
-		if memory != nil {
-			values = memory
-		}
-		how.Lexemes, how.Expressions = true, s.cfg.Schema.RowHost(ctx, coll, t, values)
+	var values types.Memory
+	if memory != nil {
+		values = memory
 	}
+	how.Expressions = s.cfg.Schema.RowHost(ctx, coll, t, values)
 	return how
 }

@@ -38,9 +38,6 @@ func (s *Session) createChangefeed(p *portal, st *ast.CreateChangefeed) error {
 	if s.srv.cfg.Changefeeds == nil {
 		return sqlstate.Unsupported("%s", st.Tag())
 	}
-	if err := s.srv.cfg.Jobs.CheckVersion(job.Changefeed); err != nil {
-		return err
-	}
 	tables := make([]*catalog.Table, len(st.Tables))
 	for i, name := range st.Tables {
 		var err error

@@ -377,7 +377,6 @@ func (s *Session) planContext(coll *catalog.Collection, declared []*types.T) *bi
 		Catalog:    planCatalog{coll},
 		Registry:   s.srv.cfg.Registry,
 		Parser:     catalogParser{},
-		Version:    s.srv.cfg.ClusterVersion,
 		Eval:       &s.eval.ec,
 		ParamTypes: slices.Clone(declared),
 		ViewCatalog: func(searchPath []string) bind.Catalog {

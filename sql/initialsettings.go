@@ -4,7 +4,6 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/hba"
@@ -55,8 +54,6 @@ func (s *Session) requestReload(ec *expr.EvalContext, _ []types.Datum) (types.Da
 	case s.collection().HasChanges():
 		return types.Null, sqlstate.New(sqlstate.ActiveSQLTransaction, "pg_reload_conf cannot run in a transaction that has changed the catalog").
 			WithHint("Commit ALTER SYSTEM first.")
-	case !s.srv.cfg.ClusterVersion.Active(clusterversion.Monitoring):
-		return types.Null, sqlstate.NotFinalized("pg_reload_conf needs a finalised upgrade")
 	}
 	req := SignalRequest{Reload: true}
 	s.srv.Signal(req)
@@ -165,9 +162,6 @@ func (s *schemaSession) Setting(stmt *ast.AlterSetting) (name, value string, err
 		}
 		return name, "", nil
 	}
-	if f, ok := featureOfSetting(name); ok && !s.srv.cfg.ClusterVersion.Active(f) {
-		return "", "", sqlstate.NotFinalized("changing %s needs a finalised upgrade", strings.ToLower(name))
-	}
 	if v, ok := settings.Lookup(name); ok && v.System && !stmt.System {
 		return "", "", v.Writable()
 	}
@@ -186,19 +180,6 @@ func (s *schemaSession) Setting(stmt *ast.AlterSetting) (name, value string, err
 		session.warnOfRole(name, value)
 	}
 	return name, value, err
-}
-
-// featureOfSetting returns the feature that must be active before the catalog stores a setting, if there is one.
-func featureOfSetting(name string) (f clusterversion.Feature, ok bool) {
-	switch {
-	case strings.EqualFold(name, settings.MaxPrepared):
-		// Nodes of release 0.3.0 would not enforce the limit. It protects the readers of the history, so it shares their feature.
-		return clusterversion.History, true
-	case settings.ControlsLog(name):
-		// Nodes of release 0.3.0 would log nothing, and would warn each client that logs in.
-		return clusterversion.Monitoring, true
-	}
-	return 0, false
 }
 
 // warnOfRole sends a notice if a stored setting names a role that the session's user may not assume at the moment. New sessions

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/largeobject"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -173,7 +172,7 @@ func (s *Session) newLargeObject(id catalog.ID) (*largeobject.Object, error) {
 		return nil, readOnlyError("lo_create()")
 	}
 	s.ensureTxn()
-	o, err := s.txn.coll.CreateLargeObject(&s.ctx, id, s.userID, s.srv.cfg.ClusterVersion.Active(clusterversion.LargeObjectChunks))
+	o, err := s.txn.coll.CreateLargeObject(&s.ctx, id, s.userID)
 	if err != nil {
 		return nil, err
 	}

@@ -7,16 +7,6 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// Maintain runs a statement of the node itself, as root and with the settings of the database. It does not wait long for locks.
-func (srv *Server) Maintain(ctx context.Context, database, text string) error {
-	s, err := srv.maintenanceSession(ctx, database)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	return s.Query(text)
-}
-
 // maintenanceSession opens a session for work of the node itself.
 func (srv *Server) maintenanceSession(ctx context.Context, database string) (*Session, error) {
 	settings := []Setting{{"application_name", "maintenance"}, {"lock_timeout", "1s"}, {"role", "none"}}

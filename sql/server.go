@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/audit"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -50,8 +49,6 @@ type Config struct {
 	Changefeeds Changefeeds
 	// ClusterID distinguishes the cluster from all others, including those that were restored from its backups.
 	ClusterID uint64
-	// ClusterVersion says which formats all nodes understand. It may be nil.
-	ClusterVersion *clusterversion.Gate
 	// Scans runs scans on the leaseholders. This node also uses it for queries that read several ranges.
 	Scans *exec.RemoteScans
 	// Temp is the disk space for sorts and hash tables that do not fit in memory.
@@ -160,7 +157,7 @@ func NewServer(cfg Config) *Server {
 		hub.WakeOthers = cfg.Cluster.WakeListeners
 	}
 	srv.notify = notify.NewHub(hub)
-	srv.slots = &slot.Store{DB: srv.catalogDB(), Cluster: cfg.ClusterID, Version: cfg.ClusterVersion, MaxAge: srv.maxSlotAge}
+	srv.slots = &slot.Store{DB: srv.catalogDB(), Cluster: cfg.ClusterID, MaxAge: srv.maxSlotAge}
 	srv.analyst = newAnalyst(srv)
 	srv.lockWatch = newLockWatch(srv)
 	return srv

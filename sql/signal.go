@@ -14,8 +14,7 @@ type SignalRequest struct {
 	Terminate bool   `json:"terminate"`
 	// User is the role that made the call.
 	User catalog.ID `json:"user"`
-	// Reload means that the request is a call of pg_reload_conf instead. It concerns all sessions. It needs
-	// clusterversion.Monitoring.
+	// Reload means that the request is a call of pg_reload_conf instead. It concerns all sessions.
 	Reload bool `json:"reload,omitempty"`
 }
 

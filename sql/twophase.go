@@ -148,9 +148,6 @@ func (srv *Server) reserveGID(ctx context.Context, p *catalog.Prepared) error {
 // maxPrepared returns the setting max_prepared_transactions. It uses the newest catalog, so that the setting also applies to
 // transactions that began before its change.
 func (srv *Server) maxPrepared() int {
-	if f, _ := featureOfSetting(settings.MaxPrepared); !srv.cfg.ClusterVersion.Active(f) {
-		return settings.PreparedUnlimited // nobody could raise the limit before the upgrade is finalised
-	}
 	return settings.PreparedLimit(catalog.SystemSetting(srv.cfg.Catalog.Snapshot().ByID(catalog.ClusterSettings), settings.MaxPrepared))
 }
 

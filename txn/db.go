@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -27,8 +26,6 @@ type Config struct {
 	// if there are no other nodes.
 	LatestClock func(context.Context) (hlc.Timestamp, error)
 	Node        keys.NodeID
-	// Version is the cluster version. Nil means the latest.
-	Version *clusterversion.Gate
 	// BufferBytesMax is the size of a write buffer above which its writes become intents before the commit. Default 16 MB.
 	BufferBytesMax int64
 	// IntentsMax is the maximum number of single keys in the list of intents that a transaction keeps, to resolve them at its

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -42,10 +41,7 @@ func (t *Txn) getKeys(ctx context.Context, ks [][]byte, lock Locking) ([]kv.Op, 
 	if len(ks) == 0 {
 		return nil, nil
 	}
-	var share int64
-	if t.db.cfg.Version.Active(clusterversion.Extensions) {
-		share = max(DefaultPageBytes/int64(len(ks)), shareBytesMin)
-	}
+	share := max(DefaultPageBytes/int64(len(ks)), shareBytesMin)
 	b := t.newBatch(len(ks))
 	for i, key := range ks {
 		b.Ops[i].Key, b.Ops[i].MaxBytes = key, share

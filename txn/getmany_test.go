@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -60,9 +59,9 @@ func (m *replyMeter) Send(ctx context.Context, b *kv.Batch) error {
 	return err
 }
 
-func meteredTxn(c *cluster, v clusterversion.Version, opts txn.Options) (*txn.Txn, *replyMeter) {
+func meteredTxn(c *cluster, opts txn.Options) (*txn.Txn, *replyMeter) {
 	m := &replyMeter{Sender: c.dist}
-	db := txn.NewDB(txn.Config{Sender: m, Clock: c.clock, Node: 1, Version: clusterversion.NewGate(v)})
+	db := txn.NewDB(txn.Config{Sender: m, Clock: c.clock, Node: 1})
 	c.t.Cleanup(func() { db.Close() })
 	return db.Begin(opts), m
 }
@@ -78,7 +77,7 @@ func TestGetManyOfWideRows(t *testing.T) {
 		for _, lock := range []txn.Locking{
 			{}, txn.ForUpdate, {Strength: kv.LockKeyShare, Present: true}, {Strength: kv.LockShare, Wait: kv.WaitSkipLocked},
 		} {
-			x, meter := meteredTxn(c, clusterversion.Latest, committed)
+			x, meter := meteredTxn(c, committed)
 			require.NoError(t, write(ctx, x, "k25", "own"))
 			require.NoError(t, x.Delete(ctx, key("k26")))
 			var got [][]byte
@@ -101,19 +100,15 @@ func TestGetManyOfWideRows(t *testing.T) {
 	}
 }
 
-// TestGetManyInOneRound checks that narrow rows need one round, and that nodes of the previous release get no limits.
+// TestGetManyInOneRound checks that narrow rows need one round.
 func TestGetManyInOneRound(t *testing.T) {
 	c := newCluster(t, txn.Config{}, "k20")
-	wide := putWide(c)
-	for v, ks := range map[clusterversion.Version][][]byte{
-		clusterversion.Latest:   {key("k03"), key("k04"), key("k10"), key("k24")},
-		clusterversion.Previous: wide,
-	} {
-		x, meter := meteredTxn(c, v, committed)
-		require.NoError(t, x.GetMany(t.Context(), ks, txn.Locking{}, func(int, []byte, hlc.Timestamp) error { return nil }))
-		require.Equal(t, 1, meter.rounds)
-		x.Close()
-	}
+	putWide(c)
+	x, meter := meteredTxn(c, committed)
+	defer x.Close()
+	ks := [][]byte{key("k03"), key("k04"), key("k10"), key("k24")}
+	require.NoError(t, x.GetMany(t.Context(), ks, txn.Locking{}, func(int, []byte, hlc.Timestamp) error { return nil }))
+	require.Equal(t, 1, meter.rounds)
 }
 
 // TestGetManyLocksFirst stops GetMany at its first value. Exactly the keys that exist must be locked, and only until the commit.
@@ -196,7 +191,7 @@ func TestGetManyForKeyShareIsAtomic(t *testing.T) {
 	c.put("b", "old")
 	ks := [][]byte{key("a"), key("b")}
 	sender := &slowRange{Sender: c.dist}
-	db := txn.NewDB(txn.Config{Sender: sender, Clock: c.clock, Node: 1, Version: clusterversion.NewGate(clusterversion.Latest)})
+	db := txn.NewDB(txn.Config{Sender: sender, Clock: c.clock, Node: 1})
 	defer db.Close()
 	for _, level := range []kv.Isolation{kv.Serializable, kv.RepeatableRead} {
 		want := fmt.Sprint("new at ", level)

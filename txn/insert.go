@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -39,9 +38,6 @@ type backgroundSpill struct {
 type ExistsError struct{ Key, Value []byte }
 
 func (e *ExistsError) Error() string { return fmt.Sprintf("txn: key %x exists", e.Key) }
-
-// CanInsert reports whether all nodes support Insert.
-func (t *Txn) CanInsert() bool { return t.db.cfg.Version.Active(clusterversion.ConditionalWrites) }
 
 // Insert is like Put, for a key that must not exist. It is for statements that write many rows, because it needs neither a read
 // nor a lock: the leaseholder checks the key when it writes the intent.

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/txn"
@@ -36,7 +35,7 @@ func (s *slowReply) Send(ctx context.Context, b *kv.Batch) error {
 func beginSlowly(t *testing.T, c *cluster, level kv.Isolation, meanwhile func()) *txn.Txn {
 	sender := &slowReply{Sender: c.dist}
 	sender.meanwhile.Store(&meanwhile)
-	db := txn.NewDB(txn.Config{Sender: sender, Clock: c.clock, Node: 1, Version: clusterversion.NewGate(clusterversion.Latest)})
+	db := txn.NewDB(txn.Config{Sender: sender, Clock: c.clock, Node: 1})
 	t.Cleanup(db.Close)
 	x := db.Begin(txn.Options{Isolation: level})
 	t.Cleanup(x.Close)

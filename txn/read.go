@@ -5,7 +5,6 @@ import (
 	"context"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -181,13 +180,13 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 }
 
 // SharedSnapshot returns the timestamp of t's reads, and whether other transactions may reuse its reads of [start, end). ok is
-// false if t may have written in the span, or if the cluster does not have ScanOptions.Changes yet. A read can move the timestamp,
+// false if t may have written in the span. A read can move the timestamp,
 // so call SharedSnapshot after the read.
 //
 // The read prevents new versions below ts. But t itself can still write in the span and commit at ts. So an update of the result
 // needs the changes since ts.Prev().
 func (t *Txn) SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool) {
-	return t.meta.ReadTS, t.spilled.empty() && !t.buf.any(start, end) && t.db.cfg.Version.Active(clusterversion.Extensions)
+	return t.meta.ReadTS, t.spilled.empty() && !t.buf.any(start, end)
 }
 
 // merge merges the rows in t.rows with the buffered writes in [from, to) and appends them to dst.

@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -20,14 +18,6 @@ import (
 func (t *Txn) ScanKeys(ctx context.Context, ks [][]byte, filter kv.RowFilter, maxBytes int64, dst *kv.Rows) (done int, err error) {
 	if t.status != statusOpen {
 		return 0, ErrFinished
-	}
-	if !t.db.cfg.Version.Active(clusterversion.Extensions) {
-		return len(ks), t.GetMany(ctx, ks, Locking{}, func(i int, value []byte, ts hlc.Timestamp) error {
-			if value != nil {
-				dst.Append(ks[i], value, ts)
-			}
-			return nil
-		})
 	}
 	b := t.newBatch(1)
 	op := &b.Ops[0]

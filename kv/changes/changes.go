@@ -52,8 +52,7 @@ type Change struct {
 // of one key are in the order of their timestamps, and follow the range tombstones with the same Key. The slices of a Change are
 // valid only during the call.
 //
-// upTo must not be in the future. If garbage collection has passed after, Read returns a *kv.BeforeGCError. The cluster must have
-// the feature clusterversion.History.
+// upTo must not be in the future. If garbage collection has passed after, Read returns a *kv.BeforeGCError.
 func Read(ctx context.Context, sender kv.Sender, span keys.Span, after, upTo hlc.Timestamp, fn func(Change) error) error {
 	if after >= upTo {
 		return nil

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -53,8 +52,6 @@ type Config struct {
 	// Distance returns how far away a node is. If any replica may serve a request, the Sender prefers the nearest one. If
 	// Distance is nil, all nodes are equally near.
 	Distance func(keys.NodeID) int
-	// Version says which messages other nodes understand. May be nil.
-	Version *clusterversion.Gate
 
 	// MaxWait limits how long the Sender retries after routing errors. Then it returns kv.UnavailableError. The time in which
 	// replicas work on a batch does not count. Default 10 s.
@@ -141,7 +138,6 @@ func (s *Sender) Send(ctx context.Context, b *kv.Batch) error {
 		s.learn(e, err)
 	}
 	s.metrics.Batches.Add(1)
-	b.AnyReplica = b.AnyReplica && s.cfg.Version.Active(clusterversion.FollowerReads)
 	return s.route(ctx, b, time.Time{})
 }
 

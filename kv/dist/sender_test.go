@@ -21,7 +21,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -571,23 +570,21 @@ func TestDirectoryBehindSplit(t *testing.T) {
 func TestAnyReplica(t *testing.T) {
 	for name, tc := range map[string]struct {
 		distance [3]int
-		version  clusterversion.Version
 		want     []keys.NodeID
 	}{
-		"a follower is nearer":  {[3]int{2, 3, 1}, clusterversion.Latest, []keys.NodeID{3, 2}},
-		"all are equally near":  {[3]int{1, 1, 1}, clusterversion.Latest, []keys.NodeID{2}},
-		"upgrade not finalised": {[3]int{2, 3, 1}, clusterversion.Version(clusterversion.FollowerReads) - 1, []keys.NodeID{2}},
+		"a follower is nearer": {[3]int{2, 3, 1}, []keys.NodeID{3, 2}},
+		"all are equally near": {[3]int{1, 1, 1}, []keys.NodeID{2}},
 	} {
 		c := newFakeCluster()
 		s := c.sender(func(cfg *Config) {
-			cfg.Distance, cfg.Version = func(n keys.NodeID) int { return tc.distance[n-1] }, clusterversion.NewGate(tc.version)
+			cfg.Distance = func(n keys.NodeID) int { return tc.distance[n-1] }
 		})
 		require.NoError(t, put(s, tkey("a"), "1"))
 		var asked []keys.NodeID
 		c.fail = func(node keys.NodeID, b *kv.Batch, sent bool) error {
 			if !sent {
 				asked = append(asked, node)
-				require.Equal(t, tc.version == clusterversion.Latest, b.AnyReplica, name)
+				require.True(t, b.AnyReplica, name)
 			}
 			return nil
 		}

@@ -15,8 +15,7 @@ type Load struct {
 	Ranges, Leases int32
 	// QPS is the number of batches per second that the store's replicas serve.
 	QPS float64
-	// CPU is the estimated CPU time of the requests that the store serves as a leaseholder, in ms per second. It is 0 before
-	// clusterversion.LoadBalance.
+	// CPU is the estimated CPU time of the requests that the store serves as a leaseholder, in ms per second.
 	CPU float64
 	// L0Sublevels is the store's read amplification, a sign of overload.
 	L0Sublevels int32

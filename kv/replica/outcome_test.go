@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"testing"
@@ -11,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/outcome"
 	"github.com/spanlite/spanlite/raftgroup"
 )
@@ -60,26 +58,20 @@ func TestApplyRemembersCommits(t *testing.T) {
 // snapshot contains, even if the commit is ahead of its clock. It must be able to deny every later attempt.
 func TestSnapshotBoundsOutcomes(t *testing.T) {
 	const maxOffset = 250 * time.Millisecond
-	for _, version := range []clusterversion.Version{clusterversion.Previous, clusterversion.Latest} {
-		e, other := openEngine(t, vfs.NewMem()), openEngine(t, vfs.NewMem())
-		defer e.Close()
-		defer other.Close()
-		require.NoError(t, errors.Join(e.RaiseFormat(version), e.RaiseClusterVersion(version)))
-		create(t, e)
-		from, to := openReplica(t, e, 1, Hooks{}), openReplica(t, other, 2, Hooks{})
-		to.Clock().SetMaxOffset(maxOffset)
-		sent := to.Clock().Now().Add(maxOffset / 2)
-		c := put(e, "a", 5, "x")
-		c.trigger = appendOutcomes(nil, []outcome.Outcome{{ID: kv.TxnID{'a'}, TS: 5, At: sent}})
-		require.NoError(t, from.Apply([]raftgroup.Entry{{Index: raftgroup.InitialIndex + 1, Term: c.term, Data: c.encode(nil)}}))
+	e, other := openEngine(t, vfs.NewMem()), openEngine(t, vfs.NewMem())
+	defer e.Close()
+	defer other.Close()
+	create(t, e)
+	from, to := openReplica(t, e, 1, Hooks{}), openReplica(t, other, 2, Hooks{})
+	to.Clock().SetMaxOffset(maxOffset)
+	sent := to.Clock().Now().Add(maxOffset / 2)
+	c := put(e, "a", 5, "x")
+	c.trigger = appendOutcomes(nil, []outcome.Outcome{{ID: kv.TxnID{'a'}, TS: 5, At: sent}})
+	require.NoError(t, from.Apply([]raftgroup.Entry{{Index: raftgroup.InitialIndex + 1, Term: c.term, Data: c.encode(nil)}}))
 
-		meta := sendSnapshot(t, from, to)
-		require.False(t, to.Outcomes().Knows(kv.TxnID{'a'}, sent))
-		require.Equal(t, version == clusterversion.Latest, to.Outcomes().Knows(kv.TxnID{'b'}, sent.Next()))
-		if version == clusterversion.Previous {
-			require.Equal(t, from.Desc().Encode(nil), meta.Data, "the previous release must be able to read it")
-		}
-	}
+	sendSnapshot(t, from, to)
+	require.False(t, to.Outcomes().Knows(kv.TxnID{'a'}, sent))
+	require.True(t, to.Outcomes().Knows(kv.TxnID{'b'}, sent.Next()))
 }
 
 // sendSnapshot applies a Raft snapshot of one replica to another.

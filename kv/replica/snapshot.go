@@ -12,7 +12,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/storage"
@@ -34,7 +33,7 @@ func (r *Replica) tempFile(kind string, seq uint64, n int) string {
 // If LastOutcome is zero, the data is only the descriptor. Its first byte is a version, which is never 0.
 type SnapshotData struct {
 	Desc kv.RangeDescriptor
-	// LastOutcome is outcome.Memory.Last of the sender. It is zero before clusterversion.SnapshotOutcomes.
+	// LastOutcome is outcome.Memory.Last of the sender.
 	LastOutcome hlc.Timestamp
 }
 
@@ -74,10 +73,7 @@ func (r *Replica) CreateSnapshot() (raftgroup.SnapshotSource, error) {
 	}
 	s := &snapshotSource{r: r, snap: r.cfg.Engine.NewSnapshot(), seq: rand.Uint64()}
 	// No entry is being applied during this call, so the engine and the fields agree.
-	data := SnapshotData{Desc: *d}
-	if r.cfg.Engine.ClusterVersion().Active(clusterversion.SnapshotOutcomes) {
-		data.LastOutcome = r.outcomes.Last()
-	}
+	data := SnapshotData{Desc: *d, LastOutcome: r.outcomes.Last()}
 	r.mu.Lock()
 	s.meta = raftgroup.SnapshotMeta{Group: r.cfg.RangeID, Index: r.mu.state.index, Term: r.mu.state.term,
 		Members: r.mu.members, Data: data.encode(nil)}

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -242,7 +241,7 @@ func (st *clientStream) deliver(r record, frame []byte) error {
 
 // send sends one batch and waits for its results.
 func (c *conn) send(ctx context.Context, b *kv.Batch) error {
-	if mayStream(b) && c.d.cfg.Version.Active(clusterversion.StreamedPages) {
+	if mayStream(b) {
 		st, err := c.stream(ctx)
 		if err != nil {
 			return &dist.SendError{Node: c.node, Cause: err}

@@ -19,7 +19,6 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -54,8 +53,6 @@ type Config struct {
 	Codec kv.Codec
 	// Dial opens the network connections. If it is nil, gRPC uses TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Version says which records other nodes understand. May be nil.
-	Version *clusterversion.Gate
 	// Options has further gRPC options, for tests.
 	Options []grpc.DialOption
 

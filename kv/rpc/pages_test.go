@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -76,11 +75,10 @@ func readBook(t *testing.T, p *pair, change func(page int, b *kv.Batch)) {
 // TestPages checks how many pages of a scan are requested ahead.
 func TestPages(t *testing.T) {
 	for _, c := range []struct {
-		name    string
-		version clusterversion.Version
-		locked  byte
-		change  func(page int, b *kv.Batch)
-		ahead   int
+		name   string
+		locked byte
+		change func(page int, b *kv.Batch)
+		ahead  int
 	}{
 		{name: "forward", ahead: bookPages - 2},
 		{name: "reverse", change: func(_ int, b *kv.Batch) { b.Ops[0].Reverse = true }, ahead: bookPages - 2},
@@ -92,15 +90,11 @@ func TestPages(t *testing.T) {
 			}
 		}, ahead: 8},
 		{name: "small pages", change: func(_ int, b *kv.Batch) { b.Ops[0].MaxBytes = 1 << 20 }},
-		{name: "previous release", version: clusterversion.Previous},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := newPair(t, func(cfg *Config) {
 				cfg.SilentAfter = 20 * time.Hour // keeps the monitor from expiring scans
 				cfg.OffsetInterval = -1
-				if c.version != 0 {
-					cfg.Version = clusterversion.NewGate(c.version)
-				}
 			})
 			p.svc.SetStore(&book{*p.echo, c.locked})
 			if c.change == nil {

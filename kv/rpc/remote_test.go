@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -90,7 +91,7 @@ func TestRemoteClient(t *testing.T) {
 	require.True(t, ok)
 	require.Equal(t, "value 1", string(cf.Actual))
 
-	joined, err := d.Join(ctx, lis.Addr().String(), store.JoinRequest{Record: liveness.Record{Addr: "127.0.0.1:9"}})
+	joined, err := d.Join(ctx, lis.Addr().String(), store.JoinRequest{Record: liveness.Record{Addr: "127.0.0.1:9"}, Supported: clusterversion.Latest})
 	require.NoError(t, err)
 	require.Equal(t, keys.NodeID(2), joined.Identity.Node)
 	require.Equal(t, id.Cluster, joined.Identity.Cluster)

@@ -32,7 +32,8 @@
 // # Identity
 //
 // Open writes a format record into a new engine, which shows that the folder belongs to Spanlite. Open returns a different error
-// for a foreign folder (ForeignFolderError), a newer format (NewerFormatError), a folder that another process uses (LockedError),
+// for a foreign folder (ForeignFolderError), an unknown format (NewerFormatError, OlderFormatError),
+// a folder that another process uses (LockedError),
 // and a damaged one (CorruptionError). It changes nothing in any of them.
 //
 // # Not in this package

@@ -3,6 +3,8 @@ package storage
 import (
 	"fmt"
 	"strings"
+
+	"github.com/spanlite/spanlite/kv/clusterversion"
 )
 
 // ForeignFolderError means that the folder has files that Spanlite did not write. Nothing was changed.
@@ -33,6 +35,17 @@ func (e *NewerFormatError) Error() string {
 
 // Unwrap returns the cause, if any.
 func (e *NewerFormatError) Unwrap() error { return e.Cause }
+
+// OlderFormatError means that the folder has a format before clusterversion.Previous.
+type OlderFormatError struct {
+	Dir   string
+	Found clusterversion.Version
+}
+
+func (e *OlderFormatError) Error() string {
+	return fmt.Sprintf("storage: %s has format version %d, which is too old: the program of commit %s still upgrades it",
+		e.Dir, e.Found, clusterversion.LastUpgrader)
+}
 
 // LockedError means that the folder is open in another process, or in another engine of this process.
 type LockedError struct {

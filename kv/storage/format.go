@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -67,7 +66,7 @@ func (e *Engine) readVersion(key keys.Key) (clusterversion.Version, error) {
 	return clusterversion.Version(binary.BigEndian.Uint32(value)), nil
 }
 
-// checkFormat reads the version records and refuses a format above supported. A new engine, or one with an older format, gets the
+// checkFormat reads the version records and refuses a format that is too old, or above supported. A new engine gets the
 // format clusterversion.Previous before any other data is written.
 func (e *Engine) checkFormat(supported clusterversion.Version) error {
 	format, err := e.readVersion(formatKey)
@@ -76,6 +75,9 @@ func (e *Engine) checkFormat(supported clusterversion.Version) error {
 	}
 	if format > supported {
 		return &NewerFormatError{Dir: e.dir, Found: uint32(format), Known: uint32(supported)}
+	}
+	if format != 0 && format < clusterversion.Previous {
+		return &OlderFormatError{Dir: e.dir, Found: format}
 	}
 	if format == 0 {
 		if empty, err := e.empty(); err != nil {
@@ -88,6 +90,6 @@ func (e *Engine) checkFormat(supported clusterversion.Version) error {
 	if err != nil {
 		return err
 	}
-	e.format, e.clusterVersion = clusterversion.NewGate(format), clusterversion.NewGate(cmp.Or(active, clusterversion.Previous))
+	e.format, e.clusterVersion = clusterversion.NewGate(format), clusterversion.NewGate(max(active, clusterversion.Previous))
 	return e.RaiseFormat(clusterversion.Previous)
 }

@@ -228,11 +228,8 @@ func TestOpenErrors(t *testing.T) {
 		})
 		require.NoError(t, e.Flush())
 		require.NoError(t, e.Close())
-		e = open(t, mem)
-		value, _, err := e.GetDurable(nil, formatKey)
-		require.NoError(t, err)
-		require.Equal(t, binary.BigEndian.AppendUint32(nil, uint32(clusterversion.Previous)), value)
-		require.NoError(t, e.Close())
+		_, err := Open(Options{FS: mem, Dir: "state"})
+		require.ErrorAs(t, err, new(*OlderFormatError))
 	})
 	t.Run("locked", func(t *testing.T) {
 		dir := t.TempDir()

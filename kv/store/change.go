@@ -41,7 +41,7 @@ func (s *Store) processReplicate(ctx context.Context, id keys.RangeID, h *handle
 	}
 	err := s.carryOut(ctx, id, h, m)
 	if errors.Is(err, errRefused) {
-		lane, pause := s.laneOf(m)
+		lane, pause := s.pacer().Move(m)
 		s.lanes.shorten(lane, pause-s.cfg.BalanceInterval)    // nothing has moved
 		return s.cfg.PulseInterval + s.crowdDelay(id, m), nil // until the new figures of the target have arrived
 	}
@@ -88,9 +88,7 @@ func (s *Store) lookAgain(h *handle, r placement.Range) time.Duration {
 func (s *Store) stores() []placement.Store {
 	list := placement.StoresOf(s.cfg.Registry.Snapshot(), s.cfg.Placement)
 	for i := range list {
-		if !s.sharesLoad() {
-			list[i].Load.CPU = loadOfBatches(list[i].Load.QPS)
-		} else if list[i].Store == s.id.Store {
+		if list[i].Store == s.id.Store {
 			list[i].Load.CPU = s.loads.total()
 		}
 		if list[i].Store != s.id.Store {
@@ -127,9 +125,6 @@ func (s *Store) roughPlacementRange(h *handle, d *kv.RangeDescriptor) placement.
 	}
 	r.Clients, r.Samples = h.meter.clients()
 	r.LongTransaction = r.User != 0 && s.hasLongTransaction(h)
-	if !s.sharesLoad() {
-		r.Load, r.User = loadOfBatches(rate.qps), 0
-	}
 	return r
 }
 

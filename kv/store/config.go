@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/histogram"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -48,8 +47,6 @@ type Config struct {
 	Registry *liveness.Registry
 	// Record is this node's own record, which it sends to others.
 	Record liveness.Record
-	// Version is the cluster version. If it is nil, it is the latest.
-	Version *clusterversion.Gate
 
 	// RangeMaxBytes is the size in bytes above which a range splits. Default 512 MB.
 	RangeMaxBytes int64

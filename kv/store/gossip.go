@@ -31,9 +31,7 @@ func (g *gossip) refresh(s *Store, m storage.Metrics) {
 		load.QPS = float64(batches-g.lastBatches) / dt
 	}
 	g.lastBatches, g.lastMicros = batches, now
-	if s.sharesLoad() {
-		load.CPU = s.loads.total()
-	}
+	load.CPU = s.loads.total()
 	load.UsedBytes, load.L0Sublevels = int64(m.DiskBytes), int32(m.L0Sublevels)
 	if s.cfg.Disk != nil {
 		load.CapacityBytes, load.AvailableBytes = s.cfg.Disk()

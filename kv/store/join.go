@@ -14,7 +14,7 @@ import (
 type JoinRequest struct {
 	// Record is the record of the new node. Its fields Node and Store are empty.
 	Record liveness.Record `json:"record"`
-	// Supported is the highest version that the node supports. Releases before 0.4.0 send none.
+	// Supported is the highest version that the node supports.
 	Supported clusterversion.Version `json:"supported"`
 }
 
@@ -58,7 +58,7 @@ func (s *Store) Admit(ctx context.Context, req *JoinRequest) (*JoinReply, error)
 }
 
 func (r *JoinRequest) checkFormat(format clusterversion.Version) error {
-	if max(r.Supported, clusterversion.Previous) < format {
+	if r.Supported < format {
 		return fmt.Errorf("the cluster has version %d, which release %s does not support: start the node with the release of the others",
 			format, r.Record.Version)
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/placement"
@@ -267,17 +266,10 @@ func (l *loads) update(c placement.Config, sample bool) (work time.Duration, bus
 	return work, busy
 }
 
-// sharesLoad reports whether all stores report their load and answer VerbOffer. Until then, the number of batches stands for the
-// load, no range splits by load, and no lease follows its clients.
-func (s *Store) sharesLoad() bool { return s.cfg.Version.Active(clusterversion.LoadBalance) }
-
-// loadOfBatches returns the load of a number of simple reads per second.
-func loadOfBatches(qps float64) float64 { return qps * (batchCost + opCost).Seconds() * 1000 }
-
 // reviewLoad updates the load figures, and queues the ranges that should move or split because of them. pulse calls it.
 func (s *Store) reviewLoad() {
 	balance := len(s.cfg.Registry.Nodes()) > 1 && !s.cfg.Placement.NoBalance
-	work, busy := s.loads.update(s.cfg.Placement, balance && s.sharesLoad())
+	work, busy := s.loads.update(s.cfg.Placement, balance)
 	s.metrics.LeaseCPUMicros.Add(uint64(work.Microseconds()))
 	if !balance || len(busy) == 0 {
 		return
@@ -305,9 +297,6 @@ var errRefused = errors.New("store: the target has received other leases or repl
 
 // offerMove asks the target of a move for balance to accept it.
 func (s *Store) offerMove(ctx context.Context, h *handle, m placement.Move) error {
-	if !s.sharesLoad() {
-		return nil
-	}
 	o := &Offer{Limit: m.Limit, Reason: m.String()}
 	if m.Kind != placement.Replace {
 		o.Lease, o.Load, o.Hold = true, s.loads.rate(h).load, m.Hold

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/placement"
@@ -68,22 +67,6 @@ func TestOffers(t *testing.T) {
 	require.True(t, refused(8, placement.Limit{Ranges: 3}))
 	require.True(t, refused(8, placement.Limit{Leases: 3}))
 	require.False(t, refused(8, placement.Limit{Ranges: 4}))
-}
-
-// TestLoadBeforeFinalisation checks that a store sends and writes nothing new while the previous release may read it.
-func TestLoadBeforeFinalisation(t *testing.T) {
-	n := newCluster(t, 1, func(cfg *Config) { cfg.Version = clusterversion.NewGate(clusterversion.Previous) }).nodes[0]
-	n.c.eventually("load", func() bool {
-		require.NoError(t, n.put(1, "v"))
-		l := n.store.gossip.load.Load()
-		return n.store.loads.total() > 0 && l != nil && l.QPS > 0
-	})
-	require.Zero(t, n.store.gossip.load.Load().CPU)
-	_, right, err := n.store.split(t.Context(), firstDataRange, tkey(5), true)
-	require.NoError(t, err)
-	automatic, err := liveness.IsAutomatic(t.Context(), n.sender, right.RangeID)
-	require.NoError(t, err)
-	require.False(t, automatic)
 }
 
 // TestMeter checks the average of a load, and that a burst does not count as steady.

@@ -249,7 +249,7 @@ func (s *Store) processMerge(ctx context.Context, id keys.RangeID, h *handle) (t
 
 // mayMergeIdle reports whether a range is small and idle enough to be merged away, as far as this store knows.
 func (s *Store) mayMergeIdle(h *handle) bool {
-	return s.sharesLoad() && !h.pinned.Load() && placement.ShouldMerge(s.cfg.Placement, s.cfg.RangeMaxBytes, h.asNeighbour())
+	return !h.pinned.Load() && placement.ShouldMerge(s.cfg.Placement, s.cfg.RangeMaxBytes, h.asNeighbour())
 }
 
 func (h *handle) asNeighbour() placement.Neighbour {

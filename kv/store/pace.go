@@ -36,22 +36,13 @@ func (s *Store) pacer() placement.Pacer {
 	return placement.Pacer{Interval: s.cfg.BalanceInterval, Busy: s.loads.total() >= s.cfg.Placement.BusyLoad}
 }
 
-// laneOf returns the lane of a move that is not urgent, and the pause before it.
-func (s *Store) laneOf(m placement.Move) (placement.Lane, time.Duration) {
-	if m.Kind == placement.TransferLease && m.Limit != (placement.Limit{}) && !s.sharesLoad() {
-		// The target cannot refuse, so its new figures must arrive before the next move.
-		return placement.LeaseLane, 4 * s.cfg.BalanceInterval
-	}
-	return s.pacer().Move(m)
-}
-
 // pace limits the rate of moves that are not urgent, because the figures behind them are some seconds old. It returns the time that
 // m must wait, or 0 if it may start now.
 func (s *Store) pace(m placement.Move) time.Duration {
 	if m.Urgent || m.Kind == placement.Remove || s.draining.Load() {
 		return 0
 	}
-	return s.lanes.enter(s.laneOf(m))
+	return s.lanes.enter(s.pacer().Move(m))
 }
 
 // crowdDelay returns an additional wait for a range whose move must wait. Thousands of idle ranges may want the same move, and only
@@ -61,7 +52,7 @@ func (s *Store) crowdDelay(id keys.RangeID, m placement.Move) time.Duration {
 	if m.Limit.Load > 0 {
 		return 0
 	}
-	_, pause := s.laneOf(m)
+	_, pause := s.pacer().Move(m)
 	crowd := uint64(s.replicateQ.waiting() + 1)
 	return time.Duration((uint64(id)+uint64(time.Now().UnixMicro()))%crowd/4) * min(pause, s.cfg.BalanceInterval)
 }

@@ -119,9 +119,6 @@ func (s *Store) campaignAgain(ctx context.Context, id keys.RangeID, took time.Du
 
 // setAutomatic writes or removes the mark of a range whose start the store has chosen. The store must have started.
 func (s *Store) setAutomatic(ctx context.Context, id keys.RangeID, automatic bool) error {
-	if automatic && !s.sharesLoad() {
-		return nil
-	}
 	return liveness.SetAutomatic(ctx, s.cluster.Load().Sender, id, automatic)
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -123,7 +124,7 @@ func (c *cluster) add() *node {
 	} else {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		joined, err := c.live()[0].store.Admit(ctx, &JoinRequest{Record: liveness.Record{Addr: "?"}})
+		joined, err := c.live()[0].store.Admit(ctx, &JoinRequest{Record: liveness.Record{Addr: "?"}, Supported: clusterversion.Latest})
 		require.NoError(c.t, err)
 		id := joined.Identity
 		require.NoError(c.t, n.eng.SetIdentity(id))

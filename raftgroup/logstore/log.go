@@ -12,7 +12,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -27,8 +26,6 @@ const maxFramePayload = 1 << 20
 type Options struct {
 	FS  vfs.FS
 	Dir string
-	// Version is the cluster version, which selects the format of new segments.
-	Version *clusterversion.Gate
 	// SegmentSize is the size of a segment in bytes. A segment is larger if a single frame needs more. Default 64 MB.
 	SegmentSize int64
 	// CacheBytes limits the memory for recently appended frames. Default 32 MB.
@@ -168,10 +165,9 @@ func (l *Log) appendFrame(kind frameKind, group uint64, size int, payload func(d
 // creates a new one. The caller holds mu.
 func (l *Log) tailFor(size int64) *segment {
 	var number uint64 = 1
-	random := l.opts.Version.Active(clusterversion.RandomLogGenerations)
 	if n := len(l.mu.segments); n > 0 {
 		tail := l.mu.segments[n-1]
-		if l.mu.tail+size+frameHeaderSize <= tail.size && (tail.version == versionRandom || !random) {
+		if l.mu.tail+size+frameHeaderSize <= tail.size && tail.version == versionRandom {
 			return tail
 		}
 		number = tail.number + 1
@@ -179,12 +175,8 @@ func (l *Log) tailFor(size int64) *segment {
 			l.seal(tail)
 		}
 	}
-	header := numberedHeader(number)
-	if random {
-		header = randomHeader(number)
-	}
 	seg := &segment{
-		segmentHeader: header,
+		segmentHeader: randomHeader(number),
 		size:          max(l.opts.SegmentSize, segmentHeaderSize+size+frameHeaderSize),
 		name:          l.segmentName(number),
 	}

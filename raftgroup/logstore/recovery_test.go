@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -308,25 +307,6 @@ func TestForgedFrames(t *testing.T) {
 	l = openSmall(t, fs)
 	g, _ = l.Lookup(1)
 	require.Equal(t, uint64(410), g.Last())
-	require.NoError(t, l.Close())
-}
-
-// TestFormatFollowsClusterVersion checks that the previous release can read the log until the upgrade is finalised.
-func TestFormatFollowsClusterVersion(t *testing.T) {
-	fs, gate := vfs.NewMem(), clusterversion.NewGate(clusterversion.Previous)
-	l, err := Open(Options{FS: fs, Dir: "log", SegmentSize: testSegment, Version: gate})
-	require.NoError(t, err)
-	g := newGroupIn(l, 1)
-	gate.Raise(clusterversion.Latest)
-	for i := range uint64(90) {
-		require.NoError(t, l.Sync(g.Append(HardState{Term: 6}, fillers(11+i, 1, 6, 1000))))
-	}
-	require.NoError(t, l.Close())
-	l = openSmall(t, fs)
-	require.Equal(t, numberedHeader(1), l.mu.segments[0].segmentHeader)
-	require.EqualValues(t, versionRandom, l.mu.segments[1].version)
-	g, _ = l.Lookup(1)
-	require.Equal(t, fillers(11, 90, 6, 1000), entriesIn(t, g))
 	require.NoError(t, l.Close())
 }
 

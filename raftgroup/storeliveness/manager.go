@@ -30,7 +30,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -43,8 +42,6 @@ type Config struct {
 	Duration time.Duration
 	// Interval is the time between two calls of Beat. If it is 0, no heartbeat counts as late.
 	Interval time.Duration
-	// Version is the cluster version.
-	Version *clusterversion.Gate
 	// Send sends a message to a store. The message may be lost.
 	Send func(to keys.StoreID, m *Message)
 	// Persist makes the manager's state durable before it returns.
@@ -326,11 +323,8 @@ func (m *Manager) Beat() {
 	}
 }
 
-// report returns the report for the present heartbeats, or nil if the other stores may not understand it.
+// report returns the report for the present heartbeats.
 func (m *Manager) report() *Report {
-	if !m.cfg.Version.Active(clusterversion.HeartbeatReports) {
-		return nil
-	}
 	r := new(Report)
 	if m.cfg.DiskDelay != nil {
 		r.DiskDelay = m.cfg.DiskDelay()

@@ -12,7 +12,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
@@ -40,11 +39,10 @@ type simStore struct {
 }
 
 type world struct {
-	now     int64 // microseconds
-	stores  map[keys.StoreID]*simStore
-	queue   []message
-	cut     map[[2]keys.StoreID]bool
-	version *clusterversion.Gate
+	now    int64 // microseconds
+	stores map[keys.StoreID]*simStore
+	queue  []message
+	cut    map[[2]keys.StoreID]bool
 }
 
 func newWorld(n int) *world {
@@ -60,7 +58,7 @@ func newWorld(n int) *world {
 func (w *world) start(t testing.TB, id keys.StoreID, d time.Duration) *Manager {
 	s := w.stores[id]
 	m, err := New(Config{
-		Store: id, Clock: s.clock, Duration: d, Interval: duration / 5, Version: w.version,
+		Store: id, Clock: s.clock, Duration: d, Interval: duration / 5,
 		Send: func(to keys.StoreID, m *Message) {
 			w.queue = append(w.queue, message{id, to, s.clock.Now(), *m})
 		},

@@ -34,7 +34,7 @@ type Message struct {
 	Until hlc.Timestamp
 	// Stamp is the sender's clock. Echo is the last Stamp that the sender has received from the other store. A Grant has neither.
 	Stamp, Echo hlc.Timestamp
-	// Report is nil in a Grant, and before clusterversion.HeartbeatReports.
+	// Report is nil in a Grant.
 	Report  *Report
 	Payload []byte
 }

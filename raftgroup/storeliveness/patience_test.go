@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/spanlite/spanlite/kv/clusterversion"
 )
 
 // starve lets the time d pass while store 1 does not run. Then the store continues.
@@ -20,22 +18,19 @@ func (w *world) starve(d time.Duration) {
 
 func TestPatience(t *testing.T) {
 	for _, c := range []struct {
-		name    string
-		version clusterversion.Version
+		name string
 		// before is an earlier pause of store 1. Store 2 must withdraw its support in the second pause after the time want.
 		before, want time.Duration
 		disconnect   bool
 	}{
-		{"punctual", clusterversion.Latest, 0, duration, false},
-		{"late before", clusterversion.Latest, duration / 5, 8 * duration / 5, false},
-		{"very late before", clusterversion.Previous, 3 * duration / 5, 2 * duration, false},
-		{"reports a pause that has ended the support", clusterversion.Latest, 2 * duration, 2 * duration, false},
-		{"cannot report it", clusterversion.Previous, 2 * duration, duration, false},
-		{"late before, then dead", clusterversion.Latest, 3 * duration / 5, duration, true},
+		{"punctual", 0, duration, false},
+		{"late before", duration / 5, 8 * duration / 5, false},
+		{"very late before", 3 * duration / 5, 2 * duration, false},
+		{"reports a pause that has ended the support", 2 * duration, 2 * duration, false},
+		{"late before, then dead", 3 * duration / 5, duration, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newWorld(2)
-			w.version = clusterversion.NewGate(c.version)
 			w.start(t, 1, duration)
 			other := w.start(t, 2, duration)
 			w.run(3 * duration)
@@ -63,14 +58,7 @@ func TestPatienceEnds(t *testing.T) {
 	require.True(t, other.Silent(1))
 }
 
-// TestReportNeedsVersion checks that a node of the previous release can decode all messages until the upgrade is finalised.
-func TestReportNeedsVersion(t *testing.T) {
-	w := newWorld(2)
-	w.version = clusterversion.NewGate(clusterversion.Previous)
-	m := w.start(t, 1, duration)
-	m.Beat()
-	require.Equal(t, byte(Heartbeat), w.queue[0].m.AppendTo(nil)[0])
-
+func TestReportRoundTrip(t *testing.T) {
 	sent := Message{Kind: Impaired, Report: &Report{DiskDelay: time.Second, Pause: 3 * time.Millisecond}, Payload: []byte("x")}
 	var received Message
 	require.NoError(t, received.Decode(sent.AppendTo(nil)))

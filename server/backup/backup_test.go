@@ -276,9 +276,8 @@ func FuzzDecoders(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		_, _ = decodeManifest(fmt.Appendf(bytes.Clone(data), "\n%s\n", checksum(data)))
 		_, _ = parseLayer(string(data))
-		for _, d := range []decoder{{}, {legacy: true}} {
-			for in := bufio.NewReader(bytes.NewReader(data)); d.decode(in) == nil; {
-			}
+		var d decoder
+		for in := bufio.NewReader(bytes.NewReader(data)); d.decode(in) == nil; {
 		}
 		_, err := testKey.open("name", bytes.Clone(data))
 		require.Error(t, err)
@@ -322,4 +321,12 @@ func TestFinalLayerIsNotContinued(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
+}
+
+// TestOlderFormat checks that a backup from before 0.4.0 is not taken for an empty location.
+func TestOlderFormat(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "MANIFEST.json"), []byte("{}"), 0o600))
+	_, err := Open(t.Context(), dir, nil)
+	require.ErrorContains(t, err, clusterversion.LastUpgrader)
 }

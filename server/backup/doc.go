@@ -30,6 +30,4 @@
 //
 // Snapshot.Scan merges the files that overlap a span. It holds a bounded number of them in memory, and checks each before it uses
 // a record. If more files overlap each other, it first merges some into temporary files, as an external sort does (merge.go).
-//
-// Releases before 0.4.0 wrote one full backup to a folder, in another format. Open reads it too (legacy.go).
 package backup

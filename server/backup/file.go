@@ -97,10 +97,7 @@ func (w *Writer) Add(ctx context.Context, r Record) (err error) {
 	if r.Op == DeleteRange && bytes.Compare(r.Value, w.file.End) > 0 {
 		w.file.End = keys.Clone(r.Value)
 	}
-	w.head = w.head[:0]
-	if w.loc.legacy == nil {
-		w.head = binary.AppendUvarint(append(w.head, byte(r.Op)), uint64(r.TS))
-	}
+	w.head = binary.AppendUvarint(append(w.head[:0], byte(r.Op)), uint64(r.TS))
 	w.head = append(binary.AppendUvarint(w.head, uint64(len(r.Key))), r.Key...)
 	w.head = binary.AppendUvarint(w.head, uint64(len(r.Value)))
 	for _, part := range [][]byte{w.head, r.Value} {
@@ -173,13 +170,13 @@ func (r *fileReader) open(ctx context.Context, l *Location, f File) error {
 		return &DamageError{f.Name, err}
 	}
 	if r.zip == nil {
-		const legacyWindowBytes = 8 << 20
-		if r.zip, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(legacyWindowBytes)); err != nil {
+		const windowBytesMax = 8 << 20
+		if r.zip, err = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(windowBytesMax)); err != nil {
 			return err
 		}
 		r.in = bufio.NewReaderSize(nil, 32<<10)
 	}
-	r.name, r.left, r.legacy = f.Name, f.Records, l.legacy != nil
+	r.name, r.left = f.Name, f.Records
 	if err := r.zip.Reset(bytes.NewReader(data)); err != nil {
 		return &DamageError{f.Name, err}
 	}
@@ -203,22 +200,19 @@ func (r *fileReader) next() error {
 
 // decoder decodes records. Each overwrites the previous one.
 type decoder struct {
-	legacy bool // the records have neither op nor ts
 	record Record
 }
 
 func (d *decoder) decode(in *bufio.Reader) (err error) {
 	var op, ts uint64
-	if !d.legacy {
-		if op, err = binary.ReadUvarint(in); err != nil {
-			return err
-		}
-		if op > uint64(DeleteRange) {
-			return fmt.Errorf("unknown operation %d", op)
-		}
-		if ts, err = binary.ReadUvarint(in); err != nil {
-			return err
-		}
+	if op, err = binary.ReadUvarint(in); err != nil {
+		return err
+	}
+	if op > uint64(DeleteRange) {
+		return fmt.Errorf("unknown operation %d", op)
+	}
+	if ts, err = binary.ReadUvarint(in); err != nil {
+		return err
 	}
 	r := &d.record
 	r.Op, r.TS = Op(op), hlc.Timestamp(ts)

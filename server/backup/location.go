@@ -58,8 +58,6 @@ type Location struct {
 	name  string // the URL without credentials
 	key   Key
 	label label
-	// legacy is the only layer of a backup in the format of earlier releases. It is nil for other locations.
-	legacy *Manifest
 }
 
 // Open opens an existing location. key must be empty if the location is not encrypted.
@@ -97,10 +95,18 @@ func (l *Location) mismatch(format string, args ...any) error {
 	return fmt.Errorf("%s: %w: %s", l, ErrMismatch, fmt.Sprintf(format, args...))
 }
 
+// noLabel returns the error for a location without a label.
+func (l *Location) noLabel(ctx context.Context) error {
+	if _, err := l.store.Get(ctx, "MANIFEST.json"); err == nil {
+		return l.mismatch("its format is too old; restore it with the program of commit %s", clusterversion.LastUpgrader)
+	}
+	return fmt.Errorf("%s: %w", l, ErrNoBackup)
+}
+
 func (l *Location) readLabel(ctx context.Context) error {
 	text, err := l.store.Get(ctx, labelName)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = l.readLegacy(ctx)
+		err = l.noLabel(ctx)
 	} else if err == nil {
 		if err := json.Unmarshal(text, &l.label); err != nil {
 			return &DamageError{labelName, err}
@@ -162,9 +168,6 @@ func (l *Location) checkEmpty(ctx context.Context) error {
 
 // BelongsTo returns an error unless a cluster may add layers to the location.
 func (l *Location) BelongsTo(cluster string) error {
-	if l.legacy != nil {
-		return l.mismatch("it holds a backup in the format of an earlier release; use a new location")
-	}
 	if l.label.Cluster != cluster {
 		return l.mismatch("it belongs to cluster %s; use a new location", l.label.Cluster)
 	}
@@ -185,9 +188,6 @@ func (l *Location) Close() { l.store.Close() }
 
 // Layers returns the complete layers.
 func (l *Location) Layers(ctx context.Context) (Layers, error) {
-	if l.legacy != nil {
-		return Layers{l.legacy.Layer}, nil
-	}
 	return l.list(ctx, manifestFolder)
 }
 

@@ -107,9 +107,6 @@ func (l *Location) getManifest(ctx context.Context, name string, layer Layer) (*
 
 // Manifest returns the manifest of a complete layer. The error matches fs.ErrNotExist if there is no such layer.
 func (l *Location) Manifest(ctx context.Context, layer Layer) (*Manifest, error) {
-	if l.legacy != nil {
-		return l.legacy, nil
-	}
 	return l.getManifest(ctx, manifestFolder+layer.String(), layer)
 }
 

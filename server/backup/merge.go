@@ -28,11 +28,10 @@ func (r *run) size() (size int64) {
 func (r run) split(span keys.Span) []run {
 	var files []File
 	for _, f := range r.files {
-		if r.loc.legacy != nil || span.Overlaps(keys.Span{Start: f.Start, End: f.End}) {
+		if span.Overlaps(keys.Span{Start: f.Start, End: f.End}) {
 			files = append(files, f)
 		}
 	}
-	// The files of a legacy backup have no bounds. They keep their order, and form one run.
 	slices.SortStableFunc(files, func(a, b File) int { return bytes.Compare(a.Start, b.Start) })
 	var runs []run
 	for _, f := range files {

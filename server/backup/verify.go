@@ -38,7 +38,7 @@ func (l *Location) verifyFile(ctx context.Context, r *fileReader, f File, layer 
 			return err
 		}
 		switch rec := &r.record; {
-		case bytes.Compare(rec.Key, previous) < 0 || l.legacy == nil && bytes.Compare(rec.Key, f.End) >= 0:
+		case bytes.Compare(rec.Key, previous) < 0 || bytes.Compare(rec.Key, f.End) >= 0:
 			return &DamageError{f.Name, errors.New("a key is out of order")}
 		case layer.Kind != Full && (rec.TS <= layer.After || rec.TS > layer.UpTo):
 			return &DamageError{f.Name, errors.New("a timestamp is outside of the layer")}

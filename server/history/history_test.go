@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/store"
@@ -220,16 +219,6 @@ func TestWaitingSamplesAreBounded(t *testing.T) {
 		rows, _ := db.counts()
 		require.Equal(t, 720, rows)
 		require.Equal(t, slices.Repeat([]int64{10}, 720), statements(t, db, 2, sampleInterval))
-	})
-}
-
-func TestNoRowsBeforeTheUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		db := new(memoryDB)
-		defer startNode(t, db, 1, func(c *Config) { c.Version = clusterversion.NewGate(3) })()
-		time.Sleep(6 * time.Minute)
-		rows, _ := db.counts()
-		require.Zero(t, rows)
 	})
 }
 

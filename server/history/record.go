@@ -9,7 +9,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/kv/tick"
@@ -24,9 +23,7 @@ type Config struct {
 	BusyRanges func() []store.RangeLoad
 	// Maintains reports whether this node rolls up and removes the rows of all nodes. It should be true on one live node.
 	Maintains func() bool
-	// Version delays all writes until the cluster has the feature clusterversion.Monitoring.
-	Version *clusterversion.Gate
-	Logger  *slog.Logger
+	Logger    *slog.Logger
 }
 
 const (
@@ -61,9 +58,6 @@ func Record(ctx context.Context, cfg Config) {
 		case <-tick.After(sampleInterval):
 		}
 		r.sample(time.Now().Add(earlyMax).Truncate(sampleInterval))
-		if !r.Version.Active(clusterversion.Monitoring) {
-			continue
-		}
 		// The log has messages about a lost quorum already, and the next round tries again.
 		if err := r.store(ctx); err != nil && ctx.Err() == nil {
 			r.Logger.Debug("cannot store the history of metrics; retrying later", "error", err)

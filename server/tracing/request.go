@@ -9,7 +9,6 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/rpc"
@@ -54,12 +53,11 @@ func (t *Tracer) Transport(transport dist.Transport) dist.Transport {
 	if t == nil {
 		return transport
 	}
-	return &tracedTransport{transport, t.cfg.Version}
+	return &tracedTransport{transport}
 }
 
 type tracedTransport struct {
 	dist.Transport
-	version *clusterversion.Gate
 }
 
 // Send implements dist.Transport.
@@ -70,9 +68,8 @@ func (tt *tracedTransport) Send(ctx context.Context, node keys.NodeID, b *kv.Bat
 	}
 	s.describeRequest("send", b)
 	s.otel.SetAttributes(attribute.String("spanlite.to", node.String()))
-	if c := s.otel.SpanContext(); tt.version.Active(clusterversion.Monitoring) {
-		b.TraceParent = &kv.TraceParent{Trace: c.TraceID(), Span: c.SpanID(), Sampled: true}
-	}
+	c := s.otel.SpanContext()
+	b.TraceParent = &kv.TraceParent{Trace: c.TraceID(), Span: c.SpanID(), Sampled: true}
 	err := tt.Transport.Send(ctx, node, b)
 	b.TraceParent = nil
 	s.End(err)

@@ -15,7 +15,6 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -38,7 +37,6 @@ type Config struct {
 	// Node, Cluster and Release describe the source of the spans.
 	Node             keys.NodeID
 	Cluster, Release string
-	Version          *clusterversion.Gate
 	Metrics          *Metrics
 	Logger           *slog.Logger
 }

@@ -14,7 +14,6 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -32,9 +31,9 @@ func (brokenCollector) ExportSpans(context.Context, []sdktrace.ReadOnlySpan) err
 }
 func (brokenCollector) Shutdown(context.Context) error { return nil }
 
-func testTracer(t *testing.T, version clusterversion.Version) (*Tracer, *strings.Builder) {
+func testTracer(t *testing.T) (*Tracer, *strings.Builder) {
 	log := new(strings.Builder)
-	cfg := Config{Version: clusterversion.NewGate(version), Metrics: new(Metrics), Logger: slog.New(slog.NewTextHandler(log, nil))}
+	cfg := Config{Metrics: new(Metrics), Logger: slog.New(slog.NewTextHandler(log, nil))}
 	tracer := newTracer(cfg, brokenCollector{})
 	t.Cleanup(tracer.Close)
 	return tracer, log
@@ -54,25 +53,23 @@ func (c *parentCounter) Send(_ context.Context, _ keys.NodeID, b *kv.Batch) erro
 }
 
 func TestStatementBudget(t *testing.T) {
-	for version, want := range map[clusterversion.Version]int{clusterversion.Latest: requestsMax, 3: 0} {
-		tracer, _ := testTracer(t, version)
-		statement := tracer.Statement(client, "alice")
-		ctx := context.WithValue(t.Context(), kv.TraceSpanKey{}, statement)
-		var sent parentCounter
-		b := new(kv.Batch)
-		for range requestsMax + 5 {
-			require.NoError(t, tracer.Transport(&sent).Send(ctx, 2, b))
-		}
-		require.Equal(t, want, sent.traced, "cluster version %d", version)
-		require.EqualValues(t, 5, tracer.cfg.Metrics.SpansRefused.Load())
-		require.NotNil(t, statement.Step("commit"))
+	tracer, _ := testTracer(t)
+	statement := tracer.Statement(client, "alice")
+	ctx := context.WithValue(t.Context(), kv.TraceSpanKey{}, statement)
+	var sent parentCounter
+	b := new(kv.Batch)
+	for range requestsMax + 5 {
+		require.NoError(t, tracer.Transport(&sent).Send(ctx, 2, b))
 	}
+	require.Equal(t, requestsMax, sent.traced)
+	require.EqualValues(t, 5, tracer.cfg.Metrics.SpansRefused.Load())
+	require.NotNil(t, statement.Step("commit"))
 }
 
 // TestFlood lets one role ask for too many spans, while the collector is down.
 func TestFlood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		tracer, log := testTracer(t, clusterversion.Latest)
+		tracer, log := testTracer(t)
 		for range 3 {
 			for range roleSpansMax {
 				tracer.Statement(client, "mallory").End(nil)
@@ -88,7 +85,7 @@ func TestFlood(t *testing.T) {
 }
 
 func TestUntracedRequestsAllocateNothing(t *testing.T) {
-	tracer, _ := testTracer(t, clusterversion.Latest)
+	tracer, _ := testTracer(t)
 	transport, b := tracer.Transport(new(parentCounter)), new(kv.Batch)
 	require.Zero(t, testing.AllocsPerRun(100, func() { _ = transport.Send(context.Background(), 2, b) }))
 }

@@ -18,9 +18,7 @@ import (
 //
 // Package fields defines the format of the fields.
 //
-// Format 1 is that of release 0.1, which stored expressions as SQL. Format 2 has syntax trees, and format 3 has trees of
-// version 2 (see ast.IsOutdated). A node reads all formats and writes the newest one.
-// A node of an older release finds the objects that a newer node has changed unreadable. Readers skip fields with
+// The format is 3. A node of an older release finds the objects that a newer node has changed unreadable. Readers skip fields with
 // unknown numbers.
 //
 // A version row (table 3) is format u8, uvarint version.

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 )
 
@@ -16,7 +15,7 @@ type Extension struct {
 	Header `d:"1"`
 	// Release is pg_extension.extversion.
 	Release string `d:"2"`
-	// Altered are the functions that statements have changed. It needs clusterversion.Extensions.
+	// Altered are the functions that statements have changed.
 	Altered []AlteredFunction `d:"85"`
 }
 
@@ -24,7 +23,6 @@ type Extension struct {
 type AvailableExtension struct {
 	Name, Release, Comment string
 	Untrusted              bool
-	Since                  clusterversion.Feature
 	Requires               []string
 	Views                  []string
 	Templates              []*language.Template

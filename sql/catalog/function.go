@@ -59,7 +59,7 @@ const (
 	LanguagePLpgSQL
 	// LanguageInternal means that Body is the name of a built-in function.
 	LanguageInternal
-	// LanguageC means that Body is the symbol of an extension's function. It needs clusterversion.Extensions.
+	// LanguageC means that Body is the symbol of an extension's function.
 	LanguageC
 )
 

@@ -84,8 +84,8 @@ const (
 	SysNotifications uint32 = 11
 	SysPrepared      uint32 = 12
 
-	sysLargeObjects    uint32 = 13
-	sysLargeObjectData uint32 = 14
+	sysLargeObjects uint32 = 13
+	// 14 is no longer used.
 
 	SysSlots uint32 = 15
 
@@ -110,10 +110,10 @@ func SystemSpan(table uint32) keys.Span {
 	return keys.Span{Start: p, End: keys.PrefixEnd(p)}
 }
 
-// IsSystemKey reports whether a key belongs to a system table. The data of large objects belong to users.
+// IsSystemKey reports whether a key belongs to a system table.
 func IsSystemKey(k keys.Key) bool {
 	id, _, ok := keys.DecodeTable(k)
-	return ok && ID(id) < FirstUserID && id != sysLargeObjectData
+	return ok && ID(id) < FirstUserID
 }
 
 var advisory = SystemSpan(SysAdvisory)

@@ -22,8 +22,6 @@ import (
 //
 // Integers are big-endian. length is 0 for a missing page, and otherwise one more than the length of the page. The unused bytes of
 // a page are zero. The value ends after the data of the last page, so a write at the end of an object only appends.
-//
-// If an object is not Chunked, each page is a chunk of its own, in the system table sysLargeObjectData. The value is the bare page.
 const (
 	// LargeObjectPage is the size of a page of a large object.
 	LargeObjectPage = 2048
@@ -38,20 +36,9 @@ const (
 	chunkBytesMax        = 1 + chunkPages*slotBytes
 )
 
-// ChunkBytes returns the number of bytes of the object in a full chunk.
-func (o *LargeObject) ChunkBytes() int64 {
-	if o.Chunked {
-		return LargeObjectChunk
-	}
-	return LargeObjectPage
-}
-
 // DataSpan returns the span of the object's chunks.
 func (o *LargeObject) DataSpan() keys.Span {
-	p := SystemKey(sysLargeObjectData, uint64(o.Database), uint64(o.ID))
-	if o.Chunked {
-		p = o.chunkPrefix()
-	}
+	p := o.chunkPrefix()
 	return keys.Span{Start: p, End: keys.PrefixEnd(p)}
 }
 
@@ -63,22 +50,16 @@ func (o *LargeObject) chunkPrefix() keys.Key {
 
 // ChunkKey returns the key of a chunk.
 func (o *LargeObject) ChunkKey(chunk int64) keys.Key {
-	if o.Chunked {
-		return binary.BigEndian.AppendUint32(o.chunkPrefix(), uint32(chunk))
-	}
-	return SystemKey(sysLargeObjectData, uint64(o.Database), uint64(o.ID), uint64(chunk))
+	return binary.BigEndian.AppendUint32(o.chunkPrefix(), uint32(chunk))
 }
 
-// ChunkOfKey returns the number of the chunk with a key. In both formats, the number fits into the last four bytes.
+// ChunkOfKey returns the number of the chunk with a key.
 func (*LargeObject) ChunkOfKey(key keys.Key) int64 {
 	return int64(binary.BigEndian.Uint32(key[len(key)-4:]))
 }
 
 // EachPage calls f for the pages in the value of a chunk, with their numbers in the object. data is a part of value.
 func (o *LargeObject) EachPage(chunk int64, value []byte, f func(page int64, data []byte) error) error {
-	if !o.Chunked {
-		return f(chunk, value)
-	}
 	damaged := func() error {
 		return sqlstate.New(sqlstate.DataCorrupted, "chunk %d of large object %d is damaged", chunk, o.ID)
 	}
@@ -108,11 +89,6 @@ func setPageLength(slot []byte, n int) { binary.BigEndian.PutUint16(slot, uint16
 // WriteChunk writes data at an offset in a chunk, and returns the new value. It modifies value, which is nil for a new chunk. data
 // must end within the chunk.
 func (o *LargeObject) WriteChunk(value []byte, offset int, data []byte) []byte {
-	if !o.Chunked {
-		value = extended(value, offset+len(data))
-		copy(value[offset:], data)
-		return value
-	}
 	if len(data) > 0 {
 		last := offset + len(data) - 1
 		value = extended(value, slotOf(last)+2+last%LargeObjectPage+1)
@@ -130,9 +106,6 @@ func (o *LargeObject) WriteChunk(value []byte, offset int, data []byte) []byte {
 // TruncateChunk makes a chunk end at an offset within it, and returns the new value. It modifies value, which is nil for a new
 // chunk. As in PostgreSQL, the last page is empty if the offset is at its start.
 func (o *LargeObject) TruncateChunk(value []byte, offset int) []byte {
-	if !o.Chunked {
-		return extended(value, offset)[:offset]
-	}
 	slot, n := slotOf(offset), offset%LargeObjectPage
 	value = extended(value, slot+2+n)[:slot+2+n]
 	value[0] = chunkFormat

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -16,7 +17,7 @@ import (
 // (largechunk.go).
 type LargeObject struct {
 	Header `d:"1"`
-	// Chunked is false for objects that were created at cluster version 3. Each of their pages is a row of a system table.
+	// Chunked is false only in objects from before release 0.4.0, which are refused.
 	Chunked bool `d:"2"`
 }
 
@@ -80,11 +81,15 @@ func decodeLargeObject(value []byte) (*LargeObject, error) {
 	if !ok {
 		return nil, errDescriptor
 	}
+	if !o.Chunked {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "large object %d has a format from before release 0.4.0", o.ID).
+			WithHint("Copy it with the program of commit %s.", clusterversion.LastUpgrader)
+	}
 	return o, nil
 }
 
 // CreateLargeObject creates an empty large object. If id is 0, it chooses an unused one.
-func (c *Collection) CreateLargeObject(ctx context.Context, id, owner ID, chunked bool) (*LargeObject, error) {
+func (c *Collection) CreateLargeObject(ctx context.Context, id, owner ID) (*LargeObject, error) {
 	for chosen := id; ; {
 		if id == 0 {
 			var err error
@@ -105,7 +110,7 @@ func (c *Collection) CreateLargeObject(ctx context.Context, id, owner ID, chunke
 		if err := c.checkSnapshot(ctx, chosen, nil); err != nil {
 			return nil, err
 		}
-		o := &LargeObject{Header{ID: chosen, Name: strconv.FormatUint(uint64(chosen), 10), Database: c.Path.Database, Owner: owner}, chunked}
+		o := &LargeObject{Header{ID: chosen, Name: strconv.FormatUint(uint64(chosen), 10), Database: c.Path.Database, Owner: owner}, true}
 		return o, c.PutLargeObject(ctx, o)
 	}
 }
@@ -197,7 +202,7 @@ func (c *Collection) LargeObjectPages(ctx context.Context, o *LargeObject, f fun
 
 // LargeObjectSpans returns the spans of the descriptors and the data of all large objects of a database.
 func LargeObjectSpans(db ID) (spans []keys.Span) {
-	for _, table := range []uint32{sysLargeObjects, sysLargeObjectData, chunkTable} {
+	for _, table := range []uint32{sysLargeObjects, chunkTable} {
 		p := largeObjectPrefix(table, db)
 		spans = append(spans, keys.Span{Start: p, End: keys.PrefixEnd(p)})
 	}
@@ -216,7 +221,7 @@ func largeObjectPrefix(table uint32, db ID) keys.Key {
 func LargeObjectDatabase(key keys.Key) (db ID, ok bool) {
 	table, _, _ := keys.DecodeTable(key)
 	end := len(largeObjectPrefix(table, 0))
-	if table != sysLargeObjects && table != sysLargeObjectData && table != chunkTable || len(key) < end {
+	if table != sysLargeObjects && table != chunkTable || len(key) < end {
 		return 0, false
 	}
 	return ID(binary.BigEndian.Uint32(key[end-4:])), true

@@ -46,10 +46,10 @@ func (x *Index) Trees() []RangeTree {
 	return trees
 }
 
-// SetTrees enables or disables interval trees for the ranges and multiranges in a GiST or SP-GiST index. This changes the
+// SetTrees enables interval trees for the ranges and multiranges in a GiST or SP-GiST index. This changes the
 // entries, so the index must be built afterwards.
-func (x *Index) SetTrees(on bool) {
-	on = on && (x.Method == MethodGiST || x.Method == MethodSPGiST) && !x.Inverted()
+func (x *Index) SetTrees() {
+	on := (x.Method == MethodGiST || x.Method == MethodSPGiST) && !x.Inverted()
 	x.Columns = slices.Clone(x.Columns) // another version of the table may share them
 	for i := range x.Columns {
 		c := &x.Columns[i]

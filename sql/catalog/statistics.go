@@ -14,7 +14,7 @@ type Statistics struct {
 	// values.
 	Kinds   string `d:"5"`
 	Comment string `d:"6"`
-	// Exprs are kept for dumps, but ANALYZE does not compute them. They need clusterversion.Extensions.
+	// Exprs are kept for dumps, but ANALYZE does not compute them.
 	Exprs []Expr `d:"80"`
 }
 

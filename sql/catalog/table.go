@@ -256,10 +256,9 @@ type Index struct {
 	// Clustered is pg_index.indisclustered, which has no effect here. ReplicaIdentity marks the index of IdentityIndex.
 	Clustered       bool `d:"21"`
 	ReplicaIdentity bool `d:"22"`
-	// InvertedGiST marks a GiST index that is stored like a GIN index. It needs clusterversion.Extensions.
+	// InvertedGiST marks a GiST index that is stored like a GIN index.
 	InvertedGiST bool `d:"40"`
-	// Positions marks an inverted index whose entries have the positions of lexemes (inverted.HasPositions). It needs
-	// clusterversion.Extensions.
+	// Positions marks an inverted index whose entries have the positions of lexemes (inverted.HasPositions).
 	Positions bool `d:"60"`
 }
 
@@ -378,7 +377,7 @@ type IndexColumn struct {
 	// UserClass is the user-defined operator class of a partition key, or 0. Support is its function that compares or hashes values.
 	UserClass ID `d:"30"`
 	Support   ID `d:"31"`
-	// Options are the options of OpClass. They have no effect, and need clusterversion.Extensions.
+	// Options are the options of OpClass. They have no effect.
 	Options []Param `d:"50"`
 	// Extension is the extension that OpClass belongs to, or 0.
 	Extension ID `d:"8"`

@@ -16,9 +16,7 @@ type Sampling struct {
 	Seed   uint64
 	// Now is in microseconds since 2000-01-01 UTC.
 	Now int64
-	// Lexemes asks for the common lexemes of documents. They need clusterversion.Extensions.
-	Lexemes bool
-	// Expressions binds indexed expressions. If it is nil, they get no statistics. They need clusterversion.Extensions.
+	// Expressions binds indexed expressions. If it is nil, they get no statistics.
 	Expressions ExpressionHost
 	// Pace is called regularly if it is not nil. It may block to slow down the scan.
 	Pace func() error
@@ -27,9 +25,7 @@ type Sampling struct {
 // Analyze reads a table and returns its statistics, for ANALYZE. It counts all rows and keeps a sample of them.
 func Analyze(ctx context.Context, c *Context, t *catalog.Table, how Sampling) (*stats.Table, error) {
 	col := stats.NewCollector(t, how.Target, how.Seed)
-	if how.Lexemes {
-		col.CountLexemes()
-	}
+	col.CountLexemes()
 	scan := &plan.PTableScan{Table: t, Alias: t.Name, Index: &t.Primary, Covering: true, Ords: col.Columns()}
 	for _, ord := range scan.Ords {
 		scan.Cols = append(scan.Cols, plan.PhysCol{ID: plan.NoCol, T: t.Columns[ord].Type, Name: t.Columns[ord].Name})

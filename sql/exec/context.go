@@ -45,7 +45,6 @@ type Txn interface {
 	Baseline() txn.Baseline
 
 	// These methods check unique keys late (load.go).
-	CanInsert() bool
 	Insert(ctx context.Context, key, value []byte) error
 	VerifyInserts(ctx context.Context) error
 

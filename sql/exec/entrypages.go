@@ -123,7 +123,7 @@ func recycle(page *kv.Rows) {
 }
 
 // entryPacker is a kv.RowFilter for the entries of one key. It omits what they have in common, which is about three quarters of their
-// bytes. It needs clusterversion.Extensions. Its program is:
+// bytes. Its program is:
 //
 //	packerProgram u8 | length of the common prefix uvarint
 //

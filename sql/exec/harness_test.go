@@ -148,7 +148,6 @@ func (*memTxn) LockKey(context.Context, []byte, txn.Locking) error { return nil 
 func (*memTxn) ReadAside(bool)                                     {}
 func (*memTxn) Writes() int                                        { return 0 }
 func (*memTxn) WroteSince([]byte, uint32) bool                     { return false }
-func (*memTxn) CanInsert() bool                                    { return false }
 func (*memTxn) VerifyInserts(context.Context) error                { return nil }
 func (*memTxn) Local(_, _ []byte) bool                             { return false }
 func (*memTxn) Fork(_, _ []byte) txn.Reader                        { return nil }

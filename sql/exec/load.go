@@ -65,7 +65,7 @@ func (o *insertOp) maybeStartLateChecks() bool {
 		rows += r.c.Load.inserted
 	}
 	if !r.writes.checksLate && r.c.LateChecks && rows >= lateCheckRows && o.n.Conflict == nil && !r.writes.hide && !r.plan.CallsMayWrite &&
-		!o.triggered() && r.txn().CanInsert() {
+		!o.triggered() {
 		r.writes.checksLate = true
 		if r.c.Load != nil {
 			r.c.Load.lastInsert = o

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -43,8 +42,6 @@ type Function struct {
 	Defaults []types.Datum
 	// Extension is the extension to which the function belongs. It is empty for most functions.
 	Extension string
-	// Since is the feature that a call by name needs, if the previous release has the extension without this function.
-	Since clusterversion.Feature
 	// AsksSession says that the session computes the function. See Sequences and System.
 	AsksSession bool
 	// RunsQueries says that the function calls EvalContext.Query. Such a function must also set AsksSession.

@@ -27,7 +27,6 @@ package extension
 import (
 	"sync"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
@@ -44,8 +43,6 @@ type Extension struct {
 	Name, Version, Comment string
 	// Untrusted means that only superusers can create the extension. Otherwise, the privilege CREATE on the database suffices.
 	Untrusted bool
-	// Since is the cluster feature that CREATE EXTENSION needs. It is 0 if the previous release has the extension, too.
-	Since clusterversion.Feature
 	// Requires are the extensions that a database must have first.
 	Requires []string
 
@@ -81,7 +78,7 @@ type Extension struct {
 func Register(extensions ...*Extension) {
 	for _, e := range extensions {
 		catalog.RegisterExtension(catalog.AvailableExtension{Name: e.Name, Release: e.Version, Comment: e.Comment,
-			Untrusted: e.Untrusted, Since: e.Since, Requires: e.Requires, Views: e.Views, Templates: e.Templates, Dictionaries: e.Dictionaries,
+			Untrusted: e.Untrusted, Requires: e.Requires, Views: e.Views, Templates: e.Templates, Dictionaries: e.Dictionaries,
 			Objects: sync.OnceValue(e.objects)})
 		types.Register(e.Name, e.Types, e.Casts)
 		inverted.Register(e.Name, e.Classes)

@@ -1,7 +1,6 @@
 package extension
 
 import (
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
 	"github.com/spanlite/spanlite/sql/types"
@@ -12,15 +11,6 @@ func OperatorFunctions(operators []*expr.Operator) []*expr.Function {
 	functions := make([]*expr.Function, len(operators))
 	for i, o := range operators {
 		functions[i] = o.Fn
-	}
-	return functions
-}
-
-// Since marks functions that a release has added to an existing extension, and returns them. Nodes of the previous release could
-// compute neither the stored expressions nor the filters of scans that call them.
-func Since(feature clusterversion.Feature, functions ...*expr.Function) []*expr.Function {
-	for _, f := range functions {
-		f.Since = feature
 	}
 	return functions
 }

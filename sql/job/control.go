@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -58,18 +57,7 @@ func (r *Runner) Start(ctx context.Context, spec Spec) (uint64, error) {
 	return j.ID, r.q.db.Run(ctx, func(ctx context.Context, txn catalog.Txn) error { return r.put(ctx, txn, 0, j) })
 }
 
-// CheckVersion returns an error if the cluster version does not permit jobs yet. Create and Start call it.
-func (r *Runner) CheckVersion(kind Kind) error {
-	if r.cfg.Version.Active(clusterversion.Jobs) {
-		return nil
-	}
-	return sqlstate.NotFinalized("a %s needs a finalised upgrade", kind)
-}
-
 func (r *Runner) newJob(ctx context.Context, spec Spec) (*Job, error) {
-	if err := r.CheckVersion(spec.Kind); err != nil {
-		return nil, err
-	}
 	j, err := r.q.New(ctx, spec.Kind)
 	if err != nil {
 		return nil, err

@@ -156,7 +156,7 @@ const (
 	Drop
 )
 
-// The formats of rows. The previous release reads only the first.
+// The formats of rows. Schema changes have the first.
 const (
 	formatSchemaChange = 1
 	formatRunner       = 2

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/tick"
@@ -121,9 +120,7 @@ type Config struct {
 	Live func(keys.NodeID) bool
 	// Protection returns the row that keeps the versions of a timestamp from garbage collection.
 	Protection func(name string, oldest hlc.Timestamp) (key keys.Key, value []byte)
-	// Version is the cluster version. It may be nil.
-	Version *clusterversion.Gate
-	Logger  *slog.Logger
+	Logger     *slog.Logger
 }
 
 // Runner runs the jobs of a node, except for those of schema changes. It is safe for concurrent use.

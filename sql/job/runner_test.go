@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -206,10 +205,4 @@ func TestJobOfAnotherCluster(t *testing.T) {
 		c.become(restored, id, job.Running)
 		require.Equal(c.t, "b", (<-c.attempts).Job.Cluster)
 	})
-}
-
-func TestRefusedBeforeFinalisation(t *testing.T) {
-	r := job.NewRunner(job.Config{Version: clusterversion.NewGate(clusterversion.Previous)})
-	_, err := r.Start(t.Context(), job.Spec{Kind: job.Backup})
-	require.Equal(t, sqlstate.ObjectNotInPrereqState, sqlstate.CodeOf(err))
 }

@@ -58,9 +58,6 @@ func (s *Session) Close(ctx context.Context) {
 
 // Create creates a slot, and returns its position. It ignores c.Snapshot.
 func (s *Session) Create(ctx context.Context, c *CreateSlot) (slot.LSN, error) {
-	if err := s.cfg.Slots.Available(); err != nil {
-		return 0, err
-	}
 	if err := slot.CheckName(c.Name); err != nil {
 		return 0, err
 	}

@@ -1,7 +1,6 @@
 package schemachange
 
 import (
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/catalog/system"
@@ -114,8 +113,7 @@ func (x *statement) invertedClass(method string, c *catalog.IndexColumn) (*inver
 // one class that is not Scalar. Otherwise the index is stored as a B-tree.
 func (x *statement) chooseLayout(ix *catalog.Index) {
 	ix.InvertedGiST = false
-	if ix.Method != catalog.MethodGiST || ix.Inverted() || !x.e.cfg.Version.Active(clusterversion.Extensions) ||
-		ix.Constraint == catalog.ConstraintExclusion {
+	if ix.Method != catalog.MethodGiST || ix.Inverted() || ix.Constraint == catalog.ConstraintExclusion {
 		return
 	}
 	scalars := true
@@ -129,12 +127,10 @@ func (x *statement) chooseLayout(ix *catalog.Index) {
 	ix.InvertedGiST = !scalars
 }
 
-// setFormat enables the positions of lexemes and the interval trees of an index, if all nodes understand them. The index must not
-// have entries yet.
+// setFormat enables the positions of lexemes and the interval trees of an index. The index must not have entries yet.
 func (x *statement) setFormat(ix *catalog.Index) {
-	active := x.e.cfg.Version.Active(clusterversion.Extensions)
-	ix.Positions = inverted.CanHavePositions(ix) && active
-	ix.SetTrees(active)
+	ix.Positions = inverted.CanHavePositions(ix)
+	ix.SetTrees()
 }
 
 // hasOpClass reports whether an access method has a default operator class for a type.

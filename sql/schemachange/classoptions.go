@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/search/inverted"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -26,9 +25,7 @@ func (x *statement) setClassOptions(method string, c *catalog.IndexColumn, el *a
 	if err := checkClassOptions(class.Options, options); err != nil {
 		return err
 	}
-	if x.e.cfg.Version.Active(clusterversion.Extensions) {
-		c.OpClass, c.Options = class.Name, options // the name precedes the options even if the class is the default
-	}
+	c.OpClass, c.Options = class.Name, options // the name precedes the options even if the class is the default
 	return nil
 }
 

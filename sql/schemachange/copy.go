@@ -9,7 +9,6 @@ import (
 	"strconv"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -184,9 +183,6 @@ func (c *objectCopy) spans() (spans []keys.Span) {
 	}
 	if c.space.Database != 0 {
 		spans = append(spans, catalog.LargeObjectSpans(c.space.Database)...)
-	}
-	if !c.x.e.cfg.Version.Active(clusterversion.Undrop) {
-		return spans // an earlier release would keep all data of a Guard that has a span of a system table
 	}
 	for _, d := range c.copies {
 		switch id := d.Head().ID; d.DescKind() {

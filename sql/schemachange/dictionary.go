@@ -3,7 +3,6 @@ package schemachange
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
@@ -26,9 +25,6 @@ func (x *statement) newTextSearchDict(options []ast.Option) (catalog.Descriptor,
 		t, extension, err := x.coll.LookupTemplate(x.ctx, bind.ObjectName(nameOption(o)))
 		if err != nil {
 			return nil, err
-		}
-		if t != language.Simple && t != language.Snowball && x.dictionaryEdition() == language.FirstEdition {
-			return nil, sqlstate.NotFinalized("text search template %q needs a finalised upgrade", t.Name)
 		}
 		d.Template, d.TemplateExtension = catalog.ID(t.OID), extension
 	}
@@ -68,14 +64,6 @@ func (x *statement) alterTextSearchDict(stmt *ast.AlterTextSearchDict) error {
 	return x.coll.Put(x.ctx, d)
 }
 
-// dictionaryEdition returns the newest edition that all nodes have.
-func (x *statement) dictionaryEdition() language.Edition {
-	if x.e.cfg.Version.Active(clusterversion.Extensions) {
-		return language.LatestEdition
-	}
-	return language.FirstEdition
-}
-
 // installDictionary validates the options of a dictionary, and stores its files.
 func (x *statement) installDictionary(d *catalog.TextSearchDict) error {
 	if err := x.chooseBase(d); err != nil {
@@ -91,7 +79,7 @@ func (x *statement) installDictionary(d *catalog.TextSearchDict) error {
 			return sqlstate.New(sqlstate.UndefinedObject, "an object that the dictionary needs was concurrently dropped")
 		}
 	}
-	d.Edition = x.dictionaryEdition()
+	d.Edition = catalog.DictionaryEdition
 	if err := x.e.cfg.Dictionaries.Install(x.ctx, x.coll, d); err != nil || len(d.Files) == 0 {
 		return err
 	}
@@ -131,7 +119,7 @@ func (x *statement) createExtensionDictionary(e *catalog.Extension, schema *cata
 		return err
 	}
 	d := &catalog.TextSearchDict{Header: x.header(id, from.Name, schema), Template: catalog.ID(from.Template.OID),
-		Options: slices.Clone(from.Options), Extension: e.ID, Edition: x.dictionaryEdition()}
+		Options: slices.Clone(from.Options), Extension: e.ID, Edition: catalog.DictionaryEdition}
 	d.Owner = catalog.RoleRoot
 	return x.coll.Put(x.ctx, d)
 }

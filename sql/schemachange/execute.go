@@ -35,8 +35,6 @@ type statement struct {
 	// watched means that event triggers fire for the statement. They belong to the session's transaction, so the statement must not
 	// commit parts of its work separately.
 	watched bool
-	// upgraded means that the statement has converted outdated definitions in the session's transaction.
-	upgraded bool
 	// tag is the tag of the statement for event triggers. dropped has the objects that DROP has removed, if the statement is watched.
 	tag     string
 	dropped []droppedPart
@@ -61,21 +59,11 @@ func (e *Executor) Execute(ctx context.Context, s Session, stmt ast.Statement) e
 		}
 		frozen = x.coll.Frozen()
 	}
-	var broken []catalog.Descriptor
-	if changesNames(stmt) {
-		var err error
-		if broken, err = x.upgradeAll(); err != nil {
-			return err
-		}
-	}
 	start, before := e.cfg.Source.Snapshot(), changes(x.coll)
 	if err := x.execute(stmt); err != nil {
 		return err
 	}
 	if err := x.checkChanges(before); err != nil {
-		return err
-	}
-	if err := x.checkBrokenUsers(broken, before); err != nil {
 		return err
 	}
 	if err := x.verifyDependencies(stmt, start, before); err != nil {
@@ -91,7 +79,7 @@ func (e *Executor) Execute(ctx context.Context, s Session, stmt ast.Statement) e
 }
 
 // mayCommitInSteps reports whether the statement may commit parts of its work separately.
-func (x *statement) mayCommitInSteps() bool { return !x.watched && !x.upgraded && x.s.Alone() }
+func (x *statement) mayCommitInSteps() bool { return !x.watched && x.s.Alone() }
 
 func (x *statement) execute(stmt ast.Statement) error {
 	switch stmt := stmt.(type) {

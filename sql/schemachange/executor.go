@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -54,8 +53,6 @@ type Config struct {
 	Clock       *hlc.Clock
 	// Start says which jobs this process must not continue. PauseAll also stops the maintenance of vector indexes.
 	Start job.Start
-	// Version says what all nodes understand. May be nil.
-	Version *clusterversion.Gate
 }
 
 // Account counts memory against a limit.

@@ -16,9 +16,6 @@ func (x *statement) createExtension(stmt *ast.CreateExtension) error {
 	if available == nil {
 		return sqlstate.Unsupported("extension %q", stmt.Name)
 	}
-	if !x.e.cfg.Version.Active(available.Since) {
-		return sqlstate.NotFinalized("extension %q needs a finalised upgrade", stmt.Name)
-	}
 	e := &catalog.Extension{Release: available.Release,
 		Header: catalog.Header{Name: stmt.Name, Database: x.coll.Path.Database, Owner: x.s.UserID(), Comment: available.Comment}}
 	id, err := x.coll.LockExtensionName(x.ctx, stmt.Name)

@@ -3,7 +3,6 @@ package schemachange
 import (
 	"bytes"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -14,15 +13,11 @@ import (
 // This file handles statements that name the functions, operators, casts and operator classes of extensions. These objects have no
 // stored descriptors (see catalog.ExtensionObjects).
 
-// extensionOf returns the extension of an object whose ID a descriptor is about to store. Nodes of the previous release do not know
-// such IDs.
+// extensionOf returns the extension of an object whose ID a descriptor is about to store.
 func (x *statement) extensionOf(id catalog.ID) (*catalog.Extension, error) {
 	e := x.coll.ExtensionOf(x.ctx, id)
-	switch {
-	case e == nil:
+	if e == nil {
 		return nil, errNoObject(id)
-	case !x.e.cfg.Version.Active(clusterversion.Extensions):
-		return nil, sqlstate.NotFinalized("this use of %s needs a finalised upgrade", x.describe(e.Object(id)))
 	}
 	return e, nil
 }
@@ -114,10 +109,9 @@ func (x *statement) usedObjects(e *catalog.Extension) []catalog.Dependency {
 	return used
 }
 
-// grantedFunctions returns the functions of an extension that GRANT ... ON ALL ... IN SCHEMA includes for a kind of objects. Until the
-// upgrade is finalised, it includes none, as in the previous release.
+// grantedFunctions returns the functions of an extension that GRANT ... ON ALL ... IN SCHEMA includes for a kind of objects.
 func (x *statement) grantedFunctions(e *catalog.Extension, kind ast.ObjectKind) (ids []catalog.ID) {
-	if (kind == ast.ObjectFunction || kind == ast.ObjectRoutine) && x.e.cfg.Version.Active(clusterversion.Extensions) {
+	if kind == ast.ObjectFunction || kind == ast.ObjectRoutine {
 		for _, f := range catalog.ObjectsOf[*catalog.Function](e, "") {
 			ids = append(ids, f.ID)
 		}

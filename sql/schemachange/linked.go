@@ -1,7 +1,6 @@
 package schemachange
 
 import (
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -16,7 +15,7 @@ func (x *statement) linkFunction(f *catalog.Function, stmt *ast.CreateFunction) 
 		f.Body = f.Name // the default symbol
 	}
 	linked := x.s.PlanContext().Registry.Linked(f.Library, f.Body, f.InputTypes())
-	if linked == nil || f.Window || !returnsLike(f, linked) || !x.e.cfg.Version.Active(clusterversion.Extensions) {
+	if linked == nil || f.Window || !returnsLike(f, linked) {
 		return unsupportedAt(stmt.Pos, "a function in language c")
 	}
 	return x.putFunction(f, stmt.OrReplace)

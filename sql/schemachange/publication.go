@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -16,9 +15,6 @@ import (
 
 // createPublication executes CREATE PUBLICATION.
 func (x *statement) createPublication(stmt *ast.CreatePublication) error {
-	if !x.e.cfg.Version.Active(clusterversion.LogicalReplication) {
-		return sqlstate.NotFinalized("publications need a finalised upgrade")
-	}
 	db := x.coll.CurrentDatabase()
 	if err := x.require(db, catalog.PrivCreate); err != nil {
 		return err

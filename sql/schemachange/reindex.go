@@ -164,7 +164,7 @@ func (x *statement) reindexMany(stmt *ast.Reindex, how reindexing) error {
 		}
 	}
 	if stmt.Kind == "SYSTEM" {
-		return x.upgradeEach() // system catalogs are computed and have no indexes
+		return nil // system catalogs are computed and have no indexes
 	}
 	var tables []catalog.ID
 	for d := range x.coll.All {

@@ -3,7 +3,6 @@ package schemachange
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
@@ -103,9 +102,6 @@ func (x *statement) createStatistics(stmt *ast.CreateStatistics) error {
 
 // addStatisticsExpr adds an expression to s. combined means that s has further columns or expressions.
 func (x *statement) addStatisticsExpr(t *catalog.Table, s *catalog.Statistics, e ast.Expr, combined bool) error {
-	if !x.e.cfg.Version.Active(clusterversion.Extensions) {
-		return sqlstate.NotFinalized("statistics of an expression need a finalised upgrade")
-	}
 	bound, err := x.bindOver(t, "statistics expressions", e)
 	if err != nil {
 		return err

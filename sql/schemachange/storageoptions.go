@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/search/vectorindex"
 	"github.com/spanlite/spanlite/sql/settings"
@@ -102,16 +101,7 @@ func (x *statement) newTableOptions(with []ast.Option) ([]catalog.Param, error) 
 	if err := checkOptions(tableOptions, options); err != nil {
 		return nil, err
 	}
-	return options, x.checkStaleness(options)
-}
-
-// checkStaleness refuses the option max_staleness while nodes of a release without it may be in the cluster.
-func (x *statement) checkStaleness(options []catalog.Param) error {
-	if x.e.cfg.Version.Active(clusterversion.FollowerReads) ||
-		!slices.ContainsFunc(options, func(o catalog.Param) bool { return o.Name == settings.StalenessOption }) {
-		return nil
-	}
-	return sqlstate.NotFinalized("parameter %q needs a finalised upgrade", settings.StalenessOption)
+	return options, nil
 }
 
 // alteredOptions returns the options after SET or RESET.
@@ -141,9 +131,6 @@ func (x *statement) setTableOptions(t *catalog.Table, act *ast.AlterAction) (err
 		}
 	}
 	if t.Options, err = alteredOptions(tableOptions, t.Options, act); err != nil {
-		return err
-	}
-	if err := x.checkStaleness(t.Options); err != nil {
 		return err
 	}
 	return x.checkPlacement(was, t)

@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // Views, rules, policies, trigger conditions and functions with a body in standard SQL are stored as syntax trees that identify all
@@ -121,16 +122,10 @@ func dependsOnColumn(d catalog.Descriptor, table catalog.ID, num catalog.AttNum)
 // keptText is the stored form of a view's query, a function's body, a policy, a rule or a trigger's condition.
 type keptText struct {
 	text *string
-	// path is the search path with which an outdated text is bound, or nil.
-	path     *[]string
-	deps     *[]catalog.Dependency
-	function *catalog.Function // function whose parameters the text may use; nil for views
-	row      *catalog.Table    // table whose rows the text filters, if the text is a condition
-	// rule is set if the text belongs to a rule on relation. condition means that the text is the rule's condition, and not one
-	// of its commands.
-	rule      *catalog.Rule
-	relation  catalog.Relation
-	condition bool
+	deps *[]catalog.Dependency
+	row  *catalog.Table // table whose rows the text filters, if the text is a condition
+	// rule is set if the text belongs to a rule.
+	rule *catalog.Rule
 	// trigger is the table of a trigger if the text is the trigger's condition. old and new in the text are rows of this table.
 	trigger *catalog.Table
 }
@@ -139,10 +134,10 @@ type keptText struct {
 func keptBy(d catalog.Descriptor) []keptText {
 	switch d := d.(type) {
 	case *catalog.View:
-		return append(keptByRules(d), keptText{text: &d.Query, path: &d.SearchPath, deps: &d.DependsOn})
+		return append(keptByRules(d), keptText{text: &d.Query, deps: &d.DependsOn})
 	case *catalog.Table:
 		if d.Query != "" {
-			return []keptText{{text: &d.Query, path: &d.QueryPath, deps: &d.QueryDeps}}
+			return []keptText{{text: &d.Query, deps: &d.QueryDeps}}
 		}
 		out := keptByRules(d)
 		for i := range d.Triggers {
@@ -159,7 +154,7 @@ func keptBy(d catalog.Descriptor) []keptText {
 		return out
 	case *catalog.Function:
 		if d.Standard != 0 {
-			return []keptText{{text: &d.Body, path: &d.SearchPath, deps: &d.DependsOn, function: d}}
+			return []keptText{{text: &d.Body, deps: &d.DependsOn}}
 		}
 	}
 	return nil
@@ -171,11 +166,58 @@ func keptByRules(rel catalog.Relation) (out []keptText) {
 	for i := range rules {
 		r := &rules[i]
 		if r.When != nil {
-			out = append(out, keptText{text: &r.When.SQL, deps: &r.When.DependsOn, rule: r, relation: rel, condition: true})
+			out = append(out, keptText{text: &r.When.SQL, deps: &r.When.DependsOn, rule: r})
 		}
 		for j := range r.Actions {
-			out = append(out, keptText{text: &r.Actions[j], deps: &r.DependsOn, rule: r, relation: rel})
+			out = append(out, keptText{text: &r.Actions[j], deps: &r.DependsOn, rule: r})
 		}
 	}
 	return out
+}
+
+// eachRowExpr calls fn for the stored expressions of d that are not queries. row and to are as in bind.Analyze.
+func eachRowExpr(d catalog.Descriptor, fn func(e *catalog.Expr, row *catalog.Table, to *types.T)) {
+	one := func(e *catalog.Expr, row *catalog.Table, to *types.T) {
+		if e != nil {
+			fn(e, row, to)
+		}
+	}
+	switch d := d.(type) {
+	case *catalog.Table:
+		for i := range d.Columns {
+			c := &d.Columns[i]
+			one(c.Default, nil, c.Type)
+			one(c.Generated, d, c.Type)
+		}
+		for i := range d.Checks {
+			one(&d.Checks[i].Expr, d, types.Bool)
+		}
+		if p := d.Partitioning; p != nil {
+			for i := range p.Keys {
+				one(p.Keys[i].Expr, d, nil)
+			}
+		}
+		for ix := range d.AllIndexes {
+			one(ix.Predicate, d, types.Bool)
+			for i := range ix.Columns {
+				one(ix.Columns[i].Expr, d, nil)
+			}
+		}
+	case *catalog.View:
+		for _, c := range d.Columns {
+			one(c.Default, nil, c.Type)
+		}
+	case *catalog.Function:
+		for i := range d.Params {
+			one(d.Params[i].Default, nil, d.Params[i].Type)
+		}
+	case *catalog.Type:
+		if d.Domain == nil {
+			return
+		}
+		one(d.Domain.Default, nil, d.Domain.Base)
+		for i := range d.Domain.Checks {
+			one(&d.Domain.Checks[i].Expr, d.ValueRow(), types.Bool)
+		}
+	}
 }

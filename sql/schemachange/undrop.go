@@ -8,7 +8,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	history "github.com/spanlite/spanlite/kv/changes"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -43,9 +42,6 @@ func (e *Executor) eachDrop(ctx context.Context, span keys.Span, after, upTo hlc
 
 // DroppedTables returns the tables of the current database that can be brought back, the most recently dropped first.
 func (e *Executor) DroppedTables(ctx context.Context, coll *catalog.Collection) ([]DroppedTable, error) {
-	if !e.cfg.Version.Active(clusterversion.Undrop) {
-		return nil, nil
-	}
 	now := e.cfg.DB.Now()
 	last, schemas := map[uint32]DroppedTable{}, map[catalog.ID]string{}
 	note := func(d catalog.Descriptor, ts hlc.Timestamp) {
@@ -95,9 +91,6 @@ func (e *Executor) DroppedTables(ctx context.Context, coll *catalog.Collection) 
 // UNDROP has brought back, it returns the present table. It returns nil if it finds nothing. Callers may use only the privileges
 // and policies of the result.
 func (e *Executor) LastVersion(ctx context.Context, d catalog.Descriptor, at hlc.Timestamp) (last catalog.Descriptor, err error) {
-	if !e.cfg.Version.Active(clusterversion.Undrop) {
-		return nil, nil
-	}
 	key := catalog.DescriptorKey(d.Head().ID)
 	span, later := keys.Span{Start: key, End: keys.Next(key)}, func(catalog.Descriptor) bool { return true }
 	if t, ok := d.(*catalog.Table); ok {
@@ -122,9 +115,6 @@ func (e *Executor) LastVersion(ctx context.Context, d catalog.Descriptor, at hlc
 
 // undrop executes UNDROP TABLE.
 func (x *statement) undrop(stmt *ast.Undrop) error {
-	if !x.e.cfg.Version.Active(clusterversion.Undrop) {
-		return sqlstate.NotFinalized("UNDROP TABLE needs a finalised upgrade")
-	}
 	found, err := x.findDropped(stmt.Name)
 	if err != nil {
 		return err

@@ -85,7 +85,7 @@ func (w *worker) Notice(e *sqlstate.Error) {
 	}
 }
 func (w *worker) PlanContext() *bind.Context {
-	return &bind.Context{Catalog: w.coll, Registry: w.e.cfg.Registry, Parser: w.e.cfg.Parser, Version: w.e.cfg.Version, Eval: w.ec,
+	return &bind.Context{Catalog: w.coll, Registry: w.e.cfg.Registry, Parser: w.e.cfg.Parser, Eval: w.ec,
 		MayExecute: w.mayExecute}
 }
 func (w *worker) Parameters() ([]*types.T, *bind.RoutineScope) { return nil, nil }

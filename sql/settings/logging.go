@@ -124,12 +124,6 @@ var logging = []Variable{
 	explainVariable(Variable{Name: "log_wal", Kind: Bool, Boot: "off", fixed: true, Desc: "Log WAL usage."}),
 }
 
-// ControlsLog reports whether the variable says what sessions log. deadlock_timeout does not count, because it has no effect alone.
-func ControlsLog(name string) bool {
-	name = canonicalName(name)
-	return name != "deadlock_timeout" && slices.ContainsFunc(logging, func(v Variable) bool { return v.Name == name })
-}
-
 // explainVariable completes a variable of auto_explain.
 func explainVariable(v Variable) Variable {
 	v.Name, v.Library, v.Context, v.Category = autoExplain+"."+v.Name, autoExplain, Superuser, catOther

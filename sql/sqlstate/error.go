@@ -80,11 +80,6 @@ func Unsupported(format string, args ...any) *Error {
 	return New(FeatureNotSupported, format+" is not supported", args...)
 }
 
-// NotFinalized returns a 55000 error for a feature that the cluster version does not permit yet.
-func NotFinalized(format string, args ...any) *Error {
-	return New(ObjectNotInPrereqState, format, args...).WithHint("Run spanlite upgrade finalize when all nodes have the new release.")
-}
-
 // WithDetail sets the detail line and returns e.
 func (e *Error) WithDetail(format string, args ...any) *Error {
 	e.Detail = fmt.Sprintf(format, shorten(args)...)

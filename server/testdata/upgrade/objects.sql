@@ -145,7 +145,6 @@ create table node (id int primary key, parent int references node, unique nulls 
 insert into node values (1, null), (2, 1), (3, 1);
 alter table node add constraint far check (id < 1000) not valid;
 
--- Kinds that release 0.1.0 does not have. Its store was made without them.
 create collation by_bytes from "C";
 create table animal (name text collate by_bytes, legs int default 4 check (legs >= 0));
 create table bird (can_fly bool default true) inherits (animal);
@@ -163,7 +162,7 @@ begin;
 insert into log values (77, 'prepared');
 prepare transaction 'pending';
 
--- Queries whose meaning depends on the names and positions of columns (since release 0.2.0)
+-- Queries whose meaning depends on the names and positions of columns
 create type public.span as (low int, high int);
 create table public.lefts (id int, spare int, x int, s public.span check ((s).low < (s).high));
 create table public.rights (id int, y int);

@@ -172,7 +172,7 @@ func TestRollingUpgrade(t *testing.T) {
 	l := startLoad(c, 3, 2)
 	defer l.stop()
 	upgrade := func(i int) {
-		// Release 0.3.0 has no --drain-wait, so the operator takes the node out of the balancer.
+		// The earlier program runs without --drain-wait, so the operator takes the node out of the balancer.
 		r.balancer.backends[i].disabled.Store(true)
 		time.Sleep(time.Second)
 		r.restart(i, false, present, drainWait)

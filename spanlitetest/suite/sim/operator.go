@@ -33,6 +33,8 @@ func (r *run) configure(node int, cfg *server.Config) {
 	r.releases.mu.Lock()
 	if r.releases.previous[node-1] {
 		cfg.MaxVersion = clusterversion.Previous
+	} else if r.cfg.Previous {
+		cfg.MaxVersion = clusterversion.Previous + 1 // also if no release has this version yet
 	}
 	r.releases.mu.Unlock()
 	if r.cfg.Node != nil {

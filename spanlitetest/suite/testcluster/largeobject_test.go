@@ -4,39 +4,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/spanlite/spanlite/kv/clusterversion"
 )
-
-// TestLargeObjectsOfPreviousVersion creates one object before the upgrade is finalised, and one after. Only the second has chunks.
-// Both must behave the same.
-func TestLargeObjectsOfPreviousVersion(t *testing.T) {
-	Simulate(t, func(t *testing.T) {
-		u := startUpgrading(t, 1)
-		exec(t, connect(t, u.Cluster, 1), "SELECT lo_from_bytea(1, repeat('0123456789', 30000)::bytea)")
-		require.NoError(t, u.install(1, clusterversion.Latest))
-		require.NoError(t, u.Node(1).FinalizeUpgrade(t.Context()))
-		s := connect(t, u.Cluster, 1)
-		exec(t, s, "SELECT lo_from_bytea(2, lo_get(1))")
-		var results [2][][]string
-		for i, id := range []string{"1", "2"} {
-			for _, text := range []string{
-				"BEGIN",
-				"SELECT lo_open(" + id + ", 262144), lo_open(" + id + ", 131072)",
-				"SELECT lo_lseek(1, 262000, 0), lowrite(1, repeat('x', 5000)::bytea), lo_truncate(1, 265000), lo_lseek(1, 600000, 0), lowrite(1, 'end')",
-				"SELECT md5(loread(0, 10000)), md5(loread(0, 1000000)), lo_tell(0)",
-				"COMMIT",
-				"SELECT md5(lo_get(" + id + "))",
-				"SELECT pageno, md5(data) FROM pg_largeobject WHERE loid = " + id,
-				"SELECT lo_unlink(" + id + ")",
-				"SELECT lo_get(lo_create(" + id + "))",
-			} {
-				results[i] = append(results[i], exec(t, s, text)...)
-			}
-		}
-		require.Equal(t, results[0], results[1])
-	})
-}
 
 // TestOpenLargeObjectIsStable reads an object at READ COMMITTED while another transaction deletes it.
 func TestOpenLargeObjectIsStable(t *testing.T) {

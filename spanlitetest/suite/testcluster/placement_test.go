@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/server"
 )
 
@@ -191,28 +190,6 @@ func TestPolicyIsKept(t *testing.T) {
 		exec(t, s, "ALTER TABLE five RESET (replicas)")
 		_, err = decommission(t, c, 1, 5)
 		require.NoError(t, err)
-	})
-}
-
-// TestPolicyNeedsFinalisedUpgrade checks that no policy is stored while a node could go back to a release that ignores it.
-func TestPolicyNeedsFinalisedUpgrade(t *testing.T) {
-	Simulate(t, func(t *testing.T) {
-		version := clusterversion.Previous
-		c := Start(t, Options{Nodes: 1, Config: func(_ int, cfg *server.Config) { cfg.MaxVersion, cfg.Locality = version, "region=eu" }})
-		require.NoError(t, c.Stop(1))
-		version = clusterversion.Latest
-		require.NoError(t, c.Restart(t.Context(), 1))
-		statements := []string{
-			"CREATE TABLE t (a int) WITH (constraints = 'region=eu')", "ALTER DATABASE defaultdb SET spanlite.constraints = 'region=eu'",
-			"ALTER SYSTEM SET spanlite.constraints = 'region=eu'",
-		}
-		for _, text := range statements {
-			require.Equal(t, "55000", SQLState(try(t, c, 1, text)), text)
-		}
-		require.NoError(t, c.Node(1).FinalizeUpgrade(t.Context()))
-		for _, text := range statements {
-			require.NoError(t, try(t, c, 1, text))
-		}
 	})
 }
 

@@ -12,7 +12,10 @@ import (
 	"github.com/spanlite/spanlite/server"
 )
 
-// upgrading is a cluster whose nodes begin with the previous release.
+// nextVersion is the version of a later release. It has the same formats, so only the upgrade itself is tested.
+const nextVersion = clusterversion.Latest + 1
+
+// upgrading is a cluster whose nodes begin with this release.
 type upgrading struct {
 	*Cluster
 	t        *testing.T
@@ -22,7 +25,7 @@ type upgrading struct {
 func startUpgrading(t *testing.T, nodes int) *upgrading {
 	u := &upgrading{t: t, releases: make(map[int]clusterversion.Version)}
 	u.Cluster = Start(t, Options{Nodes: nodes, Config: func(node int, cfg *server.Config) {
-		cfg.MaxVersion = max(u.releases[node], clusterversion.Previous)
+		cfg.MaxVersion = max(u.releases[node], clusterversion.Latest)
 	}})
 	replicated(t, u.Cluster, 1)
 	return u
@@ -52,26 +55,26 @@ func (u *upgrading) uses(v clusterversion.Version) bool {
 func TestFinalizeUpgrade(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		u := startUpgrading(t, 3)
-		require.NoError(t, u.install(1, clusterversion.Latest))
-		require.NoError(t, u.install(2, clusterversion.Latest))
+		require.NoError(t, u.install(1, nextVersion))
+		require.NoError(t, u.install(2, nextVersion))
 		require.ErrorContains(t, u.Node(1).FinalizeUpgrade(t.Context()), "n3 has an earlier release")
-		require.NoError(t, u.install(3, clusterversion.Latest))
+		require.NoError(t, u.install(3, nextVersion))
 		require.NoError(t, u.Stop(2))
 		require.ErrorContains(t, u.Node(1).FinalizeUpgrade(t.Context()), "n2 does not answer")
-		require.True(t, u.uses(clusterversion.Previous))
-		require.NoError(t, u.install(2, clusterversion.Previous))
-		require.NoError(t, u.install(1, clusterversion.Previous))
-
-		require.NoError(t, u.install(1, clusterversion.Latest))
+		require.True(t, u.uses(clusterversion.Latest))
 		require.NoError(t, u.install(2, clusterversion.Latest))
+		require.NoError(t, u.install(1, clusterversion.Latest))
+
+		require.NoError(t, u.install(1, nextVersion))
+		require.NoError(t, u.install(2, nextVersion))
 		require.NoError(t, u.Node(2).FinalizeUpgrade(t.Context()))
-		require.True(t, u.uses(clusterversion.Latest))
-		require.ErrorAs(t, u.install(3, clusterversion.Previous), new(*storage.NewerFormatError))
+		require.True(t, u.uses(nextVersion))
+		require.ErrorAs(t, u.install(3, clusterversion.Latest), new(*storage.NewerFormatError))
 		u.Wipe(3)
-		require.ErrorIs(t, u.install(3, clusterversion.Previous), context.DeadlineExceeded, "the node must not join")
-		require.NoError(t, u.install(3, clusterversion.Latest))
-		require.True(t, u.uses(clusterversion.Latest))
-		require.ErrorAs(t, u.install(3, clusterversion.Previous), new(*storage.NewerFormatError))
+		require.ErrorIs(t, u.install(3, clusterversion.Latest), context.DeadlineExceeded, "the node must not join")
+		require.NoError(t, u.install(3, nextVersion))
+		require.True(t, u.uses(nextVersion))
+		require.ErrorAs(t, u.install(3, clusterversion.Latest), new(*storage.NewerFormatError))
 	})
 }
 
@@ -81,7 +84,7 @@ func TestFinalizeUpgradeInterrupted(t *testing.T) {
 		Simulate(t, func(t *testing.T) {
 			u := startUpgrading(t, 3)
 			for node := 1; node <= 3; node++ {
-				require.NoError(t, u.install(node, clusterversion.Latest))
+				require.NoError(t, u.install(node, nextVersion))
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), delay)
 			defer cancel()

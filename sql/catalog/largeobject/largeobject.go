@@ -51,7 +51,7 @@ func (o *Object) Freeze(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if size >= o.desc.ChunkBytes() { // Size has not read all chunks
+	if size >= catalog.LargeObjectChunk { // Size has not read all chunks
 		if err := o.txn.Settle(ctx); err != nil {
 			return err
 		}
@@ -135,8 +135,8 @@ func (o *Object) load(ctx context.Context, w *window, offset, until int64) error
 		w.data = append(w.data, data...)
 		return nil
 	}
-	end := o.desc.ChunkKey((w.start + windowBytes) / o.desc.ChunkBytes())
-	for start := o.desc.ChunkKey(w.start / o.desc.ChunkBytes()); start != nil; {
+	end := o.desc.ChunkKey((w.start + windowBytes) / catalog.LargeObjectChunk)
+	for start := o.desc.ChunkKey(w.start / catalog.LargeObjectChunk); start != nil; {
 		rows, resume, err := o.scan(ctx, start, end, txn.ScanOptions{})
 		if err != nil {
 			return err
@@ -160,7 +160,7 @@ func (o *Object) load(ctx context.Context, w *window, offset, until int64) error
 // Write replaces the data at an offset. The object grows if necessary.
 func (o *Object) Write(ctx context.Context, b []byte, offset int64) error {
 	o.cache.changed(o.desc.ID)
-	for size := o.desc.ChunkBytes(); len(b) > 0; {
+	for size := int64(catalog.LargeObjectChunk); len(b) > 0; {
 		from := offset % size
 		n := min(int64(len(b)), size-from)
 		if err := o.txn.Update(ctx, o.desc.ChunkKey(offset/size), func(value []byte) []byte {
@@ -176,7 +176,7 @@ func (o *Object) Write(ctx context.Context, b []byte, offset int64) error {
 // Truncate sets the size of the object. New bytes are zero. coll is the catalog of the transaction.
 func (o *Object) Truncate(ctx context.Context, coll *catalog.Collection, size int64) error {
 	o.cache.changed(o.desc.ID)
-	last, rest := size/o.desc.ChunkBytes(), size%o.desc.ChunkBytes()
+	last, rest := size/catalog.LargeObjectChunk, size%catalog.LargeObjectChunk
 	if err := o.txn.Update(ctx, o.desc.ChunkKey(last), func(value []byte) []byte {
 		return o.desc.TruncateChunk(value, int(rest))
 	}); err != nil {

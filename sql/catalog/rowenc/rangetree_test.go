@@ -38,7 +38,7 @@ func newModelIndex(t *testing.T, typ *types.T, exclude string, values []types.Da
 		Indexes: []catalog.Index{{ID: 2, Method: catalog.MethodGiST, Columns: []catalog.IndexColumn{{Num: 2, Type: typ, Exclude: exclude}}}},
 	}
 	m := &modelIndex{x: &table.Indexes[0], values: values}
-	m.x.SetTrees(true)
+	m.x.SetTrees()
 	m.codec = Of(table)
 	for id, d := range values {
 		row := types.Row{types.NewInt(int64(id)), d}

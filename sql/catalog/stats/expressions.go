@@ -65,7 +65,7 @@ func (t *Table) setExpression(f fingerprint, c *Column) {
 }
 
 // ExpressionCollector computes the statistics of indexed expressions. It treats them as the columns of another table, whose rows
-// are computed only for the sample. It needs clusterversion.Extensions.
+// are computed only for the sample.
 type ExpressionCollector struct {
 	c            *Collector
 	fingerprints []fingerprint

@@ -43,7 +43,7 @@ type lexemeCounter struct {
 	rows   map[string]*float64 // the estimated number of rows with each lexeme
 }
 
-// CountLexemes adds the common lexemes of documents to the statistics. They need clusterversion.Extensions.
+// CountLexemes adds the common lexemes of documents to the statistics.
 func (c *Collector) CountLexemes() {
 	for i, ord := range c.cols {
 		if c.table.Columns[ord].Type.Basic().OID == types.OIDTSVector {

@@ -17,7 +17,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/search/inverted"
 	"github.com/spanlite/spanlite/sql/types"
@@ -25,7 +24,7 @@ import (
 
 // Extension describes cube.
 var Extension = &extension.Extension{
-	Name: "cube", Version: "1.5", Comment: "data type for multidimensional cubes", Since: clusterversion.Extensions,
+	Name: "cube", Version: "1.5", Comment: "data type for multidimensional cubes",
 	Types: []*types.T{Type}, Functions: functions, Operators: operators, Classes: []*inverted.Class{gistOps},
 }
 

@@ -9,7 +9,6 @@ package earthdistance
 import (
 	"math"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/extension/cube"
@@ -21,7 +20,7 @@ import (
 // Extension describes earthdistance.
 var Extension = &extension.Extension{
 	Name: "earthdistance", Version: "1.1", Comment: "calculate great-circle distances on the surface of the Earth",
-	Untrusted: true, Since: clusterversion.Extensions, Requires: []string{cube.Extension.Name},
+	Untrusted: true, Requires: []string{cube.Extension.Name},
 	Types: []*types.T{earth}, Functions: functions,
 	Operators: func() []*expr.Operator {
 		return []*expr.Operator{expr.OperatorFor("<@>", "<@>", geoDistance())}

@@ -6,7 +6,6 @@
 package fuzzystrmatch
 
 import (
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -21,7 +20,7 @@ var Extension = &extension.Extension{
 
 func functions() []*expr.Function {
 	text, int4 := types.Text, types.Int4
-	all := []*expr.Function{
+	return []*expr.Function{
 		expr.FuncN("levenshtein", int4, []*types.T{text, text}, levenshtein),
 		expr.FuncN("levenshtein", int4, []*types.T{text, text, int4, int4, int4}, levenshtein),
 		expr.FuncN("levenshtein_less_equal", int4, []*types.T{text, text, int4}, levenshteinLessEqual),
@@ -31,8 +30,6 @@ func functions() []*expr.Function {
 		expr.Func2("difference", int4, text, text, func(ec *expr.EvalContext, a, b types.Datum) (types.Datum, error) {
 			return types.NewInt(difference(a.Str(), b.Str())), ec.Step(len(a.Bytes()) + len(b.Bytes()))
 		}),
-	}
-	return append(all, extension.Since(clusterversion.Extensions,
 		expr.Func2("metaphone", text, text, int4, callMetaphone),
 		expr.Func1("dmetaphone", text, text, func(ec *expr.EvalContext, a types.Datum) (types.Datum, error) {
 			primary, _, err := doubleMetaphone(a.Str(), ec.Meter)
@@ -42,7 +39,7 @@ func functions() []*expr.Function {
 			_, alternate, err := doubleMetaphone(a.Str(), ec.Meter)
 			return types.NewString(alternate), err
 		}),
-	)...)
+	}
 }
 
 func callSoundex(ec *expr.EvalContext, a types.Datum) (types.Datum, error) {

@@ -12,7 +12,6 @@ package hstore
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
@@ -24,7 +23,6 @@ import (
 // Extension describes hstore.
 var Extension = &extension.Extension{
 	Name: "hstore", Version: "1.8", Comment: "data type for storing sets of (key, value) pairs",
-	Since: clusterversion.Extensions,
 	Types: []*types.T{hstore},
 	Casts: []types.CastDefinition{
 		cast(textArray, hstore, fromArray),

@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/extension"
@@ -26,7 +25,6 @@ var Extension = &extension.Extension{
 	Name:      "intarray",
 	Version:   "1.5",
 	Comment:   "functions, operators, and index support for 1-D arrays of integers",
-	Since:     clusterversion.Extensions,
 	Types:     []*types.T{queryType},
 	Functions: functions,
 	Operators: operators,

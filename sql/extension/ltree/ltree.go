@@ -11,7 +11,6 @@
 package ltree
 
 import (
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/extension/boolquery"
 	"github.com/spanlite/spanlite/sql/search/inverted"
@@ -24,7 +23,6 @@ var Extension = &extension.Extension{
 	Name:      "ltree",
 	Version:   "1.2",
 	Comment:   "data type for hierarchical tree-like structures",
-	Since:     clusterversion.Extensions,
 	Types:     []*types.T{pathType, patternType, textQueryType},
 	Functions: functions,
 	Operators: operators,

@@ -12,7 +12,6 @@ package tablefunc
 import (
 	"strconv"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/types"
@@ -21,7 +20,6 @@ import (
 // Extension describes tablefunc.
 var Extension = &extension.Extension{
 	Name: "tablefunc", Version: "1.0", Comment: "functions that manipulate whole tables, including crosstab",
-	Since:     clusterversion.Extensions,
 	Types:     rowTypes,
 	Functions: functions,
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/search/trigram"
@@ -59,7 +58,7 @@ func functions() []*expr.Function {
 		expr.Func1("show_trgm", types.TextArray, types.Text, showTrigrams),
 		showLimit, setLimit,
 	}
-	return append(all, extension.Since(clusterversion.Extensions, extension.OperatorFunctions(operators())...)...)
+	return append(all, extension.OperatorFunctions(operators())...)
 }
 
 // showTrigrams returns the trigrams of a text. A trigram is shown as a number if it contains characters other than printable

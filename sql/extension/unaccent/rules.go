@@ -40,8 +40,6 @@ func newDictionary(in *language.Input) (*language.Dictionary, error) {
 		r, err = readRules(file, in.Step)
 	case values["rules"] != name || !errors.Is(readErr, fs.ErrNotExist):
 		err = readErr
-	case in.Edition == language.FirstEdition:
-		r = firstEditionRules()
 	default:
 		r = builtinRules()
 	}

@@ -36,19 +36,17 @@ func TestRules(t *testing.T) {
 	require.Equal(t, sqlstate.ProgramLimitExceeded, sqlstate.CodeOf(err))
 }
 
-// TestEditionsStay checks that the built-in rules do not change, because indexes contain their results.
-func TestEditionsStay(t *testing.T) {
+// TestRulesStay checks that the built-in rules do not change, because indexes contain their results.
+func TestRulesStay(t *testing.T) {
 	var all strings.Builder
 	for c := rune(1); c <= 0xffff; c++ {
 		if utf8.ValidRune(c) {
 			all.WriteRune(c)
 		}
 	}
-	for digest, r := range map[string]*rules{"0242b31d4b99d245": firstEditionRules(), "0025d64003daf5f7": builtinRules()} {
-		text, err := replace(r, all.String())
-		require.NoError(t, err)
-		require.Equal(t, digest, fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))))
-	}
+	text, err := replace(builtinRules(), all.String())
+	require.NoError(t, err)
+	require.Equal(t, "0025d64003daf5f7", fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))))
 }
 
 func FuzzRules(f *testing.F) {

@@ -20,7 +20,6 @@
 package vector
 
 import (
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/extension"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -29,7 +28,6 @@ import (
 var Extension = &extension.Extension{
 	Name: "vector", Version: "0.8.1", Comment: "vector data type and ivfflat and hnsw access methods",
 	Untrusted: true,
-	Since:     clusterversion.Extensions,
 	Types:     []*types.T{vectorType, halfvecType, sparsevecType},
 	Casts:     casts(),
 	Functions: functions,

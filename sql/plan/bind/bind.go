@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -66,8 +65,6 @@ type Context struct {
 	Catalog  Catalog
 	Registry *expr.Registry
 	Parser   Parser
-	// Version says what a stored tree may contain. It may be nil.
-	Version *clusterversion.Gate
 	// Eval holds the session's settings and evaluates constant expressions. Its Params are not used.
 	Eval *expr.EvalContext
 	// ParamTypes are the types that the client declared for $1, $2, .... If an element is nil, the type is inferred.

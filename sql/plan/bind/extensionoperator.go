@@ -3,7 +3,6 @@ package bind
 import (
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -14,7 +13,7 @@ import (
 // they fit better. For example, integer[] @> integer[] of intarray wins against anyarray @> anyarray.
 //
 // A stored tree identifies such an operator by its name and the OID of the extension. So a later CREATE EXTENSION does not change its
-// meaning. Trees from before clusterversion.Extensions lack this OID. They use an extension's operator only if no built-in one fits.
+// meaning. A tree without this OID uses an extension's operator only if no built-in one fits.
 //
 // Comparisons are an exception. They belong to their type, like its order, and need no search path (see expr.Registry.FindOperator).
 
@@ -91,12 +90,12 @@ func (c *operatorCandidates) keepVisible(schemas []*catalog.Schema) {
 
 // useOperator records the dependency on the chosen candidate. In a tree that will be stored, it also sets op.OID.
 func (b *binder) useOperator(op *ast.Operator, chosen *expr.Operator, c operatorCandidates) {
-	id, storable := catalog.ID(chosen.OID), true
+	id := catalog.ID(chosen.OID)
 	if i := slices.IndexFunc(c.extensions, func(e extensionOperator) bool { return e.Operator == chosen }); i >= 0 {
-		id, storable = c.extensions[i].extension.ID, b.pc.Version.Active(clusterversion.Extensions)
+		id = c.extensions[i].extension.ID
 	}
 	b.use(id)
-	if storable && b.pc.QualifyTypes {
+	if b.pc.QualifyTypes {
 		op.OID = ast.OID(id)
 	}
 }

@@ -241,9 +241,6 @@ func (b *binder) extensionFunctions(name ast.ObjectName) (fns []*expr.Function, 
 
 // useExtension records that a call refers to a function of an extension.
 func (b *binder) useExtension(e *ast.FuncCall, c *expr.Call) error {
-	if !b.pc.Version.Active(c.Fn.Since) {
-		return sqlstate.NotFinalized("function %s needs a finalised upgrade", c.Fn.Name)
-	}
 	x, err := b.cat.ExtensionIn(b.ctx, e.Name.Schema, c.Fn.Extension)
 	if err != nil {
 		return err

@@ -28,8 +28,7 @@ import (
 // Queries, rules, policies and bodies in standard SQL are stored in the same way (see Resolve, Statements and Query). Their FROM
 // items have the OID of the relation and the numbers of its columns (see labels.go).
 //
-// Earlier releases stored SQL, or trees with names. Tree accepts them until package schemachange has replaced them (see
-// schemachange.IsOutdated).
+// Tree also accepts SQL, for definitions that are built in or not stored yet.
 
 // Analyze returns the stored form of an expression. The expression may refer to the columns of table, which can be nil. to is the
 // type to which the context converts the expression by assignment, or nil. e is not modified. uses are the user-defined functions

@@ -69,8 +69,7 @@ type Row struct {
 
 // Stream delivers committed transactions in the order of their timestamps. It has no goroutines. One goroutine at a time may use it.
 //
-// The caller must protect the versions since Resolved from garbage collection. The cluster must have the feature
-// clusterversion.History.
+// The caller must protect the versions since Resolved from garbage collection.
 type Stream struct {
 	cfg    Config
 	sender kv.Sender

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/catalogtest"
@@ -106,8 +105,6 @@ func TestLimits(t *testing.T) {
 	}
 	_, err := st.create(t, "more", false)
 	require.Equal(t, sqlstate.ConfigurationLimitExceeded, sqlstate.CodeOf(err))
-	st.Version = clusterversion.NewGate(clusterversion.Previous)
-	require.Error(t, st.Available())
 }
 
 // TestSelection checks that only a consumer with the same tables skips the history without changes.

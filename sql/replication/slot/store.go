@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -31,17 +30,8 @@ type Store struct {
 	DB catalog.DB
 	// Cluster identifies the cluster.
 	Cluster uint64
-	Version *clusterversion.Gate
 	// MaxAge returns how far a slot may fall behind.
 	MaxAge func() time.Duration
-}
-
-// Available returns an error if some nodes of the cluster may not support slots.
-func (st *Store) Available() error {
-	if st.Version.Active(clusterversion.LogicalReplication) {
-		return nil
-	}
-	return sqlstate.NotFinalized("replication slots need a finalised upgrade")
 }
 
 // Create stores a slot with the name, plug-in and database of s at a position. A temporary slot has a lease for the session pid.

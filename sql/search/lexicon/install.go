@@ -11,7 +11,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -19,8 +18,7 @@ import (
 const fileBytesMax = 16 << 20
 
 // Install validates a new or altered dictionary. It reads its files from the folder, stores them in the cluster, and sets d.Files.
-// It commits the files before it returns, so the caller must commit d at a later timestamp. A dictionary with language.FirstEdition
-// cannot read files.
+// It commits the files before it returns, so the caller must commit d at a later timestamp.
 func (l *Library) Install(ctx context.Context, coll *catalog.Collection, d *catalog.TextSearchDict) error {
 	base, _, err := l.base(ctx, coll, d)
 	if err != nil {
@@ -33,7 +31,7 @@ func (l *Library) Install(ctx context.Context, coll *catalog.Collection, d *cata
 	d.Files = nil
 	var texts [][]byte
 	_, err = build(ctx, d, base, func(name string) (string, error) {
-		if l.folder == "" || d.Edition == language.FirstEdition {
+		if l.folder == "" {
 			return "", fs.ErrNotExist
 		}
 		text, err := l.readFile(name)

@@ -6,12 +6,9 @@ import (
 	"io/fs"
 	"maps"
 	"runtime"
-	"slices"
-	"strings"
 	"sync"
 	"weak"
 
-	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/search/textsearch/language"
@@ -30,7 +27,6 @@ const (
 // Library is the cache of a node for parsed dictionaries. It is safe for concurrent use.
 type Library struct {
 	db       catalog.DB
-	version  *clusterversion.Gate
 	folder   string
 	bytesMax int
 	// parsing is a mutex whose wait can be canceled. It lets one goroutine at a time parse a dictionary, and add or remove entries.
@@ -50,8 +46,8 @@ type entry struct {
 }
 
 // NewLibrary returns an empty Library. folder has the files for new dictionaries. It is "" if the node has no such folder.
-func NewLibrary(db catalog.DB, version *clusterversion.Gate, folder string) *Library {
-	return &Library{db: db, version: version, folder: folder, bytesMax: libraryBytesMax, parsing: make(chan struct{}, 1), entries: map[string]*entry{}}
+func NewLibrary(db catalog.DB, folder string) *Library {
+	return &Library{db: db, folder: folder, bytesMax: libraryBytesMax, parsing: make(chan struct{}, 1), entries: map[string]*entry{}}
 }
 
 // dictionary returns the dictionary with an ID, and the descriptors from which it is made.
@@ -59,9 +55,6 @@ func (l *Library) dictionary(ctx context.Context, coll *catalog.Collection, id c
 	d, ok := coll.TextSearch(id).(*catalog.TextSearchDict)
 	if !ok {
 		return nil, nil, sqlstate.New(sqlstate.InternalError, "cache lookup failed for text search dictionary %d", id)
-	}
-	if err := l.checkStemmer(d); err != nil {
-		return nil, nil, err
 	}
 	base, sources, err := l.base(ctx, coll, d)
 	if err != nil {
@@ -79,22 +72,6 @@ func (l *Library) dictionary(ctx context.Context, coll *catalog.Collection, id c
 	return dict, sources, err
 }
 
-// newStemmers are the languages that need clusterversion.Extensions.
-var newStemmers = []string{"armenian", "basque", "catalan", "greek", "hindi", "indonesian", "lithuanian", "nepali", "serbian", "yiddish"}
-
-// checkStemmer returns an error if some nodes may lack the stemmer of a dictionary. They could not write tables that depend on it.
-func (l *Library) checkStemmer(d *catalog.TextSearchDict) error {
-	if l.version.Active(clusterversion.Extensions) {
-		return nil
-	}
-	for _, o := range d.Options {
-		if name := strings.ToLower(o.Value); strings.EqualFold(o.Name, "language") && slices.Contains(newStemmers, name) {
-			return sqlstate.NotFinalized("the Snowball stemmer for %s needs a finalised upgrade", name)
-		}
-	}
-	return nil
-}
-
 // base returns the dictionary on which a thesaurus is based, or nil for other templates. A base is never a thesaurus.
 func (l *Library) base(ctx context.Context, coll *catalog.Collection, d *catalog.TextSearchDict) (*language.Dictionary, []catalog.Descriptor, error) {
 	if d.Base == 0 {
@@ -110,7 +87,7 @@ func build(ctx context.Context, d *catalog.TextSearchDict, base *language.Dictio
 		return nil, sqlstate.New(sqlstate.InternalError, "cache lookup failed for text search template %d", d.Template)
 	}
 	meter := &types.Meter{Interrupted: func() error { return context.Cause(ctx) }}
-	in := &language.Input{Read: read, Base: base, Edition: d.Edition, Step: meter.Step}
+	in := &language.Input{Read: read, Base: base, Step: meter.Step}
 	for _, o := range d.Options {
 		in.Options = append(in.Options, language.Option{Name: o.Name, Value: o.Value})
 	}
@@ -139,7 +116,7 @@ func (l *Library) readStored(ctx context.Context, d *catalog.TextSearchDict, nam
 func cacheKey(sources []catalog.Descriptor) (text string) {
 	for _, s := range sources {
 		d := s.(*catalog.TextSearchDict)
-		text += fmt.Sprintf("%d %d %q %x;", d.Template, d.Edition, d.Options, d.Files)
+		text += fmt.Sprintf("%d %q %x;", d.Template, d.Options, d.Files)
 	}
 	return text
 }

@@ -17,7 +17,7 @@ import (
 
 // TestMemoryLimit checks that the Library evicts unused dictionaries, and counts those in use.
 func TestMemoryLimit(t *testing.T) {
-	l, parsed := NewLibrary(nil, nil, ""), 0
+	l, parsed := NewLibrary(nil, ""), 0
 	get := func(key string) (*language.Dictionary, error) {
 		return l.getOrParse(t.Context(), key, libraryBytesMax/2, func() (*language.Dictionary, error) {
 			parsed++
@@ -41,9 +41,9 @@ func TestMemoryLimit(t *testing.T) {
 
 func TestInstall(t *testing.T) {
 	folder := t.TempDir()
-	l := NewLibrary(catalogtest.New(1), nil, folder)
+	l := NewLibrary(catalogtest.New(1), folder)
 	install := func(name string) (*catalog.TextSearchDict, error) {
-		d := &catalog.TextSearchDict{Template: catalog.ID(language.Synonym.OID), Edition: language.LatestEdition,
+		d := &catalog.TextSearchDict{Template: catalog.ID(language.Synonym.OID), Edition: catalog.DictionaryEdition,
 			Options: []catalog.Param{{Name: "synonyms", Value: name}}}
 		return d, l.Install(t.Context(), nil, d)
 	}

@@ -59,11 +59,8 @@ type root struct {
 	Node Node `d:"1"`
 }
 
-// IsTree reports whether a stored text is an encoded tree. Otherwise it is SQL, as earlier releases stored it.
+// IsTree reports whether a stored text is an encoded tree. Otherwise it is SQL.
 func IsTree(stored string) bool { return strings.HasPrefix(stored, "{") }
-
-// IsOutdated reports whether an earlier release has stored a text: it is SQL, or a tree of an earlier version.
-func IsOutdated(stored string) bool { return stored != "" && versionOf(stored) < treeVersion }
 
 // versionOf returns the version of an encoded tree, or 0 for other texts.
 func versionOf(stored string) byte {

@@ -17,9 +17,6 @@ func TestEncodedTree(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, tree, back)
 	require.Equal(t, "{AgMWDQMDBQE+BQgKAwVwcmljZQcEAwMBMA", Encode(tree))
-	require.True(t, IsOutdated(stored))
-	require.True(t, IsOutdated("price > 0"))
-	require.False(t, IsOutdated(Encode(tree)))
 	require.Equal(t, stored, MapStored(stored, func(id OID) OID { return id }, nil), "a copy must keep the version")
 	for text, want := range map[string]string{
 		"{":            "empty",

@@ -58,22 +58,8 @@ type Input struct {
 	Read func(name string) (string, error)
 	// Base is the dictionary that the option "dictionary" of a thesaurus names.
 	Base *Dictionary
-	// Edition is the edition of the templates with which the dictionary was created or last altered.
-	Edition Edition
-	Step    textsearch.Step
+	Step textsearch.Step
 }
-
-// Edition is the version of the data that are built into templates, such as the rules of unaccent. A dictionary keeps its edition
-// after an upgrade, because indexes contain its lexemes.
-type Edition uint8
-
-const (
-	// FirstEdition is that of dictionaries created before clusterversion.Extensions was active. They read no files, and have the
-	// template simple or snowball, or that of an extension.
-	FirstEdition Edition = iota
-	// LatestEdition is that of new dictionaries.
-	LatestEdition
-)
 
 // Option is a parameter of a dictionary, such as stopwords = english.
 type Option struct{ Name, Value string }
