@@ -375,8 +375,8 @@ type EnumLabel struct {
 type View struct {
 	Header  `d:"1"`
 	Columns []Column `d:"2"`
-	// Query is the defining SELECT in its stored form (see Expr). SearchPath is only set if the catalog has
-	// the query. Unqualified names in the query then resolve with it.
+	// Query is the defining SELECT in its stored form (see Expr). If it is SQL instead, its unqualified names resolve with
+	// SearchPath.
 	Query      string       `d:"3"`
 	SearchPath []string     `d:"4"`
 	DependsOn  []Dependency `d:"5"`

@@ -17,6 +17,30 @@ type alterAction struct {
 	pass alterPass
 	// hint means that the action only affects ANALYZE or CLUSTER, so it need not wait for the users of the table.
 	hint bool
+	// notOnTyped refuses the action on typed tables. It is the phrase for the message.
+	notOnTyped string
+
+	// check refuses the action because of the table's parents or children. It may be nil.
+	check func(a *alteration, act *ast.AlterAction, p position) error
+	// apply performs the action on one table. The table may be a child to which the action has recursed.
+	apply applyFunc
+	// recurse reports whether a child gets the action. It may adapt act, which is a copy.
+	recurse func(r *recursion, act *ast.AlterAction) (applies bool, err error)
+	// applyOther performs the action on a view or a sequence.
+	applyOther func(x *statement, rel catalog.Relation, act *ast.AlterAction) error
+	// runAlone replaces apply and recurse for an action that is the only one of its statement, and takes its own locks.
+	runAlone func(x *statement, table catalog.ID, act *ast.AlterAction) error
+}
+
+type applyFunc func(a *alteration, act *ast.AlterAction) error
+
+// position is the place of a table among its parents and children. Only the table that the statement names counts as a child or an
+// ancestor, because recursion may change what a user may not.
+type position struct {
+	// child means that the table is a partition or inherits. ancestor means that other tables inherit from it.
+	child, ancestor bool
+	// only means that the statement has ONLY. withoutPartitions means that it thereby leaves out partitions.
+	only, withoutPartitions bool
 }
 
 // relationKinds is a set of kinds of relations.
@@ -41,46 +65,159 @@ const (
 	passAddConstraint
 )
 
-// alterActions has a row for each action. An action without a row applies to no relation.
-var alterActions = map[ast.AlterActionKind]alterAction{
-	ast.AddColumn:               {name: "ADD COLUMN", on: onTable, pass: passAddColumn},
-	ast.DropColumn:              {name: "DROP COLUMN", on: onTable, pass: passDrop},
-	ast.AlterColumnType:         {name: "ALTER COLUMN ... SET DATA TYPE", on: onTable, pass: passType},
-	ast.AlterColumnSetDefault:   {name: "ALTER COLUMN ... SET DEFAULT", on: onTable | onView, pass: passOther},
-	ast.AlterColumnDropDefault:  {name: "ALTER COLUMN ... SET DEFAULT", on: onTable | onView, pass: passDrop},
-	ast.AlterColumnSetNotNull:   {name: "ALTER COLUMN ... SET NOT NULL", on: onTable, pass: passOther},
-	ast.AlterColumnDropNotNull:  {name: "ALTER COLUMN ... DROP NOT NULL", on: onTable, pass: passDrop},
-	ast.AlterColumnDropExpr:     {name: "ALTER COLUMN ... DROP EXPRESSION", on: onTable, pass: passDrop},
-	ast.AlterColumnAddIdentity:  {name: "ALTER COLUMN ... ADD IDENTITY", on: onTable, pass: passOther},
-	ast.AlterColumnSetIdentity:  {name: "ALTER COLUMN ... SET", on: onTable, pass: passOther},
-	ast.AlterColumnDropIdentity: {name: "ALTER COLUMN ... DROP IDENTITY", on: onTable, pass: passDrop},
-	ast.AlterColumnStatistics:   {name: "ALTER COLUMN ... SET STATISTICS", on: onTable | onMaterialized, pass: passOther, hint: true},
-	ast.AlterColumnStorage:      {name: "ALTER COLUMN ... SET STORAGE", on: onTable | onMaterialized, pass: passOther},
-	ast.AlterColumnCompression:  {name: "ALTER COLUMN ... SET COMPRESSION", on: onTable | onMaterialized, pass: passOther},
-	ast.AlterColumnSetOptions:   {name: "ALTER COLUMN ... SET", on: onTable | onMaterialized, pass: passOther, hint: true},
-	ast.AlterColumnResetOptions: {name: "ALTER COLUMN ... RESET", on: onTable | onMaterialized, pass: passOther},
-	ast.AddConstraint:           {name: "ADD CONSTRAINT", on: onTable, pass: passAddConstraint},
-	ast.AlterConstraint:         {name: "ALTER CONSTRAINT", on: onTable, pass: passOther},
-	ast.ValidateConstraint:      {name: "VALIDATE CONSTRAINT", on: onTable, pass: passOther},
-	ast.DropConstraint:          {name: "DROP CONSTRAINT", on: onTable, pass: passDrop},
-	ast.SetStorageOptions:       {name: "SET", on: onTable | onMaterialized | onView, pass: passOther},
-	ast.ResetStorageOptions:     {name: "RESET", on: onTable | onMaterialized | onView, pass: passOther},
-	ast.ChangeOwner:             {name: "OWNER TO", on: onTable | onMaterialized | onView | onSequence, pass: passOther},
-	ast.SetLogged:               {name: "SET LOGGED", on: onTable | onSequence, pass: passOther},
-	ast.SetUnlogged:             {name: "SET UNLOGGED", on: onTable | onSequence, pass: passOther},
-	ast.SetTableSpace:           {name: "SET TABLESPACE", on: onTable | onMaterialized, pass: passOther},
-	ast.SetAccessMethod:         {name: "SET ACCESS METHOD", on: onTable | onMaterialized, pass: passOther},
-	ast.ClusterOn:               {name: "CLUSTER ON", on: onTable | onMaterialized, pass: passOther, hint: true},
-	ast.SetWithoutCluster:       {name: "SET WITHOUT CLUSTER", on: onTable | onMaterialized, pass: passOther, hint: true},
-	ast.ReplicaIdentity:         {name: "REPLICA IDENTITY", on: onTable | onMaterialized, pass: passOther},
-	ast.RowSecurity:             {name: "%s ROW SECURITY", on: onTable, pass: passOther},
-	ast.Inherit:                 {name: "INHERIT", on: onTable, pass: passOther},
-	ast.NoInherit:               {name: "NO INHERIT", on: onTable, pass: passOther},
-	ast.AttachPartition:         {name: "ATTACH PARTITION", on: onTable, pass: passOther},
-	ast.DetachPartition:         {name: "DETACH PARTITION", on: onTable, pass: passOther},
-	ast.RuleSwitch:              {name: "%s RULE", on: onTable, pass: passOther},
-	ast.TriggerSwitch:           {name: "%s TRIGGER", on: onTable, pass: passOther},
-	ast.SetType:                 {name: "OF", on: onTable, pass: passOther},
+// alterActions has a row for each action. TestAlterActions checks that each row is complete.
+var alterActions [ast.NumAlterActionKinds]alterAction
+
+// init fills the table. An initializer would be a cycle, because actions recurse.
+func init() {
+	alterActions = [...]alterAction{
+		ast.AddColumn: {
+			name: "ADD COLUMN", on: onTable, pass: passAddColumn, notOnTyped: "add column to",
+			check: checkAddColumn, apply: (*alteration).addColumn, recurse: recurseAddColumn,
+		},
+		ast.DropColumn: {
+			name: "DROP COLUMN", on: onTable, pass: passDrop, notOnTyped: "drop column from",
+			check: checkDropColumn, apply: (*alteration).dropColumn, recurse: recurseDropColumn,
+		},
+		ast.AlterColumnType: {
+			name: "ALTER COLUMN ... SET DATA TYPE", on: onTable, pass: passType, notOnTyped: "alter column type of",
+			check: checkColumnType, apply: (*alteration).setColumnType, recurse: toChildren,
+		},
+		ast.AlterColumnSetDefault: {
+			name: "ALTER COLUMN ... SET DEFAULT", on: onTable | onView, pass: passOther,
+			apply: onColumn((*alteration).setColumnDefault), recurse: toChildren, applyOther: alterViewDefault,
+		},
+		ast.AlterColumnDropDefault: {
+			name: "ALTER COLUMN ... SET DEFAULT", on: onTable | onView, pass: passDrop,
+			apply: onColumn((*alteration).dropColumnDefault), recurse: toChildren, applyOther: alterViewDefault,
+		},
+		ast.AlterColumnSetNotNull: {
+			name: "ALTER COLUMN ... SET NOT NULL", on: onTable, pass: passOther,
+			check: checkSetNotNull, apply: onColumn((*alteration).setNotNull), recurse: toChildren,
+		},
+		ast.AlterColumnDropNotNull: {
+			name: "ALTER COLUMN ... DROP NOT NULL", on: onTable, pass: passDrop,
+			check: checkDropNotNull, apply: onColumn((*alteration).dropNotNull), recurse: toChildren,
+		},
+		ast.AlterColumnDropExpr: {
+			name: "ALTER COLUMN ... DROP EXPRESSION", on: onTable, pass: passDrop,
+			check: checkDropExpression, apply: onColumn((*alteration).dropExpression), recurse: toChildren,
+		},
+		ast.AlterColumnAddIdentity: {
+			name: "ALTER COLUMN ... ADD IDENTITY", on: onTable, pass: passOther,
+			apply: onColumn((*alteration).addIdentity), recurse: noRecursion,
+		},
+		ast.AlterColumnSetIdentity: {
+			name: "ALTER COLUMN ... SET", on: onTable, pass: passOther,
+			apply: onColumn((*alteration).setIdentity), recurse: noRecursion,
+		},
+		ast.AlterColumnDropIdentity: {
+			name: "ALTER COLUMN ... DROP IDENTITY", on: onTable, pass: passDrop,
+			apply: onColumn((*alteration).dropIdentity), recurse: noRecursion,
+		},
+		ast.AlterColumnStatistics: {
+			name: "ALTER COLUMN ... SET STATISTICS", on: onTable | onMaterialized, pass: passOther, hint: true,
+			apply: onColumn((*alteration).setStatistics), recurse: toChildren,
+		},
+		ast.AlterColumnStorage: {
+			name: "ALTER COLUMN ... SET STORAGE", on: onTable | onMaterialized, pass: passOther,
+			apply: onColumn((*alteration).setColumnStorage), recurse: toChildren,
+		},
+		ast.AlterColumnCompression: {
+			name: "ALTER COLUMN ... SET COMPRESSION", on: onTable | onMaterialized, pass: passOther,
+			apply: onColumn((*alteration).setColumnCompression), recurse: noRecursion,
+		},
+		ast.AlterColumnSetOptions: {
+			name: "ALTER COLUMN ... SET", on: onTable | onMaterialized, pass: passOther, hint: true,
+			apply: onColumn((*alteration).alterColumnOptions), recurse: noRecursion,
+		},
+		ast.AlterColumnResetOptions: {
+			name: "ALTER COLUMN ... RESET", on: onTable | onMaterialized, pass: passOther,
+			apply: onColumn((*alteration).alterColumnOptions), recurse: noRecursion,
+		},
+		ast.AddConstraint: {
+			name: "ADD CONSTRAINT", on: onTable, pass: passAddConstraint,
+			check: checkAddConstraint, apply: applyAddConstraint, recurse: noRecursion, // children get their parts afterwards, in passDown and inheritChecks
+		},
+		ast.AlterConstraint: {
+			name: "ALTER CONSTRAINT", on: onTable, pass: passOther,
+			apply: (*alteration).alterConstraint, recurse: recurseToConstraintPart,
+		},
+		ast.ValidateConstraint: {
+			name: "VALIDATE CONSTRAINT", on: onTable, pass: passOther,
+			check: checkValidate, apply: (*alteration).validate, recurse: recurseValidate,
+		},
+		ast.DropConstraint: {
+			name: "DROP CONSTRAINT", on: onTable, pass: passDrop,
+			check: checkDropConstraint, apply: (*alteration).dropConstraint, recurse: recurseDropConstraint,
+		},
+		ast.SetStorageOptions: {
+			name: "SET", on: onTable | onMaterialized | onView, pass: passOther,
+			check: checkSetOptions, apply: (*alteration).alterOptions, recurse: noRecursion, applyOther: alterOptionsOfView,
+		},
+		ast.ResetStorageOptions: {
+			name: "RESET", on: onTable | onMaterialized | onView, pass: passOther,
+			apply: (*alteration).alterOptions, recurse: noRecursion, applyOther: alterOptionsOfView,
+		},
+		ast.ChangeOwner: {
+			name: "OWNER TO", on: onTable | onMaterialized | onView | onSequence, pass: passOther,
+			apply: (*alteration).changeOwner, recurse: noRecursion, applyOther: changeOtherOwner,
+		},
+		ast.SetLogged: {
+			name: "SET LOGGED", on: onTable | onSequence, pass: passOther,
+			apply: (*alteration).setLogged, recurse: noRecursion, applyOther: setSequenceLogged,
+		},
+		ast.SetUnlogged: {
+			name: "SET UNLOGGED", on: onTable | onSequence, pass: passOther,
+			apply: (*alteration).setLogged, recurse: noRecursion, applyOther: setSequenceLogged,
+		},
+		ast.SetTableSpace: {
+			name: "SET TABLESPACE", on: onTable | onMaterialized, pass: passOther,
+			apply: (*alteration).setTablespace, recurse: noRecursion,
+		},
+		ast.SetAccessMethod: {
+			name: "SET ACCESS METHOD", on: onTable | onMaterialized, pass: passOther,
+			apply: (*alteration).refuseUnsupported, recurse: noRecursion,
+		},
+		ast.ClusterOn: {
+			name: "CLUSTER ON", on: onTable | onMaterialized, pass: passOther, hint: true,
+			check: checkClusterOn, apply: (*alteration).setCluster, recurse: noRecursion,
+		},
+		ast.SetWithoutCluster: {
+			name: "SET WITHOUT CLUSTER", on: onTable | onMaterialized, pass: passOther, hint: true,
+			apply: (*alteration).setCluster, recurse: noRecursion,
+		},
+		ast.ReplicaIdentity: {
+			name: "REPLICA IDENTITY", on: onTable | onMaterialized, pass: passOther,
+			apply: (*alteration).replicaIdentity, recurse: noRecursion,
+		},
+		ast.RowSecurity: {
+			name: "%s ROW SECURITY", on: onTable, pass: passOther,
+			apply: (*alteration).switchRowSecurity, recurse: noRecursion,
+		},
+		ast.Inherit: {
+			name: "INHERIT", on: onTable, pass: passOther, notOnTyped: "change inheritance of",
+			apply: (*alteration).inheritFrom, recurse: noRecursion,
+		},
+		ast.NoInherit: {
+			name: "NO INHERIT", on: onTable, pass: passOther, notOnTyped: "change inheritance of",
+			apply: (*alteration).noInherit, recurse: noRecursion,
+		},
+		ast.AttachPartition: {name: "ATTACH PARTITION", on: onTable, pass: passOther, runAlone: (*statement).attachPartition},
+		ast.DetachPartition: {name: "DETACH PARTITION", on: onTable, pass: passOther, runAlone: (*statement).detachPartition},
+		ast.RuleSwitch: {
+			name: "%s RULE", on: onTable, pass: passOther,
+			apply: (*alteration).switchRule, recurse: noRecursion,
+		},
+		ast.TriggerSwitch: {
+			name: "%s TRIGGER", on: onTable, pass: passOther,
+			apply: (*alteration).switchTriggers, recurse: recurseSwitchTriggers,
+		},
+		ast.SetType: {
+			name: "OF", on: onTable, pass: passOther,
+			apply: (*alteration).setOfType, recurse: noRecursion,
+		},
+	}
 }
 
 func pass(act *ast.AlterAction) alterPass { return alterActions[act.Kind].pass }
@@ -98,4 +235,31 @@ func appliesTo(act *ast.AlterAction, rel catalog.Relation) error {
 	name := strings.Replace(a.name, "%s", strings.ToUpper(act.Value), 1)
 	return sqlstate.New(sqlstate.WrongObjectType, "ALTER action %s cannot be performed on relation %q", name, rel.Head().Name).
 		WithDetail("This operation is not supported for %ss.", catalog.KindName(rel))
+}
+
+// run checks an action and performs it on the table. only says that the statement has ONLY.
+func (a *alteration) run(act *ast.AlterAction, only bool) error {
+	action, t, named := &alterActions[act.Kind], a.t, !a.x.inheriting
+	if action.check != nil {
+		p := position{
+			child: named && (t.Parent != 0 || len(t.InheritsFrom) > 0), ancestor: named && len(t.InheritedBy) > 0,
+			only: only, withoutPartitions: named && only && t.Partitioned() && len(t.Partitioning.Partitions) > 0,
+		}
+		if err := action.check(a, act, p); err != nil {
+			return err
+		}
+	}
+	if action.notOnTyped != "" && t.OfType != 0 && !a.x.retyping {
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot %s typed table", action.notOnTyped)
+	}
+	if action.apply == nil {
+		return a.refuseUnsupported(act) // an action with runAlone among others
+	}
+	return action.apply(a, act)
+}
+
+const hintWithoutOnly = "Do not specify the ONLY keyword."
+
+func invalidDefinition(format string, args ...any) *sqlstate.Error {
+	return sqlstate.New(sqlstate.InvalidTableDefinition, format, args...)
 }

@@ -353,55 +353,6 @@ func (x *statement) descendants(id catalog.ID) []catalog.ID {
 	return out[1:]
 }
 
-// ofParent returns an error if an action is not possible on a table with descendants. only says that the statement has ONLY.
-func (a *alteration) ofParent(act *ast.AlterAction, only bool) error {
-	t := a.t
-	if len(t.InheritedBy) == 0 || a.x.inheriting {
-		return nil
-	}
-	refuse := func(format string, args ...any) error {
-		return sqlstate.New(sqlstate.InvalidTableDefinition, format, args...)
-	}
-	switch act.Kind {
-	case ast.AddColumn:
-		if _, _, ok := t.ColumnByName(act.Column.Name); ok {
-			return nil
-		}
-		if only {
-			return refuse("column must be added to child tables too")
-		}
-		if slices.ContainsFunc(act.Column.Constraints, func(c *ast.ColumnConstraint) bool { return c.Kind == ast.ConstraintIdentity }) {
-			return refuse("cannot recursively add identity column to table that has child tables")
-		}
-	case ast.AlterColumnType:
-		if _, _, ok := t.ColumnByName(act.Name); ok && only {
-			return refuse("type of inherited column %q must be changed in child tables too", act.Name)
-		}
-		tree := append(a.x.descendants(t.ID), t.ID)
-		for _, id := range tree {
-			child := a.x.coll.Table(id)
-			for _, p := range a.x.coll.ParentsOf(child) {
-				if _, _, ok := p.ColumnByName(act.Name); ok && id != t.ID && !slices.Contains(tree, p.ID) {
-					return refuse("cannot alter inherited column %q of relation %q", act.Name, child.Name)
-				}
-			}
-		}
-	case ast.AlterColumnDropExpr:
-		if only {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "ALTER TABLE / DROP EXPRESSION must be applied to child tables too")
-		}
-	case ast.AddConstraint:
-		if only && act.Table.Kind == ast.ConstraintCheck && !act.Table.NoInherit {
-			return refuse("constraint must be added to child tables too")
-		}
-	case ast.ValidateConstraint:
-		if only && slices.ContainsFunc(t.Checks, func(k catalog.Check) bool { return k.Name == act.Name && k.NotValid && !k.NoInherit }) {
-			return refuse("constraint must be validated on child tables too")
-		}
-	}
-	return nil
-}
-
 // alterDescendants repeats the actions of ALTER TABLE on the tables that inherit from a table. before is the table as it was
 // before the statement.
 func (x *statement) alterDescendants(stmt *ast.AlterTable, before *catalog.Table) error {
@@ -422,15 +373,11 @@ func (x *statement) alterDescendants(stmt *ast.AlterTable, before *catalog.Table
 			return errUnreadableChild(id)
 		}
 		own := *stmt
-		own.Only, own.Actions = true, nil
-		for _, act := range actions {
-			a, err := x.inheritedAction(act, stmt.Only, before, x.coll.Table(id))
-			if err != nil {
-				return err
-			}
-			if a != nil {
-				own.Actions = append(own.Actions, a)
-			}
+		own.Only = true
+		r := recursion{x: x, stmt: stmt, before: before}
+		var err error
+		if own.Actions, err = r.actionsFor(id, actions); err != nil {
+			return err
 		}
 		if len(own.Actions) > 0 {
 			if err := x.alterChild(&own, id); err != nil {
@@ -442,72 +389,6 @@ func (x *statement) alterDescendants(stmt *ast.AlterTable, before *catalog.Table
 		}
 	}
 	return nil
-}
-
-// inheritedAction returns the action for a descendant that corresponds to an action on its ancestor, or nil if there is none.
-func (x *statement) inheritedAction(act *ast.AlterAction, only bool, before, t *catalog.Table) (*ast.AlterAction, error) {
-	own := *act
-	switch act.Kind {
-	case ast.AddColumn:
-		if _, _, ok := before.ColumnByName(act.Column.Name); ok {
-			return nil, nil // IF NOT EXISTS
-		}
-		var from *catalog.Table
-		var c *catalog.Column
-		for _, p := range x.coll.ParentsOf(t) {
-			if col, _, ok := p.ColumnByName(act.Column.Name); ok {
-				from, c = p, col
-				break
-			}
-		}
-		if err := x.requireChild(t, x.requireOwner); err != nil { // also if the column is only merged
-			return nil, err
-		}
-		if have, _, ok := t.ColumnByName(act.Column.Name); ok {
-			if !have.Type.Same(c.Type) || have.Type.Typmod != c.Type.Typmod {
-				return nil, sqlstate.New(sqlstate.DatatypeMismatch, "child table %q has different type for column %q", t.Name, c.Name)
-			}
-			if have.Collation != c.Collation {
-				return nil, sqlstate.New(sqlstate.CollationMismatch, "child table %q has different collation for column %q", t.Name, c.Name)
-			}
-			x.notice(sqlstate.SuccessfulCompletion, "merging definition of column %q for child %q", c.Name, t.Name)
-			return nil, nil
-		}
-		def, err := x.columnDef(from, c, map[string]bool{"defaults": true, "generated": true})
-		own.Column, own.IfExists = def, false
-		return &own, err
-	case ast.DropColumn:
-		c, _, ok := t.ColumnByName(act.Name)
-		if only && ok && slices.Contains(t.InheritsFrom, before.ID) {
-			return nil, x.nowOwn(t.ID, func(t *catalog.Table) { t.Column(c.Num).NotLocal = false })
-		}
-		if only || !ok || !c.NotLocal || x.coll.ColumnParents(t, act.Name) > 0 {
-			return nil, nil
-		}
-		return &own, nil
-	case ast.DropConstraint:
-		i := slices.IndexFunc(t.Checks, func(k catalog.Check) bool { return k.Name == act.Name })
-		inherited := slices.ContainsFunc(before.Checks, func(k catalog.Check) bool { return k.Name == act.Name && !k.NoInherit })
-		if only && i >= 0 && inherited && slices.Contains(t.InheritsFrom, before.ID) {
-			return nil, x.nowOwn(t.ID, func(t *catalog.Table) { t.Checks[i].NotLocal = false })
-		}
-		if only || i < 0 || !t.Checks[i].NotLocal || x.coll.CheckParents(t, act.Name) > 0 {
-			return nil, nil
-		}
-		return &own, nil
-	case ast.AlterColumnType, ast.AlterColumnSetDefault, ast.AlterColumnDropDefault, ast.AlterColumnSetNotNull, ast.AlterColumnDropNotNull, ast.AlterColumnDropExpr,
-		ast.AlterColumnStorage, ast.AlterColumnStatistics:
-		if only {
-			return nil, nil
-		}
-		return &own, nil
-	case ast.ValidateConstraint:
-		if only || !slices.ContainsFunc(t.Checks, func(k catalog.Check) bool { return k.Name == act.Name }) {
-			return nil, nil
-		}
-		return &own, nil
-	}
-	return nil, nil
 }
 
 // nowOwn calls mark, which marks a column or constraint of a table as its own.

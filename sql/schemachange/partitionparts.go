@@ -483,31 +483,20 @@ func (x *statement) referencing(t *catalog.Table) []catalog.InboundKey {
 	return out
 }
 
-// alterPartitions repeats the actions of ALTER TABLE on the partitions, as far as partAction returns them. Then passDown adds the
+// alterPartitions repeats the actions of ALTER TABLE on the partitions, as far as they recurse. Then passDown adds the
 // partitions' parts of new constraints.
 func (x *statement) alterPartitions(stmt *ast.AlterTable, before *catalog.Table) error {
 	id := before.ID
 	err := x.eachPartition(id, func(parent *catalog.Table, part catalog.ID) error {
 		own := *stmt
-		own.Actions = nil
-		dropped := func(column string) bool {
-			return slices.ContainsFunc(stmt.Actions, func(act *ast.AlterAction) bool { return act.Kind == ast.DropColumn && act.Name == column })
-		}
-		for _, act := range stmt.Actions {
-			a, err := x.partAction(act, dropped, before, parent, x.coll.Table(part))
-			if err != nil {
-				return err
-			}
-			if a != nil {
-				own.Actions = append(own.Actions, a)
-			}
-		}
-		if len(own.Actions) == 0 {
-			return nil
+		r := recursion{x: x, stmt: stmt, before: before, partitioned: parent}
+		var err error
+		if own.Actions, err = r.actionsFor(part, stmt.Actions); len(own.Actions) == 0 || err != nil {
+			return err
 		}
 		was := x.inheriting
 		x.inheriting = true
-		err := x.alterChild(&own, part)
+		err = x.alterChild(&own, part)
 		x.inheriting = was
 		return err
 	})
@@ -515,42 +504,6 @@ func (x *statement) alterPartitions(stmt *ast.AlterTable, before *catalog.Table)
 		return err
 	}
 	return x.passDown(before, x.requireOwner)
-}
-
-// partAction returns the action for a partition that corresponds to an action on its parent, or nil if there is none. dropped
-// reports whether the statement drops a column.
-func (x *statement) partAction(act *ast.AlterAction, dropped func(column string) bool, before, parent, part *catalog.Table) (*ast.AlterAction, error) {
-	own := *act
-	switch act.Kind {
-	case ast.AddColumn:
-		if _, _, ok := part.ColumnByName(act.Column.Name); ok && !dropped(act.Column.Name) {
-			return nil, nil // ADD COLUMN IF NOT EXISTS
-		}
-		c, _, _ := parent.ColumnByName(act.Column.Name)
-		def, err := x.columnDef(parent, c, map[string]bool{"defaults": true, "generated": true})
-		own.Column, own.IfExists = def, false
-		return &own, err
-	case ast.DropColumn:
-		if _, _, ok := part.ColumnByName(act.Name); !ok {
-			return nil, nil
-		}
-		return &own, nil
-	case ast.AlterColumnType, ast.AlterColumnSetDefault, ast.AlterColumnDropDefault, ast.AlterColumnSetNotNull, ast.AlterColumnDropNotNull, ast.AlterColumnDropExpr,
-		ast.AlterColumnStorage, ast.AlterColumnStatistics:
-		return &own, nil
-	case ast.DropConstraint, ast.ValidateConstraint, ast.AlterConstraint:
-		name := partConstraint(before, part, act.Name)
-		if own.Name = name; name == "" {
-			return nil, nil
-		}
-		return &own, nil
-	case ast.TriggerSwitch:
-		if g := parent.TriggerByName(act.Name); g != nil && g.Type&catalog.TriggerRow == 0 {
-			return nil, nil // partitions have no parts of statement triggers
-		}
-		return &own, nil
-	}
-	return nil, nil
 }
 
 // partConstraint returns the name of a partition's part of a constraint, or "" if it has none.
@@ -577,129 +530,6 @@ func partConstraint(t, part *catalog.Table, name string) string {
 		}
 	}
 	return ""
-}
-
-// ofChild returns an error if an action would change an inherited property of a partition, or of a table that inherits.
-func (a *alteration) ofChild(act *ast.AlterAction) error {
-	x, t := a.x, a.t
-	if t.Parent == 0 && len(t.InheritsFrom) == 0 || x.inheriting {
-		return nil
-	}
-	refuse := func(format string, args ...any) error {
-		return sqlstate.New(sqlstate.InvalidTableDefinition, format, args...)
-	}
-	switch act.Kind {
-	case ast.AddColumn:
-		if t.Parent != 0 {
-			return sqlstate.New(sqlstate.WrongObjectType, "cannot add column to a partition")
-		}
-	case ast.DropColumn:
-		if x.coll.ColumnParents(t, act.Name) > 0 {
-			return refuse("cannot drop inherited column %q", act.Name)
-		}
-	case ast.AlterColumnType:
-		if x.coll.ColumnParents(t, act.Name) > 0 {
-			return refuse("cannot alter inherited column %q", act.Name)
-		}
-	case ast.AlterColumnDropExpr:
-		if x.coll.ColumnParents(t, act.Name) > 0 && t.Parent == 0 {
-			return refuse("cannot drop generation expression from inherited column")
-		}
-	case ast.AlterColumnDropNotNull:
-		if t.Parent == 0 {
-			return nil
-		}
-		if c, _, ok := x.coll.Table(t.Parent).ColumnByName(act.Name); ok && c.NotNull {
-			return refuse("column %q is marked NOT NULL in parent table", act.Name)
-		}
-	case ast.DropConstraint:
-		inherited := slices.ContainsFunc(t.Checks, func(k catalog.Check) bool { return k.Name == act.Name }) && x.coll.CheckParents(t, act.Name) > 0 ||
-			slices.ContainsFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return fk.Name == act.Name && fk.Parent != 0 })
-		if ix := t.IndexByName(act.Name); inherited || ix != nil && ix.Constraint != 0 && ix.Parent != 0 {
-			return refuse("cannot drop inherited constraint %q of relation %q", act.Name, t.Name)
-		}
-	}
-	return nil
-}
-
-// noStorageOptions returns an error for storage options of a partitioned table, because it stores no rows. It may have a
-// placement policy and max_staleness, which its partitions inherit.
-func noStorageOptions(options []ast.Option) error {
-	for _, o := range options {
-		if !isPlacementOption(o.Name) && !tableOptions[o.Name].staleness {
-			return sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized parameter %q", o.Name)
-		}
-	}
-	return nil
-}
-
-// ofPartitioned returns an error if an action is not possible on a partitioned table.
-func (a *alteration) ofPartitioned(act *ast.AlterAction, only bool) error {
-	t := a.t
-	if !t.Partitioned() {
-		return nil
-	}
-	refuse := func(format string, args ...any) *sqlstate.Error {
-		return sqlstate.New(sqlstate.InvalidTableDefinition, format, args...)
-	}
-	parts := only && !a.x.inheriting && len(t.Partitioning.Partitions) > 0
-	switch act.Kind {
-	case ast.AddColumn:
-		if parts {
-			return refuse("column must be added to child tables too")
-		}
-		identity := slices.ContainsFunc(act.Column.Constraints, func(c *ast.ColumnConstraint) bool { return c.Kind == ast.ConstraintIdentity })
-		if identity && len(t.Partitioning.Partitions) > 0 {
-			return refuse("cannot recursively add identity column to table that has child tables")
-		}
-	case ast.DropColumn, ast.AlterColumnType:
-		c, _, ok := t.ColumnByName(act.Name)
-		if !ok {
-			return nil
-		}
-		verb := map[ast.AlterActionKind]string{ast.DropColumn: "drop", ast.AlterColumnType: "alter"}[act.Kind]
-		if in, _ := t.InPartitionKey(c.Num); in {
-			return refuse("cannot %s column %q because it is part of the partition key of relation %q", verb, act.Name, t.Name)
-		}
-		if parts && act.Kind == ast.DropColumn {
-			return refuse("cannot drop column from only the partitioned table when partitions exist").WithHint("Do not specify the ONLY keyword.")
-		}
-	case ast.AddConstraint:
-		if parts && act.Table.Kind == ast.ConstraintCheck && !act.Table.NoInherit {
-			return refuse("constraint must be added to child tables too")
-		}
-		if act.Table.Kind == ast.ConstraintCheck && act.Table.NoInherit {
-			return refuse("cannot add NO INHERIT constraint to partitioned table %q", t.Name)
-		}
-		if only && act.Table.Kind == ast.ConstraintForeignKey {
-			return sqlstate.New(sqlstate.WrongObjectType, "cannot use ONLY for foreign key on partitioned table %q referencing relation %q", t.Name, act.Table.References.Table.Name)
-		}
-		if act.Table.NotValid && act.Table.Kind == ast.ConstraintForeignKey {
-			return sqlstate.New(sqlstate.WrongObjectType, "cannot add NOT VALID foreign key on partitioned table %q referencing relation %q", t.Name, act.Table.References.Table.Name).
-				WithDetail("This feature is not yet supported on partitioned tables.")
-		}
-		if parts && act.Table.Kind == ast.ConstraintPrimaryKey {
-			for _, c := range act.Table.Columns {
-				if err := a.partsNotNull(c.Text); err != nil {
-					return err
-				}
-			}
-		}
-	case ast.AlterColumnSetNotNull:
-		if only {
-			return a.partsNotNull(act.Name)
-		}
-	case ast.AlterColumnDropNotNull, ast.DropConstraint:
-		constraint := act.Kind == ast.AlterColumnDropNotNull || slices.ContainsFunc(t.Checks, func(k catalog.Check) bool { return k.Name == act.Name })
-		if parts && constraint {
-			return refuse("cannot remove constraint from only the partitioned table when partitions exist").WithHint("Do not specify the ONLY keyword.")
-		}
-	case ast.ClusterOn:
-		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot mark index clustered in partitioned table")
-	case ast.SetStorageOptions:
-		return noStorageOptions(act.Options)
-	}
-	return nil
 }
 
 // partsNotNull returns an error unless a column is NOT NULL in all partitions.

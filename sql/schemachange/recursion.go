@@ -1,6 +1,8 @@
 package schemachange
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -37,6 +39,45 @@ func (x *statement) child(id catalog.ID, right childRight) (*catalog.Table, erro
 
 func errUnreadableChild(id catalog.ID) error {
 	return sqlstate.New(sqlstate.DataCorrupted, "the child table with OID %d cannot be read", id)
+}
+
+// recursion passes the actions of ALTER TABLE to a child.
+type recursion struct {
+	x    *statement
+	stmt *ast.AlterTable
+	// before is the table of stmt as it was before the statement.
+	before *catalog.Table
+	// partitioned is the child's parent if the child is a partition. It is nil if the child inherits.
+	partitioned *catalog.Table
+	child       *catalog.Table
+}
+
+// actionsFor returns the actions for a child that correspond to actions on its ancestor.
+func (r *recursion) actionsFor(child catalog.ID, actions []*ast.AlterAction) (own []*ast.AlterAction, err error) {
+	for _, act := range actions {
+		r.child = r.x.coll.Table(child) // an earlier action may have changed it
+		adapted := *act
+		if applies, err := alterActions[act.Kind].recurse(r, &adapted); err != nil {
+			return nil, err
+		} else if applies {
+			own = append(own, &adapted)
+		}
+	}
+	return own, nil
+}
+
+// toChildren is the recursion of an action that all children get unchanged.
+func toChildren(r *recursion, _ *ast.AlterAction) (bool, error) { return !r.stmt.Only, nil }
+
+// noRecursion is the recursion of an action that changes no child.
+func noRecursion(*recursion, *ast.AlterAction) (bool, error) { return false, nil }
+
+// disinherit calls mark, which makes a column or check the child's own. It does nothing for the children of children.
+func (r *recursion) disinherit(mark func(*catalog.Table)) error {
+	if !slices.Contains(r.child.InheritsFrom, r.before.ID) {
+		return nil
+	}
+	return r.x.nowOwn(r.child.ID, mark)
 }
 
 // alterChild executes actions of ALTER TABLE on a child.

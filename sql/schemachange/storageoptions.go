@@ -229,27 +229,6 @@ var attributeOptions = map[string]storageOption{
 	"n_distinct_inherited": {lo: -1, hi: math.MaxFloat64, number: true},
 }
 
-// setColumnStorage executes the actions that change such properties.
-func (x *statement) setColumnStorage(c *catalog.Column, act *ast.AlterAction) error {
-	switch act.Kind {
-	case ast.AlterColumnStatistics:
-		var err error
-		c.StatTarget, err = x.statTarget(act)
-		return err
-	case ast.AlterColumnStorage:
-		return setStorage(c, act.Value)
-	case ast.AlterColumnCompression:
-		return setCompression(c, act.Value)
-	case ast.AlterColumnSetOptions, ast.AlterColumnResetOptions:
-		options, err := alteredOptions(attributeOptions, c.Options, act)
-		if err != nil {
-			return err
-		}
-		c.Options = options
-	}
-	return nil
-}
-
 // statTarget returns the target of SET STATISTICS in the form of Column.StatTarget.
 func (x *statement) statTarget(act *ast.AlterAction) (int32, error) {
 	n, err := strconv.ParseInt(act.Expr.(*ast.Number).Text, 10, 32)

@@ -66,19 +66,6 @@ func (x *statement) typedElements(of *catalog.Type, elements []ast.TableElement)
 	return out, nil
 }
 
-// ofTyped returns an error if an action is not possible on a typed table.
-func (a *alteration) ofTyped(act *ast.AlterAction) error {
-	if a.t.OfType == 0 || a.x.retyping {
-		return nil
-	}
-	what := map[ast.AlterActionKind]string{ast.AddColumn: "add column to", ast.DropColumn: "drop column from",
-		ast.AlterColumnType: "alter column type of", ast.Inherit: "change inheritance of", ast.NoInherit: "change inheritance of"}[act.Kind]
-	if what == "" {
-		return nil
-	}
-	return sqlstate.New(sqlstate.WrongObjectType, "cannot %s typed table", what)
-}
-
 // setType executes ALTER TABLE ... OF.
 func (a *alteration) setType(n *ast.TypeName) error {
 	x, t := a.x, a.t

@@ -124,6 +124,9 @@ const (
 	RuleSwitch        // like TriggerSwitch; Name: rule
 	TriggerSwitch     // Value: enable, disable ...; Name: trigger, all, user
 	SetType           // Type: the composite type of a typed table, or nil for NOT OF
+
+	// NumAlterActionKinds is the number of kinds.
+	NumAlterActionKinds
 )
 
 // AlterAction is one action of ALTER TABLE.
