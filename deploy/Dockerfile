@@ -8,7 +8,7 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG COMMIT
-RUN make build COMMIT=$COMMIT
+RUN make build COMMIT=$COMMIT && deploy/licences.sh >bin/third-party-licences && gzip -9n bin/third-party-licences
 
 # The program needs glibc, because Pebble keeps its cache outside of Go's heap.
 FROM debian:bookworm-slim
@@ -16,7 +16,7 @@ RUN useradd --uid 10001 --user-group --no-create-home --home-dir /var/lib/spanli
  && install -d -o spanlite -g spanlite -m 0700 /var/lib/spanlite
 # Backups to S3 and webhooks need the public authorities.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
-COPY --from=build /src/LICENSE /usr/share/doc/spanlite/
+COPY --from=build /src/LICENSE /src/NOTICE /src/bin/third-party-licences.gz /usr/share/doc/spanlite/
 COPY --from=build /src/bin/spanlite /usr/local/bin/
 # With these addresses, the node starts only if it has certificates or --insecure.
 ENV SPANLITE_STORE=/var/lib/spanlite/store \

@@ -159,3 +159,23 @@ func isOnlyShown(parent ast.Node) bool {
 	}
 	return false
 }
+
+// TestNotice checks that NOTICE has each licence of the tree, and that the files that it names exist.
+func TestNotice(t *testing.T) {
+	repository := repositoryOnce()
+	notice := repository.read("NOTICE")
+	for _, m := range regexp.MustCompile(`(?m)^    ((?:sql|server)/\S+)$`).FindAllStringSubmatch(notice, -1) {
+		require.True(t, repository.exists(m[1]), m[1])
+	}
+	licences := []string{"server/console/static/licenses.txt"}
+	require.NoError(t, fs.WalkDir(repository.files, "sql", func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.Name() == "LICENSE" {
+			licences = append(licences, path)
+		}
+		return err
+	}))
+	words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
+	for _, name := range licences {
+		require.True(t, strings.Contains(words(notice), words(repository.read(name))), "NOTICE lacks the text of %s", name)
+	}
+}

@@ -44,11 +44,9 @@ spanlite ($version) unstable; urgency=medium
 END
 
 # The program contains its dependencies, so the package needs their licences.
-modules=$("${GO:-go}" list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' ./cmd/spanlite)
-printf '%s\n' "Go $("${GO:-go}" env GOROOT)" "$modules" | sort -u | while read -r module dir; do
-	printf '\n==== %s\n\n' "$module"
-	find "$dir" -maxdepth 1 -type f \( -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'notice*' \) | sort | xargs -r -d '\n' cat
-done | gzip -9n | write "$doc/third-party-licences.gz"
+deploy/licences.sh >"$work/licences"
+gzip -9n <"$work/licences" | write "$doc/third-party-licences.gz"
+write "$doc/NOTICE" <NOTICE
 
 install -d "$root/DEBIAN"
 install deploy/debian/postinst deploy/debian/prerm deploy/debian/postrm "$root/DEBIAN"
