@@ -169,7 +169,7 @@ var mayImport = []struct{ pkg, may string }{
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.
-var testTrees = []string{"cmd/bench", "server/changefeed/feedtest", "spanlitetest/suite/clienttest", "spanlitetest/suite/crashtest", "spanlitetest/suite/difftest", "spanlitetest/suite/logictest", "server/objectstore/s3test", "spanlitetest/suite/sim", "spanlitetest/suite/testcluster", "testdata"}
+var testTrees = []string{"cmd/bench", "server/changefeed/feedtest", "server/objectstore/s3test", "spanlitetest/suite", "testdata"}
 
 // doors lists for each external package the only packages that may import it. The longest matching entry counts.
 var doors = []struct {
