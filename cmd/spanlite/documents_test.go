@@ -225,7 +225,7 @@ var (
 	filePath   = regexp.MustCompile(`^[\w.*-]*(/[\w.*-]*)+$|^[\w-]+\.(go|md)$`)
 	identifier = regexp.MustCompile(`^\w+(\.\w+)*$`)
 	capital    = regexp.MustCompile(`[A-Z]\w*[a-z]`)
-	target     = regexp.MustCompile(`(?m)^([a-z]+):`)
+	target     = regexp.MustCompile(`(?m)^([a-z-]+):`)
 )
 
 func (r *repository) checkDocument(name string) []string {

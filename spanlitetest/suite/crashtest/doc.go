@@ -21,9 +21,8 @@
 //
 // # Running it
 //
-// `go test ./spanlitetest/suite/crashtest` runs one short round of each test. SPANLITE_SOAK_ROUNDS is the number of rounds (see `make soak`).
+// `go test ./spanlitetest/suite/crashtest` runs one short round of each test. SPANLITE_SOAK_ROUNDS is the number of rounds.
 // -short skips the long tests. With -v, the log has the measured times, such as gaps and recovery times.
 //
-// Some tests run only on request: TestRandomKills (`make kills`), TestManyRanges (`make ranges`), TestLoadSpreads (`make spread`),
-// TestCostOfReads (`make reads`) and TestRollingUpgrade (`make upgradetest`).
+// Some tests run only on request, such as TestRandomKills and TestManyRanges. CONTRIBUTING.md lists their variables.
 package crashtest

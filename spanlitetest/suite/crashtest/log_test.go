@@ -33,7 +33,7 @@ func (p *process) awaitLines(from int64, patterns ...string) {
 	})
 }
 
-// TestSteadyLogIsQuiet puts a steady load on three nodes. 'make quiet' runs it for an hour.
+// TestSteadyLogIsQuiet puts a steady load on three nodes. SPANLITE_QUIET_SECONDS says for how long.
 func TestSteadyLogIsQuiet(t *testing.T) {
 	duration := time.Duration(envNumber(t, "SPANLITE_QUIET_SECONDS", 6)) * time.Second
 	c := newCluster(t, 3)

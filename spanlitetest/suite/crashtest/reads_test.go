@@ -17,7 +17,7 @@ import (
 func TestCostOfReads(t *testing.T) {
 	statements := envNumber(t, "SPANLITE_READS", 0)
 	if statements == 0 {
-		t.Skip("make reads runs this measurement")
+		t.Skip("SPANLITE_READS is not set")
 	}
 	c := newCluster(t, 3)
 	c.awaitReplicas(c.nodes[0], 3, "", 30*time.Second)

@@ -32,7 +32,7 @@
 // # The seed
 //
 // A failure prints the command that repeats the run. Under make sim, the seed determines the whole course, including the order of
-// goroutines. Equal fingerprints show this, and make reproduce measures it. Under a plain go test, goroutines run in parallel,
+// goroutines. Equal fingerprints show this, and TestSameCourse checks it. Under a plain go test, goroutines run in parallel,
 // and the seed determines only the faults and the clients. Package testcluster lists what remains random.
 //
 // To study a failure, repeat it with SPANLITE_SIM_LOG=file for the logs of the nodes, or SPANLITE_SIM_TRACE=file for all traffic.
@@ -40,7 +40,7 @@
 //
 // # Long runs
 //
-// A run of make simlong is one cluster hour. It has two bursts of 20 s, each followed by a quiet period. In a quiet period, each
+// A run of TestLong is one cluster hour. It has two bursts of 20 s, each followed by a quiet period. In a quiet period, each
 // client has a transaction about once a minute, and a node may be away for minutes. Old versions expire, and dead stores are
 // replaced. The totals show the hours in bursts apart from the quiet ones, and count faults and their effects. A quiet
 // hour of three nodes needs about 11 s of CPU time. To use several cores, start several commands with distant seeds. In the same

@@ -42,7 +42,7 @@ func (s *totals) String() string {
 func TestLong(t *testing.T) {
 	hours := number(t, "SPANLITE_SIM_HOURS", 0)
 	if hours == 0 {
-		t.Skip("SPANLITE_SIM_HOURS is not set: make simlong")
+		t.Skip("SPANLITE_SIM_HOURS is not set")
 	}
 	limit := time.Duration(number(t, "SPANLITE_SIM_MINUTES", 0)) * time.Minute
 	quiet := number(t, "SPANLITE_SIM_QUIET", 1780)
@@ -54,7 +54,7 @@ func TestLong(t *testing.T) {
 		if !t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			r := Run(t, observed(t, cfg))
 			all.add(cfg, r)
-			report(t, r, fmt.Sprintf("make simlong SIM_SEED=%d SIM_HOURS=1 SIM_QUIET=%d", seed, quiet))
+			report(t, r, fmt.Sprintf("SPANLITE_SIM_HOURS=1 SPANLITE_SIM_QUIET=%d make sim SIM_TEST=TestLong SIM_SEED=%d", quiet, seed))
 		}) {
 			all.failed++
 		}

@@ -95,7 +95,7 @@ func report(t *testing.T, r *Result, command string) {
 // TestRandom.
 func TestSameCourse(t *testing.T) {
 	if !testcluster.Reproducible {
-		t.Skip("needs the seeded runtime: make reproduce")
+		t.Skip("needs the seeded runtime: make mutations")
 	}
 	first, runs := number(t, "SPANLITE_SIM_SEED", 1), number(t, "SPANLITE_SIM_RUNS", 4)
 	for seed := first; seed < first+runs; seed++ {
