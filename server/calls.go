@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/rpc"
+	"github.com/spanlite/spanlite/server/schemalock"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/txn/participant"
@@ -27,15 +28,9 @@ const (
 	callClock       = "node.clock"   // -> hlc.Timestamp
 	callNodeRecords = "node.records" // -> []liveness.Record
 
-	callSchemaLock       = "catalog.fence"        // schemaLockID -> schemaLockReply
-	callSchemaUnlock     = "catalog.unfence"      // schemaLockID
-	callSchemaLocks      = "catalog.fences"       // -> []schemaLockID of the schema locks that the node owns
-	callSchemaLockStands = "catalog.fence.stands" // schemaLockID -> bool
-	callDecided          = "catalog.decided"      // id of a prepared transaction that was decided
-	callDrained          = "catalog.drained"      // drainID -> schemaLockReply
-	callUnreadable       = "catalog.unreadable"   // -> []string
-	callVerify           = "catalog.verify"       // -> sql.Verdict
-	callWithdrawal       = "store.withdrawal"     // withdrawal -> withdrawalReply
+	callUnreadable = "catalog.unreadable" // -> []string
+	callVerify     = "catalog.verify"     // -> sql.Verdict
+	callWithdrawal = "store.withdrawal"   // withdrawal -> withdrawalReply
 
 	callNotify   = "sql.notify"   // wakes the listeners
 	callSessions = "sql.sessions" // -> []sql.Activity
@@ -178,12 +173,11 @@ func (n *Node) registerCalls() {
 	})
 	handle(n, callProbe, running(n, n.handleProbe))
 	handle(n, callVictim, running(n, n.handleVictim))
-	handle(n, callSchemaLock, n.handleSchemaLock)
-	handle(n, callSchemaUnlock, n.handleSchemaUnlock)
-	handle(n, callDecided, n.handleDecided)
-	handle(n, callDrained, n.handleDrained)
-	handle(n, callSchemaLocks, func(context.Context, none) ([]schemaLockID, error) { return n.schemaLocks.owned(), nil })
-	handle(n, callSchemaLockStands, func(_ context.Context, id schemaLockID) (bool, error) { return n.schemaLocks.owns(id), nil })
+	for _, name := range schemalock.Calls() {
+		n.service.Handle(name, func(ctx context.Context, payload []byte) ([]byte, error) {
+			return n.schemaLocks.Load().Handle(ctx, name, payload)
+		})
+	}
 	handle(n, callNodeRecords, running(n, func(context.Context, none) ([]liveness.Record, error) {
 		var records []liveness.Record
 		for _, s := range n.registry.Snapshot() {

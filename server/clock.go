@@ -283,7 +283,7 @@ func (n *Node) latestClock(ctx context.Context) (hlc.Timestamp, error) {
 	others := n.addLive(nil)
 	if len(others) < len(n.registry.Nodes())-1 {
 		var err error
-		if others, err = n.catalogUsers(ctx, n.catalog); err != nil {
+		if others, err = n.catalogUsers(ctx); err != nil {
 			return 0, err
 		}
 	}

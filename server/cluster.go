@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -125,7 +126,7 @@ func (c *cluster) Sessions(ctx context.Context) (all []sql.Activity) {
 // AllSessions implements sql.Cluster.
 func (c *cluster) AllSessions(ctx context.Context) (all []sql.Activity, err error) {
 	n := (*Node)(c)
-	nodes, err := n.catalogUsers(ctx, n.catalog)
+	nodes, err := n.catalogUsers(ctx)
 	askNodes(ctx, n, nodes, callSessions, none{}, func(reply []sql.Activity) { all = append(all, reply...) })
 	return all, err
 }
@@ -179,3 +180,18 @@ func (n *Node) RangeDescriptors() []*kv.RangeDescriptor { return n.store.Descrip
 // DescribeReplicas returns a line for each replica of this node, with the state of the replica and of its Raft group. Use it to
 // look for errors.
 func (n *Node) DescribeReplicas() []string { return n.store.Describe() }
+
+// addLive adds the other live nodes to a list.
+func (n *Node) addLive(out []keys.NodeID) []keys.NodeID {
+	for _, s := range n.registry.Snapshot() {
+		if s.Node != n.identity.Node && s.Alive && s.State != liveness.Decommissioned && !slices.Contains(out, s.Node) {
+			out = append(out, s.Node)
+		}
+	}
+	return out
+}
+
+// catalogUsers returns the other nodes that may use the catalog. The node must serve SQL.
+func (n *Node) catalogUsers(ctx context.Context) ([]keys.NodeID, error) {
+	return n.schemaLocks.Load().CatalogUsers(ctx, n.catalog)
+}

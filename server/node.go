@@ -35,6 +35,7 @@ import (
 	"github.com/spanlite/spanlite/server/clusterwatch"
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/logfile"
+	"github.com/spanlite/spanlite/server/schemalock"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/audit"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -130,7 +131,7 @@ type sqlLayer struct {
 	scans       *exec.RemoteScans
 	catalog     *lease.Source
 	policies    policyCache
-	schemaLocks schemaLocks
+	schemaLocks atomic.Pointer[schemalock.Manager] // nil until SQL starts
 	schema      *schemachange.Executor
 	jobs        *job.Runner
 	sql         *sql.Server
@@ -544,15 +545,21 @@ func (n *Node) openSQL(ctx context.Context) error {
 	}
 	n.db = txn.NewDB(txn.Config{Sender: n.dist, Clock: n.clock, LatestClock: n.latestClock, Node: n.identity.Node, Logger: n.log})
 	catalogDB := sql.CatalogDB(n.db)
+	locks := schemalock.New(n.ctx, schemalock.Config{
+		Node: n.identity.Node, Clock: n.clock, DB: catalogDB, Logger: n.log, Spawn: n.spawn,
+		Call: n.dialer.Call, AddLive: n.addLive, Silent: n.silent, Waits: (*tableWaits)(n),
+	})
+	n.schemaLocks.Store(locks)
 	var err error
 	n.catalog, err = lease.Open(ctx, lease.Config{
 		DB: catalogDB, Node: n.identity.Node, Virtual: system.NewSchemas(clusterViews((*cluster)(n))...), Logger: n.log,
 		Alone:    n.alone,
-		Acquired: n.takeUpSchemaLocks, Witnesses: (*witnesses)(n),
+		Acquired: locks.Acquired, Witnesses: (*witnesses)(n),
 	})
 	if err != nil {
 		return err
 	}
+	locks.SetCatalog(n.catalog)
 	temp, err := n.tempSpace()
 	if err != nil {
 		return err
@@ -561,7 +568,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	dictionaries := lexicon.NewLibrary(catalogDB, n.cfg.DictionaryDir)
 	n.schema = schemachange.New(schemachange.Config{
 		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure,
-		Postgres: sql.PostgresNames{}, Peers: (*schemaLockPeers)(n), Placer: (*cluster)(n), Logger: n.log,
+		Postgres: sql.PostgresNames{}, Peers: locks, Placer: (*cluster)(n), Logger: n.log,
 		GCTTL: n.cfg.GCTTL, Dictionaries: dictionaries, Memory: n.schemaAccount,
 		Clock: n.clock, VectorBytes: n.cfg.SQLMemoryBytes / 2, JobMemory: n.jobMemory,
 		Start: job.Start{Culprit: job.Culprit(n.cfg.LastCrash), PauseAll: n.cfg.PauseJobs},
@@ -580,6 +587,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 		ClusterID: binary.BigEndian.Uint64(n.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
 	n.openMetrics()
+	locks.Serve()
 	n.stage.Store(stageSQL)
 	n.jobs.Serve(n.jobWorkers())
 	return nil

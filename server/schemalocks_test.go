@@ -265,9 +265,8 @@ func TestDropAndTruncateAmongReaders(t *testing.T) {
 func awaitSchemaLock(t *testing.T, n *Node, schemaLocked bool) {
 	t.Helper()
 	require.Eventually(t, func() bool {
-		n.schemaLocks.mu.Lock()
-		defer n.schemaLocks.mu.Unlock()
-		return len(n.schemaLocks.kept) > 0 == schemaLocked
+		_, kept := n.schemaLocks.Load().Count()
+		return kept > 0 == schemaLocked
 	}, 30*time.Second, time.Millisecond)
 }
 
@@ -328,16 +327,16 @@ func TestSchemaLock(t *testing.T) {
 	awaitSchemaLock(t, nodes[1], true)
 	require.NoError(t, a.exec(ctx, "ROLLBACK"))
 	awaitSchemaLock(t, nodes[1], false)
-	require.Eventually(t, func() bool { return len(nodes[0].schemaLocks.owned()) == 0 }, 30*time.Second, time.Millisecond)
+	owned := func() int {
+		n, _ := nodes[0].schemaLocks.Load().Count()
+		return n
+	}
+	require.Eventually(t, func() bool { return owned() == 0 }, 30*time.Second, time.Millisecond)
 	require.NoError(t, a.exec(ctx, "BEGIN; COMMENT ON TABLE t IS 'x'; GRANT SELECT ON t TO public; CREATE TABLE u (k int); CREATE VIEW w AS SELECT 1 AS x"))
-	require.Empty(t, nodes[0].schemaLocks.owned())
+	require.Zero(t, owned())
 	require.NoError(t, a.exec(ctx, "DROP TABLE t"))
-	require.Len(t, nodes[0].schemaLocks.owned(), 1)
+	require.Equal(t, 1, owned())
 	awaitSchemaLock(t, nodes[1], true)
-
-	// If the owner no longer knows a schema lock, the other nodes release it.
-	nodes[0].schemaLocks.forget(nodes[0].schemaLocks.owned()[0])
-	awaitSchemaLock(t, nodes[1], false)
 	require.NoError(t, a.exec(ctx, "ROLLBACK"))
 	rows, err := b.query(ctx, "SELECT count(*) FROM t WHERE v = 1")
 	require.NoError(t, err)

@@ -159,8 +159,9 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/tracing", "kv kv/dist kv/rpc sql sql/sqlstate"},
 	{"server/backup", "server/objectstore sql/catalog sql/job sql/catalog/sequence"},
 	{"server/changefeed", "kv server/objectstore sql/syntax/ast sql/catalog sql/expr sql/expr/builtins sql/job sql/replication/logical sql/sqlstate sql/types"},
+	{"server/schemalock", "kv sql/catalog sql/catalog/lease sql/schemachange sql/sqlstate"},
 	{"server/clusterwatch", "kv kv/liveness kv/placement server/events"},
-	{"server", "server/backup server/changefeed server/clusterwatch server/console server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
+	{"server", "server/backup server/changefeed server/clusterwatch server/console server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire"},
 	{".", "pgwire server"},
 	{"spanlitetest", "."},
 	{"cmd/spanlite/workload", ""}, // uses the database only as a client

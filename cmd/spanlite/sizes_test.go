@@ -31,7 +31,7 @@ var exempt = map[string]string{
 // toDivide has the violations that are left from before the limits. Each may only shrink, and no row may be added.
 var toDivide = map[string]int{
 	"casts of raftgroup/transport.pipe":              1,
-	"casts of server.Node":                           11,
+	"casts of server.Node":                           10,
 	"casts of sql.Server":                            1,
 	"casts of sql.Session":                           9,
 	"fields of kv.Op":                                36,
@@ -48,7 +48,7 @@ var toDivide = map[string]int{
 	"fields of txn/participant.request":              32,
 	"methods of kv/store.Host":                       17,
 	"methods of pgwire.Session":                      25,
-	"methods of server.Node":                         234,
+	"methods of server.Node":                         217,
 	"methods of sql.Client":                          20,
 	"methods of sql.Cluster":                         13,
 	"methods of sql.Session":                         448,

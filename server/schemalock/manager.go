@@ -1,0 +1,142 @@
+package schemalock
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/lease"
+	"github.com/spanlite/spanlite/sql/schemachange"
+)
+
+// Config has what a Manager needs of its node. All fields must be set.
+type Config struct {
+	Node   keys.NodeID
+	Clock  *hlc.Clock
+	DB     catalog.DB
+	Logger *slog.Logger
+	// Spawn runs a function on a goroutine. Its context ends when the node stops.
+	Spawn func(func(context.Context))
+
+	// Call passes a call to Manager.Handle of another node.
+	Call func(ctx context.Context, to keys.NodeID, name string, payload []byte) ([]byte, error)
+	// AddLive adds the other live nodes to a list. Silent reports whether a node has stopped to send heartbeats.
+	AddLive func([]keys.NodeID) []keys.NodeID
+	Silent  func(keys.NodeID) bool
+
+	// Waits knows the transactions of this node that use a table, and detects deadlocks with them.
+	Waits catalog.Waits
+}
+
+// Manager has the schema locks of one node. It is safe for concurrent use.
+type Manager struct {
+	ctx     context.Context
+	cfg     Config
+	catalog *lease.Source
+	serving atomic.Bool
+	locks   table
+}
+
+var _ schemachange.Peers = (*Manager)(nil)
+
+// New returns a Manager whose locks end with ctx. The node passes Acquired to lease.Open, and the result to SetCatalog.
+func New(ctx context.Context, cfg Config) *Manager { return &Manager{ctx: ctx, cfg: cfg} }
+
+// SetCatalog sets the node's catalog. It must be called before the methods of schemachange.Peers, and before Serve.
+func (m *Manager) SetCatalog(src *lease.Source) { m.catalog = src }
+
+// Serve lets other nodes request locks. Until then, they learn that this node is starting.
+func (m *Manager) Serve() { m.serving.Store(true) }
+
+// Count returns the number of locks that the node owns, and the number that it keeps for others.
+func (m *Manager) Count() (owned, kept int) {
+	m.locks.mu.Lock()
+	defer m.locks.mu.Unlock()
+	return len(m.locks.own), len(m.locks.kept)
+}
+
+// CatalogUsers returns the other nodes that may use the catalog: those that are alive and those with a catalog lease.
+func (m *Manager) CatalogUsers(ctx context.Context, src *lease.Source) ([]keys.NodeID, error) {
+	holders, err := src.Holders(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var out []keys.NodeID
+	for _, h := range holders {
+		if h.Node != m.cfg.Node {
+			out = append(out, h.Node)
+		}
+	}
+	return m.cfg.AddLive(out), nil
+}
+
+// The names of the calls between nodes.
+const (
+	callLock    = "catalog.fence"
+	callUnlock  = "catalog.unfence"
+	callOwned   = "catalog.fences"
+	callStands  = "catalog.fence.stands"
+	callDecided = "catalog.decided"
+	callDrained = "catalog.drained"
+)
+
+// Calls returns the names of the calls that Handle answers.
+func Calls() []string {
+	return []string{callLock, callUnlock, callOwned, callStands, callDecided, callDrained}
+}
+
+// Handle answers a call of another node. Requests and replies are JSON. A nil Manager answers like one that does not serve yet.
+func (m *Manager) Handle(ctx context.Context, name string, payload []byte) ([]byte, error) {
+	if m == nil {
+		m = new(Manager)
+	}
+	switch name {
+	case callLock:
+		return answer(ctx, payload, m.handleLock)
+	case callUnlock:
+		return answer(ctx, payload, m.handleUnlock)
+	case callOwned:
+		return json.Marshal(m.locks.owned())
+	case callStands:
+		return answer(ctx, payload, func(_ context.Context, id lockID) (bool, error) { return m.locks.owns(id), nil })
+	case callDecided:
+		return answer(ctx, payload, m.handleDecided)
+	case callDrained:
+		return answer(ctx, payload, m.handleDrained)
+	}
+	return nil, fmt.Errorf("schemalock: unknown call %q", name)
+}
+
+// none is an empty request or reply.
+type none = struct{}
+
+var errStarting = errors.New("node is starting")
+
+func answer[Request, Reply any](ctx context.Context, payload []byte, handle func(context.Context, Request) (Reply, error)) ([]byte, error) {
+	var req Request
+	if err := json.Unmarshal(payload, &req); err != nil {
+		return nil, fmt.Errorf("schemalock: malformed request: %w", err)
+	}
+	reply, err := handle(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(reply)
+}
+
+func call[Reply any](ctx context.Context, m *Manager, to keys.NodeID, name string, req any) (reply Reply, err error) {
+	payload, err := json.Marshal(req)
+	if err == nil {
+		payload, err = m.cfg.Call(ctx, to, name, payload)
+	}
+	if err == nil {
+		err = json.Unmarshal(payload, &reply)
+	}
+	return reply, err
+}

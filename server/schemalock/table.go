@@ -1,0 +1,130 @@
+package schemalock
+
+import (
+	"context"
+	"sync"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange"
+)
+
+// lockID identifies a schema lock. A table can have several, and the ids of an owner stay unique after its restart.
+type lockID struct {
+	Table catalog.ID `json:"table"`
+	// Owner is the node that runs the schema change, or 0 if the transaction is prepared.
+	Owner keys.NodeID `json:"owner"`
+	// Since is the time at which the owner created its first schema lock, as Unix time in µs. Seq counts its schema locks since
+	// then.
+	Since int64  `json:"since"`
+	Seq   uint64 `json:"seq"`
+	// Txn is the id of the transaction that holds the lock, and Began its start timestamp.
+	Txn   kv.TxnID      `json:"txn"`
+	Began hlc.Timestamp `json:"began"`
+	// Lock is true for LOCK TABLE. Such a lock only blocks uses in the mode From or a stronger one.
+	Lock bool            `json:"lock,omitempty"`
+	From catalog.UseMode `json:"from,omitempty"`
+}
+
+// holder returns the transaction that holds the lock.
+func (id *lockID) holder() kv.TxnMeta {
+	return kv.TxnMeta{ID: id.Txn, StartTS: id.Began, GatewayNode: id.Owner}
+}
+
+// table has the schema locks that this node owns, and those that it keeps for other nodes. The zero value is empty.
+type table struct {
+	mu    sync.Mutex
+	since int64 // value of lockID.Since for this node
+	seq   uint64
+	own   map[lockID]struct{}
+	kept  map[lockID]*keptLock
+}
+
+// take creates a schema lock that this node owns. now is the physical time.
+func (l *table) take(req *schemachange.SchemaLockRequest, owner keys.NodeID, now int64) lockID {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.own == nil {
+		l.own, l.since = make(map[lockID]struct{}), now
+	}
+	l.seq++
+	id := lockID{Table: req.Table, Owner: owner, Since: l.since, Seq: l.seq, Lock: req.Lock, From: req.From}
+	if req.Holder != nil {
+		id.Txn, id.Began = req.Holder.ID, req.Holder.StartTS
+	}
+	l.own[id] = struct{}{}
+	return id
+}
+
+func (l *table) forget(id lockID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.own, id)
+}
+
+func (l *table) owns(id lockID) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, ok := l.own[id]
+	return ok
+}
+
+func (l *table) owned() []lockID {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	ids := make([]lockID, 0, len(l.own))
+	for id := range l.own {
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+// keep returns a schema lock of another node. fresh is true if it is new.
+func (l *table) keep(ctx context.Context, id lockID) (k *keptLock, fresh bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if k = l.kept[id]; k != nil {
+		return k, false
+	}
+	k = &keptLock{id: id}
+	k.ctx, k.cancel = context.WithCancel(ctx)
+	if l.kept == nil {
+		l.kept = make(map[lockID]*keptLock)
+	}
+	l.kept[id] = k
+	return k, true
+}
+
+// drop removes a schema lock of another node and returns it, or nil if there is none.
+func (l *table) drop(id lockID) *keptLock {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	k := l.kept[id]
+	delete(l.kept, id)
+	return k
+}
+
+// disown removes this node's ownership of a transaction's schema locks.
+func (l *table) disown(txn kv.TxnID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id := range l.own {
+		if id.Txn == txn {
+			delete(l.own, id)
+		}
+	}
+}
+
+// keptFor returns the schema locks that this node keeps for a transaction.
+func (l *table) keptFor(txn kv.TxnID) (ids []lockID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id := range l.kept {
+		if id.Txn == txn {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
