@@ -72,10 +72,14 @@ func TestStatisticsOfATableWrittenAnew(t *testing.T) {
 	c := connectTo(t, ctx, startNode(t, inMemory()))
 	c.must(ctx, "CREATE TABLE t (k INT PRIMARY KEY, v INT)")
 	c.must(ctx, "INSERT INTO t SELECT g, g % 4 FROM generate_series(1, 20000) g")
-	types := []string{"bigint", "int"}
+	// The collection begins after two seconds, and starts over after each change. It may never fit between two changes on a busy
+	// machine, so the changes end.
+	types, end := []string{"bigint", "int"}, time.Now().Add(5*time.Second)
 	require.Eventually(t, func() bool {
-		c.must(ctx, "ALTER TABLE t ALTER v TYPE "+types[0])
-		types[0], types[1] = types[1], types[0]
+		if time.Now().Before(end) {
+			c.must(ctx, "ALTER TABLE t ALTER v TYPE "+types[0])
+			types[0], types[1] = types[1], types[0]
+		}
 		n, err := c.query(ctx, "SELECT autoanalyze_count FROM pg_stat_user_tables WHERE relname = 't'")
 		require.NoError(t, err)
 		return n[0] != "[0]"
