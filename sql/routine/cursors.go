@@ -112,7 +112,7 @@ func (x *interpreter) cursorStatement(st plpgsql.Stmt) (flow, error) {
 	switch st := st.(type) {
 	case *plpgsql.Open:
 		x.doing = "OPEN"
-		v, err := x.variable(st.Variable)
+		v, err := x.cursorVariable(st.Variable)
 		if err == nil {
 			_, err = x.openCursor(v, st.Scroll, &st.Query, st.Args, false)
 		}
@@ -143,9 +143,18 @@ func (x *interpreter) cursorStatement(st plpgsql.Stmt) (flow, error) {
 	return flow{}, sqlstate.Unsupported("a statement of PL/pgSQL")
 }
 
+// cursorVariable returns a variable that a statement uses as a cursor.
+func (x *interpreter) cursorVariable(name string) (*variable, error) {
+	v, err := x.variable(name)
+	if err == nil && (v.t == nil || v.t.OID != types.Refcursor.OID) {
+		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "variable \"%s\" must be of type cursor or refcursor", name)
+	}
+	return v, err
+}
+
 // cursorOf returns the cursor whose name is the value of a variable.
 func (x *interpreter) cursorOf(name string) (Cursor, error) {
-	v, err := x.variable(name)
+	v, err := x.cursorVariable(name)
 	if err != nil {
 		return nil, err
 	}
@@ -194,7 +203,7 @@ func (x *interpreter) fetch(st *plpgsql.Fetch) error {
 
 // forCursor runs a loop over the rows of a bound cursor. The cursor is open only during the loop.
 func (x *interpreter) forCursor(st *plpgsql.ForCursor) (flow, error) {
-	v, err := x.variable(st.Variable)
+	v, err := x.cursorVariable(st.Variable)
 	if err != nil {
 		return flow{}, err
 	}

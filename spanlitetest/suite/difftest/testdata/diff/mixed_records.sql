@@ -77,3 +77,13 @@ create function returns_voids(anyelement) returns setof anyelement language plpg
 select count(*) from (select returns_voids(pg_sleep(0))) s;
 create function returns_void_set() returns setof void language plpgsql as 'begin return query select pg_sleep(0); end';
 select count(*) from (select returns_void_set()) s;
+
+-- A variable that is no cursor is used as one.
+create function uses_as_cursor(statement text) returns text language plpgsql as $f$
+begin
+  execute format('do $$ declare n int := 1; begin %s; end $$', statement);
+  return 'accepted';
+exception when others then
+  return sqlstate;
+end $f$;
+select uses_as_cursor(s) from unnest(array['close n', 'fetch n into n', 'move n', 'open n for select 1']) s;
