@@ -44,6 +44,7 @@ func TestCluster(t *testing.T) {
 			require.NoError(t, err)
 			require.NoError(t, enablePrepared(t.Context(), first))
 			defer c.Disturb(seed)()
+			defer restoreRoles(t)()
 			rng := rand.New(rand.NewPCG(seed, 0x64696666))
 			rng.Shuffle(len(paths), func(i, j int) { paths[i], paths[j] = paths[j], paths[i] })
 			for _, path := range paths[:count] {
@@ -64,5 +65,27 @@ func TestCluster(t *testing.T) {
 				})
 			}
 		})
+	}
+}
+
+// restoreRoles returns a function that drops the cluster's databases and all new roles in PostgreSQL. Later tests compare the same
+// PostgreSQL with a node that does not have them.
+func restoreRoles(t *testing.T) (restore func()) {
+	admin := connect(t, shared.postgres(""))
+	query := func(sql string) [][][]byte {
+		results, err := admin.conn.Exec(t.Context(), sql).ReadAll()
+		require.NoError(t, err, sql)
+		return results[0].Rows
+	}
+	lastRole := string(query("select max(oid) from pg_roles")[0][0])
+	return func() {
+		for _, list := range []string{
+			`select format('drop database %I with (force)', datname) from pg_database where datname like 'cluster\_%'`,
+			"select format('drop owned by %I; drop role %1$I', rolname) from pg_roles where oid > " + lastRole,
+		} {
+			for _, row := range query(list) {
+				query(string(row[0]))
+			}
+		}
 	}
 }

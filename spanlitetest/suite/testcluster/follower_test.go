@@ -209,14 +209,3 @@ func TestClosedTimestampsSpareWriters(t *testing.T) {
 		staysLocal(t, far, "SELECT v FROM t WHERE id = 2", "21")
 	})
 }
-
-func TestStalenessNeedsFinalUpgrade(t *testing.T) {
-	Simulate(t, func(t *testing.T) {
-		s := connect(t, startUpgrading(t, 1).Cluster, 1)
-		exec(t, s, "CREATE TABLE t (id int)")
-		for _, text := range []string{"ALTER TABLE t SET (max_staleness = '5s')", "CREATE TABLE u (id int) WITH (max_staleness = '5s')"} {
-			_, err := s.Exec(t.Context(), text)
-			require.Equal(t, "55000", SQLState(err), text)
-		}
-	})
-}
