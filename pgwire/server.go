@@ -16,7 +16,7 @@ import (
 
 	"github.com/xdg-go/scram"
 
-	"github.com/spanlite/spanlite/sql/audit"
+	"github.com/spanlite/spanlite/sql/observe/audit"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )

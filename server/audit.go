@@ -6,7 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/spanlite/spanlite/server/logfile"
-	"github.com/spanlite/spanlite/sql/audit"
+	"github.com/spanlite/spanlite/sql/observe/audit"
 )
 
 // openAudit opens the audit log. It has a line of JSON for each log-in, each command of an operator, and each change of the schema,

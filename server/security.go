@@ -18,7 +18,7 @@ import (
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/hba"
+	"github.com/spanlite/spanlite/sql/settings/hba"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )

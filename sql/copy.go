@@ -9,7 +9,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/copyfmt"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
@@ -17,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/utility/copyfmt"
 )
 
 // copyRowsMax is the number of rows that COPY FROM inserts in one execution of its plan.

@@ -5,10 +5,10 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/copyfmt"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/utility/copyfmt"
 )
 
 // copyOptions returns the options of a COPY statement. columns are the names of the copied columns. rel is the relation to which they

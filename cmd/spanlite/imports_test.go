@@ -67,7 +67,7 @@ var mayImport = []struct{ pkg, may string }{
 	// SQL. These packages know batches (kv) and transactions (txn), but neither replicas nor Raft groups.
 	{"sql/sqlstate", "kv"},
 	{"sql/stackdepth", "sql/sqlstate"},
-	{"sql/audit", "sql/sqlstate"},
+	{"sql/observe/audit", "sql/sqlstate"},
 	{"sql/types/regex", ""},
 	{"sql/types/jsonpath", "sql/types/regex"},
 	{"sql/search/trigram", ""},
@@ -84,11 +84,11 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/syntax/ast", "sql/catalog/fields"},
 	{"sql/syntax/parser", "sql/syntax/ast sql/sqlstate"},
 	{"sql/syntax/plpgsql", "sql/syntax/ast sql/syntax/parser sql/sqlstate"},
-	{"sql/copyfmt", "sql/sqlstate"},
-	{"sql/hba", "sql/sqlstate"},
+	{"sql/utility/copyfmt", "sql/sqlstate"},
+	{"sql/settings/hba", "sql/sqlstate"},
 	{"sql/features", ""},
 	{"sql/plan/opt/rule", ""},
-	{"sql/settings", "kv sql/hba sql/plan/opt/rule sql/sqlstate sql/types"},
+	{"sql/settings", "kv sql/settings/hba sql/plan/opt/rule sql/sqlstate sql/types"},
 	{"sql/expr", "sql/sqlstate sql/search/textsearch/language sql/types"},
 	{"sql/expr/builtins", "sql/types/collate sql/expr sql/types/geometry sql/types/jsonpath sql/types/regex sql/sqlstate sql/search/textsearch sql/search/textsearch/language sql/types"},
 	{"sql/catalog", "kv sql/syntax/ast sql/types/collate sql/catalog/fields sql/sqlstate sql/search/textsearch/language sql/types"},
@@ -103,7 +103,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/search/postings", ""},
 	{"sql/search/vectorindex", "kv sql/catalog sql/guard sql/search/hnsw sql/sqlstate sql/types"},
 	{"sql/search/inverted", "sql/catalog sql/types/jsonpath sql/catalog/rowenc sql/search/textsearch sql/types"},
-	{"sql/catalog/system", "kv sql/catalog sql/hba sql/search/inverted sql/catalog/partitioning sql/catalog/rowenc sql/catalog/stats sql/sqlstate sql/types sql/search/vectorindex"},
+	{"sql/catalog/system", "kv sql/catalog sql/settings/hba sql/search/inverted sql/catalog/partitioning sql/catalog/rowenc sql/catalog/stats sql/sqlstate sql/types sql/search/vectorindex"},
 	{"sql/search/inverted/invertedtest", "sql/search/inverted"},
 	{"sql/extension", "sql/catalog sql/expr sql/expr/builtins sql/search/inverted sql/settings sql/search/textsearch/language sql/types sql/search/vectorindex"},
 	{"sql/extension/boolquery", ofExtensions},
@@ -144,7 +144,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/expr/sysfunc", "kv sql/syntax/ast sql/catalog sql/catalog/system sql/plan/deparse sql/expr sql/syntax/parser sql/plan sql/plan/bind sql/settings sql/sqlstate sql/catalog/stats sql/types"},
 	{"sql", "kv sql/... sql/guard txn"},
 
-	{"pgwire", "sql sql/audit sql/guard sql/settings sql/sqlstate sql/types"},
+	{"pgwire", "sql sql/observe/audit sql/guard sql/settings sql/sqlstate sql/types"},
 
 	// A node and its users. The server connects the layers, so it imports all of them.
 	{"server/doctor", ""},

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/sql/hba"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+	"github.com/spanlite/spanlite/sql/settings/hba"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
