@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/guard"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -36,7 +37,7 @@ type conn struct {
 
 	ctx     context.Context
 	stop    context.CancelFunc
-	session atomic.Pointer[Session]
+	session atomic.Pointer[sql.Session]
 	pid     uint32 // protected by Server.mu until the end of startup
 	secret  uint32
 
@@ -52,13 +53,13 @@ type conn struct {
 	// busy means that a transaction may be open: the last ReadyForQuery has said so, or the client has sent a message since.
 	busy bool
 	// rowColumns and rowFormats describe the current result set.
-	rowColumns []sql.Column
+	rowColumns []session.Column
 	rowFormats []int16
 	// conversion contains the settings for converting values to text. The session changes them in place.
 	conversion *types.Settings
 	bind       bindBuffers
 	// reports are the changed settings that will be sent before the next ReadyForQuery.
-	reports []sql.Setting
+	reports []session.Setting
 	// reported has the values that the client knows. A rollback may restore one before the change was sent.
 	reported map[string]string
 
@@ -88,8 +89,8 @@ func (c *conn) serve() {
 	defer c.stop()
 	defer func() { c.nc.Close() }()
 	defer func() {
-		if session := c.loadSession(); session != nil {
-			session.Close()
+		if s := c.session.Load(); s != nil {
+			s.Close()
 		}
 	}()
 	err := guard.Run(func() error {
@@ -126,7 +127,7 @@ func (c *conn) fail(err error) {
 		return
 	case c.killed.Load():
 		err = errShutdown
-	case isTimeout(err) && c.loadSession() == nil:
+	case isTimeout(err) && c.session.Load() == nil:
 		return
 	}
 	if tooLarge, ok := errors.AsType[*messageTooLargeError](err); ok {
@@ -152,8 +153,8 @@ func (c *conn) fail(err error) {
 // kill ends the connection immediately and cancels the running statement. Other goroutines call it.
 func (c *conn) kill() {
 	c.killed.Store(true)
-	if session := c.loadSession(); session != nil {
-		session.Cancel()
+	if s := c.session.Load(); s != nil {
+		s.Cancel()
 	}
 	c.raw.SetReadDeadline(time.Unix(1, 0))
 }
@@ -178,7 +179,7 @@ func (c *conn) answer() error {
 
 // read returns the next message. If the client has sent nothing more, read first writes the output.
 func (c *conn) read() (typ byte, body []byte, err error) {
-	session := c.loadSession()
+	s := c.session.Load()
 	if err := c.wr.maybeFlush(); err != nil { // a client may send requests without ever waiting
 		return 0, nil, errClientGone
 	}
@@ -187,22 +188,22 @@ func (c *conn) read() (typ byte, body []byte, err error) {
 		var deadline time.Time
 		waiting := !c.rd.buffered()
 		if waiting {
-			session.DeliverNotifications()
+			s.DeliverNotifications()
 			if err := c.answer(); err != nil {
 				return 0, nil, errClientGone
 			}
-			if idle = session.IdleTimeout(); idle > 0 {
+			if idle = s.IdleTimeout(); idle > 0 {
 				deadline = time.Now().Add(idle)
 				c.nc.SetReadDeadline(deadline)
 				// If a notification has arrived since the call above, wake has set a deadline, which SetReadDeadline may have
 				// overwritten. So check for notifications again.
-				session.DeliverNotifications()
+				s.DeliverNotifications()
 				if err := c.answer(); err != nil {
 					return 0, nil, errClientGone
 				}
 			}
 		}
-		if err := c.interrupted(session); err != nil {
+		if err := c.interrupted(s); err != nil {
 			return 0, nil, err
 		}
 		typ, body, err = c.rd.next()
@@ -218,19 +219,19 @@ func (c *conn) read() (typ byte, body []byte, err error) {
 			return 0, nil, err
 		}
 		// The read has timed out. Either the idle timeout has expired, or kill, drain or wake has set a deadline in the past.
-		if err := c.interrupted(session); err != nil {
+		if err := c.interrupted(s); err != nil {
 			return 0, nil, err
 		}
 		if idle > 0 && !time.Now().Before(deadline) {
-			return 0, nil, session.IdleTimeoutError()
+			return 0, nil, s.IdleTimeoutError()
 		}
 		c.nc.SetReadDeadline(time.Time{})
 	}
 }
 
 // interrupted returns an error if the server wants to end the connection now.
-func (c *conn) interrupted(session Session) error {
-	if err := session.Ended(); err != nil {
+func (c *conn) interrupted(s *sql.Session) error {
+	if err := s.Ended(); err != nil {
 		return err
 	}
 	switch {
@@ -244,8 +245,8 @@ func (c *conn) interrupted(session Session) error {
 
 // run handles messages until the client disconnects.
 func (c *conn) run() error {
-	session := c.loadSession()
-	c.rd.reserve = session.ReserveMessage
+	s := c.session.Load()
+	c.rd.reserve = s.ReserveMessage
 	defer c.unwatchClient()
 	for {
 		typ, body, err := c.read()
@@ -259,11 +260,11 @@ func (c *conn) run() error {
 			continue
 		}
 		c.busy = c.busy || typ != 'd' && typ != 'c' && typ != 'f' // no ReadyForQuery follows the rest of a failed COPY
-		c.watchClient(session.ClientCheckInterval())
+		c.watchClient(s.ClientCheckInterval())
 		switch {
 		case isRefused && (typ == 'Q' || typ == 'F'):
-			session.Reject(refused.err)
-			err = c.answered(session, refused.err)
+			s.Reject(refused.err)
+			err = c.answered(s, refused.err)
 			typ = 0
 		case isRefused:
 			err, typ = refused.err, 0
@@ -277,25 +278,25 @@ func (c *conn) run() error {
 			return nil
 		case 'S':
 			c.skipToSync = false
-			c.ready(session)
+			c.ready(s)
 		case 'Q':
-			err = c.simpleQuery(session, body)
+			err = c.simpleQuery(s, body)
 		case 'P':
-			err = c.parse(session, body)
+			err = c.parse(s, body)
 		case 'B':
-			err = c.bindMessage(session, body)
+			err = c.bindMessage(s, body)
 		case 'D':
-			err = c.describe(session, body)
+			err = c.describe(s, body)
 		case 'E':
-			err = c.execute(session, body)
+			err = c.execute(s, body)
 		case 'C':
-			err = c.close(session, body)
+			err = c.close(s, body)
 		case 'H':
 			err = c.wr.flush()
 		case 'd', 'c', 'f':
 			// These messages belong to a COPY that has failed.
 		case 'F':
-			err = c.functionCall(session, body)
+			err = c.functionCall(s, body)
 		default:
 			return fatal(sqlstate.ProtocolViolation, "invalid frontend message type %d", typ)
 		}
@@ -312,7 +313,7 @@ func (c *conn) run() error {
 			if c.killed.Load() {
 				return errShutdown
 			}
-			session.Reject(err)
+			s.Reject(err)
 			c.wr.errorMessage('E', err)
 			c.skipToSync = true
 		}
@@ -320,40 +321,40 @@ func (c *conn) run() error {
 }
 
 // simpleQuery handles a Query message. It sends the answer and ReadyForQuery.
-func (c *conn) simpleQuery(session Session, body []byte) error {
+func (c *conn) simpleQuery(s *sql.Session, body []byte) error {
 	d := fields{b: body}
 	text := d.cstring()
 	if !d.ok() {
-		return c.malformed(session, "Query")
+		return c.malformed(s, "Query")
 	}
 	c.describeRows = true
-	err := session.Query(longbytes.String(text))
+	err := s.Query(longbytes.String(text))
 	c.describeRows = false
-	return c.answered(session, err)
+	return c.answered(s, err)
 }
 
 // malformed answers an invalid Query or FunctionCall message with an error. It also sends ReadyForQuery, because no Sync follows
 // these messages.
-func (c *conn) malformed(session Session, name string) error {
+func (c *conn) malformed(s *sql.Session, name string) error {
 	err := badMessage(name)
-	session.Reject(err)
-	return c.answered(session, err)
+	s.Reject(err)
+	return c.answered(s, err)
 }
 
 // answered sends the error, if any, and ReadyForQuery after a Query or FunctionCall message.
-func (c *conn) answered(session Session, err error) error {
+func (c *conn) answered(s *sql.Session, err error) error {
 	if err != nil {
 		if e, ok := errors.AsType[*sqlstate.Error](err); (ok && e.Severity == "FATAL") || c.wr.err != nil || c.killed.Load() {
 			return err
 		}
 		c.wr.errorMessage('E', err)
 	}
-	c.ready(session)
+	c.ready(s)
 	return nil
 }
 
 // functionCall handles a FunctionCall message. It sends the answer and ReadyForQuery.
-func (c *conn) functionCall(session Session, body []byte) error {
+func (c *conn) functionCall(s *sql.Session, body []byte) error {
 	d := fields{b: body}
 	call := sql.FunctionCall{Function: uint32(d.int32())}
 	for range d.count(2) {
@@ -368,22 +369,22 @@ func (c *conn) functionCall(session Session, body []byte) error {
 	}
 	call.ResultFormat = d.int16()
 	if !d.ok() {
-		return c.malformed(session, "FunctionCall")
+		return c.malformed(s, "FunctionCall")
 	}
 	c.calling = true
-	err := session.CallFunction(&call)
+	err := s.CallFunction(&call)
 	c.calling = false
-	return c.answered(session, err)
+	return c.answered(s, err)
 }
 
 // ready ends the implicit transaction. It then sends notifications, changed settings and ReadyForQuery.
-func (c *conn) ready(session Session) {
-	status, err := session.Sync()
+func (c *conn) ready(s *sql.Session) {
+	status, err := s.Sync()
 	if err != nil {
 		c.wr.errorMessage('E', err)
 	}
-	session.DeliverNotifications()
-	if k := session.KeepAlive(); k != c.keepAlive {
+	s.DeliverNotifications()
+	if k := s.KeepAlive(); k != c.keepAlive {
 		c.setKeepAlive(k)
 	}
 	c.sendReports()

@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
-	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// CopyIn implements sql.Client. It sends CopyInResponse and returns a source for the client's data.
-func (c *conn) CopyIn(binary bool, columns int) (sql.CopySource, error) {
+// CopyIn implements session.Client. It sends CopyInResponse and returns a source for the client's data.
+func (c *conn) CopyIn(binary bool, columns int) (session.CopySource, error) {
 	c.copyResponse('G', binary, columns)
 	if err := c.wr.flush(); err != nil {
 		return nil, err
@@ -19,7 +19,7 @@ func (c *conn) CopyIn(binary bool, columns int) (sql.CopySource, error) {
 	return &copySource{c: c}, nil
 }
 
-// CopyOut implements sql.Client.
+// CopyOut implements session.Client.
 func (c *conn) CopyOut(binary bool, columns int) error {
 	c.copyResponse('H', binary, columns)
 	return nil
@@ -39,7 +39,7 @@ func (c *conn) copyResponse(typ byte, binary bool, columns int) {
 	c.wr.end(m)
 }
 
-// CopyData implements sql.Client.
+// CopyData implements session.Client.
 func (c *conn) CopyData(data []byte) error {
 	m := c.wr.begin('d')
 	c.wr.out = longbytes.Append(c.wr.out, data)
@@ -47,7 +47,7 @@ func (c *conn) CopyData(data []byte) error {
 	return c.flushFull()
 }
 
-// CopyDone implements sql.Client.
+// CopyDone implements session.Client.
 func (c *conn) CopyDone() error {
 	c.wr.static(copyDone)
 	return nil
@@ -67,7 +67,7 @@ func (s *copySource) Next() ([]byte, error) {
 			if isTimeout(err) && s.c.killed.Load() {
 				err = errShutdown
 			} else if isTimeout(err) {
-				if err = s.c.loadSession().Interrupted(); err == nil {
+				if err = s.c.session.Load().Interrupted(); err == nil {
 					s.c.nc.SetReadDeadline(time.Time{})
 					continue
 				}

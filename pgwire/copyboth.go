@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
-	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -17,8 +17,8 @@ const (
 	interruptPatience = 5 * time.Second
 )
 
-// CopyBoth implements sql.Client.
-func (c *conn) CopyBoth() (sql.Duplex, error) {
+// CopyBoth implements session.Client.
+func (c *conn) CopyBoth() (session.Duplex, error) {
 	c.unwatchClient() // Receive notices the end of the connection
 	c.copyResponse('W', false, 0)
 	if err := c.wr.flush(); err != nil {

@@ -5,15 +5,15 @@ import (
 	"encoding/binary"
 	"strconv"
 
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/guard"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// This file implements sql.Client. It encodes results as messages in the output buffer.
+// This file implements session.Client. It encodes results as messages in the output buffer.
 
-// SetConversion implements sql.Client.
+// SetConversion implements session.Client.
 func (c *conn) SetConversion(s *types.Settings) { c.conversion = s }
 
 // formatOf returns the wire format of column i. formats are the result formats of the Bind message.
@@ -30,7 +30,7 @@ func formatOf(formats []int16, i int) int16 {
 }
 
 // rowDescription appends a RowDescription. If columns is nil, the statement has no result, and rowDescription appends NoData.
-func (c *conn) rowDescription(columns []sql.Column, formats []int16) {
+func (c *conn) rowDescription(columns []session.Column, formats []int16) {
 	w := &c.wr
 	if columns == nil {
 		w.static(noData)
@@ -51,8 +51,8 @@ func (c *conn) rowDescription(columns []sql.Column, formats []int16) {
 	w.end(m)
 }
 
-// BeginRows implements sql.Client.
-func (c *conn) BeginRows(columns []sql.Column, formats []int16) error {
+// BeginRows implements session.Client.
+func (c *conn) BeginRows(columns []session.Column, formats []int16) error {
 	if c.describeRows {
 		c.rowDescription(columns, formats)
 	}
@@ -60,7 +60,7 @@ func (c *conn) BeginRows(columns []sql.Column, formats []int16) error {
 	return nil
 }
 
-// Batch implements sql.Client.
+// Batch implements session.Client.
 func (c *conn) Batch(b *types.Batch, from, to int) error {
 	for i := from; i < to; i++ {
 		if err := c.batchRow(b, b.RowAt(i)); err != nil {
@@ -70,16 +70,16 @@ func (c *conn) Batch(b *types.Batch, from, to int) error {
 	return nil
 }
 
-// SyncFollows implements sql.Client.
+// SyncFollows implements session.Client.
 func (c *conn) SyncFollows() bool { return c.rd.r < c.rd.w && c.rd.buf[c.rd.r] == 'S' }
 
-// Mark implements sql.Client.
-func (c *conn) Mark() sql.OutputMark {
-	return sql.OutputMark{Bytes: len(c.wr.out), Flushes: c.wr.flushes}
+// Mark implements session.Client.
+func (c *conn) Mark() session.OutputMark {
+	return session.OutputMark{Bytes: len(c.wr.out), Flushes: c.wr.flushes}
 }
 
-// Rewind implements sql.Client.
-func (c *conn) Rewind(m sql.OutputMark) bool {
+// Rewind implements session.Client.
+func (c *conn) Rewind(m session.OutputMark) bool {
 	if c.wr.flushes != m.Flushes {
 		return false
 	}
@@ -87,15 +87,15 @@ func (c *conn) Rewind(m sql.OutputMark) bool {
 	return true
 }
 
-// Output implements sql.Client.
-func (c *conn) Output(from, to sql.OutputMark) ([]byte, bool) {
+// Output implements session.Client.
+func (c *conn) Output(from, to session.OutputMark) ([]byte, bool) {
 	if c.wr.flushes != from.Flushes || c.wr.flushes != to.Flushes {
 		return nil, false
 	}
 	return bytes.Clone(c.wr.out[from.Bytes:to.Bytes]), true
 }
 
-// Resend implements sql.Client.
+// Resend implements session.Client.
 func (c *conn) Resend(answers []byte) { c.wr.out = append(c.wr.out, answers...) }
 
 // beginRow starts the message for a row: DataRow, or the result of a FunctionCall.
@@ -127,10 +127,10 @@ func (c *conn) endRow(m int) error {
 // flushFull writes the output in the middle of a statement if the buffer is full. If BeforeOutput would be costly, flushFull
 // waits until the buffer has holdBytes, because the statement may end before that.
 func (c *conn) flushFull() error {
-	if !c.wr.full() || c.wr.canHold() && c.loadSession().OutputIsCostly() {
+	if !c.wr.full() || c.wr.canHold() && c.session.Load().OutputIsCostly() {
 		return c.wr.err
 	}
-	if err := c.loadSession().BeforeOutput(); err != nil {
+	if err := c.session.Load().BeforeOutput(); err != nil {
 		return err
 	}
 	return c.wr.flush()
@@ -153,7 +153,7 @@ func (c *conn) batchRow(b *types.Batch, i int) error {
 	return c.endRow(m)
 }
 
-// Row implements sql.Client.
+// Row implements session.Client.
 func (c *conn) Row(row types.Row) error {
 	w := &c.wr
 	m := c.beginRow(len(row))
@@ -204,8 +204,8 @@ func sentAsHeld(t *types.T, binaryFormat bool) bool {
 	return false
 }
 
-// Complete implements sql.Client.
-func (c *conn) Complete(tag sql.Tag) error {
+// Complete implements session.Client.
+func (c *conn) Complete(tag session.Tag) error {
 	w := &c.wr
 	if c.calling {
 		return w.maybeFlush()
@@ -221,25 +221,25 @@ func (c *conn) Complete(tag sql.Tag) error {
 	return w.maybeFlush()
 }
 
-// Suspended implements sql.Client.
+// Suspended implements session.Client.
 func (c *conn) Suspended() error {
 	c.wr.static(portalSuspended)
 	return nil
 }
 
-// Empty implements sql.Client.
+// Empty implements session.Client.
 func (c *conn) Empty() error {
 	c.wr.static(emptyQuery)
 	return nil
 }
 
-// Notice implements sql.Client. It writes the output if the buffer is full, because a function can send any number of notices.
+// Notice implements session.Client. It writes the output if the buffer is full, because a function can send any number of notices.
 func (c *conn) Notice(e *sqlstate.Error) {
 	c.wr.errorMessage('N', e)
 	_ = c.flushFull() // the next row or the end of the statement returns the error
 }
 
-// ParameterStatus implements sql.Client.
+// ParameterStatus implements session.Client.
 func (c *conn) ParameterStatus(name, value string) {
 	for i := range c.reports {
 		if c.reports[i].Name == name {
@@ -247,10 +247,10 @@ func (c *conn) ParameterStatus(name, value string) {
 			return
 		}
 	}
-	c.reports = append(c.reports, sql.Setting{Name: name, Value: value})
+	c.reports = append(c.reports, session.Setting{Name: name, Value: value})
 }
 
-// Notification implements sql.Client.
+// Notification implements session.Client.
 func (c *conn) Notification(pid uint32, channel, payload string) {
 	m := c.wr.begin('A')
 	c.wr.uint32(pid)

@@ -2,6 +2,7 @@ package pgwire
 
 import (
 	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -13,7 +14,7 @@ type bindBuffers struct {
 }
 
 // parse handles Parse. The message contains the name, the text and the parameter types.
-func (c *conn) parse(session Session, body []byte) error {
+func (c *conn) parse(s *sql.Session, body []byte) error {
 	d := fields{b: body}
 	name, text := d.cstring(), d.cstring()
 	types := make([]uint32, d.count(4))
@@ -23,7 +24,7 @@ func (c *conn) parse(session Session, body []byte) error {
 	if !d.ok() {
 		return badMessage("Parse")
 	}
-	if err := session.Parse(string(name), longbytes.String(text), types); err != nil {
+	if err := s.Parse(string(name), longbytes.String(text), types); err != nil {
 		return err
 	}
 	c.wr.static(parseComplete)
@@ -32,7 +33,7 @@ func (c *conn) parse(session Session, body []byte) error {
 
 // bindMessage handles Bind. The message contains the names of the portal and the statement, the parameters with their formats,
 // and the result formats.
-func (c *conn) bindMessage(session Session, body []byte) error {
+func (c *conn) bindMessage(s *sql.Session, body []byte) error {
 	b := &c.bind
 	d := fields{b: body}
 	portal, statement := d.cstring(), d.cstring()
@@ -67,7 +68,7 @@ func (c *conn) bindMessage(session Session, body []byte) error {
 		}
 	}
 	// The session does not keep the names, so no copies are necessary.
-	if err := session.Bind(portal, statement, b.paramFormats, b.params, b.resultFormats); err != nil {
+	if err := s.Bind(portal, statement, b.paramFormats, b.params, b.resultFormats); err != nil {
 		return err
 	}
 	c.wr.static(bindComplete)
@@ -78,7 +79,7 @@ func (c *conn) bindMessage(session Session, body []byte) error {
 var emptyParam = []byte{}
 
 // describe handles Describe for a statement ('S') or portal ('P').
-func (c *conn) describe(session Session, body []byte) error {
+func (c *conn) describe(s *sql.Session, body []byte) error {
 	d := fields{b: body}
 	kind, name := d.byte(), d.cstring()
 	if !d.ok() {
@@ -86,7 +87,7 @@ func (c *conn) describe(session Session, body []byte) error {
 	}
 	switch kind {
 	case 'S':
-		desc, err := session.DescribeStatement(name)
+		desc, err := s.DescribeStatement(name)
 		if err != nil {
 			return err
 		}
@@ -98,7 +99,7 @@ func (c *conn) describe(session Session, body []byte) error {
 		c.wr.end(m)
 		c.rowDescription(desc.Columns, nil)
 	case 'P':
-		columns, formats, err := session.DescribePortal(name)
+		columns, formats, err := s.DescribePortal(name)
 		if err != nil {
 			return err
 		}
@@ -110,17 +111,17 @@ func (c *conn) describe(session Session, body []byte) error {
 }
 
 // execute handles Execute. The message contains the portal and the row limit.
-func (c *conn) execute(session Session, body []byte) error {
+func (c *conn) execute(s *sql.Session, body []byte) error {
 	d := fields{b: body}
 	portal, rowsMax := d.cstring(), d.int32()
 	if !d.ok() {
 		return badMessage("Execute")
 	}
-	return session.Execute(portal, int64(max(rowsMax, 0)))
+	return s.Execute(portal, int64(max(rowsMax, 0)))
 }
 
 // close handles Close for a statement or portal. It is not an error if there is none.
-func (c *conn) close(session Session, body []byte) error {
+func (c *conn) close(s *sql.Session, body []byte) error {
 	d := fields{b: body}
 	kind, name := d.byte(), d.cstring()
 	if !d.ok() {
@@ -128,9 +129,9 @@ func (c *conn) close(session Session, body []byte) error {
 	}
 	switch kind {
 	case 'S':
-		session.CloseStatement(name)
+		s.CloseStatement(name)
 	case 'P':
-		session.ClosePortal(name)
+		s.ClosePortal(name)
 	default:
 		return sqlstate.New(sqlstate.ProtocolViolation, "invalid CLOSE message subtype %d", kind)
 	}

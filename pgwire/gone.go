@@ -43,7 +43,7 @@ func (c *conn) checkClient() {
 	if socket, ok := c.raw.(syscall.Conn); ok && hungUp(socket) {
 		// Cancel affects only a running statement. Check again later, because the next statement of the message may be about to
 		// begin.
-		c.loadSession().Cancel()
+		c.session.Load().Cancel()
 	}
 	c.watch.timer.Reset(interval)
 }

@@ -199,8 +199,8 @@ func (s *Server) cancel(pid, secret uint32) {
 	if c == nil || c.secret != secret {
 		return
 	}
-	if session := c.loadSession(); session != nil {
-		session.Cancel()
+	if s := c.session.Load(); s != nil {
+		s.Cancel()
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -33,7 +34,7 @@ func (c *conn) startup() (err error) {
 	c.nc.SetDeadline(time.Now().Add(c.srv.cfg.AuthTimeout))
 	// Allocate little memory before the client has logged in.
 	c.rd.limit = startupBytesMax
-	var args sql.SessionArgs
+	var args session.Args
 	var method Method
 	defer func() { c.auditLogin(&args, method, err) }()
 	for tries := 0; ; tries++ {
@@ -98,13 +99,13 @@ func (c *conn) startup() (err error) {
 	args.Encrypted = c.peer().Encrypted
 	args.PID = c.pid
 	c.wr.message(&authenticationOK)
-	session, err := c.backend.NewSession(c.ctx, args, c)
+	s, err := c.backend.NewSession(c.ctx, args, session.Client{Results: c, Messages: c, CopyStream: c, OutputBuffer: c})
 	if err != nil {
 		return err
 	}
-	session.SetWake(c.wake)
-	c.session.Store(&session)
-	for _, p := range session.ParameterStatuses() {
+	s.SetWake(c.wake)
+	c.session.Store(s)
+	for _, p := range s.ParameterStatuses() {
 		c.ParameterStatus(p.Name, p.Value)
 	}
 	c.sendReports()
@@ -112,7 +113,7 @@ func (c *conn) startup() (err error) {
 	c.wr.uint32(c.pid)
 	c.wr.uint32(c.secret)
 	c.wr.end(m)
-	c.ready(session)
+	c.ready(s)
 	if err := c.wr.flush(); err != nil {
 		return err
 	}
@@ -120,7 +121,7 @@ func (c *conn) startup() (err error) {
 }
 
 // auditLogin logs the result of an attempt to log in. It ignores connections that have not sent a user name.
-func (c *conn) auditLogin(args *sql.SessionArgs, method Method, err error) {
+func (c *conn) auditLogin(args *session.Args, method Method, err error) {
 	if c.backend == nil || c.backend.Audit == nil || errors.Is(err, errClientGone) {
 		return
 	}
@@ -172,7 +173,7 @@ func (c *conn) negotiateVersion(unknown []string) {
 }
 
 // parseStartupParameters sets args from a startup message. It returns the names of unknown protocol options.
-func parseStartupParameters(b []byte, args *sql.SessionArgs) (unknown []string, err error) {
+func parseStartupParameters(b []byte, args *session.Args) (unknown []string, err error) {
 	if err := sqlstate.CheckUTF8(bytes.ReplaceAll(b, []byte{0}, []byte{' '})); err != nil {
 		return nil, err
 	}
@@ -207,7 +208,7 @@ func parseStartupParameters(b []byte, args *sql.SessionArgs) (unknown []string, 
 		case strings.HasPrefix(name, "_pq_."):
 			unknown = append(unknown, name)
 		default:
-			args.Settings = append(args.Settings, sql.Setting{Name: name, Value: value})
+			args.Settings = append(args.Settings, session.Setting{Name: name, Value: value})
 		}
 	}
 	return unknown, nil
@@ -228,7 +229,7 @@ func wantsReplication(value string) (bool, error) {
 
 // parseOptions parses the parameter "options". It contains words of the form "-c name=value" and "--name=value". A backslash
 // quotes the next character.
-func parseOptions(s string) ([]sql.Setting, error) {
+func parseOptions(s string) ([]session.Setting, error) {
 	var words []string
 	var word strings.Builder
 	inWord := false
@@ -252,7 +253,7 @@ func parseOptions(s string) ([]sql.Setting, error) {
 	if inWord {
 		words = append(words, word.String())
 	}
-	var settings []sql.Setting
+	var settings []session.Setting
 	for i := 0; i < len(words); i++ {
 		w := words[i]
 		var assignment string
@@ -271,7 +272,7 @@ func parseOptions(s string) ([]sql.Setting, error) {
 		if !ok {
 			return nil, fatal(sqlstate.SyntaxError, "-c %s requires a value", assignment)
 		}
-		settings = append(settings, sql.Setting{Name: strings.ReplaceAll(name, "-", "_"), Value: value})
+		settings = append(settings, session.Setting{Name: strings.ReplaceAll(name, "-", "_"), Value: value})
 	}
 	return settings, nil
 }

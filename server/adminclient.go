@@ -85,8 +85,8 @@ func (c *AdminClient) Init(ctx context.Context) (cluster string, err error) {
 }
 
 // Nodes returns all nodes that the node knows.
-func (c *AdminClient) Nodes(ctx context.Context) ([]sql.NodeInfo, error) {
-	return adminCall[[]sql.NodeInfo](ctx, c, callNodeStatus, none{})
+func (c *AdminClient) Nodes(ctx context.Context) ([]NodeInfo, error) {
+	return adminCall[[]NodeInfo](ctx, c, callNodeStatus, none{})
 }
 
 // JoinToken returns a token with which a new node can get its certificate from this one.

@@ -11,12 +11,12 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/objectstore"
-	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/utility"
 )
 
 // Backup makes a backup of the whole cluster and waits for it. progress, if set, is called regularly with a description of the
 // progress. If ctx ends first, the nodes continue the backup.
-func (c *AdminClient) Backup(ctx context.Context, req sql.BackupRequest, progress func(string)) (info sql.BackupInfo, err error) {
+func (c *AdminClient) Backup(ctx context.Context, req utility.BackupRequest, progress func(string)) (info utility.BackupInfo, err error) {
 	if progress == nil {
 		progress = func(string) {}
 	}
@@ -44,7 +44,7 @@ func (c *AdminClient) Backup(ctx context.Context, req sql.BackupRequest, progres
 }
 
 // CreateSchedule creates a schedule of backups.
-func (c *AdminClient) CreateSchedule(ctx context.Context, s sql.BackupSchedule) error {
+func (c *AdminClient) CreateSchedule(ctx context.Context, s utility.BackupSchedule) error {
 	_, err := adminCall[none](ctx, c, callScheduleCreate, s)
 	return err
 }
@@ -60,19 +60,19 @@ func (c *AdminClient) Schedules(ctx context.Context) ([]ScheduleInfo, error) {
 	return adminCall[[]ScheduleInfo](ctx, c, callScheduleList, none{})
 }
 
-func describeLayer(m *backup.Manifest) sql.BackupInfo {
-	info := sql.BackupInfo{Kind: string(m.Kind), Start: m.After, End: m.UpTo}
+func describeLayer(m *backup.Manifest) utility.BackupInfo {
+	info := utility.BackupInfo{Kind: string(m.Kind), Start: m.After, End: m.UpTo}
 	info.Rows, info.Bytes = m.Totals()
 	return info
 }
 
 // ListBackups describes the backups in a location, oldest first. Archive layers that continue each other count as one.
-func ListBackups(ctx context.Context, loc *backup.Location) ([]sql.BackupInfo, error) {
+func ListBackups(ctx context.Context, loc *backup.Location) ([]utility.BackupInfo, error) {
 	layers, err := loc.Layers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var list []sql.BackupInfo
+	var list []utility.BackupInfo
 	archive := -1 // the index of the last archive in list
 	for _, layer := range layers {
 		m := &backup.Manifest{Layer: layer}
@@ -89,7 +89,7 @@ func ListBackups(ctx context.Context, loc *backup.Location) ([]sql.BackupInfo, e
 		}
 		list = append(list, describeLayer(m))
 	}
-	slices.SortStableFunc(list, func(a, b sql.BackupInfo) int { return cmp.Compare(a.End, b.End) })
+	slices.SortStableFunc(list, func(a, b utility.BackupInfo) int { return cmp.Compare(a.End, b.End) })
 	for _, period := range layers.Restorable() {
 		for i := range list {
 			if period.Contains(list[i].End) {

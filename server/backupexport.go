@@ -13,9 +13,9 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/backup"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/session"
 )
 
 // This file copies spans of keys to files of a layer.
@@ -153,7 +153,7 @@ func (n *backupSender) Send(ctx context.Context, b *kv.Batch) error {
 	if !ok || n.stage.Load() < stageSQL {
 		return err
 	}
-	list, listErr := catalog.PreparedTransactions(ctx, sql.CatalogDB(n.db))
+	list, listErr := catalog.PreparedTransactions(ctx, session.CatalogDB(n.db))
 	for _, t := range list {
 		if t.ID == busy.Conflict.Holder.ID {
 			return fmt.Errorf("the prepared transaction '%s' %w", t.GID, errPreparedInTheWay)

@@ -16,7 +16,6 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/objectstore"
-	"github.com/spanlite/spanlite/sql"
 )
 
 // The owner of a job coordinates a layer. Each node writes the files for the ranges whose leases it has. This only saves traffic,
@@ -191,7 +190,7 @@ func (w *layerWriter) exportHere(ctx context.Context, t *exportTask) (err error)
 // each node gets one task. total and left are the sizes of all ranges, and of those in tasks.
 //
 // The list of ranges may be out of date. The tasks cover all keys nevertheless, because only the starts of ranges are used.
-func planExport(ranges []sql.RangeInfo, done []keys.Span, few bool) (tasks map[keys.NodeID][]*exportTask, total, left int64) {
+func planExport(ranges []RangeInfo, done []keys.Span, few bool) (tasks map[keys.NodeID][]*exportTask, total, left int64) {
 	done = slices.SortedFunc(slices.Values(done), func(a, b keys.Span) int { return bytes.Compare(a.Start, b.Start) })
 	tasks = map[keys.NodeID][]*exportTask{}
 	add := func(node keys.NodeID, span keys.Span, size int64) {
@@ -209,7 +208,7 @@ func planExport(ranges []sql.RangeInfo, done []keys.Span, few bool) (tasks map[k
 		t.bytes, left = t.bytes+size, left+size
 	}
 	if len(ranges) == 0 {
-		ranges = make([]sql.RangeInfo, 1)
+		ranges = make([]RangeInfo, 1)
 	}
 	next := backupSpan.Start // all keys before it are done or in a task
 	for i, r := range ranges {

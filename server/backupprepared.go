@@ -11,8 +11,8 @@ import (
 	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/session"
 )
 
 // A backup moves the commits of prepared transactions beyond its timestamp. This is impossible for a SERIALIZABLE transaction whose
@@ -59,7 +59,7 @@ func hasTxn(list []kv.TxnMeta, id kv.TxnID) bool {
 
 // isUndecided reports whether a transaction is prepared.
 func (n *Node) isUndecided(ctx context.Context, t *kv.TxnMeta) (bool, error) {
-	rec, err := (&catalog.Prepared{ID: t.ID, Anchor: t.Anchor}).Record(ctx, sql.CatalogDB(n.db))
+	rec, err := (&catalog.Prepared{ID: t.ID, Anchor: t.Anchor}).Record(ctx, session.CatalogDB(n.db))
 	return rec != nil && rec.Status == kv.TxnPrepared, err
 }
 

@@ -15,10 +15,10 @@ import (
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/objectstore"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/utility"
 )
 
 // A backup is a job that writes one layer to a location (package backup). This file starts and runs such jobs. backupschedule.go
@@ -40,7 +40,7 @@ func (n *Node) registerBackupCalls() {
 		}
 		return err == nil, nil
 	}))
-	handle(n, callBackupStart, serving(n, func(ctx context.Context, req sql.BackupRequest) (uint64, error) {
+	handle(n, callBackupStart, serving(n, func(ctx context.Context, req utility.BackupRequest) (uint64, error) {
 		req.Creator = catalog.RoleRoot
 		id, err := b.Start(ctx, req)
 		if err == nil {
@@ -49,7 +49,7 @@ func (n *Node) registerBackupCalls() {
 		return id, err
 	}))
 	handle(n, callBackupStatus, serving(n, b.status))
-	handle(n, callScheduleCreate, serving(n, func(ctx context.Context, s sql.BackupSchedule) (none, error) {
+	handle(n, callScheduleCreate, serving(n, func(ctx context.Context, s utility.BackupSchedule) (none, error) {
 		s.Creator = catalog.RoleRoot
 		err := b.CreateSchedule(ctx, s)
 		if err == nil {
@@ -83,7 +83,7 @@ func serving[Req, Reply any](n *Node, f func(context.Context, Req) (Reply, error
 
 // backupPlace is a location as jobs and calls refer to it. It contains secrets.
 type backupPlace struct {
-	sql.BackupTarget
+	utility.BackupTarget
 	// ID identifies the location. Another machine can have another location at the same path.
 	ID string `json:"id"`
 }
@@ -136,7 +136,7 @@ func (n *Node) findForJob(ctx context.Context, run *job.Run, p backupPlace) (*ba
 }
 
 // keyOf returns the key of a target. It reads the key file, if there is one.
-func keyOf(t sql.BackupTarget) (backup.Key, error) {
+func keyOf(t utility.BackupTarget) (backup.Key, error) {
 	if t.KeyFile == "" {
 		return t.Key, nil
 	}
@@ -147,7 +147,7 @@ func keyOf(t sql.BackupTarget) (backup.Key, error) {
 }
 
 // prepare opens a location for new layers. It creates the location if create is set.
-func (b *backups) prepare(ctx context.Context, t sql.BackupTarget, create bool) (loc *backup.Location, p backupPlace, err error) {
+func (b *backups) prepare(ctx context.Context, t utility.BackupTarget, create bool) (loc *backup.Location, p backupPlace, err error) {
 	key, err := keyOf(t)
 	if err != nil {
 		return nil, p, backupError(err)
@@ -163,7 +163,7 @@ func (b *backups) prepare(ctx context.Context, t sql.BackupTarget, create bool) 
 	if err != nil {
 		return nil, p, backupError(err)
 	}
-	return loc, backupPlace{sql.BackupTarget{URL: t.URL, Key: key}, loc.ID()}, nil
+	return loc, backupPlace{utility.BackupTarget{URL: t.URL, Key: key}, loc.ID()}, nil
 }
 
 // backupError adds the SQLSTATE to an error of a location or of a backup.
@@ -199,12 +199,12 @@ type backupJob struct {
 
 // backupProgress is the progress of such a job.
 type backupProgress struct {
-	Failures int            `json:"failures,omitempty"`
-	Result   sql.BackupInfo `json:"result"`
+	Failures int                `json:"failures,omitempty"`
+	Result   utility.BackupInfo `json:"result"`
 }
 
 // Start implements sql.Backups.
-func (b *backups) Start(ctx context.Context, req sql.BackupRequest) (uint64, error) {
+func (b *backups) Start(ctx context.Context, req utility.BackupRequest) (uint64, error) {
 	loc, place, err := b.prepare(ctx, req.BackupTarget, !req.Incremental)
 	if err != nil {
 		return 0, err
@@ -250,7 +250,7 @@ func decodeJob[Payload, Progress any](j *job.Job) (payload Payload, progress Pro
 }
 
 // Wait implements sql.Backups.
-func (b *backups) Wait(ctx context.Context, id uint64) (sql.BackupInfo, error) {
+func (b *backups) Wait(ctx context.Context, id uint64) (utility.BackupInfo, error) {
 	var p backupProgress
 	j, err := b.jobs.Wait(ctx, id)
 	if err == nil {
@@ -263,7 +263,7 @@ func (b *backups) Wait(ctx context.Context, id uint64) (sql.BackupInfo, error) {
 type backupStatus struct {
 	Fraction float64 `json:"fraction"`
 	// Result is nil while the backup runs.
-	Result *sql.BackupInfo `json:"result"`
+	Result *utility.BackupInfo `json:"result"`
 }
 
 // status waits briefly for a backup to end, and returns its state.
@@ -281,7 +281,7 @@ func (b *backups) status(ctx context.Context, id uint64) (backupStatus, error) {
 }
 
 // List implements sql.Backups.
-func (b *backups) List(ctx context.Context, t sql.BackupTarget) ([]sql.BackupInfo, error) {
+func (b *backups) List(ctx context.Context, t utility.BackupTarget) ([]utility.BackupInfo, error) {
 	key, err := keyOf(t)
 	if err != nil {
 		return nil, backupError(err)

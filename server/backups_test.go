@@ -13,11 +13,11 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/backup"
-	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/utility"
 )
 
-func fullBackup(url string) sql.BackupRequest {
-	return sql.BackupRequest{BackupTarget: sql.BackupTarget{URL: url}}
+func fullBackup(url string) utility.BackupRequest {
+	return utility.BackupRequest{BackupTarget: utility.BackupTarget{URL: url}}
 }
 
 // snapshotIn returns a snapshot of a location without encryption.

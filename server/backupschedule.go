@@ -17,11 +17,12 @@ import (
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/objectstore"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/utility"
 )
 
 // A schedule is a job that never ends by itself. One goroutine writes its backups and deletes obsolete layers. Another one archives
@@ -38,7 +39,7 @@ const (
 
 // scheduleJob is the payload of the job of a schedule.
 type scheduleJob struct {
-	sql.BackupSchedule
+	utility.BackupSchedule
 	LocationID string `json:"location_id"`
 }
 
@@ -124,7 +125,7 @@ func (s *scheduleJob) due(p scheduleProgress) (next, nextFull time.Time, err err
 }
 
 // CreateSchedule implements sql.Backups.
-func (b *backups) CreateSchedule(ctx context.Context, req sql.BackupSchedule) error {
+func (b *backups) CreateSchedule(ctx context.Context, req utility.BackupSchedule) error {
 	s := scheduleJob{BackupSchedule: req}
 	if _, _, err := s.due(scheduleProgress{}); err != nil {
 		return err
@@ -133,7 +134,7 @@ func (b *backups) CreateSchedule(ctx context.Context, req sql.BackupSchedule) er
 		return sqlstate.New(sqlstate.InvalidParameterValue, "a schedule needs a name, a positive retention, and at least 1s between archives")
 	}
 	// A lock on a key without a row orders the statements that create schedules.
-	return sql.CatalogDB(b.db).Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
+	return session.CatalogDB(b.db).Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
 		if _, _, err := txn.Get(ctx, catalog.SystemKey(catalog.SysJobs), kv.LockUpdate); err != nil {
 			return err
 		}
@@ -188,7 +189,7 @@ func (b *backups) DropSchedule(ctx context.Context, name string) error {
 
 // ScheduleInfo describes a schedule of backups. It contains no secrets.
 type ScheduleInfo struct {
-	sql.BackupSchedule
+	utility.BackupSchedule
 	Job       uint64 `json:"job"`
 	Status    string `json:"status"`
 	Encrypted bool   `json:"encrypted"`
@@ -220,7 +221,7 @@ func (b *backups) schedules(ctx context.Context) (list []ScheduleInfo, err error
 			BackupSchedule: s.BackupSchedule, Job: j.ID, Status: j.Status.String(), Encrypted: len(s.Key) > 0,
 			LastBackup: p.Backup, RestorableTo: j.HighWater, Error: cmp.Or(j.Error, p.Failure), locationID: s.LocationID,
 		}
-		info.BackupTarget = sql.BackupTarget{URL: objectstore.Redact(s.URL)}
+		info.BackupTarget = utility.BackupTarget{URL: objectstore.Redact(s.URL)}
 		if next, _, err := s.due(p); err == nil && p.Backup != 0 {
 			info.NextBackup = hlc.FromTime(next)
 		}

@@ -1,7 +1,5 @@
 package server
 
-// These tests use the statements about backups, and restore moments of the history that they have written.
-
 import (
 	"context"
 	"fmt"
@@ -18,8 +16,8 @@ import (
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/server/backup"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/utility"
 )
 
 // line returns the rows of a query as one line.
@@ -210,7 +208,7 @@ func TestArchivingOutlastsFailingBackup(t *testing.T) {
 	c := connectTo(t, ctx, n)
 	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v")
 	c.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
-	loc, place, err := (*backups)(n).prepare(ctx, sql.BackupTarget{URL: dir}, true)
+	loc, place, err := (*backups)(n).prepare(ctx, utility.BackupTarget{URL: dir}, true)
 	require.NoError(t, err)
 	defer loc.Close()
 	layers, err := loc.Layers(ctx)
@@ -221,7 +219,7 @@ func TestArchivingOutlastsFailingBackup(t *testing.T) {
 	next := backup.Layer{Kind: backup.Incremental, After: full, UpTo: moment(t, n)}
 	damaged := filepath.Join(dir, "manifests", next.String())
 	require.NoError(t, os.WriteFile(damaged, []byte("damaged"), 0o600))
-	s := scheduleJob{LocationID: place.ID, BackupSchedule: sql.BackupSchedule{
+	s := scheduleJob{LocationID: place.ID, BackupSchedule: utility.BackupSchedule{
 		BackupTarget: place.BackupTarget, Name: "s", Recurring: "@yearly", Full: "@yearly", Archive: time.Second,
 	}}
 	spec := job.Spec{Kind: job.Schedule, Payload: mustJSON(s)}
@@ -249,8 +247,8 @@ func TestScheduleKeepsError(t *testing.T) {
 	c.must(ctx, enablePrepared)
 	c.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT * FROM t; CREATE TABLE u (); PREPARE TRANSACTION 'stuck'")
 	c.must(ctx, "UPDATE t SET v = 2")
-	require.NoError(t, (*backups)(n).CreateSchedule(ctx, sql.BackupSchedule{
-		BackupTarget: sql.BackupTarget{URL: t.TempDir()}, Name: "s", Recurring: "@yearly",
+	require.NoError(t, (*backups)(n).CreateSchedule(ctx, utility.BackupSchedule{
+		BackupTarget: utility.BackupTarget{URL: t.TempDir()}, Name: "s", Recurring: "@yearly",
 	}))
 	const failing = "SELECT error LIKE '%stuck%' FROM spanlite_backup_schedules"
 	c.await(failing, "[t]")
@@ -291,7 +289,7 @@ func TestRetention(t *testing.T) {
 // TestExportNeedsSameFolder checks that a node does not write to a copy of the folder, or to a new one at the same path.
 func TestExportNeedsSameFolder(t *testing.T) {
 	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
-	loc, place, err := (*backups)(n).prepare(ctx, sql.BackupTarget{URL: dir}, true)
+	loc, place, err := (*backups)(n).prepare(ctx, utility.BackupTarget{URL: dir}, true)
 	require.NoError(t, err)
 	defer loc.Close()
 	copied, other := t.TempDir(), t.TempDir()
@@ -309,7 +307,7 @@ func TestExportNeedsSameFolder(t *testing.T) {
 func TestLayerContinues(t *testing.T) {
 	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
 	connectTo(t, ctx, n).must(ctx, "CREATE TABLE t AS SELECT 7 AS v")
-	loc, place, err := (*backups)(n).prepare(ctx, sql.BackupTarget{URL: dir}, true)
+	loc, place, err := (*backups)(n).prepare(ctx, utility.BackupTarget{URL: dir}, true)
 	require.NoError(t, err)
 	defer loc.Close()
 	begun := &backup.Manifest{
@@ -329,7 +327,7 @@ func TestLayerContinues(t *testing.T) {
 func TestPlanExport(t *testing.T) {
 	key := func(b byte) keys.Key { return keys.Key{0x10, b} }
 	span := func(from, to keys.Key) keys.Span { return keys.Span{Start: from, End: to} }
-	ranges := []sql.RangeInfo{
+	ranges := []RangeInfo{
 		{Start: keys.KeyMin, Leaseholder: 1}, {Start: key(1), Leaseholder: 1, Bytes: exportTaskBytes}, {Start: key(2), Leaseholder: 2},
 		{Start: key(6)}, {Start: key(7), Leaseholder: 1, Bytes: 5},
 	}

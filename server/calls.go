@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/server/schemalock"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/txn/participant"
 )
 
@@ -147,15 +148,15 @@ func (n *Node) registerCalls() {
 	n.registerRecoveryCalls()
 	n.registerBackupCalls()
 	n.registerDoctorCalls()
-	handle(n, callSessions, func(context.Context, none) (all []sql.Activity, err error) {
+	handle(n, callSessions, func(context.Context, none) (all []observe.Activity, err error) {
 		if n.stage.Load() >= stageSQL {
 			all = n.sql.Activities()
 		}
 		return all, nil
 	})
-	handle(n, callStats, func(_ context.Context, req sql.StatisticsRequest) (out sql.Statistics, err error) {
+	handle(n, callStats, func(_ context.Context, req observe.StatisticsRequest) (out observe.Statistics, err error) {
 		if n.stage.Load() >= stageSQL {
-			out = n.sql.Statistics(req)
+			out = n.sql.Observer().Statistics(req)
 		}
 		return out, nil
 	})
@@ -185,7 +186,7 @@ func (n *Node) registerCalls() {
 		}
 		return records, nil
 	}))
-	handle(n, callNodeStatus, running(n, func(ctx context.Context, _ none) ([]sql.NodeInfo, error) {
+	handle(n, callNodeStatus, running(n, func(ctx context.Context, _ none) ([]NodeInfo, error) {
 		return (*cluster)(n).Nodes(ctx)
 	}))
 	handle(n, callJoinToken, func(context.Context, none) (string, error) {

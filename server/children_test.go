@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/session"
 )
 
 // TestChildrenOfOtherOwners runs statements as the owner of parents whose children belong to root.
@@ -99,7 +99,7 @@ func TestCommittedCycles(t *testing.T) {
 	outer := n.catalog.Snapshot().ByID(byName["outer_type"].Head().ID).(*catalog.Type)
 	byName["inner_type"].(*catalog.Type).Composite.Columns[0].Type = outer.SQLType()
 	for _, name := range []string{"a", "b", "p", "q", "r", "inner_type"} {
-		require.NoError(t, sql.CatalogDB(n.db).Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
+		require.NoError(t, session.CatalogDB(n.db).Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
 			return txn.Put(ctx, catalog.DescriptorKey(byName[name].Head().ID), catalog.EncodeDescriptor(byName[name]))
 		}))
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/pgwire"
-	"github.com/spanlite/spanlite/sql"
 )
 
 // This file opens the sockets for clients. They accept connections from the beginning, even if the node still waits for its
@@ -74,15 +73,6 @@ func (n *Node) admitClients(context.Context) error {
 	n.auth.Store(auth)
 	pages := newMux(n.readyPages())
 	n.pages.Store(&pages)
-	n.wire.Open(pgwire.Backend{NewSession: n.newSession, Auth: auth, Node: uint32(n.identity.Node), Audit: n.audit})
+	n.wire.Open(pgwire.Backend{NewSession: n.sql.NewSession, Auth: auth, Node: uint32(n.identity.Node), Audit: n.audit})
 	return nil
-}
-
-// newSession implements pgwire.NewSession.
-func (n *Node) newSession(ctx context.Context, args sql.SessionArgs, client sql.Client) (pgwire.Session, error) {
-	s, err := n.sql.NewSession(ctx, args, client)
-	if err != nil {
-		return nil, err
-	}
-	return s, nil
 }

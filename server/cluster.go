@@ -13,6 +13,8 @@ import (
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/session"
 )
 
 // infoTimeout limits the time in which a node must describe its ranges.
@@ -23,11 +25,11 @@ type cluster Node
 
 var _ sql.Cluster = (*cluster)(nil)
 
-// Nodes implements sql.Cluster.
-func (c *cluster) Nodes(context.Context) ([]sql.NodeInfo, error) {
-	var list []sql.NodeInfo
+// Nodes returns all nodes, ordered by ID, as this node sees them.
+func (c *cluster) Nodes(context.Context) ([]NodeInfo, error) {
+	var list []NodeInfo
 	for _, s := range c.registry.Snapshot() {
-		info := sql.NodeInfo{
+		info := NodeInfo{
 			Node: s.Node, Addr: s.Addr, SQLAddr: s.SQLAddr, HTTPAddr: s.HTTPAddr, Locality: s.Locality.String(),
 			State: s.State.String(), Version: s.Version, Started: time.UnixMicro(s.StartedMicros).UTC(),
 			Live: s.Alive, Silent: s.Silent, Capacity: s.Load.CapacityBytes, Available: s.Load.AvailableBytes,
@@ -50,16 +52,16 @@ func (c *cluster) Nodes(context.Context) ([]sql.NodeInfo, error) {
 	return list, nil
 }
 
-// Ranges implements sql.Cluster. The ranges come from the range directory, and their figures from the stores.
-func (c *cluster) Ranges(ctx context.Context) ([]sql.RangeInfo, error) {
+// Ranges returns all ranges in key order. The ranges come from the range directory, and their figures from the stores.
+func (c *cluster) Ranges(ctx context.Context) ([]RangeInfo, error) {
 	figures := c.leaderFigures(ctx)
 	nodes := map[keys.StoreID]keys.NodeID{}
 	for _, s := range c.registry.Snapshot() {
 		nodes[s.Store] = s.Node
 	}
-	var list []sql.RangeInfo
+	var list []RangeInfo
 	err := c.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
-		r := sql.RangeInfo{Range: d.RangeID, Start: d.Start, End: d.End, Generation: d.Generation}
+		r := RangeInfo{Range: d.RangeID, Start: d.Start, End: d.End, Generation: d.Generation}
 		for _, rep := range d.Replicas {
 			if rep.Role == kv.Learner {
 				r.Learners = append(r.Learners, rep.Node)
@@ -118,22 +120,22 @@ func (c *cluster) WakeListeners(ctx context.Context) {
 }
 
 // Sessions implements sql.Cluster.
-func (c *cluster) Sessions(ctx context.Context) (all []sql.Activity) {
-	askOthers(ctx, (*Node)(c), callSessions, none{}, func(reply []sql.Activity) { all = append(all, reply...) })
+func (c *cluster) Sessions(ctx context.Context) (all []observe.Activity) {
+	askOthers(ctx, (*Node)(c), callSessions, none{}, func(reply []observe.Activity) { all = append(all, reply...) })
 	return all
 }
 
 // AllSessions implements sql.Cluster.
-func (c *cluster) AllSessions(ctx context.Context) (all []sql.Activity, err error) {
+func (c *cluster) AllSessions(ctx context.Context) (all []observe.Activity, err error) {
 	n := (*Node)(c)
 	nodes, err := n.catalogUsers(ctx)
-	askNodes(ctx, n, nodes, callSessions, none{}, func(reply []sql.Activity) { all = append(all, reply...) })
+	askNodes(ctx, n, nodes, callSessions, none{}, func(reply []observe.Activity) { all = append(all, reply...) })
 	return all, err
 }
 
 // Statistics implements sql.Cluster.
-func (c *cluster) Statistics(ctx context.Context, req sql.StatisticsRequest) (all []sql.Statistics) {
-	askOthers(ctx, (*Node)(c), callStats, req, func(reply sql.Statistics) { all = append(all, reply) })
+func (c *cluster) Statistics(ctx context.Context, req observe.StatisticsRequest) (all []observe.Statistics) {
+	askOthers(ctx, (*Node)(c), callStats, req, func(reply observe.Statistics) { all = append(all, reply) })
 	return all
 }
 
@@ -172,7 +174,7 @@ func askNodes[Reply any](ctx context.Context, n *Node, nodes []keys.NodeID, name
 func (n *Node) Clock() *hlc.Clock { return n.clock }
 
 // Catalog returns the node's access to the store, and its catalog. It is for tests.
-func (n *Node) Catalog() (catalog.DB, catalog.Source) { return sql.CatalogDB(n.db), n.catalog }
+func (n *Node) Catalog() (catalog.DB, catalog.Source) { return session.CatalogDB(n.db), n.catalog }
 
 // RangeDescriptors returns the descriptors of all ranges with a replica on this node, as the replicas know them. It is for tests.
 func (n *Node) RangeDescriptors() []*kv.RangeDescriptor { return n.store.Descriptors() }
@@ -194,4 +196,62 @@ func (n *Node) addLive(out []keys.NodeID) []keys.NodeID {
 // catalogUsers returns the other nodes that may use the catalog. The node must serve SQL.
 func (n *Node) catalogUsers(ctx context.Context) ([]keys.NodeID, error) {
 	return n.schemaLocks.Load().CatalogUsers(ctx, n.catalog)
+}
+
+// NodeInfo is a row of spanlite_nodes.
+type NodeInfo struct {
+	Node     keys.NodeID   `json:"node"`
+	Addr     string        `json:"addr"`
+	SQLAddr  string        `json:"sql_addr"`
+	HTTPAddr string        `json:"http_addr"`
+	Locality string        `json:"locality"`
+	State    string        `json:"state"`
+	Version  string        `json:"version"`
+	Started  time.Time     `json:"started"`
+	Live     bool          `json:"live"`
+	Silent   time.Duration `json:"silent_ns"`
+	// These fields describe the node's store as of its last heartbeat.
+	Capacity  int64   `json:"capacity_bytes"`
+	Available int64   `json:"available_bytes"`
+	Used      int64   `json:"used_bytes"`
+	Ranges    int32   `json:"ranges"`
+	Leases    int32   `json:"leases"`
+	QPS       float64 `json:"qps"`
+	// Load is the estimated CPU time of the requests that the node serves as a leaseholder, in ms per second.
+	Load float64 `json:"load"`
+}
+
+// RangeInfo is a row of spanlite_ranges.
+type RangeInfo struct {
+	Range      keys.RangeID `json:"range"`
+	Start      keys.Key     `json:"start"`
+	End        keys.Key     `json:"end"`
+	Generation uint64       `json:"generation"`
+	// Replicas are the nodes with voting replicas. Learners are the nodes with learners.
+	Replicas []keys.NodeID `json:"replicas"`
+	Learners []keys.NodeID `json:"learners,omitempty"`
+	// Leaseholder is 0 if it has not answered. The statistics are then 0, too.
+	Leaseholder keys.NodeID `json:"leaseholder"`
+	Bytes       int64       `json:"bytes"`
+	Keys        int64       `json:"keys"`
+	Intents     int64       `json:"intents"`
+	Locks       int         `json:"locks"`
+	QPS         float64     `json:"qps"`
+	Error       string      `json:"error,omitempty"`
+	// Load is the estimated CPU time of the requests, in ms per second. LastChange is the last move or split, with its reason.
+	Load       float64 `json:"load"`
+	LastChange string  `json:"last_change,omitempty"`
+}
+
+// Table returns the ID of the table to which all keys of the range belong, or 0 if there is none.
+func (r *RangeInfo) Table() uint32 {
+	start, _, ok := keys.DecodeTable(r.Start)
+	if !ok {
+		return 0
+	}
+	end, rest, ok := keys.DecodeTable(r.End)
+	if ok && (end == start || end == start+1 && len(rest) == 0) {
+		return start
+	}
+	return 0
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -23,7 +23,7 @@ const (
 )
 
 func (n *Node) registerConflictCalls() {
-	handle(n, callTxnDescribe, func(_ context.Context, id kv.TxnID) (*sql.TxnInfo, error) {
+	handle(n, callTxnDescribe, func(_ context.Context, id kv.TxnID) (*observe.TxnInfo, error) {
 		if n.stage.Load() < stageSQL {
 			return nil, errStarting
 		}
@@ -34,53 +34,53 @@ func (n *Node) registerConflictCalls() {
 	})
 	handle(n, callTxnOutcome, n.localOutcome)
 	handle(n, callNumberedTxn, n.numberedTxn)
-	handle(n, callCommitter, func(_ context.Context, ts hlc.Timestamp) ([]sql.TxnInfo, error) {
+	handle(n, callCommitter, func(_ context.Context, ts hlc.Timestamp) ([]observe.TxnInfo, error) {
 		if n.stage.Load() < stageSQL {
 			return nil, errStarting
 		}
-		if info, ok := n.sql.Committer(ts); ok {
-			return []sql.TxnInfo{info}, nil
+		if info, ok := n.sql.Observer().Committer(ts); ok {
+			return []observe.TxnInfo{info}, nil
 		}
 		return nil, nil
 	})
-	handle(n, callConflicts, func(context.Context, none) ([]sql.ConflictInfo, error) {
+	handle(n, callConflicts, func(context.Context, none) ([]observe.ConflictInfo, error) {
 		if n.stage.Load() < stageSQL {
 			return nil, errStarting
 		}
-		return n.sql.Conflicts(), nil
+		return n.sql.Observer().Conflicts(), nil
 	})
-	handle(n, callWaits, running(n, func(context.Context, none) ([]sql.WaitInfo, error) { return n.waits(), nil }))
+	handle(n, callWaits, running(n, func(context.Context, none) ([]observe.WaitInfo, error) { return n.waits(), nil }))
 }
 
 // DescribeTxn implements sql.Cluster.
-func (c *cluster) DescribeTxn(ctx context.Context, node keys.NodeID, id kv.TxnID) (*sql.TxnInfo, error) {
-	return call[*sql.TxnInfo](ctx, c.dialer, node, callTxnDescribe, id)
+func (c *cluster) DescribeTxn(ctx context.Context, node keys.NodeID, id kv.TxnID) (*observe.TxnInfo, error) {
+	return call[*observe.TxnInfo](ctx, c.dialer, node, callTxnDescribe, id)
 }
 
 // Committer implements sql.Cluster.
-func (c *cluster) Committer(ctx context.Context, ts hlc.Timestamp) (*sql.TxnInfo, error) {
-	list := fromAll(ctx, c, []sql.TxnInfo(nil), callCommitter, ts)
+func (c *cluster) Committer(ctx context.Context, ts hlc.Timestamp) (*observe.TxnInfo, error) {
+	list := fromAll(ctx, c, []observe.TxnInfo(nil), callCommitter, ts)
 	if len(list) != 1 {
 		return nil, nil // no node remembers it, or several transactions have committed at ts
 	}
 	return &list[0], nil
 }
 
-// Conflicts implements sql.Cluster.
-func (c *cluster) Conflicts(ctx context.Context) ([]sql.ConflictInfo, error) {
-	list := fromAll(ctx, c, c.sql.Conflicts(), callConflicts, none{})
-	slices.SortStableFunc(list, func(a, b sql.ConflictInfo) int { return a.At.Compare(b.At) })
+// Conflicts returns the last conflicts of all nodes that answer, oldest first.
+func (c *cluster) Conflicts(ctx context.Context) ([]observe.ConflictInfo, error) {
+	list := fromAll(ctx, c, c.sql.Observer().Conflicts(), callConflicts, none{})
+	slices.SortStableFunc(list, func(a, b observe.ConflictInfo) int { return a.At.Compare(b.At) })
 	return list, nil
 }
 
 // waits returns the transactions that wait for locks on this node.
-func (n *Node) waits() []sql.WaitInfo {
-	ref := func(t *kv.TxnMeta) sql.TxnRef { return sql.TxnRef{ID: t.ID, Gateway: t.GatewayNode} }
-	var out []sql.WaitInfo
+func (n *Node) waits() []observe.WaitInfo {
+	ref := func(t *kv.TxnMeta) observe.TxnRef { return observe.TxnRef{ID: t.ID, Gateway: t.GatewayNode} }
+	var out []observe.WaitInfo
 	for _, w := range n.graph.Blocked() {
-		info := sql.WaitInfo{Node: n.identity.Node, Key: w.Key, Strength: w.Strength, Since: w.Since, Waiter: ref(&w.Waiter)}
+		info := observe.WaitInfo{Node: n.identity.Node, Key: w.Key, Strength: w.Strength, Since: w.Since, Waiter: ref(&w.Waiter)}
 		for i := range w.Blockers {
-			info.Blockers = append(info.Blockers, sql.BlockerRef{
+			info.Blockers = append(info.Blockers, observe.BlockerRef{
 				TxnRef: ref(&w.Blockers[i].Txn), Strength: w.Blockers[i].Strength, Waiting: w.Blockers[i].Waiting})
 		}
 		out = append(out, info)
@@ -89,10 +89,10 @@ func (n *Node) waits() []sql.WaitInfo {
 }
 
 // Waits implements sql.Cluster. It asks the gateways of the transactions for their sessions.
-func (c *cluster) Waits(ctx context.Context) ([]sql.WaitInfo, error) {
+func (c *cluster) Waits(ctx context.Context) ([]observe.WaitInfo, error) {
 	list := fromAll(ctx, c, (*Node)(c).waits(), callWaits, none{})
 	pids := map[kv.TxnID]uint32{}
-	resolve := func(t *sql.TxnRef) {
+	resolve := func(t *observe.TxnRef) {
 		pid, known := pids[t.ID]
 		if !known {
 			if t.Gateway == c.identity.Node {
@@ -140,7 +140,7 @@ func fromAll[T any](ctx context.Context, c *cluster, out []T, name string, req a
 }
 
 // conflictsView returns spanlite_conflicts.
-func conflictsView(c sql.Cluster) *catalog.Virtual {
+func conflictsView(c *cluster) *catalog.Virtual {
 	v := view(conflictsViewID, "spanlite_conflicts",
 		column("at", types.TimestampTZ), column("node", types.Int8), column("sqlstate", types.Text), column("reason", types.Text),
 		column("table_name", types.Text), column("index_name", types.Text), column("key", types.Text),

@@ -68,7 +68,7 @@ func (c *consoleNode) Status(ctx context.Context) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	nodes = slices.DeleteFunc(nodes, func(n sql.NodeInfo) bool { return n.State == liveness.Decommissioned.String() })
+	nodes = slices.DeleteFunc(nodes, func(n NodeInfo) bool { return n.State == liveness.Decommissioned.String() })
 	return map[string]any{
 		"node": c.identity.Node, "cluster": (*Node)(c).ClusterID(), "version": release, "nodes": nodes, "findings": (*Node)(c).findings(ctx),
 	}, nil

@@ -11,9 +11,9 @@ import (
 	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/session"
 )
 
 // These tests cover what CREATE DATABASE ... TEMPLATE, UNDROP TABLE and RESTORE have in common.
@@ -48,7 +48,7 @@ func TestCopiesCommitAfterRows(t *testing.T) {
 	n := startNode(t, inMemory())
 	c := connectTo(t, ctx, n)
 	lastWrite := func(span keys.Span, after hlc.Timestamp) (last hlc.Timestamp) {
-		require.NoError(t, changes.Read(ctx, n.db, span, after, sql.CatalogDB(n.db).Now(), func(c changes.Change) error {
+		require.NoError(t, changes.Read(ctx, n.db, span, after, session.CatalogDB(n.db).Now(), func(c changes.Change) error {
 			last = max(last, c.TS)
 			return nil
 		}))
@@ -56,7 +56,7 @@ func TestCopiesCommitAfterRows(t *testing.T) {
 		return last
 	}
 	check := func(text string) {
-		before := sql.CatalogDB(n.db).Now()
+		before := session.CatalogDB(n.db).Now()
 		c.must(ctx, text)
 		copied := newestTable(n)
 		key := catalog.DescriptorKey(copied.ID)
@@ -124,7 +124,7 @@ func TestUndoneCopyLeavesNoCounters(t *testing.T) {
 	rows := func() (count int) {
 		for _, table := range []uint32{catalog.SysSequences, catalog.SysRowIDs, catalog.SysStatistics} {
 			span := keys.Span{Start: catalog.SystemKey(table, first), End: catalog.SystemSpan(table).End}
-			require.NoError(t, sql.CatalogDB(n.db).Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
+			require.NoError(t, session.CatalogDB(n.db).Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
 				return catalog.ScanAll(ctx, txn, span, func(_, _ []byte) error { count++; return nil })
 			}))
 		}

@@ -19,8 +19,8 @@ import (
 	"github.com/spanlite/spanlite/kv/placement"
 	"github.com/spanlite/spanlite/server/clusterwatch"
 	"github.com/spanlite/spanlite/server/events"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -110,7 +110,7 @@ func (n *Node) knownRanges(ctx context.Context) (list []*kv.RangeDescriptor, loc
 // startJournal records the start of the node, and begins to write events.
 func (n *Node) startJournal(context.Context) error {
 	n.log.Info(fmt.Sprintf("%s has started and serves clients", n.identity.Node), events.About(events.Node, nil), "release", release)
-	n.spawn(func(ctx context.Context) { n.journal.Run(ctx, sql.CatalogDB(n.db), n.storesEvents) })
+	n.spawn(func(ctx context.Context) { n.journal.Run(ctx, session.CatalogDB(n.db), n.storesEvents) })
 	return nil
 }
 
@@ -130,7 +130,7 @@ func (n *Node) closeLog(wasReady bool) {
 	if n.storesEvents() && (n.draining.Load() || n.alone()) && !n.cutOff() {
 		ctx, cancel := context.WithTimeout(n.ctx, lastEventsTimeout)
 		defer cancel()
-		_, _ = n.journal.Flush(ctx, sql.CatalogDB(n.db)) // ignore the error: the log has the events
+		_, _ = n.journal.Flush(ctx, session.CatalogDB(n.db)) // ignore the error: the log has the events
 	}
 }
 
@@ -154,7 +154,7 @@ func (c *cluster) eventsView() *catalog.Virtual {
 		column("subject", types.Text), column("message", types.Text))
 	v.Readers = catalog.RoleReadAllStats
 	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		list, err := c.journal.Read(ctx, sql.CatalogDB(c.db))
+		list, err := c.journal.Read(ctx, session.CatalogDB(c.db))
 		if err != nil {
 			return err
 		}

@@ -12,9 +12,10 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/doctor"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/session"
 )
 
 // Any user can block others or prepare transactions. These limits bound the requests that this causes for findings.
@@ -87,7 +88,7 @@ func (n *Node) readSlots(ctx context.Context, w *doctor.Work) error {
 }
 
 func (n *Node) readPrepared(ctx context.Context, w *doctor.Work) error {
-	db := sql.CatalogDB(n.db)
+	db := session.CatalogDB(n.db)
 	rows, err := catalog.PreparedTransactions(ctx, db)
 	if err != nil {
 		return err
@@ -133,7 +134,7 @@ func (n *Node) readBlockers(ctx context.Context, w *doctor.Work) error {
 		if time.Since(h.Since) < doctor.WaitMax {
 			break
 		}
-		var info sql.TxnInfo
+		var info observe.TxnInfo
 		if h.Node == n.identity.Node {
 			info, _ = n.sql.DescribeTxn(h.id)
 		} else if remote, err := (*cluster)(n).DescribeTxn(ctx, h.Node, h.id); err == nil && remote != nil {

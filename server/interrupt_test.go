@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/observe"
 )
 
 // TestCancelAnywhere cancels statements that are busy or wait in different places. Each must end soon. The limit is far above the
@@ -112,7 +112,7 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
-func sessionActivities(n *Node) []sql.Activity { return n.sql.Activities() }
+func sessionActivities(n *Node) []observe.Activity { return n.sql.Activities() }
 
 // TestClientGone checks that a statement ends if its client disconnects.
 func TestClientGone(t *testing.T) {
@@ -122,7 +122,7 @@ func TestClientGone(t *testing.T) {
 	c.must(ctx, "SET client_connection_check_interval = 10")
 	go func() { _ = c.exec(ctx, "SELECT pg_sleep(600)") }()
 	running := func() bool {
-		return slices.ContainsFunc(sessionActivities(n), func(a sql.Activity) bool { return strings.Contains(a.Query, "pg_sleep") })
+		return slices.ContainsFunc(sessionActivities(n), func(a observe.Activity) bool { return strings.Contains(a.Query, "pg_sleep") })
 	}
 	require.Eventually(t, running, 10*time.Second, time.Millisecond)
 	require.NoError(t, c.c.Conn().Close())

@@ -7,10 +7,10 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/changefeed"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/session"
 )
 
 // jobWorkers returns the workers for all kinds of jobs, except for schema changes.
@@ -25,7 +25,7 @@ func (n *Node) jobWorkers() map[job.Kind]job.Worker {
 }
 
 func (n *Node) changefeeds() *changefeed.Feeds {
-	return &changefeed.Feeds{DB: sql.CatalogDB(n.db), Catalog: n.catalog}
+	return &changefeed.Feeds{DB: session.CatalogDB(n.db), Catalog: n.catalog}
 }
 
 func (n *Node) newJobRunner() *job.Runner {

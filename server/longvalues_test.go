@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/session"
 )
 
 // TestLongComputedValues reads rows whose computed values together exceed the memory for queries. The values are computed for a
@@ -13,7 +14,7 @@ import (
 func TestLongComputedValues(t *testing.T) {
 	n := startNode(t, inMemory())
 	c := new(discardClient)
-	s, err := n.sql.NewSession(t.Context(), sql.SessionArgs{User: sql.RootUser, Database: sql.DefaultDatabase}, c)
+	s, err := n.sql.NewSession(t.Context(), session.Args{User: sql.RootUser, Database: sql.DefaultDatabase}, c.client())
 	require.NoError(t, err)
 	defer s.Close()
 	require.NoError(t, s.Query("CREATE TABLE t (i int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 3000)"))

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/session"
 )
 
 // BenchmarkManyRows measures statements that change many rows, including the resolution of their intents. The result is the
@@ -18,7 +19,7 @@ func BenchmarkManyRows(b *testing.B) {
 	cfg.CacheBytes, cfg.SQLMemoryBytes = 512<<20, 512<<20
 	n := startNode(b, cfg)
 	c := new(discardClient)
-	s, err := n.sql.NewSession(b.Context(), sql.SessionArgs{User: sql.RootUser, Database: sql.DefaultDatabase}, c)
+	s, err := n.sql.NewSession(b.Context(), session.Args{User: sql.RootUser, Database: sql.DefaultDatabase}, c.client())
 	require.NoError(b, err)
 	b.Cleanup(s.Close)
 	query := func(text string) (rows int) {

@@ -33,7 +33,7 @@ func (n *Node) openMetrics() {
 			"raft": n.raftMetrics, "store": n.store.Metrics(), "rpc": n.dialer.Metrics(), "dist": n.dist.Metrics(), "txn": n.db.Metrics(),
 			"trace": &n.traceMetrics,
 		},
-		Engine: n.engine, Transport: n.transport, Dialer: n.dialer, Nodes: n.registry, Version: n.version, SQL: n.sql.Metrics(),
+		Engine: n.engine, Transport: n.transport, Dialer: n.dialer, Nodes: n.registry, Version: n.version, SQL: &n.sql.Observer().Metrics,
 		TableWaits: &n.tableWaitTimes,
 		Memory:     n.memory, MemoryBytes: n.cfg.SQLMemoryBytes, MaxConnections: n.cfg.MaxConnections, MaxOffset: n.cfg.MaxOffset,
 		Connections: n.wire.Connections, Disk: n.storeDiskSpace, DiskWait: n.diskWait, Certificates: n.certificateExpiries,

@@ -42,9 +42,12 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/observe/audit"
+	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/search/lexicon"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/txn"
 	"github.com/spanlite/spanlite/txn/locktable"
 	"github.com/spanlite/spanlite/txn/participant"
@@ -544,7 +547,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 		return err
 	}
 	n.db = txn.NewDB(txn.Config{Sender: n.dist, Clock: n.clock, LatestClock: n.latestClock, Node: n.identity.Node, Logger: n.log})
-	catalogDB := sql.CatalogDB(n.db)
+	catalogDB := session.CatalogDB(n.db)
 	locks := schemalock.New(n.ctx, schemalock.Config{
 		Node: n.identity.Node, Clock: n.clock, DB: catalogDB, Logger: n.log, Spawn: n.spawn,
 		Call: n.dialer.Call, AddLive: n.addLive, Silent: n.silent, Waits: (*tableWaits)(n),
@@ -567,14 +570,14 @@ func (n *Node) openSQL(ctx context.Context) error {
 	registry := n.cfg.registry()
 	dictionaries := lexicon.NewLibrary(catalogDB, n.cfg.DictionaryDir)
 	n.schema = schemachange.New(schemachange.Config{
-		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: sql.CatalogParser(), CheckProcedure: sql.CheckProcedure,
-		Postgres: sql.PostgresNames{}, Peers: locks, Placer: (*cluster)(n), Logger: n.log,
+		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: query.CatalogParser(), CheckProcedure: query.CheckProcedure,
+		Postgres: query.PostgresNames{}, Peers: locks, Placer: (*cluster)(n), Logger: n.log,
 		GCTTL: n.cfg.GCTTL, Dictionaries: dictionaries, Memory: n.schemaAccount,
 		Clock: n.clock, VectorBytes: n.cfg.SQLMemoryBytes / 2, JobMemory: n.jobMemory,
 		Start: job.Start{Culprit: job.Culprit(n.cfg.LastCrash), PauseAll: n.cfg.PauseJobs},
 	})
 	n.jobs = n.newJobRunner()
-	var tracer sql.Tracer
+	var tracer observe.Tracer
 	if n.tracer != nil {
 		tracer = n.tracer
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/placement"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -249,14 +248,14 @@ func (c *conformance) check(span keys.Span, policy placement.Policy) (ranges int
 }
 
 // onlyTable returns a function that finds the table of a range, or 0 if the range has keys of several tables or of none.
-func onlyTable(s *catalog.Snapshot) func(*sql.RangeInfo) uint32 {
+func onlyTable(s *catalog.Snapshot) func(*RangeInfo) uint32 {
 	var ids []uint32
 	for d := range s.All {
 		if t, ok := d.(*catalog.Table); ok && !t.Partitioned() {
 			ids = append(ids, uint32(t.ID))
 		}
 	}
-	return func(r *sql.RangeInfo) uint32 {
+	return func(r *RangeInfo) uint32 {
 		from := sort.Search(len(ids), func(i int) bool { return bytes.Compare(keys.TablePrefix(nil, ids[i]+1), r.Start) > 0 })
 		to := sort.Search(len(ids), func(i int) bool { return bytes.Compare(keys.TablePrefix(nil, ids[i]), r.End) >= 0 })
 		if to != from+1 || keys.HoldsSystemData(r.Start) {

@@ -9,13 +9,12 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/keyname"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
 // ListedRange describes a range for administrators.
 type ListedRange struct {
-	sql.RangeInfo
+	RangeInfo
 	// From and To are the bounds as text.
 	From string `json:"from"`
 	To   string `json:"to"`

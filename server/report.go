@@ -17,9 +17,10 @@ import (
 	"github.com/spanlite/spanlite/server/doctor"
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/report"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
@@ -173,7 +174,7 @@ func (n *Node) reportStatements(context.Context) (any, error) {
 		Max      float64 `json:"max_ms"`
 	}
 	list := []statement{}
-	for _, s := range n.sql.Statistics(sql.StatisticsRequest{Statements: true}).Statements {
+	for _, s := range n.sql.Observer().Statistics(observe.StatisticsRequest{Statements: true}).Statements {
 		// pg_stat_statements keeps all comments, and the constants of statements without a plan.
 		text := parser.WithoutConstants(s.Text, math.MaxInt)
 		list = append(list, statement{
@@ -257,7 +258,7 @@ func (n *Node) reportJobs(ctx context.Context) (any, error) {
 }
 
 func (n *Node) reportEvents(ctx context.Context) (any, error) {
-	list, err := n.journal.Read(ctx, sql.CatalogDB(n.db))
+	list, err := n.journal.Read(ctx, session.CatalogDB(n.db))
 	for i := range list {
 		e := &list[i]
 		message, details, found := strings.Cut(e.Message, " (")

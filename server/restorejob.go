@@ -9,10 +9,10 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/backup"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/utility"
 )
 
 // This file opens the backups for the jobs of RESTORE DATABASE and RESTORE TABLE. Package schemachange copies the objects.
@@ -25,7 +25,7 @@ type restoreJob struct {
 }
 
 // StartRestore implements sql.Backups.
-func (b *backups) StartRestore(ctx context.Context, req sql.RestoreRequest) (uint64, error) {
+func (b *backups) StartRestore(ctx context.Context, req utility.RestoreRequest) (uint64, error) {
 	key, err := keyOf(req.BackupTarget)
 	if err != nil {
 		return 0, backupError(err)
@@ -42,7 +42,7 @@ func (b *backups) StartRestore(ctx context.Context, req sql.RestoreRequest) (uin
 	return b.jobs.Start(ctx, job.Spec{
 		Kind: job.Restore, Creator: req.Creator,
 		Description: fmt.Sprintf("restore %s from %s as of %s", req.Task, loc, backup.FormatTime(snapshot.Time)),
-		Payload:     mustJSON(restoreJob{backupPlace{sql.BackupTarget{URL: req.URL, Key: key}, loc.ID()}, snapshot.Time, req.Task}),
+		Payload:     mustJSON(restoreJob{backupPlace{utility.BackupTarget{URL: req.URL, Key: key}, loc.ID()}, snapshot.Time, req.Task}),
 	})
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/session"
 )
 
 // requireNoOrphans waits until all keys of users belong to a table or database of the catalog.
@@ -23,7 +23,7 @@ func requireNoOrphans(t *testing.T, n *Node) {
 	t.Helper()
 	all := keys.Span{Start: keys.TablePrefix(nil, uint32(catalog.FirstUserID)), End: keys.TablePrefix(nil, 1<<32-1)}
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
-		assert.NoError(c, sql.CatalogDB(n.db).Run(t.Context(), func(ctx context.Context, txn catalog.Txn) error {
+		assert.NoError(c, session.CatalogDB(n.db).Run(t.Context(), func(ctx context.Context, txn catalog.Txn) error {
 			return catalog.ScanAll(ctx, txn, all, func(key, _ []byte) error {
 				table, _, _ := keys.DecodeTable(key)
 				id, large := catalog.LargeObjectDatabase(key)

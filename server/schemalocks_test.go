@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/session"
 )
 
 // threeNodes starts a cluster of three nodes.
@@ -177,7 +177,7 @@ func TestSchemaChangesAmongWriters(t *testing.T) {
 // indexEntries counts the entries of an index in the store.
 func indexEntries(t *testing.T, ctx context.Context, n *Node, name string) (count int) {
 	t.Helper()
-	db := sql.CatalogDB(n.db)
+	db := session.CatalogDB(n.db)
 	err := db.Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
 		count = 0
 		for d := range n.catalog.Snapshot().All {

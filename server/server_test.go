@@ -40,11 +40,11 @@ func TestHealthNeedsCatalogLease(t *testing.T) {
 func TestHTTP(t *testing.T) {
 	n := startNode(t, inMemory())
 	c := connectTo(t, t.Context(), n)
-	before := n.sql.Metrics().Commits.Load()
+	before := n.sql.Observer().Metrics.Commits.Load()
 	require.NoError(t, c.exec(t.Context(), "SELECT 1"))
 	require.NoError(t, c.exec(t.Context(), "BEGIN; ROLLBACK"))
-	require.Greater(t, n.sql.Metrics().Commits.Load(), before)
-	require.NotZero(t, n.sql.Metrics().Rollbacks.Load())
+	require.Greater(t, n.sql.Observer().Metrics.Commits.Load(), before)
+	require.NotZero(t, n.sql.Observer().Metrics.Rollbacks.Load())
 	h := n.httpHandler()
 	get := func(path string) (int, string) {
 		w := httptest.NewRecorder()

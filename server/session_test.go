@@ -10,46 +10,37 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// discardClient is a sql.Client that only counts rows.
-type discardClient struct{ rows int }
+// discardClient only counts rows.
+type discardClient struct {
+	session.Results
+	session.OutputBuffer
+	rows int
+}
 
-func (c *discardClient) BeginRows([]sql.Column, []int16) error { return nil }
+func (c *discardClient) client() session.Client {
+	client := session.Silent()
+	c.Results, c.OutputBuffer = client.Results, client.OutputBuffer
+	client.Results, client.OutputBuffer = c, c
+	return client
+}
+
 func (c *discardClient) Batch(_ *types.Batch, from, to int) error {
 	c.rows += to - from
 	return nil
 }
-func (c *discardClient) Row(types.Row) error                 { c.rows++; return nil }
-func (c *discardClient) Complete(sql.Tag) error              { return nil }
-func (c *discardClient) Suspended() error                    { return nil }
-func (c *discardClient) Empty() error                        { return nil }
-func (c *discardClient) Notice(*sqlstate.Error)              {}
-func (c *discardClient) ParameterStatus(string, string)      {}
-func (c *discardClient) Notification(uint32, string, string) {}
-func (c *discardClient) CopyIn(bool, int) (sql.CopySource, error) {
-	return nil, errors.New("no data")
-}
-func (c *discardClient) CopyOut(bool, int) error       { return nil }
-func (c *discardClient) CopyData([]byte) error         { return nil }
-func (c *discardClient) CopyDone() error               { return nil }
-func (c *discardClient) CopyBoth() (sql.Duplex, error) { return nil, nil }
-func (c *discardClient) SetConversion(*types.Settings) {}
-func (c *discardClient) SyncFollows() bool             { return true }
-func (c *discardClient) Mark() sql.OutputMark          { return sql.OutputMark{} }
-func (c *discardClient) Rewind(sql.OutputMark) bool    { return true }
-func (c *discardClient) Resend([]byte)                 {}
-func (c *discardClient) Output(_, _ sql.OutputMark) ([]byte, bool) {
-	return nil, true
-}
+func (c *discardClient) Row(types.Row) error { c.rows++; return nil }
+func (c *discardClient) SyncFollows() bool   { return true }
 
 // preparedSession opens a session with a table of 1000 rows. The statements of the hot path are prepared.
 func preparedSession(t testing.TB) (*sql.Session, *discardClient) {
 	n := startNode(t, inMemory())
 	c := new(discardClient)
-	s, err := n.sql.NewSession(t.Context(), sql.SessionArgs{User: sql.RootUser, Database: sql.DefaultDatabase}, c)
+	s, err := n.sql.NewSession(t.Context(), session.Args{User: sql.RootUser, Database: sql.DefaultDatabase}, c.client())
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
 	require.NoError(t, s.Query("CREATE TABLE accounts (aid int PRIMARY KEY, bid int, abalance int, filler char(84))"))

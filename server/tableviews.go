@@ -76,7 +76,7 @@ func eachTable(ctx context.Context, env *catalog.VirtualEnv, f func(*tableFigure
 	if !ok {
 		return nil
 	}
-	if err := host.LoadStatistics(ctx); err != nil {
+	if err := host.Statistics().LoadStatistics(ctx); err != nil {
 		return err
 	}
 	var tables []tableFigures
@@ -84,12 +84,12 @@ func eachTable(ctx context.Context, env *catalog.VirtualEnv, f func(*tableFigure
 	for d := range env.Catalog.All {
 		switch d := d.(type) {
 		case *catalog.Table:
-			tables = append(tables, tableFigures{Table: d, stats: host.TableStatistics(ctx, d.ID)})
+			tables = append(tables, tableFigures{Table: d, stats: host.Statistics().TableStatistics(ctx, d.ID)})
 		case *catalog.Database, *catalog.Schema:
 			names[d.Head().ID] = d.Head().Name
 		}
 	}
-	usage := host.Usage() // its numbers of rows come from the statistics that are now loaded
+	usage := host.Statistics().Usage() // its numbers of rows come from the statistics that are now loaded
 	indexes := usage.ByIndex()
 	for _, t := range tables {
 		t.database, t.schema, t.usage, t.indexes = names[t.Database], names[t.Schema], usage.Tables[t.ID], indexes

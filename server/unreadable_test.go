@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/session"
 )
 
 // TestUnreadableObjects damages the definitions of some objects and restarts the node. All other objects must work as before, and
@@ -38,7 +38,7 @@ func TestUnreadableObjects(t *testing.T) {
 	} {
 		for d := range n.catalog.Snapshot().All {
 			if d.Head().Name == name {
-				require.NoError(t, sql.CatalogDB(n.db).Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
+				require.NoError(t, session.CatalogDB(n.db).Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
 					return txn.Put(ctx, catalog.DescriptorKey(d.Head().ID), damaged(catalog.EncodeDescriptor(d)))
 				}))
 			}

@@ -11,6 +11,8 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -19,8 +21,9 @@ import (
 // cursor is a portal created by DECLARE. It reads rows on demand and keeps them, so that clients can scroll back. The remaining
 // rows are read before the transaction executes another statement, and before a transaction with a held cursor ends.
 type cursor struct {
-	rows *exec.Scroll
-	mem  *exec.Monitor
+	state *session.State
+	rows  *exec.Scroll
+	mem   *exec.Monitor
 	// held is set by WITH HOLD. kept means that the cursor's transaction has committed.
 	held, kept bool
 	// pos is the number of the current row. It is 0 before the first row, and the number of rows plus one after the last.
@@ -46,7 +49,7 @@ type cursor struct {
 	// run is the execution of the query, or nil if it has already ended.
 	run *exec.Cursor
 	// opener is the frame in which the cursor was opened. Only its role and limits are used.
-	opener frame
+	opener session.Frame
 	// snapshot is the read timestamp with which the cursor was opened.
 	snapshot hlc.Timestamp
 	// lastWrite is the number of the transaction's last write before that.
@@ -54,9 +57,9 @@ type cursor struct {
 }
 
 // newCursor returns a cursor for the remaining rows of run, which may be nil.
-func (s *Session) newCursor(run *exec.Cursor, mem *exec.Monitor) *cursor {
-	c := &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: time.Now(), opener: s.frame}
-	if t := s.txn.kv; t != nil {
+func (ps *portals) newCursor(run *exec.Cursor, mem *exec.Monitor) *cursor {
+	c := &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: time.Now(), opener: ps.state.Frame, state: ps.state}
+	if t := ps.state.Txn.KV; t != nil {
 		c.snapshot, c.lastWrite = t.ReadTimestamp(), t.Meta().Seq
 	}
 	return c
@@ -68,9 +71,12 @@ func (c *cursor) close() {
 }
 
 // declareCursor executes DECLARE.
-func (s *Session) declareCursor(p *portal, st *ast.DeclareCursor) error {
-	if !s.txn.inBlock() && !st.Hold {
+func (ps *portals) declareCursor(p *portal, st *ast.DeclareCursor) error {
+	if !ps.state.Txn.InBlock() && !st.Hold {
 		return sqlstate.New(sqlstate.NoActiveSQLTransaction, "DECLARE CURSOR can only be used in transaction blocks")
+	}
+	if st.Hold && ps.state.Limits&session.Restricted != 0 {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot create a cursor WITH HOLD within security-restricted operation")
 	}
 	if st.Query.ModifiesData() {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "DECLARE CURSOR must not contain data-modifying statements in WITH")
@@ -88,43 +94,41 @@ func (s *Session) declareCursor(p *portal, st *ast.DeclareCursor) error {
 				WithDetail("Scrollable cursors must be READ ONLY.")
 		}
 	}
-	if _, exists := s.portals[st.Name]; exists {
+	if _, exists := ps.named[st.Name]; exists {
 		return sqlstate.New(sqlstate.DuplicateCursor, "cursor \"%s\" already exists", st.Name)
 	}
-	c, err := s.enterQuery(st, func(bool) (*compiled, error) { return s.bindWith(st.Query, p.arguments(), true) })
+	c, err := ps.executor.Enter(st, func(bool) (*query.Plan, error) { return ps.planner.BindWith(st.Query, p.arguments(), true) })
 	if err != nil {
 		return err
 	}
-	s.txn.kv.SettleNext() // the client gets the first rows early, so later reads must not restart the statement
-	mem := exec.NewMonitor(s.memory, 0)
-	run, err := exec.Open(&s.ctx, c.plan, s.observe(s.execContext(slices.Clone(p.params), mem), c, p.text))
+	ps.state.Txn.KV.SettleNext() // the client gets the first rows early, so later reads must not restart the statement
+	run, mem, err := ps.executor.Open(c, slices.Clone(p.params), p.text, nil)
 	if err != nil {
-		mem.Close()
 		return err
 	}
-	cur := s.newCursor(run, mem)
-	cur.held, cur.binary, cur.noScroll = st.Hold, st.Binary, !c.plan.Reversible || len(st.Query.Locking) > 0
+	cur := ps.newCursor(run, mem)
+	cur.held, cur.binary, cur.noScroll = st.Hold, st.Binary, !c.Plan.Reversible || len(st.Query.Locking) > 0
 	if st.Scroll != nil {
 		cur.noScroll = !*st.Scroll
 	}
-	cur.tables, cur.locks = c.plan.CurrentRows, len(st.Query.Locking) > 0
-	s.portals[st.Name] = &portal{name: st.Name, open: true, text: p.text, columns: c.columns, cursor: cur, savepoints: len(s.txn.savepoints)}
+	cur.tables, cur.locks = c.Plan.CurrentRows, len(st.Query.Locking) > 0
+	ps.named[st.Name] = &portal{name: st.Name, open: true, text: p.text, columns: c.Columns, cursor: cur, savepoints: len(ps.state.Txn.Savepoints)}
 	return nil
 }
 
 // becomeCursor converts a portal created by a Bind message to a cursor, so that FETCH and MOVE can continue where Execute
 // messages have stopped.
-func (s *Session) becomeCursor(p *portal) error {
+func (ps *portals) becomeCursor(p *portal) error {
 	if p.done {
-		p.cursor = s.newCursor(nil, exec.NewMonitor(s.memory, 0))
+		p.cursor = ps.newCursor(nil, ps.state.Memory.NewMonitor())
 		p.cursor.noScroll, p.cursor.skipped = true, p.tag.Count
 		return nil
 	}
 	if p.run == nil {
-		if err := s.enterPortal(p); err != nil {
+		if err := ps.enter(p); err != nil {
 			return err
 		}
-		if err := s.openPortal(p, nil); err != nil {
+		if err := ps.open(p, nil); err != nil {
 			return err
 		}
 	}
@@ -135,14 +139,14 @@ func (s *Session) becomeCursor(p *portal) error {
 		}
 	}
 	p.run = nil
-	p.cursor = s.newCursor(r.cursor, r.mem)
+	p.cursor = ps.newCursor(r.cursor, r.mem)
 	p.cursor.noScroll, p.cursor.skipped = true, r.rows
 	return nil
 }
 
 // currentOf returns the key of a cursor's current row in a table.
-func (s *Session) currentOf(name string, table *catalog.Table) ([]byte, error) {
-	p := s.portals[name]
+func (ps *portals) currentOf(name string, table *catalog.Table) ([]byte, error) {
+	p := ps.named[name]
 	if p == nil {
 		return nil, sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", name)
 	}
@@ -169,7 +173,7 @@ func (s *Session) currentOf(name string, table *catalog.Table) ([]byte, error) {
 		}
 		if ok {
 			key := row[len(p.columns)+i].Bytes()
-			return key, c.checkNotMoved(s, key)
+			return key, c.checkNotMoved(key)
 		}
 	}
 	return nil, sqlstate.New(sqlstate.InvalidCursorState, "cursor \"%s\" is not positioned on a row", name)
@@ -177,16 +181,16 @@ func (s *Session) currentOf(name string, table *catalog.Table) ([]byte, error) {
 
 // checkNotMoved returns an error if a row of the cursor has got another key since the cursor was opened. The cursor knows only the
 // old key, which is now empty or belongs to another row.
-func (c *cursor) checkNotMoved(s *Session, key keys.Key) error {
+func (c *cursor) checkNotMoved(key keys.Key) error {
 	const message = "WHERE CURRENT OF cannot find a row whose primary key or partition has changed"
-	t := s.txn.kv
+	t := c.state.Txn.KV
 	if t.HasMoved(key, c.lastWrite) {
 		return sqlstate.New(sqlstate.FeatureNotSupported, message).WithHint("Name the row by its new key.")
 	}
 	if c.locks {
 		return nil
 	}
-	err := t.CheckMoved(&s.ctx, []keys.Span{{Start: key}}, c.snapshot)
+	err := t.CheckMoved(c.state.Ctx, []keys.Span{{Start: key}}, c.snapshot)
 	if retry, ok := errors.AsType[*kv.RetryError](err); ok && retry.Reason == kv.RetryRowMoved {
 		// A new snapshot for the statement would not help, so the client must repeat the transaction.
 		return sqlstate.New(sqlstate.SerializationFailure, message).WithHint("Declare the cursor with FOR UPDATE.")
@@ -195,13 +199,13 @@ func (c *cursor) checkNotMoved(s *Session, key keys.Key) error {
 }
 
 // cursorNamed returns the cursor with the given name. A portal created by a Bind message is converted to a cursor.
-func (s *Session) cursorNamed(name string) (*portal, error) {
-	p := s.portals[name]
+func (ps *portals) cursorNamed(name string) (*portal, error) {
+	p := ps.named[name]
 	if p != nil && p.failed {
 		return nil, errCannotRun(p)
 	}
 	if p != nil && p.cursor == nil && p.columns != nil && p.compiled != nil {
-		if err := s.becomeCursor(p); err != nil {
+		if err := ps.becomeCursor(p); err != nil {
 			return nil, err
 		}
 	}
@@ -215,68 +219,45 @@ func (s *Session) cursorNamed(name string) (*portal, error) {
 }
 
 // fetch executes FETCH and MOVE.
-func (s *Session) fetch(p *portal, st *ast.Fetch) (Tag, error) {
-	target, err := s.cursorNamed(st.Cursor)
+func (ps *portals) fetch(p *portal, st *ast.Fetch) (session.Tag, error) {
+	target, err := ps.cursorNamed(st.Cursor)
 	if err != nil {
-		return Tag{}, err
+		return session.Tag{}, err
 	}
-	tag := Tag{Name: st.Tag(), HasCount: true}
+	tag := session.Tag{Name: st.Tag(), HasCount: true}
 	emit := func(types.Row) error {
 		tag.Count++
 		return nil
 	}
-	mark := s.client.Mark()
+	mark := ps.state.Client.Mark()
 	undescribed := p.open && p.ps != nil && p.columns == nil // the cursor did not exist when the client bound this statement
 	if !st.Move && !undescribed {
 		formats := p.formats
 		if p.ps == nil && target.cursor.binary {
 			formats = []int16{1}
 		}
-		if err := s.client.BeginRows(target.columns, formats); err != nil {
-			return Tag{}, err
+		if err := ps.state.Client.BeginRows(target.columns, formats); err != nil {
+			return session.Tag{}, err
 		}
 		emit = func(r types.Row) error {
 			tag.Count++
-			return s.client.Row(r[:len(target.columns)])
+			return ps.state.Client.Row(r[:len(target.columns)])
 		}
 	}
-	if err = target.cursor.move(s, st, emit); err != nil {
+	if err = target.cursor.move(st, emit); err != nil {
 		target.failed = true
-		s.client.Rewind(mark) // an error must not follow rows, so remove those that have not been sent
+		ps.state.Client.Rewind(mark) // an error must not follow rows, so remove those that have not been sent
 	}
 	return tag, err
-}
-
-// executeCursor serves an Execute message for a cursor. It returns the next rows after the cursor's position.
-func (s *Session) executeCursor(p *portal, rowsMax int64) error {
-	if err := s.client.BeginRows(p.columns, p.formats); err != nil {
-		return err
-	}
-	if rowsMax == 0 {
-		rowsMax = ast.FetchAll
-	}
-	defer p.cursor.enter(s)()
-	sent := int64(0)
-	err := p.cursor.forward(rowsMax, func(r types.Row) error {
-		sent++
-		return s.client.Row(r[:len(p.columns)])
-	})
-	switch {
-	case err != nil:
-		return err
-	case sent == rowsMax:
-		return s.conclude(execution{extended: true}, s.client.Suspended)
-	}
-	return s.finishStatement(Tag{Name: "SELECT", Count: sent, HasCount: true}, execution{extended: true})
 }
 
 // enter marks the cursor as active until the caller calls the returned function. The functions that its query calls use the
 // cursor's snapshot during this time. As in PostgreSQL, the query runs as the role that fetches, not as the one that opened the
 // cursor.
-func (c *cursor) enter(s *Session) (leave func()) {
-	restore := s.keepSnapshot(c.reads)
+func (c *cursor) enter() (leave func()) {
+	restore := c.state.KeepSnapshot(c.reads)
 	if c.run != nil {
-		s.updateNested(c.run.Eval())
+		c.state.UpdateNested(c.run.Eval())
 	}
 	c.active = true
 	return func() {
@@ -287,17 +268,17 @@ func (c *cursor) enter(s *Session) (leave func()) {
 
 // settle reads the remaining rows, so that later statements of the transaction cannot change them. A query that locks rows still
 // locks each when it is fetched.
-func (c *cursor) settle(s *Session) error {
+func (c *cursor) settle() error {
 	if c.active || c.kept || c.rows.Settled() {
 		return nil
 	}
-	return c.readAhead(s, c.rows.Hold)
+	return c.readAhead(c.rows.Hold)
 }
 
 // keep reads and locks the remaining rows, so that the cursor can outlive its transaction.
-func (c *cursor) keep(s *Session) error {
+func (c *cursor) keep() error {
 	if !c.active {
-		if err := c.readAhead(s, c.rows.Settle); err != nil {
+		if err := c.readAhead(c.rows.Settle); err != nil {
 			return err
 		}
 	}
@@ -306,21 +287,21 @@ func (c *cursor) keep(s *Session) error {
 }
 
 // readAhead calls read as the role that opened the cursor, because the role that will fetch the rows is unknown.
-func (c *cursor) readAhead(s *Session, read func() error) error {
-	f := s.frame
-	f.user, f.userID, f.limits = c.opener.user, c.opener.userID, c.opener.limits|fixedRole
-	return s.within(f, nil, func() error {
-		defer c.enter(s)()
+func (c *cursor) readAhead(read func() error) error {
+	f := c.state.Frame
+	f.User, f.UserID, f.Limits = c.opener.User, c.opener.UserID, c.opener.Limits|session.FixedRole
+	return c.state.Within(f, nil, func() error {
+		defer c.enter()()
 		return read()
 	})
 }
 
 // move moves the cursor and emits the rows that it passes, in order.
-func (c *cursor) move(s *Session, st *ast.Fetch, emit func(types.Row) error) error {
+func (c *cursor) move(st *ast.Fetch, emit func(types.Row) error) error {
 	if c.active {
 		return sqlstate.New(sqlstate.ObjectInUse, "the cursor is being read")
 	}
-	defer c.enter(s)()
+	defer c.enter()()
 	count := st.Count
 	switch st.Direction {
 	case ast.FetchAbsolute:
@@ -428,34 +409,34 @@ func (c *cursor) mayGo(to int64) error {
 	return nil
 }
 
-// settlePortals reads the remaining rows of all portals except the running one. Their queries must not see later writes of the
+// settle reads the remaining rows of all portals except the running one. Their queries must not see later writes of the
 // transaction. As in PostgreSQL, this also applies to a query that is bound and has not started. If a query fails, the next fetch
 // returns the error.
-func (s *Session) settlePortals(running *portal) {
-	s.eachPortal(func(p *portal) {
+func (ps *portals) settle(running *portal) {
+	ps.each(func(p *portal) {
 		if p == running {
 			return
 		}
-		if p.isUnstartedQuery() && s.txn.block != blockFailed && s.enterPortal(p) == nil && s.openPortal(p, nil) == nil {
-			s.txn.readAhead = true
+		if p.isUnstartedQuery() && ps.state.Txn.Block != session.BlockFailed && ps.enter(p) == nil && ps.open(p, nil) == nil {
+			ps.state.Txn.ReadAhead = true
 		}
 		p.settle()
 	})
-	s.settleCursors()
+	ps.settleCursors()
 }
 
 // isUnstartedQuery reports whether the portal has a query that only reads tables, and whose first Execute has not come yet.
 func (p *portal) isUnstartedQuery() bool {
-	return p.compiled != nil && p.run == nil && p.cursor == nil && !p.done && !p.failed && onlyReadsTables(p.compiled.plan) &&
-		asOfQuery(p.stmt.AST) == nil
+	return p.compiled != nil && p.run == nil && p.cursor == nil && !p.done && !p.failed && session.OnlyReadsTables(p.compiled.Plan) &&
+		query.AsOfQuery(p.stmt.AST) == nil
 }
 
 // settleCursors reads the remaining rows of cursors, but not those of other portals. It is called before a statement that runs
 // inside another one.
-func (s *Session) settleCursors() {
-	for _, p := range s.portals {
+func (ps *portals) settleCursors() {
+	for _, p := range ps.named {
 		if p.cursor != nil {
-			_ = p.cursor.settle(s)
+			_ = p.cursor.settle()
 		}
 	}
 }
@@ -469,10 +450,10 @@ func (p *portal) settle() {
 }
 
 // holdCursors reads the remaining rows of cursors WITH HOLD before their transaction commits.
-func (s *Session) holdCursors() error {
-	for _, p := range s.portals {
+func (ps *portals) holdCursors() error {
+	for _, p := range ps.named {
 		if p.cursor != nil && p.cursor.held && !p.cursor.kept {
-			if err := p.cursor.settle(s); err != nil {
+			if err := p.cursor.settle(); err != nil {
 				return err
 			}
 		}
@@ -481,22 +462,18 @@ func (s *Session) holdCursors() error {
 }
 
 // closeCursor executes CLOSE. running is the portal of the statement itself.
-func (s *Session) closeCursor(running *portal, st *ast.CloseCursor) error {
+func (ps *portals) closeCursor(running *portal, st *ast.CloseCursor) error {
 	if st.Name == "" {
-		for _, p := range s.portals {
-			if p != running {
-				s.closePortal(p)
-			}
-		}
+		ps.closeNamed(running)
 		return nil
 	}
-	switch p := s.portals[st.Name]; p {
+	switch p := ps.named[st.Name]; p {
 	case nil:
 		return sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", st.Name)
 	case running:
 		return sqlstate.New(sqlstate.InvalidCursorState, "cannot drop active portal \"%s\"", st.Name)
 	default:
-		s.closePortal(p)
+		ps.close(p)
 		return nil
 	}
 }

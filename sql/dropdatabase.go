@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -19,25 +20,23 @@ const (
 	vacatePollMax = 100 * time.Millisecond
 )
 
-var errDatabaseDropped = &sqlstate.Error{Code: sqlstate.DatabaseDropped, Severity: "FATAL", Message: "terminating connection because its database was dropped"}
-
 // Vacate implements schemachange.Session.
-func (h *schemaSession) Vacate(ctx context.Context, db *catalog.Header, force bool) error {
-	s, deadline := (*Session)(h), time.Now().Add(vacateTimeout)
+func (d *ddl) Vacate(ctx context.Context, db *catalog.Header, force bool) error {
+	deadline := time.Now().Add(vacateTimeout)
 	// A rollback cannot bring back the sessions that FORCE has ended, and new ones could log in before the commit.
-	if !s.txn.claim() {
+	if !d.state.Txn.Claim() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "DROP DATABASE cannot run inside a transaction block")
 	}
 	for pause := time.Millisecond; ; pause = min(2*pause, vacatePollMax) {
-		sessions, err := s.srv.sessionsOf(ctx, db.ID)
+		sessions, err := d.srv.sessionsOf(ctx, db.ID)
 		if err != nil {
 			return err
 		}
 		// A session that has just left may have dropped this session's database.
-		if err := s.checkDatabase(); err != nil {
+		if err := d.state.CheckDatabase(); err != nil {
 			return err
 		}
-		prepared, err := s.srv.preparedTransactions(ctx)
+		prepared, err := d.srv.preparedTransactions(ctx)
 		if err != nil {
 			return err
 		}
@@ -50,7 +49,7 @@ func (h *schemaSession) Vacate(ctx context.Context, db *catalog.Header, force bo
 		case time.Now().After(deadline):
 			return usedBy(sqlstate.New(sqlstate.ObjectInUse, "database %q is being accessed by other users", db.Name), len(sessions), len(prepared))
 		case force:
-			if err := s.terminateAll(sessions); err != nil {
+			if err := d.terminateAll(sessions); err != nil {
 				return err
 			}
 		}
@@ -61,17 +60,14 @@ func (h *schemaSession) Vacate(ctx context.Context, db *catalog.Header, force bo
 }
 
 // sessionsOf returns the sessions that are connected to a database, on all nodes that answer.
-func (srv *Server) sessionsOf(ctx context.Context, db catalog.ID) ([]Activity, error) {
-	all := srv.Activities()
-	if c := srv.cfg.Cluster; c != nil {
-		others, err := c.AllSessions(ctx)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, others...)
+func (srv *Server) sessionsOf(ctx context.Context, db catalog.ID) ([]observe.Activity, error) {
+	others, err := srv.cfg.Cluster.AllSessions(ctx)
+	if err != nil {
+		return nil, err
 	}
+	all := append(srv.Activities(), others...)
 	// The node's own maintenance has no process ID.
-	return slices.DeleteFunc(all, func(a Activity) bool { return a.DatabaseID != db || a.PID == 0 }), nil
+	return slices.DeleteFunc(all, func(a observe.Activity) bool { return a.DatabaseID != db || a.PID == 0 }), nil
 }
 
 // usedBy adds the detail that says what uses a database.
@@ -90,27 +86,14 @@ func usedBy(e *sqlstate.Error, sessions, prepared int) error {
 }
 
 // terminateAll ends sessions on any node. It ends none unless the user may end all of them.
-func (s *Session) terminateAll(sessions []Activity) error {
+func (d *ddl) terminateAll(sessions []observe.Activity) error {
 	for i := range sessions {
-		if err := maySignal(s.collection(), s.userID, sessions[i].UserID).refusal(true); err != nil {
+		if err := maySignal(d.state.Catalog(), d.state.UserID, sessions[i].UserID).refusal(true); err != nil {
 			return err
 		}
 	}
 	for i := range sessions {
-		s.sendSignal(sessions[i].PID, true)
-	}
-	return nil
-}
-
-// checkDatabase ends the session if its database has been dropped.
-func (s *Session) checkDatabase() error {
-	source := s.srv.cfg.Catalog
-	if generation := source.Generation(); generation != s.databaseSeen {
-		if source.Snapshot().ByID(s.database) == nil {
-			s.terminate(errDatabaseDropped)
-			return errDatabaseDropped
-		}
-		s.databaseSeen = generation
+		d.srv.sendSignal(d.state, sessions[i].PID, true)
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -9,10 +8,13 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/plan/explain"
+	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/routine"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -33,18 +35,18 @@ func readExplainOptions(st *ast.Explain) (*explainOptions, error) {
 	for _, o := range st.Options {
 		given[o.Name] = true
 		if o.Name == "format" {
-			switch x.format = strings.ToLower(optionText(o)); x.format {
+			switch x.format = strings.ToLower(session.OptionText(o)); x.format {
 			case "text", "json", "yaml", "xml":
 				continue
 			}
-			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized value for EXPLAIN option \"format\": \"%s\"", optionText(o)).At(o.Pos.Offset())
+			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized value for EXPLAIN option \"format\": \"%s\"", session.OptionText(o)).At(o.Pos.Offset())
 		}
 		target := map[string]*bool{"analyze": &x.analyze, "verbose": &x.Verbose, "costs": &x.Costs, "timing": &x.Timing, "summary": &x.summary,
 			"buffers": new(bool), "settings": &x.settings, "wal": new(bool)}[o.Name]
 		if target == nil {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "unrecognized EXPLAIN option \"%s\"", o.Name).At(o.Pos.Offset())
 		}
-		b, err := optionBool(o)
+		b, err := session.OptionBool(o)
 		if err != nil {
 			return nil, err
 		}
@@ -70,7 +72,7 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	x.Names, x.IndexColumn = s.vars.Conversion.Names, execHost{s}.IndexColumn
+	x.Names, x.IndexColumn = s.state.Vars.Conversion.Names, s.views.indexColumn
 	if _, ok := st.Statement.(*ast.RefreshMaterializedView); ok {
 		return []types.Row{{types.NewString("Utility statements have no plan structure")}}, nil
 	}
@@ -81,9 +83,9 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 		if of.Statement, filled, err = s.explainedQuery(c, &args, x); of.Statement == nil || err != nil {
 			return nil, err
 		}
-		outer := s.filling
-		s.filling = filled
-		defer func() { s.filling = outer }()
+		outer := s.state.Filling
+		s.state.Filling = filled
+		defer func() { s.state.Filling = outer }()
 		st = &of
 	}
 	if d, ok := st.Statement.(*ast.DeclareCursor); ok {
@@ -93,66 +95,66 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 	}
 	var ps *preparedStatement
 	if ex, ok := st.Statement.(*ast.Execute); ok {
-		if ps, err = s.executed(ex); err != nil {
+		if ps, err = s.prepared.executed(ex); err != nil {
 			return nil, err
 		}
 		if ps.compiled == nil {
 			return []types.Row{{types.NewString("Utility statements have no plan structure")}}, nil
 		}
-		values, err := s.arguments(ps, ex)
+		values, err := s.prepared.arguments(ps, ex)
 		if err != nil {
 			return nil, err
 		}
 		ps.executions++
 		of := *st
 		of.Statement = ps.stmt.AST
-		st, args = &of, routine.Arguments{Values: values, Types: ps.compiled.params}
+		st, args = &of, routine.Arguments{Values: values, Types: ps.compiled.Params}
 	} else if p.scope == nil {
 		ps = p.ps
 	}
 	if !bind.Handles(st.Statement) {
 		return nil, sqlstate.Unsupported("EXPLAIN of %s", st.Statement.Tag())
 	}
-	if q := asOfQuery(st.Statement); q != nil {
-		if err := s.beginAsOf(q); err != nil {
+	if q := query.AsOfQuery(st.Statement); q != nil {
+		if err := s.past.Begin(q); err != nil {
 			return nil, err
 		}
 	}
-	s.ensureTxn()
-	s.setPath(s.txn.coll)
+	s.state.EnsureTxn()
+	s.state.SetPath(s.state.Txn.Catalog)
 	begin := time.Now()
-	compile := func(again bool) (*compiled, error) {
-		c, err := s.bindWith(st.Statement, args, false)
+	compile := func(again bool) (*query.Plan, error) {
+		c, err := s.planner.BindWith(st.Statement, args, false)
 		if err != nil {
 			return nil, err
 		}
 		if ps != nil && ps.compiled != nil && !again {
 			c = ps.compiled // which counts the custom plans
 		}
-		return s.planFor(ps, st.Statement, c, args.Values)
+		return s.prepared.planFor(ps, st.Statement, c, args.Values)
 	}
-	var c *compiled
+	var c *query.Plan
 	if x.analyze {
-		c, err = s.enterQuery(st.Statement, compile)
+		c, err = s.executor.Enter(st.Statement, compile)
 	} else {
 		c, err = compile(false)
 	}
 	if err == nil {
-		err = c.plan.Failure
+		err = c.Plan.Failure
 	}
 	if err != nil {
 		return nil, err
 	}
 	var facts []explain.Fact
 	if x.settings {
-		if changed := s.vars.Explained(); len(changed) > 0 || x.format != "text" {
+		if changed := s.state.Vars.Explained(); len(changed) > 0 || x.format != "text" {
 			facts = append(facts, explain.Fact{Key: "Settings", Settings: changed})
 		}
 	}
 	if x.summary {
-		facts = append(facts, explain.Fact{Key: "Planning Time", Value: milliseconds(time.Since(begin)), Unit: " ms"})
+		facts = append(facts, explain.Fact{Key: "Planning Time", Value: observe.Milliseconds(time.Since(begin)), Unit: " ms"})
 	}
-	if c.plan.Ruled {
+	if c.Plan.Ruled {
 		if x.analyze || x.format != "text" {
 			return nil, sqlstate.Unsupported("EXPLAIN with ANALYZE or FORMAT of a statement to which rules apply")
 		}
@@ -160,25 +162,25 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 	}
 	if x.analyze {
 		begin := time.Now()
-		trace, err := s.explainAnalyze(c.plan, args.Values, x)
+		trace, err := s.explainAnalyze(c.Plan, args.Values, x)
 		if err != nil {
 			return nil, err
 		}
 		if x.summary {
-			facts = append(facts, explain.Fact{Key: "Execution Time", Value: milliseconds(time.Since(begin)), Unit: " ms"})
+			facts = append(facts, explain.Fact{Key: "Execution Time", Value: observe.Milliseconds(time.Since(begin)), Unit: " ms"})
 			facts = append(facts, clusterFacts(trace)...)
 		}
 	}
-	if insert, ok := c.plan.Root.(*plan.PInsert); ok && filled != 0 { // PostgreSQL shows only the query
-		shown := *c.plan
+	if insert, ok := c.Plan.Root.(*plan.PInsert); ok && filled != 0 { // PostgreSQL shows only the query
+		shown := *c.Plan
 		shown.Root = insert.Kids()[0]
-		c = &compiled{plan: &shown}
+		c = &query.Plan{Plan: &shown}
 	}
 	if x.format != "text" {
-		text := explain.Format(x.format, c.plan, x.Options, facts)
+		text := explain.Format(x.format, c.Plan, x.Options, facts)
 		return []types.Row{{types.NewString(text)}}, nil
 	}
-	lines := explain.Text(c.plan, x.Options)
+	lines := explain.Text(c.Plan, x.Options)
 	for _, f := range facts {
 		lines = append(lines, f.Text())
 	}
@@ -195,17 +197,17 @@ func (s *Session) explainedQuery(c *ast.CreateTableAs, args *routine.Arguments, 
 	own := *c
 	if ex, ok := c.Query.(*ast.Execute); ok {
 		var err error
-		if own.Query, *args, err = s.executedQuery(ex); err != nil {
+		if own.Query, *args, err = s.prepared.executedQuery(ex); err != nil {
 			return nil, 0, err
 		}
 	}
-	s.ensureTxn()
-	s.setPath(s.txn.coll)
-	find := func() (catalog.ID, error) { return s.collection().LookupOID(&s.ctx, bind.ObjectName(c.Name)) }
+	s.state.EnsureTxn()
+	s.state.SetPath(s.state.Txn.Catalog)
+	find := func() (catalog.ID, error) { return s.state.Catalog().LookupOID(s.state.Ctx, bind.ObjectName(c.Name)) }
 	if id, err := find(); err != nil {
 		return nil, 0, err
 	} else if id != 0 || x.analyze {
-		if err := s.checkWritable(c); err != nil {
+		if err := s.state.CheckWritable(c); err != nil {
 			return nil, 0, err
 		}
 		// A materialized view is filled here. The plan then has no run-time figures.
@@ -213,7 +215,7 @@ func (s *Session) explainedQuery(c *ast.CreateTableAs, args *routine.Arguments, 
 		x.Timing = x.Timing && x.analyze
 		create := own
 		create.NoData = c.NoData || x.analyze
-		if _, err := s.executeSchemaChange(&create, *args); id != 0 || err != nil {
+		if _, err := s.ddl.execute(&create, *args); id != 0 || err != nil {
 			return nil, 0, err
 		}
 	}
@@ -230,13 +232,13 @@ func (s *Session) explainedQuery(c *ast.CreateTableAs, args *routine.Arguments, 
 // explainAnalyze executes the plan and returns what this has cost in the cluster.
 func (s *Session) explainAnalyze(pl *plan.Physical, params []types.Datum, x *explainOptions) (kv.TraceCounts, error) {
 	trace := &kv.Trace{}
-	mem := exec.NewMonitor(s.memory, 0)
+	mem := s.state.Memory.NewMonitor()
 	defer mem.Close()
-	c := s.execContext(params, mem)
+	c := s.executor.Context(params, mem)
 	c.Analyze = true
-	s.txn.kv.SetTrace(trace)
-	defer s.txn.kv.SetTrace(nil)
-	cursor, err := exec.Open(&s.ctx, pl, c)
+	s.state.Txn.KV.SetTrace(trace)
+	defer s.state.Txn.KV.SetTrace(nil)
+	cursor, err := exec.Open(s.state.Ctx, pl, c)
 	if err != nil {
 		return kv.TraceCounts{}, err
 	}
@@ -268,14 +270,12 @@ func clusterFacts(c kv.TraceCounts) []explain.Fact {
 	return out
 }
 
-func milliseconds(d time.Duration) string { return fmt.Sprintf("%.3f", float64(d.Microseconds())/1000) }
-
 // explainColumns returns the result columns of EXPLAIN.
-func explainColumns(st *ast.Explain) []Column {
+func explainColumns(st *ast.Explain) []session.Column {
 	t := types.Text
 	for _, o := range st.Options {
 		if o.Name == "format" {
-			switch strings.ToLower(optionText(o)) {
+			switch strings.ToLower(session.OptionText(o)) {
 			case "json":
 				t = types.JSON
 			default:
@@ -283,5 +283,5 @@ func explainColumns(st *ast.Explain) []Column {
 			}
 		}
 	}
-	return []Column{{Name: "QUERY PLAN", Type: t}}
+	return []session.Column{{Name: "QUERY PLAN", Type: t}}
 }

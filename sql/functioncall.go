@@ -7,7 +7,9 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -24,29 +26,29 @@ type FunctionCall struct {
 // CallFunction executes a FunctionCall like a query that selects the function's value. The client receives the value as a row.
 // The caller sends errors and ReadyForQuery.
 func (s *Session) CallFunction(f *FunctionCall) error {
-	s.pipeline.reset()
+	s.retrier.pipeline.reset()
 	ps, err := s.functionCallStatement(f)
 	if err != nil {
 		s.beginStatement()
-		defer s.ctx.finish()
+		defer s.state.Ctx.Finish()
 		return s.failed(err, "")
 	}
-	s.beginActivity(ps.text)
+	s.recorder.BeginActivity(ps.text)
 	defer s.endActivity()
-	s.beginMessage(stepCall, ps.text)
-	defer s.endMessage()
+	s.beginMessage(observe.StepCall, ps.text)
+	defer s.recorder.EndMessage()
 	s.beginStatement()
-	defer s.ctx.finish()
-	if err := s.compile(ps); err != nil {
+	defer s.state.Ctx.Finish()
+	if err := s.prepared.compile(ps); err != nil {
 		return s.failed(err, "")
 	}
 	p := new(portal) // the client's unnamed portal stays open
 	if err := s.bindPortal(p, ps, f.ArgFormats, f.Args, []int16{f.ResultFormat}); err != nil {
 		return s.failed(err, "")
 	}
-	defer s.closePortal(p)
+	defer s.portals.close(p)
 	s.logPortal(p)
-	if err := s.executePortal(p, 0, execution{alone: s.txn.block == blockNone, last: true}); err != nil {
+	if err := s.executePortal(p, 0, execution{alone: s.state.Txn.Block == session.BlockNone, last: true}); err != nil {
 		return s.failed(err, "")
 	}
 	return nil
@@ -54,12 +56,12 @@ func (s *Session) CallFunction(f *FunctionCall) error {
 
 // functionCallStatement returns the query that calls a function.
 func (s *Session) functionCallStatement(f *FunctionCall) (*preparedStatement, error) {
-	if s.txn.block == blockFailed {
-		return nil, sqlstate.New(sqlstate.InFailedSQLTransaction, "current transaction is aborted, commands ignored until end of transaction block")
+	if err := checkTxnState(s.state, nil); err != nil {
+		return nil, err
 	}
 	schema, name, args, plain, ok := catalog.PgCatalogName, "", []types.OID(nil), false, false
-	if u, isUser := s.collection().Object(&s.ctx, catalog.ID(f.Function)).(*catalog.Function); isUser {
-		schema, name, ok = planCatalog{s.collection()}.SchemaName(u.Schema), u.Name, true
+	if u, isUser := s.state.Catalog().Object(s.state.Ctx, catalog.ID(f.Function)).(*catalog.Function); isUser {
+		schema, name, ok = s.state.Catalog().SchemaName(u.Schema), u.Name, true
 		plain = !u.Procedure && !u.ReturnsSet
 		for i := range u.Params {
 			if u.Params[i].Input() {
@@ -82,7 +84,7 @@ func (s *Session) functionCallStatement(f *FunctionCall) (*preparedStatement, er
 	ps := &preparedStatement{at: time.Now()}
 	params := make([]string, len(args))
 	for i, oid := range args {
-		t := s.eval.names.TypeByOID(oid)
+		t := typeByOID(s.state, oid)
 		if t == nil || t.Kind == 'p' {
 			return nil, sqlstate.Unsupported("an argument of type %s in the function call protocol", s.typeNameOf(oid))
 		}
@@ -90,7 +92,7 @@ func (s *Session) functionCallStatement(f *FunctionCall) (*preparedStatement, er
 		params[i] = "$" + strconv.Itoa(i+1)
 	}
 	ps.text = "SELECT " + quote.Ident(schema) + "." + quote.Ident(name) + "(" + strings.Join(params, ", ") + ")"
-	statements, err := s.parse(ps.text)
+	statements, err := s.planner.Parse(ps.text)
 	if err != nil {
 		return nil, err
 	}
@@ -99,6 +101,6 @@ func (s *Session) functionCallStatement(f *FunctionCall) (*preparedStatement, er
 }
 
 func (s *Session) typeNameOf(oid types.OID) string {
-	name, _ := s.eval.names.RegName(types.Regtype, oid)
+	name, _ := s.state.Vars.Conversion.Names.RegName(types.Regtype, oid)
 	return name
 }

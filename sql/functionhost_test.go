@@ -2,11 +2,12 @@ package sql
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/spanlite/spanlite/sql/advisory"
+	"github.com/spanlite/spanlite/sql/catalog/largeobject"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/sysfunc"
 	"github.com/spanlite/spanlite/sql/extension/bundled"
@@ -31,10 +32,10 @@ func TestSystemFunctions(t *testing.T) {
 		}
 		asks[f.Name] = true
 		_, inSession := sessionFunctions[f.Name]
-		_, largeObject := largeObjectFunctions[f.Name]
-		advisory := strings.HasPrefix(f.Name, "pg_advisory_") || strings.HasPrefix(f.Name, "pg_try_advisory_")
+		_, largeObject := largeobject.Functions[f.Name]
+		_, isAdvisory := advisory.Functions[f.Name]
 		n := 0
-		for _, has := range []bool{inSession, largeObject, advisory, sysfunc.Has(f.Name), slices.Contains(refused, f.Name)} {
+		for _, has := range []bool{inSession, largeObject, isAdvisory, sysfunc.Has(f.Name), slices.Contains(refused, f.Name)} {
 			if has {
 				n++
 			}
@@ -44,7 +45,7 @@ func TestSystemFunctions(t *testing.T) {
 	for name := range sessionFunctions {
 		assert.True(t, asks[name], name)
 	}
-	for name := range largeObjectFunctions {
+	for name := range largeobject.Functions {
 		assert.True(t, asks[name], name)
 	}
 	for _, name := range sysfunc.All() {

@@ -1,27 +1,30 @@
 package sql
 
-import "github.com/spanlite/spanlite/sql/types"
+import (
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/types"
+)
 
 // heldRows is the result of a statement without a plan, such as SHOW or FETCH, that an Execute message with a row limit has run.
-// Such a statement cannot be suspended. So it runs to its end with heldRows as its Client, and the portal returns the rows in parts.
+// Such a statement cannot be suspended. So it runs to its end with heldRows as its Results, and the portal returns the rows in parts.
 type heldRows struct {
-	Client
+	session.Results
 	rows []types.Row
 	// grow accounts for the memory of a row until the portal is closed.
 	grow func(bytes int64) error
 }
 
 // holdRows runs the statement of a portal, and keeps its rows in the portal.
-func (s *Session) holdRows(p *portal) (Tag, error) {
-	h := &heldRows{Client: s.client, grow: func(bytes int64) error {
-		err := s.retained.grow(bytes)
+func (s *Session) holdRows(p *portal) (session.Tag, error) {
+	h := &heldRows{Results: s.state.Client.Results, grow: func(bytes int64) error {
+		err := s.state.Memory.Retain(bytes)
 		if err == nil {
 			p.heldBytes += bytes
 		}
 		return err
 	}}
-	p.held, s.client = h, h
-	defer func() { s.client = h.Client }()
+	p.held, s.state.Client.Results = h, h
+	defer func() { s.state.Client.Results = h.Results }()
 	return s.utility(p)
 }
 
@@ -55,7 +58,7 @@ func (s *Session) sendHeld(p *portal, rowsMax int64, x execution) error {
 		rows = rows[:rowsMax]
 	}
 	p.held.rows = p.held.rows[len(rows):]
-	if err := s.sendRows(p, p.columns, rows); err != nil {
+	if err := s.state.Client.SendRows(p.columns, p.formats, rows); err != nil {
 		return err
 	}
 	if suspends {

@@ -1,6 +1,10 @@
 package sql
 
-import "github.com/spanlite/spanlite/sql/syntax/ast"
+import (
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
 
 // This file owns the implicit transaction, which contains the statements outside of a transaction block.
 //
@@ -22,32 +26,32 @@ type execution struct {
 
 // enterImplicit starts an implicit transaction of several statements, unless a transaction is open or st itself starts or ends
 // one.
-func (s *Session) enterImplicit(st ast.Statement) {
-	if s.txn.block != blockNone || controlsTransaction(st) {
+func (b *block) enterImplicit(st ast.Statement) {
+	if b.state.Txn.Block != session.BlockNone || is(st, controlsTxn) {
 		return
 	}
-	if s.txn.kv == nil {
-		s.startModes()
+	if b.state.Txn.KV == nil {
+		b.state.StartModes()
 	}
-	s.txn.block, s.txn.oneMessage = blockImplicit, false
+	b.state.Txn.Block, b.state.Txn.OneMessage = session.BlockImplicit, false
 }
 
 // isAlone reports whether the client has already sent the Sync that ends the transaction of an Execute message.
 func (s *Session) isAlone(st ast.Statement) bool {
 	if ex, ok := st.(*ast.Execute); ok {
-		if ps, err := s.executed(ex); err == nil && ps.stmt != nil {
+		if ps, err := s.prepared.executed(ex); err == nil && ps.stmt != nil {
 			st = ps.stmt.AST
 		}
 	}
 	if c, ok := st.(*ast.Copy); ok && c.From {
 		return false // Sync has no effect while COPY reads its data
 	}
-	return s.fastPaths() && s.client.SyncFollows()
+	return s.state.FastPaths() && s.state.Client.SyncFollows()
 }
 
 // finishStatement sends the command tag of a statement. It also commits if the implicit transaction ends with the statement.
-func (s *Session) finishStatement(tag Tag, x execution) error {
-	return s.conclude(x, func() error { return s.client.Complete(tag) })
+func (s *Session) finishStatement(tag session.Tag, x execution) error {
+	return s.conclude(x, func() error { return s.state.Client.Complete(tag) })
 }
 
 // suspend tells the client that a portal has reached its row limit. The statement has made all its changes by now.
@@ -57,59 +61,59 @@ func (s *Session) suspend(p *portal, x execution) error {
 	} else if err := s.BeforeOutput(); err != nil {
 		return err
 	}
-	return s.conclude(x, s.client.Suspended)
+	return s.conclude(x, s.state.Client.Suspended)
 }
 
 // conclude ends the answer to a statement with send, and commits if the implicit transaction ends here. As in PostgreSQL, an error
 // of the commit replaces the tag of a simple query, but follows the answer to an Execute message.
 func (s *Session) conclude(x execution, send func() error) error {
-	if !s.txn.endsWith(x) {
-		s.txn.statements++
+	if !x.endsTransaction(&s.state.Txn) {
+		s.state.Txn.Statements++
 		return send()
 	}
-	if x.extended && !s.txn.claimed {
+	if x.extended && !s.state.Txn.Claimed {
 		if err := send(); err != nil {
 			return err
 		}
-		return s.commitTransaction()
+		return s.block.commit()
 	}
-	if err := s.commitTransaction(); err != nil {
+	if err := s.block.commit(); err != nil {
 		return err
 	}
 	return send()
 }
 
-// endsWith reports whether the implicit transaction ends with a statement.
-func (t *txnState) endsWith(x execution) bool {
-	return t.block == blockNone && x.alone || t.block == blockImplicit && (x.last || t.claimed)
+// endsTransaction reports whether the implicit transaction ends with the statement.
+func (x execution) endsTransaction(t *session.Txn) bool {
+	return t.Block == session.BlockNone && x.alone || t.Block == session.BlockImplicit && (x.last || t.Claimed)
 }
 
 // Sync commits the implicit transaction, and returns the status for ReadyForQuery. The status is valid even if there is an error.
 func (s *Session) Sync() (status byte, err error) {
-	if s.txn.block == blockImplicit || s.txn.block == blockNone && s.txn.kv != nil {
+	if s.state.Txn.Block == session.BlockImplicit || s.state.Txn.Block == session.BlockNone && s.state.Txn.KV != nil {
 		err = s.commitImplicit()
 	}
-	s.pipeline.reset()
-	switch s.txn.block {
-	case blockOpen:
+	s.retrier.pipeline.reset()
+	switch s.state.Txn.Block {
+	case session.BlockOpen:
 		return TxnOpen, err
-	case blockFailed:
+	case session.BlockFailed:
 		return TxnFailed, err
 	}
-	s.closeCursors() // portals that have not started need no transaction, but end with it
+	s.portals.closeCursors() // portals that have not started need no transaction, but end with it
 	return TxnIdle, err
 }
 
 func (s *Session) commitImplicit() error {
-	s.beginMessage(stepSync, "")
-	defer s.endMessage()
-	if s.traceMessage("COMMIT", "") {
-		defer s.endTrace()
+	s.beginMessage(observe.StepSync, "")
+	defer s.recorder.EndMessage()
+	if s.recorder.TraceMessage("COMMIT", "") {
+		defer s.recorder.EndTrace()
 	}
 	defer s.endActivity()
 	s.beginStatement()
-	defer s.ctx.finish()
-	err := s.commitTransaction()
+	defer s.state.Ctx.Finish()
+	err := s.block.commit()
 	if err != nil {
 		err = s.repeatPipeline(err, true)
 	}

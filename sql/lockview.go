@@ -6,39 +6,20 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 // This file provides pg_locks and pg_blocking_pids.
 
-// lockMode returns PostgreSQL's name for a row lock of the given strength.
-func lockMode(s kv.LockStrength) string {
-	switch s {
-	case kv.LockKeyShare:
-		return "AccessShareLock"
-	case kv.LockShare:
-		return "RowShareLock"
-	case kv.LockNoKeyUpdate:
-		return "ExclusiveLock"
-	}
-	return "AccessExclusiveLock"
-}
-
-// waits returns all waits for locks in the cluster.
-func (s *Session) waits(ctx context.Context) ([]WaitInfo, error) {
-	if s.srv.cfg.Cluster == nil {
-		return nil, nil
-	}
-	return s.srv.cfg.Cluster.Waits(ctx)
-}
-
 var _ system.LockLister = (*viewHost)(nil)
 
 // Locks implements system.LockLister.
 func (h *viewHost) Locks(ctx context.Context, emit func(system.Lock) error) error {
-	list, err := (*Session)(h).waits(ctx)
+	list, err := h.srv.cfg.Cluster.Waits(ctx)
 	if err != nil {
 		return err
 	}
@@ -47,18 +28,18 @@ func (h *viewHost) Locks(ctx context.Context, emit func(system.Lock) error) erro
 		id  kv.TxnID
 	}
 	seen := map[holder]bool{}
-	listed, err := (*Session)(h).sessionLocks(ctx, emit)
+	listed, err := h.sessionLocks(ctx, emit)
 	if err != nil {
 		return err
 	}
-	if err := (*Session)(h).preparedLocks(ctx, emit); err != nil {
+	if err := h.preparedLocks(ctx, emit); err != nil {
 		return err
 	}
 	for i := range list {
 		w := &list[i]
-		if key := decodeAdvisory(w.Key); key != nil { // advisory locks are listed with their holders
+		if key := advisory.Decode(w.Key); key != nil { // advisory locks are listed with their holders
 			err := emit(system.Lock{Advisory: key, Txn: w.Waiter.ID.Short(), PID: int64(w.Waiter.PID),
-				Mode: advisoryLockMode(w.Strength == kv.LockKeyShare), Since: w.Since})
+				Mode: advisory.ModeName(w.Strength == kv.LockKeyShare), Since: w.Since})
 			if err != nil {
 				return err
 			}
@@ -79,12 +60,12 @@ func (h *viewHost) Locks(ctx context.Context, emit func(system.Lock) error) erro
 				continue
 			}
 			seen[k] = true
-			err := emit(system.Lock{Relation: catalog.ID(table), Whole: whole, Txn: b.ID.Short(), PID: int64(b.PID), Mode: lockMode(b.Strength), Granted: true})
+			err := emit(system.Lock{Relation: catalog.ID(table), Whole: whole, Txn: b.ID.Short(), PID: int64(b.PID), Mode: observe.LockMode(b.Strength), Granted: true})
 			if err != nil {
 				return err
 			}
 		}
-		err := emit(system.Lock{Relation: catalog.ID(table), Whole: whole, Txn: w.Waiter.ID.Short(), PID: int64(w.Waiter.PID), Mode: lockMode(w.Strength), Since: w.Since})
+		err := emit(system.Lock{Relation: catalog.ID(table), Whole: whole, Txn: w.Waiter.ID.Short(), PID: int64(w.Waiter.PID), Mode: observe.LockMode(w.Strength), Since: w.Since})
 		if err != nil {
 			return err
 		}
@@ -101,9 +82,9 @@ type tableLockOf struct {
 
 // sessionLocks emits the advisory locks and table locks of all sessions, including table locks for which sessions wait. It
 // returns the set of these table locks.
-func (s *Session) sessionLocks(ctx context.Context, emit func(system.Lock) error) (map[tableLockOf]bool, error) {
+func (h *viewHost) sessionLocks(ctx context.Context, emit func(system.Lock) error) (map[tableLockOf]bool, error) {
 	listed := map[tableLockOf]bool{}
-	all := s.srv.clusterActivities(ctx)
+	all := h.srv.clusterActivities(ctx)
 	for i := range all {
 		if a := &all[i]; a.XID != 0 {
 			if err := emit(system.Lock{XID: a.XID, Txn: a.Txn, PID: int64(a.PID), Mode: "ExclusiveLock", Granted: true}); err != nil {
@@ -111,7 +92,7 @@ func (s *Session) sessionLocks(ctx context.Context, emit func(system.Lock) error
 			}
 		}
 		for _, k := range all[i].AdvisoryLocks {
-			err := emit(system.Lock{Advisory: &k.Key, PID: int64(all[i].PID), Mode: advisoryLockMode(k.Shared), Granted: true})
+			err := emit(system.Lock{Advisory: &k.Key, PID: int64(all[i].PID), Mode: advisory.ModeName(k.Shared), Granted: true})
 			if err != nil {
 				return nil, err
 			}
@@ -128,8 +109,8 @@ func (s *Session) sessionLocks(ctx context.Context, emit func(system.Lock) error
 }
 
 // preparedLocks emits the table locks and advisory locks of prepared transactions, which have no session.
-func (s *Session) preparedLocks(ctx context.Context, emit func(system.Lock) error) error {
-	db := s.srv.catalogDB()
+func (h *viewHost) preparedLocks(ctx context.Context, emit func(system.Lock) error) error {
+	db := h.state.Node.CatalogDB()
 	list, err := catalog.PreparedTransactions(ctx, db)
 	if err != nil {
 		return err
@@ -150,7 +131,7 @@ func (s *Session) preparedLocks(ctx context.Context, emit func(system.Lock) erro
 			}
 		}
 		for _, k := range p.Marks {
-			err := emit(system.Lock{Advisory: decodeAdvisory(k), Txn: p.ID.Short(), Mode: advisoryLockMode(sharedMark(k)), Granted: true})
+			err := emit(system.Lock{Advisory: advisory.Decode(k), Txn: p.ID.Short(), Mode: advisory.ModeName(advisory.IsSharedMark(k)), Granted: true})
 			if err != nil {
 				return err
 			}
@@ -161,8 +142,8 @@ func (s *Session) preparedLocks(ctx context.Context, emit func(system.Lock) erro
 
 // blockingPIDs returns the process IDs of the sessions that block session pid: those that hold the lock for which it waits, and
 // those that are earlier in the lock's queue.
-func (s *Session) blockingPIDs(ctx context.Context, pid uint32) (types.Datum, error) {
-	list, err := s.waits(ctx)
+func (srv *Server) blockingPIDs(ctx context.Context, pid uint32) (types.Datum, error) {
+	list, err := srv.cfg.Cluster.Waits(ctx)
 	if err != nil {
 		return types.Null, err
 	}

@@ -4,10 +4,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
-// This file repeats pipelines of the extended protocol after conflicts, as repeat.go does for simple queries. A pipeline is a
+// This file repeats pipelines of the extended protocol after conflicts. A pipeline is a
 // sequence of Execute messages that the client sends before it reads the answers. It can be repeated if the transaction began
 // with it and none of the answers has been sent. The bound parameters are kept for this. The answers to other messages (Parse,
 // Bind, Describe, Close) stay the same.
@@ -19,18 +20,14 @@ type pipeline struct {
 	whole bool
 	// bytes is the estimated size of data that only the steps keep in memory.
 	bytes int64
-	// number is the number of repetitions. began is the time of the first step.
-	number int
-	began  time.Time
-	// locks is the value of Session.lastingCalls at the first step.
-	locks int
+	repetition
 }
 
 // step is one Execute message.
 type step struct {
 	portal        portal // as it was before the execution
 	rowsMax       int64
-	before, after OutputMark
+	before, after session.OutputMark
 }
 
 // Limits for recorded pipelines. Longer ones could rarely be repeated, because the client has usually received some answers.
@@ -42,10 +39,10 @@ const (
 )
 
 // enter records a portal before its execution, so that it can run again if a later step fails.
-func (l *pipeline) enter(s *Session, p *portal, rowsMax int64) {
-	if s.txn.block == blockNone {
+func (l *pipeline) enter(s *session.State, p *portal, rowsMax int64) {
+	if s.Txn.Block == session.BlockNone {
 		l.reset()
-		l.whole, l.began, l.locks = true, time.Now(), s.lastingCalls
+		l.whole, l.repetition = true, repetition{began: time.Now(), mark: s.Client.Mark(), lasting: s.Effects.Lasting}
 	}
 	if !l.whole {
 		return
@@ -56,23 +53,23 @@ func (l *pipeline) enter(s *Session, p *portal, rowsMax int64) {
 	if p.ps.name == "" {
 		l.bytes += planBytes * int64(len(p.text))
 	}
-	if p.run != nil || p.done || p.name != "" || rowsMax != 0 && p.columns != nil || outlivesRollback(p.stmt.AST) ||
+	if p.run != nil || p.done || p.name != "" || rowsMax != 0 && p.columns != nil || is(p.stmt.AST, outlivesRollback) ||
 		len(l.steps) == pipelineStepsMax || l.bytes > pipelineBytesMax {
 		l.reset()
 		return
 	}
 	copied := *p
 	copied.params, copied.formats = slices.Clone(p.params), slices.Clone(p.formats)
-	l.steps = append(l.steps, step{portal: copied, rowsMax: rowsMax, before: s.client.Mark()})
+	l.steps = append(l.steps, step{portal: copied, rowsMax: rowsMax, before: s.Client.Mark()})
 }
 
 // leave records that the last step has finished. st is its statement.
-func (l *pipeline) leave(s *Session, st ast.Statement) {
-	if s.txn.block == blockNone || isTransactionEnd(st) {
+func (l *pipeline) leave(s *session.State, st ast.Statement) {
+	if s.Txn.Block == session.BlockNone || is(st, endsTxn) {
 		l.reset()
 	}
 	if l.whole {
-		l.steps[len(l.steps)-1].after = s.client.Mark()
+		l.steps[len(l.steps)-1].after = s.Client.Mark()
 	}
 }
 
@@ -90,32 +87,27 @@ func (l *pipeline) reset() {
 // repeatPipeline is called when the last step, or the commit that ends the pipeline, has failed with err. It repeats all steps as
 // long as they fail because of other transactions. It returns nil, or the error for the client.
 func (s *Session) repeatPipeline(err error, commit bool) error {
-	l := &s.pipeline
+	l := &s.retrier.pipeline
 	if !l.whole || len(l.steps) < 2 && !commit {
 		return err
 	}
 	var between [][]byte // between[i] has the answers to the other messages after step i
 	for i := range l.steps {
-		to := s.client.Mark()
+		to := s.state.Client.Mark()
 		if i+1 < len(l.steps) {
 			to = l.steps[i+1].before
 		} else if !commit {
 			break
 		}
-		answers, ok := s.client.Output(l.steps[i].after, to)
+		answers, ok := s.state.Client.Output(l.steps[i].after, to)
 		if !ok {
 			return err
 		}
 		between = append(between, answers)
 	}
-	for s.mayRepeatPipeline(err) {
-		s.countRetry(err)
-		if s.txn.block != blockNone { // a failed commit has already closed the transaction
-			s.abortTransaction()
-		}
-		l.number++
+	for len(s.portals.named) == 0 && s.retrier.repeat(&l.repetition, err) {
 		if err = s.stepAgain(between); err == nil && commit {
-			err = s.commitTransaction()
+			err = s.block.commit()
 		}
 		if err == nil {
 			return nil
@@ -124,41 +116,30 @@ func (s *Session) repeatPipeline(err error, commit bool) error {
 	return err
 }
 
-func (s *Session) mayRepeatPipeline(err error) bool {
-	l := &s.pipeline
-	if l.number == repeatsMax || len(s.portals) > 0 || l.locks != s.lastingCalls || !s.isConflict(err) {
-		return false
-	}
-	if limit := s.vars.StatementTimeout; limit != 0 && time.Since(l.began) > limit {
-		return false
-	}
-	return s.client.Rewind(l.steps[0].before)
-}
-
 // stepAgain repeats the steps of the pipeline. After step i, it sends the answers in between[i] again.
 func (s *Session) stepAgain(between [][]byte) error {
-	for i := range s.pipeline.steps {
-		st := &s.pipeline.steps[i]
+	for i := range s.retrier.pipeline.steps {
+		st := &s.retrier.pipeline.steps[i]
 		p := st.portal
-		s.ctx.finish()
+		s.state.Ctx.Finish()
 		s.beginStatement()
 		if p.compiled != nil {
-			if err := s.recompile(&p); err != nil {
+			if err := s.portals.recompile(&p); err != nil {
 				return err
 			}
 		}
-		st.before = s.client.Mark()
-		s.enterImplicit(p.stmt.AST)
+		st.before = s.state.Client.Mark()
+		s.block.enterImplicit(p.stmt.AST)
 		if err := s.executePortal(&p, st.rowsMax, execution{extended: true}); err != nil {
 			return err
 		}
-		st.after = s.client.Mark()
+		st.after = s.state.Client.Mark()
 		if i < len(between) {
-			s.client.Resend(between[i])
+			s.state.Client.Resend(between[i])
 		}
-		if i == len(s.pipeline.steps)-1 {
+		if i == len(s.retrier.pipeline.steps)-1 {
 			// The rollback has closed the client's portal.
-			s.unnamedPortal.open, s.unnamedPortal.done, s.unnamedPortal.tag = s.txn.block != blockNone, p.done, p.tag
+			s.portals.unnamed.open, s.portals.unnamed.done, s.portals.unnamed.tag = s.state.Txn.Block != session.BlockNone, p.done, p.tag
 		}
 	}
 	return nil

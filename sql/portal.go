@@ -7,35 +7,37 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/routine"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// statements contains the session's prepared statements and portals.
-type statements struct {
-	prepared map[string]*preparedStatement
-	portals  map[string]*portal
-	// Most clients use only the unnamed statement and portal. These are reused and are not in the maps.
-	unnamedStatement *preparedStatement
-	unnamedPortal    portal
-	pipeline         pipeline
-	// counter has the statistics of the latest statement. It may be nil.
-	counter *statementCounter
-	// endedInside means that the running procedure or DO block has ended a transaction.
-	endedInside bool
-	// active are the plans that are being executed: the statement's plan, those of the functions that it calls, and those of
-	// loops in these functions.
-	active []*plan.Physical
+// portals are the portals and cursors of a session.
+type portals struct {
+	state    *session.State
+	planner  *query.Planner
+	executor *query.Executor
+	past     *query.Past
+	prepared *preparedStatements
+
+	named map[string]*portal
+	// Most clients use only the unnamed portal. It is reused, and is not in the map.
+	unnamed portal
 }
 
 // portal is a statement with its parameters. Its execution may have started.
 type portal struct {
-	// heldBytes is the memory of the portal in Session.retained.
+	// heldBytes is the memory of the portal in the retained memory.
 	heldBytes int64
 	name      string
 	open      bool
@@ -43,17 +45,17 @@ type portal struct {
 	text      string
 	// ps is set if the portal was bound from a prepared statement.
 	ps       *preparedStatement
-	compiled *compiled
+	compiled *query.Plan
 	params   []types.Datum
 	formats  []int16
 	// columns are the result columns, or nil if there is no result.
-	columns []Column
+	columns []session.Column
 
 	// run is the execution, or nil before the first Execute.
 	run *running
 	// done means that the portal has finished. tag is its command tag.
 	done bool
-	tag  Tag
+	tag  session.Tag
 	// took is the execution time so far.
 	took time.Duration
 	// held has the rows of a statement without a plan that the client has not fetched yet, or is nil.
@@ -79,11 +81,11 @@ func (p *portal) arguments() routine.Arguments {
 
 // Bind handles the Bind message. It creates a portal from a prepared statement and parameters. It does not keep its arguments.
 func (s *Session) Bind(portalName, statement []byte, paramFormats []int16, params [][]byte, resultFormats []int16) error {
-	s.beginMessage(stepBind, "")
-	defer s.endMessage()
+	s.beginMessage(observe.StepBind, "")
+	defer s.recorder.EndMessage()
 	s.beginStatement()
-	defer s.ctx.finish()
-	ps, err := s.statement(statement)
+	defer s.state.Ctx.Finish()
+	ps, err := s.prepared.find(statement)
 	if err != nil {
 		return s.failed(err, "")
 	}
@@ -99,10 +101,10 @@ func (s *Session) bind(ps *preparedStatement, portalName []byte, paramFormats []
 	}
 	var p *portal
 	if len(portalName) == 0 {
-		p = &s.unnamedPortal
-		s.closePortal(p)
+		p = &s.portals.unnamed
+		s.portals.close(p)
 	} else {
-		if _, exists := s.portals[string(portalName)]; exists {
+		if _, exists := s.portals.named[string(portalName)]; exists {
 			return sqlstate.New(sqlstate.DuplicateCursor, "cursor \"%s\" already exists", portalName)
 		}
 		if err := sqlstate.CheckUTF8(portalName); err != nil {
@@ -117,14 +119,14 @@ func (s *Session) bind(ps *preparedStatement, portalName []byte, paramFormats []
 func (s *Session) bindPortal(p *portal, ps *preparedStatement, paramFormats []int16, params [][]byte, resultFormats []int16) error {
 	p.params, p.formats = p.params[:0], append(p.formats[:0], resultFormats...)
 	p.text, p.stmt, p.ps = ps.text, ps.stmt, ps
-	s.handling.uses(p)
+	p.record(s.recorder)
 	p.compiled, p.columns, p.done = nil, nil, false
 	ps.executions++
 	if ps.compiled != nil {
-		if err := s.refresh(ps); err != nil {
+		if err := s.prepared.refresh(ps); err != nil {
 			return err
 		}
-		p.compiled, p.columns = ps.compiled, ps.compiled.columns
+		p.compiled, p.columns = ps.compiled, ps.compiled.Columns
 	} else if ps.stmt != nil {
 		var err error
 		if p.columns, err = s.utilityColumns(ps.stmt.AST); err != nil {
@@ -139,9 +141,9 @@ func (s *Session) bindPortal(p *portal, ps *preparedStatement, paramFormats []in
 		return err
 	}
 	p.open = true
-	p.savepoints = len(s.txn.savepoints)
+	p.savepoints = len(s.state.Txn.Savepoints)
 	if p.name != "" {
-		s.portals[p.name] = p
+		s.portals.named[p.name] = p
 	}
 	return nil
 }
@@ -155,9 +157,9 @@ func (s *Session) checkBind(ps *preparedStatement, formats []int16, params [][]b
 		return sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement \"%s\" requires %d", len(params), ps.name, want)
 	}
 	if ps.stmt == nil {
-		return s.checkTxnState(nil)
+		return checkTxnState(s.state, nil)
 	}
-	return s.checkTxnState(ps.stmt.AST)
+	return checkTxnState(s.state, ps.stmt.AST)
 }
 
 // bindParameters decodes the parameters of a portal and accounts for their memory.
@@ -167,21 +169,21 @@ func (s *Session) bindParameters(p *portal, formats []int16, params [][]byte) er
 		size += int64(len(raw))
 	}
 	if p.name != "" {
-		size += portalBytes
+		size += session.PortalBytes
 	} else if size < types.LargeBytes {
 		size = 0
 	}
-	if err := s.retained.grow(size); err != nil {
+	if err := s.state.Memory.Retain(size); err != nil {
 		return err
 	}
-	if p.compiled != nil && slices.ContainsFunc(p.compiled.params, mayCheck) {
-		s.enterImplicit(p.stmt.AST) // the constraints may call functions, which need a transaction
-		s.ensureTxn()
+	if p.compiled != nil && slices.ContainsFunc(p.compiled.Params, mayCheck) {
+		s.block.enterImplicit(p.stmt.AST) // the constraints may call functions, which need a transaction
+		s.state.EnsureTxn()
 	}
 	for i, raw := range params {
 		d, err := s.parameter(p, i, raw, formats)
 		if err != nil {
-			_ = s.retained.grow(-size)
+			_ = s.state.Memory.Retain(-size)
 			return err
 		}
 		p.params = append(p.params, d)
@@ -193,10 +195,10 @@ func (s *Session) bindParameters(p *portal, formats []int16, params [][]byte) er
 // mayCheck reports whether the conversion of a text to type t can evaluate constraints of domains.
 func mayCheck(t *types.T) bool { return t.ContainsFunc((*types.T).HasConstraints) }
 
-// parameterType returns the type of the parameter with index i.
-func (p *portal) parameterType(i int) *types.T {
+// ParameterType returns the type of the parameter with index i.
+func (p *portal) ParameterType(i int) *types.T {
 	if p.compiled != nil {
-		return p.compiled.params[i]
+		return p.compiled.Params[i]
 	}
 	if i < len(p.ps.declared) && p.ps.declared[i] != nil {
 		return p.ps.declared[i]
@@ -206,9 +208,9 @@ func (p *portal) parameterType(i int) *types.T {
 
 // parameter decodes a parameter. The returned Datum does not refer to raw.
 func (s *Session) parameter(p *portal, i int, raw []byte, formats []int16) (types.Datum, error) {
-	t := p.parameterType(i)
+	t := p.ParameterType(i)
 	if raw == nil {
-		return types.Null, s.vars.Conversion.CheckDomain(t, types.Null)
+		return types.Null, s.state.Vars.Conversion.CheckDomain(t, types.Null)
 	}
 	format := int16(0)
 	switch {
@@ -223,9 +225,9 @@ func (s *Session) parameter(p *portal, i int, raw []byte, formats []int16) (type
 		if err := sqlstate.CheckUTF8(raw); err != nil {
 			return types.Null, err
 		}
-		d, err = types.ParseText(t, string(raw), &s.vars.Conversion)
+		d, err = types.ParseText(t, string(raw), &s.state.Vars.Conversion)
 	} else {
-		d, err = types.ParseBinary(t, raw, &s.vars.Conversion)
+		d, err = types.ParseBinary(t, raw, &s.state.Vars.Conversion)
 	}
 	if err != nil {
 		if errors.Is(err, types.ErrTrailing) {
@@ -245,11 +247,11 @@ func (s *Session) bindDirect(p *portal, st *parser.Statement) error {
 		if st.Params > 0 {
 			return noParameter(st)
 		}
-		c, err := s.compileStatement(st, nil)
+		c, err := s.planner.Compile(st, nil)
 		if err != nil {
 			return err
 		}
-		p.compiled, p.columns = c, c.columns
+		p.compiled, p.columns = c, c.Columns
 	}
 	p.open = true
 	return nil
@@ -264,13 +266,13 @@ func noParameter(st *parser.Statement) error {
 	return sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%s", number).At(int(st.ParamPos))
 }
 
-// findPortal returns the open portal with a name. It does not keep name.
-func (s *Session) findPortal(name []byte) (*portal, error) {
+// find returns the open portal with a name. It does not keep name.
+func (ps *portals) find(name []byte) (*portal, error) {
 	if len(name) == 0 {
-		if s.unnamedPortal.open {
-			return &s.unnamedPortal, nil
+		if ps.unnamed.open {
+			return &ps.unnamed, nil
 		}
-	} else if p := s.portals[string(name)]; p != nil {
+	} else if p := ps.named[string(name)]; p != nil {
 		return p, nil
 	}
 	return nil, sqlstate.New(sqlstate.InvalidCursorName, "portal \"%s\" does not exist", name)
@@ -278,10 +280,10 @@ func (s *Session) findPortal(name []byte) (*portal, error) {
 
 // DescribePortal handles Describe for a portal. It returns the result columns and their formats. The columns are nil if there is
 // no result.
-func (s *Session) DescribePortal(name []byte) ([]Column, []int16, error) {
-	p, err := s.findPortal(name)
+func (s *Session) DescribePortal(name []byte) ([]session.Column, []int16, error) {
+	p, err := s.portals.find(name)
 	if err == nil && p.columns != nil {
-		err = s.checkTxnState(nil)
+		err = checkTxnState(s.state, nil)
 	}
 	if err != nil {
 		return nil, nil, s.failed(err, "")
@@ -291,25 +293,25 @@ func (s *Session) DescribePortal(name []byte) ([]Column, []int16, error) {
 
 // ClosePortal handles Close for a portal.
 func (s *Session) ClosePortal(name []byte) {
-	if p, err := s.findPortal(name); err == nil {
-		s.closePortal(p)
+	if p, err := s.portals.find(name); err == nil {
+		s.portals.close(p)
 	}
 }
 
-// closePortal ends a portal and its execution. It does nothing if the portal is already closed.
-func (s *Session) closePortal(p *portal) {
+// close ends a portal and its execution. It does nothing if the portal is already closed.
+func (ps *portals) close(p *portal) {
 	if !p.open {
 		return
 	}
 	p.open = false
 	if p.heldBytes > 0 {
-		_ = s.retained.grow(-p.heldBytes)
+		_ = ps.state.Memory.Retain(-p.heldBytes)
 		p.heldBytes = 0
 	}
 	p.release()
 	p.failed = false
 	if p.name != "" {
-		delete(s.portals, p.name)
+		delete(ps.named, p.name)
 	}
 }
 
@@ -333,12 +335,12 @@ func (p *portal) fail() {
 // outlivesTransaction reports whether the portal is a cursor WITH HOLD whose transaction has committed.
 func (p *portal) outlivesTransaction() bool { return p.cursor != nil && p.cursor.kept }
 
-// eachPortal calls f for all open portals. f may close them.
-func (s *Session) eachPortal(f func(*portal)) {
-	if s.unnamedPortal.open {
-		f(&s.unnamedPortal)
+// each calls f for all open portals. f may close them.
+func (ps *portals) each(f func(*portal)) {
+	if ps.unnamed.open {
+		f(&ps.unnamed)
 	}
-	for _, p := range s.portals {
+	for _, p := range ps.named {
 		f(p)
 	}
 }
@@ -348,30 +350,30 @@ func errCannotRun(p *portal) error {
 }
 
 // closeCursors closes all portals at the end of a transaction, except held cursors.
-func (s *Session) closeCursors() {
-	s.eachPortal(func(p *portal) {
+func (ps *portals) closeCursors() {
+	ps.each(func(p *portal) {
 		if p.cursor == nil || !p.cursor.held {
-			s.closePortal(p)
+			ps.close(p)
 		}
 	})
 }
 
 // Execute handles the Execute message. It runs a portal for at most rowsMax rows. 0 means no limit.
 func (s *Session) Execute(name []byte, rowsMax int64) error {
-	p, err := s.findPortal(name)
+	p, err := s.portals.find(name)
 	if err != nil {
 		return s.failed(err, "")
 	}
-	s.beginActivity(p.text)
+	s.recorder.BeginActivity(p.text)
 	defer s.endActivity()
-	s.beginMessage(stepExecute, p.text)
-	defer s.endMessage()
-	s.handling.uses(p)
-	if s.traceMessage("EXECUTE", p.text) {
-		defer s.endTrace()
+	s.beginMessage(observe.StepExecute, p.text)
+	defer s.recorder.EndMessage()
+	p.record(s.recorder)
+	if s.recorder.TraceMessage("EXECUTE", p.text) {
+		defer s.recorder.EndTrace()
 	}
 	s.beginStatement()
-	defer s.ctx.finish()
+	defer s.state.Ctx.Finish()
 	s.logPortal(p)
 	if err := s.execute(p, rowsMax); err != nil {
 		return s.failed(err, p.text)
@@ -384,34 +386,258 @@ func (s *Session) execute(p *portal, rowsMax int64) error {
 	if p.stmt != nil {
 		st = p.stmt.AST
 	} else if p.columns == nil {
-		return s.client.Empty()
+		return s.state.Client.Empty()
 	}
 	if p.failed {
-		return cmp.Or(s.checkTxnState(nil), errCannotRun(p))
+		return cmp.Or(checkTxnState(s.state, nil), errCannotRun(p))
 	}
-	if err := s.checkTxnState(st); err != nil {
+	if err := checkTxnState(s.state, st); err != nil {
 		return err
 	}
 	var err error
 	switch {
 	case p.cursor != nil:
-		s.pipeline.reset()
-		s.enterImplicit(st)
+		s.retrier.pipeline.reset()
+		s.block.enterImplicit(st)
 		err = s.executeCursor(p, rowsMax)
-	case s.txn.block == blockNone && s.isAlone(st):
+	case s.state.Txn.Block == session.BlockNone && s.isAlone(st):
 		err = s.executePortal(p, rowsMax, execution{alone: true, extended: true})
 	default:
-		s.pipeline.enter(s, p, rowsMax)
-		s.enterImplicit(st)
+		s.retrier.pipeline.enter(s.state, p, rowsMax)
+		s.block.enterImplicit(st)
 		if err = s.executePortal(p, rowsMax, execution{extended: true}); err != nil {
 			err = s.repeatPipeline(err, false)
 		}
 		if err == nil {
-			s.pipeline.leave(s, st)
+			s.retrier.pipeline.leave(s.state, st)
 		}
 	}
 	if err != nil && !p.done {
 		p.fail()
 	}
 	return err
+}
+
+// kindOf returns the kind of a portal's statement for the metrics. EXECUTE has the kind of the prepared statement.
+func (s *Session) kindOf(p *portal) observe.Kind {
+	c := p.compiled
+	if st, ok := p.stmt.AST.(*ast.Execute); ok && s.prepared.named[st.Name] != nil {
+		c = s.prepared.named[st.Name].compiled
+	}
+	switch {
+	case c == nil:
+		return utilityOf(p.stmt.AST).kind
+	case c.Call:
+		return observe.KindCall
+	}
+	switch c.Plan.Kind {
+	case plan.KindInsert:
+		return observe.KindInsert
+	case plan.KindUpdate:
+		return observe.KindUpdate
+	case plan.KindDelete:
+		return observe.KindDelete
+	case plan.KindMerge:
+		return observe.KindMerge
+	}
+	return observe.KindSelect
+}
+
+// openAsOf opens the transaction for a query with AS OF SYSTEM TIME, and sets the portal's plan.
+func (ps *portals) openAsOf(p *portal, q *ast.Select) error {
+	if err := ps.past.Begin(q); err != nil {
+		return err
+	}
+	var declared []*types.T
+	if p.ps != nil {
+		declared = p.ps.declared
+	}
+	c, err := ps.planner.BindAndOptimize(q, declared)
+	if err != nil {
+		return err
+	}
+	if p.columns != nil && !query.SameColumns(p.columns, c.Columns) && p.ps != nil {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type")
+	}
+	p.compiled, p.columns = c, c.Columns
+	return nil
+}
+
+// tablesInUse returns the tables and sequences that the session's running statements, loops and cursors use. A schema change must
+// not modify them, because the plans of these statements depend on the current definitions.
+func (ps *portals) tablesInUse() map[catalog.ID]string {
+	used := map[catalog.ID]string{}
+	add := func(p *plan.Physical) {
+		for _, r := range p.Relations {
+			t, ok := r.(*catalog.Table)
+			if i := slices.Index(p.Tables, t); ok && t.Partitioned() && (i < 0 || p.Uses[i] < catalog.UseWrite) {
+				continue // only its partitions are read
+			}
+			if ok || r.DescKind() == catalog.KindSequence {
+				used[r.Head().ID] = r.Head().Name
+			}
+		}
+	}
+	for _, p := range ps.state.Active {
+		add(p)
+	}
+	for _, id := range ps.state.Firing {
+		if t := ps.state.Txn.Catalog.Table(id); t != nil {
+			used[id] = t.Name
+		}
+	}
+	for _, p := range ps.named {
+		switch {
+		case p.cursor != nil && p.cursor.run != nil && !p.cursor.kept:
+			add(p.cursor.run.Plan())
+		case p.run != nil:
+			add(p.run.cursor.Plan())
+		}
+	}
+	return used
+}
+
+// running is the execution of a plan. It can be suspended between two Execute messages.
+type running struct {
+	cursor *exec.Cursor
+	mem    *exec.Monitor
+	// batch is the last batch that was read. pos is the position of its first row that has not been sent yet.
+	batch *types.Batch
+	pos   int
+	rows  int64
+	// settled means that all rows have been read. See settlePortals.
+	settled bool
+}
+
+func (r *running) close() {
+	r.cursor.Close()
+	r.mem.Close()
+}
+
+// enter prepares the transaction for the plan of a portal.
+func (ps *portals) enter(p *portal) error {
+	if q := query.AsOfQuery(p.stmt.AST); q != nil {
+		if err := ps.openAsOf(p, q); err != nil {
+			return err
+		}
+	}
+	_, err := ps.executor.Enter(p.stmt.AST, func(again bool) (*query.Plan, error) {
+		if again {
+			err := ps.recompile(p)
+			return p.compiled, err
+		}
+		c, err := ps.prepared.planFor(p.ps, p.stmt.AST, p.compiled, p.params)
+		if err == nil {
+			p.compiled = c
+		}
+		return c, err
+	})
+	return err
+}
+
+// open opens the cursor of a portal. The caller must have called enter. shown is exec.Context.Shown.
+func (ps *portals) open(p *portal, shown exec.Sink) error {
+	cursor, mem, err := ps.executor.Open(p.compiled, p.params, p.text, shown)
+	if err == nil {
+		p.run = &running{cursor: cursor, mem: mem}
+	}
+	return err
+}
+
+// closeNamed closes all named portals but one. except may be nil.
+func (ps *portals) closeNamed(except *portal) {
+	for _, p := range ps.named {
+		if p != except {
+			ps.close(p)
+		}
+	}
+}
+
+// record tells a recorder that the message binds or executes the portal.
+func (p *portal) record(r *observe.Recorder) {
+	name := p.name
+	if p.ps != nil {
+		name = p.ps.name
+	}
+	r.Uses(name, p.text, p)
+}
+
+// counter returns the statistics of the portal's statement, which begins now. It returns nil if the statement is not counted.
+func (p *portal) counter(r *observe.Recorder) *observe.Counter {
+	switch {
+	case p.compiled == nil:
+		return r.BeginUtility(p.stmt)
+	case p.compiled.Shared != nil:
+		return p.compiled.Counter(r, p.text)
+	}
+	return p.compiled.Counter(r, p.stmt.Text)
+}
+
+// Parameters implements observe.Portal.
+func (p *portal) Parameters() []types.Datum { return p.params }
+
+// recompile renews the plan of a portal.
+func (ps *portals) recompile(p *portal) error {
+	if ps.planner.Fresh(p.compiled) && !query.Superseded(p.compiled.Plan) {
+		return nil
+	}
+	var c *query.Plan
+	var err error
+	if p.ps != nil {
+		if err = ps.prepared.refresh(p.ps); err == nil {
+			c = p.ps.compiled
+		}
+	} else {
+		c, err = ps.planner.Compile(p.stmt, nil)
+	}
+	if err != nil {
+		return err
+	}
+	if err := ps.convertParameters(p, c.Params); err != nil {
+		return err
+	}
+	p.compiled = c
+	if p.columns != nil && !query.SameColumns(p.columns, c.Columns) && p.ps != nil {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type")
+	}
+	p.columns = c.Columns
+	return nil
+}
+
+// convertParameters gives the parameters of a portal the types of its next plan. These differ from the present ones if a schema change
+// has come between Bind and Execute.
+func (ps *portals) convertParameters(p *portal, to []*types.T) error {
+	for i, d := range p.params {
+		from := p.compiled.Params[i]
+		if d.IsNull() || from.SameShape(to[i]) {
+			continue
+		}
+		text := types.TextOf(from, d, &ps.state.Vars.Conversion)
+		if p.ps.shared {
+			text = ps.planner.Literals()[i].Text
+		}
+		var err error
+		if p.params[i], err = types.ParseText(to[i], text, &ps.state.Vars.Conversion); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// currentRow returns the current row of a cursor, for WHERE CURRENT OF. args are the cursor and the table. It returns the row's
+// key and the table or partition that contains the row. If the table does not exist, both are nil.
+func (ps *portals) currentRow(args []types.Datum) (key keys.Key, t *catalog.Table, err error) {
+	coll := ps.state.Catalog()
+	t = coll.Table(catalog.ID(args[1].OID()))
+	if t == nil {
+		return nil, nil, nil
+	}
+	if key, err = ps.currentOf(args[0].Str(), t); err != nil {
+		return nil, nil, err
+	}
+	id, _, _ := keys.DecodeTable(key)
+	if part := coll.Table(catalog.ID(id)); part != nil {
+		t = part
+	}
+	return key, t, nil
 }

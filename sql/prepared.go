@@ -5,12 +5,32 @@ import (
 	"slices"
 	"time"
 
+	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/routine"
+	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/stackdepth"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
 )
+
+// preparedStatements are the prepared statements of a session.
+type preparedStatements struct {
+	state    *session.State
+	recorder *observe.Recorder
+	planner  *query.Planner
+	executor *query.Executor
+
+	named   map[string]*preparedStatement
+	unnamed *preparedStatement
+	// shared stands for the running simple query if it has a shared plan.
+	shared preparedStatement
+}
 
 // preparedStatement is a statement that a client has prepared with Parse or PREPARE.
 type preparedStatement struct {
@@ -21,10 +41,10 @@ type preparedStatement struct {
 	// declared are the parameter types that the client has specified. Unspecified ones are nil.
 	declared []*types.T
 	// compiled is the plan, or nil for statements without a plan. It is renewed after changes of the catalog.
-	compiled *compiled
+	compiled *query.Plan
 	// described are the result columns that the client knows. A renewed plan must have the same columns, because drivers remember
 	// them. Otherwise the error is 0A000.
-	described []Column
+	described []session.Column
 	fromSQL   bool
 	at        time.Time
 	// source is the text of the PREPARE statement.
@@ -32,16 +52,18 @@ type preparedStatement struct {
 	executions int64
 	// custom is the number of executions with a plan for their parameters only.
 	custom int64
+	// shared means that the statement stands for a simple query, whose literals are the parameters.
+	shared bool
 	// replicated means that the statement applies a change of a subscription.
 	replicated bool
-	// secret is the result of hasSecrets for text, if inspected is set.
+	// secret is the result of observe.HasSecrets for text, if inspected is set.
 	secret, inspected bool
 }
 
 // params returns the types of the parameters. A type is nil if it is neither declared nor inferred.
 func (ps *preparedStatement) params() []*types.T {
 	if ps.compiled != nil {
-		return ps.compiled.params
+		return ps.compiled.Params
 	}
 	return ps.declared
 }
@@ -50,34 +72,34 @@ func (ps *preparedStatement) params() []*types.T {
 type StatementDescription struct {
 	Params []uint32
 	// Columns is nil if the statement returns no rows.
-	Columns []Column
+	Columns []session.Column
 }
 
 // Parse handles the Parse message. It prepares text under a name. "" is the unnamed statement. paramTypes are the declared
 // parameter types, where 0 means undeclared.
 func (s *Session) Parse(name, text string, paramTypes []uint32) error {
-	s.beginMessage(stepParse, text)
-	defer s.endMessage()
-	s.handling.name = name
-	if s.traceMessage("PARSE", text) {
-		defer s.endTrace()
+	s.beginMessage(observe.StepParse, text)
+	defer s.recorder.EndMessage()
+	s.recorder.Uses(name, text, nil)
+	if s.recorder.TraceMessage("PARSE", text) {
+		defer s.recorder.EndTrace()
 	}
 	s.beginStatement()
-	defer s.ctx.finish()
-	if err := s.prepareText(name, text, paramTypes); err != nil {
+	defer s.state.Ctx.Finish()
+	if err := s.prepared.prepareText(name, text, paramTypes); err != nil {
 		return s.failed(err, text)
 	}
 	return nil
 }
 
-func (s *Session) prepareText(name, text string, paramTypes []uint32) error {
+func (all *preparedStatements) prepareText(name, text string, paramTypes []uint32) error {
 	if err := cmp.Or(sqlstate.CheckUTF8String(name), sqlstate.CheckUTF8String(text)); err != nil {
 		return err
 	}
 	if name == "" {
-		s.unnamedStatement = nil // also if the new one has an error
+		all.unnamed = nil // also if the new one has an error
 	}
-	statements, err := s.parse(text)
+	statements, err := all.planner.Parse(text)
 	if err != nil {
 		return err
 	}
@@ -88,45 +110,45 @@ func (s *Session) prepareText(name, text string, paramTypes []uint32) error {
 	if len(statements) == 1 {
 		ps.stmt = &statements[0]
 		// In a failed transaction, Parse accepts only statements that end the transaction.
-		if err := s.checkTxnState(ps.stmt.AST); err != nil {
+		if err := checkTxnState(all.state, ps.stmt.AST); err != nil {
 			return err
 		}
 	}
 	for _, oid := range paramTypes {
 		var t *types.T
 		if oid != 0 {
-			if t = s.eval.names.TypeByOID(types.OID(oid)); t == nil {
+			if t = typeByOID(all.state, types.OID(oid)); t == nil {
 				return sqlstate.New(sqlstate.UndefinedObject, "type with OID %d does not exist", oid)
 			}
 		}
 		ps.declared = append(ps.declared, t)
 	}
 	if ps.stmt != nil && bind.Handles(ps.stmt.AST) {
-		if err := s.compile(ps); err != nil {
+		if err := all.compile(ps); err != nil {
 			return err
 		}
-		ps.described = ps.compiled.columns
+		ps.described = ps.compiled.Columns
 	} else if ps.stmt != nil && ps.stmt.Params > 0 {
-		if err := s.inferParameters(ps); err != nil {
+		if err := all.inferParameters(ps); err != nil {
 			return err
 		}
 	}
 	if name == "" {
-		s.unnamedStatement = ps
+		all.unnamed = ps
 		return nil
 	}
-	return s.keepPrepared(ps)
+	return all.keep(ps)
 }
 
 // inferParameters completes the types of the parameters of a statement without a plan, from the query that it contains.
-func (s *Session) inferParameters(ps *preparedStatement) error {
+func (all *preparedStatements) inferParameters(ps *preparedStatement) error {
 	q := innerQuery(ps.stmt.AST)
 	if q == nil {
 		return nil
 	}
-	c, err := s.bindAndOptimize(q, ps.declared)
+	c, err := all.planner.BindAndOptimize(q, ps.declared)
 	if err == nil {
-		ps.declared = c.params
+		ps.declared = c.Params
 	}
 	return err
 }
@@ -149,16 +171,16 @@ func innerQuery(st ast.Statement) ast.Statement {
 
 // renewParameterTypes declares the parameters of a statement before it gets another plan. They keep the types of the first plan,
 // because the client knows these. But the definition of such a type may have changed since.
-func (s *Session) renewParameterTypes(ps *preparedStatement) error {
-	if ps.compiled == nil || ps == &s.shared { // the client of a shared plan has sent literals
+func (all *preparedStatements) renewParameterTypes(ps *preparedStatement) error {
+	if ps.compiled == nil || ps.shared { // the client of a shared plan has sent literals
 		return nil
 	}
-	declared := slices.Clone(ps.compiled.params)
+	declared := slices.Clone(ps.compiled.Params)
 	for i, t := range declared {
 		if types.ByOID(t.OID) != nil {
 			continue
 		}
-		now := s.collection().TypeByOID(t.OID)
+		now := all.state.Catalog().TypeByOID(t.OID)
 		if now == nil {
 			return sqlstate.New(sqlstate.UndefinedObject, "type with OID %d does not exist", t.OID)
 		}
@@ -168,62 +190,42 @@ func (s *Session) renewParameterTypes(ps *preparedStatement) error {
 	return nil
 }
 
-// convertParameters gives the parameters of a portal the types of its next plan. These differ from the present ones if a schema change
-// has come between Bind and Execute.
-func (s *Session) convertParameters(p *portal, to []*types.T) error {
-	for i, d := range p.params {
-		from := p.compiled.params[i]
-		if d.IsNull() || from.SameShape(to[i]) {
-			continue
-		}
-		text := types.TextOf(from, d, &s.vars.Conversion)
-		if p.ps == &s.shared {
-			text = s.normalizer.Literals[i].Text
-		}
-		var err error
-		if p.params[i], err = types.ParseText(to[i], text, &s.vars.Conversion); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// keepPrepared stores a statement under its name.
-func (s *Session) keepPrepared(ps *preparedStatement) error {
-	if _, exists := s.prepared[ps.name]; exists {
+// keep stores a statement under its name.
+func (all *preparedStatements) keep(ps *preparedStatement) error {
+	if _, exists := all.named[ps.name]; exists {
 		return sqlstate.New(sqlstate.DuplicatePreparedStatement, "prepared statement \"%s\" already exists", ps.name)
 	}
-	if err := s.retained.grow(preparedSize(ps.text)); err != nil {
+	if err := all.state.Memory.Retain(session.PreparedSize(ps.text)); err != nil {
 		return err
 	}
-	s.prepared[ps.name] = ps
+	all.named[ps.name] = ps
 	return nil
 }
 
-// dropPrepared removes the statement with a name, if there is one.
-func (s *Session) dropPrepared(name string) {
-	if ps := s.prepared[name]; ps != nil {
-		_ = s.retained.grow(-preparedSize(ps.text))
-		delete(s.prepared, name)
+// drop removes the statement with a name, if there is one.
+func (all *preparedStatements) drop(name string) {
+	if ps := all.named[name]; ps != nil {
+		_ = all.state.Memory.Retain(-session.PreparedSize(ps.text))
+		delete(all.named, name)
 	}
 }
 
-// dropAllPrepared removes all named statements.
-func (s *Session) dropAllPrepared() {
-	for name := range s.prepared {
-		s.dropPrepared(name)
+// dropAll removes all named statements.
+func (all *preparedStatements) dropAll() {
+	for name := range all.named {
+		all.drop(name)
 	}
 }
 
-// statement returns the prepared statement with a name. It does not keep name.
-func (s *Session) statement(name []byte) (*preparedStatement, error) {
+// find returns the prepared statement with a name. It does not keep name.
+func (all *preparedStatements) find(name []byte) (*preparedStatement, error) {
 	if len(name) == 0 {
-		if s.unnamedStatement == nil {
+		if all.unnamed == nil {
 			return nil, sqlstate.New(sqlstate.InvalidSQLStatementName, "unnamed prepared statement does not exist")
 		}
-		return s.unnamedStatement, nil
+		return all.unnamed, nil
 	}
-	if ps := s.prepared[string(name)]; ps != nil {
+	if ps := all.named[string(name)]; ps != nil {
 		return ps, nil
 	}
 	return nil, sqlstate.New(sqlstate.InvalidSQLStatementName, "prepared statement \"%s\" does not exist", name)
@@ -232,8 +234,8 @@ func (s *Session) statement(name []byte) (*preparedStatement, error) {
 // DescribeStatement handles Describe for a statement.
 func (s *Session) DescribeStatement(name []byte) (StatementDescription, error) {
 	s.beginStatement()
-	defer s.ctx.finish()
-	ps, err := s.statement(name)
+	defer s.state.Ctx.Finish()
+	ps, err := s.prepared.find(name)
 	if err != nil {
 		return StatementDescription{}, s.failed(err, "")
 	}
@@ -247,16 +249,16 @@ func (s *Session) DescribeStatement(name []byte) (StatementDescription, error) {
 func (s *Session) describePrepared(ps *preparedStatement) (d StatementDescription, err error) {
 	switch {
 	case ps.compiled != nil:
-		if s.txn.block != blockFailed {
-			err = s.refresh(ps)
+		if s.state.Txn.Block != session.BlockFailed {
+			err = s.prepared.refresh(ps)
 		}
-		d.Columns = ps.compiled.columns
+		d.Columns = ps.compiled.Columns
 		ps.described = d.Columns
 	case ps.stmt != nil:
 		d.Columns, err = s.utilityColumns(ps.stmt.AST)
 	}
 	if err == nil && d.Columns != nil {
-		err = s.checkTxnState(nil) // as in PostgreSQL, a failed transaction can describe only statements without a result
+		err = checkTxnState(s.state, nil) // as in PostgreSQL, a failed transaction can describe only statements without a result
 	}
 	for _, t := range ps.params() {
 		if t != nil {
@@ -269,43 +271,197 @@ func (s *Session) describePrepared(ps *preparedStatement) (d StatementDescriptio
 // CloseStatement handles Close for a statement. Portals created from it stay open.
 func (s *Session) CloseStatement(name []byte) {
 	if len(name) == 0 {
-		s.unnamedStatement = nil
+		s.prepared.unnamed = nil
 		return
 	}
-	s.dropPrepared(string(name))
+	s.prepared.drop(string(name))
 }
 
 // deallocate executes DEALLOCATE.
-func (s *Session) deallocate(name string) error {
+func (all *preparedStatements) deallocate(name string) error {
 	if name == "" {
-		s.dropAllPrepared()
+		all.dropAll()
 		return nil
 	}
-	if _, ok := s.prepared[name]; !ok {
+	if _, ok := all.named[name]; !ok {
 		return sqlstate.New(sqlstate.InvalidSQLStatementName, "prepared statement \"%s\" does not exist", name)
 	}
-	s.dropPrepared(name)
+	all.drop(name)
 	return nil
 }
 
 // prepareStatement executes PREPARE. source is the text of the statement.
-func (s *Session) prepareStatement(st *ast.Prepare, source string) error {
+func (all *preparedStatements) prepareStatement(st *ast.Prepare, source string) error {
 	ps := &preparedStatement{
 		name: st.Name, text: st.Text, source: source, fromSQL: true, at: time.Now(),
 		stmt: &parser.Statement{AST: st.Query, Text: st.Text},
 	}
 	for _, tn := range st.Types {
-		t, err := s.resolveType(tn)
+		t, err := all.planner.ResolveType(tn)
 		if err != nil {
 			return err
 		}
 		ps.declared = append(ps.declared, t.WithTypmod(-1)) // as in PostgreSQL, parameters have no modifiers
 	}
 	if bind.Handles(st.Query) {
-		if err := s.compile(ps); err != nil {
+		if err := all.compile(ps); err != nil {
 			return err
 		}
-		ps.described = ps.compiled.columns
+		ps.described = ps.compiled.Columns
 	}
-	return s.keepPrepared(ps)
+	return all.keep(ps)
+}
+
+// classOf returns the lowest value of log_statement that logs a statement. It follows PostgreSQL's GetCommandLogLevel.
+func (all *preparedStatements) classOf(st ast.Statement) settings.StatementClass {
+	switch st := st.(type) {
+	case *ast.Insert, *ast.Update, *ast.Delete, *ast.Merge, *ast.Truncate:
+		return settings.ModStatements
+	case *ast.Select:
+		if st.Into != nil {
+			return settings.DDLStatements
+		}
+	case *ast.Copy:
+		if st.From {
+			return settings.ModStatements
+		}
+	case *ast.Prepare:
+		return all.classOf(st.Query)
+	case *ast.Execute:
+		ps, err := all.executed(st)
+		if err != nil || ps.stmt == nil {
+			break
+		}
+		if stackdepth.Check() != nil { // a Parse message can prepare an EXPLAIN of its own execution
+			return settings.DDLStatements
+		}
+		return all.classOf(ps.stmt.AST)
+	case *ast.Explain:
+		class := all.classOf(st.Statement)
+		if x, err := readExplainOptions(st); err == nil && x.analyze {
+			return class
+		}
+	case *ast.CreateTableAs:
+		all.classOf(st.Query) // EXECUTE may have secret arguments
+		return settings.DDLStatements
+	case *ast.Restore, *ast.CreateChangefeed, *ast.CreateSchedule, *ast.DropSchedule:
+		return settings.DDLStatements
+	case *ast.Reindex:
+	default:
+		if schemachange.Handles(st) {
+			return settings.DDLStatements
+		}
+	}
+	return settings.AllStatements
+}
+
+// compile sets the plan of a prepared statement.
+func (all *preparedStatements) compile(ps *preparedStatement) (err error) {
+	var c *query.Plan
+	if ps.replicated {
+		c, err = all.planner.CompileReplicated(ps.stmt.AST, ps.declared)
+	} else if err = all.renewParameterTypes(ps); err == nil {
+		c, err = all.planner.Compile(ps.stmt, ps.declared)
+		if old := ps.compiled; old != nil && len(old.Labels) > 0 && !ps.shared && sqlstate.CodeOf(err) == sqlstate.InvalidTextRepresentation {
+			// A label may have been renamed. The plan is not cached, because the same text is an error in a new statement.
+			c, err = all.planner.Replan(ps.stmt.AST, old, ps.declared, nil)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	ps.compiled = c
+	return nil
+}
+
+// refresh compiles a prepared statement again if the catalog or the search path has changed. The types of its result must stay the same, because the
+// client knows them.
+func (all *preparedStatements) refresh(ps *preparedStatement) error {
+	c := ps.compiled
+	if all.planner.Fresh(c) && slices.Equal(c.SearchPath, all.state.Vars.SearchPath) {
+		return nil
+	}
+	if err := all.compile(ps); err != nil {
+		return err
+	}
+	if ps.described != nil && !query.SameColumns(ps.described, ps.compiled.Columns) {
+		ps.compiled = c // the error remains until the client prepares the statement again
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cached plan must not change result type")
+	}
+	return nil
+}
+
+// planFor returns the plan of a prepared statement for the given parameters. c is the generic plan.
+func (all *preparedStatements) planFor(ps *preparedStatement, st ast.Statement, c *query.Plan, params []types.Datum) (*query.Plan, error) {
+	if len(params) == 0 || ps == nil || ps.shared || ps.replicated {
+		return c, nil
+	}
+	return all.planner.ChoosePlan(c, func() (*query.Plan, error) {
+		ps.custom++
+		return all.planner.CustomPlan(st, c, params)
+	})
+}
+
+// executed returns the prepared statement that EXECUTE runs. Its stmt is nil if its text is empty.
+func (all *preparedStatements) executed(st *ast.Execute) (*preparedStatement, error) {
+	for range executeDepthMax {
+		ps := all.named[st.Name]
+		if ps == nil {
+			return nil, sqlstate.New(sqlstate.InvalidSQLStatementName, "prepared statement \"%s\" does not exist", st.Name)
+		}
+		if ps.stmt == nil {
+			return ps, nil
+		}
+		if !ps.inspected {
+			ps.secret, ps.inspected = observe.HasSecrets(ps.text), true
+		}
+		all.recorder.Executes(cmp.Or(ps.source, ps.text), ps.secret)
+		next, ok := ps.stmt.AST.(*ast.Execute)
+		if !ok {
+			return ps, nil
+		}
+		st = next
+	}
+	return nil, sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded")
+}
+
+// executeDepthMax limits chains of EXECUTE statements. They can be endless, because a Parse message can prepare an EXECUTE of
+// itself.
+const executeDepthMax = 100
+
+// arguments returns the arguments of EXECUTE. It recompiles the prepared statement if necessary.
+func (all *preparedStatements) arguments(ps *preparedStatement, st *ast.Execute) ([]types.Datum, error) {
+	if err := all.refresh(ps); err != nil {
+		return nil, err
+	}
+	if len(st.Args) != len(ps.compiled.Params) {
+		return nil, sqlstate.New(sqlstate.SyntaxError, "wrong number of parameters for prepared statement \"%s\"", st.Name).
+			WithDetail("Expected %d parameters but got %d.", len(ps.compiled.Params), len(st.Args))
+	}
+	return all.executor.EvalArguments(st.Args, ps.compiled.Params)
+}
+
+// executedQuery returns the query that EXECUTE would run, and its arguments. CREATE TABLE AS uses it like any other query.
+func (all *preparedStatements) executedQuery(st *ast.Execute) (*ast.Select, routine.Arguments, error) {
+	ps, err := all.executed(st)
+	if err != nil {
+		return nil, routine.Arguments{}, err
+	}
+	var q *ast.Select
+	if ps.stmt != nil {
+		q, _ = ps.stmt.AST.(*ast.Select)
+	}
+	if q == nil {
+		return nil, routine.Arguments{}, sqlstate.New(sqlstate.WrongObjectType, "prepared statement is not a SELECT")
+	}
+	values, err := all.arguments(ps, st)
+	return q, routine.Arguments{Values: values, Types: ps.compiled.Params}, err
+}
+
+// typeByOID returns the type with an OID, or nil if the session sees none.
+func typeByOID(s *session.State, oid types.OID) *types.T {
+	if t := types.ByOID(oid); t != nil {
+		return t
+	}
+	return s.Catalog().TypeByOID(oid)
 }

@@ -1,136 +1,188 @@
 package sql
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"strconv"
-	"sync/atomic"
 	"time"
-	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/catalog/stats"
-	"github.com/spanlite/spanlite/sql/guard"
+	"github.com/spanlite/spanlite/sql/catalog/largeobject"
+	"github.com/spanlite/spanlite/sql/expr/sysfunc"
 	"github.com/spanlite/spanlite/sql/notify"
-	"github.com/spanlite/spanlite/sql/replication"
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/routine"
+	"github.com/spanlite/spanlite/sql/search/lexicon"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/session/access"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/utility"
 )
 
-// Session is the server side of one client connection. Its state is grouped by concern. Each group is declared next to the code
-// that uses it.
+// Session is the server side of one client connection. It owns the parts of a session, and takes statements through them.
 //
 // Only one goroutine at a time may use a Session. However, any goroutine may call Cancel and Terminate, and Server reads the data
-// for pg_stat_activity (activity.go).
+// for pg_stat_activity.
 type Session struct {
-	srv  *Server
-	id   uint64
-	args SessionArgs
-	vars *settings.Set
-	// ctx is the context of the running statement.
-	ctx  statementContext
-	txn  txnState
-	eval evaluation
+	srv *Server
 
-	connection    // signal.go
-	identity      // frame.go
-	statements    // portal.go
-	ownObjects    // temporary.go
-	resources     // memory.go
-	planCaches    // compile.go
-	advisoryState // advisory.go
-	activity      activity
-	handling      message // statementlog.go
-	tracing       tracing
-	trail         auditTrail
-	notices       *notify.Session
-	routines      *routine.Runner
-	slots         *replication.Session
+	// Each part uses only those above it.
+	state     *session.State
+	recorder  *observe.Recorder
+	variables *session.Variables
+	access    *access.Checker
+	planner   *query.Planner
+	executor  *query.Executor
+	past      *query.Past
+	routines  *routine.Runner
+	advisory  *advisory.Locks
+	files     *largeobject.Files
+	notices   *notify.Session
+	sender    *walSender
+	prepared  *preparedStatements
+	portals   *portals
+	block     *block
+	retrier   *retrier
+	ddl       *ddl
+	utilities *utility.Runner
 
-	// reloads is the value of Server.reloads for which the settings are up to date.
-	reloads uint64
-	// databaseSeen is the last generation of the catalog that is known to have the session's database.
-	databaseSeen uint64
-	// lastWrite is a timestamp after the session's last commit with writes. See noteWrite.
-	lastWrite hlc.Timestamp
-	// usage contains the statistics of the database, which all its sessions update.
-	usage *stats.DatabaseActivity
-	// view is txn.coll, or nil outside of a transaction. Other goroutines may read it, for example to find out which session blocks
-	// their transaction.
-	view atomic.Pointer[catalog.Collection]
-	// number is the last result of pg_current_xact_id in the transaction, or 0. Other goroutines may read it.
-	number atomic.Int64
+	// catalog and views are the hosts of system functions and system views. routineHost is that of routines.
+	catalog     *catalogHost
+	views       *viewHost
+	routineHost routine.Host
 }
 
 // NewSession opens a session. It ends when ctx is cancelled. Errors have severity FATAL.
-func (srv *Server) NewSession(ctx context.Context, args SessionArgs, client Client) (*Session, error) {
-	s := &Session{srv: srv, args: args, vars: settings.New()}
-	s.client, s.temp = client, srv.cfg.Temp.SessionShare()
-	s.prepared, s.portals = map[string]*preparedStatement{}, map[string]*portal{}
-	s.routines = routine.NewRunner((*routineHost)(s))
-	s.ctx.parent = ctx
-	s.eval.ec.Ctx = &s.ctx
-	s.vars.AssignInternal("max_connections", strconv.Itoa(srv.cfg.MaxConnections))
-	for name, value := range srv.cfg.Settings {
-		s.vars.AssignInternal(name, value)
-	}
-	if err := s.login(ctx); err != nil {
+func (srv *Server) NewSession(ctx context.Context, args session.Args, client session.Client) (*Session, error) {
+	state, err := session.New(ctx, srv.node, args, client)
+	if err != nil {
 		return nil, fatalError(err)
 	}
-	s.vars.AssignInternal("session_authorization", s.loginRole().Value())
-	if err := s.checkReplicationLogin(); err != nil {
+	s := srv.assemble(state)
+	if err := s.start(); err != nil {
+		state.Close()
 		return nil, fatalError(err)
 	}
-	s.slots = replication.NewSession(replication.Config{
-		Host: (*replicationHost)(s), Slots: srv.slots, Catalog: srv.cfg.Catalog, Database: s.database, PID: args.PID,
-	})
-	s.openMemory()
-	if err := s.initialSettings(); err != nil {
-		s.closeMemory()
-		return nil, fatalError(err)
-	}
-	s.notices = srv.notify.NewSession((*notifyHost)(s), s.database, args.PID)
-	s.usage = srv.cfg.Stats.Database(s.database)
-	s.usage.Sessions.Add(1)
-	s.vars.AssignInternal("is_superuser", onOff(s.isSuperuser()))
-	s.vars.OnReport = client.ParameterStatus
-	s.initEvaluation()
-	s.initExecution()
-	s.useRole()
-	client.SetConversion(&s.vars.Conversion)
-	s.activity.started, s.activity.state, s.activity.application = time.Now(), "idle", s.vars.ApplicationName
-	if err := s.join(); err != nil {
-		s.closeMemory()
-		return nil, fatalError(err)
-	}
-	s.logConnection()
 	return s, nil
+}
+
+// assemble creates the parts of a session and connects them.
+func (srv *Server) assemble(state *session.State) *Session {
+	cfg := &srv.cfg
+	s := &Session{srv: srv, state: state, catalog: new(catalogHost), views: new(viewHost)}
+	names := sysfunc.NamesOf(s.catalog)
+
+	s.recorder = srv.observer.NewRecorder(state, s.views.indexColumn)
+	s.variables = session.NewVariables(state, s.recorder.AuditRole)
+	s.access = access.New(state, access.Config{
+		LastVersion: cfg.Schema.LastVersion,
+		BindContext: func(coll *catalog.Collection) *bind.Context { return s.planner.Context(coll, nil) },
+	})
+	s.routines = routine.NewRunner(&s.routineHost)
+	s.planner, s.executor, s.past = srv.queries.NewSession(query.Config{
+		State: state, Access: s.access, Recorder: s.recorder, Views: s.views, Triggers: s.routines, TypeName: names.TypeName, NewScope: s.newScope,
+	})
+	s.advisory = advisory.New(state)
+	s.files = largeobject.NewFiles(state, s.access)
+	s.notices = srv.notify.NewSession(state, state.Database, state.Args.PID)
+	s.sender = newWalSender(state, s.planner, srv.slots)
+	s.prepared = &preparedStatements{state: state, recorder: s.recorder, planner: s.planner, executor: s.executor, named: map[string]*preparedStatement{}}
+	s.portals = &portals{state: state, planner: s.planner, executor: s.executor, past: s.past, prepared: s.prepared, named: map[string]*portal{}}
+	s.block = &block{
+		srv: srv, state: state, recorder: s.recorder, executor: s.executor, past: s.past, routines: s.routines,
+		advisory: s.advisory, files: s.files, notices: s.notices, portals: s.portals,
+	}
+	s.retrier = &retrier{state: state, recorder: s.recorder, advisory: s.advisory, files: s.files, notices: s.notices, block: s.block}
+	s.ddl = &ddl{
+		srv: srv, state: state, recorder: s.recorder, variables: s.variables, planner: s.planner, executor: s.executor, past: s.past,
+		routines: s.routines, prepared: s.prepared, portals: s.portals,
+	}
+	s.utilities = &utility.Runner{
+		Config: srv.utilities, State: state, Access: s.access, Recorder: s.recorder, Planner: s.planner, Executor: s.executor, Past: s.past, DDL: s.ddl,
+	}
+
+	*s.catalog = catalogHost{queries: srv.queries, state: state, access: s.access, planner: s.planner}
+	*s.views = viewHost{srv: srv, state: state, catalog: s.catalog, variables: s.variables, access: s.access, prepared: s.prepared, portals: s.portals}
+	s.routineHost = routine.Host{
+		Session: routineSession{s}, Planner: query.RoutinePlanner{Executor: s.executor},
+		Transaction: routineTransaction{s.block, s.retrier}, Cursors: routineCursors{s.portals},
+	}
+	ec := state.Eval
+	ec.System, ec.Routines, ec.Yielders = systemFunctions{s}, s.routines, srv.yielders
+	ec.TextSearch, ec.Settings.Names = lexicon.New(cfg.Dictionaries, state.Catalog), names
+	return s
+}
+
+// start gives the session its settings, and adds it to those of the node.
+func (s *Session) start() error {
+	if err := s.sender.checkReplicationLogin(); err != nil {
+		return err
+	}
+	s.state.Vars.AssignInternal("max_connections", strconv.Itoa(s.srv.cfg.MaxConnections))
+	for name, value := range s.srv.cfg.Settings {
+		s.state.Vars.AssignInternal(name, value)
+	}
+	if err := s.variables.Start(); err != nil {
+		return err
+	}
+	if err := s.srv.admit(s); err != nil {
+		return err
+	}
+	s.recorder.Connected()
+	return nil
+}
+
+// scope implements query.Scope.
+type scope struct {
+	s        *Session
+	routines routine.Runner
+	portals  map[string]*portal
+	advisory advisory.Grants
+	files    largeobject.Files
+}
+
+func (s *Session) newScope() query.Scope {
+	return &scope{s: s, routines: *routine.NewRunner(&s.routineHost), portals: map[string]*portal{}, files: *largeobject.NewFiles(s.state, s.access)}
+}
+
+func (o *scope) Swap() {
+	s := o.s
+	*s.routines, o.routines = o.routines, *s.routines
+	s.portals.named, o.portals = o.portals, s.portals.named
+	s.advisory.Txn, o.advisory = o.advisory, s.advisory.Txn
+	*s.files, o.files = o.files, *s.files
+}
+
+func (o *scope) Release() {
+	o.s.portals.closeNamed(nil)
+	o.s.advisory.ReleaseTxn(0)
 }
 
 // Close ends the session and rolls back its transaction.
 func (s *Session) Close() {
-	if s.closed {
+	if s.state.Closed {
 		return
 	}
-	s.closed = true
-	s.usage.SessionTime.Add(time.Since(s.activity.started).Microseconds())
-	s.eachPortal(s.closePortal)
-	s.ctx.begin(closeTimeout, errSessionClosed)
-	s.abortTransaction()
-	if err := s.dropTemporary(); err != nil {
-		s.srv.cfg.Logger.Info("the temporary tables of a closed session cannot be dropped now; a job drops them later", "error", err)
+	s.state.Closed = true
+	s.portals.each(s.portals.close)
+	s.state.Ctx.Begin(closeTimeout, session.ErrSessionClosed)
+	s.block.abort()
+	if err := s.ddl.dropTemporary(); err != nil {
+		s.state.Node.Logger.Info("the temporary tables of a closed session cannot be dropped now; a job drops them later", "error", err)
 	}
-	s.slots.Close(&s.ctx)
+	s.sender.slots.Close(s.state.Ctx)
 	s.notices.UnlistenAll()
-	s.unlockAllAdvisory()
-	s.ctx.finish()
-	s.closeMemory()
-	s.logDisconnection()
+	s.advisory.UnlockAll()
+	s.state.Ctx.Finish()
+	s.state.Close()
+	s.recorder.Disconnected()
 	s.srv.removeSession(s)
 }
 
@@ -139,35 +191,42 @@ func (s *Session) Close() {
 const closeTimeout = 5 * time.Second
 
 // Cancel cancels the running statement, if there is one. It is safe for concurrent use.
-func (s *Session) Cancel() { s.ctx.cancel(errCancelRequest) }
+func (s *Session) Cancel() { s.state.Ctx.Cancel(session.ErrCancelRequest) }
 
 // Terminate ends the session on request of an administrator. It is safe for concurrent use.
-func (s *Session) Terminate() { s.terminate(errSessionClosed) }
+func (s *Session) Terminate() { s.state.Terminate(session.ErrSessionClosed) }
+
+// SetWake sets the function that wakes the connection while it waits for its client. The connection then calls
+// DeliverNotifications and Ended. Any goroutine may call f. SetWake must be called before the session is used.
+func (s *Session) SetWake(f func()) { s.state.SetWake(f) }
+
+// Ended returns the error with which the session must end, or nil if it may continue.
+func (s *Session) Ended() error { return s.state.Ended() }
 
 // Interrupted returns the error with which the running statement must end, or nil. It is called while a statement waits for the
 // client.
-func (s *Session) Interrupted() error { return s.ctx.cause() }
+func (s *Session) Interrupted() error { return s.state.Ctx.Cause() }
 
 // ParameterStatuses returns the settings that the server reports to the client at startup.
-func (s *Session) ParameterStatuses() []Setting {
-	var all []Setting
-	s.vars.Reported(func(name, value string) { all = append(all, Setting{name, value}) })
+func (s *Session) ParameterStatuses() []session.Setting {
+	var all []session.Setting
+	s.state.Vars.Reported(func(name, value string) { all = append(all, session.Setting{Name: name, Value: value}) })
 	return all
 }
 
 // ClientCheckInterval returns the interval at which the connection is checked while a statement runs. 0 means never.
-func (s *Session) ClientCheckInterval() time.Duration { return s.vars.ClientCheckInterval }
+func (s *Session) ClientCheckInterval() time.Duration { return s.state.Vars.ClientCheckInterval }
 
 // KeepAlive returns the keep-alive settings for the client's socket.
-func (s *Session) KeepAlive() settings.KeepAlive { return s.vars.KeepAlive }
+func (s *Session) KeepAlive() settings.KeepAlive { return s.state.Vars.KeepAlive }
 
 // IdleTimeout returns how long the session may currently be idle. 0 means no limit.
 func (s *Session) IdleTimeout() time.Duration {
-	if s.txn.block == blockNone {
-		return s.vars.IdleSessionTimeout
+	if s.state.Txn.Block == session.BlockNone {
+		return s.state.Vars.IdleSessionTimeout
 	}
-	idle := s.vars.IdleInTransactionTimeout
-	if left, ok := s.txnTimeLeft(); ok && (idle == 0 || left < idle) {
+	idle := s.state.Vars.IdleInTransactionTimeout
+	if left, ok := s.state.TxnTimeLeft(); ok && (idle == 0 || left < idle) {
 		return left
 	}
 	return idle
@@ -175,11 +234,11 @@ func (s *Session) IdleTimeout() time.Duration {
 
 // IdleTimeoutError returns the error for a session that was idle for too long.
 func (s *Session) IdleTimeoutError() error {
-	if left, ok := s.txnTimeLeft(); ok && s.txn.block != blockNone && left <= time.Millisecond {
-		return errTxnTime
+	if left, ok := s.state.TxnTimeLeft(); ok && s.state.Txn.Block != session.BlockNone && left <= time.Millisecond {
+		return session.ErrTxnTime
 	}
 	e := &sqlstate.Error{Severity: "FATAL", Code: sqlstate.IdleSessionTimeout, Message: "terminating connection due to idle-session timeout"}
-	if s.txn.block != blockNone {
+	if s.state.Txn.Block != session.BlockNone {
 		e.Code, e.Message = sqlstate.IdleInTransactionTimeout, "terminating connection due to idle-in-transaction timeout"
 	}
 	return e
@@ -191,148 +250,121 @@ func (s *Session) Query(text string) error {
 	if err := sqlstate.CheckUTF8String(text); err != nil {
 		return s.failed(err, "")
 	}
-	s.beginActivity(text)
+	s.recorder.BeginActivity(text)
 	defer s.endActivity()
-	if s.traceMessage("QUERY", text) {
-		defer s.endTrace()
+	if s.recorder.TraceMessage("QUERY", text) {
+		defer s.recorder.EndTrace()
 	}
-	s.closePortal(&s.unnamedPortal)
-	s.unnamedStatement = nil
-	s.pipeline.reset()
-	if s.args.Replication {
+	s.portals.close(&s.portals.unnamed)
+	s.prepared.unnamed = nil
+	s.retrier.pipeline.reset()
+	if s.state.Args.Replication {
 		if done, err := s.replicationCommand(text); done {
 			return err
 		}
 	}
-	s.beginMessage(stepQuery, text)
-	defer s.endMessage()
+	s.beginMessage(observe.StepQuery, text)
+	defer s.recorder.EndMessage()
 	if done, err := s.queryShared(text); done {
 		return err
 	}
 	s.beginStatement()
-	defer s.ctx.finish()
-	statements, err := s.parse(text)
-	if err != nil {
+	defer s.state.Ctx.Finish()
+	if err := s.query(text); err != nil {
 		return s.failed(err, text)
-	}
-	if len(statements) == 0 {
-		if err := s.conclude(execution{last: true}, s.client.Empty); err != nil {
-			return s.failed(err, text)
-		}
-		return nil
-	}
-	s.logQuery(statements)
-	begun := true // parsing is part of the first statement
-	a := attempt{first: -1}
-	for i := 0; i < len(statements); i++ {
-		a.enter(s, i)
-		if !begun {
-			s.beginStatement()
-		}
-		begun = false
-		err := s.runSimple(&statements[i], len(statements) == 1, i == len(statements)-1)
-		switch {
-		case err == nil:
-			a.leave(statements[i].AST)
-		case s.startOver(&a, statements[:i+1], err):
-			i = a.first - 1
-		default:
-			return s.failed(err, text)
-		}
 	}
 	return nil
 }
 
-// parse parses a text and stops if the statement is cancelled or times out.
-func (s *Session) parse(text string) ([]parser.Statement, error) {
-	if err := s.reserveSyntax(text); err != nil {
-		return nil, err
+// query parses and runs the statements of a simple query, after beginStatement. Parsing is part of the first statement.
+func (s *Session) query(text string) error {
+	statements, err := s.planner.Parse(text)
+	if err != nil {
+		return err
 	}
-	var statements []parser.Statement
-	var err error
-	if s.fastPaths() {
-		statements, err = s.srv.syntax.parse(s.user, text, s.eval.ec.Canceled)
-	} else {
-		statements, err = parseQuery(text, s.eval.ec.Canceled)
+	if len(statements) == 0 {
+		return s.conclude(execution{last: true}, s.state.Client.Empty)
 	}
-	for i := range statements {
-		for _, name := range statements[i].Truncated {
-			s.notice(sqlstate.New(sqlstate.NameTooLong, "identifier \"%s\" will be truncated to \"%s\"", name, parser.CutName(name)))
+	s.logQuery(statements)
+	m := message{first: -1}
+	for i := 0; ; {
+		s.retrier.enterStatement(&m, i)
+		err := s.runSimple(&statements[i], len(statements) == 1, i == len(statements)-1)
+		switch {
+		case err == nil:
+			m.leave(statements[i].AST)
+			i++
+		case s.retrier.repeatMessage(&m, statements[:i+1], err):
+			i = m.first
+		default:
+			return err
 		}
+		if i == len(statements) {
+			return nil
+		}
+		s.beginStatement()
 	}
-	return statements, err
 }
+
+// beginMessage is called before the statements of a message begin. The caller must call Recorder.EndMessage afterwards.
+func (s *Session) beginMessage(step observe.Step, text string) {
+	s.variables.ReloadSettings()
+	s.recorder.BeginMessage(step, text)
+}
+
+// beginStatement starts a statement. The caller must call Context.Finish.
+func (s *Session) beginStatement() { s.recorder.BeginObserved(s.state.BeginStatement()) }
+
+// endActivity records the end of a message, and releases its memory.
+func (s *Session) endActivity() {
+	if len(s.portals.named) == 0 && s.portals.unnamed.run == nil {
+		s.state.Memory.Pool.Forget()
+	}
+	_ = s.state.Memory.ReserveSyntax("") // it cannot fail
+	s.recorder.EndActivity()
+}
+
+// ReserveMessage accounts for a message of n bytes before it is read. Call it with 0 to release the memory.
+func (s *Session) ReserveMessage(n int) error { return s.state.Memory.ReserveMessage(n) }
 
 // runSimple runs one statement of a simple query, after beginStatement. alone means that the message has no other statement, and
 // last that no statement follows.
 func (s *Session) runSimple(st *parser.Statement, alone, last bool) error {
-	defer s.ctx.finish()
-	s.nameTrace(st.AST, alone, nil) // planning can fail
-	if err := s.checkTxnState(st.AST); err != nil {
+	defer s.state.Ctx.Finish()
+	s.recorder.NameTrace(st.AST, alone, nil) // planning can fail
+	if err := checkTxnState(s.state, st.AST); err != nil {
 		return err
 	}
 	if !alone {
-		s.enterImplicit(st.AST)
-		s.txn.oneMessage = true
+		s.block.enterImplicit(st.AST)
+		s.state.Txn.OneMessage = true
 	}
-	p := &s.unnamedPortal
+	p := &s.portals.unnamed
 	if err := s.bindDirect(p, st); err != nil {
 		return err
 	}
-	defer s.closePortal(p)
+	defer s.portals.close(p)
 	return s.executePortal(p, 0, execution{alone: alone, last: last})
-}
-
-// beginStatement starts the clock and the timeouts of a statement.
-func (s *Session) beginStatement() {
-	timeout, cause := s.vars.StatementTimeout, error(errStatementTime)
-	if left, ok := s.txnTimeLeft(); ok && (timeout == 0 || left < timeout) {
-		timeout, cause = left, errTxnTime
-	}
-	s.ctx.begin(timeout, cause)
-	now := time.Now()
-	s.eval.startStatement(now)
-	s.beginObserved(now)
-	s.useRole()
-	s.temp.SetLimit(s.vars.TempLimitBytes)
-	if s.txn.coll != nil {
-		s.txn.coll.BeginStatement()
-	}
 }
 
 // failed converts an error to its final form. It also changes the state of the transaction: an implicit transaction ends, and a
 // transaction block is marked as failed.
 func (s *Session) failed(err error, text string) error {
 	// Do not report a timeout if the commit may have succeeded, because the client would assume that the commit has failed.
-	unknown := kv.IsAmbiguous(err)
-	if cause := s.ctx.cause(); cause != nil && !unknown && isContextError(err) {
+	if cause := s.state.Ctx.Cause(); cause != nil && !kv.IsAmbiguous(err) && isContextError(err) {
 		err = cause
 	}
-	e := s.explainConflict(err, sqlstate.From(err))
-	if e.ByteOffset > 0 && e.Position == 0 {
-		copied := *e
-		copied.Position = characterPosition(text, e.ByteOffset-1)
-		e = &copied
-	}
-	s.handling.failed = true
-	s.logError(e, text)
-	guard.Log(s.srv.cfg.Logger, e, "a statement, which fails")
-	s.auditRefusal(e, cmp.Or(text, s.activity.query))
-	s.statementFailed(e)
-	if e.Code == sqlstate.DeadlockDetected {
-		s.usage.Deadlocks.Add(1)
-	}
-	s.srv.metrics.errored(e.Code)
-	s.tracing.statement.Code = e.Code
+	e := s.recorder.Failed(err, text)
+	s.block.statementFailed()
 	return e
 }
 
 // Reject records an error of the connection, such as an invalid message. Like an error of a statement, it makes the open
 // transaction fail.
 func (s *Session) Reject(err error) {
-	if s.txn.block == blockImplicit || s.txn.block == blockOpen {
+	if s.state.Txn.Block == session.BlockImplicit || s.state.Txn.Block == session.BlockOpen {
 		s.beginStatement()
-		defer s.ctx.finish()
+		defer s.state.Ctx.Finish()
 		_ = s.failed(err, "")
 	}
 }
@@ -343,11 +375,6 @@ func isContextError(err error) bool {
 		sqlstate.CodeOf(err) == sqlstate.QueryCanceled
 }
 
-// characterPosition converts a byte offset to PostgreSQL's position, which counts characters from 1.
-func characterPosition(text string, offset int) int {
-	return utf8.RuneCountInString(text[:min(offset, len(text))]) + 1
-}
-
 // fatalError returns err with severity FATAL.
 func fatalError(err error) error {
 	e := *sqlstate.From(err)
@@ -355,9 +382,78 @@ func fatalError(err error) error {
 	return &e
 }
 
-func onOff(b bool) string {
-	if b {
-		return "on"
+// logQuery logs a simple query before it runs, if log_statement selects one of its statements.
+func (s *Session) logQuery(statements []parser.Statement) {
+	if s.state.Vars.Log.Statements == settings.NoStatements {
+		return
 	}
-	return "off"
+	class := settings.AllStatements
+	for i := range statements {
+		class = min(class, s.prepared.classOf(statements[i].AST))
+	}
+	s.recorder.LogStatement(class)
+}
+
+// logPortal is like logQuery, for a message that executes a portal.
+func (s *Session) logPortal(p *portal) {
+	if s.state.Vars.Log.Statements == settings.NoStatements {
+		return
+	}
+	class := settings.AllStatements
+	if p.stmt != nil {
+		class = s.prepared.classOf(p.stmt.AST)
+	}
+	s.recorder.LogStatement(class)
+}
+
+// RootUser is the superuser that every cluster has.
+const RootUser = "root"
+
+// DefaultDatabase is the database of root if the connection specifies none.
+const DefaultDatabase = "defaultdb"
+
+// The transaction states of ReadyForQuery.
+const (
+	TxnIdle   byte = 'I'
+	TxnOpen   byte = 'T'
+	TxnFailed byte = 'E'
+)
+
+// queryShared runs a simple query with a shared plan. If there is none, it returns false without any effect, and the caller runs
+// the original text. It does the same if the statement has an error, because the error's position must refer to the client's
+// text.
+func (s *Session) queryShared(text string) (bool, error) {
+	if s.state.Txn.Block == session.BlockFailed {
+		return false, nil
+	}
+	c := s.planner.Shared(text)
+	if c == nil {
+		return false, nil
+	}
+	s.beginStatement()
+	defer s.state.Ctx.Finish()
+	p := &s.portals.unnamed
+	p.params, p.formats = p.params[:0], p.formats[:0]
+	for i, literal := range s.planner.Literals() {
+		d, err := types.ParseText(c.Params[i], literal.Text, &s.state.Vars.Conversion)
+		if err != nil {
+			return false, nil
+		}
+		p.params = append(p.params, d)
+	}
+	ps := &s.prepared.shared
+	ps.text, ps.stmt, ps.declared, ps.compiled, ps.shared = text, &c.Shared.Stmt, c.Shared.Declared, c, true
+	p.text, p.stmt, p.ps = text, ps.stmt, ps
+	p.compiled, p.columns, p.done, p.open = c, c.Columns, false, true
+	defer s.portals.close(p)
+	s.logPortal(p)
+	if err := s.executePortal(p, 0, execution{alone: true, last: true}); err != nil {
+		if e := sqlstate.From(err); e.ByteOffset > 0 {
+			copied := *e
+			copied.ByteOffset = 0 // the position refers to the text with parameters
+			err = &copied
+		}
+		return true, s.failed(err, text)
+	}
+	return true, nil
 }

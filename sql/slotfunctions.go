@@ -3,7 +3,6 @@ package sql
 import (
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/replication"
 	"github.com/spanlite/spanlite/sql/replication/slot"
@@ -16,8 +15,8 @@ import (
 func lsnDatum(l slot.LSN) types.Datum { return types.NewInt(int64(l)) }
 
 // currentLSN implements pg_current_wal_lsn. All commits that have ended lie before the result.
-func (s *Session) currentLSN(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	now, err := (*replicationHost)(s).Present()
+func (w *walSender) currentLSN(*expr.EvalContext, []types.Datum) (types.Datum, error) {
+	now, err := w.Present()
 	return lsnDatum(slot.After(now)), err
 }
 
@@ -27,19 +26,18 @@ func notInRecovery(*Session, *expr.EvalContext, []types.Datum) (types.Datum, err
 }
 
 // changeSlot checks the privilege for a change of a slot. Afterwards the server must not repeat the statement.
-func (s *Session) changeSlot() error {
-	s.lastingCalls++
-	s.irrevocableCalls++
-	return s.requireReplication(s.userID, "use replication slots")
+func (w *walSender) changeSlot() error {
+	w.state.Effects.Irrevocably()
+	return w.requireReplication(w.state.UserID, "use replication slots")
 }
 
 // createLogicalSlot implements pg_create_logical_replication_slot.
-func (s *Session) createLogicalSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-	if err := s.changeSlot(); err != nil {
+func (w *walSender) createLogicalSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	if err := w.changeSlot(); err != nil {
 		return types.Null, err
 	}
 	name := strings.Clone(args[0].Str())
-	at, err := s.newSlot(&replication.CreateSlot{Name: name, Plugin: strings.Clone(args[1].Str()), Temporary: args[2].Bool(), TwoPhase: args[3].Bool()})
+	at, err := w.newSlot(&replication.CreateSlot{Name: name, Plugin: strings.Clone(args[1].Str()), Temporary: args[2].Bool(), TwoPhase: args[3].Bool()})
 	return slotRecord(name, "lsn", at), err
 }
 
@@ -52,22 +50,22 @@ func slotRecord(name, column string, at slot.LSN) types.Datum {
 }
 
 // dropSlot implements pg_drop_replication_slot.
-func (s *Session) dropSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-	if err := s.changeSlot(); err != nil {
+func (w *walSender) dropSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	if err := w.changeSlot(); err != nil {
 		return types.Null, err
 	}
-	return types.NewString(""), s.slots.Drop(&s.ctx, &replication.DropSlot{Name: args[0].Str()})
+	return types.NewString(""), w.slots.Drop(w.state.Ctx, &replication.DropSlot{Name: args[0].Str()})
 }
 
 // advanceSlot implements pg_replication_slot_advance.
-func (s *Session) advanceSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-	if err := s.changeSlot(); err != nil {
+func (w *walSender) advanceSlot(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	if err := w.changeSlot(); err != nil {
 		return types.Null, err
 	}
 	if args[1].Int() == 0 {
 		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "invalid target WAL LSN")
 	}
-	at, err := s.slots.Advance(&s.ctx, args[0].Str(), slot.LSN(args[1].Int()))
+	at, err := w.slots.Advance(w.state.Ctx, args[0].Str(), slot.LSN(args[1].Int()))
 	return slotRecord(args[0].Str(), "end_lsn", at), err
 }
 
@@ -75,8 +73,8 @@ func (s *Session) advanceSlot(_ *expr.EvalContext, args []types.Datum) (types.Da
 const changeRowBytes = 160
 
 // slotChanges implements the four functions pg_logical_slot_{get,peek}[_binary]_changes. The result must fit in memory.
-func (s *Session) slotChanges(function string, args []types.Datum) (*expr.RowSet, error) {
-	if err := s.changeSlot(); err != nil {
+func (w *walSender) slotChanges(function string, args []types.Datum) (*expr.RowSet, error) {
+	if err := w.changeSlot(); err != nil {
 		return nil, err
 	}
 	r, err := readOf(args)
@@ -84,15 +82,15 @@ func (s *Session) slotChanges(function string, args []types.Datum) (*expr.RowSet
 		return nil, err
 	}
 	r.Binary, r.Consume = strings.Contains(function, "_binary_"), strings.Contains(function, "_get_")
-	mem := exec.NewMonitor(s.memory, 0)
+	mem := w.state.Memory.NewMonitor()
 	defer mem.Close()
 	set := &expr.RowSet{}
-	return set, s.slots.Read(&s.ctx, r, func(m *replication.Message) error {
+	return set, w.slots.Read(w.state.Ctx, r, func(m *replication.Message) error {
 		if err := mem.Grow(changeRowBytes + int64(len(m.Data))); err != nil {
 			return err
 		}
 		set.Rows = append(set.Rows, types.Row{lsnDatum(m.LSN), types.NewInt(int64(m.XID())), types.NewString(string(m.Data))})
-		return s.eval.ec.Canceled()
+		return w.state.Eval.Canceled()
 	})
 }
 

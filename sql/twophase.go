@@ -9,12 +9,11 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/catalog/system"
-	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
-	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
 
@@ -25,84 +24,84 @@ import (
 const gidBytesMax = 199
 
 // prepareTransaction executes PREPARE TRANSACTION.
-func (s *Session) prepareTransaction(st *ast.PrepareTransaction) (Tag, error) {
-	switch s.txn.block {
-	case blockNone, blockImplicit:
-		s.warning(sqlstate.NoActiveSQLTransaction, "there is no transaction in progress")
+func (b *block) prepareTransaction(st *ast.PrepareTransaction) (session.Tag, error) {
+	switch b.state.Txn.Block {
+	case session.BlockNone, session.BlockImplicit:
+		b.state.Warning(sqlstate.NoActiveSQLTransaction, "there is no transaction in progress")
 		// As in PostgreSQL, the earlier statements of the same Query message are prepared.
-		if s.txn.block == blockNone || !s.txn.oneMessage {
-			return Tag{Name: "ROLLBACK"}, nil
+		if b.state.Txn.Block == session.BlockNone || !b.state.Txn.OneMessage {
+			return session.Tag{Name: "ROLLBACK"}, nil
 		}
-	case blockFailed:
-		s.abortTransaction()
-		return Tag{Name: "ROLLBACK"}, nil
+	case session.BlockFailed:
+		b.abort()
+		return session.Tag{Name: "ROLLBACK"}, nil
 	}
-	if err := s.prepareAs(st.ID); err != nil {
+	if err := b.prepareAs(st.ID); err != nil {
 		if kv.IsAmbiguous(err) {
-			s.auditOutcome(auditUnknown, 0)
+			b.recorder.AuditOutcome(observe.AuditUnknown, 0)
 		}
-		s.abortTransaction()
-		return Tag{}, err
+		b.abort()
+		return session.Tag{}, err
 	}
-	t, coll := s.txn.kv, s.txn.coll
-	s.auditOutcome(auditPrepare, 0, slog.String("gid", st.ID))
-	s.srv.cfg.Schema.AfterPrepare(coll)
+	t, coll := b.state.Txn.KV, b.state.Txn.Catalog
+	b.recorder.AuditOutcome(observe.AuditPrepare, 0, slog.String("gid", st.ID))
+	b.srv.cfg.Schema.AfterPrepare(coll)
 	coll.Release()
-	s.transactionEnded(true)
+	b.ended(true)
 	t.Close()
-	return Tag{Name: "PREPARE TRANSACTION"}, nil
+	return session.Tag{Name: "PREPARE TRANSACTION"}, nil
 }
 
-func (s *Session) prepareAs(gid string) error {
+func (b *block) prepareAs(gid string) error {
 	if len(gid) > gidBytesMax {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "transaction identifier \"%s\" is too long", gid)
 	}
-	t := s.ensureTxn()
+	t := b.state.EnsureTxn()
 	switch {
-	case s.srv.maxPrepared() == 0:
+	case b.srv.maxPrepared() == 0:
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "prepared transactions are disabled").
 			WithHint("Set max_prepared_transactions to a nonzero value.")
-	case s.notices.Pending():
+	case b.notices.Pending():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has executed LISTEN, UNLISTEN, or NOTIFY")
-	case s.holdsCursor():
+	case b.portals.holdsCursor():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has created a cursor WITH HOLD")
-	case s.txn.coll.UsesTemporary():
+	case b.state.Txn.Catalog.UsesTemporary():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has operated on temporary objects")
-	case s.holdsAdvisoryTwice():
+	case b.advisory.HeldTwice():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE while holding both session-level and transaction-level locks on the same object")
-	case s.txn.asOf != 0:
+	case b.state.Txn.AsOf != 0:
 		return sqlstate.Unsupported("PREPARE TRANSACTION with AS OF SYSTEM TIME")
 	}
-	s.closeCursors()
-	if err := s.prepareCommit(); err != nil {
+	b.portals.closeCursors()
+	if err := b.prepareCommit(); err != nil {
 		return err
 	}
-	if err := t.Delete(&s.ctx, catalog.PreparedMarker(gid, t.ID())); err != nil {
+	if err := t.Delete(b.state.Ctx, catalog.PreparedMarker(gid, t.ID())); err != nil {
 		return err
 	}
 	var row *catalog.Prepared
-	err := s.endLeased(t, func() error {
-		return t.Prepare(&s.ctx, s.txn.coll.LockedShared(), func(ctx context.Context, id kv.TxnID, anchor keys.Key) error {
+	err := b.endLeased(t, func() error {
+		return t.Prepare(b.state.Ctx, b.state.Txn.Catalog.LockedShared(), func(ctx context.Context, id kv.TxnID, anchor keys.Key) error {
 			row = &catalog.Prepared{
-				GID: gid, ID: id, Owner: s.userID, Database: s.database, At: time.Now(), Anchor: anchor,
-				Changes: s.txn.coll.HasChanges(), Tables: s.txn.coll.PreparedTables(), Marks: s.advisoryMarks(id),
+				GID: gid, ID: id, Owner: b.state.UserID, Database: b.state.Database, At: time.Now(), Anchor: anchor,
+				Changes: b.state.Txn.Catalog.HasChanges(), Tables: b.state.Txn.Catalog.PreparedTables(), Marks: b.advisory.PreparedMarks(id),
 			}
-			return s.srv.reserveGID(ctx, row)
+			return b.srv.reserveGID(ctx, row)
 		})
 	})
 	if err != nil && row != nil && !kv.IsAmbiguous(err) {
 		// Make the identifier available for the next attempt at once. If this fails, its reservation expires soon
 		// (catalog.Prepared.Stands).
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(&s.ctx), time.Second)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(b.state.Ctx), time.Second)
 		defer cancel()
-		_ = s.srv.forgetGID(ctx, row)
+		_ = b.srv.forgetGID(ctx, row)
 	}
 	return err
 }
 
 // holdsCursor reports whether the session has a cursor WITH HOLD. Cursors of earlier transactions count too.
-func (s *Session) holdsCursor() bool {
-	for _, p := range s.portals {
+func (ps *portals) holdsCursor() bool {
+	for _, p := range ps.named {
 		if p.cursor != nil && p.cursor.held {
 			return true
 		}
@@ -122,7 +121,7 @@ func (srv *Server) reserveGID(ctx context.Context, p *catalog.Prepared) error {
 			if err != nil {
 				return err
 			}
-			rec, err := old.Record(ctx, srv.catalogDB())
+			rec, err := old.Record(ctx, srv.node.CatalogDB())
 			if err != nil {
 				return err
 			}
@@ -161,13 +160,13 @@ func (srv *Server) checkPreparedLimit(ctx context.Context, t *txn.Txn, gid strin
 		return err
 	}
 	// This read is not a part of t, so it sees the rows of all earlier holders of the lock.
-	rows, err := catalog.PreparedTransactions(ctx, srv.catalogDB())
+	rows, err := catalog.PreparedTransactions(ctx, srv.node.CatalogDB())
 	if err != nil || len(rows) < limit {
 		return err
 	}
 	count := 0
 	for _, row := range rows {
-		rec, err := row.Record(ctx, srv.catalogDB())
+		rec, err := row.Record(ctx, srv.node.CatalogDB())
 		if err != nil {
 			return err
 		}
@@ -183,8 +182,8 @@ func (srv *Server) checkPreparedLimit(ctx context.Context, t *txn.Txn, gid strin
 }
 
 // finishPrepared executes COMMIT PREPARED and ROLLBACK PREPARED.
-func (s *Session) finishPrepared(gid string, commit bool) error {
-	if s.txn.block == blockOpen || s.txn.block == blockImplicit && s.txn.queried {
+func (b *block) finishPrepared(gid string, commit bool) error {
+	if b.state.Txn.Block == session.BlockOpen || b.state.Txn.Block == session.BlockImplicit && b.state.Txn.Queried {
 		what := "ROLLBACK PREPARED"
 		if commit {
 			what = "COMMIT PREPARED"
@@ -192,45 +191,38 @@ func (s *Session) finishPrepared(gid string, commit bool) error {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "%s cannot run inside a transaction block", what)
 	}
 	unknown := sqlstate.New(sqlstate.UndefinedObject, "prepared transaction with identifier \"%s\" does not exist", gid)
-	row, err := s.srv.prepared(&s.ctx, gid)
+	row, err := b.srv.prepared(b.state.Ctx, gid)
 	if err != nil {
 		return err
 	}
 	if row == nil {
 		return unknown
 	}
-	rec, err := row.Record(&s.ctx, s.srv.catalogDB())
+	rec, err := row.Record(b.state.Ctx, b.state.Node.CatalogDB())
 	switch {
 	case err != nil:
 		return err
 	case rec == nil, rec.Status == kv.TxnPending, rec.Status == kv.TxnAborted && commit, rec.Status == kv.TxnCommitted && !commit:
 		return unknown
-	case !s.isSuperuser() && s.userID != row.Owner:
+	case !b.state.IsSuperuser() && b.state.UserID != row.Owner:
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to finish prepared transaction").
 			WithHint("Must be superuser or the user that prepared the transaction.")
-	case row.Database != s.database:
+	case row.Database != b.state.Database:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "prepared transaction belongs to another database").
 			WithHint("Connect to the database where the transaction was prepared to finish it.")
 	}
-	defer s.noteWrite()
-	if err := s.srv.cfg.DB.FinishPrepared(&s.ctx, rec, commit); err != nil {
+	defer b.state.NoteWrite()
+	if err := b.state.Node.DB.FinishPrepared(b.state.Ctx, rec, commit); err != nil {
 		if _, decided := errors.AsType[*kv.TxnAbortedError](err); decided {
 			return unknown // another session has decided the transaction in the opposite way
 		}
 		return err
 	}
-	s.srv.cfg.Schema.AfterPrepared(&s.ctx, row)
+	b.srv.cfg.Schema.AfterPrepared(b.state.Ctx, row)
 	if row.Changes {
-		outcome := auditRollback
-		if commit {
-			outcome = auditCommit
-		}
-		s.srv.cfg.Audit.Record(s.args.User, outcome+" prepared", s.auditAttrs(slog.String("gid", gid))...)
+		b.recorder.FinishedPrepared(gid, commit)
 	}
-	if commit && row.Changes {
-		s.logChange(schemaEvent, quote.Ident(s.args.Database), "committed a prepared transaction that changes the schema or roles")
-	}
-	return s.srv.forgetGID(&s.ctx, row)
+	return b.srv.forgetGID(b.state.Ctx, row)
 }
 
 // prepared returns the catalog row of the prepared transaction with an identifier, or nil if there is none.
@@ -272,20 +264,15 @@ func removeMarks(ctx context.Context, t *txn.Txn, p *catalog.Prepared) error {
 	return nil
 }
 
-// SequenceRows implements system.Host for pg_sequences.
-func (h *viewHost) SequenceRows(ctx context.Context, seqs []*catalog.Sequence) ([]types.Row, error) {
-	return h.srv.cfg.Schema.SequenceRows(ctx, seqs)
-}
-
 // preparedTransactions returns the transactions of all databases that are prepared and not decided yet.
 func (srv *Server) preparedTransactions(ctx context.Context) ([]*catalog.Prepared, error) {
-	rows, err := catalog.PreparedTransactions(ctx, srv.catalogDB())
+	rows, err := catalog.PreparedTransactions(ctx, srv.node.CatalogDB())
 	if err != nil {
 		return nil, err
 	}
 	undecided := rows[:0]
 	for _, row := range rows {
-		rec, err := row.Record(ctx, srv.catalogDB())
+		rec, err := row.Record(ctx, srv.node.CatalogDB())
 		if err != nil {
 			return nil, err
 		}
@@ -294,28 +281,4 @@ func (srv *Server) preparedTransactions(ctx context.Context) ([]*catalog.Prepare
 		}
 	}
 	return undecided, nil
-}
-
-// Prepared implements system.Host for pg_prepared_xacts.
-func (h *viewHost) Prepared(emit func(system.PreparedTransaction) error) error {
-	s := (*Session)(h)
-	list, err := s.srv.preparedTransactions(&s.ctx)
-	if err != nil {
-		return err
-	}
-	coll := s.collection()
-	name := func(id catalog.ID) string {
-		if d := coll.ByID(id); d != nil {
-			return d.Head().Name
-		}
-		return ""
-	}
-	for _, row := range list {
-		if err := emit(system.PreparedTransaction{
-			XID: row.ID.XID(), GID: row.GID, Prepared: row.At, Owner: name(row.Owner), Database: name(row.Database),
-		}); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -52,9 +52,9 @@ func (srv *Server) NumberedTxn(number int64) *txn.Handle {
 
 // currentTransaction implements pg_current_xact_id.
 func (s *Session) currentTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	t := s.ensureTxn()
+	t := s.state.EnsureTxn()
 	h := t.Handle()
-	if n := numberOf(h); s.number.Swap(n) != n {
+	if n := numberOf(h); s.state.Number.Swap(n) != n {
 		t.Announce()
 		s.srv.numbers.add(h)
 	}
@@ -64,7 +64,7 @@ func (s *Session) currentTransaction(*expr.EvalContext, []types.Datum) (types.Da
 // assignedTransaction implements pg_current_xact_id_if_assigned. It returns NULL unless the transaction has written something or
 // has asked for its number.
 func (s *Session) assignedTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	if t := s.ensureTxn(); !t.HasWrites() && s.number.Load() != numberOf(t.Handle()) {
+	if t := s.state.EnsureTxn(); !t.HasWrites() && s.state.Number.Load() != numberOf(t.Handle()) {
 		return types.Null, nil
 	}
 	return s.currentTransaction(nil, nil)
@@ -72,7 +72,7 @@ func (s *Session) assignedTransaction(*expr.EvalContext, []types.Datum) (types.D
 
 // transactionStatus implements pg_xact_status. It returns NULL if the transaction is forgotten.
 func (s *Session) transactionStatus(ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-	number, clock := args[0].Int(), s.srv.cfg.DB.Clock()
+	number, clock := args[0].Int(), s.state.Node.DB.Clock()
 	switch {
 	case number == 1, number == 2: // PostgreSQL reserves these numbers for rows that all transactions see
 		return types.NewString(txn.Committed.String()), nil
@@ -80,13 +80,13 @@ func (s *Session) transactionStatus(ec *expr.EvalContext, args []types.Datum) (t
 		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "transaction ID %d is in the future", uint64(number))
 	}
 	h := s.srv.NumberedTxn(number)
-	if c := s.srv.cfg.Cluster; h == nil && c != nil {
-		h = c.NumberedTxn(ec.Ctx, number)
+	if h == nil {
+		h = s.srv.cfg.Cluster.NumberedTxn(ec.Ctx, number)
 	}
 	if h == nil {
 		return types.Null, nil
 	}
-	out, err := s.outcomeOf(ec.Ctx, *h)
+	out, err := s.srv.cfg.Cluster.TxnOutcome(ec.Ctx, *h)
 	if err != nil || out.Outcome == txn.Forgotten {
 		return types.Null, err
 	}

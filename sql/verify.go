@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -36,25 +37,26 @@ func (srv *Server) Verify(ctx context.Context) (v Verdict, err error) {
 }
 
 func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) error {
-	s, err := srv.maintenanceSession(ctx, name)
+	settings := []session.Setting{{Name: "application_name", Value: "maintenance"}, {Name: "lock_timeout", Value: "1s"}, {Name: "role", Value: "none"}}
+	s, err := srv.NewSession(ctx, session.Args{User: RootUser, Database: name, Maintenance: true, Settings: settings}, session.Silent())
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	s.ctx.begin(0, nil)
-	defer s.ctx.finish()
-	s.txn.block = blockOpen
-	if err := s.openPast(srv.cfg.DB.Now(), false); err != nil {
+	s.state.Ctx.Begin(0, nil)
+	defer s.state.Ctx.Finish()
+	s.state.Txn.Block = session.BlockOpen
+	if err := s.state.OpenPast(srv.cfg.DB.Now(), false); err != nil {
 		return err
 	}
-	coll := s.collection()
+	coll := s.state.Catalog()
 	for d := range coll.All {
 		t, ok := d.(*catalog.Table)
-		if !ok || t.Database != s.database {
+		if !ok || t.Database != s.state.Database {
 			continue
 		}
-		for _, problem := range srv.cfg.Schema.Verify(&s.ctx, (*schemaSession)(s), t) {
-			if err := s.ctx.cause(); err != nil {
+		for _, problem := range srv.cfg.Schema.Verify(s.state.Ctx, s.ddl, t) {
+			if err := s.state.Ctx.Cause(); err != nil {
 				return err
 			}
 			e := sqlstate.From(problem)

@@ -1,42 +1,58 @@
 package sql
 
 import (
+	"context"
 	"net"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr/sysfunc"
+	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/replication"
+	"github.com/spanlite/spanlite/sql/replication/subscription"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/session/access"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 // viewHost implements system.Host for the session that reads a system view.
-type viewHost Session
+type viewHost struct {
+	srv       *Server
+	state     *session.State
+	catalog   *catalogHost
+	variables *session.Variables
+	access    *access.Checker
+	prepared  *preparedStatements
+	portals   *portals
+}
 
 var _ system.Host = (*viewHost)(nil)
 
 // Definer implements system.Host.
-func (h *viewHost) Definer() system.Definer { return sysfunc.DefinitionsOf((*functionHost)(h)) }
+func (h *viewHost) Definer() system.Definer { return sysfunc.DefinitionsOf(h.catalog) }
 
 // Settings implements system.Host.
 func (h *viewHost) Settings(emit func(system.Setting) error) error {
-	s := (*Session)(h)
-	private := s.readsAllSettings()
+	private := h.variables.ReadsAllSettings()
 	for i := range settings.All() {
 		v := &settings.All()[i]
-		if !s.vars.Lists(v) || v.Private && !private {
+		if !h.state.Vars.Lists(v) || v.Private && !private {
 			continue
 		}
 		out := system.Setting{
-			Name: v.Name, Value: s.vars.Raw(v), Unit: v.Unit, Category: v.Category, Desc: v.Desc,
+			Name: v.Name, Value: h.state.Vars.Raw(v), Unit: v.Unit, Category: v.Category, Desc: v.Desc,
 			Context: string(v.Context), Kind: string(v.Kind), Boot: v.Boot, EnumValues: v.Values,
 		}
-		out.Source, out.Reset = s.vars.Origin(v)
+		out.Source, out.Reset = h.state.Vars.Origin(v)
 		if v.Cluster {
-			out.Value, _ = v.Stored(s.clusterSetting(v))
+			out.Value, _ = v.Stored(h.variables.ClusterSetting(v))
 			out.Reset = out.Value
 		}
 		out.Min, out.Max = v.Limits()
@@ -50,20 +66,19 @@ func (h *viewHost) Settings(emit func(system.Setting) error) error {
 // Activity implements system.Host. It returns the sessions of all nodes that answer. Details of a session are visible only to
 // roles that may cancel it.
 func (h *viewHost) Activity(emit func(system.Activity) error) error {
-	s := (*Session)(h)
-	all := s.srv.clusterActivities(&s.ctx)
-	waits, err := s.waits(&s.ctx)
+	all := h.srv.clusterActivities(h.state.Ctx)
+	waits, err := h.srv.cfg.Cluster.Waits(h.state.Ctx)
 	if err != nil {
 		return err
 	}
-	coll := s.collection()
+	coll := h.state.Catalog()
 	for i := range all {
 		a := &all[i]
 		out := system.Activity{
 			PID: int64(a.PID), Database: a.Database, User: a.User, Application: a.ApplicationName,
 			DatabaseID: uint32(a.DatabaseID), UserID: uint32(a.UserID), Replication: a.Replication,
 		}
-		if s.mayWatch(coll, a.UserID) {
+		if h.state.MayWatch(coll, a.UserID) {
 			out.QueryID, out.Sender = a.QueryID, shownSender(a.Stream)
 			out.WaitType, out.WaitEvent = waitEvent(a, waits)
 			out.BackendStart, out.QueryStart, out.StateChanged, out.TxnStart = a.BackendStart, a.QueryStart, a.StateChange, a.TransactionStart
@@ -83,7 +98,7 @@ func (h *viewHost) Activity(emit func(system.Activity) error) error {
 }
 
 // waitEvent returns what a session waits for, in PostgreSQL's words: its client, another transaction's lock, or nothing.
-func waitEvent(a *Activity, waits []WaitInfo) (kind, event string) {
+func waitEvent(a *observe.Activity, waits []observe.WaitInfo) (kind, event string) {
 	if a.State != "active" {
 		return "Client", "ClientRead"
 	}
@@ -105,13 +120,13 @@ func waitEvent(a *Activity, waits []WaitInfo) (kind, event string) {
 
 // PreparedStatements implements system.Host.
 func (h *viewHost) PreparedStatements(emit func(system.PreparedStatement) error) error {
-	for _, ps := range h.prepared {
+	for _, ps := range h.prepared.named {
 		out := system.PreparedStatement{Name: ps.name, Statement: ps.text, FromSQL: ps.fromSQL, PreparedAt: ps.at, Executions: ps.executions, CustomPlans: ps.custom}
 		if ps.fromSQL {
 			out.Statement = ps.source
 		}
 		if ps.compiled != nil {
-			for _, t := range ps.compiled.params {
+			for _, t := range ps.compiled.Params {
 				out.ParamTypes = append(out.ParamTypes, types.OID(t.OID))
 			}
 		}
@@ -124,7 +139,7 @@ func (h *viewHost) PreparedStatements(emit func(system.PreparedStatement) error)
 
 // Cursors implements system.Host.
 func (h *viewHost) Cursors(emit func(system.Cursor) error) error {
-	for _, p := range h.portals {
+	for _, p := range h.portals.named {
 		if p.cursor == nil {
 			continue
 		}
@@ -137,6 +152,166 @@ func (h *viewHost) Cursors(emit func(system.Cursor) error) error {
 
 // MayRead implements system.Host.
 func (h *viewHost) MayRead(t *catalog.Table, num catalog.AttNum) bool {
-	s := (*Session)(h)
-	return s.maySelect(t, num) && !s.hidesRows(t)
+	return h.access.MaySelect(t, num) && !h.access.HidesRows(t)
+}
+
+// ReplicationSlots implements system.Host.
+func (h *viewHost) ReplicationSlots(emit func(system.ReplicationSlot) error) error {
+	all, err := h.srv.slots.List(h.state.Ctx)
+	if err != nil {
+		return err
+	}
+	now := h.state.Node.DB.Now()
+	for _, s := range all {
+		out := system.ReplicationSlot{
+			Name: s.Name, Plugin: s.Plugin, Database: s.Database, Temporary: s.Temporary, Status: "reserved",
+			Restart: uint64(s.Confirmed.Snapshot()), Confirmed: uint64(s.Confirmed),
+		}
+		if s.Active(now) {
+			out.PID = s.Holder.PID
+		}
+		switch ttl := h.state.Node.GCTTL; {
+		case s.Lost:
+			out.Status, out.Restart = "lost", 0
+		case ttl != 0 && now.Sub(s.Needed.Snapshot()) > ttl:
+			out.Status = "extended"
+		}
+		if err := emit(out); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// shownSender returns the state of a replication connection for pg_stat_replication. st is nil if it does not stream.
+func shownSender(st *replication.Status) *system.Sender {
+	if st == nil {
+		return &system.Sender{State: "startup"}
+	}
+	out := &system.Sender{
+		State: "catchup", Sent: uint64(st.Sent), Written: uint64(st.Written.LSN), Flushed: uint64(st.Flushed.LSN), Applied: uint64(st.Applied.LSN),
+		WriteLag: st.Written.Lag, FlushLag: st.Flushed.Lag, ApplyLag: st.Applied.Lag, Replied: st.Replied,
+	}
+	if st.CaughtUp {
+		out.State = "streaming"
+	}
+	return out
+}
+
+// SequenceRows implements system.Host for pg_sequences.
+func (h *viewHost) SequenceRows(ctx context.Context, seqs []*catalog.Sequence) ([]types.Row, error) {
+	return h.srv.cfg.Schema.SequenceRows(ctx, seqs)
+}
+
+// Prepared implements system.Host for pg_prepared_xacts.
+func (h *viewHost) Prepared(emit func(system.PreparedTransaction) error) error {
+	list, err := h.srv.preparedTransactions(h.state.Ctx)
+	if err != nil {
+		return err
+	}
+	coll := h.state.Catalog()
+	name := func(id catalog.ID) string {
+		if d := coll.ByID(id); d != nil {
+			return d.Head().Name
+		}
+		return ""
+	}
+	for _, row := range list {
+		if err := emit(system.PreparedTransaction{
+			XID: row.ID.XID(), GID: row.GID, Prepared: row.At, Owner: name(row.Owner), Database: name(row.Database),
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Subscription implements system.SubscriptionHost.
+func (h *viewHost) Subscription(ctx context.Context, coll *catalog.Collection, sub *catalog.Subscription) (*system.Subscription, error) {
+	j, err := h.srv.cfg.Jobs.Read(ctx, coll.Txn(), sub.Job)
+	if err != nil || j.Status.Ended() { // it has just been dropped
+		return nil, err
+	}
+	r, err := subscription.Decode(j)
+	if err != nil {
+		return nil, err
+	}
+	return &system.Subscription{
+		Enabled: j.Status == job.Running, Binary: r.Binary, DisableOnError: r.DisableOnError, Connection: r.Connection, Slot: r.Slot,
+		SynchronousCommit: r.SynchronousCommit, Publications: r.Publications, Applied: uint64(r.Applied), Skip: uint64(r.Skip),
+		PID: r.PID, Sent: r.Sent, Received: r.Received, ApplyErrors: r.ApplyErrors, CopyErrors: r.CopyErrors,
+	}, nil
+}
+
+// SubscribedTables implements system.SubscriptionHost.
+func (h *viewHost) SubscribedTables(ctx context.Context, coll *catalog.Collection, sub *catalog.Subscription) ([]system.SubscribedTable, error) {
+	states, err := subscription.Tables(ctx, coll.Txn(), sub.Job)
+	var tables []system.SubscribedTable
+	for id, s := range states {
+		tables = append(tables, system.SubscribedTable{ID: id, Ready: s.Ready, Since: uint64(s.Since)})
+	}
+	return tables, err
+}
+
+// StatementStatistics implements system.Statistics.
+func (h *viewHost) StatementStatistics(emit func(system.Statement) error) error {
+	all, coll := h.srv.Statements(h.state.Ctx, false), h.state.Catalog()
+	for i := range all {
+		st := &all[i]
+		out := system.Statement{
+			User: st.User, Database: st.Database, ID: st.ID, Text: st.Text, Known: h.state.MayWatch(coll, st.User), Calls: st.Calls, Rows: st.Rows,
+			Total: st.Total, Min: st.Min, Max: st.Max, Mean: st.Mean(), Deviation: st.Deviation(),
+		}
+		if err := emit(out); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// StatementEvictions implements system.Statistics.
+func (h *viewHost) StatementEvictions() (count int64, since time.Time) {
+	for _, node := range h.srv.statistics(h.state.Ctx, observe.StatisticsRequest{}) {
+		count += node.Evictions
+		if node.Since.After(since) {
+			since = node.Since
+		}
+	}
+	return count, since
+}
+
+// TableStatistics implements system.Statistics.
+func (h *viewHost) TableStatistics(ctx context.Context, id catalog.ID) *stats.Table {
+	return h.srv.queries.Analyst.Table(ctx, id)
+}
+
+// LoadStatistics implements system.Statistics.
+func (h *viewHost) LoadStatistics(ctx context.Context) error {
+	return h.srv.queries.Analyst.LoadAll(ctx)
+}
+
+// Usage implements system.Statistics.
+func (h *viewHost) Usage() *stats.Usage {
+	var sum *stats.Usage
+	for _, node := range h.srv.statistics(h.state.Ctx, observe.StatisticsRequest{Usage: true}) {
+		switch {
+		case node.Usage == nil:
+		case sum == nil:
+			sum = node.Usage
+		default:
+			sum.Add(node.Usage)
+		}
+	}
+	return sum
+}
+
+// Superuser reports whether the reader of a view is a superuser.
+func (h *viewHost) Superuser() bool { return h.state.Catalog().IsSuperuser(h.state.UserID) }
+
+// Statistics implements system.Host.
+func (h *viewHost) Statistics() system.Statistics { return h }
+
+// indexColumn returns the definition of column n of an index.
+func (h *viewHost) indexColumn(t *catalog.Table, x *catalog.Index, n int) string {
+	return system.IndexColumnDef(h.state.Ctx, h.state.Catalog(), h.Definer(), t, x, n, true)
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/objectstore"
-	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/utility"
 )
 
 const locationHelp = `LOCATION is the path of a folder that begins with / or ./, or an S3 URL:
@@ -33,7 +33,7 @@ func (l *locationFlags) addFlags(cmd *cobra.Command) {
 
 // target returns the location that an argument names. A relative path must begin with a dot, so that a mistyped command or URL does
 // not become a folder.
-func (l *locationFlags) target(location string) (t sql.BackupTarget, err error) {
+func (l *locationFlags) target(location string) (t utility.BackupTarget, err error) {
 	if first, _, _ := strings.Cut(location, "/"); first == "." || first == ".." {
 		if location, err = filepath.Abs(location); err != nil {
 			return t, err
@@ -61,7 +61,7 @@ func (l *locationFlags) read(location string, f func(context.Context, *backup.Lo
 }
 
 // warnIfElsewhere prints a warning if the nodes have written to a folder that this machine does not have.
-func warnIfElsewhere(ctx context.Context, t sql.BackupTarget, host string) {
+func warnIfElsewhere(ctx context.Context, t utility.BackupTarget, host string) {
 	if !objectstore.IsFolder(t.URL) {
 		return
 	}
@@ -75,7 +75,7 @@ func warnIfElsewhere(ctx context.Context, t sql.BackupTarget, host string) {
 func newBackup() *cobra.Command {
 	var a admin
 	var l locationFlags
-	var req sql.BackupRequest
+	var req utility.BackupRequest
 	cmd := &cobra.Command{
 		Use:   "backup LOCATION",
 		Short: "Write a backup of the whole cluster to a folder or to S3",

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/spanlite/spanlite/server"
-	"github.com/spanlite/spanlite/sql"
 )
 
 func newNode() *cobra.Command {
@@ -40,7 +39,7 @@ func newNodeStatus(a *admin) *cobra.Command {
 	return cmd
 }
 
-func nodeTable(nodes []sql.NodeInfo) *table {
+func nodeTable(nodes []server.NodeInfo) *table {
 	t := &table{columns: []string{"node", "live", "state", "address", "sql", "locality", "ranges", "leases", "load", "used_bytes", "available_bytes", "started", "version"}}
 	for _, n := range nodes {
 		t.rows = append(t.rows, []string{

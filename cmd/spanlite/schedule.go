@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/spanlite/spanlite/server"
-	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/utility"
 )
 
 func newSchedule(a *admin) *cobra.Command {
@@ -29,7 +29,7 @@ func newSchedule(a *admin) *cobra.Command {
 
 func newScheduleCreate(a *admin) *cobra.Command {
 	var l locationFlags
-	var s sql.BackupSchedule
+	var s utility.BackupSchedule
 	cmd := &cobra.Command{
 		Use:   "create NAME LOCATION --recurring=CRON",
 		Short: "Create a schedule, which begins with a full backup",
@@ -105,7 +105,7 @@ func (p *periodFlag) String() string { return periodText(time.Duration(*p)) }
 func (p *periodFlag) Type() string   { return "period" }
 
 func (p *periodFlag) Set(text string) error {
-	d, err := sql.ParsePeriod(text)
+	d, err := utility.ParsePeriod(text)
 	*p = periodFlag(d)
 	return err
 }

@@ -17,7 +17,6 @@ import (
 
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/server/report"
-	"github.com/spanlite/spanlite/sql"
 )
 
 func newDebugZip(a *admin) *cobra.Command {
@@ -92,7 +91,7 @@ func collectReports(ctx context.Context, c *server.AdminClient, cpu time.Duratio
 	return files, nil
 }
 
-func nodeReport(ctx context.Context, c *server.AdminClient, n sql.NodeInfo, cpu time.Duration) []report.File {
+func nodeReport(ctx context.Context, c *server.AdminClient, n server.NodeInfo, cpu time.Duration) []report.File {
 	files, err := c.Report(ctx, uint32(n.Node), cpu)
 	if err != nil {
 		err = fmt.Errorf("the node at %s does not answer, so fetch its log by hand: %w", n.Addr, err)

@@ -13,8 +13,8 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/raftgroup/transport"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -31,7 +31,7 @@ type Local struct {
 	Dialer    *rpc.Dialer
 	Nodes     *liveness.Registry
 	Version   *clusterversion.Gate
-	SQL       *sql.Metrics
+	SQL       *observe.Metrics
 	// Memory is the memory for queries, and MemoryBytes its size.
 	Memory      *exec.Pool
 	MemoryBytes int64

@@ -15,7 +15,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -82,7 +82,7 @@ func remote(p kv.TraceParent) trace.SpanContext {
 }
 
 // Statement implements sql.Tracer.
-func (t *Tracer) Statement(parent kv.TraceParent, role string) sql.StatementSpan {
+func (t *Tracer) Statement(parent kv.TraceParent, role string) observe.StatementSpan {
 	tr := t.newTree(role, requestsMax, stepsMax)
 	if s := tr.start(&tr.steps, remote(parent), "statement", trace.SpanKindServer); s != nil {
 		return s
@@ -118,7 +118,7 @@ func (s *span) fail(kind string) {
 }
 
 // Describe implements sql.StatementSpan. The attributes follow the conventions of OpenTelemetry for databases.
-func (s *span) Describe(st sql.TracedStatement) {
+func (s *span) Describe(st observe.TracedStatement) {
 	s.otel.SetName(st.Operation)
 	s.otel.SetAttributes(
 		attribute.String("db.system.name", "spanlite"), attribute.String("db.namespace", st.Database),

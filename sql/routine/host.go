@@ -12,16 +12,16 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// Host is the session of a Runner.
-type Host interface {
+// Host has the parts of a session that a Runner uses.
+type Host struct {
+	Session
 	Planner
 	Transaction
 	Cursors
+}
 
-	// Catalog returns the catalog as the session sees it.
-	Catalog() bind.Catalog
-	// FunctionOf returns the function of a trigger, or nil if it does not exist.
-	FunctionOf(g *catalog.Trigger) *catalog.Function
+// Session runs the bodies of routines, and their statements without a plan.
+type Session interface {
 	// EvalContext returns the evaluation context of the session's statement.
 	EvalContext() *expr.EvalContext
 	// Memory returns the session's share of the node's memory.
@@ -53,6 +53,11 @@ type Plan interface{ Physical() *plan.Physical }
 
 // Planner plans and runs the statements of bodies.
 type Planner interface {
+	// Catalog returns the catalog as the session sees it.
+	Catalog() bind.Catalog
+	// FunctionOf returns the function of a trigger, or nil if it does not exist.
+	FunctionOf(g *catalog.Trigger) *catalog.Function
+
 	// PlanContext returns a new context for Plan. The caller adds the parameters.
 	PlanContext() *bind.Context
 	Plan(pc *bind.Context, st ast.Statement) (Plan, error)

@@ -184,7 +184,7 @@ func simpleExpression(p *plan.Physical) expr.Expr {
 
 // source is a running statement of the routine.
 type source struct {
-	host    Host
+	host    *Host
 	cursor  *exec.Cursor
 	mem     *exec.Monitor
 	columns []types.Field

@@ -90,7 +90,7 @@ func do(t *testing.T, code string, block bool) (log []string, err error) {
 	parsed, err := plpgsql.Parse(code, "", nil, plpgsql.ReturnsVoid)
 	require.NoError(t, err)
 	h := &fakeHost{ec: expr.NewEvalContext(t.Context(), types.DefaultSettings()), block: block}
-	err = NewRunner(h).Do(h.ec, parsed)
+	err = NewRunner(&Host{h, h, h, h}).Do(h.ec, parsed)
 	return h.log, err
 }
 

@@ -12,7 +12,7 @@ import (
 
 // Runner runs the routines of a session and keeps their plans. One goroutine uses it at a time.
 type Runner struct {
-	host     Host
+	host     *Host
 	bodies   map[bodyKey]*sqlBody
 	programs map[bodyKey]*program
 	triggers map[triggerKey]*triggerProgram
@@ -29,7 +29,7 @@ var (
 )
 
 // NewRunner returns the runner of a session.
-func NewRunner(host Host) *Runner { return &Runner{host: host} }
+func NewRunner(host *Host) *Runner { return &Runner{host: host} }
 
 // Forget drops all plans. The session calls it when a transaction that has changed the catalog rolls back, because later versions
 // of the changed functions and tables will get the same version numbers.

@@ -16,7 +16,6 @@ import (
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/types"
@@ -451,7 +450,7 @@ func (n *nemesis) settle(t *testing.T) {
 		if target == nil {
 			continue
 		}
-		var nodes []sql.NodeInfo
+		var nodes []server.NodeInfo
 		for ctx.Err() == nil && nodes == nil {
 			_ = n.r.c.Admin(node, func(a *server.AdminClient) (err error) {
 				nodes, err = a.Nodes(ctx)

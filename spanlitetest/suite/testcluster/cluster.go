@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
-	"github.com/spanlite/spanlite/sql"
 )
 
 // Options configures a cluster. The zero value is three nodes without faults.
@@ -278,8 +277,8 @@ func (c *Cluster) Close() {
 }
 
 // Ranges returns all ranges that a node knows.
-func (c *Cluster) Ranges(ctx context.Context, node int) ([]sql.RangeInfo, error) {
-	var list []sql.RangeInfo
+func (c *Cluster) Ranges(ctx context.Context, node int) ([]server.RangeInfo, error) {
+	var list []server.RangeInfo
 	err := c.Admin(node, func(a *server.AdminClient) error {
 		listed, err := a.Ranges(ctx)
 		for _, r := range listed {

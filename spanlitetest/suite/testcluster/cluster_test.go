@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/server"
 )
 
 // replicated waits until each range has all its replicas.
@@ -217,7 +217,7 @@ func TestStrayClock(t *testing.T) {
 		require.Contains(t, Detail(err), "2 of 2 nodes")
 		eventually(t, func() bool {
 			ranges, err := c.Ranges(t.Context(), 1)
-			return err == nil && !slices.ContainsFunc(ranges, func(r sql.RangeInfo) bool { return r.Leaseholder == 3 })
+			return err == nil && !slices.ContainsFunc(ranges, func(r server.RangeInfo) bool { return r.Leaseholder == 3 })
 		})
 		exec(t, good, "INSERT INTO t VALUES (2)")
 		c.Clock(3).Set(0)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/types"
@@ -81,7 +80,7 @@ func (c *Cluster) transferSomeLease(ctx context.Context, rng *rand.Rand) error {
 	if err != nil {
 		return err
 	}
-	ranges = slices.DeleteFunc(ranges, func(r sql.RangeInfo) bool {
+	ranges = slices.DeleteFunc(ranges, func(r server.RangeInfo) bool {
 		table, _, ok := keys.DecodeTable(r.Start)
 		return !ok || table < uint32(catalog.FirstUserID)
 	})

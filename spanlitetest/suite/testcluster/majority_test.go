@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
-	"github.com/spanlite/spanlite/sql"
 )
 
 // TestMajorityOfFive stops two of five nodes, each pair in turn, and restarts them. The others must continue. System data has
@@ -88,7 +87,7 @@ func TestMergeIntoSystemRange(t *testing.T) {
 			id := splitBefore(t, c, "t")
 			eventually(t, func() bool {
 				ranges, err := c.Ranges(t.Context(), 1)
-				return err == nil && slices.ContainsFunc(ranges, func(r sql.RangeInfo) bool {
+				return err == nil && slices.ContainsFunc(ranges, func(r server.RangeInfo) bool {
 					return uint64(r.Range) == id && len(r.Replicas) == 3
 				})
 			})

@@ -1,8 +1,5 @@
 package testcluster
 
-// These tests search inverted indexes whose lists the nodes keep in memory (sql/search/postings). Each statement compares the index with the
-// table.
-
 import (
 	"bytes"
 	"fmt"
@@ -19,7 +16,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
-	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -176,7 +172,7 @@ func splitSpan(t *testing.T, c *Cluster, s *Session, name string, n int, span fu
 func rangeAt(t *testing.T, c *Cluster, start []byte) uint64 {
 	ranges, err := c.Ranges(t.Context(), 1)
 	require.NoError(t, err)
-	i := slices.IndexFunc(ranges, func(r sql.RangeInfo) bool { return bytes.Equal(r.Start, start) })
+	i := slices.IndexFunc(ranges, func(r server.RangeInfo) bool { return bytes.Equal(r.Start, start) })
 	require.NotEqual(t, -1, i)
 	return uint64(ranges[i].Range)
 }

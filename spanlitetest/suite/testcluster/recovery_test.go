@@ -16,7 +16,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
-	"github.com/spanlite/spanlite/sql"
 )
 
 // recovering is a cluster whose nodes restart when a recovery asks for it, as the program does.
@@ -280,7 +279,7 @@ func recoverAtRandom(t *testing.T, rng *rand.Rand) {
 	}
 	eventually(t, func() bool {
 		ranges, err := r.Ranges(t.Context(), 1)
-		return err == nil && !slices.ContainsFunc(ranges, func(info sql.RangeInfo) bool {
+		return err == nil && !slices.ContainsFunc(ranges, func(info server.RangeInfo) bool {
 			return len(info.Replicas) < 3 || slices.ContainsFunc(info.Replicas, func(n keys.NodeID) bool { return slices.Contains(lost, n) })
 		})
 	})

@@ -13,7 +13,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
-	"github.com/spanlite/spanlite/sql"
 )
 
 // tardyDisks are the disks of three nodes. Each sync of a node's log takes the time in syncs, in ns. While stuck is set, writes of
@@ -59,7 +58,7 @@ func slowestInsert(t *testing.T, s *Session, d time.Duration) (longest time.Dura
 func leasesOn(t *testing.T, c *Cluster, node keys.NodeID) (ids []uint64) {
 	ranges, err := c.Ranges(t.Context(), 1)
 	require.NoError(t, err)
-	for _, r := range slices.DeleteFunc(ranges, func(r sql.RangeInfo) bool { return r.Leaseholder != node }) {
+	for _, r := range slices.DeleteFunc(ranges, func(r server.RangeInfo) bool { return r.Leaseholder != node }) {
 		ids = append(ids, uint64(r.Range))
 	}
 	return ids

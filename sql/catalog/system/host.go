@@ -28,12 +28,18 @@ type Host interface {
 	Cursors(emit func(Cursor) error) error
 	// SequenceRows returns last_value, log_cnt and is_called of each sequence.
 	SequenceRows(ctx context.Context, seqs []*catalog.Sequence) ([]types.Row, error)
+	// MayRead reports whether the reading role may see a column in all rows of a table.
+	MayRead(t *catalog.Table, num catalog.AttNum) bool
+	// Statistics returns the statistics of all nodes.
+	Statistics() Statistics
+}
+
+// Statistics has the statistics of tables and statements.
+type Statistics interface {
 	// TableStatistics returns the planner's statistics of a table, or nil if there are none. Call LoadStatistics first to read
 	// the statistics of all tables at once.
 	TableStatistics(ctx context.Context, id catalog.ID) *stats.Table
 	LoadStatistics(ctx context.Context) error
-	// MayRead reports whether the reading role may see a column in all rows of a table.
-	MayRead(t *catalog.Table, num catalog.AttNum) bool
 	// Usage returns the number of operations on tables, indexes and databases, from all nodes.
 	Usage() *stats.Usage
 	// StatementStatistics calls emit for every statement in the statistics of all nodes. StatementEvictions returns how often

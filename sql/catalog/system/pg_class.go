@@ -66,7 +66,7 @@ func pgClass(r *reader) error {
 		return true
 	}
 	if h := r.host(); h != nil && !byID && !byName {
-		if err := h.LoadStatistics(r.ctx); err != nil {
+		if err := h.Statistics().LoadStatistics(r.ctx); err != nil {
 			return err
 		}
 	}
@@ -197,7 +197,7 @@ func setSize(r *reader, t *catalog.Table) {
 	if t.Partitioned() {
 		rows := -1.0
 		for _, part := range r.cat.WithPartitions(t) {
-			if st := h.TableStatistics(r.ctx, part.ID); st != nil && !part.Partitioned() {
+			if st := h.Statistics().TableStatistics(r.ctx, part.ID); st != nil && !part.Partitioned() {
 				rows = max(rows, 0) + st.Rows
 			}
 		}
@@ -205,7 +205,7 @@ func setSize(r *reader, t *catalog.Table) {
 		r.set("relpages", number(map[bool]int64{true: -1}[rows >= 0]))
 		return
 	}
-	if st := h.TableStatistics(r.ctx, t.ID); st != nil {
+	if st := h.Statistics().TableStatistics(r.ctx, t.ID); st != nil {
 		r.set("reltuples", float(st.Rows))
 		r.set("relpages", number(int64(math.Ceil(st.Bytes()/blockBytes))))
 	}

@@ -14,12 +14,12 @@ func pgStats(r *reader) error {
 		return nil
 	}
 	if _, one := r.wantsNames("tablename"); !one {
-		if err := host.LoadStatistics(r.ctx); err != nil {
+		if err := host.Statistics().LoadStatistics(r.ctx); err != nil {
 			return err
 		}
 	}
 	return r.tables("", "tablename", func(t *catalog.Table) error {
-		known := host.TableStatistics(r.ctx, t.ID)
+		known := host.Statistics().TableStatistics(r.ctx, t.ID)
 		if known == nil {
 			return nil
 		}

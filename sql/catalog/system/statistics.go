@@ -47,7 +47,7 @@ func pgStatStatements(r *reader) error {
 	if h == nil {
 		return nil
 	}
-	return h.StatementStatistics(func(s Statement) error {
+	return h.Statistics().StatementStatistics(func(s Statement) error {
 		r.setZero()
 		r.set("userid", oid(s.User))
 		r.set("dbid", oid(s.Database))
@@ -148,7 +148,7 @@ func pgStatStatementsInfo(r *reader) error {
 	if h == nil {
 		return nil
 	}
-	count, since := h.StatementEvictions()
+	count, since := h.Statistics().StatementEvictions()
 	r.set("dealloc", number(count))
 	r.set("stats_reset", timestamp(since))
 	return r.emit()
@@ -160,7 +160,7 @@ func eachUsed(r *reader, f func(*catalog.Table, stats.TableUsage, stats.IndexesU
 	if h == nil {
 		return nil
 	}
-	u := h.Usage()
+	u := h.Statistics().Usage()
 	indexes := u.ByIndex()
 	return r.tables("relid", "relname", func(t *catalog.Table) error {
 		return f(t, u.Tables[t.ID], indexes)
@@ -266,7 +266,7 @@ func pgStatDatabase(r *reader) error {
 	if err := h.Activity(func(a Activity) error { backends[catalog.ID(a.DatabaseID)]++; return nil }); err != nil {
 		return err
 	}
-	u := h.Usage()
+	u := h.Statistics().Usage()
 	const msPerMicro = 1e-3
 	return each(r, func(d *catalog.Database) error {
 		used := u.Databases[d.ID]

@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -54,7 +55,7 @@ func startCluster(t *testing.T, l layout) *cluster {
 	for i := range c.sessions {
 		s, node := &c.sessions[i], 1+i%l.nodes
 		var err error
-		s.Session, err = tc.Node(node).SQL().NewSession(ctx, sql.SessionArgs{User: sql.RootUser, Database: sql.DefaultDatabase, PID: uint32(i + 1)}, &s.out)
+		s.Session, err = tc.Node(node).SQL().NewSession(ctx, session.Args{User: sql.RootUser, Database: sql.DefaultDatabase, PID: uint32(i + 1)}, s.out.client())
 		require.NoError(t, err)
 		t.Cleanup(s.Close)
 		tc.Clock(node).Set(time.Duration(node-1) * 3 * time.Millisecond)
@@ -113,11 +114,17 @@ func (c *cluster) Await(_ int, done <-chan struct{}) bool {
 	}
 }
 
-// output is an sql.Client for results that consist of integers.
+// output receives results that consist of integers.
 type output struct {
-	sql.Client
+	session.Results
 	Answer
 	row types.Row
+}
+
+func (o *output) client() session.Client {
+	c := session.Silent()
+	o.Results, c.Results, c.OutputBuffer = c.Results, o, o
+	return c
 }
 
 func (o *output) Row(row types.Row) error {
@@ -146,23 +153,20 @@ func (o *output) Batch(b *types.Batch, from, to int) error {
 	return nil
 }
 
-func (o *output) Complete(tag sql.Tag) error {
+func (o *output) Complete(tag session.Tag) error {
 	o.Count = tag.Count
 	return nil
 }
 
-func (o *output) Rewind(m sql.OutputMark) bool {
+func (o *output) Rewind(m session.OutputMark) bool {
 	o.Rows = o.Rows[:m.Bytes]
 	return true
 }
 
-func (o *output) Mark() sql.OutputMark                    { return sql.OutputMark{Bytes: len(o.Rows)} }
-func (*output) Output(_, _ sql.OutputMark) ([]byte, bool) { return nil, false }
-func (*output) BeginRows([]sql.Column, []int16) error     { return nil }
-func (*output) Notice(*sqlstate.Error)                    {}
-func (*output) ParameterStatus(string, string)            {}
-func (*output) SetConversion(*types.Settings)             {}
-func (*output) SyncFollows() bool                         { return false }
+func (o *output) Mark() session.OutputMark                    { return session.OutputMark{Bytes: len(o.Rows)} }
+func (*output) Output(_, _ session.OutputMark) ([]byte, bool) { return nil, false }
+func (*output) Resend([]byte)                                 {}
+func (*output) SyncFollows() bool                             { return false }
 
 // exploreOn runs each program on a new cluster, because old versions and intents slow a cluster down. It returns the first failure.
 func exploreOn(t *testing.T, l layout, totals *Totals, programs ...*Program) (err error) {

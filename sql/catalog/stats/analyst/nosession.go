@@ -1,0 +1,29 @@
+package analyst
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// noSession implements exec.Host and exec.Triggers for background work that only reads a table. It permits nothing.
+type noSession struct{}
+
+var errNoSession = sqlstate.New(sqlstate.InternalError, "a background execution needs a session")
+
+func (noSession) MaySelect(*catalog.Table, catalog.AttNum) bool             { return false }
+func (noSession) HidesRows(*catalog.Table) bool                             { return true }
+func (noSession) SchemaName(catalog.ID) string                              { return "" }
+func (noSession) IndexColumn(*catalog.Table, *catalog.Index, int) string    { return "" }
+func (noSession) RowID(context.Context, *catalog.Table) (int64, error)      { return 0, errNoSession }
+func (noSession) AsOwner(*expr.EvalContext, catalog.ID, func() error) error { return errNoSession }
+func (noSession) RunAction(*expr.EvalContext, *exec.Action) error           { return errNoSession }
+func (noSession) Wants(*exec.TriggerEvent) (bool, error)                    { return false, errNoSession }
+func (noSession) Fire(*exec.TriggerEvent) (types.Row, error)                { return nil, errNoSession }
+func (noSession) SequenceRow(context.Context, *catalog.Sequence) (types.Row, error) {
+	return nil, errNoSession
+}

@@ -1,0 +1,323 @@
+package sql
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/routine"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// ddl executes the schema changes of a session. It implements schemachange.Session.
+type ddl struct {
+	srv       *Server
+	state     *session.State
+	recorder  *observe.Recorder
+	variables *session.Variables
+	planner   *query.Planner
+	executor  *query.Executor
+	past      *query.Past
+	routines  *routine.Runner
+	prepared  *preparedStatements
+	portals   *portals
+
+	// Each statement has a copy with the following fields. arguments are the parameters and variables that the query of CREATE TABLE AS
+	// can use. filled is the number of rows that it has inserted, or nil.
+	arguments routine.Arguments
+	filled    *int64
+}
+
+// dropTemporary drops the session's temporary tables. It implements DISCARD TEMP, and is called at the end of the session.
+func (d *ddl) dropTemporary() error {
+	schema := d.state.Temp.Schema
+	if schema == 0 {
+		return nil
+	}
+	if d.state.Txn.Block == session.BlockOpen {
+		return sqlstate.New(sqlstate.ActiveSQLTransaction, "DISCARD TEMP cannot run inside a transaction block")
+	}
+	d.state.Temp.Schema, d.state.Temp.Emptied = 0, nil
+	return d.srv.cfg.Schema.DropTemp(d.state.Ctx, schema)
+}
+
+// execute runs a DDL statement.
+func (d *ddl) execute(st ast.Statement, args routine.Arguments) (session.Tag, error) {
+	tag := session.Tag{Name: st.Tag()}
+	used := d.portals.tablesInUse()
+	if err := d.checkIdle(st, used); err != nil {
+		return tag, err
+	}
+	if c, ok := st.(*ast.CreateTableAs); ok {
+		if ex, ok := c.Query.(*ast.Execute); ok {
+			q, own, err := d.prepared.executedQuery(ex)
+			if err != nil {
+				return tag, err
+			}
+			filled := *c
+			filled.Query, st, args = q, &filled, own
+			if c.NoData {
+				tag = session.Tag{Name: "SELECT", HasCount: true}
+			}
+		}
+		var err error
+		if st, err = d.past.WithFixedTime(st.(*ast.CreateTableAs)); err != nil {
+			return tag, err
+		}
+	}
+	if err := d.recorder.AdmitChange(); err != nil {
+		return tag, err
+	}
+	d.routines.Forget()
+	d = new(*d)
+	d.arguments, d.filled = args, nil
+	err := d.recorder.AuditSchemaChange(st, func() error {
+		if err := d.srv.cfg.Schema.Execute(d.state.Ctx, d, st); err != nil {
+			return err
+		}
+		d.state.Txn.Apart = d.state.Txn.KV != nil && d.Alone() && !d.state.Txn.KV.HasWrites() && !d.state.Txn.Catalog.HasChanges()
+		return d.checkDropped(used)
+	})
+	if err != nil {
+		return tag, err
+	}
+	if d.state.Txn.Isolation == kv.RepeatableRead && d.state.Txn.KV != nil {
+		d.state.Txn.KV.KeepSnapshot()
+	}
+	d.recorder.NoteDefinition(st)
+	if _, ok := st.(*ast.CreateTableAs); ok && d.filled != nil {
+		tag = session.Tag{Name: "SELECT", Count: *d.filled, HasCount: true}
+	}
+	return tag, nil
+}
+
+func inUse(verb, table string) error {
+	return sqlstate.New(sqlstate.ObjectInUse, "cannot %s %q because it is being used by active queries in this session", verb, table)
+}
+
+// checkIdle returns an error if a schema change affects a table that is in use or has pending deferred checks. For DROP, it does
+// not check whether tables are in use. The caller calls checkDropped after the change instead.
+func (d *ddl) checkIdle(st ast.Statement, used map[catalog.ID]string) error {
+	if !d.state.Txn.Deferred.Pending() && len(used) == 0 {
+		return nil
+	}
+	var names []ast.ObjectName
+	verb, parts := st.Tag(), true
+	switch st := st.(type) {
+	case *ast.AlterTable:
+		names = append(names, st.Name)
+		for _, act := range st.Actions {
+			if act.Kind == ast.DropConstraint { // a foreign key also has triggers on the referenced table
+				if ref := d.referencedBy(st.Name, act.Name); ref != nil {
+					names = append(names, ast.ObjectName{Schema: d.state.Txn.Catalog.SchemaName(ref.Schema), Name: ref.Name})
+				}
+			}
+		}
+		parts = !slices.ContainsFunc(st.Actions, func(a *ast.AlterAction) bool { return a.Kind == ast.AttachPartition || a.Kind == ast.DetachPartition })
+	case *ast.CreateTable:
+		if st.PartOf != nil {
+			verb, names, parts = "CREATE TABLE .. PARTITION OF", append(names, st.PartOf.Parent), false
+		}
+	case *ast.AlterOwner:
+		names = append(names, st.Object)
+	case *ast.CreateIndex:
+		names = append(names, st.Table)
+	case *ast.RefreshMaterializedView:
+		names = append(names, st.Name)
+	case *ast.Truncate:
+		verb = "TRUNCATE"
+		for _, t := range st.Tables {
+			names = append(names, t.Name)
+		}
+	case *ast.Drop:
+		used = nil
+		if st.On.Name == "" {
+			names = st.Names
+		}
+	}
+	for _, n := range names {
+		rel, err := d.state.Txn.Catalog.LookupRelation(d.state.Ctx, bind.ObjectName(n))
+		if err != nil || rel == nil {
+			continue
+		}
+		ids := []catalog.ID{rel.Head().ID}
+		if t, ok := rel.(*catalog.Table); ok && parts {
+			for _, part := range d.state.Txn.Catalog.WithChildren(t)[1:] {
+				ids = append(ids, part.ID)
+			}
+		}
+		for _, id := range ids {
+			if name, ok := used[id]; ok {
+				return inUse(verb, name)
+			}
+		}
+		if slices.ContainsFunc(ids, d.state.Txn.Deferred.PendingOn) {
+			return sqlstate.New(sqlstate.ObjectInUse, "cannot %s %q because it has pending trigger events", verb, rel.Head().Name)
+		}
+	}
+	return nil
+}
+
+// referencedBy returns the table that a foreign key references, or nil if there is no such key.
+func (d *ddl) referencedBy(table ast.ObjectName, key string) *catalog.Table {
+	rel, err := d.state.Txn.Catalog.LookupRelation(d.state.Ctx, bind.ObjectName(table))
+	t, ok := rel.(*catalog.Table)
+	if !ok || err != nil {
+		return nil
+	}
+	for i := range t.ForeignKeys {
+		if t.ForeignKeys[i].Name == key {
+			return d.state.Txn.Catalog.Table(t.ForeignKeys[i].RefTable)
+		}
+	}
+	return nil
+}
+
+// checkDropped returns an error if a schema change has dropped a table that is in use.
+func (d *ddl) checkDropped(used map[catalog.ID]string) error {
+	for id, name := range used {
+		if d.state.Txn.Catalog.ByID(id) == nil {
+			return inUse("DROP TABLE", name)
+		}
+	}
+	return nil
+}
+
+// Catalog implements schemachange.Session.
+func (d *ddl) Catalog() *catalog.Collection { return d.state.Catalog() }
+
+// Within implements schemachange.Session. It changes the search path setting, because every collection takes its path from there.
+func (d *ddl) Within(schema *catalog.Schema, fn func() error) error {
+	return d.state.Within(d.state.WithRole(schema.OwnerID(), session.FixedRole, d.state.Frame), nil, func() error {
+		path := d.state.Vars.SearchPath
+		defer func() {
+			d.state.Vars.SearchPath = path
+			d.Catalog()
+		}()
+		d.state.Vars.SearchPath = append([]string{schema.Name}, path...)
+		d.Catalog()
+		return fn()
+	})
+}
+
+// Maintain implements schemachange.Session.
+func (d *ddl) Maintain(owner catalog.ID, fn func() error) error {
+	return d.state.Maintain(owner, fn)
+}
+
+// TempFile implements schemachange.Session.
+func (d *ddl) TempFile() (backfill.TempFile, error) { return d.state.Temp.Space.NewFile() }
+
+// With implements schemachange.Session.
+func (d *ddl) With(settings []catalog.Param, fn func() error) error {
+	return d.state.Within(d.state.Frame, settings, func() error {
+		d.Catalog() // applies the new search path
+		return fn()
+	})
+}
+
+// Restricted implements schemachange.Session.
+func (d *ddl) Restricted() bool { return d.state.Limits&session.Restricted != 0 }
+
+// Notice implements schemachange.Session.
+func (d *ddl) Notice(e *sqlstate.Error) { d.state.Notice(e) }
+
+// PlanContext implements schemachange.Session. The context has no privilege checks: the relations of a view are checked when the
+// view is used, with the privileges of its owner.
+func (d *ddl) PlanContext() *bind.Context {
+	pc := d.planner.Context(d.state.Catalog(), nil)
+	pc.Privileges, pc.Policies, pc.ImplicitCasts = nil, nil, true
+	return pc
+}
+
+// Parameters implements schemachange.Session.
+func (d *ddl) Parameters() ([]*types.T, *bind.RoutineScope) {
+	return slices.Clone(d.arguments.Types), d.arguments.Scope
+}
+
+// EvalContext implements schemachange.Session.
+func (d *ddl) EvalContext() *expr.EvalContext { return d.state.EvalContext(nil) }
+
+// UserID implements schemachange.Session.
+func (d *ddl) UserID() catalog.ID { return d.state.UserID }
+
+// SessionUserID implements schemachange.Session.
+func (d *ddl) SessionUserID() catalog.ID { return d.state.SessionUserID }
+
+// Alone implements schemachange.Session.
+func (d *ddl) Alone() bool { return d.state.Txn.Block == session.BlockNone }
+
+// BeforeSeparateCommit implements schemachange.Session.
+func (d *ddl) BeforeSeparateCommit() { d.recorder.AuditRunning() }
+
+// ClaimTransaction implements schemachange.Session.
+func (d *ddl) ClaimTransaction() bool { return d.state.Txn.Claim() }
+
+// Fill implements schemachange.Session.
+func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st *ast.Insert) error {
+	fill := func() error {
+		outer := d.state.Filling
+		d.state.Filling = t.ID
+		defer func() { d.state.Filling = outer }()
+		n, err := d.executor.Fill(ctx, d, t, st, d.arguments)
+		d.filled = &n
+		return err
+	}
+	if t.Materialized() {
+		return d.Maintain(t.OwnerID(), fill)
+	}
+	return fill()
+}
+
+// Fire implements schemachange.Session.
+func (d *ddl) Fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType) error {
+	if d.state.Args.Subscriber {
+		return d.Maintain(t.OwnerID(), func() error { return d.fire(t, g, event) })
+	}
+	return d.fire(t, g, event)
+}
+
+func (d *ddl) fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType) error {
+	d.state.EvalContext(nil)
+	e := &exec.TriggerEvent{Table: t, Trigger: g, Event: event}
+	triggers := d.routines
+	if g.When != nil {
+		if wants, err := triggers.Wants(e); err != nil || !wants {
+			return err
+		}
+	}
+	_, err := triggers.Fire(e)
+	return err
+}
+
+// FireEvent implements schemachange.Session.
+func (d *ddl) FireEvent(f *catalog.Function, e *catalog.Event) error {
+	d.state.EvalContext(nil)
+	in := d.state.Frame
+	in.Event = e
+	return d.state.Within(in, nil, func() error { return d.routines.FireEvent(f, e) })
+}
+
+// ActiveSlots implements schemachange.Session.
+func (d *ddl) ActiveSlots(ctx context.Context, database catalog.ID) (int, error) {
+	return d.srv.slots.CountActive(ctx, database)
+}
+
+// Jobs implements schemachange.Session.
+func (d *ddl) Jobs() *job.Runner { return d.srv.cfg.Jobs }
+
+// Setting implements schemachange.Session.
+func (d *ddl) Setting(stmt *ast.AlterSetting) (name, value string, err error) {
+	return d.variables.Storable(stmt)
+}

@@ -1,0 +1,70 @@
+package observe
+
+import (
+	"strings"
+	"sync"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+)
+
+// This file records recent commits. A serialization failure is caused by a version of a row, which contains only the timestamp of
+// its transaction. The commit log maps this timestamp to the transaction.
+
+// commitsKept is the size of the commit log. It covers the last seconds of a busy gateway.
+const commitsKept = 1024
+
+// commitLog is a ring buffer with the last writing transactions of this node.
+type commitLog struct {
+	mu   sync.Mutex
+	ring [commitsKept]committedTxn
+	next int
+}
+
+type committedTxn struct {
+	ts   hlc.Timestamp
+	info TxnInfo
+}
+
+// NoteCommit records the session's transaction, which has committed at ts.
+func (r *Recorder) NoteCommit(ts hlc.Timestamp) {
+	s, a := r.state, &r.activity // only this goroutine writes them
+	query := a.query
+	if endsBlock(query) {
+		query = a.previous
+	}
+	if len(query) == activityQueryBytesMax {
+		query = strings.Clone(query) // do not keep the rest of a large text in memory
+	}
+	l := &r.node.commits
+	l.mu.Lock()
+	l.ring[l.next] = committedTxn{ts, TxnInfo{
+		Node: s.Node.ID, PID: s.Args.PID, User: s.Args.User, UserID: s.LoginUserID, Application: s.Vars.ApplicationName,
+		State: "committed", Query: query, Started: s.Txn.Started,
+	}}
+	l.next = (l.next + 1) % commitsKept
+	l.mu.Unlock()
+}
+
+// endsBlock reports whether a statement is COMMIT or END. It checks only the first word.
+func endsBlock(query string) bool {
+	word := strings.TrimLeft(query, " \t\r\n")
+	if i := strings.IndexAny(word, " \t\r\n;"); i >= 0 {
+		word = word[:i]
+	}
+	return strings.EqualFold(word, "commit") || strings.EqualFold(word, "end")
+}
+
+// Committer returns the transaction of this node that committed at ts, if it is still in the log.
+func (n *Node) Committer(ts hlc.Timestamp) (TxnInfo, bool) {
+	l := &n.commits
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range l.ring {
+		if c := &l.ring[i]; c.ts == ts && ts != 0 {
+			info := c.info
+			info.Query = hideSecrets(info.Query)
+			return info, true
+		}
+	}
+	return TxnInfo{}, false
+}

@@ -1,0 +1,97 @@
+package observe
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
+)
+
+const hiddenPassword = "********"
+
+// withoutPassword returns a copy of the statement without passwords.
+func withoutPassword(st ast.Statement) ast.Statement {
+	hide := func(opts []ast.Option) []ast.Option {
+		opts = slices.Clone(opts)
+		for i := range opts {
+			if opts[i].Name == "password" {
+				opts[i].Value = &ast.String{Value: hiddenPassword}
+			}
+		}
+		return opts
+	}
+	switch st := st.(type) {
+	case *ast.CreateRole:
+		c := *st
+		c.Options = hide(c.Options)
+		return &c
+	case *ast.CreateSubscription:
+		c := *st
+		c.Connection = hiddenPassword
+		return &c
+	case *ast.AlterSubscription:
+		c := *st
+		c.Connection = hiddenPassword
+		return &c
+	case *ast.AlterRole:
+		c := *st
+		c.Options = hide(c.Options)
+		return &c
+	}
+	return st
+}
+
+// secrets are the patterns of secrets in the text of a statement. A text can only match if it contains the word, in any case. If a
+// secret is in a string that can have many forms, the rest of the text is removed with it.
+var secrets = []struct {
+	word        string
+	pattern     *regexp.Regexp
+	replacement string
+}{
+	{"subscription", regexp.MustCompile(`(?is)(\bsubscription\b.*?\bconnection\b).*`), "${1} '" + hiddenPassword + "' ..."},
+	{"changefeed", regexp.MustCompile(`(?is)(\bcreate\b.*?\bchangefeed\b.*?\binto\b).*`), "${1} '" + hiddenPassword + "' ..."},
+	{"s3:", s3Credentials, "${1}" + hiddenPassword},
+	{"aws_", s3Credentials, "${1}" + hiddenPassword},
+	{"password", regexp.MustCompile(`(?is)(\bpassword)\s*(?:(?:[en]|u&)?'|\$[^\s$]*\$|/\*|--).*`), "${1} '" + hiddenPassword + "' ..."},
+}
+
+// s3Credentials matches the password or the parameters of an S3 URL up to the end of the string, also if the URL is mistyped.
+var s3Credentials = regexp.MustCompile(`(?i)(\bs3://[^'?/]*:|\bs3:[^'?]*\?|aws_(?:secret|session|access)\w*=)[^']*`)
+
+// hideSecrets removes passwords and keys from a text that others may see in pg_stat_activity, the console or a log.
+func hideSecrets(query string) string {
+	lower := strings.ToLower(query)
+	for _, s := range secrets {
+		if strings.Contains(lower, s.word) {
+			query = s.pattern.ReplaceAllString(query, s.replacement)
+		}
+	}
+	return query
+}
+
+// urlPassword matches a URL with a password.
+var urlPassword = regexp.MustCompile(`://[^\s/@]*:[^\s@]*@`)
+
+// HasSecrets reports whether a text has a secret that hideSecrets knows, or may have another one because it mentions a password.
+// The log hides all constants, parameters and error messages of such a statement.
+func HasSecrets(text string) bool {
+	return strings.Contains(strings.ToLower(text), "password") || hideSecrets(text) != text ||
+		strings.Contains(text, "://") && urlPassword.MatchString(text)
+}
+
+// hideStrings removes all strings and comments from a text. Unlike hideSecrets, it keeps the rest. So something that looks like a
+// password hides the values of a statement from the log, but not its structure.
+func hideStrings(query string) string { return parser.WithoutStrings(query, "'"+hiddenPassword+"'") }
+
+// secretStart matches everything from the first place at which a secret may begin in a text with a syntax error.
+var secretStart = regexp.MustCompile(`(?is)(password)\b.*|(?:['"$:=]|/\*|--).*`)
+
+// hideMistyped is like hideStrings, for a text in which the quotes of a secret may be wrong or missing.
+func hideMistyped(query string) string { return secretStart.ReplaceAllString(query, "${1} ...") }
+
+// hideS3Credentials is like hideSecrets, for one string constant.
+func hideS3Credentials(query string) string {
+	return s3Credentials.ReplaceAllString(query, "${1}"+hiddenPassword)
+}

@@ -1,0 +1,83 @@
+package query
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/routine"
+	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// BulkTxn writes the rows of a COPY, CREATE TABLE AS or materialized view outside of the transaction, as sorted tables. It is
+// used only under these conditions:
+//
+//   - The transaction itself has created or truncated the table. So no committed descriptor contains the table's new primary
+//     index, and nobody else can access the data before the commit.
+//   - The table has no keys, indexes, triggers or partitions.
+//   - The isolation level is not REPEATABLE READ, because the snapshot must move forward to contain the rows.
+//   - No savepoint is open, because rolling back to it would not remove the rows.
+type BulkTxn struct {
+	*txn.Txn
+	Loader *schemachange.Loader
+	rows   int
+}
+
+// BulkFor returns the bulk writer for a table, or nil if the transaction must write the rows itself. The caller must close the
+// loader.
+func (ex *Executor) BulkFor(t *catalog.Table, ddl schemachange.Session) *BulkTxn {
+	if !ex.state.FastPaths() || ex.state.Txn.Isolation == kv.RepeatableRead || len(ex.state.Txn.Savepoints) > 0 ||
+		!t.Primary.Hidden || t.Partitioned() || len(t.Indexes) > 0 || len(t.ForeignKeys) > 0 || len(t.Triggers) > 0 {
+		return nil
+	}
+	if old, ok := ex.state.Txn.Catalog.Original(t.ID).(*catalog.Table); ok && old != nil && old.Primary.ID == t.Primary.ID {
+		return nil
+	}
+	return &BulkTxn{Txn: ex.state.Txn.KV, Loader: ex.node.Schema.NewLoader(ex.state.Ctx, ddl, t)}
+}
+
+// bulkRowsMin is the number of rows that the transaction writes itself. So a small table needs no job that guards its rows.
+const bulkRowsMin = 1000
+
+// bulkRowBytesMax is the maximum size of a row for the loader. The transaction writes larger rows, and refuses those above its limit.
+const bulkRowBytesMax = 1 << 20
+
+// Put implements exec.Txn.
+func (b *BulkTxn) Put(ctx context.Context, key, value []byte) error {
+	if b.rows++; b.rows <= bulkRowsMin || len(value) > bulkRowBytesMax {
+		return b.Txn.Put(ctx, key, value)
+	}
+	return b.Loader.Put(key, value)
+}
+
+// Fill runs the INSERT that fills a new table, and returns the number of rows.
+func (ex *Executor) Fill(ctx context.Context, ddl schemachange.Session, t *catalog.Table, st *ast.Insert, args routine.Arguments) (int64, error) {
+	c, err := ex.Enter(st, func(bool) (*Plan, error) { return ex.planner.BindWith(st, args, false) })
+	if err != nil {
+		return 0, err
+	}
+	mem := ex.state.Memory.NewMonitor()
+	defer mem.Close()
+	x := ex.observed(ex.Context(args.Values, mem), c, ex.recorder.MessageText())
+	// At SERIALIZABLE, a bulk load would fail whenever others write the tables that the query reads.
+	var bulk *BulkTxn
+	modifies := func(w *plan.PCTE) bool { return w.Modifies }
+	if ex.state.Txn.Isolation == kv.ReadCommitted && !c.Plan.CallsMayWrite && !slices.ContainsFunc(c.Plan.CTEs, modifies) {
+		bulk = ex.BulkFor(t, ddl)
+	}
+	if bulk == nil {
+		return exec.Run(ctx, c.Plan, x, nil)
+	}
+	defer bulk.Loader.Close()
+	x.Txn = bulk
+	n, err := exec.Run(ctx, c.Plan, x, nil)
+	if err != nil {
+		return 0, err
+	}
+	return n, bulk.Loader.Finish()
+}

@@ -1,0 +1,89 @@
+package query
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/routine"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/syntax/plpgsql"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// Catalog adapts a Collection to the binder's interface.
+type Catalog struct{ *catalog.Collection }
+
+// Relation implements bind.Catalog.
+func (c Catalog) Relation(ctx context.Context, name ast.ObjectName) (catalog.Relation, error) {
+	return c.ResolveRelation(ctx, bind.ObjectName(name))
+}
+
+// Type implements bind.Catalog.
+func (c Catalog) Type(ctx context.Context, name *ast.TypeName) (*types.T, error) {
+	return bind.ResolveType(ctx, c.Collection, name)
+}
+
+// PostgresFunction reports whether PostgreSQL has a function with the name.
+func (c Catalog) PostgresFunction(name string) bool { return len(system.FunctionsNamed(name)) > 0 }
+
+// PostgresNames implements schemachange.Postgres.
+type PostgresNames struct{}
+
+// FunctionWith implements schemachange.Postgres.
+func (PostgresNames) FunctionWith(name string, args []types.OID) (id, result types.OID) {
+	return system.FunctionWith(name, args)
+}
+
+// OperatorWith implements schemachange.Postgres.
+func (PostgresNames) OperatorWith(name string, left, right types.OID) types.OID {
+	return system.OperatorWith(name, left, right)
+}
+
+// FunctionOf implements schemachange.Postgres.
+func (PostgresNames) FunctionOf(source string, args int) types.OID {
+	return system.FunctionOf(source, args)
+}
+
+// HasObject implements schemachange.Postgres.
+func (PostgresNames) HasObject(catalog, name string) bool { return system.HasObject(catalog, name) }
+
+// CatalogParser returns the parser for SQL texts in the catalog.
+func CatalogParser() bind.Parser { return catalogParser{} }
+
+// catalogParser parses SQL texts in the catalog.
+type catalogParser struct{}
+
+// ParseExpr implements bind.Parser.
+func (catalogParser) ParseExpr(text string) (ast.Expr, error) { return parser.ParseExpr(text) }
+
+// ParseStatements implements bind.Parser.
+func (catalogParser) ParseStatements(text string) ([]ast.Statement, error) {
+	statements, err := parser.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	out := make([]ast.Statement, len(statements))
+	for i := range statements {
+		out[i] = statements[i].AST
+	}
+	return out, nil
+}
+
+// CheckProcedure implements schemachange.Config.CheckProcedure.
+func CheckProcedure(f *catalog.Function, ec *expr.EvalContext, warn func(*sqlstate.Error)) error {
+	code, err := routine.Parse(f)
+	if err != nil || ec.Session == nil {
+		return err
+	}
+	for _, e := range code.Shadowed {
+		if err := plpgsql.CheckNamed(ec.Session, "shadowed_variables").Report(e, warn); err != nil {
+			return err
+		}
+	}
+	return nil
+}

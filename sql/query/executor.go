@@ -1,0 +1,309 @@
+package query
+
+import (
+	"context"
+	"strconv"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/routine"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/session/access"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// Executor starts the executions of one session.
+type Executor struct {
+	node     *Node
+	state    *session.State
+	access   *access.Checker
+	recorder *observe.Recorder
+	planner  *Planner
+	views    system.Host
+	// env is the part of the context that all executions share.
+	env       exec.Env
+	point     pointPath
+	sequences sequences
+}
+
+// RetriesMax is the maximum number of times that the server repeats a statement.
+const RetriesMax = 50
+
+// Run executes a plan to its end, and returns the number of its rows. text is the statement, for auto_explain. sink may be nil. The
+// caller must have called Enter.
+func (ex *Executor) Run(c *Plan, params []types.Datum, text string, sink exec.Sink) (int64, error) {
+	mem := ex.state.Memory.NewMonitor()
+	defer mem.Close()
+	return exec.Run(ex.state.Ctx, c.Plan, ex.observed(ex.Context(params, mem), c, text), sink)
+}
+
+// Open is like Run, but returns a cursor. The caller must close it, and then its memory. shown is exec.Context.Shown.
+func (ex *Executor) Open(c *Plan, params []types.Datum, text string, shown exec.Sink) (*exec.Cursor, *exec.Monitor, error) {
+	mem := ex.state.Memory.NewMonitor()
+	x := ex.observed(ex.Context(params, mem), c, text)
+	x.Shown = shown
+	cursor, err := exec.Open(ex.state.Ctx, c.Plan, x)
+	if err != nil {
+		mem.Close()
+		return nil, nil, err
+	}
+	return cursor, mem, nil
+}
+
+// observed lets auto_explain observe the execution of c with the context x. It returns x.
+func (ex *Executor) observed(x *exec.Context, c *Plan, text string) *exec.Context {
+	if c.Call {
+		return x
+	}
+	return ex.recorder.Observe(x, c.Plan, c.source, text)
+}
+
+// ShowWrites calls exec.Env.ShowWrites.
+func (ex *Executor) ShowWrites() (restore func()) { return ex.env.ShowWrites() }
+
+// ForgetSequences discards the values for currval and lastval.
+func (ex *Executor) ForgetSequences() { ex.sequences.last, ex.sequences.values = 0, nil }
+
+// Enter prepares the transaction for the execution of a plan, and returns this plan. Portals and all statements that contain a
+// query start here. It checks that the transaction may write if the plan does, takes the snapshot, and registers the transaction
+// as a user of the plan's tables.
+//
+// compile returns the plan of st. enterQuery calls it again if it has waited for a schema change.
+func (ex *Executor) Enter(st ast.Statement, compile func(again bool) (*Plan, error)) (*Plan, error) {
+	if err := ex.state.Node.Refused(); err != nil {
+		return nil, err
+	}
+	for attempt := 0; ; attempt++ {
+		c, err := compile(attempt > 0)
+		if err != nil {
+			return nil, err
+		}
+		if err := ex.state.MayWritePlan(c.Plan, st); err != nil {
+			return nil, err
+		}
+		ex.state.EnsureTxn()
+		ex.state.Txn.Queried = true
+		ownSnapshot := len(ex.state.Active) == 0 || ex.state.OwnSnapshots // otherwise a running statement still needs the present one
+		if ownSnapshot {
+			ex.state.TakeSnapshot(c.Plan, c.staleness)
+		}
+		if ok, err := ex.state.Txn.Catalog.UseAs(ex.state.Ctx, c.Plan.Uses, c.Plan.Tables); ok || err != nil {
+			return c, err
+		}
+		// UseAs has waited for a schema change. The snapshot is too old for the data that the change has written.
+		if !ownSnapshot || attempt == RetriesMax {
+			return nil, ErrTableChanging()
+		}
+	}
+}
+
+// ErrTableChanging returns the error for a statement that has waited for a schema change and cannot be planned again.
+func ErrTableChanging() error {
+	return sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
+}
+
+// newContext returns the context for one execution in the open transaction.
+func (ex *Executor) newContext(t exec.Txn, ec *expr.EvalContext, mem *exec.Monitor) exec.Context {
+	st := exec.Statement{
+		Txn: t, Eval: ec, Mem: mem, Virtual: catalog.VirtualEnv{Catalog: ex.state.Txn.Catalog, Host: ex.views},
+		Restricted: ex.state.Limits&session.Restricted != 0, Stable: ex.state.Stable, Replica: ex.state.Vars.Planner.Replica,
+		WorkMem: ex.state.Vars.WorkMemBytes, ScanPageBytes: ex.state.Vars.ScanPageBytes,
+	}
+	if ex.state.FastPaths() {
+		st.FastPaths = exec.FastPaths{
+			PushDown: ex.state.Vars.PushDown, ReadAhead: true, CachePostings: true, LateChecks: true,
+			Workers: ex.state.Vars.ParallelWorkers, ForceParallel: ex.state.Vars.ForceParallel,
+		}
+	}
+	return ex.env.NewContext(st)
+}
+
+// Context returns the context for a statement of the client. Each statement needs a new one, because suspended portals keep
+// theirs.
+func (ex *Executor) Context(params []types.Datum, mem *exec.Monitor) *exec.Context {
+	return new(ex.newContext(ex.state.Txn.KV, ex.state.EvalContext(params), mem))
+}
+
+// nestedContext is like execContext, but for a statement that runs during the evaluation of ec. It has its own parameters.
+func (ex *Executor) nestedContext(ec *expr.EvalContext, params []types.Datum, mem *exec.Monitor) *exec.Context {
+	ec = ec.Nested(params)
+	ex.state.UpdateNested(ec)
+	return new(ex.newContext(ex.state.Txn.KV, ec, mem))
+}
+
+// execHost implements exec.Host.
+type execHost struct{ *Executor }
+
+func (h execHost) MaySelect(t *catalog.Table, num catalog.AttNum) bool {
+	return h.access.MaySelect(t, num)
+}
+
+func (h execHost) HidesRows(t *catalog.Table) bool { return h.access.HidesRows(t) }
+
+func (h execHost) SchemaName(id catalog.ID) string { return h.state.Catalog().SchemaName(id) }
+
+func (h execHost) RowID(ctx context.Context, t *catalog.Table) (int64, error) {
+	return h.node.Schema.RowID(ctx, t)
+}
+
+func (h execHost) SequenceRow(ctx context.Context, seq *catalog.Sequence) (types.Row, error) {
+	return h.node.Schema.SequenceRow(ctx, seq)
+}
+
+func (h execHost) IndexColumn(t *catalog.Table, x *catalog.Index, n int) string {
+	return system.IndexColumnDef(h.state.Ctx, h.state.Catalog(), h.views.Definer(), t, x, n, true)
+}
+
+func (h execHost) AsOwner(ec *expr.EvalContext, owner catalog.ID, fn func() error) error {
+	return h.state.Within(h.state.WithRole(owner, session.FixedRole, h.state.Frame), nil, func() error {
+		user := ec.User
+		ec.User = h.state.User
+		defer func() { ec.User = user }()
+		return fn()
+	})
+}
+
+func (h execHost) RunAction(ec *expr.EvalContext, a *exec.Action) error {
+	defer h.state.KeepSnapshot(true)()
+	text, args := actionStatement(h.SchemaName(a.Table.Schema), a)
+	st, err := parser.ParseOne(text)
+	if err != nil {
+		return err
+	}
+	c, err := h.Enter(st.AST, func(bool) (*Plan, error) {
+		coll := h.state.Catalog()
+		pc := h.planner.Context(coll, args.Types)
+		// As in PostgreSQL, the policies of the referencing table do not hide rows from the action.
+		pc.Policies = func(t *catalog.Table, role catalog.ID) ([]*catalog.Policy, bool, error) {
+			if t.ID == a.Table.ID {
+				return nil, false, nil
+			}
+			return h.access.Policies(t, role)
+		}
+		return h.planner.Optimize(coll, pc, st.AST)
+	})
+	if err != nil {
+		return err
+	}
+	mem := h.state.Memory.NewMonitor()
+	defer mem.Close()
+	_, err = exec.Run(ec.Ctx, c.Plan, h.nestedContext(ec, args.Values, mem), nil)
+	return err
+}
+
+// actionStatement returns the DELETE or UPDATE for the action of a foreign key, with its parameters. All names are qualified,
+// because the statement runs as the table's owner with the search path of another role.
+func actionStatement(schema string, a *exec.Action) (text string, args routine.Arguments) {
+	param := func(t *types.T, d types.Datum) string {
+		args.Values, args.Types = append(args.Values, d), append(args.Types, t)
+		return "$" + strconv.Itoa(len(args.Values))
+	}
+	table := quote.Ident(schema) + "." + quote.Ident(a.Table.Name)
+	if !a.Table.Partitioned() {
+		table = "ONLY " + table
+	}
+	where := " WHERE tableoid OPERATOR(pg_catalog.=) " + param(types.Oid, types.NewOID(types.OID(a.Part.ID))) +
+		" AND ctid OPERATOR(pg_catalog.=) ANY (" + param(types.ArrayOf(types.Tid), types.NewArrayDatum(types.NewArray(types.Tid, a.Rows))) + ")"
+	if len(a.Set) == 0 {
+		return "DELETE FROM " + table + where, args
+	}
+	var set []string
+	for _, to := range a.Set {
+		value := "DEFAULT"
+		if !to.Default {
+			value = param(to.Column.Type.Basic(), to.Value)
+		}
+		set = append(set, quote.Ident(to.Column.Name)+" = "+value)
+	}
+	return "UPDATE " + table + " SET " + strings.Join(set, ", ") + where, args
+}
+
+// evalAlone evaluates an expression without column references.
+func (ex *Executor) evalAlone(e ast.Expr) (types.Datum, *types.T, error) {
+	ex.state.StartClock()
+	q := &ast.SelectCore{Pos: ast.NoPos, Targets: []*ast.Target{{Pos: ast.NoPos, Expr: e}}}
+	c, err := ex.planner.BindAndOptimize(&ast.Select{Pos: ast.NoPos, Body: q}, nil)
+	if err != nil {
+		return types.Null, nil, err
+	}
+	if len(c.Plan.Tables) > 0 || len(c.Columns) != 1 {
+		return types.Null, nil, sqlstate.New(sqlstate.FeatureNotSupported, "AS OF SYSTEM TIME must be a simple expression").At(e.Position().Offset())
+	}
+	mem := ex.state.Memory.NewMonitor()
+	defer mem.Close()
+	t := ex.state.Node.DB.Begin(txn.Options{}) // the session's transaction cannot begin before its timestamp is known
+	defer t.Close()
+	sink, x := &oneRow{}, ex.newContext(t, ex.state.EvalContext(nil), mem)
+	if _, err := exec.Run(ex.state.Ctx, c.Plan, &x, sink); err != nil {
+		return types.Null, nil, err
+	}
+	if len(sink.row) != 1 {
+		return types.Null, c.Columns[0].Type, nil
+	}
+	return sink.row[0], c.Columns[0].Type, nil
+}
+
+// EvalArguments evaluates the arguments of EXECUTE and converts them to the given types.
+func (ex *Executor) EvalArguments(args []ast.Expr, ts []*types.T) ([]types.Datum, error) {
+	if len(args) == 0 {
+		return nil, nil
+	}
+	q := &ast.SelectCore{Pos: ast.NoPos}
+	for i, a := range args {
+		q.Targets = append(q.Targets, &ast.Target{Pos: ast.NoPos, Expr: &ast.Cast{Pos: ast.NoPos, X: a, Type: typeNameOf(ts[i])}})
+	}
+	ex.state.EnsureTxn()
+	ex.state.SetPath(ex.state.Txn.Catalog)
+	c, err := ex.planner.BindAndOptimize(&ast.Select{Pos: ast.NoPos, Body: q}, nil)
+	if err != nil {
+		return nil, err
+	}
+	mem := ex.state.Memory.NewMonitor()
+	defer mem.Close()
+	sink := &oneRow{}
+	if _, err := exec.Run(ex.state.Ctx, c.Plan, ex.Context(nil, mem), sink); err != nil {
+		return nil, err
+	}
+	return sink.row, nil
+}
+
+// typeNameOf returns the name of a type as syntax.
+func typeNameOf(t *types.T) *ast.TypeName {
+	n := &ast.TypeName{Pos: ast.NoPos, Name: ast.ObjectName{Pos: ast.NoPos, Schema: t.Schema, Name: t.Name}}
+	if t.Elem != nil && t.Family == types.FamArray {
+		n.Name.Schema, n.Name.Name = t.Elem.Schema, t.Elem.Name
+		n.ArrayBounds = []int32{-1}
+	}
+	return n
+}
+
+// oneRow is a sink that keeps the only row of a result.
+type oneRow struct{ row types.Row }
+
+// Rows implements exec.Sink.
+func (o *oneRow) Rows(b *types.Batch) error {
+	for col := range b.Cols {
+		o.row = append(o.row, b.Cols[col].Get(b.RowAt(0)).Clone())
+	}
+	return nil
+}
+
+// CheckDeferred runs deferred checks of constraints. check selects them: it is exec.Deferred.Check or CheckImmediate.
+func (ex *Executor) CheckDeferred(check func(*exec.Deferred, context.Context, *exec.Context) error) error {
+	mem := ex.state.Memory.NewMonitor()
+	defer mem.Close()
+	ex.state.Txn.KV.StepStatement()
+	outer := ex.state.OuterSnapshots
+	ex.state.OuterSnapshots = true
+	defer func() { ex.state.OuterSnapshots = outer }()
+	return check(&ex.state.Txn.Deferred, ex.state.Ctx, ex.Context(nil, mem))
+}

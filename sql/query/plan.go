@@ -1,0 +1,117 @@
+package query
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// Plan is a bound and optimized statement. It is immutable, and the plan cache shares it between sessions.
+type Plan struct {
+	Plan *plan.Physical
+	// point is the operator-free form of the plan for a point statement, or nil (point.go).
+	point *exec.Point
+	// Shared is the statement with parameters instead of literals, if the plan is shared (Planner.Shared).
+	Shared *sharedStatement
+	// source is the statement if it belongs to a routine. auto_explain prints it.
+	source ast.Statement
+	// generation is the generation of the catalog for which the plan was made. statistics is the generation of the planner's
+	// statistics.
+	generation, statistics uint64
+	// staleness is the lowest max_staleness of the plan's tables.
+	staleness time.Duration
+	// Call means that the statement is a CALL of a procedure.
+	Call bool
+	// private means that the plan depends on uncommitted DDL or on a catalog of the past, or that caches are off. It cannot be cached.
+	private bool
+	// user is the role whose privileges were checked. noRowSecurity means that the setting row_security was off.
+	user          catalog.ID
+	noRowSecurity bool
+	// replica is whether session_replication_role was replica. Rules depend on it.
+	replica bool
+	// SearchPath is the setting with which names were resolved.
+	SearchPath []string
+	Params     []*types.T
+	// Labels are the enum labels in the literals of the statement.
+	Labels types.Labels
+	// Columns is nil if the statement returns no rows.
+	Columns []session.Column
+	// customPlans counts the plans for particular parameters that were made instead of this one, and customCost has the sum of their
+	// costs, in thousandths.
+	customPlans, customCost atomic.Int64
+	// counter points to the statistics of the statement. It is set at the first execution. All other fields are immutable.
+	counter atomic.Pointer[observe.Counter]
+}
+
+// Physical implements routine.Plan.
+func (c *Plan) Physical() *plan.Physical { return c.Plan }
+
+// sharedStatement is a statement with parameters instead of literals.
+type sharedStatement struct {
+	Stmt     parser.Statement
+	Declared []*types.T
+}
+
+func Superseded(p *plan.Physical) bool {
+	for _, t := range p.Tables {
+		if t.Superseded() {
+			return true
+		}
+	}
+	return false
+}
+
+func ResultColumns(result []plan.ResultColumn) []session.Column {
+	if result == nil {
+		return nil
+	}
+	out := make([]session.Column, len(result))
+	for i, r := range result {
+		out[i] = session.Column{Name: r.Name, TableOID: uint32(r.Table), Attnum: int16(r.Num), Type: r.T.Basic()}
+	}
+	return out
+}
+
+func SameColumns(a, b []session.Column) bool {
+	return slices.EqualFunc(a, b, func(x, y session.Column) bool {
+		return x.Name == y.Name && x.Type.OID == y.Type.OID
+	})
+}
+
+// PlanTag returns the command tag of a plan.
+func PlanTag(p *plan.Physical, sent, affected int64) session.Tag {
+	switch p.Kind {
+	case plan.KindInsert:
+		return session.Tag{Name: "INSERT 0", Count: affected, HasCount: true}
+	case plan.KindUpdate:
+		return session.Tag{Name: "UPDATE", Count: affected, HasCount: true}
+	case plan.KindDelete:
+		return session.Tag{Name: "DELETE", Count: affected, HasCount: true}
+	case plan.KindMerge:
+		return session.Tag{Name: "MERGE", Count: affected, HasCount: true}
+	}
+	return session.Tag{Name: "SELECT", Count: sent, HasCount: true}
+}
+
+// Counter returns the statistics of the plan's statement, which begins now. text is the client's text, including its constants.
+func (c *Plan) Counter(r *observe.Recorder, text string) *observe.Counter {
+	return r.BeginPlan(text, &c.counter)
+}
+
+// Count adds a finished execution to the statistics of its statement. c is nil for a statement without a plan.
+func (c *Plan) Count(r *observe.Recorder, counter *observe.Counter, tag session.Tag, took time.Duration) {
+	if c == nil || c.Call {
+		r.Count(counter, nil, 0, tag, took)
+		return
+	}
+	r.Count(counter, c.Plan, 1+c.generation+c.statistics, tag, took)
+}

@@ -1,0 +1,472 @@
+package query
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
+	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/guard"
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/plan/opt"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+	"github.com/spanlite/spanlite/sql/routine"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/session/access"
+	"github.com/spanlite/spanlite/sql/settings"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// Planner plans the statements of one session.
+type Planner struct {
+	node     *Node
+	state    *session.State
+	access   *access.Checker
+	recorder *observe.Recorder
+	past     *Past
+	// normalizer has the key and the literals of the last call of Shared.
+	normalizer parser.Normalizer
+	// pathKeyText is the result of PathKey for the inputs pathKeyOf and conversionKeyOf.
+	pathKeyOf       []string
+	conversionKeyOf conversionKey
+	pathKeyText     string
+}
+
+// Parse parses a text and stops if the statement is cancelled or times out.
+func (pl *Planner) Parse(text string) ([]parser.Statement, error) {
+	if err := pl.state.Memory.ReserveSyntax(text); err != nil {
+		return nil, err
+	}
+	var statements []parser.Statement
+	var err error
+	if pl.state.FastPaths() {
+		statements, err = pl.node.syntax.parse(pl.state.User, text, pl.state.Eval.Canceled)
+	} else {
+		statements, err = parseQuery(text, pl.state.Eval.Canceled)
+	}
+	for i := range statements {
+		for _, name := range statements[i].Truncated {
+			pl.state.Notice(sqlstate.New(sqlstate.NameTooLong, "identifier \"%s\" will be truncated to \"%s\"", name, parser.CutName(name)))
+		}
+	}
+	return statements, err
+}
+
+// ResolveType returns the type that a type name in a statement refers to.
+func (pl *Planner) ResolveType(n *ast.TypeName) (*types.T, error) {
+	return bind.ResolveType(pl.state.Ctx, pl.state.Catalog(), n)
+}
+
+// Fresh reports whether a plan is still valid. This costs a few atomic loads.
+func (pl *Planner) Fresh(c *Plan) bool {
+	if c.private || !pl.state.FastPaths() || c.user != pl.state.UserID || c.noRowSecurity != pl.state.Vars.NoRowSecurity ||
+		c.replica != pl.state.Vars.Planner.Replica ||
+		c.generation != pl.state.Node.Catalog.Generation() || c.statistics != pl.node.Stats.Generation() {
+		return false
+	}
+	return pl.state.Txn.Catalog == nil || !pl.state.Txn.Catalog.Private() && pl.state.Txn.AsOf == 0
+}
+
+// Compile returns the plan of a statement from the cache, or binds and optimizes the statement.
+func (pl *Planner) Compile(st *parser.Statement, declared []*types.T) (*Plan, error) {
+	key := pl.keyOf(st.Text, declared)
+	if c := pl.node.plans.get(key); c != nil && pl.Fresh(c) {
+		pl.node.Metrics.PlanHits.Add(1)
+		return c, nil
+	}
+	pl.node.Metrics.PlanMisses.Add(1)
+	if q := AsOfQuery(st.AST); q != nil {
+		return pl.past.compileAsOf(q, declared)
+	}
+	c, err := pl.BindAndOptimize(st.AST, declared)
+	if err != nil && pl.state.Txn.Catalog == nil && mayBeUnknownYet(err) {
+		// Another node may have created the object recently.
+		if refreshErr := pl.state.Node.Catalog.Refresh(pl.state.Ctx); refreshErr != nil {
+			return nil, refreshErr
+		}
+		c, err = pl.BindAndOptimize(st.AST, declared)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !c.private {
+		pl.node.plans.put(key, c)
+	}
+	return c, nil
+}
+
+// mayBeUnknownYet reports whether an error means that a name was not found.
+func mayBeUnknownYet(err error) bool {
+	switch sqlstate.CodeOf(err) {
+	case sqlstate.UndefinedTable, sqlstate.UndefinedColumn, sqlstate.UndefinedObject, sqlstate.InvalidSchemaName, sqlstate.UndefinedFunction:
+		return true
+	}
+	return false
+}
+
+// BindAndOptimize returns a new plan for a statement of the client.
+func (pl *Planner) BindAndOptimize(st ast.Statement, declared []*types.T) (*Plan, error) {
+	return pl.BindWith(st, routine.Arguments{Types: declared}, false)
+}
+
+// BindWith returns a new plan for a statement that can use the parameters and variables of its caller. cursor is true for the
+// query of a cursor.
+func (pl *Planner) BindWith(st ast.Statement, args routine.Arguments, cursor bool) (*Plan, error) {
+	coll := pl.state.Catalog()
+	pc := pl.Context(coll, args.Types)
+	pc.ImplicitCasts, pc.Routine, pc.Cursor = true, args.Scope, cursor
+	c, err := pl.Optimize(coll, pc, st)
+	if _, isCall := st.(*ast.Call); err == nil && isCall {
+		c.Call = true
+		if len(c.Columns) == 1 && c.Columns[0].Type.OID == types.OIDVoid {
+			c.Columns = nil
+		}
+	}
+	return c, err
+}
+
+const (
+	// triedPlans is the number of custom plans after which their average cost is compared with that of the generic plan.
+	triedPlans = 5
+	// planningCost is the cost of a custom plan itself, for each table and one more.
+	planningCost = 2.5
+)
+
+// ChoosePlan returns the generic plan c, unless plans for particular parameters are cheaper on average. The function custom makes
+// such a plan. The method is that of PostgreSQL (plancache.c).
+func (pl *Planner) ChoosePlan(c *Plan, custom func() (*Plan, error)) (*Plan, error) {
+	if c.Plan.Ruled {
+		return c, nil
+	}
+	tried := c.customPlans.Load()
+	switch {
+	case pl.state.Vars.PlanCacheMode == "force_custom_plan" || c.Plan.NeedsParams || c.private && c.Plan.ReadsPast():
+	case pl.state.Vars.PlanCacheMode == "force_generic_plan" || !c.Plan.Guessed:
+		return c, nil
+	case tried >= triedPlans:
+		average := float64(c.customCost.Load()) / 1000 / float64(tried)
+		if c.Plan.Root.Phys().Total <= average+planningCost*float64(len(c.Plan.Tables)+1) {
+			return c, nil
+		}
+	}
+	p, err := custom()
+	if err == nil && !p.Plan.Ruled {
+		c.customCost.Add(int64(min(p.Plan.Root.Phys().Total, 1e12) * 1000))
+		c.customPlans.Add(1)
+	}
+	return p, err
+}
+
+// CustomPlan returns a plan of a prepared statement for the given parameters only. c is the plan for all parameters.
+func (pl *Planner) CustomPlan(st ast.Statement, c *Plan, params []types.Datum) (*Plan, error) {
+	custom, err := pl.Replan(st, c, c.Params, params)
+	if err != nil {
+		return nil, err
+	}
+	custom.Params = c.Params
+	return custom, nil
+}
+
+// Replan returns another plan of a prepared statement, which has had the plan c. values are those of the parameters, or nil.
+func (pl *Planner) Replan(st ast.Statement, c *Plan, params []*types.T, values []types.Datum) (*Plan, error) {
+	coll := pl.state.Catalog()
+	pc := pl.Context(coll, params)
+	pc.ImplicitCasts, pc.ParamValues, pc.Labels = true, values, c.Labels
+	next, err := pl.Optimize(coll, pc, st)
+	if err != nil {
+		return nil, err
+	}
+	next.Call = c.Call
+	if c.Call || values != nil {
+		next.Columns = c.Columns
+	}
+	return next, nil
+}
+
+// replansMax limits how often a statement is planned again because the catalog has changed meanwhile.
+const replansMax = 3
+
+// Optimize binds a statement in a context and returns its plan.
+func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.Statement) (*Plan, error) {
+	generation, statistics := coll.Generation(), pl.node.Stats.Generation()
+	labels, conversion := types.Labels{}, pc.Eval.Settings
+	maps.Copy(labels, pc.Labels)
+	defer func(outer types.Labels) { conversion.Labels = outer }(conversion.Labels)
+	conversion.Labels = labels
+	step := pl.recorder.BeginStep("plan")
+	physical, err := pl.planOf(pc, st)
+	// A schema change may have committed between two look-ups of the binder. enterQuery detects this for a plan, but an error would
+	// reach the client although it is true neither before nor after the change.
+	for range replansMax {
+		if err == nil || coll.Generation() == generation || pl.state.Ctx.Cause() != nil {
+			break
+		}
+		generation = coll.Generation()
+		physical, err = pl.planOf(pc, st)
+	}
+	pl.recorder.EndStep(step, err)
+	if err != nil {
+		return nil, err
+	}
+	c := &Plan{
+		Plan: physical, generation: generation, statistics: statistics, private: coll.Private() || pl.state.Txn.AsOf != 0 || physical.ReadsPast(),
+		user: pl.state.UserID, noRowSecurity: pl.state.Vars.NoRowSecurity, replica: pl.state.Vars.Planner.Replica,
+		SearchPath: pl.state.Vars.SearchPath, Params: physical.Params, Columns: ResultColumns(physical.Result),
+		staleness: tableStaleness(coll, physical.Tables), Labels: labels,
+	}
+	if pl.state.FastPaths() {
+		c.point = exec.CompilePoint(physical)
+	} else {
+		c.private = true
+	}
+	if c.Params == nil {
+		c.Params = []*types.T{}
+	}
+	return c, nil
+}
+
+// planOf returns the plan of a statement, including the commands that rules add.
+func (pl *Planner) planOf(pc *bind.Context, st ast.Statement) (_ *plan.Physical, err error) {
+	defer guard.Mismatch(&err) // constants are evaluated during planning
+	steps, params, ruled, err := bind.Rewrite(pl.state.Ctx, pc, st)
+	if err != nil {
+		return nil, err
+	}
+	if !ruled {
+		logical, err := bind.Statement(pl.state.Ctx, pc, st)
+		if err != nil {
+			return nil, err
+		}
+		return pl.optimizeOne(pc, logical)
+	}
+	whole := plan.NewSequence(st)
+	for _, step := range steps {
+		logical, err := bind.BindStep(pl.state.Ctx, pc, step, params)
+		if err != nil {
+			return nil, err
+		}
+		params = logical.Params
+		p, err := pl.optimizeOne(pc, logical)
+		if err != nil {
+			return nil, err
+		}
+		whole.Add(p, step.Tagged)
+		if step.Shown {
+			whole.Shown = p
+		}
+	}
+	whole.Params = params
+	return whole, nil
+}
+
+func (pl *Planner) optimizeOne(pc *bind.Context, logical *plan.Logical) (*plan.Physical, error) {
+	if logical.AsOf != nil && pl.state.Txn.AsOf == 0 {
+		return nil, sqlstate.Unsupported("AS OF SYSTEM TIME in a subquery or nested statement").
+			WithHint("BEGIN AS OF SYSTEM TIME makes all of a transaction read the past.")
+	}
+	return opt.Optimize(&opt.Config{
+		Eval: pc.Eval, Disable: disabledMethods(pl.state.Vars.Planner), DisabledRules: disabledRules(pl.state.Vars.Planner), Registry: pl.node.Registry,
+		Stats: func(id catalog.ID) *stats.Table { return pl.node.Analyst.Table(pl.state.Ctx, id) },
+	}, logical)
+}
+
+// Context returns the context for the binder.
+func (pl *Planner) Context(coll *catalog.Collection, declared []*types.T) *bind.Context {
+	pl.state.Eval.SearchPath = pl.state.Vars.SearchPath
+	return &bind.Context{
+		OpClass:    system.BtreeClass,
+		Catalog:    Catalog{coll},
+		Registry:   pl.node.Registry,
+		Parser:     catalogParser{},
+		Eval:       pl.state.Eval,
+		ParamTypes: slices.Clone(declared),
+		ViewCatalog: func(searchPath []string) bind.Catalog {
+			path := coll.Path
+			path.Schemas, path.Role = searchPath, 0
+			return Catalog{coll.WithPath(path)}
+		},
+		Privileges: pl.access.CheckAccess,
+		Policies:   pl.access.Policies,
+		MayExecute: pl.access.MayExecute,
+		Past:       pl.past.planPast,
+		Refresh:    pl.state.Filling,
+		Replica:    pl.state.Vars.Planner.Replica, SystemViews: pl.state.Vars.Planner.SystemViews, NoInlining: !pl.state.FastPaths(),
+	}
+}
+
+// keyOf returns the key of a statement in the plan cache. It contains the text and all settings that affect the resolution of
+// names and types.
+func (pl *Planner) keyOf(text string, declared []*types.T) planKey {
+	key := planKey{text: text, database: uint32(pl.state.Database), temp: uint32(pl.state.Temp.Schema), path: pl.pathKey(), user: pl.state.User}
+	if len(declared) > 0 {
+		var b strings.Builder
+		for _, t := range declared {
+			if t != nil {
+				b.WriteString(t.String())
+			}
+			b.WriteByte(',')
+		}
+		key.params = b.String()
+	}
+	return key
+}
+
+// disabledMethods returns the methods that the enable_* settings switch off. Index scans are disabled only if bitmap scans are
+// off too, because PostgreSQL would use a bitmap scan instead. Vector indexes have no bitmap scans.
+func disabledMethods(p settings.Planner) opt.Methods {
+	return opt.Methods{
+		HashJoin: p.NoHashJoin, Memoize: p.NoMemoize || p.NoFastPaths, MergeJoin: p.NoMergeJoin, NestLoop: p.NoNestLoop,
+		IndexScan: p.NoIndexScan && p.NoBitmapScan, BitmapScan: p.NoBitmapScan, VectorScan: p.NoIndexScan, SeqScan: p.NoSeqScan,
+		HashAgg: p.NoHashAgg, Sort: p.NoSort,
+	}
+}
+
+// disabledRules returns the optimizer's rules that settings disable.
+func disabledRules(p settings.Planner) rule.Set {
+	if p.NoFastPaths {
+		return rule.All
+	}
+	disabled := p.DisabledRules
+	if p.NoPartitionPruning {
+		disabled = disabled.With(rule.PartitionPruning)
+	}
+	if p.WrittenJoinOrder {
+		disabled = disabled.With(rule.JoinOrder)
+	}
+	return disabled
+}
+
+// conversionKey contains the settings that affect the values of constants in a plan, and the planner's choice of methods.
+type conversionKey struct {
+	planner          settings.Planner
+	location         *time.Location
+	order            types.DateOrder
+	dates            types.DateStyle
+	intervals        types.IntervalStyle
+	byteaEscape      bool
+	extraFloatDigits int
+}
+
+// pathKey returns the search path and the conversion settings as text. It caches the result.
+func (pl *Planner) pathKey() string {
+	c := &pl.state.Vars.Conversion
+	conversion := conversionKey{pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.ExtraFloatDigits}
+	if conversion != pl.conversionKeyOf || !slices.Equal(pl.pathKeyOf, pl.state.Vars.SearchPath) {
+		pl.pathKeyOf, pl.conversionKeyOf = pl.state.Vars.SearchPath, conversion
+		pl.pathKeyText = fmt.Sprintf("%s\x00%v %s %d %d %d %t %d", strings.Join(pl.state.Vars.SearchPath, "\x00"), pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.ExtraFloatDigits)
+	}
+	return pl.pathKeyText
+}
+
+// CompileReplicated returns the plan for a change of a subscription. No other session may use it, so it is not cached.
+func (pl *Planner) CompileReplicated(st ast.Statement, declared []*types.T) (*Plan, error) {
+	// Rows must be found by their keys, even if the statistics date from before the copy.
+	defer func(p settings.Planner) { pl.state.Vars.Planner = p }(pl.state.Vars.Planner)
+	pl.state.Vars.Planner.NoSeqScan, pl.state.Vars.Planner.NoHashJoin, pl.state.Vars.Planner.NoMergeJoin = true, true, true
+	pl.state.Vars.Planner.NoIndexScan, pl.state.Vars.Planner.NoNestLoop = false, false
+	coll := pl.state.Catalog()
+	pc := pl.Context(coll, declared)
+	pc.NoRules, pc.SetsIdentity = true, true
+	c, err := pl.Optimize(coll, pc, st)
+	if err == nil {
+		c.Plan.NoStatementTriggers = true
+	}
+	return c, err
+}
+
+// Literals returns the literals of the text for which Shared has last returned a plan. They are the parameters of this plan.
+func (pl *Planner) Literals() []parser.Literal { return pl.normalizer.Literals }
+
+// Shared returns the plan of a simple query in which parameters replace the literals. Queries that differ only in their literals can
+// share it. The result is nil unless the query is a point statement, because the best plan of others may depend on the literals. It
+// is also nil the first time that Shared sees a key with a string literal.
+func (pl *Planner) Shared(text string) *Plan {
+	if !pl.state.FastPaths() || len(text) > planTextMax || !pl.normalizer.Normalize(text) {
+		return nil
+	}
+	pl.state.UseRole() // the statement has not begun yet
+	n := &pl.normalizer
+	path := pl.pathKey()
+	pl.node.plans.mu.RLock() // a call of get would allocate the text of the key
+	c := pl.node.plans.m[planKey{text: string(n.Key), path: path, user: pl.state.User, database: uint32(pl.state.Database), temp: uint32(pl.state.Temp.Schema)}]
+	pl.node.plans.mu.RUnlock()
+	if c != nil && pl.Fresh(c) {
+		if c.point == nil {
+			return nil
+		}
+		pl.node.Metrics.PlanHits.Add(1)
+		return c
+	}
+	if pl.state.Txn.Catalog != nil && pl.state.Txn.Catalog.Private() || pl.state.Txn.AsOf != 0 {
+		return nil
+	}
+	// A string that stays in the key, such as the words of a search, may differ each time. Each such statement would be planned twice.
+	if c == nil && n.KeepsStrings && !pl.node.plans.recent.seenBefore(string(n.Key)) {
+		return nil
+	}
+	statements, err := parser.Parse(string(n.Text()))
+	if err != nil || len(statements) != 1 {
+		return nil
+	}
+	shared := &sharedStatement{Stmt: statements[0]}
+	for i := range n.Literals {
+		var t *types.T
+		switch n.Literals[i].Kind {
+		case parser.LiteralInt4:
+			t = types.Int4
+		case parser.LiteralInt8:
+			t = types.Int8
+		case parser.LiteralNumeric:
+			t = types.NumericT
+		}
+		shared.Declared = append(shared.Declared, t)
+	}
+	pl.recorder.BeginObserved(pl.state.BeginStatement())
+	defer pl.state.Ctx.Finish()
+	c, err = pl.BindAndOptimize(shared.Stmt.AST, shared.Declared)
+	if err != nil || c.private {
+		return nil
+	}
+	c.Shared = shared
+	if len(c.Params) != len(n.Literals) {
+		c.point = nil
+	}
+	pl.node.plans.put(planKey{text: string(n.Key), path: path, user: pl.state.User, database: uint32(pl.state.Database), temp: uint32(pl.state.Temp.Schema)}, c)
+	if c.point == nil {
+		return nil
+	}
+	return c
+}
+
+// tableStaleness returns the lowest max_staleness of the tables. The result is meaningless if there are none.
+func tableStaleness(coll *catalog.Collection, tables []*catalog.Table) time.Duration {
+	least := time.Duration(math.MaxInt64)
+	for _, t := range tables {
+		least = min(least, ownStaleness(coll, t))
+	}
+	return least
+}
+
+// ownStaleness returns the option max_staleness of a table. A partition without the option has that of its parent.
+func ownStaleness(coll *catalog.Collection, t *catalog.Table) time.Duration {
+	for ; t != nil; t = coll.Table(t.Parent) {
+		for _, o := range t.Options {
+			if o.Name == settings.StalenessOption {
+				d, _ := settings.ParseStaleness(o.Value) // checked by CREATE and ALTER
+				return d
+			}
+		}
+	}
+	return 0
+}

@@ -1,0 +1,62 @@
+package query
+
+import (
+	"time"
+
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// This file executes point statements, which access one row by primary key (exec.Point). They have the same context as other
+// statements, but no operators and no cursor. The session keeps the state that an execution needs for each plan, and reuses it.
+
+// pointPath contains the state of a session for point statements. They are never suspended or nested, so they can share one
+// context and one memory account.
+type pointPath struct {
+	ctx    exec.Context
+	mem    *exec.Monitor
+	states map[*Plan]*exec.PointState
+}
+
+// state returns the state for executing a plan.
+func (pp *pointPath) state(c *Plan) *exec.PointState {
+	st := pp.states[c]
+	if st == nil {
+		if pp.states == nil || len(pp.states) >= pointStatesMax {
+			pp.states = make(map[*Plan]*exec.PointState)
+		}
+		st = new(exec.PointState)
+		pp.states[c] = st
+	}
+	return st
+}
+
+// pointStatesMax is the maximum number of plans for which a session keeps state. When it is exceeded, all state is discarded.
+// Most applications have few statements. If an application generates new ones all the time, no policy helps.
+const pointStatesMax = 128
+
+// IsPoint reports whether RunPoint can execute a plan. The figures of auto_explain.log_analyze require operators.
+func (ex *Executor) IsPoint(c *Plan) bool {
+	return c.point != nil && !(ex.state.Vars.AutoExplain.Analyze && ex.recorder.Explains())
+}
+
+// RunPoint is like Run for a point statement.
+func (ex *Executor) RunPoint(c *Plan, params []types.Datum, text string, sink exec.Sink) (int64, error) {
+	pp := &ex.point
+	if pp.mem == nil {
+		pp.mem = ex.state.Memory.NewMonitor()
+	}
+	pp.ctx = ex.newContext(ex.state.Txn.KV, ex.state.EvalContext(params), pp.mem)
+	var start time.Time
+	if ex.recorder.Explains() {
+		start = time.Now()
+	}
+	n, err := c.point.Run(ex.state.Ctx, pp.state(c), &pp.ctx, sink)
+	pp.mem.Close()
+	if err != nil {
+		delete(pp.states, c) // the state may be inconsistent
+	} else if !start.IsZero() {
+		ex.recorder.LogPlan(c.Plan, c.source, text, false, time.Since(start), nil)
+	}
+	return n, err
+}

@@ -1,0 +1,71 @@
+package query
+
+import (
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/routine"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// RoutinePlanner implements routine.Planner.
+type RoutinePlanner struct{ *Executor }
+
+// Catalog implements routine.Planner.
+func (h RoutinePlanner) Catalog() bind.Catalog { return Catalog{h.state.Catalog()} }
+
+// FunctionOf implements routine.Planner.
+func (h RoutinePlanner) FunctionOf(g *catalog.Trigger) *catalog.Function {
+	return h.state.Catalog().FunctionOf(g)
+}
+
+// PlanContext implements routine.Planner.
+func (h RoutinePlanner) PlanContext() *bind.Context { return h.planner.Context(h.state.Catalog(), nil) }
+
+// Plan implements routine.Planner.
+func (h RoutinePlanner) Plan(pc *bind.Context, st ast.Statement) (routine.Plan, error) {
+	c, err := h.planner.Optimize(h.state.Catalog(), pc, st)
+	if err != nil {
+		return nil, err
+	}
+	c.source = st
+	return c, nil
+}
+
+// Fresh implements routine.Planner.
+func (h RoutinePlanner) Fresh(p routine.Plan) bool { return h.planner.Fresh(p.(*Plan)) }
+
+// Choose implements routine.Planner.
+func (h RoutinePlanner) Choose(p routine.Plan, custom func() (routine.Plan, error)) (routine.Plan, error) {
+	return h.planner.ChoosePlan(p.(*Plan), func() (*Plan, error) {
+		p, err := custom()
+		if err != nil {
+			return nil, err
+		}
+		return p.(*Plan), nil
+	})
+}
+
+// PlanKey implements routine.Planner.
+func (h RoutinePlanner) PlanKey() string { return h.planner.pathKey() }
+
+// Use implements routine.Planner.
+func (h RoutinePlanner) Use(p routine.Plan) (ok bool, err error) {
+	return h.state.Txn.Catalog.UseAs(h.state.Ctx, p.Physical().Uses, p.Physical().Tables)
+}
+
+// CheckWritable implements routine.Planner.
+func (h RoutinePlanner) CheckWritable(p *plan.Physical, st ast.Statement) error {
+	return h.state.MayWritePlan(p, st)
+}
+
+// ExecContext implements routine.Planner.
+func (h RoutinePlanner) ExecContext(ec *expr.EvalContext, p routine.Plan, params []types.Datum, mem *exec.Monitor) *exec.Context {
+	return h.observed(h.nestedContext(ec, params, mem), p.(*Plan), "")
+}
+
+// UpdateNested implements routine.Planner.
+func (h RoutinePlanner) UpdateNested(ec *expr.EvalContext) { h.state.UpdateNested(ec) }

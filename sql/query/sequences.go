@@ -1,0 +1,104 @@
+package query
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/session/access"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// sequences implements nextval and similar functions for a session.
+type sequences struct {
+	state  *session.State
+	access *access.Checker
+	schema *schemachange.Executor
+	// values has the results of currval. last is the sequence of lastval.
+	values map[types.OID]int64
+	last   types.OID
+}
+
+// Nextval implements expr.Sequences.
+func (q *sequences) Nextval(ctx context.Context, seq types.OID, out []int64) error {
+	if err := q.access.CheckSequence(seq, catalog.PrivUsage|catalog.PrivUpdate); err != nil {
+		return err
+	}
+	return q.NextIdentity(ctx, seq, out)
+}
+
+// NextIdentity implements expr.Sequences.
+func (q *sequences) NextIdentity(ctx context.Context, seq types.OID, out []int64) error {
+	if err := q.checkSequenceWritable(seq, "nextval()"); err != nil {
+		return err
+	}
+	if err := q.schema.Nextval(ctx, q.state.Catalog(), seq, out); err != nil {
+		return err
+	}
+	if q.values == nil {
+		q.values = map[types.OID]int64{}
+	}
+	q.values[seq] = out[len(out)-1]
+	q.last = seq
+	return nil
+}
+
+// Currval implements expr.Sequences.
+func (q *sequences) Currval(ctx context.Context, seq types.OID) (int64, error) {
+	if err := q.access.CheckSequence(seq, catalog.PrivUsage|catalog.PrivSelect); err != nil {
+		return 0, err
+	}
+	v, ok := q.values[seq]
+	if !ok {
+		name := ""
+		if d := q.state.Catalog().ByID(catalog.ID(seq)); d != nil {
+			name = d.Head().Name
+		}
+		return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "currval of sequence \"%s\" is not yet defined in this session", name)
+	}
+	return v, nil
+}
+
+// Setval implements expr.Sequences.
+func (q *sequences) Setval(ctx context.Context, seq types.OID, value int64, isCalled bool) error {
+	if err := q.access.CheckSequence(seq, catalog.PrivUpdate); err != nil {
+		return err
+	}
+	if err := q.checkSequenceWritable(seq, "setval()"); err != nil {
+		return err
+	}
+	if err := q.schema.Setval(ctx, q.state.Catalog(), seq, value, isCalled); err != nil {
+		return err
+	}
+	if isCalled {
+		if q.values == nil {
+			q.values = map[types.OID]int64{}
+		}
+		q.values[seq] = value
+	}
+	return nil
+}
+
+// Lastval implements expr.Sequences.
+func (q *sequences) Lastval(ctx context.Context) (int64, error) {
+	if q.last == 0 || q.state.Catalog().ByID(catalog.ID(q.last)) == nil {
+		return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "lastval is not yet defined in this session")
+	}
+	if err := q.access.CheckSequence(q.last, catalog.PrivUsage|catalog.PrivSelect); err != nil {
+		return 0, err
+	}
+	return q.values[q.last], nil
+}
+
+// checkSequenceWritable returns an error if the transaction is read-only, unless the sequence is temporary.
+func (q *sequences) checkSequenceWritable(seq types.OID, function string) error {
+	if !q.state.ReadOnly() {
+		return nil
+	}
+	if d := q.state.Catalog().ByID(catalog.ID(seq)); d != nil && d.Head().Schema == q.state.Catalog().Path.TempSchema {
+		return nil
+	}
+	return session.ReadOnlyError(function)
+}

@@ -1,0 +1,240 @@
+package sql
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/advisory"
+	"github.com/spanlite/spanlite/sql/catalog/largeobject"
+	"github.com/spanlite/spanlite/sql/notify"
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// retrier repeats work after a conflict with other transactions, if the client has not received anything of it. PostgreSQL waits
+// for locks in these situations, so the client would not see an error there either. There are three units of repetition:
+//
+//   - A statement starts over with a later snapshot, at READ COMMITTED. This is necessary if it has read a value that may have been
+//     written before it began, or has waited for a row whose primary key has changed (txn.NeedsNewSnapshot).
+//   - The first statement of a transaction is repeated in a restarted transaction.
+//   - A whole transaction is repeated if all its statements are in one message, or in one pipeline (pipeline.go).
+//
+// In all other cases, the client gets 40001 and has to repeat the transaction.
+type retrier struct {
+	state    *session.State
+	recorder *observe.Recorder
+	advisory *advisory.Locks
+	files    *largeobject.Files
+	notices  *notify.Session
+	block    *block
+	pipeline pipeline
+}
+
+// retryPolicy says how a statement may be repeated.
+type retryPolicy struct {
+	// newSnapshot lets the statement start over. undoes extends this to a statement that has written, which costs a savepoint.
+	newSnapshot, undoes bool
+	// newTxn lets the transaction restart if this is its first statement. alone is execution.alone.
+	newTxn, alone bool
+}
+
+// statement calls run, and again after each conflict that the policy lets it repeat. restarted tells run that the transaction is new,
+// and so may be its catalog.
+func (r *retrier) statement(policy retryPolicy, run func(restarted bool) error) error {
+	restarted := false
+	for attempt := 0; ; attempt++ {
+		before := r.begin(policy.undoes)
+		err := run(restarted)
+		if err == nil || attempt == query.RetriesMax {
+			before.finished()
+			return err
+		}
+		if policy.newSnapshot && r.mayStartOver(&before, err) && r.rewind(&before) {
+			if r.startOver(&before, err) != nil {
+				return err
+			}
+			restarted = false
+			continue
+		}
+		before.finished()
+		if !policy.newTxn || !r.mayRestart(err, policy.alone) || !r.rewind(&before) {
+			return err
+		}
+		if err := r.restart(err, attempt); err != nil {
+			return err
+		}
+		restarted = true
+	}
+}
+
+// beginning is the state before a statement.
+type beginning struct {
+	output   session.OutputMark
+	notices  notify.Mark
+	advisory advisory.Mark
+	writes   int
+	files    largeobject.Time
+	// savepoint undoes the writes of the statement, if undoes is true. Otherwise only a statement without writes can start over.
+	savepoint subtransaction
+	undoes    bool
+	// ended is State.EndedInside.
+	ended bool
+}
+
+func (r *retrier) begin(undoes bool) beginning {
+	s, t := r.state, r.state.Txn.KV
+	b := beginning{
+		output: s.Client.Mark(), notices: r.notices.Mark(), advisory: r.advisory.Mark(), writes: t.Writes(), files: r.files.Now(),
+		undoes: undoes && t != nil && t.Isolation() == kv.ReadCommitted, ended: s.EndedInside,
+	}
+	if b.undoes {
+		b.savepoint = r.block.beginSubtransaction()
+	}
+	return b
+}
+
+// finished releases the savepoint. The statement can no longer start over.
+func (b *beginning) finished() {
+	if b.undoes {
+		b.savepoint.forget()
+	}
+}
+
+// rewind removes the answers and the session-level advisory locks of the statement. It returns false if this is impossible.
+func (r *retrier) rewind(b *beginning) bool {
+	return r.state.Client.Rewind(b.output) && r.advisory.Undo(b.advisory)
+}
+
+// mayStartOver reports whether a later snapshot helps against err, and the effects of the statement can be undone.
+func (r *retrier) mayStartOver(b *beginning, err error) bool {
+	s, t := r.state, r.state.Txn.KV
+	return txn.NeedsNewSnapshot(err) && s.Ctx.Cause() == nil && s.EndedInside == b.ended && s.Txn.AsOf == 0 &&
+		t != nil && t.Open() && t.Isolation() == kv.ReadCommitted && (b.undoes || t.Writes() == b.writes) && !r.files.MovedSince(b.files)
+}
+
+// startOver undoes the effects of a statement within its transaction.
+func (r *retrier) startOver(b *beginning, cause error) error {
+	r.recorder.CountRetry(cause)
+	r.notices.RollbackTo(b.notices)
+	r.files.CloseSince(b.files)
+	if !b.undoes {
+		return nil
+	}
+	return b.savepoint.Rollback(cause)
+}
+
+// mayRestart reports whether err is a conflict of a transaction from which the client has not received anything.
+func (r *retrier) mayRestart(err error, alone bool) bool {
+	t := &r.state.Txn
+	if t.AsOf != 0 || r.state.EndedInside || !r.isConflict(err) {
+		return false
+	}
+	switch t.Block {
+	case session.BlockNone:
+		return alone
+	case session.BlockImplicit, session.BlockOpen:
+		return r.state.IsFirst() && t.KV != nil && !t.Catalog.HasChanges()
+	}
+	return false
+}
+
+// restart resets the transaction for another attempt. The first few attempts are immediate. Later ones wait.
+func (r *retrier) restart(cause error, attempt int) error {
+	r.recorder.CountRetry(cause)
+	s, t := r.state, &r.state.Txn
+	if t.KV == nil {
+		return nil
+	}
+	r.recorder.AuditEnd(false)
+	t.Catalog.Release()
+	t.Deferred.Reset()
+	r.notices.RollbackTo(notify.Mark{})
+	r.files.CloseSince(0)
+	if err := t.KV.Restart(s.Ctx, cause); err != nil {
+		return err
+	}
+	t.Catalog.Reset(session.CatalogTxn{Txn: t.KV})
+	s.SetPath(t.Catalog)
+	if attempt >= 3 {
+		return kv.Sleep(s.Ctx, min(time.Millisecond<<min(attempt-3, 6), 50*time.Millisecond))
+	}
+	return nil
+}
+
+// isConflict reports whether an error was caused by other transactions. The transaction may succeed when it runs again.
+func (r *retrier) isConflict(err error) bool {
+	if r.state.Ctx.Cause() != nil || !txn.Retryable(err) {
+		return false
+	}
+	// Session-level advisory locks survive the rollback. After a deadlock, the repeated transaction would therefore block the
+	// other transactions again.
+	_, deadlock := errors.AsType[*kv.DeadlockError](err)
+	return !deadlock || !r.advisory.Any()
+}
+
+// repetition is the state of a transaction of several statements that may be repeated as a whole.
+type repetition struct {
+	// count is the number of repetitions. began is the time of the first attempt.
+	count int
+	began time.Time
+	// mark is the position of the transaction's first answer. lasting is the value of Effects.Lasting at that time.
+	mark    session.OutputMark
+	lasting int
+}
+
+// repeatsMax is the maximum number of repetitions of a transaction. Retries of its first statement alone are not counted.
+const repeatsMax = 10
+
+// repeat rolls back a transaction that has failed with err, so that it can run again. If it cannot be repeated, repeat returns false
+// and changes nothing.
+func (r *retrier) repeat(t *repetition, err error) bool {
+	s := r.state
+	timedOut := s.Vars.StatementTimeout != 0 && time.Since(t.began) > s.Vars.StatementTimeout
+	if t.count == repeatsMax || t.lasting != s.Effects.Lasting || timedOut || !r.isConflict(err) || !s.Client.Rewind(t.mark) {
+		return false
+	}
+	r.recorder.CountRetry(err)
+	if s.Txn.Block != session.BlockNone { // a failed commit has already closed the transaction
+		r.block.abort()
+	}
+	t.count++
+	return true
+}
+
+// message is the current transaction in a simple query message.
+type message struct {
+	repetition
+	// first is the index of the transaction's first statement. It is -1 if no statement of the message has started the transaction.
+	first int
+}
+
+// enterStatement records that statement i of a message is about to run.
+func (r *retrier) enterStatement(m *message, i int) {
+	if r.state.Txn.Block != session.BlockNone {
+		return
+	}
+	if m.first != i {
+		m.first, m.count, m.began = i, 0, time.Now()
+	}
+	m.mark, m.lasting = r.state.Client.Mark(), r.state.Effects.Lasting
+}
+
+// leave records that a statement has run. The transaction that begins after AND CHAIN cannot be repeated.
+func (m *message) leave(st ast.Statement) {
+	if is(st, endsTxn) {
+		m.first = -1
+	}
+}
+
+// repeatMessage is like repeat, after the last of the statements has failed.
+func (r *retrier) repeatMessage(m *message, statements []parser.Statement, err error) bool {
+	return m.first >= 0 && len(statements)-m.first >= 2 &&
+		!slices.ContainsFunc(statements[m.first:], func(st parser.Statement) bool { return is(st.AST, outlivesRollback) }) &&
+		r.repeat(&m.repetition, err)
+}

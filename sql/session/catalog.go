@@ -1,0 +1,113 @@
+package session
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// This file adapts transactions to the interfaces of package catalog.
+
+// CatalogDB adapts db for the packages catalog and schemachange.
+func CatalogDB(db *txn.DB) catalog.DB { return catalogDB{db} }
+
+type catalogDB struct{ db *txn.DB }
+
+// Run implements catalog.DB.
+func (d catalogDB) Run(ctx context.Context, fn func(context.Context, catalog.Txn) error) error {
+	return d.db.Run(ctx, txn.Options{Isolation: kv.Serializable, Name: "catalog"}, func(ctx context.Context, t *txn.Txn) error {
+		return fn(ctx, CatalogTxn{t})
+	})
+}
+
+// Increment implements catalog.DB.
+func (d catalogDB) Increment(ctx context.Context, key []byte, by, ahead int64) (int64, error) {
+	return d.db.Increment(ctx, key, by, ahead)
+}
+
+// Send implements catalog.DB.
+func (d catalogDB) Send(ctx context.Context, b *kv.Batch) error { return d.db.Send(ctx, b) }
+
+// Now implements catalog.DB.
+func (d catalogDB) Now() hlc.Timestamp { return d.db.Now() }
+
+// CatalogTxn adapts a transaction for the catalog and schema changes. It reads the newest committed rows instead of those in the
+// transaction's snapshot (txn.Txn.Newest).
+type CatalogTxn struct{ *txn.Txn }
+
+// Get implements catalog.Txn.
+func (t CatalogTxn) Get(ctx context.Context, key []byte, lock kv.LockStrength) (value []byte, ok bool, err error) {
+	err = t.Newest(func() error {
+		value, ok, err = t.AtSnapshot().Get(ctx, key, lock)
+		return err
+	})
+	return value, ok, err
+}
+
+// GetMany implements catalog.Txn.
+func (t CatalogTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
+	return t.Newest(func() error { return t.AtSnapshot().GetMany(ctx, keys, fn) })
+}
+
+// LockKey locks a key without reading it.
+func (t CatalogTxn) LockKey(ctx context.Context, key []byte, lock kv.LockStrength, wait kv.WaitPolicy) error {
+	return t.Txn.LockKey(ctx, key, txn.Locking{Strength: lock, Wait: wait})
+}
+
+// ScanPage implements catalog.Txn.
+func (t CatalogTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) (resume []byte, err error) {
+	err = t.Newest(func() error {
+		resume, err = t.AtSnapshot().ScanPage(ctx, start, end, maxRows, dst)
+		return err
+	})
+	return resume, err
+}
+
+// Put implements catalog.Txn.
+func (t CatalogTxn) Put(ctx context.Context, key, value []byte) error {
+	if err := t.mayReplace(ctx, key); err != nil {
+		return err
+	}
+	return t.Txn.Put(ctx, key, value)
+}
+
+// Delete implements catalog.Txn.
+func (t CatalogTxn) Delete(ctx context.Context, key []byte) error {
+	if err := t.mayReplace(ctx, key); err != nil {
+		return err
+	}
+	return t.Txn.Delete(ctx, key)
+}
+
+// mayReplace locks a row of the catalog before a REPEATABLE READ transaction writes it. Without the lock, the write would fail if
+// the row has changed since the snapshot.
+func (t CatalogTxn) mayReplace(ctx context.Context, key []byte) error {
+	if t.Isolation() != kv.RepeatableRead || !catalog.IsSystemKey(key) {
+		return nil
+	}
+	return t.LockKey(ctx, key, kv.LockUpdate, kv.WaitBlock)
+}
+
+// AtSnapshot implements catalog.Txn.
+func (t CatalogTxn) AtSnapshot() catalog.Txn { return snapshotTxn{t} }
+
+// snapshotTxn is a catalogTxn that reads at the transaction's snapshot.
+type snapshotTxn struct{ CatalogTxn }
+
+// Get implements catalog.Txn.
+func (t snapshotTxn) Get(ctx context.Context, key []byte, lock kv.LockStrength) (value []byte, ok bool, err error) {
+	return t.Txn.Get(ctx, key, txn.Locking{Strength: lock})
+}
+
+// GetMany implements catalog.Txn.
+func (t snapshotTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
+	return t.Txn.GetMany(ctx, keys, txn.Locking{}, func(i int, value []byte, _ hlc.Timestamp) error { return fn(i, value) })
+}
+
+// ScanPage implements catalog.Txn.
+func (t snapshotTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) (resume []byte, err error) {
+	return t.Txn.Scan(ctx, start, end, txn.ScanOptions{MaxRows: maxRows}, dst)
+}

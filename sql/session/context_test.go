@@ -1,0 +1,48 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"testing"
+)
+
+// TestStatementContextIsReused cancels statements that have derived contexts, and starts the next statement at once. The derived
+// contexts must end with an error. Otherwise package context panics in one of its goroutines.
+func TestStatementContextIsReused(t *testing.T) {
+	c := &Context{parent: t.Context()}
+	for range 5_000 {
+		c.Begin(0, nil)
+		derived := make([]context.Context, 4)
+		for i := range derived {
+			ctx, stop := context.WithCancel(c)
+			defer stop()
+			derived[i] = ctx
+		}
+		kept, stop := context.WithCancel(c)
+		stop()
+		canceled := make(chan struct{})
+		go func() {
+			defer close(canceled)
+			c.Cancel(ErrCancelRequest)
+		}()
+		<-c.Done()
+		late, stop := context.WithCancel(c)
+		defer stop()
+		c.Finish()
+		c.Begin(0, nil)
+		for _, ctx := range append(derived, kept, late) {
+			<-ctx.Done()
+			if err := ctx.Err(); !errors.Is(err, context.Canceled) {
+				t.Fatalf("a context derived from that of a cancelled statement ended with %v", err)
+			}
+		}
+		if err := c.Err(); err != nil {
+			t.Fatalf("the next statement begins with %v", err)
+		}
+		<-canceled
+		c.Finish()
+	}
+	if len(c.after) > 0 {
+		t.Fatalf("%d functions are left", len(c.after))
+	}
+}

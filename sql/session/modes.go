@@ -1,0 +1,84 @@
+package session
+
+import (
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// SetModes applies the modes in BEGIN and SET TRANSACTION, except AS OF SYSTEM TIME.
+func (s *State) SetModes(m *ast.TransactionModes) error {
+	sub := len(s.Txn.Savepoints) > 0
+	active := func(message string) error { return sqlstate.New(sqlstate.ActiveSQLTransaction, "%s", message) }
+	if m.Isolation != ast.IsolationDefault {
+		if name := m.Isolation.String(); name != s.Txn.IsolationName {
+			switch {
+			case s.Txn.Queried:
+				return active("SET TRANSACTION ISOLATION LEVEL must be called before any query")
+			case sub:
+				return active("SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction")
+			}
+			s.Txn.Isolation, s.Txn.IsolationName = isolationOf(m.Isolation), name
+			if s.Txn.KV != nil {
+				s.Txn.KV.SetIsolation(s.Txn.Isolation)
+			}
+		}
+	}
+	if m.ReadOnly != nil {
+		if !*m.ReadOnly && s.Txn.ReadOnly {
+			switch {
+			case sub:
+				return active("cannot set transaction read-write mode inside a read-only transaction")
+			case s.Txn.Queried || s.Txn.AsOf != 0:
+				return active("transaction read-write mode must be set before any query")
+			}
+		}
+		s.Txn.ReadOnly = *m.ReadOnly
+	}
+	if m.Deferrable != nil {
+		switch {
+		case sub:
+			return active("SET TRANSACTION [NOT] DEFERRABLE must not be called within a subtransaction")
+		case s.Txn.Queried:
+			return active("SET TRANSACTION [NOT] DEFERRABLE must be called before any query")
+		}
+		s.Txn.Deferrable = *m.Deferrable
+	}
+	return nil
+}
+
+func isolationOf(i ast.Isolation) kv.Isolation {
+	switch i {
+	case ast.Serializable:
+		return kv.Serializable
+	case ast.RepeatableRead:
+		return kv.RepeatableRead
+	}
+	return kv.ReadCommitted
+}
+
+// parseIsolation returns the isolation level with the given name.
+func parseIsolation(name string) (ast.Isolation, bool) {
+	for i := ast.ReadUncommitted; i <= ast.Serializable; i++ {
+		if i.String() == name {
+			return i, true
+		}
+	}
+	return ast.IsolationDefault, false
+}
+
+// safeSnapshot returns the timestamp at which a transaction reads, or 0 for the present. For a SERIALIZABLE READ ONLY DEFERRABLE
+// transaction, it waits until the snapshot is no longer uncertain, so that the transaction cannot fail. This takes only the
+// maximum clock offset, while PostgreSQL waits for concurrent writers.
+func (s *State) safeSnapshot() hlc.Timestamp {
+	if s.Txn.AsOf != 0 || !s.Txn.Deferrable || !s.Txn.ReadOnly || s.Txn.Isolation != kv.Serializable {
+		return s.Txn.AsOf
+	}
+	clock := s.Node.DB.Clock()
+	ts := clock.Now().Add(clock.MaxOffset())
+	if s.WaitUntil(ts) != nil {
+		return 0 // the statement is cancelled
+	}
+	return ts
+}

@@ -1,0 +1,180 @@
+package session
+
+import (
+	"cmp"
+	"math"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// This file chooses the snapshots of statements. A stale statement (max_staleness) is an ordinary statement with an older snapshot, so
+// that the nearest replica can serve it. In contrast to AS OF SYSTEM TIME, it uses the present catalog and cached plans.
+
+// staleAgeMax limits the age of a stale snapshot, whatever max_staleness permits. Half of Node.GCTTL is another limit.
+const staleAgeMax = time.Minute
+
+// TakeSnapshot starts a statement in the open transaction. Its snapshot is as old as max_staleness permits. tables is
+// the lowest max_staleness of the tables of p.
+func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration) {
+	t, clock := s.Txn.KV, s.Node.DB.Clock()
+	// The clock of a writer may be ahead of this one, so its commit may look more recent than it is.
+	age := min(s.stalenessOf(p, tables), staleAgeMax, cmp.Or(s.Node.GCTTL/2, staleAgeMax)) - clock.MaxOffset()
+	if age <= 0 {
+		t.StepStatement()
+		return
+	}
+	t.StepStale(max(clock.Now().Add(-age), s.lastWrite, s.Node.Catalog.Snapshot().TablesValidFrom(clock)))
+}
+
+// NoteWrite makes all later snapshots of the session include the writes that it has committed.
+func (s *State) NoteWrite() { s.lastWrite = s.Node.DB.Now() }
+
+// stalenessOf returns how stale the snapshot of a statement may be.
+func (s *State) stalenessOf(p *plan.Physical, tables time.Duration) time.Duration {
+	switch {
+	case s.Txn.Block == BlockNone && OnlyReadsTables(p):
+		return max(s.Vars.MaxStaleness, tables)
+	case s.Vars.MaxStaleness > 0 && s.staysReadOnly():
+		return s.Vars.MaxStaleness
+	}
+	return 0
+}
+
+// staysReadOnly reports whether the transaction is read-only until its end. The end of a savepoint restores the earlier mode.
+func (s *State) staysReadOnly() bool {
+	return s.ReadOnly() && (len(s.Txn.Savepoints) == 0 || s.Txn.Savepoints[0].ReadOnly)
+}
+
+// OnlyReadsTables reports whether a statement reads the tables of its plan, and neither reads nor changes anything else.
+func OnlyReadsTables(p *plan.Physical) bool {
+	return p.Kind == plan.KindSelect && len(p.Tables) > 0 && !MayWrite(p) && !p.AsksSession
+}
+
+// MayWrite reports whether a statement can change data, directly or in a function.
+func MayWrite(p *plan.Physical) bool { return !p.ReadOnly || p.CallsMayWrite }
+
+// WaitUntil waits until the clock of this node has reached ts.
+func (s *State) WaitUntil(ts hlc.Timestamp) error {
+	clock := s.Node.DB.Clock()
+	for now := clock.Now(); now < ts; now = clock.Now() {
+		if err := kv.Sleep(s.Ctx, ts.Sub(now)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// OpenPast opens a read-only transaction at a timestamp in the past. anyReplica permits follower reads.
+func (s *State) OpenPast(ts hlc.Timestamp, anyReplica bool) error {
+	s.DropPast() // safe, because an open transaction has not read anything yet
+	if s.Txn.Block == BlockNone || s.Txn.Started.IsZero() {
+		s.StartModes()
+	}
+	s.Txn.AsOf, s.Txn.ReadOnly, s.Txn.AnyReplica = ts, true, anyReplica
+	t := s.EnsureTxn()
+	coll, err := s.PastCatalog(t)
+	if err != nil {
+		return err
+	}
+	s.Txn.Catalog.Release()
+	s.Txn.Catalog = coll
+	s.SetPath(coll)
+	return nil
+}
+
+// PastCatalog returns the catalog as of the timestamp of a transaction in the past.
+func (s *State) PastCatalog(t *txn.Txn) (*catalog.Collection, error) {
+	// Each such transaction has its own copy of the catalog. Its size is likely to be that of the present one.
+	mem, expected := s.Memory.NewMonitor(), s.Node.Catalog.Snapshot().MemoryBytes()
+	if err := mem.Grow(expected); err != nil {
+		return nil, err
+	}
+	coll, err := catalog.NewHistorical(s.Ctx, s.Node.Catalog, CatalogTxn{t})
+	if err == nil && coll.ByID(s.Database) == nil {
+		err = sqlstate.New(sqlstate.InvalidParameterValue, "the requested time is before the database was created")
+	}
+	if err == nil {
+		mem.Close()
+		err = mem.Grow(coll.MemoryBytes())
+	}
+	if err != nil {
+		mem.Close()
+		return nil, err
+	}
+	coll.AtRelease(mem.Close)
+	return coll, nil
+}
+
+// DropPast closes the underlying transaction and leaves the state of the transaction block unchanged.
+func (s *State) DropPast() {
+	if s.Txn.KV == nil {
+		return
+	}
+	s.Txn.KV.Rollback(s.Ctx)
+	s.Txn.Catalog.Release()
+	s.Txn.KV.Close()
+	s.Txn.KV, s.Txn.Catalog, s.Txn.AsOf, s.Txn.AnyReplica = nil, nil, 0, false
+}
+
+// PastTimestamp returns the timestamp for the value of AS OF SYSTEM TIME at a position in the statement.
+func (s *State) PastTimestamp(d types.Datum, t *types.T, pos ast.Pos) (_ hlc.Timestamp, err error) {
+	if !s.MayReadPast() {
+		return 0, errReadPast()
+	}
+	if d.IsNull() {
+		return 0, sqlstate.New(sqlstate.NullValueNotAllowed, "AS OF SYSTEM TIME must not be null").At(pos.Offset())
+	}
+	now := s.Node.DB.Now()
+	if t.OID == types.OIDText || t.OID == types.OIDUnknown || t.OID == types.OIDVarchar {
+		text := d.Str()
+		if d, err = types.ParseText(types.TimestampTZ, text, &s.Vars.Conversion); err == nil {
+			t = types.TimestampTZ
+		} else {
+			if d, err = types.ParseText(types.IntervalT, text, &s.Vars.Conversion); err != nil {
+				return 0, err
+			}
+			t = types.IntervalT
+		}
+	}
+	var micros int64
+	switch t.OID {
+	case types.IntervalT.OID:
+		iv := d.Interval()
+		micros = now.Time().UnixMicro() + (int64(iv.Months)*30+int64(iv.Days))*24*3600*1e6 + iv.Micros
+	case types.TimestampTZ.OID:
+		if micros = d.Int(); micros != math.MaxInt64 && micros != math.MinInt64 {
+			micros -= types.UnixEpochMicros
+		}
+	case types.Timestamp.OID:
+		// A timestamp without a time zone is local time of the session, as in a cast to timestamptz.
+		local := types.TimeFromTimestamp(d.Int())
+		micros = time.Date(local.Year(), local.Month(), local.Day(), local.Hour(), local.Minute(), local.Second(), local.Nanosecond(), s.Vars.Conversion.Location).UnixMicro()
+	default:
+		return 0, sqlstate.New(sqlstate.DatatypeMismatch, "AS OF SYSTEM TIME must be a time stamp or an interval, not %s", t.Name).At(pos.Offset())
+	}
+	switch {
+	case micros <= 0:
+		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "the requested time is before the oldest that is kept").At(pos.Offset())
+	case micros > now.Time().UnixMicro():
+		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "AS OF SYSTEM TIME lies in the future").At(pos.Offset())
+	}
+	return hlc.FromMicros(micros), nil
+}
+
+// MayReadPast reports whether the current role may choose a time in the past.
+func (s *State) MayReadPast() bool {
+	return s.Catalog().HasRightsOf(s.UserID, catalog.RoleReadPast)
+}
+
+func errReadPast() error {
+	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to read the past").
+		WithHint("Only superusers and roles with the privileges of pg_read_past may read the past.")
+}

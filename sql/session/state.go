@@ -1,0 +1,324 @@
+package session
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/lease"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/settings"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// Node is what the sessions of a node share. It is safe for concurrent use.
+type Node struct {
+	ID      keys.NodeID
+	DB      *txn.DB
+	Catalog *lease.Source
+	// Waits registers waits for tables with the deadlock detector.
+	Waits catalog.Waits
+	// Memory is the node's memory for queries, and Temp its disk space for what does not fit. Sessions take their shares from them.
+	Memory *exec.Pool
+	Temp   *exec.TempSpace
+	// GCTTL is how long old versions are kept. 0 means that it is unknown.
+	GCTTL  time.Duration
+	Logger *slog.Logger
+
+	roleShares roleShares
+	// reloads counts the calls of Reload.
+	reloads atomic.Uint64
+	// refusal is the error for all statements and commits. It is normally nil.
+	refusal atomic.Pointer[sqlstate.Error]
+}
+
+// CatalogDB returns the transactional store for the packages catalog and schemachange.
+func (n *Node) CatalogDB() catalog.DB { return catalogDB{n.DB} }
+
+// SystemSetting returns the value that ALTER SYSTEM has given to a setting, in the newest catalog.
+func (n *Node) SystemSetting(name string) string {
+	return catalog.SystemSetting(n.Catalog.Snapshot().ByID(catalog.ClusterSettings), name)
+}
+
+// Reload makes each session adopt the values of ALTER SYSTEM before its next transaction.
+func (n *Node) Reload() { n.reloads.Add(1) }
+
+// Refuse makes all statements that read or write, and all commits, fail with e. Sessions stay connected. Refuse(nil) ends this
+// state.
+func (n *Node) Refuse(e *sqlstate.Error) { n.refusal.Store(e) }
+
+// Refused returns the error set by Refuse.
+func (n *Node) Refused() error {
+	if e := n.refusal.Load(); e != nil {
+		return new(*e)
+	}
+	return nil
+}
+
+// State is the state of a session. Only one goroutine at a time may use it, except where a comment says otherwise.
+type State struct {
+	// These fields never change. The node sets ID when it admits the session.
+	Node *Node
+	ID   uint64
+	Args Args
+
+	Client Client
+	// OnWarning is called for each warning, even if the client does not get it. It may be nil.
+	OnWarning func(*sqlstate.Error)
+	Vars      *settings.Set
+	// Ctx is the context of the running statement. All statements use Eval for their expressions.
+	Ctx  *Context
+	Eval *expr.EvalContext
+
+	Identity
+	Txn     Txn
+	Memory  Memory
+	Temp    Temporary
+	Effects Effects
+	// Filling is the table or materialized view that CREATE TABLE AS or REFRESH fills.
+	Filling catalog.ID
+	// Active are the plans that are being executed: the statement's plan, those of the functions that it calls, and those of
+	// loops in these functions.
+	Active []*plan.Physical
+	// EndedInside means that the running procedure or DO block has ended a transaction.
+	EndedInside bool
+	// Closed means that the client is gone.
+	Closed bool
+
+	// View is Txn.Catalog, or nil outside of a transaction. Other goroutines may read it, for example to find out which session blocks
+	// their transaction.
+	View atomic.Pointer[catalog.Collection]
+	// Number is the last result of pg_current_xact_id in the transaction, or 0. Other goroutines may read it.
+	Number atomic.Int64
+
+	// idleCatalog is the catalog outside of transactions.
+	idleCatalog *catalog.Collection
+	// databaseSeen is the last generation of the catalog that is known to have the session's database.
+	databaseSeen uint64
+	// lastWrite is a timestamp after the session's last commit with writes. See NoteWrite.
+	lastWrite hlc.Timestamp
+	// siblings are the session's other transactions. See SetSiblings.
+	siblings []kv.TxnID
+	// reserveWrites is HoldInTxn as a function value, which transactions need.
+	reserveWrites func(n int64) error
+	// wakeFunc wakes the connection while it waits for the client. ended is the error with which the session must end.
+	wakeFunc atomic.Pointer[func()]
+	ended    atomic.Pointer[sqlstate.Error]
+}
+
+// Effects counts the calls whose effects a rollback does not undo. They limit what the server may repeat after a conflict.
+type Effects struct {
+	// Lasting counts the calls that have acquired or released session-level advisory locks, or have used replication slots.
+	Lasting int
+	// Irrevocable counts those of them that nothing can undo. These are all except the acquisitions.
+	Irrevocable int
+}
+
+// Irrevocably counts a call that nothing can undo.
+func (e *Effects) Irrevocably() { e.Lasting, e.Irrevocable = e.Lasting+1, e.Irrevocable+1 }
+
+// New logs in a user. The session ends when ctx is cancelled. The caller must call Close.
+func New(ctx context.Context, node *Node, args Args, client Client) (*State, error) {
+	s := &State{Node: node, Args: args, Client: client, Vars: settings.New(), Ctx: &Context{parent: ctx}}
+	if err := s.login(ctx); err != nil {
+		return nil, err
+	}
+	s.Vars.AssignInternal("session_authorization", s.loginRole().Value())
+	s.Eval = &expr.EvalContext{
+		Ctx: s.Ctx, Settings: &s.Vars.Conversion, Clock: time.Now, Random: rand.Float64,
+		User: s.User, SessionUser: args.User, Database: args.Database, BackendPID: int32(args.PID),
+	}
+	s.Temp.Space = node.Temp.SessionShare()
+	s.Memory.open(node.roleShares.join(s.LoginUserID, node.Memory))
+	s.Vars.Grow, s.reserveWrites = s.Memory.Retain, s.HoldInTxn
+	s.Vars.Conversion.Meter = &types.Meter{Interrupted: s.Eval.Canceled, Temporary: s.growTemporary, Memory: s.Memory.Pool}
+	return s, nil
+}
+
+// Close releases the memory of the session.
+func (s *State) Close() {
+	s.Vars.Grow = nil
+	s.Memory.close()
+	s.Node.roleShares.leave(s.LoginUserID)
+}
+
+// Catalog returns the catalog as the session currently sees it.
+func (s *State) Catalog() *catalog.Collection {
+	coll := s.Txn.Catalog
+	if coll == nil {
+		if s.idleCatalog == nil {
+			s.idleCatalog = catalog.NewCollection(s.Node.Catalog, s.Node.CatalogDB(), nil)
+		}
+		coll = s.idleCatalog
+	}
+	s.SetPath(coll)
+	return coll
+}
+
+// SetPath sets the search path of a collection to that of the session.
+func (s *State) SetPath(coll *catalog.Collection) {
+	coll.Path.Database = s.Database
+	coll.Path.Schemas = s.Vars.SearchPath
+	coll.Path.User, coll.Path.Role = s.User, s.UserID
+	if s.Temp.Schema != 0 { // otherwise keep a temporary schema that the transaction has created
+		coll.Path.TempSchema = s.Temp.Schema
+	}
+}
+
+// FastPaths reports whether the session may take optional shortcuts. Each shortcut asks here (spanlite.fast_paths).
+func (s *State) FastPaths() bool { return !s.Vars.Planner.NoFastPaths }
+
+// EvalContext returns the evaluation context for a statement.
+func (s *State) EvalContext(params []types.Datum) *expr.EvalContext {
+	s.Eval.Params = params
+	s.Eval.SearchPath = s.Vars.SearchPath
+	return s.Eval
+}
+
+// BeginStatement starts the clock and the timeouts of a statement, and returns its time. The caller must call Ctx.Finish.
+func (s *State) BeginStatement() (now time.Time) {
+	timeout, cause := s.Vars.StatementTimeout, error(errStatementTime)
+	if left, ok := s.TxnTimeLeft(); ok && (timeout == 0 || left < timeout) {
+		timeout, cause = left, ErrTxnTime
+	}
+	s.Ctx.Begin(timeout, cause)
+	now = time.Now()
+	s.startStatementClock(now)
+	s.UseRole()
+	s.Temp.Space.SetLimit(s.Vars.TempLimitBytes)
+	if s.Txn.Catalog != nil {
+		s.Txn.Catalog.BeginStatement()
+	}
+	return now
+}
+
+// StartClock sets the result of now() for an expression that is evaluated before the transaction is open.
+func (s *State) StartClock() {
+	if s.Txn.KV == nil {
+		s.startTransactionClock(time.Now(), false)
+	}
+}
+
+// Wake wakes the connection while it waits for its client. It is safe for concurrent use.
+func (s *State) Wake() {
+	if f := s.wakeFunc.Load(); f != nil {
+		(*f)()
+	}
+}
+
+// Terminate ends the session with an error. If a statement is running, the session ends when the statement notices.
+func (s *State) Terminate(err *sqlstate.Error) {
+	s.ended.CompareAndSwap(nil, err)
+	s.Ctx.Cancel(err)
+	s.Wake()
+}
+
+// CheckDatabase ends the session if its database has been dropped.
+func (s *State) CheckDatabase() error {
+	source := s.Node.Catalog
+	if generation := source.Generation(); generation != s.databaseSeen {
+		if source.Snapshot().ByID(s.Database) == nil {
+			s.Terminate(errDatabaseDropped)
+			return errDatabaseDropped
+		}
+		s.databaseSeen = generation
+	}
+	return nil
+}
+
+var errDatabaseDropped = &sqlstate.Error{Code: sqlstate.DatabaseDropped, Severity: "FATAL", Message: "terminating connection because its database was dropped"}
+
+// login determines the user and the database of a session.
+func (s *State) login(ctx context.Context) error {
+	coll := catalog.NewCollection(s.Node.Catalog, s.Node.CatalogDB(), nil)
+	role, err := coll.Role(ctx, s.Args.User)
+	if err != nil {
+		if err := s.Node.Catalog.Refresh(ctx); err != nil {
+			return err
+		}
+		if role, err = coll.Role(ctx, s.Args.User); err != nil {
+			return sqlstate.New(sqlstate.InvalidAuthorizationSpec, "role \"%s\" does not exist", s.Args.User)
+		}
+	}
+	if !role.Login {
+		return sqlstate.New(sqlstate.InvalidAuthorizationSpec, "role \"%s\" is not permitted to log in", s.Args.User)
+	}
+	db, err := coll.Database(ctx, s.Args.Database)
+	if err != nil {
+		if err := s.Node.Catalog.Refresh(ctx); err != nil {
+			return err
+		}
+		if db, err = coll.Database(ctx, s.Args.Database); err != nil {
+			return err
+		}
+	}
+	if db.NoConnections && !s.Args.Maintenance {
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "database \"%s\" is not currently accepting connections", db.Name)
+	}
+	if have, _ := coll.Privileges(role.ID, db); have&catalog.PrivConnect == 0 {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for database \"%s\"", db.Name).
+			WithDetail("User does not have CONNECT privilege.")
+	}
+	s.Database, s.User = db.ID, s.Args.User
+	s.LoginUserID = role.ID
+	s.SessionUserID, s.UserID = role.ID, role.ID
+	return nil
+}
+
+// OnOff returns the text of a boolean setting.
+func OnOff(b bool) string {
+	if b {
+		return "on"
+	}
+	return "off"
+}
+
+// startTransactionClock sets the result of now(). This time is not later than the start of the transaction's first statement. inside
+// says that a procedure has ended the previous transaction, so the client's statement began before this one.
+func (s *State) startTransactionClock(t time.Time, inside bool) {
+	ec := s.Eval
+	ec.TxnTime = types.TimestampFromTime(t)
+	if ec.StmtTime != 0 && !inside {
+		ec.TxnTime = min(ec.TxnTime, ec.StmtTime)
+	}
+	ec.Settings.Now = ec.TxnTime
+}
+
+// BeginUntimed starts a statement to which no timeout applies. The caller must call Ctx.Finish.
+func (s *State) BeginUntimed() {
+	s.Ctx.Begin(0, nil)
+	s.startStatementClock(time.Now())
+}
+
+// startStatementClock sets the result of statement_timestamp() and restarts the measurement of the statement's processor time.
+func (s *State) startStatementClock(t time.Time) {
+	ec := s.Eval
+	ec.StmtTime, ec.Turn = types.TimestampFromTime(t), t
+	ec.Params, ec.Outer = nil, ec.Outer[:0]
+	ec.ForgetArrays()
+}
+
+// SetWake sets the function that wakes the connection while it waits for its client. Any goroutine may call f. SetWake must be
+// called before the session is used.
+func (s *State) SetWake(f func()) {
+	s.wakeFunc.Store(&f)
+	s.Ctx.onCancel = f
+}
+
+// Ended returns the error with which the session must end, or nil if it may continue.
+func (s *State) Ended() error {
+	if e := s.ended.Load(); e != nil {
+		return e
+	}
+	return nil
+}

@@ -1,0 +1,264 @@
+package session
+
+import (
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/notify"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// blockState is the state of a session's transaction block.
+type blockState uint8
+
+const (
+	// BlockNone means that each statement is a separate transaction.
+	BlockNone blockState = iota
+	// BlockImplicit is an implicit transaction of several statements, in one Query message or between two Sync messages.
+	BlockImplicit
+	// BlockOpen is a transaction block after BEGIN.
+	BlockOpen
+	// BlockFailed is a transaction block after an error. It accepts only statements that end it.
+	BlockFailed
+)
+
+// Txn is the state of a session's transaction.
+type Txn struct {
+	Block blockState
+	// OneMessage says in the state blockImplicit that the statements are those of one Query message.
+	OneMessage bool
+	// Claimed says in the state blockImplicit that the transaction ends with the running statement.
+	Claimed bool
+	// HeldBytes is the part of the retained memory that the transaction's savepoints and notifications use.
+	HeldBytes int64
+	// KV is the underlying transaction. It is nil until a statement needs one.
+	KV *txn.Txn
+	// Catalog is the catalog as the transaction sees it. It is nil if kv is nil.
+	Catalog *catalog.Collection
+	// These are the modes of the open transaction. They are unused in the state blockNone.
+	Isolation kv.Isolation
+	// IsolationName is the result of SHOW. It can be READ UNCOMMITTED, which behaves like READ COMMITTED.
+	IsolationName string
+	ReadOnly      bool
+	Deferrable    bool
+	// Queried means that the transaction has run a statement for which PostgreSQL takes a snapshot. Its modes cannot change
+	// afterwards.
+	Queried bool
+	// Apart means that the transaction is a schema change that has committed its work in transactions of its own. Nothing is left
+	// to commit.
+	Apart bool
+	// Defined means that the transaction has run a statement whose changes of the catalog are logged (changelog.go).
+	Defined    bool
+	Started    time.Time
+	Savepoints []Savepoint
+	// AsOf is the timestamp of AS OF SYSTEM TIME, or 0.
+	AsOf hlc.Timestamp
+	// AnyReplica says that the nearest replica may serve the reads at asOf.
+	AnyReplica bool
+	// Deferred contains the checks that run at the end of the transaction.
+	Deferred exec.Deferred
+	// Changes contains the numbers of written rows.
+	Changes stats.Changes
+	// Statements is the number of finished statements. After the first one, the client has received results, so the server cannot
+	// restart the transaction without telling the client.
+	Statements int
+	// ReadAhead means that a portal has read its rows before its first Execute. A restart would leave it with rows of another
+	// transaction.
+	ReadAhead bool
+}
+
+// InBlock reports whether statements such as LOCK TABLE are permitted, which have no effect after the end of the transaction.
+func (t *Txn) InBlock() bool {
+	return t.Block == BlockOpen || t.Block == BlockImplicit && t.OneMessage
+}
+
+// Claim reports whether a statement that is not allowed in a transaction block may run. As in PostgreSQL, it must be alone in its
+// Query message, or the first of a pipeline. In a pipeline it commits at once, so that no later error can undo only a part of it.
+func (t *Txn) Claim() bool {
+	t.Claimed = t.Block == BlockImplicit && !t.OneMessage && t.Statements == 0
+	return t.Block == BlockNone || t.Claimed
+}
+
+// Savepoint is an open savepoint.
+type Savepoint struct {
+	// HeldBytes is the savepoint's part of Txn.HeldBytes.
+	HeldBytes int64
+	Name      string
+	KV        txn.Savepoint
+	Settings  int
+	Notices   notify.Mark
+	// ReadOnly and deferrable are the modes of the transaction at the savepoint. ROLLBACK TO restores them.
+	ReadOnly, Deferrable bool
+	Deferred             exec.Deferred
+	Advisory             int // number of transaction-level advisory locks
+	Uses                 catalog.Uses
+	Audited              int // number of the last audited statement
+}
+
+// StartModes sets the modes of a new transaction to the session's defaults.
+func (s *State) StartModes() {
+	s.Txn.Isolation, s.Txn.IsolationName = s.Vars.DefaultIsolation, s.Vars.DefaultIsolationName
+	s.Txn.ReadOnly = s.Vars.DefaultReadOnly
+	s.Txn.Deferrable = s.Vars.DefaultDeferrable
+	s.Txn.Started = time.Now()
+	s.Txn.Statements, s.Txn.Queried, s.Txn.Apart = 0, false, false
+}
+
+// EnsureTxn opens the underlying transaction if there is none yet.
+func (s *State) EnsureTxn() *txn.Txn {
+	if s.Txn.KV == nil {
+		if s.Txn.Block == BlockNone {
+			s.StartModes()
+		}
+		s.Txn.KV = s.Node.DB.Begin(txn.Options{
+			Isolation:  s.Txn.Isolation,
+			Name:       s.Vars.ApplicationName,
+			Session:    s.ID,
+			AsOf:       s.safeSnapshot(),
+			AnyReplica: s.Txn.AnyReplica,
+			Reserve:    s.reserveWrites,
+		})
+		if s.Txn.Isolation == kv.RepeatableRead && s.Txn.Block != BlockNone {
+			s.Txn.KV.SettleNext() // the snapshot cannot move once the client has received results
+		}
+		if len(s.siblings) > 0 {
+			s.Txn.KV.SetSiblings(s.siblings)
+		}
+		s.Txn.Catalog = catalog.NewCollection(s.Node.Catalog, s.Node.CatalogDB(), CatalogTxn{s.Txn.KV})
+		s.Txn.Catalog.Waits = s.Node.Waits
+		s.View.Store(s.Txn.Catalog)
+		s.SetPath(s.Txn.Catalog)
+		s.startTransactionClock(s.Txn.Started, s.EndedInside)
+	}
+	// SET may have changed the timeout since the last statement.
+	s.Txn.Catalog.LockTimeout = s.Vars.LockTimeout
+	s.Txn.KV.SetLockTimeout(s.Vars.LockTimeout)
+	return s.Txn.KV
+}
+
+// TxnTimeLeft returns the remaining time until transaction_timeout, for the open transaction or for a statement that starts now.
+func (s *State) TxnTimeLeft() (time.Duration, bool) {
+	bound := s.Vars.TransactionTimeout
+	if bound == 0 {
+		return 0, false
+	}
+	if s.Txn.Block == BlockNone || s.Txn.Started.IsZero() {
+		return bound, true
+	}
+	return max(time.Nanosecond, bound-time.Since(s.Txn.Started)), true
+}
+
+// HoldInTxn accounts for n bytes until the end of the transaction. A negative n releases them earlier.
+func (s *State) HoldInTxn(n int64) error {
+	if n == 0 {
+		return nil
+	}
+	if err := s.Memory.Retain(n); err != nil {
+		return err
+	}
+	s.Txn.HeldBytes += n
+	return nil
+}
+
+// ReadOnly reports whether the current or next transaction is read-only.
+func (s *State) ReadOnly() bool {
+	if s.Txn.Block == BlockNone {
+		return s.Vars.DefaultReadOnly || s.Txn.AsOf != 0
+	}
+	return s.Txn.ReadOnly
+}
+
+// ReadsPast reports whether the current or next transaction has a fixed timestamp. It cannot make even the writes that other
+// read-only transactions may make.
+func (s *State) ReadsPast() bool {
+	deferrable := s.Txn.Deferrable
+	if s.Txn.Block == BlockNone {
+		deferrable = s.Vars.DefaultDeferrable
+	}
+	return s.Txn.AsOf != 0 || deferrable && s.ReadOnly()
+}
+
+// ReadOnlyError returns the error for a command that writes in a read-only transaction.
+func ReadOnlyError(what string) error {
+	return sqlstate.New(sqlstate.ReadOnlySQLTransaction, "cannot execute %s in a read-only transaction", what)
+}
+
+// CheckWritable returns an error for a statement that writes, if the transaction is read-only.
+func (s *State) CheckWritable(st ast.Statement) error {
+	if s.ReadOnly() {
+		return ReadOnlyError(ast.CommandName(st))
+	}
+	return nil
+}
+
+// MayWritePlan is like checkWritable, but for a statement with a plan. A read-only transaction may write temporary tables, unless
+// it reads the past.
+func (s *State) MayWritePlan(p *plan.Physical, st ast.Statement) error {
+	if p.ReadOnly || !s.ReadOnly() {
+		return nil
+	}
+	if !s.ReadsPast() && p.WritesOnlyTemporary() {
+		return nil
+	}
+	return s.CheckWritable(st)
+}
+
+// IsFirst reports whether no statement has run in the transaction yet. The first statement can be repeated together with the
+// transaction.
+func (s *State) IsFirst() bool {
+	return s.Txn.Statements == 0 && len(s.Txn.Savepoints) == 0 && !s.Txn.ReadAhead
+}
+
+// TransactionID returns the ID of the session's transaction, or zero if there is none.
+func (s *State) TransactionID() kv.TxnID {
+	if s.Txn.KV == nil {
+		return kv.TxnID{}
+	}
+	return s.Txn.KV.ID()
+}
+
+// Leased waits until the node has a catalog lease. It returns an error if the lease was interrupted during the transaction.
+// deadline is the last timestamp at which the transaction may commit, or 0 if there is no limit.
+func (s *State) Leased() (deadline hlc.Timestamp, err error) {
+	if s.Txn.Apart {
+		return 0, nil // an error would make the session run the schema change a second time
+	}
+	if deadline, err = s.Node.Catalog.Await(s.Ctx); err != nil {
+		return 0, err
+	}
+	return deadline, s.Txn.Catalog.Check()
+}
+
+// NoTransactionBlock returns the error for a command that needs a transaction block.
+func NoTransactionBlock(what string) error {
+	return sqlstate.New(sqlstate.NoActiveSQLTransaction, "%s can only be used in transaction blocks", what)
+}
+
+// SetSiblings tells the open transaction and later ones which other transactions belong to the session (kv.TxnMeta).
+func (s *State) SetSiblings(ids []kv.TxnID) {
+	s.siblings = ids
+	if s.Txn.KV != nil {
+		s.Txn.KV.SetSiblings(ids)
+	}
+}
+
+// ResetTxn forgets a transaction that has ended. It keeps the modes, which AND CHAIN needs.
+func (s *State) ResetTxn() {
+	t := &s.Txn
+	t.KV, t.Catalog, t.AsOf, t.AnyReplica = nil, nil, 0, false
+	t.Block, t.Claimed, t.ReadAhead, t.Started = BlockNone, false, false, time.Time{}
+	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
+	t.Deferred.Reset()
+	s.View.Store(nil)
+	s.Number.Store(0)
+	s.Temp.usage.endTransaction()
+	_ = s.HoldInTxn(-t.HeldBytes)
+	s.UseRole()
+}

@@ -1,0 +1,324 @@
+package session
+
+import (
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/settings"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// Variables reads and sets the run-time parameters of a session. It checks privileges, and knows the parameters that are stored
+// elsewhere: the roles, the modes of the transaction and the settings of the cluster. It implements expr.Session.
+type Variables struct {
+	state *State
+	// onRole is called before the session assumes a role.
+	onRole func(event string, role settings.Role)
+	// reloads is the value of Node.reloads for which the settings are up to date.
+	reloads uint64
+}
+
+// NewVariables returns the variables of a session. onRole is called for SET ROLE and SET SESSION AUTHORIZATION.
+func NewVariables(s *State, onRole func(event string, role settings.Role)) *Variables {
+	vs := &Variables{state: s, onRole: onRole}
+	s.Eval.Session = vs
+	return vs
+}
+
+// Start gives the session its initial settings. From then on, the client learns of changes.
+func (vs *Variables) Start() error {
+	s := vs.state
+	if err := vs.initialSettings(); err != nil {
+		return err
+	}
+	s.Vars.AssignInternal("is_superuser", OnOff(s.IsSuperuser()))
+	s.Vars.OnReport = s.Client.ParameterStatus
+	s.Client.SetConversion(&s.Vars.Conversion)
+	s.UseRole()
+	return nil
+}
+
+// Set executes SET.
+func (vs *Variables) Set(st *ast.Set) error {
+	if st.Local && !vs.state.Txn.InBlock() {
+		vs.state.Warning(sqlstate.NoActiveSQLTransaction, "SET LOCAL can only be used in transaction blocks")
+	}
+	if err := vs.mayAssign(st.Name); err != nil {
+		return err
+	}
+	switch strings.ToLower(st.Name) {
+	case "transaction_isolation", "transaction_read_only", "transaction_deferrable":
+		return vs.setTransactionVariable(st)
+	case "role", "session_authorization":
+		return vs.setRole(st)
+	}
+	if st.Default {
+		return vs.state.Vars.Reset(st.Name, st.Local)
+	}
+	value, err := settingText(st)
+	if err != nil {
+		return err
+	}
+	if value, err = vs.assignable(st.Name, value); err != nil {
+		return err
+	}
+	return vs.state.Vars.Assign(st.Name, value, st.Local)
+}
+
+// assignable returns the text that a setting gets. If the value names an object, it is checked and qualified.
+func (vs *Variables) assignable(name, value string) (string, error) {
+	if !strings.EqualFold(name, "default_text_search_config") {
+		return value, nil
+	}
+	id, err := vs.state.Vars.Conversion.Names.LookupReg(types.Regconfig, value)
+	if err != nil {
+		return "", sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for parameter %q: %q", "default_text_search_config", value)
+	}
+	return vs.state.Catalog().FullName(vs.state.Catalog().TextSearch(catalog.ID(id)).Head()), nil
+}
+
+// settingText converts the values of a SET statement to the text of the setting. In a list of names, it quotes elements where
+// necessary.
+func settingText(st *ast.Set) (string, error) {
+	list := strings.EqualFold(st.Name, "search_path")
+	var b strings.Builder
+	for i, v := range st.Values {
+		if i > 0 {
+			b.WriteString(", ")
+		}
+		text, err := LiteralText(v)
+		if err != nil {
+			return "", err
+		}
+		if list {
+			text = quote.Ident(text)
+		}
+		b.WriteString(text)
+	}
+	return b.String(), nil
+}
+
+func LiteralText(e ast.Expr) (string, error) {
+	switch v := e.(type) {
+	case *ast.String:
+		return v.Value, nil
+	case *ast.Number:
+		return v.Text, nil
+	case *ast.Bool:
+		return OnOff(v.Value), nil
+	case *ast.Unary:
+		text, err := LiteralText(v.X)
+		return v.Op.Name + text, err
+	case *ast.Cast:
+		// For example, SET TIME ZONE INTERVAL '+02:00' HOUR TO MINUTE.
+		return intervalZone(v)
+	}
+	return "", sqlstate.New(sqlstate.SyntaxError, "unexpected value in SET").At(e.Position().Offset())
+}
+
+// intervalZone converts an interval to the text of a time zone.
+func intervalZone(c *ast.Cast) (string, error) {
+	text, err := LiteralText(c.X)
+	if err != nil {
+		return "", err
+	}
+	d, err := types.ParseText(types.IntervalT, text, types.DefaultSettings())
+	if err != nil {
+		return "", err
+	}
+	iv := d.Interval()
+	if iv.Months != 0 || iv.Days != 0 {
+		return "", sqlstate.New(sqlstate.InvalidParameterValue, "cannot specify months or days in time zone interval")
+	}
+	return types.FixedZone(int(iv.Micros / 1e6)).String(), nil
+}
+
+// Reset executes RESET.
+func (vs *Variables) Reset(st *ast.Reset) error {
+	if st.Name == "" {
+		vs.state.Vars.ResetAll()
+		return nil
+	}
+	switch strings.ToLower(st.Name) {
+	case "transaction_isolation", "transaction_read_only", "transaction_deferrable":
+		return vs.setTransactionVariable(&ast.Set{Name: st.Name, Default: true})
+	case "role", "session_authorization":
+		return vs.setRole(&ast.Set{Name: st.Name, Default: true})
+	}
+	if err := vs.mayAssign(st.Name); err != nil {
+		return err
+	}
+	return vs.state.Vars.Reset(st.Name, false)
+}
+
+// Get returns the value of a variable as SHOW prints it.
+func (vs *Variables) Get(name string) (string, error) {
+	switch strings.ToLower(name) {
+	case "transaction_isolation", "transaction isolation level":
+		if vs.state.Txn.Block == BlockNone {
+			return vs.state.Vars.DefaultIsolationName, nil
+		}
+		return vs.state.Txn.IsolationName, nil
+	case "transaction_read_only":
+		if vs.state.Txn.Block == BlockNone {
+			return OnOff(vs.state.Vars.DefaultReadOnly), nil
+		}
+		return OnOff(vs.state.Txn.ReadOnly), nil
+	case "transaction_deferrable":
+		if vs.state.Txn.Block == BlockNone {
+			return OnOff(vs.state.Vars.DefaultDeferrable), nil
+		}
+		return OnOff(vs.state.Txn.Deferrable), nil
+	}
+	if v, ok := settings.Lookup(name); ok {
+		if v.Private && !vs.ReadsAllSettings() {
+			return "", sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser or have privileges of pg_read_all_settings to examine \"%s\"", v.Name)
+		}
+		if v.Cluster {
+			_, shown := v.Stored(vs.ClusterSetting(v))
+			return shown, nil
+		}
+	}
+	return vs.state.Vars.Get(name)
+}
+
+// Setting implements expr.Session.
+func (vs *Variables) Setting(name string) (string, bool) {
+	if _, known := settings.Lookup(name); !known && strings.Contains(name, ".") {
+		return vs.state.Vars.Custom(name)
+	}
+	value, err := vs.Get(name)
+	return value, err == nil
+}
+
+// SetSetting implements expr.Session for set_config.
+func (vs *Variables) SetSetting(name, value string, local bool) (string, error) {
+	if err := vs.mayAssign(name); err != nil {
+		return "", err
+	}
+	switch strings.ToLower(name) {
+	case "transaction_isolation", "transaction_read_only", "transaction_deferrable":
+		if err := vs.assignTransactionVariable(name, value, false); err != nil {
+			return "", err
+		}
+	case "session_authorization":
+		if err := vs.assignSessionUser(value, local); err != nil {
+			return "", err
+		}
+	case "role":
+		if err := vs.assignRole(value, local); err != nil {
+			return "", err
+		}
+	default:
+		value, err := vs.assignable(name, value)
+		if err != nil {
+			return "", err
+		}
+		if err := vs.state.Vars.Assign(name, value, local); err != nil {
+			return "", err
+		}
+	}
+	return vs.Get(name)
+}
+
+// setTransactionVariable executes SET for transaction_isolation and similar variables, which change the open transaction.
+func (vs *Variables) setTransactionVariable(st *ast.Set) error {
+	value := ""
+	if !st.Default {
+		var err error
+		if value, err = settingText(st); err != nil {
+			return err
+		}
+	}
+	return vs.assignTransactionVariable(st.Name, value, st.Default)
+}
+
+func (vs *Variables) assignTransactionVariable(name, value string, toDefault bool) error {
+	var m ast.TransactionModes
+	switch strings.ToLower(name) {
+	case "transaction_isolation":
+		if toDefault {
+			value = vs.state.Vars.DefaultIsolationName
+		}
+		var ok bool
+		if m.Isolation, ok = parseIsolation(value); !ok {
+			return sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for parameter \"%s\": \"%s\"", name, value).
+				WithHint("Available values: serializable, repeatable read, read committed, read uncommitted.")
+		}
+	default:
+		b, ok := settings.ParseBool(value)
+		if toDefault {
+			b, ok = vs.state.Vars.DefaultReadOnly, true
+			if name == "transaction_deferrable" {
+				b = vs.state.Vars.DefaultDeferrable
+			}
+		}
+		if !ok {
+			return sqlstate.New(sqlstate.InvalidParameterValue, "parameter \"%s\" requires a Boolean value", name)
+		}
+		if name == "transaction_read_only" {
+			m.ReadOnly = &b
+		} else {
+			m.Deferrable = &b
+		}
+	}
+	if vs.state.Txn.Block == BlockNone {
+		return nil // outside of a transaction block, the change would end with this statement
+	}
+	return vs.state.SetModes(&m)
+}
+
+// Show executes SHOW name and SHOW ALL.
+func (vs *Variables) Show(st *ast.Show) (columns []Column, rows []types.Row, err error) {
+	columns, err = vs.ShowColumns(st)
+	if err != nil {
+		return nil, nil, err
+	}
+	if !showsAll(st) {
+		value, err := vs.Get(st.Name)
+		if err != nil {
+			return nil, nil, err
+		}
+		return columns, []types.Row{{types.NewString(value)}}, nil
+	}
+	for _, v := range settings.All() {
+		if !vs.state.Vars.Lists(&v) {
+			continue
+		}
+		value, err := vs.Get(v.Name)
+		if sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
+			continue
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		rows = append(rows, types.Row{types.NewString(v.Name), types.NewString(value), types.NewString(v.Desc)})
+	}
+	return columns, rows, nil
+}
+
+// showsAll reports whether a statement is SHOW ALL.
+func showsAll(st *ast.Show) bool { return st.Name == "" || strings.EqualFold(st.Name, "all") }
+
+// ShowColumns returns the result columns of SHOW.
+func (vs *Variables) ShowColumns(st *ast.Show) ([]Column, error) {
+	if showsAll(st) {
+		return []Column{{Name: "name", Type: types.Text}, {Name: "setting", Type: types.Text}, {Name: "description", Type: types.Text}}, nil
+	}
+	name := st.Name
+	if v, ok := settings.Lookup(name); ok {
+		name = v.Name
+	} else if _, err := vs.Get(name); err != nil {
+		return nil, err
+	}
+	return []Column{{Name: name, Type: types.Text}}, nil
+}
+
+// DiscardAll restores the initial settings and roles.
+func (vs *Variables) DiscardAll() error {
+	vs.state.Vars.ResetAll()
+	return vs.assumeSessionUser(vs.state.loginRole(), false) // also resets SET ROLE
+}

@@ -1,0 +1,180 @@
+package sql
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// DescribeTxn returns information about a transaction of this node that holds locks or waits for them.
+func (srv *Server) DescribeTxn(id kv.TxnID) (observe.TxnInfo, bool) {
+	info, ok := srv.cfg.DB.Lookup(id)
+	if !ok {
+		return srv.describeReader(id)
+	}
+	out := observe.TxnInfo{Node: srv.cfg.Node, Application: info.Name, Started: info.StartTS.Time()}
+	srv.mu.Lock()
+	s := srv.mu.sessions[info.Session]
+	srv.mu.Unlock()
+	if s != nil {
+		a := s.activity()
+		out.PID, out.User, out.UserID, out.Application, out.State, out.Query = a.PID, a.User, a.UserID, a.ApplicationName, a.State, a.Query
+	}
+	return out, true
+}
+
+// describeReader is like DescribeTxn, but for a transaction that uses tables and has no row locks.
+func (srv *Server) describeReader(id kv.TxnID) (out observe.TxnInfo, ok bool) {
+	srv.eachSession(func(s *Session) {
+		c := s.state.View.Load()
+		if c == nil || ok {
+			return
+		}
+		if t := c.Holder(); t.ID == id {
+			a := s.activity()
+			out, ok = observe.TxnInfo{Node: srv.cfg.Node, PID: a.PID, User: a.User, UserID: a.UserID, Application: a.ApplicationName, State: a.State, Query: a.Query, Started: t.StartTS.Time()}, true
+		}
+	})
+	return out, ok
+}
+
+// TableUsers returns the transactions on this node that use a table in the given mode or a stronger one.
+func (srv *Server) TableUsers(table catalog.ID, from catalog.UseMode) (out []kv.TxnMeta) {
+	srv.eachSession(func(s *Session) {
+		if c := s.state.View.Load(); c != nil && c.UsesTable(table, from) {
+			t := c.Holder()
+			t.GatewayNode = srv.cfg.Node
+			out = append(out, t)
+		}
+	})
+	return out
+}
+
+func (srv *Server) removeSession(s *Session) {
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
+	delete(srv.mu.sessions, s.state.ID)
+}
+
+// Activities returns what the open sessions are doing.
+func (srv *Server) Activities() []observe.Activity {
+	all := []observe.Activity{}
+	srv.eachSession(func(s *Session) { all = append(all, s.activity()) })
+	return all
+}
+
+// clusterActivities is like Activities, but adds the sessions of the other nodes that answer.
+func (srv *Server) clusterActivities(ctx context.Context) []observe.Activity {
+	all := srv.Activities()
+	all = append(all, srv.cfg.Cluster.Sessions(ctx)...)
+	return all
+}
+
+// eachSession calls f for every open session.
+func (srv *Server) eachSession(f func(*Session)) {
+	srv.mu.Lock()
+	all := make([]*Session, 0, len(srv.mu.sessions))
+	for _, s := range srv.mu.sessions {
+		all = append(all, s)
+	}
+	srv.mu.Unlock()
+	for _, s := range all {
+		f(s)
+	}
+}
+
+// reservedConnections is the number of sessions of a node that are reserved for superusers (superuser_reserved_connections).
+const reservedConnections = 3
+
+// admit adds a session to those of the node, unless a connection limit forbids it. Sessions that are refused never count.
+//
+// CONNECTION LIMIT of the role and database applies to the sessions on all nodes that answer. Only the node's own limit applies
+// to superusers.
+func (srv *Server) admit(s *Session) error {
+	coll := s.state.Catalog()
+	role, _ := coll.ByID(s.state.LoginUserID).(*catalog.Role)
+	db, _ := coll.ByID(s.state.Database).(*catalog.Database)
+	ordinary := role != nil && db != nil && !role.Superuser
+	counted := ordinary && (role.ConnLimit >= 0 || db.ConnLimit >= 0)
+	var ofRole, ofDatabase int32 // sessions on other nodes
+	if counted {
+		for _, a := range srv.cfg.Cluster.Sessions(s.state.Ctx) {
+			if a.UserID == role.ID {
+				ofRole++
+			}
+			if a.DatabaseID == db.ID {
+				ofDatabase++
+			}
+		}
+	}
+
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
+	limit, sessions := srv.cfg.MaxConnections, len(srv.mu.sessions)+1
+	// The last limit/10 connections of a node are reserved for roles that have at most limit/10 connections.
+	reserved := limit / 10
+	crowded := limit > 0 && sessions > limit-reservedConnections-reserved
+	if limit > 0 && sessions > limit {
+		return sqlstate.New(sqlstate.TooManyConnections, "sorry, too many clients already")
+	}
+	if ordinary && limit > 0 && sessions > max(1, limit-reservedConnections) {
+		return sqlstate.New(sqlstate.TooManyConnections, "remaining connection slots are reserved for non-replication superuser connections")
+	}
+	if counted || ordinary && crowded {
+		here := 1
+		ofDatabase++
+		for _, o := range srv.mu.sessions {
+			if o.state.LoginUserID == role.ID {
+				here++
+			}
+			if o.state.Database == db.ID {
+				ofDatabase++
+			}
+		}
+		switch {
+		case role.ConnLimit >= 0 && ofRole+int32(here) > role.ConnLimit, role.ConnLimit < 0 && crowded && here > reserved:
+			e := sqlstate.New(sqlstate.TooManyConnections, "too many connections for role \"%s\"", role.Name)
+			if role.ConnLimit < 0 {
+				e = e.WithDetail("The last %d connections of a node are reserved for roles with at most as many.", reserved).
+					WithHint("Increase --max-connections, or set CONNECTION LIMIT for the role.")
+			}
+			return e
+		case db.ConnLimit >= 0 && ofDatabase > db.ConnLimit:
+			return sqlstate.New(sqlstate.TooManyConnections, "too many connections for database \"%s\"", db.Name)
+		}
+	}
+	srv.mu.lastSessionID++
+	s.state.ID = srv.mu.lastSessionID
+	srv.mu.sessions[s.state.ID] = s
+	return nil
+}
+
+// activity describes what the session is doing. It is safe for concurrent use.
+func (s *Session) activity() observe.Activity {
+	a := s.recorder.Activity()
+	a.AdvisoryLocks, a.Stream = s.advisory.List(), s.sender.slots.Status()
+	return a
+}
+
+// transactions implements observe.Cluster.
+type transactions struct {
+	Cluster
+	srv *Server
+}
+
+func (t transactions) Describe(ctx context.Context, gateway keys.NodeID, id kv.TxnID) *observe.TxnInfo {
+	if info, ok := t.srv.DescribeTxn(id); ok {
+		return &info
+	}
+	if gateway == t.srv.cfg.Node || gateway == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, observe.DescribeTimeout)
+	defer cancel()
+	info, _ := t.DescribeTxn(ctx, gateway, id) // callers do without it
+	return info
+}

@@ -1,0 +1,582 @@
+package utility
+
+import (
+	"errors"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/utility/copyfmt"
+)
+
+// copyRowsMax is the number of rows that COPY FROM inserts in one execution of its plan.
+const copyRowsMax = 256
+
+// Copy executes COPY.
+func (u *Runner) Copy(st *ast.Copy) (session.Tag, error) {
+	if st.File != "" {
+		return session.Tag{}, sqlstate.Unsupported("COPY with a file or program on the server").
+			WithHint("Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
+	}
+	u.State.EnsureTxn()
+	u.State.SetPath(u.State.Txn.Catalog)
+	if st.From {
+		return u.copyFrom(st)
+	}
+	if q := query.AsOfQuery(st.Query); q != nil {
+		return u.copyPast(st, q)
+	}
+	return u.copyTo(st)
+}
+
+// copyTable resolves the table and the columns of a COPY statement.
+func (u *Runner) copyTable(st *ast.Copy) (catalog.Relation, []catalog.Column, error) {
+	rel, err := u.State.Txn.Catalog.ResolveRelation(u.State.Ctx, bind.ObjectName(st.Table.Name))
+	if err != nil {
+		return nil, nil, err
+	}
+	var columns []catalog.Column
+	if len(st.Columns) == 0 {
+		for _, c := range rel.Cols() {
+			if !c.Dropped && !c.Hidden && c.Generated == nil {
+				columns = append(columns, c)
+			}
+		}
+		return rel, columns, nil
+	}
+names:
+	for i, name := range st.Columns {
+		for _, earlier := range st.Columns[:i] {
+			if earlier.Text == name.Text {
+				return nil, nil, sqlstate.New(sqlstate.DuplicateColumn, "column \"%s\" specified more than once", name.Text).At(name.Pos.Offset())
+			}
+		}
+		for _, c := range rel.Cols() {
+			if c.Name == name.Text && !c.Dropped && !c.Hidden {
+				if c.Generated != nil {
+					return nil, nil, sqlstate.New(sqlstate.InvalidColumnReference, "column %q is a generated column", c.Name).
+						WithDetail("Generated columns cannot be used in COPY.")
+				}
+				columns = append(columns, c)
+				continue names
+			}
+		}
+		return nil, nil, sqlstate.New(sqlstate.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", name.Text, rel.Head().Name).At(name.Pos.Offset())
+	}
+	return rel, columns, nil
+}
+
+func columnNames(columns []catalog.Column) []string {
+	names := make([]string, len(columns))
+	for i, c := range columns {
+		names[i] = c.Name
+	}
+	return names
+}
+
+// mayFreeze returns an error if COPY FREEZE is not possible. The transaction must have created or truncated the table.
+func mayFreeze(coll *catalog.Collection, rel catalog.Relation) error {
+	t, ok := rel.(*catalog.Table)
+	if !ok {
+		return nil
+	}
+	if t.Partitioned() {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot perform COPY FREEZE on a partitioned table")
+	}
+	if old, ok := coll.Original(t.ID).(*catalog.Table); ok && old.Primary.ID == t.Primary.ID {
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState,
+			"cannot perform COPY FREEZE because the table was not created or truncated in the current subtransaction")
+	}
+	return nil
+}
+
+// copyFrom executes COPY ... FROM STDIN.
+func (u *Runner) copyFrom(st *ast.Copy) (session.Tag, error) {
+	rel, columns, err := u.copyTable(st)
+	if err != nil {
+		return session.Tag{}, err
+	}
+	t, ok := rel.(*catalog.Table)
+	v, isView := rel.(*catalog.View)
+	if isView && slices.ContainsFunc(v.Triggers, func(g catalog.Trigger) bool {
+		return g.Type&(catalog.TriggerInstead|catalog.TriggerInsert) == catalog.TriggerInstead|catalog.TriggerInsert
+	}) {
+		t, ok = v.AsTable(), true
+	}
+	if !ok || t.Materialized() {
+		e := sqlstate.New(sqlstate.WrongObjectType, "cannot copy to %s \"%s\"", catalog.KindName(rel), rel.Head().Name)
+		if rel.DescKind() == catalog.KindView {
+			e = e.WithHint("To enable copying to a view, provide an INSTEAD OF INSERT trigger.")
+		}
+		return session.Tag{}, e
+	}
+	opts, err := copyOptions(st, u.State.Txn.Catalog, rel, columnNames(columns))
+	if err != nil {
+		return session.Tag{}, err
+	}
+	in := &copyInserter{u: u, rel: rel, table: t, columns: columns, binary: opts.Kind == copyfmt.Binary, condition: st.Where}
+	if err := in.prepare(); err != nil {
+		return session.Tag{}, err
+	}
+	defer in.close()
+	if !isView {
+		if _, restricted, err := u.Access.Policies(t, 0); err != nil {
+			return session.Tag{}, err
+		} else if restricted {
+			return session.Tag{}, sqlstate.New(sqlstate.FeatureNotSupported, "COPY FROM not supported with row-level security").WithHint("Use INSERT statements instead.")
+		}
+	}
+	source, err := u.State.Client.CopyIn(opts.Kind == copyfmt.Binary, len(columns))
+	if err != nil {
+		return session.Tag{}, err
+	}
+	names := opts.HeaderMatch
+	if names {
+		opts.Header = false // the header is read like a row and then compared
+	}
+	reader := copyfmt.NewReader(opts, len(columns))
+	for finished := false; !finished; {
+		piece, err := source.Next()
+		switch {
+		case errors.Is(err, io.EOF):
+			reader.Finish()
+			finished = true
+		case err != nil:
+			return session.Tag{}, err
+		default:
+			reader.Feed(piece)
+		}
+		for {
+			row, ok, err := reader.Next()
+			if err != nil {
+				drainCopy(source, finished)
+				return session.Tag{}, in.where(err, reader.Line()+1)
+			}
+			if !ok {
+				break
+			}
+			if names {
+				names = false
+				if err := in.checkHeader(row); err != nil {
+					drainCopy(source, finished)
+					return session.Tag{}, in.where(err, 1)
+				}
+				continue
+			}
+			if err := in.add(row, reader.Line()); err != nil {
+				drainCopy(source, finished)
+				return session.Tag{}, err
+			}
+		}
+		if err := u.State.Ctx.Err(); err != nil {
+			return session.Tag{}, err
+		}
+	}
+	if err := in.flush(); err != nil {
+		return session.Tag{}, err
+	}
+	if err := in.finish(); err != nil {
+		return session.Tag{}, err
+	}
+	return session.Tag{Name: "COPY", Count: in.total, HasCount: true}, nil
+}
+
+// drainCopy reads the remaining data from the client, as the protocol requires.
+func drainCopy(source session.CopySource, finished bool) {
+	for !finished {
+		if _, err := source.Next(); err != nil {
+			return
+		}
+	}
+}
+
+// copyInserter inserts the rows of a COPY. Each execution of its plan inserts several rows.
+type copyInserter struct {
+	u       *Runner
+	rel     catalog.Relation
+	table   *catalog.Table // rel, or the AsTable form of a view
+	columns []catalog.Column
+	binary  bool
+	// condition is the WHERE condition, or nil.
+	condition ast.Expr
+	// batchPlan inserts copyRowsMax rows, and rowPlan inserts a single row.
+	batchPlan, rowPlan *query.Plan
+	params             []types.Datum
+	rows               int
+	total              int64
+	bulk               *query.BulkTxn
+	load               *exec.Load
+}
+
+// prepare compiles the plans. Their statement is INSERT INTO t (columns) VALUES ($1, $2, ...), ...
+func (c *copyInserter) prepare() error {
+	var err error
+	declared := make([]*types.T, 0, len(c.columns)*copyRowsMax)
+	for range copyRowsMax {
+		for _, col := range c.columns {
+			declared = append(declared, col.Type)
+		}
+	}
+	c.rowPlan, err = c.u.Executor.Enter(&ast.Copy{From: true}, func(again bool) (*query.Plan, error) {
+		if again { // the columns of the input were resolved before the schema change
+			return nil, query.ErrTableChanging()
+		}
+		return c.compile(1, declared[:len(c.columns)])
+	})
+	if err != nil {
+		return err
+	}
+	if c.batchPlan, err = c.compile(copyRowsMax, declared); err != nil {
+		return err
+	}
+	c.bulk = c.u.Executor.BulkFor(c.table, c.u.DDL)
+	c.load = &exec.Load{Mem: c.u.State.Memory.NewMonitor()}
+	return nil
+}
+
+// compile returns the plan for n rows. COPY ignores rules.
+func (c *copyInserter) compile(n int, declared []*types.T) (*query.Plan, error) {
+	coll := c.u.State.Catalog()
+	pc := c.u.Planner.Context(coll, declared)
+	pc.NoRules, pc.Where = true, c.condition
+	return c.u.Planner.Optimize(coll, pc, c.insert(n))
+}
+
+// insert returns the statement for n rows.
+func (c *copyInserter) insert(n int) ast.Statement {
+	h := c.rel.Head()
+	st := &ast.Insert{Pos: ast.NoPos, Table: &ast.TableRef{Pos: ast.NoPos, Name: ast.ObjectName{Pos: ast.NoPos, Schema: c.u.State.Txn.Catalog.SchemaName(h.Schema), Name: h.Name}}, Overriding: ast.OverridingSystem}
+	for _, col := range c.columns {
+		st.Columns = append(st.Columns, &ast.InsertColumn{Pos: ast.NoPos, Name: col.Name})
+	}
+	values := &ast.Values{Pos: ast.NoPos}
+	k := 0
+	for range n {
+		var row []ast.Expr
+		for range c.columns {
+			k++
+			row = append(row, &ast.Param{Pos: ast.NoPos, Number: k})
+		}
+		values.Rows = append(values.Rows, row)
+	}
+	st.Source = &ast.Select{Pos: ast.NoPos, Body: values}
+	return st
+}
+
+// add converts a row and adds it to the buffer.
+func (c *copyInserter) add(row [][]byte, line int) error {
+	for i, field := range row {
+		t := c.columns[i].Type
+		if !c.binary {
+			if err := sqlstate.CheckUTF8(field); err != nil {
+				return c.where(err, line)
+			}
+		}
+		var d types.Datum
+		var err error
+		if field == nil {
+			err = c.u.State.Vars.Conversion.CheckDomain(t, types.Null)
+		} else if c.binary {
+			d, err = types.ParseBinary(t, field, &c.u.State.Vars.Conversion)
+		} else {
+			d, err = types.ParseText(t, string(field), &c.u.State.Vars.Conversion)
+		}
+		if err != nil {
+			e := *sqlstate.From(err)
+			e.Where = c.place(line) + ", column " + c.columns[i].Name + ": null input"
+			if field != nil {
+				e.Where = c.place(line) + ", column " + c.columns[i].Name + ": \"" + string(field) + "\""
+			}
+			return &e
+		}
+		if c.binary && !d.IsNull() {
+			d = d.Clone()
+		}
+		c.params = append(c.params, d)
+	}
+	c.rows++
+	if c.rows < copyRowsMax {
+		return nil
+	}
+	return c.flush()
+}
+
+// checkHeader compares the header line with the columns (HEADER MATCH).
+func (c *copyInserter) checkHeader(row [][]byte) error {
+	for i, field := range row {
+		if name := c.columns[i].Name; string(field) != name {
+			return sqlstate.New(sqlstate.BadCopyFileFormat, "column name mismatch in header line field %d: got \"%s\", expected \"%s\"", i+1, field, name)
+		}
+	}
+	return nil
+}
+
+func (c *copyInserter) place(line int) string {
+	return "COPY " + c.rel.Head().Name + ", line " + strconv.Itoa(line)
+}
+
+func (c *copyInserter) where(err error, line int) error {
+	e := *sqlstate.From(err)
+	switch {
+	case e.Where != "":
+	case e.Code == sqlstate.UniqueViolation && c.load.ChecksLate():
+		e.Where = "COPY " + c.rel.Head().Name // the line is unknown
+	default:
+		e.Where = c.place(line)
+	}
+	return &e
+}
+
+// flush inserts the buffered rows.
+func (c *copyInserter) flush() error {
+	defer func() {
+		clear(c.params)
+		c.params, c.rows = c.params[:0], 0
+	}()
+	if c.rows == copyRowsMax {
+		return c.run(c.batchPlan, c.params)
+	}
+	width := len(c.columns)
+	for i := range c.rows {
+		if err := c.run(c.rowPlan, c.params[i*width:(i+1)*width]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *copyInserter) run(plan *query.Plan, params []types.Datum) error {
+	mem := c.u.State.Memory.NewMonitor()
+	defer mem.Close()
+	x := c.u.Executor.Context(params, mem)
+	x.Load = c.load
+	if c.bulk != nil {
+		x.Txn = c.bulk
+	}
+	n, err := exec.Run(c.u.State.Ctx, plan.Plan, x, nil)
+	if err != nil {
+		return c.where(err, int(c.total)+1)
+	}
+	if c.rel.DescKind() == catalog.KindView { // PostgreSQL counts all rows, whatever the trigger returns
+		n = int64(len(params) / len(c.columns))
+	}
+	c.total += n
+	return nil
+}
+
+// finish completes a bulk load, or the checks and triggers that follow all rows.
+func (c *copyInserter) finish() error {
+	if c.bulk != nil {
+		return c.bulk.Loader.Finish()
+	}
+	err := c.load.Finish(c.u.State.Ctx, c.u.Executor.Context(nil, c.load.Mem))
+	if c.load.ChecksLate() && err != nil {
+		return c.where(err, int(c.total))
+	}
+	return err
+}
+
+// close waits for bulk writes and releases the memory of pending triggers.
+func (c *copyInserter) close() {
+	if c.bulk != nil {
+		c.bulk.Loader.Close()
+	}
+	c.load.Mem.Close()
+}
+
+// copyTo executes COPY ... TO STDOUT.
+func (u *Runner) copyTo(st *ast.Copy) (session.Tag, error) {
+	q, columns, err := u.copyQuery(st)
+	if err != nil {
+		return session.Tag{}, err
+	}
+	c, err := u.Executor.Enter(q, func(again bool) (_ *query.Plan, err error) {
+		if again {
+			if q, columns, err = u.copyQuery(st); err != nil {
+				return nil, err
+			}
+		}
+		return u.Planner.BindAndOptimize(q, nil)
+	})
+	if err != nil {
+		return session.Tag{}, err
+	}
+	if c.Columns == nil {
+		return session.Tag{}, sqlstate.New(sqlstate.FeatureNotSupported, "COPY query must have a RETURNING clause")
+	}
+	if columns == nil {
+		for _, col := range c.Columns {
+			columns = append(columns, col.Name)
+		}
+	}
+	opts, err := copyOptions(st, u.State.Txn.Catalog, nil, columns)
+	if err != nil {
+		return session.Tag{}, err
+	}
+	if err := u.State.Client.CopyOut(opts.Kind == copyfmt.Binary, len(c.Columns)); err != nil {
+		return session.Tag{}, err
+	}
+	out := &copySink{u: u, o: opts, columns: c.Columns}
+	if err := out.begin(columns); err != nil {
+		return session.Tag{}, err
+	}
+	n, err := u.Executor.Run(c, nil, u.Recorder.MessageText(), out)
+	if err != nil {
+		return session.Tag{}, err
+	}
+	if opts.Kind == copyfmt.Binary {
+		if err := u.State.Client.CopyData(copyfmt.AppendBinaryTrailer(out.head)); err != nil {
+			return session.Tag{}, err
+		}
+	}
+	return session.Tag{Name: "COPY", Count: n, HasCount: true}, u.State.Client.CopyDone()
+}
+
+// copyQuery returns the query of a COPY TO.
+func (u *Runner) copyQuery(st *ast.Copy) (ast.Statement, []string, error) {
+	if st.Query != nil {
+		return st.Query, nil, nil
+	}
+	rel, columns, err := u.copyTable(st)
+	if err != nil {
+		return nil, nil, err
+	}
+	if kind := rel.RelKind(); kind != 'r' && rel.Head().ID >= catalog.FirstUserID {
+		what := catalog.KindName(rel)
+		if kind == 'p' {
+			what = "partitioned table"
+		}
+		err := sqlstate.New(sqlstate.WrongObjectType, "cannot copy from %s \"%s\"", what, rel.Head().Name)
+		if kind != 'S' {
+			err = err.WithHint("Try the COPY (SELECT ...) TO variant.")
+		}
+		return nil, nil, err
+	}
+	var b strings.Builder
+	b.WriteString("SELECT ")
+	for i, c := range columns {
+		if i > 0 {
+			b.WriteString(", ")
+		}
+		b.WriteString(quote.Ident(c.Name))
+	}
+	h := rel.Head()
+	b.WriteString(" FROM ONLY " + quote.Ident(u.State.Txn.Catalog.SchemaName(h.Schema)) + "." + quote.Ident(h.Name))
+	parsed, err := parser.Parse(b.String())
+	if err != nil {
+		return nil, nil, err
+	}
+	return parsed[0].AST, columnNames(columns), nil
+}
+
+// copySink converts rows to COPY data. It sends one message for each row, as PostgreSQL does.
+type copySink struct {
+	u       *Runner
+	o       copyfmt.Options
+	columns []session.Column
+	buf     []byte
+	field   []byte
+	// head is the header of a binary stream. Clients expect it in the same message as the first row, so it is kept until then.
+	head []byte
+}
+
+// begin sends the data that precede the rows.
+func (c *copySink) begin(names []string) error {
+	if c.o.Kind == copyfmt.Binary {
+		c.head = copyfmt.AppendBinaryHeader(nil)
+		return nil
+	}
+	if !c.o.Header {
+		return nil
+	}
+	c.buf = c.buf[:0]
+	quoted, all := c.o.ForceQuote, c.o.ForceQuoteAll
+	c.o.ForceQuote, c.o.ForceQuoteAll = nil, false // these options apply only to values
+	defer func() { c.o.ForceQuote, c.o.ForceQuoteAll = quoted, all }()
+	for i, n := range names {
+		if i > 0 {
+			c.buf = append(c.buf, c.o.Delimiter)
+		}
+		c.buf = c.escaped(c.buf, []byte(n), i)
+	}
+	return c.u.State.Client.CopyData(append(c.buf, '\n'))
+}
+
+func (c *copySink) escaped(dst, field []byte, i int) []byte {
+	if c.o.Kind == copyfmt.CSV {
+		return c.o.AppendCSV(dst, field, i, len(c.columns) == 1)
+	}
+	return c.o.AppendText(dst, field)
+}
+
+// Rows implements exec.Sink.
+func (c *copySink) Rows(b *types.Batch) error {
+	for k := range b.Len() {
+		i := b.RowAt(k)
+		c.buf, c.head = append(c.buf[:0], c.head...), nil
+		if c.o.Kind == copyfmt.Binary {
+			c.buf = append(c.buf, byte(len(c.columns)>>8), byte(len(c.columns)))
+		}
+		for col := range c.columns {
+			if err := c.appendField(b.Cols[col], i, col); err != nil {
+				return err
+			}
+		}
+		if c.o.Kind != copyfmt.Binary {
+			c.buf = append(c.buf, '\n')
+		}
+		if err := c.u.State.Client.CopyData(c.buf); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *copySink) appendField(v *types.Vec, i, col int) error {
+	t := c.columns[col].Type
+	if c.o.Kind == copyfmt.Binary {
+		if v.IsNull(i) {
+			c.buf = append(c.buf, 0xff, 0xff, 0xff, 0xff)
+			return nil
+		}
+		c.field = types.AppendBinary(c.field[:0], t, v.Get(i))
+		n := len(c.field)
+		c.buf = append(c.buf, byte(n>>24), byte(n>>16), byte(n>>8), byte(n))
+		c.buf = longbytes.Append(c.buf, c.field)
+		return nil
+	}
+	if col > 0 {
+		c.buf = append(c.buf, c.o.Delimiter)
+	}
+	if v.IsNull(i) {
+		c.buf = append(c.buf, c.o.Null...)
+		return nil
+	}
+	var err error
+	if c.field, err = types.AppendLongText(c.field[:0], t, v.Get(i), &c.u.State.Vars.Conversion); err != nil {
+		return err
+	}
+	c.buf = c.escaped(c.buf, c.field, col)
+	return nil
+}
+
+// copyPast executes COPY TO for a query with AS OF SYSTEM TIME.
+func (u *Runner) copyPast(st *ast.Copy, q *ast.Select) (tag session.Tag, err error) {
+	err = u.Past.Within(q, func() (err error) {
+		tag, err = u.copyTo(st)
+		return err
+	})
+	return tag, err
+}

@@ -1,0 +1,144 @@
+package utility
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/utility/copyfmt"
+)
+
+// copyOptions returns the options of a COPY statement. columns are the names of the copied columns. rel is the relation to which they
+// belong, or nil.
+func copyOptions(st *ast.Copy, coll *catalog.Collection, rel catalog.Relation, columns []string) (copyfmt.Options, error) {
+	kind := copyfmt.Text
+	seen := map[string]bool{}
+	for _, o := range st.Options {
+		if seen[o.Name] {
+			return copyfmt.Options{}, sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options").At(o.Pos.Offset())
+		}
+		seen[o.Name] = true
+		if o.Name != "format" {
+			continue
+		}
+		switch value := session.OptionText(o); value {
+		case "text":
+		case "csv":
+			kind = copyfmt.CSV
+		case "binary":
+			kind = copyfmt.Binary
+		default:
+			return copyfmt.Options{}, sqlstate.New(sqlstate.InvalidParameterValue, "COPY format \"%s\" not recognized", value).At(o.Pos.Offset())
+		}
+	}
+	out := copyfmt.Defaults(kind)
+	escapeSet := false
+	for _, o := range st.Options {
+		if kind == copyfmt.Binary {
+			switch o.Name {
+			case "delimiter", "null", "header":
+				return out, sqlstate.New(sqlstate.SyntaxError, "cannot specify %s in BINARY mode", strings.ToUpper(o.Name))
+			}
+		}
+		if kind != copyfmt.CSV {
+			switch o.Name {
+			case "quote", "escape", "force_quote", "force_not_null", "force_null":
+				return out, sqlstate.New(sqlstate.FeatureNotSupported, "COPY %s available only in CSV mode", strings.ReplaceAll(o.Name, "_", " "))
+			}
+		}
+		var err error
+		switch o.Name {
+		case "format":
+		case "freeze":
+			// FREEZE has no effect, because committed rows are always visible to all. Only its conditions are checked.
+			var freeze bool
+			if freeze, err = session.OptionBool(o); freeze && rel != nil && st.From {
+				err = mayFreeze(coll, rel)
+			}
+		case "delimiter":
+			out.Delimiter, err = optionByte(o, "COPY delimiter must be a single one-byte character")
+		case "null":
+			out.Null = session.OptionText(o)
+		case "header":
+			if strings.EqualFold(session.OptionText(o), "match") {
+				if !st.From {
+					return out, sqlstate.New(sqlstate.FeatureNotSupported, "cannot use \"%s\" with HEADER in COPY TO", session.OptionText(o))
+				}
+				out.Header, out.HeaderMatch = true, true
+			} else if out.Header, err = session.OptionBool(o); err != nil {
+				err = sqlstate.New(sqlstate.SyntaxError, "%s requires a Boolean value or \"match\"", o.Name)
+			}
+		case "quote":
+			out.Quote, err = optionByte(o, "COPY quote must be a single one-byte character")
+			if !escapeSet {
+				out.Escape = out.Quote
+			}
+		case "escape":
+			escapeSet = true
+			out.Escape, err = optionByte(o, "COPY escape must be a single one-byte character")
+		case "force_quote":
+			if _, all := o.Value.(*ast.Star); all {
+				out.ForceQuoteAll = true
+			} else {
+				out.ForceQuote, err = optionColumns(o, rel, columns)
+			}
+		case "force_not_null":
+			out.ForceNotNull, err = optionColumns(o, rel, columns)
+		case "force_null":
+			out.ForceNull, err = optionColumns(o, rel, columns)
+		case "encoding":
+			switch strings.ToLower(strings.ReplaceAll(session.OptionText(o), "-", "")) {
+			case "utf8", "unicode", "sql_ascii": // SQL_ASCII means that the text is not converted
+			default:
+				err = sqlstate.Unsupported("COPY encoding %s", session.OptionText(o))
+			}
+		default:
+			err = sqlstate.New(sqlstate.SyntaxError, "option \"%s\" not recognized", o.Name).At(o.Pos.Offset())
+		}
+		if err != nil {
+			return out, err
+		}
+	}
+	return out, out.Validate()
+}
+
+func optionByte(o ast.Option, message string) (byte, error) {
+	text := session.OptionText(o)
+	if len(text) != 1 {
+		return 0, sqlstate.New(sqlstate.FeatureNotSupported, "%s", message)
+	}
+	return text[0], nil
+}
+
+func optionColumns(o ast.Option, rel catalog.Relation, columns []string) ([]bool, error) {
+	marks := make([]bool, len(columns))
+	items := []ast.Expr{o.Value}
+	if row, ok := o.Value.(*ast.Row); ok {
+		items = row.Elems
+	}
+	for _, item := range items {
+		name, err := session.LiteralText(item)
+		if err != nil {
+			return nil, err
+		}
+		found := false
+		for i, c := range columns {
+			if c == name {
+				marks[i], found = true, true
+			}
+		}
+		switch {
+		case found:
+		case rel == nil:
+			return nil, sqlstate.New(sqlstate.UndefinedColumn, "column \"%s\" does not exist", name)
+		case slices.ContainsFunc(rel.Cols(), func(c catalog.Column) bool { return c.Name == name && !c.Dropped && !c.Hidden }):
+			return nil, sqlstate.New(sqlstate.InvalidColumnReference, "%s column \"%s\" not referenced by COPY", strings.ToUpper(o.Name), name)
+		default:
+			return nil, sqlstate.New(sqlstate.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", name, rel.Head().Name)
+		}
+	}
+	return marks, nil
+}

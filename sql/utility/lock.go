@@ -1,0 +1,103 @@
+package utility
+
+import (
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// LockTables executes LOCK TABLE.
+func (u *Runner) LockTables(st *ast.Lock) error {
+	if !u.State.Txn.InBlock() {
+		return sqlstate.New(sqlstate.NoActiveSQLTransaction, "LOCK TABLE can only be used in transaction blocks")
+	}
+	u.State.EnsureTxn()
+	l := &relationLocker{u: u, st: st, views: map[catalog.ID]bool{}}
+	for _, t := range st.Tables {
+		rel, err := u.State.Catalog().ResolveRelation(u.State.Ctx, bind.ObjectName(t.Name))
+		if err != nil {
+			return err
+		}
+		if !lockable(rel) {
+			return notLockable(rel)
+		}
+		if err := l.lock(rel, t.Only, u.State.UserID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// relationLocker acquires the locks for one LOCK TABLE statement.
+type relationLocker struct {
+	u  *Runner
+	st *ast.Lock
+	// views are the views that have been visited. A view can depend on itself, so each is visited only once.
+	views map[catalog.ID]bool
+}
+
+// lock locks a table with its partitions, or a view and all relations that it reads. role must have a privilege that permits the lock.
+// For the relations that a view reads, role is the view's owner, or the current role if the view has security_invoker.
+func (l *relationLocker) lock(rel catalog.Relation, only bool, role catalog.ID) error {
+	coll := l.u.State.Txn.Catalog
+	if have, _ := coll.Privileges(role, rel); have&privilegesToLock(l.st.Mode) == 0 {
+		return catalog.PermissionDenied(rel)
+	}
+	switch r := rel.(type) {
+	case *catalog.Table:
+		tables := []*catalog.Table{r}
+		if !only {
+			tables = coll.WithChildren(r)
+		}
+		for _, t := range tables {
+			if err := l.u.Schema.LockTable(l.u.State.Ctx, coll, t.ID, l.st.Mode, l.st.NoWait); err != nil {
+				return err
+			}
+		}
+	case *catalog.View:
+		if l.views[r.ID] {
+			return nil
+		}
+		l.views[r.ID] = true
+		if err := l.u.Schema.LockTable(l.u.State.Ctx, coll, r.ID, l.st.Mode, l.st.NoWait); err != nil {
+			return err
+		}
+		if r, _ = coll.ByID(r.ID).(*catalog.View); r == nil { // the view may have changed during the wait
+			return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", rel.Head().Name)
+		}
+		if role = r.OwnerID(); r.IsSet("security_invoker") {
+			role = l.u.State.UserID
+		}
+		for _, d := range r.DependsOn {
+			if below, ok := coll.ByID(d.ID).(catalog.Relation); ok && lockable(below) {
+				if err := l.lock(below, false, role); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil // system catalogs are computed separately for each reader
+}
+
+// privilegesToLock returns a set of privileges. Any one of them is sufficient to lock a table in the given mode.
+func privilegesToLock(mode string) uint32 {
+	switch mode {
+	case "ACCESS SHARE":
+		return catalog.PrivSelect
+	case "ROW EXCLUSIVE":
+		return catalog.PrivInsert | catalog.PrivUpdate | catalog.PrivDelete | catalog.PrivTruncate
+	}
+	return catalog.PrivUpdate | catalog.PrivDelete | catalog.PrivTruncate
+}
+
+// lockable reports whether LOCK TABLE supports a relation.
+func lockable(rel catalog.Relation) bool {
+	t, isTable := rel.(*catalog.Table)
+	return isTable && !t.Materialized() || !isTable && rel.DescKind() != catalog.KindSequence
+}
+
+func notLockable(rel catalog.Relation) error {
+	return sqlstate.New(sqlstate.WrongObjectType, "cannot lock relation \"%s\"", rel.Head().Name).
+		WithDetail("This operation is not supported for %ss.", catalog.KindName(rel))
+}

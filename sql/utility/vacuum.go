@@ -1,0 +1,192 @@
+package utility
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
+	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// Vacuum executes VACUUM and ANALYZE. VACUUM only compacts vector indexes, because old versions are deleted automatically when they
+// reach a certain age. ANALYZE collects statistics for the planner.
+func (u *Runner) Vacuum(st *ast.Vacuum) error {
+	analyze, err := vacuumOptions(st)
+	if err != nil {
+		return err
+	}
+	if !st.AnalyzeOnly && !u.State.Txn.Claim() {
+		return sqlstate.New(sqlstate.ActiveSQLTransaction, "VACUUM cannot run inside a transaction block")
+	}
+	if analyze && u.State.Txn.AsOf != 0 {
+		return session.ReadOnlyError("ANALYZE")
+	}
+	u.State.EnsureTxn()
+	tables, err := u.tablesToVacuum(st)
+	if err != nil {
+		return err
+	}
+	var done []catalog.ID
+	for _, t := range tables {
+		for _, part := range u.State.Catalog().WithPartitions(t) {
+			if part.Partitioned() || slices.Contains(done, part.ID) {
+				continue // the planner adds up the statistics of the partitions
+			}
+			if !st.AnalyzeOnly {
+				err = u.Schema.CompactVectors(u.State.Ctx, part)
+			}
+			if analyze && err == nil {
+				err = u.analyze(part)
+			}
+			if err != nil {
+				return err
+			}
+			done = append(done, part.ID)
+		}
+	}
+	return nil
+}
+
+// vacuumFlags are the boolean options of VACUUM. Most have no effect. ANALYZE has the first two.
+var vacuumFlags = []string{"verbose", "skip_locked", "analyze", "freeze", "full", "disable_page_skipping", "index_cleanup", "process_toast", "truncate"}
+
+const parallelWorkersMax = 1024
+
+// vacuumOptions checks the options of VACUUM and ANALYZE, and reports whether to collect statistics.
+func vacuumOptions(st *ast.Vacuum) (analyze bool, err error) {
+	verb, flags := "VACUUM", vacuumFlags
+	if st.AnalyzeOnly {
+		verb, flags = "ANALYZE", vacuumFlags[:2]
+	}
+	set, workers := map[string]bool{"analyze": st.AnalyzeOnly, "process_toast": true}, int64(0)
+	for _, o := range st.Options {
+		invalid := func(format string, args ...any) error {
+			return sqlstate.New(sqlstate.SyntaxError, format, args...).At(o.Pos.Offset())
+		}
+		switch {
+		case o.Name == "index_cleanup" && (o.Value == nil || strings.EqualFold(session.OptionText(o), "auto")):
+		case slices.Contains(flags, o.Name):
+			if set[o.Name], err = session.OptionBool(o); err != nil {
+				return false, err
+			}
+		case o.Name != "parallel" || st.AnalyzeOnly:
+			return false, invalid("unrecognized %s option \"%s\"", verb, o.Name)
+		case o.Value == nil:
+			return false, invalid("parallel option requires a value between 0 and %d", parallelWorkersMax)
+		default:
+			if workers, err = strconv.ParseInt(session.OptionText(o), 10, 32); err != nil {
+				return false, sqlstate.New(sqlstate.SyntaxError, "parallel requires an integer value")
+			}
+			if workers < 0 || workers > parallelWorkersMax {
+				return false, invalid("parallel workers for vacuum must be between 0 and %d", parallelWorkersMax)
+			}
+		}
+	}
+	switch {
+	case set["full"] && workers > 0:
+		err = sqlstate.New(sqlstate.FeatureNotSupported, "VACUUM FULL cannot be performed in parallel")
+	case !set["analyze"] && slices.ContainsFunc(st.Tables, func(t ast.VacuumTable) bool { return t.Columns != nil }):
+		err = sqlstate.New(sqlstate.FeatureNotSupported, "ANALYZE option must be specified when a column list is provided")
+	case set["full"] && !set["process_toast"]:
+		err = sqlstate.New(sqlstate.FeatureNotSupported, "PROCESS_TOAST required with VACUUM FULL")
+	}
+	return set["analyze"], err
+}
+
+// analyzable returns an error if the columns that ANALYZE names do not exist or are not distinct. Statistics are always collected
+// for all columns.
+func analyzable(t *catalog.Table, columns []ast.Name) error {
+	for i, n := range columns {
+		if c, _, ok := t.ColumnByName(n.Text); !ok || c.Hidden {
+			return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", n.Text, t.Name)
+		}
+		if slices.ContainsFunc(columns[:i], func(o ast.Name) bool { return o.Text == n.Text }) {
+			return sqlstate.New(sqlstate.DuplicateColumn, "column %q of relation %q appears more than once", n.Text, t.Name)
+		}
+	}
+	return nil
+}
+
+// tablesToVacuum returns the tables of a VACUUM or ANALYZE: the named ones, or all of the database. It warns about named tables
+// that the role may not vacuum.
+func (u *Runner) tablesToVacuum(st *ast.Vacuum) (tables []*catalog.Table, err error) {
+	coll := u.State.Catalog()
+	verb := "vacuum"
+	if st.AnalyzeOnly {
+		verb = "analyze"
+	}
+	for _, t := range st.Tables {
+		name := bind.ObjectName(t.Name)
+		rel, err := coll.LookupRelation(u.State.Ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if table, ok := rel.(*catalog.Table); ok {
+			if err := analyzable(table, t.Columns); err != nil && u.maySweep(table) {
+				return nil, err
+			}
+			tables = append(tables, table)
+			continue
+		}
+		if rel != nil && rel.Head().ID < catalog.FirstUserID && rel.RelKind() == 'r' {
+			continue // system catalogs are computed, not stored
+		}
+		if oid, err := coll.LookupOID(u.State.Ctx, name); err != nil {
+			return nil, err
+		} else if oid == 0 {
+			return nil, catalog.UndefinedRelation(name)
+		}
+		u.State.Warning(sqlstate.Warning, "skipping \"%s\" --- cannot %s non-tables or special system tables", name.Name, verb)
+	}
+	tables = slices.DeleteFunc(tables, func(t *catalog.Table) bool {
+		if u.maySweep(t) {
+			return false
+		}
+		u.State.Warning(sqlstate.Warning, "skipping \"%s\" --- only table or database owner can %s it", t.Name, verb)
+		return true
+	})
+	if len(st.Tables) == 0 {
+		coll.All(func(d catalog.Descriptor) bool {
+			if t, ok := d.(*catalog.Table); ok && t.Database == u.State.Database && u.maySweep(t) {
+				tables = append(tables, t)
+			}
+			return true
+		})
+	}
+	return tables, nil
+}
+
+// maySweep reports whether the role may VACUUM and ANALYZE a table. The owners of the table and of the database may do so.
+func (u *Runner) maySweep(t *catalog.Table) bool {
+	coll := u.State.Catalog()
+	db := coll.CurrentDatabase()
+	return coll.Owns(u.State.UserID, &t.Header) || db != nil && coll.Owns(u.State.UserID, &db.Header)
+}
+
+// analyze collects the statistics of a table.
+func (u *Runner) analyze(t *catalog.Table) error {
+	mem := u.State.Memory.NewMonitor()
+	defer mem.Close()
+	mark := u.Stats.Mark(t.ID)
+	how := u.Analyst.Sampling(u.State.Ctx, u.State.Catalog(), t, u.State.Memory.Pool)
+	how.Target, how.Now = u.State.Vars.StatisticsTarget, u.State.Eval.StmtTime
+	collected, err := exec.Analyze(u.State.Ctx, u.Executor.Context(nil, mem), t, how)
+	if err != nil {
+		return err
+	}
+	if err := stats.Save(u.State.Ctx, session.CatalogTxn{Txn: u.State.Txn.KV}, t, collected); err != nil {
+		return err
+	}
+	u.Stats.Put(collected, mark)
+	a := u.Stats.Activity(t.ID)
+	a.Analyses.Add(1)
+	a.Analyzed.Store(collected.CollectedAt)
+	u.Analyst.Announce()
+	return nil
+}
