@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -13,7 +13,25 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/server/peer"
 )
+
+// admin executes the commands of administrators about nodes and ranges.
+type admin struct {
+	*cluster
+	node adminNode
+	// ready and draining are the state of the node. connections returns the number of its clients.
+	ready, draining *atomic.Bool
+	connections     func() int
+}
+
+// adminNode is the node on which an admin runs.
+type adminNode interface {
+	// Drain takes the node out of service.
+	Drain(context.Context) error
+	advertised() string
+	auditAction(action string, subject any)
+}
 
 // nodeRequest has the id of the node that a call is about. 0 means the node that receives the call.
 type nodeRequest struct {
@@ -36,37 +54,37 @@ const drainCallTimeout = 10 * time.Second
 
 // handleDrain drains a node, which keeps running until it is stopped. It refuses the drain if the cluster would not survive the
 // stop that follows.
-func (n *Node) handleDrain(ctx context.Context, req nodeRequest) (nodeReply, error) {
-	if req.Node != 0 && req.Node != n.identity.Node {
-		if _, err := n.storeOf(req.Node); err != nil {
+func (a *admin) handleDrain(ctx context.Context, req nodeRequest) (nodeReply, error) {
+	if req.Node != 0 && req.Node != a.identity.Node {
+		if _, err := a.peers.StoreOf(req.Node); err != nil {
 			return nodeReply{}, err
 		}
-		return call[nodeReply](ctx, n.dialer, req.Node, callNodeDrain, req)
+		return peer.Call[nodeReply](ctx, a.dialer.Call, req.Node, callNodeDrain, req)
 	}
-	if !n.ready.Load() {
-		return nodeReply{}, errStarting
+	if !a.ready.Load() {
+		return nodeReply{}, peer.ErrStarting
 	}
-	if !n.alone() && !n.draining.Load() {
-		if err := n.registry.Refresh(ctx, n.dist); err != nil {
+	if len(a.registry.Nodes()) > 1 && !a.draining.Load() {
+		if err := a.registry.Refresh(ctx, a.dist); err != nil {
 			return nodeReply{}, err
 		}
-		if err := n.store.CheckStop(ctx); err != nil {
-			return nodeReply{}, fmt.Errorf("%s cannot be drained: %w", n.identity.Node, err)
+		if err := a.store.CheckStop(ctx); err != nil {
+			return nodeReply{}, fmt.Errorf("%s cannot be drained: %w", a.identity.Node, err)
 		}
 	}
-	if err := n.registry.SetState(ctx, n.dist, n.identity.Node, liveness.Draining); err != nil {
+	if err := a.registry.SetState(ctx, a.dist, a.identity.Node, liveness.Draining); err != nil {
 		return nodeReply{}, err
 	}
-	if !n.draining.Load() {
-		n.auditAction("node drain", n.identity.Node)
+	if !a.draining.Load() {
+		a.node.auditAction("node drain", a.identity.Node)
 	}
-	_ = n.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
+	_ = a.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
 	waitCtx, cancel := context.WithTimeout(ctx, drainCallTimeout)
 	defer cancel()
-	unfinished := n.Drain(waitCtx)
-	reply, err := n.nodeReply(ctx, n.identity.Node)
+	unfinished := a.node.Drain(waitCtx)
+	reply, err := a.nodeReply(ctx, a.identity.Node)
 	if unfinished != nil {
-		reply.Waiting = fmt.Sprintf("%d sessions and %d leases are left", n.wire.Connections(), reply.Leases)
+		reply.Waiting = fmt.Sprintf("%d sessions and %d leases are left", a.connections(), reply.Leases)
 	}
 	return reply, err
 }
@@ -76,31 +94,31 @@ func (n *Node) handleDrain(ctx context.Context, req nodeRequest) (nodeReply, err
 //
 // It refuses the decommission if the other nodes cannot take the replicas. If another node fails later, the decommission
 // continues. Replicas without another place then stay, and the reply says what is missing.
-func (n *Node) handleDecommission(ctx context.Context, req nodeRequest) (reply nodeReply, err error) {
+func (a *admin) handleDecommission(ctx context.Context, req nodeRequest) (reply nodeReply, err error) {
 	id := req.Node
 	if id == 0 {
 		return reply, errors.New("name the node to decommission")
 	}
-	if err := n.registry.Refresh(ctx, n.dist); err != nil {
+	if err := a.registry.Refresh(ctx, a.dist); err != nil {
 		return reply, err
 	}
-	rec, ok := n.registry.Node(id)
+	rec, ok := a.registry.Node(id)
 	if !ok {
 		return reply, fmt.Errorf("%s: %w", id, liveness.ErrUnknownNode)
 	}
 	if rec.State == liveness.Decommissioned {
-		return n.nodeReply(ctx, id)
+		return a.nodeReply(ctx, id)
 	}
 	if rec.State != liveness.Decommissioning {
-		obstacle := n.checkDecommission(rec.Store)
+		obstacle := a.checkDecommission(rec.Store)
 		if obstacle == nil {
 			// Another node may be decommissioned at the same time. Write the state first and then check, so that each sees the
 			// other's state.
-			if err := n.setState(ctx, id, liveness.Decommissioning); err != nil {
+			if err := a.setState(ctx, id, liveness.Decommissioning); err != nil {
 				return reply, err
 			}
-			if obstacle = n.checkDecommission(rec.Store); obstacle != nil {
-				if err := n.setState(ctx, id, rec.State); err != nil {
+			if obstacle = a.checkDecommission(rec.Store); obstacle != nil {
+				if err := a.setState(ctx, id, rec.State); err != nil {
 					return reply, err
 				}
 			}
@@ -108,29 +126,29 @@ func (n *Node) handleDecommission(ctx context.Context, req nodeRequest) (reply n
 		if obstacle != nil {
 			return reply, fmt.Errorf("%s cannot be decommissioned: %w", id, obstacle)
 		}
-		n.auditAction("node decommission", id)
+		a.node.auditAction("node decommission", id)
 	}
-	return n.continueDecommission(ctx, rec)
+	return a.continueDecommission(ctx, rec)
 }
 
 // continueDecommission marks a node that is being decommissioned as decommissioned, if it has no replicas left.
-func (n *Node) continueDecommission(ctx context.Context, rec liveness.Record) (reply nodeReply, err error) {
-	id, obstacle := rec.Node, n.checkDecommission(rec.Store)
+func (a *admin) continueDecommission(ctx context.Context, rec liveness.Record) (reply nodeReply, err error) {
+	id, obstacle := rec.Node, a.checkDecommission(rec.Store)
 	// Until every node knows the new state, one of them may still place replicas on the node that is being decommissioned.
-	known := n.tellNodes(ctx)
+	known := a.tellNodes(ctx)
 	held := true
 	if known == nil {
-		if held, err = n.store.Holds(ctx, id, n.isDown(id)); err != nil {
+		if held, err = a.store.Holds(ctx, id, a.peers.IsDown(id)); err != nil {
 			return reply, err
 		}
 	}
 	if !held {
-		if err := n.setState(ctx, id, liveness.Decommissioned); err != nil {
+		if err := a.setState(ctx, id, liveness.Decommissioned); err != nil {
 			return reply, err
 		}
-		_ = n.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
+		_ = a.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
 	}
-	reply, err = n.nodeReply(ctx, id)
+	reply, err = a.nodeReply(ctx, id)
 	if reply.State != liveness.Decommissioned.String() {
 		if obstacle == nil {
 			obstacle = known
@@ -142,30 +160,26 @@ func (n *Node) continueDecommission(ctx context.Context, rec liveness.Record) (r
 	return reply, err
 }
 
-func (n *Node) isDown(id keys.NodeID) bool {
-	return slices.ContainsFunc(n.registry.Snapshot(), func(s liveness.Status) bool { return s.Node == id && s.Down })
-}
-
 // setState writes the wanted state of a node, and then refreshes this node's registry.
-func (n *Node) setState(ctx context.Context, id keys.NodeID, st liveness.State) error {
-	if err := n.registry.SetState(ctx, n.dist, id, st); err != nil {
+func (a *admin) setState(ctx context.Context, id keys.NodeID, st liveness.State) error {
+	if err := a.registry.SetState(ctx, a.dist, id, st); err != nil {
 		return err
 	}
-	return n.registry.Refresh(ctx, n.dist)
+	return a.registry.Refresh(ctx, a.dist)
 }
 
 // tellNodes makes the other nodes refresh their registries, so that they know a new state. It returns an error if one does not
 // answer, unless it is down.
-func (n *Node) tellNodes(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
+func (a *admin) tellNodes(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, peer.Timeout)
 	defer cancel()
 	group, ctx := errgroup.WithContext(ctx)
-	for _, s := range n.registry.Snapshot() {
-		if s.Node == n.identity.Node || s.Down || s.State == liveness.Decommissioned {
+	for _, s := range a.registry.Snapshot() {
+		if s.Node == a.identity.Node || s.Down || s.State == liveness.Decommissioned {
 			continue
 		}
 		group.Go(func() error {
-			if _, err := call[none](ctx, n.dialer, s.Node, callNodesChanged, none{}); err != nil {
+			if _, err := peer.Call[none](ctx, a.dialer.Call, s.Node, callNodesChanged, none{}); err != nil {
 				return fmt.Errorf("%s does not answer", s.Node)
 			}
 			return nil
@@ -175,45 +189,45 @@ func (n *Node) tellNodes(ctx context.Context) error {
 }
 
 // handleNodesChanged refreshes this node's registry.
-func (n *Node) handleNodesChanged(ctx context.Context, _ none) (none, error) {
-	return none{}, n.registry.Refresh(ctx, n.dist)
+func (a *admin) handleNodesChanged(ctx context.Context, _ none) (none, error) {
+	return none{}, a.registry.Refresh(ctx, a.dist)
 }
 
 // handleRecommission cancels a decommission that has not finished. It cannot undo a drain: a drained node refuses clients until
 // it is restarted.
-func (n *Node) handleRecommission(ctx context.Context, req nodeRequest) (nodeReply, error) {
+func (a *admin) handleRecommission(ctx context.Context, req nodeRequest) (nodeReply, error) {
 	id := req.Node
 	if id == 0 {
-		id = n.identity.Node
+		id = a.identity.Node
 	}
-	if err := n.registry.Refresh(ctx, n.dist); err != nil {
+	if err := a.registry.Refresh(ctx, a.dist); err != nil {
 		return nodeReply{}, err
 	}
-	if rec, ok := n.registry.Node(id); ok && rec.State == liveness.Draining {
+	if rec, ok := a.registry.Node(id); ok && rec.State == liveness.Draining {
 		return nodeReply{}, fmt.Errorf("%s is drained: restart it to bring it back", id)
 	}
-	if err := n.setState(ctx, id, liveness.Live); err != nil {
+	if err := a.setState(ctx, id, liveness.Live); err != nil {
 		return nodeReply{}, err
 	}
-	n.auditAction("node recommission", id)
-	_ = n.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
-	return n.nodeReply(ctx, id)
+	a.node.auditAction("node recommission", id)
+	_ = a.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
+	return a.nodeReply(ctx, id)
 }
 
-func (n *Node) nodeReply(ctx context.Context, id keys.NodeID) (nodeReply, error) {
-	rec, ok := n.registry.Node(id)
+func (a *admin) nodeReply(ctx context.Context, id keys.NodeID) (nodeReply, error) {
+	rec, ok := a.registry.Node(id)
 	if !ok {
 		return nodeReply{}, fmt.Errorf("%s: %w", id, liveness.ErrUnknownNode)
 	}
-	replicas, err := n.store.ReplicasOn(ctx, id)
+	replicas, err := a.store.ReplicasOn(ctx, id)
 	if err != nil {
 		return nodeReply{}, err
 	}
 	r := nodeReply{Node: id, State: rec.State.String(), Replicas: replicas}
-	if id == n.identity.Node {
-		r.Leases = int(n.store.Metrics().Leases.Load())
+	if id == a.identity.Node {
+		r.Leases = int(a.store.Metrics().Leases.Load())
 	} else {
-		for _, s := range n.registry.Snapshot() {
+		for _, s := range a.registry.Snapshot() {
 			if s.Node == id {
 				r.Leases = int(s.Load.Leases)
 			}
@@ -232,7 +246,7 @@ type rangeRequest struct {
 }
 
 // handleRange sends an operation to the leaseholder of a range.
-func (n *Node) handleRange(ctx context.Context, req rangeRequest) (*store.AdminReply, error) {
+func (a *admin) handleRange(ctx context.Context, req rangeRequest) (*store.AdminReply, error) {
 	switch req.Verb {
 	case store.VerbSplit, store.VerbMerge, store.VerbMove, store.VerbTransferLease, store.VerbGC, store.VerbCheck, store.VerbInfo:
 	default:
@@ -240,17 +254,17 @@ func (n *Node) handleRange(ctx context.Context, req rangeRequest) (*store.AdminR
 	}
 	admin := &store.AdminRequest{Verb: req.Verb, Range: req.Range, Key: req.Key}
 	var err error
-	if admin.From, err = n.storeOf(req.From); err != nil {
+	if admin.From, err = a.peers.StoreOf(req.From); err != nil {
 		return nil, err
 	}
-	if admin.Store, err = n.storeOf(req.To); err != nil {
+	if admin.Store, err = a.peers.StoreOf(req.To); err != nil {
 		return nil, err
 	}
 	var desc *kv.RangeDescriptor
 	if req.Range == 0 {
-		desc, err = n.store.DirectoryRow(ctx, req.Key)
+		desc, err = a.store.DirectoryRow(ctx, req.Key)
 	} else {
-		err = n.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
+		err = a.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
 			if d.RangeID == req.Range {
 				desc = d
 			}
@@ -264,25 +278,30 @@ func (n *Node) handleRange(ctx context.Context, req rangeRequest) (*store.AdminR
 		return nil, fmt.Errorf("there is no range %s", req.Range)
 	}
 	admin.Range = desc.RangeID
-	return store.AskLeader(ctx, desc, admin, n.adminAt)
+	return store.AskLeader(ctx, desc, admin, a.adminAt)
 }
 
 // adminAt sends an administrative request to a node, which may be this one.
-func (n *Node) adminAt(ctx context.Context, id keys.NodeID, req *store.AdminRequest) (*store.AdminReply, error) {
-	if id == n.identity.Node {
-		return n.store.Admin(ctx, req)
+func (c *cluster) adminAt(ctx context.Context, id keys.NodeID, req *store.AdminRequest) (*store.AdminReply, error) {
+	if id == c.identity.Node {
+		return c.store.Admin(ctx, req)
 	}
-	return n.dialer.Admin(ctx, id, req)
+	return c.dialer.Admin(ctx, id, req)
 }
 
-// storeOf returns the store of a node. For node 0, it returns store 0.
-func (n *Node) storeOf(id keys.NodeID) (keys.StoreID, error) {
-	if id == 0 {
-		return 0, nil
+// decommissionPoll is how often finishDecommission checks whether replicas are left.
+const decommissionPoll = time.Second
+
+// finishDecommission continues a decommission until it is complete or taken back. So the operator may close the console.
+func (a *admin) finishDecommission(ctx context.Context, id keys.NodeID) {
+	for kv.Sleep(ctx, decommissionPoll) == nil {
+		if a.registry.Refresh(ctx, a.dist) != nil {
+			continue
+		}
+		rec, _ := a.registry.Node(id)
+		if rec.State != liveness.Decommissioning {
+			return
+		}
+		_, _ = a.continueDecommission(ctx, rec) // the next round tries again
 	}
-	rec, ok := n.registry.Node(id)
-	if !ok {
-		return 0, fmt.Errorf("%s: %w", id, liveness.ErrUnknownNode)
-	}
-	return rec.Store, nil
 }

@@ -17,6 +17,8 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/server/upgrade"
 	"github.com/spanlite/spanlite/sql"
 )
 
@@ -157,7 +159,7 @@ func (c *AdminClient) rangeCall(ctx context.Context, req rangeRequest) (warning 
 }
 
 func adminCall[Reply any](ctx context.Context, c *AdminClient, name string, req any) (Reply, error) {
-	reply, err := callAddr[Reply](ctx, c.dialer, c.addr, name, req)
+	reply, err := peer.Call[Reply](ctx, c.dialer.CallAddr, c.addr, name, req)
 	return reply, c.describe(err)
 }
 
@@ -187,4 +189,15 @@ func (c *AdminClient) describe(err error) error {
 		return fmt.Errorf("cannot reach a node at %s: %s%s", c.addr, s.Message(), hint)
 	}
 	return fmt.Errorf("%s: %w", c.addr, e.Cause)
+}
+
+// Versions describes the releases and versions of all nodes that are not decommissioned.
+func (c *AdminClient) Versions(ctx context.Context) ([]upgrade.NodeVersion, error) {
+	return adminCall[[]upgrade.NodeVersion](ctx, c, callUpgradeStatus, none{})
+}
+
+// FinalizeUpgrade calls Node.FinalizeUpgrade.
+func (c *AdminClient) FinalizeUpgrade(ctx context.Context) error {
+	_, err := adminCall[none](ctx, c, callUpgradeFinalize, none{})
+	return err
 }

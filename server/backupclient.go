@@ -1,16 +1,13 @@
 package server
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"slices"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/objectstore"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/utility"
 )
 
@@ -30,9 +27,9 @@ func (c *AdminClient) Backup(ctx context.Context, req utility.BackupRequest, pro
 		return info, err
 	}
 	for {
-		status, err := callAddr[backupStatus](ctx, c.dialer, c.addr, callBackupStatus, id)
+		status, err := peer.Call[backupjob.Status](ctx, c.dialer.CallAddr, c.addr, callBackupStatus, id)
 		switch {
-		case isA[*kv.RemoteError](err):
+		case backupjob.IsA[*kv.RemoteError](err):
 			return info, c.describe(err)
 		case err != nil:
 			return info, fmt.Errorf("%w; the backup continues as job %d in spanlite_jobs", c.describe(err), id)
@@ -56,46 +53,6 @@ func (c *AdminClient) DropSchedule(ctx context.Context, name string) error {
 }
 
 // Schedules returns the schedules of backups.
-func (c *AdminClient) Schedules(ctx context.Context) ([]ScheduleInfo, error) {
-	return adminCall[[]ScheduleInfo](ctx, c, callScheduleList, none{})
-}
-
-func describeLayer(m *backup.Manifest) utility.BackupInfo {
-	info := utility.BackupInfo{Kind: string(m.Kind), Start: m.After, End: m.UpTo}
-	info.Rows, info.Bytes = m.Totals()
-	return info
-}
-
-// ListBackups describes the backups in a location, oldest first. Archive layers that continue each other count as one.
-func ListBackups(ctx context.Context, loc *backup.Location) ([]utility.BackupInfo, error) {
-	layers, err := loc.Layers(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var list []utility.BackupInfo
-	archive := -1 // the index of the last archive in list
-	for _, layer := range layers {
-		m := &backup.Manifest{Layer: layer}
-		if layer.Kind == backup.Archive {
-			if archive >= 0 && layer.After <= list[archive].End {
-				list[archive].Start, list[archive].End = min(list[archive].Start, layer.After), layer.UpTo
-				continue
-			}
-			archive = len(list)
-		} else if m, err = loc.Manifest(ctx, layer); errors.Is(err, fs.ErrNotExist) {
-			continue // a schedule has just deleted it
-		} else if err != nil {
-			return nil, err
-		}
-		list = append(list, describeLayer(m))
-	}
-	slices.SortStableFunc(list, func(a, b utility.BackupInfo) int { return cmp.Compare(a.End, b.End) })
-	for _, period := range layers.Restorable() {
-		for i := range list {
-			if period.Contains(list[i].End) {
-				list[i].RestorableFrom, list[i].RestorableTo = period.From, period.To
-			}
-		}
-	}
-	return list, nil
+func (c *AdminClient) Schedules(ctx context.Context) ([]backupjob.ScheduleInfo, error) {
+	return adminCall[[]backupjob.ScheduleInfo](ctx, c, callScheduleList, none{})
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/utility"
 )
@@ -40,7 +42,7 @@ func (c client) await(text, want string) {
 }
 
 func moment(t *testing.T, n *Node) hlc.Timestamp {
-	ts, err := n.laterThanAll(t.Context())
+	ts, err := n.backups.LaterThanAll(t.Context())
 	require.NoError(t, err)
 	return ts
 }
@@ -159,7 +161,7 @@ func TestBackupStatementsRefuse(t *testing.T) {
 
 func collectGarbage(t *testing.T, n *Node) {
 	for _, d := range n.RangeDescriptors() {
-		_, err := n.handleRange(t.Context(), rangeRequest{Verb: store.VerbGC, Range: d.RangeID})
+		_, err := n.admin.handleRange(t.Context(), rangeRequest{Verb: store.VerbGC, Range: d.RangeID})
 		require.NoError(t, err)
 	}
 }
@@ -208,7 +210,7 @@ func TestArchivingOutlastsFailingBackup(t *testing.T) {
 	c := connectTo(t, ctx, n)
 	c.must(ctx, "CREATE TABLE t AS SELECT 1 AS v")
 	c.must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
-	loc, place, err := (*backups)(n).prepare(ctx, utility.BackupTarget{URL: dir}, true)
+	loc, place, err := n.backups.Prepare(ctx, utility.BackupTarget{URL: dir}, true)
 	require.NoError(t, err)
 	defer loc.Close()
 	layers, err := loc.Layers(ctx)
@@ -219,11 +221,13 @@ func TestArchivingOutlastsFailingBackup(t *testing.T) {
 	next := backup.Layer{Kind: backup.Incremental, After: full, UpTo: moment(t, n)}
 	damaged := filepath.Join(dir, "manifests", next.String())
 	require.NoError(t, os.WriteFile(damaged, []byte("damaged"), 0o600))
-	s := scheduleJob{LocationID: place.ID, BackupSchedule: utility.BackupSchedule{
+	s := backupjob.ScheduleJob{LocationID: place.ID, BackupSchedule: utility.BackupSchedule{
 		BackupTarget: place.BackupTarget, Name: "s", Recurring: "@yearly", Full: "@yearly", Archive: time.Second,
 	}}
-	spec := job.Spec{Kind: job.Schedule, Payload: mustJSON(s)}
-	s.store(scheduleProgress{Pending: []backup.Layer{next}, Full: full, Backup: full, Archived: full}, &spec.State)
+	payload, err := json.Marshal(s)
+	require.NoError(t, err)
+	spec := job.Spec{Kind: job.Schedule, Payload: payload}
+	s.Store(backupjob.ScheduleProgress{Pending: []backup.Layer{next}, Full: full, Backup: full, Archived: full}, &spec.State)
 	_, err = n.jobs.Start(ctx, spec)
 	require.NoError(t, err)
 	c.await("SELECT error IS NOT NULL FROM spanlite_backup_schedules", "[t]")
@@ -247,7 +251,7 @@ func TestScheduleKeepsError(t *testing.T) {
 	c.must(ctx, enablePrepared)
 	c.must(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT * FROM t; CREATE TABLE u (); PREPARE TRANSACTION 'stuck'")
 	c.must(ctx, "UPDATE t SET v = 2")
-	require.NoError(t, (*backups)(n).CreateSchedule(ctx, utility.BackupSchedule{
+	require.NoError(t, n.backups.CreateSchedule(ctx, utility.BackupSchedule{
 		BackupTarget: utility.BackupTarget{URL: t.TempDir()}, Name: "s", Recurring: "@yearly",
 	}))
 	const failing = "SELECT error LIKE '%stuck%' FROM spanlite_backup_schedules"
@@ -286,57 +290,23 @@ func TestRetention(t *testing.T) {
 	}
 }
 
-// TestExportNeedsSameFolder checks that a node does not write to a copy of the folder, or to a new one at the same path.
-func TestExportNeedsSameFolder(t *testing.T) {
-	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
-	loc, place, err := (*backups)(n).prepare(ctx, utility.BackupTarget{URL: dir}, true)
-	require.NoError(t, err)
-	defer loc.Close()
-	copied, other := t.TempDir(), t.TempDir()
-	require.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
-	req := exportRequest{Place: place, Layer: backup.Layer{Kind: backup.Full, UpTo: moment(t, n)}, Spans: []keys.Span{backupSpan}}
-	req.Marker, err = loc.Mark(ctx, req.Layer)
-	require.NoError(t, err)
-	for _, req.Place.URL = range []string{dir, copied, other} {
-		reply, err := n.exportForPeer(ctx, req)
-		require.Equal(t, req.Place.URL == dir, err == nil && len(reply.Files) > 0, "%v", err)
-	}
-}
-
 // TestLayerContinues checks that a new attempt at a layer keeps the files that an earlier one has saved, and writes the rest.
 func TestLayerContinues(t *testing.T) {
 	ctx, dir, n := t.Context(), t.TempDir(), startNode(t, inMemory())
 	connectTo(t, ctx, n).must(ctx, "CREATE TABLE t AS SELECT 7 AS v")
-	loc, place, err := (*backups)(n).prepare(ctx, utility.BackupTarget{URL: dir}, true)
+	loc, place, err := n.backups.Prepare(ctx, utility.BackupTarget{URL: dir}, true)
 	require.NoError(t, err)
 	defer loc.Close()
 	begun := &backup.Manifest{
 		Layer: backup.Layer{Kind: backup.Full, UpTo: moment(t, n)}, Cluster: n.ClusterID(),
 		Spans: []keys.Span{{Start: keys.TableMin, End: keys.TablePrefix(nil, keys.FirstUserTable)}},
 	}
-	begun.Files, err = n.export(ctx, loc.NewWriter(begun.Layer), 0, begun.UpTo, begun.Spans, nil)
+	begun.Files, err = n.backups.Export(ctx, loc.NewWriter(begun.Layer), 0, begun.UpTo, begun.Spans, nil)
 	require.NoError(t, err)
 	require.NoError(t, loc.SaveProgress(ctx, begun))
-	m, err := n.writeLayer(ctx, loc, place, begun.Layer, false, func(context.Context, float64) error { return nil })
+	m, err := n.backups.WriteLayer(ctx, loc, place, begun.Layer, false, func(context.Context, float64) error { return nil })
 	require.NoError(t, err)
 	require.Len(t, m.Files, 2)
 	require.Equal(t, begun.Files[0], m.Files[0])
 	require.Equal(t, "[7]", restoredClient(t, dir, 0).line("SELECT v FROM t"))
-}
-
-func TestPlanExport(t *testing.T) {
-	key := func(b byte) keys.Key { return keys.Key{0x10, b} }
-	span := func(from, to keys.Key) keys.Span { return keys.Span{Start: from, End: to} }
-	ranges := []RangeInfo{
-		{Start: keys.KeyMin, Leaseholder: 1}, {Start: key(1), Leaseholder: 1, Bytes: exportTaskBytes}, {Start: key(2), Leaseholder: 2},
-		{Start: key(6)}, {Start: key(7), Leaseholder: 1, Bytes: 5},
-	}
-	tasks, _, left := planExport(ranges, []keys.Span{span(key(5), key(8)), span(key(3), key(4))}, false)
-	require.Equal(t, map[keys.NodeID][]*exportTask{
-		1: {{spans: []keys.Span{span(keys.SystemMin, key(2))}, bytes: exportTaskBytes}, {spans: []keys.Span{span(key(8), keys.KeyMax)}, bytes: 5}},
-		2: {{spans: []keys.Span{span(key(2), key(3)), span(key(4), key(5))}}},
-	}, tasks)
-	require.EqualValues(t, exportTaskBytes+5, left)
-	tasks, _, _ = planExport(nil, nil, true)
-	require.Equal(t, []keys.Span{backupSpan}, tasks[0][0].spans)
 }

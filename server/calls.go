@@ -2,20 +2,20 @@ package server
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
-	"github.com/spanlite/spanlite/kv/rpc"
+	"github.com/spanlite/spanlite/server/clock"
+	"github.com/spanlite/spanlite/server/locks"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/server/schemalock"
+	"github.com/spanlite/spanlite/server/upgrade"
 	"github.com/spanlite/spanlite/sql"
-	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/observe"
-	"github.com/spanlite/spanlite/txn/participant"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // A node answers these calls of other nodes and of administrators, besides those of package rpc. Requests and replies are JSON.
@@ -23,10 +23,6 @@ import (
 const (
 	callInit        = "init"         // -> cluster id
 	callTxnAlive    = "txn.alive"    // kv.TxnID -> bool
-	callLocks       = "txn.locks"    // []keys.Span -> []txn.HeldLock
-	callProbe       = "lock.probe"   // probeMessage
-	callVictim      = "lock.victim"  // locktable.Victim
-	callClock       = "node.clock"   // -> hlc.Timestamp
 	callNodeRecords = "node.records" // -> []liveness.Record
 
 	callUnreadable = "catalog.unreadable" // -> []string
@@ -40,7 +36,6 @@ const (
 
 	callJoinToken = "join.token" // -> string
 
-	callNodeVersion     = "node.version"   // clusterversion.Version -> NodeVersion
 	callUpgradeStatus   = "upgrade.status" // -> []NodeVersion
 	callUpgradeFinalize = "upgrade.finalize"
 
@@ -48,8 +43,6 @@ const (
 	callRecoveryLast   = "recovery.last"   // -> store.Recovery
 	callRecoveryStart  = "recovery.start"  // recovery.Plan
 
-	callBackupExport   = "backup.export"   // exportRequest -> exportReply
-	callBackupSees     = "backup.sees"     // backupPlace -> bool
 	callBackupStart    = "backup.start"    // sql.BackupRequest -> job id
 	callBackupStatus   = "backup.status"   // job id -> backupStatus
 	callScheduleCreate = "schedule.create" // sql.BackupSchedule
@@ -73,63 +66,24 @@ var (
 	errDraining = errors.New("node is draining")
 	// ErrInitialised is the error of AdminClient.Init if the node already belongs to a cluster.
 	ErrInitialised = errors.New("cluster is already initialised")
-	errStarting    = errors.New("node is starting: it waits for its cluster, or for 'spanlite init' to make a new one")
 )
 
 // none is an empty request or reply.
-type none = struct{}
+type none = peer.None
 
-// handle registers a handler for a call whose request and reply are JSON.
+// handle registers the handler of a call.
 func handle[Req, Reply any](n *Node, name string, f func(context.Context, Req) (Reply, error)) {
-	n.service.Handle(name, func(ctx context.Context, payload []byte) ([]byte, error) {
-		var req Req
-		if len(payload) > 0 {
-			if err := json.Unmarshal(payload, &req); err != nil {
-				return nil, fmt.Errorf("%s: malformed request: %w", name, err)
-			}
-		}
-		reply, err := f(ctx, req)
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(reply)
-	})
+	n.service.Handle(name, func(ctx context.Context, payload []byte) ([]byte, error) { return peer.Answer(ctx, payload, f) })
 }
 
 // running wraps a handler that needs the store.
 func running[Req, Reply any](n *Node, f func(context.Context, Req) (Reply, error)) func(context.Context, Req) (Reply, error) {
 	return func(ctx context.Context, req Req) (reply Reply, err error) {
 		if n.stage.Load() < stageStore {
-			return reply, errStarting
+			return reply, peer.ErrStarting
 		}
 		return f(ctx, req)
 	}
-}
-
-// call sends a call to a node.
-func call[Reply any](ctx context.Context, d *rpc.Dialer, to keys.NodeID, name string, req any) (reply Reply, err error) {
-	payload, err := json.Marshal(req)
-	if err != nil {
-		return reply, err
-	}
-	b, err := d.Call(ctx, to, name, payload)
-	if err != nil {
-		return reply, err
-	}
-	return reply, json.Unmarshal(b, &reply)
-}
-
-// callAddr sends a call to the node at an address.
-func callAddr[Reply any](ctx context.Context, d *rpc.Dialer, addr, name string, req any) (reply Reply, err error) {
-	payload, err := json.Marshal(req)
-	if err != nil {
-		return reply, err
-	}
-	b, err := d.CallAddr(ctx, addr, name, payload)
-	if err != nil {
-		return reply, err
-	}
-	return reply, json.Unmarshal(b, &reply)
 }
 
 // registerCalls registers the handlers for all calls.
@@ -137,12 +91,14 @@ func (n *Node) registerCalls() {
 	handle(n, callInit, n.handleInit)
 	handle(n, callTxnAlive, func(_ context.Context, id kv.TxnID) (bool, error) {
 		if n.stage.Load() < stageSQL {
-			return false, errStarting
+			return false, peer.ErrStarting
 		}
 		_, ok := n.db.Lookup(id)
 		return ok, nil
 	})
-	handle(n, callLocks, n.handleLocks)
+	handle(n, locks.CallHeld, func(_ context.Context, spans []keys.Span) ([]txn.HeldLock, error) {
+		return n.cluster.heldLocks(spans), nil
+	})
 	n.registerConflictCalls()
 	n.registerUpgradeCalls()
 	n.registerRecoveryCalls()
@@ -162,7 +118,7 @@ func (n *Node) registerCalls() {
 	})
 	handle(n, callSignal, func(_ context.Context, req sql.SignalRequest) (sql.SignalResult, error) {
 		if n.stage.Load() < stageSQL {
-			return sql.SignalNoSession, errStarting
+			return sql.SignalNoSession, peer.ErrStarting
 		}
 		return n.sql.Signal(req), nil
 	})
@@ -172,8 +128,8 @@ func (n *Node) registerCalls() {
 		}
 		return none{}, nil
 	})
-	handle(n, callProbe, running(n, n.handleProbe))
-	handle(n, callVictim, running(n, n.handleVictim))
+	handle(n, locks.CallProbe, running(n, n.prober.HandleProbe))
+	handle(n, locks.CallVictim, running(n, n.prober.HandleVictim))
 	for _, name := range schemalock.Calls() {
 		n.service.Handle(name, func(ctx context.Context, payload []byte) ([]byte, error) {
 			return n.schemaLocks.Load().Handle(ctx, name, payload)
@@ -187,7 +143,7 @@ func (n *Node) registerCalls() {
 		return records, nil
 	}))
 	handle(n, callNodeStatus, running(n, func(ctx context.Context, _ none) ([]NodeInfo, error) {
-		return (*cluster)(n).Nodes(ctx)
+		return n.cluster.Nodes(ctx)
 	}))
 	handle(n, callJoinToken, func(context.Context, none) (string, error) {
 		token := n.JoinToken()
@@ -196,17 +152,17 @@ func (n *Node) registerCalls() {
 		}
 		return token, nil
 	})
-	handle(n, callClock, running(n, n.handleClock))
-	handle(n, callWithdrawal, running(n, n.handleWithdrawal))
-	handle(n, callNodeDrain, running(n, n.handleDrain))
-	handle(n, callNodeDecommission, running(n, n.handleDecommission))
-	handle(n, callNodeRebuild, running(n, n.handleRebuild))
-	handle(n, callNodeRecommission, running(n, n.handleRecommission))
-	handle(n, callNodesChanged, running(n, n.handleNodesChanged))
+	handle(n, clock.Call, running(n, func(context.Context, none) (hlc.Timestamp, error) { return n.clock.Peek(), nil }))
+	handle(n, callWithdrawal, running(n, n.witnesses.handleWithdrawal))
+	handle(n, callNodeDrain, running(n, n.admin.handleDrain))
+	handle(n, callNodeDecommission, running(n, n.admin.handleDecommission))
+	handle(n, callNodeRebuild, running(n, n.admin.handleRebuild))
+	handle(n, callNodeRecommission, running(n, n.admin.handleRecommission))
+	handle(n, callNodesChanged, running(n, n.admin.handleNodesChanged))
 	handle(n, callNodeReport, running(n, n.handleReport))
 	handle(n, callClusterReport, running(n, n.handleClusterReport))
 	handle(n, callRangeList, running(n, func(ctx context.Context, _ none) ([]ListedRange, error) { return n.listRanges(ctx) }))
-	handle(n, callRangeAdmin, running(n, n.handleRange))
+	handle(n, callRangeAdmin, running(n, n.admin.handleRange))
 	handle(n, callVerify, serving(n, func(ctx context.Context, _ none) (sql.Verdict, error) { return n.sql.Verify(ctx) }))
 	handle(n, callUnreadable, running(n, func(context.Context, none) ([]string, error) {
 		var objects []string
@@ -240,64 +196,8 @@ func (n *Node) handleInit(ctx context.Context, _ none) (string, error) {
 	return n.ClusterID(), nil
 }
 
-// gatewayTimeout limits the time to ask a gateway about one of its transactions.
-const gatewayTimeout = time.Second
-
-// silent reports whether a node was heard earlier and is silent now.
-func (n *Node) silent(node keys.NodeID) bool {
-	if n.stage.Load() < stageStore {
-		return false
-	}
-	rec, ok := n.registry.Node(node)
-	return ok && n.store.Host().StoreSilent(rec.Store)
-}
-
-// impaired reports whether a node has said that leaders on it cannot work.
-func (n *Node) impaired(node keys.NodeID) bool {
-	rec, ok := n.registry.Node(node)
-	return ok && n.store.Host().StoreImpaired(rec.Store)
-}
-
-// otherNodes returns the nodes that can forward messages to a node that this node cannot reach.
-func (n *Node) otherNodes() []keys.NodeID {
-	if n.stage.Load() < stageStore {
-		return nil
-	}
-	return n.registry.Nodes()
-}
-
-// advisoryPatience is how long a gateway must be silent before the advisory locks of its sessions are released. It is longer than
-// for other locks, because no commit verifies advisory locks.
-const advisoryPatience = 5 * time.Second
-
-// coordinatorState implements participant.Config.Coordinator. A silent gateway has lost its leases, and the locks of its
-// transactions are released too. If one of these transactions is still alive, it only has to restart.
-func (n *Node) coordinatorState(t *kv.TxnMeta, lock keys.Key) participant.CoordinatorState {
-	answer := func(alive bool) participant.CoordinatorState {
-		if alive {
-			return participant.CoordinatorAlive
-		}
-		return participant.CoordinatorEnded
-	}
-	if t.GatewayNode == n.identity.Node {
-		if n.stage.Load() < stageSQL {
-			return participant.CoordinatorUnknown
-		}
-		_, ok := n.db.Lookup(t.ID)
-		return answer(ok)
-	}
-	ctx, cancel := context.WithTimeout(n.ctx, gatewayTimeout)
-	defer cancel()
-	alive, err := call[bool](ctx, n.dialer, t.GatewayNode, callTxnAlive, t.ID)
-	if err == nil {
-		return answer(alive)
-	}
-	if _, ok := n.registry.Node(t.GatewayNode); !ok && n.registry.Refresh(ctx, n.dist) != nil {
-		return participant.CoordinatorUnknown // the gateway may have just joined
-	}
-	// If the gateway is silent, the call was sent through other nodes (kv/rpc), and they could not reach the gateway either.
-	if n.silent(t.GatewayNode) && !catalog.IsAdvisoryKey(lock) || n.registry.SilentFor(t.GatewayNode) > advisoryPatience {
-		return participant.CoordinatorSilent
-	}
-	return participant.CoordinatorUnknown
+func (n *Node) registerUpgradeCalls() {
+	handle(n, upgrade.Call, running(n, n.upgrader.HandleVersion))
+	handle(n, callUpgradeStatus, running(n, func(ctx context.Context, _ none) ([]upgrade.NodeVersion, error) { return n.upgrader.Versions(ctx, 0) }))
+	handle(n, callUpgradeFinalize, running(n, func(ctx context.Context, _ none) (none, error) { return none{}, n.upgrader.Finalize(ctx) }))
 }

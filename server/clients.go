@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/pgwire"
+	"github.com/spanlite/spanlite/server/clock"
 )
 
 // This file opens the sockets for clients. They accept connections from the beginning, even if the node still waits for its
@@ -67,8 +68,13 @@ func (n *Node) admitClients(context.Context) error {
 		auth.builtin = secureRules
 		n.wg.Go(func() { n.certs.warn(n.ctx) })
 	}
-	n.wg.Add(1)
-	go n.watchClock()
+	n.spawn(func(ctx context.Context) {
+		n.clockKeeper.Watch(ctx, clock.Service{Others: n.peers.OtherAddrs, Refuse: n.sql.Refuse, Drain: n.store.Drain, Undrain: func() {
+			if !n.draining.Load() {
+				n.store.Undrain()
+			}
+		}})
+	})
 	n.spawn(n.sampleVitals)
 	n.auth.Store(auth)
 	pages := newMux(n.readyPages())

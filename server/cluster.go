@@ -4,24 +4,64 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/rpc"
+	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/server/clock"
+	"github.com/spanlite/spanlite/server/events"
+	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/server/schemalock"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/lease"
+	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/txn"
+	"github.com/spanlite/spanlite/txn/locktable"
+	"github.com/spanlite/spanlite/txn/participant"
 )
 
 // infoTimeout limits the time in which a node must describe its ranges.
 const infoTimeout = 2 * time.Second
 
-// cluster gives the SQL layer information about the cluster.
-type cluster Node
+// cluster describes the cluster to the SQL layer, the console and administrators.
+type cluster struct {
+	// stage is that of the node. It says which of the other fields are set.
+	stage *atomic.Int32
+
+	// These are set from stageStore on.
+	identity storage.Identity
+	cfg      *Config
+	journal  *events.Journal
+	peers    *peer.Set
+	registry *liveness.Registry
+	dialer   *rpc.Dialer
+	graph    *locktable.Graph
+	store    *store.Store
+	dist     *dist.Sender
+
+	// These are set from stageSQL on.
+	db          *txn.DB
+	schemaLocks *schemalock.Manager
+	catalog     *lease.Source
+	schema      *schemachange.Executor
+	jobs        *job.Runner
+	sql         *sql.Server
+
+	policies policyCache
+}
 
 var _ sql.Cluster = (*cluster)(nil)
 
@@ -94,7 +134,7 @@ func (c *cluster) leaderFigures(ctx context.Context) map[keys.RangeID]store.Rang
 			continue
 		}
 		wg.Go(func() {
-			reply, err := (*Node)(c).adminAt(ctx, s.Node, &store.AdminRequest{Verb: store.VerbInfo})
+			reply, err := c.adminAt(ctx, s.Node, &store.AdminRequest{Verb: store.VerbInfo})
 			if err != nil {
 				return // its ranges are shown without figures
 			}
@@ -111,63 +151,45 @@ func (c *cluster) leaderFigures(ctx context.Context) map[keys.RangeID]store.Rang
 	return figures
 }
 
-// peerTimeout limits one request of the SQL layer to another node.
-const peerTimeout = time.Second
-
 // WakeListeners implements sql.Cluster.
 func (c *cluster) WakeListeners(ctx context.Context) {
-	askOthers(ctx, (*Node)(c), callNotify, none{}, func(none) {})
+	askOthers(ctx, c, callNotify, none{}, func(none) {})
 }
 
 // Sessions implements sql.Cluster.
 func (c *cluster) Sessions(ctx context.Context) (all []observe.Activity) {
-	askOthers(ctx, (*Node)(c), callSessions, none{}, func(reply []observe.Activity) { all = append(all, reply...) })
+	askOthers(ctx, c, callSessions, none{}, func(reply []observe.Activity) { all = append(all, reply...) })
 	return all
 }
 
 // AllSessions implements sql.Cluster.
 func (c *cluster) AllSessions(ctx context.Context) (all []observe.Activity, err error) {
-	n := (*Node)(c)
-	nodes, err := n.catalogUsers(ctx)
-	askNodes(ctx, n, nodes, callSessions, none{}, func(reply []observe.Activity) { all = append(all, reply...) })
+	nodes, err := c.catalogUsers(ctx)
+	peer.Ask(ctx, c.peers, nodes, peer.Timeout, callSessions, none{}, func(_ keys.NodeID, reply []observe.Activity) { all = append(all, reply...) })
 	return all, err
 }
 
 // Statistics implements sql.Cluster.
 func (c *cluster) Statistics(ctx context.Context, req observe.StatisticsRequest) (all []observe.Statistics) {
-	askOthers(ctx, (*Node)(c), callStats, req, func(reply observe.Statistics) { all = append(all, reply) })
+	askOthers(ctx, c, callStats, req, func(reply observe.Statistics) { all = append(all, reply) })
 	return all
 }
 
 // Signal implements sql.Cluster.
 func (c *cluster) Signal(ctx context.Context, req sql.SignalRequest) (result sql.SignalResult) {
-	askOthers(ctx, (*Node)(c), callSignal, req, func(reply sql.SignalResult) { result = max(result, reply) })
+	askOthers(ctx, c, callSignal, req, func(reply sql.SignalResult) { result = max(result, reply) })
 	return result
 }
 
 // askOthers sends a call to all other live nodes. It calls f for each reply that arrives in time, one after the other.
-func askOthers[Reply any](ctx context.Context, n *Node, name string, req any, f func(Reply)) {
-	askNodes(ctx, n, n.addLive(nil), name, req, f)
+func askOthers[Reply any](ctx context.Context, c *cluster, name string, req any, f func(Reply)) {
+	peer.Ask(ctx, c.peers, c.peers.Live(), peer.Timeout, name, req, func(_ keys.NodeID, reply Reply) { f(reply) })
 }
 
-// askNodes is like askOthers for the given nodes.
-func askNodes[Reply any](ctx context.Context, n *Node, nodes []keys.NodeID, name string, req any, f func(Reply)) {
-	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
-	defer cancel()
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for _, to := range nodes {
-		wg.Go(func() {
-			reply, err := call[Reply](ctx, n.dialer, to, name, req)
-			if err != nil {
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			f(reply)
-		})
-	}
-	wg.Wait()
+// fromAll is like askOthers for a call that returns a list. It appends the replies to out, which has the list of this node.
+func fromAll[T any](ctx context.Context, c *cluster, out []T, name string, req any) []T {
+	peer.Ask(ctx, c.peers, c.peers.Live(), infoTimeout, name, req, func(_ keys.NodeID, list []T) { out = append(out, list...) })
+	return out
 }
 
 // Clock returns the node's clock.
@@ -183,19 +205,9 @@ func (n *Node) RangeDescriptors() []*kv.RangeDescriptor { return n.store.Descrip
 // look for errors.
 func (n *Node) DescribeReplicas() []string { return n.store.Describe() }
 
-// addLive adds the other live nodes to a list.
-func (n *Node) addLive(out []keys.NodeID) []keys.NodeID {
-	for _, s := range n.registry.Snapshot() {
-		if s.Node != n.identity.Node && s.Alive && s.State != liveness.Decommissioned && !slices.Contains(out, s.Node) {
-			out = append(out, s.Node)
-		}
-	}
-	return out
-}
-
 // catalogUsers returns the other nodes that may use the catalog. The node must serve SQL.
-func (n *Node) catalogUsers(ctx context.Context) ([]keys.NodeID, error) {
-	return n.schemaLocks.Load().CatalogUsers(ctx, n.catalog)
+func (c *cluster) catalogUsers(ctx context.Context) ([]keys.NodeID, error) {
+	return c.schemaLocks.CatalogUsers(ctx, c.catalog)
 }
 
 // NodeInfo is a row of spanlite_nodes.
@@ -254,4 +266,98 @@ func (r *RangeInfo) Table() uint32 {
 		return start
 	}
 	return 0
+}
+
+// latestClock implements txn.Config.LatestClock. It ignores a silent node only if the node has no catalog lease, without which it
+// cannot commit. Silence alone proves nothing: this node may be cut off, or may have just started.
+func (c *cluster) latestClock(ctx context.Context) (hlc.Timestamp, error) {
+	others := c.peers.Live()
+	if len(others) < len(c.registry.Nodes())-1 {
+		var err error
+		if others, err = c.catalogUsers(ctx); err != nil {
+			return 0, err
+		}
+	}
+	readings := make([]hlc.Timestamp, len(others))
+	g, ctx := errgroup.WithContext(ctx)
+	for i, to := range others {
+		g.Go(func() (err error) {
+			readings[i], err = peer.Call[hlc.Timestamp](ctx, c.dialer.Call, to, clock.Call, none{})
+			return err
+		})
+	}
+	if err := g.Wait(); err != nil || len(others) == 0 {
+		return 0, err
+	}
+	return slices.Max(readings), nil
+}
+
+// silent reports whether a node was heard earlier and is silent now.
+func (c *cluster) silent(node keys.NodeID) bool {
+	if c.stage.Load() < stageStore {
+		return false
+	}
+	rec, ok := c.registry.Node(node)
+	return ok && c.store.Host().StoreSilent(rec.Store)
+}
+
+// impaired reports whether a node has said that leaders on it cannot work.
+func (c *cluster) impaired(node keys.NodeID) bool {
+	rec, ok := c.registry.Node(node)
+	return ok && c.store.Host().StoreImpaired(rec.Store)
+}
+
+// otherNodes returns the nodes that can forward messages to a node that this node cannot reach.
+func (c *cluster) otherNodes() []keys.NodeID {
+	if c.stage.Load() < stageStore {
+		return nil
+	}
+	return c.registry.Nodes()
+}
+
+// advisoryPatience is how long a gateway must be silent before the advisory locks of its sessions are released. It is longer than
+// for other locks, because no commit verifies advisory locks.
+const advisoryPatience = 5 * time.Second
+
+// gatewayTimeout limits the time to ask a gateway about one of its transactions.
+const gatewayTimeout = time.Second
+
+// coordinatorState implements participant.Config.Coordinator. A silent gateway has lost its leases, and the locks of its
+// transactions are released too. If one of these transactions is still alive, it only has to restart.
+func (c *cluster) coordinatorState(t *kv.TxnMeta, lock keys.Key) participant.CoordinatorState {
+	answer := func(alive bool) participant.CoordinatorState {
+		if alive {
+			return participant.CoordinatorAlive
+		}
+		return participant.CoordinatorEnded
+	}
+	if t.GatewayNode == c.identity.Node {
+		if c.stage.Load() < stageSQL {
+			return participant.CoordinatorUnknown
+		}
+		_, ok := c.db.Lookup(t.ID)
+		return answer(ok)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), gatewayTimeout)
+	defer cancel()
+	alive, err := peer.Call[bool](ctx, c.dialer.Call, t.GatewayNode, callTxnAlive, t.ID)
+	if err == nil {
+		return answer(alive)
+	}
+	if _, ok := c.registry.Node(t.GatewayNode); !ok && c.registry.Refresh(ctx, c.dist) != nil {
+		return participant.CoordinatorUnknown // the gateway may have just joined
+	}
+	// If the gateway is silent, the call was sent through other nodes (kv/rpc), and they could not reach the gateway either.
+	if c.silent(t.GatewayNode) && !catalog.IsAdvisoryKey(lock) || c.registry.SilentFor(t.GatewayNode) > advisoryPatience {
+		return participant.CoordinatorSilent
+	}
+	return participant.CoordinatorUnknown
+}
+
+// heldLocks returns the locks of this gateway's transactions.
+func (c *cluster) heldLocks(spans []keys.Span) []txn.HeldLock {
+	if c.stage.Load() < stageSQL {
+		return nil
+	}
+	return c.db.LocksIn(spans)
 }

@@ -32,12 +32,6 @@ const (
 type Config struct {
 	// StoreDir is the folder for the node's data. If it is empty, the store is in memory.
 	StoreDir string
-	// FS replaces the file system, and Network the network, for simulation and tests. With an FS, the store uses small files,
-	// like a store in memory.
-	FS      vfs.FS
-	Network Network
-	// ClockSource replaces the machine's clock.
-	ClockSource hlc.Source
 	// MaxOffset is the largest permitted difference between the clocks of two nodes. Default 250 ms.
 	MaxOffset time.Duration
 
@@ -81,8 +75,6 @@ type Config struct {
 
 	// RangeMaxBytes is the size in bytes above which a range splits. Default 512 MB.
 	RangeMaxBytes int64
-	// LogSegmentBytes is the size of a file of the Raft log, for simulation. By default, it depends on the size of the disk.
-	LogSegmentBytes int64
 	// GCTTL is how long old versions are kept. Default 4 h.
 	GCTTL time.Duration
 	// TimeUntilStoreDead is how long a node may be silent before its replicas are replaced. Default 1 min.
@@ -94,12 +86,19 @@ type Config struct {
 	// DrainTimeout is how long a draining node then waits for open transactions. Default 15 s.
 	DrainTimeout time.Duration
 
-	// MaxVersion is the highest cluster version that the node supports. Tests raise it to simulate the next release. Default
-	// clusterversion.Latest.
-	MaxVersion clusterversion.Version
-
 	// Logger must not block, because its callers may hold locks that other nodes wait for.
 	Logger *slog.Logger
+
+	// PauseJobs makes the node pause the jobs that it would continue. It also stops the collection of statistics and the maintenance
+	// of vector indexes.
+	PauseJobs bool
+
+	Process
+	Simulation
+}
+
+// Process connects a node with the program that runs it. An embedded node needs none of it.
+type Process struct {
 	// FlushLog waits for a limited time until Logger has written its lines. The node calls it after a fatal error. It may be nil.
 	FlushLog func()
 	// CaptureLogs makes the node's log the default logger of the process, and that of gRPC. Only a program with one node may set it.
@@ -110,13 +109,23 @@ type Config struct {
 	// Flags has the value of each flag of the process by its name, for reports, which add the defaults. It has no secrets. It is nil
 	// in an embedded node. Node.Reload replaces it, so the node reads it through currentConfig.
 	Flags map[string]string
-
-	// PauseJobs makes the node pause the jobs that it would continue. It also stops the collection of statistics and the maintenance
-	// of vector indexes.
-	PauseJobs bool
 	// LastCrash is the runtime's report of the crash that has ended the node's previous process, or nil.
 	LastCrash []byte
+}
 
+// Simulation replaces parts of a node for tests.
+type Simulation struct {
+	// FS replaces the file system, and Network the network, for simulation and tests. With an FS, the store uses small files,
+	// like a store in memory.
+	FS      vfs.FS
+	Network Network
+	// ClockSource replaces the machine's clock.
+	ClockSource hlc.Source
+	// LogSegmentBytes is the size of a file of the Raft log, for simulation. By default, it depends on the size of the disk.
+	LogSegmentBytes int64
+	// MaxVersion is the highest cluster version that the node supports. Tests raise it to simulate the next release. Default
+	// clusterversion.Latest.
+	MaxVersion clusterversion.Version
 	// functions are additional built-in functions, for tests.
 	functions []*expr.Function
 	// beforeAccount is called before a schema change or a vector index opens an account of memory, for tests. It may be nil.

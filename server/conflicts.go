@@ -3,12 +3,12 @@ package server
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/types"
@@ -25,18 +25,18 @@ const (
 func (n *Node) registerConflictCalls() {
 	handle(n, callTxnDescribe, func(_ context.Context, id kv.TxnID) (*observe.TxnInfo, error) {
 		if n.stage.Load() < stageSQL {
-			return nil, errStarting
+			return nil, peer.ErrStarting
 		}
 		if info, ok := n.sql.DescribeTxn(id); ok {
 			return &info, nil
 		}
 		return nil, nil
 	})
-	handle(n, callTxnOutcome, n.localOutcome)
-	handle(n, callNumberedTxn, n.numberedTxn)
+	handle(n, callTxnOutcome, n.cluster.localOutcome)
+	handle(n, callNumberedTxn, n.cluster.numberedTxn)
 	handle(n, callCommitter, func(_ context.Context, ts hlc.Timestamp) ([]observe.TxnInfo, error) {
 		if n.stage.Load() < stageSQL {
-			return nil, errStarting
+			return nil, peer.ErrStarting
 		}
 		if info, ok := n.sql.Observer().Committer(ts); ok {
 			return []observe.TxnInfo{info}, nil
@@ -45,16 +45,16 @@ func (n *Node) registerConflictCalls() {
 	})
 	handle(n, callConflicts, func(context.Context, none) ([]observe.ConflictInfo, error) {
 		if n.stage.Load() < stageSQL {
-			return nil, errStarting
+			return nil, peer.ErrStarting
 		}
 		return n.sql.Observer().Conflicts(), nil
 	})
-	handle(n, callWaits, running(n, func(context.Context, none) ([]observe.WaitInfo, error) { return n.waits(), nil }))
+	handle(n, callWaits, running(n, func(context.Context, none) ([]observe.WaitInfo, error) { return n.cluster.waits(), nil }))
 }
 
 // DescribeTxn implements sql.Cluster.
 func (c *cluster) DescribeTxn(ctx context.Context, node keys.NodeID, id kv.TxnID) (*observe.TxnInfo, error) {
-	return call[*observe.TxnInfo](ctx, c.dialer, node, callTxnDescribe, id)
+	return peer.Call[*observe.TxnInfo](ctx, c.dialer.Call, node, callTxnDescribe, id)
 }
 
 // Committer implements sql.Cluster.
@@ -74,11 +74,11 @@ func (c *cluster) Conflicts(ctx context.Context) ([]observe.ConflictInfo, error)
 }
 
 // waits returns the transactions that wait for locks on this node.
-func (n *Node) waits() []observe.WaitInfo {
+func (c *cluster) waits() []observe.WaitInfo {
 	ref := func(t *kv.TxnMeta) observe.TxnRef { return observe.TxnRef{ID: t.ID, Gateway: t.GatewayNode} }
 	var out []observe.WaitInfo
-	for _, w := range n.graph.Blocked() {
-		info := observe.WaitInfo{Node: n.identity.Node, Key: w.Key, Strength: w.Strength, Since: w.Since, Waiter: ref(&w.Waiter)}
+	for _, w := range c.graph.Blocked() {
+		info := observe.WaitInfo{Node: c.identity.Node, Key: w.Key, Strength: w.Strength, Since: w.Since, Waiter: ref(&w.Waiter)}
 		for i := range w.Blockers {
 			info.Blockers = append(info.Blockers, observe.BlockerRef{
 				TxnRef: ref(&w.Blockers[i].Txn), Strength: w.Blockers[i].Strength, Waiting: w.Blockers[i].Waiting})
@@ -90,7 +90,7 @@ func (n *Node) waits() []observe.WaitInfo {
 
 // Waits implements sql.Cluster. It asks the gateways of the transactions for their sessions.
 func (c *cluster) Waits(ctx context.Context) ([]observe.WaitInfo, error) {
-	list := fromAll(ctx, c, (*Node)(c).waits(), callWaits, none{})
+	list := fromAll(ctx, c, c.waits(), callWaits, none{})
 	pids := map[kv.TxnID]uint32{}
 	resolve := func(t *observe.TxnRef) {
 		pid, known := pids[t.ID]
@@ -112,31 +112,6 @@ func (c *cluster) Waits(ctx context.Context) ([]observe.WaitInfo, error) {
 		}
 	}
 	return list, nil
-}
-
-// fromAll sends a call that returns a list to all other live nodes. It appends their answers to out, which has the list of this
-// node. It ignores nodes that do not answer.
-func fromAll[T any](ctx context.Context, c *cluster, out []T, name string, req any) []T {
-	ctx, cancel := context.WithTimeout(ctx, infoTimeout)
-	defer cancel()
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for _, s := range c.registry.Snapshot() {
-		if !s.Alive || s.Node == c.identity.Node {
-			continue
-		}
-		wg.Go(func() {
-			list, err := call[[]T](ctx, c.dialer, s.Node, name, req)
-			if err != nil {
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			out = append(out, list...)
-		})
-	}
-	wg.Wait()
-	return out
 }
 
 // conflictsView returns spanlite_conflicts.

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/pgwire"
@@ -18,20 +17,20 @@ import (
 )
 
 // consoleNode gives the console access to a node.
-type consoleNode Node
+type consoleNode struct{ n *Node }
 
 // Dial implements console.Node.
-func (c *consoleNode) Dial(peer pgwire.Peer) (*pgwire.Pipe, error) {
-	if c.draining.Load() {
+func (c consoleNode) Dial(peer pgwire.Peer) (*pgwire.Pipe, error) {
+	if c.n.draining.Load() {
 		return nil, errDraining
 	}
-	return c.wire.Dial(peer), nil
+	return c.n.wire.Dial(peer), nil
 }
 
 // RoleWithoutPassword implements console.Node.
-func (c *consoleNode) RoleWithoutPassword(peer pgwire.Peer) string {
+func (c consoleNode) RoleWithoutPassword(peer pgwire.Peer) string {
 	role := cmp.Or(peer.Certificate, sql.RootUser)
-	method, err := c.auth.Load().Method(pgwire.Login{User: role, Database: sql.DefaultDatabase, Peer: peer})
+	method, err := c.n.auth.Load().Method(pgwire.Login{User: role, Database: sql.DefaultDatabase, Peer: peer})
 	if err != nil || method == pgwire.SCRAM {
 		return ""
 	}
@@ -39,8 +38,8 @@ func (c *consoleNode) RoleWithoutPassword(peer pgwire.Peer) string {
 }
 
 // Rights implements console.Node.
-func (c *consoleNode) Rights(ctx context.Context, name string) func() console.Rights {
-	roles := func() *catalog.Collection { return catalog.NewCollection(c.catalog, nil, nil) }
+func (c consoleNode) Rights(ctx context.Context, name string) func() console.Rights {
+	roles := func() *catalog.Collection { return catalog.NewCollection(c.n.catalog, nil, nil) }
 	role, err := roles().Role(ctx, name)
 	return func() console.Rights {
 		if err != nil {
@@ -63,58 +62,41 @@ func (c *consoleNode) Rights(ctx context.Context, name string) func() console.Ri
 }
 
 // Status implements console.Node.
-func (c *consoleNode) Status(ctx context.Context) (any, error) {
-	nodes, err := (*cluster)(c).Nodes(ctx)
+func (c consoleNode) Status(ctx context.Context) (any, error) {
+	nodes, err := c.n.cluster.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
 	nodes = slices.DeleteFunc(nodes, func(n NodeInfo) bool { return n.State == liveness.Decommissioned.String() })
 	return map[string]any{
-		"node": c.identity.Node, "cluster": (*Node)(c).ClusterID(), "version": release, "nodes": nodes, "findings": (*Node)(c).findings(ctx),
+		"node": c.n.identity.Node, "cluster": c.n.ClusterID(), "version": release, "nodes": nodes, "findings": c.n.findings(ctx),
 	}, nil
 }
 
 // Drain implements console.Node.
-func (c *consoleNode) Drain(ctx context.Context, node uint32) error {
-	_, err := (*Node)(c).handleDrain(ctx, nodeRequest{keys.NodeID(node)})
+func (c consoleNode) Drain(ctx context.Context, node uint32) error {
+	_, err := c.n.admin.handleDrain(ctx, nodeRequest{keys.NodeID(node)})
 	return err
 }
 
 // Decommission implements console.Node.
-func (c *consoleNode) Decommission(ctx context.Context, node uint32) error {
-	n, id := (*Node)(c), keys.NodeID(node)
-	if _, err := n.handleDecommission(ctx, nodeRequest{id}); err != nil {
+func (c consoleNode) Decommission(ctx context.Context, node uint32) error {
+	n, id := c.n, keys.NodeID(node)
+	if _, err := n.admin.handleDecommission(ctx, nodeRequest{id}); err != nil {
 		return err
 	}
-	n.spawn(func(ctx context.Context) { n.finishDecommission(ctx, id) })
+	n.spawn(func(ctx context.Context) { n.admin.finishDecommission(ctx, id) })
 	return nil
 }
 
 // Recommission implements console.Node.
-func (c *consoleNode) Recommission(ctx context.Context, node uint32) error {
-	_, err := (*Node)(c).handleRecommission(ctx, nodeRequest{keys.NodeID(node)})
+func (c consoleNode) Recommission(ctx context.Context, node uint32) error {
+	_, err := c.n.admin.handleRecommission(ctx, nodeRequest{keys.NodeID(node)})
 	return err
 }
 
 // Audit implements console.Node.
-func (c *consoleNode) Audit(role string, peer pgwire.Peer, action string, node uint32) {
-	c.audit.Record(role, "console action", slog.String("user", role), slog.String("client", peer.Addr.String()),
+func (c consoleNode) Audit(role string, peer pgwire.Peer, action string, node uint32) {
+	c.n.audit.Record(role, "console action", slog.String("user", role), slog.String("client", peer.Addr.String()),
 		slog.String("action", action), slog.String("subject", keys.NodeID(node).String()))
-}
-
-// decommissionPoll is how often finishDecommission checks whether replicas are left.
-const decommissionPoll = time.Second
-
-// finishDecommission continues a decommission until it is complete or taken back. So the operator may close the console.
-func (n *Node) finishDecommission(ctx context.Context, id keys.NodeID) {
-	for kv.Sleep(ctx, decommissionPoll) == nil {
-		if n.registry.Refresh(ctx, n.dist) != nil {
-			continue
-		}
-		rec, _ := n.registry.Node(id)
-		if rec.State != liveness.Decommissioning {
-			return
-		}
-		_, _ = n.continueDecommission(ctx, rec) // the next round tries again
-	}
 }

@@ -9,7 +9,7 @@
 //	grpc.Server      raftgroup/transport and kv/rpc; runs before the node has an
 //	                 identity, so that it can be initialised
 //	hlc.Clock        compared with other nodes' clocks, and started above every
-//	                 timestamp used before a restart (clock.go)
+//	                 timestamp used before a restart (package clock)
 //	identity         from the engine, from a new cluster, or by joining one (join.go)
 //	store.Store      replicas over raftgroup.Host; NewParticipant connects kv/replica
 //	                 with txn/participant
@@ -18,6 +18,19 @@
 //	lease.Source     the catalog
 //	sql.Server       sessions
 //
+// # Parts
+//
+// A Node gives each part what it needs in a struct. No part in another package knows the Node.
+//
+//	peer.Set            the other nodes, and calls to them
+//	clock.Keeper        the bound of the clock, and comparisons with other clocks
+//	locks.Prober        deadlocks between nodes; locks.Finder searches for lost locks
+//	schemalock.Manager  locks on tables, on all nodes
+//	upgrade.Upgrader    the finalisation of upgrades
+//	backupjob.Service   backups, schedules and restores
+//	cluster             facts about the cluster for SQL and the console
+//	admin               drains, decommissions and operations on ranges
+//
 // # Goroutines
 //
 // Each layer has its own goroutines and waits for them in Close. This package starts the following ones for each node, and Stop
@@ -25,8 +38,8 @@
 //
 //	three accept loops    for nodes, SQL clients and HTTP
 //	Registry.Run          refreshes the records of the nodes
-//	keepClockBound        raises the stored bound of the clock
-//	watchClock            compares the clock with those of other nodes
+//	Keeper.KeepBound      raises the stored bound of the clock
+//	Keeper.Watch          compares the clock with those of other nodes
 //	watchForRecovery      ends the node if the others were recovered without it
 //	keepBallast           creates the ballast file
 //	watchFreeSpace        warns of a disk that fills up

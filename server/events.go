@@ -73,13 +73,13 @@ func (n *Node) nameInLog(id keys.NodeID) {
 // startWatcher starts to watch the cluster and the disk. It does not wait for a quorum, so that the log says which nodes are missing.
 func (n *Node) startWatcher(context.Context) error {
 	w := clusterwatch.New(clusterwatch.Config{
-		Self: n.identity.Node, Log: n.loggers, Nodes: n.registry.Snapshot, Ranges: n.knownRanges, Policies: n.Policies,
+		Self: n.identity.Node, Log: n.loggers, Nodes: n.registry.Snapshot, Ranges: n.knownRanges, Policies: n.cluster.Policies,
 		Placement: placement.Config{TimeUntilDead: n.cfg.TimeUntilStoreDead},
 		Ready:     n.ready.Load, Impaired: n.store.Host().StoreImpaired, DiskFailed: n.farewells.has,
 	})
 	n.watcher.Store(w)
 	n.spawn(w.Run)
-	if n.onDisk() || n.cfg.FS != nil {
+	if n.folder.onDisk() || n.cfg.FS != nil {
 		n.spawn(n.watchDiskWait)
 	}
 	return nil
@@ -116,7 +116,7 @@ func (n *Node) startJournal(context.Context) error {
 
 // storesEvents reports whether the node writes its events. A single node in memory does not, because its store ends with it.
 func (n *Node) storesEvents() bool {
-	return n.onDisk() || !n.alone()
+	return n.folder.onDisk() || !n.alone()
 }
 
 // closeLog logs the summaries and the stop. After an orderly drain, it also writes the last events.

@@ -30,7 +30,7 @@ func (n *Node) sayFarewell(err error) {
 	}
 	ctx, cancel := context.WithTimeout(n.ctx, farewellTimeout)
 	defer cancel()
-	askOthers(ctx, n, callFarewell, n.identity.Node, func(none) {})
+	askOthers(ctx, &n.cluster, callFarewell, n.identity.Node, func(none) {})
 }
 
 func (n *Node) handleFarewell(_ context.Context, id keys.NodeID) (none, error) {

@@ -15,7 +15,10 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/server/backupjob"
+	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/doctor"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/server/report"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
@@ -127,7 +130,7 @@ func (n *Node) facts(parent context.Context, maxAge time.Duration) doctor.Facts 
 	}
 	if n.ready.Load() && !n.cutOff() {
 		wg.Go(func() {
-			if work, at := n.lastWork.get(ctx, n, maxAge, n.readWork); time.Since(at) < staleAge {
+			if work, at := n.lastWork.get(ctx, n, maxAge, workReader{&n.cluster, &n.backups}.readWork); time.Since(at) < staleAge {
 				f.Work = work
 			}
 		})
@@ -176,7 +179,7 @@ func (n *Node) updateNodeFacts(ctx context.Context, old []doctor.Node) []doctor.
 func (n *Node) nodeFacts() (nodes []doctor.Node) {
 	clocks := map[keys.NodeID]*doctor.Clock{n.identity.Node: {}}
 	for _, o := range n.dialer.Offsets() {
-		if age := time.Duration(n.clock.Wall()-o.AtMicros) * time.Microsecond; age.Abs() <= clockReadingAge {
+		if age := time.Duration(n.clock.Wall()-o.AtMicros) * time.Microsecond; age.Abs() <= clock.ClockReadingAge {
 			clocks[o.Node] = &doctor.Clock{Ahead: o.Offset, Error: o.RoundTrip / 2}
 		}
 	}
@@ -188,7 +191,7 @@ func (n *Node) nodeFacts() (nodes []doctor.Node) {
 			ID: s.Node, Addr: s.Addr, Release: s.Version, State: doctor.State(s.State.String()), Down: s.Down, Silent: s.Silent,
 			Impaired: n.store.Host().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Node],
 			DiskFailed:    n.farewells.has(s.Node, s.StartedMicros),
-			Stuck:         s.State == liveness.Decommissioning && n.checkDecommission(s.Store) != nil,
+			Stuck:         s.State == liveness.Decommissioning && n.cluster.checkDecommission(s.Store) != nil,
 			CapacityBytes: s.Load.CapacityBytes, AvailableBytes: s.Load.AvailableBytes, ReserveBytes: store.SpaceReserve(s.Load.CapacityBytes),
 		})
 	}
@@ -216,9 +219,9 @@ func (n *Node) askVitals(ctx context.Context, node *doctor.Node) {
 // callSick is like call, but also reaches a node whose disk hangs. The dialer refuses such a node as silent, although it can answer
 // calls that need no disk. The call may run twice.
 func callSick[Reply any](ctx context.Context, n *Node, to keys.NodeID, name string, req any) (Reply, error) {
-	reply, err := call[Reply](ctx, n.dialer, to, name, req)
-	if addr, ok := n.registry.NodeAddr(to); ok && isA[*rpc.CallError](err) && !n.isDown(to) {
-		return callAddr[Reply](ctx, n.dialer, addr, name, req)
+	reply, err := peer.Call[Reply](ctx, n.dialer.Call, to, name, req)
+	if addr, ok := n.registry.NodeAddr(to); ok && backupjob.IsA[*rpc.CallError](err) && !n.peers.IsDown(to) {
+		return peer.Call[Reply](ctx, n.dialer.CallAddr, addr, name, req)
 	}
 	return reply, err
 }

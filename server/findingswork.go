@@ -11,6 +11,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/doctor"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
@@ -24,11 +25,17 @@ const (
 	preparedMax = 100
 )
 
+// workReader reads the state of jobs, slots and transactions for findings.
+type workReader struct {
+	*cluster
+	backups *backupjob.Service
+}
+
 // readWork reads the facts for package doctor that need a quorum.
-func (n *Node) readWork(ctx context.Context) (*doctor.Work, error) {
+func (r workReader) readWork(ctx context.Context) (*doctor.Work, error) {
 	w := new(doctor.Work)
 	group, ctx := errgroup.WithContext(ctx)
-	for _, read := range []func(context.Context, *doctor.Work) error{n.readSchedules, n.readJobs, n.readSlots, n.readPrepared, n.readBlockers} {
+	for _, read := range []func(context.Context, *doctor.Work) error{r.readSchedules, r.readJobs, r.readSlots, r.readPrepared, r.readBlockers} {
 		group.Go(func() error { return read(ctx, w) }) // each sets other fields
 	}
 	return w, group.Wait()
@@ -41,8 +48,8 @@ func timeOrZero(ts hlc.Timestamp) time.Time {
 	return ts.Time()
 }
 
-func (n *Node) readSchedules(ctx context.Context, w *doctor.Work) error {
-	schedules, err := (*backups)(n).schedules(ctx)
+func (r workReader) readSchedules(ctx context.Context, w *doctor.Work) error {
+	schedules, err := r.backups.Schedules(ctx)
 	for _, s := range schedules {
 		w.Schedules = append(w.Schedules, doctor.Schedule{
 			Job: s.Job, Paused: s.Status == job.Paused.String(), Failing: s.Error != "", Archive: s.Archive,
@@ -52,12 +59,12 @@ func (n *Node) readSchedules(ctx context.Context, w *doctor.Work) error {
 	return err
 }
 
-func (n *Node) readJobs(ctx context.Context, w *doctor.Work) error {
-	jobs, err := n.jobs.List(ctx)
+func (r workReader) readJobs(ctx context.Context, w *doctor.Work) error {
+	jobs, err := r.jobs.List(ctx)
 	if err != nil {
 		return err
 	}
-	changes, err := n.schema.Jobs(ctx)
+	changes, err := r.schema.Jobs(ctx)
 	for _, j := range append(jobs, changes...) {
 		switch {
 		case j.Status == job.Paused && j.Crashed():
@@ -79,16 +86,16 @@ func (n *Node) readJobs(ctx context.Context, w *doctor.Work) error {
 	return err
 }
 
-func (n *Node) readSlots(ctx context.Context, w *doctor.Work) error {
-	slots, err := n.sql.Slots(ctx)
+func (r workReader) readSlots(ctx context.Context, w *doctor.Work) error {
+	slots, err := r.sql.Slots(ctx)
 	for _, s := range slots {
 		w.Slots = append(w.Slots, doctor.Slot{Name: s.Name, Lost: s.Lost, Protected: s.Needed.Snapshot().Time()})
 	}
 	return err
 }
 
-func (n *Node) readPrepared(ctx context.Context, w *doctor.Work) error {
-	db := session.CatalogDB(n.db)
+func (r workReader) readPrepared(ctx context.Context, w *doctor.Work) error {
+	db := session.CatalogDB(r.db)
 	rows, err := catalog.PreparedTransactions(ctx, db)
 	if err != nil {
 		return err
@@ -108,13 +115,13 @@ func (n *Node) readPrepared(ctx context.Context, w *doctor.Work) error {
 	return nil
 }
 
-func (n *Node) readBlockers(ctx context.Context, w *doctor.Work) error {
+func (r workReader) readBlockers(ctx context.Context, w *doctor.Work) error {
 	type holder struct {
 		id kv.TxnID
 		doctor.Blocker
 	}
 	holders := map[kv.TxnID]*holder{}
-	for _, wait := range fromAll(ctx, (*cluster)(n), n.waits(), callWaits, none{}) {
+	for _, wait := range fromAll(ctx, r.cluster, r.waits(), callWaits, none{}) {
 		for _, b := range wait.Blockers {
 			if b.Waiting {
 				continue
@@ -135,9 +142,9 @@ func (n *Node) readBlockers(ctx context.Context, w *doctor.Work) error {
 			break
 		}
 		var info observe.TxnInfo
-		if h.Node == n.identity.Node {
-			info, _ = n.sql.DescribeTxn(h.id)
-		} else if remote, err := (*cluster)(n).DescribeTxn(ctx, h.Node, h.id); err == nil && remote != nil {
+		if h.Node == r.identity.Node {
+			info, _ = r.sql.DescribeTxn(h.id)
+		} else if remote, err := r.DescribeTxn(ctx, h.Node, h.id); err == nil && remote != nil {
 			info = *remote
 		}
 		if h.PID = info.PID; strings.HasPrefix(info.State, "idle in transaction") {

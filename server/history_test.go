@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -24,17 +25,21 @@ func TestHistoryIsInvisible(t *testing.T) {
 		_, err := admin.Split(ctx, 0, key)
 		require.NoError(t, err)
 	}
-	refuse := func(r backup.Record) error {
-		t.Errorf("a backup has the key %s", KeyString(r.Key))
-		return nil
+	loc, err := backup.Create(ctx, t.TempDir(), nil, n.ClusterID())
+	require.NoError(t, err)
+	defer loc.Close()
+	requireNoExport := func(after hlc.Timestamp) {
+		layer := backup.Layer{Kind: backup.Incremental, After: after, UpTo: n.clock.Now()}
+		files, err := n.backups.Export(ctx, loc.NewWriter(layer), after, layer.UpTo, []keys.Span{span}, nil)
+		require.NoError(t, err)
+		require.Empty(t, files)
 	}
 	before := n.clock.Now()
 	require.NoError(t, n.db.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: catalog.SystemKey(catalog.SysHistory, 1), Value: []byte{1}}}}))
-	_, err = exportPage(ctx, (*backupSender)(n), span, n.clock.Now(), exportPageBytes, refuse)
-	require.NoError(t, err)
-	require.NoError(t, n.exportChanges(ctx, span, before, n.clock.Now(), refuse))
+	requireNoExport(0)
+	requireNoExport(before)
 	require.NoError(t, n.db.Clear(ctx, span.Start, span.End))
-	require.NoError(t, n.exportChanges(ctx, span, before, n.clock.Now(), refuse))
+	requireNoExport(before)
 
 	// Read the history and the next range equally often, until the latter is busy.
 	qps := func(key keys.Key) float64 {

@@ -47,7 +47,7 @@ func (n *Node) startPages() map[string]http.Handler {
 
 // readyPages returns /metrics and the pages of the console, like startPages.
 func (n *Node) readyPages() map[string]http.Handler {
-	pages := console.New((*consoleNode)(n)).Routes()
+	pages := console.New(consoleNode{n}).Routes()
 	pages["GET /metrics"] = n.metricsHandler()
 	return pages
 }
@@ -70,7 +70,7 @@ func (n *Node) isAdministrator(r *http.Request) bool {
 	if n.cfg.CertsDir != "" {
 		return peer.Certificate == sql.RootUser || peer.Certificate == NodeCertName
 	}
-	return n.auth.Load() == nil || (*consoleNode)(n).RoleWithoutPassword(peer) != "" // a starting node has no sessions yet
+	return n.auth.Load() == nil || (consoleNode{n}).RoleWithoutPassword(peer) != "" // a starting node has no sessions yet
 }
 
 // isOpen reports whether a path is open to all. Monitoring uses these paths.

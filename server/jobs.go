@@ -15,13 +15,9 @@ import (
 
 // jobWorkers returns the workers for all kinds of jobs, except for schema changes.
 func (n *Node) jobWorkers() map[job.Kind]job.Worker {
-	return map[job.Kind]job.Worker{
-		job.Backup:       (*backupWorker)(n),
-		job.Restore:      (*restoreWorker)(n),
-		job.Schedule:     (*scheduleWorker)(n),
-		job.Changefeed:   n.changefeeds(),
-		job.Subscription: n.sql.SubscriptionWorker(),
-	}
+	workers := n.backups.Workers()
+	workers[job.Changefeed], workers[job.Subscription] = n.changefeeds(), n.sql.SubscriptionWorker()
+	return workers
 }
 
 func (n *Node) changefeeds() *changefeed.Feeds {

@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/server/events"
+	"github.com/spanlite/spanlite/server/peer"
 )
 
 const (
@@ -31,7 +32,7 @@ func (n *Node) identify(ctx context.Context) error {
 	id, ok, err := n.engine.Identity()
 	switch {
 	case err != nil:
-		return fmt.Errorf("--store=%s: %w", n.dir, err)
+		return fmt.Errorf("--store=%s: %w", n.folder.dir, err)
 	case ok:
 		n.identity = id
 		return nil
@@ -111,9 +112,9 @@ func (n *Node) tryJoin(ctx context.Context) (joined bool, problems []string, err
 			continue
 		}
 		if err := n.storeAdmission(reply); err != nil {
-			return false, nil, fmt.Errorf("--store=%s: %w", n.dir, err)
+			return false, nil, fmt.Errorf("--store=%s: %w", n.folder.dir, err)
 		}
-		n.identity, n.peers = reply.Identity, reply.Nodes
+		n.identity, n.admitted = reply.Identity, reply.Nodes
 		n.nameInLog(n.identity.Node)
 		n.log.Info(fmt.Sprintf("%s has joined the cluster", n.identity.Node), events.About(events.Node, nil), "cluster", n.identity.Cluster, "through", addr)
 		return true, nil, nil
@@ -176,7 +177,7 @@ func (n *Node) findPeers(ctx context.Context) {
 			continue
 		}
 		callCtx, cancel := context.WithTimeout(ctx, joinTimeout)
-		records, err := callAddr[[]liveness.Record](callCtx, n.dialer, addr, callNodeRecords, nil)
+		records, err := peer.Call[[]liveness.Record](callCtx, n.dialer.CallAddr, addr, callNodeRecords, nil)
 		cancel()
 		if err != nil {
 			n.log.Debug("join address does not answer", "address", addr, "error", err)
@@ -185,4 +186,30 @@ func (n *Node) findPeers(ctx context.Context) {
 		n.adoptPeers(records)
 		return
 	}
+}
+
+// clusterAddrs returns the addresses of the other nodes from the stored records, because the registry is not open yet.
+func (n *Node) clusterAddrs() ([]string, error) {
+	id, ok, err := n.engine.Identity()
+	if err != nil {
+		return nil, err
+	}
+	saved, err := liveness.Saved(n.engine)
+	if err != nil {
+		return nil, err
+	}
+	var addrs []string
+	for _, r := range saved {
+		if r.Node != id.Node && r.Addr != "" && r.State != liveness.Decommissioned {
+			addrs = append(addrs, r.Addr)
+		}
+	}
+	if !ok {
+		for _, addr := range n.cfg.Join {
+			if !n.isSelf(addr) {
+				addrs = append(addrs, addr)
+			}
+		}
+	}
+	return addrs, nil
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"github.com/spanlite/spanlite/kv/histogram"
+	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/metrics"
 	"github.com/spanlite/spanlite/server/tracing"
 	"github.com/spanlite/spanlite/sql/job"
@@ -18,8 +18,6 @@ import (
 type telemetry struct {
 	// metrics are cheap to gather and never wait for other nodes. probed has the others. Both are set from stageSQL on.
 	metrics, probed *prometheus.Registry
-	// tableWaitTimes has the durations of waits for locks on tables.
-	tableWaitTimes histogram.Durations
 	// tracer is nil without Config.OTLPEndpoint.
 	tracer       *tracing.Tracer
 	traceMetrics tracing.Metrics
@@ -34,7 +32,7 @@ func (n *Node) openMetrics() {
 			"trace": &n.traceMetrics,
 		},
 		Engine: n.engine, Transport: n.transport, Dialer: n.dialer, Nodes: n.registry, Version: n.version, SQL: &n.sql.Observer().Metrics,
-		TableWaits: &n.tableWaitTimes,
+		TableWaits: &n.tableWaits.times,
 		Memory:     n.memory, MemoryBytes: n.cfg.SQLMemoryBytes, MaxConnections: n.cfg.MaxConnections, MaxOffset: n.cfg.MaxOffset,
 		Connections: n.wire.Connections, Disk: n.storeDiskSpace, DiskWait: n.diskWait, Certificates: n.certificateExpiries,
 	})
@@ -51,10 +49,10 @@ func (n *Node) metricsHandler() http.Handler {
 
 // storeDiskSpace is like diskSpace, but returns zeros if the store is not on a disk.
 func (n *Node) storeDiskSpace() (capacity, available int64) {
-	if !n.onDisk() {
+	if !n.folder.onDisk() {
 		return 0, 0
 	}
-	return diskSpace(n.dir)
+	return diskSpace(n.folder.dir)
 }
 
 func (n *Node) certificateExpiries() map[string]time.Time {
@@ -67,7 +65,7 @@ func (n *Node) certificateExpiries() map[string]time.Time {
 
 // scheduleState implements metrics.Probed.Schedule.
 func scheduleState(j *job.Job) (state metrics.Schedule, err error) {
-	s, p, err := decodeJob[scheduleJob, scheduleProgress](j)
+	s, p, err := backupjob.DecodeJob[backupjob.ScheduleJob, backupjob.ScheduleProgress](j)
 	if err != nil {
 		return state, err
 	}
@@ -75,7 +73,7 @@ func scheduleState(j *job.Job) (state metrics.Schedule, err error) {
 		state.Archived = p.Archived
 	}
 	if state.Due = j.Created.Time(); p.Backup != 0 {
-		state.Due, _, err = s.due(p)
+		state.Due, _, err = s.Due(p)
 	}
 	return state, err
 }

@@ -32,10 +32,15 @@ import (
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/raftgroup"
 	"github.com/spanlite/spanlite/raftgroup/transport"
+	"github.com/spanlite/spanlite/server/backupjob"
+	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/clusterwatch"
 	"github.com/spanlite/spanlite/server/events"
+	"github.com/spanlite/spanlite/server/locks"
 	"github.com/spanlite/spanlite/server/logfile"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/server/schemalock"
+	"github.com/spanlite/spanlite/server/upgrade"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -55,11 +60,9 @@ import (
 
 // Node is a running node. Its methods are safe for concurrent use.
 type Node struct {
-	cfg Config
-	log *slog.Logger
-	// fs is the file system of the store, and dir its folder.
-	fs          vfs.FS
-	dir         string
+	cfg         Config
+	log         *slog.Logger
+	folder      folder
 	descriptors descriptors
 	identity    storage.Identity
 	clock       *hlc.Clock
@@ -73,6 +76,18 @@ type Node struct {
 	telemetry // metrics and traces; see metrics.go
 	lifecycle // start and stop
 	diagnosis // see findings.go
+
+	// The parts get their fields in the step of the start that opens the layers which they need.
+	clockKeeper clock.Keeper
+	peers       peer.Set
+	prober      locks.Prober
+	lockFinder  locks.Finder
+	tableWaits  tableWaits
+	witnesses   witnesses
+	cluster     cluster
+	admin       admin
+	upgrader    upgrade.Upgrader
+	backups     backupjob.Service
 }
 
 // logs has the parts of a node's log, and its audit log.
@@ -122,7 +137,6 @@ type storageKV struct {
 	sender      lazySender
 	dist        *dist.Sender
 	db          *txn.DB
-	lostLocks   lostLocks
 }
 
 // sqlLayer has the SQL layers, from the bottom up.
@@ -133,7 +147,6 @@ type sqlLayer struct {
 	tempBytes   atomic.Int64
 	scans       *exec.RemoteScans
 	catalog     *lease.Source
-	policies    policyCache
 	schemaLocks atomic.Pointer[schemalock.Manager] // nil until SQL starts
 	schema      *schemachange.Executor
 	jobs        *job.Runner
@@ -151,11 +164,11 @@ type lifecycle struct {
 	// stage says which fields are set, so that calls of other nodes can use them.
 	stage atomic.Int32
 
-	// initialise is closed by 'spanlite init'. identified is closed when the node knows its id. peers has the nodes of the
+	// initialise is closed by 'spanlite init'. identified is closed when the node knows its id. admitted has the nodes of the
 	// cluster at the time when this node joined it.
 	initialise, identified chan struct{}
 	initOnce               sync.Once
-	peers                  []liveness.Record
+	admitted               []liveness.Record
 
 	// reloaded is the configuration after the last call of Reload, or nil.
 	reloaded atomic.Pointer[Config]
@@ -164,8 +177,6 @@ type lifecycle struct {
 	draining atomic.Bool
 	// drained is closed when the drain is complete.
 	drained chan struct{}
-	// finalizing is true once a goroutine finalises the upgrade.
-	finalizing atomic.Bool
 
 	failure chan error
 	// abortStart makes Start return an error. It does nothing during a restore.
@@ -221,13 +232,15 @@ func newNode(cfg Config) *Node {
 	n.drained = make(chan struct{})
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.openLog()
+	n.folder.log, n.cluster.stage = n.log, &n.stage
+	n.admin = admin{cluster: &n.cluster, node: n, ready: &n.ready, draining: &n.draining, connections: func() int { return n.wire.Connections() }}
 	return n
 }
 
 func (n *Node) start(ctx context.Context) error {
 	for _, step := range []func(context.Context) error{
 		n.openListeners, n.openCertificates, n.greetClients, n.openEngine, n.serveRPC, n.openClock, n.identify, n.openTracer,
-		n.openStore, n.startWatcher, n.startRecoveryWatch, n.joinCluster, n.checkVersion, n.openSQL, n.recordHistory, n.admitClients,
+		n.openStore, n.startWatcher, n.startRecoveryWatch, n.joinCluster, n.upgrader.Resume, n.openSQL, n.recordHistory, n.admitClients,
 		n.startJournal,
 	} {
 		if err := step(ctx); err != nil {
@@ -273,43 +286,43 @@ func (n *Node) openListeners(context.Context) error {
 
 // openEngine opens the folder and the engine, and creates the clock.
 func (n *Node) openEngine(context.Context) error {
-	n.fs, n.dir = n.cfg.FS, n.cfg.StoreDir
+	n.folder.fs, n.folder.dir = n.cfg.FS, n.cfg.StoreDir
 	opts := storage.Options{CacheBytes: n.cfg.CacheBytes, MaxOpenFiles: n.descriptors.tables, MaxVersion: n.cfg.MaxVersion, Log: n.log}
 	switch {
-	case n.fs == nil && n.dir == "":
-		n.fs, n.dir = vfs.NewMem(), "store"
+	case n.folder.fs == nil && n.folder.dir == "":
+		n.folder.fs, n.folder.dir = vfs.NewMem(), "store"
 		opts.CacheBytes, opts.MemTableBytes = min(n.cfg.CacheBytes, 16<<20), 16<<20
-	case n.fs == nil:
-		n.fs = diskFS
-	case n.dir == "":
-		n.dir = "store"
+	case n.folder.fs == nil:
+		n.folder.fs = diskFS
+	case n.folder.dir == "":
+		n.folder.dir = "store"
 	}
 	if n.cfg.FS != nil {
 		opts.MemTableBytes = 16 << 20
 		opts.BulkBytes = 4 << 10 // tests have little data
 	}
-	if err := makeDir(n.fs, n.dir); err != nil {
-		return fmt.Errorf("--store=%s: %w", n.dir, err)
+	if err := makeDir(n.folder.fs, n.folder.dir); err != nil {
+		return fmt.Errorf("--store=%s: %w", n.folder.dir, err)
 	}
 	if len(n.cfg.Join) == 0 {
-		n.cfg.Join = readJoinFile(n.fs, n.dir)
+		n.cfg.Join = readJoinFile(n.folder.fs, n.folder.dir)
 	}
-	if err := n.makeRoom(); err != nil {
+	if err := n.folder.makeRoom(); err != nil {
 		return err
 	}
-	if n.onDisk() {
-		if err := n.makePrivate(); err != nil {
-			return fmt.Errorf("--store=%s: %w", n.dir, err)
+	if n.folder.onDisk() {
+		if err := n.folder.makePrivate(); err != nil {
+			return fmt.Errorf("--store=%s: %w", n.folder.dir, err)
 		}
 	}
-	if _, err := n.fs.Stat(n.fs.PathJoin(n.dir, restoringFile)); err == nil {
-		return fmt.Errorf("--store=%s: %w", n.dir, errRestoring)
+	if _, err := n.folder.fs.Stat(n.folder.fs.PathJoin(n.folder.dir, restoringFile)); err == nil {
+		return fmt.Errorf("--store=%s: %w", n.folder.dir, errRestoring)
 	}
-	opts.FS, opts.Dir = n.fs, n.fs.PathJoin(n.dir, "state")
+	opts.FS, opts.Dir = n.folder.fs, n.folder.fs.PathJoin(n.folder.dir, "state")
 	opts.Events = n.engineEvents()
 	engine, err := storage.Open(opts)
 	if err != nil {
-		return fmt.Errorf("--store=%s: %w", n.dir, err)
+		return fmt.Errorf("--store=%s: %w", n.folder.dir, err)
 	}
 	n.engine, n.version = engine, engine.ClusterVersion()
 	if id, ok, _ := engine.Identity(); ok { // identify reports an error
@@ -317,9 +330,9 @@ func (n *Node) openEngine(context.Context) error {
 	}
 	n.clock = hlc.NewClock(n.cfg.ClockSource, 0)
 	n.clock.KeepSteady()
-	if n.onDisk() {
-		n.spawn(n.keepBallast)
-		n.spawn(n.watchFreeSpace)
+	if n.folder.onDisk() {
+		n.spawn(n.folder.keepBallast)
+		n.spawn(n.folder.watchFreeSpace)
 	}
 	return nil
 }
@@ -354,7 +367,7 @@ func (n *Node) serveRPC(context.Context) error {
 	})
 	n.dialer = rpc.NewDialer(rpc.Config{
 		Clock: n.clock, Credentials: clientCreds, Dial: dialSocket(n.cfg.Network), Codec: n.scans.Codec(),
-		Identity: func() storage.Identity { return n.identity }, Silent: n.silent, Impaired: n.impaired, Nodes: n.otherNodes,
+		Identity: func() storage.Identity { return n.identity }, Silent: n.cluster.silent, Impaired: n.cluster.impaired, Nodes: n.cluster.otherNodes,
 		Resolve: func(id keys.NodeID) (string, bool) {
 			if n.registry == nil {
 				return "", false
@@ -378,6 +391,27 @@ func (n *Node) serveRPC(context.Context) error {
 	return nil
 }
 
+// openClock starts the clock above all timestamps that the node has used before.
+func (n *Node) openClock(ctx context.Context) error {
+	known, err := n.clusterAddrs()
+	if err != nil {
+		return fmt.Errorf("--store=%s: %w", n.folder.dir, err)
+	}
+	n.clockKeeper = clock.Keeper{
+		Clock: n.clock, MaxOffset: n.cfg.MaxOffset, FS: n.folder.fs, Dir: n.folder.dir, DiskWatch: &n.diskWatch, Engine: n.engine, Dialer: n.dialer,
+		Log: n.log, Known: known, Joins: len(n.cfg.Join) > 0, WaitFor: n.waitFor, RebuildCommand: n.rebuildCommand,
+	}
+	if err := n.clockKeeper.Open(ctx); err != nil {
+		return err
+	}
+	n.wg.Go(func() {
+		if err := n.clockKeeper.KeepBound(n.ctx); err != nil {
+			n.fatal(err)
+		}
+	})
+	return nil
+}
+
 // openStore opens the replicas and the routing of batches.
 func (n *Node) openStore(context.Context) error {
 	var err error
@@ -387,11 +421,14 @@ func (n *Node) openStore(context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.adoptPeers(n.peers)
+	n.peers = peer.Set{Self: n.identity.Node, Registry: n.registry, Send: n.dialer.Call}
+	n.adoptPeers(n.admitted)
 	n.nodesChanged() // sets the clock's maximum offset before the store is opened
 	n.graph = locktable.NewGraph(locktable.GraphConfig{
-		Node: n.identity.Node, Prober: (*prober)(n), MaxLocks: int(memoryShare(8, 64<<20) / locktable.LockBytes),
+		Node: n.identity.Node, Prober: &n.prober, MaxLocks: int(memoryShare(8, 64<<20) / locktable.LockBytes),
 	})
+	n.prober, n.tableWaits.graph = locks.Prober{Peers: &n.peers, Graph: n.graph, Spawn: n.spawn}, n.graph
+	n.lockFinder = locks.Finder{Peers: &n.peers, Local: n.cluster.heldLocks, Spawn: n.spawn}
 	locality, err := liveness.ParseLocality(n.cfg.Locality)
 	if err != nil {
 		return fmt.Errorf("--locality: %w", err)
@@ -399,13 +436,13 @@ func (n *Node) openStore(context.Context) error {
 	inMemory := n.cfg.StoreDir == "" || n.cfg.FS != nil
 	n.raftMetrics = new(raftgroup.Metrics)
 	raft := raftgroup.Config{
-		FS: n.fs, Dir: n.fs.PathJoin(n.dir, "log"), SnapshotDir: n.fs.PathJoin(n.dir, "snapshots"), Metrics: n.raftMetrics,
+		FS: n.folder.fs, Dir: n.folder.fs.PathJoin(n.folder.dir, "log"), SnapshotDir: n.folder.fs.PathJoin(n.folder.dir, "snapshots"), Metrics: n.raftMetrics,
 		SupportDuration: supportDuration(n.cfg.MaxOffset), SupportInterval: supportInterval,
 		Events: n.raftEvents(),
 	}
 	if inMemory {
 		raft.SegmentSize, raft.CacheBytes = 1<<20, 2<<20
-	} else if capacity, _ := diskSpace(n.dir); capacity > 0 && capacity < 4<<30 {
+	} else if capacity, _ := diskSpace(n.folder.dir); capacity > 0 && capacity < 4<<30 {
 		raft.SegmentSize = max(1<<20, capacity/64) // use a small log on a small disk
 	}
 	raft.SegmentSize = cmp.Or(n.cfg.LogSegmentBytes, raft.SegmentSize)
@@ -415,13 +452,13 @@ func (n *Node) openStore(context.Context) error {
 	}
 	var disk func() (capacity, available int64)
 	if !inMemory {
-		disk = func() (capacity, available int64) { return diskSpace(n.dir) }
+		disk = func() (capacity, available int64) { return diskSpace(n.folder.dir) }
 	}
 	ttl := n.cfg.GCTTL
 	n.store, err = store.Open(store.Config{
 		Engine: n.engine, Clock: n.clock, Raft: raft, Registry: n.registry, Record: n.record(locality),
 		NewParticipant: participant.Factory(participant.Config{
-			Graph: n.graph, Sender: &n.sender, Coordinator: n.coordinatorState, FindLocks: n.findLocks,
+			Graph: n.graph, Sender: &n.sender, Coordinator: n.cluster.coordinatorState, FindLocks: n.lockFinder.Find,
 			Unordered: catalog.IsSystemKey, InOrder: catalog.InOrder,
 		}),
 		RangeMaxBytes:       n.cfg.RangeMaxBytes,
@@ -432,11 +469,11 @@ func (n *Node) openStore(context.Context) error {
 		Essential:           catalog.IsSystemKey,
 		Unmetered:           catalog.SystemSpan(catalog.SysHistory),
 		Placement:           placement.Config{TimeUntilDead: n.cfg.TimeUntilStoreDead},
-		Policies:            n.Policies,
+		Policies:            n.cluster.Policies,
 		Events:              n.storeEvents(),
 	})
 	if err != nil {
-		return fmt.Errorf("--store=%s: %w", n.dir, err)
+		return fmt.Errorf("--store=%s: %w", n.folder.dir, err)
 	}
 	n.registry.SetStoreAlive(n.store.Host().StoreAlive)
 	n.dist = dist.New(dist.Config{
@@ -444,9 +481,27 @@ func (n *Node) openStore(context.Context) error {
 		Transport: n.tracer.Transport(n.dialer), Nodes: n.registry.Nodes, Distance: n.registry.Distance,
 	})
 	n.sender.s.Store(n.dist)
+	n.connectParts()
 	n.stage.Store(stageStore)
 	n.service.SetStore(n.tracer.Store(n.store))
 	return n.store.Start(store.Cluster{Sender: n.dist, Learn: n.dist.Learn, Peers: n.dialer})
+}
+
+// connectParts gives the parts of the node the layers up to the store.
+func (n *Node) connectParts() {
+	c := &n.cluster
+	c.identity, c.cfg, c.journal, c.peers, c.registry = n.identity, &n.cfg, n.journal, &n.peers, n.registry
+	c.dialer, c.graph, c.store, c.dist = n.dialer, n.graph, n.store, n.dist
+	n.witnesses = witnesses{peers: &n.peers, store: n.store, self: n.identity.Store, clock: n.clock}
+	n.upgrader = upgrade.Upgrader{
+		Release: release, Supported: n.cfg.MaxVersion, Engine: n.engine, Peers: &n.peers, Sender: n.dist, Log: n.log, Spawn: n.spawn,
+		Finalized: func(v clusterversion.Version) {
+			n.commonLog().Info("the upgrade is finalised: new features are on, and nodes cannot go back to the earlier release",
+				events.About(events.Upgrade, "cluster"), "cluster_version", v)
+			n.journal.Wake()
+			n.store.ClusterChanged()
+		},
+	}
 }
 
 // consistencyInterval is the time between two comparisons of a range's replicas.
@@ -524,10 +579,10 @@ const maxTempBytes = 32 << 30
 // tempSpace returns the space for temporary files of queries.
 func (n *Node) tempSpace() (*exec.TempSpace, error) {
 	dir := os.TempDir()
-	if n.onDisk() {
-		dir = filepath.Join(n.dir, "temp")
-		if err := n.fs.MkdirAll(dir, privateFolder); err != nil {
-			return nil, fmt.Errorf("--store=%s: %w", n.dir, err)
+	if n.folder.onDisk() {
+		dir = filepath.Join(n.folder.dir, "temp")
+		if err := n.folder.fs.MkdirAll(dir, privateFolder); err != nil {
+			return nil, fmt.Errorf("--store=%s: %w", n.folder.dir, err)
 		}
 	}
 	limit := n.cfg.TempBytes
@@ -546,23 +601,24 @@ func (n *Node) openSQL(ctx context.Context) error {
 	if err := n.openAudit(); err != nil {
 		return err
 	}
-	n.db = txn.NewDB(txn.Config{Sender: n.dist, Clock: n.clock, LatestClock: n.latestClock, Node: n.identity.Node, Logger: n.log})
+	n.db = txn.NewDB(txn.Config{Sender: n.dist, Clock: n.clock, LatestClock: n.cluster.latestClock, Node: n.identity.Node, Logger: n.log})
 	catalogDB := session.CatalogDB(n.db)
-	locks := schemalock.New(n.ctx, schemalock.Config{
+	schemaLocks := schemalock.New(n.ctx, schemalock.Config{
 		Node: n.identity.Node, Clock: n.clock, DB: catalogDB, Logger: n.log, Spawn: n.spawn,
-		Call: n.dialer.Call, AddLive: n.addLive, Silent: n.silent, Waits: (*tableWaits)(n),
+		Call: n.dialer.Call, AddLive: n.peers.AddLive, Silent: n.cluster.silent, Waits: &n.tableWaits,
 	})
-	n.schemaLocks.Store(locks)
+	n.schemaLocks.Store(schemaLocks)
 	var err error
 	n.catalog, err = lease.Open(ctx, lease.Config{
-		DB: catalogDB, Node: n.identity.Node, Virtual: system.NewSchemas(clusterViews((*cluster)(n))...), Logger: n.log,
+		DB: catalogDB, Node: n.identity.Node, Virtual: system.NewSchemas(n.clusterViews()...), Logger: n.log,
 		Alone:    n.alone,
-		Acquired: locks.Acquired, Witnesses: (*witnesses)(n),
+		Acquired: schemaLocks.Acquired, Witnesses: &n.witnesses,
 	})
 	if err != nil {
 		return err
 	}
-	locks.SetCatalog(n.catalog)
+	schemaLocks.SetCatalog(n.catalog)
+	n.cluster.db, n.cluster.schemaLocks, n.cluster.catalog = n.db, schemaLocks, n.catalog
 	temp, err := n.tempSpace()
 	if err != nil {
 		return err
@@ -571,12 +627,16 @@ func (n *Node) openSQL(ctx context.Context) error {
 	dictionaries := lexicon.NewLibrary(catalogDB, n.cfg.DictionaryDir)
 	n.schema = schemachange.New(schemachange.Config{
 		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: query.CatalogParser(), CheckProcedure: query.CheckProcedure,
-		Postgres: query.PostgresNames{}, Peers: locks, Placer: (*cluster)(n), Logger: n.log,
+		Postgres: query.PostgresNames{}, Peers: schemaLocks, Placer: &n.cluster, Logger: n.log,
 		GCTTL: n.cfg.GCTTL, Dictionaries: dictionaries, Memory: n.schemaAccount,
 		Clock: n.clock, VectorBytes: n.cfg.SQLMemoryBytes / 2, JobMemory: n.jobMemory,
 		Start: job.Start{Culprit: job.Culprit(n.cfg.LastCrash), PauseAll: n.cfg.PauseJobs},
 	})
 	n.jobs = n.newJobRunner()
+	n.backups = backupjob.Service{
+		Cluster: n.ClusterID(), Release: release, Format: n.engine.Format, Clock: n.clock, Sender: n.dist, DB: catalogDB, Peers: &n.peers,
+		Ranges: n.cluster.backupRanges, Jobs: n.jobs, Schema: n.schema, Log: n.log,
+	}
 	var tracer observe.Tracer
 	if n.tracer != nil {
 		tracer = n.tracer
@@ -585,12 +645,13 @@ func (n *Node) openSQL(ctx context.Context) error {
 		DB: n.db, Catalog: n.catalog, Registry: registry, Schema: n.schema, Jobs: n.jobs, Node: n.identity.Node,
 		Memory: n.memory, PostingBytes: n.cfg.SQLMemoryBytes / 16, Scans: n.scans, PauseStatistics: n.cfg.PauseJobs,
 		Version: release, Temp: temp, MaxConnections: n.cfg.MaxConnections, Settings: n.cfg.settings(),
-		GCTTL: n.cfg.GCTTL, Cluster: (*cluster)(n), Logger: n.log, StatementLog: n.loggers.Verbatim(), Audit: n.audit, Backups: (*backups)(n),
-		Waits: (*tableWaits)(n), Changefeeds: n.changefeeds(), Tracer: tracer, Dictionaries: dictionaries,
+		GCTTL: n.cfg.GCTTL, Cluster: &n.cluster, Logger: n.log, StatementLog: n.loggers.Verbatim(), Audit: n.audit, Backups: &n.backups,
+		Waits: &n.tableWaits, Changefeeds: n.changefeeds(), Tracer: tracer, Dictionaries: dictionaries,
 		ClusterID: binary.BigEndian.Uint64(n.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
+	n.cluster.schema, n.cluster.jobs, n.cluster.sql, n.tableWaits.sessions = n.schema, n.jobs, n.sql, n.sql
 	n.openMetrics()
-	locks.Serve()
+	schemaLocks.Serve()
 	n.stage.Store(stageSQL)
 	n.jobs.Serve(n.jobWorkers())
 	return nil
@@ -670,3 +731,22 @@ func (n *Node) ConsoleURL() string {
 	}
 	return scheme + "://" + n.announced(n.httpListen, n.cfg.HTTPAddr) + "/"
 }
+
+// supportDuration returns how long a store's promise of support lasts (raftgroup.Config). A lease lasts as long, but it is not
+// used during its last maxOffset (package replica, "Real time").
+func supportDuration(maxOffset time.Duration) time.Duration {
+	return max(1200*time.Millisecond, 950*time.Millisecond+maxOffset)
+}
+
+// supportInterval is the time between two renewals of support. It does not depend on maxOffset, so the usable time of a lease is
+// always the same.
+const supportInterval = 200 * time.Millisecond
+
+// ClusterVersion returns the cluster version that the node uses.
+func (n *Node) ClusterVersion() clusterversion.Version { return n.version.Version() }
+
+// FinalizeUpgrade calls upgrade.Upgrader.Finalize.
+func (n *Node) FinalizeUpgrade(ctx context.Context) error { return n.upgrader.Finalize(ctx) }
+
+// Policies returns the placement policies, or nil while they are unknown.
+func (n *Node) Policies() *placement.Policies { return n.cluster.Policies() }

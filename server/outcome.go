@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -17,11 +18,11 @@ const callTxnOutcome = "txn.outcome"
 // can answer.
 const outcomeRangesMax = 2000
 
-func (n *Node) localOutcome(_ context.Context, id kv.TxnID) (out sql.TxnOutcome, err error) {
-	if n.stage.Load() < stageSQL {
-		return out, errStarting
+func (c *cluster) localOutcome(_ context.Context, id kv.TxnID) (out sql.TxnOutcome, err error) {
+	if c.stage.Load() < stageSQL {
+		return out, peer.ErrStarting
 	}
-	out.Outcome, out.TS = n.db.LocalOutcome(id)
+	out.Outcome, out.TS = c.db.LocalOutcome(id)
 	return out, nil
 }
 
@@ -29,14 +30,13 @@ func (n *Node) localOutcome(_ context.Context, id kv.TxnID) (out sql.TxnOutcome,
 // does not know the transaction, its coordinator has ended, and the ranges decide. If the gateway does not answer, the
 // coordinator may still be alive. Then the ranges are only asked whether the transaction has committed.
 func (c *cluster) TxnOutcome(ctx context.Context, h txn.Handle) (sql.TxnOutcome, error) {
-	n := (*Node)(c)
 	var out sql.TxnOutcome
 	var err error
-	if h.Gateway == n.identity.Node {
-		out, err = n.localOutcome(ctx, h.ID)
+	if h.Gateway == c.identity.Node {
+		out, err = c.localOutcome(ctx, h.ID)
 	} else {
 		askCtx, cancel := context.WithTimeout(ctx, gatewayTimeout)
-		out, err = call[sql.TxnOutcome](askCtx, n.dialer, h.Gateway, callTxnOutcome, h.ID)
+		out, err = peer.Call[sql.TxnOutcome](askCtx, c.dialer.Call, h.Gateway, callTxnOutcome, h.ID)
 		cancel()
 	}
 	if err == nil && out.Outcome != txn.Forgotten {
@@ -60,22 +60,22 @@ func (c *cluster) TxnOutcome(ctx context.Context, h txn.Handle) (sql.TxnOutcome,
 	if len(ranges) > outcomeRangesMax {
 		return out, nil
 	}
-	out.Outcome, out.TS, err = n.db.RangesOutcome(ctx, h, ranges, err == nil)
+	out.Outcome, out.TS, err = c.db.RangesOutcome(ctx, h, ranges, err == nil)
 	return out, err
 }
 
 // callNumberedTxn asks a gateway for its transaction with a number: int64 -> *txn.Handle.
 const callNumberedTxn = "txn.numbered"
 
-func (n *Node) numberedTxn(_ context.Context, number int64) (*txn.Handle, error) {
-	if n.stage.Load() < stageSQL {
-		return nil, errStarting
+func (c *cluster) numberedTxn(_ context.Context, number int64) (*txn.Handle, error) {
+	if c.stage.Load() < stageSQL {
+		return nil, peer.ErrStarting
 	}
-	return n.sql.NumberedTxn(number), nil
+	return c.sql.NumberedTxn(number), nil
 }
 
 // NumberedTxn implements sql.Cluster.
 func (c *cluster) NumberedTxn(ctx context.Context, number int64) (found *txn.Handle) {
-	askOthers(ctx, (*Node)(c), callNumberedTxn, number, func(h *txn.Handle) { found = cmp.Or(found, h) })
+	askOthers(ctx, c, callNumberedTxn, number, func(h *txn.Handle) { found = cmp.Or(found, h) })
 	return found
 }

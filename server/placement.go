@@ -28,20 +28,20 @@ type policyCache struct {
 
 // Policies returns the placement policies. It returns nil while the node starts or has no catalog lease, because they may have
 // changed without its knowledge.
-func (n *Node) Policies() *placement.Policies {
-	if n.stage.Load() < stageSQL || n.catalog.Check() != nil {
+func (c *cluster) Policies() *placement.Policies {
+	if c.stage.Load() < stageSQL || c.catalog.Check() != nil {
 		return nil
 	}
-	c := &n.policies
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if g := n.catalog.Generation(); g != c.generation {
-		if m := policiesOf(n.catalog.Snapshot()); c.policies == nil || !m.Equal(c.policies) {
-			c.policies = m
+	cache := &c.policies
+	cache.mu.Lock()
+	defer cache.mu.Unlock()
+	if g := c.catalog.Generation(); g != cache.generation {
+		if m := policiesOf(c.catalog.Snapshot()); cache.policies == nil || !m.Equal(cache.policies) {
+			cache.policies = m
 		}
-		c.generation = g
+		cache.generation = g
 	}
-	return c.policies
+	return cache.policies
 }
 
 // policiesOf assigns the policies in a catalog to keys. The keys between two tables get the policy of the first, so that they need no
@@ -86,15 +86,15 @@ func storedPolicy(p schemachange.Placement) placement.Policy {
 
 // checkDecommission returns an error if the other stores cannot take over the replicas of a store. The error names some objects
 // that demand more replicas than usual, because an operator can change these instead of adding a node.
-func (n *Node) checkDecommission(id keys.StoreID) error {
+func (c *cluster) checkDecommission(id keys.StoreID) error {
 	const namesMax = 5
-	err := n.store.CheckDecommission(id)
-	if cfg, stores := (*cluster)(n).placementInput(); err == nil || n.Policies() == nil ||
+	err := c.store.CheckDecommission(id)
+	if cfg, stores := c.placementInput(); err == nil || c.Policies() == nil ||
 		placement.CheckDecommission(cfg, stores, new(placement.Policies), id) != nil {
 		return err
 	}
 	var names []string
-	s := n.catalog.Snapshot()
+	s := c.catalog.Snapshot()
 	for d := range s.All {
 		if len(names) == namesMax || !schemachange.SetsReplicas(d) {
 			continue
@@ -192,7 +192,7 @@ type conformance struct {
 }
 
 func (c *cluster) newConformance(ctx context.Context, system placement.Policy) (*conformance, error) {
-	r := &conformance{policies: (*Node)(c).Policies(), system: system}
+	r := &conformance{policies: c.Policies(), system: system}
 	r.cfg, r.stores = c.placementInput()
 	figures := c.leaderFigures(ctx)
 	err := c.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {

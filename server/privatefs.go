@@ -3,9 +3,7 @@ package server
 import (
 	"errors"
 	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -66,44 +64,4 @@ func private[F io.Closer](f F, err error, name string) (F, error) {
 		return none, err
 	}
 	return f, nil
-}
-
-// makePrivate removes the permissions of other users from the files of the store and from its folder. Stores of earlier releases
-// have such permissions. It changes no other files in the folder. The folder itself may belong to another user, as a mounted
-// volume does. This is not an error, because the files in it are private in any case.
-func (n *Node) makePrivate() error {
-	if info, err := os.Stat(n.dir); err != nil {
-		return err
-	} else if info.Mode().Perm()&^privateFolder != 0 {
-		err := errors.New("the folder is shared by all users")
-		if info.Mode()&os.ModeSticky == 0 {
-			err = os.Chmod(n.dir, privateFolder)
-		}
-		if err != nil {
-			n.log.Warn("other users of the machine can list the folder of the store; run chmod 700 on it", "folder", n.dir, "error", err)
-		}
-	}
-	for _, name := range []string{"state", "log", "snapshots", "temp", clockFile, ballastFile, restoringFile} {
-		err := filepath.WalkDir(filepath.Join(n.dir, name), func(path string, e fs.DirEntry, err error) error {
-			if err != nil {
-				return err
-			}
-			info, err := e.Info()
-			if err != nil {
-				return err
-			}
-			mode := fs.FileMode(privateFile)
-			if e.IsDir() {
-				mode = privateFolder
-			}
-			if !e.IsDir() && !e.Type().IsRegular() || info.Mode().Perm()&^mode == 0 {
-				return nil
-			}
-			return os.Chmod(path, mode)
-		})
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	return nil
 }

@@ -33,29 +33,29 @@ type rebuildReply struct {
 }
 
 // handleRebuild marks a node as decommissioned, if every range has a quorum without it.
-func (n *Node) handleRebuild(ctx context.Context, req nodeRequest) (reply rebuildReply, err error) {
-	id, err := n.storeOf(req.Node)
+func (a *admin) handleRebuild(ctx context.Context, req nodeRequest) (reply rebuildReply, err error) {
+	id, err := a.peers.StoreOf(req.Node)
 	switch {
 	case err != nil:
 		return reply, err
-	case id == 0 || req.Node == n.identity.Node:
+	case id == 0 || req.Node == a.identity.Node:
 		return reply, errors.New("name the damaged node, and ask another one (--host)")
 	}
-	live := map[keys.StoreID]bool{n.identity.Store: true}
-	for _, s := range n.registry.Snapshot() {
+	live := map[keys.StoreID]bool{a.identity.Store: true}
+	for _, s := range a.registry.Snapshot() {
 		switch {
 		case s.Node == req.Node && s.Alive:
 			return reply, fmt.Errorf("%s was heard a moment ago: stop it, and try again after some seconds", s.Node)
 		case s.Node == req.Node && !s.Down:
-			return reply, fmt.Errorf("%s has just started and cannot tell yet whether %s runs: try again after some seconds", n.identity.Node, s.Node)
+			return reply, fmt.Errorf("%s has just started and cannot tell yet whether %s runs: try again after some seconds", a.identity.Node, s.Node)
 		case s.Node != req.Node && s.Supports:
 			live[s.Store] = true
 			reply.Join = append(reply.Join, s.Addr)
 		}
 	}
-	reply.Join = append(reply.Join, n.advertised())
+	reply.Join = append(reply.Join, a.node.advertised())
 	var lost *kv.RangeDescriptor
-	if err := n.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
+	if err := a.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
 		if !d.HasQuorum(live) {
 			found := *d
 			lost = &found
@@ -67,13 +67,13 @@ func (n *Node) handleRebuild(ctx context.Context, req nodeRequest) (reply rebuil
 	if lost != nil {
 		return reply, fmt.Errorf("the live nodes do not have a quorum of range %s without %s: start the other nodes first, or restore a backup", lost.RangeID, req.Node)
 	}
-	if rec, ok := n.registry.Node(req.Node); !ok || rec.State != liveness.Decommissioned {
-		if err := n.registry.SetState(ctx, n.dist, req.Node, liveness.Decommissioned); err != nil {
+	if rec, ok := a.registry.Node(req.Node); !ok || rec.State != liveness.Decommissioned {
+		if err := a.registry.SetState(ctx, a.dist, req.Node, liveness.Decommissioned); err != nil {
 			return reply, err
 		}
-		n.auditAction("node rebuild", req.Node)
+		a.node.auditAction("node rebuild", req.Node)
 	}
-	n.store.ClusterChanged()
+	a.store.ClusterChanged()
 	return reply, nil
 }
 
@@ -121,7 +121,7 @@ func (c *AdminClient) Rebuild(ctx context.Context, node uint32, dir string) (asi
 			}
 		}
 	}
-	return aside, syncDir(fs, dir)
+	return aside, storage.SyncDir(fs, dir)
 }
 
 // asidePrefix is the prefix of folders with damaged files.
@@ -155,12 +155,12 @@ func readJoinFile(fs vfs.FS, dir string) []string {
 func (n *Node) damaged(err error) error {
 	_, state := errors.AsType[*storage.CorruptionError](err)
 	_, log := errors.AsType[*raftgroup.CorruptionError](err)
-	if !state && !log || !n.onDisk() {
+	if !state && !log || !n.folder.onDisk() {
 		return err
 	}
 	host := ""
 	if n.registry != nil {
-		if addrs := n.otherAddrs(); len(addrs) > 0 {
+		if addrs := n.peers.OtherAddrs(); len(addrs) > 0 {
 			host = addrs[0]
 		}
 	}
@@ -185,5 +185,5 @@ func (n *Node) rebuildCommand(host string) string {
 	if id.Node != 0 {
 		node = id.Node.String()
 	}
-	return fmt.Sprintf("spanlite node rebuild %s --store=%s --host=%s", node, n.dir, host)
+	return fmt.Sprintf("spanlite node rebuild %s --store=%s --host=%s", node, n.folder.dir, host)
 }

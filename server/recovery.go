@@ -17,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/server/peer"
 )
 
 // This file recovers a cluster whose ranges have lost their quorum for good. Such a cluster cannot coordinate anything, so the
@@ -90,8 +91,8 @@ func (n *Node) watchForRecovery(ctx context.Context) {
 			if s.Alive || s.State == liveness.Decommissioned {
 				continue
 			}
-			callCtx, cancel := context.WithTimeout(ctx, peerTimeout)
-			last, err := callAddr[store.Recovery](callCtx, admin.dialer, s.Addr, callRecoveryLast, none{})
+			callCtx, cancel := context.WithTimeout(ctx, peer.Timeout)
+			last, err := peer.Call[store.Recovery](callCtx, admin.dialer.CallAddr, s.Addr, callRecoveryLast, none{})
 			cancel()
 			if err == nil && slices.Contains(last.Plan.From, n.identity.Cluster) && slices.Contains(last.Plan.Lost, n.identity.Node) {
 				n.end(errLost)
@@ -145,7 +146,7 @@ func (c *AdminClient) PlanRecovery(ctx context.Context, lost []keys.NodeID) (*Re
 	for _, sv := range surveys {
 		node := sv.Identity.Node
 		survivors, r.survivors[node] = append(survivors, sv.Survivor), records[node].Addr
-		last, err := callAddr[store.Recovery](ctx, c.dialer, r.survivors[node], callRecoveryLast, none{})
+		last, err := peer.Call[store.Recovery](ctx, c.dialer.CallAddr, r.survivors[node], callRecoveryLast, none{})
 		if err != nil {
 			return nil, c.describe(err)
 		}
@@ -186,7 +187,7 @@ func (c *AdminClient) surveyAll(ctx context.Context, lost []keys.NodeID) (survey
 			continue
 		}
 		callCtx, cancel := context.WithTimeout(ctx, surveyTimeout)
-		sv, err := callAddr[survey](callCtx, c.dialer, rec.Addr, callRecoverySurvey, none{})
+		sv, err := peer.Call[survey](callCtx, c.dialer.CallAddr, rec.Addr, callRecoverySurvey, none{})
 		cancel()
 		answers := err == nil && sv.Identity.Node == rec.Node
 		switch isLost := slices.Contains(lost, rec.Node); {
@@ -276,11 +277,11 @@ func (c *AdminClient) Recover(ctx context.Context, r *Recovery) error {
 func advanceRecovery(ctx context.Context, d *rpc.Dialer, addr string, plan *recovery.Plan) (done bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
-	last, err := callAddr[store.Recovery](ctx, d, addr, callRecoveryLast, none{})
+	last, err := peer.Call[store.Recovery](ctx, d.CallAddr, addr, callRecoveryLast, none{})
 	if err != nil || last.Plan.To == plan.To {
 		return err == nil && last.Step == store.RecoveryFinished, nil
 	}
-	_, err = callAddr[none](ctx, d, addr, callRecoveryStart, plan)
+	_, err = peer.Call[none](ctx, d.CallAddr, addr, callRecoveryStart, plan)
 	if _, refused := errors.AsType[*kv.RemoteError](err); refused {
 		return false, err
 	}

@@ -13,7 +13,9 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/server/backupjob"
 )
 
 // restoringFile marks a store whose restore is not complete. A node does not start with such a store.
@@ -55,7 +57,7 @@ func Restore(ctx context.Context, cfg Config, from *backup.Snapshot, progress fu
 	if err := os.Remove(filepath.Join(cfg.StoreDir, restoringFile)); err != nil {
 		return 0, err
 	}
-	return rows, syncDir(n.fs, cfg.StoreDir)
+	return rows, storage.SyncDir(n.folder.fs, cfg.StoreDir)
 }
 
 // openForRestore creates a cluster without the SQL layer, in a store that is marked as incomplete.
@@ -64,12 +66,12 @@ func (n *Node) openForRestore(ctx context.Context) error {
 		return err
 	}
 	if _, used, err := n.engine.Identity(); err != nil || used {
-		return errors.Join(err, fmt.Errorf("--store=%s: there is a store already", n.dir))
+		return errors.Join(err, fmt.Errorf("--store=%s: there is a store already", n.folder.dir))
 	}
-	if err := os.WriteFile(filepath.Join(n.dir, restoringFile), nil, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(n.folder.dir, restoringFile), nil, 0o600); err != nil {
 		return err
 	}
-	if err := syncDir(n.fs, n.dir); err != nil {
+	if err := storage.SyncDir(n.folder.fs, n.folder.dir); err != nil {
 		return err
 	}
 	for _, step := range []func(context.Context) error{n.serveRPC, n.identify, n.openStore, n.joinCluster} {
@@ -93,7 +95,7 @@ func (n *Node) load(ctx context.Context, from *backup.Snapshot, progress func(ro
 			progress(count)
 		}
 	}
-	err = from.Scan(ctx, backupSpan, func(key keys.Key, value []byte) error {
+	err = from.Scan(ctx, backupjob.BackupSpan, func(key keys.Key, value []byte) error {
 		count++
 		if bytes.Compare(key, keys.TableMin) < 0 { // the new cluster may have such a row already
 			return n.dist.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: keys.Clone(key), Value: append([]byte{}, value...)}}})

@@ -177,7 +177,7 @@ func TestAuditLog(t *testing.T) {
 	require.Error(t, err)
 	require.NoError(t, c.c.Close(ctx))
 	for range 2 { // the CLI repeats the call
-		_, err = n.handleDrain(ctx, nodeRequest{})
+		_, err = n.admin.handleDrain(ctx, nodeRequest{})
 		require.NoError(t, err)
 	}
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/events"
 )
 
@@ -175,7 +176,7 @@ func (n *Node) stop() error {
 		if n.clock != nil && n.alone() {
 			// The clock bound also protects promises to other nodes that last until a timestamp, such as support. There are none,
 			// because this is the only node. Lower the clock bound, so that the next start need not wait until it has passed.
-			add(writeClockBound(n.fs, n.dir, n.clock.Peek()))
+			add(clock.WriteBound(n.folder.fs, n.folder.dir, n.clock.Peek()))
 		}
 		if err := n.engine.Flush(); !errors.Is(err, storage.ErrAbandoned) { // after ErrAbandoned, the next start reads the log instead
 			add(err)

@@ -30,7 +30,7 @@ func (n *Node) engineEvents() storage.Events {
 		Fatal:      n.fatal,
 		Corruption: func(e *storage.CorruptionError) { n.fatal(e) },
 		DiskFull: func() {
-			n.log.Error("the disk is full, so this node cannot write; delete other files or enlarge the disk", aboutDisk, "folder", n.dir)
+			n.log.Error("the disk is full, so this node cannot write; delete other files or enlarge the disk", aboutDisk, "folder", n.folder.dir)
 		},
 		BackgroundError: func(err error) {
 			n.diskWatch.Fail(time.Now())
@@ -101,7 +101,7 @@ func (n *Node) storeEvents() store.Events {
 		},
 		DiskNearlyFull: func(available int64) {
 			log.Error("the disk is nearly full, so ranges that need this node for a quorum accept no new rows; delete files or rows, or enlarge the disk",
-				aboutDisk, "folder", n.dir, "available_mb", available>>20)
+				aboutDisk, "folder", n.folder.dir, "available_mb", available>>20)
 		},
 		QueueFailed: func(queue string, r keys.RangeID, failures int, err error) {
 			level := slog.LevelDebug
@@ -141,26 +141,6 @@ const (
 	freeSpaceInterval               = 10 * time.Second
 )
 
-// watchFreeSpace logs when the disk fills up, long before the store reaches its reserve.
-func (n *Node) watchFreeSpace(ctx context.Context) {
-	for low := false; ; {
-		select {
-		case <-tick.After(freeSpaceInterval):
-		case <-ctx.Done():
-			return
-		}
-		switch capacity, available := diskSpace(n.dir); {
-		case !low && 100*available < diskLowPercent*capacity:
-			low = true
-			n.log.Warn(fmt.Sprintf("less than %d%% of the disk is free; enlarge the disk, add a node or delete data", diskLowPercent),
-				aboutDisk, "folder", n.dir, "available_mb", available>>20)
-		case low && 100*available > diskFinePercent*capacity:
-			low = false
-			n.log.Info("the disk has enough free space again", aboutDisk, "folder", n.dir, "available_mb", available>>20)
-		}
-	}
-}
-
 // diskWaitInterval is the time between two looks of watchDiskWait.
 const diskWaitInterval = time.Second
 
@@ -177,7 +157,7 @@ func (n *Node) watchDiskWait(ctx context.Context) {
 		switch waited := n.diskWait(); {
 		case waited < doctor.HangTime:
 			if logged {
-				n.log.Info(fmt.Sprintf("the disk works again, after %s", time.Since(since).Round(time.Second)), aboutDisk, "folder", n.dir)
+				n.log.Info(fmt.Sprintf("the disk works again, after %s", time.Since(since).Round(time.Second)), aboutDisk, "folder", n.folder.dir)
 			}
 			since, logged = time.Time{}, false
 		case since.IsZero():
@@ -189,7 +169,7 @@ func (n *Node) watchDiskWait(ctx context.Context) {
 				level = slog.LevelError
 			}
 			n.log.Log(ctx, level, fmt.Sprintf("the disk hangs: it has not finished a write since %s, so statements on this node may wait; check the disk",
-				since.Format("15:04:05 MST")), aboutDisk, "folder", n.dir)
+				since.Format("15:04:05 MST")), aboutDisk, "folder", n.folder.dir)
 		}
 	}
 }

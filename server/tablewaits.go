@@ -5,14 +5,22 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/histogram"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/txn/locktable"
 )
 
 // tableWaits adds waits for tables to the graph in which the node searches for deadlocks. The graph also has the waits for rows,
 // so deadlocks that involve both are found.
-type tableWaits Node
+type tableWaits struct {
+	graph *locktable.Graph
+	// sessions is set before the first session starts.
+	sessions *sql.Server
+	// times has the durations of the waits.
+	times histogram.Durations
+}
 
 var _ catalog.Waits = (*tableWaits)(nil)
 
@@ -27,11 +35,11 @@ func (w *tableWaits) Await(ctx context.Context, txn *kv.TxnMeta, table catalog.I
 		}
 		return out
 	}
-	defer func(began time.Time) { w.tableWaitTimes.Observe(time.Since(began)) }(time.Now())
+	defer func(began time.Time) { w.times.Observe(time.Since(began)) }(time.Now())
 	return w.graph.Await(ctx, txn, blockers, wait)
 }
 
 // Users implements catalog.Waits.
 func (w *tableWaits) Users(table catalog.ID, from catalog.UseMode) []kv.TxnMeta {
-	return w.sql.TableUsers(table, from)
+	return w.sessions.TableUsers(table, from)
 }

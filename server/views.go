@@ -35,7 +35,8 @@ const (
 
 // clusterViews returns spanlite_nodes, spanlite_ranges and similar views. They are in pg_catalog, and therefore on every search
 // path.
-func clusterViews(c *cluster) []*catalog.Virtual {
+func (n *Node) clusterViews() []*catalog.Virtual {
+	c := &n.cluster
 	nodes := view(nodesViewID, "spanlite_nodes",
 		column("node", types.Int8), column("addr", types.Text), column("sql_addr", types.Text), column("http_addr", types.Text),
 		column("locality", types.Text), column("state", types.Text), column("live", types.Bool), column("version", types.Text),
@@ -75,7 +76,7 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 			return err
 		}
 		snapshot := c.catalog.Snapshot()
-		tableOf, namer, tables := onlyTable(snapshot), keyname.New(snapshot), (*Node)(c).namedTables()
+		tableOf, namer, tables := onlyTable(snapshot), keyname.New(snapshot), n.namedTables()
 		for _, r := range list {
 			err := emit(types.Row{
 				types.NewInt(int64(r.Range)), types.NewString(KeyString(r.Start)), types.NewString(KeyString(r.End)),
@@ -97,7 +98,7 @@ func clusterViews(c *cluster) []*catalog.Virtual {
 	ranges.Readers, conflicts.Readers = catalog.RoleReadAllStats, catalog.RoleRoot
 	return []*catalog.Virtual{
 		nodes, ranges, c.jobsView(), c.droppedTablesView(), c.eventsView(), conflicts, c.statementsView(), featuresView(),
-		c.placementView(), (*backups)(c).schedulesView(), (*Node)(c).findingsView(), tablesView(), indexesView(),
+		c.placementView(), schedulesView(&n.backups), n.findingsView(), tablesView(), indexesView(),
 		c.historyView(), c.nodeHistoryView(), c.rangeHistoryView(),
 	}
 }

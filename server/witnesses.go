@@ -9,13 +9,20 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/raftgroup"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 )
 
 // witnesses implements lease.Witnesses. The stores with a replica of range 1 support the catalog leases of all nodes. Without a
 // majority of them, no node could renew its catalog lease anyway.
-type witnesses Node
+type witnesses struct {
+	peers *peer.Set
+	store *store.Store
+	self  keys.StoreID
+	clock *hlc.Clock
+}
 
 // Guarantee implements lease.Witnesses.
 func (w *witnesses) Guarantee() lease.Guarantee {
@@ -31,7 +38,7 @@ func (w *witnesses) Guarantee() lease.Guarantee {
 			continue
 		}
 		voters++
-		if r.Store == w.identity.Store {
+		if r.Store == w.self {
 			own = 1
 		} else if s := w.store.Host().SupportBy(r.Store); s != nil {
 			if epoch := s.Epoch(); s.Until(epoch) > now {
@@ -70,9 +77,9 @@ type withdrawalReply struct {
 }
 
 // handleWithdrawal answers for this node's store.
-func (n *Node) handleWithdrawal(_ context.Context, req withdrawal) (withdrawalReply, error) {
-	over := n.store.Host().Withdrew(req.Store, req.Epoch)
-	return withdrawalReply{Over: over, Now: n.clock.Now()}, nil
+func (w *witnesses) handleWithdrawal(_ context.Context, req withdrawal) (withdrawalReply, error) {
+	over := w.store.Host().Withdrew(req.Store, req.Epoch)
+	return withdrawalReply{Over: over, Now: w.clock.Now()}, nil
 }
 
 // clockJumpMax is the largest accepted lead of another node's clock, as in kv/rpc.
@@ -83,9 +90,8 @@ const witnessTimeout = 500 * time.Millisecond
 
 // Withdrawn implements lease.Witnesses. It sends no requests about a node that is alive.
 func (w *witnesses) Withdrawn(ctx context.Context, node keys.NodeID, quorum int, list []lease.Witness) bool {
-	n := (*Node)(w)
-	rec, ok := n.registry.Node(node)
-	if !ok || n.store.Host().StoreAlive(rec.Store) {
+	rec, ok := w.peers.Registry.Node(node)
+	if !ok || w.store.Host().StoreAlive(rec.Store) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, witnessTimeout)
@@ -98,15 +104,15 @@ func (w *witnesses) Withdrawn(ctx context.Context, node keys.NodeID, quorum int,
 			req := withdrawal{Store: rec.Store, Epoch: v.Epoch}
 			var reply withdrawalReply
 			var err error
-			if v.Store == n.identity.Store {
-				reply, err = n.handleWithdrawal(ctx, req)
-			} else if at, known := n.registry.StoreNode(v.Store); known {
-				reply, err = call[withdrawalReply](ctx, n.dialer, at, callWithdrawal, req)
+			if v.Store == w.self {
+				reply, err = w.handleWithdrawal(ctx, req)
+			} else if at, known := w.peers.Registry.StoreNode(v.Store); known {
+				reply, err = peer.Call[withdrawalReply](ctx, w.peers.Send, at, callWithdrawal, req)
 			}
-			if err != nil || !reply.Over || reply.Now > n.clock.Peek().Add(clockJumpMax) {
+			if err != nil || !reply.Over || reply.Now > w.clock.Peek().Add(clockJumpMax) {
 				return
 			}
-			n.clock.Update(reply.Now)
+			w.clock.Update(reply.Now)
 			mu.Lock()
 			defer mu.Unlock()
 			left--

@@ -17,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/sql/utility"
 )
@@ -128,7 +129,7 @@ func newBackupList() *cobra.Command {
 		Args:  oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return l.read(args[0], func(ctx context.Context, loc *backup.Location) error {
-				list, err := server.ListBackups(ctx, loc)
+				list, err := backupjob.ListLocation(ctx, loc)
 				if err != nil {
 					return err
 				}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/server/upgrade"
 )
 
 func newUpgrade() *cobra.Command {
@@ -45,7 +46,7 @@ func newUpgradeStatus(a *admin) *cobra.Command {
 	return cmd
 }
 
-func upgradeState(v server.NodeVersion) string {
+func upgradeState(v upgrade.NodeVersion) string {
 	switch {
 	case v.Obstacle != "":
 		return v.Obstacle

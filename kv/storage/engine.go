@@ -363,3 +363,12 @@ func (l *pebbleLogger) Fatalf(format string, args ...any) {
 	}
 	panic(err)
 }
+
+// SyncDir makes the entries of a folder durable.
+func SyncDir(fs vfs.FS, dir string) error {
+	d, err := fs.OpenDir(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 )
@@ -142,7 +143,7 @@ func (m *Manager) watch(src *lease.Source, k *keptLock) {
 		ctx, cancel := context.WithTimeout(k.ctx, drainWait+callSlack)
 		stands, err := false, error(nil)
 		if k.id.Owner != 0 {
-			if stands, err = call[bool](ctx, m, k.id.Owner, callStands, k.id); err != nil {
+			if stands, err = peer.Call[bool](ctx, m.cfg.Call, k.id.Owner, callStands, k.id); err != nil {
 				stands, err = m.maybeUses(ctx, src, k.id.Owner)
 			}
 		}
@@ -182,11 +183,11 @@ func (m *Manager) lift(ctx context.Context, src *lease.Source, id lockID) error 
 	return nil
 }
 
-func (m *Manager) handleUnlock(ctx context.Context, id lockID) (none, error) {
+func (m *Manager) handleUnlock(ctx context.Context, id lockID) (peer.None, error) {
 	if !m.serving.Load() {
-		return none{}, nil
+		return peer.None{}, nil
 	}
-	return none{}, m.lift(ctx, m.catalog, id)
+	return peer.None{}, m.lift(ctx, m.catalog, id)
 }
 
 // handleDrained updates the catalog snapshot. Then it waits for a limited time until no transaction uses an earlier version of a
@@ -217,7 +218,7 @@ func (m *Manager) Acquired(ctx context.Context, src *lease.Source) error {
 	for _, to := range users {
 		for {
 			callCtx, cancel := context.WithTimeout(ctx, drainWait)
-			ids, err := call[[]lockID](callCtx, m, to, callOwned, none{})
+			ids, err := peer.Call[[]lockID](callCtx, m.cfg.Call, to, callOwned, peer.None{})
 			cancel()
 			if err == nil {
 				for _, id := range ids {

@@ -3,13 +3,13 @@ package schemalock
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/schemachange"
@@ -25,7 +25,7 @@ type Config struct {
 	Spawn func(func(context.Context))
 
 	// Call passes a call to Manager.Handle of another node.
-	Call func(ctx context.Context, to keys.NodeID, name string, payload []byte) ([]byte, error)
+	Call peer.Transport[keys.NodeID]
 	// AddLive adds the other live nodes to a list. Silent reports whether a node has stopped to send heartbeats.
 	AddLive func([]keys.NodeID) []keys.NodeID
 	Silent  func(keys.NodeID) bool
@@ -98,45 +98,17 @@ func (m *Manager) Handle(ctx context.Context, name string, payload []byte) ([]by
 	}
 	switch name {
 	case callLock:
-		return answer(ctx, payload, m.handleLock)
+		return peer.Answer(ctx, payload, m.handleLock)
 	case callUnlock:
-		return answer(ctx, payload, m.handleUnlock)
+		return peer.Answer(ctx, payload, m.handleUnlock)
 	case callOwned:
 		return json.Marshal(m.locks.owned())
 	case callStands:
-		return answer(ctx, payload, func(_ context.Context, id lockID) (bool, error) { return m.locks.owns(id), nil })
+		return peer.Answer(ctx, payload, func(_ context.Context, id lockID) (bool, error) { return m.locks.owns(id), nil })
 	case callDecided:
-		return answer(ctx, payload, m.handleDecided)
+		return peer.Answer(ctx, payload, m.handleDecided)
 	case callDrained:
-		return answer(ctx, payload, m.handleDrained)
+		return peer.Answer(ctx, payload, m.handleDrained)
 	}
 	return nil, fmt.Errorf("schemalock: unknown call %q", name)
-}
-
-// none is an empty request or reply.
-type none = struct{}
-
-var errStarting = errors.New("node is starting")
-
-func answer[Request, Reply any](ctx context.Context, payload []byte, handle func(context.Context, Request) (Reply, error)) ([]byte, error) {
-	var req Request
-	if err := json.Unmarshal(payload, &req); err != nil {
-		return nil, fmt.Errorf("schemalock: malformed request: %w", err)
-	}
-	reply, err := handle(ctx, req)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(reply)
-}
-
-func call[Reply any](ctx context.Context, m *Manager, to keys.NodeID, name string, req any) (reply Reply, err error) {
-	payload, err := json.Marshal(req)
-	if err == nil {
-		payload, err = m.cfg.Call(ctx, to, name, payload)
-	}
-	if err == nil {
-		err = json.Unmarshal(payload, &reply)
-	}
-	return reply, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/schemachange"
@@ -145,7 +146,7 @@ func (m *Manager) drainedAt(ctx context.Context, to keys.NodeID, name string, id
 	var failure error
 	for {
 		callCtx, cancel := context.WithTimeout(ctx, drainWait+callSlack)
-		reply, err := call[lockReply](callCtx, m, to, name, id)
+		reply, err := peer.Call[lockReply](callCtx, m.cfg.Call, to, name, id)
 		cancel()
 		switch {
 		case err == nil && reply.Drained:
@@ -165,7 +166,7 @@ func (m *Manager) drainedAt(ctx context.Context, to keys.NodeID, name string, id
 			// node when it gets one.
 			uses, useErr := m.maybeUses(ctx, m.catalog, to)
 			if err == nil {
-				err = errStarting
+				err = peer.ErrStarting
 				uses, useErr = m.hasLease(ctx, to)
 			}
 			if useErr == nil && !uses {
@@ -197,7 +198,7 @@ func (m *Manager) liftEverywhere(ctx context.Context, id lockID, targets []keys.
 	var wg sync.WaitGroup
 	for _, to := range m.cfg.AddLive(slices.Clone(targets)) {
 		wg.Go(func() {
-			if _, err := call[none](ctx, m, to, callUnlock, id); err != nil && ctx.Err() == nil && !m.cfg.Silent(to) {
+			if _, err := peer.Call[peer.None](ctx, m.cfg.Call, to, callUnlock, id); err != nil && ctx.Err() == nil && !m.cfg.Silent(to) {
 				m.cfg.Logger.Warn("another node was not told of the end of a schema change, so it keeps the table locked until it asks", "other", to, "table", id.Table, "error", err)
 			}
 		})

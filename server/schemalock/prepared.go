@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 )
@@ -103,7 +104,7 @@ func (m *Manager) Decided(ctx context.Context, id kv.TxnID) {
 	var wg sync.WaitGroup
 	for _, to := range targets {
 		wg.Go(func() {
-			if _, err := call[none](ctx, m, to, callDecided, id); err != nil {
+			if _, err := peer.Call[peer.None](ctx, m.cfg.Call, to, callDecided, id); err != nil {
 				m.cfg.Logger.Warn("another node was not told of the end of a prepared transaction, so it keeps the tables locked until it asks", "other", to, "error", err)
 			}
 		})
@@ -115,14 +116,14 @@ func (m *Manager) Decided(ctx context.Context, id kv.TxnID) {
 }
 
 // handleDecided releases the schema locks of a prepared transaction that has been committed or rolled back.
-func (m *Manager) handleDecided(ctx context.Context, id kv.TxnID) (none, error) {
+func (m *Manager) handleDecided(ctx context.Context, id kv.TxnID) (peer.None, error) {
 	if !m.serving.Load() {
-		return none{}, nil
+		return peer.None{}, nil
 	}
 	for _, schemaLock := range m.locks.keptFor(id) {
 		if err := m.lift(ctx, m.catalog, schemaLock); err != nil {
-			return none{}, err
+			return peer.None{}, err
 		}
 	}
-	return none{}, nil
+	return peer.None{}, nil
 }

@@ -151,7 +151,7 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 	host := c.Net.Host(HostName(node))
 	m.disk = new(disk)
 	cfg := server.Config{
-		FS: errorfs.Wrap(m.fs, m.disk), Network: host, ClockSource: m.clock.Now, MaxOffset: c.opts.MaxOffset,
+		Simulation: server.Simulation{FS: errorfs.Wrap(m.fs, m.disk), Network: host, ClockSource: m.clock.Now}, MaxOffset: c.opts.MaxOffset,
 		ListenAddr: listenAddr(node), SQLAddr: sqlAddr(node), Insecure: true,
 		CacheBytes: 4 << 20, SQLMemoryBytes: 64 << 20,
 		Logger: c.opts.Logger.With("process", node),

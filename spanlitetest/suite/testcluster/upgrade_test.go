@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/server/upgrade"
 )
 
 // nextVersion is the version of a later release. It has the same formats, so only the upgrade itself is tested.
@@ -94,7 +95,7 @@ func TestFinalizeUpgradeInterrupted(t *testing.T) {
 			}
 			restartAll(t, u.Cluster, 1, 2, 3)
 			time.Sleep(5 * time.Second)
-			var versions []server.NodeVersion
+			var versions []upgrade.NodeVersion
 			require.NoError(t, u.Admin(3, func(a *server.AdminClient) (err error) {
 				versions, err = a.Versions(t.Context())
 				return err

@@ -1,4 +1,4 @@
-package server
+package backupjob
 
 import (
 	"bytes"
@@ -12,7 +12,6 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/session"
 )
 
 // A backup moves the commits of prepared transactions beyond its timestamp. This is impossible for a SERIALIZABLE transaction whose
@@ -31,16 +30,16 @@ const stuckWait = 100 * time.Millisecond
 
 // awaitPrepared makes sure that no prepared transaction commits at or below ts, except those that it returns. It returns none unless
 // mayOmit is set. Each prepared transaction has an intent in the system tables, so these are enough.
-func (n *Node) awaitPrepared(ctx context.Context, ts hlc.Timestamp, mayOmit bool) (stuck []kv.TxnMeta, err error) {
+func (b *Service) awaitPrepared(ctx context.Context, ts hlc.Timestamp, mayOmit bool) (stuck []kv.TxnMeta, err error) {
 	rest := keys.Span{Start: keys.SystemMin, End: keys.TablePrefix(nil, keys.FirstUserTable)}
 	for wait := stuckWait; mayOmit && wait < backupWait; {
-		err := changes.AwaitPrepared(ctx, changes.Impatient{Sender: n.dist, Wait: wait}, rest, ts)
+		err := changes.AwaitPrepared(ctx, changes.Impatient{Sender: b.Sender, Wait: wait}, rest, ts)
 		busy, ok := errors.AsType[*kv.LockNotAvailableError](err)
 		if !ok {
 			return stuck, err
 		}
 		if holder := busy.Conflict.Holder; !hasTxn(stuck, holder.ID) {
-			if prepared, err := n.isUndecided(ctx, &holder); err != nil {
+			if prepared, err := b.isUndecided(ctx, &holder); err != nil {
 				return nil, err
 			} else if !prepared || wait < time.Second { // a slow push must not make the backup final
 				wait *= 4
@@ -50,7 +49,7 @@ func (n *Node) awaitPrepared(ctx context.Context, ts hlc.Timestamp, mayOmit bool
 		}
 		rest.Start, wait = keys.Next(busy.Conflict.Key), stuckWait
 	}
-	return stuck, changes.AwaitPrepared(ctx, (*backupSender)(n), rest, ts)
+	return stuck, changes.AwaitPrepared(ctx, namingSender{b}, rest, ts)
 }
 
 func hasTxn(list []kv.TxnMeta, id kv.TxnID) bool {
@@ -58,8 +57,8 @@ func hasTxn(list []kv.TxnMeta, id kv.TxnID) bool {
 }
 
 // isUndecided reports whether a transaction is prepared.
-func (n *Node) isUndecided(ctx context.Context, t *kv.TxnMeta) (bool, error) {
-	rec, err := (&catalog.Prepared{ID: t.ID, Anchor: t.Anchor}).Record(ctx, session.CatalogDB(n.db))
+func (b *Service) isUndecided(ctx context.Context, t *kv.TxnMeta) (bool, error) {
+	rec, err := (&catalog.Prepared{ID: t.ID, Anchor: t.Anchor}).Record(ctx, b.DB)
 	return rec != nil && rec.Status == kv.TxnPrepared, err
 }
 

@@ -1,4 +1,4 @@
-package server
+package backupjob
 
 import (
 	"context"
@@ -19,13 +19,13 @@ import (
 
 // restoreJob is the payload of such a job.
 type restoreJob struct {
-	Place backupPlace              `json:"place"`
+	Place Place                    `json:"place"`
 	At    hlc.Timestamp            `json:"at"`
 	Task  schemachange.RestoreTask `json:"task"`
 }
 
-// StartRestore implements sql.Backups.
-func (b *backups) StartRestore(ctx context.Context, req utility.RestoreRequest) (uint64, error) {
+// StartRestore implements utility.Backups.
+func (b *Service) StartRestore(ctx context.Context, req utility.RestoreRequest) (uint64, error) {
 	key, err := keyOf(req.BackupTarget)
 	if err != nil {
 		return 0, backupError(err)
@@ -39,56 +39,19 @@ func (b *backups) StartRestore(ctx context.Context, req utility.RestoreRequest) 
 	if err != nil {
 		return 0, restoreError(err)
 	}
-	return b.jobs.Start(ctx, job.Spec{
+	return b.Jobs.Start(ctx, job.Spec{
 		Kind: job.Restore, Creator: req.Creator,
 		Description: fmt.Sprintf("restore %s from %s as of %s", req.Task, loc, backup.FormatTime(snapshot.Time)),
-		Payload:     mustJSON(restoreJob{backupPlace{utility.BackupTarget{URL: req.URL, Key: key}, loc.ID()}, snapshot.Time, req.Task}),
+		Payload:     mustJSON(restoreJob{Place{utility.BackupTarget{URL: req.URL, Key: key}, loc.ID()}, snapshot.Time, req.Task}),
 	})
 }
 
 // restoreError is like backupError, for the errors of reading a backup.
 func restoreError(err error) error {
-	if isA[*backup.NotRestorableError](err) {
+	if IsA[*backup.NotRestorableError](err) {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "%v", err)
 	}
 	return backupError(err)
-}
-
-// restoreWorker implements job.Worker and job.Cleaner.
-type restoreWorker Node
-
-// Run implements job.Worker.
-func (w *restoreWorker) Run(ctx context.Context, run *job.Run) error {
-	var spec restoreJob
-	if err := json.Unmarshal(run.Job.Payload, &spec); err != nil {
-		return job.Permanent(err)
-	}
-	var loc *backup.Location
-	defer func() {
-		if loc != nil {
-			loc.Close()
-		}
-	}()
-	return w.schema.Restore(ctx, run, spec.Task, func() (_ schemachange.Origin, err error) {
-		var snapshot *backup.Snapshot
-		if loc, err = (*Node)(w).findForJob(ctx, run, spec.Place); err == nil {
-			snapshot, err = loc.At(ctx, spec.At)
-		}
-		switch {
-		case err == nil:
-			return backupOrigin{snapshot}, nil
-		case ctx.Err() != nil, errors.Is(err, job.ErrTaken):
-			return nil, err
-		case errors.Is(err, errUnseen) && len((*Node)(w).addLive(nil))+1 < len(w.registry.Nodes()):
-			return nil, backupError(err) // a node that is down may have the folder
-		}
-		return nil, job.Permanent(restoreError(err))
-	})
-}
-
-// Clean implements job.Cleaner.
-func (w *restoreWorker) Clean(ctx context.Context, run *job.Run) error {
-	return w.schema.CleanRestore(ctx, run)
 }
 
 // backupOrigin implements schemachange.Origin. It gives the errors of the backup a SQLSTATE, so that they end the job.
@@ -104,4 +67,33 @@ func (o backupOrigin) Scan(ctx context.Context, span keys.Span, fn func(key, val
 		return own
 	}
 	return restoreError(err)
+}
+
+// runRestore runs the job of a restore.
+func (b *Service) runRestore(ctx context.Context, run *job.Run) error {
+	var spec restoreJob
+	if err := json.Unmarshal(run.Job.Payload, &spec); err != nil {
+		return job.Permanent(err)
+	}
+	var loc *backup.Location
+	defer func() {
+		if loc != nil {
+			loc.Close()
+		}
+	}()
+	return b.Schema.Restore(ctx, run, spec.Task, func() (_ schemachange.Origin, err error) {
+		var snapshot *backup.Snapshot
+		if loc, err = b.findForJob(ctx, run, spec.Place); err == nil {
+			snapshot, err = loc.At(ctx, spec.At)
+		}
+		switch {
+		case err == nil:
+			return backupOrigin{snapshot}, nil
+		case ctx.Err() != nil, errors.Is(err, job.ErrTaken):
+			return nil, err
+		case b.mayBeSeenLater(err):
+			return nil, backupError(err)
+		}
+		return nil, job.Permanent(restoreError(err))
+	})
 }

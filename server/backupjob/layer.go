@@ -1,4 +1,4 @@
-package server
+package backupjob
 
 import (
 	"bytes"
@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/objectstore"
+	"github.com/spanlite/spanlite/server/peer"
 )
 
 // The owner of a job coordinates a layer. Each node writes the files for the ranges whose leases it has. This only saves traffic,
@@ -41,19 +42,19 @@ type exportTask struct {
 
 // layerWriter is one attempt of the coordinator at a layer.
 type layerWriter struct {
-	n       *Node
+	b       *Service
 	loc     *backup.Location
 	request exportRequest // without spans
 	// local has an element for each task that this node works on.
 	local chan struct{}
 }
 
-// writeLayer writes a layer, or continues the work of an earlier attempt. It calls report, unless it is nil, with the fraction that
-// is done. mayOmit lets a full layer omit stuck transactions (backupprepared.go).
-func (n *Node) writeLayer(
-	ctx context.Context, loc *backup.Location, place backupPlace, layer backup.Layer, mayOmit bool, report func(context.Context, float64) error,
+// WriteLayer writes a layer, or continues the work of an earlier attempt. It calls report, unless it is nil, with the fraction that
+// is done. mayOmit lets a full layer omit stuck transactions (prepared.go).
+func (b *Service) WriteLayer(
+	ctx context.Context, loc *backup.Location, place Place, layer backup.Layer, mayOmit bool, report func(context.Context, float64) error,
 ) (*backup.Manifest, error) {
-	m := &backup.Manifest{Layer: layer, Format: n.engine.Format(), Cluster: n.ClusterID(), Release: release}
+	m := &backup.Manifest{Layer: layer, Format: b.Format(), Cluster: b.Cluster, Release: b.Release}
 	if layer.Kind != backup.Archive { // each attempt at an archive layer has another end
 		if complete, err := loc.Manifest(ctx, layer); !errors.Is(err, fs.ErrNotExist) {
 			return complete, err
@@ -65,21 +66,21 @@ func (n *Node) writeLayer(
 	var stuck []kv.TxnMeta
 	var err error
 	if layer.Kind == backup.Full {
-		if stuck, err = n.awaitPrepared(ctx, layer.UpTo, mayOmit); err != nil {
+		if stuck, err = b.awaitPrepared(ctx, layer.UpTo, mayOmit); err != nil {
 			return nil, err
 		}
 	}
 	m.Final = len(stuck) > 0
-	w := &layerWriter{n: n, loc: loc, request: exportRequest{Place: place, Layer: layer, Stuck: stuck}, local: make(chan struct{}, exportsPerNode)}
+	w := &layerWriter{b: b, loc: loc, request: exportRequest{Place: place, Layer: layer, Stuck: stuck}, local: make(chan struct{}, exportsPerNode)}
 	if err := w.writeRest(ctx, m, report); err != nil {
 		return nil, err
 	}
 	for i := range stuck {
-		if undecided, err := n.isUndecided(ctx, &stuck[i]); err != nil || !undecided {
+		if undecided, err := b.isUndecided(ctx, &stuck[i]); err != nil || !undecided {
 			return nil, cmp.Or(err, errOmittedDecided)
 		}
 	}
-	if m.Later, err = n.export(ctx, loc.NewWriter(layer), layer.UpTo, n.clock.Now(), backup.CounterSpans(), nil); err != nil {
+	if m.Later, err = b.Export(ctx, loc.NewWriter(layer), layer.UpTo, b.Clock.Now(), backup.CounterSpans(), nil); err != nil {
 		return nil, err
 	}
 	return m, loc.Commit(ctx, m)
@@ -87,12 +88,12 @@ func (n *Node) writeLayer(
 
 // writeRest writes the keys that m lacks, and adds their spans and files to m.
 func (w *layerWriter) writeRest(ctx context.Context, m *backup.Manifest, report func(context.Context, float64) error) error {
-	ranges, err := (*cluster)(w.n).Ranges(ctx)
+	ranges, err := w.b.Ranges(ctx)
 	if err != nil {
 		return err
 	}
 	tasks, total, left := planExport(ranges, m.Spans, m.Kind == backup.Archive)
-	if objectstore.IsFolder(w.request.Place.URL) && len(w.n.registry.Nodes()) > 1 {
+	if objectstore.IsFolder(w.request.Place.URL) && len(w.b.Peers.Registry.Nodes()) > 1 {
 		if w.request.Marker, err = w.loc.Mark(ctx, m.Layer); err != nil {
 			return err
 		}
@@ -135,7 +136,7 @@ func (w *layerWriter) startWorkers(ctx context.Context, group *errgroup.Group, n
 	}
 	close(queue)
 	var here atomic.Bool // whether this node does the work
-	here.Store(node == 0 || node == w.n.identity.Node)
+	here.Store(node == 0 || node == w.b.Peers.Self)
 	for range exportsPerNode {
 		group.Go(func() error {
 			for t := range queue {
@@ -162,14 +163,14 @@ func (w *layerWriter) exportOn(ctx context.Context, node keys.NodeID, t *exportT
 	defer cancel()
 	req := w.request
 	req.Spans = t.spans
-	reply, err := call[exportReply](ctx, w.n.dialer, node, callBackupExport, req)
+	reply, err := peer.Call[exportReply](ctx, w.b.Peers.Send, node, CallExport, req)
 	if err != nil {
 		if req.Layer.Kind != backup.Archive { // this would fill the log
-			w.n.log.Info("another node cannot write its part of a backup, so this node writes it, which takes longer", "other", node, "reason", err)
+			w.b.Log.Info("another node cannot write its part of a backup, so this node writes it, which takes longer", "other", node, "reason", err)
 		}
 		return false
 	}
-	w.n.clock.Update(reply.Now)
+	w.b.Clock.Update(reply.Now)
 	t.files = reply.Files
 	return true
 }
@@ -182,7 +183,7 @@ func (w *layerWriter) exportHere(ctx context.Context, t *exportTask) (err error)
 		return context.Cause(ctx)
 	}
 	layer := w.request.Layer
-	t.files, err = w.n.export(ctx, w.loc.NewWriter(layer), layer.After, layer.UpTo, t.spans, w.request.Stuck)
+	t.files, err = w.b.Export(ctx, w.loc.NewWriter(layer), layer.After, layer.UpTo, t.spans, w.request.Stuck)
 	return err
 }
 
@@ -190,7 +191,7 @@ func (w *layerWriter) exportHere(ctx context.Context, t *exportTask) (err error)
 // each node gets one task. total and left are the sizes of all ranges, and of those in tasks.
 //
 // The list of ranges may be out of date. The tasks cover all keys nevertheless, because only the starts of ranges are used.
-func planExport(ranges []RangeInfo, done []keys.Span, few bool) (tasks map[keys.NodeID][]*exportTask, total, left int64) {
+func planExport(ranges []Range, done []keys.Span, few bool) (tasks map[keys.NodeID][]*exportTask, total, left int64) {
 	done = slices.SortedFunc(slices.Values(done), func(a, b keys.Span) int { return bytes.Compare(a.Start, b.Start) })
 	tasks = map[keys.NodeID][]*exportTask{}
 	add := func(node keys.NodeID, span keys.Span, size int64) {
@@ -208,11 +209,11 @@ func planExport(ranges []RangeInfo, done []keys.Span, few bool) (tasks map[keys.
 		t.bytes, left = t.bytes+size, left+size
 	}
 	if len(ranges) == 0 {
-		ranges = make([]RangeInfo, 1)
+		ranges = make([]Range, 1)
 	}
-	next := backupSpan.Start // all keys before it are done or in a task
+	next := BackupSpan.Start // all keys before it are done or in a task
 	for i, r := range ranges {
-		end, size := backupSpan.End, r.Bytes
+		end, size := BackupSpan.End, r.Bytes
 		if i+1 < len(ranges) {
 			end = ranges[i+1].Start
 		}

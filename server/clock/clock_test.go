@@ -1,4 +1,4 @@
-package server
+package clock
 
 import (
 	"log/slog"
@@ -17,16 +17,15 @@ import (
 func TestRestartKeepsTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		restart := func(bound hlc.Timestamp) (*hlc.Clock, time.Duration) {
-			n := &Node{clock: hlc.NewClock(hlc.WallSource, 0), log: slog.New(slog.DiscardHandler)}
-			n.cfg.MaxOffset = 250 * time.Millisecond
+			k := &Keeper{Clock: hlc.NewClock(hlc.WallSource, 0), Log: slog.New(slog.DiscardHandler), MaxOffset: 250 * time.Millisecond}
 			began := time.Now()
-			require.NoError(t, n.passClockBound(t.Context(), bound))
-			require.Greater(t, n.clock.Now(), bound)
-			return n.clock, time.Since(began)
+			require.NoError(t, k.passClockBound(t.Context(), bound))
+			require.Greater(t, k.Clock.Now(), bound)
+			return k.Clock, time.Since(began)
 		}
 		for range 10 {
-			clock, took := restart(hlc.FromMicros(hlc.WallSource()).Add(clockAhead))
-			require.LessOrEqual(t, took, clockAhead)
+			clock, took := restart(hlc.FromMicros(hlc.WallSource()).Add(boundAhead))
+			require.LessOrEqual(t, took, boundAhead)
 			require.LessOrEqual(t, clock.Peek().Micros(), hlc.WallSource())
 		}
 		clock, took := restart(hlc.FromMicros(hlc.WallSource()).Add(time.Hour))

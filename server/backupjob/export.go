@@ -1,4 +1,4 @@
-package server
+package backupjob
 
 import (
 	"context"
@@ -15,7 +15,6 @@ import (
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
-	"github.com/spanlite/spanlite/sql/session"
 )
 
 // This file copies spans of keys to files of a layer.
@@ -29,7 +28,7 @@ const (
 
 // exportRequest asks a node to write the files for some spans of a layer.
 type exportRequest struct {
-	Place backupPlace `json:"place"`
+	Place Place `json:"place"`
 	// Marker is an object that the node must find in a folder. It is empty for S3.
 	Marker string       `json:"marker,omitempty"`
 	Layer  backup.Layer `json:"layer"`
@@ -44,8 +43,8 @@ type exportReply struct {
 	Now hlc.Timestamp `json:"now"`
 }
 
-// exportForPeer writes files for the node that coordinates a layer.
-func (n *Node) exportForPeer(ctx context.Context, req exportRequest) (reply exportReply, err error) {
+// ExportForPeer writes files for the node that coordinates a layer.
+func (b *Service) ExportForPeer(ctx context.Context, req exportRequest) (reply exportReply, err error) {
 	loc, err := req.Place.open(ctx)
 	if err != nil {
 		return reply, err
@@ -56,17 +55,17 @@ func (n *Node) exportForPeer(ctx context.Context, req exportRequest) (reply expo
 			return reply, fmt.Errorf("%s is another folder on this node: %w", loc, err)
 		}
 	}
-	reply.Files, err = n.export(ctx, loc.NewWriter(req.Layer), req.Layer.After, req.Layer.UpTo, req.Spans, req.Stuck)
-	reply.Now = n.clock.Now()
+	reply.Files, err = b.Export(ctx, loc.NewWriter(req.Layer), req.Layer.After, req.Layer.UpTo, req.Spans, req.Stuck)
+	reply.Now = b.Clock.Now()
 	return reply, err
 }
 
-// export writes the versions of spans in (after, upTo], or the rows at upTo if after is zero. The spans must be in key order.
-func (n *Node) export(ctx context.Context, w *backup.Writer, after, upTo hlc.Timestamp, spans []keys.Span, stuck []kv.TxnMeta) ([]backup.File, error) {
-	n.clock.Update(upTo)
-	var rows kv.Sender = (*backupSender)(n)
+// Export writes the versions of spans in (after, upTo], or the rows at upTo if after is zero. The spans must be in key order.
+func (b *Service) Export(ctx context.Context, w *backup.Writer, after, upTo hlc.Timestamp, spans []keys.Span, stuck []kv.TxnMeta) ([]backup.File, error) {
+	b.Clock.Update(upTo)
+	var rows kv.Sender = namingSender{b}
 	if len(stuck) > 0 {
-		rows = omittingSender{n.dist, stuck}
+		rows = omittingSender{b.Sender, stuck}
 	}
 	add := func(r backup.Record) error { return w.Add(ctx, r) }
 	for _, span := range spans {
@@ -76,7 +75,7 @@ func (n *Node) export(ctx context.Context, w *backup.Writer, after, upTo hlc.Tim
 				span.Start, err = exportPage(ctx, rows, span, upTo, exportPageBytes, add)
 			}
 		} else {
-			err = n.exportChanges(ctx, span, after, upTo, add)
+			err = b.exportChanges(ctx, span, after, upTo, add)
 		}
 		if err != nil {
 			return nil, err
@@ -106,8 +105,8 @@ func exportPage(ctx context.Context, sender kv.Sender, span keys.Span, at hlc.Ti
 	return b.Ops[0].Resume, nil
 }
 
-func (n *Node) exportChanges(ctx context.Context, span keys.Span, after, upTo hlc.Timestamp, add func(backup.Record) error) error {
-	return changes.Read(ctx, (*backupSender)(n), span, after, upTo, func(c changes.Change) error {
+func (b *Service) exportChanges(ctx context.Context, span keys.Span, after, upTo hlc.Timestamp, add func(backup.Record) error) error {
+	return changes.Read(ctx, namingSender{b}, span, after, upTo, func(c changes.Change) error {
 		switch {
 		case c.EndKey != nil:
 			return add(backup.Record{Op: backup.DeleteRange, TS: c.TS, Key: c.Key, Value: c.EndKey})
@@ -140,20 +139,20 @@ func belongsInBackup(key keys.Key, value []byte) bool {
 
 var errPreparedInTheWay = errors.New("has to be decided first (COMMIT PREPARED or ROLLBACK PREPARED)")
 
-// backupSender is a kv.Sender that names a prepared transaction which blocks a read. Usually, a read moves the commit timestamp of
+// namingSender is a kv.Sender that names a prepared transaction which blocks a read. Usually, a read moves the commit timestamp of
 // such a transaction beyond its own, so that the backup does not include the transaction. This is impossible if the transaction is
 // SERIALIZABLE and its earlier reads are no longer valid.
-type backupSender Node
+type namingSender struct{ *Service }
 
 // Send implements kv.Sender.
-func (n *backupSender) Send(ctx context.Context, b *kv.Batch) error {
+func (s namingSender) Send(ctx context.Context, b *kv.Batch) error {
 	b.LockTimeoutMicros = backupWait.Microseconds()
-	err := n.dist.Send(ctx, b)
+	err := s.Sender.Send(ctx, b)
 	busy, ok := errors.AsType[*kv.LockNotAvailableError](err)
-	if !ok || n.stage.Load() < stageSQL {
+	if !ok {
 		return err
 	}
-	list, listErr := catalog.PreparedTransactions(ctx, session.CatalogDB(n.db))
+	list, listErr := catalog.PreparedTransactions(ctx, s.DB)
 	for _, t := range list {
 		if t.ID == busy.Conflict.Holder.ID {
 			return fmt.Errorf("the prepared transaction '%s' %w", t.GID, errPreparedInTheWay)

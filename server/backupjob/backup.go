@@ -1,0 +1,428 @@
+package backupjob
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/server/objectstore"
+	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/utility"
+)
+
+// The calls of this package.
+const (
+	CallExport = "backup.export" // Service.ExportForPeer
+	CallSees   = "backup.sees"   // Service.Sees
+)
+
+// Service starts and runs the jobs of one node. It implements utility.Backups, and is safe for concurrent use.
+type Service struct {
+	// Cluster is the id of the cluster, and Release names the program.
+	Cluster, Release string
+	// Format returns the format of the node's store.
+	Format func() clusterversion.Version
+	Clock  *hlc.Clock
+	Sender kv.Sender
+	DB     catalog.DB
+	Peers  *peer.Set
+	// Ranges returns all ranges in key order.
+	Ranges func(context.Context) ([]Range, error)
+	Jobs   *job.Runner
+	Schema *schemachange.Executor
+	Log    *slog.Logger
+}
+
+// Range describes a range. Leaseholder and Bytes are 0 if they are unknown.
+type Range struct {
+	Start       keys.Key
+	Leaseholder keys.NodeID
+	Bytes       int64
+}
+
+// Workers returns the workers for the kinds of jobs of this package.
+func (b *Service) Workers() map[job.Kind]job.Worker {
+	return map[job.Kind]job.Worker{
+		job.Backup:   worker{b.runBackup, b.cleanBackup},
+		job.Schedule: worker{b.runSchedule, b.cleanSchedule},
+		job.Restore:  worker{b.runRestore, b.Schema.CleanRestore},
+	}
+}
+
+// worker implements job.Worker and job.Cleaner.
+type worker struct {
+	run, clean func(context.Context, *job.Run) error
+}
+
+func (w worker) Run(ctx context.Context, run *job.Run) error   { return w.run(ctx, run) }
+func (w worker) Clean(ctx context.Context, run *job.Run) error { return w.clean(ctx, run) }
+
+// Sees reports whether this node can open a location.
+func (b *Service) Sees(ctx context.Context, p Place) (bool, error) {
+	loc, err := p.open(ctx)
+	if err == nil {
+		loc.Close()
+	}
+	return err == nil, nil
+}
+
+// mayBeSeenLater reports whether err means that no live node sees a folder, while a node that is down may have it.
+func (b *Service) mayBeSeenLater(err error) bool {
+	return errors.Is(err, errUnseen) && len(b.Peers.Live())+1 < len(b.Peers.Registry.Nodes())
+}
+
+// backupAttemptsMax is the number of failed attempts after which a single backup fails. A schedule never gives up.
+const backupAttemptsMax = 5
+
+// Place is a location as jobs and calls refer to it. It contains secrets.
+type Place struct {
+	utility.BackupTarget
+	// ID identifies the location. Another machine can have another location at the same path.
+	ID string `json:"id"`
+}
+
+// errUnseen means that a node cannot find the location with which a job started.
+var errUnseen = errors.New("the location has disappeared, or is a folder on the machine of another node")
+
+func (p Place) open(ctx context.Context) (*backup.Location, error) {
+	loc, err := backup.Open(ctx, p.URL, p.Key)
+	if err == nil && loc.ID() == p.ID {
+		return loc, nil
+	}
+	if err == nil {
+		loc.Close()
+	} else if !errors.Is(err, backup.ErrNoBackup) && !errors.Is(err, backup.ErrMismatch) {
+		return nil, err
+	}
+	return nil, fmt.Errorf("%s: %w", objectstore.Redact(p.URL), errUnseen)
+}
+
+// openForJob opens the location to which a job writes.
+func (b *Service) openForJob(ctx context.Context, run *job.Run, p Place) (*backup.Location, error) {
+	loc, err := b.findForJob(ctx, run, p)
+	if err != nil {
+		return nil, err
+	}
+	// A recovery gives the cluster a new id, because its history may differ from that in the location.
+	if err := loc.BelongsTo(b.Cluster); err != nil {
+		loc.Close()
+		return nil, job.Permanent(backupError(err))
+	}
+	return loc, nil
+}
+
+// findForJob opens the location of a job. If only other nodes can open a folder, it passes the job to one of them.
+func (b *Service) findForJob(ctx context.Context, run *job.Run, p Place) (*backup.Location, error) {
+	loc, err := p.open(ctx)
+	if err == nil || !objectstore.IsFolder(p.URL) {
+		return loc, err
+	}
+	for _, other := range b.Peers.Live() {
+		asking, cancel := context.WithTimeout(ctx, peer.Timeout)
+		sees, _ := peer.Call[bool](asking, b.Peers.Send, other, CallSees, p)
+		cancel()
+		if sees {
+			return nil, run.HandOver(ctx, other)
+		}
+	}
+	return nil, err
+}
+
+// keyOf returns the key of a target. It reads the key file, if there is one.
+func keyOf(t utility.BackupTarget) (backup.Key, error) {
+	if t.KeyFile == "" {
+		return t.Key, nil
+	}
+	if !filepath.IsAbs(t.KeyFile) {
+		return nil, sqlstate.New(sqlstate.InvalidParameterValue, "key_file must be an absolute path")
+	}
+	return backup.ReadKeyFile(t.KeyFile)
+}
+
+// Prepare opens a location for new layers. It creates the location if create is set.
+func (b *Service) Prepare(ctx context.Context, t utility.BackupTarget, create bool) (loc *backup.Location, p Place, err error) {
+	key, err := keyOf(t)
+	if err != nil {
+		return nil, p, backupError(err)
+	}
+	cluster := b.Cluster
+	if create {
+		loc, err = backup.Create(ctx, t.URL, key, cluster)
+	} else if loc, err = backup.Open(ctx, t.URL, key); err == nil {
+		if err = loc.BelongsTo(cluster); err != nil {
+			loc.Close()
+		}
+	}
+	if err != nil {
+		return nil, p, backupError(err)
+	}
+	return loc, Place{utility.BackupTarget{URL: t.URL, Key: key}, loc.ID()}, nil
+}
+
+// backupError adds the SQLSTATE to an error of a location or of a backup.
+func backupError(err error) error {
+	code := sqlstate.IOError
+	switch {
+	case err == nil, IsA[*sqlstate.Error](err), errors.Is(err, context.Canceled), errors.Is(err, job.ErrTaken):
+		return err
+	case IsA[*objectstore.URLError](err), errors.Is(err, backup.ErrMismatch):
+		code = sqlstate.InvalidParameterValue
+	case errors.Is(err, backup.ErrNoBackup):
+		code = sqlstate.UndefinedFile
+	case IsA[*backup.DamageError](err):
+		code = sqlstate.DataCorrupted
+	case IsA[*kv.LockNotAvailableError](err), errors.Is(err, errPreparedInTheWay):
+		code = sqlstate.LockNotAvailable
+	case IsA[*kv.BeforeGCError](err):
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "garbage collection has removed changes since the last backup: make a full backup")
+	}
+	return sqlstate.New(code, "%v", err)
+}
+
+func IsA[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
+}
+
+// backupJob is the payload of the job of one backup.
+type backupJob struct {
+	Place Place        `json:"place"`
+	Layer backup.Layer `json:"layer"`
+}
+
+// backupProgress is the progress of such a job.
+type backupProgress struct {
+	Failures int                `json:"failures,omitempty"`
+	Result   utility.BackupInfo `json:"result"`
+}
+
+// Start implements utility.Backups.
+func (b *Service) Start(ctx context.Context, req utility.BackupRequest) (uint64, error) {
+	loc, place, err := b.Prepare(ctx, req.BackupTarget, !req.Incremental)
+	if err != nil {
+		return 0, err
+	}
+	defer loc.Close()
+	layer := backup.Layer{Kind: backup.Full}
+	if req.Incremental {
+		layers, err := loc.Layers(ctx)
+		if err != nil {
+			return 0, backupError(err)
+		}
+		if layer = (backup.Layer{Kind: backup.Incremental, After: layers.LastBackup()}); layer.After == 0 {
+			return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "%s holds no full backup to continue", loc)
+		}
+		if final, err := loc.EndsChain(ctx, layers, layer.After); err != nil {
+			return 0, backupError(err)
+		} else if final {
+			return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "the last backup in %s cannot be continued", loc).
+				WithDetail("It omits a prepared transaction that can commit at an earlier time.").WithHint("Take a full backup.")
+		}
+	}
+	if layer.UpTo, err = b.LaterThanAll(ctx); err != nil {
+		return 0, err
+	}
+	return b.Jobs.Start(ctx, job.Spec{
+		Kind: job.Backup, Creator: req.Creator, Description: fmt.Sprintf("%s backup into %s", layer.Kind, loc),
+		Payload: mustJSON(backupJob{place, layer}),
+		State:   job.State{Progress: mustJSON(backupProgress{}), Protected: cmp.Or(layer.After, layer.UpTo)},
+	})
+}
+
+func mustJSON(v any) []byte {
+	b, err := json.Marshal(v)
+	if err != nil {
+		panic(err)
+	}
+	return b
+}
+
+// DecodeJob decodes the payload and the progress of a job.
+func DecodeJob[Payload, Progress any](j *job.Job) (payload Payload, progress Progress, err error) {
+	return payload, progress, job.Permanent(cmp.Or(json.Unmarshal(j.Payload, &payload), json.Unmarshal(j.Progress, &progress)))
+}
+
+// Wait implements utility.Backups.
+func (b *Service) Wait(ctx context.Context, id uint64) (utility.BackupInfo, error) {
+	var p backupProgress
+	j, err := b.Jobs.Wait(ctx, id)
+	if err == nil {
+		err = json.Unmarshal(j.Progress, &p)
+	}
+	return p.Result, err
+}
+
+// Status is the state of a backup for a client that waits for it.
+type Status struct {
+	Fraction float64 `json:"fraction"`
+	// Result is nil while the backup runs.
+	Result *utility.BackupInfo `json:"result"`
+}
+
+// Status waits briefly for a backup to end, and returns its state.
+func (b *Service) Status(ctx context.Context, id uint64) (Status, error) {
+	moment, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if result, err := b.Wait(moment, id); err == nil || moment.Err() == nil {
+		return Status{1, &result}, err
+	}
+	j, err := b.Jobs.Get(ctx, id)
+	if err != nil {
+		return Status{}, err
+	}
+	return Status{Fraction: j.Fraction}, nil
+}
+
+// List implements utility.Backups.
+func (b *Service) List(ctx context.Context, t utility.BackupTarget) ([]utility.BackupInfo, error) {
+	key, err := keyOf(t)
+	if err != nil {
+		return nil, backupError(err)
+	}
+	loc, err := backup.Open(ctx, t.URL, key)
+	if err != nil {
+		return nil, backupError(err)
+	}
+	defer loc.Close()
+	list, err := ListLocation(ctx, loc)
+	return list, backupError(err)
+}
+
+func (b *Service) write(ctx context.Context, run *job.Run, spec backupJob) (*backup.Manifest, error) {
+	loc, err := b.openForJob(ctx, run, spec.Place)
+	if err != nil {
+		return nil, err
+	}
+	defer loc.Close()
+	return b.WriteLayer(ctx, loc, spec.Place, spec.Layer, true, reportTo(run, spec.Layer))
+}
+
+// reportTo returns a function that shows the progress of a layer in spanlite_jobs. Each attempt begins with the fraction 0, which
+// keeps the error of the previous attempt.
+func reportTo(run *job.Run, layer backup.Layer) func(context.Context, float64) error {
+	return func(ctx context.Context, fraction float64) error {
+		save := run.Checkpoint
+		if fraction == 0 {
+			save = run.Note
+		}
+		return save(ctx, func(s *job.State) { s.Step, s.Fraction = string(layer.Kind)+" backup", fraction })
+	}
+}
+
+// discardLayers deletes the files of unfinished layers. It makes one attempt, because leftover files do no harm.
+func (b *Service) discardLayers(ctx context.Context, run *job.Run, place Place, layers ...backup.Layer) error {
+	if len(layers) == 0 {
+		return nil
+	}
+	loc, err := b.openForJob(ctx, run, place)
+	if err != nil {
+		return job.Permanent(err)
+	}
+	defer loc.Close()
+	for _, layer := range layers {
+		err = errors.Join(err, loc.Discard(ctx, layer))
+	}
+	return job.Permanent(err)
+}
+
+// LaterThanAll returns a whole microsecond above all commits in the cluster that ended before the call. It waits until this
+// timestamp is in the past.
+func (b *Service) LaterThanAll(ctx context.Context) (hlc.Timestamp, error) {
+	wait := b.Clock.MaxOffset() + time.Microsecond
+	at := hlc.FromMicros(b.Clock.Now().Add(wait).Micros())
+	if kv.Sleep(ctx, wait) != nil {
+		return 0, context.Cause(ctx)
+	}
+	b.Clock.Update(at)
+	return at, nil
+}
+
+// BackupSpan has all keys that a backup can contain.
+var BackupSpan = keys.Span{Start: keys.SystemMin, End: keys.KeyMax}
+
+func describeLayer(m *backup.Manifest) utility.BackupInfo {
+	info := utility.BackupInfo{Kind: string(m.Kind), Start: m.After, End: m.UpTo}
+	info.Rows, info.Bytes = m.Totals()
+	return info
+}
+
+// ListLocation describes the backups in a location, oldest first. Archive layers that continue each other count as one.
+func ListLocation(ctx context.Context, loc *backup.Location) ([]utility.BackupInfo, error) {
+	layers, err := loc.Layers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var list []utility.BackupInfo
+	archive := -1 // the index of the last archive in list
+	for _, layer := range layers {
+		m := &backup.Manifest{Layer: layer}
+		if layer.Kind == backup.Archive {
+			if archive >= 0 && layer.After <= list[archive].End {
+				list[archive].Start, list[archive].End = min(list[archive].Start, layer.After), layer.UpTo
+				continue
+			}
+			archive = len(list)
+		} else if m, err = loc.Manifest(ctx, layer); errors.Is(err, fs.ErrNotExist) {
+			continue // a schedule has just deleted it
+		} else if err != nil {
+			return nil, err
+		}
+		list = append(list, describeLayer(m))
+	}
+	slices.SortStableFunc(list, func(a, b utility.BackupInfo) int { return cmp.Compare(a.End, b.End) })
+	for _, period := range layers.Restorable() {
+		for i := range list {
+			if period.Contains(list[i].End) {
+				list[i].RestorableFrom, list[i].RestorableTo = period.From, period.To
+			}
+		}
+	}
+	return list, nil
+}
+
+// runBackup runs the job of a backup.
+func (b *Service) runBackup(ctx context.Context, run *job.Run) error {
+	spec, progress, err := DecodeJob[backupJob, backupProgress](run.Job)
+	if err != nil {
+		return err
+	}
+	m, err := b.write(ctx, run, spec)
+	switch {
+	case err == nil:
+		progress.Result = describeLayer(m)
+	case ctx.Err() != nil, errors.Is(err, job.ErrTaken):
+		return err
+	case b.mayBeSeenLater(err):
+		return backupError(err)
+	case IsA[*kv.BeforeGCError](err), errors.Is(err, errPreparedInTheWay), progress.Failures+1 == backupAttemptsMax:
+		return job.Permanent(backupError(err))
+	default:
+		progress.Failures++
+	}
+	return cmp.Or(run.Note(ctx, func(s *job.State) { s.Progress = mustJSON(progress) }), backupError(err))
+}
+
+// cleanBackup deletes the unfinished files of the job of a backup.
+func (b *Service) cleanBackup(ctx context.Context, run *job.Run) error {
+	spec, _, err := DecodeJob[backupJob, backupProgress](run.Job)
+	if err != nil {
+		return err
+	}
+	return b.discardLayers(ctx, run, spec.Place, spec.Layer)
+}

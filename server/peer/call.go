@@ -1,0 +1,70 @@
+// Package peer makes calls to other nodes, besides those of package rpc. Requests and replies are JSON.
+package peer
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// Timeout is the usual limit for a call that only reads the memory of a node.
+const Timeout = time.Second
+
+// None is an empty request or reply.
+type None = struct{}
+
+// ErrStarting is the error of a call that needs a layer which the node has not opened yet.
+var ErrStarting = errors.New("node is starting: it waits for its cluster, or for 'spanlite init' to make a new one")
+
+// Transport delivers a call to a node, which To identifies.
+type Transport[To any] = func(ctx context.Context, to To, name string, payload []byte) ([]byte, error)
+
+// Call sends a call and returns its reply.
+func Call[Reply, To any](ctx context.Context, send Transport[To], to To, name string, req any) (reply Reply, err error) {
+	payload, err := json.Marshal(req)
+	if err == nil {
+		payload, err = send(ctx, to, name, payload)
+	}
+	if err == nil {
+		err = json.Unmarshal(payload, &reply)
+	}
+	return reply, err
+}
+
+// Answer decodes the request of a call, passes it to handle, and encodes the reply.
+func Answer[Request, Reply any](ctx context.Context, payload []byte, handle func(context.Context, Request) (Reply, error)) ([]byte, error) {
+	var req Request
+	if len(payload) > 0 {
+		if err := json.Unmarshal(payload, &req); err != nil {
+			return nil, fmt.Errorf("malformed request: %w", err)
+		}
+	}
+	reply, err := handle(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(reply)
+}
+
+// Ask sends a call to several nodes at once. It calls f for each reply that arrives before the timeout, one after the other.
+func Ask[Reply any](ctx context.Context, p *Set, nodes []keys.NodeID, timeout time.Duration, name string, req any, f func(keys.NodeID, Reply)) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for _, to := range nodes {
+		wg.Go(func() {
+			if reply, err := Call[Reply](ctx, p.Send, to, name, req); err == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				f(to, reply)
+			}
+		})
+	}
+	wg.Wait()
+}

@@ -1,0 +1,67 @@
+package peer
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+)
+
+// Set is the cluster as one node sees it. It is safe for concurrent use.
+type Set struct {
+	Self     keys.NodeID
+	Registry *liveness.Registry
+	Send     Transport[keys.NodeID]
+}
+
+// Others returns the other nodes whose status satisfies a condition.
+func (p *Set) Others(cond func(liveness.Status) bool) (nodes []keys.NodeID) {
+	for _, s := range p.Registry.Snapshot() {
+		if s.Node != p.Self && cond(s) {
+			nodes = append(nodes, s.Node)
+		}
+	}
+	return nodes
+}
+
+// Live returns the other nodes that are alive and not decommissioned.
+func (p *Set) Live() []keys.NodeID { return p.AddLive(nil) }
+
+// AddLive adds the other live nodes to a list.
+func (p *Set) AddLive(out []keys.NodeID) []keys.NodeID {
+	for _, s := range p.Registry.Snapshot() {
+		if s.Node != p.Self && s.Alive && s.State != liveness.Decommissioned && !slices.Contains(out, s.Node) {
+			out = append(out, s.Node)
+		}
+	}
+	return out
+}
+
+// OtherAddrs returns the addresses of the other nodes of the cluster.
+func (p *Set) OtherAddrs() []string {
+	var addrs []string
+	for _, id := range p.Registry.Nodes() {
+		if addr, ok := p.Registry.NodeAddr(id); ok && id != p.Self {
+			addrs = append(addrs, addr)
+		}
+	}
+	return addrs
+}
+
+// IsDown reports whether a node is known to be down.
+func (p *Set) IsDown(id keys.NodeID) bool {
+	return slices.ContainsFunc(p.Registry.Snapshot(), func(s liveness.Status) bool { return s.Node == id && s.Down })
+}
+
+// StoreOf returns the store of a node. For node 0, it returns store 0.
+func (p *Set) StoreOf(id keys.NodeID) (keys.StoreID, error) {
+	if id == 0 {
+		return 0, nil
+	}
+	rec, ok := p.Registry.Node(id)
+	if !ok {
+		return 0, fmt.Errorf("%s: %w", id, liveness.ErrUnknownNode)
+	}
+	return rec.Store, nil
+}

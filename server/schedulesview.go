@@ -1,0 +1,40 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"github.com/spanlite/spanlite/server/backupjob"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// schedulesView returns spanlite_backup_schedules.
+func schedulesView(b *backupjob.Service) *catalog.Virtual {
+	v := view(schedulesViewID, "spanlite_backup_schedules",
+		column("name", types.Text), column("job", types.Int8), column("status", types.Text), column("location", types.Text),
+		column("recurring", types.Text), column("full_backup", types.Text), column("archive", types.IntervalT),
+		column("retention", types.IntervalT), column("encrypted", types.Bool), column("last_backup", types.TimestampTZ),
+		column("next_backup", types.TimestampTZ), column("restorable_to", types.TimestampTZ), column("error", types.Text))
+	v.Readers = catalog.RoleRoot
+	period := func(d time.Duration) types.Datum {
+		if d == 0 {
+			return types.Null
+		}
+		const day = 24 * time.Hour
+		return types.NewInterval(types.Interval{Days: int32(d / day), Micros: (d % day).Microseconds()})
+	}
+	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
+		list, err := b.Schedules(ctx)
+		for i := 0; err == nil && i < len(list); i++ {
+			s := &list[i]
+			err = emit(types.Row{
+				types.NewString(s.Name), types.NewInt(int64(s.Job)), types.NewString(s.Status), types.NewString(s.URL),
+				types.NewString(s.Recurring), textOrNull(s.Full), period(s.Archive), period(s.Retention), types.NewBool(s.Encrypted),
+				timeOrNull(s.LastBackup), timeOrNull(s.NextBackup), timeOrNull(s.RestorableTo), textOrNull(s.Error),
+			})
+		}
+		return err
+	}
+	return v
+}
