@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange/clone"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -13,7 +14,7 @@ func (c *cluster) droppedTablesView() *catalog.Virtual {
 		column("schema_name", types.Text), column("table_name", types.Text), column("owner", types.Text),
 		column("dropped", types.TimestampTZ), column("expires", types.TimestampTZ))
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		tables, err := c.schema.DroppedTables(ctx, env.Catalog)
+		tables, err := clone.DroppedTables(ctx, c.schema.Node, env.Catalog)
 		if err != nil {
 			return err
 		}

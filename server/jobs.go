@@ -9,7 +9,7 @@ import (
 	"github.com/spanlite/spanlite/server/changefeed"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/job"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 )
 
@@ -26,7 +26,7 @@ func (n *Node) changefeeds() *changefeed.Feeds {
 
 func (n *Node) newJobRunner() *job.Runner {
 	return job.NewRunner(job.Config{
-		Queue: n.schema.Queue(), Cluster: n.ClusterID(), Live: n.seemsLive, Protection: liveness.LastingProtection,
+		Queue: n.schema.Queue, Cluster: n.ClusterID(), Live: n.seemsLive, Protection: liveness.LastingProtection,
 		Logger: n.log,
 	})
 }
@@ -46,7 +46,7 @@ func (n *Node) seemsLive(node keys.NodeID) bool {
 }
 
 // schemaAccount opens an account in the memory for queries.
-func (n *Node) schemaAccount() schemachange.Account {
+func (n *Node) schemaAccount() change.Account {
 	if n.cfg.beforeAccount != nil {
 		n.cfg.beforeAccount()
 	}
@@ -63,7 +63,7 @@ type jobShare struct {
 }
 
 // jobMemory returns a share of the memory for queries. The job counts as the only session of a role.
-func (n *Node) jobMemory() schemachange.Share {
+func (n *Node) jobMemory() change.Share {
 	pool := n.memory.RoleShare().SessionShare()
 	return jobShare{pool, exec.NewMonitor(pool, 0)}
 }

@@ -51,6 +51,7 @@ import (
 	"github.com/spanlite/spanlite/sql/observe/audit"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/search/lexicon"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/txn"
@@ -625,7 +626,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	}
 	registry := n.cfg.registry()
 	dictionaries := lexicon.NewLibrary(catalogDB, n.cfg.DictionaryDir)
-	n.schema = schemachange.New(schemachange.Config{
+	n.schema = schemachange.New(change.Config{
 		DB: catalogDB, Source: n.catalog, Registry: registry, Parser: query.CatalogParser(), CheckProcedure: query.CheckProcedure,
 		Postgres: query.PostgresNames{}, Peers: schemaLocks, Placer: &n.cluster, Logger: n.log,
 		GCTTL: n.cfg.GCTTL, Dictionaries: dictionaries, Memory: n.schemaAccount,
@@ -635,7 +636,7 @@ func (n *Node) openSQL(ctx context.Context) error {
 	n.jobs = n.newJobRunner()
 	n.backups = backupjob.Service{
 		Cluster: n.ClusterID(), Release: release, Format: n.engine.Format, Clock: n.clock, Sender: n.dist, DB: catalogDB, Peers: &n.peers,
-		Ranges: n.cluster.backupRanges, Jobs: n.jobs, Schema: n.schema, Log: n.log,
+		Ranges: n.cluster.backupRanges, Jobs: n.jobs, Schema: n.schema.Node, Log: n.log,
 	}
 	var tracer observe.Tracer
 	if n.tracer != nil {

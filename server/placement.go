@@ -14,7 +14,8 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/placement"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -69,9 +70,9 @@ func policiesOf(s *catalog.Snapshot) *placement.Policies {
 }
 
 // validPlacements returns the effective policies of the objects that byID finds, without invalid settings.
-func validPlacements(byID func(catalog.ID) catalog.Descriptor) *schemachange.Placements {
-	ps := schemachange.NewPlacements(byID)
-	ps.Valid = func(p schemachange.Placement) bool {
+func validPlacements(byID func(catalog.ID) catalog.Descriptor) *tabledef.Placements {
+	ps := tabledef.NewPlacements(byID)
+	ps.Valid = func(p change.Placement) bool {
 		_, err := placement.ParsePolicy(placement.PolicyText(p))
 		return err == nil
 	}
@@ -79,7 +80,7 @@ func validPlacements(byID func(catalog.ID) catalog.Descriptor) *schemachange.Pla
 }
 
 // storedPolicy parses a policy from the catalog. An invalid one demands nothing.
-func storedPolicy(p schemachange.Placement) placement.Policy {
+func storedPolicy(p change.Placement) placement.Policy {
 	policy, _ := placement.ParsePolicy(placement.PolicyText(p))
 	return policy
 }
@@ -96,7 +97,7 @@ func (c *cluster) checkDecommission(id keys.StoreID) error {
 	var names []string
 	s := c.catalog.Snapshot()
 	for d := range s.All {
-		if len(names) == namesMax || !schemachange.SetsReplicas(d) {
+		if len(names) == namesMax || !tabledef.SetsReplicas(d) {
 			continue
 		}
 		name := fmt.Sprintf("%s %q", d.DescKind(), d.Head().Name)
@@ -118,7 +119,7 @@ func (c *cluster) placementInput() (placement.Config, []placement.Store) {
 }
 
 // CheckPlacement implements schemachange.Placer.
-func (c *cluster) CheckPlacement(ctx context.Context, p, cluster schemachange.Placement) error {
+func (c *cluster) CheckPlacement(ctx context.Context, p, cluster change.Placement) error {
 	policy, err := placement.ParsePolicy(placement.PolicyText(p))
 	if err != nil {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid placement policy: %v", err)
@@ -152,7 +153,7 @@ func (c *cluster) placementView() *catalog.Virtual {
 		if err != nil {
 			return err
 		}
-		row := func(id types.Datum, name string, p schemachange.Placement, ranges int, violation string) error {
+		row := func(id types.Datum, name string, p change.Placement, ranges int, violation string) error {
 			replicas, _ := strconv.ParseInt(p.Replicas, 10, 64)
 			return emit(types.Row{
 				id, textOrNull(name), intOrNull(replicas), textOrNull(p.Constraints), textOrNull(p.LeasePreferences),
@@ -210,7 +211,7 @@ func (c *conformance) overlapping(s keys.Span) []placement.Range {
 }
 
 // checkTable is like check, for a table or for all partitions of it.
-func (c *conformance) checkTable(coll *catalog.Collection, ps *schemachange.Placements, t *catalog.Table) (ranges int, violation string) {
+func (c *conformance) checkTable(coll *catalog.Collection, ps *tabledef.Placements, t *catalog.Table) (ranges int, violation string) {
 	if !t.Partitioned() {
 		return c.check(t.Span(), storedPolicy(ps.Of(t)))
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 )
 
 // TestRestoredPolicies restores a backup on a node that cannot satisfy its policies. The view and the metric must say so.
@@ -45,5 +45,5 @@ func TestInvalidSettingOfEarlierRelease(t *testing.T) {
 	cluster := &catalog.Cluster{System: []catalog.Param{{Name: "spanlite.replicas", Value: "5"}}}
 	db := &catalog.Database{Settings: []catalog.Param{{Name: "spanlite.replicas", Value: "9"}, {Name: "spanlite.survive", Value: "zone"}}}
 	ps := validPlacements(func(catalog.ID) catalog.Descriptor { return cluster })
-	require.Equal(t, schemachange.Placement{Replicas: "5", Survive: "zone"}, ps.Of(db))
+	require.Equal(t, change.Placement{Replicas: "5", Survive: "zone"}, ps.Of(db))
 }

@@ -14,13 +14,14 @@ import (
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// ddl executes the schema changes of a session. It implements schemachange.Session.
+// ddl executes the schema changes of a session. It implements the parts of schemachange.Session.
 type ddl struct {
 	srv       *Server
 	state     *session.State
@@ -37,6 +38,10 @@ type ddl struct {
 	// can use. filled is the number of rows that it has inserted, or nil.
 	arguments routine.Arguments
 	filled    *int64
+}
+
+func (d *ddl) session() *change.Session {
+	return &change.Session{Environment: d, Client: d, Databases: d}
 }
 
 // dropTemporary drops the session's temporary tables. It implements DISCARD TEMP, and is called at the end of the session.
@@ -83,7 +88,7 @@ func (d *ddl) execute(st ast.Statement, args routine.Arguments) (session.Tag, er
 	d = new(*d)
 	d.arguments, d.filled = args, nil
 	err := d.recorder.AuditSchemaChange(st, func() error {
-		if err := d.srv.cfg.Schema.Execute(d.state.Ctx, d, st); err != nil {
+		if err := d.srv.cfg.Schema.Execute(d.state.Ctx, d.session(), st); err != nil {
 			return err
 		}
 		d.state.Txn.Apart = d.state.Txn.KV != nil && d.Alone() && !d.state.Txn.KV.HasWrites() && !d.state.Txn.Catalog.HasChanges()
@@ -270,7 +275,7 @@ func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st *ast.Insert) error 
 		outer := d.state.Filling
 		d.state.Filling = t.ID
 		defer func() { d.state.Filling = outer }()
-		n, err := d.executor.Fill(ctx, d, t, st, d.arguments)
+		n, err := d.executor.Fill(ctx, d.session(), t, st, d.arguments)
 		d.filled = &n
 		return err
 	}

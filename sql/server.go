@@ -121,10 +121,10 @@ func NewServer(cfg Config) *Server {
 		Remote: cfg.Scans, PushdownFallbacks: &metrics.PushdownFallbacks, Vectors: cfg.Schema.Vectors(),
 		Postings: postings.NewCache(cfg.PostingBytes, exec.NewMonitor(cfg.Memory, 0)),
 	}
-	collector := analyst.New(analyst.Config{Node: srv.node, Stats: statistics, Schema: cfg.Schema, Env: env, Paused: cfg.PauseStatistics})
-	srv.queries = &query.Node{Registry: cfg.Registry, Stats: statistics, Analyst: collector, Schema: cfg.Schema, Metrics: metrics, Env: env}
+	collector := analyst.New(analyst.Config{Node: srv.node, Stats: statistics, Schema: cfg.Schema.Node, Env: env, Paused: cfg.PauseStatistics})
+	srv.queries = &query.Node{Registry: cfg.Registry, Stats: statistics, Analyst: collector, Schema: cfg.Schema.Node, Metrics: metrics, Env: env}
 	srv.utilities = utility.Config{
-		Schema: cfg.Schema, Stats: statistics, Analyst: collector, Jobs: cfg.Jobs, Backups: cfg.Backups, Changefeeds: cfg.Changefeeds,
+		Schema: cfg.Schema.Node, Stats: statistics, Analyst: collector, Jobs: cfg.Jobs, Backups: cfg.Backups, Changefeeds: cfg.Changefeeds,
 	}
 	srv.notify = notify.NewHub(notify.Config{DB: cfg.DB, Logger: cfg.Logger, WakeOthers: cfg.Cluster.WakeListeners})
 	srv.slots = &slot.Store{DB: srv.node.CatalogDB(), Cluster: cfg.ClusterID, MaxAge: func() time.Duration {

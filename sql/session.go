@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/largeobject"
@@ -16,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/routine"
+	"github.com/spanlite/spanlite/sql/schemachange/clone"
 	"github.com/spanlite/spanlite/sql/search/lexicon"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/session/access"
@@ -82,7 +84,9 @@ func (srv *Server) assemble(state *session.State) *Session {
 	s.recorder = srv.observer.NewRecorder(state, s.views.indexColumn)
 	s.variables = session.NewVariables(state, s.recorder.AuditRole)
 	s.access = access.New(state, access.Config{
-		LastVersion: cfg.Schema.LastVersion,
+		LastVersion: func(ctx context.Context, d catalog.Descriptor, at hlc.Timestamp) (catalog.Descriptor, error) {
+			return clone.LastVersion(ctx, cfg.Schema.Node, d, at)
+		},
 		BindContext: func(coll *catalog.Collection) *bind.Context { return s.planner.Context(coll, nil) },
 	})
 	s.routines = routine.NewRunner(&s.routineHost)
@@ -105,7 +109,7 @@ func (srv *Server) assemble(state *session.State) *Session {
 		routines: s.routines, prepared: s.prepared, portals: s.portals,
 	}
 	s.utilities = &utility.Runner{
-		Config: srv.utilities, State: state, Access: s.access, Recorder: s.recorder, Planner: s.planner, Executor: s.executor, Past: s.past, DDL: s.ddl,
+		Config: srv.utilities, State: state, Access: s.access, Recorder: s.recorder, Planner: s.planner, Executor: s.executor, Past: s.past, DDL: s.ddl.session(),
 	}
 
 	*s.catalog = catalogHost{queries: srv.queries, state: state, access: s.access, planner: s.planner}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange/maintain"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -55,7 +56,7 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 		if !ok || t.Database != s.state.Database {
 			continue
 		}
-		for _, problem := range srv.cfg.Schema.Verify(s.state.Ctx, s.ddl, t) {
+		for _, problem := range maintain.Verify(s.state.Ctx, srv.cfg.Schema.Node, s.ddl.session(), t) {
 			if err := s.state.Ctx.Cause(); err != nil {
 				return err
 			}

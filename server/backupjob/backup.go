@@ -21,7 +21,7 @@ import (
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/utility"
 )
@@ -45,7 +45,7 @@ type Service struct {
 	// Ranges returns all ranges in key order.
 	Ranges func(context.Context) ([]Range, error)
 	Jobs   *job.Runner
-	Schema *schemachange.Executor
+	Schema *change.Node
 	Log    *slog.Logger
 }
 
@@ -61,7 +61,7 @@ func (b *Service) Workers() map[job.Kind]job.Worker {
 	return map[job.Kind]job.Worker{
 		job.Backup:   worker{b.runBackup, b.cleanBackup},
 		job.Schedule: worker{b.runSchedule, b.cleanSchedule},
-		job.Restore:  worker{b.runRestore, b.Schema.CleanRestore},
+		job.Restore:  worker{b.runRestore, b.cleanRestore},
 	}
 }
 

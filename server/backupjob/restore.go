@@ -10,7 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/sql/job"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/clone"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/utility"
 )
@@ -19,9 +19,9 @@ import (
 
 // restoreJob is the payload of such a job.
 type restoreJob struct {
-	Place Place                    `json:"place"`
-	At    hlc.Timestamp            `json:"at"`
-	Task  schemachange.RestoreTask `json:"task"`
+	Place Place             `json:"place"`
+	At    hlc.Timestamp     `json:"at"`
+	Task  clone.RestoreTask `json:"task"`
 }
 
 // StartRestore implements utility.Backups.
@@ -81,7 +81,7 @@ func (b *Service) runRestore(ctx context.Context, run *job.Run) error {
 			loc.Close()
 		}
 	}()
-	return b.Schema.Restore(ctx, run, spec.Task, func() (_ schemachange.Origin, err error) {
+	return clone.Restore(ctx, b.Schema, run, spec.Task, func() (_ clone.Origin, err error) {
 		var snapshot *backup.Snapshot
 		if loc, err = b.findForJob(ctx, run, spec.Place); err == nil {
 			snapshot, err = loc.At(ctx, spec.At)
@@ -96,4 +96,8 @@ func (b *Service) runRestore(ctx context.Context, run *job.Run) error {
 		}
 		return nil, job.Permanent(restoreError(err))
 	})
+}
+
+func (b *Service) cleanRestore(ctx context.Context, run *job.Run) error {
+	return clone.CleanRestore(ctx, b.Schema, run)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 )
 
 // Config has what a Manager needs of its node. All fields must be set.
@@ -43,7 +43,7 @@ type Manager struct {
 	locks   table
 }
 
-var _ schemachange.Peers = (*Manager)(nil)
+var _ change.Peers = (*Manager)(nil)
 
 // New returns a Manager whose locks end with ctx. The node passes Acquired to lease.Open, and the result to SetCatalog.
 func New(ctx context.Context, cfg Config) *Manager { return &Manager{ctx: ctx, cfg: cfg} }

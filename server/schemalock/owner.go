@@ -14,7 +14,7 @@ import (
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -50,7 +50,7 @@ type lockReply struct {
 }
 
 // SchemaLock implements schemachange.Peers.
-func (m *Manager) SchemaLock(ctx context.Context, req schemachange.SchemaLockRequest) (func(context.Context), error) {
+func (m *Manager) SchemaLock(ctx context.Context, req change.SchemaLockRequest) (func(context.Context), error) {
 	if req.Timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, req.Timeout)

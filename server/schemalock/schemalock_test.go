@@ -19,7 +19,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/catalogtest"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/catalog/system"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -71,7 +71,7 @@ func withTwoNodes(t *testing.T, f func(t *testing.T, w *network, owner, other *M
 	})
 }
 
-var request = schemachange.SchemaLockRequest{Table: catalog.FirstUserID, Timeout: time.Second}
+var request = change.SchemaLockRequest{Table: catalog.FirstUserID, Timeout: time.Second}
 
 func kept(m *Manager) int {
 	_, n := m.Count()

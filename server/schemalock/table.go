@@ -8,7 +8,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 )
 
 // lockID identifies a schema lock. A table can have several, and the ids of an owner stay unique after its restart.
@@ -43,7 +43,7 @@ type table struct {
 }
 
 // take creates a schema lock that this node owns. now is the physical time.
-func (l *table) take(req *schemachange.SchemaLockRequest, owner keys.NodeID, now int64) lockID {
+func (l *table) take(req *change.SchemaLockRequest, owner keys.NodeID, now int64) lockID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.own == nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/routine"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -24,13 +24,13 @@ import (
 //   - No savepoint is open, because rolling back to it would not remove the rows.
 type BulkTxn struct {
 	*txn.Txn
-	Loader *schemachange.Loader
+	Loader *change.Loader
 	rows   int
 }
 
 // BulkFor returns the bulk writer for a table, or nil if the transaction must write the rows itself. The caller must close the
 // loader.
-func (ex *Executor) BulkFor(t *catalog.Table, ddl schemachange.Session) *BulkTxn {
+func (ex *Executor) BulkFor(t *catalog.Table, ddl *change.Session) *BulkTxn {
 	if !ex.state.FastPaths() || ex.state.Txn.Isolation == kv.RepeatableRead || len(ex.state.Txn.Savepoints) > 0 ||
 		!t.Primary.Hidden || t.Partitioned() || len(t.Indexes) > 0 || len(t.ForeignKeys) > 0 || len(t.Triggers) > 0 {
 		return nil
@@ -56,7 +56,7 @@ func (b *BulkTxn) Put(ctx context.Context, key, value []byte) error {
 }
 
 // Fill runs the INSERT that fills a new table, and returns the number of rows.
-func (ex *Executor) Fill(ctx context.Context, ddl schemachange.Session, t *catalog.Table, st *ast.Insert, args routine.Arguments) (int64, error) {
+func (ex *Executor) Fill(ctx context.Context, ddl *change.Session, t *catalog.Table, st *ast.Insert, args routine.Arguments) (int64, error) {
 	c, err := ex.Enter(st, func(bool) (*Plan, error) { return ex.planner.BindWith(st, args, false) })
 	if err != nil {
 		return 0, err

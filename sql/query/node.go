@@ -7,7 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/observe"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/session/access"
 	"github.com/spanlite/spanlite/sql/types"
@@ -19,7 +19,7 @@ type Node struct {
 	// Stats has the statistics for the planner, which Analyst keeps up to date.
 	Stats   *stats.Cache
 	Analyst *analyst.Analyst
-	Schema  *schemachange.Executor
+	Schema  *change.Node
 	Metrics *observe.Metrics
 	// Env is the node's part of the environment of executions.
 	Env exec.Env

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/session/access"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -15,7 +15,7 @@ import (
 type sequences struct {
 	state  *session.State
 	access *access.Checker
-	schema *schemachange.Executor
+	schema *change.Node
 	// values has the results of currval. last is the sequence of lastval.
 	values map[types.OID]int64
 	last   types.OID

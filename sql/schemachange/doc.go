@@ -1,4 +1,5 @@
-// Package schemachange executes DDL.
+// Package schemachange executes DDL. execute.go has the table of statements. Each entry is a function in the package for its kind
+// of object, such as table, view or function. It takes a change.Txn, which resolves names, takes locks and checks privileges.
 //
 // # Transactions
 //
@@ -14,14 +15,14 @@
 //  2. It locks the current version of the table on every node (catalog.Table.SchemaLock, Peers). New transactions that use the
 //     table now wait until the schema change commits or rolls back.
 //  3. It waits until all other transactions that use the table have ended.
-//  4. It moves the snapshot of its own transaction to the present (statement.catchUp), so that its scans see everything
+//  4. It moves the snapshot of its own transaction to the present (change.Txn.CatchUp), so that its scans see everything
 //     that the others have committed.
 //
 // No row can change between the first scan and the publication of the new version. A new index therefore misses no write, and a
 // verified constraint stays valid. When the commit is acknowledged, all other nodes use the new version.
 //
 // Changes of comments, privileges and owners need only the lock on the descriptor. A statement that makes an object depend on
-// another one locks the descriptor of that one in shared mode (concurrent.go).
+// another one locks the descriptor of that one in shared mode (change/concurrent.go).
 //
 // # Writing data
 //
@@ -29,7 +30,7 @@
 // default. They write these data under index IDs that no published version of the table has. The writes are plain batches outside
 // of the transaction (package backfill). They leave no intents, have no size limit, and need no undo if the transaction rolls
 // back. Table.ValidFrom prevents a transaction with an older snapshot from reading such data. COPY and CREATE TABLE AS fill
-// a new table in the same way (loader.go).
+// a new table in the same way (change/loader.go).
 //
 // TRUNCATE gives all indexes new IDs and writes no rows.
 //
@@ -39,29 +40,29 @@
 // # Online changes
 //
 // CREATE INDEX, and adding a constraint, run without a schema lock if the table is not small and the statement is not in a
-// transaction block. They use several transactions while others read and write the table (online.go). A job records
+// transaction block. They use several transactions while others read and write the table (table/online.go). A job records
 // the progress. If its process ends, another one continues. Without CONCURRENTLY, CREATE INDEX first tries a faster build, which
 // has no job. It succeeds only if nobody writes the table meanwhile, and no long transaction uses it.
 //
 // # Partitioned tables
 //
 // The parent stores the bounds of its partitions. Each partition has its own copy of the parent's indexes, constraints and
-// triggers (partitionparts.go). ATTACH scans the rows before it locks the parent (partitionof.go). detach.go has the steps
-// of DETACH CONCURRENTLY, and recursion.go the privileges on partitions and other children.
+// triggers (table/partitionparts.go). ATTACH scans the rows before it locks the parent (table/partitionof.go). table/detach.go has the steps
+// of DETACH CONCURRENTLY, and table/recursion.go the recursion to partitions and other children.
 //
 // # Copies
 //
 // CREATE DATABASE ... TEMPLATE, UNDROP TABLE and RESTORE copy descriptors and data under new IDs, from the present, the past or a
-// backup (copy.go).
+// backup (package clone).
 //
 // # Temporary tables and materialized views
 //
-// See temp.go and view.go.
+// See change/temp.go and view/view.go.
 //
 // # Limits
 //
 // A statement that rewrites a table blocks all other users of it. So does every statement in a transaction block that changes a
 // table. A cycle of such waits is a deadlock, which the transactions' deadlock detector ends.
 //
-// Stored expressions and queries identify objects by number, so a rename changes only the renamed object (stored.go).
+// Stored expressions and queries identify objects by number, so a rename changes only the renamed object (change/stored.go).
 package schemachange

@@ -17,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
@@ -60,7 +61,7 @@ func newNode(t *testing.T) *node {
 	require.NoError(t, err)
 	t.Cleanup(n.src.Close)
 	n.reg = builtins.Registry()
-	n.ex = schemachange.New(schemachange.Config{DB: n.db, Source: n.src, Registry: n.reg})
+	n.ex = schemachange.New(change.Config{DB: n.db, Source: n.src, Registry: n.reg})
 	t.Cleanup(n.ex.Close)
 	s := types.DefaultSettings()
 	n.ec = expr.NewEvalContext(ctx, s)
@@ -152,7 +153,7 @@ func (n *node) try(sql string) error {
 	st, err := parser.ParseOne(sql)
 	require.NoError(n.t, err, sql)
 	require.True(n.t, schemachange.Handles(st.AST), sql)
-	return n.ex.Execute(context.Background(), n, st.AST)
+	return n.ex.Execute(context.Background(), &change.Session{Environment: n, Client: n, Databases: n}, st.AST)
 }
 
 // exec runs each statement in its own transaction.

@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -21,7 +22,7 @@ func (n *node) restart() { n.restartWith(job.Start{}) }
 
 func (n *node) restartWith(start job.Start) {
 	n.ex.Close()
-	n.ex = schemachange.New(schemachange.Config{DB: n.db, Source: n.src, Registry: n.reg, Parser: stored{}, Start: start})
+	n.ex = schemachange.New(change.Config{DB: n.db, Source: n.src, Registry: n.reg, Parser: stored{}, Start: start})
 	n.t.Cleanup(n.ex.Close)
 }
 
@@ -139,7 +140,7 @@ func TestPausedAfterCrashes(t *testing.T) {
 
 			txn := n.db.Begin()
 			coll := catalog.NewCollection(nil, n.db, txn)
-			runner := job.NewRunner(job.Config{Queue: n.ex.Queue()})
+			runner := job.NewRunner(job.Config{Queue: n.ex.Queue})
 			require.NoError(t, runner.Change(ctx, coll, crash.Culprit, func(j *job.Job) error { return j.SetStatus(next) }))
 			txn.Commit()
 			coll.Release()

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/clone"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -252,7 +252,7 @@ type RestoreRequest struct {
 	BackupTarget
 	// At is the moment to restore, or 0 for the latest.
 	At      hlc.Timestamp
-	Task    schemachange.RestoreTask
+	Task    clone.RestoreTask
 	Creator catalog.ID
 }
 
@@ -273,7 +273,7 @@ func (u *Runner) restore(st *ast.Restore) error {
 		u.State.Warning(sqlstate.QueryCanceled, "job %d continues; CANCEL JOB %d ends it", id, id)
 		return err
 	}
-	notices, err := schemachange.RestoreOutcome(j, err)
+	notices, err := clone.RestoreOutcome(j, err)
 	if err != nil {
 		return err
 	}
@@ -290,7 +290,7 @@ func (u *Runner) restoreRequest(st *ast.Restore) (req RestoreRequest, err error)
 		return req, err
 	}
 	req.BackupTarget, req.Creator = BackupTarget{URL: st.URL, KeyFile: o.keyFile}, u.State.UserID
-	if req.Task, err = schemachange.NewRestoreTask(u.State.Catalog(), st); err != nil {
+	if req.Task, err = clone.NewRestoreTask(u.State.Catalog(), st); err != nil {
 		return req, err
 	}
 	if o.owner != "" {

@@ -9,7 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/query"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/session/access"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -18,7 +18,7 @@ import (
 
 // Config has the services of a node that the statements use.
 type Config struct {
-	Schema      *schemachange.Executor
+	Schema      *change.Node
 	Stats       *stats.Cache
 	Analyst     *analyst.Analyst
 	Jobs        *job.Runner
@@ -36,7 +36,7 @@ type Runner struct {
 	Executor *query.Executor
 	Past     *query.Past
 	// DDL is the session for bulk loads.
-	DDL schemachange.Session
+	DDL *change.Session
 }
 
 // Load executes LOAD.

@@ -98,11 +98,11 @@ func (h *host) Bind(*catalog.Table, string, ...string) ([]expr.Expr, error) {
 	return nil, errors.New("the tables have no expressions")
 }
 func (h *host) Maintain(_ catalog.ID, fn func() error) error { return fn() }
-func (h *host) Direct() catalog.DB {
+func (h *host) Direct() *Direct {
 	if !h.direct {
 		return nil
 	}
-	return h.db
+	return &Direct{DB: h.db, Guard: h.Guard, CatchUp: h.CatchUp}
 }
 func (h *host) Guard(_ context.Context, spans []keys.Span) error {
 	h.guarded = append(h.guarded, spans...)

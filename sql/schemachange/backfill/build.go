@@ -16,20 +16,23 @@ import (
 // BuildHost is a Host with a schema lock on the table. It writes new indexes, which nobody else can access before it commits.
 type BuildHost interface {
 	Host
-	// Direct returns the database for writes outside of the transaction, which have no size limit. It returns nil if the data
-	// must be written in the transaction.
-	Direct() catalog.DB
-	// Guard ensures that data in spans are deleted if the transaction does not commit. It is called before the first direct
-	// write.
-	Guard(ctx context.Context, spans []keys.Span) error
-	// CatchUp moves the transaction's snapshot to ts or later, so that it contains the direct writes.
-	CatchUp(ts hlc.Timestamp) error
+	// Direct returns the way to write outside of the transaction, or nil if the data must be written in the transaction.
+	Direct() *Direct
 	// RowID returns a new value for the hidden key of a table without a primary key.
 	RowID(ctx context.Context, t *catalog.Table) (int64, error)
 	// TempFile creates a temporary file in the space of the session.
 	TempFile() (TempFile, error)
 	// Vectors returns the node's store of vector indexes.
 	Vectors() *vectorindex.Store
+}
+
+// Direct writes outside of a transaction, where writes have no size limit.
+type Direct struct {
+	catalog.DB
+	// Guard ensures that data in spans are deleted if the transaction does not commit. It is called before the first write.
+	Guard func(ctx context.Context, spans []keys.Span) error
+	// CatchUp moves the transaction's snapshot to ts or later, so that it contains the writes.
+	CatchUp func(ts hlc.Timestamp) error
 }
 
 // firstCheckRows is the number of rows after which Build first checks that they have not changed.
@@ -47,7 +50,7 @@ func Build(ctx context.Context, h BuildHost, t *catalog.Table, indexes ...*catal
 	rows, check := 0, firstCheckRows
 	return b.finish(ctx, scanColumns(ctx, h.Txn(), t, b.uses, func(row types.Row) error {
 		if rows++; rows == check && h.Direct() != nil {
-			if err := h.CatchUp(h.Direct().Now()); err != nil {
+			if err := h.Direct().CatchUp(h.Direct().Now()); err != nil {
 				return err
 			}
 			check *= 2

@@ -30,7 +30,7 @@ type Writer struct {
 	Temporary bool
 
 	h       BuildHost
-	db      catalog.DB
+	db      *Direct
 	buffers map[*catalog.Index]*sortBuffer
 	group   *errgroup.Group
 	ctx     context.Context // ends when a write has failed
@@ -142,7 +142,7 @@ func (w *Writer) empty(b *sortBuffer) {
 // send starts to write pairs that are in key order.
 func (w *Writer) send(ctx context.Context, chunk []byte) error {
 	if w.spans != nil {
-		if err := w.h.Guard(ctx, w.spans); err != nil {
+		if err := w.db.Guard(ctx, w.spans); err != nil {
 			return w.startOver(err)
 		}
 		w.spans = nil
@@ -192,7 +192,7 @@ func (w *Writer) Finish(ctx context.Context) (validFrom hlc.Timestamp, err error
 		return 0, err
 	}
 	validFrom = w.db.Now()
-	return validFrom, w.h.CatchUp(validFrom)
+	return validFrom, w.db.CatchUp(validFrom)
 }
 
 // Close waits for the writes in progress, and removes temporary files.

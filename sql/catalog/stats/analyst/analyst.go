@@ -18,7 +18,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/schemachange"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
@@ -28,7 +28,7 @@ import (
 type Config struct {
 	Node   *session.Node
 	Stats  *stats.Cache
-	Schema *schemachange.Executor
+	Schema *change.Node
 	// Env is the node's part of the environment of executions.
 	Env exec.Env
 	// Paused keeps the node from collecting statistics in the background, which evaluates indexed expressions.

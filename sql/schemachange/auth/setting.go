@@ -1,0 +1,169 @@
+package auth
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// AlterSetting executes ALTER ROLE, ALTER DATABASE and ALTER SYSTEM with SET or RESET. New sessions start with these values. They
+// are stored in the descriptor of the role or database. Values for all databases are stored in the descriptor of the cluster.
+func AlterSetting(x *change.Txn, stmt *ast.AlterSetting) error {
+	var database catalog.ID
+	if stmt.Database != "" {
+		db, err := x.Catalog.Database(x.Ctx, stmt.Database)
+		if err != nil {
+			return err
+		}
+		database = db.ID
+	}
+	switch {
+	case stmt.System:
+		if !x.Superuser() {
+			name := ""
+			if stmt.Set != nil {
+				name = stmt.Set.Name
+			} else {
+				name = stmt.Reset.Name
+			}
+			return change.Denied("permission denied to set parameter %q", name)
+		}
+		return clusterSettings(x, stmt, func(c *catalog.Cluster) *[]catalog.Param { return &c.System })
+	case stmt.Role != nil:
+		return alterRoleSetting(x, stmt, database)
+	case stmt.AllRoles && !x.Superuser():
+		return change.Denied("must be superuser to alter settings globally")
+	case database == 0:
+		return clusterSettings(x, stmt, func(c *catalog.Cluster) *[]catalog.Param { return &c.Settings })
+	}
+	if err := x.RequireOwner(x.Catalog.ByID(database)); err != nil {
+		return err
+	}
+	d, err := x.Lock(database)
+	if err != nil {
+		return err
+	}
+	was := d.Clone()
+	if err := x.ChangeSettings(stmt, &d.(*catalog.Database).Settings); err != nil {
+		return err
+	}
+	if err := tabledef.CheckPlacement(x, was, d); err != nil {
+		return err
+	}
+	return x.Catalog.Put(x.Ctx, d)
+}
+
+func alterRoleSetting(x *change.Txn, stmt *ast.AlterSetting, database catalog.ID) error {
+	ids, err := x.RoleIDs([]ast.RoleSpec{*stmt.Role})
+	if err != nil {
+		return err
+	}
+	id := ids[0]
+	switch {
+	case id < catalog.FirstUserID && x.Catalog.Original(id) == nil:
+		return sqlstate.New(sqlstate.ReservedName, "role name %q is reserved", x.RoleName(id)).WithDetail("Cannot alter reserved roles.")
+	case x.Catalog.IsSuperuser(id) && !x.Superuser():
+		return change.Denied("must be superuser to alter superusers")
+	case !x.MayCreateRoles() && id != x.Session.UserID():
+		return change.Denied("permission denied")
+	}
+	x.Authorize()
+	d, err := x.Lock(id)
+	if err != nil {
+		return err
+	}
+	r := d.(*catalog.Role)
+	list := &r.Settings
+	if database != 0 {
+		i := slices.IndexFunc(r.DatabaseSettings, func(s catalog.DatabaseSettings) bool { return s.Database == database })
+		if i < 0 {
+			i = len(r.DatabaseSettings)
+			r.DatabaseSettings = append(r.DatabaseSettings, catalog.DatabaseSettings{Database: database})
+		}
+		list = &r.DatabaseSettings[i].Settings
+	}
+	if err := x.ChangeSettings(stmt, list); err != nil {
+		return err
+	}
+	r.DatabaseSettings = slices.DeleteFunc(r.DatabaseSettings, func(s catalog.DatabaseSettings) bool { return len(s.Settings) == 0 })
+	return x.Catalog.Put(x.Ctx, r)
+}
+
+// clusterSettings changes a list of settings in the cluster's descriptor, which it creates if necessary.
+func clusterSettings(x *change.Txn, stmt *ast.AlterSetting, list func(*catalog.Cluster) *[]catalog.Param) error {
+	x.Authorize()
+	d, err := x.Catalog.Mutable(x.Ctx, catalog.ClusterSettings)
+	if err != nil {
+		return err
+	}
+	c, ok := d.(*catalog.Cluster)
+	if !ok {
+		c = &catalog.Cluster{Header: catalog.Header{ID: catalog.ClusterSettings}}
+	}
+	was := c.Clone()
+	if err := x.ChangeSettings(stmt, list(c)); err != nil {
+		return err
+	}
+	if err := tabledef.CheckPlacement(x, was, c); err != nil {
+		return err
+	}
+	return x.Catalog.Put(x.Ctx, c)
+}
+
+// AlterDatabase runs ALTER DATABASE with options.
+func AlterDatabase(x *change.Txn, stmt *ast.AlterDatabase) error {
+	old, err := x.Catalog.Database(x.Ctx, stmt.Name)
+	if err != nil {
+		return err
+	}
+	if err := x.RequireOwner(old); err != nil {
+		return err
+	}
+	if stmt.RefreshCollation { // databases order texts by bytes, and this order has no versions
+		x.Notice(sqlstate.SuccessfulCompletion, "version has not changed")
+		return nil
+	}
+	d, err := x.Lock(old.ID)
+	if err != nil {
+		return err
+	}
+	db := d.(*catalog.Database)
+	for _, o := range stmt.Options {
+		if known, err := DatabaseOption(db, o); err != nil {
+			return err
+		} else if !known {
+			return change.UnsupportedAt(o.Pos, "ALTER DATABASE with option %q", o.Name)
+		}
+	}
+	return x.Catalog.Put(x.Ctx, db)
+}
+
+// DatabaseOption applies an option of CREATE or ALTER DATABASE. It returns false if the option is not common to both.
+func DatabaseOption(db *catalog.Database, o ast.Option) (known bool, err error) {
+	flag := func() (bool, error) {
+		switch change.OptionText(o.Value) {
+		case "true", "on", "yes", "1":
+			return true, nil
+		case "false", "off", "no", "0":
+			return false, nil
+		}
+		return false, sqlstate.New(sqlstate.SyntaxError, "%s requires a Boolean value", o.Name)
+	}
+	switch o.Name {
+	case "connection_limit":
+		db.ConnLimit, err = connectionLimit(o)
+	case "allow_connections":
+		var allow bool
+		allow, err = flag()
+		db.NoConnections = !allow
+	case "is_template":
+		db.Template, err = flag()
+	default:
+		return false, nil
+	}
+	return true, err
+}

@@ -1,0 +1,81 @@
+package change
+
+import (
+	"cmp"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// Defaults, constraints, partition keys and index expressions are stored as trees without names (see bind.Analyze), so a rename
+// does not affect them.
+
+// Analyze returns an expression in its stored form, and the user-defined functions and types that it depends on. t is the table
+// whose columns the expression can use, or nil. If to is not nil, the expression's value will be converted to this type.
+func (x *Txn) Analyze(t *catalog.Table, e ast.Expr, to *types.T) (stored string, uses []catalog.ID, err error) {
+	pc := x.Session.PlanContext()
+	if t != nil {
+		t = Bare(t)
+		pc = x.PlanContext(t)
+	}
+	pc.ImplicitCasts, pc.MayExecute = true, nil
+	return bind.Analyze(x.Ctx, pc, t, e, to)
+}
+
+// Tree returns the tree of a stored expression. t is the table whose columns the expression can use, or nil.
+func (x *Txn) Tree(t *catalog.Table, e *catalog.Expr) (ast.Expr, error) {
+	return bind.Tree(x.Ctx, x.Session.PlanContext(), t, e.SQL)
+}
+
+// Text returns a stored expression as SQL, for messages.
+func (x *Txn) Text(t *catalog.Table, e *catalog.Expr) string {
+	text, err := bind.StoredText(x.Ctx, x.Session.PlanContext(), t, e.SQL)
+	if err != nil {
+		return "?"
+	}
+	return text
+}
+
+// NamedIn adds the objects that a stored tree names as constants, such as the sequence of nextval('name') or the configuration of
+// to_tsvector('name', body). A constant can be any number, so it may also identify another kind of object, or one in another
+// database. Those are not included.
+func (x *Txn) NamedIn(deps []catalog.Dependency, stored string) []catalog.Dependency {
+	tree, _ := ast.Decode(stored)
+	ast.EachNode(tree, func(n any) {
+		k, ok := n.(*ast.Const)
+		if !ok || k.Object == 0 {
+			return
+		}
+		d := x.Catalog.Object(x.Ctx, catalog.ID(k.Object))
+		switch types.OID(k.Type) {
+		case types.OIDRegclass:
+			_, ok = d.(catalog.Relation)
+		case types.OIDRegconfig:
+			_, ok = d.(*catalog.TextSearchConfig)
+		case types.OIDRegdictionary:
+			_, ok = d.(*catalog.TextSearchDict)
+		case types.OIDRegproc, types.OIDRegprocedure:
+			_, ok = d.(*catalog.Function)
+		case types.OIDRegoper, types.OIDRegoperator:
+			_, ok = d.(*catalog.Operator)
+		case types.OIDRegtype:
+			if ok = x.Catalog.TypeByOID(types.OID(k.Object)) != nil; d == nil {
+				d = x.Catalog.Owner(catalog.ID(k.Object))
+			}
+		default:
+			return
+		}
+		switch e := x.Catalog.ExtensionOf(x.Ctx, catalog.ID(k.Object)); {
+		case ok && e != nil && d == nil: // a type of the extension, or an array of it
+			t := types.ByOID(types.OID(k.Object))
+			deps = dependOn(deps, catalog.ID(cmp.Or(t.Elem, t).OID))
+		case ok && e != nil: // like a call of the function
+			deps = dependOn(deps, e.ID)
+		case ok && d != nil:
+			deps = dependOn(deps, d.Head().ID)
+		}
+	})
+	return deps
+}

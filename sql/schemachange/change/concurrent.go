@@ -1,0 +1,158 @@
+package change
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// A statement finds dependencies in the catalog snapshot, which lacks the uncommitted changes of other transactions. So one
+// transaction could create a view while another drops its table. Both verify their work at the end of the statement:
+//
+//   - The creator locks the descriptors that it newly depends on in shared mode, and checks that they are still as it needs them.
+//   - The other has waited for this lock when it changed the descriptor. It checks the dependencies that have appeared since.
+//
+// A statement that fails a check starts over, or fails with 40001 if its transaction cannot.
+
+// AllDependencies returns the dependencies of an object and of all its parts.
+func AllDependencies(d catalog.Descriptor) (deps []catalog.Dependency) {
+	deps = WithDependencies(deps, Dependencies(d))
+	eachRowExpr(d, func(e *catalog.Expr, _ *catalog.Table, _ *types.T) { deps = WithDependencies(deps, e.DependsOn) })
+	for _, k := range KeptBy(d) {
+		deps = WithDependencies(deps, *k.deps)
+	}
+	return deps
+}
+
+// VerifyDependencies makes the checks above, and refuses cycles. start is the catalog snapshot at the start of the statement, and before has the
+// changes that the transaction had made by then.
+func (x *Txn) VerifyDependencies(stmt ast.Statement, start *catalog.Snapshot, before map[catalog.ID]catalog.Descriptor) error {
+	after := Changes(x.Catalog)
+	var needed []catalog.Dependency
+	for id, is := range after {
+		was, changed := before[id]
+		if !changed {
+			was = start.ByID(id)
+		}
+		if is == nil || is == was {
+			continue
+		}
+		// Use Original, because start may lack an object that another node has created. An object that this statement has created
+		// cannot close a cycle, because nothing refers to it.
+		if earlier := cmp.Or(before[id], x.Catalog.Original(id)); earlier != nil {
+			if err := x.Catalog.CheckAcyclic(x.Ctx, earlier, is); err != nil {
+				return err
+			}
+		}
+		had := AllDependencies(was)
+		for _, dep := range AllDependencies(is) {
+			if !slices.ContainsFunc(had, func(h catalog.Dependency) bool { return h.ID == dep.ID && slices.Equal(h.Columns, dep.Columns) }) {
+				needed = dependOn(needed, dep.ID, dep.Columns...)
+			}
+		}
+	}
+	ok, err := x.lockNeeded(needed, start, after)
+	if ok && err == nil && len(after) > 0 && removesParts(stmt) {
+		ok, err = x.noNewDependents(start, after)
+	}
+	if !ok && err == nil {
+		return &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: x.Catalog.Txn().ReadTimestamp()}
+	}
+	return err
+}
+
+// removesParts reports whether a statement can drop an object or a column, or change the type of a column.
+func removesParts(stmt ast.Statement) bool {
+	switch stmt := stmt.(type) {
+	case *ast.AlterTable:
+		return slices.ContainsFunc(stmt.Actions, func(a *ast.AlterAction) bool { return a.Kind == ast.DropColumn || a.Kind == ast.AlterColumnType })
+	case *ast.Drop, *ast.DropOwned:
+		return true
+	}
+	return false
+}
+
+// lockNeeded locks the objects that the transaction has not changed itself. It reports whether they are still as in start.
+func (x *Txn) lockNeeded(needed []catalog.Dependency, start *catalog.Snapshot, changed map[catalog.ID]catalog.Descriptor) (bool, error) {
+	slices.SortFunc(needed, func(a, b catalog.Dependency) int { return int(a.ID) - int(b.ID) })
+	for _, dep := range needed {
+		was := cmp.Or(start.ByID(dep.ID), x.Node.Config.Source.Snapshot().ByID(dep.ID)) // start may lack a new object of another node
+		if _, own := changed[dep.ID]; own || was == nil {
+			continue
+		}
+		is, err := x.Catalog.Shared(x.Ctx, dep.ID)
+		if err != nil || !satisfies(is, was, dep) {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// noNewDependents reports whether the transaction's changes leave intact what others have come to depend on since start.
+func (x *Txn) noNewDependents(start *catalog.Snapshot, changed map[catalog.ID]catalog.Descriptor) (bool, error) {
+	if err := x.Node.Config.Source.Refresh(x.Ctx); err != nil {
+		return false, err
+	}
+	for d := range x.Node.Config.Source.Snapshot().All {
+		h := d.Head()
+		if _, own := changed[h.ID]; own {
+			continue
+		}
+		if old := start.ByID(h.ID); old != nil && old.Head().Version == h.Version {
+			continue
+		}
+		for _, dep := range AllDependencies(d) {
+			if is, own := changed[dep.ID]; own && !satisfies(is, x.Node.Config.Source.Snapshot().ByID(dep.ID), dep) {
+				return false, nil
+			}
+		}
+	}
+	return true, nil
+}
+
+// satisfies reports whether a version of an object has all that a dependency needs of the earlier version was. is is nil if the
+// object has been dropped.
+func satisfies(is, was catalog.Descriptor, dep catalog.Dependency) bool {
+	now, isTable := is.(*catalog.Table)
+	old, wasTable := was.(*catalog.Table)
+	if !isTable || !wasTable {
+		return is != nil
+	}
+	return !slices.ContainsFunc(dep.Columns, func(num catalog.AttNum) bool {
+		if num <= 0 || old.Column(num) == nil {
+			return false
+		}
+		c, typ := now.Column(num), old.Column(num).Type
+		return c == nil || c.Dropped || c.Type.OID != typ.OID || c.Type.Typmod != typ.Typmod
+	})
+}
+
+// LockFound locks the descriptors of the tables that find returns. While it waits for a lock, another transaction may give the
+// table a child or a foreign key. So lockFound calls find again until its result is based on locked versions only.
+func (x *Txn) LockFound(find func() ([]*catalog.Table, error)) ([]*catalog.Table, error) {
+	for {
+		tables, err := find()
+		if err != nil {
+			return nil, err
+		}
+		current := true
+		// The ascending order avoids deadlocks.
+		for _, t := range slices.SortedFunc(slices.Values(tables), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) }) {
+			now, err := x.Catalog.Mutable(x.Ctx, t.ID)
+			if err != nil {
+				return nil, err
+			}
+			current = current && now != nil && now.Head().Version <= t.Version
+		}
+		if current {
+			return tables, nil
+		}
+		if err := x.Node.Config.Source.Refresh(x.Ctx); err != nil {
+			return nil, err
+		}
+	}
+}

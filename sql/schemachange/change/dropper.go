@@ -1,0 +1,193 @@
+package change
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// Dropper finds everything that a DROP statement removes (dependents.go), and then removes it.
+type Dropper struct {
+	Txn *Txn
+	// Targets are the objects that the statement names.
+	Targets []catalog.Descriptor
+	// Parts are the objects to remove. Each comes after everything that depends on it.
+	Parts []Part
+	Seen  map[PartKey]bool
+}
+
+// Part is an object, or a component of an object that depends on another object, such as a column.
+type Part struct {
+	Obj  catalog.Descriptor
+	Kind partKind
+	// Id is the OID of the component, or of the object itself. column is set for columns and defaults.
+	Id     catalog.ID
+	Column catalog.AttNum
+	Name   string
+	// Order is the OID by which parts are sorted, or 0 to use id. For a column with a default, it is the OID of the default.
+	Order catalog.ID
+	// through is set if the part uses the row type or array type of the object instead of the object itself. Parts that use the
+	// object itself come first.
+	through typePart
+	// On describes the object that the part depends on. silent means that this object owns the part, so messages do not mention
+	// the part.
+	On     string
+	Silent bool
+}
+
+type typePart uint8
+
+const (
+	noType typePart = iota
+	rowTypePart
+	arrayTypePart
+)
+
+// PartKey identifies a Part.
+type PartKey struct {
+	kind   partKind
+	Id     catalog.ID
+	Column catalog.AttNum
+}
+
+type partKind uint8
+
+const (
+	WholeObject partKind = iota
+	ColumnPart
+	DefaultPart
+	CheckPart
+	ForeignKeyPart
+	IndexPart
+	PolicyPart
+	TriggerPart
+	RulePart
+	StatisticsPart
+)
+
+// NewDropper returns a Dropper without targets.
+func (x *Txn) NewDropper() *Dropper { return &Dropper{Txn: x, Seen: map[PartKey]bool{}} }
+
+// Describe returns the name of an object for messages, as PostgreSQL's getObjectDescription does: "table t". Functions include
+// their parameter types.
+func (x *Txn) Describe(d catalog.Descriptor) string {
+	switch d := d.(type) {
+	case *catalog.Function:
+		return "function " + x.Signature(d)
+	case *catalog.Extension:
+		return "extension " + d.Name
+	case *catalog.Operator:
+		return "operator " + x.operatorSignature(d)
+	case *catalog.Cast:
+		return "cast " + x.describeCast(d)
+	case *catalog.OperatorGroup:
+		return d.DescKind().String() + " " + x.Catalog.QualifiedName(x.Ctx, &d.Header) + " for access method " + d.Method
+	case *catalog.PublicationMember:
+		return x.describeMember(d)
+	case *catalog.LanguageGrants:
+		return "language " + d.Name
+	case *catalog.LargeObject:
+		return "large object " + d.Name
+	}
+	return catalog.KindName(d) + " " + x.Catalog.QualifiedName(x.Ctx, d.Head())
+}
+
+// DescribeColumn returns the name of a column, or of an attribute of a composite type, for messages.
+func (x *Txn) DescribeColumn(of catalog.Descriptor, column string) string {
+	if t, ok := of.(*catalog.Type); ok {
+		return "column " + column + " of composite type " + x.Catalog.QualifiedName(x.Ctx, t.Head())
+	}
+	return "column " + column + " of " + x.Describe(of)
+}
+
+// Target adds an object that the statement names.
+func (d *Dropper) Target(obj catalog.Descriptor) {
+	if k := (PartKey{Id: obj.Head().ID}); !d.Seen[k] {
+		d.Seen[k] = true
+		d.Targets = append(d.Targets, obj)
+	}
+}
+
+// describe returns the name of a part for messages.
+func (d *Dropper) describe(p Part) string {
+	on := " " + d.Txn.Describe(p.Obj)
+	switch p.Kind {
+	case ColumnPart:
+		return d.Txn.DescribeColumn(p.Obj, p.Name)
+	case DefaultPart:
+		return "default value for column " + p.Name + " of" + on
+	case CheckPart, ForeignKeyPart:
+		if _, ok := p.Obj.(*catalog.Type); ok {
+			return "constraint " + p.Name
+		}
+		return "constraint " + p.Name + " on" + on
+	case IndexPart:
+		t := p.Obj.(*catalog.Table)
+		return d.Txn.DescribeIndex(t, t.IndexByOID(p.Id))
+	case PolicyPart:
+		return "policy " + p.Name + " on" + on
+	case TriggerPart:
+		return "trigger " + p.Name + " on" + on
+	case RulePart:
+		return "rule " + p.Name + " on" + on
+	case StatisticsPart:
+		s := p.Obj.(*catalog.Table).StatisticsByOID(p.Id)
+		path, _ := d.Txn.Catalog.SearchSchemas(d.Txn.Ctx, false) // without the path, the name is qualified
+		if slices.ContainsFunc(path, func(sc *catalog.Schema) bool { return sc.ID == s.Schema }) {
+			return "statistics object " + s.Name
+		}
+		return "statistics object " + d.Txn.Catalog.SchemaName(s.Schema) + "." + s.Name
+	}
+	return d.Txn.Describe(p.Obj)
+}
+
+// Reasons returns two texts for messages: the objects that prevent a DROP without CASCADE, and the objects that CASCADE removes.
+func (d *Dropper) Reasons() (details, because []string) {
+	for _, p := range slices.Backward(d.Parts) {
+		reported := p.Kind == WholeObject || !d.Seen[PartKey{Id: p.Obj.Head().ID}]
+		if !p.Silent && reported { // a part is removed without a message if its object is removed
+			details = append(details, d.describe(p)+" depends on "+p.On)
+			because = append(because, "drop cascades to "+d.describe(p))
+		}
+	}
+	return details, because
+}
+
+// Run removes everything. Without CASCADE, it returns an error if other objects depend on the targets. name describes the
+// target, and is empty if the statement names several.
+func (d *Dropper) Run(cascade bool, name string) error {
+	x := d.Txn
+	details, because := d.Reasons()
+	if len(details) > 0 && !cascade {
+		return ErrDependents(name, details)
+	}
+	x.NoteCascade(because)
+	return d.Remove()
+}
+
+// Remove removes the parts without messages.
+func (d *Dropper) Remove() error { return d.Txn.Node.dispatcher.Remove(d) }
+
+// NoteCascade sends a notice about the objects that CASCADE removes.
+func (x *Txn) NoteCascade(because []string) {
+	if n := len(because); n == 1 {
+		x.Notice(sqlstate.SuccessfulCompletion, "%s", because[0])
+	} else if n > 1 {
+		e := sqlstate.New(sqlstate.SuccessfulCompletion, "drop cascades to %d other objects", n).WithDetail("%s", strings.Join(because, "\n"))
+		e.Severity = "NOTICE"
+		x.Session.Notice(e)
+	}
+}
+
+// ErrDependents returns the error for a DROP without CASCADE. name is the name of the object, or empty if the statement names
+// several.
+func ErrDependents(name string, details []string) error {
+	if name == "" {
+		return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop desired object(s) because other objects depend on them").
+			WithDetail("%s", strings.Join(details, "\n")).WithHint("Use DROP ... CASCADE to drop the dependent objects too.")
+	}
+	return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s because other objects depend on it", name).
+		WithDetail("%s", strings.Join(details, "\n")).WithHint("Use DROP ... CASCADE to drop the dependent objects too.")
+}

@@ -1,0 +1,286 @@
+package change
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// MaxName is the maximum length of an identifier in bytes (PostgreSQL's NAMEDATALEN-1).
+const MaxName = 63
+
+// CheckTablespace returns an error for all tablespaces except the two that every PostgreSQL server has.
+func CheckTablespace(name string) error {
+	switch name {
+	case "", "pg_default":
+		return nil
+	case "pg_global":
+		return sqlstate.New(sqlstate.InvalidParameterValue, "only shared relations can be placed in pg_global tablespace")
+	}
+	return sqlstate.New(sqlstate.UndefinedObject, "tablespace %q does not exist", name)
+}
+
+// RequireKind returns an error if a relation is not of the kind that a statement names.
+func RequireKind(rel catalog.Relation, kind ast.ObjectKind) error {
+	t, isTable := rel.(*catalog.Table)
+	ok, what := true, ""
+	switch kind {
+	case ast.ObjectTable:
+		ok, what = isTable && !t.Materialized(), "a table"
+	case ast.ObjectMaterializedView:
+		ok, what = isTable && t.Materialized(), "a materialized view"
+	case ast.ObjectView:
+		_, ok = rel.(*catalog.View)
+		what = "a view"
+	case ast.ObjectSequence:
+		_, ok = rel.(*catalog.Sequence)
+		what = "a sequence"
+	}
+	if !ok {
+		return sqlstate.New(sqlstate.WrongObjectType, "%q is not %s", rel.Head().Name, what)
+	}
+	return nil
+}
+
+// NameText returns a name as the statement has written it, for messages.
+func NameText(n ast.ObjectName) string { return bind.ObjectName(n).String() }
+
+func (x *Txn) Notice(code sqlstate.Code, format string, args ...any) {
+	x.Tell("NOTICE", sqlstate.New(code, format, args...))
+}
+
+// Tell sends e to the client with the given severity.
+func (x *Txn) Tell(severity string, e *sqlstate.Error) {
+	e.Severity = severity
+	x.Session.Notice(e)
+}
+
+// TargetSchema returns the schema for a new object, and prevents the schema from being dropped.
+func (x *Txn) TargetSchema(n ast.ObjectName) (*catalog.Schema, error) {
+	if n.Catalog != "" {
+		if db := x.Catalog.CurrentDatabase(); db == nil || db.Name != n.Catalog {
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cross-database references are not implemented: %q", NameText(n)).At(int(n.Pos))
+		}
+	}
+	if n.Schema == "pg_temp" {
+		return x.tempSchema(n)
+	}
+	var sc *catalog.Schema
+	var err error
+	if n.Schema != "" {
+		if sc, err = x.Catalog.Schema(x.Ctx, n.Schema); err != nil {
+			if e, ok := err.(*sqlstate.Error); ok {
+				return nil, e.At(int(n.Pos))
+			}
+			return nil, err
+		}
+	} else if sc, err = x.Catalog.CreationSchema(x.Ctx); err != nil {
+		return nil, err
+	}
+	if sc.ID == catalog.SchemaPgCatalog || sc.ID == catalog.SchemaInformationSchema {
+		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to create %q", sc.Name+"."+n.Name).
+			WithDetail("System catalog modifications are currently disallowed.")
+	}
+	if err := x.Require(sc, catalog.PrivCreate); err != nil {
+		return nil, err
+	}
+	ok, err := x.Catalog.LockShared(x.Ctx, sc.ID)
+	if err == nil && !ok {
+		return nil, sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", sc.Name)
+	}
+	return sc, err
+}
+
+// ClaimName reports whether a new relation may use a name. If the name is taken, the error is 42P07. With ifNotExists, it sends a
+// notice instead.
+func (x *Txn) ClaimName(schema catalog.ID, name string, ifNotExists bool) (bool, error) {
+	id, err := x.Catalog.NameTaken(x.Ctx, schema, name)
+	if err != nil || id == 0 {
+		return err == nil, err
+	}
+	what, code := "relation", sqlstate.DuplicateTable
+	if t, isType := x.Catalog.ByID(id).(*catalog.Type); isType && t.Composite == nil {
+		what, code = "type", sqlstate.DuplicateObject
+	}
+	if ifNotExists {
+		x.Notice(code, "%s %q already exists, skipping", what, name)
+		return false, nil
+	}
+	return false, sqlstate.New(code, "%s %q already exists", what, name)
+}
+
+// MakeName joins the parts of a generated name. If the name is too long, it truncates the longer one of name1 and name2
+// (PostgreSQL's makeObjectName).
+func MakeName(name1, name2, label string) string {
+	over := len(label)
+	if label != "" {
+		over++
+	}
+	if name2 != "" {
+		over++
+	}
+	n1, n2 := len(name1), len(name2)
+	for n1+n2 > MaxName-over {
+		if n1 > n2 {
+			n1--
+		} else {
+			n2--
+		}
+	}
+	parts := []string{Clip(name1, n1)}
+	if name2 != "" {
+		parts = append(parts, Clip(name2, n2))
+	}
+	if label != "" {
+		parts = append(parts, label)
+	}
+	return strings.Join(parts, "_")
+}
+
+// Clip truncates s to at most n bytes without splitting a character.
+func Clip(s string, n int) string {
+	if n >= len(s) {
+		return s
+	}
+	for n > 0 && s[n]&0xC0 == 0x80 {
+		n--
+	}
+	return s[:n]
+}
+
+// ChooseName returns an unused name for an index, constraint or sequence. taken reports whether the statement itself already uses
+// a name for another object.
+func (x *Txn) ChooseName(schema catalog.ID, name1, name2, label string, taken func(string) bool) (string, error) {
+	for pass := 0; ; pass++ {
+		l := label
+		if pass > 0 {
+			l += strconv.Itoa(pass)
+		}
+		name := MakeName(name1, name2, l)
+		if taken != nil && taken(name) {
+			continue
+		}
+		id, err := x.Catalog.NameTaken(x.Ctx, schema, name)
+		if err != nil {
+			return "", err
+		}
+		if id == 0 {
+			return name, nil
+		}
+	}
+}
+
+// ConstraintNamed reports whether t has a constraint with the name.
+func ConstraintNamed(t *catalog.Table, name string) bool {
+	for i := range t.AllIndexes {
+		if i.Name == name && !i.Hidden {
+			return true
+		}
+	}
+	return slices.ContainsFunc(t.Checks, func(c catalog.Check) bool { return c.Name == name }) ||
+		slices.ContainsFunc(t.ForeignKeys, func(f catalog.ForeignKey) bool { return f.Name == name })
+}
+
+// DomainCheckNamed reports whether t is a domain that has a constraint with the name.
+func DomainCheckNamed(t *catalog.Type, name string) bool {
+	return t.Domain != nil && slices.ContainsFunc(t.Domain.Checks, func(k catalog.Check) bool { return k.Name == name })
+}
+
+// ChooseConstraintName returns a name for a constraint of a table or domain that has no index. No constraint in the schema has it.
+func (x *Txn) ChooseConstraintName(owner catalog.Descriptor, columns, label string) string {
+	h := owner.Head()
+	has := func(d catalog.Descriptor, name string) bool {
+		switch d := d.(type) {
+		case *catalog.Table:
+			return d.Schema == h.Schema && ConstraintNamed(d, name)
+		case *catalog.Type:
+			return d.Schema == h.Schema && DomainCheckNamed(d, name)
+		}
+		return false
+	}
+	taken := func(name string) bool {
+		if has(owner, name) {
+			return true
+		}
+		for d := range x.Catalog.All {
+			// The statement may have dropped a constraint of owner that the catalog and its children still have.
+			if has(d, name) && !x.Catalog.IsOrInherits(d.Head().ID, h.ID) {
+				return true
+			}
+		}
+		return false
+	}
+	name := MakeName(h.Name, columns, label)
+	for pass := 1; taken(name); pass++ {
+		name = MakeName(h.Name, columns, label+strconv.Itoa(pass))
+	}
+	return name
+}
+
+// ColumnNames joins the names of columns for a generated name.
+func ColumnNames(t *catalog.Table, nums []catalog.AttNum) string {
+	names := make([]string, len(nums))
+	for i, n := range nums {
+		names[i] = t.Column(n).Name
+	}
+	return strings.Join(names, "_")
+}
+
+// UnsupportedAt returns 0A000 with a position.
+func UnsupportedAt(pos ast.Pos, format string, args ...any) error {
+	return sqlstate.Unsupported(format, args...).At(int(pos))
+}
+
+// Params converts the options of a statement to the form that descriptors store.
+func Params(opts []ast.Option) []catalog.Param {
+	var out []catalog.Param
+	for _, o := range opts {
+		name := o.Name
+		if o.Namespace != "" {
+			name = o.Namespace + "." + name
+		}
+		out = append(out, catalog.Param{Name: name, Value: OptionText(o.Value)})
+	}
+	return out
+}
+
+// OptionText returns the value of an option as text, or "true" if it has no value.
+func OptionText(v ast.Expr) string {
+	switch v := v.(type) {
+	case nil:
+		return "true"
+	case *ast.String:
+		return v.Value
+	case *ast.Number:
+		return v.Text
+	case *ast.Bool:
+		return strconv.FormatBool(v.Value)
+	}
+	return ast.Format(v)
+}
+
+// NewID returns a new OID.
+func (x *Txn) NewID() (catalog.ID, error) { return x.Catalog.NewID(x.Ctx) }
+
+// RoleName returns the name of a role, for messages.
+func (x *Txn) RoleName(id catalog.ID) string {
+	if d := x.Catalog.ByID(id); d != nil {
+		return d.Head().Name
+	}
+	return ""
+}
+
+// SetName renames an object.
+func (x *Txn) SetName(id catalog.ID, name string) error {
+	d, err := x.Mutable(id)
+	if err != nil {
+		return err
+	}
+	d.Head().Name = name
+	return x.Catalog.Put(x.Ctx, d)
+}

@@ -1,0 +1,382 @@
+package change
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/lease"
+	"github.com/spanlite/spanlite/sql/catalog/sequence"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
+	"github.com/spanlite/spanlite/sql/search/lexicon"
+	"github.com/spanlite/spanlite/sql/search/vectorindex"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// Config configures a Node.
+type Config struct {
+	DB       catalog.DB
+	Source   *lease.Source
+	Registry *expr.Registry
+	// Parser parses the texts in descriptors, for work without a session.
+	Parser bind.Parser
+	// CheckProcedure returns the syntax errors in the body of a PL/pgSQL function. It also applies the additional checks that the
+	// session of ec has turned on.
+	CheckProcedure func(f *catalog.Function, ec *expr.EvalContext, warn func(*sqlstate.Error)) error
+	Postgres       Postgres
+	// Dictionaries has the dictionaries of full-text search.
+	Dictionaries *lexicon.Library
+	// Peers are the other nodes of the cluster, or nil for a single node.
+	Peers Peers
+	// Placer checks placement policies. If it is nil, they are refused.
+	Placer Placer
+	Logger *slog.Logger
+	// GCTTL is how long old versions are kept. Tables that were dropped earlier cannot be brought back.
+	GCTTL time.Duration
+	// Memory opens an account in the node's memory for queries. UNDROP TABLE, RESTORE and vector indexes need it.
+	Memory func() Account
+	// JobMemory opens a share of this memory for a job. If it is nil, jobs are not limited.
+	JobMemory func() Share
+	// VectorBytes is the part of this memory that the graphs of vector indexes may use. They also need the node's Clock.
+	VectorBytes int64
+	Clock       *hlc.Clock
+	// Start says which jobs this process must not continue. PauseAll also stops the maintenance of vector indexes.
+	Start job.Start
+}
+
+// Account counts memory against a limit.
+type Account interface {
+	// Grow adds n bytes, or returns an error (53200).
+	Grow(n int64) error
+	// Close releases all bytes.
+	Close()
+}
+
+// Share is the memory of a job. It has the same limit as that of a session.
+type Share interface {
+	// Account counts the buffered writes.
+	Account
+	// Memory counts the values that the job computes. Forget releases them.
+	types.Memory
+	Forget()
+}
+
+// Postgres finds the built-in objects of PostgreSQL, including those that Spanlite lacks.
+type Postgres interface {
+	// FunctionWith and OperatorWith return 0 if there is nothing with exactly these argument types.
+	FunctionWith(name string, args []types.OID) (id, result types.OID)
+	OperatorWith(name string, left, right types.OID) types.OID
+	// FunctionOf returns the function with the given source (pg_proc.prosrc), or 0. It prefers one with the number of arguments.
+	FunctionOf(source string, args int) types.OID
+	// HasObject reports whether a system catalog has an object with the name.
+	HasObject(catalog, name string) bool
+}
+
+// Peers prevents other nodes from using a table while it is changed. It is safe for concurrent use.
+type Peers interface {
+	// SchemaLock acquires a schema lock, or a table lock if req.Lock is set, on every other node. Each node updates its catalog
+	// snapshot, blocks new transactions that use the table, and waits until the present ones have ended. Nodes that start to use
+	// the catalog later are blocked too.
+	//
+	// The caller holds a lock on the descriptor's row from before SchemaLock until its transaction ends. A table therefore has
+	// only one schema lock at a time. Table locks can coexist if their modes are compatible.
+	//
+	// The locks are held until the caller calls lift, exactly once. They also end if this node stops or loses its catalog lease,
+	// because then it can no longer commit. lift first makes the other nodes update their catalog snapshots. When it returns, all
+	// nodes that could be reached use the newest version. The others cannot use an older one, and release their locks themselves.
+	//
+	// If ctx times out, the error is 55P03 or 57P03 and names the node. If the holder is the victim of a deadlock, the error is a
+	// *kv.DeadlockError. No lock remains after an error.
+	SchemaLock(ctx context.Context, req SchemaLockRequest) (lift func(context.Context), err error)
+
+	// Drain waits until every other node uses at least the given version of a table, and no transaction there uses an earlier
+	// one.
+	Drain(ctx context.Context, table catalog.ID, version uint32) error
+
+	// TakeUp waits until every other node has updated its catalog snapshot, or has lost the right to use it.
+	TakeUp(ctx context.Context) error
+
+	// Keep is called when a transaction has been prepared. This node then blocks other users of the given tables. It has already
+	// locked the versions in schemaLocked. The locks on other nodes remain even if this node stops. Nodes that start later find
+	// the locks in the catalog (catalog.Prepared).
+	Keep(holder kv.TxnMeta, tables []catalog.PreparedTable, schemaLocked []*catalog.Table)
+
+	// Decided releases the locks of Keep on all nodes, after they have updated their catalog snapshots. A node that cannot be
+	// reached learns the outcome later.
+	Decided(ctx context.Context, id kv.TxnID)
+}
+
+// SchemaLockRequest is the argument of Peers.SchemaLock.
+type SchemaLockRequest struct {
+	Table catalog.ID
+	// Holder is the transaction that others will wait for, or nil if it is unknown.
+	Holder *kv.TxnMeta
+	// Lock requests a table lock (catalog.TableLock) that blocks uses of mode From or stronger, instead of a schema lock.
+	Lock bool
+	From catalog.UseMode
+	// NoWait returns 55P03 instead of waiting for conflicting users.
+	NoWait bool
+	// Timeout limits the wait. 0 means no limit.
+	Timeout time.Duration
+}
+
+// Node has the state that the DDL statements of a node share. It is safe for concurrent use.
+type Node struct {
+	*sequence.Counters
+	dispatcher Dispatcher
+	Config     Config
+	Log        *slog.Logger
+
+	// Ctx is the context of background work. Close cancels it.
+	Ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+
+	vectors *vectorindex.Store
+
+	Queue *job.Queue
+	// temps are the jobs of the temporary schemas of this node's sessions.
+	tempsMu sync.Mutex
+	temps   map[catalog.ID]*job.Job
+
+	// lifts are the functions that release the locks on other nodes, by transaction.
+	liftsMu sync.Mutex
+	lifts   map[*catalog.Collection][]func(context.Context)
+}
+
+// Dispatcher calls the code for each kind of object, which is in the packages that import this one.
+type Dispatcher interface {
+	// Execute runs a statement in x.
+	Execute(x *Txn, stmt ast.Statement) error
+	// Remove removes the parts that d has found.
+	Remove(d *Dropper) error
+}
+
+// Session has the parts of a session that a DDL statement needs.
+type Session struct {
+	Environment
+	Client
+	Databases
+}
+
+// Environment is what every statement has, also in the background.
+type Environment interface {
+	// Catalog returns the open transaction's view of the catalog, with Path set.
+	Catalog() *catalog.Collection
+	UserID() catalog.ID
+	// SessionUserID returns the role that SESSION_USER stands for.
+	SessionUserID() catalog.ID
+	// Maintain calls fn as the owner of a table and in a security-restricted operation, because fn runs the owner's code.
+	// Restricted reports whether the session is in such an operation.
+	Maintain(owner catalog.ID, fn func() error) error
+	Restricted() bool
+	// Notice sends a NOTICE or WARNING to the client.
+	Notice(*sqlstate.Error)
+	// PlanContext returns the context in which defaults, checks and the queries of views are bound.
+	PlanContext() *bind.Context
+	EvalContext() *expr.EvalContext
+}
+
+// Client does what only the statement of a client can do.
+type Client interface {
+	// Alone reports whether the statement is the only one in its transaction. It may then commit parts of its work separately.
+	Alone() bool
+	// BeforeSeparateCommit is called before the statement commits a part of its work. That part stays if the statement fails later.
+	BeforeSeparateCommit()
+	// ClaimTransaction is for statements that are not allowed in a transaction block. It reports whether the statement may run. If
+	// so, the transaction ends with the statement.
+	ClaimTransaction() bool
+	// Within calls fn as the owner of the schema, with the schema first in the search path.
+	Within(schema *catalog.Schema, fn func() error) error
+	// With calls fn with the given settings. It returns an error if the role may not set them.
+	With(settings []catalog.Param, fn func() error) error
+	// Setting returns the canonical name of the variable that a statement sets or resets, and its value. It returns an error if
+	// the value is invalid or the role may not set it.
+	Setting(stmt *ast.AlterSetting) (name, value string, err error)
+	// Parameters returns the types and names of the caller's parameters and variables, which the query of CREATE TABLE AS can use.
+	Parameters() ([]*types.T, *bind.RoutineScope)
+	// Fill runs a statement that fills a new table or a materialized view. A materialized view is filled as its owner.
+	Fill(ctx context.Context, t *catalog.Table, stmt *ast.Insert) error
+	// TempFile creates a temporary file in the space of the session.
+	TempFile() (backfill.TempFile, error)
+	// Fire runs a statement-level trigger.
+	Fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType) error
+	// FireEvent runs the function of an event trigger.
+	FireEvent(f *catalog.Function, e *catalog.Event) error
+}
+
+// Databases knows who uses the databases of the cluster.
+type Databases interface {
+	// Jobs returns the runner for the jobs of subscriptions.
+	Jobs() *job.Runner
+	// ActiveSlots returns the number of replication slots of a database that are in use.
+	ActiveSlots(ctx context.Context, database catalog.ID) (int, error)
+	// Vacate waits a few seconds until no session on any node and no prepared transaction uses a database. The error is 55006 if
+	// one remains. With force, it ends the sessions, if the user has the privileges for that. It fails inside a transaction block.
+	Vacate(ctx context.Context, db *catalog.Header, force bool) error
+}
+
+// Start returns a Node. The caller must call Close.
+func Start(cfg Config, dispatcher Dispatcher) *Node {
+	e := &Node{
+		dispatcher: dispatcher,
+		Counters:   sequence.New(cfg.DB),
+		Config:     cfg, Log: cfg.Logger, lifts: make(map[*catalog.Collection][]func(context.Context)),
+		Queue: job.NewQueue(cfg.DB, cfg.Source.Node(), cfg.Start), temps: make(map[catalog.ID]*job.Job),
+	}
+	if e.Log == nil {
+		e.Log = slog.New(slog.DiscardHandler)
+	}
+	e.Ctx, e.cancel = context.WithCancel(context.Background())
+	e.vectors = e.newVectorStore()
+	if !cfg.Start.PauseAll {
+		e.Go(func() { e.vectors.Run(e.Ctx) })
+	}
+	return e
+}
+
+// Close stops background work and waits for it. Another node runs the remaining jobs, or this node when it starts again.
+func (e *Node) Close() {
+	e.Counters.Close()
+	e.cancel()
+	e.wg.Wait()
+}
+
+// Transact runs fn as a statement in a separate transaction and commits it. Without a session, fn must not bind expressions.
+func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) error {
+	coll, err := e.Run(ctx, func(ctx context.Context, coll *catalog.Collection) error {
+		if s != nil {
+			own := s.Catalog()
+			coll.Path, coll.LockTimeout, coll.Waits = own.Path, own.LockTimeout, own.Waits
+			if t, ok := coll.Txn().(interface{ SetLockTimeout(time.Duration) }); ok {
+				t.SetLockTimeout(own.LockTimeout)
+			}
+		}
+		x := e.NewTxn(ctx, s, coll)
+		x.direct = true
+		if err := fn(x); err != nil {
+			return err
+		}
+		if s == nil {
+			return e.BeforeCommit(ctx, coll)
+		}
+		if err := x.CheckChanges(nil); err != nil {
+			return err
+		}
+		if err := e.BeforeCommit(ctx, coll); err != nil {
+			return err
+		}
+		if coll.HasChanges() {
+			s.BeforeSeparateCommit()
+		}
+		return nil
+	})
+	if coll == nil {
+		return err
+	}
+	defer coll.Release()
+	if err == nil {
+		return e.AfterCommit(ctx, coll)
+	}
+	if kv.IsAmbiguous(err) {
+		e.AfterUnknown(coll)
+	}
+	return err
+}
+
+// Run runs fn in a new transaction and commits it. After a conflict it runs fn again. It returns the catalog that the last
+// attempt has used, or nil if there was none. The caller must release it, also after an error.
+func (e *Node) Run(ctx context.Context, fn func(ctx context.Context, coll *catalog.Collection) error) (coll *catalog.Collection, err error) {
+	returned := false
+	defer func() {
+		if !returned && coll != nil { // fn has panicked, and later schema changes would wait for its tables forever
+			coll.Release()
+		}
+	}()
+	err = e.Config.DB.Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
+		if coll != nil {
+			coll.Release()
+		}
+		coll = catalog.NewCollection(e.Config.Source, e.Config.DB, txn)
+		if err := fn(ctx, coll); err != nil {
+			return err
+		}
+		return e.lease(ctx, txn, coll)
+	})
+	returned = true
+	return coll, err
+}
+
+// windowed is a transaction whose commit timestamp can be limited.
+type windowed interface {
+	SetWindow(from, until hlc.Timestamp)
+}
+
+// lease ensures that a transaction commits only while the node holds its catalog lease.
+func (e *Node) lease(ctx context.Context, txn catalog.Txn, coll *catalog.Collection) error {
+	deadline, err := e.Config.Source.Await(ctx)
+	if err != nil {
+		return err
+	}
+	if t, ok := txn.(windowed); ok {
+		t.SetWindow(0, deadline)
+	}
+	return coll.Check()
+}
+
+// Drain waits until no transaction on any node uses an earlier version of the table than the current one.
+func (e *Node) Drain(ctx context.Context, table catalog.ID) error {
+	t, _ := e.Config.Source.Snapshot().ByID(table).(*catalog.Table)
+	if t == nil {
+		return nil
+	}
+	group, groupCtx := errgroup.WithContext(ctx)
+	group.Go(func() error { return t.AwaitPredecessors(groupCtx, t.Version) })
+	if e.Config.Peers != nil {
+		group.Go(func() error { return e.Config.Peers.Drain(groupCtx, table, t.Version) })
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return catalog.AwaitPrepared(ctx, e.Config.DB, table, catalog.UseDefinition, t.Version)
+}
+
+func (e *Node) newVectorStore() *vectorindex.Store {
+	return vectorindex.New(vectorindex.Config{
+		DB: e.Config.DB, Clock: e.Config.Clock, Run: e.RunUsing, Logger: e.Log,
+		Bytes: e.Config.VectorBytes, Memory: func() vectorindex.Account { return e.Config.Memory() },
+		Table: func(id catalog.ID) *catalog.Table {
+			t, _ := e.Config.Source.Snapshot().ByID(id).(*catalog.Table)
+			return t
+		},
+	})
+}
+
+// Vectors returns the node's store of vector indexes. The Executor runs its background work.
+func (e *Node) Vectors() *vectorindex.Store { return e.vectors }
+
+// CompactVectors moves the recent changes of a table into the graphs of its vector indexes, and merges these graphs.
+func (e *Node) CompactVectors(ctx context.Context, t *catalog.Table) error {
+	for ix := range t.AllIndexes {
+		if ix.Vector() && ix.State.Readable() {
+			if err := e.vectors.Compact(ctx, vectorindex.Of(t, ix)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Go runs fn in the background. fn must return once e.Ctx is done. Close waits for it.
+func (e *Node) Go(fn func()) { e.wg.Go(fn) }

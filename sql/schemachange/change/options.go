@@ -1,0 +1,63 @@
+package change
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/settings"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// Placement has the values of the options of a placement policy. Options that are not set are empty.
+type Placement struct{ Replicas, Constraints, LeasePreferences, Survive string }
+
+// Placer compares placement policies with the cluster.
+type Placer interface {
+	// CheckPlacement returns an error if a policy is invalid. The code is 53000 if it is valid, but the present nodes cannot
+	// satisfy it. cluster is the policy of the cluster, which applies to the catalog.
+	CheckPlacement(ctx context.Context, p, cluster Placement) error
+}
+
+// Option returns the field for an option, or nil if the option is not about placement.
+func (p *Placement) Option(name string) *string {
+	switch name {
+	case "replicas":
+		return &p.Replicas
+	case "constraints":
+		return &p.Constraints
+	case "lease_preferences":
+		return &p.LeasePreferences
+	case "survive":
+		return &p.Survive
+	}
+	return nil
+}
+
+// ChangeSettings applies SET or RESET to a list of settings.
+func (x *Txn) ChangeSettings(stmt *ast.AlterSetting, list *[]catalog.Param) error {
+	if stmt.Reset != nil && stmt.Reset.Name == "" {
+		// Other users must not remove what a superuser has set for them, such as log_statement.
+		*list = slices.DeleteFunc(*list, func(p catalog.Param) bool {
+			v, known := settings.Lookup(p.Name)
+			return !known || v.Context != settings.Superuser || x.Superuser()
+		})
+		return nil
+	}
+	name, value, err := x.Session.Setting(stmt)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(*list, func(p catalog.Param) bool { return p.Name == name })
+	switch {
+	case stmt.Reset != nil || stmt.Set.Default:
+		if i >= 0 {
+			*list = slices.Delete(*list, i, i+1)
+		}
+	case i >= 0:
+		(*list)[i].Value = value
+	default:
+		*list = append(*list, catalog.Param{Name: name, Value: value})
+	}
+	return nil
+}

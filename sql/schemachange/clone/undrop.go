@@ -1,0 +1,209 @@
+package clone
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/changes"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// DROP TABLE keeps no record. The old versions of the descriptor and of the rows stay until garbage collection removes them, and
+// UNDROP TABLE copies them from the moment before the drop (see copytable.go). The copy has a new ID, because a job may still be
+// deleting the keys of the old one.
+
+// DroppedTable is a table that UNDROP TABLE can bring back.
+type DroppedTable struct {
+	// Header is that of the table's last version, and SchemaName is the last name of its schema.
+	catalog.Header
+	SchemaName string
+	// Dropped is the commit timestamp of the drop. Garbage collection may remove the table after Expires.
+	Dropped, Expires hlc.Timestamp
+}
+
+// eachDrop calls fn for the descriptors in a span that were deleted in (after, upTo], with their last versions.
+func eachDrop(ctx context.Context, e *change.Node, span keys.Span, after, upTo hlc.Timestamp, fn func(catalog.Descriptor, hlc.Timestamp)) error {
+	return changes.Read(ctx, e.Config.DB, span, after, upTo, func(c changes.Change) error {
+		if c.Deleted && c.Previous != nil {
+			if d, err := catalog.DecodeDescriptor(c.Previous); err == nil { // an unreadable object cannot come back
+				fn(d, c.TS)
+			}
+		}
+		return nil
+	})
+}
+
+// DroppedTables returns the tables of the current database that can be brought back, the most recently dropped first.
+func DroppedTables(ctx context.Context, e *change.Node, coll *catalog.Collection) ([]DroppedTable, error) {
+	now := e.Config.DB.Now()
+	last, schemas := map[uint32]DroppedTable{}, map[catalog.ID]string{}
+	note := func(d catalog.Descriptor, ts hlc.Timestamp) {
+		if d.Head().Database != coll.Path.Database {
+			return
+		}
+		switch d := d.(type) {
+		case *catalog.Schema:
+			schemas[d.ID] = d.Name
+		case *catalog.Table:
+			if d.Persistence != 't' && !d.Materialized() && ts > last[d.Lineage()].Dropped {
+				h := catalog.Header{ID: d.ID, Name: d.Name, Database: d.Database, Schema: d.Schema, Owner: d.Owner}
+				last[d.Lineage()] = DroppedTable{Header: h, Dropped: ts, Expires: ts.Add(e.Config.GCTTL)}
+			}
+		}
+	}
+	var err error
+	for after := now.Add(-e.Config.GCTTL); ; {
+		err = eachDrop(ctx, e, catalog.DescriptorSpan(), after, now, note)
+		late, ok := errors.AsType[*kv.BeforeGCError](err)
+		if !ok || late.Threshold <= after {
+			break
+		}
+		after = late.Threshold // garbage collection has moved on, or the window was shorter before
+	}
+	if err == nil {
+		err = e.Config.Source.Sync(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	for d := range coll.All {
+		if t, ok := d.(*catalog.Table); ok {
+			delete(last, t.Lineage())
+		}
+	}
+	list := make([]DroppedTable, 0, len(last))
+	for _, t := range last {
+		t.SchemaName = cmp.Or(schemas[t.Schema], coll.SchemaName(t.Schema))
+		list = append(list, t)
+	}
+	slices.SortFunc(list, func(a, b DroppedTable) int { return cmp.Or(cmp.Compare(b.Dropped, a.Dropped), cmp.Compare(a.ID, b.ID)) })
+	return list, nil
+}
+
+// LastVersion returns the last version of an object that existed at a timestamp and has been dropped since. For a table that
+// UNDROP has brought back, it returns the present table. It returns nil if it finds nothing. Callers may use only the privileges
+// and policies of the result.
+func LastVersion(ctx context.Context, e *change.Node, d catalog.Descriptor, at hlc.Timestamp) (last catalog.Descriptor, err error) {
+	key := catalog.DescriptorKey(d.Head().ID)
+	span, later := keys.Span{Start: key, End: keys.Next(key)}, func(catalog.Descriptor) bool { return true }
+	if t, ok := d.(*catalog.Table); ok {
+		span.End = catalog.DescriptorSpan().End // it may have come back, with a higher ID
+		later = func(d catalog.Descriptor) bool {
+			u, ok := d.(*catalog.Table)
+			return ok && u.Lineage() == t.Lineage()
+		}
+		for now := range e.Config.Source.Snapshot().All {
+			if later(now) {
+				return now, nil
+			}
+		}
+	}
+	err = eachDrop(ctx, e, span, at, e.Config.DB.Now(), func(d catalog.Descriptor, _ hlc.Timestamp) {
+		if later(d) {
+			last = d
+		}
+	})
+	return last, err
+}
+
+// Undrop executes UNDROP TABLE.
+func Undrop(x *change.Txn, stmt *ast.Undrop) error {
+	found, err := findDropped(x, stmt.Name)
+	if err != nil {
+		return err
+	}
+	err = copyForeign(x, ownOrigin{catalog.PastTxn{Sender: x.Node.Config.DB, At: found.Dropped - 1}}, func(m *foreignCopy) error { return m.copyDropped(found, stmt.As) })
+	if _, late := errors.AsType[*kv.BeforeGCError](err); late {
+		return sqlstate.New(sqlstate.UndefinedTable, "garbage collection has removed table %q", found.Name).WithHint("RESTORE TABLE reads it from a backup.")
+	}
+	return err
+}
+
+// copyDropped copies a dropped table from the moment before the drop.
+func (m *foreignCopy) copyDropped(found *DroppedTable, as ast.ObjectName) error {
+	x := m.x
+	m.past, m.fallbackOwner = true, x.Session.UserID()
+	t, ok := m.catalog.ByID(found.ID).(*catalog.Table)
+	if !ok {
+		return sqlstate.New(sqlstate.DataCorrupted, "the definition of the dropped table %q cannot be read", found.Name)
+	}
+	if err := m.lockLineages(t); err != nil {
+		return err
+	}
+	// The previous holder of a lock may have committed without having published its changes yet.
+	if err := x.Node.Config.Source.Refresh(x.Ctx); err != nil {
+		return err
+	}
+	if now := presentTable(x, t); now != nil {
+		return sqlstate.New(sqlstate.DuplicateTable, "table %q is already back as %q", t.Name, now.Name)
+	}
+	dropped := map[catalog.ID]bool{}
+	err := eachDrop(x.Ctx, x.Node, catalog.DescriptorSpan(), found.Dropped-1, found.Dropped, func(d catalog.Descriptor, _ hlc.Timestamp) { dropped[d.Head().ID] = true })
+	if err != nil {
+		return err
+	}
+	return m.copyTable(t, as, dropped)
+}
+
+// lockLineages ensures that only one transaction brings back a table or one of its descendants. It locks the rows of their first
+// descriptors, which no longer exist.
+func (m *foreignCopy) lockLineages(root *catalog.Table) error {
+	for _, t := range m.originCatalog().WithChildren(root) {
+		if m.x.Catalog.Table(t.ID) != nil {
+			continue // detached before the drop
+		}
+		if _, err := m.x.Catalog.Mutable(m.x.Ctx, catalog.ID(t.Lineage())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// findDropped returns the most recently dropped table with a name that the user has owned.
+func findDropped(x *change.Txn, n ast.ObjectName) (*DroppedTable, error) {
+	if db := x.Catalog.CurrentDatabase(); n.Catalog != "" && (db == nil || db.Name != n.Catalog) {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cross-database references are not implemented: %q", change.NameText(n)).At(int(n.Pos))
+	}
+	schemas := schemasFor(n, x.Catalog.Path)
+	for was, is := range x.Catalog.EachChange {
+		if t, ok := was.(*catalog.Table); ok && is == nil && t.Name == n.Name && slices.Contains(schemas, x.Catalog.SchemaName(t.Schema)) {
+			return nil, sqlstate.New(sqlstate.ObjectNotInPrereqState, "table %q was dropped in this transaction", n.Name).WithHint("ROLLBACK brings it back.")
+		}
+	}
+	list, err := DroppedTables(x.Ctx, x.Node, x.Catalog)
+	if err != nil {
+		return nil, err
+	}
+	err = sqlstate.New(sqlstate.UndefinedTable, "there is no dropped table %q", change.NameText(n)).
+		WithHint("The view spanlite_dropped_tables lists the tables that can be brought back.")
+	for _, schema := range schemas {
+		for i := range list {
+			if t := &list[i]; t.Name == n.Name && t.SchemaName == schema {
+				if err = x.RequireOwner(&catalog.Table{Header: t.Header}); err == nil {
+					return t, nil
+				}
+			}
+		}
+	}
+	return nil, err
+}
+
+// schemasFor returns the names of the schemas in which a name is looked up, whether they exist or not.
+func schemasFor(n ast.ObjectName, path catalog.SearchPath) []string {
+	if n.Schema != "" {
+		return []string{n.Schema}
+	}
+	schemas := slices.Clone(path.Schemas)
+	if i := slices.Index(schemas, "$user"); i >= 0 {
+		schemas[i] = path.User
+	}
+	return schemas
+}

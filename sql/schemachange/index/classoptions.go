@@ -1,0 +1,93 @@
+package index
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/search/inverted"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// setClassOptions checks the options of a column's operator class, such as gist_ltree_ops (siglen = 100). Like storage parameters, they
+// have no effect, and are kept for the catalogs and for dumps.
+func setClassOptions(x *change.Txn, method string, c *catalog.IndexColumn, el *ast.IndexElem) error {
+	if len(el.OpOptions) == 0 || method == catalog.MethodBRIN {
+		return nil
+	}
+	class := inverted.ClassOf(method, c)
+	if class == nil || len(class.Options) == 0 {
+		return sqlstate.New(sqlstate.InvalidParameterValue, "operator class %s has no options", el.OpClass.Name)
+	}
+	options := change.Params(el.OpOptions)
+	if err := checkClassOptions(class.Options, options); err != nil {
+		return err
+	}
+	c.OpClass, c.Options = class.Name, options // the name precedes the options even if the class is the default
+	return nil
+}
+
+func checkClassOptions(declared []inverted.Option, options []catalog.Param) error {
+	known := map[string]StorageOption{}
+	for _, d := range declared {
+		known[d.Name] = StorageOption{Lo: float64(d.Min), Hi: float64(d.Max)}
+	}
+	if err := CheckOptions(known, options); err != nil {
+		return err
+	}
+	for _, o := range options {
+		d := declared[slices.IndexFunc(declared, func(d inverted.Option) bool { return d.Name == o.Name })]
+		if n, _ := strconv.ParseFloat(o.Value, 64); d.MultipleOf > 0 && int(math.RoundToEven(n))%d.MultipleOf != 0 {
+			return sqlstate.New(sqlstate.InvalidParameterValue, "%s value must be a multiple of %d", o.Name, d.MultipleOf)
+		}
+	}
+	return nil
+}
+
+// Nondeterministic reports whether texts of type t can be equal if their bytes are different.
+func Nondeterministic(x *change.Txn, t *types.T) bool {
+	c := x.Catalog.CollationByID(catalog.ID(t.CollationOf()))
+	return c != nil && c.Nondeterministic
+}
+
+// Weights makes an index compare the weights of a column's texts if their collation is nondeterministic.
+func Weights(x *change.Txn, t *catalog.Table, k *catalog.IndexColumn) error {
+	vt := k.ValueType(t)
+	if !Nondeterministic(x, vt) {
+		return nil
+	}
+	l := x.Catalog.CollationByID(catalog.ID(vt.CollationOf()))
+	if strings.HasSuffix(k.OpClass, "_pattern_ops") {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "nondeterministic collations are not supported for operator class %q", k.OpClass)
+	}
+	if k.Num == 0 || vt.IsArray() {
+		return sqlstate.Unsupported("an index on an expression or an array with nondeterministic collation %q", l.Name)
+	}
+	stored, _, err := x.Analyze(t, &ast.FuncCall{Name: ast.ObjectName{Pos: ast.NoPos, Schema: "pg_catalog", Name: "spanlite_collation_weights"},
+		Args: []ast.Expr{&ast.ColumnRef{Pos: ast.NoPos, Parts: []string{t.Column(k.Num).Name}}, &ast.String{Pos: ast.NoPos, Value: l.Locale}}}, nil)
+	k.Expr, k.Type, k.Order = &catalog.Expr{SQL: stored, Columns: []catalog.AttNum{k.Num}}, types.Text, l.Order()
+	return err
+}
+
+// UserClass returns the user-defined class with a name, or nil. A built-in class hides it, unless the name has a schema.
+func UserClass(x *change.Txn, method string, n ast.ObjectName) (*catalog.OperatorGroup, error) {
+	if n.IsZero() || n.Schema == "" && system.OpClassNamed(method, n.Name) != nil {
+		return nil, nil
+	}
+	return x.Catalog.LookupOperatorGroup(x.Ctx, catalog.KindOperatorClass, n.Schema, n.Name, MethodName(method))
+}
+
+// refuseUserClass returns an error if an index names a user-defined class. The keys of indexes have only the built-in orders.
+func refuseUserClass(x *change.Txn, method string, n ast.ObjectName) error {
+	g, err := UserClass(x, method, n)
+	if g != nil {
+		return sqlstate.Unsupported("an index with the user-defined operator class %s", g.Name)
+	}
+	return err
+}

@@ -1,0 +1,61 @@
+package maintain
+
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/table"
+)
+
+// Verify compares the rows of a table with its constraints, partition bounds and indexes. It returns one error for each of these
+// that is violated or could not be verified. The transaction of s must read a fixed snapshot.
+//
+// It does not use the checks of package exec, which enforce constraints while statements write. So it finds their mistakes. It
+// skips constraints that are NOT VALID and indexes that are not complete.
+func Verify(ctx context.Context, e *change.Node, s *change.Session, t *catalog.Table) (problems []error) {
+	if t.Partitioned() {
+		return nil // its partitions have the rows, and copies of its constraints and indexes
+	}
+	x := e.NewTxn(ctx, s, s.Catalog())
+	h := x.Rows()
+	verify := func(fn func() error) {
+		if err := s.Maintain(t.OwnerID(), fn); err != nil {
+			problems = append(problems, err)
+		}
+	}
+	notNull := backfill.Conditions{NameRow: true}
+	for _, c := range t.Columns {
+		if c.NotNull && !c.Dropped {
+			notNull.NotNull = append(notNull.NotNull, c.Num)
+		}
+	}
+	verify(func() error { return backfill.Validate(ctx, h, t, &notNull) })
+	for _, k := range t.Checks {
+		if k.NotValid {
+			continue
+		}
+		verify(func() error {
+			bound, err := h.Bind(t, "check constraints", k.Expr.SQL)
+			if err != nil {
+				return err
+			}
+			return backfill.Validate(ctx, h, t, &backfill.Conditions{Checks: []backfill.Check{{Name: k.Name, Cond: bound[0]}}, NameRow: true})
+		})
+	}
+	for i := range t.ForeignKeys {
+		if fk := &t.ForeignKeys[i]; !fk.NotValid {
+			verify(func() error { return backfill.ValidateForeignKey(ctx, h, t, fk) })
+		}
+	}
+	for i := range t.Indexes {
+		if ix := &t.Indexes[i]; ix.State.Readable() {
+			verify(func() error { return backfill.CompareIndex(ctx, h, t, ix) })
+		}
+	}
+	if parent := x.Catalog.Table(t.Parent); parent != nil && parent.Partitioned() {
+		verify(func() error { return table.VerifyBounds(x, parent, t, t) })
+	}
+	return problems
+}

@@ -1,0 +1,70 @@
+package object
+
+import (
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/table"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// dropBuiltin returns the error for DROP of an object whose kind is in onlyBuiltin. It returns nil if the object does not exist and
+// the statement has IF EXISTS.
+func dropBuiltin(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) error {
+	skip := func(e *sqlstate.Error) error {
+		if !stmt.IfExists {
+			return e
+		}
+		x.Notice(sqlstate.SuccessfulCompletion, "%s, skipping", e.Message)
+		return nil
+	}
+	if stmt.Using != "" && !x.Node.Config.Postgres.HasObject("pg_am", stmt.Using) {
+		return sqlstate.New(sqlstate.UndefinedObject, "access method %q does not exist", stmt.Using)
+	}
+	if n.Schema != "" {
+		sc, err := x.Catalog.LookupSchema(x.Ctx, n.Schema)
+		if err != nil {
+			return err
+		}
+		if sc == nil {
+			return skip(sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", n.Schema))
+		}
+	}
+	kind, code := strings.ToLower(stmt.Kind.String()), sqlstate.UndefinedObject
+	switch stmt.Kind {
+	case ast.ObjectForeignDataWrapper:
+		kind = "foreign-data wrapper"
+	case ast.ObjectForeignTable:
+		rel, err := x.Catalog.LookupRelation(x.Ctx, bind.ObjectName(n))
+		if err != nil {
+			return err
+		}
+		if rel != nil {
+			return table.WrongKind(n.Name, kind, catalog.KindName(rel))
+		}
+		code = sqlstate.UndefinedTable
+	case ast.ObjectTextSearchTemplate:
+		if _, from, _ := x.Catalog.LookupTemplate(x.Ctx, bind.ObjectName(n)); from != 0 {
+			extension := x.Describe(x.Catalog.ByID(from))
+			return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s %s because %s requires it", kind, change.NameText(n), extension).
+				WithHint("You can drop %s instead.", extension)
+		}
+	}
+	method := ""
+	if stmt.Using != "" {
+		method = " for access method "
+	}
+	if c := change.OnlyBuiltin[stmt.Kind]; c != "" && (n.Schema == "" || n.Schema == catalog.PgCatalogName) && x.Node.Config.Postgres.HasObject(c, n.Name) {
+		if !x.Superuser() {
+			return change.Denied("must be owner of %s %s", kind, n.Name)
+		}
+		return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s %s because it is required by the database system", kind, n.Name+method+stmt.Using)
+	}
+	if method != "" {
+		return skip(sqlstate.New(code, "%s %q does not exist%s%q", kind, change.NameText(n), method, stmt.Using))
+	}
+	return skip(sqlstate.New(code, "%s %q does not exist", kind, change.NameText(n)))
+}

@@ -1,0 +1,260 @@
+package object
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/datatype"
+	"github.com/spanlite/spanlite/sql/schemachange/function"
+	"github.com/spanlite/spanlite/sql/schemachange/publish"
+	"github.com/spanlite/spanlite/sql/schemachange/table"
+	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
+	"github.com/spanlite/spanlite/sql/schemachange/view"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// Drop runs DROP for objects in a database.
+func Drop(x *change.Txn, stmt *ast.Drop) error {
+	switch stmt.Kind {
+	case ast.ObjectIndex:
+		if stmt.Concurrently {
+			switch {
+			case len(stmt.Names) > 1:
+				return sqlstate.New(sqlstate.FeatureNotSupported, "DROP INDEX CONCURRENTLY does not support dropping multiple objects")
+			case stmt.Cascade:
+				return sqlstate.New(sqlstate.FeatureNotSupported, "DROP INDEX CONCURRENTLY does not support CASCADE")
+			case !x.Session.ClaimTransaction():
+				return sqlstate.New(sqlstate.ActiveSQLTransaction, "DROP INDEX CONCURRENTLY cannot run inside a transaction block")
+			}
+		}
+		return table.DropIndexes(x, stmt)
+	case ast.ObjectPolicy:
+		return view.DropPolicy(x, stmt)
+	case ast.ObjectTrigger:
+		return table.DropTrigger(x, stmt)
+	case ast.ObjectSubscription:
+		return publish.DropSubscription(x, stmt)
+	case ast.ObjectRule:
+		return view.DropRule(x, stmt)
+	case ast.ObjectStatistics:
+		return tabledef.DropStatistics(x, stmt)
+	}
+	d := x.NewDropper()
+	var first catalog.Descriptor
+	for _, n := range stmt.Names {
+		obj, err := dropTarget(x, stmt, n)
+		if err != nil {
+			return err
+		}
+		if obj == nil {
+			continue
+		}
+		if err := x.RequireDropper(obj); err != nil {
+			return err
+		}
+		switch obj.(type) {
+		case *catalog.Type, *catalog.Schema, *catalog.Collation, *catalog.TextSearchConfig, *catalog.TextSearchDict, *catalog.OperatorGroup,
+			*catalog.Publication:
+			// Mutable waits for statements that are about to use the object. The objects that they create are then found as
+			// dependents.
+			if _, err := x.Catalog.Mutable(x.Ctx, obj.Head().ID); err != nil {
+				return err
+			}
+		}
+		if first == nil {
+			first = obj
+		}
+		d.Target(obj)
+	}
+	if first == nil {
+		return nil
+	}
+	if err := d.Close(); err != nil {
+		return err
+	}
+	what := ""
+	if len(stmt.Names) == 1 {
+		what = x.Describe(first)
+	}
+	return d.Run(stmt.Cascade, what)
+}
+
+// RemoveAll removes the parts that d has found. Components of objects that stay come first.
+func RemoveAll(d *change.Dropper) error {
+	function.Record(d)
+	for _, p := range d.Parts {
+		if p.Kind != change.WholeObject && !d.Seen[change.PartKey{Id: p.Obj.Head().ID}] {
+			if err := removePart(d, p); err != nil {
+				return err
+			}
+		}
+	}
+	for _, p := range d.Parts {
+		if p.Kind != change.WholeObject {
+			continue
+		}
+		if err := unlinkTable(d, p.Obj); err != nil {
+			return err
+		}
+	}
+	var objects []catalog.Descriptor // read before any is removed, because one may be the type of another's column
+	for _, p := range d.Parts {
+		if p.Kind == change.WholeObject {
+			now, err := mutable(d, p.Obj)
+			if err != nil {
+				return err
+			}
+			if now != nil {
+				objects = append(objects, now)
+			}
+		}
+	}
+	for _, obj := range objects {
+		if err := remove(d, obj); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// removePart removes a component of an object that stays, such as a column of a table.
+func removePart(d *change.Dropper, p change.Part) error {
+	x, id := d.Txn, p.Obj.Head().ID
+	if _, ok := p.Obj.(*catalog.Type); ok {
+		return datatype.RemoveAttribute(x, p)
+	}
+	if p.Kind == change.ColumnPart {
+		if t := x.Catalog.Table(id); t != nil && t.Column(p.Column).Dropped {
+			return nil
+		}
+		// The columns of children depend on the same object, so each is a part of its own.
+		return table.AlterLocked(x, &ast.AlterTable{Pos: ast.NoPos, Kind: ast.ObjectTable, Only: true, Actions: []*ast.AlterAction{
+			{Pos: ast.NoPos, Kind: ast.DropColumn, Name: p.Name, Cascade: true}}}, id, table.FromParent)
+	}
+	switch p.Kind {
+	case change.DefaultPart, change.TriggerPart, change.RulePart:
+		return x.ChangeWritten(id, func(t *catalog.Table) error {
+			if p.Kind == change.DefaultPart {
+				t.Column(p.Column).Default, t.Column(p.Column).DefaultOID = nil, 0
+				return nil
+			}
+			t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return g.OID == p.Id })
+			t.Rules = slices.DeleteFunc(t.Rules, func(r catalog.Rule) bool { return r.OID == p.Id })
+			return nil
+		})
+	}
+	t, err := x.MutableTable(id)
+	if err != nil {
+		return err
+	}
+	switch p.Kind {
+	case change.CheckPart:
+		t.Checks = slices.DeleteFunc(t.Checks, func(k catalog.Check) bool { return k.OID == p.Id })
+	case change.ForeignKeyPart:
+		fk := t.ForeignKeyByOID(p.Id)
+		if fk == nil {
+			return nil
+		}
+		if d.Seen[change.PartKey{Id: fk.RefTable}] {
+			t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return fk.OID == p.Id })
+			break
+		}
+		key := *fk // the referenced table remains, and only a partition of it is dropped
+		if err := (&table.Alteration{Txn: x, T: t}).DropForeignKey(&key); err != nil {
+			return err
+		}
+	case change.StatisticsPart:
+		t.Statistics = slices.DeleteFunc(t.Statistics, func(s catalog.Statistics) bool { return s.OID == p.Id })
+	case change.PolicyPart:
+		t.Policies = slices.DeleteFunc(t.Policies, func(k catalog.Policy) bool { return k.OID == p.Id })
+	case change.IndexPart:
+		t.Indexes = slices.DeleteFunc(t.Indexes, func(ix catalog.Index) bool { return ix.OID == p.Id })
+	}
+	return x.Catalog.Put(x.Ctx, t)
+}
+
+// unlinkTable removes the references to a dropped table from its parents, and from the tables that its foreign keys reference.
+func unlinkTable(d *change.Dropper, obj catalog.Descriptor) error {
+	var referenced []catalog.ID
+	id := obj.Head().ID
+	switch obj := obj.(type) {
+	case *catalog.Table:
+		if obj.Parent != 0 && !d.Seen[change.PartKey{Id: obj.Parent}] {
+			parent, err := d.Txn.MutableTable(obj.Parent)
+			if err != nil {
+				return err
+			}
+			parent.Partitioning.Partitions = slices.DeleteFunc(parent.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Table == id })
+			if err := d.Txn.Catalog.Put(d.Txn.Ctx, parent); err != nil {
+				return err
+			}
+		}
+		for _, parent := range obj.InheritsFrom {
+			if !d.Seen[change.PartKey{Id: parent}] {
+				if err := table.LeaveParent(d.Txn, id, parent); err != nil {
+					return err
+				}
+			}
+		}
+		for _, fk := range obj.ForeignKeys {
+			if !slices.Contains(referenced, fk.RefTable) {
+				referenced = append(referenced, fk.RefTable)
+			}
+		}
+	case *catalog.Unreadable:
+		for m := range d.Txn.Catalog.All {
+			if t, ok := m.(*catalog.Table); ok && slices.ContainsFunc(t.Inbound, func(in catalog.InboundKey) bool { return in.Table == id }) {
+				referenced = append(referenced, t.ID)
+			}
+		}
+	}
+	for _, r := range referenced {
+		if d.Seen[change.PartKey{Id: r}] {
+			continue
+		}
+		ref, err := d.Txn.MutableTable(r)
+		if err != nil {
+			return err
+		}
+		ref.Inbound = slices.DeleteFunc(ref.Inbound, func(in catalog.InboundKey) bool { return in.Table == id })
+		if err := d.Txn.Catalog.Put(d.Txn.Ctx, ref); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mutable returns an object for removal, or nil if it is gone.
+func mutable(d *change.Dropper, obj catalog.Descriptor) (catalog.Descriptor, error) {
+	if _, ok := obj.(*catalog.Table); ok {
+		t, err := d.Txn.MutableTable(obj.Head().ID)
+		if t == nil || err != nil {
+			return nil, err
+		}
+		return t, nil
+	}
+	return d.Txn.Catalog.Mutable(d.Txn.Ctx, obj.Head().ID)
+}
+
+// remove removes a whole object.
+func remove(d *change.Dropper, obj catalog.Descriptor) error {
+	x, id := d.Txn, obj.Head().ID
+	if o, ok := obj.(*catalog.Operator); ok {
+		if err := function.UnlinkOperator(x, o); err != nil {
+			return err
+		}
+	}
+	if db := x.Catalog.CurrentDatabase(); db != nil && db.PublicSchema == id {
+		m, err := x.Catalog.Mutable(x.Ctx, db.ID)
+		if err != nil {
+			return err
+		}
+		m.(*catalog.Database).PublicSchema = 0
+		if err := x.Catalog.Put(x.Ctx, m); err != nil {
+			return err
+		}
+	}
+	return x.Catalog.Remove(x.Ctx, obj)
+}

@@ -1,0 +1,216 @@
+package object
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/datatype"
+	"github.com/spanlite/spanlite/sql/schemachange/function"
+	"github.com/spanlite/spanlite/sql/schemachange/search"
+	"github.com/spanlite/spanlite/sql/schemachange/table"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// This file finds the objects that a DROP statement names.
+
+// dropTarget returns an object that DROP names, even if its descriptor cannot be decoded. It returns nil if the object does not
+// exist and the statement has IF EXISTS.
+func dropTarget(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descriptor, error) {
+	d, err := findTarget(x, stmt, n)
+	if u, ok := errors.AsType[*catalog.Unreadable](err); ok && u.Name == n.Name && (u.Kind == 0 || u.Kind == change.DescriptorKind(stmt.Kind)) {
+		return u, nil
+	}
+	if err == nil && d != nil && catalog.IsExtensionObject(d.Head().ID) {
+		return nil, x.ErrPartOfExtension(d)
+	}
+	return d, err
+}
+
+// findTarget is like dropTarget, but returns an error for a descriptor that cannot be decoded.
+func findTarget(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descriptor, error) {
+	name := bind.ObjectName(n)
+	switch stmt.Kind {
+	case ast.ObjectSchema:
+		sc, err := x.Catalog.LookupSchema(x.Ctx, n.Name)
+		if err != nil {
+			return nil, err
+		}
+		if sc == nil || n.Name == "pg_temp" { // pg_temp is an alias in all statements except DROP SCHEMA
+			return nil, missingTarget(x, stmt, name, sqlstate.InvalidSchemaName, "schema")
+		}
+		if sc.ID == catalog.SchemaPgCatalog || sc.ID == catalog.SchemaInformationSchema {
+			return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop schema %s because it is required by the database system", sc.Name)
+		}
+		return sc, nil
+	case ast.ObjectTable, ast.ObjectView, ast.ObjectSequence, ast.ObjectMaterializedView:
+		return droppedRelation(x, stmt, name)
+	case ast.ObjectType, ast.ObjectDomain:
+		t, err := datatype.NamedType(x, name, true)
+		if err != nil {
+			return nil, err
+		}
+		if t == nil {
+			if b := types.ByName(name.Name); b != nil && (name.Schema == "" || name.Schema == catalog.PgCatalogName) {
+				return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop type %s because it is required by the database system", types.FormatType(b, -1, false))
+			}
+			return nil, missingTarget(x, stmt, name, sqlstate.UndefinedObject, "type")
+		}
+		if stmt.Kind == ast.ObjectDomain && t.Domain == nil {
+			return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a domain", name.String())
+		}
+		return t, nil
+	case ast.ObjectFunction, ast.ObjectProcedure, ast.ObjectRoutine, ast.ObjectAggregate:
+		return droppedRoutine(x, stmt, n)
+	case ast.ObjectExtension:
+		if catalog.IsBuiltinExtension(n.Name) {
+			return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop extension %s because it is required by the database system", n.Name)
+		}
+		e, err := x.Catalog.LookupExtension(x.Ctx, n.Name)
+		if err != nil {
+			return nil, err
+		}
+		if e == nil {
+			return nil, missingTarget(x, stmt, name, sqlstate.UndefinedObject, "extension")
+		}
+		return e, nil
+	case ast.ObjectEventTrigger:
+		g, err := x.Catalog.LookupEventTrigger(x.Ctx, n.Name)
+		if err != nil {
+			return nil, err
+		}
+		if g == nil {
+			return nil, missingTarget(x, stmt, name, sqlstate.UndefinedObject, "event trigger")
+		}
+		return g, nil
+	case ast.ObjectPublication:
+		p, err := x.Catalog.LookupPublication(x.Ctx, n.Name)
+		if err != nil {
+			return nil, err
+		}
+		if p == nil {
+			return nil, missingTarget(x, stmt, name, sqlstate.UndefinedObject, "publication")
+		}
+		return p, nil
+	case ast.ObjectOperator:
+		return function.DroppedOperator(x, stmt, n)
+	case ast.ObjectOperatorClass, ast.ObjectOperatorFamily:
+		if g, err := x.Catalog.LookupOperatorGroup(x.Ctx, change.DescriptorKind(stmt.Kind), n.Schema, n.Name, stmt.Using); g != nil || err != nil {
+			return g, err
+		}
+		if g, err := x.Catalog.ExtensionOperatorGroup(x.Ctx, change.DescriptorKind(stmt.Kind), n.Schema, n.Name, stmt.Using); g != nil || err != nil {
+			return g, err
+		}
+	case ast.ObjectCast:
+		return function.DroppedCast(x, stmt)
+	case ast.ObjectCollation:
+		return droppedCollation(x, stmt, name)
+	case ast.ObjectTextSearchConfig, ast.ObjectTextSearchDict:
+		kind := change.TextSearchKind(stmt.Kind)
+		d, err := search.DropTextSearchTarget(x, kind, n)
+		switch {
+		case sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName && stmt.IfExists:
+			x.Notice(sqlstate.SuccessfulCompletion, "schema %q does not exist, skipping", name.Schema)
+			return nil, nil
+		case sqlstate.CodeOf(err) == sqlstate.UndefinedObject:
+			return nil, missingTarget(x, stmt, name, sqlstate.UndefinedObject, kind.String())
+		}
+		return d, err
+	}
+	if _, ok := change.OnlyBuiltin[stmt.Kind]; ok {
+		return nil, dropBuiltin(x, stmt, n)
+	}
+	return nil, change.UnsupportedAt(stmt.Pos, "DROP %s", stmt.Kind)
+}
+
+// droppedRelation is findTarget for tables, views and sequences.
+func droppedRelation(x *change.Txn, stmt *ast.Drop, name catalog.Name) (catalog.Descriptor, error) {
+	what := strings.ToLower(stmt.Kind.String())
+	rel, err := x.Catalog.LookupRelation(x.Ctx, name)
+	if err != nil {
+		if e, ok := err.(*sqlstate.Error); ok && e.Code == sqlstate.WrongObjectType {
+			return nil, table.WrongKind(name.Name, what, "index")
+		}
+		return nil, err
+	}
+	if rel == nil {
+		if t, err := x.Catalog.LookupComposite(x.Ctx, name); err != nil {
+			return nil, err
+		} else if t != nil {
+			return nil, table.WrongKind(name.Name, what, "type")
+		}
+		return nil, missingTarget(x, stmt, name, sqlstate.UndefinedTable, what)
+	}
+	if got := catalog.KindName(rel); got != what {
+		return nil, table.WrongKind(name.Name, what, got)
+	}
+	if _, virtual := rel.(*catalog.Virtual); virtual {
+		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", name.Name)
+	}
+	return rel, nil
+}
+
+// droppedRoutine is findTarget for functions, procedures and aggregates.
+func droppedRoutine(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descriptor, error) {
+	name := bind.ObjectName(n)
+	var args ast.FuncArgs
+	if i := slices.IndexFunc(stmt.Names, func(m ast.ObjectName) bool { return m == n }); i < len(stmt.Args) {
+		args = stmt.Args[i]
+	}
+	f, err := function.Resolve(x, stmt.Kind, n, args)
+	if b, ok := errors.AsType[*function.BuiltinFunction](err); ok {
+		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop function %s because it is required by the database system", b.Signature)
+	}
+	if e, ok := change.Unplaced(err).(*sqlstate.Error); ok && (e.Code == sqlstate.UndefinedFunction || e.Code == sqlstate.UndefinedObject || e.Code == sqlstate.InvalidSchemaName) && stmt.IfExists {
+		if !args.Given && e.Code == sqlstate.UndefinedFunction {
+			x.Notice(sqlstate.SuccessfulCompletion, "%s %s() does not exist, skipping", strings.ToLower(stmt.Kind.String()), name)
+			return nil, nil
+		}
+		x.Notice(sqlstate.SuccessfulCompletion, "%s, skipping", strings.Replace(e.Message, "(*)", "()", 1))
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if f.Aggregate != nil && stmt.Kind == ast.ObjectFunction {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is an aggregate function", f.Name).WithHint("Use DROP AGGREGATE to drop aggregate functions.")
+	}
+	return f, nil
+}
+
+// droppedCollation is findTarget for collations.
+func droppedCollation(x *change.Txn, stmt *ast.Drop, name catalog.Name) (catalog.Descriptor, error) {
+	c, err := x.Catalog.LookupCollation(x.Ctx, name)
+	switch {
+	case sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName && stmt.IfExists:
+		x.Notice(sqlstate.SuccessfulCompletion, "schema %q does not exist, skipping", name.Schema)
+		return nil, nil
+	case err != nil:
+		return nil, change.Unplaced(err)
+	case c == nil && stmt.IfExists:
+		return nil, missingTarget(x, stmt, name, sqlstate.UndefinedObject, "collation")
+	case c == nil:
+		return nil, sqlstate.New(sqlstate.UndefinedObject, "collation %q for encoding \"UTF8\" does not exist", name.String())
+	case c.ID < catalog.FirstUserID:
+		if err := x.RequireOwner(c); err != nil {
+			return nil, err
+		}
+		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop collation %s because it is required by the database system", quote.Ident(c.Name))
+	}
+	return c, nil
+}
+
+// missingTarget returns the error for an object that does not exist. With IF EXISTS, it sends a notice and returns nil.
+func missingTarget(x *change.Txn, stmt *ast.Drop, name catalog.Name, code sqlstate.Code, what string) error {
+	if stmt.IfExists {
+		x.Notice(sqlstate.SuccessfulCompletion, "%s %q does not exist, skipping", what, name.String())
+		return nil
+	}
+	return sqlstate.New(code, "%s %q does not exist", what, name.String())
+}

@@ -1,0 +1,282 @@
+package object
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange/auth"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/clone"
+	"github.com/spanlite/spanlite/sql/schemachange/index"
+	"github.com/spanlite/spanlite/sql/schemachange/publish"
+	"github.com/spanlite/spanlite/sql/schemachange/table"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// CreateSchema runs CREATE SCHEMA and the statements in it.
+func CreateSchema(x *change.Txn, stmt *ast.CreateSchema) error {
+	name := stmt.Name
+	if db := x.Catalog.CurrentDatabase(); db != nil {
+		if err := x.Require(db, catalog.PrivCreate); err != nil {
+			return err
+		}
+	}
+	owner := x.Session.UserID()
+	if stmt.Authorization.Given() {
+		role, err := x.Role(stmt.Authorization)
+		if err != nil {
+			return err
+		}
+		if owner = role.ID; x.RequireMember(owner) != nil {
+			return x.RequireMember(owner)
+		}
+		if name == "" {
+			name = role.Name
+		}
+	}
+	if strings.HasPrefix(name, "pg_") {
+		return sqlstate.New(sqlstate.ReservedName, "unacceptable schema name %q", name).
+			WithDetail("The prefix \"pg_\" is reserved for system schemas.")
+	}
+	id, err := x.Catalog.SchemaTaken(x.Ctx, x.Catalog.Path.Database, name)
+	if err != nil {
+		return err
+	}
+	if id != 0 || name == catalog.InformationSchemaName {
+		if stmt.IfNotExists {
+			x.Notice(sqlstate.DuplicateSchema, "schema %q already exists, skipping", name)
+			return nil
+		}
+		return sqlstate.New(sqlstate.DuplicateSchema, "schema %q already exists", name)
+	}
+	sc := &catalog.Schema{Header: catalog.Header{Name: name, Database: x.Catalog.Path.Database, Owner: owner}}
+	if sc.ID, err = x.NewID(); err != nil {
+		return err
+	}
+	if err := x.Catalog.Put(x.Ctx, sc); err != nil {
+		return err
+	}
+	if len(stmt.Elements) == 0 {
+		return nil
+	}
+	for _, el := range stmt.Elements {
+		if err := placeElement(el, name); err != nil {
+			return err
+		}
+	}
+	// The elements are created in the new schema. The names that they use are looked up there first.
+	return x.Session.Within(sc, func() error {
+		for _, el := range elementOrder(stmt.Elements) {
+			if ix, ok := el.(*ast.CreateIndex); ok {
+				// Build the index in this transaction, because no other transaction sees the table yet.
+				err := index.CheckMethod(x, ix)
+				if err == nil {
+					err = table.CreateIndexLocked(x, ix)
+				}
+				if err != nil {
+					return err
+				}
+				continue
+			}
+			if err := x.Execute(el); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// placeElement adds the name of the new schema to an element of CREATE SCHEMA. The element must not name another schema.
+func placeElement(el ast.Statement, schema string) error {
+	var n *ast.ObjectName
+	switch el := el.(type) {
+	case *ast.CreateSequence:
+		n = &el.Name
+	case *ast.CreateTable:
+		n = &el.Name
+	case *ast.CreateView:
+		n = &el.Name
+	case *ast.CreateIndex:
+		n = &el.Table
+	case *ast.CreateTrigger:
+		n = &el.Table
+	default:
+		return nil
+	}
+	if n.Schema != "" && n.Schema != schema {
+		return sqlstate.New(sqlstate.InvalidSchemaDefinition, "CREATE specifies a schema (%s) different from the one being created (%s)", n.Schema, schema)
+	}
+	n.Schema = schema
+	return nil
+}
+
+// elementOrder sorts the elements of CREATE SCHEMA as PostgreSQL does, so that they can refer to each other regardless of their
+// order in the statement.
+func elementOrder(elements []ast.Statement) []ast.Statement {
+	rank := func(s ast.Statement) int {
+		switch s.(type) {
+		case *ast.CreateSequence:
+			return 0
+		case *ast.CreateTable:
+			return 1
+		case *ast.CreateView:
+			return 2
+		case *ast.CreateIndex:
+			return 3
+		case *ast.CreateTrigger:
+			return 4
+		}
+		return 5
+	}
+	ordered := slices.Clone(elements)
+	slices.SortStableFunc(ordered, func(a, b ast.Statement) int { return rank(a) - rank(b) })
+	return ordered
+}
+
+// CreateDatabase runs CREATE DATABASE.
+func CreateDatabase(x *change.Txn, stmt *ast.CreateDatabase) error {
+	if err := x.RequireCreateDB("create database"); err != nil {
+		return err
+	}
+	id, err := x.Catalog.DatabaseTaken(x.Ctx, stmt.Name)
+	if err != nil {
+		return err
+	}
+	if id != 0 {
+		if stmt.IfNotExists {
+			x.Notice(sqlstate.DuplicateDatabase, "database %q already exists, skipping", stmt.Name)
+			return nil
+		}
+		return sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", stmt.Name)
+	}
+	db := &catalog.Database{Header: catalog.Header{Name: stmt.Name, Owner: x.Session.UserID()}, ConnLimit: -1}
+	template := "template1"
+	for _, o := range stmt.Options {
+		switch value := change.OptionText(o.Value); o.Name {
+		case "owner":
+			role, err := x.Catalog.Role(x.Ctx, value)
+			if err != nil {
+				return err
+			}
+			if err := x.RequireMember(role.ID); err != nil {
+				return err
+			}
+			db.Owner = role.ID
+		case "encoding":
+			if v := strings.ToLower(strings.ReplaceAll(value, "-", "")); v != "utf8" && v != "unicode" && v != "default" {
+				return change.UnsupportedAt(o.Pos, "encoding %q", value)
+			}
+		case "locale", "lc_collate", "icu_locale":
+			if language, _, _ := strings.Cut(value, "."); o.Value != nil && language != "C" && language != "POSIX" {
+				x.Warning(sqlstate.FeatureNotSupported, "locale %q is ignored; texts without a collation sort by bytes", value)
+			}
+		case "template":
+			if o.Value != nil {
+				template = value
+			}
+		default:
+			if _, err := auth.DatabaseOption(db, o); err != nil {
+				return err
+			}
+		}
+	}
+	if db.ID, err = x.NewID(); err != nil {
+		return err
+	}
+	return clone.CopyDatabase(x, template, db)
+}
+
+// DropDatabase runs DROP DATABASE.
+func DropDatabase(x *change.Txn, stmt *ast.DropDatabase) error {
+	id, err := x.Catalog.DatabaseTaken(x.Ctx, stmt.Name)
+	if err != nil {
+		return err
+	}
+	if id == 0 {
+		if stmt.IfExists {
+			x.Notice(sqlstate.SuccessfulCompletion, "database %q does not exist, skipping", stmt.Name)
+			return nil
+		}
+		return sqlstate.New(sqlstate.InvalidCatalogName, "database %q does not exist", stmt.Name)
+	}
+	old := x.Catalog.ByID(id)
+	if old == nil {
+		return sqlstate.New(sqlstate.InvalidCatalogName, "database %q does not exist", stmt.Name)
+	}
+	if err := x.RequireOwner(old); err != nil {
+		return err
+	}
+	if id == x.Catalog.Path.Database {
+		return sqlstate.New(sqlstate.ObjectInUse, "cannot drop the currently open database")
+	}
+	if _, err := droppedWith(x, old); err != nil { // so that FORCE ends no session in vain
+		return err
+	}
+	if !stmt.Force {
+		if err := checkNoActiveSlots(x, old.Head()); err != nil {
+			return err
+		}
+	}
+	// The sessions must end before the database is locked, because one of them may have the lock.
+	if err := x.Session.Vacate(x.Ctx, old.Head(), stmt.Force); err != nil {
+		return err
+	}
+	db, err := x.Mutable(id)
+	if err != nil {
+		return err
+	}
+	members, err := droppedWith(x, db)
+	if err != nil {
+		return err
+	}
+	// Read all descriptors before the first one is removed, because reading a table also reads the types of its columns.
+	for i, m := range members {
+		if members[i], err = x.Catalog.Mutable(x.Ctx, m.Head().ID); err != nil {
+			return err
+		}
+	}
+	for _, d := range members {
+		if d == nil {
+			continue // removed with the temporary tables of a session that has ended
+		}
+		if err := x.Catalog.Remove(x.Ctx, d); err != nil {
+			return err
+		}
+	}
+	if err := x.Catalog.LargeObjects(x.Ctx, id, func(o *catalog.LargeObject) error { return x.Catalog.RemoveLargeObject(x.Ctx, o) }); err != nil {
+		return err
+	}
+	// Sessions may have logged in while the statement waited for locks.
+	if err := x.Session.Vacate(x.Ctx, old.Head(), stmt.Force); err != nil {
+		return err
+	}
+	return x.Catalog.Remove(x.Ctx, db)
+}
+
+// droppedWith returns the objects of a database. It returns an error if the database is a template or has a subscription.
+func droppedWith(x *change.Txn, db catalog.Descriptor) (members []catalog.Descriptor, err error) {
+	if d, ok := db.(*catalog.Database); ok && d.Template {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot drop a template database")
+	}
+	for d := range x.Catalog.All {
+		if d.Head().Database == db.Head().ID {
+			members = append(members, d)
+		}
+	}
+	return members, publish.CheckNoSubscriptions(db.Head().Name, members)
+}
+
+// checkNoActiveSlots returns an error if a consumer uses a replication slot of a database.
+func checkNoActiveSlots(x *change.Txn, db *catalog.Header) error {
+	n, err := x.Session.ActiveSlots(x.Ctx, db.ID)
+	if err != nil || n == 0 {
+		return err
+	}
+	e := sqlstate.New(sqlstate.ObjectInUse, "database %q is used by an active logical replication slot", db.Name)
+	if n == 1 {
+		return e.WithDetail("There is 1 active slot.")
+	}
+	return e.WithDetail("There are %d active slots.", n)
+}

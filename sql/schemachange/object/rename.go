@@ -1,0 +1,426 @@
+package object
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/schemachange/auth"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/datatype"
+	"github.com/spanlite/spanlite/sql/schemachange/function"
+	"github.com/spanlite/spanlite/sql/schemachange/publish"
+	"github.com/spanlite/spanlite/sql/schemachange/search"
+	"github.com/spanlite/spanlite/sql/schemachange/table"
+	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
+	"github.com/spanlite/spanlite/sql/schemachange/view"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// Rename runs ALTER ... RENAME.
+func Rename(x *change.Txn, stmt *ast.Rename) error {
+	name := bind.ObjectName(stmt.Object)
+	missing := func(code sqlstate.Code, what string) error {
+		if stmt.IfExists {
+			x.Notice(sqlstate.SuccessfulCompletion, "%s %q does not exist, skipping", what, name.String())
+			return nil
+		}
+		return sqlstate.New(code, "%s %q does not exist", what, name.String())
+	}
+	switch stmt.Kind {
+	case ast.ObjectTable, ast.ObjectView, ast.ObjectSequence, ast.ObjectMaterializedView, ast.ObjectIndex:
+		t, ix, err := x.Catalog.ResolveIndex(x.Ctx, name)
+		if err != nil {
+			return err
+		}
+		if ix != nil {
+			if err := x.RequireIndexOwner(t, ix); err != nil {
+				return err
+			}
+			return renameIndex(x, t, ix.OID, stmt.New)
+		}
+		rel, err := x.Catalog.LookupRelation(x.Ctx, name)
+		if err != nil {
+			return err
+		}
+		if rel == nil {
+			if err := table.NotComposite(x, name, stmt.Kind); err != nil {
+				return err
+			}
+			return missing(sqlstate.UndefinedTable, "relation")
+		}
+		if stmt.Kind != ast.ObjectTable && stmt.Kind != ast.ObjectIndex { // ALTER TABLE also renames other kinds of relations
+			if err := change.RequireKind(rel, stmt.Kind); err != nil {
+				return err
+			}
+		}
+		return renameRelation(x, rel, stmt)
+	case ast.ObjectColumn:
+		if t, err := x.Catalog.LookupComposite(x.Ctx, name); err != nil || t != nil || stmt.Of == ast.ObjectType {
+			return datatype.RenameAttribute(x, stmt)
+		}
+		rel, err := x.Catalog.LookupRelation(x.Ctx, name)
+		if err != nil {
+			return err
+		}
+		if rel == nil {
+			return missing(sqlstate.UndefinedTable, "relation")
+		}
+		if err := x.RequireOwner(rel); err != nil {
+			return err
+		}
+		t, ok := rel.(*catalog.Table)
+		if !ok {
+			return table.RenameColumn(x, rel, stmt.Old, stmt.New)
+		}
+		if t.OfType != 0 {
+			return sqlstate.New(sqlstate.WrongObjectType, "cannot rename column of typed table")
+		}
+		if stmt.Only && len(t.ChildrenOf()) > 0 {
+			return sqlstate.New(sqlstate.InvalidTableDefinition, "inherited column %q must be renamed in child tables too", stmt.Old)
+		}
+		return table.RenameColumns(x, t, stmt.Old, stmt.New)
+	case ast.ObjectConstraint:
+		if oid, err := x.Catalog.LookupOID(x.Ctx, name); err != nil {
+			return err
+		} else if oid == 0 && stmt.IfExists {
+			return missing(sqlstate.UndefinedTable, "relation")
+		}
+		t, err := x.Catalog.ResolveTable(x.Ctx, name)
+		if err != nil {
+			return err
+		}
+		if err := x.RequireOwner(t); err != nil {
+			return err
+		}
+		return renameConstraints(x, t, stmt)
+	case ast.ObjectPolicy:
+		return change.Unplaced(view.RenamePolicy(x, stmt))
+	case ast.ObjectStatistics:
+		return tabledef.RenameStatistics(x, stmt.Object, stmt.New, "")
+	case ast.ObjectCollation:
+		return search.RenameCollation(x, stmt.Object, stmt.New, "")
+	case ast.ObjectTextSearchConfig, ast.ObjectTextSearchDict:
+		return search.RenameTextSearch(x, change.TextSearchKind(stmt.Kind), stmt.Object, stmt.New, "")
+	case ast.ObjectSubscription:
+		return publish.RenameSubscription(x, stmt)
+	case ast.ObjectRule:
+		return view.RenameRule(x, stmt)
+	case ast.ObjectTrigger:
+		return table.RenameTrigger(x, stmt)
+	case ast.ObjectEventTrigger:
+		return function.RenameEventTrigger(x, stmt)
+	case ast.ObjectPublication:
+		return publish.RenamePublication(x, stmt)
+	case ast.ObjectSchema:
+		return renameSchema(x, stmt)
+	case ast.ObjectDatabase:
+		db, err := x.Catalog.Database(x.Ctx, stmt.Object.Name)
+		if err != nil {
+			return err
+		}
+		if err := x.RequireOwner(db); err != nil {
+			return err
+		}
+		if err := x.RequireCreateDB("rename database"); err != nil {
+			return err
+		}
+		if db.ID == x.Catalog.Path.Database {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "current database cannot be renamed")
+		}
+		id, err := x.Catalog.DatabaseTaken(x.Ctx, stmt.New)
+		if err != nil {
+			return err
+		}
+		if id != 0 {
+			return sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", stmt.New)
+		}
+		return x.SetName(db.ID, stmt.New)
+	case ast.ObjectRole:
+		return auth.RenameRole(x, stmt)
+	case ast.ObjectFunction, ast.ObjectProcedure, ast.ObjectRoutine, ast.ObjectAggregate:
+		return function.Change(x, stmt.Kind, stmt.Object, ast.FuncArgs{Given: stmt.HasArgs, Args: stmt.Args}, func(f *catalog.Function) error {
+			f.Name = stmt.New
+			return nil
+		})
+	case ast.ObjectDomainConstraint:
+		return datatype.RenameDomainConstraint(x, stmt)
+	case ast.ObjectType, ast.ObjectDomain:
+		d, err := datatype.NamedType(x, name, false)
+		if err != nil {
+			return err
+		}
+		if d == nil {
+			return missing(sqlstate.UndefinedObject, "type")
+		}
+		if err := x.RequireOwner(d); err != nil {
+			return err
+		}
+		if _, err := x.ClaimName(d.Schema, stmt.New, false); err != nil {
+			return err
+		}
+		return x.SetName(d.ID, stmt.New)
+	}
+	return change.UnsupportedAt(stmt.Pos, "ALTER %s RENAME", stmt.Kind)
+}
+
+func renameRelation(x *change.Txn, rel catalog.Relation, stmt *ast.Rename) error {
+	h := rel.Head()
+	if rel.DescKind() == catalog.KindVirtual {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", h.Name)
+	}
+	if err := x.RequireOwner(rel); err != nil {
+		return err
+	}
+	if container := x.Container(rel); container != nil {
+		if err := x.Require(container, catalog.PrivCreate); err != nil {
+			return err
+		}
+	}
+	if _, err := x.ClaimName(h.Schema, stmt.New, false); err != nil {
+		return err
+	}
+	d, err := x.Mutable(h.ID)
+	if err != nil {
+		return err
+	}
+	d.Head().Name = stmt.New
+	return x.Catalog.Put(x.Ctx, d)
+}
+
+func renameIndex(x *change.Txn, old *catalog.Table, oid catalog.ID, name string) error {
+	if _, err := x.ClaimName(old.Schema, name, false); err != nil {
+		return err
+	}
+	t, err := x.MutableTable(old.ID)
+	if err != nil {
+		return err
+	}
+	if ix := t.IndexByOID(oid); ix != nil {
+		ix.Name = name
+	}
+	return x.Catalog.Put(x.Ctx, t)
+}
+
+// renameConstraints renames a constraint of a table. It also renames an inherited check constraint in the children.
+func renameConstraints(x *change.Txn, t *catalog.Table, stmt *ast.Rename) error {
+	i := slices.IndexFunc(t.Checks, func(k catalog.Check) bool { return k.Name == stmt.Old })
+	if i < 0 || t.Checks[i].NoInherit {
+		return renameConstraint(x, t, stmt.Old, stmt.New)
+	}
+	if stmt.Only && len(t.ChildrenOf()) > 0 {
+		return sqlstate.New(sqlstate.InvalidTableDefinition, "inherited constraint %q must be renamed in child tables too", stmt.Old)
+	}
+	tree, err := x.LockFamily(t.ID)
+	if err != nil {
+		return err
+	}
+	for _, c := range tree {
+		for _, p := range x.Catalog.ParentsOf(c) {
+			if !slices.ContainsFunc(tree, func(t *catalog.Table) bool { return t.ID == p.ID }) && slices.ContainsFunc(p.Checks, func(k catalog.Check) bool { return k.Name == stmt.Old && !k.NoInherit }) {
+				return sqlstate.New(sqlstate.InvalidTableDefinition, "cannot rename inherited constraint %q", stmt.Old)
+			}
+		}
+	}
+	for _, c := range tree {
+		if err := renameConstraint(x, c, stmt.Old, stmt.New); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func renameConstraint(x *change.Txn, old *catalog.Table, from, to string) error {
+	if ix := old.IndexByName(from); ix != nil && ix.Constraint != 0 {
+		return renameIndex(x, old, ix.OID, to)
+	}
+	t, err := x.MutableTable(old.ID)
+	if err != nil {
+		return err
+	}
+	if change.ConstraintNamed(t, to) {
+		return tabledef.DuplicateConstraint(t, to)
+	}
+	for i := range t.Checks {
+		if t.Checks[i].Name == from {
+			t.Checks[i].Name = to
+			return x.Catalog.Put(x.Ctx, t)
+		}
+	}
+	for i := range t.ForeignKeys {
+		if t.ForeignKeys[i].Name == from {
+			t.ForeignKeys[i].Name = to
+			return x.Catalog.Put(x.Ctx, t)
+		}
+	}
+	return sqlstate.New(sqlstate.UndefinedObject, "constraint %q for table %q does not exist", from, t.Name)
+}
+
+func renameSchema(x *change.Txn, stmt *ast.Rename) error {
+	sc, err := x.Catalog.Schema(x.Ctx, stmt.Object.Name)
+	if err != nil {
+		return err
+	}
+	if err := x.RequireOwner(sc); err != nil {
+		return err
+	}
+	if db := x.Catalog.CurrentDatabase(); db != nil {
+		if err := x.Require(db, catalog.PrivCreate); err != nil {
+			return err
+		}
+	}
+	if strings.HasPrefix(stmt.New, "pg_") {
+		return sqlstate.New(sqlstate.ReservedName, "unacceptable schema name %q", stmt.New).
+			WithDetail("The prefix \"pg_\" is reserved for system schemas.")
+	}
+	id, err := x.Catalog.SchemaTaken(x.Ctx, x.Catalog.Path.Database, stmt.New)
+	if err != nil {
+		return err
+	}
+	if id != 0 {
+		return sqlstate.New(sqlstate.DuplicateSchema, "schema %q already exists", stmt.New)
+	}
+	var members []catalog.ID
+	for d := range x.Catalog.All {
+		if d.Head().Schema == sc.ID {
+			members = append(members, d.Head().ID)
+		}
+	}
+	if err := x.SetName(sc.ID, stmt.New); err != nil {
+		return err
+	}
+	for _, id := range members {
+		if _, ok := x.Catalog.ByID(id).(*catalog.Type); ok { // a type contains the name of its schema (catalog.Type.SQLType)
+			d, err := x.Mutable(id)
+			if err != nil {
+				return err
+			}
+			if err := x.Catalog.Put(x.Ctx, d); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// SetSchema executes ALTER ... SET SCHEMA.
+func SetSchema(x *change.Txn, stmt *ast.AlterSchema) error {
+	if stmt.Kind == ast.ObjectStatistics {
+		return tabledef.RenameStatistics(x, stmt.Object, "", stmt.Schema)
+	}
+	if stmt.Kind == ast.ObjectCollation {
+		return search.RenameCollation(x, stmt.Object, "", stmt.Schema)
+	}
+	if kind := change.TextSearchKind(stmt.Kind); kind != 0 {
+		return search.RenameTextSearch(x, kind, stmt.Object, "", stmt.Schema)
+	}
+	if stmt.Kind == ast.ObjectExtension {
+		return moveExtension(x, stmt)
+	}
+	name := bind.ObjectName(stmt.Object)
+	if stmt.IfExists {
+		if oid, err := x.Catalog.LookupOID(x.Ctx, name); err != nil {
+			return err
+		} else if oid == 0 {
+			x.Notice(sqlstate.SuccessfulCompletion, "relation %q does not exist, skipping", name.String())
+			return nil
+		}
+	}
+	to, err := x.TargetSchema(ast.ObjectName{Pos: ast.NoPos, Schema: stmt.Schema, Name: stmt.Object.Name})
+	if err != nil {
+		return err
+	}
+	if stmt.Kind == ast.ObjectOperator {
+		return function.MoveOperator(x, stmt, to)
+	}
+	if function.IsRoutine(stmt.Kind) {
+		return function.Change(x, stmt.Kind, stmt.Object, ast.FuncArgs{Given: stmt.HasArgs, Args: stmt.Args}, func(f *catalog.Function) error {
+			if err := x.MayMove(f.Schema, to); err != nil {
+				return err
+			}
+			f.Schema = to.ID
+			return nil
+		})
+	}
+	var target catalog.Descriptor
+	if stmt.Kind == ast.ObjectType || stmt.Kind == ast.ObjectDomain {
+		t, err := datatype.NamedType(x, name, false)
+		if err != nil {
+			return err
+		}
+		if t == nil {
+			return sqlstate.New(sqlstate.UndefinedObject, "type %q does not exist", name.String())
+		}
+		target = t
+	} else {
+		rel, err := x.Catalog.LookupRelation(x.Ctx, name)
+		if err != nil {
+			return err
+		}
+		if rel != nil {
+			target = rel
+		}
+	}
+	if target == nil {
+		if err := table.NotComposite(x, name, stmt.Kind); err != nil {
+			return err
+		}
+		return catalog.UndefinedRelation(name)
+	}
+	if err := x.RequireOwner(target); err != nil {
+		return err
+	}
+	if seq, ok := target.(*catalog.Sequence); ok && seq.OwnedBy.Table != 0 {
+		return tabledef.BelongsToTable(x, seq, "cannot move an owned sequence into another schema")
+	}
+	if err := x.MayMove(target.Head().Schema, to); err != nil {
+		return err
+	}
+	if target.Head().Schema == to.ID {
+		return nil
+	}
+	move := func(id catalog.ID) error {
+		d, err := x.Mutable(id)
+		if err != nil {
+			return err
+		}
+		if taken, err := x.Catalog.NameTaken(x.Ctx, to.ID, d.Head().Name); err != nil {
+			return err
+		} else if taken != 0 {
+			code, what := sqlstate.DuplicateTable, "relation"
+			if d.DescKind() == catalog.KindType {
+				code, what = sqlstate.DuplicateObject, "type"
+			}
+			return sqlstate.New(code, "%s %q already exists in schema %q", what, d.Head().Name, to.Name)
+		}
+		if t, ok := d.(*catalog.Table); ok {
+			for ix := range t.AllIndexes {
+				if !ix.Hidden {
+					if _, err := x.ClaimName(to.ID, ix.Name, false); err != nil {
+						return err
+					}
+				}
+			}
+		}
+		d.Head().Schema = to.ID
+		return x.Catalog.Put(x.Ctx, d)
+	}
+	id := target.Head().ID
+	if err := move(id); err != nil {
+		return err
+	}
+	var owned []catalog.ID
+	for d := range x.Catalog.All {
+		if seq, ok := d.(*catalog.Sequence); ok && seq.OwnedBy.Table == id {
+			owned = append(owned, seq.ID)
+		}
+	}
+	for _, id := range owned {
+		if err := move(id); err != nil {
+			return err
+		}
+	}
+	return nil
+}

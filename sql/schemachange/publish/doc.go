@@ -1,0 +1,2 @@
+// Package publish executes the DDL of logical replication: publications and subscriptions.
+package publish

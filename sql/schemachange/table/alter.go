@@ -1,0 +1,283 @@
+package table
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// Alteration collects the changes of one ALTER TABLE, so that a single scan of the rows is enough.
+type Alteration struct {
+	Txn *change.Txn
+	// old is the table before the statement, and t is the new version.
+	old, T *catalog.Table
+	schema *catalog.Schema
+	origin origin
+	// replacesTriggers lets the parts of the parent's triggers replace triggers of the same name.
+	replacesTriggers bool
+	// rewrite means that all rows must be written again.
+	rewrite   bool
+	reason    catalog.RewriteReason // 0 if only the order of the rows changes
+	compute   map[catalog.AttNum]expr.Expr
+	generated []catalog.AttNum
+	check     backfill.Conditions
+	// retyped are the columns with a new type. converted are those whose values had to be computed again.
+	retyped   map[string]bool
+	converted []catalog.AttNum
+	// indexes are the indexes to build, by OID.
+	indexes []catalog.ID
+	// references are the foreign keys to add. They are added last.
+	references []*ast.TableConstraint
+	// parts are a partition's copies of its parent's foreign keys. They are added after references.
+	parts   []catalog.ForeignKey
+	dropped []droppedSequence
+}
+
+// origin says why a table is altered.
+type origin uint8
+
+const (
+	fromStatement origin = iota // the statement names it
+	FromParent                  // it is a partition, or it inherits
+	fromType                    // it is a typed table
+)
+
+// Alter runs ALTER TABLE, and its forms for views, sequences and indexes.
+func Alter(x *change.Txn, stmt *ast.AlterTable) error {
+	if stmt.Kind == ast.ObjectIndex {
+		return alterIndex(x, stmt)
+	}
+	name := bind.ObjectName(stmt.Name)
+	rel, err := x.Catalog.LookupRelation(x.Ctx, name)
+	if err != nil {
+		return err
+	}
+	if rel == nil {
+		if err := NotComposite(x, name, stmt.Kind); err != nil {
+			return err
+		}
+		if stmt.IfExists {
+			x.Notice(sqlstate.SuccessfulCompletion, "relation %q does not exist, skipping", name.String())
+			return nil
+		}
+		return change.Unplaced(catalog.UndefinedRelation(name))
+	}
+	if rel.DescKind() == catalog.KindVirtual {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", rel.Head().Name)
+	}
+	if err := x.RequireOwner(rel); err != nil {
+		return err
+	}
+	if stmt.Kind != ast.ObjectTable { // ALTER TABLE also accepts other kinds of relations
+		if err := change.RequireKind(rel, stmt.Kind); err != nil {
+			return err
+		}
+	}
+	for _, act := range stmt.Actions {
+		if err := appliesTo(act, rel); err != nil {
+			return err
+		}
+	}
+	if _, ok := rel.(*catalog.Table); !ok {
+		for _, act := range stmt.Actions {
+			if err := alterActions[act.Kind].applyOther(x, rel, act); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if run := alterActions[stmt.Actions[0].Kind].runAlone; run != nil {
+		return run(x, rel.Head().ID, stmt.Actions[0])
+	}
+	if t := rel.(*catalog.Table); x.MayCommitInSteps() && len(stmt.Actions) == 1 && runsOnline(t, stmt.Actions[0]) {
+		id := t.ID
+		done, err := x.Quickly(t, func(y *change.Txn) error { return AlterLocked(y, stmt, id, fromStatement) })
+		if done || err != nil {
+			return err
+		}
+		return alterOnline(x, stmt, id)
+	}
+	if !slices.ContainsFunc(stmt.Actions, needsSchemaLock) {
+		x = x.In(change.Mode{NoSchemaLocks: true})
+	}
+	return AlterLocked(x, stmt, rel.Head().ID, fromStatement)
+}
+
+// AlterLocked executes the actions of ALTER TABLE under a schema lock.
+func AlterLocked(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origin) error {
+	a, err := alteration(x, id)
+	if err != nil {
+		return err
+	}
+	a.origin = from
+	actions := slices.Clone(stmt.Actions)
+	slices.SortStableFunc(actions, func(a, b *ast.AlterAction) int { return cmp.Compare(pass(a), pass(b)) })
+	drops := slices.IndexFunc(actions, func(act *ast.AlterAction) bool { return pass(act) != passDrop })
+	if drops > 0 && len(a.old.InheritedBy) > 0 && from != FromParent {
+		// The children must lose a column or constraint before they get another one with the same name.
+		for _, list := range [][]*ast.AlterAction{actions[:drops], actions[drops:]} {
+			step := *stmt
+			step.Actions = list
+			if err := AlterLocked(x, &step, id, from); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	for _, act := range actions {
+		if err := a.run(act, stmt.Only); err != nil {
+			return err
+		}
+		if act.Kind == ast.DropConstraint { // later actions may use the constraint's name again
+			if err := x.Catalog.Put(x.Ctx, a.T.Clone()); err != nil {
+				return err
+			}
+		}
+	}
+	if err := a.finish(); err != nil {
+		return err
+	}
+	if !stmt.Only && a.old.Partitioned() {
+		if err := alterPartitions(x, stmt, a.old); err != nil {
+			return err
+		}
+	}
+	if len(a.old.InheritedBy) > 0 && from != FromParent {
+		if err := alterDescendants(x, stmt, a.old); err != nil {
+			return err
+		}
+	}
+	for _, d := range a.dropped { // only now, because the defaults of partitions and children have used them
+		if err := dropOwnedSequence(x, d); err != nil {
+			return err
+		}
+	}
+	return a.recheckForeignKeys()
+}
+
+// recheckForeignKeys validates all foreign keys, in either direction, that contain a column whose values were converted.
+func (a *Alteration) recheckForeignKeys() error {
+	converted := func(num catalog.AttNum) bool { return slices.Contains(a.converted, num) }
+	recheck := func(t *catalog.Table, fk *catalog.ForeignKey, columns []catalog.AttNum) error {
+		if fk.NotValid || !slices.ContainsFunc(columns, converted) {
+			return nil
+		}
+		return backfill.ValidateForeignKey(a.Txn.Ctx, a.Txn.Rows(), t, fk)
+	}
+	if len(a.converted) == 0 {
+		return nil
+	}
+	t := a.Txn.Catalog.Table(a.T.ID)
+	for i := range t.ForeignKeys {
+		if err := recheck(t, &t.ForeignKeys[i], t.ForeignKeys[i].Columns); err != nil {
+			return err
+		}
+	}
+	for _, in := range t.Inbound {
+		other := t
+		if in.Table != t.ID {
+			var err error
+			if other, err = a.Txn.MutableTable(in.Table); err != nil {
+				return err
+			}
+		}
+		fk := other.ForeignKeyByOID(in.Constraint)
+		if err := recheck(other, fk, fk.RefColumns); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// finish scans or rewrites the rows if necessary, and writes the descriptors.
+func (a *Alteration) finish() error {
+	x, t := a.Txn, a.T
+	if a.rewrite {
+		if err := a.fireRewrite(); err != nil {
+			return err
+		}
+		if err := a.rewriteRows(); err != nil {
+			return err
+		}
+	} else {
+		if err := backfill.Validate(x.Ctx, x.Rows(), t, &a.check); err != nil {
+			return err
+		}
+		var build []*catalog.Index
+		for _, oid := range a.indexes {
+			if ix := t.IndexByOID(oid); ix != nil {
+				build = append(build, ix)
+			}
+		}
+		if len(build) > 0 {
+			if err := backfill.Build(x.Ctx, x.Rows(), t, build...); err != nil {
+				return err
+			}
+		}
+	}
+	for _, k := range a.references {
+		fk, err := tabledef.AddForeignKey(x, t, k)
+		if err != nil {
+			return err
+		}
+		if !fk.NotValid {
+			if err := backfill.ValidateForeignKey(x.Ctx, x.Rows(), t, fk); err != nil {
+				return err
+			}
+		}
+	}
+	for _, fk := range a.parts {
+		if err := a.addForeignKeyPart(fk); err != nil {
+			return err
+		}
+	}
+	if err := x.Catalog.Put(x.Ctx, t); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (a *Alteration) rebind(c *backfill.Check) error {
+	for _, k := range a.T.Checks {
+		if k.Name == c.Name {
+			bound, err := a.Txn.BindStored(a.T, "check constraints", k.Expr.SQL)
+			if err != nil {
+				return err
+			}
+			c.Cond, err = expr.ToBool(a.Txn.Session.EvalContext().Settings, bound[0], "CHECK")
+			return err
+		}
+	}
+	return nil
+}
+
+// WrongKind is the error for a statement that names a relation of another kind.
+func WrongKind(name, want, got string) error {
+	return sqlstate.New(sqlstate.WrongObjectType, "%q is not %s", name, article(want)).
+		WithHint("Use DROP %s to remove %s.", strings.ToUpper(got), article(got))
+}
+
+// fireRewrite fires table_rewrite before the rows of a table are written again.
+func (a *Alteration) fireRewrite() error {
+	x := a.Txn
+	if !x.Events.Watched || a.reason == 0 || a.T.Partitioned() || !slices.Contains(change.RewriteTags, x.Events.Tag) {
+		return nil
+	}
+	before := x.Catalog.ByID(a.T.ID)
+	if err := x.Fire(&catalog.Event{Name: change.TableRewrite, Tag: x.Events.Tag, Table: a.T.ID, Reason: a.reason}); err != nil {
+		return err
+	}
+	if x.Catalog.ByID(a.T.ID) != before {
+		return sqlstate.New(sqlstate.ObjectInUse, "an event trigger has changed table %q while it is being rewritten", a.T.Name)
+	}
+	return nil
+}

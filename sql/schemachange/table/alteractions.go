@@ -1,0 +1,266 @@
+package table
+
+import (
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// alterAction has the properties of an action of ALTER TABLE, ALTER VIEW, ALTER MATERIALIZED VIEW and ALTER SEQUENCE.
+type alterAction struct {
+	// name is the action's name in messages. A %s stands for its verb, such as ENABLE.
+	name string
+	// on are the kinds of relations that have the action.
+	on   relationKinds
+	pass alterPass
+	// hint means that the action only affects ANALYZE or CLUSTER, so it need not wait for the users of the table.
+	hint bool
+	// notOnTyped refuses the action on typed tables. It is the phrase for the message.
+	notOnTyped string
+
+	// check refuses the action because of the table's parents or children. It may be nil.
+	check func(a *Alteration, act *ast.AlterAction, p position) error
+	// apply performs the action on one table. The table may be a child to which the action has recursed.
+	apply applyFunc
+	// recurse reports whether a child gets the action. It may adapt act, which is a copy.
+	recurse func(r *recursion, act *ast.AlterAction) (applies bool, err error)
+	// applyOther performs the action on a view or a sequence.
+	applyOther func(x *change.Txn, rel catalog.Relation, act *ast.AlterAction) error
+	// runAlone replaces apply and recurse for an action that is the only one of its statement, and takes its own locks.
+	runAlone func(x *change.Txn, table catalog.ID, act *ast.AlterAction) error
+}
+
+type applyFunc func(a *Alteration, act *ast.AlterAction) error
+
+// position is the place of a table among its parents and children. Only the table that the statement names counts as a child or an
+// ancestor, because recursion may change what a user may not.
+type position struct {
+	// child means that the table is a partition or inherits. ancestor means that other tables inherit from it.
+	child, ancestor bool
+	// only means that the statement has ONLY. withoutPartitions means that it thereby leaves out partitions.
+	only, withoutPartitions bool
+}
+
+// relationKinds is a set of kinds of relations.
+type relationKinds uint8
+
+const (
+	onTable relationKinds = 1 << iota
+	onMaterialized
+	onView
+	onSequence
+)
+
+// alterPass orders the actions of a statement. Objects are dropped before others are added, and columns are added before other
+// actions refer to them. The passes are PostgreSQL's.
+type alterPass int
+
+const (
+	passDrop alterPass = iota
+	passType
+	passAddColumn
+	passOther
+	passAddConstraint
+)
+
+// alterActions has a row for each action. TestAlterActions checks that each row is complete.
+var alterActions [ast.NumAlterActionKinds]alterAction
+
+// init fills the table. An initializer would be a cycle, because actions recurse.
+func init() {
+	alterActions = [...]alterAction{
+		ast.AddColumn: {
+			name: "ADD COLUMN", on: onTable, pass: passAddColumn, notOnTyped: "add column to",
+			check: checkAddColumn, apply: (*Alteration).addColumn, recurse: recurseAddColumn,
+		},
+		ast.DropColumn: {
+			name: "DROP COLUMN", on: onTable, pass: passDrop, notOnTyped: "drop column from",
+			check: checkDropColumn, apply: (*Alteration).dropColumn, recurse: recurseDropColumn,
+		},
+		ast.AlterColumnType: {
+			name: "ALTER COLUMN ... SET DATA TYPE", on: onTable, pass: passType, notOnTyped: "alter column type of",
+			check: checkColumnType, apply: (*Alteration).setColumnType, recurse: toChildren,
+		},
+		ast.AlterColumnSetDefault: {
+			name: "ALTER COLUMN ... SET DEFAULT", on: onTable | onView, pass: passOther,
+			apply: onColumn((*Alteration).setColumnDefault), recurse: toChildren, applyOther: alterViewDefault,
+		},
+		ast.AlterColumnDropDefault: {
+			name: "ALTER COLUMN ... SET DEFAULT", on: onTable | onView, pass: passDrop,
+			apply: onColumn((*Alteration).dropColumnDefault), recurse: toChildren, applyOther: alterViewDefault,
+		},
+		ast.AlterColumnSetNotNull: {
+			name: "ALTER COLUMN ... SET NOT NULL", on: onTable, pass: passOther,
+			check: checkSetNotNull, apply: onColumn((*Alteration).setNotNull), recurse: toChildren,
+		},
+		ast.AlterColumnDropNotNull: {
+			name: "ALTER COLUMN ... DROP NOT NULL", on: onTable, pass: passDrop,
+			check: checkDropNotNull, apply: onColumn((*Alteration).dropNotNull), recurse: toChildren,
+		},
+		ast.AlterColumnDropExpr: {
+			name: "ALTER COLUMN ... DROP EXPRESSION", on: onTable, pass: passDrop,
+			check: checkDropExpression, apply: onColumn((*Alteration).dropExpression), recurse: toChildren,
+		},
+		ast.AlterColumnAddIdentity: {
+			name: "ALTER COLUMN ... ADD IDENTITY", on: onTable, pass: passOther,
+			apply: onColumn((*Alteration).addIdentity), recurse: noRecursion,
+		},
+		ast.AlterColumnSetIdentity: {
+			name: "ALTER COLUMN ... SET", on: onTable, pass: passOther,
+			apply: onColumn((*Alteration).setIdentity), recurse: noRecursion,
+		},
+		ast.AlterColumnDropIdentity: {
+			name: "ALTER COLUMN ... DROP IDENTITY", on: onTable, pass: passDrop,
+			apply: onColumn((*Alteration).dropIdentity), recurse: noRecursion,
+		},
+		ast.AlterColumnStatistics: {
+			name: "ALTER COLUMN ... SET STATISTICS", on: onTable | onMaterialized, pass: passOther, hint: true,
+			apply: onColumn((*Alteration).setStatistics), recurse: toChildren,
+		},
+		ast.AlterColumnStorage: {
+			name: "ALTER COLUMN ... SET STORAGE", on: onTable | onMaterialized, pass: passOther,
+			apply: onColumn((*Alteration).setColumnStorage), recurse: toChildren,
+		},
+		ast.AlterColumnCompression: {
+			name: "ALTER COLUMN ... SET COMPRESSION", on: onTable | onMaterialized, pass: passOther,
+			apply: onColumn((*Alteration).setColumnCompression), recurse: noRecursion,
+		},
+		ast.AlterColumnSetOptions: {
+			name: "ALTER COLUMN ... SET", on: onTable | onMaterialized, pass: passOther, hint: true,
+			apply: onColumn((*Alteration).alterColumnOptions), recurse: noRecursion,
+		},
+		ast.AlterColumnResetOptions: {
+			name: "ALTER COLUMN ... RESET", on: onTable | onMaterialized, pass: passOther,
+			apply: onColumn((*Alteration).alterColumnOptions), recurse: noRecursion,
+		},
+		ast.AddConstraint: {
+			name: "ADD CONSTRAINT", on: onTable, pass: passAddConstraint,
+			check: checkAddConstraint, apply: applyAddConstraint, recurse: noRecursion, // children get their parts afterwards, in passDown and inheritChecks
+		},
+		ast.AlterConstraint: {
+			name: "ALTER CONSTRAINT", on: onTable, pass: passOther,
+			apply: (*Alteration).alterConstraint, recurse: recurseToConstraintPart,
+		},
+		ast.ValidateConstraint: {
+			name: "VALIDATE CONSTRAINT", on: onTable, pass: passOther,
+			check: checkValidate, apply: (*Alteration).validate, recurse: recurseValidate,
+		},
+		ast.DropConstraint: {
+			name: "DROP CONSTRAINT", on: onTable, pass: passDrop,
+			check: checkDropConstraint, apply: (*Alteration).dropConstraint, recurse: recurseDropConstraint,
+		},
+		ast.SetStorageOptions: {
+			name: "SET", on: onTable | onMaterialized | onView, pass: passOther,
+			check: checkSetOptions, apply: (*Alteration).alterOptions, recurse: noRecursion, applyOther: alterOptionsOfView,
+		},
+		ast.ResetStorageOptions: {
+			name: "RESET", on: onTable | onMaterialized | onView, pass: passOther,
+			apply: (*Alteration).alterOptions, recurse: noRecursion, applyOther: alterOptionsOfView,
+		},
+		ast.ChangeOwner: {
+			name: "OWNER TO", on: onTable | onMaterialized | onView | onSequence, pass: passOther,
+			apply: (*Alteration).changeOwner, recurse: noRecursion, applyOther: changeOtherOwner,
+		},
+		ast.SetLogged: {
+			name: "SET LOGGED", on: onTable | onSequence, pass: passOther,
+			apply: (*Alteration).setLogged, recurse: noRecursion, applyOther: setSequenceLogged,
+		},
+		ast.SetUnlogged: {
+			name: "SET UNLOGGED", on: onTable | onSequence, pass: passOther,
+			apply: (*Alteration).setLogged, recurse: noRecursion, applyOther: setSequenceLogged,
+		},
+		ast.SetTableSpace: {
+			name: "SET TABLESPACE", on: onTable | onMaterialized, pass: passOther,
+			apply: (*Alteration).setTablespace, recurse: noRecursion,
+		},
+		ast.SetAccessMethod: {
+			name: "SET ACCESS METHOD", on: onTable | onMaterialized, pass: passOther,
+			apply: (*Alteration).refuseUnsupported, recurse: noRecursion,
+		},
+		ast.ClusterOn: {
+			name: "CLUSTER ON", on: onTable | onMaterialized, pass: passOther, hint: true,
+			check: checkClusterOn, apply: (*Alteration).setCluster, recurse: noRecursion,
+		},
+		ast.SetWithoutCluster: {
+			name: "SET WITHOUT CLUSTER", on: onTable | onMaterialized, pass: passOther, hint: true,
+			apply: (*Alteration).setCluster, recurse: noRecursion,
+		},
+		ast.ReplicaIdentity: {
+			name: "REPLICA IDENTITY", on: onTable | onMaterialized, pass: passOther,
+			apply: (*Alteration).replicaIdentity, recurse: noRecursion,
+		},
+		ast.RowSecurity: {
+			name: "%s ROW SECURITY", on: onTable, pass: passOther,
+			apply: (*Alteration).switchRowSecurity, recurse: noRecursion,
+		},
+		ast.Inherit: {
+			name: "INHERIT", on: onTable, pass: passOther, notOnTyped: "change inheritance of",
+			apply: (*Alteration).inheritFrom, recurse: noRecursion,
+		},
+		ast.NoInherit: {
+			name: "NO INHERIT", on: onTable, pass: passOther, notOnTyped: "change inheritance of",
+			apply: (*Alteration).noInherit, recurse: noRecursion,
+		},
+		ast.AttachPartition: {name: "ATTACH PARTITION", on: onTable, pass: passOther, runAlone: AttachPartition},
+		ast.DetachPartition: {name: "DETACH PARTITION", on: onTable, pass: passOther, runAlone: detachPartition},
+		ast.RuleSwitch: {
+			name: "%s RULE", on: onTable, pass: passOther,
+			apply: (*Alteration).switchRule, recurse: noRecursion,
+		},
+		ast.TriggerSwitch: {
+			name: "%s TRIGGER", on: onTable, pass: passOther,
+			apply: (*Alteration).switchTriggers, recurse: recurseSwitchTriggers,
+		},
+		ast.SetType: {
+			name: "OF", on: onTable, pass: passOther,
+			apply: (*Alteration).setOfType, recurse: noRecursion,
+		},
+	}
+}
+
+func pass(act *ast.AlterAction) alterPass { return alterActions[act.Kind].pass }
+
+// needsSchemaLock reports whether an action must wait for the users of the table.
+func needsSchemaLock(act *ast.AlterAction) bool { return !alterActions[act.Kind].hint }
+
+// appliesTo returns an error if a relation of this kind does not have the action.
+func appliesTo(act *ast.AlterAction, rel catalog.Relation) error {
+	kind := map[byte]relationKinds{'r': onTable, 'p': onTable, 'm': onMaterialized, 'v': onView, 'S': onSequence}[rel.RelKind()]
+	a := alterActions[act.Kind]
+	if a.on&kind != 0 {
+		return nil
+	}
+	name := strings.Replace(a.name, "%s", strings.ToUpper(act.Value), 1)
+	return sqlstate.New(sqlstate.WrongObjectType, "ALTER action %s cannot be performed on relation %q", name, rel.Head().Name).
+		WithDetail("This operation is not supported for %ss.", catalog.KindName(rel))
+}
+
+// run checks an action and performs it on the table. only says that the statement has ONLY.
+func (a *Alteration) run(act *ast.AlterAction, only bool) error {
+	action, t, direct := &alterActions[act.Kind], a.T, a.origin != FromParent
+	if action.check != nil {
+		p := position{
+			child: direct && (t.Parent != 0 || len(t.InheritsFrom) > 0), ancestor: direct && len(t.InheritedBy) > 0,
+			only: only, withoutPartitions: direct && only && t.Partitioned() && len(t.Partitioning.Partitions) > 0,
+		}
+		if err := action.check(a, act, p); err != nil {
+			return err
+		}
+	}
+	if action.notOnTyped != "" && t.OfType != 0 && a.origin != fromType {
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot %s typed table", action.notOnTyped)
+	}
+	if action.apply == nil {
+		return a.refuseUnsupported(act) // an action with runAlone among others
+	}
+	return action.apply(a, act)
+}
+
+const hintWithoutOnly = "Do not specify the ONLY keyword."
+
+func invalidDefinition(format string, args ...any) *sqlstate.Error {
+	return sqlstate.New(sqlstate.InvalidTableDefinition, format, args...)
+}

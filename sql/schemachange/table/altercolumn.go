@@ -1,0 +1,656 @@
+package table
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/index"
+	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// This file has the actions of ALTER TABLE on columns. alterActions says which functions belong to each.
+
+// onColumn adapts an action that changes the column that it names.
+func onColumn(apply func(*Alteration, *catalog.Column, *ast.AlterAction) error) applyFunc {
+	return func(a *Alteration, act *ast.AlterAction) error {
+		c, err := a.column(act.Name)
+		if err != nil {
+			return err
+		}
+		return apply(a, c, act)
+	}
+}
+
+// column returns the column that an action names.
+func (a *Alteration) column(name string) (*catalog.Column, error) {
+	if catalog.SystemColumn(name) != nil {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter system column %q", name)
+	}
+	c, _, ok := a.T.ColumnByName(name)
+	if !ok || c.Hidden {
+		return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", name, a.T.Name)
+	}
+	return c, nil
+}
+
+func checkAddColumn(a *Alteration, act *ast.AlterAction, p position) error {
+	if p.child && a.T.Parent != 0 {
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot add column to a partition")
+	}
+	_, _, exists := a.T.ColumnByName(act.Column.Name)
+	newInDescendants := p.ancestor && !exists
+	if p.withoutPartitions || newInDescendants && p.only {
+		return invalidDefinition("column must be added to child tables too")
+	}
+	identity := slices.ContainsFunc(act.Column.Constraints, func(c *ast.ColumnConstraint) bool { return c.Kind == ast.ConstraintIdentity })
+	if identity && (newInDescendants || a.T.Partitioned() && len(a.T.Partitioning.Partitions) > 0) {
+		return invalidDefinition("cannot recursively add identity column to table that has child tables")
+	}
+	return nil
+}
+
+func (a *Alteration) addColumn(act *ast.AlterAction) error {
+	x, t := a.Txn, a.T
+	if _, _, ok := t.ColumnByName(act.Column.Name); ok && act.IfExists {
+		x.Notice(sqlstate.DuplicateColumn, "column %q of relation %q already exists, skipping", act.Column.Name, t.Name)
+		return nil
+	}
+	nc, err := tabledef.AddColumn(x, t, act.Column, a.schema)
+	if err != nil {
+		return err
+	}
+	t.Column(nc.Num).NotLocal = a.origin == FromParent && t.Parent == 0
+	col, _, _ := t.ColumnByName(act.Column.Name)
+	num := col.Num
+	if nc.Generated != nil || col.Default != nil || col.Type.HasConstraints() || col.Type.IsDomain() && col.Type.Domain.Default != "" {
+		if err := rowsNotStored(x, t); err != nil {
+			return err
+		}
+	}
+	switch {
+	case nc.Generated != nil:
+		if err := tabledef.SetGenerated(x, t, col, nc.Generated); err != nil {
+			return change.Unplaced(err)
+		}
+		a.rewrite, a.generated = true, append(a.generated, num)
+		a.reason |= catalog.RewriteDefault
+	case col.Default != nil || col.Type.HasConstraints() || col.Type.IsDomain() && col.Type.Domain.Default != "":
+		sql := "NULL"
+		if col.Default != nil {
+			sql = col.Default.SQL
+		} else if d := col.Type.Domain.Default; d != "" {
+			sql = d
+		}
+		e, err := x.BindDefault(col, sql)
+		if err != nil {
+			return err
+		}
+		if expr.VolatilityOf(e) == expr.Volatile || col.Type.HasConstraints() {
+			a.rewrite, a.reason = true, a.reason|catalog.RewriteDefault
+			a.compute[num] = e
+			break
+		}
+		d, err := e.Eval(x.Session.EvalContext(), nil)
+		if err != nil {
+			return err
+		}
+		col.Missing = rowenc.EncodeMissing(col.Type, d)
+		if d.IsNull() && col.NotNull {
+			a.check.NotNull = append(a.check.NotNull, num)
+		}
+		a.compute[num] = e
+	case col.NotNull:
+		a.check.NotNull = append(a.check.NotNull, num)
+	}
+	for _, k := range nc.Checks {
+		if err := a.addConstraint(&ast.TableConstraint{Pos: k.Pos, Name: k.Name, Kind: ast.ConstraintCheck, Expr: k.Expr,
+			Columns: []ast.Name{{Text: act.Column.Name}}, NoInherit: k.NoInherit}); err != nil {
+			return err
+		}
+	}
+	for _, k := range slices.Concat(mergeKeys(nc.Keys), nc.References) {
+		if err := a.addConstraint(k); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recurseAddColumn gives a child the column of its parent. A table that inherits may have the column already.
+func recurseAddColumn(r *recursion, act *ast.AlterAction) (applies bool, err error) {
+	x, name, from := r.x, act.Column.Name, r.partitioned
+	have, _, exists := r.child.ColumnByName(name)
+	if from != nil {
+		dropped := slices.ContainsFunc(r.stmt.Actions, func(a *ast.AlterAction) bool { return a.Kind == ast.DropColumn && a.Name == name })
+		if exists && !dropped {
+			return false, nil // IF NOT EXISTS
+		}
+	} else {
+		if _, _, ok := r.before.ColumnByName(name); ok {
+			return false, nil // IF NOT EXISTS
+		}
+		for _, from = range x.Catalog.ParentsOf(r.child) {
+			if _, _, ok := from.ColumnByName(name); ok {
+				break
+			}
+		}
+		if err := x.RequireChild(r.child, x.RequireOwner); err != nil { // also if the column is only merged
+			return false, err
+		}
+	}
+	c, _, _ := from.ColumnByName(name)
+	if exists && r.partitioned == nil {
+		return false, r.mergeColumn(have, c)
+	}
+	act.IfExists = false
+	act.Column, err = tabledef.ColumnDef(x, from, c, map[string]bool{"defaults": true, "generated": true})
+	return true, err
+}
+
+// mergeColumn returns an error unless the child's own column can stand for the new column c of its parent.
+func (r *recursion) mergeColumn(own, c *catalog.Column) error {
+	if !own.Type.Same(c.Type) || own.Type.Typmod != c.Type.Typmod {
+		return sqlstate.New(sqlstate.DatatypeMismatch, "child table %q has different type for column %q", r.child.Name, c.Name)
+	}
+	if own.Collation != c.Collation {
+		return sqlstate.New(sqlstate.CollationMismatch, "child table %q has different collation for column %q", r.child.Name, c.Name)
+	}
+	r.x.Notice(sqlstate.SuccessfulCompletion, "merging definition of column %q for child %q", c.Name, r.child.Name)
+	return nil
+}
+
+// checkOwnColumn returns an error if a column is inherited or part of the partition key. verb is "drop" or "alter".
+func checkOwnColumn(a *Alteration, name, verb string, p position) error {
+	if p.child && a.Txn.Catalog.ColumnParents(a.T, name) > 0 {
+		return invalidDefinition("cannot %s inherited column %q", verb, name)
+	}
+	if c, _, ok := a.T.ColumnByName(name); ok && a.T.Partitioned() {
+		if in, _ := a.T.InPartitionKey(c.Num); in {
+			return invalidDefinition("cannot %s column %q because it is part of the partition key of relation %q", verb, name, a.T.Name)
+		}
+	}
+	return nil
+}
+
+func checkDropColumn(a *Alteration, act *ast.AlterAction, p position) error {
+	if err := checkOwnColumn(a, act.Name, "drop", p); err != nil {
+		return err
+	}
+	if _, _, ok := a.T.ColumnByName(act.Name); ok && p.withoutPartitions {
+		return invalidDefinition("cannot drop column from only the partitioned table when partitions exist").WithHint(hintWithoutOnly)
+	}
+	return nil
+}
+
+// recurseDropColumn drops a child's column, unless the child has defined it too, or also inherits it from another table. With
+// ONLY, the column becomes the child's own.
+func recurseDropColumn(r *recursion, act *ast.AlterAction) (bool, error) {
+	c, _, ok := r.child.ColumnByName(act.Name)
+	switch {
+	case !ok || r.partitioned != nil:
+		return ok, nil
+	case r.stmt.Only:
+		return false, r.disinherit(func(t *catalog.Table) { t.Column(c.Num).NotLocal = false })
+	}
+	return c.NotLocal && r.x.Catalog.ColumnParents(r.child, act.Name) == 0, nil
+}
+
+func checkColumnType(a *Alteration, act *ast.AlterAction, p position) error {
+	if err := checkOwnColumn(a, act.Name, "alter", p); err != nil || !p.ancestor {
+		return err
+	}
+	if _, _, ok := a.T.ColumnByName(act.Name); ok && p.only {
+		return invalidDefinition("type of inherited column %q must be changed in child tables too", act.Name)
+	}
+	tree := append(a.Txn.Descendants(a.T.ID), a.T.ID)
+	for _, id := range tree {
+		child := a.Txn.Catalog.Table(id)
+		for _, parent := range a.Txn.Catalog.ParentsOf(child) {
+			if _, _, ok := parent.ColumnByName(act.Name); ok && id != a.T.ID && !slices.Contains(tree, parent.ID) {
+				return invalidDefinition("cannot alter inherited column %q of relation %q", act.Name, child.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// setColumnType executes ALTER COLUMN ... SET DATA TYPE.
+func (a *Alteration) setColumnType(act *ast.AlterAction) error {
+	if _, again := a.retyped[act.Name]; again {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of column %q twice", act.Name)
+	}
+	if a.retyped == nil {
+		a.retyped = make(map[string]bool)
+	}
+	a.retyped[act.Name] = true
+	x, t := a.Txn, a.T
+	c, err := a.column(act.Name)
+	if err != nil {
+		return err
+	}
+	typ, err := x.UsableType(act.Type)
+	if err != nil {
+		return change.Unplaced(err)
+	}
+	collation, err := bind.Collation(x.Ctx, x.Catalog, act.Collation, typ)
+	if err != nil {
+		return change.Unplaced(err)
+	}
+	if err := rowsNotStored(x, t); err != nil {
+		return err
+	}
+	if c.Generated != nil && act.Using != nil {
+		return sqlstate.New(sqlstate.InvalidColumnDefinition, "cannot specify USING when altering type of generated column").
+			WithDetail("Column %q is a generated column.", c.Name)
+	}
+	for _, k := range t.Columns {
+		if k.Generated != nil && slices.Contains(k.Generated.Columns, c.Num) {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a generated column").
+				WithDetail("Column %q is used by generated column %q.", c.Name, k.Name)
+		}
+	}
+	for d := range x.Catalog.All {
+		if !change.DependsOnColumn(d, t.ID, c.Num) {
+			continue
+		}
+		if d.DescKind() == catalog.KindPublicationMember {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a publication WHERE clause").
+				WithDetail("%s depends on column %q", x.Describe(d), c.Name)
+		}
+		if f, ok := d.(*catalog.Function); ok {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a function or procedure").
+				WithDetail("function %s depends on column %q", x.Signature(f), c.Name)
+		}
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a view or rule").
+			WithDetail("rule _RETURN on %s depends on column %q", x.Describe(d), c.Name)
+	}
+	for d := range x.Catalog.All {
+		if other := catalog.Written(d); other != nil {
+			for i := range other.Rules {
+				if r := &other.Rules[i]; r.NeedsColumn(t.ID, c.Num) {
+					return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a view or rule").
+						WithDetail("rule %s on %s depends on column %q", r.Name, x.Describe(d), c.Name)
+				}
+			}
+		}
+	}
+	for i := range t.Triggers {
+		if g := &t.Triggers[i]; triggerNeeds(g, c.Num) {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used in a trigger definition").
+				WithDetail("trigger %s on %s depends on column %q", g.Name, x.Describe(t), c.Name)
+		}
+	}
+	for d := range x.Catalog.All {
+		if other, ok := d.(*catalog.Table); ok {
+			for i := range other.Policies {
+				if p := &other.Policies[i]; needsColumn(p, t.ID, c.Num) {
+					return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used in a policy definition").
+						WithDetail("policy %s on %s depends on column %q", p.Name, x.Describe(other), c.Name)
+				}
+			}
+		}
+	}
+	using := act.Using
+	kind := types.CastAssignment
+	switch using.(type) {
+	case nil:
+		using = &ast.ColumnRef{Pos: ast.NoPos, Parts: []string{c.Name}}
+	case *ast.Null, *ast.String: // a literal without a type
+		using = &ast.Cast{Pos: using.Position(), X: using, Type: act.Type}
+	}
+	_, bound, err := x.BindAssigned(a.old, "transform expressions", using, typ)
+	if err != nil {
+		return err
+	}
+	s := x.Session.EvalContext().Settings
+	e, ok, err := expr.Coerce(s, bound, typ, kind)
+	if err != nil {
+		return err
+	}
+	if !ok {
+		if act.Using == nil {
+			return sqlstate.New(sqlstate.DatatypeMismatch, "column %q cannot be cast automatically to type %s", c.Name, typ.Plain()).
+				WithHint("You might need to specify \"USING %s::%s\".", quote.Ident(c.Name), types.FormatType(typ, typ.Typmod, true))
+		}
+		return sqlstate.New(sqlstate.DatatypeMismatch, "result of USING clause for column %q cannot be cast automatically to type %s", c.Name, typ.Plain()).
+			WithHint("You might need to add an explicit cast.")
+	}
+	if c.Identity != 0 {
+		if err := tabledef.IdentityType(typ); err != nil {
+			return err
+		}
+		if err := a.changeIdentity(c, []ast.Option{{Pos: ast.NoPos, Name: "as", Value: &ast.String{Value: typ.Name}}}); err != nil {
+			return err
+		}
+	}
+	c.Type, c.Collation, c.Storage, c.Compression = typ, collation, 0, 0
+	if err := tabledef.CheckKeyTypes(x, t, c); err != nil {
+		return err
+	}
+	if c.Default != nil && c.Identity == 0 {
+		if err := x.CheckDefault(c, c.Default.SQL); err != nil {
+			return sqlstate.New(sqlstate.DatatypeMismatch, "default for column %q cannot be cast automatically to type %s", c.Name, typ.Plain())
+		}
+	}
+	for ix := range t.AllIndexes {
+		for i := range ix.Columns {
+			k := &ix.Columns[i]
+			switch {
+			case k.Num == c.Num:
+				if k.Expr != nil || index.Nondeterministic(x, k.ValueType(t)) {
+					return sqlstate.Unsupported("a new type for a column with an index in a nondeterministic collation").WithHint("Drop the index first.")
+				}
+				k.Type = typ
+			case k.Expr != nil && slices.Contains(k.Expr.Columns, c.Num):
+				e, err := x.Tree(t, k.Expr)
+				if err != nil {
+					return err
+				}
+				if err := index.Expression(x, t, k, e); err != nil {
+					return err
+				}
+			default:
+				continue
+			}
+			if err := index.ResolveOpClass(x, ix.Method, k); err != nil {
+				return err
+			}
+			index.ChooseLayout(x, ix)
+		}
+		if ix.Uses(c.Num) {
+			index.SetFormat(x, ix)
+		}
+	}
+	if err := tabledef.RebindStatistics(x, t, c.Num); err != nil {
+		return err
+	}
+	a.rewrite, a.reason = true, a.reason|catalog.RewriteType
+	if c.NotNull {
+		a.check.NotNull = append(a.check.NotNull, c.Num)
+	}
+	for i := range t.Checks {
+		if k := &t.Checks[i]; !k.NotValid && slices.Contains(k.Expr.Columns, c.Num) {
+			a.check.Checks = append(a.check.Checks, backfill.Check{Name: k.Name})
+		}
+	}
+	if c.Generated == nil { // generated columns are computed from their expression
+		a.compute[c.Num] = e
+	}
+	if _, same := e.(*expr.ColumnRef); !same {
+		a.converted = append(a.converted, c.Num)
+	}
+	return nil
+}
+
+// setColumnDefault executes SET DEFAULT.
+func (a *Alteration) setColumnDefault(c *catalog.Column, act *ast.AlterAction) error {
+	if c.Identity != 0 {
+		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is an identity column", c.Name, a.T.Name)
+	}
+	if c.Generated != nil {
+		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is a generated column", c.Name, a.T.Name)
+	}
+	return change.Unplaced(a.Txn.SetDefault(c, act.Expr))
+}
+
+// dropColumnDefault executes DROP DEFAULT.
+func (a *Alteration) dropColumnDefault(c *catalog.Column, _ *ast.AlterAction) error {
+	if c.Identity != 0 {
+		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is an identity column", c.Name, a.T.Name)
+	}
+	if c.Generated != nil {
+		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is a generated column", c.Name, a.T.Name).
+			WithHint("Use ALTER TABLE ... ALTER COLUMN ... DROP EXPRESSION instead.")
+	}
+	c.Default, c.DefaultOID = nil, 0
+	return nil
+}
+
+// alterViewDefault executes SET DEFAULT and DROP DEFAULT for a column of a view.
+func alterViewDefault(x *change.Txn, view catalog.Relation, act *ast.AlterAction) error {
+	return x.ChangeWritten(view.Head().ID, func(t *catalog.Table) error {
+		c, _, ok := t.ColumnByName(act.Name) // t has the columns of the view
+		if !ok {
+			return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", act.Name, t.Name)
+		}
+		if act.Kind == ast.AlterColumnDropDefault {
+			c.Default, c.DefaultOID = nil, 0
+			return nil
+		}
+		return change.Unplaced(x.SetDefault(c, act.Expr))
+	})
+}
+
+func checkSetNotNull(a *Alteration, act *ast.AlterAction, p position) error {
+	if a.T.Partitioned() && p.only {
+		return a.partsNotNull(act.Name)
+	}
+	return nil
+}
+
+// setNotNull executes SET NOT NULL.
+func (a *Alteration) setNotNull(c *catalog.Column, _ *ast.AlterAction) error {
+	if !c.NotNull {
+		c.NotNull = true
+		a.check.NotNull = append(a.check.NotNull, c.Num)
+	}
+	return nil
+}
+
+func checkDropNotNull(a *Alteration, act *ast.AlterAction, p position) error {
+	if p.child && a.T.Parent != 0 {
+		if c, _, ok := a.Txn.Catalog.Table(a.T.Parent).ColumnByName(act.Name); ok && c.NotNull {
+			return invalidDefinition("column %q is marked NOT NULL in parent table", act.Name)
+		}
+	}
+	if p.withoutPartitions {
+		return errConstraintOfPartitions()
+	}
+	return nil
+}
+
+// dropNotNull executes DROP NOT NULL.
+func (a *Alteration) dropNotNull(c *catalog.Column, _ *ast.AlterAction) error {
+	if pk := a.T.PrimaryKey(); pk != nil && slices.ContainsFunc(pk.Columns, func(k catalog.IndexColumn) bool { return k.Num == c.Num }) {
+		return sqlstate.New(sqlstate.InvalidTableDefinition, "column %q is in a primary key", c.Name)
+	}
+	if c.Identity != 0 {
+		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is an identity column", c.Name, a.T.Name)
+	}
+	for ix := range a.T.AllIndexes {
+		if ix.ReplicaIdentity && slices.ContainsFunc(ix.Columns, func(k catalog.IndexColumn) bool { return k.Num == c.Num }) {
+			return sqlstate.New(sqlstate.InvalidTableDefinition, "column %q is in index used as replica identity", c.Name)
+		}
+	}
+	c.NotNull = false
+	return nil
+}
+
+func checkDropExpression(a *Alteration, act *ast.AlterAction, p position) error {
+	if p.child && a.T.Parent == 0 && a.Txn.Catalog.ColumnParents(a.T, act.Name) > 0 {
+		return invalidDefinition("cannot drop generation expression from inherited column")
+	}
+	if p.ancestor && p.only {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "ALTER TABLE / DROP EXPRESSION must be applied to child tables too")
+	}
+	return nil
+}
+
+// dropExpression executes DROP EXPRESSION.
+func (a *Alteration) dropExpression(c *catalog.Column, act *ast.AlterAction) error {
+	if c.Generated == nil {
+		if act.IfExists {
+			a.Txn.Notice(sqlstate.SuccessfulCompletion, "column %q of relation %q is not a stored generated column, skipping", c.Name, a.T.Name)
+			return nil
+		}
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is not a stored generated column", c.Name, a.T.Name)
+	}
+	c.Generated, c.DefaultOID = nil, 0
+	return nil
+}
+
+// addIdentity executes ADD GENERATED ... AS IDENTITY.
+func (a *Alteration) addIdentity(c *catalog.Column, act *ast.AlterAction) error {
+	if err := tabledef.IdentityType(c.Type); err != nil {
+		return err
+	}
+	if c.Identity != 0 {
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is already an identity column", c.Name, a.T.Name)
+	}
+	if c.Default != nil {
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q already has a default value", c.Name, a.T.Name)
+	}
+	if !c.NotNull {
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q must be declared NOT NULL before identity can be added", c.Name, a.T.Name)
+	}
+	identity := byte('d')
+	if act.Constraint.Always {
+		identity = 'a'
+	}
+	return tabledef.AddSerial(a.Txn, a.T, c, a.schema, act.Constraint.Sequence, identity)
+}
+
+// dropIdentity executes DROP IDENTITY.
+func (a *Alteration) dropIdentity(c *catalog.Column, act *ast.AlterAction) error {
+	if c.Identity == 0 {
+		if act.IfExists {
+			a.Txn.Notice(sqlstate.SuccessfulCompletion, "column %q of relation %q is not an identity column, skipping", c.Name, a.T.Name)
+			return nil
+		}
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is not an identity column", c.Name, a.T.Name)
+	}
+	if seq := a.Txn.Catalog.ByID(c.Sequence); seq != nil {
+		a.dropped = append(a.dropped, droppedSequence{seq: seq, what: a.Txn.Describe(seq)})
+	}
+	c.Identity, c.Sequence, c.Default, c.DefaultOID = 0, 0, nil, 0
+	return nil
+}
+
+// setIdentity changes an identity column: whether it is ALWAYS or BY DEFAULT, and the options of its sequence.
+func (a *Alteration) setIdentity(c *catalog.Column, act *ast.AlterAction) error {
+	opts := act.Options
+	if c.Identity == 0 {
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is not an identity column", c.Name, a.T.Name)
+	}
+	given := false
+	var rest []ast.Option
+	for _, o := range opts {
+		if o.Name != "always" {
+			rest = append(rest, o)
+			continue
+		}
+		if given {
+			return sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options")
+		}
+		given = true
+		if c.Identity = 'd'; o.Value.(*ast.Bool).Value {
+			c.Identity = 'a'
+		}
+	}
+	return a.changeIdentity(c, rest)
+}
+
+// changeIdentity changes the sequence of an identity column.
+func (a *Alteration) changeIdentity(c *catalog.Column, opts []ast.Option) error {
+	x := a.Txn
+	m, err := x.Catalog.Mutable(x.Ctx, c.Sequence)
+	if err != nil {
+		return err
+	}
+	seq, ok := m.(*catalog.Sequence)
+	if !ok {
+		return sqlstate.New(sqlstate.InternalError, "identity column %q has no sequence", c.Name)
+	}
+	if err := tabledef.ChangeSequence(x, seq, opts); err != nil {
+		return err
+	}
+	return x.Catalog.Put(x.Ctx, seq)
+}
+
+func (a *Alteration) setStatistics(c *catalog.Column, act *ast.AlterAction) (err error) {
+	c.StatTarget, err = tabledef.StatTarget(a.Txn, act)
+	return err
+}
+
+func (a *Alteration) setColumnStorage(c *catalog.Column, act *ast.AlterAction) error {
+	return tabledef.SetStorage(c, act.Value)
+}
+
+func (a *Alteration) setColumnCompression(c *catalog.Column, act *ast.AlterAction) error {
+	return tabledef.SetCompression(c, act.Value)
+}
+
+func (a *Alteration) alterColumnOptions(c *catalog.Column, act *ast.AlterAction) (err error) {
+	c.Options, err = tabledef.AlteredOptions(tabledef.AttributeOptions, c.Options, act)
+	return err
+}
+
+// needsColumn reports whether a policy depends on a column.
+func needsColumn(p *catalog.Policy, table catalog.ID, num catalog.AttNum) bool {
+	for e := range p.Exprs {
+		if slices.ContainsFunc(e.DependsOn, func(dep catalog.Dependency) bool { return dep.ID == table && slices.Contains(dep.Columns, num) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// RenameColumns renames a column of a table and its children.
+func RenameColumns(x *change.Txn, t *catalog.Table, from, to string) error {
+	tree, err := x.LockFamily(t.ID)
+	if err != nil {
+		return err
+	}
+	for _, c := range tree {
+		for _, p := range x.Catalog.ParentsOf(c) {
+			if _, _, ok := p.ColumnByName(from); ok && !slices.ContainsFunc(tree, func(t *catalog.Table) bool { return t.ID == p.ID }) {
+				return sqlstate.New(sqlstate.InvalidTableDefinition, "cannot rename inherited column %q", from)
+			}
+		}
+	}
+	for _, c := range tree {
+		if err := RenameColumn(x, x.Catalog.Table(c.ID), from, to); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// RenameColumn runs ALTER TABLE ... RENAME COLUMN.
+func RenameColumn(x *change.Txn, rel catalog.Relation, from, to string) error {
+	h := rel.Head()
+	d, err := x.Mutable(h.ID)
+	if err != nil {
+		return err
+	}
+	var cols []catalog.Column
+	switch d := d.(type) {
+	case *catalog.Table:
+		cols = d.Columns
+	case *catalog.View:
+		cols = d.Columns
+	default:
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot rename columns of relation %q", h.Name)
+	}
+	at := slices.IndexFunc(cols, func(c catalog.Column) bool { return c.Name == from && !c.Dropped && !c.Hidden })
+	if at < 0 {
+		return sqlstate.New(sqlstate.UndefinedColumn, "column %q does not exist", from)
+	}
+	if slices.ContainsFunc(cols, func(c catalog.Column) bool { return c.Name == to && !c.Dropped }) {
+		return sqlstate.New(sqlstate.DuplicateColumn, "column %q of relation %q already exists", to, h.Name)
+	}
+	if _, table := d.(*catalog.Table); table && catalog.SystemColumn(to) != nil {
+		return sqlstate.New(sqlstate.DuplicateColumn, "column name %q conflicts with a system column name", to)
+	}
+	cols[at].Name = to
+	return x.Catalog.Put(x.Ctx, d)
+}

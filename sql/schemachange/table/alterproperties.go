@@ -1,0 +1,242 @@
+package table
+
+import (
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/index"
+	"github.com/spanlite/spanlite/sql/schemachange/publish"
+	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// This file has the actions of ALTER TABLE on the properties of a whole relation.
+
+// changeOwner executes OWNER TO.
+func (a *Alteration) changeOwner(act *ast.AlterAction) error {
+	role, err := a.Txn.Role(act.Owner)
+	if err != nil {
+		return err
+	}
+	if err := a.Txn.RequireNewOwner(a.T, role.ID); err != nil {
+		return err
+	}
+	change.PassOn(&a.T.Header, role.ID)
+	return tabledef.PassOnSequences(a.Txn, a.T.ID, role.ID)
+}
+
+func changeOtherOwner(x *change.Txn, rel catalog.Relation, act *ast.AlterAction) error {
+	return x.SetOwner(rel.Head().ID, act.Owner)
+}
+
+func checkSetOptions(a *Alteration, act *ast.AlterAction, _ position) error {
+	if a.T.Partitioned() {
+		return noStorageOptions(act.Options)
+	}
+	return nil
+}
+
+// noStorageOptions returns an error for storage options of a partitioned table, because it stores no rows. It may have a
+// placement policy and max_staleness, which its partitions inherit.
+func noStorageOptions(options []ast.Option) error {
+	for _, o := range options {
+		if !tabledef.IsPlacementOption(o.Name) && !tabledef.TableOptions[o.Name].Staleness {
+			return sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized parameter %q", o.Name)
+		}
+	}
+	return nil
+}
+
+func (a *Alteration) alterOptions(act *ast.AlterAction) error {
+	return tabledef.SetTableOptions(a.Txn, a.T, act)
+}
+
+func alterOptionsOfView(x *change.Txn, view catalog.Relation, act *ast.AlterAction) error {
+	return alterViewOptions(x, view.(*catalog.View), act)
+}
+
+// setLogged executes SET LOGGED and SET UNLOGGED.
+func (a *Alteration) setLogged(act *ast.AlterAction) error {
+	if err := mayChangeLogged(a.Txn, a.T); err != nil {
+		return err
+	}
+	unlogged := act.Kind == ast.SetUnlogged
+	if err := sameLogging(a.Txn, a.T, unlogged); err != nil {
+		return err
+	}
+	a.T.Persistence = 'p'
+	if unlogged {
+		if err := publish.NotPublished(a.Txn, a.T); err != nil {
+			return err
+		}
+		a.T.Persistence = 'u'
+	}
+	return tabledef.ChangeOwnedSequences(a.Txn, a.T.ID, func(seq *catalog.Sequence) { seq.Unlogged = unlogged })
+}
+
+func setSequenceLogged(x *change.Txn, seq catalog.Relation, act *ast.AlterAction) error {
+	if err := mayChangeLogged(x, seq); err != nil {
+		return err
+	}
+	d, err := x.Mutable(seq.Head().ID)
+	if err != nil {
+		return err
+	}
+	d.(*catalog.Sequence).Unlogged = act.Kind == ast.SetUnlogged
+	return x.Catalog.Put(x.Ctx, d)
+}
+
+// mayChangeLogged returns an error if SET LOGGED and SET UNLOGGED are not possible.
+func mayChangeLogged(x *change.Txn, rel catalog.Relation) error {
+	if x.Catalog.IsTemporary(rel.Head().Schema) {
+		return sqlstate.New(sqlstate.InvalidTableDefinition, "cannot change logged status of table %q because it is temporary", rel.Head().Name)
+	}
+	return nil
+}
+
+// sameLogging returns an error if a change between LOGGED and UNLOGGED would make a logged table reference an unlogged one.
+func sameLogging(x *change.Txn, t *catalog.Table, unlogged bool) error {
+	if unlogged {
+		for _, in := range t.Inbound {
+			if from := x.Catalog.Table(in.Table); from != nil && from.ID != t.ID && from.Persistence != 'u' {
+				return sqlstate.New(sqlstate.InvalidTableDefinition, "could not change table %q to unlogged because it references logged table %q", t.Name, from.Name)
+			}
+		}
+		return nil
+	}
+	for _, fk := range t.ForeignKeys {
+		if ref := x.Catalog.Table(fk.RefTable); ref != nil && ref.ID != t.ID && ref.Persistence == 'u' {
+			return sqlstate.New(sqlstate.InvalidTableDefinition, "could not change table %q to logged because it references unlogged table %q", t.Name, ref.Name)
+		}
+	}
+	return nil
+}
+
+func checkClusterOn(a *Alteration, _ *ast.AlterAction, _ position) error {
+	if a.T.Partitioned() {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot mark index clustered in partitioned table")
+	}
+	return nil
+}
+
+// setCluster executes CLUSTER ON, and SET WITHOUT CLUSTER, which names no index.
+func (a *Alteration) setCluster(act *ast.AlterAction) error { return a.clusterOn(act.Value) }
+
+func (a *Alteration) setTablespace(act *ast.AlterAction) error {
+	return change.CheckTablespace(act.Value)
+}
+
+func (a *Alteration) refuseUnsupported(act *ast.AlterAction) error {
+	return change.UnsupportedAt(act.Pos, "this ALTER TABLE action")
+}
+
+func (a *Alteration) inheritFrom(act *ast.AlterAction) error { return a.addParent(act.Ref) }
+
+func (a *Alteration) noInherit(act *ast.AlterAction) error { return a.dropParent(act.Ref) }
+
+// setOfType executes OF and NOT OF.
+func (a *Alteration) setOfType(act *ast.AlterAction) error {
+	if act.Type != nil {
+		return a.setType(act.Type)
+	}
+	if a.T.OfType == 0 {
+		return sqlstate.New(sqlstate.WrongObjectType, "%q is not a typed table", a.T.Name)
+	}
+	a.T.OfType = 0
+	return nil
+}
+
+// switchRowSecurity executes ENABLE, DISABLE, FORCE and NO FORCE ROW LEVEL SECURITY.
+func (a *Alteration) switchRowSecurity(act *ast.AlterAction) error {
+	switch act.Value {
+	case "enable", "disable":
+		a.T.RowSecurity = act.Value == "enable"
+	default:
+		a.T.ForceRowSecurity = act.Value == "force"
+	}
+	return nil
+}
+
+// switchRule executes ENABLE and DISABLE RULE.
+func (a *Alteration) switchRule(act *ast.AlterAction) error {
+	r := a.T.RuleByName(act.Name)
+	if r == nil {
+		return UndefinedRule(a.T, act.Name)
+	}
+	r.Firing = change.Firings[act.Value]
+	return nil
+}
+
+// switchTriggers executes ENABLE and DISABLE TRIGGER. ALL includes the internal triggers by which PostgreSQL enforces
+// constraints.
+func (a *Alteration) switchTriggers(act *ast.AlterAction) error {
+	if act.Triggers == ast.NamedTrigger {
+		g := a.T.TriggerByName(act.Name)
+		if g == nil {
+			return undefinedTrigger(a.T, act.Name)
+		}
+		g.Firing = change.Firings[act.Value]
+		return nil
+	}
+	for i := range a.T.Triggers {
+		a.T.Triggers[i].Firing = change.Firings[act.Value]
+	}
+	if act.Triggers == ast.UserTriggers {
+		return nil
+	}
+	if role, ok := a.Txn.Catalog.ByID(a.Txn.Session.UserID()).(*catalog.Role); !ok || !role.Superuser {
+		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: triggers of constraints are system triggers")
+	}
+	a.T.TriggersOff = act.Value == "disable"
+	return nil
+}
+
+// recurseSwitchTriggers also switches the partitions' parts of triggers. Statement triggers have none.
+func recurseSwitchTriggers(r *recursion, act *ast.AlterAction) (bool, error) {
+	if r.partitioned == nil {
+		return false, nil
+	}
+	g := r.partitioned.TriggerByName(act.Name)
+	return g == nil || g.Type&catalog.TriggerRow != 0, nil
+}
+
+// UndefinedRule is the error for an unknown rule.
+func UndefinedRule(t *catalog.Table, name string) error {
+	return sqlstate.New(sqlstate.UndefinedObject, "rule %q for relation %q does not exist", name, t.Name)
+}
+
+// ViewOptions are the options of views.
+var ViewOptions = map[string]index.StorageOption{
+	"security_barrier": {Boolean: true}, "security_invoker": {Boolean: true}, "check_option": {Words: []string{"local", "cascaded"}},
+}
+
+// CheckOption returns an error for a CHECK OPTION if the view is not updatable.
+func CheckOption(x *change.Txn, v *catalog.View) error {
+	if v.Option("check_option") == "" {
+		return nil
+	}
+	pc := *x.Session.PlanContext()
+	pc.Privileges, pc.MayExecute = nil, nil
+	_, err := bind.UpdatableColumns(x.Ctx, &pc, v)
+	if e, ok := err.(*sqlstate.Error); ok && e.Code == sqlstate.ObjectNotInPrereqState {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "WITH CHECK OPTION is supported only on automatically updatable views").WithHint("%s", e.Detail)
+	}
+	return err
+}
+
+// alterViewOptions executes ALTER VIEW ... SET and RESET of options.
+func alterViewOptions(x *change.Txn, v *catalog.View, act *ast.AlterAction) error {
+	m, err := x.Mutable(v.ID)
+	if err != nil {
+		return err
+	}
+	v = m.(*catalog.View)
+	if v.Options, err = tabledef.AlteredOptions(ViewOptions, v.Options, act); err != nil {
+		return err
+	}
+	if err := CheckOption(x, v); err != nil {
+		return err
+	}
+	return x.Catalog.Put(x.Ctx, v)
+}

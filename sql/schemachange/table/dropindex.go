@@ -1,0 +1,124 @@
+package table
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// DropIndexes runs DROP INDEX.
+func DropIndexes(x *change.Txn, stmt *ast.Drop) error {
+	for _, n := range stmt.Names {
+		name := bind.ObjectName(n)
+		old, ix, err := x.Catalog.ResolveIndex(x.Ctx, name)
+		if err != nil {
+			return err
+		}
+		if ix == nil {
+			rel, err := x.Catalog.LookupRelation(x.Ctx, name)
+			switch {
+			case err != nil:
+				return err
+			case rel != nil:
+				return WrongKind(name.Name, "index", rel.DescKind().String())
+			case stmt.IfExists:
+				x.Notice(sqlstate.SuccessfulCompletion, "index %q does not exist, skipping", name.String())
+				continue
+			}
+			return sqlstate.New(sqlstate.UndefinedObject, "index %q does not exist", name.String())
+		}
+		oid := ix.OID
+		if x.RequireDropper(old) != nil {
+			return change.Denied("must be owner of index %s", ix.Name)
+		}
+		t, err := x.MutableTable(old.ID)
+		if err != nil {
+			return err
+		}
+		if ix = t.IndexByOID(oid); ix == nil {
+			return sqlstate.New(sqlstate.UndefinedObject, "index %q does not exist", name.String())
+		}
+		if ix.Parent != 0 {
+			whole := ix.Name
+			for px := range x.Catalog.Table(t.Parent).AllIndexes {
+				if px.OID == ix.Parent {
+					whole = px.Name
+				}
+			}
+			return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop index %s because index %s requires it", ix.Name, whole).
+				WithHint("You can drop index %s instead.", whole)
+		}
+		if ix.Constraint != 0 {
+			return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop index %s because constraint %s on table %s requires it", ix.Name, ix.Name, x.Catalog.QualifiedName(x.Ctx, t.Head())).
+				WithHint("You can drop constraint %s on table %s instead.", ix.Name, x.Catalog.QualifiedName(x.Ctx, t.Head()))
+		}
+		what := x.DescribeIndex(t, ix)
+		if err := dropReferences(x, t, oid, what, what, stmt.Cascade); err != nil {
+			return err
+		}
+		if stmt.Concurrently && t.Partitioned() && t.Persistence != 't' {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot drop partitioned index %q concurrently", ix.Name)
+		}
+		t.Indexes = slices.DeleteFunc(t.Indexes, func(i catalog.Index) bool { return i.OID == oid })
+		if err := x.Catalog.Put(x.Ctx, t); err != nil {
+			return err
+		}
+		if err := dropIndexParts(x, t.ID, oid); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropReferences removes the foreign keys that reference an index of t. Without CASCADE, it returns an error if there are any. In
+// messages, what is the object that the statement drops, and on is the object on which the foreign keys depend.
+func dropReferences(x *change.Txn, t *catalog.Table, index catalog.ID, what, on string, cascade bool) error {
+	var details, because []string
+	var doomed []catalog.InboundKey
+	for _, in := range t.Inbound {
+		from := t
+		if in.Table != t.ID {
+			from = x.Catalog.Table(in.Table)
+		}
+		if from == nil {
+			continue
+		}
+		if fk := from.ForeignKeyByOID(in.Constraint); fk != nil && fk.RefIndex == index {
+			doomed = append(doomed, in)
+			details = append(details, "constraint "+fk.Name+" on table "+x.Catalog.QualifiedName(x.Ctx, from.Head())+" depends on "+on)
+			because = append(because, "drop cascades to constraint "+fk.Name+" on table "+x.Catalog.QualifiedName(x.Ctx, from.Head()))
+		}
+	}
+	if len(doomed) > 0 && !cascade {
+		return change.ErrDependents(what, details)
+	}
+	x.NoteCascade(because)
+	for _, in := range doomed {
+		if err := removeForeignKey(x, t, in); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// removeForeignKey removes a foreign key that references t. If the key belongs to t itself, it changes t in memory. Otherwise it
+// writes the referencing table.
+func removeForeignKey(x *change.Txn, t *catalog.Table, in catalog.InboundKey) error {
+	t.Inbound = slices.DeleteFunc(t.Inbound, func(i catalog.InboundKey) bool { return i == in })
+	from := t
+	if in.Table != t.ID {
+		var err error
+		if from, err = x.MutableTable(in.Table); err != nil {
+			return err
+		}
+	}
+	from.ForeignKeys = slices.DeleteFunc(from.ForeignKeys, func(fk catalog.ForeignKey) bool { return fk.OID == in.Constraint })
+	if from == t {
+		return nil
+	}
+	return x.Catalog.Put(x.Ctx, from)
+}

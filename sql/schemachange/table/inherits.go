@@ -1,0 +1,364 @@
+package table
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// A table that inherits has every column and check constraint of its parents. All statements that change a parent maintain this
+// invariant. If the last parent drops a column or constraint, the table drops it too if NotLocal is set, and otherwise keeps it.
+
+// inheritanceParent returns a table from which another table can inherit.
+func inheritanceParent(x *change.Txn, name ast.ObjectName, temporary bool) (*catalog.Table, error) {
+	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(name))
+	if err != nil {
+		return nil, change.Unplaced(err)
+	}
+	t, ok := rel.(*catalog.Table)
+	switch {
+	case !ok || t.Materialized():
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "inherited relation %q is not a table or foreign table", rel.Head().Name)
+	case t.Partitioned():
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot inherit from partitioned table %q", t.Name)
+	case t.Parent != 0:
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot inherit from partition %q", t.Name)
+	case t.Persistence == 't' && !temporary:
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot inherit from temporary relation %q", t.Name)
+	}
+	if err := x.RequireOwner(t); err != nil {
+		return nil, err
+	}
+	return x.MutableTable(t.ID) // the columns and constraints may change during the wait for the lock
+}
+
+func inheritedTwice(parent *catalog.Table) error {
+	return sqlstate.New(sqlstate.DuplicateTable, "relation %q would be inherited from more than once", parent.Name)
+}
+
+// mergedColumns are the inherited columns of a new table.
+type mergedColumns struct {
+	// conflicts are columns whose parents have different defaults or generation expressions. The new table has to declare its
+	// own.
+	conflicts map[string]*catalog.Expr
+}
+
+// inheritAll copies the columns and check constraints of the parents to a new table.
+func inheritAll(x *change.Txn, t *catalog.Table, names []ast.ObjectName) (*mergedColumns, error) {
+	m := &mergedColumns{conflicts: map[string]*catalog.Expr{}}
+	var parents []*catalog.Table
+	for _, n := range names {
+		p, err := inheritanceParent(x, n, t.Persistence == 't')
+		if err != nil {
+			return nil, err
+		}
+		if slices.Contains(t.InheritsFrom, p.ID) {
+			return nil, inheritedTwice(p)
+		}
+		t.InheritsFrom, parents = append(t.InheritsFrom, p.ID), append(parents, p)
+	}
+	for _, p := range parents {
+		for _, c := range p.Live {
+			if err := inheritColumn(x, t, p, c, m); err != nil {
+				return nil, err
+			}
+		}
+		for i := range t.Columns { // the generation expressions may refer to columns that were added after them
+			if c, _, ok := p.ColumnByName(t.Columns[i].Name); ok && c.Generated != nil && t.Columns[i].Generated == c.Generated {
+				t.Columns[i].Generated = tabledef.Moved(c.Generated, p, t)
+			}
+		}
+	}
+	for _, p := range parents {
+		for _, k := range p.Checks {
+			if k.NoInherit {
+				continue
+			}
+			k.Expr = *tabledef.Moved(&k.Expr, p, t)
+			if i := slices.IndexFunc(t.Checks, func(o catalog.Check) bool { return o.Name == k.Name }); i >= 0 {
+				if t.Checks[i].Expr.SQL != k.Expr.SQL {
+					return nil, sqlstate.New(sqlstate.DuplicateObject, "check constraint name %q appears multiple times but with different expressions", k.Name)
+				}
+				continue
+			}
+			var err error
+			if k.OID, err = x.NewID(); err != nil {
+				return nil, err
+			}
+			k.NotLocal, k.NotValid, k.Comment = true, false, ""
+			t.Checks = append(t.Checks, k)
+		}
+	}
+	return m, nil
+}
+
+// inheritColumn adds a column of a parent to a new table, or merges it with the column of an earlier parent.
+func inheritColumn(x *change.Txn, t, p *catalog.Table, c *catalog.Column, m *mergedColumns) error {
+	own := *c
+	if own.Identity != 0 { // identity is not inherited
+		own.Identity, own.Sequence, own.Default = 0, 0, nil
+	}
+	have, _, ok := t.ColumnByName(c.Name)
+	if !ok {
+		own.Num, own.Comment, own.Missing, own.Options, own.StatTarget, own.NotLocal = catalog.AttNum(len(t.Columns)+1), "", nil, nil, 0, true
+		own.DefaultOID = 0
+		if own.Default != nil || own.Generated != nil {
+			var err error
+			if own.DefaultOID, err = x.NewID(); err != nil {
+				return err
+			}
+		}
+		t.Columns = append(t.Columns, own)
+		return nil
+	}
+	x.Notice(sqlstate.SuccessfulCompletion, "merging multiple inherited definitions of column %q", c.Name)
+	if err := tabledef.SameColumnType(x, "inherited column", have, &own); err != nil {
+		return err
+	}
+	if (have.Generated != nil) != (own.Generated != nil) {
+		return sqlstate.New(sqlstate.DatatypeMismatch, "inherited column %q has a generation conflict", c.Name)
+	}
+	if a, b := have.StorageMode(), own.StorageMode(); a != b {
+		return tabledef.StorageConflict("inherited column", c.Name, a, b)
+	}
+	have.NotNull = have.NotNull || own.NotNull
+	switch {
+	case own.Generated != nil:
+		if have.Generated.SQL != tabledef.Moved(own.Generated, p, t).SQL {
+			m.conflicts[c.Name] = have.Generated
+		}
+	case own.Default == nil:
+	case have.Default == nil:
+		have.Default = own.Default
+		var err error
+		if have.DefaultOID, err = x.NewID(); err != nil {
+			return err
+		}
+	case have.Default.SQL != own.Default.SQL:
+		m.conflicts[c.Name] = have.Default
+	}
+	return nil
+}
+
+// noteMerged announces that a new table declares a column which it also inherits. seq is the number of columns that were declared
+// before.
+func noteMerged(x *change.Txn, t *catalog.Table, name string, seq int) {
+	c, ord, ok := t.ColumnByName(name)
+	switch {
+	case !ok || !c.NotLocal:
+	case ord == seq:
+		x.Notice(sqlstate.SuccessfulCompletion, "merging column %q with inherited definition", name)
+	default:
+		x.Tell("NOTICE", sqlstate.New(sqlstate.SuccessfulCompletion, "moving and merging column %q with inherited definition", name).
+			WithDetail("User-specified column moved to the position of the inherited column."))
+	}
+}
+
+// settled returns an error if a new table inherits conflicting defaults and does not replace them.
+func (m *mergedColumns) settled(t *catalog.Table) error {
+	for _, c := range t.Live {
+		e := m.conflicts[c.Name]
+		switch {
+		case e == nil:
+		case c.Generated != nil && c.Generated == e:
+			return sqlstate.New(sqlstate.InvalidColumnDefinition, "column %q inherits conflicting generation expressions", c.Name).
+				WithHint("To resolve the conflict, specify a generation expression explicitly.")
+		case c.Default == e:
+			return sqlstate.New(sqlstate.InvalidColumnDefinition, "column %q inherits conflicting default values", c.Name).
+				WithHint("To resolve the conflict, specify a default explicitly.")
+		}
+	}
+	return nil
+}
+
+// joinParents adds a table to the lists of its parents.
+func joinParents(x *change.Txn, t *catalog.Table, parents []catalog.ID) error {
+	for _, id := range parents {
+		p, err := x.MutableTable(id)
+		if err != nil {
+			return err
+		}
+		at, _ := slices.BinarySearch(p.InheritedBy, t.ID)
+		p.InheritedBy = slices.Insert(p.InheritedBy, at, t.ID)
+		if err := x.Catalog.Put(x.Ctx, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// LeaveParent removes a table from the list of a parent.
+func LeaveParent(x *change.Txn, id, parent catalog.ID) error {
+	p, err := x.MutableTable(parent)
+	if err != nil {
+		return err
+	}
+	p.InheritedBy = slices.DeleteFunc(p.InheritedBy, func(c catalog.ID) bool { return c == id })
+	return x.Catalog.Put(x.Ctx, p)
+}
+
+// changesParents returns an error if ALTER TABLE ... INHERIT and NO INHERIT are not possible.
+func (a *Alteration) changesParents() error {
+	switch {
+	case a.T.Parent != 0:
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot change inheritance of a partition")
+	case a.T.Partitioned():
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot change inheritance of partitioned table")
+	}
+	return nil
+}
+
+// addParent executes ALTER TABLE ... INHERIT.
+func (a *Alteration) addParent(name ast.ObjectName) error {
+	x, t := a.Txn, a.T
+	if err := a.changesParents(); err != nil {
+		return err
+	}
+	p, err := inheritanceParent(x, name, t.Persistence == 't')
+	if err != nil {
+		return err
+	}
+	if slices.Contains(t.InheritsFrom, p.ID) {
+		return inheritedTwice(p)
+	}
+	if x.Catalog.IsOrInherits(p.ID, t.ID) {
+		return catalog.CircularInheritance(&t.Header, &p.Header)
+	}
+	for _, g := range t.Triggers {
+		if g.Type&catalog.TriggerRow != 0 && (g.OldTable != "" || g.NewTable != "") {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "trigger %q prevents table %q from becoming an inheritance child", g.Name, t.Name).
+				WithDetail("ROW triggers with transition tables are not supported in inheritance hierarchies.")
+		}
+	}
+	if err := hasAllOf(x, p, t); err != nil {
+		return err
+	}
+	t.InheritsFrom = append(slices.Clip(t.InheritsFrom), p.ID)
+	return joinParents(x, t, []catalog.ID{p.ID})
+}
+
+// dropParent executes ALTER TABLE ... NO INHERIT.
+func (a *Alteration) dropParent(name ast.ObjectName) error {
+	x, t := a.Txn, a.T
+	if err := a.changesParents(); err != nil {
+		return err
+	}
+	p, err := x.Catalog.ResolveTable(x.Ctx, bind.ObjectName(name))
+	if err != nil {
+		return change.Unplaced(err)
+	}
+	if !slices.Contains(t.InheritsFrom, p.ID) {
+		return sqlstate.New(sqlstate.UndefinedTable, "relation %q is not a parent of relation %q", p.Name, t.Name)
+	}
+	t.InheritsFrom = slices.DeleteFunc(slices.Clone(t.InheritsFrom), func(id catalog.ID) bool { return id == p.ID })
+	keepOwn(x, t)
+	return LeaveParent(x, t.ID, p.ID)
+}
+
+// keepOwn marks the columns and constraints of t as its own if no parent has them any more.
+func keepOwn(x *change.Txn, t *catalog.Table) {
+	for i := range t.Columns {
+		if c := &t.Columns[i]; c.NotLocal && !c.Dropped && x.Catalog.ColumnParents(t, c.Name) == 0 {
+			c.NotLocal = false
+		}
+	}
+	for i := range t.Checks {
+		if k := &t.Checks[i]; k.NotLocal && x.Catalog.CheckParents(t, k.Name) == 0 {
+			k.NotLocal = false
+		}
+	}
+}
+
+// alterDescendants repeats the actions of ALTER TABLE on the tables that inherit from a table. before is the table as it was
+// before the statement.
+func alterDescendants(x *change.Txn, stmt *ast.AlterTable, before *catalog.Table) error {
+	var actions []*ast.AlterAction
+	for _, act := range stmt.Actions {
+		if act.Kind != ast.AddConstraint || act.Table.Kind != ast.ConstraintPrimaryKey {
+			actions = append(actions, act)
+			continue
+		}
+		for _, c := range act.Table.Columns { // the key is not inherited, but NOT NULL is
+			actions = append(actions, &ast.AlterAction{Kind: ast.AlterColumnSetNotNull, Name: c.Text})
+		}
+	}
+	for _, id := range x.Descendants(before.ID) {
+		r := recursion{x: x, stmt: stmt, before: before}
+		if err := r.alterChild(id, actions); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// nowOwn calls mark, which marks a column or constraint of a table as its own.
+func nowOwn(x *change.Txn, id catalog.ID, mark func(t *catalog.Table)) error {
+	if _, err := x.Child(id, x.RequireOwner); err != nil {
+		return err
+	}
+	t, err := x.MutableTable(id)
+	if err != nil {
+		return err
+	}
+	mark(t)
+	return x.Catalog.Put(x.Ctx, t)
+}
+
+// inheritChecks adds the check constraints that the parents of a table have and the table lacks. root is the table that the
+// statement names, as it was before the statement.
+func inheritChecks(x *change.Txn, id catalog.ID, root *catalog.Table) error {
+	now := x.Catalog.Table(root.ID)
+	isNew := func(k catalog.Check) bool {
+		same := func(o catalog.Check) bool { return o.Name == k.Name }
+		return !slices.ContainsFunc(root.Checks, same) && slices.ContainsFunc(now.Checks, same)
+	}
+	var a *Alteration
+	for _, p := range x.Catalog.ParentsOf(x.Catalog.Table(id)) {
+		for _, k := range p.Checks {
+			if k.NoInherit || !isNew(k) {
+				continue
+			}
+			if a == nil {
+				_, err := x.Child(id, x.RequireOwner)
+				if err != nil {
+					return err
+				}
+				if a, err = alteration(x, id); err != nil {
+					return err
+				}
+			}
+			k.Expr = *tabledef.Moved(&k.Expr, p, a.T)
+			if i := slices.IndexFunc(a.T.Checks, func(o catalog.Check) bool { return o.Name == k.Name }); i >= 0 {
+				if err := tabledef.MergeCheck(x, a.T, &a.T.Checks[i], &k, false); err != nil {
+					return err
+				}
+				continue
+			}
+			if change.ConstraintNamed(a.T, k.Name) {
+				return tabledef.DuplicateConstraint(a.T, k.Name)
+			}
+			var err error
+			if k.OID, err = x.NewID(); err != nil {
+				return err
+			}
+			k.NotLocal, k.Comment = true, ""
+			a.T.Checks = append(a.T.Checks, k)
+			if !k.NotValid {
+				a.check.Checks = append(a.check.Checks, backfill.Check{Name: k.Name})
+				if err := a.rebind(&a.check.Checks[len(a.check.Checks)-1]); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	if a == nil {
+		return nil
+	}
+	return a.finish()
+}

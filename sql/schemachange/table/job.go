@@ -1,0 +1,78 @@
+package table
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/guard"
+	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// otherPoll is the interval at which a statement checks its job after another process has claimed it.
+const otherPoll = 200 * time.Millisecond
+
+// CleanupTimeout limits the cleanup after a failed statement.
+const CleanupTimeout = 30 * time.Second
+
+// RunJob runs a job that builds an index or validates a constraint, from its last saved state. If it fails, the incomplete object
+// is removed. If the process is stopping, the object stays and another process continues.
+func RunJob(ctx context.Context, e *change.Node, j *job.Job) error {
+	work, undo := fillIndex, removeIndex
+	if j.Kind == job.Constraint {
+		work, undo = validateConstraint, removeConstraint
+	}
+	var memory change.Share
+	if e.Config.JobMemory != nil {
+		memory = e.Config.JobMemory()
+		defer memory.Forget()
+	}
+	var err error = sqlstate.New(sqlstate.QueryCanceled, "job %d was cancelled", j.ID)
+	if j.Status != job.Cancelling {
+		err = guard.Run(func() error {
+			return j.Work(ctx, func() error { return work(ctx, e, j, memory) })
+		})
+	}
+	if err == nil || e.Ctx.Err() != nil {
+		return err
+	}
+	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), CleanupTimeout)
+	defer cancel()
+	if uerr := undo(clean, e, j); uerr != nil && !errors.Is(uerr, job.ErrTaken) {
+		e.Log.Warn("a failed schema change cannot be undone yet, so its incomplete index or constraint remains; the node retries", "job", j.ID, "table", j.Table, "object", j.Object, "error", uerr)
+	}
+	return err
+}
+
+// afterStep handles the error of a step of a job. It returns more = true if the job continues with the next step, or repeats a
+// step whose outcome is unknown. If another process has the job, it waits until done returns true.
+func afterStep(ctx context.Context, e *change.Node, err error, done func() (bool, error)) (more bool, _ error) {
+	switch {
+	case err == nil:
+		return true, nil
+	case errors.Is(err, job.ErrTaken):
+		return false, awaitOther(ctx, e, done)
+	case kv.IsAmbiguous(err):
+		return true, e.Config.Source.Refresh(ctx)
+	}
+	return false, err
+}
+
+// awaitOther waits until another process has finished a job.
+func awaitOther(ctx context.Context, e *change.Node, done func() (bool, error)) error {
+	for {
+		if err := e.Config.Source.Refresh(ctx); err != nil {
+			return err
+		}
+		if ok, err := done(); ok || err != nil {
+			return err
+		}
+		if kv.Sleep(ctx, otherPoll/2+rand.N(otherPoll)) != nil {
+			return context.Cause(ctx)
+		}
+	}
+}

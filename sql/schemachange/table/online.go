@@ -1,0 +1,306 @@
+package table
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// This file has the first steps of online changes: CREATE INDEX and adding a constraint while others use the table. The other
+// steps run as a job (indexjob.go, constraintjob.go).
+
+// errNotOptimistic ends an optimistic build of an index.
+var errNotOptimistic = errors.New("schemachange: the index needs an online build")
+
+// createIndexOptimistically builds an index as if nobody wrote the table, which is the case after a load. This is several times
+// faster than an online build. It takes the schema lock only at the end, and then verifies that the rows have not changed. It
+// returns done = false if they have, or if the table stays in use. The caller then builds the index online.
+func createIndexOptimistically(x *change.Txn, stmt *ast.CreateIndex) (done bool, err error) {
+	attempts := 0
+	err = x.Apart(change.Mode{NoSchemaLocks: true, NoRoutines: true}, func(y *change.Txn) error {
+		if attempts++; attempts > 1 {
+			return errNotOptimistic
+		}
+		return buildIndex(y, stmt, func(t *catalog.Table) error {
+			_, err := y.In(change.Mode{LockWait: change.SmallSchemaLockWait}).MutableTable(t.ID)
+			if change.TableInUse(err) {
+				return errNotOptimistic
+			}
+			return err
+		})
+	})
+	if err == errNotOptimistic || err == change.ErrNeedsSession {
+		return false, nil
+	}
+	return true, err
+}
+
+// Begin runs fn, which executes the first step of a job and returns the job. Then it runs the job.
+func Begin(x *change.Txn, fn func(y *change.Txn) (*job.Job, error)) error {
+	var j *job.Job
+	err := x.Apart(change.Mode{NoSchemaLocks: true, NoRoutines: true}, func(y *change.Txn) (err error) {
+		if j != nil {
+			x.Node.Queue.Release(j) // the job of an earlier attempt
+			j = nil
+		}
+		j, err = fn(y)
+		if j == nil || err != nil {
+			return err
+		}
+		return y.Catalog.Txn().Put(y.Ctx, j.Key(), j.Encode())
+	})
+	if j == nil {
+		return err
+	}
+	defer x.Node.Queue.Release(j)
+	if err != nil {
+		return err
+	}
+	return RunJob(x.Ctx, x.Node, j)
+}
+
+// createIndexOnline builds an index while others write. If the index calls user-defined functions, it is built under a schema
+// lock instead.
+func createIndexOnline(x *change.Txn, stmt *ast.CreateIndex) error {
+	err := Begin(x, func(y *change.Txn) (*job.Job, error) {
+		t, _, err := defineIndex(y, stmt)
+		if t == nil || err != nil {
+			return nil, err
+		}
+		return Attach(y, t, 0)
+	})
+	if err == change.ErrNeedsSession && !stmt.Concurrently {
+		return CreateIndexLocked(x, stmt)
+	}
+	return err
+}
+
+// Attach sets the state of the last index of t, which is new, to delete-only and returns a job that builds it.
+func Attach(x *change.Txn, t *catalog.Table, flags job.Flags) (*job.Job, error) {
+	ix := &t.Indexes[len(t.Indexes)-1]
+	ix.State = catalog.IndexDeleteOnly
+	j, err := x.Node.Queue.New(x.Ctx, job.Index)
+	if err != nil {
+		return nil, err
+	}
+	j.Table, j.Object, j.Flags = t.ID, ix.OID, flags
+	return j, x.Catalog.Put(x.Ctx, t)
+}
+
+// runsOnline reports whether an action of ALTER TABLE can be executed online. An action that also changes other tables cannot.
+func runsOnline(t *catalog.Table, act *ast.AlterAction) bool {
+	if t.Partitioned() {
+		return false
+	}
+	switch act.Kind {
+	case ast.ValidateConstraint:
+		return len(t.InheritedBy) == 0
+	case ast.AddConstraint:
+		switch k := act.Table; k.Kind {
+		case ast.ConstraintUnique:
+			return k.UsingIndex == "" && !k.Deferral.Deferrable && !k.Deferral.Deferred
+		case ast.ConstraintForeignKey:
+			return !k.NotValid
+		case ast.ConstraintCheck:
+			// If a constraint with this name exists, the new one is merged with it or refused. Neither needs a validation.
+			merges := slices.ContainsFunc(t.Checks, func(o catalog.Check) bool { return o.Name == k.Name })
+			return !k.NotValid && !merges && len(t.InheritedBy) == 0
+		}
+	}
+	return false
+}
+
+// alterOnline executes an action for which runsOnline returns true, while others write. If the constraint calls
+// user-defined functions, the action runs under a schema lock instead.
+func alterOnline(x *change.Txn, stmt *ast.AlterTable, id catalog.ID) error {
+	err := Begin(x, func(y *change.Txn) (*job.Job, error) {
+		t, err := y.LockTable(id)
+		if err != nil {
+			return nil, err
+		}
+		if err := y.RequireOwner(t); err != nil {
+			return nil, err
+		}
+		act := stmt.Actions[0]
+		if act.Kind == ast.ValidateConstraint {
+			return newValidation(y, t, act.Name)
+		}
+		k := *act.Table
+		k.NotValid = true
+		var oid catalog.ID
+		switch k.Kind {
+		case ast.ConstraintUnique:
+			if err := tabledef.AddKey(y, t, &k); err != nil {
+				return nil, err
+			}
+			ix := &t.Indexes[len(t.Indexes)-1]
+			ix.Constraint, ix.ConstraintOID = 0, 0 // the index becomes a constraint when it is complete
+			return Attach(y, t, job.Unique)
+		case ast.ConstraintCheck:
+			name, err := tabledef.AddCheck(y, t, k.Name, k.Expr, k.NoInherit, true)
+			if err != nil {
+				return nil, err
+			}
+			added := slices.IndexFunc(t.Checks, func(k catalog.Check) bool { return k.Name == name })
+			if err := jobMayValidate(y, t, &t.Checks[added]); err != nil {
+				return nil, err
+			}
+			oid = t.Checks[added].OID
+		default:
+			fk, err := tabledef.AddForeignKey(y, t, &k)
+			if err != nil {
+				return nil, err
+			}
+			oid = fk.OID
+		}
+		j, err := y.Node.Queue.New(y.Ctx, job.Constraint)
+		if err != nil {
+			return nil, err
+		}
+		j.Table, j.Object, j.Flags = t.ID, oid, job.Drop
+		return j, y.Catalog.Put(y.Ctx, t)
+	})
+	if err == change.ErrNeedsSession {
+		return AlterLocked(x, stmt, id, fromStatement)
+	}
+	return err
+}
+
+// jobMayValidate checks the privileges to evaluate a constraint. It returns errNeedsSession if a job cannot call its functions. A
+// job has the privileges of the table's owner, who may lack some of the session's.
+func jobMayValidate(x *change.Txn, t *catalog.Table, k *catalog.Check) error {
+	if _, err := x.BindStored(t, "check constraints", k.Expr.SQL); err != nil {
+		return err
+	}
+	bound, err := x.Node.RowHost(x.Ctx, x.Catalog, t, nil).Bind(t, "check constraints", k.Expr.SQL)
+	if err != nil || change.CallsRoutines(bound[0]) {
+		return change.ErrNeedsSession
+	}
+	return nil
+}
+
+// newValidation returns the job of VALIDATE CONSTRAINT, or nil if there is nothing to do.
+func newValidation(x *change.Txn, t *catalog.Table, name string) (*job.Job, error) {
+	var oid catalog.ID
+	valid, found := false, false
+	for i := range t.Checks {
+		if k := &t.Checks[i]; k.Name == name {
+			oid, valid, found = k.OID, !k.NotValid, true
+			if valid {
+				continue
+			}
+			if err := jobMayValidate(x, t, k); err != nil {
+				return nil, err
+			}
+		}
+	}
+	for i := range t.ForeignKeys {
+		if fk := &t.ForeignKeys[i]; fk.Name == name {
+			oid, valid, found = fk.OID, !fk.NotValid, true
+		}
+	}
+	if !found {
+		if ix := t.IndexByName(name); ix != nil && ix.Constraint != 0 {
+			return nil, sqlstate.New(sqlstate.WrongObjectType, "constraint %q of relation %q is not a foreign key or check constraint", name, t.Name)
+		}
+		return nil, sqlstate.New(sqlstate.UndefinedObject, "constraint %q of relation %q does not exist", name, t.Name)
+	}
+	if valid {
+		return nil, nil
+	}
+	j, err := x.Node.Queue.New(x.Ctx, job.Constraint)
+	if err != nil {
+		return nil, err
+	}
+	j.Table, j.Object = t.ID, oid
+	return j, nil
+}
+
+// onlineHost implements backfill.OnlineHost for the job of an index.
+type onlineHost struct {
+	e      *change.Node
+	job    *job.Job
+	memory change.Share // may be nil
+}
+
+func (h onlineHost) Version() (*catalog.Table, *catalog.Index, error) { return IndexOf(h.e, h.job) }
+
+func (h onlineHost) Host(ctx context.Context, t *catalog.Table) backfill.Host {
+	return h.e.WorkOn(ctx, t, 0, h.memory).Rows()
+}
+
+func (h onlineHost) Save(ctx context.Context) error { return h.e.Queue.Save(ctx, h.job) }
+
+func (h onlineHost) Run(ctx context.Context, t *catalog.Table, fn func(context.Context, catalog.Txn) error) (current bool, err error) {
+	if h.memory == nil {
+		return h.e.RunUsing(ctx, t, 0, fn)
+	}
+	defer h.memory.Close()
+	return h.e.RunUsing(ctx, t, 0, func(ctx context.Context, txn catalog.Txn) error {
+		h.memory.Close() // the writes of an earlier attempt
+		return fn(ctx, countedTxn{txn, h.memory})
+	})
+}
+
+// countedTxn counts the memory of the writes that a transaction buffers.
+type countedTxn struct {
+	catalog.Txn
+	memory change.Account
+}
+
+func (t countedTxn) Put(ctx context.Context, key, value []byte) error {
+	if err := t.memory.Grow(backfill.BufferedBytes(key, value)); err != nil {
+		return err
+	}
+	return t.Txn.Put(ctx, key, value)
+}
+
+// rewriteRows writes all rows again, in the layout of the new version of the table. The new data are stored under new index IDs.
+func (a *Alteration) rewriteRows() error {
+	x, t := a.Txn, a.T
+	r := backfill.Rewrite{Old: a.old, New: t, Conditions: &a.check, Compute: map[catalog.AttNum]expr.Expr{}, Generated: map[catalog.AttNum]expr.Expr{}}
+	for n, e := range a.compute {
+		if c := t.Column(n); c != nil && !c.Dropped {
+			r.Compute[n] = e
+		}
+	}
+	for i := range t.Columns {
+		c := &t.Columns[i]
+		if c.Dropped || c.Generated == nil {
+			continue
+		}
+		// An unchanged generated column keeps its values, because the columns that it depends on cannot have changed.
+		if was := a.old.Column(c.Num); was != nil && was.Generated != nil && was.Type.Identical(c.Type) {
+			continue
+		}
+		bound, err := x.BindStored(t, "column generation expressions", c.Generated.SQL)
+		if err != nil {
+			return err
+		}
+		if r.Generated[c.Num], err = expr.NewAssignment(x.Session.EvalContext().Settings, bound[0], c.Type, c.Name); err != nil {
+			return err
+		}
+	}
+	// The ordinals of columns may have changed since the checks were bound.
+	for i := range a.check.Checks {
+		if err := a.rebind(&a.check.Checks[i]); err != nil {
+			return err
+		}
+	}
+	if err := x.Renumber(t); err != nil {
+		return err
+	}
+	for i := range t.Columns {
+		t.Columns[i].Missing = nil
+	}
+	return r.Run(x.Ctx, x.Rows())
+}

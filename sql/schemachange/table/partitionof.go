@@ -1,0 +1,462 @@
+package table
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/partitioning"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// partitionParent returns the parent of a new partition, for modification.
+func partitionParent(x *change.Txn, name ast.ObjectName, temporary bool) (*catalog.Table, error) {
+	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(name))
+	if err != nil {
+		return nil, change.Unplaced(err)
+	}
+	t, ok := rel.(*catalog.Table)
+	if !ok || !t.Partitioned() {
+		return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "%q is not partitioned", rel.Head().Name)
+	}
+	if err := x.RequireOwner(t); err != nil {
+		return nil, err
+	}
+	if err := samePersistence("create", t, temporary); err != nil {
+		return nil, err
+	}
+	return x.MutableTable(t.ID)
+}
+
+// samePersistence returns an error if only one of the parent and the partition is temporary.
+func samePersistence(verb string, parent *catalog.Table, temporary bool) error {
+	if parentTemp := parent.Persistence == 't'; parentTemp != temporary {
+		if temporary {
+			return sqlstate.New(sqlstate.WrongObjectType, "cannot %s a temporary relation as partition of permanent relation %q", verb, parent.Name)
+		}
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot %s a permanent relation as partition of temporary relation %q", verb, parent.Name)
+	}
+	return nil
+}
+
+// takeColumns copies the columns of the parent to a new partition.
+func takeColumns(x *change.Txn, parent, t *catalog.Table) error {
+	for _, c := range parent.Live {
+		own := *c
+		own.Num, own.Comment, own.Missing = catalog.AttNum(len(t.Columns)+1), "", nil
+		if own.Identity != 0 { // identity values are generated only for rows inserted through the parent
+			own.Identity, own.Sequence, own.Default = 0, 0, nil
+		}
+		own.DefaultOID = 0
+		if own.Default != nil || own.Generated != nil {
+			var err error
+			if own.DefaultOID, err = x.NewID(); err != nil {
+				return err
+			}
+		}
+		t.Columns = append(t.Columns, own)
+	}
+	for i := range t.Columns {
+		t.Columns[i].Generated = tabledef.Moved(t.Columns[i].Generated, parent, t)
+	}
+	return nil
+}
+
+// columnOptions applies the column options of PARTITION OF and returns the constraints among them.
+func columnOptions(x *change.Txn, t *catalog.Table, def *ast.ColumnDef) ([]*ast.TableConstraint, error) {
+	c, _, ok := t.ColumnByName(def.Name)
+	if !ok {
+		return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q does not exist", def.Name)
+	}
+	var out []*ast.TableConstraint
+	for _, k := range def.Constraints {
+		tk := &ast.TableConstraint{Pos: k.Pos, Name: k.Name, Kind: k.Kind, NullsNotDistinct: k.NullsNotDistinct, NoInherit: k.NoInherit, With: k.With,
+			Columns: []ast.Name{{Pos: k.Pos, Text: c.Name}}, Expr: k.Expr, References: k.References, Deferral: k.Deferral}
+		switch k.Kind {
+		case ast.ConstraintNull:
+		case ast.ConstraintNotNull:
+			c.NotNull = true
+		case ast.ConstraintDefault:
+			if err := x.SetDefault(c, k.Expr); err != nil {
+				return nil, err
+			}
+		case ast.ConstraintCheck, ast.ConstraintUnique, ast.ConstraintPrimaryKey, ast.ConstraintForeignKey:
+			out = append(out, tk)
+		default:
+			return nil, change.UnsupportedAt(k.Pos, "this option for a column of a partition")
+		}
+	}
+	return out, nil
+}
+
+// createPartition executes CREATE TABLE ... PARTITION OF.
+func createPartition(x *change.Txn, t, parent *catalog.Table, stmt *ast.CreateTable) error {
+	if err := takeColumns(x, parent, t); err != nil {
+		return err
+	}
+	var constraints []*ast.TableConstraint
+	given := map[string]bool{}
+	for _, el := range stmt.Elements {
+		switch el := el.(type) {
+		case *ast.ColumnDef:
+			if given[el.Name] {
+				return sqlstate.New(sqlstate.DuplicateColumn, "column %q specified more than once", el.Name)
+			}
+			given[el.Name] = true
+			more, err := columnOptions(x, t, el)
+			if err != nil {
+				return err
+			}
+			constraints = append(constraints, more...)
+		case *ast.TableConstraint:
+			constraints = append(constraints, el)
+		}
+	}
+	p, at, err := tabledef.PartitionBound(x, parent, t.Name, stmt.PartOf)
+	if err != nil {
+		return err
+	}
+	if stmt.Partition != nil {
+		var generated []string
+		for _, c := range t.Columns {
+			if c.Generated != nil {
+				generated = append(generated, c.Name)
+			}
+		}
+		if err := tabledef.PartitionBy(x, t, stmt.Partition, generated); err != nil {
+			return err
+		}
+	}
+	t.Parent = parent.ID
+	if err := tabledef.CheckPlacement(x, nil, t); err != nil {
+		return err
+	}
+	a := &Alteration{Txn: x, T: t, old: t}
+	if err := a.inherit(parent, nil); err != nil {
+		return err
+	}
+	if err := Finish(x, t, nil, constraints); err != nil {
+		return err
+	}
+	for _, fk := range a.parts {
+		if err := a.addForeignKeyPart(fk); err != nil {
+			return err
+		}
+	}
+	if err := x.Catalog.Put(x.Ctx, t); err != nil {
+		return err
+	}
+	if parent, err = x.MutableTable(parent.ID); err != nil { // a foreign key of the partition may have changed the parent
+		return err
+	}
+	return addPartition(x, parent, t, p, at)
+}
+
+// addPartition adds a partition to the descriptor of its parent.
+func addPartition(x *change.Txn, parent, t *catalog.Table, p catalog.Partition, at int) error {
+	p.Table = t.ID
+	was := parent.DefaultPartition()
+	parent.Partitioning.Partitions = slices.Insert(parent.Partitioning.Partitions, at, p)
+	if was != 0 {
+		if err := leavesDefault(x, parent, x.Catalog.Table(was), at); err != nil {
+			return err
+		}
+	}
+	return x.Catalog.Put(x.Ctx, parent)
+}
+
+// finder returns a function that finds the partition of parent for a row of t.
+func finder(x *change.Txn, parent, t *catalog.Table) (func(types.Row) (int, error), error) {
+	scheme, err := partitioning.Router(parent, x.Session.EvalContext())
+	if err != nil {
+		return nil, err
+	}
+	keys := make([]expr.Expr, len(parent.Partitioning.Keys))
+	for i, k := range parent.Partitioning.Keys {
+		if k.Expr == nil {
+			keys[i] = &expr.ColumnRef{Ordinal: parent.MustOrdinal(k.Num), T: k.Type}
+			continue
+		}
+		bound, err := x.BindStored(parent, "partition key expressions", k.Expr.SQL)
+		if err != nil {
+			return nil, err
+		}
+		keys[i] = bound[0]
+	}
+	ec, key := x.Session.EvalContext(), make([]types.Datum, len(keys))
+	ords, row := t.ColumnsIn(parent), make(types.Row, len(parent.Columns))
+	return func(own types.Row) (int, error) {
+		for i, ord := range ords {
+			if ord >= 0 {
+				row[i] = own[ord]
+			}
+		}
+		for i, k := range keys {
+			var err error
+			if key[i], err = k.Eval(ec, row); err != nil {
+				return 0, err
+			}
+		}
+		return scheme.Route(key)
+	}, nil
+}
+
+// leavesDefault returns an error if the default partition contains rows that belong to a new partition. at is the position of the
+// new partition in the list of partitions.
+func leavesDefault(x *change.Txn, parent, def *catalog.Table, at int) error {
+	return x.EachLeaf(def, func(leaf *catalog.Table) error {
+		if err := x.SchemaLock(leaf.ID); err != nil {
+			return err
+		}
+		find, err := finder(x, parent, leaf)
+		if err != nil {
+			return err
+		}
+		return backfill.Scan(x.Ctx, x.Catalog.Txn(), leaf, func(row types.Row) error {
+			got, err := find(row)
+			if err != nil || got != at {
+				return err
+			}
+			e := sqlstate.New(sqlstate.CheckViolation, "updated partition constraint for default partition %q would be violated by some row", def.Name)
+			e.Schema, e.Table = x.Catalog.SchemaName(def.Schema), def.Name
+			return e
+		})
+	})
+}
+
+// verifyPartition returns an error if a row of t does not belong to the new partition p. at is the position of p in the parent's
+// list of partitions.
+func verifyPartition(x *change.Txn, parent, t *catalog.Table, p catalog.Partition, at int) error {
+	p.Table = t.ID
+	next := parent.Clone().(*catalog.Table)
+	next.Partitioning.Partitions = slices.Insert(next.Partitioning.Partitions, at, p)
+	return x.EachLeaf(t, func(leaf *catalog.Table) error { return VerifyBounds(x, next, t, leaf) })
+}
+
+// VerifyBounds returns an error if a row of leaf does not belong to the partition t of parent, or to one of parent's ancestors.
+func VerifyBounds(x *change.Txn, parent, t, leaf *catalog.Table) error {
+	for up, below := parent, t; up != nil; up, below = x.Catalog.Table(up.Parent), up {
+		find, err := finder(x, up, leaf)
+		if err != nil {
+			return err
+		}
+		want := slices.IndexFunc(up.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Table == below.ID })
+		if err := backfill.Scan(x.Ctx, x.Catalog.Txn(), leaf, func(row types.Row) error {
+			got, err := find(row)
+			if err != nil || got == want {
+				return err
+			}
+			e := sqlstate.New(sqlstate.CheckViolation, "partition constraint of relation %q is violated by some row", leaf.Name)
+			e.Schema, e.Table = x.Catalog.SchemaName(leaf.Schema), leaf.Name
+			return e
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// AttachPartition executes ALTER TABLE ... ATTACH PARTITION. It verifies the rows while others use the parent, and locks the
+// parent only for the last step. If there is a default partition, it locks the parent from the start.
+func AttachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
+	if act.Bound == nil { // the parser accepts this for indexes
+		return sqlstate.New(sqlstate.SyntaxError, "syntax error at end of input")
+	}
+	parent, err := x.LockTable(id) // excludes other schema changes, but not the users of the table
+	if err != nil {
+		return err
+	}
+	if !parent.Partitioned() {
+		return notPartitioned(parent)
+	}
+	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(act.Ref))
+	if err != nil {
+		return change.Unplaced(err)
+	}
+	old, ok := rel.(*catalog.Table)
+	if !ok || old.Materialized() {
+		return sqlstate.New(sqlstate.WrongObjectType, "ALTER action ATTACH PARTITION cannot be performed on relation %q", rel.Head().Name).
+			WithDetail("This operation is not supported for %ss.", catalog.KindName(rel))
+	}
+	if err := x.RequireOwner(old); err != nil {
+		return err
+	}
+	if old.Partitioned() {
+		if _, err := x.LockFamily(old.ID); err != nil {
+			return err
+		}
+	}
+	if old, err = x.LockTable(old.ID); err != nil {
+		return err
+	}
+	if old.Parent != 0 {
+		return sqlstate.New(sqlstate.WrongObjectType, "%q is already a partition", old.Name)
+	}
+	switch {
+	case old.OfType != 0:
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot attach a typed table as partition")
+	case len(old.InheritsFrom) > 0:
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot attach inheritance child as partition")
+	case len(old.InheritedBy) > 0:
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot attach inheritance parent as partition")
+	}
+	// Verify this before the change, because the walks over partitions below do not expect a cycle.
+	below := *old
+	below.Parent = id
+	if err := x.Catalog.CheckAcyclic(x.Ctx, old, &below); err != nil {
+		return err
+	}
+	for _, fk := range parent.ForeignKeys {
+		if fk.RefTable == old.ID {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot attach table %q as a partition because it is referenced by foreign key %q", old.Name, fk.Name)
+		}
+	}
+	if err := samePersistence("attach", parent, old.Persistence == 't'); err != nil {
+		return err
+	}
+	a, err := alteration(x, old.ID)
+	if err != nil {
+		return err
+	}
+	p, at, err := tabledef.PartitionBound(x, parent, old.Name, act.Bound)
+	if err != nil {
+		return err
+	}
+	if err := fits(x, parent, a.T); err != nil {
+		return err
+	}
+	if err := verifyPartition(x, parent, a.old, p, at); err != nil {
+		return err
+	}
+	if parent, err = x.MutableTable(id); err != nil {
+		return err
+	}
+	a.T.Parent = id
+	if err := tabledef.CheckHeirs(x, old, a.T, true); err != nil {
+		return err
+	}
+	if err := a.inherit(parent, nil); err != nil {
+		return err
+	}
+	if err := a.finish(); err != nil {
+		return err
+	}
+	if err := PassDown(x, a.old); err != nil {
+		return err
+	}
+	if parent, err = x.MutableTable(id); err != nil { // a foreign key of the partition may have changed the parent
+		return err
+	}
+	return addPartition(x, parent, a.T, p, at)
+}
+
+func notPartitioned(t *catalog.Table) error {
+	return sqlstate.New(sqlstate.InvalidObjectDefinition, "table %q is not partitioned", t.Name)
+}
+
+// fits returns an error if a table cannot become a partition of parent, because its columns differ or a constraint is missing.
+func fits(x *change.Txn, parent, t *catalog.Table) error {
+	for _, c := range t.Live {
+		if o, _, ok := parent.ColumnByName(c.Name); !ok || o.Hidden {
+			return sqlstate.New(sqlstate.DatatypeMismatch, "table %q contains column %q not found in parent %q", t.Name, c.Name, parent.Name).
+				WithDetail("The new partition may contain only the columns present in parent.")
+		}
+	}
+	for _, g := range t.Triggers {
+		if g.Type&catalog.TriggerRow != 0 && (g.OldTable != "" || g.NewTable != "") {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "trigger %q prevents table %q from becoming a partition", g.Name, t.Name).
+				WithDetail("ROW triggers with transition tables are not supported on partitions.")
+		}
+	}
+	return hasAllOf(x, parent, t)
+}
+
+// hasAllOf returns an error if a table cannot become a child of parent, because it lacks a column or a check constraint.
+func hasAllOf(x *change.Txn, parent, t *catalog.Table) error {
+	for _, c := range parent.Live {
+		own, _, ok := t.ColumnByName(c.Name)
+		switch {
+		case !ok:
+			return sqlstate.New(sqlstate.DatatypeMismatch, "child table is missing column %q", c.Name)
+		case !own.Type.Same(c.Type) || own.Type.Typmod != c.Type.Typmod:
+			return sqlstate.New(sqlstate.DatatypeMismatch, "child table %q has different type for column %q", t.Name, c.Name)
+		case own.Collation != c.Collation:
+			return sqlstate.New(sqlstate.CollationMismatch, "child table %q has different collation for column %q", t.Name, c.Name)
+		case c.NotNull && !own.NotNull:
+			return sqlstate.New(sqlstate.DatatypeMismatch, "column %q in child table must be marked NOT NULL", c.Name)
+		case c.Generated != nil && own.Generated == nil:
+			return sqlstate.New(sqlstate.DatatypeMismatch, "column %q in child table must be a generated column", c.Name)
+		case c.Generated != nil && own.Generated.SQL != tabledef.Moved(c.Generated, parent, t).SQL:
+			return sqlstate.New(sqlstate.DatatypeMismatch, "column %q in child table has a conflicting generation expression", c.Name)
+		}
+	}
+	for _, k := range parent.Checks {
+		i := slices.IndexFunc(t.Checks, func(o catalog.Check) bool { return o.Name == k.Name })
+		switch {
+		case k.NoInherit:
+		case i < 0:
+			return sqlstate.New(sqlstate.DatatypeMismatch, "child table is missing constraint %q", k.Name)
+		case t.Checks[i].Expr.SQL != tabledef.Moved(&k.Expr, parent, t).SQL:
+			return sqlstate.New(sqlstate.DatatypeMismatch, "child table %q has different definition for check constraint %q", t.Name, k.Name)
+		case t.Checks[i].NoInherit:
+			return sqlstate.New(sqlstate.InvalidObjectDefinition, "constraint %q conflicts with non-inherited constraint on child table %q", k.Name, t.Name)
+		case t.Checks[i].NotValid && !k.NotValid:
+			return sqlstate.New(sqlstate.InvalidObjectDefinition, "constraint %q conflicts with NOT VALID constraint on child table %q", k.Name, t.Name)
+		}
+	}
+	return nil
+}
+
+// attachIndex executes ALTER INDEX ... ATTACH PARTITION. Dumps use it to connect the indexes of partitions to the parent's index.
+func attachIndex(x *change.Txn, parent *catalog.Table, px *catalog.Index, act *ast.AlterAction) error {
+	if !parent.Partitioned() {
+		return sqlstate.New(sqlstate.WrongObjectType, "ALTER action ATTACH PARTITION cannot be performed on relation %q", px.Name).
+			WithDetail("This operation is not supported for indexes.")
+	}
+	name := bind.ObjectName(act.Ref)
+	old, ix, err := x.Catalog.ResolveIndex(x.Ctx, name)
+	if err != nil {
+		return err
+	}
+	if ix == nil {
+		if oid, err := x.Catalog.LookupOID(x.Ctx, name); err != nil {
+			return err
+		} else if oid != 0 {
+			return sqlstate.New(sqlstate.InvalidObjectDefinition, "%q is not an index", name.Name)
+		}
+		return change.Unplaced(catalog.UndefinedRelation(name))
+	}
+	if ix.Parent == px.OID {
+		return nil
+	}
+	refuse := func(code sqlstate.Code, why string, args ...any) error {
+		return sqlstate.New(code, "cannot attach index %q as a partition of index %q", ix.Name, px.Name).WithDetail(why, args...)
+	}
+	switch {
+	case ix.Parent != 0:
+		return refuse(sqlstate.ObjectNotInPrereqState, "Index %q is already attached to another index.", ix.Name)
+	case old.Parent != parent.ID:
+		return refuse(sqlstate.ObjectNotInPrereqState, "Index %q is not an index on any partition of table %q.", ix.Name, parent.Name)
+	case hasPart(old, px.OID):
+		return refuse(sqlstate.ObjectNotInPrereqState, "Another index is already attached for partition %q.", old.Name)
+	}
+	if err := x.RequireChild(old, x.RequireOwner); err != nil {
+		return err
+	}
+	t, err := x.MutableTable(old.ID)
+	if err != nil {
+		return err
+	}
+	own := t.IndexByOID(ix.OID)
+	if !tabledef.IsPart(parent, px, t, own) {
+		return refuse(sqlstate.InvalidObjectDefinition, "The index definitions do not match.")
+	}
+	own.Parent = px.OID
+	return x.Catalog.Put(x.Ctx, t)
+}

@@ -1,0 +1,466 @@
+package table
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/index"
+	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+)
+
+// A partition has its own copy of every index, foreign key, row trigger and check constraint of its parent. These copies are
+// called parts. The field Parent of a part contains the OID of the original. Check constraints are matched by name instead.
+//
+// Only inherit creates parts. If a table had a matching object before it was attached, that object becomes the part. A statement
+// that adds something to a partitioned table changes only this table, and then calls passDown.
+
+// alteration returns an alteration of the table with the given ID.
+func alteration(x *change.Txn, id catalog.ID) (*Alteration, error) {
+	t, err := x.MutableTable(id)
+	if err != nil {
+		return nil, err
+	}
+	a := &Alteration{Txn: x, T: t, old: t.Clone().(*catalog.Table), compute: map[catalog.AttNum]expr.Expr{}}
+	a.schema, _ = x.Catalog.ByID(t.Schema).(*catalog.Schema)
+	return a, nil
+}
+
+// PassDown adds missing parts to the partitions of a table, at all levels. before is the table as it was before the statement.
+// Indexes that already existed get no parts: if one has none, it was created with ON ONLY and waits for ALTER INDEX ... ATTACH
+// PARTITION.
+func PassDown(x *change.Txn, before *catalog.Table) error {
+	return passDownAs(x, before, x.RequireOwner, false)
+}
+
+// passDownAs is like passDown for a statement that needs another right on the partitions. If replace is set, the parts of triggers
+// replace triggers of the same name.
+func passDownAs(x *change.Txn, before *catalog.Table, right change.ChildRight, replace bool) error {
+	return eachPartition(x, before.ID, func(parent *catalog.Table, part catalog.ID) error {
+		if !lacksParts(x.Catalog.Table(part), parent, before) {
+			return nil
+		}
+		if _, err := x.Child(part, right); err != nil {
+			return err
+		}
+		a, err := alteration(x, part)
+		if err != nil {
+			return err
+		}
+		a.replacesTriggers = replace
+		if err := a.inherit(parent, before); err != nil {
+			return err
+		}
+		if err := a.finish(); err != nil {
+			return err
+		}
+		return passDownAs(x, a.old, right, replace)
+	})
+}
+
+// lacksParts reports whether inherit would change a partition.
+func lacksParts(t, parent, before *catalog.Table) bool {
+	for px := range parent.AllIndexes {
+		if lacksIndex(t, px, before) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(parent.Checks, func(k catalog.Check) bool {
+		return !k.NoInherit && !slices.ContainsFunc(t.Checks, func(o catalog.Check) bool { return o.Name == k.Name && o.Inherited })
+	}) || slices.ContainsFunc(parent.Triggers, func(g catalog.Trigger) bool { return lacksTrigger(t, &g) }) ||
+		slices.ContainsFunc(parent.ForeignKeys, func(fk catalog.ForeignKey) bool { return lacksForeignKey(t, &fk) })
+}
+
+func lacksIndex(t *catalog.Table, px *catalog.Index, before *catalog.Table) bool {
+	return !px.Hidden && !hasPart(t, px.OID) && (before == nil || before.IndexByOID(px.OID) == nil)
+}
+
+func lacksTrigger(t *catalog.Table, g *catalog.Trigger) bool {
+	return g.Type&catalog.TriggerRow != 0 && !slices.ContainsFunc(t.Triggers, func(o catalog.Trigger) bool { return o.Parent == g.OID })
+}
+
+func lacksForeignKey(t *catalog.Table, fk *catalog.ForeignKey) bool {
+	return !slices.ContainsFunc(t.ForeignKeys, func(o catalog.ForeignKey) bool { return o.Parent == fk.OID })
+}
+
+// eachPartition calls fn for the partitions in the current version of a table.
+func eachPartition(x *change.Txn, id catalog.ID, fn func(parent *catalog.Table, part catalog.ID) error) error {
+	t := x.Catalog.Table(id)
+	if t == nil || !t.Partitioned() {
+		return nil
+	}
+	for _, p := range t.Partitioning.Partitions {
+		if x.Catalog.Table(p.Table) == nil {
+			return change.ErrUnreadableChild(p.Table)
+		}
+		if err := fn(t, p.Table); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inherit adds missing parts to a partition. If the partition is not new, before is the parent as it was before the statement.
+func (a *Alteration) inherit(parent, before *catalog.Table) error {
+	if err := a.inheritIndexes(parent, before); err != nil {
+		return err
+	}
+	x, t := a.Txn, a.T
+	for _, k := range parent.Checks {
+		if k.NoInherit {
+			continue
+		}
+		if i := slices.IndexFunc(t.Checks, func(o catalog.Check) bool { return o.Name == k.Name }); i >= 0 {
+			t.Checks[i].Inherited = true
+			continue
+		}
+		var err error
+		if k.OID, err = x.NewID(); err != nil {
+			return err
+		}
+		k.Expr, k.Inherited, k.Comment = *tabledef.Moved(&k.Expr, parent, t), true, ""
+		t.Checks = append(t.Checks, k)
+		if !k.NotValid {
+			a.check.Checks = append(a.check.Checks, backfill.Check{Name: k.Name})
+			if err := a.rebind(&a.check.Checks[len(a.check.Checks)-1]); err != nil {
+				return err
+			}
+		}
+	}
+	if err := a.inheritTriggers(parent); err != nil {
+		return err
+	}
+	for _, fk := range parent.ForeignKeys {
+		a.inheritForeignKey(parent, fk)
+	}
+	return nil
+}
+
+func (a *Alteration) inheritIndexes(parent, before *catalog.Table) error {
+	x, t := a.Txn, a.T
+	for px := range parent.AllIndexes {
+		if !lacksIndex(t, px, before) {
+			continue
+		}
+		if ix := tabledef.SamePart(parent, px, t); ix != nil && (before != nil || catalog.IndexValid(x.Catalog.Table, t, ix)) {
+			ix.Parent = px.OID
+			continue
+		}
+		ix, err := tabledef.IndexPart(x, parent, px, t)
+		if err != nil {
+			return err
+		}
+		if ix.Constraint == 'p' {
+			if t.PrimaryKey() != nil {
+				return sqlstate.New(sqlstate.InvalidTableDefinition, "multiple primary keys for table %q are not allowed", t.Name)
+			}
+			for _, k := range ix.Columns {
+				if c := t.Column(k.Num); !c.NotNull {
+					c.NotNull = true
+					a.check.NotNull = append(a.check.NotNull, c.Num)
+				}
+			}
+			if ix.CanCluster() {
+				t.Primary = *ix
+				t.Columns = slices.DeleteFunc(t.Columns, func(c catalog.Column) bool { return c.Num == catalog.RowIDNum })
+				a.rewrite = true
+				continue
+			}
+		}
+		t.Indexes = append(t.Indexes, *ix)
+		a.indexes = append(a.indexes, ix.OID)
+	}
+	return nil
+}
+
+// hasPart reports whether a partition has its part of an index.
+func hasPart(t *catalog.Table, index catalog.ID) bool {
+	for ix := range t.AllIndexes {
+		if ix.Parent == index {
+			return true
+		}
+	}
+	return false
+}
+
+// createPartitionedIndex creates an index of a partitioned table. First it builds the indexes of large partitions online, one
+// after the other. Then it creates the index of the parent, which uses them as its parts. If that fails, it drops the indexes of
+// the partitions. After a crash these remain, and the next attempt uses them.
+func createPartitionedIndex(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) error {
+	var parts, made []*ast.CreateIndex
+	exists := false
+	err := x.Apart(change.Mode{}, func(y *change.Txn) (err error) { // a transaction, because newIndex allocates IDs
+		if parts = nil; stmt.Name != "" {
+			if ok, err := y.ClaimName(t.Schema, stmt.Name, stmt.IfNotExists); !ok {
+				exists = true
+				return err
+			}
+		}
+		px, err := index.New(y, t.Clone().(*catalog.Table), stmt)
+		if err != nil || stmt.Only {
+			return err
+		}
+		if err := y.RequireChildren(y.Catalog.WithPartitions(t)[1:]); err != nil {
+			return err
+		}
+		return y.EachLeaf(t, func(leaf *catalog.Table) error {
+			if small, err := y.Small(leaf); small || err != nil || tabledef.SamePart(t, px, leaf) != nil {
+				return err
+			}
+			part, err := tabledef.IndexPart(y, t, px, leaf)
+			if err != nil {
+				return err
+			}
+			own := *stmt
+			own.Name, own.IfNotExists = part.Name, false
+			own.Table = ast.ObjectName{Pos: ast.NoPos, Schema: y.Catalog.SchemaName(leaf.Schema), Name: leaf.Name}
+			parts = append(parts, &own)
+			return nil
+		})
+	})
+	if exists || err != nil {
+		return err
+	}
+	for _, part := range parts {
+		if err := CreateIndex(x, part); err != nil {
+			return withoutIndexes(x, made, err)
+		}
+		made = append(made, part)
+	}
+	if err := x.ApartOrHere(change.Mode{}, func(y *change.Txn) error { return CreateIndexLocked(y, stmt) }); err != nil {
+		return withoutIndexes(x, made, err)
+	}
+	return nil
+}
+
+// withoutIndexes drops the indexes that a failed statement has created, and returns the statement's error.
+func withoutIndexes(x *change.Txn, made []*ast.CreateIndex, cause error) error {
+	if len(made) == 0 {
+		return cause
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(x.Ctx), CleanupTimeout)
+	defer cancel()
+	drop := &ast.Drop{Pos: ast.NoPos, Kind: ast.ObjectIndex, IfExists: true}
+	for _, ix := range made {
+		drop.Names = append(drop.Names, ast.ObjectName{Pos: ast.NoPos, Schema: ix.Table.Schema, Name: ix.Name})
+	}
+	if err := x.Node.Transact(ctx, x.Session, func(y *change.Txn) error { return DropIndexes(y, drop) }); err != nil {
+		x.Node.Log.Warn("a failed CREATE INDEX has left indexes on some partitions; drop them with DROP INDEX", "error", err)
+	}
+	return cause
+}
+
+// inheritForeignKey uses a matching foreign key as the partition's part of fk. If there is none, it schedules a new one.
+func (a *Alteration) inheritForeignKey(parent *catalog.Table, fk catalog.ForeignKey) {
+	t := a.T
+	if !lacksForeignKey(t, &fk) {
+		return
+	}
+	part := fk
+	part.Parent, part.Comment = fk.OID, ""
+	part.Columns, part.SetColumns = t.NumsOf(parent, fk.Columns), t.NumsOf(parent, fk.SetColumns)
+	for i := range t.ForeignKeys {
+		o := &t.ForeignKeys[i]
+		if o.Parent == 0 && o.RefTable == part.RefTable && slices.Equal(o.Columns, part.Columns) && slices.Equal(o.RefColumns, part.RefColumns) &&
+			o.OnUpdate == part.OnUpdate && o.OnDelete == part.OnDelete && o.MatchFull == part.MatchFull && o.Deferrable == part.Deferrable && o.Deferred == part.Deferred {
+			o.Parent = fk.OID
+			return
+		}
+	}
+	a.parts = append(a.parts, part)
+}
+
+// addForeignKeyPart adds a partition's part of a foreign key. The rows of the partition have already been written.
+func (a *Alteration) addForeignKeyPart(fk catalog.ForeignKey) error {
+	x, t := a.Txn, a.T
+	var err error
+	if fk.OID, err = x.NewID(); err != nil {
+		return err
+	}
+	if change.ConstraintNamed(t, fk.Name) {
+		fk.Name = x.ChooseConstraintName(t, change.ColumnNames(t, fk.Columns), "fkey")
+	}
+	ref := t
+	if fk.RefTable != t.ID {
+		if ref, err = x.MutableTable(fk.RefTable); err != nil {
+			return err
+		}
+	}
+	t.ForeignKeys = append(t.ForeignKeys, fk)
+	ref.Inbound = append(ref.Inbound, catalog.InboundKey{Table: t.ID, Constraint: fk.OID})
+	if ref != t {
+		if err := x.Catalog.Put(x.Ctx, ref); err != nil {
+			return err
+		}
+	}
+	if fk.NotValid {
+		return nil
+	}
+	return backfill.ValidateForeignKey(x.Ctx, x.Rows(), t, &fk)
+}
+
+func (a *Alteration) inheritTriggers(parent *catalog.Table) error {
+	t := a.T
+	for _, g := range parent.Triggers {
+		if !lacksTrigger(t, &g) {
+			continue
+		}
+		if there := t.TriggerByName(g.Name); there != nil {
+			if !a.replacesTriggers || there.Constraint != nil {
+				return duplicateTrigger(t, g.Name)
+			}
+			t.Triggers = slices.DeleteFunc(t.Triggers, func(o catalog.Trigger) bool { return o.Name == g.Name })
+		}
+		part := g
+		part.Parent, part.Comment = g.OID, ""
+		if g.Columns != nil {
+			part.Columns = t.NumsOf(parent, g.Columns)
+		}
+		part.When = tabledef.Moved(g.When, parent, t)
+		var err error
+		if part.OID, err = a.Txn.NewID(); err != nil {
+			return err
+		}
+		if g.Constraint != nil {
+			k := *g.Constraint
+			if k.OID, err = a.Txn.NewID(); err != nil {
+				return err
+			}
+			part.Constraint = &k
+		}
+		t.Triggers = append(t.Triggers, part)
+	}
+	t.SortTriggers()
+	return nil
+}
+
+// dropTriggerPartsOf drops the parts of a row trigger of a partitioned table.
+func dropTriggerPartsOf(x *change.Txn, id, trigger catalog.ID) error {
+	return eachPartition(x, id, func(_ *catalog.Table, part catalog.ID) error {
+		for _, g := range x.Catalog.Table(part).Triggers {
+			if g.Parent == trigger {
+				return DropTriggerPart(x, part, g.OID)
+			}
+		}
+		return nil
+	})
+}
+
+// renameTriggerParts renames the parts of a row trigger of a partitioned table.
+func renameTriggerParts(x *change.Txn, id, trigger catalog.ID, name string) error {
+	return eachPartition(x, id, func(_ *catalog.Table, part catalog.ID) error {
+		isPart := func(g catalog.Trigger) bool { return g.Parent == trigger }
+		if !slices.ContainsFunc(x.Catalog.Table(part).Triggers, isPart) {
+			return nil
+		}
+		if _, err := x.Child(part, x.RequireOwner); err != nil {
+			return err
+		}
+		t, err := x.MutableTable(part)
+		if err != nil {
+			return err
+		}
+		i := slices.IndexFunc(t.Triggers, isPart)
+		own := t.Triggers[i].OID
+		if err := nameTrigger(t, &t.Triggers[i], name); err != nil {
+			return err
+		}
+		if err := x.Catalog.Put(x.Ctx, t); err != nil {
+			return err
+		}
+		return renameTriggerParts(x, part, own, name)
+	})
+}
+
+// DropTriggerPart drops the part of a row trigger from a table and its partitions.
+func DropTriggerPart(x *change.Txn, id, trigger catalog.ID) error {
+	t, err := x.MutableTable(id)
+	if err != nil {
+		return err
+	}
+	t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return g.OID == trigger })
+	if err := x.Catalog.Put(x.Ctx, t); err != nil {
+		return err
+	}
+	return dropTriggerPartsOf(x, id, trigger)
+}
+
+// dropIndexParts drops the parts of an index of a partitioned table.
+func dropIndexParts(x *change.Txn, id, index catalog.ID) error {
+	return eachPartition(x, id, func(_ *catalog.Table, part catalog.ID) error {
+		t, err := x.MutableTable(part)
+		if err != nil {
+			return err
+		}
+		i := slices.IndexFunc(t.Indexes, func(ix catalog.Index) bool { return ix.Parent == index })
+		if i < 0 {
+			return nil
+		}
+		own := t.Indexes[i].OID
+		t.Indexes = slices.Delete(t.Indexes, i, i+1)
+		if err := x.Catalog.Put(x.Ctx, t); err != nil {
+			return err
+		}
+		return dropIndexParts(x, part, own)
+	})
+}
+
+// alterPartitions repeats the actions of ALTER TABLE on the partitions, as far as they recurse. Then passDown adds the
+// partitions' parts of new constraints.
+func alterPartitions(x *change.Txn, stmt *ast.AlterTable, before *catalog.Table) error {
+	id := before.ID
+	err := eachPartition(x, id, func(parent *catalog.Table, part catalog.ID) error {
+		r := recursion{x: x, stmt: stmt, before: before, partitioned: parent}
+		return r.alterChild(part, stmt.Actions)
+	})
+	if err != nil {
+		return err
+	}
+	return PassDown(x, before)
+}
+
+// partConstraint returns the name of a partition's part of a constraint, or "" if it has none.
+func partConstraint(t, part *catalog.Table, name string) string {
+	if ix := t.IndexByName(name); ix != nil {
+		for px := range part.AllIndexes {
+			if px.Parent == ix.OID {
+				return px.Name
+			}
+		}
+	}
+	for _, fk := range t.ForeignKeys {
+		if fk.Name == name {
+			for _, p := range part.ForeignKeys {
+				if p.Parent == fk.OID {
+					return p.Name
+				}
+			}
+		}
+	}
+	for _, k := range t.Checks {
+		if k.Name == name && slices.ContainsFunc(part.Checks, func(p catalog.Check) bool { return p.Name == name && p.Inherited }) {
+			return name
+		}
+	}
+	return ""
+}
+
+// partsNotNull returns an error unless a column is NOT NULL in all partitions.
+func (a *Alteration) partsNotNull(column string) error {
+	parts := slices.Clone(a.T.Partitioning.Partitions)
+	slices.SortFunc(parts, func(a, b catalog.Partition) int { return cmp.Compare(a.Table, b.Table) }) // oldest first
+	for _, p := range parts {
+		part := a.Txn.Catalog.Table(p.Table)
+		if c, _, ok := part.ColumnByName(column); ok && !c.NotNull {
+			return sqlstate.New(sqlstate.InvalidTableDefinition, "constraint must be added to child tables too").
+				WithDetail("Column %q of relation %q is not already NOT NULL.", column, part.Name).WithHint("Do not specify the ONLY keyword.")
+		}
+	}
+	return nil
+}

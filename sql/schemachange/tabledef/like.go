@@ -1,0 +1,277 @@
+package tabledef
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// Like returns the columns and constraints of the table in a LIKE clause, as if they had been written in the statement.
+func Like(x *change.Txn, l *ast.LikeClause) ([]ast.TableElement, error) {
+	var out []ast.TableElement
+	if of, err := x.Catalog.LookupComposite(x.Ctx, bind.ObjectName(l.Table)); of != nil || err != nil {
+		if err == nil {
+			err = x.RequireType(x.Catalog.TypeByOID(types.OID(of.ID)))
+		}
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range of.Composite.Columns {
+			if c.Dropped {
+				continue
+			}
+			def, err := ColumnDef(x, nil, &c, nil)
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, def)
+		}
+		return out, nil
+	}
+	src, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(l.Table))
+	if err != nil {
+		return nil, err
+	}
+	if src.DescKind() == catalog.KindSequence {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "relation %q is invalid in LIKE clause", src.Head().Name).
+			WithDetail("This operation is not supported for sequences.").At(int(l.Table.Pos))
+	}
+	if err := x.Require(src, catalog.PrivSelect); err != nil {
+		return nil, err
+	}
+	included := includedBy(l)
+	t, isTable := src.(*catalog.Table)
+	names := map[catalog.AttNum]string{}
+	for _, c := range src.Cols() {
+		if c.Dropped || c.Hidden {
+			continue
+		}
+		names[c.Num] = c.Name
+		def, err := ColumnDef(x, t, &c, included)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, def)
+	}
+	if !isTable {
+		return out, nil
+	}
+	if included["constraints"] {
+		for _, c := range t.Checks {
+			e, err := x.Tree(t, &c.Expr)
+			if err != nil {
+				return nil, err
+			}
+			out = append(out, &ast.TableConstraint{Pos: ast.NoPos, Name: c.Name, Kind: ast.ConstraintCheck, Expr: e, NoInherit: c.NoInherit})
+		}
+	}
+	if included["indexes"] {
+		for ix := range t.AllIndexes {
+			if ix.Hidden || ix.Constraint == 0 {
+				continue
+			}
+			if ix.Constraint == catalog.ConstraintExclusion {
+				k, err := exclusionOf(x, t, ix)
+				if err != nil {
+					return nil, err
+				}
+				out = append(out, k)
+				continue
+			}
+			k := &ast.TableConstraint{Pos: ast.NoPos, Kind: ast.ConstraintUnique, NullsNotDistinct: ix.NullsNotDistinct,
+				Deferral: ast.Deferral{Deferrable: ix.Deferrable, Deferred: ix.Deferred}}
+			if ix.Constraint == 'p' {
+				k.Kind = ast.ConstraintPrimaryKey
+			}
+			for _, c := range ix.Columns {
+				k.Columns = append(k.Columns, ast.Name{Pos: ast.NoPos, Text: names[c.Num]})
+			}
+			for _, n := range ix.Include {
+				k.Include = append(k.Include, ast.Name{Pos: ast.NoPos, Text: names[n]})
+			}
+			out = append(out, k)
+		}
+	}
+	return out, nil
+}
+
+// includedBy returns the properties that a LIKE clause copies.
+func includedBy(l *ast.LikeClause) map[string]bool {
+	included := map[string]bool{}
+	for _, o := range l.Options {
+		verb, what, _ := strings.Cut(o, " ")
+		if what == "all" {
+			for _, w := range []string{"comments", "compression", "constraints", "defaults", "generated", "identity", "indexes", "statistics", "storage"} {
+				included[w] = verb == "including"
+			}
+		}
+		included[what] = verb == "including"
+	}
+	return included
+}
+
+// CopyLike copies what LIKE clauses include besides columns and constraints: indexes, statistics objects and comments. t is the
+// new table, which has no rows.
+func CopyLike(x *change.Txn, t *catalog.Table, elements []ast.TableElement) error {
+	for _, el := range elements {
+		l, ok := el.(*ast.LikeClause)
+		if !ok {
+			continue
+		}
+		rel, err := x.Catalog.LookupRelation(x.Ctx, bind.ObjectName(l.Table))
+		if err != nil {
+			return err
+		}
+		included := includedBy(l)
+		if rel != nil && included["comments"] {
+			for _, c := range rel.Cols() {
+				if own, _, ok := t.ColumnByName(c.Name); ok && !c.Dropped {
+					own.Comment = c.Comment
+				}
+			}
+		}
+		src, ok := rel.(*catalog.Table)
+		if !ok {
+			continue
+		}
+		if included["indexes"] {
+			if err := copyIndexes(x, src, t, included["comments"]); err != nil {
+				return err
+			}
+		}
+		for _, k := range src.Checks {
+			if i := slices.IndexFunc(t.Checks, func(o catalog.Check) bool { return o.Name == k.Name }); i >= 0 && included["comments"] && included["constraints"] {
+				t.Checks[i].Comment = k.Comment
+			}
+		}
+		for _, s := range src.Statistics {
+			if !included["statistics"] {
+				break
+			}
+			s.Schema, s.Columns = t.Schema, t.NumsOf(src, s.Columns)
+			slices.Sort(s.Columns)
+			parts := change.ColumnNames(t, s.Columns)
+			s.Exprs = slices.Clone(s.Exprs)
+			for i := range s.Exprs {
+				s.Exprs[i] = *Moved(&s.Exprs[i], src, t)
+				parts = strings.TrimPrefix(parts+"_expr", "_")
+			}
+			for n := 0; ; n++ {
+				label := "stat"
+				if n > 0 {
+					label += strconv.Itoa(n)
+				}
+				s.Name = change.MakeName(t.Name, parts, label)
+				same := func(o catalog.Statistics) bool { return o.Name == s.Name }
+				if of, _ := FindStatistics(x, s.Schema, s.Name); of == nil && !slices.ContainsFunc(t.Statistics, same) {
+					break
+				}
+			}
+			if !included["comments"] {
+				s.Comment = ""
+			}
+			if s.OID, err = x.NewID(); err != nil {
+				return err
+			}
+			t.Statistics = append(t.Statistics, s)
+		}
+		if err := x.Catalog.Put(x.Ctx, t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyIndexes copies the indexes of src that belong to no constraint, and the comments on all indexes.
+func copyIndexes(x *change.Txn, src, t *catalog.Table, comments bool) error {
+	for px := range src.AllIndexes {
+		if px.Hidden || !px.State.Readable() {
+			continue
+		}
+		var own *catalog.Index
+		if px.Constraint == 0 {
+			ix, err := IndexPart(x, src, px, t)
+			if err != nil {
+				return err
+			}
+			ix.Parent = 0
+			t.Indexes = append(t.Indexes, *ix)
+			own = &t.Indexes[len(t.Indexes)-1]
+		} else {
+			own = SamePart(src, px, t)
+		}
+		if own != nil && comments {
+			own.Comment = px.Comment
+		}
+	}
+	return nil
+}
+
+// copiedOptions returns the options of an identity column's sequence for its copy. Like in PostgreSQL, the copy has type bigint.
+func copiedOptions(seq *catalog.Sequence) []ast.Option {
+	out := []ast.Option{{Pos: ast.NoPos, Name: "as", Value: &ast.String{Value: "bigint"}}, {Pos: ast.NoPos, Name: "cycle", Value: &ast.Bool{Value: seq.Cycle}}}
+	for _, o := range []struct {
+		name  string
+		value int64
+	}{{"cache", seq.Cache}, {"increment", seq.Increment}, {"maxvalue", seq.Max}, {"minvalue", seq.Min}, {"start", seq.Start}} {
+		out = append(out, ast.Option{Pos: ast.NoPos, Name: o.name, Value: &ast.Number{Text: strconv.FormatInt(o.value, 10)}})
+	}
+	return out
+}
+
+// ColumnDef returns the definition of a column of t. included contains the properties to copy. t is nil for a view.
+func ColumnDef(x *change.Txn, t *catalog.Table, c *catalog.Column, included map[string]bool) (*ast.ColumnDef, error) {
+	tn, err := x.ParseType(types.FormatType(c.Type, c.Type.Typmod, true))
+	if err != nil {
+		return nil, err
+	}
+	def := &ast.ColumnDef{Pos: ast.NoPos, Name: c.Name, Type: tn}
+	if included["storage"] {
+		def.Storage = nameOf(storageModes, c.StorageMode())
+	}
+	if included["compression"] {
+		def.Compression = nameOf(compressionMethods, c.Compression)
+	}
+	if l := x.Catalog.CollationByID(c.Collation); l != nil {
+		def.Collation = ast.ObjectName{Pos: ast.NoPos, Schema: x.Catalog.SchemaName(l.Schema), Name: l.Name}
+	}
+	add := func(k ast.ConstraintKind, e *catalog.Expr) error {
+		cc := &ast.ColumnConstraint{Pos: ast.NoPos, Kind: k, Always: c.Identity == 'a'}
+		if e != nil {
+			var err error
+			if cc.Expr, err = x.Tree(t, e); err != nil {
+				return err
+			}
+		}
+		def.Constraints = append(def.Constraints, cc)
+		return nil
+	}
+	if c.NotNull {
+		err = add(ast.ConstraintNotNull, nil)
+	}
+	switch {
+	case err != nil:
+	case c.Identity != 0:
+		if included["identity"] {
+			err = add(ast.ConstraintIdentity, nil)
+			if seq, ok := x.Catalog.ByID(c.Sequence).(*catalog.Sequence); ok {
+				def.Constraints[len(def.Constraints)-1].Sequence = copiedOptions(seq)
+			}
+		}
+	case c.Default != nil && included["defaults"]:
+		err = add(ast.ConstraintDefault, c.Default)
+	case c.Generated != nil && included["generated"]:
+		err = add(ast.ConstraintGenerated, c.Generated)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return def, nil
+}
