@@ -249,25 +249,20 @@ type Op struct {
 	Kind     OpKind
 	Reverse  bool
 	Commit   bool
-	Found    bool // result
 	Lock     LockStrength
 	IfAbsent bool
-	Exists   bool // result
 	Mode     ScanMode
-	Withheld uint32 // result of OpGet
 
 	Key, EndKey keys.Key
 	Value       []byte // argument of writes; result of OpGet, valid until the batch is reused
 	Expected    []byte
 	Delta       int64
 	Ahead       int64
-	Result      int64 // result
 	MaxRows     int64
 	MaxBytes    int64
 
 	TS          hlc.Timestamp // result of OpGet: the version's timestamp
 	RefreshFrom hlc.Timestamp
-	PushedTS    hlc.Timestamp // result
 	// Until is a result of locking reads. Before this time, no other transaction can get a conflicting lock, even if the
 	// leaseholder fails. A transaction that relies on the lock at a later time must verify it, with OpVerifyLock, or with Lock in
 	// OpPut and OpDelete.
@@ -286,17 +281,28 @@ type Op struct {
 	// AnyOrder permits kv/dist to read several ranges of an OpScan at the same time. It reads one page of each, so MaxBytes
 	// applies to each range. Afterwards, Rest has the spans that remain to be read, and Resume is nil.
 	AnyOrder bool
-	Rest     []keys.Span // result
-	// Resume is a result. It is nil if an OpScan is complete. Otherwise, it is the Key of the scan that reads the remaining rows,
-	// or its EndKey if Reverse is set.
-	Resume keys.Key
 
 	End       *EndTxn
 	TxnStatus TxnStatus
 	PushTxn   *TxnMeta
 	PushKind  PushKind
-	Record    *TxnRecord // result
 	GC        *GCRequest
+
+	Reply
+}
+
+// Reply has the fields of an Op that are only results.
+type Reply struct {
+	Found    bool
+	Exists   bool
+	Withheld uint32 // result of OpGet
+	Result   int64
+	PushedTS hlc.Timestamp
+	Rest     []keys.Span
+	// Resume is nil if an OpScan is complete. Otherwise, it is the Key of the scan that reads the remaining rows,
+	// or its EndKey if Reverse is set.
+	Resume keys.Key
+	Record *TxnRecord
 }
 
 // RowFilter is work that is pushed down to the leaseholder. It sees each row of a scan and decides what is returned. Package

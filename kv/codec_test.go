@@ -91,7 +91,7 @@ func sampleBatch() *Batch {
 			Intents: []keys.Span{{Start: keys.Key("i")}}, InFlight: []InFlightWrite{{keys.Key("f"), 6}},
 			Fences: []Fence{{keys.Key("g"), 12}}, SentAt: 17, Deadline: 78, Prepare: true,
 		}},
-		{Kind: OpPushTxn, Key: keys.Key("k"), PushTxn: sampleTxn(), PushKind: PushAbort, PushedTS: 13},
+		{Kind: OpPushTxn, Key: keys.Key("k"), PushTxn: sampleTxn(), PushKind: PushAbort, Reply: Reply{PushedTS: 13}},
 		{Kind: OpResolveIntent, Key: keys.Key("k"), PushTxn: sampleTxn(), TxnStatus: TxnCommitted, Commit: true},
 		{Kind: OpUnlock, Key: keys.Key("k"), EndKey: keys.Key("l"), UnlockFrom: 2},
 		{Kind: OpGC, Key: keys.Key("k"), GC: &GCRequest{Threshold: 14, Keys: []GCKey{{keys.Key("d"), 15}}}},

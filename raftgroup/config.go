@@ -33,30 +33,9 @@ type Config struct {
 	// Workers is the number of goroutines that process groups in the background. Default 4. Each may wait for a sync, so a small
 	// machine needs more workers than processors.
 	Workers int
-	// TickInterval is the time between two ticks of the groups' timers. Default 50 ms.
-	TickInterval time.Duration
 	// Manual disables all background goroutines. The caller drives the Host with Tick and RunPending. For simulation and tests.
 	Manual bool
 
-	// ElectionTicks is the election timeout. A follower that is not fortified campaigns if it does not hear from a leader for a
-	// random time of 1 to 2 times this value. Default 8 (400 ms).
-	ElectionTicks int
-	// FailoverTicks is the delay between the campaigns of a group's replicas after the leader's store has lost its support. The
-	// first replica campaigns at once. Each further one waits this much longer, and campaigns only if there is no leader by then.
-	// Default 4 (200 ms).
-	FailoverTicks int
-	// HeartbeatTicks is the time between two heartbeats of a leader that is awake. Default 4 (200 ms).
-	HeartbeatTicks int
-
-	// SupportDuration is how long a promise of support lasts. When a store dies, its ranges have no leader for about this time. A
-	// store loses its leases if its heartbeats are delayed by more than this. Default 1.2 s.
-	SupportDuration time.Duration
-	// SupportInterval is the time between two renewals of support. Default SupportDuration/6.
-	SupportInterval time.Duration
-
-	// StallTime is how long a sync of the log may take, or the state engine may be stalled, before the store stops asking for
-	// support. If the disk does not answer within a further SupportDuration, other stores get its leases. Default 600 ms.
-	StallTime time.Duration
 	// StateStalled returns for how long the state engine has kept its callers waiting. It must not block. May be nil.
 	StateStalled func() time.Duration
 
@@ -113,6 +92,31 @@ type Config struct {
 	Metrics *Metrics
 	// Events receives events. All its fields may be nil.
 	Events EventListener
+
+	Timing
+}
+
+// Timing determines how quickly a Host notices failures. Zero fields have their defaults.
+type Timing struct {
+	// TickInterval is the time between two ticks of the groups' timers. Default 50 ms.
+	TickInterval time.Duration
+	// ElectionTicks is the election timeout. A follower that is not fortified campaigns if it does not hear from a leader for a
+	// random time of 1 to 2 times this value. Default 8 (400 ms).
+	ElectionTicks int
+	// FailoverTicks is the delay between the campaigns of a group's replicas after the leader's store has lost its support. The
+	// first replica campaigns at once. Each further one waits this much longer, and campaigns only if there is no leader by then.
+	// Default 4 (200 ms).
+	FailoverTicks int
+	// HeartbeatTicks is the time between two heartbeats of a leader that is awake. Default 4 (200 ms).
+	HeartbeatTicks int
+	// SupportDuration is how long a promise of support lasts. When a store dies, its ranges have no leader for about this time. A
+	// store loses its leases if its heartbeats are delayed by more than this. Default 1.2 s.
+	SupportDuration time.Duration
+	// SupportInterval is the time between two renewals of support. Default SupportDuration/6.
+	SupportInterval time.Duration
+	// StallTime is how long a sync of the log may take, or the state engine may be stalled, before the store stops asking for
+	// support. If the disk does not answer within a further SupportDuration, other stores get its leases. Default 600 ms.
+	StallTime time.Duration
 }
 
 // EventListener has a callback for each kind of event. Callbacks must not block. They must not call the Host or a Group unless

@@ -70,16 +70,6 @@ type Group struct {
 	messages  []inbound
 	entries   []Entry // reused by apply
 	changing  bool    // a membership change is in the log but not applied
-	lead      uint64  // last raft.SoftState.Lead
-	state     raft.StateType
-	term      uint64
-	// ownTermApplied is true if an entry of the current term has been applied (I8).
-	ownTermApplied bool
-	leaseStart     uint64 // hlc.Timestamp
-	// lettingGo is the term in which this leader transfers its leadership. lettingGoTicks counts the ticks since the transfer
-	// began.
-	lettingGo      uint64
-	lettingGoTicks int
 	// fortify is the state of fortification, for the leader and the follower.
 	fortify   fortification
 	notices   notices
@@ -89,6 +79,23 @@ type Group struct {
 	incoming *receivedSnapshot
 	// outgoing has the last Raft snapshot for each follower, unless it has arrived.
 	outgoing map[ReplicaID]*outgoingSnapshot
+
+	// leadership belongs to the goroutine that has the turn.
+	leadership
+}
+
+// leadership is what a replica knows about the leader of its group.
+type leadership struct {
+	lead  uint64 // last raft.SoftState.Lead
+	state raft.StateType
+	term  uint64
+	// ownTermApplied is true if an entry of the current term has been applied (I8).
+	ownTermApplied bool
+	leaseStart     uint64 // hlc.Timestamp
+	// lettingGo is the term in which this leader transfers its leadership. lettingGoTicks counts the ticks since the transfer
+	// began.
+	lettingGo      uint64
+	lettingGoTicks int
 }
 
 // inbound is a message from another replica.

@@ -298,13 +298,13 @@ func (c *cluster) silent(node keys.NodeID) bool {
 		return false
 	}
 	rec, ok := c.registry.Node(node)
-	return ok && c.store.Host().StoreSilent(rec.Store)
+	return ok && c.store.Host().Liveness().StoreSilent(rec.Store)
 }
 
 // impaired reports whether a node has said that leaders on it cannot work.
 func (c *cluster) impaired(node keys.NodeID) bool {
 	rec, ok := c.registry.Node(node)
-	return ok && c.store.Host().StoreImpaired(rec.Store)
+	return ok && c.store.Host().Liveness().StoreImpaired(rec.Store)
 }
 
 // otherNodes returns the nodes that can forward messages to a node that this node cannot reach.

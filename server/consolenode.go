@@ -52,9 +52,9 @@ func (c consoleNode) Rights(ctx context.Context, name string) func() console.Rig
 			return console.None
 		case present.Password != "" && present.ValidUntil != 0 && present.ValidUntil < types.TimestampFromTime(time.Now()):
 			return console.None
-		case now.IsSuperuser(role.ID):
+		case now.Rights().IsSuperuser(role.ID):
 			return console.Act
-		case now.HasRightsOf(role.ID, catalog.RoleMonitor):
+		case now.Rights().HasRightsOf(role.ID, catalog.RoleMonitor):
 			return console.Look
 		}
 		return console.None

@@ -19,7 +19,7 @@ func (c *cluster) droppedTablesView() *catalog.Virtual {
 			return err
 		}
 		for _, t := range tables {
-			if !env.Catalog.Owns(env.Catalog.Path.Role, &t.Header) {
+			if !env.Catalog.Rights().Owns(env.Catalog.Path.Role, &t.Header) {
 				continue
 			}
 			owner := ""

@@ -75,7 +75,7 @@ func (n *Node) startWatcher(context.Context) error {
 	w := clusterwatch.New(clusterwatch.Config{
 		Self: n.identity.Node, Log: n.loggers, Nodes: n.registry.Snapshot, Ranges: n.knownRanges, Policies: n.cluster.Policies,
 		Placement: placement.Config{TimeUntilDead: n.cfg.TimeUntilStoreDead},
-		Ready:     n.ready.Load, Impaired: n.store.Host().StoreImpaired, DiskFailed: n.farewells.has,
+		Ready:     n.ready.Load, Impaired: n.store.Host().Liveness().StoreImpaired, DiskFailed: n.farewells.has,
 	})
 	n.watcher.Store(w)
 	n.spawn(w.Run)

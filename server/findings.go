@@ -189,7 +189,7 @@ func (n *Node) nodeFacts() (nodes []doctor.Node) {
 		}
 		nodes = append(nodes, doctor.Node{
 			ID: s.Node, Addr: s.Addr, Release: s.Version, State: doctor.State(s.State.String()), Down: s.Down, Silent: s.Silent,
-			Impaired: n.store.Host().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Node],
+			Impaired: n.store.Host().Liveness().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Node],
 			DiskFailed:    n.farewells.has(s.Node, s.StartedMicros),
 			Stuck:         s.State == liveness.Decommissioning && n.cluster.checkDecommission(s.Store) != nil,
 			CapacityBytes: s.Load.CapacityBytes, AvailableBytes: s.Load.AvailableBytes, ReserveBytes: store.SpaceReserve(s.Load.CapacityBytes),

@@ -438,7 +438,7 @@ func (n *Node) openStore(context.Context) error {
 	n.raftMetrics = new(raftgroup.Metrics)
 	raft := raftgroup.Config{
 		FS: n.folder.fs, Dir: n.folder.fs.PathJoin(n.folder.dir, "log"), SnapshotDir: n.folder.fs.PathJoin(n.folder.dir, "snapshots"), Metrics: n.raftMetrics,
-		SupportDuration: supportDuration(n.cfg.MaxOffset), SupportInterval: supportInterval,
+		Timing: raftgroup.Timing{SupportDuration: supportDuration(n.cfg.MaxOffset), SupportInterval: supportInterval},
 		Events: n.raftEvents(),
 	}
 	if inMemory {
@@ -476,7 +476,7 @@ func (n *Node) openStore(context.Context) error {
 	if err != nil {
 		return fmt.Errorf("--store=%s: %w", n.folder.dir, err)
 	}
-	n.registry.SetStoreAlive(n.store.Host().StoreAlive)
+	n.registry.SetStoreAlive(n.store.Host().Liveness().StoreAlive)
 	n.dist = dist.New(dist.Config{
 		Clock: n.clock, LocalStore: n.identity.Store, Local: n.tracer.Store(n.store), LocalFirstRange: n.store.FirstRange,
 		Transport: n.tracer.Transport(n.dialer), Nodes: n.registry.Nodes, Distance: n.registry.Distance,

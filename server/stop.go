@@ -109,7 +109,7 @@ func (n *Node) cutOff() bool {
 			continue
 		}
 		voters++
-		if n.store.Host().StoreAlive(r.Store) {
+		if n.store.Host().Liveness().StoreAlive(r.Store) {
 			alive++
 		}
 	}

@@ -53,7 +53,7 @@ func (n *Node) raftEvents() raftgroup.EventListener {
 		},
 		SupportWithdrawn: func(s keys.StoreID, _ uint64) {
 			cause := " has missed its heartbeats"
-			if n.stage.Load() >= stageStore && n.store.Host().StoreImpaired(s) {
+			if n.stage.Load() >= stageStore && n.store.Host().Liveness().StoreImpaired(s) {
 				cause = " reports a hanging disk or a jump of its clock"
 			}
 			n.log.Info(n.withNodeNames(s) + cause + ", so other nodes take over its leases")

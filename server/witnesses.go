@@ -40,7 +40,7 @@ func (w *witnesses) Guarantee() lease.Guarantee {
 		voters++
 		if r.Store == w.self {
 			own = 1
-		} else if s := w.store.Host().SupportBy(r.Store); s != nil {
+		} else if s := w.store.Host().Liveness().SupportBy(r.Store); s != nil {
 			if epoch := s.Epoch(); s.Until(epoch) > now {
 				g.Witnesses = append(g.Witnesses, lease.Witness{Store: r.Store, Epoch: epoch})
 				support = append(support, s)
@@ -78,7 +78,7 @@ type withdrawalReply struct {
 
 // handleWithdrawal answers for this node's store.
 func (w *witnesses) handleWithdrawal(_ context.Context, req withdrawal) (withdrawalReply, error) {
-	over := w.store.Host().Withdrew(req.Store, req.Epoch)
+	over := w.store.Host().Liveness().Withdrew(req.Store, req.Epoch)
 	return withdrawalReply{Over: over, Now: w.clock.Now()}, nil
 }
 
@@ -91,7 +91,7 @@ const witnessTimeout = 500 * time.Millisecond
 // Withdrawn implements lease.Witnesses. It sends no requests about a node that is alive.
 func (w *witnesses) Withdrawn(ctx context.Context, node keys.NodeID, quorum int, list []lease.Witness) bool {
 	rec, ok := w.peers.Registry.Node(node)
-	if !ok || w.store.Host().StoreAlive(rec.Store) {
+	if !ok || w.store.Host().Liveness().StoreAlive(rec.Store) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, witnessTimeout)

@@ -199,10 +199,10 @@ func (d *ddl) checkDropped(used map[catalog.ID]string) error {
 	return nil
 }
 
-// Catalog implements schemachange.Session.
+// Catalog implements change.Session.
 func (d *ddl) Catalog() *catalog.Collection { return d.state.Catalog() }
 
-// Within implements schemachange.Session. It changes the search path setting, because every collection takes its path from there.
+// Within implements change.Session. It changes the search path setting, because every collection takes its path from there.
 func (d *ddl) Within(schema *catalog.Schema, fn func() error) error {
 	return d.state.Within(d.state.WithRole(schema.OwnerID(), session.FixedRole, d.state.Frame), nil, func() error {
 		path := d.state.Vars.SearchPath
@@ -216,15 +216,15 @@ func (d *ddl) Within(schema *catalog.Schema, fn func() error) error {
 	})
 }
 
-// Maintain implements schemachange.Session.
+// Maintain implements change.Session.
 func (d *ddl) Maintain(owner catalog.ID, fn func() error) error {
 	return d.state.Maintain(owner, fn)
 }
 
-// TempFile implements schemachange.Session.
+// TempFile implements change.Session.
 func (d *ddl) TempFile() (backfill.TempFile, error) { return d.state.Temp.Space.NewFile() }
 
-// With implements schemachange.Session.
+// With implements change.Session.
 func (d *ddl) With(settings []catalog.Param, fn func() error) error {
 	return d.state.Within(d.state.Frame, settings, func() error {
 		d.Catalog() // applies the new search path
@@ -232,13 +232,13 @@ func (d *ddl) With(settings []catalog.Param, fn func() error) error {
 	})
 }
 
-// Restricted implements schemachange.Session.
+// Restricted implements change.Session.
 func (d *ddl) Restricted() bool { return d.state.Limits&session.Restricted != 0 }
 
-// Notice implements schemachange.Session.
+// Notice implements change.Session.
 func (d *ddl) Notice(e *sqlstate.Error) { d.state.Notice(e) }
 
-// PlanContext implements schemachange.Session. The context has no privilege checks: the relations of a view are checked when the
+// PlanContext implements change.Session. The context has no privilege checks: the relations of a view are checked when the
 // view is used, with the privileges of its owner.
 func (d *ddl) PlanContext() *bind.Context {
 	pc := d.planner.Context(d.state.Catalog(), nil)
@@ -246,30 +246,30 @@ func (d *ddl) PlanContext() *bind.Context {
 	return pc
 }
 
-// Parameters implements schemachange.Session.
+// Parameters implements change.Session.
 func (d *ddl) Parameters() ([]*types.T, *bind.RoutineScope) {
 	return slices.Clone(d.arguments.Types), d.arguments.Scope
 }
 
-// EvalContext implements schemachange.Session.
+// EvalContext implements change.Session.
 func (d *ddl) EvalContext() *expr.EvalContext { return d.state.EvalContext(nil) }
 
-// UserID implements schemachange.Session.
+// UserID implements change.Session.
 func (d *ddl) UserID() catalog.ID { return d.state.UserID }
 
-// SessionUserID implements schemachange.Session.
+// SessionUserID implements change.Session.
 func (d *ddl) SessionUserID() catalog.ID { return d.state.SessionUserID }
 
-// Alone implements schemachange.Session.
+// Alone implements change.Session.
 func (d *ddl) Alone() bool { return d.state.Txn.Block == session.BlockNone }
 
-// BeforeSeparateCommit implements schemachange.Session.
+// BeforeSeparateCommit implements change.Session.
 func (d *ddl) BeforeSeparateCommit() { d.recorder.AuditRunning() }
 
-// ClaimTransaction implements schemachange.Session.
+// ClaimTransaction implements change.Session.
 func (d *ddl) ClaimTransaction() bool { return d.state.Txn.Claim() }
 
-// Fill implements schemachange.Session.
+// Fill implements change.Session.
 func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st *ast.Insert) error {
 	fill := func() error {
 		outer := d.state.Filling
@@ -285,7 +285,7 @@ func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st *ast.Insert) error 
 	return fill()
 }
 
-// Fire implements schemachange.Session.
+// Fire implements change.Session.
 func (d *ddl) Fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType) error {
 	if d.state.Args.Subscriber {
 		return d.Maintain(t.OwnerID(), func() error { return d.fire(t, g, event) })
@@ -306,7 +306,7 @@ func (d *ddl) fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerTy
 	return err
 }
 
-// FireEvent implements schemachange.Session.
+// FireEvent implements change.Session.
 func (d *ddl) FireEvent(f *catalog.Function, e *catalog.Event) error {
 	d.state.EvalContext(nil)
 	in := d.state.Frame
@@ -314,15 +314,15 @@ func (d *ddl) FireEvent(f *catalog.Function, e *catalog.Event) error {
 	return d.state.Within(in, nil, func() error { return d.routines.FireEvent(f, e) })
 }
 
-// ActiveSlots implements schemachange.Session.
+// ActiveSlots implements change.Session.
 func (d *ddl) ActiveSlots(ctx context.Context, database catalog.ID) (int, error) {
 	return d.srv.slots.CountActive(ctx, database)
 }
 
-// Jobs implements schemachange.Session.
+// Jobs implements change.Session.
 func (d *ddl) Jobs() *job.Runner { return d.srv.cfg.Jobs }
 
-// Setting implements schemachange.Session.
+// Setting implements change.Session.
 func (d *ddl) Setting(stmt *ast.AlterSetting) (name, value string, err error) {
 	return d.variables.Storable(stmt)
 }

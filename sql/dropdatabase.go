@@ -20,7 +20,7 @@ const (
 	vacatePollMax = 100 * time.Millisecond
 )
 
-// Vacate implements schemachange.Session.
+// Vacate implements change.Session.
 func (d *ddl) Vacate(ctx context.Context, db *catalog.Header, force bool) error {
 	deadline := time.Now().Add(vacateTimeout)
 	// A rollback cannot bring back the sessions that FORCE has ended, and new ones could log in before the commit.

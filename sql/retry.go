@@ -195,7 +195,7 @@ const repeatsMax = 10
 // and changes nothing.
 func (r *retrier) repeat(t *repetition, err error) bool {
 	s := r.state
-	timedOut := s.Vars.StatementTimeout != 0 && time.Since(t.began) > s.Vars.StatementTimeout
+	timedOut := s.Vars.Timeouts.Statement != 0 && time.Since(t.began) > s.Vars.Timeouts.Statement
 	if t.count == repeatsMax || t.lasting != s.Effects.Lasting || timedOut || !r.isConflict(err) || !s.Client.Rewind(t.mark) {
 		return false
 	}

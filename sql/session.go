@@ -227,9 +227,9 @@ func (s *Session) KeepAlive() settings.KeepAlive { return s.state.Vars.KeepAlive
 // IdleTimeout returns how long the session may currently be idle. 0 means no limit.
 func (s *Session) IdleTimeout() time.Duration {
 	if s.state.Txn.Block == session.BlockNone {
-		return s.state.Vars.IdleSessionTimeout
+		return s.state.Vars.Timeouts.IdleSession
 	}
-	idle := s.state.Vars.IdleInTransactionTimeout
+	idle := s.state.Vars.Timeouts.IdleInTransaction
 	if left, ok := s.state.TxnTimeLeft(); ok && (idle == 0 || left < idle) {
 		return left
 	}

@@ -34,7 +34,7 @@ func (srv *Server) describeReader(id kv.TxnID) (out observe.TxnInfo, ok bool) {
 		if c == nil || ok {
 			return
 		}
-		if t := c.Holder(); t.ID == id {
+		if t := c.Locks.Holder(); t.ID == id {
 			a := s.activity()
 			out, ok = observe.TxnInfo{Node: srv.cfg.Node, PID: a.PID, User: a.User, UserID: a.UserID, Application: a.ApplicationName, State: a.State, Query: a.Query, Started: t.StartTS.Time()}, true
 		}
@@ -45,8 +45,8 @@ func (srv *Server) describeReader(id kv.TxnID) (out observe.TxnInfo, ok bool) {
 // TableUsers returns the transactions on this node that use a table in the given mode or a stronger one.
 func (srv *Server) TableUsers(table catalog.ID, from catalog.UseMode) (out []kv.TxnMeta) {
 	srv.eachSession(func(s *Session) {
-		if c := s.state.View.Load(); c != nil && c.UsesTable(table, from) {
-			t := c.Holder()
+		if c := s.state.View.Load(); c != nil && c.Locks.UsesTable(table, from) {
+			t := c.Locks.Holder()
 			t.GatewayNode = srv.cfg.Node
 			out = append(out, t)
 		}

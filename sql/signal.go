@@ -58,10 +58,10 @@ func (srv *Server) Signal(req SignalRequest) SignalResult {
 // maySignal returns SignalSent if user may signal the sessions of the role target, and otherwise the reason why not.
 func maySignal(coll *catalog.Collection, user, target catalog.ID) SignalResult {
 	switch {
-	case coll.IsSuperuser(user):
-	case coll.IsSuperuser(target):
+	case coll.Rights().IsSuperuser(user):
+	case coll.Rights().IsSuperuser(target):
 		return SignalNeedsSuperuser
-	case !coll.HasRightsOf(user, target) && !coll.HasRightsOf(user, catalog.RoleSignalBackend):
+	case !coll.Rights().HasRightsOf(user, target) && !coll.Rights().HasRightsOf(user, catalog.RoleSignalBackend):
 		return SignalNeedsMember
 	}
 	return SignalSent

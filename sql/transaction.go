@@ -251,17 +251,17 @@ func (b *block) pushSavepoint(name string) {
 	b.state.Txn.Savepoints = append(b.state.Txn.Savepoints, session.Savepoint{
 		Name: name, KV: t.Savepoint(), Settings: b.state.Vars.Mark(), Notices: b.notices.Mark(), ReadOnly: b.state.Txn.ReadOnly, Deferrable: b.state.Txn.Deferrable,
 		Deferred: b.state.Txn.Deferred.Mark(), Advisory: len(b.advisory.Txn),
-		Uses: b.state.Txn.Catalog.MarkUses(), Audited: b.recorder.AuditMark(),
+		Uses: b.state.Txn.Catalog.Locks.MarkUses(), Audited: b.recorder.AuditMark(),
 	})
 }
 
 // releaseTables releases the table locks that were acquired after sp. It is called after a rollback to this savepoint.
 func (b *block) releaseTables(sp *session.Savepoint) {
-	b.state.Txn.Catalog.ReleaseTableLocks(sp.KV.Seq() + 1)
+	b.state.Txn.Catalog.Locks.ReleaseTableLocks(sp.KV.Seq() + 1)
 	if len(b.state.Txn.KV.Meta().IgnoredSeqs) > 0 {
 		return // the transaction may have left intents in the tables, which would block schema changes
 	}
-	b.state.Txn.Catalog.RollbackUses(sp.Uses)
+	b.state.Txn.Catalog.Locks.RollbackUses(sp.Uses)
 }
 
 // findSavepoint returns the index of the innermost savepoint with a name.
@@ -531,7 +531,7 @@ func (b *block) importSnapshot(st *ast.SetTransaction) error {
 	if clock := b.state.Node.DB.Clock(); ts.Sub(clock.Now()) > clock.MaxOffset() {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid snapshot identifier: \"%s\"", st.Snapshot)
 	}
-	if !b.state.MayReadPast() && !b.state.Catalog().MayReplicate(b.state.UserID) && !b.isExported(ts) {
+	if !b.state.MayReadPast() && !b.state.Catalog().Rights().MayReplicate(b.state.UserID) && !b.isExported(ts) {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid snapshot identifier: \"%s\"", st.Snapshot).
 			WithDetail("No open transaction has exported this snapshot.")
 	}

@@ -306,7 +306,7 @@ func (h *viewHost) Usage() *stats.Usage {
 }
 
 // Superuser reports whether the reader of a view is a superuser.
-func (h *viewHost) Superuser() bool { return h.state.Catalog().IsSuperuser(h.state.UserID) }
+func (h *viewHost) Superuser() bool { return h.state.Catalog().Rights().IsSuperuser(h.state.UserID) }
 
 // Statistics implements system.Host.
 func (h *viewHost) Statistics() system.Statistics { return h }

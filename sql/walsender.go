@@ -60,7 +60,7 @@ func (w *walSender) Reserve(bytes int64) (release func(), err error) {
 
 // requireReplication returns an error if a role may not use slots. A slot shows the rows of all tables, whatever their privileges.
 func (w *walSender) requireReplication(id catalog.ID, what string) error {
-	if w.state.Catalog().MayReplicate(id) {
+	if w.state.Catalog().Rights().MayReplicate(id) {
 		return nil
 	}
 	return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser or replication role to %s", what)
@@ -189,7 +189,7 @@ func (w *walSender) startReplication(c *replication.Start) error {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "START_REPLICATION cannot run inside a transaction block")
 	}
 	var conn session.Duplex
-	err := w.slots.Stream(w.state.Ctx, c, w.state.Vars.SenderTimeout, func() (_ replication.Conn, err error) {
+	err := w.slots.Stream(w.state.Ctx, c, w.state.Vars.Timeouts.Sender, func() (_ replication.Conn, err error) {
 		conn, err = w.state.Client.CopyBoth()
 		return conn, err
 	})

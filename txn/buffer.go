@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/btree"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/longbytes"
 )
@@ -285,3 +286,16 @@ func (a *arena) copy(b []byte) []byte {
 }
 
 func (a *arena) reset() { a.chunk = a.first[:0] }
+
+// fill stores the buffered writes in ops, in key order. The elements of ops must be zero.
+func (b *writeBuffer) fill(ops []kv.Op) {
+	i := 0
+	for w := range b.all {
+		op := &ops[i]
+		op.Kind, op.Key, op.Value, op.Seq, op.IfAbsent = kv.OpPut, w.key, w.value, w.seq, w.ifAbsent
+		if w.value == nil {
+			op.Kind = kv.OpDelete
+		}
+		i++
+	}
+}

@@ -54,7 +54,7 @@ func (t *Txn) Commit(ctx context.Context) error {
 	// From now on, other transactions can meet this one, by its intents or in the queue for a lock.
 	t.db.registry.add(t)
 	onePhase := t.spilled.empty()
-	t.locksGood = hlc.Max
+	t.locks.good = hlc.Max
 	late := hlc.Timestamp(0) // timestamp of an attempt at which a lock was no longer guaranteed
 	for range commitMovesMax {
 		var err error
@@ -71,7 +71,7 @@ func (t *Txn) Commit(ctx context.Context) error {
 			return nil
 		}
 		retry, ok := errors.AsType[*kv.RetryError](err)
-		if ok && retry.Reason == kv.RetryLate && retry.RetryTS >= t.locksGood && (t.deadline == 0 || retry.RetryTS <= t.deadline) {
+		if ok && retry.Reason == kv.RetryLate && retry.RetryTS >= t.locks.good && (t.deadline == 0 || retry.RetryTS <= t.deadline) {
 			late = retry.RetryTS
 			continue
 		}
@@ -140,17 +140,17 @@ func (t *Txn) commitFailed(err error) error {
 func (t *Txn) commitOnePhase(ctx context.Context, late hlc.Timestamp) error {
 	n := t.buf.len()
 	b := t.newBatch(n + 1)
-	t.fillWrites(b.Ops)
+	t.buf.fill(b.Ops)
 	t.endTxn(&b.Ops[n], b.Ops)
-	t.end.OnePhase, t.end.Locks = true, t.locks
+	t.end.OnePhase, t.end.Locks = true, t.locks.keys
 	var foreign []keys.Span // keys that are locked in other ranges
-	if len(t.locks) > onePhaseLocksMax {
+	if len(t.locks.keys) > onePhaseLocksMax {
 		if err := t.verifyLocks(ctx, nil, late); err != nil {
 			return err
 		}
 		t.end.Deadline = t.commitDeadline()
-		t.end.Locks = slices.DeleteFunc(t.heldLocks(b.Ops[:n]), func(l kv.LockedKey) bool { return l.Strength == kv.LockNone })
-		foreign = t.heldSpans()
+		t.end.Locks = slices.DeleteFunc(t.locks.on(b.Ops[:n]), func(l kv.LockedKey) bool { return l.Strength == kv.LockNone })
+		foreign = t.locks.spans()
 	}
 	for range attemptsMax {
 		err := t.db.cfg.Sender.Send(ctx, b)
@@ -191,7 +191,7 @@ func (t *Txn) commitOnePhase(ctx context.Context, late hlc.Timestamp) error {
 		if len(foreign) > 0 {
 			t.db.submit(job{meta: t.detachedMeta(), unlock: foreign})
 		}
-		t.forgetLocks()
+		t.locks.forget()
 		t.unregister()
 		return nil
 	}
@@ -201,8 +201,8 @@ func (t *Txn) commitOnePhase(ctx context.Context, late hlc.Timestamp) error {
 // splitLocks removes the locks in other ranges than r from the commit, and returns copies of the keys of these locks.
 func (t *Txn) splitLocks(r *kv.RangeDescriptor) (foreign []keys.Span) {
 	var own []kv.LockedKey
-	for i := range t.locks {
-		if l := &t.locks[i]; r.Contains(l.Key) {
+	for i := range t.locks.keys {
+		if l := &t.locks.keys[i]; r.Contains(l.Key) {
 			own = append(own, *l)
 		} else {
 			foreign = append(foreign, keys.Span{Start: keys.Clone(l.Key)})
@@ -212,26 +212,13 @@ func (t *Txn) splitLocks(r *kv.RangeDescriptor) (foreign []keys.Span) {
 	return foreign
 }
 
-// fillWrites stores the buffered writes in ops, in key order. The elements of ops must be zero.
-func (t *Txn) fillWrites(ops []kv.Op) {
-	i := 0
-	for w := range t.buf.all {
-		op := &ops[i]
-		op.Kind, op.Key, op.Value, op.Seq, op.IfAbsent = kv.OpPut, w.key, w.value, w.seq, w.ifAbsent
-		if w.value == nil {
-			op.Kind = kv.OpDelete
-		}
-		i++
-	}
-}
-
 // endTxn makes op the OpEndTxn of this transaction. If the transaction has no anchor yet, the first key in ops becomes its
 // anchor.
 func (t *Txn) endTxn(op *kv.Op, ops []kv.Op) {
 	if t.meta.Anchor == nil {
 		t.meta.Anchor = ops[0].Key
 		if ops[0].Kind == kv.OpEndTxn || ops[0].Key == nil {
-			t.meta.Anchor = t.fenceAnchor()
+			t.meta.Anchor = fenceAnchor(t.fences)
 		}
 	}
 	t.end = kv.EndTxn{
@@ -242,14 +229,6 @@ func (t *Txn) endTxn(op *kv.Op, ops []kv.Op) {
 		t.end.Reads = t.readSpans()
 	}
 	op.Kind, op.Key, op.End = kv.OpEndTxn, t.meta.Anchor, &t.end
-}
-
-// fenceAnchor returns the anchor for a commit that has fencing tokens but no writes.
-func (t *Txn) fenceAnchor() keys.Key {
-	if len(t.fences) > 0 {
-		return t.fences[0].Key
-	}
-	return keys.SystemMin
 }
 
 // commitParallel commits in several ranges. It sends the intents together with a STAGING record that lists them. The transaction
@@ -265,8 +244,8 @@ func (t *Txn) commitParallel(ctx context.Context, late hlc.Timestamp) error {
 	}
 	n := t.buf.len()
 	b := t.newBatch(n + 1)
-	t.fillWrites(b.Ops)
-	t.relyOnLocks(b.Ops[:n])
+	t.buf.fill(b.Ops)
+	t.locks.relyOn(b.Ops[:n])
 	t.endTxn(&b.Ops[n], b.Ops)
 	t.end.Deadline = t.commitDeadline()
 	// The buffered writes become intents now. The intents must be resolved whatever the outcome is, so copy their keys to memory
@@ -382,4 +361,12 @@ func (t *Txn) passOn(ctx context.Context, ks []keys.Key, nearby bool) (untold []
 		}
 	}
 	return untold
+}
+
+// fenceAnchor returns the anchor for a commit that has fencing tokens but no writes.
+func fenceAnchor(fences []kv.Fence) keys.Key {
+	if len(fences) > 0 {
+		return fences[0].Key
+	}
+	return keys.SystemMin
 }

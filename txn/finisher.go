@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -518,53 +517,15 @@ const unlockSpansMax = 1000
 // more locks, all of them are released in the background, like intents.
 const unlockNow = 10_000
 
-// heldSpans returns copies of the spans in which the transaction has in-memory locks. If there are many locks, it returns one
-// span for each table, because a leaseholder checks all locks for each span.
-func (t *Txn) heldSpans() []keys.Span {
-	many := len(t.locks) > unlockSpansMax
-	var spans []keys.Span
-	for i := 0; i < len(t.locks); {
-		low := t.locks[i].Key
-		high := low
-		for i++; many && i < len(t.locks) && sameTable(low, t.locks[i].Key); i++ {
-			switch key := t.locks[i].Key; {
-			case bytes.Compare(key, low) < 0:
-				low = key
-			case bytes.Compare(key, high) > 0:
-				high = key
-			}
-		}
-		s := keys.Span{Start: low}
-		if !bytes.Equal(low, high) {
-			s.End = keys.Next(high)
-		}
-		spans = append(spans, s)
-	}
-	if many {
-		return cloneSpans(joinSpans(spans, 1))
-	}
-	return cloneSpans(joinSpans(spans, unlockSpansMax))
-}
-
-// forgetLocks removes the locks from the Txn. They were released, or the finisher will release them.
-func (t *Txn) forgetLocks() {
-	t.changeLocks(func(l []kv.LockedKey) []kv.LockedKey {
-		clear(l)
-		return l[:0]
-	})
-}
-
-func (t *Txn) holdsLocks() bool { return len(t.locks) > 0 }
-
 // release releases locks and removes intents, after a rollback or a commit without writes. The transaction's status is final.
 func (t *Txn) release(ctx context.Context) {
 	t.abandonInserts()
 	t.stopHeartbeat()
 	interrupted := ctx.Err() != nil
-	if t.spilled.empty() && !(interrupted && len(t.locks) > unlockNow) {
-		if t.holdsLocks() {
-			spans := t.heldSpans()
-			t.forgetLocks()
+	if t.spilled.empty() && !(interrupted && len(t.locks.keys) > unlockNow) {
+		if t.locks.any() {
+			spans := t.locks.spans()
+			t.locks.forget()
 			undone := t.status == statusAborted
 			if t.db.unlock(context.WithoutCancel(ctx), &t.meta, spans, undone) != nil {
 				t.db.submit(job{meta: t.detachedMeta(), unlock: spans, undone: undone})
@@ -585,9 +546,9 @@ func (t *Txn) releaseAsync() {
 		j.explicit = true
 		j.intents = cloneSpans(t.spilled.spans)
 	}
-	if t.holdsLocks() {
-		j.unlock = t.heldSpans()
-		t.forgetLocks()
+	if t.locks.any() {
+		j.unlock = t.locks.spans()
+		t.locks.forget()
 	}
 	if len(j.intents) > 0 || len(j.unlock) > 0 {
 		t.db.submit(j)
@@ -603,15 +564,15 @@ func (t *Txn) finishAsync(explicit bool, untold []keys.Key) {
 	j.meta.WriteTS, j.batchKeys = t.commitTS, t.spilled.keysPerResolve()
 	// Do not release locks on written keys separately. They are released when their intents are resolved, and other transactions
 	// could not continue before that anyway.
-	t.changeLocks(func(locks []kv.LockedKey) []kv.LockedKey {
+	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
 		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool {
 			_, written := t.buf.get(l.Key)
 			return written
 		})
 	})
-	if t.holdsLocks() {
-		t.db.submit(job{meta: j.meta, unlock: t.heldSpans()})
-		t.forgetLocks()
+	if t.locks.any() {
+		t.db.submit(job{meta: j.meta, unlock: t.locks.spans()})
+		t.locks.forget()
 	}
 	t.unregister()
 	if len(j.intents) > passOnMax || len(j.intents) != t.buf.len() {

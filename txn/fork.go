@@ -22,16 +22,16 @@ type Reader interface {
 // rejects them if t has changed in the meantime. In each of these cases, the caller reads the keys again with t. So only t moves
 // the snapshot, waits in queues and reports errors.
 func (t *Txn) Fork(start, end []byte) Reader {
-	if t.status != statusOpen || !t.used || t.aside || t.settleNext || t.observing != nil || t.inserts.spilling != nil || t.buf.any(start, end) {
+	if t.status != statusOpen || !t.snapshot.used || t.aside || t.snapshot.settleNext || t.snapshot.observing != nil || t.inserts.spilling != nil || t.buf.any(start, end) {
 		return nil
 	}
 	f := t.db.pool.Get().(*Txn)
 	f.opts = Options{ReadOnly: true, AsOf: t.opts.AsOf}
-	f.opts.AnyReplica = (t.stale || t.opts.AnyReplica) && t.spilled.empty()
+	f.opts.AnyReplica = (t.snapshot.stale || t.opts.AnyReplica) && t.spilled.empty()
 	f.meta = t.meta
 	f.meta.Anchor, f.meta.IgnoredSeqs, f.meta.Siblings = slices.Clone(t.meta.Anchor), slices.Clone(t.meta.IgnoredSeqs), nil
-	f.observed.Reset(t.observed.Own())
-	f.status, f.forked, f.used, f.trace, f.lockTimeout = statusOpen, true, true, t.trace, 0
+	f.snapshot.observed.Reset(t.snapshot.observed.Own())
+	f.status, f.forked, f.snapshot.used, f.trace, f.lockTimeout = statusOpen, true, true, t.trace, 0
 	f.reads.coarse = t.reads.coarse
 	return f
 }

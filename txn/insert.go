@@ -117,8 +117,8 @@ func (t *Txn) spillInBackground(ctx context.Context) error {
 
 // awaitSpill waits for the spill in the background, if there is one. Reads need this to see its writes. It does not return the
 // error of the spill, because a function could catch the error of a read.
-func (t *Txn) awaitSpill(ctx context.Context) error {
-	s := t.inserts.spilling
+func (u *unverifiedInserts) awaitSpill(ctx context.Context) error {
+	s := u.spilling
 	if s == nil {
 		return nil
 	}
@@ -134,7 +134,7 @@ func (t *Txn) awaitSpill(ctx context.Context) error {
 // collectSpill waits for the spill in the background, if there is one, and returns its error. Later calls return the error again.
 func (t *Txn) collectSpill(ctx context.Context) error {
 	s := t.inserts.spilling
-	if err := t.awaitSpill(ctx); s == nil || err != nil {
+	if err := t.inserts.awaitSpill(ctx); s == nil || err != nil {
 		return err
 	}
 	if err := t.applySpillResults(ctx, s.ops, s.writeTS, s.err); err != nil {

@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"bytes"
 	"context"
 	"slices"
 
@@ -15,8 +14,8 @@ func (t *Txn) prepareLock(op *kv.Op) error {
 	if t.opts.ReadOnly {
 		return ErrReadOnly
 	}
-	if !t.hasLocks {
-		t.hasLocks = true
+	if !t.locks.requested {
+		t.locks.requested = true
 		t.db.registry.add(t)
 	}
 	op.Seq = t.nextSeq()
@@ -29,7 +28,7 @@ func (t *Txn) LockKey(ctx context.Context, key []byte, lock Locking) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
-	t.hasLocks = true
+	t.locks.requested = true
 	t.db.registry.add(t)
 	b := t.newBatch(1)
 	b.Wait = lock.Wait
@@ -46,20 +45,9 @@ func (t *Txn) LockKey(ctx context.Context, key []byte, lock Locking) error {
 // versionTS is the timestamp of the key's newest version.
 func (t *Txn) noteLock(key []byte, versionTS hlc.Timestamp, op *kv.Op) {
 	l := kv.LockedKey{Key: t.mem.copy(key), Strength: op.Lock, ReadTS: versionTS, Seq: op.Seq, Until: op.Until}
-	t.locksMu.Lock()
-	t.locks = append(t.locks, l)
-	t.locksMu.Unlock()
-}
-
-// locked reports whether the transaction has an equal or stronger lock on key. It searches only the most recent locks, because a
-// second request for the same lock is harmless.
-func (t *Txn) locked(key []byte, strength kv.LockStrength) bool {
-	for i := len(t.locks) - 1; i >= 0 && i >= len(t.locks)-lockSearchMax; i-- {
-		if l := &t.locks[i]; l.Strength >= strength && bytes.Equal(l.Key, key) {
-			return true
-		}
-	}
-	return false
+	t.locks.mu.Lock()
+	t.locks.keys = append(t.locks.keys, l)
+	t.locks.mu.Unlock()
 }
 
 const lockSearchMax = 16
@@ -67,7 +55,7 @@ const lockSearchMax = 16
 // scanLocked remembers the locks that a locking scan has taken on the rows from the given offset on. It also moves the snapshot
 // to the newest version that the scan has read in the span. That version may belong to a deleted row.
 func (t *Txn) scanLocked(ctx context.Context, op *kv.Op, wait kv.WaitPolicy, offset int) error {
-	newest, sent, first := op.TS, t.meta.ReadTS, len(t.locks)
+	newest, sent, first := op.TS, t.meta.ReadTS, len(t.locks.keys)
 	for {
 		key, _, ts, next, ok := op.Rows.Next(offset)
 		if !ok {
@@ -82,7 +70,7 @@ func (t *Txn) scanLocked(ctx context.Context, op *kv.Op, wait kv.WaitPolicy, off
 	if err := t.catchUp(ctx, newest, op.Key, protected); err != nil || !protected {
 		return err
 	}
-	for _, l := range t.locks[first:] {
+	for _, l := range t.locks.keys[first:] {
 		t.noteLockedVersion(l.Key, sent, l.ReadTS)
 	}
 	return nil
@@ -128,7 +116,7 @@ func (t *Txn) Unlock(ctx context.Context, ks []keys.Key) error {
 		gone[string(key)] = true
 		spans[i].Start = key
 	}
-	t.changeLocks(func(locks []kv.LockedKey) []kv.LockedKey {
+	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
 		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool { return gone[string(l.Key)] })
 	})
 	err := t.db.unlock(context.WithoutCancel(ctx), &t.meta, spans, true)
@@ -143,11 +131,11 @@ func (t *Txn) UnlockSince(ctx context.Context, seq uint32) error {
 	if err := t.keepReadsSince(ctx, seq); err != nil {
 		return err // the locks stay, and the commit verifies the reads again
 	}
-	n := len(t.locks)
-	for n > 0 && t.locks[n-1].Seq > seq {
+	n := len(t.locks.keys)
+	for n > 0 && t.locks.keys[n-1].Seq > seq {
 		n--
 	}
-	undone := t.locks[n:]
+	undone := t.locks.keys[n:]
 	if len(undone) == 0 {
 		return nil
 	}
@@ -155,6 +143,6 @@ func (t *Txn) UnlockSince(ctx context.Context, seq uint32) error {
 	for i := range undone {
 		b.Ops[i] = kv.Op{Kind: kv.OpUnlock, Key: undone[i].Key, UnlockFrom: seq + 1}
 	}
-	t.changeLocks(func(l []kv.LockedKey) []kv.LockedKey { return l[:n] })
+	t.locks.change(func(l []kv.LockedKey) []kv.LockedKey { return l[:n] })
 	return t.db.cfg.Sender.Send(ctx, b)
 }

@@ -11,25 +11,25 @@ func (t *Txn) Newest(f func() error) error {
 	if t.meta.Isolation == kv.Serializable || !t.opts.AsOf.IsZero() || t.status != statusOpen {
 		return f()
 	}
-	isolation, readTS, limit, used, aside := t.meta.Isolation, t.meta.ReadTS, t.meta.UncertaintyLimit, t.used, t.aside
+	isolation, readTS, limit, used, aside := t.meta.Isolation, t.meta.ReadTS, t.meta.UncertaintyLimit, t.snapshot.used, t.aside
 	var observed kv.Observations
-	before, reads := t.observing, t.reads
-	t.observing, t.reads = &observed, readSet{} // earlier reads need not be valid at the later timestamps of f
-	t.meta.Isolation, t.used, t.aside = kv.ReadCommitted, false, true
+	before, reads := t.snapshot.observing, t.reads
+	t.snapshot.observing, t.reads = &observed, readSet{} // earlier reads need not be valid at the later timestamps of f
+	t.meta.Isolation, t.snapshot.used, t.aside = kv.ReadCommitted, false, true
 	t.setReadTS(t.db.cfg.Clock.Now())
 	defer func() {
-		t.observing, t.reads = before, reads
-		t.meta.Isolation, t.meta.ReadTS, t.meta.UncertaintyLimit, t.used, t.aside = isolation, readTS, limit, used, aside
+		t.snapshot.observing, t.reads = before, reads
+		t.meta.Isolation, t.meta.ReadTS, t.meta.UncertaintyLimit, t.snapshot.used, t.aside = isolation, readTS, limit, used, aside
 	}()
 	return f()
 }
 
 // KeepsSnapshot reports whether later queries must use the snapshot of an earlier statement. At REPEATABLE READ, this is the case
 // from the first statement on.
-func (t *Txn) KeepsSnapshot() bool { return t.used && t.meta.Isolation == kv.RepeatableRead }
+func (t *Txn) KeepsSnapshot() bool { return t.snapshot.used && t.meta.Isolation == kv.RepeatableRead }
 
 // KeepSnapshot fixes the snapshot, as a first read does.
 func (t *Txn) KeepSnapshot() {
 	t.StepStatement()
-	t.used = true
+	t.snapshot.used = true
 }

@@ -93,9 +93,9 @@ func (t *Txn) prepared() {
 	t.status = statusPrepared
 	t.stopHeartbeat()
 	t.db.cfg.Clock.Update(t.meta.WriteTS)
-	if t.holdsLocks() {
-		j := job{meta: t.detachedMeta(), unlock: t.heldSpans()}
-		t.forgetLocks()
+	if t.locks.any() {
+		j := job{meta: t.detachedMeta(), unlock: t.locks.spans()}
+		t.locks.forget()
 		t.db.submit(j)
 	}
 	t.unregister()
@@ -111,9 +111,9 @@ func (t *Txn) keepLocks(ctx context.Context, loose []keys.Key) error {
 	var rest []kv.LockedKey
 	var ops []kv.Op
 	var spans []keys.Span
-	at := make(map[string]int, len(t.locks)) // index in ops
-	for i := range t.locks {
-		l := &t.locks[i]
+	at := make(map[string]int, len(t.locks.keys)) // index in ops
+	for i := range t.locks.keys {
+		l := &t.locks.keys[i]
 		if fall[string(l.Key)] {
 			rest = append(rest, *l)
 			continue
@@ -138,8 +138,8 @@ func (t *Txn) keepLocks(ctx context.Context, loose []keys.Key) error {
 	if err != nil {
 		return t.failed(err)
 	}
-	t.forgetLocks()
-	t.changeLocks(func(l []kv.LockedKey) []kv.LockedKey { return append(l, rest...) })
+	t.locks.forget()
+	t.locks.change(func(l []kv.LockedKey) []kv.LockedKey { return append(l, rest...) })
 	return nil
 }
 

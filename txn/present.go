@@ -142,7 +142,7 @@ func (t *Txn) unlockKeys(ctx context.Context, ks [][]byte, seq uint32) error {
 		return nil
 	}
 	left := ks
-	t.changeLocks(func(locks []kv.LockedKey) []kv.LockedKey {
+	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
 		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool {
 			if l.Seq <= seq || len(left) == 0 || !bytes.Equal(l.Key, left[0]) {
 				return false

@@ -36,14 +36,14 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 		return nil, false, ErrFinished
 	}
 	own, buffered := t.buf.get(key)
-	if buffered && (lock.Strength == kv.LockNone || t.locked(key, lock.Strength)) {
+	if buffered && (lock.Strength == kv.LockNone || t.locks.has(key, lock.Strength)) {
 		return own.value, own.value != nil, nil
 	}
 	b := t.newBatch(1)
 	b.Wait = lock.Wait
 	op := &b.Ops[0]
 	op.Kind, op.Key, op.Lock = kv.OpGet, key, lock.Strength
-	op.Value = t.value[:0]
+	op.Value = t.scratch.value[:0]
 	if lock.Strength != kv.LockNone {
 		if err := t.prepareLock(op); err != nil {
 			return nil, false, err
@@ -53,7 +53,7 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 		return nil, false, err
 	}
 	if op.Value != nil {
-		t.value = op.Value
+		t.scratch.value = op.Value
 	}
 	if lock.Strength != kv.LockNone {
 		if skipped(op, lock) {
@@ -111,8 +111,8 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 	overlay := t.buf.any(start, end)
 	out := dst
 	if overlay {
-		t.rows.Reset()
-		out = &t.rows
+		t.scratch.rows.Reset()
+		out = &t.scratch.rows
 	}
 	b := t.newBatch(1)
 	b.Wait = opt.Lock.Wait
@@ -192,8 +192,8 @@ func (t *Txn) SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool) {
 // merge merges the rows in t.rows with the buffered writes in [from, to) and appends them to dst.
 func (t *Txn) merge(dst *kv.Rows, from, to []byte, reverse bool) {
 	pos := 0
-	key, value, ts, next, ok := t.rows.Next(pos)
-	step := func() { key, value, ts, next, ok = t.rows.Next(next) }
+	key, value, ts, next, ok := t.scratch.rows.Next(pos)
+	step := func() { key, value, ts, next, ok = t.scratch.rows.Next(next) }
 	visit := func(w bufferedWrite) bool {
 		for ok {
 			c := bytes.Compare(key, w.key)

@@ -72,7 +72,7 @@ func (r *readSet) add(mem *arena, start, end []byte, spansMax int) {
 
 // noteRead adds a span to the reads that must stay valid. It copies the keys.
 func (t *Txn) noteRead(start, end []byte) {
-	t.used = true
+	t.snapshot.used = true
 	if t.aside || !t.opts.AsOf.IsZero() {
 		return
 	}
@@ -132,7 +132,7 @@ func (t *Txn) notePoint(key []byte, s kv.LockStrength) {
 		t.noteRead(key, nil)
 		return
 	}
-	t.used = true
+	t.snapshot.used = true
 	if t.meta.Isolation != kv.Serializable || t.aside || !t.opts.AsOf.IsZero() {
 		return // the lock prevents changes, and only a SERIALIZABLE commit verifies reads
 	}

@@ -30,11 +30,11 @@ func (t *Txn) moveTo(ctx context.Context, ts hlc.Timestamp, reason kv.RetryReaso
 	}
 	if t.meta.Isolation != kv.Serializable {
 		var err error
-		if t.used && reason == kv.RetryUncertain {
+		if t.snapshot.used && reason == kv.RetryUncertain {
 			err = t.refresh(ctx, ts)
 		}
-		if _, changed := errors.AsType[*kv.RetryError](err); changed || t.used && reason != kv.RetryUncertain {
-			t.settleNext = reason == kv.RetryUncertain // so that the next attempt has no uncertain reads
+		if _, changed := errors.AsType[*kv.RetryError](err); changed || t.snapshot.used && reason != kv.RetryUncertain {
+			t.snapshot.settleNext = reason == kv.RetryUncertain // so that the next attempt has no uncertain reads
 			return &kv.RetryError{Reason: reason, RetryTS: ts, Conflict: conflict}
 		}
 		if err == nil {

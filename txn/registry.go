@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"slices"
 	"sync"
 	"time"
 
@@ -124,31 +123,9 @@ func (db *DB) LocksIn(spans []keys.Span) (held []HeldLock) {
 		s := &db.registry.shards[i]
 		s.mu.Lock()
 		for _, r := range s.txns {
-			held = r.txn.appendLocks(held, &r.Info, spans)
+			held = r.txn.locks.appendTo(held, &r.Info, spans)
 		}
 		s.mu.Unlock()
 	}
 	return held
-}
-
-func (t *Txn) appendLocks(held []HeldLock, info *Info, spans []keys.Span) []HeldLock {
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
-	for i := range t.locks {
-		l := &t.locks[i]
-		if len(held) == heldLocksMax {
-			break
-		}
-		if slices.ContainsFunc(spans, func(s keys.Span) bool { return s.Contains(l.Key) }) {
-			held = append(held, HeldLock{*info, kv.LockedKey{Key: keys.Clone(l.Key), Strength: l.Strength, Seq: l.Seq, Until: l.Until}})
-		}
-	}
-	return held
-}
-
-// changeLocks replaces the list of locks while LocksIn may be reading it.
-func (t *Txn) changeLocks(change func([]kv.LockedKey) []kv.LockedKey) {
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
-	t.locks = change(t.locks)
 }

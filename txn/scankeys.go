@@ -25,8 +25,8 @@ func (t *Txn) ScanKeys(ctx context.Context, ks [][]byte, filter kv.RowFilter, ma
 	op.Rows, op.Filter, op.MaxBytes = dst, filter, maxBytes
 	overlay := t.buf.anyOf(ks)
 	if overlay {
-		t.rows.Reset()
-		op.Rows, op.Filter = &t.rows, nil
+		t.scratch.rows.Reset()
+		op.Rows, op.Filter = &t.scratch.rows, nil
 	}
 	if err := t.send(ctx, b); err != nil {
 		return 0, err
@@ -49,7 +49,7 @@ func (t *Txn) ScanKeys(ctx context.Context, ks [][]byte, filter kv.RowFilter, ma
 func (t *Txn) mergeKeys(dst *kv.Rows, ks [][]byte, maxBytes int64) (done int) {
 	pos, before := 0, len(dst.Buf)
 	for i, key := range ks {
-		stored, value, ts, next, found := t.rows.Next(pos)
+		stored, value, ts, next, found := t.scratch.rows.Next(pos)
 		if found = found && bytes.Equal(stored, key); found {
 			pos = next
 		}

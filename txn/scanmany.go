@@ -55,10 +55,10 @@ func (t *Txn) ScanMany(ctx context.Context, spans []keys.Span, opt ManyOptions, 
 	}
 	b := t.newBatch(n)
 	b.MaxBytes = opt.MaxBytes
-	if cap(t.parts) < n {
-		t.parts = make([]kv.Rows, n)
+	if cap(t.scratch.parts) < n {
+		t.scratch.parts = make([]kv.Rows, n)
 	}
-	parts := t.parts[:n]
+	parts := t.scratch.parts[:n]
 	for i, s := range spans[:n] {
 		parts[i].Reset()
 		op := &b.Ops[i]

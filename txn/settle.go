@@ -17,7 +17,7 @@ import (
 // The latest clock is late enough. Before a client learns of a commit, the clock of its node has reached the commit's timestamp.
 // So no commit that ended before the clocks were read has a later timestamp than the latest of them.
 func (t *Txn) Settle(ctx context.Context) error {
-	t.settleNext = false
+	t.snapshot.settleNext = false
 	if t.Settled() {
 		return nil
 	}
@@ -40,7 +40,7 @@ func (t *Txn) Settled() bool {
 }
 
 // SettleNext makes the next read call Settle first.
-func (t *Txn) SettleNext() { t.settleNext = true }
+func (t *Txn) SettleNext() { t.snapshot.settleNext = true }
 
 // latestClock returns the latest time of the other nodes' clocks. If a node does not answer, latestClock waits until this node's
 // clock is past limit.

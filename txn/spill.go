@@ -66,11 +66,11 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 		b.buf = nil
 	}
 	t.forgetWritten() // while the buffer still has the writes
-	t.spillOps = slices.Grow(t.spillOps[:0], n)[:n]
-	ops := t.spillOps
+	t.scratch.spillOps = slices.Grow(t.scratch.spillOps[:0], n)[:n]
+	ops := t.scratch.spillOps
 	clear(ops)
-	t.fillWrites(ops)
-	t.relyOnLocks(ops)
+	t.buf.fill(ops)
+	t.locks.relyOn(ops)
 	if t.meta.Anchor == nil {
 		t.meta.Anchor = keys.Clone(ops[0].Key)
 	}
@@ -100,7 +100,7 @@ func (t *Txn) applySpillResults(ctx context.Context, ops []kv.Op, writeTS hlc.Ti
 	}
 	// A key with an intent needs no lock. The write has verified that the lock was not lost before.
 	written := writeFinder{writes: ops}
-	t.changeLocks(func(locks []kv.LockedKey) []kv.LockedKey {
+	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
 		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool {
 			_, ok := written.find(l.Key)
 			return ok

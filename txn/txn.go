@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"sync"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -68,28 +67,15 @@ type Txn struct {
 	buf writeBuffer
 	// reserved is the memory that Options.Reserve has granted, in bytes.
 	reserved int64
-	// locks has the keys that are locked in the memory of their leaseholders. Invariant: they are sorted by Seq. Changes need
-	// locksMu, because DB.LocksIn reads the slice.
-	locks   []kv.LockedKey
-	locksMu sync.Mutex
-	reads   readSet
+	locks    lockSet
+	reads    readSet
 	// aside is set by ReadAside.
-	aside    bool
-	observed kv.Observations
-	// observing is used instead of the field observed while Newest runs. Otherwise it is nil.
-	observing *kv.Observations
-	// used is true if the transaction has read or locked something at ReadTS, so that ReadTS cannot move freely.
-	used bool
+	aside bool
 	// forked is true if this is a fork of a transaction.
 	forked bool
-	// stale is true if StepStale has taken the snapshot.
-	stale bool
-	// settleNext makes the next read call Settle first.
-	settleNext bool
 	// spilled has the keys of intents that were written before the commit.
-	spilled  intentSet
-	inserts  unverifiedInserts
-	hasLocks bool
+	spilled intentSet
+	inserts unverifiedInserts
 	// registered is true if the transaction is in the registry.
 	registered  bool
 	heartbeat   *heartbeat
@@ -100,24 +86,41 @@ type Txn struct {
 	trace       *kv.Trace
 	fences      []kv.Fence
 	deadline    hlc.Timestamp // last permitted commit timestamp; zero means none
-	// locksGood is the time until which locks are guaranteed, except those that the commit itself verifies. verifyLocks sets it.
-	locksGood hlc.Timestamp
-	// locksFrom is the time at which all locks were verified (verifyEach), or zero.
-	locksFrom  hlc.Timestamp
-	staging    staging
-	commitTS   hlc.Timestamp
-	resolution Resolution
+	staging     staging
+	commitTS    hlc.Timestamp
+	resolution  Resolution
 
+	mem arena // memory for the keys of locks and reads
+	// stepMem has the keys of reads that only matter for one snapshot, at levels below SERIALIZABLE.
+	stepMem arena
+	end     kv.EndTxn
+
+	snapshot snapshot
+
+	scratch scratch
+}
+
+// scratch has the buffers that the requests of a transaction reuse.
+type scratch struct {
 	// batch is reused by every request of the transaction.
 	batch    kv.Batch
 	spillOps []kv.Op   // reused by spill
 	rows     kv.Rows   // reused by scans that must be merged with the buffer
 	parts    []kv.Rows // reused by ScanMany
 	value    []byte    // value of the last Get
-	mem      arena     // memory for the keys of locks and reads
-	// stepMem has the keys of reads that only matter for one snapshot, at levels below SERIALIZABLE.
-	stepMem arena
-	end     kv.EndTxn
+}
+
+// snapshot is the state of reading at ReadTS.
+type snapshot struct {
+	observed kv.Observations
+	// observing is used instead of the field observed while Newest runs. Otherwise it is nil.
+	observing *kv.Observations
+	// used is true if the transaction has read or locked something at ReadTS, so that ReadTS cannot move freely.
+	used bool
+	// stale is true if StepStale has taken the snapshot.
+	stale bool
+	// settleNext makes the next read call Settle first.
+	settleNext bool
 }
 
 // Begin starts a transaction. It sends nothing.
@@ -154,10 +157,10 @@ func (t *Txn) setReadTS(ts hlc.Timestamp) {
 }
 
 func (t *Txn) observations() *kv.Observations {
-	if t.observing != nil {
-		return t.observing
+	if t.snapshot.observing != nil {
+		return t.snapshot.observing
 	}
-	return &t.observed
+	return &t.snapshot.observed
 }
 
 // moveReadTS moves the snapshot forward. The end of the uncertainty interval stays the same, because a value above it was
@@ -189,25 +192,25 @@ func (t *Txn) reset() {
 	if cap(t.buf.tail) > entriesKept {
 		t.buf.tail = nil
 	}
-	t.forgetLocks()
+	t.locks.forget()
 	t.reads.reset()
 	t.spilled.reset()
 	t.mem.reset()
 	t.stepMem.reset()
-	t.used, t.settleNext, t.hasLocks, t.registered, t.aside, t.stale = false, false, false, false, false, false
+	t.snapshot.used, t.snapshot.settleNext, t.locks.requested, t.registered, t.aside, t.snapshot.stale = false, false, false, false, false, false
 	t.savepoints, t.writes = t.savepoints[:0], 0
-	t.fences, t.trace, t.deadline, t.locksGood, t.locksFrom = nil, nil, 0, 0, 0
+	t.fences, t.trace, t.deadline, t.locks.good, t.locks.from = nil, nil, 0, 0, 0
 	t.staging, t.commitTS, t.resolution = notStaged, 0, Resolution{}
 	t.end = kv.EndTxn{}
-	t.batch, t.spillOps = kv.Batch{Ops: t.batch.Ops[:0]}, nil
-	if cap(t.rows.Buf) > 1<<20 {
-		t.rows = kv.Rows{}
+	t.scratch.batch, t.scratch.spillOps = kv.Batch{Ops: t.scratch.batch.Ops[:0]}, nil
+	if cap(t.scratch.rows.Buf) > 1<<20 {
+		t.scratch.rows = kv.Rows{}
 	}
-	if cap(t.parts) > partsKept {
-		t.parts = nil
+	if cap(t.scratch.parts) > partsKept {
+		t.scratch.parts = nil
 	}
-	if cap(t.value) > 64<<10 {
-		t.value = nil
+	if cap(t.scratch.value) > 64<<10 {
+		t.scratch.value = nil
 	}
 	t.meta.IgnoredSeqs = t.meta.IgnoredSeqs[:0]
 }
@@ -225,7 +228,9 @@ func (t *Txn) ReadTimestamp() hlc.Timestamp { return t.meta.ReadTS }
 func (t *Txn) CommitTimestamp() hlc.Timestamp { return t.commitTS }
 
 // Used reports whether the transaction has read, locked or written anything.
-func (t *Txn) Used() bool { return t.used || t.hasLocks || t.buf.len() > 0 || !t.spilled.empty() }
+func (t *Txn) Used() bool {
+	return t.snapshot.used || t.locks.requested || t.buf.len() > 0 || !t.spilled.empty()
+}
 
 // HasWrites reports whether the transaction has written anything.
 func (t *Txn) HasWrites() bool { return t.buf.len() > 0 || !t.spilled.empty() }
@@ -290,11 +295,11 @@ func (t *Txn) StepStatement() { t.step() }
 
 // step implements StepStatement, and reports whether it has taken a snapshot.
 func (t *Txn) step() bool {
-	if t.status != statusOpen || !t.opts.AsOf.IsZero() || t.meta.Isolation != kv.ReadCommitted && t.used {
+	if t.status != statusOpen || !t.opts.AsOf.IsZero() || t.meta.Isolation != kv.ReadCommitted && t.snapshot.used {
 		return false
 	}
 	t.setReadTS(t.db.cfg.Clock.Now())
-	t.used, t.stale = false, false
+	t.snapshot.used, t.snapshot.stale = false, false
 	if t.meta.Isolation != kv.Serializable {
 		t.reads.reset()
 		t.stepMem.reset()
@@ -306,7 +311,7 @@ func (t *Txn) step() bool {
 // replica may serve them. A transaction with writes or locks takes a snapshot of the present instead.
 func (t *Txn) StepStale(ts hlc.Timestamp) {
 	if t.step() && !t.Used() {
-		t.meta.ReadTS, t.meta.UncertaintyLimit, t.stale = ts, ts, true
+		t.meta.ReadTS, t.meta.UncertaintyLimit, t.snapshot.stale = ts, ts, true
 	}
 }
 
@@ -445,7 +450,7 @@ const rowBytesMax = 16 << 20
 
 // newBatch returns the Txn's batch with n operations, all zero.
 func (t *Txn) newBatch(n int) *kv.Batch {
-	b := &t.batch
+	b := &t.scratch.batch
 	b.Header = t.header()
 	if cap(b.Ops) < n {
 		b.Ops = make([]kv.Op, n)
@@ -467,10 +472,10 @@ func (t *Txn) header() kv.Header {
 
 // send executes a batch of the transaction. If a read is uncertain, it moves the snapshot forward and tries again.
 func (t *Txn) send(ctx context.Context, b *kv.Batch) error {
-	if err := t.awaitSpill(ctx); err != nil {
+	if err := t.inserts.awaitSpill(ctx); err != nil {
 		return err
 	}
-	if t.settleNext && t.observing == nil && t.reads.empty() {
+	if t.snapshot.settleNext && t.snapshot.observing == nil && t.reads.empty() {
 		if err := t.Settle(ctx); err != nil {
 			return err
 		}
@@ -482,8 +487,8 @@ func (t *Txn) send(ctx context.Context, b *kv.Batch) error {
 	if rows != nil {
 		base = *rows
 	}
-	b.AnyReplica = (t.stale || t.opts.AnyReplica) && t.meta.UncertaintyLimit <= t.meta.ReadTS && t.spilled.empty() && kv.PlainReads(b.Ops)
-	b.Fresh = !t.used && !t.stale && t.opts.AsOf.IsZero() && kv.PlainReads(b.Ops)
+	b.AnyReplica = (t.snapshot.stale || t.opts.AnyReplica) && t.meta.UncertaintyLimit <= t.meta.ReadTS && t.spilled.empty() && kv.PlainReads(b.Ops)
+	b.Fresh = !t.snapshot.used && !t.snapshot.stale && t.opts.AsOf.IsZero() && kv.PlainReads(b.Ops)
 	if t.forked {
 		b.Wait = kv.WaitError
 		return t.db.cfg.Sender.Send(ctx, b)
@@ -556,11 +561,11 @@ func (t *Txn) Restart(ctx context.Context, cause error) error {
 		t.abandonInserts()
 		t.buf.reset()
 		t.reads.reset()
-		for i := range t.locks {
+		for i := range t.locks.keys {
 			// Reads under these locks no longer count (I13).
-			t.locks[i].ReadTS = hlc.Max
+			t.locks.keys[i].ReadTS = hlc.Max
 		}
-		t.used, t.deadline, t.staging = false, 0, notStaged
+		t.snapshot.used, t.deadline, t.staging = false, 0, notStaged
 		t.savepoints = t.savepoints[:0]
 		t.meta.Epoch++
 		t.meta.IgnoredSeqs = t.meta.IgnoredSeqs[:0]

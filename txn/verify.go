@@ -24,18 +24,18 @@ const verifySlack = 100 * time.Millisecond
 // range. Afterwards, the transaction must commit before t.locksGood. late is the timestamp of an earlier attempt to commit at
 // which a lock was no longer guaranteed, or zero.
 func (t *Txn) verifyLocks(ctx context.Context, within *kv.RangeDescriptor, late hlc.Timestamp) error {
-	t.locksGood = hlc.Max
-	if len(t.locks) == 0 {
+	t.locks.good = hlc.Max
+	if len(t.locks.keys) == 0 {
 		return nil
 	}
 	least := max(t.db.cfg.Clock.Now(), t.meta.WriteTS, late).Add(verifySlack)
 	var old []keys.Span
-	for i := range t.locks {
-		l := &t.locks[i]
+	for i := range t.locks.keys {
+		l := &t.locks.keys[i]
 		switch {
 		case l.ReadTS == hlc.Max || within != nil && within.Contains(l.Key):
 		case l.Until > least:
-			t.locksGood = min(t.locksGood, l.Until)
+			t.locks.good = min(t.locks.good, l.Until)
 		default:
 			old = addPoint(old, l.Key, lockSpansMax)
 		}
@@ -56,11 +56,11 @@ func (t *Txn) verifyLocks(ctx context.Context, within *kv.RangeDescriptor, late 
 	if good == 0 {
 		return &kv.RetryError{Reason: kv.RetryLockLost, RetryTS: t.db.cfg.Clock.Now()}
 	}
-	t.locksGood = min(t.locksGood, good)
-	t.locksMu.Lock()
-	defer t.locksMu.Unlock()
-	for i := range t.locks {
-		if l := &t.locks[i]; l.Until <= least && l.ReadTS != hlc.Max && (within == nil || !within.Contains(l.Key)) {
+	t.locks.good = min(t.locks.good, good)
+	t.locks.mu.Lock()
+	defer t.locks.mu.Unlock()
+	for i := range t.locks.keys {
+		if l := &t.locks.keys[i]; l.Until <= least && l.ReadTS != hlc.Max && (within == nil || !within.Contains(l.Key)) {
 			l.Until = good
 		}
 	}
@@ -79,7 +79,7 @@ const (
 func (t *Txn) verifySpans(ctx context.Context, spans []keys.Span) (hlc.Timestamp, error) {
 	ops := make([]kv.Op, len(spans))
 	for i, s := range spans {
-		ops[i] = kv.Op{Kind: kv.OpVerifyLock, Key: s.Start, EndKey: endOf(s), RefreshFrom: max(t.meta.StartTS, t.locksFrom)}
+		ops[i] = kv.Op{Kind: kv.OpVerifyLock, Key: s.Start, EndKey: endOf(s), RefreshFrom: max(t.meta.StartTS, t.locks.from)}
 	}
 	meta := t.meta
 	b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: t.db.cfg.Node}, Ops: ops}
@@ -100,12 +100,12 @@ func (t *Txn) verifyEach(ctx context.Context) error {
 	// lease has begun after it.
 	from := t.db.cfg.Clock.Now()
 	meta.WriteTS = max(meta.WriteTS, from)
-	ops := make([]kv.Op, 0, min(len(t.locks), verifyBatchOps))
-	for i := range t.locks {
-		if l := &t.locks[i]; l.ReadTS != hlc.Max {
+	ops := make([]kv.Op, 0, min(len(t.locks.keys), verifyBatchOps))
+	for i := range t.locks.keys {
+		if l := &t.locks.keys[i]; l.ReadTS != hlc.Max {
 			ops = append(ops, kv.Op{Kind: kv.OpVerifyLock, Key: l.Key, Lock: l.Strength, Seq: l.Seq, RefreshFrom: l.ReadTS, Until: l.Until})
 		}
-		if len(ops) == verifyBatchOps || i == len(t.locks)-1 && len(ops) > 0 {
+		if len(ops) == verifyBatchOps || i == len(t.locks.keys)-1 && len(ops) > 0 {
 			b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: t.db.cfg.Node}, Ops: ops}
 			if err := t.db.cfg.Sender.Send(ctx, &b); err != nil {
 				return err
@@ -113,55 +113,16 @@ func (t *Txn) verifyEach(ctx context.Context) error {
 			ops = ops[:0]
 		}
 	}
-	t.locksFrom = from
+	t.locks.from = from
 	return nil
 }
 
 // commitDeadline returns the last timestamp at which the transaction may commit, or zero if there is none.
 func (t *Txn) commitDeadline() hlc.Timestamp {
-	if t.locksGood != hlc.Max && (t.deadline == 0 || t.locksGood <= t.deadline) {
-		return t.locksGood - 1
+	if t.locks.good != hlc.Max && (t.deadline == 0 || t.locks.good <= t.deadline) {
+		return t.locks.good - 1
 	}
 	return t.deadline
-}
-
-// relyOnLocks adds the transaction's locks to writes, with the timestamps of the newest versions that were read under these
-// locks. The leaseholders then find out whether a lock was lost (I13). writes are the buffered writes.
-func (t *Txn) relyOnLocks(writes []kv.Op) {
-	if len(t.locks) == 0 {
-		return
-	}
-	for i, l := range t.heldLocks(writes) {
-		if o := &writes[i]; l.Strength != kv.LockNone {
-			o.Lock, o.TS, o.Until = l.Strength, l.ReadTS, l.Until
-		}
-	}
-}
-
-// For each write, heldLocks returns the transaction's lock on the key, or zero if it has taken none in this epoch. If it has
-// taken several, the result has the greatest strength and the earliest times. The leaseholder then checks that no other
-// transaction has written or locked the key since the first of them. A lock FOR KEY SHARE does not count, because other
-// transactions may update the row.
-func (t *Txn) heldLocks(writes []kv.Op) []kv.LockedKey {
-	held := make([]kv.LockedKey, len(writes))
-	f := writeFinder{writes: writes}
-	for i := range t.locks {
-		l := &t.locks[i]
-		if l.ReadTS == hlc.Max || l.Strength == kv.LockKeyShare {
-			continue
-		}
-		at, written := f.find(l.Key)
-		if !written {
-			continue
-		}
-		h := &held[at]
-		if h.Strength == kv.LockNone {
-			*h = *l
-			continue
-		}
-		h.Strength, h.ReadTS, h.Until = max(l.Strength, h.Strength), min(l.ReadTS, h.ReadTS), min(l.Until, h.Until)
-	}
-	return held
 }
 
 // writeFinder searches for keys in writes, which are in key order. It is fastest if the keys are in the same order, as in a bulk

@@ -29,9 +29,9 @@ func (v *View) Close() { v.t.Release(v.at) }
 func (v *View) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst *kv.Rows) (resume []byte, err error) {
 	t := v.t
 	if t.meta.Isolation == kv.ReadCommitted {
-		readTS, limit, aside, used := t.meta.ReadTS, t.meta.UncertaintyLimit, t.aside, t.used
-		t.meta.ReadTS, t.meta.UncertaintyLimit, t.aside, t.used = v.readTS, v.readTS, true, true
-		defer func() { t.meta.ReadTS, t.meta.UncertaintyLimit, t.aside, t.used = readTS, limit, aside, used }()
+		readTS, limit, aside, used := t.meta.ReadTS, t.meta.UncertaintyLimit, t.aside, t.snapshot.used
+		t.meta.ReadTS, t.meta.UncertaintyLimit, t.aside, t.snapshot.used = v.readTS, v.readTS, true, true
+		defer func() { t.meta.ReadTS, t.meta.UncertaintyLimit, t.aside, t.snapshot.used = readTS, limit, aside, used }()
 	}
 	if t.meta.Seq != v.at.seq {
 		past := t.buf.asOf(v.at.seq, keys.Span{Start: start, End: end})

@@ -31,7 +31,7 @@ func (s *Store) processReplicate(ctx context.Context, id keys.RangeID, h *handle
 	moves := placement.Plan(s.cfg.Placement, s.stores(), r)
 	if len(moves) == 0 {
 		if s.policies().Boundary(d.Start, d.End) != nil {
-			s.splitQ.add(id)
+			s.queues.split.add(id)
 		}
 		return s.lookAgain(h, r), nil
 	}
@@ -70,7 +70,7 @@ func (s *Store) lookAgain(h *handle, r placement.Range) time.Duration {
 		if rd.Role != kv.Voter {
 			return time.Second // a learner that is behind, or a joint configuration
 		}
-		if rd.Store != s.id.Store && r.Behind != nil && r.Behind(rd.Store) && s.host.StoreAlive(rd.Store) {
+		if rd.Store != s.id.Store && r.Behind != nil && r.Behind(rd.Store) && s.host.Liveness().StoreAlive(rd.Store) {
 			return time.Second // some moves need all replicas to be up to date
 		}
 	}
@@ -92,7 +92,7 @@ func (s *Store) stores() []placement.Store {
 			list[i].Load.CPU = s.loads.total()
 		}
 		if list[i].Store != s.id.Store {
-			if s.host.StoreSlow(list[i].Store) {
+			if s.host.Liveness().StoreSlow(list[i].Store) {
 				list[i].Settling, list[i].Slow = true, true
 			}
 			continue
@@ -214,7 +214,7 @@ func (s *Store) change(ctx context.Context, id keys.RangeID, h *handle, changes 
 	if err != nil {
 		return err
 	}
-	s.directoryQ.addUrgent(id)
+	s.queues.directory.addUrgent(id)
 	return nil
 }
 
@@ -347,7 +347,7 @@ func (s *Store) transferAndHold(ctx context.Context, h *handle, to keys.StoreID,
 	hold := s.cfg.Placement.SettleTime
 	if to == s.id.Store {
 		h.hold.Store(int64(h.leaseAge() + hold))
-	} else if rd, ok := h.r.Desc().Replica(to); ok && s.host.StoreAlive(to) && !s.cfg.Placement.NoBalance {
+	} else if rd, ok := h.r.Desc().Replica(to); ok && s.host.Liveness().StoreAlive(to) && !s.cfg.Placement.NoBalance {
 		// Ignore the error: the transfer does not depend on the offer.
 		m := placement.Move{Kind: placement.TransferLease, From: s.id.Store, To: to, ToNode: rd.Node, Hold: hold, Reason: reason}
 		_ = s.offerMove(ctx, h, m)

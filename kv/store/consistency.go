@@ -216,7 +216,7 @@ func (s *Store) processConsistency(ctx context.Context, id keys.RangeID, h *hand
 		if err := s.change(ctx, id, h, replica.ReplicaChange{Type: raftgroup.RemoveMember, Store: store}); err != nil {
 			return 0, err
 		}
-		s.replicateQ.addUrgent(id)
+		s.queues.replicate.addUrgent(id)
 	}
 	return 0, nil
 }

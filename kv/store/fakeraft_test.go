@@ -592,3 +592,5 @@ func (n *fakeNet) elect() {
 		}
 	}
 }
+
+func (h *fakeHost) Liveness() Liveness { return h }

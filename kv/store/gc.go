@@ -163,7 +163,7 @@ func (s *Store) collect(ctx context.Context, id keys.RangeID, h *handle, thresho
 	}
 	if after := h.r.Stats(); !before.Empty() && after.Empty() {
 		h.emptied.Store(true)
-		s.mergeQ.add(id)
+		s.queues.merge.add(id)
 	}
 	s.metrics.GCVersions.Add(uint64(versions))
 	s.metrics.GCBytes.Add(uint64(bytes))

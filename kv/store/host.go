@@ -15,6 +15,14 @@ type Host interface {
 	Logged() map[keys.RangeID]keys.ReplicaID
 	Remove(id keys.RangeID) error
 	CommitLogs(ids []keys.RangeID) error
+	Liveness() Liveness
+	LogBytes() int64
+	TruncateLog(force bool) error
+	Close() error
+}
+
+// Liveness is what a Host knows about other stores.
+type Liveness interface {
 	WatchStore(id keys.StoreID)
 	StoreAlive(id keys.StoreID) bool
 	StoreSilent(id keys.StoreID) bool
@@ -22,9 +30,6 @@ type Host interface {
 	StoreSlow(id keys.StoreID) bool
 	SupportBy(id keys.StoreID) *raftgroup.Support
 	Withdrew(id keys.StoreID, epoch uint64) bool
-	LogBytes() int64
-	TruncateLog(force bool) error
-	Close() error
 }
 
 // Group has the methods of a raftgroup.Group that a store needs.
@@ -45,6 +50,8 @@ func newHost(c raftgroup.Config) (Host, error) {
 }
 
 type realHost struct{ *raftgroup.Host }
+
+func (h realHost) Liveness() Liveness { return h.Host }
 
 func (h realHost) Open(o raftgroup.OpenOptions) (Group, error) {
 	g, err := h.Host.Open(o)

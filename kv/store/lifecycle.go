@@ -42,7 +42,7 @@ func (s *Store) hooks(h *handle) replica.Hooks {
 		DescriptorChanged: func(r *replica.Replica, d *kv.RangeDescriptor) {
 			s.descriptorChanged(h, r, d)
 		},
-		Removed:      func(r *replica.Replica) { s.removeQ.addUrgent(r.RangeID()) },
+		Removed:      func(r *replica.Replica) { s.queues.remove.addUrgent(r.RangeID()) },
 		LeaseChanged: func(r *replica.Replica, l raftgroup.Lease) { s.leaseChanged(h, r, l) },
 		Served:       func(b *kv.Batch, rows, writeBytes int) { s.served(h, b, rows, writeBytes) },
 		Checksum:     s.onChecksum,
@@ -106,8 +106,8 @@ func (s *Store) descriptorChanged(h *handle, r *replica.Replica, d *kv.RangeDesc
 		s.gossip.dirty.Store(true)
 	}
 	if h.leased.Load() {
-		s.directoryQ.addUrgent(id)
-		s.replicateQ.add(id)
+		s.queues.directory.addUrgent(id)
+		s.queues.replicate.add(id)
 	}
 }
 
@@ -148,7 +148,7 @@ func (s *Store) onUnknownGroup(id keys.RangeID, to keys.ReplicaID, from raftgrou
 // onReplicaGone handles the hint that a replica may have been removed from its range.
 func (s *Store) onReplicaGone(id keys.RangeID, replicaID keys.ReplicaID) {
 	if h := s.table.get(id); h != nil && h.r.ReplicaID() == replicaID {
-		s.removeQ.add(id)
+		s.queues.remove.add(id)
 	}
 }
 
@@ -169,7 +169,7 @@ func (s *Store) onGroupFailed(id keys.RangeID, replicaID keys.ReplicaID, err err
 		f(id, replicaID, err)
 	}
 	if !h.r.Initialized() {
-		s.removeQ.addUrgent(id) // the replica has no data, and the next message creates it again
+		s.queues.remove.addUrgent(id) // the replica has no data, and the next message creates it again
 	}
 }
 

@@ -280,7 +280,7 @@ func (s *Store) reviewLoad() {
 		d := h.r.Desc()
 		r := s.roughPlacementRange(h, d)
 		if len(placement.Plan(s.cfg.Placement, stores, r)) > 0 {
-			s.replicateQ.add(d.RangeID)
+			s.queues.replicate.add(d.RangeID)
 		}
 		if _, ok := placement.ShouldSplit(s.cfg.Placement, stores, r, pieces); ok {
 			split = append(split, d.RangeID)
@@ -288,7 +288,7 @@ func (s *Store) reviewLoad() {
 	}
 	// The smallest range comes first, because its halves may be enough.
 	for _, id := range slices.Backward(split) {
-		s.splitQ.add(id)
+		s.queues.split.add(id)
 	}
 }
 

@@ -57,7 +57,7 @@ func (s *Store) AdminMerge(ctx context.Context, id keys.RangeID) (*kv.RangeDescr
 	frozen, err := rh.r.Freeze(ctx)
 	if err != nil {
 		if kv.IsAmbiguous(err) {
-			s.mergeQ.add(rh.r.RangeID()) // the range may be frozen although no merge follows
+			s.queues.merge.add(rh.r.RangeID()) // the range may be frozen although no merge follows
 		}
 		return nil, fmt.Errorf("freeze %s: %w", rh.r.RangeID(), err)
 	}
@@ -73,7 +73,7 @@ func (s *Store) AdminMerge(ctx context.Context, id keys.RangeID) (*kv.RangeDescr
 			h.mu.Lock()
 			h.mu.doubtful = term
 			h.mu.Unlock()
-			s.mergeQ.add(right.RangeID)
+			s.queues.merge.add(right.RangeID)
 			return nil, fmt.Errorf("merge %s into %s: %w", right.RangeID, id, err)
 		}
 		return nil, errors.Join(fmt.Errorf("merge %s into %s: %w", right.RangeID, id, err), s.abortMerge(h, term, rh))
@@ -82,7 +82,7 @@ func (s *Store) AdminMerge(ctx context.Context, id keys.RangeID) (*kv.RangeDescr
 		c.Learn(merged)
 	}
 	if err := s.publish(ctx, merged); err != nil {
-		s.directoryQ.add(id)
+		s.queues.directory.add(id)
 		return merged, fmt.Errorf("merge is made but not in the directory yet: %w", err)
 	}
 	h.published.Store(merged.Generation)
@@ -131,7 +131,7 @@ func (s *Store) mergesWith(h *handle) bool {
 func (s *Store) abortMerge(h *handle, term raftgroup.Term, rh *handle) error {
 	id := rh.r.RangeID()
 	if l := h.r.Lease(); !l.Held || l.Term != term {
-		s.mergeQ.add(id)
+		s.queues.merge.add(id)
 		return nil
 	}
 	return s.thaw(id, rh)
@@ -142,7 +142,7 @@ func (s *Store) thaw(id keys.RangeID, h *handle) error {
 	ctx, cancel := context.WithTimeout(s.ctx, 10*time.Second)
 	defer cancel()
 	if err := h.r.Unfreeze(ctx); err != nil {
-		s.mergeQ.add(id)
+		s.queues.merge.add(id)
 		return fmt.Errorf("unfreeze %s: %w", id, err)
 	}
 	return nil
@@ -284,7 +284,7 @@ func (s *Store) giveToNeighbour(ctx context.Context, h *handle) error {
 		return err
 	}
 	for _, rd := range slices.Concat(left.Replicas, d.Replicas) {
-		if rd.Store != s.id.Store && !s.host.StoreAlive(rd.Store) {
+		if rd.Store != s.id.Store && !s.host.Liveness().StoreAlive(rd.Store) {
 			return nil
 		}
 	}

@@ -65,7 +65,7 @@ func (s *Store) reserveSnapshot(meta raftgroup.SnapshotMeta) (release func(), er
 	}
 	for _, h := range s.replicasUnder(d) {
 		if other := h.r.Desc(); !subsumes(d, other) {
-			s.removeQ.add(other.RangeID)
+			s.queues.remove.add(other.RangeID)
 			return nil, fmt.Errorf("store: snapshot of %s overlaps %s", d.RangeID, other.RangeID)
 		}
 	}
@@ -137,7 +137,7 @@ func (s *Store) checkNeededForMerge(ctx context.Context, d, now *kv.RangeDescrip
 		return changing, nil
 	}
 	left := h.r.Desc()
-	s.removeQ.add(left.RangeID)
+	s.queues.remove.add(left.RangeID)
 	if h.r.Frozen() {
 		return true, nil // the neighbour may have been merged too, and then its lease means nothing
 	}

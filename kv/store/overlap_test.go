@@ -117,7 +117,7 @@ func missMergeAndSplit(t *testing.T, splitAt int, bySnapshot bool) {
 // truncateLogs makes a stopped store need Raft snapshots.
 func (c *cluster) truncateLogs(stopped *node) {
 	for _, n := range c.live() {
-		c.eventually("the store is missed", func() bool { return !n.store.host.StoreAlive(stopped.id.Store) })
+		c.eventually("the store is missed", func() bool { return !n.store.host.Liveness().StoreAlive(stopped.id.Store) })
 		require.NoError(c.t, n.store.host.TruncateLog(true))
 	}
 }

@@ -53,6 +53,6 @@ func (s *Store) crowdDelay(id keys.RangeID, m placement.Move) time.Duration {
 		return 0
 	}
 	_, pause := s.pacer().Move(m)
-	crowd := uint64(s.replicateQ.waiting() + 1)
+	crowd := uint64(s.queues.replicate.waiting() + 1)
 	return time.Duration((uint64(id)+uint64(time.Now().UnixMicro()))%crowd/4) * min(pause, s.cfg.BalanceInterval)
 }

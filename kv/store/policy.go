@@ -33,7 +33,7 @@ func (s *Store) followPolicies() {
 	s.table.each(func(id keys.RangeID, h *handle) bool {
 		if d := h.r.Desc(); d != nil && h.leased.Load() {
 			if was, is := before.Of(d.Start, d.End), now.Of(d.Start, d.End); is.Unknown || !is.Equal(&was) {
-				s.replicateQ.add(id)
+				s.queues.replicate.add(id)
 			}
 		}
 		return true

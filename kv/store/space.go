@@ -87,7 +87,7 @@ func (s *Store) findScarceSpace(capacity, available int64) {
 	if before == nil { // old versions may be removed earlier from now on
 		s.table.each(func(id keys.RangeID, h *handle) bool {
 			if h.leased.Load() {
-				s.gcQ.add(id)
+				s.queues.gc.add(id)
 			}
 			return true
 		})

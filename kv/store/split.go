@@ -90,7 +90,7 @@ func (s *Store) split(ctx context.Context, id keys.RangeID, key keys.Key, automa
 	// cover them.
 	for _, d := range []*kv.RangeDescriptor{left, right} {
 		if err := s.publish(ctx, d); err != nil {
-			s.directoryQ.add(d.RangeID)
+			s.queues.directory.add(d.RangeID)
 			return left, right, fmt.Errorf("split is made but not in the directory yet: %w", err)
 		}
 		if dh := s.table.get(d.RangeID); dh != nil {

@@ -39,7 +39,7 @@ type Store struct {
 	// reserved has the spans of the splits, merges and Raft snapshots that are being applied.
 	reserved reservations
 
-	directoryQ, splitQ, replicateQ, gcQ, mergeQ, consistencyQ, removeQ *queue
+	queues struct{ directory, split, replicate, gc, merge, consistency, remove *queue }
 
 	checks checksums
 	// merges is a semaphore that permits one merge at a time.
@@ -78,13 +78,13 @@ func Open(cfg Config) (*Store, error) {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.followed.Store(cfg.Policies())
 	s.loads.init()
-	s.directoryQ = newQueue("directory", 1, s.processDirectory)
-	s.splitQ = newQueue("split", 1, s.processSplit)
-	s.replicateQ = newQueue("replicate", 3, s.processReplicate)
-	s.gcQ = newQueue("gc", 1, s.processGC)
-	s.mergeQ = newQueue("merge", 1, s.processMerge)
-	s.consistencyQ = newQueue("consistency", 1, s.processConsistency)
-	s.removeQ = newQueue("remove", 1, s.processRemove)
+	s.queues.directory = newQueue("directory", 1, s.processDirectory)
+	s.queues.split = newQueue("split", 1, s.processSplit)
+	s.queues.replicate = newQueue("replicate", 3, s.processReplicate)
+	s.queues.gc = newQueue("gc", 1, s.processGC)
+	s.queues.merge = newQueue("merge", 1, s.processMerge)
+	s.queues.consistency = newQueue("consistency", 1, s.processConsistency)
+	s.queues.remove = newQueue("remove", 1, s.processRemove)
 	if err := s.emptyTempDir(); err != nil {
 		return nil, err
 	}
@@ -239,7 +239,7 @@ func (s *Store) Start(c Cluster) error {
 	err := errors.New("store: started twice")
 	s.start.Do(func() {
 		s.cluster.Store(&c)
-		s.cfg.Registry.SetStoreAlive(s.host.StoreAlive)
+		s.cfg.Registry.SetStoreAlive(s.host.Liveness().StoreAlive)
 		if err = s.host.Start(); err != nil {
 			return
 		}
@@ -264,15 +264,15 @@ func (s *Store) runQueues(ctx context.Context, sender kv.Sender) {
 	if !s.awaitRecovery(ctx, sender) {
 		return
 	}
-	for _, q := range s.queues() {
+	for _, q := range s.allQueues() {
 		for range q.workers {
 			s.wg.Go(func() { q.run(ctx, s) })
 		}
 	}
 }
 
-func (s *Store) queues() []*queue {
-	return []*queue{s.directoryQ, s.splitQ, s.replicateQ, s.gcQ, s.mergeQ, s.consistencyQ, s.removeQ}
+func (s *Store) allQueues() []*queue {
+	return []*queue{s.queues.directory, s.queues.split, s.queues.replicate, s.queues.gc, s.queues.merge, s.queues.consistency, s.queues.remove}
 }
 
 // background runs fn on a goroutine that Close waits for. If the store is closing, it does nothing and returns false.
@@ -362,7 +362,7 @@ func (s *Store) Send(ctx context.Context, b *kv.Batch) error {
 
 func (s *Store) checkSize(id keys.RangeID, h *handle) {
 	if id != keys.MetaRangeID && splittable(h.r) > s.cfg.RangeMaxBytes {
-		s.splitQ.add(id)
+		s.queues.split.add(id)
 	}
 }
 
@@ -418,7 +418,7 @@ func (s *Store) Drain(ctx context.Context) error {
 		s.table.each(func(id keys.RangeID, h *handle) bool {
 			if d := h.r.Desc(); h.leased.Load() && d != nil && len(d.Replicas) > 1 {
 				left++
-				s.replicateQ.addUrgent(id)
+				s.queues.replicate.addUrgent(id)
 			}
 			return true
 		})
@@ -449,12 +449,12 @@ func (s *Store) ClusterChanged() {
 	}
 	for _, n := range s.cfg.Registry.Snapshot() {
 		if n.Store != s.id.Store {
-			s.host.WatchStore(n.Store)
+			s.host.Liveness().WatchStore(n.Store)
 		}
 	}
 	s.table.each(func(id keys.RangeID, h *handle) bool {
 		if h.leased.Load() {
-			s.replicateQ.add(id)
+			s.queues.replicate.add(id)
 			if d, g := h.r.Desc(), h.g.Load(); g != nil && d != nil && len(d.Replicas) > 1 {
 				g.Wake()
 			}
@@ -488,7 +488,7 @@ func (s *Store) pulse(ctx context.Context) {
 		case settled(last, now):
 			s.table.each(func(id keys.RangeID, h *handle) bool {
 				if h.leased.Load() {
-					s.replicateQ.add(id)
+					s.queues.replicate.add(id)
 				}
 				return true
 			})
@@ -556,32 +556,32 @@ func (s *Store) enqueue(id keys.RangeID, h *handle) {
 	if !h.leased.Load() {
 		// A replica without a known leader may have been removed from its range. One check in each round is cheap.
 		if g := h.g.Load(); g != nil && g.Lease().Leader.Replica == 0 {
-			s.removeQ.add(id)
+			s.queues.remove.add(id)
 		}
 		return
 	}
 	s.checkSize(id, h)
-	s.replicateQ.add(id)
+	s.queues.replicate.add(id)
 	if d := h.r.Desc(); d.Generation != h.published.Load() {
-		s.directoryQ.add(id)
+		s.queues.directory.add(id)
 	}
-	s.gcQ.add(id)
+	s.queues.gc.add(id)
 	if h.emptied.Load() || h.r.Frozen() || s.mayMergeIdle(h) {
-		s.mergeQ.add(id)
+		s.queues.merge.add(id)
 	}
 	if s.cfg.ConsistencyInterval > 0 {
-		s.consistencyQ.add(id)
+		s.queues.consistency.add(id)
 	}
 }
 
 // leaseGained adds a range to the queues after this store has become its leaseholder.
 func (s *Store) leaseGained(id keys.RangeID) {
-	s.directoryQ.addUrgent(id)
-	s.replicateQ.add(id)
+	s.queues.directory.addUrgent(id)
+	s.queues.replicate.add(id)
 	if h := s.table.get(id); h != nil {
 		s.checkSize(id, h)
 		if h.r.Frozen() {
-			s.mergeQ.addUrgent(id)
+			s.queues.merge.addUrgent(id)
 		}
 	}
 }

@@ -594,7 +594,7 @@ func TestUpReplicationAndReplacement(t *testing.T) {
 		left := 0
 		victim.store.table.each(func(id keys.RangeID, h *handle) bool {
 			if h.r.Initialized() {
-				victim.store.removeQ.add(id)
+				victim.store.queues.remove.add(id)
 			}
 			left++
 			return true
@@ -784,7 +784,7 @@ func TestMergeAfterChangeOfLeader(t *testing.T) {
 		require.Error(t, err, "frozen, or not the leader")
 	}
 	require.NoError(t, merge())
-	n.store.directoryQ.addUrgent(left.RangeID)
+	n.store.queues.directory.addUrgent(left.RangeID)
 	c.eventually("merged everywhere", func() bool { return c.settled(3) })
 	v, err := c.nodes[1].get(40)
 	require.NoError(t, err)
@@ -827,7 +827,7 @@ func TestMergeOfAnEarlierTerm(t *testing.T) {
 	}
 	require.Error(t, merge())
 	n.store.endMerge(n.store.table.get(left.RangeID))
-	n.store.mergeQ.add(right.RangeID)
+	n.store.queues.merge.add(right.RangeID)
 	require.NoError(t, n.put(40, "x"))
 }
 

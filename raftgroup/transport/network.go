@@ -247,7 +247,7 @@ func (l *Local) OpenStream(ctx context.Context, to keys.StoreID) (Stream, error)
 			case <-streamCtx.Done():
 			}
 		}()
-		p.err = dst.handler.Stream(streamCtx, l.id, (*pipeServer)(p))
+		p.err = dst.handler.Stream(streamCtx, l.id, &pipeServer{p.ctx, p.chunks, p.answers})
 		close(p.done)
 	}()
 	return p, nil
@@ -321,7 +321,11 @@ func (p *pipe) CloseSend() error {
 }
 
 // pipeServer is the receiver's end of a pipe.
-type pipeServer pipe
+type pipeServer struct {
+	ctx     context.Context
+	chunks  <-chan []byte
+	answers chan<- []byte
+}
 
 // Send implements Stream.
 func (p *pipeServer) Send(chunk []byte) error {

@@ -201,7 +201,7 @@ func (ls *Locks) grant(ctx context.Context, key lockID, mode int, try bool) (*he
 		h = ls.openHolder()
 		h.locks++
 	}
-	h.SetLockTimeout(ls.state.Vars.LockTimeout)
+	h.SetLockTimeout(ls.state.Vars.Timeouts.Lock)
 	h.SetSiblings(ls.heldUp(h))
 	ok, err := ls.obtain(ctx, h.Txn, key, strength, try)
 	taken := ok || err != nil // a request that was cancelled may still have got the lock

@@ -92,40 +92,40 @@ func (h *Header) HasOwnGrants() bool {
 }
 
 // Owns reports whether a role has the rights of an object's owner.
-func (c *Collection) Owns(role ID, h *Header) bool { return c.HasRightsOf(role, h.OwnerID()) }
+func (rs Rights) Owns(role ID, h *Header) bool { return rs.HasRightsOf(role, h.OwnerID()) }
 
 // Privileges returns the privileges that a role has on an object, and the subset that it may grant.
-func (c *Collection) Privileges(role ID, d Descriptor) (have, grantable uint32) {
-	d = c.latest(d)
+func (rs Rights) Privileges(role ID, d Descriptor) (have, grantable uint32) {
+	d = rs.latest(d)
 	h, kind := d.Head(), d.DescKind()
 	all := AllPrivileges(kind)
-	if c.IsSuperuser(role) {
+	if rs.IsSuperuser(role) {
 		return all, all
 	}
 	if v, ok := d.(*Virtual); ok {
-		if v.Readers == 0 || c.HasRightsOf(role, v.Readers) {
+		if v.Readers == 0 || rs.HasRightsOf(role, v.Readers) {
 			have = PrivSelect
 		}
 		return have, 0
 	}
 	if h.HasOwnGrants() {
-		have, grantable = c.granted(role, h.Grants, 0)
+		have, grantable = rs.granted(role, h.Grants, 0)
 	} else {
 		have = publicPrivileges(kind)
-		if c.HasRightsOf(role, h.OwnerID()) {
+		if rs.HasRightsOf(role, h.OwnerID()) {
 			have = all
 		}
 	}
-	if c.HasRightsOf(role, h.OwnerID()) {
+	if rs.HasRightsOf(role, h.OwnerID()) {
 		grantable = all // an owner can always grant
 	}
-	return have | c.everywhere(role, kind), grantable
+	return have | rs.everywhere(role, kind), grantable
 }
 
 // granted returns the privileges that a list gives to a role, on the object or on one column.
-func (c *Collection) granted(role ID, list []Grant, column AttNum) (have, grantable uint32) {
+func (rs Rights) granted(role ID, list []Grant, column AttNum) (have, grantable uint32) {
 	for _, g := range list {
-		if g.Column == column && (g.Grantee == 0 || c.HasRightsOf(role, g.Grantee)) {
+		if g.Column == column && (g.Grantee == 0 || rs.HasRightsOf(role, g.Grantee)) {
 			have |= g.Privileges
 			grantable |= g.GrantOption
 		}
@@ -134,16 +134,16 @@ func (c *Collection) granted(role ID, list []Grant, column AttNum) (have, granta
 }
 
 // everywhere returns the privileges that a role has on all objects of a kind, as a member of predefined roles.
-func (c *Collection) everywhere(role ID, k Kind) (have uint32) {
+func (rs Rights) everywhere(role ID, k Kind) (have uint32) {
 	switch k {
 	case KindTable, KindView, KindSequence, KindSchema:
 	default:
 		return 0
 	}
-	if c.HasRightsOf(role, RoleReadAllData) {
+	if rs.HasRightsOf(role, RoleReadAllData) {
 		have |= PrivSelect
 	}
-	if c.HasRightsOf(role, RoleWriteAllData) {
+	if rs.HasRightsOf(role, RoleWriteAllData) {
 		have |= PrivInsert | PrivUpdate | PrivDelete
 	}
 	if k == KindSchema && have != 0 {
@@ -154,20 +154,20 @@ func (c *Collection) everywhere(role ID, k Kind) (have uint32) {
 
 // ColumnPrivileges returns the privileges that a role has on a column through grants on that column, and the subset that it may
 // grant.
-func (c *Collection) ColumnPrivileges(role ID, d Descriptor, column AttNum) (have, grantable uint32) {
+func (rs Rights) ColumnPrivileges(role ID, d Descriptor, column AttNum) (have, grantable uint32) {
 	if v, ok := d.(*Virtual); ok && v.Secret != 0 && column > 0 && column != v.Secret {
 		return PrivSelect, 0
 	}
-	return c.granted(role, d.Head().Grants, column)
+	return rs.granted(role, d.Head().Grants, column)
 }
 
 // AnyColumnPrivileges returns the privileges that a role has on at least one column through grants on columns.
-func (c *Collection) AnyColumnPrivileges(role ID, d Descriptor) (have uint32) {
+func (rs Rights) AnyColumnPrivileges(role ID, d Descriptor) (have uint32) {
 	if v, ok := d.(*Virtual); ok && v.Secret != 0 {
 		return PrivSelect
 	}
 	for _, g := range d.Head().Grants {
-		if g.Column > 0 && (g.Grantee == 0 || c.HasRightsOf(role, g.Grantee)) {
+		if g.Column > 0 && (g.Grantee == 0 || rs.HasRightsOf(role, g.Grantee)) {
 			have |= g.Privileges
 		}
 	}
@@ -177,9 +177,9 @@ func (c *Collection) AnyColumnPrivileges(role ID, d Descriptor) (have uint32) {
 // Grantor returns the role in whose name a role grants or revokes privileges. This is the owner, if the role has the owner's
 // rights. Otherwise, it is the role itself or a role of which it is a member: the one that may grant most of the privileges.
 // options are the privileges that the grantor may grant.
-func (c *Collection) Grantor(role ID, h *Header, list []Grant, column AttNum, privileges uint32) (grantor ID, options uint32) {
+func (rs Rights) Grantor(role ID, h *Header, list []Grant, column AttNum, privileges uint32) (grantor ID, options uint32) {
 	owner := h.OwnerID()
-	if c.HasRightsOf(role, owner) {
+	if rs.HasRightsOf(role, owner) {
 		return owner, privileges
 	}
 	grantor = role
@@ -199,7 +199,7 @@ func (c *Collection) Grantor(role ID, h *Header, list []Grant, column AttNum, pr
 		if bits.OnesCount32(may) > bits.OnesCount32(options) {
 			grantor, options = id, may
 		}
-		if r, _ := c.ByID(id).(*Role); r != nil && r.Inherit {
+		if r, _ := rs.objects.ByID(id).(*Role); r != nil && r.Inherit {
 			for _, m := range r.MemberOf {
 				visit(m.Role)
 			}

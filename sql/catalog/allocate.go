@@ -119,7 +119,7 @@ func (c *Collection) traced(ctx context.Context, first, end ID) (bool, error) {
 	add := func(start, end keys.Key) { b.Ops = append(b.Ops, kv.Op{Kind: kv.OpRefresh, Key: start, EndKey: end}) }
 	add(DescriptorKey(first), DescriptorKey(end))
 	add(keys.TablePrefix(nil, uint32(first)), keys.TablePrefix(nil, uint32(end)))
-	for table := range c.altered { // the ID may become the number of an index
+	for table := range c.Locks.altered { // the ID may become the number of an index
 		add(keys.IndexPrefix(nil, uint32(table), uint32(first)), keys.IndexPrefix(nil, uint32(table), uint32(end)))
 	}
 	err := c.db.Send(ctx, &b)

@@ -17,7 +17,7 @@ func fillRandom(rng *rand.Rand, v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for _, f := range fields.Of(v.Type()) {
-			fillRandom(rng, v.Field(f.Index))
+			fillRandom(rng, v.FieldByIndex(f.Index))
 		}
 	case reflect.Pointer:
 		if v.Type() == codec.Leaf {

@@ -145,7 +145,7 @@ func (c *Collection) CollationByID(id ID) *Collation {
 
 // LookupCollation returns the collation with the name. It returns nil if the collation does not exist.
 func (c *Collection) LookupCollation(ctx context.Context, name Name) (*Collation, error) {
-	d, err := c.lookupInPath(ctx, name, classCollation, func(name string) Descriptor {
+	d, err := c.lookupInPath(ctx, name, ClassCollation, func(name string) Descriptor {
 		if d := builtinCollationsOnce().byName[name]; d != nil {
 			return d
 		}
@@ -157,7 +157,7 @@ func (c *Collection) LookupCollation(ctx context.Context, name Name) (*Collation
 
 // lookupInPath returns the object with a name, or nil if it does not exist. The class must be one whose parents are schemas.
 // builtin returns the object of pg_catalog with a name, or nil.
-func (c *Collection) lookupInPath(ctx context.Context, name Name, class nameClass, builtin func(name string) Descriptor) (Descriptor, error) {
+func (c *Collection) lookupInPath(ctx context.Context, name Name, class NameClass, builtin func(name string) Descriptor) (Descriptor, error) {
 	var path []*Schema
 	var err error
 	if name.Schema == "" {
@@ -190,11 +190,6 @@ func (c *Collection) lookupInPath(ctx context.Context, name Name, class nameClas
 		}
 	}
 	return nil, nil
-}
-
-// LockCollationName locks the name of a collation in a schema. It returns the ID of the collation, or 0 if the name is free.
-func (c *Collection) LockCollationName(ctx context.Context, schema ID, name string) (ID, error) {
-	return c.lockName(ctx, nameKey{schema, classCollation, name})
 }
 
 // Collations returns the user-defined collations of a domain or range.

@@ -4,8 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
-	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -26,20 +24,7 @@ type Collection struct {
 	// pastRights is set by WithPastRights.
 	pastRights bool
 
-	// Waits registers the transaction's waits for tables with the deadlock detector. LockTimeout limits each wait if it is not
-	// zero. The session sets both.
-	Waits       Waits
-	LockTimeout time.Duration
-
-	// mu protects used, locks, altered, id and began. Other sessions read these fields to find out for which transactions they wait. Only
-	// the session's own goroutine changes the fields, so it may read them without the lock.
-	mu    sync.Mutex
-	used  []tableUse
-	locks []HeldTableLock
-	// altered are the relations that the transaction changes (see noteAltered).
-	altered map[ID]bool
-	id      kv.TxnID
-	began   hlc.Timestamp
+	Locks Locks
 
 	changed map[ID]*change
 	ids     idBlock
@@ -47,18 +32,12 @@ type Collection struct {
 	growth int
 	names  map[nameKey]nameTarget // a zero target means that the name is removed
 	parts  map[ID]ID              // OID of a part -> ID of its descriptor; 0 means removed
-	// schemaLocked are the table versions on which the transaction has a schema lock.
-	schemaLocked []*Table
 	// shared are descriptors that must not be dropped until the transaction ends.
 	shared []ID
 	// reshaped are objects whose row types have changed since the last call of HoldersOfChanged.
 	reshaped []ID
 	// noUserSchema is the name of a role for which the current statement has found no schema "$user".
 	noUserSchema string
-	// handedOver is set by HandOver.
-	handedOver bool
-	// atRelease are functions that Release calls.
-	atRelease []func()
 	// epochs is src if src counts the node's catalog leases, and nil otherwise. epoch is the number of leases at the start of the
 	// transaction.
 	epochs interface{ Epoch() uint64 }
@@ -92,8 +71,8 @@ type change struct {
 // NewCollection returns the catalog for a transaction. txn may be nil for reading only the committed catalog. db is needed only
 // for changes.
 func NewCollection(src Source, db DB, txn Txn) *Collection {
-	c := &Collection{src: src, db: db, txn: txn}
-	c.setHolder(txn)
+	c := &Collection{src: src, db: db, txn: txn, Locks: Locks{src: src}}
+	c.Locks.setHolder(txn)
 	if c.epochs, _ = src.(interface{ Epoch() uint64 }); c.epochs != nil {
 		c.epoch = c.epochs.Epoch()
 	}
@@ -122,12 +101,12 @@ func NewDetached(src Source, s *Snapshot, database ID) *Collection {
 // Reset reuses c for another transaction. Path stays the same, except for the temporary schema. Release must have been called.
 func (c *Collection) Reset(txn Txn) {
 	c.txn, c.historical, c.Path.TempSchema = txn, nil, 0
-	c.setHolder(txn)
+	c.Locks.setHolder(txn)
 	if c.epochs != nil {
 		c.epoch = c.epochs.Epoch()
 	}
 	c.forgetChanges()
-	c.shared, c.handedOver, c.ids = nil, false, idBlock{}
+	c.shared, c.Locks.handedOver, c.ids = nil, false, idBlock{}
 }
 
 // Txn returns the transaction.
@@ -174,7 +153,7 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 		if modes != nil {
 			mode = modes[i]
 		}
-		before, used := c.use(t)
+		before, used := c.Locks.use(t)
 		if used && mode <= before {
 			continue
 		}
@@ -200,7 +179,7 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 		if used {
 			t.rt.end(before)
 		}
-		c.setUse(t, mode)
+		c.Locks.setUse(t, mode)
 		if c.txn != nil && t.ValidFrom != 0 {
 			if err := c.catchUp(ctx, max(t.ValidFrom, t.rt.committedBy)); err != nil {
 				return false, err
@@ -218,11 +197,11 @@ func (c *Collection) awaitUse(ctx context.Context, t *Table, mode UseMode, used 
 		if t.Superseded() && !used {
 			return false, nil
 		}
-		if (used || c.SchemaLocked(t) || c.usesBefore(t)) && locks.admits(c, mode) {
+		if (used || c.Locks.SchemaLocked(t) || c.Locks.usesBefore(t)) && locks.admits(c, mode) {
 			t.rt.users[mode].Add(1)
 			return true, nil
 		}
-		err := c.await(ctx, t, t.Holders, func(ctx context.Context) error {
+		err := c.Locks.await(ctx, t, t.Holders, func(ctx context.Context) error {
 			if err := locks.await(ctx, func() bool { return locks.admits(c, mode) }); err != nil || used {
 				return err
 			}
@@ -251,62 +230,62 @@ func (c *Collection) catchUp(ctx context.Context, ts hlc.Timestamp) error {
 	return nil
 }
 
-func (c *Collection) uses(t *Table) bool {
-	_, ok := c.use(t)
+func (l *Locks) uses(t *Table) bool {
+	_, ok := l.use(t)
 	return ok
 }
 
 // use returns the mode in which the transaction uses a table version.
-func (c *Collection) use(t *Table) (mode UseMode, ok bool) {
-	for i := range c.used {
-		if c.used[i].t == t {
-			return c.used[i].mode, true
+func (l *Locks) use(t *Table) (mode UseMode, ok bool) {
+	for i := range l.used {
+		if l.used[i].t == t {
+			return l.used[i].mode, true
 		}
 	}
 	return 0, false
 }
 
-func (c *Collection) setUse(t *Table, mode UseMode) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for i := range c.used {
-		if c.used[i].t == t {
-			c.used[i].mode = mode
+func (l *Locks) setUse(t *Table, mode UseMode) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range l.used {
+		if l.used[i].t == t {
+			l.used[i].mode = mode
 			return
 		}
 	}
-	c.used = append(c.used, tableUse{t, mode})
+	l.used = append(l.used, tableUse{t, mode})
 }
 
 // UsesTable reports whether the transaction uses a version of the table in the given mode or a stronger one. It is safe for
 // concurrent use.
-func (c *Collection) UsesTable(id ID, from UseMode) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.ContainsFunc(c.used, func(u tableUse) bool { return u.t.ID == id && u.mode >= from })
+func (l *Locks) UsesTable(id ID, from UseMode) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.used, func(u tableUse) bool { return u.t.ID == id && u.mode >= from })
 }
 
 // usesBefore reports whether the transaction uses an earlier version of t that was replaced without a schema lock. A later schema
 // lock on t waits for this transaction, so the transaction must not wait for that lock.
-func (c *Collection) usesBefore(t *Table) bool {
-	return slices.ContainsFunc(c.used, func(u tableUse) bool { return u.t.ID == t.ID })
+func (l *Locks) usesBefore(t *Table) bool {
+	return slices.ContainsFunc(l.used, func(u tableUse) bool { return u.t.ID == t.ID })
 }
 
 // Uses reports whether the transaction uses the version t.
-func (c *Collection) Uses(t *Table) bool { return c.uses(t) }
+func (l *Locks) Uses(t *Table) bool { return l.uses(t) }
 
 // Uses are the tables that a transaction uses at a savepoint.
 type Uses []tableUse
 
 // MarkUses returns the current uses, for RollbackUses.
-func (c *Collection) MarkUses() Uses { return slices.Clone(c.used) }
+func (l *Locks) MarkUses() Uses { return slices.Clone(l.used) }
 
 // RollbackUses ends the uses that began after mark was created, and restores the earlier modes of the others.
-func (c *Collection) RollbackUses(mark Uses) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	kept := c.used[:0]
-	for _, u := range c.used {
+func (l *Locks) RollbackUses(mark Uses) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	kept := l.used[:0]
+	for _, u := range l.used {
 		i := slices.IndexFunc(mark, func(m tableUse) bool { return m.t == u.t })
 		switch {
 		case i < 0:
@@ -318,48 +297,22 @@ func (c *Collection) RollbackUses(mark Uses) {
 		}
 		kept = append(kept, u)
 	}
-	clear(c.used[len(kept):])
-	c.used = kept
+	clear(l.used[len(kept):])
+	l.used = kept
 }
 
-// Release ends all uses and releases the schema locks. The session calls it when the transaction has ended and its changes have
-// been published.
-func (c *Collection) Release() {
-	c.ReleaseTableLocks(0)
-	c.mu.Lock()
-	for i, u := range c.used {
-		u.t.rt.end(u.mode)
-		c.used[i] = tableUse{}
-	}
-	c.used, c.altered = c.used[:0], nil
-	c.mu.Unlock()
-	if len(c.schemaLocked) > 0 {
-		for _, t := range c.schemaLocked {
-			t.SchemaUnlock()
-		}
-		c.schemaLocked = nil
-		if f, ok := c.src.(interface{ SchemaLockEnded() }); ok {
-			f.SchemaLockEnded()
-		}
-	}
-	for _, f := range c.atRelease {
-		f()
-	}
-	c.atRelease = nil
-}
-
-// Detach moves the uses and schema locks of c to a new Collection, so that c.Release no longer ends them. Release is the only
-// method of the new Collection that may be called.
-func (c *Collection) Detach() *Collection {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	d := &Collection{src: c.src, used: c.used, locks: c.locks, schemaLocked: c.schemaLocked, atRelease: c.atRelease}
-	c.used, c.locks, c.schemaLocked, c.atRelease = nil, nil, nil, nil
+// Detach moves the uses and schema locks of l to new Locks, so that l.Release no longer ends them. Release is the only
+// method of the result that may be called.
+func (l *Locks) Detach() *Locks {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	d := &Locks{src: l.src, used: l.used, locks: l.locks, schemaLocked: l.schemaLocked, atRelease: l.atRelease}
+	l.used, l.locks, l.schemaLocked, l.atRelease = nil, nil, nil, nil
 	return d
 }
 
 // AtRelease registers a function that Release calls after it has released the schema locks of this node.
-func (c *Collection) AtRelease(f func()) { c.atRelease = append(c.atRelease, f) }
+func (l *Locks) AtRelease(f func()) { l.atRelease = append(l.atRelease, f) }
 
 // Check returns an error if the transaction must not commit, because the node had no catalog lease at some time since the
 // transaction began. Other nodes may have changed the transaction's tables in the meantime. The error is a *kv.RetryError.
@@ -477,3 +430,6 @@ func (c *Collection) All(yield func(Descriptor) bool) {
 		flush(0, true)
 	}
 }
+
+// Release calls c.Locks.Release.
+func (c *Collection) Release() { c.Locks.Release() }

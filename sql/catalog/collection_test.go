@@ -568,7 +568,7 @@ func TestSchemaLockExcludesUsers(t *testing.T) {
 					fail("%d users inside", n+1000)
 				}
 				inside.Add(1000)
-				c.SetSchemaLocked(tbl)
+				c.Locks.SetSchemaLocked(tbl)
 				c.Release()
 				lock.Unlock()
 			}

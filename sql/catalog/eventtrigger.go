@@ -28,14 +28,9 @@ func (g *EventTrigger) Fires(event, tag string, replica bool) bool {
 	return g.Event == event && g.Firing.In(replica) && (g.Tags == nil || slices.Contains(g.Tags, tag))
 }
 
-// EventTriggerTaken is like NameTaken, but for the event triggers of the current database.
-func (c *Collection) EventTriggerTaken(ctx context.Context, name string) (ID, error) {
-	return c.lockName(ctx, nameKey{c.Path.Database, classEventTrigger, name})
-}
-
 // LookupEventTrigger returns the event trigger with the name in the current database, or nil if there is none.
 func (c *Collection) LookupEventTrigger(ctx context.Context, name string) (*EventTrigger, error) {
-	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, classEventTrigger, name})
+	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, ClassEventTrigger, name})
 	if !ok || err != nil {
 		return nil, err
 	}
@@ -45,7 +40,7 @@ func (c *Collection) LookupEventTrigger(ctx context.Context, name string) (*Even
 
 // EventTriggers returns the event triggers of the current database, in the order in which they fire.
 func (c *Collection) EventTriggers() []*EventTrigger {
-	return ofClass[*EventTrigger](c, c.Path.Database, classEventTrigger)
+	return ofClass[*EventTrigger](c, c.Path.Database, ClassEventTrigger)
 }
 
 // Event is an event for which event triggers fire.

@@ -103,7 +103,7 @@ func (e *Extension) Clone() Descriptor { return clone(e) }
 
 // LookupExtension returns the extension with the name in the current database, or nil if there is none.
 func (c *Collection) LookupExtension(ctx context.Context, name string) (*Extension, error) {
-	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, classExtension, name})
+	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, ClassExtension, name})
 	if !ok || err != nil {
 		return nil, err
 	}
@@ -118,9 +118,9 @@ func (c *Collection) HasAlteredFunctions() (has bool) {
 			return true
 		}
 	}
-	from := nameItem{nameKey: nameKey{c.Path.Database, classExtension, ""}}
+	from := nameItem{nameKey: nameKey{c.Path.Database, ClassExtension, ""}}
 	c.snapshot().names.AscendGreaterOrEqual(from, func(it nameItem) bool {
-		if it.parent != from.parent || it.class != classExtension {
+		if it.parent != from.parent || it.class != ClassExtension {
 			return false
 		}
 		e, _ := c.ByID(it.id).(*Extension)
@@ -149,10 +149,4 @@ func (c *Collection) ExtensionIn(ctx context.Context, schema, name string) (*Ext
 		return nil, err
 	}
 	return e, nil
-}
-
-// LockExtensionName locks the name of an extension in the current database. It returns the ID of the extension, or 0 if there is
-// none.
-func (c *Collection) LockExtensionName(ctx context.Context, name string) (ID, error) {
-	return c.lockName(ctx, nameKey{c.Path.Database, classExtension, name})
 }

@@ -204,7 +204,7 @@ func (c *Collection) OverloadSchemas(ctx context.Context, schema string) ([]*Sch
 }
 
 // overloadsIn returns the functions or operators in a schema that have a name, in order of their IDs.
-func overloadsIn[D Descriptor](c *Collection, class nameClass, schema ID, name string) []D {
+func overloadsIn[D Descriptor](c *Collection, class NameClass, schema ID, name string) []D {
 	var out []D
 	from := nameItem{nameKey: nameKey{schema, class, name + "\x00"}}
 	c.snapshot().names.AscendGreaterOrEqual(from, func(it nameItem) bool {

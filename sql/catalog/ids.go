@@ -161,36 +161,36 @@ func versionKey(id ID) keys.Key {
 	return binary.BigEndian.AppendUint32(k, uint32(id))
 }
 
-// nameClass separates the name spaces of one parent.
-type nameClass byte
+// NameClass separates the name spaces of one parent.
+type NameClass byte
 
 const (
-	classRelation  nameClass = 'r' // tables, views, sequences, indexes, types; parent is the schema
-	classSchema    nameClass = 'n' // parent is the database
-	classDatabase  nameClass = 'd' // parent 0
-	classRole      nameClass = 'o' // parent 0
-	classFunction  nameClass = 'f' // name and input types (signatureKey); parent is the schema
-	classExtension nameClass = 'e' // parent is the database
-	classCollation nameClass = 'c' // parent is the schema
-	classOperator  nameClass = 'p' // name and operand types; parent is the schema
-	classCast      nameClass = 'k' // source and target type; parent is the database
-	classLanguage  nameClass = 'l' // parent is the database
+	classRelation  NameClass = 'r' // tables, views, sequences, indexes, types; parent is the schema
+	ClassSchema    NameClass = 'n' // parent is the database
+	ClassDatabase  NameClass = 'd' // parent 0
+	classRole      NameClass = 'o' // parent 0
+	classFunction  NameClass = 'f' // name and input types (signatureKey); parent is the schema
+	ClassExtension NameClass = 'e' // parent is the database
+	ClassCollation NameClass = 'c' // parent is the schema
+	classOperator  NameClass = 'p' // name and operand types; parent is the schema
+	classCast      NameClass = 'k' // source and target type; parent is the database
+	ClassLanguage  NameClass = 'l' // parent is the database
 
-	classOperatorClass  nameClass = 'P' // name and access method; parent is the schema
-	classOperatorFamily nameClass = 'F' // likewise
+	classOperatorClass  NameClass = 'P' // name and access method; parent is the schema
+	classOperatorFamily NameClass = 'F' // likewise
 
-	classEventTrigger nameClass = 'g' // parent is the database
+	ClassEventTrigger NameClass = 'g' // parent is the database
 
-	classPublication       nameClass = 'b' // parent is the database
-	classPublicationMember nameClass = 'm' // ID of the publication; parent is the table or schema
+	ClassPublication       NameClass = 'b' // parent is the database
+	classPublicationMember NameClass = 'm' // ID of the publication; parent is the table or schema
 
-	classTextSearchConfig nameClass = 's' // parent is the schema
-	classTextSearchDict   nameClass = 't' // parent is the schema
+	classTextSearchConfig NameClass = 's' // parent is the schema
+	classTextSearchDict   NameClass = 't' // parent is the schema
 )
 
 type nameKey struct {
 	parent ID
-	class  nameClass
+	class  NameClass
 	name   string
 }
 

@@ -1,10 +1,6 @@
 package catalog
 
-import (
-	"context"
-
-	"github.com/spanlite/spanlite/sql/sqlstate"
-)
+import "github.com/spanlite/spanlite/sql/sqlstate"
 
 // LanguageGrants are the privileges on a language for functions. The languages are built in, so a database has such a descriptor
 // only after a GRANT or REVOKE.
@@ -57,7 +53,7 @@ func (c *Collection) Language(name string) (grants *LanguageGrants, trusted bool
 		if l.name != name {
 			continue
 		}
-		k := nameKey{c.Path.Database, classLanguage, name}
+		k := nameKey{c.Path.Database, ClassLanguage, name}
 		t, ok := c.names[k]
 		if !ok {
 			t, _ = c.snapshot().name(k)
@@ -76,13 +72,8 @@ func (c *Collection) CheckLanguage(role ID, name string) error {
 	if err != nil {
 		return err
 	}
-	if have, _ := c.Privileges(role, l); have == 0 || !trusted && !c.IsSuperuser(role) {
+	if have, _ := c.Rights().Privileges(role, l); have == 0 || !trusted && !c.Rights().IsSuperuser(role) {
 		return PermissionDenied(l)
 	}
 	return nil
-}
-
-// LockLanguage locks the privileges on a language for a change. It returns the ID of their descriptor, or 0 if there is none yet.
-func (c *Collection) LockLanguage(ctx context.Context, name string) (ID, error) {
-	return c.lockName(ctx, nameKey{c.Path.Database, classLanguage, name})
 }

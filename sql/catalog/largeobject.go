@@ -28,33 +28,48 @@ func largeObjectKey(db, id ID) keys.Key {
 	return SystemKey(sysLargeObjects, uint64(db), uint64(id))
 }
 
-// LargeObject returns a large object of the session's database. Without a lock, it reads the transaction's snapshot, so that the
+// LargeObjects reads and writes the rows that describe the large objects of a database, in one transaction.
+type LargeObjects struct {
+	db       DB
+	txn      Txn
+	database ID
+	ids      interface {
+		NewID(context.Context) (ID, error)
+	}
+}
+
+// LargeObjects returns the large objects of the current database.
+func (c *Collection) LargeObjects() LargeObjects {
+	return LargeObjects{c.db, c.txn, c.Path.Database, c}
+}
+
+// Get returns a large object of the session's database. Without a lock, it reads the transaction's snapshot, so that the
 // object agrees with its data and with the rows that refer to it. With a lock, it reads the newest version, and nobody else can
 // change or delete the object until the transaction ends.
-func (c *Collection) LargeObject(ctx context.Context, id ID, lock kv.LockStrength) (*LargeObject, error) {
-	o, err := c.LookupLargeObject(ctx, id, lock)
+func (lo LargeObjects) Get(ctx context.Context, id ID, lock kv.LockStrength) (*LargeObject, error) {
+	o, err := lo.Lookup(ctx, id, lock)
 	if err == nil && o == nil {
 		err = sqlstate.New(sqlstate.UndefinedObject, "large object %d does not exist", id)
 	}
 	return o, err
 }
 
-// LookupLargeObject is like LargeObject, but returns nil if the object does not exist.
-func (c *Collection) LookupLargeObject(ctx context.Context, id ID, lock kv.LockStrength) (*LargeObject, error) {
-	if c.txn == nil {
+// Lookup is like Get, but returns nil if the object does not exist.
+func (lo LargeObjects) Lookup(ctx context.Context, id ID, lock kv.LockStrength) (*LargeObject, error) {
+	if lo.txn == nil {
 		return nil, nil
 	}
-	txn := c.txn
+	txn := lo.txn
 	if lock == kv.LockNone {
 		txn = txn.AtSnapshot()
 	}
-	value, ok, err := txn.Get(ctx, largeObjectKey(c.Path.Database, id), lock)
+	value, ok, err := txn.Get(ctx, largeObjectKey(lo.database, id), lock)
 	if err != nil || !ok {
 		return nil, err
 	}
 	if lock != kv.LockNone {
 		value = bytes.Clone(value)
-		if err := c.checkSnapshot(ctx, id, value); err != nil {
+		if err := lo.checkSnapshot(ctx, id, value); err != nil {
 			return nil, err
 		}
 	}
@@ -63,11 +78,11 @@ func (c *Collection) LookupLargeObject(ctx context.Context, id ID, lock kv.LockS
 
 // checkSnapshot returns a *kv.RetryError unless the snapshot has the newest row of a large object, which is nil if there is none.
 // Data are read at the snapshot. They could otherwise belong to a deleted object of another owner, which had the same ID.
-func (c *Collection) checkSnapshot(ctx context.Context, id ID, newest []byte) error {
-	key := largeObjectKey(c.Path.Database, id)
-	visible, _, err := c.txn.AtSnapshot().Get(ctx, key, kv.LockNone)
+func (lo LargeObjects) checkSnapshot(ctx context.Context, id ID, newest []byte) error {
+	key := largeObjectKey(lo.database, id)
+	visible, _, err := lo.txn.AtSnapshot().Get(ctx, key, kv.LockNone)
 	if err == nil && !bytes.Equal(visible, newest) {
-		return &kv.RetryError{Reason: kv.RetryWriteTooOld, RetryTS: c.db.Now(), Conflict: kv.Conflict{Key: key}}
+		return &kv.RetryError{Reason: kv.RetryWriteTooOld, RetryTS: lo.db.Now(), Conflict: kv.Conflict{Key: key}}
 	}
 	return err
 }
@@ -88,16 +103,16 @@ func decodeLargeObject(value []byte) (*LargeObject, error) {
 	return o, nil
 }
 
-// CreateLargeObject creates an empty large object. If id is 0, it chooses an unused one.
-func (c *Collection) CreateLargeObject(ctx context.Context, id, owner ID) (*LargeObject, error) {
+// Create creates an empty large object. If id is 0, it chooses an unused one.
+func (lo LargeObjects) Create(ctx context.Context, id, owner ID) (*LargeObject, error) {
 	for chosen := id; ; {
 		if id == 0 {
 			var err error
-			if chosen, err = c.NewID(ctx); err != nil {
+			if chosen, err = lo.ids.NewID(ctx); err != nil {
 				return nil, err
 			}
 		}
-		_, exists, err := c.txn.Get(ctx, largeObjectKey(c.Path.Database, chosen), kv.LockUpdate)
+		_, exists, err := lo.txn.Get(ctx, largeObjectKey(lo.database, chosen), kv.LockUpdate)
 		switch {
 		case err != nil:
 			return nil, err
@@ -107,25 +122,25 @@ func (c *Collection) CreateLargeObject(ctx context.Context, id, owner ID) (*Larg
 			return nil, sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint \"pg_largeobject_metadata_oid_index\"").
 				WithDetail("Key (oid)=(%d) already exists.", id)
 		}
-		if err := c.checkSnapshot(ctx, chosen, nil); err != nil {
+		if err := lo.checkSnapshot(ctx, chosen, nil); err != nil {
 			return nil, err
 		}
-		o := &LargeObject{Header{ID: chosen, Name: strconv.FormatUint(uint64(chosen), 10), Database: c.Path.Database, Owner: owner}, true}
-		return o, c.PutLargeObject(ctx, o)
+		o := &LargeObject{Header{ID: chosen, Name: strconv.FormatUint(uint64(chosen), 10), Database: lo.database, Owner: owner}, true}
+		return o, lo.Put(ctx, o)
 	}
 }
 
-// PutLargeObject stores a changed large object.
-func (c *Collection) PutLargeObject(ctx context.Context, o *LargeObject) error {
-	return c.txn.Put(ctx, largeObjectKey(o.Database, o.ID), EncodeDescriptor(o))
+// Put stores a changed large object.
+func (lo LargeObjects) Put(ctx context.Context, o *LargeObject) error {
+	return lo.txn.Put(ctx, largeObjectKey(o.Database, o.ID), EncodeDescriptor(o))
 }
 
-// RemoveLargeObject deletes a large object and its data.
-func (c *Collection) RemoveLargeObject(ctx context.Context, o *LargeObject) error {
-	if err := c.txn.Delete(ctx, largeObjectKey(o.Database, o.ID)); err != nil {
+// Remove deletes a large object and its data.
+func (lo LargeObjects) Remove(ctx context.Context, o *LargeObject) error {
+	if err := lo.txn.Delete(ctx, largeObjectKey(o.Database, o.ID)); err != nil {
 		return err
 	}
-	return c.RemoveChunks(ctx, o, 0)
+	return lo.RemoveChunks(ctx, o, 0)
 }
 
 // blindDeletesMax is the maximum number of consecutive chunks that RemoveChunks deletes after it has found the first of them.
@@ -133,12 +148,12 @@ const blindDeletesMax = 64
 
 // RemoveChunks deletes the chunks of a large object, beginning with the given one. It reads only few of them. Most objects have no
 // gaps, and it costs less to delete a missing chunk than to read one that exists.
-func (c *Collection) RemoveChunks(ctx context.Context, o *LargeObject, chunk int64) error {
+func (lo LargeObjects) RemoveChunks(ctx context.Context, o *LargeObject, chunk int64) error {
 	var rows kv.Rows
 	end := o.DataSpan().End
 	for start, run := o.ChunkKey(chunk), int64(1); start != nil; {
 		rows.Reset()
-		resume, err := c.txn.ScanPage(ctx, start, end, 1, &rows)
+		resume, err := lo.txn.ScanPage(ctx, start, end, 1, &rows)
 		if err != nil {
 			return err
 		}
@@ -152,7 +167,7 @@ func (c *Collection) RemoveChunks(ctx context.Context, o *LargeObject, chunk int
 			run = 1 // there was a gap
 		}
 		for chunk = found; chunk < found+run; chunk++ {
-			if err := c.txn.Delete(ctx, o.ChunkKey(chunk)); err != nil {
+			if err := lo.txn.Delete(ctx, o.ChunkKey(chunk)); err != nil {
 				return err
 			}
 		}
@@ -161,20 +176,20 @@ func (c *Collection) RemoveChunks(ctx context.Context, o *LargeObject, chunk int
 	return nil
 }
 
-// LargeObjects calls f for the newest version of every large object of a database, or of all databases if db is 0, in order of ID.
-func (c *Collection) LargeObjects(ctx context.Context, db ID, f func(*LargeObject) error) error {
-	if c.txn == nil {
+// All calls f for the newest version of every large object of a database, or of all databases if db is 0, in order of ID.
+func (lo LargeObjects) All(ctx context.Context, db ID, f func(*LargeObject) error) error {
+	if lo.txn == nil {
 		return nil
 	}
-	return scanLargeObjects(ctx, c.txn, db, f)
+	return scanLargeObjects(ctx, lo.txn, db, f)
 }
 
-// VisibleLargeObjects is like LargeObjects, but reads the transaction's snapshot.
-func (c *Collection) VisibleLargeObjects(ctx context.Context, db ID, f func(*LargeObject) error) error {
-	if c.txn == nil {
+// Visible is like LargeObjects, but reads the transaction's snapshot.
+func (lo LargeObjects) Visible(ctx context.Context, db ID, f func(*LargeObject) error) error {
+	if lo.txn == nil {
 		return nil
 	}
-	return scanLargeObjects(ctx, c.txn.AtSnapshot(), db, f)
+	return scanLargeObjects(ctx, lo.txn.AtSnapshot(), db, f)
 }
 
 func scanLargeObjects(ctx context.Context, txn Txn, db ID, f func(*LargeObject) error) error {
@@ -192,10 +207,10 @@ func scanLargeObjects(ctx context.Context, txn Txn, db ID, f func(*LargeObject) 
 	})
 }
 
-// LargeObjectPages calls f for every page of a large object. It reads the transaction's snapshot. data is valid only during the
+// Pages calls f for every page of a large object. It reads the transaction's snapshot. data is valid only during the
 // call.
-func (c *Collection) LargeObjectPages(ctx context.Context, o *LargeObject, f func(page int64, data []byte) error) error {
-	return ScanAll(ctx, c.txn.AtSnapshot(), o.DataSpan(), func(key, value []byte) error {
+func (lo LargeObjects) Pages(ctx context.Context, o *LargeObject, f func(page int64, data []byte) error) error {
+	return ScanAll(ctx, lo.txn.AtSnapshot(), o.DataSpan(), func(key, value []byte) error {
 		return o.EachPage(o.ChunkOfKey(key), value, f)
 	})
 }

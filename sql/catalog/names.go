@@ -81,7 +81,7 @@ func (c *Collection) find(ctx context.Context, k nameKey) (nameTarget, bool, err
 
 // Database returns the database with the name. The error is 3D000 if there is none.
 func (c *Collection) Database(ctx context.Context, name string) (*Database, error) {
-	t, ok, err := c.lookup(ctx, nameKey{0, classDatabase, name})
+	t, ok, err := c.lookup(ctx, nameKey{0, ClassDatabase, name})
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (c *Collection) LookupSchema(ctx context.Context, name string) (*Schema, er
 		sc, _ := c.ByID(c.Path.TempSchema).(*Schema)
 		return sc, nil
 	}
-	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, classSchema, name})
+	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, ClassSchema, name})
 	if err != nil || !ok {
 		return nil, err
 	}
@@ -173,7 +173,7 @@ func (c *Collection) schemaInPath(ctx context.Context, name string) (*Schema, er
 		return c.LookupSchema(ctx, name)
 	}
 	name = c.Path.User
-	if k := (nameKey{c.Path.Database, classSchema, name}); name == c.noUserSchema && c.names[k].id == 0 {
+	if k := (nameKey{c.Path.Database, ClassSchema, name}); name == c.noUserSchema && c.names[k].id == 0 {
 		if _, ok := c.snapshot().name(k); !ok {
 			return nil, nil
 		}
@@ -193,7 +193,7 @@ func (c *Collection) mayUse(sc *Schema) bool {
 	if c.Path.Role == 0 || sc == pgCatalogSchema || sc == informationSchema || sc.ID == c.Path.TempSchema {
 		return true
 	}
-	have, _ := c.Privileges(c.Path.Role, sc)
+	have, _ := c.Rights().Privileges(c.Path.Role, sc)
 	return have&PrivUsage != 0
 }
 

@@ -131,7 +131,7 @@ func (t *Table) NumsOf(parent *Table, nums []AttNum) []AttNum {
 // ReadsDetaching reports whether the transaction still reads a partition of a table that is being detached. It does if it needs
 // repeatable reads and has used the table before the detach began. With the ID 0, it reports whether there is such a table.
 func (c *Collection) ReadsDetaching(id ID) bool {
-	for _, u := range c.used {
+	for _, u := range c.Locks.used {
 		if !u.t.Partitioned() || !u.t.Superseded() || id != 0 && u.t.ID != id {
 			continue
 		}

@@ -41,19 +41,19 @@ func (p *Policy) Exprs(yield func(*Expr) bool) {
 func (p *Policy) For(command byte) bool { return p.Command == '*' || p.Command == command }
 
 // Concerns reports whether the policy applies to a role, directly or through a role whose rights it has.
-func (c *Collection) Concerns(p *Policy, role ID) bool {
-	return p.Roles == nil || slices.ContainsFunc(p.Roles, func(r ID) bool { return c.HasRightsOf(role, r) })
+func (rs Rights) Concerns(p *Policy, role ID) bool {
+	return p.Roles == nil || slices.ContainsFunc(p.Roles, func(r ID) bool { return rs.HasRightsOf(role, r) })
 }
 
 // Subject reports whether policies restrict a role's access to a table. They restrict the table's owner only after ALTER TABLE
 // ... FORCE ROW LEVEL SECURITY. In this case, owner is true as well.
-func (c *Collection) Subject(t *Table, role ID) (subject, owner bool) {
+func (rs Rights) Subject(t *Table, role ID) (subject, owner bool) {
 	if !t.RowSecurity {
 		return false, false
 	}
-	if r := c.presentRole(role); r != nil && (r.Superuser || r.BypassRLS) {
+	if r := rs.presentRole(role); r != nil && (r.Superuser || r.BypassRLS) {
 		return false, false
 	}
-	owner = c.Owns(role, &t.Header)
+	owner = rs.Owns(role, &t.Header)
 	return !owner || t.ForceRowSecurity, owner
 }

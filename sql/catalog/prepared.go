@@ -284,12 +284,12 @@ func (c *Collection) UsesTemporary() bool {
 			}
 		}
 	}
-	for _, l := range c.TableLocks() {
+	for _, l := range c.Locks.TableLocks() {
 		if t := c.Table(l.Table); t != nil && t.Schema == temp {
 			return true
 		}
 	}
-	return slices.ContainsFunc(c.used, func(u tableUse) bool { return u.t.Schema == temp })
+	return slices.ContainsFunc(c.Locks.used, func(u tableUse) bool { return u.t.Schema == temp })
 }
 
 // LockedShared returns the keys that LockShared has locked. A prepared transaction can release them, because its row has the same
@@ -304,13 +304,13 @@ func (c *Collection) LockedShared() (ks []keys.Key) {
 // HandOver marks the transaction as prepared. Release then no longer releases its schema locks, nor its table locks on other
 // nodes. The caller must release them when the transaction is decided. HandOver returns the table versions on which this node has
 // a schema lock.
-func (c *Collection) HandOver() (schemaLocked []*Table) {
-	schemaLocked, c.schemaLocked, c.handedOver = c.schemaLocked, nil, true
+func (l *Locks) HandOver() (schemaLocked []*Table) {
+	schemaLocked, l.schemaLocked, l.handedOver = l.schemaLocked, nil, true
 	return schemaLocked
 }
 
 // HandedOver reports whether HandOver was called. The transaction must then not release locks on other nodes.
-func (c *Collection) HandedOver() bool { return c.handedOver }
+func (l *Locks) HandedOver() bool { return l.handedOver }
 
 // PreparedTables returns the transaction's uses of tables, for the row of the prepared transaction.
 func (c *Collection) PreparedTables() []PreparedTable {
@@ -322,7 +322,7 @@ func (c *Collection) PreparedTables() []PreparedTable {
 		}
 		byID[id] = t
 	}
-	for _, u := range c.used {
+	for _, u := range c.Locks.used {
 		t := byID[u.t.ID]
 		if t.ID == 0 || u.t.Version < t.Version {
 			t.Version = u.t.Version
@@ -330,7 +330,7 @@ func (c *Collection) PreparedTables() []PreparedTable {
 		t.ID, t.Mode = u.t.ID, max(t.Mode, u.mode)
 		byID[t.ID] = t
 	}
-	for _, t := range c.schemaLocked {
+	for _, t := range c.Locks.schemaLocked {
 		hold(t.ID, HoldAll)
 	}
 	for id, ch := range c.changed {
@@ -338,7 +338,7 @@ func (c *Collection) PreparedTables() []PreparedTable {
 			hold(id, HoldAll) // so that no node deletes the data of the new table as abandoned
 		}
 	}
-	for _, k := range c.locks {
+	for _, k := range c.Locks.locks {
 		if k.Excludes {
 			hold(k.Table, HoldFrom(k.From))
 		}

@@ -76,14 +76,9 @@ func memberKey(object, publication ID) nameKey {
 	return nameKey{object, classPublicationMember, strconv.FormatUint(uint64(publication), 10)}
 }
 
-// PublicationTaken is like NameTaken, but for the publications of the current database.
-func (c *Collection) PublicationTaken(ctx context.Context, name string) (ID, error) {
-	return c.lockName(ctx, nameKey{c.Path.Database, classPublication, name})
-}
-
 // LookupPublication returns the publication with the name in the current database, or nil if there is none.
 func (c *Collection) LookupPublication(ctx context.Context, name string) (*Publication, error) {
-	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, classPublication, name})
+	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, ClassPublication, name})
 	if !ok || err != nil {
 		return nil, err
 	}
@@ -98,11 +93,11 @@ func UndefinedPublication(name string) error {
 
 // Publications returns the publications of the current database, ordered by name.
 func (c *Collection) Publications() []*Publication {
-	return ofClass[*Publication](c, c.Path.Database, classPublication)
+	return ofClass[*Publication](c, c.Path.Database, ClassPublication)
 }
 
 // ofClass returns the objects of the database that have a name in a class, ordered by name.
-func ofClass[D Descriptor](c *Collection, database ID, class nameClass) (list []D) {
+func ofClass[D Descriptor](c *Collection, database ID, class NameClass) (list []D) {
 	from := nameItem{nameKey: nameKey{database, class, ""}}
 	c.snapshot().names.AscendGreaterOrEqual(from, func(it nameItem) bool {
 		if it.parent != from.parent || it.class != from.class {

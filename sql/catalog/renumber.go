@@ -87,7 +87,7 @@ func (r *renumbering) walk(v reflect.Value) {
 		}
 	case reflect.Struct:
 		for _, f := range fields.Of(v.Type()) {
-			r.walk(v.Field(f.Index))
+			r.walk(v.FieldByIndex(f.Index))
 		}
 	case reflect.String:
 		if ast.IsTree(v.String()) {

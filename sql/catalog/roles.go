@@ -59,22 +59,41 @@ func predefinedRole(match func(*Role) bool) *Role {
 	return nil
 }
 
+// Rights answers questions about roles and their privileges.
+type Rights struct {
+	objects interface {
+		ByID(id ID) Descriptor
+		CurrentDatabase() *Database
+	}
+	// past is set if objects are those of an earlier time. Roles and privileges then come from src.
+	past *Snapshot
+	src  Source
+}
+
+// Rights returns the roles and privileges that apply to the transaction.
+func (c *Collection) Rights() Rights {
+	if c.pastRights {
+		return Rights{objects: c}
+	}
+	return Rights{c, c.historical, c.src}
+}
+
 // IsSuperuser reports whether a role is a superuser.
-func (c *Collection) IsSuperuser(role ID) bool {
-	r := c.presentRole(role)
+func (rs Rights) IsSuperuser(role ID) bool {
+	r := rs.presentRole(role)
 	return r != nil && r.Superuser
 }
 
 // MayReplicate reports whether a role may use replication slots.
-func (c *Collection) MayReplicate(role ID) bool {
-	r := c.presentRole(role)
+func (rs Rights) MayReplicate(role ID) bool {
+	r := rs.presentRole(role)
 	return r != nil && (r.Superuser || r.Replication)
 }
 
 // IsMember reports whether role is group, or a direct or indirect member of it. Such a role may SET ROLE to group. So may
 // superusers, but IsMember does not consider this.
-func (c *Collection) IsMember(role, group ID) bool {
-	return c.reaches(role, group, anyRole)
+func (rs Rights) IsMember(role, group ID) bool {
+	return rs.reaches(role, group, anyRole)
 }
 
 // MemberByName is like IsMember, but for names of roles. It returns false if one of them does not exist.
@@ -84,34 +103,34 @@ func (c *Collection) MemberByName(role, group string) bool {
 		return false
 	}
 	g, err := c.Role(context.Background(), group)
-	return err == nil && c.IsMember(r.ID, g.ID)
+	return err == nil && c.Rights().IsMember(r.ID, g.ID)
 }
 
 // HasRightsOf reports whether role has the rights of group without SET ROLE. Memberships of a NOINHERIT role do not count. A
 // superuser has the rights of every role.
-func (c *Collection) HasRightsOf(role, group ID) bool {
-	return c.IsSuperuser(role) || c.reaches(role, group, func(r *Role) bool { return r.Inherit })
+func (rs Rights) HasRightsOf(role, group ID) bool {
+	return rs.IsSuperuser(role) || rs.reaches(role, group, func(r *Role) bool { return r.Inherit })
 }
 
-func (c *Collection) reaches(role, group ID, through func(*Role) bool) bool {
+func (rs Rights) reaches(role, group ID, through func(*Role) bool) bool {
 	if role == group {
 		return true
 	}
 	if group == RoleDatabaseOwner {
-		db := c.CurrentDatabase()
-		return db != nil && c.reaches(role, c.latest(db).Head().OwnerID(), through)
+		db := rs.objects.CurrentDatabase()
+		return db != nil && rs.reaches(role, rs.latest(db).Head().OwnerID(), through)
 	}
-	if r := c.presentRole(role); r == nil || len(r.MemberOf) == 0 {
+	if r := rs.presentRole(role); r == nil || len(r.MemberOf) == 0 {
 		return false
 	}
-	return slices.Contains(c.groupsOf(role, through), group)
+	return slices.Contains(rs.groupsOf(role, through), group)
 }
 
 // groupsOf returns a role and the roles of which it is a direct or indirect member. It follows only the memberships of the roles
 // for which through returns true.
-func (c *Collection) groupsOf(role ID, through func(*Role) bool) []ID {
+func (rs Rights) groupsOf(role ID, through func(*Role) bool) []ID {
 	return reachable(role, func(list []ID, id ID) []ID {
-		if r := c.presentRole(id); r != nil && through(r) {
+		if r := rs.presentRole(id); r != nil && through(r) {
 			return r.appendGroups(list)
 		}
 		return list
@@ -131,19 +150,19 @@ func (r *Role) appendGroups(list []ID) []ID {
 }
 
 // IsAdminOf reports whether role may grant and revoke membership in group.
-func (c *Collection) IsAdminOf(role, group ID) bool {
-	return slices.ContainsFunc(c.groupsOf(role, anyRole), func(id ID) bool {
-		r := c.presentRole(id)
+func (rs Rights) IsAdminOf(role, group ID) bool {
+	return slices.ContainsFunc(rs.groupsOf(role, anyRole), func(id ID) bool {
+		r := rs.presentRole(id)
 		return r != nil && (r.Superuser && id == role || slices.ContainsFunc(r.MemberOf, func(m Membership) bool { return m.Role == group && m.Admin }))
 	})
 }
 
 // presentRole returns the role with the ID, or nil. A catalog of the past returns the role as it is now, because rights that have
 // been revoked must not apply to any time.
-func (c *Collection) presentRole(id ID) *Role {
-	d := c.ByID(id)
-	if c.historical != nil && !c.pastRights && (d == nil || c.historical.ByID(id) != nil) {
-		d = c.src.Snapshot().ByID(id)
+func (rs Rights) presentRole(id ID) *Role {
+	d := rs.objects.ByID(id)
+	if rs.past != nil && (d == nil || rs.past.ByID(id) != nil) {
+		d = rs.src.Snapshot().ByID(id)
 	}
 	r, _ := d.(*Role)
 	return r
@@ -151,9 +170,9 @@ func (c *Collection) presentRole(id ID) *Role {
 
 // latest returns the present version of an object in a catalog of the past. It returns d itself in other catalogs, and if the
 // object no longer exists.
-func (c *Collection) latest(d Descriptor) Descriptor {
-	if c.historical != nil && !c.pastRights {
-		if now := c.src.Snapshot().ByID(d.Head().ID); now != nil && now.DescKind() == d.DescKind() {
+func (rs Rights) latest(d Descriptor) Descriptor {
+	if rs.past != nil {
+		if now := rs.src.Snapshot().ByID(d.Head().ID); now != nil && now.DescKind() == d.DescKind() {
 			return now
 		}
 	}
@@ -169,8 +188,8 @@ func (c *Collection) WithPastRights() *Collection {
 
 // RoleName returns the present name of a role. A role that no longer exists does not keep its name, because policies compare
 // current_user with names, and another role may have got it.
-func (c *Collection) RoleName(id ID) string {
-	if r := c.presentRole(id); r != nil {
+func (rs Rights) RoleName(id ID) string {
+	if r := rs.presentRole(id); r != nil {
 		return r.Name
 	}
 	return fmt.Sprintf("unknown (OID=%d)", id)

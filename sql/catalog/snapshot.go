@@ -244,11 +244,11 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 	}
 	switch d := d.(type) {
 	case *Database:
-		names = append(names, nameItem{nameKey{0, classDatabase, h.Name}, self})
+		names = append(names, nameItem{nameKey{0, ClassDatabase, h.Name}, self})
 	case *Role:
 		names = append(names, nameItem{nameKey{0, classRole, h.Name}, self})
 	case *Schema:
-		names = append(names, nameItem{nameKey{h.Database, classSchema, h.Name}, self})
+		names = append(names, nameItem{nameKey{h.Database, ClassSchema, h.Name}, self})
 	case *Table:
 		names = append(names, nameItem{nameKey{h.Schema, classRelation, h.Name}, self})
 		for x := range d.AllIndexes {
@@ -302,9 +302,9 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 	case *Function:
 		names = append(names, nameItem{nameKey{h.Schema, classFunction, signatureKey(h.Name, d.Inputs())}, self})
 	case *Extension:
-		names = append(names, nameItem{nameKey{h.Database, classExtension, h.Name}, self})
+		names = append(names, nameItem{nameKey{h.Database, ClassExtension, h.Name}, self})
 	case *Collation:
-		names = append(names, nameItem{nameKey{h.Schema, classCollation, h.Name}, self})
+		names = append(names, nameItem{nameKey{h.Schema, ClassCollation, h.Name}, self})
 	case *TextSearchConfig:
 		names = append(names, nameItem{nameKey{h.Schema, classTextSearchConfig, h.Name}, self})
 	case *TextSearchDict:
@@ -317,15 +317,15 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 			part(m.OID)
 		}
 	case *Subscription:
-		names = append(names, nameItem{nameKey{h.Database, classSubscription, h.Name}, self})
+		names = append(names, nameItem{nameKey{h.Database, ClassSubscription, h.Name}, self})
 	case *Cast:
 		names = append(names, nameItem{castKey(h.Database, d.Source, d.Target), self})
 	case *EventTrigger:
-		names = append(names, nameItem{nameKey{h.Database, classEventTrigger, h.Name}, self})
+		names = append(names, nameItem{nameKey{h.Database, ClassEventTrigger, h.Name}, self})
 	case *LanguageGrants:
-		names = append(names, nameItem{nameKey{h.Database, classLanguage, h.Name}, self})
+		names = append(names, nameItem{nameKey{h.Database, ClassLanguage, h.Name}, self})
 	case *Publication:
-		names = append(names, nameItem{nameKey{h.Database, classPublication, h.Name}, self})
+		names = append(names, nameItem{nameKey{h.Database, ClassPublication, h.Name}, self})
 	case *PublicationMember:
 		names = append(names, nameItem{memberKey(d.Object, d.Publication), self})
 	case *Unreadable:

@@ -11,8 +11,8 @@ type Subscription struct {
 // SysSubscribedTables is the system table with the state of each table of a subscription. See package sql/replication/subscription.
 const SysSubscribedTables uint32 = 17
 
-// classSubscription is the name space of subscriptions. The parent is the database.
-const classSubscription nameClass = 'S'
+// ClassSubscription is the name space of subscriptions. The parent is the database.
+const ClassSubscription NameClass = 'S'
 
 // DescKind returns KindSubscription.
 func (*Subscription) DescKind() Kind { return KindSubscription }
@@ -20,14 +20,9 @@ func (*Subscription) DescKind() Kind { return KindSubscription }
 // Clone returns a modifiable deep copy.
 func (s *Subscription) Clone() Descriptor { return clone(s) }
 
-// SubscriptionTaken is like NameTaken, but for the subscriptions of the current database.
-func (c *Collection) SubscriptionTaken(ctx context.Context, name string) (ID, error) {
-	return c.lockName(ctx, nameKey{c.Path.Database, classSubscription, name})
-}
-
 // LookupSubscription returns the subscription with the name in the current database, or nil if there is none.
 func (c *Collection) LookupSubscription(ctx context.Context, name string) (*Subscription, error) {
-	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, classSubscription, name})
+	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, ClassSubscription, name})
 	if !ok || err != nil {
 		return nil, err
 	}

@@ -54,22 +54,12 @@ type Table struct {
 	// GCTTLSeconds overrides gc.ttl; 0 means the default.
 	GCTTLSeconds int32 `d:"14"`
 	// OnCommit is what happens to a temporary table at commit. 0 means nothing.
-	OnCommit byte `d:"15"`
-	// Query makes the table a materialized view. It is a SELECT, QueryPath is like View.SearchPath, and QueryDeps are its
-	// dependencies. The table contains its result as of the last refresh.
-	Query     string       `d:"16"`
-	QueryPath []string     `d:"17"`
-	QueryDeps []Dependency `d:"18"`
-	// Populated means that the materialized view has been refreshed.
-	Populated bool `d:"19"`
+	OnCommit    byte `d:"15"`
+	StoredQuery `d:"inline"`
 	// TriggersOff is set by DISABLE TRIGGER ALL. It disables everything that PostgreSQL implements with triggers: the foreign
 	// keys from and to this table, and deferrable unique constraints.
 	TriggersOff bool `d:"20"`
-	// RowSecurity means that Policies determine which rows a role can read and write. With ForceRowSecurity, they also apply to
-	// the owner.
-	RowSecurity      bool     `d:"21"`
-	ForceRowSecurity bool     `d:"22"`
-	Policies         []Policy `d:"23"`
+	Security    `d:"inline"`
 	// Triggers are sorted by name.
 	Triggers []Trigger `d:"24"`
 	// Rules are sorted by name.
@@ -664,4 +654,24 @@ func (t *Table) Aux(slot AuxSlot, build func() any) any {
 		return t.rt.aux[slot].Load()
 	}
 	return v
+}
+
+// StoredQuery has the fields of a Table that is a materialized view.
+type StoredQuery struct {
+	// Query makes the table a materialized view. It is a SELECT, QueryPath is like View.SearchPath, and QueryDeps are its
+	// dependencies. The table contains its result as of the last refresh.
+	Query     string       `d:"16"`
+	QueryPath []string     `d:"17"`
+	QueryDeps []Dependency `d:"18"`
+	// Populated means that the materialized view has been refreshed.
+	Populated bool `d:"19"`
+}
+
+// Security has the fields of a Table for row-level security.
+type Security struct {
+	// RowSecurity means that Policies determine which rows a role can read and write. With ForceRowSecurity, they also apply to
+	// the owner.
+	RowSecurity      bool     `d:"21"`
+	ForceRowSecurity bool     `d:"22"`
+	Policies         []Policy `d:"23"`
 }

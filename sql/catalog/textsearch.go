@@ -244,7 +244,7 @@ func (c *Collection) LockTextSearchName(ctx context.Context, kind Kind, schema I
 	return c.lockName(ctx, nameKey{schema, textSearchClass(kind), name})
 }
 
-func textSearchClass(kind Kind) nameClass {
+func textSearchClass(kind Kind) NameClass {
 	if kind == KindTextSearchConfig {
 		return classTextSearchConfig
 	}

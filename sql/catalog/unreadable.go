@@ -132,11 +132,11 @@ func (e *SnapshotEdit) identify(ctx context.Context, txn Txn, found []*Unreadabl
 // setName sets the object's name, and the schema or database that contains it.
 func (u *Unreadable) setName(k nameKey) {
 	switch k.class {
-	case classRelation, classCollation, classTextSearchConfig, classTextSearchDict:
+	case classRelation, ClassCollation, classTextSearchConfig, classTextSearchDict:
 		u.Schema, u.Name = k.parent, k.name
 	case classFunction, classOperator, classOperatorClass, classOperatorFamily:
 		u.Schema, u.Name = k.parent, nameOfSignature(k.name)
-	case classSchema:
+	case ClassSchema:
 		u.Database, u.Name = k.parent, k.name
 	default:
 		u.Name = k.name
@@ -149,7 +149,7 @@ func decodeNameKey(key []byte) (nameKey, bool) {
 	if len(rest) < 5 {
 		return nameKey{}, false
 	}
-	return nameKey{ID(binary.BigEndian.Uint32(rest)), nameClass(rest[4]), string(rest[5:])}, true
+	return nameKey{ID(binary.BigEndian.Uint32(rest)), NameClass(rest[4]), string(rest[5:])}, true
 }
 
 // quarantine puts an Unreadable in the place of a descriptor that refers to an unreadable object.

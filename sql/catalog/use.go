@@ -141,7 +141,7 @@ func (t *Table) AwaitPredecessors(ctx context.Context, version uint32) error {
 
 func (t *Table) awaitDrained(ctx context.Context, caller *Collection) error {
 	limit := int64(0)
-	if caller != nil && caller.uses(t) {
+	if caller != nil && caller.Locks.uses(t) {
 		limit = 1
 	}
 	for t.rt.count(UseDefinition) > limit {

@@ -103,24 +103,15 @@ func (c *Collection) Shared(ctx context.Context, id ID) (Descriptor, error) {
 	return c.src.Snapshot().ByID(id), nil
 }
 
-// NameTaken returns the ID of the object with the name in a schema, or 0 if there is none. It locks the name, so the result is up
-// to date.
+// NameTaken is like LockName for the name of a relation or a type in a schema.
 func (c *Collection) NameTaken(ctx context.Context, schema ID, name string) (ID, error) {
-	k := nameKey{schema, classRelation, name}
-	if t, ok := c.names[k]; ok {
-		return t.id, nil
-	}
-	return c.lockName(ctx, k)
+	return c.lockName(ctx, nameKey{schema, classRelation, name})
 }
 
-// DatabaseTaken is like NameTaken, but for databases.
-func (c *Collection) DatabaseTaken(ctx context.Context, name string) (ID, error) {
-	return c.lockName(ctx, nameKey{0, classDatabase, name})
-}
-
-// SchemaTaken is like NameTaken, but for the schemas of a database.
-func (c *Collection) SchemaTaken(ctx context.Context, db ID, name string) (ID, error) {
-	return c.lockName(ctx, nameKey{db, classSchema, name})
+// LockName returns the ID of the object with a name, or 0 if there is none. It locks the name, so the result is up to date. parent
+// is the schema or database that has the object, or 0 for a database.
+func (c *Collection) LockName(ctx context.Context, parent ID, class NameClass, name string) (ID, error) {
+	return c.lockName(ctx, nameKey{parent, class, name})
 }
 
 // RoleTaken is like NameTaken, but for roles.
@@ -234,7 +225,7 @@ func (c *Collection) PutCopy(ctx context.Context, d Descriptor) error {
 // do not count.
 func (c *Collection) hasRoom(owner ID, growth int) bool {
 	s := c.src.Snapshot()
-	if s.bytes+c.growth+growth <= catalogBytesMax/2 || c.IsSuperuser(owner) {
+	if s.bytes+c.growth+growth <= catalogBytesMax/2 || c.Rights().IsSuperuser(owner) {
 		return true
 	}
 	sizes := map[ID]int{owner: growth} // by owner
@@ -250,7 +241,7 @@ func (c *Collection) hasRoom(owner ID, growth int) bool {
 	}
 	free := catalogBytesMax
 	for role, size := range sizes {
-		if !c.IsSuperuser(role) {
+		if !c.Rights().IsSuperuser(role) {
 			free -= size
 		}
 	}
@@ -298,7 +289,7 @@ func (c *Collection) setChange(id ID, ch *change) {
 		ch.names, ch.parts = namesOf(ch.desc)
 	}
 	if _, ok := ch.desc.(Relation); ok {
-		c.noteAltered(id, ch.orig == nil)
+		c.Locks.noteAltered(id, ch.orig == nil)
 	}
 }
 
@@ -358,7 +349,7 @@ func (c *Collection) setChangeMaps() {
 }
 
 func (c *Collection) forgetChanges() {
-	c.changed, c.names, c.parts, c.schemaLocked, c.reshaped, c.growth = nil, nil, nil, nil, nil, 0
+	c.changed, c.names, c.parts, c.Locks.schemaLocked, c.reshaped, c.growth = nil, nil, nil, nil, nil, 0
 }
 
 // RolledBackTo updates the Collection after ROLLBACK TO SAVEPOINT. It reads all changed descriptors again.
@@ -367,9 +358,9 @@ func (c *Collection) RolledBackTo(ctx context.Context) error {
 		return nil
 	}
 	changed := c.changed
-	schemaLocked := c.schemaLocked
+	schemaLocked := c.Locks.schemaLocked
 	c.forgetChanges()
-	c.schemaLocked = schemaLocked
+	c.Locks.schemaLocked = schemaLocked
 	for id, ch := range changed {
 		value, ok, err := c.txn.Get(ctx, DescriptorKey(id), kv.LockNone)
 		if err != nil {
@@ -461,13 +452,13 @@ func (c *Collection) Original(id ID) Descriptor {
 }
 
 // SetSchemaLocked records that the transaction has a schema lock on the table version. Release releases it.
-func (c *Collection) SetSchemaLocked(t *Table) {
-	c.schemaLocked = append(c.schemaLocked, t)
-	c.noteAltered(t.ID, true)
+func (l *Locks) SetSchemaLocked(t *Table) {
+	l.schemaLocked = append(l.schemaLocked, t)
+	l.noteAltered(t.ID, true)
 }
 
 // SchemaLocked reports whether the transaction has a schema lock on the table version.
-func (c *Collection) SchemaLocked(t *Table) bool { return slices.Contains(c.schemaLocked, t) }
+func (l *Locks) SchemaLocked(t *Table) bool { return slices.Contains(l.schemaLocked, t) }
 
 // LoadSnapshot reads the whole catalog in a transaction.
 func LoadSnapshot(ctx context.Context, txn Txn) (*Snapshot, error) {

@@ -25,7 +25,7 @@ func (r *run) txn() Txn {
 
 // withWrites is like txn, but its reads see all writes. The checks of keys and constraints must use it.
 func (r *run) withWrites() Txn {
-	r.settle()
+	r.awaitPage()
 	return r.c.Txn
 }
 

@@ -345,7 +345,7 @@ func (l *limitOp) Open() error {
 		return err
 	}
 	if s := rowsAsScanned(l.in); s != nil {
-		s.skip, l.skip = l.skip, 0
+		s.counts.skip, l.skip = l.skip, 0
 	}
 	return nil
 }
@@ -364,7 +364,7 @@ func rowsAsScanned(op operator) *scanOp {
 		}
 		return rowsAsScanned(op.in)
 	case *scanOp:
-		if len(op.n.Filter) == 0 && op.n.Lock == nil && op.aside == nil && op.found == nil {
+		if len(op.n.Filter) == 0 && op.n.Lock == nil && !op.aside && !op.searches() {
 			return op
 		}
 	}

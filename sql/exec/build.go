@@ -16,7 +16,7 @@ func (r *run) build(n plan.PhysNode) (operator, error) {
 	}
 	timed := &timedOp{op: op, s: &r.stats[n.Phys().ID]}
 	if s, ok := op.(*scanOp); ok {
-		s.stats = timed.s
+		s.counts.stats = timed.s
 	}
 	if d, ok := op.(dmlOperator); ok {
 		return &timedDML{timedOp: *timed, d: d}, nil
@@ -90,7 +90,7 @@ func (r *run) buildNode(n plan.PhysNode) (operator, error) {
 	case *plan.PAggregate:
 		a := newAgg(r, in[0], n)
 		if s := scanOf(in[0]); s != nil && r.c.PushDown && mergeable(n) {
-			s.agg = a
+			s.push.agg = a
 		}
 		return a, nil
 	case *plan.PSort:

@@ -196,7 +196,7 @@ func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err er
 		c.run.c.baseline, c.run.baseline = outer, nil
 		*active = (*active)[:len(*active)-1]
 		c.run.batches++
-		c.run.settle()
+		c.run.awaitPage()
 		ec.Params, ec.Subqueries = params, subqueries
 		if err != nil {
 			c.err = err

@@ -12,6 +12,8 @@
 // until the next call of that operator. A consumer may narrow the selection of a batch but must not change its vectors. Byte
 // values alias the memory of the scan below, so a consumer that keeps rows copies them (rowStore).
 //
+// A scan decodes the pages of a source, such as spans of an index or the rows that a search finds (scan.go).
+//
 // # Reading in order to write
 //
 // A statement does not see its own writes. UPDATE, DELETE and INSERT ... SELECT therefore read all of their input before they

@@ -115,8 +115,8 @@ func (r *run) buildScan(n *plan.PTableScan) (operator, error) {
 		op = &readFirst{operator: s, run: r, ts: n.Types()}
 	}
 	if late != nil {
-		s.stats = r.stat(n)
-		op = &eachRowOp{r: r, in: op, conds: late, stats: s.stats}
+		s.counts.stats = r.stat(n)
+		op = &eachRowOp{r: r, in: op, conds: late, stats: s.counts.stats}
 	}
 	return op, nil
 }

@@ -1,8 +1,6 @@
 package exec
 
 import (
-	"slices"
-
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -36,8 +34,8 @@ func (h *hashJoinOp) offerKeys() {
 			return // evaluating the key could fail, and discarding the row would hide this error
 		}
 	}
-	if h.listedKey() >= 0 && s.found == nil && s.planned.Limit == 0 && !s.planned.Index.Vector() && pushable(s.n, true) {
-		s.join, s.pushes = h, true
+	if h.listedKey() >= 0 && !s.searches() && !s.rescans.active && s.planned.Limit == 0 && !s.planned.Index.Vector() && pushable(s.n, true) {
+		s.push.join, s.push.enabled = h, true
 	}
 }
 
@@ -54,32 +52,6 @@ func (h *hashJoinOp) listedKey() int {
 }
 
 func isText(t *types.T) bool { return t.OID == types.OIDText || t.OID == types.OIDVarchar }
-
-// selects reports whether the scan has conditions: its own, the keys of a hash join, or the bound of a sort.
-func (s *scanOp) selects() bool { return len(s.n.Filter) > 0 || s.join != nil || s.bound != nil }
-
-// conditions returns the conditions to push down: those of the scan, and the bound of a sort or the list of join keys. It leaves out
-// a list that is too large.
-func (s *scanOp) conditions() []expr.Expr {
-	if s.bound != nil {
-		return append(slices.Clone(s.n.Filter), s.bound)
-	}
-	h := s.join
-	if h == nil {
-		return s.n.Filter
-	}
-	k := h.listedKey()
-	in := &expr.InList{Arg: h.n.LeftKeys[k], ElemT: h.n.RightKeys[k].Type().WithTypmod(-1)} // only for the encoder
-	size := int64(0)
-	for i := range h.right.len() {
-		d := h.right.get(i, h.table.keys[k])
-		if size += d.Size(); size > joinKeysBytesMax {
-			return s.n.Filter
-		}
-		in.List = append(in.List, d)
-	}
-	return append(slices.Clone(s.n.Filter), in)
-}
 
 // joinKeysBytesMax limits the memory of the list.
 const joinKeysBytesMax = 512 << 10

@@ -1,7 +1,6 @@
 package exec
 
 import (
-	"cmp"
 	"errors"
 
 	"github.com/spanlite/spanlite/kv"
@@ -29,7 +28,7 @@ func (r *run) getEach(ks [][]byte, lock txn.Locking, f func(i int, value []byte,
 
 // keyPageBytes returns the size at which a page of a keyPager is full. It is usually that of a round of Txn.GetMany.
 func (r *run) keyPageBytes() int {
-	return int(cmp.Or(r.c.ScanPageBytes, pageBytesFirst)) * (txn.DefaultPageBytes / pageBytesFirst)
+	return int(r.firstPageBytes()) * (txn.DefaultPageBytes / pageBytesFirst)
 }
 
 var errPageFull = errors.New("exec: the page is full")

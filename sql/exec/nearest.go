@@ -118,24 +118,6 @@ func (o *nearestOp) search(n *plan.PTableScan) (*vectorindex.Result, error) {
 	return found, err
 }
 
-// findNear replaces the scan of a vector index by a scan of the table. It reports whether it has set s.spans to the keys of the
-// candidates. Otherwise the scan reads all rows.
-func (s *scanOp) findNear() (bool, error) {
-	found, err := s.r.nearest.search(s.planned)
-	rows := *s.planned
-	rows.Index, rows.Covering, s.n = &rows.Table.Primary, true, &rows
-	if found == nil || err != nil {
-		rows.Bounds = nil
-		return false, err
-	}
-	prefix := keys.IndexPrefix(nil, uint32(rows.Table.ID), rows.Index.ID)
-	s.pushes, s.parts, s.spans = false, nil, s.spans[:0]
-	for _, pk := range found.PrimaryKeys {
-		s.spans = append(s.spans, span{start: slices.Concat(prefix, pk)})
-	}
-	return true, nil
-}
-
 // readSpans implements vectorindex.Reader.
 func (r *run) readSpans(ctx context.Context, spans []keys.Span, fn func(key, value []byte) error) error {
 	page := emptyPage()

@@ -23,7 +23,7 @@ import (
 // The scan does not know where the rows are. It treats keys as numbers, and assumes that they continue as densely as in the last
 // page. Each piece begins at an existing key, so gaps cost nothing.
 //
-// A serial page is one that the scan reads without a job (scanOp.fetch). If a piece has more rows than fit in a page, or if its
+// A serial page is one that the scan reads without a job (spanSource.next). If a piece has more rows than fit in a page, or if its
 // job fails, the scan drops the later pieces. It then reads a serial page and begins again. It also reads serial pages while no
 // processor is idle.
 //
@@ -35,13 +35,19 @@ import (
 //
 // The program is the encoded conditions and aggregation (pushdown.go). It contains no user-defined or volatile functions.
 type parallelScan struct {
+	r    *run
+	in   *spanSource
+	push *scanPushdown
+	// serial is set if the scan must not be divided.
+	serial bool
+	// batches is the value of run.batches when the scan began.
+	batches int
+
 	pieces []*piece
 	// width and bytes estimate the density of the keys: the last page or piece spanned width (keyDistance) and had this many bytes
 	// of rows. width is nil if the scan is not being divided.
 	width *big.Int
 	bytes int64
-	// local is set if the rest of the span was on this node after the last serial page. Nothing is pushed down then.
-	local bool
 	// taken counts the pieces since the last serial page. Their size and number start small, because the estimate may be wrong.
 	taken int
 	// program is nil if the pieces return plain rows. chosen is set once pieceScan has decided on the program. grouped says that the
@@ -68,62 +74,62 @@ type piece struct {
 	ok      bool
 }
 
-// nextPage makes the next rows or results the current page. It returns false at the end of the scan.
-func (s *scanOp) nextPage() (bool, error) {
-	if s.fetchesRows() {
-		return s.fetchFound()
-	}
-	if err := s.cutPieces(); err != nil {
-		return false, err
-	}
-	if len(s.parallel.pieces) > 0 {
-		return true, s.takePiece()
-	}
-	s.parallel.width = nil
-	return s.fetch()
+// open makes p read from in. aside is scanOp.aside.
+func (p *parallelScan) open(in *spanSource, aside bool) {
+	n := in.n
+	*p = parallelScan{r: in.r, in: in, push: in.push, batches: in.r.batches, serial: aside || n.Reverse || n.Limit > 0 || n.Lock != nil}
 }
 
-// rest returns the unread part of the current span. Its End is nil if no span is in progress.
-func (s *scanOp) rest() keys.Span {
-	switch {
-	case len(s.parts) > 0:
-		return s.parts[0]
-	case s.done:
-		return keys.Span{}
+func (p *parallelScan) next() (scanPage, error) {
+	if err := p.cutPieces(); err != nil {
+		return scanPage{}, err
 	}
-	return keys.Span{Start: s.start, End: s.end}
+	if len(p.pieces) > 0 {
+		return p.takePiece(), nil
+	}
+	p.width = nil
+	page, err := p.in.next()
+	if page.Rows == nil || err != nil {
+		return scanPage{}, err
+	}
+	p.in.local = p.divide(page.Rows)
+	if !p.in.local && !p.streams() {
+		p.in.readAhead()
+	}
+	return page, nil
 }
 
-// continueAt changes the start of the span that rest returns. The span may become empty.
-func (s *scanOp) continueAt(key []byte) {
-	if len(s.parts) > 0 {
-		s.parts[0].Start = key
-	} else {
-		s.start = key
+// streams reports whether the rows of the scan go directly to the client.
+func (p *parallelScan) streams() bool { return p.batches != p.r.batches }
+
+// replaceProgram makes later pieces use a new program. Pieces that are being read keep the earlier one.
+func (p *parallelScan) replaceProgram() {
+	p.chosen, p.program, p.free = false, nil, nil
+	for _, x := range p.pieces {
+		x.outdated = true
 	}
 }
 
 // divide reports whether pieces should follow the serial page that has just been read. If so, it estimates the density of the
 // keys.
-func (s *scanOp) divide() bool {
-	p, rest := &s.parallel, s.rest()
-	p.local = false
-	if rest.End == nil || s.n.Reverse || s.planned.Limit > 0 || s.lock.Strength != kv.LockNone || s.aside != nil {
+func (p *parallelScan) divide(page *kv.Rows) bool {
+	rest := p.in.rest()
+	if rest.End == nil || p.serial {
 		return false
 	}
 	// Without a program, a scan whose rows go directly to the client gains nothing.
-	if !s.r.c.ForceParallel && !s.selects() && s.batches != s.r.batches {
+	if !p.r.c.ForceParallel && !p.push.selects() && p.streams() {
 		return false
 	}
-	first, _, _, _, _ := s.page.Next(0)
-	if len(first) == 0 || !s.r.mayFork(rest.Start, rest.End) {
+	first, _, _, _, _ := page.Next(0)
+	if len(first) == 0 || !p.r.mayFork(rest.Start, rest.End) {
 		return false
 	}
 	width := keyDistance(first, rest.Start)
 	if width.Sign() <= 0 {
 		return false
 	}
-	p.width, p.bytes, p.taken, p.local = width, int64(len(s.page.Buf)), 0, true
+	p.width, p.bytes, p.taken = width, int64(len(page.Buf)), 0
 	return true
 }
 
@@ -163,37 +169,36 @@ func keyAfter(s keys.Span, width *big.Int) []byte {
 const pieceGrowth = 4
 
 // cutPieces starts jobs for the next pieces.
-func (s *scanOp) cutPieces() error {
-	p := &s.parallel
-	for p.width != nil && len(p.pieces) < min(3+p.taken, 2*(s.r.c.Workers+1)) && s.r.hasHelp() {
-		rest := s.rest()
+func (p *parallelScan) cutPieces() error {
+	for p.width != nil && len(p.pieces) < min(3+p.taken, 2*(p.r.c.Workers+1)) && p.r.hasHelp() {
+		rest := p.in.rest()
 		if bytes.Compare(rest.Start, rest.End) >= 0 {
 			return nil
 		}
 		// A piece may have several times the expected size before it exceeds a page.
-		size := min(s.first<<min(1+p.taken, 8), s.pageMax()/4)
+		size := min(p.r.firstPageBytes()<<min(1+p.taken, 8), p.r.fullPageBytes()/4)
 		width := new(big.Int).Mul(p.width, big.NewInt(size))
 		width.Quo(width, big.NewInt(max(p.bytes, size/pieceGrowth, 1)))
 		end := keyAfter(rest, width)
-		if !s.startPiece(keys.Span{Start: rest.Start, End: end}) {
+		if !p.startPiece(keys.Span{Start: rest.Start, End: end}) {
 			return nil
 		}
-		next, err := s.firstKey(keys.Span{Start: end, End: rest.End})
+		next, err := p.firstKey(keys.Span{Start: end, End: rest.End})
 		if err != nil {
 			return err
 		}
-		s.continueAt(next)
+		p.in.continueAt(next)
 	}
 	return nil
 }
 
 // firstKey returns the key at which the rows of a span begin, or the end of the span if it has no rows.
-func (s *scanOp) firstKey(span keys.Span) ([]byte, error) {
+func (p *parallelScan) firstKey(span keys.Span) ([]byte, error) {
 	if bytes.Equal(span.Start, span.End) {
 		return span.End, nil
 	}
 	var row kv.Rows
-	resume, err := s.r.txn().Scan(s.r.ctx, span.Start, span.End, txn.ScanOptions{MaxRows: 1}, &row)
+	resume, err := p.r.txn().Scan(p.r.ctx, span.Start, span.End, txn.ScanOptions{MaxRows: 1}, &row)
 	if key, _, _, _, ok := row.Next(0); ok {
 		resume = key
 	}
@@ -204,10 +209,10 @@ func (s *scanOp) firstKey(span keys.Span) ([]byte, error) {
 }
 
 // startPiece queues the job for a span. It returns false if that is not possible now.
-func (s *scanOp) startPiece(span keys.Span) bool {
-	x := &piece{span: span, scan: s.pieceScan()}
-	limit := s.pageMax()
-	x.job = s.r.startJob(span.Start, span.End, limit, func(ctx context.Context, t txn.Reader) error {
+func (p *parallelScan) startPiece(span keys.Span) bool {
+	x := &piece{span: span, scan: p.pieceScan()}
+	limit := p.r.fullPageBytes()
+	x.job = p.r.startJob(span.Start, span.End, limit, func(ctx context.Context, t txn.Reader) error {
 		x.page = emptyPage()
 		resume, err := t.Scan(ctx, span.Start, span.End, txn.ScanOptions{MaxBytes: limit}, x.page)
 		if x.resume = bytes.Clone(resume); err == nil && x.scan != nil {
@@ -217,7 +222,7 @@ func (s *scanOp) startPiece(span keys.Span) bool {
 		}
 		return err
 	})
-	if p := &s.parallel; x.job != nil {
+	if x.job != nil {
 		p.pieces = append(p.pieces, x)
 	} else if x.scan != nil {
 		p.free = append(p.free, x.scan)
@@ -226,28 +231,28 @@ func (s *scanOp) startPiece(span keys.Span) bool {
 }
 
 // pieceScan returns an instance of the program, or nil if there is none. Its memory counts for the session.
-func (s *scanOp) pieceScan() *remoteScan {
-	p := &s.parallel
-	if !p.chosen && s.pushes {
-		p.grouped = s.agg != nil && !s.agg.spills() && !rounds(s.agg.n) && s.filter(true) != nil
-		if p.grouped || s.selects() {
-			p.program = s.filter(p.grouped)
+func (p *parallelScan) pieceScan() *remoteScan {
+	if !p.chosen && p.push.enabled {
+		p.grouped = p.push.mayGroup() && !rounds(p.push.agg.n) && p.push.program(true) != nil
+		if p.grouped || p.push.selects() {
+			p.program = p.push.program(p.grouped)
 		}
 	}
-	if p.chosen = true; p.program == nil {
+	p.chosen = true
+	if p.program == nil {
 		return nil
 	}
 	var scan *remoteScan
 	if n := len(p.free); n > 0 {
 		scan, p.free = p.free[n-1], p.free[:n-1]
 	} else {
-		scans := RemoteScans{registry: s.r.c.Remote.registry, memory: s.r.c.Mem.pool}
+		scans := RemoteScans{registry: p.r.c.Remote.registry, memory: p.r.c.Mem.pool}
 		if scan, _ = scans.decode(p.program.program); scan == nil {
 			p.program = nil
 			return nil
 		}
 	}
-	s.r.yieldWith(scan.run.ec)
+	p.r.yieldWith(scan.run.ec)
 	return scan
 }
 
@@ -259,31 +264,30 @@ func rounds(n *plan.PAggregate) bool {
 	})
 }
 
-// takePiece makes the results of the first piece the current page. If they are of no use, it takes the piece's rows. If the job has
+// takePiece returns the results of the first piece. If they are of no use, it returns the piece's rows. If the job has
 // failed, the page is empty.
-func (s *scanOp) takePiece() error {
-	p := &s.parallel
+func (p *parallelScan) takePiece() scanPage {
 	x := p.pieces[0]
-	valid := s.r.finishJob(x.job)
+	valid := p.r.finishJob(x.job)
 	p.pieces = slices.Delete(p.pieces, 0, 1)
 	defer x.release()
-	s.page.Reset()
-	s.pos = 0
+	page := &p.in.page
+	page.empty()
 	switch {
 	case !valid:
-		s.dropPieces()
-		s.continueAt(x.span.Start)
-		return s.r.canceled()
+		p.dropPieces()
+		p.in.continueAt(x.span.Start)
+		return scanPage{Rows: page.rows}
 	case x.resume != nil:
-		s.dropPieces()
-		s.continueAt(x.resume)
+		p.dropPieces()
+		p.in.continueAt(x.resume)
 	case p.width != nil:
 		p.width, p.bytes = keyDistance(x.span.Start, x.span.End), int64(len(x.page.Buf))
 		p.taken++
 	}
-	usable := x.ok && !(p.grouped && s.agg.spills())
+	usable := x.ok && !(p.grouped && !p.push.mayGroup())
 	// A program that discards less than half of the rows is not worth it. Its results cost the scan about as much as the rows.
-	weak := usable && x.page.Count >= types.BatchSize && 2*x.scan.sent > x.page.Count && !s.r.c.ForceParallel
+	weak := usable && x.page.Count >= types.BatchSize && 2*x.scan.sent > x.page.Count && !p.r.c.ForceParallel
 	switch {
 	case x.outdated: // the piece says nothing about the present program
 	case !usable || weak:
@@ -291,15 +295,12 @@ func (s *scanOp) takePiece() error {
 	default:
 		p.free = append(p.free, x.scan)
 	}
-	if !usable {
-		s.page, x.page = x.page, s.page
-		return s.r.canceled()
+	if usable {
+		page.rows, x.results = x.results, page.rows
+	} else {
+		page.rows, x.page = x.page, page.rows
 	}
-	s.page, x.results = x.results, s.page
-	if err := s.mergeGroups(); err != nil {
-		return err
-	}
-	return s.r.canceled()
+	return scanPage{Rows: page.rows, groups: usable}
 }
 
 // release returns the buffers of the piece to their pool.
@@ -313,10 +314,9 @@ func (x *piece) release() {
 }
 
 // dropPieces stops the jobs and discards their pages.
-func (s *scanOp) dropPieces() {
-	p := &s.parallel
+func (p *parallelScan) dropPieces() {
 	for _, x := range slices.Backward(p.pieces) { // so that a helper does not go on to the next one
-		s.r.dropJob(x.job)
+		p.r.dropJob(x.job)
 		x.release()
 	}
 	p.pieces, p.width = nil, nil

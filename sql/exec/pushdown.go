@@ -2,7 +2,6 @@ package exec
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -81,26 +79,6 @@ func (r *run) push(n *plan.PTableScan, conds []expr.Expr, agg *plan.PAggregate) 
 		return nil
 	}
 	return &pushdown{program: w.Buf, local: r.c.Remote}
-}
-
-// abandonPushdown reports whether the error of a request may come from the scan's program. If so, it empties the page and drops the
-// program, and the caller repeats the request. So a query fails only if the gateway fails on a row that it needs.
-//
-// A program can fail where the gateway does not. A partial sum may overflow, or the row may lie beyond a LIMIT. The leaseholder may
-// lack memory, or run an earlier release that does not have a function.
-func (s *scanOp) abandonPushdown(err error) bool {
-	if err == nil || s.filters == [2]*pushdown{} || s.r.ctx.Err() != nil {
-		return false
-	}
-	_, evaluating := errors.AsType[*sqlstate.Error](err)
-	_, decoding := errors.AsType[*kv.RemoteError](err)
-	if !evaluating && !decoding {
-		return false
-	}
-	s.r.c.PushdownFallbacks.Add(1)
-	s.page.Reset()
-	s.made, s.filters, s.abandoned = [2]bool{true, true}, [2]*pushdown{}, true
-	return true
 }
 
 func (r *run) appendBound(w *expr.Encoder, es []expr.Expr) { w.Exprs(r.bind(es)) }

@@ -21,33 +21,18 @@ import (
 type pageAhead struct {
 	done chan struct{}
 	// The goroutine owns the other fields until done is closed.
-	page *kv.Rows
 	rest []keys.Span
 	err  error
 	// grouped is set if the page may contain groups instead of rows.
 	grouped bool
 }
 
-// settle waits for the page that is being read ahead.
-func (r *run) settle() {
+// awaitPage waits for the page that is being read ahead.
+func (r *run) awaitPage() {
 	if a := r.reading; a != nil {
 		<-a.done
 		r.reading = nil
 	}
-}
-
-// readsAhead reports whether the scan should read its next page now, in the background.
-func (s *scanOp) readsAhead() bool {
-	return s.r.c.ReadAhead && s.n.Covering && s.batches == s.r.batches && s.r.onlyReads() && s.reserveAhead()
-}
-
-// reserveAhead accounts for the two pages of a scan that reads ahead, until the scan is closed. It returns false if memory is short.
-func (s *scanOp) reserveAhead() bool {
-	const room = 4 // leave most of the free memory to the operators that need it
-	if bytes := 2 * s.pageMax(); s.aheadBytes == 0 && s.r.c.Mem.room() >= room*bytes && s.r.c.Mem.Grow(bytes) == nil {
-		s.aheadBytes = bytes
-	}
-	return s.aheadBytes > 0
 }
 
 // onlyReads reports whether the statement neither writes nor uses the session.
@@ -56,50 +41,82 @@ func (r *run) onlyReads() bool {
 	return p.Kind == plan.KindSelect && p.ReadOnly && !p.CallsMayWrite && !p.AsksSession
 }
 
-// readAhead starts to read the next page in the background. The function read returns the spans that remain after the page.
-func (s *scanOp) readAhead(grouped bool, read func(t Txn, page *kv.Rows) ([]keys.Span, error)) {
-	t, page := s.r.txn(), s.spare
-	if page == nil {
-		page = pages.Get().(*kv.Rows)
+// resume returns the key at which a scan in key order continues after the page.
+func (a *pageAhead) resume() []byte {
+	if len(a.rest) == 0 {
+		return nil
 	}
-	a := &pageAhead{done: make(chan struct{}), page: page, grouped: grouped}
-	s.ahead, s.spare, s.r.reading = a, nil, a
+	return a.rest[0].Start
+}
+
+// pageRead is the request for a page. read returns the spans that remain after it.
+type pageRead struct {
+	grouped bool
+	read    func(t Txn, page *kv.Rows) ([]keys.Span, error)
+}
+
+// readAhead reads the pages of a spanSource in the background, one at a time.
+type readAhead struct {
+	// pending is the next page, if it is being read. spare is its buffer.
+	pending *pageAhead
+	spare   pageBuffer
+	// reserved is the memory that is accounted for the two pages.
+	reserved int64
+}
+
+// reserve accounts for the two pages until close. It returns false if memory is short.
+func (h *readAhead) reserve(r *run) bool {
+	const room = 4 // leave most of the free memory to the operators that need it
+	if bytes := 2 * r.fullPageBytes(); h.reserved == 0 && r.c.Mem.room() >= room*bytes && r.c.Mem.Grow(bytes) == nil {
+		h.reserved = bytes
+	}
+	return h.reserved > 0
+}
+
+// start begins to read a page.
+func (h *readAhead) start(r *run, request pageRead) {
+	t, page := r.txn(), h.spare.empty()
+	a := &pageAhead{done: make(chan struct{}), grouped: request.grouped}
+	h.pending, r.reading = a, a
 	go func() {
 		defer close(a.done)
-		a.page.Reset()
 		a.err = helping(func() (err error) {
-			a.rest, err = read(t, a.page)
+			a.rest, err = request.read(t, page)
 			return err
 		})
 	}()
 }
 
-// takeAhead makes the page that was read ahead the current one. It returns nil if there is no such page, or if its kind (grouped)
-// is wrong.
-func (s *scanOp) takeAhead(grouped bool) *pageAhead {
-	a := s.ahead
+// take moves the page that was read ahead to dst. It returns nil if there is no such page, or if its kind (grouped) is wrong.
+func (h *readAhead) take(dst *pageBuffer, grouped bool) *pageAhead {
+	a := h.pending
 	if a == nil {
 		return nil
 	}
-	s.ahead = nil
-	<-a.done
+	h.drop()
 	if guard.Panicked(a.err) {
 		panic(abort{a.err})
 	}
-	s.page, s.spare = a.page, s.page
 	if a.grouped != grouped {
-		s.page.Reset()
 		return nil
 	}
+	*dst, h.spare = h.spare, *dst
 	return a
 }
 
-// dropAhead discards the page that is being read.
-func (s *scanOp) dropAhead() {
-	if a := s.ahead; a != nil {
-		s.ahead = nil
-		<-a.done
-		a.page.Reset()
-		pages.Put(a.page)
+// drop waits for the page that is being read, and forgets it.
+func (h *readAhead) drop() {
+	if h.pending != nil {
+		<-h.pending.done
+		h.pending = nil
+	}
+}
+
+func (h *readAhead) close(r *run) {
+	h.drop()
+	h.spare.release()
+	if h.reserved > 0 {
+		r.c.Mem.Shrink(h.reserved)
+		h.reserved = 0
 	}
 }

@@ -23,6 +23,15 @@ import (
 // The parts start small and few, because the reader may need only some rows. If a part has no job, or if its job fails or stops
 // early, the scan reads the remaining keys itself.
 type rowFetcher struct {
+	r    *run
+	in   *foundKeys
+	push *scanPushdown
+	lock txn.Locking
+	// serial is set if no part may have a job.
+	serial bool
+	pager  keyPager
+	page   pageBuffer
+
 	// queue has the parts that the scan has not begun, and current the one that it reads. free has parts for reuse.
 	queue, free []*fetchPart
 	current     *fetchPart
@@ -50,34 +59,26 @@ type fetchPart struct {
 // fetchKeysMax is the maximum number of keys of a part that Txn.ScanKeys reads. Reading them takes about a millisecond.
 const fetchKeysMax = types.BatchSize / 2
 
-// fetchFound makes the next rows of the search the current page. It returns false at the end.
-func (s *scanOp) fetchFound() (bool, error) {
-	if s.aside != nil {
-		s.aside.ReadAside(true)
-		defer s.aside.ReadAside(false)
-	}
-	f := &s.fetcher
-	s.page.Reset()
-	s.pos = 0
+func (f *rowFetcher) next() (scanPage, error) {
 	if p := f.current; p != nil && p.done < len(p.keys) {
-		return true, s.readPart(p)
+		return f.readPart(p)
 	}
 	if f.current != nil {
 		f.free, f.current = append(f.free, f.current), nil
 	}
-	if err := s.queueParts(); len(f.queue) == 0 || err != nil {
-		return false, err
+	if err := f.queueParts(); len(f.queue) == 0 || err != nil {
+		return scanPage{}, err
 	}
 	p := f.queue[0]
 	f.queue, f.current = slices.Delete(f.queue, 0, 1), p
 	f.taken++
-	if p.job == nil || !s.r.finishJob(p.job) {
+	if p.job == nil || !f.r.finishJob(p.job) {
 		p.done = 0
-		return true, s.readPart(p)
+		return f.readPart(p)
 	}
-	s.page, p.page = p.page, s.page
-	f.resize(p, len(s.page.Buf))
-	return true, s.r.canceled()
+	f.page.rows, p.page = p.page, f.page.rows
+	f.resize(p, len(f.page.rows.Buf))
+	return scanPage{Rows: f.page.rows}, nil
 }
 
 // resize adapts the size of the next parts to the first page of p, so that their rows fit into one page.
@@ -89,60 +90,55 @@ func (f *rowFetcher) resize(p *fetchPart, pageBytes int) {
 	}
 }
 
-// readPart reads the next keys of a part into the current page, without a job.
-func (s *scanOp) readPart(p *fetchPart) error {
-	f, ks, first := &s.fetcher, p.keys[p.done:], p.done == 0
-	add := func(i int, value []byte, ts hlc.Timestamp) error {
-		if value != nil {
-			s.page.Append(ks[i], value, ts)
-		}
-		return nil
-	}
-	if s.lock.Strength != kv.LockNone {
-		n, err := s.pager.read(s.r, (*run).getEach, ks, s.lock, s.page)
+// readPart reads the next keys of a part without a job.
+func (f *rowFetcher) readPart(p *fetchPart) (scanPage, error) {
+	page, ks, first := scanPage{Rows: f.page.empty()}, p.keys[p.done:], p.done == 0
+	if f.lock.Strength != kv.LockNone {
+		n, err := f.pager.read(f.r, (*run).getEach, ks, f.lock, page.Rows)
 		p.done, f.size = p.done+n, types.BatchSize
-		return err
+		return page, err
 	}
 	if first && nearby(ks) {
-		if ok, err := s.r.scanNearby(ks, add); ok || err != nil {
+		ok, err := f.r.scanNearby(ks, func(i int, value []byte, ts hlc.Timestamp) error {
+			if value != nil {
+				page.Append(ks[i], value, ts)
+			}
+			return nil
+		})
+		if ok || err != nil {
 			p.done, f.size = len(p.keys), types.BatchSize
-			return err
+			return page, err
 		}
 	}
-	n, err := s.r.txn().ScanKeys(s.r.ctx, ks, s.partFilter(), pageBytesMax, s.page)
-	if s.abandonPushdown(err) {
-		return nil // the next page begins at the same key
-	}
+	n, err := f.r.txn().ScanKeys(f.r.ctx, ks, f.partFilter(), pageBytesMax, page.Rows)
 	if err != nil {
-		return err
+		page.Reset()
+		return page, f.push.abandon(err) // the next page begins at the same key
 	}
-	if p.done += n; first {
-		f.resize(p, len(s.page.Buf))
+	p.done += n
+	if first {
+		f.resize(p, len(page.Buf))
 	}
-	return s.r.canceled()
+	return page, nil
 }
 
 // partFilter returns the pushdown for a part, or nil. A single part is too small to pay for encoding and decoding the program.
-func (s *scanOp) partFilter() kv.RowFilter {
-	if single := s.fetcher.taken <= 1 && len(s.fetcher.queue) == 0; single || !s.pushes {
+func (f *rowFetcher) partFilter() kv.RowFilter {
+	if single := f.taken <= 1 && len(f.queue) == 0; single || !f.push.enabled {
 		return nil
 	}
-	if f := s.filter(false); f != nil {
-		return f
-	}
-	return nil
+	return f.push.rowFilter(false)
 }
 
 // queueParts adds parts to the queue, and starts their jobs. It adds at least one to an empty queue, unless the search has ended.
-func (s *scanOp) queueParts() error {
-	f := &s.fetcher
-	for lenMax := s.queueLenMax(); len(f.queue) < lenMax && !f.ended; {
-		p, err := s.nextPart()
+func (f *rowFetcher) queueParts() error {
+	for lenMax := f.queueLenMax(); len(f.queue) < lenMax && !f.ended; {
+		p, err := f.nextPart()
 		if p == nil || err != nil {
 			return err
 		}
 		if len(f.queue) > 0 && !nearby(p.keys) { // the scan itself reads a part that it needs at once
-			s.startPart(p)
+			f.startPart(p)
 		}
 		f.queue = append(f.queue, p)
 	}
@@ -150,43 +146,43 @@ func (s *scanOp) queueParts() error {
 }
 
 // queueLenMax returns the number of parts that the queue should have. Only the parts after the first get jobs.
-func (s *scanOp) queueLenMax() int {
-	if s.lock.Strength != kv.LockNone || s.aside != nil || !s.r.mayForkAnywhere() || !s.r.hasHelp() {
+func (f *rowFetcher) queueLenMax() int {
+	if f.lock.Strength != kv.LockNone || f.serial || !f.r.mayForkAnywhere() || !f.r.hasHelp() {
 		return 1
 	}
-	n := min(1+s.fetcher.taken, 2*(s.r.c.Workers+1))
-	if s.planned.Limit == 0 {
+	n := min(1+f.taken, 2*(f.r.c.Workers+1))
+	if f.in.n.Limit == 0 {
 		return max(n, 2)
 	}
 	return n
 }
 
 // startPart queues the job of a part, if that is possible now.
-func (s *scanOp) startPart(p *fetchPart) {
-	filter := s.partFilter()
+func (f *rowFetcher) startPart(p *fetchPart) {
+	filter := f.partFilter()
 	if p.page == nil {
 		p.page = emptyPage()
 	}
 	p.page.Reset()
-	p.job = s.r.startKeysJob(p.keys, func(ctx context.Context, t txn.Reader) (err error) {
+	p.job = f.r.startKeysJob(p.keys, func(ctx context.Context, t txn.Reader) (err error) {
 		p.done, err = t.ScanKeys(ctx, p.keys, filter, partBytes, p.page)
 		return err
 	})
 }
 
 // nextPart returns a part with the next keys of the finder, or nil if there are none.
-func (s *scanOp) nextPart() (*fetchPart, error) {
-	f, found := &s.fetcher, s.found
+func (f *rowFetcher) nextPart() (*fetchPart, error) {
+	found := f.in.finder
 	p := &fetchPart{}
 	if n := len(f.free); n > 0 {
 		old := f.free[n-1]
 		*p = fetchPart{keys: old.keys[:0], excerpts: old.excerpts[:0], mem: old.mem[:0], held: old.held, page: old.page}
 		f.free = f.free[:n-1]
 	}
-	size := min(f.size, s.foundRows)
+	size := min(f.size, f.in.roundRows)
 	for len(p.keys) < size && len(p.mem) < partBytes {
 		if f.used == len(found.rows) {
-			if err := found.next(s.foundRows); err != nil {
+			if err := found.next(f.in.roundRows); err != nil {
 				return nil, err
 			}
 			if f.used, f.ended = 0, len(found.rows) == 0; f.ended {
@@ -198,12 +194,12 @@ func (s *scanOp) nextPart() (*fetchPart, error) {
 			p.keys, p.mem = slices.Grow(p.keys, n), slices.Grow(p.mem, min(n*len(found.rows[f.used]), partBytes))
 		}
 		p.keys = append(p.keys, p.copy(found.rows[f.used]))
-		if s.dec.wantsExcerpts {
+		if f.in.wantsExcerpts {
 			p.excerpts = append(p.excerpts, p.copy(found.excerpts[f.used]))
 		}
 		f.used++
 	}
-	s.growRounds()
+	f.in.growRounds()
 	if len(p.keys) == 0 {
 		recycle(p.page)
 		return nil, nil
@@ -219,19 +215,23 @@ func (p *fetchPart) copy(b []byte) []byte {
 	return slices.Clip(p.mem[len(p.mem)-len(b):])
 }
 
-// excerpt returns the excerpt of a row of the part. The keys of successive calls must ascend.
-func (p *fetchPart) excerpt(key []byte) []byte {
+// excerpt returns the excerpt of a row of the current part. The keys of successive calls must ascend.
+func (f *rowFetcher) excerpt(key []byte) []byte {
+	p := f.current
 	for !bytes.Equal(p.keys[p.excerptAt], key) {
 		p.excerptAt++
 	}
 	return p.excerpts[p.excerptAt]
 }
 
-// closeFetcher stops the jobs and discards their pages.
-func (s *scanOp) closeFetcher() {
-	f := &s.fetcher
+// close stops the jobs and discards their pages.
+func (f *rowFetcher) close() {
+	if f.in == nil {
+		return
+	}
+	f.page.release()
 	for _, p := range slices.Backward(f.queue) { // so that a helper does not go on to the next one
-		s.r.dropJob(p.job)
+		f.r.dropJob(p.job)
 	}
 	if f.current != nil {
 		recycle(f.current.page)

@@ -22,9 +22,24 @@ const (
 	searchKeysMax       = 1 << 16
 )
 
-// find prepares the search in an inverted index. If the search matches every row, find switches to a scan of the whole table.
-func (s *scanOp) find() error {
-	x, b := s.n.Index, s.n.Bounds
+// foundKeys is the source of the primary keys that the search in an inverted index finds. Its entries have no values.
+type foundKeys struct {
+	r *run
+	n *plan.PTableScan
+	// finder is nil if the search matches every row.
+	finder        *finder
+	wantsExcerpts bool
+	// roundRows is the number of rows for the next round of the finder.
+	roundRows int
+	// excerptAt is the number of the row whose excerpt was needed last.
+	excerptAt int
+	page      pageBuffer
+}
+
+// open prepares the search. It reads nothing yet.
+func (s *foundKeys) open(r *run, n *plan.PTableScan, wantsExcerpts bool) error {
+	*s = foundKeys{r: r, n: n, wantsExcerpts: wantsExcerpts}
+	x, b := n.Index, n.Bounds
 	if b.Answered == nil {
 		left := searchKeysMax
 		search, err := evalKeyCond(s.r, b.Keys, joinSearches, func(k *plan.KeyCond, d types.Datum) (inverted.Search, error) {
@@ -37,16 +52,10 @@ func (s *scanOp) find() error {
 			}
 			return search, nil
 		})
-		if err != nil {
+		if err != nil || search.IsEverything() {
 			return err
 		}
-		if !search.IsEverything() {
-			return s.openFinder(search, nil)
-		}
-		all := *s.n
-		all.Index, all.Bounds, all.Covering = &all.Table.Primary, nil, true
-		s.n = &all
-		return nil
+		return s.openFinder(search, nil)
 	}
 	search, err := evalKeyCond(s.r, b.Keys, inverted.JoinText, func(_ *plan.KeyCond, d types.Datum) (inverted.TextSearch, error) {
 		return inverted.FindText(d.Clone())
@@ -54,14 +63,14 @@ func (s *scanOp) find() error {
 	if err != nil {
 		return err
 	}
-	if search.Exact && !s.dec.wantsExcerpts {
+	if search.Exact && !s.wantsExcerpts {
 		search.Words = nil
 	}
 	if err := s.openFinder(search.Candidates(), search.Words); err != nil {
 		return err
 	}
 	if !search.Exact {
-		s.found.matches = search.Matcher(s.r.ec.Step)
+		s.finder.matches = search.Matcher(s.r.ec.Step)
 	}
 	return nil
 }
@@ -91,14 +100,14 @@ func joinSearches(anyOf bool, parts []inverted.Search) inverted.Search {
 	return inverted.All(parts...)
 }
 
-// openFinder creates the finder of the scan, which reads nothing yet. words are the keys and spans for excerpts.
-func (s *scanOp) openFinder(search inverted.Search, words []inverted.Search) error {
+// openFinder creates the finder. words are the keys and spans for excerpts.
+func (s *foundKeys) openFinder(search inverted.Search, words []inverted.Search) error {
 	t := s.n.Table
 	f := &finder{r: s.r, rowPrefix: keys.IndexPrefix(nil, uint32(t.ID), t.Primary.ID), rechecked: s.n.Bounds.Answered == nil, readsAll: s.n.Limit == 0}
 	f.candidates = spareCandidates.Get().(*candidates)
-	s.found, s.foundRows = f, types.BatchSize
+	s.finder, s.roundRows = f, types.BatchSize
 	if s.n.Limit > 0 {
-		s.foundRows = int(min(s.n.Limit, types.BatchSize))
+		s.roundRows = int(min(s.n.Limit, types.BatchSize))
 	}
 	lists := listSet{f: f, codec: codecOf(t), x: s.n.Index, withEntries: words != nil, byKeys: map[[2]string]*entryList{}}
 	f.root = lists.node(search)
@@ -112,26 +121,45 @@ func (s *scanOp) openFinder(search inverted.Search, words []inverted.Search) err
 		l.bytesMax = min(max(pageBytesMax/int64(len(f.lists)), listPageMin), listPageMax)
 		l.bytes = min(listPageFirst, l.bytesMax)
 		if first := s.r.c.ScanPageBytes; first > 0 {
-			l.bytes, l.bytesMax = min(l.bytes, first), min(l.bytesMax, s.pageMax())
+			l.bytes, l.bytesMax = min(l.bytes, first), min(l.bytesMax, s.r.fullPageBytes())
 		}
-	}
-	if s.fetchesRows() { // pushdown needs a plan that describes the table rows
-		rows := *s.n
-		rows.Index, rows.Covering = &rows.Table.Primary, true
-		s.n, s.fetcher = &rows, rowFetcher{size: partKeys}
-		s.pushes, s.made = !s.dec.wantsExcerpts && pushable(s.n, false), [2]bool{}
 	}
 	return nil
 }
 
-// fetchesRows reports whether the scan searches an inverted index, and reads the table rows that it finds.
-func (s *scanOp) fetchesRows() bool { return s.found != nil && !s.planned.Covering }
+func (s *foundKeys) next() (scanPage, error) {
+	if err := s.finder.next(s.roundRows); len(s.finder.rows) == 0 || err != nil {
+		return scanPage{}, err
+	}
+	s.growRounds()
+	page := s.page.empty()
+	for _, key := range s.finder.rows {
+		page.Append(key, nil, 0)
+	}
+	s.excerptAt = 0
+	return scanPage{Rows: page}, nil
+}
 
-func (s *scanOp) closeFinder() {
-	if s.found != nil {
-		s.closeFetcher()
-		s.found.close()
-		s.found = nil
+// excerpt returns the excerpt of a row of the page. Successive calls must follow the order of the page.
+func (s *foundKeys) excerpt(key []byte) []byte {
+	for !bytes.Equal(s.finder.rows[s.excerptAt], key) {
+		s.excerptAt++
+	}
+	return s.finder.excerpts[s.excerptAt]
+}
+
+// growRounds lets the next rounds of the finder return more rows.
+func (s *foundKeys) growRounds() {
+	if s.n.Lock == nil { // other transactions would have to wait for surplus locks
+		s.roundRows = min(4*s.roundRows, types.BatchSize)
+	}
+}
+
+func (s *foundKeys) close() {
+	if s.finder != nil {
+		s.finder.close()
+		s.finder = nil
+		s.page.release()
 	}
 }
 
@@ -269,33 +297,5 @@ func (n *searchNode) measure() {
 	if !n.anyOf {
 		slices.SortStableFunc(n.parts, func(a, b searchNode) int { return a.size.compare(b.size) })
 		n.size = n.parts[0].size
-	}
-}
-
-// addFound adds the next rows of the search to the decoder, if the query needs no columns besides the primary key. It adds none only
-// at the end.
-func (s *scanOp) addFound() error {
-	if s.aside != nil {
-		s.aside.ReadAside(true)
-		defer s.aside.ReadAside(false)
-	}
-	f := s.found
-	if err := f.next(s.foundRows); err != nil {
-		return err
-	}
-	s.growRounds()
-	s.dec.expect(len(f.rows))
-	for i, row := range f.rows {
-		if s.dec.add(row, nil, 0); s.dec.wantsExcerpts {
-			s.dec.excerpts = append(s.dec.excerpts, f.excerpts[i])
-		}
-	}
-	return nil
-}
-
-// growRounds lets the next rounds of the finder return more rows.
-func (s *scanOp) growRounds() {
-	if s.lock.Strength == kv.LockNone { // other transactions would have to wait for surplus locks
-		s.foundRows = min(4*s.foundRows, types.BatchSize)
 	}
 }

@@ -21,7 +21,7 @@ import (
 // offerBound passes the first key of the worst row that the sort still needs to the scan, if that is possible.
 func (s *sortOp) offerBound(worst types.Datum) {
 	scan, key := s.computedKey()
-	if scan == nil || scan.abandoned || worst.IsNull() || !s.r.c.PushDown {
+	if scan == nil || scan.push.abandoned || worst.IsNull() || !s.r.c.PushDown {
 		return
 	}
 	worse := ">"
@@ -34,7 +34,8 @@ func (s *sortOp) offerBound(worst types.Datum) {
 	}
 	bound := &expr.IsTruth{Arg: isWorse, Want: expr.IsTrue, Not: true}
 	if s.r.push(scan.n, append(slices.Clone(scan.n.Filter), bound), nil) != nil {
-		scan.setBound(bound)
+		scan.push.setBound(bound)
+		scan.parallel.replaceProgram()
 	}
 }
 
@@ -46,7 +47,7 @@ func (s *sortOp) computedKey() (*scanOp, expr.Expr) {
 	}
 	key := project.exprs[s.n.Keys[0].Ord]
 	scan, ok := project.in.(*scanOp)
-	if !ok || scan.found != nil && (!scan.fetchesRows() || scan.dec.wantsExcerpts) {
+	if !ok || scan.searches() && (scan.planned.Covering || scan.dec.wantsExcerpts) {
 		return nil, nil // the leaseholder of the rows would not have the key
 	}
 	if scan.rescans.active || scan.planned.Limit > 0 || scan.planned.Index.Vector() ||
@@ -64,14 +65,4 @@ func (s *sortOp) computedKey() (*scanOp, expr.Expr) {
 func isColumn(e expr.Expr) bool {
 	_, ok := e.(*expr.ColumnRef)
 	return ok
-}
-
-// setBound replaces the bound of the scan. Pages and pieces that are being read keep the earlier one.
-func (s *scanOp) setBound(bound expr.Expr) {
-	s.bound, s.pushes, s.made = bound, true, [2]bool{}
-	p := &s.parallel
-	p.chosen, p.program, p.free = false, nil, nil
-	for _, x := range p.pieces {
-		x.outdated = true
-	}
 }

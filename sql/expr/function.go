@@ -62,11 +62,6 @@ type Function struct {
 	NoSideEffects bool
 	// Cost is the time of a call in units of a simple operator, as in pg_proc.procost. It is 0 if the planner may ignore it.
 	Cost float64
-	// OrderedSet marks an aggregate called as f(direct) WITHIN GROUP (ORDER BY args). Args has the direct arguments first and
-	// then the sorted ones.
-	OrderedSet bool
-	// Hypothetical marks an ordered-set aggregate whose direct arguments are a row, which it compares with the sorted rows.
-	Hypothetical bool
 	Properties
 
 	// Exactly one of the implementations of a scalar function is set. Unless NotStrict is set, no argument is NULL.

@@ -6,6 +6,11 @@ import "github.com/spanlite/spanlite/sql/types"
 // a name, because users can define functions and operators with any name. The zero value promises nothing, and all user-defined
 // functions have it.
 type Properties struct {
+	// OrderedSet marks an aggregate called as f(direct) WITHIN GROUP (ORDER BY args). Args has the direct arguments first and
+	// then the sorted ones.
+	OrderedSet bool
+	// Hypothetical marks an ordered-set aggregate whose direct arguments are a row, which it compares with the sorted rows.
+	Hypothetical bool
 	// Extreme is set if the aggregate returns the first or the last of its arguments in the order of their type.
 	Extreme Extreme
 	// NoRows is the result of the aggregate for no rows.

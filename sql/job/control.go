@@ -43,7 +43,7 @@ func (r *Runner) Create(ctx context.Context, coll *catalog.Collection, spec Spec
 	if err != nil {
 		return 0, err
 	}
-	coll.AtRelease(r.q.wakeRunner)
+	coll.Locks.AtRelease(r.q.wakeRunner)
 	return j.ID, r.put(ctx, coll.Txn(), 0, j)
 }
 
@@ -96,7 +96,7 @@ func (r *Runner) put(ctx context.Context, txn catalog.Txn, protected hlc.Timesta
 // Change lets fn modify an unfinished job in the transaction of coll. After the commit, the present Run of the job cannot save
 // anything. It is cancelled, and a new one begins if the job is still running. The caller checks privileges.
 func (r *Runner) Change(ctx context.Context, coll *catalog.Collection, id uint64, fn func(*Job) error) error {
-	coll.AtRelease(r.q.wakeRunner)
+	coll.Locks.AtRelease(r.q.wakeRunner)
 	return r.change(ctx, coll.Txn(), id, fn)
 }
 

@@ -109,7 +109,7 @@ func (q *Queue) Attach(coll *catalog.Collection, j *Job) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.attached[coll] == nil {
-		coll.AtRelease(func() {
+		coll.Locks.AtRelease(func() {
 			for _, j := range q.Take(coll) {
 				q.Release(j)
 			}

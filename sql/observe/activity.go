@@ -142,8 +142,8 @@ func (r *Recorder) Activity() Activity {
 	var locks []catalog.TableLockInfo
 	id, xid := "", uint32(s.Number.Load())
 	if c := s.View.Load(); c != nil {
-		holder := c.Holder().ID
-		locks, id = c.RelationLocks(), holder.Short()
+		holder := c.Locks.Holder().ID
+		locks, id = c.Locks.RelationLocks(), holder.Short()
 		if slices.ContainsFunc(locks, func(k catalog.TableLockInfo) bool { return k.Mode != "AccessShareLock" }) {
 			xid = holder.XID()
 		}

@@ -303,12 +303,12 @@ func (r *Recorder) visiblePlace(p place) place {
 	}
 	coll := catalog.NewCollection(r.state.Node.Catalog, nil, nil)
 	coll.Path.Database = r.state.Database
-	have, _ := coll.Privileges(r.state.UserID, t)
+	have, _ := coll.Rights().Privileges(r.state.UserID, t)
 	hidden := func(num catalog.AttNum) bool {
-		column, _ := coll.ColumnPrivileges(r.state.UserID, t, num)
+		column, _ := coll.Rights().ColumnPrivileges(r.state.UserID, t, num)
 		return (have|column)&catalog.PrivSelect == 0
 	}
-	if subject, _ := coll.Subject(t, r.state.UserID); subject || slices.ContainsFunc(p.columns, hidden) {
+	if subject, _ := coll.Rights().Subject(t, r.state.UserID); subject || slices.ContainsFunc(p.columns, hidden) {
 		p.key = ""
 	}
 	return p

@@ -302,7 +302,7 @@ func (r *Recorder) describeLock(w *WaitInfo) (l loggedLock) {
 	}
 	mode := "a lock" // only LOCK TABLE records the mode for which it waits
 	if c := r.state.View.Load(); c != nil {
-		for _, k := range c.TableLocks() {
+		for _, k := range c.Locks.TableLocks() {
 			if k.Table == id && !k.Granted {
 				mode = k.Mode
 			}

@@ -1,8 +1,6 @@
 package query
 
 import (
-	"context"
-
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -15,41 +13,28 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// Catalog adapts a Collection to the binder's interface.
-type Catalog struct{ *catalog.Collection }
+// postgresHas implements bind.Context.PostgresHas.
+func postgresHas(function string) bool { return len(system.FunctionsNamed(function)) > 0 }
 
-// Relation implements bind.Catalog.
-func (c Catalog) Relation(ctx context.Context, name ast.ObjectName) (catalog.Relation, error) {
-	return c.ResolveRelation(ctx, bind.ObjectName(name))
-}
-
-// Type implements bind.Catalog.
-func (c Catalog) Type(ctx context.Context, name *ast.TypeName) (*types.T, error) {
-	return bind.ResolveType(ctx, c.Collection, name)
-}
-
-// PostgresFunction reports whether PostgreSQL has a function with the name.
-func (c Catalog) PostgresFunction(name string) bool { return len(system.FunctionsNamed(name)) > 0 }
-
-// PostgresNames implements schemachange.Postgres.
+// PostgresNames implements change.Postgres.
 type PostgresNames struct{}
 
-// FunctionWith implements schemachange.Postgres.
+// FunctionWith implements change.Postgres.
 func (PostgresNames) FunctionWith(name string, args []types.OID) (id, result types.OID) {
 	return system.FunctionWith(name, args)
 }
 
-// OperatorWith implements schemachange.Postgres.
+// OperatorWith implements change.Postgres.
 func (PostgresNames) OperatorWith(name string, left, right types.OID) types.OID {
 	return system.OperatorWith(name, left, right)
 }
 
-// FunctionOf implements schemachange.Postgres.
+// FunctionOf implements change.Postgres.
 func (PostgresNames) FunctionOf(source string, args int) types.OID {
 	return system.FunctionOf(source, args)
 }
 
-// HasObject implements schemachange.Postgres.
+// HasObject implements change.Postgres.
 func (PostgresNames) HasObject(catalog, name string) bool { return system.HasObject(catalog, name) }
 
 // CatalogParser returns the parser for SQL texts in the catalog.
@@ -74,7 +59,7 @@ func (catalogParser) ParseStatements(text string) ([]ast.Statement, error) {
 	return out, nil
 }
 
-// CheckProcedure implements schemachange.Config.CheckProcedure.
+// CheckProcedure implements change.Config.CheckProcedure.
 func CheckProcedure(f *catalog.Function, ec *expr.EvalContext, warn func(*sqlstate.Error)) error {
 	code, err := routine.Parse(f)
 	if err != nil || ec.Session == nil {

@@ -100,7 +100,7 @@ type pastTxn struct {
 // beginPast opens a transaction at a timestamp in the past. The caller must close it.
 func (pa *Past) beginPast(ts hlc.Timestamp) (*pastTxn, error) {
 	t := pa.state.Node.DB.Begin(txn.Options{Isolation: kv.RepeatableRead, Name: pa.state.Vars.ApplicationName, Session: pa.state.ID, AsOf: ts, AnyReplica: true})
-	t.SetLockTimeout(pa.state.Vars.LockTimeout)
+	t.SetLockTimeout(pa.state.Vars.Timeouts.Lock)
 	if pa.state.Txn.KV != nil {
 		t.ReadFor(pa.state.Txn.KV)
 	}

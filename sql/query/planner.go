@@ -285,16 +285,17 @@ func (pl *Planner) optimizeOne(pc *bind.Context, logical *plan.Logical) (*plan.P
 func (pl *Planner) Context(coll *catalog.Collection, declared []*types.T) *bind.Context {
 	pl.state.Eval.SearchPath = pl.state.Vars.SearchPath
 	return &bind.Context{
-		OpClass:    system.BtreeClass,
-		Catalog:    Catalog{coll},
-		Registry:   pl.node.Registry,
-		Parser:     catalogParser{},
-		Eval:       pl.state.Eval,
-		ParamTypes: slices.Clone(declared),
+		OpClass:     system.BtreeClass,
+		Catalog:     bind.CatalogOf(coll),
+		Registry:    pl.node.Registry,
+		Parser:      catalogParser{},
+		Eval:        pl.state.Eval,
+		ParamTypes:  slices.Clone(declared),
+		PostgresHas: postgresHas,
 		ViewCatalog: func(searchPath []string) bind.Catalog {
 			path := coll.Path
 			path.Schemas, path.Role = searchPath, 0
-			return Catalog{coll.WithPath(path)}
+			return bind.CatalogOf(coll.WithPath(path))
 		},
 		Privileges: pl.access.CheckAccess,
 		Policies:   pl.access.Policies,

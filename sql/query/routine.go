@@ -15,7 +15,7 @@ import (
 type RoutinePlanner struct{ *Executor }
 
 // Catalog implements routine.Planner.
-func (h RoutinePlanner) Catalog() bind.Catalog { return Catalog{h.state.Catalog()} }
+func (h RoutinePlanner) Catalog() bind.Catalog { return bind.CatalogOf(h.state.Catalog()) }
 
 // FunctionOf implements routine.Planner.
 func (h RoutinePlanner) FunctionOf(g *catalog.Trigger) *catalog.Function {

@@ -32,7 +32,9 @@ func (h *fakeHost) note(format string, args ...any) {
 	h.log = append(h.log, fmt.Sprintf(format, args...))
 }
 
-func (h *fakeHost) Catalog() bind.Catalog          { return emptyCatalog{} }
+func (h *fakeHost) Catalog() bind.Catalog {
+	return bind.Catalog{Relations: emptyCatalog{}, Callables: emptyCatalog{}}
+}
 func (h *fakeHost) EvalContext() *expr.EvalContext { return h.ec }
 func (h *fakeHost) Notice(e *sqlstate.Error)       { h.note("%s: %s", e.Severity, e.Message) }
 func (h *fakeHost) PlanKey() string                { return "" }
@@ -68,7 +70,7 @@ func (emptyCatalog) HasCasts() bool            { return false }
 func (emptyCatalog) HasAlteredFunctions() bool { return false }
 
 func (h *fakeHost) PlanContext() *bind.Context {
-	return &bind.Context{Catalog: emptyCatalog{}, Registry: builtins.Registry(), Eval: h.ec}
+	return &bind.Context{Catalog: bind.Catalog{Relations: emptyCatalog{}, Callables: emptyCatalog{}}, Registry: builtins.Registry(), Eval: h.ec}
 }
 
 type fakePlan struct{ physical *plan.Physical }

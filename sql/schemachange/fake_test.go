@@ -99,7 +99,7 @@ func (n *node) Within(schema *catalog.Schema, fn func() error) error {
 }
 func (n *node) Notice(e *sqlstate.Error) { n.notices = append(n.notices, e.Severity+": "+e.Message) }
 func (n *node) PlanContext() *bind.Context {
-	return &bind.Context{Catalog: n.coll, Registry: n.reg, Parser: stored{}, Eval: n.ec}
+	return &bind.Context{Catalog: bind.CatalogOf(n.coll), Registry: n.reg, Parser: stored{}, Eval: n.ec}
 }
 func (n *node) TempFile() (backfill.TempFile, error)                             { return nil, errors.ErrUnsupported }
 func (n *node) EvalContext() *expr.EvalContext                                   { return n.ec }

@@ -220,5 +220,5 @@ func (vs *Variables) ClusterSetting(v *settings.Variable) string {
 
 // ReadsAllSettings reports whether the session may see private settings.
 func (vs *Variables) ReadsAllSettings() bool {
-	return vs.state.Catalog().HasRightsOf(vs.state.UserID, catalog.RoleReadAllSettings)
+	return vs.state.Catalog().Rights().HasRightsOf(vs.state.UserID, catalog.RoleReadAllSettings)
 }

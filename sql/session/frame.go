@@ -161,7 +161,7 @@ func (s *State) mayChangeRole(setting string) error {
 const noRole = ^catalog.ID(0)
 
 // IsSuperuser reports whether the session's current role is a superuser.
-func (s *State) IsSuperuser() bool { return s.Catalog().IsSuperuser(s.UserID) }
+func (s *State) IsSuperuser() bool { return s.Catalog().Rights().IsSuperuser(s.UserID) }
 
 // UseRole applies the settings "session_authorization" and "role" to the session. It does nothing in an execution frame with
 // limits, which determines the role itself. It is called after each change of these settings and before each statement. Without a
@@ -182,8 +182,8 @@ func (s *State) UseRole() {
 		if !MayAssume(coll, s.SessionUserID, s.ClientRoleID) {
 			s.ClientRoleID = noRole // not the session user, which may have more rights than the client intends to use
 		}
-		s.Eval.SessionUser, s.clientRole = coll.RoleName(s.SessionUserID), coll.RoleName(s.ClientRoleID)
-		s.Vars.AssignInternal("is_superuser", OnOff(coll.IsSuperuser(s.ClientRoleID)))
+		s.Eval.SessionUser, s.clientRole = coll.Rights().RoleName(s.SessionUserID), coll.Rights().RoleName(s.ClientRoleID)
+		s.Vars.AssignInternal("is_superuser", OnOff(coll.Rights().IsSuperuser(s.ClientRoleID)))
 	}
 	s.User, s.UserID, s.Eval.User = s.clientRole, s.ClientRoleID, s.clientRole
 }
@@ -196,11 +196,11 @@ type assumedRoles struct {
 
 // MayAssume reports whether a session user may use a role with SET ROLE.
 func MayAssume(coll *catalog.Collection, user, role catalog.ID) bool {
-	return coll.IsSuperuser(user) || coll.IsMember(user, role)
+	return coll.Rights().IsSuperuser(user) || coll.Rights().IsMember(user, role)
 }
 
 func (s *State) mayAuthorize(user catalog.ID) bool {
-	return user == s.LoginUserID || s.Catalog().IsSuperuser(s.LoginUserID)
+	return user == s.LoginUserID || s.Catalog().Rights().IsSuperuser(s.LoginUserID)
 }
 
 // loginRole returns the role that has logged in.
@@ -210,5 +210,5 @@ func (s *State) loginRole() settings.Role {
 
 // MayWatch reports whether the current role may see the activity of a user's sessions.
 func (s *State) MayWatch(coll *catalog.Collection, user catalog.ID) bool {
-	return coll.HasRightsOf(s.UserID, user) || coll.HasRightsOf(s.UserID, catalog.RoleReadAllStats)
+	return coll.Rights().HasRightsOf(s.UserID, user) || coll.Rights().HasRightsOf(s.UserID, catalog.RoleReadAllStats)
 }

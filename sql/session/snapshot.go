@@ -109,7 +109,7 @@ func (s *State) PastCatalog(t *txn.Txn) (*catalog.Collection, error) {
 		mem.Close()
 		return nil, err
 	}
-	coll.AtRelease(mem.Close)
+	coll.Locks.AtRelease(mem.Close)
 	return coll, nil
 }
 
@@ -171,7 +171,7 @@ func (s *State) PastTimestamp(d types.Datum, t *types.T, pos ast.Pos) (_ hlc.Tim
 
 // MayReadPast reports whether the current role may choose a time in the past.
 func (s *State) MayReadPast() bool {
-	return s.Catalog().HasRightsOf(s.UserID, catalog.RoleReadPast)
+	return s.Catalog().Rights().HasRightsOf(s.UserID, catalog.RoleReadPast)
 }
 
 func errReadPast() error {

@@ -187,7 +187,7 @@ func (s *State) EvalContext(params []types.Datum) *expr.EvalContext {
 
 // BeginStatement starts the clock and the timeouts of a statement, and returns its time. The caller must call Ctx.Finish.
 func (s *State) BeginStatement() (now time.Time) {
-	timeout, cause := s.Vars.StatementTimeout, error(errStatementTime)
+	timeout, cause := s.Vars.Timeouts.Statement, error(errStatementTime)
 	if left, ok := s.TxnTimeLeft(); ok && (timeout == 0 || left < timeout) {
 		timeout, cause = left, ErrTxnTime
 	}
@@ -265,7 +265,7 @@ func (s *State) login(ctx context.Context) error {
 	if db.NoConnections && !s.Args.Maintenance {
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "database \"%s\" is not currently accepting connections", db.Name)
 	}
-	if have, _ := coll.Privileges(role.ID, db); have&catalog.PrivConnect == 0 {
+	if have, _ := coll.Rights().Privileges(role.ID, db); have&catalog.PrivConnect == 0 {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for database \"%s\"", db.Name).
 			WithDetail("User does not have CONNECT privilege.")
 	}

@@ -132,20 +132,20 @@ func (s *State) EnsureTxn() *txn.Txn {
 			s.Txn.KV.SetSiblings(s.siblings)
 		}
 		s.Txn.Catalog = catalog.NewCollection(s.Node.Catalog, s.Node.CatalogDB(), CatalogTxn{s.Txn.KV})
-		s.Txn.Catalog.Waits = s.Node.Waits
+		s.Txn.Catalog.Locks.Waits = s.Node.Waits
 		s.View.Store(s.Txn.Catalog)
 		s.SetPath(s.Txn.Catalog)
 		s.startTransactionClock(s.Txn.Started, s.EndedInside)
 	}
 	// SET may have changed the timeout since the last statement.
-	s.Txn.Catalog.LockTimeout = s.Vars.LockTimeout
-	s.Txn.KV.SetLockTimeout(s.Vars.LockTimeout)
+	s.Txn.Catalog.Locks.Timeout = s.Vars.Timeouts.Lock
+	s.Txn.KV.SetLockTimeout(s.Vars.Timeouts.Lock)
 	return s.Txn.KV
 }
 
 // TxnTimeLeft returns the remaining time until transaction_timeout, for the open transaction or for a statement that starts now.
 func (s *State) TxnTimeLeft() (time.Duration, bool) {
-	bound := s.Vars.TransactionTimeout
+	bound := s.Vars.Timeouts.Transaction
 	if bound == 0 {
 		return 0, false
 	}

@@ -186,9 +186,9 @@ var effective = []Variable{
 	{Name: hba.Setting, Kind: String, Context: Sighup, Private: true, Cluster: true, Category: "Connections and Authentication / Authentication", Desc: "Sets the host-based authentication rules, in the format of pg_hba.conf.",
 		parse: parseHBA},
 	{Name: "idle_in_transaction_session_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets the maximum allowed idle time between queries, when in a transaction.",
-		apply: func(v *Values, s string) { v.IdleInTransactionTimeout = millis(s) }},
+		apply: func(v *Values, s string) { v.Timeouts.IdleInTransaction = millis(s) }},
 	{Name: "idle_session_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets the maximum allowed idle time between queries, when not in a transaction.",
-		apply: func(v *Values, s string) { v.IdleSessionTimeout = millis(s) }},
+		apply: func(v *Values, s string) { v.Timeouts.IdleSession = millis(s) }},
 	{Name: "in_hot_standby", Kind: Bool, Context: Internal, Boot: "off", Report: true, Category: catPreset, Desc: "Shows whether hot standby is currently active."},
 	{Name: "integer_datetimes", Kind: Bool, Context: Internal, Boot: "on", Report: true, Category: catPreset, Desc: "Shows whether datetimes are integer based."},
 	{Name: "IntervalStyle", Kind: Enum, Context: User, Boot: "postgres", Values: []string{"postgres", "postgres_verbose", "sql_standard", "iso_8601"}, Report: true, Category: catLocale, Desc: "Sets the display format for interval values.",
@@ -204,7 +204,7 @@ var effective = []Variable{
 	{Name: "lc_numeric", Kind: String, Context: User, Boot: "C", Category: catLocale, Desc: "Sets the locale for formatting numbers.", parse: parseLocale},
 	{Name: "lc_time", Kind: String, Context: User, Boot: "C", Category: catLocale, Desc: "Sets the locale for formatting date and time values.", parse: parseLocale},
 	{Name: "lock_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets the maximum allowed duration of any wait for a lock.",
-		apply: func(v *Values, s string) { v.LockTimeout = millis(s) }},
+		apply: func(v *Values, s string) { v.Timeouts.Lock = millis(s) }},
 	{Name: "maintenance_work_mem", Kind: Integer, Context: User, Unit: "kB", Boot: "65536", Min: 1024, Max: 1<<31 - 1, Category: catResource, Desc: "Sets the maximum memory to be used for maintenance operations."},
 	{Name: "max_connections", Kind: Integer, Context: Postmaster, Boot: "100", Min: 1, Max: 262143, Category: catConnection, Desc: "Sets the maximum number of concurrent connections."},
 	{Name: "max_identifier_length", Kind: Integer, Context: Internal, Boot: "63", Min: 63, Max: 63, Category: catPreset, Desc: "Shows the maximum identifier length."},
@@ -256,7 +256,7 @@ var effective = []Variable{
 		parse: parseTraceParent,
 		apply: func(v *Values, s string) { v.TraceParent, _ = kv.ParseTraceParent(s) }},
 	{Name: "statement_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets the maximum allowed duration of any statement.",
-		apply: func(v *Values, s string) { v.StatementTimeout = millis(s) }},
+		apply: func(v *Values, s string) { v.Timeouts.Statement = millis(s) }},
 	{Name: "superuser_reserved_connections", Kind: Integer, Context: Postmaster, Boot: "3", Max: 262143, Category: catConnection, Desc: "Sets the number of connection slots reserved for superusers."},
 	{Name: "synchronize_seqscans", Kind: Bool, Context: User, Boot: "on", Category: catCompat, Desc: "Enable synchronized sequential scans."},
 	{Name: "synchronous_commit", Kind: Enum, Context: User, Boot: "on", Values: []string{"local", "remote_write", "remote_apply", "on", "off"}, Category: "Write-Ahead Log / Settings", Desc: "Sets the current transaction's synchronization level.", parse: parseSynchronousCommit},
@@ -274,9 +274,9 @@ var effective = []Variable{
 	{Name: "transaction_isolation", Kind: Enum, Context: User, Boot: "read committed", Values: isolationNames, NoReset: true, Category: catClient, Desc: "Sets the current transaction's isolation level."},
 	{Name: "transaction_read_only", Kind: Bool, Context: User, Boot: "off", NoReset: true, Category: catClient, Desc: "Sets the current transaction's read-only status."},
 	{Name: "transaction_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "0", Max: 1<<31 - 1, Category: catClient, Desc: "Sets the maximum allowed duration of any transaction within a session.",
-		apply: func(v *Values, s string) { v.TransactionTimeout = millis(s) }},
+		apply: func(v *Values, s string) { v.Timeouts.Transaction = millis(s) }},
 	{Name: "wal_sender_timeout", Kind: Integer, Context: User, Unit: "ms", Boot: "60000", Max: 2147483647, Category: "Replication / Sending Servers", Desc: "Sets the maximum time to wait for WAL replication.",
-		apply: func(v *Values, s string) { v.SenderTimeout = millis(s) }},
+		apply: func(v *Values, s string) { v.Timeouts.Sender = millis(s) }},
 	{Name: "work_mem", Kind: Integer, Context: User, Unit: "kB", Boot: "65536", Min: 64, Max: 1<<31 - 1, Category: catResource, Desc: "Sets the maximum memory to be used for query workspaces.",
 		apply: func(v *Values, s string) { v.WorkMemBytes = atoi(s) << 10 }},
 	{Name: "xmlbinary", Kind: Enum, Context: User, Boot: "base64", Values: []string{"base64", "hex"}, Category: catClient, Desc: "Sets how binary values are to be encoded in XML."},
@@ -335,15 +335,11 @@ type Values struct {
 	DefaultReadOnly      bool
 	DefaultDeferrable    bool
 	// OpenLargeObjects means that large objects need no privileges.
-	OpenLargeObjects         bool
-	Fence                    Fence
-	IdleInTransactionTimeout time.Duration
-	IdleSessionTimeout       time.Duration
-	KeepAlive                KeepAlive
-	LockTimeout              time.Duration
-	MaxStaleness             time.Duration
-	StatementTimeout         time.Duration
-	TransactionTimeout       time.Duration
+	OpenLargeObjects bool
+	Fence            Fence
+	KeepAlive        KeepAlive
+	Timeouts         Timeouts
+	MaxStaleness     time.Duration
 	// TraceParent is the span of the client to which statements belong, unless their comments name one.
 	TraceParent kv.TraceParent
 	// NoRowSecurity makes queries fail if row-level security would filter their rows.
@@ -359,8 +355,6 @@ type Values struct {
 	// Role is the role set by SET ROLE. The OID 0 means the session user.
 	Role       Role
 	SearchPath []string
-	// SenderTimeout is the time after which a replication stream to a silent client ends. 0 means never.
-	SenderTimeout time.Duration
 	// SessionUser is the role that has logged in, or the one set by SET SESSION AUTHORIZATION.
 	SessionUser Role
 	// StatisticsTarget limits the size of the statistics that ANALYZE collects for each column.
@@ -382,3 +376,11 @@ var DefaultKeepAlive = New().KeepAlive
 
 // parallelWorkersMax limits the effect of max_parallel_workers_per_gather, because any user may force these goroutines.
 const parallelWorkersMax = 16
+
+// Timeouts has the settings whose names end in _timeout. 0 means no limit.
+type Timeouts struct {
+	Statement, Transaction, Lock   time.Duration
+	IdleInTransaction, IdleSession time.Duration
+	// Sender is the time after which a replication stream to a silent client ends.
+	Sender time.Duration
+}

@@ -28,7 +28,7 @@ var ChangefeedColumns = []session.Column{{Name: "job", Type: types.Int8}}
 // CreateChangefeed executes CREATE CHANGEFEED. The feed starts when the transaction commits.
 func (u *Runner) CreateChangefeed(st *ast.CreateChangefeed, formats []int16) error {
 	u.State.EnsureTxn()
-	if !u.State.Txn.Catalog.IsSuperuser(u.State.UserID) {
+	if !u.State.Txn.Catalog.Rights().IsSuperuser(u.State.UserID) {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser to create a change feed")
 	}
 	tables := make([]*catalog.Table, len(st.Tables))
@@ -54,7 +54,7 @@ func (u *Runner) CreateChangefeed(st *ast.CreateChangefeed, formats []int16) err
 // ControlJob executes PAUSE JOB, RESUME JOB and CANCEL JOB. They take effect when the transaction commits.
 func (u *Runner) ControlJob(st *ast.ControlJob) error {
 	u.State.EnsureTxn()
-	if !u.State.Txn.Catalog.IsSuperuser(u.State.UserID) {
+	if !u.State.Txn.Catalog.Rights().IsSuperuser(u.State.UserID) {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser to control jobs")
 	}
 	err := u.Jobs.Change(u.State.Ctx, u.State.Txn.Catalog, uint64(st.Job), func(j *job.Job) error {

@@ -41,7 +41,7 @@ type relationLocker struct {
 // For the relations that a view reads, role is the view's owner, or the current role if the view has security_invoker.
 func (l *relationLocker) lock(rel catalog.Relation, only bool, role catalog.ID) error {
 	coll := l.u.State.Txn.Catalog
-	if have, _ := coll.Privileges(role, rel); have&privilegesToLock(l.st.Mode) == 0 {
+	if have, _ := coll.Rights().Privileges(role, rel); have&privilegesToLock(l.st.Mode) == 0 {
 		return catalog.PermissionDenied(rel)
 	}
 	switch r := rel.(type) {

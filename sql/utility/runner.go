@@ -49,7 +49,7 @@ func (u *Runner) Load(st *ast.Load) error {
 
 // Checkpoint executes CHECKPOINT. It has nothing to do, because each commit is durable.
 func (u *Runner) Checkpoint() error {
-	if !u.State.Catalog().HasRightsOf(u.State.UserID, catalog.RoleCheckpoint) {
+	if !u.State.Catalog().Rights().HasRightsOf(u.State.UserID, catalog.RoleCheckpoint) {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser or have privileges of pg_checkpoint to do CHECKPOINT")
 	}
 	return nil

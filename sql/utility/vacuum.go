@@ -166,7 +166,7 @@ func (u *Runner) tablesToVacuum(st *ast.Vacuum) (tables []*catalog.Table, err er
 func (u *Runner) maySweep(t *catalog.Table) bool {
 	coll := u.State.Catalog()
 	db := coll.CurrentDatabase()
-	return coll.Owns(u.State.UserID, &t.Header) || db != nil && coll.Owns(u.State.UserID, &db.Header)
+	return coll.Rights().Owns(u.State.UserID, &t.Header) || db != nil && coll.Rights().Owns(u.State.UserID, &db.Header)
 }
 
 // analyze collects the statistics of a table.

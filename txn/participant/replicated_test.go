@@ -79,7 +79,7 @@ func (c *replicated) open(id keys.StoreID, d *kv.RangeDescriptor) *node {
 	b.Close()
 	cfg := raftgroup.Config{
 		Store: id, Clock: n.clock, FS: fs, Dir: "log", SegmentSize: 1 << 20,
-		TickInterval: 5 * time.Millisecond, SupportDuration: 300 * time.Millisecond,
+		Timing: raftgroup.Timing{TickInterval: 5 * time.Millisecond, SupportDuration: 300 * time.Millisecond},
 		DurableApplied: func(ids []keys.RangeID, applied []raftgroup.Index) error {
 			return replica.DurableApplied(n.engine, ids, applied)
 		},

@@ -58,18 +58,22 @@ type request struct {
 	bases   []base
 	started bool
 
-	// The following fields tell Finish what to do.
-	ended     bool // the transaction has ended in this range
-	status    kv.TxnStatus
-	resolved  []resolved
-	removed   []removed // committed transactions whose records are removed
-	forgotten bool
-
 	get  mvcc.ReadOptions
 	scan mvcc.ScanOptions
 	rows kv.Rows
 	key  []byte
 	key2 []byte
+
+	aftermath
+}
+
+// aftermath tells Finish what to do.
+type aftermath struct {
+	ended     bool // the transaction has ended in this range
+	status    kv.TxnStatus
+	resolved  []resolved
+	removed   []removed // committed transactions whose records are removed
+	forgotten bool
 }
 
 type base struct{ buf, count int }

@@ -11,6 +11,8 @@
 // slice is encoded as one field for each element, all with the number of the slice. A struct is encoded as its fields. An
 // interface is encoded as the number of its concrete type (see Codec.Nodes) and the fields of that struct.
 //
+// An embedded struct with the tag "inline" has no number. Its fields count as those of the outer struct.
+//
 // A number is never reused with another meaning.
 package fields
 
@@ -46,14 +48,15 @@ type Codec struct {
 
 // Field is a tagged field of a struct type.
 type Field struct {
-	Num   uint64
-	Index int
+	Num uint64
+	// Index is the argument for reflect.Value.FieldByIndex.
+	Index []int
 }
 
 // layout contains the tagged fields of a struct type.
 type layout struct {
 	fields []Field
-	byNum  map[uint64]int
+	byNum  map[uint64][]int
 }
 
 var layouts sync.Map // reflect.Type -> *layout
@@ -62,10 +65,10 @@ func layoutOf(t reflect.Type) *layout {
 	if l, ok := layouts.Load(t); ok {
 		return l.(*layout)
 	}
-	l := &layout{byNum: map[uint64]int{}}
-	for i := range t.NumField() {
-		tag := t.Field(i).Tag.Get("d")
-		if tag == "" {
+	l := &layout{byNum: map[uint64][]int{}}
+	for _, f := range reflect.VisibleFields(t) {
+		tag, i := f.Tag.Get("d"), f.Index
+		if tag == "" || len(i) > 1 && t.Field(i[0]).Tag.Get("d") != "inline" || tag == "inline" {
 			continue
 		}
 		var num uint64
@@ -137,7 +140,7 @@ func (e *encoder) contents(num uint64, sizeBefore int) {
 
 func (e *encoder) structFields(v reflect.Value) {
 	for _, f := range slices.Backward(layoutOf(v.Type()).fields) {
-		e.field(f.Num, v.Field(f.Index), false)
+		e.field(f.Num, v.FieldByIndex(f.Index), false)
 	}
 }
 
@@ -244,7 +247,7 @@ func (c *decoder) decode(b []byte, v reflect.Value, depth int) error {
 			}
 			continue
 		}
-		if err := c.decodeField(v.Field(i), f, depth); err != nil {
+		if err := c.decodeField(v.FieldByIndex(i), f, depth); err != nil {
 			return err
 		}
 	}
@@ -393,7 +396,7 @@ func (c *Codec) Copy(dst, src reflect.Value) {
 			dst.Set(src)
 		}
 		for _, f := range layoutOf(src.Type()).fields {
-			c.Copy(dst.Field(f.Index), src.Field(f.Index))
+			c.Copy(dst.FieldByIndex(f.Index), src.FieldByIndex(f.Index))
 		}
 	case reflect.Slice:
 		if src.IsNil() {

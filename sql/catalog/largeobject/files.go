@@ -198,7 +198,7 @@ func (fs *Files) newLargeObject(id catalog.ID) (*Object, error) {
 		return nil, session.ReadOnlyError("lo_create()")
 	}
 	fs.state.EnsureTxn()
-	o, err := fs.state.Txn.Catalog.CreateLargeObject(fs.state.Ctx, id, fs.state.UserID)
+	o, err := fs.state.Txn.Catalog.LargeObjects().Create(fs.state.Ctx, id, fs.state.UserID)
 	if err != nil {
 		return nil, err
 	}
@@ -241,7 +241,7 @@ func (fs *Files) openLargeObject(id catalog.ID, writes bool) (*file, error) {
 		}
 		lock, need = kv.LockKeyShare, catalog.PrivSelect|catalog.PrivUpdate
 	}
-	o, err := fs.state.Txn.Catalog.LargeObject(fs.state.Ctx, id, lock)
+	o, err := fs.state.Txn.Catalog.LargeObjects().Get(fs.state.Ctx, id, lock)
 	if err != nil {
 		return nil, err
 	}
@@ -261,15 +261,15 @@ func (fs *Files) unlink(id catalog.ID) error {
 		return session.ReadOnlyError("lo_unlink()")
 	}
 	fs.state.EnsureTxn()
-	o, err := fs.state.Txn.Catalog.LargeObject(fs.state.Ctx, id, kv.LockUpdate)
+	o, err := fs.state.Txn.Catalog.LargeObjects().Get(fs.state.Ctx, id, kv.LockUpdate)
 	if err != nil {
 		return err
 	}
-	if !fs.state.Txn.Catalog.Owns(fs.state.UserID, &o.Header) && !fs.state.Vars.OpenLargeObjects {
+	if !fs.state.Txn.Catalog.Rights().Owns(fs.state.UserID, &o.Header) && !fs.state.Vars.OpenLargeObjects {
 		return catalog.MustOwn(o)
 	}
 	fs.closeFiles(func(f *file) bool { return f.ID() == id })
-	return fs.state.Txn.Catalog.RemoveLargeObject(fs.state.Ctx, o)
+	return fs.state.Txn.Catalog.LargeObjects().Remove(fs.state.Ctx, o)
 }
 
 // descriptor returns the open large object with a descriptor.

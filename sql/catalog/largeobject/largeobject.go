@@ -182,5 +182,5 @@ func (o *Object) Truncate(ctx context.Context, coll *catalog.Collection, size in
 	}); err != nil {
 		return err
 	}
-	return coll.RemoveChunks(ctx, o.desc, last+1)
+	return coll.LargeObjects().RemoveChunks(ctx, o.desc, last+1)
 }

@@ -304,8 +304,8 @@ func (r *reader) changeableTables(nameColumn string, f func(*catalog.Table) erro
 
 // mayChange reports whether the reader may see a table's constraints. The privilege to read the table is not enough.
 func (r *reader) mayChange(t *catalog.Table) bool {
-	have, _ := r.cat.Privileges(r.cat.Path.Role, t)
-	have |= r.cat.AnyColumnPrivileges(r.cat.Path.Role, t)
+	have, _ := r.cat.Rights().Privileges(r.cat.Path.Role, t)
+	have |= r.cat.Rights().AnyColumnPrivileges(r.cat.Path.Role, t)
 	return r.hasRightsOf(t.OwnerID()) || have&^catalog.PrivSelect != 0
 }
 

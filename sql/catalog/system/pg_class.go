@@ -541,7 +541,7 @@ func pgSequence(r *reader) error {
 func pgSequences(r *reader) error {
 	var readable []*catalog.Sequence
 	if err := each(r, func(s *catalog.Sequence) error {
-		have, _ := r.cat.Privileges(r.cat.Path.Role, s)
+		have, _ := r.cat.Rights().Privileges(r.cat.Path.Role, s)
 		if r.hasRightsOf(s.OwnerID()) || have&(catalog.PrivSelect|catalog.PrivUsage) != 0 {
 			readable = append(readable, s)
 		}

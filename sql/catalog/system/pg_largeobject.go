@@ -9,7 +9,7 @@ import (
 )
 
 func pgLargeobjectMetadata(r *reader) error {
-	return r.cat.VisibleLargeObjects(r.ctx, r.database(), func(o *catalog.LargeObject) error {
+	return r.cat.LargeObjects().Visible(r.ctx, r.database(), func(o *catalog.LargeObject) error {
 		r.set("oid", oid(o.ID))
 		r.set("lomowner", oid(o.OwnerID()))
 		r.set("lomacl", aclOf(r, &o.Header))
@@ -19,7 +19,7 @@ func pgLargeobjectMetadata(r *reader) error {
 
 func pgLargeobject(r *reader) error {
 	pages := func(o *catalog.LargeObject) error {
-		return r.cat.LargeObjectPages(r.ctx, o, func(page int64, data []byte) error {
+		return r.cat.LargeObjects().Pages(r.ctx, o, func(page int64, data []byte) error {
 			r.set("loid", oid(o.ID))
 			r.set("pageno", number(page))
 			r.set("data", types.NewBytes(slices.Clone(data)))
@@ -28,10 +28,10 @@ func pgLargeobject(r *reader) error {
 	}
 	ids, ok := r.wantsIDs("loid")
 	if !ok {
-		return r.cat.VisibleLargeObjects(r.ctx, r.database(), pages)
+		return r.cat.LargeObjects().Visible(r.ctx, r.database(), pages)
 	}
 	for _, id := range ids {
-		o, err := r.cat.LookupLargeObject(r.ctx, id, kv.LockNone)
+		o, err := r.cat.LargeObjects().Lookup(r.ctx, id, kv.LockNone)
 		if o != nil {
 			err = pages(o)
 		}

@@ -265,7 +265,7 @@ func pgDescription(r *reader) error {
 	ofLargeObject := func(o *catalog.LargeObject) error { return emit(o.ID, classPgLargeobject, 0, o.Comment) }
 	if ids, ok := r.wantsIDs("objoid"); ok {
 		for _, id := range ids {
-			if o, err := r.cat.LookupLargeObject(r.ctx, id, kv.LockNone); err != nil {
+			if o, err := r.cat.LargeObjects().Lookup(r.ctx, id, kv.LockNone); err != nil {
 				return err
 			} else if o != nil {
 				if err := ofLargeObject(o); err != nil {
@@ -285,7 +285,7 @@ func pgDescription(r *reader) error {
 	if r.cat.All(visit); err != nil {
 		return err
 	}
-	return r.cat.VisibleLargeObjects(r.ctx, r.database(), ofLargeObject)
+	return r.cat.LargeObjects().Visible(r.ctx, r.database(), ofLargeObject)
 }
 
 // builtinComments are the comments on PostgreSQL's own objects.

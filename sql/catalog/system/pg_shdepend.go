@@ -150,7 +150,7 @@ func pgShdepend(r *reader) error {
 	if err != nil {
 		return err
 	}
-	return r.cat.VisibleLargeObjects(r.ctx, r.database(), func(o *catalog.LargeObject) error {
+	return r.cat.LargeObjects().Visible(r.ctx, r.database(), func(o *catalog.LargeObject) error {
 		return owned(r.database(), classPgLargeobject, o.ID, o.OwnerID(), o.Grants)
 	})
 }

@@ -39,7 +39,7 @@ func pgStats(r *reader) error {
 
 // expressionStatistics emits the rows of a table's indexed expressions. As in PostgreSQL, only the owner sees them.
 func expressionStatistics(r *reader, t *catalog.Table, known *stats.Table) error {
-	if !r.cat.Owns(r.cat.Path.Role, &t.Header) || !r.host().MayRead(t, 0) {
+	if !r.cat.Rights().Owns(r.cat.Path.Role, &t.Header) || !r.host().MayRead(t, 0) {
 		return nil
 	}
 	for x := range t.AllIndexes {

@@ -11,7 +11,7 @@ import (
 
 // hasRightsOf reports whether the reader has the rights of a role.
 func (r *reader) hasRightsOf(role catalog.ID) bool {
-	return r.cat.Path.Role == 0 || r.cat.HasRightsOf(r.cat.Path.Role, role)
+	return r.cat.Path.Role == 0 || r.cat.Rights().HasRightsOf(r.cat.Path.Role, role)
 }
 
 // maySee reports whether information_schema shows an object to the reader. The reader must own it, or have a privilege on it or
@@ -20,8 +20,8 @@ func (r *reader) maySee(d catalog.Descriptor) bool {
 	if r.hasRightsOf(d.Head().OwnerID()) {
 		return true
 	}
-	have, _ := r.cat.Privileges(r.cat.Path.Role, d)
-	return have != 0 || r.cat.AnyColumnPrivileges(r.cat.Path.Role, d) != 0
+	have, _ := r.cat.Rights().Privileges(r.cat.Path.Role, d)
+	return have != 0 || r.cat.Rights().AnyColumnPrivileges(r.cat.Path.Role, d) != 0
 }
 
 // maySeeColumn is like maySee, but for a column.
@@ -29,8 +29,8 @@ func (r *reader) maySeeColumn(rel catalog.Relation, num catalog.AttNum) bool {
 	if r.hasRightsOf(rel.Head().OwnerID()) {
 		return true
 	}
-	have, _ := r.cat.Privileges(r.cat.Path.Role, rel)
-	column, _ := r.cat.ColumnPrivileges(r.cat.Path.Role, rel, num)
+	have, _ := r.cat.Rights().Privileges(r.cat.Path.Role, rel)
+	column, _ := r.cat.Rights().ColumnPrivileges(r.cat.Path.Role, rel, num)
 	return have&catalog.ColumnRights|column != 0
 }
 
@@ -57,7 +57,7 @@ func eachGrant(r *reader, owner catalog.ID, list []catalog.Grant, enabled bool, 
 			r.set("grantor", text(roleName(r, g.Grantor)))
 			r.set("grantee", text(grantee))
 			r.set("privilege_type", text(name))
-			r.set("is_grantable", yesNo(g.GrantOption&bit != 0 || g.Grantee != 0 && r.cat.HasRightsOf(g.Grantee, owner)))
+			r.set("is_grantable", yesNo(g.GrantOption&bit != 0 || g.Grantee != 0 && r.cat.Rights().HasRightsOf(g.Grantee, owner)))
 			if err := f(bit); err != nil {
 				return err
 			}

@@ -442,7 +442,7 @@ func (c *call) largeObjectAddress(_ string, names, _ []string) (address, error) 
 	if err != nil {
 		return address{}, err
 	}
-	_, err = c.coll.LargeObject(c.ec.Ctx, catalog.ID(id.OID()), kv.LockNone)
+	_, err = c.coll.LargeObjects().Get(c.ec.Ctx, catalog.ID(id.OID()), kv.LockNone)
 	return address{catalog: "pg_largeobject", id: catalog.ID(id.OID())}, err
 }
 

@@ -240,7 +240,7 @@ func (c *call) description() (types.Datum, error) {
 		}
 	}
 	if len(c.args) > 1 && c.args[1].Str() == "pg_largeobject" {
-		o, err := c.coll.LookupLargeObject(c.ec.Ctx, c.id(0), kv.LockNone)
+		o, err := c.coll.LargeObjects().Lookup(c.ec.Ctx, c.id(0), kv.LockNone)
 		if err != nil || o == nil || o.Comment == "" {
 			return null, err
 		}
@@ -377,7 +377,7 @@ func (c *call) sequenceParameters() (types.Datum, error) {
 	if !ok {
 		return null, sqlstate.New(sqlstate.UndefinedTable, "relation with OID %d does not exist", c.id(0))
 	}
-	if have, _ := c.coll.Privileges(c.host.Role(), rel); have&(catalog.PrivSelect|catalog.PrivUpdate|catalog.PrivUsage) == 0 {
+	if have, _ := c.coll.Rights().Privileges(c.host.Role(), rel); have&(catalog.PrivSelect|catalog.PrivUpdate|catalog.PrivUsage) == 0 {
 		return null, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for sequence %s", rel.Head().Name)
 	}
 	seq, ok := rel.(*catalog.Sequence)

@@ -171,7 +171,7 @@ func (c *call) identify(class, id catalog.ID, sub int64) (identity, error) {
 	}
 	o := identity{kind: kinds.kind}
 	if from.Name == "pg_largeobject" {
-		l, err := c.coll.LookupLargeObject(c.ec.Ctx, id, kv.LockNone)
+		l, err := c.coll.LargeObjects().Lookup(c.ec.Ctx, id, kv.LockNone)
 		if l != nil {
 			o.text = strconv.FormatUint(uint64(id), 10)
 			o.names, o.description = []string{o.text}, "large object "+o.text

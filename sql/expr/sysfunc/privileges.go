@@ -70,7 +70,7 @@ func (c *call) hasPrivilegeIn(coll *catalog.Collection) (types.Datum, error) {
 	if rel, ok := d.(catalog.Relation); ok && kind == "column" {
 		if anyColumn {
 			for _, col := range rel.Cols() {
-				h, g := coll.ColumnPrivileges(role, d, col.Num)
+				h, g := coll.Rights().ColumnPrivileges(role, d, col.Num)
 				columnHave, columnGrantable = columnHave|h, columnGrantable|g
 			}
 		} else {
@@ -78,7 +78,7 @@ func (c *call) hasPrivilegeIn(coll *catalog.Collection) (types.Datum, error) {
 			if err != nil || num == 0 {
 				return null, err
 			}
-			columnHave, columnGrantable = coll.ColumnPrivileges(role, d, num)
+			columnHave, columnGrantable = coll.Rights().ColumnPrivileges(role, d, num)
 		}
 	}
 	result := false
@@ -90,10 +90,10 @@ func (c *call) hasPrivilegeIn(coll *catalog.Collection) (types.Datum, error) {
 			return null, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized privilege type: \"%s\"", word)
 		}
 		if d == nil {
-			result = result || !grantOption && kind != "tablespace" || coll.IsSuperuser(role)
+			result = result || !grantOption && kind != "tablespace" || coll.Rights().IsSuperuser(role)
 			continue
 		}
-		have, grantable := coll.Privileges(role, d)
+		have, grantable := coll.Rights().Privileges(role, d)
 		if have |= columnHave; grantOption {
 			have = grantable | columnGrantable
 		}
@@ -227,11 +227,11 @@ func hasRole(ec *expr.EvalContext, coll *catalog.Collection, role catalog.ID, ar
 		word = strings.TrimSpace(word)
 		switch strings.ToLower(word) {
 		case "usage":
-			result = result || coll.HasRightsOf(role, group)
+			result = result || coll.Rights().HasRightsOf(role, group)
 		case "member":
-			result = result || coll.IsSuperuser(role) || coll.IsMember(role, group)
+			result = result || coll.Rights().IsSuperuser(role) || coll.Rights().IsMember(role, group)
 		case "usage with grant option", "usage with admin option", "member with grant option", "member with admin option":
-			result = result || coll.IsAdminOf(role, group)
+			result = result || coll.Rights().IsAdminOf(role, group)
 		default:
 			return null, sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized privilege type: \"%s\"", word)
 		}

@@ -72,7 +72,7 @@ func (f Functions) measuredDatabase(ctx context.Context, coll *catalog.Collectio
 			return nil, err
 		}
 	}
-	if have, _ := coll.Privileges(f.host.Role(), db); have&catalog.PrivConnect == 0 && !coll.HasRightsOf(f.host.Role(), catalog.RoleReadAllStats) {
+	if have, _ := coll.Rights().Privileges(f.host.Role(), db); have&catalog.PrivConnect == 0 && !coll.Rights().HasRightsOf(f.host.Role(), catalog.RoleReadAllStats) {
 		return nil, catalog.PermissionDenied(db)
 	}
 	return db, nil
@@ -91,7 +91,7 @@ func (f Functions) checkTablespace(coll *catalog.Collection, arg types.Datum) er
 	case byName && arg.Str() == "pg_default", !byName && arg.OID() == tablespaceDefault:
 		return nil
 	case byName && arg.Str() == "pg_global", !byName && arg.OID() == tablespaceGlobal:
-		if coll.HasRightsOf(f.host.Role(), catalog.RoleReadAllStats) {
+		if coll.Rights().HasRightsOf(f.host.Role(), catalog.RoleReadAllStats) {
 			return nil
 		}
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for tablespace pg_global")

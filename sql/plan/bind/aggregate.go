@@ -186,7 +186,7 @@ func FindFunction(ctx context.Context, pc *Context, name ast.ObjectName, args []
 	}
 	fn, err := pc.Registry.Find(name.Name, args, opt)
 	if err != nil {
-		if c, ok := b.cat.(interface{ PostgresFunction(name string) bool }); ok && len(opt.Users) == 0 && c.PostgresFunction(name.Name) &&
+		if len(opt.Users) == 0 && b.pc.inPostgres(name.Name) &&
 			len(pc.Registry.Functions(name.Name)) == 0 {
 			err = sqlstate.Unsupported("function %s", name.Name)
 		}

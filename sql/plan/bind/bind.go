@@ -15,7 +15,16 @@ import (
 )
 
 // Catalog is the part of the catalog that the binder reads. *catalog.Collection implements it.
-type Catalog interface {
+type Catalog struct {
+	Relations
+	Callables
+}
+
+// CatalogOf returns the Catalog of a transaction.
+func CatalogOf(c *catalog.Collection) Catalog { return Catalog{c, c} }
+
+// Relations finds relations and types.
+type Relations interface {
 	// ResolveRelation finds a table, view, sequence or virtual relation by name along the search path. It returns error 42P01 or
 	// 3F000 if there is none.
 	ResolveRelation(ctx context.Context, name catalog.Name) (catalog.Relation, error)
@@ -35,6 +44,14 @@ type Catalog interface {
 	IsOrInherits(id, ancestor catalog.ID) bool
 	// ReadsDetaching reports whether the transaction still reads the partition that is being detached from a table.
 	ReadsDetaching(id catalog.ID) bool
+	// SchemaName returns the name of a schema.
+	SchemaName(id catalog.ID) string
+	// IdentityFaults returns the changes of a table that its publications forbid.
+	IdentityFaults(t *catalog.Table) catalog.IdentityFaults
+}
+
+// Callables finds the objects that expressions use.
+type Callables interface {
 	// Functions returns the user-defined functions with the given name, in a schema or along the search path.
 	Functions(ctx context.Context, schema, name string) ([]*catalog.Function, error)
 	// FunctionByID returns a user-defined function, nil if there is none.
@@ -45,10 +62,6 @@ type Catalog interface {
 	ExtensionIn(ctx context.Context, schema, name string) (*catalog.Extension, error)
 	// HasAlteredFunctions reports whether GRANT or ALTER FUNCTION may have changed a function of an extension.
 	HasAlteredFunctions() bool
-	// SchemaName returns the name of a schema.
-	SchemaName(id catalog.ID) string
-	// IdentityFaults returns the changes of a table that its publications forbid.
-	IdentityFaults(t *catalog.Table) catalog.IdentityFaults
 	CollationLookup
 	OperatorLookup
 	CastLookup
@@ -74,6 +87,8 @@ type Context struct {
 	ParamValues []types.Datum
 	// Labels are the enum labels that an earlier plan of the statement has found. The session applies them (types.Settings).
 	Labels types.Labels
+	// PostgresHas reports whether PostgreSQL has a function with the name. It only improves error messages, and may be nil.
+	PostgresHas func(function string) bool
 	// ViewCatalog returns the catalog with the search path of a view. If it is nil, Catalog is used.
 	ViewCatalog func(searchPath []string) Catalog
 	// Refresh is the materialized view that the statement fills, or 0. The statement may write this view. Reading the view means
@@ -429,4 +444,8 @@ func (b *binder) addRelation(rel catalog.Relation) {
 	if !slices.Contains(b.relations, rel) {
 		b.relations = append(b.relations, rel)
 	}
+}
+
+func (pc *Context) inPostgres(function string) bool {
+	return pc.PostgresHas != nil && pc.PostgresHas(function)
 }

@@ -19,7 +19,7 @@ func (b *binder) call(e *ast.FuncCall) (expr.Expr, error) {
 	x, err := b.callAny(e)
 	if sqlstate.CodeOf(err) == sqlstate.UndefinedFunction && (e.Name.Schema == "" || e.Name.Schema == catalog.PgCatalogName) && len(b.pc.Registry.Functions(e.Name.Name)) == 0 {
 		// A function of PostgreSQL that Spanlite lacks gets the error "not supported".
-		if c, ok := b.cat.(interface{ PostgresFunction(name string) bool }); ok && c.PostgresFunction(e.Name.Name) {
+		if b.pc.inPostgres(e.Name.Name) {
 			return nil, at(sqlstate.Unsupported("function %s", e.Name.Name), e.Pos)
 		}
 	}

@@ -99,7 +99,7 @@ const scratchName = "\x00row"
 
 // rowCatalog is a catalog with an additional table named scratchName.
 type rowCatalog struct {
-	bind.Catalog
+	bind.Relations
 	t *catalog.Table
 }
 
@@ -107,7 +107,7 @@ func (c rowCatalog) ResolveRelation(ctx context.Context, name catalog.Name) (cat
 	if name.Name == scratchName {
 		return c.t, nil
 	}
-	return c.Catalog.ResolveRelation(ctx, name)
+	return c.Relations.ResolveRelation(ctx, name)
 }
 
 // Expr prints a stored expression over a row of t, which may be nil. If to is set, the expression is converted to that type by
@@ -132,7 +132,7 @@ func (p *Printer) Expr(ctx context.Context, t *catalog.Table, text string, to *t
 			c.Default, c.Generated = nil, nil
 			row.Columns = append(row.Columns, c)
 		}
-		pc.Catalog = rowCatalog{pc.Catalog, row}
+		pc.Catalog.Relations = rowCatalog{pc.Catalog.Relations, row}
 		core.From = []ast.TableExpr{&ast.TableRef{Name: ast.ObjectName{Name: scratchName, Pos: ast.NoPos}, Alias: ast.Alias{Name: t.Name}}}
 	}
 	if _, err := bind.Statement(ctx, &pc, &ast.Select{Body: core}); err != nil {

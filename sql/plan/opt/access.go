@@ -28,7 +28,7 @@ type sarg struct {
 }
 
 // sargs extracts the search arguments for a relation from conds.
-func (o *optimizer) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
+func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 	ords := make(map[plan.ColID]int, len(rel.Cols))
 	own := plan.ColSet{}
 	for i, id := range rel.Cols {
@@ -42,7 +42,7 @@ func (o *optimizer) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 			ords[id] = ord
 		}
 	})
-	indexed := o.indexedExprs(rel)
+	indexed := im.est.indexedExprs(rel)
 	column := func(e expr.Expr) (int, bool) {
 		e = stripRelabel(e)
 		if ref, ok := e.(*expr.ColumnRef); ok {
@@ -77,7 +77,7 @@ func (o *optimizer) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 		case *expr.Call:
 			if e.Op == nil || e.Op.Compare == expr.CmpNone || e.Op.Compare == expr.CmpNE {
 				if ord, ok := column(e.Args[0]); ok && e.Op != nil {
-					out = append(out, o.patternSargs(e, ord, i, typeOf(ord))...)
+					out = append(out, im.patternSargs(e, ord, i, typeOf(ord))...)
 				}
 				return
 			}
@@ -134,7 +134,7 @@ func (o *optimizer) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 		case *expr.BoolOp:
 			switch e.Op {
 			case expr.Or:
-				if implied := o.listedValues(rel, e, i); implied != nil {
+				if implied := im.listedValues(rel, e, i); implied != nil {
 					out = append(out, implied...)
 					return
 				}
@@ -147,7 +147,7 @@ func (o *optimizer) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 				}
 				alts := out[n:]
 				if !oneEach {
-					if out = out[:n]; o.applies(rule.RowBounds) {
+					if out = out[:n]; im.applies(rule.RowBounds) {
 						out = append(out, rowBound(e, i, column, fixed, typeOf)...)
 					}
 					return
@@ -229,14 +229,14 @@ const maxPointRanges = 1000
 // paths returns the possible ways to read a table under the given conditions.
 func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path {
 	rel, t, need, order := n.Rel, n.Rel.Table, req.with(conds...).cols, req.order
-	ss := o.sargs(rel, conds)
-	rows := o.tableRows(rel)
+	ss := o.indexes.sargs(rel, conds)
+	rows := o.est.tableRows(rel)
 	var out, matched []*path
 	for x := range t.AllIndexes {
 		if !x.State.Readable() || x.Vector() {
 			continue
 		}
-		if x.Predicate != nil && !o.impliesPredicate(rel, x, conds) {
+		if x.Predicate != nil && !o.indexes.impliesPredicate(rel, x, conds) {
 			continue
 		}
 		if x.Inverted() {
@@ -246,9 +246,9 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 			continue
 		}
 		out = append(out, o.rangePaths(n, x, conds, ss)...)
-		p := o.matchIndex(rel, x, ss)
+		p := o.indexes.matchIndex(rel, x, ss)
 		if matched = append(matched, p); x == &t.Primary && p.points > maxPointRanges {
-			matched = append(matched, o.matchIndex(rel, x, nil)) // reading all rows may be cheaper than finding so many
+			matched = append(matched, o.indexes.matchIndex(rel, x, nil)) // reading all rows may be cheaper than finding so many
 		}
 	}
 	for _, p := range matched {
@@ -280,7 +280,7 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 			p.cost += costDisabled
 		}
 		if len(order) > 0 {
-			p.ordered, p.reverse = o.matchOrder(rel, x, p, order)
+			p.ordered, p.reverse = o.indexes.matchOrder(rel, x, p, order)
 			switch {
 			case p.reverse:
 				p.cost *= 1.1
@@ -290,7 +290,7 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 		}
 		out = append(out, p)
 	}
-	if p := o.matchCtid(t, ss); p != nil {
+	if p := o.indexes.matchCtid(t, ss); p != nil {
 		p.rows = p.points
 		p.cost = costLookup + (p.points-1)*costLookup*0.8 + p.rows*costCond*float64(len(conds)-1)
 		out = append(out, p)
@@ -299,7 +299,7 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 }
 
 // matchCtid returns the path that finds rows by their ctid, or nil if no condition gives it.
-func (o *optimizer) matchCtid(t *catalog.Table, ss []sarg) *path {
+func (im *indexMatcher) matchCtid(t *catalog.Table, ss []sarg) *path {
 	eq := bestEqual(ss, plan.CtidOrd)
 	if eq == nil || eq.isNull {
 		return nil
@@ -308,14 +308,14 @@ func (o *optimizer) matchCtid(t *catalog.Table, ss []sarg) *path {
 	if eq.array != nil {
 		p.points = 10
 	}
-	p.sel = min(p.points/max(o.rowsOf(t), 1), 1)
+	p.sel = min(p.points/max(im.est.rowsOf(t), 1), 1)
 	p.bounds = &plan.Bounds{Ctid: true, Prefix: []plan.KeyPart{{Values: eq.values, Array: eq.array, T: types.Tid}}}
 	return p
 }
 
 // rowsOf returns the number of rows of a table according to its statistics.
-func (o *optimizer) rowsOf(t *catalog.Table) float64 {
-	if st := o.table(t.ID); st != nil {
+func (est *estimator) rowsOf(t *catalog.Table) float64 {
+	if st := est.table(t.ID); st != nil {
 		return max(st.Rows, 1)
 	}
 	return defaultRows
@@ -350,17 +350,17 @@ func covers(t *catalog.Table, x *catalog.Index, rel *plan.Relation, need plan.Co
 
 // matchIndex returns the path with the tightest bounds on an index. It returns nil if the index cannot be used, as for an
 // inverted index, which invertedPath handles.
-func (o *optimizer) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sarg) *path {
+func (im *indexMatcher) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sarg) *path {
 	if !x.StoredAsBTree() {
 		return nil
 	}
 	t := rel.Table
 	p := &path{index: x, used: map[int]bool{}, sel: 1, points: 1, fixed: map[int]bool{}}
 	b := &plan.Bounds{}
-	rows := o.rowsOf(t)
+	rows := im.est.rowsOf(t)
 	allEqual := true
 	for i, ic := range x.Columns {
-		ord, ok := o.keyOrd(rel, x, i)
+		ord, ok := im.keyOrd(rel, x, i)
 		if !ok {
 			allEqual = false
 			break
@@ -383,7 +383,7 @@ func (o *optimizer) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sarg) 
 				break
 			}
 			p.points *= n
-			p.sel *= min(1, o.ordSel(rel, ord, eq, n))
+			p.sel *= min(1, im.est.ordSel(rel, ord, eq, n))
 			if n == 1 && eq.array == nil {
 				p.fixed[ord] = true
 			}
@@ -419,7 +419,7 @@ func (o *optimizer) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sarg) 
 		}
 		if b.Lower != nil || b.Upper != nil {
 			b.SkipNulls = true
-			p.sel *= o.rangeSel(rel, ord, b)
+			p.sel *= im.est.rangeSel(rel, ord, b)
 		}
 		break
 	}
@@ -455,12 +455,12 @@ func bestEqual(ss []sarg, ord int) *sarg {
 }
 
 // columnStats returns the statistics of a column or an indexed expression, or nil if there are none.
-func (o *optimizer) columnStats(rel *plan.Relation, ord int) *stats.Column {
+func (est *estimator) columnStats(rel *plan.Relation, ord int) *stats.Column {
 	t := rel.Table
-	if st := o.table(t.ID); st != nil && ord < len(t.Columns) {
+	if st := est.table(t.ID); st != nil && ord < len(t.Columns) {
 		return st.Column(&t.Columns[ord])
 	}
-	for _, x := range o.indexedExprs(rel) {
+	for _, x := range est.indexedExprs(rel) {
 		if x.ord == ord {
 			return x.stats
 		}
@@ -468,8 +468,8 @@ func (o *optimizer) columnStats(rel *plan.Relation, ord int) *stats.Column {
 	return nil
 }
 
-func (o *optimizer) ordSel(rel *plan.Relation, ord int, s *sarg, n float64) float64 {
-	t, c := rel.Table, o.columnStats(rel, ord)
+func (est *estimator) ordSel(rel *plan.Relation, ord int, s *sarg, n float64) float64 {
+	t, c := rel.Table, est.columnStats(rel, ord)
 	if c == nil {
 		if s.isNull {
 			return selNull
@@ -496,18 +496,18 @@ func (o *optimizer) ordSel(rel *plan.Relation, ord int, s *sarg, n float64) floa
 	return total
 }
 
-func (o *optimizer) rangeSel(rel *plan.Relation, ord int, b *plan.Bounds) float64 {
+func (est *estimator) rangeSel(rel *plan.Relation, ord int, b *plan.Bounds) float64 {
 	var lo, hi float64 = -1, -1
-	if c := o.columnStats(rel, ord); c != nil {
+	if c := est.columnStats(rel, ord); c != nil {
 		if b.Lower != nil {
 			lo = selRange
-			if v, ok := o.estimated(b.Lower.Expr); ok {
+			if v, ok := est.estimated(b.Lower.Expr); ok {
 				lo = 1 - c.NullFrac - c.Below(v, !b.Lower.Inclusive)
 			}
 		}
 		if b.Upper != nil {
 			hi = selRange
-			if v, ok := o.estimated(b.Upper.Expr); ok {
+			if v, ok := est.estimated(b.Upper.Expr); ok {
 				hi = c.Below(v, b.Upper.Inclusive)
 			}
 		}
@@ -524,7 +524,7 @@ func (o *optimizer) rangeSel(rel *plan.Relation, ord int, b *plan.Bounds) float6
 
 // matchOrder reports whether an index scan can return the requested order, and whether it must then run backwards. Columns that
 // the bounds fix to one value are ignored.
-func (o *optimizer) matchOrder(rel *plan.Relation, x *catalog.Index, p *path, order []plan.SortKey) (ok, reverse bool) {
+func (im *indexMatcher) matchOrder(rel *plan.Relation, x *catalog.Index, p *path, order []plan.SortKey) (ok, reverse bool) {
 	t := rel.Table
 	if x.Inverted() {
 		return false, false
@@ -539,14 +539,14 @@ func (o *optimizer) matchOrder(rel *plan.Relation, x *catalog.Index, p *path, or
 		}
 		ord, ok := 0, false
 		if j < len(x.Columns) {
-			ord, ok = o.keyOrd(rel, x, j)
+			ord, ok = im.keyOrd(rel, x, j)
 		} else {
 			ord, ok = t.MustOrdinal(ic.Num), true
 		}
 		if !ok {
 			return false, false
 		}
-		for i < len(order) && o.fixedKey(rel, p, order[i].ID) {
+		for i < len(order) && im.fixedKey(rel, p, order[i].ID) {
 			i++
 		}
 		if i == len(order) {
@@ -555,7 +555,7 @@ func (o *optimizer) matchOrder(rel *plan.Relation, x *catalog.Index, p *path, or
 		if p.fixed[ord] {
 			continue
 		}
-		if ic.Tree || !o.isKey(rel, ord, order[i].ID) {
+		if ic.Tree || !im.isKey(rel, ord, order[i].ID) {
 			return false, false
 		}
 		want := 1
@@ -578,12 +578,12 @@ func (o *optimizer) matchOrder(rel *plan.Relation, x *catalog.Index, p *path, or
 		dir = want
 		i++
 	}
-	for i < len(order) && o.fixedKey(rel, p, order[i].ID) {
+	for i < len(order) && im.fixedKey(rel, p, order[i].ID) {
 		i++
 	}
 	if i < len(order) {
 		// The columns after a unique key do not affect the order.
-		if x.Unique && allNotNull(t, x) && dir != 0 && o.coversUnique(rel, x, order[:i], p) {
+		if x.Unique && allNotNull(t, x) && dir != 0 && im.coversUnique(rel, x, order[:i], p) {
 			return true, dir < 0
 		}
 		return false, false
@@ -609,7 +609,7 @@ next:
 	return cols
 }
 
-func (o *optimizer) coversUnique(rel *plan.Relation, x *catalog.Index, order []plan.SortKey, p *path) bool {
+func (im *indexMatcher) coversUnique(rel *plan.Relation, x *catalog.Index, order []plan.SortKey, p *path) bool {
 	for _, ic := range x.Columns {
 		ord := rel.Table.MustOrdinal(ic.Num)
 		found := p.fixed[ord]
@@ -641,7 +641,7 @@ func allNotNull(t *catalog.Table, x *catalog.Index) bool {
 	return true
 }
 
-func (o *optimizer) fixedKey(rel *plan.Relation, p *path, id plan.ColID) bool {
+func (im *indexMatcher) fixedKey(rel *plan.Relation, p *path, id plan.ColID) bool {
 	ord := slices.Index(rel.Cols, id) // a partition shares the ColIDs of its table
 	return ord >= 0 && p.fixed[ord]
 }

@@ -15,17 +15,17 @@ import (
 
 // normalizeBarrier is like normalizeFilter, but for a filter with a Barrier. The result always has a Barrier, because later rules
 // may push more conditions down to it (see filter).
-func (o *optimizer) normalizeBarrier(n *plan.Filter, conds []expr.Expr) plan.Node {
-	if o.guarded == nil {
-		o.guarded = make(map[*plan.Relation]bool)
+func (nz *normalizer) normalizeBarrier(n *plan.Filter, conds []expr.Expr) plan.Node {
+	if nz.est.guarded == nil {
+		nz.est.guarded = make(map[*plan.Relation]bool)
 	}
 	for _, id := range n.Columns(nil) {
-		if rel := o.md.Columns[id].Rel; rel != nil {
-			o.guarded[rel] = true
+		if rel := nz.md.Columns[id].Rel; rel != nil {
+			nz.est.guarded[rel] = true
 		}
 	}
 	below, above := partition(conds, leakproof)
-	out := &plan.Filter{Input: o.normalizeFilter(&plan.Filter{Input: n.Input, Conds: n.Conds}, below), Barrier: true}
+	out := &plan.Filter{Input: nz.normalizeFilter(&plan.Filter{Input: n.Input, Conds: n.Conds}, below), Barrier: true}
 	if f, ok := out.Input.(*plan.Filter); ok && !f.Barrier {
 		out.Input, out.Conds = f.Input, f.Conds
 	}
@@ -34,8 +34,8 @@ func (o *optimizer) normalizeBarrier(n *plan.Filter, conds []expr.Expr) plan.Nod
 
 // readsGuarded reports whether e uses a column whose statistics may describe hidden rows. An estimate must not apply a condition
 // that is not leakproof to their values, because EXPLAIN would show the result.
-func (o *optimizer) readsGuarded(e expr.Expr) (found bool) {
-	plan.FreeOf(e, func(id plan.ColID) { found = found || o.guarded[o.md.Columns[id].Rel] })
+func (est *estimator) readsGuarded(e expr.Expr) (found bool) {
+	plan.FreeOf(e, func(id plan.ColID) { found = found || est.guarded[est.md.Columns[id].Rel] })
 	return found
 }
 

@@ -16,7 +16,7 @@ func (o *optimizer) catalogLookup(kind plan.JoinKind, l *phys, rl *leaf, on []ex
 		return nil
 	}
 	keys := rl.scan.Rel.Source.(*catalog.Virtual).Keys
-	if !slices.ContainsFunc(o.sargs(rl.scan.Rel, on), func(s sarg) bool {
+	if !slices.ContainsFunc(o.indexes.sargs(rl.scan.Rel, on), func(s sarg) bool {
 		return s.op == expr.CmpEQ && len(s.values) == 1 && slices.Contains(keys, s.ord)
 	}) {
 		return nil

@@ -8,9 +8,9 @@ import (
 
 // commonConjuncts splits an OR whose arms share conditions: (a AND b) OR (a AND c) is a AND (b OR c). The shared conditions
 // may then choose an index or link two tables. It returns nil if the arms share none.
-func (o *optimizer) commonConjuncts(e expr.Expr) []expr.Expr {
+func (nz *normalizer) commonConjuncts(e expr.Expr) []expr.Expr {
 	or, ok := e.(*expr.BoolOp)
-	if !ok || or.Op != expr.Or || !o.applies(rule.CommonConjuncts) {
+	if !ok || or.Op != expr.Or || !nz.applies(rule.CommonConjuncts) {
 		return nil
 	}
 	arms := make([][]expr.Expr, len(or.Args))

@@ -7,7 +7,7 @@ import (
 
 // pullCorrelated removes from a tree the conditions that refer to outer columns, and returns them. ok is false if the tree is
 // still correlated.
-func (o *optimizer) pullCorrelated(n plan.Node, outer plan.ColSet) (_ plan.Node, pulled []expr.Expr, ok bool) {
+func (nz *normalizer) pullCorrelated(n plan.Node, outer plan.ColSet) (_ plan.Node, pulled []expr.Expr, ok bool) {
 	correlated := false
 	for id := range plan.FreeColumns(n) {
 		correlated = correlated || outer.Has(id)
@@ -17,7 +17,7 @@ func (o *optimizer) pullCorrelated(n plan.Node, outer plan.ColSet) (_ plan.Node,
 	}
 	switch n := n.(type) {
 	case *plan.Filter:
-		in, pulled, ok := o.pullCorrelated(n.Input, outer)
+		in, pulled, ok := nz.pullCorrelated(n.Input, outer)
 		if !ok {
 			return nil, nil, false
 		}
@@ -37,7 +37,7 @@ func (o *optimizer) pullCorrelated(n plan.Node, outer plan.ColSet) (_ plan.Node,
 		}
 		return filter(in, rest), pulled, true
 	case *plan.Project:
-		in, pulled, ok := o.pullCorrelated(n.Input, outer)
+		in, pulled, ok := nz.pullCorrelated(n.Input, outer)
 		if !ok {
 			return nil, nil, false
 		}
@@ -57,7 +57,7 @@ func (o *optimizer) pullCorrelated(n plan.Node, outer plan.ColSet) (_ plan.Node,
 			plan.FreeOf(e, func(id plan.ColID) {
 				if produced.Has(id) && !have.Has(id) {
 					have.Add(id)
-					c.Items = append(c.Items, plan.Item{ID: id, Expr: o.md.Ref(id)})
+					c.Items = append(c.Items, plan.Item{ID: id, Expr: nz.md.Ref(id)})
 				}
 			})
 		}
@@ -77,7 +77,7 @@ func (o *optimizer) pullCorrelated(n plan.Node, outer plan.ColSet) (_ plan.Node,
 					return nil, nil, false
 				}
 			}
-			l, pulled, ok := o.pullCorrelated(n.Left, outer)
+			l, pulled, ok := nz.pullCorrelated(n.Left, outer)
 			if !ok {
 				return nil, nil, false
 			}
@@ -85,11 +85,11 @@ func (o *optimizer) pullCorrelated(n plan.Node, outer plan.ColSet) (_ plan.Node,
 			c.Left = l
 			return &c, pulled, true
 		}
-		l, p1, ok := o.pullCorrelated(n.Left, outer)
+		l, p1, ok := nz.pullCorrelated(n.Left, outer)
 		if !ok {
 			return nil, nil, false
 		}
-		r, p2, ok := o.pullCorrelated(n.Right, outer)
+		r, p2, ok := nz.pullCorrelated(n.Right, outer)
 		if !ok {
 			return nil, nil, false
 		}
@@ -104,7 +104,7 @@ func (o *optimizer) pullCorrelated(n plan.Node, outer plan.ColSet) (_ plan.Node,
 		}
 		return c, pulled, true
 	case *plan.Sort:
-		in, pulled, ok := o.pullCorrelated(n.Input, outer)
+		in, pulled, ok := nz.pullCorrelated(n.Input, outer)
 		if !ok {
 			return nil, nil, false
 		}

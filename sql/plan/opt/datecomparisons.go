@@ -8,15 +8,15 @@ import (
 
 // dateComparisons rewrites the comparison of a date with a constant timestamp as a comparison of two dates. For example, the
 // binder compares day < date '2000-01-01' + interval '1 year' as timestamps, but indexes and statistics on day contain dates.
-func (o *optimizer) dateComparisons(e expr.Expr) expr.Expr {
-	if !o.applies(rule.DateComparisons) {
+func (nz *normalizer) dateComparisons(e expr.Expr) expr.Expr {
+	if !nz.applies(rule.DateComparisons) {
 		return e
 	}
 	switch e := e.(type) {
 	case *expr.BoolOp:
 		var args []expr.Expr
 		for i, a := range e.Args {
-			if r := o.dateComparisons(a); r != a {
+			if r := nz.dateComparisons(a); r != a {
 				if args == nil {
 					args = append(args, e.Args...)
 				}
@@ -49,7 +49,7 @@ func (o *optimizer) dateComparisons(e expr.Expr) expr.Expr {
 				op = expr.CmpGT
 			}
 		}
-		if r, err := o.cfg.Registry.Operator(o.cfg.Eval.Settings, op.String(), c.Arg, expr.NewConst(types.Date, types.NewInt(date))); err == nil {
+		if r, err := nz.cfg.Registry.Operator(nz.cfg.Eval.Settings, op.String(), c.Arg, expr.NewConst(types.Date, types.NewInt(date))); err == nil {
 			return r
 		}
 	}

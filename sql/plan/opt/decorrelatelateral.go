@@ -7,8 +7,8 @@ import (
 
 // decorrelateLateral turns a LATERAL subquery into an ordinary join. Conditions in the subquery that refer to the left side
 // become join conditions. left has the columns of the left side.
-func (o *optimizer) decorrelateLateral(j *plan.Join, left plan.ColSet) plan.Node {
-	if !o.applies(rule.DecorrelateLateral) {
+func (nz *normalizer) decorrelateLateral(j *plan.Join, left plan.ColSet) plan.Node {
+	if !nz.applies(rule.DecorrelateLateral) {
 		return j
 	}
 	lateral := false
@@ -18,7 +18,7 @@ func (o *optimizer) decorrelateLateral(j *plan.Join, left plan.ColSet) plan.Node
 	if !lateral {
 		return j
 	}
-	right, pulled, ok := o.pullCorrelated(j.Right, left)
+	right, pulled, ok := nz.pullCorrelated(j.Right, left)
 	if !ok {
 		return j
 	}

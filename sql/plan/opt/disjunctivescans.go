@@ -64,7 +64,7 @@ func (o *optimizer) scanEach(n *plan.Scan, conds, sides []expr.Expr, req *reques
 		for _, earlier := range sides[:i] {
 			own = append(own, &expr.IsTruth{Arg: earlier, Want: expr.IsTrue, Not: true})
 		}
-		expected := max(o.tableRows(n.Rel)*o.conjunction(own[:len(own)-i]), 1)
+		expected := max(o.est.tableRows(n.Rel)*o.est.conjunction(own[:len(own)-i]), 1)
 		best := o.choosePath(o.paths(n, own, all), expected, all)
 		if best.bounds == nil {
 			return nil
@@ -85,8 +85,8 @@ func (o *optimizer) scanEach(n *plan.Scan, conds, sides []expr.Expr, req *reques
 
 // listedValues derives lists of values from an OR with too many sides for a scan each. For example, (a, b) IN ((1, 2), (3, 4), ...)
 // implies a IN (1, 3, ...) and b IN (2, 4, ...). cond is the number of the condition, which must still be tested.
-func (o *optimizer) listedValues(rel *plan.Relation, or *expr.BoolOp, cond int) []sarg {
-	if len(or.Args) <= disjunctsMax || len(expr.Conjuncts(or.Args[0])) < 2 || !o.applies(rule.DisjunctiveScans) {
+func (im *indexMatcher) listedValues(rel *plan.Relation, or *expr.BoolOp, cond int) []sarg {
+	if len(or.Args) <= disjunctsMax || len(expr.Conjuncts(or.Args[0])) < 2 || !im.applies(rule.DisjunctiveScans) {
 		return nil
 	}
 	var lists []sarg
@@ -96,8 +96,8 @@ func (o *optimizer) listedValues(rel *plan.Relation, or *expr.BoolOp, cond int) 
 	}
 	seen := map[listed]bool{}
 	for i, side := range or.Args {
-		o.step(100)
-		own := slices.DeleteFunc(o.sargs(rel, expr.Conjuncts(side)), func(s sarg) bool { return s.op != expr.CmpEQ || s.values == nil })
+		im.step(100)
+		own := slices.DeleteFunc(im.sargs(rel, expr.Conjuncts(side)), func(s sarg) bool { return s.op != expr.CmpEQ || s.values == nil })
 		if i == 0 {
 			for _, s := range own {
 				if bestEqual(lists, s.ord) == nil {

@@ -20,29 +20,29 @@ const (
 )
 
 // step counts work for the statement's meter. If the statement has been cancelled, step panics, and Optimize recovers.
-func (o *optimizer) step(n int) {
-	if err := o.cfg.Eval.Step(n); err != nil {
+func (s *search) step(n int) {
+	if err := s.cfg.Eval.Step(n); err != nil {
 		panic(err)
 	}
 }
 
 // countNode is like step, for the planning of one logical node. It also panics if the plan does not fit in memory.
-func (o *optimizer) countNode() {
-	o.step(1000)
-	o.effort.nodes++
-	if ec := o.cfg.Eval; o.effort.nodes%nodesExpensive == 0 && ec != nil && ec.Settings != nil {
-		if err := ec.Room(nodeBytes * int64(o.effort.nodes)); err != nil {
+func (s *search) countNode() {
+	s.step(1000)
+	s.effort.nodes++
+	if ec := s.cfg.Eval; s.effort.nodes%nodesExpensive == 0 && ec != nil && ec.Settings != nil {
+		if err := ec.Room(nodeBytes * int64(s.effort.nodes)); err != nil {
 			panic(err)
 		}
 	}
 }
 
 // secondAttempt returns the result of try, which plans an input again. It returns nil if this would be too expensive.
-func (o *optimizer) secondAttempt(try func() *phys) *phys {
-	if o.effort.nodes >= nodesExpensive && o.effort.attempts > 0 {
+func (s *search) secondAttempt(try func() *phys) *phys {
+	if s.effort.nodes >= nodesExpensive && s.effort.attempts > 0 {
 		return nil
 	}
-	o.effort.attempts++
-	defer func() { o.effort.attempts-- }()
+	s.effort.attempts++
+	defer func() { s.effort.attempts-- }()
 	return try()
 }

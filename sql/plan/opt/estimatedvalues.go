@@ -10,7 +10,7 @@ import (
 // estimated returns the value that an expression has now. Estimates use it for expressions such as now() - interval '1 hour',
 // whose value can be another one when the plan runs. It returns false if the value depends on rows or parameters, or if only the
 // session can compute it. If it depends on parameters, the plan is marked as guessed.
-func (o *optimizer) estimated(e expr.Expr) (types.Datum, bool) {
+func (est *estimator) estimated(e expr.Expr) (types.Datum, bool) {
 	if c, ok := e.(*expr.Const); ok {
 		return c.Value, true
 	}
@@ -18,7 +18,7 @@ func (o *optimizer) estimated(e expr.Expr) (types.Datum, bool) {
 	expr.Walk(e, func(e expr.Expr) bool {
 		switch e := e.(type) {
 		case *expr.Param:
-			known, o.guessed = false, true
+			known, est.guessed = false, true
 		case *expr.ColumnRef, *expr.OuterRef, *expr.Subquery, *expr.CaseOperand:
 			known = false
 		default:
@@ -28,10 +28,10 @@ func (o *optimizer) estimated(e expr.Expr) (types.Datum, bool) {
 		}
 		return known
 	})
-	if !known || !o.applies(rule.EstimatedValues) {
+	if !known || !est.applies(rule.EstimatedValues) {
 		return types.Null, false
 	}
-	d, err := e.Eval(o.cfg.Eval, nil)
+	d, err := e.Eval(est.cfg.Eval, nil)
 	return d, err == nil
 }
 
@@ -40,12 +40,12 @@ const skewed = 10
 
 // guessEqual marks the plan as guessed if a column is compared with a parameter and some of its values are much more or much less
 // common than others.
-func (o *optimizer) guessEqual(id plan.ColID, value expr.Expr) {
-	st, _ := o.column(id)
+func (est *estimator) guessEqual(id plan.ColID, value expr.Expr) {
+	st, _ := est.column(id)
 	if st == nil || len(st.Common) == 0 {
 		return
 	}
 	if average := st.EqualUnknown(); st.Common[0].Freq > skewed*average || st.EqualRarest()*skewed < average {
-		o.estimated(value)
+		est.estimated(value)
 	}
 }

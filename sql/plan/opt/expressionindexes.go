@@ -19,11 +19,11 @@ type indexedExpr struct {
 
 // indexedExprs returns the expressions in the B-tree indexes of a relation by their keys (plan.ExprKey). They are numbered after the
 // relation's columns. It returns nil if there are none.
-func (o *optimizer) indexedExprs(rel *plan.Relation) map[string]indexedExpr {
-	if rel.IndexExprs == nil || !o.applies(rule.ExpressionIndexes) {
+func (est *estimator) indexedExprs(rel *plan.Relation) map[string]indexedExpr {
+	if rel.IndexExprs == nil || !est.applies(rule.ExpressionIndexes) {
 		return nil
 	}
-	if m, ok := o.exprKeys[rel]; ok {
+	if m, ok := est.exprKeys[rel]; ok {
 		return m
 	}
 	var m map[string]indexedExpr
@@ -37,20 +37,20 @@ func (o *optimizer) indexedExprs(rel *plan.Relation) map[string]indexedExpr {
 				if m == nil {
 					m = make(map[string]indexedExpr)
 				}
-				m[key] = indexedExpr{len(rel.Cols) + len(m), x.Columns[i].Type, o.keyStats(rel, &x.Columns[i])}
+				m[key] = indexedExpr{len(rel.Cols) + len(m), x.Columns[i].Type, est.keyStats(rel, &x.Columns[i])}
 			}
 		}
 	}
-	if o.exprKeys == nil {
-		o.exprKeys = make(map[*plan.Relation]map[string]indexedExpr)
+	if est.exprKeys == nil {
+		est.exprKeys = make(map[*plan.Relation]map[string]indexedExpr)
 	}
-	o.exprKeys[rel] = m
+	est.exprKeys[rel] = m
 	return m
 }
 
 // keyOrd returns the number that the search arguments use for the i-th key of an index. It returns false if no condition can use
 // the key.
-func (o *optimizer) keyOrd(rel *plan.Relation, x *catalog.Index, i int) (int, bool) {
+func (im *indexMatcher) keyOrd(rel *plan.Relation, x *catalog.Index, i int) (int, bool) {
 	if x.Columns[i].Expr == nil {
 		return rel.Table.MustOrdinal(x.Columns[i].Num), true
 	}
@@ -58,22 +58,22 @@ func (o *optimizer) keyOrd(rel *plan.Relation, x *catalog.Index, i int) (int, bo
 	if exprs == nil || exprs[i] == nil {
 		return 0, false
 	}
-	e, ok := o.indexedExprs(rel)[plan.ExprKey(stripRelabel(exprs[i]))]
+	e, ok := im.est.indexedExprs(rel)[plan.ExprKey(stripRelabel(exprs[i]))]
 	return e.ord, ok
 }
 
 // isKey reports whether the column id has the values of the index key with the number ord.
-func (o *optimizer) isKey(rel *plan.Relation, ord int, id plan.ColID) bool {
+func (im *indexMatcher) isKey(rel *plan.Relation, ord int, id plan.ColID) bool {
 	if ord < len(rel.Cols) {
 		return rel.Cols[ord] == id
 	}
-	e := o.computed[id]
-	return e != nil && o.indexedExprs(rel)[plan.ExprKey(stripRelabel(e))].ord == ord
+	e := im.computed[id]
+	return e != nil && im.est.indexedExprs(rel)[plan.ExprKey(stripRelabel(e))].ord == ord
 }
 
 // ordersBy reports whether n reads a table with an index that can be ordered by the expression e. The result of e is the column id
 // above n.
-func (o *optimizer) ordersBy(n plan.Node, id plan.ColID, e expr.Expr) bool {
+func (im *indexMatcher) ordersBy(n plan.Node, id plan.ColID, e expr.Expr) bool {
 	if f, ok := n.(*plan.Filter); ok {
 		n = f.Input
 	}
@@ -81,12 +81,12 @@ func (o *optimizer) ordersBy(n plan.Node, id plan.ColID, e expr.Expr) bool {
 	if !ok || s.Rel.Table == nil || s.Rel.Divided() {
 		return false
 	}
-	if _, ok := o.indexedExprs(s.Rel)[plan.ExprKey(stripRelabel(e))]; !ok {
+	if _, ok := im.est.indexedExprs(s.Rel)[plan.ExprKey(stripRelabel(e))]; !ok {
 		return false
 	}
-	if o.computed == nil {
-		o.computed = make(map[plan.ColID]expr.Expr)
+	if im.computed == nil {
+		im.computed = make(map[plan.ColID]expr.Expr)
 	}
-	o.computed[id] = e
+	im.computed[id] = e
 	return true
 }

@@ -19,28 +19,28 @@ type analyzedExpr struct {
 }
 
 // keyStats returns the statistics of an expression in an index of a relation, or nil.
-func (o *optimizer) keyStats(rel *plan.Relation, key *catalog.IndexColumn) *stats.Column {
-	if !o.applies(rule.ExpressionStatistics) {
+func (est *estimator) keyStats(rel *plan.Relation, key *catalog.IndexColumn) *stats.Column {
+	if !est.applies(rule.ExpressionStatistics) {
 		return nil
 	}
-	return o.table(rel.Table.ID).Expression(rel.Table, key)
+	return est.table(rel.Table.ID).Expression(rel.Table, key)
 }
 
 // analyzedExprs returns the indexed expressions with statistics by their keys (plan.ExprKey). Partitions share the ColIDs of their
 // table, so their expressions have the same key.
-func (o *optimizer) analyzedExprs() map[string]*analyzedExpr {
-	if o.analyzed != nil {
-		return o.analyzed
+func (est *estimator) analyzedExprs() map[string]*analyzedExpr {
+	if est.analyzed != nil {
+		return est.analyzed
 	}
-	o.analyzed, o.exprStats = map[string]*analyzedExpr{}, map[plan.ColID]*stats.Table{}
-	for _, rel := range o.md.Relations {
+	est.analyzed, est.exprStats = map[string]*analyzedExpr{}, map[plan.ColID]*stats.Table{}
+	for _, rel := range est.md.Relations {
 		if rel.IndexExprs == nil || rel.Divided() {
 			continue
 		}
 		seen := map[string]bool{}
 		for x := range rel.Table.AllIndexes {
 			for i, e := range rel.IndexExprs[x.ID] {
-				st := o.keyStats(rel, &x.Columns[i])
+				st := est.keyStats(rel, &x.Columns[i])
 				if st == nil || e == nil || expr.IsRowIndependent(e) {
 					continue
 				}
@@ -49,30 +49,30 @@ func (o *optimizer) analyzedExprs() map[string]*analyzedExpr {
 					continue
 				}
 				seen[key] = true
-				if o.analyzed[key] == nil {
-					o.analyzed[key] = &analyzedExpr{}
+				if est.analyzed[key] == nil {
+					est.analyzed[key] = &analyzedExpr{}
 				}
-				part := &stats.Table{Rows: o.rowsOf(rel.Table), Columns: map[catalog.AttNum]*stats.Column{0: st}}
-				o.analyzed[key].parts = append(o.analyzed[key].parts, stats.Part{Table: part, Num: func(catalog.AttNum) catalog.AttNum { return 0 }})
+				part := &stats.Table{Rows: est.rowsOf(rel.Table), Columns: map[catalog.AttNum]*stats.Column{0: st}}
+				est.analyzed[key].parts = append(est.analyzed[key].parts, stats.Part{Table: part, Num: func(catalog.AttNum) catalog.AttNum { return 0 }})
 			}
 		}
 	}
-	return o.analyzed
+	return est.analyzed
 }
 
 // operand returns the column whose statistics describe e. It returns false if e is neither a column nor an indexed expression with
 // statistics. Most functions are not leakproof, so expressions over guarded columns have no statistics.
-func (o *optimizer) operand(e expr.Expr) (*expr.ColumnRef, bool) {
+func (est *estimator) operand(e expr.Expr) (*expr.ColumnRef, bool) {
 	switch e := stripRelabel(e).(type) {
 	case *expr.ColumnRef:
 		return e, true
 	case *expr.Const, *expr.Param:
 		return nil, false
 	}
-	if len(o.analyzedExprs()) == 0 || o.readsGuarded(e) {
+	if len(est.analyzedExprs()) == 0 || est.readsGuarded(e) {
 		return nil, false
 	}
-	a := o.analyzed[plan.ExprKey(stripRelabel(e))]
+	a := est.analyzed[plan.ExprKey(stripRelabel(e))]
 	if a == nil {
 		return nil, false
 	}
@@ -82,8 +82,8 @@ func (o *optimizer) operand(e expr.Expr) (*expr.ColumnRef, bool) {
 		if len(a.parts) > 1 {
 			whole = stats.Merge(0, a.parts, []*catalog.Column{{Type: t}})
 		}
-		id := o.md.NewColumn(plan.Column{Name: "?column?", T: t})
-		a.ref, o.exprStats[id] = o.md.Ref(id), whole
+		id := est.md.NewColumn(plan.Column{Name: "?column?", T: t})
+		a.ref, est.exprStats[id] = est.md.Ref(id), whole
 	}
 	return a.ref, true
 }

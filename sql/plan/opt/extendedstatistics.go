@@ -15,12 +15,12 @@ import (
 
 // tableColumn returns the relation and the number of the column that an expression refers to. The number is 0 if the expression
 // is not a table column.
-func (o *optimizer) tableColumn(e expr.Expr) (*plan.Relation, catalog.AttNum) {
+func (est *estimator) tableColumn(e expr.Expr) (*plan.Relation, catalog.AttNum) {
 	ref, ok := stripRelabel(e).(*expr.ColumnRef)
 	if !ok {
 		return nil, 0
 	}
-	c := &o.md.Columns[ref.Ordinal]
+	c := &est.md.Columns[ref.Ordinal]
 	if c.Rel == nil || c.Rel.Table == nil || c.Ord < 0 {
 		return nil, 0
 	}
@@ -28,14 +28,14 @@ func (o *optimizer) tableColumn(e expr.Expr) (*plan.Relation, catalog.AttNum) {
 }
 
 // knownGroups returns the number of groups for the keys that extended statistics cover. It marks these keys in done.
-func (o *optimizer) knownGroups(keys []plan.Item) (n float64, done map[int]bool) {
-	if !o.applies(rule.ExtendedStatistics) {
+func (est *estimator) knownGroups(keys []plan.Item) (n float64, done map[int]bool) {
+	if !est.applies(rule.ExtendedStatistics) {
 		return 1, nil
 	}
 	n = 1
 	at := map[*plan.Relation]map[catalog.AttNum]int{}
 	for i, k := range keys {
-		if r, num := o.tableColumn(k.Expr); num != 0 {
+		if r, num := est.tableColumn(k.Expr); num != 0 {
 			if at[r] == nil {
 				at[r] = map[catalog.AttNum]int{}
 			}
@@ -43,7 +43,7 @@ func (o *optimizer) knownGroups(keys []plan.Item) (n float64, done map[int]bool)
 		}
 	}
 	for r, have := range at {
-		s := o.relation(r)
+		s := est.relation(r)
 		for s != nil && len(have) > 1 {
 			best := -1
 			for i, g := range s.Groups {
@@ -73,8 +73,8 @@ func covered[V any](columns []catalog.AttNum, have map[catalog.AttNum]V) bool {
 
 // dependent finds the conditions of the form column = value that depend on others in es, according to CREATE STATISTICS. It
 // returns their selectivities among the rows that satisfy the other conditions, by index in es.
-func (o *optimizer) dependent(es []expr.Expr) map[int]float64 {
-	if !o.applies(rule.ExtendedStatistics) {
+func (est *estimator) dependent(es []expr.Expr) map[int]float64 {
+	if !est.applies(rule.ExtendedStatistics) {
 		return nil
 	}
 	type equal struct {
@@ -87,10 +87,10 @@ func (o *optimizer) dependent(es []expr.Expr) map[int]float64 {
 		if !ok || c.Op == nil || c.Op.Compare != expr.CmpEQ {
 			continue
 		}
-		r, num := o.tableColumn(c.Args[0])
+		r, num := est.tableColumn(c.Args[0])
 		other := c.Args[1]
 		if num == 0 {
-			r, num = o.tableColumn(c.Args[1])
+			r, num = est.tableColumn(c.Args[1])
 			other = c.Args[0]
 		}
 		if num == 0 || !expr.IsRowIndependent(other) || len(r.Table.Statistics) == 0 {
@@ -99,11 +99,11 @@ func (o *optimizer) dependent(es []expr.Expr) map[int]float64 {
 		if at[r] == nil {
 			at[r] = map[catalog.AttNum]equal{}
 		}
-		at[r][num] = equal{i, o.callSelectivity(c)}
+		at[r][num] = equal{i, est.callSelectivity(c)}
 	}
 	var out map[int]float64
 	for r, have := range at {
-		s := o.relation(r)
+		s := est.relation(r)
 		for s != nil && len(have) > 1 {
 			best := -1
 			for i, d := range s.Dependencies {

@@ -215,19 +215,19 @@ func (o *optimizer) planAggregate(n *plan.Aggregate, having []expr.Expr, req *re
 		rows = float64(max(len(n.Sets), 1))
 	case order != nil:
 		node.Strategy = plan.AggSorted
-		rows = o.groups(n.Keys, b.Rows)
+		rows = o.est.groups(n.Keys, b.Rows)
 		startup = b.Startup
 		order = order.renamed(n.Keys)
 	default:
 		node.Strategy = plan.AggHashed
-		rows = o.groups(n.Keys, b.Rows) * float64(max(len(n.Sets), 1))
+		rows = o.est.groups(n.Keys, b.Rows) * float64(max(len(n.Sets), 1))
 		total += b.Rows * costHashBuild
 		startup = total
 	}
 	node.PhysBase = o.baseOf(cols, rows, startup, total)
 	if len(having) > 0 {
 		node.Having = o.lowerAll(having, layoutOf(cols))
-		node.Rows = max(math.Round(rows*o.conjunction(having)), 1)
+		node.Rows = max(math.Round(rows*o.est.conjunction(having)), 1)
 	}
 	return &phys{node: node, order: order}
 }
@@ -243,7 +243,7 @@ func (o *optimizer) orderedScan(n plan.Node, order []plan.SortKey) bool {
 			if !x.State.Readable() || x.Predicate != nil {
 				continue
 			}
-			if ok, _ := o.matchOrder(n.Rel, x, &path{fixed: map[int]bool{}}, order); ok {
+			if ok, _ := o.indexes.matchOrder(n.Rel, x, &path{fixed: map[int]bool{}}, order); ok {
 				return true
 			}
 		}

@@ -12,7 +12,7 @@ const decorrelateRows = 200
 
 // allAtOnce reports whether it is cheaper to compute a correlated aggregate over n for all groups at once than for each outer
 // row. Computing it for each outer row is cheaper if there are few outer rows, or if an index finds their groups.
-func (o *optimizer) allAtOnce(n plan.Node, outer plan.ColSet, rows float64) bool {
+func (nz *normalizer) allAtOnce(n plan.Node, outer plan.ColSet, rows float64) bool {
 	if rows < decorrelateRows {
 		return false
 	}
@@ -21,18 +21,18 @@ func (o *optimizer) allAtOnce(n plan.Node, outer plan.ColSet, rows float64) bool
 		return true
 	}
 	var keys []sarg
-	for _, s := range o.sargs(l.scan.Rel, l.conds) {
+	for _, s := range nz.indexes.sargs(l.scan.Rel, l.conds) {
 		if s.op == expr.CmpEQ && len(s.values) == 1 && mentions(s.values[0], outer) {
 			keys = append(keys, s)
 		}
 	}
-	table := o.tableRows(l.scan.Rel)
+	table := nz.est.tableRows(l.scan.Rel)
 	all := table * (costScanRow + costHashBuild + 2*costCond)
 	for x := range l.scan.Rel.Table.AllIndexes {
 		if !x.State.Readable() || x.Predicate != nil {
 			continue
 		}
-		if p := o.matchIndex(l.scan.Rel, x, keys); p != nil && p.bounds != nil {
+		if p := nz.indexes.matchIndex(l.scan.Rel, x, keys); p != nil && p.bounds != nil {
 			perRow := costScanRow
 			if x != &l.scan.Rel.Table.Primary {
 				perRow += costBatchRead
@@ -46,7 +46,7 @@ func (o *optimizer) allAtOnce(n plan.Node, outer plan.ColSet, rows float64) bool
 }
 
 // scalarJoins replaces correlated scalar aggregates in conditions by left joins with a grouped aggregate.
-func (o *optimizer) scalarJoins(in plan.Node, conds []expr.Expr) ([]expr.Expr, plan.Node) {
+func (nz *normalizer) scalarJoins(in plan.Node, conds []expr.Expr) ([]expr.Expr, plan.Node) {
 	out := make([]expr.Expr, len(conds))
 	var plain []expr.Expr
 	for _, c := range conds {
@@ -57,27 +57,27 @@ func (o *optimizer) scalarJoins(in plan.Node, conds []expr.Expr) ([]expr.Expr, p
 	rows := -1.0
 	for i, c := range conds {
 		if rows < 0 && hasSubquery(c) {
-			rows = o.estimateRows(filter(in, plain))
+			rows = nz.est.estimateRows(filter(in, plain))
 		}
-		out[i], in = o.scalarJoin(c, in, rows)
+		out[i], in = nz.scalarJoin(c, in, rows)
 	}
 	return out, in
 }
 
-func (o *optimizer) scalarJoinItems(items []plan.Item, in plan.Node) ([]plan.Item, plan.Node) {
+func (nz *normalizer) scalarJoinItems(items []plan.Item, in plan.Node) ([]plan.Item, plan.Node) {
 	out := make([]plan.Item, len(items))
 	for i, it := range items {
 		out[i].ID = it.ID
 		rows := 0.0
 		if hasSubquery(it.Expr) {
-			rows = o.estimateRows(in)
+			rows = nz.est.estimateRows(in)
 		}
-		out[i].Expr, in = o.scalarJoin(it.Expr, in, rows)
+		out[i].Expr, in = nz.scalarJoin(it.Expr, in, rows)
 	}
 	return out, in
 }
 
-func (o *optimizer) scalarJoin(e expr.Expr, in plan.Node, rows float64) (expr.Expr, plan.Node) {
+func (nz *normalizer) scalarJoin(e expr.Expr, in plan.Node, rows float64) (expr.Expr, plan.Node) {
 	if !hasSubquery(e) {
 		return e, in
 	}
@@ -86,7 +86,7 @@ func (o *optimizer) scalarJoin(e expr.Expr, in plan.Node, rows float64) (expr.Ex
 		if !ok || s.Kind != expr.SubScalar {
 			return e
 		}
-		x, j := o.groupSubquery(s, in, rows)
+		x, j := nz.groupSubquery(s, in, rows)
 		if j == nil {
 			return e
 		}
@@ -97,8 +97,8 @@ func (o *optimizer) scalarJoin(e expr.Expr, in plan.Node, rows float64) (expr.Ex
 }
 
 // groupSubquery turns (SELECT f(agg) FROM x WHERE x.k = outer.k) into a left join with x grouped by k.
-func (o *optimizer) groupSubquery(s *expr.Subquery, in plan.Node, rows float64) (expr.Expr, plan.Node) {
-	if !o.applies(rule.GroupSubqueries) {
+func (nz *normalizer) groupSubquery(s *expr.Subquery, in plan.Node, rows float64) (expr.Expr, plan.Node) {
+	if !nz.applies(rule.GroupSubqueries) {
 		return nil, nil
 	}
 	sp := s.Plan.(*plan.Subplan)
@@ -131,7 +131,7 @@ func (o *optimizer) groupSubquery(s *expr.Subquery, in plan.Node, rows float64) 
 			empty[a.ID] = expr.NewConst(a.Call.Call.T, d)
 		}
 	}
-	if !o.allAtOnce(agg.Input, left, rows) {
+	if !nz.allAtOnce(agg.Input, left, rows) {
 		return nil, nil
 	}
 	bad := false
@@ -145,7 +145,7 @@ func (o *optimizer) groupSubquery(s *expr.Subquery, in plan.Node, rows float64) 
 	if bad || value == nil || volatile(value) || hasSubquery(value) {
 		return nil, nil
 	}
-	right, pulled, ok := o.pullCorrelated(agg.Input, left)
+	right, pulled, ok := nz.pullCorrelated(agg.Input, left)
 	if !ok || len(pulled) == 0 {
 		return nil, nil
 	}
@@ -168,10 +168,10 @@ func (o *optimizer) groupSubquery(s *expr.Subquery, in plan.Node, rows float64) 
 		if ref, ok := c.Args[k].(*expr.ColumnRef); ok {
 			id = plan.ColID(ref.Ordinal)
 		} else {
-			id = o.md.NewColumn(plan.Column{Name: "?column?", T: c.Args[k].Type()})
+			id = nz.md.NewColumn(plan.Column{Name: "?column?", T: c.Args[k].Type()})
 		}
 		args := []expr.Expr{c.Args[0], c.Args[1]}
-		args[k] = o.md.Ref(id)
+		args[k] = nz.md.Ref(id)
 		on = append(on, c.WithChildren(args))
 		dup := false
 		for _, have := range grouped.Keys {
@@ -183,7 +183,7 @@ func (o *optimizer) groupSubquery(s *expr.Subquery, in plan.Node, rows float64) 
 	}
 	value = plan.Substitute(value, func(id plan.ColID) expr.Expr {
 		if e := empty[id]; e != nil {
-			return &expr.Coalesce{Args: []expr.Expr{o.md.Ref(id), e}, T: e.Type()}
+			return &expr.Coalesce{Args: []expr.Expr{nz.md.Ref(id), e}, T: e.Type()}
 		}
 		return nil
 	})

@@ -8,8 +8,8 @@ import (
 
 // impliedConditions derives conditions on the right side of a left join from conditions on the left side. If the join compares
 // two columns for equality, a condition on one also applies to the other.
-func (o *optimizer) impliedConditions(toLeft, on []expr.Expr, left, right plan.ColSet) []expr.Expr {
-	if !o.applies(rule.ImpliedConditions) {
+func (nz *normalizer) impliedConditions(toLeft, on []expr.Expr, left, right plan.ColSet) []expr.Expr {
+	if !nz.applies(rule.ImpliedConditions) {
 		return nil
 	}
 	var out []expr.Expr
@@ -28,7 +28,7 @@ func (o *optimizer) impliedConditions(toLeft, on []expr.Expr, left, right plan.C
 			if id, ok := constraint(k); ok && id == a {
 				out = append(out, plan.Substitute(k, func(x plan.ColID) expr.Expr {
 					if x == a {
-						return o.md.Ref(b)
+						return nz.md.Ref(b)
 					}
 					return nil
 				}))

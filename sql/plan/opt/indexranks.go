@@ -37,7 +37,7 @@ func (o *optimizer) indexRanks(input plan.Node, items []plan.Item, req *request,
 		return usual, items
 	}
 	for x := range s.Rel.Table.AllIndexes {
-		if !inverted.HasPositions(x) || !x.State.Readable() || x.Predicate != nil && !o.impliesPredicate(s.Rel, x, conds) {
+		if !inverted.HasPositions(x) || !x.State.Readable() || x.Predicate != nil && !o.indexes.impliesPredicate(s.Rel, x, conds) {
 			continue
 		}
 		if p, ranked := o.searchWithExcerpts(s, x, conds, items, req); p != nil && p.cost() <= usual.cost() {
@@ -62,8 +62,8 @@ func (o *optimizer) searchWithExcerpts(s *plan.Scan, x *catalog.Index, conds []e
 	if len(r.queries) == 0 {
 		return nil, nil
 	}
-	tableRows := o.tableRows(s.Rel)
-	rows := max(tableRows*o.conjunction(conds), 1)
+	tableRows := o.est.tableRows(s.Rel)
+	rows := max(tableRows*o.est.conjunction(conds), 1)
 	conds, items = slices.Clone(conds), slices.Clone(items)
 	for _, i := range others {
 		conds[i] = expr.Transform(conds[i], r.fromExcerpt)

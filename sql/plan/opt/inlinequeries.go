@@ -9,7 +9,7 @@ import (
 
 // inlineQueries removes calls such as to_tsquery('cat') from the FROM clause below a projection or an aggregation, and replaces
 // their columns by the calls. A join with such a call is the usual way to name the query of a full-text search.
-func (o *optimizer) inlineQueries(n plan.Node) plan.Node {
+func (nz *normalizer) inlineQueries(n plan.Node) plan.Node {
 	switch n.(type) {
 	case *plan.Project, *plan.Aggregate:
 	default:
@@ -17,7 +17,7 @@ func (o *optimizer) inlineQueries(n plan.Node) plan.Node {
 	}
 	for {
 		in, query := withoutQuery(n.Inputs()[0])
-		if query == nil || !o.applies(rule.InlineQueries) {
+		if query == nil || !nz.applies(rule.InlineQueries) {
 			return n
 		}
 		n = plan.SubstituteNode(plan.WithInputs(n, []plan.Node{in}), func(id plan.ColID) expr.Expr {

@@ -7,20 +7,20 @@ import (
 )
 
 // inlineWith returns the query for a reference to a WITH query, or nil if the WITH query has to run separately.
-func (o *optimizer) inlineWith(n *plan.CTEScan) plan.Node {
+func (nz *normalizer) inlineWith(n *plan.CTEScan) plan.Node {
 	c := n.CTE
 	if c.Rec != nil || c.Modifies {
 		return nil
 	}
 	// A correlated query cannot run separately.
 	correlated := len(plan.FreeColumns(c.Plan)) > 0
-	if !correlated && (c.Refs != 1 || c.Materialize == 1 || anyVolatile(c.Plan) || !o.applies(rule.InlineWith)) {
+	if !correlated && (c.Refs != 1 || c.Materialize == 1 || anyVolatile(c.Plan) || !nz.applies(rule.InlineWith)) {
 		return nil
 	}
-	o.countNode() // each reference to a correlated query becomes a copy
+	nz.countNode() // each reference to a correlated query becomes a copy
 	p := &plan.Project{Input: c.Plan}
 	for i, id := range n.Cols {
-		p.Items = append(p.Items, plan.Item{ID: id, Expr: o.md.Ref(c.Cols[i])})
+		p.Items = append(p.Items, plan.Item{ID: id, Expr: nz.md.Ref(c.Cols[i])})
 	}
 	return p
 }

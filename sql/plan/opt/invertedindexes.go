@@ -39,7 +39,7 @@ func (o *optimizer) invertedPath(m *keyMatcher, conds []expr.Expr, read plan.Col
 		return nil
 	}
 	p.covering = p.bounds.Answered != nil && m.covers((&request{cols: read}).with(tested...).cols)
-	p.sel = o.conjunction(served)
+	p.sel = o.est.conjunction(served)
 	p.rows = max(tableRows*p.sel, 1)
 	perRow := costScanRow + p.filterCost(conds)
 	if !p.covering {

@@ -21,7 +21,7 @@ type joining struct {
 }
 
 func (o *optimizer) newJoining(kind plan.JoinKind, l, r *phys, on []expr.Expr, need plan.ColSet) *joining {
-	j := &joining{kind: kind, on: on, need: need, rows: joinRows(kind, l.rows(), r.rows(), o.conjunction(on))}
+	j := &joining{kind: kind, on: on, need: need, rows: joinRows(kind, l.rows(), r.rows(), o.est.conjunction(on))}
 	j.equiKeys(l, r)
 	return j
 }
@@ -181,14 +181,14 @@ func oneAtMost(n plan.PhysNode) bool {
 
 // keysPerBatch estimates the number of keys that are looked up for this number of left rows. Equal keys in a batch are looked up
 // once.
-func (o *optimizer) keysPerBatch(rows float64, keys []expr.Expr) float64 {
+func (est *estimator) keysPerBatch(rows float64, keys []expr.Expr) float64 {
 	distinct := 1.0
 	for _, k := range keys {
 		ref, ok := k.(*expr.ColumnRef)
 		if !ok {
 			return rows
 		}
-		distinct *= o.distinct(plan.ColID(ref.Ordinal), rows)
+		distinct *= est.distinct(plan.ColID(ref.Ordinal), rows)
 	}
 	batch := min(rows, types.BatchSize)
 	return rows / batch * min(batch, distinct*(1-math.Exp(-batch/distinct)))

@@ -119,7 +119,7 @@ func (o *optimizer) planJoin(n *plan.Join, req *request) []*phys {
 	if lateral {
 		return []*phys{o.joinInOrder(connectedOrder(leaves, conds), conds, need)}
 	}
-	conds = toLeaves(leaves, o.splitDisjunctions(leaves, conds))
+	conds = toLeaves(leaves, o.est.splitDisjunctions(leaves, conds))
 	return o.orderGroup(leaves, conds, need, req)
 }
 
@@ -170,10 +170,10 @@ func (o *optimizer) orderGroup(leaves []*leaf, conds []expr.Expr, need plan.ColS
 	goal := &goal{o: o, order: req.order, keys: req.keys, partners: g.partners(), fraction: 1}
 	rows := 1.0
 	for _, l := range leaves {
-		o.noteNarrowed(l)
-		rows *= o.estimateRows(l.node)
+		o.est.noteNarrowed(l)
+		rows *= o.est.estimateRows(l.node)
 	}
-	rows *= o.conjunction(conds)
+	rows *= o.est.conjunction(conds)
 	if req.limit > 0 {
 		goal.fraction = min(req.limit/max(rows, 1), 1)
 	}
@@ -189,7 +189,7 @@ func (o *optimizer) orderGroup(leaves []*leaf, conds []expr.Expr, need plan.ColS
 		if order := orderOf(req.order, l.cols, conds); order != nil {
 			r.order = order
 			if goal.fraction < 1 {
-				r.limit = max(goal.fraction*o.estimateRows(l.node), 1)
+				r.limit = max(goal.fraction*o.est.estimateRows(l.node), 1)
 			}
 			for _, k := range order {
 				r.cols.Add(k.ID)
@@ -314,7 +314,7 @@ func (o *optimizer) lateralJoin(kind plan.JoinKind, l *phys, right plan.Node, rr
 	node.On = o.lowerAll(on, concat(l.cols(), r.cols()))
 	cols, pos := outColumns(kind, l, r.cols(), need)
 	node.Out = pos
-	rows := joinRows(kind, l.rows(), r.rows(), o.conjunction(on))
+	rows := joinRows(kind, l.rows(), r.rows(), o.est.conjunction(on))
 	node.PhysBase = o.baseOf(cols, rows, l.base().Startup, l.cost()+l.rows()*runCost(r.node))
 	return &phys{node: node, order: keptOrder(kind, l, nil, nil)}
 }
@@ -349,12 +349,12 @@ func (o *optimizer) planBinary(n *plan.Join, req *request) []*phys {
 		}
 	}
 	ll, rl := newLeaf(n.Left), newLeaf(n.Right)
-	o.noteNarrowed(ll)
-	o.noteNarrowed(rl)
+	o.est.noteNarrowed(ll)
+	o.est.noteNarrowed(rl)
 	lreq, rreq := o.leafRequest(ll, need), o.leafRequest(rl, need)
 	goal := &goal{o: o, order: req.order, keys: req.keys, fraction: 1}
-	left := o.estimateRows(n.Left)
-	rows := joinRows(n.Kind, left, o.estimateRows(n.Right), o.conjunction(n.On))
+	left := o.est.estimateRows(n.Left)
+	rows := joinRows(n.Kind, left, o.est.estimateRows(n.Right), o.est.conjunction(n.On))
 	if req.limit > 0 {
 		goal.fraction = min(req.limit/rows, 1)
 	}

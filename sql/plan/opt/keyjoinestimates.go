@@ -9,8 +9,8 @@ import (
 // keyJoins finds equalities between two tables that together cover a key of one of them. Each row of the other table then matches
 // at most one row. The product of the individual selectivities would be far too small. keyJoins returns the selectivity of these
 // equalities and marks them in done.
-func (o *optimizer) keyJoins(es []expr.Expr) (sel float64, done map[int]bool) {
-	if !o.applies(rule.KeyJoinEstimates) {
+func (est *estimator) keyJoins(es []expr.Expr) (sel float64, done map[int]bool) {
+	if !est.applies(rule.KeyJoinEstimates) {
 		return 1, nil
 	}
 	type pair struct{ key, other *plan.Relation }
@@ -26,7 +26,7 @@ func (o *optimizer) keyJoins(es []expr.Expr) (sel float64, done map[int]bool) {
 		if !lok || !rok {
 			continue
 		}
-		lc, rc := &o.md.Columns[l.Ordinal], &o.md.Columns[r.Ordinal]
+		lc, rc := &est.md.Columns[l.Ordinal], &est.md.Columns[r.Ordinal]
 		if lc.Rel == nil || rc.Rel == nil || lc.Rel == rc.Rel || lc.Ord < 0 || rc.Ord < 0 {
 			continue
 		}
@@ -71,7 +71,7 @@ func (o *optimizer) keyJoins(es []expr.Expr) (sel float64, done map[int]bool) {
 			for _, i := range conds {
 				done[i] = true
 			}
-			sel /= max(o.tableRows(p.key), 1)
+			sel /= max(est.tableRows(p.key), 1)
 		}
 	}
 	return sel, done

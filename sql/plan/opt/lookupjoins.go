@@ -31,7 +31,7 @@ func (o *optimizer) lookups(l *phys, rl *leaf, on []expr.Expr, need plan.ColSet)
 	t := rel.Table
 	conds := append(append([]expr.Expr(nil), on...), rl.conds...)
 	var ss []sarg
-	for _, s := range o.sargs(rel, conds) {
+	for _, s := range o.indexes.sargs(rel, conds) {
 		if s.op == expr.CmpEQ && len(s.values) == 1 && !s.isNull {
 			ss = append(ss, s)
 		}
@@ -39,10 +39,10 @@ func (o *optimizer) lookups(l *phys, rl *leaf, on []expr.Expr, need plan.ColSet)
 	if len(ss) == 0 {
 		return nil
 	}
-	ways := []*path{o.matchCtid(t, ss)}
+	ways := []*path{o.indexes.matchCtid(t, ss)}
 	for x := range t.AllIndexes {
-		if x.State.Readable() && (x.Predicate == nil || o.impliesPredicate(rel, x, conds)) {
-			ways = append(ways, o.matchIndex(rel, x, ss))
+		if x.State.Readable() && (x.Predicate == nil || o.indexes.impliesPredicate(rel, x, conds)) {
+			ways = append(ways, o.indexes.matchIndex(rel, x, ss))
 		}
 	}
 	var out []*lookup
@@ -80,7 +80,7 @@ func (o *optimizer) lookups(l *phys, rl *leaf, on []expr.Expr, need plan.ColSet)
 func (o *optimizer) lookupJoin(a *alternatives, j *joining, l *phys, rl *leaf, w *lookup, late []expr.Expr) {
 	rel := rl.scan.Rel
 	t := rel.Table
-	each := max(o.tableRows(rel)*w.sel, j.rows/max(l.rows(), 1), 0.1)
+	each := max(o.est.tableRows(rel)*w.sel, j.rows/max(l.rows(), 1), 0.1)
 	if w.unique {
 		each = min(each, 1)
 	}
@@ -92,7 +92,7 @@ func (o *optimizer) lookupJoin(a *alternatives, j *joining, l *phys, rl *leaf, w
 		perRow += costBatchRead
 	}
 	startup := l.base().Startup
-	cost := l.cost() + costLookup + o.keysPerBatch(l.rows(), w.keys)*(perKey+each*perRow) + j.rows*costOutRow
+	cost := l.cost() + costLookup + o.est.keysPerBatch(l.rows(), w.keys)*(perKey+each*perRow) + j.rows*costOutRow
 	if o.cfg.Disable.NestLoop {
 		cost += costDisabled
 	}

@@ -83,7 +83,7 @@ func (o *optimizer) lowerSubquery(s *expr.Subquery, lay layout) expr.Expr {
 	sp := s.Plan.(*plan.Subplan)
 	root := sp.Root
 	if !sp.Normal {
-		root = o.normalize(root, nil)
+		root = o.rules.normalize(root, nil)
 	}
 	o.outer = append(o.outer, lay)
 	req := &request{cols: plan.SetOf(sp.Cols)}

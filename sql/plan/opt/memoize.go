@@ -49,12 +49,12 @@ func (o *optimizer) misses(columns []plan.ColID, calls float64) float64 {
 		if rel == nil {
 			return 0.5
 		}
-		calls = o.tableRows(rel)
+		calls = o.est.tableRows(rel)
 	}
 	values := 1.0
 	for _, id := range columns {
 		if _, ok := outerRow[id]; ok { // ignore columns of outer levels, which change less often
-			values *= o.distinct(id, calls)
+			values *= o.est.distinct(id, calls)
 		}
 	}
 	return min(values/calls, 1)

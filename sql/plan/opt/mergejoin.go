@@ -102,7 +102,7 @@ func (o *optimizer) mergeJoin(a *alternatives, j *joining, l, r *phys, keys []me
 		rest = append(rest, j.rest...)
 	}
 	if len(rest) > 0 {
-		cost += l.rows() * r.rows() * o.conjunction(used) * (costOutRow + costCond*float64(len(rest)))
+		cost += l.rows() * r.rows() * o.est.conjunction(used) * (costOutRow + costCond*float64(len(rest)))
 	}
 	if o.cfg.Disable.MergeJoin {
 		cost += costDisabled

@@ -7,8 +7,8 @@ import (
 )
 
 // mergeProjections combines a projection with those directly below it, unless an expression would then be evaluated more often.
-func (o *optimizer) mergeProjections(p *plan.Project) plan.Node {
-	if !o.applies(rule.MergeProjections) {
+func (nz *normalizer) mergeProjections(p *plan.Project) plan.Node {
+	if !nz.applies(rule.MergeProjections) {
 		return p
 	}
 	for {

@@ -9,8 +9,8 @@ import (
 // noteNarrowed records the fraction of a column's distinct values that remain after the conditions of a leaf. Joins on the column
 // use it for their estimate. Otherwise a restriction that transitiveConditions has copied to the other side of an equality
 // would count twice.
-func (o *optimizer) noteNarrowed(l *leaf) {
-	if l.scan == nil || !o.applies(rule.NarrowedColumns) {
+func (est *estimator) noteNarrowed(l *leaf) {
+	if l.scan == nil || !est.applies(rule.NarrowedColumns) {
 		return
 	}
 	for i, c := range l.conds {
@@ -18,8 +18,8 @@ func (o *optimizer) noteNarrowed(l *leaf) {
 		if !ok {
 			continue
 		}
-		if o.narrow == nil {
-			o.narrow = make(map[plan.ColID]float64)
+		if est.narrow == nil {
+			est.narrow = make(map[plan.ColID]float64)
 		}
 		// Estimate all conditions on the column together, because two bounds make a range.
 		own := []expr.Expr{c}
@@ -28,6 +28,6 @@ func (o *optimizer) noteNarrowed(l *leaf) {
 				own = append(own, d)
 			}
 		}
-		o.narrow[id] = o.conjunction(own)
+		est.narrow[id] = est.conjunction(own)
 	}
 }

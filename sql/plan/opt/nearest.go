@@ -39,7 +39,7 @@ func (o *optimizer) planNearest(input plan.Node, req *request, exact *phys, coun
 	if near == nil || !near.isIndexed(near.scan.Rel) || anyVolatile(input) {
 		return exact
 	}
-	scanned := o.tableRows(near.scan.Rel) * o.conjunction(near.conds)
+	scanned := o.est.tableRows(near.scan.Rel) * o.est.conjunction(near.conds)
 	near.rows = req.limit * max(scanned/exact.rows(), 1)
 
 	outer := o.nearest
@@ -124,13 +124,13 @@ func (o *optimizer) nearestPath(rel *plan.Relation, conds []expr.Expr, other *pa
 	}
 	least := other.cost + sortCost(rows) + rows*near.rowCost
 	for x := range rel.Table.AllIndexes {
-		if !near.isServedBy(rel, x) || x.Predicate != nil && !o.impliesPredicate(rel, x, conds) {
+		if !near.isServedBy(rel, x) || x.Predicate != nil && !o.indexes.impliesPredicate(rel, x, conds) {
 			continue
 		}
 		// A candidate may have changed, so the scan tests all conditions. Those of the predicate remove few rows.
-		sel := o.conjunction(conds)
+		sel := o.est.conjunction(conds)
 		if x.Predicate != nil {
-			sel = min(sel/o.conjunction(expr.Conjuncts(rel.IndexPredicates[x.ID])), 1)
+			sel = min(sel/o.est.conjunction(expr.Conjuncts(rel.IndexPredicates[x.ID])), 1)
 		}
 		p := &path{index: x, rows: near.rows / max(sel, 1e-9), bounds: &plan.Bounds{Near: &plan.Near{Distance: near.distance, Query: near.query}}}
 		p.startup = costGraphSearch + p.rows*costCandidate

@@ -11,35 +11,35 @@ import (
 
 // normalize rewrites a logical tree and pushes conds down as far as possible. The result has the same columns, and only rows that
 // satisfy conds.
-func (o *optimizer) normalize(n plan.Node, conds []expr.Expr) plan.Node {
-	o.step(100)
-	conds = o.split(conds)
-	if len(conds) > 0 && !o.pushesDown(n) {
-		return filter(o.normalize(n, nil), conds)
+func (nz *normalizer) normalize(n plan.Node, conds []expr.Expr) plan.Node {
+	nz.step(100)
+	conds = nz.split(conds)
+	if len(conds) > 0 && !nz.pushesDown(n) {
+		return filter(nz.normalize(n, nil), conds)
 	}
-	switch n := o.inlineQueries(n).(type) {
+	switch n := nz.inlineQueries(n).(type) {
 	case *plan.Filter:
 		if n.Barrier {
-			return o.normalizeBarrier(n, conds)
+			return nz.normalizeBarrier(n, conds)
 		}
-		return o.normalizeFilter(n, conds)
+		return nz.normalizeFilter(n, conds)
 	case *plan.Project:
-		return o.normalizeProject(n, conds)
+		return nz.normalizeProject(n, conds)
 	case *plan.Join:
-		return o.normalizeJoin(n, conds)
+		return nz.normalizeJoin(n, conds)
 	case *plan.Aggregate:
-		return o.normalizeAggregate(n, conds)
+		return nz.normalizeAggregate(n, conds)
 	case *plan.SetOp:
-		return o.normalizeSetOp(n, conds)
+		return nz.normalizeSetOp(n, conds)
 	case *plan.Sort:
 		c := *n
-		c.Input = o.normalize(n.Input, conds)
+		c.Input = nz.normalize(n.Input, conds)
 		return &c
 	case *plan.Distinct:
 		on := plan.SetOf(n.On)
 		below, above := partition(conds, func(e expr.Expr) bool { return within(e, on, n.Input) })
 		c := *n
-		c.Input = o.normalize(n.Input, below)
+		c.Input = nz.normalize(n.Input, below)
 		return filter(&c, above)
 	case *plan.ProjectSet:
 		own := plan.ColSet{}
@@ -47,8 +47,8 @@ func (o *optimizer) normalize(n plan.Node, conds []expr.Expr) plan.Node {
 			own.Add(it.Cols...)
 		}
 		below, above := partition(conds, func(e expr.Expr) bool { return !mentions(e, own) })
-		c := plan.MapExprs(n, o.fold, true).(*plan.ProjectSet)
-		c.Input = o.normalize(n.Input, below)
+		c := plan.MapExprs(n, nz.fold, true).(*plan.ProjectSet)
+		c.Input = nz.normalize(n.Input, below)
 		return filter(c, above)
 	case *plan.Window:
 		// A condition on the PARTITION BY columns removes complete partitions, so it can be tested below the window functions.
@@ -59,18 +59,18 @@ func (o *optimizer) normalize(n plan.Node, conds []expr.Expr) plan.Node {
 			}
 		}
 		below, above := partition(conds, func(e expr.Expr) bool { return within(e, part, n) })
-		c := plan.MapExprs(n, o.fold, true).(*plan.Window)
-		c.Input = o.normalize(n.Input, below)
+		c := plan.MapExprs(n, nz.fold, true).(*plan.Window)
+		c.Input = nz.normalize(n.Input, below)
 		return filter(c, above)
 	case *plan.LockRows:
 		// Test conditions before locking, to avoid locking rows that are dropped later.
 		below, above := partition(conds, func(e expr.Expr) bool { return !volatile(e) && !hasSubquery(e) })
 		c := *n
-		c.Input = o.normalize(n.Input, below)
+		c.Input = nz.normalize(n.Input, below)
 		return filter(&c, above)
 	case *plan.CTEScan:
-		if in := o.inlineWith(n); in != nil {
-			return o.normalize(in, conds)
+		if in := nz.inlineWith(n); in != nil {
+			return nz.normalize(in, conds)
 		}
 		return filter(n, conds)
 	}
@@ -78,16 +78,16 @@ func (o *optimizer) normalize(n plan.Node, conds []expr.Expr) plan.Node {
 	if len(in) > 0 {
 		out := make([]plan.Node, len(in))
 		for i := range in {
-			out[i] = o.normalize(in[i], nil)
+			out[i] = nz.normalize(in[i], nil)
 		}
 		n = plan.WithInputs(n, out)
 	}
-	return filter(plan.MapExprs(n, o.fold, true), conds)
+	return filter(plan.MapExprs(n, nz.fold, true), conds)
 }
 
 // fold evaluates constant expressions, also in subqueries. If that fails, the statement fails only if the final plan needs the
 // value (see lower).
-func (o *optimizer) fold(e expr.Expr) expr.Expr {
+func (nz *normalizer) fold(e expr.Expr) expr.Expr {
 	e = expr.Transform(e, func(e expr.Expr) expr.Expr {
 		s, ok := e.(*expr.Subquery)
 		if !ok {
@@ -98,35 +98,35 @@ func (o *optimizer) fold(e expr.Expr) expr.Expr {
 			return e
 		}
 		c := *s
-		c.Plan = &plan.Subplan{Root: o.normalize(sp.Root, nil), Cols: sp.Cols, Normal: true}
+		c.Plan = &plan.Subplan{Root: nz.normalize(sp.Root, nil), Cols: sp.Cols, Normal: true}
 		if c.Test != nil {
-			c.Test = o.fold(c.Test)
+			c.Test = nz.fold(c.Test)
 		}
 		return &c
 	})
-	e, failed := expr.Fold(o.cfg.Eval, e)
+	e, failed := expr.Fold(nz.cfg.Eval, e)
 	if failed {
-		if err := o.cfg.Eval.Canceled(); err != nil {
+		if err := nz.cfg.Eval.Canceled(); err != nil {
 			panic(sqlstate.From(err)) // Optimize recovers
 		}
 	}
-	o.constantsFail = o.constantsFail || failed
+	nz.constantsFail = nz.constantsFail || failed
 	return e
 }
 
 // split folds conditions, splits conjunctions and drops conditions that are always true.
-func (o *optimizer) split(conds []expr.Expr) []expr.Expr {
+func (nz *normalizer) split(conds []expr.Expr) []expr.Expr {
 	var out []expr.Expr
 	for _, c := range conds {
-		for _, e := range expr.Conjuncts(o.dateComparisons(o.fold(c))) {
+		for _, e := range expr.Conjuncts(nz.dateComparisons(nz.fold(c))) {
 			if k, ok := e.(*expr.Const); ok && k.Value.Bool() {
 				continue
 			}
 			if b, ok := e.(*expr.BoolOp); ok && b.Op == expr.And {
-				out = append(out, o.split(b.Args)...)
+				out = append(out, nz.split(b.Args)...)
 				continue
 			}
-			if r := o.commonConjuncts(e); r != nil {
+			if r := nz.commonConjuncts(e); r != nil {
 				out = append(out, r...)
 				continue
 			}
@@ -201,20 +201,20 @@ func within(e expr.Expr, cols plan.ColSet, n plan.Node) bool {
 	return ok
 }
 
-func (o *optimizer) normalizeFilter(n *plan.Filter, conds []expr.Expr) plan.Node {
+func (nz *normalizer) normalizeFilter(n *plan.Filter, conds []expr.Expr) plan.Node {
 	// Put the conditions from above last. They may fail for rows that the conditions of a view exclude.
-	all := append(o.split(n.Conds), conds...)
+	all := append(nz.split(n.Conds), conds...)
 	in := n.Input
 	var rest []expr.Expr
 	for _, c := range all {
-		if j := o.unnestSubquery(in, c); j != nil {
+		if j := nz.unnestSubquery(in, c); j != nil {
 			in = j
 			continue
 		}
 		rest = append(rest, c)
 	}
-	rest, in = o.scalarJoins(in, rest)
-	return o.normalize(in, rest)
+	rest, in = nz.scalarJoins(in, rest)
+	return nz.normalize(in, rest)
 }
 
 func hasSubquery(e expr.Expr) bool {
@@ -228,15 +228,15 @@ func hasSubquery(e expr.Expr) bool {
 	return found
 }
 
-func (o *optimizer) normalizeJoin(n *plan.Join, conds []expr.Expr) plan.Node {
+func (nz *normalizer) normalizeJoin(n *plan.Join, conds []expr.Expr) plan.Node {
 	if n.Kind == plan.RightJoin {
 		c := *n
 		c.Kind, c.Left, c.Right = plan.LeftJoin, n.Right, n.Left
-		return o.normalizeJoin(&c, conds)
+		return nz.normalizeJoin(&c, conds)
 	}
-	n = o.reduceOuterJoin(n, conds)
+	n = nz.reduceOuterJoin(n, conds)
 	left, right := plan.SetOf(n.Left.Columns(nil)), plan.SetOf(n.Right.Columns(nil))
-	on := o.split(n.On)
+	on := nz.split(n.On)
 	kind := n.Kind
 	out := &plan.Join{Kind: kind, NullAware: n.NullAware}
 	var above, toLeft, toRight []expr.Expr
@@ -244,7 +244,7 @@ func (o *optimizer) normalizeJoin(n *plan.Join, conds []expr.Expr) plan.Node {
 	switch kind {
 	case plan.InnerJoin:
 		all := append(on, conds...)
-		all = append(all, o.transitiveConditions(all)...)
+		all = append(all, nz.transitiveConditions(all)...)
 		for _, e := range all {
 			switch {
 			case volatile(e):
@@ -274,7 +274,7 @@ func (o *optimizer) normalizeJoin(n *plan.Join, conds []expr.Expr) plan.Node {
 				out.On = append(out.On, e)
 			}
 		}
-		toRight = append(toRight, o.impliedConditions(toLeft, out.On, left, right)...)
+		toRight = append(toRight, nz.impliedConditions(toLeft, out.On, left, right)...)
 	case plan.FullJoin:
 		out.On, above = on, conds
 	case plan.SemiJoin:
@@ -299,11 +299,11 @@ func (o *optimizer) normalizeJoin(n *plan.Join, conds []expr.Expr) plan.Node {
 			}
 		}
 	}
-	out.Left = o.normalize(n.Left, toLeft)
-	out.Right = o.normalize(n.Right, toRight)
+	out.Left = nz.normalize(n.Left, toLeft)
+	out.Right = nz.normalize(n.Right, toRight)
 	var res plan.Node = out
 	if kind == plan.InnerJoin || kind == plan.LeftJoin {
-		res = o.decorrelateLateral(out, left)
+		res = nz.decorrelateLateral(out, left)
 	}
 	return filter(res, above)
 }

@@ -37,51 +37,30 @@ const costDisabled = 1e10
 
 // optimizer is the state of planning one statement.
 type optimizer struct {
-	cfg  *Config
-	md   *plan.Metadata
+	*search
+	est     *estimator
+	indexes *indexMatcher
+	rules   *normalizer
+
 	ctes map[int]*plan.PCTE
 	// cteList has the values of ctes in the order of their definition or first use.
 	cteList []*plan.PCTE
 	cteRows map[int]float64
-	// cteEstimates has the results of estimateRows for WITH queries.
-	cteEstimates map[*plan.CTE]float64
-	effort       effort
 	// skipsLocked is the value for plan.Physical.SkipsLocked.
 	skipsLocked bool
 	// singles counts the FROM items that singleRows has replaced by a CTE with a single row. Their IDs are -1, -2, ....
 	singles int
-	// residual has the remaining selectivity of an OR after splitDisjunctions has derived conditions on single tables from it.
-	residual map[expr.Expr]float64
-	// narrow has the fraction of a column's distinct values that remain after a condition (see noteNarrowed).
-	narrow map[plan.ColID]float64
 	// keyColumns has the columns for merge join keys that are expressions. The input is sorted by these columns.
 	keyColumns map[expr.Expr]plan.ColID
-	// computed has the expressions of columns for ordersBy.
-	computed map[plan.ColID]expr.Expr
 	// nearest is set while planNearest plans the input of a sort.
 	nearest *nearest
 	// unlocked says that the statement does not lock rows while it reads them.
 	unlocked bool
-	// guessed is the value for plan.Physical.Guessed.
-	guessed bool
-	// exprKeys has the results of indexedExprs.
-	exprKeys map[*plan.Relation]map[string]indexedExpr
 	// outer are the layouts of the outer rows of a subquery or lateral item, the nearest last.
 	outer []layout
 	nodes int
-	// partitionedStats has the statistics of partitioned tables, which are computed from those of their partitions.
-	partitionedStats map[catalog.ID]*stats.Table
-	// inheritedStats has the statistics of relations whose table has descendants, by Relation.ID.
-	inheritedStats map[int]*stats.Table
-	// analyzed has the result of analyzedExprs. exprStats has the statistics of the columns that stand for these expressions.
-	analyzed  map[string]*analyzedExpr
-	exprStats map[plan.ColID]*stats.Table
-	// guarded has the relations whose columns pass a filter with a Barrier.
-	guarded map[*plan.Relation]bool
-	// constantsFail says that evaluating a constant expression has failed. failure is the error of the first such expression that
-	// is part of the plan.
-	constantsFail bool
-	failure       error
+	// failure is the error of the first constant expression that has failed and is part of the plan.
+	failure error
 	// reads counts the nodes of the physical plan that read each table.
 	reads map[catalog.ID]int
 	// uses has the tables that the statement locks or changes.
@@ -89,7 +68,7 @@ type optimizer struct {
 }
 
 // applies reports whether a rule is enabled.
-func (o *optimizer) applies(r rule.Rule) bool { return !o.cfg.DisabledRules.Has(r) }
+func (s *search) applies(r rule.Rule) bool { return !s.cfg.DisabledRules.Has(r) }
 
 // Optimize returns the physical plan for a bound statement. It returns an error with SQLSTATE 0A000 for an unsupported feature.
 // An inconsistent plan is a bug. It gives the error XX000 rather than a panic, so that the node keeps running.
@@ -105,9 +84,7 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 			panic(e)
 		}
 	}()
-	o := &optimizer{cfg: cfg, md: l.Meta, ctes: make(map[int]*plan.PCTE), cteRows: make(map[int]float64),
-		cteEstimates: make(map[*plan.CTE]float64),
-		unlocked:     l.ReadOnly || l.Kind == plan.KindUpdate || l.Kind == plan.KindDelete}
+	o := newOptimizer(cfg, l)
 	p = &plan.Physical{Kind: l.Kind, Result: l.Result, Params: l.Params, Relations: l.Relations, ReadOnly: l.ReadOnly, AsOf: l.AsOf,
 		CallsMayWrite: l.CallsMayWrite, CurrentRows: l.CurrentRows, Reversible: l.Reversible}
 	for _, r := range l.Relations {
@@ -119,9 +96,9 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 		}
 	}
 	for _, r := range l.Meta.Relations {
-		o.noteWhole(r)
+		o.est.noteWhole(r)
 	}
-	root := o.normalize(l.Root, nil)
+	root := o.rules.normalize(l.Root, nil)
 	// Run data-modifying WITH queries first, in the order of the statement, even if their rows are not read.
 	for _, c := range l.Meta.CTEs {
 		if c.Modifies {
@@ -147,7 +124,7 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 		}
 		p.Uses[i] = mode
 	}
-	p.Subqueries, p.Failure, p.Guessed = l.Meta.Subqueries, cmp.Or(o.failure, l.Meta.Failure), o.guessed || l.Meta.NeedsParams
+	p.Subqueries, p.Failure, p.Guessed = l.Meta.Subqueries, cmp.Or(o.failure, l.Meta.Failure), o.est.guessed || l.Meta.NeedsParams
 	p.NeedsParams = l.Meta.NeedsParams
 	return p, nil
 }
@@ -274,3 +251,73 @@ func asksSession(t *types.T) bool {
 
 // Plan is a physical plan.
 type Plan = plan.Physical
+
+// search has what all parts of the optimizer share while it plans one statement.
+type search struct {
+	cfg    *Config
+	md     *plan.Metadata
+	effort effort
+	// constantsFail says that evaluating a constant expression has failed.
+	constantsFail bool
+}
+
+// estimator estimates numbers of rows and distinct values from statistics. It builds no plan nodes.
+type estimator struct {
+	*search
+	// cteEstimates has the results of estimateRows for WITH queries.
+	cteEstimates map[*plan.CTE]float64
+	// residual has the remaining selectivity of an OR after splitDisjunctions has derived conditions on single tables from it.
+	residual map[expr.Expr]float64
+	// narrow has the fraction of a column's distinct values that remain after a condition (see noteNarrowed).
+	narrow map[plan.ColID]float64
+	// guessed is the value for plan.Physical.Guessed.
+	guessed bool
+	// exprKeys has the results of indexedExprs.
+	exprKeys map[*plan.Relation]map[string]indexedExpr
+	// partitionedStats has the statistics of partitioned tables, which are computed from those of their partitions.
+	partitionedStats map[catalog.ID]*stats.Table
+	// inheritedStats has the statistics of relations whose table has descendants, by Relation.ID.
+	inheritedStats map[int]*stats.Table
+	// analyzed has the result of analyzedExprs. exprStats has the statistics of the columns that stand for these expressions.
+	analyzed map[string]*analyzedExpr
+	// guarded has the relations whose columns pass a filter with a Barrier.
+	guarded   map[*plan.Relation]bool
+	exprStats map[plan.ColID]*stats.Table
+}
+
+// indexMatcher finds out which conditions and orders an index can serve.
+type indexMatcher struct {
+	*search
+	est *estimator
+	// computed has the expressions of columns for ordersBy.
+	computed map[plan.ColID]expr.Expr
+}
+
+// normalizer applies the rules that rewrite a logical plan into an equivalent one.
+type normalizer struct {
+	*search
+	est     *estimator
+	indexes *indexMatcher
+}
+
+// newOptimizer returns an optimizer for a statement. All its parts share one allocation.
+func newOptimizer(cfg *Config, l *plan.Logical) *optimizer {
+	all := new(struct {
+		optimizer optimizer
+		search    search
+		est       estimator
+		indexes   indexMatcher
+		rules     normalizer
+	})
+	s := &all.search
+	*s = search{cfg: cfg, md: l.Meta}
+	all.est = estimator{search: s, cteEstimates: make(map[*plan.CTE]float64)}
+	all.indexes = indexMatcher{search: s, est: &all.est}
+	all.rules = normalizer{search: s, est: &all.est, indexes: &all.indexes}
+	all.optimizer = optimizer{
+		search: s, est: &all.est, indexes: &all.indexes, rules: &all.rules,
+		ctes: make(map[int]*plan.PCTE), cteRows: make(map[int]float64),
+		unlocked: l.ReadOnly || l.Kind == plan.KindUpdate || l.Kind == plan.KindDelete,
+	}
+	return &all.optimizer
+}

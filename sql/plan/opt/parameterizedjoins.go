@@ -25,7 +25,7 @@ func (o *optimizer) parameterizedJoin(n *plan.Join, l *phys, rl *leaf, right flo
 		l.rows() > parameterizedRows || o.cfg.Disable.NestLoop || anyVolatile(n.Right) || slices.ContainsFunc(n.On, hasSubquery) {
 		return nil
 	}
-	node := o.normalize(n.Right, n.On)
+	node := o.rules.normalize(n.Right, n.On)
 	req := &request{cols: plan.ColSet{}}
 	if n.Kind == plan.SemiJoin || n.Kind == plan.AntiJoin {
 		node = &plan.Limit{Input: node, Count: expr.NewConst(types.Int8, types.NewInt(1))}

@@ -10,9 +10,9 @@ import (
 // impliesPredicate reports whether the conditions imply the predicate of a partial index. This is so if each conjunct of the
 // predicate is implied by one of the conditions (plan.Implies). A conjunct IS NOT NULL is also implied by a condition that
 // rejects NULL.
-func (o *optimizer) impliesPredicate(rel *plan.Relation, x *catalog.Index, conds []expr.Expr) bool {
+func (im *indexMatcher) impliesPredicate(rel *plan.Relation, x *catalog.Index, conds []expr.Expr) bool {
 	pred := rel.IndexPredicates[x.ID]
-	if pred == nil || !o.applies(rule.PartialIndexes) {
+	if pred == nil || !im.applies(rule.PartialIndexes) {
 		return false
 	}
 	for _, p := range expr.Conjuncts(pred) {

@@ -124,34 +124,34 @@ func (o *optimizer) planPartitions(n *plan.Scan, conds []expr.Expr, req *request
 }
 
 // noteWhole computes the statistics of a relation that is divided into other relations.
-func (o *optimizer) noteWhole(rel *plan.Relation) {
-	if o.cfg.Stats == nil || rel.Table == nil || len(rel.Partitions) == 0 {
+func (est *estimator) noteWhole(rel *plan.Relation) {
+	if est.cfg.Stats == nil || rel.Table == nil || len(rel.Partitions) == 0 {
 		return
 	}
 	if rel.Inherited() {
-		if o.inheritedStats == nil {
-			o.inheritedStats = make(map[int]*stats.Table)
+		if est.inheritedStats == nil {
+			est.inheritedStats = make(map[int]*stats.Table)
 		}
-		o.inheritedStats[rel.ID] = o.mergeStats(rel)
+		est.inheritedStats[rel.ID] = est.mergeStats(rel)
 		return
 	}
-	if _, done := o.partitionedStats[rel.Table.ID]; done {
+	if _, done := est.partitionedStats[rel.Table.ID]; done {
 		return
 	}
-	if o.partitionedStats == nil {
-		o.partitionedStats = make(map[catalog.ID]*stats.Table)
+	if est.partitionedStats == nil {
+		est.partitionedStats = make(map[catalog.ID]*stats.Table)
 	}
 	for _, p := range rel.Partitions {
-		o.noteWhole(p)
+		est.noteWhole(p)
 	}
-	o.partitionedStats[rel.Table.ID] = o.mergeStats(rel)
+	est.partitionedStats[rel.Table.ID] = est.mergeStats(rel)
 }
 
 // mergeStats combines the statistics of a relation's Partitions.
-func (o *optimizer) mergeStats(rel *plan.Relation) *stats.Table {
+func (est *estimator) mergeStats(rel *plan.Relation) *stats.Table {
 	var parts []stats.Part
 	for _, p := range rel.Partitions {
-		st := o.table(p.Table.ID)
+		st := est.table(p.Table.ID)
 		if st == nil {
 			st = &stats.Table{} // the partition is probably new and has few rows
 		}

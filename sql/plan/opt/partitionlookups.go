@@ -28,7 +28,7 @@ func (o *optimizer) partitionLookup(j *joining, l *phys, rl *leaf) *phys {
 		in, _ := rel.Table.InPartitionKey(rel.Table.Columns[s.ord].Num)
 		return in
 	}
-	if !slices.ContainsFunc(o.sargs(rel, j.on), helps) {
+	if !slices.ContainsFunc(o.indexes.sargs(rel, j.on), helps) {
 		return nil
 	}
 	right := &plan.Filter{Input: rl.whole, Conds: append(slices.Clone(j.on), rl.conds...)}

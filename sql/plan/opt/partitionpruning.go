@@ -15,7 +15,7 @@ func (o *optimizer) partitionConds(rel *plan.Relation, conds []expr.Expr) []plan
 		return nil
 	}
 	var out []plan.PruneCond
-	ss := o.sargs(rel, conds)
+	ss := o.indexes.sargs(rel, conds)
 	for i, k := range rel.PartitionKeys {
 		if ref, ok := k.(*expr.ColumnRef); ok {
 			ord := slices.Index(rel.Cols, plan.ColID(ref.Ordinal))

@@ -10,8 +10,8 @@ import (
 
 // patternSargs returns the search arguments for a condition that matches a column with a pattern. cond is the index of the
 // condition.
-func (o *optimizer) patternSargs(match *expr.Call, ord, cond int, t *types.T) []sarg {
-	if !o.applies(rule.PatternBounds) {
+func (im *indexMatcher) patternSargs(match *expr.Call, ord, cond int, t *types.T) []sarg {
+	if !im.applies(rule.PatternBounds) {
 		return nil
 	}
 	switch match.Op.Strategy() {

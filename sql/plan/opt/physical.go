@@ -163,8 +163,8 @@ func (o *optimizer) planScan(n *plan.Scan, conds []expr.Expr, req *request) *phy
 		return o.planPartitions(n, conds, req)
 	}
 	ps := o.paths(n, conds, req)
-	sel := o.conjunction(conds)
-	rows := max(o.tableRows(n.Rel)*sel, 1)
+	sel := o.est.conjunction(conds)
+	rows := max(o.est.tableRows(n.Rel)*sel, 1)
 	best := o.choosePath(ps, rows, req)
 	if p, found := o.nearestPath(n.Rel, conds, best, rows); p != nil {
 		return o.scanPath(n, conds, p, found, req)
@@ -216,7 +216,7 @@ func (o *optimizer) scanPath(n *plan.Scan, conds []expr.Expr, p *path, rows floa
 	late := 0.0 // fraction of the rows for which subqueries run
 	if !allCheap(filter) {
 		early, queries := partition(filter, cheap)
-		filter, late = append(early, queries...), o.conjunction(early)
+		filter, late = append(early, queries...), o.est.conjunction(early)
 	}
 	for id := range req.cols {
 		filterCols.Add(id)
@@ -303,10 +303,10 @@ func (o *optimizer) planVirtual(n *plan.Scan, conds []expr.Expr, need plan.ColSe
 	node := &plan.PVirtualScan{Rel: n.Rel.Source, Alias: n.Rel.Alias}
 	cols, ords := o.scanCols(n.Rel, need)
 	node.Ords = ords
-	rows := max(o.tableRows(n.Rel)*o.conjunction(conds), 1)
+	rows := max(o.est.tableRows(n.Rel)*o.est.conjunction(conds), 1)
 	cost := 20.0
 	if v, ok := n.Rel.Source.(*catalog.Virtual); ok {
-		for _, s := range o.sargs(n.Rel, conds) {
+		for _, s := range o.indexes.sargs(n.Rel, conds) {
 			for _, k := range v.Keys {
 				if s.ord == k && s.op == expr.CmpEQ && len(s.values) > 0 && node.Values == nil {
 					node.LookupOrd, node.Values = s.ord, o.lowerAll(s.values, layout{})
@@ -332,7 +332,7 @@ func (o *optimizer) planFilter(n *plan.Filter, req *request) *phys {
 		return o.planAggregate(in, n.Conds, req)
 	}
 	sub := req.with(n.Conds...)
-	sub.limit /= max(o.conjunction(n.Conds), 0.001)
+	sub.limit /= max(o.est.conjunction(n.Conds), 0.001)
 	return o.filterPhys(o.plan(n.Input, sub), n.Conds)
 }
 
@@ -346,9 +346,9 @@ func (o *optimizer) filterPhys(in *phys, conds []expr.Expr) *phys {
 	node.Conds = o.lowerAll(append(early, late...), in.layout())
 	cost := b.Total + in.rows()*testCost(node.Conds[:len(early)])
 	if len(late) > 0 {
-		cost += in.rows() * o.conjunction(early) * testCost(node.Conds[len(early):])
+		cost += in.rows() * o.est.conjunction(early) * testCost(node.Conds[len(early):])
 	}
-	node.PhysBase = o.baseOf(in.cols(), in.rows()*o.conjunction(conds), b.Startup, cost)
+	node.PhysBase = o.baseOf(in.cols(), in.rows()*o.est.conjunction(conds), b.Startup, cost)
 	return &phys{node: node, order: in.order}
 }
 
@@ -366,7 +366,7 @@ func (o *optimizer) planProject(n *plan.Project, req *request) *phys {
 	for _, it := range n.Items {
 		if ref, ok := it.Expr.(*expr.ColumnRef); ok {
 			pass[it.ID], back[plan.ColID(ref.Ordinal)] = plan.ColID(ref.Ordinal), it.ID
-		} else if slices.ContainsFunc(req.order, func(k plan.SortKey) bool { return k.ID == it.ID }) && o.ordersBy(n.Input, it.ID, it.Expr) {
+		} else if slices.ContainsFunc(req.order, func(k plan.SortKey) bool { return k.ID == it.ID }) && o.indexes.ordersBy(n.Input, it.ID, it.Expr) {
 			pass[it.ID], back[it.ID] = it.ID, it.ID
 		}
 	}
@@ -547,7 +547,7 @@ func (o *optimizer) planDistinct(n *plan.Distinct, req *request) *phys {
 	}
 	node.Sorted = in.order.grouping(o.dropDependentKeys(on)) != nil
 	b := in.base()
-	node.PhysBase = o.baseOf(in.cols(), o.groups(keys, b.Rows), b.Startup, b.Total+b.Rows*costHashBuild)
+	node.PhysBase = o.baseOf(in.cols(), o.est.groups(keys, b.Rows), b.Startup, b.Total+b.Rows*costHashBuild)
 	return &phys{node: node, order: in.order}
 }
 
@@ -797,7 +797,7 @@ func (o *optimizer) planCTE(c *plan.CTE) *plan.PCTE {
 }
 
 func (o *optimizer) arrangeCTE(n plan.Node, cols []plan.ColID) *phys {
-	n = o.normalize(n, nil)
+	n = o.rules.normalize(n, nil)
 	if len(cols) == 0 {
 		return o.plan(n, &request{cols: plan.ColSet{}})
 	}

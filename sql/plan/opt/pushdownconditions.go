@@ -8,12 +8,12 @@ import (
 
 // pushesDown reports whether conditions on the result of n may be tested below it. Each function in this file pushes conditions
 // below one kind of node.
-func (o *optimizer) pushesDown(n plan.Node) bool {
+func (nz *normalizer) pushesDown(n plan.Node) bool {
 	switch n.(type) {
 	case *plan.Filter, *plan.Join, *plan.CTEScan, *plan.Scan:
 		return true
 	}
-	return o.applies(rule.PushDownConditions)
+	return nz.applies(rule.PushDownConditions)
 }
 
 // maxSubstituted is the number of nodes that may replace the columns of a condition. Without a limit, a condition would double in
@@ -34,7 +34,7 @@ func staysSmall(e expr.Expr, items map[plan.ColID]expr.Expr) bool {
 	return size <= maxSubstituted
 }
 
-func (o *optimizer) normalizeProject(n *plan.Project, conds []expr.Expr) plan.Node {
+func (nz *normalizer) normalizeProject(n *plan.Project, conds []expr.Expr) plan.Node {
 	items := make(map[plan.ColID]expr.Expr, len(n.Items))
 	for _, it := range n.Items {
 		items[it.ID] = it.Expr
@@ -55,14 +55,14 @@ func (o *optimizer) normalizeProject(n *plan.Project, conds []expr.Expr) plan.No
 	}
 	c := &plan.Project{Input: n.Input, Items: make([]plan.Item, len(n.Items))}
 	for i, it := range n.Items {
-		c.Items[i] = plan.Item{ID: it.ID, Expr: o.fold(it.Expr)}
+		c.Items[i] = plan.Item{ID: it.ID, Expr: nz.fold(it.Expr)}
 	}
-	c.Items, c.Input = o.scalarJoinItems(c.Items, c.Input)
-	c.Input = o.normalize(c.Input, below)
-	return filter(o.mergeProjections(c), above)
+	c.Items, c.Input = nz.scalarJoinItems(c.Items, c.Input)
+	c.Input = nz.normalize(c.Input, below)
+	return filter(nz.mergeProjections(c), above)
 }
 
-func (o *optimizer) normalizeAggregate(n *plan.Aggregate, conds []expr.Expr) plan.Node {
+func (nz *normalizer) normalizeAggregate(n *plan.Aggregate, conds []expr.Expr) plan.Node {
 	keys := make(map[plan.ColID]expr.Expr)
 	if n.Sets == nil {
 		for _, k := range n.Keys {
@@ -87,12 +87,12 @@ func (o *optimizer) normalizeAggregate(n *plan.Aggregate, conds []expr.Expr) pla
 	for i, e := range below {
 		below[i] = plan.Substitute(e, func(id plan.ColID) expr.Expr { return keys[id] })
 	}
-	c := plan.MapExprs(n, o.fold, true).(*plan.Aggregate)
-	c.Input = o.normalize(n.Input, below)
+	c := plan.MapExprs(n, nz.fold, true).(*plan.Aggregate)
+	c.Input = nz.normalize(n.Input, below)
 	return filter(c, above)
 }
 
-func (o *optimizer) normalizeSetOp(n *plan.SetOp, conds []expr.Expr) plan.Node {
+func (nz *normalizer) normalizeSetOp(n *plan.SetOp, conds []expr.Expr) plan.Node {
 	side := func(cols []plan.ColID) func(plan.ColID) expr.Expr {
 		m := make(map[plan.ColID]plan.ColID, len(cols))
 		for i, c := range n.Cols {
@@ -100,7 +100,7 @@ func (o *optimizer) normalizeSetOp(n *plan.SetOp, conds []expr.Expr) plan.Node {
 		}
 		return func(id plan.ColID) expr.Expr {
 			if r, ok := m[id]; ok {
-				return o.md.Ref(r)
+				return nz.md.Ref(r)
 			}
 			return nil
 		}
@@ -112,7 +112,7 @@ func (o *optimizer) normalizeSetOp(n *plan.SetOp, conds []expr.Expr) plan.Node {
 		r = append(r, plan.Substitute(e, side(n.RightCols)))
 	}
 	c := *n
-	c.Left = o.normalize(n.Left, l)
-	c.Right = o.normalize(n.Right, r)
+	c.Left = nz.normalize(n.Left, l)
+	c.Right = nz.normalize(n.Right, r)
 	return filter(&c, above)
 }

@@ -56,21 +56,21 @@ func (o *optimizer) rangePaths(scan *plan.Scan, x *catalog.Index, conds []expr.E
 func (o *optimizer) rangePath(rel *plan.Relation, x *catalog.Index, group []int, conds []expr.Expr, ss []sarg, at int, k plan.KeyCond) *path {
 	// The descent does not count as start-up cost. Otherwise a LIMIT would favour a scan of the table, which reads all rows if none
 	// matches. That is the usual result when an application checks whether a period is free.
-	p := &path{index: x, served: map[int]bool{at: true}, covering: x == &rel.Table.Primary, sel: o.selectivity(conds[at]), startup: costSeek}
+	p := &path{index: x, served: map[int]bool{at: true}, covering: x == &rel.Table.Primary, sel: o.est.selectivity(conds[at]), startup: costSeek}
 	all := &plan.KeyCond{}
 	for _, i := range group {
-		ord, ok := o.keyOrd(rel, x, i)
+		ord, ok := o.indexes.keyOrd(rel, x, i)
 		eq := bestEqual(ss, ord)
 		if !ok || eq == nil || len(eq.values) != 1 {
 			return nil
 		}
 		all.Parts = append(all.Parts, plan.KeyCond{Column: i, Op: "=", Value: eq.values[0]})
 		p.served[eq.cond] = true
-		p.sel *= o.ordSel(rel, ord, eq, 1)
+		p.sel *= o.est.ordSel(rel, ord, eq, 1)
 	}
 	all.Parts = append(all.Parts, k)
 	p.bounds = &plan.Bounds{Keys: all, Rechecks: len(p.served)}
-	p.rows = max(o.tableRows(rel)*p.sel, 1)
+	p.rows = max(o.est.tableRows(rel)*p.sel, 1)
 	seeks := costDescent
 	if k.Op == "<<" || k.Op == "<<=" {
 		seeks = costSeek // the subnetworks are a single span

@@ -10,8 +10,8 @@ import (
 
 // reduceOuterJoin turns an outer join into an inner join, or a full join into a left join, if the conditions above it reject
 // unmatched rows. An unmatched row has NULL in all columns of the other side.
-func (o *optimizer) reduceOuterJoin(n *plan.Join, conds []expr.Expr) *plan.Join {
-	if n.Kind != plan.LeftJoin && n.Kind != plan.FullJoin || !o.applies(rule.ReduceOuterJoins) {
+func (nz *normalizer) reduceOuterJoin(n *plan.Join, conds []expr.Expr) *plan.Join {
+	if n.Kind != plan.LeftJoin && n.Kind != plan.FullJoin || !nz.applies(rule.ReduceOuterJoins) {
 		return n
 	}
 	left, right := plan.SetOf(n.Left.Columns(nil)), plan.SetOf(n.Right.Columns(nil))

@@ -21,29 +21,29 @@ const (
 	selNull    = 0.005
 )
 
-func (o *optimizer) table(id catalog.ID) *stats.Table {
-	if o.cfg.Stats == nil {
+func (est *estimator) table(id catalog.ID) *stats.Table {
+	if est.cfg.Stats == nil {
 		return nil
 	}
-	if whole, ok := o.partitionedStats[id]; ok {
+	if whole, ok := est.partitionedStats[id]; ok {
 		return whole
 	}
-	return o.cfg.Stats(id)
+	return est.cfg.Stats(id)
 }
 
 // relation returns the statistics of all rows that a relation has.
-func (o *optimizer) relation(r *plan.Relation) *stats.Table {
-	if all, ok := o.inheritedStats[r.ID]; ok {
+func (est *estimator) relation(r *plan.Relation) *stats.Table {
+	if all, ok := est.inheritedStats[r.ID]; ok {
 		return all
 	}
-	return o.table(r.Table.ID)
+	return est.table(r.Table.ID)
 }
 
-func (o *optimizer) tableRows(r *plan.Relation) float64 {
+func (est *estimator) tableRows(r *plan.Relation) float64 {
 	if r.Table == nil {
 		return 200
 	}
-	if s := o.relation(r); s != nil && s.Rows >= 1 {
+	if s := est.relation(r); s != nil && s.Rows >= 1 {
 		return s.Rows
 	}
 	// An empty table will probably be filled soon.
@@ -51,15 +51,15 @@ func (o *optimizer) tableRows(r *plan.Relation) float64 {
 }
 
 // column returns the statistics of a column and the number of rows of its table.
-func (o *optimizer) column(id plan.ColID) (*stats.Column, float64) {
-	if s := o.exprStats[id]; s != nil {
+func (est *estimator) column(id plan.ColID) (*stats.Column, float64) {
+	if s := est.exprStats[id]; s != nil {
 		return s.Columns[0], s.Rows
 	}
-	c := &o.md.Columns[id]
+	c := &est.md.Columns[id]
 	if c.Rel == nil || c.Rel.Table == nil || c.Ord < 0 {
 		return nil, 0
 	}
-	s := o.relation(c.Rel)
+	s := est.relation(c.Rel)
 	if s == nil {
 		return nil, defaultRows
 	}
@@ -67,14 +67,14 @@ func (o *optimizer) column(id plan.ColID) (*stats.Column, float64) {
 }
 
 // distinct estimates the number of distinct values of a column among rows.
-func (o *optimizer) distinct(id plan.ColID, rows float64) float64 {
-	st, tableRows := o.column(id)
+func (est *estimator) distinct(id plan.ColID, rows float64) float64 {
+	st, tableRows := est.column(id)
 	if st != nil {
 		return min(max(st.Distinct, 1), rows)
 	}
-	c := &o.md.Columns[id]
+	c := &est.md.Columns[id]
 	if tableRows > 0 && c.Rel.Table != nil {
-		if o.uniqueColumn(c) {
+		if est.uniqueColumn(c) {
 			return min(tableRows, max(rows, 1))
 		}
 	}
@@ -85,16 +85,16 @@ func (o *optimizer) distinct(id plan.ColID, rows float64) float64 {
 }
 
 // joined estimates the number of distinct values of a join column in the rows that satisfy the other conditions on this column.
-func (o *optimizer) joined(id plan.ColID) float64 {
-	d := o.distinct(id, math.Inf(1))
-	if share, ok := o.narrow[id]; ok {
+func (est *estimator) joined(id plan.ColID) float64 {
+	d := est.distinct(id, math.Inf(1))
+	if share, ok := est.narrow[id]; ok {
 		d *= share
 	}
 	return d
 }
 
 // uniqueColumn reports whether a column alone is a unique key.
-func (o *optimizer) uniqueColumn(c *plan.Column) bool {
+func (est *estimator) uniqueColumn(c *plan.Column) bool {
 	t := c.Rel.Table
 	for x := range t.AllIndexes {
 		if x.Unique && len(x.Columns) == 1 && x.Predicate == nil && x.State.Readable() && x.Columns[0].Expr == nil && t.MustOrdinal(x.Columns[0].Num) == c.Ord {
@@ -105,8 +105,8 @@ func (o *optimizer) uniqueColumn(c *plan.Column) bool {
 }
 
 // selectivity estimates the fraction of rows that satisfy a condition.
-func (o *optimizer) selectivity(e expr.Expr) float64 {
-	if s, ok := o.residual[e]; ok {
+func (est *estimator) selectivity(e expr.Expr) float64 {
+	if s, ok := est.residual[e]; ok {
 		return s
 	}
 	switch e := e.(type) {
@@ -118,22 +118,22 @@ func (o *optimizer) selectivity(e expr.Expr) float64 {
 	case *expr.BoolOp:
 		switch e.Op {
 		case expr.And:
-			return o.conjunction(e.Args)
+			return est.conjunction(e.Args)
 		case expr.Or:
 			none := 1.0
 			for _, a := range e.Args {
-				none *= 1 - o.selectivity(a)
+				none *= 1 - est.selectivity(a)
 			}
 			return 1 - none
 		}
-		return 1 - o.selectivity(e.Args[0])
+		return 1 - est.selectivity(e.Args[0])
 	case *expr.IsNull:
 		s := selNull
-		if ref, ok := o.operand(e.Arg); ok {
-			if st, _ := o.column(plan.ColID(ref.Ordinal)); st != nil {
+		if ref, ok := est.operand(e.Arg); ok {
+			if st, _ := est.column(plan.ColID(ref.Ordinal)); st != nil {
 				s = st.NullFrac
 			}
-			if o.md.Columns[ref.Ordinal].NotNull {
+			if est.md.Columns[ref.Ordinal].NotNull {
 				s = 0
 			}
 		}
@@ -142,17 +142,17 @@ func (o *optimizer) selectivity(e expr.Expr) float64 {
 		}
 		return s
 	case *expr.ColumnRef:
-		if st, _ := o.column(plan.ColID(e.Ordinal)); st != nil {
+		if st, _ := est.column(plan.ColID(e.Ordinal)); st != nil {
 			return st.Equal(types.True)
 		}
 		return selOther
 	case *expr.Call:
-		return o.callSelectivity(e)
+		return est.callSelectivity(e)
 	case *expr.InList:
 		s := 0.0
-		if ref, ok := o.operand(e.Arg); ok {
+		if ref, ok := est.operand(e.Arg); ok {
 			for _, d := range e.List {
-				s += o.equalSel(plan.ColID(ref.Ordinal), d, true)
+				s += est.equalSel(plan.ColID(ref.Ordinal), d, true)
 			}
 		} else {
 			s = selEqual * float64(len(e.List))
@@ -173,8 +173,8 @@ func (o *optimizer) selectivity(e expr.Expr) float64 {
 		each := selOther
 		if e.Op.Compare == expr.CmpEQ {
 			each = selEqual
-			if ref, ok := o.operand(e.Left); ok {
-				each = o.equalSel(plan.ColID(ref.Ordinal), types.Null, false)
+			if ref, ok := est.operand(e.Left); ok {
+				each = est.equalSel(plan.ColID(ref.Ordinal), types.Null, false)
 			}
 		}
 		if e.All {
@@ -185,48 +185,48 @@ func (o *optimizer) selectivity(e expr.Expr) float64 {
 	return selOther
 }
 
-func (o *optimizer) equalSel(id plan.ColID, v types.Datum, known bool) float64 {
-	st, rows := o.column(id)
+func (est *estimator) equalSel(id plan.ColID, v types.Datum, known bool) float64 {
+	st, rows := est.column(id)
 	switch {
 	case st != nil && known:
 		return st.Equal(v)
 	case st != nil:
 		return st.EqualUnknown()
-	case rows > 0 && o.uniqueColumn(&o.md.Columns[id]):
+	case rows > 0 && est.uniqueColumn(&est.md.Columns[id]):
 		return 1 / rows
-	case o.md.Columns[id].T.OID == types.OIDBool:
+	case est.md.Columns[id].T.OID == types.OIDBool:
 		return 0.5
 	}
 	return selEqual
 }
 
-func (o *optimizer) callSelectivity(e *expr.Call) float64 {
+func (est *estimator) callSelectivity(e *expr.Call) float64 {
 	if e.Op == nil || e.Op.Left == nil {
 		return selOther
 	}
 	if e.Op.Compare == expr.CmpNone {
-		if s, ok := o.textSelectivity(e); ok {
+		if s, ok := est.textSelectivity(e); ok {
 			return s
 		}
 		switch e.Op.Strategy() {
 		case "~~", "~", "~~*", "~*", "@>", "<@", "&&", "?", "?|", "?&", "@", "@?", "@@", "%", "<%", "%>", "<<%", "%>>":
-			return o.tried(e, selMatch)
+			return est.tried(e, selMatch)
 		case "!~~", "!~", "!~~*", "!~*":
-			return o.tried(e, 1-selMatch)
+			return est.tried(e, 1-selMatch)
 		}
 		if slices.Contains(searchedOperators[e.Op.Left.OID], e.Op.Strategy()) {
-			return o.tried(e, selMatch)
+			return est.tried(e, selMatch)
 		}
 		return selOther
 	}
 	l, r := stripRelabel(e.Args[0]), stripRelabel(e.Args[1])
 	op := e.Op.Compare
-	lc, lok := o.operand(l)
-	rc, rok := o.operand(r)
+	lc, lok := est.operand(l)
+	rc, rok := est.operand(r)
 	if lok && rok {
 		// This is a join condition.
 		if op == expr.CmpEQ {
-			return 1 / max(o.joined(plan.ColID(lc.Ordinal)), o.joined(plan.ColID(rc.Ordinal)), 1)
+			return 1 / max(est.joined(plan.ColID(lc.Ordinal)), est.joined(plan.ColID(rc.Ordinal)), 1)
 		}
 		return selRange
 	}
@@ -241,22 +241,22 @@ func (o *optimizer) callSelectivity(e *expr.Call) float64 {
 		return selRange
 	}
 	id := plan.ColID(lc.Ordinal)
-	st, _ := o.column(id)
+	st, _ := est.column(id)
 	if op == expr.CmpEQ || op == expr.CmpNE {
 		k, known := r.(*expr.Const)
 		s := 0.0
 		if known {
-			s = o.equalSel(id, k.Value, true)
+			s = est.equalSel(id, k.Value, true)
 		} else {
-			o.guessEqual(id, r)
-			s = o.equalSel(id, types.Null, false)
+			est.guessEqual(id, r)
+			s = est.equalSel(id, types.Null, false)
 		}
 		if op == expr.CmpNE {
 			return max(1-s, 0)
 		}
 		return s
 	}
-	v, known := o.estimated(r)
+	v, known := est.estimated(r)
 	if st == nil || !known {
 		return selRange
 	}
@@ -273,17 +273,17 @@ func (o *optimizer) callSelectivity(e *expr.Call) float64 {
 
 // textSelectivity estimates a full-text search from the common lexemes of a column. It returns false if e is another condition, or
 // if the lexemes or the query are unknown.
-func (o *optimizer) textSelectivity(e *expr.Call) (float64, bool) {
+func (est *estimator) textSelectivity(e *expr.Call) (float64, bool) {
 	if e.Op.Strategy() != "@@" && e.Op.Strategy() != "@@@" {
 		return 0, false
 	}
 	for i, arg := range e.Args {
-		ref, ok := o.operand(arg)
-		if !ok || o.readsGuarded(ref) || ref.T.Basic().OID != types.OIDTSVector || e.Args[1-i].Type().OID != types.OIDTSQuery {
+		ref, ok := est.operand(arg)
+		if !ok || est.readsGuarded(ref) || ref.T.Basic().OID != types.OIDTSVector || e.Args[1-i].Type().OID != types.OIDTSQuery {
 			continue
 		}
-		if st, _ := o.column(plan.ColID(ref.Ordinal)); st != nil && st.HasLexemes() {
-			if query, ok := o.estimated(e.Args[1-i]); ok {
+		if st, _ := est.column(plan.ColID(ref.Ordinal)); st != nil && st.HasLexemes() {
+			if query, ok := est.estimated(e.Args[1-i]); ok {
 				return st.Matching(query), true
 			}
 		}
@@ -296,30 +296,30 @@ const triedMin = 10
 
 // tried estimates the selectivity of a condition on one column by evaluating it for the column's values in the statistics. If
 // there are too few values, it returns the given default.
-func (o *optimizer) tried(e *expr.Call, otherwise float64) float64 {
+func (est *estimator) tried(e *expr.Call, otherwise float64) float64 {
 	other := 1 // the position of the operand that is not the column
-	if _, ok := o.operand(e.Args[0]); !ok {
+	if _, ok := est.operand(e.Args[0]); !ok {
 		other = 0
 	}
-	ref, ok := o.operand(e.Args[1-other])
+	ref, ok := est.operand(e.Args[1-other])
 	if !ok {
-		o.estimated(e.Args[1]) // marks the plan as guessed if the value depends on parameters
+		est.estimated(e.Args[1]) // marks the plan as guessed if the value depends on parameters
 		return otherwise
 	}
-	value, known := o.estimated(e.Args[other])
-	if !known || e.Fn.Volatility == expr.Volatile || e.Op.UserDefined || o.readsGuarded(ref) {
+	value, known := est.estimated(e.Args[other])
+	if !known || e.Fn.Volatility == expr.Volatile || e.Op.UserDefined || est.readsGuarded(ref) {
 		return otherwise
 	}
 	call := *e
 	call.Args = slices.Clone(e.Args)
 	call.Args[other] = expr.NewConst(e.Args[other].Type(), value)
-	st, _ := o.column(plan.ColID(ref.Ordinal))
+	st, _ := est.column(plan.ColID(ref.Ordinal))
 	if st == nil || len(st.Common)+len(st.Histogram) < triedMin {
 		return otherwise
 	}
 	holds := func(v types.Datum) bool {
 		call.Args[1-other] = expr.NewConst(e.Args[1-other].Type(), v)
-		d, err := call.Eval(o.cfg.Eval, nil)
+		d, err := call.Eval(est.cfg.Eval, nil)
 		return err == nil && d.Bool()
 	}
 	common, sel := 0.0, 0.0
@@ -344,15 +344,15 @@ func (o *optimizer) tried(e *expr.Call, otherwise float64) float64 {
 }
 
 // conjunction estimates the selectivity of several conditions together. Two bounds on one column are treated as a range.
-func (o *optimizer) conjunction(es []expr.Expr) float64 {
+func (est *estimator) conjunction(es []expr.Expr) float64 {
 	s := 1.0
 	type bounds struct{ lo, hi float64 }
 	ranges := map[plan.ColID]*bounds{}
 	var done map[int]bool
 	var dependent map[int]float64
 	if len(es) > 1 {
-		s, done = o.keyJoins(es)
-		dependent = o.dependent(es)
+		s, done = est.keyJoins(es)
+		dependent = est.dependent(es)
 	}
 	for i, e := range es {
 		if done[i] {
@@ -364,13 +364,13 @@ func (o *optimizer) conjunction(es []expr.Expr) float64 {
 		}
 		if c, ok := e.(*expr.Call); ok && c.Op != nil && c.Op.Left != nil {
 			op := c.Op.Compare
-			ref, isRef := o.operand(c.Args[0])
+			ref, isRef := est.operand(c.Args[0])
 			other := c.Args[1]
 			if !isRef {
-				ref, isRef = o.operand(c.Args[1])
+				ref, isRef = est.operand(c.Args[1])
 				op, other = op.Commuted(), c.Args[0]
 			}
-			_, otherRef := o.operand(other)
+			_, otherRef := est.operand(other)
 			if isRef && !otherRef && op >= expr.CmpLT {
 				id := plan.ColID(ref.Ordinal)
 				b := ranges[id]
@@ -379,19 +379,19 @@ func (o *optimizer) conjunction(es []expr.Expr) float64 {
 					ranges[id] = b
 				}
 				if op == expr.CmpLT || op == expr.CmpLE {
-					b.hi = o.callSelectivity(c)
+					b.hi = est.callSelectivity(c)
 				} else {
-					b.lo = o.callSelectivity(c)
+					b.lo = est.callSelectivity(c)
 				}
 				continue
 			}
 		}
-		s *= o.selectivity(e)
+		s *= est.selectivity(e)
 	}
 	for id, b := range ranges {
 		switch {
 		case b.lo >= 0 && b.hi >= 0:
-			if st, _ := o.column(id); st != nil {
+			if st, _ := est.column(id); st != nil {
 				s *= max(b.lo+b.hi-1+st.NullFrac, selBetween/50)
 			} else {
 				s *= selBetween
@@ -452,39 +452,39 @@ func relabels(from, to *types.T) bool {
 const rowsMax = 1e100
 
 // estimateRows estimates the number of rows of a logical tree that has not been planned yet.
-func (o *optimizer) estimateRows(n plan.Node) float64 {
-	o.step(10)
+func (est *estimator) estimateRows(n plan.Node) float64 {
+	est.step(10)
 	switch n := n.(type) {
 	case *plan.Scan:
-		return o.tableRows(n.Rel)
+		return est.tableRows(n.Rel)
 	case *plan.Filter:
-		return max(o.estimateRows(n.Input)*o.conjunction(n.Conds), 1)
+		return max(est.estimateRows(n.Input)*est.conjunction(n.Conds), 1)
 	case *plan.Values:
 		return float64(len(n.Rows))
 	case *plan.FuncScan:
 		return 100
 	case *plan.Join:
-		l, r := o.estimateRows(n.Left), o.estimateRows(n.Right)
-		return joinRows(n.Kind, l, r, o.conjunction(n.On))
+		l, r := est.estimateRows(n.Left), est.estimateRows(n.Right)
+		return joinRows(n.Kind, l, r, est.conjunction(n.On))
 	case *plan.Aggregate:
 		if len(n.Keys) == 0 {
 			return 1
 		}
-		return o.groups(n.Keys, o.estimateRows(n.Input))
+		return est.groups(n.Keys, est.estimateRows(n.Input))
 	case *plan.Limit:
-		rows := o.estimateRows(n.Input)
+		rows := est.estimateRows(n.Input)
 		if c, ok := n.Count.(*expr.Const); ok && !c.Value.IsNull() {
 			rows = min(rows, float64(c.Value.Int()))
 		}
 		return max(rows, 1)
 	case *plan.SetOp:
-		return o.estimateRows(n.Left) + o.estimateRows(n.Right)
+		return est.estimateRows(n.Left) + est.estimateRows(n.Right)
 	case *plan.CTEScan:
 		// Each WITH query may refer to the one before it several times.
-		rows, ok := o.cteEstimates[n.CTE]
+		rows, ok := est.cteEstimates[n.CTE]
 		if !ok {
-			rows = min(o.estimateRows(n.CTE.Plan), rowsMax)
-			o.cteEstimates[n.CTE] = rows
+			rows = min(est.estimateRows(n.CTE.Plan), rowsMax)
+			est.cteEstimates[n.CTE] = rows
 		}
 		return rows
 	case *plan.WorkTable:
@@ -492,7 +492,7 @@ func (o *optimizer) estimateRows(n plan.Node) float64 {
 	}
 	rows := 1.0
 	for _, in := range n.Inputs() {
-		rows *= o.estimateRows(in)
+		rows *= est.estimateRows(in)
 	}
 	return rows
 }
@@ -513,18 +513,18 @@ func joinRows(kind plan.JoinKind, l, r, sel float64) float64 {
 }
 
 // groups estimates the number of distinct keys in this number of rows.
-func (o *optimizer) groups(keys []plan.Item, rows float64) float64 {
+func (est *estimator) groups(keys []plan.Item, rows float64) float64 {
 	n, done := 1.0, map[int]bool(nil)
 	if len(keys) > 1 {
-		n, done = o.knownGroups(keys)
+		n, done = est.knownGroups(keys)
 	}
 	for i, k := range keys {
 		if done[i] {
 			continue
 		}
 		d := 200.0
-		if ref, ok := o.operand(k.Expr); ok {
-			d = o.distinct(plan.ColID(ref.Ordinal), rows)
+		if ref, ok := est.operand(k.Expr); ok {
+			d = est.distinct(plan.ColID(ref.Ordinal), rows)
 		} else if k.Expr.Type().OID == types.OIDBool {
 			d = 2
 		}

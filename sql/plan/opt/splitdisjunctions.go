@@ -8,8 +8,8 @@ import (
 
 // splitDisjunctions derives conditions on single tables from an OR over several tables, and returns them with conds. For example,
 // (a.x = 1 AND b.y = 2) OR (a.x = 3 AND b.y = 4) implies a.x = 1 OR a.x = 3.
-func (o *optimizer) splitDisjunctions(leaves []*leaf, conds []expr.Expr) []expr.Expr {
-	if !o.applies(rule.SplitDisjunctions) {
+func (est *estimator) splitDisjunctions(leaves []*leaf, conds []expr.Expr) []expr.Expr {
+	if !est.applies(rule.SplitDisjunctions) {
 		return conds
 	}
 	out := conds
@@ -42,16 +42,16 @@ func (o *optimizer) splitDisjunctions(leaves []*leaf, conds []expr.Expr) []expr.
 				continue
 			}
 			one := &expr.BoolOp{Op: expr.Or, Args: arms}
-			if sel := o.selectivity(one); sel < 0.9 {
+			if sel := est.selectivity(one); sel < 0.9 {
 				out = append(out[:len(out):len(out)], one)
 				found *= max(sel, 1e-6)
 			}
 		}
 		if found < 1 {
-			if o.residual == nil {
-				o.residual = make(map[expr.Expr]float64)
+			if est.residual == nil {
+				est.residual = make(map[expr.Expr]float64)
 			}
-			o.residual[or] = min(o.selectivity(or)/found, 1)
+			est.residual[or] = min(est.selectivity(or)/found, 1)
 		}
 	}
 	return out

@@ -7,8 +7,8 @@ import (
 )
 
 // transitiveConditions derives b = 1 from a = b and a = 1. It returns only the new conditions.
-func (o *optimizer) transitiveConditions(conds []expr.Expr) []expr.Expr {
-	if !o.applies(rule.TransitiveConditions) {
+func (nz *normalizer) transitiveConditions(conds []expr.Expr) []expr.Expr {
+	if !nz.applies(rule.TransitiveConditions) {
 		return nil
 	}
 	have := map[string]bool{}
@@ -35,7 +35,7 @@ func (o *optimizer) transitiveConditions(conds []expr.Expr) []expr.Expr {
 				}
 				d := plan.Substitute(k, func(x plan.ColID) expr.Expr {
 					if x == id {
-						return o.md.Ref(to)
+						return nz.md.Ref(to)
 					}
 					return nil
 				})

@@ -12,11 +12,11 @@ import (
 // unnestSubquery turns a condition on the rows of in, such as EXISTS or IN, into a semi or anti join. It returns nil if this is
 // not possible. The subquery's projections are merged into the join conditions, because nothing else reads its columns. If only a
 // table scan remains, the join can look up its rows in an index.
-func (o *optimizer) unnestSubquery(in plan.Node, cond expr.Expr) plan.Node {
-	if !o.applies(rule.UnnestSubqueries) {
+func (nz *normalizer) unnestSubquery(in plan.Node, cond expr.Expr) plan.Node {
+	if !nz.applies(rule.UnnestSubqueries) {
 		return nil
 	}
-	j := o.existential(in, cond)
+	j := nz.existential(in, cond)
 	if j == nil {
 		return nil
 	}
@@ -40,7 +40,7 @@ func (o *optimizer) unnestSubquery(in plan.Node, cond expr.Expr) plan.Node {
 }
 
 // existential builds the join for unnestSubquery, or returns nil.
-func (o *optimizer) existential(in plan.Node, cond expr.Expr) *plan.Join {
+func (nz *normalizer) existential(in plan.Node, cond expr.Expr) *plan.Join {
 	negate := false
 	if b, ok := cond.(*expr.BoolOp); ok && b.Op == expr.Not {
 		negate, cond = true, b.Args[0]
@@ -61,16 +61,16 @@ func (o *optimizer) existential(in plan.Node, cond expr.Expr) *plan.Join {
 			return nil // an uncorrelated EXISTS runs only once
 		}
 		root := stripForExists(sp.Root)
-		right, pulled, ok := o.pullCorrelated(root, left)
+		right, pulled, ok := nz.pullCorrelated(root, left)
 		if !ok {
 			return nil
 		}
 		return &plan.Join{Kind: kind, Left: in, Right: right, On: pulled}
 	case expr.SubAny:
-		if negate && !o.neverNull(s.Test, in, sp.Root) {
+		if negate && !nz.neverNull(s.Test, in, sp.Root) {
 			return nil
 		}
-		right, pulled, ok := o.pullCorrelated(sp.Root, left)
+		right, pulled, ok := nz.pullCorrelated(sp.Root, left)
 		if !ok {
 			return nil
 		}
@@ -84,28 +84,28 @@ func (o *optimizer) existential(in plan.Node, cond expr.Expr) *plan.Join {
 		if !ok || c.Op == nil || c.Op.Compare != expr.CmpNE {
 			return nil
 		}
-		eq, err := o.cfg.Registry.Operator(o.cfg.Eval.Settings, "=", c.Args[0], c.Args[1])
+		eq, err := nz.cfg.Registry.Operator(nz.cfg.Eval.Settings, "=", c.Args[0], c.Args[1])
 		if err != nil {
 			return nil
 		}
 		if len(plan.FreeColumns(sp.Root)) > 0 {
-			if !o.neverNull(eq, in, sp.Root) {
+			if !nz.neverNull(eq, in, sp.Root) {
 				return nil
 			}
-			right, pulled, ok := o.pullCorrelated(sp.Root, left)
+			right, pulled, ok := nz.pullCorrelated(sp.Root, left)
 			if !ok {
 				return nil
 			}
 			return &plan.Join{Kind: plan.AntiJoin, Left: in, Right: right, On: append([]expr.Expr{eq}, pulled...)}
 		}
-		return &plan.Join{Kind: plan.AntiJoin, Left: in, Right: sp.Root, On: []expr.Expr{eq}, NullAware: !o.neverNull(eq, in, sp.Root)}
+		return &plan.Join{Kind: plan.AntiJoin, Left: in, Right: sp.Root, On: []expr.Expr{eq}, NullAware: !nz.neverNull(eq, in, sp.Root)}
 	}
 	return nil
 }
 
 // neverNull reports whether the operands of a comparison are never NULL. This holds if they are NOT NULL columns of tables, and
 // no outer join below can add NULLs.
-func (o *optimizer) neverNull(test expr.Expr, nodes ...plan.Node) bool {
+func (nz *normalizer) neverNull(test expr.Expr, nodes ...plan.Node) bool {
 	for _, n := range nodes {
 		if hasOuterJoin(n) {
 			return false
@@ -120,7 +120,7 @@ func (o *optimizer) neverNull(test expr.Expr, nodes ...plan.Node) bool {
 		for _, a := range c.Args {
 			switch a := a.(type) {
 			case *expr.ColumnRef:
-				ok = ok && o.md.Columns[a.Ordinal].NotNull
+				ok = ok && nz.md.Columns[a.Ordinal].NotNull
 			case *expr.Const:
 				ok = ok && !a.Value.IsNull()
 			default:

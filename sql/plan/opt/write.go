@@ -61,7 +61,7 @@ func (o *optimizer) returning(w *plan.TargetWrite, out *plan.TableWrite, extra [
 		}
 		out.Returning = []expr.Expr{}
 		for _, it := range w.Returning {
-			out.Returning = append(out.Returning, o.lower(o.fold(it.Expr), lay))
+			out.Returning = append(out.Returning, o.lower(o.rules.fold(it.Expr), lay))
 			cols = append(cols, o.physCol(it.ID))
 		}
 	}
@@ -92,9 +92,9 @@ func (o *optimizer) lowerWrite(w *plan.TargetWrite, done map[catalog.ID]*plan.Ta
 		case w.Referencing:
 			return o.lowerUnevaluated(e, lay)
 		case !named:
-			return o.lowerUnevaluated(o.fold(e), lay)
+			return o.lowerUnevaluated(o.rules.fold(e), lay)
 		}
-		return o.lower(o.fold(e), lay)
+		return o.lower(o.rules.fold(e), lay)
 	}
 	for _, g := range w.Generated {
 		out.Generated = append(out.Generated, plan.Computed{Ord: g.Ord, Expr: lowerOpt(g.Expr)})
@@ -124,7 +124,7 @@ func (o *optimizer) lowerWrite(w *plan.TargetWrite, done map[catalog.ID]*plan.Ta
 func (o *optimizer) lowerChecks(checks []plan.Check, lay layout) []plan.Check {
 	var out []plan.Check
 	for _, c := range checks {
-		out = append(out, plan.Check{Name: c.Name, Expr: o.lower(o.fold(c.Expr), lay)})
+		out = append(out, plan.Check{Name: c.Name, Expr: o.lower(o.rules.fold(c.Expr), lay)})
 	}
 	return out
 }
@@ -186,10 +186,10 @@ func (o *optimizer) conflict(n *plan.Insert, c *plan.Conflict) *plan.PConflict {
 		return nil
 	}
 	for _, s := range c.Set {
-		pc.Set = append(pc.Set, plan.Computed{Ord: s.Ord, Expr: o.lower(o.fold(plan.Substitute(s.Expr, constants)), both)})
+		pc.Set = append(pc.Set, plan.Computed{Ord: s.Ord, Expr: o.lower(o.rules.fold(plan.Substitute(s.Expr, constants)), both)})
 	}
 	if c.Where != nil {
-		pc.Where = o.lower(o.fold(plan.Substitute(c.Where, constants)), both)
+		pc.Where = o.lower(o.rules.fold(plan.Substitute(c.Where, constants)), both)
 	}
 	pc.Using, pc.RowChecks = o.lowerChecks(c.Using, both), o.lowerChecks(c.RowChecks, rowLayout(n.New))
 	return pc
@@ -275,7 +275,7 @@ func (o *optimizer) planUpdate(n *plan.Update) *phys {
 	lay := in.layout()
 	node.RowKey = lay[n.Rel.Hidden(plan.RowKeyOrd)]
 	for _, s := range n.Set {
-		node.Set = append(node.Set, plan.Computed{Ord: s.Ord, Expr: o.lower(o.fold(s.Expr), lay)})
+		node.Set = append(node.Set, plan.Computed{Ord: s.Ord, Expr: o.lower(o.rules.fold(s.Expr), lay)})
 	}
 	var cols []plan.PhysCol
 	node.TableWrite, cols = o.tableWrite(&n.TargetWrite, in.cols(), true)
@@ -364,16 +364,16 @@ func (o *optimizer) planMerge(n *plan.Merge) *phys {
 	in := o.plan(n.Source, &request{cols: need})
 	lay := in.layout()
 	for _, e := range on {
-		node.On = append(node.On, o.lower(o.fold(e), lay))
+		node.On = append(node.On, o.lower(o.rules.fold(e), lay))
 	}
 	for _, a := range n.Actions {
 		p := plan.PMergeAction{At: len(node.Actions), Matched: a.Matched, Event: a.Event}
 		if a.Cond != nil {
-			p.Cond = o.lower(o.fold(a.Cond), lay)
+			p.Cond = o.lower(o.rules.fold(a.Cond), lay)
 		}
 		set := map[int]bool{}
 		for _, s := range a.Set {
-			p.Set = append(p.Set, plan.Computed{Ord: s.Ord, Expr: o.lower(o.fold(s.Expr), lay)})
+			p.Set = append(p.Set, plan.Computed{Ord: s.Ord, Expr: o.lower(o.rules.fold(s.Expr), lay)})
 			set[s.Ord] = true
 		}
 		p.KeyChanged = a.Event == catalog.TriggerUpdate && (keyChanged(n.Rel.Table, set, n.Generated) || partKeyChanged(&n.TargetWrite, a.Set))
@@ -431,7 +431,7 @@ func (o *optimizer) planInsteadOf(n *plan.InsteadOf) *phys {
 		node.Old = append(node.Old, lay[id])
 	}
 	for _, s := range n.Set {
-		node.Set = append(node.Set, plan.Computed{Ord: s.Ord, Expr: o.lower(o.fold(s.Expr), lay)})
+		node.Set = append(node.Set, plan.Computed{Ord: s.Ord, Expr: o.lower(o.rules.fold(s.Expr), lay)})
 	}
 	var cols []plan.PhysCol
 	node.TableWrite, cols = o.tableWrite(&n.TargetWrite, in.cols(), false)

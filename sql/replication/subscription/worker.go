@@ -120,11 +120,11 @@ func use(ctx context.Context, coll *catalog.Collection, find func() (*catalog.Ta
 // checkPartitions returns an error if the code of an ordinary role would run as a superuser. Rows are written to a partition
 // with the rights of the owner of the partitioned table.
 func checkPartitions(coll *catalog.Collection, t *catalog.Table) error {
-	if !t.Partitioned() || !coll.IsSuperuser(t.OwnerID()) {
+	if !t.Partitioned() || !coll.Rights().IsSuperuser(t.OwnerID()) {
 		return nil
 	}
 	for _, p := range coll.WithPartitions(t) {
-		if !coll.IsSuperuser(p.OwnerID()) {
+		if !coll.Rights().IsSuperuser(p.OwnerID()) {
 			return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot replicate into table %q of a superuser, because an ordinary role owns its partition %q",
 				t.Name, p.Name).WithHint("Give the table and its partitions the same owner.")
 		}

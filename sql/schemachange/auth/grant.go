@@ -170,7 +170,7 @@ func languageGrants(x *change.Txn, name string) (catalog.ID, error) {
 		return 0, sqlstate.New(sqlstate.WrongObjectType, "language %q is not trusted", name).
 			WithDetail("GRANT and REVOKE are not allowed on untrusted languages, because only superusers can use untrusted languages.")
 	}
-	id, err := x.Catalog.LockLanguage(x.Ctx, name)
+	id, err := x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, catalog.ClassLanguage, name)
 	if err != nil || id != 0 {
 		return id, err
 	}
@@ -336,11 +336,11 @@ func changeGrants(x *change.Txn, d catalog.Descriptor, col *catalog.Column, bits
 	if col != nil {
 		column, what = col.Num, "column \""+col.Name+"\" of relation \""+h.Name+"\""
 	}
-	grantor, options := x.Catalog.Grantor(me, h, h.Grants, column, bits)
+	grantor, options := x.Catalog.Rights().Grantor(me, h, h.Grants, column, bits)
 	if options == 0 {
-		have, grantable := x.Catalog.Privileges(me, d)
+		have, grantable := x.Catalog.Rights().Privileges(me, d)
 		if col != nil {
-			h2, g2 := x.Catalog.ColumnPrivileges(me, d, column)
+			h2, g2 := x.Catalog.Rights().ColumnPrivileges(me, d, column)
 			have, grantable = have&catalog.ColumnRights|h2, grantable&catalog.ColumnRights|g2
 		}
 		if have|grantable == 0 {

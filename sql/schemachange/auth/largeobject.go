@@ -17,7 +17,7 @@ func ChangeLargeObject(x *change.Txn, n ast.ObjectName, edit func(*catalog.Large
 	if err != nil {
 		return sqlstate.New(sqlstate.UndefinedObject, "large object %s does not exist", n.Name)
 	}
-	o, err := x.Catalog.LargeObject(x.Ctx, catalog.ID(id), kv.LockUpdate)
+	o, err := x.Catalog.LargeObjects().Get(x.Ctx, catalog.ID(id), kv.LockUpdate)
 	if err != nil {
 		return err
 	}
@@ -25,7 +25,7 @@ func ChangeLargeObject(x *change.Txn, n ast.ObjectName, edit func(*catalog.Large
 	if err := edit(o); err != nil {
 		return err
 	}
-	return x.Catalog.PutLargeObject(x.Ctx, o)
+	return x.Catalog.LargeObjects().Put(x.Ctx, o)
 }
 
 // OwnLargeObject executes ALTER LARGE OBJECT ... OWNER TO.
@@ -53,7 +53,7 @@ func ownedLargeObjects(x *change.Txn, role catalog.ID) (owned []*catalog.LargeOb
 
 // largeObjects returns the large objects of the current database for which f returns true.
 func largeObjects(x *change.Txn, f func(*catalog.LargeObject) bool) (found []*catalog.LargeObject, err error) {
-	return found, x.Catalog.LargeObjects(x.Ctx, x.Catalog.Path.Database, func(o *catalog.LargeObject) error {
+	return found, x.Catalog.LargeObjects().All(x.Ctx, x.Catalog.Path.Database, func(o *catalog.LargeObject) error {
 		if f(o) {
 			found = append(found, o)
 		}
@@ -70,7 +70,7 @@ func forgetLargeObjectGrants(x *change.Txn, roles []catalog.ID) error {
 		if o.Grants, err = without(o.Grants, o.OwnerID(), roles); err != nil {
 			return err
 		}
-		if err = x.Catalog.PutLargeObject(x.Ctx, o); err != nil {
+		if err = x.Catalog.LargeObjects().Put(x.Ctx, o); err != nil {
 			return err
 		}
 	}

@@ -42,7 +42,7 @@ func ReassignOwned(x *change.Txn, stmt *ast.ReassignOwned) error {
 		return err
 	}
 	for _, role := range append(from, to...) {
-		if !x.Catalog.HasRightsOf(x.Session.UserID(), role) {
+		if !x.Catalog.Rights().HasRightsOf(x.Session.UserID(), role) {
 			return change.Denied("permission denied to reassign objects")
 		}
 	}
@@ -80,7 +80,7 @@ func ReassignOwned(x *change.Txn, stmt *ast.ReassignOwned) error {
 		}
 		for _, o := range objects {
 			change.PassOn(&o.Header, to[0])
-			if err := x.Catalog.PutLargeObject(x.Ctx, o); err != nil {
+			if err := x.Catalog.LargeObjects().Put(x.Ctx, o); err != nil {
 				return err
 			}
 		}
@@ -107,7 +107,7 @@ func DropOwned(x *change.Txn, stmt *ast.DropOwned) error {
 		return err
 	}
 	for _, role := range roles {
-		if !x.Catalog.HasRightsOf(x.Session.UserID(), role) {
+		if !x.Catalog.Rights().HasRightsOf(x.Session.UserID(), role) {
 			return change.Denied("permission denied to drop objects")
 		}
 	}
@@ -142,7 +142,7 @@ func DropOwned(x *change.Txn, stmt *ast.DropOwned) error {
 			return err
 		}
 		for _, o := range objects {
-			if err := x.Catalog.RemoveLargeObject(x.Ctx, o); err != nil {
+			if err := x.Catalog.LargeObjects().Remove(x.Ctx, o); err != nil {
 				return err
 			}
 		}

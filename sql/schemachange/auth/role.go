@@ -279,7 +279,7 @@ func DropRole(x *change.Txn, stmt *ast.DropRole) error {
 		switch {
 		case id == x.Session.UserID():
 			return sqlstate.New(sqlstate.ObjectInUse, "current user cannot be dropped")
-		case x.Catalog.IsSuperuser(id) && !x.Superuser():
+		case x.Catalog.Rights().IsSuperuser(id) && !x.Superuser():
 			return change.Denied("must be superuser to drop superusers")
 		case id < catalog.FirstUserID:
 			return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop role %s because it is required by the database system", spec.Name)
@@ -367,7 +367,7 @@ func dependentOnRole(x *change.Txn, role catalog.ID) (details []string, err erro
 	for d := range x.Catalog.All {
 		visit(d)
 	}
-	if err := x.Catalog.LargeObjects(x.Ctx, 0, func(o *catalog.LargeObject) error {
+	if err := x.Catalog.LargeObjects().All(x.Ctx, 0, func(o *catalog.LargeObject) error {
 		visit(o)
 		return nil
 	}); err != nil {
@@ -454,9 +454,9 @@ func isVerifier(s string) bool {
 // requireRoleAdmin returns an error if the user may not grant or revoke membership in a role.
 func requireRoleAdmin(x *change.Txn, group catalog.ID) error {
 	switch {
-	case x.Catalog.IsSuperuser(group) && !x.Superuser():
+	case x.Catalog.Rights().IsSuperuser(group) && !x.Superuser():
 		return change.Denied("must be superuser to alter superusers")
-	case !x.MayCreateRoles() && !x.Catalog.IsAdminOf(x.Session.UserID(), group):
+	case !x.MayCreateRoles() && !x.Catalog.Rights().IsAdminOf(x.Session.UserID(), group):
 		return change.Denied("must have admin option on role %q", x.RoleName(group))
 	}
 	x.Authorize()
@@ -529,7 +529,7 @@ func addMember(x *change.Txn, group, member catalog.ID, admin bool) error {
 		return sqlstate.New(sqlstate.InternalError, "role %q cannot have explicit members", x.RoleName(group))
 	case member == catalog.RoleDatabaseOwner:
 		return sqlstate.New(sqlstate.InternalError, "role %q cannot be a member of any role", x.RoleName(member))
-	case x.Catalog.IsMember(group, member):
+	case x.Catalog.Rights().IsMember(group, member):
 		return catalog.CircularMembership(&catalog.Header{Name: x.RoleName(member)}, &catalog.Header{Name: x.RoleName(group)})
 	case member < catalog.FirstUserID && x.Catalog.Original(member) == nil:
 		return sqlstate.Unsupported("membership of the predefined role %q in another role", x.RoleName(member))

@@ -66,7 +66,7 @@ func alterRoleSetting(x *change.Txn, stmt *ast.AlterSetting, database catalog.ID
 	switch {
 	case id < catalog.FirstUserID && x.Catalog.Original(id) == nil:
 		return sqlstate.New(sqlstate.ReservedName, "role name %q is reserved", x.RoleName(id)).WithDetail("Cannot alter reserved roles.")
-	case x.Catalog.IsSuperuser(id) && !x.Superuser():
+	case x.Catalog.Rights().IsSuperuser(id) && !x.Superuser():
 		return change.Denied("must be superuser to alter superusers")
 	case !x.MayCreateRoles() && id != x.Session.UserID():
 		return change.Denied("permission denied")

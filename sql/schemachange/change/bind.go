@@ -16,7 +16,7 @@ import (
 
 // scratchCatalog adds a table that does not exist yet to the catalog that the binder sees.
 type scratchCatalog struct {
-	bind.Catalog
+	bind.Relations
 	t *catalog.Table
 }
 
@@ -24,18 +24,18 @@ func (c scratchCatalog) ResolveRelation(ctx context.Context, name catalog.Name) 
 	if name.Schema == "" && name.Name == c.t.Name {
 		return c.t, nil
 	}
-	return c.Catalog.ResolveRelation(ctx, name)
+	return c.Relations.ResolveRelation(ctx, name)
 }
 
 func (c scratchCatalog) Table(id catalog.ID) *catalog.Table {
 	if id == c.t.ID {
 		return c.t
 	}
-	return c.Catalog.Table(id)
+	return c.Relations.Table(id)
 }
 
 func (c scratchCatalog) LookupType(ctx context.Context, name catalog.Name) (*types.T, error) {
-	t, err := c.Catalog.LookupType(ctx, name)
+	t, err := c.Relations.LookupType(ctx, name)
 	if t == nil && err == nil && name.Name == c.t.Name && (name.Schema == "" || name.Schema == c.SchemaName(c.t.Schema)) {
 		t = c.TypeByOID(types.OID(c.t.TypeOID))
 	}
@@ -43,7 +43,7 @@ func (c scratchCatalog) LookupType(ctx context.Context, name catalog.Name) (*typ
 }
 
 func (c scratchCatalog) TypeByOID(oid types.OID) *types.T {
-	t := c.Catalog.TypeByOID(oid)
+	t := c.Relations.TypeByOID(oid)
 	if t == nil && oid != 0 && oid == types.OID(c.t.TypeOID) {
 		return catalog.RowType(c.t)
 	}
@@ -52,7 +52,7 @@ func (c scratchCatalog) TypeByOID(oid types.OID) *types.T {
 
 func (x *Txn) PlanContext(t *catalog.Table) *bind.Context {
 	pc := *x.Session.PlanContext()
-	pc.Catalog = scratchCatalog{pc.Catalog, t}
+	pc.Catalog.Relations = scratchCatalog{pc.Catalog.Relations, t}
 	pc.Privileges, pc.ParamTypes = nil, nil
 	pc.QualifyTypes = true
 	return &pc

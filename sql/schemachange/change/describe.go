@@ -31,7 +31,7 @@ func (x *Txn) ownsType(t *types.T) bool {
 	if d == nil {
 		return x.Superuser()
 	}
-	return x.Catalog.Owns(x.Session.UserID(), d.Head())
+	return x.Catalog.Rights().Owns(x.Session.UserID(), d.Head())
 }
 
 // RequireCastOwner returns an error unless the role owns one of the types of a cast.
@@ -169,7 +169,7 @@ func (x *Txn) requirePublisher(p *catalog.Publication, owner catalog.ID) error {
 		}
 		kind = "TABLES IN SCHEMA"
 	}
-	if x.Catalog.IsSuperuser(owner) {
+	if x.Catalog.Rights().IsSuperuser(owner) {
 		return nil
 	}
 	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to change owner of publication %q", p.Name).

@@ -258,9 +258,9 @@ func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) 
 	coll, err := e.Run(ctx, func(ctx context.Context, coll *catalog.Collection) error {
 		if s != nil {
 			own := s.Catalog()
-			coll.Path, coll.LockTimeout, coll.Waits = own.Path, own.LockTimeout, own.Waits
+			coll.Path, coll.Locks.Timeout, coll.Locks.Waits = own.Path, own.Locks.Timeout, own.Locks.Waits
 			if t, ok := coll.Txn().(interface{ SetLockTimeout(time.Duration) }); ok {
-				t.SetLockTimeout(own.LockTimeout)
+				t.SetLockTimeout(own.Locks.Timeout)
 			}
 		}
 		x := e.NewTxn(ctx, s, coll)

@@ -18,7 +18,7 @@ import (
 // RequireOwner returns an error if the role does not have the rights of the owner.
 func (x *Txn) RequireOwner(d catalog.Descriptor) error {
 	x.Authorize()
-	if x.Catalog.Owns(x.Session.UserID(), d.Head()) {
+	if x.Catalog.Rights().Owns(x.Session.UserID(), d.Head()) {
 		return nil
 	}
 	return catalog.MustOwn(d)
@@ -29,7 +29,7 @@ func (x *Txn) RequireDropper(d catalog.Descriptor) error {
 	if k, ok := d.(*catalog.Cast); ok {
 		return x.RequireCastOwner(x.Catalog.TypeByOID(types.OID(k.Source)), x.Catalog.TypeByOID(types.OID(k.Target)))
 	}
-	if sc, ok := x.Catalog.ByID(d.Head().Schema).(*catalog.Schema); ok && x.Catalog.Owns(x.Session.UserID(), &sc.Header) {
+	if sc, ok := x.Catalog.ByID(d.Head().Schema).(*catalog.Schema); ok && x.Catalog.Rights().Owns(x.Session.UserID(), &sc.Header) {
 		x.Authorize()
 		return nil
 	}
@@ -43,7 +43,7 @@ func (x *Txn) Require(d catalog.Descriptor, privilege uint32) error {
 
 func (x *Txn) requireOf(role catalog.ID, d catalog.Descriptor, privilege uint32) error {
 	x.Authorize()
-	if have, _ := x.Catalog.Privileges(role, d); have&privilege == privilege {
+	if have, _ := x.Catalog.Rights().Privileges(role, d); have&privilege == privilege {
 		return nil
 	}
 	return catalog.PermissionDenied(d)
@@ -100,7 +100,7 @@ func (x *Txn) RequireType(t *types.T) error {
 		d, ok = x.Catalog.Owner(id).(*catalog.Type) // the element type of an array, or the range type of a multirange
 	}
 	if ok {
-		if have, _ := x.Catalog.Privileges(x.Session.UserID(), d); have&catalog.PrivUsage == 0 {
+		if have, _ := x.Catalog.Rights().Privileges(x.Session.UserID(), d); have&catalog.PrivUsage == 0 {
 			return Denied("permission denied for type %s", x.Catalog.QualifiedName(x.Ctx, &d.Header))
 		}
 	}
@@ -111,7 +111,7 @@ func (x *Txn) RequireType(t *types.T) error {
 // the table or on each referenced column.
 func (x *Txn) RequireReferences(t *catalog.Table, k *ast.TableConstraint) error {
 	role := x.Session.UserID()
-	if have, _ := x.Catalog.Privileges(role, t); have&catalog.PrivReferences != 0 {
+	if have, _ := x.Catalog.Rights().Privileges(role, t); have&catalog.PrivReferences != 0 {
 		return nil
 	}
 	var nums []catalog.AttNum
@@ -126,7 +126,7 @@ func (x *Txn) RequireReferences(t *catalog.Table, k *ast.TableConstraint) error 
 		}
 	}
 	for _, num := range nums {
-		if have, _ := x.Catalog.ColumnPrivileges(role, t, num); have&catalog.PrivReferences == 0 {
+		if have, _ := x.Catalog.Rights().ColumnPrivileges(role, t, num); have&catalog.PrivReferences == 0 {
 			return catalog.PermissionDenied(t)
 		}
 	}
@@ -135,7 +135,7 @@ func (x *Txn) RequireReferences(t *catalog.Table, k *ast.TableConstraint) error 
 
 // RequireMember returns an error if the user may not act as a role with SET ROLE.
 func (x *Txn) RequireMember(role catalog.ID) error {
-	if me := x.Session.UserID(); x.Catalog.IsSuperuser(me) || x.Catalog.IsMember(me, role) {
+	if me := x.Session.UserID(); x.Catalog.Rights().IsSuperuser(me) || x.Catalog.Rights().IsMember(me, role) {
 		return nil
 	}
 	return sqlstate.New(sqlstate.InsufficientPrivilege, "must be member of role %q", x.RoleName(role))
@@ -146,7 +146,7 @@ func (x *Txn) RequireNewOwner(d catalog.Descriptor, owner catalog.ID) error {
 	if err := x.RequireOwner(d); err != nil {
 		return err
 	}
-	if x.Catalog.IsSuperuser(x.Session.UserID()) || d.Head().OwnerID() == owner {
+	if x.Catalog.Rights().IsSuperuser(x.Session.UserID()) || d.Head().OwnerID() == owner {
 		return nil
 	}
 	if err := x.RequireMember(owner); err != nil {
@@ -214,7 +214,7 @@ func (x *Txn) RequireIndexOwner(t *catalog.Table, ix *catalog.Index) error {
 // RequireRoleComment returns an error if the user may not comment on a role.
 func (x *Txn) RequireRoleComment(role catalog.ID) error {
 	switch {
-	case x.Catalog.IsSuperuser(role) && !x.Superuser():
+	case x.Catalog.Rights().IsSuperuser(role) && !x.Superuser():
 		return Denied("must be superuser")
 	case !x.MayCreateRoles():
 		return Denied("must have CREATEROLE privilege")
@@ -227,7 +227,7 @@ func (x *Txn) RequireRoleComment(role catalog.ID) error {
 // transaction made before the statement.
 func (x *Txn) CheckChanges(before map[catalog.ID]catalog.Descriptor) (err error) {
 	me := x.Session.UserID()
-	if x.Catalog.IsSuperuser(me) {
+	if x.Catalog.Rights().IsSuperuser(me) {
 		return nil
 	}
 	x.Catalog.EachChange(func(was, is catalog.Descriptor) bool {
@@ -245,7 +245,7 @@ func (x *Txn) CheckChanges(before map[catalog.ID]catalog.Descriptor) (err error)
 		switch {
 		case was == nil:
 			err = x.checkCreated(is)
-		case !*x.authorized && !x.Catalog.Owns(me, was.Head()):
+		case !*x.authorized && !x.Catalog.Rights().Owns(me, was.Head()):
 			err = catalog.MustOwn(was)
 		}
 		return err == nil
@@ -317,7 +317,7 @@ func (x *Txn) SetOwner(id catalog.ID, owner ast.RoleSpec) error {
 	if err := x.RequireNewOwner(d, role.ID); err != nil {
 		return err
 	}
-	if d.DescKind() == catalog.KindEventTrigger && !x.Catalog.IsSuperuser(role.ID) {
+	if d.DescKind() == catalog.KindEventTrigger && !x.Catalog.Rights().IsSuperuser(role.ID) {
 		return Denied("permission denied to change owner of event trigger %q", d.Head().Name).(*sqlstate.Error).
 			WithHint("The owner of an event trigger must be a superuser.")
 	}
@@ -419,7 +419,7 @@ func (x *Txn) MayCreateRoles() bool {
 }
 
 // Superuser reports whether the current user is a superuser.
-func (x *Txn) Superuser() bool { return x.Catalog.IsSuperuser(x.Session.UserID()) }
+func (x *Txn) Superuser() bool { return x.Catalog.Rights().IsSuperuser(x.Session.UserID()) }
 
 // PassOnSubscription prepares the change of an owner. It does nothing unless d is a subscription.
 func (x *Txn) PassOnSubscription(d catalog.Descriptor, owner catalog.ID) error {
@@ -427,7 +427,7 @@ func (x *Txn) PassOnSubscription(d catalog.Descriptor, owner catalog.ID) error {
 	if !ok {
 		return nil
 	}
-	if !x.Catalog.IsSuperuser(owner) || !x.Superuser() {
+	if !x.Catalog.Rights().IsSuperuser(owner) || !x.Superuser() {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to change owner of subscription %q", sub.Name).
 			WithHint("The owner of a subscription must be a superuser.")
 	}

@@ -41,7 +41,7 @@ func (x *Txn) MutableTable(id catalog.ID) (*catalog.Table, error) {
 			return t, nil // created or changed by this transaction
 		}
 		cur, _ := x.Node.Config.Source.Snapshot().ByID(id).(*catalog.Table)
-		if cur != nil && cur.Version == t.Version && x.Catalog.SchemaLocked(cur) {
+		if cur != nil && cur.Version == t.Version && x.Catalog.Locks.SchemaLocked(cur) {
 			return t, nil
 		}
 		// A new version of the table was published after schemaLock returned. Lock that version.
@@ -77,7 +77,7 @@ func (x *Txn) SchemaLock(id catalog.ID) error {
 	}
 	wait := x.mode.LockWait
 	if wait == 0 {
-		wait = x.Catalog.LockTimeout
+		wait = x.Catalog.Locks.Timeout
 	}
 	ctx := x.Ctx
 	if wait > 0 {
@@ -87,7 +87,7 @@ func (x *Txn) SchemaLock(id catalog.ID) error {
 	}
 	for {
 		t, _ := src.Snapshot().ByID(id).(*catalog.Table)
-		if t == nil || x.Catalog.SchemaLocked(t) {
+		if t == nil || x.Catalog.Locks.SchemaLocked(t) {
 			return nil // new in this transaction, or already locked by it
 		}
 		if !t.SchemaLockFor(x.holder()) {
@@ -110,7 +110,7 @@ func (x *Txn) SchemaLock(id catalog.ID) error {
 			}
 			return schemaLockError(err, t, wait)
 		}
-		x.Catalog.SetSchemaLocked(t)
+		x.Catalog.Locks.SetSchemaLocked(t)
 		return x.CatchUp(x.Node.Config.DB.Now())
 	}
 }
@@ -120,10 +120,10 @@ func (x *Txn) awaitOthers(ctx context.Context, t *catalog.Table) error {
 	peers := x.Node.Config.Peers
 	drained := func(ctx context.Context) error { return t.AwaitDrained(ctx, x.Catalog) }
 	if peers == nil {
-		return x.Catalog.AwaitOthers(ctx, t, catalog.UseDefinition, drained)
+		return x.Catalog.Locks.AwaitOthers(ctx, t, catalog.UseDefinition, drained)
 	}
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.Go(func() error { return x.Catalog.AwaitOthers(groupCtx, t, catalog.UseDefinition, drained) })
+	group.Go(func() error { return x.Catalog.Locks.AwaitOthers(groupCtx, t, catalog.UseDefinition, drained) })
 	var lift func(context.Context)
 	group.Go(func() (err error) {
 		holder := x.holder()
@@ -154,8 +154,8 @@ func (e *Node) noteLift(coll *catalog.Collection, lift func(context.Context)) {
 	defer e.liftsMu.Unlock()
 	if e.lifts[coll] == nil {
 		// After a commit, AfterCommit runs the functions. After a rollback, they run in the background.
-		coll.AtRelease(func() {
-			if lifts := e.takeLifts(coll); len(lifts) > 0 && e.Ctx.Err() == nil && !coll.HandedOver() {
+		coll.Locks.AtRelease(func() {
+			if lifts := e.takeLifts(coll); len(lifts) > 0 && e.Ctx.Err() == nil && !coll.Locks.HandedOver() {
 				e.Go(func() { runLifts(e.Ctx, lifts) })
 			}
 		})

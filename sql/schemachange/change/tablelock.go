@@ -81,7 +81,7 @@ func (e *Node) LockTable(ctx context.Context, coll *catalog.Collection, id catal
 			f()
 		}
 	}
-	coll.AddTableLock(held)
+	coll.Locks.AddTableLock(held)
 	var err error
 	if t == nil {
 		err = e.lockDescriptor(ctx, rel, txn, &m, noWait)
@@ -89,10 +89,10 @@ func (e *Node) LockTable(ctx context.Context, coll *catalog.Collection, id catal
 		err = e.lockTable(ctx, coll, t, txn, &m, noWait, &undo)
 	}
 	if err != nil {
-		coll.ReleaseTableLocks(seq)
+		coll.Locks.ReleaseTableLocks(seq)
 		return err
 	}
-	coll.GrantTableLock()
+	coll.Locks.GrantTableLock()
 	return nil
 }
 
@@ -145,7 +145,7 @@ func (e *Node) lockTable(ctx context.Context, coll *catalog.Collection, t *catal
 	if noWait && t.UsedFrom(coll, m.from) {
 		return relationBusy(t)
 	}
-	if err := coll.AwaitOthers(ctx, t, m.from, func(ctx context.Context) error { return t.AwaitUsers(ctx, coll, m.from) }); err != nil {
+	if err := coll.Locks.AwaitOthers(ctx, t, m.from, func(ctx context.Context) error { return t.AwaitUsers(ctx, coll, m.from) }); err != nil {
 		return err
 	}
 	if err := e.lockElsewhere(ctx, coll, t, txn, m, noWait, undo); err != nil {
@@ -157,7 +157,7 @@ func (e *Node) lockTable(ctx context.Context, coll *catalog.Collection, t *catal
 		}
 		return nil
 	}
-	return coll.AwaitOthers(ctx, t, m.from, func(ctx context.Context) error {
+	return coll.Locks.AwaitOthers(ctx, t, m.from, func(ctx context.Context) error {
 		return catalog.AwaitPrepared(ctx, e.Config.DB, t.ID, m.from, 0)
 	})
 }
@@ -167,7 +167,7 @@ func (e *Node) lockElsewhere(ctx context.Context, coll *catalog.Collection, t *c
 	if e.Config.Peers == nil {
 		return nil
 	}
-	lift, err := e.Config.Peers.SchemaLock(ctx, SchemaLockRequest{Table: t.ID, Holder: txn.Meta(), Lock: true, From: m.from, NoWait: noWait, Timeout: coll.LockTimeout})
+	lift, err := e.Config.Peers.SchemaLock(ctx, SchemaLockRequest{Table: t.ID, Holder: txn.Meta(), Lock: true, From: m.from, NoWait: noWait, Timeout: coll.Locks.Timeout})
 	if err != nil {
 		if noWait && sqlstate.CodeOf(err) == sqlstate.LockNotAvailable {
 			return relationBusy(t)
@@ -175,7 +175,7 @@ func (e *Node) lockElsewhere(ctx context.Context, coll *catalog.Collection, t *c
 		return err
 	}
 	*undo = append(*undo, func() {
-		if e.Ctx.Err() != nil || coll.HandedOver() {
+		if e.Ctx.Err() != nil || coll.Locks.HandedOver() {
 			return
 		}
 		lifted := make(chan struct{})

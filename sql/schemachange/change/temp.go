@@ -47,7 +47,7 @@ func (x *Txn) tempSchema(n ast.ObjectName) (*catalog.Schema, error) {
 		return own, nil
 	}
 	if db := x.Catalog.CurrentDatabase(); db != nil {
-		if have, _ := x.Catalog.Privileges(x.Session.UserID(), db); have&catalog.PrivTemporary == 0 {
+		if have, _ := x.Catalog.Rights().Privileges(x.Session.UserID(), db); have&catalog.PrivTemporary == 0 {
 			return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to create temporary tables in database %q", db.Name)
 		}
 	}

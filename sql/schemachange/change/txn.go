@@ -141,7 +141,7 @@ func (e *Node) AfterPrepare(coll *catalog.Collection) {
 		return
 	}
 	tables := coll.PreparedTables()
-	e.Config.Peers.Keep(coll.Holder(), tables, coll.HandOver())
+	e.Config.Peers.Keep(coll.Locks.Holder(), tables, coll.Locks.HandOver())
 	e.takeLifts(coll)
 }
 
@@ -170,7 +170,7 @@ func (e *Node) AfterUnknown(coll *catalog.Collection) {
 	if !coll.HasChanges() || e.Ctx.Err() != nil {
 		return
 	}
-	held := coll.Detach()
+	held := coll.Locks.Detach()
 	e.Go(func() {
 		defer held.Release()
 		for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Second) {

@@ -74,7 +74,7 @@ func (w *Worker) actFor(t *catalog.Table, memory types.Memory) {
 	w.ec.Meter.Memory = memory
 	w.coll.Path = catalog.SearchPath{Database: t.Database, Schemas: []string{w.coll.SchemaName(t.Schema), "public"}, Role: t.OwnerID()}
 	w.mayExecute = func(f *catalog.Function, role catalog.ID) error {
-		if have, _ := w.coll.Privileges(cmp.Or(role, t.OwnerID()), f); have&catalog.PrivExecute == 0 {
+		if have, _ := w.coll.Rights().Privileges(cmp.Or(role, t.OwnerID()), f); have&catalog.PrivExecute == 0 {
 			return catalog.PermissionDenied(f)
 		}
 		return nil
@@ -92,7 +92,7 @@ func (w *Worker) Notice(e *sqlstate.Error) {
 
 // PlanContext returns the context in which expressions over t are bound. t may be a version that the catalog does not have yet.
 func (w *Worker) PlanContext() *bind.Context {
-	return &bind.Context{Catalog: w.coll, Registry: w.e.Config.Registry, Parser: w.e.Config.Parser, Eval: w.ec,
+	return &bind.Context{Catalog: bind.CatalogOf(w.coll), Registry: w.e.Config.Registry, Parser: w.e.Config.Parser, Eval: w.ec,
 		MayExecute: w.mayExecute}
 }
 
@@ -197,7 +197,7 @@ func (h RowHost) RowID(ctx context.Context, t *catalog.Table) (int64, error) {
 // lockTimeout is as in catalog.Collection.
 func (e *Node) RunUsing(ctx context.Context, t *catalog.Table, lockTimeout time.Duration, fn func(context.Context, catalog.Txn) error) (current bool, err error) {
 	coll, err := e.Run(ctx, func(ctx context.Context, coll *catalog.Collection) (err error) {
-		coll.LockTimeout = lockTimeout
+		coll.Locks.Timeout = lockTimeout
 		if current, err = coll.Use(ctx, t); !current || err != nil {
 			return err
 		}

@@ -26,7 +26,7 @@ func CopyDatabase(x *change.Txn, template string, to *catalog.Database) error {
 	if err != nil {
 		return sqlstate.New(sqlstate.InvalidCatalogName, "template database %q does not exist", template)
 	}
-	if !from.Template && !x.Superuser() && !x.Catalog.IsMember(x.Session.UserID(), from.Owner) {
+	if !from.Template && !x.Superuser() && !x.Catalog.Rights().IsMember(x.Session.UserID(), from.Owner) {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to copy database %q", template)
 	}
 	tabledef.CopyPlacement(from, to)
@@ -114,7 +114,7 @@ func (c *objectCopy) fillFromTemplate(from *catalog.Database, store func() error
 		return d.DescKind() == catalog.KindTable || d.DescKind() == catalog.KindSequence
 	})
 	if !hasData {
-		if err := x.Catalog.LargeObjects(x.Ctx, from.ID, func(*catalog.LargeObject) error { return errFound }); err == nil {
+		if err := x.Catalog.LargeObjects().All(x.Ctx, from.ID, func(*catalog.LargeObject) error { return errFound }); err == nil {
 			return store()
 		} else if err != errFound {
 			return err
@@ -165,7 +165,7 @@ func (m *foreignCopy) restoreDatabase(name, as string) error {
 	if from == nil {
 		return sqlstate.New(sqlstate.InvalidCatalogName, "database %q is not in the backup", name)
 	}
-	if id, err := x.Catalog.DatabaseTaken(x.Ctx, as); err != nil {
+	if id, err := x.Catalog.LockName(x.Ctx, 0, catalog.ClassDatabase, as); err != nil {
 		return err
 	} else if id != 0 {
 		return sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", as)

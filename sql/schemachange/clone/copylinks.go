@@ -109,7 +109,7 @@ func (c *tableCopy) addForeignKey(from *catalog.Table, fk catalog.ForeignKey) (w
 		return "that table does not exist", nil
 	case ref == nil:
 		return `table "` + c.nameOf(fk.RefTable) + `" does not exist`, nil
-	case !c.chosen[from.ID] && !x.Catalog.Owns(x.Session.UserID(), &t.Header):
+	case !c.chosen[from.ID] && !x.Catalog.Rights().Owns(x.Session.UserID(), &t.Header):
 		return "another role owns that table", nil
 	case !c.chosen[to.ID] && !c.mayReference(to, ref, fk.RefColumns):
 		return `the privilege REFERENCES on table "` + ref.Name + `" is missing`, nil
@@ -158,9 +158,9 @@ func (c *tableCopy) addForeignKey(from *catalog.Table, fk catalog.ForeignKey) (w
 // mayReference reports whether the user may reference columns of a table of the origin in its counterpart.
 func (c *tableCopy) mayReference(was, is *catalog.Table, nums []catalog.AttNum) bool {
 	nums, _ = c.columnsFor(was, is, nums)
-	whole, _ := c.x.Catalog.Privileges(c.x.Session.UserID(), is)
+	whole, _ := c.x.Catalog.Rights().Privileges(c.x.Session.UserID(), is)
 	return whole&catalog.PrivReferences != 0 || len(nums) > 0 && !slices.ContainsFunc(nums, func(num catalog.AttNum) bool {
-		have, _ := c.x.Catalog.ColumnPrivileges(c.x.Session.UserID(), is, num)
+		have, _ := c.x.Catalog.Rights().ColumnPrivileges(c.x.Session.UserID(), is, num)
 		return have&catalog.PrivReferences == 0
 	})
 }
@@ -196,7 +196,7 @@ func (c *tableCopy) attach() error {
 		return nil
 	}
 	parent := c.tableFor(was)
-	if !c.past || c.renamed || parent == nil || parent.Lineage() != was.Lineage() || !x.Catalog.Owns(x.Session.UserID(), &parent.Header) {
+	if !c.past || c.renamed || parent == nil || parent.Lineage() != was.Lineage() || !x.Catalog.Rights().Owns(x.Session.UserID(), &parent.Header) {
 		x.Notice(sqlstate.SuccessfulCompletion, "table %q is no longer a partition of %q", c.name, was.Name)
 		return nil
 	}

@@ -385,7 +385,7 @@ func (c *tableCopy) checkDomains(from, to *catalog.Table) error {
 // untrustedDomain reports whether t is a domain that does not belong to a superuser.
 func (c *tableCopy) untrustedDomain(t *types.T) bool {
 	d, ok := c.x.Catalog.ByID(catalog.ID(t.OID)).(*catalog.Type)
-	return ok && t.IsDomain() && !c.x.Catalog.IsSuperuser(d.OwnerID())
+	return ok && t.IsDomain() && !c.x.Catalog.Rights().IsSuperuser(d.OwnerID())
 }
 
 // domainChecks returns the constraints of a domain, or nil if d is something else.

@@ -149,7 +149,7 @@ func (c *tableCopy) mayBring(d catalog.Descriptor) bool {
 	if !c.past {
 		return true
 	}
-	if !c.dropped[h.ID] || !c.hasRole(h.Owner) || !x.Catalog.Owns(x.Session.UserID(), h) {
+	if !c.dropped[h.ID] || !c.hasRole(h.Owner) || !x.Catalog.Rights().Owns(x.Session.UserID(), h) {
 		return false
 	}
 	if d.DescKind() == catalog.KindSchema {
@@ -212,7 +212,7 @@ func (c *tableCopy) counterpart(d catalog.Descriptor) catalog.Descriptor {
 			return now
 		}
 		// Any role that can create objects in the schema could otherwise inject code into the table.
-		trusted := x.Catalog.IsSuperuser(n.OwnerID()) || c.hasRole(h.Owner) && c.roleFor(h.Owner) == n.Owner || c.fallbackOwner != 0 && n.Owner == c.fallbackOwner
+		trusted := x.Catalog.Rights().IsSuperuser(n.OwnerID()) || c.hasRole(h.Owner) && c.roleFor(h.Owner) == n.Owner || c.fallbackOwner != 0 && n.Owner == c.fallbackOwner
 		if trusted && x.Catalog.SchemaName(n.Schema) == c.schemaNameFor(h.Schema) && c.sameSignature(d, now) {
 			return now
 		}

@@ -388,7 +388,7 @@ func aggregatePart(x *change.Txn, fn *expr.Function, args []*types.T) (catalog.I
 		}
 	}
 	if users {
-		if have, _ := x.Catalog.Privileges(x.Session.UserID(), f); have&catalog.PrivExecute == 0 {
+		if have, _ := x.Catalog.Rights().Privileges(x.Session.UserID(), f); have&catalog.PrivExecute == 0 {
 			return 0, catalog.PermissionDenied(f)
 		}
 	}

@@ -112,7 +112,7 @@ func CreateEventTrigger(x *change.Txn, stmt *ast.CreateEventTrigger) error {
 
 // claimEventTrigger returns an error if there is an event trigger with the name.
 func claimEventTrigger(x *change.Txn, name string) error {
-	taken, err := x.Catalog.EventTriggerTaken(x.Ctx, name)
+	taken, err := x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, catalog.ClassEventTrigger, name)
 	if err == nil && taken != 0 {
 		err = sqlstate.New(sqlstate.DuplicateObject, "event trigger %q already exists", name)
 	}

@@ -66,7 +66,7 @@ func clusterAgain(x *change.Txn) error {
 	}
 	var targets []clusterTarget
 	for d := range x.Catalog.All {
-		if t, ok := d.(*catalog.Table); ok && t.Database == x.Catalog.CurrentDatabase().ID && x.Catalog.Owns(x.Session.UserID(), &t.Header) {
+		if t, ok := d.(*catalog.Table); ok && t.Database == x.Catalog.CurrentDatabase().ID && x.Catalog.Rights().Owns(x.Session.UserID(), &t.Header) {
 			if ix := clusteredIndex(t); ix != nil {
 				targets = append(targets, clusterTarget{t.ID, ix.OID})
 			}
@@ -85,7 +85,7 @@ func clusterPartitions(x *change.Txn, t *catalog.Table, ix *catalog.Index) error
 				continue
 			}
 			parts = append(parts, px.OID)
-			if !part.Partitioned() && (x.Catalog.Owns(x.Session.UserID(), &part.Header) || x.Catalog.Owns(x.Session.UserID(), &x.Catalog.CurrentDatabase().Header)) {
+			if !part.Partitioned() && (x.Catalog.Rights().Owns(x.Session.UserID(), &part.Header) || x.Catalog.Rights().Owns(x.Session.UserID(), &x.Catalog.CurrentDatabase().Header)) {
 				targets = append(targets, clusterTarget{part.ID, px.OID})
 			}
 		}

@@ -20,7 +20,7 @@ func CreateExtension(x *change.Txn, stmt *ast.CreateExtension) error {
 	}
 	e := &catalog.Extension{Release: available.Release,
 		Header: catalog.Header{Name: stmt.Name, Database: x.Catalog.Path.Database, Owner: x.Session.UserID(), Comment: available.Comment}}
-	id, err := x.Catalog.LockExtensionName(x.Ctx, stmt.Name)
+	id, err := x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, catalog.ClassExtension, stmt.Name)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func CreateExtension(x *change.Txn, stmt *ast.CreateExtension) error {
 
 // requireExtension makes sure that the database has an extension that stmt needs. With CASCADE, it creates a missing one.
 func requireExtension(x *change.Txn, name string, stmt *ast.CreateExtension) error {
-	if id, err := x.Catalog.LockExtensionName(x.Ctx, name); err != nil {
+	if id, err := x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, catalog.ClassExtension, name); err != nil {
 		return err
 	} else if id != 0 {
 		_, err := x.Lock(id) // a concurrent DROP must see the new extension

@@ -40,7 +40,7 @@ func CreateSchema(x *change.Txn, stmt *ast.CreateSchema) error {
 		return sqlstate.New(sqlstate.ReservedName, "unacceptable schema name %q", name).
 			WithDetail("The prefix \"pg_\" is reserved for system schemas.")
 	}
-	id, err := x.Catalog.SchemaTaken(x.Ctx, x.Catalog.Path.Database, name)
+	id, err := x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, catalog.ClassSchema, name)
 	if err != nil {
 		return err
 	}
@@ -140,7 +140,7 @@ func CreateDatabase(x *change.Txn, stmt *ast.CreateDatabase) error {
 	if err := x.RequireCreateDB("create database"); err != nil {
 		return err
 	}
-	id, err := x.Catalog.DatabaseTaken(x.Ctx, stmt.Name)
+	id, err := x.Catalog.LockName(x.Ctx, 0, catalog.ClassDatabase, stmt.Name)
 	if err != nil {
 		return err
 	}
@@ -190,7 +190,7 @@ func CreateDatabase(x *change.Txn, stmt *ast.CreateDatabase) error {
 
 // DropDatabase runs DROP DATABASE.
 func DropDatabase(x *change.Txn, stmt *ast.DropDatabase) error {
-	id, err := x.Catalog.DatabaseTaken(x.Ctx, stmt.Name)
+	id, err := x.Catalog.LockName(x.Ctx, 0, catalog.ClassDatabase, stmt.Name)
 	if err != nil {
 		return err
 	}
@@ -245,7 +245,7 @@ func DropDatabase(x *change.Txn, stmt *ast.DropDatabase) error {
 			return err
 		}
 	}
-	if err := x.Catalog.LargeObjects(x.Ctx, id, func(o *catalog.LargeObject) error { return x.Catalog.RemoveLargeObject(x.Ctx, o) }); err != nil {
+	if err := x.Catalog.LargeObjects().All(x.Ctx, id, func(o *catalog.LargeObject) error { return x.Catalog.LargeObjects().Remove(x.Ctx, o) }); err != nil {
 		return err
 	}
 	// Sessions may have logged in while the statement waited for locks.

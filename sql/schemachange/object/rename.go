@@ -130,7 +130,7 @@ func Rename(x *change.Txn, stmt *ast.Rename) error {
 		if db.ID == x.Catalog.Path.Database {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "current database cannot be renamed")
 		}
-		id, err := x.Catalog.DatabaseTaken(x.Ctx, stmt.New)
+		id, err := x.Catalog.LockName(x.Ctx, 0, catalog.ClassDatabase, stmt.New)
 		if err != nil {
 			return err
 		}
@@ -275,7 +275,7 @@ func renameSchema(x *change.Txn, stmt *ast.Rename) error {
 		return sqlstate.New(sqlstate.ReservedName, "unacceptable schema name %q", stmt.New).
 			WithDetail("The prefix \"pg_\" is reserved for system schemas.")
 	}
-	id, err := x.Catalog.SchemaTaken(x.Ctx, x.Catalog.Path.Database, stmt.New)
+	id, err := x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, catalog.ClassSchema, stmt.New)
 	if err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ func namesSchemas(objects []ast.PublicationObject) bool {
 
 // claimPublication returns an error if there is a publication with the name.
 func claimPublication(x *change.Txn, name string) error {
-	taken, err := x.Catalog.PublicationTaken(x.Ctx, name)
+	taken, err := x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, catalog.ClassPublication, name)
 	if err == nil && taken != 0 {
 		err = sqlstate.New(sqlstate.DuplicateObject, "publication %q already exists", name)
 	}

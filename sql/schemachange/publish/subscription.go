@@ -91,7 +91,7 @@ func outsideBlock(x *change.Txn, needed bool, what string) error {
 }
 
 func claimSubscription(x *change.Txn, name string) error {
-	id, err := x.Catalog.SubscriptionTaken(x.Ctx, name)
+	id, err := x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, catalog.ClassSubscription, name)
 	if err == nil && id != 0 {
 		err = sqlstate.New(sqlstate.DuplicateObject, "subscription %q already exists", name)
 	}

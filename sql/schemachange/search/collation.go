@@ -22,7 +22,7 @@ func CreateCollation(x *change.Txn, stmt *ast.CreateCollation) error {
 	if err != nil {
 		return err
 	}
-	taken, err := x.Catalog.LockCollationName(x.Ctx, schema.ID, stmt.Name.Name)
+	taken, err := x.Catalog.LockName(x.Ctx, schema.ID, catalog.ClassCollation, stmt.Name.Name)
 	if err != nil {
 		return err
 	}
@@ -210,7 +210,7 @@ func RenameCollation(x *change.Txn, n ast.ObjectName, name, schema string) error
 		return sqlstate.Unsupported("changing the built-in collation %q", c.Name)
 	}
 	return renameInSchema(x, c, name, schema, func(to *catalog.Schema, name string) error {
-		taken, err := x.Catalog.LockCollationName(x.Ctx, to.ID, name)
+		taken, err := x.Catalog.LockName(x.Ctx, to.ID, catalog.ClassCollation, name)
 		if err == nil && taken != 0 {
 			return sqlstate.New(sqlstate.DuplicateObject, "collation %s already exists in schema %q", takenCollation(x, taken, &catalog.Collation{UTF8: true}), to.Name)
 		}

@@ -228,7 +228,7 @@ func triggerFunction(x *change.Txn, name ast.ObjectName) (catalog.ID, error) {
 		if f.Result.OID != types.OIDTrigger {
 			return 0, sqlstate.New(sqlstate.InvalidObjectDefinition, "function %s must return type trigger", change.NameText(name))
 		}
-		if have, _ := x.Catalog.Privileges(x.Session.UserID(), f); have&catalog.PrivExecute == 0 {
+		if have, _ := x.Catalog.Rights().Privileges(x.Session.UserID(), f); have&catalog.PrivExecute == 0 {
 			return 0, catalog.PermissionDenied(f)
 		}
 		return f.ID, nil

@@ -56,7 +56,7 @@ func (ch *Checker) CheckAccess(a *plan.Access) error {
 
 // mayAccess reports whether the grants of rel, which is a version of a.Rel, permit the access to a role.
 func (ch *Checker) mayAccess(coll *catalog.Collection, role catalog.ID, rel catalog.Descriptor, a *plan.Access) bool {
-	have, _ := coll.Privileges(role, rel)
+	have, _ := coll.Rights().Privileges(role, rel)
 	missing := a.Privileges &^ have
 	if a.Rel.Head().ID == ch.state.Filling {
 		missing &^= catalog.PrivInsert // CREATE TABLE AS needs no privilege on its own table
@@ -71,11 +71,11 @@ func (ch *Checker) mayAccess(coll *catalog.Collection, role catalog.ID, rel cata
 		if missing&need.privilege == 0 {
 			continue
 		}
-		if len(need.columns) == 0 && coll.AnyColumnPrivileges(role, rel)&need.privilege == 0 {
+		if len(need.columns) == 0 && coll.Rights().AnyColumnPrivileges(role, rel)&need.privilege == 0 {
 			return false
 		}
 		for _, num := range need.columns {
-			if have, _ := coll.ColumnPrivileges(role, rel, num); have&need.privilege == 0 {
+			if have, _ := coll.Rights().ColumnPrivileges(role, rel, num); have&need.privilege == 0 {
 				return false
 			}
 		}
@@ -87,8 +87,8 @@ func (ch *Checker) mayAccess(coll *catalog.Collection, role catalog.ID, rel cata
 func (ch *Checker) MaySelect(t *catalog.Table, num catalog.AttNum) bool {
 	coll, now, err := ch.present(t)
 	return err == nil && ch.ThenAndNow(coll, ch.state.UserID, t, now, func(coll *catalog.Collection, d catalog.Descriptor) bool {
-		have, _ := coll.Privileges(ch.state.UserID, d)
-		column, _ := coll.ColumnPrivileges(ch.state.UserID, d, num)
+		have, _ := coll.Rights().Privileges(ch.state.UserID, d)
+		column, _ := coll.Rights().ColumnPrivileges(ch.state.UserID, d, num)
 		return (have|column)&catalog.PrivSelect != 0
 	})
 }
@@ -109,7 +109,7 @@ func (ch *Checker) Policies(t *catalog.Table, role catalog.ID) (list []*catalog.
 
 // policiesIn is like policies, for one version of the table and the rights in one catalog.
 func (ch *Checker) policiesIn(coll *catalog.Collection, t *catalog.Table, role catalog.ID) (list []*catalog.Policy, restricted bool, err error) {
-	restricted, owner := coll.Subject(t, role)
+	restricted, owner := coll.Rights().Subject(t, role)
 	if !restricted {
 		return nil, false, nil
 	}
@@ -121,7 +121,7 @@ func (ch *Checker) policiesIn(coll *catalog.Collection, t *catalog.Table, role c
 		return nil, false, e
 	}
 	for i := range t.Policies {
-		if coll.Concerns(&t.Policies[i], role) {
+		if coll.Rights().Concerns(&t.Policies[i], role) {
 			list = append(list, &t.Policies[i])
 		}
 	}
@@ -132,7 +132,7 @@ func (ch *Checker) policiesIn(coll *catalog.Collection, t *catalog.Table, role c
 func (ch *Checker) HidesRows(t *catalog.Table) bool {
 	coll, now, err := ch.present(t)
 	return err != nil || !ch.ThenAndNow(coll, ch.state.UserID, t, now, func(coll *catalog.Collection, d catalog.Descriptor) bool {
-		subject, _ := coll.Subject(d.(*catalog.Table), ch.state.UserID)
+		subject, _ := coll.Rights().Subject(d.(*catalog.Table), ch.state.UserID)
 		return !subject
 	})
 }
@@ -145,7 +145,7 @@ func (ch *Checker) CheckSequence(id types.OID, privileges uint32) error {
 	if err != nil {
 		return err
 	}
-	if have, _ := coll.Privileges(ch.state.UserID, seq); have&privileges == 0 {
+	if have, _ := coll.Rights().Privileges(ch.state.UserID, seq); have&privileges == 0 {
 		return catalog.PermissionDenied(seq)
 	}
 	return nil

@@ -22,7 +22,7 @@ func (ch *Checker) PastRights(role catalog.ID) *catalog.Collection {
 		return nil
 	}
 	// A view or a SECURITY DEFINER function must not gain from its owner's promotion, unless the client is a superuser, too.
-	if coll := ch.state.Catalog(); !coll.IsSuperuser(role) || !coll.IsSuperuser(ch.state.ClientRoleID) {
+	if coll := ch.state.Catalog(); !coll.Rights().IsSuperuser(role) || !coll.Rights().IsSuperuser(ch.state.ClientRoleID) {
 		return coll.WithPastRights()
 	}
 	return nil
@@ -60,11 +60,11 @@ func (ch *Checker) PresentLargeObject(o *catalog.LargeObject) (*catalog.LargeObj
 	t := ch.state.Node.DB.Begin(txn.Options{Isolation: kv.RepeatableRead, Name: ch.state.Vars.ApplicationName, Session: ch.state.ID})
 	defer t.Close()
 	defer t.Rollback(ch.state.Ctx)
-	t.SetLockTimeout(ch.state.Vars.LockTimeout)
+	t.SetLockTimeout(ch.state.Vars.Timeouts.Lock)
 	t.ReadFor(ch.state.Txn.KV)
 	coll := ch.presentCatalog(session.CatalogTxn{Txn: t})
 	defer coll.Release()
-	now, err := coll.LookupLargeObject(ch.state.Ctx, o.ID, kv.LockNone)
+	now, err := coll.LargeObjects().Lookup(ch.state.Ctx, o.ID, kv.LockNone)
 	if now == nil {
 		return o, err
 	}
@@ -83,13 +83,13 @@ func (ch *Checker) ThenAndNow(coll *catalog.Collection, role catalog.ID, then, n
 
 // couldAssume reports whether the session's user could use SET ROLE for the client's role in the past.
 func (ch *Checker) couldAssume(present, past *catalog.Collection) bool {
-	return present.IsSuperuser(ch.state.SessionUserID) || session.MayAssume(past, ch.state.SessionUserID, ch.state.ClientRoleID)
+	return present.Rights().IsSuperuser(ch.state.SessionUserID) || session.MayAssume(past, ch.state.SessionUserID, ch.state.ClientRoleID)
 }
 
 // Holds returns the permission of a role that has all of the given privileges on an object.
 func Holds(role catalog.ID, privileges uint32) permission {
 	return func(coll *catalog.Collection, d catalog.Descriptor) bool {
-		have, _ := coll.Privileges(role, d)
+		have, _ := coll.Rights().Privileges(role, d)
 		return have&privileges == privileges
 	}
 }
@@ -114,7 +114,7 @@ func (ch *Checker) checkReached(role catalog.ID, d catalog.Descriptor) error {
 func (ch *Checker) checkViewRights(coll *catalog.Collection, then, now *catalog.View) error {
 	same := func(option string) bool { return then.IsSet(option) == now.IsSet(option) }
 	if then.OwnerID() == now.OwnerID() && same("security_invoker") && same("security_barrier") ||
-		coll.Owns(ch.state.ClientRoleID, &then.Header) && coll.Owns(ch.state.ClientRoleID, &now.Header) {
+		coll.Rights().Owns(ch.state.ClientRoleID, &then.Header) && coll.Rights().Owns(ch.state.ClientRoleID, &now.Header) {
 		return nil
 	}
 	return catalog.PermissionDenied(then).WithDetail("The owner or the security options of the view have changed since the requested time.")
@@ -157,7 +157,7 @@ func checkMoved(coll *catalog.Collection, role catalog.ID, then, now catalog.Des
 		return nil
 	}
 	switch schema := coll.ByID(now.Head().Schema); {
-	case schema == nil && !coll.Owns(role, now.Head()):
+	case schema == nil && !coll.Rights().Owns(role, now.Head()):
 		return catalog.PermissionDenied(then)
 	case schema != nil && !Holds(role, catalog.PrivUsage)(coll, schema):
 		return catalog.PermissionDenied(schema)
@@ -172,7 +172,7 @@ func (ch *Checker) checkSuperseded(coll *catalog.Collection, then, now *catalog.
 	if coll.ByID(then.ID) != nil && sameBehavior(then, now) {
 		return nil
 	}
-	if coll.Owns(ch.state.ClientRoleID, &then.Header) && coll.Owns(ch.state.ClientRoleID, &now.Header) {
+	if coll.Rights().Owns(ch.state.ClientRoleID, &then.Header) && coll.Rights().Owns(ch.state.ClientRoleID, &now.Header) {
 		return nil
 	}
 	return catalog.PermissionDenied(then).

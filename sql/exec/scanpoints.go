@@ -1,0 +1,121 @@
+package exec
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// pointSource reads single rows by their primary keys. Each page needs one round.
+type pointSource struct {
+	r    *run
+	lock txn.Locking
+	// points are the spans that have not been read. Each is a single key.
+	points []span
+	keys   [][]byte
+	pager  keyPager
+	page   pageBuffer
+}
+
+// allPoints reports whether every span is a single key of the primary index.
+func allPoints(spans []span) bool {
+	return !slices.ContainsFunc(spans, func(sp span) bool { return sp.end != nil })
+}
+
+func (p *pointSource) open(r *run, points []span, lock txn.Locking) {
+	p.r, p.points, p.lock = r, points, lock
+}
+
+func (p *pointSource) next() (scanPage, error) {
+	if len(p.points) == 0 {
+		return scanPage{}, nil
+	}
+	p.keys = p.keys[:0]
+	for _, sp := range p.points[:min(len(p.points), types.BatchSize)] {
+		p.keys = append(p.keys, sp.start)
+	}
+	page := p.page.empty()
+	done, err := p.pager.read(p.r, (*run).getEach, p.keys, p.lock, page)
+	p.points = p.points[done:]
+	return scanPage{Rows: page}, err
+}
+
+// indexJoin reads the table rows of the entries of a secondary index. It looks up at most a batch of them at a time.
+type indexJoin struct {
+	r      *run
+	n      *plan.PTableScan
+	in     pageSource
+	lock   txn.Locking
+	counts *scanCounts
+
+	// entries is the current page of in, or nil. pos is the position of its next entry.
+	entries *kv.Rows
+	pos     int
+	// keys are the row keys of a batch of entries. They alias mem. pending is the end of keys that has not been looked up.
+	keys, pending [][]byte
+	mem           []byte
+	pager         keyPager
+	page          pageBuffer
+}
+
+func (j *indexJoin) open(r *run, n *plan.PTableScan, in pageSource, lock txn.Locking, counts *scanCounts) {
+	j.r, j.n, j.in, j.lock, j.counts = r, n, in, lock, counts
+	j.entries, j.pending = nil, nil
+}
+
+func (j *indexJoin) next() (scanPage, error) {
+	if len(j.pending) == 0 && j.entries != nil {
+		if err := j.listKeys(); err != nil {
+			return scanPage{}, err
+		}
+	}
+	if len(j.pending) == 0 {
+		entries, err := j.in.next()
+		if entries.Rows == nil || err != nil {
+			return scanPage{}, err
+		}
+		j.entries, j.pos = entries.Rows, 0
+		return scanPage{Rows: j.page.empty()}, nil
+	}
+	page := j.page.empty()
+	done, err := j.pager.read(j.r, (*run).getRows, j.pending, j.lock, page)
+	j.pending = j.pending[done:]
+	return scanPage{Rows: page}, err
+}
+
+// listKeys sets pending to the row keys of the next entries of the page. It leaves out the entries that an OFFSET skips.
+func (j *indexJoin) listKeys() error {
+	codec := codecOf(j.n.Table)
+	j.mem = j.mem[:0]
+	ends := make([]int, 0, min(j.entries.Count, types.BatchSize))
+	for len(ends) < types.BatchSize {
+		key, value, _, next, ok := j.entries.Next(j.pos)
+		if !ok {
+			j.entries = nil
+			break
+		}
+		j.pos = next
+		if j.counts.skips() {
+			continue
+		}
+		var err error
+		if j.mem, err = codec.rowKeyOfEntry(j.mem, j.n.Index, key, value); err != nil {
+			return err
+		}
+		ends = append(ends, len(j.mem))
+	}
+	j.keys = j.keys[:0]
+	start := 0
+	for _, end := range ends {
+		j.keys, start = append(j.keys, j.mem[start:end:end]), end
+	}
+	if !j.n.Ordered {
+		slices.SortFunc(j.keys, bytes.Compare) // neighbouring rows are read together
+	}
+	j.pending = j.keys
+	return nil
+}

@@ -1,0 +1,134 @@
+package txn
+
+import (
+	"bytes"
+	"slices"
+	"sync"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// lockSet has the keys that a transaction has locked in the memory of their leaseholders.
+type lockSet struct {
+	// keys are sorted by Seq. Changes need mu, because DB.LocksIn reads the slice.
+	keys []kv.LockedKey
+	mu   sync.Mutex
+	// requested is true once the transaction has asked for a lock.
+	requested bool
+	// good is the time until which the locks are guaranteed, except those that the commit itself verifies. verifyLocks sets it.
+	good hlc.Timestamp
+	// from is the time at which all locks were verified (verifyEach), or zero.
+	from hlc.Timestamp
+}
+
+// has reports whether the transaction has an equal or stronger lock on key. It searches only the most recent locks, because a
+// second request for the same lock is harmless.
+func (s *lockSet) has(key []byte, strength kv.LockStrength) bool {
+	for i := len(s.keys) - 1; i >= 0 && i >= len(s.keys)-lockSearchMax; i-- {
+		if l := &s.keys[i]; l.Strength >= strength && bytes.Equal(l.Key, key) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *lockSet) any() bool { return len(s.keys) > 0 }
+
+// change replaces the list of locks while LocksIn may be reading it.
+func (s *lockSet) change(change func([]kv.LockedKey) []kv.LockedKey) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.keys = change(s.keys)
+}
+
+// forget removes the locks from the Txn. They were released, or the finisher will release them.
+func (s *lockSet) forget() {
+	s.change(func(l []kv.LockedKey) []kv.LockedKey {
+		clear(l)
+		return l[:0]
+	})
+}
+
+func (s *lockSet) appendTo(held []HeldLock, info *Info, spans []keys.Span) []HeldLock {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := range s.keys {
+		l := &s.keys[i]
+		if len(held) == heldLocksMax {
+			break
+		}
+		if slices.ContainsFunc(spans, func(s keys.Span) bool { return s.Contains(l.Key) }) {
+			held = append(held, HeldLock{*info, kv.LockedKey{Key: keys.Clone(l.Key), Strength: l.Strength, Seq: l.Seq, Until: l.Until}})
+		}
+	}
+	return held
+}
+
+// spans returns copies of the spans in which the transaction has in-memory locks. If there are many locks, it returns one
+// span for each table, because a leaseholder checks all locks for each span.
+func (s *lockSet) spans() []keys.Span {
+	many := len(s.keys) > unlockSpansMax
+	var spans []keys.Span
+	for i := 0; i < len(s.keys); {
+		low := s.keys[i].Key
+		high := low
+		for i++; many && i < len(s.keys) && sameTable(low, s.keys[i].Key); i++ {
+			switch key := s.keys[i].Key; {
+			case bytes.Compare(key, low) < 0:
+				low = key
+			case bytes.Compare(key, high) > 0:
+				high = key
+			}
+		}
+		s := keys.Span{Start: low}
+		if !bytes.Equal(low, high) {
+			s.End = keys.Next(high)
+		}
+		spans = append(spans, s)
+	}
+	if many {
+		return cloneSpans(joinSpans(spans, 1))
+	}
+	return cloneSpans(joinSpans(spans, unlockSpansMax))
+}
+
+// relyOn adds the transaction's locks to writes, with the timestamps of the newest versions that were read under these
+// locks. The leaseholders then find out whether a lock was lost (I13). writes are the buffered writes.
+func (s *lockSet) relyOn(writes []kv.Op) {
+	if len(s.keys) == 0 {
+		return
+	}
+	for i, l := range s.on(writes) {
+		if o := &writes[i]; l.Strength != kv.LockNone {
+			o.Lock, o.TS, o.Until = l.Strength, l.ReadTS, l.Until
+		}
+	}
+}
+
+// For each write, on returns the transaction's lock on the key, or zero if it has taken none in this epoch. If it has
+// taken several, the result has the greatest strength and the earliest times. The leaseholder then checks that no other
+// transaction has written or locked the key since the first of them. A lock FOR KEY SHARE does not count, because other
+// transactions may update the row.
+func (s *lockSet) on(writes []kv.Op) []kv.LockedKey {
+	held := make([]kv.LockedKey, len(writes))
+	f := writeFinder{writes: writes}
+	for i := range s.keys {
+		l := &s.keys[i]
+		if l.ReadTS == hlc.Max || l.Strength == kv.LockKeyShare {
+			continue
+		}
+		at, written := f.find(l.Key)
+		if !written {
+			continue
+		}
+		h := &held[at]
+		if h.Strength == kv.LockNone {
+			*h = *l
+			continue
+		}
+		h.Strength, h.ReadTS, h.Until = max(l.Strength, h.Strength), min(l.ReadTS, h.ReadTS), min(l.Until, h.Until)
+	}
+	return held
+}
