@@ -197,10 +197,8 @@ func TestErrorRoundTrip(t *testing.T) {
 func TestEveryFieldIsEncoded(t *testing.T) {
 	opResults := map[string]bool{"Found": true, "Exists": true, "Withheld": true, "Result": true, "Rows": true, "Resume": true, "Record": true, "Filter": true}
 	local := map[string]bool{"AnyOrder": true, "Rest": true, "Trace": true, "TraceSpan": true, "Nearby": true, "Parts": true, "Observations": true} // not sent over the network
-	opType := reflect.TypeFor[Op]()
-	for i := range opType.NumField() {
-		f := opType.Field(i)
-		if opResults[f.Name] || local[f.Name] || f.Name == "Kind" {
+	for _, f := range reflect.VisibleFields(reflect.TypeFor[Op]()) {
+		if f.Anonymous || opResults[f.Name] || local[f.Name] || f.Name == "Kind" {
 			continue
 		}
 		op := Op{Kind: OpPut}
@@ -210,7 +208,7 @@ func TestEveryFieldIsEncoded(t *testing.T) {
 		case "Mode":
 			op.KeyList = []keys.Key{}
 		}
-		setNonZero(t, reflect.ValueOf(&op).Elem().Field(i))
+		setNonZero(t, reflect.ValueOf(&op).Elem().FieldByIndex(f.Index))
 		var got Batch
 		require.NoError(t, testCodec.DecodeBatch(testCodec.AppendBatch(nil, &Batch{Ops: []Op{op}}), &got), f.Name)
 		require.Equal(t, op, got.Ops[0], f.Name)

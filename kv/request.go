@@ -15,7 +15,118 @@ type request struct {
 	division Division
 }
 
-// requests is the only list of the properties of operations. A new kind needs a constant, an entry here, and its evaluation in
+// OpKind is the type of an Op. It determines which fields of the Op are arguments and which are results.
+type OpKind uint8
+
+// The operations. "Results" lists the fields that Send sets. requests has the properties of each. The numbers are sent to other
+// nodes, so a new kind goes at the end.
+const (
+	OpInvalid OpKind = iota
+
+	// OpGet reads the newest visible version of Key. With Lock, it first takes the lock, even if the key does not exist, and then
+	// reads the newest committed version. Results: Value (nil if the key does not exist), Found, TS, and with Lock also Until and
+	// Result. Result is OwnWrite for the transaction's own intent, even a deletion. TS is then that of the newest committed version.
+	//
+	// The OpGets with MaxBytes that a range receives in one batch share the sum of these limits. If a value does not fit, Value is
+	// nil and Withheld is its size. The lock, the read and the other results are as usual.
+	OpGet
+	// OpScan reads the keys from Key to EndKey (exclusive) in key order, or in reverse order if Reverse is set. It stops after
+	// MaxRows rows or MaxBytes bytes; 0 means no limit. Mode says what it returns. Results: Rows, Resume.
+	OpScan
+	// OpPut writes Value at Key. In a transaction, it writes a durable intent, unless the batch also has an OpEndTxn. Results:
+	// Found, which is true if it has written an intent and other transactions wait for the lock on Key.
+	//
+	// With IfAbsent, it writes no intent if the key has a value. The results are then Exists and TS, the timestamp of this value.
+	// TS is zero if the transaction itself has written the value.
+	OpPut
+	// OpDelete is like OpPut, but writes a tombstone.
+	OpDelete
+	// OpDeleteRange writes a range tombstone from Key to EndKey (exclusive), outside of transactions. No other request may be
+	// able to reach these keys: either the data was dropped, or the caller has locked it.
+	OpDeleteRange
+	// OpIncrement adds Delta to the decimal integer at Key, outside of transactions. It is never applied twice (I10). If the sum
+	// exceeds an int64, it returns a ConditionFailedError with the current number. Results: Result.
+	//
+	// If Ahead is set, the leaseholder counts in memory. It stores a number that is up to Ahead beyond the counter, in the
+	// direction of Delta, so that most increments need no replicated write. If the lease moves, the counter continues from the
+	// stored number and skips those in between. An OpIncrement with neither Delta nor Ahead stores the exact counter.
+	OpIncrement
+	// OpCompareAndPut writes Value at Key if the current value is equal to Expected. A nil Expected means that the key must not
+	// exist, and a nil Value deletes the key. If the current value differs, OpCompareAndPut returns a ConditionFailedError with
+	// it. It works outside of transactions.
+	OpCompareAndPut
+
+	// OpRefresh verifies that the keys from Key to EndKey (exclusive), or Key alone if EndKey is nil, have no version and no
+	// intent of another transaction with a timestamp in (RefreshFrom, Txn.WriteTS]. Otherwise it returns a RefreshFailedError.
+	OpRefresh
+	// OpVerifyLock verifies the transaction's lock on Key. Lock is the lock's strength, and Until is the time up to which the
+	// lock was guaranteed so far. If the lock was lost, OpVerifyLock takes it again, provided that no other transaction has had a
+	// conflicting lock since then and that the row has no version above RefreshFrom. Otherwise it returns a RetryError with
+	// RetryLockLost. Results: TS, the time up to which the lock is guaranteed now.
+	//
+	// If EndKey is set, OpVerifyLock changes nothing. It only checks whether the range still has all locks that the transaction
+	// has taken since RefreshFrom. If some may have been lost, TS is zero.
+	OpVerifyLock
+	// OpEndTxn commits or aborts the batch's transaction; see EndTxn. Results: TxnStatus, and TS, the timestamp of the record that it
+	// has written.
+	OpEndTxn
+	// OpHeartbeatTxn tells the transaction's record, anchored at Key, that the coordinator is alive. The first heartbeat creates
+	// the record. TS is the time at which the heartbeat was sent. Results: TxnStatus.
+	OpHeartbeatTxn
+	// OpPushTxn asks to abort PushTxn or to move its commit timestamp, on behalf of the batch's Txn, if any. Key is the anchor of
+	// PushTxn's record. Results: TxnStatus, PushedTS, Record.
+	OpPushTxn
+	// OpQueryTxn reads the record of PushTxn at Key. Results: Record.
+	OpQueryTxn
+	// OpQueryIntent checks whether PushTxn has an intent on Key at or below PushTxn.WriteTS. If there is none, the timestamp
+	// cache prevents PushTxn from writing such an intent later. Results: Found.
+	OpQueryIntent
+	// OpRecoverTxn decides the STAGING transaction PushTxn at Key. It commits the transaction if Commit is set, and aborts it
+	// otherwise. If the record is no longer STAGING, nothing changes. There is a second use: with Commit and an End without
+	// Intents, OpRecoverTxn removes the record of a committed transaction whose intents are all resolved. Results: TxnStatus,
+	// Record.
+	OpRecoverTxn
+	// OpResolveIntent resolves the intents of PushTxn from Key to EndKey (exclusive), or on Key alone. If TxnStatus is committed,
+	// they become versions at PushTxn.WriteTS. If it is pending, they move to that timestamp. Otherwise they are removed. For a
+	// pending transaction, TS is a time of the leaseholder's clock at which the transaction had not committed yet.
+	OpResolveIntent
+	// OpUnlock releases the transaction's in-memory locks from Key to EndKey (exclusive), or on Key alone. If UnlockFrom is
+	// positive, it releases only locks with a sequence number of at least UnlockFrom (ROLLBACK TO SAVEPOINT). Commit says that
+	// the transaction has committed.
+	OpUnlock
+	// OpGC removes versions that are no longer needed. Only kv/store uses it.
+	OpGC
+	// OpQueryOutcome asks the range of Key whether PushTxn has committed there, in an attempt that was made at TS or later
+	// (EndTxn.SentAt). After the answer, no attempt that was sent before the question can commit in one phase or create a record.
+	// If PushTxn has no anchor, OpQueryOutcome searches all records of the range. With PushTouch it only reads, and prevents
+	// nothing.
+	//
+	// Results: TxnStatus, PushedTS, Record. The status is committed (at PushedTS), aborted (it has not committed and never will),
+	// pending, staging or prepared (Record decides), or unknown (the range does not remember that time).
+	OpQueryOutcome
+	// OpCommitted says that PushTxn, which has an intent on Key, has committed at PushTxn.WriteTS. Requests that wait for this
+	// intent continue at once, and read it as a version until it is resolved. If EndKey is set, this applies to all intents of
+	// PushTxn in the range. The effect ends with the lease. Results: Found, which is true if the leaseholder has received the
+	// message.
+	OpCommitted
+	// OpClear removes all keys from Key to EndKey (exclusive) with their history. It is not part of a transaction. No other
+	// request may write there any more, or read there, even in the past.
+	OpClear
+	// OpKeepLock makes the transaction's lock on Key durable until its intents are resolved, for PREPARE TRANSACTION. Like
+	// OpVerifyLock, it verifies the lock first.
+	OpKeepLock
+	// OpPutRows writes the pairs in Value, which has the format of Rows.Buf, outside of transactions. Their keys ascend from Key to
+	// EndKey (exclusive). No other request may be able to reach these keys yet.
+	OpPutRows
+	// OpClose closes the batch's ReadTS, or an earlier timestamp, for the keys from Key to EndKey (exclusive). They must be in one
+	// range. Results: TS, the closed timestamp, and Result, an index of the range's log. No later entry writes the keys at or below
+	// TS, except to resolve intents.
+	OpClose
+
+	opKindEnd
+)
+
+// requests is the only list of the properties of operations. A new kind needs a constant above, an entry here, and its evaluation in
 // txn/participant.
 var requests = [opKindEnd]request{
 	OpGet:           {"Get", ReadsRows, idempotent, LatchRead, DivideKey},

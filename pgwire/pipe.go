@@ -81,7 +81,8 @@ func (s *pipeBuffer) read(p []byte) (int, error) {
 			return 0, os.ErrDeadlineExceeded
 		case s.start < len(s.buf):
 			n := copy(p, s.buf[s.start:])
-			if s.start += n; s.start == len(s.buf) {
+			s.start += n
+			if s.start == len(s.buf) {
 				s.buf, s.start = s.buf[:0], 0
 			}
 			s.cond.Broadcast()

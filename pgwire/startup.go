@@ -84,7 +84,8 @@ func (c *conn) startup() (err error) {
 			args.Database = sql.DefaultDatabase
 		}
 	}
-	if c.backend = c.srv.backend.Load(); c.backend == nil {
+	c.backend = c.srv.backend.Load()
+	if c.backend == nil {
 		return c.srv.notOpen()
 	}
 	if method, err = c.authenticate(args.User, args.Database); err != nil {

@@ -279,7 +279,8 @@ func (g *Group) receiveFortify(in *inbound) {
 func (g *Group) tick() {
 	g.sendNotices()
 	if g.fortify.failover > 0 {
-		if g.fortify.failover--; g.fortify.failover == 0 {
+		g.fortify.failover--
+		if g.fortify.failover == 0 {
 			g.stand()
 		}
 	}
@@ -295,7 +296,8 @@ func (g *Group) tick() {
 		g.rn.Tick()
 		if g.lettingGo == g.term {
 			settled = false
-			if g.lettingGoTicks++; g.lettingGoTicks >= 2*g.h.cfg.ElectionTicks {
+			g.lettingGoTicks++
+			if g.lettingGoTicks >= 2*g.h.cfg.ElectionTicks {
 				g.standAgain(g.term)
 				return
 			}

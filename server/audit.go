@@ -10,7 +10,7 @@ import (
 )
 
 // openAudit opens the audit log. It has a line of JSON for each log-in, each command of an operator, and each change of the schema,
-// roles, privileges and settings (sql/audit.go). The node never deletes its lines. Other programs may rotate the file
+// roles, privileges and settings (sql/observe/audit.go). The node never deletes its lines. Other programs may rotate the file
 // (see Node.Reload).
 func (n *Node) openAudit() error {
 	if n.cfg.AuditLog == "" {

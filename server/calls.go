@@ -44,7 +44,7 @@ const (
 	callRecoveryStart  = "recovery.start"  // recovery.Plan
 
 	callBackupStart    = "backup.start"    // sql.BackupRequest -> job id
-	callBackupStatus   = "backup.status"   // job id -> backupStatus
+	callBackupStatus   = "backup.status"   // job id -> the status of the job
 	callScheduleCreate = "schedule.create" // sql.BackupSchedule
 	callScheduleDrop   = "schedule.drop"   // name
 	callScheduleList   = "schedule.list"   // -> []ScheduleInfo

@@ -133,7 +133,8 @@ func (c *certificates) loadLocked() error {
 	if err == nil {
 		err = s.verify()
 	}
-	if c.refused = err != nil; c.refused {
+	c.refused = err != nil
+	if c.refused {
 		return err
 	}
 	c.current = s

@@ -131,7 +131,8 @@ func (r workReader) readBlockers(ctx context.Context, w *doctor.Work) error {
 				h = &holder{b.ID, doctor.Blocker{Node: b.Gateway, Since: wait.Since}}
 				holders[b.ID] = h
 			}
-			if h.Waiters++; wait.Since.Before(h.Since) {
+			h.Waiters++
+			if wait.Since.Before(h.Since) {
 				h.Since = wait.Since
 			}
 		}
@@ -147,7 +148,8 @@ func (r workReader) readBlockers(ctx context.Context, w *doctor.Work) error {
 		} else if remote, err := r.DescribeTxn(ctx, h.Node, h.id); err == nil && remote != nil {
 			info = *remote
 		}
-		if h.PID = info.PID; strings.HasPrefix(info.State, "idle in transaction") {
+		h.PID = info.PID
+		if strings.HasPrefix(info.State, "idle in transaction") {
 			w.Blockers = append(w.Blockers, h.Blocker)
 		}
 	}

@@ -72,7 +72,8 @@ func scheduleState(j *job.Job) (state metrics.Schedule, err error) {
 	if s.Archive > 0 {
 		state.Archived = p.Archived
 	}
-	if state.Due = j.Created.Time(); p.Backup != 0 {
+	state.Due = j.Created.Time()
+	if p.Backup != 0 {
 		state.Due, _, err = s.Due(p)
 	}
 	return state, err

@@ -84,7 +84,7 @@ func TestPlantedPanics(t *testing.T) {
 		}
 	}
 
-	plant("buildIndex")
+	plant("fillIndex")
 	require.Equal(t, "XX000", code(c.exec(ctx, "CREATE INDEX CONCURRENTLY i ON t (buggy(v))")))
 	require.Equal(t, "[0]", c.line("SELECT count(*) FROM pg_class WHERE relname = 'i'"))
 	allServe()

@@ -183,7 +183,8 @@ func (c *AdminClient) surveyAll(ctx context.Context, lost []keys.NodeID) (survey
 		if _, seen := records[rec.Node]; seen {
 			continue
 		}
-		if records[rec.Node] = rec; rec.State == liveness.Decommissioned {
+		records[rec.Node] = rec
+		if rec.State == liveness.Decommissioned {
 			continue
 		}
 		callCtx, cancel := context.WithTimeout(ctx, surveyTimeout)

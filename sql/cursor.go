@@ -387,7 +387,8 @@ func (c *cursor) backward(count int64, emit func(types.Row) error) error {
 		return err
 	}
 	for ; count > 0 && c.pos > 0; count-- {
-		if c.pos--; c.pos == 0 {
+		c.pos--
+		if c.pos == 0 {
 			return nil
 		}
 		row, _, err := c.rows.Row(c.pos - 1)
@@ -418,7 +419,7 @@ func (ps *portals) settle(running *portal) {
 			return
 		}
 		if p.isUnstartedQuery() && ps.state.Txn.Block != session.BlockFailed && ps.enter(p) == nil && ps.open(p, nil) == nil {
-			ps.state.Txn.ReadAhead = true
+			ps.state.Txn.PortalHasRows = true
 		}
 		p.settle()
 	})
@@ -461,19 +462,24 @@ func (ps *portals) holdCursors() error {
 	return nil
 }
 
-// closeCursor executes CLOSE. running is the portal of the statement itself.
-func (ps *portals) closeCursor(running *portal, st *ast.CloseCursor) error {
+// closeCursor executes CLOSE. CLOSE ALL skips the portals that are running.
+func (ps *portals) closeCursor(st *ast.CloseCursor) error {
 	if st.Name == "" {
-		ps.closeNamed(running)
+		ps.closeIdle()
 		return nil
 	}
-	switch p := ps.named[st.Name]; p {
-	case nil:
+	p := ps.named[st.Name]
+	if p == nil {
 		return sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", st.Name)
-	case running:
-		return sqlstate.New(sqlstate.InvalidCursorState, "cannot drop active portal \"%s\"", st.Name)
-	default:
-		ps.close(p)
-		return nil
 	}
+	return ps.drop(p)
+}
+
+// drop closes a portal at the request of a statement. It fails if the statement is a part of the portal's own execution.
+func (ps *portals) drop(p *portal) error {
+	if p.active() {
+		return sqlstate.New(sqlstate.InvalidCursorState, "cannot drop active portal \"%s\"", p.name)
+	}
+	ps.close(p)
+	return nil
 }

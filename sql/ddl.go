@@ -2,6 +2,7 @@ package sql
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -21,7 +22,7 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// ddl executes the schema changes of a session. It implements the parts of schemachange.Session.
+// ddl executes the schema changes of a session. It implements the interfaces in change.Session.
 type ddl struct {
 	srv       *Server
 	state     *session.State
@@ -84,6 +85,7 @@ func (d *ddl) execute(st ast.Statement, args routine.Arguments) (session.Tag, er
 	if err := d.recorder.AdmitChange(); err != nil {
 		return tag, err
 	}
+	families := d.writtenFamilies()
 	d.routines.Forget()
 	d = new(*d)
 	d.arguments, d.filled = args, nil
@@ -91,8 +93,11 @@ func (d *ddl) execute(st ast.Statement, args routine.Arguments) (session.Tag, er
 		if err := d.srv.cfg.Schema.Execute(d.state.Ctx, d.session(), st); err != nil {
 			return err
 		}
-		d.state.Txn.Apart = d.state.Txn.KV != nil && d.Alone() && !d.state.Txn.KV.HasWrites() && !d.state.Txn.Catalog.HasChanges()
-		return d.checkDropped(used)
+		d.state.Txn.CommittedSeparately = d.state.Txn.KV != nil && d.Alone() && !d.state.Txn.KV.HasWrites() && !d.state.Txn.Catalog.HasChanges()
+		if err := d.checkDropped(used); err != nil {
+			return err
+		}
+		return d.checkFamilies(st, families)
 	})
 	if err != nil {
 		return tag, err
@@ -189,6 +194,54 @@ func (d *ddl) referencedBy(table ast.ObjectName, key string) *catalog.Table {
 	return nil
 }
 
+// writtenFamilies returns the result of family for each table whose rows a running statement changes or locks.
+func (d *ddl) writtenFamilies() map[catalog.ID][]catalog.ID {
+	families := map[catalog.ID][]catalog.ID{}
+	for _, p := range d.state.Active {
+		for i, t := range p.Tables {
+			if p.Uses[i] > catalog.UseRead {
+				families[t.ID] = d.family(t.ID)
+			}
+		}
+	}
+	return families
+}
+
+// family returns the tables that determine which rows a table may have, and where they are: its partitions, its ancestors, and the
+// siblings of each default partition among them.
+func (d *ddl) family(id catalog.ID) (ids []catalog.ID) {
+	coll := d.state.Txn.Catalog
+	add := func(parts []catalog.Partition) {
+		for _, p := range parts {
+			ids = append(ids, p.Table)
+		}
+	}
+	t := coll.Table(id)
+	if t != nil && t.Partitioned() {
+		add(t.Partitioning.Partitions)
+	}
+	for t != nil && t.Parent != 0 {
+		parent := coll.Table(t.Parent)
+		ids = append(ids, t.Parent)
+		if parent != nil && slices.ContainsFunc(parent.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Default && p.Table == t.ID }) {
+			add(parent.Partitioning.Partitions)
+		}
+		t = parent
+	}
+	return ids
+}
+
+// checkFamilies returns an error if a schema change has changed one of the results of writtenFamilies. The running statement would
+// otherwise check bounds and foreign keys against the earlier partitions.
+func (d *ddl) checkFamilies(st ast.Statement, before map[catalog.ID][]catalog.ID) error {
+	for _, id := range slices.Sorted(maps.Keys(before)) {
+		if t := d.state.Txn.Catalog.Table(id); t != nil && !slices.Equal(before[id], d.family(id)) {
+			return sqlstate.New(sqlstate.ObjectInUse, "cannot %s because it affects %q, which is being used by active queries in this session", st.Tag(), t.Name)
+		}
+	}
+	return nil
+}
+
 // checkDropped returns an error if a schema change has dropped a table that is in use.
 func (d *ddl) checkDropped(used map[catalog.ID]string) error {
 	for id, name := range used {
@@ -199,10 +252,10 @@ func (d *ddl) checkDropped(used map[catalog.ID]string) error {
 	return nil
 }
 
-// Catalog implements change.Session.
+// Catalog is for change.Session.
 func (d *ddl) Catalog() *catalog.Collection { return d.state.Catalog() }
 
-// Within implements change.Session. It changes the search path setting, because every collection takes its path from there.
+// Within is for change.Session. It changes the search path setting, because every collection takes its path from there.
 func (d *ddl) Within(schema *catalog.Schema, fn func() error) error {
 	return d.state.Within(d.state.WithRole(schema.OwnerID(), session.FixedRole, d.state.Frame), nil, func() error {
 		path := d.state.Vars.SearchPath
@@ -216,15 +269,15 @@ func (d *ddl) Within(schema *catalog.Schema, fn func() error) error {
 	})
 }
 
-// Maintain implements change.Session.
+// Maintain is for change.Session.
 func (d *ddl) Maintain(owner catalog.ID, fn func() error) error {
 	return d.state.Maintain(owner, fn)
 }
 
-// TempFile implements change.Session.
+// TempFile is for change.Session.
 func (d *ddl) TempFile() (backfill.TempFile, error) { return d.state.Temp.Space.NewFile() }
 
-// With implements change.Session.
+// With is for change.Session.
 func (d *ddl) With(settings []catalog.Param, fn func() error) error {
 	return d.state.Within(d.state.Frame, settings, func() error {
 		d.Catalog() // applies the new search path
@@ -232,13 +285,13 @@ func (d *ddl) With(settings []catalog.Param, fn func() error) error {
 	})
 }
 
-// Restricted implements change.Session.
+// Restricted is for change.Session.
 func (d *ddl) Restricted() bool { return d.state.Limits&session.Restricted != 0 }
 
-// Notice implements change.Session.
+// Notice is for change.Session.
 func (d *ddl) Notice(e *sqlstate.Error) { d.state.Notice(e) }
 
-// PlanContext implements change.Session. The context has no privilege checks: the relations of a view are checked when the
+// PlanContext is for change.Session. The context has no privilege checks: the relations of a view are checked when the
 // view is used, with the privileges of its owner.
 func (d *ddl) PlanContext() *bind.Context {
 	pc := d.planner.Context(d.state.Catalog(), nil)
@@ -246,30 +299,30 @@ func (d *ddl) PlanContext() *bind.Context {
 	return pc
 }
 
-// Parameters implements change.Session.
+// Parameters is for change.Session.
 func (d *ddl) Parameters() ([]*types.T, *bind.RoutineScope) {
 	return slices.Clone(d.arguments.Types), d.arguments.Scope
 }
 
-// EvalContext implements change.Session.
+// EvalContext is for change.Session.
 func (d *ddl) EvalContext() *expr.EvalContext { return d.state.EvalContext(nil) }
 
-// UserID implements change.Session.
+// UserID is for change.Session.
 func (d *ddl) UserID() catalog.ID { return d.state.UserID }
 
-// SessionUserID implements change.Session.
+// SessionUserID is for change.Session.
 func (d *ddl) SessionUserID() catalog.ID { return d.state.SessionUserID }
 
-// Alone implements change.Session.
+// Alone is for change.Session.
 func (d *ddl) Alone() bool { return d.state.Txn.Block == session.BlockNone }
 
-// BeforeSeparateCommit implements change.Session.
+// BeforeSeparateCommit is for change.Session.
 func (d *ddl) BeforeSeparateCommit() { d.recorder.AuditRunning() }
 
-// ClaimTransaction implements change.Session.
+// ClaimTransaction is for change.Session.
 func (d *ddl) ClaimTransaction() bool { return d.state.Txn.Claim() }
 
-// Fill implements change.Session.
+// Fill is for change.Session.
 func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st *ast.Insert) error {
 	fill := func() error {
 		outer := d.state.Filling
@@ -285,7 +338,7 @@ func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st *ast.Insert) error 
 	return fill()
 }
 
-// Fire implements change.Session.
+// Fire is for change.Session.
 func (d *ddl) Fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType) error {
 	if d.state.Args.Subscriber {
 		return d.Maintain(t.OwnerID(), func() error { return d.fire(t, g, event) })
@@ -306,7 +359,7 @@ func (d *ddl) fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerTy
 	return err
 }
 
-// FireEvent implements change.Session.
+// FireEvent is for change.Session.
 func (d *ddl) FireEvent(f *catalog.Function, e *catalog.Event) error {
 	d.state.EvalContext(nil)
 	in := d.state.Frame
@@ -314,15 +367,15 @@ func (d *ddl) FireEvent(f *catalog.Function, e *catalog.Event) error {
 	return d.state.Within(in, nil, func() error { return d.routines.FireEvent(f, e) })
 }
 
-// ActiveSlots implements change.Session.
+// ActiveSlots is for change.Session.
 func (d *ddl) ActiveSlots(ctx context.Context, database catalog.ID) (int, error) {
 	return d.srv.slots.CountActive(ctx, database)
 }
 
-// Jobs implements change.Session.
+// Jobs is for change.Session.
 func (d *ddl) Jobs() *job.Runner { return d.srv.cfg.Jobs }
 
-// Setting implements change.Session.
+// Setting is for change.Session.
 func (d *ddl) Setting(stmt *ast.AlterSetting) (name, value string, err error) {
 	return d.variables.Storable(stmt)
 }

@@ -14,6 +14,7 @@
 //	access.Checker      privileges
 //	query.Planner       plans and their cache
 //	query.Executor      executions
+//	query.Past          AS OF SYSTEM TIME
 //	routine.Runner      functions, procedures and triggers
 //	advisory.Locks      advisory locks
 //	largeobject.Files   open large objects
@@ -26,7 +27,7 @@
 //	ddl                 schema changes                        ddl.go
 //	utility.Runner      COPY, VACUUM, BACKUP and others
 //
-// Packages that call back into a session declare what they need as an interface. The files *host.go implement these.
+// Packages that call back into a session declare what they need as an interface. The files whose names end in "host" implement these.
 //
 // # Life of a statement
 //

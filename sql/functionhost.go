@@ -125,7 +125,7 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 	},
 	"pg_notification_queue_usage": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
 		usage := 0.0
-		s.srv.eachSession(func(o *Session) { usage = max(usage, o.notices.Usage()) })
+		s.srv.eachSession(func(o *Session) { usage = max(usage, o.notifications.Usage()) })
 		return types.NewFloat(usage), nil
 	},
 	"pg_cancel_backend": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {

@@ -9,7 +9,7 @@ import (
 // DeliverNotifications sends pending notifications to the client, unless a transaction is open.
 func (s *Session) DeliverNotifications() {
 	if s.state.Txn.Block == session.BlockNone {
-		s.notices.Deliver(s.state.Client.Notification)
+		s.notifications.Deliver(s.state.Client.Notification)
 	}
 }
 
@@ -23,7 +23,7 @@ func (s *Session) sendNotification(channel, payload string) error {
 	if err := s.state.HoldInTxn(session.NotificationBytes + int64(len(payload))); err != nil {
 		return err
 	}
-	return s.notices.Notify(channel, payload)
+	return s.notifications.Notify(channel, payload)
 }
 
 func (s *Session) pgNotify(_ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
@@ -38,7 +38,7 @@ func (s *Session) pgNotify(_ *expr.EvalContext, args []types.Datum) (types.Datum
 
 // listeningChannels implements pg_listening_channels().
 func (s *Session) listeningChannels() (rows []types.Row) {
-	for _, c := range s.notices.Channels() {
+	for _, c := range s.notifications.Channels() {
 		rows = append(rows, types.Row{types.NewString(c)})
 	}
 	return rows

@@ -53,6 +53,8 @@ type portal struct {
 
 	// run is the execution, or nil before the first Execute.
 	run *running
+	// executing is set while an Execute message runs the portal.
+	executing bool
 	// done means that the portal has finished. tag is its command tag.
 	done bool
 	tag  session.Tag
@@ -375,7 +377,10 @@ func (s *Session) Execute(name []byte, rowsMax int64) error {
 	s.beginStatement()
 	defer s.state.Ctx.Finish()
 	s.logPortal(p)
-	if err := s.execute(p, rowsMax); err != nil {
+	p.executing = true
+	err = s.execute(p, rowsMax)
+	p.executing = false
+	if err != nil {
 		return s.failed(err, p.text)
 	}
 	return nil
@@ -505,7 +510,7 @@ type running struct {
 	batch *types.Batch
 	pos   int
 	rows  int64
-	// settled means that all rows have been read. See settlePortals.
+	// settled means that all rows have been read. See portals.settle.
 	settled bool
 }
 
@@ -544,14 +549,17 @@ func (ps *portals) open(p *portal, shown exec.Sink) error {
 	return err
 }
 
-// closeNamed closes all named portals but one. except may be nil.
-func (ps *portals) closeNamed(except *portal) {
+// closeIdle closes the named portals that are not running.
+func (ps *portals) closeIdle() {
 	for _, p := range ps.named {
-		if p != except {
+		if !p.active() {
 			ps.close(p)
 		}
 	}
 }
+
+// active reports whether the present statement is the portal's own, or one of a function that it calls.
+func (p *portal) active() bool { return p.executing || p.cursor != nil && p.cursor.active }
 
 // record tells a recorder that the message binds or executes the portal.
 func (p *portal) record(r *observe.Recorder) {

@@ -27,13 +27,13 @@ import (
 //
 // In all other cases, the client gets 40001 and has to repeat the transaction.
 type retrier struct {
-	state    *session.State
-	recorder *observe.Recorder
-	advisory *advisory.Locks
-	files    *largeobject.Files
-	notices  *notify.Session
-	block    *block
-	pipeline pipeline
+	state         *session.State
+	recorder      *observe.Recorder
+	advisory      *advisory.Locks
+	files         *largeobject.Files
+	notifications *notify.Session
+	block         *block
+	pipeline      pipeline
 }
 
 // retryPolicy says how a statement may be repeated.
@@ -90,7 +90,7 @@ type beginning struct {
 func (r *retrier) begin(undoes bool) beginning {
 	s, t := r.state, r.state.Txn.KV
 	b := beginning{
-		output: s.Client.Mark(), notices: r.notices.Mark(), advisory: r.advisory.Mark(), writes: t.Writes(), files: r.files.Now(),
+		output: s.Client.Mark(), notices: r.notifications.Mark(), advisory: r.advisory.Mark(), writes: t.Writes(), files: r.files.Now(),
 		undoes: undoes && t != nil && t.Isolation() == kv.ReadCommitted, ended: s.EndedInside,
 	}
 	if b.undoes {
@@ -121,7 +121,7 @@ func (r *retrier) mayStartOver(b *beginning, err error) bool {
 // startOver undoes the effects of a statement within its transaction.
 func (r *retrier) startOver(b *beginning, cause error) error {
 	r.recorder.CountRetry(cause)
-	r.notices.RollbackTo(b.notices)
+	r.notifications.RollbackTo(b.notices)
 	r.files.CloseSince(b.files)
 	if !b.undoes {
 		return nil
@@ -154,7 +154,7 @@ func (r *retrier) restart(cause error, attempt int) error {
 	r.recorder.AuditEnd(false)
 	t.Catalog.Release()
 	t.Deferred.Reset()
-	r.notices.RollbackTo(notify.Mark{})
+	r.notifications.RollbackTo(notify.Mark{})
 	r.files.CloseSince(0)
 	if err := t.KV.Restart(s.Ctx, cause); err != nil {
 		return err

@@ -189,7 +189,7 @@ type routineCursor struct {
 
 func (c routineCursor) Name() string           { return c.p.name }
 func (c routineCursor) Open() bool             { return c.p.cursor != nil }
-func (c routineCursor) Close()                 { c.portals.close(c.p) }
+func (c routineCursor) Close() error           { return c.portals.drop(c.p) }
 func (c routineCursor) Columns() []types.Field { return fieldsOf(c.p.columns) }
 
 func (c routineCursor) Move(st *ast.Fetch, emit func(types.Row) error) error {

@@ -35,25 +35,25 @@ import (
 type Session struct {
 	srv *Server
 
-	// Each part uses only those above it.
-	state     *session.State
-	recorder  *observe.Recorder
-	variables *session.Variables
-	access    *access.Checker
-	planner   *query.Planner
-	executor  *query.Executor
-	past      *query.Past
-	routines  *routine.Runner
-	advisory  *advisory.Locks
-	files     *largeobject.Files
-	notices   *notify.Session
-	sender    *walSender
-	prepared  *preparedStatements
-	portals   *portals
-	block     *block
-	retrier   *retrier
-	ddl       *ddl
-	utilities *utility.Runner
+	// Each part uses only those above it, except through the hosts that assemble sets.
+	state         *session.State
+	recorder      *observe.Recorder
+	variables     *session.Variables
+	access        *access.Checker
+	planner       *query.Planner
+	executor      *query.Executor
+	past          *query.Past
+	routines      *routine.Runner
+	advisory      *advisory.Locks
+	files         *largeobject.Files
+	notifications *notify.Session
+	sender        *walSender
+	prepared      *preparedStatements
+	portals       *portals
+	block         *block
+	retrier       *retrier
+	ddl           *ddl
+	utilities     *utility.Runner
 
 	// catalog and views are the hosts of system functions and system views. routineHost is that of routines.
 	catalog     *catalogHost
@@ -95,15 +95,15 @@ func (srv *Server) assemble(state *session.State) *Session {
 	})
 	s.advisory = advisory.New(state)
 	s.files = largeobject.NewFiles(state, s.access)
-	s.notices = srv.notify.NewSession(state, state.Database, state.Args.PID)
+	s.notifications = srv.notify.NewSession(state, state.Database, state.Args.PID)
 	s.sender = newWalSender(state, s.planner, srv.slots)
 	s.prepared = &preparedStatements{state: state, recorder: s.recorder, planner: s.planner, executor: s.executor, named: map[string]*preparedStatement{}}
 	s.portals = &portals{state: state, planner: s.planner, executor: s.executor, past: s.past, prepared: s.prepared, named: map[string]*portal{}}
 	s.block = &block{
 		srv: srv, state: state, recorder: s.recorder, executor: s.executor, past: s.past, routines: s.routines,
-		advisory: s.advisory, files: s.files, notices: s.notices, portals: s.portals,
+		advisory: s.advisory, files: s.files, notifications: s.notifications, portals: s.portals,
 	}
-	s.retrier = &retrier{state: state, recorder: s.recorder, advisory: s.advisory, files: s.files, notices: s.notices, block: s.block}
+	s.retrier = &retrier{state: state, recorder: s.recorder, advisory: s.advisory, files: s.files, notifications: s.notifications, block: s.block}
 	s.ddl = &ddl{
 		srv: srv, state: state, recorder: s.recorder, variables: s.variables, planner: s.planner, executor: s.executor, past: s.past,
 		routines: s.routines, prepared: s.prepared, portals: s.portals,
@@ -165,7 +165,7 @@ func (o *scope) Swap() {
 }
 
 func (o *scope) Release() {
-	o.s.portals.closeNamed(nil)
+	o.s.portals.closeIdle()
 	o.s.advisory.ReleaseTxn(0)
 }
 
@@ -182,7 +182,7 @@ func (s *Session) Close() {
 		s.state.Node.Logger.Info("the temporary tables of a closed session cannot be dropped now; a job drops them later", "error", err)
 	}
 	s.sender.slots.Close(s.state.Ctx)
-	s.notices.UnlistenAll()
+	s.notifications.UnlistenAll()
 	s.advisory.UnlockAll()
 	s.state.Ctx.Finish()
 	s.state.Close()

@@ -30,7 +30,7 @@ func (srv *Server) DescribeTxn(id kv.TxnID) (observe.TxnInfo, bool) {
 // describeReader is like DescribeTxn, but for a transaction that uses tables and has no row locks.
 func (srv *Server) describeReader(id kv.TxnID) (out observe.TxnInfo, ok bool) {
 	srv.eachSession(func(s *Session) {
-		c := s.state.View.Load()
+		c := s.state.TxnCatalog.Load()
 		if c == nil || ok {
 			return
 		}
@@ -45,7 +45,7 @@ func (srv *Server) describeReader(id kv.TxnID) (out observe.TxnInfo, ok bool) {
 // TableUsers returns the transactions on this node that use a table in the given mode or a stronger one.
 func (srv *Server) TableUsers(table catalog.ID, from catalog.UseMode) (out []kv.TxnMeta) {
 	srv.eachSession(func(s *Session) {
-		if c := s.state.View.Load(); c != nil && c.Locks.UsesTable(table, from) {
+		if c := s.state.TxnCatalog.Load(); c != nil && c.Locks.UsesTable(table, from) {
 			t := c.Locks.Holder()
 			t.GatewayNode = srv.cfg.Node
 			out = append(out, t)

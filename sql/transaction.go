@@ -25,18 +25,18 @@ import (
 )
 
 // block begins and ends the transactions and savepoints of a session. It tells all parts that keep something for them. The states of
-// a transaction block (session.BlockState) are a subset of PostgreSQL's (xact.c).
+// a transaction block (session.Txn.Block) are a subset of PostgreSQL's (xact.c).
 type block struct {
-	srv      *Server
-	state    *session.State
-	recorder *observe.Recorder
-	executor *query.Executor
-	past     *query.Past
-	routines *routine.Runner
-	advisory *advisory.Locks
-	files    *largeobject.Files
-	notices  *notify.Session
-	portals  *portals
+	srv           *Server
+	state         *session.State
+	recorder      *observe.Recorder
+	executor      *query.Executor
+	past          *query.Past
+	routines      *routine.Runner
+	advisory      *advisory.Locks
+	files         *largeobject.Files
+	notifications *notify.Session
+	portals       *portals
 }
 
 // checkTxnState returns an error if the transaction has failed and does not accept the statement. st is nil for other work.
@@ -114,13 +114,13 @@ func (b *block) commit() error {
 		return err
 	}
 	b.portals.closeCursors()
-	if b.notices.Pending() {
-		if err := b.notices.Prepare(b.state.Ctx); err != nil {
+	if b.notifications.Pending() {
+		if err := b.notifications.Prepare(b.state.Ctx); err != nil {
 			b.abort()
 			return err
 		}
 	}
-	if b.notices.Sends() {
+	if b.notifications.Sends() {
 		b.state.EnsureTxn()
 	}
 	t := b.state.Txn.KV
@@ -135,8 +135,8 @@ func (b *block) commit() error {
 	wrote, step := t.HasWrites(), b.recorder.BeginStep("commit")
 	var err error
 	switch {
-	case b.notices.Sends():
-		err = b.notices.Commit(b.state.Ctx, t, b.state.Leased)
+	case b.notifications.Sends():
+		err = b.notifications.Commit(b.state.Ctx, t, b.state.AwaitCatalogLease)
 	case wrote:
 		err = b.endLeased(t, func() error { return t.Commit(b.state.Ctx) })
 	default:
@@ -192,7 +192,7 @@ func (b *block) ended(committed bool) {
 		}
 	}
 	b.state.Vars.EndTxn(committed)
-	b.notices.End(b.state.Ctx, committed)
+	b.notifications.End(b.state.Ctx, committed)
 	b.advisory.ReleaseTxn(0)
 	b.files.Reset()
 	b.recorder.EndTransaction(committed)
@@ -249,7 +249,7 @@ func (b *block) savepoint(name string) error {
 func (b *block) pushSavepoint(name string) {
 	t := b.state.EnsureTxn()
 	b.state.Txn.Savepoints = append(b.state.Txn.Savepoints, session.Savepoint{
-		Name: name, KV: t.Savepoint(), Settings: b.state.Vars.Mark(), Notices: b.notices.Mark(), ReadOnly: b.state.Txn.ReadOnly, Deferrable: b.state.Txn.Deferrable,
+		Name: name, KV: t.Savepoint(), Settings: b.state.Vars.Mark(), Notices: b.notifications.Mark(), ReadOnly: b.state.Txn.ReadOnly, Deferrable: b.state.Txn.Deferrable,
 		Deferred: b.state.Txn.Deferred.Mark(), Advisory: len(b.advisory.Txn),
 		Uses: b.state.Txn.Catalog.Locks.MarkUses(), Audited: b.recorder.AuditMark(),
 	})
@@ -325,7 +325,7 @@ func (b *block) revertTo(ctx context.Context, i int) error {
 	b.recorder.AuditOutcome(observe.AuditRollback, sp.Audited)
 	b.state.Vars.RollbackTo(sp.Settings)
 	b.state.Txn.Deferred = sp.Deferred.Mark()
-	b.notices.RollbackTo(sp.Notices)
+	b.notifications.RollbackTo(sp.Notices)
 	b.state.Txn.ReadOnly, b.state.Txn.Deferrable = sp.ReadOnly, sp.Deferrable
 	b.state.UseRole()
 	b.files.RollBack(i)
@@ -448,7 +448,7 @@ func (b *block) prepareCommit() error {
 	if err := b.advisory.CheckFence(); err != nil {
 		return err
 	}
-	if _, err := b.state.Leased(); err != nil {
+	if _, err := b.state.AwaitCatalogLease(); err != nil {
 		return err
 	}
 	if b.state.Txn.Catalog.HasChanges() {
@@ -463,7 +463,7 @@ func (b *block) prepareCommit() error {
 // the tables. If this process was suspended before this point, it must not write with outdated versions of the tables.
 func (b *block) endLeased(t *txn.Txn, end func() error) error {
 	for attempt := 0; ; attempt++ {
-		deadline, err := b.state.Leased()
+		deadline, err := b.state.AwaitCatalogLease()
 		if err != nil {
 			return err
 		}
@@ -479,7 +479,7 @@ func (b *block) endLeased(t *txn.Txn, end func() error) error {
 // afterCommit publishes committed schema changes and completes them.
 func (b *block) afterCommit(coll *catalog.Collection, wrote bool) error {
 	defer coll.Release()
-	if wrote || b.state.Txn.Apart {
+	if wrote || b.state.Txn.CommittedSeparately {
 		defer b.state.NoteWrite()
 	}
 	if coll.HasChanges() {
@@ -554,16 +554,4 @@ func (b *block) setModes(m *ast.TransactionModes) error {
 		return err
 	}
 	return b.past.SetTransaction(m.AsOf)
-}
-
-// takesSnapshot reports whether PostgreSQL takes a snapshot for a statement without a plan. The modes of the transaction cannot
-// change afterwards.
-func takesSnapshot(st ast.Statement) bool {
-	switch st.(type) {
-	case *ast.Begin, *ast.Commit, *ast.Rollback, *ast.Savepoint, *ast.ReleaseSavepoint, *ast.RollbackTo,
-		*ast.PrepareTransaction, *ast.CommitPrepared, *ast.RollbackPrepared, *ast.SetTransaction, *ast.Set, *ast.Reset, *ast.Show,
-		*ast.SetConstraints, *ast.Lock, *ast.Fetch, *ast.CloseCursor, *ast.Listen, *ast.Unlisten, *ast.Notify, *ast.Checkpoint:
-		return false
-	}
-	return true
 }

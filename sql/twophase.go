@@ -61,7 +61,7 @@ func (b *block) prepareAs(gid string) error {
 	case b.srv.maxPrepared() == 0:
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "prepared transactions are disabled").
 			WithHint("Set max_prepared_transactions to a nonzero value.")
-	case b.notices.Pending():
+	case b.notifications.Pending():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has executed LISTEN, UNLISTEN, or NOTIFY")
 	case b.portals.holdsCursor():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has created a cursor WITH HOLD")

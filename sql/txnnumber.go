@@ -54,7 +54,7 @@ func (srv *Server) NumberedTxn(number int64) *txn.Handle {
 func (s *Session) currentTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
 	t := s.state.EnsureTxn()
 	h := t.Handle()
-	if n := numberOf(h); s.state.Number.Swap(n) != n {
+	if n := numberOf(h); s.state.XactID.Swap(n) != n {
 		t.Announce()
 		s.srv.numbers.add(h)
 	}
@@ -64,7 +64,7 @@ func (s *Session) currentTransaction(*expr.EvalContext, []types.Datum) (types.Da
 // assignedTransaction implements pg_current_xact_id_if_assigned. It returns NULL unless the transaction has written something or
 // has asked for its number.
 func (s *Session) assignedTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	if t := s.state.EnsureTxn(); !t.HasWrites() && s.state.Number.Load() != numberOf(t.Handle()) {
+	if t := s.state.EnsureTxn(); !t.HasWrites() && s.state.XactID.Load() != numberOf(t.Handle()) {
 		return types.Null, nil
 	}
 	return s.currentTransaction(nil, nil)

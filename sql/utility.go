@@ -133,16 +133,16 @@ func init() {
 	defineTagged(noSnapshot|leavesRows, func(s *Session, p *portal, st *ast.Fetch) (tag, error) {
 		return s.portals.fetch(p, st)
 	}).columns = (*Session).fetchColumns
-	define(noSnapshot|leavesRows|changesSession|inRoutines, func(s *Session, p *portal, st *ast.CloseCursor) error {
-		return s.portals.closeCursor(p, st)
+	define(noSnapshot|leavesRows|changesSession|inRoutines, func(s *Session, _ *portal, st *ast.CloseCursor) error {
+		return s.portals.closeCursor(st)
 	})
 
 	define(noSnapshot|changesSession|inRoutines, func(s *Session, _ *portal, st *ast.Listen) error {
-		s.notices.Listen(st.Channel)
+		s.notifications.Listen(st.Channel)
 		return nil
 	})
 	define(noSnapshot|changesSession|inRoutines, func(s *Session, _ *portal, st *ast.Unlisten) error {
-		s.notices.Unlisten(st.Channel)
+		s.notifications.Unlisten(st.Channel)
 		return nil
 	})
 	define(noSnapshot|inRoutines, func(s *Session, _ *portal, st *ast.Notify) error { return s.sendNotification(st.Channel, st.Payload) })
@@ -262,12 +262,12 @@ func (s *Session) discard(what string) error {
 		if !s.state.Txn.Claim() {
 			return sqlstate.New(sqlstate.ActiveSQLTransaction, "DISCARD ALL cannot run inside a transaction block")
 		}
-		s.portals.closeNamed(nil)
+		s.portals.closeIdle()
 		if err := s.variables.DiscardAll(); err != nil {
 			return err
 		}
 		s.prepared.dropAll()
-		s.notices.UnlistenAll()
+		s.notifications.UnlistenAll()
 		s.advisory.UnlockAll()
 	}
 	if what == "ALL" || what == "SEQUENCES" {

@@ -49,6 +49,6 @@ func (b *baseline) Enter() (leave func()) {
 // hideWritesAfter hides the intents after the sequence number seq, and replaces the buffer by past, until restore is called.
 func (t *Txn) hideWritesAfter(seq uint32, past *writeBuffer) (restore func()) {
 	present, ignored := t.buf, t.meta.IgnoredSeqs
-	t.buf, t.meta.IgnoredSeqs = *past, t.ignoredAfter(seq)
+	t.buf, t.meta.IgnoredSeqs = *past, ignoredAfter(&t.meta, seq)
 	return func() { *past, t.buf, t.meta.IgnoredSeqs = t.buf, present, ignored }
 }

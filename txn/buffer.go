@@ -299,3 +299,62 @@ func (b *writeBuffer) fill(ops []kv.Op) {
 		i++
 	}
 }
+
+// mergeSpan merges the stored rows with the buffered writes in [from, to) and appends them to dst.
+func (b *writeBuffer) mergeSpan(dst, stored *kv.Rows, from, to []byte, reverse bool) {
+	pos := 0
+	key, value, ts, next, ok := stored.Next(pos)
+	step := func() { key, value, ts, next, ok = stored.Next(next) }
+	visit := func(w bufferedWrite) bool {
+		for ok {
+			c := bytes.Compare(key, w.key)
+			if reverse {
+				c = -c
+			}
+			if c > 0 {
+				break
+			}
+			if c < 0 {
+				dst.Append(key, value, ts)
+			}
+			step()
+			if c == 0 {
+				break
+			}
+		}
+		if w.value != nil {
+			dst.Append(w.key, w.value, 0)
+		}
+		return true
+	}
+	if reverse {
+		b.descend(from, to, visit)
+	} else {
+		b.ascend(from, to, visit)
+	}
+	for ok {
+		dst.Append(key, value, ts)
+		step()
+	}
+}
+
+// mergeKeys is like mergeSpan for a list of keys. It stops once it has appended maxBytes, and returns the number of keys that are done.
+func (b *writeBuffer) mergeKeys(dst, stored *kv.Rows, ks [][]byte, maxBytes int64) (done int) {
+	pos, before := 0, len(dst.Buf)
+	for i, key := range ks {
+		at, value, ts, next, found := stored.Next(pos)
+		if found = found && bytes.Equal(at, key); found {
+			pos = next
+		}
+		if own, ok := b.get(key); ok {
+			value, ts, found = own.value, 0, own.value != nil
+		}
+		if found {
+			dst.Append(key, value, ts)
+		}
+		if int64(len(dst.Buf)-before) >= maxBytes {
+			return i + 1
+		}
+	}
+	return len(ks)
+}

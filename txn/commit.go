@@ -54,7 +54,7 @@ func (t *Txn) Commit(ctx context.Context) error {
 	// From now on, other transactions can meet this one, by its intents or in the queue for a lock.
 	t.db.registry.add(t)
 	onePhase := t.spilled.empty()
-	t.locks.good = hlc.Max
+	t.locks.validUntil = hlc.Max
 	late := hlc.Timestamp(0) // timestamp of an attempt at which a lock was no longer guaranteed
 	for range commitMovesMax {
 		var err error
@@ -71,7 +71,7 @@ func (t *Txn) Commit(ctx context.Context) error {
 			return nil
 		}
 		retry, ok := errors.AsType[*kv.RetryError](err)
-		if ok && retry.Reason == kv.RetryLate && retry.RetryTS >= t.locks.good && (t.deadline == 0 || retry.RetryTS <= t.deadline) {
+		if ok && retry.Reason == kv.RetryLate && retry.RetryTS >= t.locks.validUntil && (t.deadline == 0 || retry.RetryTS <= t.deadline) {
 			late = retry.RetryTS
 			continue
 		}
@@ -148,8 +148,8 @@ func (t *Txn) commitOnePhase(ctx context.Context, late hlc.Timestamp) error {
 		if err := t.verifyLocks(ctx, nil, late); err != nil {
 			return err
 		}
-		t.end.Deadline = t.commitDeadline()
-		t.end.Locks = slices.DeleteFunc(t.locks.on(b.Ops[:n]), func(l kv.LockedKey) bool { return l.Strength == kv.LockNone })
+		t.end.Deadline = t.locks.commitDeadline(t.deadline)
+		t.end.Locks = slices.DeleteFunc(t.locks.heldFor(b.Ops[:n]), func(l kv.LockedKey) bool { return l.Strength == kv.LockNone })
 		foreign = t.locks.spans()
 	}
 	for range attemptsMax {
@@ -167,8 +167,8 @@ func (t *Txn) commitOnePhase(ctx context.Context, late hlc.Timestamp) error {
 			if err := t.verifyLocks(ctx, e.Within, late); err != nil {
 				return err
 			}
-			t.end.Deadline = t.commitDeadline()
-			foreign = t.splitLocks(e.Within)
+			t.end.Deadline = t.locks.commitDeadline(t.deadline)
+			t.end.Locks, foreign = t.locks.split(e.Within)
 			continue
 		case *kv.StaleCommitError:
 			t.end.SentAt = t.db.cfg.Clock.Now()
@@ -189,27 +189,13 @@ func (t *Txn) commitOnePhase(ctx context.Context, late hlc.Timestamp) error {
 		t.finish(t.meta.WriteTS)
 		t.db.metrics.OnePhase.Add(1)
 		if len(foreign) > 0 {
-			t.db.submit(job{meta: t.detachedMeta(), unlock: foreign})
+			t.db.submit(job{meta: detachedMeta(&t.meta), unlock: foreign})
 		}
 		t.locks.forget()
 		t.unregister()
 		return nil
 	}
 	return &kv.RetryError{Reason: kv.RetryLockLost, RetryTS: t.db.cfg.Clock.Now()}
-}
-
-// splitLocks removes the locks in other ranges than r from the commit, and returns copies of the keys of these locks.
-func (t *Txn) splitLocks(r *kv.RangeDescriptor) (foreign []keys.Span) {
-	var own []kv.LockedKey
-	for i := range t.locks.keys {
-		if l := &t.locks.keys[i]; r.Contains(l.Key) {
-			own = append(own, *l)
-		} else {
-			foreign = append(foreign, keys.Span{Start: keys.Clone(l.Key)})
-		}
-	}
-	t.end.Locks = own
-	return foreign
 }
 
 // endTxn makes op the OpEndTxn of this transaction. If the transaction has no anchor yet, the first key in ops becomes its
@@ -247,7 +233,7 @@ func (t *Txn) commitParallel(ctx context.Context, late hlc.Timestamp) error {
 	t.buf.fill(b.Ops)
 	t.locks.relyOn(b.Ops[:n])
 	t.endTxn(&b.Ops[n], b.Ops)
-	t.end.Deadline = t.commitDeadline()
+	t.end.Deadline = t.locks.commitDeadline(t.deadline)
 	// The buffered writes become intents now. The intents must be resolved whatever the outcome is, so copy their keys to memory
 	// that outlives the buffer.
 	if t.spilled.empty() {

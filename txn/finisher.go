@@ -528,7 +528,7 @@ func (t *Txn) release(ctx context.Context) {
 			t.locks.forget()
 			undone := t.status == statusAborted
 			if t.db.unlock(context.WithoutCancel(ctx), &t.meta, spans, undone) != nil {
-				t.db.submit(job{meta: t.detachedMeta(), unlock: spans, undone: undone})
+				t.db.submit(job{meta: detachedMeta(&t.meta), unlock: spans, undone: undone})
 			}
 		}
 		t.unregister()
@@ -541,7 +541,7 @@ func (t *Txn) release(ctx context.Context) {
 func (t *Txn) releaseAsync() {
 	t.abandonInserts()
 	t.stopHeartbeat()
-	j := job{meta: t.detachedMeta(), status: kv.TxnAborted, undone: t.status == statusAborted}
+	j := job{meta: detachedMeta(&t.meta), status: kv.TxnAborted, undone: t.status == statusAborted}
 	if t.status == statusAborted && !t.spilled.empty() {
 		j.explicit = true
 		j.intents = cloneSpans(t.spilled.spans)
@@ -560,7 +560,7 @@ func (t *Txn) releaseAsync() {
 // leaseholders of the keys in untold do not know of the commit yet.
 func (t *Txn) finishAsync(explicit bool, untold []keys.Key) {
 	t.stopHeartbeat()
-	j := job{meta: t.detachedMeta(), status: kv.TxnCommitted, intents: cloneSpans(t.spilled.spans), explicit: explicit}
+	j := job{meta: detachedMeta(&t.meta), status: kv.TxnCommitted, intents: cloneSpans(t.spilled.spans), explicit: explicit}
 	j.meta.WriteTS, j.batchKeys = t.commitTS, t.spilled.keysPerResolve()
 	// Do not release locks on written keys separately. They are released when their intents are resolved, and other transactions
 	// could not continue before that anyway.
@@ -626,8 +626,8 @@ func (r Resolution) Await(ctx context.Context) {
 const untoldSpansMax = 100
 
 // detachedMeta returns a copy of the metadata that shares no memory with the Txn.
-func (t *Txn) detachedMeta() kv.TxnMeta {
-	m := t.meta
+func detachedMeta(meta *kv.TxnMeta) kv.TxnMeta {
+	m := *meta
 	m.Anchor = keys.Clone(m.Anchor)
 	m.IgnoredSeqs = append([]kv.SeqRange(nil), m.IgnoredSeqs...)
 	return m

@@ -22,7 +22,7 @@ const shareBytesMin = 1 << 10
 // GetMany needs one round for narrow rows. It holds at most two pages of values, each of about DefaultPageBytes and one more value.
 // The caller must bound or count the values that it keeps.
 func (t *Txn) GetMany(ctx context.Context, ks [][]byte, lock Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
-	if t.presentOnly(lock) {
+	if presentOnly(&t.meta, lock) {
 		return t.getManyPresent(ctx, ks, lock, f)
 	}
 	ops, err := t.getKeys(ctx, ks, lock)
@@ -108,7 +108,7 @@ func (t *Txn) sendGets(ctx context.Context, b *kv.Batch, lock Locking) error {
 		}
 		t.noteLockedVersion(op.Key, snapshot, op.TS)
 		t.notePoint(op.Key, lock.Strength)
-		if t.follows(lock) && t.vanished(op) {
+		if follows(&t.meta, lock) && vanished(&t.meta, op) {
 			gone = append(gone, keys.Span{Start: op.Key})
 		}
 	}

@@ -106,7 +106,7 @@ func (t *Txn) spillInBackground(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &backgroundSpill{ops: ops, cancel: cancel, done: make(chan struct{})}
 	t.inserts.spilling = s
-	db, meta, lockTimeout := t.db, t.detachedMeta(), t.lockTimeout
+	db, meta, lockTimeout := t.db, detachedMeta(&t.meta), t.lockTimeout
 	go func() {
 		defer close(s.done)
 		defer cancel()

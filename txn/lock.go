@@ -18,7 +18,7 @@ func (t *Txn) prepareLock(op *kv.Op) error {
 		t.locks.requested = true
 		t.db.registry.add(t)
 	}
-	op.Seq = t.nextSeq()
+	op.Seq = nextSeq(&t.meta)
 	return nil
 }
 
@@ -33,7 +33,7 @@ func (t *Txn) LockKey(ctx context.Context, key []byte, lock Locking) error {
 	b := t.newBatch(1)
 	b.Wait = lock.Wait
 	op := &b.Ops[0]
-	op.Kind, op.Key, op.Lock, op.Seq = kv.OpGet, key, lock.Strength, t.nextSeq()
+	op.Kind, op.Key, op.Lock, op.Seq = kv.OpGet, key, lock.Strength, nextSeq(&t.meta)
 	if err := t.send(ctx, b); err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (t *Txn) Unlock(ctx context.Context, ks []keys.Key) error {
 	})
 	err := t.db.unlock(context.WithoutCancel(ctx), &t.meta, spans, true)
 	if err != nil {
-		t.db.submit(job{meta: t.detachedMeta(), unlock: spans, undone: true})
+		t.db.submit(job{meta: detachedMeta(&t.meta), unlock: spans, undone: true})
 	}
 	return err
 }

@@ -17,10 +17,10 @@ type lockSet struct {
 	mu   sync.Mutex
 	// requested is true once the transaction has asked for a lock.
 	requested bool
-	// good is the time until which the locks are guaranteed, except those that the commit itself verifies. verifyLocks sets it.
-	good hlc.Timestamp
-	// from is the time at which all locks were verified (verifyEach), or zero.
-	from hlc.Timestamp
+	// validUntil is the time until which the locks are guaranteed, except those that the commit itself verifies. verifyLocks sets it.
+	validUntil hlc.Timestamp
+	// verifiedAt is the time at which all locks were verified (verifyEach), or zero.
+	verifiedAt hlc.Timestamp
 }
 
 // has reports whether the transaction has an equal or stronger lock on key. It searches only the most recent locks, because a
@@ -43,7 +43,7 @@ func (s *lockSet) change(change func([]kv.LockedKey) []kv.LockedKey) {
 	s.keys = change(s.keys)
 }
 
-// forget removes the locks from the Txn. They were released, or the finisher will release them.
+// forget empties the set. They were released, or the finisher will release them.
 func (s *lockSet) forget() {
 	s.change(func(l []kv.LockedKey) []kv.LockedKey {
 		clear(l)
@@ -100,18 +100,18 @@ func (s *lockSet) relyOn(writes []kv.Op) {
 	if len(s.keys) == 0 {
 		return
 	}
-	for i, l := range s.on(writes) {
+	for i, l := range s.heldFor(writes) {
 		if o := &writes[i]; l.Strength != kv.LockNone {
 			o.Lock, o.TS, o.Until = l.Strength, l.ReadTS, l.Until
 		}
 	}
 }
 
-// For each write, on returns the transaction's lock on the key, or zero if it has taken none in this epoch. If it has
+// For each write, heldFor returns the transaction's lock on the key, or zero if it has taken none in this epoch. If it has
 // taken several, the result has the greatest strength and the earliest times. The leaseholder then checks that no other
 // transaction has written or locked the key since the first of them. A lock FOR KEY SHARE does not count, because other
 // transactions may update the row.
-func (s *lockSet) on(writes []kv.Op) []kv.LockedKey {
+func (s *lockSet) heldFor(writes []kv.Op) []kv.LockedKey {
 	held := make([]kv.LockedKey, len(writes))
 	f := writeFinder{writes: writes}
 	for i := range s.keys {
@@ -131,4 +131,24 @@ func (s *lockSet) on(writes []kv.Op) []kv.LockedKey {
 		h.Strength, h.ReadTS, h.Until = max(l.Strength, h.Strength), min(l.ReadTS, h.ReadTS), min(l.Until, h.Until)
 	}
 	return held
+}
+
+// split returns the locks in r, and copies of the keys of the others.
+func (s *lockSet) split(r *kv.RangeDescriptor) (own []kv.LockedKey, foreign []keys.Span) {
+	for i := range s.keys {
+		if l := &s.keys[i]; r.Contains(l.Key) {
+			own = append(own, *l)
+		} else {
+			foreign = append(foreign, keys.Span{Start: keys.Clone(l.Key)})
+		}
+	}
+	return own, foreign
+}
+
+// commitDeadline returns the last timestamp at which the transaction may commit, given its deadline. Zero means no limit in both.
+func (s *lockSet) commitDeadline(deadline hlc.Timestamp) hlc.Timestamp {
+	if s.validUntil != hlc.Max && (deadline == 0 || s.validUntil <= deadline) {
+		return s.validUntil - 1
+	}
+	return deadline
 }

@@ -60,11 +60,11 @@ func (t *Txn) HasMoved(key keys.Key, seq uint32) bool {
 }
 
 // follows reports whether a locking read must look for rows that have moved. A read with SKIP LOCKED may skip them.
-func (t *Txn) follows(lock Locking) bool {
-	return t.presentOnly(lock) && lock.Wait != kv.WaitSkipLocked
+func follows(m *kv.TxnMeta, lock Locking) bool {
+	return presentOnly(m, lock) && lock.Wait != kv.WaitSkipLocked
 }
 
 // vanished reports whether a locking OpGet has found a deletion of another transaction that the snapshot does not have.
-func (t *Txn) vanished(op *kv.Op) bool {
-	return !op.Found && op.TS > t.meta.ReadTS && op.Result != kv.OwnWrite
+func vanished(m *kv.TxnMeta, op *kv.Op) bool {
+	return !op.Found && op.TS > m.ReadTS && op.Result != kv.OwnWrite
 }

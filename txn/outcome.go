@@ -65,7 +65,7 @@ func (t *Txn) askOutcome(ctx context.Context, cause *kv.AmbiguousError) (hlc.Tim
 	t.db.metrics.OutcomeQueries.Add(1)
 	ctx, cancel := t.db.outcomeContext(ctx)
 	defer cancel()
-	meta := t.detachedMeta()
+	meta := detachedMeta(&t.meta)
 	for {
 		out, err := t.db.outcomeAt(ctx, meta.Anchor, &meta, t.end.SentAt)
 		if err != nil {

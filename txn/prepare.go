@@ -94,7 +94,7 @@ func (t *Txn) prepared() {
 	t.stopHeartbeat()
 	t.db.cfg.Clock.Update(t.meta.WriteTS)
 	if t.locks.any() {
-		j := job{meta: t.detachedMeta(), unlock: t.locks.spans()}
+		j := job{meta: detachedMeta(&t.meta), unlock: t.locks.spans()}
 		t.locks.forget()
 		t.db.submit(j)
 	}

@@ -18,8 +18,8 @@ import (
 
 // presentOnly reports whether a read locks only the keys that exist. At levels above READ COMMITTED, absent keys stay locked, so
 // that they stay absent.
-func (t *Txn) presentOnly(lock Locking) bool {
-	return lock.Present && lock.Strength != kv.LockNone && t.meta.Isolation == kv.ReadCommitted
+func presentOnly(m *kv.TxnMeta, lock Locking) bool {
+	return lock.Present && lock.Strength != kv.LockNone && m.Isolation == kv.ReadCommitted
 }
 
 // attempt returns the lock for the first attempt, which does not wait.

@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"bytes"
 	"context"
 
 	"github.com/spanlite/spanlite/kv"
@@ -25,7 +24,7 @@ var ForUpdate = Locking{Strength: kv.LockUpdate}
 // the snapshot forward to it, if the isolation level permits this. The value is valid until the next call of a method of t. With
 // WaitSkipLocked, a key that another transaction has locked counts as missing.
 func (t *Txn) Get(ctx context.Context, key []byte, lock Locking) (value []byte, ok bool, err error) {
-	if t.presentOnly(lock) {
+	if presentOnly(&t.meta, lock) {
 		return t.getPresent(ctx, key, lock)
 	}
 	return t.get(ctx, key, lock)
@@ -65,7 +64,7 @@ func (t *Txn) get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 			return nil, false, err
 		}
 		t.noteLockedVersion(key, sent, op.TS)
-		if t.follows(lock) && t.vanished(op) && !buffered {
+		if follows(&t.meta, lock) && vanished(&t.meta, op) && !buffered {
 			if err := t.CheckMoved(ctx, []keys.Span{{Start: key}}, sent); err != nil {
 				return nil, false, err
 			}
@@ -156,7 +155,7 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 			to = resume
 		}
 	}
-	if t.follows(opt.Lock) && op.TS > t.meta.ReadTS {
+	if follows(&t.meta, opt.Lock) && op.TS > t.meta.ReadTS {
 		if err := t.CheckMoved(ctx, []keys.Span{{Start: from, End: to}}, t.meta.ReadTS); err != nil {
 			return nil, err
 		}
@@ -174,7 +173,7 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 		t.noteRead(from, to)
 	}
 	if overlay {
-		t.merge(dst, from, to, opt.Reverse)
+		t.buf.mergeSpan(dst, &t.scratch.rows, from, to, opt.Reverse)
 	}
 	return resume, nil
 }
@@ -187,44 +186,6 @@ func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 // needs the changes since ts.Prev().
 func (t *Txn) SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool) {
 	return t.meta.ReadTS, t.spilled.empty() && !t.buf.any(start, end)
-}
-
-// merge merges the rows in t.rows with the buffered writes in [from, to) and appends them to dst.
-func (t *Txn) merge(dst *kv.Rows, from, to []byte, reverse bool) {
-	pos := 0
-	key, value, ts, next, ok := t.scratch.rows.Next(pos)
-	step := func() { key, value, ts, next, ok = t.scratch.rows.Next(next) }
-	visit := func(w bufferedWrite) bool {
-		for ok {
-			c := bytes.Compare(key, w.key)
-			if reverse {
-				c = -c
-			}
-			if c > 0 {
-				break
-			}
-			if c < 0 {
-				dst.Append(key, value, ts)
-			}
-			step()
-			if c == 0 {
-				break
-			}
-		}
-		if w.value != nil {
-			dst.Append(w.key, w.value, 0)
-		}
-		return true
-	}
-	if reverse {
-		t.buf.descend(from, to, visit)
-	} else {
-		t.buf.ascend(from, to, visit)
-	}
-	for ok {
-		dst.Append(key, value, ts)
-		step()
-	}
 }
 
 // skipped reports whether a locking read has skipped the row because another transaction has locked it (SKIP LOCKED).

@@ -38,7 +38,7 @@ func (t *Txn) moveTo(ctx context.Context, ts hlc.Timestamp, reason kv.RetryReaso
 			return &kv.RetryError{Reason: reason, RetryTS: ts, Conflict: conflict}
 		}
 		if err == nil {
-			t.moveReadTS(ts)
+			moveReadTS(&t.meta, ts)
 		}
 		return err
 	}
@@ -47,7 +47,7 @@ func (t *Txn) moveTo(ctx context.Context, ts hlc.Timestamp, reason kv.RetryReaso
 			return err
 		}
 	}
-	t.moveReadTS(ts)
+	moveReadTS(&t.meta, ts)
 	return nil
 }
 
@@ -70,7 +70,7 @@ func (t *Txn) refreshSpans(ctx context.Context, spans []keys.Span, to hlc.Timest
 		ops = append(ops, kv.Op{Kind: kv.OpRefresh, Key: u.span.Start, EndKey: u.span.End, RefreshFrom: u.upTo})
 	}
 	t.db.metrics.Refreshes.Add(1)
-	// Use a separate batch. The reply to t.batch may have caused this refresh.
+	// Use a separate batch. The reply to t.scratch.batch may have caused this refresh.
 	meta := t.meta
 	meta.WriteTS = max(meta.WriteTS, to)
 	b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: t.db.cfg.Node}, Ops: ops}

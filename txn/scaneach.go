@@ -59,7 +59,8 @@ func (t *Txn) ScanEach(ctx context.Context, pages []FirstPage) (err error) {
 	reads := t.sortedReads(len(together))
 	for i, p := range together {
 		read := p.Span
-		if p.Resume = bytes.Clone(b.Ops[i].Resume); p.Resume != nil {
+		p.Resume = bytes.Clone(b.Ops[i].Resume)
+		if p.Resume != nil {
 			read.End = p.Resume
 		}
 		if bytes.Compare(read.Start, read.End) < 0 {

@@ -35,7 +35,7 @@ func (t *Txn) ScanKeys(ctx context.Context, ks [][]byte, filter kv.RowFilter, ma
 		done, _ = slices.BinarySearchFunc(ks, op.Resume, bytes.Compare)
 	}
 	if overlay {
-		done = t.mergeKeys(dst, ks[:done], maxBytes)
+		done = t.buf.mergeKeys(dst, &t.scratch.rows, ks[:done], maxBytes)
 	}
 	reads := t.sortedReads(done)
 	for _, key := range ks[:done] {
@@ -43,25 +43,4 @@ func (t *Txn) ScanKeys(ctx context.Context, ks [][]byte, filter kv.RowFilter, ma
 	}
 	reads.flush()
 	return done, nil
-}
-
-// mergeKeys is like merge for a list of keys. It stops once it has appended maxBytes, and returns the number of keys that are done.
-func (t *Txn) mergeKeys(dst *kv.Rows, ks [][]byte, maxBytes int64) (done int) {
-	pos, before := 0, len(dst.Buf)
-	for i, key := range ks {
-		stored, value, ts, next, found := t.scratch.rows.Next(pos)
-		if found = found && bytes.Equal(stored, key); found {
-			pos = next
-		}
-		if own, ok := t.buf.get(key); ok {
-			value, ts, found = own.value, 0, own.value != nil
-		}
-		if found {
-			dst.Append(key, value, ts)
-		}
-		if int64(len(dst.Buf)-before) >= maxBytes {
-			return i + 1
-		}
-	}
-	return len(ks)
 }

@@ -40,16 +40,16 @@ func (t *Txn) spillMeta() kv.TxnMeta {
 		return t.meta // the check of an insert must see the earlier writes
 	}
 	meta := t.meta
-	meta.IgnoredSeqs = t.ignoredAfter(t.lastSavepoint())
+	meta.IgnoredSeqs = ignoredAfter(&t.meta, t.lastSavepoint())
 	return meta
 }
 
 // ignoredAfter returns the ignored sequence numbers, together with all numbers after seq that were used so far.
-func (t *Txn) ignoredAfter(seq uint32) []kv.SeqRange {
-	if seq == t.meta.Seq {
-		return t.meta.IgnoredSeqs
+func ignoredAfter(m *kv.TxnMeta, seq uint32) []kv.SeqRange {
+	if seq == m.Seq {
+		return m.IgnoredSeqs
 	}
-	return append(slices.Clip(t.meta.IgnoredSeqs), kv.SeqRange{From: seq + 1, To: t.meta.Seq})
+	return append(slices.Clip(m.IgnoredSeqs), kv.SeqRange{From: seq + 1, To: m.Seq})
 }
 
 // beginSpill returns the operations for the buffered writes, after the previous spill has ended.

@@ -153,22 +153,22 @@ func (t *Txn) setReadTS(ts hlc.Timestamp) {
 	t.meta.ReadTS = ts
 	t.meta.WriteTS = max(t.meta.WriteTS, ts)
 	t.meta.UncertaintyLimit = ts.Add(t.db.cfg.Clock.MaxOffset())
-	t.observations().Reset(ts)
+	t.snapshot.observations().Reset(ts)
 }
 
-func (t *Txn) observations() *kv.Observations {
-	if t.snapshot.observing != nil {
-		return t.snapshot.observing
+func (s *snapshot) observations() *kv.Observations {
+	if s.observing != nil {
+		return s.observing
 	}
-	return &t.snapshot.observed
+	return &s.observed
 }
 
 // moveReadTS moves the snapshot forward. The end of the uncertainty interval stays the same, because a value above it was
 // certainly written after the snapshot was first taken.
-func (t *Txn) moveReadTS(ts hlc.Timestamp) {
-	t.meta.ReadTS = ts
-	t.meta.WriteTS = max(t.meta.WriteTS, ts)
-	t.meta.UncertaintyLimit = max(t.meta.UncertaintyLimit, ts)
+func moveReadTS(m *kv.TxnMeta, ts hlc.Timestamp) {
+	m.ReadTS = ts
+	m.WriteTS = max(m.WriteTS, ts)
+	m.UncertaintyLimit = max(m.UncertaintyLimit, ts)
 }
 
 // Close releases the Txn's memory. If the transaction is still open, it is rolled back in the background. Close of a nil Txn does
@@ -199,7 +199,7 @@ func (t *Txn) reset() {
 	t.stepMem.reset()
 	t.snapshot.used, t.snapshot.settleNext, t.locks.requested, t.registered, t.aside, t.snapshot.stale = false, false, false, false, false, false
 	t.savepoints, t.writes = t.savepoints[:0], 0
-	t.fences, t.trace, t.deadline, t.locks.good, t.locks.from = nil, nil, 0, 0, 0
+	t.fences, t.trace, t.deadline, t.locks.validUntil, t.locks.verifiedAt = nil, nil, 0, 0, 0
 	t.staging, t.commitTS, t.resolution = notStaged, 0, Resolution{}
 	t.end = kv.EndTxn{}
 	t.scratch.batch, t.scratch.spillOps = kv.Batch{Ops: t.scratch.batch.Ops[:0]}, nil
@@ -333,7 +333,8 @@ func (t *Txn) Release(s Savepoint) {
 	if after == 0 || t.savepoints[after-1] != s.seq {
 		return // Restart has removed it
 	}
-	if t.savepoints = slices.Delete(t.savepoints, after-1, after); len(t.savepoints) == 0 {
+	t.savepoints = slices.Delete(t.savepoints, after-1, after)
+	if len(t.savepoints) == 0 {
 		t.buf.clearUndo()
 	} else {
 		t.buf.trimUndo(s.seq, t.lastSavepoint())
@@ -368,9 +369,9 @@ func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 }
 
 // nextSeq returns the sequence number for a write or a lock.
-func (t *Txn) nextSeq() uint32 {
-	t.meta.Seq++
-	return t.meta.Seq
+func nextSeq(m *kv.TxnMeta) uint32 {
+	m.Seq++
+	return m.Seq
 }
 
 // Put adds a write to the buffer. It copies key and value. It sends a request only if the buffer is too large.
@@ -422,7 +423,7 @@ func (t *Txn) write(ctx context.Context, w bufferedWrite) error {
 	if !w.amendment {
 		t.writes++
 	}
-	w.seq = t.nextSeq()
+	w.seq = nextSeq(&t.meta)
 	t.buf.put(w, t.savepoints)
 	limit := bufferWritesMax
 	if !t.spilled.empty() || t.inserts.first != 0 {
@@ -467,7 +468,7 @@ func (t *Txn) extraBatch(n int) *kv.Batch {
 }
 
 func (t *Txn) header() kv.Header {
-	return kv.Header{Txn: &t.meta, GatewayNode: t.db.cfg.Node, LockTimeoutMicros: t.lockTimeout, Trace: t.trace, Observations: t.observations()}
+	return kv.Header{Txn: &t.meta, GatewayNode: t.db.cfg.Node, LockTimeoutMicros: t.lockTimeout, Trace: t.trace, Observations: t.snapshot.observations()}
 }
 
 // send executes a batch of the transaction. If a read is uncertain, it moves the snapshot forward and tries again.
@@ -499,11 +500,11 @@ func (t *Txn) send(ctx context.Context, b *kv.Batch) error {
 		u, uncertain := errors.AsType[*kv.UncertaintyError](err)
 		if !uncertain {
 			if err == nil && b.Fresh && b.Observed > t.meta.ReadTS {
-				t.moveReadTS(min(b.Observed, t.meta.UncertaintyLimit))
+				moveReadTS(&t.meta, min(b.Observed, t.meta.UncertaintyLimit))
 			}
 			return t.failed(err)
 		}
-		// b may be t.batch, which is needed again. So the refresh in moveUp uses a separate batch.
+		// b may be t.scratch.batch, which is needed again. So the refresh in moveUp uses a separate batch.
 		if err := t.moveUp(ctx, max(u.ValueTS, t.meta.ReadTS.Next()), kv.RetryUncertain, kv.Conflict{Key: u.Key}); err != nil {
 			return err
 		}
@@ -539,7 +540,7 @@ func (t *Txn) abandon() {
 		t.db.metrics.Aborted.Add(1)
 		if t.meta.Anchor != nil && t.spilled.empty() {
 			// The transaction that aborted this one has left a record. Remove it soon.
-			t.db.submit(job{meta: t.detachedMeta(), status: kv.TxnAborted, record: true})
+			t.db.submit(job{meta: detachedMeta(&t.meta), status: kv.TxnAborted, record: true})
 		}
 		t.releaseAsync()
 	}

@@ -27,21 +27,23 @@ func (t *Txn) Update(ctx context.Context, key []byte, f func(value []byte) []byt
 		if err != nil {
 			return err
 		}
-		if w.key = t.buf.mem.copy(key); ok {
+		w.key = t.buf.mem.copy(key)
+		if ok {
 			w.value = value
 		}
 	}
 	if !buffered || w.seq <= t.lastSavepoint() {
 		w.value = bytes.Clone(w.value)
 	}
-	if w.value = f(w.value); cap(w.value) > 2*len(w.value)+entryOverhead {
+	w.value = f(w.value)
+	if cap(w.value) > 2*len(w.value)+entryOverhead {
 		w.value = bytes.Clone(w.value) // only the length counts as memory
 	}
 	if err := t.admit(int64(len(w.key) + len(w.value))); err != nil {
 		return err
 	}
 	t.writes++
-	w.seq = t.nextSeq()
+	w.seq = nextSeq(&t.meta)
 	t.buf.adopt(w, t.savepoints)
 	if t.buf.size > t.db.cfg.BufferBytesMax && t.buf.len() > 1 {
 		return t.spill(ctx) // the values in the buffer have grown

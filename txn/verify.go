@@ -21,10 +21,10 @@ import (
 const verifySlack = 100 * time.Millisecond
 
 // verifyLocks verifies the locks that are not guaranteed until the commit. If within is not nil, it skips the locks in that
-// range. Afterwards, the transaction must commit before t.locksGood. late is the timestamp of an earlier attempt to commit at
+// range. Afterwards, the transaction must commit before t.locks.validUntil. late is the timestamp of an earlier attempt to commit at
 // which a lock was no longer guaranteed, or zero.
 func (t *Txn) verifyLocks(ctx context.Context, within *kv.RangeDescriptor, late hlc.Timestamp) error {
-	t.locks.good = hlc.Max
+	t.locks.validUntil = hlc.Max
 	if len(t.locks.keys) == 0 {
 		return nil
 	}
@@ -35,7 +35,7 @@ func (t *Txn) verifyLocks(ctx context.Context, within *kv.RangeDescriptor, late 
 		switch {
 		case l.ReadTS == hlc.Max || within != nil && within.Contains(l.Key):
 		case l.Until > least:
-			t.locks.good = min(t.locks.good, l.Until)
+			t.locks.validUntil = min(t.locks.validUntil, l.Until)
 		default:
 			old = addPoint(old, l.Key, lockSpansMax)
 		}
@@ -56,7 +56,7 @@ func (t *Txn) verifyLocks(ctx context.Context, within *kv.RangeDescriptor, late 
 	if good == 0 {
 		return &kv.RetryError{Reason: kv.RetryLockLost, RetryTS: t.db.cfg.Clock.Now()}
 	}
-	t.locks.good = min(t.locks.good, good)
+	t.locks.validUntil = min(t.locks.validUntil, good)
 	t.locks.mu.Lock()
 	defer t.locks.mu.Unlock()
 	for i := range t.locks.keys {
@@ -79,7 +79,7 @@ const (
 func (t *Txn) verifySpans(ctx context.Context, spans []keys.Span) (hlc.Timestamp, error) {
 	ops := make([]kv.Op, len(spans))
 	for i, s := range spans {
-		ops[i] = kv.Op{Kind: kv.OpVerifyLock, Key: s.Start, EndKey: endOf(s), RefreshFrom: max(t.meta.StartTS, t.locks.from)}
+		ops[i] = kv.Op{Kind: kv.OpVerifyLock, Key: s.Start, EndKey: endOf(s), RefreshFrom: max(t.meta.StartTS, t.locks.verifiedAt)}
 	}
 	meta := t.meta
 	b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: t.db.cfg.Node}, Ops: ops}
@@ -113,16 +113,8 @@ func (t *Txn) verifyEach(ctx context.Context) error {
 			ops = ops[:0]
 		}
 	}
-	t.locks.from = from
+	t.locks.verifiedAt = from
 	return nil
-}
-
-// commitDeadline returns the last timestamp at which the transaction may commit, or zero if there is none.
-func (t *Txn) commitDeadline() hlc.Timestamp {
-	if t.locks.good != hlc.Max && (t.deadline == 0 || t.locks.good <= t.deadline) {
-		return t.locks.good - 1
-	}
-	return t.deadline
 }
 
 // writeFinder searches for keys in writes, which are in key order. It is fastest if the keys are in the same order, as in a bulk

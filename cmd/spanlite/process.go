@@ -192,7 +192,8 @@ func banner(node *server.Node, cfg server.Config) string {
 func (p *process) setNode(node *server.Node) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.node = node; node != nil {
+	p.node = node
+	if node != nil {
 		name := fmt.Sprintf("n%d", node.ID())
 		p.log.node.Store(&name)
 	}
@@ -237,7 +238,8 @@ func (p *process) adoptLocked(next *startOptions) (changed, pending []string) {
 }
 
 func (p *process) reloadNodeLocked() {
-	if p.reloadPending = p.node == nil; p.reloadPending {
+	p.reloadPending = p.node == nil
+	if p.reloadPending {
 		return
 	}
 	if err := p.node.Reload(p.cfg); err != nil {

@@ -16,7 +16,7 @@ import (
 
 // This file limits the size of types. A type that outgrows a limit is several types.
 
-// The limits. Interfaces include the methods that they embed.
+// The limits. The methods of embedded types count too. An embedded struct is one field.
 const (
 	methodsMax          = 150
 	fieldsMax           = 30
@@ -26,43 +26,8 @@ const (
 // exempt has the types that may exceed the limits, with the reason.
 var exempt = map[string]string{
 	"sql/syntax/parser.parser": "one method for each rule of the grammar",
-}
-
-// toDivide has the violations that are left from before the limits. Each may only shrink, and no row may be added.
-var toDivide = map[string]int{
-	"casts of raftgroup/transport.pipe":              1,
-	"casts of server.Node":                           10,
-	"casts of sql.Server":                            1,
-	"casts of sql.Session":                           9,
-	"fields of kv.Op":                                36,
-	"fields of kv/store.Store":                       31,
-	"fields of raftgroup.Config":                     36,
-	"fields of raftgroup.Group":                      33,
-	"fields of server.Config":                        37,
-	"fields of sql/catalog.Table":                    34,
-	"fields of sql/exec.scanOp":                      46,
-	"fields of sql/expr.Function":                    32,
-	"fields of sql/plan/bind.binder":                 42,
-	"fields of sql/settings.Values":                  34,
-	"fields of txn.Txn":                              41,
-	"fields of txn/participant.request":              32,
-	"methods of kv/store.Host":                       17,
-	"methods of pgwire.Session":                      25,
-	"methods of server.Node":                         217,
-	"methods of sql.Client":                          20,
-	"methods of sql.Cluster":                         13,
-	"methods of sql.Session":                         448,
-	"methods of sql/catalog.Collection":              209,
-	"methods of sql/catalog/system.Host":             14,
-	"methods of sql/exec.Txn":                        30,
-	"methods of sql/plan/bind.Catalog":               23,
-	"methods of sql/plan/bind.binder":                293,
-	"methods of sql/plan/opt.optimizer":              191,
-	"methods of sql/routine.Host":                    29,
-	"methods of sql/schemachange.Session":            22,
-	"methods of sql/schemachange.statement":          566,
-	"methods of sql/schemachange/backfill.BuildHost": 14,
-	"methods of txn.Txn":                             161,
+	"sql/plan/bind.binder":     "one method for each kind of syntax node, which all share the scopes of the statement",
+	"sql/exec.Txn":             "the executor's whole view of a transaction; optional parts would again be found by type assertions",
 }
 
 // TestTypesStaySmall checks the limits. It also refuses "type x Struct", because x looks like a boundary but has all fields of Struct.
@@ -77,15 +42,9 @@ func TestTypesStaySmall(t *testing.T) {
 	})
 	found := d.violations()
 	for _, what := range slices.Sorted(maps.Keys(found)) {
-		if n := found[what]; n > toDivide[what] {
-			t.Errorf("too many: %q: %d,", what, n)
-		}
+		t.Errorf("too many %s: %d", what, found[what])
 	}
-	for what, n := range toDivide {
-		if found[what] < n {
-			t.Errorf("toDivide has %d %s, but there are only %d above the limit: lower or delete the row", n, what, found[what])
-		}
-	}
+	require.LessOrEqual(t, len(exempt), 3)
 }
 
 // TestLargeTypesAreFound shows that the check finds each kind of violation.
@@ -97,13 +56,14 @@ func TestLargeTypesAreFound(t *testing.T) {
 		return text
 	}
 	text := "package p; type wide struct {" + list("f%d int;", fieldsMax+1) + "}; type host wide;" + list("func (*host) m%d() {};", methodsMax+1) +
-		"type small interface {" + list("m%d();", interfaceMethodsMax) + "}; type large interface { small; more() }"
+		"type small interface {" + list("m%d();", interfaceMethodsMax) + "}; type large interface { small; more() }; type outer struct { *host }"
 	file, err := parser.ParseFile(token.NewFileSet(), "p.go", text, 0)
 	require.NoError(t, err)
 	d := declarations{types: map[string]ast.Expr{}, methods: map[string]int{}, imports: map[string]map[string]string{}}
 	d.add("p", file)
 	require.Equal(t, map[string]int{
 		"fields of p.wide": fieldsMax + 1, "casts of p.wide": 1, "methods of p.host": methodsMax + 1, "methods of p.large": interfaceMethodsMax + 1,
+		"methods of p.outer": methodsMax + 1,
 	}, d.violations())
 }
 
@@ -161,6 +121,26 @@ func (d declarations) interfaceMethods(name string) (n int) {
 	return n
 }
 
+// methodSet counts the methods of a type, and those that it gets from embedded types.
+func (d declarations) methodSet(name string) int {
+	n := d.methods[name]
+	switch e := d.types[name].(type) {
+	case *ast.InterfaceType:
+		n = d.interfaceMethods(name)
+	case *ast.StructType:
+		for _, f := range e.Fields.List {
+			embedded := f.Type
+			if pointer, ok := embedded.(*ast.StarExpr); ok {
+				embedded = pointer.X
+			}
+			if len(f.Names) == 0 {
+				n += d.methodSet(d.resolve(name, embedded))
+			}
+		}
+	}
+	return n
+}
+
 // violations returns the counts that exceed their limits.
 func (d declarations) violations() map[string]int {
 	found := map[string]int{}
@@ -170,7 +150,7 @@ func (d declarations) violations() map[string]int {
 				found[what+" of "+name] = n
 			}
 		}
-		check("methods", d.methods[name], methodsMax)
+		check("methods", d.methodSet(name), methodsMax)
 		switch e := e.(type) {
 		case *ast.StructType:
 			check("fields", e.Fields.NumFields(), fieldsMax)

@@ -145,7 +145,8 @@ func (r *reader) readPage(ctx context.Context, span keys.Span, after hlc.Timesta
 		c := Change{Key: key, TS: ts, Deleted: flags&(kv.HistoryDeleted|kv.HistorySpan) != 0}
 		switch {
 		case flags&kv.HistorySpan != 0:
-			if c.EndKey = payload; bytes.Compare(end, payload) < 0 {
+			c.EndKey = payload
+			if bytes.Compare(end, payload) < 0 {
 				c.EndKey = end
 			}
 			if tombstones {

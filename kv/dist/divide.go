@@ -239,7 +239,8 @@ func (s *Sender) cut(ctx context.Context, b *kv.Batch) ([]*part, []leftover, err
 				break
 			}
 			piece := o
-			if piece.Key = key; o.Mode == kv.ScanKeys && !bytes.Equal(key, o.Key) { // skip the ranges without listed keys
+			piece.Key = key
+			if o.Mode == kv.ScanKeys && !bytes.Equal(key, o.Key) { // skip the ranges without listed keys
 				listed := piece.KeysInSpan()
 				if len(listed) == 0 {
 					break

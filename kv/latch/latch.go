@@ -210,7 +210,8 @@ func (m *Manager) releaseLocked(g *Guard) {
 	}
 	m.guardsLocked(g).remove(g)
 	for _, d := range g.dependents {
-		if d.blockers--; d.blockers > 0 {
+		d.blockers--
+		if d.blockers > 0 {
 			continue
 		}
 		m.mu.waiting--

@@ -423,7 +423,8 @@ type clearRun struct {
 const clearRunMin = 100
 
 func (r *clearRun) add(key keys.Key) {
-	if r.count++; r.count <= clearRunMin {
+	r.count++
+	if r.count <= clearRunMin {
 		r.keys = append(r.keys, keys.Clone(key))
 	}
 	r.last = append(r.last[:0], key...)

@@ -178,7 +178,8 @@ func (s *scan) collectIntents(start, end keys.Key) (keys.Key, keys.Key, error) {
 		case intentVisible:
 			si.deleted, si.value = w.Deleted, c.keep(w.Value)
 			if si.ts != 0 {
-				if c.unresolved++; c.unresolved == 1 {
+				c.unresolved++
+				if c.unresolved == 1 {
 					c.firstUnresolved = i.Conflict()
 				}
 			}

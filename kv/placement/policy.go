@@ -53,7 +53,8 @@ const (
 func ParsePolicy(t PolicyText) (Policy, error) {
 	p := Policy{text: t}
 	if t.Replicas != "" {
-		if p.replicas, _ = strconv.Atoi(t.Replicas); p.replicas != 3 && p.replicas != 5 && p.replicas != 7 {
+		p.replicas, _ = strconv.Atoi(t.Replicas)
+		if p.replicas != 3 && p.replicas != 5 && p.replicas != 7 {
 			return Policy{}, fmt.Errorf("replicas must be 3, 5 or 7, not %q", t.Replicas)
 		}
 	}

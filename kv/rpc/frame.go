@@ -165,7 +165,8 @@ func (w *writer) addLocked(kind uint8, id, arg uint64, fill func([]byte) []byte)
 		err := w.send(out)
 		w.frames.Add(1)
 		w.mu.Lock()
-		if w.spare = out; cap(out) > 1<<20 {
+		w.spare = out
+		if cap(out) > 1<<20 {
 			w.spare = nil // do not keep the memory of a large reply
 			freeBuffer(out)
 		}

@@ -106,7 +106,8 @@ func (st *clientStream) sendPage(ctx context.Context, b *kv.Batch) error {
 	if s == nil {
 		s = &scan{shape: shape}
 	}
-	if s.from = bytes.Clone(b.Ops[0].Resume); err != nil || s.from == nil || !st.keepScan(s) {
+	s.from = bytes.Clone(b.Ops[0].Resume)
+	if err != nil || s.from == nil || !st.keepScan(s) {
 		st.dropScan(s)
 	}
 	return err
@@ -228,7 +229,8 @@ func (l *link) follow(ctx context.Context, c kv.Codec, b *kv.Batch) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if l.first = before.first; before.resume == nil || c.DecodeBatch(l.first, b) != nil || !mayStream(b) {
+	l.first = before.first
+	if before.resume == nil || c.DecodeBatch(l.first, b) != nil || !mayStream(b) {
 		return errNoPage
 	}
 	*position(&b.Ops[0]), b.Wait = before.resume, kv.WaitError

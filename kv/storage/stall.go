@@ -49,7 +49,8 @@ func (s *stalls) commitsWait(begin bool) {
 func (s *stalls) wait() (done func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.waiters++; s.waiters == 1 {
+	s.waiters++
+	if s.waiters == 1 {
 		s.waitersSince = time.Now()
 	}
 	return func() {

@@ -142,7 +142,8 @@ func (x *exporter) span(ctx context.Context, r Reader, span keys.Span) (err erro
 		if err := x.w.Set(ek, value); err != nil {
 			return err
 		}
-		if x.read += len(ek) + len(value); x.read >= 64<<10 {
+		x.read += len(ek) + len(value)
+		if x.read >= 64<<10 {
 			if err := ctx.Err(); err != nil {
 				return err
 			}

@@ -125,7 +125,8 @@ func (m *meter) update(now time.Time, userLoad float64) time.Duration {
 	batches, nanos := m.batches.Load(), m.nanos.Load()
 	work := time.Duration(nanos - r.nanos)
 	load, qps := work.Seconds()*1000/dt.Seconds(), float64(batches-r.batches)/dt.Seconds()
-	if r.steady += dt; load <= r.load/4 {
+	r.steady += dt
+	if load <= r.load/4 {
 		r.steady = 0
 	}
 	switch ahead, lead := keys.NodeID(m.ahead.Load()), m.lead.Swap(0); {

@@ -172,7 +172,8 @@ func (l *rangeLocks) lock(id keys.RangeID) func() {
 		<-k.held
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if k.users--; k.users == 0 {
+		k.users--
+		if k.users == 0 {
 			delete(l.locks, id)
 		}
 	}

@@ -151,7 +151,8 @@ func (s *shard) add(h uint64, m mark) {
 		b.floor.raise(m) // the floor's timestamp covers this read already, but the floor's transaction may have to be cleared
 		return
 	}
-	if s.evictions++; s.evictions > len(s.buckets) && len(s.buckets) < maxBuckets {
+	s.evictions++
+	if s.evictions > len(s.buckets) && len(s.buckets) < maxBuckets {
 		s.grow()
 		s.add(h, m)
 		return

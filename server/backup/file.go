@@ -91,7 +91,8 @@ func (w *Writer) Add(ctx context.Context, r Record) (err error) {
 		}
 	}
 	w.lastKey = append(w.lastKey[:0], r.Key...)
-	if w.file.Records++; w.file.Records == 1 {
+	w.file.Records++
+	if w.file.Records == 1 {
 		w.file.Start = keys.Clone(r.Key)
 	}
 	if r.Op == DeleteRange && bytes.Compare(r.Value, w.file.End) > 0 {
@@ -187,7 +188,8 @@ func (r *fileReader) open(ctx context.Context, l *Location, f File) error {
 // next reads the next record into r.record. It must not be called if r.left is zero.
 func (r *fileReader) next() error {
 	err := r.decode(r.in)
-	if r.left--; err == nil && r.left == 0 {
+	r.left--
+	if err == nil && r.left == 0 {
 		if _, end := r.in.ReadByte(); end != io.EOF {
 			err = errChecksum
 		}

@@ -288,7 +288,8 @@ func (s *scheduleRun) writeBackups(ctx context.Context, p ScheduleProgress) (err
 				return err
 			}
 			p, err = s.update(ctx, s.run.Checkpoint, func(p *ScheduleProgress) {
-				if p.Pending, p.Backup, p.Failure = rest, layer.UpTo, ""; layer.Kind == backup.Full {
+				p.Pending, p.Backup, p.Failure = rest, layer.UpTo, ""
+				if layer.Kind == backup.Full {
 					p.Full = layer.UpTo
 				}
 			})

@@ -151,7 +151,8 @@ func (f *feed) endsWindow(coll *catalog.Collection) bool {
 
 // Begin implements logical.Handler.
 func (f *feed) Begin(ts hlc.Timestamp, coll *catalog.Collection) error {
-	if f.ts = ts; coll != f.view.coll {
+	f.ts = ts
+	if coll != f.view.coll {
 		f.view = f.viewOf(coll)
 	}
 	return nil

@@ -50,7 +50,8 @@ func (t *task) setOption(o ast.Option, timeOf func(ast.Expr) (hlc.Timestamp, err
 	case "cursor":
 		return t.setCursor(o, value, timeOf)
 	case "initial_scan":
-		if t.Follow = !strings.EqualFold(value, "only"); t.Follow {
+		t.Follow = !strings.EqualFold(value, "only")
+		if t.Follow {
 			t.Scan, ok = parseBool(value)
 		}
 	case "diff":

@@ -34,7 +34,8 @@ func (o *output) add(ctx context.Context, ts hlc.Timestamp, message []byte) erro
 			return err
 		}
 	}
-	if o.batch.count++; o.batch.count == 1 {
+	o.batch.count++
+	if o.batch.count == 1 {
 		o.batch.first = ts
 	}
 	o.batch.lines = append(append(o.batch.lines, message...), '\n')

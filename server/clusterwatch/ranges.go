@@ -73,7 +73,8 @@ func (w *Watcher) lookAtRanges(ctx context.Context, all []liveness.Status, nodes
 		return // the next look tries again
 	}
 	c := w.count(all, list)
-	if c.local = local; local && c.unavailable == 0 {
+	c.local = local
+	if local && c.unavailable == 0 {
 		return // the quorum is lost, but not all silent nodes have been reported yet
 	}
 	if c.lacking() == 0 {
@@ -81,7 +82,8 @@ func (w *Watcher) lookAtRanges(ctx context.Context, all []liveness.Status, nodes
 		w.rangeStory = rangeStory{}
 		return
 	}
-	if w.lackingLooks++; w.lackingLooks == 1 {
+	w.lackingLooks++
+	if w.lackingLooks == 1 {
 		w.lackingSince = w.firstSilence(func(*node) bool { return true })
 	}
 	pause := time.Duration(c.total) * time.Second / rangesPerSecond

@@ -63,7 +63,8 @@ func (t *Tally) Add(c Change, description string) {
 	if t.mu.timer != nil || t.mu.closed {
 		return
 	}
-	if t.mu.delay = min(4*t.mu.delay, tallyDelayMax); time.Since(t.mu.told) >= tallyDelayMax {
+	t.mu.delay = min(4*t.mu.delay, tallyDelayMax)
+	if time.Since(t.mu.told) >= tallyDelayMax {
 		t.mu.delay = tallyDelayMin
 	}
 	t.mu.first, t.mu.timer = time.Now(), time.AfterFunc(t.mu.delay, t.summarise)

@@ -163,10 +163,12 @@ func (w *Watcher) reportSilence(n *node, s liveness.Status) bool {
 		n.silentSince, n.dead = time.Time{}, false
 		return false
 	}
-	if n.downLooks++; !s.Down {
+	n.downLooks++
+	if !s.Down {
 		n.downLooks = 0
 	}
-	if n.aliveLooks++; !s.Alive {
+	n.aliveLooks++
+	if !s.Alive {
 		n.aliveLooks = 0
 	}
 	switch {
@@ -205,7 +207,8 @@ func (w *Watcher) reportImpairment(n *node, s liveness.Status) {
 		n.impairedLooks = 0
 	case !s.Alive || s.Silent > lookInterval: // its last heartbeat says nothing about the present
 	case w.cfg.Impaired(s.Store):
-		if n.impairedLooks++; n.impairedLooks == 1 {
+		n.impairedLooks++
+		if n.impairedLooks == 1 {
 			n.impairedSince = time.Now()
 		}
 		if n.impairedLooks == looksImpaired {

@@ -134,7 +134,8 @@ func (c *Console) login(r *http.Request) (any, error) {
 		s.close()
 		return nil, err
 	}
-	if s.rights = c.node.Rights(ctx, cred.Role); s.rights() < Look {
+	s.rights = c.node.Rights(ctx, cred.Role)
+	if s.rights() < Look {
 		s.close()
 		return nil, errDenied[Look]
 	}

@@ -87,7 +87,8 @@ func (w *DiskWatch) Disk(now time.Time) (d Disk) {
 		d.Errors = w.errors
 	}
 	for _, took := range w.took {
-		if d.Longest = max(d.Longest, took); took >= stallTime {
+		d.Longest = max(d.Longest, took)
+		if took >= stallTime {
 			d.Stalls++
 		}
 	}

@@ -121,7 +121,8 @@ func (r *recorder) store(ctx context.Context) error {
 	if !upTo.After(r.maintained) {
 		return nil
 	}
-	if r.maintained = upTo; !r.Maintains() {
+	r.maintained = upTo
+	if !r.Maintains() {
 		return nil
 	}
 	return errors.Join(nodeSeries.maintain(ctx, r.DB, upTo), rangeSeries.maintain(ctx, r.DB, upTo))

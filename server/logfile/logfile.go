@@ -106,7 +106,8 @@ func (f *File) makeRoomLocked(n int) error {
 		return nil
 	}
 	// Another program may have truncated or replaced the file.
-	if f.bytes = info.Size(); !fits() {
+	f.bytes = info.Size()
+	if !fits() {
 		if err := f.shiftLocked(); err != nil {
 			return fmt.Errorf("rotate the log: %w", err)
 		}

@@ -48,7 +48,7 @@ var _ change.Peers = (*Manager)(nil)
 // New returns a Manager whose locks end with ctx. The node passes Acquired to lease.Open, and the result to SetCatalog.
 func New(ctx context.Context, cfg Config) *Manager { return &Manager{ctx: ctx, cfg: cfg} }
 
-// SetCatalog sets the node's catalog. It must be called before the methods of schemachange.Peers, and before Serve.
+// SetCatalog sets the node's catalog. It must be called before the methods of change.Peers, and before Serve.
 func (m *Manager) SetCatalog(src *lease.Source) { m.catalog = src }
 
 // Serve lets other nodes request locks. Until then, they learn that this node is starting.

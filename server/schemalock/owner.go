@@ -49,7 +49,7 @@ type lockReply struct {
 	Deadlock *kv.DeadlockError `json:"deadlock,omitempty"`
 }
 
-// SchemaLock implements schemachange.Peers.
+// SchemaLock implements change.Peers.
 func (m *Manager) SchemaLock(ctx context.Context, req change.SchemaLockRequest) (func(context.Context), error) {
 	if req.Timeout > 0 {
 		var cancel context.CancelFunc
@@ -122,7 +122,7 @@ type drainID struct {
 	Version uint32     `json:"version"`
 }
 
-// Drain implements schemachange.Peers.
+// Drain implements change.Peers.
 func (m *Manager) Drain(ctx context.Context, table catalog.ID, version uint32) error {
 	targets, err := m.CatalogUsers(ctx, m.catalog)
 	if err != nil {
@@ -135,7 +135,7 @@ func (m *Manager) Drain(ctx context.Context, table catalog.ID, version uint32) e
 	return group.Wait()
 }
 
-// TakeUp implements schemachange.Peers. It calls Drain, because each node reads the new catalog before it answers such a call. No
+// TakeUp implements change.Peers. It calls Drain, because each node reads the new catalog before it answers such a call. No
 // table has the ID 0, so the nodes do not wait for transactions.
 func (m *Manager) TakeUp(ctx context.Context) error { return m.Drain(ctx, 0, 0) }
 

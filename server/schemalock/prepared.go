@@ -11,7 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 )
 
-// Keep implements schemachange.Peers.
+// Keep implements change.Peers.
 func (m *Manager) Keep(holder kv.TxnMeta, tables []catalog.PreparedTable, schemaLocked []*catalog.Table) {
 	for _, t := range tables {
 		id, ok := preparedLock(&holder, t)
@@ -95,7 +95,7 @@ func (m *Manager) takeUpPrepared(ctx context.Context, src *lease.Source) error {
 	return nil
 }
 
-// Decided implements schemachange.Peers.
+// Decided implements change.Peers.
 func (m *Manager) Decided(ctx context.Context, id kv.TxnID) {
 	targets, err := m.CatalogUsers(ctx, m.catalog)
 	if err != nil {

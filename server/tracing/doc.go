@@ -1,6 +1,6 @@
 // Package tracing adds the work of a cluster to the distributed traces of its clients, and exports it with OpenTelemetry.
 //
-// A client names one of its spans in a comment or a setting (sql/tracing.go). Its statement then gets these spans:
+// A client names one of its spans in a comment or a setting (sql/observe/tracing.go). Its statement then gets these spans:
 //
 //	UPDATE                      gateway       Tracer.Statement
 //	├─ plan

@@ -53,11 +53,6 @@ func (c *Collection) WithPath(path SearchPath) *Collection {
 	}
 }
 
-type tableUse struct {
-	t    *Table
-	mode UseMode
-}
-
 // change is a descriptor that the transaction has changed.
 type change struct {
 	desc Descriptor // nil if dropped
@@ -73,7 +68,8 @@ type change struct {
 func NewCollection(src Source, db DB, txn Txn) *Collection {
 	c := &Collection{src: src, db: db, txn: txn, Locks: Locks{src: src}}
 	c.Locks.setHolder(txn)
-	if c.epochs, _ = src.(interface{ Epoch() uint64 }); c.epochs != nil {
+	c.epochs, _ = src.(interface{ Epoch() uint64 })
+	if c.epochs != nil {
 		c.epoch = c.epochs.Epoch()
 	}
 	return c
@@ -230,89 +226,8 @@ func (c *Collection) catchUp(ctx context.Context, ts hlc.Timestamp) error {
 	return nil
 }
 
-func (l *Locks) uses(t *Table) bool {
-	_, ok := l.use(t)
-	return ok
-}
-
-// use returns the mode in which the transaction uses a table version.
-func (l *Locks) use(t *Table) (mode UseMode, ok bool) {
-	for i := range l.used {
-		if l.used[i].t == t {
-			return l.used[i].mode, true
-		}
-	}
-	return 0, false
-}
-
-func (l *Locks) setUse(t *Table, mode UseMode) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for i := range l.used {
-		if l.used[i].t == t {
-			l.used[i].mode = mode
-			return
-		}
-	}
-	l.used = append(l.used, tableUse{t, mode})
-}
-
-// UsesTable reports whether the transaction uses a version of the table in the given mode or a stronger one. It is safe for
-// concurrent use.
-func (l *Locks) UsesTable(id ID, from UseMode) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.ContainsFunc(l.used, func(u tableUse) bool { return u.t.ID == id && u.mode >= from })
-}
-
-// usesBefore reports whether the transaction uses an earlier version of t that was replaced without a schema lock. A later schema
-// lock on t waits for this transaction, so the transaction must not wait for that lock.
-func (l *Locks) usesBefore(t *Table) bool {
-	return slices.ContainsFunc(l.used, func(u tableUse) bool { return u.t.ID == t.ID })
-}
-
-// Uses reports whether the transaction uses the version t.
-func (l *Locks) Uses(t *Table) bool { return l.uses(t) }
-
 // Uses are the tables that a transaction uses at a savepoint.
 type Uses []tableUse
-
-// MarkUses returns the current uses, for RollbackUses.
-func (l *Locks) MarkUses() Uses { return slices.Clone(l.used) }
-
-// RollbackUses ends the uses that began after mark was created, and restores the earlier modes of the others.
-func (l *Locks) RollbackUses(mark Uses) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	kept := l.used[:0]
-	for _, u := range l.used {
-		i := slices.IndexFunc(mark, func(m tableUse) bool { return m.t == u.t })
-		switch {
-		case i < 0:
-			u.t.rt.end(u.mode)
-			continue
-		case mark[i].mode < u.mode:
-			u.t.rt.weaken(u.mode, mark[i].mode)
-			u.mode = mark[i].mode
-		}
-		kept = append(kept, u)
-	}
-	clear(l.used[len(kept):])
-	l.used = kept
-}
-
-// Detach moves the uses and schema locks of l to new Locks, so that l.Release no longer ends them. Release is the only
-// method of the result that may be called.
-func (l *Locks) Detach() *Locks {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	d := &Locks{src: l.src, used: l.used, locks: l.locks, schemaLocked: l.schemaLocked, atRelease: l.atRelease}
-	l.used, l.locks, l.schemaLocked, l.atRelease = nil, nil, nil, nil
-	return d
-}
-
-// AtRelease registers a function that Release calls after it has released the schema locks of this node.
-func (l *Locks) AtRelease(f func()) { l.atRelease = append(l.atRelease, f) }
 
 // Check returns an error if the transaction must not commit, because the node had no catalog lease at some time since the
 // transaction began. Other nodes may have changed the transaction's tables in the meantime. The error is a *kv.RetryError.

@@ -142,7 +142,8 @@ func (e *Extension) applyAltered(f *Function) {
 func (e *Extension) place(object Descriptor) Descriptor {
 	d := object.Clone()
 	h := d.Head()
-	if h.Database = e.Database; d.DescKind() != KindCast {
+	h.Database = e.Database
+	if d.DescKind() != KindCast {
 		h.Schema, h.Owner = e.Schema, RoleRoot
 	}
 	if f, ok := d.(*Function); ok {

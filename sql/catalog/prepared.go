@@ -317,7 +317,8 @@ func (c *Collection) PreparedTables() []PreparedTable {
 	byID := map[ID]PreparedTable{}
 	hold := func(id ID, h TableHold) {
 		t := byID[id]
-		if t.ID = id; t.Keeps == HoldNone || h < t.Keeps {
+		t.ID = id
+		if t.Keeps == HoldNone || h < t.Keeps {
 			t.Keeps = h // the weakest blocked mode blocks the most
 		}
 		byID[id] = t

@@ -179,7 +179,7 @@ type Expr struct {
 }
 
 // IndexState is the state of an index that is being built or dropped. Writers must obey it. The comment in
-// sql/schemachange/indexjob.go explains why this is correct.
+// sql/schemachange/table/indexjob.go explains why this is correct.
 type IndexState uint8
 
 // The states of an index. Descriptors store these numbers, so they must not change.

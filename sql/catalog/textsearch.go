@@ -224,7 +224,7 @@ func (c *Collection) TextSearch(id ID) Descriptor {
 
 // LookupTextSearch returns the configuration or dictionary with a name.
 func (c *Collection) LookupTextSearch(ctx context.Context, kind Kind, name Name) (Descriptor, error) {
-	d, err := c.lookupInPath(ctx, name, textSearchClass(kind), func(name string) Descriptor {
+	d, err := c.lookupInPath(ctx, name, TextSearchClass(kind), func(name string) Descriptor {
 		for _, d := range BuiltinTextSearch() {
 			if d.Head().Name == name && d.DescKind() == kind {
 				return d
@@ -238,13 +238,7 @@ func (c *Collection) LookupTextSearch(ctx context.Context, kind Kind, name Name)
 	return d, err
 }
 
-// LockTextSearchName locks the name of a configuration or dictionary in a schema. It returns the ID of the object, or 0 if the
-// name is free.
-func (c *Collection) LockTextSearchName(ctx context.Context, kind Kind, schema ID, name string) (ID, error) {
-	return c.lockName(ctx, nameKey{schema, textSearchClass(kind), name})
-}
-
-func textSearchClass(kind Kind) NameClass {
+func TextSearchClass(kind Kind) NameClass {
 	if kind == KindTextSearchConfig {
 		return classTextSearchConfig
 	}

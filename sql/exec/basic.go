@@ -170,7 +170,8 @@ func (p *projectOp) Next() (*types.Batch, error) {
 		sel = append(sel, uint16(b.RowAt(k)))
 	}
 	v.Sel = sel
-	if p.pending, p.next = b, to; to == b.Len() {
+	p.pending, p.next = b, to
+	if to == b.Len() {
 		p.pending = nil
 	}
 	for _, own := range p.own {

@@ -152,7 +152,7 @@ func (d *Deferred) CheckImmediate(ctx context.Context, c *Context) error {
 		}
 	}
 	for _, a := range d.actions {
-		if fk := a.key(); fk != nil && d.defers(fk.OID, fk.Deferrable, fk.Deferred) {
+		if fk := a.foreignKey(); fk != nil && d.defers(fk.OID, fk.Deferrable, fk.Deferred) {
 			left.actions = append(left.actions, a)
 		} else {
 			q.actions = append(q.actions, a)
@@ -191,14 +191,6 @@ func (q *fkQueue) runAlone(ctx context.Context, c *Context, late bool) error {
 	}
 	r.writes.fk = *q
 	return r.writes.fk.run()
-}
-
-// key returns the foreign key of an action, or nil if it has been dropped.
-func (a *fkAction) key() *catalog.ForeignKey {
-	if child := a.w.Related[a.in.Table]; child != nil {
-		return child.Table.ForeignKeyByOID(a.in.Constraint)
-	}
-	return nil
 }
 
 func (u *uniqueCheck) of() *catalog.Index { return &u.w.Table.Indexes[u.index] }

@@ -126,7 +126,8 @@ func (l *entryList) catchUp(first *txn.FirstPage, ts hlc.Timestamp) (err error) 
 		l.release()
 		return nil
 	}
-	if l.blocks, l.next = c.Blocks, nil; !c.Complete {
+	l.blocks, l.next = c.Blocks, nil
+	if !c.Complete {
 		l.next = slices.Concat(l.Start, c.End)
 	}
 	return nil

@@ -58,7 +58,8 @@ func (l *entryList) step() {
 	if len(l.packed) == 0 && !l.nextBlock() {
 		return
 	}
-	if l.row, l.value, l.packed = l.packed.Cut(); l.row == nil {
+	l.row, l.value, l.packed = l.packed.Cut()
+	if l.row == nil {
 		l.err = errResult
 	}
 }
@@ -71,7 +72,8 @@ func (l *entryList) nextBlock() bool {
 		return true
 	}
 	key, value, _, next, ok := l.page.Next(l.pos)
-	if l.pos, l.row = next, nil; !ok {
+	l.pos, l.row = next, nil
+	if !ok {
 		return false
 	}
 	if len(key) > 0 { // first pages and those with writes of the transaction are not packed
@@ -135,7 +137,8 @@ func (l *entryList) loadFrom(row []byte) (err error) {
 			l.extendCopy()
 		}
 	}
-	if l.passed, l.asked = 0, 0; err == nil {
+	l.passed, l.asked = 0, 0
+	if err == nil {
 		l.step()
 	}
 	return err
@@ -221,12 +224,14 @@ const (
 const spanBytes = 2 * 80 * types.BatchSize
 
 func (s *sortedSpan) step(l *entryList) {
-	if l.row = nil; s.batch == nil || s.at == s.batch.Len() {
+	l.row = nil
+	if s.batch == nil || s.at == s.batch.Len() {
 		return
 	}
 	cols, i := s.batch.Cols, s.batch.RowAt(s.at)
 	s.at++
-	if l.row = cols[spanRow].Bytes[i]; s.withEntries {
+	l.row = cols[spanRow].Bytes[i]
+	if s.withEntries {
 		l.key, l.value = cols[spanKey].Bytes[i], cols[spanValue].Bytes[i]
 	}
 }

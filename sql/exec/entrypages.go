@@ -83,7 +83,8 @@ func (p *entryPages) reader(into *entryPage) func(context.Context, txn.Reader) e
 // meantime. So the lists of a search are read at the same time, and round trips overlap with the work on the entries.
 func (p *entryPages) read(r *run) error {
 	page := p.ahead
-	if p.ahead = nil; page == nil {
+	p.ahead = nil
+	if page == nil {
 		page = &entryPage{rows: emptyPage()}
 	}
 	recycle(p.buffer)
@@ -111,14 +112,6 @@ func (p *entryPages) dropAhead(r *run) {
 		r.dropJob(p.ahead.job)
 		recycle(p.ahead.rows)
 		p.ahead = nil
-	}
-}
-
-// recycle returns a buffer, which may be nil, to pages.
-func recycle(page *kv.Rows) {
-	if page != nil {
-		page.Reset()
-		pages.Put(page)
 	}
 }
 
@@ -164,7 +157,8 @@ func (p *entryPacker) Next(key keys.Key, value []byte, out *kv.Rows) (bool, erro
 	if len(key) <= p.prefix {
 		return false, errResult
 	}
-	if p.packed = p.packed.Append(key[p.prefix:], value); len(p.packed) >= postings.BlockBytes {
+	p.packed = p.packed.Append(key[p.prefix:], value)
+	if len(p.packed) >= postings.BlockBytes {
 		return false, p.Finish(out)
 	}
 	return false, nil

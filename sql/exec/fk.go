@@ -58,11 +58,10 @@ func (a *fkAction) event(action catalog.FKAction) catalog.TriggerType {
 
 // queueAction queues the action of a foreign key for a row of w's table. updated is nil if the row was deleted.
 func (q *fkQueue) queueAction(w *plan.TableWrite, in catalog.InboundKey, old, updated types.Row) {
+	a := fkAction{w: w, in: in}
 	var columns []catalog.AttNum
-	if child := w.Related[in.Table]; child != nil {
-		if fk := child.Table.ForeignKeyByOID(in.Constraint); fk != nil {
-			columns = fk.RefColumns
-		}
+	if fk := a.foreignKey(); fk != nil {
+		columns = fk.RefColumns
 	}
 	referenced := func(row types.Row) types.Row {
 		if row == nil {
@@ -75,7 +74,8 @@ func (q *fkQueue) queueAction(w *plan.TableWrite, in catalog.InboundKey, old, up
 		}
 		return key
 	}
-	q.actions = append(q.actions, fkAction{w: w, in: in, old: referenced(old), updated: referenced(updated)})
+	a.old, a.updated = referenced(old), referenced(updated)
+	q.actions = append(q.actions, a)
 }
 
 func (q *fkQueue) inserted(w *writer, row types.Row) error {
@@ -256,6 +256,67 @@ func changes(t *catalog.Table, columns []catalog.AttNum, old, row types.Row) boo
 // differ reports whether two values are not equal. NULL is equal to NULL.
 func differ(a, b types.Datum) bool {
 	return a.IsNull() != b.IsNull() || !a.IsNull() && !types.Equal(a, b)
+}
+
+// order sorts the actions of keys that have changed at the same time, so that they can run one after the other. If one row takes
+// the key of another, the references to that key must leave first. They would otherwise follow both changes.
+//
+// No such order exists if rows exchange their keys. With ON UPDATE CASCADE that is a unique violation, as it always is in PostgreSQL.
+func (q *fkQueue) order(actions []fkAction) error {
+	if len(actions) < 2 {
+		return nil
+	}
+	leaving := make(map[string]int, len(actions))
+	for i := range actions {
+		if key := actions[i].referenced(actions[i].old); key != "" {
+			leaving[key] = i
+		}
+	}
+	sorted, seen := make([]fkAction, 0, len(actions)), make([]bool, len(actions))
+	for first := range actions {
+		start := len(sorted)
+		for i, ok := first, true; ok && !seen[i]; {
+			a := &actions[i]
+			seen[i], sorted = true, append(sorted, *a)
+			i, ok = leaving[a.referenced(a.updated)]
+			if ok && i == first && len(sorted) > start+1 {
+				return q.r.writer(a.w).duplicate(a.w.Table.IndexByOID(a.foreignKey().RefIndex), a.updated)
+			}
+		}
+		slices.Reverse(sorted[start:])
+	}
+	copy(actions, sorted)
+	return nil
+}
+
+// foreignKey returns the constraint of the action, or nil if it was dropped.
+func (a *fkAction) foreignKey() *catalog.ForeignKey {
+	if child := a.w.Related[a.in.Table]; child != nil {
+		return child.Table.ForeignKeyByOID(a.in.Constraint)
+	}
+	return nil
+}
+
+// referenced identifies the constraint and the referenced key in row, which is a.old or a.updated. It is empty if no change can cascade
+// from or to this key.
+func (a *fkAction) referenced(row types.Row) string {
+	fk, t := a.foreignKey(), a.w.Table
+	if row == nil || fk == nil || fk.OnUpdate != catalog.FKCascade {
+		return ""
+	}
+	x, codec := t.IndexByOID(fk.RefIndex), codecOf(t)
+	if x == nil {
+		return ""
+	}
+	key := binary.LittleEndian.AppendUint32(nil, uint32(fk.OID))
+	for i, c := range x.Columns {
+		d := row[t.MustOrdinal(c.Num)]
+		if d.IsNull() {
+			return ""
+		}
+		key = codec.appendKey(key, x, i, fk.Key(slices.Index(fk.RefColumns, c.Num), d))
+	}
+	return string(key)
 }
 
 // run runs all actions and then all checks.

@@ -628,3 +628,5 @@ func (*testDB) SchemaName(catalog.ID) string { return "public" }
 func (*testDB) ByID(catalog.ID) catalog.Descriptor { return nil }
 
 func (*testDB) Owner(catalog.ID) catalog.Descriptor { return nil }
+
+func (db *testDB) Schema(context.Context, string) (*catalog.Schema, error) { return nil, nil }

@@ -182,10 +182,12 @@ func (o *mergeOp) lock(t *targetRows, rows []*mergeRow, lock txn.Locking) error 
 		t.row(m.at)
 		fresh = sizedRow(fresh, len(t.old))
 		newer, err := t.refresh(m.key, value, ts, fresh)
-		if m.same = !newer; m.same || err != nil {
+		m.same = !newer
+		if m.same || err != nil {
 			return err
 		}
-		if m.unread = room <= 0; !m.unread {
+		m.unread = room <= 0
+		if !m.unread {
 			m.value, m.version, room = longbytes.Append([]byte{}, value), ts, room-len(value)
 		}
 		return nil

@@ -137,7 +137,8 @@ func (s *mergeSide) next(r *run, desc, keep bool) error {
 		} else {
 			dropNullKeys(b, s.keys)
 		}
-		if s.n = b.Len(); s.n > 0 {
+		s.n = b.Len()
+		if s.n > 0 {
 			s.heads = sized(s.heads, b.N)
 			headsOf(s.keys[0], b, desc, s.heads)
 			return nil

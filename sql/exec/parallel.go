@@ -74,7 +74,7 @@ type piece struct {
 	ok      bool
 }
 
-// open makes p read from in. aside is scanOp.aside.
+// open makes p read from in. aside means that reads are not recorded, so the scan must be serial.
 func (p *parallelScan) open(in *spanSource, aside bool) {
 	n := in.n
 	*p = parallelScan{r: in.r, in: in, push: in.push, batches: in.r.batches, serial: aside || n.Reverse || n.Limit > 0 || n.Lock != nil}
@@ -215,7 +215,8 @@ func (p *parallelScan) startPiece(span keys.Span) bool {
 	x.job = p.r.startJob(span.Start, span.End, limit, func(ctx context.Context, t txn.Reader) error {
 		x.page = emptyPage()
 		resume, err := t.Scan(ctx, span.Start, span.End, txn.ScanOptions{MaxBytes: limit}, x.page)
-		if x.resume = bytes.Clone(resume); err == nil && x.scan != nil {
+		x.resume = bytes.Clone(resume)
+		if err == nil && x.scan != nil {
 			x.results = emptyPage()
 			x.scan.Within(ctx)
 			x.ok = x.scan.process(x.page, x.results)
@@ -305,12 +306,8 @@ func (p *parallelScan) takePiece() scanPage {
 
 // release returns the buffers of the piece to their pool.
 func (x *piece) release() {
-	for _, page := range []*kv.Rows{x.page, x.results} {
-		if page != nil {
-			page.Reset()
-			pages.Put(page)
-		}
-	}
+	recycle(x.page)
+	recycle(x.results)
 }
 
 // dropPieces stops the jobs and discards their pages.

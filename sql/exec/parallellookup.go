@@ -187,7 +187,8 @@ func (g *fullBatches) next(in operator) (*types.Batch, error) {
 			break
 		}
 		if !g.off && (n > 0 || b.Len() < types.BatchSize/2) {
-			if g.off = g.store.add(b) != nil; !g.off {
+			g.off = g.store.add(b) != nil
+			if !g.off {
 				g.pending, n = nil, n+b.Len()
 				continue
 			}

@@ -22,7 +22,7 @@ import (
 // several ranges are read at the same time. If a single range is read and its leaseholder is this node, the page contains plain
 // rows, and the operators above the scan do the work. The scan accepts both kinds of pages.
 //
-// A program never decides that a query fails. If it fails, the scan reads plain rows instead (abandonPushdown).
+// A program never decides that a query fails. If it fails, the scan reads plain rows instead (scanPushdown.abandon).
 type pushdown struct {
 	program []byte
 	// local runs the filter on this node if several ranges are read at the same time.
@@ -192,7 +192,8 @@ func scannedTable(t *catalog.Table, x *catalog.Index) []byte {
 	keys := func(x *catalog.Index) catalog.Index {
 		k := catalog.Index{ID: x.ID, Unique: x.Unique, Include: x.Include, NullsNotDistinct: x.NullsNotDistinct}
 		for _, col := range x.Columns {
-			if col.Type = builtIn(col.Type); col.Expr != nil {
+			col.Type = builtIn(col.Type)
+			if col.Expr != nil {
 				col.Expr = &catalog.Expr{} // a reader needs only the type, but a descriptor without an expression is invalid
 			}
 			k.Columns = append(k.Columns, col)

@@ -41,7 +41,8 @@ func (o *readFirst) Open() error {
 // Next implements operator.
 func (o *readFirst) Next() (*types.Batch, error) {
 	for o.cur == nil || o.pos == o.cur.Len() {
-		if o.cur, o.pos = o.rows.Next(), 0; o.cur == nil {
+		o.cur, o.pos = o.rows.Next(), 0
+		if o.cur == nil {
 			return nil, nil
 		}
 	}

@@ -179,7 +179,8 @@ func (s *RemoteScans) load(program []byte) (*remoteScan, error) {
 	if d.Bool() {
 		agg = &plan.PAggregate{Strategy: plan.AggHashed, Keys: d.Exprs(), Aggs: make([]plan.PAgg, d.Count())}
 		for i := range agg.Aggs {
-			if agg.Aggs[i].Call = d.Call(); agg.Aggs[i].Call.Fn.Agg == nil {
+			agg.Aggs[i].Call = d.Call()
+			if agg.Aggs[i].Call.Fn.Agg == nil {
 				return nil, errResult
 			}
 			if d.Bool() {
@@ -329,7 +330,8 @@ func (r *remoteScan) evaluate(out *kv.Rows) error {
 	if err != nil {
 		return err
 	}
-	if r.removed += int64(count - b.Len()); b.Len() == 0 {
+	r.removed += int64(count - b.Len())
+	if b.Len() == 0 {
 		return nil
 	}
 	if r.agg == nil || r.plain {

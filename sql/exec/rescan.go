@@ -54,7 +54,8 @@ type storedInput struct {
 
 // open begins a run of a scan or a filter. Unless it sets active, the caller must read the input.
 func (s *rescans) open(r *run, n plan.PhysNode) error {
-	if s.runs++; s.stored == nil && !s.mayFail && s.runs > rescanRuns && s.examined >= max(rescanRows, s.retryAt) {
+	s.runs++
+	if s.stored == nil && !s.mayFail && s.runs > rescanRuns && s.examined >= max(rescanRows, s.retryAt) {
 		if err := s.store(r, n); err != nil {
 			return err
 		}
@@ -222,7 +223,8 @@ func callsStable(n plan.PhysNode) (calls bool) {
 // error, if a row gets that far.
 func (x *storedInput) open() bool {
 	h, null, err := hashKeys(x.r.ec, x.outer, nil)
-	if x.hash, x.chain, x.fill = h, x.table.first(h), 4; null {
+	x.hash, x.chain, x.fill = h, x.table.first(h), 4
+	if null {
 		x.chain = noRow
 	}
 	return err == nil

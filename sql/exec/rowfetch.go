@@ -21,7 +21,7 @@ import (
 // are several parts, they use the scan's pushdown, so that other nodes send only the rows and columns that the query needs.
 //
 // The parts start small and few, because the reader may need only some rows. If a part has no job, or if its job fails or stops
-// early, the scan reads the remaining keys itself.
+// early, readPart reads the remaining keys.
 type rowFetcher struct {
 	r    *run
 	in   *foundKeys
@@ -185,7 +185,8 @@ func (f *rowFetcher) nextPart() (*fetchPart, error) {
 			if err := found.next(f.in.roundRows); err != nil {
 				return nil, err
 			}
-			if f.used, f.ended = 0, len(found.rows) == 0; f.ended {
+			f.used, f.ended = 0, len(found.rows) == 0
+			if f.ended {
 				break
 			}
 		}

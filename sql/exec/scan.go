@@ -449,3 +449,11 @@ func (s *scanOp) readResult(value []byte) (*types.Batch, error) {
 	}
 	return b, nil
 }
+
+// recycle returns a buffer, which may be nil, to pages.
+func recycle(page *kv.Rows) {
+	if page != nil {
+		page.Reset()
+		pages.Put(page)
+	}
+}

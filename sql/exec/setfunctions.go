@@ -34,7 +34,7 @@ func (f *setFunc) start(ec *expr.EvalContext, row types.Row) error {
 	}
 	f.values = c.Fn.SetOfValues || c.T.Family != types.FamRecord
 	if f.kept != nil {
-		f.iter = &expr.RowSet{Rows: f.kept.Rows}
+		f.iter, f.values = new(*f.kept), f.values || f.kept.Values
 		return nil
 	}
 	args := make([]types.Datum, len(c.Args))
@@ -50,8 +50,11 @@ func (f *setFunc) start(ec *expr.EvalContext, row types.Row) error {
 		args[i] = d
 	}
 	iter, err := c.Fn.Set(ec, c, args)
-	if set, ok := iter.(*expr.RowSet); ok && f.n.Fixed && err == nil {
-		f.kept = &expr.RowSet{Rows: set.Rows}
+	if set, ok := iter.(*expr.RowSet); ok && err == nil {
+		f.values = f.values || set.Values
+		if f.n.Fixed {
+			f.kept = new(*set)
+		}
 	}
 	f.iter = iter
 	f.done = iter == nil

@@ -402,6 +402,16 @@ func (o *updateOp) move(rows []pendingUpdate) error {
 		if err := p.to.w.putRow(p.row); err != nil {
 			return err
 		}
+	}
+	return o.announce(rows)
+}
+
+// announce informs triggers and foreign keys about the rows that move has written. It runs after the last write, because the WHEN
+// condition of a trigger may call a function that uses the table.
+func (o *updateOp) announce(rows []pendingUpdate) error {
+	fk := &o.r.writes.fk
+	before := len(fk.actions)
+	for _, p := range rows {
 		if p.from.w != p.to.w {
 			if err := p.from.w.moved(p.to.w, p.old, p.row); err != nil {
 				return err
@@ -411,11 +421,11 @@ func (o *updateOp) move(rows []pendingUpdate) error {
 		if err := p.from.w.afterRow(catalog.TriggerUpdate, p.old, p.row); err != nil {
 			return err
 		}
-		if err := o.r.writes.fk.updated(p.from.w, p.old, p.row); err != nil {
+		if err := fk.updated(p.from.w, p.old, p.row); err != nil {
 			return err
 		}
 	}
-	return nil
+	return fk.order(fk.actions[before:])
 }
 
 // deleteOp deletes the rows of its input.

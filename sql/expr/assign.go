@@ -147,10 +147,12 @@ func (a *arrayAssign) eval(ec *EvalContext, c *Call, args []types.Datum) (types.
 		if ix.Lower != nil && lower.IsNull() || ix.Upper != nil && upper.IsNull() {
 			return types.Null, errNullSubscript
 		}
-		if b.HasLower = ix.Lower != nil; b.HasLower {
+		b.HasLower = ix.Lower != nil
+		if b.HasLower {
 			b.Lower = int32(lower.Int())
 		}
-		if b.HasUpper = ix.Upper != nil; b.HasUpper {
+		b.HasUpper = ix.Upper != nil
+		if b.HasUpper {
 			b.Upper = int32(upper.Int())
 		}
 		if ix.Slice && !ix.Open { // if another subscript is a slice, [n] means [1:n]

@@ -464,7 +464,8 @@ func (d *Decoder) Expr() Expr {
 }
 
 func (d *Decoder) any() Expr {
-	if d.depth++; d.depth > maxDepth {
+	d.depth++
+	if d.depth > maxDepth {
 		d.fail(ErrCode)
 	}
 	defer func() { d.depth-- }()
@@ -485,7 +486,8 @@ func (d *Decoder) any() Expr {
 		for i := range oids {
 			oids[i] = types.OID(d.Int())
 		}
-		if c.Fn = d.r.function(name, oids); c.Fn == nil {
+		c.Fn = d.r.function(name, oids)
+		if c.Fn == nil {
 			d.fail(ErrCode)
 			c.Fn = &Function{}
 		}
@@ -498,7 +500,8 @@ func (d *Decoder) any() Expr {
 		convert := d.Bool()
 		c.Arg = d.Expr()
 		if convert && d.err == nil {
-			if c.fn, _, _ = types.FindCast(c.Arg.Type(), c.T); c.fn == nil {
+			c.fn, _, _ = types.FindCast(c.Arg.Type(), c.T)
+			if c.fn == nil {
 				d.fail(ErrCode)
 			}
 		}
@@ -550,7 +553,8 @@ func (w *Encoder) nullIf(e *NullIf) {
 		w.OK = w.OK && !nested
 		return w.OK
 	})
-	if w.OK = w.OK && e.Test == nil; w.OK {
+	w.OK = w.OK && e.Test == nil
+	if w.OK {
 		w.Buf = append(w.Buf, codeNullIf)
 		w.Expr(e.Eq)
 		w.Expr(e.Eq.Args[0])

@@ -144,7 +144,11 @@ func (ec *EvalContext) Support(id types.OID, a, b *types.T) (func(a, b types.Dat
 }
 
 // RowSet is a SetIter over rows that exist already.
-type RowSet struct{ Rows []types.Row }
+type RowSet struct {
+	Rows []types.Row
+	// Values says that each row is one value, as for Function.SetOfValues.
+	Values bool
+}
 
 // Next implements SetIter.
 func (s *RowSet) Next() (types.Row, bool, error) {

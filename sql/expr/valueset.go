@@ -73,7 +73,8 @@ func (e *ScalarArray) hashed(ec *EvalContext, a *types.Array) *searchedArray {
 	if s.array != a {
 		*s = searchedArray{array: a}
 	}
-	if s.searches++; s.searches == hashArraySearches {
+	s.searches++
+	if s.searches == hashArraySearches {
 		s.set = newValueSet(a.Elems, len(a.Elems))
 		s.hasNull = slices.ContainsFunc(a.Elems, types.Datum.IsNull)
 	}

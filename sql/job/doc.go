@@ -37,13 +37,13 @@
 //
 // Runner.Create writes the row in the transaction of a statement, so the job starts only if that commits:
 //
-//	s.ensureTxn()
-//	id, err := s.srv.cfg.Jobs.Create(&s.ctx, s.txn.coll, job.Spec{Kind: job.Changefeed, Creator: s.userID, Payload: payload})
+//	state.EnsureTxn()
+//	id, err := jobs.Create(state.Ctx, state.Txn.Catalog, job.Spec{Kind: job.Changefeed, Creator: state.UserID, Payload: payload})
 //
 // A statement that waits for its job uses a separate transaction instead:
 //
-//	id, err := s.srv.cfg.Jobs.Start(&s.ctx, spec)
-//	j, err := s.srv.cfg.Jobs.Wait(&s.ctx, id) // j.Progress has the result
+//	id, err := jobs.Start(state.Ctx, spec)
+//	j, err := jobs.Wait(state.Ctx, id) // j.Progress has the result
 //
 // # Costs and copies
 //

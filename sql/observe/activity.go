@@ -90,7 +90,8 @@ func (r *Recorder) BeginActivity(query string) {
 	defer a.mu.Unlock()
 	r.countState(now)
 	a.state, a.previous, a.query, a.queryStart, a.changed = "active", a.query, query, now, now
-	if a.txnStarted = r.state.Txn.Started; a.txnStarted.IsZero() {
+	a.txnStarted = r.state.Txn.Started
+	if a.txnStarted.IsZero() {
 		a.txnStarted = now
 	}
 	a.application = r.state.Vars.ApplicationName
@@ -140,8 +141,8 @@ func (r *Recorder) Export(ts hlc.Timestamp) {
 func (r *Recorder) Activity() Activity {
 	s, a := r.state, &r.activity
 	var locks []catalog.TableLockInfo
-	id, xid := "", uint32(s.Number.Load())
-	if c := s.View.Load(); c != nil {
+	id, xid := "", uint32(s.XactID.Load())
+	if c := s.TxnCatalog.Load(); c != nil {
 		holder := c.Locks.Holder().ID
 		locks, id = c.Locks.RelationLocks(), holder.Short()
 		if slices.ContainsFunc(locks, func(k catalog.TableLockInfo) bool { return k.Mode != "AccessShareLock" }) {

@@ -64,7 +64,7 @@ func (r *Recorder) AuditCommitted(st ast.Statement) {
 }
 
 // AuditSchemaChange calls run, and logs the statement if it succeeds. A statement that commits in steps is logged before its first
-// commit (auditRunning), because its job can outlive the session and the process.
+// commit (AuditRunning), because its job can outlive the session and the process.
 func (r *Recorder) AuditSchemaChange(st ast.Statement, run func() error) error {
 	defer func(outer ast.Statement) { r.trail.running = outer }(r.trail.running)
 	r.trail.running = st
@@ -76,7 +76,7 @@ func (r *Recorder) AuditSchemaChange(st ast.Statement, run func() error) error {
 		return err
 	}
 	r.AuditRunning()
-	if r.state.Txn.Apart {
+	if r.state.Txn.CommittedSeparately {
 		r.AuditOutcome(AuditCommit, before)
 	}
 	return nil

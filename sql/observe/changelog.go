@@ -46,7 +46,7 @@ func (r *Recorder) NoteDefinition(st ast.Statement) {
 		table = st.Name
 	}
 	r.state.Txn.Defined = true
-	if r.state.Txn.Apart && !table.IsZero() { // the statement has committed its descriptors itself
+	if r.state.Txn.CommittedSeparately && !table.IsZero() { // the statement has committed its descriptors itself
 		name := quote.Ident(table.Name)
 		r.logChange(schemaEvent, name, fmt.Sprintf("run %s on %s", st.Tag(), name))
 	}

@@ -241,7 +241,8 @@ func (r *Recorder) explainConflict(err error, e *sqlstate.Error) *sqlstate.Error
 	if len(c.Key) > 0 {
 		p := r.placeOf(c.Key)
 		record.Table, record.Index, record.Key = p.table, p.index, p.key
-		if record.Other = r.describe(&c.Holder); record.Other == nil && e.Code == sqlstate.SerializationFailure {
+		record.Other = r.describe(&c.Holder)
+		if record.Other == nil && e.Code == sqlstate.SerializationFailure {
 			record.Other = r.committer(c.Since)
 		}
 		out.Schema, out.Table, out.Constraint = p.schema, p.table, p.index

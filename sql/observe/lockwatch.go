@@ -146,7 +146,8 @@ func (r *Recorder) unwatchLocks() {
 	w.mu.Unlock()
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	if st.ended = true; !r.handling.failed || !st.missed.IsZero() {
+	st.ended = true
+	if !r.handling.failed || !st.missed.IsZero() {
 		st.acquiredLocked(time.Now())
 	}
 }
@@ -301,7 +302,7 @@ func (r *Recorder) describeLock(w *WaitInfo) (l loggedLock) {
 		return l
 	}
 	mode := "a lock" // only LOCK TABLE records the mode for which it waits
-	if c := r.state.View.Load(); c != nil {
+	if c := r.state.TxnCatalog.Load(); c != nil {
 		for _, k := range c.Locks.TableLocks() {
 			if k.Table == id && !k.Granted {
 				mode = k.Mode

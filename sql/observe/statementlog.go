@@ -57,7 +57,7 @@ type message struct {
 // loggedBytesMax limits each text in a line of the log.
 const loggedBytesMax = 32 << 10
 
-// BeginMessage is called before the statements of a message begin. The caller must call endMessage afterwards.
+// BeginMessage is called before the statements of a message begin. The caller must call EndMessage afterwards.
 func (r *Recorder) BeginMessage(step Step, text string) {
 	r.handling.step, r.handling.text, r.handling.failed = step, text, false
 	if (step == StepParse || step == StepBind) && r.logsDurations() {

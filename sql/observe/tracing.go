@@ -54,7 +54,7 @@ type tracing struct {
 }
 
 // TraceMessage begins the span of a message if the client traces it. operation names the span, unless a statement is executed. If
-// TraceMessage returns true, the caller must call endTrace.
+// TraceMessage returns true, the caller must call EndTrace.
 func (r *Recorder) TraceMessage(operation, text string) bool {
 	if r.node.cfg.Tracer == nil {
 		return false
@@ -68,7 +68,8 @@ func (r *Recorder) TraceMessage(operation, text string) bool {
 	if !t.parent.Sampled {
 		return false
 	}
-	if t.span = r.node.cfg.Tracer.Statement(t.parent, r.state.Args.User); t.span == nil {
+	t.span = r.node.cfg.Tracer.Statement(t.parent, r.state.Args.User)
+	if t.span == nil {
 		return false
 	}
 	text = strings.ToValidUTF8(parser.WithoutConstants(text, tracedTextMax), "?") // OTLP refuses a batch with invalid UTF-8
@@ -105,7 +106,7 @@ func (r *Recorder) EndTrace() {
 // traceStep is a part of a traced statement. The zero value is for statements that are not traced.
 type traceStep struct{ span, outer kv.TraceSpan }
 
-// BeginStep begins a child of the current span, and makes it the current span until endStep.
+// BeginStep begins a child of the current span, and makes it the current span until EndStep.
 func (r *Recorder) BeginStep(name string) traceStep {
 	if r.tracing.span == nil {
 		return traceStep{}

@@ -49,7 +49,8 @@ const bulkRowBytesMax = 1 << 20
 
 // Put implements exec.Txn.
 func (b *BulkTxn) Put(ctx context.Context, key, value []byte) error {
-	if b.rows++; b.rows <= bulkRowsMin || len(value) > bulkRowBytesMax {
+	b.rows++
+	if b.rows <= bulkRowsMin || len(value) > bulkRowBytesMax {
 		return b.Txn.Put(ctx, key, value)
 	}
 	return b.Loader.Put(key, value)

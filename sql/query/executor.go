@@ -77,7 +77,7 @@ func (ex *Executor) ForgetSequences() { ex.sequences.last, ex.sequences.values =
 // query start here. It checks that the transaction may write if the plan does, takes the snapshot, and registers the transaction
 // as a user of the plan's tables.
 //
-// compile returns the plan of st. enterQuery calls it again if it has waited for a schema change.
+// compile returns the plan of st. Executor.Enter calls it again if it has waited for a schema change.
 func (ex *Executor) Enter(st ast.Statement, compile func(again bool) (*Plan, error)) (*Plan, error) {
 	if err := ex.state.Node.Refused(); err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func (ex *Executor) Enter(st ast.Statement, compile func(again bool) (*Plan, err
 		if err != nil {
 			return nil, err
 		}
-		if err := ex.state.MayWritePlan(c.Plan, st); err != nil {
+		if err := ex.state.CheckWritablePlan(c.Plan, st); err != nil {
 			return nil, err
 		}
 		ex.state.EnsureTxn()
@@ -133,7 +133,7 @@ func (ex *Executor) Context(params []types.Datum, mem *exec.Monitor) *exec.Conte
 	return new(ex.newContext(ex.state.Txn.KV, ex.state.EvalContext(params), mem))
 }
 
-// nestedContext is like execContext, but for a statement that runs during the evaluation of ec. It has its own parameters.
+// nestedContext is like Context, but for a statement that runs during the evaluation of ec. It has its own parameters.
 func (ex *Executor) nestedContext(ec *expr.EvalContext, params []types.Datum, mem *exec.Monitor) *exec.Context {
 	ec = ec.Nested(params)
 	ex.state.UpdateNested(ec)

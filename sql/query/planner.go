@@ -206,7 +206,7 @@ func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.S
 	conversion.Labels = labels
 	step := pl.recorder.BeginStep("plan")
 	physical, err := pl.planOf(pc, st)
-	// A schema change may have committed between two look-ups of the binder. enterQuery detects this for a plan, but an error would
+	// A schema change may have committed between two look-ups of the binder. Executor.Enter detects this for a plan, but an error would
 	// reach the client although it is true neither before nor after the change.
 	for range replansMax {
 		if err == nil || coll.Generation() == generation || pl.state.Ctx.Cause() != nil {

@@ -59,7 +59,7 @@ func (h RoutinePlanner) Use(p routine.Plan) (ok bool, err error) {
 
 // CheckWritable implements routine.Planner.
 func (h RoutinePlanner) CheckWritable(p *plan.Physical, st ast.Statement) error {
-	return h.state.MayWritePlan(p, st)
+	return h.state.CheckWritablePlan(p, st)
 }
 
 // ExecContext implements routine.Planner.

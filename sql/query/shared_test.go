@@ -8,7 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
 
-// TestSharedPlanAdmission checks the two facts that keep sharedPlan from planning each new search twice.
+// TestSharedPlanAdmission checks the two facts that keep the planner from planning each new search twice.
 func TestSharedPlanAdmission(t *testing.T) {
 	var n parser.Normalizer
 	var recent recentKeys

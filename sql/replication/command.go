@@ -203,7 +203,8 @@ func (c *CreateSlot) setOption(o Option) (err error) {
 	case "two_phase":
 		c.TwoPhase, err = o.bool()
 	case "snapshot":
-		if c.Snapshot = SnapshotAction(o.Value); c.Snapshot != SnapshotExport && c.Snapshot != SnapshotUse && c.Snapshot != SnapshotNothing {
+		c.Snapshot = SnapshotAction(o.Value)
+		if c.Snapshot != SnapshotExport && c.Snapshot != SnapshotUse && c.Snapshot != SnapshotNothing {
 			err = sqlstate.New(sqlstate.InvalidParameterValue, "unrecognized value for CREATE_REPLICATION_SLOT option \"snapshot\": \"%s\"", o.Value)
 		}
 	default:

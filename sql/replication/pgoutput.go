@@ -211,7 +211,8 @@ func (p *pgoutput) truncate(d *decoder, tables []*catalog.Table) error {
 		if r == nil || r.actions&catalog.ActionTruncate == 0 || seen[r.as.ID] {
 			continue
 		}
-		if seen[r.as.ID] = true; coveredBy(d.coll, r.as, truncated) {
+		seen[r.as.ID] = true
+		if coveredBy(d.coll, r.as, truncated) {
 			if err := p.describe(d, r); err != nil {
 				return err
 			}

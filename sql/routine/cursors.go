@@ -127,7 +127,7 @@ func (x *interpreter) cursorStatement(st plpgsql.Stmt) (flow, error) {
 		x.doing = "CLOSE"
 		c, err := x.cursorOf(st.Variable)
 		if err == nil {
-			c.Close()
+			err = c.Close()
 		}
 		return flow{}, err
 	case *plpgsql.ForCursor:
@@ -213,7 +213,7 @@ func (x *interpreter) forCursor(st *plpgsql.ForCursor) (flow, error) {
 		return flow{}, err
 	}
 	defer func() {
-		c.Close()
+		_ = c.Close() // the loop is not a part of the query
 		if unnamed {
 			v.value = types.Null
 		}

@@ -140,5 +140,6 @@ type Cursor interface {
 	// Move executes FETCH or MOVE, and calls emit for each row. A row may contain additional values after its columns.
 	Move(st *ast.Fetch, emit func(types.Row) error) error
 	Open() bool
-	Close()
+	// Close fails if the caller is a function of the cursor's own query.
+	Close() error
 }

@@ -42,13 +42,15 @@ type interpreter struct {
 	// collation is that of the call. It applies to the variables without a COLLATE clause.
 	collation types.OID
 	// vars are the visible variables. The innermost ones are last.
-	vars  []binding
-	found *variable
+	vars []binding
+	// params is the number of parameters, which are the first of vars.
+	params int
+	found  *variable
 	// outputs are the OUT parameters, which form the result.
 	outputs []*variable
 	// result is the result type, or nil. If the function returns a set, rows is called for each row.
 	result   *types.T
-	rows     func(types.Row) error
+	rows     func(types.Datum) error
 	value    types.Datum
 	rowCount int64
 	// trigger means that the routine is a trigger function, which may return NULL.
@@ -90,7 +92,7 @@ func (r *Runner) Do(ec *expr.EvalContext, code *plpgsql.Routine) error {
 }
 
 // interpret runs a PL/pgSQL function or procedure. For a function that returns a set, it calls rows for each row.
-func (r *Runner) interpret(ec *expr.EvalContext, c *expr.Call, f *catalog.Function, args []types.Datum, rows func(types.Row) error) (types.Datum, error) {
+func (r *Runner) interpret(ec *expr.EvalContext, c *expr.Call, f *catalog.Function, args []types.Datum, rows func(types.Datum) error) (types.Datum, error) {
 	if f.Result.OID == types.OIDTrigger || f.Result.OID == types.OIDEventTrigger {
 		return types.Null, sqlstate.New(sqlstate.FeatureNotSupported, "trigger functions can only be called as triggers")
 	}
@@ -115,7 +117,8 @@ func (r *Runner) interpret(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 				v.t = c.Args[in].Type()
 			} else if p.Type.OID == types.OIDRecord {
 				v.dynamic = true
-				if v.t = nil; !v.value.IsNull() {
+				v.t = nil
+				if !v.value.IsNull() {
 					v.t = recordType(v.value.Record())
 				}
 			}
@@ -125,7 +128,8 @@ func (r *Runner) interpret(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 			continue
 		}
 		if p.Type.IsPolymorphic() {
-			if v.t = c.T; len(f.Outputs()) > 1 {
+			v.t = c.T
+			if len(f.Outputs()) > 1 {
 				v.t = c.T.Fields[len(x.outputs)].Type
 			}
 		}
@@ -137,6 +141,7 @@ func (r *Runner) interpret(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 	for _, v := range x.vars {
 		v.t = collated(v.t, c.Collation)
 	}
+	x.params = len(x.vars)
 	return x.run()
 }
 
@@ -204,14 +209,8 @@ func (x *interpreter) run() (types.Datum, error) {
 		return types.NewString(""), nil // void is not NULL
 	case x.result == nil:
 		return types.Null, nil
-	case len(x.outputs) == 1 && x.result.Family != types.FamRecord:
-		return x.outputs[0].value, nil
 	case len(x.outputs) > 0:
-		rec := &types.Record{}
-		for _, v := range x.outputs {
-			rec.Append(v.declared, v.t, v.value)
-		}
-		return types.NewRecordDatum(rec), nil
+		return x.output()
 	case end.kind != returns:
 		x.doing = ""
 		what := "function"
@@ -221,6 +220,34 @@ func (x *interpreter) run() (types.Datum, error) {
 		return types.Null, x.withContext(sqlstate.New(sqlstate.FunctionExecutedNoReturn, "control reached end of %s without RETURN", what))
 	}
 	return x.value, nil
+}
+
+// output returns the present values of the OUT parameters as a value of the result type.
+func (x *interpreter) output() (types.Datum, error) {
+	if len(x.outputs) == 1 && (x.result.Family != types.FamRecord || !x.function.Procedure) {
+		return x.outputAs(x.outputs[0], x.result)
+	}
+	rec := &types.Record{}
+	for i, v := range x.outputs {
+		t := v.t
+		if len(x.result.Fields) == len(x.outputs) && (t == nil || t.OID == x.result.Fields[i].Type.OID) {
+			t = x.result.Fields[i].Type
+		}
+		d, err := x.outputAs(v, t)
+		if err != nil {
+			return types.Null, err
+		}
+		rec.Append(v.declared, t, d)
+	}
+	return types.NewRecordDatum(rec), nil
+}
+
+// outputAs returns the value of an OUT parameter in the form that its type had when the call was planned.
+func (x *interpreter) outputAs(v *variable, planned *types.T) (types.Datum, error) {
+	if v.dynamic || v.t.OID != planned.OID || v.t.OID == types.OIDRecord {
+		return v.value, nil
+	}
+	return x.reshape(v.value, v.t, planned)
 }
 
 // withContext adds the position in the routine to an error, as in PostgreSQL's CONTEXT.

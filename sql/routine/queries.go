@@ -56,11 +56,11 @@ func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (Plan, []types.Datum,
 		p, err := x.choose(q, slot.Plan, values, cursor)
 		return p, values, err
 	}
-	ts := make([]*types.T, len(x.vars))
-	for i := range x.vars {
-		ts[i] = x.vars[i].t
+	ts, values, err := x.presentVariables()
+	if err != nil {
+		return nil, nil, err
 	}
-	p, err := x.plan(q.AST, x.declaredTypes(), x.scope(), cursor)
+	p, err := x.plan(q.AST, slices.Clone(ts), x.scope(), cursor)
 	if err != nil {
 		for i := range x.vars {
 			if v := x.vars[i].variable; v.t == nil && strings.Contains(strings.ToLower(q.Text), v.declared+".") {
@@ -69,29 +69,20 @@ func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (Plan, []types.Datum,
 		}
 		return nil, nil, err
 	}
+	for i, v := range x.vars {
+		if v.t == nil {
+			ts[i] = nil
+		}
+	}
 	slot.Plan, slot.key, slot.types = p, key, ts
 	p, err = x.choose(q, p, values, cursor)
 	return p, values, err
 }
 
-// declaredTypes returns the types of the variables for the binder. A record without a value has no fields.
-func (x *interpreter) declaredTypes() []*types.T {
-	ts := make([]*types.T, len(x.vars))
-	for i := range x.vars {
-		if ts[i] = x.vars[i].t; ts[i] == nil {
-			ts[i] = types.NewRecord(nil)
-		}
-	}
-	return ts
-}
-
 // arguments returns the variables for a static statement without a plan.
-func (x *interpreter) arguments() Arguments {
-	args := Arguments{Types: x.declaredTypes(), Scope: x.scope()}
-	for i := range x.vars {
-		args.Values = append(args.Values, x.vars[i].value)
-	}
-	return args
+func (x *interpreter) arguments() (Arguments, error) {
+	ts, values, err := x.presentVariables()
+	return Arguments{Types: ts, Values: values, Scope: x.scope()}, err
 }
 
 // choose returns p, which is valid for all values of the variables, or a plan for the given values if that is probably better.
@@ -203,7 +194,11 @@ type source struct {
 func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, error) {
 	if q.Static != nil {
 		if !bind.Handles(q.Static.AST) {
-			r, err := x.show(&parser.Statement{AST: q.Static.AST}, x.arguments())
+			args, err := x.arguments()
+			if err != nil {
+				return nil, err
+			}
+			r, err := x.show(&parser.Statement{AST: q.Static.AST}, args)
 			if err != nil || r == nil {
 				return nil, cmp.Or(err, error(sqlstate.New(sqlstate.SyntaxError, "%s does not return rows", q.Static.AST.Tag())))
 			}
@@ -419,7 +414,11 @@ func (r *source) close() {
 func (x *interpreter) perform(q *plpgsql.Rows) (int64, error) {
 	if q.Static != nil {
 		if !bind.Handles(q.Static.AST) {
-			return 0, x.utility(&q.Static.Statement, x.arguments())
+			args, err := x.arguments()
+			if err != nil {
+				return 0, err
+			}
+			return 0, x.utility(&q.Static.Statement, args)
 		}
 		if _, call := q.Static.AST.(*ast.Call); call {
 			return 0, x.call(q.Static)

@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -81,7 +82,8 @@ func collated(t *types.T, collation types.OID) *types.T {
 // CallRoutine implements expr.Routines. The result of an SQL body is the first row of its last statement.
 func (r *Runner) CallRoutine(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (types.Datum, error) {
 	result := types.Null
-	if f := c.Fn.Routine.(*catalog.Function); f.Language == catalog.LanguagePLpgSQL {
+	f := c.Fn.Routine.(*catalog.Function)
+	if f.Language == catalog.LanguagePLpgSQL {
 		err := r.host.Enter(f, nil, func() (err error) {
 			result, err = r.interpret(ec, c, f, args, nil)
 			return err
@@ -89,18 +91,25 @@ func (r *Runner) CallRoutine(ec *expr.EvalContext, c *expr.Call, args []types.Da
 		return result, err
 	}
 	err := r.runSQL(ec, c, args, true, func(b *sqlBody, row types.Row) error {
-		if c.T.Family != types.FamRecord || b.whole {
-			result = row[0]
-			return nil
-		}
-		rec := &types.Record{Fields: row, Types: b.to}
-		for _, f := range c.T.Fields {
-			rec.Names = append(rec.Names, f.Name)
-		}
-		result = types.NewRecordDatum(rec)
+		result = b.value(c.T, row)
 		return nil
 	})
+	if err == nil && f.Procedure && len(f.Outputs()) > 0 && result.IsNull() && c.T.Family == types.FamRecord {
+		return result, sqlstate.New(sqlstate.FunctionExecutedNoReturn, "procedure returned null record")
+	}
 	return result, err
+}
+
+// value returns a row of the last statement as a value of the result type.
+func (b *sqlBody) value(result *types.T, row types.Row) types.Datum {
+	if result.Family != types.FamRecord || b.whole {
+		return row[0]
+	}
+	rec := &types.Record{Fields: row, Types: b.to}
+	for _, f := range result.Fields {
+		rec.Names = append(rec.Names, f.Name)
+	}
+	return types.NewRecordDatum(rec)
 }
 
 // BindCall implements expr.Routines.
@@ -115,30 +124,31 @@ func (r *Runner) CallRoutineSet(ec *expr.EvalContext, c *expr.Call, args []types
 	if f.Language == catalog.LanguageC {
 		return r.callLinked(ec, c, f, args)
 	}
-	set := &expr.RowSet{}
+	set := &expr.RowSet{Values: true}
 	mem := exec.NewMonitor(r.host.Memory(), 0)
 	defer mem.Close()
-	add := func(row types.Row) error {
-		size := int64(24)
-		for _, d := range row {
-			size += 48
-			if d.Family() == types.FamString {
-				size += int64(len(d.Bytes()))
-			}
-		}
-		set.Rows = append(set.Rows, row)
-		return mem.Grow(size)
+	add := func(d types.Datum) error {
+		const rowBytes = 48
+		set.Rows = append(set.Rows, types.Row{d})
+		return mem.Grow(rowBytes + d.Size())
 	}
 	if f.Language == catalog.LanguagePLpgSQL {
 		return set, r.host.Enter(f, nil, func() error {
-			_, err := r.interpret(ec, c, f, args, add)
+			_, err := r.interpret(ec, c, f, args, func(d types.Datum) error { return add(rowOfNulls(c.T, d)) })
 			return err
 		})
 	}
-	return set, r.runSQL(ec, c, args, false, func(b *sqlBody, row types.Row) error {
-		if b.whole && !row[0].IsNull() {
-			row = row[0].Record().Fields
-		}
-		return add(row)
-	})
+	return set, r.runSQL(ec, c, args, false, func(b *sqlBody, row types.Row) error { return add(b.value(c.T, row)) })
+}
+
+// rowOfNulls replaces NULL of a row type by a row whose fields are NULL, as RETURN NEXT does in PostgreSQL.
+func rowOfNulls(t *types.T, d types.Datum) types.Datum {
+	if !d.IsNull() || len(t.Fields) == 0 {
+		return d
+	}
+	rec := &types.Record{}
+	for _, f := range t.Fields {
+		rec.Append(f.Name, f.Type, types.Null)
+	}
+	return types.NewRecordDatum(rec)
 }

@@ -65,6 +65,9 @@ func (r *Runner) runStatements(ec *expr.EvalContext, c *expr.Call, f *catalog.Fu
 			return err
 		} else if !ok { // a table has changed since the statement was planned
 			clear(r.bodies)
+			if err := r.checkArguments(f, c); err != nil {
+				return err
+			}
 			if b, err = r.bodyOf(f, c); err != nil {
 				return err
 			}

@@ -29,7 +29,8 @@ func (x *interpreter) statements(list []plpgsql.Stmt) (flow, error) {
 // canceled returns an error if the client's statement was cancelled. It checks only on every 64th call, because a check takes
 // longer than an assignment.
 func (x *interpreter) canceled() error {
-	if x.steps++; x.steps%64 != 0 {
+	x.steps++
+	if x.steps%64 != 0 {
 		return nil
 	}
 	return x.ec.Canceled()
@@ -329,11 +330,11 @@ func (x *interpreter) returnValue(st *plpgsql.Return) (flow, error) {
 		if !st.Next {
 			return flow{kind: returns}, nil
 		}
-		row := make(types.Row, len(x.outputs))
-		for i, v := range x.outputs {
-			row[i] = v.value
+		d, err := x.output()
+		if err != nil {
+			return flow{}, err
 		}
-		return flow{}, x.rows(row)
+		return flow{}, x.rows(d)
 	}
 	d, t, err := x.evaluate(st.Value)
 	if err != nil {
@@ -352,13 +353,7 @@ func (x *interpreter) returnValue(st *plpgsql.Return) (flow, error) {
 		x.value = d
 		return flow{kind: returns}, nil
 	}
-	row := types.Row{d}
-	if x.result.Family == types.FamRecord {
-		if row = make(types.Row, len(x.result.Fields)); !d.IsNull() {
-			row = d.Record().Fields
-		}
-	}
-	return flow{}, x.rows(row)
+	return flow{}, x.rows(d)
 }
 
 // sole returns the variable that is the whole expression, or nil.
@@ -410,7 +405,7 @@ func (x *interpreter) returnQuery(q *plpgsql.Rows) error {
 	}
 	defer rows.close()
 	want := []types.Field{{Type: x.result}}
-	if x.result.Family == types.FamRecord && len(x.result.Fields) > 0 {
+	if x.result.Family == types.FamRecord && (len(x.result.Fields) > 0 || x.result.Basic().Kind == 'c') {
 		want = x.result.Fields
 	} else if x.result.Family == types.FamRecord {
 		want = rows.columns
@@ -425,6 +420,10 @@ func (x *interpreter) returnQuery(q *plpgsql.Rows) error {
 				WithDetail("Returned type %s does not match expected type %s in column %d.", c.Type.Plain(), want[i].Type.Plain(), i+1)
 		}
 	}
+	var shape types.Record
+	for _, f := range want {
+		shape.Append(f.Name, f.Type, types.Null)
+	}
 	rows.wants(0)
 	n := int64(0)
 	for {
@@ -437,7 +436,13 @@ func (x *interpreter) returnQuery(q *plpgsql.Rows) error {
 			return nil
 		}
 		n++
-		if err := x.rows(row); err != nil {
+		var d types.Datum
+		if x.result.Family == types.FamRecord {
+			d = types.NewRecordDatum(&types.Record{Names: shape.Names, Types: shape.Types, Fields: row[:len(want)]})
+		} else {
+			d = row[0]
+		}
+		if err := x.rows(d); err != nil {
 			return err
 		}
 	}
@@ -521,6 +526,9 @@ func (x *interpreter) assignRow(targets []plpgsql.Target, row types.Row, columns
 	if len(targets) == 1 && len(targets[0].Path) == 0 {
 		v, err := x.variable(targets[0].Variable)
 		if err != nil {
+			return err
+		}
+		if err := x.update(v); err != nil {
 			return err
 		}
 		if v.dynamic || v.t != nil && v.t.Family == types.FamRecord && !(len(columns) == 1 && columns[0].Type.Family == types.FamRecord) {

@@ -36,6 +36,8 @@ type variable struct {
 	// bound is the query of a bound cursor.
 	bound                      *boundCursor
 	dynamic, constant, notNull bool
+	// outdated means that a composite type in t has changed (reshape.go).
+	outdated bool
 }
 
 func (x *interpreter) declare(d *plpgsql.Variable) (*variable, error) {
@@ -43,7 +45,11 @@ func (x *interpreter) declare(d *plpgsql.Variable) (*variable, error) {
 		return x.variable(d.AliasFor)
 	}
 	v := &variable{declared: d.Name, dynamic: d.Record}
-	if !d.Record {
+	if len(d.LikeColumn) == 1 {
+		like, err := x.variable(d.LikeColumn[0])
+		v.dynamic = err == nil && like.dynamic
+	}
+	if !v.dynamic {
 		var err error
 		if v.t, err = x.declaredType(d); err != nil {
 			return nil, err
@@ -113,7 +119,11 @@ func (x *interpreter) declaredType(d *plpgsql.Variable) (*types.T, error) {
 	if err != nil {
 		return nil, err
 	}
-	return bind.ResolveType(x.ec.Ctx, x.host.Catalog(), name)
+	t, err := bind.ResolveType(x.ec.Ctx, x.host.Catalog(), name)
+	if err == nil && t.OID != types.OIDRecord && (t.Kind == 'p' || t.IsArray() && t.Elem.Kind == 'p') {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "variable \"%s\" has pseudo-type %s", d.Name, t.Plain())
+	}
+	return t, err
 }
 
 func (x *interpreter) relation(parts []string) (catalog.Relation, error) {
@@ -127,7 +137,7 @@ func (x *interpreter) relation(parts []string) (catalog.Relation, error) {
 // variable returns the variable with a name, or the parameter with a number.
 func (x *interpreter) variable(name string) (*variable, error) {
 	if number, ok := strings.CutPrefix(name, "$"); ok {
-		if i, err := strconv.Atoi(number); err == nil && i >= 1 && i <= len(x.vars) {
+		if i, err := strconv.Atoi(number); err == nil && i >= 1 && i <= x.params {
 			return x.vars[i-1].variable, nil
 		}
 	}
@@ -212,6 +222,9 @@ func (x *interpreter) convert(d types.Datum, from, to *types.T) (types.Datum, er
 	if d.IsNull() {
 		return d, nil
 	}
+	if changedShape(from, to) {
+		return x.reshape(d, from, to)
+	}
 	if to.Family == types.FamRecord && d.Family() == types.FamRecord {
 		return x.convertRecord(d.Record(), to)
 	}
@@ -265,6 +278,9 @@ func (x *interpreter) assign(t *plpgsql.Target, d types.Datum, from *types.T) er
 }
 
 func (x *interpreter) assignPart(v *variable, path []plpgsql.Step, d types.Datum, from *types.T) error {
+	if err := x.update(v); err != nil {
+		return err
+	}
 	if len(path) == 0 {
 		return x.set(v, d, from)
 	}

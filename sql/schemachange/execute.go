@@ -81,24 +81,24 @@ func init() {
 	define(clone.Undrop)
 
 	define(datatype.AlterComposite)
-	defineUnplaced(datatype.AlterDomain)
+	defineWithoutPosition(datatype.AlterDomain)
 	define(datatype.AlterEnum)
-	defineUnplaced(datatype.CreateBaseType)
-	defineUnplaced(datatype.CreateComposite)
-	defineUnplaced(datatype.CreateDomain)
+	defineWithoutPosition(datatype.CreateBaseType)
+	defineWithoutPosition(datatype.CreateComposite)
+	defineWithoutPosition(datatype.CreateDomain)
 	define(datatype.CreateEnum)
 	define(datatype.CreateRange)
 
 	define(function.AlterEventTrigger)
 	define(function.Alter)
-	defineUnplaced(function.AlterOperator)
-	defineUnplaced(function.AlterOperatorGroup)
-	defineUnplaced(function.CreateAggregate)
-	defineUnplaced(function.CreateCast)
-	defineUnplaced(function.CreateEventTrigger)
+	defineWithoutPosition(function.AlterOperator)
+	defineWithoutPosition(function.AlterOperatorGroup)
+	defineWithoutPosition(function.CreateAggregate)
+	defineWithoutPosition(function.CreateCast)
+	defineWithoutPosition(function.CreateEventTrigger)
 	define(function.Create)
-	defineUnplaced(function.CreateOperator)
-	defineUnplaced(function.CreateOperatorGroup)
+	defineWithoutPosition(function.CreateOperator)
+	defineWithoutPosition(function.CreateOperatorGroup)
 
 	define(maintain.Cluster)
 	define(maintain.Reindex)
@@ -133,12 +133,12 @@ func init() {
 
 	define(tabledef.AlterSequence)
 	define(tabledef.CreateSequence)
-	defineUnplaced(tabledef.CreateStatistics)
+	defineWithoutPosition(tabledef.CreateStatistics)
 
 	define(view.CreateRule)
 	define(view.CreateTableAs)
 	define(view.Create)
-	defineUnplaced(view.Policy)
+	defineWithoutPosition(view.Policy)
 	define(view.Refresh)
 }
 
@@ -147,9 +147,9 @@ func define[T ast.Statement](run func(*change.Txn, T) error) {
 	statements[reflect.TypeFor[T]()] = func(x *change.Txn, stmt ast.Statement) error { return run(x, stmt.(T)) }
 }
 
-// defineUnplaced is like define for a statement whose errors have no position in PostgreSQL.
-func defineUnplaced[T ast.Statement](run func(*change.Txn, T) error) {
-	define(func(x *change.Txn, stmt T) error { return change.Unplaced(run(x, stmt)) })
+// defineWithoutPosition is like define for a statement whose errors have no position in PostgreSQL.
+func defineWithoutPosition[T ast.Statement](run func(*change.Txn, T) error) {
+	define(func(x *change.Txn, stmt T) error { return change.WithoutPosition(run(x, stmt)) })
 }
 
 // Handles reports whether Execute supports a statement.

@@ -94,7 +94,7 @@ func (t CatalogTxn) mayReplace(ctx context.Context, key []byte) error {
 // AtSnapshot implements catalog.Txn.
 func (t CatalogTxn) AtSnapshot() catalog.Txn { return snapshotTxn{t} }
 
-// snapshotTxn is a catalogTxn that reads at the transaction's snapshot.
+// snapshotTxn is a CatalogTxn that reads at the transaction's snapshot.
 type snapshotTxn struct{ CatalogTxn }
 
 // Get implements catalog.Txn.

@@ -173,7 +173,8 @@ func (c *Context) notifyLocked(f func()) {
 		f()
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if c.notifying--; c.notified != nil {
+		c.notifying--
+		if c.notified != nil {
 			c.notified.Broadcast()
 		}
 	}()

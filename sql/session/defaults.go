@@ -182,7 +182,8 @@ func (vs *Variables) warnOfRole(setting, name string) {
 		return
 	}
 	e := *sqlstate.From(err)
-	if e.Severity = "NOTICE"; e.Code == sqlstate.InvalidParameterValue {
+	e.Severity = "NOTICE"
+	if e.Code == sqlstate.InvalidParameterValue {
 		e.Code = sqlstate.UndefinedObject
 	}
 	e.Message = strings.Replace(e.Message, "permission denied", "permission will be denied", 1)

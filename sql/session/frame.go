@@ -10,26 +10,26 @@ import (
 )
 
 // Frame contains the role and the limits of the code that a session currently runs. Functions, triggers and expressions stored in
-// the catalog run in their own frames. Session.within is the only way to enter and leave a frame.
+// the catalog run in their own frames. State.Within is the only way to enter and leave a frame.
 //
 //	code                                                       role          limits
 //	functions, triggers, views, policies, checks, defaults     caller's      caller's
 //	queries of cursors                                         fetcher's     fetcher's
-//	SECURITY DEFINER functions                                 owner         fixedRole
-//	actions of foreign keys, elements of CREATE SCHEMA         owner         fixedRole
-//	index expressions while an index is built, and REFRESH     owner         restricted
-//	changes of a subscription                                  owner         restricted
+//	SECURITY DEFINER functions                                 owner         FixedRole
+//	actions of foreign keys, elements of CREATE SCHEMA         owner         FixedRole
+//	index expressions while an index is built, and REFRESH     owner         Restricted
+//	changes of a subscription                                  owner         Restricted
 //
 // Limits add up: a function that is called in a restricted frame is restricted too.
 type Frame struct {
-	// User and userID are the current role.
+	// User and UserID are the current role.
 	User   string
 	UserID catalog.ID
 	Limits Limits
 	// OwnSnapshots means that each statement of a volatile PL/pgSQL function takes a new snapshot, as READ COMMITTED requires. It
 	// is false while a statement reads tables, because the statement would otherwise see rows of two snapshots.
 	//
-	// OuterSnapshots is the value of ownSnapshots outside of the running statement. AFTER triggers use this value, because they
+	// OuterSnapshots is the value of OwnSnapshots outside of the running statement. AFTER triggers use this value, because they
 	// run when the statement has read all its rows.
 	OwnSnapshots, OuterSnapshots bool
 	// Stable means that the innermost function is not volatile.
@@ -46,13 +46,13 @@ type Frame struct {
 type Identity struct {
 	// Database is the database of the connection.
 	Database catalog.ID
-	// LoginUserID is the authenticated role, which never changes. sessionUserID is the role set by SET SESSION AUTHORIZATION.
+	// LoginUserID is the authenticated role, which never changes. SessionUserID is the role set by SET SESSION AUTHORIZATION.
 	LoginUserID, SessionUserID catalog.ID
-	// clientRole and clientRoleID are the role that is current outside of SECURITY DEFINER functions.
+	// clientRole and ClientRoleID are the role that is current outside of SECURITY DEFINER functions.
 	clientRole   string
 	ClientRoleID catalog.ID
 	assumed      assumedRoles
-	// frame contains the current role and its limits. Only within and useRole change it.
+	// Frame contains the current role and its limits. Only Within and UseRole change it.
 	Frame
 }
 
@@ -188,7 +188,7 @@ func (s *State) UseRole() {
 	s.User, s.UserID, s.Eval.User = s.clientRole, s.ClientRoleID, s.clientRole
 }
 
-// assumedRoles are the inputs for which useRole has determined the session's roles.
+// assumedRoles are the inputs for which UseRole has determined the session's roles.
 type assumedRoles struct {
 	sessionUser, role settings.Role
 	generation        uint64

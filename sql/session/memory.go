@@ -47,7 +47,8 @@ func (r *roleShares) leave(role catalog.ID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	share := r.shares[role]
-	if share.sessions--; share.sessions == 0 {
+	share.sessions--
+	if share.sessions == 0 {
 		delete(r.shares, role)
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // This file implements SET ROLE and SET SESSION AUTHORIZATION. The roles are stored as settings, so that rollbacks restore them.
-// useRole then applies the settings.
+// UseRole then applies the settings.
 //
 // A name is resolved once, when it is set. From then on the session has the role with this OID, whatever its name becomes. It has
 // the role's rights only while it could still assume the role.

@@ -95,11 +95,11 @@ type State struct {
 	// Closed means that the client is gone.
 	Closed bool
 
-	// View is Txn.Catalog, or nil outside of a transaction. Other goroutines may read it, for example to find out which session blocks
+	// TxnCatalog is Txn.Catalog, or nil outside of a transaction. Other goroutines may read it, for example to find out which session blocks
 	// their transaction.
-	View atomic.Pointer[catalog.Collection]
-	// Number is the last result of pg_current_xact_id in the transaction, or 0. Other goroutines may read it.
-	Number atomic.Int64
+	TxnCatalog atomic.Pointer[catalog.Collection]
+	// XactID is the last result of pg_current_xact_id in the transaction, or 0. Other goroutines may read it.
+	XactID atomic.Int64
 
 	// idleCatalog is the catalog outside of transactions.
 	idleCatalog *catalog.Collection

@@ -32,17 +32,17 @@ const (
 // Txn is the state of a session's transaction.
 type Txn struct {
 	Block blockState
-	// OneMessage says in the state blockImplicit that the statements are those of one Query message.
+	// OneMessage says in the state BlockImplicit that the statements are those of one Query message.
 	OneMessage bool
-	// Claimed says in the state blockImplicit that the transaction ends with the running statement.
+	// Claimed says in the state BlockImplicit that the transaction ends with the running statement.
 	Claimed bool
 	// HeldBytes is the part of the retained memory that the transaction's savepoints and notifications use.
 	HeldBytes int64
 	// KV is the underlying transaction. It is nil until a statement needs one.
 	KV *txn.Txn
-	// Catalog is the catalog as the transaction sees it. It is nil if kv is nil.
+	// Catalog is the catalog as the transaction sees it. It is nil if KV is nil.
 	Catalog *catalog.Collection
-	// These are the modes of the open transaction. They are unused in the state blockNone.
+	// These are the modes of the open transaction. They are unused in the state BlockNone.
 	Isolation kv.Isolation
 	// IsolationName is the result of SHOW. It can be READ UNCOMMITTED, which behaves like READ COMMITTED.
 	IsolationName string
@@ -51,16 +51,16 @@ type Txn struct {
 	// Queried means that the transaction has run a statement for which PostgreSQL takes a snapshot. Its modes cannot change
 	// afterwards.
 	Queried bool
-	// Apart means that the transaction is a schema change that has committed its work in transactions of its own. Nothing is left
+	// CommittedSeparately means that the transaction is a schema change that has committed its work in transactions of its own. Nothing is left
 	// to commit.
-	Apart bool
-	// Defined means that the transaction has run a statement whose changes of the catalog are logged (changelog.go).
+	CommittedSeparately bool
+	// Defined means that the transaction has run a statement whose changes of the catalog are logged (sql/observe/changelog.go).
 	Defined    bool
 	Started    time.Time
 	Savepoints []Savepoint
 	// AsOf is the timestamp of AS OF SYSTEM TIME, or 0.
 	AsOf hlc.Timestamp
-	// AnyReplica says that the nearest replica may serve the reads at asOf.
+	// AnyReplica says that the nearest replica may serve the reads at AsOf.
 	AnyReplica bool
 	// Deferred contains the checks that run at the end of the transaction.
 	Deferred exec.Deferred
@@ -69,9 +69,9 @@ type Txn struct {
 	// Statements is the number of finished statements. After the first one, the client has received results, so the server cannot
 	// restart the transaction without telling the client.
 	Statements int
-	// ReadAhead means that a portal has read its rows before its first Execute. A restart would leave it with rows of another
+	// PortalHasRows means that a portal has read its rows before its first Execute. A restart would leave it with rows of another
 	// transaction.
-	ReadAhead bool
+	PortalHasRows bool
 }
 
 // InBlock reports whether statements such as LOCK TABLE are permitted, which have no effect after the end of the transaction.
@@ -94,7 +94,7 @@ type Savepoint struct {
 	KV        txn.Savepoint
 	Settings  int
 	Notices   notify.Mark
-	// ReadOnly and deferrable are the modes of the transaction at the savepoint. ROLLBACK TO restores them.
+	// ReadOnly and Deferrable are the modes of the transaction at the savepoint. ROLLBACK TO restores them.
 	ReadOnly, Deferrable bool
 	Deferred             exec.Deferred
 	Advisory             int // number of transaction-level advisory locks
@@ -108,7 +108,7 @@ func (s *State) StartModes() {
 	s.Txn.ReadOnly = s.Vars.DefaultReadOnly
 	s.Txn.Deferrable = s.Vars.DefaultDeferrable
 	s.Txn.Started = time.Now()
-	s.Txn.Statements, s.Txn.Queried, s.Txn.Apart = 0, false, false
+	s.Txn.Statements, s.Txn.Queried, s.Txn.CommittedSeparately = 0, false, false
 }
 
 // EnsureTxn opens the underlying transaction if there is none yet.
@@ -133,7 +133,7 @@ func (s *State) EnsureTxn() *txn.Txn {
 		}
 		s.Txn.Catalog = catalog.NewCollection(s.Node.Catalog, s.Node.CatalogDB(), CatalogTxn{s.Txn.KV})
 		s.Txn.Catalog.Locks.Waits = s.Node.Waits
-		s.View.Store(s.Txn.Catalog)
+		s.TxnCatalog.Store(s.Txn.Catalog)
 		s.SetPath(s.Txn.Catalog)
 		s.startTransactionClock(s.Txn.Started, s.EndedInside)
 	}
@@ -198,9 +198,9 @@ func (s *State) CheckWritable(st ast.Statement) error {
 	return nil
 }
 
-// MayWritePlan is like checkWritable, but for a statement with a plan. A read-only transaction may write temporary tables, unless
+// CheckWritablePlan is like CheckWritable, but for a statement with a plan. A read-only transaction may write temporary tables, unless
 // it reads the past.
-func (s *State) MayWritePlan(p *plan.Physical, st ast.Statement) error {
+func (s *State) CheckWritablePlan(p *plan.Physical, st ast.Statement) error {
 	if p.ReadOnly || !s.ReadOnly() {
 		return nil
 	}
@@ -213,7 +213,7 @@ func (s *State) MayWritePlan(p *plan.Physical, st ast.Statement) error {
 // IsFirst reports whether no statement has run in the transaction yet. The first statement can be repeated together with the
 // transaction.
 func (s *State) IsFirst() bool {
-	return s.Txn.Statements == 0 && len(s.Txn.Savepoints) == 0 && !s.Txn.ReadAhead
+	return s.Txn.Statements == 0 && len(s.Txn.Savepoints) == 0 && !s.Txn.PortalHasRows
 }
 
 // TransactionID returns the ID of the session's transaction, or zero if there is none.
@@ -224,10 +224,10 @@ func (s *State) TransactionID() kv.TxnID {
 	return s.Txn.KV.ID()
 }
 
-// Leased waits until the node has a catalog lease. It returns an error if the lease was interrupted during the transaction.
+// AwaitCatalogLease waits until the node has a catalog lease. It returns an error if the lease was interrupted during the transaction.
 // deadline is the last timestamp at which the transaction may commit, or 0 if there is no limit.
-func (s *State) Leased() (deadline hlc.Timestamp, err error) {
-	if s.Txn.Apart {
+func (s *State) AwaitCatalogLease() (deadline hlc.Timestamp, err error) {
+	if s.Txn.CommittedSeparately {
 		return 0, nil // an error would make the session run the schema change a second time
 	}
 	if deadline, err = s.Node.Catalog.Await(s.Ctx); err != nil {
@@ -253,11 +253,11 @@ func (s *State) SetSiblings(ids []kv.TxnID) {
 func (s *State) ResetTxn() {
 	t := &s.Txn
 	t.KV, t.Catalog, t.AsOf, t.AnyReplica = nil, nil, 0, false
-	t.Block, t.Claimed, t.ReadAhead, t.Started = BlockNone, false, false, time.Time{}
+	t.Block, t.Claimed, t.PortalHasRows, t.Started = BlockNone, false, false, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()
-	s.View.Store(nil)
-	s.Number.Store(0)
+	s.TxnCatalog.Store(nil)
+	s.XactID.Store(0)
 	s.Temp.usage.endTransaction()
 	_ = s.HoldInTxn(-t.HeldBytes)
 	s.UseRole()

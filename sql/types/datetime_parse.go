@@ -437,7 +437,8 @@ func (p *dtParser) clockTime(text string) dtError {
 	}
 	c.Micros = 0
 	if fraction != "" {
-		if c.Micros, ok1 = dtFraction(fraction); !ok1 {
+		c.Micros, ok1 = dtFraction(fraction)
+		if !ok1 {
 			return dtBad
 		}
 		if !three {

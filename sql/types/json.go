@@ -53,7 +53,8 @@ func (p *jsonParser) count() error {
 	if err := p.meter.Step(50); err != nil {
 		return err
 	}
-	if p.values++; p.build && p.values%256 == 0 {
+	p.values++
+	if p.build && p.values%256 == 0 {
 		return p.meter.Room(p.values * jsonValueBytes)
 	}
 	return nil
@@ -165,7 +166,8 @@ func (p *jsonParser) value() (JSONValue, error) {
 }
 
 func (p *jsonParser) enter() error {
-	if p.depth++; p.depth > jsonMaxDepth {
+	p.depth++
+	if p.depth > jsonMaxDepth {
 		return errJSONDepth
 	}
 	p.i++

@@ -36,7 +36,8 @@ func (m *Meter) Step(n int) error {
 	if m == nil {
 		return nil
 	}
-	if m.steps += n; m.steps < stepsMax {
+	m.steps += n
+	if m.steps < stepsMax {
 		return nil
 	}
 	m.steps = 0

@@ -75,7 +75,8 @@ func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error 
 		} else {
 			e.c = p.cursor(req.Reader())
 			e.together = req.Cache != nil && manyLookups(b)
-			if e.c.ExpectsKeys = e.together && req.NoIntents; !e.c.ExpectsKeys {
+			e.c.ExpectsKeys = e.together && req.NoIntents
+			if !e.c.ExpectsKeys {
 				err = e.survey()
 			}
 		}
@@ -397,7 +398,8 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 		}
 		return nil
 	}
-	if o.Result = 0; res.Found && res.TS == 0 {
+	o.Result = 0
+	if res.Found && res.TS == 0 {
 		o.Result = kv.OwnWrite
 	}
 	if res.Unresolved {
@@ -414,7 +416,8 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 		if err != nil {
 			return err
 		}
-		if o.TS = n.TS; res.TS == 0 && n.TS != 0 {
+		o.TS = n.TS
+		if res.TS == 0 && n.TS != 0 {
 			o.Result = kv.OwnWrite // also for a deletion
 		}
 	}
@@ -495,12 +498,14 @@ func (e *evaluation) scan(i int, o *kv.Op) error {
 		return err
 	}
 	if e.rows >= 0 {
-		if e.rows -= int64(o.Rows.Count - e.st.bases[i].count); e.rows <= 0 {
+		e.rows -= int64(o.Rows.Count - e.st.bases[i].count)
+		if e.rows <= 0 {
 			e.full = true
 		}
 	}
 	if e.bytes >= 0 {
-		if e.bytes -= int64(len(o.Rows.Buf) - e.st.bases[i].buf); e.bytes <= 0 {
+		e.bytes -= int64(len(o.Rows.Buf) - e.st.bases[i].buf)
+		if e.bytes <= 0 {
 			e.full = true
 		}
 	}

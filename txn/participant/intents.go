@@ -147,7 +147,8 @@ func (e *evaluation) resolveIntent(o *kv.Op) error {
 	if !o.TxnStatus.Final() && o.TxnStatus != kv.TxnPending {
 		return errors.New("participant: intents are resolved only by a decision")
 	}
-	if o.Resume = nil; e.w != nil && mvcc.ResolveFull(e.w) || o.EndKey != nil && e.spanIntents >= maxResolve {
+	o.Resume = nil
+	if e.w != nil && mvcc.ResolveFull(e.w) || o.EndKey != nil && e.spanIntents >= maxResolve {
 		o.Resume = o.Key
 		return nil
 	}
@@ -163,7 +164,8 @@ func (e *evaluation) resolveIntent(o *kv.Op) error {
 			return err
 		}
 		e.spanIntents += n
-		if o.Resume = resume; resume != nil {
+		o.Resume = resume
+		if resume != nil {
 			span.End = resume
 		}
 	}

@@ -105,7 +105,8 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 		}
 	}
 	if skip {
-		if o.TS = newestTaken; o.Lock == kv.LockKeyShare { // the rows can change, but the snapshot may move to o.TS
+		o.TS = newestTaken
+		if o.Lock == kv.LockKeyShare { // the rows can change, but the snapshot may move to o.TS
 			e.noteScan(o, max(e.req.ReadTS, o.TS))
 		}
 		return nil

@@ -467,7 +467,8 @@ func (e *evaluation) removeRecord(o *kv.Op, rec *kv.TxnRecord) error {
 	if rec == nil {
 		return nil
 	}
-	if o.TxnStatus = rec.Status; rec.Status != kv.TxnCommitted {
+	o.TxnStatus = rec.Status
+	if rec.Status != kv.TxnCommitted {
 		o.Record = rec
 		return nil
 	}

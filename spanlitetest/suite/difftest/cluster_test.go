@@ -61,7 +61,7 @@ func TestCluster(t *testing.T) {
 						return cfg
 					}
 					database := "cluster_" + name
-					runFile(t, &pair{postgres: newDatabase(t, shared.postgres, database), spanlite: newDatabase(t, config, database)}, path, how)
+					runFile(t, &pair{postgres: newDatabase(t, shared.postgres, database), spanlite: newDatabase(t, config, database), cluster: true}, path, how)
 				})
 			}
 		})

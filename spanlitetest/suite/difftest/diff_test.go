@@ -48,18 +48,18 @@ func runAll(m *testing.M) int {
 	} else {
 		o, err := startOracle(ctx)
 		switch {
-		case errors.Is(err, errNoOracle):
-			return m.Run() // the tests are skipped
+		case errors.Is(err, errNoOracle): // the tests that need it are skipped
 		case err != nil:
 			fmt.Fprintln(os.Stderr, "start PostgreSQL:", err)
 			return 1
+		default:
+			defer func() {
+				if err := o.stop(); err != nil {
+					fmt.Fprintln(os.Stderr, "stop PostgreSQL:", err)
+				}
+			}()
+			s.postgres = urlConfig(o.url("postgres"))
 		}
-		defer func() {
-			if err := o.stop(); err != nil {
-				fmt.Fprintln(os.Stderr, "stop PostgreSQL:", err)
-			}
-		}()
-		s.postgres = urlConfig(o.url("postgres"))
 	}
 	if *spanliteURL != "" {
 		s.spanlite = urlConfig(*spanliteURL)
@@ -138,6 +138,8 @@ type pair struct {
 	postgres, spanlite *client
 	// general means that Spanlite runs without fast paths.
 	general bool
+	// cluster means that Spanlite has several nodes.
+	cluster bool
 }
 
 // setUp is run on new connections. With SPANLITE_PARALLEL, scans have small pages, and other goroutines process them. PostgreSQL's
@@ -153,7 +155,7 @@ var setUp = func() string {
 // needOracle skips a test if PostgreSQL is not installed.
 func needOracle(t *testing.T) {
 	t.Helper()
-	if shared == nil {
+	if shared.postgres == nil {
 		t.Skip(errNoOracle)
 	}
 }
@@ -265,6 +267,9 @@ func runFile(t *testing.T, p *pair, path string, how protocol) {
 	reported := map[int]int{}
 	expected := map[int]string{} // for each template, the complaint if none of its statements differs as expected
 	for _, s := range statements {
+		if s.local && p.cluster {
+			continue
+		}
 		lifted := p.general && (s.optimized || showsPlan.MatchString(s.sql))
 		if lifted {
 			p.spanlite.run(t.Context(), "set spanlite.fast_paths = on", simple)

@@ -15,6 +15,7 @@ import (
 //	-- @differs why              the answers to the next statement are meant to differ
 //	-- @direct why               the next query differs in one of the other ways (ways_test.go), so it runs in none
 //	-- @optimized why            the next statement depends on its plan, so it uses the fast paths in all runs
+//	-- @local why                the next query has one answer only on a single node, so it does not run in a cluster
 //
 // A statement with placeholders runs with all combinations.
 
@@ -30,6 +31,8 @@ type statement struct {
 	direct bool
 	// optimized means that the statement never runs without fast paths.
 	optimized bool
+	// local means that the statement does not run in a cluster.
+	local bool
 }
 
 var placeholder = regexp.MustCompile(`\{([a-z_]+[0-9]*)(?:\.[0-9])?\}`)
@@ -49,7 +52,7 @@ func parseStatements(path, content string) ([]statement, error) {
 	lists := map[string][]string{}
 	var sql []string
 	var differs string
-	var direct, optimized bool
+	var direct, optimized, local bool
 	start, template := 0, 0
 	for i, line := range strings.Split(content, "\n") {
 		if directive, ok := strings.CutPrefix(line, "-- @"); ok && len(sql) == 0 {
@@ -67,6 +70,8 @@ func parseStatements(path, content string) ([]statement, error) {
 				direct = true
 			case "optimized":
 				optimized = true
+			case "local":
+				local = true
 			default:
 				return nil, fmt.Errorf("%s:%d: unknown directive @%s", path, i+1, word)
 			}
@@ -87,9 +92,9 @@ func parseStatements(path, content string) ([]statement, error) {
 		text = strings.TrimSuffix(strings.TrimRight(text, " \t"), ";")
 		template++
 		for _, s := range expand(text, lists) {
-			out = append(out, statement{line: start, sql: s, template: template, differs: differs, direct: direct, optimized: optimized})
+			out = append(out, statement{line: start, sql: s, template: template, differs: differs, direct: direct, optimized: optimized, local: local})
 		}
-		sql, differs, direct, optimized = nil, "", false, false
+		sql, differs, direct, optimized, local = nil, "", false, false, false
 	}
 	if len(sql) > 0 {
 		return nil, fmt.Errorf("%s:%d: statement without an end", path, start)

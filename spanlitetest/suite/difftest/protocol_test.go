@@ -327,5 +327,5 @@ func (p *peer) disconnect(last []message, partial []byte) {
 		require.Less(p.t, time.Since(began), statementTimeout, "the session has not ended")
 	}
 	p.look()
-	p.observe("begin; lock table t nowait; commit")
+	p.observe("begin; lock table t; commit") // it waits, because the collection of statistics may be reading t
 }

@@ -386,7 +386,8 @@ func (g *generator) query() string {
 	case 16:
 		return g.wholeRows()
 	case 17, 18:
-		if g.changes++; g.changes%20 == 1 { // refill the table before its texts become too long
+		g.changes++
+		if g.changes%20 == 1 { // refill the table before its texts become too long
 			g.next = refill[1:]
 			return refill[0]
 		}

@@ -108,7 +108,8 @@ func (p *pipe) read(b []byte) (int, error) {
 					return 0, s.err
 				}
 				n := copy(b, s.data)
-				if s.data = s.data[n:]; len(s.data) == 0 {
+				s.data = s.data[n:]
+				if len(s.data) == 0 {
 					p.segments = p.segments[1:]
 				}
 				p.bytes -= n

@@ -271,7 +271,8 @@ func next(b []byte) (f rawField, rest []byte, err error) {
 	}
 	b = b[n:]
 	f.num, f.hasBytes = head>>1, head&1 != 0
-	if f.value, n = binary.Uvarint(b); n <= 0 {
+	f.value, n = binary.Uvarint(b)
+	if n <= 0 {
 		return f, nil, ErrMalformed
 	}
 	f.raw, b = b[:n], b[n:]

@@ -116,7 +116,8 @@ func (o *Object) Read(ctx context.Context, b []byte, offset int64) (n int, err e
 		}
 		copied := copy(b[n:], w.data[min(offset-w.start, int64(len(w.data))):])
 		n, offset = n+copied, offset+int64(copied)
-		if w.next = offset; loads && len(w.data) < windowBytes {
+		w.next = offset
+		if loads && len(w.data) < windowBytes {
 			break
 		}
 	}

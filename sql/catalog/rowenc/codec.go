@@ -91,7 +91,8 @@ func newCodec(t *catalog.Table) *Codec {
 			continue
 		}
 		l := columnLayout{t: col.Type, inKey: inKey[i]}
-		if l.missing, _ = DecodeMissing(col.Type, col.Missing); !l.inKey {
+		l.missing, _ = DecodeMissing(col.Type, col.Missing)
+		if !l.inKey {
 			if w := fixedWidth(col.Type); w > 0 {
 				l.offset, l.width = offset, w
 				offset += w

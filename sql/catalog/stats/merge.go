@@ -82,7 +82,8 @@ func mergeColumn(column *catalog.Column, parts []Part, total float64) *Column {
 		}
 	}
 	// If values are nearly unique in each partition, assume that the partitions have different values.
-	if out.Distinct = largest; sum > total/2 {
+	out.Distinct = largest
+	if sum > total/2 {
 		out.Distinct = min(sum, total)
 	}
 	slices.SortFunc(out.Common, func(a, b CommonValue) int { return cmp.Compare(b.Freq, a.Freq) })

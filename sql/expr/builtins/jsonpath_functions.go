@@ -19,7 +19,8 @@ func newPathCall(ec *ctx, a []datum, tz bool) (*pathCall, error) {
 	r.current = r.root
 	c := &pathCall{run: r, path: a[1], silent: true}
 	if len(a) > 2 {
-		if r.vars = a[2].JSON(); r.vars.Kind() != types.JSONObject {
+		r.vars = a[2].JSON()
+		if r.vars.Kind() != types.JSONObject {
 			return nil, errArgument("\"vars\" argument is not an object").(*sqlstate.Error).
 				WithDetail("Jsonpath parameters should be encoded as key-value pairs of \"vars\" object.")
 		}

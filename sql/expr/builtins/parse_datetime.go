@@ -360,7 +360,8 @@ func (r *dtReader) field(extra int) error {
 		}
 	case "ID":
 		if _, err = r.number(&r.weekday, 1); err == nil {
-			if r.weekday++; r.weekday > 7 {
+			r.weekday++
+			if r.weekday > 7 {
 				r.weekday = 1
 			}
 		}

@@ -67,7 +67,8 @@ func compile(ec *ctx, pattern string, f regex.Flags) (*regex.Regexp, error) {
 		return nil, errf(sqlstate.InvalidRegularExpression, "invalid regular expression: %s", err)
 	}
 	compiled.mu.Lock()
-	if compiled.bytes += re.Size(); len(compiled.entries) >= reCacheMax || compiled.bytes > reCacheBytesMax {
+	compiled.bytes += re.Size()
+	if len(compiled.entries) >= reCacheMax || compiled.bytes > reCacheBytesMax {
 		clear(compiled.entries)
 		compiled.bytes = re.Size()
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/plan/deparse"
 	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
@@ -109,10 +110,20 @@ func (d Definitions) ColumnName(t *catalog.Table, text string) string {
 }
 
 // exprOf implements pg_get_expr. It determines the type of the expression from the column to which the text belongs.
-func (d Definitions) exprOf(ctx context.Context, coll *catalog.Collection, text string, relation catalog.ID, pretty bool) string {
+func (d Definitions) exprOf(ctx context.Context, coll *catalog.Collection, text string, relation catalog.ID, pretty bool) (types.Datum, error) {
 	t := coll.Table(relation)
 	if bound, ok := system.PartitionBound(coll, t, d.host.Settings()); ok && (text == "DEFAULT" || strings.HasPrefix(text, "FOR VALUES ")) {
-		return bound
+		return textDatum(bound), nil
+	}
+	if t == nil && usesRow(text) {
+		t = domainRow(coll, text)
+		switch {
+		case t != nil:
+		case relation == 0:
+			return null, sqlstate.New(sqlstate.InvalidParameterValue, "expression contains variables")
+		default:
+			return null, nil
+		}
 	}
 	var to *types.T
 	if t != nil {
@@ -123,7 +134,31 @@ func (d Definitions) exprOf(ctx context.Context, coll *catalog.Collection, text 
 			to = t.Columns[i].Type
 		}
 	}
-	return d.Expr(ctx, coll, t, text, to, pretty)
+	return textDatum(d.Expr(ctx, coll, t, text, to, pretty)), nil
+}
+
+// usesRow reports whether a stored expression refers to the row of its table, or to the value of its domain.
+func usesRow(stored string) (uses bool) {
+	if !ast.IsTree(stored) {
+		return false
+	}
+	_, err := ast.DecodeWith(stored, func(n any) any {
+		_, is := n.(*ast.RowColumn)
+		uses = uses || is
+		return n
+	})
+	return uses && err == nil
+}
+
+// domainRow returns the row for a domain that has a stored expression as a constraint, or nil if there is no such domain.
+func domainRow(coll *catalog.Collection, stored string) *catalog.Table {
+	for d := range coll.All {
+		if t, ok := d.(*catalog.Type); ok && t.Domain != nil &&
+			slices.ContainsFunc(t.Domain.Checks, func(k catalog.Check) bool { return k.Expr.SQL == stored }) {
+			return t.ValueRow()
+		}
+	}
+	return nil
 }
 
 // objectNames returns the names of objects. They are qualified unless the search path of the Collection finds the object.

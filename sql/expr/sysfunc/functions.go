@@ -109,7 +109,7 @@ var functions = map[string]func(*call) (types.Datum, error){
 	},
 
 	"pg_get_expr": func(c *call) (types.Datum, error) {
-		return textDatum(c.definitions().exprOf(c.ec.Ctx, c.coll, c.args[0].Str(), c.id(1), c.flag(2))), nil
+		return c.definitions().exprOf(c.ec.Ctx, c.coll, c.args[0].Str(), c.id(1), c.flag(2))
 	},
 	"pg_get_constraintdef": func(c *call) (types.Datum, error) {
 		return textOr(system.ConstraintDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.flag(1)))

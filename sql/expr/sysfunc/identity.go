@@ -130,7 +130,8 @@ func (c *call) systemRow(from *catalog.Virtual, key string, value types.Datum, i
 		if err := c.ec.Canceled(); err != nil {
 			return err
 		}
-		if row.values = values; !is(&row) {
+		row.values = values
+		if !is(&row) {
 			return nil
 		}
 		row.values = slices.Clone(values)

@@ -42,7 +42,8 @@ type parser struct {
 func (p *parser) advance() {
 	s := strings.TrimLeft(p.rest, " \t\n\r\f")
 	n := scanNumber(s)
-	if p.isNumber = n > 0; !p.isNumber {
+	p.isNumber = n > 0
+	if !p.isNumber {
 		n = min(1, len(s))
 	}
 	p.token, p.rest = s[:n], s[n:]

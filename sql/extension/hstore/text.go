@@ -98,7 +98,8 @@ func (s *scanner) word(delimiter byte) (word string, quoted bool, err error) {
 		}
 		if c == '\\' {
 			escaped = true
-			if s.at++; s.at == len(s.text) {
+			s.at++
+			if s.at == len(s.text) {
 				return "", false, s.unexpected()
 			}
 		}

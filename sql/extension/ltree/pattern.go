@@ -169,13 +169,15 @@ func (q pattern) items() iter.Seq[item] {
 func itemOf(text string) item {
 	it := item{quantifier: exactlyOne}
 	text, limits, repeated := strings.Cut(text, "{")
-	if it.words, it.negated = strings.CutPrefix(text, "!"); text == "*" {
+	it.words, it.negated = strings.CutPrefix(text, "!")
+	if text == "*" {
 		it = item{quantifier: anyNumber}
 	}
 	if repeated {
 		low, high, isRange := strings.Cut(strings.TrimSuffix(limits, "}"), ",")
 		it.low, _ = strconv.Atoi(cmp.Or(low, "0"))
-		if it.high = it.low; isRange && high == "" {
+		it.high = it.low
+		if isRange && high == "" {
 			it.high = levelsMax
 		} else if isRange {
 			it.high, _ = strconv.Atoi(high)

@@ -31,10 +31,12 @@ type walk struct {
 func connectby(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (expr.SetIter, error) {
 	w := &walk{result: newResult(ec, c), call: c, table: args[0].Str(), key: args[1].Str(), parent: args[2].Str(), delimiter: "~"}
 	args = args[3:]
-	if w.showSerial = args[1].Family() != types.FamInt; w.showSerial {
+	w.showSerial = args[1].Family() != types.FamInt
+	if w.showSerial {
 		w.order, args = " ORDER BY "+args[0].Str(), args[1:]
 	}
-	if w.showBranch = len(args) > 2; w.showBranch {
+	w.showBranch = len(args) > 2
+	if w.showBranch {
 		w.delimiter = args[2].Str()
 	}
 	w.levelMax, w.branch = int(args[1].Int()), []byte(w.delimiter)

@@ -31,7 +31,8 @@ func (p *pivot) read(source *rows, fill func(types.Row)) error {
 		if err != nil {
 			return err
 		}
-		if p.count++; p.texts == nil || !sameText(p.texts[0], row[0]) {
+		p.count++
+		if p.texts == nil || !sameText(p.texts[0], row[0]) {
 			if err := p.endGroup(); err != nil {
 				return err
 			}

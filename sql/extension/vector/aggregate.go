@@ -28,7 +28,8 @@ func (t *total) add(u total) error {
 		return err
 	}
 	for i, x := range u.sums {
-		if t.sums[i] += x; math.IsInf(t.sums[i], 0) {
+		t.sums[i] += x
+		if math.IsInf(t.sums[i], 0) {
 			return errOverflow
 		}
 	}

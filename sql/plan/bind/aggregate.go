@@ -34,7 +34,8 @@ func (b *binder) userAggregate(e *ast.FuncCall, c *expr.Call) error {
 	case e.Over != nil && a.FinalModify != 'r':
 		return sqlstate.New(sqlstate.FeatureNotSupported, "aggregate function %s does not support use as a window function", signatureOf(catalog.Name{Name: f.Name}, f))
 	case a.Builtin != 0:
-		if c.Fn = b.pc.Registry.FunctionByOID(types.OID(a.Builtin)); c.Fn == nil {
+		c.Fn = b.pc.Registry.FunctionByOID(types.OID(a.Builtin))
+		if c.Fn == nil {
 			return errNoObject(ast.OID(a.Builtin))
 		}
 		return nil

@@ -44,6 +44,8 @@ type Relations interface {
 	IsOrInherits(id, ancestor catalog.ID) bool
 	// ReadsDetaching reports whether the transaction still reads the partition that is being detached from a table.
 	ReadsDetaching(id catalog.ID) bool
+	// Schema finds a schema by name. It returns error 3F000 if there is none.
+	Schema(ctx context.Context, name string) (*catalog.Schema, error)
 	// SchemaName returns the name of a schema.
 	SchemaName(id catalog.ID) string
 	// IdentityFaults returns the changes of a table that its publications forbid.

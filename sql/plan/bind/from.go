@@ -266,7 +266,8 @@ func (b *binder) aliasColumns(it *nsItem, a ast.Alias) error {
 func (b *binder) within(v *catalog.View, fn func() error) error {
 	ctes, cat, role := b.ctes, b.cat, b.role
 	b.ctes = nil
-	if b.role = v.OwnerID(); v.IsSet("security_invoker") {
+	b.role = v.OwnerID()
+	if v.IsSet("security_invoker") {
 		b.role = 0 // the session's role, even if an outer view has another owner
 	}
 	if b.pc.ViewCatalog != nil {

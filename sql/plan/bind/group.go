@@ -224,21 +224,17 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 			}
 		}
 	}
-	aggs := false
-	plan.FreeOf(x, func(id plan.ColID) {
-		for _, a := range b.level.aggs {
-			aggs = aggs || a.ID == id
+	used := b.level.inputsOf(x)
+	if slices.ContainsFunc(b.level.aggs, func(a plan.AggItem) bool { return used.Has(a.ID) }) {
+		return nil, errorf(sqlstate.GroupingError, b.level.aggPos, "aggregate functions are not allowed in GROUP BY")
+	}
+	for _, call := range b.level.grouping {
+		if used.Has(call.id) {
+			return nil, errorf(sqlstate.GroupingError, call.pos, "aggregate functions are not allowed in GROUP BY")
 		}
-	})
-	if aggs {
-		pos := e.Position()
-		if _, ok := e.(*ast.Number); ok {
-			pos = b.level.aggPos
-		}
-		return nil, errorf(sqlstate.GroupingError, pos, "aggregate functions are not allowed in GROUP BY")
 	}
 	for _, w := range b.level.windows {
-		if plan.UsedBy(x).Has(w.item.ID) {
+		if used.Has(w.item.ID) {
 			return nil, errorf(sqlstate.WindowingError, e.Position(), "window functions are not allowed in GROUP BY")
 		}
 	}
@@ -257,6 +253,20 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 		return nil, err
 	}
 	return union(nil, keys), nil
+}
+
+// inputsOf returns the columns that x uses, including those in the arguments of its set-returning calls.
+func (lv *level) inputsOf(x expr.Expr) plan.ColSet {
+	used := plan.ColSet{}
+	plan.FreeOf(x, func(id plan.ColID) { used.Add(id) })
+	for _, calls := range slices.Backward(lv.sets) {
+		for _, f := range calls {
+			if used.Has(f.Cols[0]) {
+				plan.FreeOf(f.Call, func(id plan.ColID) { used.Add(id) })
+			}
+		}
+	}
+	return used
 }
 
 // sameSubqueries returns the first target that is written like e, if e has a subquery. Otherwise it returns -1. x is the bound form

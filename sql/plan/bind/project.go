@@ -216,7 +216,8 @@ func (b *binder) project(q *ast.Select, core *ast.SelectCore, node plan.Node, ta
 	if err != nil {
 		return nil, err
 	}
-	if bq.merged = len(q.Locking) == 0 && !opt.apart && merges(q, p); bq.merged {
+	bq.merged = len(q.Locking) == 0 && !opt.apart && merges(q, p)
+	if bq.merged {
 		bq.locks, locks = locks, nil
 	}
 	var out plan.Node = p

@@ -230,7 +230,8 @@ func (r resolver) identifyColumn(ref *ast.ColumnRef) {
 		}
 	case *expr.ColumnRef:
 		if cols := r.Columns[ref]; len(cols) == 1 && cols[0].ofRuleRow() {
-			if ref.Attribute = cols[0].attribute; cols[0].Item != "" {
+			ref.Attribute = cols[0].attribute
+			if cols[0].Item != "" {
 				ref.Parts = []string{cols[0].Item, cols[0].Name}
 			}
 		}

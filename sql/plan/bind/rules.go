@@ -250,7 +250,8 @@ func (w *rewriter) rewrite(s *Step) ([]*Step, error) {
 			own := *rows
 			own.once = r.When == nil && runsOnce(s.Stmt, commands[0])
 			for _, command := range withRows(w.pc, commands[0], &own) {
-				if w.commands++; w.commands > maxRuleCommands {
+				w.commands++
+				if w.commands > maxRuleCommands {
 					return nil, sqlstate.New(sqlstate.StatementTooComplex, "rules expand the statement to more than %d commands", maxRuleCommands)
 				}
 				scope := inner

@@ -85,7 +85,8 @@ func (b *binder) finish(out *plan.Logical, bq *boundQuery) {
 			rc.Table, rc.Num = col.View, col.ViewNum
 		} else if col.Rel != nil && col.Ord != plan.RowKeyOrd {
 			rc.Table = col.Rel.Source.Head().ID
-			if rc.Num = catalog.AttNum(col.Ord); col.Ord >= 0 {
+			rc.Num = catalog.AttNum(col.Ord)
+			if col.Ord >= 0 {
 				rc.Num = col.Rel.Source.Cols()[col.Ord].Num
 			}
 		}
@@ -598,7 +599,8 @@ func (b *binder) selectCore(q *ast.Select, core *ast.SelectCore, opt queryOption
 		}
 	}
 	node = b.applyWindows(lv.projectSets(node, keys))
-	if lv.lateSets = lv.setsAfterSort(core, targets, order, on); !lv.lateSets {
+	lv.lateSets = lv.setsAfterSort(core, targets, order, on)
+	if !lv.lateSets {
 		node = lv.projectAllSets(node)
 	}
 	return b.project(q, core, node, targets, order, on, opt)
@@ -648,8 +650,10 @@ func (b *binder) orderBy(list []*ast.SortBy, targets []target) ([]sortItem, erro
 			}
 			it.x = expr.ToKnown(b.s, it.x)
 			key := plan.ExprKey(it.x)
-			if it.target = slices.IndexFunc(targets, func(t target) bool { return plan.ExprKey(t.x) == key }); it.target < 0 {
-				if it.target = sameSubqueries(o.Expr, it.x, targets); it.target >= 0 {
+			it.target = slices.IndexFunc(targets, func(t target) bool { return plan.ExprKey(t.x) == key })
+			if it.target < 0 {
+				it.target = sameSubqueries(o.Expr, it.x, targets)
+				if it.target >= 0 {
 					it.x = targets[it.target].x
 				}
 			}

@@ -12,6 +12,8 @@ import (
 
 // TypeLookup finds user-defined types.
 type TypeLookup interface {
+	// Schema finds a schema by name. It returns error 3F000 if there is none.
+	Schema(ctx context.Context, name string) (*catalog.Schema, error)
 	LookupType(ctx context.Context, name catalog.Name) (*types.T, error)
 	// TypeByOID returns a type, or nil if there is none.
 	TypeByOID(oid types.OID) *types.T
@@ -45,7 +47,7 @@ func ResolveTypeOrShell(ctx context.Context, cat TypeLookup, n *ast.TypeName) (*
 	case name.Schema == "" || name.Schema == "pg_catalog":
 		t = types.ByName(name.Name)
 	}
-	if t == nil && cat != nil {
+	if t == nil {
 		var err error
 		t, err = cat.LookupType(ctx, catalog.Name{Database: name.Catalog, Schema: name.Schema, Name: name.Name, Offset: int(n.Pos)})
 		if err != nil {
@@ -82,16 +84,9 @@ func ResolveTypeOrShell(ctx context.Context, cat TypeLookup, n *ast.TypeName) (*
 	return t, nil
 }
 
-// missingSchema returns an error if a schema does not exist. It returns nil if the schema exists or if cat cannot look up
-// schemas.
-func missingSchema(ctx context.Context, cat any, name string) error {
-	c, ok := cat.(interface {
-		Schema(ctx context.Context, name string) (*catalog.Schema, error)
-	})
-	if !ok {
-		return nil
-	}
-	if _, err := c.Schema(ctx, name); sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName {
+// missingSchema returns an error if a schema does not exist.
+func missingSchema(ctx context.Context, cat TypeLookup, name string) error {
+	if _, err := cat.Schema(ctx, name); sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName {
 		return err
 	}
 	return nil

@@ -117,7 +117,8 @@ func (b *binder) viewTarget(v *catalog.View, te *ast.TableRef, privileges uint32
 		if c.Default != nil {
 			col.byDefault = c.Default
 		}
-		if col.name, col.num = c.Name, c.Num; col.ord >= 0 {
+		col.name, col.num = c.Name, c.Num
+		if col.ord >= 0 {
 			if n := &t.names.Columns[col.ord]; n.Hidden {
 				n.Name, n.Hidden = c.Name, false
 				if col.byDefault != nil {

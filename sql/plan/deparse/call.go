@@ -17,7 +17,8 @@ func (p *printer) call(e *ast.FuncCall) {
 	arg := func(i int) operand {
 		o := operand{e: e.Args[i], implicit: true}
 		if c != nil {
-			if o.to = p.argTarget(c, i); e.Variadic {
+			o.to = p.argTarget(c, i)
+			if e.Variadic {
 				o.to = argType(c, i)
 			}
 		}

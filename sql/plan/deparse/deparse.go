@@ -156,7 +156,8 @@ func (p *Printer) policy(ctx context.Context, tree ast.Node) (string, error) {
 		return "", &unknownError{"a query as an expression"}
 	}
 	pc := *p.Plan
-	if pc.Policy = true; pc.ViewCatalog != nil {
+	pc.Policy = true
+	if pc.ViewCatalog != nil {
 		pc.Catalog = pc.ViewCatalog(nil)
 	}
 	out := p.start(ctx, &pc)

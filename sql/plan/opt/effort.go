@@ -20,14 +20,14 @@ const (
 )
 
 // step counts work for the statement's meter. If the statement has been cancelled, step panics, and Optimize recovers.
-func (s *search) step(n int) {
+func (s *shared) step(n int) {
 	if err := s.cfg.Eval.Step(n); err != nil {
 		panic(err)
 	}
 }
 
 // countNode is like step, for the planning of one logical node. It also panics if the plan does not fit in memory.
-func (s *search) countNode() {
+func (s *shared) countNode() {
 	s.step(1000)
 	s.effort.nodes++
 	if ec := s.cfg.Eval; s.effort.nodes%nodesExpensive == 0 && ec != nil && ec.Settings != nil {
@@ -38,7 +38,7 @@ func (s *search) countNode() {
 }
 
 // secondAttempt returns the result of try, which plans an input again. It returns nil if this would be too expensive.
-func (s *search) secondAttempt(try func() *phys) *phys {
+func (s *shared) secondAttempt(try func() *phys) *phys {
 	if s.effort.nodes >= nodesExpensive && s.effort.attempts > 0 {
 		return nil
 	}

@@ -59,7 +59,8 @@ func newJoinGraph(leaves []*leaf, conds []expr.Expr) *joinGraph {
 			continue
 		}
 		a, _, _ := equality(l.cond)
-		if l.class = of[a]; l.class.rels == l.rels {
+		l.class = of[a]
+		if l.class.rels == l.rels {
 			l.class = nil // a single equality implies no others
 		} else if !slices.Contains(g.classes, l.class) {
 			g.classes = append(g.classes, l.class)

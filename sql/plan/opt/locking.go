@@ -147,7 +147,8 @@ func (o *optimizer) singleRows(n plan.Node, targets []plan.LockTarget, used plan
 	s := &lockSource{}
 	s.Target, s.Optional = -1, optional
 	if scan, ok := n.(*plan.Scan); ok {
-		if s.Target = slices.IndexFunc(targets, func(t plan.LockTarget) bool { return t.Rel == scan.Rel }); s.Target >= 0 {
+		s.Target = slices.IndexFunc(targets, func(t plan.LockTarget) bool { return t.Rel == scan.Rel })
+		if s.Target >= 0 {
 			s.rel = scan.Rel
 		}
 	}

@@ -37,7 +37,7 @@ const costDisabled = 1e10
 
 // optimizer is the state of planning one statement.
 type optimizer struct {
-	*search
+	*shared
 	est     *estimator
 	indexes *indexMatcher
 	rules   *normalizer
@@ -68,7 +68,7 @@ type optimizer struct {
 }
 
 // applies reports whether a rule is enabled.
-func (s *search) applies(r rule.Rule) bool { return !s.cfg.DisabledRules.Has(r) }
+func (s *shared) applies(r rule.Rule) bool { return !s.cfg.DisabledRules.Has(r) }
 
 // Optimize returns the physical plan for a bound statement. It returns an error with SQLSTATE 0A000 for an unsupported feature.
 // An inconsistent plan is a bug. It gives the error XX000 rather than a panic, so that the node keeps running.
@@ -249,11 +249,8 @@ func asksSession(t *types.T) bool {
 	return t.IsReg() || t.IsDomain() || t.Family == types.FamRecord
 }
 
-// Plan is a physical plan.
-type Plan = plan.Physical
-
-// search has what all parts of the optimizer share while it plans one statement.
-type search struct {
+// shared has what all parts of the optimizer share while it plans one statement.
+type shared struct {
 	cfg    *Config
 	md     *plan.Metadata
 	effort effort
@@ -263,7 +260,7 @@ type search struct {
 
 // estimator estimates numbers of rows and distinct values from statistics. It builds no plan nodes.
 type estimator struct {
-	*search
+	*shared
 	// cteEstimates has the results of estimateRows for WITH queries.
 	cteEstimates map[*plan.CTE]float64
 	// residual has the remaining selectivity of an OR after splitDisjunctions has derived conditions on single tables from it.
@@ -287,7 +284,7 @@ type estimator struct {
 
 // indexMatcher finds out which conditions and orders an index can serve.
 type indexMatcher struct {
-	*search
+	*shared
 	est *estimator
 	// computed has the expressions of columns for ordersBy.
 	computed map[plan.ColID]expr.Expr
@@ -295,7 +292,7 @@ type indexMatcher struct {
 
 // normalizer applies the rules that rewrite a logical plan into an equivalent one.
 type normalizer struct {
-	*search
+	*shared
 	est     *estimator
 	indexes *indexMatcher
 }
@@ -304,18 +301,18 @@ type normalizer struct {
 func newOptimizer(cfg *Config, l *plan.Logical) *optimizer {
 	all := new(struct {
 		optimizer optimizer
-		search    search
+		shared    shared
 		est       estimator
 		indexes   indexMatcher
 		rules     normalizer
 	})
-	s := &all.search
-	*s = search{cfg: cfg, md: l.Meta}
-	all.est = estimator{search: s, cteEstimates: make(map[*plan.CTE]float64)}
-	all.indexes = indexMatcher{search: s, est: &all.est}
-	all.rules = normalizer{search: s, est: &all.est, indexes: &all.indexes}
+	s := &all.shared
+	*s = shared{cfg: cfg, md: l.Meta}
+	all.est = estimator{shared: s, cteEstimates: make(map[*plan.CTE]float64)}
+	all.indexes = indexMatcher{shared: s, est: &all.est}
+	all.rules = normalizer{shared: s, est: &all.est, indexes: &all.indexes}
 	all.optimizer = optimizer{
-		search: s, est: &all.est, indexes: &all.indexes, rules: &all.rules,
+		shared: s, est: &all.est, indexes: &all.indexes, rules: &all.rules,
 		ctes: make(map[int]*plan.PCTE), cteRows: make(map[int]float64),
 		unlocked: l.ReadOnly || l.Kind == plan.KindUpdate || l.Kind == plan.KindDelete,
 	}

@@ -46,7 +46,8 @@ func (s patientSender) Send(ctx context.Context, b *kv.Batch) error {
 		if err := kv.Sleep(ctx, unavailablePause); err != nil {
 			return err
 		}
-		if b.Ops[0] = op; op.Rows != nil {
+		b.Ops[0] = op
+		if op.Rows != nil {
 			*op.Rows = rows
 		}
 	}

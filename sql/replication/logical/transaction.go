@@ -246,7 +246,8 @@ func (o *output) storedRowsOfKind(ctx context.Context, st *storedTable, k kind) 
 		return o.row(&c)
 	}
 	return eachChange(ctx, o.s.sender, t.IndexSpan(&t.Primary), o.ts.Prev(), o.ts, func(c *change) error {
-		if c.table = t; !st.split || c.kind() != kindUpdate {
+		c.table = t
+		if !st.split || c.kind() != kindUpdate {
 			return emit(*c)
 		}
 		deleted, inserted := c.split()

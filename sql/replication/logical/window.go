@@ -89,7 +89,8 @@ func (w *window) readEpochs(ctx context.Context) error {
 			return err
 		}
 		ends := w.s.cfg.EndsWindow != nil && e.coll != prev.coll && w.s.cfg.EndsWindow(e.coll)
-		if w.epochs = append(w.epochs, e); ends || len(w.epochs) == epochsMax {
+		w.epochs = append(w.epochs, e)
+		if ends || len(w.epochs) == epochsMax {
 			w.upTo = e.since
 			break
 		}
@@ -114,7 +115,8 @@ func (w *window) collect(ctx context.Context, sender kv.Sender, spans []keys.Spa
 			}
 			c.key, c.old, c.value = bytes.Clone(c.key), bytes.Clone(c.old), bytes.Clone(c.value)
 			list = append(list, *c)
-			if w.bytes += changeBytes + len(c.key) + len(c.old) + len(c.value); limit > 0 && w.bytes > limit {
+			w.bytes += changeBytes + len(c.key) + len(c.old) + len(c.value)
+			if limit > 0 && w.bytes > limit {
 				return w.shorter(list)
 			}
 			return nil

@@ -160,7 +160,8 @@ func (st *Store) update(ctx context.Context, name string, change func(*Slot) (*S
 		case now == nil:
 			return txn.Delete(ctx, key(name))
 		}
-		if now.Lost = now.Lost || st.expired(now); *now == *old {
+		now.Lost = now.Lost || st.expired(now)
+		if *now == *old {
 			return nil
 		}
 		return put(ctx, txn, now)

@@ -231,7 +231,8 @@ func (p *applier) commit(ctx context.Context) error {
 		return err
 	}
 	update := updating("applying changes", func(s *Progress) {
-		if s.Applied, s.PID = p.reached, p.session.PID(); !p.sent.IsZero() {
+		s.Applied, s.PID = p.reached, p.session.PID()
+		if !p.sent.IsZero() {
 			s.Sent, s.Received = p.sent, time.Now()
 		}
 		if s.Skip < s.Applied {
@@ -322,7 +323,8 @@ func (p *applier) enqueue(g *target, m *message) error {
 	if err := g.add(m); err != nil {
 		return g.describe(err)
 	}
-	if b.waitingBytes += m.size; b.waitingBytes > waitingBytesMax {
+	b.waitingBytes += m.size
+	if b.waitingBytes > waitingBytesMax {
 		return p.flush()
 	}
 	return nil

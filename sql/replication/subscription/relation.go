@@ -181,11 +181,13 @@ func from(t *catalog.Table, name catalog.Name) string {
 
 func (b *builder) change(kind byte, uses []columnUse) {
 	table := from(b.table, b.remote.name)
-	if b.text = "DELETE FROM " + table; kind == updateMessage {
+	b.text = "DELETE FROM " + table
+	if kind == updateMessage {
 		b.text = "UPDATE " + table + " SET " + b.assignments(uses)
 	}
 	condition := b.condition(uses)
-	if b.text += " WHERE "; b.key != nil {
+	b.text += " WHERE "
+	if b.key != nil {
 		b.text += condition
 		return
 	}

@@ -72,7 +72,8 @@ func (w Worker) Run(ctx context.Context, run *job.Run) error {
 		return err
 	}
 	saveErr := run.Checkpoint(ctx, updating("", func(p *Progress) {
-		if p.PID = 0; copied {
+		p.PID = 0
+		if copied {
 			p.ApplyErrors++
 		} else {
 			p.CopyErrors++

@@ -67,7 +67,7 @@ func Grant(x *change.Txn, stmt *ast.Grant) error {
 			return err
 		}
 	}
-	x.Authorize()
+	x.MarkAuthorized()
 	return nil
 }
 
@@ -388,7 +388,8 @@ func (l *grantList) edit(stmt *ast.Grant, grantor catalog.ID, grantees []catalog
 				return sqlstate.New(sqlstate.InvalidGrantOperation, "grant options cannot be granted back to your own grantor")
 			}
 			e := l.entry(grantor, grantee)
-			if e.Privileges |= bits; stmt.GrantOption {
+			e.Privileges |= bits
+			if stmt.GrantOption {
 				e.GrantOption |= bits
 			}
 			continue
@@ -520,7 +521,7 @@ func AlterDefaultPrivileges(x *change.Txn, stmt *ast.AlterDefaultPrivileges) err
 			places = append(places, sc.ID)
 		}
 	}
-	x.Authorize()
+	x.MarkAuthorized()
 	for _, role := range roles {
 		for _, place := range places {
 			d, err := x.Lock(place)
@@ -649,7 +650,7 @@ func ObjectID(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName) (catalog.ID,
 	if kind == ast.ObjectCollation {
 		c, err := bind.LookupCollation(x.Ctx, x.Catalog, n)
 		if err != nil {
-			return 0, change.Unplaced(err)
+			return 0, change.WithoutPosition(err)
 		}
 		if c.ID < catalog.FirstUserID {
 			if err := x.RequireOwner(c); err != nil {

@@ -21,7 +21,7 @@ func ChangeLargeObject(x *change.Txn, n ast.ObjectName, edit func(*catalog.Large
 	if err != nil {
 		return err
 	}
-	x.Authorize()
+	x.MarkAuthorized()
 	if err := edit(o); err != nil {
 		return err
 	}

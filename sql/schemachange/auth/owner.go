@@ -46,7 +46,7 @@ func ReassignOwned(x *change.Txn, stmt *ast.ReassignOwned) error {
 			return change.Denied("permission denied to reassign objects")
 		}
 	}
-	x.Authorize()
+	x.MarkAuthorized()
 	for _, role := range from {
 		if role < catalog.FirstUserID {
 			return sqlstate.New(sqlstate.DependentObjectsStillExist,
@@ -111,7 +111,7 @@ func DropOwned(x *change.Txn, stmt *ast.DropOwned) error {
 			return change.Denied("permission denied to drop objects")
 		}
 	}
-	x.Authorize()
+	x.MarkAuthorized()
 	d := x.NewDropper()
 	var owned []catalog.Descriptor
 	for _, role := range roles {
@@ -126,7 +126,7 @@ func DropOwned(x *change.Txn, stmt *ast.DropOwned) error {
 			}
 		})
 	}
-	if err := d.Close(); err != nil {
+	if err := d.FindDependents(); err != nil {
 		return err
 	}
 	name := ""

@@ -88,7 +88,7 @@ func reservedRole(name string) error {
 
 // roleOptions applies the options to a role. It writes the role and the roles whose membership changes.
 func roleOptions(x *change.Txn, r *catalog.Role, opts []ast.Option) error {
-	x.Authorize()
+	x.MarkAuthorized()
 	var groups, members, admins []catalog.ID
 	for _, o := range opts {
 		b, _ := o.Value.(*ast.Bool)
@@ -110,7 +110,8 @@ func roleOptions(x *change.Txn, r *catalog.Role, opts []ast.Option) error {
 			r.BypassRLS = on
 		case "password":
 			s, ok := o.Value.(*ast.String)
-			if r.Password = ""; !ok {
+			r.Password = ""
+			if !ok {
 				continue
 			}
 			var err error
@@ -128,7 +129,8 @@ func roleOptions(x *change.Txn, r *catalog.Role, opts []ast.Option) error {
 			if err != nil {
 				return err
 			}
-			if r.ValidUntil = d.Int(); r.ValidUntil == math.MaxInt64 {
+			r.ValidUntil = d.Int()
+			if r.ValidUntil == math.MaxInt64 {
 				r.ValidUntil = 0
 			}
 		case "in_role", "role", "admin":
@@ -251,7 +253,7 @@ func RenameRole(x *change.Txn, stmt *ast.Rename) error {
 	case !x.MayCreateRoles():
 		return change.Denied("permission denied to rename role")
 	}
-	x.Authorize()
+	x.MarkAuthorized()
 	return x.SetName(role.ID, stmt.New)
 }
 
@@ -260,7 +262,7 @@ func DropRole(x *change.Txn, stmt *ast.DropRole) error {
 	if !x.MayCreateRoles() {
 		return change.Denied("permission denied to drop role")
 	}
-	x.Authorize()
+	x.MarkAuthorized()
 	for _, spec := range stmt.Roles {
 		if spec.Keyword != "" {
 			return sqlstate.New(sqlstate.InvalidParameterValue, "cannot use special role specifier in DROP ROLE")
@@ -459,7 +461,7 @@ func requireRoleAdmin(x *change.Txn, group catalog.ID) error {
 	case !x.MayCreateRoles() && !x.Catalog.Rights().IsAdminOf(x.Session.UserID(), group):
 		return change.Denied("must have admin option on role %q", x.RoleName(group))
 	}
-	x.Authorize()
+	x.MarkAuthorized()
 	return nil
 }
 

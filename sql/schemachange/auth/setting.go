@@ -71,7 +71,7 @@ func alterRoleSetting(x *change.Txn, stmt *ast.AlterSetting, database catalog.ID
 	case !x.MayCreateRoles() && id != x.Session.UserID():
 		return change.Denied("permission denied")
 	}
-	x.Authorize()
+	x.MarkAuthorized()
 	d, err := x.Lock(id)
 	if err != nil {
 		return err
@@ -95,7 +95,7 @@ func alterRoleSetting(x *change.Txn, stmt *ast.AlterSetting, database catalog.ID
 
 // clusterSettings changes a list of settings in the cluster's descriptor, which it creates if necessary.
 func clusterSettings(x *change.Txn, stmt *ast.AlterSetting, list func(*catalog.Cluster) *[]catalog.Param) error {
-	x.Authorize()
+	x.MarkAuthorized()
 	d, err := x.Catalog.Mutable(x.Ctx, catalog.ClusterSettings)
 	if err != nil {
 		return err

@@ -24,7 +24,8 @@ func (e *exclusions) add(w *indexEncoder) error {
 	if slices.ContainsFunc(w.values, types.Datum.IsNull) {
 		return nil
 	}
-	if e.rows++; e.rows > exclusionsMax {
+	e.rows++
+	if e.rows > exclusionsMax {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "too many rows for exclusion constraint %q", w.ix.Name)
 	}
 	key, err := w.codec.ExclusionLock(w.ix, w.values)

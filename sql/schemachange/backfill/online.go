@@ -49,7 +49,7 @@ type OnlineHost interface {
 // j.Next, and updates j.Next and j.Rows.
 //
 // It inserts the entries in chunks. The transaction of a chunk reads the rows and writes their entries.
-// sql/schemachange/indexjob.go explains why the index is then complete.
+// sql/schemachange/table/indexjob.go explains why the index is then complete.
 func Online(ctx context.Context, h OnlineHost, j *job.Job) error {
 	b := &online{h: h, job: j}
 	return b.run(ctx)

@@ -51,7 +51,8 @@ func (u *uniqueKeys) add(key []byte) bool {
 		return false
 	}
 	u.seen[string(key)] = struct{}{}
-	if u.size += len(key) + 64; u.size > maxKeyMemory {
+	u.size += len(key) + 64
+	if u.size > maxKeyMemory {
 		u.overflow, u.seen, u.arena, u.ends = true, nil, nil, nil
 	}
 	return true
@@ -60,7 +61,8 @@ func (u *uniqueKeys) add(key []byte) bool {
 func (u *uniqueKeys) keep(key []byte) {
 	u.arena = append(u.arena, key...)
 	u.ends = append(u.ends, len(u.arena))
-	if u.size += len(key) + 8; u.size > maxKeyMemory {
+	u.size += len(key) + 8
+	if u.size > maxKeyMemory {
 		u.overflow, u.arena, u.ends = true, nil, nil
 	}
 }

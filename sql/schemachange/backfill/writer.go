@@ -143,7 +143,7 @@ func (w *Writer) empty(b *sortBuffer) {
 func (w *Writer) send(ctx context.Context, chunk []byte) error {
 	if w.spans != nil {
 		if err := w.db.Guard(ctx, w.spans); err != nil {
-			return w.startOver(err)
+			return w.retryIfAmbiguous(err)
 		}
 		w.spans = nil
 	}
@@ -151,7 +151,7 @@ func (w *Writer) send(ctx context.Context, chunk []byte) error {
 		return cmp.Or(w.group.Wait(), context.Cause(w.ctx))
 	}
 	batch := &kv.Batch{Ops: []kv.Op{putRows(chunk)}}
-	w.group.Go(func() error { return w.startOver(w.db.Send(w.ctx, batch)) })
+	w.group.Go(func() error { return w.retryIfAmbiguous(w.db.Send(w.ctx, batch)) })
 	return nil
 }
 
@@ -170,9 +170,9 @@ func (w *Writer) complete(ctx context.Context, b *sortBuffer) (err error) {
 	return w.merge(ctx, b)
 }
 
-// startOver converts an ambiguous write error to an error that retries the transaction. This is safe because the transaction has
+// retryIfAmbiguous converts an ambiguous write error to an error that retries the transaction. This is safe because the transaction has
 // not committed, and the next attempt uses new index IDs.
-func (w *Writer) startOver(err error) error {
+func (w *Writer) retryIfAmbiguous(err error) error {
 	if kv.IsAmbiguous(err) {
 		return &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: w.db.Now()}
 	}

@@ -17,20 +17,20 @@ import (
 func (x *Txn) Analyze(t *catalog.Table, e ast.Expr, to *types.T) (stored string, uses []catalog.ID, err error) {
 	pc := x.Session.PlanContext()
 	if t != nil {
-		t = Bare(t)
+		t = ColumnsOnly(t)
 		pc = x.PlanContext(t)
 	}
 	pc.ImplicitCasts, pc.MayExecute = true, nil
 	return bind.Analyze(x.Ctx, pc, t, e, to)
 }
 
-// Tree returns the tree of a stored expression. t is the table whose columns the expression can use, or nil.
-func (x *Txn) Tree(t *catalog.Table, e *catalog.Expr) (ast.Expr, error) {
+// StoredTree returns the tree of a stored expression. t is the table whose columns the expression can use, or nil.
+func (x *Txn) StoredTree(t *catalog.Table, e *catalog.Expr) (ast.Expr, error) {
 	return bind.Tree(x.Ctx, x.Session.PlanContext(), t, e.SQL)
 }
 
-// Text returns a stored expression as SQL, for messages.
-func (x *Txn) Text(t *catalog.Table, e *catalog.Expr) string {
+// StoredText returns a stored expression as SQL, for messages.
+func (x *Txn) StoredText(t *catalog.Table, e *catalog.Expr) string {
 	text, err := bind.StoredText(x.Ctx, x.Session.PlanContext(), t, e.SQL)
 	if err != nil {
 		return "?"

@@ -50,6 +50,7 @@ func (c scratchCatalog) TypeByOID(oid types.OID) *types.T {
 	return t
 }
 
+// PlanContext returns a context for binding in which t exists. It checks no privileges on relations.
 func (x *Txn) PlanContext(t *catalog.Table) *bind.Context {
 	pc := *x.Session.PlanContext()
 	pc.Catalog.Relations = scratchCatalog{pc.Catalog.Relations, t}
@@ -58,7 +59,7 @@ func (x *Txn) PlanContext(t *catalog.Table) *bind.Context {
 	return &pc
 }
 
-// StoringContext is like planContext for expressions that are stored but not evaluated. It does not require the privilege to call their
+// StoringContext is like PlanContext for expressions that are stored but not evaluated. It does not require the privilege to call their
 // functions. Each use binds the expressions again, and checks the privilege then.
 func (x *Txn) StoringContext(t *catalog.Table) *bind.Context {
 	pc := x.PlanContext(t)
@@ -66,8 +67,8 @@ func (x *Txn) StoringContext(t *catalog.Table) *bind.Context {
 	return pc
 }
 
-// Bare returns a copy of the table that has only its columns. Expressions are bound against it.
-func Bare(t *catalog.Table) *catalog.Table {
+// ColumnsOnly returns a copy of the table that has only its columns. Expressions are bound against it.
+func ColumnsOnly(t *catalog.Table) *catalog.Table {
 	b := &catalog.Table{Header: t.Header, TypeOID: t.TypeOID, TypeArray: t.TypeArray}
 	for _, c := range t.Columns {
 		c.Default, c.Generated = nil, nil
@@ -80,7 +81,7 @@ func Bare(t *catalog.Table) *catalog.Table {
 // BindOver binds expressions over a row of the table. Column references are ordinals. Error messages use what as the name of such
 // expressions, for example "check constraints".
 func (x *Txn) BindOver(t *catalog.Table, what string, exprs ...ast.Expr) ([]expr.Expr, error) {
-	return x.BindIn(x.PlanContext(Bare(t)), t, what, exprs)
+	return x.BindIn(x.PlanContext(ColumnsOnly(t)), t, what, exprs)
 }
 
 // SelectOver returns a query that computes expressions over the rows of a table.
@@ -110,7 +111,7 @@ func (x *Txn) BindIn(pc *bind.Context, t *catalog.Table, what string, exprs []as
 		node = p.Input
 	}
 	refuse := func(code sqlstate.Code, functions string) error {
-		return sqlstate.New(code, "%s functions are not allowed in %s", functions, what).At(PlaceOfFirst[*ast.FuncCall](exprs))
+		return sqlstate.New(code, "%s functions are not allowed in %s", functions, what).At(PositionOfFirst[*ast.FuncCall](exprs))
 	}
 	switch node.(type) {
 	case *plan.Scan:
@@ -137,7 +138,8 @@ func (x *Txn) BindIn(pc *bind.Context, t *catalog.Table, what string, exprs []as
 				if col.Rel != nil && col.Ord == plan.TableOIDOrd && (what == "check constraints" || what == "column generation expressions") {
 					return bind.TableOID(t)
 				}
-				if c.Ordinal = col.Ord; col.Rel == nil || col.Ord < 0 {
+				c.Ordinal = col.Ord
+				if col.Rel == nil || col.Ord < 0 {
 					system = col.Name
 				}
 				return &c
@@ -150,7 +152,7 @@ func (x *Txn) BindIn(pc *bind.Context, t *catalog.Table, what string, exprs []as
 		})
 		switch in := strings.TrimSuffix(what, "s"); {
 		case query:
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in %s", in).At(PlaceOfFirst[*ast.Subquery](exprs[i]))
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot use subquery in %s", in).At(PositionOfFirst[*ast.Subquery](exprs[i]))
 		case system != "" && what == "check constraints":
 			return nil, sqlstate.New(sqlstate.InvalidColumnReference, "system column %q reference in check constraint is invalid", system).At(int(exprs[i].Position()))
 		case system != "" && (what == "index expressions" || what == "index predicates"):
@@ -168,7 +170,7 @@ func (x *Txn) BindIn(pc *bind.Context, t *catalog.Table, what string, exprs []as
 	return out, nil
 }
 
-// BindAssigned is like bindOver for an expression whose value is assigned to a column of the type to. If this needs a user-defined
+// BindAssigned is like BindOver for an expression whose value is assigned to a column of the type to. If this needs a user-defined
 // cast, the results contain it.
 func (x *Txn) BindAssigned(t *catalog.Table, what string, e ast.Expr, to *types.T) (ast.Expr, expr.Expr, error) {
 	bound, err := x.BindOver(t, what, e)
@@ -182,8 +184,8 @@ func (x *Txn) BindAssigned(t *catalog.Table, what string, e ast.Expr, to *types.
 	return e, bound[0], nil
 }
 
-// PlaceOfFirst returns the position of the first node of a kind in a syntax tree.
-func PlaceOfFirst[N ast.Expr](tree any) int {
+// PositionOfFirst returns the position of the first node of a kind in a syntax tree.
+func PositionOfFirst[N ast.Expr](tree any) int {
 	at := ast.NoPos
 	ast.EachNode(tree, func(n any) {
 		if e, ok := n.(N); ok && at == ast.NoPos {
@@ -233,13 +235,13 @@ func (x *Txn) BindStored(t *catalog.Table, what string, sqls ...string) ([]expr.
 	}
 	var trees []ast.Expr
 	for _, sql := range sqls {
-		e, err := x.Tree(t, &catalog.Expr{SQL: sql})
+		e, err := x.StoredTree(t, &catalog.Expr{SQL: sql})
 		if err != nil {
 			return nil, err
 		}
 		trees = append(trees, e)
 	}
-	pc := x.PlanContext(Bare(t))
+	pc := x.PlanContext(ColumnsOnly(t))
 	pc.ImplicitCasts = false
 	return x.BindIn(pc, t, what, trees)
 }
@@ -259,7 +261,7 @@ func ColumnsOf(t *catalog.Table, e expr.Expr) []catalog.AttNum {
 	return out
 }
 
-// RowExpr returns the descriptor of an expression over a row of t. stored and uses are the results of analyze. The columns also come
+// RowExpr returns the descriptor of an expression over a row of t. stored and uses are the results of Analyze. The columns also come
 // from the stored tree, because bound lacks the arguments that the body of an inlined function ignores.
 func (x *Txn) RowExpr(t *catalog.Table, bound expr.Expr, stored string, uses []catalog.ID) *catalog.Expr {
 	columns := ColumnsOf(t, bound)
@@ -278,7 +280,7 @@ func (x *Txn) BindDefault(c *catalog.Column, sql string) (expr.Expr, error) {
 	return x.bindDefaultIn(x.PlanContext, c, sql)
 }
 
-// CheckDefault is like bindDefault for a DEFAULT that is only stored.
+// CheckDefault is like BindDefault for a DEFAULT that is only stored.
 func (x *Txn) CheckDefault(c *catalog.Column, sql string) error {
 	_, err := x.bindDefaultIn(x.StoringContext, c, sql)
 	return err
@@ -322,17 +324,6 @@ func (x *Txn) defaultMismatch(c *catalog.Column, sql string, e *sqlstate.Error) 
 		c.Name, c.Type.Plain(), bound[0].Type().Plain()).WithHint("You will need to rewrite or cast the expression.")
 }
 
-// OptionBool returns the value of a boolean option, as PostgreSQL's defGetBoolean does.
-func OptionBool(o ast.Option) (bool, error) {
-	switch strings.ToLower(OptionText(o.Value)) {
-	case "true", "on", "1":
-		return true, nil
-	case "false", "off", "0":
-		return false, nil
-	}
-	return false, sqlstate.New(sqlstate.SyntaxError, "%s requires a Boolean value", o.Name)
-}
-
 // SetDefault sets the DEFAULT of a column.
 func (x *Txn) SetDefault(col *catalog.Column, e ast.Expr) error {
 	if x.isNull(e, col.Type) {
@@ -348,7 +339,7 @@ func (x *Txn) SetDefault(col *catalog.Column, e ast.Expr) error {
 	}
 	tree := stored
 	if invalid != nil {
-		tree = ast.Encode(e) // the error of checkDefault has precedence
+		tree = ast.Encode(e) // the error of CheckDefault has precedence
 	}
 	err := x.CheckDefault(col, tree)
 	if err != nil {
@@ -409,24 +400,4 @@ func (x *Txn) ParseType(text string) (*ast.TypeName, error) {
 // Header returns the header of a new object that the current user owns.
 func (x *Txn) Header(id catalog.ID, name string, schema *catalog.Schema) catalog.Header {
 	return catalog.Header{ID: id, Name: name, Database: x.Catalog.Path.Database, Schema: schema.ID, Owner: x.Session.UserID()}
-}
-
-// Dependencies returns the dependencies of a view's query, of a function's body, or of another object that uses functions.
-func Dependencies(d catalog.Descriptor) []catalog.Dependency {
-	switch d := d.(type) {
-	case *catalog.View:
-		return d.DependsOn
-	case *catalog.Table:
-		return d.QueryDeps
-	case catalog.Dependent:
-		return d.Dependencies()
-	case *catalog.EventTrigger:
-		return []catalog.Dependency{{ID: d.Function}}
-	}
-	return nil
-}
-
-// DependsOn reports whether a view or function depends on an object.
-func DependsOn(d catalog.Descriptor, id catalog.ID) bool {
-	return slices.ContainsFunc(Dependencies(d), func(dep catalog.Dependency) bool { return dep.ID == id })
 }

@@ -132,7 +132,7 @@ func satisfies(is, was catalog.Descriptor, dep catalog.Dependency) bool {
 }
 
 // LockFound locks the descriptors of the tables that find returns. While it waits for a lock, another transaction may give the
-// table a child or a foreign key. So lockFound calls find again until its result is based on locked versions only.
+// table a child or a foreign key. So LockFound calls find again until its result is based on locked versions only.
 func (x *Txn) LockFound(find func() ([]*catalog.Table, error)) ([]*catalog.Table, error) {
 	for {
 		tables, err := find()

@@ -15,8 +15,8 @@ import (
 
 // This file finds the objects and parts that depend on the targets of a DROP statement.
 
-// Close finds everything that depends on the targets, and locks the descriptors of the tables to drop.
-func (d *Dropper) Close() error {
+// FindDependents finds everything that depends on the targets, and locks the descriptors of the tables to drop.
+func (d *Dropper) FindDependents() error {
 	parts, seen := d.Parts, d.Seen
 	_, err := d.Txn.LockFound(func() (tables []*catalog.Table, err error) {
 		d.Parts, d.Seen = slices.Clone(parts), maps.Clone(seen)
@@ -34,7 +34,7 @@ func (d *Dropper) Close() error {
 				continue
 			}
 			tables = append(tables, t)
-			if parent := d.Txn.Catalog.Table(t.Parent); parent != nil && !d.Seen[PartKey{Id: parent.ID}] {
+			if parent := d.Txn.Catalog.Table(t.Parent); parent != nil && !d.Seen[PartKey{ID: parent.ID}] {
 				tables = append(tables, parent) // other statements lock the parent first, too
 			}
 		}
@@ -47,13 +47,13 @@ func (d *Dropper) Close() error {
 func (d *Dropper) collect() error {
 	for _, t := range d.Targets {
 		if seq, ok := t.(*catalog.Sequence); ok && seq.Identity {
-			if owner := d.Txn.Catalog.Table(seq.OwnedBy.Table); owner != nil && !d.Seen[PartKey{Id: owner.ID}] {
+			if owner := d.Txn.Catalog.Table(seq.OwnedBy.Table); owner != nil && !d.Seen[PartKey{ID: owner.ID}] {
 				col := owner.Column(seq.OwnedBy.Column)
 				return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s because column %s of table %s requires it", d.Txn.Describe(seq), col.Name, owner.Name).
 					WithHint("You can drop column %s of table %s instead.", col.Name, owner.Name)
 			}
 		}
-		p := Part{Obj: t, Id: t.Head().ID, Silent: true}
+		p := Part{Obj: t, ID: t.Head().ID, Silent: true}
 		d.dependents(p)
 		d.Parts = append(d.Parts, p)
 	}
@@ -63,8 +63,8 @@ func (d *Dropper) collect() error {
 // Visit adds a part and, before it, everything that depends on it. The order is that of PostgreSQL's findDependentObjects: newer
 // objects first.
 func (d *Dropper) Visit(p Part) {
-	k := PartKey{p.Kind, p.Id, p.Column}
-	if d.Seen[k] || p.Kind != WholeObject && d.Seen[PartKey{Id: p.Obj.Head().ID}] {
+	k := PartKey{p.Kind, p.ID, p.Column}
+	if d.Seen[k] || p.Kind != WholeObject && d.Seen[PartKey{ID: p.Obj.Head().ID}] {
 		return
 	}
 	d.Seen[k] = true
@@ -106,7 +106,8 @@ func (d *Dropper) dependentsOn(id catalog.ID, of Part) {
 	}
 	// typed adds p if t is a type of the object, and reports whether it is.
 	typed := func(t *types.T, p Part) bool {
-		if p.through = own.of(t); p.through == noType && !own.is(t) {
+		p.through = own.of(t)
+		if p.through == noType && !own.is(t) {
 			return false
 		}
 		if p.through != noType {
@@ -122,42 +123,42 @@ func (d *Dropper) dependentsOn(id catalog.ID, of Part) {
 		for _, in := range d.Txn.Referencing(t) {
 			if from := d.Txn.Catalog.Table(in.Table); from != nil && from.ID != t.ID {
 				if fk := from.ForeignKeyByOID(in.Constraint); fk != nil {
-					add(Part{Obj: from, Kind: ForeignKeyPart, Id: fk.OID, Name: fk.Name, Silent: fk.Parent != 0})
+					add(Part{Obj: from, Kind: ForeignKeyPart, ID: fk.OID, Name: fk.Name, Silent: fk.Parent != 0})
 				}
 			}
 		}
 	}
 	for m := range d.Txn.Catalog.All {
-		h, whole := m.Head(), Part{Obj: m, Id: m.Head().ID}
+		h, whole := m.Head(), Part{Obj: m, ID: m.Head().ID}
 		if h.ID == id || database != 0 && h.Database != database {
 			continue
 		}
 		if h.Schema == id { // the object is a schema that contains m; m may be unreadable
 			if dict, ok := m.(*catalog.TextSearchDict); ok && dict.Extension != 0 {
-				add(Part{Obj: d.Txn.Catalog.ByID(dict.Extension), Id: dict.Extension})
+				add(Part{Obj: d.Txn.Catalog.ByID(dict.Extension), ID: dict.Extension})
 			} else if h.OwnedBy.Table == 0 { // owned sequences are dropped with their table
 				t, _ := m.(*catalog.Table)
 				up := (*catalog.Table)(nil)
 				if t != nil {
 					up = d.Txn.Catalog.Table(t.Parent)
 				}
-				add(Part{Obj: m, Id: h.ID, Silent: up != nil && up.Schema == id})
+				add(Part{Obj: m, ID: h.ID, Silent: up != nil && up.Schema == id})
 			}
 			continue
 		}
 		if DependsOn(m, id) {
 			g, _ := m.(*catalog.OperatorGroup)
-			add(Part{Obj: m, Id: h.ID, Silent: g != nil && g.Family == id || m.DescKind() == catalog.KindPublicationMember})
+			add(Part{Obj: m, ID: h.ID, Silent: g != nil && g.Family == id || m.DescKind() == catalog.KindPublicationMember})
 			continue
 		}
 		switch m := m.(type) {
 		case *catalog.Unreadable:
 			if h.OwnedBy.Table == id {
-				add(Part{Obj: m, Id: m.ID, Silent: true})
+				add(Part{Obj: m, ID: m.ID, Silent: true})
 			}
 		case *catalog.Sequence:
 			if m.OwnedBy.Table == id {
-				add(Part{Obj: m, Id: m.ID, Silent: true})
+				add(Part{Obj: m, ID: m.ID, Silent: true})
 			}
 		case *catalog.Extension:
 			if e, ok := of.Obj.(*catalog.Extension); ok && e.ID == id && m.Requires(e) {
@@ -167,7 +168,7 @@ func (d *Dropper) dependentsOn(id catalog.ID, of Part) {
 			typeParts(m, id, typed, add)
 		case *catalog.TextSearchDict:
 			if m.Extension == id || m.TemplateExtension == id || m.Base == id {
-				add(Part{Obj: m, Id: m.ID, Silent: m.Extension == id})
+				add(Part{Obj: m, ID: m.ID, Silent: m.Extension == id})
 			}
 		case *catalog.TextSearchConfig:
 			if slices.Contains(m.UserDictionaries(), id) {
@@ -187,13 +188,13 @@ func (d *Dropper) dependentsOn(id catalog.ID, of Part) {
 			}
 		case *catalog.Table:
 			if m.Parent == id || slices.Contains(m.InheritsFrom, id) {
-				add(Part{Obj: m, Id: m.ID, Silent: m.Parent == id})
+				add(Part{Obj: m, ID: m.ID, Silent: m.Parent == id})
 				continue
 			}
 			if _, ok := of.Obj.(*catalog.Unreadable); ok {
 				for _, fk := range m.ForeignKeys {
 					if fk.RefTable == id {
-						add(Part{Obj: m, Kind: ForeignKeyPart, Id: fk.OID, Name: fk.Name})
+						add(Part{Obj: m, Kind: ForeignKeyPart, ID: fk.OID, Name: fk.Name})
 					}
 				}
 			}
@@ -206,7 +207,7 @@ func (d *Dropper) dependentsOn(id catalog.ID, of Part) {
 			WrittenParts(m, id, add)
 			for i := range m.Columns {
 				if c := &m.Columns[i]; needs(c.Default, id) {
-					add(Part{Obj: m, Kind: DefaultPart, Id: c.DefaultOID, Column: c.Num, Name: c.Name})
+					add(Part{Obj: m, Kind: DefaultPart, ID: c.DefaultOID, Column: c.Num, Name: c.Name})
 				}
 			}
 		}
@@ -264,7 +265,7 @@ func (p *Part) sortID() catalog.ID {
 	if p.Order != 0 {
 		return p.Order
 	}
-	return p.Id
+	return p.ID
 }
 
 // needs reports whether a stored expression depends on an object.
@@ -277,20 +278,20 @@ func typeParts(t *catalog.Type, id catalog.ID, typed func(*types.T, Part) bool, 
 	switch {
 	case t.Domain != nil:
 		if t.Domain.Collation == id {
-			add(Part{Obj: t, Id: t.ID})
-		} else if !typed(t.Domain.Base, Part{Obj: t, Id: t.ID}) {
+			add(Part{Obj: t, ID: t.ID})
+		} else if !typed(t.Domain.Base, Part{Obj: t, ID: t.ID}) {
 			domainParts(t, id, add)
 		}
 	case t.Range != nil:
 		if t.Range.Collation == id {
-			add(Part{Obj: t, Id: t.ID})
+			add(Part{Obj: t, ID: t.ID})
 		} else {
-			typed(t.Range.Subtype, Part{Obj: t, Id: t.ID})
+			typed(t.Range.Subtype, Part{Obj: t, ID: t.ID})
 		}
 	case t.Composite != nil:
 		for i := range t.Composite.Columns {
 			c := &t.Composite.Columns[i]
-			if p := (Part{Obj: t, Kind: ColumnPart, Id: t.ID, Column: c.Num, Name: c.Name}); c.Collation == id && !c.Dropped {
+			if p := (Part{Obj: t, Kind: ColumnPart, ID: t.ID, Column: c.Num, Name: c.Name}); c.Collation == id && !c.Dropped {
 				add(p)
 			} else if !c.Dropped {
 				typed(c.Type, p)
@@ -302,12 +303,12 @@ func typeParts(t *catalog.Type, id catalog.ID, typed func(*types.T, Part) bool, 
 // domainParts calls add for the parts of a domain that depend on an object: a CHECK constraint or, for the default, the domain.
 func domainParts(t *catalog.Type, id catalog.ID, add func(Part)) {
 	if needs(t.Domain.Default, id) {
-		add(Part{Obj: t, Id: t.ID})
+		add(Part{Obj: t, ID: t.ID})
 		return
 	}
 	for i := range t.Domain.Checks {
 		if k := &t.Domain.Checks[i]; needs(&k.Expr, id) {
-			add(Part{Obj: t, Kind: CheckPart, Id: k.OID, Name: k.Name})
+			add(Part{Obj: t, Kind: CheckPart, ID: k.OID, Name: k.Name})
 		}
 	}
 }
@@ -317,11 +318,11 @@ func tableParts(t *catalog.Table, id catalog.ID, typed func(*types.T, Part) bool
 	if p := t.Partitioning; p != nil && slices.ContainsFunc(p.Keys, func(k catalog.IndexColumn) bool {
 		return k.Collation == id || k.UserClass == id || needs(k.Expr, id)
 	}) {
-		add(Part{Obj: t, Id: t.ID})
+		add(Part{Obj: t, ID: t.ID})
 		return
 	}
 	if p := t.Partitioning; p != nil && slices.ContainsFunc(p.Keys, func(k catalog.IndexColumn) bool { return k.Support == id }) {
-		add(Part{Obj: t, Id: t.ID, Order: 1}) // last, because it usually follows from the operator class
+		add(Part{Obj: t, ID: t.ID, Order: 1}) // last, because it usually follows from the operator class
 		return
 	}
 	for i := range t.Columns {
@@ -332,29 +333,29 @@ func tableParts(t *catalog.Table, id catalog.ID, typed func(*types.T, Part) bool
 		case c.Collation == id:
 			add(columnOrTable(t, c))
 		case needs(c.Generated, id):
-			add(Part{Obj: t, Kind: ColumnPart, Id: t.ID, Column: c.Num, Name: c.Name, Order: c.DefaultOID})
+			add(Part{Obj: t, Kind: ColumnPart, ID: t.ID, Column: c.Num, Name: c.Name, Order: c.DefaultOID})
 		case needs(c.Default, id):
-			add(Part{Obj: t, Kind: DefaultPart, Id: c.DefaultOID, Column: c.Num, Name: c.Name})
+			add(Part{Obj: t, Kind: DefaultPart, ID: c.DefaultOID, Column: c.Num, Name: c.Name})
 		}
 	}
 	for i := range t.Checks {
 		if k := &t.Checks[i]; needs(&k.Expr, id) {
-			add(Part{Obj: t, Kind: CheckPart, Id: k.OID, Name: k.Name})
+			add(Part{Obj: t, Kind: CheckPart, ID: k.OID, Name: k.Name})
 		}
 	}
 	for i := range t.Indexes {
 		if x := &t.Indexes[i]; needs(x.Predicate, id) || slices.ContainsFunc(x.Columns, func(c catalog.IndexColumn) bool { return c.Extension == id || c.Collation == id || needs(c.Expr, id) }) {
-			add(Part{Obj: t, Kind: IndexPart, Id: x.OID, Name: x.Name})
+			add(Part{Obj: t, Kind: IndexPart, ID: x.OID, Name: x.Name})
 		}
 	}
 	for i := range t.Policies {
 		if p := &t.Policies[i]; needs(p.Using, id) || needs(p.Check, id) {
-			add(Part{Obj: t, Kind: PolicyPart, Id: p.OID, Name: p.Name})
+			add(Part{Obj: t, Kind: PolicyPart, ID: p.OID, Name: p.Name})
 		}
 	}
 	for i := range t.Statistics {
 		if s := &t.Statistics[i]; s.Schema == id || slices.ContainsFunc(s.Exprs, func(e catalog.Expr) bool { return needs(&e, id) }) {
-			add(Part{Obj: t, Kind: StatisticsPart, Id: s.OID, Name: s.Name})
+			add(Part{Obj: t, Kind: StatisticsPart, ID: s.OID, Name: s.Name})
 		}
 	}
 	WrittenParts(t, id, add)
@@ -363,9 +364,9 @@ func tableParts(t *catalog.Table, id catalog.ID, typed func(*types.T, Part) bool
 // columnOrTable returns the part to remove with a column: the column or, if it is in the partition key, the whole table.
 func columnOrTable(t *catalog.Table, c *catalog.Column) Part {
 	if in, _ := t.InPartitionKey(c.Num); in {
-		return Part{Obj: t, Id: t.ID}
+		return Part{Obj: t, ID: t.ID}
 	}
-	return Part{Obj: t, Kind: ColumnPart, Id: t.ID, Column: c.Num, Name: c.Name}
+	return Part{Obj: t, Kind: ColumnPart, ID: t.ID, Column: c.Num, Name: c.Name}
 }
 
 // WrittenParts calls add for the triggers and rules of a table or view that depend on an object.
@@ -373,12 +374,12 @@ func WrittenParts(rel catalog.Relation, id catalog.ID, add func(Part)) {
 	t := catalog.Written(rel)
 	for i := range t.Triggers {
 		if g := &t.Triggers[i]; g.Function == id || needs(g.When, id) {
-			add(Part{Obj: rel, Kind: TriggerPart, Id: g.OID, Name: g.Name})
+			add(Part{Obj: rel, Kind: TriggerPart, ID: g.OID, Name: g.Name})
 		}
 	}
 	for i := range t.Rules {
 		if r := &t.Rules[i]; r.Needs(id) {
-			add(Part{Obj: rel, Kind: RulePart, Id: r.OID, Name: r.Name})
+			add(Part{Obj: rel, Kind: RulePart, ID: r.OID, Name: r.Name})
 		}
 	}
 }
@@ -386,7 +387,7 @@ func WrittenParts(rel catalog.Relation, id catalog.ID, add func(Part)) {
 // ObjectTables are the system tables whose keys begin with the ID of a table or sequence, and whose rows a copy writes.
 var ObjectTables = []uint32{catalog.SysSequences, catalog.SysRowIDs, catalog.SysStatistics}
 
-// objectOfRow returns the object to which a key in one of objectTables belongs. ok is false for other keys.
+// objectOfRow returns the object to which a key in one of ObjectTables belongs. ok is false for other keys.
 func objectOfRow(key keys.Key) (id catalog.ID, ok bool) {
 	for _, table := range ObjectTables {
 		if rest, ok := bytes.CutPrefix(key, catalog.SystemKey(table)); ok && len(rest) >= 8 {
@@ -394,4 +395,24 @@ func objectOfRow(key keys.Key) (id catalog.ID, ok bool) {
 		}
 	}
 	return 0, false
+}
+
+// Dependencies returns the dependencies of a view's query, of a function's body, or of another object that uses functions.
+func Dependencies(d catalog.Descriptor) []catalog.Dependency {
+	switch d := d.(type) {
+	case *catalog.View:
+		return d.DependsOn
+	case *catalog.Table:
+		return d.QueryDeps
+	case catalog.Dependent:
+		return d.Dependencies()
+	case *catalog.EventTrigger:
+		return []catalog.Dependency{{ID: d.Function}}
+	}
+	return nil
+}
+
+// DependsOn reports whether a view or function depends on an object.
+func DependsOn(d catalog.Descriptor, id catalog.ID) bool {
+	return slices.ContainsFunc(Dependencies(d), func(dep catalog.Dependency) bool { return dep.ID == id })
 }

@@ -36,7 +36,7 @@ func (x *Txn) ownsType(t *types.T) bool {
 
 // RequireCastOwner returns an error unless the role owns one of the types of a cast.
 func (x *Txn) RequireCastOwner(from, to *types.T) error {
-	x.Authorize()
+	x.MarkAuthorized()
 	if x.ownsType(from) || x.ownsType(to) {
 		return nil
 	}
@@ -197,4 +197,36 @@ func TextSearchKind(kind ast.ObjectKind) catalog.Kind {
 		return catalog.KindTextSearchDict
 	}
 	return 0
+}
+
+// Describe returns the name of an object for messages, as PostgreSQL's getObjectDescription does: "table t". Functions include
+// their parameter types.
+func (x *Txn) Describe(d catalog.Descriptor) string {
+	switch d := d.(type) {
+	case *catalog.Function:
+		return "function " + x.Signature(d)
+	case *catalog.Extension:
+		return "extension " + d.Name
+	case *catalog.Operator:
+		return "operator " + x.operatorSignature(d)
+	case *catalog.Cast:
+		return "cast " + x.describeCast(d)
+	case *catalog.OperatorGroup:
+		return d.DescKind().String() + " " + x.Catalog.QualifiedName(x.Ctx, &d.Header) + " for access method " + d.Method
+	case *catalog.PublicationMember:
+		return x.describeMember(d)
+	case *catalog.LanguageGrants:
+		return "language " + d.Name
+	case *catalog.LargeObject:
+		return "large object " + d.Name
+	}
+	return catalog.KindName(d) + " " + x.Catalog.QualifiedName(x.Ctx, d.Head())
+}
+
+// DescribeColumn returns the name of a column, or of an attribute of a composite type, for messages.
+func (x *Txn) DescribeColumn(of catalog.Descriptor, column string) string {
+	if t, ok := of.(*catalog.Type); ok {
+		return "column " + column + " of composite type " + x.Catalog.QualifiedName(x.Ctx, t.Head())
+	}
+	return "column " + column + " of " + x.Describe(of)
 }

@@ -22,16 +22,16 @@ type Dropper struct {
 type Part struct {
 	Obj  catalog.Descriptor
 	Kind partKind
-	// Id is the OID of the component, or of the object itself. column is set for columns and defaults.
-	Id     catalog.ID
+	// ID is the OID of the component, or of the object itself. Column is set for columns and defaults.
+	ID     catalog.ID
 	Column catalog.AttNum
 	Name   string
-	// Order is the OID by which parts are sorted, or 0 to use id. For a column with a default, it is the OID of the default.
+	// Order is the OID by which parts are sorted, or 0 to use ID. For a column with a default, it is the OID of the default.
 	Order catalog.ID
 	// through is set if the part uses the row type or array type of the object instead of the object itself. Parts that use the
 	// object itself come first.
 	through typePart
-	// On describes the object that the part depends on. silent means that this object owns the part, so messages do not mention
+	// On describes the object that the part depends on. Silent means that this object owns the part, so messages do not mention
 	// the part.
 	On     string
 	Silent bool
@@ -48,7 +48,7 @@ const (
 // PartKey identifies a Part.
 type PartKey struct {
 	kind   partKind
-	Id     catalog.ID
+	ID     catalog.ID
 	Column catalog.AttNum
 }
 
@@ -70,41 +70,9 @@ const (
 // NewDropper returns a Dropper without targets.
 func (x *Txn) NewDropper() *Dropper { return &Dropper{Txn: x, Seen: map[PartKey]bool{}} }
 
-// Describe returns the name of an object for messages, as PostgreSQL's getObjectDescription does: "table t". Functions include
-// their parameter types.
-func (x *Txn) Describe(d catalog.Descriptor) string {
-	switch d := d.(type) {
-	case *catalog.Function:
-		return "function " + x.Signature(d)
-	case *catalog.Extension:
-		return "extension " + d.Name
-	case *catalog.Operator:
-		return "operator " + x.operatorSignature(d)
-	case *catalog.Cast:
-		return "cast " + x.describeCast(d)
-	case *catalog.OperatorGroup:
-		return d.DescKind().String() + " " + x.Catalog.QualifiedName(x.Ctx, &d.Header) + " for access method " + d.Method
-	case *catalog.PublicationMember:
-		return x.describeMember(d)
-	case *catalog.LanguageGrants:
-		return "language " + d.Name
-	case *catalog.LargeObject:
-		return "large object " + d.Name
-	}
-	return catalog.KindName(d) + " " + x.Catalog.QualifiedName(x.Ctx, d.Head())
-}
-
-// DescribeColumn returns the name of a column, or of an attribute of a composite type, for messages.
-func (x *Txn) DescribeColumn(of catalog.Descriptor, column string) string {
-	if t, ok := of.(*catalog.Type); ok {
-		return "column " + column + " of composite type " + x.Catalog.QualifiedName(x.Ctx, t.Head())
-	}
-	return "column " + column + " of " + x.Describe(of)
-}
-
 // Target adds an object that the statement names.
 func (d *Dropper) Target(obj catalog.Descriptor) {
-	if k := (PartKey{Id: obj.Head().ID}); !d.Seen[k] {
+	if k := (PartKey{ID: obj.Head().ID}); !d.Seen[k] {
 		d.Seen[k] = true
 		d.Targets = append(d.Targets, obj)
 	}
@@ -125,7 +93,7 @@ func (d *Dropper) describe(p Part) string {
 		return "constraint " + p.Name + " on" + on
 	case IndexPart:
 		t := p.Obj.(*catalog.Table)
-		return d.Txn.DescribeIndex(t, t.IndexByOID(p.Id))
+		return d.Txn.DescribeIndex(t, t.IndexByOID(p.ID))
 	case PolicyPart:
 		return "policy " + p.Name + " on" + on
 	case TriggerPart:
@@ -133,7 +101,7 @@ func (d *Dropper) describe(p Part) string {
 	case RulePart:
 		return "rule " + p.Name + " on" + on
 	case StatisticsPart:
-		s := p.Obj.(*catalog.Table).StatisticsByOID(p.Id)
+		s := p.Obj.(*catalog.Table).StatisticsByOID(p.ID)
 		path, _ := d.Txn.Catalog.SearchSchemas(d.Txn.Ctx, false) // without the path, the name is qualified
 		if slices.ContainsFunc(path, func(sc *catalog.Schema) bool { return sc.ID == s.Schema }) {
 			return "statistics object " + s.Name
@@ -146,7 +114,7 @@ func (d *Dropper) describe(p Part) string {
 // Reasons returns two texts for messages: the objects that prevent a DROP without CASCADE, and the objects that CASCADE removes.
 func (d *Dropper) Reasons() (details, because []string) {
 	for _, p := range slices.Backward(d.Parts) {
-		reported := p.Kind == WholeObject || !d.Seen[PartKey{Id: p.Obj.Head().ID}]
+		reported := p.Kind == WholeObject || !d.Seen[PartKey{ID: p.Obj.Head().ID}]
 		if !p.Silent && reported { // a part is removed without a message if its object is removed
 			details = append(details, d.describe(p)+" depends on "+p.On)
 			because = append(because, "drop cascades to "+d.describe(p))

@@ -42,7 +42,7 @@ func (x *Txn) Fire(e *catalog.Event) error {
 	return nil
 }
 
-// DroppedPart is a part that a dropper has removed. target means that the statement names it.
+// DroppedPart is a part that a Dropper has removed. Target means that the statement names it.
 type DroppedPart struct {
 	Part
 	Target bool

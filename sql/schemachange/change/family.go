@@ -9,7 +9,7 @@ import (
 
 // A statement on a table also changes its partitions and the tables that inherit from it. A statement on a composite type changes
 // its typed tables. These children can have other owners, and their code runs with their owners' rights. So the role needs the same
-// right on each child that the statement changes as on the object that it names. requireChild is the only place that checks this.
+// right on each child that the statement changes as on the object that it names. RequireChild is the only place that checks this.
 //
 // As in PostgreSQL, a statement needs no right on a child to remove the child, its rows, or its part of a dropped index or trigger.
 // These are consequences of DROP, TRUNCATE and DETACH.
@@ -75,7 +75,7 @@ func (x *Txn) RequireChild(t *catalog.Table, right ChildRight) error {
 	return right(t)
 }
 
-// Child returns a child that the statement is about to change, after requireChild has accepted it.
+// Child returns a child that the statement is about to change, after RequireChild has accepted it.
 func (x *Txn) Child(id catalog.ID, right ChildRight) (*catalog.Table, error) {
 	t := x.Catalog.Table(id)
 	if t == nil {
@@ -89,7 +89,7 @@ func ErrUnreadableChild(id catalog.ID) error {
 	return sqlstate.New(sqlstate.DataCorrupted, "the child table with OID %d cannot be read", id)
 }
 
-// RequireChildren calls requireChild for a list of tables. The role must own them.
+// RequireChildren calls RequireChild for a list of tables. The role must own them.
 func (x *Txn) RequireChildren(tables []*catalog.Table) error {
 	for _, t := range tables {
 		if err := x.RequireChild(t, x.RequireOwner); err != nil {

@@ -196,11 +196,13 @@ func (e *Node) finishGuard(ctx context.Context, j *job.Job) error {
 		_, system := objectOfRow(s.Start)
 		return len(index) > 0 && !system || e.Reachable(s)
 	}
-	if j.Spans = slices.DeleteFunc(slices.Clone(j.Spans), needed); len(j.Spans) > 0 {
+	j.Spans = slices.DeleteFunc(slices.Clone(j.Spans), needed)
+	if len(j.Spans) > 0 {
 		if err := e.Config.Source.Refresh(ctx); err != nil { // the commit may not have been published
 			return err
 		}
-		if j.Spans = slices.DeleteFunc(j.Spans, needed); len(j.Spans) > 0 {
+		j.Spans = slices.DeleteFunc(j.Spans, needed)
+		if len(j.Spans) > 0 {
 			return e.Clear(ctx, j)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // Loader writes rows of a table that the session's transaction has created or truncated. Many rows are written outside of the
-// transaction; see "Writing data" in the package comment. The transaction must be able to move its snapshot.
+// transaction; see "Writing data" in the comment of package schemachange. The transaction must be able to move its snapshot.
 type Loader struct {
 	x   *Txn
 	t   *catalog.Table

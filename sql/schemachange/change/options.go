@@ -3,9 +3,11 @@ package change
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/settings"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
@@ -60,4 +62,15 @@ func (x *Txn) ChangeSettings(stmt *ast.AlterSetting, list *[]catalog.Param) erro
 		*list = append(*list, catalog.Param{Name: name, Value: value})
 	}
 	return nil
+}
+
+// OptionBool returns the value of a boolean option, as PostgreSQL's defGetBoolean does.
+func OptionBool(o ast.Option) (bool, error) {
+	switch strings.ToLower(OptionText(o.Value)) {
+	case "true", "on", "1":
+		return true, nil
+	case "false", "off", "0":
+		return false, nil
+	}
+	return false, sqlstate.New(sqlstate.SyntaxError, "%s requires a Boolean value", o.Name)
 }

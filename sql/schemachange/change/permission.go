@@ -17,20 +17,20 @@ import (
 
 // RequireOwner returns an error if the role does not have the rights of the owner.
 func (x *Txn) RequireOwner(d catalog.Descriptor) error {
-	x.Authorize()
+	x.MarkAuthorized()
 	if x.Catalog.Rights().Owns(x.Session.UserID(), d.Head()) {
 		return nil
 	}
 	return catalog.MustOwn(d)
 }
 
-// RequireDropper is like requireOwner, but also accepts the owner of the schema, who may drop the objects in it.
+// RequireDropper is like RequireOwner, but also accepts the owner of the schema, who may drop the objects in it.
 func (x *Txn) RequireDropper(d catalog.Descriptor) error {
 	if k, ok := d.(*catalog.Cast); ok {
 		return x.RequireCastOwner(x.Catalog.TypeByOID(types.OID(k.Source)), x.Catalog.TypeByOID(types.OID(k.Target)))
 	}
 	if sc, ok := x.Catalog.ByID(d.Head().Schema).(*catalog.Schema); ok && x.Catalog.Rights().Owns(x.Session.UserID(), &sc.Header) {
-		x.Authorize()
+		x.MarkAuthorized()
 		return nil
 	}
 	return x.RequireOwner(d)
@@ -42,7 +42,7 @@ func (x *Txn) Require(d catalog.Descriptor, privilege uint32) error {
 }
 
 func (x *Txn) requireOf(role catalog.ID, d catalog.Descriptor, privilege uint32) error {
-	x.Authorize()
+	x.MarkAuthorized()
 	if have, _ := x.Catalog.Rights().Privileges(role, d); have&privilege == privilege {
 		return nil
 	}
@@ -82,7 +82,7 @@ func (x *Txn) columnType(n ast.ObjectName) (*types.T, error) {
 	return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", n.Name, rel.Head().Name)
 }
 
-// UsableColumns is like usableType for the columns of a query's result.
+// UsableColumns is like UsableType for the columns of a query's result.
 func (x *Txn) UsableColumns(cols []catalog.Column) error {
 	for _, c := range cols {
 		if err := x.RequireType(c.Type); err != nil {
@@ -203,7 +203,7 @@ func (x *Txn) RequireCreateDB(what string) error {
 	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to %s", what)
 }
 
-// RequireIndexOwner is like requireOwner, but for an index, which belongs to the owner of its table.
+// RequireIndexOwner is like RequireOwner, but for an index, which belongs to the owner of its table.
 func (x *Txn) RequireIndexOwner(t *catalog.Table, ix *catalog.Index) error {
 	if x.RequireOwner(t) == nil {
 		return nil
@@ -219,7 +219,7 @@ func (x *Txn) RequireRoleComment(role catalog.ID) error {
 	case !x.MayCreateRoles():
 		return Denied("must have CREATEROLE privilege")
 	}
-	x.Authorize()
+	x.MarkAuthorized()
 	return nil
 }
 

@@ -237,7 +237,7 @@ func (x *Txn) WrittenRelation(name ast.ObjectName) (catalog.Relation, error) {
 	}
 	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(name))
 	if err != nil {
-		return nil, Unplaced(err)
+		return nil, WithoutPosition(err)
 	}
 	if catalog.Written(rel) == nil {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a table or view", rel.Head().Name)

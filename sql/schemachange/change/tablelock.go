@@ -66,7 +66,8 @@ func (e *Node) LockTable(ctx context.Context, coll *catalog.Collection, id catal
 		return nil // created by this transaction, so nobody else sees it
 	}
 	if t == nil {
-		if m.excludes = false; m.descriptor == kv.LockNone {
+		m.excludes = false
+		if m.descriptor == kv.LockNone {
 			return nil
 		}
 	}

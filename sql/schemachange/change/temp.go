@@ -90,7 +90,7 @@ func (e *Node) DropTemp(ctx context.Context, schema catalog.ID) error {
 	if j == nil {
 		return nil
 	}
-	defer e.Queue.Release(j) // if dropTemp fails, the next sweep runs the job
+	defer e.Queue.Release(j) // if DropTemp fails, the next sweep runs the job
 	err := e.DropTempSchema(ctx, j)
 	if errors.Is(err, job.ErrTaken) {
 		err = nil
@@ -115,7 +115,7 @@ func (e *Node) DropTempSchema(ctx context.Context, j *job.Job) error {
 		x.Catalog.Path.Database = sc.Head().Database
 		d := x.NewDropper()
 		d.Target(sc)
-		if err := d.Close(); err != nil {
+		if err := d.FindDependents(); err != nil {
 			return err
 		}
 		return d.Run(true, "")
@@ -140,7 +140,7 @@ func (e *Node) dropAtCommit(ctx context.Context, coll *catalog.Collection) ([]*c
 	for _, t := range dropped {
 		d.Target(t)
 	}
-	if err := d.Close(); err != nil {
+	if err := d.FindDependents(); err != nil {
 		return nil, err
 	}
 	return dropped, d.Run(true, "")

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -34,7 +33,7 @@ type Mode struct {
 	NoSchemaLocks bool
 	// LockWait limits the wait for other users of a table. If it is 0, lock_timeout applies.
 	LockWait time.Duration
-	// NoRoutines makes the binding of a call of a user-defined function fail with errNeedsSession. Such a function runs in the
+	// NoRoutines makes the binding of a call of a user-defined function fail with ErrNeedsSession. Such a function runs in the
 	// session's transaction, so it would wait for the locks of a separate one.
 	NoRoutines bool
 }
@@ -44,7 +43,7 @@ type events struct {
 	// Watched means that event triggers fire for the statement. They belong to the session's transaction, so the statement must not
 	// commit parts of its work separately.
 	Watched bool
-	// Tag is the tag of the statement. dropped has the objects that DROP has removed, if the statement is watched.
+	// Tag is the tag of the statement. Dropped has the objects that DROP has removed, if the statement is watched.
 	Tag     string
 	Dropped []DroppedPart
 }
@@ -55,25 +54,25 @@ func (e *Node) NewTxn(ctx context.Context, s *Session, coll *catalog.Collection)
 	return &Txn{Node: e, Session: s, Catalog: coll, Ctx: ctx, direct: ok && !t.KeepsSnapshot(), Events: new(events), authorized: new(bool)}
 }
 
-// In returns the same transaction in another mode.
-func (x *Txn) In(mode Mode) *Txn {
+// WithMode returns the same transaction in another mode.
+func (x *Txn) WithMode(mode Mode) *Txn {
 	y := *x
 	y.mode = mode
 	return &y
 }
 
-// Authorize records that the privileges on the objects that the statement names have been checked.
-func (x *Txn) Authorize() { *x.authorized = true }
+// MarkAuthorized records that the privileges on the objects that the statement names have been checked.
+func (x *Txn) MarkAuthorized() { *x.authorized = true }
 
-// Apart runs fn in a separate transaction of the same session, and commits it.
-func (x *Txn) Apart(mode Mode, fn func(*Txn) error) error {
-	return x.Node.Transact(x.Ctx, x.Session, func(y *Txn) error { return fn(y.In(mode)) })
+// InSeparateTxn runs fn in a separate transaction of the same session, and commits it.
+func (x *Txn) InSeparateTxn(mode Mode, fn func(*Txn) error) error {
+	return x.Node.Transact(x.Ctx, x.Session, func(y *Txn) error { return fn(y.WithMode(mode)) })
 }
 
-// ApartOrHere is like apart, but runs fn in this transaction if it calls user-defined functions.
-func (x *Txn) ApartOrHere(mode Mode, fn func(*Txn) error) error {
+// InSeparateTxnIfPossible is like InSeparateTxn, but runs fn in this transaction if it calls user-defined functions.
+func (x *Txn) InSeparateTxnIfPossible(mode Mode, fn func(*Txn) error) error {
 	mode.NoRoutines = true
-	if err := x.Apart(mode, fn); err != ErrNeedsSession {
+	if err := x.InSeparateTxn(mode, fn); err != ErrNeedsSession {
 		return err
 	}
 	return fn(x)
@@ -88,112 +87,8 @@ type snapshotKeeper interface{ KeepsSnapshot() bool }
 // MayCommitInSteps reports whether the statement may commit parts of its work separately.
 func (x *Txn) MayCommitInSteps() bool { return !x.Events.Watched && x.Session.Alone() }
 
-// AfterCommit publishes the changes of a committed transaction on this node and informs the others. It also starts the deletion
-// of data of dropped objects in the background.
-//
-// The session calls it before coll.Release, which releases the schema locks. When it returns, new statements on all nodes use the
-// new version of a changed object. The error is nil once the changes are published on this node. Other nodes that cannot be
-// reached find the changes themselves.
-func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) error {
-	if !coll.HasChanges() {
-		return nil
-	}
-	if err := e.Config.Source.Publish(ctx, coll.Changes()); err != nil {
-		e.Log.Warn("a committed schema change cannot be announced, so nodes see it some seconds late", "error", err)
-	}
-	if lifts := e.takeLifts(coll); len(lifts) > 0 {
-		runLifts(context.WithoutCancel(ctx), lifts)
-	} else if e.Config.Peers != nil && replaces(coll) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), liftTimeout)
-		defer cancel()
-		if err := e.Config.Peers.TakeUp(ctx); err != nil {
-			e.Log.Warn("some nodes have not confirmed a schema change, so they may see it some seconds late", "error", err)
-		}
-	}
-	if jobs := e.Queue.Take(coll); len(jobs) > 0 {
-		if e.Ctx.Err() == nil {
-			e.Go(func() { e.finishJobs(jobs) })
-		}
-	}
-	return nil
-}
-
-// replaces reports whether other nodes might use outdated definitions until they have the changes: an earlier version of an
-// object, or another function or operator of the same name. New objects alone are no problem, because nodes look up unknown
-// names.
-func replaces(coll *catalog.Collection) (is bool) {
-	coll.EachChange(func(was, now catalog.Descriptor) bool {
-		switch now.(type) {
-		case *catalog.Function, *catalog.Operator, *catalog.OperatorGroup, *catalog.Cast, *catalog.EventTrigger, *catalog.Publication:
-			is = true
-		default:
-			is = was != nil
-		}
-		return !is
-	})
-	return is
-}
-
-// AfterPrepare keeps the table locks of a prepared transaction until the transaction is decided. The session releases coll as
-// usual.
-func (e *Node) AfterPrepare(coll *catalog.Collection) {
-	if e.Config.Peers == nil {
-		return
-	}
-	tables := coll.PreparedTables()
-	e.Config.Peers.Keep(coll.Locks.Holder(), tables, coll.Locks.HandOver())
-	e.takeLifts(coll)
-}
-
-// AfterPrepared corresponds to AfterCommit for a prepared transaction that has committed or rolled back, from any session. The
-// next sweep runs its jobs.
-func (e *Node) AfterPrepared(ctx context.Context, p *catalog.Prepared) {
-	if p.Changes {
-		err := e.Config.Source.Refresh(context.WithoutCancel(ctx))
-		if err == nil {
-			err = e.Config.Source.Announce(ctx)
-		}
-		if err != nil {
-			e.Log.Warn("the schema change of a prepared transaction cannot be announced, so nodes see it some seconds late", "error", err)
-		}
-	}
-	if e.Config.Peers != nil && p.Holds() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), liftTimeout)
-		defer cancel()
-		e.Config.Peers.Decided(ctx, p.ID)
-	}
-}
-
-// AfterUnknown handles a transaction whose commit has an unknown outcome. It keeps the schema locks until the node has read the
-// outcome. The session releases coll as usual, which has no effect on these locks.
-func (e *Node) AfterUnknown(coll *catalog.Collection) {
-	if !coll.HasChanges() || e.Ctx.Err() != nil {
-		return
-	}
-	held := coll.Locks.Detach()
-	e.Go(func() {
-		defer held.Release()
-		for pause := 10 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-			err := e.Config.Source.Refresh(e.Ctx)
-			if err == nil {
-				if err = e.Config.Source.Announce(e.Ctx); err == nil {
-					return
-				}
-			}
-			timer := time.NewTimer(pause)
-			select {
-			case <-timer.C:
-				e.Log.Warn("the outcome of a schema change cannot be read, so its tables stay locked; the node retries", "error", err)
-			case <-e.Ctx.Done():
-				timer.Stop()
-				return
-			}
-		}
-	})
-}
-
-// Unplaced removes the position from an error, for statements where PostgreSQL reports none.
-func Unplaced(err error) error {
+// WithoutPosition removes the position from an error, for statements where PostgreSQL reports none.
+func WithoutPosition(err error) error {
 	e, ok := errors.AsType[*sqlstate.Error](err)
 	if !ok || e.ByteOffset == 0 {
 		return err
@@ -217,18 +112,18 @@ func (x *Txn) Warning(code sqlstate.Code, format string, args ...any) {
 
 const (
 	// smallRows is the maximum size of a table that a statement changes under a schema lock, which is faster. If the lock is not
-	// available within smallSchemaLockWait, the change is made online.
+	// available within SmallSchemaLockWait, the change is made online.
 	smallRows           = 1000
 	SmallSchemaLockWait = 250 * time.Millisecond
 )
 
-// Quickly runs a statement under a schema lock if the table is small. It returns done = false if the table is too large or stays
+// TryUnderSchemaLock runs a statement under a schema lock if the table is small. It returns done = false if the table is too large or stays
 // in use. The caller then makes the change online.
-func (x *Txn) Quickly(t *catalog.Table, fn func(x *Txn) error) (done bool, err error) {
-	if small, err := x.Small(t); !small || err != nil {
+func (x *Txn) TryUnderSchemaLock(t *catalog.Table, fn func(x *Txn) error) (done bool, err error) {
+	if small, err := x.IsSmall(t); !small || err != nil {
 		return err != nil, err
 	}
-	err = x.ApartOrHere(Mode{LockWait: SmallSchemaLockWait}, fn)
+	err = x.InSeparateTxnIfPossible(Mode{LockWait: SmallSchemaLockWait}, fn)
 	if TableInUse(err) {
 		return false, nil
 	}
@@ -242,8 +137,8 @@ func TableInUse(err error) bool {
 	return code == sqlstate.LockNotAvailable || code == sqlstate.CannotConnectNow
 }
 
-// Small reports whether a table has at most smallRows rows. A temporary table always counts as small, because it has no other users.
-func (x *Txn) Small(t *catalog.Table) (bool, error) {
+// IsSmall reports whether a table has at most smallRows rows. A temporary table always counts as small, because it has no other users.
+func (x *Txn) IsSmall(t *catalog.Table) (bool, error) {
 	if t.Persistence == 't' {
 		return true, nil
 	}
@@ -258,11 +153,3 @@ func (x *Txn) Small(t *catalog.Table) (bool, error) {
 // session's transaction, as the owner of the table. Only CREATE INDEX CONCURRENTLY returns the error to the client.
 var ErrNeedsSession = sqlstate.Unsupported("CREATE INDEX CONCURRENTLY with calls of user-defined functions").
 	WithHint("Omit CONCURRENTLY. The build then blocks writers.")
-
-// CommitAfter prevents the transaction from committing before a timestamp.
-func (x *Txn) CommitAfter(ts hlc.Timestamp) error {
-	if t, ok := x.Catalog.Txn().(windowed); ok {
-		t.SetWindow(ts, 0) // for a transaction that keeps its snapshot; the commit sets the end of the window
-	}
-	return x.CatchUp(ts)
-}

@@ -61,7 +61,7 @@ func (e *Node) WorkOn(ctx context.Context, t *catalog.Table, at hlc.Timestamp, m
 }
 
 // RowHost returns a host that binds and evaluates the expressions of t as background work does. It has no session, so it cannot
-// call user-defined functions unless they are inlined. memory is as for workOn.
+// call user-defined functions unless they are inlined. memory is as for WorkOn.
 func (e *Node) RowHost(ctx context.Context, coll *catalog.Collection, t *catalog.Table, memory types.Memory) backfill.Host {
 	w := e.NewWorker(ctx, coll.WithPath(coll.Path))
 	w.actFor(t, memory)
@@ -152,14 +152,20 @@ func (w *Worker) Vacate(context.Context, *catalog.Header, bool) error {
 	return sqlstate.Unsupported("DROP DATABASE in the background")
 }
 
-// RowHost implements backfill.BuildHost for a statement. The collection provides Txn, Table and SchemaName.
-type RowHost struct {
-	*catalog.Collection
-	x *Txn
-}
+// RowHost implements backfill.BuildHost for a statement.
+type RowHost struct{ x *Txn }
+
+// Txn implements backfill.Host.
+func (h RowHost) Txn() catalog.Txn { return h.x.Catalog.Txn() }
+
+// Table implements backfill.Host.
+func (h RowHost) Table(id catalog.ID) *catalog.Table { return h.x.Catalog.Table(id) }
+
+// SchemaName implements backfill.Host.
+func (h RowHost) SchemaName(id catalog.ID) string { return h.x.Catalog.SchemaName(id) }
 
 // Rows returns the host that evaluates expressions for package backfill.
-func (x *Txn) Rows() RowHost { return RowHost{x.Catalog, x} }
+func (x *Txn) Rows() RowHost { return RowHost{x} }
 
 func (h RowHost) EvalContext() *expr.EvalContext { return h.x.Session.EvalContext() }
 
@@ -171,7 +177,7 @@ func (h RowHost) Exclusion(ix *catalog.Index) (expr.Exclusion, error) {
 	return h.x.Session.PlanContext().Exclusion(ix)
 }
 
-func (h RowHost) Text(t *catalog.Table, e *catalog.Expr) string { return h.x.Text(t, e) }
+func (h RowHost) Text(t *catalog.Table, e *catalog.Expr) string { return h.x.StoredText(t, e) }
 
 func (h RowHost) Maintain(owner catalog.ID, fn func() error) error {
 	return h.x.Session.Maintain(owner, fn)

@@ -77,7 +77,7 @@ const progressBytes = 4 << 20
 // the new database, or 0.
 type copySpace struct{ First, End, Database catalog.ID }
 
-// objectRows returns the span of the objects from first to end (exclusive) in one of objectTables.
+// objectRows returns the span of the objects from first to end (exclusive) in one of ObjectTables.
 func objectRows(table uint32, first, end catalog.ID) keys.Span {
 	return keys.Span{Start: catalog.SystemKey(table, uint64(first)), End: catalog.SystemKey(table, uint64(end))}
 }
@@ -321,7 +321,8 @@ func (d *dataCopy) table(from, to *catalog.Table, advance func() error) error {
 			return nil
 		}
 		before := d.bytes
-		if d.bytes += int64(len(key) + len(value)); d.bytes/progressBytes > before/progressBytes {
+		d.bytes += int64(len(key) + len(value))
+		if d.bytes/progressBytes > before/progressBytes {
 			if err := advance(); err != nil {
 				return err
 			}

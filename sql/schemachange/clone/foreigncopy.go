@@ -196,7 +196,8 @@ func (m *foreignCopy) adoptPolicies(t *catalog.Table) {
 	var kept []catalog.Policy
 	for _, p := range t.Policies {
 		public := len(p.Roles) == 0
-		if p.Roles = slices.DeleteFunc(p.Roles, func(id catalog.ID) bool { return !m.keepsRole(id, t.Owner) }); public || len(p.Roles) > 0 {
+		p.Roles = slices.DeleteFunc(p.Roles, func(id catalog.ID) bool { return !m.keepsRole(id, t.Owner) })
+		if public || len(p.Roles) > 0 {
 			kept = append(kept, p)
 		}
 	}

@@ -113,11 +113,13 @@ func baseTypeOption(x *change.Txn, b *catalog.Base, o *ast.DefinitionItem) error
 		b.ByValue = value != "false"
 	case "alignment":
 		aligns := map[string]byte{"char": 'c', "bpchar": 'c', "int2": 's', "smallint": 's', "int4": 'i', "integer": 'i', "double": 'd', "float8": 'd'}
-		if b.Align = aligns[value]; b.Align == 0 {
+		b.Align = aligns[value]
+		if b.Align == 0 {
 			return sqlstate.New(sqlstate.InvalidParameterValue, "alignment %q not recognized", value)
 		}
 	case "storage":
-		if b.Storage = map[string]byte{"plain": 'p', "external": 'e', "extended": 'x', "main": 'm'}[value]; b.Storage == 0 {
+		b.Storage = map[string]byte{"plain": 'p', "external": 'e', "extended": 'x', "main": 'm'}[value]
+		if b.Storage == 0 {
 			return sqlstate.New(sqlstate.InvalidParameterValue, "storage %q not recognized", value)
 		}
 	case "typmod_in", "typmod_out", "analyze", "analyse", "subscript", "category", "preferred", "default", "element", "delimiter", "collatable":

@@ -48,7 +48,7 @@ func addAttribute(x *change.Txn, t *catalog.Type, def *ast.ColumnDef) error {
 	}
 	collation, err := bind.Collation(x.Ctx, x.Catalog, def.Collation, typ)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	cols := t.Composite.Columns
 	if len(cols) >= tabledef.ColumnLimit {
@@ -68,7 +68,7 @@ func mutableComposite(x *change.Txn, n ast.ObjectName) (*catalog.Type, error) {
 	}
 	if old == nil {
 		if rel, err := x.Catalog.ResolveRelation(x.Ctx, name); err != nil {
-			return nil, change.Unplaced(err)
+			return nil, change.WithoutPosition(err)
 		} else {
 			return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a composite type", rel.Head().Name)
 		}
@@ -147,7 +147,7 @@ func RemoveAttribute(x *change.Txn, p change.Part) error {
 	}
 	t := d.(*catalog.Type)
 	if p.Kind == change.CheckPart {
-		t.Domain.Checks = slices.DeleteFunc(t.Domain.Checks, func(k catalog.Check) bool { return k.OID == p.Id })
+		t.Domain.Checks = slices.DeleteFunc(t.Domain.Checks, func(k catalog.Check) bool { return k.OID == p.ID })
 		return x.Catalog.Put(x.Ctx, t)
 	}
 	if err := forgetAttribute(x, t, &t.Composite.Columns[p.Column-1], true); err != nil {
@@ -163,7 +163,7 @@ func attributeTypeChange(x *change.Txn, t *catalog.Type, act *ast.AlterAction) e
 	}
 	typ, err := attributeType(x, act.Type)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	if where := table.StoredRow(x, types.OID(t.ID)); where != "" {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type %q because column \"%s\" uses it", t.Name, where)
@@ -177,7 +177,7 @@ func attributeTypeChange(x *change.Txn, t *catalog.Type, act *ast.AlterAction) e
 	}
 	collation, err := bind.Collation(x.Ctx, x.Catalog, act.Collation, typ)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	c.Type, c.Collation = typ, collation
 	return nil

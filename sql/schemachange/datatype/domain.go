@@ -29,7 +29,7 @@ func CreateDomain(x *change.Txn, stmt *ast.CreateDomain) error {
 	}
 	collation, err := bind.Collation(x.Ctx, x.Catalog, stmt.Collation, base)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	t.Domain = &catalog.Domain{Base: base, Collation: collation}
 	d := t.Domain
@@ -243,7 +243,7 @@ func RenameDomainConstraint(x *change.Txn, stmt *ast.Rename) error {
 func domainCondition(x *change.Txn, t *catalog.Type, k *catalog.Expr) (expr.Expr, error) {
 	pc := *x.Session.PlanContext()
 	pc.Privileges, pc.ParamTypes = nil, nil
-	e, err := x.Tree(t.ValueRow(), k)
+	e, err := x.StoredTree(t.ValueRow(), k)
 	if err != nil {
 		return nil, err
 	}

@@ -210,7 +210,7 @@ func CreateRange(x *change.Txn, stmt *ast.CreateRange) error {
 	}
 	subtype, err := bind.ResolveType(x.Ctx, x.Catalog, stmt.Subtype)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	switch {
 	case subtype.Kind == 'p':
@@ -224,7 +224,7 @@ func CreateRange(x *change.Txn, stmt *ast.CreateRange) error {
 	}
 	t.Range = &catalog.Range{Subtype: subtype.WithTypmod(-1), Multirange: stmt.Multirange.Name}
 	if t.Range.Collation, err = bind.Collation(x.Ctx, x.Catalog, stmt.Collation, subtype); err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	if err := search.OrderedByBytes(x, "a range type", subtype.WithCollation(types.OID(t.Range.Collation))); err != nil {
 		return err
@@ -261,7 +261,7 @@ func checkSubtypeDiff(x *change.Txn, name ast.ObjectName, subtype *types.T) erro
 	if err == nil && result != types.OIDFloat8 {
 		return sqlstate.New(sqlstate.InvalidObjectDefinition, "range subtype diff function %s(%s, %[2]s) must return type double precision", change.NameText(name), subtype.Plain())
 	}
-	return change.Unplaced(err)
+	return change.WithoutPosition(err)
 }
 
 // checkMultirangeSchema returns an error if the name of a multirange type has another schema than its range type t.
@@ -273,7 +273,7 @@ func checkMultirangeSchema(x *change.Txn, t *catalog.Type, name ast.ObjectName) 
 	if err == nil && schema.ID != t.Schema {
 		return sqlstate.Unsupported("a multirange type in another schema than its range type")
 	}
-	return change.Unplaced(err)
+	return change.WithoutPosition(err)
 }
 
 // multirangeName returns the default name of a range type's multirange type.

@@ -218,7 +218,7 @@ func DefinedType(x *change.Txn, o *ast.DefinitionItem) (*types.T, error) {
 	if name == nil {
 		e, err := x.Node.Config.Parser.ParseExpr("NULL::" + change.OptionText(o.Value))
 		if err != nil {
-			return nil, change.Unplaced(err)
+			return nil, change.WithoutPosition(err)
 		}
 		c, ok := e.(*ast.Cast)
 		if !ok {
@@ -228,7 +228,7 @@ func DefinedType(x *change.Txn, o *ast.DefinitionItem) (*types.T, error) {
 	}
 	t, err := x.UsableType(name)
 	if err != nil {
-		return nil, change.Unplaced(err)
+		return nil, change.WithoutPosition(err)
 	}
 	return t.WithTypmod(-1), nil
 }
@@ -267,7 +267,8 @@ func (o aggregateOptions) stateOptions(prefix string, s *catalog.AggregateState)
 	s.FinalModify = 'r'
 	if m := o.text(prefix + "finalfunc_modify"); m != "" {
 		letters := map[string]byte{"read_only": 'r', "shareable": 's', "read_write": 'w'}
-		if s.FinalModify = letters[strings.ToLower(m)]; s.FinalModify == 0 {
+		s.FinalModify = letters[strings.ToLower(m)]
+		if s.FinalModify == 0 {
 			return sqlstate.New(sqlstate.SyntaxError, "parameter %q must be READ_ONLY, SHAREABLE, or READ_WRITE", prefix+"finalfunc_modify")
 		}
 	}
@@ -282,7 +283,7 @@ func aggregateState(x *change.Txn, f *catalog.Function, opts aggregateOptions, p
 		if !t.IsPolymorphic() {
 			sc := x.Session.EvalContext().Settings
 			if _, err := expr.NewCast(sc, expr.NewConst(types.Unknown, types.NewString(s.Initial)), t); err != nil {
-				return nil, change.Unplaced(err)
+				return nil, change.WithoutPosition(err)
 			}
 		}
 	}

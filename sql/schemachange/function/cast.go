@@ -152,12 +152,12 @@ func castFunction(x *change.Txn, k *catalog.Cast, stmt *ast.CreateCast, from, to
 // DroppedCast returns the cast that DROP names. It returns nil if the cast does not exist and the statement has IF EXISTS.
 func DroppedCast(x *change.Txn, stmt *ast.Drop) (catalog.Descriptor, error) {
 	from, to, err := castTypes(x, stmt.Args[0])
-	if e, ok := change.Unplaced(err).(*sqlstate.Error); ok && stmt.IfExists && (e.Code == sqlstate.UndefinedObject || e.Code == sqlstate.InvalidSchemaName) {
+	if e, ok := change.WithoutPosition(err).(*sqlstate.Error); ok && stmt.IfExists && (e.Code == sqlstate.UndefinedObject || e.Code == sqlstate.InvalidSchemaName) {
 		x.Notice(sqlstate.SuccessfulCompletion, "%s, skipping", e.Message)
 		return nil, nil
 	}
 	if err != nil {
-		return nil, change.Unplaced(err)
+		return nil, change.WithoutPosition(err)
 	}
 	if k := x.Catalog.CastBetween(catalog.ID(from.OID), catalog.ID(to.OID)); k != nil {
 		return k, nil

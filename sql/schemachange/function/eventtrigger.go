@@ -171,8 +171,8 @@ func Record(d *change.Dropper) {
 		return
 	}
 	for _, p := range slices.Backward(d.Parts) {
-		target := p.Kind == change.WholeObject && slices.ContainsFunc(d.Targets, func(t catalog.Descriptor) bool { return t.Head().ID == p.Id })
-		d.Txn.Events.Dropped = append(d.Txn.Events.Dropped, change.DroppedPart{p, target})
+		target := p.Kind == change.WholeObject && slices.ContainsFunc(d.Targets, func(t catalog.Descriptor) bool { return t.Head().ID == p.ID })
+		d.Txn.Events.Dropped = append(d.Txn.Events.Dropped, change.DroppedPart{Part: p, Target: target})
 	}
 }
 
@@ -186,7 +186,7 @@ func FireDrop(x *change.Txn, stmt ast.Statement, before *catalog.Collection) err
 	var ids, others []catalog.ID
 	causes := map[change.PartKey]change.DroppedPart{}
 	for _, p := range x.Events.Dropped {
-		key := change.PartKey{Id: p.Id}
+		key := change.PartKey{ID: p.ID}
 		if p.Kind == change.ColumnPart {
 			key.Column = p.Column
 		}
@@ -213,9 +213,9 @@ func FireDrop(x *change.Txn, stmt ast.Statement, before *catalog.Collection) err
 			}
 			seen[a] = true
 			o := catalog.DroppedObject{Address: a, Temporary: was.Head().Schema != 0 && was.Head().Schema == x.Catalog.Path.TempSchema}
-			key := change.PartKey{Id: a.ID, Column: a.Column}
+			key := change.PartKey{ID: a.ID, Column: a.Column}
 			if a.Column != 0 {
-				key.Id = id // the address of an attribute has the OID of a relation, not that of its type
+				key.ID = id // the address of an attribute has the OID of a relation, not that of its type
 			}
 			if p, ok := causes[key]; ok {
 				o.Original, o.Normal = p.Target, !p.Silent

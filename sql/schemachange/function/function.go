@@ -71,7 +71,8 @@ func Create(x *change.Txn, stmt *ast.CreateFunction) error {
 		return putFunction(x, f, stmt.OrReplace)
 	}
 	if f.Language == catalog.LanguagePLpgSQL {
-		if f.Body = stmt.Body; x.ChecksBodies() {
+		f.Body = stmt.Body
+		if x.ChecksBodies() {
 			warn := func(e *sqlstate.Error) { x.Warning(e.Code, "%s", e.Message) }
 			if err := x.Session.With(f.Settings, func() error { return x.Node.Config.CheckProcedure(f, x.Session.EvalContext(), warn) }); err != nil {
 				return placed(err, stmt.BodyPos)
@@ -84,7 +85,8 @@ func Create(x *change.Txn, stmt *ast.CreateFunction) error {
 	}
 	if f.Language == catalog.LanguageInternal {
 		f.Body = stmt.Body
-		if f.Internal = catalog.ID(x.Node.Config.Postgres.FunctionOf(f.Body, len(f.Inputs()))); f.Internal == 0 {
+		f.Internal = catalog.ID(x.Node.Config.Postgres.FunctionOf(f.Body, len(f.Inputs())))
+		if f.Internal == 0 {
 			return sqlstate.New(sqlstate.UndefinedFunction, "there is no built-in function named \"%s\"", f.Body)
 		}
 		return putFunction(x, f, stmt.OrReplace)
@@ -177,7 +179,7 @@ func functionParams(x *change.Txn, f *catalog.Function, args []ast.FuncArg) erro
 		p := catalog.FunctionParam{Name: a.Name, Mode: modes[a.Mode]}
 		var err error
 		if p.Type, err = routineType(x, f, a.Type, false); err != nil {
-			return change.Unplaced(err)
+			return change.WithoutPosition(err)
 		}
 		p.Type = p.Type.WithTypmod(-1) // functions ignore the modifiers of their parameters
 		for _, q := range f.Params {
@@ -207,7 +209,8 @@ func functionParams(x *change.Txn, f *catalog.Function, args []ast.FuncArg) erro
 			if err := x.SetDefault(&col, a.Default); err != nil {
 				return err
 			}
-			if p.Default = col.Default; p.Default == nil { // DEFAULT NULL
+			p.Default = col.Default
+			if p.Default == nil { // DEFAULT NULL
 				p.Default = &catalog.Expr{SQL: ast.Encode(&ast.Null{})}
 			}
 		case defaults && p.Input():
@@ -265,7 +268,7 @@ func functionResult(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction
 	}
 	result, err := routineType(x, f, stmt.Returns, true)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	if len(outputs) > 0 && result.OID != f.Result.OID {
 		return sqlstate.New(sqlstate.InvalidFunctionDefinition, "function result type must be %s because of OUT parameters", f.Result.Plain())
@@ -448,7 +451,7 @@ func functionBody(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction) 
 // placed converts the position of an error in a body to a position in the statement.
 func placed(err error, pos ast.Pos) error {
 	if pos == ast.NoPos {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	return sqlstate.Shifted(err, int(pos))
 }
@@ -589,7 +592,7 @@ func (e *BuiltinFunction) Error() string { return e.refused.Error() }
 
 func (e *BuiltinFunction) Unwrap() error { return e.refused }
 
-// builtin returns a builtinFunction error if a built-in function has the given name and types.
+// builtin returns a BuiltinFunction error if a built-in function has the given name and types.
 func builtin(x *change.Txn, n ast.ObjectName, args []types.OID) error {
 	if n.Schema != "" && n.Schema != catalog.PgCatalogName {
 		return nil

@@ -415,7 +415,7 @@ func DroppedOperator(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.D
 	if err == nil {
 		return o, nil
 	}
-	err = change.Unplaced(err)
+	err = change.WithoutPosition(err)
 	e, ok := err.(*sqlstate.Error)
 	if !ok || !stmt.IfExists {
 		return nil, err

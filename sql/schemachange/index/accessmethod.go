@@ -70,7 +70,7 @@ func checkOrdering(method string, el *ast.IndexElem) error {
 	return nil
 }
 
-// ResolveOpClass checks the operator class of an index column. If the column names the default class of its type, setOpClass clears
+// ResolveOpClass checks the operator class of an index column. If the column names the default class of its type, SetOpClass clears
 // c.OpClass.
 func ResolveOpClass(x *change.Txn, method string, c *catalog.IndexColumn) error {
 	if vectorindex.ExtensionOf(method) != "" {
@@ -139,7 +139,7 @@ func HasOpClass(method string, t *types.T) bool {
 	return SetOpClass(method, &catalog.IndexColumn{Type: t}) == nil
 }
 
-// SetOpClass is like statement.setOpClass for the access methods whose operator classes belong to no extension.
+// SetOpClass is like ResolveOpClass for the access methods whose operator classes belong to no extension.
 func SetOpClass(method string, c *catalog.IndexColumn) error {
 	std := ""
 	if class := system.DefaultOpClass(method, c.Type); class != nil && rowenc.Indexable(c.Type) {

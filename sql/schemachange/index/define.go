@@ -41,7 +41,8 @@ func PlainColumn(el *ast.IndexElem) *ast.IndexElem {
 		if !ok {
 			break
 		}
-		if plain.Expr = c.X; plain.Collation.IsZero() {
+		plain.Expr = c.X
+		if plain.Collation.IsZero() {
 			plain.Collation = c.Collation
 		}
 	}
@@ -86,7 +87,7 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 		}
 		collation, err := bind.Collation(x.Ctx, x.Catalog, el.Collation, c.Source(t))
 		if err != nil {
-			return nil, change.Unplaced(err)
+			return nil, change.WithoutPosition(err)
 		}
 		c.Collation = collation
 		if err := Weights(x, t, &c); err != nil {

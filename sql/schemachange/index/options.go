@@ -20,7 +20,7 @@ type StorageOption struct {
 	Number  bool // else an integer
 	Boolean bool
 	Words   []string
-	// Staleness means that the value is a time, for max_staleness. This parameter does have an effect (sql/staleness.go).
+	// Staleness means that the value is a time, for max_staleness. This parameter does have an effect (sql/session/snapshot.go).
 	Staleness bool
 	// Toast means that the parameter also exists for TOAST tables, with the prefix "toast.".
 	Toast bool

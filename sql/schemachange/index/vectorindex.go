@@ -19,7 +19,7 @@ func vectorExtension(x *change.Txn, method string) (catalog.ID, error) {
 	return e.ID, nil
 }
 
-// setVectorClass is like setOpClass for a vector index. The errors are those of pgvector.
+// setVectorClass is like SetOpClass for a vector index. The errors are those of pgvector.
 func setVectorClass(x *change.Txn, method string, c *catalog.IndexColumn) (err error) {
 	class, dimensions := vectorindex.ClassOf(method, c), vectorindex.Dimensions(c.Type)
 	switch {

@@ -27,7 +27,7 @@ func Cluster(x *change.Txn, stmt *ast.Cluster) error {
 	}
 	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(stmt.Table))
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	t, ok := rel.(*catalog.Table)
 	if !ok {
@@ -99,8 +99,8 @@ type clusterTarget struct{ table, index catalog.ID }
 // clusterEach marks indexes in separate transactions. The caller has checked the privileges.
 func clusterEach(x *change.Txn, targets []clusterTarget) error {
 	for _, g := range targets {
-		if err := x.Apart(change.Mode{}, func(y *change.Txn) error {
-			y.Authorize()
+		if err := x.InSeparateTxn(change.Mode{}, func(y *change.Txn) error {
+			y.MarkAuthorized()
 			return markClustered(y, g.table, g.index)
 		}); err != nil && sqlstate.CodeOf(err) != sqlstate.UndefinedTable { // dropped in the meantime
 			return err

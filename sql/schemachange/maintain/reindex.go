@@ -61,7 +61,7 @@ func Reindex(x *change.Txn, stmt *ast.Reindex) error {
 		rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(stmt.Name))
 		if err != nil {
 			if _, ix, _ := x.Catalog.ResolveIndex(x.Ctx, bind.ObjectName(stmt.Name)); ix == nil {
-				return change.Unplaced(err)
+				return change.WithoutPosition(err)
 			}
 		}
 		t, ok := rel.(*catalog.Table)
@@ -107,7 +107,7 @@ func reindexOne(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 	}
 	if ix == nil {
 		if rel, err := x.Catalog.ResolveRelation(x.Ctx, name); rel == nil {
-			return change.Unplaced(err)
+			return change.WithoutPosition(err)
 		}
 		return sqlstate.New(sqlstate.WrongObjectType, "%q is not an index", name.Name)
 	}
@@ -181,8 +181,8 @@ func reindexMany(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 		if how.concurrently {
 			err = rebuildOnline(x, id, how, all)
 		} else {
-			err = x.Apart(change.Mode{}, func(y *change.Txn) error {
-				y.Authorize() // the owner of the schema or database may reindex all tables in it
+			err = x.InSeparateTxn(change.Mode{}, func(y *change.Txn) error {
+				y.MarkAuthorized() // the owner of the schema or database may reindex all tables in it
 				return rebuild(y, id, how, all)
 			})
 		}
@@ -281,12 +281,12 @@ func rebuildOnline(x *change.Txn, id catalog.ID, how reindexing, include func(*c
 			return table.Attach(y, t, 0)
 		})
 		if err == change.ErrNeedsSession {
-			err = x.Apart(change.Mode{}, func(y *change.Txn) error {
-				y.Authorize()
+			err = x.InSeparateTxn(change.Mode{}, func(y *change.Txn) error {
+				y.MarkAuthorized()
 				return rebuild(y, id, reindexing{}, func(other *catalog.Index) bool { return other.OID == ix.OID })
 			})
 		} else if err == nil {
-			err = x.Apart(change.Mode{}, func(y *change.Txn) error {
+			err = x.InSeparateTxn(change.Mode{}, func(y *change.Txn) error {
 				t, err := y.MutableTable(id)
 				if err != nil {
 					return err
@@ -308,7 +308,7 @@ func rebuildOnline(x *change.Txn, id catalog.ID, how reindexing, include func(*c
 	return nil
 }
 
-// checkRoutines returns errNeedsSession if an index calls user-defined functions. The mode must have NoRoutines.
+// checkRoutines returns ErrNeedsSession if an index calls user-defined functions. The mode must have NoRoutines.
 func checkRoutines(x *change.Txn, t *catalog.Table, ix *catalog.Index) error {
 	exprs := []*catalog.Expr{ix.Predicate}
 	for _, c := range ix.Columns {

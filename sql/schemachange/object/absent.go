@@ -11,7 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
-// dropBuiltin returns the error for DROP of an object whose kind is in onlyBuiltin. It returns nil if the object does not exist and
+// dropBuiltin returns the error for DROP of an object whose kind is in OnlyBuiltin. It returns nil if the object does not exist and
 // the statement has IF EXISTS.
 func dropBuiltin(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) error {
 	skip := func(e *sqlstate.Error) error {

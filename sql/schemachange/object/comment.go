@@ -15,7 +15,9 @@ import (
 )
 
 // Comment executes COMMENT ON.
-func Comment(x *change.Txn, stmt *ast.Comment) error { return change.Unplaced(commentOn(x, stmt)) }
+func Comment(x *change.Txn, stmt *ast.Comment) error {
+	return change.WithoutPosition(commentOn(x, stmt))
+}
 
 func commentOn(x *change.Txn, stmt *ast.Comment) error {
 	text := ""

@@ -71,7 +71,7 @@ func Drop(x *change.Txn, stmt *ast.Drop) error {
 	if first == nil {
 		return nil
 	}
-	if err := d.Close(); err != nil {
+	if err := d.FindDependents(); err != nil {
 		return err
 	}
 	what := ""
@@ -85,7 +85,7 @@ func Drop(x *change.Txn, stmt *ast.Drop) error {
 func RemoveAll(d *change.Dropper) error {
 	function.Record(d)
 	for _, p := range d.Parts {
-		if p.Kind != change.WholeObject && !d.Seen[change.PartKey{Id: p.Obj.Head().ID}] {
+		if p.Kind != change.WholeObject && !d.Seen[change.PartKey{ID: p.Obj.Head().ID}] {
 			if err := removePart(d, p); err != nil {
 				return err
 			}
@@ -130,7 +130,7 @@ func removePart(d *change.Dropper, p change.Part) error {
 			return nil
 		}
 		// The columns of children depend on the same object, so each is a part of its own.
-		return table.AlterLocked(x, &ast.AlterTable{Pos: ast.NoPos, Kind: ast.ObjectTable, Only: true, Actions: []*ast.AlterAction{
+		return table.ApplyActions(x, &ast.AlterTable{Pos: ast.NoPos, Kind: ast.ObjectTable, Only: true, Actions: []*ast.AlterAction{
 			{Pos: ast.NoPos, Kind: ast.DropColumn, Name: p.Name, Cascade: true}}}, id, table.FromParent)
 	}
 	switch p.Kind {
@@ -140,8 +140,8 @@ func removePart(d *change.Dropper, p change.Part) error {
 				t.Column(p.Column).Default, t.Column(p.Column).DefaultOID = nil, 0
 				return nil
 			}
-			t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return g.OID == p.Id })
-			t.Rules = slices.DeleteFunc(t.Rules, func(r catalog.Rule) bool { return r.OID == p.Id })
+			t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return g.OID == p.ID })
+			t.Rules = slices.DeleteFunc(t.Rules, func(r catalog.Rule) bool { return r.OID == p.ID })
 			return nil
 		})
 	}
@@ -151,14 +151,14 @@ func removePart(d *change.Dropper, p change.Part) error {
 	}
 	switch p.Kind {
 	case change.CheckPart:
-		t.Checks = slices.DeleteFunc(t.Checks, func(k catalog.Check) bool { return k.OID == p.Id })
+		t.Checks = slices.DeleteFunc(t.Checks, func(k catalog.Check) bool { return k.OID == p.ID })
 	case change.ForeignKeyPart:
-		fk := t.ForeignKeyByOID(p.Id)
+		fk := t.ForeignKeyByOID(p.ID)
 		if fk == nil {
 			return nil
 		}
-		if d.Seen[change.PartKey{Id: fk.RefTable}] {
-			t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return fk.OID == p.Id })
+		if d.Seen[change.PartKey{ID: fk.RefTable}] {
+			t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return fk.OID == p.ID })
 			break
 		}
 		key := *fk // the referenced table remains, and only a partition of it is dropped
@@ -166,11 +166,11 @@ func removePart(d *change.Dropper, p change.Part) error {
 			return err
 		}
 	case change.StatisticsPart:
-		t.Statistics = slices.DeleteFunc(t.Statistics, func(s catalog.Statistics) bool { return s.OID == p.Id })
+		t.Statistics = slices.DeleteFunc(t.Statistics, func(s catalog.Statistics) bool { return s.OID == p.ID })
 	case change.PolicyPart:
-		t.Policies = slices.DeleteFunc(t.Policies, func(k catalog.Policy) bool { return k.OID == p.Id })
+		t.Policies = slices.DeleteFunc(t.Policies, func(k catalog.Policy) bool { return k.OID == p.ID })
 	case change.IndexPart:
-		t.Indexes = slices.DeleteFunc(t.Indexes, func(ix catalog.Index) bool { return ix.OID == p.Id })
+		t.Indexes = slices.DeleteFunc(t.Indexes, func(ix catalog.Index) bool { return ix.OID == p.ID })
 	}
 	return x.Catalog.Put(x.Ctx, t)
 }
@@ -181,7 +181,7 @@ func unlinkTable(d *change.Dropper, obj catalog.Descriptor) error {
 	id := obj.Head().ID
 	switch obj := obj.(type) {
 	case *catalog.Table:
-		if obj.Parent != 0 && !d.Seen[change.PartKey{Id: obj.Parent}] {
+		if obj.Parent != 0 && !d.Seen[change.PartKey{ID: obj.Parent}] {
 			parent, err := d.Txn.MutableTable(obj.Parent)
 			if err != nil {
 				return err
@@ -192,7 +192,7 @@ func unlinkTable(d *change.Dropper, obj catalog.Descriptor) error {
 			}
 		}
 		for _, parent := range obj.InheritsFrom {
-			if !d.Seen[change.PartKey{Id: parent}] {
+			if !d.Seen[change.PartKey{ID: parent}] {
 				if err := table.LeaveParent(d.Txn, id, parent); err != nil {
 					return err
 				}
@@ -211,7 +211,7 @@ func unlinkTable(d *change.Dropper, obj catalog.Descriptor) error {
 		}
 	}
 	for _, r := range referenced {
-		if d.Seen[change.PartKey{Id: r}] {
+		if d.Seen[change.PartKey{ID: r}] {
 			continue
 		}
 		ref, err := d.Txn.MutableTable(r)

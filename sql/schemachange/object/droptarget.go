@@ -167,7 +167,7 @@ func droppedRoutine(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.De
 	if b, ok := errors.AsType[*function.BuiltinFunction](err); ok {
 		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop function %s because it is required by the database system", b.Signature)
 	}
-	if e, ok := change.Unplaced(err).(*sqlstate.Error); ok && (e.Code == sqlstate.UndefinedFunction || e.Code == sqlstate.UndefinedObject || e.Code == sqlstate.InvalidSchemaName) && stmt.IfExists {
+	if e, ok := change.WithoutPosition(err).(*sqlstate.Error); ok && (e.Code == sqlstate.UndefinedFunction || e.Code == sqlstate.UndefinedObject || e.Code == sqlstate.InvalidSchemaName) && stmt.IfExists {
 		if !args.Given && e.Code == sqlstate.UndefinedFunction {
 			x.Notice(sqlstate.SuccessfulCompletion, "%s %s() does not exist, skipping", strings.ToLower(stmt.Kind.String()), name)
 			return nil, nil
@@ -192,7 +192,7 @@ func droppedCollation(x *change.Txn, stmt *ast.Drop, name catalog.Name) (catalog
 		x.Notice(sqlstate.SuccessfulCompletion, "schema %q does not exist, skipping", name.Schema)
 		return nil, nil
 	case err != nil:
-		return nil, change.Unplaced(err)
+		return nil, change.WithoutPosition(err)
 	case c == nil && stmt.IfExists:
 		return nil, missingTarget(x, stmt, name, sqlstate.UndefinedObject, "collation")
 	case c == nil:

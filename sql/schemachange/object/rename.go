@@ -97,7 +97,7 @@ func Rename(x *change.Txn, stmt *ast.Rename) error {
 		}
 		return renameConstraints(x, t, stmt)
 	case ast.ObjectPolicy:
-		return change.Unplaced(view.RenamePolicy(x, stmt))
+		return change.WithoutPosition(view.RenamePolicy(x, stmt))
 	case ast.ObjectStatistics:
 		return tabledef.RenameStatistics(x, stmt.Object, stmt.New, "")
 	case ast.ObjectCollation:

@@ -53,7 +53,7 @@ func resolveListed(x *change.Txn, objects []ast.PublicationObject) (list []liste
 		o := &objects[i]
 		found, err := resolveObject(x, o)
 		if err != nil {
-			return nil, change.Unplaced(err)
+			return nil, change.WithoutPosition(err)
 		}
 		for _, d := range found {
 			switch earlier := first[d.Head().ID]; {
@@ -210,12 +210,12 @@ func rowFilter(x *change.Txn, p *catalog.Publication, t *catalog.Table, e ast.Ex
 		return nil, sqlstate.New(sqlstate.InvalidParameterValue, "cannot use publication WHERE clause for relation %q", t.Name).
 			WithDetail("WHERE clause cannot be used for a partitioned table when %s is false.", viaRootOption)
 	}
-	if at := change.PlaceOfFirst[*ast.Subquery](e); at != int(ast.NoPos) {
+	if at := change.PositionOfFirst[*ast.Subquery](e); at != int(ast.NoPos) {
 		return nil, invalidFilter(at, "Only columns, constants, built-in operators, built-in data types, built-in collations, and immutable built-in functions")
 	}
 	bound, err := x.BindOver(t, "WHERE", e)
 	if sqlstate.CodeOf(err) == sqlstate.InvalidColumnReference && strings.Contains(err.Error(), "system column") {
-		return nil, invalidFilter(change.PlaceOfFirst[*ast.ColumnRef](e), "System columns")
+		return nil, invalidFilter(change.PositionOfFirst[*ast.ColumnRef](e), "System columns")
 	}
 	if err != nil {
 		return nil, err

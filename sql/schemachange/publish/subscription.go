@@ -32,7 +32,7 @@ func CreateSubscription(x *change.Txn, stmt *ast.CreateSubscription) error {
 	if !x.Superuser() {
 		return change.Denied("must be superuser to create subscriptions")
 	}
-	x.Authorize()
+	x.MarkAuthorized()
 	if err := claimSubscription(x, stmt.Name); err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func subscribeTables(x *change.Txn, publisher *subscription.Publisher, sub *cata
 	for _, name := range names {
 		t, err := subscription.Target(x.Ctx, x.Catalog, name)
 		if err != nil {
-			return change.Unplaced(err)
+			return change.WithoutPosition(err)
 		}
 		if _, known := obsolete[t.ID]; known {
 			delete(obsolete, t.ID)
@@ -296,7 +296,7 @@ func DropSubscription(x *change.Txn, stmt *ast.Drop) error {
 		return err
 	}
 	if x.Events.Watched {
-		x.Events.Dropped = append(x.Events.Dropped, change.DroppedPart{Part: change.Part{Obj: sub, Id: sub.ID}, Target: true})
+		x.Events.Dropped = append(x.Events.Dropped, change.DroppedPart{Part: change.Part{Obj: sub, ID: sub.ID}, Target: true})
 	}
 	return x.Catalog.Remove(x.Ctx, sub)
 }

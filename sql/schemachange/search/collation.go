@@ -16,7 +16,7 @@ import (
 func CreateCollation(x *change.Txn, stmt *ast.CreateCollation) error {
 	schema, err := x.TargetSchema(stmt.Name)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	c, err := collationOptions(x, stmt)
 	if err != nil {
@@ -85,7 +85,7 @@ func collationOptions(x *change.Txn, stmt *ast.CreateCollation) (*catalog.Collat
 		}
 		c, err := bind.LookupCollation(x.Ctx, x.Catalog, from)
 		if err != nil {
-			return nil, change.Unplaced(err)
+			return nil, change.WithoutPosition(err)
 		}
 		if c.Provider == catalog.CollationDefault {
 			return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "collation \"default\" cannot be copied")
@@ -115,7 +115,8 @@ func collationOptions(x *change.Txn, stmt *ast.CreateCollation) (*catalog.Collat
 		if !has("locale") {
 			return nil, missing("locale")
 		}
-		if c.Locale = text("locale"); !collate.Supports(c.Locale) {
+		c.Locale = text("locale")
+		if !collate.Supports(c.Locale) {
 			return nil, sqlstate.Unsupported("the ICU locale %q", c.Locale)
 		}
 	} else {
@@ -138,7 +139,8 @@ func collationOptions(x *change.Txn, stmt *ast.CreateCollation) (*catalog.Collat
 			}
 		}
 	}
-	if c.Release = text("version"); !has("version") {
+	c.Release = text("version")
+	if !has("version") {
 		c.Release = releaseOf(c)
 	}
 	return c, nil
@@ -178,7 +180,7 @@ func releaseOf(c *catalog.Collation) string {
 func RefreshCollation(x *change.Txn, stmt *ast.AlterCollation) error {
 	c, err := bind.LookupCollation(x.Ctx, x.Catalog, stmt.Name)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	if err := x.RequireOwner(c); err != nil {
 		return err
@@ -201,7 +203,7 @@ func RefreshCollation(x *change.Txn, stmt *ast.AlterCollation) error {
 func RenameCollation(x *change.Txn, n ast.ObjectName, name, schema string) error {
 	c, err := bind.LookupCollation(x.Ctx, x.Catalog, n)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	if err := x.RequireOwner(c); err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 // textSearch returns the configuration or dictionary with a name.
 func textSearch(x *change.Txn, kind catalog.Kind, n ast.ObjectName) (catalog.Descriptor, error) {
 	d, err := x.Catalog.LookupTextSearch(x.Ctx, kind, bind.ObjectName(n))
-	return d, change.Unplaced(err)
+	return d, change.WithoutPosition(err)
 }
 
 // MutableTextSearch returns a copy of a user-defined configuration or dictionary for modification.
@@ -35,7 +35,7 @@ func MutableTextSearch(x *change.Txn, kind catalog.Kind, n ast.ObjectName) (cata
 
 // claimTextSearchName locks a name for a configuration or dictionary. It returns an error if the name is taken.
 func claimTextSearchName(x *change.Txn, kind catalog.Kind, schema *catalog.Schema, name string) error {
-	taken, err := x.Catalog.LockTextSearchName(x.Ctx, kind, schema.ID, name)
+	taken, err := x.Catalog.LockName(x.Ctx, schema.ID, catalog.TextSearchClass(kind), name)
 	if taken == 0 || err != nil {
 		return err
 	}
@@ -51,7 +51,8 @@ func claimTextSearchName(x *change.Txn, kind catalog.Kind, schema *catalog.Schem
 func nameOption(o ast.Option) ast.ObjectName {
 	n := ast.ObjectName{Pos: ast.NoPos, Name: change.OptionText(o.Value)}
 	if c, ok := o.Value.(*ast.ColumnRef); ok {
-		if n.Name = c.Parts[len(c.Parts)-1]; len(c.Parts) > 1 {
+		n.Name = c.Parts[len(c.Parts)-1]
+		if len(c.Parts) > 1 {
 			n.Schema = c.Parts[0]
 		}
 	}
@@ -74,7 +75,7 @@ func CreateTextSearch(x *change.Txn, stmt *ast.CreateTextSearch) error {
 	}
 	schema, err := x.TargetSchema(stmt.Name)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	var d catalog.Descriptor
 	if kind == catalog.KindTextSearchConfig {

@@ -18,7 +18,7 @@ import (
 // Alteration collects the changes of one ALTER TABLE, so that a single scan of the rows is enough.
 type Alteration struct {
 	Txn *change.Txn
-	// old is the table before the statement, and t is the new version.
+	// old is the table before the statement, and T is the new version.
 	old, T *catalog.Table
 	schema *catalog.Schema
 	origin origin
@@ -47,7 +47,7 @@ type origin uint8
 
 const (
 	fromStatement origin = iota // the statement names it
-	FromParent                  // it is a partition, or it inherits
+	FromParent                  // it is a partition or inherits, or DROP CASCADE removes its column
 	fromType                    // it is a typed table
 )
 
@@ -69,7 +69,7 @@ func Alter(x *change.Txn, stmt *ast.AlterTable) error {
 			x.Notice(sqlstate.SuccessfulCompletion, "relation %q does not exist, skipping", name.String())
 			return nil
 		}
-		return change.Unplaced(catalog.UndefinedRelation(name))
+		return change.WithoutPosition(catalog.UndefinedRelation(name))
 	}
 	if rel.DescKind() == catalog.KindVirtual {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", rel.Head().Name)
@@ -100,20 +100,20 @@ func Alter(x *change.Txn, stmt *ast.AlterTable) error {
 	}
 	if t := rel.(*catalog.Table); x.MayCommitInSteps() && len(stmt.Actions) == 1 && runsOnline(t, stmt.Actions[0]) {
 		id := t.ID
-		done, err := x.Quickly(t, func(y *change.Txn) error { return AlterLocked(y, stmt, id, fromStatement) })
+		done, err := x.TryUnderSchemaLock(t, func(y *change.Txn) error { return ApplyActions(y, stmt, id, fromStatement) })
 		if done || err != nil {
 			return err
 		}
 		return alterOnline(x, stmt, id)
 	}
 	if !slices.ContainsFunc(stmt.Actions, needsSchemaLock) {
-		x = x.In(change.Mode{NoSchemaLocks: true})
+		x = x.WithMode(change.Mode{NoSchemaLocks: true})
 	}
-	return AlterLocked(x, stmt, rel.Head().ID, fromStatement)
+	return ApplyActions(x, stmt, rel.Head().ID, fromStatement)
 }
 
-// AlterLocked executes the actions of ALTER TABLE under a schema lock.
-func AlterLocked(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origin) error {
+// ApplyActions executes the actions of ALTER TABLE in x. It takes a schema lock unless the mode of x has NoSchemaLocks.
+func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origin) error {
 	a, err := alteration(x, id)
 	if err != nil {
 		return err
@@ -127,7 +127,7 @@ func AlterLocked(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origin
 		for _, list := range [][]*ast.AlterAction{actions[:drops], actions[drops:]} {
 			step := *stmt
 			step.Actions = list
-			if err := AlterLocked(x, &step, id, from); err != nil {
+			if err := ApplyActions(x, &step, id, from); err != nil {
 				return err
 			}
 		}
@@ -240,10 +240,7 @@ func (a *Alteration) finish() error {
 			return err
 		}
 	}
-	if err := x.Catalog.Put(x.Ctx, t); err != nil {
-		return err
-	}
-	return nil
+	return x.Catalog.Put(x.Ctx, t)
 }
 
 func (a *Alteration) rebind(c *backfill.Check) error {

@@ -16,8 +16,8 @@ type alterAction struct {
 	// on are the kinds of relations that have the action.
 	on   relationKinds
 	pass alterPass
-	// hint means that the action only affects ANALYZE or CLUSTER, so it need not wait for the users of the table.
-	hint bool
+	// noSchemaLock means that the action only affects ANALYZE or CLUSTER, so it need not wait for the users of the table.
+	noSchemaLock bool
 	// notOnTyped refuses the action on typed tables. It is the phrase for the message.
 	notOnTyped string
 
@@ -117,7 +117,7 @@ func init() {
 			apply: onColumn((*Alteration).dropIdentity), recurse: noRecursion,
 		},
 		ast.AlterColumnStatistics: {
-			name: "ALTER COLUMN ... SET STATISTICS", on: onTable | onMaterialized, pass: passOther, hint: true,
+			name: "ALTER COLUMN ... SET STATISTICS", on: onTable | onMaterialized, pass: passOther, noSchemaLock: true,
 			apply: onColumn((*Alteration).setStatistics), recurse: toChildren,
 		},
 		ast.AlterColumnStorage: {
@@ -129,16 +129,16 @@ func init() {
 			apply: onColumn((*Alteration).setColumnCompression), recurse: noRecursion,
 		},
 		ast.AlterColumnSetOptions: {
-			name: "ALTER COLUMN ... SET", on: onTable | onMaterialized, pass: passOther, hint: true,
+			name: "ALTER COLUMN ... SET", on: onTable | onMaterialized, pass: passOther, noSchemaLock: true,
 			apply: onColumn((*Alteration).alterColumnOptions), recurse: noRecursion,
 		},
 		ast.AlterColumnResetOptions: {
-			name: "ALTER COLUMN ... RESET", on: onTable | onMaterialized, pass: passOther,
+			name: "ALTER COLUMN ... RESET", on: onTable | onMaterialized, pass: passOther, noSchemaLock: true,
 			apply: onColumn((*Alteration).alterColumnOptions), recurse: noRecursion,
 		},
 		ast.AddConstraint: {
 			name: "ADD CONSTRAINT", on: onTable, pass: passAddConstraint,
-			check: checkAddConstraint, apply: applyAddConstraint, recurse: noRecursion, // children get their parts afterwards, in passDown and inheritChecks
+			check: checkAddConstraint, apply: applyAddConstraint, recurse: noRecursion, // children get their parts afterwards, in PassDown and inheritChecks
 		},
 		ast.AlterConstraint: {
 			name: "ALTER CONSTRAINT", on: onTable, pass: passOther,
@@ -181,11 +181,11 @@ func init() {
 			apply: (*Alteration).refuseUnsupported, recurse: noRecursion,
 		},
 		ast.ClusterOn: {
-			name: "CLUSTER ON", on: onTable | onMaterialized, pass: passOther, hint: true,
+			name: "CLUSTER ON", on: onTable | onMaterialized, pass: passOther, noSchemaLock: true,
 			check: checkClusterOn, apply: (*Alteration).setCluster, recurse: noRecursion,
 		},
 		ast.SetWithoutCluster: {
-			name: "SET WITHOUT CLUSTER", on: onTable | onMaterialized, pass: passOther, hint: true,
+			name: "SET WITHOUT CLUSTER", on: onTable | onMaterialized, pass: passOther, noSchemaLock: true,
 			apply: (*Alteration).setCluster, recurse: noRecursion,
 		},
 		ast.ReplicaIdentity: {
@@ -224,7 +224,7 @@ func init() {
 func pass(act *ast.AlterAction) alterPass { return alterActions[act.Kind].pass }
 
 // needsSchemaLock reports whether an action must wait for the users of the table.
-func needsSchemaLock(act *ast.AlterAction) bool { return !alterActions[act.Kind].hint }
+func needsSchemaLock(act *ast.AlterAction) bool { return !alterActions[act.Kind].noSchemaLock }
 
 // appliesTo returns an error if a relation of this kind does not have the action.
 func appliesTo(act *ast.AlterAction, rel catalog.Relation) error {

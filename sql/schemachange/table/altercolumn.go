@@ -79,7 +79,7 @@ func (a *Alteration) addColumn(act *ast.AlterAction) error {
 	switch {
 	case nc.Generated != nil:
 		if err := tabledef.SetGenerated(x, t, col, nc.Generated); err != nil {
-			return change.Unplaced(err)
+			return change.WithoutPosition(err)
 		}
 		a.rewrite, a.generated = true, append(a.generated, num)
 		a.reason |= catalog.RewriteDefault
@@ -239,11 +239,11 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	}
 	typ, err := x.UsableType(act.Type)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	collation, err := bind.Collation(x.Ctx, x.Catalog, act.Collation, typ)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	if err := rowsNotStored(x, t); err != nil {
 		return err
@@ -351,7 +351,7 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 				}
 				k.Type = typ
 			case k.Expr != nil && slices.Contains(k.Expr.Columns, c.Num):
-				e, err := x.Tree(t, k.Expr)
+				e, err := x.StoredTree(t, k.Expr)
 				if err != nil {
 					return err
 				}
@@ -399,7 +399,7 @@ func (a *Alteration) setColumnDefault(c *catalog.Column, act *ast.AlterAction) e
 	if c.Generated != nil {
 		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is a generated column", c.Name, a.T.Name)
 	}
-	return change.Unplaced(a.Txn.SetDefault(c, act.Expr))
+	return change.WithoutPosition(a.Txn.SetDefault(c, act.Expr))
 }
 
 // dropColumnDefault executes DROP DEFAULT.
@@ -426,7 +426,7 @@ func alterViewDefault(x *change.Txn, view catalog.Relation, act *ast.AlterAction
 			c.Default, c.DefaultOID = nil, 0
 			return nil
 		}
-		return change.Unplaced(x.SetDefault(c, act.Expr))
+		return change.WithoutPosition(x.SetDefault(c, act.Expr))
 	})
 }
 
@@ -552,7 +552,8 @@ func (a *Alteration) setIdentity(c *catalog.Column, act *ast.AlterAction) error 
 			return sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options")
 		}
 		given = true
-		if c.Identity = 'd'; o.Value.(*ast.Bool).Value {
+		c.Identity = 'd'
+		if o.Value.(*ast.Bool).Value {
 			c.Identity = 'a'
 		}
 	}

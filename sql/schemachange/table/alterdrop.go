@@ -35,33 +35,33 @@ func (a *Alteration) dropColumn(act *ast.AlterAction) error {
 	var users []change.Part
 	for d := range x.Catalog.All {
 		if change.DependsOnColumn(d, t.ID, num) {
-			users = append(users, change.Part{Obj: d, Id: d.Head().ID, On: what})
+			users = append(users, change.Part{Obj: d, ID: d.Head().ID, On: what})
 		}
 	}
 	for i := range t.Columns {
 		if g := &t.Columns[i]; g.Generated != nil && g.Num != num && slices.Contains(g.Generated.Columns, num) {
-			users = append(users, change.Part{Obj: t, Kind: change.ColumnPart, Id: t.ID, Column: g.Num, Name: g.Name, Order: g.DefaultOID, On: what})
+			users = append(users, change.Part{Obj: t, Kind: change.ColumnPart, ID: t.ID, Column: g.Num, Name: g.Name, Order: g.DefaultOID, On: what})
 		}
 	}
 	for d := range x.Catalog.All {
 		if other := catalog.Written(d); other != nil {
 			for i := range other.Rules {
 				if r := &other.Rules[i]; r.NeedsColumn(t.ID, num) {
-					users = append(users, change.Part{Obj: d, Kind: change.RulePart, Id: r.OID, Name: r.Name, On: what})
+					users = append(users, change.Part{Obj: d, Kind: change.RulePart, ID: r.OID, Name: r.Name, On: what})
 				}
 			}
 		}
 		if other, ok := d.(*catalog.Table); ok {
 			for i := range other.Policies {
 				if p := &other.Policies[i]; needsColumn(p, t.ID, num) {
-					users = append(users, change.Part{Obj: other, Kind: change.PolicyPart, Id: p.OID, Name: p.Name, On: what})
+					users = append(users, change.Part{Obj: other, Kind: change.PolicyPart, ID: p.OID, Name: p.Name, On: what})
 				}
 			}
 		}
 	}
 	for i := range t.Triggers {
 		if g := &t.Triggers[i]; triggerNeeds(g, num) {
-			users = append(users, change.Part{Obj: t, Kind: change.TriggerPart, Id: g.OID, Name: g.Name, On: what})
+			users = append(users, change.Part{Obj: t, Kind: change.TriggerPart, ID: g.OID, Name: g.Name, On: what})
 		}
 	}
 	for _, p := range AttributeUsers(x, t, t.TypeOID, c) {
@@ -94,13 +94,13 @@ func (a *Alteration) dropColumn(act *ast.AlterAction) error {
 	for _, p := range own {
 		switch p.Kind {
 		case change.PolicyPart:
-			t.Policies = slices.DeleteFunc(t.Policies, func(k catalog.Policy) bool { return k.OID == p.Id })
+			t.Policies = slices.DeleteFunc(t.Policies, func(k catalog.Policy) bool { return k.OID == p.ID })
 			continue
 		case change.RulePart:
-			t.Rules = slices.DeleteFunc(t.Rules, func(r catalog.Rule) bool { return r.OID == p.Id })
+			t.Rules = slices.DeleteFunc(t.Rules, func(r catalog.Rule) bool { return r.OID == p.ID })
 			continue
 		case change.TriggerPart:
-			t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return g.OID == p.Id })
+			t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return g.OID == p.ID })
 			continue
 		}
 		if t.Column(p.Column).Dropped {
@@ -159,7 +159,7 @@ type droppedSequence struct {
 // dropOwnedSequence drops a sequence and, with CASCADE, the objects that depend on it.
 func dropOwnedSequence(x *change.Txn, s droppedSequence) error {
 	d := x.NewDropper()
-	d.Visit(change.Part{Obj: s.seq, Id: s.seq.Head().ID, Silent: true})
+	d.Visit(change.Part{Obj: s.seq, ID: s.seq.Head().ID, Silent: true})
 	return d.Run(s.cascade, s.what)
 }
 
@@ -195,7 +195,7 @@ func dropKeyUsers(x *change.Txn, t *catalog.Table, key *catalog.Index, what stri
 	}
 	for d := range x.Catalog.All {
 		if change.DependsOn(d, key.ConstraintOID) {
-			add(change.Part{Obj: d, Id: d.Head().ID})
+			add(change.Part{Obj: d, ID: d.Head().ID})
 		} else if rel, ok := d.(catalog.Relation); ok && catalog.Written(d) != nil && d.Head().ID != t.ID {
 			change.WrittenParts(rel, key.ConstraintOID, add)
 		}

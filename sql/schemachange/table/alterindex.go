@@ -30,7 +30,7 @@ func alterIndex(x *change.Txn, stmt *ast.AlterTable) error {
 			x.Notice(sqlstate.SuccessfulCompletion, "relation %q does not exist, skipping", name.String())
 			return nil
 		}
-		return change.Unplaced(catalog.UndefinedRelation(name))
+		return change.WithoutPosition(catalog.UndefinedRelation(name))
 	}
 	if err := x.RequireIndexOwner(old, ix); err != nil {
 		return err

@@ -16,46 +16,47 @@ import (
 // or the part of d to drop with the attribute.
 func eachStored(d catalog.Descriptor, fn func(stored string, p change.Part)) {
 	one := func(e *catalog.Expr, p change.Part) {
-		if p.Obj = d; e != nil {
+		p.Obj = d
+		if e != nil {
 			fn(e.SQL, p)
 		}
 	}
 	checks := func(list []catalog.Check) {
 		for i, k := range list {
-			one(&list[i].Expr, change.Part{Kind: change.CheckPart, Id: k.OID, Name: k.Name})
+			one(&list[i].Expr, change.Part{Kind: change.CheckPart, ID: k.OID, Name: k.Name})
 		}
 	}
 	for _, k := range change.KeptBy(d) {
 		switch {
 		case k.Rule != nil:
-			fn(*k.Text, change.Part{Obj: d, Kind: change.RulePart, Id: k.Rule.OID, Name: k.Rule.Name})
+			fn(*k.Text, change.Part{Obj: d, Kind: change.RulePart, ID: k.Rule.OID, Name: k.Rule.Name})
 		case k.Row == nil && k.Trigger == nil:
-			fn(*k.Text, change.Part{Obj: d, Id: d.Head().ID})
+			fn(*k.Text, change.Part{Obj: d, ID: d.Head().ID})
 		}
 	}
 	switch d := d.(type) {
 	case *catalog.Type:
 		if d.Domain != nil {
 			checks(d.Domain.Checks)
-			one(d.Domain.Default, change.Part{Id: d.ID})
+			one(d.Domain.Default, change.Part{ID: d.ID})
 		}
 	case *catalog.Function:
 		for _, p := range d.Params {
-			one(p.Default, change.Part{Id: d.ID})
+			one(p.Default, change.Part{ID: d.ID})
 		}
 	case *catalog.Table:
 		checks(d.Checks)
 		if d.Partitioning != nil {
 			for _, k := range d.Partitioning.Keys {
-				one(k.Expr, change.Part{Id: d.ID})
+				one(k.Expr, change.Part{ID: d.ID})
 			}
 		}
 		for _, c := range d.Columns {
-			one(c.Default, change.Part{Kind: change.DefaultPart, Id: c.DefaultOID, Column: c.Num, Name: c.Name})
-			one(c.Generated, change.Part{Kind: change.ColumnPart, Id: d.ID, Column: c.Num, Name: c.Name, Order: c.DefaultOID})
+			one(c.Default, change.Part{Kind: change.DefaultPart, ID: c.DefaultOID, Column: c.Num, Name: c.Name})
+			one(c.Generated, change.Part{Kind: change.ColumnPart, ID: d.ID, Column: c.Num, Name: c.Name, Order: c.DefaultOID})
 		}
 		for _, ix := range d.Indexes {
-			p := change.Part{Kind: change.IndexPart, Id: ix.OID, Name: ix.Name}
+			p := change.Part{Kind: change.IndexPart, ID: ix.OID, Name: ix.Name}
 			one(ix.Predicate, p)
 			for _, c := range ix.Columns {
 				one(c.Expr, p)
@@ -63,16 +64,16 @@ func eachStored(d catalog.Descriptor, fn func(stored string, p change.Part)) {
 		}
 		for _, s := range d.Statistics {
 			for i := range s.Exprs {
-				one(&s.Exprs[i], change.Part{Kind: change.StatisticsPart, Id: s.OID, Name: s.Name})
+				one(&s.Exprs[i], change.Part{Kind: change.StatisticsPart, ID: s.OID, Name: s.Name})
 			}
 		}
 		for _, p := range d.Policies {
 			for e := range p.Exprs {
-				one(e, change.Part{Kind: change.PolicyPart, Id: p.OID, Name: p.Name})
+				one(e, change.Part{Kind: change.PolicyPart, ID: p.OID, Name: p.Name})
 			}
 		}
 		for _, g := range d.Triggers {
-			one(g.When, change.Part{Kind: change.TriggerPart, Id: g.OID, Name: g.Name})
+			one(g.When, change.Part{Kind: change.TriggerPart, ID: g.OID, Name: g.Name})
 		}
 	}
 }
@@ -134,7 +135,7 @@ func StoredRow(x *change.Txn, id types.OID) string {
 					continue
 				}
 				name := "expr"
-				if e, err := x.Tree(t, k.Expr); err == nil {
+				if e, err := x.StoredTree(t, k.Expr); err == nil {
 					name = index.LabelOf(e)
 				}
 				return ix.Name + "." + name

@@ -140,7 +140,7 @@ func sameData(a, b *catalog.Table) bool {
 // removeConstraint drops a violated constraint if the job's statement added it. It also deletes the job.
 func removeConstraint(ctx context.Context, e *change.Node, j *job.Job) error {
 	return e.Transact(ctx, nil, func(x *change.Txn) error {
-		x = x.In(change.Mode{NoSchemaLocks: true})
+		x = x.WithMode(change.Mode{NoSchemaLocks: true})
 		if err := job.Lock(x.Ctx, x.Catalog.Txn(), j); err != nil {
 			return err
 		}

@@ -36,7 +36,7 @@ func CreateIndex(x *change.Txn, stmt *ast.CreateIndex) error {
 	if x.Events.Watched {
 		return CreateIndexLocked(x, stmt)
 	}
-	done, err := x.Quickly(t, func(y *change.Txn) error { return CreateIndexLocked(y, stmt) })
+	done, err := x.TryUnderSchemaLock(t, func(y *change.Txn) error { return CreateIndexLocked(y, stmt) })
 	if !done && err == nil && !stmt.Concurrently {
 		done, err = createIndexOptimistically(x, stmt)
 	}
@@ -56,7 +56,7 @@ func leaveInvalid(x *change.Txn, stmt *ast.CreateIndex, cause error) {
 		return // the classes of data exceptions, violated constraints and errors of PL/pgSQL
 	}
 	// The client gets cause in any case. If the definition of the index is at fault, this transaction fails too and leaves nothing.
-	_ = x.Apart(change.Mode{NoSchemaLocks: true}, func(y *change.Txn) error {
+	_ = x.InSeparateTxn(change.Mode{NoSchemaLocks: true}, func(y *change.Txn) error {
 		t, ix, err := defineIndex(y, stmt)
 		if t == nil || err != nil {
 			return err
@@ -118,7 +118,7 @@ func defineIndex(x *change.Txn, stmt *ast.CreateIndex) (*catalog.Table, *catalog
 func tableToIndex(x *change.Txn, stmt *ast.CreateIndex) (*catalog.Table, error) {
 	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(stmt.Table))
 	if err != nil {
-		return nil, change.Unplaced(err)
+		return nil, change.WithoutPosition(err)
 	}
 	t, ok := rel.(*catalog.Table)
 	if !ok {

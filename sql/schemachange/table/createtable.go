@@ -43,7 +43,8 @@ func Create(x *change.Txn, stmt *ast.CreateTable) error {
 	if t.Options, err = tabledef.NewTableOptions(x, stmt.With); err != nil {
 		return err
 	}
-	if t.Persistence = 'p'; stmt.Persistence == ast.Unlogged {
+	t.Persistence = 'p'
+	if stmt.Persistence == ast.Unlogged {
 		t.Persistence = 'u'
 	}
 	if err := change.MakeTemp(t, schema.ID == x.Catalog.Path.TempSchema, stmt.OnCommit); err != nil {

@@ -34,7 +34,7 @@ func detachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 	}
 	t, err := x.Catalog.ResolveTable(x.Ctx, bind.ObjectName(act.Ref))
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	if t.Parent != id {
 		return errNotPartitionOf(parent, t)
@@ -58,7 +58,7 @@ func detachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 		if x.Events.Watched {
 			break
 		}
-		if err := x.Apart(change.Mode{}, func(y *change.Txn) error { return beginDetach(y, id, t.ID) }); err != nil {
+		if err := x.InSeparateTxn(change.Mode{}, func(y *change.Txn) error { return beginDetach(y, id, t.ID) }); err != nil {
 			return err
 		}
 		return finishDetach(x, id, t.ID)
@@ -89,7 +89,7 @@ func detachable(parent, t *catalog.Table, pending bool) error {
 
 // beginDetach executes step 1.
 func beginDetach(x *change.Txn, parentID, id catalog.ID) error {
-	x.Authorize()
+	x.MarkAuthorized()
 	parent, err := x.LockTable(parentID)
 	if err != nil {
 		return err
@@ -129,8 +129,8 @@ func finishDetach(x *change.Txn, parentID, id catalog.ID) error {
 		return err
 	}
 	var violation error
-	err := x.Apart(change.Mode{NoSchemaLocks: true}, func(y *change.Txn) error {
-		y.Authorize()
+	err := x.InSeparateTxn(change.Mode{NoSchemaLocks: true}, func(y *change.Txn) error {
+		y.MarkAuthorized()
 		violation = nil
 		err := detach(y, parentID, id, true)
 		if sqlstate.CodeOf(err) != sqlstate.ForeignKeyViolation {

@@ -19,7 +19,7 @@ import (
 func inheritanceParent(x *change.Txn, name ast.ObjectName, temporary bool) (*catalog.Table, error) {
 	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(name))
 	if err != nil {
-		return nil, change.Unplaced(err)
+		return nil, change.WithoutPosition(err)
 	}
 	t, ok := rel.(*catalog.Table)
 	switch {
@@ -251,7 +251,7 @@ func (a *Alteration) dropParent(name ast.ObjectName) error {
 	}
 	p, err := x.Catalog.ResolveTable(x.Ctx, bind.ObjectName(name))
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	if !slices.Contains(t.InheritsFrom, p.ID) {
 		return sqlstate.New(sqlstate.UndefinedTable, "relation %q is not a parent of relation %q", p.Name, t.Name)
@@ -291,6 +291,9 @@ func alterDescendants(x *change.Txn, stmt *ast.AlterTable, before *catalog.Table
 	for _, id := range x.Descendants(before.ID) {
 		r := recursion{x: x, stmt: stmt, before: before}
 		if err := r.alterChild(id, actions); err != nil {
+			return err
+		}
+		if err := inheritChecks(x, id, before); err != nil {
 			return err
 		}
 	}

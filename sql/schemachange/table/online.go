@@ -26,12 +26,12 @@ var errNotOptimistic = errors.New("schemachange: the index needs an online build
 // returns done = false if they have, or if the table stays in use. The caller then builds the index online.
 func createIndexOptimistically(x *change.Txn, stmt *ast.CreateIndex) (done bool, err error) {
 	attempts := 0
-	err = x.Apart(change.Mode{NoSchemaLocks: true, NoRoutines: true}, func(y *change.Txn) error {
+	err = x.InSeparateTxn(change.Mode{NoSchemaLocks: true, NoRoutines: true}, func(y *change.Txn) error {
 		if attempts++; attempts > 1 {
 			return errNotOptimistic
 		}
 		return buildIndex(y, stmt, func(t *catalog.Table) error {
-			_, err := y.In(change.Mode{LockWait: change.SmallSchemaLockWait}).MutableTable(t.ID)
+			_, err := y.WithMode(change.Mode{LockWait: change.SmallSchemaLockWait}).MutableTable(t.ID)
 			if change.TableInUse(err) {
 				return errNotOptimistic
 			}
@@ -47,7 +47,7 @@ func createIndexOptimistically(x *change.Txn, stmt *ast.CreateIndex) (done bool,
 // Begin runs fn, which executes the first step of a job and returns the job. Then it runs the job.
 func Begin(x *change.Txn, fn func(y *change.Txn) (*job.Job, error)) error {
 	var j *job.Job
-	err := x.Apart(change.Mode{NoSchemaLocks: true, NoRoutines: true}, func(y *change.Txn) (err error) {
+	err := x.InSeparateTxn(change.Mode{NoSchemaLocks: true, NoRoutines: true}, func(y *change.Txn) (err error) {
 		if j != nil {
 			x.Node.Queue.Release(j) // the job of an earlier attempt
 			j = nil
@@ -170,12 +170,12 @@ func alterOnline(x *change.Txn, stmt *ast.AlterTable, id catalog.ID) error {
 		return j, y.Catalog.Put(y.Ctx, t)
 	})
 	if err == change.ErrNeedsSession {
-		return AlterLocked(x, stmt, id, fromStatement)
+		return ApplyActions(x, stmt, id, fromStatement)
 	}
 	return err
 }
 
-// jobMayValidate checks the privileges to evaluate a constraint. It returns errNeedsSession if a job cannot call its functions. A
+// jobMayValidate checks the privileges to evaluate a constraint. It returns ErrNeedsSession if a job cannot call its functions. A
 // job has the privileges of the table's owner, who may lack some of the session's.
 func jobMayValidate(x *change.Txn, t *catalog.Table, k *catalog.Check) error {
 	if _, err := x.BindStored(t, "check constraints", k.Expr.SQL); err != nil {

@@ -19,7 +19,7 @@ import (
 func partitionParent(x *change.Txn, name ast.ObjectName, temporary bool) (*catalog.Table, error) {
 	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(name))
 	if err != nil {
-		return nil, change.Unplaced(err)
+		return nil, change.WithoutPosition(err)
 	}
 	t, ok := rel.(*catalog.Table)
 	if !ok || !t.Partitioned() {
@@ -277,7 +277,7 @@ func AttachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 	}
 	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(act.Ref))
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	old, ok := rel.(*catalog.Table)
 	if !ok || old.Materialized() {
@@ -430,7 +430,7 @@ func attachIndex(x *change.Txn, parent *catalog.Table, px *catalog.Index, act *a
 		} else if oid != 0 {
 			return sqlstate.New(sqlstate.InvalidObjectDefinition, "%q is not an index", name.Name)
 		}
-		return change.Unplaced(catalog.UndefinedRelation(name))
+		return change.WithoutPosition(catalog.UndefinedRelation(name))
 	}
 	if ix.Parent == px.OID {
 		return nil

@@ -19,7 +19,7 @@ import (
 // called parts. The field Parent of a part contains the OID of the original. Check constraints are matched by name instead.
 //
 // Only inherit creates parts. If a table had a matching object before it was attached, that object becomes the part. A statement
-// that adds something to a partitioned table changes only this table, and then calls passDown.
+// that adds something to a partitioned table changes only this table, and then calls PassDown.
 
 // alteration returns an alteration of the table with the given ID.
 func alteration(x *change.Txn, id catalog.ID) (*Alteration, error) {
@@ -39,7 +39,7 @@ func PassDown(x *change.Txn, before *catalog.Table) error {
 	return passDownAs(x, before, x.RequireOwner, false)
 }
 
-// passDownAs is like passDown for a statement that needs another right on the partitions. If replace is set, the parts of triggers
+// passDownAs is like PassDown for a statement that needs another right on the partitions. If replace is set, the parts of triggers
 // replace triggers of the same name.
 func passDownAs(x *change.Txn, before *catalog.Table, right change.ChildRight, replace bool) error {
 	return eachPartition(x, before.ID, func(parent *catalog.Table, part catalog.ID) error {
@@ -195,7 +195,7 @@ func hasPart(t *catalog.Table, index catalog.ID) bool {
 func createPartitionedIndex(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) error {
 	var parts, made []*ast.CreateIndex
 	exists := false
-	err := x.Apart(change.Mode{}, func(y *change.Txn) (err error) { // a transaction, because newIndex allocates IDs
+	err := x.InSeparateTxn(change.Mode{}, func(y *change.Txn) (err error) { // a transaction, because NewIndex allocates IDs
 		if parts = nil; stmt.Name != "" {
 			if ok, err := y.ClaimName(t.Schema, stmt.Name, stmt.IfNotExists); !ok {
 				exists = true
@@ -210,7 +210,7 @@ func createPartitionedIndex(x *change.Txn, t *catalog.Table, stmt *ast.CreateInd
 			return err
 		}
 		return y.EachLeaf(t, func(leaf *catalog.Table) error {
-			if small, err := y.Small(leaf); small || err != nil || tabledef.SamePart(t, px, leaf) != nil {
+			if small, err := y.IsSmall(leaf); small || err != nil || tabledef.SamePart(t, px, leaf) != nil {
 				return err
 			}
 			part, err := tabledef.IndexPart(y, t, px, leaf)
@@ -233,7 +233,7 @@ func createPartitionedIndex(x *change.Txn, t *catalog.Table, stmt *ast.CreateInd
 		}
 		made = append(made, part)
 	}
-	if err := x.ApartOrHere(change.Mode{}, func(y *change.Txn) error { return CreateIndexLocked(y, stmt) }); err != nil {
+	if err := x.InSeparateTxnIfPossible(change.Mode{}, func(y *change.Txn) error { return CreateIndexLocked(y, stmt) }); err != nil {
 		return withoutIndexes(x, made, err)
 	}
 	return nil
@@ -411,7 +411,7 @@ func dropIndexParts(x *change.Txn, id, index catalog.ID) error {
 	})
 }
 
-// alterPartitions repeats the actions of ALTER TABLE on the partitions, as far as they recurse. Then passDown adds the
+// alterPartitions repeats the actions of ALTER TABLE on the partitions, as far as they recurse. Then PassDown adds the
 // partitions' parts of new constraints.
 func alterPartitions(x *change.Txn, stmt *ast.AlterTable, before *catalog.Table) error {
 	id := before.ID

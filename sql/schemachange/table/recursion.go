@@ -42,7 +42,7 @@ func (r *recursion) alterChild(id catalog.ID, actions []*ast.AlterAction) error 
 	if _, err := r.x.Child(id, r.x.RequireOwner); err != nil {
 		return err
 	}
-	return AlterLocked(r.x, &own, id, FromParent)
+	return ApplyActions(r.x, &own, id, FromParent)
 }
 
 // toChildren is the recursion of an action that all children get unchanged.

@@ -106,7 +106,7 @@ func triggerConstraint(x *change.Txn, stmt *ast.CreateTrigger) (*catalog.Trigger
 	if !stmt.From.IsZero() {
 		rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(stmt.From))
 		if err != nil {
-			return nil, change.Unplaced(err)
+			return nil, change.WithoutPosition(err)
 		}
 		k.From = rel.Head().ID
 	}
@@ -187,7 +187,7 @@ func duplicateTrigger(t *catalog.Table, name string) error {
 func triggerTable(x *change.Txn, name ast.ObjectName, when catalog.TriggerType) (*catalog.Table, error) {
 	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(name))
 	if err != nil {
-		return nil, change.Unplaced(err)
+		return nil, change.WithoutPosition(err)
 	}
 	if rel.DescKind() == catalog.KindVirtual {
 		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", rel.Head().Name)
@@ -236,7 +236,7 @@ func triggerFunction(x *change.Txn, name ast.ObjectName) (catalog.ID, error) {
 	return 0, sqlstate.New(sqlstate.UndefinedFunction, "function %s() does not exist", change.NameText(name))
 }
 
-// bindTrigger is like bindKept for the query that computes the condition of a trigger on t. The dependencies do not include t.
+// bindTrigger is like BindKept for the query that computes the condition of a trigger on t. The dependencies do not include t.
 func bindTrigger(x *change.Txn, pc *bind.Context, t *catalog.Table, query ast.Statement) (*plan.Logical, string, []catalog.Dependency, error) {
 	in, row := *pc, catalog.RowType(t)
 	in.Privileges, in.Routine, in.ParamTypes = nil, bind.TriggerScope(), []*types.T{row, row}

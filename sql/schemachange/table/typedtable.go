@@ -15,7 +15,7 @@ import (
 func typeOfTable(x *change.Txn, n *ast.TypeName) (*catalog.Type, error) {
 	t, err := x.UsableType(n)
 	if err != nil {
-		return nil, change.Unplaced(err)
+		return nil, change.WithoutPosition(err)
 	}
 	of, ok := x.Catalog.ByID(catalog.ID(t.OID)).(*catalog.Type)
 	if !ok || of.Composite == nil {
@@ -128,7 +128,7 @@ func TypedTables(x *change.Txn, of *catalog.Type, cascade bool) (tables []catalo
 // AlterTyped repeats an action of ALTER TYPE on the tables of the type.
 func AlterTyped(x *change.Txn, tables []catalog.ID, act *ast.AlterAction) error {
 	for _, id := range tables {
-		if err := AlterLocked(x, &ast.AlterTable{Pos: ast.NoPos, Actions: []*ast.AlterAction{act}}, id, fromType); err != nil {
+		if err := ApplyActions(x, &ast.AlterTable{Pos: ast.NoPos, Actions: []*ast.AlterAction{act}}, id, fromType); err != nil {
 			return err
 		}
 	}

@@ -39,7 +39,7 @@ func (a *Alteration) useIndex(k *ast.TableConstraint) error {
 	}
 	ix.Constraint = 'u'
 	ix.Deferrable, ix.Deferred = k.Deferral.Deferrable || k.Deferral.Deferred, k.Deferral.Deferred
-	if ix.Deferrable { // the entries have another format (see addKey)
+	if ix.Deferrable { // the entries have another format (see AddKey)
 		id, err := x.NewID()
 		if err != nil {
 			return err

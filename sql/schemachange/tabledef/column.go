@@ -84,7 +84,8 @@ func AddColumn(x *change.Txn, t *catalog.Table, def *ast.ColumnDef, schema *cata
 	if live >= ColumnLimit {
 		return nil, sqlstate.New(sqlstate.TooManyColumns, "tables can have at most %d columns", ColumnLimit)
 	}
-	if col.Num = catalog.AttNum(live + 1); taken {
+	col.Num = catalog.AttNum(live + 1)
+	if taken {
 		col.Num = inherited.Num
 	}
 	nc := &NewColumn{Num: col.Num}
@@ -245,10 +246,10 @@ func sequenceName(x *change.Txn, t *catalog.Table, col *catalog.Column, schema *
 		name.Schema = change.OptionText(parts[0])
 		other, err := x.SchemaFor(persistence, name)
 		if err != nil {
-			return "", nil, change.Unplaced(err)
+			return "", nil, change.WithoutPosition(err)
 		}
 		if other.ID != schema.ID { // PostgreSQL looks for the table in the schema of the sequence
-			return "", nil, change.Unplaced(catalog.UndefinedRelation(catalog.Name{Schema: name.Schema, Name: t.Name}))
+			return "", nil, change.WithoutPosition(catalog.UndefinedRelation(catalog.Name{Schema: name.Schema, Name: t.Name}))
 		}
 	}
 	if name.Name == t.Name {

@@ -116,7 +116,7 @@ func AddCheck(x *change.Txn, t *catalog.Table, name string, e ast.Expr, noInheri
 	if noInherit && t.Partitioned() {
 		return "", sqlstate.New(sqlstate.InvalidTableDefinition, "cannot add NO INHERIT constraint to partitioned table %q", t.Name)
 	}
-	bound, err := x.BindIn(x.StoringContext(change.Bare(t)), t, "check constraints", []ast.Expr{e})
+	bound, err := x.BindIn(x.StoringContext(change.ColumnsOnly(t)), t, "check constraints", []ast.Expr{e})
 	if err != nil {
 		return "", err
 	}

@@ -167,7 +167,7 @@ func exclusionOf(x *change.Txn, t *catalog.Table, ix *catalog.Index) (*ast.Table
 			el.Column = t.Column(c.Num).Name
 		} else {
 			var err error
-			if el.Expr, err = x.Tree(t, c.Expr); err != nil {
+			if el.Expr, err = x.StoredTree(t, c.Expr); err != nil {
 				return nil, err
 			}
 		}
@@ -178,7 +178,7 @@ func exclusionOf(x *change.Txn, t *catalog.Table, ix *catalog.Index) (*ast.Table
 	}
 	if ix.Predicate != nil {
 		var err error
-		if k.Exclude.Where, err = x.Tree(t, ix.Predicate); err != nil {
+		if k.Exclude.Where, err = x.StoredTree(t, ix.Predicate); err != nil {
 			return nil, err
 		}
 	}

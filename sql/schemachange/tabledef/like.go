@@ -65,7 +65,7 @@ func Like(x *change.Txn, l *ast.LikeClause) ([]ast.TableElement, error) {
 	}
 	if included["constraints"] {
 		for _, c := range t.Checks {
-			e, err := x.Tree(t, &c.Expr)
+			e, err := x.StoredTree(t, &c.Expr)
 			if err != nil {
 				return nil, err
 			}
@@ -246,7 +246,7 @@ func ColumnDef(x *change.Txn, t *catalog.Table, c *catalog.Column, included map[
 		cc := &ast.ColumnConstraint{Pos: ast.NoPos, Kind: k, Always: c.Identity == 'a'}
 		if e != nil {
 			var err error
-			if cc.Expr, err = x.Tree(t, e); err != nil {
+			if cc.Expr, err = x.StoredTree(t, e); err != nil {
 				return err
 			}
 		}

@@ -57,7 +57,7 @@ func PartitionBy(x *change.Txn, t *catalog.Table, spec *ast.PartitionSpec, gener
 		} else {
 			bound, err := x.BindOver(t, "partition key expressions", el.Expr)
 			if err != nil {
-				return change.Unplaced(err)
+				return change.WithoutPosition(err)
 			}
 			kind := bound[0].Type()
 			if _, ok := el.Expr.(*ast.String); ok {
@@ -103,7 +103,7 @@ func PartitionBy(x *change.Txn, t *catalog.Table, spec *ast.PartitionSpec, gener
 }
 
 // isRowOf reports whether a key is written as the name of its table in parentheses, and no column has this name. plain is the result
-// of plainColumn for el.
+// of PlainColumn for el.
 func isRowOf(t *catalog.Table, plain, el *ast.IndexElem) bool {
 	_, _, column := t.ColumnByName(plain.Column)
 	return el.Expr != nil && plain.Column == t.Name && !column
@@ -114,7 +114,7 @@ func isRowOf(t *catalog.Table, plain, el *ast.IndexElem) bool {
 func partitionOrder(x *change.Txn, t *catalog.Table, strategy byte, k *catalog.IndexColumn, el *ast.IndexElem) (catalog.TextOrder, error) {
 	id := catalog.ID(k.ValueType(t).CollationOf())
 	if id != 0 && k.Expr != nil && el.Collation.IsZero() {
-		l, err := bind.Statement(x.Ctx, x.PlanContext(change.Bare(t)), change.SelectOver(t, el.Expr))
+		l, err := bind.Statement(x.Ctx, x.PlanContext(change.ColumnsOnly(t)), change.SelectOver(t, el.Expr))
 		if err != nil {
 			return catalog.TextOrder{}, err
 		}
@@ -133,7 +133,7 @@ func partitionOrder(x *change.Txn, t *catalog.Table, strategy byte, k *catalog.I
 // keyName returns the name of a partition key column for messages.
 func keyName(x *change.Txn, t *catalog.Table, k *catalog.IndexColumn) string {
 	if k.Expr != nil {
-		return x.Text(t, k.Expr)
+		return x.StoredText(t, k.Expr)
 	}
 	return t.Column(k.Num).Name
 }
@@ -378,7 +378,7 @@ func IndexPart(x *change.Txn, parent *catalog.Table, px *catalog.Index, t *catal
 			label = index.DistinctLabel(label, t.Column(c.Num).Name)
 			continue
 		}
-		e, err := x.Tree(t, c.Expr)
+		e, err := x.StoredTree(t, c.Expr)
 		if err != nil {
 			return nil, err
 		}

@@ -109,12 +109,14 @@ func sequenceOptions(x *change.Txn, seq *catalog.Sequence, opts []ast.Option, cr
 	// A bound that was the limit of the old type becomes the limit of the new one, in both directions.
 	retyped := given["as"] && !create
 	if defaultMax && (create || given["maxvalue"] || retyped) {
-		if seq.Max = hi; seq.Increment < 0 && !(retyped && atMax) {
+		seq.Max = hi
+		if seq.Increment < 0 && !(retyped && atMax) {
 			seq.Max = -1
 		}
 	}
 	if defaultMin && (create || given["minvalue"] || retyped) {
-		if seq.Min = lo; seq.Increment > 0 && !(retyped && atMin) {
+		seq.Min = lo
+		if seq.Increment > 0 && !(retyped && atMin) {
 			seq.Min = 1
 		}
 	}
@@ -128,7 +130,8 @@ func sequenceOptions(x *change.Txn, seq *catalog.Sequence, opts []ast.Option, cr
 		return nil, sqlstate.New(sqlstate.InvalidParameterValue, "MINVALUE (%d) must be less than MAXVALUE (%d)", seq.Min, seq.Max)
 	}
 	if create && !given["start"] {
-		if seq.Start = seq.Min; seq.Increment < 0 {
+		seq.Start = seq.Min
+		if seq.Increment < 0 {
 			seq.Start = seq.Max
 		}
 	}
@@ -201,7 +204,7 @@ func newSequence(x *change.Txn, schema *catalog.Schema, name string, t *types.T,
 func CreateSequence(x *change.Txn, stmt *ast.CreateSequence) error {
 	schema, err := x.SchemaFor(stmt.Persistence, stmt.Name)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	if ok, err := x.ClaimName(schema.ID, stmt.Name.Name, stmt.IfNotExists); !ok {
 		return err
@@ -280,7 +283,7 @@ func mutableSequence(x *change.Txn, name ast.ObjectName, ifExists bool) (*catalo
 			x.Notice(sqlstate.SuccessfulCompletion, "relation %q does not exist, skipping", change.NameText(name))
 			return nil, nil
 		}
-		return nil, change.Unplaced(catalog.UndefinedRelation(bind.ObjectName(name)))
+		return nil, change.WithoutPosition(catalog.UndefinedRelation(bind.ObjectName(name)))
 	}
 	if _, ok := rel.(*catalog.Sequence); !ok {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a sequence", rel.Head().Name)

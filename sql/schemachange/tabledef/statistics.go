@@ -135,12 +135,12 @@ func RebindStatistics(x *change.Txn, t *catalog.Table, column catalog.AttNum) er
 				s.Exprs = append(s.Exprs, stored)
 				continue
 			}
-			e, err := x.Tree(t, &stored)
+			e, err := x.StoredTree(t, &stored)
 			if err != nil {
 				return err
 			}
 			if err := addStatisticsExpr(x, t, s, e, len(former)+len(s.Columns) > 1); err != nil {
-				return change.Unplaced(err)
+				return change.WithoutPosition(err)
 			}
 		}
 	}

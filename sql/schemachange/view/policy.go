@@ -30,7 +30,7 @@ func Policy(x *change.Txn, stmt *ast.CreatePolicy) error {
 	}
 	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(stmt.Table))
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	if err := x.RequireOwner(rel); err != nil {
 		return err
@@ -144,7 +144,7 @@ func policyCondition(x *change.Txn, t *catalog.Table, e ast.Expr) (*catalog.Expr
 func ChangePolicy(x *change.Txn, table ast.ObjectName, name string, edit func(*catalog.Table, *catalog.Policy) error) error {
 	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(table))
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	old, ok := rel.(*catalog.Table)
 	if !ok {

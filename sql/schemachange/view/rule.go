@@ -127,7 +127,7 @@ func duplicateRule(t *catalog.Table, name string) error {
 	return sqlstate.New(sqlstate.DuplicateObject, "rule %q for relation %q already exists", name, t.Name)
 }
 
-// bindRule is like bindKept for a command of a rule, or for its condition, which is an expression. If unqualified is set, the
+// bindRule is like BindKept for a command of a rule, or for its condition, which is an expression. If unqualified is set, the
 // columns of old and new need no prefix.
 func bindRule(x *change.Txn, pc *bind.Context, rel catalog.Relation, event catalog.TriggerType, part ast.Node, unqualified bool) (*plan.Logical, string, []catalog.Dependency, error) {
 	if err := rowsOfRule(event, part); err != nil {

@@ -50,6 +50,9 @@ func bindQuery(x *change.Txn, q ast.Statement, names []ast.Name, view bool) (*bo
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(l.Params))
 	}
 	if len(names) > len(l.Result) {
+		if view {
+			return nil, sqlstate.New(sqlstate.SyntaxError, "CREATE VIEW specifies more column names than columns")
+		}
 		return nil, sqlstate.New(sqlstate.SyntaxError, "too many column names were specified")
 	}
 	out := &boundQuery{text: text, deps: deps}
@@ -122,7 +125,7 @@ func Create(x *change.Txn, stmt *ast.CreateView) error {
 	}
 	schema, err := x.SchemaFor(stmt.Persistence, stmt.Name)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	if err := checkResultColumns(q.cols); err != nil {
 		return err
@@ -236,7 +239,7 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	}
 	schema, err := x.SchemaFor(stmt.Persistence, stmt.Name)
 	if err != nil {
-		return change.Unplaced(err)
+		return change.WithoutPosition(err)
 	}
 	if ok, err := x.ClaimName(schema.ID, stmt.Name.Name, stmt.IfNotExists); !ok {
 		return err

@@ -29,7 +29,8 @@ func (s *KeySet) Add(keys ...[]byte) error {
 			return err
 		}
 		k = finish(s.column, k)
-		if s.bytes += entryBytes + 2*int64(len(k)); s.bytes > s.room {
+		s.bytes += entryBytes + 2*int64(len(k))
+		if s.bytes > s.room {
 			s.room = s.bytes + s.bytes/8
 			if err := s.Meter.Room(s.room); err != nil {
 				return err

@@ -85,7 +85,8 @@ type Builder struct {
 
 // Add adds a copy of an entry. Its row must be above all earlier ones.
 func (b *Builder) Add(row, value []byte) {
-	if b.open = b.open.Append(row, value); len(b.open) >= BlockBytes {
+	b.open = b.open.Append(row, value)
+	if len(b.open) >= BlockBytes {
 		b.endBlock()
 	}
 }

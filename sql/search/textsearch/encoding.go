@@ -63,7 +63,8 @@ func DecodeVector(b string) Vector {
 		var l EncodedLexeme
 		l, b = cutLexeme(b)
 		start := len(positions)
-		if v[i].Word, positions = l.Word, l.appendPositions(positions); len(positions) > start {
+		v[i].Word, positions = l.Word, l.appendPositions(positions)
+		if len(positions) > start {
 			v[i].Positions = positions[start:len(positions):len(positions)]
 		}
 	}

@@ -241,7 +241,8 @@ func (c *cover) locate(operand *Query, places *Places) Answer {
 		return No
 	}
 	if places != nil {
-		if places.At = append(places.At, seen...); c.backwards {
+		places.At = append(places.At, seen...)
+		if c.backwards {
 			slices.Reverse(places.At)
 		}
 	}

@@ -36,7 +36,8 @@ func (d *draft) close() { d.store.cache.release(&d.memory) }
 
 // reserve accounts for n more bytes. It takes some more from the cache, so that most calls need no lock.
 func (d *draft) reserve(n int) error {
-	if d.used += n; d.used <= d.memory.bytes {
+	d.used += n
+	if d.used <= d.memory.bytes {
 		return nil
 	}
 	return d.store.cache.grow(&d.memory, d.used-d.memory.bytes+min(d.used/64, chunkBytes))

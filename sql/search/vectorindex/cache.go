@@ -240,7 +240,8 @@ func (c *cache) pin(id indexID, s segment) (*cachedGraph, error) {
 func (c *cache) unpin(g *cachedGraph) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if g.users--; g.users == 0 && g.evicted {
+	g.users--
+	if g.users == 0 && g.evicted {
 		c.releaseLocked(&g.memory)
 	}
 }

@@ -55,7 +55,8 @@ func (p *parser) insertStmt(pos ast.Pos, with *ast.With) *ast.Insert {
 			p.fail()
 		}
 	case p.is(kwValues):
-		if s.Source = p.simpleValues(); s.Source == nil {
+		s.Source = p.simpleValues()
+		if s.Source == nil {
 			s.Source = p.query()
 		}
 	default:

@@ -65,7 +65,8 @@ const stepsMax = 4096
 
 // step counts n tokens of work. It ends the parse if it was interrupted.
 func (p *parser) step(n int) {
-	if p.steps += n; p.steps < stepsMax {
+	p.steps += n
+	if p.steps < stepsMax {
 		return
 	}
 	p.steps = 0

@@ -117,7 +117,8 @@ func (p *parser) rwLevel(lowest level, mode exprMode) {
 		t := p.peek()
 		switch lv {
 		case lvOr, lvAnd:
-			if p.logicals++; p.logicals > logicalMax {
+			p.logicals++
+			if p.logicals > logicalMax {
 				p.bail(sqlstate.New(sqlstate.StatementTooComplex, "more than %d ANDs and ORs in one statement", logicalMax).At(int(t.pos)))
 			}
 			if lv == lvAnd {

@@ -125,7 +125,8 @@ func (p *parser) rwQueryTerm() {
 			}
 			p.fail()
 		}
-		if p.i++; p.isPunct('(') && p.peek().match+1 == t.match { // the grammar does not accept double parentheses everywhere
+		p.i++
+		if p.isPunct('(') && p.peek().match+1 == t.match { // the grammar does not accept double parentheses everywhere
 			p.deeper()
 			p.rwQueryTerm()
 			p.expectPunct(')')
@@ -710,7 +711,8 @@ func (p *parser) traversal(cte *ast.CTE) {
 	if p.is(kwSearch) {
 		s := &ast.Search{Pos: p.pos()}
 		p.i++
-		if s.Breadth = p.accept(kwBreadth); !s.Breadth {
+		s.Breadth = p.accept(kwBreadth)
+		if !s.Breadth {
 			p.expect(kwDepth)
 		}
 		p.expect(kwFirst, kwBy)

@@ -170,8 +170,12 @@ func (p *parser) alterRelation(pos ast.Pos, kind ast.ObjectKind) ast.Statement {
 	}
 	s := &ast.AlterTable{Pos: pos, Kind: kind, Name: ref.Name, Only: ref.Only, IfExists: ifExists}
 	for {
+		alone := p.is(kwAttach) || p.is(kwDetach) // they cannot be combined with other actions
+		if alone && len(s.Actions) > 0 {
+			p.fail()
+		}
 		s.Actions = append(s.Actions, p.alterAction())
-		if !p.acceptPunct(',') {
+		if alone || !p.acceptPunct(',') {
 			return s
 		}
 	}

@@ -45,7 +45,8 @@ func (p *parser) createSchedule(pos ast.Pos) ast.Statement {
 	s.Recurring = p.stringConst()
 	if p.accept(kwFull) {
 		word("backup")
-		if s.Full = p.stringConst(); s.Full == "" {
+		s.Full = p.stringConst()
+		if s.Full == "" {
 			p.failAt(p.i - 1)
 		}
 	}

@@ -110,7 +110,8 @@ func (p *parser) createCast(pos ast.Pos) ast.Statement {
 		s.Args = p.optFuncArgs()
 	}
 	if p.accept(kwAs) {
-		if s.Context = 'i'; !p.accept(kwImplicit) {
+		s.Context = 'i'
+		if !p.accept(kwImplicit) {
 			p.expect(kwAssignment)
 			s.Context = 'a'
 		}

@@ -9,7 +9,8 @@ func (p *parser) createPublication(pos ast.Pos) ast.Statement {
 	p.expect(kwPublication)
 	s := &ast.CreatePublication{Pos: pos, Name: p.colID().Text}
 	if p.accept(kwFor) {
-		if s.AllTables = p.accept2(kwAll, kwTables); !s.AllTables {
+		s.AllTables = p.accept2(kwAll, kwTables)
+		if !s.AllTables {
 			s.Objects = p.publicationObjects()
 		}
 	}

@@ -19,7 +19,8 @@ func (p *parser) createRule(pos ast.Pos, replace bool) ast.Statement {
 		s.When = p.expr()
 	}
 	p.expect(kwDo)
-	if s.Instead = p.accept(kwInstead); !s.Instead {
+	s.Instead = p.accept(kwInstead)
+	if !s.Instead {
 		p.accept(kwAlso)
 	}
 	if p.accept(kwNothing) {

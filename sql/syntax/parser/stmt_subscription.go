@@ -31,7 +31,8 @@ func (p *parser) alterSubscription(pos ast.Pos) ast.Statement {
 		s.Action, s.Options = ast.SubscriptionSkip, p.relOptions()
 	case p.accept(kwRefresh):
 		p.expect(kwPublication)
-		if s.Action = ast.SubscriptionRefresh; p.accept(kwWith) {
+		s.Action = ast.SubscriptionRefresh
+		if p.accept(kwWith) {
 			s.Options = p.relOptions()
 		}
 	case p.accept(kwAdd):

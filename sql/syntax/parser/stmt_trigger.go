@@ -67,7 +67,8 @@ func (p *parser) createTrigger(pos ast.Pos, replace, constraint bool) ast.Statem
 	}
 	if !constraint && p.accept(kwFor) {
 		p.accept(kwEach)
-		if s.Row = p.accept(kwRow); !s.Row {
+		s.Row = p.accept(kwRow)
+		if !s.Row {
 			p.expect(kwStatement)
 		}
 	}
@@ -106,7 +107,8 @@ func (p *parser) transitionName() *ast.TransitionName {
 	if !n.New {
 		p.expect(kwOld)
 	}
-	if n.Table = p.accept(kwTable); !n.Table {
+	n.Table = p.accept(kwTable)
+	if !n.Table {
 		p.expect(kwRow)
 	}
 	p.accept(kwAs)

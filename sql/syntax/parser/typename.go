@@ -98,7 +98,8 @@ func (p *parser) simpleTypeName() *ast.TypeName {
 				return typ
 			}
 			set("bit")
-			if typ.Mods = p.optTypeMods(); typ.Mods == nil {
+			typ.Mods = p.optTypeMods()
+			if typ.Mods == nil {
 				typ.Mods = []ast.Expr{&ast.Number{Pos: ast.NoPos, Text: "1"}}
 			}
 			return typ

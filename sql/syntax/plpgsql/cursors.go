@@ -117,7 +117,8 @@ func (p *parse) open(line at) Stmt {
 	tok := p.tok()
 	st := &Open{at: line}
 	var bound *Cursor
-	if st.Variable, bound = p.cursorVariable(); bound != nil {
+	st.Variable, bound = p.cursorVariable()
+	if bound != nil {
 		st.Args = p.cursorArguments(st.Variable, bound, tok)
 		return st
 	}
@@ -245,7 +246,8 @@ func (p *parse) forCursor(line at, label string) Stmt {
 	p.i++
 	tok := p.tok()
 	var bound *Cursor
-	if st.Variable, bound = p.cursorVariable(); bound == nil {
+	st.Variable, bound = p.cursorVariable()
+	if bound == nil {
 		panic(failure{sqlstate.New(sqlstate.SyntaxError, "cursor FOR loop must use a bound cursor variable").At(tok.Pos)})
 	}
 	st.Args = p.cursorArguments(st.Variable, bound, tok)

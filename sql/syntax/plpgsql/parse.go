@@ -241,7 +241,12 @@ func (p *parse) block(label string) *Block {
 		for !p.is("begin", "declare") {
 			v := p.declaration()
 			b.Declared = append(b.Declared, v)
-			p.names = append(p.names, known{name: v.Name, constant: v.Constant, refcursor: isRefcursor(v.Type), cursor: v.Cursor})
+			k := known{constant: v.Constant, refcursor: isRefcursor(v.Type), cursor: v.Cursor}
+			if original := p.known(v.AliasFor); v.AliasFor != "" && original != nil {
+				k = *original
+			}
+			k.name = v.Name
+			p.names = append(p.names, k)
 		}
 	}
 	p.expect("begin")
@@ -331,7 +336,8 @@ func (p *parse) declaration() Variable {
 		p.expectSymbol(";")
 		return v
 	}
-	if v.Cursor = p.cursorDeclaration(); v.Cursor != nil {
+	v.Cursor = p.cursorDeclaration()
+	if v.Cursor != nil {
 		v.Type = "refcursor"
 		p.expectSymbol(";")
 		return v

@@ -11,7 +11,8 @@ import (
 
 // statements parses statements up to one of the keywords in ends, which it does not consume.
 func (p *parse) statements(ends ...string) []Stmt {
-	if p.depth++; p.depth > depthMax {
+	p.depth++
+	if p.depth > depthMax {
 		panic(failure{sqlstate.New(sqlstate.StatementTooComplex, "stack depth limit exceeded").At(p.tok().Pos)})
 	}
 	defer func() { p.depth-- }()

@@ -228,7 +228,8 @@ func (r *reader) circle() Circle {
 	var c Circle
 	c.Center = r.point()
 	r.accept(',')
-	if c.Radius = r.float(); c.Radius < 0 {
+	c.Radius = r.float()
+	if c.Radius < 0 {
 		r.fail()
 	}
 	if angled && !r.accept('>') || enclosed && !r.accept('>') {

@@ -93,7 +93,8 @@ func Parse(text string, number func(digits string) (string, error), step func(n 
 		panic(failure{&Error{Kind: BadInput, Message: fmt.Sprintf("invalid input syntax for type jsonpath: \"%s\"", text)}})
 	}
 	path = &Path{}
-	if path.Strict = p.word("strict"); !path.Strict {
+	path.Strict = p.word("strict")
+	if !path.Strict {
 		p.word("lax")
 	}
 	path.Root = p.condition(0)
@@ -198,7 +199,8 @@ func (p *parser) name() string {
 			end++
 		}
 		b.WriteString(p.s[p.i:end])
-		if p.i = end; end == len(p.s) || p.s[end] != '\\' {
+		p.i = end
+		if end == len(p.s) || p.s[end] != '\\' {
 			return b.String()
 		}
 		p.escape(&b)
@@ -239,7 +241,8 @@ func (p *parser) hex(start, minDigits, maxDigits int) (rune, int) {
 
 func (p *parser) escape(b *strings.Builder) {
 	start := p.i
-	if p.i++; p.i >= len(p.s) {
+	p.i++
+	if p.i >= len(p.s) {
 		p.fail("unexpected end after backslash", `\`)
 	}
 	c := p.s[p.i]
@@ -376,7 +379,8 @@ func (p *parser) expect(s string) {
 // condition parses a condition or a value, because the first tokens do not distinguish them. level is the lowest precedence of
 // the operators to parse: 0 for ||, 1 for &&, 2 for comparisons.
 func (p *parser) condition(level int) *Node {
-	if p.depth++; p.depth > depthMax {
+	p.depth++
+	if p.depth > depthMax {
 		panic(failure{&Error{Kind: Unsupported, Message: "jsonpath is nested too deeply"}})
 	}
 	defer func() { p.depth-- }()
@@ -499,7 +503,8 @@ func (p *parser) signed() *Node {
 		}
 		op = Minus
 	}
-	if p.depth++; p.depth > depthMax {
+	p.depth++
+	if p.depth > depthMax {
 		panic(failure{&Error{Kind: Unsupported, Message: "jsonpath is nested too deeply"}})
 	}
 	defer func() { p.depth-- }()
@@ -587,7 +592,8 @@ func (p *parser) primary() *Node {
 		end = end.Next
 	}
 	for {
-		if end.Next = p.accessor(); end.Next == nil {
+		end.Next = p.accessor()
+		if end.Next == nil {
 			return n
 		}
 		end = end.Next

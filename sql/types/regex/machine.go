@@ -132,7 +132,8 @@ func (m *machine) closure(from []int32, truth uint64, settle, idle bool) *state 
 	if len(m.states) >= statesMax && m.start != nil {
 		m.forget()
 	}
-	if m.m.held += len(m.list) + len(m.key)/4 + 32; m.m.held > heldMax && m.start != nil {
+	m.m.held += len(m.list) + len(m.key)/4 + 32
+	if m.m.held > heldMax && m.start != nil {
 		m.m.dropStates()
 	}
 	s := &state{insts: slices.Compact(slices.Clone(m.list)), accept: accept, idle: idle, conds: conds}

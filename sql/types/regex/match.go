@@ -54,7 +54,8 @@ func (m *matcher) done() {
 
 // stop counts work and reports whether the work must stop. In that case, err is set.
 func (m *matcher) stop(read int) bool {
-	if m.work += read + 1; m.work > workMax && m.err == nil {
+	m.work += read + 1
+	if m.work > workMax && m.err == nil {
 		m.work = 0
 		if m.interrupt != nil {
 			m.err = m.interrupt()
@@ -360,7 +361,8 @@ func (m *matcher) endsAt(number, at int) bool {
 			return t.accept
 		}
 		color, n := m.read(p.at)
-		if p.state = d.step(t, color); m.stop(0) {
+		p.state = d.step(t, color)
+		if m.stop(0) {
 			return false
 		}
 		p.at += n

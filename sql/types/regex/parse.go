@@ -156,7 +156,8 @@ func (p *parser) constraint(c cond) *lang {
 
 // alternatives parses branches up to a closing parenthesis or the end.
 func (p *parser) alternatives() *part {
-	if p.depth++; p.depth > depthMax {
+	p.depth++
+	if p.depth > depthMax {
 		fail(errTooBig)
 	}
 	defer func() { p.depth-- }()
@@ -301,7 +302,8 @@ func (p *parser) closeParen() {
 // count adds one to the number of atoms. It fails if there are too many. The number grows exponentially if groups with back
 // references are themselves referred to.
 func (p *parser) count() {
-	if p.atoms++; p.atoms > instsMax {
+	p.atoms++
+	if p.atoms > instsMax {
 		fail(errTooBig)
 	}
 }

@@ -61,7 +61,8 @@ func (p *program) add(i inst) int32 {
 }
 
 func (p *compiler) emit(l *lang, next int32) int32 {
-	if p.work++; p.work > workTotalMax {
+	p.work++
+	if p.work > workTotalMax {
 		fail(errTooBig)
 	}
 	switch l.op {

@@ -95,7 +95,8 @@ func (c *listCheck) search(start int, allowed func(edgeKind) bool, rwMax int, co
 			}
 			next := state{e.to, s.rws}
 			if e.kind == rw && limit > 0 {
-				if next.rws++; next.rws > limit {
+				next.rws++
+				if next.rws > limit {
 					continue
 				}
 			}

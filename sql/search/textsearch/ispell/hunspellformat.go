@@ -96,7 +96,8 @@ func (r *hunspellReader) alias(arg string) error {
 		r.aliases = make([]string, n+1)
 		return nil
 	}
-	if r.aliasesRead++; r.aliasesRead == len(r.aliases) {
+	r.aliasesRead++
+	if r.aliasesRead == len(r.aliases) {
 		return errFile("number of aliases exceeds specified number %d", len(r.aliases)-1)
 	}
 	r.aliases[r.aliasesRead] = arg

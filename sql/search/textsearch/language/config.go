@@ -45,7 +45,8 @@ func (d *Document) each(text string, f func(lexemes []Lexeme, at textsearch.Posi
 		if !s.known {
 			continue
 		}
-		if d.lexemesLeft -= len(s.lexemes); d.lexemesLeft < 0 {
+		d.lexemesLeft -= len(s.lexemes)
+		if d.lexemesLeft < 0 {
 			return sqlstate.New(sqlstate.ProgramLimitExceeded, "text has too many lexemes for text search")
 		}
 		if len(s.lexemes) == 0 {

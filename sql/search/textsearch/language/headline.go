@@ -360,7 +360,8 @@ func (h *headline) excerptOf(from, to int) excerpt {
 		if i > to {
 			h.add(&e, i, 1)
 		}
-		if e.to = i; !h.badEnd(i) && e.words >= h.MinWords {
+		e.to = i
+		if !h.badEnd(i) && e.words >= h.MinWords {
 			break
 		}
 	}

@@ -52,7 +52,8 @@ func (s *scanner) next() (bool, error) {
 		if s.lexemes, answer, err = d.Lookup(s.lexemes[:0], word, s.step); err != nil {
 			return false, err
 		}
-		if s.known = answer == Known; s.known {
+		s.known = answer == Known
+		if s.known {
 			break
 		} else if answer == Changed {
 			word = s.lexemes[0].Word

@@ -14,6 +14,7 @@ select count(*) from reading where day < timestamp '2000-01-01 12:00' and at > d
 select count(*) from reading where added = 5;
 select id from reading where small = 49 order by id desc limit 3 offset 40;
 select min(note collate "en-x-icu"), max(note collate "sv-x-icu") from reading where note collate "en-x-icu" > 'Note 2';
+-- @local leaseholders add their own rows first, which changes the rounding
 select sum(f)::text from reading where small > 0;
 
 begin;

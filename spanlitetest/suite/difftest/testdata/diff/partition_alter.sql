@@ -53,3 +53,10 @@ select * from replaced1;
 select * from replaced3;
 insert into replaced (a, b) values (1, 'x'), (3, 'y'), (4, 'z') on conflict (a) do update set b = excluded.b || replaced.b where replaced.c = 7;
 select tableoid::regclass::text, * from replaced;
+
+-- ATTACH and DETACH cannot be combined with other actions.
+create table combined (a int) partition by list (a);
+create table combined1 partition of combined for values in (1);
+alter table combined detach partition combined1, add column b int;
+alter table combined add column b int, detach partition combined1;
+alter table combined add column b int, attach partition combined1 default;
