@@ -21,6 +21,11 @@
 //	testdata/tpch         the queries of TPC-H; SQL creates the data on both servers
 //	random.go             random queries for a fixed schema, from a seed; random_forms.go has the less common forms
 //
+// # Recordings
+//
+// Each file testdata/diff/*.out has PostgreSQL's answers to the statements of the file beside it. TestRecorded compares Spanlite with
+// them, and needs no PostgreSQL. TestRecordings checks them against PostgreSQL, and writes them with -rewrite.
+//
 // # Indirect queries
 //
 // Bugs often involve several features. So TestFiles runs each query again in another way (ways_test.go): prepared, through a
