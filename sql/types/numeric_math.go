@@ -58,9 +58,27 @@ func (v Numeric) SqrtTo(scale int) (Numeric, error) {
 	} else {
 		c.Quo(c, mathPow10(-shift))
 	}
-	c.Sqrt(c)
+	c = intSqrt(c)
 	c.Quo(c.Add(c, big.NewInt(5)), big.NewInt(10))
 	return numericFromBig(new(apd.BigInt).SetMathBigInt(c), int32(scale)).CheckRange()
+}
+
+// intSqrt returns the floor of the square root of n. big.Int.Sqrt needs many divisions of full length, which cannot be cancelled.
+// This function begins Newton's iteration with the root of the upper half of n, so it needs only two or three.
+func intSqrt(n *big.Int) *big.Int {
+	if n.BitLen() < 1024 {
+		return new(big.Int).Sqrt(n)
+	}
+	k := uint(n.BitLen() / 4)
+	root := intSqrt(new(big.Int).Rsh(n, 2*k))
+	root.Lsh(root.Add(root, big.NewInt(1)), k) // above the result, so the iteration descends to it
+	for {
+		next := new(big.Int).Quo(n, root)
+		if next.Rsh(next.Add(next, root), 1).Cmp(root) >= 0 {
+			return root
+		}
+		root = next
+	}
 }
 
 // numericMaxExponent limits the absolute value of x when Exp and Power compute e^x, as in PostgreSQL.
@@ -162,10 +180,18 @@ func (v Numeric) Log(w Numeric, m *Meter) (Numeric, error) {
 	case w.IsInf():
 		return NumericInf, nil
 	}
-	weight := w.lnWeight() - v.lnWeight()
+	vWeight := v.lnWeight()
+	if err := m.Step(v.bigCoef().BitLen()); err != nil {
+		return Numeric{}, err
+	}
+	wWeight := w.lnWeight()
+	if err := m.Step(w.bigCoef().BitLen()); err != nil {
+		return Numeric{}, err
+	}
+	weight := wWeight - vWeight
 	scale := min(max(numericMinSigDigits-weight, int(v.scale), int(w.scale), 0), numericMaxPrecision)
 	// A divisor below 1 increases the error of the quotient.
-	digits := scale + guardDigits + 2*max(-v.lnWeight(), 0) + max(w.lnWeight(), 0)
+	digits := scale + guardDigits + 2*max(-vWeight, 0) + max(wWeight, 0)
 	a, err := w.ln(digits, m)
 	if err != nil {
 		return Numeric{}, err

@@ -60,7 +60,8 @@ func StableHash(t *T, d Datum, seed uint64) uint64 {
 		}
 		return hashRaw(append([]byte{family, byte(prefix)}, addr.AsSlice()...), seed)
 	case FamJSONB:
-		return hashJSON(d.JSON(), seed)
+		h, _ := HashJSON(d.JSON(), seed, nil) // only a meter causes errors
+		return h
 	case FamRecord:
 		h, r := uint64(0), d.Record()
 		for i, f := range r.Fields {
@@ -202,14 +203,20 @@ func hashRange(subtype *T, r *Range, seed uint64) uint64 {
 	return rotateHalves(hashWord(flags, seed)^lower) ^ upper
 }
 
-// hashJSON combines the hashes of all keys and scalars, and the marks of arrays and objects.
-func hashJSON(v JSONValue, seed uint64) uint64 {
+// HashJSON is StableHash for jsonb, and can be cancelled through m. It combines the hashes of all keys and scalars, and the marks of
+// arrays and objects.
+func HashJSON(v JSONValue, seed uint64, m *Meter) (h uint64, err error) {
 	const object, array = 0x20000000, 0x40000000
-	h := uint64(0)
 	scalar := func(x uint64) { h = rotateHalves(h) ^ x }
 	var number []byte
 	var add func(v JSONValue)
 	add = func(v JSONValue) {
+		if err == nil {
+			err = m.Step(1)
+		}
+		if err != nil {
+			return
+		}
 		switch v.Kind() {
 		case JSONNull:
 			scalar(seed + 1)
@@ -244,8 +251,8 @@ func hashJSON(v JSONValue, seed uint64) uint64 {
 	if v.IsScalar() {
 		h ^= array<<32 | array // PostgreSQL stores a scalar as an array of one element
 	} else if v.Len() == 0 {
-		return seed
+		return seed, nil
 	}
 	add(v)
-	return h
+	return h, err
 }

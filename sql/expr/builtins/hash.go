@@ -42,20 +42,30 @@ func hashFunctions() []*expr.Function {
 		{"jsonb_hash", "jsonb_hash_extended", jsonb},
 	} {
 		out = append(out,
-			fnC(h.name, int4, args(h.t), func(_ *ctx, c *expr.Call, a []datum) (datum, error) {
+			fnC(h.name, int4, args(h.t), func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 				t := c.Args[0].Type()
 				if err := types.CheckStableHash(t, a[0], "a hash"); err != nil {
 					return null, err
 				}
-				return types.NewInt(int64(int32(types.StableHash(t, a[0], 0)))), nil
+				hash, err := stableHash(ec, t, a[0], 0)
+				return types.NewInt(int64(int32(hash))), err
 			}),
-			fnC(h.extended, int8, args(h.t, int8), func(_ *ctx, c *expr.Call, a []datum) (datum, error) {
+			fnC(h.extended, int8, args(h.t, int8), func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 				t := c.Args[0].Type()
 				if err := types.CheckStableHash(t, a[0], "an extended hash"); err != nil {
 					return null, err
 				}
-				return types.NewInt(int64(types.StableHash(t, a[0], uint64(a[1].Int())))), nil
+				hash, err := stableHash(ec, t, a[0], uint64(a[1].Int()))
+				return types.NewInt(int64(hash)), err
 			}))
 	}
 	return out
+}
+
+// stableHash is types.StableHash. It can be cancelled for jsonb, whose elements each need a conversion.
+func stableHash(ec *ctx, t *types.T, d datum, seed uint64) (uint64, error) {
+	if t.Family == types.FamJSONB {
+		return types.HashJSON(d.JSON(), seed, ec.Settings.Meter)
+	}
+	return types.StableHash(t, d, seed), nil
 }
