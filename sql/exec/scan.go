@@ -73,10 +73,8 @@ func (b *pageBuffer) empty() *kv.Rows {
 
 // release returns the buffer to the pool.
 func (b *pageBuffer) release() {
-	if b.rows != nil {
-		pages.Put(b.empty())
-		b.rows = nil
-	}
+	recycle(b.rows)
+	b.rows = nil
 }
 
 // scanOp decodes the pages of its source into columns, at most one batch at a time. Conditions are evaluated before the columns
