@@ -1,10 +1,12 @@
 package difftest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -66,22 +68,13 @@ func runAll(m *testing.M) int {
 		shared = s
 		return m.Run()
 	}
-	srv, err := spanlite.Start(ctx, spanlite.Options{NoSocket: true, MemoryBytes: 1 << 30, DictionaryDir: DictionaryDir(), Logger: slog.New(panics)})
+	srv, config, err := startSpanlite(ctx, panics)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "start spanlite:", err)
 		return 1
 	}
 	defer srv.Close()
-	s.spanlite = func(database string) *pgconn.Config {
-		if database == "" {
-			database = "defaultdb"
-		}
-		return &srv.Config(database).Config
-	}
-	if err := enablePrepared(ctx, s.spanlite("")); err != nil {
-		fmt.Fprintln(os.Stderr, "configure spanlite:", err)
-		return 1
-	}
+	s.spanlite = config
 	shared = s
 	code := m.Run()
 	if n := panics.count.Load(); n > 0 {
@@ -89,6 +82,19 @@ func runAll(m *testing.M) int {
 		return 1
 	}
 	return code
+}
+
+// startSpanlite starts a node in this process. config returns how to connect to one of its databases.
+func startSpanlite(ctx context.Context, panics *panicLog) (srv io.Closer, config func(database string) *pgconn.Config, err error) {
+	node, err := spanlite.Start(ctx, spanlite.Options{NoSocket: true, MemoryBytes: 1 << 30, DictionaryDir: DictionaryDir(), Logger: slog.New(panics)})
+	if err != nil {
+		return nil, nil, err
+	}
+	config = func(database string) *pgconn.Config { return &node.Config(cmp.Or(database, "defaultdb")).Config }
+	if err := enablePrepared(ctx, config("")); err != nil {
+		return nil, nil, errors.Join(err, node.Close())
+	}
+	return node, config, nil
 }
 
 // enablePrepared gives a cluster the limit on prepared transactions that startOracle gives PostgreSQL.

@@ -23,12 +23,28 @@ import (
 var rewrite = flag.Bool("rewrite", false, "make TestRecordings write PostgreSQL's answers to testdata/diff/*.out")
 
 // TestRecorded compares Spanlite with the recorded answers of PostgreSQL. It needs no PostgreSQL.
-func TestRecorded(t *testing.T) { checkRecordings(t, shared.spanlite, false) }
+//
+// The files create roles, which outlive their databases. So this test and TestRecordings do not use the shared servers.
+func TestRecorded(t *testing.T) {
+	if *spanliteURL != "" {
+		checkRecordings(t, shared.spanlite, false)
+		return
+	}
+	srv, config, err := startSpanlite(t.Context(), shared.panics)
+	require.NoError(t, err)
+	defer srv.Close()
+	checkRecordings(t, config, false)
+}
 
 // TestRecordings checks that PostgreSQL gives the recorded answers.
 func TestRecordings(t *testing.T) {
-	needOracle(t)
-	checkRecordings(t, shared.postgres, *rewrite)
+	o, err := startOracle(t.Context())
+	if errors.Is(err, errNoOracle) {
+		t.Skip(err)
+	}
+	require.NoError(t, err)
+	defer func() { assert.NoError(t, o.stop()) }()
+	checkRecordings(t, urlConfig(o.url("postgres")), *rewrite)
 }
 
 func checkRecordings(t *testing.T, server func(string) *pgconn.Config, write bool) {
