@@ -100,6 +100,7 @@ func (c *conn) serve() {
 		return c.run()
 	})
 	if guard.Log(c.log, err, "a session, which is closed and rolled back") {
+		c.wr.abandon()
 		err = fatal(sqlstate.InternalError, "%s", sqlstate.From(err).Message)
 	}
 	c.fail(err)

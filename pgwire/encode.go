@@ -116,7 +116,7 @@ const rowBytesMax = 1<<30 - 1
 func (c *conn) endRow(m int) error {
 	w := &c.wr
 	if n := w.size(m); n > rowBytesMax {
-		w.abandon(m)
+		w.abandon()
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "out of memory").
 			WithDetail("A row of the result takes %d bytes, and a message cannot have more than %d.", n, rowBytesMax)
 	}
@@ -146,7 +146,7 @@ func (c *conn) batchRow(b *types.Batch, i int) error {
 			continue
 		}
 		if err := c.value(v.Get(i), col); err != nil {
-			w.abandon(m)
+			w.abandon()
 			return err
 		}
 	}
@@ -163,7 +163,7 @@ func (c *conn) Row(row types.Row) error {
 			continue
 		}
 		if err := c.value(d, col); err != nil {
-			w.abandon(m)
+			w.abandon()
 			return err
 		}
 	}

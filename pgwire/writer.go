@@ -25,6 +25,8 @@ type writer struct {
 	// required memory. They must be flushed before their owner can modify them.
 	longValues []longValue
 	longBytes  int
+	// open is the mark of the message that is being written, or 0.
+	open int
 	// flushes is the number of writes to the socket.
 	flushes uint64
 }
@@ -51,21 +53,25 @@ func (w *writer) raw(b []byte) {
 // size returns the number of bytes since mark. mark must be in the current message.
 func (w *writer) size(mark int) int { return len(w.out) - mark + w.longBytes }
 
-// abandon removes the message that was begun at mark.
-func (w *writer) abandon(mark int) {
-	w.out = w.out[:mark-1]
-	w.longValues, w.longBytes = nil, 0
+// abandon removes the message that is being written, if there is one.
+func (w *writer) abandon() {
+	if w.open > 0 {
+		w.out, w.open = w.out[:w.open-1], 0
+		w.longValues, w.longBytes = nil, 0
+	}
 }
 
 // begin starts a message. It returns the position of the length field, which must be passed to end.
 func (w *writer) begin(typ byte) int {
 	w.out = append(w.out, typ, 0, 0, 0, 0)
-	return len(w.out) - 4
+	w.open = len(w.out) - 4
+	return w.open
 }
 
 // end completes the message that was begun at mark.
 func (w *writer) end(mark int) {
 	binary.BigEndian.PutUint32(w.out[mark:], uint32(w.size(mark)))
+	w.open = 0
 }
 
 // message appends a message that is not performance-critical.

@@ -36,9 +36,9 @@ func TestWriterLongValues(t *testing.T) {
 	require.NoError(t, w.maybeFlush(), "a message with long values is written at once")
 	require.Empty(t, w.out)
 
-	m := w.begin('D')
+	w.begin('D')
 	w.raw(long)
-	w.abandon(m)
+	w.abandon()
 	message(short, short)
 	require.NoError(t, w.flush())
 	message(other)

@@ -258,34 +258,45 @@ func differ(a, b types.Datum) bool {
 	return a.IsNull() != b.IsNull() || !a.IsNull() && !types.Equal(a, b)
 }
 
-// order sorts the actions of keys that have changed at the same time, so that they can run one after the other. If one row takes
-// the key of another, the references to that key must leave first. They would otherwise follow both changes.
+// order sorts the actions of rows that have changed at the same time, so that they can run one after the other. rows has the actions
+// of each row, and together they are the end of q.actions. If one row takes the key of another, all actions of that other row must
+// run first. A referencing row would otherwise follow both changes, possibly through different foreign keys.
 //
 // No such order exists if rows exchange their keys. With ON UPDATE CASCADE that is a unique violation, as it always is in PostgreSQL.
-func (q *fkQueue) order(actions []fkAction) error {
-	if len(actions) < 2 {
-		return nil
-	}
-	leaving := make(map[string]int, len(actions))
-	for i := range actions {
-		if key := actions[i].referenced(actions[i].old); key != "" {
-			leaving[key] = i
-		}
-	}
-	sorted, seen := make([]fkAction, 0, len(actions)), make([]bool, len(actions))
-	for first := range actions {
-		start := len(sorted)
-		for i, ok := first, true; ok && !seen[i]; {
-			a := &actions[i]
-			seen[i], sorted = true, append(sorted, *a)
-			i, ok = leaving[a.referenced(a.updated)]
-			if ok && i == first && len(sorted) > start+1 {
-				return q.r.writer(a.w).duplicate(a.w.Table.IndexByOID(a.foreignKey().RefIndex), a.updated)
+func (q *fkQueue) order(rows [][]fkAction) error {
+	leaving := map[string]int{} // the row that gives up a key
+	for i, actions := range rows {
+		for j := range actions {
+			if key := actions[j].referenced(actions[j].old); key != "" {
+				leaving[key] = i
 			}
 		}
-		slices.Reverse(sorted[start:])
 	}
-	copy(actions, sorted)
+	if len(leaving) < 2 {
+		return nil
+	}
+	// This is a depth-first search. next is the action of a row on the path that is examined next.
+	var sorted []fkAction
+	next, done := make([]int, len(rows)), make([]bool, len(rows))
+	for first := range rows {
+		for path := []int{first}; !done[first]; {
+			i := path[len(path)-1]
+			if next[i] == len(rows[i]) {
+				sorted, done[i], path = append(sorted, rows[i]...), true, path[:len(path)-1]
+				continue
+			}
+			a := &rows[i][next[i]]
+			next[i]++
+			switch holder, ok := leaving[a.referenced(a.updated)]; {
+			case !ok || holder == i || done[holder]:
+			case next[holder] > 0: // it is on the path
+				return q.r.writer(a.w).duplicate(a.w.Table.IndexByOID(a.foreignKey().RefIndex), a.updated)
+			default:
+				path = append(path, holder)
+			}
+		}
+	}
+	copy(q.actions[len(q.actions)-len(sorted):], sorted)
 	return nil
 }
 

@@ -410,22 +410,23 @@ func (o *updateOp) move(rows []pendingUpdate) error {
 // condition of a trigger may call a function that uses the table.
 func (o *updateOp) announce(rows []pendingUpdate) error {
 	fk := &o.r.writes.fk
-	before := len(fk.actions)
+	var actions [][]fkAction // of each row
 	for _, p := range rows {
+		before := len(fk.actions)
+		var err error
 		if p.from.w != p.to.w {
-			if err := p.from.w.moved(p.to.w, p.old, p.row); err != nil {
-				return err
-			}
-			continue
+			err = p.from.w.moved(p.to.w, p.old, p.row)
+		} else if err = p.from.w.afterRow(catalog.TriggerUpdate, p.old, p.row); err == nil {
+			err = fk.updated(p.from.w, p.old, p.row)
 		}
-		if err := p.from.w.afterRow(catalog.TriggerUpdate, p.old, p.row); err != nil {
+		if err != nil {
 			return err
 		}
-		if err := fk.updated(p.from.w, p.old, p.row); err != nil {
-			return err
+		if len(fk.actions) > before {
+			actions = append(actions, fk.actions[before:])
 		}
 	}
-	return fk.order(fk.actions[before:])
+	return fk.order(actions)
 }
 
 // deleteOp deletes the rows of its input.

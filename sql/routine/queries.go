@@ -44,6 +44,7 @@ func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (Plan, []types.Datum,
 	for i := range x.vars {
 		v := x.vars[i].variable
 		values[i] = v.value
+		same = same && !v.outdated
 		if !same || slot.types[i] == v.t {
 			continue
 		}
@@ -56,7 +57,7 @@ func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (Plan, []types.Datum,
 		p, err := x.choose(q, slot.Plan, values, cursor)
 		return p, values, err
 	}
-	ts, values, err := x.presentVariables()
+	ts, values, err := x.presentVariables(q)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -80,8 +81,8 @@ func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (Plan, []types.Datum,
 }
 
 // arguments returns the variables for a static statement without a plan.
-func (x *interpreter) arguments() (Arguments, error) {
-	ts, values, err := x.presentVariables()
+func (x *interpreter) arguments(q *plpgsql.SQL) (Arguments, error) {
+	ts, values, err := x.presentVariables(q)
 	return Arguments{Types: ts, Values: values, Scope: x.scope()}, err
 }
 
@@ -194,7 +195,7 @@ type source struct {
 func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, error) {
 	if q.Static != nil {
 		if !bind.Handles(q.Static.AST) {
-			args, err := x.arguments()
+			args, err := x.arguments(q.Static)
 			if err != nil {
 				return nil, err
 			}
@@ -414,7 +415,7 @@ func (r *source) close() {
 func (x *interpreter) perform(q *plpgsql.Rows) (int64, error) {
 	if q.Static != nil {
 		if !bind.Handles(q.Static.AST) {
-			args, err := x.arguments()
+			args, err := x.arguments(q.Static)
 			if err != nil {
 				return 0, err
 			}

@@ -2,10 +2,13 @@ package routine
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/parser"
+	"github.com/spanlite/spanlite/sql/syntax/plpgsql"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -15,7 +18,7 @@ import (
 // the type may still be rolled back.
 
 // presentVariables returns the types and values of the variables for a statement. A record without a value has no fields.
-func (x *interpreter) presentVariables() (ts []*types.T, values []types.Datum, err error) {
+func (x *interpreter) presentVariables(q *plpgsql.SQL) (ts []*types.T, values []types.Datum, err error) {
 	ts, values = make([]*types.T, len(x.vars)), make([]types.Datum, len(x.vars))
 	for i, v := range x.vars {
 		ts[i], values[i] = v.t, v.value
@@ -24,8 +27,12 @@ func (x *interpreter) presentVariables() (ts []*types.T, values []types.Datum, e
 			ts[i] = types.NewRecord(nil)
 		case v.table == "":
 			ts[i] = x.presentType(v.t)
-			v.outdated = ts[i] != v.t
-			if values[i], err = x.reshape(v.value, v.t, ts[i]); err != nil {
+			v.outdated = ts[i] != v.t || hasUntypedRecords(v.t) && x.hasOutdatedFields(v.value)
+			if !v.outdated {
+				continue
+			}
+			// A value that does not fit the new type is an error only for statements that use it.
+			if values[i], err = x.reshape(v.value, v.t, ts[i]); err != nil && mayUse(q, v.name) {
 				return nil, nil, err
 			}
 		}
@@ -33,36 +40,72 @@ func (x *interpreter) presentVariables() (ts []*types.T, values []types.Datum, e
 	return ts, values, nil
 }
 
-// update gives an outdated variable the present form of its type.
-func (x *interpreter) update(v *variable) error {
+// mayUse reports whether a statement contains a name, or a parameter's number.
+func mayUse(q *plpgsql.SQL, name string) bool {
+	tokens, err := parser.Tokens(q.Text)
+	return err != nil || slices.ContainsFunc(tokens, func(t parser.Token) bool {
+		return t.Text == name || t.Kind == parser.TokenOther && strings.HasPrefix(t.Text, "$")
+	})
+}
+
+// hasUntypedRecords reports whether t contains the type record without fields. Only the values know the types of such fields.
+func hasUntypedRecords(t *types.T) bool {
+	if t.IsArray() {
+		t = t.Elem
+	}
+	return t.OID == types.OIDRecord && (len(t.Fields) == 0 || slices.ContainsFunc(t.Fields, func(f types.Field) bool { return hasUntypedRecords(f.Type) }))
+}
+
+// hasOutdatedFields reports whether a value contains a field whose type has changed.
+func (r *Runner) hasOutdatedFields(d types.Datum) bool {
+	switch d.Family() {
+	case types.FamArray:
+		return slices.ContainsFunc(d.Array().Elems, r.hasOutdatedFields)
+	case types.FamRecord:
+		return slices.ContainsFunc(d.Record().Types, func(t *types.T) bool { return r.presentType(t) != t }) ||
+			slices.ContainsFunc(d.Record().Fields, r.hasOutdatedFields)
+	}
+	return false
+}
+
+// update gives an outdated variable the present form of its type. If whole is set, the caller replaces the whole value, which
+// therefore need not fit.
+func (x *interpreter) update(v *variable, whole bool) error {
 	if !v.outdated || v.t == nil {
 		return nil
 	}
 	now := x.presentType(v.t)
 	d, err := x.reshape(v.value, v.t, now)
-	if err != nil {
+	if err != nil && !whole {
 		return err
 	}
 	v.t, v.outdated = now, false
 	return x.store(v, d)
 }
 
-// changedShape reports whether two types are different definitions of one composite type, or of its array type.
+// changedShape reports whether two types are different definitions of one type that contains a composite type.
 func changedShape(from, to *types.T) bool {
-	if from.IsArray() && to.IsArray() {
-		from, to = from.Elem, to.Elem
+	return from.OID == to.OID && innermost(from).Kind == 'c' && !from.SameShape(to)
+}
+
+// innermost returns the type of the values in the arrays, ranges and domains that t consists of.
+func innermost(t *types.T) *types.T {
+	for {
+		switch t = t.Basic(); {
+		case t.IsArray():
+			t = t.Elem
+		case t.Ranges != nil:
+			t = t.Ranges.Subtype
+		default:
+			return t
+		}
 	}
-	return from.OID == to.OID && from.Kind == 'c' && !from.SameShape(to)
 }
 
 // presentType returns t with the present definitions of the composite types in it.
 func (r *Runner) presentType(t *types.T) *types.T {
-	inner := t.Basic()
-	for inner.IsArray() {
-		inner = inner.Elem.Basic()
-	}
 	switch {
-	case inner.Family != types.FamRecord:
+	case innermost(t).Family != types.FamRecord:
 	case t.OID == types.OIDRecord:
 		fields := slices.Clone(t.Fields)
 		for i := range fields {
@@ -82,8 +125,12 @@ func (r *Runner) presentType(t *types.T) *types.T {
 // reshape converts a value from one definition of its type to another. New attributes are NULL.
 func (x *interpreter) reshape(d types.Datum, from, to *types.T) (types.Datum, error) {
 	from, to = from.Basic(), to.Basic()
+	if d.Family() == types.FamRecord && from.OID == types.OIDRecord && len(from.Fields) == 0 {
+		from = recordType(d.Record())
+		to = x.presentType(from)
+	}
 	switch {
-	case d.IsNull() || from.SameShape(to):
+	case d.IsNull() || from.SameShape(to) && !hasUntypedRecords(from):
 		return d, nil
 	case from.OID != to.OID:
 		return x.convert(d, from, to)
@@ -112,8 +159,33 @@ func (x *interpreter) reshape(d types.Datum, from, to *types.T) (types.Datum, er
 			}
 		}
 		return types.NewArrayDatum(array), nil
+	case to.Ranges != nil:
+		return x.reshapeRanges(d, from, to)
 	}
 	return x.convert(d, from, to)
+}
+
+// reshapeRanges is reshape for a range or a multirange. The order of the bounds may change, so the value is built anew.
+func (x *interpreter) reshapeRanges(d types.Datum, from, to *types.T) (_ types.Datum, err error) {
+	ranges := slices.Clone(types.RangesOf(d))
+	for i := range ranges {
+		for _, bound := range []*types.Datum{&ranges[i].Lower, &ranges[i].Upper} {
+			if *bound, err = x.reshape(*bound, from.Ranges.Subtype, to.Ranges.Subtype); err != nil {
+				return types.Null, err
+			}
+		}
+	}
+	switch {
+	case to.IsMultirange():
+		d = types.NewMultirange(&types.Multirange{Ranges: ranges})
+	case len(ranges) > 0:
+		d = types.NewRangeDatum(&ranges[0])
+	}
+	text, err := types.LongTextOf(to, d, x.ec.Settings)
+	if err != nil {
+		return types.Null, err
+	}
+	return types.ParseText(to, text, x.ec.Settings)
 }
 
 // checkArguments returns an error if the type of an argument has changed since the call was planned. A body in SQL has no variables

@@ -528,7 +528,7 @@ func (x *interpreter) assignRow(targets []plpgsql.Target, row types.Row, columns
 		if err != nil {
 			return err
 		}
-		if err := x.update(v); err != nil {
+		if err := x.update(v, true); err != nil {
 			return err
 		}
 		if v.dynamic || v.t != nil && v.t.Family == types.FamRecord && !(len(columns) == 1 && columns[0].Type.Family == types.FamRecord) {

@@ -278,7 +278,7 @@ func (x *interpreter) assign(t *plpgsql.Target, d types.Datum, from *types.T) er
 }
 
 func (x *interpreter) assignPart(v *variable, path []plpgsql.Step, d types.Datum, from *types.T) error {
-	if err := x.update(v); err != nil {
+	if err := x.update(v, len(path) == 0); err != nil {
 		return err
 	}
 	if len(path) == 0 {

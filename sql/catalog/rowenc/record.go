@@ -55,11 +55,26 @@ func appendRecord(dst []byte, t *types.T, r *types.Record) []byte {
 		if i >= len(r.Fields) || r.Fields[i].IsNull() {
 			continue
 		}
+		if i < len(r.Types) && !sameBytes(r.Types[i], f.Type) {
+			panic(fmt.Sprintf("rowenc: a value of type %s in attribute %s of type %s", r.Types[i].Name, f.Name, t.Name))
+		}
 		buf = appendAny(buf[:0], f.Type.Basic(), r.Fields[i])
 		dst = binary.AppendUvarint(dst, uint64(f.Num))
 		dst = longbytes.Append(binary.AppendUvarint(dst, uint64(len(buf))), buf)
 	}
 	return dst
+}
+
+// sameBytes reports whether a value of type have may be stored as type want. Texts, bytea, jsonb and others share an accessor, so
+// only this check keeps a value that has missed a change of its type from being stored as unreadable bytes.
+func sameBytes(have, want *types.T) bool {
+	switch have, want = have.Form(), want.Form(); want.Family {
+	case types.FamString, types.FamBpchar, types.FamCitext, types.FamJSONB:
+		return have.OID == want.OID || have.OID == types.OIDUnknown || have.Category == types.CatString && want.Category == types.CatString
+	case types.FamInet:
+		return have.Family == types.FamInet
+	}
+	return true
 }
 
 func getRecord(b []byte, t *types.T) (types.Datum, error) {
