@@ -40,6 +40,7 @@ func TestWriterLongValues(t *testing.T) {
 	w.raw(long)
 	w.abandon()
 	message(short, short)
+	w.abandon() // a complete message stays
 	require.NoError(t, w.flush())
 	message(other)
 	require.NoError(t, w.maybeFlush())
