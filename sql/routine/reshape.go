@@ -114,6 +114,12 @@ func (r *Runner) presentType(t *types.T) *types.T {
 		if !slices.Equal(fields, t.Fields) {
 			return types.NewRecord(fields)
 		}
+	case t.IsArray() && t.Elem.OID == types.OIDRecord:
+		if elem := r.presentType(t.Elem); elem != t.Elem {
+			now := *t
+			now.Elem = elem
+			return &now
+		}
 	case catalog.ID(t.OID) >= catalog.FirstUserID:
 		if now := r.host.Catalog().TypeByOID(t.OID); now != nil && !now.SameShape(t) {
 			return now
