@@ -51,7 +51,7 @@ func (e *Executor) Execute(ctx context.Context, s *change.Session, stmt ast.Stat
 	if err := x.CheckChanges(before); err != nil {
 		return err
 	}
-	if err := x.VerifyDependencies(stmt, start, before); err != nil {
+	if err := x.VerifyDependencies(start, before); err != nil {
 		return err
 	}
 	if err := datatype.Retype(x); err != nil || !x.Events.Watched {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -30,14 +29,16 @@ func AllDependencies(d catalog.Descriptor) (deps []catalog.Dependency) {
 
 // VerifyDependencies makes the checks above, and refuses cycles. start is the catalog snapshot at the start of the statement, and before has the
 // changes that the transaction had made by then.
-func (x *Txn) VerifyDependencies(stmt ast.Statement, start *catalog.Snapshot, before map[catalog.ID]catalog.Descriptor) error {
+func (x *Txn) VerifyDependencies(start *catalog.Snapshot, before map[catalog.ID]catalog.Descriptor) error {
 	after := Changes(x.Catalog)
 	var needed []catalog.Dependency
+	removes := false
 	for id, is := range after {
 		was, changed := before[id]
 		if !changed {
 			was = start.ByID(id)
 		}
+		removes = removes || was != nil && is != was && removesParts(was, is)
 		if is == nil || is == was {
 			continue
 		}
@@ -56,7 +57,7 @@ func (x *Txn) VerifyDependencies(stmt ast.Statement, start *catalog.Snapshot, be
 		}
 	}
 	ok, err := x.lockNeeded(needed, start, after)
-	if ok && err == nil && len(after) > 0 && removesParts(stmt) {
+	if ok && err == nil && removes {
 		ok, err = x.noNewDependents(start, after)
 	}
 	if !ok && err == nil {
@@ -65,15 +66,17 @@ func (x *Txn) VerifyDependencies(stmt ast.Statement, start *catalog.Snapshot, be
 	return err
 }
 
-// removesParts reports whether a statement can drop an object or a column, or change the type of a column.
-func removesParts(stmt ast.Statement) bool {
-	switch stmt := stmt.(type) {
-	case *ast.AlterTable:
-		return slices.ContainsFunc(stmt.Actions, func(a *ast.AlterAction) bool { return a.Kind == ast.DropColumn || a.Kind == ast.AlterColumnType })
-	case *ast.Drop, *ast.DropOwned:
-		return true
+// removesParts reports whether a change drops an object or a column, or changes the type of a column.
+func removesParts(was, is catalog.Descriptor) bool {
+	var all catalog.Dependency
+	if t, ok := was.(*catalog.Table); ok {
+		for _, c := range t.Columns {
+			if !c.Dropped {
+				all.Columns = append(all.Columns, c.Num)
+			}
+		}
 	}
-	return false
+	return !satisfies(is, was, all)
 }
 
 // lockNeeded locks the objects that the transaction has not changed itself. It reports whether they are still as in start.
