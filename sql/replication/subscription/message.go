@@ -11,6 +11,8 @@ import (
 )
 
 // This file decodes the messages of a replication stream with version 1 of pgoutput. PostgreSQL's manual draws their formats.
+// The decoder of pglogrepl, which the tests use, does not check the lengths in a message. A publisher could make it panic or
+// allocate gigabytes.
 
 // The kinds of messages. All but the first are the first byte of a message of pgoutput.
 const (
