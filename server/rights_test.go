@@ -169,6 +169,8 @@ func TestAuditLog(t *testing.T) {
 		"begin; create table b (); savepoint s; create table c (); rollback to s; create table d (); commit",
 		"alter role eve set app.url = 's3://b?AWS_SECRET_ACCESS_KEY=hush'",
 		"create table big as select i % 50000 x from generate_series(0, 50000) i", "create unique index concurrently on big (x)",
+		`do $$begin alter /* c */ role U&"\0065ve" password E'hu\x73h'; end$$`,
+		"create function f() returns void language sql as 'drop table a; drop table b'; create table a (); select f(); rollback",
 		"set role eve", "drop table b", "do $$begin drop table d; exception when others then null; end$$",
 	} {
 		_ = c.exec(ctx, text) // the log has the outcome
@@ -197,9 +199,12 @@ func TestAuditLog(t *testing.T) {
 		"login:", `statement:CREATE ROLE "s3:?"`, "statement:CREATE ROLE eve", "commit:[1 2]",
 		`statement:GRANT "s3:?", pg_read_all_data TO eve`, "commit:[3]", "statement:CREATE TABLE a ()", "rollback:[4]",
 		"statement:CREATE TABLE b ()", "statement:CREATE TABLE c ()", "rollback:[6]", "statement:CREATE TABLE d ()", "commit:[5 7]",
-		"statement:ALTER ROLE eve SET app.url TO 's3://b?********'", "commit:[8]",
-		"statement:CREATE TABLE big AS SELECT i % 50000 AS x FROM generate_series(0, 50000) AS i", "commit:[9]",
+		"statement:ALTER ROLE eve set app.url = 's3://b?********'", "commit:[8]",
+		"statement:CREATE TABLE big AS SELECT i % 50000 x FROM generate_series(0, 50000) i", "commit:[9]",
 		"statement:CREATE UNIQUE INDEX CONCURRENTLY ON big (x)", "outcome unknown:[10]",
+		"statement:ALTER ROLE eve password '********'", "commit:[11]",
+		"statement:CREATE FUNCTION f() returns void language sql AS 'drop table a; drop table b'", "statement:CREATE TABLE a ()",
+		"statement:DROP TABLE a", "statement:DROP TABLE b", "rollback:[12 13 14 15]",
 		"set role:eve", "statement refused:drop table b", "statement refused:do ?", "login refused:", "admin action:n1",
 	}, got)
 }

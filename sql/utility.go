@@ -223,6 +223,7 @@ func (s *Session) utility(p *portal) (session.Tag, error) {
 		command, _, _ := strings.Cut(st.Tag(), " ")
 		return session.Tag{}, sqlstate.New(sqlstate.InsufficientPrivilege, "cannot execute %s within security-restricted operation", command)
 	}
+	defer s.recorder.SwapUtility(s.recorder.SwapUtility(p.stmt.Text))
 	tag, err := u.run(s, p)
 	tag.Name = cmp.Or(tag.Name, st.Tag())
 	return tag, err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"log/slog"
-	"regexp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/quote"
@@ -31,6 +30,8 @@ type auditTrail struct {
 	// last is the number of the last logged statement. pending are the numbers of those without an outcome, in ascending order.
 	last    int
 	pending []int
+	// text is the source of the innermost running statement without a plan.
+	text string
 	// running is the schema change that is running and has not been logged yet, or nil.
 	running ast.Statement
 	// roles are the roles that the session has assumed.
@@ -45,7 +46,13 @@ func (r *Recorder) auditAttrs(more ...slog.Attr) []slog.Attr {
 	}, more...)
 }
 
-// Audit logs a statement that takes effect when the transaction commits.
+// SwapUtility sets the source of the running statement without a plan, and returns that of the enclosing one.
+func (r *Recorder) SwapUtility(text string) (outer string) {
+	outer, r.trail.text = r.trail.text, text
+	return outer
+}
+
+// Audit logs the running statement, which takes effect when the transaction commits.
 func (r *Recorder) Audit(st ast.Statement) {
 	log := r.node.cfg.Audit
 	if log == nil {
@@ -53,7 +60,7 @@ func (r *Recorder) Audit(st ast.Statement) {
 	}
 	r.trail.last++
 	r.trail.pending = append(r.trail.pending, r.trail.last)
-	log.Record(r.state.Args.User, "statement", r.auditAttrs(slog.Int("number", r.trail.last), slog.String("tag", st.Tag()), slog.String("statement", auditText(st)))...)
+	log.Record(r.state.Args.User, "statement", r.auditAttrs(slog.Int("number", r.trail.last), slog.String("tag", st.Tag()), slog.String("statement", auditText(st, r.trail.text)))...)
 }
 
 // AuditCommitted logs a statement that has already taken effect.
@@ -137,23 +144,29 @@ func (r *Recorder) AuditRole(event string, role settings.Role) {
 	log.Record(r.state.Args.User, event, attrs...)
 }
 
-// auditText returns a statement without secrets. It hides only parts of string constants, so no name or string can hide the rest of
-// the statement. The body of a function stays complete, because it is code and all roles can read it.
-func auditText(st ast.Statement) string {
-	text := ast.Format(withoutPassword(st))
-	if _, ok := st.(*ast.CreateFunction); ok {
-		return text
+// auditText returns the text of a statement without secrets. It hides only parts of string constants, so no name or string can hide
+// the rest of the statement.
+func auditText(st ast.Statement, text string) string {
+	secretAfter := "" // the keyword before a string that is hidden completely
+	switch st.(type) {
+	case *ast.CreateRole, *ast.AlterRole:
+		secretAfter = "password"
+	case *ast.CreateSubscription, *ast.AlterSubscription:
+		secretAfter = "connection"
+	case *ast.CreateChangefeed:
+		text = ast.Format(st) // the caller has redacted the tree
 	}
-	return quotedToken.ReplaceAllStringFunc(text, func(token string) string {
-		if token[0] == '"' {
-			return token
+	_, isCode := st.(*ast.CreateFunction) // all roles can read the body of a function
+	return parser.Canonical(text, st.Tag(), func(previous, value string) string {
+		switch {
+		case isCode:
+			return value
+		case secretAfter != "" && previous == secretAfter:
+			return hiddenPassword
 		}
-		return hideS3Credentials(token)
+		return s3Credentials.ReplaceAllString(value, "${1}"+hiddenPassword)
 	})
 }
-
-// quotedToken matches the quoted identifiers and strings in the output of ast.Format.
-var quotedToken = regexp.MustCompile(`"[^"]*"|'[^']*'`)
 
 // AuditMark returns the position for AuditOutcome that precedes all later statements.
 func (r *Recorder) AuditMark() int { return r.trail.last }

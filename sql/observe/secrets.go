@@ -2,46 +2,12 @@ package observe
 
 import (
 	"regexp"
-	"slices"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
 
 const hiddenPassword = "********"
-
-// withoutPassword returns a copy of the statement without passwords.
-func withoutPassword(st ast.Statement) ast.Statement {
-	hide := func(opts []ast.Option) []ast.Option {
-		opts = slices.Clone(opts)
-		for i := range opts {
-			if opts[i].Name == "password" {
-				opts[i].Value = &ast.String{Value: hiddenPassword}
-			}
-		}
-		return opts
-	}
-	switch st := st.(type) {
-	case *ast.CreateRole:
-		c := *st
-		c.Options = hide(c.Options)
-		return &c
-	case *ast.CreateSubscription:
-		c := *st
-		c.Connection = hiddenPassword
-		return &c
-	case *ast.AlterSubscription:
-		c := *st
-		c.Connection = hiddenPassword
-		return &c
-	case *ast.AlterRole:
-		c := *st
-		c.Options = hide(c.Options)
-		return &c
-	}
-	return st
-}
 
 // secrets are the patterns of secrets in the text of a statement. A text can only match if it contains the word, in any case. If a
 // secret is in a string that can have many forms, the rest of the text is removed with it.
@@ -90,8 +56,3 @@ var secretStart = regexp.MustCompile(`(?is)(password)\b.*|(?:['"$:=]|/\*|--).*`)
 
 // hideMistyped is like hideStrings, for a text in which the quotes of a secret may be wrong or missing.
 func hideMistyped(query string) string { return secretStart.ReplaceAllString(query, "${1} ...") }
-
-// hideS3Credentials is like hideSecrets, for one string constant.
-func hideS3Credentials(query string) string {
-	return s3Credentials.ReplaceAllString(query, "${1}"+hiddenPassword)
-}

@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/explain"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
@@ -305,31 +306,39 @@ func (r *Recorder) begin(c *Counter) *Counter {
 
 // utilityText returns a statement without a plan, and hides its constants.
 func utilityText(st *parser.Statement) string {
-	hidden := func(set *ast.Set) *ast.Set {
-		c := *set
-		c.Values = []ast.Expr{&ast.String{}}
-		return &c
-	}
 	text := st.Text
-	switch st := st.AST.(type) {
+	switch tree := st.AST.(type) {
 	case *ast.Begin:
-		if st.Modes.AsOf == nil && !strings.ContainsAny(text, "-/") {
+		if tree.Modes.AsOf == nil && !strings.ContainsAny(text, "-/") {
 			return text // frequent, and has neither constants nor comments
 		}
 	case *ast.Commit:
 		if !strings.ContainsAny(text, "-/") {
 			return text
 		}
-	case *ast.Set: // the value can also be a bare word
-		text = ast.Format(hidden(st))
+	case *ast.Set:
+		text = withoutValue(tree)
 	case *ast.AlterSetting:
-		if st.Set != nil {
-			c := *st
-			c.Set = hidden(st.Set)
-			text = ast.Format(&c)
+		if tree.Set != nil {
+			text = text[:tree.Set.Pos-tree.Pos] + withoutValue(tree.Set)
 		}
 	}
 	return parser.WithoutConstants(text, statementTextMax)
+}
+
+// withoutValue returns a SET without its value, which can also be a bare word.
+func withoutValue(set *ast.Set) string {
+	verb, value := "SET ", " TO ''"
+	if set.Local {
+		verb = "SET LOCAL "
+	}
+	switch {
+	case set.FromCurrent:
+		value = " FROM CURRENT"
+	case set.Default:
+		value = " TO DEFAULT"
+	}
+	return verb + quote.Qualified(strings.Split(set.Name, ".")...) + value
 }
 
 // StatisticsRequest selects the statistics to return.

@@ -199,7 +199,7 @@ func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, 
 			if err != nil {
 				return nil, err
 			}
-			r, err := x.show(&parser.Statement{AST: q.Static.AST}, args)
+			r, err := x.show(&q.Static.Statement, args)
 			if err != nil || r == nil {
 				return nil, cmp.Or(err, error(sqlstate.New(sqlstate.SyntaxError, "%s does not return rows", q.Static.AST.Tag())))
 			}

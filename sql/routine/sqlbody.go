@@ -17,6 +17,8 @@ type sqlBody struct {
 	// statements has a nil for each statement that has no plan, such as TRUNCATE.
 	statements []Plan
 	asts       []ast.Statement
+	// source has the same statements with their texts, if one of them has no plan.
+	source []parser.Statement
 	// casts convert the columns of the last statement from their types to those of the result.
 	casts    []bind.ResultCast
 	from, to []*types.T
@@ -48,7 +50,7 @@ func (r *Runner) runStatements(ec *expr.EvalContext, c *expr.Call, f *catalog.Fu
 	}
 	for i := range b.statements {
 		if b.statements[i] == nil {
-			if err := r.runUtility(f, c, b.asts[i], args); err != nil {
+			if err := r.runUtility(f, c, &b.source[i], args); err != nil {
 				return err
 			}
 			continue
@@ -89,7 +91,8 @@ func (r *Runner) runStatements(ec *expr.EvalContext, c *expr.Call, f *catalog.Fu
 }
 
 // runUtility runs a statement without a plan. Its rows are ignored.
-func (r *Runner) runUtility(f *catalog.Function, c *expr.Call, st ast.Statement, args []types.Datum) error {
+func (r *Runner) runUtility(f *catalog.Function, c *expr.Call, s *parser.Statement, args []types.Datum) error {
+	st := s.AST
 	if f.Volatility != 'v' {
 		return notVolatile(st)
 	}
@@ -102,7 +105,6 @@ func (r *Runner) runUtility(f *catalog.Function, c *expr.Call, st ast.Statement,
 	}
 	defer r.host.EvalContext().Suspend()()
 	defer r.host.EnterBlock()()
-	s := &parser.Statement{AST: st, Text: f.Body}
 	own := Arguments{Scope: bind.ScopeOf(f)}
 	_, own.Types = r.keyOf(f, c)
 	for _, a := range args {
@@ -229,6 +231,11 @@ func (r *Runner) planBody(f *catalog.Function, c *expr.Call, argTypes []*types.T
 	pc = bind.RoutineContext(pc, f, argTypes)
 	for _, st := range b.asts {
 		if !bind.Handles(st) {
+			if b.source == nil {
+				if b.source, err = parser.Parse(f.Body); err != nil {
+					return nil, err
+				}
+			}
 			b.statements = append(b.statements, nil)
 			continue
 		}

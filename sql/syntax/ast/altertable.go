@@ -122,12 +122,103 @@ const (
 	AttachPartition   // Ref, Bound
 	DetachPartition   // Ref, Value: concurrently or finalize
 	RuleSwitch        // like TriggerSwitch; Name: rule
-	TriggerSwitch     // Value: enable, disable ...; Name: trigger, all, user
+	TriggerSwitch     // Value: enable, disable ...; Triggers, Name
 	SetType           // Type: the composite type of a typed table, or nil for NOT OF
 
 	// NumAlterActionKinds is the number of kinds.
 	NumAlterActionKinds
 )
+
+// AlterForm is a way to write an action.
+type AlterForm struct {
+	Kind AlterActionKind
+	// Syntax has keywords in upper case and operands in angle brackets. Package parser defines the operands
+	// in alterOperand. A keyword has priority over an operand, and an operand over later ones.
+	Syntax string
+	// Value is the initial value of AlterAction.Value.
+	Value string
+}
+
+// AlterTableForms is the grammar of the actions of ALTER TABLE.
+var AlterTableForms = []AlterForm{
+	{Kind: AddConstraint, Syntax: "ADD <constraint>"},
+	{Kind: AddColumn, Syntax: "ADD <column_definition>"},
+	{Kind: DropColumn, Syntax: "DROP COLUMN <if_exists> <name> <cascade>"},
+	{Kind: DropColumn, Syntax: "DROP <if_exists> <name> <cascade>"},
+	{Kind: AlterColumnType, Syntax: "ALTER <column> TYPE <type> <using>"},
+	{Kind: AlterColumnType, Syntax: "ALTER <column> SET DATA TYPE <type> <using>"},
+	{Kind: AlterColumnSetDefault, Syntax: "ALTER <column> SET DEFAULT <expression>"},
+	{Kind: AlterColumnDropDefault, Syntax: "ALTER <column> DROP DEFAULT"},
+	{Kind: AlterColumnSetNotNull, Syntax: "ALTER <column> SET NOT NULL"},
+	{Kind: AlterColumnDropNotNull, Syntax: "ALTER <column> DROP NOT NULL"},
+	{Kind: AlterColumnDropExpr, Syntax: "ALTER <column> DROP EXPRESSION <if_exists>"},
+	{Kind: AlterColumnStatistics, Syntax: "ALTER <column> SET STATISTICS <number>"},
+	{Kind: AlterColumnStorage, Syntax: "ALTER <column> SET STORAGE <value>"},
+	{Kind: AlterColumnCompression, Syntax: "ALTER <column> SET COMPRESSION DEFAULT", Value: "default"},
+	{Kind: AlterColumnCompression, Syntax: "ALTER <column> SET COMPRESSION <value>"},
+	{Kind: AlterColumnSetOptions, Syntax: "ALTER <column> SET <options>"},
+	{Kind: AlterColumnResetOptions, Syntax: "ALTER <column> RESET <options>"},
+	{Kind: AlterColumnAddIdentity, Syntax: "ALTER <column> ADD <identity>"},
+	{Kind: AlterColumnSetIdentity, Syntax: "ALTER <column> SET <identity_options>"},
+	{Kind: AlterColumnSetIdentity, Syntax: "ALTER <column> RESTART <identity_options>"},
+	{Kind: AlterColumnDropIdentity, Syntax: "ALTER <column> DROP IDENTITY <if_exists>"},
+	{Kind: AlterConstraint, Syntax: "ALTER CONSTRAINT <name> <deferral>"},
+	{Kind: ValidateConstraint, Syntax: "VALIDATE CONSTRAINT <name>"},
+	{Kind: DropConstraint, Syntax: "DROP CONSTRAINT <if_exists> <name> <cascade>"},
+	{Kind: SetStorageOptions, Syntax: "SET <options>"},
+	{Kind: ResetStorageOptions, Syntax: "RESET <options>"},
+	{Kind: ResetStorageOptions, Syntax: "SET WITHOUT <oids>"},
+	{Kind: ChangeOwner, Syntax: "OWNER TO <role>"},
+	{Kind: SetLogged, Syntax: "SET LOGGED"},
+	{Kind: SetUnlogged, Syntax: "SET UNLOGGED"},
+	{Kind: SetTableSpace, Syntax: "SET TABLESPACE <value>"},
+	{Kind: SetAccessMethod, Syntax: "SET ACCESS METHOD <value>"},
+	{Kind: ClusterOn, Syntax: "CLUSTER ON <value>"},
+	{Kind: SetWithoutCluster, Syntax: "SET WITHOUT CLUSTER"},
+	{Kind: ReplicaIdentity, Syntax: "REPLICA IDENTITY DEFAULT", Value: "default"},
+	{Kind: ReplicaIdentity, Syntax: "REPLICA IDENTITY FULL", Value: "full"},
+	{Kind: ReplicaIdentity, Syntax: "REPLICA IDENTITY NOTHING", Value: "nothing"},
+	{Kind: ReplicaIdentity, Syntax: "REPLICA IDENTITY USING INDEX <name>", Value: "index"},
+	{Kind: RowSecurity, Syntax: "ENABLE ROW LEVEL SECURITY", Value: "enable"},
+	{Kind: RowSecurity, Syntax: "DISABLE ROW LEVEL SECURITY", Value: "disable"},
+	{Kind: RowSecurity, Syntax: "FORCE ROW LEVEL SECURITY", Value: "force"},
+	{Kind: RowSecurity, Syntax: "NO FORCE ROW LEVEL SECURITY", Value: "no force"},
+	{Kind: Inherit, Syntax: "INHERIT <relation>"},
+	{Kind: NoInherit, Syntax: "NO INHERIT <relation>"},
+	{Kind: AttachPartition, Syntax: "ATTACH PARTITION <relation> <bound>"},
+	{Kind: DetachPartition, Syntax: "DETACH PARTITION <relation>"},
+	{Kind: DetachPartition, Syntax: "DETACH PARTITION <relation> CONCURRENTLY", Value: "concurrently"},
+	{Kind: DetachPartition, Syntax: "DETACH PARTITION <relation> FINALIZE", Value: "finalize"},
+	{Kind: RuleSwitch, Syntax: "ENABLE RULE <name>", Value: "enable"},
+	{Kind: RuleSwitch, Syntax: "ENABLE ALWAYS RULE <name>", Value: "enable always"},
+	{Kind: RuleSwitch, Syntax: "ENABLE REPLICA RULE <name>", Value: "enable replica"},
+	{Kind: RuleSwitch, Syntax: "DISABLE RULE <name>", Value: "disable"},
+	{Kind: TriggerSwitch, Syntax: "ENABLE TRIGGER <triggers>", Value: "enable"},
+	{Kind: TriggerSwitch, Syntax: "ENABLE ALWAYS TRIGGER <triggers>", Value: "enable always"},
+	{Kind: TriggerSwitch, Syntax: "ENABLE REPLICA TRIGGER <triggers>", Value: "enable replica"},
+	{Kind: TriggerSwitch, Syntax: "DISABLE TRIGGER <triggers>", Value: "disable"},
+	{Kind: SetType, Syntax: "OF <row_type>"},
+	{Kind: SetType, Syntax: "NOT OF"},
+}
+
+// AlterTypeForms is the grammar of the actions on the attributes of a composite type.
+var AlterTypeForms = []AlterForm{
+	{Kind: AddColumn, Syntax: "ADD ATTRIBUTE <attribute_definition> <cascade>"},
+	{Kind: DropColumn, Syntax: "DROP ATTRIBUTE <if_exists> <name> <cascade>"},
+	{Kind: AlterColumnType, Syntax: "ALTER ATTRIBUTE <name> TYPE <type> <cascade>"},
+	{Kind: AlterColumnType, Syntax: "ALTER ATTRIBUTE <name> SET DATA TYPE <type> <cascade>"},
+}
+
+// AlterDomainForms is the grammar of the actions of ALTER DOMAIN.
+var AlterDomainForms = []AlterForm{
+	{Kind: AlterColumnSetDefault, Syntax: "SET DEFAULT <expression>"},
+	{Kind: AlterColumnDropDefault, Syntax: "DROP DEFAULT"},
+	{Kind: AlterColumnSetNotNull, Syntax: "SET NOT NULL"},
+	{Kind: AlterColumnDropNotNull, Syntax: "DROP NOT NULL"},
+	{Kind: AddConstraint, Syntax: "ADD <constraint>"},
+	{Kind: DropConstraint, Syntax: "DROP CONSTRAINT <if_exists> <name> <cascade>"},
+	{Kind: ValidateConstraint, Syntax: "VALIDATE CONSTRAINT <name>"},
+}
 
 // AlterAction is one action of ALTER TABLE.
 type AlterAction struct {

@@ -1,7 +1,5 @@
 package ast
 
-import "github.com/spanlite/spanlite/sql/quote"
-
 // Backup is BACKUP INTO, or with Incremental set, BACKUP INTO LATEST IN.
 type Backup struct {
 	Pos
@@ -47,32 +45,3 @@ func (*CreateSchedule) Tag() string { return "CREATE SCHEDULE" }
 
 // Tag implements Statement.
 func (*DropSchedule) Tag() string { return "DROP SCHEDULE" }
-
-// backup writes a statement about backups.
-func (f *formatter) backup(s Statement) {
-	var options []Option
-	switch s := s.(type) {
-	case *Backup:
-		f.w("BACKUP INTO ")
-		f.wIf(s.Incremental, "LATEST IN ")
-		f.str(s.URL)
-		options = s.Options
-	case *ShowBackups:
-		f.w("SHOW BACKUPS IN ", quote.Literal(s.URL))
-		options = s.Options
-	case *CreateSchedule:
-		f.w("CREATE SCHEDULE ")
-		f.wIf(s.IfNotExists, "IF NOT EXISTS ")
-		f.w(quote.Ident(s.Name), " FOR BACKUP INTO ", quote.Literal(s.URL), " RECURRING ", quote.Literal(s.Recurring))
-		f.wIf(s.Full != "", " FULL BACKUP "+quote.Literal(s.Full))
-		options = s.Options
-	case *DropSchedule:
-		f.w("DROP SCHEDULE ")
-		f.wIf(s.IfExists, "IF EXISTS ")
-		f.ident(s.Name)
-	}
-	if options != nil {
-		f.w(" WITH ")
-		f.relOptions(options)
-	}
-}

@@ -21,3 +21,20 @@ func (f *formatter) createChangefeed(s *CreateChangefeed) {
 		f.relOptions(s.Options)
 	}
 }
+
+// relOptions writes (namespace.name = value, ...).
+func (f *formatter) relOptions(opts []Option) {
+	f.w("(")
+	f.list(len(opts), func(i int) {
+		if opts[i].Namespace != "" {
+			f.ident(opts[i].Namespace)
+			f.w(".")
+		}
+		f.ident(opts[i].Name)
+		if opts[i].Value != nil {
+			f.w(" = ")
+			f.expr(opts[i].Value, lvAny)
+		}
+	})
+	f.w(")")
+}

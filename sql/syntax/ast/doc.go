@@ -1,6 +1,6 @@
 // Package ast defines the syntax tree for PostgreSQL's SQL.
 //
-// Package parser creates the trees. The binder in sql/plan, sql/schemachange and sessions read them. The structure follows
+// Package parser creates the trees. The binder in sql/plan/bind, sql/schemachange and sessions read them. The structure follows
 // PostgreSQL's grammar. PostgreSQL's parser turns some syntax into ordinary function calls, such as EXTRACT, TRIM, AT TIME ZONE
 // and OVERLAPS. Here these are also a *FuncCall, whose Form records the original syntax.
 //
@@ -23,6 +23,5 @@
 // A tree is immutable once the parser has returned it, because sessions share it through cached plans. Nodes contain no types,
 // resolved objects or values. These belong to the trees of the binder.
 //
-// Format returns the SQL text of a tree. Parsing this text gives an equal tree, apart from positions. Views, EXPLAIN and
-// pg_get_expr show this text.
+// Format returns the SQL text of an expression or a query. There is no printer for DDL: logs show its source text.
 package ast

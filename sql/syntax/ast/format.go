@@ -9,7 +9,10 @@ import (
 )
 
 // Format returns the SQL text of a node. Parsing the text gives an equal tree, apart from positions. Statements have no
-// semicolon. Format panics if the node's type does not belong to this package.
+// semicolon.
+//
+// Format prints the trees that the server stores or builds: expressions, types, statements with a plan, rules and change feeds. It
+// panics for other statements. Their text is in parser.Statement.
 func Format(n Node) string {
 	var f formatter
 	switch n := n.(type) {
@@ -18,32 +21,41 @@ func Format(n Node) string {
 		f.expr(n, lvAny)
 	case *TypeName:
 		f.typeName(n)
-	case ObjectName:
-		f.name(n)
-	case Name:
-		f.ident(n.Text)
-	case TableExpr:
-		f.table(n)
-	case *Target:
-		f.target(n)
-	case *SortBy:
-		f.sortBy(n)
-	case *Window:
-		f.window(n)
-	case Statement:
+	default:
 		f.statement(n)
-	case QueryBody:
-		f.body(n)
-	case *ColumnDef:
-		f.columnDef(n)
-	case *TableConstraint:
-		f.tableConstraint(n)
-	case *IndexElem:
-		f.indexElem(n)
+	}
+	return f.b.String()
+}
+
+func (f *formatter) statement(n Node) {
+	switch s := n.(type) {
+	case *Select:
+		f.query(s)
+	case *Insert:
+		f.insert(s)
+	case *Update:
+		f.update(s)
+	case *Delete:
+		f.delete(s)
+	case *Merge:
+		f.merge(s)
+	case *Call:
+		f.w("CALL ")
+		f.expr(s.Func, lvAny)
+	case *Notify: // as the action of a rule
+		f.w("NOTIFY ")
+		f.ident(s.Channel)
+		if s.Payload != "" {
+			f.w(", ")
+			f.str(s.Payload)
+		}
+	case *CreateRule:
+		f.rule(s)
+	case *CreateChangefeed:
+		f.createChangefeed(s)
 	default:
 		panic(fmt.Sprintf("ast: Format of %T", n))
 	}
-	return f.b.String()
 }
 
 // formatter collects the text. Each method writes one kind of node.
@@ -111,13 +123,4 @@ func (f *formatter) objectNames(ns []ObjectName) {
 
 func (f *formatter) exprs(es []Expr) {
 	f.list(len(es), func(i int) { f.expr(es[i], lvAny) })
-}
-
-// keyword returns the name of an option or privilege in upper case. Where the grammar also accepts an identifier, the name can be
-// any text. It is then quoted.
-func keyword(name string) string {
-	if strings.Trim(name, "abcdefghijklmnopqrstuvwxyz_ ") != "" {
-		return quote.Ident(name)
-	}
-	return strings.ToUpper(name)
 }

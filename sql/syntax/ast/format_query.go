@@ -454,3 +454,35 @@ func (f *formatter) where(e Expr) {
 func persistenceWord(p Persistence) string {
 	return [...]string{"", "TEMPORARY ", "UNLOGGED "}[p]
 }
+
+func (f *formatter) indexElems(es []*IndexElem) {
+	f.list(len(es), func(i int) { f.indexElem(es[i]) })
+}
+
+func (f *formatter) indexElem(e *IndexElem) {
+	if e.Expr != nil {
+		f.w("(")
+		f.expr(e.Expr, lvAny)
+		f.w(")")
+	} else {
+		f.ident(e.Column)
+	}
+	f.collation(e.Collation)
+	if !e.OpClass.IsZero() {
+		f.w(" ")
+		f.name(e.OpClass)
+		if e.OpOptions != nil {
+			f.w(" ")
+			f.relOptions(e.OpOptions)
+		}
+	}
+	f.w([...]string{"", " ASC", " DESC", ""}[e.Direction])
+	f.w([...]string{"", " NULLS FIRST", " NULLS LAST"}[e.Nulls])
+}
+
+func (f *formatter) collation(n ObjectName) {
+	if !n.IsZero() {
+		f.w(" COLLATE ")
+		f.name(n)
+	}
+}

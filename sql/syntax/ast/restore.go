@@ -32,33 +32,3 @@ func (s *Restore) Tag() string {
 	}
 	return "RESTORE TABLE"
 }
-
-func (f *formatter) restored(tag string, name, as ObjectName) {
-	f.w(tag, " ")
-	f.name(name)
-	if !as.IsZero() {
-		f.w(" AS ")
-		f.name(as)
-	}
-}
-
-func (f *formatter) restore(s *Restore) {
-	f.restored(s.Tag(), s.Name, s.As)
-	f.w(" FROM ")
-	f.str(s.URL)
-	if s.AsOf != nil {
-		f.w(" AS OF SYSTEM TIME ")
-		f.expr(s.AsOf, lvAny)
-	}
-	if s.Options != nil {
-		f.w(" WITH (")
-		f.list(len(s.Options), func(i int) {
-			f.ident(s.Options[i].Name)
-			if v := s.Options[i].Value; v != nil {
-				f.w(" = ")
-				f.optionValue(v)
-			}
-		})
-		f.w(")")
-	}
-}

@@ -40,37 +40,3 @@ func (*CreateSubscription) Tag() string { return "CREATE SUBSCRIPTION" }
 
 // Tag implements Statement.
 func (*AlterSubscription) Tag() string { return "ALTER SUBSCRIPTION" }
-
-func (f *formatter) createSubscription(s *CreateSubscription) {
-	f.w("CREATE SUBSCRIPTION ")
-	f.ident(s.Name)
-	f.w(" CONNECTION ")
-	f.str(s.Connection)
-	f.w(" PUBLICATION")
-	f.subscribedPublications(s.Publications, s.Options)
-}
-
-func (f *formatter) alterSubscription(s *AlterSubscription) {
-	f.w("ALTER SUBSCRIPTION ")
-	f.ident(s.Name)
-	f.w(" ", string(s.Action))
-	switch s.Action {
-	case SubscriptionConnection:
-		f.w(" ")
-		f.str(s.Connection)
-	case SubscriptionSet, SubscriptionSkip:
-		f.w(" ")
-		f.relOptions(s.Options)
-	default:
-		f.subscribedPublications(s.Publications, s.Options)
-	}
-}
-
-func (f *formatter) subscribedPublications(names []string, opts []Option) {
-	f.wIf(names != nil, " ")
-	f.list(len(names), func(i int) { f.ident(names[i]) })
-	if opts != nil {
-		f.w(" WITH ")
-		f.relOptions(opts)
-	}
-}

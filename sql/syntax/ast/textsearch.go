@@ -48,22 +48,3 @@ func (*AlterTextSearchDict) Tag() string { return "ALTER TEXT SEARCH DICTIONARY"
 
 // Tag implements Statement.
 func (*AlterTextSearchConfig) Tag() string { return "ALTER TEXT SEARCH CONFIGURATION" }
-
-func (f *formatter) alterMapping(s *AlterTextSearchConfig) {
-	f.w("ALTER TEXT SEARCH CONFIGURATION ")
-	f.name(s.Name)
-	f.w([...]string{" ADD", " ALTER", " ALTER", " DROP"}[s.Action], " MAPPING")
-	f.wIf(s.IfExists, " IF EXISTS")
-	if len(s.Tokens) > 0 {
-		f.w(" FOR ")
-		f.list(len(s.Tokens), func(i int) { f.ident(s.Tokens[i].Text) })
-	}
-	if s.Action == ReplaceMapping {
-		f.w(" REPLACE ")
-		f.name(s.Replaced)
-	}
-	if s.Action != DropMapping {
-		f.w(" WITH ")
-		f.list(len(s.Dictionaries), func(i int) { f.name(s.Dictionaries[i]) })
-	}
-}

@@ -75,12 +75,7 @@ func (p *parser) insertStmt(pos ast.Pos, with *ast.With) *ast.Insert {
 func (p *parser) insertColumns(s *ast.Insert) {
 	if p.isPunct('(') && !p.isQuery(p.i) {
 		p.i++
-		for {
-			s.Columns = append(s.Columns, p.insertColumn())
-			if !p.acceptPunct(',') {
-				break
-			}
-		}
+		s.Columns = commaList(p, p.insertColumn)
 		p.expectPunct(')')
 	}
 	if p.accept(kwOverriding) {
@@ -244,12 +239,7 @@ func (p *parser) rwAssignments(*dmlFragment) []*ast.Assignment {
 		a := &ast.Assignment{Pos: p.pos()}
 		if p.acceptPunct('(') {
 			a.Multi = true
-			for {
-				a.Columns = append(a.Columns, p.insertColumn())
-				if !p.acceptPunct(',') {
-					break
-				}
-			}
+			a.Columns = commaList(p, p.insertColumn)
 			p.expectPunct(')')
 		} else {
 			a.Columns = []*ast.InsertColumn{p.insertColumn()}
@@ -375,7 +365,7 @@ func (p *parser) rwWhere(from bool) *ast.CurrentOf {
 	if !p.accept(kwWhere) {
 		return nil
 	}
-	if p.is(kwCurrent) && p.peekAt(1).kw == kwOf {
+	if p.is2(kwCurrent, kwOf) {
 		pos := p.pos()
 		p.i += 2
 		return &ast.CurrentOf{Pos: pos, Cursor: p.colID().Text}

@@ -116,29 +116,16 @@ func (p *parser) tooManyDots(at int) {
 }
 
 func (p *parser) objectNames() []ast.ObjectName {
-	names := []ast.ObjectName{p.objectName()}
-	for p.acceptPunct(',') {
-		names = append(names, p.objectName())
-	}
-	return names
+	return commaList(p, p.objectName)
 }
 
 // names parses names separated by commas.
 func (p *parser) names() []ast.Name {
-	names := []ast.Name{p.colID()}
-	for p.acceptPunct(',') {
-		names = append(names, p.colID())
-	}
-	return names
+	return commaList(p, p.colID)
 }
 
 // nameList parses names in parentheses.
-func (p *parser) nameList() []ast.Name {
-	p.expectPunct('(')
-	names := p.names()
-	p.expectPunct(')')
-	return names
-}
+func (p *parser) nameList() []ast.Name { return parenList(p, p.colID) }
 
 // stringConst parses a string.
 func (p *parser) stringConst() string {

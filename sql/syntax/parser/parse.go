@@ -265,6 +265,9 @@ func (p *parser) pos() ast.Pos { return ast.Pos(p.peek().pos) }
 // is reports whether the next token is the keyword k.
 func (p *parser) is(k keyword) bool { return p.peek().kw == k }
 
+// is2 reports whether the next tokens are the keywords a and b.
+func (p *parser) is2(a, b keyword) bool { return p.peek().kw == a && p.peekAt(1).kw == b }
+
 // isPunct reports whether the next token is the punctuation c.
 func (p *parser) isPunct(c tokenKind) bool { return p.peek().kind == c }
 
@@ -285,7 +288,7 @@ func (p *parser) accept(k keyword) bool {
 
 // accept2 consumes two keywords if both are next.
 func (p *parser) accept2(a, b keyword) bool {
-	if p.peek().kw != a || p.peekAt(1).kw != b {
+	if !p.is2(a, b) {
 		return false
 	}
 	p.i += 2
@@ -320,6 +323,23 @@ func (p *parser) expectPunct(c tokenKind) {
 	if !p.acceptPunct(c) {
 		p.fail()
 	}
+}
+
+// commaList parses one or more items that are separated by commas.
+func commaList[T any](p *parser, item func() T) []T {
+	list := []T{item()}
+	for p.acceptPunct(',') {
+		list = append(list, item())
+	}
+	return list
+}
+
+// parenList parses a commaList in parentheses.
+func parenList[T any](p *parser, item func() T) []T {
+	p.expectPunct('(')
+	list := commaList(p, item)
+	p.expectPunct(')')
+	return list
 }
 
 // fail ends the parse with a syntax error at the next token.

@@ -3,7 +3,8 @@ package parser
 // The tests in this file are data-driven. The files in testdata contain statements and the expected results. The commands are:
 //
 //	parse      the trees of statements, formatted by ast.Format, or the error with its
-//	           position; the formatted text must parse to an equal tree
+//	           position; the formatted text must parse to an equal tree. Statements
+//	           that Format does not print show their fields
 //	shape      the tree of an expression with the names of all nodes, to show precedence
 //	fragment   the fragment for an expression or query: · is a reference to a token, ? to a
 //	           carrier
@@ -331,5 +332,27 @@ func TestParamsOfEarlierStatement(t *testing.T) {
 	}
 	if st := statements[1]; st.Params != 0 || st.ParamPos != 0 {
 		t.Errorf("the second statement has %d parameters, the first at %d", st.Params, st.ParamPos)
+	}
+}
+
+// TestAlterForms checks that each kind of action has a form, and that a text for each form gives its kind.
+func TestAlterForms(t *testing.T) {
+	examples := strings.NewReplacer(
+		"<name>", "n", "<value>", "v", "<relation>", "r", "<role>", "r", "<expression>", "1", "<number>", "1", "<if_exists>", "if exists",
+		"<cascade>", "cascade", "<type>", "int", "<row_type>", "r", "<using>", "using 1", "<options>", "(a)", "<oids>", "oids", "<column>", "c",
+		"<column_definition>", "c int", "<constraint>", "check (true)", "<deferral>", "deferrable", "<identity>", "generated always as identity",
+		"SET <identity_options>", "set cycle", "<identity_options>", "", "<triggers>", "all", "<bound>", "default")
+	written := map[ast.AlterActionKind]bool{}
+	for _, form := range ast.AlterTableForms {
+		written[form.Kind] = true
+		st, err := ParseOne("alter table t " + examples.Replace(form.Syntax))
+		if err != nil || st.AST.(*ast.AlterTable).Actions[0].Kind != form.Kind {
+			t.Errorf("%s gives another action, or the error %v", form.Syntax, err)
+		}
+	}
+	for kind := range ast.NumAlterActionKinds {
+		if !written[kind] {
+			t.Errorf("action %d has no row in ast.AlterTableForms", kind)
+		}
 	}
 }

@@ -2,7 +2,10 @@ package parser
 
 import (
 	"math"
+	"slices"
 	"strings"
+
+	"github.com/spanlite/spanlite/sql/quote"
 )
 
 // WithoutStrings replaces the string constants of a text by mask, and its comments by spaces. It also replaces quoted names that
@@ -16,6 +19,32 @@ func WithoutStrings(sql, mask string) string {
 // bytes.
 func WithoutConstants(sql string, bytesMax int) string {
 	return redaction{mask: "?", numbers: true, bytesMax: bytesMax}.apply(sql)
+}
+
+// Canonical returns a valid statement without comments, in a form in which a search finds it. Names and strings have no escapes.
+// Reserved keywords and those of the command tag are in upper case. Each string is replaced by the result of replace, which also gets
+// the preceding token in lower case.
+func Canonical(sql, tag string, replace func(previous, value string) string) string {
+	tagWords := strings.Fields(strings.ToLower(tag))
+	var out strings.Builder
+	var prev token
+	s := scanner{src: sql}
+	for t := s.next(); t.kind != tEOF && t.kind != tError; prev, t = t, s.next() {
+		if prev.end > 0 && t.pos > prev.end {
+			out.WriteByte(' ')
+		}
+		switch {
+		case t.kind == tString:
+			out.WriteString(quote.Literal(replace(prev.text, t.text)))
+		case t.kind == tIdent && (!isName(&t, columnName) || slices.Contains(tagWords, t.text)):
+			out.WriteString(upper(t.text))
+		case t.kind == tQuoted, t.kind == tIdent && t.kw == noKeyword:
+			out.WriteString(quote.Ident(t.text))
+		default:
+			out.WriteString(sql[t.pos:t.end])
+		}
+	}
+	return out.String()
 }
 
 type redaction struct {

@@ -385,7 +385,7 @@ func (p *parser) rwLoosePostfix(m mark) {
 			p.insertCall(m, carrier{kind: cCollate, tok: int32(at), node: name})
 			p.emit(")", at)
 			p.rwTightPostfix(m, false)
-		case p.is(kwAt) && p.peekAt(1).kw == kwTime && p.peekAt(2).kw == kwZone:
+		case p.is2(kwAt, kwTime) && p.peekAt(2).kw == kwZone:
 			p.i += 3
 			p.insertCall(m, carrier{kind: cAtZone, tok: int32(at)})
 			p.emit(",", at)

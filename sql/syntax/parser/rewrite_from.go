@@ -210,7 +210,7 @@ func (p *parser) rwTableFunc() {
 }
 
 func (p *parser) rwFuncAlias(at int, f *ast.FuncTable) {
-	if p.is(kwWith) && p.peekAt(1).kw == kwOrdinality {
+	if p.is2(kwWith, kwOrdinality) {
 		p.i += 2
 		f.Ordinality = true
 	}

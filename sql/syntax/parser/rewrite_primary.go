@@ -284,7 +284,7 @@ func (p *parser) rwCall(name int, m mark) {
 		}
 	}
 	p.expectPunct(')')
-	if at := p.i; p.is(kwWithin) && p.peekAt(1).kw == kwGroup {
+	if at := p.i; p.is2(kwWithin, kwGroup) {
 		p.i += 2
 		p.expectPunct('(')
 		p.expect(kwOrder, kwBy)

@@ -264,7 +264,7 @@ func (p *parser) rwSelect() {
 
 // isAsOf reports whether AS OF SYSTEM TIME is next, rather than the alias "of".
 func (p *parser) isAsOf() bool {
-	return p.is(kwAs) && p.peekAt(1).kw == kwOf && p.peekAt(2).kw == kwSystem && p.peekAt(3).kw == kwTime
+	return p.is2(kwAs, kwOf) && p.peekAt(2).kw == kwSystem && p.peekAt(3).kw == kwTime
 }
 
 func (p *parser) asOf() ast.Expr {

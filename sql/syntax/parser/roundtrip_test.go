@@ -1,7 +1,11 @@
 package parser
 
 import (
+	"fmt"
 	"reflect"
+	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -40,9 +44,15 @@ func clearPositions(v reflect.Value) {
 	}
 }
 
-// checkRoundTrip formats a tree, parses the text and compares the trees.
+// checkRoundTrip formats a tree, parses the text and compares the trees. It returns the text, or the fields of a statement that
+// ast.Format does not print.
 func checkRoundTrip(t *testing.T, sql string, tree ast.Statement) string {
 	t.Helper()
+	switch tree.(type) {
+	case *ast.Select, *ast.Insert, *ast.Update, *ast.Delete, *ast.Merge, *ast.Call, *ast.Notify, *ast.CreateRule, *ast.CreateChangefeed:
+	default:
+		return fields(reflect.ValueOf(tree))
+	}
 	text := ast.Format(tree)
 	again, err := Parse(text)
 	if err != nil || len(again) != 1 {
@@ -74,4 +84,41 @@ func checkEncoding(t *testing.T, sql string, tree ast.Statement) {
 	if !reflect.DeepEqual(tree, withoutPositions(ast.Clone(tree))) {
 		t.Errorf("the copy differs\n  from: %s", sql)
 	}
+}
+
+// fields prints a tree with the fields that are not zero. Expressions, types and queries are SQL in angle brackets.
+func fields(v reflect.Value) string {
+	if (v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface) && v.IsNil() {
+		return "nil"
+	}
+	switch n := v.Interface().(type) {
+	case ast.Expr, *ast.TypeName, *ast.Select, *ast.Insert, *ast.Update, *ast.Delete, *ast.Merge:
+		return "<" + ast.Format(n.(ast.Node)) + ">"
+	case ast.Name:
+		return n.Text
+	case ast.ObjectName:
+		return strings.TrimLeft(n.Catalog+"."+n.Schema+"."+n.Name, ".")
+	case ast.AlterActionKind:
+		return strconv.Quote(ast.AlterTableForms[slices.IndexFunc(ast.AlterTableForms, func(f ast.AlterForm) bool { return f.Kind == n })].Syntax)
+	}
+	var parts []string
+	switch v.Kind() {
+	case reflect.Pointer, reflect.Interface:
+		return fields(v.Elem())
+	case reflect.Slice:
+		for i := range v.Len() {
+			parts = append(parts, fields(v.Index(i)))
+		}
+		return "[" + strings.Join(parts, ", ") + "]"
+	case reflect.Struct:
+		for field, f := range v.Fields() {
+			if f.Type() != posType && (!f.IsZero() || field.Name == "Kind") {
+				parts = append(parts, field.Name+": "+fields(f))
+			}
+		}
+		return v.Type().Name() + "{" + strings.Join(parts, ", ") + "}"
+	case reflect.String:
+		return strconv.Quote(v.String())
+	}
+	return fmt.Sprint(v.Interface())
 }

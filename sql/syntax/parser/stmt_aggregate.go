@@ -15,14 +15,7 @@ func (p *parser) createAggregate(pos ast.Pos, replace bool) ast.Statement {
 }
 
 // definition parses the options of an aggregate or base type.
-func (p *parser) definition() (items []ast.DefinitionItem) {
-	p.expectPunct('(')
-	for more := true; more; more = p.acceptPunct(',') {
-		items = append(items, p.definitionItem())
-	}
-	p.expectPunct(')')
-	return items
-}
+func (p *parser) definition() []ast.DefinitionItem { return parenList(p, p.definitionItem) }
 
 // routineArgs parses the arguments that distinguish overloads of an existing function. They are required for an aggregate.
 func (p *parser) routineArgs(kind ast.ObjectKind) ast.FuncArgs {

@@ -1,12 +1,6 @@
 package parser
 
-import (
-	"math"
-	"strconv"
-
-	"github.com/spanlite/spanlite/sql/sqlstate"
-	"github.com/spanlite/spanlite/sql/syntax/ast"
-)
+import "github.com/spanlite/spanlite/sql/syntax/ast"
 
 func (p *parser) alter() ast.Statement {
 	pos := p.pos()
@@ -78,7 +72,7 @@ func (p *parser) alter() ast.Statement {
 	if p.accept2(kwRename, kwTo) {
 		return &ast.Rename{Pos: pos, Kind: kind, Object: name, Args: args.Args, HasArgs: args.Given, New: p.colID().Text}
 	}
-	if p.is(kwSet) && p.peekAt(1).kw == kwSchema || p.is(kwOwner) && p.peekAt(1).kw == kwTo {
+	if p.isMoveOrOwn() {
 		return p.moveOrOwn(pos, kind, name, args)
 	}
 	if kind == ast.ObjectCollation && p.accept2(kwRefresh, kwVersion) {
@@ -119,6 +113,8 @@ func (p *parser) updateExtension(pos ast.Pos, name string) ast.Statement {
 	return s
 }
 
+func (p *parser) isMoveOrOwn() bool { return p.is2(kwSet, kwSchema) || p.is2(kwOwner, kwTo) }
+
 // moveOrOwn parses SET SCHEMA or OWNER TO.
 func (p *parser) moveOrOwn(pos ast.Pos, kind ast.ObjectKind, name ast.ObjectName, args ast.FuncArgs) ast.Statement {
 	if p.accept2(kwSet, kwSchema) {
@@ -130,7 +126,7 @@ func (p *parser) moveOrOwn(pos ast.Pos, kind ast.ObjectKind, name ast.ObjectName
 
 // alterRelation parses ALTER TABLE and similar statements after the kind of object.
 func (p *parser) alterRelation(pos ast.Pos, kind ast.ObjectKind) ast.Statement {
-	if p.is(kwAll) && p.peekAt(1).kw == kwIn {
+	if p.is2(kwAll, kwIn) {
 		p.unsupported(pos, "ALTER %s ALL IN TABLESPACE", kind)
 	}
 	ifExists := p.ifExists()
@@ -154,7 +150,7 @@ func (p *parser) alterRelation(pos ast.Pos, kind ast.ObjectKind) ast.Statement {
 		return r
 	case p.accept2(kwSet, kwSchema):
 		return &ast.AlterSchema{Pos: pos, Kind: kind, Object: ref.Name, IfExists: ifExists, Schema: p.colID().Text}
-	case p.is(kwDepends) || p.is(kwNo) && p.peekAt(1).kw == kwDepends:
+	case p.is(kwDepends) || p.is2(kwNo, kwDepends):
 		p.unsupported(pos, "ALTER %s DEPENDS ON EXTENSION", kind)
 	}
 	if kind == ast.ObjectSequence {
@@ -174,262 +170,13 @@ func (p *parser) alterRelation(pos ast.Pos, kind ast.ObjectKind) ast.Statement {
 		if alone && len(s.Actions) > 0 {
 			p.fail()
 		}
-		s.Actions = append(s.Actions, p.alterAction())
+		if p.is(kwOptions) {
+			p.unsupported(p.pos(), "ALTER TABLE ... OPTIONS")
+		}
+		s.Actions = append(s.Actions, p.alterAction(ast.AlterTableForms))
 		if alone || !p.acceptPunct(',') {
 			return s
 		}
-	}
-}
-
-func (p *parser) alterAction() *ast.AlterAction {
-	a := &ast.AlterAction{Pos: p.pos()}
-	switch t := p.peek(); t.kw {
-	case kwAdd:
-		p.i++
-		switch p.peek().kw {
-		case kwConstraint, kwCheck, kwUnique, kwPrimary, kwForeign, kwExclude:
-			a.Kind, a.Table = ast.AddConstraint, p.tableConstraint()
-			return a
-		}
-		p.accept(kwColumn)
-		a.Kind, a.IfExists = ast.AddColumn, p.ifNotExists()
-		a.Column = p.columnDef(true)
-	case kwDrop:
-		p.i++
-		if p.accept(kwConstraint) {
-			a.Kind = ast.DropConstraint
-		} else {
-			p.accept(kwColumn)
-			a.Kind = ast.DropColumn
-		}
-		a.IfExists = p.ifExists()
-		a.Name = p.colID().Text
-		a.Cascade = p.dropBehavior()
-	case kwAlter:
-		p.i++
-		if p.accept(kwConstraint) {
-			a.Kind, a.Name = ast.AlterConstraint, p.colID().Text
-			a.Table = &ast.TableConstraint{Pos: a.Pos, Name: a.Name}
-			if !p.deferral(&a.Table.Deferral) {
-				for _, mark := range [][2]keyword{{kwNo, kwInherit}, {kwNot, kwValid}} {
-					if p.accept2(mark[0], mark[1]) {
-						p.errorAt(ast.NoPos, sqlstate.FeatureNotSupported, "FOREIGN KEY constraints cannot be marked %s %s", upper(keywords[mark[0]].word), upper(keywords[mark[1]].word))
-					}
-				}
-				p.fail()
-			}
-			return a
-		}
-		p.accept(kwColumn)
-		if p.peek().kind == tInteger { // ALTER INDEX i ALTER 1 SET STATISTICS
-			n := p.number()
-			if i, err := strconv.ParseInt(n.Text, 10, 32); err == nil && (i < 1 || i > math.MaxInt16) {
-				p.errorAt(n.Pos, sqlstate.InvalidParameterValue, "column number must be in range from 1 to %d", math.MaxInt16)
-			}
-			a.Name = n.Text
-		} else {
-			a.Name = p.colID().Text
-		}
-		p.alterColumn(a)
-	case kwValidate:
-		p.i++
-		p.expect(kwConstraint)
-		a.Kind, a.Name = ast.ValidateConstraint, p.colID().Text
-	case kwOwner:
-		p.i++
-		p.expect(kwTo)
-		a.Kind, a.Owner = ast.ChangeOwner, p.roleSpec()
-	case kwSet:
-		p.i++
-		switch {
-		case p.isPunct('('):
-			a.Kind, a.Options = ast.SetStorageOptions, p.relOptions()
-		case p.accept(kwLogged):
-			a.Kind = ast.SetLogged
-		case p.accept(kwUnlogged):
-			a.Kind = ast.SetUnlogged
-		case p.accept(kwTablespace):
-			a.Kind, a.Value = ast.SetTableSpace, p.colID().Text
-		case p.accept2(kwAccess, kwMethod):
-			a.Kind, a.Value = ast.SetAccessMethod, p.colID().Text
-		case p.accept2(kwWithout, kwCluster):
-			a.Kind = ast.SetWithoutCluster
-		default:
-			p.expect(kwWithout, kwOids)
-			a.Kind, a.Options = ast.ResetStorageOptions, []ast.Option{{Pos: a.Pos, Name: "oids"}}
-		}
-	case kwReset:
-		p.i++
-		a.Kind, a.Options = ast.ResetStorageOptions, p.relOptions()
-	case kwCluster:
-		p.i++
-		p.expect(kwOn)
-		a.Kind, a.Value = ast.ClusterOn, p.colID().Text
-	case kwReplica:
-		p.i++
-		p.expect(kwIdentity)
-		a.Kind = ast.ReplicaIdentity
-		switch {
-		case p.accept(kwNothing), p.accept(kwFull), p.accept(kwDefault):
-			a.Value = p.toks[p.i-1].text
-		default:
-			p.expect(kwUsing, kwIndex)
-			a.Value, a.Name = "index", p.colID().Text
-		}
-	case kwInherit:
-		p.i++
-		a.Kind, a.Ref = ast.Inherit, p.objectName()
-	case kwNo:
-		p.i++
-		if p.accept(kwForce) {
-			p.expect(kwRow, kwLevel, kwSecurity)
-			a.Kind, a.Value = ast.RowSecurity, "no force"
-			return a
-		}
-		p.expect(kwInherit)
-		a.Kind, a.Ref = ast.NoInherit, p.objectName()
-	case kwForce:
-		p.i++
-		p.expect(kwRow, kwLevel, kwSecurity)
-		a.Kind, a.Value = ast.RowSecurity, "force"
-	case kwEnable, kwDisable:
-		p.i++
-		a.Value = t.text
-		if p.accept(kwRow) {
-			p.expect(kwLevel, kwSecurity)
-			a.Kind = ast.RowSecurity
-			return a
-		}
-		if t.kw == kwEnable && (p.is(kwAlways) || p.is(kwReplica)) {
-			a.Value += " " + p.peek().text
-			p.i++
-		}
-		if p.accept(kwRule) {
-			a.Kind, a.Name = ast.RuleSwitch, p.colID().Text
-			return a
-		}
-		p.expect(kwTrigger)
-		a.Kind = ast.TriggerSwitch
-		switch {
-		case p.accept(kwAll):
-			a.Triggers = ast.AllTriggers
-		case p.accept(kwUser):
-			a.Triggers = ast.UserTriggers
-		default:
-			a.Name = p.colID().Text
-		}
-	case kwAttach:
-		p.i++
-		p.expect(kwPartition)
-		a.Kind, a.Ref = ast.AttachPartition, p.objectName()
-		if !p.atEnd() {
-			a.Bound = &ast.PartitionBound{Pos: p.pos()}
-			p.partitionBound(a.Bound)
-		}
-	case kwDetach:
-		p.i++
-		p.expect(kwPartition)
-		a.Kind, a.Ref = ast.DetachPartition, p.objectName()
-		if p.accept(kwConcurrently) || p.accept(kwFinalize) {
-			a.Value = p.toks[p.i-1].text
-		}
-	case kwOf:
-		p.i++
-		a.Kind, a.Type = ast.SetType, &ast.TypeName{Pos: p.pos(), Name: p.objectName()}
-	case kwNot:
-		p.i++
-		p.expect(kwOf)
-		a.Kind = ast.SetType
-	case kwOptions:
-		p.unsupported(a.Pos, "ALTER TABLE ... %s", upper(t.text))
-	default:
-		p.fail()
-	}
-	return a
-}
-
-// alterColumn parses the text after ALTER COLUMN name.
-func (p *parser) alterColumn(a *ast.AlterAction) {
-	switch {
-	case p.is(kwType) || p.is(kwSet) && p.peekAt(1).kw == kwData:
-		if p.accept(kwSet) {
-			p.i++
-		}
-		p.expect(kwType)
-		a.Kind, a.Type = ast.AlterColumnType, p.typeName()
-		if p.accept(kwCollate) {
-			a.Collation = p.objectName()
-		}
-		if p.accept(kwUsing) {
-			a.Using = p.expr()
-		}
-	case p.accept2(kwSet, kwDefault):
-		a.Kind, a.Expr = ast.AlterColumnSetDefault, p.expr()
-	case p.accept2(kwDrop, kwDefault):
-		a.Kind = ast.AlterColumnDropDefault
-	case p.is(kwSet) && p.peekAt(1).kw == kwNot:
-		p.i += 2
-		p.expect(kwNull)
-		a.Kind = ast.AlterColumnSetNotNull
-	case p.is(kwDrop) && p.peekAt(1).kw == kwNot:
-		p.i += 2
-		p.expect(kwNull)
-		a.Kind = ast.AlterColumnDropNotNull
-	case p.accept2(kwDrop, kwExpression):
-		a.Kind, a.IfExists = ast.AlterColumnDropExpr, p.ifExists()
-	case p.accept2(kwDrop, kwIdentity):
-		a.Kind, a.IfExists = ast.AlterColumnDropIdentity, p.ifExists()
-	case p.is(kwAdd) && p.peekAt(1).kw == kwGenerated:
-		p.i++
-		a.Kind = ast.AlterColumnAddIdentity
-		a.Constraint = &ast.ColumnConstraint{Pos: p.pos()}
-		if !p.columnConstraint(a.Constraint) || a.Constraint.Kind != ast.ConstraintIdentity {
-			p.fail()
-		}
-	case p.accept2(kwSet, kwStatistics):
-		a.Kind, a.Expr = ast.AlterColumnStatistics, p.number()
-	case p.accept2(kwSet, kwStorage):
-		a.Kind, a.Value = ast.AlterColumnStorage, p.colID().Text
-	case p.accept2(kwSet, kwCompression):
-		a.Kind = ast.AlterColumnCompression
-		if p.accept(kwDefault) {
-			a.Value = "default"
-		} else {
-			a.Value = p.colID().Text
-		}
-	case p.is(kwSet) && p.peekAt(1).kind == '(':
-		p.i++
-		a.Kind, a.Options = ast.AlterColumnSetOptions, p.relOptions()
-	case p.is(kwReset):
-		p.i++
-		a.Kind, a.Options = ast.AlterColumnResetOptions, p.relOptions()
-	case p.is(kwSet) || p.is(kwRestart):
-		a.Kind = ast.AlterColumnSetIdentity
-		for {
-			pos := p.pos()
-			if p.accept2(kwSet, kwGenerated) {
-				always := p.accept(kwAlways)
-				if !always {
-					p.expect(kwBy, kwDefault)
-				}
-				a.Options = append(a.Options, ast.Option{Pos: pos, Name: "always", Value: &ast.Bool{Pos: pos, Value: always}})
-				continue
-			}
-			set := p.accept(kwSet)
-			if !set && !p.is(kwRestart) {
-				return
-			}
-			o, ok := p.sequenceOption()
-			if !ok {
-				p.fail()
-			}
-			if set && (o.Name == "as" || o.Name == "restart" || o.Name == "owned_by") {
-				p.errorAt(o.Pos, sqlstate.SyntaxError, "sequence option \"%s\" not supported here", o.Name)
-			}
-			a.Options = append(a.Options, o)
-		}
-	default:
-		p.fail()
 	}
 }
 
@@ -493,7 +240,7 @@ func (p *parser) alterDatabase(pos ast.Pos) ast.Statement {
 	case p.accept2(kwRefresh, kwCollation):
 		p.expect(kwVersion)
 		return &ast.AlterDatabase{Pos: pos, Name: name.Text, RefreshCollation: true}
-	case p.is(kwSet) && p.peekAt(1).kw == kwTablespace:
+	case p.is2(kwSet, kwTablespace):
 		p.unsupported(pos, "ALTER DATABASE ... SET TABLESPACE")
 	case p.is(kwSet) || p.is(kwReset):
 		s := &ast.AlterSetting{Pos: pos, Database: name.Text}
@@ -532,77 +279,18 @@ func (p *parser) alterType(pos ast.Pos) ast.Statement {
 		s.New = p.colID().Text
 		s.Cascade = p.dropBehavior()
 		return s
-	case p.accept2(kwSet, kwSchema):
-		return &ast.AlterSchema{Pos: pos, Kind: ast.ObjectType, Object: name, Schema: p.colID().Text}
-	case p.accept2(kwOwner, kwTo):
-		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectType, Object: name, Owner: p.roleSpec()}
+	case p.isMoveOrOwn():
+		return p.moveOrOwn(pos, ast.ObjectType, name, ast.FuncArgs{})
 	case p.is(kwSet):
 		p.unsupported(pos, "ALTER TYPE of a base type")
 	}
-	s := &ast.AlterComposite{Pos: pos, Name: name}
-	for {
-		s.Actions = append(s.Actions, p.attributeAction())
-		if !p.acceptPunct(',') {
-			return s
-		}
-	}
-}
-
-func (p *parser) attributeAction() *ast.AlterAction {
-	a := &ast.AlterAction{Pos: p.pos()}
-	collation := func() (n ast.ObjectName) {
-		if p.accept(kwCollate) {
-			n = p.objectName()
-		}
-		return n
-	}
-	switch {
-	case p.accept2(kwAdd, kwAttribute):
-		a.Kind, a.Column = ast.AddColumn, &ast.ColumnDef{Pos: p.pos(), Name: p.colID().Text}
-		a.Column.Type = p.typeName()
-		a.Column.Collation = collation()
-	case p.accept2(kwDrop, kwAttribute):
-		a.Kind, a.IfExists = ast.DropColumn, p.ifExists()
-		a.Name = p.colID().Text
-	case p.accept2(kwAlter, kwAttribute):
-		a.Kind, a.Name = ast.AlterColumnType, p.colID().Text
-		if p.accept(kwSet) {
-			p.expect(kwData)
-		}
-		p.expect(kwType)
-		a.Type, a.Collation = p.typeName(), collation()
-	default:
-		p.fail()
-	}
-	a.Cascade = p.dropBehavior()
-	return a
+	actions := commaList(p, func() *ast.AlterAction { return p.alterAction(ast.AlterTypeForms) })
+	return &ast.AlterComposite{Pos: pos, Name: name, Actions: actions}
 }
 
 func (p *parser) alterDomain(pos ast.Pos) ast.Statement {
 	name := p.objectName()
-	a := &ast.AlterAction{Pos: p.pos()}
-	s := &ast.AlterDomain{Pos: pos, Name: name, Action: a}
 	switch {
-	case p.accept2(kwSet, kwDefault):
-		a.Kind, a.Expr = ast.AlterColumnSetDefault, p.expr()
-	case p.accept2(kwDrop, kwDefault):
-		a.Kind = ast.AlterColumnDropDefault
-	case p.is(kwSet) && p.peekAt(1).kw == kwNot:
-		p.i += 2
-		p.expect(kwNull)
-		a.Kind = ast.AlterColumnSetNotNull
-	case p.is(kwDrop) && p.peekAt(1).kw == kwNot:
-		p.i += 2
-		p.expect(kwNull)
-		a.Kind = ast.AlterColumnDropNotNull
-	case p.accept(kwAdd):
-		a.Kind, a.Table = ast.AddConstraint, p.tableConstraint()
-	case p.accept2(kwDrop, kwConstraint):
-		a.Kind, a.IfExists = ast.DropConstraint, p.ifExists()
-		a.Name = p.colID().Text
-		a.Cascade = p.dropBehavior()
-	case p.accept2(kwValidate, kwConstraint):
-		a.Kind, a.Name = ast.ValidateConstraint, p.colID().Text
 	case p.accept2(kwRename, kwTo):
 		return &ast.Rename{Pos: pos, Kind: ast.ObjectDomain, Object: name, New: p.colID().Text}
 	case p.accept2(kwRename, kwConstraint):
@@ -610,12 +298,8 @@ func (p *parser) alterDomain(pos ast.Pos) ast.Statement {
 		p.expect(kwTo)
 		r.New = p.colID().Text
 		return r
-	case p.accept2(kwSet, kwSchema):
-		return &ast.AlterSchema{Pos: pos, Kind: ast.ObjectDomain, Object: name, Schema: p.colID().Text}
-	case p.accept2(kwOwner, kwTo):
-		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectDomain, Object: name, Owner: p.roleSpec()}
-	default:
-		p.fail()
+	case p.isMoveOrOwn():
+		return p.moveOrOwn(pos, ast.ObjectDomain, name, ast.FuncArgs{})
 	}
-	return s
+	return &ast.AlterDomain{Pos: pos, Name: name, Action: p.alterAction(ast.AlterDomainForms)}
 }

@@ -132,12 +132,7 @@ func (p *parser) copyOptionValue() ast.Expr {
 		return &ast.Star{Pos: pos}
 	case p.acceptPunct('('):
 		row := &ast.Row{Pos: pos}
-		for {
-			row.Elems = append(row.Elems, p.settingValue())
-			if !p.acceptPunct(',') {
-				break
-			}
-		}
+		row.Elems = commaList(p, p.settingValue)
 		p.expectPunct(')')
 		return row
 	}
@@ -158,16 +153,13 @@ func (p *parser) utilityOptions() []ast.Option {
 func (p *parser) optionList(name func() ast.Name, value func() ast.Expr) []ast.Option {
 	var opts []ast.Option
 	p.expectPunct('(')
-	for {
+	for more := true; more; more = p.acceptPunct(',') {
 		n := name()
 		o := ast.Option{Pos: n.Pos, Name: foldASCII(n.Text)}
 		if !p.isPunct(',') && !p.isPunct(')') {
 			o.Value = value()
 		}
 		opts = append(opts, o)
-		if !p.acceptPunct(',') {
-			break
-		}
 	}
 	p.expectPunct(')')
 	return opts

@@ -441,7 +441,7 @@ func (p *parser) createStatistics(pos ast.Pos) ast.Statement {
 		s.Kinds = p.nameList()
 	}
 	p.expect(kwOn)
-	for {
+	for more := true; more; more = p.acceptPunct(',') {
 		e := &ast.IndexElem{Pos: p.pos()}
 		switch {
 		case p.acceptPunct('('):
@@ -453,9 +453,6 @@ func (p *parser) createStatistics(pos ast.Pos) ast.Statement {
 			e.Column = p.colID().Text
 		}
 		s.Exprs = append(s.Exprs, e)
-		if !p.acceptPunct(',') {
-			break
-		}
 	}
 	p.expect(kwFrom)
 	for {
@@ -479,14 +476,11 @@ func (p *parser) createFunction(pos ast.Pos, replace bool) ast.Statement {
 	if !s.Procedure && p.accept(kwReturns) {
 		if p.accept(kwTable) {
 			p.expectPunct('(')
-			for {
+			for more := true; more; more = p.acceptPunct(',') {
 				a := ast.FuncArg{Pos: p.pos(), Mode: ast.ArgTable}
 				a.Name = p.paramName()
 				a.Type = p.typeName()
 				s.Args = append(s.Args, a)
-				if !p.acceptPunct(',') {
-					break
-				}
 			}
 			p.expectPunct(')')
 		} else {
@@ -589,7 +583,7 @@ func (p *parser) functionOption(s *ast.CreateFunction) bool {
 		return add("volatility", "volatile")
 	case p.accept(kwStrict):
 		return add("strict", "true")
-	case p.is(kwReturns) && p.peekAt(1).kw == kwNull:
+	case p.is2(kwReturns, kwNull):
 		p.i += 2
 		p.expect(kwOn, kwNull, kwInput)
 		return add("strict", "true")
@@ -636,11 +630,8 @@ func (p *parser) funcArgs(defaults bool) []ast.FuncArg {
 	if p.acceptPunct(')') {
 		return nil
 	}
-	for {
+	for more := true; more; more = p.acceptPunct(',') {
 		args = append(args, p.funcArg(defaults))
-		if !p.acceptPunct(',') {
-			break
-		}
 	}
 	p.expectPunct(')')
 	return args

@@ -11,14 +11,7 @@ func (p *parser) createEventTrigger(pos ast.Pos) ast.Statement {
 		for {
 			c := ast.EventFilter{Variable: p.colID().Text}
 			p.expect(kwIn)
-			p.expectPunct('(')
-			for {
-				c.Values = append(c.Values, p.stringConst())
-				if !p.acceptPunct(',') {
-					break
-				}
-			}
-			p.expectPunct(')')
+			c.Values = parenList(p, p.stringConst)
 			s.When = append(s.When, c)
 			if !p.accept(kwAnd) {
 				break

@@ -43,7 +43,7 @@ func (p *parser) createIndex(pos ast.Pos) ast.Statement {
 
 // nullsNotDistinct parses NULLS [NOT] DISTINCT.
 func (p *parser) nullsNotDistinct() bool {
-	if p.is(kwNulls) && p.peekAt(1).kw == kwNot && p.peekAt(2).kw == kwDistinct {
+	if p.is2(kwNulls, kwNot) && p.peekAt(2).kw == kwDistinct {
 		p.i += 3
 		return true
 	}
@@ -52,7 +52,7 @@ func (p *parser) nullsNotDistinct() bool {
 }
 
 func (p *parser) ifNotExists() bool {
-	if p.is(kwIf) && p.peekAt(1).kw == kwNot {
+	if p.is2(kwIf, kwNot) {
 		p.i += 2
 		p.expect(kwExists)
 		return true
@@ -63,13 +63,7 @@ func (p *parser) ifNotExists() bool {
 func (p *parser) ifExists() bool { return p.accept2(kwIf, kwExists) }
 
 func (p *parser) indexElems() []*ast.IndexElem {
-	var elems []*ast.IndexElem
-	for {
-		elems = append(elems, p.indexElem())
-		if !p.acceptPunct(',') {
-			return elems
-		}
-	}
+	return commaList(p, p.indexElem)
 }
 
 func (p *parser) indexElem() *ast.IndexElem {
@@ -112,7 +106,7 @@ func (p *parser) indexElem() *ast.IndexElem {
 func (p *parser) relOptions() []ast.Option {
 	var opts []ast.Option
 	p.expectPunct('(')
-	for {
+	for more := true; more; more = p.acceptPunct(',') {
 		n := p.label()
 		o := ast.Option{Pos: n.Pos, Name: n.Text}
 		if p.acceptPunct('.') {
@@ -122,9 +116,6 @@ func (p *parser) relOptions() []ast.Option {
 			o.Value = p.defArg()
 		}
 		opts = append(opts, o)
-		if !p.acceptPunct(',') {
-			break
-		}
 	}
 	p.expectPunct(')')
 	return opts

@@ -118,12 +118,7 @@ func (p *parser) truncate() ast.Statement {
 	s := &ast.Truncate{Pos: p.pos()}
 	p.expect(kwTruncate)
 	p.accept(kwTable)
-	for {
-		s.Tables = append(s.Tables, p.relation())
-		if !p.acceptPunct(',') {
-			break
-		}
-	}
+	s.Tables = commaList(p, p.relation)
 	if p.accept2(kwRestart, kwIdentity) {
 		s.RestartIdentity = true
 	} else {

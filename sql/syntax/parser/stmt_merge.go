@@ -67,14 +67,11 @@ func (p *parser) mergeInsert(pos ast.Pos) *ast.Insert {
 	v := &ast.Values{Pos: p.pos(), Rows: make([][]ast.Expr, 1)}
 	p.expect(kwValues)
 	p.expectPunct('(')
-	for {
+	for more := true; more; more = p.acceptPunct(',') {
 		if at := p.pos(); p.accept(kwDefault) {
 			v.Rows[0] = append(v.Rows[0], &ast.Default{Pos: at})
 		} else {
 			v.Rows[0] = append(v.Rows[0], p.expr())
-		}
-		if !p.acceptPunct(',') {
-			break
 		}
 	}
 	p.expectPunct(')')

@@ -123,7 +123,7 @@ func (p *parser) drop() ast.Statement {
 		s.Cascade = p.dropBehavior()
 		return s
 	}
-	if p.is(kwUser) && p.peekAt(1).kw == kwMapping {
+	if p.is2(kwUser, kwMapping) {
 		p.unsupported(pos, "DROP USER MAPPING")
 	}
 	kind, ok := p.objectKind()

@@ -22,7 +22,7 @@ func (p *parser) createOperatorGroup(pos ast.Pos) ast.Statement {
 		s.Family = p.objectName()
 	}
 	p.expect(kwAs)
-	s.Members = p.groupMembers(p.groupMember)
+	s.Members = commaList(p, p.groupMember)
 	return s
 }
 
@@ -31,9 +31,9 @@ func (p *parser) alterOperatorGroup(pos ast.Pos, kind ast.ObjectKind) ast.Statem
 	s := &ast.AlterOperatorGroup{Pos: pos, Kind: kind, Name: p.objectName(), Using: p.usingMethod()}
 	switch {
 	case kind == ast.ObjectOperatorFamily && p.accept(kwAdd):
-		s.Add = p.groupMembers(p.groupMember)
+		s.Add = commaList(p, p.groupMember)
 	case kind == ast.ObjectOperatorFamily && p.accept(kwDrop):
-		s.Drop = p.groupMembers(func() ast.GroupMember {
+		s.Drop = commaList(p, func() ast.GroupMember {
 			m := p.memberNumber()
 			m.For = p.memberTypes()
 			return m
@@ -52,13 +52,6 @@ func (p *parser) alterOperatorGroup(pos ast.Pos, kind ast.ObjectKind) ast.Statem
 func (p *parser) usingMethod() string {
 	p.expect(kwUsing)
 	return p.colID().Text
-}
-
-func (p *parser) groupMembers(member func() ast.GroupMember) (list []ast.GroupMember) {
-	for more := true; more; more = p.acceptPunct(',') {
-		list = append(list, member())
-	}
-	return list
 }
 
 func (p *parser) groupMember() ast.GroupMember {

@@ -66,14 +66,7 @@ func (p *parser) operatorArgs() ast.FuncArgs {
 // operatorDefinition parses the options of CREATE and ALTER OPERATOR.
 func (p *parser) operatorDefinition() []ast.DefinitionItem {
 	var items []ast.DefinitionItem
-	p.expectPunct('(')
-	for {
-		items = append(items, p.operatorOption())
-		if !p.acceptPunct(',') {
-			break
-		}
-	}
-	p.expectPunct(')')
+	items = parenList(p, p.operatorOption)
 	return items
 }
 

@@ -36,11 +36,7 @@ func (p *parser) roleName(r ast.RoleSpec) string {
 }
 
 func (p *parser) roleList() []ast.RoleSpec {
-	roles := []ast.RoleSpec{p.roleSpec()}
-	for p.acceptPunct(',') {
-		roles = append(roles, p.roleSpec())
-	}
-	return roles
+	return commaList(p, p.roleSpec)
 }
 
 func (p *parser) createRole(pos ast.Pos) ast.Statement {
@@ -147,12 +143,12 @@ func (p *parser) grantOrRevoke() ast.Statement {
 // privileges parses [GRANT OPTION FOR] and the list of privileges.
 func (p *parser) privileges(pos ast.Pos, revoke bool) *ast.Grant {
 	s := &ast.Grant{Pos: pos, Revoke: revoke}
-	if revoke && p.is(kwGrant) && p.peekAt(1).kw == kwOption {
+	if revoke && p.is2(kwGrant, kwOption) {
 		p.i += 2
 		p.expect(kwFor)
 		s.GrantOption = true
 	}
-	if revoke && p.is(kwAdmin) && p.peekAt(1).kw == kwOption {
+	if revoke && p.is2(kwAdmin, kwOption) {
 		p.i += 2
 		p.expect(kwFor)
 		s.GrantOption = true
@@ -286,7 +282,7 @@ func (p *parser) grantees(s *ast.Grant) {
 	}
 	p.accept(kwGroup)
 	s.Roles = p.roleList()
-	if !s.Revoke && p.is(kwWith) && p.peekAt(1).kw == kwGrant {
+	if !s.Revoke && p.is2(kwWith, kwGrant) {
 		p.i += 2
 		p.expect(kwOption)
 		s.GrantOption = true

@@ -22,7 +22,7 @@ func (p *parser) set() ast.Statement {
 		return s
 	case p.is(kwTransaction):
 		return p.setTransaction(pos)
-	case p.is(kwSession) && p.peekAt(1).kw == kwCharacteristics:
+	case p.is2(kwSession, kwCharacteristics):
 		p.i += 2
 		p.expect(kwAs, kwTransaction)
 		return &ast.SetTransaction{Pos: pos, Session: true, Modes: p.transactionModes(false)}
@@ -72,7 +72,7 @@ func (p *parser) setVariable() *ast.Set {
 		return p.nonReserved().Text
 	}
 	switch {
-	case p.is(kwTime) && p.peekAt(1).kw == kwZone:
+	case p.is2(kwTime, kwZone):
 		p.i += 2
 		s.Name = "timezone"
 		p.zoneValue(s)
@@ -111,7 +111,7 @@ func (p *parser) setVariable() *ast.Set {
 		return s
 	case p.is(kwCatalog) && p.peekAt(1).kind == tString:
 		p.unsupported(pos, "SET CATALOG")
-	case p.is(kwXml) && p.peekAt(1).kw == kwOption:
+	case p.is2(kwXml, kwOption):
 		p.i += 2
 		s.Name = "xmloption"
 		if !p.accept(kwDocument) {
@@ -138,12 +138,8 @@ func (p *parser) setVariable() *ast.Set {
 		p.zoneValue(s)
 		return s
 	}
-	for {
-		s.Values = append(s.Values, p.settingValue())
-		if !p.acceptPunct(',') {
-			return s
-		}
-	}
+	s.Values = commaList(p, p.settingValue)
+	return s
 }
 
 // settingValue parses a value of SET: a string, a word or a number.
@@ -210,7 +206,7 @@ func (p *parser) resetTarget() string {
 		return ""
 	case p.accept2(kwTime, kwZone):
 		return "timezone"
-	case p.is(kwTransaction) && p.peekAt(1).kw == kwIsolation:
+	case p.is2(kwTransaction, kwIsolation):
 		p.i += 2
 		p.expect(kwLevel)
 		return "transaction_isolation"
@@ -228,7 +224,7 @@ func (p *parser) show() ast.Statement {
 		s.Name = "all"
 	case p.accept2(kwTime, kwZone):
 		s.Name = "timezone"
-	case p.is(kwTransaction) && p.peekAt(1).kw == kwIsolation:
+	case p.is2(kwTransaction, kwIsolation):
 		p.i += 2
 		p.expect(kwLevel)
 		s.Name = "transaction_isolation"
@@ -267,12 +263,7 @@ func (p *parser) prepare() ast.Statement {
 	}
 	s := &ast.Prepare{Pos: pos, Name: p.colID().Text}
 	if p.acceptPunct('(') {
-		for {
-			s.Types = append(s.Types, p.typeName())
-			if !p.acceptPunct(',') {
-				break
-			}
-		}
+		s.Types = commaList(p, p.typeName)
 		p.expectPunct(')')
 	}
 	p.expect(kwAs)

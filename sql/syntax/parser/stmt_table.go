@@ -119,7 +119,7 @@ func (p *parser) tableElements(empty bool) []ast.TableElement {
 		return nil
 	}
 	var elems []ast.TableElement
-	for {
+	for more := true; more; more = p.acceptPunct(',') {
 		switch t := p.peek(); t.kw {
 		case kwConstraint, kwCheck, kwUnique, kwPrimary, kwForeign, kwExclude:
 			if t.kw == kwExclude && p.peekAt(1).kind != '(' && p.peekAt(1).kw != kwUsing {
@@ -131,9 +131,6 @@ func (p *parser) tableElements(empty bool) []ast.TableElement {
 			elems = append(elems, p.likeClause())
 		default:
 			elems = append(elems, p.columnDef(empty))
-		}
-		if !p.acceptPunct(',') {
-			break
 		}
 	}
 	p.expectPunct(')')
@@ -267,7 +264,7 @@ func (p *parser) indexParameters() (with []ast.Option, space string) {
 		p.i++
 		with = p.relOptions()
 	}
-	if p.is(kwUsing) && p.peekAt(1).kw == kwIndex && p.peekAt(2).kw == kwTablespace {
+	if p.is2(kwUsing, kwIndex) && p.peekAt(2).kw == kwTablespace {
 		p.i += 3
 		space = p.colID().Text
 	}
@@ -397,13 +394,10 @@ func (p *parser) tableConstraint() *ast.TableConstraint {
 			c.Exclude.Method = p.colID().Text
 		}
 		p.expectPunct('(')
-		for {
+		for more := true; more; more = p.acceptPunct(',') {
 			c.Exclude.Elems = append(c.Exclude.Elems, p.indexElem())
 			p.expect(kwWith)
 			c.Exclude.Operators = append(c.Exclude.Operators, p.operator())
-			if !p.acceptPunct(',') {
-				break
-			}
 		}
 		p.expectPunct(')')
 		if p.accept(kwInclude) {
@@ -481,7 +475,7 @@ func (p *parser) partitionBound(b *ast.PartitionBound) {
 	default:
 		p.expect(kwWith)
 		p.expectPunct('(')
-		for {
+		for more := true; more; more = p.acceptPunct(',') {
 			switch w := p.colID().Text; w {
 			case "modulus":
 				b.Modulus = p.intConst()
@@ -489,9 +483,6 @@ func (p *parser) partitionBound(b *ast.PartitionBound) {
 				b.Remain = p.intConst()
 			default:
 				p.failAt(p.i - 1)
-			}
-			if !p.acceptPunct(',') {
-				break
 			}
 		}
 		p.expectPunct(')')

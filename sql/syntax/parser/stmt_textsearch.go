@@ -60,12 +60,7 @@ func (p *parser) alterTextSearch(pos ast.Pos, kind ast.ObjectKind, name ast.Obje
 	}
 	if s.Action != ast.AlterMapping || !p.is(kwReplace) {
 		p.expect(kwFor)
-		for {
-			s.Tokens = append(s.Tokens, p.colID())
-			if !p.acceptPunct(',') {
-				break
-			}
-		}
+		s.Tokens = commaList(p, p.colID)
 	}
 	if s.Action == ast.DropMapping {
 		return s

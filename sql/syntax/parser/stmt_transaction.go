@@ -116,12 +116,7 @@ func (p *parser) lock() ast.Statement {
 	s := &ast.Lock{Pos: p.pos(), Mode: "ACCESS EXCLUSIVE"}
 	p.expect(kwLock)
 	p.accept(kwTable)
-	for {
-		s.Tables = append(s.Tables, p.relation())
-		if !p.acceptPunct(',') {
-			break
-		}
-	}
+	s.Tables = commaList(p, p.relation)
 	if p.accept(kwIn) {
 		switch {
 		case p.accept2(kwAccess, kwShare):
@@ -130,11 +125,11 @@ func (p *parser) lock() ast.Statement {
 			s.Mode = "ROW SHARE"
 		case p.accept2(kwRow, kwExclusive):
 			s.Mode = "ROW EXCLUSIVE"
-		case p.is(kwShare) && p.peekAt(1).kw == kwUpdate:
+		case p.is2(kwShare, kwUpdate):
 			p.i += 2
 			p.expect(kwExclusive)
 			s.Mode = "SHARE UPDATE EXCLUSIVE"
-		case p.is(kwShare) && p.peekAt(1).kw == kwRow:
+		case p.is2(kwShare, kwRow):
 			p.i += 2
 			p.expect(kwExclusive)
 			s.Mode = "SHARE ROW EXCLUSIVE"

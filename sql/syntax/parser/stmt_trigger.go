@@ -33,11 +33,8 @@ func (p *parser) createTrigger(pos ast.Pos, replace, constraint bool) ast.Statem
 			}
 			s.Events = append(s.Events, t.text)
 			if t.kw == kwUpdate && p.accept(kwOf) {
-				for {
+				for more := true; more; more = p.acceptPunct(',') {
 					s.Columns = append(s.Columns, p.colID().Text)
-					if !p.acceptPunct(',') {
-						break
-					}
 				}
 			}
 		default:

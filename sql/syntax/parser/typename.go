@@ -132,11 +132,11 @@ func (p *parser) simpleTypeName() *ast.TypeName {
 				p.expectPunct(')')
 			}
 			name := t.text
-			if p.is(kwWith) && p.peekAt(1).kw == kwTime {
+			if p.is2(kwWith, kwTime) {
 				p.i += 2
 				p.expect(kwZone)
 				name += "tz"
-			} else if p.is(kwWithout) && p.peekAt(1).kw == kwTime {
+			} else if p.is2(kwWithout, kwTime) {
 				p.i += 2
 				p.expect(kwZone)
 			}
