@@ -239,8 +239,6 @@ type EndTxn struct {
 	// InFlight has the writes that are sent at the same time as this request. A commit with such writes sets the record to
 	// STAGING (parallel commit).
 	InFlight []InFlightWrite
-	// Fences has the fencing tokens of advisory locks to verify in the same range.
-	Fences []Fence
 	// SentAt is the coordinator's time when it sent this attempt to commit. The range refuses the attempt with a StaleCommitError
 	// in two cases: if it has answered an OpQueryOutcome for this transaction after SentAt, or if its lease began after SentAt
 	// and the attempt would have to create a record.
@@ -264,12 +262,6 @@ type LockedKey struct {
 type InFlightWrite struct {
 	Key keys.Key
 	Seq uint32
-}
-
-// Fence is the fencing token of an advisory lock. The commit fails if a newer token exists.
-type Fence struct {
-	Key   keys.Key
-	Token int64
 }
 
 // PushKind is the purpose of a push. The pusher is the transaction that asks, and the holder is the one that is in its way.

@@ -462,10 +462,7 @@ func appendEndTxn(dst []byte, e *EndTxn) []byte {
 	}
 	dst = appendSpans(dst, e.Intents)
 	dst = appendInFlight(dst, e.InFlight)
-	dst = appendU32(dst, uint32(len(e.Fences)))
-	for _, f := range e.Fences {
-		dst = appendU64(appendBytes(dst, f.Key), uint64(f.Token))
-	}
+	dst = appendU32(dst, 0) // reserved
 	dst = appendBool(appendU64(dst, uint64(e.SentAt)), e.Prepare)
 	return appendU64(dst, uint64(e.Deadline))
 }
@@ -486,11 +483,8 @@ func (r *wireReader) endTxn() *EndTxn {
 	}
 	e.Intents = r.spans()
 	e.InFlight = r.inFlight()
-	if n := r.count(12); n > 0 {
-		e.Fences = make([]Fence, n)
-		for i := range e.Fences {
-			e.Fences[i] = Fence{Key: r.bytes(), Token: r.i64()}
-		}
+	if r.u32() != 0 {
+		r.fail("reserved field is not zero")
 	}
 	e.SentAt = r.ts()
 	e.Prepare = r.bool()

@@ -33,7 +33,7 @@ const (
 	errUnavailable
 	errConditionFailed
 	errBeforeGC
-	errFence
+	_ // reserved
 	errTooLarge
 	errExtension
 	errStaleCommit
@@ -120,10 +120,6 @@ func (c Codec) appendError(dst []byte, err error, depth int) []byte {
 	}
 	if e, ok := errors.AsType[*BeforeGCError](err); ok {
 		return appendU64(appendU64(append(dst, errBeforeGC), uint64(e.TS)), uint64(e.Threshold))
-	}
-	if e, ok := errors.AsType[*FenceError](err); ok {
-		dst = appendBytes(append(dst, errFence), e.Fence.Key)
-		return appendU64(appendU64(dst, uint64(e.Fence.Token)), uint64(e.Actual))
 	}
 	if e, ok := errors.AsType[*DiskFullError](err); ok {
 		return appendU64(appendU64(append(dst, errDiskFull), uint64(e.Node)), uint64(e.Available))
@@ -227,8 +223,6 @@ func (c Codec) readError(r *wireReader, depth int) error {
 		return &ConditionFailedError{Actual: r.optBytes()}
 	case errBeforeGC:
 		return &BeforeGCError{TS: r.ts(), Threshold: r.ts()}
-	case errFence:
-		return &FenceError{Fence: Fence{Key: r.bytes(), Token: r.i64()}, Actual: r.i64()}
 	case errDiskFull:
 		return &DiskFullError{Node: keys.NodeID(r.u64()), Available: r.i64()}
 	case errTooLarge:

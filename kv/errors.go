@@ -16,7 +16,7 @@ import (
 //	consumed by txn:      CrossRangeError, IntentError (participant), RetryError, RefreshFailedError, TxnAbortedError,
 //	                      UncertaintyError, StaleCommitError
 //	consumed by sql:      RetryError, TxnAbortedError, LockNotAvailableError, DeadlockError, AmbiguousError, UnavailableError,
-//	                      ConditionFailedError, BeforeGCError, FenceError, TooLargeError, DiskFullError
+//	                      ConditionFailedError, BeforeGCError, TooLargeError, DiskFullError
 
 // NotLeaseholderError means that the replica does not have the range's lease. Nothing was done.
 type NotLeaseholderError struct {
@@ -213,16 +213,6 @@ type BeforeGCError struct{ TS, Threshold hlc.Timestamp }
 
 func (e *BeforeGCError) Error() string {
 	return fmt.Sprintf("timestamp %s is before the GC threshold %s", e.TS, e.Threshold)
-}
-
-// FenceError means that an advisory lock has a newer holder.
-type FenceError struct {
-	Fence  Fence
-	Actual int64
-}
-
-func (e *FenceError) Error() string {
-	return fmt.Sprintf("fencing token %d is stale: the newest is %d", e.Fence.Token, e.Actual)
 }
 
 // TooLargeError means that a request or row exceeds a limit (SQLSTATE 54000), or that a transaction has too many locks (53200).

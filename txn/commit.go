@@ -42,7 +42,7 @@ func (t *Txn) Commit(ctx context.Context) error {
 	if err := t.recordForCommit(ctx); err != nil {
 		return err
 	}
-	if !t.HasWrites() && len(t.fences) == 0 {
+	if !t.HasWrites() {
 		if err := t.verifyLocks(ctx, nil, 0); err != nil {
 			return t.commitFailed(err)
 		}
@@ -204,11 +204,11 @@ func (t *Txn) endTxn(op *kv.Op, ops []kv.Op) {
 	if t.meta.Anchor == nil {
 		t.meta.Anchor = ops[0].Key
 		if ops[0].Kind == kv.OpEndTxn || ops[0].Key == nil {
-			t.meta.Anchor = fenceAnchor(t.fences)
+			t.meta.Anchor = keys.SystemMin
 		}
 	}
 	t.end = kv.EndTxn{
-		Commit: true, ReadsComplete: true, Fences: t.fences,
+		Commit: true, ReadsComplete: true,
 		SentAt: t.db.cfg.Clock.Peek(), Deadline: t.deadline,
 	}
 	if t.meta.Isolation == kv.Serializable {
@@ -347,12 +347,4 @@ func (t *Txn) passOn(ctx context.Context, ks []keys.Key, nearby bool) (untold []
 		}
 	}
 	return untold
-}
-
-// fenceAnchor returns the anchor for a commit that has fencing tokens but no writes.
-func fenceAnchor(fences []kv.Fence) keys.Key {
-	if len(fences) > 0 {
-		return fences[0].Key
-	}
-	return keys.SystemMin
 }

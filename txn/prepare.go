@@ -53,7 +53,7 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 	for attempt := 0; attempt < commitMovesMax; attempt++ {
 		b := t.newBatch(1)
 		t.end = kv.EndTxn{
-			Commit: true, Prepare: true, Intents: t.spilled.spans, ReadsComplete: true, Fences: t.fences,
+			Commit: true, Prepare: true, Intents: t.spilled.spans, ReadsComplete: true,
 			SentAt: t.db.cfg.Clock.Now(), Deadline: t.deadline,
 		}
 		if t.meta.Isolation == kv.Serializable {

@@ -84,7 +84,6 @@ type Txn struct {
 	writes      int // number of calls of Put, Delete and Update
 	lockTimeout int64
 	trace       *kv.Trace
-	fences      []kv.Fence
 	deadline    hlc.Timestamp // last permitted commit timestamp; zero means none
 	staging     staging
 	commitTS    hlc.Timestamp
@@ -199,7 +198,7 @@ func (t *Txn) reset() {
 	t.stepMem.reset()
 	t.snapshot.used, t.snapshot.settleNext, t.locks.requested, t.registered, t.aside, t.snapshot.stale = false, false, false, false, false, false
 	t.savepoints, t.writes = t.savepoints[:0], 0
-	t.fences, t.trace, t.deadline, t.locks.validUntil, t.locks.verifiedAt = nil, nil, 0, 0, 0
+	t.trace, t.deadline, t.locks.validUntil, t.locks.verifiedAt = nil, 0, 0, 0
 	t.staging, t.commitTS, t.resolution = notStaged, 0, Resolution{}
 	t.end = kv.EndTxn{}
 	t.scratch.batch, t.scratch.spillOps = kv.Batch{Ops: t.scratch.batch.Ops[:0]}, nil
@@ -237,7 +236,7 @@ func (t *Txn) HasWrites() bool { return t.buf.len() > 0 || !t.spilled.empty() }
 
 // Traceless reports whether the transaction has no writes and no locks, and is unknown to other transactions. Its commit sends
 // nothing.
-func (t *Txn) Traceless() bool { return !t.HasWrites() && !t.registered && len(t.fences) == 0 }
+func (t *Txn) Traceless() bool { return !t.HasWrites() && !t.registered }
 
 // Writes returns the number of writes so far. For a nil Txn, it returns 0.
 func (t *Txn) Writes() int {
@@ -275,9 +274,6 @@ func (t *Txn) ReadFor(other *Txn) {
 	t.meta.StartTS = min(t.meta.StartTS, other.meta.StartTS-1)
 	t.meta.Siblings = append([]kv.TxnID{other.meta.ID}, other.meta.Siblings...)
 }
-
-// AddFence makes the commit fail with a *kv.FenceError if the advisory lock was granted again.
-func (t *Txn) AddFence(f kv.Fence) { t.fences = append(t.fences, f) }
 
 // SetWindow limits the commit timestamp. A commit after the end of the window fails with a *kv.RetryError whose reason is
 // kv.RetryLate. The transaction then stays open and can be committed with another window. The commit timestamp is also not before

@@ -423,7 +423,8 @@ func (ls *Locks) CheckFence() error {
 		}
 	}
 	if actual != f.Token {
-		return &kv.FenceError{Fence: kv.Fence{Key: key, Token: f.Token}, Actual: actual}
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "fencing token %d is stale", f.Token).
+			WithDetail("The newest token of the lock is %d.", actual)
 	}
 	return nil
 }

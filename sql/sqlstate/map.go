@@ -63,10 +63,6 @@ func fromControl(err error) *Error {
 	if e, ok := errors.AsType[*kv.BeforeGCError](err); ok {
 		return New(InvalidParameterValue, "the requested time %s is before the oldest that is kept, %s", e.TS.Time().Format("2006-01-02 15:04:05.000000Z07:00"), e.Threshold.Time().Format("2006-01-02 15:04:05.000000Z07:00"))
 	}
-	if e, ok := errors.AsType[*kv.FenceError](err); ok {
-		return New(ObjectNotInPrereqState, "fencing token %d is stale", e.Fence.Token).
-			WithDetail("The newest token of the lock is %d.", e.Actual)
-	}
 	if e, ok := errors.AsType[*kv.DiskFullError](err); ok {
 		return New(DiskFull, "could not write: the disk of node %d is nearly full", uint32(e.Node)).
 			WithDetail("%d MB are left, which are kept for deletions.", e.Available>>20).

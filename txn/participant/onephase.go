@@ -2,7 +2,6 @@ package participant
 
 import (
 	"bytes"
-	"strconv"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -70,9 +69,6 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 	}
 	e.st.newest = newest
 	if err := e.verifyLocks(end); err != nil {
-		return err
-	}
-	if err := e.verifyFences(end); err != nil {
 		return err
 	}
 
@@ -180,42 +176,6 @@ func (e *evaluation) tooOld(key keys.Key, ts hlc.Timestamp) error {
 		Conflict: kv.Conflict{Key: keys.Clone(key), Since: ts}}
 }
 
-// verifyFences verifies the fencing tokens of advisory locks. The value at a fence's key is the decimal number of the newest
-// grant.
-func (e *evaluation) verifyFences(end *kv.EndTxn) error {
-	if len(end.Fences) == 0 {
-		return nil
-	}
-	for _, f := range end.Fences {
-		if !e.p.r.ContainsKey(f.Key) {
-			return &kv.CrossRangeError{}
-		}
-	}
-	if !e.st.widened {
-		return e.widen(end)
-	}
-	for _, f := range end.Fences {
-		if err := e.checkIntent(f.Key); err != nil {
-			return err
-		}
-		res, _, err := e.present(f.Key)
-		if err != nil {
-			return err
-		}
-		actual := int64(0)
-		if res.Found {
-			if actual, err = strconv.ParseInt(string(res.Value), 10, 64); err != nil {
-				return err
-			}
-		}
-		if actual != f.Token {
-			return &kv.FenceError{Fence: f, Actual: actual}
-		}
-		e.req.Cache.AddPoint(f.Key, e.req.Now, e.b.Txn.ID)
-	}
-	return nil
-}
-
 // verifyReads checks invariant I12: the transaction's reads are valid at ts, including phantoms.
 func (e *evaluation) verifyReads(end *kv.EndTxn, ts hlc.Timestamp) error {
 	t := e.b.Txn
@@ -268,9 +228,6 @@ func (e *evaluation) widen(end *kv.EndTxn) error {
 	r.ReadSpans = append(r.ReadSpans[:0], end.Reads...)
 	for i := range end.Locks {
 		r.ReadSpans = append(r.ReadSpans, keys.Span{Start: end.Locks[i].Key})
-	}
-	for i := range end.Fences {
-		r.ReadSpans = append(r.ReadSpans, keys.Span{Start: end.Fences[i].Key})
 	}
 	return replica.ErrWiden
 }

@@ -122,9 +122,6 @@ func (e *evaluation) endTxn(o *kv.Op) error {
 		if err := e.verifyLocks(end); err != nil {
 			return err
 		}
-		if err := e.verifyFences(end); err != nil {
-			return err
-		}
 		if ts := e.req.Cache.GetRecord(e.pushKey(t.ID)); ts >= t.WriteTS {
 			t.WriteTS = ts.Next()
 		}
