@@ -91,12 +91,6 @@ func (b *Batch) PutRangeTombstone(start, end keys.Key, ts hlc.Timestamp) {
 	must(b.b.RangeKeySet(AppendKey(nil, start), AppendKey(nil, end), AppendSuffix(nil, ts), nil, nil))
 }
 
-// ClearRangeTombstone removes the range tombstone at ts from [start, end).
-func (b *Batch) ClearRangeTombstone(start, end keys.Key, ts hlc.Timestamp) {
-	b.rangeKeys = true
-	must(b.b.RangeKeyUnset(AppendKey(nil, start), AppendKey(nil, end), AppendSuffix(nil, ts), nil))
-}
-
 // ClearSpan removes everything in [span.Start, span.End): versioned and unversioned keys, and range tombstones.
 func (b *Batch) ClearSpan(span keys.Span) {
 	start, end := AppendKey(nil, span.Start), AppendKey(nil, span.End)

@@ -54,23 +54,10 @@ func (e *Engine) GetDurable(dst []byte, key keys.Key) (value []byte, ok bool, er
 	return dst, ok, readError(it.Close())
 }
 
-// ScanDurable is like ScanUnversioned, but passes the values that would survive a crash at this moment.
-func (e *Engine) ScanDurable(span keys.Span, fn func(key keys.Key, value []byte) error) error {
-	return scan(e.db, &pebble.IterOptions{OnlyReadGuaranteedDurable: true}, span, fn)
-}
-
 // ScanUnversioned calls fn for each unversioned key in span, which must not have versioned keys. key and value are valid only
 // during the call.
 func ScanUnversioned(r Reader, span keys.Span, fn func(key keys.Key, value []byte) error) error {
-	return scan(r, &pebble.IterOptions{}, span, fn)
-}
-
-type iterable interface {
-	NewIter(*pebble.IterOptions) (*pebble.Iterator, error)
-}
-
-func scan(r iterable, o *pebble.IterOptions, span keys.Span, fn func(keys.Key, []byte) error) error {
-	o.LowerBound = AppendKey(nil, span.Start)
+	o := &pebble.IterOptions{LowerBound: AppendKey(nil, span.Start)}
 	if span.End != nil {
 		o.UpperBound = AppendKey(nil, span.End)
 	} else {

@@ -41,16 +41,6 @@ func (l *Log) Reclaim(liveMax float64) (freed int, err error) {
 	}
 }
 
-// Roll ends the newest segment, so that Reclaim can free it after the next write. For tests and tools.
-func (l *Log) Roll() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if n := len(l.mu.segments); n > 0 && l.mu.tail < l.mu.segments[n-1].size {
-		l.seal(l.mu.segments[n-1])
-		l.mu.tail = l.mu.segments[n-1].size
-	}
-}
-
 // liveBytes returns the size of the entries that are still needed in segments up to number.
 func (l *Log) liveBytes(number uint64) int64 {
 	var n int64

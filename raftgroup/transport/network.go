@@ -12,13 +12,12 @@ import (
 )
 
 // Network is an in-memory replacement for the gRPC transport, for tests, simulation and demo clusters. It connects any number of
-// stores in one process. It can simulate partitions, delay and loss, which are determined by a seed. Safe for concurrent use.
+// stores in one process. It can simulate partitions, and delays that a seed determines. Safe for concurrent use.
 type Network struct {
 	mu     sync.Mutex
 	nodes  map[keys.StoreID]*Local
 	cut    map[[2]keys.StoreID]bool
 	rng    *rand.Rand
-	loss   float64
 	delay  time.Duration
 	jitter time.Duration
 }
@@ -57,13 +56,6 @@ func (n *Network) Heal() {
 	clear(n.cut)
 }
 
-// SetLoss drops the given share of messages, from 0 to 1.
-func (n *Network) SetLoss(share float64) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.loss = share
-}
-
 // SetDelay delays each frame by d plus a random part of jitter.
 func (n *Network) SetDelay(d, jitter time.Duration) {
 	n.mu.Lock()
@@ -85,7 +77,7 @@ func (n *Network) route(from, to keys.StoreID) (dst *Local, delay time.Duration,
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	dst = n.nodes[to]
-	if dst == nil || n.cut[[2]keys.StoreID{from, to}] || n.loss > 0 && n.rng.Float64() < n.loss {
+	if dst == nil || n.cut[[2]keys.StoreID{from, to}] {
 		return nil, 0, false
 	}
 	delay = n.delay
