@@ -158,9 +158,9 @@ func (c Codec) AppendBatch(dst []byte, b *Batch) []byte {
 // DecodeBatch decodes src into b. Byte slices in b refer to src. It reuses the memory of b.Ops and of the Rows in it. Each OpScan
 // gets empty Rows.
 func (c Codec) DecodeBatch(src []byte, b *Batch) error {
-	r := wireReader{b: src}
-	r.version(batchVersion, "batch")
-	flags := r.u8()
+	r := WireReader{b: src}
+	r.Version(batchVersion, "batch")
+	flags := r.U8()
 	if flags&^(batchHasTxn|batchInconsistent|batchTraced|batchFresh|batchAnyReplica|batchHasParent) != 0 {
 		r.fail("unknown batch flag")
 	}
@@ -168,16 +168,16 @@ func (c Codec) DecodeBatch(src []byte, b *Batch) error {
 		Inconsistent:      flags&batchInconsistent != 0,
 		Fresh:             flags&batchFresh != 0,
 		AnyReplica:        flags&batchAnyReplica != 0,
-		Wait:              WaitPolicy(r.enum(uint8(WaitSkipLocked), "wait policy")),
-		RangeID:           keys.RangeID(r.u64()),
-		RangeGeneration:   r.u64(),
-		ReadTS:            r.ts(),
-		Now:               r.ts(),
-		Observed:          r.ts(),
-		GatewayNode:       keys.NodeID(r.u32()),
-		LockTimeoutMicros: r.i64(),
-		MaxRows:           r.i64(),
-		MaxBytes:          r.i64(),
+		Wait:              WaitPolicy(r.Enum(uint8(WaitSkipLocked), "wait policy")),
+		RangeID:           keys.RangeID(r.U64()),
+		RangeGeneration:   r.U64(),
+		ReadTS:            r.TS(),
+		Now:               r.TS(),
+		Observed:          r.TS(),
+		GatewayNode:       keys.NodeID(r.U32()),
+		LockTimeoutMicros: r.I64(),
+		MaxRows:           r.I64(),
+		MaxBytes:          r.I64(),
 	}
 	if flags&batchTraced != 0 {
 		b.Trace = new(Trace)
@@ -186,14 +186,14 @@ func (c Codec) DecodeBatch(src []byte, b *Batch) error {
 		b.TraceParent = r.traceParent()
 	}
 	if flags&batchHasTxn != 0 {
-		if meta := r.bytes(); r.err == nil {
+		if meta := r.Bytes(); r.err == nil {
 			b.Txn = new(TxnMeta)
 			if err := b.Txn.Decode(meta); err != nil {
 				return err
 			}
 		}
 	}
-	n := r.count(6)
+	n := r.Count(6)
 	if cap(b.Ops) < n {
 		b.Ops = append(b.Ops[:cap(b.Ops)], make([]Op, n-cap(b.Ops))...)
 	}
@@ -206,11 +206,11 @@ func (c Codec) DecodeBatch(src []byte, b *Batch) error {
 			return r.err
 		}
 	}
-	return r.done()
+	return r.Done()
 }
 
-func (r *wireReader) traceParent() *TraceParent {
-	p, ids := &TraceParent{Sampled: true}, r.bytes()
+func (r *WireReader) traceParent() *TraceParent {
+	p, ids := &TraceParent{Sampled: true}, r.Bytes()
 	if len(ids) != len(p.Trace)+len(p.Span) {
 		r.fail("invalid trace parent")
 		return nil
@@ -330,11 +330,11 @@ func putU32(b []byte, v uint32) {
 	b[0], b[1], b[2], b[3] = byte(v), byte(v>>8), byte(v>>16), byte(v>>24)
 }
 
-func (c Codec) decodeOp(r *wireReader, o *Op) error {
+func (c Codec) decodeOp(r *WireReader, o *Op) error {
 	rows := o.Rows
 	*o = Op{
-		Kind: OpKind(r.enum(uint8(opKindEnd-1), "operation")),
-		Lock: LockStrength(r.enum(uint8(LockUpdate), "lock strength")),
+		Kind: OpKind(r.Enum(uint8(opKindEnd-1), "operation")),
+		Lock: LockStrength(r.Enum(uint8(LockUpdate), "lock strength")),
 	}
 	if o.Kind == OpInvalid {
 		r.fail("operation 0")
@@ -346,7 +346,7 @@ func (c Codec) decodeOp(r *wireReader, o *Op) error {
 		rows.Reset()
 		o.Rows = rows
 	}
-	f := r.u32()
+	f := r.U32()
 	if f&^uint32(opFieldsKnown) != 0 {
 		r.fail("unknown operation field")
 	}
@@ -362,40 +362,40 @@ func (c Codec) decodeOp(r *wireReader, o *Op) error {
 		o.Mode = ScanMode(m)
 	}
 	if has(opKey) {
-		o.Key = r.bytes()
+		o.Key = r.Bytes()
 	}
 	if has(opEndKey) {
-		o.EndKey = r.bytes()
+		o.EndKey = r.Bytes()
 	}
 	if has(opValue) {
-		o.Value = r.bytes()
+		o.Value = r.Bytes()
 	}
 	if has(opExpected) {
-		o.Expected = r.bytes()
+		o.Expected = r.Bytes()
 	}
 	if has(opDelta) {
-		o.Delta = r.i64()
+		o.Delta = r.I64()
 	}
 	if has(opMaxRows) {
-		o.MaxRows = r.i64()
+		o.MaxRows = r.I64()
 	}
 	if has(opMaxBytes) {
-		o.MaxBytes = r.i64()
+		o.MaxBytes = r.I64()
 	}
 	if has(opTS) {
-		o.TS = r.ts()
+		o.TS = r.TS()
 	}
 	if has(opRefreshFrom) {
-		o.RefreshFrom = r.ts()
+		o.RefreshFrom = r.TS()
 	}
 	if has(opSeq) {
-		o.Seq = r.u32()
+		o.Seq = r.U32()
 	}
 	if has(opUnlockFrom) {
-		o.UnlockFrom = r.u32()
+		o.UnlockFrom = r.U32()
 	}
 	if has(opFilter) {
-		enc := r.bytes()
+		enc := r.Bytes()
 		if r.err != nil {
 			return r.err
 		}
@@ -411,10 +411,10 @@ func (c Codec) decodeOp(r *wireReader, o *Op) error {
 		o.End = r.endTxn()
 	}
 	if has(opTxnStatus) {
-		o.TxnStatus = TxnStatus(r.enum(uint8(TxnUnknown), "transaction status"))
+		o.TxnStatus = TxnStatus(r.Enum(uint8(TxnUnknown), "transaction status"))
 	}
 	if has(opPushTxn) {
-		meta := r.bytes()
+		meta := r.Bytes()
 		if r.err != nil {
 			return r.err
 		}
@@ -424,25 +424,25 @@ func (c Codec) decodeOp(r *wireReader, o *Op) error {
 		}
 	}
 	if has(opPushKind) {
-		o.PushKind = PushKind(r.enum(uint8(PushPrepared), "kind of push"))
+		o.PushKind = PushKind(r.Enum(uint8(PushPrepared), "kind of push"))
 	}
 	if has(opGC) {
-		o.GC = &GCRequest{Threshold: r.ts()}
-		if n := r.count(12); n > 0 {
+		o.GC = &GCRequest{Threshold: r.TS()}
+		if n := r.Count(12); n > 0 {
 			o.GC.Keys = make([]GCKey, n)
 			for i := range o.GC.Keys {
-				o.GC.Keys[i] = GCKey{Key: r.bytes(), TS: r.ts()}
+				o.GC.Keys[i] = GCKey{Key: r.Bytes(), TS: r.TS()}
 			}
 		}
 	}
 	if has(opPushedTS) {
-		o.PushedTS = r.ts()
+		o.PushedTS = r.TS()
 	}
 	if has(opUntil) {
-		o.Until = r.ts()
+		o.Until = r.TS()
 	}
 	if has(opAhead) {
-		o.Ahead = r.i64()
+		o.Ahead = r.I64()
 	}
 	if has(opKeyList) {
 		o.KeyList = r.keyList()
@@ -467,28 +467,28 @@ func appendEndTxn(dst []byte, e *EndTxn) []byte {
 	return appendU64(dst, uint64(e.Deadline))
 }
 
-func (r *wireReader) endTxn() *EndTxn {
+func (r *WireReader) endTxn() *EndTxn {
 	e := &EndTxn{Commit: r.bool(), OnePhase: r.bool(), ReadsComplete: r.bool(), Reads: r.spans()}
-	if n := r.count(25); n > 0 {
+	if n := r.Count(25); n > 0 {
 		e.Locks = make([]LockedKey, n)
 		for i := range e.Locks {
 			e.Locks[i] = LockedKey{
-				Key:      r.bytes(),
-				Strength: LockStrength(r.enum(uint8(LockUpdate), "lock strength")),
-				ReadTS:   r.ts(),
-				Seq:      r.u32(),
-				Until:    r.ts(),
+				Key:      r.Bytes(),
+				Strength: LockStrength(r.Enum(uint8(LockUpdate), "lock strength")),
+				ReadTS:   r.TS(),
+				Seq:      r.U32(),
+				Until:    r.TS(),
 			}
 		}
 	}
 	e.Intents = r.spans()
 	e.InFlight = r.inFlight()
-	if r.u32() != 0 {
+	if r.U32() != 0 {
 		r.fail("reserved field is not zero")
 	}
-	e.SentAt = r.ts()
+	e.SentAt = r.TS()
 	e.Prepare = r.bool()
-	e.Deadline = r.ts()
+	e.Deadline = r.TS()
 	return e
 }
 
@@ -579,37 +579,37 @@ func appendOpResult(dst []byte, o *Op) []byte {
 // DecodeReply decodes the reply src into b, the batch that was sent. It appends rows to the caller's Rows. Other byte slices
 // refer to src. result is the error that the other node returned, and err is not nil if src is invalid.
 func (c Codec) DecodeReply(src []byte, b *Batch) (result error, err error) {
-	r := wireReader{b: src}
-	r.version(replyVersion, "reply")
+	r := WireReader{b: src}
+	r.Version(replyVersion, "reply")
 	failed := r.bool()
-	now := r.ts()
+	now := r.TS()
 	if r.err != nil {
 		return nil, r.err
 	}
 	b.Now = now
 	if failed {
 		result = c.readError(&r, 0)
-		return result, r.done()
+		return result, r.Done()
 	}
-	b.Observed = r.ts()
-	b.ReadTS = r.ts()
-	readTS, writeTS, limit := r.ts(), r.ts(), r.ts()
+	b.Observed = r.TS()
+	b.ReadTS = r.TS()
+	readTS, writeTS, limit := r.TS(), r.TS(), r.TS()
 	if b.Txn != nil && r.err == nil {
 		b.Txn.ReadTS, b.Txn.WriteTS, b.Txn.UncertaintyLimit = readTS, writeTS, limit
 	}
 	if b.Trace != nil {
-		b.Trace.Waited(r.i64())
+		b.Trace.Waited(r.I64())
 	}
 	for i := range b.Ops {
 		if err := r.opResult(&b.Ops[i]); err != nil {
 			return nil, err
 		}
 	}
-	return nil, r.done()
+	return nil, r.Done()
 }
 
-func (r *wireReader) opResult(o *Op) error {
-	f := r.u32()
+func (r *WireReader) opResult(o *Op) error {
+	f := r.U32()
 	if f&^uint32(resFieldsKnown) != 0 {
 		r.fail("unknown result field")
 	}
@@ -619,22 +619,22 @@ func (r *wireReader) opResult(o *Op) error {
 		o.Value = nil
 	}
 	if has(resValue) {
-		o.Value = r.bytes()
+		o.Value = r.Bytes()
 	}
 	o.Result = 0
 	if has(resResult) {
-		o.Result = r.i64()
+		o.Result = r.I64()
 	}
 	o.TS = 0
 	if has(resTS) {
-		o.TS = r.ts()
+		o.TS = r.TS()
 	}
 	o.PushedTS = 0
 	if has(resPushedTS) {
-		o.PushedTS = r.ts()
+		o.PushedTS = r.TS()
 	}
 	if has(resRows) {
-		count, buf := r.u32(), r.bytes()
+		count, buf := r.U32(), r.Bytes()
 		if r.err == nil {
 			if err := checkRows(buf, int(count)); err != nil {
 				return err
@@ -648,15 +648,15 @@ func (r *wireReader) opResult(o *Op) error {
 	}
 	o.Resume = nil
 	if has(resResume) {
-		o.Resume = r.bytes()
+		o.Resume = r.Bytes()
 	}
 	o.TxnStatus = 0
 	if has(resTxnStatus) {
-		o.TxnStatus = TxnStatus(r.enum(uint8(TxnUnknown), "transaction status"))
+		o.TxnStatus = TxnStatus(r.Enum(uint8(TxnUnknown), "transaction status"))
 	}
 	o.Record = nil
 	if has(resRecord) {
-		enc := r.bytes()
+		enc := r.Bytes()
 		if r.err != nil {
 			return r.err
 		}
@@ -669,11 +669,11 @@ func (r *wireReader) opResult(o *Op) error {
 		o.Until = 0
 	}
 	if has(resUntil) {
-		o.Until = r.ts()
+		o.Until = r.TS()
 	}
 	o.Withheld = 0
 	if has(resWithheld) {
-		o.Withheld = r.u32()
+		o.Withheld = r.U32()
 	}
 	return r.err
 }

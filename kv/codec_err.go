@@ -54,9 +54,9 @@ func (c Codec) AppendError(dst []byte, err error) []byte { return c.appendError(
 
 // ReadError decodes an error that AppendError has encoded. err is not nil if src is invalid.
 func (c Codec) ReadError(src []byte) (result error, err error) {
-	r := wireReader{b: src}
+	r := WireReader{b: src}
 	result = c.readError(&r, 0)
-	return result, r.done()
+	return result, r.Done()
 }
 
 func (c Codec) appendError(dst []byte, err error, depth int) []byte {
@@ -154,39 +154,39 @@ func (c Codec) appendCause(dst []byte, cause error, depth int) []byte {
 	return c.appendError(append(dst, 1), cause, depth+1)
 }
 
-func (c Codec) readCause(r *wireReader, depth int) error {
+func (c Codec) readCause(r *WireReader, depth int) error {
 	if !r.bool() {
 		return nil
 	}
 	return c.readError(r, depth+1)
 }
 
-func (c Codec) readError(r *wireReader, depth int) error {
+func (c Codec) readError(r *WireReader, depth int) error {
 	if depth > maxErrorDepth+1 {
 		r.fail("error nested too deep")
 		return nil
 	}
-	kind := r.u8()
+	kind := r.U8()
 	if r.err != nil {
 		return nil
 	}
 	switch kind {
 	case errOpaque:
-		return &RemoteError{Message: string(r.bytes())}
+		return &RemoteError{Message: string(r.Bytes())}
 	case errCanceled:
 		return context.Canceled
 	case errDeadline:
 		return context.DeadlineExceeded
 	case errNotLeaseholder:
-		return &NotLeaseholderError{RangeID: keys.RangeID(r.u64()), Leaseholder: r.replica(), Desc: r.optDesc()}
+		return &NotLeaseholderError{RangeID: keys.RangeID(r.U64()), Leaseholder: r.replica(), Desc: r.optDesc()}
 	case errRangeMismatch:
-		e := &RangeMismatchError{RangeID: keys.RangeID(r.u64())}
-		for range r.count(4) {
+		e := &RangeMismatchError{RangeID: keys.RangeID(r.U64())}
+		for range r.Count(4) {
 			e.Descs = append(e.Descs, r.nestedDesc())
 		}
 		return e
 	case errRangeNotFound:
-		return &RangeNotFoundError{RangeID: keys.RangeID(r.u64()), Store: keys.StoreID(r.u32())}
+		return &RangeNotFoundError{RangeID: keys.RangeID(r.U64()), Store: keys.StoreID(r.U32())}
 	case errCrossRange:
 		return &CrossRangeError{}
 	case errIntent:
@@ -197,17 +197,17 @@ func (c Codec) readError(r *wireReader, depth int) error {
 		return e
 	case errRetry:
 		return &RetryError{
-			Reason:   RetryReason(r.enum(uint8(RetryLate), "retry reason")),
-			RetryTS:  r.ts(),
+			Reason:   RetryReason(r.Enum(uint8(RetryLate), "retry reason")),
+			RetryTS:  r.TS(),
 			Conflict: r.conflict(),
 		}
 	case errRefreshFailed:
 		return &RefreshFailedError{Conflict: r.conflict()}
 	case errUncertainty:
-		return &UncertaintyError{Key: r.bytes(), ValueTS: r.ts()}
+		return &UncertaintyError{Key: r.Bytes(), ValueTS: r.TS()}
 	case errTxnAborted:
 		e := &TxnAbortedError{ID: r.txnID()}
-		e.Reason = string(r.bytes())
+		e.Reason = string(r.Bytes())
 		return e
 	case errStaleCommit:
 		return &StaleCommitError{ID: r.txnID()}
@@ -218,17 +218,17 @@ func (c Codec) readError(r *wireReader, depth int) error {
 	case errAmbiguous:
 		return &AmbiguousError{Cause: c.readCause(r, depth)}
 	case errUnavailable:
-		return &UnavailableError{RangeID: keys.RangeID(r.u64()), Waited: time.Duration(r.i64()), Cause: c.readCause(r, depth)}
+		return &UnavailableError{RangeID: keys.RangeID(r.U64()), Waited: time.Duration(r.I64()), Cause: c.readCause(r, depth)}
 	case errConditionFailed:
 		return &ConditionFailedError{Actual: r.optBytes()}
 	case errBeforeGC:
-		return &BeforeGCError{TS: r.ts(), Threshold: r.ts()}
+		return &BeforeGCError{TS: r.TS(), Threshold: r.TS()}
 	case errDiskFull:
-		return &DiskFullError{Node: keys.NodeID(r.u64()), Available: r.i64()}
+		return &DiskFullError{Node: keys.NodeID(r.U64()), Available: r.I64()}
 	case errTooLarge:
-		return &TooLargeError{What: string(r.bytes()), Size: r.i64(), Limit: r.i64(), Unit: string(r.bytes())}
+		return &TooLargeError{What: string(r.Bytes()), Size: r.I64(), Limit: r.I64(), Unit: string(r.Bytes())}
 	case errExtension:
-		src := r.bytes()
+		src := r.Bytes()
 		if r.err != nil {
 			return nil
 		}
@@ -245,9 +245,9 @@ func (c Codec) readError(r *wireReader, depth int) error {
 	return nil
 }
 
-func (r *wireReader) txnID() (id TxnID) {
+func (r *WireReader) txnID() (id TxnID) {
 	for i := range id {
-		id[i] = r.u8()
+		id[i] = r.U8()
 	}
 	return id
 }
@@ -259,7 +259,7 @@ func appendOptDesc(dst []byte, d *RangeDescriptor) []byte {
 	return appendNested(append(dst, 1), d.Encode)
 }
 
-func (r *wireReader) optDesc() *RangeDescriptor {
+func (r *WireReader) optDesc() *RangeDescriptor {
 	if !r.bool() {
 		return nil
 	}
@@ -267,8 +267,8 @@ func (r *wireReader) optDesc() *RangeDescriptor {
 }
 
 // nestedDesc reads a descriptor and copies it. Descriptors go into caches, so they must not refer to the memory of a reply.
-func (r *wireReader) nestedDesc() *RangeDescriptor {
-	enc := r.bytes()
+func (r *WireReader) nestedDesc() *RangeDescriptor {
+	enc := r.Bytes()
 	if r.err != nil {
 		return nil
 	}
@@ -287,16 +287,16 @@ func appendConflict(dst []byte, c *Conflict) []byte {
 	return appendU64(dst, uint64(c.Since))
 }
 
-func (r *wireReader) conflict() Conflict {
+func (r *WireReader) conflict() Conflict {
 	var c Conflict
-	c.Key = r.bytes()
-	if meta := r.bytes(); r.err == nil {
+	c.Key = r.Bytes()
+	if meta := r.Bytes(); r.err == nil {
 		if err := c.Holder.Decode(meta); err != nil {
 			r.fail(err.Error())
 		}
 	}
-	c.HolderInfo = string(r.bytes())
-	c.Since = hlc.Timestamp(r.u64())
+	c.HolderInfo = string(r.Bytes())
+	c.Since = hlc.Timestamp(r.U64())
 	return c
 }
 
@@ -308,8 +308,8 @@ func appendConflicts(dst []byte, list []Conflict) []byte {
 	return dst
 }
 
-func (r *wireReader) conflicts() []Conflict {
-	n := r.count(20)
+func (r *WireReader) conflicts() []Conflict {
+	n := r.Count(20)
 	if n == 0 {
 		return nil
 	}

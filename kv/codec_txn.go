@@ -68,13 +68,13 @@ func (t *TxnMeta) Encode(dst []byte) []byte {
 
 // Decode decodes src into t. src must contain exactly one encoded TxnMeta. Byte slices in t refer to src.
 func (t *TxnMeta) Decode(src []byte) error {
-	r := wireReader{b: src}
+	r := WireReader{b: src}
 	r.txnMeta(t)
-	return r.done()
+	return r.Done()
 }
 
-func (r *wireReader) txnMeta(t *TxnMeta) {
-	version := r.u8()
+func (r *WireReader) txnMeta(t *TxnMeta) {
+	version := r.U8()
 	if r.err == nil && (version == 0 || version > txnMetaVersion) {
 		r.fail(fmt.Sprintf("transaction metadata of unknown version %d", version))
 	}
@@ -85,20 +85,20 @@ func (r *wireReader) txnMeta(t *TxnMeta) {
 	}
 	copy(t.ID[:], r.b)
 	r.b = r.b[len(t.ID):]
-	t.Epoch = r.u32()
-	t.ReadTS, t.WriteTS, t.StartTS, t.UncertaintyLimit = r.ts(), r.ts(), r.ts(), r.ts()
-	t.GatewayNode = keys.NodeID(r.u32())
-	t.Seq = r.u32()
-	t.Isolation = Isolation(r.enum(uint8(Serializable), "isolation level"))
+	t.Epoch = r.U32()
+	t.ReadTS, t.WriteTS, t.StartTS, t.UncertaintyLimit = r.TS(), r.TS(), r.TS(), r.TS()
+	t.GatewayNode = keys.NodeID(r.U32())
+	t.Seq = r.U32()
+	t.Isolation = Isolation(r.Enum(uint8(Serializable), "isolation level"))
 	t.Anchor = r.optBytes()
-	if n := r.count(8); n > 0 {
+	if n := r.Count(8); n > 0 {
 		t.IgnoredSeqs = make([]SeqRange, n)
 		for i := range t.IgnoredSeqs {
-			t.IgnoredSeqs[i] = SeqRange{From: r.u32(), To: r.u32()}
+			t.IgnoredSeqs[i] = SeqRange{From: r.U32(), To: r.U32()}
 		}
 	}
 	if version > 1 {
-		if n := r.count(len(t.ID)); n > 0 {
+		if n := r.Count(len(t.ID)); n > 0 {
 			t.Siblings = make([]TxnID, n)
 			for i := range t.Siblings {
 				r.b = r.b[copy(t.Siblings[i][:], r.b):]
@@ -118,15 +118,15 @@ func (t *TxnRecord) Encode(dst []byte) []byte {
 
 // Decode decodes src into t. src must contain exactly one encoded TxnRecord. Byte slices in t refer to src.
 func (t *TxnRecord) Decode(src []byte) error {
-	r := wireReader{b: src}
-	version := r.u8()
+	r := WireReader{b: src}
+	version := r.U8()
 	if r.err == nil && (version == 0 || version > txnRecordVersion) {
 		r.fail(fmt.Sprintf("transaction record of unknown version %d", version))
 	}
 	*t = TxnRecord{}
-	t.Status = TxnStatus(r.enum(uint8(TxnUnknown), "transaction status"))
-	t.LastHeartbeat = r.ts()
-	if meta := r.bytes(); r.err == nil {
+	t.Status = TxnStatus(r.Enum(uint8(TxnUnknown), "transaction status"))
+	t.LastHeartbeat = r.TS()
+	if meta := r.Bytes(); r.err == nil {
 		if err := t.Txn.Decode(meta); err != nil {
 			return err
 		}
@@ -139,7 +139,7 @@ func (t *TxnRecord) Decode(src []byte) error {
 	case t.Status == TxnPrepared:
 		t.Reads = []keys.Span{{Start: keys.SystemMin, End: keys.KeyMax}} // unknown, so assume everything
 	}
-	return r.done()
+	return r.Done()
 }
 
 // Encode appends the encoded descriptor to dst.
@@ -159,20 +159,20 @@ func (d *RangeDescriptor) Encode(dst []byte) []byte {
 
 // Decode decodes src into d. src must contain exactly one encoded RangeDescriptor. Byte slices in d refer to src.
 func (d *RangeDescriptor) Decode(src []byte) error {
-	r := wireReader{b: src}
-	r.version(descriptorVersion, "range descriptor")
+	r := WireReader{b: src}
+	r.Version(descriptorVersion, "range descriptor")
 	*d = RangeDescriptor{}
-	d.RangeID = keys.RangeID(r.u64())
-	d.Generation = r.u64()
-	d.NextReplicaID = keys.ReplicaID(r.u32())
-	d.Start, d.End = r.bytes(), r.bytes()
-	if n := r.count(13); n > 0 {
+	d.RangeID = keys.RangeID(r.U64())
+	d.Generation = r.U64()
+	d.NextReplicaID = keys.ReplicaID(r.U32())
+	d.Start, d.End = r.Bytes(), r.Bytes()
+	if n := r.Count(13); n > 0 {
 		d.Replicas = make([]ReplicaDescriptor, n)
 		for i := range d.Replicas {
 			d.Replicas[i] = r.replica()
 		}
 	}
-	return r.done()
+	return r.Done()
 }
 
 func appendReplica(dst []byte, r ReplicaDescriptor) []byte {
@@ -180,12 +180,12 @@ func appendReplica(dst []byte, r ReplicaDescriptor) []byte {
 	return append(appendU32(dst, uint32(r.Replica)), uint8(r.Role))
 }
 
-func (r *wireReader) replica() ReplicaDescriptor {
+func (r *WireReader) replica() ReplicaDescriptor {
 	return ReplicaDescriptor{
-		Node:    keys.NodeID(r.u32()),
-		Store:   keys.StoreID(r.u32()),
-		Replica: keys.ReplicaID(r.u32()),
-		Role:    ReplicaRole(r.enum(uint8(VoterOutgoing), "replica role")),
+		Node:    keys.NodeID(r.U32()),
+		Store:   keys.StoreID(r.U32()),
+		Replica: keys.ReplicaID(r.U32()),
+		Role:    ReplicaRole(r.Enum(uint8(VoterOutgoing), "replica role")),
 	}
 }
 
@@ -197,14 +197,14 @@ func appendInFlight(dst []byte, w []InFlightWrite) []byte {
 	return dst
 }
 
-func (r *wireReader) inFlight() []InFlightWrite {
-	n := r.count(8)
+func (r *WireReader) inFlight() []InFlightWrite {
+	n := r.Count(8)
 	if n == 0 {
 		return nil
 	}
 	w := make([]InFlightWrite, n)
 	for i := range w {
-		w[i] = InFlightWrite{Key: r.bytes(), Seq: r.u32()}
+		w[i] = InFlightWrite{Key: r.Bytes(), Seq: r.U32()}
 	}
 	return w
 }

@@ -24,10 +24,10 @@ func appendKeyList(dst []byte, ks []keys.Key) []byte {
 }
 
 // keyList reads what appendKeyList has written. The result is not nil.
-func (r *wireReader) keyList() []keys.Key {
-	ks := make([]keys.Key, r.count(4))
+func (r *WireReader) keyList() []keys.Key {
+	ks := make([]keys.Key, r.Count(4))
 	for i := range ks {
-		if ks[i] = r.bytes(); i > 0 && bytes.Compare(ks[i-1], ks[i]) >= 0 {
+		if ks[i] = r.Bytes(); i > 0 && bytes.Compare(ks[i-1], ks[i]) >= 0 {
 			r.fail("listed keys do not ascend")
 		}
 	}

@@ -14,21 +14,28 @@ import (
 // wrap it.
 var ErrCorrupt = errors.New("kv: corrupt encoding")
 
-// wireReader reads an encoding field by field. After the first error, each further read returns zero, so decoders check for an
-// error only at the end. Byte slices refer to the input.
-type wireReader struct {
+// WireReader reads an encoding field by field. After the first error, each further read returns zero, so decoders check for an
+// error only at the end. Integers are little-endian. Byte slices refer to the input.
+type WireReader struct {
 	b   []byte
 	err error
 }
 
-func (r *wireReader) fail(what string) {
+// NewWireReader returns a reader of b.
+func NewWireReader(b []byte) WireReader { return WireReader{b: b} }
+
+// Len returns the number of bytes that are left. It is zero after an error.
+func (r *WireReader) Len() int { return len(r.b) }
+
+func (r *WireReader) fail(what string) {
 	if r.err == nil {
 		r.err = fmt.Errorf("%w: %s", ErrCorrupt, what)
 	}
 	r.b = nil
 }
 
-func (r *wireReader) u8() uint8 {
+// U8 reads a byte.
+func (r *WireReader) U8() uint8 {
 	if len(r.b) < 1 {
 		r.fail("truncated")
 		return 0
@@ -38,7 +45,8 @@ func (r *wireReader) u8() uint8 {
 	return v
 }
 
-func (r *wireReader) u32() uint32 {
+// U32 reads an integer of four bytes.
+func (r *WireReader) U32() uint32 {
 	if len(r.b) < 4 {
 		r.fail("truncated")
 		return 0
@@ -48,7 +56,8 @@ func (r *wireReader) u32() uint32 {
 	return v
 }
 
-func (r *wireReader) u64() uint64 {
+// U64 reads an integer of eight bytes.
+func (r *WireReader) U64() uint64 {
 	if len(r.b) < 8 {
 		r.fail("truncated")
 		return 0
@@ -58,12 +67,15 @@ func (r *wireReader) u64() uint64 {
 	return v
 }
 
-func (r *wireReader) i64() int64        { return int64(r.u64()) }
-func (r *wireReader) ts() hlc.Timestamp { return hlc.Timestamp(r.u64()) }
+// I64 reads a signed integer of eight bytes.
+func (r *WireReader) I64() int64 { return int64(r.U64()) }
 
-// bytes reads a byte string with its length. The result is never nil.
-func (r *wireReader) bytes() []byte {
-	n := r.u32()
+// TS reads a timestamp.
+func (r *WireReader) TS() hlc.Timestamp { return hlc.Timestamp(r.U64()) }
+
+// Bytes reads a byte string with its length. The result is never nil.
+func (r *WireReader) Bytes() []byte {
+	n := r.U32()
 	if uint64(n) > uint64(len(r.b)) {
 		r.fail("length beyond the end")
 		return nil
@@ -73,22 +85,33 @@ func (r *wireReader) bytes() []byte {
 	return v
 }
 
+// Take reads n bytes.
+func (r *WireReader) Take(n int) []byte {
+	if n > len(r.b) {
+		r.fail("truncated")
+		return nil
+	}
+	v := r.b[:n:n]
+	r.b = r.b[n:]
+	return v
+}
+
 // optBytes reads a byte string that appendOptBytes has written. It distinguishes nil from empty.
-func (r *wireReader) optBytes() []byte {
-	switch r.u8() {
+func (r *WireReader) optBytes() []byte {
+	switch r.U8() {
 	case 0:
 		return nil
 	case 1:
-		return r.bytes()
+		return r.Bytes()
 	}
 	r.fail("bad presence byte")
 	return nil
 }
 
-// count reads the length of a list. elementMin is the minimum size of an element in bytes. It limits how much memory a corrupt
+// Count reads the length of a list. elementMin is the minimum size of an element in bytes. It limits how much memory a corrupt
 // length can allocate.
-func (r *wireReader) count(elementMin int) int {
-	n := r.u32()
+func (r *WireReader) Count(elementMin int) int {
+	n := r.U32()
 	if uint64(n)*uint64(elementMin) > uint64(len(r.b)) {
 		r.fail("list longer than the input")
 		return 0
@@ -96,9 +119,9 @@ func (r *wireReader) count(elementMin int) int {
 	return int(n)
 }
 
-// enum reads one byte and checks that it does not exceed last.
-func (r *wireReader) enum(last uint8, what string) uint8 {
-	v := r.u8()
+// Enum reads one byte and checks that it does not exceed last.
+func (r *WireReader) Enum(last uint8, what string) uint8 {
+	v := r.U8()
 	if v > last {
 		r.fail("unknown " + what)
 		return 0
@@ -106,17 +129,17 @@ func (r *wireReader) enum(last uint8, what string) uint8 {
 	return v
 }
 
-func (r *wireReader) bool() bool { return r.enum(1, "boolean") == 1 }
+func (r *WireReader) bool() bool { return r.Enum(1, "boolean") == 1 }
 
-// version reads the version byte at the start of an encoding.
-func (r *wireReader) version(want uint8, what string) {
-	if v := r.u8(); r.err == nil && v != want {
+// Version reads the version byte at the start of an encoding.
+func (r *WireReader) Version(want uint8, what string) {
+	if v := r.U8(); r.err == nil && v != want {
 		r.fail(fmt.Sprintf("%s of unknown version %d", what, v))
 	}
 }
 
-// done returns the first error. It also returns an error if bytes are left.
-func (r *wireReader) done() error {
+// Done returns the first error. It also returns an error if bytes are left.
+func (r *WireReader) Done() error {
 	if r.err == nil && len(r.b) > 0 {
 		r.fail(fmt.Sprintf("%d trailing bytes", len(r.b)))
 	}
@@ -156,14 +179,14 @@ func appendSpans(dst []byte, spans []keys.Span) []byte {
 	return dst
 }
 
-func (r *wireReader) spans() []keys.Span {
-	n := r.count(5)
+func (r *WireReader) spans() []keys.Span {
+	n := r.Count(5)
 	if n == 0 {
 		return nil
 	}
 	s := make([]keys.Span, n)
 	for i := range s {
-		s[i] = keys.Span{Start: r.bytes(), End: r.optBytes()}
+		s[i] = keys.Span{Start: r.Bytes(), End: r.optBytes()}
 	}
 	return s
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -56,19 +57,17 @@ func (g *Gossip) Encode(dst []byte) []byte {
 
 // Decode decodes src into g. The result refers to src.
 func (g *Gossip) Decode(src []byte) error {
-	d := decoder{b: src}
-	if d.u8() != gossipVersion {
-		return ErrCorrupt
-	}
+	d := kv.NewWireReader(src)
+	d.Version(gossipVersion, "gossip")
 	*g = Gossip{Load: Load{
-		CapacityBytes: int64(d.u64()), AvailableBytes: int64(d.u64()), UsedBytes: int64(d.u64()),
-		Ranges: int32(d.u32()), Leases: int32(d.u32()),
-		QPS: math.Float64frombits(d.u64()), CPU: math.Float64frombits(d.u64()),
-		L0Sublevels: int32(d.u32()),
+		CapacityBytes: d.I64(), AvailableBytes: d.I64(), UsedBytes: d.I64(),
+		Ranges: int32(d.U32()), Leases: int32(d.U32()),
+		QPS: math.Float64frombits(d.U64()), CPU: math.Float64frombits(d.U64()),
+		L0Sublevels: int32(d.U32()),
 	}}
-	rec := d.bytes()
-	g.FirstRange = d.bytes()
-	if err := d.done(); err != nil {
+	rec := d.Bytes()
+	g.FirstRange = d.Bytes()
+	if err := d.Done(); err != nil {
 		return err
 	}
 	return g.Record.Decode(rec)

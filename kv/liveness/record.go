@@ -2,10 +2,10 @@ package liveness
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -103,9 +103,6 @@ type Record struct {
 //	+---------+---------------------+----------------+
 const recordVersion = 1
 
-// ErrCorrupt means that an encoding is invalid. All decoding errors wrap it.
-var ErrCorrupt = errors.New("liveness: corrupt encoding")
-
 // Encode appends the record's encoding to dst.
 func (r *Record) Encode(dst []byte) []byte {
 	dst = append(dst, recordVersion)
@@ -125,77 +122,18 @@ func (r *Record) Encode(dst []byte) []byte {
 
 // Decode decodes src into r. src must contain exactly one encoded Record.
 func (r *Record) Decode(src []byte) error {
-	d := decoder{b: src}
-	d.record(r)
-	return d.done()
+	d := kv.NewWireReader(src)
+	text := func() string { return string(d.Bytes()) }
+	d.Version(recordVersion, "node record")
+	*r = Record{Node: keys.NodeID(d.U32()), Store: keys.StoreID(d.U32())}
+	r.State, r.StartedMicros = State(d.Enum(uint8(Decommissioned), "state of a node")), d.I64()
+	r.Addr, r.SQLAddr, r.HTTPAddr, r.Version = text(), text(), text(), text()
+	for range d.Count(8) {
+		r.Locality = append(r.Locality, Tier{text(), text()})
+	}
+	return d.Done()
 }
 
 func appendString(dst []byte, s string) []byte {
 	return append(binary.LittleEndian.AppendUint32(dst, uint32(len(s))), s...)
-}
-
-// decoder reads an encoding. After the first error, each further read returns zero.
-type decoder struct {
-	b   []byte
-	bad bool
-}
-
-func (d *decoder) take(n int) []byte {
-	if n < 0 || n > len(d.b) {
-		d.bad, d.b = true, nil
-		return nil
-	}
-	v := d.b[:n:n]
-	d.b = d.b[n:]
-	return v
-}
-
-func (d *decoder) u8() uint8 {
-	if v := d.take(1); v != nil {
-		return v[0]
-	}
-	return 0
-}
-
-func (d *decoder) u32() uint32 {
-	if v := d.take(4); v != nil {
-		return binary.LittleEndian.Uint32(v)
-	}
-	return 0
-}
-
-func (d *decoder) u64() uint64 {
-	if v := d.take(8); v != nil {
-		return binary.LittleEndian.Uint64(v)
-	}
-	return 0
-}
-
-func (d *decoder) bytes() []byte  { return d.take(int(d.u32())) }
-func (d *decoder) string() string { return string(d.bytes()) }
-
-func (d *decoder) record(r *Record) {
-	if d.u8() != recordVersion {
-		d.bad, d.b = true, nil
-	}
-	*r = Record{Node: keys.NodeID(d.u32()), Store: keys.StoreID(d.u32()), State: State(d.u8()), StartedMicros: int64(d.u64())}
-	if r.State > Decommissioned {
-		d.bad = true
-	}
-	r.Addr, r.SQLAddr, r.HTTPAddr, r.Version = d.string(), d.string(), d.string(), d.string()
-	n := int(d.u32())
-	if n > len(d.b)/8 {
-		d.bad = true
-		return
-	}
-	for range n {
-		r.Locality = append(r.Locality, Tier{d.string(), d.string()})
-	}
-}
-
-func (d *decoder) done() error {
-	if d.bad || len(d.b) > 0 {
-		return ErrCorrupt
-	}
-	return nil
 }

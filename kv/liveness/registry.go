@@ -291,19 +291,17 @@ func (r *Registry) save(v *view, flush bool) {
 const savedVersion = 1
 
 func decodeSaved(b []byte) ([]*Record, error) {
-	d := decoder{b: b}
-	if d.u8() != savedVersion {
-		return nil, ErrCorrupt
-	}
+	d := kv.NewWireReader(b)
+	d.Version(savedVersion, "copy of the node records")
 	var records []*Record
-	for len(d.b) > 0 && !d.bad {
+	for d.Len() > 0 {
 		rec := new(Record)
-		if err := rec.Decode(d.bytes()); err != nil {
+		if err := rec.Decode(d.Bytes()); err != nil {
 			return nil, err
 		}
 		records = append(records, rec)
 	}
-	return records, d.done()
+	return records, d.Done()
 }
 
 // Observe handles the Gossip of a heartbeat. It must be fast.

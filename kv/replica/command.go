@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -124,48 +125,6 @@ func (c *command) decode(b []byte) error {
 	return nil
 }
 
-// triggerReader decodes a trigger. After an error, all further reads fail.
-type triggerReader struct {
-	b   []byte
-	err error
-}
-
-func (t *triggerReader) take(n uint64) []byte {
-	if t.err != nil || n > uint64(len(t.b)) {
-		if t.err == nil {
-			t.err = fmt.Errorf("trigger ends %d bytes early", n-uint64(len(t.b)))
-		}
-		return make([]byte, min(n, 8))
-	}
-	b := t.b[:n]
-	t.b = t.b[n:]
-	return b
-}
-
-func (t *triggerReader) u64() uint64 { return binary.LittleEndian.Uint64(t.take(8)) }
-
-func (t *triggerReader) stats() (s Stats) {
-	b := t.take(mvcc.StatsLen)
-	if t.err == nil {
-		s, t.err = mvcc.DecodeStats(b)
-	}
-	return s
-}
-
-func (t *triggerReader) desc(d *kv.RangeDescriptor) {
-	b := t.take(uint64(binary.LittleEndian.Uint32(t.take(4))))
-	if t.err == nil {
-		t.err = d.Decode(b)
-	}
-}
-
-func (t *triggerReader) done() error {
-	if t.err == nil && len(t.b) != 0 {
-		t.err = fmt.Errorf("trigger has %d trailing bytes", len(t.b))
-	}
-	return t.err
-}
-
 func appendDesc(dst []byte, d *kv.RangeDescriptor) []byte {
 	at := len(dst)
 	dst = d.Encode(append(dst, 0, 0, 0, 0))
@@ -207,12 +166,24 @@ func (s *SplitTrigger) encode(dst []byte) []byte {
 }
 
 func (s *SplitTrigger) decode(b []byte) error {
-	t := triggerReader{b: b}
-	t.desc(&s.Left)
-	t.desc(&s.Right)
-	s.RightStats = t.stats()
-	s.Floor = hlc.Timestamp(t.u64())
-	return t.done()
+	r := kv.NewWireReader(b)
+	err := readSides(&r, &s.Left, &s.Right, &s.RightStats)
+	s.Floor = r.TS()
+	return cmp.Or(r.Done(), err)
+}
+
+// readSides reads the part that the triggers of a split and of a merge have in common.
+func readSides(r *kv.WireReader, left, right *kv.RangeDescriptor, rightStats *Stats) (err error) {
+	leftErr, rightErr := left.Decode(r.Bytes()), right.Decode(r.Bytes())
+	*rightStats, err = mvcc.DecodeStats(r.Take(mvcc.StatsLen))
+	return cmp.Or(leftErr, rightErr, err)
+}
+
+// decodeNumber decodes a trigger that is one number.
+func decodeNumber[T ~uint64](b []byte) (T, error) {
+	r := kv.NewWireReader(b)
+	n := T(r.U64())
+	return n, r.Done()
 }
 
 func (m *MergeTrigger) encode(dst []byte) []byte {
@@ -222,11 +193,8 @@ func (m *MergeTrigger) encode(dst []byte) []byte {
 }
 
 func (m *MergeTrigger) decode(b []byte) error {
-	t := triggerReader{b: b}
-	t.desc(&m.Left)
-	t.desc(&m.Right)
-	m.RightStats = t.stats()
-	m.Floor = hlc.Timestamp(t.u64())
-	m.FrozenIndex = raftgroup.Index(t.u64())
-	return t.done()
+	r := kv.NewWireReader(b)
+	err := readSides(&r, &m.Left, &m.Right, &m.RightStats)
+	m.Floor, m.FrozenIndex = r.TS(), raftgroup.Index(r.U64())
+	return cmp.Or(r.Done(), err)
 }

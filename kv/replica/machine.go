@@ -245,9 +245,8 @@ func (a *applier) applyTrigger(e *raftgroup.Entry, c *command, p *pending) error
 	case cmdFreeze, cmdUnfreeze:
 		return a.freeze(c)
 	case cmdThreshold:
-		t := triggerReader{b: c.trigger}
-		ts := hlc.Timestamp(t.u64())
-		if err := t.done(); err != nil {
+		ts, err := decodeNumber[hlc.Timestamp](c.trigger)
+		if err != nil {
 			return err
 		}
 		a.state.gcThreshold = max(a.state.gcThreshold, ts)
@@ -257,9 +256,8 @@ func (a *applier) applyTrigger(e *raftgroup.Entry, c *command, p *pending) error
 		a.r.gcThreshold.Store(uint64(a.state.gcThreshold))
 		return nil
 	case cmdChecksum:
-		t := triggerReader{b: c.trigger}
-		id := t.u64()
-		if err := t.done(); err != nil {
+		id, err := decodeNumber[uint64](c.trigger)
+		if err != nil {
 			return err
 		}
 		if err := a.commit(); err != nil {
@@ -464,9 +462,8 @@ func findReplica(d *kv.RangeDescriptor, id keys.ReplicaID) (kv.ReplicaDescriptor
 func (a *applier) freeze(c *command) error {
 	r := a.r
 	if c.kind == cmdFreeze {
-		t := triggerReader{b: c.trigger}
-		floor := hlc.Timestamp(t.u64())
-		if err := t.done(); err != nil {
+		floor, err := decodeNumber[hlc.Timestamp](c.trigger)
+		if err != nil {
 			return err
 		}
 		a.state.floor = max(a.state.floor, floor)
