@@ -85,7 +85,7 @@ func (g *Group) applyRun(ents []raftpb.Entry, members []Member) error {
 		// Publish the lease before the first proposal of the term is answered.
 		g.publish()
 	}
-	settle := func(pp pendingProposal) {
+	finish := func(pp pendingProposal) {
 		if ents[pp.index-ents[0].Index].Term == pp.term {
 			pp.p.finish(Index(pp.index), nil)
 		} else {
@@ -94,7 +94,7 @@ func (g *Group) applyRun(ents []raftpb.Entry, members []Member) error {
 	}
 	n := 0
 	for ; n < len(g.pending) && g.pending[n].index <= last.Index; n++ {
-		settle(g.pending[n])
+		finish(g.pending[n])
 		g.pending[n] = pendingProposal{}
 	}
 	if len(g.displaced) > 0 {
@@ -102,7 +102,7 @@ func (g *Group) applyRun(ents []raftpb.Entry, members []Member) error {
 			if pp.index > last.Index {
 				return false
 			}
-			settle(pp)
+			finish(pp)
 			return true
 		})
 	}

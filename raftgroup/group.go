@@ -43,10 +43,10 @@ type Group struct {
 		// began. syncErr is the error of that sync.
 		syncing, synced bool
 		syncErr         error
-		// idle is signalled when a turn ends while closed is set or a call of settle waits. It is also signalled when stopped is
+		// idle is signalled when a turn ends while closed is set or a call of awaitIdle waits. It is also signalled when stopped is
 		// set.
-		idle     *sync.Cond
-		settling int
+		idle        *sync.Cond
+		idleWaiters int
 	}
 	lease atomic.Pointer[leaseState]
 	// inflight limits the bytes of proposals in flight. gone is closed when the group stops or fails.

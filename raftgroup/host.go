@@ -347,7 +347,7 @@ func (h *Host) Open(o OpenOptions) (*Group, error) {
 	}
 	g.step(nil, false, nil)
 	g.runTurn(nil)
-	g.settle()
+	g.awaitIdle()
 	if err := g.failure(); err != nil {
 		return nil, err
 	}

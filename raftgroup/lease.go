@@ -292,17 +292,17 @@ func (g *Group) tick() {
 			g.h.sleep(g)
 			return
 		}
-		settled := g.askForSupport() && g.caughtUp()
+		idle := g.askForSupport() && g.caughtUp()
 		g.rn.Tick()
 		if g.lettingGo == g.term {
-			settled = false
+			idle = false
 			g.lettingGoTicks++
 			if g.lettingGoTicks >= 2*g.h.cfg.ElectionTicks {
 				g.standAgain(g.term)
 				return
 			}
 		}
-		if !settled {
+		if !idle {
 			g.idleTicks = 0
 		} else if g.idleTicks++; g.idleTicks > 3*g.h.cfg.HeartbeatTicks {
 			g.h.sleep(g)

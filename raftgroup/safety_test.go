@@ -95,14 +95,14 @@ func deliver(t *testing.T, g *Group, from ReplicaID, m raftpb.Message) {
 	inTurn(t, g, func() {
 		g.receive(&inbound{from: Member{Replica: from, Store: StoreID(from)}, to: 1, kind: kindRaft, raft: m})
 	})
-	g.settle() // wait until the turn has ended and the log is synced
+	g.awaitIdle() // wait until the turn has ended and the log is synced
 }
 
 // elect makes replica 1 the leader, with the vote and the support of replica 2.
 func elect(t *testing.T, h *Host, g *Group) {
 	t.Helper()
 	g.Campaign()
-	g.settle()
+	g.awaitIdle()
 	term := g.rn.BasicStatus().Term
 	deliver(t, g, 2, raftpb.Message{Type: raftpb.MsgPreVoteResp, Term: term + 1})
 	deliver(t, g, 2, raftpb.Message{Type: raftpb.MsgVoteResp, Term: term + 1})
@@ -112,7 +112,7 @@ func elect(t *testing.T, h *Host, g *Group) {
 		g.receive(&inbound{from: Member{Replica: 2, Store: 2}, to: 1, kind: kindFortify,
 			fort: fortifyMessage{response: true, ok: true, term: term + 1, epoch: h.liveness.EpochFor(2)}})
 	})
-	g.settle()
+	g.awaitIdle()
 	require.True(t, g.Lease().Covers(h.cfg.Clock.Now()))
 }
 

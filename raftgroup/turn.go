@@ -49,7 +49,7 @@ func (g *Group) takeTurn(mine *Proposal) (pos logstore.Pos, sync bool) {
 			if sync {
 				g.box.syncing, pos = true, g.appended
 			}
-			if g.box.closed != nil || g.box.settling > 0 {
+			if g.box.closed != nil || g.box.idleWaiters > 0 {
 				g.box.idle.Broadcast()
 			}
 			g.box.Unlock()
@@ -111,7 +111,7 @@ func (g *Group) synced(err error, queue func(*Group)) bool {
 		g.box.syncErr = err
 	}
 	if g.box.busy {
-		if g.box.settling > 0 {
+		if g.box.idleWaiters > 0 {
 			g.box.idle.Broadcast()
 		}
 		return false
@@ -124,15 +124,15 @@ func (g *Group) synced(err error, queue func(*Group)) bool {
 	return true
 }
 
-// settle waits until no goroutine has the turn and none syncs the log for the group.
-func (g *Group) settle() {
+// awaitIdle waits until no goroutine has the turn and none syncs the log for the group.
+func (g *Group) awaitIdle() {
 	g.box.Lock()
 	defer g.box.Unlock()
-	g.box.settling++
+	g.box.idleWaiters++
 	for g.box.busy && !g.box.stopped || g.box.syncing {
 		g.box.idle.Wait()
 	}
-	g.box.settling--
+	g.box.idleWaiters--
 }
 
 // hasWork reports whether the mailbox has work. Called with box locked.

@@ -159,13 +159,13 @@ type boundedConn struct {
 func (c *boundedConn) SetDeadline(t time.Time) error {
 	if t.IsZero() {
 		c.listener.mu.Lock()
-		c.settleLocked()
+		c.endHandshakeLocked()
 		c.listener.mu.Unlock()
 	}
 	return c.tcpConn.SetDeadline(t)
 }
 
-func (c *boundedConn) settleLocked() {
+func (c *boundedConn) endHandshakeLocked() {
 	if c.pending != nil {
 		c.listener.mu.pending.Remove(c.pending)
 		c.pending = nil
@@ -180,7 +180,7 @@ func (c *boundedConn) Close() error {
 	if !c.closed {
 		c.closed = true
 		c.listener.mu.open--
-		c.settleLocked()
+		c.endHandshakeLocked()
 		select {
 		case c.listener.closed <- struct{}{}:
 		default:

@@ -189,7 +189,7 @@ func (t *Txn) commitOnePhase(ctx context.Context, late hlc.Timestamp) error {
 		t.finish(t.meta.WriteTS)
 		t.db.metrics.OnePhase.Add(1)
 		if len(foreign) > 0 {
-			t.db.submit(job{meta: detachedMeta(&t.meta), unlock: foreign})
+			t.db.submit(cleanup{meta: detachedMeta(&t.meta), unlock: foreign})
 		}
 		t.locks.forget()
 		t.unregister()

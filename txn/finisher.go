@@ -20,36 +20,36 @@ import (
 // releases locks that could not be released at once. This work is not needed for correctness.
 //
 // If the leaseholders know that a transaction has committed (kv.OpCommitted), other transactions need not wait for its intents.
-// So the finisher first tells the leaseholders that do not know yet. This costs a message, but no log entry. Then it lets jobs
+// So the finisher first tells the leaseholders that do not know yet. This costs a message, but no log entry. Then it lets cleanups
 // rest until there are many, and combines their requests. So all of them together cost three rounds of consensus, which leaves
 // more capacity for commits.
 //
 // The queues are bounded. If one is full, the committing goroutine does the work itself, which slows writers down.
 type finisher struct {
-	jobs    chan job
-	resting chan job
-	groups  chan []job // groups of jobs that have rested
-	ctx     context.Context
-	cancel  context.CancelFunc
-	wg      sync.WaitGroup
-	// mu guards closed. Goroutines that send to the channels jobs or resting hold its read lock.
+	cleanups chan cleanup
+	resting  chan cleanup
+	groups   chan []cleanup // groups of cleanups that have rested
+	ctx      context.Context
+	cancel   context.CancelFunc
+	wg       sync.WaitGroup
+	// mu guards closed. Goroutines that send to the channels cleanups or resting hold its read lock.
 	mu     sync.RWMutex
 	closed bool
-	// closing is closed together with the queues. Then jobs no longer rest.
+	// closing is closed together with the queues. Then cleanups no longer rest.
 	closing chan struct{}
-	// While a worker processes jobs, a timer watches it. If the worker is blocked, the timer starts a new one. reliefs has an
+	// While a worker processes cleanups, a timer watches it. If the worker is blocked, the timer starts a new one. reliefs has an
 	// element for each such timer, and its capacity is finisherReliefs.
 	reliefs chan struct{}
 }
 
 const finisherQueue = 4096
 
-// finisherGroup is the maximum number of jobs that one worker processes together. Each step of a group is one request, and so one
+// finisherGroup is the maximum number of cleanups that one worker processes together. Each step of a group is one request, and so one
 // log entry for each range. With one log entry for each transaction, resolution would be slower than commits, and readers would
 // wait for intents of transactions that committed long ago.
 const finisherGroup = 128
 
-// finisherRest is how long jobs rest. It must be short for two reasons. The intent on a contended row lists all transactions that
+// finisherRest is how long cleanups rest. It must be short for two reasons. The intent on a contended row lists all transactions that
 // have written the row in the meantime (mvcc.Intent.Passed). And if the leaseholder is lost, readers at the next leaseholder must
 // ask the transaction records.
 const finisherRest = 100 * time.Millisecond
@@ -62,8 +62,8 @@ const (
 	finisherReliefs  = 64
 )
 
-// job is the remaining work for one transaction. It does not share memory with the Txn.
-type job struct {
+// cleanup is the remaining work for one transaction. It does not share memory with the Txn.
+type cleanup struct {
 	meta    kv.TxnMeta
 	status  kv.TxnStatus
 	intents []keys.Span
@@ -78,23 +78,23 @@ type job struct {
 	undone bool
 	// untold has the spans of intents whose leaseholders do not know of the commit yet.
 	untold []keys.Span
-	// resolved is not nil if the client waits for the job. It is closed when the job ends.
+	// resolved is not nil if the client waits for the cleanup. It is closed when the cleanup ends.
 	resolved chan struct{}
 }
 
-func (j *job) keysMax() int { return cmp.Or(j.batchKeys, resolveBatchKeys) }
+func (c *cleanup) keysMax() int { return cmp.Or(c.batchKeys, resolveBatchKeys) }
 
 func (f *finisher) start(db *DB) {
-	f.jobs = make(chan job, finisherQueue)
-	f.resting = make(chan job, finisherQueue)
-	f.groups = make(chan []job)
+	f.cleanups = make(chan cleanup, finisherQueue)
+	f.resting = make(chan cleanup, finisherQueue)
+	f.groups = make(chan []cleanup)
 	f.closing = make(chan struct{})
 	f.reliefs = make(chan struct{}, finisherReliefs)
 	f.ctx, f.cancel = context.WithCancel(context.Background())
 	f.wg.Go(func() {
 		defer close(f.groups)
-		for j := range f.resting {
-			f.groups <- f.gather(db, j)
+		for c := range f.resting {
+			f.groups <- f.gather(db, c)
 		}
 	})
 	for range db.cfg.Resolvers {
@@ -104,9 +104,9 @@ func (f *finisher) start(db *DB) {
 
 // work is the main loop of a worker.
 func (f *finisher) work(db *DB) {
-	group := make([]job, 0, finisherGroup)
-	jobs, groups := f.jobs, f.groups
-	for jobs != nil || groups != nil {
+	group := make([]cleanup, 0, finisherGroup)
+	cleanups, groups := f.cleanups, f.groups
+	for cleanups != nil || groups != nil {
 		select {
 		case g, ok := <-groups:
 			if !ok {
@@ -116,12 +116,12 @@ func (f *finisher) work(db *DB) {
 			if !f.do(db, g) {
 				return
 			}
-		case j, ok := <-jobs:
+		case c, ok := <-cleanups:
 			if !ok {
-				jobs = nil
+				cleanups = nil
 				continue
 			}
-			group = appendWaiting(append(group[:0], j), jobs)
+			group = appendWaiting(append(group[:0], c), cleanups)
 			if !f.do(db, group) {
 				return
 			}
@@ -130,12 +130,12 @@ func (f *finisher) work(db *DB) {
 	}
 }
 
-// do processes jobs. It returns false if another worker has replaced the caller.
-func (f *finisher) do(db *DB, jobs []job) bool {
+// do processes cleanups. It returns false if another worker has replaced the caller.
+func (f *finisher) do(db *DB, cleanups []cleanup) bool {
 	select {
 	case f.reliefs <- struct{}{}:
 	default:
-		db.completeAll(f.ctx, jobs)
+		db.completeAll(f.ctx, cleanups)
 		return true
 	}
 	defer func() { <-f.reliefs }()
@@ -144,7 +144,7 @@ func (f *finisher) do(db *DB, jobs []job) bool {
 		defer f.wg.Done()
 		f.work(db)
 	})
-	db.completeAll(f.ctx, jobs)
+	db.completeAll(f.ctx, cleanups)
 	if !relief.Stop() {
 		return false
 	}
@@ -152,15 +152,15 @@ func (f *finisher) do(db *DB, jobs []job) bool {
 	return true
 }
 
-// appendWaiting appends jobs from the queue until the queue is empty or the group is full.
-func appendWaiting(group []job, queue <-chan job) []job {
+// appendWaiting appends cleanups from the queue until the queue is empty or the group is full.
+func appendWaiting(group []cleanup, queue <-chan cleanup) []cleanup {
 	for len(group) < finisherGroup {
 		select {
-		case j, ok := <-queue:
+		case c, ok := <-queue:
 			if !ok {
 				return group
 			}
-			group = append(group, j)
+			group = append(group, c)
 		default:
 			return group
 		}
@@ -168,9 +168,9 @@ func appendWaiting(group []job, queue <-chan job) []job {
 	return group
 }
 
-// gather lets j rest, and returns it together with the jobs that have arrived in the meantime.
-func (f *finisher) gather(db *DB, j job) []job {
-	group := append(make([]job, 0, 16), j)
+// gather lets c rest, and returns it together with the cleanups that have arrived in the meantime.
+func (f *finisher) gather(db *DB, c cleanup) []cleanup {
+	group := append(make([]cleanup, 0, 16), c)
 	rest := time.NewTimer(finisherRest)
 	defer rest.Stop()
 	for told := 0; ; {
@@ -180,11 +180,11 @@ func (f *finisher) gather(db *DB, j job) []job {
 		}
 		told = len(group)
 		select {
-		case j, ok := <-f.resting:
+		case c, ok := <-f.resting:
 			if !ok {
 				return group
 			}
-			group = append(group, j)
+			group = append(group, c)
 		case <-rest.C:
 			return group
 		case <-f.closing:
@@ -193,15 +193,15 @@ func (f *finisher) gather(db *DB, j job) []job {
 	}
 }
 
-// tellCommitted tells the leaseholders of the spans in job.untold that the transaction of the job has committed. It reports
+// tellCommitted tells the leaseholders of the spans in cleanup.untold that the transaction of the cleanup has committed. It reports
 // whether it was successful.
-func (db *DB) tellCommitted(ctx context.Context, jobs []job) bool {
+func (db *DB) tellCommitted(ctx context.Context, cleanups []cleanup) bool {
 	var ops []kv.Op
-	for i := range jobs {
-		for _, s := range jobs[i].untold {
-			ops = append(ops, kv.Op{Kind: kv.OpCommitted, Key: s.Start, EndKey: s.End, PushTxn: &jobs[i].meta})
+	for i := range cleanups {
+		for _, s := range cleanups[i].untold {
+			ops = append(ops, kv.Op{Kind: kv.OpCommitted, Key: s.Start, EndKey: s.End, PushTxn: &cleanups[i].meta})
 		}
-		jobs[i].untold = nil
+		cleanups[i].untold = nil
 	}
 	if len(ops) == 0 {
 		return true
@@ -212,13 +212,13 @@ func (db *DB) tellCommitted(ctx context.Context, jobs []job) bool {
 	return db.cfg.Sender.Send(ctx, &b) == nil
 }
 
-// stop processes the remaining jobs for up to 5 s and stops the workers.
+// stop processes the remaining cleanups for up to 5 s and stops the workers.
 func (f *finisher) stop() {
 	f.mu.Lock()
 	if !f.closed {
 		f.closed = true
 		close(f.closing)
-		close(f.jobs)
+		close(f.cleanups)
 		close(f.resting)
 	}
 	f.mu.Unlock()
@@ -228,92 +228,92 @@ func (f *finisher) stop() {
 	f.cancel()
 }
 
-// submit gives j to the workers.
-func (db *DB) submit(j job) { db.enqueue(db.finisher.jobs, j) }
+// submit gives c to the workers.
+func (db *DB) submit(c cleanup) { db.enqueue(db.finisher.cleanups, c) }
 
-func (db *DB) enqueue(queue chan<- job, j job) {
+func (db *DB) enqueue(queue chan<- cleanup, c cleanup) {
 	f := &db.finisher
 	f.mu.RLock()
 	if !f.closed {
 		select {
-		case queue <- j:
+		case queue <- c:
 			f.mu.RUnlock()
 			return
 		default:
 		}
 	}
 	f.mu.RUnlock()
-	db.complete(f.ctx, &j)
+	db.complete(f.ctx, &c)
 }
 
-// completeTimeout limits one request of a job. If it fails, readers resolve the intents when they meet them.
+// completeTimeout limits one request of a cleanup. If it fails, readers resolve the intents when they meet them.
 const completeTimeout = 30 * time.Second
 
-// completeAll processes jobs. It combines those of committed transactions.
-func (db *DB) completeAll(ctx context.Context, jobs []job) {
-	var together, alone []*job
-	for i := range jobs {
-		j := &jobs[i]
-		if j.status != kv.TxnCommitted || len(j.unlock) > 0 || len(j.intents) > j.keysMax() || j.resolved != nil || len(jobs) == 1 {
-			alone = append(alone, j)
-		} else if len(j.intents) > 0 {
-			together = append(together, j)
+// completeAll processes cleanups. It combines those of committed transactions.
+func (db *DB) completeAll(ctx context.Context, cleanups []cleanup) {
+	var together, alone []*cleanup
+	for i := range cleanups {
+		c := &cleanups[i]
+		if c.status != kv.TxnCommitted || len(c.unlock) > 0 || len(c.intents) > c.keysMax() || c.resolved != nil || len(cleanups) == 1 {
+			alone = append(alone, c)
+		} else if len(c.intents) > 0 {
+			together = append(together, c)
 		}
 	}
 	db.completeEach(ctx, alone)
 	if len(together) == 0 {
 		return
 	}
-	if err := db.settleAll(ctx, together); err != nil {
-		// One of the jobs needs special treatment, so process each separately. It is safe to repeat what was done already.
+	if err := db.concludeAll(ctx, together); err != nil {
+		// One of the cleanups needs special treatment, so process each separately. It is safe to repeat what was done already.
 		db.completeEach(ctx, together)
 	}
 }
 
-// completeParallel is the maximum number of jobs of a group that are processed separately at the same time.
+// completeParallel is the maximum number of cleanups of a group that are processed separately at the same time.
 const completeParallel = 8
 
-// completeEach processes jobs separately, and continues if some of them get no answer.
-func (db *DB) completeEach(ctx context.Context, jobs []*job) {
+// completeEach processes cleanups separately, and continues if some of them get no answer.
+func (db *DB) completeEach(ctx context.Context, cleanups []*cleanup) {
 	var next atomic.Int64
 	run := func() {
-		for i := next.Add(1) - 1; i < int64(len(jobs)); i = next.Add(1) - 1 {
-			db.complete(ctx, jobs[i])
+		for i := next.Add(1) - 1; i < int64(len(cleanups)); i = next.Add(1) - 1 {
+			db.complete(ctx, cleanups[i])
 		}
 	}
 	var wg sync.WaitGroup
-	for range min(len(jobs), completeParallel) - 1 {
+	for range min(len(cleanups), completeParallel) - 1 {
 		wg.Go(run)
 	}
 	run()
 	wg.Wait()
 }
 
-// settleAll is like settle, for several committed transactions together.
-func (db *DB) settleAll(ctx context.Context, jobs []*job) error {
-	if err := db.decideAll(ctx, jobs, nil); err != nil {
+// concludeAll is like conclude, for several committed transactions together.
+func (db *DB) concludeAll(ctx context.Context, cleanups []*cleanup) error {
+	if err := db.decideAll(ctx, cleanups, nil); err != nil {
 		return err
 	}
 	n := 0
-	for _, j := range jobs {
-		n += len(j.intents)
+	for _, c := range cleanups {
+		n += len(c.intents)
 	}
 	ops := make([]kv.Op, 0, n)
-	for _, j := range jobs {
-		ops = appendResolve(ops, j)
+	for _, c := range cleanups {
+		ops = appendResolve(ops, c)
 	}
 	if err := db.resolveOps(ctx, ops, resolveBatchKeys); err != nil {
 		return err
 	}
-	return db.decideAll(ctx, jobs, &kv.EndTxn{Commit: true})
+	return db.decideAll(ctx, cleanups, &kv.EndTxn{Commit: true})
 }
 
 // decideAll changes STAGING records to COMMITTED. If end is not nil, it removes the COMMITTED records instead.
-func (db *DB) decideAll(ctx context.Context, jobs []*job, end *kv.EndTxn) error {
+func (db *DB) decideAll(ctx context.Context, cleanups []*cleanup, end *kv.EndTxn) error {
 	b := kv.Batch{Header: kv.Header{GatewayNode: db.cfg.Node}}
-	for _, j := range jobs {
-		if j.explicit || end != nil {
-			b.Ops = append(b.Ops, kv.Op{Kind: kv.OpRecoverTxn, Key: j.meta.Anchor, PushTxn: &j.meta, Commit: true, End: end})
+	for _, c := range cleanups {
+		if c.explicit || end != nil {
+			b.Ops = append(b.Ops, kv.Op{Kind: kv.OpRecoverTxn, Key: c.meta.Anchor, PushTxn: &c.meta, Commit: true, End: end})
 		}
 	}
 	if len(b.Ops) == 0 {
@@ -332,56 +332,56 @@ func (db *DB) decideAll(ctx context.Context, jobs []*job, end *kv.EndTxn) error 
 	return nil
 }
 
-// complete processes one job.
-func (db *DB) complete(ctx context.Context, j *job) {
-	if j.resolved != nil {
-		defer close(j.resolved)
+// complete processes one cleanup.
+func (db *DB) complete(ctx context.Context, c *cleanup) {
+	if c.resolved != nil {
+		defer close(c.resolved)
 	}
-	if len(j.unlock) > 0 {
-		if err := db.unlock(ctx, &j.meta, j.unlock, j.undone); err != nil {
-			db.cfg.Logger.Debug("release of locks", "txn", j.meta.ID.Short(), "error", err)
+	if len(c.unlock) > 0 {
+		if err := db.unlock(ctx, &c.meta, c.unlock, c.undone); err != nil {
+			db.cfg.Logger.Debug("release of locks", "txn", c.meta.ID.Short(), "error", err)
 		}
 	}
-	db.tellCommitted(ctx, []job{*j})
-	if err := db.settle(ctx, j); err != nil {
+	db.tellCommitted(ctx, []cleanup{*c})
+	if err := db.conclude(ctx, c); err != nil {
 		db.metrics.ResolveErrors.Add(1)
-		db.cfg.Logger.Debug("resolution of intents", "txn", j.meta.ID.Short(), "error", err)
+		db.cfg.Logger.Debug("resolution of intents", "txn", c.meta.ID.Short(), "error", err)
 	}
 }
 
-// settle sets the record to its final status, resolves the intents, and then removes the record. The order matters: while there
+// conclude sets the record to its final status, resolves the intents, and then removes the record. The order matters: while there
 // are intents, the record must say what happened to their transaction.
-func (db *DB) settle(ctx context.Context, j *job) error {
-	if len(j.intents) == 0 && !j.record {
+func (db *DB) conclude(ctx context.Context, c *cleanup) error {
+	if len(c.intents) == 0 && !c.record {
 		return nil
 	}
-	if j.explicit {
-		if err := db.endRecord(ctx, j, j.intents); err != nil {
+	if c.explicit {
+		if err := db.endRecord(ctx, c, c.intents); err != nil {
 			return err
 		}
 	}
-	if err := db.resolve(ctx, j); err != nil {
+	if err := db.resolve(ctx, c); err != nil {
 		return err
 	}
-	return db.endRecord(ctx, j, nil)
+	return db.endRecord(ctx, c, nil)
 }
 
 // endRecord sets the record to its final status. If intents is empty, it removes the record.
-func (db *DB) endRecord(ctx context.Context, j *job, intents []keys.Span) error {
-	meta := j.meta // a copy, because the reply may change its timestamps
-	end := kv.EndTxn{Commit: j.status == kv.TxnCommitted, Intents: intents, ReadsComplete: true}
+func (db *DB) endRecord(ctx context.Context, c *cleanup, intents []keys.Span) error {
+	meta := c.meta // a copy, because the reply may change its timestamps
+	end := kv.EndTxn{Commit: c.status == kv.TxnCommitted, Intents: intents, ReadsComplete: true}
 	b := kv.Batch{
 		Header: kv.Header{Txn: &meta, GatewayNode: db.cfg.Node},
 		Ops:    []kv.Op{{Kind: kv.OpEndTxn, Key: meta.Anchor, End: &end}},
 	}
 	err := db.cfg.Sender.Send(ctx, &b)
-	if _, aborted := asAborted(err); aborted && j.status == kv.TxnAborted {
+	if _, aborted := asAborted(err); aborted && c.status == kv.TxnAborted {
 		return nil
 	}
-	if err == nil && b.Ops[0].TxnStatus != j.status {
+	if err == nil && b.Ops[0].TxnStatus != c.status {
 		// A record is decided only once (I11), and another transaction has decided this record differently. The coordinator was
 		// wrong. Readers of the intents will ask the record.
-		return fmt.Errorf("txn: record is %s, not %s", b.Ops[0].TxnStatus, j.status)
+		return fmt.Errorf("txn: record is %s, not %s", b.Ops[0].TxnStatus, c.status)
 	}
 	return err
 }
@@ -391,33 +391,33 @@ func (db *DB) endRecord(ctx context.Context, j *job, intents []keys.Span) error 
 const (
 	resolveBatchKeys  = 500
 	resolveBatchSpans = 50
-	// If a client waits for a job, the job sends up to resolversPerJob requests at the same time. Each has at most awaitedBatchSpans
+	// If a client waits for a cleanup, the cleanup sends up to resolversPerCleanup requests at the same time. Each has at most awaitedBatchSpans
 	// spans, so that a range can usually complete it in one attempt.
-	resolversPerJob   = 4
-	awaitedBatchSpans = 8
+	resolversPerCleanup = 4
+	awaitedBatchSpans   = 8
 	// resolveTries limits how often one request is sent.
 	resolveTries = 5
 )
 
-// resolve resolves all intents of a job. It returns nil only if none is left. This matters because the record is removed
+// resolve resolves all intents of a cleanup. It returns nil only if none is left. This matters because the record is removed
 // afterwards, and an intent without a record counts as aborted.
-func (db *DB) resolve(ctx context.Context, j *job) error {
-	ops := appendResolve(make([]kv.Op, 0, len(j.intents)), j)
-	if j.resolved == nil {
-		return db.resolveOps(ctx, ops, j.keysMax())
+func (db *DB) resolve(ctx context.Context, c *cleanup) error {
+	ops := appendResolve(make([]kv.Op, 0, len(c.intents)), c)
+	if c.resolved == nil {
+		return db.resolveOps(ctx, ops, c.keysMax())
 	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(resolversPerJob)
-	for part := range resolveBatches(ops, j.keysMax(), awaitedBatchSpans) {
+	group.SetLimit(resolversPerCleanup)
+	for part := range resolveBatches(ops, c.keysMax(), awaitedBatchSpans) {
 		group.Go(func() error { return db.resolveCompletely(ctx, part, atFullSpeed) })
 	}
 	return group.Wait()
 }
 
-// appendResolve appends operations that resolve a job's intents.
-func appendResolve(ops []kv.Op, j *job) []kv.Op {
-	for _, s := range j.intents {
-		ops = append(ops, kv.Op{Kind: kv.OpResolveIntent, Key: s.Start, EndKey: s.End, PushTxn: &j.meta, TxnStatus: j.status})
+// appendResolve appends operations that resolve a cleanup's intents.
+func appendResolve(ops []kv.Op, c *cleanup) []kv.Op {
+	for _, s := range c.intents {
+		ops = append(ops, kv.Op{Kind: kv.OpResolveIntent, Key: s.Start, EndKey: s.End, PushTxn: &c.meta, TxnStatus: c.status})
 	}
 	return ops
 }
@@ -528,7 +528,7 @@ func (t *Txn) release(ctx context.Context) {
 			t.locks.forget()
 			undone := t.status == statusAborted
 			if t.db.unlock(context.WithoutCancel(ctx), &t.meta, spans, undone) != nil {
-				t.db.submit(job{meta: detachedMeta(&t.meta), unlock: spans, undone: undone})
+				t.db.submit(cleanup{meta: detachedMeta(&t.meta), unlock: spans, undone: undone})
 			}
 		}
 		t.unregister()
@@ -541,17 +541,17 @@ func (t *Txn) release(ctx context.Context) {
 func (t *Txn) releaseAsync() {
 	t.abandonInserts()
 	t.stopHeartbeat()
-	j := job{meta: detachedMeta(&t.meta), status: kv.TxnAborted, undone: t.status == statusAborted}
+	c := cleanup{meta: detachedMeta(&t.meta), status: kv.TxnAborted, undone: t.status == statusAborted}
 	if t.status == statusAborted && !t.spilled.empty() {
-		j.explicit = true
-		j.intents = cloneSpans(t.spilled.spans)
+		c.explicit = true
+		c.intents = cloneSpans(t.spilled.spans)
 	}
 	if t.locks.any() {
-		j.unlock = t.locks.spans()
+		c.unlock = t.locks.spans()
 		t.locks.forget()
 	}
-	if len(j.intents) > 0 || len(j.unlock) > 0 {
-		t.db.submit(j)
+	if len(c.intents) > 0 || len(c.unlock) > 0 {
+		t.db.submit(c)
 	}
 	t.unregister()
 }
@@ -560,8 +560,8 @@ func (t *Txn) releaseAsync() {
 // leaseholders of the keys in untold do not know of the commit yet.
 func (t *Txn) finishAsync(explicit bool, untold []keys.Key) {
 	t.stopHeartbeat()
-	j := job{meta: detachedMeta(&t.meta), status: kv.TxnCommitted, intents: cloneSpans(t.spilled.spans), explicit: explicit}
-	j.meta.WriteTS, j.batchKeys = t.commitTS, t.spilled.keysPerResolve()
+	c := cleanup{meta: detachedMeta(&t.meta), status: kv.TxnCommitted, intents: cloneSpans(t.spilled.spans), explicit: explicit}
+	c.meta.WriteTS, c.batchKeys = t.commitTS, t.spilled.keysPerResolve()
 	// Do not release locks on written keys separately. They are released when their intents are resolved, and other transactions
 	// could not continue before that anyway.
 	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
@@ -571,27 +571,27 @@ func (t *Txn) finishAsync(explicit bool, untold []keys.Key) {
 		})
 	})
 	if t.locks.any() {
-		t.db.submit(job{meta: j.meta, unlock: t.locks.spans()})
+		t.db.submit(cleanup{meta: c.meta, unlock: t.locks.spans()})
 		t.locks.forget()
 	}
 	t.unregister()
-	if len(j.intents) > passOnMax || len(j.intents) != t.buf.len() {
-		// There are many intents. Tell the leaseholders about spans instead of single keys, and do not let the job rest.
-		j.untold = joinSpans(slices.Clone(j.intents), untoldSpansMax)
-		for i := range j.untold {
-			j.untold[i].End = endOf(j.untold[i])
+	if len(c.intents) > passOnMax || len(c.intents) != t.buf.len() {
+		// There are many intents. Tell the leaseholders about spans instead of single keys, and do not let the cleanup rest.
+		c.untold = joinSpans(slices.Clone(c.intents), untoldSpansMax)
+		for i := range c.untold {
+			c.untold[i].End = endOf(c.untold[i])
 		}
 		if t.spilled.count >= awaitedIntents {
-			j.intents, j.resolved = joinSpans(j.intents, len(j.intents)), make(chan struct{})
-			t.resolution = Resolution{j.resolved, t.db.Now().Sub(t.meta.StartTS)}
+			c.intents, c.resolved = joinSpans(c.intents, len(c.intents)), make(chan struct{})
+			t.resolution = Resolution{c.resolved, t.db.Now().Sub(t.meta.StartTS)}
 		}
-		t.db.submit(j)
+		t.db.submit(c)
 		return
 	}
 	for _, key := range untold {
-		j.untold = append(j.untold, keys.Span{Start: keys.Clone(key)})
+		c.untold = append(c.untold, keys.Span{Start: keys.Clone(key)})
 	}
-	t.db.enqueue(t.db.finisher.resting, j)
+	t.db.enqueue(t.db.finisher.resting, c)
 }
 
 // awaitedIntents is the number of intents from which the client waits for their resolution. Otherwise, its next query would take
@@ -622,7 +622,7 @@ func (r Resolution) Await(ctx context.Context) {
 	}
 }
 
-// untoldSpansMax is the maximum length of job.untold for a large transaction.
+// untoldSpansMax is the maximum length of cleanup.untold for a large transaction.
 const untoldSpansMax = 100
 
 // detachedMeta returns a copy of the metadata that shares no memory with the Txn.

@@ -121,7 +121,7 @@ func (t *Txn) Unlock(ctx context.Context, ks []keys.Key) error {
 	})
 	err := t.db.unlock(context.WithoutCancel(ctx), &t.meta, spans, true)
 	if err != nil {
-		t.db.submit(job{meta: detachedMeta(&t.meta), unlock: spans, undone: true})
+		t.db.submit(cleanup{meta: detachedMeta(&t.meta), unlock: spans, undone: true})
 	}
 	return err
 }

@@ -94,7 +94,7 @@ func (t *Txn) prepared() {
 	t.stopHeartbeat()
 	t.db.cfg.Clock.Update(t.meta.WriteTS)
 	if t.locks.any() {
-		j := job{meta: detachedMeta(&t.meta), unlock: t.locks.spans()}
+		j := cleanup{meta: detachedMeta(&t.meta), unlock: t.locks.spans()}
 		t.locks.forget()
 		t.db.submit(j)
 	}
@@ -158,7 +158,7 @@ func (db *DB) preparedRecord(ctx context.Context, id kv.TxnID, anchor keys.Key) 
 
 // FinishPrepared commits or aborts a prepared transaction. It can be called on any node. The effects are visible when it returns.
 func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool) error {
-	j := job{meta: rec.Txn, status: kv.TxnAborted, intents: rec.Intents, record: true}
+	j := cleanup{meta: rec.Txn, status: kv.TxnAborted, intents: rec.Intents, record: true}
 	if commit {
 		j.status = kv.TxnCommitted
 	}
@@ -189,9 +189,9 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 	// Resolve the intents now, so that the rows are free when the client gets the answer. If there are many intents, or if a
 	// range does not answer, the finisher resolves them later. Until then, readers must ask the record.
 	if len(j.intents) <= resolveBatchKeys {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleWait)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), concludeWait)
 		defer cancel()
-		if db.settle(ctx, &j) == nil {
+		if db.conclude(ctx, &j) == nil {
 			return nil
 		}
 	}
@@ -199,5 +199,5 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 	return nil
 }
 
-// settleWait limits how long FinishPrepared waits for the release of the transaction's locks.
-const settleWait = time.Second
+// concludeWait limits how long FinishPrepared waits for the release of the transaction's locks.
+const concludeWait = time.Second

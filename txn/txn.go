@@ -536,7 +536,7 @@ func (t *Txn) abandon() {
 		t.db.metrics.Aborted.Add(1)
 		if t.meta.Anchor != nil && t.spilled.empty() {
 			// The transaction that aborted this one has left a record. Remove it soon.
-			t.db.submit(job{meta: detachedMeta(&t.meta), status: kv.TxnAborted, record: true})
+			t.db.submit(cleanup{meta: detachedMeta(&t.meta), status: kv.TxnAborted, record: true})
 		}
 		t.releaseAsync()
 	}

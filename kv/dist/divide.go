@@ -108,7 +108,8 @@ func (s *Sender) inParallel(ctx context.Context, b *kv.Batch, began time.Time) e
 	}
 	var page listPage
 	send := func(p *part) {
-		if p.err = s.route(partCtx, &p.batch, began); p.err != nil && readOnly {
+		p.err = s.route(partCtx, &p.batch, began)
+		if p.err != nil && readOnly {
 			cancel()
 		}
 		page.add(p)

@@ -121,7 +121,7 @@ func (a *applier) commit() error {
 	r.mu.Unlock()
 	r.intents.Store(a.state.stats.Intents)
 	for _, o := range a.orphans {
-		r.settle(o.id)
+		r.releaseLost(o.id)
 	}
 	a.orphans = nil
 	return nil
@@ -534,7 +534,7 @@ func (r *Replica) LeaseChanged(l raftgroup.Lease) {
 		r.p.LeaseStarted(start, before, handover)
 		r.leaseTerm.Store(uint64(l.Term))
 	}
-	r.settleBefore(l.Term)
+	r.releaseLostBefore(l.Term)
 	r.wakeLeaseWaiters()
 	if f := r.cfg.Hooks.LeaseChanged; f != nil {
 		f(r, l)

@@ -157,13 +157,13 @@ func (r *Replica) addLost(id uint64, term raftgroup.Term, guard *latch.Guard) {
 		r.release(guard)
 	} else if l := r.Lease(); l.Term != term {
 		// The term ended before the command was recorded.
-		r.settleBefore(l.Term)
+		r.releaseLostBefore(l.Term)
 	}
 }
 
-// settle is called when a command has been applied and no proposer waits for it. If the command is in mu.lost, settle releases
+// releaseLost is called when a command has been applied and no proposer waits for it. If the command is in mu.lost, releaseLost releases
 // its latches. Otherwise, it remembers the command in mu.orphans.
-func (r *Replica) settle(id uint64) {
+func (r *Replica) releaseLost(id uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for i := range r.mu.lost {
@@ -178,9 +178,9 @@ func (r *Replica) settle(id uint64) {
 	r.mu.nextOrphan++
 }
 
-// settleBefore releases the latches of lost commands from earlier terms. Each of them is either applied before this replica can
+// releaseLostBefore releases the latches of lost commands from earlier terms. Each of them is either applied before this replica can
 // have a lease again, or never.
-func (r *Replica) settleBefore(term raftgroup.Term) {
+func (r *Replica) releaseLostBefore(term raftgroup.Term) {
 	if r.lostCount.Load() == 0 {
 		return
 	}

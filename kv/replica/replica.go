@@ -247,7 +247,7 @@ func (r *Replica) Shut() {
 func (r *Replica) shut(err error) {
 	r.refuse.Store(&refusal{err})
 	r.p.LeaseEnded(err)
-	r.settleBefore(forever)
+	r.releaseLostBefore(forever)
 	r.wakeLeaseWaiters()
 }
 

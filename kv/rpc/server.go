@@ -269,9 +269,9 @@ func (s *Service) batches(g grpc.ServerStream) error {
 		err := readFrame(m.b, s.forward, func(r record) error {
 			switch r.kind {
 			case recordRequest:
-				ss.request(ctx, &wg, job{record: r})
+				ss.request(ctx, &wg, task{record: r})
 			case recordPage, recordNext:
-				ss.request(ctx, &wg, job{r, ss.links.add(r)})
+				ss.request(ctx, &wg, task{r, ss.links.add(r)})
 			case recordCancel:
 				ss.cancel(r.id)
 			case recordPing:

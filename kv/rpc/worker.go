@@ -16,20 +16,20 @@ const idleWorkersMax = 64
 // a lock. Workers are reused, because growing a new stack costs a third as much as the read of a row.
 type worker struct {
 	// next has the worker's next request.
-	next  chan job
+	next  chan task
 	batch kv.Batch
 	// cancel cancels the request and ends the worker.
 	cancel context.CancelFunc
 }
 
-// job is a request. link is nil unless it is a page of a long scan.
-type job struct {
+// task is a request. link is nil unless it is a page of a long scan.
+type task struct {
 	record
 	link *link
 }
 
 // request passes a request to a worker. It starts one if none is idle. The workers end with ctx.
-func (ss *serverStream) request(ctx context.Context, wg *sync.WaitGroup, r job) {
+func (ss *serverStream) request(ctx context.Context, wg *sync.WaitGroup, r task) {
 	ss.mu.Lock()
 	if len(ss.busy) >= ss.s.cfg.MaxInFlight {
 		ss.mu.Unlock()
@@ -42,7 +42,7 @@ func (ss *serverStream) request(ctx context.Context, wg *sync.WaitGroup, r job) 
 	if n := len(ss.idle); n > 0 {
 		w, ss.idle = ss.idle[n-1], ss.idle[:n-1]
 	} else {
-		w = &worker{next: make(chan job, 1)}
+		w = &worker{next: make(chan task, 1)}
 		ctx, w.cancel = context.WithCancel(ctx)
 		wg.Go(func() { ss.work(ctx, w) })
 	}
@@ -77,7 +77,7 @@ func (ss *serverStream) work(ctx context.Context, w *worker) {
 
 // execute decodes a request into b and executes it. If the request is a single scan, pooled is the buffer of its rows. The caller
 // returns it to rowsPool after the reply.
-func (ss *serverStream) execute(ctx context.Context, r job, b *kv.Batch) (pooled *kv.Rows, err error) {
+func (ss *serverStream) execute(ctx context.Context, r task, b *kv.Batch) (pooled *kv.Rows, err error) {
 	if r.arg != 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, time.Duration(min(r.arg, 1<<50))*time.Microsecond)

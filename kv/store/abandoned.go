@@ -96,7 +96,7 @@ func (s *Store) cleanRecords(ctx context.Context, h *handle) error {
 			}
 			continue // the next run removes the record
 		}
-		if err := settleRecord(ctx, c.Sender, rec); err != nil {
+		if err := concludeRecord(ctx, c.Sender, rec); err != nil {
 			return fmt.Errorf("settle the record of %s: %w", rec.Txn.ID.Short(), err)
 		}
 	}
@@ -122,8 +122,8 @@ func decideRecord(ctx context.Context, sender kv.Sender, rec *kv.TxnRecord) erro
 	return sender.Send(ctx, &b)
 }
 
-// settleRecord resolves the intents of a committed transaction and removes its record, as its coordinator would have done.
-func settleRecord(ctx context.Context, sender kv.Sender, rec *kv.TxnRecord) error {
+// concludeRecord resolves the intents of a committed transaction and removes its record, as its coordinator would have done.
+func concludeRecord(ctx context.Context, sender kv.Sender, rec *kv.TxnRecord) error {
 	for _, span := range rec.Intents {
 		for span.Start != nil {
 			b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpResolveIntent, Key: span.Start, EndKey: span.End,

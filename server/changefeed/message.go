@@ -123,7 +123,8 @@ func (e *encoder) value(t *types.T, d types.Datum) {
 		return
 	}
 	buf, err := builtins.AppendJSON(e.ec, e.buf, t, d)
-	if e.err = err; err != nil {
+	if err != nil {
+		e.err = err
 		return
 	}
 	// The type json keeps white space. Line breaks within strings are escaped.

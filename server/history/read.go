@@ -17,11 +17,11 @@ type DB interface {
 	Now() hlc.Timestamp
 }
 
-// settleTime is how long readers ignore an interval after its end, while the nodes write their samples. Otherwise, the last point
+// writeTime is how long readers ignore an interval after its end, while the nodes write their samples. Otherwise, the last point
 // of a chart would often lack some nodes.
-const settleTime = time.Second
+const writeTime = time.Second
 
-func settled() time.Time { return time.Now().Add(-settleTime).Truncate(sampleInterval) }
+func lastComplete() time.Time { return time.Now().Add(-writeTime).Truncate(sampleInterval) }
 
 // Steps returns the lengths of the intervals for which there are rows of nodes.
 func Steps() (steps []time.Duration) {
@@ -34,7 +34,7 @@ func Steps() (steps []time.Duration) {
 // Nodes returns the rows of all nodes for intervals of the length step, ordered by time and node. It includes the current interval
 // as far as there are samples. There are no rows unless step is one of Steps.
 func Nodes(ctx context.Context, db DB, step time.Duration) ([]Row[NodeSample], error) {
-	now := settled()
+	now := lastComplete()
 	for level, t := range nodeSeries.tiers {
 		if t.step == step {
 			return nodeSeries.read(ctx, db, level, now.Add(-t.keep).Truncate(step), now)
@@ -75,7 +75,7 @@ type RangeInterval struct {
 // Ranges returns the intervals in which ranges were busy, in the order of time. They do not overlap: the recent ones are short, and
 // the earlier ones long.
 func Ranges(ctx context.Context, db DB) (list []RangeInterval, err error) {
-	now, fine, coarse := settled(), rangeSeries.tiers[0], rangeSeries.tiers[1]
+	now, fine, coarse := lastComplete(), rangeSeries.tiers[0], rangeSeries.tiers[1]
 	border := now.Add(-fine.keep).Truncate(coarse.step)
 	for _, part := range []struct {
 		level       int

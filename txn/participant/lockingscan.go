@@ -9,10 +9,10 @@ import (
 	"github.com/spanlite/spanlite/txn/locktable"
 )
 
-// settleFirst interrupts the request until the intents of a committed transaction in span are resolved. c describes one of these
+// resolveFirst interrupts the request until the intents of a committed transaction in span are resolved. c describes one of these
 // intents. Locking or overwriting the intents would cost more than resolving them first.
-func (e *evaluation) settleFirst(c *kv.Conflict, span keys.Span) error {
-	e.st.settled, e.st.settle = true, &settlement{c.Holder, span}
+func (e *evaluation) resolveFirst(c *kv.Conflict, span keys.Span) error {
+	e.st.triedResolve, e.st.toResolve = true, &resolvable{c.Holder, span}
 	return replica.ErrConflict
 }
 
@@ -46,8 +46,8 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 		if err != nil {
 			return err
 		}
-		if n, one := e.c.Unresolved(); n >= manyIntents && !e.st.settled {
-			return e.settleFirst(&one, o.Span())
+		if n, one := e.c.Unresolved(); n >= manyIntents && !e.st.triedResolve {
+			return e.resolveFirst(&one, o.Span())
 		}
 		resume = cloneKey(resume)
 		bare := !e.c.MetIntents()

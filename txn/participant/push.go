@@ -203,14 +203,14 @@ func (p *Participant) clear(ctx context.Context, b locktable.Blocker, more []key
 // many more, and each new attempt of the scan would find only the next few.
 const manyIntents = 200
 
-// settlement describes the intents in span of a transaction that is known to have committed.
-type settlement struct {
+// resolvable describes the intents in span of a transaction that is known to have committed.
+type resolvable struct {
 	txn  kv.TxnMeta
 	span keys.Span
 }
 
-// settle resolves the intents of s if the transaction record already says COMMITTED.
-func (p *Participant) settle(ctx context.Context, s *settlement) error {
+// resolveCommitted resolves the intents of s if the transaction record already says COMMITTED.
+func (p *Participant) resolveCommitted(ctx context.Context, s *resolvable) error {
 	if p.cfg.Sender == nil || len(s.txn.Anchor) == 0 {
 		return nil
 	}

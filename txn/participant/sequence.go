@@ -24,9 +24,9 @@ type request struct {
 	// met has all intents that a scan has met, if there were several. While the request waits for the first one, it pushes all of
 	// them.
 	met []kv.Conflict
-	// settle describes intents that should be resolved before the request continues. settled is true if this was tried.
-	settle  *settlement
-	settled bool
+	// toResolve describes intents that should be resolved before the request continues. triedResolve is true if this was tried.
+	toResolve    *resolvable
+	triedResolve bool
 	// search is a search for lost locks that must end first.
 	search *lockSearch
 	// suspects are the transactions that the request must push first. tookSuspects ensures that it does so only once.
@@ -125,7 +125,7 @@ func (st *request) begin(b *kv.Batch) {
 
 func (st *request) reset() {
 	st.waiting, st.intent, st.refused, st.search, st.pushTS = false, nil, nil, nil, 0
-	st.settle, st.settled, st.suspects, st.tookSuspects = nil, false, nil, false
+	st.toResolve, st.triedResolve, st.suspects, st.tookSuspects = nil, false, nil, false
 	st.hasSelf, st.widened, st.started = false, false, false
 	st.ended, st.forgotten, st.asked = false, false, nil
 	clear(st.resolved)
@@ -294,10 +294,10 @@ func (p *Participant) Wait(ctx context.Context, req *replica.Request) error {
 		})
 	case st.undecided != nil:
 		return p.pushUndecided(ctx, req, st)
-	case st.settle != nil:
-		s := st.settle
-		st.settle = nil
-		return p.settle(ctx, s)
+	case st.toResolve != nil:
+		s := st.toResolve
+		st.toResolve = nil
+		return p.resolveCommitted(ctx, s)
 	case st.refused != nil:
 		return p.moveRefused(ctx, req, st)
 	case st.intent != nil:
