@@ -13,6 +13,7 @@ type request struct {
 	repeat   repetition
 	latch    Latching
 	division Division
+	rows     RowUse
 }
 
 // OpKind is the type of an Op. It determines which fields of the Op are arguments and which are results.
@@ -129,30 +130,30 @@ const (
 // requests is the only list of the properties of operations. A new kind needs a constant above, an entry here, and its evaluation in
 // txn/participant.
 var requests = [opKindEnd]request{
-	OpGet:           {"Get", ReadsRows, idempotent, LatchRead, DivideKey},
-	OpScan:          {"Scan", ReadsRows, idempotent, LatchScan, DivideScan},
-	OpPut:           {"Put", AddsRows, once, LatchWrite, DivideKey},
-	OpDelete:        {"Delete", Writes, once, LatchWrite, DivideKey},
-	OpDeleteRange:   {"DeleteRange", Writes, once, LatchWrite, DivideSpan},
-	OpIncrement:     {"Increment", Writes, once, LatchWrite, DivideKey},
-	OpCompareAndPut: {"CompareAndPut", Writes, once, LatchWrite, DivideKey},
-	OpRefresh:       {"Refresh", VerifiesRows, idempotent, LatchRead, DivideSpan},
-	OpVerifyLock:    {"VerifyLock", VerifiesRows, idempotent, LatchRead, DivideEarliest},
-	OpEndTxn:        {"EndTxn", Writes, idempotentAbort, LatchOwnRecord, DivideEnd},
-	OpHeartbeatTxn:  {"HeartbeatTxn", Writes, idempotent, LatchOwnRecord, DivideKey},
-	OpPushTxn:       {"PushTxn", Writes, idempotent, LatchWriteRecord, DivideKey},
-	OpQueryTxn:      {"QueryTxn", Unreplicated, idempotent, LatchReadRecord, DivideKey},
-	OpQueryIntent:   {"QueryIntent", Unreplicated, idempotent, LatchRead, DivideKey},
-	OpRecoverTxn:    {"RecoverTxn", Writes, idempotent, LatchWriteRecord, DivideKey},
-	OpResolveIntent: {"ResolveIntent", Writes, idempotent, LatchWrite, DivideResumable},
-	OpUnlock:        {"Unlock", Unreplicated, idempotent, LatchRead, DivideSpan},
-	OpGC:            {"GC", Writes, idempotent, LatchOnDemand, DivideSpan},
-	OpQueryOutcome:  {"QueryOutcome", Unreplicated, idempotent, LatchWriteRecord, DivideKey},
-	OpCommitted:     {"Committed", Unreplicated, idempotent, LatchReadKey, DivideSpan},
-	OpClear:         {"Clear", Writes, once, LatchWrite, DivideSpan},
-	OpKeepLock:      {"KeepLock", Writes, once, LatchWrite, DivideKey},
-	OpPutRows:       {"PutRows", AddsRows, once, LatchBackfill, DivideRows},
-	OpClose:         {"Close", Unreplicated, idempotent, LatchRead, DivideNever},
+	OpGet:           {"Get", ReadsRows, idempotent, LatchRead, DivideKey, SeesRows},
+	OpScan:          {"Scan", ReadsRows, idempotent, LatchScan, DivideScan, SeesRows},
+	OpPut:           {"Put", AddsRows, once, LatchWrite, DivideKey, WritesRow},
+	OpDelete:        {"Delete", Writes, once, LatchWrite, DivideKey, WritesRow},
+	OpDeleteRange:   {"DeleteRange", Writes, once, LatchWrite, DivideSpan, Unordered},
+	OpIncrement:     {"Increment", Writes, once, LatchWrite, DivideKey, WritesRow},
+	OpCompareAndPut: {"CompareAndPut", Writes, once, LatchWrite, DivideKey, WritesRow},
+	OpRefresh:       {"Refresh", VerifiesRows, idempotent, LatchRead, DivideSpan, SeesRows},
+	OpVerifyLock:    {"VerifyLock", VerifiesRows, idempotent, LatchRead, DivideEarliest, SeesRows},
+	OpEndTxn:        {"EndTxn", Writes, idempotentAbort, LatchOwnRecord, DivideEnd, Unordered},
+	OpHeartbeatTxn:  {"HeartbeatTxn", Writes, idempotent, LatchOwnRecord, DivideKey, Unordered},
+	OpPushTxn:       {"PushTxn", Writes, idempotent, LatchWriteRecord, DivideKey, Unordered},
+	OpQueryTxn:      {"QueryTxn", Unreplicated, idempotent, LatchReadRecord, DivideKey, Unordered},
+	OpQueryIntent:   {"QueryIntent", Unreplicated, idempotent, LatchRead, DivideKey, SeesRows},
+	OpRecoverTxn:    {"RecoverTxn", Writes, idempotent, LatchWriteRecord, DivideKey, Unordered},
+	OpResolveIntent: {"ResolveIntent", Writes, idempotent, LatchWrite, DivideResumable, ResolvesRows},
+	OpUnlock:        {"Unlock", Unreplicated, idempotent, LatchRead, DivideSpan, Unordered},
+	OpGC:            {"GC", Writes, idempotent, LatchOnDemand, DivideSpan, Unordered},
+	OpQueryOutcome:  {"QueryOutcome", Unreplicated, idempotent, LatchWriteRecord, DivideKey, Unordered},
+	OpCommitted:     {"Committed", Unreplicated, idempotent, LatchReadKey, DivideSpan, Unordered},
+	OpClear:         {"Clear", Writes, once, LatchWrite, DivideSpan, Unordered},
+	OpKeepLock:      {"KeepLock", Writes, once, LatchWrite, DivideKey, Unordered},
+	OpPutRows:       {"PutRows", AddsRows, once, LatchBackfill, DivideRows, Unordered},
+	OpClose:         {"Close", Unreplicated, idempotent, LatchRead, DivideNever, Unordered},
 }
 
 // Effect says what an operation does to the state of its range.
@@ -209,6 +210,17 @@ const (
 	DivideScan                          // the rows of the parts are joined in order, within the limits
 )
 
+// RowUse says how an operation depends on the locks of rows, and on the other operations of its batch.
+type RowUse uint8
+
+// The uses of rows.
+const (
+	SeesRows     RowUse = iota + 1 // it sees what earlier operations of the batch have written
+	WritesRow                      // it waits for the lock on Key, sees earlier writes of Key, and writes Key
+	ResolvesRows                   // like WritesRow for a key or a span, but it waits for no lock
+	Unordered                      // it needs no writes of its batch, and other operations do not need its writes
+)
+
 // OpKinds returns all kinds of operations.
 func OpKinds(yield func(OpKind) bool) {
 	for k := OpInvalid + 1; k < opKindEnd && yield(k); k++ {
@@ -241,6 +253,9 @@ func (k OpKind) Latching() Latching { return k.request().latch }
 
 // Division returns how the operation is divided among ranges.
 func (k OpKind) Division() Division { return k.request().division }
+
+// RowUse returns how the operation uses rows.
+func (k OpKind) RowUse() RowUse { return k.request().rows }
 
 // Idempotent reports whether o may be executed again after it may have taken effect.
 func (o *Op) Idempotent() bool {

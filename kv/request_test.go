@@ -13,9 +13,12 @@ func TestRequests(t *testing.T) {
 	names := make(map[string]bool)
 	for k := range OpKinds {
 		r := requests[k]
-		require.True(t, r.name != "" && r.effect != 0 && r.repeat != 0 && r.latch != 0 && r.division != 0, "the entry of %v is incomplete", k)
+		require.True(t, r.name != "" && r.effect != 0 && r.repeat != 0 && r.latch != 0 && r.division != 0 && r.rows != 0, "the entry of %v is incomplete", k)
 		require.False(t, names[r.name], "two kinds have the name %v", k)
 		names[r.name] = true
+		if r.rows == WritesRow {
+			require.True(t, r.latch == LatchWrite && r.division == DivideKey, "%v writes a row, but does not latch one key", k)
+		}
 		if k.IsWrite() {
 			require.NotContains(t, []Latching{LatchRead, LatchReadKey, LatchScan, LatchReadRecord}, r.latch, "%v writes under a read latch", k)
 		}

@@ -121,8 +121,8 @@ func mixed(b *kv.Batch) bool {
 	point := false    // last is a key, not the end of a span
 	for i := range b.Ops {
 		o := &b.Ops[i]
-		switch o.Kind {
-		case kv.OpPut, kv.OpDelete, kv.OpIncrement, kv.OpCompareAndPut, kv.OpResolveIntent:
+		switch o.Kind.RowUse() {
+		case kv.WritesRow, kv.ResolvesRows:
 			if c := bytes.Compare(o.Key, last); last != nil && (c < 0 || c == 0 && point) {
 				return true
 			}
@@ -130,7 +130,7 @@ func mixed(b *kv.Batch) bool {
 			if !point {
 				last = o.EndKey
 			}
-		case kv.OpGet, kv.OpScan, kv.OpRefresh, kv.OpVerifyLock, kv.OpQueryIntent:
+		case kv.SeesRows:
 			if last != nil {
 				return true
 			}

@@ -202,8 +202,8 @@ func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 	until := hlc.Timestamp(0)
 	for i := range b.Ops {
 		o := &b.Ops[i]
-		switch o.Kind {
-		case kv.OpGet:
+		switch {
+		case o.Kind == kv.OpGet:
 			if o.Lock == kv.LockNone || b.Txn == nil || st.skipped[i] {
 				continue
 			}
@@ -226,7 +226,7 @@ func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 				return false, nil
 			}
 			o.Until = until
-		case kv.OpPut, kv.OpDelete, kv.OpIncrement, kv.OpCompareAndPut:
+		case o.Kind.RowUse() == kv.WritesRow:
 			s := p.locks.Check(o.Key, b.Txn, o.Lock)
 			if !s.Free {
 				ok, err := p.locks.Acquire(&st.waiter, o.Key, st.identity(req), writeStrength(o), o.Seq, writeWait(b))
