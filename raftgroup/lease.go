@@ -6,6 +6,7 @@ import (
 	"go.etcd.io/raft/v3"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/raftgroup/logstore"
 	"github.com/spanlite/spanlite/raftgroup/storeliveness"
 )
@@ -89,6 +90,10 @@ func (g *Group) publish() {
 	old := g.lease.Load()
 	if old != nil && old.equal(&next) {
 		return
+	}
+	if next.held {
+		_, applied := g.machine.AppliedIndex()
+		invariant.Check(applied == next.term, "raftgroup: %v has a lease in term %d, but has applied only term %d (I8)", g.id, next.term, applied)
 	}
 	changed := next
 	g.lease.Store(&changed)

@@ -4,6 +4,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/raftgroup/logstore"
 )
 
@@ -28,6 +29,8 @@ func (g *Group) workOff() error {
 				toApply = m
 			case raftpb.MsgVote:
 				votes = append(votes, *m)
+			case raftpb.MsgAppResp, raftpb.MsgVoteResp:
+				invariant.Failf("raftgroup: %v: a %v does not wait for the log (I1)", g.id, m.Type)
 			default:
 				// Raft itself delays messages that must wait for the log. So the leader writes its log in parallel with its
 				// followers (Ongaro's thesis, section 10.2.1).

@@ -154,6 +154,9 @@ func (r *Replica) closedTableLocked(table uint32) *closedTable {
 	if t.next.index != 0 && t.next.index <= r.mu.state.index {
 		t.usable, t.next = t.next, promise{}
 	}
+	if t.usable.index > r.mu.state.index {
+		invariant.Failf("replica: %s relies on entry %d, but has applied only %d (I15)", r.cfg.RangeID, t.usable.index, r.mu.state.index)
+	}
 	return t
 }
 

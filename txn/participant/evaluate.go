@@ -44,6 +44,8 @@ type evaluation struct {
 	// noLaterReads is set if no read in the timestamp cache forces a write of the batch above the transaction's write timestamp. The keys
 	// then need no separate look-ups there (aboveReads).
 	noLaterReads bool
+	// recordStatus is the status that the last call of readRecord has found. A missing record counts as pending.
+	recordStatus kv.TxnStatus
 }
 
 // Evaluate implements replica.Evaluator.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/outcome"
 	"github.com/spanlite/spanlite/kv/replica"
@@ -18,6 +19,7 @@ func (e *evaluation) readRecord(anchor keys.Key, id kv.TxnID) (*kv.TxnRecord, er
 	if e.indexed {
 		r = e.w
 	}
+	e.recordStatus = kv.TxnPending
 	v, ok, err := r.Get(nil, keys.TxnRecord(anchor, id))
 	if err != nil || !ok {
 		return nil, err
@@ -26,11 +28,15 @@ func (e *evaluation) readRecord(anchor keys.Key, id kv.TxnID) (*kv.TxnRecord, er
 	if err := rec.Decode(v); err != nil {
 		return nil, &storage.CorruptionError{Path: "state engine", Cause: err}
 	}
+	e.recordStatus = rec.Status
 	return rec, nil
 }
 
-// writeRecord writes a record and marks it in the timestamp cache.
+// writeRecord writes the record that readRecord has just looked up, and marks it in the timestamp cache.
 func (e *evaluation) writeRecord(anchor keys.Key, rec *kv.TxnRecord) {
+	if e.recordStatus.Final() && rec.Status != e.recordStatus {
+		invariant.Failf("participant: the record of %s changes from %v to %v (I11)", rec.Txn.ID.Short(), e.recordStatus, rec.Status)
+	}
 	e.write().Put(keys.TxnRecord(anchor, rec.Txn.ID), rec.Encode(nil))
 	e.markRecord(rec.Txn.ID)
 }
