@@ -57,6 +57,16 @@ func (c *cluster) DescribeTxn(ctx context.Context, node keys.NodeID, id kv.TxnID
 	return peer.Call[*observe.TxnInfo](ctx, c.dialer.Call, node, callTxnDescribe, id)
 }
 
+// txnInfo describes a transaction of any gateway. The result is empty if the gateway does not know it or does not answer.
+func (c *cluster) txnInfo(ctx context.Context, gateway keys.NodeID, id kv.TxnID) (info observe.TxnInfo) {
+	if gateway == c.identity.Node {
+		info, _ = c.sql.DescribeTxn(id)
+	} else if remote, err := c.DescribeTxn(ctx, gateway, id); err == nil && remote != nil {
+		info = *remote
+	}
+	return info
+}
+
 // Committer implements sql.Cluster.
 func (c *cluster) Committer(ctx context.Context, ts hlc.Timestamp) (*observe.TxnInfo, error) {
 	list := fromAll(ctx, c, []observe.TxnInfo(nil), callCommitter, ts)
@@ -95,12 +105,7 @@ func (c *cluster) Waits(ctx context.Context) ([]observe.WaitInfo, error) {
 	resolve := func(t *observe.TxnRef) {
 		pid, known := pids[t.ID]
 		if !known {
-			if t.Gateway == c.identity.Node {
-				info, _ := c.sql.DescribeTxn(t.ID)
-				pid = info.PID
-			} else if info, err := c.DescribeTxn(ctx, t.Gateway, t.ID); err == nil && info != nil {
-				pid = info.PID
-			}
+			pid = c.txnInfo(ctx, t.Gateway, t.ID).PID
 			pids[t.ID] = pid
 		}
 		t.PID = pid
@@ -115,35 +120,25 @@ func (c *cluster) Waits(ctx context.Context) ([]observe.WaitInfo, error) {
 }
 
 // conflictsView returns spanlite_conflicts.
-func conflictsView(c *cluster) *catalog.Virtual {
+func (c *cluster) conflictsView() *catalog.Virtual {
 	v := view(conflictsViewID, "spanlite_conflicts",
 		column("at", types.TimestampTZ), column("node", types.Int8), column("sqlstate", types.Text), column("reason", types.Text),
 		column("table_name", types.Text), column("index_name", types.Text), column("key", types.Text),
 		column("pid", types.Int8), column("application_name", types.Text), column("query", types.Text),
 		column("other_node", types.Int8), column("other_pid", types.Int8), column("other_application_name", types.Text),
 		column("other_query", types.Text), column("other_age_ms", types.Int8))
-	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		list, err := c.Conflicts(ctx)
-		if err != nil {
-			return err
+	v.Readers = catalog.RoleRoot // it shows any key that users contend for
+	return listView(v, c.Conflicts, func(k *observe.ConflictInfo) types.Row {
+		row := types.Row{
+			timeDatum(k.At), types.NewInt(int64(k.Node)), types.NewString(string(k.Code)),
+			types.NewString(k.Reason), textOrNull(k.Table), textOrNull(k.Index), textOrNull(k.Key),
+			types.NewInt(int64(k.PID)), textOrNull(k.Application), textOrNull(k.Query),
+			types.Null, types.Null, types.Null, types.Null, types.Null,
 		}
-		for i := range list {
-			k := &list[i]
-			row := types.Row{
-				types.NewInt(types.TimestampFromTime(k.At)), types.NewInt(int64(k.Node)), types.NewString(string(k.Code)),
-				types.NewString(k.Reason), textOrNull(k.Table), textOrNull(k.Index), textOrNull(k.Key),
-				types.NewInt(int64(k.PID)), textOrNull(k.Application), textOrNull(k.Query),
-				types.Null, types.Null, types.Null, types.Null, types.Null,
-			}
-			if o := k.Other; o != nil {
-				row[10], row[11], row[12], row[13] = intOrNull(int64(o.Node)), intOrNull(int64(o.PID)), textOrNull(o.Application), textOrNull(o.Query)
-				row[14] = types.NewInt(int64(k.OtherAge / time.Millisecond))
-			}
-			if err := emit(row); err != nil {
-				return err
-			}
+		if o := k.Other; o != nil {
+			row[10], row[11], row[12], row[13] = intOrNull(int64(o.Node)), intOrNull(int64(o.PID)), textOrNull(o.Application), textOrNull(o.Query)
+			row[14] = types.NewInt(int64(k.OtherAge / time.Millisecond))
 		}
-		return nil
-	}
-	return v
+		return row
+	})
 }

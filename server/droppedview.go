@@ -28,7 +28,7 @@ func (c *cluster) droppedTablesView() *catalog.Virtual {
 			}
 			err := emit(types.Row{
 				types.NewString(t.SchemaName), types.NewString(t.Name), textOrNull(owner),
-				types.NewInt(types.TimestampFromTime(t.Dropped.Time())), types.NewInt(types.TimestampFromTime(t.Expires.Time())),
+				timeDatum(t.Dropped.Time()), timeDatum(t.Expires.Time()),
 			})
 			if err != nil {
 				return err

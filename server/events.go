@@ -147,27 +147,21 @@ func (n *Node) withNodeNames(text any) string {
 	})
 }
 
+// events returns the events of all nodes.
+func (c *cluster) events(ctx context.Context) ([]events.Event, error) {
+	return c.journal.Read(ctx, session.CatalogDB(c.db))
+}
+
 // eventsView returns spanlite_events.
 func (c *cluster) eventsView() *catalog.Virtual {
 	v := view(eventsViewID, "spanlite_events",
 		column("time", types.TimestampTZ), column("node", types.Int8), column("severity", types.Text), column("kind", types.Text),
 		column("subject", types.Text), column("message", types.Text))
 	v.Readers = catalog.RoleReadAllStats
-	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		list, err := c.journal.Read(ctx, session.CatalogDB(c.db))
-		if err != nil {
-			return err
+	return listView(v, c.events, func(e *events.Event) types.Row {
+		return types.Row{
+			timeDatum(e.Time), types.NewInt(int64(e.Node)), types.NewString(e.Severity),
+			types.NewString(string(e.Kind)), types.NewString(e.Subject), types.NewString(e.Message),
 		}
-		for _, e := range list {
-			err := emit(types.Row{
-				types.NewInt(types.TimestampFromTime(e.Time)), types.NewInt(int64(e.Node)), types.NewString(e.Severity),
-				types.NewString(string(e.Kind)), types.NewString(e.Subject), types.NewString(e.Message),
-			})
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	return v
+	})
 }

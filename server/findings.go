@@ -308,17 +308,11 @@ func (n *Node) findingsView() *catalog.Virtual {
 		column("severity", types.Text), column("check_name", types.Text), column("node", types.Int8), column("message", types.Text),
 		column("remedy", types.Text), column("hint", types.Text))
 	v.Readers = catalog.RoleReadAllStats
-	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		findings := n.findings(ctx)
-		err := ctx.Err()
-		for i := 0; err == nil && i < len(findings); i++ {
-			f := &findings[i]
-			err = emit(types.Row{
-				types.NewString(string(f.Severity)), types.NewString(f.Check), intOrNull(int64(f.Node)), types.NewString(f.Message),
-				types.NewString(f.Remedy), textOrNull(f.Hint),
-			})
+	list := func(ctx context.Context) ([]doctor.Finding, error) { return n.findings(ctx), ctx.Err() }
+	return listView(v, list, func(f *doctor.Finding) types.Row {
+		return types.Row{
+			types.NewString(string(f.Severity)), types.NewString(f.Check), intOrNull(int64(f.Node)), types.NewString(f.Message),
+			types.NewString(f.Remedy), textOrNull(f.Hint),
 		}
-		return err
-	}
-	return v
+	})
 }

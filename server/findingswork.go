@@ -15,7 +15,6 @@ import (
 	"github.com/spanlite/spanlite/server/doctor"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
-	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/session"
 )
 
@@ -142,12 +141,7 @@ func (r workReader) readBlockers(ctx context.Context, w *doctor.Work) error {
 		if time.Since(h.Since) < doctor.WaitMax {
 			break
 		}
-		var info observe.TxnInfo
-		if h.Node == r.identity.Node {
-			info, _ = r.sql.DescribeTxn(h.id)
-		} else if remote, err := r.DescribeTxn(ctx, h.Node, h.id); err == nil && remote != nil {
-			info = *remote
-		}
+		info := r.txnInfo(ctx, h.Node, h.id)
 		h.PID = info.PID
 		if strings.HasPrefix(info.State, "idle in transaction") {
 			w.Blockers = append(w.Blockers, h.Blocker)

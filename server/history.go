@@ -46,21 +46,17 @@ func (c *cluster) nodeHistoryView() *catalog.Virtual {
 		column("cpu_seconds", types.Float8), column("cpus", types.Int8), column("memory_bytes", types.Int8),
 		column("disk_used_bytes", types.Int8), column("disk_capacity_bytes", types.Int8), column("sync_p99", types.Float8))
 	return c.withNodeRows(v, func(step time.Duration, rows []history.Row[history.NodeSample], emit func(types.Row) error) error {
-		for _, r := range rows {
+		return emitEach(emit, rows, func(r *history.Row[history.NodeSample]) types.Row {
 			s := &r.Sample
-			err := emit(types.Row{
-				types.NewInt(types.TimestampFromTime(r.End)), types.NewInt(int64(r.Node)),
+			return types.Row{
+				timeDatum(r.End), types.NewInt(int64(r.Node)),
 				types.NewFloat(step.Seconds()), types.NewFloat(r.Covered.Seconds()),
 				types.NewInt(s.Latency.Count()), types.NewInt(s.Errors), types.NewInt(s.Retries),
 				quantileOrNull(s.Latency, 0.5), quantileOrNull(s.Latency, 0.99), types.NewInt(s.Connections),
 				types.NewFloat(s.CPU.Seconds()), intOrNull(s.CPUs), intOrNull(s.MemoryBytes),
 				intOrNull(s.DiskUsedBytes), intOrNull(s.DiskCapacityBytes), quantileOrNull(s.Sync, 0.99),
-			})
-			if err != nil {
-				return err
 			}
-		}
-		return nil
+		})
 	})
 }
 
@@ -73,7 +69,7 @@ func (c *cluster) historyView() *catalog.Virtual {
 		for _, t := range history.Totals(rows) {
 			rate := func(count int64) types.Datum { return types.NewFloat(float64(count) / t.Covered.Seconds()) }
 			err := emit(types.Row{
-				types.NewInt(types.TimestampFromTime(t.End)), types.NewFloat(step.Seconds()),
+				timeDatum(t.End), types.NewFloat(step.Seconds()),
 				rate(t.Latency.Count()), rate(t.Errors), rate(t.Retries), quantileOrNull(t.Latency, 0.5), quantileOrNull(t.Latency, 0.99),
 			})
 			if err != nil {
@@ -138,7 +134,7 @@ func (c *cluster) rangeHistoryView() *catalog.Virtual {
 				}
 				seconds := i.Step.Seconds()
 				err := emit(types.Row{
-					types.NewInt(types.TimestampFromTime(i.End)), types.NewFloat(seconds), types.NewBytes(r.Span.Start), types.NewBytes(r.Span.End),
+					timeDatum(i.End), types.NewFloat(seconds), types.NewBytes(r.Span.Start), types.NewBytes(r.Span.End),
 					types.NewString(name), types.NewFloat(r.CPU.Seconds() * 1000 / seconds), types.NewFloat(float64(r.Batches) / seconds),
 				})
 				if err != nil {

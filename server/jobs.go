@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -66,4 +67,14 @@ type jobShare struct {
 func (n *Node) jobMemory() change.Share {
 	pool := n.memory.RoleShare().SessionShare()
 	return jobShare{pool, exec.NewMonitor(pool, 0)}
+}
+
+// allJobs returns the schema changes, followed by the other jobs.
+func (c *cluster) allJobs(ctx context.Context) ([]*job.Job, error) {
+	changes, err := c.schema.Jobs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	others, err := c.jobs.List(ctx)
+	return append(changes, others...), err
 }

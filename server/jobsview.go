@@ -17,16 +17,12 @@ func (c *cluster) jobsView() *catalog.Virtual {
 		column("status", types.Text), column("description", types.Text), column("creator", types.Text), column("fraction_done", types.Float8),
 		column("high_water", types.TimestampTZ), column("finished", types.TimestampTZ), column("error", types.Text))
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		changes, err := c.schema.Jobs(ctx)
-		if err != nil {
-			return err
-		}
-		others, err := c.jobs.List(ctx)
+		jobs, err := c.allJobs(ctx)
 		if err != nil {
 			return err
 		}
 		reader, _ := env.Host.(interface{ Superuser() bool })
-		for _, j := range append(changes, others...) {
+		for _, j := range jobs {
 			if reader == nil || !reader.Superuser() {
 				j.Description, j.Error = "", ""
 			}

@@ -20,7 +20,6 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/observe"
-	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 )
@@ -221,11 +220,7 @@ func (n *Node) reportSettings(context.Context) (any, error) {
 }
 
 func (n *Node) reportJobs(ctx context.Context) (any, error) {
-	changes, err := n.schema.Jobs(ctx)
-	if err != nil {
-		return nil, err
-	}
-	others, err := n.jobs.List(ctx)
+	jobs, err := n.cluster.allJobs(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -243,7 +238,7 @@ func (n *Node) reportJobs(ctx context.Context) (any, error) {
 		Error     string      `json:"error,omitempty"`
 	}
 	list := []row{}
-	for _, j := range append(changes, others...) {
+	for _, j := range jobs {
 		r := row{
 			j.ID, j.Kind.String(), j.Status.String(), j.Node, timeOrZero(j.Created), timeOrZero(j.Finished), j.Fraction,
 			timeOrZero(j.HighWater), timeOrZero(j.Protected), string(j.Code), report.Scrub(j.Error),
@@ -258,7 +253,7 @@ func (n *Node) reportJobs(ctx context.Context) (any, error) {
 }
 
 func (n *Node) reportEvents(ctx context.Context) (any, error) {
-	list, err := n.journal.Read(ctx, session.CatalogDB(n.db))
+	list, err := n.cluster.events(ctx)
 	for i := range list {
 		e := &list[i]
 		message, details, found := strings.Cut(e.Message, " (")

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"time"
 
 	"github.com/spanlite/spanlite/server/backupjob"
@@ -24,17 +23,11 @@ func schedulesView(b *backupjob.Service) *catalog.Virtual {
 		const day = 24 * time.Hour
 		return types.NewInterval(types.Interval{Days: int32(d / day), Micros: (d % day).Microseconds()})
 	}
-	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		list, err := b.Schedules(ctx)
-		for i := 0; err == nil && i < len(list); i++ {
-			s := &list[i]
-			err = emit(types.Row{
-				types.NewString(s.Name), types.NewInt(int64(s.Job)), types.NewString(s.Status), types.NewString(s.URL),
-				types.NewString(s.Recurring), textOrNull(s.Full), period(s.Archive), period(s.Retention), types.NewBool(s.Encrypted),
-				timeOrNull(s.LastBackup), timeOrNull(s.NextBackup), timeOrNull(s.RestorableTo), textOrNull(s.Error),
-			})
+	return listView(v, b.Schedules, func(s *backupjob.ScheduleInfo) types.Row {
+		return types.Row{
+			types.NewString(s.Name), types.NewInt(int64(s.Job)), types.NewString(s.Status), types.NewString(s.URL),
+			types.NewString(s.Recurring), textOrNull(s.Full), period(s.Archive), period(s.Retention), types.NewBool(s.Encrypted),
+			timeOrNull(s.LastBackup), timeOrNull(s.NextBackup), timeOrNull(s.RestorableTo), textOrNull(s.Error),
 		}
-		return err
-	}
-	return v
+	})
 }

@@ -37,70 +37,62 @@ const (
 // path.
 func (n *Node) clusterViews() []*catalog.Virtual {
 	c := &n.cluster
-	nodes := view(nodesViewID, "spanlite_nodes",
+	return []*catalog.Virtual{
+		c.nodesView(), n.rangesView(), c.jobsView(), c.droppedTablesView(), c.eventsView(), c.conflictsView(), c.statementsView(),
+		featuresView(), c.placementView(), schedulesView(&n.backups), n.findingsView(), tablesView(), indexesView(),
+		c.historyView(), c.nodeHistoryView(), c.rangeHistoryView(),
+	}
+}
+
+// nodesView returns spanlite_nodes.
+func (c *cluster) nodesView() *catalog.Virtual {
+	v := view(nodesViewID, "spanlite_nodes",
 		column("node", types.Int8), column("addr", types.Text), column("sql_addr", types.Text), column("http_addr", types.Text),
 		column("locality", types.Text), column("state", types.Text), column("live", types.Bool), column("version", types.Text),
 		column("started", types.TimestampTZ), column("silent_ms", types.Int8), column("ranges", types.Int8), column("leases", types.Int8),
 		column("used_bytes", types.Int8), column("available_bytes", types.Int8), column("capacity_bytes", types.Int8), column("qps", types.Float8),
 		column("load", types.Float8))
-	nodes.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		list, err := c.Nodes(ctx)
-		if err != nil {
-			return err
+	return listView(v, c.Nodes, func(n *NodeInfo) types.Row {
+		return types.Row{
+			types.NewInt(int64(n.Node)), types.NewString(n.Addr), types.NewString(n.SQLAddr), types.NewString(n.HTTPAddr),
+			types.NewString(n.Locality), types.NewString(n.State), types.NewBool(n.Live), types.NewString(n.Version),
+			timeDatum(n.Started), types.NewInt(int64(n.Silent / time.Millisecond)),
+			types.NewInt(int64(n.Ranges)), types.NewInt(int64(n.Leases)),
+			types.NewInt(n.Used), types.NewInt(n.Available), types.NewInt(n.Capacity), types.NewFloat(n.QPS), types.NewFloat(n.Load),
 		}
-		for _, n := range list {
-			err := emit(types.Row{
-				types.NewInt(int64(n.Node)), types.NewString(n.Addr), types.NewString(n.SQLAddr), types.NewString(n.HTTPAddr),
-				types.NewString(n.Locality), types.NewString(n.State), types.NewBool(n.Live), types.NewString(n.Version),
-				types.NewInt(types.TimestampFromTime(n.Started)), types.NewInt(int64(n.Silent / time.Millisecond)),
-				types.NewInt(int64(n.Ranges)), types.NewInt(int64(n.Leases)),
-				types.NewInt(n.Used), types.NewInt(n.Available), types.NewInt(n.Capacity), types.NewFloat(n.QPS), types.NewFloat(n.Load),
-			})
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	}
+	})
+}
 
-	ranges := view(rangesViewID, "spanlite_ranges",
+// rangesView returns spanlite_ranges.
+func (n *Node) rangesView() *catalog.Virtual {
+	v := view(rangesViewID, "spanlite_ranges",
 		column("range_id", types.Int8), column("start_key", types.Text), column("end_key", types.Text), column("table_name", types.Text),
 		column("leaseholder", types.Int8), column("replicas", types.ArrayOf(types.Int8)), column("learners", types.ArrayOf(types.Int8)),
 		column("bytes", types.Int8), column("keys", types.Int8), column("intents", types.Int8), column("locks", types.Int8),
 		column("qps", types.Float8), column("generation", types.Int8), column("error", types.Text),
 		column("load", types.Float8), column("last_change", types.Text), column("start_value", types.Text), column("end_value", types.Text),
 		column("tables", types.ArrayOf(types.Text)))
-	ranges.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		list, err := c.Ranges(ctx)
+	v.Readers = catalog.RoleReadAllStats // it shows only the few keys at which ranges begin
+	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
+		list, err := n.cluster.Ranges(ctx)
 		if err != nil {
 			return err
 		}
-		snapshot := c.catalog.Snapshot()
+		snapshot := n.catalog.Snapshot()
 		tableOf, namer, tables := onlyTable(snapshot), keyname.New(snapshot), n.namedTables()
-		for _, r := range list {
-			err := emit(types.Row{
+		return emitEach(emit, list, func(r *RangeInfo) types.Row {
+			return types.Row{
 				types.NewInt(int64(r.Range)), types.NewString(KeyString(r.Start)), types.NewString(KeyString(r.End)),
-				textOrNull(tableName(env, cmp.Or(r.Table(), tableOf(&r)))),
+				textOrNull(tableName(env, cmp.Or(r.Table(), tableOf(r)))),
 				intOrNull(int64(r.Leaseholder)), nodeArray(r.Replicas), nodeArray(r.Learners),
 				types.NewInt(r.Bytes), types.NewInt(r.Keys), types.NewInt(r.Intents), types.NewInt(int64(r.Locks)),
 				types.NewFloat(r.QPS), types.NewInt(int64(r.Generation)), textOrNull(r.Error),
 				types.NewFloat(r.Load), textOrNull(r.LastChange), types.NewString(namer.Name(r.Start)), types.NewString(namer.Name(r.End)),
 				types.NewTextArray(tablesBetween(tables, r.Start, r.End)),
-			})
-			if err != nil {
-				return err
 			}
-		}
-		return nil
+		})
 	}
-	conflicts := conflictsView(c)
-	// spanlite_ranges shows only the few keys at which ranges begin. spanlite_conflicts shows any key that users contend for.
-	ranges.Readers, conflicts.Readers = catalog.RoleReadAllStats, catalog.RoleRoot
-	return []*catalog.Virtual{
-		nodes, ranges, c.jobsView(), c.droppedTablesView(), c.eventsView(), conflicts, c.statementsView(), featuresView(),
-		c.placementView(), schedulesView(&n.backups), n.findingsView(), tablesView(), indexesView(),
-		c.historyView(), c.nodeHistoryView(), c.rangeHistoryView(),
-	}
+	return v
 }
 
 func view(id catalog.ID, name string, columns ...catalog.Column) *catalog.Virtual {
@@ -111,6 +103,30 @@ func view(id catalog.ID, name string, columns ...catalog.Column) *catalog.Virtua
 	v.ID, v.Name, v.Schema, v.Owner = id, name, catalog.SchemaPgCatalog, catalog.RoleRoot
 	return v
 }
+
+// listView completes a view that has a row for each element of a list.
+func listView[T any](v *catalog.Virtual, list func(context.Context) ([]T, error), row func(*T) types.Row) *catalog.Virtual {
+	v.Scan = func(ctx context.Context, _ *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
+		all, err := list(ctx)
+		if err != nil {
+			return err
+		}
+		return emitEach(emit, all, row)
+	}
+	return v
+}
+
+// emitEach emits a row for each element of a list.
+func emitEach[T any](emit func(types.Row) error, list []T, row func(*T) types.Row) error {
+	for i := range list {
+		if err := emit(row(&list[i])); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func timeDatum(t time.Time) types.Datum { return types.NewInt(types.TimestampFromTime(t)) }
 
 func column(name string, t *types.T) catalog.Column { return catalog.Column{Name: name, Type: t} }
 
@@ -132,7 +148,7 @@ func timeOrNull(ts hlc.Timestamp) types.Datum {
 	if ts == 0 {
 		return types.Null
 	}
-	return types.NewInt(types.TimestampFromTime(ts.Time()))
+	return timeDatum(ts.Time())
 }
 
 func nodeArray(nodes []keys.NodeID) types.Datum {
