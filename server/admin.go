@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,8 +39,8 @@ type nodeRequest struct {
 	Node keys.NodeID `json:"node"`
 }
 
-// nodeReply describes the state of a node after a call.
-type nodeReply struct {
+// NodeState describes the state of a node after a call.
+type NodeState struct {
 	Node  keys.NodeID `json:"node"`
 	State string      `json:"state"`
 	// Replicas and Leases are the numbers of replicas and leases that the node still has.
@@ -54,26 +55,26 @@ const drainCallTimeout = 10 * time.Second
 
 // handleDrain drains a node, which keeps running until it is stopped. It refuses the drain if the cluster would not survive the
 // stop that follows.
-func (a *admin) handleDrain(ctx context.Context, req nodeRequest) (nodeReply, error) {
+func (a *admin) handleDrain(ctx context.Context, req nodeRequest) (NodeState, error) {
 	if req.Node != 0 && req.Node != a.identity.Node {
 		if _, err := a.peers.StoreOf(req.Node); err != nil {
-			return nodeReply{}, err
+			return NodeState{}, err
 		}
-		return peer.Call[nodeReply](ctx, a.dialer.Call, req.Node, callNodeDrain, req)
+		return peer.Call[NodeState](ctx, a.dialer.Call, req.Node, callNodeDrain, req)
 	}
 	if !a.ready.Load() {
-		return nodeReply{}, peer.ErrStarting
+		return NodeState{}, peer.ErrStarting
 	}
 	if len(a.registry.Nodes()) > 1 && !a.draining.Load() {
 		if err := a.registry.Refresh(ctx, a.dist); err != nil {
-			return nodeReply{}, err
+			return NodeState{}, err
 		}
 		if err := a.store.CheckStop(ctx); err != nil {
-			return nodeReply{}, fmt.Errorf("%s cannot be drained: %w", a.identity.Node, err)
+			return NodeState{}, fmt.Errorf("%s cannot be drained: %w", a.identity.Node, err)
 		}
 	}
 	if err := a.registry.SetState(ctx, a.dist, a.identity.Node, liveness.Draining); err != nil {
-		return nodeReply{}, err
+		return NodeState{}, err
 	}
 	if !a.draining.Load() {
 		a.node.auditAction("node drain", a.identity.Node)
@@ -82,7 +83,7 @@ func (a *admin) handleDrain(ctx context.Context, req nodeRequest) (nodeReply, er
 	waitCtx, cancel := context.WithTimeout(ctx, drainCallTimeout)
 	defer cancel()
 	unfinished := a.node.Drain(waitCtx)
-	reply, err := a.nodeReply(ctx, a.identity.Node)
+	reply, err := a.nodeState(ctx, a.identity.Node)
 	if unfinished != nil {
 		reply.Waiting = fmt.Sprintf("%d sessions and %d leases are left", a.connections(), reply.Leases)
 	}
@@ -94,7 +95,7 @@ func (a *admin) handleDrain(ctx context.Context, req nodeRequest) (nodeReply, er
 //
 // It refuses the decommission if the other nodes cannot take the replicas. If another node fails later, the decommission
 // continues. Replicas without another place then stay, and the reply says what is missing.
-func (a *admin) handleDecommission(ctx context.Context, req nodeRequest) (reply nodeReply, err error) {
+func (a *admin) handleDecommission(ctx context.Context, req nodeRequest) (reply NodeState, err error) {
 	id := req.Node
 	if id == 0 {
 		return reply, errors.New("name the node to decommission")
@@ -107,7 +108,7 @@ func (a *admin) handleDecommission(ctx context.Context, req nodeRequest) (reply 
 		return reply, fmt.Errorf("%s: %w", id, liveness.ErrUnknownNode)
 	}
 	if rec.State == liveness.Decommissioned {
-		return a.nodeReply(ctx, id)
+		return a.nodeState(ctx, id)
 	}
 	if rec.State != liveness.Decommissioning {
 		obstacle := a.checkDecommission(rec.Store)
@@ -132,7 +133,7 @@ func (a *admin) handleDecommission(ctx context.Context, req nodeRequest) (reply 
 }
 
 // continueDecommission marks a node that is being decommissioned as decommissioned, if it has no replicas left.
-func (a *admin) continueDecommission(ctx context.Context, rec liveness.Record) (reply nodeReply, err error) {
+func (a *admin) continueDecommission(ctx context.Context, rec liveness.Record) (reply NodeState, err error) {
 	id, obstacle := rec.Node, a.checkDecommission(rec.Store)
 	// Until every node knows the new state, one of them may still place replicas on the node that is being decommissioned.
 	known := a.tellNodes(ctx)
@@ -148,14 +149,9 @@ func (a *admin) continueDecommission(ctx context.Context, rec liveness.Record) (
 		}
 		_ = a.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
 	}
-	reply, err = a.nodeReply(ctx, id)
-	if reply.State != liveness.Decommissioned.String() {
-		if obstacle == nil {
-			obstacle = known
-		}
-		if obstacle != nil {
-			reply.Waiting = obstacle.Error()
-		}
+	reply, err = a.nodeState(ctx, id)
+	if obstacle = cmp.Or(obstacle, known); obstacle != nil && reply.State != liveness.Decommissioned.String() {
+		reply.Waiting = obstacle.Error()
 	}
 	return reply, err
 }
@@ -195,35 +191,32 @@ func (a *admin) handleNodesChanged(ctx context.Context, _ none) (none, error) {
 
 // handleRecommission cancels a decommission that has not finished. It cannot undo a drain: a drained node refuses clients until
 // it is restarted.
-func (a *admin) handleRecommission(ctx context.Context, req nodeRequest) (nodeReply, error) {
-	id := req.Node
-	if id == 0 {
-		id = a.identity.Node
-	}
+func (a *admin) handleRecommission(ctx context.Context, req nodeRequest) (NodeState, error) {
+	id := cmp.Or(req.Node, a.identity.Node)
 	if err := a.registry.Refresh(ctx, a.dist); err != nil {
-		return nodeReply{}, err
+		return NodeState{}, err
 	}
 	if rec, ok := a.registry.Node(id); ok && rec.State == liveness.Draining {
-		return nodeReply{}, fmt.Errorf("%s is drained: restart it to bring it back", id)
+		return NodeState{}, fmt.Errorf("%s is drained: restart it to bring it back", id)
 	}
 	if err := a.setState(ctx, id, liveness.Live); err != nil {
-		return nodeReply{}, err
+		return NodeState{}, err
 	}
 	a.node.auditAction("node recommission", id)
 	_ = a.tellNodes(ctx) // ignore the error: a node that does not answer reads the states later
-	return a.nodeReply(ctx, id)
+	return a.nodeState(ctx, id)
 }
 
-func (a *admin) nodeReply(ctx context.Context, id keys.NodeID) (nodeReply, error) {
+func (a *admin) nodeState(ctx context.Context, id keys.NodeID) (NodeState, error) {
 	rec, ok := a.registry.Node(id)
 	if !ok {
-		return nodeReply{}, fmt.Errorf("%s: %w", id, liveness.ErrUnknownNode)
+		return NodeState{}, fmt.Errorf("%s: %w", id, liveness.ErrUnknownNode)
 	}
 	replicas, err := a.store.ReplicasOn(ctx, id)
 	if err != nil {
-		return nodeReply{}, err
+		return NodeState{}, err
 	}
-	r := nodeReply{Node: id, State: rec.State.String(), Replicas: replicas}
+	r := NodeState{Node: id, State: rec.State.String(), Replicas: replicas}
 	if id == a.identity.Node {
 		r.Leases = int(a.store.Metrics().Leases.Load())
 	} else {

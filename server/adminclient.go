@@ -30,9 +30,6 @@ type AdminClient struct {
 	dialer *rpc.Dialer
 }
 
-// NodeState describes the state of a node after an administrative call.
-type NodeState = nodeReply
-
 // NewAdminClient returns a client for the node at addr. If certsDir is empty, the connection is not encrypted. The caller must
 // close the client.
 func NewAdminClient(addr, certsDir string) (*AdminClient, error) {
@@ -98,17 +95,17 @@ func (c *AdminClient) JoinToken(ctx context.Context) (string, error) {
 
 // Drain drains a node. 0 means the node to which the client is connected. Callers repeat the call until Waiting is empty.
 func (c *AdminClient) Drain(ctx context.Context, node uint32) (NodeState, error) {
-	return adminCall[nodeReply](ctx, c, callNodeDrain, nodeRequest{keys.NodeID(node)})
+	return adminCall[NodeState](ctx, c, callNodeDrain, nodeRequest{keys.NodeID(node)})
 }
 
 // Decommission starts or continues the decommission of a node. Callers repeat the call until State is "decommissioned".
 func (c *AdminClient) Decommission(ctx context.Context, node uint32) (NodeState, error) {
-	return adminCall[nodeReply](ctx, c, callNodeDecommission, nodeRequest{keys.NodeID(node)})
+	return adminCall[NodeState](ctx, c, callNodeDecommission, nodeRequest{keys.NodeID(node)})
 }
 
 // Recommission cancels a decommission that has not finished.
 func (c *AdminClient) Recommission(ctx context.Context, node uint32) (NodeState, error) {
-	return adminCall[nodeReply](ctx, c, callNodeRecommission, nodeRequest{keys.NodeID(node)})
+	return adminCall[NodeState](ctx, c, callNodeRecommission, nodeRequest{keys.NodeID(node)})
 }
 
 // Ranges returns all ranges in key order.

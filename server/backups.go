@@ -2,16 +2,13 @@ package server
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/backupjob"
-	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/utility"
 )
 
@@ -43,21 +40,7 @@ func (n *Node) registerBackupCalls() {
 		}
 		return none{}, err
 	}))
-	handle(n, callScheduleList, serving(n, func(ctx context.Context, _ none) ([]backupjob.ScheduleInfo, error) { return b.Schedules(ctx) }))
-}
-
-// serving wraps a handler that needs the SQL layer. It turns an error of this layer into its text.
-func serving[Req, Reply any](n *Node, f func(context.Context, Req) (Reply, error)) func(context.Context, Req) (Reply, error) {
-	return func(ctx context.Context, req Req) (reply Reply, err error) {
-		if n.stage.Load() < stageSQL {
-			return reply, peer.ErrStarting
-		}
-		reply, err = f(ctx, req)
-		if e, ok := errors.AsType[*sqlstate.Error](err); ok {
-			err = errors.New(e.Message)
-		}
-		return reply, err
-	}
+	handle(n, callScheduleList, serving(n, noRequest(b.Schedules)))
 }
 
 // protected returns the oldest timestamp that a backup or another reader of the history needs. If it cannot read the protections,

@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/server/upgrade"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/txn"
 )
 
@@ -50,10 +51,10 @@ const (
 	callScheduleList   = "schedule.list"   // -> []ScheduleInfo
 
 	callNodeStatus       = "node.status"       // -> []sql.NodeInfo
-	callNodeDrain        = "node.drain"        // nodeRequest -> nodeReply
-	callNodeDecommission = "node.decommission" // nodeRequest -> nodeReply
+	callNodeDrain        = "node.drain"        // nodeRequest -> NodeState
+	callNodeDecommission = "node.decommission" // nodeRequest -> NodeState
 	callNodeRebuild      = "node.rebuild"      // nodeRequest -> rebuildReply
-	callNodeRecommission = "node.recommission" // nodeRequest -> nodeReply
+	callNodeRecommission = "node.recommission" // nodeRequest -> NodeState
 	callNodesChanged     = "node.changed"      // reads the states of the nodes
 	callNodeReport       = "node.report"       // reportRequest -> []report.File
 	callClusterReport    = "cluster.report"    // -> []report.File
@@ -86,16 +87,32 @@ func running[Req, Reply any](n *Node, f func(context.Context, Req) (Reply, error
 	}
 }
 
+// serving wraps a handler that needs the SQL layer. It turns an error of this layer into its text.
+func serving[Req, Reply any](n *Node, f func(context.Context, Req) (Reply, error)) func(context.Context, Req) (Reply, error) {
+	return func(ctx context.Context, req Req) (reply Reply, err error) {
+		if n.stage.Load() < stageSQL {
+			return reply, peer.ErrStarting
+		}
+		reply, err = f(ctx, req)
+		if e, ok := errors.AsType[*sqlstate.Error](err); ok {
+			err = errors.New(e.Message)
+		}
+		return reply, err
+	}
+}
+
+// noRequest adapts a handler that has no request.
+func noRequest[Reply any](f func(context.Context) (Reply, error)) func(context.Context, none) (Reply, error) {
+	return func(ctx context.Context, _ none) (Reply, error) { return f(ctx) }
+}
+
 // registerCalls registers the handlers for all calls.
 func (n *Node) registerCalls() {
 	handle(n, callInit, n.handleInit)
-	handle(n, callTxnAlive, func(_ context.Context, id kv.TxnID) (bool, error) {
-		if n.stage.Load() < stageSQL {
-			return false, peer.ErrStarting
-		}
+	handle(n, callTxnAlive, serving(n, func(_ context.Context, id kv.TxnID) (bool, error) {
 		_, ok := n.db.Lookup(id)
 		return ok, nil
-	})
+	}))
 	handle(n, locks.CallHeld, func(_ context.Context, spans []keys.Span) ([]txn.HeldLock, error) {
 		return n.cluster.heldLocks(spans), nil
 	})
@@ -116,12 +133,9 @@ func (n *Node) registerCalls() {
 		}
 		return out, nil
 	})
-	handle(n, callSignal, func(_ context.Context, req sql.SignalRequest) (sql.SignalResult, error) {
-		if n.stage.Load() < stageSQL {
-			return sql.SignalNoSession, peer.ErrStarting
-		}
+	handle(n, callSignal, serving(n, func(_ context.Context, req sql.SignalRequest) (sql.SignalResult, error) {
 		return n.sql.Signal(req), nil
-	})
+	}))
 	handle(n, callNotify, func(context.Context, none) (none, error) {
 		if n.stage.Load() >= stageSQL {
 			n.sql.WakeListeners()
@@ -135,16 +149,8 @@ func (n *Node) registerCalls() {
 			return n.schemaLocks.Load().Handle(ctx, name, payload)
 		})
 	}
-	handle(n, callNodeRecords, running(n, func(context.Context, none) ([]liveness.Record, error) {
-		var records []liveness.Record
-		for _, s := range n.registry.Snapshot() {
-			records = append(records, s.Record)
-		}
-		return records, nil
-	}))
-	handle(n, callNodeStatus, running(n, func(ctx context.Context, _ none) ([]NodeInfo, error) {
-		return n.cluster.Nodes(ctx)
-	}))
+	handle(n, callNodeRecords, running(n, func(context.Context, none) ([]liveness.Record, error) { return n.nodeRecords(), nil }))
+	handle(n, callNodeStatus, running(n, noRequest(n.cluster.Nodes)))
 	handle(n, callJoinToken, func(context.Context, none) (string, error) {
 		token := n.JoinToken()
 		if token == "" {
@@ -161,7 +167,7 @@ func (n *Node) registerCalls() {
 	handle(n, callNodesChanged, running(n, n.admin.handleNodesChanged))
 	handle(n, callNodeReport, running(n, n.handleReport))
 	handle(n, callClusterReport, running(n, n.handleClusterReport))
-	handle(n, callRangeList, running(n, func(ctx context.Context, _ none) ([]ListedRange, error) { return n.listRanges(ctx) }))
+	handle(n, callRangeList, running(n, noRequest(n.listRanges)))
 	handle(n, callRangeAdmin, running(n, n.admin.handleRange))
 	handle(n, callVerify, serving(n, func(ctx context.Context, _ none) (sql.Verdict, error) { return n.sql.Verify(ctx) }))
 	handle(n, callUnreadable, running(n, func(context.Context, none) ([]string, error) {

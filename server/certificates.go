@@ -16,6 +16,7 @@ import (
 
 	"google.golang.org/grpc/credentials"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/sql"
 )
@@ -218,19 +219,13 @@ func (s *certificateSet) expiring(now time.Time) (soon []*x509.Certificate) {
 
 // warn logs certificates that expire soon, until ctx ends.
 func (c *certificates) warn(ctx context.Context) {
-	ticker := time.NewTicker(expiryEvery)
-	defer ticker.Stop()
-	for ctx.Err() == nil {
+	for ; ctx.Err() == nil; _ = kv.Sleep(ctx, expiryEvery) {
 		for _, cert := range c.get().expiring(time.Now()) {
 			file := c.certFile
 			if cert.IsCA {
 				file = c.caFile
 			}
 			c.log.Warn("a certificate expires soon, and connections will fail then; renew it", events.About(events.Certificate, file), "expires", cert.NotAfter)
-		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/tracing"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/extension/bundled"
@@ -174,45 +175,23 @@ const noSocket = "none"
 
 // withDefaults returns the configuration with defaults filled in.
 func (c Config) withDefaults() Config {
-	if c.MaxOffset == 0 {
-		c.MaxOffset = 250 * time.Millisecond
-	}
+	c.MaxOffset = cmp.Or(c.MaxOffset, 250*time.Millisecond)
 	if c.ClockSource == nil {
 		c.ClockSource = hlc.WallSource
 	}
 	if c.Network == nil {
 		c.Network = tcp{}
 	}
-	if c.ListenAddr == "" {
-		c.ListenAddr = "127.0.0.1:" + DefaultListenPort
-	}
-	if c.SQLAddr == "" {
-		c.SQLAddr = "127.0.0.1:" + DefaultSQLPort
-	}
-	if c.CacheBytes == 0 {
-		c.CacheBytes = memoryShare(4, 64<<20)
-	}
-	if c.SQLMemoryBytes == 0 {
-		c.SQLMemoryBytes = memoryShare(4, 256<<20)
-	}
-	if c.MaxConnections == 0 {
-		c.MaxConnections = defaultMaxConnections
-	}
-	if c.RangeMaxBytes == 0 {
-		c.RangeMaxBytes = 512 << 20
-	}
-	if c.GCTTL == 0 {
-		c.GCTTL = 4 * time.Hour
-	}
-	if c.TimeUntilStoreDead == 0 {
-		c.TimeUntilStoreDead = time.Minute
-	}
-	if c.DrainTimeout == 0 {
-		c.DrainTimeout = 15 * time.Second
-	}
-	if c.MaxVersion == 0 {
-		c.MaxVersion = clusterversion.Latest
-	}
+	c.ListenAddr = cmp.Or(c.ListenAddr, "127.0.0.1:"+DefaultListenPort)
+	c.SQLAddr = cmp.Or(c.SQLAddr, "127.0.0.1:"+DefaultSQLPort)
+	c.CacheBytes = cmp.Or(c.CacheBytes, memoryShare(4, 64<<20))
+	c.SQLMemoryBytes = cmp.Or(c.SQLMemoryBytes, memoryShare(4, 256<<20))
+	c.MaxConnections = cmp.Or(c.MaxConnections, defaultMaxConnections)
+	c.RangeMaxBytes = cmp.Or(c.RangeMaxBytes, 512<<20)
+	c.GCTTL = cmp.Or(c.GCTTL, 4*time.Hour)
+	c.TimeUntilStoreDead = cmp.Or(c.TimeUntilStoreDead, time.Minute)
+	c.DrainTimeout = cmp.Or(c.DrainTimeout, 15*time.Second)
+	c.MaxVersion = cmp.Or(c.MaxVersion, clusterversion.Latest)
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -266,10 +245,8 @@ func (c Config) Validate() error {
 			return fmt.Errorf("--join=%s: want HOST:PORT", j)
 		}
 	}
-	for item := range strings.SplitSeq(c.Locality, ",") {
-		if k, v, ok := strings.Cut(item, "="); c.Locality != "" && (!ok || k == "" || v == "") {
-			return fmt.Errorf("--locality=%s: want key=value,key=value", c.Locality)
-		}
+	if _, err := liveness.ParseLocality(c.Locality); err != nil {
+		return fmt.Errorf("--locality=%s: want key=value,key=value", c.Locality)
 	}
 	for _, path := range []struct{ flag, value string }{{"--store", c.StoreDir}, {"--certs-dir", c.CertsDir}, {"--audit-log", c.AuditLog}} {
 		if err := checkLocal(path.value); err != nil {
@@ -296,9 +273,5 @@ func checkLocal(path string) error {
 
 // isLoopback reports whether only this machine can reach host. An empty host means all interfaces.
 func isLoopback(host string) bool {
-	if host == "localhost" {
-		return true
-	}
-	ip := net.ParseIP(host)
-	return ip != nil && ip.IsLoopback()
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }

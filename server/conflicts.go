@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // These calls are about conflicts between transactions. Each comment has the form: type of the request -> type of the reply.
@@ -23,32 +24,23 @@ const (
 )
 
 func (n *Node) registerConflictCalls() {
-	handle(n, callTxnDescribe, func(_ context.Context, id kv.TxnID) (*observe.TxnInfo, error) {
-		if n.stage.Load() < stageSQL {
-			return nil, peer.ErrStarting
-		}
+	handle(n, callTxnDescribe, serving(n, func(_ context.Context, id kv.TxnID) (*observe.TxnInfo, error) {
 		if info, ok := n.sql.DescribeTxn(id); ok {
 			return &info, nil
 		}
 		return nil, nil
-	})
+	}))
 	handle(n, callTxnOutcome, n.cluster.localOutcome)
-	handle(n, callNumberedTxn, n.cluster.numberedTxn)
-	handle(n, callCommitter, func(_ context.Context, ts hlc.Timestamp) ([]observe.TxnInfo, error) {
-		if n.stage.Load() < stageSQL {
-			return nil, peer.ErrStarting
-		}
+	handle(n, callNumberedTxn, serving(n, func(_ context.Context, number int64) (*txn.Handle, error) { return n.sql.NumberedTxn(number), nil }))
+	handle(n, callCommitter, serving(n, func(_ context.Context, ts hlc.Timestamp) ([]observe.TxnInfo, error) {
 		if info, ok := n.sql.Observer().Committer(ts); ok {
 			return []observe.TxnInfo{info}, nil
 		}
 		return nil, nil
-	})
-	handle(n, callConflicts, func(context.Context, none) ([]observe.ConflictInfo, error) {
-		if n.stage.Load() < stageSQL {
-			return nil, peer.ErrStarting
-		}
+	}))
+	handle(n, callConflicts, serving(n, func(context.Context, none) ([]observe.ConflictInfo, error) {
 		return n.sql.Observer().Conflicts(), nil
-	})
+	}))
 	handle(n, callWaits, running(n, func(context.Context, none) ([]observe.WaitInfo, error) { return n.cluster.waits(), nil }))
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"time"
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
@@ -13,7 +12,6 @@ import (
 	"github.com/spanlite/spanlite/server/console"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 // consoleNode gives the console access to a node.
@@ -50,7 +48,7 @@ func (c consoleNode) Rights(ctx context.Context, name string) func() console.Rig
 		switch {
 		case present == nil || !present.Login || present.Password != role.Password:
 			return console.None
-		case present.Password != "" && present.ValidUntil != 0 && present.ValidUntil < types.TimestampFromTime(time.Now()):
+		case present.Password != "" && expired(present):
 			return console.None
 		case now.Rights().IsSuperuser(role.ID):
 			return console.Act

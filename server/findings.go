@@ -291,14 +291,9 @@ func (n *Node) readVitals(context.Context) (doctor.Vitals, error) {
 
 // sampleVitals reads the facts from time to time, so that they can say how long ranges and nodes have been in a bad state.
 func (n *Node) sampleVitals(ctx context.Context) {
-	for {
-		select {
-		case <-tick.After(vitalsInterval):
-			n.lastVitals.get(ctx, n, vitalsInterval/2, n.readVitals)
-			n.nodeFacts()
-		case <-ctx.Done():
-			return
-		}
+	for kv.Sleep(ctx, tick.Until(vitalsInterval)) == nil {
+		n.lastVitals.get(ctx, n, vitalsInterval/2, n.readVitals)
+		n.nodeFacts()
 	}
 }
 

@@ -142,12 +142,7 @@ func (f *folder) makePrivate() error {
 
 // watchFreeSpace logs when the disk fills up, long before the store reaches its reserve.
 func (f *folder) watchFreeSpace(ctx context.Context) {
-	for low := false; ; {
-		select {
-		case <-tick.After(freeSpaceInterval):
-		case <-ctx.Done():
-			return
-		}
+	for low := false; kv.Sleep(ctx, tick.Until(freeSpaceInterval)) == nil; {
 		switch capacity, available := diskSpace(f.dir); {
 		case !low && 100*available < diskLowPercent*capacity:
 			low = true

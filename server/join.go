@@ -93,16 +93,9 @@ func (n *Node) awaitCluster(ctx context.Context) error {
 // tryJoin asks each join address once. problems says for each address why the node could not join there. err is set only if
 // further attempts are useless.
 func (n *Node) tryJoin(ctx context.Context) (joined bool, problems []string, err error) {
-	locality, err := liveness.ParseLocality(n.cfg.Locality)
-	if err != nil {
-		return false, nil, fmt.Errorf("--locality: %w", err)
-	}
-	for _, addr := range n.cfg.Join {
-		if n.isSelf(addr) {
-			continue
-		}
+	for _, addr := range n.joinAddrs() {
 		callCtx, cancel := context.WithTimeout(ctx, joinTimeout)
-		reply, err := n.dialer.Join(callCtx, addr, store.JoinRequest{Record: n.record(locality), Supported: n.cfg.MaxVersion})
+		reply, err := n.dialer.Join(callCtx, addr, store.JoinRequest{Record: n.record(), Supported: n.cfg.MaxVersion})
 		cancel()
 		if ctx.Err() != nil {
 			return false, nil, ctx.Err()
@@ -142,6 +135,9 @@ func describeJoinError(addr string, err error) string {
 	return addr + ": " + err.Error()
 }
 
+// joinAddrs returns the join addresses without this node's own.
+func (n *Node) joinAddrs() []string { return slices.DeleteFunc(slices.Clone(n.cfg.Join), n.isSelf) }
+
 // isSelf reports whether a join address is this node's own. If it does not recognise the address, the node calls itself and
 // refuses the call, which is harmless.
 func (n *Node) isSelf(addr string) bool {
@@ -169,13 +165,18 @@ func (n *Node) adoptPeers(peers []liveness.Record) {
 	}
 }
 
+// nodeRecords returns the records of all nodes that this one knows.
+func (n *Node) nodeRecords() (records []liveness.Record) {
+	for _, s := range n.registry.Snapshot() {
+		records = append(records, s.Record)
+	}
+	return records
+}
+
 // findPeers asks the join addresses for the nodes of the cluster. This is needed if the node was stopped after it had joined and
 // before it had stored the other nodes, or if all of them have new addresses.
 func (n *Node) findPeers(ctx context.Context) {
-	for _, addr := range n.cfg.Join {
-		if n.isSelf(addr) {
-			continue
-		}
+	for _, addr := range n.joinAddrs() {
 		callCtx, cancel := context.WithTimeout(ctx, joinTimeout)
 		records, err := peer.Call[[]liveness.Record](callCtx, n.dialer.CallAddr, addr, callNodeRecords, nil)
 		cancel()
@@ -205,11 +206,7 @@ func (n *Node) clusterAddrs() ([]string, error) {
 		}
 	}
 	if !ok {
-		for _, addr := range n.cfg.Join {
-			if !n.isSelf(addr) {
-				addrs = append(addrs, addr)
-			}
-		}
+		addrs = append(addrs, n.joinAddrs()...)
 	}
 	return addrs, nil
 }

@@ -381,13 +381,11 @@ func (n *Node) serveRPC(context.Context) error {
 	n.service.Register(n.grpc)
 	n.transport.Register(n.grpc)
 	if n.listen != nil {
-		n.wg.Add(1)
-		go func() {
-			defer n.wg.Done()
+		n.wg.Go(func() {
 			if err := n.grpc.Serve(n.listen); err != nil && n.ctx.Err() == nil {
 				n.fatal(fmt.Errorf("serve nodes: %w", err))
 			}
-		}()
+		})
 	}
 	return nil
 }
@@ -430,10 +428,6 @@ func (n *Node) openStore(context.Context) error {
 	})
 	n.prober, n.tableWaits.graph = locks.Prober{Peers: &n.peers, Graph: n.graph, Spawn: n.spawn}, n.graph
 	n.lockFinder = locks.Finder{Peers: &n.peers, Local: n.cluster.heldLocks, Spawn: n.spawn}
-	locality, err := liveness.ParseLocality(n.cfg.Locality)
-	if err != nil {
-		return fmt.Errorf("--locality: %w", err)
-	}
 	inMemory := n.cfg.StoreDir == "" || n.cfg.FS != nil
 	n.raftMetrics = new(raftgroup.Metrics)
 	raft := raftgroup.Config{
@@ -457,7 +451,7 @@ func (n *Node) openStore(context.Context) error {
 	}
 	ttl := n.cfg.GCTTL
 	n.store, err = store.Open(store.Config{
-		Engine: n.engine, Clock: n.clock, Raft: raft, Registry: n.registry, Record: n.record(locality),
+		Engine: n.engine, Clock: n.clock, Raft: raft, Registry: n.registry, Record: n.record(),
 		NewParticipant: participant.Factory(participant.Config{
 			Graph: n.graph, Sender: &n.sender, Coordinator: n.cluster.coordinatorState, FindLocks: n.lockFinder.Find,
 			Unordered: catalog.IsSystemKey, InOrder: catalog.InOrder,
@@ -509,9 +503,10 @@ func (n *Node) connectParts() {
 const consistencyInterval = 24 * time.Hour
 
 // record returns the record with which this node describes itself to others.
-func (n *Node) record(l liveness.Locality) liveness.Record {
+func (n *Node) record() liveness.Record {
+	locality, _ := liveness.ParseLocality(n.cfg.Locality) // Config.Validate has checked it
 	r := liveness.Record{
-		Node: n.identity.Node, Store: n.identity.Store, Locality: l, State: liveness.Live,
+		Node: n.identity.Node, Store: n.identity.Store, Locality: locality, State: liveness.Live,
 		Version: release, StartedMicros: n.clock.Physical(),
 	}
 	if n.listen != nil {
@@ -548,9 +543,8 @@ func (n *Node) nodesChanged() {
 // joinCluster writes the record of this node. This needs range 1.
 func (n *Node) joinCluster(ctx context.Context) error {
 	n.waitFor("The node waits for the rest of its cluster: most of the nodes have to run.")
-	locality, _ := liveness.ParseLocality(n.cfg.Locality)
 	for {
-		err := n.registry.Register(ctx, n.dist, n.record(locality))
+		err := n.registry.Register(ctx, n.dist, n.record())
 		if err == nil {
 			break
 		}
@@ -559,18 +553,12 @@ func (n *Node) joinCluster(ctx context.Context) error {
 		}
 		n.log.Warn("this node cannot start until a majority of the nodes runs and is reachable; start the other nodes", "error", err)
 		n.findPeers(ctx)
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(200 * time.Millisecond):
+		if err := kv.Sleep(ctx, joinInterval); err != nil {
+			return err
 		}
 	}
 	n.nodesChanged()
-	n.wg.Add(1)
-	go func() {
-		defer n.wg.Done()
-		n.registry.Run(n.ctx, n.dist)
-	}()
+	n.wg.Go(func() { n.registry.Run(n.ctx, n.dist) })
 	return nil
 }
 
@@ -676,10 +664,7 @@ func (n *Node) fatal(err error) {
 	if n.cfg.FlushLog != nil {
 		n.cfg.FlushLog() // the caller may panic next
 	}
-	select {
-	case n.failure <- err:
-	default:
-	}
+	n.end(err)
 }
 
 // end makes the owner of the node stop it, whether or not Start has returned.

@@ -67,13 +67,6 @@ func (c *cluster) TxnOutcome(ctx context.Context, h txn.Handle) (sql.TxnOutcome,
 // callNumberedTxn asks a gateway for its transaction with a number: int64 -> *txn.Handle.
 const callNumberedTxn = "txn.numbered"
 
-func (c *cluster) numberedTxn(_ context.Context, number int64) (*txn.Handle, error) {
-	if c.stage.Load() < stageSQL {
-		return nil, peer.ErrStarting
-	}
-	return c.sql.NumberedTxn(number), nil
-}
-
 // NumberedTxn implements sql.Cluster.
 func (c *cluster) NumberedTxn(ctx context.Context, number int64) (found *txn.Handle) {
 	askOthers(ctx, c, callNumberedTxn, number, func(h *txn.Handle) { found = cmp.Or(found, h) })

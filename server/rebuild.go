@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,8 +58,7 @@ func (a *admin) handleRebuild(ctx context.Context, req nodeRequest) (reply rebui
 	var lost *kv.RangeDescriptor
 	if err := a.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {
 		if !d.HasQuorum(live) {
-			found := *d
-			lost = &found
+			lost = new(*d)
 		}
 		return lost == nil
 	}); err != nil {
@@ -158,17 +158,11 @@ func (n *Node) damaged(err error) error {
 	if !state && !log || !n.folder.onDisk() {
 		return err
 	}
-	host := ""
+	hosts := n.joinAddrs()
 	if n.registry != nil {
-		if addrs := n.peers.OtherAddrs(); len(addrs) > 0 {
-			host = addrs[0]
-		}
+		hosts = append(n.peers.OtherAddrs(), hosts...)
 	}
-	for _, addr := range n.cfg.Join {
-		if host == "" && !n.isSelf(addr) {
-			host = addr
-		}
-	}
+	host := cmp.Or(hosts...)
 	if host == "" {
 		return fmt.Errorf("%w\nNo other node has this data: restore a backup ('spanlite restore')", err)
 	}

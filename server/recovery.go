@@ -65,10 +65,7 @@ func (n *Node) handleRecoveryStart(_ context.Context, plan recovery.Plan) (none,
 }
 
 func (n *Node) handleSurvey(context.Context, none) (sv survey, err error) {
-	for _, s := range n.registry.Snapshot() {
-		sv.Nodes = append(sv.Nodes, s.Record)
-	}
-	sv.Tables = n.namedTables()
+	sv.Nodes, sv.Tables = n.nodeRecords(), n.namedTables()
 	sv.Survivor, err = n.store.Survey()
 	return sv, err
 }

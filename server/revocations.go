@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 )
 
 // RevocationsFile is the file in --certs-dir with the revoked certificates. It has the usual format (RFC 5280) and is signed by
@@ -34,7 +35,7 @@ func readRevocations(file string, authorities []*x509.Certificate) (revocations,
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
-		if !signedByOne(list, authorities) {
+		if !slices.ContainsFunc(authorities, func(ca *x509.Certificate) bool { return list.CheckSignatureFrom(ca) == nil }) {
 			return nil, fmt.Errorf("%s: a list is not signed by an authority of ca.crt", file)
 		}
 		for _, entry := range list.RevokedCertificateEntries {
@@ -46,15 +47,6 @@ func readRevocations(file string, authorities []*x509.Certificate) (revocations,
 		return nil, fmt.Errorf("%s holds no list", file)
 	}
 	return revoked, nil
-}
-
-func signedByOne(list *x509.RevocationList, authorities []*x509.Certificate) bool {
-	for _, ca := range authorities {
-		if list.CheckSignatureFrom(ca) == nil {
-			return true
-		}
-	}
-	return false
 }
 
 // check returns an error if the certificate of the other side of a connection is revoked. The other side may have no certificate.

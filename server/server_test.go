@@ -13,8 +13,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
-
-	"github.com/spanlite/spanlite/kv/liveness"
 )
 
 func inMemory() Config {
@@ -207,5 +205,5 @@ func TestReachable(t *testing.T) {
 	n := startNode(t, Config{ListenAddr: "localhost:0", SQLAddr: "none", CacheBytes: 8 << 20, SQLMemoryBytes: 32 << 20})
 	require.Regexp(t, `^localhost:\d+$`, n.ListenAddr())
 	require.Empty(t, n.SQLAddr())
-	require.Equal(t, n.ListenAddr(), n.record(liveness.Locality(nil)).Addr)
+	require.Equal(t, n.ListenAddr(), n.record().Addr)
 }

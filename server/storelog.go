@@ -148,12 +148,7 @@ const diskWaitInterval = time.Second
 func (n *Node) watchDiskWait(ctx context.Context) {
 	// since is the start of the write that hangs. It is logged at the second look, because a pause of the process can mislead one.
 	var since time.Time
-	for logged := false; ; {
-		select {
-		case <-tick.After(diskWaitInterval):
-		case <-ctx.Done():
-			return
-		}
+	for logged := false; kv.Sleep(ctx, tick.Until(diskWaitInterval)) == nil; {
 		switch waited := n.diskWait(); {
 		case waited < doctor.HangTime:
 			if logged {

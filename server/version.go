@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -22,10 +23,7 @@ func Version() string {
 
 // buildCommit returns the commit from which the program was built. A plus follows if the source was modified.
 func buildCommit() string {
-	commit, dirty := commit, ""
-	if commit == "" {
-		commit = "unknown"
-	}
+	commit, dirty := cmp.Or(commit, "unknown"), ""
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
 			switch {

@@ -155,6 +155,19 @@ func keyOf(t utility.BackupTarget) (backup.Key, error) {
 	return backup.ReadKeyFile(t.KeyFile)
 }
 
+// openTarget opens a location that exists. Its errors have a SQLSTATE.
+func openTarget(ctx context.Context, t utility.BackupTarget) (*backup.Location, Place, error) {
+	key, err := keyOf(t)
+	if err != nil {
+		return nil, Place{}, backupError(err)
+	}
+	loc, err := backup.Open(ctx, t.URL, key)
+	if err != nil {
+		return nil, Place{}, backupError(err)
+	}
+	return loc, Place{utility.BackupTarget{URL: t.URL, Key: key}, loc.ID()}, nil
+}
+
 // Prepare opens a location for new layers. It creates the location if create is set.
 func (b *Service) Prepare(ctx context.Context, t utility.BackupTarget, create bool) (loc *backup.Location, p Place, err error) {
 	key, err := keyOf(t)
@@ -195,6 +208,7 @@ func backupError(err error) error {
 	return sqlstate.New(code, "%v", err)
 }
 
+// IsA reports whether err wraps an error of type E.
 func IsA[E error](err error) bool {
 	_, ok := errors.AsType[E](err)
 	return ok
@@ -291,13 +305,9 @@ func (b *Service) Status(ctx context.Context, id uint64) (Status, error) {
 
 // List implements utility.Backups.
 func (b *Service) List(ctx context.Context, t utility.BackupTarget) ([]utility.BackupInfo, error) {
-	key, err := keyOf(t)
+	loc, _, err := openTarget(ctx, t)
 	if err != nil {
-		return nil, backupError(err)
-	}
-	loc, err := backup.Open(ctx, t.URL, key)
-	if err != nil {
-		return nil, backupError(err)
+		return nil, err
 	}
 	defer loc.Close()
 	list, err := ListLocation(ctx, loc)

@@ -26,13 +26,9 @@ type restoreJob struct {
 
 // StartRestore implements utility.Backups.
 func (b *Service) StartRestore(ctx context.Context, req utility.RestoreRequest) (uint64, error) {
-	key, err := keyOf(req.BackupTarget)
+	loc, place, err := openTarget(ctx, req.BackupTarget)
 	if err != nil {
-		return 0, backupError(err)
-	}
-	loc, err := backup.Open(ctx, req.URL, key)
-	if err != nil {
-		return 0, backupError(err)
+		return 0, err
 	}
 	defer loc.Close()
 	snapshot, err := loc.At(ctx, req.At)
@@ -42,7 +38,7 @@ func (b *Service) StartRestore(ctx context.Context, req utility.RestoreRequest) 
 	return b.Jobs.Start(ctx, job.Spec{
 		Kind: job.Restore, Creator: req.Creator,
 		Description: fmt.Sprintf("restore %s from %s as of %s", req.Task, loc, backup.FormatTime(snapshot.Time)),
-		Payload:     mustJSON(restoreJob{Place{utility.BackupTarget{URL: req.URL, Key: key}, loc.ID()}, snapshot.Time, req.Task}),
+		Payload:     mustJSON(restoreJob{place, snapshot.Time, req.Task}),
 	})
 }
 

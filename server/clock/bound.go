@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/replica"
 	"github.com/spanlite/spanlite/kv/storage"
@@ -67,11 +68,7 @@ func (k *Keeper) passClockBound(ctx context.Context, bound hlc.Timestamp) error 
 	case ahead > boundAhead+k.MaxOffset:
 		k.Log.Warn("the machine's clock was set back since the last run, so the node continues from its last timestamp; check NTP", aboutClock, "by", ahead)
 	default:
-		timer := time.NewTimer(ahead)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
+		if kv.Sleep(ctx, ahead) != nil {
 			return context.Cause(ctx)
 		}
 	}
@@ -199,9 +196,7 @@ func (k *Keeper) checkClockBound(ctx context.Context, bound hlc.Timestamp) (hlc.
 			k.Log.Warn("the machine's clock was far ahead in the last run, so this node cannot start until all others confirm that they have not followed it", aboutClock,
 				"bound", bound.Time(), "silent", silent, "otherwise", "stop this node and run '"+k.RebuildCommand(addrs[0])+"'")
 		}
-		select {
-		case <-time.After(500 * time.Millisecond):
-		case <-ctx.Done():
+		if kv.Sleep(ctx, 500*time.Millisecond) != nil {
 			return 0, context.Cause(ctx)
 		}
 	}

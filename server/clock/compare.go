@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/tick"
@@ -163,9 +164,7 @@ func (k *Keeper) compareClock(ctx context.Context, bound hlc.Timestamp) error {
 			k.Log.Warn("this node cannot start, because its clock differs from another node's and no third node answers; check NTP on both",
 				aboutClock, "ahead", c.worst)
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
+		if kv.Sleep(ctx, 50*time.Millisecond) != nil {
 			return context.Cause(ctx)
 		}
 	}

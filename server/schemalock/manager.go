@@ -1,10 +1,12 @@
 package schemalock
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -86,29 +88,32 @@ const (
 	callDrained = "catalog.drained"
 )
 
-// Calls returns the names of the calls that Handle answers.
-func Calls() []string {
-	return []string{callLock, callUnlock, callOwned, callStands, callDecided, callDrained}
+// handler answers a call. The request and the reply are JSON.
+type handler func(m *Manager, ctx context.Context, payload []byte) ([]byte, error)
+
+var handlers = map[string]handler{
+	callLock:    answer((*Manager).handleLock),
+	callUnlock:  answer((*Manager).handleUnlock),
+	callOwned:   answer(func(m *Manager, _ context.Context, _ peer.None) ([]lockID, error) { return m.locks.owned(), nil }),
+	callStands:  answer(func(m *Manager, _ context.Context, id lockID) (bool, error) { return m.locks.owns(id), nil }),
+	callDecided: answer((*Manager).handleDecided),
+	callDrained: answer((*Manager).handleDrained),
 }
 
-// Handle answers a call of another node. Requests and replies are JSON. A nil Manager answers like one that does not serve yet.
+func answer[Request, Reply any](f func(*Manager, context.Context, Request) (Reply, error)) handler {
+	return func(m *Manager, ctx context.Context, payload []byte) ([]byte, error) {
+		return peer.Answer(ctx, payload, func(ctx context.Context, req Request) (Reply, error) { return f(m, ctx, req) })
+	}
+}
+
+// Calls returns the names of the calls that Handle answers.
+func Calls() []string { return slices.Collect(maps.Keys(handlers)) }
+
+// Handle answers a call of another node. A nil Manager answers like one that does not serve yet.
 func (m *Manager) Handle(ctx context.Context, name string, payload []byte) ([]byte, error) {
-	if m == nil {
-		m = new(Manager)
+	handle, ok := handlers[name]
+	if !ok {
+		return nil, fmt.Errorf("schemalock: unknown call %q", name)
 	}
-	switch name {
-	case callLock:
-		return peer.Answer(ctx, payload, m.handleLock)
-	case callUnlock:
-		return peer.Answer(ctx, payload, m.handleUnlock)
-	case callOwned:
-		return json.Marshal(m.locks.owned())
-	case callStands:
-		return peer.Answer(ctx, payload, func(_ context.Context, id lockID) (bool, error) { return m.locks.owns(id), nil })
-	case callDecided:
-		return peer.Answer(ctx, payload, m.handleDecided)
-	case callDrained:
-		return peer.Answer(ctx, payload, m.handleDrained)
-	}
-	return nil, fmt.Errorf("schemalock: unknown call %q", name)
+	return handle(cmp.Or(m, new(Manager)), ctx, payload)
 }

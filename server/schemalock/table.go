@@ -2,6 +2,8 @@ package schemalock
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/spanlite/spanlite/kv"
@@ -74,11 +76,7 @@ func (l *table) owns(id lockID) bool {
 func (l *table) owned() []lockID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	ids := make([]lockID, 0, len(l.own))
-	for id := range l.own {
-		ids = append(ids, id)
-	}
-	return ids
+	return slices.Collect(maps.Keys(l.own))
 }
 
 // keep returns a schema lock of another node. fresh is true if it is new.
@@ -110,11 +108,7 @@ func (l *table) drop(id lockID) *keptLock {
 func (l *table) disown(txn kv.TxnID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for id := range l.own {
-		if id.Txn == txn {
-			delete(l.own, id)
-		}
-	}
+	maps.DeleteFunc(l.own, func(id lockID, _ struct{}) bool { return id.Txn == txn })
 }
 
 // keptFor returns the schema locks that this node keeps for a transaction.

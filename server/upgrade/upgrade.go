@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -58,11 +59,7 @@ func (u *Upgrader) Finalize(ctx context.Context) error {
 		if now, err := u.Versions(ctx, target); err == nil {
 			all = now
 		}
-		done := true
-		for _, v := range all {
-			done = done && v.Active >= target
-		}
-		if done {
+		if !slices.ContainsFunc(all, func(v NodeVersion) bool { return v.Active < target }) {
 			return nil
 		}
 		if err := kv.Sleep(ctx, finalizePause); err != nil {

@@ -203,7 +203,7 @@ func (ls *Locks) grant(ctx context.Context, key lockID, mode int, try bool) (*he
 	}
 	h.SetLockTimeout(ls.state.Vars.Timeouts.Lock)
 	h.SetSiblings(ls.heldUp(h))
-	ok, err := ls.obtain(ctx, h.Txn, key, strength, try)
+	ok, err := obtain(ctx, h.Txn, key.encode(ls.state.Database), strength, try)
 	taken := ok || err != nil // a request that was cancelled may still have got the lock
 	token := int64(0)
 	if ok && err == nil {
@@ -299,12 +299,12 @@ func (ls *Locks) tellSiblings() {
 }
 
 // obtain locks a key for t. If another transaction holds the lock and try is true, it returns false instead of waiting.
-func (ls *Locks) obtain(ctx context.Context, t *txn.Txn, key lockID, strength kv.LockStrength, try bool) (bool, error) {
+func obtain(ctx context.Context, t *txn.Txn, key keys.Key, strength kv.LockStrength, try bool) (bool, error) {
 	wait := kv.WaitBlock
 	if try {
 		wait = kv.WaitError
 	}
-	_, _, err := t.Get(ctx, key.encode(ls.state.Database), txn.Locking{Strength: strength, Wait: wait})
+	_, _, err := t.Get(ctx, key, txn.Locking{Strength: strength, Wait: wait})
 	if _, taken := errors.AsType[*kv.LockNotAvailableError](err); taken && try {
 		return false, nil
 	}
@@ -346,17 +346,10 @@ func (ls *Locks) noteGrant(ctx context.Context, t *txn.Txn, key lockID, mode int
 		if mode == shared && held == shared {
 			continue
 		}
-		wait := kv.WaitBlock
-		if try {
-			wait = kv.WaitError
-		}
 		marker := catalog.PreparedMarker(string(gid), id)
-		_, _, err := t.Get(ctx, marker, txn.Locking{Strength: kv.LockKeyShare, Wait: wait})
+		ended, err := obtain(ctx, t, marker, kv.LockKeyShare, try)
 		_ = t.Unlock(ctx, []keys.Key{marker}) // if this fails, the marker stays locked until t ends
-		if _, taken := errors.AsType[*kv.LockNotAvailableError](err); taken && try {
-			return 0, false, nil
-		}
-		if err != nil {
+		if !ended {
 			return 0, false, err
 		}
 	}
@@ -462,7 +455,13 @@ func (ls *Locks) HeldTwice() bool {
 
 // UnlockAll releases all session-level locks.
 func (ls *Locks) UnlockAll() {
-	ls.release(func(l *heldLock) { l.session = 0 })
+	for mode := range ls.held {
+		for key, held := range ls.held[mode] {
+			held.session = 0
+			ls.drop(key, mode, held)
+		}
+	}
+	ls.free()
 }
 
 // ReleaseTxn releases the transaction-level locks except the first n. n is 0 at the end of a transaction, and larger for
@@ -476,16 +475,6 @@ func (ls *Locks) ReleaseTxn(n int) {
 	}
 	ls.free()
 	ls.Txn = ls.Txn[:n]
-}
-
-func (ls *Locks) release(f func(*heldLock)) {
-	for mode := range ls.held {
-		for key, held := range ls.held[mode] {
-			f(held)
-			ls.drop(key, mode, held)
-		}
-	}
-	ls.free()
 }
 
 // drop removes a lock if it has no acquisitions left. The caller then calls free.
