@@ -160,16 +160,10 @@ func adminCall[Reply any](ctx context.Context, c *AdminClient, name string, req 
 	return reply, c.describe(err)
 }
 
-// isUnknownCall reports whether a node has answered that it does not know a call.
-func isUnknownCall(err error) bool {
-	remote, ok := errors.AsType[*kv.RemoteError](err)
-	return ok && strings.HasPrefix(remote.Message, "rpc: unknown call")
-}
-
 // describe converts an error of the connection to one that tells operators what to do.
 func (c *AdminClient) describe(err error) error {
 	if remote, ok := errors.AsType[*kv.RemoteError](err); ok {
-		if isUnknownCall(err) {
+		if strings.HasPrefix(remote.Message, "rpc: unknown call") {
 			return fmt.Errorf("the node at %s has an earlier release without this command: use --host to name another node", c.addr)
 		}
 		return errors.New(strings.TrimPrefix(remote.Message, "remote: ")) // the node may have forwarded the call

@@ -163,7 +163,7 @@ func (n *Node) updateNodeFacts(ctx context.Context, old []doctor.Node) []doctor.
 		if at < 0 || node.Down {
 			continue
 		}
-		node.Vitals, node.EarlierRelease = old[at].Vitals, old[at].EarlierRelease
+		node.Vitals = old[at].Vitals
 		if node.Vitals != nil && (node.Impaired || node.Vitals.Disk.Waiting > 0) {
 			wg.Go(func() {
 				n.askVitals(ctx, node)
@@ -211,9 +211,7 @@ func (n *Node) askVitals(ctx context.Context, node *doctor.Node) {
 		node.Vitals = n.vitals(ctx)
 		return
 	}
-	var err error
-	node.Vitals, err = callSick[*doctor.Vitals](ctx, n, node.ID, callVitals, none{})
-	node.EarlierRelease = isUnknownCall(err)
+	node.Vitals, _ = callSick[*doctor.Vitals](ctx, n, node.ID, callVitals, none{}) // nil shows the failure
 }
 
 // callSick is like call, but also reaches a node whose disk hangs. The dialer refuses such a node as silent, although it can answer

@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"path"
-	"slices"
 	"sync"
 	"time"
 
@@ -95,14 +94,8 @@ func nodeReport(ctx context.Context, c *server.AdminClient, n server.NodeInfo, c
 	files, err := c.Report(ctx, uint32(n.Node), cpu)
 	if err != nil {
 		err = fmt.Errorf("the node at %s does not answer, so fetch its log by hand: %w", n.Addr, err)
-	} else if !hasFile(files, "log.txt") {
-		files = append(files, report.File{Name: "log.txt", Missing: "release " + n.Version + " reports no log, flags, statements or profile of the processor"})
 	}
 	return inFolder(n.Node.String(), files, err)
-}
-
-func hasFile(files []report.File, name string) bool {
-	return slices.ContainsFunc(files, func(f report.File) bool { return f.Name == name })
 }
 
 // inFolder puts files into a folder. If err is not nil, the whole folder is missing.

@@ -128,9 +128,9 @@ func TestExamine(t *testing.T) {
 		}, `critical certificate 2: The certificate of n2 expires in 3 hours.
 			warning certificate 0: The certificate of the authority expires in 20 days.`},
 		{"mixed releases", 3, func(f *Facts) {
-			f.n(3).Release, f.n(3).Vitals, f.n(3).EarlierRelease, f.Unfinalized = "0.3.0", nil, true, true
+			f.n(3).Release, f.Unfinalized = "0.5.0", true
 		},
-			"warning mixed-releases 0: The nodes have different releases: n1 and n2 run 0.4.0, n3 runs 0.3.0."},
+			"warning mixed-releases 0: The nodes have different releases: n1 and n2 run 0.4.0, n3 runs 0.5.0."},
 		{"unfinalised", 3, func(f *Facts) { f.Unfinalized, f.Work.Schedules = true, nil },
 			"notice unfinalized 0: The upgrade is not finalised, so the features of the new release are off."},
 		{"drained", 3, func(f *Facts) { f.n(2).State = Draining }, "warning node-drained 2: n2 is drained and serves no clients."},

@@ -60,9 +60,8 @@ type Node struct {
 	CapacityBytes, AvailableBytes, ReserveBytes int64
 	// Clock is nil if there is no recent measurement.
 	Clock *Clock
-	// Vitals is nil if the node has not answered. EarlierRelease is true if its release does not know the question.
-	Vitals         *Vitals
-	EarlierRelease bool
+	// Vitals is nil if the node has not answered.
+	Vitals *Vitals
 }
 
 // Lingers reports whether a node is still being decommissioned, although it is down or has no replicas.

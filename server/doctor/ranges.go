@@ -20,7 +20,7 @@ func checkUnavailable(e *exam) {
 	if ranges == 0 || len(e.down()) == 0 || len(e.lostVoters()) > 0 {
 		return
 	}
-	down := e.nodes(func(n Node) bool { return n.Down || n.hangs() || n.Vitals == nil && !n.EarlierRelease })
+	down := e.nodes(func(n Node) bool { return n.Down || n.hangs() || n.Vitals == nil })
 	e.report(Critical, "ranges-unavailable", 0, "%s unavailable, because %s not answer.", counted(ranges, "range", "is", "are"), subject(down, "does", "do")).
 		remedy(restart).
 		hint("Run this on the machine of %s: nothing is lost then. 'spanlite range list' shows the tables. Only for nodes that are gone for good, see 'spanlite debug recover --help'.", names(down))
