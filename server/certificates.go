@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -24,6 +25,18 @@ import (
 // NodeCertName is the common name in the certificates of nodes. Administrators can use such a certificate, or that of root, to
 // connect to the port for nodes.
 const NodeCertName = "node"
+
+// ClockSlack is subtracted from the start of a certificate's validity. So a machine whose clock is slow by up to this duration
+// accepts a new certificate.
+const ClockSlack = time.Hour
+
+// CertificateTemplate returns the fields that all certificates of a cluster have. x509.CreateCertificate adds a random serial number.
+func CertificateTemplate(name string, now time.Time, lifetime time.Duration) *x509.Certificate {
+	return &x509.Certificate{
+		Subject:   pkix.Name{CommonName: name, Organization: []string{"Spanlite"}},
+		NotBefore: now.Add(-ClockSlack), NotAfter: now.Add(lifetime), KeyUsage: x509.KeyUsageDigitalSignature,
+	}
+}
 
 // certReload is the minimum time between two checks of the certificate files.
 const certReload = time.Second

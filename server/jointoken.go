@@ -17,7 +17,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/big"
 	"net"
 	"os"
 	"path/filepath"
@@ -54,10 +53,8 @@ const (
 	joinSecretBytes = 16
 	// joinBytesMax is the maximum size of a request and of a reply, in bytes.
 	joinBytesMax = 64 << 10
-	// nodeCertLife is the lifetime of a node's certificate. The certificate is valid from clockSlack before its creation, because
-	// the clocks of other nodes may be behind.
+	// nodeCertLife is the lifetime of a node's certificate.
 	nodeCertLife = 365 * 24 * time.Hour
-	clockSlack   = time.Hour
 )
 
 type joinCertRequest struct {
@@ -140,17 +137,9 @@ func (j *joinTokens) sign(req joinCertRequest) (*joinCertReply, error) {
 	if err != nil {
 		return nil, err
 	}
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-	if err != nil {
-		return nil, err
-	}
-	now := j.now()
-	cert := &x509.Certificate{
-		SerialNumber: serial, Subject: pkix.Name{CommonName: NodeCertName, Organization: []string{"Spanlite"}},
-		NotBefore: now.Add(-clockSlack), NotAfter: now.Add(nodeCertLife), KeyUsage: x509.KeyUsageDigitalSignature,
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-		DNSNames:    csr.DNSNames, IPAddresses: csr.IPAddresses,
-	}
+	cert := CertificateTemplate(NodeCertName, j.now(), nodeCertLife)
+	cert.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
+	cert.DNSNames, cert.IPAddresses = csr.DNSNames, csr.IPAddresses
 	reply := &joinCertReply{}
 	if reply.Certificate, err = x509.CreateCertificate(rand.Reader, cert, ca, csr.PublicKey, caKey); err != nil {
 		return nil, err

@@ -4,10 +4,8 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/signal"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -40,7 +38,7 @@ func (a *admin) run(f func(context.Context, *server.AdminClient) error) error {
 		return err
 	}
 	defer client.Close()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := interruptible()
 	defer stop()
 	if a.timeout > 0 {
 		var cancel context.CancelFunc
@@ -48,6 +46,31 @@ func (a *admin) run(f func(context.Context, *server.AdminClient) error) error {
 		defer cancel()
 	}
 	return f(ctx, client)
+}
+
+// action returns the function of a command that only calls f with a client.
+func (a *admin) action(f func(context.Context, *server.AdminClient) error) func(*cobra.Command, []string) error {
+	return func(*cobra.Command, []string) error { return a.run(f) }
+}
+
+// listing returns a command that asks the node for a list, and prints it as a table.
+func listing[T any](
+	a *admin, name, short string, ask func(*server.AdminClient, context.Context) ([]T, error), show func([]T) *table,
+) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   name,
+		Short: short,
+		Args:  noArgs,
+		RunE: a.action(func(ctx context.Context, c *server.AdminClient) error {
+			list, err := ask(c, ctx)
+			if err != nil {
+				return err
+			}
+			return show(list).print(os.Stdout, a.format)
+		}),
+	}
+	addFormat(cmd, &a.format)
+	return cmd
 }
 
 // oneArg checks that a command has exactly one argument.

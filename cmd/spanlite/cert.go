@@ -1,12 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -93,23 +93,12 @@ const (
 	certificatePEM = "CERTIFICATE"
 	privateKeyPEM  = "PRIVATE KEY"
 	revocationsPEM = "X509 CRL"
-	// clockSlack is subtracted from the start of a certificate's validity. So a machine whose clock is slow by up to this
-	// duration accepts a new certificate.
-	clockSlack = time.Hour
 )
 
-func (c *certs) caKeyFile() string {
-	if c.caKey != "" {
-		return c.caKey
-	}
-	return filepath.Join(c.dir, "ca.key")
-}
+func (c *certs) caKeyFile() string { return cmp.Or(c.caKey, filepath.Join(c.dir, "ca.key")) }
 
 func (c *certs) createCA() error {
-	cert, err := c.template("Spanlite CA", caLifetime)
-	if err != nil {
-		return err
-	}
+	cert := c.template("Spanlite CA", caLifetime)
 	cert.IsCA, cert.BasicConstraintsValid, cert.MaxPathLenZero = true, true, true
 	cert.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -120,10 +109,7 @@ func (c *certs) createCA() error {
 }
 
 func (c *certs) createNode(hosts []string) error {
-	cert, err := c.template(server.NodeCertName, leafLifetime)
-	if err != nil {
-		return err
-	}
+	cert := c.template(server.NodeCertName, leafLifetime)
 	for _, h := range hosts {
 		if ip := net.ParseIP(h); ip != nil {
 			cert.IPAddresses = append(cert.IPAddresses, ip)
@@ -142,10 +128,7 @@ func (c *certs) createClient(role string) error {
 	if role == server.NodeCertName {
 		return usageError{fmt.Errorf("%q is the name of nodes' certificates", role)}
 	}
-	cert, err := c.template(role, leafLifetime)
-	if err != nil {
-		return err
-	}
+	cert := c.template(role, leafLifetime)
 	cert.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	return c.issueLeaf(cert, "client."+role)
 }
@@ -157,7 +140,7 @@ func (c *certs) revoke(files []string) error {
 		return err
 	}
 	file, now := filepath.Join(c.dir, server.RevocationsFile), time.Now()
-	list := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: now.Add(-clockSlack), NextUpdate: now.Add(caLifetime)}
+	list := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: now.Add(-server.ClockSlack), NextUpdate: now.Add(caLifetime)}
 	if der, err := readPEM(file, revocationsPEM); err == nil {
 		old, err := x509.ParseRevocationList(der)
 		if err == nil {
@@ -200,19 +183,12 @@ func (c *certs) revoke(files []string) error {
 	return nil
 }
 
-func (c *certs) template(name string, lifetime time.Duration) (*x509.Certificate, error) {
+// template returns a certificate for name. --lifetime overrides its usual lifetime.
+func (c *certs) template(name string, lifetime time.Duration) *x509.Certificate {
 	if c.lifetime > 0 {
 		lifetime = c.lifetime
 	}
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 127))
-	if err != nil {
-		return nil, err
-	}
-	now := time.Now()
-	return &x509.Certificate{
-		SerialNumber: serial, Subject: pkix.Name{CommonName: name, Organization: []string{"Spanlite"}},
-		NotBefore: now.Add(-clockSlack), NotAfter: now.Add(lifetime), KeyUsage: x509.KeyUsageDigitalSignature,
-	}, nil
+	return server.CertificateTemplate(name, time.Now(), lifetime)
 }
 
 // issueLeaf signs a certificate with the authority's key.

@@ -30,46 +30,44 @@ of rows.
 It reads all data, so give a large cluster a longer --timeout. For the state of the cluster,
 see 'spanlite doctor', which reads no data.`,
 		Args: noArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.run(func(ctx context.Context, c *server.AdminClient) error {
-				ranges, err := c.Ranges(ctx)
+		RunE: a.action(func(ctx context.Context, c *server.AdminClient) error {
+			ranges, err := c.Ranges(ctx)
+			if err != nil {
+				return err
+			}
+			var failed []error
+			unreadable, err := c.Unreadable(ctx)
+			if err != nil {
+				return err
+			}
+			for _, object := range unreadable {
+				failed = append(failed, fmt.Errorf("the definition of an object cannot be read: %s", object))
+			}
+			for _, r := range ranges {
+				bad, silent, err := c.Check(ctx, uint64(r.Range))
 				if err != nil {
-					return err
+					failed = append(failed, fmt.Errorf("%s: %w", r.Range, err))
 				}
-				var failed []error
-				unreadable, err := c.Unreadable(ctx)
-				if err != nil {
-					return err
+				if len(bad) > 0 {
+					failed = append(failed, fmt.Errorf("%s: the replicas on stores %v differ from the others", r.Range, bad))
 				}
-				for _, object := range unreadable {
-					failed = append(failed, fmt.Errorf("the definition of an object cannot be read: %s", object))
+				if len(silent) > 0 {
+					failed = append(failed, fmt.Errorf("%s: the replicas on stores %v were not compared: the stores do not answer", r.Range, silent))
 				}
-				for _, r := range ranges {
-					bad, silent, err := c.Check(ctx, uint64(r.Range))
-					if err != nil {
-						failed = append(failed, fmt.Errorf("%s: %w", r.Range, err))
-					}
-					if len(bad) > 0 {
-						failed = append(failed, fmt.Errorf("%s: the replicas on stores %v differ from the others", r.Range, bad))
-					}
-					if len(silent) > 0 {
-						failed = append(failed, fmt.Errorf("%s: the replicas on stores %v were not compared: the stores do not answer", r.Range, silent))
-					}
-				}
-				verdict, err := c.Verify(ctx)
-				if err != nil {
-					failed = append(failed, fmt.Errorf("the constraints and indexes were not verified: %w", err))
-				}
-				for _, problem := range verdict.Problems {
-					failed = append(failed, errors.New(problem))
-				}
-				if len(failed) > 0 {
-					return errors.Join(failed...)
-				}
-				fmt.Printf("the replicas of %d ranges agree, and all objects can be read\n", len(ranges))
-				fmt.Printf("the rows of all tables (%d) agree with their constraints and indexes\n", verdict.Tables)
-				return nil
-			})
-		},
+			}
+			verdict, err := c.Verify(ctx)
+			if err != nil {
+				failed = append(failed, fmt.Errorf("the constraints and indexes were not verified: %w", err))
+			}
+			for _, problem := range verdict.Problems {
+				failed = append(failed, errors.New(problem))
+			}
+			if len(failed) > 0 {
+				return errors.Join(failed...)
+			}
+			fmt.Printf("the replicas of %d ranges agree, and all objects can be read\n", len(ranges))
+			fmt.Printf("the rows of all tables (%d) agree with their constraints and indexes\n", verdict.Tables)
+			return nil
+		}),
 	}
 }

@@ -7,8 +7,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -88,7 +86,7 @@ func runDemo(count int, logLevel string) error {
 	}
 	if !term.IsTerminal(int(os.Stdin.Fd())) && isDevNull(os.Stdin) {
 		// The demo was started in the background. Keep the cluster running until the process gets a signal.
-		ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
+		ctx, stop := interruptible()
 		defer stop()
 		<-ctx.Done()
 	}

@@ -18,20 +18,18 @@ func newInit() *cobra.Command {
 		Short: "Initialise a new cluster, once",
 		Long: `Initialise a new cluster whose nodes were started with --join. Run it once, against
 any one of them; the others join by themselves.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.run(func(ctx context.Context, c *server.AdminClient) error {
-				id, err := c.Init(ctx)
-				if ifNeeded && errors.Is(err, server.ErrInitialised) {
-					fmt.Println(err)
-					return nil
-				}
-				if err != nil {
-					return err
-				}
-				fmt.Printf("cluster %s initialised\n", id)
+		RunE: a.action(func(ctx context.Context, c *server.AdminClient) error {
+			id, err := c.Init(ctx)
+			if ifNeeded && errors.Is(err, server.ErrInitialised) {
+				fmt.Println(err)
 				return nil
-			})
-		},
+			}
+			if err != nil {
+				return err
+			}
+			fmt.Printf("cluster %s initialised\n", id)
+			return nil
+		}),
 	}
 	a.addFlags(cmd)
 	cmd.Flags().BoolVar(&ifNeeded, "if-needed", false, "succeed also if the cluster is already initialised")

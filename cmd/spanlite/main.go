@@ -4,9 +4,12 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
+	"syscall"
 	_ "time/tzdata" // for machines without a time zone database
 
 	"github.com/spf13/cobra"
@@ -76,4 +79,9 @@ func noArgs(cmd *cobra.Command, args []string) error {
 		return usageError{fmt.Errorf("unexpected argument %q of '%s'", args[0], cmd.CommandPath())}
 	}
 	return nil
+}
+
+// interruptible returns a context that ends with Ctrl-C or SIGTERM. The caller must call stop.
+func interruptible() (ctx context.Context, stop func()) {
+	return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 }

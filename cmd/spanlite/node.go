@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"strconv"
 	"time"
 
@@ -15,27 +14,9 @@ import (
 func newNode() *cobra.Command {
 	var a admin
 	cmd := group("node", "List nodes, drain them, and remove them from the cluster",
-		newNodeStatus(&a), newNodeDrain(&a), newNodeDecommission(&a), newNodeRecommission(&a), newNodeRebuild(&a), newJoinToken(&a))
+		listing(&a, "status", "List the nodes", (*server.AdminClient).Nodes, nodeTable),
+		newNodeDrain(&a), newNodeDecommission(&a), newNodeRecommission(&a), newNodeRebuild(&a), newJoinToken(&a))
 	a.addFlags(cmd)
-	return cmd
-}
-
-func newNodeStatus(a *admin) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "status",
-		Short: "List the nodes",
-		Args:  noArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.run(func(ctx context.Context, c *server.AdminClient) error {
-				nodes, err := c.Nodes(ctx)
-				if err != nil {
-					return err
-				}
-				return nodeTable(nodes).print(os.Stdout, a.format)
-			})
-		},
-	}
-	addFormat(cmd, &a.format)
 	return cmd
 }
 
@@ -60,15 +41,13 @@ func newJoinToken(a *admin) *cobra.Command {
 The node at --host must have the authority's key. The token can be used once, within an
 hour, and as long as that node runs.`,
 		Args: noArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.run(func(ctx context.Context, c *server.AdminClient) error {
-				token, err := c.JoinToken(ctx)
-				if err == nil {
-					fmt.Println(token)
-				}
-				return err
-			})
-		},
+		RunE: a.action(func(ctx context.Context, c *server.AdminClient) error {
+			token, err := c.JoinToken(ctx)
+			if err == nil {
+				fmt.Println(token)
+			}
+			return err
+		}),
 	}
 }
 

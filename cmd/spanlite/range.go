@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 
@@ -16,27 +15,9 @@ import (
 func newRange() *cobra.Command {
 	var a admin
 	cmd := group("range", "List, split and move ranges",
-		newRangeList(&a), newRangeSplit(&a), newRangeMerge(&a), newRangeMove(&a), newRangeTransferLease(&a))
+		listing(&a, "list", "List the ranges in key order", (*server.AdminClient).Ranges, rangeTable),
+		newRangeSplit(&a), newRangeMerge(&a), newRangeMove(&a), newRangeTransferLease(&a))
 	a.addFlags(cmd)
-	return cmd
-}
-
-func newRangeList(a *admin) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "list",
-		Short: "List the ranges in key order",
-		Args:  noArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.run(func(ctx context.Context, c *server.AdminClient) error {
-				ranges, err := c.Ranges(ctx)
-				if err != nil {
-					return err
-				}
-				return rangeTable(ranges).print(os.Stdout, a.format)
-			})
-		},
-	}
-	addFormat(cmd, &a.format)
 	return cmd
 }
 

@@ -3,13 +3,13 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/sql/utility"
 )
 
@@ -24,7 +24,8 @@ func newSchedule(a *admin) *cobra.Command {
 			}, "schedule %s is dropped", args[0])
 		},
 	}
-	return group("schedule", "Manage periodic backups and continuous archiving", newScheduleCreate(a), newScheduleList(a), drop)
+	list := listing(a, "list", "List the schedules", (*server.AdminClient).Schedules, scheduleTable)
+	return group("schedule", "Manage periodic backups and continuous archiving", newScheduleCreate(a), list, drop)
 }
 
 func newScheduleCreate(a *admin) *cobra.Command {
@@ -63,32 +64,17 @@ func newScheduleCreate(a *admin) *cobra.Command {
 	return cmd
 }
 
-func newScheduleList(a *admin) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "list",
-		Short: "List the schedules",
-		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.run(func(ctx context.Context, c *server.AdminClient) error {
-				list, err := c.Schedules(ctx)
-				if err != nil {
-					return err
-				}
-				t := table{columns: []string{
-					"name", "job", "status", "location", "recurring", "full", "archive", "retention", "last_backup", "restorable_to", "error",
-				}}
-				for _, s := range list {
-					t.rows = append(t.rows, []string{
-						s.Name, strconv.FormatUint(s.Job, 10), s.Status, s.URL, s.Recurring, s.Full, periodText(s.Archive), periodText(s.Retention),
-						timeText(s.LastBackup), timeText(s.RestorableTo), s.Error,
-					})
-				}
-				return t.print(os.Stdout, a.format)
-			})
-		},
+func scheduleTable(list []backupjob.ScheduleInfo) *table {
+	t := &table{columns: []string{
+		"name", "job", "status", "location", "recurring", "full", "archive", "retention", "last_backup", "restorable_to", "error",
+	}}
+	for _, s := range list {
+		t.rows = append(t.rows, []string{
+			s.Name, strconv.FormatUint(s.Job, 10), s.Status, s.URL, s.Recurring, s.Full, periodText(s.Archive), periodText(s.Retention),
+			timeText(s.LastBackup), timeText(s.RestorableTo), s.Error,
+		})
 	}
-	addFormat(cmd, &a.format)
-	return cmd
+	return t
 }
 
 func periodText(d time.Duration) string {

@@ -27,9 +27,6 @@ the shell uses the certificates in $SPANLITE_CERTS_DIR.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
-			if ctx == nil {
-				ctx = context.Background()
-			}
 			target, err := shellURL(args)
 			if err != nil {
 				return err

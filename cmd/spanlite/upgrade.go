@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -13,37 +12,23 @@ import (
 
 func newUpgrade() *cobra.Command {
 	var a admin
-	cmd := group("upgrade", "Show the state of an upgrade, and finalise it", newUpgradeStatus(&a), newUpgradeFinalize(&a))
+	status := listing(&a, "status", "List the releases of the nodes", (*server.AdminClient).Versions, versionTable)
+	status.Long = "List the releases of the nodes. The node at --host must have the new release."
+	cmd := group("upgrade", "Show the state of an upgrade, and finalise it", status, newUpgradeFinalize(&a))
 	a.addFlags(cmd)
 	return cmd
 }
 
-func newUpgradeStatus(a *admin) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "status",
-		Short: "List the releases of the nodes",
-		Long:  "List the releases of the nodes. The node at --host must have the new release.",
-		Args:  noArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.run(func(ctx context.Context, c *server.AdminClient) error {
-				nodes, err := c.Versions(ctx)
-				if err != nil {
-					return err
-				}
-				t := &table{columns: []string{"node", "release", "cluster_version", "state"}}
-				for _, v := range nodes {
-					active := ""
-					if v.Active != 0 {
-						active = fmt.Sprint(v.Active)
-					}
-					t.rows = append(t.rows, []string{v.Node.String(), v.Release, active, upgradeState(v)})
-				}
-				return t.print(os.Stdout, a.format)
-			})
-		},
+func versionTable(nodes []upgrade.NodeVersion) *table {
+	t := &table{columns: []string{"node", "release", "cluster_version", "state"}}
+	for _, v := range nodes {
+		active := ""
+		if v.Active != 0 {
+			active = fmt.Sprint(v.Active)
+		}
+		t.rows = append(t.rows, []string{v.Node.String(), v.Release, active, upgradeState(v)})
 	}
-	addFormat(cmd, &a.format)
-	return cmd
+	return t
 }
 
 func upgradeState(v upgrade.NodeVersion) string {

@@ -6,10 +6,8 @@ import (
 	"io"
 	"maps"
 	"os"
-	"os/signal"
 	"slices"
 	"strconv"
-	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -51,18 +49,18 @@ to which 'spanlite sql' connects. A PostgreSQL server works, too.`
 
 func addInit(cmd *cobra.Command, w workload.Workload) {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return interruptible(func(ctx context.Context) error {
-			start := time.Now()
-			servers, err := connectors(args, "")
-			if err != nil {
-				return err
-			}
-			if err := w.Init(ctx, servers[0]); err != nil {
-				return err
-			}
-			fmt.Printf("loaded in %.1f s\n", time.Since(start).Seconds())
-			return nil
-		})
+		ctx, stop := interruptible()
+		defer stop()
+		start := time.Now()
+		servers, err := connectors(args, "")
+		if err != nil {
+			return err
+		}
+		if err := w.Init(ctx, servers[0]); err != nil {
+			return err
+		}
+		fmt.Printf("loaded in %.1f s\n", time.Since(start).Seconds())
+		return nil
 	}
 }
 
@@ -85,46 +83,39 @@ func addRun(cmd *cobra.Command, w workload.Workload) {
 		if opts.ProgressEvery <= 0 {
 			opts.Progress = nil
 		}
-		return interruptible(func(ctx context.Context) error {
-			servers, err := connectors(args, isolation)
-			if err != nil {
-				return err
-			}
-			summary, err := workload.Run(ctx, w, servers, opts)
-			if err != nil {
-				return err
-			}
-			return printSummary(os.Stdout, summary, format)
-		})
+		ctx, stop := interruptible()
+		defer stop()
+		servers, err := connectors(args, isolation)
+		if err != nil {
+			return err
+		}
+		summary, err := workload.Run(ctx, w, servers, opts)
+		if err != nil {
+			return err
+		}
+		return printSummary(os.Stdout, summary, format)
 	}
 }
 
 func addCheck(cmd *cobra.Command, w workload.Workload) {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return interruptible(func(ctx context.Context) error {
-			servers, err := connectors(args, "")
-			if err != nil {
-				return err
-			}
-			conn, err := servers[0](ctx)
-			if err != nil {
-				return err
-			}
-			defer conn.Close(context.WithoutCancel(ctx))
-			if err := w.Check(ctx, conn); err != nil {
-				return err
-			}
-			fmt.Println("all conditions hold")
-			return nil
-		})
+		ctx, stop := interruptible()
+		defer stop()
+		servers, err := connectors(args, "")
+		if err != nil {
+			return err
+		}
+		conn, err := servers[0](ctx)
+		if err != nil {
+			return err
+		}
+		defer conn.Close(context.WithoutCancel(ctx))
+		if err := w.Check(ctx, conn); err != nil {
+			return err
+		}
+		fmt.Println("all conditions hold")
+		return nil
 	}
-}
-
-// interruptible runs f with a context that ends with Ctrl-C.
-func interruptible(f func(context.Context) error) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	return f(ctx)
 }
 
 // connectors returns the functions that connect to the servers, one for each URL.
