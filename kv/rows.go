@@ -69,3 +69,11 @@ func (r *Rows) Next(pos int) (key, value []byte, ts hlc.Timestamp, next int, ok 
 	value = b[rowHeaderLen+kl : rowHeaderLen+kl+vl : rowHeaderLen+kl+vl]
 	return key, value, ts, pos + rowHeaderLen + kl + vl, true
 }
+
+// Pairs yields the key and the value of each row. They refer to r.Buf.
+func (r *Rows) Pairs(yield func(key, value []byte) bool) {
+	key, value, _, pos, ok := r.Next(0)
+	for ok && yield(key, value) {
+		key, value, _, pos, ok = r.Next(pos)
+	}
+}

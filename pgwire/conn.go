@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -157,13 +158,13 @@ func (c *conn) kill() {
 	if s := c.session.Load(); s != nil {
 		s.Cancel()
 	}
-	c.raw.SetReadDeadline(time.Unix(1, 0))
+	c.wake()
 }
 
 // drain ends the connection as soon as no transaction is open. Other goroutines call it.
 func (c *conn) drain() {
 	c.draining.Store(true)
-	c.raw.SetReadDeadline(time.Unix(1, 0))
+	c.wake()
 }
 
 // wake interrupts the wait for the client's next message, so that the state of the session is checked. Other goroutines call it.
@@ -412,17 +413,9 @@ func (c *conn) setKeepAlive(k settings.KeepAlive) {
 	}); ok {
 		// In the settings, 0 means the default of the operating system. In Go, this is -1. Options that the system does not
 		// support are ignored.
-		orDefault := func(d time.Duration) time.Duration {
-			if d == 0 {
-				return -1
-			}
-			return d
-		}
-		count := k.Count
-		if count == 0 {
-			count = -1
-		}
-		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: orDefault(k.Idle), Interval: orDefault(k.Interval), Count: count})
+		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{
+			Enable: true, Idle: cmp.Or(k.Idle, -1), Interval: cmp.Or(k.Interval, -1), Count: cmp.Or(k.Count, -1),
+		})
 	}
 }
 

@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"errors"
 	"strconv"
 
@@ -16,10 +17,7 @@ func (w *writer) errorMessage(typ byte, err error) {
 	if !ok {
 		e = &sqlstate.Error{Code: sqlstate.InternalError, Message: err.Error()}
 	}
-	severity := e.Severity
-	if severity == "" {
-		severity = "ERROR"
-	}
+	severity := cmp.Or(e.Severity, "ERROR")
 	m := w.begin(typ)
 	w.errorField('S', severity)
 	w.errorField('V', severity)

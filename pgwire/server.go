@@ -1,13 +1,13 @@
 package pgwire
 
 import (
+	"cmp"
 	"context"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/binary"
-	"errors"
 	"log/slog"
 	"net"
 	"sync"
@@ -84,12 +84,8 @@ type Server struct {
 // NewServer returns a Server. Call Serve with a listener to accept connections. Until Open is called, clients get the error that
 // the database is starting up.
 func NewServer(cfg Config) *Server {
-	if cfg.MessageBytesMax == 0 {
-		cfg.MessageBytesMax = DefaultMessageBytesMax
-	}
-	if cfg.AuthTimeout == 0 {
-		cfg.AuthTimeout = DefaultAuthTimeout
-	}
+	cfg.MessageBytesMax = cmp.Or(cfg.MessageBytesMax, DefaultMessageBytesMax)
+	cfg.AuthTimeout = cmp.Or(cfg.AuthTimeout, DefaultAuthTimeout)
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -132,7 +128,7 @@ func (s *Server) Serve(l net.Listener) error {
 			if closed {
 				return nil
 			}
-			if ne, ok := errors.AsType[net.Error](err); ok && ne.Timeout() {
+			if isTimeout(err) {
 				continue
 			}
 			return err

@@ -91,7 +91,8 @@ func (n *Node) load(ctx context.Context, from *backup.Snapshot, progress func(ro
 	send := func() {
 		op := kv.Op{Kind: kv.OpPutRows, Key: first, EndKey: keys.Next(last), Value: rows.Buf}
 		group.Go(func() error { return n.dist.Send(ctx, &kv.Batch{Ops: []kv.Op{op}}) })
-		if rows = (kv.Rows{}); progress != nil {
+		rows = kv.Rows{}
+		if progress != nil {
 			progress(count)
 		}
 	}
@@ -104,7 +105,8 @@ func (n *Node) load(ctx context.Context, from *backup.Snapshot, progress func(ro
 			first = keys.Clone(key)
 		}
 		rows.Append(key, value, 0)
-		if last = append(last[:0], key...); len(rows.Buf) < restoreBatchBytes {
+		last = append(last[:0], key...)
+		if len(rows.Buf) < restoreBatchBytes {
 			return nil
 		}
 		send()

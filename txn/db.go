@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -75,24 +76,12 @@ type Metrics struct {
 
 // NewDB returns a DB and starts its background work. The caller must close it.
 func NewDB(cfg Config) *DB {
-	if cfg.BufferBytesMax == 0 {
-		cfg.BufferBytesMax = 16 << 20
-	}
-	if cfg.IntentsMax == 0 {
-		cfg.IntentsMax = 20_000
-	}
-	if cfg.ReadSpansMax == 0 {
-		cfg.ReadSpansMax = 2_000
-	}
-	if cfg.HeartbeatInterval == 0 {
-		cfg.HeartbeatInterval = time.Second
-	}
-	if cfg.OutcomeWait == 0 {
-		cfg.OutcomeWait = 20 * time.Second
-	}
-	if cfg.Resolvers == 0 {
-		cfg.Resolvers = 4
-	}
+	cfg.BufferBytesMax = cmp.Or(cfg.BufferBytesMax, 16<<20)
+	cfg.IntentsMax = cmp.Or(cfg.IntentsMax, 20_000)
+	cfg.ReadSpansMax = cmp.Or(cfg.ReadSpansMax, 2_000)
+	cfg.HeartbeatInterval = cmp.Or(cfg.HeartbeatInterval, time.Second)
+	cfg.OutcomeWait = cmp.Or(cfg.OutcomeWait, 20*time.Second)
+	cfg.Resolvers = cmp.Or(cfg.Resolvers, 4)
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}

@@ -2,6 +2,7 @@ package dist
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,18 +65,10 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	if c.MaxWait == 0 {
-		c.MaxWait = 10 * time.Second
-	}
-	if c.MinBackoff == 0 {
-		c.MinBackoff = 5 * time.Millisecond
-	}
-	if c.MaxBackoff == 0 {
-		c.MaxBackoff = 80 * time.Millisecond
-	}
-	if c.Parallel == 0 {
-		c.Parallel = 16
-	}
+	c.MaxWait = cmp.Or(c.MaxWait, 10*time.Second)
+	c.MinBackoff = cmp.Or(c.MinBackoff, 5*time.Millisecond)
+	c.MaxBackoff = cmp.Or(c.MaxBackoff, 80*time.Millisecond)
+	c.Parallel = cmp.Or(c.Parallel, 16)
 	return c
 }
 

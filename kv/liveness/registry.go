@@ -1,6 +1,7 @@
 package liveness
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -76,12 +77,8 @@ var savedKey = keys.StoreLocal("nodes")
 
 // NewRegistry returns a Registry with the records from the engine's copy.
 func NewRegistry(cfg Config) (*Registry, error) {
-	if cfg.HeardWithin == 0 {
-		cfg.HeardWithin = 5 * time.Second
-	}
-	if cfg.RefreshInterval == 0 {
-		cfg.RefreshInterval = 5 * time.Second
-	}
+	cfg.HeardWithin = cmp.Or(cfg.HeardWithin, 5*time.Second)
+	cfg.RefreshInterval = cmp.Or(cfg.RefreshInterval, 5*time.Second)
 	r := &Registry{cfg: cfg, kick: make(chan struct{}, 1)}
 	r.mu.seen = make(map[keys.StoreID]Seen)
 	r.mu.known = make(map[keys.StoreID]int64)

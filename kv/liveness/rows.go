@@ -105,15 +105,10 @@ func scanPrefix(ctx context.Context, s kv.Sender, prefix string, fn func(name st
 		if err := s.Send(ctx, &b); err != nil {
 			return err
 		}
-		for pos := 0; ; {
-			key, value, _, next, ok := rows.Next(pos)
-			if !ok {
-				break
-			}
+		for key, value := range rows.Pairs {
 			if err := fn(strings.TrimPrefix(string(key), string(keys.System(prefix))), value); err != nil {
 				return err
 			}
-			pos = next
 		}
 		start = bytes.Clone(b.Ops[0].Resume)
 	}

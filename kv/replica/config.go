@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -44,15 +45,9 @@ type Config struct {
 }
 
 func (c Config) withDefaults() Config {
-	if c.LeaseWait == 0 {
-		c.LeaseWait = time.Second
-	}
-	if c.ProposalWait == 0 {
-		c.ProposalWait = 10 * time.Second
-	}
-	if c.MaxCommandBytes == 0 {
-		c.MaxCommandBytes = 24 << 20
-	}
+	c.LeaseWait = cmp.Or(c.LeaseWait, time.Second)
+	c.ProposalWait = cmp.Or(c.ProposalWait, 10*time.Second)
+	c.MaxCommandBytes = cmp.Or(c.MaxCommandBytes, 24<<20)
 	return c
 }
 

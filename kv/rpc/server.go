@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,12 +67,8 @@ type Handler func(ctx context.Context, payload []byte) ([]byte, error)
 
 // NewService returns a Service. The caller adds it to a gRPC server with Register.
 func NewService(cfg ServiceConfig) *Service {
-	if cfg.MaxInFlight == 0 {
-		cfg.MaxInFlight = 8192
-	}
-	if cfg.MaxClockJump == 0 {
-		cfg.MaxClockJump = 10 * time.Second
-	}
+	cfg.MaxInFlight = cmp.Or(cfg.MaxInFlight, 8192)
+	cfg.MaxClockJump = cmp.Or(cfg.MaxClockJump, 10*time.Second)
 	s := &Service{cfg: cfg}
 	s.handlers = s.builtinCalls()
 	return s

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -48,24 +49,12 @@ type Options struct {
 
 func (o *Options) withDefaults() Options {
 	c := *o
-	if c.MaxVersion == 0 {
-		c.MaxVersion = clusterversion.Latest
-	}
-	if c.CacheBytes == 0 {
-		c.CacheBytes = 64 << 20
-	}
-	if c.MemTableBytes == 0 {
-		c.MemTableBytes = 64 << 20
-	}
-	if c.BulkBytes == 0 {
-		c.BulkBytes = 512 << 10
-	}
-	if c.MaxCompactions == 0 {
-		c.MaxCompactions = 2
-	}
-	if c.MaxOpenFiles == 0 {
-		c.MaxOpenFiles = 1000
-	}
+	c.MaxVersion = cmp.Or(c.MaxVersion, clusterversion.Latest)
+	c.CacheBytes = cmp.Or(c.CacheBytes, 64<<20)
+	c.MemTableBytes = cmp.Or(c.MemTableBytes, 64<<20)
+	c.BulkBytes = cmp.Or(c.BulkBytes, 512<<10)
+	c.MaxCompactions = cmp.Or(c.MaxCompactions, 2)
+	c.MaxOpenFiles = cmp.Or(c.MaxOpenFiles, 1000)
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}

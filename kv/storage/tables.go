@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,9 +70,7 @@ type ExportOptions struct {
 // Export writes everything in the spans to a sequence of sorted tables. The spans must ascend and not overlap. Export returns the
 // paths of the tables. After an error, the caller must remove them.
 func (e *Engine) Export(ctx context.Context, r Reader, spans []keys.Span, o ExportOptions) (paths []string, err error) {
-	if o.TargetBytes == 0 {
-		o.TargetBytes = 16 << 20
-	}
+	o.TargetBytes = cmp.Or(o.TargetBytes, 16<<20)
 	x := exporter{e: e, o: &o}
 	defer func() {
 		if x.w != nil {

@@ -130,11 +130,7 @@ func (s *Store) scanDirectory(ctx context.Context, start, end keys.Key, maxRows 
 		if err := c.Sender.Send(ctx, &b); err != nil {
 			return err
 		}
-		for pos := 0; ; {
-			_, value, _, next, ok := rows.Next(pos)
-			if !ok {
-				break
-			}
+		for _, value := range rows.Pairs {
 			d := new(kv.RangeDescriptor)
 			if err := d.Decode(value); err != nil {
 				return err
@@ -142,7 +138,6 @@ func (s *Store) scanDirectory(ctx context.Context, start, end keys.Key, maxRows 
 			if !fn(d, value) {
 				return nil
 			}
-			pos = next
 		}
 		if maxRows != 0 {
 			return nil

@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -25,15 +26,9 @@ func (l *Log) path(name string) string { return l.opts.FS.PathJoin(l.opts.Dir, n
 
 // Open opens the log in Options.Dir and recovers its contents. It creates the log if there is none.
 func Open(opts Options) (*Log, error) {
-	if opts.SegmentSize == 0 {
-		opts.SegmentSize = 64 << 20
-	}
-	if opts.CacheBytes == 0 {
-		opts.CacheBytes = 32 << 20
-	}
-	if opts.SlowSyncTime == 0 {
-		opts.SlowSyncTime = time.Second
-	}
+	opts.SegmentSize = cmp.Or(opts.SegmentSize, 64<<20)
+	opts.CacheBytes = cmp.Or(opts.CacheBytes, 32<<20)
+	opts.SlowSyncTime = cmp.Or(opts.SlowSyncTime, time.Second)
 	l := &Log{opts: opts, reclaim: make(chan struct{}, 1), chunkSize: int(min(256<<10, opts.SegmentSize/16))}
 	l.mu.syncDone[0].L, l.mu.syncDone[1].L = &l.mu.Mutex, &l.mu.Mutex
 	l.mu.groups = make(map[keys.RangeID]*Group)

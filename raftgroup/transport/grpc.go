@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -96,15 +97,9 @@ const snapshots = numClasses
 
 // NewGRPC returns a transport. It does nothing before Start.
 func NewGRPC(cfg GRPCConfig) *GRPC {
-	if cfg.QueueBytes == 0 {
-		cfg.QueueBytes = 16 << 20
-	}
-	if cfg.SilentAfter == 0 {
-		cfg.SilentAfter = 4 * time.Second
-	}
-	if cfg.MaxClockJump == 0 {
-		cfg.MaxClockJump = 10 * time.Second
-	}
+	cfg.QueueBytes = cmp.Or(cfg.QueueBytes, 16<<20)
+	cfg.SilentAfter = cmp.Or(cfg.SilentAfter, 4*time.Second)
+	cfg.MaxClockJump = cmp.Or(cfg.MaxClockJump, 10*time.Second)
 	if cfg.Credentials == nil {
 		cfg.Credentials = insecure.NewCredentials()
 	}

@@ -276,7 +276,7 @@ func FuzzDecoders(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		_, _ = decodeManifest(fmt.Appendf(bytes.Clone(data), "\n%s\n", checksum(data)))
 		_, _ = parseLayer(string(data))
-		var d decoder
+		var d Record
 		for in := bufio.NewReader(bytes.NewReader(data)); d.decode(in) == nil; {
 		}
 		_, err := testKey.open("name", bytes.Clone(data))

@@ -150,9 +150,10 @@ func (w *Writer) Finish(ctx context.Context) ([]File, error) {
 type fileReader struct {
 	zip *zstd.Decoder
 	in  *bufio.Reader
-	decoder
-	name string
-	left int64 // records
+	// record is the last record. The next one overwrites it.
+	record Record
+	name   string
+	left   int64 // records
 }
 
 // open fetches a file and checks its checksum.
@@ -187,7 +188,7 @@ func (r *fileReader) open(ctx context.Context, l *Location, f File) error {
 
 // next reads the next record into r.record. It must not be called if r.left is zero.
 func (r *fileReader) next() error {
-	err := r.decode(r.in)
+	err := r.record.decode(r.in)
 	r.left--
 	if err == nil && r.left == 0 {
 		if _, end := r.in.ReadByte(); end != io.EOF {
@@ -200,12 +201,8 @@ func (r *fileReader) next() error {
 	return nil
 }
 
-// decoder decodes records. Each overwrites the previous one.
-type decoder struct {
-	record Record
-}
-
-func (d *decoder) decode(in *bufio.Reader) (err error) {
+// decode reads a record into r, and reuses r's memory.
+func (r *Record) decode(in *bufio.Reader) (err error) {
 	var op, ts uint64
 	if op, err = binary.ReadUvarint(in); err != nil {
 		return err
@@ -216,7 +213,6 @@ func (d *decoder) decode(in *bufio.Reader) (err error) {
 	if ts, err = binary.ReadUvarint(in); err != nil {
 		return err
 	}
-	r := &d.record
 	r.Op, r.TS = Op(op), hlc.Timestamp(ts)
 	if r.Key, err = readPart(in, r.Key[:0]); err != nil {
 		return err

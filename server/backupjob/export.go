@@ -94,7 +94,7 @@ func exportPage(ctx context.Context, sender kv.Sender, span keys.Span, at hlc.Ti
 	if err := sender.Send(ctx, &b); err != nil {
 		return nil, err
 	}
-	for key, value, _, pos, ok := rows.Next(0); ok; key, value, _, pos, ok = rows.Next(pos) {
+	for key, value := range rows.Pairs {
 		if !belongsInBackup(key, value) {
 			continue
 		}

@@ -76,7 +76,8 @@ func (s *ScheduleJob) Store(p ScheduleProgress, state *job.State) {
 		protect(p.Backup)
 	}
 	if s.Archive > 0 {
-		if protect(p.Archived); p.Backup != 0 {
+		protect(p.Archived)
+		if p.Backup != 0 {
 			state.HighWater = max(p.Backup, p.Archived)
 		}
 	}

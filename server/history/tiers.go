@@ -64,7 +64,7 @@ func (s series[S]) stored(ctx context.Context, db DB, level int, after, upTo tim
 		if err := db.Send(ctx, &b); err != nil {
 			return nil, err
 		}
-		for key, value, _, pos, ok := page.Next(0); ok; key, value, _, pos, ok = page.Next(pos) {
+		for key, value := range page.Pairs {
 			if r, err := s.decode(key, value); err == nil {
 				rows = append(rows, r)
 			}

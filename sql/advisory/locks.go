@@ -332,12 +332,7 @@ func (ls *Locks) noteGrant(ctx context.Context, t *txn.Txn, key lockID, mode int
 		return 0, false, err
 	}
 	counted := false
-	for pos := 0; ; {
-		k, gid, _, next, more := rows.Next(pos)
-		if !more {
-			break
-		}
-		pos = next
+	for k, gid := range rows.Pairs {
 		if bytes.Equal(k, counter) {
 			counted = true
 			continue

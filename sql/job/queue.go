@@ -220,12 +220,7 @@ func (q *Queue) scan(ctx context.Context, span keys.Span) ([]*Job, error) {
 		if err := q.db.Send(ctx, &b); err != nil {
 			return nil, err
 		}
-		for pos := 0; ; {
-			key, value, _, next, ok := rows.Next(pos)
-			if !ok {
-				break
-			}
-			pos = next
+		for key, value := range rows.Pairs {
 			j, err := Decode(key, value)
 			if err != nil {
 				return nil, err

@@ -163,7 +163,8 @@ func (r *Runner) Serve(workers map[Kind]Worker) {
 			if err != nil && ctx.Err() == nil {
 				r.cfg.Logger.Warn("the list of jobs cannot be read, so jobs may start late; the node retries", "error", err)
 			}
-			if next = nil; n > 0 || err != nil {
+			next = nil
+			if n > 0 || err != nil {
 				next = tick.After(pollInterval)
 			}
 		}
@@ -338,7 +339,8 @@ func (r *Runner) modify(ctx context.Context, txn catalog.Txn, own *Job, fn func(
 		return nil, err
 	}
 	protected, status := j.Protected, j.Status
-	if fn(j); j.Status == Paused && status != Paused {
+	fn(j)
+	if j.Status == Paused && status != Paused {
 		j.Epoch++ // a claim that has read the job before must fail
 	}
 	return j, r.put(ctx, txn, protected, j)

@@ -2,6 +2,7 @@ package notify
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -321,13 +322,7 @@ func (h *Hub) read(ctx context.Context, since, at hlc.Timestamp) ([]found, error
 	// Sort by commit timestamp. A key begins with the time at which the commit began, so keys only give the order within one
 	// transaction.
 	slices.SortStableFunc(list, func(a, b located) int {
-		if a.ts != b.ts {
-			if a.ts < b.ts {
-				return -1
-			}
-			return 1
-		}
-		return bytes.Compare(a.key, b.key)
+		return cmp.Or(cmp.Compare(a.ts, b.ts), bytes.Compare(a.key, b.key))
 	})
 	out := make([]found, len(list))
 	for i := range list {

@@ -91,12 +91,8 @@ type Graph struct {
 
 // NewGraph returns an empty Graph.
 func NewGraph(cfg GraphConfig) *Graph {
-	if cfg.ProbeAfter == 0 {
-		cfg.ProbeAfter = DefaultProbeAfter
-	}
-	if cfg.MaxLocks == 0 {
-		cfg.MaxLocks = DefaultMaxLocks
-	}
+	cfg.ProbeAfter = cmp.Or(cfg.ProbeAfter, DefaultProbeAfter)
+	cfg.MaxLocks = cmp.Or(cfg.MaxLocks, DefaultMaxLocks)
 	g := &Graph{cfg: cfg}
 	g.mu.waits = make(map[kv.TxnID][]*Waiter)
 	return g

@@ -1,6 +1,7 @@
 package participant
 
 import (
+	"cmp"
 	"errors"
 	"sync/atomic"
 	"time"
@@ -100,15 +101,9 @@ func New(cfg Config, r *replica.Replica) *Participant {
 	if cfg.Graph == nil {
 		panic(errors.New("participant: Config.Graph is not set"))
 	}
-	if cfg.ExpireAfter == 0 {
-		cfg.ExpireAfter = DefaultExpireAfter
-	}
-	if cfg.PushAfter == 0 {
-		cfg.PushAfter = DefaultPushAfter
-	}
-	if cfg.PushMax == 0 {
-		cfg.PushMax = DefaultPushMax
-	}
+	cfg.ExpireAfter = cmp.Or(cfg.ExpireAfter, DefaultExpireAfter)
+	cfg.PushAfter = cmp.Or(cfg.PushAfter, DefaultPushAfter)
+	cfg.PushMax = cmp.Or(cfg.PushMax, DefaultPushMax)
 	return &Participant{cfg: cfg, r: r, locks: locktable.New(cfg.Graph)}
 }
 
