@@ -12,6 +12,9 @@ import (
 
 // apply passes committed entries to the state machine and finishes their proposals.
 func (g *Group) apply(ents []raftpb.Entry) error {
+	if n, logged := len(ents), g.log.Last(); n > 0 && ents[n-1].Index > logged {
+		invariant.Failf("raftgroup: %v applies entry %d, but its log ends at %d (I2)", g.id, ents[n-1].Index, logged)
+	}
 	for len(ents) > 0 {
 		n := 0
 		for n < len(ents) && ents[n].Type == raftpb.EntryNormal {
@@ -59,10 +62,6 @@ func (g *Group) applyChange(e *raftpb.Entry) error {
 
 // applyRun applies entries. If members is not nil, ents has one entry, and members is the configuration after it.
 func (g *Group) applyRun(ents []raftpb.Entry, members []Member) error {
-	last := &ents[len(ents)-1]
-	if logged := g.log.Last(); last.Index > logged {
-		invariant.Failf("raftgroup: %v applies entry %d, but its log ends at %d (I2)", g.id, last.Index, logged)
-	}
 	g.entries = g.entries[:0]
 	next := 0
 	for i := range ents {
@@ -85,6 +84,7 @@ func (g *Group) applyRun(ents []raftpb.Entry, members []Member) error {
 		return fmt.Errorf("apply entries %d to %d: %w", ents[0].Index, ents[len(ents)-1].Index, err)
 	}
 	g.h.cfg.Metrics.EntriesApplied.Add(int64(len(ents)))
+	last := &ents[len(ents)-1]
 	if last.Term == g.term && g.state == raft.StateLeader && !g.ownTermApplied {
 		g.ownTermApplied = true
 		// Publish the lease before the first proposal of the term is answered.
