@@ -34,7 +34,7 @@ type aggOp struct {
 
 	// Hashed aggregation beyond work_mem (spill_aggregate.go).
 	spill   *aggSpill
-	waiting []aggPart
+	waiting []waitingPart
 
 	// State of sorted aggregation.
 	cur     int // number of the current group, -1 if none
@@ -45,7 +45,7 @@ type aggOp struct {
 
 // aggregator is one aggregate function with its states.
 type aggregator struct {
-	n     *plan.PAgg
+	n     *plan.AggCall
 	state expr.AggState
 	args  []*types.Vec
 	// seen holds the distinct arguments of each group, for DISTINCT.
@@ -57,10 +57,7 @@ type aggregator struct {
 }
 
 func newAgg(r *run, in operator, n *plan.PAggregate) *aggOp {
-	a := &aggOp{r: r, in: in, n: n, out: newBatch(n.Types())}
-	for _, k := range n.Keys {
-		a.keyTs = append(a.keyTs, k.Type())
-	}
+	a := &aggOp{r: r, in: in, n: n, out: newBatch(n.Types()), keyTs: appendTypes(nil, n.Keys)}
 	if n.GroupingID {
 		a.keyTs = append(a.keyTs, types.Int8)
 	}
@@ -87,48 +84,28 @@ func (a *aggOp) begin() {
 	for _, g := range a.aggs {
 		g.state = g.n.Call.Fn.Agg(g.n.Call)
 		if g.n.Distinct {
-			ts := []*types.T{types.Int8}
-			keys := []int{0}
-			for i, x := range g.n.Call.Args {
-				ts = append(ts, x.Type())
-				keys = append(keys, i+1)
-			}
-			g.seen = newHashTable(newRowStore(ts, a.r.c.Mem), keys)
+			ts := appendTypes([]*types.T{types.Int8}, g.n.Call.Args)
+			g.seen = newKeyTable(newRowStore(ts, a.r.c.Mem))
 		}
 		if len(g.n.OrderBy) > 0 {
 			ts := []*types.T{types.Int8}
 			for _, o := range g.n.OrderBy {
 				ts = append(ts, o.Expr.Type())
 			}
-			for _, x := range g.n.Call.Args {
-				ts = append(ts, x.Type())
-			}
-			g.rows = newRowStore(ts, a.r.c.Mem)
+			g.rows = newRowStore(appendTypes(ts, g.n.Call.Args), a.r.c.Mem)
 		}
 	}
 }
 
 func (a *aggOp) reset() {
-	if a.table != nil {
-		a.table.store.reset()
-		a.table = nil
-	}
-	if a.curKey != nil {
-		a.curKey.reset()
-		a.curKey = nil
-	}
+	a.table.release()
+	a.curKey.reset()
+	a.table, a.curKey = nil, nil
 	for _, g := range a.aggs {
-		if g.seen != nil {
-			g.seen.store.reset()
-			g.seen = nil
-		}
-		if g.rows != nil {
-			g.rows.reset()
-			g.rows = nil
-		}
+		g.seen.release()
+		g.rows.reset()
 		a.r.c.Mem.Shrink(g.size)
-		g.size = 0
-		g.state = nil
+		g.seen, g.rows, g.state, g.size = nil, nil, nil, 0
 	}
 }
 
@@ -161,11 +138,6 @@ func (a *aggOp) emit() (*types.Batch, error) {
 		a.done = true
 		if err := a.consume(a.in); err != nil {
 			return nil, err
-		}
-		for _, g := range a.aggs {
-			if err := a.finishOrdered(g, noGroup); err != nil {
-				return nil, err
-			}
 		}
 	}
 	n := min(a.n1-a.next, types.BatchSize)
@@ -216,15 +188,18 @@ func (a *aggOp) results(from, n int) error {
 	return nil
 }
 
-// consume reads the whole input.
+// consume aggregates the whole input.
 func (a *aggOp) consume(in operator) error {
 	if err := a.prepare(); err != nil {
 		return err
 	}
 	for {
 		b, err := in.Next()
-		if b == nil || err != nil {
+		if err != nil {
 			return err
+		}
+		if b == nil {
+			break
 		}
 		if err := a.take(b); err != nil {
 			return err
@@ -236,6 +211,12 @@ func (a *aggOp) consume(in operator) error {
 			return err
 		}
 	}
+	for _, g := range a.aggs {
+		if err := a.finishOrdered(g, noGroup); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // prepare allocates the table of groups. Without keys and grouping sets there is exactly one group.
@@ -247,11 +228,7 @@ func (a *aggOp) prepare() error {
 		}
 		return nil
 	}
-	keys := make([]int, len(a.keyTs))
-	for i := range keys {
-		keys[i] = i
-	}
-	a.table = newHashTable(newRowStore(a.keyTs, a.r.c.Mem), keys)
+	a.table = newKeyTable(newRowStore(a.keyTs, a.r.c.Mem))
 	if a.spill == nil {
 		return a.emptySets()
 	}
@@ -281,9 +258,6 @@ func (a *aggOp) take(b *types.Batch) error {
 
 // emptySets creates the group of each empty grouping set, which exists even without input.
 func (a *aggOp) emptySets() error {
-	if a.n.Sets == nil {
-		return nil
-	}
 	for no, s := range a.n.Sets {
 		if len(s) > 0 {
 			continue
@@ -414,13 +388,8 @@ rows:
 }
 
 func (a *aggOp) newGroup(vecs []*types.Vec, b *types.Batch, i int) (int, error) {
-	g := a.n1
-	one := types.Batch{N: b.N, Sel: []uint16{uint16(i)}}
-	if err := a.table.store.addVecs(vecs, &one); err != nil {
-		return 0, err
-	}
 	a.n1++
-	return g, a.table.link(a.hashes[i])
+	return a.n1 - 1, a.table.add(a.hashes[i], vecs, b.N, i)
 }
 
 func (a *aggOp) grow() error {
@@ -522,14 +491,11 @@ func (a *aggOp) feed(g *aggregator, b *types.Batch, groups []uint32) error {
 	}
 	defer returnAll(ec, g.args, owned)
 	if g.n.Distinct {
-		d := types.Batch{Cols: in.Cols, N: in.N}
-		if err := a.distinct(g, in, groups, &d); err != nil {
+		sel, err := a.distinct(g, in, groups)
+		if len(sel) == 0 || err != nil {
 			return err
 		}
-		if d.Len() == 0 {
-			return nil
-		}
-		in = &d
+		in = &types.Batch{Cols: in.Cols, N: in.N, Sel: sel}
 	}
 	if g.rows != nil {
 		return a.buffer(g, in, groups)
@@ -537,37 +503,26 @@ func (a *aggOp) feed(g *aggregator, b *types.Batch, groups []uint32) error {
 	return g.state.AddBatch(ec, groups, g.args, in.Sel, in.N)
 }
 
-// distinct sets the selection of out to the rows of input whose arguments are new to their group.
-func (a *aggOp) distinct(g *aggregator, input *types.Batch, groups []uint32, out *types.Batch) error {
-	gv := a.r.ec.BorrowVec(types.Int8)
+// distinct returns the positions of the rows whose arguments are new to their group.
+func (a *aggOp) distinct(g *aggregator, in *types.Batch, groups []uint32) ([]uint16, error) {
+	gv := a.groupColumn(in, groups)
 	defer a.r.ec.ReturnVec(gv)
-	gv.Resize(input.N)
-	for k, n := 0, input.Len(); k < n; k++ {
-		i := input.RowAt(k)
+	vecs := append([]*types.Vec{gv}, g.args...)
+	g.hashes = hashVecs(vecs, in, g.hashes)
+	return g.seen.addNew(g.hashes, vecs, in)
+}
+
+// groupColumn returns the group of each row in a borrowed vector. If groups is nil, all rows belong to group 0.
+func (a *aggOp) groupColumn(in *types.Batch, groups []uint32) *types.Vec {
+	gv := a.r.ec.BorrowVec(types.Int8)
+	gv.Resize(in.N)
+	for _, i := range expr.Selected(in.Sel, in.N) {
 		gv.Ints[i] = 0
 		if groups != nil {
 			gv.Ints[i] = int64(groups[i])
 		}
 	}
-	vecs := append([]*types.Vec{gv}, g.args...)
-	g.hashes = hashVecs(vecs, input, g.hashes)
-	sel := make([]uint16, 0, input.Len())
-	for k, n := 0, input.Len(); k < n; k++ {
-		i := input.RowAt(k)
-		if g.seen.find(g.hashes[i], vecs, i) >= 0 {
-			continue
-		}
-		one := types.Batch{N: input.N, Sel: []uint16{uint16(i)}}
-		if err := g.seen.store.addVecs(vecs, &one); err != nil {
-			return err
-		}
-		if err := g.seen.link(g.hashes[i]); err != nil {
-			return err
-		}
-		sel = append(sel, uint16(i))
-	}
-	out.Sel = sel
-	return nil
+	return gv
 }
 
 // buffer stores the rows of an aggregate with ORDER BY.
@@ -583,16 +538,8 @@ func (a *aggOp) buffer(g *aggregator, in *types.Batch, groups []uint32) error {
 		return err
 	}
 	defer returnAll(ec, keys, owned)
-	gv := ec.BorrowVec(types.Int8)
+	gv := a.groupColumn(in, groups)
 	defer ec.ReturnVec(gv)
-	gv.Resize(in.N)
-	for k, n := 0, in.Len(); k < n; k++ {
-		i := in.RowAt(k)
-		gv.Ints[i] = 0
-		if groups != nil {
-			gv.Ints[i] = int64(groups[i])
-		}
-	}
 	vecs := append([]*types.Vec{gv}, keys...)
 	return g.rows.addVecs(append(vecs, g.args...), in)
 }
@@ -653,10 +600,7 @@ func onlyRows(s *rowStore, rows []uint32) (*rowStore, error) {
 		s.reset()
 		return s, nil
 	}
-	kept, tmp, cols := newRowStore(s.ts, s.mem), newBatch(s.ts), make([]int, len(s.ts))
-	for i := range cols {
-		cols[i] = i
-	}
+	kept, tmp, cols := newRowStore(s.ts, s.mem), newBatch(s.ts), ordinals(len(s.ts))
 	for part := range slices.Chunk(rows, types.BatchSize) {
 		s.gather(tmp.Cols, cols, part)
 		tmp.N = len(part)
@@ -804,20 +748,10 @@ func (a *aggOp) emitKey() {
 
 func (a *aggOp) sameKey(vecs []*types.Vec, i, last int) bool {
 	if last >= 0 {
-		for _, v := range vecs {
-			if !vecEqual(v, i, v, last) {
-				return false
-			}
-		}
-		return true
+		return rowsEqual(vecs, i, vecs, last)
 	}
 	c, k := a.curKey.at(0)
-	for x, v := range vecs {
-		if !vecEqual(v, i, c.Cols[x], k) {
-			return false
-		}
-	}
-	return true
+	return rowsEqual(vecs, i, c.Cols, k)
 }
 
 func (a *aggOp) emitPending() (*types.Batch, error) {
@@ -826,10 +760,8 @@ func (a *aggOp) emitPending() (*types.Batch, error) {
 		current = noGroup
 	}
 	for x, g := range a.aggs {
-		if g.rows != nil {
-			if err := a.finishOrdered(g, current); err != nil {
-				return nil, err
-			}
+		if err := a.finishOrdered(g, current); err != nil {
+			return nil, err
 		}
 		if g.seen != nil {
 			if err := g.forget(current); err != nil {

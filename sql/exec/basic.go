@@ -2,6 +2,7 @@ package exec
 
 import (
 	"math"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -137,6 +138,11 @@ func mayGrow(e expr.Expr) bool {
 		return false
 	}
 	return true
+}
+
+// computes reports whether one of the expressions is more than a column.
+func (p *projectOp) computes() bool {
+	return slices.ContainsFunc(p.own, func(v *types.Vec) bool { return v != nil })
 }
 
 func (p *projectOp) Open() error {
@@ -358,10 +364,8 @@ func rowsAsScanned(op operator) *scanOp {
 	case *timedOp:
 		return rowsAsScanned(op.op)
 	case *projectOp:
-		for _, v := range op.own {
-			if v != nil { // evaluation may fail even for a skipped row
-				return nil
-			}
+		if op.computes() { // evaluation may fail even for a skipped row
+			return nil
 		}
 		return rowsAsScanned(op.in)
 	case *scanOp:
@@ -395,7 +399,7 @@ func (l *limitOp) Next() (*types.Batch, error) {
 		if !l.unlimited {
 			wanted = min(wanted, max(l.left, 1))
 		}
-		wants(l.in, l.skip+min(wanted, math.MaxInt64-l.skip))
+		demand{rows: l.skip + min(wanted, math.MaxInt64-l.skip)}.tell(l.in)
 		b, err := l.in.Next()
 		if b == nil || err != nil {
 			return nil, err
@@ -427,14 +431,6 @@ func (l *limitOp) Next() (*types.Batch, error) {
 
 // extend moves the end of the range from..to-1 past the rows that tie with the last row within the limit. It returns the new end.
 func (l *limitOp) extend(b *types.Batch, from, to int) (int, error) {
-	same := func(v []*types.Vec, i int, w []*types.Vec, j int) bool {
-		for _, k := range l.ties {
-			if !vecEqual(v[k.Ord], i, w[k.Ord], j) {
-				return false
-			}
-		}
-		return true
-	}
 	n := b.Len()
 	if l.left > int64(n-from) {
 		return to, nil
@@ -446,7 +442,7 @@ func (l *limitOp) extend(b *types.Batch, from, to int) (int, error) {
 		c, k := l.last.at(0)
 		ref, at = c.Cols, k
 	}
-	for to < n && same(ref, at, b.Cols, b.RowAt(to)) {
+	for to < n && arePeers(ref, at, b.Cols, b.RowAt(to), l.ties) {
 		to++
 	}
 	l.tying = to == n
@@ -455,11 +451,7 @@ func (l *limitOp) extend(b *types.Batch, from, to int) (int, error) {
 		l.left = int64(to - from)
 		return to, nil
 	}
-	ts := make([]*types.T, len(b.Cols))
-	for i, v := range b.Cols {
-		ts[i] = v.T
-	}
-	last := newRowStore(ts, NewMonitor(nil, 0)) // one row, like the batch, is not counted
+	last := newRowStore(typesOf(b.Cols), NewMonitor(nil, 0)) // one row, like the batch, is not counted
 	one := types.Batch{Cols: b.Cols, N: b.N, Sel: []uint16{uint16(b.RowAt(n - 1))}}
 	if err := last.add(&one); err != nil {
 		return 0, err
@@ -501,14 +493,8 @@ type distinctOp struct {
 	spills  bool
 	level   int
 	files   parts
-	waiting []distinctPart
+	waiting []waitingPart
 	part    *spillReader
-}
-
-// distinctPart is a file of rows that may still contain duplicates of each other.
-type distinctPart struct {
-	run   *spillRun
-	level int
 }
 
 func (d *distinctOp) Open() error {
@@ -521,7 +507,7 @@ func (d *distinctOp) Open() error {
 func (d *distinctOp) nextPart() (bool, error) {
 	for _, f := range d.files {
 		if f != nil {
-			d.waiting = append(d.waiting, distinctPart{f, d.level + 1})
+			d.waiting = append(d.waiting, waitingPart{run: f, level: d.level + 1})
 		}
 	}
 	d.files = parts{}
@@ -545,17 +531,14 @@ func (d *distinctOp) nextPart() (bool, error) {
 func (d *distinctOp) begin() {
 	d.spills, d.level = false, 0
 	ts := make([]*types.T, len(d.on))
-	keys := make([]int, len(d.on))
 	for i, c := range d.on {
-		ts[i], keys[i] = d.ts[c], i
+		ts[i] = d.ts[c]
 	}
-	store := newRowStore(ts, d.r.c.Mem)
-	d.table = newHashTable(store, keys)
+	d.table = newKeyTable(newRowStore(ts, d.r.c.Mem))
 }
 
 func (d *distinctOp) release() {
 	d.files.close()
-	d.files = parts{}
 	for _, p := range d.waiting {
 		p.run.close()
 	}
@@ -564,13 +547,9 @@ func (d *distinctOp) release() {
 		d.part.Close()
 		d.part = nil
 	}
-	if d.table != nil {
-		d.table.store.reset()
-		d.table = nil
-	}
-	if d.prev != nil {
-		d.prev.reset()
-	}
+	d.table.release()
+	d.table = nil
+	d.prev.reset()
 }
 
 func (d *distinctOp) Close() {
@@ -621,11 +600,7 @@ func (d *distinctOp) Next() (*types.Batch, error) {
 				}
 				continue
 			}
-			one := types.Batch{N: b.N, Sel: []uint16{uint16(i)}}
-			if err := d.table.store.addVecs(vecs, &one); err != nil {
-				return nil, err
-			}
-			if err := d.table.link(d.hashes[i]); err != nil {
+			if err := d.table.add(d.hashes[i], vecs, b.N, i); err != nil {
 				return nil, err
 			}
 			kept = append(kept, uint16(i))
@@ -646,14 +621,6 @@ func (d *distinctOp) Next() (*types.Batch, error) {
 
 // adjacent drops the rows that equal the row before them. This removes all duplicates if the input is ordered by the columns.
 func (d *distinctOp) adjacent(b *types.Batch, vecs []*types.Vec) error {
-	same := func(i int, prev []*types.Vec, j int) bool {
-		for x, v := range vecs {
-			if !vecEqual(v, i, prev[x], j) {
-				return false
-			}
-		}
-		return true
-	}
 	prev, at := vecs, -1
 	if d.prev != nil && d.prev.len() > 0 {
 		c, k := d.prev.at(0)
@@ -662,7 +629,7 @@ func (d *distinctOp) adjacent(b *types.Batch, vecs []*types.Vec) error {
 	kept := make([]uint16, 0, b.Len())
 	for k, n := 0, b.Len(); k < n; k++ {
 		i := b.RowAt(k)
-		if at >= 0 && same(i, prev, at) {
+		if at >= 0 && rowsEqual(vecs, i, prev, at) {
 			continue
 		}
 		kept = append(kept, uint16(i))
@@ -673,11 +640,7 @@ func (d *distinctOp) adjacent(b *types.Batch, vecs []*types.Vec) error {
 		return nil
 	}
 	if d.prev == nil {
-		ts := make([]*types.T, len(vecs))
-		for i, v := range vecs {
-			ts[i] = v.T
-		}
-		d.prev = newRowStore(ts, d.r.c.Mem)
+		d.prev = newRowStore(typesOf(vecs), d.r.c.Mem)
 	}
 	d.prev.reset()
 	last := types.Batch{N: b.N, Sel: kept[len(kept)-1:]}
@@ -786,16 +749,13 @@ func (s *setOp) Open() error {
 func (s *setOp) reset() {
 	for i := range s.files {
 		s.files[i].close()
-		s.files[i] = parts{}
 	}
 	for _, o := range s.rest {
 		o.Close()
 	}
 	s.rest, s.spills = nil, false
-	if s.table != nil {
-		s.table.store.reset()
-		s.table = nil
-	}
+	s.table.release()
+	s.table = nil
 }
 
 func (s *setOp) Close() {
@@ -808,11 +768,7 @@ func (s *setOp) Next() (*types.Batch, error) {
 	if !s.started {
 		s.started = true
 		ts := s.n.Types()
-		keys := make([]int, len(ts))
-		for i := range keys {
-			keys[i] = i
-		}
-		s.table = newHashTable(newRowStore(ts, s.r.c.Mem), keys)
+		s.table = newKeyTable(newRowStore(ts, s.r.c.Mem))
 		s.out = newBatch(ts)
 		if err := s.count(s.left, 0); err != nil {
 			return nil, err
@@ -885,9 +841,7 @@ func (s *setOp) nextPart() (*types.Batch, error) {
 	for len(s.rest) > 0 {
 		o := s.rest[0]
 		if !o.started {
-			if s.table != nil {
-				s.table.store.reset()
-			}
+			s.table.release()
 			if err := o.Open(); err != nil {
 				return nil, err
 			}
@@ -923,11 +877,7 @@ func (s *setOp) count(in operator, side int) error {
 					continue // rows that occur only on the right side are not in the result
 				}
 				g = len(s.counts)
-				one := types.Batch{N: b.N, Sel: []uint16{uint16(i)}}
-				if err := s.table.store.addVecs(b.Cols, &one); err != nil {
-					return err
-				}
-				if err := s.table.link(s.hashes[i]); err != nil {
+				if err := s.table.add(s.hashes[i], b.Cols, b.N, i); err != nil {
 					return err
 				}
 				s.counts = append(s.counts, [2]int64{})

@@ -40,7 +40,7 @@ func (r *run) buildNode(n plan.PhysNode) (operator, error) {
 	if n, ok := n.(*plan.PAppend); ok {
 		a := appendOp{r: r, n: n, ins: make([]operator, len(n.Kids()))}
 		if n.Order != nil {
-			return &mergeAppendOp{appendOp: a, out: newBatch(n.Types())}, nil
+			return &mergeAppendOp{appendOp: a, merge: merger{r: r, keys: n.Order, out: newBatch(n.Types())}}, nil
 		}
 		return &a, nil
 	}
@@ -61,12 +61,12 @@ func (r *run) buildNode(n plan.PhysNode) (operator, error) {
 	}
 	switch n := n.(type) {
 	case *plan.PTableScan:
-		return r.buildScan(n)
+		return r.buildScan(n), nil
 	case *plan.PVirtualScan:
 		if v, ok := n.Rel.(*catalog.Virtual); ok && v.Stream != nil {
 			return &streamScanOp{r: r, n: n}, nil
 		}
-		return newVirtualScan(r, n), nil
+		return &virtualScanOp{r: r, n: n}, nil
 	case *plan.PValues:
 		return newValues(r, n), nil
 	case *plan.PFuncScan:
@@ -86,7 +86,7 @@ func (r *run) buildNode(n plan.PhysNode) (operator, error) {
 	case *plan.PNestLoop:
 		return newNestLoop(r, n, in[0], in[1]), nil
 	case *plan.PLookupJoin:
-		return newLookupJoin(r, n, in[0])
+		return newLookupJoin(r, n, in[0]), nil
 	case *plan.PAggregate:
 		a := newAgg(r, in[0], n)
 		if s := scanOf(in[0]); s != nil && r.c.PushDown && mergeable(n) {
@@ -101,7 +101,7 @@ func (r *run) buildNode(n plan.PhysNode) (operator, error) {
 			l.project = p
 		}
 		if c, ok := n.Count.(*expr.Const); ok && n.Offset == nil && !c.Value.IsNull() && c.Value.Int() == 1 {
-			needsOne(in[0])
+			demand{onlyFirst: true}.tell(in[0])
 		}
 		return l, nil
 	case *plan.PDistinct:
@@ -117,11 +117,11 @@ func (r *run) buildNode(n plan.PhysNode) (operator, error) {
 	case *plan.PLockRows:
 		return newLockRows(r, in[0], n), nil
 	case *plan.PInsert:
-		return newInsert(r, in[0], n)
+		return newInsert(r, in[0], n), nil
 	case *plan.PUpdate:
-		return newUpdate(r, in[0], n)
+		return newUpdate(r, in[0], n), nil
 	case *plan.PDelete:
-		return newDelete(r, in[0], n)
+		return newDelete(r, in[0], n), nil
 	case *plan.PMerge:
 		return newMerge(r, in[0], n), nil
 	case *plan.PInsteadOf:

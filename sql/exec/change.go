@@ -1,9 +1,6 @@
 package exec
 
-import (
-	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/types"
-)
+import "github.com/spanlite/spanlite/sql/types"
 
 // changeOp is the common part of the operators that change the rows of a table or view. They do all their work in execute, before
 // the first call of Next. Next returns the rows that RETURNING has produced.
@@ -22,21 +19,4 @@ func (o *changeOp) count() int64                { return o.affected }
 func (o *changeOp) Close() {
 	o.ret.close()
 	o.in.Close()
-}
-
-// readAll reads the whole input before the change can alter the tables below it. The caller must reset the returned store.
-func (o *changeOp) readAll(in operator, n plan.PhysNode) (*rowStore, error) {
-	store := newPagedStore(o.r, n.Phys().Types())
-	for {
-		b, err := in.Next()
-		if b == nil || err != nil {
-			return store, err
-		}
-		if err := store.add(b); err != nil {
-			return store, err
-		}
-		if err := o.r.canceled(); err != nil {
-			return store, err
-		}
-	}
 }

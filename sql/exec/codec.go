@@ -38,10 +38,6 @@ func (c *tableCodec) rowKeyOfEntry(dst []byte, x *catalog.Index, key, value []by
 	return c.RowKeyOfEntry(dst, x, key, value)
 }
 
-func (c *tableCodec) entry(x *catalog.Index, vals []types.Datum, row types.Row) (key, value []byte, exclusive bool, err error) {
-	return c.Entry(nil, nil, x, vals, row)
-}
-
 // decoder converts packed rows to columns, at most one batch at a time. It first decodes the columns that a condition needs and
 // evaluates the condition. It then decodes the other columns, only for the rows that remain.
 type decoder struct {
@@ -68,7 +64,7 @@ type decoder struct {
 	excerpts      [][]byte
 }
 
-func newDecoder(t *catalog.Table, x *catalog.Index, ords []int, ts []*types.T, filter []expr.Expr) (*decoder, error) {
+func newDecoder(t *catalog.Table, x *catalog.Index, ords []int, ts []*types.T, filter []expr.Expr) *decoder {
 	d := &decoder{codec: codecOf(t), x: x, ords: ords, ts: ts, filter: filter, out: newBatch(ts)}
 	d.wantsExcerpts = slices.Contains(ords, plan.ExcerptOrd)
 	var real []int
@@ -85,12 +81,8 @@ func newDecoder(t *catalog.Table, x *catalog.Index, ords []int, ts []*types.T, f
 	for _, c := range filter {
 		d.stages = append(d.stages, unseen(columnsOf([]expr.Expr{c}, len(ords)), seen))
 	}
-	all := make([]bool, len(ords))
-	for i := range all {
-		all[i] = true
-	}
-	d.stages = append(d.stages, unseen(all, seen))
-	return d, nil
+	d.stages = append(d.stages, unseen(slices.Repeat([]bool{true}, len(ords)), seen))
+	return d
 }
 
 // unseen returns the columns that are set in wanted but not in seen, and sets them in seen.

@@ -120,11 +120,7 @@ func (s *cteState) start() error {
 	if s.n.Rec != nil {
 		s.next = newPagedStore(s.r, s.n.Types)
 		if !s.n.UnionAll {
-			keys := make([]int, len(s.n.Types))
-			for i := range keys {
-				keys[i] = i
-			}
-			s.seen = newHashTable(newPagedStore(s.r, s.n.Types), keys)
+			s.seen = newKeyTable(newPagedStore(s.r, s.n.Types))
 		}
 	}
 	var err error
@@ -144,11 +140,12 @@ func (s *cteState) start() error {
 // UNION has seen all of the rows before.
 func (s *cteState) keep(b *types.Batch) (bool, error) {
 	if s.seen != nil {
-		kept, err := s.unseen(b)
-		if err != nil || kept == nil {
+		s.hashes = hashVecs(b.Cols, b, s.hashes)
+		sel, err := s.seen.addNew(s.hashes, b.Cols, b)
+		if len(sel) == 0 || err != nil {
 			return false, err
 		}
-		b = kept
+		b = &types.Batch{Cols: b.Cols, N: b.N, Sel: sel}
 	}
 	if err := s.store.add(b); err != nil {
 		return false, err
@@ -157,30 +154,6 @@ func (s *cteState) keep(b *types.Batch) (bool, error) {
 		return true, s.next.add(b)
 	}
 	return true, nil
-}
-
-// unseen returns the rows of a batch that UNION has not seen yet, or nil if there are none.
-func (s *cteState) unseen(b *types.Batch) (*types.Batch, error) {
-	s.hashes = hashVecs(b.Cols, b, s.hashes)
-	sel := make([]uint16, 0, b.Len())
-	for k, n := 0, b.Len(); k < n; k++ {
-		i := b.RowAt(k)
-		if s.seen.find(s.hashes[i], b.Cols, i) >= 0 {
-			continue
-		}
-		one := types.Batch{N: b.N, Sel: []uint16{uint16(i)}}
-		if err := s.seen.store.addVecs(b.Cols, &one); err != nil {
-			return nil, err
-		}
-		if err := s.seen.link(s.hashes[i]); err != nil {
-			return nil, err
-		}
-		sel = append(sel, uint16(i))
-	}
-	if len(sel) == 0 {
-		return nil, nil
-	}
-	return &types.Batch{Cols: b.Cols, N: b.N, Sel: sel}, nil
 }
 
 // nextRound starts the recursive term over the rows of the previous round. It returns false if there were none.
@@ -197,9 +170,7 @@ func (s *cteState) nextRound() (bool, error) {
 		s.op.Close()
 		s.op = rec
 	}
-	if s.work != nil {
-		s.work.reset()
-	}
+	s.work.reset()
 	s.work, s.next = s.next, newPagedStore(s.r, s.n.Types)
 	for _, inner := range s.r.ctes {
 		if slices.Contains(inner.n.WorkTables, s.n) {
@@ -219,14 +190,10 @@ func (s *cteState) close() {
 	if s.op != nil {
 		s.op.Close()
 	}
-	for _, store := range []*rowStore{s.store, s.work, s.next} {
-		if store != nil {
-			store.reset()
-		}
-	}
-	if s.seen != nil {
-		s.seen.store.reset()
-	}
+	s.store.reset()
+	s.work.reset()
+	s.next.reset()
+	s.seen.release()
 }
 
 // cteScanOp reads the rows of a WITH query.
@@ -256,12 +223,7 @@ func (c *cteScanOp) Next() (*types.Batch, error) {
 	// The last chunk of the store may still grow, so only the rows that exist now are returned.
 	chunk, first := c.s.store.at(c.next)
 	c.b.Cols, c.b.N, c.b.Sel = chunk.Cols, chunk.N, nil
-	if first > 0 {
-		c.b.Sel = c.b.SelBuffer()
-		for i := first; i < chunk.N; i++ {
-			c.b.Sel = append(c.b.Sel, uint16(i))
-		}
-	}
+	sliceBatch(&c.b, first, chunk.N)
 	c.next += chunk.N - first
 	return &c.b, nil
 }

@@ -162,7 +162,7 @@ func (c *Cursor) Wants(n int64) {
 	switch {
 	case c.root == nil:
 	case n > 0:
-		wants(c.root, n)
+		demand{rows: n}.tell(c.root)
 	default:
 		readsAll(c.root)
 	}
@@ -320,15 +320,7 @@ func (c *Cursor) write() error {
 func (c *Cursor) readAll() error {
 	store := newPagedStore(&c.run, c.run.plan.Root.Phys().Types())
 	c.rows = &storeReader{s: store}
-	for {
-		b, err := c.root.Next()
-		if b == nil || err != nil {
-			return err
-		}
-		if err := store.add(b); err != nil {
-			return err
-		}
-	}
+	return store.addAll(c.root)
 }
 
 // Affected returns the number of rows changed by INSERT, UPDATE or DELETE. It is valid after the first call of Next.

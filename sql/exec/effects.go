@@ -13,7 +13,7 @@ import (
 // are several such calls, their order is kept as well.
 func (r *run) effects(e expr.Expr) (n int) {
 	expr.Walk(e, func(e expr.Expr) bool {
-		if f := expr.FunctionOf(e); f != nil && f.Volatility == expr.Volatile && !f.NoSideEffects && !r.settled(f) {
+		if f := expr.FunctionOf(e); f != nil && f.Volatility == expr.Volatile && !f.NoSideEffects && !r.readsFixedValue(f) {
 			n++
 		}
 		if q, ok := e.(*expr.Subquery); ok {
@@ -24,8 +24,8 @@ func (r *run) effects(e expr.Expr) (n int) {
 	return n
 }
 
-// settled reports whether a function reads a sequence value of the session that cannot change during the statement.
-func (r *run) settled(f *expr.Function) bool {
+// readsFixedValue reports whether a function reads a sequence value of the session that cannot change during the statement.
+func (r *run) readsFixedValue(f *expr.Function) bool {
 	return f.ReadsSequence && !r.plan.TakesNumbers && !r.plan.CallsMayWrite
 }
 
@@ -92,7 +92,7 @@ func (r *run) newFilter(n *plan.PFilter, in operator) operator {
 }
 
 // buildScan creates the operators of a scan. Conditions with side effects are tested above the scan, after all others.
-func (r *run) buildScan(n *plan.PTableScan) (operator, error) {
+func (r *run) buildScan(n *plan.PTableScan) operator {
 	var late []expr.Expr
 	if n.Lock == nil && slices.ContainsFunc(n.Filter, func(e expr.Expr) bool { return r.effects(e) > 0 }) {
 		early := *n
@@ -106,10 +106,7 @@ func (r *run) buildScan(n *plan.PTableScan) (operator, error) {
 		}
 		n = &early
 	}
-	s, err := newScan(r, n)
-	if err != nil {
-		return nil, err
-	}
+	s := newScan(r, n)
 	var op operator = s
 	if r.plan.CallsMayWrite {
 		op = &readFirst{operator: s, run: r, ts: n.Types()}
@@ -118,7 +115,7 @@ func (r *run) buildScan(n *plan.PTableScan) (operator, error) {
 		s.counts.stats = r.stat(n)
 		op = &eachRowOp{r: r, in: op, conds: late, stats: s.counts.stats}
 	}
-	return op, nil
+	return op
 }
 
 // lastEffects looks at the projections on top of a plan. It returns the lowest one with side effects, and the operator and plan

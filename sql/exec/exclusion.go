@@ -30,10 +30,10 @@ func (q *fkQueue) exclude(w *writer, old, row types.Row) error {
 			continue
 		}
 		values, err := w.excluding(i, row)
-		if values == nil || err != nil {
-			if err != nil {
-				return err
-			}
+		if err != nil {
+			return err
+		}
+		if values == nil {
 			continue
 		}
 		// A queued check finds its row by the primary key, so a row that gets another key needs a new check.
@@ -57,10 +57,7 @@ func (q *fkQueue) exclude(w *writer, old, row types.Row) error {
 
 // excluding returns the values of a row that an exclusion constraint compares, or nil if the row cannot violate it.
 func (w *writer) excluding(i int, row types.Row) ([]types.Datum, error) {
-	if ok, err := w.entryWanted(i, row); !ok || err != nil {
-		return nil, err
-	}
-	values, err := w.keyValues(i, row, nil)
+	values, err := w.indexedValues(i, row, nil)
 	if err != nil || slices.ContainsFunc(values, types.Datum.IsNull) {
 		return nil, err
 	}
@@ -91,15 +88,9 @@ func (q *fkQueue) excluded(u uniqueCheck) error {
 	x := u.of()
 	values, other = x.ValuesAsDeclared(values), x.ValuesAsDeclared(other)
 	x = x.AsDeclared()
-	var nums []catalog.AttNum
-	for _, c := range x.Columns {
-		if nums = append(nums, c.Num); c.Expr != nil {
-			nums = append(nums[:len(nums)-1], c.Expr.Columns...)
-		}
-	}
 	columns := "(" + w.indexColumns(x) + ")="
 	e := sqlstate.New(sqlstate.ExclusionViolation, "conflicting key value violates exclusion constraint %q", x.Name)
-	return w.tableError(q.r.c.withKey(e, w.t, nums, columns+"("+w.valuesText(x, values)+")", "conflicts with existing key "+columns+"("+w.valuesText(x, other)+").",
+	return w.tableError(q.r.c.withKey(e, w.t, keyColumns(x), columns+"("+w.valuesText(x, values)+")", "conflicts with existing key "+columns+"("+w.valuesText(x, other)+").",
 		"Key conflicts with existing key."), "", x.Name)
 }
 

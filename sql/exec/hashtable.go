@@ -19,6 +19,41 @@ func newHashTable(store *rowStore, keys []int) *hashTable {
 	return &hashTable{store: store, keys: keys, heads: make([]uint32, 64)}
 }
 
+// newKeyTable returns a table whose keys are all columns of the store.
+func newKeyTable(store *rowStore) *hashTable { return newHashTable(store, ordinals(len(store.ts))) }
+
+// release frees the rows of the table, which may be nil.
+func (t *hashTable) release() {
+	if t != nil {
+		t.store.reset()
+	}
+}
+
+// add copies row i of vecs to the store, and links it under the hash h. The vectors have n rows.
+func (t *hashTable) add(h uint64, vecs []*types.Vec, n, i int) error {
+	one := types.Batch{N: n, Sel: []uint16{uint16(i)}}
+	if err := t.store.addVecs(vecs, &one); err != nil {
+		return err
+	}
+	return t.link(h)
+}
+
+// addNew adds the selected rows of vecs whose keys are not in the table yet, and returns their positions.
+func (t *hashTable) addNew(hashes []uint64, vecs []*types.Vec, b *types.Batch) ([]uint16, error) {
+	added := make([]uint16, 0, b.Len())
+	for k, n := 0, b.Len(); k < n; k++ {
+		i := b.RowAt(k)
+		if t.find(hashes[i], vecs, i) >= 0 {
+			continue
+		}
+		if err := t.add(hashes[i], vecs, b.N, i); err != nil {
+			return nil, err
+		}
+		added = append(added, uint16(i))
+	}
+	return added, nil
+}
+
 // link adds the next row of the store to the table, under the hash h.
 func (t *hashTable) link(h uint64) error {
 	i := len(t.next)

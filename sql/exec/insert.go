@@ -35,14 +35,10 @@ func newReturning(r *run, exprs []expr.Expr, ts []*types.T) *returning {
 
 // readsTables reports whether an expression reads tables as of the statement's snapshot.
 func readsTables(e expr.Expr) bool {
-	reads := false
-	expr.Walk(e, func(e expr.Expr) bool {
-		_, isQuery := e.(*expr.Subquery)
+	return plan.Contains(e, func(e expr.Expr) bool {
 		f := expr.FunctionOf(e)
-		reads = reads || isQuery || f != nil && f.ReadsSnapshot()
-		return !reads
+		return plan.Is[*expr.Subquery](e) || f != nil && f.ReadsSnapshot()
 	})
-	return reads
 }
 
 // add evaluates exprs, the RETURNING list for the row's table. Their input is the table row followed by the rest of the input
@@ -101,7 +97,7 @@ type insertInto struct {
 	n *plan.PInsert
 }
 
-func newInsert(r *run, in operator, n *plan.PInsert) (*insertOp, error) {
+func newInsert(r *run, in operator, n *plan.PInsert) *insertOp {
 	o := &insertOp{n: n, changeOp: changeOp{r: r, in: in, w: r.writer(&n.TableWrite), ret: newReturning(r, n.Returning, n.Types())}}
 	if c := n.Conflict; c != nil && c.DoUpdate && r.mayReread() || r.readsAfterWrites(nil, n.ViewChecks) {
 		r.writes.hide = true
@@ -112,7 +108,7 @@ func newInsert(r *run, in operator, n *plan.PInsert) (*insertOp, error) {
 			o.parts[p.Table.ID] = insertInto{r.writer(&p.TableWrite), p}
 		}
 	}
-	return o, nil
+	return o
 }
 
 // triggered reports whether the table or one of its partitions has triggers.
@@ -139,9 +135,9 @@ func (o *insertOp) execute() error {
 		late, in, from = lastEffects(in, from)
 	}
 	// The input may read the table that is written, so read all of it first.
-	store, err := o.readAll(in, from)
+	store := newPagedStore(o.r, from.Phys().Types())
 	defer store.reset()
-	if err != nil {
+	if err := store.addAll(in); err != nil {
 		return err
 	}
 	reader := storeReader{s: store}
@@ -428,15 +424,8 @@ func (to insertInto) excluded(row types.Row) (bool, error) {
 }
 
 func (to insertInto) isArbiter(x *catalog.Index) bool {
-	if to.n.Conflict.Arbiters == nil {
-		return true
-	}
-	for _, a := range to.n.Conflict.Arbiters {
-		if a.ID == x.ID {
-			return true
-		}
-	}
-	return false
+	arbiters := to.n.Conflict.Arbiters
+	return arbiters == nil || slices.ContainsFunc(arbiters, func(a *catalog.Index) bool { return a.ID == x.ID })
 }
 
 func (o *insertOp) touch(to insertInto, row types.Row) {
@@ -486,12 +475,8 @@ func (o *insertOp) conflict(to insertInto, hit *uniqueKey, value []byte, row typ
 		return err
 	}
 	next := append(types.Row(nil), old...)
-	for _, s := range to.n.Conflict.Set {
-		d, err := s.Expr.Eval(o.r.ec, both)
-		if err != nil {
-			return err
-		}
-		next[s.Ord] = d
+	if err := assign(o.r.ec, next, to.n.Conflict.Set, both); err != nil {
+		return err
 	}
 	if ok, err := to.w.belongs(next); err != nil {
 		return err

@@ -21,9 +21,9 @@ func (o *insteadOp) execute() error {
 		return err
 	}
 	// The triggers may write tables that the view reads, so read all rows first.
-	store, err := o.readAll(o.in, o.n.Input)
+	store := newPagedStore(o.r, o.n.Input.Phys().Types())
 	defer store.reset()
-	if err != nil {
+	if err := store.addAll(o.in); err != nil {
 		return err
 	}
 	var in types.Row
@@ -44,23 +44,14 @@ func (o *insteadOp) change(in types.Row) error {
 	width := len(o.w.t.Columns)
 	var old types.Row
 	if o.n.Old != nil {
-		old = make(types.Row, width)
-		for ord, c := range o.n.Old {
-			if c >= 0 {
-				old[ord] = in[c]
-			}
-		}
+		old = raised(o.n.Old, in)
 	}
 	row := old
 	if o.n.Event != catalog.TriggerDelete {
 		row = make(types.Row, width)
 		copy(row, old)
-		for _, s := range o.n.Set {
-			d, err := s.Expr.Eval(o.r.ec, in)
-			if err != nil {
-				return err
-			}
-			row[s.Ord] = d
+		if err := assign(o.r.ec, row, o.n.Set, in); err != nil {
+			return err
 		}
 	}
 	for g := range o.w.t.TriggersFor(catalog.TriggerInstead|catalog.TriggerRow|o.n.Event, o.r.c.Replica) {

@@ -2,6 +2,7 @@ package exec
 
 import (
 	"math"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -37,7 +38,7 @@ const valueBytes = 8
 
 func newJoinOutput(r *run, n plan.PhysNode, kind plan.JoinKind, left, right []*types.T, on []expr.Expr, out []int) *joinOutput {
 	j := &joinOutput{r: r, kind: kind, on: on, out: out, nLeft: len(left), stats: r.stat(n)}
-	j.ts = append(append(j.ts, left...), right...)
+	j.ts = slices.Concat(left, right)
 	ts := make([]*types.T, len(out))
 	for i, c := range out {
 		ts[i] = j.ts[c]
@@ -141,10 +142,7 @@ func (j *joinOutput) test(left *types.Batch, right *rowStore) ([]uint16, error) 
 		return nil, err
 	}
 	if p.Sel == nil {
-		p.Sel = p.SelBuffer()
-		for i := range p.N {
-			p.Sel = append(p.Sel, uint16(i))
-		}
+		p.Sel = append(p.SelBuffer(), expr.Selected(nil, p.N)...)
 	}
 	if j.stats != nil {
 		j.stats.Unjoined += int64(p.N - len(p.Sel))
@@ -210,11 +208,11 @@ type joinState struct {
 	k     int
 	keepL []uint16
 	keepR []uint32
-	// An outer join keeps the order of the left side, so a row without a partner is returned in its place. settled is the number
-	// of selected left rows that are complete. queueL and queueR hold the pairs that are still to be returned.
-	settled int
-	queueL  []uint16
-	queueR  []uint32
+	// An outer join keeps the order of the left side, so a row without a partner is returned in its place. complete is the number
+	// of selected left rows that have no more pairs. queueL and queueR hold the pairs that are still to be returned.
+	complete int
+	queueL   []uint16
+	queueR   []uint32
 }
 
 // noPartner represents the missing right row in a pair of an outer join.
@@ -222,9 +220,31 @@ const noPartner = math.MaxUint32
 
 // begin starts with a left batch.
 func (s *joinState) begin(b *types.Batch) {
-	s.left, s.k, s.settled = b, 0, 0
+	s.left, s.k, s.complete = b, 0, 0
 	s.matched = types.Bitmap{}
 }
+
+// restart prepares for a new run of the join.
+func (s *joinState) restart() {
+	s.left, s.tail = nil, 0
+	s.lIdx, s.rIdx, s.queueL, s.queueR = s.lIdx[:0], s.rIdx[:0], nil, nil
+}
+
+// finishLeft returns the remaining output of a left batch whose candidates have all been collected. The caller must call it until
+// it has set left to nil.
+func (s *joinState) finishLeft() (*types.Batch, error) {
+	if n := s.left.Len(); s.complete < n || len(s.lIdx) > 0 {
+		if out, err := s.flush(n); out != nil || err != nil {
+			return out, err
+		}
+	}
+	out := s.leftovers()
+	s.left = nil
+	return out, nil
+}
+
+// onlyLeft reports whether the join is a semi or anti join. It then needs at most one partner of each left row.
+func (s *joinState) onlyLeft() bool { return s.kind == plan.SemiJoin || s.kind == plan.AntiJoin }
 
 // outer reports whether the result includes left rows without a partner.
 func (s *joinState) outer() bool { return s.kind == plan.LeftJoin || s.kind == plan.FullJoin }
@@ -240,13 +260,13 @@ func (s *joinState) drain() *types.Batch {
 	return b
 }
 
-// settle queues the pairs of an outer join in the order of the left rows. It includes those of the first n left rows that have no
+// queuePairs queues the pairs of an outer join in the order of the left rows. It includes those of the first n left rows that have no
 // partner.
-func (s *joinState) settle(lIdx []uint16, rIdx []uint32, n int) {
+func (s *joinState) queuePairs(lIdx []uint16, rIdx []uint32, n int) {
 	s.queueL, s.queueR = s.queueL[:0], s.queueR[:0]
 	p := 0
-	for ; s.settled < n; s.settled++ {
-		i := uint16(s.left.RowAt(s.settled))
+	for ; s.complete < n; s.complete++ {
+		i := uint16(s.left.RowAt(s.complete))
 		if p == len(lIdx) || lIdx[p] != i {
 			if !s.matched.Get(int(i)) {
 				s.queueL, s.queueR = append(s.queueL, i), append(s.queueR, noPartner)
@@ -295,12 +315,12 @@ func (s *joinState) flush(n int) (*types.Batch, error) {
 		}
 	}
 	if s.outer() {
-		s.settle(lIdx, rIdx, n)
+		s.queuePairs(lIdx, rIdx, n)
 		s.lIdx, s.rIdx = s.lIdx[:0], s.rIdx[:0]
 		return s.drain(), nil
 	}
 	s.lIdx, s.rIdx = s.lIdx[:0], s.rIdx[:0]
-	if len(lIdx) == 0 || s.kind == plan.SemiJoin || s.kind == plan.AntiJoin {
+	if len(lIdx) == 0 || s.onlyLeft() {
 		return nil, nil
 	}
 	return s.emit(s.left, s.right, lIdx, rIdx), nil
@@ -309,7 +329,7 @@ func (s *joinState) flush(n int) (*types.Batch, error) {
 // leftovers returns the result rows of a semi or anti join when all candidates of the left batch have been tested. These are the
 // left rows with a partner for a semi join, and those without one for an anti join.
 func (s *joinState) leftovers() *types.Batch {
-	if s.kind != plan.SemiJoin && s.kind != plan.AntiJoin {
+	if !s.onlyLeft() {
 		return nil
 	}
 	want := s.kind == plan.SemiJoin
@@ -358,7 +378,7 @@ type hashJoinOp struct {
 	owned     uint64
 	chain     uint32 // next candidate of the current left row
 	inRow     bool
-	phase     int
+	leftEnd   bool
 	anyRight  bool
 	// level is the number of times that the input has been partitioned. If the right side does not fit in memory, spilled runs
 	// the join. Otherwise it is nil.
@@ -375,8 +395,8 @@ func newHashJoin(r *run, n *plan.PHashJoin, left, right operator) *hashJoinOp {
 
 func (h *hashJoinOp) Open() error {
 	h.reset()
-	h.built, h.phase, h.tail, h.left = false, 0, 0, nil
-	h.lIdx, h.rIdx, h.queueL, h.queueR = h.lIdx[:0], h.rIdx[:0], nil, nil
+	h.restart()
+	h.built, h.leftEnd = false, false
 	return h.leftOp.Open()
 }
 
@@ -384,10 +404,8 @@ func (h *hashJoinOp) reset() {
 	if h.left != nil {
 		h.releaseKeys()
 	}
-	if h.right != nil {
-		h.right.reset()
-		h.right = nil
-	}
+	h.right.reset()
+	h.right = nil
 	if h.spilled != nil {
 		h.spilled.close()
 		h.spilled = nil
@@ -482,11 +500,7 @@ func (h *hashJoinOp) build() error {
 
 // dropNullKeys deselects the rows with a NULL in their keys, which match nothing. It reports whether there were any.
 func dropNullKeys(b *types.Batch, keys []*types.Vec) bool {
-	has := false
-	for _, v := range keys {
-		has = has || v.HasNulls
-	}
-	if !has {
+	if !slices.ContainsFunc(keys, func(v *types.Vec) bool { return v.HasNulls }) {
 		return false
 	}
 	found := false
@@ -523,14 +537,14 @@ func (h *hashJoinOp) Next() (*types.Batch, error) {
 	if h.right.len() == 0 && (h.kind == plan.InnerJoin || h.kind == plan.SemiJoin) {
 		return nil, nil // the result is empty, so do not read the left side
 	}
-	for h.phase == 0 {
+	for !h.leftEnd {
 		if h.left == nil {
 			b, err := h.leftOp.Next()
 			if err != nil {
 				return nil, err
 			}
 			if b == nil {
-				h.phase = 1
+				h.leftEnd = true
 				break
 			}
 			if err := h.begin(b); err != nil {
@@ -571,7 +585,7 @@ func (h *hashJoinOp) probe() (*types.Batch, error) {
 		return b, nil
 	}
 	n := h.left.Len()
-	first := h.kind == plan.SemiJoin || h.kind == plan.AntiJoin
+	first := h.onlyLeft()
 	single := first && len(h.on) == 0
 	for h.k < n {
 		i := h.left.RowAt(h.k)
@@ -608,16 +622,11 @@ func (h *hashJoinOp) probe() (*types.Batch, error) {
 		h.k++
 		h.inRow = false
 	}
-	if h.settled < n || len(h.lIdx) > 0 {
-		out, err := h.flush(n)
-		if out != nil || err != nil {
-			return out, err
-		}
+	out, err := h.finishLeft()
+	if h.left == nil {
+		h.releaseKeys()
 	}
-	out := h.leftovers()
-	h.releaseKeys()
-	h.left = nil
-	return out, nil
+	return out, err
 }
 
 // nestLoopOp joins each left row with all right rows.
@@ -627,7 +636,7 @@ type nestLoopOp struct {
 	leftOp, rightOp operator
 	built           bool
 	rNext           int
-	phase           int
+	leftEnd         bool
 	row             types.Row
 	// running is set if the store holds the rows of a lateral right side for the current left row.
 	running bool
@@ -640,20 +649,16 @@ func newNestLoop(r *run, n *plan.PNestLoop, left, right operator) *nestLoopOp {
 }
 
 func (l *nestLoopOp) Open() error {
-	if l.right != nil {
-		l.right.reset()
-		l.right = nil
-	}
-	l.built, l.phase, l.tail, l.left, l.used, l.running = false, 0, 0, nil, nil, false
-	l.lIdx, l.rIdx, l.queueL, l.queueR = l.lIdx[:0], l.rIdx[:0], nil, nil
+	l.right.reset()
+	l.right = nil
+	l.restart()
+	l.built, l.leftEnd, l.used, l.running = false, false, nil, false
 	return l.leftOp.Open()
 }
 
 func (l *nestLoopOp) Close() {
 	l.unreserve()
-	if l.right != nil {
-		l.right.reset()
-	}
+	l.right.reset()
 	l.leftOp.Close()
 	l.rightOp.Close()
 }
@@ -668,18 +673,7 @@ func (l *nestLoopOp) fill() error {
 	if err := l.rightOp.Open(); err != nil {
 		return err
 	}
-	for {
-		b, err := l.rightOp.Next()
-		if b == nil || err != nil {
-			return err
-		}
-		if err := l.right.add(b); err != nil {
-			return err
-		}
-		if err := l.r.canceled(); err != nil {
-			return err
-		}
-	}
+	return l.right.addAll(l.rightOp)
 }
 
 // fillFor runs a lateral right side for the left row at position i.
@@ -702,14 +696,14 @@ func (l *nestLoopOp) Next() (*types.Batch, error) {
 		}
 	}
 	l.built = true
-	for l.phase == 0 {
+	for !l.leftEnd {
 		if l.left == nil {
 			b, err := l.leftOp.Next()
 			if err != nil {
 				return nil, err
 			}
 			if b == nil {
-				l.phase = 1
+				l.leftEnd = true
 				break
 			}
 			l.begin(b)
@@ -728,7 +722,7 @@ func (l *nestLoopOp) step() (*types.Batch, error) {
 		return b, nil
 	}
 	n := l.left.Len()
-	first := l.kind == plan.SemiJoin || l.kind == plan.AntiJoin
+	first := l.onlyLeft()
 	for l.k < n {
 		i := l.left.RowAt(l.k)
 		if l.n.Lateral && !l.running {
@@ -764,13 +758,5 @@ func (l *nestLoopOp) step() (*types.Batch, error) {
 			}
 		}
 	}
-	if l.settled < n || len(l.lIdx) > 0 {
-		out, err := l.flush(n)
-		if out != nil || err != nil {
-			return out, err
-		}
-	}
-	out := l.leftovers()
-	l.left = nil
-	return out, nil
+	return l.finishLeft()
 }

@@ -2,7 +2,6 @@ package exec
 
 import (
 	"bytes"
-	"math"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -58,53 +57,6 @@ func newLockRows(r *run, in operator, n *plan.PLockRows) *lockRowsOp {
 	return &lockRowsOp{r: r, in: in, n: n, wanted: 1}
 }
 
-// readsAll tells an operator that its reader takes all of its rows. Without this call the reader may stop after any row.
-func readsAll(op operator) {
-	switch op := op.(type) {
-	case *timedOp:
-		readsAll(op.op)
-	case *timedDML:
-		readsAll(op.op)
-	case *projectOp:
-		readsAll(op.in)
-	case *filterOp:
-		readsAll(op.in)
-	case *eachRowOp:
-		readsAll(op.in)
-	case *distinctOp:
-		readsAll(op.in)
-	case *projectSetOp:
-		readsAll(op.in)
-	case *hashJoinOp:
-		readsAll(op.leftOp)
-	case *lookupJoinOp:
-		op.all = true
-		readsAll(op.leftOp)
-	case *nestLoopOp:
-		readsAll(op.leftOp)
-	case *cteScanOp:
-		op.s.all = true
-	case *lockRowsOp:
-		op.all = true
-	case *limitOp:
-		op.wanted = math.MaxInt64
-	}
-}
-
-// wants tells an operator that its reader takes the next n rows.
-func wants(op operator, n int64) {
-	switch op := op.(type) {
-	case *timedOp:
-		wants(op.op, n)
-	case *projectOp:
-		wants(op.in, n)
-	case *limitOp:
-		op.wanted = n
-	case *lockRowsOp:
-		op.wanted = n
-	}
-}
-
 func (l *lockRowsOp) Open() error {
 	l.b, l.rows, l.held = nil, nil, nil
 	if l.n.AsRead && l.all && !l.locks {
@@ -147,9 +99,7 @@ func lockAsRead(n plan.PhysNode, lock *plan.RowLock) plan.PhysNode {
 
 func (l *lockRowsOp) Close() {
 	l.in.Close()
-	if l.stored != nil {
-		l.stored.reset()
-	}
+	l.stored.reset()
 	if l.recheck != nil {
 		l.recheck.Close()
 	}
@@ -171,10 +121,7 @@ func (l *lockRowsOp) Next() (*types.Batch, error) {
 			if b == nil || err != nil {
 				return nil, err
 			}
-			l.b, l.rows = b, l.rows[:0]
-			for k, n := 0, b.Len(); k < n; k++ {
-				l.rows = append(l.rows, uint16(b.RowAt(k)))
-			}
+			l.b, l.rows = b, append(l.rows[:0], expr.Selected(b.Sel, b.N)...)
 			// Reads aside are not verified when the snapshot moves. The scan may have read these rows or their index entries before.
 			if !l.r.readsAside() {
 				l.snapshot = l.r.c.Txn.ReadTimestamp()
@@ -268,9 +215,7 @@ func (l *lockRowsOp) recheckRow(i int) (*types.Batch, error) {
 	for k := range l.n.Sources {
 		s := &l.n.Sources[k]
 		state := l.r.cte(s.Row)
-		if state.work != nil {
-			state.work.reset()
-		}
+		state.work.reset()
 		state.work = newRowStore(s.Row.Types, l.r.c.Mem)
 		row, err := l.source(s, i)
 		if err != nil {
@@ -311,11 +256,8 @@ func (l *lockRowsOp) source(s *plan.PLockSource, i int) (*types.Batch, error) {
 	at := slices.IndexFunc(s.Tables, func(t plan.PLockTable) bool { return t.Table.ID == tableOf(key) })
 	d := l.decoders[&s.Tables[at]]
 	if d == nil {
-		var err error
 		from := &s.Tables[at]
-		if d, err = newDecoder(from.Table, &from.Table.Primary, from.Ords, s.Row.Types, []expr.Expr(nil)); err != nil {
-			return nil, err
-		}
+		d = newDecoder(from.Table, &from.Table.Primary, from.Ords, s.Row.Types, nil)
 		d.xmin = l.r.xmin
 		if l.decoders == nil {
 			l.decoders = make(map[*plan.PLockTable]*decoder)
@@ -349,17 +291,8 @@ func (l *lockRowsOp) hold() error {
 			return err
 		}
 	}
-	for {
-		b, err := l.in.Next()
-		if err != nil {
-			return err
-		}
-		if b == nil {
-			break
-		}
-		if err := store.add(b); err != nil {
-			return err
-		}
+	if err := store.addAll(l.in); err != nil {
+		return err
 	}
 	l.in.Close()
 	l.in, l.b, l.rows, l.held = &storedOp{storeReader{s: store}}, nil, nil, nil

@@ -25,7 +25,6 @@ type lookupJoinOp struct {
 	gathered fullBatches
 	dec      *decoder
 	point    bool // a key has at most one row, so use GetMany instead of scans
-	lock     txn.Locking
 	keys     []*types.Vec
 	mem      []byte
 	wanted   []wantedKey
@@ -53,7 +52,7 @@ type wantedKey struct {
 	row uint16
 }
 
-func newLookupJoin(r *run, n *plan.PLookupJoin, left operator) (*lookupJoinOp, error) {
+func newLookupJoin(r *run, n *plan.PLookupJoin, left operator) *lookupJoinOp {
 	l := &lookupJoinOp{n: n, leftOp: left}
 	rts := make([]*types.T, len(n.RightCols))
 	for i, c := range n.RightCols {
@@ -66,18 +65,14 @@ func newLookupJoin(r *run, n *plan.PLookupJoin, left operator) (*lookupJoinOp, e
 	if !n.Covering {
 		x = &n.Table.Primary
 	}
-	var err error
-	l.dec, err = newDecoder(n.Table, x, n.Ords, rts, own)
+	l.dec = newDecoder(n.Table, x, n.Ords, rts, own)
 	l.dec.inPlace = true
 	if slices.Contains(n.Ords, plan.XminOrd) {
 		l.dec.xmin = r.xmin
 	}
 	l.keys = make([]*types.Vec, len(n.Keys))
 	l.point = n.Ctid || n.Index == &n.Table.Primary && len(n.Keys) == len(n.Index.Columns)
-	if n.Lock != nil {
-		l.lock = txn.Locking{Strength: n.Lock.Strength, Wait: n.Lock.Wait, Present: true}
-	}
-	return l, err
+	return l
 }
 
 // splitOn divides the join conditions into on and rightOnly. The conditions in rightOnly refer only to the right row, so they can
@@ -111,18 +106,15 @@ func splitOn(conds []expr.Expr, left int) (on, rightOnly []expr.Expr) {
 }
 
 func (l *lookupJoinOp) Open() error {
-	l.left = nil
+	l.restart()
 	l.gathered.reset()
-	l.lIdx, l.rIdx, l.queueL, l.queueR = l.lIdx[:0], l.rIdx[:0], nil, nil
 	return l.leftOp.Open()
 }
 
 func (l *lookupJoinOp) Close() {
 	l.unreserve()
 	l.gathered.reset()
-	if l.right != nil {
-		l.right.reset()
-	}
+	l.right.reset()
 	l.leftOp.Close()
 }
 
@@ -176,7 +168,7 @@ func (l *lookupJoinOp) lookup(b *types.Batch) error {
 	}
 	defer returnAll(l.r.ec, l.keys, owned)
 	distinct := l.distinct(b)
-	l.found, l.rowsOf = slices.Grow(l.found[:0], len(distinct))[:len(distinct)], l.rowsOf[:0]
+	l.found, l.rowsOf = sized(l.found, len(distinct)), l.rowsOf[:0]
 	clear(l.found)
 	if l.point {
 		err = l.fetchPoints(distinct)
@@ -245,7 +237,7 @@ func (l *lookupJoinOp) fetchPoints(ks [][]byte) error {
 // store, counted from 1.
 func (l *lookupJoinOp) fetchRows(ks [][]byte, found func(i int, stored uint32)) error {
 	for from := 0; from < len(ks); {
-		done, err := l.pager.read(l.r, (*run).getRows, ks[from:], l.lock, &l.full)
+		done, err := l.pager.read(l.r, (*run).getRows, ks[from:], txn.Locking{}, &l.full)
 		if err != nil {
 			return err
 		}
@@ -276,8 +268,8 @@ func (l *lookupJoinOp) fetchRanges(ks [][]byte) error {
 		l.spans = append(l.spans, keys.Span{Start: key, End: keys.PrefixEnd(key)})
 	}
 	// A semi or anti join without conditions only needs to know whether there is a row. So one entry for each key is enough, unless
-	// the row must be looked up or locked. It may then turn out to be gone.
-	one := (l.kind == plan.SemiJoin || l.kind == plan.AntiJoin) && len(l.n.On) == 0 && l.n.Covering && l.n.Lock == nil
+	// the row must be looked up. It may then turn out to be gone.
+	one := l.onlyLeft() && len(l.n.On) == 0 && l.n.Covering
 	read := func(ctx context.Context, t txn.Reader, p *lookupPart) (err error) {
 		p.counts = make([]int, p.to-p.from)
 		p.done, p.resume, err = t.ScanMany(ctx, l.spans[p.from:p.to], txn.ManyOptions{MaxBytes: partBytes, One: one}, p.rows, p.counts)
@@ -289,7 +281,7 @@ func (l *lookupJoinOp) fetchRanges(ks [][]byte) error {
 				l.spans[from+p.done].Start = p.resume
 			}
 			if p.rows != nil {
-				if err := l.settleEntries(p.rows, from, p.counts); err != nil {
+				if err := l.storeEntries(p.rows, from, p.counts); err != nil {
 					return err
 				}
 			}
@@ -312,9 +304,9 @@ func (l *lookupJoinOp) fetchRanges(ks [][]byte) error {
 	})
 }
 
-// settleEntries stores the rows of index entries, and records to which keys they belong. counts has the number of entries for key
+// storeEntries stores the rows of index entries, and records to which keys they belong. counts has the number of entries for key
 // firstKey and the following ones. It reads the table rows if the index does not contain all columns.
-func (l *lookupJoinOp) settleEntries(entries *kv.Rows, firstKey int, counts []int) error {
+func (l *lookupJoinOp) storeEntries(entries *kv.Rows, firstKey int, counts []int) error {
 	l.stored = l.stored[:0]
 	var at []uint32 // for each entry, the position of its row in l.right plus 1, or 0 if there is no row
 	if l.n.Covering {
@@ -416,7 +408,7 @@ func (l *lookupJoinOp) step() (*types.Batch, error) {
 	if b := l.drain(); b != nil {
 		return b, nil
 	}
-	first := l.kind == plan.SemiJoin || l.kind == plan.AntiJoin
+	first := l.onlyLeft()
 	n := l.left.Len()
 	for l.k < n {
 		i := l.left.RowAt(l.k)
@@ -444,13 +436,5 @@ func (l *lookupJoinOp) step() (*types.Batch, error) {
 		l.k++
 		l.inRow = false
 	}
-	if l.settled < n || len(l.lIdx) > 0 {
-		out, err := l.flush(n)
-		if out != nil || err != nil {
-			return out, err
-		}
-	}
-	out := l.leftovers()
-	l.left = nil
-	return out, nil
+	return l.finishLeft()
 }

@@ -69,9 +69,10 @@ func (o *mergeOp) execute() error {
 	if err := o.w.aroundStatement(o.n.Sets(), events...); err != nil {
 		return err
 	}
-	store, err := o.readAll(o.in, o.n.Input)
+	// Read the whole input before the actions can alter the tables below it.
+	store := newPagedStore(o.r, o.n.Input.Phys().Types())
 	defer store.reset()
-	if err != nil {
+	if err := store.addAll(o.in); err != nil {
 		return err
 	}
 	o.snapshot = o.r.txn().ReadTimestamp()
@@ -273,12 +274,8 @@ func (o *mergeOp) do(m *mergeRow, t *targetRows) error {
 	if a.Event == catalog.TriggerUpdate {
 		copy(next, t.target)
 	}
-	for _, s := range of.n.Actions[a.At].Set {
-		d, err := s.Expr.Eval(o.r.ec, t.input)
-		if err != nil {
-			return err
-		}
-		next[s.Ord] = d
+	if err := assign(o.r.ec, next, of.n.Actions[a.At].Set, t.input); err != nil {
+		return err
 	}
 	if a.Event == catalog.TriggerInsert {
 		return o.insert(cloneRow(next))

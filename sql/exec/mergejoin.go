@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"cmp"
+
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -82,7 +84,7 @@ func newMergeJoin(r *run, n *plan.PMergeJoin, left, right operator) *mergeJoinOp
 func (m *mergeJoinOp) Open() error {
 	m.reset()
 	m.lhs.end, m.rhs.end, m.leftEnd = false, false, false
-	m.lIdx, m.rIdx, m.queueL, m.queueR = m.lIdx[:0], m.rIdx[:0], nil, nil
+	m.restart()
 	if err := m.lhs.op.Open(); err != nil {
 		return err
 	}
@@ -94,9 +96,7 @@ func (m *mergeJoinOp) reset() {
 	m.rhs.release(m.r)
 	m.left, m.right, m.used = nil, m.batch, m.usedOfBatch
 	m.lo, m.hi, m.pos, m.tail = 0, 0, 0, 0
-	if m.copied != nil {
-		m.copied.reset()
-	}
+	m.copied.reset()
 }
 
 func (m *mergeJoinOp) Close() {
@@ -182,10 +182,7 @@ func nullKey(keys []*types.Vec, i int) bool {
 // compare compares the key of the left row at position i with a right key. Neither contains NULLs.
 func (m *mergeJoinOp) compare(i int, k *mergeKey) int {
 	if h := m.lhs.heads[i]; h != k.head {
-		if h < k.head {
-			return -1
-		}
-		return 1
+		return cmp.Compare(h, k.head)
 	}
 	if m.exact {
 		return 0
@@ -253,7 +250,7 @@ func (m *mergeJoinOp) nextLeft() error {
 // merge continues with the current left batch until there are rows to return.
 func (m *mergeJoinOp) merge() (*types.Batch, error) {
 	n := m.left.Len()
-	single := len(m.on) == 0 && (m.kind == plan.SemiJoin || m.kind == plan.AntiJoin)
+	single := len(m.on) == 0 && m.onlyLeft()
 	for m.k < n {
 		i := m.left.RowAt(m.k)
 		if m.lhs.nulls && nullKey(m.lhs.keys, i) {
@@ -296,17 +293,11 @@ func (m *mergeJoinOp) merge() (*types.Batch, error) {
 			}
 		}
 	}
-	if m.settled < n || len(m.lIdx) > 0 {
-		if out, err := m.flush(n); out != nil || err != nil {
-			return out, err
-		}
-	}
-	out := m.leftovers()
-	m.left = nil
-	if m.rhs.end && m.hi == m.lo && (m.kind == plan.InnerJoin || m.kind == plan.SemiJoin) {
+	out, err := m.finishLeft()
+	if m.left == nil && m.rhs.end && m.hi == m.lo && (m.kind == plan.InnerJoin || m.kind == plan.SemiJoin) {
 		m.leftEnd = true // the remaining left rows have no partners
 	}
-	return out, nil
+	return out, err
 }
 
 // seek skips the right rows of the batch that are below the left row at position i. It returns 0 if the next right row is equal,
@@ -328,7 +319,7 @@ func (m *mergeJoinOp) seek(i int) int {
 
 // nextRight replaces the right batch by the next one. The join must be done with all rows of the old batch.
 func (m *mergeJoinOp) nextRight() (*types.Batch, error) {
-	if out, err := m.settleRight(m.rhs.k); out != nil || err != nil {
+	if out, err := m.flushRight(m.rhs.k); out != nil || err != nil {
 		return out, err
 	}
 	return nil, m.readRight()
@@ -342,9 +333,9 @@ func (m *mergeJoinOp) readRight() error {
 	return err
 }
 
-// settleRight returns the output that still depends on the current right store: the collected pairs and, for a full join, those
+// flushRight returns the output that still depends on the current right store: the collected pairs and, for a full join, those
 // of the first n rows that have no partner.
-func (m *mergeJoinOp) settleRight(n int) (*types.Batch, error) {
+func (m *mergeJoinOp) flushRight(n int) (*types.Batch, error) {
 	if len(m.lIdx) > 0 {
 		if out, err := m.flush(m.k); out != nil || err != nil {
 			return out, err
@@ -395,7 +386,7 @@ func (m *mergeJoinOp) enterGroup() (*types.Batch, error) {
 		m.lo, m.hi, m.pos = s.k, end, s.k
 		return nil, nil
 	}
-	if out, err := m.settleRight(s.k); out != nil || err != nil {
+	if out, err := m.flushRight(s.k); out != nil || err != nil {
 		return out, err
 	}
 	return nil, m.copyGroup()
@@ -447,7 +438,7 @@ func (m *mergeJoinOp) leaveGroup() (*types.Batch, error) {
 		m.lo, m.hi = 0, 0
 		return nil, nil
 	}
-	if out, err := m.settleRight(m.hi); out != nil || err != nil {
+	if out, err := m.flushRight(m.hi); out != nil || err != nil {
 		return out, err
 	}
 	m.copied.recycle()
@@ -460,7 +451,7 @@ func (m *mergeJoinOp) leaveGroup() (*types.Batch, error) {
 
 // pair joins the left row at position i with the group.
 func (m *mergeJoinOp) pair(i int) (*types.Batch, error) {
-	first := m.kind == plan.SemiJoin || m.kind == plan.AntiJoin
+	first := m.onlyLeft()
 	for m.pos < m.hi {
 		m.lIdx, m.rIdx = append(m.lIdx, uint16(i)), append(m.rIdx, m.rightAt(m.pos))
 		m.pos++

@@ -36,9 +36,8 @@ func (r *run) scanNearby(ks [][]byte, f func(i int, value []byte, ts hlc.Timesta
 	if reverse {
 		first, last = last, first
 	}
-	rows := pages.Get().(*kv.Rows)
-	defer pages.Put(rows)
-	rows.Reset()
+	rows := emptyPage()
+	defer recycle(rows)
 	opt := txn.ScanOptions{MaxRows: int64(nearbyGap * len(ks)), MaxBytes: pageBytesMax}
 	resume, err := r.txn().Scan(r.ctx, first, keys.Next(last), opt, rows)
 	if resume != nil || err != nil {

@@ -152,15 +152,13 @@ func (s *rowStore) load(k int) *types.Batch {
 	if _, err := p.f.ReadAt(src, p.places[k].offset); err != nil {
 		panic(abort{tempFileError("read", err)})
 	}
-	c := &types.Batch{Cols: make([]*types.Vec, len(s.ts)), N: p.places[k].rows}
-	for i, t := range s.ts {
-		v := &types.Vec{}
-		v.Init(t)
+	c := newBatch(s.ts)
+	c.N = p.places[k].rows
+	for _, v := range c.Cols {
 		var err error
 		if src, err = readVec(src, v, c.N, s.r.ec.Settings); err != nil {
 			panic(abort{err})
 		}
-		c.Cols[i] = v
 	}
 	s.chunks[k] = c
 	p.cached = append(p.cached, k)

@@ -260,7 +260,7 @@ func (p *parallelScan) pieceScan() *remoteScan {
 // rounds reports whether the result of an aggregation depends on how its input is divided. This is so for sums of floats,
 // and may be so for the aggregates of extensions.
 func rounds(n *plan.PAggregate) bool {
-	return slices.ContainsFunc(n.Aggs, func(a plan.PAgg) bool {
+	return slices.ContainsFunc(n.Aggs, func(a plan.AggCall) bool {
 		return (a.Call.T.Family == types.FamFloat || a.Call.Fn.Extension != "") && !a.Call.Fn.IsMinMax()
 	})
 }

@@ -104,14 +104,8 @@ func (w *writer) noPartition(lv *plan.PartitionLevel, row types.Row) error {
 	}
 	x := &catalog.Index{Columns: lv.Table.Partitioning.Keys}
 	at := &writer{r: w.r, t: lv.Table}
-	var nums []catalog.AttNum
-	for _, k := range x.Columns {
-		if nums = append(nums, k.Num); k.Expr != nil {
-			nums = append(nums[:len(nums)-1], k.Expr.Columns...)
-		}
-	}
 	e := sqlstate.New(sqlstate.CheckViolation, "no partition of relation %q found for row", lv.Table.Name)
-	if w.r.c.maySelect(w.t, nums...) {
+	if w.r.c.maySelect(w.t, keyColumns(x)...) {
 		e = e.WithDetail("Partition key of the failing row contains (%s) = (%s).", at.indexColumns(x), at.valuesText(x, key))
 	}
 	return tableError(w.r, lv.Table, e, "", "")
@@ -153,7 +147,7 @@ func raised(ords []int, row types.Row) types.Row {
 	}
 	out := make(types.Row, len(ords))
 	for i, ord := range ords {
-		if out[i] = types.Null; ord >= 0 {
+		if ord >= 0 {
 			out[i] = row[ord]
 		}
 	}
@@ -164,9 +158,6 @@ func raised(ords []int, row types.Row) types.Row {
 // row gets a new row ID.
 func (w *writer) lowered(lv *plan.PartitionLevel, row types.Row) (types.Row, error) {
 	out := make(types.Row, len(w.t.Columns))
-	for i := range out {
-		out[i] = types.Null
-	}
 	for i, ord := range lv.Ords {
 		if ord >= 0 {
 			out[ord] = row[i]
@@ -178,10 +169,11 @@ func (w *writer) lowered(lv *plan.PartitionLevel, row types.Row) (types.Row, err
 // replaceOrMove is like replace, but moves the row if it now belongs to another partition of top. top is the table that the
 // statement names. If it is nil, the root table is used.
 func (w *writer) replaceOrMove(top *writer, old, row types.Row, oldKey []byte, policies, views []plan.Check) (ok bool, err error) {
-	if stays, err := w.belongs(row); stays || err != nil {
-		if err != nil {
-			return false, err
-		}
+	stays, err := w.belongs(row)
+	if err != nil {
+		return false, err
+	}
+	if stays {
 		return w.replace(old, row, oldKey, policies, views)
 	}
 	if top == nil {
@@ -200,11 +192,7 @@ func (w *writer) replaceOrMove(top *writer, old, row types.Row, oldKey []byte, p
 	if err := to.complete(now, policies); err != nil {
 		return false, err
 	}
-	ks, err := to.uniqueKeys(nil, 0, now, nil)
-	if err != nil {
-		return false, err
-	}
-	if err := to.checkAbsent(ks, func(int) types.Row { return now }); err != nil {
+	if err := to.checkNewKeys(now, nil); err != nil {
 		return false, err
 	}
 	if err := to.checkViews(views, now); err != nil {
@@ -330,11 +318,7 @@ func (w *writer) collect(t *catalog.Table, event catalog.TriggerType, rows func(
 	if all.keepNew {
 		all.New = append(all.New, row)
 	}
-	mem := w.r.c.Mem
-	if l := w.r.c.Load; l != nil {
-		mem = l.Mem
-	}
-	return mem.Grow(rowSize(old) + rowSize(row))
+	return w.r.c.triggerMemory().Grow(rowSize(old) + rowSize(row))
 }
 
 // declared returns the table and foreign key as originally declared. The key of a partition may be inherited from an ancestor.
@@ -359,107 +343,31 @@ func tableOf(key []byte) catalog.ID {
 // mergeAppendOp merges the rows of partitions that are sorted in the same way.
 type mergeAppendOp struct {
 	appendOp
-	out   *types.Batch
-	heads []*appendHead // a heap
-}
-
-// appendHead is an input of a mergeAppendOp with its current batch.
-type appendHead struct {
-	in  operator
-	b   *types.Batch
-	k   int // next selected row
-	seq int
+	merge   merger
+	started bool
 }
 
 func (m *mergeAppendOp) Open() error {
-	m.heads = nil
+	m.merge.heads, m.started = nil, false
 	return m.appendOp.Open()
 }
 
-func (m *mergeAppendOp) start() error {
-	m.heads = []*appendHead{}
-	for i := range m.ins {
-		if m.skip != nil && m.skip[i] {
-			continue
-		}
-		in, err := m.input(i)
-		if err != nil {
-			return err
-		}
-		h := &appendHead{in: in, seq: i}
-		if ok, err := h.fill(); err != nil {
-			return err
-		} else if ok {
-			m.heads = append(m.heads, h)
-		}
-	}
-	for i := len(m.heads)/2 - 1; i >= 0; i-- {
-		m.down(i)
-	}
-	return nil
-}
-
-// fill ensures that the head has a row. It returns false at the end of the input.
-func (h *appendHead) fill() (bool, error) {
-	for h.b == nil || h.k >= h.b.Len() {
-		b, err := h.in.Next()
-		if b == nil || err != nil {
-			return false, err
-		}
-		h.b, h.k = b, 0
-	}
-	return true, nil
-}
-
-func (m *mergeAppendOp) less(a, b *appendHead) bool {
-	c := compareRows(a.b.Cols, a.b.RowAt(a.k), b.b.Cols, b.b.RowAt(b.k), m.n.Order)
-	return c < 0 || c == 0 && a.seq < b.seq
-}
-
-func (m *mergeAppendOp) down(i int) {
-	for {
-		least := i
-		for c := 2*i + 1; c <= 2*i+2 && c < len(m.heads); c++ {
-			if m.less(m.heads[c], m.heads[least]) {
-				least = c
+func (m *mergeAppendOp) Next() (*types.Batch, error) {
+	if !m.started {
+		m.started = true
+		for i := range m.ins {
+			if m.skip != nil && m.skip[i] {
+				continue
+			}
+			in, err := m.input(i)
+			if err != nil {
+				return nil, err
+			}
+			if err := m.merge.add(&mergeHead{in: in}); err != nil {
+				return nil, err
 			}
 		}
-		if least == i {
-			return
-		}
-		m.heads[i], m.heads[least] = m.heads[least], m.heads[i]
-		i = least
+		m.merge.start()
 	}
-}
-
-func (m *mergeAppendOp) Next() (*types.Batch, error) {
-	if m.heads == nil {
-		if err := m.start(); err != nil {
-			return nil, err
-		}
-	}
-	m.out.Reset()
-	for size := int64(0); hasRoom(m.out, size) && len(m.heads) > 0; size += rowBytes(m.out.Cols, m.out.N-1) {
-		h := m.heads[0]
-		i := h.b.RowAt(h.k)
-		for c, v := range m.out.Cols {
-			v.AppendCopy(h.b.Cols[c].Get(i))
-		}
-		m.out.N++
-		h.k++
-		ok, err := h.fill()
-		if err != nil {
-			return nil, err
-		}
-		if !ok {
-			last := len(m.heads) - 1
-			m.heads[0] = m.heads[last]
-			m.heads = m.heads[:last]
-		}
-		m.down(0)
-	}
-	if m.out.N == 0 {
-		return nil, nil
-	}
-	return m.out, nil
+	return m.merge.next()
 }

@@ -82,58 +82,42 @@ func CompilePoint(p *plan.Physical) *Point {
 		return nil
 	}
 	pt := &Point{plan: p}
-	switch n := p.Root.(type) {
-	case *plan.PTableScan:
-		if !pt.setScan(n) {
-			return nil
-		}
-	case *plan.PProject:
-		if l, ok := n.Input.(*plan.PLockRows); ok {
-			if !pt.setLockRows(n.Exprs, l) {
-				return nil
-			}
-			break
-		}
-		s, ok := n.Input.(*plan.PTableScan)
-		if !ok || !pt.setScan(s) {
-			return nil
-		}
-		pt.project = n.Exprs
-	case *plan.PInsert:
-		if len(n.Table.Triggers) > 0 || n.Table.Partitioned() || !pt.setInsert(n) {
-			return nil
-		}
-	case *plan.PUpdate:
-		if len(n.Table.Triggers) > 0 || n.Table.Partitioned() || n.Parts != nil || n.KeyChanged || !pt.setLocked(n.Input) {
-			return nil
-		}
-		pt.update = n
-		if !pt.setTable(&n.TableWrite) {
-			return nil
-		}
-	case *plan.PDelete:
-		if len(n.Table.Triggers) > 0 || n.Table.Partitioned() || n.Parts != nil || !pt.setLocked(n.Input) {
-			return nil
-		}
-		pt.delete = n
-		if !pt.setTable(&n.TableWrite) {
-			return nil
-		}
-	default:
+	if !pt.setRoot(p.Root) {
 		return nil
 	}
 	return pt
 }
 
+// setRoot fills in pt, and reports whether the plan is that of a point statement. The other set methods do the same for a part.
+func (pt *Point) setRoot(root plan.PhysNode) bool {
+	switch n := root.(type) {
+	case *plan.PTableScan:
+		return pt.setScan(n)
+	case *plan.PProject:
+		if l, ok := n.Input.(*plan.PLockRows); ok {
+			return pt.setLockRows(n.Exprs, l)
+		}
+		pt.project = n.Exprs
+		s, ok := n.Input.(*plan.PTableScan)
+		return ok && pt.setScan(s)
+	case *plan.PInsert:
+		return pt.setInsert(n)
+	case *plan.PUpdate:
+		pt.update = n
+		return n.Parts == nil && !n.KeyChanged && pt.setLocked(n.Input) && pt.setTable(&n.TableWrite)
+	case *plan.PDelete:
+		pt.delete = n
+		return n.Parts == nil && pt.setLocked(n.Input) && pt.setTable(&n.TableWrite)
+	}
+	return false
+}
+
 func (pt *Point) setScan(s *plan.PTableScan) bool {
 	b := s.Bounds
-	if b == nil || b.Ctid || s.Index != &s.Table.Primary || len(b.Prefix) != len(s.Index.Columns) {
+	if b == nil || b.Ctid || s.Index != &s.Table.Primary || !s.SingleKey() {
 		return false
 	}
 	for _, k := range b.Prefix {
-		if len(k.Values) != 1 || k.Array != nil || k.IsNull {
-			return false
-		}
 		pt.key = append(pt.key, k.Values[0])
 	}
 	pt.scan, pt.table = s, s.Table
@@ -195,6 +179,9 @@ func (pt *Point) setLockedScan(in plan.PhysNode, l *plan.PLockRows) bool {
 }
 
 func (pt *Point) setTable(w *plan.TableWrite) bool {
+	if len(w.Table.Triggers) > 0 || w.Table.Partitioned() {
+		return false
+	}
 	if slices.ContainsFunc(w.Returning, readsTables) {
 		return false // subqueries in RETURNING must not see the write
 	}
@@ -362,9 +349,9 @@ func (pt *Point) readRow(st *PointState, lock txn.Locking) (bool, error) {
 		return false, err
 	}
 	if st.batch == nil {
-		st.batch = smallBatch(pt.scan.Types())
+		st.batch = newBatch(pt.scan.Types())
 		if pt.project != nil {
-			st.out = smallBatch(pt.plan.Root.Phys().Types())
+			st.out = newBatch(pt.plan.Root.Phys().Types())
 		}
 	}
 	b := st.batch
@@ -382,23 +369,10 @@ func (pt *Point) readRow(st *PointState, lock txn.Locking) (bool, error) {
 			return false, err
 		}
 	}
-	if len(pt.scan.Filter) > 0 {
-		if err := filterBatch(st.run.ec, pt.scan.Filter, b); err != nil {
-			return false, err
-		}
+	if err := filterBatch(st.run.ec, pt.scan.Filter, b); err != nil {
+		return false, err
 	}
 	return b.Len() > 0, nil
-}
-
-// smallBatch returns a batch for single rows.
-func smallBatch(ts []*types.T) *types.Batch {
-	b := &types.Batch{Cols: make([]*types.Vec, len(ts))}
-	vecs := make([]types.Vec, len(ts))
-	for i, t := range ts {
-		vecs[i].Init(t)
-		b.Cols[i] = &vecs[i]
-	}
-	return b
 }
 
 // finish ends a statement that has changed its row. It evaluates RETURNING, runs the checks and actions of foreign keys, and only
@@ -409,7 +383,7 @@ func (pt *Point) finish(st *PointState, full types.Row, sink Sink) error {
 		return st.run.writes.finish()
 	}
 	if st.ret == nil {
-		st.ret = smallBatch(pt.plan.Root.Phys().Types())
+		st.ret = newBatch(pt.plan.Root.Phys().Types())
 	}
 	st.ret.Reset()
 	st.ret.N = 1
@@ -462,30 +436,22 @@ func (pt *Point) input(st *PointState) (bool, error) {
 	return allTrue(st.run.ec, pt.scan.Filter, st.in)
 }
 
-// worthLocking reads the row without a lock and reports whether it satisfies the conditions. As in PostgreSQL, a row that does
-// not satisfy them is neither locked nor waited for.
-func (pt *Point) worthLocking(st *PointState) (bool, error) {
-	if len(pt.scan.Filter) == 0 {
-		return true, nil
-	}
-	value, err := pt.read(st, txn.Locking{})
-	if value == nil || err != nil {
-		return false, err
-	}
-	if err := pt.decodeAll(st, value); err != nil {
-		return false, err
-	}
-	return pt.input(st)
-}
-
 func isVolatile(e expr.Expr) bool { return expr.VolatilityOf(e) == expr.Volatile }
 
-// lockRow locks and decodes the row to change. It returns false if there is none, or if it does not satisfy the conditions.
+// lockRow locks and decodes the row to change. It returns false if there is none, or if it does not satisfy the conditions. As in
+// PostgreSQL, such a row is neither locked nor waited for.
 func (pt *Point) lockRow(st *PointState) (bool, error) {
-	if ok, err := pt.worthLocking(st); !ok || err != nil {
-		return false, err
+	if len(pt.scan.Filter) > 0 {
+		if ok, err := pt.readOld(st, txn.Locking{}); !ok || err != nil {
+			return false, err
+		}
 	}
-	value, err := pt.read(st, pt.lock)
+	return pt.readOld(st, pt.lock)
+}
+
+// readOld reads the row into st.old and st.in. It reports whether the row exists and satisfies the conditions.
+func (pt *Point) readOld(st *PointState, lock txn.Locking) (bool, error) {
+	value, err := pt.read(st, lock)
 	if value == nil || err != nil {
 		return false, err
 	}
@@ -501,12 +467,8 @@ func (pt *Point) runUpdate(st *PointState, sink Sink) (int64, error) {
 	}
 	st.row = sizedRow(st.row, len(st.old))
 	copy(st.row, st.old)
-	for _, s := range pt.update.Set {
-		d, err := s.Expr.Eval(st.run.ec, st.in)
-		if err != nil {
-			return 0, err
-		}
-		st.row[s.Ord] = d
+	if err := assign(st.run.ec, st.row, pt.update.Set, st.in); err != nil {
+		return 0, err
 	}
 	if err := st.w.complete(st.row, pt.update.RowChecks); err != nil {
 		return 0, err

@@ -59,10 +59,10 @@ func (r *run) push(n *plan.PTableScan, conds []expr.Expr, agg *plan.PAggregate) 
 		w.Int(o)
 		w.Bool(n.Unread == nil || !n.Unread[i])
 	}
-	r.appendBound(w, conds)
+	w.Exprs(r.bind(conds))
 	w.Bool(agg != nil)
 	if agg != nil {
-		r.appendBound(w, agg.Keys)
+		w.Exprs(r.bind(agg.Keys))
 		w.Int(len(agg.Aggs))
 		for i := range agg.Aggs {
 			a := &agg.Aggs[i]
@@ -71,7 +71,7 @@ func (r *run) push(n *plan.PTableScan, conds []expr.Expr, agg *plan.PAggregate) 
 			w.Call(&call)
 			w.Bool(a.Filter != nil)
 			if a.Filter != nil {
-				w.Expr(r.bind([]expr.Expr{a.Filter})[0])
+				w.Expr(r.bindOne(a.Filter))
 			}
 		}
 	}
@@ -80,8 +80,6 @@ func (r *run) push(n *plan.PTableScan, conds []expr.Expr, agg *plan.PAggregate) 
 	}
 	return &pushdown{program: w.Buf, local: r.c.Remote}
 }
-
-func (r *run) appendBound(w *expr.Encoder, es []expr.Expr) { w.Exprs(r.bind(es)) }
 
 // bind replaces subexpressions that are constant during an execution by their values.
 func (r *run) bind(es []expr.Expr) []expr.Expr {
@@ -112,17 +110,7 @@ func (r *run) bindOne(e expr.Expr) expr.Expr {
 
 // fixed reports whether an expression depends neither on the row nor on the operand of an enclosing CASE.
 func fixed(e expr.Expr) bool {
-	if !expr.IsRowIndependent(e) {
-		return false
-	}
-	free := true
-	expr.Walk(e, func(e expr.Expr) bool {
-		if _, ok := e.(*expr.CaseOperand); ok {
-			free = false
-		}
-		return free
-	})
-	return free
+	return expr.IsRowIndependent(e) && !plan.Contains(e, plan.Is[*expr.CaseOperand])
 }
 
 // mergeable reports whether the partial states of all aggregates of a node can be merged.

@@ -27,15 +27,7 @@ func (o *readFirst) Open() error {
 	}
 	store := newPagedStore(o.run, o.ts)
 	o.rows = &storeReader{s: store}
-	for {
-		b, err := o.operator.Next()
-		if b == nil || err != nil {
-			return err
-		}
-		if err := store.add(b); err != nil {
-			return err
-		}
-	}
+	return store.addAll(o.operator)
 }
 
 // Next implements operator.

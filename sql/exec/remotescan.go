@@ -177,7 +177,7 @@ func (s *RemoteScans) load(program []byte) (*remoteScan, error) {
 	filter := d.Exprs()
 	var agg *plan.PAggregate
 	if d.Bool() {
-		agg = &plan.PAggregate{Strategy: plan.AggHashed, Keys: d.Exprs(), Aggs: make([]plan.PAgg, d.Count())}
+		agg = &plan.PAggregate{Strategy: plan.AggHashed, Keys: d.Exprs(), Aggs: make([]plan.AggCall, d.Count())}
 		for i := range agg.Aggs {
 			agg.Aggs[i].Call = d.Call()
 			if agg.Aggs[i].Call.Fn.Agg == nil {
@@ -203,9 +203,7 @@ func (s *RemoteScans) load(program []byte) (*remoteScan, error) {
 	}
 	// A program only decodes and aggregates rows. It has no transaction and no session, so any use of them would panic.
 	r.run = run{ctx: ec.Ctx, c: &Context{Statement: Statement{Eval: ec, Mem: NewMonitor(s.memory, 0)}}, ec: ec}
-	if r.dec, err = newDecoder(t, x, ords, ts, filter); err != nil {
-		return nil, err
-	}
+	r.dec = newDecoder(t, x, ords, ts, filter)
 	if agg != nil {
 		r.agg = newAgg(&r.run, nil, agg)
 	}

@@ -114,10 +114,7 @@ func (s *rescans) store(r *run, n plan.PhysNode) error {
 		store.reset()
 		return err
 	}
-	x.out = newBatch(ts)
-	for i := range ts {
-		x.cols = append(x.cols, i)
-	}
+	x.out, x.cols = newBatch(ts), ordinals(len(ts))
 	s.stored = x
 	return nil
 }
@@ -195,28 +192,19 @@ func dependence(e expr.Expr) (on int) {
 }
 
 // readsOuterRows reports whether a plan may depend on the rows of an enclosing query.
-func readsOuterRows(n plan.PhysNode) (reads bool) {
-	plan.EachPhysExpr(n, func(e expr.Expr) {
-		expr.Walk(e, func(e expr.Expr) bool {
-			_, outer := e.(*expr.OuterRef)
-			q, isQuery := e.(*expr.Subquery)
-			reads = reads || outer || isQuery && q.Correlated
-			return !reads
-		})
+func readsOuterRows(n plan.PhysNode) bool {
+	return plan.TreeContains(n, func(e expr.Expr) bool {
+		q, isQuery := e.(*expr.Subquery)
+		return plan.Is[*expr.OuterRef](e) || isQuery && q.Correlated
 	})
-	return reads || slices.ContainsFunc(n.Kids(), readsOuterRows)
 }
 
 // callsStable reports whether a plan calls a stable function. Its result can change if the statement calls set_config.
-func callsStable(n plan.PhysNode) (calls bool) {
-	plan.EachPhysExpr(n, func(e expr.Expr) {
-		expr.Walk(e, func(e expr.Expr) bool {
-			f := expr.FunctionOf(e)
-			calls = calls || f != nil && f.Volatility == expr.Stable
-			return !calls
-		})
+func callsStable(n plan.PhysNode) bool {
+	return plan.TreeContains(n, func(e expr.Expr) bool {
+		f := expr.FunctionOf(e)
+		return f != nil && f.Volatility == expr.Stable
 	})
-	return calls || slices.ContainsFunc(n.Kids(), callsStable)
 }
 
 // open begins a run for the current outer rows. It returns false if their keys cannot be computed. The conditions then report the

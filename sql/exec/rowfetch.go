@@ -1,7 +1,6 @@
 package exec
 
 import (
-	"bytes"
 	"context"
 	"slices"
 
@@ -48,8 +47,6 @@ type fetchPart struct {
 	keys, excerpts [][]byte
 	mem            []byte
 	held           int64
-	// excerptAt is the number of the key whose excerpt was needed last.
-	excerptAt int
 	// done is the number of keys that have been read. While job runs, it owns done and page.
 	job  *job
 	done int
@@ -71,6 +68,7 @@ func (f *rowFetcher) next() (scanPage, error) {
 	}
 	p := f.queue[0]
 	f.queue, f.current = slices.Delete(f.queue, 0, 1), p
+	f.in.excerpts = excerptList{p.keys, p.excerpts}
 	f.taken++
 	if p.job == nil || !f.r.finishJob(p.job) {
 		p.done = 0
@@ -214,15 +212,6 @@ func (f *rowFetcher) nextPart() (*fetchPart, error) {
 func (p *fetchPart) copy(b []byte) []byte {
 	p.mem = append(p.mem, b...)
 	return slices.Clip(p.mem[len(p.mem)-len(b):])
-}
-
-// excerpt returns the excerpt of a row of the current part. The keys of successive calls must ascend.
-func (f *rowFetcher) excerpt(key []byte) []byte {
-	p := f.current
-	for !bytes.Equal(p.keys[p.excerptAt], key) {
-		p.excerptAt++
-	}
-	return p.excerpts[p.excerptAt]
 }
 
 // close stops the jobs and discards their pages.

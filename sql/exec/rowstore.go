@@ -2,8 +2,11 @@ package exec
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -82,11 +85,7 @@ func (s *rowStore) tail(wideBytes int64) *types.Batch {
 	if n := len(s.spare); n > 0 {
 		b, s.spare = s.spare[n-1], s.spare[:n-1]
 	} else {
-		b = &types.Batch{Cols: make([]*types.Vec, len(s.ts))}
-		for i, t := range s.ts {
-			b.Cols[i] = &types.Vec{}
-			b.Cols[i].Init(t)
-		}
+		b = newBatch(s.ts)
 	}
 	s.chunks, s.sizes = append(s.chunks, b), append(s.sizes, 0)
 	return b
@@ -95,6 +94,22 @@ func (s *rowStore) tail(wideBytes int64) *types.Batch {
 // add copies the selected rows of b to the store.
 func (s *rowStore) add(b *types.Batch) error {
 	return s.addVecs(b.Cols, b)
+}
+
+// addAll copies the remaining rows of an operator to a paged store.
+func (s *rowStore) addAll(in operator) error {
+	for {
+		b, err := in.Next()
+		if b == nil || err != nil {
+			return err
+		}
+		if err := s.add(b); err != nil {
+			return err
+		}
+		if err := s.r.canceled(); err != nil {
+			return err
+		}
+	}
 }
 
 // addVecs copies the rows of cols that b selects.
@@ -266,8 +281,11 @@ func (s *rowStore) row(dst types.Row, i int) types.Row {
 	return b.ReadRow(dst, k)
 }
 
-// reset empties the store and releases its memory.
+// reset empties the store, which may be nil, and releases its memory.
 func (s *rowStore) reset() {
+	if s == nil {
+		return
+	}
 	s.chunks, s.sizes, s.starts, s.n, s.nextToPage = nil, nil, nil, 0, 0
 	s.mem.Shrink(s.held)
 	s.held = 0
@@ -390,18 +408,31 @@ func vecEqual(a *types.Vec, i int, b *types.Vec, j int) bool {
 	return types.Equal(a.Get(i), b.Get(j))
 }
 
+// rowsEqual reports whether row i of a equals row j of b.
+func rowsEqual(a []*types.Vec, i int, b []*types.Vec, j int) bool {
+	for c, v := range a {
+		if !vecEqual(v, i, b[c], j) {
+			return false
+		}
+	}
+	return true
+}
+
+// arePeers is like rowsEqual, but compares only the columns of sort keys.
+func arePeers(a []*types.Vec, i int, b []*types.Vec, j int, keys []plan.POrder) bool {
+	for _, k := range keys {
+		if !vecEqual(a[k.Ord], i, b[k.Ord], j) {
+			return false
+		}
+	}
+	return true
+}
+
 // vecCompare orders two values that are not NULL.
 func vecCompare(a *types.Vec, i int, b *types.Vec, j int) int {
 	switch a.T.Family {
 	case types.FamInt, types.FamBool:
-		x, y := a.Ints[i], b.Ints[j]
-		switch {
-		case x < y:
-			return -1
-		case x > y:
-			return 1
-		}
-		return 0
+		return cmp.Compare(a.Ints[i], b.Ints[j])
 	case types.FamString:
 		return bytes.Compare(a.Bytes[i], b.Bytes[j])
 	}
@@ -452,3 +483,29 @@ func hashVecs(vecs []*types.Vec, b *types.Batch, buf []uint64) (out []uint64) {
 // sized returns buf with n elements of undefined content. It allocates memory only if buf is too small. Most batches are small,
 // so operators do not allocate the maximum in advance.
 func sized[T any](buf []T, n int) []T { return slices.Grow(buf[:0], n)[:n] }
+
+// ordinals returns the numbers 0 to n-1.
+func ordinals(n int) []int {
+	out := make([]int, n)
+	for i := range out {
+		out[i] = i
+	}
+	return out
+}
+
+// appendTypes appends the types of expressions.
+func appendTypes(dst []*types.T, es []expr.Expr) []*types.T {
+	for _, e := range es {
+		dst = append(dst, e.Type())
+	}
+	return dst
+}
+
+// typesOf returns the types of vectors.
+func typesOf(vecs []*types.Vec) []*types.T {
+	ts := make([]*types.T, len(vecs))
+	for i, v := range vecs {
+		ts[i] = v.T
+	}
+	return ts
+}

@@ -87,14 +87,12 @@ type scanOp struct {
 	n    *plan.PTableScan
 	dec  *decoder
 	lock txn.Locking
-	// forOne is set if a LIMIT 1 stands above the scan (needsOne). Filters and joins in between may still need many rows.
+	// forOne is set if a LIMIT 1 stands above the scan (demand.onlyFirst). Filters and joins in between may still need many rows.
 	forOne bool
 	// aside is set if reads are not recorded until the rows are locked (see readsAside).
 	aside bool
 
 	source pageSource
-	// excerpts is the source if it searches an inverted index.
-	excerpts interface{ excerpt(key []byte) []byte }
 	// page is the current page of source, or nil. pos is the position of its next entry.
 	page    *kv.Rows
 	pos     int
@@ -150,15 +148,12 @@ func (c *scanCounts) skips() bool {
 	return true
 }
 
-func newScan(r *run, n *plan.PTableScan) (*scanOp, error) {
+func newScan(r *run, n *plan.PTableScan) *scanOp {
 	decoded := &n.Table.Primary
 	if n.Covering && !n.Index.Inverted() {
 		decoded = n.Index
 	}
-	dec, err := newDecoder(n.Table, decoded, n.Ords, n.Types(), n.Filter)
-	if err != nil {
-		return nil, err
-	}
+	dec := newDecoder(n.Table, decoded, n.Ords, n.Types(), n.Filter)
 	if slices.Contains(n.Ords, plan.XminOrd) {
 		dec.xmin = r.xmin
 	}
@@ -166,7 +161,7 @@ func newScan(r *run, n *plan.PTableScan) (*scanOp, error) {
 	if n.Lock != nil {
 		s.lock = txn.Locking{Strength: n.Lock.Strength, Wait: n.Lock.Wait, Present: true}
 	}
-	return s, nil
+	return s
 }
 
 func (s *scanOp) Open() error {
@@ -206,12 +201,12 @@ func (s *scanOp) openSearch() error {
 		s.n.Bounds = nil
 		return s.openSpans()
 	case s.planned.Covering:
-		s.source, s.excerpts = &s.found, &s.found
+		s.source = &s.found
 	default:
 		s.readTable()
 		s.push.open(s.r, s.n, !s.dec.wantsExcerpts && pushable(s.n, false))
 		s.fetcher = rowFetcher{r: s.r, in: &s.found, push: &s.push, lock: s.lock, serial: s.aside, size: partKeys}
-		s.source, s.excerpts = &s.fetcher, &s.fetcher
+		s.source = &s.fetcher
 	}
 	return nil
 }
@@ -285,24 +280,6 @@ func (s *scanOp) expectedRows() int64 {
 	return n.Limit
 }
 
-// needsOne tells the scan that feeds an operator that only the operator's first row is needed.
-func needsOne(op operator) {
-	switch op := op.(type) {
-	case *timedOp:
-		needsOne(op.op)
-	case *projectOp:
-		needsOne(op.in)
-	case *filterOp:
-		needsOne(op.in)
-	case *hashJoinOp:
-		needsOne(op.leftOp)
-	case *lookupJoinOp:
-		needsOne(op.leftOp)
-	case *scanOp:
-		op.forOne = true
-	}
-}
-
 // stop ends the background work of the sources, and adds the scan to the statistics of its index.
 func (s *scanOp) stop() {
 	s.spans.ahead.drop()
@@ -319,7 +296,7 @@ func (s *scanOp) stop() {
 	s.rescans.examined += s.counts.read
 	s.counts = scanCounts{stats: s.counts.stats}
 	s.push = scanPushdown{agg: s.push.agg}
-	s.source, s.excerpts, s.page = nil, nil, nil
+	s.source, s.page = nil, nil
 }
 
 func (s *scanOp) Close() {
@@ -393,7 +370,7 @@ func (s *scanOp) fill() (result []byte) {
 		case !s.counts.skips():
 			s.dec.add(key, value, ts)
 			if s.dec.wantsExcerpts {
-				s.dec.excerpts = append(s.dec.excerpts, s.excerpts.excerpt(key))
+				s.dec.excerpts = append(s.dec.excerpts, s.found.excerpts.of(key))
 			}
 		}
 	}

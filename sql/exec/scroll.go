@@ -1,10 +1,6 @@
 package exec
 
-import (
-	"slices"
-
-	"github.com/spanlite/spanlite/sql/types"
-)
+import "github.com/spanlite/spanlite/sql/types"
 
 // Settle reads all remaining rows now, and later calls of Next return them. So the result no longer changes if the transaction
 // takes a new snapshot, writes or ends.
@@ -58,7 +54,7 @@ func (c *Cursor) lockRows() *lockRowsOp {
 		case *limitOp:
 			op = o.in
 		case *projectOp:
-			if slices.ContainsFunc(o.own, func(v *types.Vec) bool { return v != nil }) {
+			if o.computes() {
 				return nil
 			}
 			op = o.in

@@ -31,9 +31,9 @@ type foundKeys struct {
 	wantsExcerpts bool
 	// roundRows is the number of rows for the next round of the finder.
 	roundRows int
-	// excerptAt is the number of the row whose excerpt was needed last.
-	excerptAt int
-	page      pageBuffer
+	// excerpts belong to the rows that the scan is decoding: those of page, or those of the current part of a rowFetcher.
+	excerpts excerptList
+	page     pageBuffer
 }
 
 // open prepares the search. It reads nothing yet.
@@ -136,16 +136,19 @@ func (s *foundKeys) next() (scanPage, error) {
 	for _, key := range s.finder.rows {
 		page.Append(key, nil, 0)
 	}
-	s.excerptAt = 0
+	s.excerpts = excerptList{s.finder.rows, s.finder.excerpts}
 	return scanPage{Rows: page}, nil
 }
 
-// excerpt returns the excerpt of a row of the page. Successive calls must follow the order of the page.
-func (s *foundKeys) excerpt(key []byte) []byte {
-	for !bytes.Equal(s.finder.rows[s.excerptAt], key) {
-		s.excerptAt++
+// excerptList has the excerpt of each row key.
+type excerptList struct{ keys, excerpts [][]byte }
+
+// of returns the excerpt of a row, and forgets the rows before it.
+func (l *excerptList) of(key []byte) []byte {
+	for !bytes.Equal(l.keys[0], key) {
+		l.keys, l.excerpts = l.keys[1:], l.excerpts[1:]
 	}
-	return s.finder.excerpts[s.excerptAt]
+	return l.excerpts[0]
 }
 
 // growRounds lets the next rounds of the finder return more rows.

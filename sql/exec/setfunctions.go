@@ -97,6 +97,28 @@ func (f *setFunc) next(dst types.Row) (types.Row, bool, error) {
 	return dst, false, nil
 }
 
+// startAll starts the sets of several functions for a row.
+func startAll(ec *expr.EvalContext, funcs []setFunc, row types.Row) error {
+	for i := range funcs {
+		if err := funcs[i].start(ec, row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// nextOfAll appends the next row of each function to dst. It returns false if all sets have ended.
+func nextOfAll(funcs []setFunc, dst types.Row) (_ types.Row, more bool, err error) {
+	for i := range funcs {
+		var ok bool
+		if dst, ok, err = funcs[i].next(dst); err != nil {
+			return dst, false, err
+		}
+		more = more || ok
+	}
+	return dst, more, nil
+}
+
 // isValue reports whether row contains a single value or a whole record, rather than the fields of a record. A NULL record is
 // always a single value.
 func (f *setFunc) isValue(row types.Row) bool {
@@ -170,12 +192,7 @@ func newFuncScan(r *run, n *plan.PFuncScan) *funcScanOp {
 
 func (f *funcScanOp) Open() error {
 	f.count, f.done = 0, false
-	for i := range f.funcs {
-		if err := f.funcs[i].start(f.r.ec, nil); err != nil {
-			return err
-		}
-	}
-	return nil
+	return startAll(f.r.ec, f.funcs, nil)
 }
 
 func (f *funcScanOp) Close() {}
@@ -186,17 +203,12 @@ func (f *funcScanOp) Next() (*types.Batch, error) {
 	}
 	f.out.Reset()
 	for !f.out.Full() {
-		any := false
-		f.row = f.row[:0]
-		for i := range f.funcs {
-			var ok bool
-			var err error
-			if f.row, ok, err = f.funcs[i].next(f.row); err != nil {
-				return nil, err
-			}
-			any = any || ok
+		row, more, err := nextOfAll(f.funcs, f.row[:0])
+		if err != nil {
+			return nil, err
 		}
-		if !any {
+		f.row = row
+		if !more {
 			f.done = true
 			break
 		}
@@ -262,24 +274,17 @@ func (p *projectSetOp) Next() (*types.Batch, error) {
 		width := len(p.b.Cols)
 		if !p.started {
 			p.row = p.b.ReadRow(p.row[:0], p.b.RowAt(p.k))
-			for i := range p.funcs {
-				if err := p.funcs[i].start(p.r.ec, p.row); err != nil {
-					return nil, err
-				}
+			if err := startAll(p.r.ec, p.funcs, p.row); err != nil {
+				return nil, err
 			}
 			p.started = true
 		}
-		any := false
-		p.row = p.row[:width]
-		for i := range p.funcs {
-			var ok bool
-			var err error
-			if p.row, ok, err = p.funcs[i].next(p.row); err != nil {
-				return nil, err
-			}
-			any = any || ok
+		row, more, err := nextOfAll(p.funcs, p.row[:width])
+		if err != nil {
+			return nil, err
 		}
-		if !any {
+		p.row = row
+		if !more {
 			p.k++
 			p.started = false
 			continue

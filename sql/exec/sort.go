@@ -42,12 +42,7 @@ type sortEntry struct {
 const workMem = 64 << 20
 
 func newSort(r *run, in operator, n *plan.PSort) *sortOp {
-	s := &sortOp{r: r, in: in, n: n, out: newBatch(n.Types())}
-	s.cols = make([]int, len(n.Cols))
-	for i := range s.cols {
-		s.cols[i] = i
-	}
-	return s
+	return &sortOp{r: r, in: in, n: n, out: newBatch(n.Types()), cols: ordinals(len(n.Cols))}
 }
 
 func (s *sortOp) Open() error {
@@ -81,9 +76,7 @@ func (s *sortOp) Open() error {
 const topNMax = 1 << 16
 
 func (s *sortOp) reset() {
-	if s.store != nil {
-		s.store.reset()
-	}
+	s.store.reset()
 	s.order = nil
 	for _, r := range s.runs {
 		r.close()
@@ -125,14 +118,19 @@ func (s *sortOp) Next() (*types.Batch, error) {
 		return nil, nil
 	}
 	n := min(types.BatchSize, len(s.order)-s.next)
+	s.gather(s.out, s.order[s.next:s.next+n])
+	s.next += n
+	return s.out, nil
+}
+
+// gather sets b to the rows of the entries.
+func (s *sortOp) gather(b *types.Batch, entries []sortEntry) {
 	s.idx = s.idx[:0]
-	for _, e := range s.order[s.next : s.next+n] {
+	for _, e := range entries {
 		s.idx = append(s.idx, e.row)
 	}
-	s.next += n
-	s.out.Sel, s.out.N = nil, n
-	s.store.gather(s.out.Cols, s.cols, s.idx)
-	return s.out, nil
+	b.N, b.Sel = len(entries), nil
+	s.store.gather(b.Cols, s.cols, s.idx)
 }
 
 // measure records how the rows were sorted, in PostgreSQL's terms.
@@ -186,13 +184,9 @@ func (s *sortOp) fill() error {
 		}
 		if s.limit < 0 && s.store.held > s.r.workMemBytes() {
 			s.sortEntries()
-			run, err := s.spill()
-			if err != nil {
+			if err := s.spill(); err != nil {
 				return err
 			}
-			s.runs = append(s.runs, run)
-			s.store.reset()
-			s.order = s.order[:0]
 		}
 		if err := s.r.canceled(); err != nil {
 			return err
@@ -203,19 +197,29 @@ func (s *sortOp) fill() error {
 		s.order = s.order[:s.limit]
 	}
 	if len(s.runs) > 0 {
-		if len(s.order) > 0 {
-			run, err := s.spill()
-			if err != nil {
-				return err
-			}
-			s.runs = append(s.runs, run)
-			s.store.reset()
-			s.order = nil
-		}
-		var err error
-		s.merge, err = newMerger(s, s.runs)
-		return err
+		return s.mergeRuns()
 	}
+	return nil
+}
+
+// mergeRuns spills the remaining rows, and starts to merge all runs.
+func (s *sortOp) mergeRuns() error {
+	if len(s.order) > 0 {
+		if err := s.spill(); err != nil {
+			return err
+		}
+		s.order = nil
+	}
+	s.merge = &merger{r: s.r, keys: s.n.Keys, out: newBatch(s.store.ts)}
+	for _, run := range s.runs {
+		if err := run.rewind(); err != nil {
+			return err
+		}
+		if err := s.merge.add(&mergeHead{run: run, b: newBatch(s.store.ts)}); err != nil {
+			return err
+		}
+	}
+	s.merge.start()
 	return nil
 }
 
@@ -407,14 +411,8 @@ func compareRows(a []*types.Vec, i int, b []*types.Vec, j int, keys []plan.POrde
 func (s *sortOp) compact() error {
 	kept := newRowStore(s.store.ts, s.r.c.Mem)
 	tmp := newBatch(s.store.ts)
-	for at := 0; at < len(s.order); at += types.BatchSize {
-		part := s.order[at:min(at+types.BatchSize, len(s.order))]
-		s.idx = s.idx[:0]
-		for _, e := range part {
-			s.idx = append(s.idx, e.row)
-		}
-		s.store.gather(tmp.Cols, s.cols, s.idx)
-		tmp.N, tmp.Sel = len(part), nil
+	for part := range slices.Chunk(s.order, types.BatchSize) {
+		s.gather(tmp, part)
 		if err := kept.add(tmp); err != nil {
 			return err
 		}

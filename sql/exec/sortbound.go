@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -51,18 +52,13 @@ func (s *sortOp) computedKey() (*scanOp, expr.Expr) {
 		return nil, nil // the leaseholder of the rows would not have the key
 	}
 	if scan.rescans.active || scan.planned.Limit > 0 || scan.planned.Index.Vector() ||
-		!pushable(scan.n, true) || isColumn(key) || key.Type().Family != types.FamFloat && key.Type().Family != types.FamInt {
+		!pushable(scan.n, true) || plan.Is[*expr.ColumnRef](key) || key.Type().Family != types.FamFloat && key.Type().Family != types.FamInt {
 		return nil, nil
 	}
 	for i, e := range project.exprs {
-		if i != s.n.Keys[0].Ord && !isColumn(e) {
+		if i != s.n.Keys[0].Ord && !plan.Is[*expr.ColumnRef](e) {
 			return nil, nil // evaluating e could fail, and discarding the row would hide this error
 		}
 	}
 	return scan, key
-}
-
-func isColumn(e expr.Expr) bool {
-	_, ok := e.(*expr.ColumnRef)
-	return ok
 }

@@ -175,13 +175,7 @@ func (r *run) alternatives(p plan.KeyPart) ([]types.Datum, error) {
 		if err != nil || d.IsNull() {
 			return nil, err
 		}
-		out := make([]types.Datum, 0, len(d.Array().Elems))
-		for _, e := range d.Array().Elems {
-			if !e.IsNull() {
-				out = append(out, e)
-			}
-		}
-		return out, nil
+		return slices.DeleteFunc(slices.Clone(d.Array().Elems), types.Datum.IsNull), nil
 	}
 	out := make([]types.Datum, 0, len(p.Values))
 	for _, v := range p.Values {

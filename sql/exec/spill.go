@@ -57,12 +57,13 @@ func (r *spillRun) write(cols []*types.Vec, i int) error {
 	return err
 }
 
-// spill writes the rows of s to a new file, in sorted order.
-func (s *sortOp) spill() (*spillRun, error) {
+// spill moves the rows of s to a new run, in sorted order.
+func (s *sortOp) spill() error {
 	run, err := s.r.newSpillRun(256 << 10)
 	if err != nil {
-		return nil, err
+		return err
 	}
+	s.runs = append(s.runs, run)
 	for k, e := range s.order {
 		c, i := s.store.at(int(e.row))
 		err := run.write(c.Cols, i)
@@ -70,11 +71,12 @@ func (s *sortOp) spill() (*spillRun, error) {
 			err = s.r.canceled()
 		}
 		if err != nil {
-			run.close()
-			return nil, err
+			return err
 		}
 	}
-	return run, nil
+	s.store.reset()
+	s.order = s.order[:0]
+	return nil
 }
 
 func appendSpilled(buf []byte, v *types.Vec, i int) []byte {
@@ -220,12 +222,14 @@ func (p *parts) write(r *run, h uint64, level int, cols []*types.Vec, i int) err
 	return p[k].write(cols, i)
 }
 
+// close removes the files.
 func (p *parts) close() {
 	for _, run := range p {
 		if run != nil {
 			run.close()
 		}
 	}
+	*p = parts{}
 }
 
 // workMemBytes returns how much memory an operator may use before it spills. This is work_mem, or less if the session's share of
@@ -236,85 +240,4 @@ func (r *run) workMemBytes() int64 {
 		limit = r.c.WorkMem
 	}
 	return min(limit, max(r.c.Mem.room()/2, smallShareBytes/2))
-}
-
-// merger merges sorted runs with a binary heap.
-type merger struct {
-	s     *sortOp
-	heads []*mergeHead
-	out   *types.Batch
-}
-
-type mergeHead struct {
-	run *spillRun
-	row *types.Batch
-	seq int
-}
-
-func newMerger(s *sortOp, runs []*spillRun) (*merger, error) {
-	m := &merger{s: s, out: newBatch(s.n.Types())}
-	for i, r := range runs {
-		if err := r.rewind(); err != nil {
-			return nil, err
-		}
-		h := &mergeHead{run: r, row: newBatch(s.n.Types()), seq: i}
-		ok, err := r.read(h.row, s.r.ec.Settings)
-		if err != nil {
-			return nil, err
-		}
-		if ok {
-			m.heads = append(m.heads, h)
-		}
-	}
-	for i := len(m.heads)/2 - 1; i >= 0; i-- {
-		m.down(i)
-	}
-	return m, nil
-}
-
-func (m *merger) less(a, b *mergeHead) bool {
-	c := compareRows(a.row.Cols, 0, b.row.Cols, 0, m.s.n.Keys)
-	return c < 0 || c == 0 && a.seq < b.seq
-}
-
-func (m *merger) down(i int) {
-	for {
-		l, least := 2*i+1, i
-		if l < len(m.heads) && m.less(m.heads[l], m.heads[least]) {
-			least = l
-		}
-		if l+1 < len(m.heads) && m.less(m.heads[l+1], m.heads[least]) {
-			least = l + 1
-		}
-		if least == i {
-			return
-		}
-		m.heads[i], m.heads[least] = m.heads[least], m.heads[i]
-		i = least
-	}
-}
-
-func (m *merger) next() (*types.Batch, error) {
-	m.out.Reset()
-	for size := int64(0); hasRoom(m.out, size) && len(m.heads) > 0; size += rowBytes(m.out.Cols, m.out.N-1) {
-		h := m.heads[0]
-		for c, v := range m.out.Cols {
-			v.AppendCopy(h.row.Cols[c].Get(0))
-		}
-		m.out.N++
-		ok, err := h.run.read(h.row, m.s.r.ec.Settings)
-		if err != nil {
-			return nil, err
-		}
-		if !ok {
-			last := len(m.heads) - 1
-			m.heads[0] = m.heads[last]
-			m.heads = m.heads[:last]
-		}
-		m.down(0)
-	}
-	if m.out.N == 0 {
-		return nil, nil
-	}
-	return m.out, nil
 }

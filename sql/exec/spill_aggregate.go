@@ -14,8 +14,8 @@ type aggSpill struct {
 	sel   []uint16
 }
 
-// aggPart is a file that has not been aggregated yet.
-type aggPart struct {
+// waitingPart is a file of rows that an operator has not processed yet. set is their grouping set.
+type waitingPart struct {
 	run   *spillRun
 	level int
 	set   int
@@ -82,7 +82,7 @@ func (a *aggOp) nextPart() (bool, error) {
 		for set := range s.files {
 			for _, run := range s.files[set] {
 				if run != nil {
-					a.waiting = append(a.waiting, aggPart{run: run, level: s.level + 1, set: set})
+					a.waiting = append(a.waiting, waitingPart{run: run, level: s.level + 1, set: set})
 				}
 			}
 		}
@@ -102,15 +102,7 @@ func (a *aggOp) nextPart() (bool, error) {
 	if err := in.Open(); err != nil {
 		return false, err
 	}
-	if err := a.consume(in); err != nil {
-		return false, err
-	}
-	for _, g := range a.aggs {
-		if err := a.finishOrdered(g, noGroup); err != nil {
-			return false, err
-		}
-	}
-	return true, nil
+	return true, a.consume(in)
 }
 
 // closeParts removes the files of an execution that ends early.

@@ -57,10 +57,7 @@ func (s *spilledJoin) join() error {
 	if err := s.divideLeft(); err != nil {
 		return err
 	}
-	outTypes := []*types.T{types.Int8}
-	for _, v := range s.h.batch.Cols {
-		outTypes = append(outTypes, v.T)
-	}
+	outTypes := append([]*types.T{types.Int8}, typesOf(s.h.batch.Cols)...)
 	for p := range spillParts {
 		if err := s.joinPart(p, outTypes); err != nil {
 			return err

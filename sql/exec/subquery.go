@@ -25,9 +25,7 @@ func (s *subState) close() {
 		s.op.Close()
 		s.op = nil
 	}
-	if s.store != nil {
-		s.store.reset()
-	}
+	s.store.reset()
 	s.array = types.Null
 }
 

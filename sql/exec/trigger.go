@@ -63,6 +63,14 @@ func (c *Context) wants(e *TriggerEvent) (bool, error) {
 	return c.Triggers.Wants(e)
 }
 
+// triggerMemory returns the account for the rows that triggers need. They may outlive an execution of a Load.
+func (c *Context) triggerMemory() *Monitor {
+	if c.Load != nil {
+		return c.Load.Mem
+	}
+	return c.Mem
+}
+
 // beforeRow runs the BEFORE triggers of a change. They may modify row. ok is false if the row must not be changed.
 func (w *writer) beforeRow(event catalog.TriggerType, old, row types.Row) (ok bool, err error) {
 	for g := range w.t.TriggersFor(catalog.TriggerBefore|catalog.TriggerRow|event, w.r.c.Replica) {
@@ -113,10 +121,7 @@ func (w *writer) afterRow(event catalog.TriggerType, old, row types.Row) error {
 	if len(w.t.Triggers) == 0 {
 		return nil
 	}
-	c, mem := w.r.c, w.r.c.Mem
-	if l := c.Load; l != nil {
-		mem = l.Mem
-	}
+	c := w.r.c
 	all, _ := w.r.writes.changed(w.t, event)
 	var was, is types.Row
 	keep := func() error {
@@ -129,7 +134,7 @@ func (w *writer) afterRow(event catalog.TriggerType, old, row types.Row) error {
 		if row != nil {
 			is = cloneRow(row)
 		}
-		return mem.Grow(rowSize(old) + rowSize(row))
+		return c.triggerMemory().Grow(rowSize(old) + rowSize(row))
 	}
 	if all.keepOld || all.keepNew {
 		if err := keep(); err != nil {
@@ -318,21 +323,14 @@ func (w *writer) checkKeys(old, row types.Row, key []byte) error {
 	if err := w.lockKeys(old, row, key); err != nil {
 		return err
 	}
-	ks, err := w.uniqueKeys(nil, 0, row, old)
-	if err != nil {
-		return err
-	}
-	return w.checkAbsent(ks, func(int) types.Row { return row })
+	return w.checkNewKeys(row, old)
 }
 
 // lockKeys locks a row FOR UPDATE if a trigger may have changed its keys, or if the row leaves the table (row is nil). Without a
 // trigger, the statement already holds this lock. With a weaker lock, other transactions could still add references to the old
 // keys.
 func (w *writer) lockKeys(old, row types.Row, key []byte) error {
-	if len(w.t.Triggers) == 0 {
-		return nil
-	}
-	if row != nil && !w.changesKeys(old, row) {
+	if len(w.t.Triggers) == 0 || row != nil && !w.changesKeys(old, row) {
 		return nil
 	}
 	_, _, err := w.r.withWrites().Get(w.r.ctx, key, txn.ForUpdate)

@@ -83,7 +83,6 @@ func (t *targetRows) row(i int) ([]byte, bool) {
 	}
 	t.target = sizedRow(t.target, len(t.old))
 	for ord, c := range t.old {
-		t.target[ord] = types.Null
 		if c >= 0 {
 			t.target[ord] = t.input[c]
 		}
@@ -161,6 +160,18 @@ func allTrue(ec *expr.EvalContext, conds []expr.Expr, row types.Row) (bool, erro
 	return true, nil
 }
 
+// assign evaluates the expressions of set over the row in, and stores their values in dst.
+func assign(ec *expr.EvalContext, dst types.Row, set []plan.Computed, in types.Row) error {
+	for _, s := range set {
+		d, err := s.Expr.Eval(ec, in)
+		if err != nil {
+			return err
+		}
+		dst[s.Ord] = d
+	}
+	return nil
+}
+
 // updateOp updates the rows of its input.
 type updateOp struct {
 	changeOp
@@ -175,7 +186,7 @@ type updateOf struct {
 	n *plan.PUpdate
 }
 
-func newUpdate(r *run, in operator, n *plan.PUpdate) (*updateOp, error) {
+func newUpdate(r *run, in operator, n *plan.PUpdate) *updateOp {
 	o := &updateOp{n: n, changeOp: changeOp{r: r, in: in, w: r.writer(&n.TableWrite), ret: newReturning(r, n.Returning, n.Types())}}
 	if r.readsAfterWrites(n.Set, n.ViewChecks) {
 		r.writes.hide = true
@@ -188,7 +199,7 @@ func newUpdate(r *run, in operator, n *plan.PUpdate) (*updateOp, error) {
 			o.parts[p.Table.ID] = updateOf{w, p}
 		}
 	}
-	return o, nil
+	return o
 }
 
 // pendingUpdate is an updated row whose new keys must be checked before it is written.
@@ -230,12 +241,8 @@ func (o *updateOp) execute() error {
 		}
 		row = sizedRow(row, len(old))
 		copy(row, old)
-		for _, s := range of.n.Set {
-			d, err := s.Expr.Eval(o.r.ec, in)
-			if err != nil {
-				return err
-			}
-			row[s.Ord] = d
+		if err := assign(o.r.ec, row, of.n.Set, in); err != nil {
+			return err
 		}
 		if ok, err := of.w.beforeRow(catalog.TriggerUpdate, old, row); !ok {
 			return err
@@ -443,7 +450,7 @@ type deleteFrom struct {
 	n *plan.PDelete
 }
 
-func newDelete(r *run, in operator, n *plan.PDelete) (*deleteOp, error) {
+func newDelete(r *run, in operator, n *plan.PDelete) *deleteOp {
 	o := &deleteOp{n: n, changeOp: changeOp{r: r, in: in, w: r.writer(&n.TableWrite), ret: newReturning(r, n.Returning, n.Types())}}
 	if n.Parts != nil {
 		o.parts = make(map[catalog.ID]deleteFrom, len(n.Parts))
@@ -451,7 +458,7 @@ func newDelete(r *run, in operator, n *plan.PDelete) (*deleteOp, error) {
 			o.parts[p.Table.ID] = deleteFrom{r.writer(&p.TableWrite), p}
 		}
 	}
-	return o, nil
+	return o
 }
 
 func (o *deleteOp) execute() error {

@@ -12,47 +12,31 @@ type virtualScanOp struct {
 	n      *plan.PVirtualScan
 	store  *rowStore
 	reader storeReader
-	filled bool
-}
-
-func newVirtualScan(r *run, n *plan.PVirtualScan) *virtualScanOp {
-	return &virtualScanOp{r: r, n: n}
 }
 
 func (v *virtualScanOp) Open() error {
-	v.release()
-	v.filled = false
+	v.Close()
 	return nil
 }
 
-func (v *virtualScanOp) release() {
-	if v.store != nil {
-		v.store.reset()
-		v.store = nil
-	}
+func (v *virtualScanOp) Close() {
+	v.store.reset()
+	v.store = nil
 }
-
-func (v *virtualScanOp) Close() { v.release() }
 
 func (v *virtualScanOp) fill() error {
 	v.store = newRowStore(v.n.Types(), v.r.c.Mem)
 	row := make(types.Row, len(v.n.Ords))
 	keep := func(full types.Row) error {
 		for i, ord := range v.n.Ords {
-			if row[i] = types.Null; ord < 0 {
+			if ord < 0 {
 				row[i] = virtualColumn(v.n.Rel, ord, full)
 			} else {
 				row[i] = full[ord]
 			}
 		}
-		for _, c := range v.n.Filter {
-			d, err := c.Eval(v.r.ec, row)
-			if err != nil {
-				return err
-			}
-			if !d.Bool() {
-				return nil
-			}
+		if ok, err := allTrue(v.r.ec, v.n.Filter, row); !ok || err != nil {
+			return err
 		}
 		return v.store.addRow(row)
 	}
@@ -90,8 +74,7 @@ func (v *virtualScanOp) fill() error {
 }
 
 func (v *virtualScanOp) Next() (*types.Batch, error) {
-	if !v.filled {
-		v.filled = true
+	if v.store == nil {
 		if err := v.fill(); err != nil {
 			return nil, err
 		}

@@ -54,15 +54,10 @@ type windowFunc struct {
 
 func newWindow(r *run, in operator, n *plan.PWindow) *windowOp {
 	w := &windowOp{r: r, in: in, n: n, out: newBatch(n.Types()), inTs: n.Input.Phys().Types()}
-	for i := range w.inTs {
-		w.cols = append(w.cols, i)
-	}
+	w.cols = ordinals(len(w.inTs))
 	for i := range n.Funcs {
-		f := &windowFunc{w: w, n: &n.Funcs[i]}
-		for _, a := range f.n.Call.Call.Args {
-			f.argT = append(f.argT, a.Type())
-		}
-		w.funcs = append(w.funcs, f)
+		f := &n.Funcs[i]
+		w.funcs = append(w.funcs, &windowFunc{w: w, n: f, argT: appendTypes(nil, f.Call.Call.Args)})
 	}
 	return w
 }
@@ -99,13 +94,9 @@ func (w *windowOp) Open() error {
 }
 
 func (w *windowOp) reset() {
-	if w.part != nil {
-		w.part.reset()
-	}
+	w.part.reset()
 	for _, f := range w.funcs {
-		if f.args != nil {
-			f.args.reset()
-		}
+		f.args.reset()
 	}
 }
 
@@ -216,12 +207,7 @@ func (w *windowOp) samePartition(start int) bool {
 func (w *windowOp) samePeer(i, j int) bool {
 	a, x := w.part.at(i)
 	b, y := w.part.at(j)
-	for _, k := range w.n.OrderBy {
-		if !vecEqual(a.Cols[k.Ord], x, b.Cols[k.Ord], y) {
-			return false
-		}
-	}
-	return true
+	return arePeers(a.Cols, x, b.Cols, y, w.n.OrderBy)
 }
 
 // peers sets the peer group of row i. It must be called for the rows in order.

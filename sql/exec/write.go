@@ -239,12 +239,8 @@ func (w *writer) complete(row types.Row, policies []plan.Check) error {
 	if err := w.w.Refusals.Row.Of(w.r.owner); err != nil {
 		return err
 	}
-	for _, g := range w.w.Generated {
-		d, err := g.Expr.Eval(w.r.ec, row)
-		if err != nil {
-			return err
-		}
-		row[g.Ord] = d
+	if err := assign(w.r.ec, row, w.w.Generated, row); err != nil {
+		return err
 	}
 	if err := w.checkPolicies(policies, row, "new row", ""); err != nil {
 		return err
@@ -367,7 +363,7 @@ func (w *writer) entry(i int, row types.Row) (key, value []byte, exclusive, ok b
 	if err != nil {
 		return nil, nil, false, false, err
 	}
-	key, value, exclusive, err = w.codec.entry(&w.t.Indexes[i], vals, row)
+	key, value, exclusive, err = w.codec.Entry(nil, nil, &w.t.Indexes[i], vals, row)
 	return key, value, exclusive, true, err
 }
 
@@ -463,6 +459,15 @@ func (w *writer) checkAbsent(ks []uniqueKey, rows func(i int) types.Row) error {
 	})
 }
 
+// checkNewKeys is checkAbsent for the keys of one row. old is as for uniqueKeys.
+func (w *writer) checkNewKeys(row, old types.Row) error {
+	ks, err := w.uniqueKeys(nil, 0, row, old)
+	if err != nil {
+		return err
+	}
+	return w.checkAbsent(ks, func(int) types.Row { return row })
+}
+
 // stillAbsent repeats the check of a row's new keys if a function of the statement has written since the first check. The function
 // may have taken one of them. old is as for uniqueKeys.
 func (w *writer) stillAbsent(row, old types.Row) error {
@@ -471,42 +476,40 @@ func (w *writer) stillAbsent(row, old types.Row) error {
 		return nil
 	}
 	defer func(first int) { s.othersAtCheck = first }(s.othersAtCheck) // the other rows of the chunk are not checked again
-	ks, err := w.uniqueKeys(nil, 0, row, old)
-	if err != nil {
-		return err
-	}
-	return w.checkAbsent(ks, func(int) types.Row { return row })
+	return w.checkNewKeys(row, old)
 }
 
 // duplicate returns the unique violation error (23505) for a row.
 func (w *writer) duplicate(x *catalog.Index, row types.Row) error {
-	vals := make([]types.Datum, 0, len(x.Columns))
-	if x == &w.t.Primary {
-		for _, c := range x.Columns {
-			vals = append(vals, row[w.t.MustOrdinal(c.Num)])
-		}
-	} else {
-		for i := range w.t.Indexes {
-			if &w.t.Indexes[i] == x {
-				var err error
-				if vals, err = w.keyValues(i, row, vals); err != nil {
-					return err
-				}
+	vals := make([]types.Datum, len(x.Columns))
+	for i := range w.t.Indexes {
+		if &w.t.Indexes[i] == x {
+			var err error
+			if vals, err = w.keyValues(i, row, vals[:0]); err != nil {
+				return err
 			}
 		}
 	}
-	var nums []catalog.AttNum
 	for i, c := range x.Columns {
 		if c.Num != 0 {
 			vals[i] = row[w.t.MustOrdinal(c.Num)] // the key may have the weights of a text
 		}
-		if nums = append(nums, c.Num); c.Expr != nil {
-			nums = append(nums[:len(nums)-1], c.Expr.Columns...)
-		}
 	}
 	e := sqlstate.New(sqlstate.UniqueViolation, "duplicate key value violates unique constraint %q", x.Name)
 	key := "(" + w.indexColumns(x) + ")=(" + w.valuesText(x, vals) + ")"
-	return w.tableError(w.r.c.withKey(e, w.t, nums, key, "already exists.", ""), "", x.Name)
+	return w.tableError(w.r.c.withKey(e, w.t, keyColumns(x), key, "already exists.", ""), "", x.Name)
+}
+
+// keyColumns returns the table columns that the keys of an index reveal.
+func keyColumns(x *catalog.Index) (nums []catalog.AttNum) {
+	for _, c := range x.Columns {
+		if c.Expr != nil {
+			nums = append(nums, c.Expr.Columns...)
+		} else {
+			nums = append(nums, c.Num)
+		}
+	}
+	return nums
 }
 
 func (w *writer) indexColumns(x *catalog.Index) string {
@@ -678,11 +681,7 @@ func (w *writer) replace(old, row types.Row, oldKey []byte, policies, views []pl
 	if err := w.complete(row, policies); err != nil {
 		return false, err
 	}
-	ks, err := w.uniqueKeys(nil, 0, row, old)
-	if err != nil {
-		return false, err
-	}
-	if err := w.checkAbsent(ks, func(int) types.Row { return row }); err != nil {
+	if err := w.checkNewKeys(row, old); err != nil {
 		return false, err
 	}
 	if err := w.checkViews(views, row); err != nil {

@@ -70,7 +70,7 @@ func (a *Access) Inserts(t *catalog.Table, ords []int) {
 }
 
 // Updates records the columns that an UPDATE writes.
-func (a *Access) Updates(t *catalog.Table, set []SetItem) {
+func (a *Access) Updates(t *catalog.Table, set []Computed) {
 	if a != nil {
 		for _, item := range set {
 			a.Updated = append(a.Updated, t.Columns[item.Ord].Num)

@@ -3,6 +3,7 @@ package plan
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -24,6 +25,44 @@ func (s ColSet) Add(ids ...ColID) {
 func (s ColSet) Has(id ColID) bool {
 	_, ok := s[id]
 	return ok
+}
+
+// AddUsed adds the columns that the expressions refer to (see FreeOf). An expression may be nil.
+func (s ColSet) AddUsed(es ...expr.Expr) {
+	for _, e := range es {
+		FreeOf(e, func(id ColID) { s.Add(id) })
+	}
+}
+
+// Clone returns a copy of the set, which is never nil.
+func (s ColSet) Clone() ColSet {
+	c := make(ColSet, len(s))
+	maps.Copy(c, s)
+	return c
+}
+
+// Overlaps reports whether the sets have a column in common.
+func (s ColSet) Overlaps(t ColSet) bool {
+	for id := range s {
+		if t.Has(id) {
+			return true
+		}
+	}
+	return false
+}
+
+// Retain removes the columns that are not in t.
+func (s ColSet) Retain(t ColSet) {
+	maps.DeleteFunc(s, func(id ColID, _ struct{}) bool { return !t.Has(id) })
+}
+
+// ColumnsOf returns the set of the columns that a node produces.
+func ColumnsOf(n Node) ColSet { return SetOf(n.Columns(nil)) }
+
+// Mentions reports whether e refers to a column of the set.
+func Mentions(e expr.Expr, cols ColSet) (found bool) {
+	FreeOf(e, func(id ColID) { found = found || cols.Has(id) })
+	return found
 }
 
 // SetOf returns a set of the columns.
@@ -61,9 +100,7 @@ func FreeOf(e expr.Expr, visit func(ColID)) {
 // UsedBy returns the columns that the expressions refer to.
 func UsedBy(es ...expr.Expr) ColSet {
 	s := ColSet{}
-	for _, e := range es {
-		FreeOf(e, func(id ColID) { s.Add(id) })
-	}
+	s.AddUsed(es...)
 	return s
 }
 
@@ -90,30 +127,18 @@ func (c *CTE) freeColumns() ColSet {
 func collectFree(n Node, free ColSet) {
 	produced := ColSet{}
 	own := ColSet{}
-	visit := func(id ColID) { own.Add(id) }
-	EachExpr(n, func(e expr.Expr) { FreeOf(e, visit) })
+	EachExpr(n, func(e expr.Expr) { own.AddUsed(e) })
 	for _, in := range n.Inputs() {
 		produced.Add(in.Columns(nil)...)
 		collectFree(in, own)
 	}
 	switch n := n.(type) {
-	case *Values:
-		produced = ColSet{}
 	case *CTEScan:
 		if !n.CTE.Modifies { // such a query is at the top level
 			maps.Copy(own, n.CTE.freeColumns())
 		}
-	case *WorkTable:
-	case *Insert:
+	case interface{ OwnColumns() []ColID }:
 		produced.Add(n.OwnColumns()...)
-	case *Update:
-		produced.Add(n.OwnColumns()...)
-	case *Delete:
-		produced.Add(n.OwnColumns()...)
-	case *Merge:
-		produced.Add(n.OwnColumns()...)
-	case *InsteadOf:
-		produced.Add(n.New...)
 	}
 	for id := range own {
 		if !produced.Has(id) {
@@ -124,49 +149,34 @@ func collectFree(n Node, free ColSet) {
 
 // EachExpr calls fn for the expressions of a node, but not for those of its inputs.
 func EachExpr(n Node, fn func(expr.Expr)) {
-	MapExprs(n, func(e expr.Expr) expr.Expr {
+	mapExprs(n, func(e expr.Expr) expr.Expr {
 		fn(e)
 		return e
 	}, false)
 }
 
-// MapExprs replaces the expressions of a node by the results of fn. If copy is set, it returns a new node. Otherwise it only
-// visits the expressions, and fn must return its argument.
-func MapExprs(n Node, fn func(expr.Expr) expr.Expr, copy bool) Node {
+// MapExprs returns a copy of a node in which the results of fn replace the expressions.
+func MapExprs(n Node, fn func(expr.Expr) expr.Expr) Node { return mapExprs(n, fn, true) }
+
+// mapExprs is like MapExprs. If copy is false, it does not copy the longer lists, and fn must return its argument.
+func mapExprs(n Node, fn func(expr.Expr) expr.Expr, copy bool) Node {
 	list := func(es []expr.Expr) []expr.Expr {
-		if es == nil {
-			return nil
+		if copy {
+			return mapAll(es, fn)
 		}
-		if !copy {
-			for _, e := range es {
-				fn(e)
-			}
-			return es
+		for _, e := range es {
+			fn(e)
 		}
-		out := make([]expr.Expr, len(es))
-		for i, e := range es {
-			out[i] = fn(e)
-		}
-		return out
+		return es
 	}
 	items := func(is []Item) []Item {
-		if !copy {
-			for _, it := range is {
-				fn(it.Expr)
-			}
-			return is
+		if copy {
+			return MapItems(is, fn)
 		}
-		out := make([]Item, len(is))
-		for i, it := range is {
-			out[i] = Item{ID: it.ID, Expr: fn(it.Expr)}
+		for _, it := range is {
+			fn(it.Expr)
 		}
-		return out
-	}
-	opt := func(e expr.Expr) expr.Expr {
-		if e == nil {
-			return nil
-		}
-		return fn(e)
+		return is
 	}
 	switch n := n.(type) {
 	case *Values:
@@ -212,12 +222,12 @@ func MapExprs(n Node, fn func(expr.Expr) expr.Expr, copy bool) Node {
 		for i, f := range n.Funcs {
 			c.Funcs[i] = f
 			c.Funcs[i].Call = f.Call.MapExprs(fn)
-			c.Funcs[i].Offset = [2]expr.Expr{opt(f.Offset[0]), opt(f.Offset[1])}
+			c.Funcs[i].Offset = [2]expr.Expr{mapOptional(f.Offset[0], fn), mapOptional(f.Offset[1], fn)}
 		}
 		return &c
 	case *Limit:
 		c := *n
-		c.Count, c.Offset = opt(n.Count), opt(n.Offset)
+		c.Count, c.Offset = mapOptional(n.Count, fn), mapOptional(n.Offset, fn)
 		return &c
 	case *Insert:
 		c := *n
@@ -229,10 +239,7 @@ func MapExprs(n Node, fn func(expr.Expr) expr.Expr, copy bool) Node {
 	case *Update:
 		c := *n
 		c.TargetWrite = n.TargetWrite.mapExprs(fn)
-		c.Set = make([]SetItem, len(n.Set))
-		for i, s := range n.Set {
-			c.Set[i] = SetItem{Ord: s.Ord, Expr: fn(s.Expr)}
-		}
+		c.Set = mapSet(n.Set, fn)
 		return &c
 	case *Delete:
 		c := *n
@@ -243,23 +250,54 @@ func MapExprs(n Node, fn func(expr.Expr) expr.Expr, copy bool) Node {
 	case *InsteadOf:
 		c := *n
 		c.TargetWrite = n.TargetWrite.mapExprs(fn)
-		c.Set = make([]SetItem, len(n.Set))
-		for i, s := range n.Set {
-			c.Set[i] = SetItem{Ord: s.Ord, Expr: fn(s.Expr)}
-		}
+		c.Set = mapSet(n.Set, fn)
 		return &c
 	}
 	return n
 }
 
+// mapOptional returns fn(e), or nil if e is nil.
+func mapOptional(e expr.Expr, fn func(expr.Expr) expr.Expr) expr.Expr {
+	if e == nil {
+		return nil
+	}
+	return fn(e)
+}
+
+// mapAll returns a copy of a list with mapOptional applied to each element. The copy of nil is nil.
+func mapAll(es []expr.Expr, fn func(expr.Expr) expr.Expr) []expr.Expr {
+	out := slices.Clone(es)
+	for i, e := range es {
+		out[i] = mapOptional(e, fn)
+	}
+	return out
+}
+
 // MapFuncs returns a copy of the calls with each expression replaced.
 func MapFuncs(fs []FuncItem, fn func(expr.Expr) expr.Expr) []FuncItem {
-	out := make([]FuncItem, len(fs))
+	out := slices.Clone(fs)
 	for i, f := range fs {
-		out[i] = f
 		out[i].Call = fn(f.Call)
 	}
 	return out
+}
+
+// MapItems returns a copy of the items with each expression replaced. The copy of nil is nil.
+func MapItems(items []Item, fn func(expr.Expr) expr.Expr) []Item {
+	out := slices.Clone(items)
+	for i, it := range items {
+		out[i].Expr = fn(it.Expr)
+	}
+	return out
+}
+
+// MapInputs returns a copy of n in which the results of fn replace the inputs. It returns a node without inputs as it is.
+func MapInputs(n Node, fn func(Node) Node) Node {
+	inputs := n.Inputs()
+	for i, in := range inputs {
+		inputs[i] = fn(in)
+	}
+	return WithInputs(n, inputs)
 }
 
 // WithInputs returns a copy of n with the given inputs, in the order of Inputs.
@@ -371,14 +409,7 @@ func Substitute(e expr.Expr, fn func(ColID) expr.Expr) expr.Expr {
 
 // SubstituteNode applies Substitute to all expressions of a tree.
 func SubstituteNode(n Node, fn func(ColID) expr.Expr) Node {
-	in := n.Inputs()
-	if len(in) > 0 {
-		out := make([]Node, len(in))
-		for i := range in {
-			out[i] = SubstituteNode(in[i], fn)
-		}
-		n = WithInputs(n, out)
-	}
+	n = MapInputs(n, func(in Node) Node { return SubstituteNode(in, fn) })
 	if s, ok := n.(*CTEScan); ok && s.CTE.Rec != nil {
 		for id := range FreeColumns(n) {
 			if fn(id) == nil {
@@ -390,7 +421,7 @@ func SubstituteNode(n Node, fn func(ColID) expr.Expr) Node {
 			return &scan
 		}
 	}
-	return MapExprs(n, func(e expr.Expr) expr.Expr { return Substitute(e, fn) }, true)
+	return MapExprs(n, func(e expr.Expr) expr.Expr { return Substitute(e, fn) })
 }
 
 // ExprKey returns a string that identifies an expression by structure, types and values. Two expressions have the same key if,
@@ -526,26 +557,15 @@ func (ac *AggCall) EachExpr(fn func(expr.Expr)) {
 // MapExprs returns a copy with each expression replaced.
 func (ac *AggCall) MapExprs(fn func(expr.Expr) expr.Expr) *AggCall {
 	n := *ac
-	args := make([]expr.Expr, len(ac.Call.Args))
-	for i, a := range ac.Call.Args {
-		args[i] = fn(a)
-	}
-	n.Call = ac.Call.WithChildren(args).(*expr.Call)
-	n.OrderBy = MapSort(ac.OrderBy, fn)
-	if ac.Filter != nil {
-		n.Filter = fn(ac.Filter)
-	}
+	n.Call = ac.Call.WithChildren(mapAll(ac.Call.Args, fn)).(*expr.Call)
+	n.OrderBy, n.Filter = MapSort(ac.OrderBy, fn), mapOptional(ac.Filter, fn)
 	return &n
 }
 
 // MapSort returns a copy of the keys with each expression replaced.
 func MapSort(keys []SortExpr, fn func(expr.Expr) expr.Expr) []SortExpr {
-	if keys == nil {
-		return nil
-	}
-	out := make([]SortExpr, len(keys))
+	out := slices.Clone(keys)
 	for i, k := range keys {
-		out[i] = k
 		out[i].Expr = fn(k.Expr)
 	}
 	return out

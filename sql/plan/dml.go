@@ -11,7 +11,7 @@ type TargetWrite struct {
 	// New are the columns of the new row by table ordinal. For DELETE they are those of the deleted row. All expressions of this
 	// struct refer to them.
 	New       []ColID
-	Generated []SetItem
+	Generated []Computed
 	Checks    []Check
 	// RowChecks are the conditions of row-level security for rows that the statement itself writes. Rows that foreign key actions
 	// write are not checked.
@@ -29,7 +29,7 @@ type TargetWrite struct {
 	// Returning may also refer to columns of the source. It is nil if there is no RETURNING.
 	Returning []Item
 	// Defaults are the default expressions of columns, for SET DEFAULT actions.
-	Defaults []SetItem
+	Defaults []Computed
 	// Referencing means that only the actions of foreign keys write the table. They run as its owner, but planning runs as the role of
 	// the statement. So planning must not evaluate any part of the table's expressions.
 	Referencing bool
@@ -42,12 +42,6 @@ type TargetWrite struct {
 	// inherit from the target, Parts are the target itself and all descendants, and there are no Levels.
 	Parts         []*TargetWrite
 	Levels, Above []PartitionLevel
-}
-
-// SetItem assigns a value to the column with the table ordinal Ord.
-type SetItem struct {
-	Ord  int
-	Expr expr.Expr
 }
 
 // Insert adds the rows of Source to a table. From[ord] is the source column for the table column with ordinal ord. It is NoCol
@@ -67,7 +61,7 @@ type Conflict struct {
 	// Existing are the columns of the existing row that conflicts. TargetWrite.New are those of the proposed row. Set and Where
 	// refer to both.
 	Existing []ColID
-	Set      []SetItem
+	Set      []Computed
 	Where    expr.Expr
 	// Using are the policy conditions that the existing row has to satisfy. RowChecks are those for the updated row, instead of
 	// TargetWrite.RowChecks.
@@ -77,13 +71,7 @@ type Conflict struct {
 // MapExprs returns a copy with fn applied to each expression.
 func (c *Conflict) MapExprs(fn func(expr.Expr) expr.Expr) *Conflict {
 	out := *c
-	out.Set = make([]SetItem, len(c.Set))
-	for i, s := range c.Set {
-		out.Set[i] = SetItem{Ord: s.Ord, Expr: fn(s.Expr)}
-	}
-	if c.Where != nil {
-		out.Where = fn(c.Where)
-	}
+	out.Set, out.Where = mapSet(c.Set, fn), mapOptional(c.Where, fn)
 	out.Using, out.RowChecks = mapChecks(c.Using, fn), mapChecks(c.RowChecks, fn)
 	return &out
 }
@@ -93,7 +81,7 @@ type Update struct {
 	TargetWrite
 	Source Node
 	// Set refers to Source's columns.
-	Set []SetItem
+	Set []Computed
 }
 
 // Delete removes the rows of Source.
@@ -104,40 +92,23 @@ type Delete struct {
 
 func (w *TargetWrite) mapExprs(fn func(expr.Expr) expr.Expr) TargetWrite {
 	c := *w
-	sets := func(in []SetItem) []SetItem {
-		out := make([]SetItem, len(in))
-		for i, s := range in {
-			out[i] = SetItem{Ord: s.Ord, Expr: fn(s.Expr)}
-		}
-		return out
-	}
-	c.Generated = sets(w.Generated)
+	c.Generated = mapSet(w.Generated, fn)
 	c.Checks, c.RowChecks, c.ViewChecks = mapChecks(w.Checks, fn), mapChecks(w.RowChecks, fn), mapChecks(w.ViewChecks, fn)
-	c.IndexPreds = make([]expr.Expr, len(w.IndexPreds))
-	for i, p := range w.IndexPreds {
-		if p != nil {
-			c.IndexPreds[i] = fn(p)
-		}
-	}
+	c.IndexPreds = mapAll(w.IndexPreds, fn)
 	c.IndexExprs = make([][]expr.Expr, len(w.IndexExprs))
 	for i, es := range w.IndexExprs {
-		if es == nil {
-			continue
-		}
-		c.IndexExprs[i] = make([]expr.Expr, len(es))
-		for j, e := range es {
-			if e != nil {
-				c.IndexExprs[i][j] = fn(e)
-			}
-		}
+		c.IndexExprs[i] = mapAll(es, fn)
 	}
-	if w.Returning != nil {
-		c.Returning = make([]Item, len(w.Returning))
-		for i, it := range w.Returning {
-			c.Returning[i] = Item{ID: it.ID, Expr: fn(it.Expr)}
-		}
-	}
+	c.Returning = MapItems(w.Returning, fn)
 	return c
+}
+
+func mapSet(in []Computed, fn func(expr.Expr) expr.Expr) []Computed {
+	out := make([]Computed, len(in))
+	for i, s := range in {
+		out[i] = Computed{Ord: s.Ord, Expr: fn(s.Expr)}
+	}
+	return out
 }
 
 func mapChecks(in []Check, fn func(expr.Expr) expr.Expr) []Check {
@@ -148,14 +119,18 @@ func mapChecks(in []Check, fn func(expr.Expr) expr.Expr) []Check {
 	return out
 }
 
-func (w *TargetWrite) returned(dst []ColID) []ColID {
+// Columns implements Node for the nodes that write.
+func (w *TargetWrite) Columns(dst []ColID) []ColID {
 	for _, it := range w.Returning {
 		dst = append(dst, it.ID)
 	}
 	return dst
 }
 
-// OwnColumns returns the columns that the node itself defines for use in its expressions.
+// OwnColumns returns the columns that a node that writes defines for use in its expressions.
+func (w *TargetWrite) OwnColumns() []ColID { return w.New }
+
+// OwnColumns is like TargetWrite.OwnColumns, and includes the existing row of ON CONFLICT.
 func (n *Insert) OwnColumns() []ColID {
 	cols := append([]ColID(nil), n.New...)
 	if n.Conflict != nil {
@@ -163,21 +138,6 @@ func (n *Insert) OwnColumns() []ColID {
 	}
 	return cols
 }
-
-// OwnColumns returns the columns that the node itself defines for use in its expressions.
-func (n *Update) OwnColumns() []ColID { return n.New }
-
-// OwnColumns returns the columns that the node itself defines for use in its expressions.
-func (n *Delete) OwnColumns() []ColID { return n.New }
-
-// Columns implements Node.
-func (n *Insert) Columns(dst []ColID) []ColID { return n.returned(dst) }
-
-// Columns implements Node.
-func (n *Update) Columns(dst []ColID) []ColID { return n.returned(dst) }
-
-// Columns implements Node.
-func (n *Delete) Columns(dst []ColID) []ColID { return n.returned(dst) }
 
 // Inputs implements Node.
 func (n *Insert) Inputs() []Node { return []Node{n.Source} }
@@ -195,11 +155,8 @@ type InsteadOf struct {
 	Source Node
 	// Old and Set are as in rowChange.
 	Old []ColID
-	Set []SetItem
+	Set []Computed
 }
-
-// Columns implements Node.
-func (n *InsteadOf) Columns(dst []ColID) []ColID { return n.returned(dst) }
 
 // Inputs implements Node.
 func (n *InsteadOf) Inputs() []Node { return []Node{n.Source} }

@@ -28,16 +28,10 @@ type MergeAction struct {
 	Matched bool
 	// Cond and Set refer to the columns of Merge.Source. Cond may be nil. For an INSERT, columns that are not in Set are NULL.
 	Cond expr.Expr
-	Set  []SetItem
+	Set  []Computed
 	// Event is INSERT, UPDATE or DELETE, or 0 for DO NOTHING.
 	Event catalog.TriggerType
 }
-
-// OwnColumns returns the columns that the node itself defines for use in its expressions.
-func (n *Merge) OwnColumns() []ColID { return n.New }
-
-// Columns implements Node.
-func (n *Merge) Columns(dst []ColID) []ColID { return dst }
 
 // Inputs implements Node.
 func (n *Merge) Inputs() []Node { return []Node{n.Source} }
@@ -45,21 +39,12 @@ func (n *Merge) Inputs() []Node { return []Node{n.Source} }
 func (n *Merge) mapExprs(fn func(expr.Expr) expr.Expr) *Merge {
 	c := *n
 	c.TargetWrite = n.TargetWrite.mapExprs(fn)
-	c.On = make([]expr.Expr, len(n.On))
-	for i, e := range n.On {
-		c.On[i] = fn(e)
-	}
+	c.On = mapAll(n.On, fn)
 	c.UpdateUsing, c.DeleteUsing, c.UpdateChecks = mapChecks(n.UpdateUsing, fn), mapChecks(n.DeleteUsing, fn), mapChecks(n.UpdateChecks, fn)
 	c.Actions = slices.Clone(n.Actions)
 	for i := range c.Actions {
 		a := &c.Actions[i]
-		if a.Cond != nil {
-			a.Cond = fn(a.Cond)
-		}
-		a.Set = make([]SetItem, len(a.Set))
-		for j, s := range n.Actions[i].Set {
-			a.Set[j] = SetItem{Ord: s.Ord, Expr: fn(s.Expr)}
-		}
+		a.Cond, a.Set = mapOptional(a.Cond, fn), mapSet(a.Set, fn)
 	}
 	return &c
 }

@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -148,19 +150,36 @@ func (md *Metadata) Ref(id ColID) *expr.ColumnRef {
 	return &expr.ColumnRef{Ordinal: int(id), T: c.T, Name: name}
 }
 
+// Pass returns the item of a projection that passes a column on.
+func (md *Metadata) Pass(id ColID) Item { return Item{ID: id, Expr: md.Ref(id)} }
+
+// PassAll is like Pass for several columns.
+func (md *Metadata) PassAll(ids []ColID) []Item {
+	items := make([]Item, len(ids))
+	for i, id := range ids {
+		items[i] = md.Pass(id)
+	}
+	return items
+}
+
+// PassOn makes a projection pass a column on, unless it already has this column.
+func (md *Metadata) PassOn(p *Project, id ColID) {
+	if !slices.ContainsFunc(p.Items, func(it Item) bool { return it.ID == id }) {
+		p.Items = append(p.Items, md.Pass(id))
+	}
+}
+
 // Node is a logical operator. Only the binder modifies nodes. The optimizer copies them instead.
 type Node interface {
 	// Columns appends the columns that the node produces to dst.
 	Columns(dst []ColID) []ColID
-	// Inputs returns the nodes from which this node reads.
+	// Inputs returns the nodes from which this node reads, in a new slice.
 	Inputs() []Node
 }
 
 // Scan reads a table. In the logical plan it produces all columns.
 type Scan struct {
 	Rel *Relation
-	// Lock is set if the scan locks the rows that it reads.
-	Lock *RowLock
 }
 
 // RowLock is the strength of a row lock, and what to do if another transaction holds a lock.
@@ -362,7 +381,6 @@ type CTE struct {
 	Materialize uint8
 	// Modifies says that the query is INSERT, UPDATE or DELETE. It then runs to completion even if not all of its rows are read.
 	Modifies bool
-	Volatile bool
 	// free is the result of freeColumns, or nil.
 	free ColSet
 }

@@ -194,6 +194,13 @@ type PTableScan struct {
 	Aside bool
 }
 
+// SingleKey reports whether the scan reads a single key of its index.
+func (n *PTableScan) SingleKey() bool {
+	b := n.Bounds
+	return b != nil && (b.Ctid || len(b.Prefix) == len(n.Index.Columns)) &&
+		!slices.ContainsFunc(b.Prefix, func(k KeyPart) bool { return len(k.Values) != 1 || k.Array != nil || k.IsNull })
+}
+
 // Bounds restricts the keys of an index scan. The leading columns have sets of values (Prefix). The next column may have a range.
 type Bounds struct {
 	Prefix []KeyPart
@@ -202,10 +209,6 @@ type Bounds struct {
 	// Lower and Upper limit the column after Prefix. They follow the order of values, also in a descending index. Nil means
 	// unbounded.
 	Lower, Upper *RangeEnd
-	// SkipNulls excludes NULLs in the column with the range, even if it has no bounds.
-	SkipNulls bool
-	// Tuples is an IN list of rows for the first len(Tuples[0]) columns. Prefix is then empty.
-	Tuples [][]expr.Expr
 	// Keys is the condition for a scan of an inverted index. All other fields are then empty. An inverted index can return rows
 	// that do not match. So the first Rechecks conditions of the scan's Filter test the condition again.
 	//
@@ -401,7 +404,6 @@ type PLookupJoin struct {
 	Covering  bool
 	On        []expr.Expr
 	Out       []int
-	Lock      *RowLock
 	// KeyConds are the join conditions that Keys replaces, for EXPLAIN. They refer to the left row followed by KeyCols.
 	KeyConds []expr.Expr
 	KeyCols  []PhysCol
@@ -426,19 +428,10 @@ type PAggregate struct {
 	Strategy   AggStrategy
 	Keys       []expr.Expr
 	Sets       [][]int
-	Aggs       []PAgg
+	Aggs       []AggCall
 	GroupingID bool
 	// Having are conditions on the node's own columns.
 	Having []expr.Expr
-}
-
-// PAgg is one aggregate over the input row.
-type PAgg struct {
-	Call     *expr.Call
-	Star     bool
-	Distinct bool
-	OrderBy  []SortExpr
-	Filter   expr.Expr
 }
 
 // POrder is an ORDER BY item. It refers to a column by position.
@@ -534,7 +527,7 @@ type PWindow struct {
 
 // PWindowFunc is one window function.
 type PWindowFunc struct {
-	Call   *PAgg
+	Call   *AggCall
 	Frame  Frame
 	Offset [2]expr.Expr
 }

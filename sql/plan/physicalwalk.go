@@ -1,8 +1,6 @@
 package plan
 
 import (
-	"slices"
-
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 )
@@ -89,41 +87,37 @@ func (n *PDelete) Kids() []PhysNode { return []PhysNode{n.Input} }
 
 // EachPhysExpr calls fn for the expressions of a node, but not for those of its inputs.
 func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
-	each := func(es []expr.Expr) {
+	each := func(es ...expr.Expr) {
 		for _, e := range es {
 			if e != nil {
 				fn(e)
 			}
 		}
 	}
-	one := func(e expr.Expr) {
-		if e != nil {
-			fn(e)
+	set := func(items []Computed) {
+		for _, s := range items {
+			fn(s.Expr)
 		}
 	}
-	agg := func(a *PAgg) {
-		each(a.Call.Args)
-		for _, o := range a.OrderBy {
-			fn(o.Expr)
+	checks := func(lists ...[]Check) {
+		for _, list := range lists {
+			for _, c := range list {
+				fn(c.Expr)
+			}
 		}
-		one(a.Filter)
 	}
 	write := func(w *TableWrite) {
-		each(w.Returning)
-		for _, g := range w.Generated {
-			fn(g.Expr)
-		}
-		for _, c := range slices.Concat(w.Checks, w.RowChecks, w.ViewChecks) {
-			fn(c.Expr)
-		}
+		each(w.Returning...)
+		set(w.Generated)
+		checks(w.Checks, w.RowChecks, w.ViewChecks)
 	}
 	switch n := n.(type) {
 	case *PTableScan:
-		each(n.Filter)
+		each(n.Filter...)
 		if n.Bounds != nil {
 			for _, p := range n.Bounds.Prefix {
-				each(p.Values)
-				one(p.Array)
+				each(p.Values...)
+				each(p.Array)
 			}
 			if n.Bounds.Lower != nil {
 				fn(n.Bounds.Lower.Expr)
@@ -136,16 +130,16 @@ func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
 			}
 			if n.Bounds.Keys != nil {
 				n.Bounds.Keys.Map(func(e expr.Expr) expr.Expr { fn(e); return e })
-				each(n.Bounds.Answered)
+				each(n.Bounds.Answered...)
 			}
 		}
 	case *PVirtualScan:
-		each(n.Filter)
-		each(n.Values)
-		one(n.Array)
+		each(n.Filter...)
+		each(n.Values...)
+		each(n.Array)
 	case *PValues:
 		for _, r := range n.Rows {
-			each(r)
+			each(r...)
 		}
 	case *PFuncScan:
 		for _, f := range n.Funcs {
@@ -156,68 +150,59 @@ func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
 			fn(f.Call)
 		}
 	case *PFilter:
-		each(n.Conds)
+		each(n.Conds...)
 	case *PProject:
-		each(n.Exprs)
+		each(n.Exprs...)
 	case *PHashJoin:
-		each(n.LeftKeys)
-		each(n.RightKeys)
-		each(n.On)
+		each(n.LeftKeys...)
+		each(n.RightKeys...)
+		each(n.On...)
 	case *PMergeJoin:
-		each(n.LeftKeys)
-		each(n.RightKeys)
-		each(n.On)
+		each(n.LeftKeys...)
+		each(n.RightKeys...)
+		each(n.On...)
 	case *PNestLoop:
-		each(n.On)
+		each(n.On...)
 	case *PMemoize:
-		each(n.Keys)
+		each(n.Keys...)
 	case *PLookupJoin:
-		each(n.Keys)
-		each(n.On)
+		each(n.Keys...)
+		each(n.On...)
 	case *PAppend:
 		if n.Prune != nil {
 			for _, c := range n.Prune.Conds {
-				each(c.Values)
-				one(c.Array)
+				each(c.Values...)
+				each(c.Array)
 			}
 		}
 	case *PAggregate:
-		each(n.Keys)
+		each(n.Keys...)
 		for i := range n.Aggs {
-			agg(&n.Aggs[i])
+			n.Aggs[i].EachExpr(fn)
 		}
-		each(n.Having)
+		each(n.Having...)
 	case *PSort:
-		one(n.LimitCount)
-		one(n.LimitOffset)
+		each(n.LimitCount, n.LimitOffset)
 	case *PLimit:
-		one(n.Count)
-		one(n.Offset)
+		each(n.Count, n.Offset)
 	case *PWindow:
 		for _, f := range n.Funcs {
-			agg(f.Call)
-			one(f.Offset[0])
-			one(f.Offset[1])
+			f.Call.EachExpr(fn)
+			each(f.Offset[0], f.Offset[1])
 		}
 	case *PInsert:
 		write(&n.TableWrite)
 		if c := n.Conflict; c != nil {
-			for _, s := range c.Set {
-				fn(s.Expr)
-			}
-			one(c.Where)
-			for _, k := range slices.Concat(c.Using, c.RowChecks) {
-				fn(k.Expr)
-			}
+			set(c.Set)
+			each(c.Where)
+			checks(c.Using, c.RowChecks)
 		}
 		for _, p := range n.Parts {
 			EachPhysExpr(p, fn)
 		}
 	case *PUpdate:
 		write(&n.TableWrite)
-		for _, s := range n.Set {
-			fn(s.Expr)
-		}
+		set(n.Set)
 		for _, p := range n.Parts {
 			EachPhysExpr(p, fn)
 		}
@@ -228,26 +213,18 @@ func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
 		}
 	case *PMerge:
 		write(&n.TableWrite)
-		for _, e := range n.On {
-			fn(e)
-		}
+		each(n.On...)
 		for _, a := range n.Actions {
-			one(a.Cond)
-			for _, s := range a.Set {
-				fn(s.Expr)
-			}
+			each(a.Cond)
+			set(a.Set)
 		}
-		for _, k := range slices.Concat(n.UpdateUsing, n.DeleteUsing, n.UpdateChecks) {
-			fn(k.Expr)
-		}
+		checks(n.UpdateUsing, n.DeleteUsing, n.UpdateChecks)
 		for _, p := range n.Parts {
 			EachPhysExpr(p, fn)
 		}
 	case *PInsteadOf:
 		write(&n.TableWrite)
-		for _, s := range n.Set {
-			fn(s.Expr)
-		}
+		set(n.Set)
 	}
 }
 
@@ -259,25 +236,18 @@ func Repeatable(n PhysNode) bool {
 		return false
 	case *PTableScan:
 		ok = n.Lock == nil
-	case *PLookupJoin:
-		ok = n.Lock == nil
 	case *PVirtualScan:
 		_, sequence := n.Rel.(*catalog.Sequence)
 		ok = !sequence
 	case *PCTEScan:
 		ok = !n.CTE.Correlated && n.CTE.WorkTables == nil
 	}
-	EachPhysExpr(n, func(e expr.Expr) {
-		expr.Walk(e, func(e expr.Expr) bool {
-			if f := expr.FunctionOf(e); f != nil {
-				ok = ok && f.Volatility != expr.Volatile
-			}
-			if q, isQuery := e.(*expr.Subquery); isQuery {
-				ok = ok && Repeatable(q.Plan.(*Subplan).Phys)
-			}
-			return ok
-		})
-	})
+	varies := func(e expr.Expr) bool {
+		f := expr.FunctionOf(e)
+		q, isQuery := e.(*expr.Subquery)
+		return f != nil && f.Volatility == expr.Volatile || isQuery && !Repeatable(q.Plan.(*Subplan).Phys)
+	}
+	EachPhysExpr(n, func(e expr.Expr) { ok = ok && !Contains(e, varies) })
 	for _, k := range n.Kids() {
 		ok = ok && Repeatable(k)
 	}

@@ -56,7 +56,7 @@ type Check struct {
 	Expr expr.Expr
 }
 
-// Computed is an expression for the value of a table column.
+// Computed is an expression for the value of a table column, such as an assignment of SET.
 type Computed struct {
 	Ord  int // table ordinal
 	Expr expr.Expr

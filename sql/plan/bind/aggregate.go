@@ -65,12 +65,7 @@ func useMovingState(item *plan.WindowItem) {
 	}
 	repeatable := true
 	item.Call.EachExpr(func(arg expr.Expr) {
-		expr.Walk(arg, func(e expr.Expr) bool {
-			_, query := e.(*expr.Subquery)
-			repeatable = repeatable && !query
-			return repeatable
-		})
-		repeatable = repeatable && expr.VolatilityOf(arg) != expr.Volatile
+		repeatable = repeatable && expr.VolatilityOf(arg) != expr.Volatile // a subquery counts as volatile
 	})
 	if repeatable {
 		c.Fn.Agg = c.Fn.MovingAgg // userAggregate has copied Fn
@@ -169,9 +164,7 @@ func (b *binder) callByID(of *catalog.Function, id catalog.ID, args []expr.Expr)
 		return c, !fn.NotStrict, err
 	}
 	if !b.mayCollate(args) { // otherwise the body gets the collation from the call
-		if x := b.inline(f, c); x != nil {
-			return x, f.Strict, nil
-		}
+		return b.inlineOrCall(f, c), f.Strict, nil
 	}
 	b.callsMayWrite = b.callsMayWrite || f.Volatility == 'v'
 	return c, f.Strict, nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -203,12 +202,7 @@ func (b *binder) complete(out *plan.Logical) (err error) {
 	if err := b.checkTypeFunctions(out); err != nil {
 		return err
 	}
-	for _, c := range b.md.CTEs {
-		if c.Modifies {
-			out.ReadOnly = false
-		}
-	}
-	if b.locks {
+	if b.locks || slices.ContainsFunc(b.md.CTEs, func(c *plan.CTE) bool { return c.Modifies }) {
 		out.ReadOnly = false
 	}
 	if b.pc.Cursor {
@@ -244,15 +238,11 @@ func (b *binder) builtinCalled(e *ast.FuncCall) error {
 	}
 	_, pop := b.push()
 	defer pop()
-	args := make([]string, len(e.Args))
-	for i, a := range e.Args {
-		x, err := b.expr(a)
-		if err != nil {
-			return err
-		}
-		args[i] = x.Type().Plain()
+	args, err := b.exprs(e.Args)
+	if err != nil {
+		return err
 	}
-	return errorf(sqlstate.WrongObjectType, e.Pos, "%s(%s) is not a procedure", ObjectName(e.Name), strings.Join(args, ", ")).
+	return errorf(sqlstate.WrongObjectType, e.Pos, "%s(%s) is not a procedure", ObjectName(e.Name), typeList(args)).
 		WithHint("To call a function, use SELECT.")
 }
 
@@ -423,6 +413,16 @@ func (b *binder) ref(id plan.ColID, pos ast.Pos) *expr.ColumnRef {
 		b.refPos[r] = pos
 	}
 	return r
+}
+
+// lastUse returns the position of the last reference to a column, if this is after pos. Otherwise it returns pos.
+func (b *binder) lastUse(id plan.ColID, pos ast.Pos) ast.Pos {
+	for ref, p := range b.refPos {
+		if plan.ColID(ref.Ordinal) == id {
+			pos = max(pos, p)
+		}
+	}
+	return pos
 }
 
 // at adds a text position to an error that has none.

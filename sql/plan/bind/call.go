@@ -271,7 +271,7 @@ func (lv *level) projectSets(node plan.Node, used plan.ColSet) plan.Node {
 				continue
 			}
 			now[i] = append(now[i], f)
-			plan.FreeOf(f.Call, func(id plan.ColID) { used.Add(id) })
+			used.AddUsed(f.Call)
 		}
 		lv.sets[i] = later
 	}
@@ -332,7 +332,7 @@ func (b *binder) aggregate(e *ast.FuncCall) (expr.Expr, error) {
 // aggregateIn reports whether a call uses a GROUPING or an aggregate of the level, and returns its position if that is known.
 func (lv *level) aggregateIn(ac *plan.AggCall) (ast.Pos, bool) {
 	used := plan.ColSet{}
-	ac.EachExpr(func(e expr.Expr) { plan.FreeOf(e, func(id plan.ColID) { used.Add(id) }) })
+	ac.EachExpr(func(e expr.Expr) { used.AddUsed(e) })
 	for _, u := range lv.grouping {
 		if used.Has(u.id) {
 			return u.pos, true
@@ -366,19 +366,9 @@ func (b *binder) aggCall(e *ast.FuncCall) (*plan.AggCall, error) {
 		return nil, err
 	}
 	ac := &plan.AggCall{Distinct: e.Distinct, Star: e.Star}
-	order := make([]plan.SortExpr, len(e.OrderBy))
-	for i, o := range e.OrderBy {
-		x, err := b.expr(o.Expr)
-		if err != nil {
-			return nil, err
-		}
-		order[i] = plan.SortExpr{Expr: expr.ToKnown(b.s, x)}
-		if err := b.checkOrderOperator(o, order[i].Expr.Type()); err != nil {
-			return nil, err
-		}
-		if order[i].Desc, order[i].NullsFirst, err = sortDirection(o); err != nil {
-			return nil, err
-		}
+	order, err := b.sortExprs(e.OrderBy)
+	if err != nil {
+		return nil, err
 	}
 	if e.WithinGroup {
 		all := slices.Clone(args)
@@ -494,19 +484,10 @@ func (b *binder) aggCall(e *ast.FuncCall) (*plan.AggCall, error) {
 		}
 	}
 	ac.Call, ac.OrderBy = c, order
-	if len(order) == 0 {
-		ac.OrderBy = nil
-	}
 	if e.Filter != nil {
-		err := b.in(inFilter, func() (err error) {
-			ac.Filter, err = b.boolExpr(e.Filter, "FILTER")
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
+		ac.Filter, err = b.conditionIn(inFilter, e.Filter, "FILTER")
 	}
-	return ac, nil
+	return ac, err
 }
 
 // directArguments returns the number of arguments before WITHIN GROUP of an ordered-set aggregate that is not hypothetical.
@@ -519,11 +500,16 @@ func directArguments(f *expr.Function) int {
 
 // errNoOrderedSet returns the error for an ordered-set aggregate whose arguments are divided in the wrong place.
 func errNoOrderedSet(e *ast.FuncCall, args []expr.Expr) *sqlstate.Error {
+	return errorf(sqlstate.UndefinedFunction, e.Pos, "function %s(%s) does not exist", ObjectName(e.Name), typeList(args))
+}
+
+// typeList returns the types of arguments for an error message.
+func typeList(args []expr.Expr) string {
 	names := make([]string, len(args))
 	for i, a := range args {
 		names[i] = a.Type().Plain()
 	}
-	return errorf(sqlstate.UndefinedFunction, e.Pos, "function %s(%s) does not exist", ObjectName(e.Name), strings.Join(names, ", "))
+	return strings.Join(names, ", ")
 }
 
 // hypotheticalArgs converts each direct argument and the ORDER BY expression that it is compared with to a common type.
@@ -548,6 +534,25 @@ func (b *binder) hypotheticalArgs(e *ast.FuncCall, args []expr.Expr, order []pla
 		args[i], order[i].Expr = pair[0], pair[1]
 	}
 	return args, nil
+}
+
+// sortExprs binds the ORDER BY of an aggregate or a window.
+func (b *binder) sortExprs(list []*ast.SortBy) (order []plan.SortExpr, err error) {
+	for _, o := range list {
+		x, err := b.expr(o.Expr)
+		if err != nil {
+			return nil, err
+		}
+		k := plan.SortExpr{Expr: expr.ToKnown(b.s, x)}
+		if err := b.checkOrderOperator(o, k.Expr.Type()); err != nil {
+			return nil, err
+		}
+		if k.Desc, k.NullsFirst, err = sortDirection(o); err != nil {
+			return nil, err
+		}
+		order = append(order, k)
+	}
+	return order, nil
 }
 
 func sortDirection(o *ast.SortBy) (desc, nullsFirst bool, err error) {
@@ -656,21 +661,9 @@ func (b *binder) window(w *ast.Window) (*windowSpec, error) {
 			}
 			spec.partition = append(spec.partition, expr.ToKnown(b.s, x))
 		}
-		for _, o := range w.OrderBy {
-			x, err := b.expr(o.Expr)
-			if err != nil {
-				return err
-			}
-			k := plan.SortExpr{Expr: expr.ToKnown(b.s, x)}
-			if err := b.checkOrderOperator(o, k.Expr.Type()); err != nil {
-				return err
-			}
-			if k.Desc, k.NullsFirst, err = sortDirection(o); err != nil {
-				return err
-			}
-			spec.order = append(spec.order, k)
-		}
-		return nil
+		order, err := b.sortExprs(w.OrderBy)
+		spec.order = append(spec.order, order...)
+		return err
 	})
 	return spec, err
 }
@@ -737,11 +730,7 @@ func (b *binder) frame(spec *windowSpec, item *plan.WindowItem) error {
 			}
 			x = c
 		default:
-			name := "ROWS"
-			if f.Mode == ast.FrameGroups {
-				name = "GROUPS"
-			}
-			if x, err = expr.ToInt8(b.s, x, name); err != nil {
+			if x, err = expr.ToInt8(b.s, x, frameModes[f.Mode]); err != nil {
 				return at(err, bound.Offset.Position())
 			}
 		}

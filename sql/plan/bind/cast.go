@@ -179,11 +179,7 @@ func (b *binder) userCast(method byte, function catalog.ID, x expr.Expr, to *typ
 	}
 	var y expr.Expr = c
 	if f != nil {
-		if in := b.inline(f, c); in != nil {
-			y = in
-		} else {
-			b.callsMayWrite = b.callsMayWrite || f.Volatility == 'v'
-		}
+		y = b.inlineOrCall(f, c)
 	}
 	return convert(y, to)
 }

@@ -12,13 +12,7 @@ func (c *collations) node(n plan.Node) plan.Node {
 	if n == nil {
 		return nil
 	}
-	if in := n.Inputs(); len(in) > 0 {
-		out := make([]plan.Node, len(in))
-		for i := range in {
-			out[i] = c.node(in[i])
-		}
-		n = plan.WithInputs(n, out)
-	}
+	n = plan.MapInputs(n, c.node)
 	switch n := n.(type) {
 	case *plan.Sort:
 		return c.sort(n)
@@ -50,7 +44,7 @@ func (c *collations) node(n plan.Node) plan.Node {
 	case *plan.Distinct:
 		return c.distinct(n)
 	}
-	return plan.MapExprs(n, c.top, true)
+	return plan.MapExprs(n, c.top)
 }
 
 // sortKeys replaces columns by their keys.
@@ -96,7 +90,7 @@ func (c *collations) sort(n *plan.Sort) plan.Node {
 func (c *collations) project(in plan.Node, ids []plan.ColID, needs func(collation) bool) (plan.Node, map[plan.ColID]plan.ColID) {
 	var keys map[plan.ColID]plan.ColID
 	p := &plan.Project{Input: in}
-	below := plan.SetOf(in.Columns(nil))
+	below := plan.ColumnsOf(in)
 	for _, id := range ids {
 		s, t := c.column(id), c.b.md.Columns[id].T
 		if c.err != nil || !c.ordered(s, t) || !needs(s) {
@@ -118,9 +112,7 @@ func (c *collations) project(in plan.Node, ids []plan.ColID, needs func(collatio
 	if len(p.Items) == 0 {
 		return in, keys
 	}
-	for _, id := range unique(in.Columns(nil)) {
-		p.Items = append(p.Items, plan.Item{ID: id, Expr: c.b.md.Ref(id)})
-	}
+	p.Items = append(p.Items, c.b.md.PassAll(unique(in.Columns(nil)))...)
 	return p, keys
 }
 
@@ -269,9 +261,7 @@ func (c *collations) aggregate(n *plan.Aggregate) plan.Node {
 	if len(texts) == 0 {
 		return &out
 	}
-	for _, id := range unique(out.Columns(nil)) {
-		texts = append(texts, plan.Item{ID: id, Expr: c.b.md.Ref(id)})
-	}
+	texts = append(texts, c.b.md.PassAll(unique(out.Columns(nil)))...)
 	return &plan.Project{Input: &out, Items: texts}
 }
 

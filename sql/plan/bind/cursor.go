@@ -47,9 +47,7 @@ func (b *binder) passKeys(n plan.Node, locked []plan.LockTarget) []plan.ColID {
 	case *plan.Project:
 		ids := b.passKeys(n.Input, locked)
 		for _, id := range ids {
-			if !slices.ContainsFunc(n.Items, func(it plan.Item) bool { return it.ID == id }) {
-				n.Items = append(n.Items, plan.Item{ID: id, Expr: b.md.Ref(id)})
-			}
+			b.md.PassOn(n, id)
 		}
 		return ids
 	case *plan.Filter:

@@ -29,15 +29,9 @@ func (b *binder) bindTopDML(out *plan.Logical, stmt ast.Statement, returning boo
 func (b *binder) dml(stmt ast.Statement) (*boundQuery, error) {
 	_, pop := b.push()
 	defer pop()
-	var with *ast.With
-	switch s := stmt.(type) {
-	case *ast.Insert:
-		with = s.With
-	case *ast.Update:
-		with = s.With
-	case *ast.Delete:
-		with = s.With
-	case *ast.Merge:
+	c, isChange := changeOf(stmt)
+	with := c.with
+	if s, ok := stmt.(*ast.Merge); ok {
 		with = s.With
 	}
 	if with != nil {
@@ -50,7 +44,7 @@ func (b *binder) dml(stmt ast.Statement) (*boundQuery, error) {
 			return nil, err
 		}
 	}
-	if c, ok := changeOf(stmt); ok {
+	if isChange {
 		if rel, err := b.cat.ResolveRelation(b.ctx, ObjectName(c.table.Name)); err == nil {
 			// A stored command can have any view as its target, because the view may get rules or triggers later.
 			if b.pc.Notes == nil {
@@ -211,6 +205,15 @@ func (b *binder) assignStored(x expr.Expr, to *types.T, column string) (expr.Exp
 	return expr.NewAssignment(b.pc.Eval.Settings, x, to, column)
 }
 
+// generated binds the expression of a generated column of t. row is the FROM item of the new row.
+func (b *binder) generated(t *catalog.Table, c *catalog.Column, row *nsItem) (expr.Expr, error) {
+	x, err := b.stored(c.Generated.SQL, inDefault, t, row)
+	if err != nil {
+		return nil, err
+	}
+	return b.assignStored(x, c.Type, c.Name)
+}
+
 // fillWrite binds the stored expressions of the target. related holds the tables that foreign keys connect, so that each is added
 // once.
 func (b *binder) fillWrite(w *plan.TargetWrite, related map[catalog.ID]*plan.TargetWrite) error {
@@ -263,17 +266,11 @@ func (b *binder) fillExpressions(w *plan.TargetWrite) error {
 		if c.Dropped || c.Generated == nil {
 			continue
 		}
-		x, err := b.refusable(t, &w.Refusals.Row, func() (expr.Expr, error) {
-			x, err := b.stored(c.Generated.SQL, inDefault, t, it)
-			if err != nil {
-				return nil, err
-			}
-			return b.assignStored(x, c.Type, c.Name)
-		})
+		x, err := b.refusable(t, &w.Refusals.Row, func() (expr.Expr, error) { return b.generated(t, c, it) })
 		if err != nil {
 			return err
 		}
-		w.Generated = append(w.Generated, plan.SetItem{Ord: i, Expr: x})
+		w.Generated = append(w.Generated, plan.Computed{Ord: i, Expr: x})
 	}
 	if err := b.fillChecksAndDefaults(w, it); err != nil {
 		return err
@@ -312,7 +309,7 @@ func (b *binder) fillChecksAndDefaults(w *plan.TargetWrite, it *nsItem) error {
 			if err != nil {
 				return err
 			}
-			w.Defaults = append(w.Defaults, plan.SetItem{Ord: t.MustOrdinal(n), Expr: d})
+			w.Defaults = append(w.Defaults, plan.Computed{Ord: t.MustOrdinal(n), Expr: d})
 		}
 	}
 	return nil
@@ -400,9 +397,7 @@ func (b *binder) relate(id catalog.ID, related map[catalog.ID]*plan.TargetWrite,
 		}
 		return sqlstate.New(sqlstate.DataCorrupted, "the table with OID %d, which a foreign key references, cannot be read", id)
 	}
-	if !slices.ContainsFunc(b.relations, func(r catalog.Relation) bool { return r == catalog.Relation(t) }) {
-		b.relations = append(b.relations, t)
-	}
+	b.addRelation(t)
 	r := &plan.Relation{ID: len(b.md.Relations), Source: t, Table: t, Alias: t.Name}
 	w := &plan.TargetWrite{Rel: r}
 	related[id] = w
@@ -433,9 +428,7 @@ func (b *binder) returning(w *plan.TargetWrite, list []*ast.Target, items []*nsI
 		return nil, nil
 	}
 	lv := b.level
-	old := lv.items
-	lv.items = items
-	defer func() { lv.items = old }()
+	defer lv.see(items...)()
 	var cols []outCol
 	err := b.in(inReturning, func() error {
 		if b.scope != nil && b.scope.returning != nil && lv.parent == nil {
@@ -484,9 +477,11 @@ func (b *binder) returning(w *plan.TargetWrite, list []*ast.Target, items []*nsI
 }
 
 // assignments binds SET. old are the columns of the old row.
-func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assignment) ([]plan.SetItem, error) {
+func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assignment) ([]plan.Computed, error) {
+	defer func(outer clause) { b.level.clause = outer }(b.level.clause)
+	b.level.clause = inUpdate
 	t := w.names
-	var out []plan.SetItem
+	var out []plan.Computed
 	parts := map[int]bool{} // columns with an assignment to a part, such as a[1]
 	add := func(col *ast.InsertColumn, value ast.Expr, x expr.Expr, pos ast.Pos) error {
 		_, isDefault := value.(*ast.Default)
@@ -501,7 +496,7 @@ func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assig
 			return err
 		}
 		c := &t.Columns[ord]
-		earlier := slices.IndexFunc(out, func(o plan.SetItem) bool { return o.Ord == ord })
+		earlier := slices.IndexFunc(out, func(o plan.Computed) bool { return o.Ord == ord })
 		if earlier >= 0 && (col.Indirection == nil || !parts[ord]) {
 			return assignedTwice(w.table, ord)
 		}
@@ -539,14 +534,14 @@ func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assig
 				out[earlier].Expr = x
 				return nil
 			}
-			out = append(out, plan.SetItem{Ord: ord, Expr: x})
+			out = append(out, plan.Computed{Ord: ord, Expr: x})
 			return nil
 		}
 		x, err = expr.NewAssignment(b.s, x, c.Type, c.Name)
 		if err != nil {
 			return at(err, pos)
 		}
-		out = append(out, plan.SetItem{Ord: ord, Expr: x})
+		out = append(out, plan.Computed{Ord: ord, Expr: x})
 		return nil
 	}
 	for _, a := range list {
@@ -559,7 +554,7 @@ func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assig
 		switch v := a.Value.(type) {
 		case *ast.Row:
 			values := make([]expr.Expr, len(v.Elems)) // nil if add binds the element, which may be DEFAULT
-			if slices.ContainsFunc(v.Elems, func(e ast.Expr) bool { _, star := e.(*ast.Star); return star }) {
+			if slices.ContainsFunc(v.Elems, isStar) {
 				row, err := b.row(v)
 				if err != nil {
 					return nil, err
@@ -615,10 +610,7 @@ func (b *binder) update(s *ast.Update) (*boundQuery, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := b.in(inUpdate, func() (err error) {
-		up.Set, err = b.assignments(w, r.Cols, s.Set)
-		return err
-	}); err != nil {
+	if up.Set, err = b.assignments(w, r.Cols, s.Set); err != nil {
 		return nil, err
 	}
 	w.access.Updates(w.table, up.Set)
@@ -672,13 +664,11 @@ func (b *binder) dmlWhere(node plan.Node, where ast.Expr) (plan.Node, error) {
 	if where == nil {
 		return node, nil
 	}
-	var out plan.Node
-	err := b.in(inWhere, func() error {
-		x, err := b.boolExpr(where, "WHERE")
-		out = &plan.Filter{Input: node, Conds: expr.Conjuncts(x)}
-		return err
-	})
-	return out, err
+	x, err := b.conditionIn(inWhere, where, "WHERE")
+	if err != nil {
+		return nil, err
+	}
+	return &plan.Filter{Input: node, Conds: expr.Conjuncts(x)}, nil
 }
 
 func (b *binder) delete(s *ast.Delete) (*boundQuery, error) {

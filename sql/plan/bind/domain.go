@@ -24,14 +24,8 @@ func BindDomainCheck(ctx context.Context, pc *Context, base *types.T, e ast.Expr
 	if err != nil {
 		return nil, err
 	}
-	expr.Walk(x, func(x expr.Expr) bool {
-		if _, is := x.(*expr.Subquery); is {
-			err = errorf(sqlstate.FeatureNotSupported, e.Position(), "cannot use subquery in check constraint")
-		}
-		return err == nil
-	})
-	if err != nil {
-		return nil, err
+	if plan.HasSubquery(x) {
+		return nil, errorf(sqlstate.FeatureNotSupported, e.Position(), "cannot use subquery in check constraint")
 	}
 	cond, err := expr.ToBool(b.s, x, "CHECK")
 	if err == nil && b.checksTypeFunctions() {

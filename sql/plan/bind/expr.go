@@ -2,7 +2,7 @@ package bind
 
 import (
 	"errors"
-	"strings"
+	"strconv"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -221,6 +221,14 @@ func (b *binder) exprs(es []ast.Expr) ([]expr.Expr, error) {
 	return out, nil
 }
 
+// operands binds two expressions.
+func (b *binder) operands(left, right ast.Expr) (l, r expr.Expr, err error) {
+	if l, err = b.expr(left); err == nil {
+		r, err = b.expr(right)
+	}
+	return l, r, err
+}
+
 func (b *binder) boolExpr(e ast.Expr, clause string) (expr.Expr, error) {
 	x, err := b.expr(e)
 	if err != nil {
@@ -232,7 +240,7 @@ func (b *binder) boolExpr(e ast.Expr, clause string) (expr.Expr, error) {
 
 func (b *binder) number(e *ast.Number) (expr.Expr, error) {
 	if e.IsInteger() {
-		if v, ok := parseInt(e.Text); ok {
+		if v, err := strconv.ParseInt(e.Text, 10, 64); err == nil {
 			if int64(int32(v)) == v {
 				return expr.NewConst(types.Int4, types.NewInt(v)), nil
 			}
@@ -244,32 +252,6 @@ func (b *binder) number(e *ast.Number) (expr.Expr, error) {
 		return nil, at(err, e.Pos)
 	}
 	return expr.NewConst(types.NumericT, d), nil
-}
-
-// parseInt reads a decimal integer with an optional minus sign.
-func parseInt(s string) (int64, bool) {
-	neg := strings.HasPrefix(s, "-")
-	if neg {
-		s = s[1:]
-	}
-	if s == "" {
-		return 0, false
-	}
-	var v uint64
-	for i := range len(s) {
-		d := s[i] - '0'
-		if d > 9 || v > (1<<63)/10 {
-			return 0, false
-		}
-		v = v*10 + uint64(d)
-	}
-	switch {
-	case neg && v <= 1<<63:
-		return -int64(v), true
-	case !neg && v < 1<<63:
-		return int64(v), true
-	}
-	return 0, false
 }
 
 // maxParams is the highest parameter number that the protocol allows.
@@ -308,11 +290,7 @@ func (b *binder) binary(e *ast.Binary) (expr.Expr, error) {
 	if sub, ok := e.R.(*ast.Subquery); ok && lok && isComparison(e.Op.Name) {
 		return b.rowSubquery(e, lrow, sub)
 	}
-	l, err := b.expr(e.L)
-	if err != nil {
-		return nil, err
-	}
-	r, err := b.expr(e.R)
+	l, r, err := b.operands(e.L, e.R)
 	if err != nil {
 		return nil, err
 	}
@@ -344,11 +322,7 @@ func isComparison(op string) bool {
 }
 
 func (b *binder) isDistinct(e *ast.IsDistinct) (expr.Expr, error) {
-	l, err := b.expr(e.L)
-	if err != nil {
-		return nil, err
-	}
-	r, err := b.expr(e.R)
+	l, r, err := b.operands(e.L, e.R)
 	if err != nil {
 		return nil, err
 	}
@@ -369,11 +343,7 @@ func isNullLiteral(e expr.Expr) bool {
 }
 
 func (b *binder) between(e *ast.Between) (expr.Expr, error) {
-	x, err := b.expr(e.X)
-	if err != nil {
-		return nil, err
-	}
-	lo, err := b.expr(e.Low)
+	x, lo, err := b.operands(e.X, e.Low)
 	if err != nil {
 		return nil, err
 	}
@@ -408,11 +378,7 @@ func (b *binder) between(e *ast.Between) (expr.Expr, error) {
 }
 
 func (b *binder) match(e *ast.Match) (expr.Expr, error) {
-	x, err := b.expr(e.X)
-	if err != nil {
-		return nil, err
-	}
-	p, err := b.expr(e.Pattern)
+	x, p, err := b.operands(e.X, e.Pattern)
 	if err != nil {
 		return nil, err
 	}
@@ -520,11 +486,7 @@ func (b *binder) common(context string, args []ast.Expr) ([]expr.Expr, *types.T,
 }
 
 func (b *binder) nullIf(e *ast.NullIf) (expr.Expr, error) {
-	l, err := b.expr(e.L)
-	if err != nil {
-		return nil, err
-	}
-	r, err := b.expr(e.R)
+	l, r, err := b.operands(e.L, e.R)
 	if err != nil {
 		return nil, err
 	}
@@ -574,6 +536,11 @@ func (b *binder) cast(e *ast.Cast) (expr.Expr, error) {
 
 func isArray(e ast.Expr) bool {
 	_, ok := e.(*ast.Array)
+	return ok
+}
+
+func isStar(e ast.Expr) bool {
+	_, ok := e.(*ast.Star)
 	return ok
 }
 
@@ -753,14 +720,12 @@ func location(e ast.Expr) ast.Pos {
 
 func (b *binder) sessionValue(e *ast.SessionValue) (expr.Expr, error) {
 	name := e.Kind.String()
+	var cast *types.T
 	switch e.Kind {
 	case ast.CurrentRole, ast.User:
 		name = "current_user"
 	case ast.CurrentCatalog:
 		name = "current_database"
-	}
-	var cast *types.T
-	switch e.Kind {
 	case ast.CurrentDate:
 		name, cast = "now", types.Date
 	case ast.CurrentTime:

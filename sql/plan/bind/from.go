@@ -567,15 +567,10 @@ func (b *binder) join(te *ast.Join, preceding []*nsItem) (plan.Node, []*nsItem, 
 		return nil, nil, err
 	}
 	if te.Kind == ast.RightJoin || te.Kind == ast.FullJoin {
-		lcols := plan.SetOf(ln.Columns(nil))
+		lcols := plan.ColumnsOf(ln)
 		for id := range plan.FreeColumns(rn) {
 			if lcols.Has(id) {
-				pos := te.Pos
-				for ref, p := range b.refPos {
-					if plan.ColID(ref.Ordinal) == id && p > pos {
-						pos = p
-					}
-				}
+				pos := b.lastUse(id, te.Pos)
 				return nil, nil, errorf(sqlstate.InvalidColumnReference, pos, "invalid reference to FROM-clause entry for table %q", litems[0].name).
 					WithDetail("The combining JOIN type must be INNER or LEFT for a LATERAL reference.")
 			}
@@ -670,18 +665,11 @@ func visibleCols(items []*nsItem) []nsCol {
 
 // joinOn binds an ON condition. It can only refer to items, which are those of both sides of the join.
 func (b *binder) joinOn(j *plan.Join, on ast.Expr, items []*nsItem) error {
-	lv := b.level
-	old := lv.items
-	lv.items = items
-	err := b.in(inJoinOn, func() error {
-		x, err := b.boolExpr(on, "JOIN/ON")
-		if err != nil {
-			return err
-		}
+	defer b.level.see(items...)()
+	x, err := b.conditionIn(inJoinOn, on, "JOIN/ON")
+	if err == nil {
 		j.On = expr.Conjuncts(x)
-		return nil
-	})
-	lv.items = old
+	}
 	return err
 }
 
@@ -766,10 +754,7 @@ func (b *binder) joinUsing(j *plan.Join, registry *expr.Registry, using []ast.Na
 		return j, nil
 	}
 	joined.computes = true
-	p := &plan.Project{Input: j}
-	for _, id := range j.Columns(nil) {
-		p.Items = append(p.Items, plan.Item{ID: id, Expr: b.md.Ref(id)})
-	}
+	p := &plan.Project{Input: j, Items: b.md.PassAll(j.Columns(nil))}
 	p.Items = append(p.Items, extra...)
 	return p, nil
 }

@@ -189,29 +189,19 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 		return nil, errorf(sqlstate.SyntaxError, e.Position(), "non-integer constant in GROUP BY")
 	case *ast.ColumnRef:
 		// In GROUP BY, a name refers to an input column first and to an output column second.
-		if len(e.Parts) == 1 {
-			found := false
-			for _, it := range b.level.items {
-				if _, n := it.find(e.Parts[0]); n > 0 && it.colsVisible {
-					found = true
-				}
-			}
-			if !found {
-				for i := range targets {
-					if targets[i].name == e.Parts[0] {
-						x = targets[i].x
-						break
-					}
-				}
+		isInput := func(it *nsItem) bool {
+			_, n := it.find(e.Parts[0])
+			return n > 0 && it.colsVisible
+		}
+		if len(e.Parts) == 1 && !slices.ContainsFunc(b.level.items, isInput) {
+			if i := slices.IndexFunc(targets, func(t target) bool { return t.name == e.Parts[0] }); i >= 0 {
+				x = targets[i].x
 			}
 		}
 	}
 	if x == nil {
-		err := b.in(inGroupBy, func() (err error) {
-			x, err = b.expr(e)
-			return err
-		})
-		if err != nil {
+		var err error
+		if x, err = b.exprIn(inGroupBy, e); err != nil {
 			return nil, err
 		}
 		x = expr.ToKnown(b.s, x)
@@ -257,12 +247,11 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 
 // inputsOf returns the columns that x uses, including those in the arguments of its set-returning calls.
 func (lv *level) inputsOf(x expr.Expr) plan.ColSet {
-	used := plan.ColSet{}
-	plan.FreeOf(x, func(id plan.ColID) { used.Add(id) })
+	used := plan.UsedBy(x)
 	for _, calls := range slices.Backward(lv.sets) {
 		for _, f := range calls {
 			if used.Has(f.Cols[0]) {
-				plan.FreeOf(f.Call, func(id plan.ColID) { used.Add(id) })
+				used.AddUsed(f.Call)
 			}
 		}
 	}
@@ -272,19 +261,11 @@ func (lv *level) inputsOf(x expr.Expr) plan.ColSet {
 // sameSubqueries returns the first target that is written like e, if e has a subquery. Otherwise it returns -1. x is the bound form
 // of e. ExprKey does not find such targets, because each subquery has its own plan.
 func sameSubqueries(e ast.Expr, x expr.Expr, targets []target) int {
-	has := func(x expr.Expr) (found bool) {
-		expr.Walk(x, func(x expr.Expr) bool {
-			_, is := x.(*expr.Subquery)
-			found = found || is
-			return !found
-		})
-		return found
-	}
-	if !has(x) {
+	if !plan.HasSubquery(x) {
 		return -1
 	}
 	tree := ast.Encode(e)
-	return slices.IndexFunc(targets, func(t target) bool { return t.source != nil && has(t.x) && ast.Encode(t.source) == tree })
+	return slices.IndexFunc(targets, func(t target) bool { return t.source != nil && plan.HasSubquery(t.x) && ast.Encode(t.source) == tree })
 }
 
 func (g *grouping) key(x expr.Expr) int {
@@ -309,7 +290,7 @@ func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem,
 	lv := b.level
 	keys := plan.ColSet{}
 	for _, k := range g.keys {
-		plan.FreeOf(k.Expr, func(id plan.ColID) { keys.Add(id) })
+		keys.AddUsed(k.Expr)
 	}
 	node = lv.projectSets(node, keys)
 	g.agg = &plan.Aggregate{Input: node, Keys: g.keys, Sets: g.sets, GroupingID: plan.NoCol}
@@ -394,9 +375,7 @@ func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem,
 		g.agg.Input = &plan.Limit{Input: g.agg.Input, Count: expr.NewConst(types.Int8, types.NewInt(0))}
 	}
 	if len(below) > 0 {
-		for _, id := range g.agg.Columns(nil) {
-			below = append(below, plan.Item{ID: id, Expr: b.md.Ref(id)})
-		}
+		below = append(below, b.md.PassAll(g.agg.Columns(nil))...)
 		node = &plan.Project{Input: node, Items: below}
 	}
 	if having != nil {
@@ -419,10 +398,7 @@ func (g *grouping) rewrite(e expr.Expr) (expr.Expr, error) {
 				return g.groupingValue(u)
 			}
 		}
-		if b.owner[id] != b.level || g.made.Has(id) {
-			return e, nil
-		}
-		if g.dependent(id) {
+		if b.owner[id] != b.level || g.made.Has(id) || g.dependent(id) {
 			return e, nil
 		}
 		return nil, g.errUngrouped(id, b.refPos[e], false)
@@ -467,13 +443,7 @@ func (g *grouping) rewriteSubquery(e *expr.Subquery) (expr.Expr, error) {
 		if b.owner[id] != b.level || g.made.Has(id) || g.dependent(id) {
 			continue
 		}
-		pos := ast.NoPos
-		for ref, p := range b.refPos {
-			if plan.ColID(ref.Ordinal) == id && p > pos {
-				pos = p
-			}
-		}
-		return nil, g.errUngrouped(id, pos, true)
+		return nil, g.errUngrouped(id, b.lastUse(id, ast.NoPos), true)
 	}
 	return e, nil
 }

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -17,10 +18,7 @@ func (b *binder) insert(s *ast.Insert) (*boundQuery, error) {
 		return nil, err
 	}
 	t, access := w.table, w.access
-	r := &plan.Relation{ID: len(b.md.Relations), Source: t, Table: t, Alias: t.Name, Access: access}
-	if s.Table.Alias.Name != "" {
-		r.Alias = s.Table.Alias.Name
-	}
+	r := &plan.Relation{ID: len(b.md.Relations), Source: t, Table: t, Alias: cmp.Or(s.Table.Alias.Name, t.Name), Access: access}
 	b.md.Relations = append(b.md.Relations, r)
 	ins := &plan.Insert{TargetWrite: plan.TargetWrite{Rel: r}}
 	ins.New = b.newRow(r)
@@ -32,14 +30,7 @@ func (b *binder) insert(s *ast.Insert) (*boundQuery, error) {
 	if err != nil {
 		return nil, err
 	}
-	targets, err := insertColumns(w, s)
-	if err != nil {
-		return nil, err
-	}
-	if s, err = b.withSelect(s); err != nil {
-		return nil, err
-	}
-	if err := b.insertSource(ins, w, s, targets); err != nil {
+	if s, err = b.insertRows(ins, w, s); err != nil {
 		return nil, err
 	}
 	after := func(ord int) expr.Expr {
@@ -81,6 +72,18 @@ func (b *binder) insert(s *ast.Insert) (*boundQuery, error) {
 		return nil, err
 	}
 	return &boundQuery{node: ins, cols: cols}, nil
+}
+
+// insertRows binds the columns and the source of an INSERT. It returns the result of withSelect.
+func (b *binder) insertRows(ins *plan.Insert, w *writeTarget, s *ast.Insert) (*ast.Insert, error) {
+	targets, err := insertColumns(w, s)
+	if err != nil {
+		return nil, err
+	}
+	if s, err = b.withSelect(s); err != nil {
+		return nil, err
+	}
+	return s, b.insertSource(ins, w, s, targets)
 }
 
 // insertColumns returns the table ordinals of INSERT's column list.
@@ -259,7 +262,7 @@ func (b *binder) insertSource(ins *plan.Insert, w *writeTarget, s *ast.Insert, t
 	}
 	ins.Rel.Access.Inserts(t, given)
 	// Add the defaults of the columns without a value.
-	var defaults []plan.SetItem
+	var defaults []plan.Computed
 	for i := range t.Columns {
 		c := &w.names.Columns[i] // for a view, names has the view's defaults
 		if c.Dropped || t.Columns[i].Hidden || c.Generated != nil || c.Default == nil && !c.Type.IsDomain() || slices.Contains(given, i) {
@@ -269,7 +272,7 @@ func (b *binder) insertSource(ins *plan.Insert, w *writeTarget, s *ast.Insert, t
 		if err != nil {
 			return err
 		}
-		defaults = append(defaults, plan.SetItem{Ord: i, Expr: d})
+		defaults = append(defaults, plan.Computed{Ord: i, Expr: d})
 	}
 	column := func(ord int) plan.ColID {
 		id := b.newColumn(plan.Column{Name: t.Columns[ord].Name, T: t.Columns[ord].ValueType()})
@@ -303,7 +306,7 @@ func (b *binder) insertSource(ins *plan.Insert, w *writeTarget, s *ast.Insert, t
 	values := make([]expr.Expr, 0, len(t.Columns))
 	for i, ord := range given {
 		c := &t.Columns[ord]
-		if err := b.checkAssignable(c, s, false, s.Source.Position()); err != nil {
+		if err := b.checkAssignable(c, s, false); err != nil {
 			return err
 		}
 		src := expr.Expr(b.md.Ref(source.cols[i].id))
@@ -347,7 +350,7 @@ func checkWidth(have, want int, columns []*ast.InsertColumn, pos ast.Pos) error 
 }
 
 // checkAssignable refuses values for generated and identity columns.
-func (b *binder) checkAssignable(c *catalog.Column, s *ast.Insert, isDefault bool, pos ast.Pos) error {
+func (b *binder) checkAssignable(c *catalog.Column, s *ast.Insert, isDefault bool) error {
 	if isDefault && (c.Generated == nil || c.Default == nil) { // a view may give a generated column a default
 		return nil
 	}
@@ -382,7 +385,7 @@ func (b *binder) insertValues(t *catalog.Table, s *ast.Insert, v *ast.Values, ta
 			for i, e := range r {
 				c := &t.Columns[targets[i]]
 				_, isDefault := e.(*ast.Default)
-				if err := b.checkAssignable(c, s, isDefault, e.Position()); err != nil {
+				if err := b.checkAssignable(c, s, isDefault); err != nil {
 					return err
 				}
 				if isDefault && i < len(s.Columns) && s.Columns[i].Indirection != nil {
@@ -468,8 +471,6 @@ func (b *binder) onConflict(ins *plan.Insert, w *writeTarget, s *ast.Insert) err
 			}
 		}
 		c.Existing = b.newRow(ins.Rel)
-		lv := b.level
-		old := lv.items
 		existing, err := w.item(b, s.Table, c.Existing, ins.Rel)
 		if err != nil {
 			return err
@@ -479,20 +480,12 @@ func (b *binder) onConflict(ins *plan.Insert, w *writeTarget, s *ast.Insert) err
 			return err
 		}
 		excluded.name, excluded.colsVisible = excludedName, false // an unqualified name refers to the target
-		lv.items = []*nsItem{existing, excluded}
-		err = b.in(inUpdate, func() (err error) {
-			if c.Set, err = b.assignments(w, c.Existing, oc.Set); err != nil {
-				return err
-			}
-			if oc.UpdateWhere != nil {
-				b.level.clause = inWhere
-				if c.Where, err = b.boolExpr(oc.UpdateWhere, "WHERE"); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-		lv.items = old
+		restore := b.level.see(existing, excluded)
+		c.Set, err = b.assignments(w, c.Existing, oc.Set)
+		if err == nil && oc.UpdateWhere != nil {
+			c.Where, err = b.conditionIn(inWhere, oc.UpdateWhere, "WHERE")
+		}
+		restore()
 		if err != nil {
 			return err
 		}
@@ -569,6 +562,7 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 	if err != nil {
 		return nil, err
 	}
+	defer b.level.see(it)()
 	for _, e := range oc.Elems {
 		if e.Column != "" {
 			at := slices.IndexFunc(columns, func(c viewColumn) bool { return c.name == e.Column })
@@ -586,11 +580,7 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 			b.selects(ins.New[columns[at].ord]) // a conflict reveals the value, so SELECT is required
 			continue
 		}
-		lv := b.level
-		old := lv.items
-		lv.items = []*nsItem{it}
 		x, err := b.exprIn(inIndexKey, e.Expr)
-		lv.items = old
 		if err != nil {
 			return nil, err
 		}
@@ -600,25 +590,11 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 		}
 	}
 	var where expr.Expr
-	hasParams := false
 	if oc.Where != nil {
-		lv := b.level
-		old := lv.items
-		lv.items = []*nsItem{it}
-		err := b.in(inIndexPred, func() (err error) {
-			where, err = b.boolExpr(oc.Where, "WHERE")
-			return err
-		})
-		lv.items = old
-		if err != nil {
+		if where, err = b.conditionIn(inIndexPred, oc.Where, "WHERE"); err != nil {
 			return nil, err
 		}
 		where, _ = expr.Fold(b.pc.Eval, where)
-		expr.Walk(where, func(e expr.Expr) bool {
-			_, isParam := e.(*expr.Param)
-			hasParams = hasParams || isParam
-			return true
-		})
 	}
 	var out []*catalog.Index
 	match := func(x *catalog.Index, i int) {
@@ -628,11 +604,10 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 		}
 		if i >= 0 && ins.IndexPreds[i] != nil {
 			if pred, _ := expr.Fold(b.pc.Eval, ins.IndexPreds[i]); where == nil || !plan.Implies(where, pred) {
-				b.md.NeedsParams = b.md.NeedsParams || hasParams
+				b.md.NeedsParams = b.md.NeedsParams || plan.Contains(where, plan.Is[*expr.Param])
 				return
 			}
 		}
-		n := 0
 		for j, ic := range x.Columns {
 			if ic.Num == 0 {
 				if !exprs[plan.ExprKey(ins.IndexExprs[i][j])] {
@@ -641,7 +616,6 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 			} else if !cols[ic.Num] {
 				return
 			}
-			n++
 		}
 		for _, k := range keys {
 			found := false
@@ -654,7 +628,7 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 				return
 			}
 		}
-		if n == len(cols)+len(exprs) {
+		if len(x.Columns) == len(cols)+len(exprs) {
 			out = append(out, x)
 		}
 	}
@@ -671,7 +645,7 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 // the position of the query.
 func columnPosition(q *ast.Select, i int) ast.Pos {
 	core, ok := q.Body.(*ast.SelectCore)
-	if !ok || i >= len(core.Targets) || slices.ContainsFunc(core.Targets, func(t *ast.Target) bool { _, star := t.Expr.(*ast.Star); return star }) {
+	if !ok || i >= len(core.Targets) || slices.ContainsFunc(core.Targets, func(t *ast.Target) bool { return isStar(t.Expr) }) {
 		return q.Position()
 	}
 	return location(core.Targets[i].Expr)

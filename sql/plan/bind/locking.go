@@ -171,9 +171,7 @@ func (b *binder) carry(n plan.Node, rel *plan.Relation) bool {
 	found := slices.ContainsFunc(n.Inputs(), func(in plan.Node) bool { return b.carry(in, rel) })
 	if p, ok := n.(*plan.Project); ok && found {
 		id := b.hidden(rel, plan.RowKeyOrd)
-		if !slices.ContainsFunc(p.Items, func(it plan.Item) bool { return it.ID == id }) {
-			p.Items = append(p.Items, plan.Item{ID: id, Expr: b.md.Ref(id)})
-		}
+		b.md.PassOn(p, id)
 	}
 	return found
 }

@@ -55,13 +55,11 @@ func (b *binder) merge(s *ast.Merge) (*boundQuery, error) {
 	}
 	both := append([]*nsItem{target}, source...)
 	lv.items, lv.barred = both, nil
-	if err := b.in(inJoinOn, func() error {
-		on, err := b.boolExpr(s.On, "JOIN/ON")
-		join.On = expr.Conjuncts(on)
-		return err
-	}); err != nil {
+	on, err := b.conditionIn(inJoinOn, s.On, "JOIN/ON")
+	if err != nil {
 		return nil, err
 	}
+	join.On = expr.Conjuncts(on)
 	m.On, m.Source = join.On, join
 	m.New = b.newRow(r)
 	for _, when := range s.Whens {
@@ -81,10 +79,7 @@ func (b *binder) merge(s *ast.Merge) (*boundQuery, error) {
 			a.Set, err = b.mergeInsert(w, r, do)
 		case *ast.Update:
 			a.Event = catalog.TriggerUpdate
-			err = b.in(inUpdate, func() (err error) {
-				a.Set, err = b.assignments(w, r.Cols, do.Set)
-				return err
-			})
+			a.Set, err = b.assignments(w, r.Cols, do.Set)
 			w.access.Updates(t, a.Set)
 		case *ast.Delete:
 			a.Event = catalog.TriggerDelete
@@ -138,11 +133,7 @@ func mergePrivileges(s *ast.Merge) (privileges uint32, err error) {
 
 // mergeCondition binds the condition of WHEN ... AND.
 func (b *binder) mergeCondition(e ast.Expr) (x expr.Expr, err error) {
-	err = b.in(inMergeWhen, func() error {
-		x, err = b.boolExpr(e, "WHEN")
-		return err
-	})
-	if err != nil {
+	if x, err = b.conditionIn(inMergeWhen, e, "WHEN"); err != nil {
 		return nil, err
 	}
 	expr.Walk(x, func(e expr.Expr) bool {
@@ -157,7 +148,7 @@ func (b *binder) mergeCondition(e ast.Expr) (x expr.Expr, err error) {
 }
 
 // mergeInsert returns the column values of a row that MERGE inserts.
-func (b *binder) mergeInsert(w *writeTarget, r *plan.Relation, s *ast.Insert) ([]plan.SetItem, error) {
+func (b *binder) mergeInsert(w *writeTarget, r *plan.Relation, s *ast.Insert) ([]plan.Computed, error) {
 	ins := &plan.Insert{TargetWrite: plan.TargetWrite{Rel: r}}
 	targets, err := insertColumns(w, s)
 	if err != nil {
@@ -167,10 +158,10 @@ func (b *binder) mergeInsert(w *writeTarget, r *plan.Relation, s *ast.Insert) ([
 		return nil, err
 	}
 	v := ins.Source.(*plan.Values)
-	var out []plan.SetItem
+	var out []plan.Computed
 	for ord, id := range ins.From {
 		if id != plan.NoCol {
-			out = append(out, plan.SetItem{Ord: ord, Expr: v.Rows[0][slices.Index(v.Cols, id)]})
+			out = append(out, plan.Computed{Ord: ord, Expr: v.Rows[0][slices.Index(v.Cols, id)]})
 		}
 	}
 	return out, nil

@@ -42,13 +42,9 @@ func (b *binder) pastQuery(q *ast.Select, targets []*types.T, literals *[]expr.E
 	if err != nil {
 		return nil, err
 	}
-	past.Time = at
-	expr.Walk(at, func(e expr.Expr) bool {
-		if _, ok := e.(*expr.Param); ok {
-			past.Time = nil
-		}
-		return true
-	})
+	if !plan.Contains(at, plan.Is[*expr.Param]) {
+		past.Time = at
+	}
 	query := *q
 	query.AsOf = nil
 	past.Bind = func(pc *Context) (*plan.Logical, error) {

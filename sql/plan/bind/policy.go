@@ -123,7 +123,7 @@ func (b *binder) enforceOne(g *guard) error {
 		for _, c := range checks {
 			g.filter.Conds = append(g.filter.Conds, expr.Conjuncts(c.Expr)...)
 		}
-		if g.source != nil && slices.ContainsFunc(g.filter.Conds, hasSubquery) {
+		if g.source != nil && slices.ContainsFunc(g.filter.Conds, plan.HasSubquery) {
 			// If a row changes between reading and locking, UPDATE and DELETE evaluate only the conditions on the target's own
 			// columns again. LockRows evaluates all conditions again.
 			*g.source = &plan.LockRows{Input: *g.source, Targets: []plan.LockTarget{{Rel: g.rel, RowLock: plan.RowLock{Strength: kv.LockNoKeyUpdate}}}}
@@ -160,15 +160,6 @@ func (b *binder) enforceOne(g *guard) error {
 	}
 	g.conflict.RowChecks, err = b.checks(g, g.write.New, selects(g.policies('w', false)))
 	return err
-}
-
-func hasSubquery(e expr.Expr) (found bool) {
-	expr.Walk(e, func(e expr.Expr) bool {
-		_, is := e.(*expr.Subquery)
-		found = found || is
-		return !found
-	})
-	return found
 }
 
 // policySet holds the policy conditions for one command. A row must satisfy at least one permissive condition and all restrictive

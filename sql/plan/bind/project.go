@@ -25,7 +25,7 @@ func (lv *level) setsAfterSort(core *ast.SelectCore, targets []target, order, on
 		if o.target >= 0 {
 			x = targets[o.target].x
 		}
-		if uses(x, late) {
+		if plan.Mentions(x, late) {
 			return false
 		}
 	}
@@ -41,12 +41,6 @@ func (lv *level) setColumns() plan.ColSet {
 		}
 	}
 	return cols
-}
-
-// uses reports whether an expression refers to one of the columns.
-func uses(x expr.Expr, cols plan.ColSet) (found bool) {
-	plan.FreeOf(x, func(id plan.ColID) { found = found || cols.Has(id) })
-	return found
 }
 
 // projectAllSets adds the remaining set-returning functions to node.
@@ -89,10 +83,10 @@ func (b *binder) applyWindows(node plan.Node) plan.Node {
 
 // passInputs adds the input columns that an expression uses to the output of p.
 func (b *binder) passInputs(p *plan.Project, x expr.Expr) {
-	input := plan.SetOf(p.Input.Columns(nil))
+	input := plan.ColumnsOf(p.Input)
 	plan.FreeOf(x, func(id plan.ColID) {
-		if input.Has(id) && !slices.ContainsFunc(p.Items, func(it plan.Item) bool { return it.ID == id }) {
-			p.Items = append(p.Items, plan.Item{ID: id, Expr: b.md.Ref(id)})
+		if input.Has(id) {
+			b.md.PassOn(p, id)
 		}
 	})
 }
@@ -115,7 +109,7 @@ func (b *binder) projectLateSets(p *plan.Project, sorted plan.Node, targets []ta
 	}
 	for _, t := range targets {
 		x := t.x
-		if !uses(x, late) {
+		if !plan.Mentions(x, late) {
 			x = b.md.Ref(t.id)
 		}
 		pass(t.id, x)
@@ -156,7 +150,7 @@ func (b *binder) project(q *ast.Select, core *ast.SelectCore, node plan.Node, ta
 	}
 	for i := range targets {
 		t := &targets[i]
-		if uses(t.x, late) {
+		if plan.Mentions(t.x, late) {
 			b.passInputs(p, t.x)
 			t.id = b.newColumn(plan.Column{Name: t.name, T: t.x.Type()})
 		} else {
@@ -170,25 +164,19 @@ func (b *binder) project(q *ast.Select, core *ast.SelectCore, node plan.Node, ta
 		}
 	}
 	visible := len(p.Items)
-	keys := make([]plan.SortKey, 0, len(order))
-	for i := range order {
-		o := &order[i]
+	columnOf := func(o sortItem) plan.ColID {
 		if o.target >= 0 {
-			o.id = targets[o.target].id
-		} else {
-			o.id = add(o.x, "?column?")
+			return targets[o.target].id
 		}
-		keys = append(keys, plan.SortKey{ID: o.id, Desc: o.desc, NullsFirst: o.first})
+		return add(o.x, "?column?")
 	}
-	onIDs := make([]plan.ColID, 0, len(on))
-	for i := range on {
-		o := &on[i]
-		if o.target >= 0 {
-			o.id = targets[o.target].id
-		} else {
-			o.id = add(o.x, "?column?")
-		}
-		onIDs = append(onIDs, o.id)
+	keys := make([]plan.SortKey, len(order))
+	for i, o := range order {
+		keys[i] = plan.SortKey{ID: columnOf(o), Desc: o.desc, NullsFirst: o.first}
+	}
+	onIDs := make([]plan.ColID, len(on))
+	for i, o := range on {
+		onIDs[i] = columnOf(o)
 	}
 	if core.Distinct && len(on) == 0 {
 		if len(p.Items) > visible {
@@ -222,11 +210,7 @@ func (b *binder) project(q *ast.Select, core *ast.SelectCore, node plan.Node, ta
 	}
 	var out plan.Node = p
 	if core.Distinct && len(on) == 0 {
-		ids := make([]plan.ColID, 0, len(p.Items))
-		for _, it := range p.Items {
-			ids = append(ids, it.ID)
-		}
-		out = &plan.Distinct{Input: out, On: ids}
+		out = &plan.Distinct{Input: out, On: p.Columns(nil)}
 	}
 	if len(keys) > 0 {
 		out = &plan.Sort{Input: out, Keys: keys}

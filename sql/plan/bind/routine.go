@@ -139,7 +139,6 @@ func (b *binder) expandVariables(list []ast.Expr) []ast.Expr {
 
 // expandValues replaces the stars in the rows of VALUES by the fields of record variables, or by the columns of FROM items.
 func (b *binder) expandValues(v *ast.Values) *ast.Values {
-	isStar := func(e ast.Expr) bool { _, ok := e.(*ast.Star); return ok }
 	if !slices.ContainsFunc(v.Rows, func(row []ast.Expr) bool { return slices.ContainsFunc(row, isStar) }) {
 		return v
 	}
@@ -352,11 +351,16 @@ func (b *binder) userCall(e *ast.FuncCall, c *expr.Call) (expr.Expr, error) {
 		return nil, err
 	}
 	b.resolveCall(e, f.ID, b.cat.SchemaName(f.Schema))
+	return b.inlineOrCall(f, c), nil
+}
+
+// inlineOrCall returns the inlined body of f. If there is none, it returns the call, and notes whether that may write.
+func (b *binder) inlineOrCall(f *catalog.Function, c *expr.Call) expr.Expr {
 	if x := b.inline(f, c); x != nil {
-		return x, nil
+		return x
 	}
 	b.callsMayWrite = b.callsMayWrite || f.Volatility == 'v'
-	return c, nil
+	return c
 }
 
 // mayExecute returns an error if the session's role lacks the privilege to execute a user-defined function.

@@ -18,7 +18,7 @@ type rowChange struct {
 	// old are the columns of the old row by ordinal, nil for INSERT. set are the new values, as expressions over node. Columns
 	// that are not in set keep their value, or are NULL for INSERT.
 	old []plan.ColID
-	set []plan.SetItem
+	set []plan.Computed
 }
 
 // change holds the common parts of an INSERT, UPDATE or DELETE.
@@ -77,10 +77,7 @@ func (b *binder) rowChange(stmt ast.Statement, rel catalog.Relation) (*rowChange
 	if out.node, err = b.dmlSource(out.node, it, from); err != nil {
 		return nil, nil, err
 	}
-	if err := b.in(inUpdate, func() (err error) {
-		out.set, err = b.assignments(w, out.old, set)
-		return err
-	}); err != nil {
+	if out.set, err = b.assignments(w, out.old, set); err != nil {
 		return nil, nil, err
 	}
 	w.access.Updates(w.table, out.set)
@@ -96,20 +93,13 @@ func (b *binder) insertedRows(s *ast.Insert, w *writeTarget) (*rowChange, error)
 	r := &plan.Relation{ID: len(b.md.Relations), Source: w.table, Table: w.table, Alias: s.Table.ItemName(), Access: w.access}
 	b.md.Relations = append(b.md.Relations, r)
 	ins := &plan.Insert{TargetWrite: plan.TargetWrite{Rel: r}}
-	targets, err := insertColumns(w, s)
-	if err != nil {
-		return nil, err
-	}
-	if s, err = b.withSelect(s); err != nil {
-		return nil, err
-	}
-	if err := b.insertSource(ins, w, s, targets); err != nil {
+	if _, err := b.insertRows(ins, w, s); err != nil {
 		return nil, err
 	}
 	out := &rowChange{rel: r, node: ins.Source}
 	for ord, id := range ins.From {
 		if id != plan.NoCol {
-			out.set = append(out.set, plan.SetItem{Ord: ord, Expr: b.md.Ref(id)})
+			out.set = append(out.set, plan.Computed{Ord: ord, Expr: b.md.Ref(id)})
 		}
 	}
 	return out, nil
@@ -125,7 +115,7 @@ func (b *binder) targetAt(c *change, rel catalog.Relation) (*writeTarget, error)
 
 // after returns the value of a column after the change, nil for NULL.
 func (c *rowChange) after(b *binder, ord int) expr.Expr {
-	if i := slices.IndexFunc(c.set, func(s plan.SetItem) bool { return s.Ord == ord }); i >= 0 {
+	if i := slices.IndexFunc(c.set, func(s plan.Computed) bool { return s.Ord == ord }); i >= 0 {
 		return c.set[i].Expr
 	}
 	if c.old != nil && c.old[ord] != plan.NoCol {

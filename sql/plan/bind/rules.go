@@ -624,16 +624,9 @@ func (b *binder) ruleCondition(r *ruleRows, items []*nsItem) (x expr.Expr, err e
 	if err != nil {
 		return nil, err
 	}
-	lv := b.level
-	old := lv.items
-	lv.items = items
-	leave := b.enterScope(r.inner)
-	err = b.in(inWhere, func() error {
-		x, err = b.boolExpr(e, "WHERE")
-		return err
-	})
-	leave()
-	lv.items = old
+	defer b.level.see(items...)()
+	defer b.enterScope(r.inner)()
+	x, err = b.conditionIn(inWhere, e, "WHERE")
 	return x, unplaced(err)
 }
 
@@ -672,13 +665,7 @@ func (b *binder) regenerate(it *nsItem, t *catalog.Table) {
 			continue
 		}
 		it.cols[i].id = b.newColumn(plan.Column{Name: c.Name, T: c.ValueType()})
-		b.compute(it.cols[i].id, func() (expr.Expr, error) {
-			x, err := b.stored(c.Generated.SQL, inDefault, t, row)
-			if err != nil {
-				return nil, err
-			}
-			return b.assignStored(x, c.Type, c.Name)
-		})
+		b.compute(it.cols[i].id, func() (expr.Expr, error) { return b.generated(t, c, row) })
 	}
 }
 
@@ -716,19 +703,12 @@ func (b *binder) copyWhere(node plan.Node, r *plan.Relation, value func(ord int)
 		})
 	}
 	it.table, it.schema, it.colsVisible = t.Name, t.Schema, true
-	lv := b.level
-	old := lv.items
-	lv.items = []*nsItem{it}
-	var x expr.Expr
-	err := b.in(inCopyWhere, func() (err error) {
-		x, err = b.boolExpr(b.pc.Where, "WHERE")
-		return err
-	})
-	lv.items = old
+	defer b.level.see(it)()
+	x, err := b.conditionIn(inCopyWhere, b.pc.Where, "WHERE")
 	if err != nil {
 		return nil, err
 	}
-	if hasSubquery(x) {
+	if plan.HasSubquery(x) {
 		return nil, errorf(sqlstate.FeatureNotSupported, b.pc.Where.Position(), "cannot use subquery in COPY FROM WHERE condition")
 	}
 	return &plan.Filter{Input: node, Conds: expr.Conjuncts(x)}, nil
@@ -754,7 +734,8 @@ func (b *binder) ruleReturns(r *returningRule, list []*ast.Target) ([]plan.ColID
 	i := 0
 	for ord, c := range t.Live {
 		id := b.newColumn(plan.Column{Name: c.Name, T: c.ValueType(), View: t.ID, ViewNum: c.Num})
-		if cols[ord] = id; i == len(ts) { // the column is newer than the rule
+		cols[ord] = id
+		if i == len(ts) { // the column is newer than the rule
 			b.compute(id, func() (expr.Expr, error) {
 				return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "RETURNING list has too few entries")
 			})

@@ -105,6 +105,22 @@ func (b *binder) exprIn(c clause, e ast.Expr) (x expr.Expr, err error) {
 	return x, err
 }
 
+// conditionIn binds a condition in a clause. name is the clause in the error for a type other than boolean.
+func (b *binder) conditionIn(c clause, e ast.Expr, name string) (x expr.Expr, err error) {
+	err = b.in(c, func() error {
+		x, err = b.boolExpr(e, name)
+		return err
+	})
+	return x, err
+}
+
+// see makes names refer to other FROM items, until restore is called.
+func (lv *level) see(items ...*nsItem) (restore func()) {
+	old := lv.items
+	lv.items = items
+	return func() { lv.items = old }
+}
+
 // in calls fn with c as the current clause.
 func (b *binder) in(c clause, fn func() error) error {
 	old := b.level.clause
@@ -232,26 +248,15 @@ func (b *binder) bindColumnRef(e *ast.ColumnRef) (expr.Expr, error) {
 		}
 		it := b.findItem(schema, tab)
 		if it == nil {
-			if len(parts) == 2 {
-				if n := b.pc.Routine.param(tab, col); n > 0 {
-					return b.param(&ast.Param{Pos: e.Pos, Number: n})
-				}
-				if n := b.pc.Routine.param("", tab); n > 0 {
-					p, err := b.param(&ast.Param{Pos: e.Pos, Number: n})
-					if err != nil {
-						return nil, err
-					}
-					return b.fieldSelect(p, col, e.Pos)
-				}
+			if n := b.pc.Routine.param(tab, col); n > 0 && len(parts) == 2 {
+				return b.param(&ast.Param{Pos: e.Pos, Number: n})
 			}
-			if len(parts) == 3 {
-				if n := b.pc.Routine.param(schema, tab); n > 0 {
-					p, err := b.param(&ast.Param{Pos: e.Pos, Number: n})
-					if err != nil {
-						return nil, err
-					}
-					return b.fieldSelect(p, col, e.Pos)
+			if n := b.pc.Routine.param(schema, tab); n > 0 && len(parts) <= 3 {
+				p, err := b.param(&ast.Param{Pos: e.Pos, Number: n})
+				if err != nil {
+					return nil, err
 				}
+				return b.fieldSelect(p, col, e.Pos)
 			}
 			return nil, b.errNoItem(tab, e.Pos)
 		}
@@ -420,10 +425,7 @@ func (b *binder) presence(it *nsItem) plan.ColID {
 	}
 	s := it.side
 	if s.present == plan.NoCol {
-		p := &plan.Project{Input: *s.node}
-		for _, id := range p.Input.Columns(nil) {
-			p.Items = append(p.Items, plan.Item{ID: id, Expr: b.md.Ref(id)})
-		}
+		p := &plan.Project{Input: *s.node, Items: b.md.PassAll((*s.node).Columns(nil))}
 		s.present = b.newColumn(plan.Column{Name: "present", T: types.Bool, NotNull: true})
 		p.Items = append(p.Items, plan.Item{ID: s.present, Expr: &expr.Const{T: types.Bool, Value: types.NewBool(true)}})
 		*s.node = p

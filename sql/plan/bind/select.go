@@ -188,7 +188,7 @@ func (b *binder) tail(q *ast.Select, bq *boundQuery) (*boundQuery, error) {
 					WithHint("Add the expression/function to every SELECT, or move the UNION into a FROM clause.")
 			}
 		}
-		if err := b.orderable(k.ID, o.Expr.Position()); err != nil {
+		if err := checkOrderable(b.md.Columns[k.ID].T, o.Expr.Position()); err != nil {
 			return nil, err
 		}
 		if err := b.checkOrderOperator(o, b.md.Columns[k.ID].T); err != nil {
@@ -239,10 +239,7 @@ func (b *binder) orderExprOver(bq *boundQuery, e ast.Expr) (plan.ColID, error) {
 	if err != nil {
 		return plan.NoCol, err
 	}
-	p := &plan.Project{Input: bq.node}
-	for _, id := range unique(bq.node.Columns(nil)) {
-		p.Items = append(p.Items, plan.Item{ID: id, Expr: b.md.Ref(id)})
-	}
+	p := &plan.Project{Input: bq.node, Items: b.md.PassAll(unique(bq.node.Columns(nil)))}
 	id := b.newColumn(plan.Column{Name: "?column?", T: x.Type()})
 	p.Items = append(p.Items, plan.Item{ID: id, Expr: x})
 	bq.node = p
@@ -261,8 +258,8 @@ func unique(ids []plan.ColID) []plan.ColID {
 	return out
 }
 
-func (b *binder) orderable(id plan.ColID, pos ast.Pos) error {
-	t := b.md.Columns[id].T
+// checkOrderable returns an error if values of a type cannot be sorted.
+func checkOrderable(t *types.T, pos ast.Pos) error {
 	if !t.Orderable() {
 		return errorf(sqlstate.UndefinedFunction, pos, "could not identify an ordering operator for type %s", t.Plain()).
 			WithHint("Use an explicit ordering operator or modify the query.")
@@ -289,22 +286,15 @@ func (b *binder) limit(q *ast.Select, node plan.Node, keys []plan.SortKey) (plan
 	}
 	l := &plan.Limit{Input: node}
 	bind := func(e ast.Expr, c clause) (expr.Expr, error) {
-		if e == nil {
+		if _, isNull := e.(*ast.Null); isNull || e == nil {
 			return nil, nil
 		}
-		if _, isNull := e.(*ast.Null); isNull {
-			return nil, nil
-		}
-		var x expr.Expr
-		err := b.in(c, func() (err error) {
-			if x, err = b.expr(e); err != nil {
-				return err
-			}
-			x, err = expr.ToInt8(b.s, x, c.name)
-			return at(err, e.Position())
-		})
+		x, err := b.exprIn(c, e)
 		if err != nil {
 			return nil, err
+		}
+		if x, err = expr.ToInt8(b.s, x, c.name); err != nil {
+			return nil, at(err, e.Position())
 		}
 		return x, b.refuseVariables(x, e.Position(), c.name)
 	}
@@ -402,12 +392,7 @@ func (b *binder) mismatch(v *ast.Values, column []expr.Expr, c int) ast.Pos {
 }
 
 func allUnknown(es []expr.Expr) bool {
-	for _, e := range es {
-		if e.Type().OID != types.OIDUnknown {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(es, func(e expr.Expr) bool { return e.Type().OID != types.OIDUnknown })
 }
 
 // target is an item of the select list.
@@ -495,7 +480,6 @@ func checkTargetCount(n int) error {
 type sortItem struct {
 	target int // -1 if the item is an expression
 	x      expr.Expr
-	id     plan.ColID
 	desc   bool
 	first  bool
 	pos    ast.Pos
@@ -537,22 +521,15 @@ func (b *binder) selectCore(q *ast.Select, core *ast.SelectCore, opt queryOption
 		if opt.policy {
 			clause, name = inPolicy, "POLICY"
 		}
-		err := b.in(clause, func() error {
-			x, err := b.boolExpr(core.Where, name)
-			where = expr.Conjuncts(x)
-			return err
-		})
+		x, err := b.conditionIn(clause, core.Where, name)
 		if err != nil {
 			return nil, err
 		}
+		where = expr.Conjuncts(x)
 	}
 	var having expr.Expr
 	if core.Having != nil {
-		err := b.in(inHaving, func() (err error) {
-			having, err = b.boolExpr(core.Having, "HAVING")
-			return err
-		})
-		if err != nil {
+		if having, err = b.conditionIn(inHaving, core.Having, "HAVING"); err != nil {
 			return nil, err
 		}
 	}
@@ -591,11 +568,9 @@ func (b *binder) selectCore(q *ast.Select, core *ast.SelectCore, opt queryOption
 	}
 	keys := plan.ColSet{}
 	for _, u := range lv.windows {
-		for _, x := range u.spec.partition {
-			plan.FreeOf(x, func(id plan.ColID) { keys.Add(id) })
-		}
+		keys.AddUsed(u.spec.partition...)
 		for _, o := range u.spec.order {
-			plan.FreeOf(o.Expr, func(id plan.ColID) { keys.Add(id) })
+			keys.AddUsed(o.Expr)
 		}
 	}
 	node = b.applyWindows(lv.projectSets(node, keys))
@@ -613,7 +588,7 @@ func (b *binder) orderBy(list []*ast.SortBy, targets []target) ([]sortItem, erro
 	}
 	var out []sortItem
 	for _, o := range list {
-		it := sortItem{target: -1, pos: location(o.Expr), id: plan.NoCol}
+		it := sortItem{target: -1, pos: location(o.Expr)}
 		var err error
 		if it.desc, it.first, err = sortDirection(o); err != nil {
 			return nil, err
@@ -641,11 +616,7 @@ func (b *binder) orderBy(list []*ast.SortBy, targets []target) ([]sortItem, erro
 			}
 		}
 		if it.target < 0 {
-			err := b.in(inOrderBy, func() (err error) {
-				it.x, err = b.expr(o.Expr)
-				return err
-			})
-			if err != nil {
+			if it.x, err = b.exprIn(inOrderBy, o.Expr); err != nil {
 				return nil, err
 			}
 			it.x = expr.ToKnown(b.s, it.x)
@@ -665,9 +636,8 @@ func (b *binder) orderBy(list []*ast.SortBy, targets []target) ([]sortItem, erro
 		if err := b.checkOrderOperator(o, t.Type()); err != nil {
 			return nil, err
 		}
-		if !t.Type().Orderable() {
-			return nil, errorf(sqlstate.UndefinedFunction, it.pos, "could not identify an ordering operator for type %s", t.Type().Plain()).
-				WithHint("Use an explicit ordering operator or modify the query.")
+		if err := checkOrderable(t.Type(), it.pos); err != nil {
+			return nil, err
 		}
 		out = append(out, it)
 	}

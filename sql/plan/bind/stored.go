@@ -204,7 +204,7 @@ func Body(ctx context.Context, pc *Context, f *catalog.Function) ([]ast.Statemen
 	return Statements(ctx, pc, f.Body)
 }
 
-// useBuiltins prevents user-defined operators and casts from changing the meaning of a text that the first release has stored.
+// useBuiltins prevents user-defined operators and casts from changing the meaning of a definition that is kept as text.
 func useBuiltins(tree ast.Node) {
 	ast.EachNode(tree, func(n any) {
 		switch n := n.(type) {

@@ -140,11 +140,7 @@ func (b *binder) quantified(e *ast.Quantified) (expr.Expr, error) {
 	if e.Query != nil {
 		return b.quantifiedQuery(e.All, e.X, e.Query, e.Pos, func(l, r expr.Expr) (expr.Expr, error) { return b.operator(&e.Op, l, r, e.Pos) })
 	}
-	x, err := b.expr(e.X)
-	if err != nil {
-		return nil, err
-	}
-	arr, err := b.expr(e.Array)
+	x, arr, err := b.operands(e.X, e.Array)
 	if err != nil {
 		return nil, err
 	}

@@ -125,6 +125,19 @@ func applyMods(t *types.T, n *ast.TypeName) (*types.T, error) {
 		}
 		return nil
 	}
+	// The modifier of a type with a length is the length plus the size of PostgreSQL's header.
+	length := func(name string, lengthMax int, header int32) (*types.T, error) {
+		if err := one(); err != nil {
+			return nil, err
+		}
+		if mods[0] < 1 {
+			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "length for type %s must be at least 1", name)
+		}
+		if mods[0] > lengthMax {
+			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "length for type %s cannot exceed %d", name, lengthMax)
+		}
+		return t.WithTypmod(int32(mods[0]) + header), nil
+	}
 	if d := base.Definition; d != nil && d.Modifier != nil {
 		if err := one(); err != nil {
 			return nil, err
@@ -132,30 +145,12 @@ func applyMods(t *types.T, n *ast.TypeName) (*types.T, error) {
 		return t.WithTypmod(int32(mods[0])), d.Modifier.Check(mods[0])
 	}
 	switch base.OID {
-	case types.OIDVarchar, types.OIDBpchar:
-		if err := one(); err != nil {
-			return nil, err
-		}
-		name := map[types.OID]string{types.OIDVarchar: "varchar", types.OIDBpchar: "char"}[base.OID]
-		if mods[0] < 1 {
-			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "length for type %s must be at least 1", name)
-		}
-		if mods[0] > 10485760 {
-			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "length for type %s cannot exceed 10485760", name)
-		}
-		return t.WithTypmod(int32(mods[0]) + 4), nil
+	case types.OIDVarchar:
+		return length("varchar", 10485760, 4)
+	case types.OIDBpchar:
+		return length("char", 10485760, 4)
 	case types.OIDBit, types.OIDVarbit:
-		if err := one(); err != nil {
-			return nil, err
-		}
-		name := types.FormatType(base, -1, false)
-		if mods[0] < 1 {
-			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "length for type %s must be at least 1", name)
-		}
-		if mods[0] > 83886080 {
-			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "length for type %s cannot exceed 83886080", name)
-		}
-		return t.WithTypmod(int32(mods[0])), nil
+		return length(types.FormatType(base, -1, false), 83886080, 0)
 	case types.OIDNumeric:
 		if len(mods) > 2 {
 			return nil, sqlstate.New(sqlstate.InvalidParameterValue, "invalid NUMERIC type modifier")

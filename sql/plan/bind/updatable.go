@@ -445,12 +445,8 @@ func (b *binder) shownColumn(v *viewAbove, i int, from, before *nsItem) plan.Col
 
 // over calls fn to bind a part of a view's query. from is the FROM item of that query.
 func (b *binder) over(v *viewAbove, from *nsItem, c clause, fn func() error) error {
-	lv := b.level
-	items := lv.items
-	lv.items = []*nsItem{from}
-	err := b.within(v.view, func() error { return b.in(c, fn) })
-	lv.items = items
-	return unplaced(err)
+	defer b.level.see(from)()
+	return unplaced(b.within(v.view, func() error { return b.in(c, fn) }))
 }
 
 // value returns a reference to a column. For a computed column of a written view, it returns the expression.
@@ -476,21 +472,17 @@ func (b *binder) targetRows(t *writeTarget, te *ast.TableRef, command byte) (*pl
 	if t.instead != nil {
 		return b.insteadRows(t, te)
 	}
-	if t.views == nil {
-		r, it := b.newRelation(t.table, te)
-		r.Access = t.access
-		b.hidden(r, plan.RowKeyOrd)
-		node, err := b.readTarget(t, r, command)
-		return r, it, node, err
+	ref := te
+	if t.views != nil {
+		ref = &ast.TableRef{Pos: te.Pos, Name: ast.ObjectName{Name: t.table.Name}, Only: t.only}
 	}
-	r, _ := b.newRelation(t.table, &ast.TableRef{Pos: te.Pos, Name: ast.ObjectName{Name: t.table.Name}, Only: t.only})
+	r, it := b.newRelation(t.table, ref)
 	r.Access = t.access
 	b.hidden(r, plan.RowKeyOrd)
 	node, err := b.readTarget(t, r, command)
-	if err != nil {
-		return nil, nil, nil, err
+	if err == nil && t.views != nil {
+		it, node, err = b.shownRows(t, te, r, node)
 	}
-	it, node, err := b.shownRows(t, te, r, node)
 	return r, it, node, err
 }
 

@@ -72,17 +72,13 @@ func (b *binder) with(w *ast.With) error {
 	return nil
 }
 
-func (b *binder) newCTE(c *ast.CTE) *plan.CTE {
-	return &plan.CTE{Name: c.Name, Materialize: uint8(c.Materialize)}
-}
-
 func (b *binder) addCTE(cte *plan.CTE) {
 	cte.ID = len(b.md.CTEs)
 	b.md.CTEs = append(b.md.CTEs, cte)
 }
 
 func (b *binder) plainCTE(c *ast.CTE) error {
-	cte := b.newCTE(c)
+	cte := &plan.CTE{Name: c.Name, Materialize: uint8(c.Materialize)}
 	sc := &cteScope{parent: b.ctes, name: c.Name, cte: cte}
 	var cols []outCol
 	switch s := c.Statement.(type) {
@@ -113,17 +109,21 @@ func (b *binder) defineCTE(c *ast.CTE, sc *cteScope, cols []outCol) error {
 	if len(c.Columns) > len(cols) {
 		return errorf(sqlstate.InvalidColumnReference, c.Pos, "WITH query %q has %d columns available but %d columns specified", c.Name, len(cols), len(c.Columns))
 	}
+	sc.nameColumns(c, cols)
+	b.addCTE(sc.cte)
+	b.ctes = sc
+	return nil
+}
+
+// nameColumns gives the WITH query c its columns.
+func (sc *cteScope) nameColumns(c *ast.CTE, cols []outCol) {
 	for i, oc := range cols {
 		name := oc.name
 		if i < len(c.Columns) {
 			name = c.Columns[i].Text
 		}
-		sc.names = append(sc.names, name)
-		sc.cte.Cols = append(sc.cte.Cols, oc.id)
+		sc.names, sc.cte.Cols = append(sc.names, name), append(sc.cte.Cols, oc.id)
 	}
-	b.addCTE(sc.cte)
-	b.ctes = sc
-	return nil
 }
 
 // cteRef binds a reference to a WITH query in FROM.
@@ -157,32 +157,28 @@ func (b *binder) cteRef(sc *cteScope, te *ast.TableRef) (plan.Node, []*nsItem, e
 }
 
 // recursiveCTE binds a query of WITH RECURSIVE that reads itself. checkRecursion has checked its form.
-func (b *binder) recursiveCTE(c *ast.CTE) error {
+func (b *binder) recursiveCTE(c *ast.CTE) (err error) {
 	sel := c.Statement.(*ast.Select)
 	op := sel.Body.(*ast.SetOp)
 	level := b.level
 	_, pop := b.push()
-	cte := b.newCTE(c)
+	defer func() {
+		if err != nil {
+			pop()
+		}
+	}()
+	cte := &plan.CTE{Name: c.Name, Materialize: uint8(c.Materialize)}
 	if sel.With != nil {
 		if err := b.with(sel.With); err != nil {
-			pop()
 			return err
 		}
 	}
 	base, err := b.body(op.Left, queryOptions{})
 	if err != nil {
-		pop()
 		return err
 	}
 	sc := &cteScope{parent: b.ctes, name: c.Name, cte: cte, working: true}
-	for i, oc := range base.cols {
-		name := oc.name
-		if i < len(c.Columns) {
-			name = c.Columns[i].Text
-		}
-		sc.names = append(sc.names, name)
-		cte.Cols = append(cte.Cols, oc.id)
-	}
+	sc.nameColumns(c, base.cols)
 	// The columns of a recursive query get new ColIDs.
 	own := &plan.Project{Input: base.node}
 	for i, oc := range base.cols {
@@ -193,12 +189,10 @@ func (b *binder) recursiveCTE(c *ast.CTE) error {
 	names := sc.names
 	way, err := newTraversal(c, op, names)
 	if err != nil {
-		pop()
 		return err
 	}
 	first, err := way.extend(b, base, names, false)
 	if err != nil {
-		pop()
 		return err
 	}
 	for _, it := range first {
@@ -210,7 +204,6 @@ func (b *binder) recursiveCTE(c *ast.CTE) error {
 	term, direct := way.continued(op.Right)
 	rec, err := b.operand(term)
 	if err != nil {
-		pop()
 		return err
 	}
 	pop()

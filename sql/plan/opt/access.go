@@ -49,7 +49,7 @@ func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 			ord, ok := ords[plan.ColID(ref.Ordinal)]
 			return ord, ok
 		}
-		if indexed == nil || !mentions(e, own) {
+		if indexed == nil || !plan.Mentions(e, own) {
 			return 0, false
 		}
 		x, ok := indexed[plan.ExprKey(e)]
@@ -176,20 +176,16 @@ func (im *indexMatcher) sargs(rel *plan.Relation, conds []expr.Expr) []sarg {
 
 // isFixed reports whether an expression has the same value for all rows of a scan that returns the given columns.
 func isFixed(e expr.Expr, scanned plan.ColSet) bool {
-	return !mentions(e, scanned) && !volatile(e) && !hasSubqueryCorrelated(e)
+	return !plan.Mentions(e, scanned) && !volatile(e) && !hasSubqueryCorrelated(e)
 }
 
 // hasSubqueryCorrelated reports whether e contains a subquery that cannot be part of index bounds. The executor evaluates bounds
 // when it opens the scan, and only supports uncorrelated subqueries there.
 func hasSubqueryCorrelated(e expr.Expr) bool {
-	found := false
-	expr.Walk(e, func(e expr.Expr) bool {
-		if s, ok := e.(*expr.Subquery); ok && (s.Kind != expr.SubScalar && s.Kind != expr.SubArray || len(plan.FreeColumns(s.Plan.(*plan.Subplan).Root)) > 0) {
-			found = true
-		}
-		return !found
+	return plan.Contains(e, func(e expr.Expr) bool {
+		s, ok := e.(*expr.Subquery)
+		return ok && (s.Kind != expr.SubScalar && s.Kind != expr.SubArray || len(plan.FreeColumns(s.Plan.(*plan.Subplan).Root)) > 0)
 	})
-	return found
 }
 
 func sameFamily(e expr.Expr, t *types.T) bool {
@@ -400,25 +396,18 @@ func (im *indexMatcher) matchIndex(rel *plan.Relation, x *catalog.Index, ss []sa
 			if s.ord != ord || s.op == expr.CmpEQ || ic.Tree {
 				continue
 			}
-			switch s.op {
-			case expr.CmpGT, expr.CmpGE:
-				if b.Lower == nil {
-					b.Lower = &plan.RangeEnd{Expr: s.value, Inclusive: s.op == expr.CmpGE}
-					if s.exact {
-						p.used[s.cond] = true
-					}
-				}
-			case expr.CmpLT, expr.CmpLE:
-				if b.Upper == nil {
-					b.Upper = &plan.RangeEnd{Expr: s.value, Inclusive: s.op == expr.CmpLE}
-					if s.exact {
-						p.used[s.cond] = true
-					}
+			end := &b.Upper
+			if s.op == expr.CmpGT || s.op == expr.CmpGE {
+				end = &b.Lower
+			}
+			if *end == nil {
+				*end = &plan.RangeEnd{Expr: s.value, Inclusive: s.op == expr.CmpGE || s.op == expr.CmpLE}
+				if s.exact {
+					p.used[s.cond] = true
 				}
 			}
 		}
 		if b.Lower != nil || b.Upper != nil {
-			b.SkipNulls = true
 			p.sel *= im.est.rangeSel(rel, ord, b)
 		}
 		break
@@ -597,48 +586,29 @@ func keyColumns(t *catalog.Table, x *catalog.Index) []catalog.IndexColumn {
 		return x.Columns
 	}
 	cols := x.Columns[:len(x.Columns):len(x.Columns)]
-next:
 	for _, pc := range t.Primary.Columns {
-		for _, c := range x.Columns {
-			if c.Num == pc.Num {
-				continue next
-			}
+		if !slices.ContainsFunc(x.Columns, func(c catalog.IndexColumn) bool { return c.Num == pc.Num }) {
+			cols = append(cols, pc)
 		}
-		cols = append(cols, pc)
 	}
 	return cols
 }
 
 func (im *indexMatcher) coversUnique(rel *plan.Relation, x *catalog.Index, order []plan.SortKey, p *path) bool {
-	for _, ic := range x.Columns {
+	return every(x.Columns, func(ic catalog.IndexColumn) bool {
 		ord := rel.Table.MustOrdinal(ic.Num)
-		found := p.fixed[ord]
-		for _, k := range order {
-			found = found || k.ID == rel.Cols[ord]
-		}
-		if !found {
-			return false
-		}
-	}
-	return true
+		return p.fixed[ord] || slices.ContainsFunc(order, func(k plan.SortKey) bool { return k.ID == rel.Cols[ord] })
+	})
 }
 
 func isPrimary(t *catalog.Table, n catalog.AttNum) bool {
-	for _, c := range t.Primary.Columns {
-		if c.Num == n {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.Primary.Columns, func(c catalog.IndexColumn) bool { return c.Num == n })
 }
 
 func allNotNull(t *catalog.Table, x *catalog.Index) bool {
-	for _, ic := range x.Columns {
-		if ic.Expr != nil || !t.Columns[t.MustOrdinal(ic.Num)].NotNull && !isPrimary(t, ic.Num) {
-			return false
-		}
-	}
-	return true
+	return every(x.Columns, func(ic catalog.IndexColumn) bool {
+		return ic.Expr == nil && (t.Columns[t.MustOrdinal(ic.Num)].NotNull || isPrimary(t, ic.Num))
+	})
 }
 
 func (im *indexMatcher) fixedKey(rel *plan.Relation, p *path, id plan.ColID) bool {

@@ -75,12 +75,7 @@ func leakproof(e expr.Expr) bool {
 	default:
 		return false
 	}
-	for _, c := range e.Children() {
-		if !leakproof(c) {
-			return false
-		}
-	}
-	return true
+	return every(e.Children(), leakproof)
 }
 
 // plain reports whether comparisons of a type's values never fail.

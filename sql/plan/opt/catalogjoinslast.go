@@ -26,8 +26,8 @@ func (o *optimizer) catalogJoinLast(leaves []*leaf, conds []expr.Expr) *plan.Joi
 		if !ok || j.Kind != plan.LeftJoin || !ofCatalog(j.Right) {
 			continue
 		}
-		right := plan.SetOf(j.Right.Columns(nil))
-		if slices.ContainsFunc(conds, func(c expr.Expr) bool { return mentions(c, right) }) {
+		right := plan.ColumnsOf(j.Right)
+		if slices.ContainsFunc(conds, func(c expr.Expr) bool { return plan.Mentions(c, right) }) {
 			continue
 		}
 		rest := &plan.Join{Kind: plan.InnerJoin, Left: j.Left, On: conds}

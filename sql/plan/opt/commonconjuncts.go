@@ -38,12 +38,7 @@ func (nz *normalizer) commonConjuncts(e expr.Expr) []expr.Expr {
 	}
 	rest := make([]expr.Expr, 0, len(arms))
 	for _, arm := range arms {
-		var left []expr.Expr
-		for _, c := range arm {
-			if !shared[plan.ExprKey(c)] {
-				left = append(left, c)
-			}
-		}
+		_, left := partition(arm, func(c expr.Expr) bool { return shared[plan.ExprKey(c)] })
 		if len(left) == 0 {
 			return common // a OR (a AND b) is a
 		}

@@ -8,14 +8,7 @@ import (
 // decorrelateLateral turns a LATERAL subquery into an ordinary join. Conditions in the subquery that refer to the left side
 // become join conditions. left has the columns of the left side.
 func (nz *normalizer) decorrelateLateral(j *plan.Join, left plan.ColSet) plan.Node {
-	if !nz.applies(rule.DecorrelateLateral) {
-		return j
-	}
-	lateral := false
-	for id := range plan.FreeColumns(j.Right) {
-		lateral = lateral || left.Has(id)
-	}
-	if !lateral {
+	if !nz.applies(rule.DecorrelateLateral) || !plan.FreeColumns(j.Right).Overlaps(left) {
 		return j
 	}
 	right, pulled, ok := nz.pullCorrelated(j.Right, left)

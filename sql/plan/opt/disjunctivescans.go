@@ -14,7 +14,7 @@ const disjunctsMax = 30
 // disjunctiveScans reads a table once for each side of a condition such as a = 1 OR b = 2. Each scan uses an index of its own, and
 // leaves out the rows that the previous ones return. It returns nil if best is not more expensive.
 func (o *optimizer) disjunctiveScans(n *plan.Scan, conds []expr.Expr, req *request, best *path, rows float64) *phys {
-	if !o.applies(rule.DisjunctiveScans) || !o.unlocked || n.Lock != nil {
+	if !o.applies(rule.DisjunctiveScans) || !o.unlocked {
 		return nil
 	}
 	total := best.cost
@@ -52,10 +52,7 @@ func disjuncts(e expr.Expr) []expr.Expr {
 // if the scans cost more than the given limit.
 func (o *optimizer) scanEach(n *plan.Scan, conds, sides []expr.Expr, req *request, limit float64) *phys {
 	cols, _ := o.scanCols(n.Rel, req.cols)
-	items := make([]plan.Item, len(cols))
-	for i, c := range cols {
-		items[i] = plan.Item{ID: c.ID, Expr: o.md.Ref(c.ID)}
-	}
+	items := o.passAll(cols)
 	all := req.all()
 	node := &plan.PAppend{}
 	rows, cost := 0.0, 0.0

@@ -20,14 +20,14 @@ func (o *optimizer) distinctLookups(a *alternatives, ll *leaf, r *phys, semi *jo
 	node := &plan.PAggregate{Strategy: plan.AggHashed, Input: r.node}
 	var cols []plan.PhysCol
 	for _, e := range semi.on {
-		c, ok := e.(*expr.Call)
-		if !ok || c.Op == nil || c.Op.Compare != expr.CmpEQ {
+		c, ok := plan.Equality(e)
+		if !ok {
 			return
 		}
 		keys := 0
 		for i, arg := range c.Args {
 			ref, ok := arg.(*expr.ColumnRef)
-			if ok && right.Has(plan.ColID(ref.Ordinal)) && !mentions(c.Args[1-i], right) {
+			if ok && right.Has(plan.ColID(ref.Ordinal)) && !plan.Mentions(c.Args[1-i], right) {
 				node.Keys = append(node.Keys, o.lower(ref, r.layout()))
 				cols = append(cols, o.physCol(plan.ColID(ref.Ordinal)))
 				keys++

@@ -83,8 +83,8 @@ func (est *estimator) dependent(es []expr.Expr) map[int]float64 {
 	}
 	at := map[*plan.Relation]map[catalog.AttNum]equal{}
 	for i, e := range es {
-		c, ok := e.(*expr.Call)
-		if !ok || c.Op == nil || c.Op.Compare != expr.CmpEQ {
+		c, ok := plan.Equality(e)
+		if !ok {
 			continue
 		}
 		r, num := est.tableColumn(c.Args[0])

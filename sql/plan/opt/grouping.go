@@ -9,20 +9,14 @@ import (
 )
 
 func (o *optimizer) planWindow(n *plan.Window, req *request) *phys {
-	sub := &request{cols: plan.ColSet{}}
-	own := plan.ColSet{}
+	sub := &request{cols: req.cols.Clone()}
 	for _, f := range n.Funcs {
-		own.Add(f.ID)
+		delete(sub.cols, f.ID)
 	}
-	for id := range req.cols {
-		if !own.Has(id) {
-			sub.cols.Add(id)
-		}
-	}
-	plan.EachExpr(n, func(e expr.Expr) { sub = sub.with(e) })
+	plan.EachExpr(n, func(e expr.Expr) { sub.cols.AddUsed(e) })
 	// Compute the partition and order expressions as columns, so that the input can be sorted by them.
 	var items []plan.Item
-	input := plan.SetOf(n.Input.Columns(nil))
+	input := plan.ColumnsOf(n.Input)
 	column := func(e expr.Expr) plan.ColID {
 		if ref, ok := e.(*expr.ColumnRef); ok && input.Has(plan.ColID(ref.Ordinal)) { // not a column of an outer query
 			return plan.ColID(ref.Ordinal)
@@ -52,11 +46,7 @@ func (o *optimizer) planWindow(n *plan.Window, req *request) *phys {
 	}
 	in := o.plan(n.Input, sub)
 	if len(items) > 0 {
-		all := make([]plan.Item, 0, len(in.cols())+len(items))
-		for _, c := range in.cols() {
-			all = append(all, plan.Item{ID: c.ID, Expr: o.md.Ref(c.ID)})
-		}
-		in = o.projectPhys(in, append(all, items...))
+		in = o.projectPhys(in, append(o.passAll(in.cols()), items...))
 	}
 	in = o.sortPhys(in, keys, nil, nil)
 	lay := in.layout()
@@ -119,9 +109,8 @@ func (o *optimizer) rangeArith(key, offset *types.T) []expr.Expr {
 	return append(out, k)
 }
 
-func (o *optimizer) lowerAgg(ac *plan.AggCall, lay layout) *plan.PAgg {
-	c := ac.MapExprs(func(e expr.Expr) expr.Expr { return o.lower(e, lay) })
-	return &plan.PAgg{Call: c.Call, Star: c.Star, Distinct: c.Distinct, OrderBy: c.OrderBy, Filter: c.Filter}
+func (o *optimizer) lowerAgg(ac *plan.AggCall, lay layout) *plan.AggCall {
+	return ac.MapExprs(func(e expr.Expr) expr.Expr { return o.lower(e, lay) })
 }
 
 func (o *optimizer) planAggregate(n *plan.Aggregate, having []expr.Expr, req *request) *phys {
@@ -137,17 +126,12 @@ func (o *optimizer) planAggregate(n *plan.Aggregate, having []expr.Expr, req *re
 		}
 	}
 	for _, k := range n.Keys {
-		sub = sub.with(k.Expr)
+		sub.cols.AddUsed(k.Expr)
 	}
 	for _, a := range aggs {
-		a.Call.EachExpr(func(e expr.Expr) { sub = sub.with(e) })
+		a.Call.EachExpr(func(e expr.Expr) { sub.cols.AddUsed(e) })
 	}
-	produced := plan.SetOf(n.Input.Columns(nil))
-	for id := range sub.cols {
-		if !produced.Has(id) {
-			delete(sub.cols, id)
-		}
-	}
+	sub.cols.Retain(plan.ColumnsOf(n.Input))
 	// If the input is sorted, grouping only compares each row with the previous one.
 	var keyOrder []plan.SortKey
 	plain := n.Sets == nil && len(n.Keys) > 0

@@ -1,6 +1,8 @@
 package opt
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
@@ -22,7 +24,7 @@ func (nz *normalizer) allAtOnce(n plan.Node, outer plan.ColSet, rows float64) bo
 	}
 	var keys []sarg
 	for _, s := range nz.indexes.sargs(l.scan.Rel, l.conds) {
-		if s.op == expr.CmpEQ && len(s.values) == 1 && mentions(s.values[0], outer) {
+		if s.op == expr.CmpEQ && len(s.values) == 1 && plan.Mentions(s.values[0], outer) {
 			keys = append(keys, s)
 		}
 	}
@@ -48,15 +50,10 @@ func (nz *normalizer) allAtOnce(n plan.Node, outer plan.ColSet, rows float64) bo
 // scalarJoins replaces correlated scalar aggregates in conditions by left joins with a grouped aggregate.
 func (nz *normalizer) scalarJoins(in plan.Node, conds []expr.Expr) ([]expr.Expr, plan.Node) {
 	out := make([]expr.Expr, len(conds))
-	var plain []expr.Expr
-	for _, c := range conds {
-		if !hasSubquery(c) {
-			plain = append(plain, c)
-		}
-	}
+	_, plain := partition(conds, plan.HasSubquery)
 	rows := -1.0
 	for i, c := range conds {
-		if rows < 0 && hasSubquery(c) {
+		if rows < 0 && plan.HasSubquery(c) {
 			rows = nz.est.estimateRows(filter(in, plain))
 		}
 		out[i], in = nz.scalarJoin(c, in, rows)
@@ -69,7 +66,7 @@ func (nz *normalizer) scalarJoinItems(items []plan.Item, in plan.Node) ([]plan.I
 	for i, it := range items {
 		out[i].ID = it.ID
 		rows := 0.0
-		if hasSubquery(it.Expr) {
+		if plan.HasSubquery(it.Expr) {
 			rows = nz.est.estimateRows(in)
 		}
 		out[i].Expr, in = nz.scalarJoin(it.Expr, in, rows)
@@ -78,7 +75,7 @@ func (nz *normalizer) scalarJoinItems(items []plan.Item, in plan.Node) ([]plan.I
 }
 
 func (nz *normalizer) scalarJoin(e expr.Expr, in plan.Node, rows float64) (expr.Expr, plan.Node) {
-	if !hasSubquery(e) {
+	if !plan.HasSubquery(e) {
 		return e, in
 	}
 	e = expr.Transform(e, func(e expr.Expr) expr.Expr {
@@ -102,7 +99,7 @@ func (nz *normalizer) groupSubquery(s *expr.Subquery, in plan.Node, rows float64
 		return nil, nil
 	}
 	sp := s.Plan.(*plan.Subplan)
-	left := plan.SetOf(in.Columns(nil))
+	left := plan.ColumnsOf(in)
 	free := plan.FreeColumns(sp.Root)
 	if len(free) == 0 {
 		return nil, nil
@@ -135,33 +132,33 @@ func (nz *normalizer) groupSubquery(s *expr.Subquery, in plan.Node, rows float64
 		return nil, nil
 	}
 	bad := false
-	plan.EachExpr(agg, func(e expr.Expr) { bad = bad || mentions(e, left) || volatile(e) })
+	plan.EachExpr(agg, func(e expr.Expr) { bad = bad || plan.Mentions(e, left) || volatile(e) })
 	var value expr.Expr
 	for _, it := range p.Items {
 		if it.ID == sp.Cols[0] {
 			value = it.Expr
 		}
 	}
-	if bad || value == nil || volatile(value) || hasSubquery(value) {
+	if bad || value == nil || volatile(value) || plan.HasSubquery(value) {
 		return nil, nil
 	}
 	right, pulled, ok := nz.pullCorrelated(agg.Input, left)
 	if !ok || len(pulled) == 0 {
 		return nil, nil
 	}
-	inner := plan.SetOf(right.Columns(nil))
+	inner := plan.ColumnsOf(right)
 	grouped := &plan.Aggregate{Input: right, Aggs: agg.Aggs, GroupingID: plan.NoCol}
 	var on []expr.Expr
 	for _, e := range pulled {
-		c, ok := e.(*expr.Call)
-		if !ok || c.Op == nil || c.Op.Compare != expr.CmpEQ {
+		c, ok := plan.Equality(e)
+		if !ok {
 			return nil, nil
 		}
 		k := 0
-		if mentions(c.Args[0], left) {
+		if plan.Mentions(c.Args[0], left) {
 			k = 1
 		}
-		if mentions(c.Args[k], left) || mentions(c.Args[1-k], inner) || !c.Args[k].Type().Orderable() {
+		if plan.Mentions(c.Args[k], left) || plan.Mentions(c.Args[1-k], inner) || !c.Args[k].Type().Orderable() {
 			return nil, nil
 		}
 		id := plan.NoCol
@@ -173,11 +170,7 @@ func (nz *normalizer) groupSubquery(s *expr.Subquery, in plan.Node, rows float64
 		args := []expr.Expr{c.Args[0], c.Args[1]}
 		args[k] = nz.md.Ref(id)
 		on = append(on, c.WithChildren(args))
-		dup := false
-		for _, have := range grouped.Keys {
-			dup = dup || have.ID == id
-		}
-		if !dup {
+		if !slices.ContainsFunc(grouped.Keys, func(have plan.Item) bool { return have.ID == id }) {
 			grouped.Keys = append(grouped.Keys, plan.Item{ID: id, Expr: c.Args[k]})
 		}
 	}

@@ -26,12 +26,7 @@ func (nz *normalizer) impliedConditions(toLeft, on []expr.Expr, left, right plan
 		}
 		for _, k := range toLeft {
 			if id, ok := constraint(k); ok && id == a {
-				out = append(out, plan.Substitute(k, func(x plan.ColID) expr.Expr {
-					if x == a {
-						return nz.md.Ref(b)
-					}
-					return nil
-				}))
+				out = append(out, nz.withColumn(k, a, b))
 			}
 		}
 	}

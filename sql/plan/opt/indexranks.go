@@ -18,7 +18,7 @@ func searchedTable(n plan.Node) (s *plan.Scan, conds []expr.Expr) {
 		return nil, nil
 	}
 	s, ok = f.Input.(*plan.Scan)
-	if !ok || s.Rel.Table == nil || s.Rel.Divided() || s.Lock != nil {
+	if !ok || s.Rel.Table == nil || s.Rel.Divided() {
 		return nil, nil
 	}
 	for x := range s.Rel.Table.AllIndexes {
@@ -71,7 +71,7 @@ func (o *optimizer) searchWithExcerpts(s *plan.Scan, x *catalog.Index, conds []e
 	sub := &request{cols: plan.ColSet{}, order: req.order, limit: req.limit}
 	for i := range items {
 		items[i].Expr = expr.Transform(items[i].Expr, r.fromExcerpt)
-		plan.FreeOf(items[i].Expr, func(id plan.ColID) { sub.cols.Add(id) })
+		sub.cols.AddUsed(items[i].Expr)
 	}
 	if r.excerpt == plan.NoCol {
 		return nil, nil

@@ -1,6 +1,8 @@
 package opt
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
@@ -26,13 +28,7 @@ func (nz *normalizer) inlineWith(n *plan.CTEScan) plan.Node {
 }
 
 func anyVolatile(n plan.Node) bool {
-	v := false
-	plan.EachExpr(n, func(e expr.Expr) { v = v || volatile(e) })
-	if _, ok := n.(*plan.LockRows); ok {
-		return true
-	}
-	for _, in := range n.Inputs() {
-		v = v || anyVolatile(in)
-	}
-	return v
+	_, found := n.(*plan.LockRows)
+	plan.EachExpr(n, func(e expr.Expr) { found = found || volatile(e) })
+	return found || slices.ContainsFunc(n.Inputs(), anyVolatile)
 }

@@ -57,19 +57,17 @@ type keyMatcher struct {
 	rel *plan.Relation
 	x   *catalog.Index
 	own plan.ColSet
-	// locks is set if the scan locks its rows. It then returns their newest versions, which the entries may not describe.
-	locks bool
 }
 
 func newKeyMatcher(s *plan.Scan, x *catalog.Index) *keyMatcher {
-	m := &keyMatcher{rel: s.Rel, x: x, own: plan.SetOf(s.Rel.Cols), locks: s.Lock != nil}
+	m := &keyMatcher{rel: s.Rel, x: x, own: plan.SetOf(s.Rel.Cols)}
 	s.Rel.EachHidden(func(_ int, id plan.ColID) { m.own.Add(id) })
 	return m
 }
 
 // answers reports whether the index finds exactly the rows that satisfy a condition.
 func (m *keyMatcher) answers(e expr.Expr) bool {
-	if m.locks || !inverted.HasPositions(m.x) {
+	if !inverted.HasPositions(m.x) {
 		return false
 	}
 	if b, ok := e.(*expr.BoolOp); ok {

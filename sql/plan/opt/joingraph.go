@@ -128,8 +128,8 @@ func (g *joinGraph) partners() map[plan.ColID]relSet {
 
 // eachKey calls fn for the columns on both sides of an equality.
 func eachKey(cond expr.Expr, fn func(plan.ColID)) {
-	c, ok := cond.(*expr.Call)
-	if !ok || c.Op == nil || c.Op.Compare != expr.CmpEQ {
+	c, ok := plan.Equality(cond)
+	if !ok {
 		return
 	}
 	for _, a := range c.Args {

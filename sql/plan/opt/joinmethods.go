@@ -48,8 +48,8 @@ func (j *joining) equiKeys(l, r *phys) {
 		return s
 	}
 	for _, e := range j.on {
-		c, ok := e.(*expr.Call)
-		if ok && c.Op != nil && c.Op.Compare == expr.CmpEQ && c.Args[0].Type().Family == c.Args[1].Type().Family && !volatile(c) && !hasSubquery(c) {
+		c, ok := plan.Equality(e)
+		if ok && c.Args[0].Type().Family == c.Args[1].Type().Family && !volatile(c) && !plan.HasSubquery(c) {
 			a, b := side(c.Args[0]), side(c.Args[1])
 			switch {
 			case a == 1 && b == 2:
@@ -134,9 +134,7 @@ func (o *optimizer) hashJoin(a *alternatives, j *joining, l, r *phys) {
 	node.LeftKeys, node.RightKeys = o.lowerAll(j.lk, l.layout()), o.lowerAll(j.rk, r.layout())
 	both := concat(l.cols(), r.cols())
 	node.KeyConds, node.On = o.lowerAll(j.conds, both), o.lowerAll(j.rest, both)
-	var cols []plan.PhysCol
-	cols, node.Out = outColumns(j.kind, l, r.cols(), j.need)
-	node.PhysBase = o.baseOf(cols, j.rows, startup, cost)
+	node.PhysBase, node.Out = o.joinBase(j, l, r.cols(), startup, cost)
 	a.add(&phys{node: node, order: order})
 }
 
@@ -158,10 +156,14 @@ func (o *optimizer) nestLoop(a *alternatives, j *joining, l, r *phys) {
 	} else {
 		node.On = o.lowerAll(j.on, both)
 	}
-	var cols []plan.PhysCol
-	cols, node.Out = outColumns(j.kind, l, r.cols(), j.need)
-	node.PhysBase = o.baseOf(cols, j.rows, startup, cost)
+	node.PhysBase, node.Out = o.joinBase(j, l, r.cols(), startup, cost)
 	a.add(&phys{node: node, order: order})
+}
+
+// joinBase returns the PhysBase of a join, and the positions of its columns (see outColumns). r are the columns of the right side.
+func (o *optimizer) joinBase(j *joining, l *phys, r []plan.PhysCol, startup, cost float64) (plan.PhysBase, []int) {
+	cols, out := outColumns(j.kind, l, r, j.need)
+	return o.baseOf(cols, j.rows, startup, cost), out
 }
 
 // oneAtMost reports whether a node can never return more than one row. It does not rely on statistics.
@@ -174,7 +176,7 @@ func oneAtMost(n plan.PhysNode) bool {
 	case *plan.PAggregate:
 		return n.Strategy == plan.AggPlain && len(n.Sets) == 0
 	case *plan.PTableScan:
-		return n.Index.Unique && singleRow(n)
+		return n.Index.Unique && n.SingleKey()
 	}
 	return false
 }

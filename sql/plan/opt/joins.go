@@ -1,6 +1,8 @@
 package opt
 
 import (
+	"maps"
+
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -36,7 +38,7 @@ type leaf struct {
 }
 
 func newLeaf(n plan.Node) *leaf {
-	l := &leaf{node: n, cols: plan.SetOf(n.Columns(nil))}
+	l := &leaf{node: n, cols: plan.ColumnsOf(n)}
 	switch x := n.(type) {
 	case *plan.Scan:
 		l.scan = x
@@ -45,17 +47,16 @@ func newLeaf(n plan.Node) *leaf {
 			l.scan, l.conds, l.barrier = s, x.Conds, x.Barrier
 		}
 	}
-	if l.scan != nil && l.scan.Rel.Table == nil {
-		if v, ok := l.scan.Rel.Source.(*catalog.Virtual); ok && len(v.Keys) > 0 {
-			l.virtual = true
-			return l
-		}
+	if l.scan == nil {
+		return l
 	}
-	if l.scan != nil && l.scan.Rel.Table != nil && l.scan.Rel.Divided() && l.scan.Lock == nil {
-		l.whole, l.scan = l.scan, nil
-	}
-	if l.scan != nil && (l.scan.Rel.Table == nil || l.scan.Lock != nil) {
+	switch v, _ := l.scan.Rel.Source.(*catalog.Virtual); {
+	case v != nil && len(v.Keys) > 0:
+		l.virtual = true
+	case l.scan.Rel.Table == nil:
 		l.scan, l.conds = nil, nil
+	case l.scan.Rel.Divided():
+		l.whole, l.scan = l.scan, nil
 	}
 	return l
 }
@@ -70,15 +71,9 @@ func flatten(n plan.Node, leaves []*leaf, conds []expr.Expr) ([]*leaf, []expr.Ex
 			return leaves, append(conds, x.On...)
 		}
 	case *plan.Filter:
-		if j, ok := x.Input.(*plan.Join); ok && j.Kind == plan.InnerJoin && !x.Barrier {
-			plain := true
-			for _, c := range x.Conds {
-				plain = plain && !volatile(c) && !hasSubquery(c)
-			}
-			if plain {
-				leaves, conds = flatten(j, leaves, conds)
-				return leaves, append(conds, x.Conds...)
-			}
+		if j, ok := x.Input.(*plan.Join); ok && j.Kind == plan.InnerJoin && !x.Barrier && every(x.Conds, movable) {
+			leaves, conds = flatten(j, leaves, conds)
+			return leaves, append(conds, x.Conds...)
 		}
 	}
 	return append(leaves, newLeaf(n)), conds
@@ -94,11 +89,9 @@ func (o *optimizer) planJoin(n *plan.Join, req *request) []*phys {
 		return o.planBinary(outer, req)
 	}
 	need := req.with(conds...).cols
-	var all plan.ColSet = plan.ColSet{}
+	all := plan.ColSet{}
 	for _, l := range leaves {
-		for id := range l.cols {
-			all.Add(id)
-		}
+		maps.Copy(all, l.cols)
 	}
 	lateral := false
 	for _, l := range leaves {
@@ -106,8 +99,6 @@ func (o *optimizer) planJoin(n *plan.Join, req *request) []*phys {
 			if all.Has(id) && !l.cols.Has(id) {
 				l.lateral, lateral = true, true
 			}
-		}
-		for id := range plan.FreeColumns(l.node) {
 			if all.Has(id) {
 				need.Add(id)
 			}
@@ -129,7 +120,7 @@ func toLeaves(leaves []*leaf, conds []expr.Expr) []expr.Expr {
 	for _, c := range conds {
 		at, n := -1, 0
 		for i, l := range leaves {
-			if mentions(c, l.cols) {
+			if plan.Mentions(c, l.cols) {
 				at = i
 				n++
 			}
@@ -146,12 +137,7 @@ func toLeaves(leaves []*leaf, conds []expr.Expr) []expr.Expr {
 }
 
 func allIn(keys []plan.SortKey, cols plan.ColSet) bool {
-	for _, k := range keys {
-		if !cols.Has(k.ID) {
-			return false
-		}
-	}
-	return true
+	return every(keys, func(k plan.SortKey) bool { return cols.Has(k.ID) })
 }
 
 func (o *optimizer) leafRequest(l *leaf, need plan.ColSet) *request {
@@ -266,9 +252,7 @@ func (o *optimizer) joinInOrder(leaves []*leaf, conds []expr.Expr, need plan.Col
 	done := make([]bool, len(conds))
 	missing := plan.ColSet{} // columns of the leaves that are still to be joined
 	for _, l := range leaves {
-		for id := range l.cols {
-			missing.Add(id)
-		}
+		maps.Copy(missing, l.cols)
 	}
 	take := func() []expr.Expr {
 		var on []expr.Expr
@@ -277,9 +261,7 @@ func (o *optimizer) joinInOrder(leaves []*leaf, conds []expr.Expr, need plan.Col
 				continue
 			}
 			o.step(100)
-			ok := true
-			plan.FreeOf(c, func(id plan.ColID) { ok = ok && !missing.Has(id) })
-			if ok {
+			if !plan.Mentions(c, missing) {
 				done[i] = true
 				on = append(on, c)
 			}
@@ -340,7 +322,7 @@ func outColumns(kind plan.JoinKind, l *phys, r []plan.PhysCol, need plan.ColSet)
 // planBinary plans an outer, semi or anti join.
 func (o *optimizer) planBinary(n *plan.Join, req *request) []*phys {
 	need := req.with(n.On...).cols
-	leftCols := plan.SetOf(n.Left.Columns(nil))
+	leftCols := plan.ColumnsOf(n.Left)
 	lateral := false
 	for id := range plan.FreeColumns(n.Right) {
 		if leftCols.Has(id) {

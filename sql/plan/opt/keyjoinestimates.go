@@ -17,8 +17,8 @@ func (est *estimator) keyJoins(es []expr.Expr) (sel float64, done map[int]bool) 
 	sel = 1
 	var ords map[pair]map[int]int // condition by ordinal in the table with the key
 	for i, e := range es {
-		c, ok := e.(*expr.Call)
-		if !ok || c.Op == nil || c.Op.Compare != expr.CmpEQ {
+		c, ok := plan.Equality(e)
+		if !ok {
 			continue
 		}
 		l, lok := stripRelabel(c.Args[0]).(*expr.ColumnRef)

@@ -28,10 +28,10 @@ func (o *optimizer) lateLookups(input plan.Node, keys []plan.SortKey, req *reque
 		switch {
 		case slices.ContainsFunc(keys, func(k plan.SortKey) bool { return k.ID == it.ID }):
 			sorted.Add(it.ID)
-			early.Items, late = append(early.Items, it), append(late, plan.Item{ID: it.ID, Expr: o.md.Ref(it.ID)})
+			early.Items, late = append(early.Items, it), append(late, o.md.Pass(it.ID))
 		case req.cols.Has(it.ID):
 			late = append(late, it)
-			plan.FreeOf(it.Expr, func(id plan.ColID) { needed.Add(id) })
+			needed.AddUsed(it.Expr)
 		}
 	}
 	var primary []expr.Expr
@@ -43,7 +43,7 @@ func (o *optimizer) lateLookups(input plan.Node, keys []plan.SortKey, req *reque
 		primary = append(primary, o.md.Ref(id))
 		if !sorted.Has(id) {
 			sorted.Add(id)
-			early.Items = append(early.Items, plan.Item{ID: id, Expr: o.md.Ref(id)})
+			early.Items = append(early.Items, o.md.Pass(id))
 		}
 	}
 	for id := range sorted {

@@ -1,6 +1,7 @@
 package opt
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -15,25 +16,20 @@ func (o *optimizer) planLockRows(n *plan.LockRows, req *request, all bool) *phys
 	single := lockable(n.Input, n.Targets)
 	if single {
 		ph := o.plan(n.Input, req)
-		if scans := scansOf(ph.node); scans != nil && !slices.ContainsFunc(scans, func(s *plan.PTableScan) bool { return !whole(s) || !all && !singleRow(s) }) {
+		if scans := scansOf(ph.node); scans != nil && !slices.ContainsFunc(scans, func(s *plan.PTableScan) bool { return !whole(s) || !all && !s.SingleKey() }) {
 			for _, s := range scans {
 				s.Lock = &n.Targets[0].RowLock
 			}
 			return ph
 		}
 	}
-	sub := &request{cols: plan.ColSet{}, order: req.order, limit: req.limit}
-	for id := range req.cols {
-		sub.cols.Add(id)
-	}
+	sub := &request{cols: req.cols.Clone(), order: req.order, limit: req.limit}
 	for _, t := range n.Targets {
 		sub.cols.Add(t.Rel.Hidden(plan.RowKeyOrd))
 	}
 	r := o.recheck(n, sub.cols)
 	input := o.passOn(n.Input, r.kept)
-	for id := range r.kept {
-		sub.cols.Add(id)
-	}
+	maps.Copy(sub.cols, r.kept)
 	in := o.plan(input, sub)
 	lay := in.layout()
 	node := &plan.PLockRows{Input: in.node}
@@ -108,12 +104,9 @@ type lockSource struct {
 // recheck builds the recheck of a LockRows. cols are the columns that the nodes above read.
 func (o *optimizer) recheck(n *plan.LockRows, cols plan.ColSet) *recheck {
 	r := &recheck{kept: plan.ColSet{}}
-	used := plan.ColSet{}
-	for id := range cols {
-		used.Add(id)
-	}
+	used := cols.Clone()
 	eachNode(n.Input, func(m plan.Node) {
-		plan.EachExpr(m, func(e expr.Expr) { plan.FreeOf(e, func(id plan.ColID) { used.Add(id) }) })
+		plan.EachExpr(m, func(e expr.Expr) { used.AddUsed(e) })
 	})
 	r.query = o.singleRows(n.Input, n.Targets, used, r, false)
 	return r
@@ -129,7 +122,7 @@ func eachNode(n plan.Node, fn func(plan.Node)) {
 // singleRows copies a query and replaces its FROM items by sources of r. optional says that an outer join may have no row for the
 // item.
 func (o *optimizer) singleRows(n plan.Node, targets []plan.LockTarget, used plan.ColSet, r *recheck, optional bool) plan.Node {
-	own := func(n plan.Node) plan.Node { return plan.MapExprs(n, o.againExpr, true) }
+	own := func(n plan.Node) plan.Node { return plan.MapExprs(n, o.againExpr) }
 	switch x := n.(type) {
 	case *plan.Project, *plan.Filter:
 		return plan.WithInputs(own(n), []plan.Node{o.singleRows(n.Inputs()[0], targets, used, r, optional)})
@@ -187,15 +180,7 @@ func (o *optimizer) againExpr(e expr.Expr) expr.Expr {
 
 // again copies a query so that it can be planned a second time.
 func (o *optimizer) again(n plan.Node) plan.Node {
-	n = plan.MapExprs(n, o.againExpr, true)
-	in := slices.Clone(n.Inputs())
-	if len(in) == 0 {
-		return n
-	}
-	for i := range in {
-		in[i] = o.again(in[i])
-	}
-	return plan.WithInputs(n, in)
+	return plan.MapInputs(plan.MapExprs(n, o.againExpr), o.again)
 }
 
 // passOn extends the projections of a query so that they pass on the input columns in cols.
@@ -208,19 +193,15 @@ func (o *optimizer) passOn(n plan.Node, cols plan.ColSet) plan.Node {
 	if len(cols) == 0 {
 		return n
 	}
-	in := slices.Clone(n.Inputs())
-	for i := range in {
-		in[i] = o.passOn(in[i], cols)
-	}
-	n = plan.WithInputs(n, in)
+	n = plan.MapInputs(n, func(in plan.Node) plan.Node { return o.passOn(in, cols) })
 	p, ok := n.(*plan.Project)
 	if !ok {
 		return n
 	}
 	c := &plan.Project{Input: p.Input, Items: slices.Clone(p.Items)}
 	for _, id := range p.Input.Columns(nil) {
-		if cols.Has(id) && !slices.ContainsFunc(c.Items, func(it plan.Item) bool { return it.ID == id }) {
-			c.Items = append(c.Items, plan.Item{ID: id, Expr: o.md.Ref(id)})
+		if cols.Has(id) {
+			o.md.PassOn(c, id)
 		}
 	}
 	return c

@@ -1,8 +1,6 @@
 package opt
 
 import (
-	"slices"
-
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
@@ -24,7 +22,7 @@ func (o *optimizer) lookups(l *phys, rl *leaf, on []expr.Expr, need plan.ColSet)
 	if !o.applies(rule.LookupJoins) {
 		return nil
 	}
-	if rl.barrier && slices.ContainsFunc(on, func(e expr.Expr) bool { return !leakproof(e) }) {
+	if rl.barrier && !every(on, leakproof) {
 		return nil // a lookup join tests all conditions at once
 	}
 	rel := rl.scan.Rel
@@ -107,8 +105,6 @@ func (o *optimizer) lookupJoin(a *alternatives, j *joining, l *phys, rl *leaf, w
 	// KeyConds are only for EXPLAIN. They may refer to right columns that the join does not read.
 	node.KeyCols = o.physCols(rl.node.Columns(nil))
 	node.KeyConds = o.lowerAll(w.keyConds, concat(l.cols(), node.KeyCols))
-	var cols []plan.PhysCol
-	cols, node.Out = outColumns(j.kind, l, node.RightCols, j.need)
-	node.PhysBase = o.baseOf(cols, j.rows, startup, cost)
+	node.PhysBase, node.Out = o.joinBase(j, l, node.RightCols, startup, cost)
 	a.add(o.filterPhys(&phys{node: node, order: order}, late))
 }

@@ -23,6 +23,18 @@ func layoutOf(cols []plan.PhysCol) layout {
 	return l
 }
 
+// positions returns the position of each column, or -1 for NoCol.
+func (l layout) positions(ids []plan.ColID) []int {
+	out := make([]int, len(ids))
+	for i, id := range ids {
+		out[i] = -1
+		if id != plan.NoCol {
+			out[i] = l[id]
+		}
+	}
+	return out
+}
+
 // concat returns the layout of a left row followed by a right row.
 func concat(l, r []plan.PhysCol) layout {
 	out := layoutOf(l)
@@ -35,8 +47,11 @@ func concat(l, r []plan.PhysCol) layout {
 }
 
 // lower replaces the columns in an expression by positions in a row with the given layout. Columns that are not in the layout
-// become references to outer rows.
+// become references to outer rows. The result for nil is nil.
 func (o *optimizer) lower(e expr.Expr, lay layout) expr.Expr {
+	if e == nil {
+		return nil
+	}
 	return expr.Transform(e, func(e expr.Expr) expr.Expr {
 		switch e := e.(type) {
 		case *expr.ColumnRef:
@@ -65,6 +80,14 @@ func (o *optimizer) lowerUnevaluated(e expr.Expr, lay layout) expr.Expr {
 	defer func(outer bool) { o.constantsFail = outer }(o.constantsFail)
 	o.constantsFail = false
 	return o.lower(e, lay)
+}
+
+// lowerFolded is like lower for an expression that has not been normalized.
+func (o *optimizer) lowerFolded(e expr.Expr, lay layout) expr.Expr {
+	if e == nil {
+		return nil
+	}
+	return o.lower(o.rules.fold(e), lay)
 }
 
 func (o *optimizer) lowerAll(es []expr.Expr, lay layout) []expr.Expr {

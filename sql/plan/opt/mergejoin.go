@@ -134,9 +134,7 @@ func (o *optimizer) mergeJoin(a *alternatives, j *joining, l, r *phys, keys []me
 		node.KeyConds = append(node.KeyConds, o.lower(shown, both))
 	}
 	node.On = o.lowerAll(rest, both)
-	var cols []plan.PhysCol
-	cols, node.Out = outColumns(j.kind, l, r.cols(), j.need)
-	node.PhysBase = o.baseOf(cols, j.rows, startup, cost)
+	node.PhysBase, node.Out = o.joinBase(j, l, r.cols(), startup, cost)
 	a.add(&phys{node: node, order: order})
 }
 
@@ -177,9 +175,5 @@ func (o *optimizer) withKeys(p *phys, es []expr.Expr, order []plan.SortKey, keys
 	if items == nil {
 		return p
 	}
-	all := make([]plan.Item, 0, len(p.cols())+len(items))
-	for _, c := range p.cols() {
-		all = append(all, plan.Item{ID: c.ID, Expr: o.md.Ref(c.ID)})
-	}
-	return o.projectPhys(p, append(all, items...))
+	return o.projectPhys(p, append(o.passAll(p.cols()), items...))
 }

@@ -27,15 +27,13 @@ func (nz *normalizer) mergeProjections(p *plan.Project) plan.Node {
 			case *expr.ColumnRef, *expr.Const, *expr.Param:
 				continue
 			}
-			if volatile(it.Expr) || uses[it.ID] > 1 || hasSubquery(it.Expr) {
+			if volatile(it.Expr) || uses[it.ID] > 1 || plan.HasSubquery(it.Expr) {
 				return p
 			}
 		}
-		c := &plan.Project{Input: in.Input, Items: make([]plan.Item, len(p.Items))}
-		for i, it := range p.Items {
-			c.Items[i] = plan.Item{ID: it.ID, Expr: plan.Substitute(it.Expr, func(id plan.ColID) expr.Expr { return items[id] })}
-		}
-		p = c
+		p = &plan.Project{Input: in.Input, Items: plan.MapItems(p.Items, func(e expr.Expr) expr.Expr {
+			return plan.Substitute(e, func(id plan.ColID) expr.Expr { return items[id] })
+		})}
 	}
 	return p
 }

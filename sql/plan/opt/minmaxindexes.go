@@ -1,6 +1,8 @@
 package opt
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
@@ -18,13 +20,8 @@ func (o *optimizer) minMaxByIndex(n *plan.Aggregate, having []expr.Expr, req *re
 		conds, in = f.Conds, f.Input
 	}
 	scan, ok := in.(*plan.Scan)
-	if !ok || scan.Rel.Table == nil {
+	if !ok || scan.Rel.Table == nil || !every(conds, movable) {
 		return nil
-	}
-	for _, c := range conds {
-		if hasSubquery(c) || volatile(c) {
-			return nil
-		}
 	}
 	items := make([]plan.Item, 0, len(n.Aggs))
 	for _, a := range n.Aggs {
@@ -44,19 +41,16 @@ func (o *optimizer) minMaxByIndex(n *plan.Aggregate, having []expr.Expr, req *re
 		desc := c.Call.Fn.Extreme == expr.Max
 		order := []plan.SortKey{{ID: id, Desc: desc, NullsFirst: desc}}
 		all := append(conds[:len(conds):len(conds)], &expr.IsNull{Arg: ref, Not: true})
-		found := false
-		for _, p := range o.paths(scan, all, &request{cols: plan.SetOf([]plan.ColID{id}), order: order}) {
-			found = found || p.ordered
+		indexed := func() bool {
+			paths := o.paths(scan, all, &request{cols: plan.SetOf([]plan.ColID{id}), order: order})
+			return slices.ContainsFunc(paths, func(p *path) bool { return p.ordered })
 		}
-		if !found {
+		if !indexed() {
 			// The position of NULLs does not matter, because they are filtered out.
 			order[0].NullsFirst = !order[0].NullsFirst
-			for _, p := range o.paths(scan, all, &request{cols: plan.SetOf([]plan.ColID{id}), order: order}) {
-				found = found || p.ordered
+			if !indexed() {
+				return nil
 			}
-		}
-		if !found {
-			return nil
 		}
 		one := expr.NewConst(types.Int8, types.NewInt(1))
 		root := &plan.Limit{Count: one, Input: &plan.Sort{Keys: order, Input: filter(scan, all)}}

@@ -68,13 +68,13 @@ func findNearest(n plan.Node, key expr.Expr, conds []expr.Expr) *nearest {
 	case *plan.Filter:
 		return findNearest(n.Input, key, n.Conds)
 	case *plan.Join:
-		left, right := mentions(key, plan.SetOf(n.Left.Columns(nil))), mentions(key, plan.SetOf(n.Right.Columns(nil)))
+		left, right := plan.Mentions(key, plan.ColumnsOf(n.Left)), plan.Mentions(key, plan.ColumnsOf(n.Right))
 		switch {
 		case left && !right && n.Kind != plan.FullJoin && n.Kind != plan.RightJoin:
 			return findNearest(n.Left, key, nil)
 		case right && !left && n.Kind == plan.InnerJoin:
 			// With LATERAL, the distance can be from another value for each left row. One search cannot serve them all.
-			if near := findNearest(n.Right, key, nil); near != nil && !mentions(near.distance, plan.SetOf(n.Left.Columns(nil))) {
+			if near := findNearest(n.Right, key, nil); near != nil && !plan.Mentions(near.distance, plan.ColumnsOf(n.Left)) {
 				return near
 			}
 		}
@@ -83,7 +83,7 @@ func findNearest(n plan.Node, key expr.Expr, conds []expr.Expr) *nearest {
 		if !ok || call.Op == nil || len(call.Args) != 2 || n.Rel.Table == nil {
 			return nil
 		}
-		own := plan.SetOf(n.Columns(nil))
+		own := plan.ColumnsOf(n)
 		if query := slices.IndexFunc(call.Args, func(e expr.Expr) bool { return isFixed(e, own) }); query >= 0 {
 			return &nearest{distance: call, query: query, scan: n, conds: conds}
 		}

@@ -46,8 +46,8 @@ func (nz *normalizer) normalize(n plan.Node, conds []expr.Expr) plan.Node {
 		for _, it := range n.Items {
 			own.Add(it.Cols...)
 		}
-		below, above := partition(conds, func(e expr.Expr) bool { return !mentions(e, own) })
-		c := plan.MapExprs(n, nz.fold, true).(*plan.ProjectSet)
+		below, above := partition(conds, func(e expr.Expr) bool { return !plan.Mentions(e, own) })
+		c := plan.MapExprs(n, nz.fold).(*plan.ProjectSet)
 		c.Input = nz.normalize(n.Input, below)
 		return filter(c, above)
 	case *plan.Window:
@@ -59,12 +59,12 @@ func (nz *normalizer) normalize(n plan.Node, conds []expr.Expr) plan.Node {
 			}
 		}
 		below, above := partition(conds, func(e expr.Expr) bool { return within(e, part, n) })
-		c := plan.MapExprs(n, nz.fold, true).(*plan.Window)
+		c := plan.MapExprs(n, nz.fold).(*plan.Window)
 		c.Input = nz.normalize(n.Input, below)
 		return filter(c, above)
 	case *plan.LockRows:
 		// Test conditions before locking, to avoid locking rows that are dropped later.
-		below, above := partition(conds, func(e expr.Expr) bool { return !volatile(e) && !hasSubquery(e) })
+		below, above := partition(conds, movable)
 		c := *n
 		c.Input = nz.normalize(n.Input, below)
 		return filter(&c, above)
@@ -74,15 +74,8 @@ func (nz *normalizer) normalize(n plan.Node, conds []expr.Expr) plan.Node {
 		}
 		return filter(n, conds)
 	}
-	in := n.Inputs()
-	if len(in) > 0 {
-		out := make([]plan.Node, len(in))
-		for i := range in {
-			out[i] = nz.normalize(in[i], nil)
-		}
-		n = plan.WithInputs(n, out)
-	}
-	return filter(plan.MapExprs(n, nz.fold, true), conds)
+	n = plan.MapInputs(n, func(in plan.Node) plan.Node { return nz.normalize(in, nil) })
+	return filter(plan.MapExprs(n, nz.fold), conds)
 }
 
 // fold evaluates constant expressions, also in subqueries. If that fails, the statement fails only if the final plan needs the
@@ -167,31 +160,28 @@ func partition(es []expr.Expr, pred func(expr.Expr) bool) (yes, no []expr.Expr) 
 	return yes, no
 }
 
-// volatile reports whether e calls a volatile function.
-func volatile(e expr.Expr) bool {
-	v := false
-	expr.Walk(e, func(e expr.Expr) bool {
-		if f := expr.FunctionOf(e); f != nil && f.Volatility == expr.Volatile {
-			v = true
-		}
-		return !v
-	})
-	return v
+// every reports whether pred is true for all elements.
+func every[E any](list []E, pred func(E) bool) bool {
+	return !slices.ContainsFunc(list, func(e E) bool { return !pred(e) })
 }
 
-// mentions reports whether e refers to a column of the set.
-func mentions(e expr.Expr, cols plan.ColSet) bool {
-	m := false
-	plan.FreeOf(e, func(id plan.ColID) { m = m || cols.Has(id) })
-	return m
+// volatile reports whether e calls a volatile function.
+func volatile(e expr.Expr) bool {
+	return plan.Contains(e, func(e expr.Expr) bool {
+		f := expr.FunctionOf(e)
+		return f != nil && f.Volatility == expr.Volatile
+	})
 }
+
+// movable reports whether e may be evaluated at another place of the plan, or more than once.
+func movable(e expr.Expr) bool { return !volatile(e) && !plan.HasSubquery(e) }
 
 // within reports whether e may be moved below n. e must not be volatile, and must not use columns of n that are not in cols.
 func within(e expr.Expr, cols plan.ColSet, n plan.Node) bool {
 	if volatile(e) {
 		return false
 	}
-	produced := plan.SetOf(n.Columns(nil))
+	produced := plan.ColumnsOf(n)
 	ok := true
 	plan.FreeOf(e, func(id plan.ColID) {
 		if produced.Has(id) && !cols.Has(id) {
@@ -217,17 +207,6 @@ func (nz *normalizer) normalizeFilter(n *plan.Filter, conds []expr.Expr) plan.No
 	return nz.normalize(in, rest)
 }
 
-func hasSubquery(e expr.Expr) bool {
-	found := false
-	expr.Walk(e, func(e expr.Expr) bool {
-		if _, ok := e.(*expr.Subquery); ok {
-			found = true
-		}
-		return !found
-	})
-	return found
-}
-
 func (nz *normalizer) normalizeJoin(n *plan.Join, conds []expr.Expr) plan.Node {
 	if n.Kind == plan.RightJoin {
 		c := *n
@@ -235,12 +214,12 @@ func (nz *normalizer) normalizeJoin(n *plan.Join, conds []expr.Expr) plan.Node {
 		return nz.normalizeJoin(&c, conds)
 	}
 	n = nz.reduceOuterJoin(n, conds)
-	left, right := plan.SetOf(n.Left.Columns(nil)), plan.SetOf(n.Right.Columns(nil))
+	left, right := plan.ColumnsOf(n.Left), plan.ColumnsOf(n.Right)
 	on := nz.split(n.On)
 	kind := n.Kind
 	out := &plan.Join{Kind: kind, NullAware: n.NullAware}
 	var above, toLeft, toRight []expr.Expr
-	only := func(e expr.Expr, other plan.ColSet) bool { return !volatile(e) && !mentions(e, other) }
+	only := func(e expr.Expr, other plan.ColSet) bool { return !volatile(e) && !plan.Mentions(e, other) }
 	switch kind {
 	case plan.InnerJoin:
 		all := append(on, conds...)
@@ -249,31 +228,19 @@ func (nz *normalizer) normalizeJoin(n *plan.Join, conds []expr.Expr) plan.Node {
 			switch {
 			case volatile(e):
 				above = append(above, e)
-			case !mentions(e, right):
+			case !plan.Mentions(e, right):
 				toLeft = append(toLeft, e)
-			case !mentions(e, left):
+			case !plan.Mentions(e, left):
 				toRight = append(toRight, e)
-			case hasSubquery(e):
+			case plan.HasSubquery(e):
 				above = append(above, e)
 			default:
 				out.On = append(out.On, e)
 			}
 		}
 	case plan.LeftJoin:
-		for _, e := range conds {
-			if only(e, right) {
-				toLeft = append(toLeft, e)
-			} else {
-				above = append(above, e)
-			}
-		}
-		for _, e := range on {
-			if only(e, left) {
-				toRight = append(toRight, e)
-			} else {
-				out.On = append(out.On, e)
-			}
-		}
+		toLeft, above = partition(conds, func(e expr.Expr) bool { return only(e, right) })
+		toRight, out.On = partition(on, func(e expr.Expr) bool { return only(e, left) })
 		toRight = append(toRight, nz.impliedConditions(toLeft, out.On, left, right)...)
 	case plan.FullJoin:
 		out.On, above = on, conds
@@ -291,13 +258,7 @@ func (nz *normalizer) normalizeJoin(n *plan.Join, conds []expr.Expr) plan.Node {
 		}
 	case plan.AntiJoin:
 		toLeft, above = partition(conds, cheap)
-		for _, e := range on {
-			if only(e, left) && !n.NullAware {
-				toRight = append(toRight, e)
-			} else {
-				out.On = append(out.On, e)
-			}
-		}
+		toRight, out.On = partition(on, func(e expr.Expr) bool { return only(e, left) && !n.NullAware })
 	}
 	out.Left = nz.normalize(n.Left, toLeft)
 	out.Right = nz.normalize(n.Right, toRight)
@@ -311,9 +272,5 @@ func (nz *normalizer) normalizeJoin(n *plan.Join, conds []expr.Expr) plan.Node {
 // cheap reports whether a condition should be tested as early as possible. A condition that runs a subquery for each row is
 // tested after joins have removed rows.
 func cheap(e expr.Expr) bool { return !hasSubqueryCorrelated(e) }
-
-func allCheap(es []expr.Expr) bool {
-	return !slices.ContainsFunc(es, func(e expr.Expr) bool { return !cheap(e) })
-}
 
 var boolTrue = expr.NewConst(types.Bool, types.True)

@@ -157,10 +157,6 @@ func (o *optimizer) noteUses(n plan.PhysNode) {
 		if n.Lock != nil {
 			uses = map[catalog.ID]catalog.UseMode{n.Table.ID: catalog.UseLock}
 		}
-	case *plan.PLookupJoin:
-		if n.Lock != nil {
-			uses = map[catalog.ID]catalog.UseMode{n.Table.ID: catalog.UseLock}
-		}
 	case *plan.PLockRows:
 		uses = make(map[catalog.ID]catalog.UseMode)
 		for i := range n.Targets {

@@ -22,7 +22,7 @@ const (
 // the join does not allow this.
 func (o *optimizer) parameterizedJoin(n *plan.Join, l *phys, rl *leaf, right float64, out plan.ColSet) *phys {
 	if rl.scan != nil || n.Kind == plan.FullJoin || n.NullAware || len(n.On) == 0 || right < parameterizedCost || !o.applies(rule.ParameterizedJoins) ||
-		l.rows() > parameterizedRows || o.cfg.Disable.NestLoop || anyVolatile(n.Right) || slices.ContainsFunc(n.On, hasSubquery) {
+		l.rows() > parameterizedRows || o.cfg.Disable.NestLoop || anyVolatile(n.Right) || slices.ContainsFunc(n.On, plan.HasSubquery) {
 		return nil
 	}
 	node := o.rules.normalize(n.Right, n.On)

@@ -1,6 +1,8 @@
 package opt
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -15,24 +17,13 @@ func (im *indexMatcher) impliesPredicate(rel *plan.Relation, x *catalog.Index, c
 	if pred == nil || !im.applies(rule.PartialIndexes) {
 		return false
 	}
-	for _, p := range expr.Conjuncts(pred) {
-		found := false
-		for _, c := range conds {
-			if plan.Implies(c, p) {
-				found = true
-				break
-			}
-			// column = 1 implies column IS NOT NULL.
-			if n, ok := p.(*expr.IsNull); ok && n.Not {
-				if ref, ok := n.Arg.(*expr.ColumnRef); ok && rejectsNull(c, plan.SetOf([]plan.ColID{plan.ColID(ref.Ordinal)})) {
-					found = true
-					break
-				}
-			}
-		}
-		if !found {
-			return false
-		}
-	}
-	return true
+	return every(expr.Conjuncts(pred), func(p expr.Expr) bool {
+		return slices.ContainsFunc(conds, func(c expr.Expr) bool { return plan.Implies(c, p) || impliesNotNull(c, p) })
+	})
+}
+
+// impliesNotNull reports whether pred is column IS NOT NULL, and cond rejects NULL in this column.
+func impliesNotNull(cond, pred expr.Expr) bool {
+	n, ok := pred.(*expr.IsNull)
+	return ok && n.Not && plan.Is[*expr.ColumnRef](n.Arg) && rejectsNull(cond, plan.UsedBy(n.Arg))
 }

@@ -31,10 +31,7 @@ func (o *optimizer) planPartitions(n *plan.Scan, conds []expr.Expr, req *request
 		wanted = scheme.Select(known)
 	}
 	cols, _ := o.scanCols(rel, req.cols)
-	items := make([]plan.Item, len(cols))
-	for i, c := range cols {
-		items[i] = plan.Item{ID: c.ID, Expr: o.md.Ref(c.ID)}
-	}
+	items := o.passAll(cols)
 	if !allIn(req.order, plan.SetOf(rel.Cols)) {
 		req = req.all()
 	}
@@ -54,7 +51,7 @@ func (o *optimizer) planPartitions(n *plan.Scan, conds []expr.Expr, req *request
 	ordered := 0
 	for _, i := range at {
 		o.countNode()
-		p := o.planScan(&plan.Scan{Rel: rel.Partition(i), Lock: n.Lock}, conds, req)
+		p := o.planScan(&plan.Scan{Rel: rel.Partition(i)}, conds, req)
 		if p.order.satisfies(req.order) {
 			ordered++
 		}
@@ -103,9 +100,7 @@ func (o *optimizer) planPartitions(n *plan.Scan, conds []expr.Expr, req *request
 		node.Prune = &plan.PartitionPrune{Table: rel.Table, At: positions}
 		for _, c := range prune {
 			c.Values = o.lowerAll(c.Values, layout{})
-			if c.Array != nil {
-				c.Array = o.lower(c.Array, layout{})
-			}
+			c.Array = o.lower(c.Array, layout{})
 			node.Prune.Conds = append(node.Prune.Conds, c)
 		}
 	}
@@ -239,14 +234,7 @@ func oldOrds(whole, part *plan.TargetWrite, old []int, lay layout) []int {
 		return partOrds(whole, part, old)
 	}
 	at := slices.IndexFunc(whole.Rel.Partitions, func(r *plan.Relation) bool { return r.Table.ID == part.Rel.Table.ID })
-	out := make([]int, len(part.New))
-	for i, id := range whole.Rel.Partitions[at].Cols {
-		out[i] = -1
-		if id != plan.NoCol {
-			out[i] = lay[id]
-		}
-	}
-	return out
+	return lay.positions(whole.Rel.Partitions[at].Cols)
 }
 
 // partConflict returns the ON CONFLICT clause for one partition.
@@ -282,12 +270,12 @@ func partSet(whole, part *plan.TargetWrite, set []plan.Computed) []plan.Computed
 }
 
 // partKeyChanged reports whether assignments may change the unique key of a partition, or move rows to another partition.
-func partKeyChanged(w *plan.TargetWrite, assignments []plan.SetItem) bool {
+func partKeyChanged(w *plan.TargetWrite, assignments []plan.Computed) bool {
 	for _, lv := range w.Levels {
 		for _, k := range lv.Keys {
 			moves := false
 			plan.FreeOf(k, func(id plan.ColID) {
-				moves = moves || slices.ContainsFunc(assignments, func(s plan.SetItem) bool { return w.New[s.Ord] == id })
+				moves = moves || slices.ContainsFunc(assignments, func(s plan.Computed) bool { return w.New[s.Ord] == id })
 			})
 			if moves {
 				return true

@@ -12,7 +12,7 @@ import (
 // matching rows, and it may use an index. It returns nil if no join condition is an equality with the partition key or an indexed
 // column.
 func (o *optimizer) partitionLookup(j *joining, l *phys, rl *leaf) *phys {
-	if !o.applies(rule.PartitionLookups) || l.rows() > parameterizedRows || rl.barrier && slices.ContainsFunc(j.on, func(e expr.Expr) bool { return !leakproof(e) }) {
+	if !o.applies(rule.PartitionLookups) || l.rows() > parameterizedRows || rl.barrier && !every(j.on, leakproof) {
 		return nil
 	}
 	rel := rl.whole.Rel

@@ -2,6 +2,7 @@ package opt
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -31,16 +32,10 @@ type request struct {
 }
 
 func (r *request) with(es ...expr.Expr) *request {
-	c := &request{cols: plan.ColSet{}, order: r.order, limit: r.limit, skip: r.skip, keys: r.keys, backward: r.backward, grouping: r.grouping}
-	for id := range r.cols {
-		c.cols.Add(id)
-	}
-	for _, e := range es {
-		if e != nil {
-			plan.FreeOf(e, func(id plan.ColID) { c.cols.Add(id) })
-		}
-	}
-	return c
+	c := *r
+	c.cols = r.cols.Clone()
+	c.cols.AddUsed(es...)
+	return &c
 }
 
 // all returns the request without order and limit.
@@ -101,7 +96,7 @@ func (o *optimizer) plan(n plan.Node, req *request) *phys {
 	case *plan.Project:
 		return o.planProject(n, req)
 	case *plan.Values:
-		return o.planValues(n, req)
+		return o.planValues(n)
 	case *plan.FuncScan:
 		return o.planFuncScan(n)
 	case *plan.Join:
@@ -154,6 +149,15 @@ func (o *optimizer) physCols(ids []plan.ColID) []plan.PhysCol {
 	return out
 }
 
+// passAll returns the items of a projection that passes the columns on.
+func (o *optimizer) passAll(cols []plan.PhysCol) []plan.Item {
+	items := make([]plan.Item, len(cols))
+	for i, c := range cols {
+		items[i] = o.md.Pass(c.ID)
+	}
+	return items
+}
+
 // planScan plans a scan of one relation with conditions.
 func (o *optimizer) planScan(n *plan.Scan, conds []expr.Expr, req *request) *phys {
 	if n.Rel.Table == nil {
@@ -202,25 +206,23 @@ func (o *optimizer) choosePath(ps []*path, rows float64, req *request) *path {
 func (o *optimizer) scanPath(n *plan.Scan, conds []expr.Expr, p *path, rows float64, req *request) *phys {
 	rel := n.Rel
 	t := rel.Table
-	node := &plan.PTableScan{Table: t, Alias: rel.Alias, Index: p.index, Covering: p.covering, Reverse: p.reverse, Ordered: p.ordered, Lock: n.Lock}
+	node := &plan.PTableScan{Table: t, Alias: rel.Alias, Index: p.index, Covering: p.covering, Reverse: p.reverse, Ordered: p.ordered}
 	var filter []expr.Expr
 	filterCols := plan.ColSet{}
 	for _, served := range []bool{true, false} {
 		for i, c := range conds {
 			if !p.used[i] && p.served[i] == served {
 				filter = append(filter, c)
-				plan.FreeOf(c, func(id plan.ColID) { filterCols.Add(id) })
+				filterCols.AddUsed(c)
 			}
 		}
 	}
 	late := 0.0 // fraction of the rows for which subqueries run
-	if !allCheap(filter) {
+	if !every(filter, cheap) {
 		early, queries := partition(filter, cheap)
 		filter, late = append(early, queries...), o.est.conjunction(early)
 	}
-	for id := range req.cols {
-		filterCols.Add(id)
-	}
+	maps.Copy(filterCols, req.cols)
 	node.Cols, node.Ords = o.scanCols(rel, filterCols)
 	if p.excerpt != nil {
 		node.Cols, node.Ords = append(node.Cols, o.physCol(*p.excerpt)), append(node.Ords, plan.ExcerptOrd)
@@ -234,9 +236,7 @@ func (o *optimizer) scanPath(n *plan.Scan, conds []expr.Expr, p *path, rows floa
 		for i := range b.Prefix {
 			k := &b.Prefix[i]
 			k.Values = o.lowerAll(k.Values, layout{})
-			if k.Array != nil {
-				k.Array = o.lower(k.Array, layout{})
-			}
+			k.Array = o.lower(k.Array, layout{})
 		}
 		for _, e := range []**plan.RangeEnd{&b.Lower, &b.Upper} {
 			if *e != nil {
@@ -246,7 +246,7 @@ func (o *optimizer) scanPath(n *plan.Scan, conds []expr.Expr, p *path, rows floa
 		if b.Keys != nil {
 			k := b.Keys.Map(func(e expr.Expr) expr.Expr { return o.lower(e, layout{}) })
 			b.Keys = &k
-			b.AnsweredCols, _ = o.scanCols(rel, new(request).with(b.Answered...).cols)
+			b.AnsweredCols, _ = o.scanCols(rel, plan.UsedBy(b.Answered...))
 			b.Answered = o.lowerAll(b.Answered, layoutOf(b.AnsweredCols))
 		}
 		if b.Near != nil {
@@ -358,7 +358,7 @@ func (o *optimizer) planProject(n *plan.Project, req *request) *phys {
 	for _, it := range n.Items {
 		if req.cols.Has(it.ID) || volatile(it.Expr) {
 			items = append(items, it)
-			plan.FreeOf(it.Expr, func(id plan.ColID) { sub.cols.Add(id) })
+			sub.cols.AddUsed(it.Expr)
 		}
 	}
 	// If the projection passes on the columns of the requested order, the input can provide the order.
@@ -381,12 +381,7 @@ func (o *optimizer) planProject(n *plan.Project, req *request) *phys {
 	if len(sub.order) < len(req.order) {
 		sub.order, sub.limit = nil, 0
 	}
-	produced := plan.SetOf(n.Input.Columns(nil))
-	for id := range sub.cols {
-		if !produced.Has(id) {
-			delete(sub.cols, id) // an outer column
-		}
-	}
+	sub.cols.Retain(plan.ColumnsOf(n.Input)) // the others are outer columns
 	in, items := o.indexRanks(n.Input, items, sub, o.plan(n.Input, sub))
 	ph := &phys{node: o.projectPhys(in, items).node}
 	for _, k := range in.order {
@@ -408,18 +403,12 @@ func (o *optimizer) planProject(n *plan.Project, req *request) *phys {
 // projectPhys adds a projection to a planned input, unless the projection would change nothing.
 func (o *optimizer) projectPhys(in *phys, items []plan.Item) *phys {
 	lay := in.layout()
-	if len(items) == len(in.cols()) {
-		same := true
-		for i, it := range items {
-			ref, ok := it.Expr.(*expr.ColumnRef)
-			if !ok || plan.ColID(ref.Ordinal) != it.ID || in.cols()[i].ID != it.ID {
-				same = false
-				break
-			}
-		}
-		if same {
-			return in
-		}
+	passes := func(it plan.Item, c plan.PhysCol) bool {
+		ref, ok := it.Expr.(*expr.ColumnRef)
+		return ok && plan.ColID(ref.Ordinal) == it.ID && c.ID == it.ID
+	}
+	if slices.EqualFunc(items, in.cols(), passes) {
+		return in
 	}
 	node := &plan.PProject{Input: in.node}
 	cols := make([]plan.PhysCol, len(items))
@@ -440,10 +429,6 @@ func (o *optimizer) projectPhys(in *phys, items []plan.Item) *phys {
 
 // arrange makes the columns of a node exactly ids, in this order.
 func (o *optimizer) arrange(in *phys, ids []plan.ColID) *phys {
-	items := make([]plan.Item, len(ids))
-	for i, id := range ids {
-		items[i] = plan.Item{ID: id, Expr: o.md.Ref(id)}
-	}
 	if p, ok := in.node.(*plan.PProject); ok && len(ids) > 0 {
 		// Change an existing projection instead of adding one.
 		lay := in.layout()
@@ -456,12 +441,12 @@ func (o *optimizer) arrange(in *phys, ids []plan.ColID) *phys {
 		c.Width = width(c.Cols)
 		return &phys{node: &c, order: in.order}
 	}
-	out := o.projectPhys(in, items)
+	out := o.projectPhys(in, o.md.PassAll(ids))
 	out.order = in.order
 	return out
 }
 
-func (o *optimizer) planValues(n *plan.Values, req *request) *phys {
+func (o *optimizer) planValues(n *plan.Values) *phys {
 	node := &plan.PValues{}
 	for _, r := range n.Rows {
 		node.Rows = append(node.Rows, o.lowerAll(r, layout{}))
@@ -527,19 +512,12 @@ func (o *optimizer) planProjectSet(n *plan.ProjectSet, req *request) *phys {
 }
 
 func (o *optimizer) planDistinct(n *plan.Distinct, req *request) *phys {
-	sub := &request{cols: plan.ColSet{}, order: req.order}
-	for id := range req.cols {
-		sub.cols.Add(id)
-	}
+	sub := &request{cols: req.cols.Clone(), order: req.order}
 	sub.cols.Add(n.On...)
 	in := o.plan(n.Input, sub)
 	lay := in.layout()
 	node := &plan.PDistinct{Input: in.node}
-	keys := make([]plan.Item, 0, len(n.On))
-	for _, id := range n.On {
-		node.On = append(node.On, lay[id])
-		keys = append(keys, plan.Item{ID: id, Expr: o.md.Ref(id)})
-	}
+	node.On = lay.positions(n.On)
 	// If the input is ordered by the columns in On, in any sequence, a comparison with the previous row finds duplicates.
 	on := make([]plan.SortKey, len(n.On))
 	for i, id := range n.On {
@@ -547,7 +525,7 @@ func (o *optimizer) planDistinct(n *plan.Distinct, req *request) *phys {
 	}
 	node.Sorted = in.order.grouping(o.dropDependentKeys(on)) != nil
 	b := in.base()
-	node.PhysBase = o.baseOf(in.cols(), o.est.groups(keys, b.Rows), b.Startup, b.Total+b.Rows*costHashBuild)
+	node.PhysBase = o.baseOf(in.cols(), o.est.groups(o.md.PassAll(n.On), b.Rows), b.Startup, b.Total+b.Rows*costHashBuild)
 	return &phys{node: node, order: in.order}
 }
 
@@ -558,15 +536,12 @@ func (o *optimizer) planSort(n *plan.Sort, req *request, count, offset expr.Expr
 		sorted.Input = below
 		sub := &request{cols: plan.ColSet{}, limit: req.limit}
 		for _, it := range above {
-			plan.FreeOf(it.Expr, func(id plan.ColID) { sub.cols.Add(id) })
+			sub.cols.AddUsed(it.Expr)
 		}
 		in := o.planSort(&sorted, sub, count, offset)
 		return &phys{node: o.projectPhys(in, above).node, order: in.order}
 	}
-	sub := &request{cols: plan.ColSet{}, order: keys, limit: req.limit, skip: req.skip}
-	for id := range req.cols {
-		sub.cols.Add(id)
-	}
+	sub := &request{cols: req.cols.Clone(), order: keys, limit: req.limit, skip: req.skip}
 	for _, k := range keys {
 		sub.cols.Add(k.ID)
 	}
@@ -594,19 +569,19 @@ func (o *optimizer) afterSort(n plan.Node, keys []plan.SortKey) (below *plan.Pro
 			below.Items = append(below.Items, it)
 		}
 	}
-	produced := plan.SetOf(p.Input.Columns(nil))
+	produced := plan.ColumnsOf(p.Input)
 	late := false
 	for _, it := range p.Items {
 		if !volatile(it.Expr) || slices.ContainsFunc(keys, func(k plan.SortKey) bool { return k.ID == it.ID }) {
 			keep(it)
-			above = append(above, plan.Item{ID: it.ID, Expr: o.md.Ref(it.ID)})
+			above = append(above, o.md.Pass(it.ID))
 			continue
 		}
 		late = true
 		above = append(above, it)
 		plan.FreeOf(it.Expr, func(id plan.ColID) {
 			if produced.Has(id) {
-				keep(plan.Item{ID: id, Expr: o.md.Ref(id)})
+				keep(o.md.Pass(id))
 			}
 		})
 	}
@@ -638,9 +613,7 @@ func (o *optimizer) sortPhys(in *phys, keys []plan.SortKey, count, offset expr.E
 	node.Prefix = in.order.common(keys)
 	if count != nil {
 		node.LimitCount = o.lower(count, layout{})
-		if offset != nil {
-			node.LimitOffset = o.lower(offset, layout{})
-		}
+		node.LimitOffset = o.lower(offset, layout{})
 	}
 	b := in.base()
 	cost := b.Total + o.sorting(b.Rows)
@@ -679,10 +652,7 @@ func (o *optimizer) planLimit(n *plan.Limit, req *request) *phys {
 			limit, skip = limit+v, v
 		}
 	}
-	sub := &request{cols: plan.ColSet{}, limit: limit, skip: skip}
-	for id := range req.cols {
-		sub.cols.Add(id)
-	}
+	sub := &request{cols: req.cols.Clone(), limit: limit, skip: skip}
 	for _, k := range n.TieKeys {
 		sub.cols.Add(k.ID)
 	}
@@ -693,12 +663,8 @@ func (o *optimizer) planLimit(n *plan.Limit, req *request) *phys {
 		in = o.plan(n.Input, sub)
 	}
 	node := &plan.PLimit{Input: in.node}
-	if n.Count != nil {
-		node.Count = o.lower(n.Count, layout{})
-	}
-	if n.Offset != nil {
-		node.Offset = o.lower(n.Offset, layout{})
-	}
+	node.Count = o.lower(n.Count, layout{})
+	node.Offset = o.lower(n.Offset, layout{})
 	if n.TieKeys != nil {
 		node.TieKeys = o.lowerKeys(n.TieKeys, in.layout())
 	}

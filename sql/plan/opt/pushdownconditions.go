@@ -44,7 +44,7 @@ func (nz *normalizer) normalizeProject(n *plan.Project, conds []expr.Expr) plan.
 	below, above := partition(conds, func(e expr.Expr) bool {
 		ok := !volatile(e) && staysSmall(e, items)
 		plan.FreeOf(e, func(id plan.ColID) {
-			if x := items[id]; x != nil && (volatile(x) || hasSubquery(x)) {
+			if x := items[id]; x != nil && (volatile(x) || plan.HasSubquery(x)) {
 				ok = false
 			}
 		})
@@ -53,10 +53,7 @@ func (nz *normalizer) normalizeProject(n *plan.Project, conds []expr.Expr) plan.
 	for i, e := range below {
 		below[i] = plan.Substitute(e, subst)
 	}
-	c := &plan.Project{Input: n.Input, Items: make([]plan.Item, len(n.Items))}
-	for i, it := range n.Items {
-		c.Items[i] = plan.Item{ID: it.ID, Expr: nz.fold(it.Expr)}
-	}
+	c := &plan.Project{Input: n.Input, Items: plan.MapItems(n.Items, nz.fold)}
 	c.Items, c.Input = nz.scalarJoinItems(c.Items, c.Input)
 	c.Input = nz.normalize(c.Input, below)
 	return filter(nz.mergeProjections(c), above)
@@ -66,12 +63,12 @@ func (nz *normalizer) normalizeAggregate(n *plan.Aggregate, conds []expr.Expr) p
 	keys := make(map[plan.ColID]expr.Expr)
 	if n.Sets == nil {
 		for _, k := range n.Keys {
-			if !volatile(k.Expr) && !hasSubquery(k.Expr) {
+			if !volatile(k.Expr) && !plan.HasSubquery(k.Expr) {
 				keys[k.ID] = k.Expr
 			}
 		}
 	}
-	own := plan.SetOf(n.Columns(nil))
+	own := plan.ColumnsOf(n)
 	below, above := partition(conds, func(e expr.Expr) bool {
 		if len(keys) == 0 || volatile(e) || !cheap(e) { // testing e for each group is cheaper, as there are fewer groups than rows
 			return false
@@ -87,7 +84,7 @@ func (nz *normalizer) normalizeAggregate(n *plan.Aggregate, conds []expr.Expr) p
 	for i, e := range below {
 		below[i] = plan.Substitute(e, func(id plan.ColID) expr.Expr { return keys[id] })
 	}
-	c := plan.MapExprs(n, nz.fold, true).(*plan.Aggregate)
+	c := plan.MapExprs(n, nz.fold).(*plan.Aggregate)
 	c.Input = nz.normalize(n.Input, below)
 	return filter(c, above)
 }
@@ -105,7 +102,7 @@ func (nz *normalizer) normalizeSetOp(n *plan.SetOp, conds []expr.Expr) plan.Node
 			return nil
 		}
 	}
-	below, above := partition(conds, func(e expr.Expr) bool { return !volatile(e) && !hasSubquery(e) })
+	below, above := partition(conds, movable)
 	var l, r []expr.Expr
 	for _, e := range below {
 		l = append(l, plan.Substitute(e, side(n.LeftCols)))

@@ -14,7 +14,7 @@ func (nz *normalizer) reduceOuterJoin(n *plan.Join, conds []expr.Expr) *plan.Joi
 	if n.Kind != plan.LeftJoin && n.Kind != plan.FullJoin || !nz.applies(rule.ReduceOuterJoins) {
 		return n
 	}
-	left, right := plan.SetOf(n.Left.Columns(nil)), plan.SetOf(n.Right.Columns(nil))
+	left, right := plan.ColumnsOf(n.Left), plan.ColumnsOf(n.Right)
 	rejectsLeft := slices.ContainsFunc(conds, func(e expr.Expr) bool { return rejectsNull(e, left) })
 	rejectsRight := slices.ContainsFunc(conds, func(e expr.Expr) bool { return rejectsNull(e, right) })
 	c := *n
@@ -31,44 +31,24 @@ func (nz *normalizer) reduceOuterJoin(n *plan.Join, conds []expr.Expr) *plan.Joi
 
 // rejectsNull reports whether e cannot be true if all of cols are NULL.
 func rejectsNull(e expr.Expr, cols plan.ColSet) bool {
+	rejects := func(a expr.Expr) bool { return rejectsNull(a, cols) }
 	switch e := e.(type) {
-	case *expr.Call:
-		if e.Fn.NotStrict || e.Fn.Kind != expr.ScalarFunction {
-			return false
-		}
-		for _, a := range e.Args {
-			if nullIfNull(a, cols) {
-				return true
-			}
-		}
+	case *expr.Call, *expr.InList, *expr.ColumnRef:
+		return nullIfNull(e, cols)
 	case *expr.BoolOp:
 		switch e.Op {
 		case expr.And:
-			for _, a := range e.Args {
-				if rejectsNull(a, cols) {
-					return true
-				}
-			}
+			return slices.ContainsFunc(e.Args, rejects)
 		case expr.Or:
-			for _, a := range e.Args {
-				if !rejectsNull(a, cols) {
-					return false
-				}
-			}
-			return true
-		case expr.Not:
-			return nullIfNull(e.Args[0], cols)
+			return every(e.Args, rejects)
 		}
+		return nullIfNull(e, cols)
 	case *expr.IsNull:
 		return e.Not && nullIfNull(e.Arg, cols)
 	case *expr.IsTruth:
 		return !e.Not && e.Want != expr.IsUnknown && nullIfNull(e.Arg, cols)
-	case *expr.InList:
-		return nullIfNull(e.Arg, cols)
 	case *expr.ScalarArray:
 		return !e.All && nullIfNull(e.Left, cols)
-	case *expr.ColumnRef:
-		return cols.Has(plan.ColID(e.Ordinal))
 	}
 	return false
 }
@@ -81,14 +61,8 @@ func nullIfNull(e expr.Expr, cols plan.ColSet) bool {
 	case *expr.Cast:
 		return nullIfNull(e.Arg, cols)
 	case *expr.Call:
-		if e.Fn.NotStrict || e.Fn.Kind != expr.ScalarFunction {
-			return false
-		}
-		for _, a := range e.Args {
-			if nullIfNull(a, cols) {
-				return true
-			}
-		}
+		return !e.Fn.NotStrict && e.Fn.Kind == expr.ScalarFunction &&
+			slices.ContainsFunc(e.Args, func(a expr.Expr) bool { return nullIfNull(a, cols) })
 	case *expr.InList:
 		return nullIfNull(e.Arg, cols)
 	case *expr.BoolOp:

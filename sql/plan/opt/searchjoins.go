@@ -23,7 +23,7 @@ func (o *optimizer) searchJoin(j *joining, l *phys, rl *leaf) *phys {
 		return nil
 	}
 	conds := slices.Concat(j.on, rl.conds)
-	if slices.ContainsFunc(conds, volatile) || slices.ContainsFunc(j.on, func(e expr.Expr) bool { return hasSubquery(e) || rl.barrier && !leakproof(e) }) {
+	if slices.ContainsFunc(conds, volatile) || slices.ContainsFunc(j.on, func(e expr.Expr) bool { return plan.HasSubquery(e) || rl.barrier && !leakproof(e) }) {
 		return nil
 	}
 	var right plan.Node = &plan.Filter{Input: scan, Conds: conds}

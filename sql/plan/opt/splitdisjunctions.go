@@ -15,12 +15,12 @@ func (est *estimator) splitDisjunctions(leaves []*leaf, conds []expr.Expr) []exp
 	out := conds
 	for _, c := range conds {
 		or, ok := c.(*expr.BoolOp)
-		if !ok || or.Op != expr.Or || hasSubquery(or) || volatile(or) {
+		if !ok || or.Op != expr.Or || plan.HasSubquery(or) || volatile(or) {
 			continue
 		}
 		found := 1.0
 		for _, l := range leaves {
-			if !mentions(or, l.cols) {
+			if !plan.Mentions(or, l.cols) {
 				continue
 			}
 			arms := make([]expr.Expr, 0, len(or.Args))
@@ -29,7 +29,7 @@ func (est *estimator) splitDisjunctions(leaves []*leaf, conds []expr.Expr) []exp
 				for _, e := range expr.Conjuncts(arm) {
 					only := true
 					plan.FreeOf(e, func(id plan.ColID) { only = only && l.cols.Has(id) })
-					if only && mentions(e, l.cols) {
+					if only && plan.Mentions(e, l.cols) {
 						own = append(own, e)
 					}
 				}

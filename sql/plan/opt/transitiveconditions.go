@@ -33,12 +33,7 @@ func (nz *normalizer) transitiveConditions(conds []expr.Expr) []expr.Expr {
 				if id == b {
 					to = a
 				}
-				d := plan.Substitute(k, func(x plan.ColID) expr.Expr {
-					if x == id {
-						return nz.md.Ref(to)
-					}
-					return nil
-				})
+				d := nz.withColumn(k, id, to)
 				if key := plan.ExprKey(d); !have[key] {
 					have[key] = true
 					out = append(out, d)
@@ -50,10 +45,20 @@ func (nz *normalizer) transitiveConditions(conds []expr.Expr) []expr.Expr {
 	return out
 }
 
+// withColumn returns e with the column to instead of from.
+func (nz *normalizer) withColumn(e expr.Expr, from, to plan.ColID) expr.Expr {
+	return plan.Substitute(e, func(id plan.ColID) expr.Expr {
+		if id == from {
+			return nz.md.Ref(to)
+		}
+		return nil
+	})
+}
+
 // equality returns the columns of a condition a = b.
 func equality(e expr.Expr) (a, b plan.ColID, ok bool) {
-	c, isCall := e.(*expr.Call)
-	if !isCall || c.Op == nil || c.Op.Compare != expr.CmpEQ {
+	c, isCall := plan.Equality(e)
+	if !isCall {
 		return 0, 0, false
 	}
 	l, lok := c.Args[0].(*expr.ColumnRef)

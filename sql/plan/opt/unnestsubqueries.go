@@ -1,6 +1,8 @@
 package opt
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
@@ -27,7 +29,7 @@ func (nz *normalizer) unnestSubquery(in plan.Node, cond expr.Expr) plan.Node {
 		}
 		items := make(map[plan.ColID]expr.Expr, len(p.Items))
 		for _, it := range p.Items {
-			if volatile(it.Expr) || hasSubquery(it.Expr) {
+			if volatile(it.Expr) || plan.HasSubquery(it.Expr) {
 				return j
 			}
 			items[it.ID] = it.Expr
@@ -50,7 +52,13 @@ func (nz *normalizer) existential(in plan.Node, cond expr.Expr) *plan.Join {
 		return nil
 	}
 	sp := s.Plan.(*plan.Subplan)
-	left := plan.SetOf(in.Columns(nil))
+	join := func(kind plan.JoinKind, query plan.Node, on ...expr.Expr) *plan.Join {
+		right, pulled, ok := nz.pullCorrelated(query, plan.ColumnsOf(in))
+		if !ok {
+			return nil
+		}
+		return &plan.Join{Kind: kind, Left: in, Right: right, On: append(on, pulled...)}
+	}
 	kind := plan.SemiJoin
 	if negate {
 		kind = plan.AntiJoin
@@ -60,21 +68,12 @@ func (nz *normalizer) existential(in plan.Node, cond expr.Expr) *plan.Join {
 		if len(plan.FreeColumns(sp.Root)) == 0 {
 			return nil // an uncorrelated EXISTS runs only once
 		}
-		root := stripForExists(sp.Root)
-		right, pulled, ok := nz.pullCorrelated(root, left)
-		if !ok {
-			return nil
-		}
-		return &plan.Join{Kind: kind, Left: in, Right: right, On: pulled}
+		return join(kind, stripForExists(sp.Root))
 	case expr.SubAny:
 		if negate && !nz.neverNull(s.Test, in, sp.Root) {
 			return nil
 		}
-		right, pulled, ok := nz.pullCorrelated(sp.Root, left)
-		if !ok {
-			return nil
-		}
-		return &plan.Join{Kind: kind, Left: in, Right: right, On: append(expr.Conjuncts(s.Test), pulled...)}
+		return join(kind, sp.Root, expr.Conjuncts(s.Test)...)
 	case expr.SubAll:
 		// x <> ALL (q) is NOT (x = ANY (q)).
 		if negate {
@@ -92,11 +91,7 @@ func (nz *normalizer) existential(in plan.Node, cond expr.Expr) *plan.Join {
 			if !nz.neverNull(eq, in, sp.Root) {
 				return nil
 			}
-			right, pulled, ok := nz.pullCorrelated(sp.Root, left)
-			if !ok {
-				return nil
-			}
-			return &plan.Join{Kind: plan.AntiJoin, Left: in, Right: right, On: append([]expr.Expr{eq}, pulled...)}
+			return join(plan.AntiJoin, sp.Root, eq)
 		}
 		return &plan.Join{Kind: plan.AntiJoin, Left: in, Right: sp.Root, On: []expr.Expr{eq}, NullAware: !nz.neverNull(eq, in, sp.Root)}
 	}
@@ -106,10 +101,8 @@ func (nz *normalizer) existential(in plan.Node, cond expr.Expr) *plan.Join {
 // neverNull reports whether the operands of a comparison are never NULL. This holds if they are NOT NULL columns of tables, and
 // no outer join below can add NULLs.
 func (nz *normalizer) neverNull(test expr.Expr, nodes ...plan.Node) bool {
-	for _, n := range nodes {
-		if hasOuterJoin(n) {
-			return false
-		}
+	if slices.ContainsFunc(nodes, hasOuterJoin) {
+		return false
 	}
 	ok := true
 	for _, e := range expr.Conjuncts(test) {
@@ -144,12 +137,7 @@ func hasOuterJoin(n plan.Node) bool {
 	case *plan.SetOp, *plan.CTEScan, *plan.WorkTable:
 		return true
 	}
-	for _, in := range n.Inputs() {
-		if hasOuterJoin(in) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(n.Inputs(), hasOuterJoin)
 }
 
 // stripForExists removes the parts of a query that do not affect whether it returns a row.

@@ -38,32 +38,33 @@ func (o *optimizer) partWrite(whole *plan.TargetWrite, into *plan.TableWrite, pa
 
 // returning lowers RETURNING and returns its columns.
 func (o *optimizer) returning(w *plan.TargetWrite, out *plan.TableWrite, extra []plan.PhysCol, written bool) []plan.PhysCol {
-	var cols []plan.PhysCol
-	if w.Returning != nil {
-		lay := rowLayout(w.New)
-		n := len(w.Rel.Table.Columns)
-		for i, c := range extra {
-			if _, ok := lay[c.ID]; !ok && c.ID != plan.NoCol {
-				lay[c.ID] = n + i
-			}
+	if w.Returning == nil {
+		return nil
+	}
+	lay := rowLayout(w.New)
+	n := len(w.Rel.Table.Columns)
+	for i, c := range extra {
+		if _, ok := lay[c.ID]; !ok && c.ID != plan.NoCol {
+			lay[c.ID] = n + i
 		}
-		if written {
-			wanted := plan.ColSet{}
-			for _, it := range w.Returning {
-				plan.FreeOf(it.Expr, func(id plan.ColID) { wanted.Add(id) })
-			}
-			w.Rel.EachHidden(func(ord int, id plan.ColID) {
-				if wanted.Has(id) {
-					lay[id] = n + len(extra) + len(out.System)
-					out.System = append(out.System, ord)
-				}
-			})
-		}
-		out.Returning = []expr.Expr{}
+	}
+	if written {
+		wanted := plan.ColSet{}
 		for _, it := range w.Returning {
-			out.Returning = append(out.Returning, o.lower(o.rules.fold(it.Expr), lay))
-			cols = append(cols, o.physCol(it.ID))
+			wanted.AddUsed(it.Expr)
 		}
+		w.Rel.EachHidden(func(ord int, id plan.ColID) {
+			if wanted.Has(id) {
+				lay[id] = n + len(extra) + len(out.System)
+				out.System = append(out.System, ord)
+			}
+		})
+	}
+	var cols []plan.PhysCol
+	out.Returning = []expr.Expr{}
+	for _, it := range w.Returning {
+		out.Returning = append(out.Returning, o.lowerFolded(it.Expr, lay))
+		cols = append(cols, o.physCol(it.ID))
 	}
 	return cols
 }
@@ -94,7 +95,7 @@ func (o *optimizer) lowerWrite(w *plan.TargetWrite, done map[catalog.ID]*plan.Ta
 		case !named:
 			return o.lowerUnevaluated(o.rules.fold(e), lay)
 		}
-		return o.lower(o.rules.fold(e), lay)
+		return o.lowerFolded(e, lay)
 	}
 	for _, g := range w.Generated {
 		out.Generated = append(out.Generated, plan.Computed{Ord: g.Ord, Expr: lowerOpt(g.Expr)})
@@ -124,29 +125,19 @@ func (o *optimizer) lowerWrite(w *plan.TargetWrite, done map[catalog.ID]*plan.Ta
 func (o *optimizer) lowerChecks(checks []plan.Check, lay layout) []plan.Check {
 	var out []plan.Check
 	for _, c := range checks {
-		out = append(out, plan.Check{Name: c.Name, Expr: o.lower(o.rules.fold(c.Expr), lay)})
+		out = append(out, plan.Check{Name: c.Name, Expr: o.lowerFolded(c.Expr, lay)})
 	}
 	return out
 }
 
 func (o *optimizer) planInsert(n *plan.Insert) *phys {
-	need := plan.ColSet{}
-	for _, id := range n.From {
-		if id != plan.NoCol {
-			need.Add(id)
-		}
-	}
+	need := plan.SetOf(n.From)
+	delete(need, plan.NoCol)
 	in := o.plan(n.Source, &request{cols: need})
 	lay := in.layout()
 	w, cols := o.tableWrite(&n.TargetWrite, nil, true)
 	node := &plan.PInsert{TableWrite: w, Input: in.node}
-	node.From = make([]int, len(n.From))
-	for i, id := range n.From {
-		node.From[i] = -1
-		if id != plan.NoCol {
-			node.From[i] = lay[id]
-		}
-	}
+	node.From = lay.positions(n.From)
 	if n.Conflict != nil {
 		node.Conflict = o.conflict(n, n.Conflict)
 	}
@@ -160,8 +151,7 @@ func (o *optimizer) planInsert(n *plan.Insert) *phys {
 		}
 		node.Parts = append(node.Parts, p)
 	}
-	b := in.base()
-	node.PhysBase = o.baseOf(cols, b.Rows, b.Startup, b.Total+b.Rows*costLookup)
+	node.PhysBase = o.writeBase(cols, in)
 	return &phys{node: node}
 }
 
@@ -186,10 +176,10 @@ func (o *optimizer) conflict(n *plan.Insert, c *plan.Conflict) *plan.PConflict {
 		return nil
 	}
 	for _, s := range c.Set {
-		pc.Set = append(pc.Set, plan.Computed{Ord: s.Ord, Expr: o.lower(o.rules.fold(plan.Substitute(s.Expr, constants)), both)})
+		pc.Set = append(pc.Set, plan.Computed{Ord: s.Ord, Expr: o.lowerFolded(plan.Substitute(s.Expr, constants), both)})
 	}
 	if c.Where != nil {
-		pc.Where = o.lower(o.rules.fold(plan.Substitute(c.Where, constants)), both)
+		pc.Where = o.lowerFolded(plan.Substitute(c.Where, constants), both)
 	}
 	pc.Using, pc.RowChecks = o.lowerChecks(c.Using, both), o.lowerChecks(c.RowChecks, rowLayout(n.New))
 	return pc
@@ -199,21 +189,10 @@ func (o *optimizer) conflict(n *plan.Insert, c *plan.Conflict) *plan.PConflict {
 // only locked if it satisfies all conditions. old has the input position of each table column. joined says that the input may
 // return a row more than once.
 func (o *optimizer) writeSource(rel *plan.Relation, source plan.Node, need plan.ColSet, lock kv.LockStrength) (in *phys, old []int, joined bool) {
-	for _, id := range rel.Cols {
-		if id != plan.NoCol {
-			need.Add(id)
-		}
-	}
-	for _, id := range rel.Extra {
-		need.Add(id)
-	}
+	need.Add(rel.Cols...)
+	need.Add(rel.Extra...)
 	need.Add(rel.Hidden(plan.RowKeyOrd))
-	produced := plan.SetOf(source.Columns(nil))
-	for id := range need {
-		if !produced.Has(id) {
-			delete(need, id)
-		}
-	}
+	need.Retain(plan.ColumnsOf(source))
 	locks := &plan.LockRows{Input: source, Targets: []plan.LockTarget{{Rel: rel, RowLock: plan.RowLock{Strength: lock}}}}
 	in = o.planLockRows(locks, &request{cols: need}, true)
 	if n, ok := in.node.(*plan.PLockRows); ok {
@@ -227,56 +206,49 @@ func (o *optimizer) writeSource(rel *plan.Relation, source plan.Node, need plan.
 			}
 		})
 	}
-	old = make([]int, len(rel.Cols))
-	for i, id := range rel.Cols {
-		old[i] = -1
-		if id != plan.NoCol {
-			old[i] = lay[id]
-		}
-	}
+	old = lay.positions(rel.Cols)
 	return in, old, !lockable(source, locks.Targets)
 }
 
-// singleRow reports whether a scan reads a single key of its index.
-func singleRow(s *plan.PTableScan) bool {
-	if s.Bounds == nil || !s.Bounds.Ctid && len(s.Bounds.Prefix) != len(s.Index.Columns) {
-		return false
+// lowerSet lowers assignments.
+func (o *optimizer) lowerSet(set []plan.Computed, lay layout) (out []plan.Computed) {
+	for _, s := range set {
+		out = append(out, plan.Computed{Ord: s.Ord, Expr: o.lowerFolded(s.Expr, lay)})
 	}
-	for _, k := range s.Bounds.Prefix {
-		if len(k.Values) != 1 || k.Array != nil || k.IsNull {
-			return false
-		}
+	return out
+}
+
+// inputsOf returns the input columns that the assignments and the RETURNING list need. own are the columns of the written row.
+func inputsOf(set []plan.Computed, returning []plan.Item, own plan.ColSet) plan.ColSet {
+	need := plan.ColSet{}
+	for _, r := range returning {
+		need.AddUsed(r.Expr)
 	}
-	return true
+	for id := range own {
+		delete(need, id)
+	}
+	for _, s := range set {
+		need.AddUsed(s.Expr)
+	}
+	return need
+}
+
+// writeBase returns the PhysBase of a node that writes the rows of in.
+func (o *optimizer) writeBase(cols []plan.PhysCol, in *phys) plan.PhysBase {
+	b := in.base()
+	return o.baseOf(cols, b.Rows, b.Startup, b.Total+b.Rows*costLookup)
 }
 
 func (o *optimizer) planUpdate(n *plan.Update) *phys {
-	need := plan.ColSet{}
-	for _, s := range n.Set {
-		plan.FreeOf(s.Expr, func(id plan.ColID) { need.Add(id) })
-	}
 	own := plan.SetOf(n.New)
 	n.Rel.EachHidden(func(_ int, id plan.ColID) { own.Add(id) })
-	for _, r := range n.Returning {
-		plan.FreeOf(r.Expr, func(id plan.ColID) {
-			if !own.Has(id) {
-				need.Add(id)
-			}
-		})
-	}
-	node := &plan.PUpdate{}
-	set := map[int]bool{}
-	for _, s := range n.Set {
-		set[s.Ord] = true
-	}
-	node.KeyChanged = keyChanged(n.Rel.Table, set, n.Generated) || partKeyChanged(&n.TargetWrite, n.Set)
+	need := inputsOf(n.Set, n.Returning, own)
+	node := &plan.PUpdate{KeyChanged: changesKeys(&n.TargetWrite, n.Set)}
 	var in *phys
 	in, node.Old, node.Joined = o.writeSource(n.Rel, n.Source, need, noKeyUpdate)
 	lay := in.layout()
 	node.RowKey = lay[n.Rel.Hidden(plan.RowKeyOrd)]
-	for _, s := range n.Set {
-		node.Set = append(node.Set, plan.Computed{Ord: s.Ord, Expr: o.lower(o.rules.fold(s.Expr), lay)})
-	}
+	node.Set = o.lowerSet(n.Set, lay)
 	var cols []plan.PhysCol
 	node.TableWrite, cols = o.tableWrite(&n.TargetWrite, in.cols(), true)
 	for _, part := range n.Parts {
@@ -285,17 +257,23 @@ func (o *optimizer) planUpdate(n *plan.Update) *phys {
 		node.Parts = append(node.Parts, p)
 	}
 	node.Input = in.node
-	b := in.base()
-	node.PhysBase = o.baseOf(cols, b.Rows, b.Startup, b.Total+b.Rows*costLookup)
+	node.PhysBase = o.writeBase(cols, in)
 	return &phys{node: node}
 }
 
+// changesKeys reports whether assignments may change a unique key of the target or of a partition, or move rows.
+func changesKeys(w *plan.TargetWrite, assignments []plan.Computed) bool {
+	set := map[int]bool{}
+	for _, s := range assignments {
+		set[s.Ord] = true
+	}
+	return keyChanged(w.Rel.Table, set, w.Generated) || partKeyChanged(w, assignments)
+}
+
 // keyChanged reports whether an assignment may change a column of a unique index.
-func keyChanged(t *catalog.Table, set map[int]bool, generated []plan.SetItem) bool {
-	if len(generated) > 0 {
-		for _, g := range generated {
-			set[g.Ord] = true
-		}
+func keyChanged(t *catalog.Table, set map[int]bool, generated []plan.Computed) bool {
+	for _, g := range generated {
+		set[g.Ord] = true
 	}
 	for x := range t.AllIndexes {
 		if !x.Unique {
@@ -315,10 +293,7 @@ func keyChanged(t *catalog.Table, set map[int]bool, generated []plan.SetItem) bo
 }
 
 func (o *optimizer) planDelete(n *plan.Delete) *phys {
-	need := plan.ColSet{}
-	for _, r := range n.Returning {
-		plan.FreeOf(r.Expr, func(id plan.ColID) { need.Add(id) })
-	}
+	need := inputsOf(nil, n.Returning, nil)
 	node := &plan.PDelete{}
 	var in *phys
 	in, node.Old, node.Joined = o.writeSource(n.Rel, n.Source, need, forUpdate)
@@ -332,60 +307,41 @@ func (o *optimizer) planDelete(n *plan.Delete) *phys {
 		node.Parts = append(node.Parts, p)
 	}
 	node.Input = in.node
-	b := in.base()
-	node.PhysBase = o.baseOf(cols, b.Rows, b.Startup, b.Total+b.Rows*costLookup)
+	node.PhysBase = o.writeBase(cols, in)
 	return &phys{node: node}
 }
 
 func (o *optimizer) planMerge(n *plan.Merge) *phys {
 	need := plan.SetOf(n.Rel.Cols)
 	delete(need, plan.NoCol)
-	for _, id := range n.Rel.Extra {
-		need.Add(id)
-	}
+	need.Add(n.Rel.Extra...)
 	need.Add(n.Rel.Hidden(plan.RowKeyOrd))
-	want := func(e expr.Expr) { plan.FreeOf(e, func(id plan.ColID) { need.Add(id) }) }
 	node := &plan.PMerge{Xmin: -1}
 	var on []expr.Expr
 	for _, e := range n.On {
-		if !hasSubquery(e) {
+		if !plan.HasSubquery(e) {
 			on = append(on, e)
-			want(e)
+			need.AddUsed(e)
 		}
 	}
 	for _, a := range n.Actions {
-		if a.Cond != nil {
-			want(a.Cond)
-		}
+		need.AddUsed(a.Cond)
 		for _, s := range a.Set {
-			want(s.Expr)
+			need.AddUsed(s.Expr)
 		}
 	}
 	in := o.plan(n.Source, &request{cols: need})
 	lay := in.layout()
 	for _, e := range on {
-		node.On = append(node.On, o.lower(o.rules.fold(e), lay))
+		node.On = append(node.On, o.lowerFolded(e, lay))
 	}
 	for _, a := range n.Actions {
 		p := plan.PMergeAction{At: len(node.Actions), Matched: a.Matched, Event: a.Event}
-		if a.Cond != nil {
-			p.Cond = o.lower(o.rules.fold(a.Cond), lay)
-		}
-		set := map[int]bool{}
-		for _, s := range a.Set {
-			p.Set = append(p.Set, plan.Computed{Ord: s.Ord, Expr: o.lower(o.rules.fold(s.Expr), lay)})
-			set[s.Ord] = true
-		}
-		p.KeyChanged = a.Event == catalog.TriggerUpdate && (keyChanged(n.Rel.Table, set, n.Generated) || partKeyChanged(&n.TargetWrite, a.Set))
+		p.Cond, p.Set = o.lowerFolded(a.Cond, lay), o.lowerSet(a.Set, lay)
+		p.KeyChanged = a.Event == catalog.TriggerUpdate && changesKeys(&n.TargetWrite, a.Set)
 		node.Actions = append(node.Actions, p)
 	}
-	node.Old = make([]int, len(n.Rel.Cols))
-	for i, id := range n.Rel.Cols {
-		node.Old[i] = -1
-		if id != plan.NoCol {
-			node.Old[i] = lay[id]
-		}
-	}
+	node.Old = lay.positions(n.Rel.Cols)
 	node.RowKey = lay[n.Rel.Hidden(plan.RowKeyOrd)]
 	if id := n.Rel.Hidden(plan.XminOrd); need.Has(id) {
 		node.Xmin = lay[id]
@@ -404,35 +360,20 @@ func (o *optimizer) planMerge(n *plan.Merge) *phys {
 		node.Parts = append(node.Parts, p)
 	}
 	node.Input = in.node
-	b := in.base()
-	node.PhysBase = o.baseOf(nil, b.Rows, b.Startup, b.Total+b.Rows*costLookup)
+	node.PhysBase = o.writeBase(nil, in)
 	return &phys{node: node}
 }
 
 func (o *optimizer) planInsteadOf(n *plan.InsteadOf) *phys {
-	need, own := plan.ColSet{}, plan.SetOf(n.New)
-	for _, id := range n.Old {
-		need.Add(id)
-	}
-	for _, s := range n.Set {
-		plan.FreeOf(s.Expr, func(id plan.ColID) { need.Add(id) })
-	}
-	for _, r := range n.Returning {
-		plan.FreeOf(r.Expr, func(id plan.ColID) {
-			if !own.Has(id) {
-				need.Add(id)
-			}
-		})
-	}
+	need := inputsOf(n.Set, n.Returning, plan.SetOf(n.New))
+	need.Add(n.Old...)
 	in := o.plan(n.Source, &request{cols: need})
 	lay := in.layout()
 	node := &plan.PInsteadOf{Input: in.node, Event: n.Event}
 	for _, id := range n.Old {
 		node.Old = append(node.Old, lay[id])
 	}
-	for _, s := range n.Set {
-		node.Set = append(node.Set, plan.Computed{Ord: s.Ord, Expr: o.lower(o.rules.fold(s.Expr), lay)})
-	}
+	node.Set = o.lowerSet(n.Set, lay)
 	var cols []plan.PhysCol
 	node.TableWrite, cols = o.tableWrite(&n.TargetWrite, in.cols(), false)
 	b := in.base()

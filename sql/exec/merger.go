@@ -1,0 +1,103 @@
+package exec
+
+import (
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// merger merges sorted inputs with a binary heap. Of two equal rows, it returns that of the earlier input first.
+type merger struct {
+	r     *run
+	keys  []plan.POrder
+	heads []*mergeHead
+	out   *types.Batch
+}
+
+// mergeHead is an input of a merger: an operator, or else a run of a sort. Its current row is selected row k of b.
+type mergeHead struct {
+	in  operator
+	run *spillRun
+	b   *types.Batch
+	k   int
+	seq int
+}
+
+// add adds an input, unless it has no rows. After the last one, the caller must call start.
+func (m *merger) add(h *mergeHead) error {
+	ok, err := m.advance(h)
+	if ok {
+		h.seq, m.heads = len(m.heads), append(m.heads, h)
+	}
+	return err
+}
+
+// start orders the heap.
+func (m *merger) start() {
+	for i := len(m.heads)/2 - 1; i >= 0; i-- {
+		m.down(i)
+	}
+}
+
+// advance moves to the next row of an input. It returns false at the end.
+func (m *merger) advance(h *mergeHead) (bool, error) {
+	if h.run != nil {
+		return h.run.read(h.b, m.r.ec.Settings)
+	}
+	h.k++
+	for h.b == nil || h.k >= h.b.Len() {
+		b, err := h.in.Next()
+		if b == nil || err != nil {
+			return false, err
+		}
+		h.b, h.k = b, 0
+	}
+	return true, nil
+}
+
+func (m *merger) less(a, b *mergeHead) bool {
+	c := compareRows(a.b.Cols, a.b.RowAt(a.k), b.b.Cols, b.b.RowAt(b.k), m.keys)
+	return c < 0 || c == 0 && a.seq < b.seq
+}
+
+func (m *merger) down(i int) {
+	for {
+		least := i
+		for c := 2*i + 1; c <= 2*i+2 && c < len(m.heads); c++ {
+			if m.less(m.heads[c], m.heads[least]) {
+				least = c
+			}
+		}
+		if least == i {
+			return
+		}
+		m.heads[i], m.heads[least] = m.heads[least], m.heads[i]
+		i = least
+	}
+}
+
+// next returns the next rows, or nil at the end.
+func (m *merger) next() (*types.Batch, error) {
+	m.out.Reset()
+	for size := int64(0); hasRoom(m.out, size) && len(m.heads) > 0; size += rowBytes(m.out.Cols, m.out.N-1) {
+		h := m.heads[0]
+		i := h.b.RowAt(h.k)
+		for c, v := range m.out.Cols {
+			v.AppendCopy(h.b.Cols[c].Get(i))
+		}
+		m.out.N++
+		ok, err := m.advance(h)
+		if err != nil {
+			return nil, err
+		}
+		if !ok {
+			last := len(m.heads) - 1
+			m.heads[0] = m.heads[last]
+			m.heads = m.heads[:last]
+		}
+		m.down(0)
+	}
+	if m.out.N == 0 {
+		return nil, nil
+	}
+	return m.out, nil
+}
