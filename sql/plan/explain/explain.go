@@ -347,27 +347,16 @@ func (e *explainer) describe(n plan.PhysNode) (title string, props []string) {
 			title = "MixedAggregate"
 		}
 		if len(n.Keys) > 0 {
-			var ks []string
-			for _, k := range n.Keys {
-				ks = append(ks, e.text(k, input()))
-			}
-			props = append(props, "Group Key: "+strings.Join(ks, ", "))
+			props = append(props, "Group Key: "+e.list(n.Keys, input()))
 		}
 		props = e.conds(props, "Filter", n.Having, n.Cols)
 	case *plan.PMemoize:
 		title = "Memoize"
-		keys := make([]string, len(n.Keys))
-		for i, k := range n.Keys {
-			keys[i] = e.text(k, nil)
-		}
-		props = append(props, "Cache Key: "+strings.Join(keys, ", "), "Cache Mode: binary")
+		props = append(props, "Cache Key: "+e.list(n.Keys, nil), "Cache Mode: binary")
 	case *plan.PSort:
 		title = "Sort"
-		if n.Prefix > 0 {
+		if n.Prefix > 0 && n.LimitCount == nil {
 			title = "Incremental Sort"
-		}
-		if n.LimitCount != nil {
-			title = "Sort"
 		}
 		props = append(props, "Sort Key: "+e.keys(n.Keys, n.Input))
 		if n.Prefix > 0 {
@@ -387,7 +376,8 @@ func (e *explainer) describe(n plan.PhysNode) (title string, props []string) {
 			props = append(props, "Group Key: "+strings.Join(ks, ", "))
 		}
 	case *plan.PAppend:
-		if title = "Append"; n.Order != nil {
+		title = "Append"
+		if n.Order != nil {
 			title = "Merge Append"
 			props = append(props, "Sort Key: "+e.keys(n.Order, n))
 		}

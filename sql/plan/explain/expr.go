@@ -16,11 +16,7 @@ func (e *explainer) array(vs []expr.Expr) string {
 	for _, v := range vs {
 		c, ok := v.(*expr.Const)
 		if !ok {
-			parts := make([]string, len(vs))
-			for i, v := range vs {
-				parts[i] = e.text(v, nil)
-			}
-			return "ARRAY[" + strings.Join(parts, ", ") + "]"
+			return "ARRAY[" + e.list(vs, nil) + "]"
 		}
 		elems = append(elems, c.Value)
 	}
@@ -64,12 +60,21 @@ func (e *explainer) column(c plan.PhysCol) string {
 	return quote.Ident(c.Name)
 }
 
-func (e *explainer) conj(conds []expr.Expr, cols []plan.PhysCol) string {
-	parts := make([]string, len(conds))
-	for i, c := range conds {
-		parts[i] = e.text(c, cols)
+// texts prints each expression.
+func (e *explainer) texts(es []expr.Expr, cols []plan.PhysCol) []string {
+	parts := make([]string, len(es))
+	for i, x := range es {
+		parts[i] = e.text(x, cols)
 	}
-	return conjunction(parts)
+	return parts
+}
+
+func (e *explainer) list(es []expr.Expr, cols []plan.PhysCol) string {
+	return strings.Join(e.texts(es, cols), ", ")
+}
+
+func (e *explainer) conj(conds []expr.Expr, cols []plan.PhysCol) string {
+	return conjunction(e.texts(conds, cols))
 }
 
 func conjunction(conds []string) string {
@@ -91,13 +96,6 @@ func (e *explainer) computed(x expr.Expr, cols []plan.PhysCol) string {
 func (e *explainer) text(x expr.Expr, cols []plan.PhysCol) string {
 	if e.omits() {
 		return "..."
-	}
-	list := func(es []expr.Expr) string {
-		parts := make([]string, len(es))
-		for i, a := range es {
-			parts[i] = e.text(a, cols)
-		}
-		return strings.Join(parts, ", ")
 	}
 	switch x := x.(type) {
 	case *expr.Const:
@@ -121,7 +119,7 @@ func (e *explainer) text(x expr.Expr, cols []plan.PhysCol) string {
 			}
 			return "(" + e.text(x.Args[0], cols) + " " + x.Op.Name + " " + e.text(x.Args[1], cols) + ")"
 		}
-		return quote.Ident(x.Fn.Name) + "(" + list(x.Args) + ")"
+		return quote.Ident(x.Fn.Name) + "(" + e.list(x.Args, cols) + ")"
 	case *expr.BoolOp:
 		if x.Op == expr.Not {
 			return "(NOT " + e.text(x.Args[0], cols) + ")"
@@ -130,11 +128,7 @@ func (e *explainer) text(x expr.Expr, cols []plan.PhysCol) string {
 		if x.Op == expr.Or {
 			word = " OR "
 		}
-		parts := make([]string, len(x.Args))
-		for i, a := range x.Args {
-			parts[i] = e.text(a, cols)
-		}
-		return "(" + strings.Join(parts, word) + ")"
+		return "(" + strings.Join(e.texts(x.Args, cols), word) + ")"
 	case *expr.Cast:
 		if x.Implicit && x.Arg.Type().Family == x.T.Family {
 			if _, ok := x.Arg.(*expr.ColumnRef); !ok {
@@ -176,15 +170,15 @@ func (e *explainer) text(x expr.Expr, cols []plan.PhysCol) string {
 		}
 		return "(" + e.text(x.Left, cols) + " " + x.Op.Name + q + e.text(x.Right, cols) + "))"
 	case *expr.ArrayExpr:
-		return "ARRAY[" + list(x.Elems) + "]"
+		return "ARRAY[" + e.list(x.Elems, cols) + "]"
 	case *expr.RowExpr:
-		return "ROW(" + list(x.Fields) + ")"
+		return "ROW(" + e.list(x.Fields, cols) + ")"
 	case *expr.Coalesce:
-		return "COALESCE(" + list(x.Args) + ")"
+		return "COALESCE(" + e.list(x.Args, cols) + ")"
 	case *expr.MinMax:
-		return map[bool]string{true: "GREATEST(", false: "LEAST("}[x.Greatest] + list(x.Args) + ")"
+		return map[bool]string{true: "GREATEST(", false: "LEAST("}[x.Greatest] + e.list(x.Args, cols) + ")"
 	case *expr.NullIf:
-		return "NULLIF(" + list(x.Eq.Args) + ")"
+		return "NULLIF(" + e.list(x.Eq.Args, cols) + ")"
 	case *expr.Case:
 		var b strings.Builder
 		b.WriteString("CASE")

@@ -10,16 +10,10 @@ import (
 
 // hashJoin prints a hash join. The right input has a Hash node above it.
 func (e *explainer) hashJoin(n *plan.PHashJoin, at int, label string) {
-	var props []string
 	title := "Hash " + joinWord(n.Kind)
 	both := bothCols(n.Left, n.Right.Phys().Cols)
-	props = e.conds(props, "Hash Cond", n.KeyConds, both)
-	props = e.conds(props, "Join Filter", n.On, both)
-	e.head(n, at, label, title)
-	for _, p := range e.measured(n, props) {
-		e.line(at, "%s", p)
-	}
-	e.node(n.Left, body(at), "", false)
+	props := e.conds(nil, "Hash Cond", n.KeyConds, both)
+	e.joinHead(n, at, label, title, e.conds(props, "Join Filter", n.On, both))
 	h := *n.Right.Phys()
 	h.Startup = h.Total
 	e.head(&hashNode{PhysBase: h}, body(at), "", "Hash")
@@ -34,29 +28,30 @@ func (e *explainer) hashJoin(n *plan.PHashJoin, at int, label string) {
 	e.node(n.Right, body(body(at)), "", false)
 }
 
-// nestedLoop prints a nested loop join.
-func (e *explainer) nestedLoop(n *plan.PNestLoop, at int, label string) {
-	var props []string
-	title := "Nested Loop"
-	if n.Kind != plan.InnerJoin {
-		title += " " + strings.TrimSuffix(joinWord(n.Kind), " Join")
-		if n.Kind == plan.LeftJoin || n.Kind == plan.FullJoin || n.Kind == plan.SemiJoin || n.Kind == plan.AntiJoin {
-			title += " Join"
-		}
-	}
-	props = e.conds(props, "Join Filter", n.On, bothCols(n.Left, n.Right.Phys().Cols))
+// joinHead prints a join with its properties, and its left input.
+func (e *explainer) joinHead(n plan.PhysNode, at int, label, title string, props []string) {
 	e.head(n, at, label, title)
 	for _, p := range e.measured(n, props) {
 		e.line(at, "%s", p)
 	}
-	e.node(n.Left, body(at), "", false)
+	e.node(n.Kids()[0], body(at), "", false)
+}
+
+// nestedLoop prints a nested loop join.
+func (e *explainer) nestedLoop(n *plan.PNestLoop, at int, label string) {
+	e.joinHead(n, at, label, loopTitle(n.Kind), e.conds(nil, "Join Filter", n.On, bothCols(n.Left, n.Right.Phys().Cols)))
 	if n.Lateral {
 		e.outer = append(e.outer, n.Left.Phys().Cols)
-		e.node(n.Right, body(at), "", false)
-		e.outer = e.outer[:len(e.outer)-1]
-		return
+		defer func() { e.outer = e.outer[:len(e.outer)-1] }()
 	}
 	e.node(n.Right, body(at), "", false)
+}
+
+func loopTitle(k plan.JoinKind) string {
+	if k == plan.InnerJoin {
+		return "Nested Loop"
+	}
+	return "Nested Loop " + joinWord(k)
 }
 
 // batched follows the title of the scan in a look-up join.
@@ -70,17 +65,7 @@ func (e *explainer) lookupJoin(n *plan.PLookupJoin, at int, label string) {
 		e.node(n.Left, body(at), "", false)
 		return
 	}
-	var props []string
-	title := "Nested Loop"
-	if n.Kind != plan.InnerJoin {
-		title += " " + joinWord(n.Kind)
-	}
-	props = e.conds(props, "Join Filter", n.On, bothCols(n.Left, n.RightCols))
-	e.head(n, at, label, title)
-	for _, p := range e.measured(n, props) {
-		e.line(at, "%s", p)
-	}
-	e.node(n.Left, body(at), "", false)
+	e.joinHead(n, at, label, loopTitle(n.Kind), e.conds(nil, "Join Filter", n.On, bothCols(n.Left, n.RightCols)))
 	name := "Index Scan using " + quote.Ident(n.Index.Name)
 	switch {
 	case n.Ctid:

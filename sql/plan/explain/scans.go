@@ -2,7 +2,6 @@ package explain
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/quote"
@@ -23,14 +22,7 @@ func isScan(n plan.PhysNode) bool {
 // bitmapScan prints the scan of an inverted index, or a search for ranges. PostgreSQL shows such a scan as two nodes.
 func (e *explainer) bitmapScan(n *plan.PTableScan, at int, label string) {
 	e.head(n, at, label, "Bitmap Heap Scan on "+aliased(n.Table.Name, n.Alias))
-	var conds []string
-	for _, c := range n.Bounds.Answered {
-		conds = append(conds, e.text(c, n.Bounds.AnsweredCols))
-	}
-	for _, c := range n.Filter[:n.Bounds.Rechecks] {
-		conds = append(conds, e.text(c, n.Cols))
-	}
-	keyConds := conjunction(conds)
+	keyConds := conjunction(append(e.texts(n.Bounds.Answered, n.Bounds.AnsweredCols), e.texts(n.Filter[:n.Bounds.Rechecks], n.Cols)...))
 	e.line(at, "Recheck Cond: %s", keyConds)
 	if n.Covering {
 		e.line(at, "Heap Fetches: 0")
@@ -121,8 +113,5 @@ func (e *explainer) bounds(n *plan.PTableScan) string {
 	}
 	end(n.Bounds.Lower, ">")
 	end(n.Bounds.Upper, "<")
-	if len(conds) == 1 {
-		return conds[0]
-	}
-	return "(" + strings.Join(conds, " AND ") + ")"
+	return conjunction(conds)
 }

@@ -7,16 +7,8 @@ import (
 	"github.com/spanlite/spanlite/sql/plan"
 )
 
-func hasSubplan(n plan.PhysNode) bool {
-	found := false
-	plan.EachPhysExpr(n, func(x expr.Expr) {
-		expr.Walk(x, func(x expr.Expr) bool {
-			if _, ok := x.(*expr.Subquery); ok {
-				found = true
-			}
-			return !found
-		})
-	})
+func hasSubplan(n plan.PhysNode) (found bool) {
+	plan.EachPhysExpr(n, func(x expr.Expr) { found = found || plan.HasSubquery(x) })
 	return found
 }
 
