@@ -218,7 +218,7 @@ func (s *Session) runPortal(p *portal, rowsMax int64, x execution) error {
 }
 
 // isLongResult reports whether the result of a query will probably exceed the connection's buffer, after it has returned some rows.
-// Calling BeforeOutput early is then cheaper, because it refreshes all earlier reads and invalidates the reads of running jobs.
+// Calling BeforeOutput early is then cheaper, because it refreshes all earlier reads and invalidates the reads of running tasks.
 func isLongResult(p *plan.Physical, returned int64) bool {
 	const estimatedRowsMin, returnedRowsMin = 5000, 128 // the rows so far show that the estimate is not far too high
 	return returned >= returnedRowsMin && p.Kind == plan.KindSelect && p.ReadOnly && p.Root.Phys().Rows >= estimatedRowsMin

@@ -12,34 +12,34 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// crew lets idle processors read for a statement. The operators queue jobs, such as a piece of a scan or a part of a join's
+// crew lets idle processors read for a statement. The operators queue tasks, such as a piece of a scan or a part of a join's
 // look-ups, and take the results in order.
 //
 //	operators ── start ──> queue ──> helpers, while processors are idle
 //	    │                    │
 //	    └────── finish ──────┴─────> the statement's goroutine, instead of waiting
 //
-// A helper is a goroutine that runs queued jobs. A job takes about a millisecond. After each job, the helper checks whether other
+// A helper is a goroutine that runs queued tasks. A task takes about a millisecond. After each task, the helper checks whether other
 // goroutines wait for a processor. It exits if they do twice in a row, so a statement gives its extra processors back promptly.
-// The statement never waits for a job that has not begun: it runs that job itself.
+// The statement never waits for a task that has not begun: it runs that task itself.
 //
-// A job reads with a fork of the transaction (txn.Txn.Fork), and uses neither the transaction itself nor the session. If it
-// fails, the operator repeats the work with the transaction. So a statement reports the same errors with and without jobs.
+// A task reads with a fork of the transaction (txn.Txn.Fork), and uses neither the transaction itself nor the session. If it
+// fails, the operator repeats the work with the transaction. So a statement reports the same errors with and without tasks.
 //
-// Each operator finishes or drops its jobs before it is closed. The statement waits for the helpers at its end.
+// Each operator finishes or drops its tasks before it is closed. The statement waits for the helpers at its end.
 type crew struct {
 	helpers sync.WaitGroup
-	// bytes is the memory that is accounted for all jobs. Only the statement's goroutine uses it.
+	// bytes is the memory that is accounted for all tasks. Only the statement's goroutine uses it.
 	bytes int64
 	mu    struct {
 		sync.Mutex
-		queue   []*job // jobs that have not begun, oldest first
-		running int    // number of helpers
+		queue   []*task // tasks that have not begun, oldest first
+		running int     // number of helpers
 	}
 }
 
-// job is work that any goroutine may do. That goroutine owns everything that work uses, until done is closed.
-type job struct {
+// task is work that any goroutine may do. That goroutine owns everything that work uses, until done is closed.
+type task struct {
 	work func(ctx context.Context, t txn.Reader) error
 	fork txn.Reader
 	// bytes is the memory that is accounted for the results.
@@ -51,11 +51,11 @@ type job struct {
 	err  error
 }
 
-// A job starts only if the free memory is at least jobsRoom times the memory of all jobs of the statement. Jobs are optional, so
+// A task starts only if the free memory is at least tasksRoom times the memory of all tasks of the statement. Tasks are optional, so
 // they must not take the memory that operators need.
-const jobsRoom = 16
+const tasksRoom = 16
 
-// mayFork reports whether jobs may read the keys in [start, end). Keys of other nodes do not qualify, because more requests would
+// mayFork reports whether tasks may read the keys in [start, end). Keys of other nodes do not qualify, because more requests would
 // only add round trips.
 func (r *run) mayFork(start, end []byte) bool {
 	return r.mayForkAnywhere() && r.c.Txn.Local(start, end)
@@ -66,7 +66,7 @@ func (r *run) mayForkAnywhere() bool {
 	return r.c.Workers != 0 && r.plan != nil && r.onlyReads()
 }
 
-// hasHelp reports whether jobs are worthwhile. It is optimistic, because a job that no helper takes costs little.
+// hasHelp reports whether tasks are worthwhile. It is optimistic, because a task that no helper takes costs little.
 func (r *run) hasHelp() bool { return r.c.ForceParallel || idleProcessors() >= 0 }
 
 // idleProcessors returns the number of processors minus the number of running and runnable goroutines. A negative result means
@@ -84,17 +84,17 @@ func (r *run) yieldWith(ec *expr.EvalContext) {
 	}
 }
 
-// startJob queues work that reads keys in [start, end), with results of about the given size. It returns nil if that is not
+// startTask queues work that reads keys in [start, end), with results of about the given size. It returns nil if that is not
 // possible now.
-func (r *run) startJob(start, end []byte, bytes int64, work func(ctx context.Context, t txn.Reader) error) *job {
+func (r *run) startTask(start, end []byte, bytes int64, work func(ctx context.Context, t txn.Reader) error) *task {
 	if r.crew == nil {
 		r.crew = &crew{}
 	}
 	c := r.crew
-	if r.c.Mem.room() < jobsRoom*(c.bytes+bytes) || r.c.Mem.Grow(bytes) != nil {
+	if r.c.Mem.room() < tasksRoom*(c.bytes+bytes) || r.c.Mem.Grow(bytes) != nil {
 		return nil
 	}
-	j := &job{work: work, bytes: bytes, fork: r.txn().Fork(start, end), done: make(chan struct{})}
+	j := &task{work: work, bytes: bytes, fork: r.txn().Fork(start, end), done: make(chan struct{})}
 	if j.fork == nil {
 		r.c.Mem.Shrink(bytes)
 		return nil
@@ -108,7 +108,7 @@ func (r *run) startJob(start, end []byte, bytes int64, work func(ctx context.Con
 	return j
 }
 
-// callHelper starts a helper if a job waits and a processor is idle.
+// callHelper starts a helper if a task waits and a processor is idle.
 func (r *run) callHelper() {
 	c, force := r.crew, r.c.ForceParallel
 	c.mu.Lock()
@@ -133,8 +133,8 @@ func (r *run) callHelper() {
 	})
 }
 
-// nextOrLeave returns the next job for a helper. If there is none, or if stay is false, the helper must end.
-func (c *crew) nextOrLeave(stay bool) *job {
+// nextOrLeave returns the next task for a helper. If there is none, or if stay is false, the helper must end.
+func (c *crew) nextOrLeave(stay bool) *task {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !stay || len(c.mu.queue) == 0 {
@@ -145,8 +145,8 @@ func (c *crew) nextOrLeave(stay bool) *job {
 }
 
 // claim removes j from the queue and returns it. If j has already begun and orOther is set, claim removes and returns the oldest
-// queued job instead. It returns nil if it has removed nothing.
-func (c *crew) claim(j *job, orOther bool) *job {
+// queued task instead. It returns nil if it has removed nothing.
+func (c *crew) claim(j *task, orOther bool) *task {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if i := slices.Index(c.mu.queue, j); i >= 0 || orOther && len(c.mu.queue) > 0 {
@@ -155,14 +155,14 @@ func (c *crew) claim(j *job, orOther bool) *job {
 	return nil
 }
 
-func (c *crew) removeLocked(i int) *job {
+func (c *crew) removeLocked(i int) *task {
 	j := c.mu.queue[i]
 	c.mu.queue = slices.Delete(c.mu.queue, i, i+1)
 	return j
 }
 
-// run does the work of the job. It records an error for finishJob.
-func (j *job) run() {
+// run does the work of the task. It records an error for finishTask.
+func (j *task) run() {
 	defer close(j.done)
 	j.err = helping(func() error { return j.work(j.ctx, j.fork) })
 }
@@ -185,32 +185,32 @@ func closed(c <-chan struct{}) bool {
 	}
 }
 
-// finishJob waits for a job to end, and runs queued jobs in the meantime. It reports whether the results are valid. If so, the
-// job's reads have become reads of the transaction. If the job has panicked, finishJob aborts the statement.
-func (r *run) finishJob(j *job) bool {
+// finishTask waits for a task to end, and runs queued tasks in the meantime. It reports whether the results are valid. If so, the
+// task's reads have become reads of the transaction. If the task has panicked, finishTask aborts the statement.
+func (r *run) finishTask(j *task) bool {
 	for !closed(j.done) {
 		next := r.crew.claim(j, true)
 		if next == nil {
-			<-j.done // the job ends with the statement's context
+			<-j.done // the task ends with the statement's context
 			break
 		}
 		r.callHelper()
 		next.run()
 	}
 	if j.err != nil {
-		r.dropJob(j)
+		r.dropTask(j)
 		if guard.Panicked(j.err) {
 			panic(abort{j.err})
 		}
 		return false
 	}
 	fork := j.fork
-	r.releaseJob(j)
+	r.releaseTask(j)
 	return r.txn().Join(fork)
 }
 
-// dropJob stops a job whose results are not needed. It does nothing if the job is nil, or has been finished or dropped.
-func (r *run) dropJob(j *job) {
+// dropTask stops a task whose results are not needed. It does nothing if the task is nil, or has been finished or dropped.
+func (r *run) dropTask(j *task) {
 	if j == nil || j.fork == nil {
 		return
 	}
@@ -219,11 +219,11 @@ func (r *run) dropJob(j *job) {
 		<-j.done
 	}
 	r.c.Txn.Discard(j.fork)
-	r.releaseJob(j)
+	r.releaseTask(j)
 }
 
-// releaseJob releases the context and the memory of a job that has ended.
-func (r *run) releaseJob(j *job) {
+// releaseTask releases the context and the memory of a task that has ended.
+func (r *run) releaseTask(j *task) {
 	j.fork = nil
 	j.cancel()
 	r.crew.bytes -= j.bytes

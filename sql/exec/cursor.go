@@ -55,7 +55,7 @@ type run struct {
 	batches int
 	// nearest is the innermost sort by distance that is reading its input, or nil.
 	nearest *nearestOp
-	// crew is nil before the first job.
+	// crew is nil before the first task.
 	crew *crew
 	// listCopyBytes is the memory that is accounted for the copies of all posting lists (entrycache.go).
 	listCopyBytes int64

@@ -63,7 +63,7 @@
 //
 // A scan of an inverted index gets its rows from a finder (finder.go), which merges and probes the lists of entries of several keys
 // (entrylist.go). Their pages come packed from the leaseholder (entrypages.go). search.go makes the finder a source of the scan.
-// rowfetch.go reads the table rows by lists of keys, in jobs and with pushdown.
+// rowfetch.go reads the table rows by lists of keys, in tasks and with pushdown.
 //
 // # Several processors
 //

@@ -33,7 +33,7 @@ type entryPages struct {
 	bytes, bytesMax int64
 	// first is the memory of the first page, and buffer that of the current page after it.
 	first, buffer *kv.Rows
-	// ahead is the next page, if a job reads it.
+	// ahead is the next page, if a task reads it.
 	ahead *entryPage
 }
 
@@ -58,9 +58,9 @@ func (p *entryPages) closePages(r *run) {
 	}
 }
 
-// entryPage is a page that is being read. Its job owns the other fields while it runs.
+// entryPage is a page that is being read. Its task owns the other fields while it runs.
 type entryPage struct {
-	job    *job
+	task   *task
 	rows   *kv.Rows
 	resume []byte
 }
@@ -89,7 +89,7 @@ func (p *entryPages) read(r *run) error {
 	}
 	recycle(p.buffer)
 	p.buffer = page.rows
-	if page.job == nil || !r.finishJob(page.job) {
+	if page.task == nil || !r.finishTask(page.task) {
 		if err := p.reader(page)(r.ctx, r.txn()); err != nil {
 			return err
 		}
@@ -97,7 +97,7 @@ func (p *entryPages) read(r *run) error {
 	p.setPage(*page.rows, page.resume)
 	if p.next != nil && p.bytes == p.bytesMax && r.mayForkAnywhere() && r.hasHelp() {
 		p.ahead = &entryPage{rows: emptyPage()}
-		p.ahead.job = r.startJob(p.next, p.End, p.bytes, p.reader(p.ahead))
+		p.ahead.task = r.startTask(p.next, p.End, p.bytes, p.reader(p.ahead))
 	}
 	return r.canceled()
 }
@@ -109,7 +109,7 @@ func (p *entryPages) setPage(page kv.Rows, resume []byte) {
 // dropAhead discards the page that is being read.
 func (p *entryPages) dropAhead(r *run) {
 	if p.ahead != nil {
-		r.dropJob(p.ahead.job)
+		r.dropTask(p.ahead.task)
 		recycle(p.ahead.rows)
 		p.ahead = nil
 	}

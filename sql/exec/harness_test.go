@@ -159,7 +159,7 @@ func (*memTxn) ReadTimestamp() hlc.Timestamp                       { return 1 }
 func (*memTxn) Meta() *kv.TxnMeta                                  { return &kv.TxnMeta{} }
 func (*memTxn) Handle() txn.Handle                                 { return txn.Handle{} }
 
-// forkingTxn lets jobs read a memTxn. If flaky is set, some forks are refused, and the results of others are void.
+// forkingTxn lets tasks read a memTxn. If flaky is set, some forks are refused, and the results of others are void.
 type forkingTxn struct {
 	*memTxn
 	flaky               bool

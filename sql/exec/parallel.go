@@ -13,7 +13,7 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// parallelScan divides a long scan of this node's ranges into pieces, which are jobs for the statement's crew. A job reads its piece
+// parallelScan divides a long scan of this node's ranges into pieces, which are tasks for the statement's crew. A task reads its piece
 // and does the work that a scan would push down to another node: conditions and partial aggregation.
 //
 //	──── taken ────┼─ piece ─┼─ piece ─┤  ├─ piece ─┼──── rest of the scan ────
@@ -23,8 +23,8 @@ import (
 // The scan does not know where the rows are. It treats keys as numbers, and assumes that they continue as densely as in the last
 // page. Each piece begins at an existing key, so gaps cost nothing.
 //
-// A serial page is one that the scan reads without a job (spanSource.next). If a piece has more rows than fit in a page, or if its
-// job fails, the scan drops the later pieces. It then reads a serial page and begins again. It also reads serial pages while no
+// A serial page is one that the scan reads without a task (spanSource.next). If a piece has more rows than fit in a page, or if its
+// task fails, the scan drops the later pieces. It then reads a serial page and begins again. It also reads serial pages while no
 // processor is idle.
 //
 // The answer does not depend on these decisions:
@@ -51,17 +51,17 @@ type parallelScan struct {
 	// taken counts the pieces since the last serial page. Their size and number start small, because the estimate may be wrong.
 	taken int
 	// program is nil if the pieces return plain rows. chosen is set once pieceScan has decided on the program. grouped says that the
-	// program aggregates. free has its instances that no job uses.
+	// program aggregates. free has its instances that no task uses.
 	program *pushdown
 	chosen  bool
 	grouped bool
 	free    []*remoteScan
 }
 
-// piece is a span of a scan. While its job runs, the job owns all fields except span, job and outdated.
+// piece is a span of a scan. While its task runs, the task owns all fields except span, task and outdated.
 type piece struct {
 	span keys.Span
-	job  *job
+	task *task
 	// outdated is set if the scan has changed its program since it has started the piece.
 	outdated bool
 
@@ -168,7 +168,7 @@ func keyAfter(s keys.Span, width *big.Int) []byte {
 // pieceGrowth limits how much wider a piece is than the span from which it is estimated.
 const pieceGrowth = 4
 
-// cutPieces starts jobs for the next pieces.
+// cutPieces starts tasks for the next pieces.
 func (p *parallelScan) cutPieces() error {
 	for p.width != nil && len(p.pieces) < min(3+p.taken, 2*(p.r.c.Workers+1)) && p.r.hasHelp() {
 		rest := p.in.rest()
@@ -208,11 +208,11 @@ func (p *parallelScan) firstKey(span keys.Span) ([]byte, error) {
 	return bytes.Clone(resume), err
 }
 
-// startPiece queues the job for a span. It returns false if that is not possible now.
+// startPiece queues the task for a span. It returns false if that is not possible now.
 func (p *parallelScan) startPiece(span keys.Span) bool {
 	x := &piece{span: span, scan: p.pieceScan()}
 	limit := p.r.fullPageBytes()
-	x.job = p.r.startJob(span.Start, span.End, limit, func(ctx context.Context, t txn.Reader) error {
+	x.task = p.r.startTask(span.Start, span.End, limit, func(ctx context.Context, t txn.Reader) error {
 		x.page = emptyPage()
 		resume, err := t.Scan(ctx, span.Start, span.End, txn.ScanOptions{MaxBytes: limit}, x.page)
 		x.resume = bytes.Clone(resume)
@@ -223,12 +223,12 @@ func (p *parallelScan) startPiece(span keys.Span) bool {
 		}
 		return err
 	})
-	if x.job != nil {
+	if x.task != nil {
 		p.pieces = append(p.pieces, x)
 	} else if x.scan != nil {
 		p.free = append(p.free, x.scan)
 	}
-	return x.job != nil
+	return x.task != nil
 }
 
 // pieceScan returns an instance of the program, or nil if there is none. Its memory counts for the session.
@@ -265,11 +265,11 @@ func rounds(n *plan.PAggregate) bool {
 	})
 }
 
-// takePiece returns the results of the first piece. If they are of no use, it returns the piece's rows. If the job has
+// takePiece returns the results of the first piece. If they are of no use, it returns the piece's rows. If the task has
 // failed, the page is empty.
 func (p *parallelScan) takePiece() scanPage {
 	x := p.pieces[0]
-	valid := p.r.finishJob(x.job)
+	valid := p.r.finishTask(x.task)
 	p.pieces = slices.Delete(p.pieces, 0, 1)
 	defer x.release()
 	page := &p.in.page
@@ -310,10 +310,10 @@ func (x *piece) release() {
 	recycle(x.results)
 }
 
-// dropPieces stops the jobs and discards their pages.
+// dropPieces stops the tasks and discards their pages.
 func (p *parallelScan) dropPieces() {
 	for _, x := range slices.Backward(p.pieces) { // so that a helper does not go on to the next one
-		p.r.dropJob(x.job)
+		p.r.dropTask(x.task)
 		x.release()
 	}
 	p.pieces, p.width = nil, nil

@@ -74,7 +74,7 @@ func TestParallelScans(t *testing.T) {
 
 	require.NotZero(t, db.forking.joins)
 
-	// Without memory for jobs, the scan processes its pages itself.
+	// Without memory for tasks, the scan processes its pages itself.
 	db.work, db.mem = 0, exec.NewMonitor(pool, 1000)
 	require.Equal(t, "3636\n", db.exec("select count(*) from t where a >= 0"))
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// A job looks up about partKeys keys, and stops at about partBytes of rows. The statement's goroutine reads the rest.
+// A task looks up about partKeys keys, and stops at about partBytes of rows. The statement's goroutine reads the rest.
 const (
 	partKeys  = 128
 	partBytes = 256 << 10
@@ -21,8 +21,8 @@ const (
 // lookupPart is a part of a list of keys in ascending order. It has the keys from..to-1.
 type lookupPart struct {
 	from, to int
-	job      *job
-	// The job has read the rows of the first done keys. If resume is set, it has also read those of the next key before resume.
+	task     *task
+	// The task has read the rows of the first done keys. If resume is set, it has also read those of the next key before resume.
 	// Look-ups of prefixes set counts to the number of rows for each key.
 	rows   *kv.Rows
 	counts []int
@@ -30,10 +30,10 @@ type lookupPart struct {
 	resume []byte
 }
 
-// partReader reads a part in a job, on any goroutine. It may stop early.
+// partReader reads a part in a task, on any goroutine. It may stop early.
 type partReader func(ctx context.Context, t txn.Reader, p *lookupPart) error
 
-// partsOf returns the number of jobs for the look-ups of ks. It is 1 if jobs are not worthwhile.
+// partsOf returns the number of tasks for the look-ups of ks. It is 1 if tasks are not worthwhile.
 func (r *run) partsOf(ks [][]byte) int {
 	n := len(ks) / partKeys
 	if r.c.ForceParallel {
@@ -55,13 +55,13 @@ func ascends(ks [][]byte) bool {
 	return true
 }
 
-// startKeysJob is like startJob for the look-ups of ascending keys. Each key also stands for all keys that begin with it.
-func (r *run) startKeysJob(ks [][]byte, work func(ctx context.Context, t txn.Reader) error) *job {
-	return r.startJob(ks[0], keys.PrefixEnd(ks[len(ks)-1]), partBytes, work)
+// startKeysTask is like startTask for the look-ups of ascending keys. Each key also stands for all keys that begin with it.
+func (r *run) startKeysTask(ks [][]byte, work func(ctx context.Context, t txn.Reader) error) *task {
+	return r.startTask(ks[0], keys.PrefixEnd(ks[len(ks)-1]), partBytes, work)
 }
 
-// inParts lets jobs read the parts of ks, which must ascend, and calls take for each part in order. take must read whatever the job
-// has not read. If jobs are not worthwhile, take gets a single part of which nothing has been read.
+// inParts lets tasks read the parts of ks, which must ascend, and calls take for each part in order. take must read whatever the task
+// has not read. If tasks are not worthwhile, take gets a single part of which nothing has been read.
 func (r *run) inParts(ks [][]byte, read partReader, take func(p *lookupPart) error) error {
 	n := r.partsOf(ks)
 	if n < 2 || !r.mayFork(ks[0], keys.PrefixEnd(ks[len(ks)-1])) {
@@ -72,14 +72,14 @@ func (r *run) inParts(ks [][]byte, read partReader, take func(p *lookupPart) err
 	for i := range parts {
 		p := &parts[i]
 		p.from, p.to = i*len(ks)/n, (i+1)*len(ks)/n
-		p.job = r.startKeysJob(ks[p.from:p.to], func(ctx context.Context, t txn.Reader) error {
+		p.task = r.startKeysTask(ks[p.from:p.to], func(ctx context.Context, t txn.Reader) error {
 			p.rows = partPages.Get().(*kv.Rows)
 			return read(ctx, t, p)
 		})
 	}
 	for i := range parts {
 		p := &parts[i]
-		if p.job == nil || !r.finishJob(p.job) {
+		if p.task == nil || !r.finishTask(p.task) {
 			p = &lookupPart{from: p.from, to: p.to}
 		}
 		if err := take(p); err != nil {
@@ -92,11 +92,11 @@ func (r *run) inParts(ks [][]byte, read partReader, take func(p *lookupPart) err
 	return nil
 }
 
-// dropParts stops the jobs of parts, and returns their buffers to the pool.
+// dropParts stops the tasks of parts, and returns their buffers to the pool.
 func (r *run) dropParts(parts []lookupPart) {
 	for i := range slices.Backward(parts) { // so that a helper does not go on to the next one
 		p := &parts[i]
-		if r.dropJob(p.job); p.rows != nil {
+		if r.dropTask(p.task); p.rows != nil {
 			p.rows.Reset()
 			partPages.Put(p.rows)
 		}

@@ -14,19 +14,19 @@ import (
 // scan:
 //
 //	finder ── keys ──> part ─ part ─ part ──> page of the scan
-//	                    └── jobs of the crew
+//	                    └── tasks of the crew
 //
-// The jobs read the next parts while the scan returns the rows of the first. So round trips overlap with the other work. If there
+// The tasks read the next parts while the scan returns the rows of the first. So round trips overlap with the other work. If there
 // are several parts, they use the scan's pushdown, so that other nodes send only the rows and columns that the query needs.
 //
-// The parts start small and few, because the reader may need only some rows. If a part has no job, or if its job fails or stops
+// The parts start small and few, because the reader may need only some rows. If a part has no task, or if its task fails or stops
 // early, readPart reads the remaining keys.
 type rowFetcher struct {
 	r    *run
 	in   *foundKeys
 	push *scanPushdown
 	lock txn.Locking
-	// serial is set if no part may have a job.
+	// serial is set if no part may have a task.
 	serial bool
 	pager  keyPager
 	page   pageBuffer
@@ -47,8 +47,8 @@ type fetchPart struct {
 	keys, excerpts [][]byte
 	mem            []byte
 	held           int64
-	// done is the number of keys that have been read. While job runs, it owns done and page.
-	job  *job
+	// done is the number of keys that have been read. While task runs, it owns done and page.
+	task *task
 	done int
 	page *kv.Rows
 }
@@ -70,7 +70,7 @@ func (f *rowFetcher) next() (scanPage, error) {
 	f.queue, f.current = slices.Delete(f.queue, 0, 1), p
 	f.in.excerpts = excerptList{p.keys, p.excerpts}
 	f.taken++
-	if p.job == nil || !f.r.finishJob(p.job) {
+	if p.task == nil || !f.r.finishTask(p.task) {
 		p.done = 0
 		return f.readPart(p)
 	}
@@ -88,7 +88,7 @@ func (f *rowFetcher) resize(p *fetchPart, pageBytes int) {
 	}
 }
 
-// readPart reads the next keys of a part without a job.
+// readPart reads the next keys of a part without a task.
 func (f *rowFetcher) readPart(p *fetchPart) (scanPage, error) {
 	page, ks, first := scanPage{Rows: f.page.empty()}, p.keys[p.done:], p.done == 0
 	if f.lock.Strength != kv.LockNone {
@@ -128,7 +128,7 @@ func (f *rowFetcher) partFilter() kv.RowFilter {
 	return f.push.rowFilter(false)
 }
 
-// queueParts adds parts to the queue, and starts their jobs. It adds at least one to an empty queue, unless the search has ended.
+// queueParts adds parts to the queue, and starts their tasks. It adds at least one to an empty queue, unless the search has ended.
 func (f *rowFetcher) queueParts() error {
 	for lenMax := f.queueLenMax(); len(f.queue) < lenMax && !f.ended; {
 		p, err := f.nextPart()
@@ -143,7 +143,7 @@ func (f *rowFetcher) queueParts() error {
 	return nil
 }
 
-// queueLenMax returns the number of parts that the queue should have. Only the parts after the first get jobs.
+// queueLenMax returns the number of parts that the queue should have. Only the parts after the first get tasks.
 func (f *rowFetcher) queueLenMax() int {
 	if f.lock.Strength != kv.LockNone || f.serial || !f.r.mayForkAnywhere() || !f.r.hasHelp() {
 		return 1
@@ -155,14 +155,14 @@ func (f *rowFetcher) queueLenMax() int {
 	return n
 }
 
-// startPart queues the job of a part, if that is possible now.
+// startPart queues the task of a part, if that is possible now.
 func (f *rowFetcher) startPart(p *fetchPart) {
 	filter := f.partFilter()
 	if p.page == nil {
 		p.page = emptyPage()
 	}
 	p.page.Reset()
-	p.job = f.r.startKeysJob(p.keys, func(ctx context.Context, t txn.Reader) (err error) {
+	p.task = f.r.startKeysTask(p.keys, func(ctx context.Context, t txn.Reader) (err error) {
 		p.done, err = t.ScanKeys(ctx, p.keys, filter, partBytes, p.page)
 		return err
 	})
@@ -214,14 +214,14 @@ func (p *fetchPart) copy(b []byte) []byte {
 	return slices.Clip(p.mem[len(p.mem)-len(b):])
 }
 
-// close stops the jobs and discards their pages.
+// close stops the tasks and discards their pages.
 func (f *rowFetcher) close() {
 	if f.in == nil {
 		return
 	}
 	f.page.release()
 	for _, p := range slices.Backward(f.queue) { // so that a helper does not go on to the next one
-		f.r.dropJob(p.job)
+		f.r.dropTask(p.task)
 	}
 	if f.current != nil {
 		recycle(f.current.page)
