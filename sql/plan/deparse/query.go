@@ -49,11 +49,11 @@ func (p *printer) query(q *ast.Select, form queryForm) {
 	if q.With != nil {
 		p.with(q.With)
 	}
-	p.body(q.Body, form, true)
+	p.body(q.Body, form)
 	if len(q.OrderBy) > 0 {
 		p.line(" ORDER BY ", -stepStd, stepStd, 1)
 		if core == nil {
-			p.positions(q.OrderBy, q.Body, form)
+			p.positions(q.OrderBy, q.Body)
 		} else {
 			p.sortKeys(q.OrderBy, core)
 		}
@@ -174,7 +174,7 @@ func (p *printer) traversal(c *ast.CTE) {
 }
 
 // body prints the part of a query before ORDER BY.
-func (p *printer) body(b ast.QueryBody, form queryForm, top bool) {
+func (p *printer) body(b ast.QueryBody, form queryForm) {
 	switch b := b.(type) {
 	case *ast.SelectCore:
 		p.core(b, form)
@@ -533,7 +533,7 @@ func (p *printer) asExpr(t target) ast.Expr {
 }
 
 // positions prints the ORDER BY of a set operation, which consists of positions.
-func (p *printer) positions(keys []*ast.SortBy, b ast.QueryBody, form queryForm) {
+func (p *printer) positions(keys []*ast.SortBy, b ast.QueryBody) {
 	first := bareBody(b)
 	for {
 		if s, ok := first.(*ast.SetOp); ok {
@@ -552,38 +552,28 @@ func (p *printer) positions(keys []*ast.SortBy, b ast.QueryBody, form queryForm)
 			names = append(names, t.name)
 		}
 	}
-	plain := make([]*ast.SortBy, len(keys))
-	for i, k := range keys {
-		n := *k
-		plain[i] = &n
+	p.list(len(keys), func(i int) {
+		k, position := keys[i], ""
 		switch e := k.Expr.(type) {
 		case *ast.Number:
-			n.Expr = e
+			position = e.Text
 		case *ast.ColumnRef:
-			at := -1
 			for j, name := range names {
 				if name == e.Parts[len(e.Parts)-1] {
-					at = j
+					position = strconv.Itoa(j + 1)
 				}
 			}
-			if at < 0 {
-				p.fail("ORDER BY of a set operation")
-				return
-			}
-			n.Expr = &ast.Number{Text: strconv.Itoa(at + 1)}
-		default:
-			p.fail("ORDER BY of a set operation")
-			return
 		}
-	}
-	p.list(len(plain), func(i int) {
-		p.w(plain[i].Expr.(*ast.Number).Text)
-		if plain[i].Direction == ast.SortDesc {
+		if position == "" {
+			p.fail("ORDER BY of a set operation")
+		}
+		p.w(position)
+		if k.Direction == ast.SortDesc {
 			p.w(" DESC")
-			if plain[i].Nulls == ast.NullsLast {
+			if k.Nulls == ast.NullsLast {
 				p.w(" NULLS LAST")
 			}
-		} else if plain[i].Nulls == ast.NullsFirst {
+		} else if k.Nulls == ast.NullsFirst {
 			p.w(" NULLS FIRST")
 		}
 	})
