@@ -207,7 +207,8 @@ func (ls *listSet) list(s inverted.Search) *entryList {
 		l.span, size = &sortedSpan{indexPrefix: len(prefix), withEntries: ls.withEntries}, spanBytes
 	}
 	ls.byKeys[id], ls.f.lists = l, append(ls.f.lists, l)
-	if ls.err = ls.f.grow(size); ls.err == nil {
+	ls.err = ls.f.grow(size)
+	if ls.err == nil {
 		ls.err = ls.f.r.ec.Step(len(l.Start))
 	}
 	return l
