@@ -18,8 +18,8 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/tracing"
+	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/extension/bundled"
 )
 
 // The default ports.
@@ -136,9 +136,9 @@ type Simulation struct {
 // registry returns the built-in functions and operators.
 func (c *Config) registry() *expr.Registry {
 	if c.functions == nil {
-		return bundled.Registry()
+		return sql.Registry()
 	}
-	return bundled.Registry().Extend(c.functions, nil)
+	return sql.Registry().Extend(c.functions, nil)
 }
 
 // Network provides listeners and connections, for other nodes and for clients. Addresses have the form HOST:PORT.

@@ -3,6 +3,7 @@ package sql
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -10,7 +11,9 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/expr/builtins"
 	"github.com/spanlite/spanlite/sql/expr/sysfunc"
+	"github.com/spanlite/spanlite/sql/extension/bundled"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/query"
@@ -55,130 +58,130 @@ func (h *catalogHost) TableStats(ctx context.Context, table catalog.ID) *stats.T
 	return h.queries.Analyst.Table(ctx, table)
 }
 
-// systemFunctions implements expr.System. Functions that read the catalog are in package sysfunc. Functions that use the
-// session's state or ask other nodes are in this file.
-type systemFunctions struct{ s *Session }
+// Registry returns all functions and operators: the built-in ones, those of the extensions, and the system functions. It is built
+// once and immutable.
+var Registry = sync.OnceValue(func() *expr.Registry {
+	functions := slices.Concat(
+		sysfunc.Functions(func(s *Session) sysfunc.Host { return s.catalog }),
+		functionsOf(largeobject.Functions, func(s *Session) *largeobject.Files { return s.files }),
+		functionsOf(advisory.Functions, func(s *Session) *advisory.Locks { return s.advisory }),
+		functionsOf(slotFunctions, func(s *Session) *walSender { return s.sender }),
+		functionsOf(sessionFunctions, func(s *Session) *Session { return s }),
+	)
+	for signature, body := range sessionSetFunctions {
+		functions = append(functions, expr.SystemSetFunc(signature, body)...)
+	}
+	builtins.SetOIDs(functions)
+	return bundled.Registry().Extend(functions, nil)
+})
 
-// CallSystem implements expr.System.
-func (f systemFunctions) CallSystem(ec *expr.EvalContext, fn *expr.Function, args []types.Datum) (types.Datum, error) {
-	if run := sessionFunctions[fn.Name]; run != nil {
-		return run(f.s, ec, args)
+// functionsOf defines the functions that a part of the session implements.
+func functionsOf[P any](bodies map[string]func(P, *expr.EvalContext, []types.Datum) (types.Datum, error), part func(*Session) P) []*expr.Function {
+	var functions []*expr.Function
+	for signature, body := range bodies {
+		call := func(s *Session, ec *expr.EvalContext, _ *expr.Call, args []types.Datum) (types.Datum, error) {
+			return body(part(s), ec, args)
+		}
+		functions = append(functions, expr.SystemFunc(signature, call)...)
 	}
-	if run := largeobject.Functions[fn.Name]; run != nil {
-		return run(f.s.files, ec, args)
-	}
-	if run := advisory.Functions[fn.Name]; run != nil {
-		return run(f.s.advisory, ec, args)
-	}
-	if d, ok, err := sysfunc.New(f.s.catalog).Call(ec, fn, args); ok {
-		return d, err
-	}
-	return types.Null, sqlstate.Unsupported("function %s()", fn.Name)
+	return functions
 }
 
-// CallSystemSet implements expr.System.
-func (f systemFunctions) CallSystemSet(ec *expr.EvalContext, fn *expr.Function, args []types.Datum) (expr.SetIter, error) {
-	switch fn.Name {
-	case "spanlite_txn_outcome":
-		rows, err := f.s.txnOutcome(ec.Ctx, args[0])
-		return &expr.RowSet{Rows: rows}, err
-	case "pg_show_all_settings":
-		return f.s.systemView(ec, "pg_settings")
-	case "pg_timezone_names", "pg_timezone_abbrevs":
-		return f.s.systemView(ec, fn.Name)
-	case "pg_event_trigger_dropped_objects":
-		rows, err := sysfunc.New(f.s.catalog).DroppedObjects(ec)
-		return &expr.RowSet{Rows: rows}, err
-	case "pg_get_publication_tables":
-		rows, err := sysfunc.New(f.s.catalog).PublicationTables(ec, args[0].Str())
-		return &expr.RowSet{Rows: rows}, err
-	case "pg_logical_slot_get_changes", "pg_logical_slot_get_binary_changes", "pg_logical_slot_peek_changes", "pg_logical_slot_peek_binary_changes":
-		return f.s.sender.slotChanges(fn.Name, args)
-	case "ts_stat":
-		mem := f.s.state.Memory.NewMonitor()
+// setBody implements a function that returns a set.
+type setBody = func(*Session, *expr.EvalContext, []types.Datum) ([]types.Row, error)
+
+// sessionSetFunctions is like sessionFunctions for the functions that return a set.
+var sessionSetFunctions = map[string]setBody{
+	"spanlite_txn_outcome(text) volatile returns setof (outcome text, committed_at timestamptz)": func(s *Session, ec *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
+		return s.txnOutcome(ec.Ctx, args[0])
+	},
+	"pg_listening_channels() returns setof text": func(s *Session, _ *expr.EvalContext, _ []types.Datum) ([]types.Row, error) {
+		return s.listeningChannels(), nil
+	},
+	"ts_stat(text) (text, text) volatile returns setof (word text, ndoc int4, nentry int4)": func(s *Session, ec *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
+		mem := s.state.Memory.NewMonitor()
 		defer mem.Close()
 		return sysfunc.TextSearchStatistics(ec, mem.Grow, args)
-	case "pg_listening_channels":
-		return &expr.RowSet{Rows: f.s.listeningChannels()}, nil
-	}
-	if rows, ok := sysfunc.New(f.s.catalog).CallSet(ec, fn, args); ok {
-		return &expr.RowSet{Rows: rows}, nil
-	}
-	return nil, sqlstate.Unsupported("function %s()", fn.Name)
-}
-
-// systemView returns the rows of a system view, for the function on which PostgreSQL defines the view.
-func (s *Session) systemView(ec *expr.EvalContext, name string) (expr.SetIter, error) {
-	coll, set := s.state.Catalog(), &expr.RowSet{}
-	v, _ := coll.Source().Virtual().Relation(catalog.SchemaPgCatalog, name)
-	return set, v.Scan(ec.Ctx, &catalog.VirtualEnv{Catalog: coll, Host: s.views}, catalog.Lookup{}, func(row types.Row) error {
-		set.Rows = append(set.Rows, slices.Clone(row))
-		return nil
-	})
-}
-
-// sessionFunctions are the functions that use the session's state or ask other nodes.
-var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error){
-	"pg_notify": (*Session).pgNotify,
-	"ts_rewrite": func(_ *Session, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-		return sysfunc.RewriteTextSearch(ec, args)
 	},
-	"pg_notification_queue_usage": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+
+	"pg_timezone_names() returns setof (name text, abbrev text, utc_offset interval, is_dst bool)": systemView("pg_timezone_names"),
+	"pg_timezone_abbrevs() returns setof (abbrev text, utc_offset interval, is_dst bool)":          systemView("pg_timezone_abbrevs"),
+	"pg_show_all_settings() returns setof (name text, setting text, unit text, category text, short_desc text, " +
+		"extra_desc text, context text, vartype text, source text, min_val text, max_val text, enumvals _text, " +
+		"boot_val text, reset_val text, sourcefile text, sourceline int4, pending_restart bool)": systemView("pg_settings"),
+
+	"pg_logical_slot_get_changes" + changesAsText:          changesOfSlot(consumes, asText),
+	"pg_logical_slot_peek_changes" + changesAsText:         changesOfSlot(peeks, asText),
+	"pg_logical_slot_get_binary_changes" + changesAsBytes:  changesOfSlot(consumes, asBytes),
+	"pg_logical_slot_peek_binary_changes" + changesAsBytes: changesOfSlot(peeks, asBytes),
+}
+
+// systemView implements the function on which PostgreSQL defines a system view. It returns the rows of the view.
+func systemView(name string) setBody {
+	return func(s *Session, ec *expr.EvalContext, _ []types.Datum) (rows []types.Row, err error) {
+		coll := s.state.Catalog()
+		v, _ := coll.Source().Virtual().Relation(catalog.SchemaPgCatalog, name)
+		err = v.Scan(ec.Ctx, &catalog.VirtualEnv{Catalog: coll, Host: s.views}, catalog.Lookup{}, func(row types.Row) error {
+			rows = append(rows, slices.Clone(row))
+			return nil
+		})
+		return rows, err
+	}
+}
+
+// sessionFunctions has the functions that use the session's state or ask other nodes, by their signatures (see expr.SystemFunc).
+var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error){
+	"pg_notify(text, text) volatile nullable returns void": (*Session).pgNotify,
+	"pg_notification_queue_usage() volatile returns float8": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
 		usage := 0.0
 		s.srv.eachSession(func(o *Session) { usage = max(usage, o.notifications.Usage()) })
 		return types.NewFloat(usage), nil
 	},
-	"pg_cancel_backend": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"pg_cancel_backend(int4) volatile returns bool": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		return s.signal(uint32(args[0].Int()), false)
 	},
-	"pg_terminate_backend": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"pg_terminate_backend(pid int4, timeout int8 = 0) volatile returns bool": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		return s.signal(uint32(args[0].Int()), true)
 	},
-	"pg_blocking_pids": func(s *Session, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"pg_blocking_pids(int4) volatile returns _int4": func(s *Session, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		return s.srv.blockingPIDs(ec.Ctx, uint32(args[0].Int()))
 	},
-	"pg_stat_statements_reset": (*Session).resetStatements,
-	"pg_reload_conf":           (*Session).requestReload,
+	"pg_stat_statements_reset() (oid) (oid, oid) (oid, oid, int8) volatile returns void": (*Session).resetStatements,
+	"pg_reload_conf() volatile returns bool":                                             (*Session).requestReload,
 
-	"spanlite_txn_id": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+	"spanlite_txn_id() volatile returns text": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
 		return s.transactionName(), nil
 	},
-	"txid_current":                   (*Session).currentTransaction,
-	"pg_current_xact_id":             (*Session).currentTransaction,
-	"txid_current_if_assigned":       (*Session).assignedTransaction,
-	"pg_current_xact_id_if_assigned": (*Session).assignedTransaction,
-	"txid_status":                    (*Session).transactionStatus,
-	"pg_xact_status":                 (*Session).transactionStatus,
-	"pg_export_snapshot":             (*Session).exportSnapshot,
-	"pg_settings_get_flags": func(_ *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"txid_current() returns int8":                   (*Session).currentTransaction,
+	"pg_current_xact_id() returns xid8":             (*Session).currentTransaction,
+	"txid_current_if_assigned() returns int8":       (*Session).assignedTransaction,
+	"pg_current_xact_id_if_assigned() returns xid8": (*Session).assignedTransaction,
+	"txid_status(int8) volatile returns text":       (*Session).transactionStatus,
+	"pg_xact_status(xid8) volatile returns text":    (*Session).transactionStatus,
+	"pg_export_snapshot() volatile returns text":    (*Session).exportSnapshot,
+	"pg_settings_get_flags(text) returns _text": func(_ *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		names, ok := settings.Flags(args[0].Str())
 		if !ok {
 			return types.Null, nil
 		}
 		return types.NewTextArray(names), nil
 	},
-	"pg_is_in_recovery": func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
+	"pg_is_in_recovery() volatile returns bool": func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
 		return types.False, nil
 	},
 
-	"pg_create_logical_replication_slot": ofSender((*walSender).createLogicalSlot),
-	"pg_drop_replication_slot":           ofSender((*walSender).dropSlot),
-	"pg_replication_slot_advance":        ofSender((*walSender).advanceSlot),
-	"pg_current_wal_lsn":                 ofSender((*walSender).currentLSN),
-	"pg_current_wal_insert_lsn":          ofSender((*walSender).currentLSN),
-	"pg_current_wal_flush_lsn":           ofSender((*walSender).currentLSN),
-	"pg_last_wal_receive_lsn":            notInRecovery,
-	"pg_last_wal_replay_lsn":             notInRecovery,
-	"pg_last_xact_replay_timestamp":      notInRecovery,
+	"pg_last_wal_receive_lsn() volatile returns pg_lsn":            notInRecovery,
+	"pg_last_wal_replay_lsn() volatile returns pg_lsn":             notInRecovery,
+	"pg_last_xact_replay_timestamp() volatile returns timestamptz": notInRecovery,
 
-	"spanlite_current_of": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"spanlite_current_of(text, oid) returns tid": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		key, t, err := s.portals.currentRow(args)
 		if t == nil || err != nil {
 			return types.Null, err
 		}
 		return rowenc.Of(t).Tid(key), nil
 	},
-	"spanlite_current_partition": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"spanlite_current_partition(text, oid) returns oid": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		_, t, err := s.portals.currentRow(args)
 		if t == nil || err != nil {
 			return types.Null, err
@@ -186,17 +189,17 @@ var sessionFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datu
 		return types.NewOID(types.OID(t.ID)), nil
 	},
 
-	"pg_my_temp_schema": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+	"pg_my_temp_schema() returns oid": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
 		return types.NewOID(types.OID(s.state.Temp.Schema)), nil
 	},
-	"pg_is_other_temp_schema": func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
+	"pg_is_other_temp_schema(oid) returns bool": func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
 		return types.False, nil
 	},
-	"pg_trigger_depth": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+	"pg_trigger_depth() returns int4": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
 		return types.NewInt(int64(len(s.state.Firing))), nil
 	},
-	"pg_conf_load_time":        (*Session).startTime,
-	"pg_postmaster_start_time": (*Session).startTime,
+	"pg_conf_load_time() returns timestamptz":        (*Session).startTime,
+	"pg_postmaster_start_time() returns timestamptz": (*Session).startTime,
 }
 
 func (s *Session) startTime(*expr.EvalContext, []types.Datum) (types.Datum, error) {
@@ -241,11 +244,4 @@ func (s *Session) requestReload(ec *expr.EvalContext, _ []types.Datum) (types.Da
 // forgetStatements implements pg_stat_statements_reset.
 func (s *Session) forgetStatements(which observe.StatementKey) {
 	s.srv.statistics(s.state.Ctx, observe.StatisticsRequest{Forget: &which})
-}
-
-// ofSender adapts a function of the session's walSender.
-func ofSender(run func(*walSender, *expr.EvalContext, []types.Datum) (types.Datum, error)) func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
-	return func(s *Session, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-		return run(s.sender, ec, args)
-	}
 }

@@ -12,6 +12,20 @@ import (
 
 // This file has the SQL functions for positions and replication slots. A rollback does not undo their effects.
 
+// slotFunctions has the functions that return one value, by their signatures (see expr.SystemFunc).
+var slotFunctions = map[string]func(*walSender, *expr.EvalContext, []types.Datum) (types.Datum, error){
+	"pg_drop_replication_slot(name) volatile returns void": (*walSender).dropSlot,
+
+	"pg_replication_slot_advance(slot_name name, upto_lsn pg_lsn) volatile returns (slot_name name, end_lsn pg_lsn)": (*walSender).advanceSlot,
+
+	"pg_current_wal_lsn() volatile returns pg_lsn":        (*walSender).currentLSN,
+	"pg_current_wal_insert_lsn() volatile returns pg_lsn": (*walSender).currentLSN,
+	"pg_current_wal_flush_lsn() volatile returns pg_lsn":  (*walSender).currentLSN,
+
+	"pg_create_logical_replication_slot(slot_name name, plugin name, temporary bool = false, twophase bool = false) volatile " +
+		"returns (slot_name name, lsn pg_lsn)": (*walSender).createLogicalSlot,
+}
+
 func lsnDatum(l slot.LSN) types.Datum { return types.NewInt(int64(l)) }
 
 // currentLSN implements pg_current_wal_lsn. All commits that have ended lie before the result.
@@ -72,8 +86,28 @@ func (w *walSender) advanceSlot(_ *expr.EvalContext, args []types.Datum) (types.
 // changeRowBytes is the memory for a row of slotChanges, without its data.
 const changeRowBytes = 160
 
-// slotChanges implements the four functions pg_logical_slot_{get,peek}[_binary]_changes. The result must fit in memory.
-func (w *walSender) slotChanges(function string, args []types.Datum) (*expr.RowSet, error) {
+// These are the signatures of the four functions pg_logical_slot_{get,peek}[_binary]_changes, without their names.
+const (
+	changesParameters = "(slot_name name, upto_lsn pg_lsn, upto_nchanges int4, variadic options _text = {}) volatile nullable"
+	changesAsText     = changesParameters + " returns setof (lsn pg_lsn, xid xid, data text)"
+	changesAsBytes    = changesParameters + " returns setof (lsn pg_lsn, xid xid, data bytea)"
+)
+
+// The arguments of changesOfSlot.
+const (
+	peeks, consumes = false, true
+	asText, asBytes = false, true
+)
+
+// changesOfSlot implements one of these functions.
+func changesOfSlot(consume, binary bool) setBody {
+	return func(s *Session, _ *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
+		return s.sender.slotChanges(consume, binary, args)
+	}
+}
+
+// slotChanges returns the changes in a slot. The result must fit in memory.
+func (w *walSender) slotChanges(consume, binary bool, args []types.Datum) (rows []types.Row, err error) {
 	if err := w.changeSlot(); err != nil {
 		return nil, err
 	}
@@ -81,17 +115,17 @@ func (w *walSender) slotChanges(function string, args []types.Datum) (*expr.RowS
 	if err != nil {
 		return nil, err
 	}
-	r.Binary, r.Consume = strings.Contains(function, "_binary_"), strings.Contains(function, "_get_")
+	r.Binary, r.Consume = binary, consume
 	mem := w.state.Memory.NewMonitor()
 	defer mem.Close()
-	set := &expr.RowSet{}
-	return set, w.slots.Read(w.state.Ctx, r, func(m *replication.Message) error {
+	err = w.slots.Read(w.state.Ctx, r, func(m *replication.Message) error {
 		if err := mem.Grow(changeRowBytes + int64(len(m.Data))); err != nil {
 			return err
 		}
-		set.Rows = append(set.Rows, types.Row{lsnDatum(m.LSN), types.NewInt(int64(m.XID())), types.NewString(string(m.Data))})
+		rows = append(rows, types.Row{lsnDatum(m.LSN), types.NewInt(int64(m.XID())), types.NewString(string(m.Data))})
 		return w.state.Eval.Canceled()
 	})
+	return rows, err
 }
 
 // readOf converts the arguments of slotChanges.

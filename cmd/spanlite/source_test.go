@@ -87,8 +87,6 @@ var mayKnowNames = []string{
 	// These define functions, find them by name, or print them.
 	"sql/expr/builtins/", "sql/extension/", "sql/expr/function.go", "sql/expr/codec.go", "sql/expr/properties.go", "sql/plan/explain/",
 	"sql/plan/deparse/expr.go", "sql/expr/sysfunc/names.go",
-	// These implement expr.System. They get only the built-in functions that package builtins has delegated to them.
-	"sql/functionhost.go", "sql/advisory.go", "sql/expr/sysfunc/functions.go",
 }
 
 // TestNoFunctionIsKnownByName checks that all other code only puts the name of an expr.Function or expr.Operator into a message or

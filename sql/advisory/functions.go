@@ -8,24 +8,24 @@ import (
 // Function implements an SQL function.
 type Function = func(*Locks, *expr.EvalContext, []types.Datum) (types.Datum, error)
 
-// Functions has the SQL functions for advisory locks.
+// Functions has the SQL functions for advisory locks by their signatures (see expr.SystemFunc).
 var Functions = map[string]Function{
-	"pg_advisory_lock":                 acquire(exclusive, forSession, waits),
-	"pg_advisory_lock_shared":          acquire(shared, forSession, waits),
-	"pg_advisory_xact_lock":            acquire(exclusive, forTxn, waits),
-	"pg_advisory_xact_lock_shared":     acquire(shared, forTxn, waits),
-	"pg_try_advisory_lock":             acquire(exclusive, forSession, tries),
-	"pg_try_advisory_lock_shared":      acquire(shared, forSession, tries),
-	"pg_try_advisory_xact_lock":        acquire(exclusive, forTxn, tries),
-	"pg_try_advisory_xact_lock_shared": acquire(shared, forTxn, tries),
-	"pg_advisory_unlock":               unlock(exclusive),
-	"pg_advisory_unlock_shared":        unlock(shared),
-	"pg_advisory_unlock_all": func(ls *Locks, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+	"pg_advisory_lock(int4, int4) (int8) volatile returns void":                 acquire(exclusive, forSession, waits),
+	"pg_advisory_lock_shared(int4, int4) (int8) volatile returns void":          acquire(shared, forSession, waits),
+	"pg_advisory_xact_lock(int4, int4) (int8) volatile returns void":            acquire(exclusive, forTxn, waits),
+	"pg_advisory_xact_lock_shared(int4, int4) (int8) volatile returns void":     acquire(shared, forTxn, waits),
+	"pg_try_advisory_lock(int4, int4) (int8) volatile returns bool":             acquire(exclusive, forSession, tries),
+	"pg_try_advisory_lock_shared(int4, int4) (int8) volatile returns bool":      acquire(shared, forSession, tries),
+	"pg_try_advisory_xact_lock(int4, int4) (int8) volatile returns bool":        acquire(exclusive, forTxn, tries),
+	"pg_try_advisory_xact_lock_shared(int4, int4) (int8) volatile returns bool": acquire(shared, forTxn, tries),
+	"pg_advisory_unlock(int4, int4) (int8) volatile returns bool":               unlock(exclusive),
+	"pg_advisory_unlock_shared(int4, int4) (int8) volatile returns bool":        unlock(shared),
+	"pg_advisory_unlock_all() volatile returns void": func(ls *Locks, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
 		ls.state.Effects.Irrevocably()
 		ls.UnlockAll()
 		return types.NewString(""), nil
 	},
-	"pg_advisory_lock_token": func(ls *Locks, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"pg_advisory_lock_token(int4, int4) (int8) volatile returns int8": func(ls *Locks, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		ls.state.Effects.Lasting++
 		token, err := ls.token(ec.Ctx, keyOf(args))
 		return types.NewInt(token), err

@@ -37,8 +37,9 @@ type EvalContext struct {
 	// The callbacks below may be nil. Functions that need a missing one return the error 0A000.
 	Session   Session
 	Sequences Sequences
-	System    System
-	Routines  Routines
+	// System is the session for system functions. See SystemFunc.
+	System   any
+	Routines Routines
 	// TextSearch has no settings and no effects, so background work sets it, too.
 	TextSearch TextSearch
 }
@@ -95,15 +96,6 @@ type Sequences interface {
 	Currval(ctx context.Context, seq types.OID) (int64, error)
 	Setval(ctx context.Context, seq types.OID, value int64, isCalled bool) error
 	Lastval(ctx context.Context) (int64, error)
-}
-
-// System implements functions that need the catalog, the cluster or other sessions, such as pg_get_indexdef, has_table_privilege,
-// pg_advisory_lock and pg_cancel_backend. Package builtins declares their signatures. The implementation distinguishes overloads
-// by fn.Args.
-type System interface {
-	CallSystem(ec *EvalContext, fn *Function, args []types.Datum) (types.Datum, error)
-	// CallSystemSet is like CallSystem, but for functions that return a set.
-	CallSystemSet(ec *EvalContext, fn *Function, args []types.Datum) (SetIter, error)
 }
 
 // Routines runs user-defined functions.

@@ -42,7 +42,7 @@ type Function struct {
 	Defaults []types.Datum
 	// Extension is the extension to which the function belongs. It is empty for most functions.
 	Extension string
-	// AsksSession says that the session computes the function. See Sequences and System.
+	// AsksSession says that the session computes the function. See Sequences and SystemFunc.
 	AsksSession bool
 	// RunsQueries says that the function calls EvalContext.Query. Such a function must also set AsksSession.
 	RunsQueries bool
@@ -394,4 +394,27 @@ func (r *Registry) EachOperator(fn func(*Operator)) {
 			fn(o)
 		}
 	}
+}
+
+// EachArg calls f for the arguments of a VARIADIC "any" call, beginning with a[first]. If an array was passed as VARIADIC, it
+// calls f for the elements.
+func (c *Call) EachArg(a []types.Datum, first int, f func(t *types.T, d types.Datum) error) error {
+	for i := first; i < len(a); i++ {
+		t := c.Args[i].Type()
+		if c.Variadic && i == len(a)-1 {
+			if a[i].IsNull() {
+				return nil
+			}
+			for _, e := range a[i].Array().Elems {
+				if err := f(t.Elem, e); err != nil {
+					return err
+				}
+			}
+			return nil
+		}
+		if err := f(t, a[i]); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/extension/bundled"
 	sqlast "github.com/spanlite/spanlite/sql/syntax/ast"
 	sqlparser "github.com/spanlite/spanlite/sql/syntax/parser"
 )
@@ -291,7 +291,7 @@ func TestMatrixIsComplete(t *testing.T) {
 		actions[a] = true
 	}
 	functions := map[string]bool{}
-	bundled.Registry().EachFunction(func(f *expr.Function) {
+	sql.Registry().EachFunction(func(f *expr.Function) {
 		if f.AsksSession && len(f.Args) > 0 {
 			functions[f.Name] = true
 		}

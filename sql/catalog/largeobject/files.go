@@ -83,24 +83,24 @@ const (
 	valueBytesMax = 1<<30 - 5
 )
 
-// Functions are the functions for large objects.
+// Functions has the SQL functions for large objects by their signatures (see expr.SystemFunc).
 var Functions = map[string]func(*Files, *expr.EvalContext, []types.Datum) (types.Datum, error){
-	"lo_creat": func(fs *Files, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+	"lo_creat(int4) volatile returns oid": func(fs *Files, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
 		return fs.createLargeObject(0, nil)
 	},
-	"lo_create": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"lo_create(oid) volatile returns oid": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		return fs.createLargeObject(catalog.ID(args[0].OID()), nil)
 	},
-	"lo_from_bytea": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"lo_from_bytea(oid, bytea) volatile returns oid": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		return fs.createLargeObject(catalog.ID(args[0].OID()), args[1].Bytes())
 	},
-	"lo_unlink": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"lo_unlink(oid) volatile returns int4": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		return types.NewInt(1), fs.unlink(catalog.ID(args[0].OID()))
 	},
-	"lo_open": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"lo_open(oid, int4) volatile returns int4": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		return fs.openFile(catalog.ID(args[0].OID()), args[1].Int())
 	},
-	"lo_close": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"lo_close(int4) volatile returns int4": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		if _, err := fs.descriptor(args[0]); err != nil {
 			return types.Null, err
 		}
@@ -108,7 +108,7 @@ var Functions = map[string]func(*Files, *expr.EvalContext, []types.Datum) (types
 		fs.closed = fs.now
 		return types.NewInt(0), nil
 	},
-	"loread": func(fs *Files, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"loread(int4, int4) volatile returns bytea": func(fs *Files, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		f, err := fs.descriptor(args[0])
 		if err != nil {
 			return types.Null, err
@@ -117,7 +117,7 @@ var Functions = map[string]func(*Files, *expr.EvalContext, []types.Datum) (types
 		f.offset += int64(len(b))
 		return types.NewBytes(b), err
 	},
-	"lowrite": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"lowrite(int4, bytea) volatile returns int4": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		f, err := fs.writableFile(args[0])
 		if err != nil {
 			return types.Null, err
@@ -126,9 +126,9 @@ var Functions = map[string]func(*Files, *expr.EvalContext, []types.Datum) (types
 		f.offset += n
 		return types.NewInt(n), err
 	},
-	"lo_lseek":   (*Files).seek,
-	"lo_lseek64": (*Files).seek64,
-	"lo_tell": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"lo_lseek(int4, int4, int4) volatile returns int4":   (*Files).seek,
+	"lo_lseek64(int4, int8, int4) volatile returns int8": (*Files).seek64,
+	"lo_tell(int4) volatile returns int4": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		f, err := fs.descriptor(args[0])
 		if err == nil && f.offset > math.MaxInt32 {
 			err = sqlstate.New(sqlstate.NumericOutOfRange, "lo_tell result out of range for large-object descriptor %d", args[0].Int())
@@ -138,16 +138,16 @@ var Functions = map[string]func(*Files, *expr.EvalContext, []types.Datum) (types
 		}
 		return types.NewInt(f.offset), nil
 	},
-	"lo_tell64": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"lo_tell64(int4) volatile returns int8": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		f, err := fs.descriptor(args[0])
 		if err != nil {
 			return types.Null, err
 		}
 		return types.NewInt(f.offset), nil
 	},
-	"lo_truncate":   (*Files).truncateFile,
-	"lo_truncate64": (*Files).truncateFile,
-	"lo_get": func(fs *Files, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"lo_truncate(int4, int4) volatile returns int4":   (*Files).truncateFile,
+	"lo_truncate64(int4, int8) volatile returns int4": (*Files).truncateFile,
+	"lo_get(oid) (oid, int8, int4) volatile returns bytea": func(fs *Files, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		f, err := fs.openLargeObject(catalog.ID(args[0].OID()), false)
 		if err != nil {
 			return types.Null, err
@@ -165,7 +165,7 @@ var Functions = map[string]func(*Files, *expr.EvalContext, []types.Datum) (types
 		b, err := f.read(fs, ec, offset, n)
 		return types.NewBytes(b), err
 	},
-	"lo_put": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	"lo_put(oid, int8, bytea) volatile returns void": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		f, err := fs.openLargeObject(catalog.ID(args[0].OID()), true)
 		if err != nil {
 			return types.Null, err
@@ -176,8 +176,8 @@ var Functions = map[string]func(*Files, *expr.EvalContext, []types.Datum) (types
 		_, err = f.write(fs, args[2].Bytes(), args[1].Int())
 		return types.NewString(""), err
 	},
-	"lo_import": (*Files).importFile,
-	"lo_export": (*Files).exportFile,
+	"lo_import(text) (text, oid) volatile returns oid": (*Files).importFile,
+	"lo_export(oid, text) volatile returns int4":       (*Files).exportFile,
 }
 
 func badSeek(offset int64) error {

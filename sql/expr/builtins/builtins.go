@@ -2,8 +2,9 @@
 // is one file for each family.
 //
 // A family is a Go function that returns a table of definitions. Registry collects the tables, looks up PostgreSQL's OIDs in
-// function_oids.txt and operator_oids.txt, and indexes the definitions. The command sql/catalog/system/gen writes these files.
-// Extensions add theirs through package extension.
+// function_oids.txt and operator_oids.txt, and indexes the definitions. The command sql/catalog/system/gen has written these files.
+// They list everything that PostgreSQL has, so a new function does not change them. Extensions add their functions through package
+// extension.
 //
 // A definition has the name, the argument types, the result type and the implementation. By default, a function is immutable and
 // strict, which means that it returns NULL if an argument is NULL.
@@ -11,8 +12,8 @@
 // Other packages know a function only by its expr.Properties. A definition sets its own, and properties.go has those that several
 // definitions share.
 //
-// Functions that need the catalog, other sessions or the cluster are declared in system_table.go. The expr.System of the
-// evaluation context implements them.
+// Functions that need the catalog, other sessions or the cluster are not here. The packages that have this state define them with
+// expr.SystemFunc, and sql.Registry adds them.
 //
 // # How it is tested
 //
@@ -25,6 +26,7 @@
 package builtins
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -36,24 +38,21 @@ import (
 
 // Registry returns the registry of all built-in functions and operators. It is built once and immutable.
 var Registry = sync.OnceValue(func() *expr.Registry {
-	functions := concat(
+	functions := slices.Concat(
 		arithmeticFunctions(), mathFunctions(), stringFunctions(), collationFunctions(), likeFunctions(), regexpFunctions(),
 		datetimeFunctions(), formattingFunctions(), arrayFunctions(), jsonFunctions(), jsonPathFunctions(), enumFunctions(),
 		bitFunctions(), encodingFunctions(), sendFunctions(), networkFunctions(), macaddrFunctions(), moneyFunctions(),
 		lsnFunctions(), shapeFunctions(), languageFunctions(), documentFunctions(), headlineFunctions(), textSearchFunctions(),
-		triggerFunctions(), settingFunctions(), sequenceFunctions(), systemFunctions(), visibilityFunctions(),
+		triggerFunctions(), settingFunctions(), sequenceFunctions(), systemFunctions(), snapshotFunctions(),
 		hashFunctions(), setFunctions(), rangeFunctions(), aggregateFunctions(), aggregateSteps(), windowFunctions(),
 	)
-	operators := concat(
+	operators := slices.Concat(
 		comparisonOperators(), arithmeticOperators(), datetimeOperators(), stringOperators(), likeOperators(),
 		regexpOperators(), arrayOperators(), jsonOperators(), jsonPathOperators(), bitOperators(), networkOperators(),
 		macaddrOperators(), moneyOperators(), lsnOperators(), shapeOperators(), textSearchOperators(), rangeOperators(),
 	)
 	shareProperties(functions, operators)
-	oids := functionOIDs()
-	for _, f := range functions {
-		f.OID = oids[Signature(f)]
-	}
+	SetOIDs(functions)
 	named := map[types.OID]bool{}
 	for _, f := range functions {
 		named[f.OID] = true
@@ -65,14 +64,6 @@ var Registry = sync.OnceValue(func() *expr.Registry {
 	}
 	return expr.NewRegistry(functions, operators)
 })
-
-func concat[E any](lists ...[]E) []E {
-	var out []E
-	for _, l := range lists {
-		out = append(out, l...)
-	}
-	return out
-}
 
 // Signature returns name(oid,oid...) with the OIDs of the declared arguments.
 func Signature(f *expr.Function) string {
@@ -183,10 +174,5 @@ func commutes(commutator string, o *expr.Operator) *expr.Operator {
 func str(s string) datum { return types.NewString(s) }
 
 func errf(code sqlstate.Code, format string, a ...any) error { return sqlstate.New(code, format, a...) }
-
-// errNoSystem reports that the evaluation context lacks the callback that a function needs.
-func errNoSystem(name string) error {
-	return sqlstate.New(sqlstate.FeatureNotSupported, "function %s is not available in this context", name)
-}
 
 func float4Datum(f float32) datum { return types.NewFloat(float64(f)) }

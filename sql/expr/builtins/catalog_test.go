@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
 )
@@ -25,7 +26,7 @@ func TestSignatures(t *testing.T) {
 	tf := map[bool]string{true: "t", false: "f"}
 	names := make(map[string]bool)
 	seen := make(map[string]bool)
-	builtins.Registry().EachFunction(func(f *expr.Function) {
+	sql.Registry().EachFunction(func(f *expr.Function) {
 		names[f.Name] = true
 		sig := builtins.Signature(f)
 		if seen[sig] {

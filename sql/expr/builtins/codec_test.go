@@ -3,6 +3,7 @@ package builtins_test
 import (
 	"testing"
 
+	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/builtins"
 	"github.com/spanlite/spanlite/sql/types"
@@ -11,7 +12,7 @@ import (
 // TestEncodeNoCatalog checks that calls that need the session or its catalog are never sent to another node.
 func TestEncodeNoCatalog(t *testing.T) {
 	encoded := map[string]bool{}
-	builtins.Registry().EachFunction(func(f *expr.Function) {
+	sql.Registry().EachFunction(func(f *expr.Function) {
 		if f.Kind != expr.ScalarFunction {
 			return
 		}
@@ -27,7 +28,7 @@ func TestEncodeNoCatalog(t *testing.T) {
 			}
 			c.Args = append(c.Args, &expr.ColumnRef{Ordinal: i, T: a})
 		}
-		w := expr.NewEncoder(builtins.Registry())
+		w := expr.NewEncoder(sql.Registry())
 		w.Expr(c)
 		if asks && w.OK {
 			t.Errorf("%s can be encoded", builtins.Signature(f))

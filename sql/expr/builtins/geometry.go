@@ -1,6 +1,8 @@
 package builtins
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/sql/types/geometry"
@@ -239,7 +241,7 @@ func first[A, B any](f func(A, B) (point, float64)) func(A, B, geometry.Meter) (
 func shapeOperators() []*expr.Operator {
 	less, atMost := geometry.Relations["<"], geometry.Relations["<="]
 	exactlyLess, exactlyAtMost := func(a, b float64) bool { return a < b }, func(a, b float64) bool { return a <= b }
-	return concat([]*expr.Operator{
+	return slices.Concat([]*expr.Operator{
 		// Points.
 		infix("~=", notNull(point.Same)), infix("<>", notNull(func(p, q point) bool { return !p.Same(q) })),
 		infix("<<", notNull(point.LeftOf)), infix(">>", notNull(func(p, q point) bool { return q.LeftOf(p) })),

@@ -447,7 +447,7 @@ func buildObject(ec *ctx, c *expr.Call, a []datum, binary bool) (datum, error) {
 	if c.Variadic && a[len(a)-1].IsNull() {
 		return null, nil
 	}
-	if err := eachArg(c, a, 0, func(t *types.T, d datum) error {
+	if err := c.EachArg(a, 0, func(t *types.T, d datum) error {
 		vals, ts = append(vals, d), append(ts, t)
 		return nil
 	}); err != nil {
@@ -507,7 +507,7 @@ func buildArray(ec *ctx, c *expr.Call, a []datum, binary bool) (datum, error) {
 	var elems []types.JSONValue
 	buf := []byte{'['}
 	first := true
-	err := eachArg(c, a, 0, func(t *types.T, d datum) (err error) {
+	err := c.EachArg(a, 0, func(t *types.T, d datum) (err error) {
 		if binary {
 			v, err := toJSONB(ec, t, d)
 			elems = append(elems, v)

@@ -29,7 +29,7 @@ func checkParser(d datum) error {
 // defaultConfig returns the OID of the configuration that the setting default_text_search_config names.
 func defaultConfig(ec *ctx) (datum, error) {
 	if ec.Session == nil {
-		return null, errNoSystem("get_current_ts_config")
+		return null, expr.NotAvailable("get_current_ts_config")
 	}
 	name, _ := ec.Session.Setting("default_text_search_config")
 	return types.ParseText(types.Regconfig, name, ec.Settings)
@@ -59,7 +59,7 @@ func languageFunctions() []*expr.Function {
 	}
 	debug := func(ec *ctx, config, document datum) (expr.SetIter, error) {
 		if ec.TextSearch == nil {
-			return nil, errNoSystem("ts_debug")
+			return nil, expr.NotAvailable("ts_debug")
 		}
 		c, err := ec.TextSearch.Config(ec.Ctx, config.OID())
 		return &debugIter{language.NewParser(document.Str(), ec.Step), c, ec}, err
@@ -70,7 +70,7 @@ func languageFunctions() []*expr.Function {
 		stable(fn0("get_current_ts_config", types.Regconfig, defaultConfig)),
 		fn2("ts_lexize", textArray, types.Regdictionary, text, func(ec *ctx, a, b datum) (datum, error) {
 			if ec.TextSearch == nil {
-				return null, errNoSystem("ts_lexize")
+				return null, expr.NotAvailable("ts_lexize")
 			}
 			d, err := ec.TextSearch.Dictionary(ec.Ctx, a.OID())
 			if err != nil {

@@ -21,18 +21,20 @@ var functionOIDTable string
 //go:embed operator_oids.txt
 var operatorOIDTable string
 
-// functionOIDs maps the signatures of functions to PostgreSQL's OIDs.
-func functionOIDs() map[string]types.OID {
-	m := make(map[string]types.OID)
+// SetOIDs gives functions the OIDs that they have in PostgreSQL. A function that PostgreSQL lacks gets 0.
+func SetOIDs(functions []*expr.Function) {
+	oids := make(map[string]types.OID)
 	for line := range strings.Lines(functionOIDTable) {
 		oid, signature, _ := strings.Cut(strings.TrimSpace(line), " ")
 		n, err := strconv.ParseUint(oid, 10, 32)
 		if err != nil {
 			panic("builtins: bad line in function_oids.txt: " + line)
 		}
-		m[signature] = types.OID(n)
+		oids[signature] = types.OID(n)
 	}
-	return m
+	for _, f := range functions {
+		f.OID = oids[Signature(f)]
+	}
 }
 
 // numberOperators sets the OIDs of operators to those of PostgreSQL. It returns the functions of the operators, which can also be

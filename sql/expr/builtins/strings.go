@@ -643,35 +643,12 @@ func formatString(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 	return types.NewBytes(out), nil
 }
 
-// eachArg calls f for the arguments of a VARIADIC "any" call, beginning with a[first]. If an array was passed as VARIADIC, it
-// calls f for the elements.
-func eachArg(c *expr.Call, a []datum, first int, f func(t *types.T, d datum) error) error {
-	for i := first; i < len(a); i++ {
-		t := c.Args[i].Type()
-		if c.Variadic && i == len(a)-1 {
-			if a[i].IsNull() {
-				return nil
-			}
-			for _, e := range a[i].Array().Elems {
-				if err := f(t.Elem, e); err != nil {
-					return err
-				}
-			}
-			return nil
-		}
-		if err := f(t, a[i]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func concatAll(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 	if c.Variadic && a[len(a)-1].IsNull() {
 		return null, nil
 	}
 	var out []byte
-	err := eachArg(c, a, 0, func(t *types.T, d datum) error {
+	err := c.EachArg(a, 0, func(t *types.T, d datum) error {
 		if d.IsNull() {
 			return nil
 		}
@@ -693,7 +670,7 @@ func concatWS(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 	}
 	var out []byte
 	first := true
-	err := eachArg(c, a, 1, func(t *types.T, d datum) error {
+	err := c.EachArg(a, 1, func(t *types.T, d datum) error {
 		if d.IsNull() {
 			return nil
 		}
@@ -719,7 +696,7 @@ func countNulls(wantNull bool) func(*ctx, *expr.Call, []datum) (datum, error) {
 			return null, nil
 		}
 		n := int64(0)
-		err := eachArg(c, a, 0, func(_ *types.T, d datum) error {
+		err := c.EachArg(a, 0, func(_ *types.T, d datum) error {
 			if d.IsNull() == wantNull {
 				n++
 			}

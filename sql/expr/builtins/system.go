@@ -26,7 +26,7 @@ const VersionText = "PostgreSQL " + ServerVersion + " (Spanlite) on x86_64-pc-li
 func settingFunctions() []*expr.Function {
 	get := func(ec *ctx, a []datum) (datum, error) {
 		if ec.Session == nil {
-			return null, errNoSystem("current_setting")
+			return null, expr.NotAvailable("current_setting")
 		}
 		v, ok := ec.Session.Setting(a[0].Str())
 		switch {
@@ -45,7 +45,7 @@ func settingFunctions() []*expr.Function {
 				return null, errf(sqlstate.NullValueNotAllowed, "SET requires parameter name")
 			}
 			if ec.Session == nil {
-				return null, errNoSystem("set_config")
+				return null, expr.NotAvailable("set_config")
 			}
 			value := ""
 			if !a[1].IsNull() {
@@ -78,7 +78,7 @@ func positions(sel []uint16, n int) iter.Seq[int] {
 // needSequences returns an error if sequences are not available.
 func needSequences(ec *ctx) error {
 	if ec.Sequences == nil {
-		return errNoSystem("nextval")
+		return expr.NotAvailable("nextval")
 	}
 	return nil
 }
@@ -287,7 +287,7 @@ func systemFunctions() []*expr.Function {
 		return stable(fn0(name, types.Name, func(ec *ctx) (datum, error) { return str(f(ec)), nil }))
 	}
 	user := func(ec *ctx) string { return ec.User }
-	f := []*expr.Function{
+	return []*expr.Function{
 		stable(fn0("version", text, func(*ctx) (datum, error) { return str(VersionText), nil })),
 		ident("current_database", func(ec *ctx) string { return ec.Database }),
 		ident("current_catalog", func(ec *ctx) string { return ec.Database }),
@@ -380,106 +380,7 @@ func systemFunctions() []*expr.Function {
 		toReg("to_regprocedure", types.Regprocedure), toReg("to_regnamespace", types.Regnamespace), toReg("to_regrole", types.Regrole),
 		toReg("to_regoper", types.Regoper), toReg("to_regoperator", types.Regoperator), toReg("to_regcollation", types.Regcollation),
 	}
-	return slices.Concat(f, snapshotFunctions(), replicationFunctions(), delegated(systemSignatures), []*expr.Function{satisfiesHashPartition()})
-}
-
-// satisfiesHashPartition returns the function that reports whether a key belongs to a hash partition. The session gets the OIDs of
-// the key's types as an array in front of the key, and whether the key was written as VARIADIC.
-func satisfiesHashPartition() *expr.Function {
-	fn := nullable(variadic(fnC("satisfies_hash_partition", boolean, args(types.Oid, int4, int4, any_), nil)))
-	fn.Volatility, fn.AsksSession = expr.Immutable, true
-	fn.FnN = func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-		if a[0].IsNull() || a[1].IsNull() || a[2].IsNull() {
-			return types.NewBool(false), nil
-		}
-		if ec.System == nil {
-			return null, errNoSystem(fn.Name)
-		}
-		var of, key []datum
-		if err := eachArg(c, a, 3, func(t *types.T, d datum) error {
-			of, key = append(of, types.NewOID(t.OID)), append(key, d)
-			return nil
-		}); err != nil {
-			return null, err
-		}
-		list := types.NewArrayDatum(types.NewArray(types.Oid, of))
-		return ec.System.CallSystem(ec, fn, slices.Concat(a[:3], []datum{types.NewBool(c.Variadic), list}, key))
-	}
-	return fn
 }
 
 // encodingUTF8 is PostgreSQL's number for the encoding UTF8.
 const encodingUTF8 = 6
-
-func visibilityFunctions() []*expr.Function { return delegated(visibilitySignatures) }
-
-// delegated defines the functions that expr.System implements. Each line of the table has the result type, name(argument types)
-// and flags. The flags are v (volatile), i (immutable), n (called with NULLs) and set (returns a set). Without v and i, a
-// function is stable. The columns of a record follow after a colon.
-func delegated(table string) []*expr.Function {
-	var f []*expr.Function
-	for line := range strings.Lines(table) {
-		line = strings.TrimSpace(line)
-		if line == "" {
-			continue
-		}
-		line, columns, _ := strings.Cut(line, ": ")
-		ret, rest, _ := strings.Cut(line, " ")
-		fnName, rest, _ := strings.Cut(rest, "(")
-		params, flags, _ := strings.Cut(rest, ")")
-		fn := &expr.Function{Name: fnName, Ret: mustType(ret), Volatility: expr.Stable}
-		for _, p := range strings.Split(params, ",") {
-			if p = strings.TrimSpace(p); p != "" {
-				fn.Args = append(fn.Args, mustType(p))
-			}
-		}
-		for _, c := range strings.Split(columns, ",") {
-			if cn, ct, ok := strings.Cut(strings.TrimSpace(c), " "); ok {
-				fn.RetFields = append(fn.RetFields, types.Field{Name: cn, Type: mustType(ct)})
-			}
-		}
-		for _, flag := range strings.Fields(flags) {
-			switch flag {
-			case "v":
-				fn.Volatility = expr.Volatile
-			case "i":
-				fn.Volatility = expr.Immutable
-			case "n":
-				fn.NotStrict = true
-			case "set":
-				fn.Kind = expr.SetFunction
-			default:
-				panic("builtins: bad flag in signature: " + line)
-			}
-		}
-		fn.AsksSession = true
-		if fn.Kind == expr.SetFunction {
-			fn.Set = func(ec *ctx, _ *expr.Call, a []datum) (expr.SetIter, error) {
-				if ec.System == nil {
-					return nil, errNoSystem(fn.Name)
-				}
-				return ec.System.CallSystemSet(ec, fn, a)
-			}
-		} else {
-			fn.FnN = func(ec *ctx, _ *expr.Call, a []datum) (datum, error) {
-				if ec.System == nil {
-					return null, errNoSystem(fn.Name)
-				}
-				return ec.System.CallSystem(ec, fn, a)
-			}
-		}
-		if fn.Name == "pg_terminate_backend" {
-			named(defaults(fn, types.NewInt(0)), "pid", "timeout")
-		}
-		f = append(f, fn)
-	}
-	return f
-}
-
-func mustType(s string) *types.T {
-	t := types.ByName(s)
-	if t == nil {
-		panic("builtins: unknown type in signature: " + s)
-	}
-	return t
-}

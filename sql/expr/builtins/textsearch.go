@@ -1,6 +1,8 @@
 package builtins
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/search/textsearch"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -250,7 +252,7 @@ func textFormFunctions(t *types.T) []*expr.Function {
 }
 
 func textSearchFunctions() []*expr.Function {
-	return concat(textFormFunctions(tsvector), textFormFunctions(tsquery), []*expr.Function{
+	return slices.Concat(textFormFunctions(tsvector), textFormFunctions(tsquery), []*expr.Function{
 		fn1("length", int4, tsvector, func(_ *ctx, a datum) (datum, error) {
 			return types.NewInt(int64(textsearch.VectorLen(a.Str()))), nil
 		}),

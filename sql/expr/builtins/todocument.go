@@ -2,6 +2,7 @@ package builtins
 
 import (
 	jsontext "encoding/json"
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
@@ -16,7 +17,7 @@ import (
 func withConfig(name string, ret *types.T, as []*types.T, f func(ec *ctx, c *language.Config, a []datum) (datum, error)) []*expr.Function {
 	run := func(ec *ctx, config datum, a []datum) (datum, error) {
 		if ec.TextSearch == nil {
-			return null, errNoSystem(name)
+			return null, expr.NotAvailable(name)
 		}
 		c, err := ec.TextSearch.Config(ec.Ctx, config.OID())
 		if err != nil {
@@ -24,7 +25,7 @@ func withConfig(name string, ret *types.T, as []*types.T, f func(ec *ctx, c *lan
 		}
 		return f(ec, c, a)
 	}
-	named := fnN(name, ret, concat(args(types.Regconfig), as), func(ec *ctx, a []datum) (datum, error) { return run(ec, a[0], a[1:]) })
+	named := fnN(name, ret, slices.Concat(args(types.Regconfig), as), func(ec *ctx, a []datum) (datum, error) { return run(ec, a[0], a[1:]) })
 	byDefault := stable(fnN(name, ret, as, func(ec *ctx, a []datum) (datum, error) {
 		config, err := defaultConfig(ec)
 		if err != nil {
@@ -108,7 +109,7 @@ func documentFunctions() []*expr.Function {
 		}
 		return fs
 	}
-	return concat(
+	return slices.Concat(
 		document("to_tsvector", args(text), func(_ *ctx, a []datum, d *language.Document) error { return d.Add(a[0].Str()) }),
 		document("to_tsvector", args(json), func(_ *ctx, a []datum, d *language.Document) error {
 			return eachJSONText(a[0].Str(), stringParts, d.AddPart)

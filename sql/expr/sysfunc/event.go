@@ -2,7 +2,6 @@ package sysfunc
 
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -10,21 +9,27 @@ import (
 // This file has the functions that tell an event trigger what a command has changed.
 
 // event returns the event of the running event trigger. It is an error if the event has another name.
-func (f Functions) event(name, function string) (*catalog.Event, error) {
-	if e := f.host.Event(); e != nil && e.Name == name {
+func (c *call) event(name, function string) (*catalog.Event, error) {
+	if e := c.host.Event(); e != nil && e.Name == name {
 		return e, nil
 	}
 	return nil, sqlstate.New(sqlstate.EventTriggerProtocolViolated, "%s() can only be called in a %s event trigger function", function, name)
 }
 
-// tableRewrite implements pg_event_trigger_table_rewrite_oid and pg_event_trigger_table_rewrite_reason.
-func (c *call) tableRewrite() (types.Datum, error) {
-	e, err := c.event("table_rewrite", c.name)
-	switch {
-	case err != nil:
+// rewrittenTable implements pg_event_trigger_table_rewrite_oid.
+func (c *call) rewrittenTable() (types.Datum, error) {
+	e, err := c.event("table_rewrite", "pg_event_trigger_table_rewrite_oid")
+	if err != nil {
 		return null, err
-	case c.name == "pg_event_trigger_table_rewrite_oid":
-		return types.NewOID(types.OID(e.Table)), nil
+	}
+	return types.NewOID(types.OID(e.Table)), nil
+}
+
+// rewriteReason implements pg_event_trigger_table_rewrite_reason.
+func (c *call) rewriteReason() (types.Datum, error) {
+	e, err := c.event("table_rewrite", "pg_event_trigger_table_rewrite_reason")
+	if err != nil {
+		return null, err
 	}
 	return types.NewInt(int64(e.Reason)), nil
 }
@@ -37,13 +42,13 @@ type earlierHost struct {
 
 func (h earlierHost) Catalog() *catalog.Collection { return h.coll }
 
-// DroppedObjects implements pg_event_trigger_dropped_objects.
-func (f Functions) DroppedObjects(ec *expr.EvalContext) (rows []types.Row, err error) {
-	e, err := f.event("sql_drop", "pg_event_trigger_dropped_objects")
+// droppedObjects implements pg_event_trigger_dropped_objects.
+func (c *call) droppedObjects() (rows []types.Row, err error) {
+	e, err := c.event("sql_drop", "pg_event_trigger_dropped_objects")
 	if err != nil {
 		return nil, err
 	}
-	c := &call{Functions: New(earlierHost{f.host, e.Before}), ec: ec, coll: e.Before}
+	c.host, c.coll = earlierHost{c.host, e.Before}, e.Before
 	for _, d := range e.Dropped {
 		class := c.systemCatalog(d.Catalog)
 		o, err := c.identify(class.ID, d.ID, int64(d.Column))

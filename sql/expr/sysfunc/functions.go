@@ -1,9 +1,6 @@
 package sysfunc
 
 import (
-	"context"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -14,15 +11,6 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
-
-// Functions calls system functions for a session.
-type Functions struct{ host Host }
-
-// New returns the functions of a session.
-func New(host Host) Functions { return Functions{host} }
-
-func (f Functions) definitions() Definitions { return Definitions(f) }
-func (f Functions) names() Names             { return Names(f) }
 
 var null = types.Null
 
@@ -38,57 +26,57 @@ func textOr(s string, ok bool) (types.Datum, error) {
 
 // call is one call of a function.
 type call struct {
-	Functions
+	host Host
 	ec   *expr.EvalContext
 	coll *catalog.Collection
-	name string
-	args []types.Datum
+	// typed has the types of the arguments. It is nil if the function returns a set.
+	typed *expr.Call
+	args  []types.Datum
 }
 
 // id returns argument i as an OID of the catalog.
 func (c *call) id(i int) catalog.ID { return catalog.ID(c.args[i].OID()) }
 
 // flag returns argument i as a boolean, or false if it is missing.
-func (c *call) flag(i int) bool { return argBool(c.args, i) }
+func (c *call) flag(i int) bool { return i < len(c.args) && c.args[i].Bool() }
 
-func argBool(args []types.Datum, i int) bool { return i < len(args) && args[i].Bool() }
+func (c *call) definitions() Definitions { return Definitions{c.host} }
+func (c *call) names() Names             { return Names{c.host} }
 
-// Call calls a function that returns one value. ok is false if the package does not have the function.
-func (f Functions) Call(ec *expr.EvalContext, fn *expr.Function, args []types.Datum) (d types.Datum, ok bool, err error) {
-	run := lookup(fn.Name)
-	if run == nil {
-		return null, false, nil
+// Functions defines the system functions of this package. host returns the Host of a session.
+func Functions[S any](host func(S) Host) []*expr.Function {
+	var all []*expr.Function
+	for signature, run := range functions {
+		all = append(all, expr.SystemFunc(signature, func(s S, ec *expr.EvalContext, c *expr.Call, args []types.Datum) (types.Datum, error) {
+			h := host(s)
+			return run(&call{host: h, ec: ec, coll: h.Catalog(), typed: c, args: args})
+		})...)
 	}
-	d, err = run(&call{f, ec, f.host.Catalog(), fn.Name, args})
-	return d, true, err
+	for signature, run := range setFunctions {
+		all = append(all, expr.SystemSetFunc(signature, func(s S, ec *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
+			h := host(s)
+			return run(&call{host: h, ec: ec, coll: h.Catalog(), args: args})
+		})...)
+	}
+	for _, signature := range refused {
+		all = append(all, refuse[S](signature)...)
+	}
+	return all
 }
 
-// Has reports whether the package has a function that returns one value.
-func Has(name string) bool { return lookup(name) != nil }
+// body implements a function that returns one value.
+type body = func(*call) (types.Datum, error)
 
-// All returns the names of the functions that return one value, except has_table_privilege, pg_table_is_visible and similar ones.
-func All() []string { return slices.Sorted(maps.Keys(functions)) }
-
-func lookup(name string) func(*call) (types.Datum, error) {
-	switch {
-	case strings.HasSuffix(name, "_is_visible"):
-		return (*call).isVisible
-	case strings.HasPrefix(name, "has_"), name == "pg_has_role":
-		return (*call).hasPrivilege
-	}
-	return functions[name]
-}
-
-// functions has the functions that return one value, except those that lookup finds by a part of their name.
-var functions = map[string]func(*call) (types.Datum, error){
-	"current_schema": func(c *call) (types.Datum, error) {
+// functions has the functions that return one value, by their signatures (see expr.SystemFunc).
+var functions = map[string]body{
+	"current_schema() returns name": func(c *call) (types.Datum, error) {
 		schemas, err := c.coll.SearchSchemas(c.ec.Ctx, false)
 		if err != nil || len(schemas) == 0 {
 			return null, err
 		}
 		return textDatum(schemas[0].Name), nil
 	},
-	"current_schemas": func(c *call) (types.Datum, error) {
+	"current_schemas(bool) returns _name": func(c *call) (types.Datum, error) {
 		schemas, err := c.coll.SearchSchemas(c.ec.Ctx, c.flag(0))
 		if err != nil {
 			return null, err
@@ -99,137 +87,238 @@ var functions = map[string]func(*call) (types.Datum, error){
 		}
 		return types.NewArrayDatum(types.NewArray(types.Name, elems)), nil
 	},
-	"pg_event_trigger_table_rewrite_oid":    (*call).tableRewrite,
-	"pg_event_trigger_table_rewrite_reason": (*call).tableRewrite,
-	"pg_sequence_parameters":                (*call).sequenceParameters,
-	"row_security_active": func(c *call) (types.Datum, error) {
-		d, _, err := c.privilegeObject(c.ec, c.coll, "table", c.args[0])
+	"pg_event_trigger_table_rewrite_oid() returns oid":     (*call).rewrittenTable,
+	"pg_event_trigger_table_rewrite_reason() returns int4": (*call).rewriteReason,
+
+	"pg_sequence_parameters(oid) returns (start_value int8, minimum_value int8, maximum_value int8, increment int8, " +
+		"cycle_option bool, cache_size int8, data_type oid)": (*call).sequenceParameters,
+
+	"row_security_active(oid) (text) returns bool": func(c *call) (types.Datum, error) {
+		d, _, err := c.privilegeObject(c.coll, "table", c.args[0])
 		t, ok := d.(*catalog.Table)
 		return types.NewBool(ok && c.host.HidesRows(t)), err
 	},
 
-	"pg_get_expr": func(c *call) (types.Datum, error) {
+	"pg_get_expr(pg_node_tree, oid) (pg_node_tree, oid, bool) returns text": func(c *call) (types.Datum, error) {
 		return c.definitions().exprOf(c.ec.Ctx, c.coll, c.args[0].Str(), c.id(1), c.flag(2))
 	},
-	"pg_get_constraintdef": func(c *call) (types.Datum, error) {
+	"pg_get_constraintdef(oid) (oid, bool) returns text": func(c *call) (types.Datum, error) {
 		return textOr(system.ConstraintDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.flag(1)))
 	},
-	"pg_get_triggerdef": func(c *call) (types.Datum, error) {
+	"pg_get_triggerdef(oid) (oid, bool) returns text": func(c *call) (types.Datum, error) {
 		return textOr(system.TriggerDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.flag(1)))
 	},
-	"pg_get_ruledef": func(c *call) (types.Datum, error) {
+	"pg_get_ruledef(oid) (oid, bool) returns text": func(c *call) (types.Datum, error) {
 		return textOr(system.RuleDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.flag(1)))
 	},
-	"pg_get_indexdef":                    func(c *call) (types.Datum, error) { return c.indexDef(c.ec.Ctx, c.coll, c.args), nil },
-	"pg_get_viewdef":                     func(c *call) (types.Datum, error) { return c.viewDef(c.ec.Ctx, c.coll, c.args) },
-	"pg_get_function_result":             (*call).functionText,
-	"pg_get_function_arguments":          (*call).functionText,
-	"pg_get_function_identity_arguments": (*call).functionText,
-	"pg_get_functiondef":                 (*call).functionText,
-	"pg_get_function_sqlbody":            (*call).functionText,
-	"pg_get_function_arg_default":        func(*call) (types.Datum, error) { return null, nil },
+	"pg_get_indexdef(oid) (oid, int4, bool) returns text": (*call).indexDef,
 
-	"pg_indexam_has_property": func(c *call) (types.Datum, error) { return system.MethodProperty(c.id(0), c.args[1].Str()), nil },
-	"pg_index_has_property": func(c *call) (types.Datum, error) {
+	"pg_get_viewdef(oid) (oid, bool) (oid, int4) (text) (text, bool) returns text": (*call).viewDef,
+
+	"pg_get_function_result(oid) returns text":             (*call).functionResult,
+	"pg_get_function_arguments(oid) returns text":          functionArguments(false),
+	"pg_get_function_identity_arguments(oid) returns text": functionArguments(true),
+	"pg_get_functiondef(oid) returns text":                 (*call).functionDefinition,
+	"pg_get_function_sqlbody(oid) returns text":            (*call).functionBody,
+	"pg_get_function_arg_default(oid, int4) returns text":  func(*call) (types.Datum, error) { return null, nil },
+
+	"pg_indexam_has_property(oid, text) returns bool": func(c *call) (types.Datum, error) {
+		return system.MethodProperty(c.id(0), c.args[1].Str()), nil
+	},
+	"pg_index_has_property(regclass, text) returns bool": func(c *call) (types.Datum, error) {
 		if _, x := indexByOID(c.coll, c.id(0)); x != nil {
 			return system.IndexProperty(x, c.args[1].Str()), nil
 		}
 		return null, nil
 	},
-	"pg_index_column_has_property": func(c *call) (types.Datum, error) {
+	"pg_index_column_has_property(regclass, int4, text) returns bool": func(c *call) (types.Datum, error) {
 		if _, x := indexByOID(c.coll, c.id(0)); x != nil {
 			return system.IndexColumnProperty(x, int(c.args[1].Int()), c.args[2].Str()), nil
 		}
 		return null, nil
 	},
 
-	"pg_get_statisticsobjdef": func(c *call) (types.Datum, error) {
+	"pg_get_statisticsobjdef(oid) returns text": func(c *call) (types.Datum, error) {
 		def, ok := system.StatisticsDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), false)
 		if !ok {
 			return null, nil
 		}
 		return textDatum(def + c.coll.QualifiedName(c.ec.Ctx, c.coll.Owner(c.id(0)).Head())), nil
 	},
-	"pg_get_statisticsobjdef_columns": func(c *call) (types.Datum, error) {
+	"pg_get_statisticsobjdef_columns(oid) returns text": func(c *call) (types.Datum, error) {
 		return textOr(system.StatisticsDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), true))
 	},
-	"pg_get_statisticsobjdef_expressions": func(c *call) (types.Datum, error) {
+	"pg_get_statisticsobjdef_expressions(oid) returns _text": func(c *call) (types.Datum, error) {
 		return system.StatisticsExprs(c.ec.Ctx, c.coll, c.definitions(), c.id(0)), nil
 	},
-	"pg_get_partkeydef": func(c *call) (types.Datum, error) {
+	"pg_get_partkeydef(oid) returns text": func(c *call) (types.Datum, error) {
 		return textOr(system.PartitionKeyDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0)))
 	},
-	"pg_get_partition_constraintdef": func(c *call) (types.Datum, error) {
+	"pg_get_partition_constraintdef(oid) returns text": func(c *call) (types.Datum, error) {
 		return textOr(system.PartitionConstraintDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.ec.Settings))
 	},
-	"satisfies_hash_partition": func(c *call) (types.Datum, error) {
-		var of []types.OID
-		for _, t := range c.args[4].Array().Elems {
-			of = append(of, t.OID())
-		}
-		is, err := system.InHashPartition(c.ec, c.coll, c.id(0), c.args[1].Int(), c.args[2].Int(), c.flag(3), of, c.args[5:])
-		return types.NewBool(is), err
-	},
-	"pg_partition_root": func(c *call) (types.Datum, error) {
+	"pg_partition_root(regclass) immutable returns regclass": func(c *call) (types.Datum, error) {
 		if up := system.PartitionAncestors(c.coll, c.id(0)); up != nil {
 			return types.NewOID(types.OID(up[len(up)-1])), nil
 		}
 		return null, nil
 	},
 
-	"acldefault":  func(c *call) (types.Datum, error) { return aclDefault(c.coll, byte(c.args[0].Int()), c.id(1)) },
-	"makeaclitem": (*call).makeACLItem,
-	"pg_get_userbyid": func(c *call) (types.Datum, error) {
+	"acldefault(char, oid) immutable returns _aclitem": func(c *call) (types.Datum, error) {
+		return aclDefault(c.coll, byte(c.args[0].Int()), c.id(1))
+	},
+	"makeaclitem(oid, oid, text, bool) immutable returns aclitem": (*call).makeACLItem,
+	"pg_get_userbyid(oid) returns name": func(c *call) (types.Datum, error) {
 		if r, ok := c.coll.ByID(c.id(0)).(*catalog.Role); ok {
 			return textDatum(r.Name), nil
 		}
 		return textDatum("unknown (OID=" + strconv.FormatInt(c.args[0].Int(), 10) + ")"), nil
 	},
-	"pg_get_serial_sequence": func(c *call) (types.Datum, error) { return c.serialSequence(c.ec, c.coll, c.args) },
+	"pg_get_serial_sequence(text, text) returns text": (*call).serialSequence,
 
-	"obj_description":   (*call).description,
-	"shobj_description": (*call).description,
-	"col_description":   (*call).columnDescription,
+	"obj_description(oid) (oid, name) returns text": (*call).description,
+	"shobj_description(oid, name) returns text":     (*call).description,
+	"col_description(oid, int4) returns text":       (*call).columnDescription,
 
-	"pg_describe_object":            (*call).describeObject,
-	"pg_identify_object":            (*call).identifyObject,
-	"pg_identify_object_as_address": (*call).identifyAsAddress,
-	"pg_get_object_address":         (*call).objectAddress,
+	"pg_describe_object(oid, oid, int4) returns text": (*call).describeObject,
 
-	"pg_relation_is_updatable": func(c *call) (types.Datum, error) {
+	"pg_identify_object(oid, oid, int4) returns (type text, schema text, name text, identity text)": (*call).identifyObject,
+
+	"pg_identify_object_as_address(oid, oid, int4) returns (type text, object_names _text, object_args _text)": (*call).identifyAsAddress,
+
+	"pg_get_object_address(text, _text, _text) returns (classid oid, objid oid, objsubid int4)": (*call).objectAddress,
+
+	"pg_relation_is_updatable(regclass, bool) returns int4": func(c *call) (types.Datum, error) {
 		return types.NewInt(int64(updatableEvents(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.flag(1)))), nil
 	},
-	"pg_column_is_updatable": func(c *call) (types.Datum, error) {
+	"pg_column_is_updatable(regclass, int2, bool) returns bool": func(c *call) (types.Datum, error) {
 		return types.NewBool(columnUpdatable(c.ec.Ctx, c.coll, c.definitions(), c.id(0), catalog.AttNum(c.args[1].Int()), c.flag(2))), nil
 	},
-	"pg_relation_is_publishable":    (*call).isPublishable,
-	"pg_get_replica_identity_index": (*call).identityIndex,
+	"pg_relation_is_publishable(regclass) returns bool":        (*call).isPublishable,
+	"pg_get_replica_identity_index(regclass) returns regclass": (*call).identityIndex,
 
-	"pg_relation_size":       (*call).sizeOf,
-	"pg_table_size":          (*call).sizeOf,
-	"pg_total_relation_size": (*call).sizeOf,
-	"pg_indexes_size":        (*call).sizeOf,
-	"pg_database_size":       (*call).sizeOf,
-	"pg_tablespace_size":     (*call).sizeOf,
-	"pg_tablespace_location": func(*call) (types.Datum, error) { return textDatum(""), nil },
+	"pg_relation_size(regclass) (regclass, text) volatile returns int8": relationSize(ofTable),
+	"pg_table_size(regclass) volatile returns int8":                     relationSize(ofTable),
+	"pg_total_relation_size(regclass) volatile returns int8":            relationSize(ofTable | ofIndexes),
+	"pg_indexes_size(regclass) volatile returns int8":                   relationSize(ofIndexes),
+	"pg_database_size(name) (oid) volatile returns int8":                (*call).databaseSize,
+	"pg_tablespace_size(name) (oid) volatile returns int8":              (*call).tablespaceSize,
+	"pg_tablespace_location(oid) returns text":                          func(*call) (types.Datum, error) { return textDatum(""), nil },
+
+	"satisfies_hash_partition(oid, int4, int4, variadic any) immutable nullable returns bool": (*call).satisfiesHashPartition,
+
+	"ts_rewrite(tsquery, text) volatile returns tsquery": func(c *call) (types.Datum, error) { return rewriteTextSearch(c.ec, c.args) },
+
+	"pg_collation_is_visible(oid) returns bool":      isVisible((*call).collationVisible),
+	"pg_conversion_is_visible(oid) returns bool":     isVisible((*call).builtinVisible),
+	"pg_function_is_visible(oid) returns bool":       isVisible((*call).functionVisible),
+	"pg_opclass_is_visible(oid) returns bool":        isVisible((*call).operatorGroupVisible),
+	"pg_operator_is_visible(oid) returns bool":       isVisible((*call).operatorVisible),
+	"pg_opfamily_is_visible(oid) returns bool":       isVisible((*call).operatorGroupVisible),
+	"pg_statistics_obj_is_visible(oid) returns bool": isVisible((*call).statisticsVisible),
+	"pg_table_is_visible(oid) returns bool":          isVisible((*call).tableVisible),
+	"pg_ts_config_is_visible(oid) returns bool":      isVisible((*call).textSearchVisible),
+	"pg_ts_dict_is_visible(oid) returns bool":        isVisible((*call).textSearchVisible),
+	"pg_ts_parser_is_visible(oid) returns bool":      isVisible((*call).builtinVisible),
+	"pg_ts_template_is_visible(oid) returns bool":    isVisible((*call).builtinVisible),
+	"pg_type_is_visible(oid) returns bool":           isVisible((*call).typeVisible),
+
+	privilegeSignature("database"):             hasPrivilege("database"),
+	privilegeSignature("foreign_data_wrapper"): hasPrivilege("foreign_data_wrapper"),
+	privilegeSignature("function"):             hasPrivilege("function"),
+	privilegeSignature("language"):             hasPrivilege("language"),
+	privilegeSignature("schema"):               hasPrivilege("schema"),
+	privilegeSignature("sequence"):             hasPrivilege("sequence"),
+	privilegeSignature("server"):               hasPrivilege("server"),
+	privilegeSignature("table"):                hasPrivilege("table"),
+	privilegeSignature("tablespace"):           hasPrivilege("tablespace"),
+	privilegeSignature("type"):                 hasPrivilege("type"),
+	privilegeSignature("any_column"):           thenAndNow((*call).holdsOnAnyColumn),
+
+	"has_column_privilege" + overloads(users, objects, []string{"int2", "text"}) + " returns bool": thenAndNow((*call).holdsOnColumn),
+	"pg_has_role" + overloads(users, []string{"name", "oid"}) + " returns bool":                    thenAndNow((*call).hasRole),
 }
 
-func (c *call) isVisible() (types.Datum, error) { return c.visible(c.ec, c.coll, c.name, c.args) }
-
-func (c *call) sizeOf() (types.Datum, error) { return c.size(c.ec, c.coll, c.name, c.args[0]) }
-
-// functionText implements pg_get_functiondef and similar functions.
-func (c *call) functionText() (types.Datum, error) {
-	if u, ok := c.coll.Object(c.ec.Ctx, c.id(0)).(*catalog.Function); ok {
-		if u.Aggregate != nil && c.name == "pg_get_functiondef" {
-			return null, sqlstate.New(sqlstate.WrongObjectType, "%q is an aggregate function", u.Name)
+// setFunctions is like functions for those that return a set.
+var setFunctions = map[string]func(*call) ([]types.Row, error){
+	"pg_get_keywords() returns setof (word text, catcode char, barelabel bool, catdesc text, baredesc text)": func(*call) ([]types.Row, error) {
+		return system.Keywords(), nil
+	},
+	"aclexplode(_aclitem) returns setof (grantor oid, grantee oid, privilege_type text, is_grantable bool)": func(c *call) ([]types.Row, error) {
+		return aclExplode(c.ec.Ctx, c.coll, c.args[0]), nil
+	},
+	"pg_partition_ancestors(regclass) volatile returns setof (relid regclass)": func(c *call) (rows []types.Row, _ error) {
+		for _, id := range system.PartitionAncestors(c.coll, c.id(0)) {
+			rows = append(rows, types.Row{types.NewOID(types.OID(id))})
 		}
-		return c.routineText(c.ec.Ctx, c.coll, c.name, u)
+		return rows, nil
+	},
+	"pg_partition_tree(regclass) volatile returns setof (relid regclass, parentrelid regclass, isleaf bool, level int4)": func(c *call) ([]types.Row, error) {
+		return system.PartitionTree(c.coll, c.id(0)), nil
+	},
+	"pg_options_to_table(_text) returns setof (option_name text, option_value text)": func(*call) ([]types.Row, error) {
+		return nil, nil
+	},
+	"pg_get_publication_tables(text) returns setof (relid oid, attrs int2vector, qual pg_node_tree)": (*call).publicationTables,
+
+	"pg_event_trigger_dropped_objects() returns setof (classid oid, objid oid, objsubid int4, original bool, " +
+		"normal bool, is_temporary bool, object_type text, schema_name text, object_name text, object_identity text, " +
+		"address_names _text, address_args _text)": (*call).droppedObjects,
+}
+
+// refused has the signatures of functions that return the error 0A000 when they are called. They can be parsed and bound, so that
+// tools can explain queries that contain them.
+var refused = []string{
+	"inet_client_addr() nullable returns inet",
+	"inet_client_port() nullable returns int4",
+	"inet_server_addr() nullable returns inet",
+	"inet_server_port() nullable returns int4",
+	"pg_collation_actual_version(oid) volatile returns text",
+	"pg_database_collation_actual_version(oid) volatile returns text",
+	"pg_jit_available() volatile returns bool",
+	"pg_relation_filenode(regclass) returns oid",
+	"pg_relation_filepath(regclass) returns text",
+	"pg_safe_snapshot_blocking_pids(int4) volatile returns _int4",
+	"pg_sequence_last_value(regclass) volatile returns int8",
+	"pg_stat_get_dead_tuples(oid) returns int8",
+	"pg_stat_get_live_tuples(oid) returns int8",
+	"pg_stat_get_numscans(oid) returns int8",
+	"pg_stat_reset() volatile nullable returns void",
+	"pg_available_extensions() returns setof (name name, default_version text, comment text)",
+	"pg_lock_status() volatile returns setof (locktype text, database oid, relation oid, page int4, tuple int2, " +
+		"virtualxid text, transactionid xid, classid oid, objid oid, objsubid int2, virtualtransaction text, pid int4, " +
+		"mode text, granted bool, fastpath bool, waitstart timestamptz)",
+	"pg_tablespace_databases(oid) returns setof oid",
+}
+
+// refuse defines a function that is not supported.
+func refuse[S any](signature string) []*expr.Function {
+	name, _, _ := strings.Cut(signature, "(")
+	if strings.Contains(signature, " returns setof ") {
+		return expr.SystemSetFunc(signature, func(S, *expr.EvalContext, []types.Datum) ([]types.Row, error) {
+			return nil, sqlstate.Unsupported("function %s()", name)
+		})
 	}
-	if c.name == "pg_get_functiondef" || c.name == "pg_get_function_sqlbody" {
-		return null, nil
+	return expr.SystemFunc(signature, func(S, *expr.EvalContext, *expr.Call, []types.Datum) (types.Datum, error) {
+		return null, sqlstate.Unsupported("function %s()", name)
+	})
+}
+
+// satisfiesHashPartition implements satisfies_hash_partition(table, modulus, remainder, key...).
+func (c *call) satisfiesHashPartition() (types.Datum, error) {
+	if c.args[0].IsNull() || c.args[1].IsNull() || c.args[2].IsNull() {
+		return types.False, nil
 	}
-	return c.signature(c.name, c.args[0].OID()), nil
+	var of []types.OID
+	var key []types.Datum
+	if err := c.typed.EachArg(c.args, 3, func(t *types.T, d types.Datum) error {
+		of, key = append(of, t.OID), append(key, d)
+		return nil
+	}); err != nil {
+		return null, err
+	}
+	is, err := system.InHashPartition(c.ec, c.coll, c.id(0), c.args[1].Int(), c.args[2].Int(), c.typed.Variadic, of, key)
+	return types.NewBool(is), err
 }
 
 // description implements obj_description and shobj_description.
@@ -264,54 +353,16 @@ func (c *call) columnDescription() (types.Datum, error) {
 	return null, nil
 }
 
-// CallSet calls a function that returns a set. ok is false if the package does not have the function.
-func (f Functions) CallSet(ec *expr.EvalContext, fn *expr.Function, args []types.Datum) (rows []types.Row, ok bool) {
-	switch fn.Name {
-	case "pg_get_keywords":
-		return system.Keywords(), true
-	case "aclexplode":
-		return aclExplode(ec.Ctx, f.host.Catalog(), args[0]), true
-	case "pg_partition_ancestors":
-		for _, id := range system.PartitionAncestors(f.host.Catalog(), catalog.ID(args[0].OID())) {
-			rows = append(rows, types.Row{types.NewOID(types.OID(id))})
-		}
-		return rows, true
-	case "pg_partition_tree":
-		return system.PartitionTree(f.host.Catalog(), catalog.ID(args[0].OID())), true
-	case "pg_options_to_table":
-		return nil, true
-	}
-	return nil, false
-}
-
-// signature implements pg_get_function_result and similar functions.
-func (f Functions) signature(name string, id types.OID) types.Datum {
-	typeName := func(id types.OID) string {
-		name, _ := f.names().RegName(types.Regtype, id)
-		return name
-	}
-	text, ok := "", false
-	if name == "pg_get_function_result" {
-		text, ok = system.FunctionResult(id, typeName)
-	} else {
-		text, ok = system.FunctionArguments(id, name == "pg_get_function_identity_arguments", typeName)
-	}
-	if !ok {
-		return null
-	}
-	return textDatum(text)
-}
-
 // indexDef implements pg_get_indexdef(index [, column, pretty]).
-func (f Functions) indexDef(ctx context.Context, coll *catalog.Collection, args []types.Datum) types.Datum {
-	t, x := indexByOID(coll, catalog.ID(args[0].OID()))
+func (c *call) indexDef() (types.Datum, error) {
+	t, x := indexByOID(c.coll, c.id(0))
 	if x == nil {
-		return null
+		return null, nil
 	}
-	if len(args) > 1 && args[1].Int() > 0 {
-		return textDatum(system.IndexColumnDef(ctx, coll, f.definitions(), t, x, int(args[1].Int()), argBool(args, 2)))
+	if len(c.args) > 1 && c.args[1].Int() > 0 {
+		return textDatum(system.IndexColumnDef(c.ec.Ctx, c.coll, c.definitions(), t, x, int(c.args[1].Int()), c.flag(2))), nil
 	}
-	return textDatum(system.IndexDef(ctx, coll, f.definitions(), t, x, argBool(args, 2)))
+	return textDatum(system.IndexDef(c.ec.Ctx, c.coll, c.definitions(), t, x, c.flag(2))), nil
 }
 
 // indexByOID returns an index and its table. The index is nil if there is none.
@@ -324,51 +375,48 @@ func indexByOID(coll *catalog.Collection, id catalog.ID) (*catalog.Table, *catal
 }
 
 // viewDef implements pg_get_viewdef(view [, pretty]).
-func (f Functions) viewDef(ctx context.Context, coll *catalog.Collection, args []types.Datum) (types.Datum, error) {
+func (c *call) viewDef() (types.Datum, error) {
 	id := catalog.ID(0)
-	if args[0].Family() == types.FamInt {
-		id = catalog.ID(args[0].OID())
+	if c.args[0].Family() == types.FamInt {
+		id = c.id(0)
 	} else {
-		oid, err := f.names().LookupReg(types.Regclass, args[0].Str())
+		oid, err := c.names().LookupReg(types.Regclass, c.args[0].Str())
 		if err != nil {
 			return null, err
 		}
 		id = catalog.ID(oid)
 	}
-	v, ok := coll.ByID(id).(*catalog.View)
-	if t, is := coll.ByID(id).(*catalog.Table); is && t.Materialized() {
+	v, ok := c.coll.ByID(id).(*catalog.View)
+	if t, is := c.coll.ByID(id).(*catalog.Table); is && t.Materialized() {
 		v, ok = t.AsView(), true
 	}
 	if ok {
-		pretty := len(args) > 1 && (args[1].Family() == types.FamInt || args[1].Bool())
-		return textDatum(f.definitions().ViewQuery(ctx, coll, v, pretty)), nil
+		pretty := len(c.args) > 1 && (c.args[1].Family() == types.FamInt || c.args[1].Bool())
+		return textDatum(c.definitions().ViewQuery(c.ec.Ctx, c.coll, v, pretty)), nil
 	}
 	return null, nil
 }
 
 // serialSequence implements pg_get_serial_sequence(table, column).
-func (f Functions) serialSequence(ec *expr.EvalContext, coll *catalog.Collection, args []types.Datum) (types.Datum, error) {
-	oid, err := f.names().LookupReg(types.Regclass, args[0].Str())
+func (c *call) serialSequence() (types.Datum, error) {
+	oid, err := c.names().LookupReg(types.Regclass, c.args[0].Str())
 	if err != nil {
 		return null, err
 	}
-	t := coll.Table(catalog.ID(oid))
+	t := c.coll.Table(catalog.ID(oid))
 	if t == nil {
 		return null, nil
 	}
-	c, _, ok := t.ColumnByName(args[1].Str())
+	col, _, ok := t.ColumnByName(c.args[1].Str())
 	if !ok {
-		return null, sqlstate.New(sqlstate.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", args[1].Str(), t.Name)
+		return null, sqlstate.New(sqlstate.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", c.args[1].Str(), t.Name)
 	}
-	found := null
-	coll.All(func(d catalog.Descriptor) bool {
-		if q, ok := d.(*catalog.Sequence); ok && q.OwnedBy.Table == t.ID && q.OwnedBy.Column == c.Num {
-			found = textDatum(coll.FullName(&q.Header))
-			return false
+	for d := range c.coll.All {
+		if q, ok := d.(*catalog.Sequence); ok && q.OwnedBy.Table == t.ID && q.OwnedBy.Column == col.Num {
+			return textDatum(c.coll.FullName(&q.Header)), nil
 		}
-		return true
-	})
-	return found, nil
+	}
+	return null, nil
 }
 
 // sequenceParameters implements pg_sequence_parameters.

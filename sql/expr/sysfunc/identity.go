@@ -359,14 +359,18 @@ func (c *call) identifyMember(o *identity, r *systemRow, what, family, left, rig
 
 // nameVisible reports whether the name of an object finds it without its schema. The catalog has objects with names and schemas.
 func (c *call) nameVisible(catalogName string, id catalog.ID) bool {
-	functions := map[string]string{"pg_collation": "pg_collation_is_visible", "pg_ts_config": "pg_ts_config_is_visible",
-		"pg_ts_dict": "pg_ts_dict_is_visible", "pg_statistic_ext": "pg_statistics_obj_is_visible",
-		"pg_opclass": "pg_opclass_is_visible", "pg_opfamily": "pg_opfamily_is_visible"}
-	name := functions[catalogName]
-	if name == "" {
-		return id < catalog.FirstUserID
+	visible := (*call).builtinVisible
+	switch catalogName {
+	case "pg_collation":
+		visible = (*call).collationVisible
+	case "pg_ts_config", "pg_ts_dict":
+		visible = (*call).textSearchVisible
+	case "pg_statistic_ext":
+		visible = (*call).statisticsVisible
+	case "pg_opclass", "pg_opfamily":
+		visible = (*call).operatorGroupVisible
 	}
-	is, err := c.visible(c.ec, c.coll, name, []types.Datum{types.NewOID(types.OID(id))})
+	is, err := visible(c, id)
 	return err == nil && !is.IsNull() && is.Bool()
 }
 

@@ -27,42 +27,82 @@ var privilegeNames = map[string]struct {
 	"rule": {0, "table"}, // PostgreSQL 8.1 had such a privilege
 }
 
-// hasPrivilege implements has_table_privilege and similar functions with the arguments ([user,] object [, column], privileges).
-// Everybody may use built-in objects without a descriptor, such as functions and languages.
-//
-// Policies and views use these functions to choose rows. So in a read of the past, the privilege must also have existed at that time.
-func (c *call) hasPrivilege() (types.Datum, error) {
-	now, err := c.hasPrivilegeIn(c.coll)
-	if err != nil || now.IsNull() || !now.Bool() {
-		return now, err
-	}
-	if past := c.host.PastRights(); past != nil {
-		return c.hasPrivilegeIn(past)
-	}
-	return now, nil
+// These are the types of parameters that the functions have in common. The parameter for the user is optional.
+var users, objects = []string{"name", "oid", ""}, []string{"oid", "text"}
+
+// privilegeSignature returns the signature of has_table_privilege([user,] object, privileges), or of the function for another kind.
+func privilegeSignature(kind string) string {
+	return "has_" + kind + "_privilege" + overloads(users, objects) + " returns bool"
 }
 
-func (c *call) hasPrivilegeIn(coll *catalog.Collection) (types.Datum, error) {
-	ec, args := c.ec, c.args
-	kind := strings.TrimSuffix(strings.TrimPrefix(c.name, "has_"), "_privilege")
-	role, withUser, anyColumn := c.host.Role(), 3, kind == "any_column"
-	switch {
-	case anyColumn:
-		kind = "column"
-	case kind == "column":
-		withUser = 4
-	}
-	if len(args) == withUser {
-		var err error
-		if role, err = roleArgument(ec, coll, args[0]); err != nil {
-			return null, err
+// overloads returns a list of parameters for each combination of their types. Each list ends with a text for the privileges.
+func overloads(choices ...[]string) string {
+	lists := []string{"("}
+	for _, choice := range choices {
+		var longer []string
+		for _, list := range lists {
+			for _, t := range choice {
+				if t != "" {
+					t += ", "
+				}
+				longer = append(longer, list+t)
+			}
 		}
-		args = args[1:]
+		lists = longer
 	}
-	if c.name == "pg_has_role" {
-		return hasRole(ec, coll, role, args)
+	slices.Sort(lists)
+	return strings.Join(lists, "text) ") + "text)"
+}
+
+// thenAndNow implements a function that tests a privilege. Policies and views use these functions to choose rows. So in a read of
+// the past, the privilege must also have existed at that time.
+func thenAndNow(holds func(*call, *catalog.Collection) (types.Datum, error)) body {
+	return func(c *call) (types.Datum, error) {
+		now, err := holds(c, c.coll)
+		if err != nil || now.IsNull() || !now.Bool() {
+			return now, err
+		}
+		if past := c.host.PastRights(); past != nil {
+			return holds(c, past)
+		}
+		return now, nil
 	}
-	d, builtin, err := c.privilegeObject(ec, coll, kind, args[0])
+}
+
+// hasPrivilege implements has_table_privilege, or the function for another kind of objects.
+func hasPrivilege(kind string) body {
+	return thenAndNow(func(c *call, coll *catalog.Collection) (types.Datum, error) { return c.holds(coll, kind, false) })
+}
+
+func (c *call) holdsOnColumn(coll *catalog.Collection) (types.Datum, error) {
+	return c.holds(coll, "column", false)
+}
+
+func (c *call) holdsOnAnyColumn(coll *catalog.Collection) (types.Datum, error) {
+	return c.holds(coll, "column", true)
+}
+
+// user returns the role about which a function asks, and the last n arguments. Without a further argument, it is the current role.
+func (c *call) user(coll *catalog.Collection, n int) (catalog.ID, []types.Datum, error) {
+	if len(c.args) == n {
+		return c.host.Role(), c.args, nil
+	}
+	role, err := roleArgument(c.ec, coll, c.args[0])
+	return role, c.args[1:], err
+}
+
+// holds tests the privileges for the arguments ([user,] object [, column], privileges). Everybody may use built-in objects without
+// a descriptor, such as functions and languages.
+func (c *call) holds(coll *catalog.Collection, kind string, anyColumn bool) (types.Datum, error) {
+	n := 2
+	if kind == "column" && !anyColumn {
+		n = 3
+	}
+	role, args, err := c.user(coll, n)
+	if err != nil {
+		return null, err
+	}
+	d, builtin, err := c.privilegeObject(coll, kind, args[0])
 	if err != nil || d == nil && !builtin {
 		return null, err
 	}
@@ -104,7 +144,7 @@ func (c *call) hasPrivilegeIn(coll *catalog.Collection) (types.Datum, error) {
 
 // privilegeObject returns the object whose name or OID is arg. builtin means that it is a built-in object without a descriptor.
 // If there is no such object, d is nil and builtin is false.
-func (f Functions) privilegeObject(ec *expr.EvalContext, coll *catalog.Collection, kind string, arg types.Datum) (d catalog.Descriptor, builtin bool, err error) {
+func (c *call) privilegeObject(coll *catalog.Collection, kind string, arg types.Datum) (d catalog.Descriptor, builtin bool, err error) {
 	var id types.OID
 	byName := arg.Family() != types.FamInt
 	if !byName {
@@ -113,11 +153,11 @@ func (f Functions) privilegeObject(ec *expr.EvalContext, coll *catalog.Collectio
 	switch kind {
 	case "table", "column", "sequence":
 		if byName {
-			id, err = f.names().LookupReg(types.Regclass, arg.Str())
+			id, err = c.names().LookupReg(types.Regclass, arg.Str())
 		}
 	case "schema":
 		if byName {
-			sc, err := coll.Schema(ec.Ctx, arg.Str())
+			sc, err := coll.Schema(c.ec.Ctx, arg.Str())
 			if err != nil {
 				return nil, false, err
 			}
@@ -125,7 +165,7 @@ func (f Functions) privilegeObject(ec *expr.EvalContext, coll *catalog.Collectio
 		}
 	case "database":
 		if byName {
-			db, err := coll.Database(ec.Ctx, arg.Str())
+			db, err := coll.Database(c.ec.Ctx, arg.Str())
 			if err != nil {
 				return nil, false, err
 			}
@@ -133,14 +173,14 @@ func (f Functions) privilegeObject(ec *expr.EvalContext, coll *catalog.Collectio
 		}
 	case "type":
 		if byName {
-			id, err = f.names().LookupReg(types.Regtype, arg.Str())
+			id, err = c.names().LookupReg(types.Regtype, arg.Str())
 		}
 		if types.ByOID(id) != nil {
 			return nil, true, err
 		}
 	case "function":
 		if byName {
-			id, err = f.names().LookupReg(types.Regprocedure, arg.Str())
+			id, err = c.names().LookupReg(types.Regprocedure, arg.Str())
 		}
 		if id < types.OID(catalog.FirstUserID) {
 			return nil, true, err
@@ -168,7 +208,7 @@ func (f Functions) privilegeObject(ec *expr.EvalContext, coll *catalog.Collectio
 	if err != nil {
 		return nil, false, err
 	}
-	if d = coll.Object(ec.Ctx, catalog.ID(id)); d == nil || !privilegeKind(kind, d) {
+	if d = coll.Object(c.ec.Ctx, catalog.ID(id)); d == nil || !privilegeKind(kind, d) {
 		return nil, kind == "type" && coll.TypeByOID(id) != nil, nil // everybody may use row types
 	}
 	if _, isSequence := d.(*catalog.Sequence); kind == "sequence" && d != nil && !isSequence {
@@ -217,8 +257,12 @@ func columnArgument(rel catalog.Relation, arg types.Datum) (catalog.AttNum, erro
 }
 
 // hasRole implements pg_has_role([user,] role, privilege).
-func hasRole(ec *expr.EvalContext, coll *catalog.Collection, role catalog.ID, args []types.Datum) (types.Datum, error) {
-	group, err := roleArgument(ec, coll, args[0])
+func (c *call) hasRole(coll *catalog.Collection) (types.Datum, error) {
+	role, args, err := c.user(coll, 2)
+	if err != nil {
+		return null, err
+	}
+	group, err := roleArgument(c.ec, coll, args[0])
 	if err != nil {
 		return null, err
 	}

@@ -3,22 +3,21 @@ package sysfunc
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
-	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// PublicationTables implements pg_get_publication_tables.
-func (f Functions) PublicationTables(ec *expr.EvalContext, name string) ([]types.Row, error) {
-	coll := f.host.Catalog()
-	p, err := coll.LookupPublication(ec.Ctx, name)
+// publicationTables implements pg_get_publication_tables.
+func (c *call) publicationTables() ([]types.Row, error) {
+	name := c.args[0].Str()
+	p, err := c.coll.LookupPublication(c.ec.Ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	if p == nil {
 		return nil, catalog.UndefinedPublication(name)
 	}
-	return system.PublicationTables(coll, p), nil
+	return system.PublicationTables(c.coll, p), nil
 }
 
 // isPublishable implements pg_relation_is_publishable.

@@ -11,54 +11,85 @@ import (
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/settings"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// routineText implements pg_get_functiondef and similar functions for user-defined functions.
-func (f Functions) routineText(ctx context.Context, coll *catalog.Collection, name string, u *catalog.Function) (types.Datum, error) {
-	u, err := coll.ResolveFunction(u)
-	if err != nil {
-		return null, err
+// userFunction returns the user-defined function whose OID is the first argument, or nil if there is none.
+func (c *call) userFunction() (*catalog.Function, error) {
+	u, ok := c.coll.Object(c.ec.Ctx, c.id(0)).(*catalog.Function)
+	if !ok {
+		return nil, nil
 	}
-	typeName := func(id types.OID) string {
-		name, _ := f.names().RegName(types.Regtype, id)
-		return name
-	}
+	return c.coll.ResolveFunction(u)
+}
+
+// signature returns the parameters and the result of a user-defined function in the form that prints them.
+func (c *call) signature(u *catalog.Function) *system.UserFunction {
 	var defaults []string
 	for _, p := range u.Params {
 		if p.Default != nil {
-			defaults = append(defaults, f.definitions().Expr(ctx, coll, nil, p.Default.SQL, p.Type, false))
+			defaults = append(defaults, c.definitions().Expr(c.ec.Ctx, c.coll, nil, p.Default.SQL, p.Type, false))
 		}
 	}
-	d := system.NewUserFunction(u, defaults)
-	switch name {
-	case "pg_get_function_result":
-		if u.Procedure {
-			return null, nil
-		}
-		return textDatum(d.Result(typeName)), nil
-	case "pg_get_function_arguments":
-		return textDatum(d.Arguments(false, typeName)), nil
-	case "pg_get_function_identity_arguments":
-		return textDatum(d.Arguments(true, typeName)), nil
-	case "pg_get_function_sqlbody":
-		if u.Standard == 0 {
-			return null, nil
-		}
-		return textDatum(f.definitions().body(ctx, coll, u)), nil
-	}
-	return textDatum(f.functionDef(ctx, coll, u, d.Arguments(false, typeName), d.Result(typeName))), nil
+	return system.NewUserFunction(u, defaults)
 }
 
-// functionDef implements pg_get_functiondef. It returns the statement that creates a function.
-func (f Functions) functionDef(ctx context.Context, coll *catalog.Collection, u *catalog.Function, args, result string) string {
+// functionResult implements pg_get_function_result.
+func (c *call) functionResult() (types.Datum, error) {
+	switch u, err := c.userFunction(); {
+	case err != nil || u != nil && u.Procedure:
+		return null, err
+	case u != nil:
+		return textDatum(c.signature(u).Result(c.typeNamed)), nil
+	}
+	return textOr(system.FunctionResult(c.args[0].OID(), c.typeNamed))
+}
+
+// functionArguments implements pg_get_function_arguments or, with identity, pg_get_function_identity_arguments.
+func functionArguments(identity bool) body {
+	return func(c *call) (types.Datum, error) {
+		switch u, err := c.userFunction(); {
+		case err != nil:
+			return null, err
+		case u != nil:
+			return textDatum(c.signature(u).Arguments(identity, c.typeNamed)), nil
+		}
+		return textOr(system.FunctionArguments(c.args[0].OID(), identity, c.typeNamed))
+	}
+}
+
+// functionBody implements pg_get_function_sqlbody.
+func (c *call) functionBody() (types.Datum, error) {
+	u, err := c.userFunction()
+	if err != nil || u == nil || u.Standard == 0 {
+		return null, err
+	}
+	return textDatum(c.definitions().body(c.ec.Ctx, c.coll, u)), nil
+}
+
+// functionDefinition implements pg_get_functiondef.
+func (c *call) functionDefinition() (types.Datum, error) {
+	u, err := c.userFunction()
+	if err != nil || u == nil {
+		return null, err
+	}
+	if u.Aggregate != nil {
+		return null, sqlstate.New(sqlstate.WrongObjectType, "%q is an aggregate function", u.Name)
+	}
+	d := c.signature(u)
+	return textDatum(c.createFunction(u, d.Arguments(false, c.typeNamed), d.Result(c.typeNamed))), nil
+}
+
+// createFunction returns the statement that creates a function.
+func (c *call) createFunction(u *catalog.Function, args, result string) string {
 	var b strings.Builder
 	kind := "FUNCTION"
 	if u.Procedure {
 		kind = "PROCEDURE"
 	}
-	fmt.Fprintf(&b, "CREATE OR REPLACE %s %s.%s(%s)\n", kind, quote.Ident(coll.SchemaName(u.Schema)), quote.Ident(u.Name), args)
+	fmt.Fprintf(&b, "CREATE OR REPLACE %s %s.%s(%s)\n", kind, quote.Ident(c.coll.SchemaName(u.Schema)), quote.Ident(u.Name), args)
 	if !u.Procedure {
 		b.WriteString(" RETURNS " + result + "\n")
 	}
@@ -93,7 +124,7 @@ func (f Functions) functionDef(ctx context.Context, coll *catalog.Collection, u 
 		fmt.Fprintf(&b, " SET %s TO %s\n", quote.Ident(s.Name), value)
 	}
 	if u.Standard != 0 {
-		return b.String() + f.definitions().body(ctx, coll, u) + "\n"
+		return b.String() + c.definitions().body(c.ec.Ctx, c.coll, u) + "\n"
 	}
 	tag := "$" + strings.ToLower(kind)
 	for strings.Contains(u.Body, tag) {

@@ -1,78 +1,88 @@
 package sysfunc
 
 import (
-	"context"
-
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// size implements pg_table_size and similar functions. The result is an estimate from the statistics of ANALYZE.
-func (f Functions) size(ec *expr.EvalContext, coll *catalog.Collection, name string, arg types.Datum) (types.Datum, error) {
-	id := catalog.ID(0)
-	switch {
-	case name == "pg_tablespace_size":
-		if err := f.checkTablespace(coll, arg); err != nil {
-			return null, err
-		}
-	case name == "pg_database_size":
-		db, err := f.measuredDatabase(ec.Ctx, coll, arg)
-		if err != nil {
-			return null, err
-		}
-		id = db.ID
-	default:
-		id = catalog.ID(arg.OID())
-	}
-	sum := float64(0)
-	switch d := coll.ByID(id).(type) {
-	case *catalog.Table:
-		st := f.host.TableStats(ec.Ctx, d.ID)
-		if name != "pg_indexes_size" {
-			sum += st.Bytes()
-		}
-		if name == "pg_indexes_size" || name == "pg_total_relation_size" {
-			sum += st.AllIndexBytes(d)
-		}
-	case nil:
-		t, ok := coll.Owner(id).(*catalog.Table)
-		switch {
-		case ok:
-			sum = f.host.TableStats(ec.Ctx, t.ID).IndexBytes()
-		case name != "pg_tablespace_size":
-			return null, nil
-		}
-	}
-	if name == "pg_database_size" || name == "pg_tablespace_size" {
-		coll.All(func(d catalog.Descriptor) bool {
-			if t, ok := d.(*catalog.Table); ok && (t.Database == id || name == "pg_tablespace_size") {
-				st := f.host.TableStats(ec.Ctx, t.ID)
-				sum += st.Bytes() + st.IndexBytes()
+// The sizes are estimates from the statistics of ANALYZE.
+
+// The parts of a table that relationSize counts.
+const (
+	ofTable = 1 << iota
+	ofIndexes
+)
+
+// relationSize implements pg_table_size and similar functions.
+func relationSize(parts int) body {
+	return func(c *call) (types.Datum, error) {
+		sum := float64(0)
+		switch d := c.coll.ByID(c.id(0)).(type) {
+		case *catalog.Table:
+			st := c.host.TableStats(c.ec.Ctx, d.ID)
+			if parts&ofTable != 0 {
+				sum += st.Bytes()
 			}
-			return true
-		})
+			if parts&ofIndexes != 0 {
+				sum += st.AllIndexBytes(d)
+			}
+		case nil: // an index has no descriptor
+			t, ok := c.coll.Owner(c.id(0)).(*catalog.Table)
+			if !ok {
+				return null, nil
+			}
+			sum = c.host.TableStats(c.ec.Ctx, t.ID).IndexBytes()
+		}
+		return types.NewInt(int64(sum)), nil
 	}
-	return types.NewInt(int64(sum)), nil
+}
+
+// databaseSize implements pg_database_size.
+func (c *call) databaseSize() (types.Datum, error) {
+	db, err := c.measuredDatabase(c.args[0])
+	if err != nil {
+		return null, err
+	}
+	return c.sizeOfTables(func(t *catalog.Table) bool { return t.Database == db.ID }), nil
+}
+
+// tablespaceSize implements pg_tablespace_size.
+func (c *call) tablespaceSize() (types.Datum, error) {
+	if err := c.checkTablespace(c.args[0]); err != nil {
+		return null, err
+	}
+	return c.sizeOfTables(func(*catalog.Table) bool { return true }), nil
+}
+
+// sizeOfTables returns the size of the tables that count, with their indexes.
+func (c *call) sizeOfTables(counts func(*catalog.Table) bool) types.Datum {
+	sum := float64(0)
+	for d := range c.coll.All {
+		if t, ok := d.(*catalog.Table); ok && counts(t) {
+			st := c.host.TableStats(c.ec.Ctx, t.ID)
+			sum += st.Bytes() + st.IndexBytes()
+		}
+	}
+	return types.NewInt(int64(sum))
 }
 
 // measuredDatabase returns the database that the argument of pg_database_size names. The role must be allowed to connect to the
 // database or to read all statistics.
-func (f Functions) measuredDatabase(ctx context.Context, coll *catalog.Collection, arg types.Datum) (*catalog.Database, error) {
+func (c *call) measuredDatabase(arg types.Datum) (*catalog.Database, error) {
 	var db *catalog.Database
 	if arg.Family() == types.FamInt {
-		db, _ = coll.ByID(catalog.ID(arg.OID())).(*catalog.Database)
+		db, _ = c.coll.ByID(catalog.ID(arg.OID())).(*catalog.Database)
 		if db == nil {
 			return nil, sqlstate.New(sqlstate.InvalidCatalogName, "database with OID %d does not exist", arg.OID())
 		}
 	} else {
 		var err error
-		if db, err = coll.Database(ctx, arg.Str()); err != nil {
+		if db, err = c.coll.Database(c.ec.Ctx, arg.Str()); err != nil {
 			return nil, err
 		}
 	}
-	if have, _ := coll.Rights().Privileges(f.host.Role(), db); have&catalog.PrivConnect == 0 && !coll.Rights().HasRightsOf(f.host.Role(), catalog.RoleReadAllStats) {
+	if have, _ := c.coll.Rights().Privileges(c.host.Role(), db); have&catalog.PrivConnect == 0 && !c.coll.Rights().HasRightsOf(c.host.Role(), catalog.RoleReadAllStats) {
 		return nil, catalog.PermissionDenied(db)
 	}
 	return db, nil
@@ -85,13 +95,13 @@ const (
 )
 
 // checkTablespace checks the argument of pg_tablespace_size. Everybody may read the size of the default tablespace.
-func (f Functions) checkTablespace(coll *catalog.Collection, arg types.Datum) error {
+func (c *call) checkTablespace(arg types.Datum) error {
 	byName := arg.Family() != types.FamInt
 	switch {
 	case byName && arg.Str() == "pg_default", !byName && arg.OID() == tablespaceDefault:
 		return nil
 	case byName && arg.Str() == "pg_global", !byName && arg.OID() == tablespaceGlobal:
-		if coll.Rights().HasRightsOf(f.host.Role(), catalog.RoleReadAllStats) {
+		if c.coll.Rights().HasRightsOf(c.host.Role(), catalog.RoleReadAllStats) {
 			return nil
 		}
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for tablespace pg_global")

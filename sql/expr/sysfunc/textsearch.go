@@ -15,7 +15,7 @@ type wordCount struct{ documents, positions int64 }
 
 // TextSearchStatistics implements ts_stat. A query returns the documents. If weights is not nil, only positions with one of them
 // count. grow accounts for the memory of the result.
-func TextSearchStatistics(ec *expr.EvalContext, grow func(bytes int64) error, args []types.Datum) (*expr.RowSet, error) {
+func TextSearchStatistics(ec *expr.EvalContext, grow func(bytes int64) error, args []types.Datum) ([]types.Row, error) {
 	var weights textsearch.Weights
 	if len(args) > 1 {
 		for _, c := range args[1].Bytes() {
@@ -67,16 +67,16 @@ func TextSearchStatistics(ec *expr.EvalContext, grow func(bytes int64) error, ar
 	if err != nil {
 		return nil, err
 	}
-	set := &expr.RowSet{}
+	var rows []types.Row
 	for _, word := range slices.Backward(slices.Sorted(maps.Keys(counts))) {
 		c := counts[word]
-		set.Rows = append(set.Rows, types.Row{types.NewString(word), types.NewInt(c.documents), types.NewInt(c.positions)})
+		rows = append(rows, types.Row{types.NewString(word), types.NewInt(c.documents), types.NewInt(c.positions)})
 	}
-	return set, nil
+	return rows, nil
 }
 
-// RewriteTextSearch implements ts_rewrite with a query that returns pairs of a target and its substitute.
-func RewriteTextSearch(ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+// rewriteTextSearch implements ts_rewrite with a query that returns pairs of a target and its substitute.
+func rewriteTextSearch(ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 	q, err := args[0].TSQuery()
 	if err != nil || q == nil {
 		return args[0], err

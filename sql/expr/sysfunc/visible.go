@@ -4,74 +4,98 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// visible implements pg_table_is_visible and similar functions. It returns NULL if the object is not of the kind that the
-// function checks.
-func (f Functions) visible(ec *expr.EvalContext, coll *catalog.Collection, name string, args []types.Datum) (types.Datum, error) {
-	id := catalog.ID(args[0].OID())
-	d, owner := coll.Object(ec.Ctx, id), coll.Owner(id)
-	switch name {
-	case "pg_table_is_visible":
-		if _, ok := f.names().RegName(types.Regclass, types.OID(id)); !ok {
-			return null, nil
-		}
-		ok, err := coll.Visible(ec.Ctx, id)
-		return types.NewBool(ok), err
-	case "pg_type_is_visible":
-		switch {
-		case types.ByOID(types.OID(id)) != nil:
-			return types.True, nil
-		case coll.TypeByOID(types.OID(id)) == nil:
-			return null, nil
-		}
-		ok, err := coll.Visible(ec.Ctx, id)
-		return types.NewBool(ok), err
-	case "pg_collation_is_visible":
-		c := coll.CollationByID(id)
-		if c == nil {
-			return null, nil
-		}
-		found, err := coll.LookupCollation(ec.Ctx, catalog.Name{Name: c.Name, Offset: -1})
-		return types.NewBool(found == c), err
-	case "pg_ts_config_is_visible", "pg_ts_dict_is_visible":
-		if coll.TextSearch(id) == nil {
-			return null, nil
-		}
-		ok, err := coll.Visible(ec.Ctx, id)
-		return types.NewBool(ok), err
-	case "pg_function_is_visible":
-		if u, ok := d.(*catalog.Function); ok {
-			found, err := coll.AllFunctions(ec.Ctx, "", u.Name)
-			return types.NewBool(slices.ContainsFunc(found, func(o *catalog.Function) bool { return o.ID == id })), err
-		}
-	case "pg_opclass_is_visible", "pg_opfamily_is_visible":
-		if _, ok := d.(*catalog.OperatorGroup); ok {
-			ok, err := coll.Visible(ec.Ctx, id)
-			return types.NewBool(ok), err
-		}
-	case "pg_operator_is_visible":
-		if o, ok := d.(*catalog.Operator); ok {
-			return types.NewBool(operatorVisible(f.host, coll, o)), nil
-		}
-	case "pg_statistics_obj_is_visible":
-		t, ok := owner.(*catalog.Table)
-		if !ok {
-			return null, nil
-		}
-		i := slices.IndexFunc(t.Statistics, func(s catalog.Statistics) bool { return s.OID == id })
-		if i < 0 {
-			return null, nil
-		}
-		path, err := coll.SearchSchemas(ec.Ctx, false)
-		return types.NewBool(slices.ContainsFunc(path, func(sc *catalog.Schema) bool { return sc.ID == t.Statistics[i].Schema })), err
-	}
+// visibility reports whether the name of an object finds it without a schema. It returns NULL if the object is not of the kind that
+// it checks.
+type visibility func(*call, catalog.ID) (types.Datum, error)
+
+// isVisible implements pg_table_is_visible and similar functions.
+func isVisible(visible visibility) body {
+	return func(c *call) (types.Datum, error) { return visible(c, c.id(0)) }
+}
+
+// builtinVisible is for objects without a descriptor. They are visible, because pg_catalog is always in the search path.
+func (c *call) builtinVisible(id catalog.ID) (types.Datum, error) {
 	if id >= catalog.FirstUserID {
 		return null, nil
 	}
-	return types.True, nil // built-in objects are visible, because pg_catalog is always in the search path
+	return types.True, nil
+}
+
+// onPath is for an object that exists, and that its name alone identifies in a schema.
+func (c *call) onPath(id catalog.ID) (types.Datum, error) {
+	ok, err := c.coll.Visible(c.ec.Ctx, id)
+	return types.NewBool(ok), err
+}
+
+func (c *call) tableVisible(id catalog.ID) (types.Datum, error) {
+	if _, ok := c.names().RegName(types.Regclass, types.OID(id)); !ok {
+		return null, nil
+	}
+	return c.onPath(id)
+}
+
+func (c *call) typeVisible(id catalog.ID) (types.Datum, error) {
+	switch {
+	case types.ByOID(types.OID(id)) != nil:
+		return types.True, nil
+	case c.coll.TypeByOID(types.OID(id)) == nil:
+		return null, nil
+	}
+	return c.onPath(id)
+}
+
+func (c *call) collationVisible(id catalog.ID) (types.Datum, error) {
+	collation := c.coll.CollationByID(id)
+	if collation == nil {
+		return null, nil
+	}
+	found, err := c.coll.LookupCollation(c.ec.Ctx, catalog.Name{Name: collation.Name, Offset: -1})
+	return types.NewBool(found == collation), err
+}
+
+func (c *call) textSearchVisible(id catalog.ID) (types.Datum, error) {
+	if c.coll.TextSearch(id) == nil {
+		return null, nil
+	}
+	return c.onPath(id)
+}
+
+func (c *call) functionVisible(id catalog.ID) (types.Datum, error) {
+	if u, ok := c.coll.Object(c.ec.Ctx, id).(*catalog.Function); ok {
+		found, err := c.coll.AllFunctions(c.ec.Ctx, "", u.Name)
+		return types.NewBool(slices.ContainsFunc(found, func(o *catalog.Function) bool { return o.ID == id })), err
+	}
+	return c.builtinVisible(id)
+}
+
+func (c *call) operatorGroupVisible(id catalog.ID) (types.Datum, error) {
+	if _, ok := c.coll.Object(c.ec.Ctx, id).(*catalog.OperatorGroup); ok {
+		return c.onPath(id)
+	}
+	return c.builtinVisible(id)
+}
+
+func (c *call) operatorVisible(id catalog.ID) (types.Datum, error) {
+	if o, ok := c.coll.Object(c.ec.Ctx, id).(*catalog.Operator); ok {
+		return types.NewBool(operatorVisible(c.host, c.coll, o)), nil
+	}
+	return c.builtinVisible(id)
+}
+
+func (c *call) statisticsVisible(id catalog.ID) (types.Datum, error) {
+	t, ok := c.coll.Owner(id).(*catalog.Table)
+	if !ok {
+		return null, nil
+	}
+	i := slices.IndexFunc(t.Statistics, func(s catalog.Statistics) bool { return s.OID == id })
+	if i < 0 {
+		return null, nil
+	}
+	path, err := c.coll.SearchSchemas(c.ec.Ctx, false)
+	return types.NewBool(slices.ContainsFunc(path, func(sc *catalog.Schema) bool { return sc.ID == t.Statistics[i].Schema })), err
 }
 
 // operatorVisible reports whether the name of a user-defined operator finds it without a schema, if the operands have exactly its
