@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -300,16 +301,15 @@ var ErrCode = errors.New("expr: malformed expression")
 
 // Decoder reads the output of an Encoder. After an error, which Err returns, its methods return zero values.
 type Decoder struct {
-	buf   []byte
+	in    unpack.Reader
 	r     *Registry
 	s     *types.Settings
 	depth int
-	err   error
 }
 
 // NewDecoder returns a decoder. It uses the settings to read constants.
 func NewDecoder(src []byte, r *Registry, s *types.Settings) *Decoder {
-	return &Decoder{buf: src, r: r, s: s}
+	return &Decoder{in: unpack.NewReader(src, ErrCode), r: r, s: s}
 }
 
 // SetSettings replaces the settings that were passed to NewDecoder. It is for messages that contain the settings themselves.
@@ -317,28 +317,13 @@ func (d *Decoder) SetSettings(s *types.Settings) { d.s = s }
 
 // Err returns the first error. It returns ErrCode if there are bytes left.
 func (d *Decoder) Err() error {
-	if d.err == nil && len(d.buf) > 0 {
+	if d.in.Len() > 0 {
 		return ErrCode
 	}
-	return d.err
+	return d.in.Err()
 }
 
-func (d *Decoder) fail(err error) {
-	if d.err == nil {
-		d.err = err
-	}
-	d.buf = nil
-}
-
-func (d *Decoder) byte() byte {
-	if len(d.buf) == 0 {
-		d.fail(ErrCode)
-		return 0
-	}
-	b := d.buf[0]
-	d.buf = d.buf[1:]
-	return b
-}
+func (d *Decoder) byte() byte { return byte(d.in.Uint(1)) }
 
 // Version reads the version, which is the first byte of a message.
 func (d *Decoder) Version() byte { return d.byte() }
@@ -347,60 +332,43 @@ func (d *Decoder) Version() byte { return d.byte() }
 func (d *Decoder) Bool() bool { return d.byte() != 0 }
 
 // Int reads an integer.
-func (d *Decoder) Int() int {
-	n, k := binary.Varint(d.buf)
-	if k <= 0 {
-		d.fail(ErrCode)
-		return 0
-	}
-	d.buf = d.buf[k:]
-	return int(n)
-}
+func (d *Decoder) Int() int { return int(d.in.Varint()) }
 
 // Count reads the length of a list. It fails if the message has fewer bytes left than the list has elements.
 func (d *Decoder) Count() int {
 	n := d.Int()
-	if n < 0 || n > len(d.buf) {
-		d.fail(ErrCode)
+	if n < 0 || n > d.in.Len() {
+		d.in.Fail(ErrCode)
 		return 0
 	}
 	return n
 }
 
 // Bytes reads a byte string, which aliases the message.
-func (d *Decoder) Bytes() []byte {
-	n, k := binary.Uvarint(d.buf)
-	if k <= 0 || n > uint64(len(d.buf)-k) {
-		d.fail(ErrCode)
-		return nil
-	}
-	b := d.buf[k : k+int(n) : k+int(n)]
-	d.buf = d.buf[k+int(n):]
-	return b
-}
+func (d *Decoder) Bytes() []byte { return d.in.Bytes() }
 
 // Type reads a type.
 func (d *Decoder) Type() *types.T {
 	t := types.ByOID(types.OID(d.Int()))
 	mod := d.Int()
 	if t == nil {
-		d.fail(ErrCode)
+		d.in.Fail(ErrCode)
 		return types.Unknown
 	}
 	return t.WithTypmod(int32(mod))
 }
 
 func (d *Decoder) datum(t *types.T) types.Datum {
-	if d.Bool() || d.err != nil {
+	if d.Bool() || d.in.Err() != nil {
 		return types.Null
 	}
 	b := d.Bytes()
-	if d.err != nil {
+	if d.in.Err() != nil {
 		return types.Null
 	}
 	v, err := ParseEncoded(t.WithTypmod(-1), b, d.s)
 	if err != nil {
-		d.fail(err)
+		d.in.Fail(err)
 	}
 	return v.Clone()
 }
@@ -435,7 +403,7 @@ func (d *Decoder) op() *Operator {
 	name, left, right := string(d.Bytes()), types.OID(d.Int()), types.OID(d.Int())
 	o := d.r.operator(name, left, right)
 	if o == nil {
-		d.fail(ErrCode)
+		d.in.Fail(ErrCode)
 		return &Operator{Fn: &Function{}}
 	}
 	return o
@@ -444,8 +412,8 @@ func (d *Decoder) op() *Operator {
 // Call reads a call.
 func (d *Decoder) Call() *Call {
 	c, ok := d.any().(*Call)
-	if !ok || d.err != nil {
-		d.fail(ErrCode)
+	if !ok || d.in.Err() != nil {
+		d.in.Fail(ErrCode)
 		return &Call{Fn: &Function{}, T: types.Unknown}
 	}
 	return c
@@ -458,7 +426,7 @@ const maxDepth = 1000
 func (d *Decoder) Expr() Expr {
 	e := d.any()
 	if c, ok := e.(*Call); ok && c.Fn.Kind != ScalarFunction {
-		d.fail(ErrCode)
+		d.in.Fail(ErrCode)
 	}
 	return e
 }
@@ -466,7 +434,7 @@ func (d *Decoder) Expr() Expr {
 func (d *Decoder) any() Expr {
 	d.depth++
 	if d.depth > maxDepth {
-		d.fail(ErrCode)
+		d.in.Fail(ErrCode)
 	}
 	defer func() { d.depth-- }()
 	switch d.byte() {
@@ -488,7 +456,7 @@ func (d *Decoder) any() Expr {
 		}
 		c.Fn = d.r.function(name, oids)
 		if c.Fn == nil {
-			d.fail(ErrCode)
+			d.in.Fail(ErrCode)
 			c.Fn = &Function{}
 		}
 		c.Args = d.Exprs()
@@ -499,10 +467,10 @@ func (d *Decoder) any() Expr {
 		c := &Cast{T: d.Type(), Implicit: d.Bool(), explicit: d.Bool()}
 		convert := d.Bool()
 		c.Arg = d.Expr()
-		if convert && d.err == nil {
+		if convert && d.in.Err() == nil {
 			c.fn, _, _ = types.FindCast(c.Arg.Type(), c.T)
 			if c.fn == nil {
-				d.fail(ErrCode)
+				d.in.Fail(ErrCode)
 			}
 		}
 		return c
@@ -542,7 +510,7 @@ func (d *Decoder) any() Expr {
 	case codeArray:
 		return &ArrayExpr{T: d.Type(), Nested: d.Bool(), Elems: d.Exprs()}
 	}
-	d.fail(ErrCode)
+	d.in.Fail(ErrCode)
 	return NewNull()
 }
 

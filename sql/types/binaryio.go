@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/apd/v3"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -524,16 +525,15 @@ func parseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 }
 
 func parseArrayBinary(t *T, buf []byte, s *Settings) (Datum, error) {
-	short := func() (Datum, error) { return Null, ErrShort }
 	const firstUnpinnedOID = 10000
-	if len(buf) >= 4 && int32(be.Uint32(buf)) < 0 {
-		return Null, errBinary("invalid number of dimensions: " + strconv.Itoa(int(int32(be.Uint32(buf)))))
+	in := unpack.NewReader(buf, ErrShort)
+	ndim, flags, oid := in.Int32(), uint32(in.Int32()), OID(in.Int32())
+	if ndim < 0 {
+		return Null, errBinary("invalid number of dimensions: " + strconv.Itoa(ndim))
 	}
-	if len(buf) < 12 {
-		return short()
+	if err := in.Err(); err != nil {
+		return Null, err
 	}
-	ndim, flags, oid := be.Uint32(buf), be.Uint32(buf[4:]), OID(be.Uint32(buf[8:]))
-	buf = buf[12:]
 	if ndim > arrayMaxDims {
 		return Null, sqlstate.New(sqlstate.ProgramLimitExceeded, "number of array dimensions (%d) exceeds the maximum allowed (%d)", ndim, arrayMaxDims)
 	}
@@ -545,31 +545,25 @@ func parseArrayBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		return Null, sqlstate.New(sqlstate.DatatypeMismatch, "binary data has array element type %d (%s) instead of expected %d (%s)",
 			oid, FormatType(ByOID(oid), -1, false), t.Elem.OID, FormatType(t.Elem, -1, false))
 	}
-	if len(buf) < int(ndim)*8 {
-		return short()
-	}
 	a := &Array{Elem: t.Elem}
 	for range ndim {
-		a.Dims = append(a.Dims, ArrayDim{Len: int32(be.Uint32(buf)), Lower: int32(be.Uint32(buf[4:]))})
-		buf = buf[8:]
+		a.Dims = append(a.Dims, ArrayDim{Len: int32(in.Int32()), Lower: int32(in.Int32())})
 	}
 	n, err := CheckDims(a.Dims)
-	if err != nil {
+	in.Fail(err)
+	if n > in.Len()/4 {
+		in.Fail(ErrShort)
+	}
+	if err := in.Err(); err != nil {
 		return Null, err
 	}
-	if n > len(buf)/4 {
-		return short()
-	}
-	a.Elems = make([]Datum, 0, n)
+	a.Elems = make([]Datum, n)
 	for i := range n {
-		d, rest, err := parseSized(t.Elem, buf, "array element", i, s)
-		if err != nil {
+		if a.Elems[i], err = parseSized(t.Elem, &in, "array element", i, s); err != nil {
 			return Null, err
 		}
-		a.Elems = append(a.Elems, d)
-		buf = rest
 	}
-	if len(buf) != 0 {
+	if in.Len() != 0 {
 		return Null, ErrTrailing
 	}
 	if n == 0 {
@@ -582,32 +576,27 @@ func parseArrayBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 }
 
 // parseSized reads a length and the value after it. Error messages call the value "kind i+1", such as "array element 1".
-func parseSized(t *T, buf []byte, kind string, i int, s *Settings) (Datum, []byte, error) {
-	if len(buf) < 4 {
-		return Null, nil, ErrShort
+func parseSized(t *T, in *unpack.Reader, kind string, i int, s *Settings) (Datum, error) {
+	n := in.Int32()
+	switch {
+	case in.Err() != nil:
+		return Null, in.Err()
+	case n == -1:
+		return Null, checkNull(t, s)
+	case n < 0 || n > in.Len():
+		return Null, errBinary("insufficient data left in message")
 	}
-	n := int(int32(be.Uint32(buf)))
-	buf = buf[4:]
-	if n == -1 {
-		return Null, buf, checkNull(t, s)
-	}
-	if n < 0 || n > len(buf) {
-		return Null, nil, errBinary("insufficient data left in message")
-	}
-	d, err := parseBinary(t, buf[:n:n], s)
+	d, err := parseBinary(t, in.Take(n), s)
 	if errors.Is(err, ErrTrailing) {
 		err = sqlstate.New(sqlstate.InvalidBinaryRepr, "improper binary format in %s %d", kind, i+1)
 	}
-	return d, buf[n:], err
+	return d, err
 }
 
 func parseRecordBinary(t *T, buf []byte, s *Settings) (Datum, error) {
-	if len(buf) < 4 {
-		return Null, ErrShort
-	}
-	n := int(be.Uint32(buf))
-	buf = buf[4:]
-	if n > len(buf)/8 {
+	in := unpack.NewReader(buf, ErrShort)
+	n := int(in.Uint(4))
+	if in.Err() != nil || n > in.Len()/8 {
 		return Null, ErrShort
 	}
 	if len(t.Fields) > 0 && n != len(t.Fields) {
@@ -615,10 +604,10 @@ func parseRecordBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 	}
 	r := &Record{}
 	for i := range n {
-		if len(buf) < 4 {
-			return Null, ErrShort
+		oid := OID(in.Int32())
+		if err := in.Err(); err != nil {
+			return Null, err
 		}
-		oid := OID(be.Uint32(buf))
 		ft := ByOID(oid)
 		if i < len(t.Fields) {
 			ft = t.Fields[i].Type
@@ -632,18 +621,17 @@ func parseRecordBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		if ft == nil {
 			return Null, sqlstate.New(sqlstate.UndefinedObject, "type with OID %d does not exist", oid)
 		}
-		d, rest, err := parseSized(ft, buf[4:], "record column", i, s)
+		d, err := parseSized(ft, &in, "record column", i, s)
 		if err != nil {
 			return Null, err
 		}
-		buf = rest
 		r.Types = append(r.Types, ft)
 		r.Fields = append(r.Fields, d)
 		if i < len(t.Fields) {
 			r.Names = append(r.Names, t.Fields[i].Name)
 		}
 	}
-	if len(buf) != 0 {
+	if in.Len() != 0 {
 		return Null, ErrTrailing
 	}
 	return NewRecordDatum(r), nil

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -254,39 +255,25 @@ func appendMultirangeBinary(dst []byte, of *RangeOf, m *Multirange) []byte {
 	return dst
 }
 
-// sized reads a length and the value after it from the start of buf.
-func sized(buf []byte) (value, rest []byte, err error) {
-	if len(buf) < 4 {
-		return nil, nil, ErrShort
-	}
-	n := be.Uint32(buf)
-	if uint64(n) > uint64(len(buf)-4) {
-		return nil, nil, ErrShort
-	}
-	return buf[4 : 4+n], buf[4+n:], nil
-}
-
 func parseRangeBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 	if len(buf) == 0 {
 		return Null, errNoByte()
 	}
-	flags := buf[0]
-	buf = buf[1:]
+	flags, in := buf[0], unpack.NewReader(buf[1:], ErrShort)
 	r := Range{Empty: flags&rangeEmpty != 0, LowerInc: flags&rangeLowerInc != 0, UpperInc: flags&rangeUpperInc != 0}
 	for i, to := range []*Datum{&r.Lower, &r.Upper} {
 		if r.Empty || flags&(rangeLowerInf<<i) != 0 {
 			continue
 		}
-		value, rest, err := sized(buf)
+		value, err := in.Take(in.Int32()), in.Err()
 		if err != nil {
 			return Null, err
 		}
 		if *to, err = parseBinary(t.Ranges.Subtype, value, s); err != nil {
 			return Null, err
 		}
-		buf = rest
 	}
-	if len(buf) > 0 {
+	if in.Len() > 0 {
 		return Null, ErrTrailing
 	}
 	r, err := t.Ranges.MakeRange(r)
@@ -298,9 +285,9 @@ func parseMultirangeBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		return Null, ErrShort
 	}
 	var rs []Range
-	n := be.Uint32(buf)
-	for buf = buf[4:]; n > 0; n-- {
-		value, rest, err := sized(buf)
+	in := unpack.NewReader(buf, ErrShort)
+	for range in.Uint(4) {
+		value, err := in.Take(in.Int32()), in.Err()
 		if err != nil {
 			return Null, err
 		}
@@ -308,9 +295,9 @@ func parseMultirangeBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		if err != nil {
 			return Null, err
 		}
-		rs, buf = append(rs, *d.Range()), rest
+		rs = append(rs, *d.Range())
 	}
-	if len(buf) > 0 {
+	if in.Len() > 0 {
 		return Null, ErrTrailing
 	}
 	return NewMultirangeOf(rs), nil

@@ -68,21 +68,21 @@ func parseTextSearchBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		return Null, err
 	}
 	var d Datum
-	var rest string
+	var rest []byte
 	if t.OID == OIDTSVector {
-		v, r, err := textsearch.ParseVectorBinary(string(buf))
+		v, r, err := textsearch.ParseVectorBinary(buf)
 		if err != nil {
 			return Null, err
 		}
 		d, rest = NewTSVector(v), r
 	} else {
-		q, r, err := textsearch.ParseQueryBinary(string(buf))
+		q, r, err := textsearch.ParseQueryBinary(buf)
 		if err != nil {
 			return Null, err
 		}
 		d, rest = NewTSQuery(q), r
 	}
-	if rest != "" {
+	if len(rest) > 0 {
 		return Null, ErrTrailing
 	}
 	return d, nil

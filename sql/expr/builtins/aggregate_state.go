@@ -2,7 +2,9 @@ package builtins
 
 import (
 	"encoding/binary"
+	"math"
 
+	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -42,46 +44,41 @@ func appendDatum(dst []byte, t *types.T, d datum) []byte {
 
 var errPartial = sqlstate.New(sqlstate.DataCorrupted, "malformed partial aggregate state")
 
-func readI64(src []byte) (int64, []byte, error) {
-	if len(src) < 8 {
-		return 0, nil, errPartial
-	}
-	return int64(binary.BigEndian.Uint64(src)), src[8:], nil
+// partialReader reads a partial state. After an error, it returns zeros. A malformed state must not change the group.
+type partialReader struct{ unpack.Reader }
+
+func readPartial(src []byte) partialReader { return partialReader{unpack.NewReader(src, errPartial)} }
+
+func (r *partialReader) integer() int64 { return int64(r.Uint(8)) }
+func (r *partialReader) float() float64 { return math.Float64frombits(r.Uint(8)) }
+func (r *partialReader) flag() bool     { return r.Uint(1) != 0 }
+
+// numeric reads the text of a number.
+func (r *partialReader) numeric(parse func(string) (types.Numeric, error)) types.Numeric {
+	v, err := parse(string(r.Take(r.Int32())))
+	r.Fail(err)
+	return v
 }
 
-func readFlag(src []byte) (bool, []byte, error) {
-	if len(src) < 1 {
-		return false, nil, errPartial
+func (r *partialReader) datum(ec *ctx, t *types.T) datum {
+	n := r.Int32()
+	if n == -1 {
+		return null
 	}
-	return src[0] != 0, src[1:], nil
+	b := r.Take(n)
+	if r.Err() != nil {
+		return null
+	}
+	d, err := expr.ParseEncoded(t, b, ec.Settings)
+	if err != nil {
+		r.Fail(err)
+		return null
+	}
+	return d
 }
 
-func readText(src []byte) (string, []byte, error) {
-	if len(src) < 4 {
-		return "", nil, errPartial
-	}
-	n := int(binary.BigEndian.Uint32(src))
-	if n > len(src)-4 {
-		return "", nil, errPartial
-	}
-	return string(src[4 : 4+n]), src[4+n:], nil
-}
-
-func readDatum(ec *ctx, t *types.T, src []byte) (datum, []byte, error) {
-	if len(src) < 4 {
-		return null, nil, errPartial
-	}
-	n := binary.BigEndian.Uint32(src)
-	src = src[4:]
-	if n == ^uint32(0) {
-		return null, src, nil
-	}
-	if int64(n) > int64(len(src)) {
-		return null, nil, errPartial
-	}
-	d, err := expr.ParseEncoded(t, src[:n:n], ec.Settings)
-	return d, src[n:], err
-}
+// end returns the bytes after the state, or the first error.
+func (r *partialReader) end() ([]byte, error) { return r.Rest(), r.Err() }
 
 // accumulator is the state of one group, for aggregates without a batch kernel.
 type accumulator[S any] interface {

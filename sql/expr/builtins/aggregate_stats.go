@@ -35,17 +35,13 @@ func (s *intervalSum) partial(dst []byte) ([]byte, bool) {
 }
 
 func (s *intervalSum) merge(ec *ctx, src []byte) ([]byte, error) {
-	n, src, err := readI64(src)
-	if err != nil {
-		return nil, err
+	in := readPartial(src)
+	if n, d := in.integer(), in.datum(ec, interval); !d.IsNull() {
+		sum, err := s.sum.Add(d.Interval())
+		s.sum, s.n = sum, s.n+n
+		in.Fail(err)
 	}
-	d, rest, err := readDatum(ec, interval, src)
-	if err != nil || d.IsNull() {
-		return rest, err
-	}
-	s.n += n
-	s.sum, err = s.sum.Add(d.Interval())
-	return rest, err
+	return in.end()
 }
 
 func (s *intervalSum) size() int64 { return 24 }
@@ -122,16 +118,11 @@ func (s *moments) partial(dst []byte) ([]byte, bool) {
 }
 
 func (s *moments) merge(_ *ctx, src []byte) ([]byte, error) {
-	var f [3]float64
-	for i := range f {
-		b, rest, err := readI64(src)
-		if err != nil {
-			return nil, err
-		}
-		f[i], src = math.Float64frombits(uint64(b)), rest
+	in := readPartial(src)
+	if n, sum, squares := in.float(), in.float(), in.float(); in.Err() == nil {
+		s.combine(n, sum, squares)
 	}
-	s.combine(f[0], f[1], f[2])
-	return src, nil
+	return in.end()
 }
 
 // combine adds the values of another state.
@@ -205,25 +196,11 @@ func (s *numericMoments) partial(dst []byte) ([]byte, bool) {
 }
 
 func (s *numericMoments) merge(_ *ctx, src []byte) ([]byte, error) {
-	n, src, err := readI64(src)
-	if err != nil {
-		return nil, err
+	in := readPartial(src)
+	if n, sum, squares := in.integer(), in.numeric(types.ParseNumericWide), in.numeric(types.ParseNumericWide); in.Err() == nil {
+		s.addSums(n, sum, squares)
 	}
-	sum, src, err := readText(src)
-	if err != nil {
-		return nil, err
-	}
-	squares, rest, err := readText(src)
-	if err != nil {
-		return nil, err
-	}
-	x, err := types.ParseNumericWide(sum)
-	if err != nil {
-		return nil, err
-	}
-	y, err := types.ParseNumericWide(squares)
-	s.addSums(n, x, y)
-	return rest, err
+	return in.end()
 }
 
 func (s *numericMoments) size() int64 { return 64 }
@@ -343,15 +320,11 @@ func (s *boolAccumulator) partial(dst []byte) ([]byte, bool) {
 }
 
 func (s *boolAccumulator) merge(_ *ctx, src []byte) ([]byte, error) {
-	have, src, err := readFlag(src)
-	if err != nil {
-		return nil, err
-	}
-	b, rest, err := readFlag(src)
-	if have && err == nil {
+	in := readPartial(src)
+	if have, b := in.flag(), in.flag(); have && in.Err() == nil {
 		s.accumulate(b)
 	}
-	return rest, err
+	return in.end()
 }
 
 func (s *boolAccumulator) size() int64 { return 3 }
@@ -396,15 +369,11 @@ func (s *bitAccumulator) partial(dst []byte) ([]byte, bool) {
 }
 
 func (s *bitAccumulator) merge(_ *ctx, src []byte) ([]byte, error) {
-	have, src, err := readFlag(src)
-	if err != nil {
-		return nil, err
-	}
-	x, rest, err := readI64(src)
-	if have && err == nil {
+	in := readPartial(src)
+	if have, x := in.flag(), in.integer(); have && in.Err() == nil {
 		s.accumulate(x)
 	}
-	return rest, err
+	return in.end()
 }
 
 func (s *bitAccumulator) size() int64 { return 16 }

@@ -2,6 +2,7 @@ package builtins
 
 import (
 	"math"
+	"math/bits"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/types"
@@ -132,9 +133,9 @@ func (s *countState) AppendPartial(dst []byte, g int) ([]byte, bool) {
 }
 
 func (s *countState) MergePartial(_ *ctx, g int, src []byte) ([]byte, error) {
-	n, rest, err := readI64(src)
-	s.n[g] += n
-	return rest, err
+	in := readPartial(src)
+	s.n[g] += in.integer()
+	return in.end()
 }
 
 // intValues are the states of an aggregate function whose state is one integer for each group.
@@ -221,15 +222,11 @@ func floatAt(v *types.Vec, i int) float64 {
 }
 
 func (s *intSumState) MergePartial(_ *ctx, g int, src []byte) ([]byte, error) {
-	seen, src, err := readFlag(src)
-	if err != nil {
-		return nil, err
+	in := readPartial(src)
+	if seen, x := in.flag(), in.integer(); seen && in.Err() == nil {
+		in.Fail(s.add(g, x))
 	}
-	x, rest, err := readI64(src)
-	if err != nil || !seen {
-		return rest, err
-	}
-	return rest, s.add(g, x)
+	return in.end()
 }
 
 // wideSumState implements sum(int8), and avg for all integer types. It has a 128-bit sum and a count.
@@ -307,23 +304,14 @@ func (s *wideSumState) AppendPartial(dst []byte, g int) ([]byte, bool) {
 }
 
 func (s *wideSumState) MergePartial(_ *ctx, g int, src []byte) ([]byte, error) {
-	hi, src, err := readI64(src)
-	if err != nil {
-		return nil, err
+	in := readPartial(src)
+	if hi, lo, n := in.integer(), in.Uint(8), in.integer(); in.Err() == nil {
+		sum, carry := bits.Add64(s.lo[g], lo, 0)
+		s.hi[g] += hi + int64(carry)
+		s.lo[g] = sum
+		s.counts[g] += n
 	}
-	lo, src, err := readI64(src)
-	if err != nil {
-		return nil, err
-	}
-	n, rest, err := readI64(src)
-	sum := s.lo[g] + uint64(lo)
-	if sum < uint64(lo) {
-		hi++
-	}
-	s.hi[g] += hi
-	s.lo[g] = sum
-	s.counts[g] += n
-	return rest, err
+	return in.end()
 }
 
 // numericSumState implements sum(numeric) and avg(numeric).
@@ -385,19 +373,11 @@ func (s *numericSumState) AppendPartial(dst []byte, g int) ([]byte, bool) {
 }
 
 func (s *numericSumState) MergePartial(_ *ctx, g int, src []byte) ([]byte, error) {
-	n, src, err := readI64(src)
-	if err != nil {
-		return nil, err
+	in := readPartial(src)
+	if n, x := in.integer(), in.numeric(types.ParseNumeric); in.Err() == nil {
+		in.Fail(s.add(g, x, n))
 	}
-	t, rest, err := readText(src)
-	if err != nil {
-		return nil, err
-	}
-	x, err := types.ParseNumeric(t)
-	if err != nil {
-		return nil, err
-	}
-	return rest, s.add(g, x, n)
+	return in.end()
 }
 
 // floatSumState implements sum and avg of floats. As in PostgreSQL, avg keeps the sum and adds values in the order of the rows.
@@ -457,15 +437,11 @@ func (s *floatSumState) AppendPartial(dst []byte, g int) ([]byte, bool) {
 }
 
 func (s *floatSumState) MergePartial(_ *ctx, g int, src []byte) ([]byte, error) {
-	b, src, err := readI64(src)
-	if err != nil {
-		return nil, err
+	in := readPartial(src)
+	if x, n := in.float(), in.integer(); n != 0 && in.Err() == nil {
+		in.Fail(s.add(g, x, n))
 	}
-	n, rest, err := readI64(src)
-	if err != nil || n == 0 {
-		return rest, err
-	}
-	return rest, s.add(g, math.Float64frombits(uint64(b)), n)
+	return in.end()
 }
 
 // extremeState implements min and max for all types with an order.
@@ -544,11 +520,11 @@ func (s *extremeState) AppendPartial(dst []byte, g int) ([]byte, bool) {
 }
 
 func (s *extremeState) MergePartial(ec *ctx, g int, src []byte) ([]byte, error) {
-	d, rest, err := readDatum(ec, s.t, src)
-	if err == nil && !d.IsNull() {
+	in := readPartial(src)
+	if d := in.datum(ec, s.t); !d.IsNull() {
 		s.add(g, d)
 	}
-	return rest, err
+	return in.end()
 }
 
 // intExtremeState implements min and max for types of FamInt.
@@ -595,13 +571,9 @@ func (s *intExtremeState) AddBatch(_ *ctx, groups []uint32, a []*types.Vec, sel 
 }
 
 func (s *intExtremeState) MergePartial(_ *ctx, g int, src []byte) ([]byte, error) {
-	seen, src, err := readFlag(src)
-	if err != nil {
-		return nil, err
-	}
-	x, rest, err := readI64(src)
-	if err == nil && seen {
+	in := readPartial(src)
+	if seen, x := in.flag(), in.integer(); seen && in.Err() == nil {
 		s.add(g, x)
 	}
-	return rest, err
+	return in.end()
 }

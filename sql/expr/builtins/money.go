@@ -160,15 +160,11 @@ func (s *moneySum) partial(dst []byte) ([]byte, bool) {
 }
 
 func (s *moneySum) merge(_ *ctx, src []byte) ([]byte, error) {
-	cents, src, err := readI64(src)
-	if err != nil {
-		return nil, err
+	in := readPartial(src)
+	if cents, n := in.integer(), in.integer(); in.Err() == nil {
+		in.Fail(s.plus(cents, n))
 	}
-	n, src, err := readI64(src)
-	if err != nil {
-		return nil, err
-	}
-	return src, s.plus(cents, n)
+	return in.end()
 }
 
 func (s *moneySum) size() int64 { return 16 }

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -33,62 +34,35 @@ func send(dst, value []byte) []byte {
 
 // receive reads the binary form. Its pairs may have any order.
 func receive(buf []byte, m *types.Meter) ([]byte, error) {
-	in, b := binaryReader(buf), builder{meter: m}
-	n, err := in.number()
-	if err != nil {
-		return nil, err
-	}
+	in, b := unpack.NewReader(buf, types.ErrShort), builder{meter: m}
+	n := in.Int32()
 	if n < 0 || n > pairsMax {
 		return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "number of pairs (%d) exceeds the maximum allowed (%d)", n, pairsMax)
 	}
-	for range n {
-		p, err := in.pair()
-		if err == nil {
-			err = b.add(p)
+	for i := 0; i < n && in.Err() == nil; i++ {
+		key := receiveText(&in)
+		if key.IsNull() {
+			in.Fail(errNullKey)
 		}
-		if err != nil {
-			return nil, err
+		if value := receiveText(&in); in.Err() == nil {
+			in.Fail(b.add(pairOf(key.Str(), value)))
 		}
 	}
-	if len(in) > 0 {
+	if in.Len() > 0 {
 		return nil, types.ErrTrailing
+	}
+	if err := in.Err(); err != nil {
+		return nil, err
 	}
 	return b.encode()
 }
 
-// binaryReader is the unread part of a binary form.
-type binaryReader []byte
-
-func (r *binaryReader) number() (int, error) {
-	if len(*r) < numberBytes {
-		return 0, types.ErrShort
+func receiveText(in *unpack.Reader) types.Datum {
+	n := in.Int32()
+	if n < 0 {
+		return types.Null
 	}
-	n := int32(binary.BigEndian.Uint32(*r))
-	*r = (*r)[numberBytes:]
-	return int(n), nil
-}
-
-func (r *binaryReader) text() (types.Datum, error) {
-	n, err := r.number()
-	if n < 0 || err != nil {
-		return types.Null, err
-	}
-	if n > len(*r) {
-		return types.Null, types.ErrShort
-	}
-	text := (*r)[:n]
-	*r = (*r)[n:]
-	return types.NewBytes(text), sqlstate.CheckUTF8(text)
-}
-
-func (r *binaryReader) pair() (pair, error) {
-	key, err := r.text()
-	if err != nil {
-		return pair{}, err
-	}
-	if key.IsNull() {
-		return pair{}, errNullKey
-	}
-	value, err := r.text()
-	return pairOf(key.Str(), value), err
+	text := in.Take(n)
+	in.Fail(sqlstate.CheckUTF8(text))
+	return types.NewBytes(text)
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math"
 	"slices"
+
+	"github.com/spanlite/spanlite/kv/unpack"
 )
 
 // A graph is stored as its nodes in order. Package vectorindex adds the version of the format. Numbers are
@@ -53,9 +55,9 @@ func (g *Graph) AppendNode(dst []byte, node uint32) []byte {
 // all of them are decoded without an error.
 func (g *Graph) Decode(src []byte, total int) error {
 	g.bottom = slices.Grow(g.bottom, (total-g.Len())*(2*g.M+1))
-	d := decoder{src: src}
+	d := unpack.NewReader(src, errMalformed)
 	vector := make([]float32, g.Dimensions)
-	for len(d.src) > 0 {
+	for d.Len() > 0 {
 		if g.Len() == total || !g.decodeNode(&d, vector, total) {
 			return errMalformed
 		}
@@ -66,16 +68,15 @@ func (g *Graph) Decode(src []byte, total int) error {
 	return nil
 }
 
-func (g *Graph) decodeNode(d *decoder, vector []float32, total int) bool {
-	keyBytes := d.number(len(d.src))
-	if d.failed || len(d.src) < keyBytes+4*len(vector) {
+func (g *Graph) decodeNode(d *unpack.Reader, vector []float32, total int) bool {
+	key, elements := d.Bytes(), d.Take(4*len(vector))
+	if d.Err() != nil {
 		return false
 	}
-	DecodeVector(vector, d.src[keyBytes:])
-	node := uint32(g.Len())
-	g.Add(d.src[:keyBytes], vector)
-	d.src = d.src[keyBytes+4*len(vector):]
-	duplicate, top := d.number(total-1), d.number(levelMax)
+	DecodeVector(vector, elements)
+	node, lastNode := uint32(g.Len()), uint64(total-1)
+	g.Add(key, vector)
+	duplicate, top := d.Uvarint(lastNode), int(d.Uvarint(levelMax))
 	g.addLists(top)
 	g.duplicates[node] = uint32(duplicate)
 	if g.levels[node] > g.levels[g.entry] {
@@ -83,12 +84,12 @@ func (g *Graph) decodeNode(d *decoder, vector []float32, total int) bool {
 	}
 	for level := range top + 1 {
 		list := g.list(node, level)
-		list[0] = uint32(d.number(len(list) - 1))
+		list[0] = uint32(d.Uvarint(uint64(len(list) - 1)))
 		for i := range list[0] {
-			list[1+i] = uint32(d.number(total - 1))
+			list[1+i] = uint32(d.Uvarint(lastNode))
 		}
 	}
-	return !d.failed
+	return d.Err() == nil
 }
 
 // linksStayOnLevels reports whether the target of each link has a list for the level of the link.
@@ -101,20 +102,4 @@ func (g *Graph) linksStayOnLevels() bool {
 		}
 	}
 	return true
-}
-
-type decoder struct {
-	src    []byte
-	failed bool
-}
-
-// number reads a number of at most limit. If there is none, it sets failed and returns 0.
-func (d *decoder) number(limit int) int {
-	n, size := binary.Uvarint(d.src)
-	if size <= 0 || n > uint64(limit) {
-		d.failed = true
-		return 0
-	}
-	d.src = d.src[size:]
-	return int(n)
 }

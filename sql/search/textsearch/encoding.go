@@ -6,6 +6,7 @@ import (
 	"math"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/stackdepth"
 )
@@ -208,49 +209,38 @@ func (q *Query) AppendBinary(dst []byte) []byte {
 
 // message reads the binary form of a value. After an error, it returns zeros.
 type message struct {
-	rest string
-	err  error
+	unpack.Reader
+	// text is a copy of the whole input. The words are parts of it.
+	text string
 }
 
+var errShort = sqlstate.New(sqlstate.ProtocolViolation, "insufficient data left in message")
+
+func newMessage(b []byte) message { return message{unpack.NewReader(b, errShort), string(b)} }
+
 func (m *message) fail(format string, args ...any) {
-	if m.err == nil {
-		m.err = sqlstate.New(sqlstate.InternalError, format, args...)
+	if m.Err() == nil {
+		m.Fail(sqlstate.New(sqlstate.InternalError, format, args...))
 	}
 }
 
 // number reads an integer of the given size.
-func (m *message) number(bytes int) (n int) {
-	if len(m.rest) < bytes && m.err == nil {
-		m.err = sqlstate.New(sqlstate.ProtocolViolation, "insufficient data left in message")
-	}
-	if m.err != nil {
-		return 0
-	}
-	for i := range bytes {
-		n = n<<8 | int(m.rest[i])
-	}
-	m.rest = m.rest[bytes:]
-	return n
-}
+func (m *message) number(bytes int) int { return int(m.Uint(bytes)) }
 
+// word reads a text that ends with a zero byte.
 func (m *message) word() string {
-	word, rest, ok := strings.Cut(m.rest, "\x00")
-	if !ok && m.err == nil {
-		m.err = sqlstate.New(sqlstate.ProtocolViolation, "invalid string in message")
+	word, _, ok := strings.Cut(m.text[len(m.text)-m.Len():], "\x00")
+	if !ok {
+		m.Fail(sqlstate.New(sqlstate.ProtocolViolation, "invalid string in message"))
 	}
-	if m.err == nil {
-		m.err = sqlstate.CheckUTF8String(word)
-	}
-	if m.err != nil {
-		return ""
-	}
-	m.rest = rest
+	m.Fail(sqlstate.CheckUTF8String(word))
+	m.Take(len(word) + 1)
 	return word
 }
 
 // ParseVectorBinary reads the form for clients. It returns the bytes after the value.
-func ParseVectorBinary(b string) (v Vector, rest string, err error) {
-	m := message{rest: b}
+func ParseVectorBinary(b []byte) (v Vector, rest []byte, err error) {
+	m := newMessage(b)
 	count := m.number(4)
 	if count > math.MaxInt32/8 {
 		m.fail("invalid size of tsvector")
@@ -271,30 +261,33 @@ func ParseVectorBinary(b string) (v Vector, rest string, err error) {
 			}
 			l.Positions = append(l.Positions, p)
 		}
-		if m.err != nil {
-			return nil, "", m.err
+		if m.Err() != nil {
+			break
 		}
 		v = append(v, l)
 	}
+	if err := m.Err(); err != nil {
+		return nil, nil, err
+	}
 	v, err = NewVector(v)
-	return v, m.rest, err
+	return v, m.Rest(), err
 }
 
 // ParseQueryBinary reads the form for clients. It returns the bytes after the value.
-func ParseQueryBinary(b string) (q *Query, rest string, err error) {
-	m := message{rest: b}
+func ParseQueryBinary(b []byte) (q *Query, rest []byte, err error) {
+	m := newMessage(b)
 	nodes := m.number(4)
 	if nodes > math.MaxInt32/16 {
 		m.fail("invalid size of tsquery")
 	}
-	if nodes == 0 || m.err != nil {
-		return nil, m.rest, m.err
+	if nodes == 0 || m.Err() != nil {
+		return nil, m.Rest(), m.Err()
 	}
 	if q, err = m.node(&nodes); err == nil && nodes > 0 {
 		m.fail("malformed tsquery: extra nodes")
-		err = m.err
+		err = m.Err()
 	}
-	return q, m.rest, err
+	return q, m.Rest(), err
 }
 
 // node reads a node and its arguments, and subtracts their number from left.
@@ -304,7 +297,7 @@ func (m *message) node(left *int) (*Query, error) {
 	}
 	if *left == 0 {
 		m.fail("malformed tsquery: operand not found")
-		return nil, m.err
+		return nil, m.Err()
 	}
 	*left--
 	q := &Query{}
@@ -319,7 +312,7 @@ func (m *message) node(left *int) (*Query, error) {
 		if len(q.Word) > WordBytesMax+1 {
 			m.fail("invalid tsquery: operand too long")
 		}
-		return q, m.err
+		return q, m.Err()
 	case 2:
 		q.Op = Op(m.number(1))
 		if q.Op < Not || q.Op > Phrase {
@@ -331,8 +324,8 @@ func (m *message) node(left *int) (*Query, error) {
 	if q.Op == Phrase {
 		q.Distance = m.number(2)
 	}
-	if m.err != nil {
-		return nil, m.err
+	if m.Err() != nil {
+		return nil, m.Err()
 	}
 	var err error
 	if q.Right, err = m.node(left); err == nil && q.Op != Not {

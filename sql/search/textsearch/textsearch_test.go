@@ -152,8 +152,8 @@ func FuzzText(f *testing.F) {
 			if got := DecodeVector(encoded); got.String() != want {
 				t.Errorf("%s was decoded as %s", want, got)
 			}
-			got, rest, err := ParseVectorBinary(string(v.AppendBinary(nil)))
-			if err != nil || rest != "" || got.String() != want {
+			got, rest, err := ParseVectorBinary(v.AppendBinary(nil))
+			if err != nil || len(rest) > 0 || got.String() != want {
 				t.Errorf("%s was received as %v, %q, %v", want, got, rest, err)
 			}
 		}
@@ -166,8 +166,8 @@ func FuzzText(f *testing.F) {
 			if got, err := DecodeQuery(string(q.Append(nil))); err != nil || got.String() != want {
 				t.Errorf("%s was decoded as %v, %v", want, got, err)
 			}
-			got, rest, err := ParseQueryBinary(string(q.AppendBinary(nil)))
-			if err != nil || rest != "" || got.String() != want {
+			got, rest, err := ParseQueryBinary(q.AppendBinary(nil))
+			if err != nil || len(rest) > 0 || got.String() != want {
 				t.Errorf("%s was received as %v, %q, %v", want, got, rest, err)
 			}
 		}
@@ -179,12 +179,12 @@ func FuzzBinary(f *testing.F) {
 	f.Add([]byte("\x00\x00\x00\x01a\x00\x00\x01\x00\x03"))
 	f.Add([]byte("\x00\x00\x00\x02\x02\x01\x01\x03\x00a\x00"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if v, _, err := ParseVectorBinary(string(b)); err == nil {
+		if v, _, err := ParseVectorBinary(b); err == nil {
 			if got := DecodeVector(string(v.Append(nil))); got.String() != v.String() {
 				t.Errorf("%s was decoded as %s", v, got)
 			}
 		}
-		if q, _, err := ParseQueryBinary(string(b)); err == nil {
+		if q, _, err := ParseQueryBinary(b); err == nil {
 			if got, err := DecodeQuery(string(q.Append(nil))); err != nil || got.String() != q.String() {
 				t.Errorf("%s was decoded as %v, %v", q, got, err)
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/search/hnsw"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -163,31 +164,25 @@ func decodeManifest(b []byte) (m manifest, err error) {
 	if len(b) == 0 || b[0] != formatVersion {
 		return m, errCorrupt
 	}
-	b = slices.Clone(b[1:])
+	in := unpack.NewReader(slices.Clone(b[1:]), errCorrupt)
 	next := func(low, high uint64) uint64 {
-		n, size := binary.Uvarint(b)
-		if size <= 0 || n < low || n > high {
-			b, err = nil, errCorrupt
-			return 0
+		n := in.Uvarint(high)
+		if n < low {
+			in.Fail(errCorrupt)
 		}
-		b = b[size:]
 		return n
 	}
 	m.sequence, m.stale = int(next(0, numberMax)), int(next(0, numberMax))
 	for i := range m.floors {
-		n := int(next(0, numberMax))
-		if n > len(b) {
-			return m, errCorrupt
-		}
-		m.floors[i], b = b[:n:n], b[n:]
+		m.floors[i] = in.Bytes()
 	}
-	for len(b) > 0 {
+	for in.Len() > 0 {
 		s := segment{id: next(0, 1<<64-1), nodes: int(next(1, numberMax))}
 		s.bytes, s.m = int(next(uint64(s.nodes), numberMax)), int(next(MMin, MMax))
 		s.chunks, s.needsCheck = int(next(1, uint64(s.nodes))), next(0, 1) == 1
 		m.segments = append(m.segments, s)
 	}
-	return m, err
+	return m, in.Err()
 }
 
 // Reader calls fn for the pairs in spans, in order. All its calls read the same snapshot. The pairs are valid during the call of fn.
