@@ -130,7 +130,7 @@ func (a *Array) Slice(bounds []Bounds) *Array {
 // CheckDims checks dimensions against the limits for arrays and returns the number of elements.
 func CheckDims(dims []ArrayDim) (int, error) {
 	if len(dims) > arrayMaxDims {
-		return 0, sqlstate.New(sqlstate.ProgramLimitExceeded, "number of array dimensions (%d) exceeds the maximum allowed (%d)", len(dims), arrayMaxDims)
+		return 0, errDimensions(len(dims))
 	}
 	n := int64(1)
 	for _, d := range dims {
@@ -149,6 +149,10 @@ func CheckDims(dims []ArrayDim) (int, error) {
 		n = 0
 	}
 	return int(n), nil
+}
+
+func errDimensions(n int) error {
+	return sqlstate.New(sqlstate.ProgramLimitExceeded, "number of array dimensions (%d) exceeds the maximum allowed (%d)", n, arrayMaxDims)
 }
 
 func errArraySize() error {

@@ -1,6 +1,7 @@
 package types
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -25,11 +26,7 @@ func appendArrayText(dst []byte, t *T, a *Array, s *Settings) []byte {
 	if len(a.Elems) == 0 {
 		return append(dst, '{', '}')
 	}
-	custom := false
-	for _, d := range a.Dims {
-		custom = custom || d.Lower != 1
-	}
-	if custom {
+	if slices.ContainsFunc(a.Dims, func(d ArrayDim) bool { return d.Lower != 1 }) {
 		for _, d := range a.Dims {
 			dst = strconv.AppendInt(append(dst, '['), int64(d.Lower), 10)
 			dst = strconv.AppendInt(append(dst, ':'), int64(d.Lower+d.Len-1), 10)
@@ -145,19 +142,13 @@ func appendRecordText(dst []byte, t *T, r *Record, s *Settings) []byte {
 	return append(dst, ')')
 }
 
-func errArrayLiteral(text, detail string) error {
-	e := sqlstate.New(sqlstate.InvalidTextRepresentation, "malformed array literal: \"%s\"", text)
-	if detail != "" {
-		return e.WithDetail("%s", detail)
-	}
-	return e
-}
+func errArrayLiteral(text, detail string) error { return malformed("array", text, detail) }
 
 func parseArrayText(t *T, text string, s *Settings) (Datum, error) {
 	if t.OID == OIDInt2Vector || t.OID == OIDOidVector {
 		var elems []Datum
 		for f := range strings.FieldsSeq(text) {
-			d, err := parseText(t.Elem, f, s)
+			d, err := ParseText(t.Elem, f, s)
 			if err != nil {
 				return Null, err
 			}
@@ -183,11 +174,7 @@ type arrayParser struct {
 	depth     int // number of dimensions, known after the first innermost brace
 }
 
-func (p *arrayParser) skip() {
-	for p.s != "" && isSpace(p.s[0]) {
-		p.s = p.s[1:]
-	}
-}
+func (p *arrayParser) skip() { p.s = trimLeftSpace(p.s) }
 
 func (p *arrayParser) parse() (*Array, error) {
 	p.out = &Array{Elem: p.elem}
@@ -211,7 +198,7 @@ func (p *arrayParser) parse() (*Array, error) {
 			return nil, sqlstate.New(sqlstate.ArraySubscriptError, "upper bound cannot be less than lower bound")
 		}
 		if len(explicit) == arrayMaxDims {
-			return nil, sqlstate.New(sqlstate.ProgramLimitExceeded, "number of array dimensions (%d) exceeds the maximum allowed (%d)", len(explicit)+1, arrayMaxDims)
+			return nil, errDimensions(len(explicit) + 1)
 		}
 		if h-l+1 > arrayMaxElems {
 			return nil, errArraySize()
@@ -268,7 +255,7 @@ var errArrayShape = "Multidimensional arrays must have sub-arrays with matching 
 // level reads {...} at the given depth. It adds the lengths of the dimensions to dims.
 func (p *arrayParser) level(depth int, dims *[]int32) error {
 	if depth >= arrayMaxDims {
-		return sqlstate.New(sqlstate.ProgramLimitExceeded, "number of array dimensions (%d) exceeds the maximum allowed (%d)", depth+1, arrayMaxDims)
+		return errDimensions(depth + 1)
 	}
 	if p.depth > 0 && depth >= p.depth {
 		return errArrayLiteral(p.text, errArrayShape)
@@ -397,7 +384,7 @@ func (p *arrayParser) element() error {
 			return checkNull(p.elem, p.settings)
 		}
 	}
-	d, err := parseText(p.elem, stringOf(buf), p.settings)
+	d, err := ParseText(p.elem, stringOf(buf), p.settings)
 	if err != nil {
 		return err
 	}
@@ -407,7 +394,7 @@ func (p *arrayParser) element() error {
 
 func parseRecordText(t *T, text string, s *Settings) (Datum, error) {
 	bad := func(detail string) (Datum, error) {
-		return Null, sqlstate.New(sqlstate.InvalidTextRepresentation, "malformed record literal: \"%s\"", text).WithDetail("%s", detail)
+		return Null, malformed("record", text, detail)
 	}
 	rest := strings.TrimLeft(text, " \t\n\r\v\f")
 	if !strings.HasPrefix(rest, "(") {
@@ -446,13 +433,11 @@ func parseRecordText(t *T, text string, s *Settings) (Datum, error) {
 			}
 			rest = rest[k:]
 			var err error
-			if d, err = parseText(f.Type, stringOf(buf), s); err != nil {
+			if d, err = ParseText(f.Type, stringOf(buf), s); err != nil {
 				return Null, err
 			}
 		}
-		r.Fields = append(r.Fields, d)
-		r.Types = append(r.Types, f.Type)
-		r.Names = append(r.Names, f.Name)
+		r.Append(f.Name, f.Type, d)
 	}
 	if rest == "" || rest[0] != ')' {
 		return bad("Too many columns.")

@@ -15,7 +15,8 @@ import (
 
 var be = binary.BigEndian
 
-func appendBinary(dst []byte, t *T, d Datum) []byte {
+// AppendBinary appends the binary ("send") form of d, a value of type t. d is not NULL.
+func AppendBinary(dst []byte, t *T, d Datum) []byte {
 	if t.Elem != nil {
 		return appendArrayBinary(dst, t, d.Array())
 	}
@@ -62,7 +63,7 @@ func appendBinary(dst []byte, t *T, d Datum) []byte {
 	}
 	switch {
 	case t.Domain != nil, t.Like != nil:
-		return appendBinary(dst, t.Form(), d)
+		return AppendBinary(dst, t.Form(), d)
 	case t.hasCodec():
 		return t.Definition.Send(dst, d.Bytes())
 	case t.IsReg():
@@ -131,17 +132,14 @@ func appendNumericBinary(dst []byte, v Numeric) []byte {
 	var tmp [32]byte
 	var text []byte
 	if v.big == nil {
-		u := uint64(v.coef)
-		if v.coef < 0 {
-			u = -u
-		}
+		u := v.magnitude()
 		text = strconv.AppendUint(tmp[:0], u, 10)
 	} else {
 		text = v.big.Coeff.Append(tmp[:0], 10)
 	}
 	// The decimal point lies len(text)-scale digits from the left. Groups of four digits are aligned to it.
 	intDigits := len(text) - int(v.scale)
-	weight := floorDiv(intDigits-1, decDigits)
+	weight := weightOf(intDigits)
 	lead := intDigits - weight*decDigits // decimal digits in the first group, 1..4
 	at := len(dst)
 	header(0, weight, sgn, v.scale)
@@ -286,7 +284,7 @@ func appendSized(dst []byte, t *T, d Datum) []byte {
 		return be.AppendUint32(dst, math.MaxUint32)
 	}
 	at := len(dst)
-	dst = appendBinary(append(dst, 0, 0, 0, 0), t, d)
+	dst = AppendBinary(append(dst, 0, 0, 0, 0), t, d)
 	be.PutUint32(dst[at:], uint32(len(dst)-at-4))
 	return dst
 }
@@ -320,9 +318,16 @@ func errBinaryLength(t *T, n int) error {
 	return ErrShort
 }
 
-func parseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
+// hasFixedBinary reports whether the binary form of each value has t.Len bytes. Shapes check their length themselves.
+func (t *T) hasFixedBinary() bool {
+	return t.Kind == 'b' && t.Len > 0 && t.Category != CatGeometric && t.OID != OIDName && t.OID != OIDTid && t.OID != OIDAclitem
+}
+
+// ParseBinary reads the binary ("receive") form of a value of type t and applies t's modifier. The result may alias buf.
+// Malformed input gives the error 22P03 or an error specific to the type.
+func ParseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 	if t.Domain != nil || t.Like != nil {
-		d, err := parseBinary(t.Form(), buf, s)
+		d, err := ParseBinary(t.Form(), buf, s)
 		if err != nil {
 			return Null, err
 		}
@@ -331,60 +336,35 @@ func parseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 	if t.Elem != nil {
 		return parseArrayBinary(t, buf, s)
 	}
-	fixed := func(n int) bool { return len(buf) == n }
+	if len(buf) != int(t.Len) && t.hasFixedBinary() {
+		return Null, errBinaryLength(t, len(buf))
+	}
 	switch t.OID {
 	case OIDBool:
-		if !fixed(1) {
-			return Null, errBinaryLength(t, len(buf))
-		}
 		return NewBool(buf[0] != 0), nil
 	case OIDChar:
-		if !fixed(1) {
-			return Null, errBinaryLength(t, len(buf))
-		}
 		return NewInt(int64(buf[0])), nil
 	case OIDInt2:
-		if !fixed(2) {
-			return Null, errBinaryLength(t, len(buf))
-		}
 		return NewInt(int64(int16(be.Uint16(buf)))), nil
 	case OIDInt4:
-		if !fixed(4) {
-			return Null, errBinaryLength(t, len(buf))
-		}
 		return NewInt(int64(int32(be.Uint32(buf)))), nil
 	case OIDDate:
-		if !fixed(4) {
-			return Null, errBinaryLength(t, len(buf))
-		}
 		d := int64(int32(be.Uint32(buf)))
 		if d != DateInfinity && d != DateNegInfinity && (d < minDate || d >= endDate) {
 			return Null, sqlstate.New(sqlstate.DatetimeFieldOverflow, "date out of range")
 		}
 		return NewInt(d), nil
 	case OIDOid, OIDXid, OIDCid:
-		if !fixed(4) {
-			return Null, errBinaryLength(t, len(buf))
-		}
 		return NewInt(int64(be.Uint32(buf))), nil
 	case OIDInt8, OIDPgLSN, OIDXid8, OIDMoney:
-		if !fixed(8) {
-			return Null, errBinaryLength(t, len(buf))
-		}
 		return NewInt(int64(be.Uint64(buf))), nil
 	case OIDTime:
-		if !fixed(8) {
-			return Null, errBinaryLength(t, len(buf))
-		}
 		us := int64(be.Uint64(buf))
 		if us < 0 || us > MicrosPerDay {
 			return Null, sqlstate.New(sqlstate.DatetimeFieldOverflow, "time out of range")
 		}
 		return NewInt(roundMicros(us, t.Typmod)), nil
 	case OIDTimestamp, OIDTimestampTZ:
-		if !fixed(8) {
-			return Null, errBinaryLength(t, len(buf))
-		}
 		ts := int64(be.Uint64(buf))
 		if IsInfinite(ts) {
 			return NewInt(ts), nil
@@ -394,9 +374,6 @@ func parseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		}
 		return NewInt(roundMicros(ts, t.Typmod)), nil
 	case OIDTimeTZ:
-		if !fixed(12) {
-			return Null, errBinaryLength(t, len(buf))
-		}
 		v := TimeTZ{Micros: int64(be.Uint64(buf)), Zone: int32(be.Uint32(buf[8:]))}
 		if v.Micros < 0 || v.Micros > MicrosPerDay {
 			return Null, sqlstate.New(sqlstate.DatetimeFieldOverflow, "time out of range")
@@ -407,20 +384,11 @@ func parseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		v.Micros = roundMicros(v.Micros, t.Typmod)
 		return NewTimeTZ(v), nil
 	case OIDInterval:
-		if !fixed(16) {
-			return Null, errBinaryLength(t, len(buf))
-		}
 		v := Interval{Micros: int64(be.Uint64(buf)), Days: int32(be.Uint32(buf[8:])), Months: int32(be.Uint32(buf[12:]))}
 		return NewInterval(applyIntervalTypmod(v, t.Typmod)), nil
 	case OIDFloat4:
-		if !fixed(4) {
-			return Null, errBinaryLength(t, len(buf))
-		}
 		return NewFloat(float64(math.Float32frombits(be.Uint32(buf)))), nil
 	case OIDFloat8:
-		if !fixed(8) {
-			return Null, errBinaryLength(t, len(buf))
-		}
 		return NewFloat(math.Float64frombits(be.Uint64(buf))), nil
 	case OIDNumeric:
 		v, err := parseNumericBinary(buf)
@@ -428,12 +396,7 @@ func parseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 			v, err = applyNumericTypmod(v, t.Typmod)
 		}
 		return NewNumeric(v), err
-	case OIDUUID:
-		if !fixed(16) {
-			return Null, errBinaryLength(t, len(buf))
-		}
-		return NewBytes(buf), nil
-	case OIDBytea:
+	case OIDBytea, OIDUUID, OIDMacaddr, OIDMacaddr8:
 		return NewBytes(buf), nil
 	case OIDJSON:
 		if err := sqlstate.CheckUTF8(buf); err != nil {
@@ -475,11 +438,6 @@ func parseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 			return Null, err
 		}
 		return CoerceTypmod(d, t, false)
-	case OIDMacaddr, OIDMacaddr8:
-		if !fixed(int(t.Len)) {
-			return Null, errBinaryLength(t, len(buf))
-		}
-		return NewBytes(buf), nil
 	case OIDInet, OIDCidr:
 		return parseInetBinary(buf, t.OID == OIDCidr)
 	case OIDTSVector, OIDTSQuery:
@@ -499,15 +457,12 @@ func parseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 	case t.Category == CatGeometric:
 		return parseShapeBinary(t, buf)
 	case t.IsReg():
-		if !fixed(4) {
-			return Null, errBinaryLength(t, len(buf))
-		}
 		return NewInt(int64(be.Uint32(buf))), nil
 	case t.IsEnum():
 		if err := sqlstate.CheckUTF8(buf); err != nil {
 			return Null, err
 		}
-		return parseText(t, string(buf), s)
+		return ParseText(t, string(buf), s)
 	case t.Family == FamRecord:
 		return parseRecordBinary(t, buf, s)
 	case t.IsRange():
@@ -535,7 +490,7 @@ func parseArrayBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		return Null, err
 	}
 	if ndim > arrayMaxDims {
-		return Null, sqlstate.New(sqlstate.ProgramLimitExceeded, "number of array dimensions (%d) exceeds the maximum allowed (%d)", ndim, arrayMaxDims)
+		return Null, errDimensions(ndim)
 	}
 	if flags > 1 {
 		return Null, errBinary("invalid array flags")
@@ -586,7 +541,7 @@ func parseSized(t *T, in *unpack.Reader, kind string, i int, s *Settings) (Datum
 	case n < 0 || n > in.Len():
 		return Null, errBinary("insufficient data left in message")
 	}
-	d, err := parseBinary(t, in.Take(n), s)
+	d, err := ParseBinary(t, in.Take(n), s)
 	if errors.Is(err, ErrTrailing) {
 		err = sqlstate.New(sqlstate.InvalidBinaryRepr, "improper binary format in %s %d", kind, i+1)
 	}

@@ -49,7 +49,7 @@ func DaysFromCivil(year, month, day int) int64 {
 	if m <= 2 {
 		y--
 	}
-	era := floorDiv64(y, 400)
+	era := floorDiv(y, 400)
 	yoe := y - era*400
 	mp := (m + 9) % 12
 	doy := (153*mp+2)/5 + int64(day) - 1
@@ -60,7 +60,7 @@ func DaysFromCivil(year, month, day int) int64 {
 // CivilFromDays is the inverse of DaysFromCivil.
 func CivilFromDays(days int64) (year, month, day int) {
 	z := days + 730425
-	era := floorDiv64(z, 146097)
+	era := floorDiv(z, 146097)
 	doe := z - era*146097
 	yoe := (doe - doe/1460 + doe/36524 - doe/146096) / 365
 	doy := doe - (365*yoe + yoe/4 - yoe/100)
@@ -75,7 +75,7 @@ func CivilFromDays(days int64) (year, month, day int) {
 	return int(y), month, day
 }
 
-func floorDiv64(a, b int64) int64 {
+func floorDiv(a, b int64) int64 {
 	q := a / b
 	if a%b != 0 && (a < 0) != (b < 0) {
 		q--
@@ -98,7 +98,7 @@ func Weekday(days int64) int { return int(((days+6)%7 + 7) % 7) }
 
 // SplitTimestamp splits a timestamp into its date and the microseconds since midnight.
 func SplitTimestamp(ts int64) (days, micros int64) {
-	days = floorDiv64(ts, MicrosPerDay)
+	days = floorDiv(ts, MicrosPerDay)
 	return days, ts - days*MicrosPerDay
 }
 
@@ -140,7 +140,7 @@ func ZoneOffset(ts int64, loc *time.Location) (seconds int, abbrev string) {
 	if loc == time.UTC {
 		return 0, "UTC"
 	}
-	abbrev, seconds = time.Unix(floorDiv64(ts, MicrosPerSecond)-UnixEpochMicros/MicrosPerSecond, 0).In(loc).Zone()
+	abbrev, seconds = time.Unix(floorDiv(ts, MicrosPerSecond)-UnixEpochMicros/MicrosPerSecond, 0).In(loc).Zone()
 	return seconds, abbrev
 }
 
@@ -242,7 +242,7 @@ func loadZone(key string) (*time.Location, bool) {
 		if !ok || rest != "" {
 			return nil, false
 		}
-		return fixedZone(secs), true
+		return FixedZone(secs), true
 	}
 	// Abbreviations come first, as some of them, such as CET, are also names of zones with daylight saving time.
 	if loc, ok := abbrevZone(key); ok {
@@ -251,8 +251,9 @@ func loadZone(key string) (*time.Location, bool) {
 	return FullZone(key)
 }
 
-// fixedZone returns a location whose name is the offset as PostgreSQL prints it in TimeZone, such as <+02>-02.
-func fixedZone(secs int) *time.Location {
+// FixedZone returns the location of an offset in seconds east of Greenwich. Its name is the offset as PostgreSQL prints it in
+// TimeZone, such as <+02>-02.
+func FixedZone(secs int) *time.Location {
 	if secs == 0 {
 		return time.FixedZone("<+00>-00", 0)
 	}
@@ -260,9 +261,6 @@ func fixedZone(secs int) *time.Location {
 	inverse := string(appendOffset(nil, -secs))
 	return time.FixedZone("<"+text+">"+inverse, secs)
 }
-
-// FixedZone returns the location of an offset in seconds east of Greenwich.
-func FixedZone(secondsEast int) *time.Location { return fixedZone(secondsEast) }
 
 // appendOffset appends an offset east of Greenwich as +hh[:mm[:ss]].
 func appendOffset(dst []byte, secs int) []byte {

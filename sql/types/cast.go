@@ -238,9 +238,9 @@ func castFromText(s *Settings, d Datum, from, to *T, explicit bool) (Datum, erro
 		text = longbytes.CloneString(text)
 	}
 	if to.Typmod == -1 {
-		return parseText(to, text, s)
+		return ParseText(to, text, s)
 	}
-	out, err := parseText(baseForInput(to), text, s)
+	out, err := ParseText(baseForInput(to), text, s)
 	if err != nil {
 		return Null, err
 	}
@@ -716,13 +716,7 @@ func castJSONBToJSON(s *Settings, d Datum, _, _ *T, _ bool) (Datum, error) {
 }
 
 func errJSONBCast(v JSONValue, to *T) error {
-	kind := [...]string{"null", "boolean", "boolean", "numeric", "string", "array or object", "array or object"}[v.Kind()]
-	switch v.Kind() {
-	case JSONArray:
-		kind = "array"
-	case JSONObject:
-		kind = "object"
-	}
+	kind := [...]string{"null", "boolean", "boolean", "numeric", "string", "array", "object"}[v.Kind()]
 	return sqlstate.New(sqlstate.InvalidParameterValue, "cannot cast jsonb %s to type %s", kind, to.Plain())
 }
 

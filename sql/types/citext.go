@@ -34,8 +34,5 @@ func compareFolded(a, b []byte) int {
 			return cmpInt(int64(x), int64(y))
 		}
 	}
-	if len(a) == len(b) {
-		return 0
-	}
 	return cmpInt(int64(len(a)), int64(len(b)))
 }

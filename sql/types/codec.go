@@ -21,29 +21,12 @@ func AppendLongText(dst []byte, t *T, d Datum, s *Settings) ([]byte, error) {
 	return dst, s.meter().failure()
 }
 
-// AppendBinary appends the binary ("send") form of d, a value of type t. d is not NULL.
-func AppendBinary(dst []byte, t *T, d Datum) []byte {
-	return appendBinary(dst, t, d)
-}
-
-// ParseText reads the text form of a value of type t, as PostgreSQL's input function does. It applies t's modifier: '1.005' as
-// numeric(4,2) is 1.01, and 'abcd' as varchar(3) is an error (22001). The result may alias text.
-func ParseText(t *T, text string, s *Settings) (Datum, error) {
-	return parseText(t, text, s)
-}
-
 // ParseNullable is ParseText for a text that may be NULL. A domain may refuse NULL.
 func ParseNullable(t *T, text Datum, s *Settings) (Datum, error) {
 	if text.IsNull() {
 		return Null, s.CheckDomain(t, Null)
 	}
-	return parseText(t, text.Str(), s)
-}
-
-// ParseBinary reads the binary ("receive") form of a value of type t and applies t's modifier. The result may alias buf.
-// Malformed input gives the error 22P03 or an error specific to the type.
-func ParseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
-	return parseBinary(t, buf, s)
+	return ParseText(t, text.Str(), s)
 }
 
 // TextOf returns the text form of d as a new string.

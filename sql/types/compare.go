@@ -20,7 +20,7 @@ func Compare(a, b Datum) int {
 	case FamString:
 		return bytes.Compare(a.Bytes(), b.Bytes())
 	case FamNumeric:
-		return sign(a.Numeric().Cmp(b.Numeric()))
+		return a.Numeric().Cmp(b.Numeric())
 	case FamBpchar:
 		return bytes.Compare(trimBlanks(a.Bytes()), trimBlanks(b.Bytes()))
 	case FamCitext:
@@ -157,16 +157,6 @@ func (t *T) ordered() bool {
 		return false
 	}
 	return true
-}
-
-func sign(n int) int {
-	switch {
-	case n < 0:
-		return -1
-	case n > 0:
-		return 1
-	}
-	return 0
 }
 
 func cmpFloat(a, b float64) int {

@@ -125,7 +125,7 @@ func CompareImages(a, b *Record) (int, error) {
 		if t = t.Basic(); t.Len == 1 || t.Len == 2 || t.Len == 4 || t.Len == 8 { // held as an unsigned number of 64 bits
 			return cmp.Compare(wordOf(t, x), wordOf(t, y)), nil
 		}
-		p, q := appendBinary(nil, t, x), appendBinary(nil, t, y)
+		p, q := AppendBinary(nil, t, x), AppendBinary(nil, t, y)
 		if t.Category == CatGeometric && t.Len > 0 { // the numbers are stored with the lowest byte first
 			for i := 0; i+8 <= min(len(p), len(q)); i += 8 {
 				slices.Reverse(p[i : i+8])

@@ -1,6 +1,7 @@
 package types
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 	"strings"
@@ -383,7 +384,7 @@ func (p *dtParser) labelled(text string) (dtMask, dtError) {
 			return 0, dtBad
 		}
 		us := int64(math.RoundToEven(day * float64(MicrosPerDay)))
-		c.Hour, c.Minute, c.Second, c.Micros = int(us/MicrosPerHour), int(us/MicrosPerMinute%60), int(us/MicrosPerSecond%60), int(us%MicrosPerSecond)
+		c.setTime(us)
 		return maskDate | maskTime, dtOK
 	case unitYear:
 		c.Year = value
@@ -564,7 +565,7 @@ func (p *dtParser) relative(w dtWord) (dtMask, dtError) {
 		return maskTime | maskZone, dtOK
 	case wordNow:
 		c.Year, c.Month, c.Day = CivilFromDays(day)
-		c.Hour, c.Minute, c.Second, c.Micros = int(us/MicrosPerHour), int(us/MicrosPerMinute%60), int(us/MicrosPerSecond%60), int(us%MicrosPerSecond)
+		c.setTime(us)
 		if p.timeOnly {
 			return maskTime, dtOK
 		}
@@ -779,10 +780,7 @@ func parseTimeTZ(text string, s *Settings) (TimeTZ, error) {
 
 func (t TimeTZ) cmp(u TimeTZ) int {
 	a, b := t.Micros+int64(t.Zone)*MicrosPerSecond, u.Micros+int64(u.Zone)*MicrosPerSecond
-	if a != b {
-		return cmpInt(a, b)
-	}
-	return cmpInt(int64(t.Zone), int64(u.Zone))
+	return cmp.Or(cmpInt(a, b), cmpInt(int64(t.Zone), int64(u.Zone)))
 }
 
 // roundMicros rounds microseconds to a number of decimals, half away from zero.

@@ -23,7 +23,7 @@ type TimeTZ struct {
 
 // span returns the length in days of 24 hours and the remaining microseconds. A month counts as 30 days.
 func (v Interval) span() (days int64, micros uint64) {
-	d := floorDiv64(v.Micros, MicrosPerDay)
+	d := floorDiv(v.Micros, MicrosPerDay)
 	return int64(v.Months)*daysPerMonth + int64(v.Days) + d, uint64(v.Micros - d*MicrosPerDay)
 }
 
@@ -178,7 +178,7 @@ func AddInterval(ts int64, v Interval) (int64, error) {
 	if v.Months != 0 {
 		y, m, d := CivilFromDays(days)
 		months := int64(y)*monthsPerYear + int64(m-1) + int64(v.Months)
-		y, m = int(floorDiv64(months, monthsPerYear)), int(months-floorDiv64(months, monthsPerYear)*monthsPerYear)+1
+		y, m = int(floorDiv(months, monthsPerYear)), int(months-floorDiv(months, monthsPerYear)*monthsPerYear)+1
 		if y > 300000 || y < -4800 {
 			return 0, CheckTimestamp(math.MaxInt64 - 1)
 		}
@@ -405,8 +405,8 @@ func appendSQLInterval(dst []byte, years, months int32, v Interval) []byte {
 			}
 		}
 		sgn(v.Months < 0)
-		dst = strconv.AppendInt(dst, int64(abs32(years)), 10)
-		dst = strconv.AppendInt(append(dst, '-'), int64(abs32(months)), 10)
+		dst = strconv.AppendInt(dst, abs64(int64(years)), 10)
+		dst = strconv.AppendInt(append(dst, '-'), abs64(int64(months)), 10)
 		dst = append(dst, ' ')
 		sgn(v.Days < 0)
 		dst = strconv.AppendInt(dst, abs64(int64(v.Days)), 10)
@@ -417,8 +417,8 @@ func appendSQLInterval(dst []byte, years, months int32, v Interval) []byte {
 		if neg {
 			dst = append(dst, '-')
 		}
-		dst = strconv.AppendInt(dst, int64(abs32(years)), 10)
-		return strconv.AppendInt(append(dst, '-'), int64(abs32(months)), 10)
+		dst = strconv.AppendInt(dst, abs64(int64(years)), 10)
+		return strconv.AppendInt(append(dst, '-'), abs64(int64(months)), 10)
 	}
 	if neg {
 		dst = append(dst, '-')
@@ -434,13 +434,6 @@ func appendSQLClock(dst []byte, h, m, s, f int64) []byte {
 	dst = append2(append(dst, ':'), int(abs64(m)))
 	dst = append2(append(dst, ':'), int(abs64(s)))
 	return appendFraction(dst, abs64(f))
-}
-
-func abs32(n int32) int32 {
-	if n < 0 {
-		return -n
-	}
-	return n
 }
 
 func abs64(n int64) int64 {

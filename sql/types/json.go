@@ -19,30 +19,25 @@ func ParseJSONB(text string) (JSONValue, error) { return ParseLongJSONB(text, ni
 
 // ParseLongJSONB is like ParseJSONB but respects the limits of a Meter.
 func ParseLongJSONB(text string, m *Meter) (JSONValue, error) {
-	p := jsonParser{s: text, build: true, typeName: "json", meter: m}
-	v, err := p.document()
-	if err != nil {
-		return nil, err
-	}
-	return v, nil
+	p := jsonParser{s: text, build: true, meter: m}
+	return p.document()
 }
 
 // ValidateJSON checks JSON text. The type json stores the text unchanged.
 func ValidateJSON(text string, m *Meter) error {
-	p := jsonParser{s: text, typeName: "json", meter: m}
+	p := jsonParser{s: text, meter: m}
 	_, err := p.document()
 	return err
 }
 
 type jsonParser struct {
-	s        string
-	i        int
-	depth    int
-	build    bool
-	typeName string
-	buf      []byte
-	meter    *Meter
-	values   int64
+	s      string
+	i      int
+	depth  int
+	build  bool
+	buf    []byte
+	meter  *Meter
+	values int64
 }
 
 // jsonValueBytes estimates the memory that the parser needs for a small value.
@@ -82,8 +77,17 @@ func (p *jsonParser) space() {
 	}
 }
 
+// accept reads the next byte if it is c.
+func (p *jsonParser) accept(c byte) bool {
+	if p.i >= len(p.s) || p.s[p.i] != c {
+		return false
+	}
+	p.i++
+	return true
+}
+
 func (p *jsonParser) errorf(detail string, args ...any) error {
-	return sqlstate.New(sqlstate.InvalidTextRepresentation, "invalid input syntax for type %s", p.typeName).WithDetail(detail, args...)
+	return sqlstate.New(sqlstate.InvalidTextRepresentation, "invalid input syntax for type json").WithDetail(detail, args...)
 }
 
 // token returns the offending token in quotes, for messages.
@@ -108,7 +112,7 @@ func (p *jsonParser) unexpected(format string) error {
 	}
 	// The scanner reports tokens that are malformed. The error below reports valid tokens in the wrong place.
 	switch c := p.s[p.i]; {
-	case c == '-' || c >= '0' && c <= '9':
+	case c == '-' || isDigit(c):
 		start := p.i
 		if _, err := p.number(); err != nil {
 			return err
@@ -121,10 +125,7 @@ func (p *jsonParser) unexpected(format string) error {
 		}
 		return p.errorf(format, `"`+p.s[start:p.i]+`"`)
 	case isWordByte(c) || c >= 0x80:
-		switch t := p.token(); t {
-		case `"true"`, `"false"`, `"null"`:
-			return p.errorf(format, t)
-		default:
+		if t := p.token(); t != `"true"` && t != `"false"` && t != `"null"` {
 			return p.errorf("Token %s is invalid.", t)
 		}
 	case !strings.ContainsRune("{}[],:", rune(c)):
@@ -152,7 +153,7 @@ func (p *jsonParser) value() (JSONValue, error) {
 			return nil, err
 		}
 		return JSONFromString(s), nil
-	case c == '-' || c >= '0' && c <= '9':
+	case c == '-' || isDigit(c):
 		return p.number()
 	}
 	for word, kind := range map[string]JSONKind{"null": JSONNull, "true": JSONTrue, "false": JSONFalse} {
@@ -181,8 +182,7 @@ func (p *jsonParser) object() (JSONValue, error) {
 	}
 	defer func() { p.depth-- }()
 	var members []JSONMember
-	if p.i < len(p.s) && p.s[p.i] == '}' {
-		p.i++
+	if p.accept('}') {
 		return p.members(members), nil
 	}
 	for {
@@ -197,10 +197,9 @@ func (p *jsonParser) object() (JSONValue, error) {
 		if err != nil {
 			return nil, err
 		}
-		if p.space(); p.i >= len(p.s) || p.s[p.i] != ':' {
+		if p.space(); !p.accept(':') {
 			return nil, p.unexpected(`Expected ":", but found %s.`)
 		}
-		p.i++
 		v, err := p.value()
 		if err != nil {
 			return nil, err
@@ -212,10 +211,8 @@ func (p *jsonParser) object() (JSONValue, error) {
 		}
 		p.space()
 		switch {
-		case p.i < len(p.s) && p.s[p.i] == ',':
-			p.i++
-		case p.i < len(p.s) && p.s[p.i] == '}':
-			p.i++
+		case p.accept(','):
+		case p.accept('}'):
 			return p.members(members), nil
 		default:
 			return nil, p.unexpected(`Expected "," or "}", but found %s.`)
@@ -236,8 +233,7 @@ func (p *jsonParser) array() (JSONValue, error) {
 	}
 	defer func() { p.depth-- }()
 	var elems []JSONValue
-	if p.i < len(p.s) && p.s[p.i] == ']' {
-		p.i++
+	if p.accept(']') {
 		return p.elems(elems), nil
 	}
 	for {
@@ -250,10 +246,8 @@ func (p *jsonParser) array() (JSONValue, error) {
 		}
 		p.space()
 		switch {
-		case p.i < len(p.s) && p.s[p.i] == ',':
-			p.i++
-		case p.i < len(p.s) && p.s[p.i] == ']':
-			p.i++
+		case p.accept(','):
+		case p.accept(']'):
 			return p.elems(elems), nil
 		default:
 			return nil, p.unexpected(`Expected "," or "]", but found %s.`)
@@ -272,7 +266,7 @@ func (p *jsonParser) number() (JSONValue, error) {
 	start := p.i
 	digits := func() bool {
 		from := p.i
-		for p.i < len(p.s) && p.s[p.i] >= '0' && p.s[p.i] <= '9' {
+		for p.i < len(p.s) && isDigit(p.s[p.i]) {
 			p.i++
 		}
 		return p.i > from
@@ -283,27 +277,22 @@ func (p *jsonParser) number() (JSONValue, error) {
 		}
 		return nil, p.errorf("Token \"%s\" is invalid.", p.s[start:p.i])
 	}
-	if p.s[p.i] == '-' {
-		p.i++
-	}
-	if p.i < len(p.s) && p.s[p.i] == '0' {
-		p.i++
-		if p.i < len(p.s) && p.s[p.i] >= '0' && p.s[p.i] <= '9' {
+	p.accept('-')
+	if p.accept('0') {
+		if p.i < len(p.s) && isDigit(p.s[p.i]) {
 			return bad()
 		}
 	} else if !digits() {
 		return bad()
 	}
-	if p.i < len(p.s) && p.s[p.i] == '.' {
-		p.i++
+	if p.accept('.') {
 		if !digits() {
 			return bad()
 		}
 	}
-	if p.i < len(p.s) && (p.s[p.i] == 'e' || p.s[p.i] == 'E') {
-		p.i++
-		if p.i < len(p.s) && (p.s[p.i] == '+' || p.s[p.i] == '-') {
-			p.i++
+	if p.accept('e') || p.accept('E') {
+		if !p.accept('+') {
+			p.accept('-')
 		}
 		if !digits() {
 			return bad()

@@ -346,7 +346,7 @@ func (v JSONValue) compare(w JSONValue) int {
 	case JSONString:
 		return bytes.Compare(v.Text(), w.Text())
 	case JSONNumber:
-		return sign(v.Numeric().Cmp(w.Numeric()))
+		return v.Numeric().Cmp(w.Numeric())
 	case JSONArray:
 		n := v.Len()
 		if c := cmpInt(int64(n), int64(w.Len())); c != 0 {

@@ -1,6 +1,7 @@
 package types
 
 import (
+	"encoding/hex"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -53,15 +54,8 @@ func macBytes(s, sep string, n int) ([]byte, bool) {
 		}
 		digits += g
 	}
-	out := make([]byte, 0, 6)
-	for i := 0; i < len(digits); i += 2 {
-		hi, lo := hexDigit(digits[i]), hexDigit(digits[i+1])
-		if hi < 0 || lo < 0 {
-			return nil, false
-		}
-		out = append(out, byte(hi<<4|lo))
-	}
-	return out, true
+	out, err := hex.DecodeString(digits)
+	return out, err == nil
 }
 
 // parseMacaddr8 reads eight bytes, or six bytes and inserts ff:fe in the middle. All separators must be the same.

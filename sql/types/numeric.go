@@ -83,6 +83,9 @@ func (v Numeric) bigCoef() *apd.BigInt {
 	return c
 }
 
+// magnitude returns the absolute value of a coefficient that fits an int64.
+func (v Numeric) magnitude() uint64 { return uint64(abs64(v.coef)) }
+
 // Decimal returns v as a decimal, which the caller must not change.
 func (v Numeric) Decimal() *apd.Decimal {
 	if v.big != nil {
@@ -110,16 +113,9 @@ func (v Numeric) Scale() int32 { return v.scale }
 
 // Sign returns -1, 0 or 1. It returns 0 for NaN.
 func (v Numeric) Sign() int {
-	if v.big == nil {
-		switch {
-		case v.coef < 0:
-			return -1
-		case v.coef > 0:
-			return 1
-		}
-		return 0
-	}
 	switch {
+	case v.big == nil:
+		return cmpInt(v.coef, 0)
 	case v.big.Form == apd.NaN:
 		return 0
 	case v.big.Negative:
@@ -143,7 +139,7 @@ func (v Numeric) specialRank() int {
 	return 1
 }
 
-// Cmp compares the values. NaN equals NaN and is greater than all other numbers.
+// Cmp compares the values, and returns -1, 0 or 1. NaN equals NaN and is greater than all other numbers.
 func (v Numeric) Cmp(w Numeric) int {
 	if v.big == nil && w.big == nil {
 		if v.scale == w.scale {
@@ -154,10 +150,10 @@ func (v Numeric) Cmp(w Numeric) int {
 		}
 	}
 	if rv, rw := v.specialRank(), w.specialRank(); rv != 0 || rw != 0 {
-		return rv - rw
+		return cmpInt(int64(rv), int64(rw))
 	}
 	if sv, sw := v.Sign(), w.Sign(); sv != sw {
-		return sv - sw
+		return cmpInt(int64(sv), int64(sw))
 	}
 	a, b := v.bigCoef(), w.bigCoef()
 	alignBig(a, b, v.scale, w.scale)
@@ -270,14 +266,9 @@ func (v Numeric) Sub(w Numeric) (Numeric, error) { return v.Add(w.Neg()) }
 
 // Neg returns -v.
 func (v Numeric) Neg() Numeric {
-	if v.big == nil {
-		if v.coef != math.MinInt64 {
-			return Numeric{coef: -v.coef, scale: v.scale}
-		}
-		c := v.bigCoef()
-		return numericFromBig(c.Neg(c), v.scale)
-	}
 	switch {
+	case v.big == nil && v.coef != math.MinInt64:
+		return Numeric{coef: -v.coef, scale: v.scale}
 	case v.IsNaN():
 		return v
 	case v.IsInf() && v.big.Negative:
@@ -330,10 +321,7 @@ func (v Numeric) weight() (weight int, first int64) {
 	var lead uint64 // up to 18 leading digits
 	var digits int
 	if v.big == nil {
-		lead = uint64(v.coef)
-		if v.coef < 0 {
-			lead = -lead
-		}
+		lead = v.magnitude()
 		digits = decimalLen(lead)
 	} else {
 		text := v.big.Coeff.Append(nil, 10)
@@ -342,7 +330,7 @@ func (v Numeric) weight() (weight int, first int64) {
 	}
 	leadLen := decimalLen(lead)
 	intDigits := digits - int(v.scale) // number of decimal digits before the point
-	weight = floorDiv(intDigits-1, decDigits)
+	weight = weightOf(intDigits)
 	take := intDigits - weight*decDigits // decimal digits in the first base-10^4 digit, 1..4
 	if leadLen > take {
 		first = int64(lead / uint64(pow10[leadLen-take]))
@@ -352,13 +340,8 @@ func (v Numeric) weight() (weight int, first int64) {
 	return weight, first
 }
 
-func floorDiv(a, b int) int {
-	q := a / b
-	if a%b != 0 && (a < 0) != (b < 0) {
-		q--
-	}
-	return q
-}
+// weightOf returns the position of the first base-10^4 digit of a number with so many decimal digits before its point.
+func weightOf(intDigits int) int { return int(floorDiv(int64(intDigits-1), decDigits)) }
 
 // decimalLen returns the number of decimal digits. It returns 1 for 0.
 func decimalLen(u uint64) int {
@@ -413,14 +396,7 @@ func (v Numeric) divTo(w Numeric, scale int32, round bool) Numeric {
 		if a, ok := mulPow10(v.coef, shift); ok && !(a == math.MinInt64 && w.coef == -1) && w.coef != math.MinInt64 {
 			q, r := a/w.coef, a%w.coef
 			if round && r != 0 {
-				if r < 0 {
-					r = -r
-				}
-				b := w.coef
-				if b < 0 {
-					b = -b
-				}
-				if r >= b-r {
+				if r, b := abs64(r), abs64(w.coef); r >= b-r {
 					if (a < 0) == (w.coef < 0) {
 						q++
 					} else {
@@ -809,10 +785,7 @@ func applyNumericTypmod(v Numeric, typmod int32) (Numeric, error) {
 	}
 	r := v.Round(int32(scale))
 	if r.big == nil {
-		u := uint64(r.coef)
-		if r.coef < 0 {
-			u = -u
-		}
+		u := r.magnitude()
 		if u == 0 || decimalLen(u)-int(r.scale) <= precision-scale {
 			return r, nil
 		}
@@ -828,9 +801,7 @@ func applyNumericTypmod(v Numeric, typmod int32) (Numeric, error) {
 }
 
 func trimSpace(s string) string {
-	for s != "" && isSpace(s[0]) {
-		s = s[1:]
-	}
+	s = trimLeftSpace(s)
 	for s != "" && isSpace(s[len(s)-1]) {
 		s = s[:len(s)-1]
 	}
@@ -845,11 +816,7 @@ func equalFold(s, word string) bool {
 		return false
 	}
 	for i := range len(s) {
-		c := s[i]
-		if 'A' <= c && c <= 'Z' {
-			c += 'a' - 'A'
-		}
-		if c != word[i] {
+		if foldASCII(s[i]) != word[i] {
 			return false
 		}
 	}

@@ -14,9 +14,6 @@ import (
 // guardDigits is the number of digits computed beyond those of the result.
 const guardDigits = 20
 
-// resultScale limits the number of digits after the decimal point.
-func resultScale(scale int) int { return min(max(scale, 0), numericMaxPrecision) }
-
 // decimalWeight returns the power of ten of the first digit: 0 for 1 to 9.99, -1 for 0.1 to 0.99.
 func (v Numeric) decimalWeight() int {
 	if v.Sign() == 0 {
@@ -108,7 +105,7 @@ func (v Numeric) Exp(m *Meter) (Numeric, error) {
 	scale := min(max(numericMinSigDigits-int(weight), int(v.scale), 0), numericMaxPrecision)
 	prec := bitsOf(max(scale+int(weight), 1) + guardDigits)
 	out, err := expReal(v.real(prec+32), prec, m)
-	return numericFromReal(out, resultScale(scale), err)
+	return numericFromReal(out, scale, err)
 }
 
 // lnScale returns the scale with which PostgreSQL shows a natural logarithm.
@@ -158,7 +155,7 @@ func (v Numeric) Ln(m *Meter) (Numeric, error) {
 	}
 	scale := v.lnScale()
 	out, err := v.ln(scale+guardDigits, m)
-	return numericFromReal(out, resultScale(scale), err)
+	return numericFromReal(out, scale, err)
 }
 
 // Log10 returns the logarithm to base 10.
@@ -203,7 +200,7 @@ func (v Numeric) Log(w Numeric, m *Meter) (Numeric, error) {
 	if b.Sign() == 0 {
 		return Numeric{}, errDivisionByZero
 	}
-	return numericFromReal(a.Quo(a, b), resultScale(scale), nil)
+	return numericFromReal(a.Quo(a, b), scale, nil)
 }
 
 // NumericFactorial returns n!. The caller ensures that n is not negative and that the result fits a numeric.
@@ -260,7 +257,7 @@ func (v Numeric) Power(w Numeric, m *Meter) (Numeric, error) {
 	}
 	exponent.Mul(exponent, w.real(exponent.Prec()))
 	out, err := expReal(exponent, bitsOf(digits), m)
-	return numericFromReal(out, resultScale(scale), err)
+	return numericFromReal(out, scale, err)
 }
 
 func (v Numeric) powerInf(w Numeric) (Numeric, error) {
@@ -304,11 +301,7 @@ func (v Numeric) powerInt(n int64, m *Meter) (Numeric, error) {
 	}
 	prec := bitsOf(max(scale+int(weight), 1) + guardDigits + int(math.Log10(math.Abs(float64(n))+1)))
 	base, out := v.real(prec), new(big.Float).SetPrec(prec).SetInt64(1)
-	k := n
-	if k < 0 {
-		k = -k
-	}
-	for k > 0 {
+	for k := abs64(n); k > 0; {
 		if err := m.Step(int(prec)); err != nil {
 			return Numeric{}, err
 		}
@@ -322,5 +315,5 @@ func (v Numeric) powerInt(n int64, m *Meter) (Numeric, error) {
 	if n < 0 {
 		out.Quo(new(big.Float).SetPrec(prec).SetInt64(1), out)
 	}
-	return numericFromReal(out, resultScale(scale), nil)
+	return numericFromReal(out, scale, nil)
 }

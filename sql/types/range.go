@@ -47,7 +47,7 @@ func (of *RangeOf) MakeRange(r Range) (Range, error) {
 		return Range{Empty: true}, nil
 	}
 	r.LowerInc, r.UpperInc = r.LowerInc && !r.Lower.IsNull(), r.UpperInc && !r.Upper.IsNull()
-	if err := r.settle(); r.Empty || err != nil || !of.Discrete {
+	if err := r.checkBounds(); r.Empty || err != nil || !of.Discrete {
 		return r, err
 	}
 	var err error
@@ -61,11 +61,11 @@ func (of *RangeOf) MakeRange(r Range) (Range, error) {
 			return Range{}, err
 		}
 	}
-	return r, r.settle()
+	return r, r.checkBounds()
 }
 
-// settle makes r empty if there is no value between its bounds. It returns an error if the bounds are in the wrong order.
-func (r *Range) settle() error {
+// checkBounds makes r empty if there is no value between its bounds. It returns an error if the bounds are in the wrong order.
+func (r *Range) checkBounds() error {
 	if r.Lower.IsNull() || r.Upper.IsNull() {
 		return nil
 	}
@@ -116,8 +116,7 @@ func (r *Range) upper() bound { return bound{r.Upper, r.UpperInc, false} }
 func cmpBounds(a, b bound) int {
 	// side returns -1 for an infinite lower bound, which is below all values, and 1 for an infinite upper bound.
 	side := func(b bound) int {
-		switch {
-		case b.value.IsNull() == b.lower:
+		if b.lower {
 			return -1
 		}
 		return 1
@@ -164,12 +163,7 @@ func truth(b bool) int {
 }
 
 func compareMultiranges(a, b *Multirange) int {
-	for i := range min(len(a.Ranges), len(b.Ranges)) {
-		if c := CompareRanges(&a.Ranges[i], &b.Ranges[i]); c != 0 {
-			return c
-		}
-	}
-	return cmpInt(int64(len(a.Ranges)), int64(len(b.Ranges)))
+	return slices.CompareFunc(a.Ranges, b.Ranges, func(x, y Range) int { return CompareRanges(&x, &y) })
 }
 
 func (r *Range) hash(seed uint64) uint64 {

@@ -114,7 +114,7 @@ func parseRange(t *T, text string, s *Settings) (Datum, error) {
 			continue
 		}
 		var err error
-		if *to, err = parseText(t.Ranges.Subtype, bounds[i], s); err != nil {
+		if *to, err = ParseText(t.Ranges.Subtype, bounds[i], s); err != nil {
 			return Null, err
 		}
 	}
@@ -269,7 +269,7 @@ func parseRangeBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		if err != nil {
 			return Null, err
 		}
-		if *to, err = parseBinary(t.Ranges.Subtype, value, s); err != nil {
+		if *to, err = ParseBinary(t.Ranges.Subtype, value, s); err != nil {
 			return Null, err
 		}
 	}

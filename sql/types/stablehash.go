@@ -45,7 +45,7 @@ func StableHash(t *T, d Datum, seed uint64) uint64 {
 	case FamCitext:
 		return hashRaw(AppendFolded(nil, d.Bytes()), seed)
 	case FamNumeric:
-		return hashNumeric(appendBinary(nil, t, d), seed)
+		return hashNumeric(AppendBinary(nil, t, d), seed)
 	case FamTimeTZ:
 		v := d.TimeTZ()
 		return hashInt8(v.Micros, seed) ^ hashWord(uint32(v.Zone), seed)

@@ -200,18 +200,7 @@ func AppendFloat(dst []byte, f float64, bitSize, extraDigits int) []byte {
 		}
 	}
 	if exp < -4 || exp >= expMax {
-		dst = append(dst, mant...)
-		dst = append(dst, 'e')
-		if exp < 0 {
-			dst = append(dst, '-')
-			exp = -exp
-		} else {
-			dst = append(dst, '+')
-		}
-		if exp < 10 {
-			dst = append(dst, '0')
-		}
-		return strconv.AppendInt(dst, int64(exp), 10)
+		return append(append(dst, mant...), e[at:]...)
 	}
 	if mant[0] == '-' {
 		dst = append(dst, '-')
@@ -327,9 +316,11 @@ func appendReg(dst []byte, t *T, oid OID, s *Settings) []byte {
 	return strconv.AppendUint(dst, uint64(oid), 10)
 }
 
-func parseText(t *T, text string, s *Settings) (Datum, error) {
+// ParseText reads the text form of a value of type t, as PostgreSQL's input function does. It applies t's modifier: '1.005' as
+// numeric(4,2) is 1.01, and 'abcd' as varchar(3) is an error (22001). The result may alias text.
+func ParseText(t *T, text string, s *Settings) (Datum, error) {
 	if t.Domain != nil || t.Like != nil {
-		d, err := parseText(t.Form(), text, s)
+		d, err := ParseText(t.Form(), text, s)
 		if err != nil {
 			return Null, err
 		}
@@ -357,7 +348,7 @@ func parseText(t *T, text string, s *Settings) (Datum, error) {
 	case OIDInt8:
 		return parseInt(text, "bigint", math.MinInt64, math.MaxInt64)
 	case OIDOid:
-		return parseOID(text, "oid")
+		return parseOID(text)
 	case OIDXid, OIDCid:
 		return NewInt(int64(uint32(parseXid(text)))), nil
 	case OIDXid8:
@@ -549,17 +540,16 @@ func parseInt(text, typeName string, lo, hi int64) (Datum, error) {
 	return Null, sqlstate.New(sqlstate.NumericOutOfRange, "value \"%s\" is out of range for type %s", text, typeName)
 }
 
-func parseOID(text, typeName string) (Datum, error) {
-	s := trimSpace(text)
-	if n, err := strconv.ParseInt(s, 10, 64); err == nil {
-		if n > math.MaxUint32 || n < math.MinInt32 {
-			return Null, sqlstate.New(sqlstate.NumericOutOfRange, "value \"%s\" is out of range for type %s", text, typeName)
-		}
-		return NewOID(OID(uint32(n))), nil
-	} else if errors.Is(err, strconv.ErrRange) {
-		return Null, sqlstate.New(sqlstate.NumericOutOfRange, "value \"%s\" is out of range for type %s", text, typeName)
+// parseOID reads an OID. As in PostgreSQL, a negative number stands for the OID with the same 32 bits.
+func parseOID(text string) (Datum, error) {
+	n, err := strconv.ParseInt(trimSpace(text), 10, 64)
+	switch {
+	case errors.Is(err, strconv.ErrRange) || n > math.MaxUint32 || n < math.MinInt32:
+		return Null, sqlstate.New(sqlstate.NumericOutOfRange, "value \"%s\" is out of range for type oid", text)
+	case err != nil:
+		return Null, errInvalidInput("oid", text)
 	}
-	return Null, errInvalidInput(typeName, text)
+	return NewOID(OID(uint32(n))), nil
 }
 
 func parseFloat(text string, bits int) (float64, error) {
@@ -730,7 +720,7 @@ func parseReg(t *T, text string, s *Settings) (Datum, error) {
 		return NewOID(0), nil
 	}
 	if text != "" && isDigit(text[0]) {
-		if d, err := parseOID(text, "oid"); err == nil {
+		if d, err := parseOID(text); err == nil {
 			return d, nil
 		}
 	}

@@ -1,6 +1,7 @@
 package types
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -203,13 +204,10 @@ var (
 
 // Shorthands for common array types.
 var (
-	BoolArray   = ArrayOf(Bool)
 	Int2Array   = ArrayOf(Int2)
 	Int4Array   = ArrayOf(Int4)
 	Int8Array   = ArrayOf(Int8)
 	TextArray   = ArrayOf(Text)
-	NameArray   = ArrayOf(Name)
-	OidArray    = ArrayOf(Oid)
 	Float8Array = ArrayOf(Float8)
 )
 
@@ -283,12 +281,7 @@ func newArray(elem *T) *T {
 
 // Builtin returns all built-in types in the order of their OIDs, including arrays and the types of extensions.
 func Builtin() []*T {
-	all := make([]*T, 0, len(byOID))
-	for _, t := range byOID {
-		all = append(all, t)
-	}
-	slices.SortFunc(all, func(a, b *T) int { return int(a.OID) - int(b.OID) })
-	return all
+	return slices.SortedFunc(maps.Values(byOID), func(a, b *T) int { return int(a.OID) - int(b.OID) })
 }
 
 // ByOID returns the built-in type with the OID, or nil.
@@ -422,15 +415,7 @@ func (t *T) IsEnum() bool { return t.Kind == 'e' }
 
 // Label returns the enum label with the given Order.
 func (t *T) Label(order int64) (EnumLabel, bool) {
-	i, ok := slices.BinarySearchFunc(t.Labels, order, func(l EnumLabel, o int64) int {
-		switch {
-		case l.Order < o:
-			return -1
-		case l.Order > o:
-			return 1
-		}
-		return 0
-	})
+	i, ok := slices.BinarySearchFunc(t.Labels, order, func(l EnumLabel, o int64) int { return cmpInt(l.Order, o) })
 	if !ok {
 		return EnumLabel{}, false
 	}

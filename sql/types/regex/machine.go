@@ -9,7 +9,7 @@ import (
 // they are first reached. A searching machine also starts a new match at every position.
 //
 // If a program contains constraints, there are two kinds of states. An open state depends on the truth of its conds at the
-// current position. For each combination of truth values it leads to a settled state.
+// current position. For each combination of truth values it leads to a resolved state.
 type machine struct {
 	m      *matcher
 	prog   *program
@@ -32,12 +32,12 @@ type state struct {
 	// idle says that no match from an earlier position is in progress. It is only used by a searching machine.
 	idle bool
 	// conds is the set of constraints on which an open state depends.
-	conds   uint64
-	settled []settledState
-	next    []*state // next states by color of the character
+	conds    uint64
+	resolved []resolvedState
+	next     []*state // next states by color of the character
 }
 
-type settledState struct {
+type resolvedState struct {
 	truth uint64
 	to    *state
 }
@@ -52,10 +52,10 @@ const (
 // forget discards the states of the machine. A state that is still in use remains valid, but leads to new states.
 func (m *machine) forget() {
 	for _, s := range m.states {
-		s.next, s.settled = nil, nil
+		s.next, s.resolved = nil, nil
 	}
 	clear(m.states)
-	m.start.next, m.start.settled = nil, nil
+	m.start.next, m.start.resolved = nil, nil
 }
 
 // dropStates discards the states of all machines.
@@ -77,10 +77,10 @@ func newMachine(mr *matcher, p *program, search bool) *machine {
 	return m
 }
 
-// closure returns the state for all instructions that can be reached from the given ones without reading a character. If settle
+// closure returns the state for all instructions that can be reached from the given ones without reading a character. If resolve
 // is set, truth says which constraints hold, and instructions after the others are not reached. Otherwise the state is open if
 // there are any constraints.
-func (m *machine) closure(from []int32, truth uint64, settle, idle bool) *state {
+func (m *machine) closure(from []int32, truth uint64, resolve, idle bool) *state {
 	m.mark++
 	m.list = m.list[:0]
 	m.stack = append(m.stack[:0], from...)
@@ -103,10 +103,10 @@ func (m *machine) closure(from []int32, truth uint64, settle, idle bool) *state 
 		case opSplit:
 			m.stack = append(m.stack, in.alt, in.out)
 		case opCond:
-			if !settle {
+			if !resolve {
 				conds |= 1 << in.arg
 			}
-			if !settle || truth&(1<<in.arg) != 0 {
+			if !resolve || truth&(1<<in.arg) != 0 {
 				m.stack = append(m.stack, in.out)
 			}
 		}
@@ -148,15 +148,15 @@ func b2i(b bool) int {
 	return 0
 }
 
-// settle returns the settled state for an open state, given the truth of the constraints.
-func (m *machine) settle(s *state, truth uint64) *state {
-	for _, c := range s.settled {
+// resolve returns the resolved state for an open state, given the truth of the constraints.
+func (m *machine) resolve(s *state, truth uint64) *state {
+	for _, c := range s.resolved {
 		if c.truth == truth {
 			return c.to
 		}
 	}
 	to := m.closure(s.insts, truth, true, s.idle)
-	s.settled = append(s.settled, settledState{truth, to})
+	s.resolved = append(s.resolved, resolvedState{truth, to})
 	return to
 }
 

@@ -220,7 +220,7 @@ func (m *matcher) scan(start int) (lo, hi int) {
 		}
 		t := s
 		if s.conds != 0 {
-			t = m.settle(d, s, i)
+			t = m.resolve(d, s, i)
 		}
 		if t.accept {
 			return lo, i
@@ -262,7 +262,7 @@ func (m *matcher) run(d *machine, start, least, limit int, first bool) int {
 	for {
 		t := s
 		if s.conds != 0 {
-			t = m.settle(d, s, i)
+			t = m.resolve(d, s, i)
 		}
 		if t.accept && i >= least {
 			if end = i; first {
@@ -292,15 +292,15 @@ func (m *matcher) run(d *machine, start, least, limit int, first bool) int {
 	return end
 }
 
-// settle tests the constraints on which an open state depends.
-func (m *matcher) settle(d *machine, s *state, at int) *state {
+// resolve tests the constraints on which an open state depends.
+func (m *matcher) resolve(d *machine, s *state, at int) *state {
 	var truth uint64
 	for left := s.conds; left != 0; left &= left - 1 {
 		if c := bits.TrailingZeros64(left); m.holds(c, at) {
 			truth |= 1 << c
 		}
 	}
-	return d.settle(s, truth)
+	return d.resolve(s, truth)
 }
 
 // holds reports whether a constraint holds at a position.
@@ -354,7 +354,7 @@ func (m *matcher) endsAt(number, at int) bool {
 	for {
 		t := p.state
 		if t.conds != 0 {
-			t = m.settle(d, t, p.at)
+			t = m.resolve(d, t, p.at)
 		}
 		if p.at >= at {
 			m.stop(p.at - from)
