@@ -498,10 +498,11 @@ func (v Numeric) rescale(scale int32, round bool) Numeric {
 		return numericFromBig(c.Mul(c, bigPow10(int(scale-v.scale))), scale)
 	}
 	drop := v.scale - scale
-	if v.big == nil {
-		if drop > 18 {
-			return Numeric{scale: max(scale, 0)}
-		}
+	switch {
+	case v.big != nil || int(drop) == len(pow10): // 10^19 exceeds an int64, but a coefficient can reach half of it
+	case int(drop) > len(pow10):
+		return Numeric{scale: max(scale, 0)}
+	default:
 		p := pow10[drop]
 		q, r := v.coef/p, v.coef%p
 		if round {

@@ -18,3 +18,15 @@ func TestIntSqrt(t *testing.T) {
 		}
 	}
 }
+
+// TestRoundAllDigits rounds away the 19 digits of a coefficient that still fits an int64.
+func TestRoundAllDigits(t *testing.T) {
+	for text, want := range map[string]string{
+		"0.9000000000000000000": "1", "-0.5000000000000000000": "-1", "0.4999999999999999999": "0", "0.09000000000000000000": "0",
+	} {
+		v, err := ParseNumeric(text)
+		if got := v.Round(0).String(); err != nil || got != want {
+			t.Errorf("round(%s) = %s, %v; want %s", text, got, err, want)
+		}
+	}
+}
