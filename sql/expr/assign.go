@@ -2,6 +2,7 @@ package expr
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -232,7 +233,7 @@ func setJSON(ec *EvalContext, v types.JSONValue, path []types.Datum, depth int, 
 	case types.JSONObject:
 		var key string
 		if isIndex {
-			key = itoa(int(step.Int()))
+			key = strconv.Itoa(int(step.Int()))
 		} else {
 			key = step.Str()
 		}

@@ -2,6 +2,7 @@ package expr
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -594,7 +595,7 @@ func newArrayOf(s *types.Settings, elem *types.T, elems []Expr) (Expr, error) {
 func NewRow(fields []Expr, names []string) Expr {
 	t := make([]types.Field, len(fields))
 	for i, f := range fields {
-		name := "f" + itoa(i+1)
+		name := "f" + strconv.Itoa(i+1)
 		if names != nil {
 			name = names[i]
 		}

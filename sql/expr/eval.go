@@ -2,13 +2,10 @@ package expr
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
-
-func itoa(i int) string { return strconv.Itoa(i) }
 
 // Eval implements Expr.
 func (e *Const) Eval(*EvalContext, types.Row) (types.Datum, error) { return e.Value, nil }

@@ -336,7 +336,7 @@ func (s *hypothetical) add(_ *ctx, a []datum) error {
 	switch {
 	case c < 0:
 		s.less++
-		if s.last == nil || !equalRows(s.last, a[k:]) {
+		if s.last == nil || slices.CompareFunc(s.last, a[k:], types.CompareNulls) != 0 {
 			s.distinctLess++
 			s.last = s.last[:0]
 			for _, d := range a[k:] {
@@ -347,15 +347,6 @@ func (s *hypothetical) add(_ *ctx, a []datum) error {
 		s.equal++
 	}
 	return nil
-}
-
-func equalRows(a, b []datum) bool {
-	for i := range a {
-		if types.CompareNulls(a[i], b[i]) != 0 {
-			return false
-		}
-	}
-	return true
 }
 
 func (s *hypothetical) result(*ctx) (datum, error) {

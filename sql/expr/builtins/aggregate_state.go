@@ -112,7 +112,7 @@ func (s *states[S, P]) Grow(n int) {
 	}
 }
 
-func (s *states[S, P]) add(ec *ctx, g int, a []datum) error {
+func (s *states[S, P]) Add(ec *ctx, g int, a []datum) error {
 	p := P(&s.groups[g])
 	s.held -= p.size()
 	err := p.add(ec, a)
@@ -120,16 +120,18 @@ func (s *states[S, P]) add(ec *ctx, g int, a []datum) error {
 	return err
 }
 
-func (s *states[S, P]) Add(ec *ctx, g int, a []datum) error { return s.add(ec, g, a) }
-
 func (s *states[S, P]) AddBatch(ec *ctx, groups []uint32, a []*types.Vec, sel []uint16, n int) error {
-	return rowsOf(sel, n, func(i int) error {
+	for _, row := range expr.Selected(sel, n) {
+		i := int(row)
 		s.row = s.row[:0]
 		for _, v := range a {
 			s.row = append(s.row, v.Get(i))
 		}
-		return s.add(ec, groupOf(groups, i), s.row)
-	})
+		if err := s.Add(ec, groupOf(groups, i), s.row); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *states[S, P]) Result(ec *ctx, g int) (datum, error) { return P(&s.groups[g]).result(ec) }

@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -380,6 +379,7 @@ func (s *bitAccumulator) size() int64 { return 16 }
 
 // bitStringAccumulator implements bit_and, bit_or and bit_xor of bit strings.
 type bitStringAccumulator struct {
+	noPartial
 	f    func(*ctx, datum, datum) (datum, error)
 	bits datum
 }
@@ -397,12 +397,8 @@ func (s *bitStringAccumulator) add(ec *ctx, a []datum) error {
 	return err
 }
 
-func (s *bitStringAccumulator) result(*ctx) (datum, error)        { return s.bits, nil }
-func (s *bitStringAccumulator) partial(dst []byte) ([]byte, bool) { return dst, false }
-func (s *bitStringAccumulator) merge(_ *ctx, src []byte) ([]byte, error) {
-	return src, errf(sqlstate.InternalError, "bit strings have no partial aggregates")
-}
-func (s *bitStringAccumulator) size() int64 { return 32 + int64(len(s.bits.Bytes())) }
+func (s *bitStringAccumulator) result(*ctx) (datum, error) { return s.bits, nil }
+func (s *bitStringAccumulator) size() int64                { return 32 + int64(len(s.bits.Bytes())) }
 
 func statisticAggregates() []*expr.Function {
 	var f []*expr.Function
@@ -434,9 +430,4 @@ func statisticAggregates() []*expr.Function {
 		f = append(f, agg(name, types.Bit, args(types.Bit), func(*expr.Call) expr.AggState { return newStatesOf(bitStringAccumulator{f: combine}) }))
 	}
 	return f
-}
-
-// errArgument returns the error 22023 with the given message.
-func errArgument(format string, a ...any) error {
-	return errf(sqlstate.InvalidParameterValue, format, a...)
 }

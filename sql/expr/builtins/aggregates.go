@@ -47,24 +47,6 @@ func aggregateFunctions() []*expr.Function {
 	return append(append(f, statisticAggregates()...), collectingAggregates()...)
 }
 
-// rowsOf calls f for each selected position.
-func rowsOf(sel []uint16, n int, f func(i int) error) error {
-	if sel == nil {
-		for i := range n {
-			if err := f(i); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	for _, i := range sel {
-		if err := f(int(i)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func groupOf(groups []uint32, i int) int {
 	if groups == nil {
 		return 0
@@ -72,18 +54,17 @@ func groupOf(groups []uint32, i int) int {
 	return int(groups[i])
 }
 
-// grow extends a slice with zero values to length n.
+// grow extends a slice with zero values to length n. It at least doubles the capacity when it must allocate.
 func grow[S any](s []S, n int) []S {
-	for len(s) < n {
-		if cap(s) >= n {
-			old := len(s)
-			s = s[:n]
-			clear(s[old:])
-			return s
-		}
-		s = append(s, make([]S, max(n-len(s), len(s)))...)[:n]
+	old := len(s)
+	switch {
+	case n <= old:
+		return s
+	case n > cap(s):
+		return append(s, make([]S, max(n-old, old))...)[:n]
 	}
-	return s
+	clear(s[old:n])
+	return s[:n]
 }
 
 // countState implements count(*) and count(x).
@@ -116,12 +97,13 @@ func (s *countState) AddBatch(_ *ctx, groups []uint32, a []*types.Vec, sel []uin
 		}
 		return nil
 	}
-	return rowsOf(sel, n, func(i int) error {
+	for _, row := range expr.Selected(sel, n) {
+		i := int(row)
 		if noNulls || !a[0].IsNull(i) {
 			s.n[groupOf(groups, i)]++
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 func (s *countState) Result(_ *ctx, g int) (datum, error) { return types.NewInt(s.n[g]), nil }
@@ -182,29 +164,36 @@ func (s *intSumState) Add(_ *ctx, g int, a []datum) error {
 func (s *intSumState) AddBatch(_ *ctx, groups []uint32, a []*types.Vec, sel []uint16, n int) error {
 	v := a[0]
 	if groups == nil && !v.HasNulls && !v.Const {
-		// The sum of up to 1,024 values of 32 bits fits 64 bits.
-		var sum int64
-		if sel == nil {
-			for _, x := range v.Ints[:n] {
-				sum += x
-			}
-		} else {
-			n = len(sel)
-			for _, i := range sel {
-				sum += v.Ints[i]
-			}
-		}
+		sum, n := sumOf(v, sel, n)
 		if n == 0 {
 			return nil
 		}
 		return s.add(0, sum)
 	}
-	return rowsOf(sel, n, func(i int) error {
+	for _, row := range expr.Selected(sel, n) {
+		i := int(row)
 		if v.IsNull(i) {
-			return nil
+			continue
 		}
-		return s.add(groupOf(groups, i), intAt(v, i))
-	})
+		if err := s.add(groupOf(groups, i), intAt(v, i)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sumOf returns the sum and the number of the selected values, which have at most 32 bits. The sum of a batch fits 64 bits.
+func sumOf(v *types.Vec, sel []uint16, n int) (sum int64, count int) {
+	if sel == nil {
+		for _, x := range v.Ints[:n] {
+			sum += x
+		}
+		return sum, n
+	}
+	for _, i := range sel {
+		sum += v.Ints[i]
+	}
+	return sum, len(sel)
 }
 
 func intAt(v *types.Vec, i int) int64 {
@@ -242,12 +231,8 @@ func (s *wideSumState) Grow(n int) {
 }
 
 func (s *wideSumState) add(g int, x int64, count int64) {
-	lo := s.lo[g] + uint64(x)
-	carry := int64(0)
-	if lo < uint64(x) {
-		carry = 1
-	}
-	s.hi[g] += x>>63 + carry
+	lo, carry := bits.Add64(s.lo[g], uint64(x), 0)
+	s.hi[g] += x>>63 + int64(carry)
 	s.lo[g] = lo
 	s.counts[g] += count
 }
@@ -262,26 +247,17 @@ func (s *wideSumState) Add(_ *ctx, g int, a []datum) error {
 func (s *wideSumState) AddBatch(_ *ctx, groups []uint32, a []*types.Vec, sel []uint16, n int) error {
 	v := a[0]
 	if groups == nil && !v.HasNulls && !v.Const && v.T.Len <= 4 {
-		var sum int64
-		if sel == nil {
-			for _, x := range v.Ints[:n] {
-				sum += x
-			}
-		} else {
-			n = len(sel)
-			for _, i := range sel {
-				sum += v.Ints[i]
-			}
-		}
+		sum, n := sumOf(v, sel, n)
 		s.add(0, sum, int64(n))
 		return nil
 	}
-	return rowsOf(sel, n, func(i int) error {
+	for _, row := range expr.Selected(sel, n) {
+		i := int(row)
 		if !v.IsNull(i) {
 			s.add(groupOf(groups, i), intAt(v, i), 1)
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 func (s *wideSumState) Result(_ *ctx, g int) (datum, error) {
@@ -411,12 +387,16 @@ func (s *floatSumState) Add(_ *ctx, g int, a []datum) error {
 
 func (s *floatSumState) AddBatch(_ *ctx, groups []uint32, a []*types.Vec, sel []uint16, n int) error {
 	v := a[0]
-	return rowsOf(sel, n, func(i int) error {
+	for _, row := range expr.Selected(sel, n) {
+		i := int(row)
 		if v.HasNulls && v.IsNull(i) {
-			return nil
+			continue
 		}
-		return s.add(groupOf(groups, i), floatAt(v, i), 1)
-	})
+		if err := s.add(groupOf(groups, i), floatAt(v, i), 1); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *floatSumState) Result(_ *ctx, g int) (datum, error) {
@@ -496,12 +476,13 @@ func (s *extremeState) Add(_ *ctx, g int, a []datum) error {
 }
 
 func (s *extremeState) AddBatch(_ *ctx, groups []uint32, a []*types.Vec, sel []uint16, n int) error {
-	return rowsOf(sel, n, func(i int) error {
+	for _, row := range expr.Selected(sel, n) {
+		i := int(row)
 		if d := a[0].Get(i); !d.IsNull() {
 			s.add(groupOf(groups, i), d)
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 func (s *extremeState) Result(_ *ctx, g int) (datum, error) { return s.best[g], nil }
@@ -562,12 +543,13 @@ func (s *intExtremeState) AddBatch(_ *ctx, groups []uint32, a []*types.Vec, sel 
 		s.add(0, best)
 		return nil
 	}
-	return rowsOf(sel, n, func(i int) error {
+	for _, row := range expr.Selected(sel, n) {
+		i := int(row)
 		if !v.IsNull(i) {
 			s.add(groupOf(groups, i), intAt(v, i))
 		}
-		return nil
-	})
+	}
+	return nil
 }
 
 func (s *intExtremeState) MergePartial(_ *ctx, g int, src []byte) ([]byte, error) {

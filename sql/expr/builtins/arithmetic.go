@@ -43,6 +43,7 @@ func wider(a, b *types.T) *types.T {
 	return b
 }
 
+// addInt returns a + b, and false on overflow. subInt and mulInt are similar.
 func addInt(a, b int64) (int64, bool) { c := a + b; return c, (c > a) == (b > 0) }
 func subInt(a, b int64) (int64, bool) { c := a - b; return c, (c < a) == (b > 0) }
 
@@ -160,8 +161,6 @@ func numericFnM(f func(a, b types.Numeric, m *types.Meter) (types.Numeric, error
 	}
 }
 
-func modNumeric(a, b types.Numeric) (types.Numeric, error) { return a.Mod(b) }
-
 func arithmeticOperators() []*expr.Operator {
 	var ops []*expr.Operator
 	add := func(o ...*expr.Operator) { ops = append(ops, o...) }
@@ -198,7 +197,7 @@ func arithmeticOperators() []*expr.Operator {
 		numericOperator("-", types.Numeric.Sub),
 		numericOperator("*", types.Numeric.Mul),
 		op2("/", numeric, numeric, numeric, numericFn(types.Numeric.Div)),
-		op2("%", numeric, numeric, numeric, numericFn(modNumeric)),
+		op2("%", numeric, numeric, numeric, numericFn(types.Numeric.Mod)),
 		op2("^", numeric, numeric, numeric, numericFnM(types.Numeric.Power)),
 		op2("^", float8, float8, float8, powFloat),
 		op1("-", numeric, numeric, func(_ *ctx, a datum) (datum, error) { return types.NewNumeric(a.Numeric().Neg()), nil }),
@@ -262,7 +261,7 @@ func arithmeticFunctions() []*expr.Function {
 	}
 	return append(fns,
 		fn1("abs", numeric, numeric, func(_ *ctx, a datum) (datum, error) { return types.NewNumeric(a.Numeric().Abs()), nil }),
-		fn2("mod", numeric, numeric, numeric, numericFn(modNumeric)),
+		fn2("mod", numeric, numeric, numeric, numericFn(types.Numeric.Mod)),
 		fn2("div", numeric, numeric, numeric, numericFn(types.Numeric.QuoTrunc)),
 	)
 }

@@ -3,6 +3,7 @@ package builtins
 import (
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
@@ -23,6 +24,7 @@ func elemOf(c *expr.Call) *types.T {
 
 var errNotOneDim = sqlstate.New(sqlstate.DataException, "argument must be empty or one-dimensional array")
 
+// arrayAppend adds an element at the end of an array, or at its front. The lower bound stays, and a NULL array counts as empty.
 func arrayAppend(ec *ctx, c *expr.Call, arr, elem datum, front bool) (datum, error) {
 	out := &types.Array{Elem: elemOf(c), Dims: []types.ArrayDim{{Len: 1, Lower: 1}}}
 	if arr.IsNull() || len(arr.Array().Elems) == 0 {
@@ -52,6 +54,7 @@ func arrayAppend(ec *ctx, c *expr.Call, arr, elem datum, front bool) (datum, err
 	return newArray(out), nil
 }
 
+// arrayCat joins two arrays along their first dimension. An array with one dimension less becomes a single slice of the other.
 func arrayCat(ec *ctx, x, y datum) (datum, error) {
 	switch {
 	case x.IsNull():
@@ -71,15 +74,10 @@ func arrayCat(ec *ctx, x, y datum) (datum, error) {
 	}
 	out := &types.Array{Elem: a.Elem, Elems: slices.Concat(a.Elems, b.Elems)}
 	mismatch := func(detail string) (datum, error) {
-		return null, errf(sqlstate.ArraySubscriptError, "cannot concatenate incompatible arrays").(*sqlstate.Error).WithDetail("%s", detail)
+		return null, errf(sqlstate.ArraySubscriptError, "cannot concatenate incompatible arrays").WithDetail("%s", detail)
 	}
 	sameTail := func(p, q []types.ArrayDim) bool {
-		for i := range p {
-			if p[i].Len != q[i].Len {
-				return false
-			}
-		}
-		return true
+		return slices.EqualFunc(p, q, func(x, y types.ArrayDim) bool { return x.Len == y.Len })
 	}
 	switch d := len(a.Dims) - len(b.Dims); d {
 	case 0:
@@ -101,7 +99,7 @@ func arrayCat(ec *ctx, x, y datum) (datum, error) {
 		out.Dims = slices.Clone(b.Dims)
 		out.Dims[0].Len++
 	default:
-		return mismatch("Arrays of " + itoa(len(a.Dims)) + " and " + itoa(len(b.Dims)) + " dimensions are not compatible for concatenation.")
+		return mismatch("Arrays of " + strconv.Itoa(len(a.Dims)) + " and " + strconv.Itoa(len(b.Dims)) + " dimensions are not compatible for concatenation.")
 	}
 	if _, err := types.CheckDims(out.Dims); err != nil {
 		return null, err
@@ -134,7 +132,8 @@ func arrayOverlaps(ec *ctx, a, b *types.Array) (datum, error) {
 	return types.False, nil
 }
 
-func arrayPosition(a []datum) (datum, error) {
+// arrayPosition implements array_position(array, element [, start]). NULL finds NULL.
+func arrayPosition(_ *ctx, a []datum) (datum, error) {
 	if a[0].IsNull() {
 		return null, nil
 	}
@@ -198,13 +197,14 @@ func arrayText(ec *ctx, a *types.Array, sep string, nullText datum) (datum, erro
 	return types.NewBytes(out), nil
 }
 
+// arrayFill implements array_fill(value, lengths [, lower bounds]).
 func arrayFill(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 	if a[1].IsNull() || len(a) > 2 && a[2].IsNull() {
 		return null, errf(sqlstate.NullValueNotAllowed, "dimension array or low bound array cannot be null")
 	}
 	dims := a[1].Array()
 	if len(dims.Dims) > 1 {
-		return null, errf(sqlstate.ArraySubscriptError, "wrong number of array subscripts").(*sqlstate.Error).
+		return null, errf(sqlstate.ArraySubscriptError, "wrong number of array subscripts").
 			WithDetail("Dimension array must be one dimensional.")
 	}
 	out := &types.Array{Elem: elemOf(c)}
@@ -216,7 +216,7 @@ func arrayFill(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 		if len(a) > 2 {
 			low := a[2].Array().Elems
 			if len(low) != len(dims.Elems) {
-				return null, errf(sqlstate.ArraySubscriptError, "wrong number of array subscripts").(*sqlstate.Error).
+				return null, errf(sqlstate.ArraySubscriptError, "wrong number of array subscripts").
 					WithDetail("Low bound array has different size than dimensions array.")
 			}
 			dim.Lower = int32(low[i].Int())
@@ -262,8 +262,6 @@ func arrayFunctions() []*expr.Function {
 		}
 		return arrayText(ec, a[0].Array(), a[1].Str(), nullText)
 	}
-	position := func(_ *ctx, a []datum) (datum, error) { return arrayPosition(a) }
-	fill := arrayFill
 	return []*expr.Function{
 		fn2("array_length", int4, anyarray, int4, dim(func(d types.ArrayDim) int64 { return int64(d.Len) })),
 		fn2("array_lower", int4, anyarray, int4, dim(func(d types.ArrayDim) int64 { return int64(d.Lower) })),
@@ -277,7 +275,7 @@ func arrayFunctions() []*expr.Function {
 		fn1("array_dims", text, anyarray, func(_ *ctx, a datum) (datum, error) {
 			var b strings.Builder
 			for _, d := range a.Array().Dims {
-				b.WriteString("[" + itoa(int(d.Lower)) + ":" + itoa(int(d.Lower+d.Len-1)) + "]")
+				b.WriteString("[" + strconv.Itoa(int(d.Lower)) + ":" + strconv.Itoa(int(d.Lower+d.Len-1)) + "]")
 			}
 			if b.Len() == 0 {
 				return null, nil
@@ -288,8 +286,8 @@ func arrayFunctions() []*expr.Function {
 		nullable(fnC("array_append", anycompatiblearr, args(anycompatiblearr, anycompatible), appendFn)),
 		nullable(fnC("array_prepend", anycompatiblearr, args(anycompatible, anycompatiblearr), prependFn)),
 		nullable(fn2("array_cat", anycompatiblearr, anycompatiblearr, anycompatiblearr, arrayCat)),
-		nullable(fnN("array_position", int4, args(anycompatiblearr, anycompatible), position)),
-		nullable(fnN("array_position", int4, args(anycompatiblearr, anycompatible, int4), position)),
+		nullable(fnN("array_position", int4, args(anycompatiblearr, anycompatible), arrayPosition)),
+		nullable(fnN("array_position", int4, args(anycompatiblearr, anycompatible, int4), arrayPosition)),
 		nullable(fn2("array_positions", types.Int4Array, anycompatiblearr, anycompatible, func(_ *ctx, a, b datum) (datum, error) {
 			if a.IsNull() {
 				return null, nil
@@ -314,8 +312,8 @@ func arrayFunctions() []*expr.Function {
 		})),
 		stable(fnN("array_to_string", text, args(anyarray, text), toString)),
 		stable(nullable(fnN("array_to_string", text, args(anyarray, text, text), toString))),
-		nullable(fnC("array_fill", anyarray, args(anyelement, types.Int4Array), fill)),
-		nullable(fnC("array_fill", anyarray, args(anyelement, types.Int4Array, types.Int4Array), fill)),
+		nullable(fnC("array_fill", anyarray, args(anyelement, types.Int4Array), arrayFill)),
+		nullable(fnC("array_fill", anyarray, args(anyelement, types.Int4Array, types.Int4Array), arrayFill)),
 		fn2("trim_array", anyarray, anyarray, int4, func(_ *ctx, a, b datum) (datum, error) {
 			arr, n := a.Array(), b.Int()
 			have := int64(0)

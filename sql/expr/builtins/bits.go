@@ -52,7 +52,7 @@ func shiftRightBits(_ *ctx, a, b datum) (datum, error) { return str(shiftBits(a.
 func concatBits(_ *ctx, a, b datum) (datum, error)     { return str(a.Str() + b.Str()), nil }
 
 func bitFunctions() []*expr.Function {
-	bit, varbit := types.Bit, types.Varbit
+	bit := types.Bit
 	bitIndex := func(s string, n int64) error {
 		if n < 0 || n >= int64(len(s)) {
 			return errf(sqlstate.ArraySubscriptError, "bit index %d out of valid range (0..%d)", n, len(s)-1)
@@ -72,9 +72,6 @@ func bitFunctions() []*expr.Function {
 		return overlay(a[0].Str(), a[1].Str(), a[2].Int(), int64(n))
 	}
 	return []*expr.Function{
-		fn2("bitand", bit, bit, bit, andBits), fn2("bitor", bit, bit, bit, orBits), fn2("bitxor", bit, bit, bit, xorBits),
-		fn1("bitnot", bit, bit, notBits), fn2("bitshiftleft", bit, bit, int4, shiftLeftBits), fn2("bitshiftright", bit, bit, int4, shiftRightBits),
-		fn2("bitcat", varbit, varbit, varbit, concatBits),
 		fn1("length", int4, bit, size(1)), fn1("bit_length", int4, bit, size(1)), fn1("octet_length", int4, bit, size(8)),
 		fn1("bit_count", int8, bit, func(_ *ctx, a datum) (datum, error) { return types.NewInt(int64(strings.Count(a.Str(), "1"))), nil }),
 		fn2("position", int4, bit, bit, func(_ *ctx, a, b datum) (datum, error) {

@@ -6,6 +6,8 @@
 // They list everything that PostgreSQL has, so a new function does not change them. Extensions add their functions through package
 // extension.
 //
+// The function behind an operator, such as jsonb_concat for ||, needs no definition. Registry derives it from the operator.
+//
 // A definition has the name, the argument types, the result type and the implementation. By default, a function is immutable and
 // strict, which means that it returns NULL if an argument is NULL.
 //
@@ -173,6 +175,13 @@ func commutes(commutator string, o *expr.Operator) *expr.Operator {
 
 func str(s string) datum { return types.NewString(s) }
 
-func errf(code sqlstate.Code, format string, a ...any) error { return sqlstate.New(code, format, a...) }
+func errf(code sqlstate.Code, format string, a ...any) *sqlstate.Error {
+	return sqlstate.New(code, format, a...)
+}
 
 func float4Datum(f float32) datum { return types.NewFloat(float64(f)) }
+
+// errArgument returns the error 22023 with the given message.
+func errArgument(format string, a ...any) *sqlstate.Error {
+	return errf(sqlstate.InvalidParameterValue, format, a...)
+}

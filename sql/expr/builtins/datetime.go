@@ -2,6 +2,7 @@ package builtins
 
 import (
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -112,8 +113,6 @@ func addDays(d, n int64) (datum, error) {
 	return types.NewInt(s), nil
 }
 
-func negate(v types.Interval) (types.Interval, error) { return v.Neg() }
-
 // dateTime adds a time of day to a date.
 func dateTime(_ *ctx, a, b datum) (datum, error) {
 	ts, err := types.DateToTimestamp(a.Int())
@@ -142,7 +141,7 @@ func datetimeOperators() []*expr.Operator {
 			}
 			v := b.Interval()
 			if sign {
-				if v, err = negate(v); err != nil {
+				if v, err = v.Neg(); err != nil {
 					return null, err
 				}
 			}
@@ -198,7 +197,7 @@ func datetimeOperators() []*expr.Operator {
 		}),
 		op2("+", timestamp, interval, timestamp, tsInterval), op2("+", interval, timestamp, timestamp, swap(tsInterval)),
 		op2("-", timestamp, interval, timestamp, func(_ *ctx, a, b datum) (datum, error) {
-			v, err := negate(b.Interval())
+			v, err := b.Interval().Neg()
 			if err != nil {
 				return null, err
 			}
@@ -207,7 +206,7 @@ func datetimeOperators() []*expr.Operator {
 		op2("-", timestamp, timestamp, interval, func(_ *ctx, a, b datum) (datum, error) { return newIV(subTimestamps(a.Int(), b.Int())) }),
 		stableOp(op2("+", timestamptz, interval, timestamptz, tzInterval)), stableOp(op2("+", interval, timestamptz, timestamptz, swap(tzInterval))),
 		stableOp(op2("-", timestamptz, interval, timestamptz, func(ec *ctx, a, b datum) (datum, error) {
-			v, err := negate(b.Interval())
+			v, err := b.Interval().Neg()
 			if err != nil {
 				return null, err
 			}
@@ -253,6 +252,7 @@ func age(a, b int64) (types.Interval, error) {
 	return v, nil
 }
 
+// overlaps implements (start1, end1) OVERLAPS (start2, end2). The result is NULL only if a missing end could change it.
 func overlaps(_ *ctx, _ *expr.Call, a []datum) (datum, error) {
 	for i := 0; i < 4; i += 2 {
 		// The ends of a period may be in either order, and one of them may be NULL.
@@ -294,6 +294,7 @@ func partOf(f func(*ctx, datum, datum) (datum, error)) func(*ctx, datum, datum) 
 	}
 }
 
+// makeTime returns the microseconds of a time of day. It accepts 24:00:00 and a leap second.
 func makeTime(h, m int64, sec float64) (int64, error) {
 	if h < 0 || h > 24 || m < 0 || m > 59 || sec < 0 || sec > 60 || math.IsNaN(sec) || h == 24 && (m > 0 || sec > 0) {
 		return 0, errf(sqlstate.DatetimeFieldOverflow, "time field value out of range: %d:%02d:%02g", h, m, sec)
@@ -301,6 +302,7 @@ func makeTime(h, m int64, sec float64) (int64, error) {
 	return h*types.MicrosPerHour + m*types.MicrosPerMinute + int64(math.RoundToEven(sec*1e6)), nil
 }
 
+// makeDate returns the days of a date. A negative year is a year BC.
 func makeDate(y, m, d int64) (int64, error) {
 	year := y
 	if y < 0 {
@@ -329,6 +331,7 @@ func nowFn(name string) *expr.Function {
 	return stable(fn0(name, timestamptz, func(ec *ctx) (datum, error) { return types.NewInt(ec.TxnTime), nil }))
 }
 
+// clockNow returns the present time, or the time of the statement if there is no clock.
 func clockNow(ec *ctx) int64 {
 	if ec.Clock == nil {
 		return ec.StmtTime
@@ -370,6 +373,36 @@ func dateBin(v types.Interval, ts, origin int64) (datum, error) {
 	return types.NewInt(bin), nil
 }
 
+// atTimeZone returns the overloads of timezone(zone, time), which implements AT TIME ZONE, for one type of zones.
+func atTimeZone(zone *types.T, locate func(datum) (*time.Location, error)) []*expr.Function {
+	define := func(ret, t *types.T, convert func(*ctx, *time.Location, datum) (datum, error)) *expr.Function {
+		return fn2("timezone", ret, zone, t, func(ec *ctx, a, b datum) (datum, error) {
+			loc, err := locate(a)
+			if err != nil {
+				return null, err
+			}
+			return convert(ec, loc, b)
+		})
+	}
+	ofTime := define(timetz, timetz, func(ec *ctx, loc *time.Location, d datum) (datum, error) {
+		off, _ := types.ZoneOffset(ec.Settings.Now, loc)
+		us := timePlus(d.TimeTZ().Micros, (int64(d.TimeTZ().Zone)+int64(off))*types.MicrosPerSecond)
+		return types.NewTimeTZ(types.TimeTZ{Micros: us, Zone: int32(-off)}), nil
+	})
+	if zone == text {
+		stable(ofTime) // the offset of a named zone depends on the date
+	}
+	return []*expr.Function{
+		define(timestamptz, timestamp, func(_ *ctx, loc *time.Location, d datum) (datum, error) {
+			return newTS(types.FromLocal(d.Int(), loc), nil)
+		}),
+		define(timestamp, timestamptz, func(_ *ctx, loc *time.Location, d datum) (datum, error) {
+			return newTS(types.ToLocal(d.Int(), loc), nil)
+		}),
+		ofTime,
+	}
+}
+
 func datetimeFunctions() []*expr.Function {
 	extracts := []struct {
 		t      *types.T
@@ -388,7 +421,10 @@ func datetimeFunctions() []*expr.Function {
 		}, false},
 		{interval, func(_ *ctx, a, b datum) (datum, error) { return extractInterval(a.Str(), b.Interval()) }, false},
 	}
-	var f []*expr.Function
+	f := slices.Concat(
+		atTimeZone(text, func(d datum) (*time.Location, error) { return zoneNamed(d.Str()) }),
+		atTimeZone(interval, func(d datum) (*time.Location, error) { return zoneOfInterval(d.Interval()) }),
+	)
 	for _, e := range extracts {
 		x := fn2("extract", numeric, text, e.t, e.f)
 		p := fn2("date_part", float8, text, e.t, partOf(e.f))
@@ -439,25 +475,6 @@ func datetimeFunctions() []*expr.Function {
 				return overlaps(ec, c, b)
 			}))))
 		}
-	}
-	atZone := func(_ *ctx, a, b datum) (datum, error) { // timezone(text, timestamp)
-		loc, err := zoneNamed(a.Str())
-		if err != nil {
-			return null, err
-		}
-		return newTS(types.FromLocal(b.Int(), loc), nil)
-	}
-	inZone := func(_ *ctx, a, b datum) (datum, error) { // timezone(text, timestamptz)
-		loc, err := zoneNamed(a.Str())
-		if err != nil {
-			return null, err
-		}
-		return newTS(types.ToLocal(b.Int(), loc), nil)
-	}
-	timetzInZone := func(ec *ctx, loc *time.Location, t types.TimeTZ) datum {
-		off, _ := types.ZoneOffset(ec.Settings.Now, loc)
-		us := timePlus(t.Micros, (int64(t.Zone)+int64(off))*types.MicrosPerSecond)
-		return types.NewTimeTZ(types.TimeTZ{Micros: us, Zone: int32(-off)})
 	}
 	return append(f,
 		fn2("date_trunc", timestamp, text, timestamp, func(_ *ctx, a, b datum) (datum, error) {
@@ -518,35 +535,6 @@ func datetimeFunctions() []*expr.Function {
 		})),
 		stable(fn0("current_time", timetz, func(ec *ctx) (datum, error) { return currentTime(ec, -1) })),
 		stable(fn1("current_time", timetz, int4, func(ec *ctx, a datum) (datum, error) { return currentTime(ec, int32(a.Int())) })),
-		fn2("timezone", timestamptz, text, timestamp, atZone), fn2("timezone", timestamp, text, timestamptz, inZone),
-		stable(fn2("timezone", timetz, text, timetz, func(ec *ctx, a, b datum) (datum, error) {
-			loc, err := zoneNamed(a.Str())
-			if err != nil {
-				return null, err
-			}
-			return timetzInZone(ec, loc, b.TimeTZ()), nil
-		})),
-		fn2("timezone", timestamptz, interval, timestamp, func(_ *ctx, a, b datum) (datum, error) {
-			loc, err := zoneOfInterval(a.Interval())
-			if err != nil {
-				return null, err
-			}
-			return newTS(types.FromLocal(b.Int(), loc), nil)
-		}),
-		fn2("timezone", timestamp, interval, timestamptz, func(_ *ctx, a, b datum) (datum, error) {
-			loc, err := zoneOfInterval(a.Interval())
-			if err != nil {
-				return null, err
-			}
-			return newTS(types.ToLocal(b.Int(), loc), nil)
-		}),
-		fn2("timezone", timetz, interval, timetz, func(ec *ctx, a, b datum) (datum, error) {
-			loc, err := zoneOfInterval(a.Interval())
-			if err != nil {
-				return null, err
-			}
-			return timetzInZone(ec, loc, b.TimeTZ()), nil
-		}),
 		fn1("justify_hours", interval, interval, func(_ *ctx, a datum) (datum, error) { return newIV(a.Interval().JustifyHours()) }),
 		fn1("justify_days", interval, interval, func(_ *ctx, a datum) (datum, error) { return newIV(a.Interval().JustifyDays()) }),
 		fn1("justify_interval", interval, interval, func(_ *ctx, a datum) (datum, error) { return newIV(a.Interval().Justify()) }),
@@ -630,6 +618,7 @@ func volatility(t *types.T, f *expr.Function) *expr.Function {
 	return f
 }
 
+// midnight returns the local time at which the day of the transaction begins.
 func midnight(ec *ctx) int64 {
 	days, _ := types.SplitTimestamp(types.ToLocal(ec.TxnTime, ec.Location))
 	return days * types.MicrosPerDay

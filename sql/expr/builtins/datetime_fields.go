@@ -69,7 +69,7 @@ func errTrunc(f dateField, name, typeName string) error {
 	return errField(name, typeName)
 }
 
-func errField(name, typeName string) error {
+func errField(name, typeName string) *sqlstate.Error {
 	return errf(sqlstate.FeatureNotSupported, "unit \"%s\" not supported for type %s", strings.ToLower(name), typeName)
 }
 
@@ -255,6 +255,7 @@ func extractDate(name string, d int64) (datum, error) {
 	return types.NewNumeric(n), nil
 }
 
+// extractTime extracts a field from a time of day. zone is nil for a time without one, and otherwise has seconds west of Greenwich.
 func extractTime(name string, us int64, zone *int32) (datum, error) {
 	typeName := "time without time zone"
 	if zone != nil {
@@ -291,8 +292,7 @@ func extractInterval(name string, v types.Interval) (datum, error) {
 		n, err := dec(secs, 0).Add(dec(v.Micros, 6))
 		return types.NewNumeric(n), err
 	}
-	if f == fMinute || f == fHour || f == fSecond || f == fMilliseconds || f == fMicroseconds {
-		n, _ := clockField(f, v.Micros)
+	if n, ok := clockField(f, v.Micros); ok {
 		return types.NewNumeric(n), nil
 	}
 	var n int64
@@ -364,6 +364,7 @@ func truncLocal(f dateField, ts int64) (int64, bool) {
 	return 0, false
 }
 
+// truncTimestamp implements date_trunc for a timestamp, or for a timestamptz in loc if tz is set.
 func truncTimestamp(name string, ts int64, loc *time.Location, tz bool) (datum, error) {
 	typeName := "timestamp without time zone"
 	if tz {
@@ -394,6 +395,7 @@ func truncTimestamp(name string, ts int64, loc *time.Location, tz bool) (datum, 
 	return newTS(out, nil)
 }
 
+// truncInterval implements date_trunc for intervals. It truncates towards zero, and moves nothing between months, days and time.
 func truncInterval(name string, v types.Interval) (datum, error) {
 	f, err := lookupField(name, "interval")
 	if err != nil {
@@ -426,7 +428,7 @@ func truncInterval(name string, v types.Interval) (datum, error) {
 	case fMillennium:
 		months(12000)
 	case fWeek:
-		return null, errField(name, "interval").(*sqlstate.Error).WithDetail("Months usually have fractional weeks.")
+		return null, errField(name, "interval").WithDetail("Months usually have fractional weeks.")
 	default:
 		return null, errTrunc(f, name, "interval")
 	}

@@ -77,23 +77,11 @@ func fromUTF8(b []byte, to string) ([]byte, error) {
 	for _, r := range string(b) {
 		c, err := enc.Bytes([]byte(string(r)))
 		if err != nil {
-			var seq strings.Builder
-			for i, x := range []byte(string(r)) {
-				if i > 0 {
-					seq.WriteByte(' ')
-				}
-				seq.WriteString("0x" + hexByte(x))
-			}
-			return nil, errf(sqlstate.UntranslatableCharacter, "character with byte sequence %s in encoding \"UTF8\" has no equivalent in encoding \"%s\"", seq.String(), to)
+			return nil, errf(sqlstate.UntranslatableCharacter, "character with byte sequence % #x in encoding \"UTF8\" has no equivalent in encoding \"%s\"", string(r), to)
 		}
 		out = append(out, c...)
 	}
 	return out, nil
-}
-
-func hexByte(b byte) string {
-	const digits = "0123456789abcdef"
-	return string([]byte{digits[b>>4], digits[b&15]})
 }
 
 func encodingFunctions() []*expr.Function {

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -20,6 +19,25 @@ type dtToken struct {
 	quoted   bool // the literal text is in quotes
 }
 
+// inCase returns s in lower case if the field begins with a small letter.
+func (t dtToken) inCase(s string) string {
+	if t.spelled[0] >= 'a' {
+		return strings.ToLower(s)
+	}
+	return s
+}
+
+// either returns one of two abbreviations of two letters, in the case of the field and with its dots.
+func (t dtToken) either(s, second string, useSecond bool) string {
+	if useSecond {
+		s = second
+	}
+	if strings.Contains(t.field, ".") {
+		s = s[:1] + "." + s[1:] + "."
+	}
+	return t.inCase(s)
+}
+
 // dtFieldNames lists the template fields. Longer names come before their prefixes.
 var dtFieldNames = []string{
 	"A.D.", "A.M.", "AD", "AM", "B.C.", "BC", "CC", "DAY", "DDD", "DD", "DY", "D",
@@ -31,38 +49,39 @@ var dtFieldNames = []string{
 // dtTokenBytes is the size of a dtToken.
 const dtTokenBytes = 64
 
+// quotedText reads the text in double quotes that begins at position i of a template. It returns the position after it. A backslash
+// escapes the next character.
+func quotedText(f string, i int) (text string, end int) {
+	var b []byte
+	for i++; i < len(f) && f[i] != '"'; i++ {
+		if f[i] == '\\' && i+1 < len(f) {
+			i++
+		}
+		b = append(b, f[i])
+	}
+	return string(b), min(i+1, len(f))
+}
+
+// parseTemplate splits a template for dates and times into fields and literal text.
 func parseTemplate(m *types.Meter, f string) ([]dtToken, error) {
 	var out []dtToken
 	if err := m.Room(2 * dtTokenBytes * int64(len(f))); err != nil {
 		return nil, err
-	}
-	literal := func(s string, space bool) {
-		if s != "" {
-			out = append(out, dtToken{literal: s, space: space})
-		}
 	}
 	for i := 0; i < len(f); {
 		if err := m.Step(100); err != nil {
 			return nil, err
 		}
 		if f[i] == '"' {
-			j := i + 1
-			var b []byte
-			for j < len(f) && f[j] != '"' {
-				if f[j] == '\\' && j+1 < len(f) {
-					j++
-				}
-				b = append(b, f[j])
-				j++
+			var text string
+			text, i = quotedText(f, i)
+			if text != "" {
+				out = append(out, dtToken{literal: text, quoted: true})
 			}
-			if literal(string(b), false); len(b) > 0 {
-				out[len(out)-1].quoted = true
-			}
-			i = min(j+1, len(f))
 			continue
 		}
 		if f[i] == '\\' && i+1 < len(f) && f[i+1] == '"' {
-			literal(`"`, true)
+			out = append(out, dtToken{literal: `"`, space: true})
 			i += 2
 			continue
 		}
@@ -89,7 +108,7 @@ func parseTemplate(m *types.Meter, f string) ([]dtToken, error) {
 				continue
 			}
 			_, n := utf8.DecodeRuneInString(f[i:])
-			literal(f[i:i+n], isSpaceByte(f[i]) || isSeparator(f[i]))
+			out = append(out, dtToken{literal: f[i : i+n], space: isSpaceByte(f[i]) || isSeparator(f[i])})
 			i += n
 			continue
 		}
@@ -125,6 +144,7 @@ func inCaseOf(name, spelled string) string {
 	return strings.ToLower(name)
 }
 
+// ordinalSuffix returns the English suffix of an ordinal number, such as "nd" for 22.
 func ordinalSuffix(n int64) string {
 	if n < 0 {
 		n = -n
@@ -222,38 +242,16 @@ func printTemplate(m *types.Meter, f string, v dtValue) (string, error) {
 		}
 		if v.interval {
 			switch t.field {
-			case "DAY", "DY", "MONTH", "MON", "RM", "D", "ID", "J", "BC", "B.C.", "AD", "A.D.", "TZ", "TZH", "TZM", "OF":
-				if t.field != "RM" && t.field != "J" {
-					return "", errf(sqlstate.InvalidDatetimeFormat, "invalid format specification for an interval value").(*sqlstate.Error).
-						WithHint("Intervals are not tied to specific calendar dates.")
-				}
+			case "DAY", "DY", "MONTH", "MON", "D", "ID", "BC", "B.C.", "AD", "A.D.", "TZ", "TZH", "TZM", "OF":
+				return "", errTemplate("invalid format specification for an interval value").
+					WithHint("Intervals are not tied to specific calendar dates.")
 			}
 		}
 		switch t.field {
 		case "AM", "PM", "A.M.", "P.M.":
-			s := "AM"
-			if v.hour%24 >= 12 {
-				s = "PM"
-			}
-			if strings.Contains(t.field, ".") {
-				s = s[:1] + "." + s[1:] + "."
-			}
-			if t.spelled[0] >= 'a' {
-				s = strings.ToLower(s)
-			}
-			b.WriteString(s)
+			b.WriteString(t.either("AM", "PM", v.hour%24 >= 12))
 		case "AD", "BC", "A.D.", "B.C.":
-			s := "AD"
-			if v.year <= 0 {
-				s = "BC"
-			}
-			if strings.Contains(t.field, ".") {
-				s = s[:1] + "." + s[1:] + "."
-			}
-			if t.spelled[0] >= 'a' {
-				s = strings.ToLower(s)
-			}
-			b.WriteString(s)
+			b.WriteString(t.either("AD", "BC", v.year <= 0))
 		case "HH", "HH12":
 			h := v.hour % 12
 			if h == 0 {
@@ -277,29 +275,18 @@ func printTemplate(m *types.Meter, f string, v dtValue) (string, error) {
 		case "SSSS", "SSSSS":
 			num(v.hour*3600+v.minute*60+v.second, 0)
 		case "TZ":
-			if !v.hasZone {
-				continue
+			if v.hasZone {
+				b.WriteString(t.inCase(v.zone))
 			}
-			if t.spelled[0] >= 'a' {
-				b.WriteString(strings.ToLower(v.zone))
-			} else {
-				b.WriteString(v.zone)
-			}
-		case "TZH":
-			sign := '+'
-			if v.offset < 0 {
-				sign = '-'
-			}
-			fmt.Fprintf(&b, "%c%02d", sign, abs(v.offset)/3600)
 		case "TZM":
 			fmt.Fprintf(&b, "%02d", abs(v.offset)/60%60)
-		case "OF":
+		case "TZH", "OF":
 			sign := '+'
 			if v.offset < 0 {
 				sign = '-'
 			}
 			fmt.Fprintf(&b, "%c%02d", sign, abs(v.offset)/3600)
-			if m := abs(v.offset) / 60 % 60; m != 0 {
+			if m := abs(v.offset) / 60 % 60; m != 0 && t.field == "OF" {
 				fmt.Fprintf(&b, ":%02d", m)
 			}
 		case "MONTH":
@@ -321,11 +308,7 @@ func printTemplate(m *types.Meter, f string, v dtValue) (string, error) {
 			case v.month == 0:
 				at = 0
 			}
-			m := romanMonth[at]
-			if t.spelled[0] >= 'a' {
-				m = strings.ToLower(m)
-			}
-			word(m, 4)
+			word(t.inCase(romanMonth[at]), 4)
 		case "DAY":
 			word(inCaseOf(fullDays[types.Weekday(v.days)], t.spelled), 9)
 		case "DY":

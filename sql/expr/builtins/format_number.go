@@ -1,6 +1,7 @@
 package builtins
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -25,10 +26,9 @@ type numberTemplate struct {
 	leadingSign        bool // S is before the first digit
 }
 
-var errNumberTemplate = func(format string, a ...any) error { return errf(sqlstate.SyntaxError, format, a...) }
-
 var errSigns = sqlstate.New(sqlstate.SyntaxError, "cannot use \"S\" and \"PL\"/\"MI\"/\"SG\"/\"PR\" together")
 
+// parseNumberTemplate splits a template for numbers into tokens, and counts its positions for digits.
 func parseNumberTemplate(m *types.Meter, f string) (*numberTemplate, error) {
 	t := &numberTemplate{zeroFrom: -1}
 	afterV := false
@@ -42,17 +42,9 @@ func parseNumberTemplate(m *types.Meter, f string) (*numberTemplate, error) {
 		}
 		switch {
 		case f[i] == '"':
-			j := i + 1
-			var b []byte
-			for j < len(f) && f[j] != '"' {
-				if f[j] == '\\' && j+1 < len(f) {
-					j++
-				}
-				b = append(b, f[j])
-				j++
-			}
-			t.toks = append(t.toks, `"`+string(b))
-			i = min(j+1, len(f))
+			var text string
+			text, i = quotedText(f, i)
+			t.toks = append(t.toks, `"`+text)
 			continue
 		case has(i, "FM"):
 			t.fill = true
@@ -60,7 +52,7 @@ func parseNumberTemplate(m *types.Meter, f string) (*numberTemplate, error) {
 			continue
 		case has(i, "EEEE"):
 			if t.fill || t.sign != "" || t.roman || afterV || slices.Contains(t.toks, ",") {
-				return nil, errf(sqlstate.SyntaxError, "\"EEEE\" is incompatible with other formats").(*sqlstate.Error).
+				return nil, errf(sqlstate.SyntaxError, "\"EEEE\" is incompatible with other formats").
 					WithDetail("\"EEEE\" may only be used together with digit and decimal point patterns.")
 			}
 			t.scientific = true
@@ -90,7 +82,7 @@ func parseNumberTemplate(m *types.Meter, f string) (*numberTemplate, error) {
 		switch {
 		case c == 'B' || c == 'b': // B has no effect in PostgreSQL either
 		case (c == '9' || c == '0') && t.scientific:
-			return nil, errNumberTemplate("\"EEEE\" must be the last pattern used")
+			return nil, errf(sqlstate.SyntaxError, "\"EEEE\" must be the last pattern used")
 		case c == '9' || c == '0':
 			if t.point {
 				t.decSlots++
@@ -109,7 +101,7 @@ func parseNumberTemplate(m *types.Meter, f string) (*numberTemplate, error) {
 			t.toks = append(t.toks, string(c))
 		case c == '.' || c == 'D' || c == 'd':
 			if t.point {
-				return nil, errNumberTemplate("multiple decimal points")
+				return nil, errf(sqlstate.SyntaxError, "multiple decimal points")
 			}
 			t.point = true
 			t.toks = append(t.toks, ".")
@@ -117,7 +109,7 @@ func parseNumberTemplate(m *types.Meter, f string) (*numberTemplate, error) {
 			t.toks = append(t.toks, ",")
 		case c == 'S' || c == 's':
 			if t.sign == "S" {
-				return nil, errNumberTemplate("cannot use \"S\" twice")
+				return nil, errf(sqlstate.SyntaxError, "cannot use \"S\" twice")
 			}
 			if t.sign != "" {
 				return nil, errSigns
@@ -127,7 +119,7 @@ func parseNumberTemplate(m *types.Meter, f string) (*numberTemplate, error) {
 			t.toks = append(t.toks, "S")
 		case c == 'V' || c == 'v':
 			if t.point {
-				return nil, errNumberTemplate("cannot use \"V\" and decimal point together")
+				return nil, errf(sqlstate.SyntaxError, "cannot use \"V\" and decimal point together")
 			}
 			afterV = true
 		case c == 'L' || c == 'l':
@@ -147,6 +139,7 @@ func parseNumberTemplate(m *types.Meter, f string) (*numberTemplate, error) {
 	return t, nil
 }
 
+// roman returns the Roman numeral for a number from 1 to 3999.
 func roman(n int64) string {
 	var b strings.Builder
 	for _, r := range []struct {
@@ -246,11 +239,8 @@ func (t *numberTemplate) special(isNaN, negative bool) string {
 	if t.intSlots < len(name) {
 		return t.layout(strings.Repeat("#", t.intSlots), strings.Repeat("#", t.decSlots), negative, true)
 	}
-	for i, tok := range t.toks {
-		if tok == "." { // there are no decimals
-			t.toks = t.toks[:i]
-			break
-		}
+	if i := slices.Index(t.toks, "."); i >= 0 { // there are no decimals
+		t.toks = t.toks[:i]
 	}
 	t.decSlots, t.decZeroTo = 0, 0
 	return t.layout(name, "", negative, false)
@@ -438,15 +428,7 @@ func (t *numberTemplate) exponential(v types.Numeric) (string, error) {
 	} else if t.fill {
 		sign = ""
 	}
-	e := "+"
-	if exp < 0 {
-		e, exp = "-", -exp
-	}
-	n := strconv.Itoa(exp)
-	if len(n) < 2 {
-		n = "0" + n
-	}
-	return sign + scaled.String() + "e" + e + n, err
+	return fmt.Sprintf("%s%se%+03d", sign, scaled, exp), nil
 }
 
 // parseNumber implements to_number.

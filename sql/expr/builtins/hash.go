@@ -43,27 +43,22 @@ func hashFunctions() []*expr.Function {
 	} {
 		out = append(out,
 			fnC(h.name, int4, args(h.t), func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-				t := c.Args[0].Type()
-				if err := types.CheckStableHash(t, a[0], "a hash"); err != nil {
-					return null, err
-				}
-				hash, err := stableHash(ec, t, a[0], 0)
+				hash, err := stableHash(ec, c.Args[0].Type(), a[0], 0, "a hash")
 				return types.NewInt(int64(int32(hash))), err
 			}),
 			fnC(h.extended, int8, args(h.t, int8), func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-				t := c.Args[0].Type()
-				if err := types.CheckStableHash(t, a[0], "an extended hash"); err != nil {
-					return null, err
-				}
-				hash, err := stableHash(ec, t, a[0], uint64(a[1].Int()))
+				hash, err := stableHash(ec, c.Args[0].Type(), a[0], uint64(a[1].Int()), "an extended hash")
 				return types.NewInt(int64(hash)), err
 			}))
 	}
 	return out
 }
 
-// stableHash is types.StableHash. It can be cancelled for jsonb, whose elements each need a conversion.
-func stableHash(ec *ctx, t *types.T, d datum, seed uint64) (uint64, error) {
+// stableHash is types.StableHash with a check of the type. It can be cancelled for jsonb, whose elements each need a conversion.
+func stableHash(ec *ctx, t *types.T, d datum, seed uint64, what string) (uint64, error) {
+	if err := types.CheckStableHash(t, d, what); err != nil {
+		return 0, err
+	}
 	if t.Family == types.FamJSONB {
 		return types.HashJSON(d.JSON(), seed, ec.Settings.Meter)
 	}

@@ -2,6 +2,7 @@ package builtins
 
 import (
 	jsontext "encoding/json"
+	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
@@ -123,11 +124,7 @@ func mapJSONTextStrings(text string, f func(string) (string, error)) (string, er
 		case jsontext.Number:
 			out = append(out, t...)
 		case bool:
-			if t {
-				out = append(out, "true"...)
-			} else {
-				out = append(out, "false"...)
-			}
+			out = strconv.AppendBool(out, t)
 		case nil:
 			out = append(out, "null"...)
 		}

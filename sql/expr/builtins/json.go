@@ -24,6 +24,7 @@ func jsonbText(v types.JSONValue) datum {
 	return types.NewBytes(v.AppendText(nil))
 }
 
+// jsonbResult returns the result of the operator ->, or of ->> if asText is set. It is NULL unless ok is set.
 func jsonbResult(v types.JSONValue, ok, asText bool) (datum, error) {
 	switch {
 	case !ok:
@@ -34,6 +35,7 @@ func jsonbResult(v types.JSONValue, ok, asText bool) (datum, error) {
 	return newJSONB(v), nil
 }
 
+// rawResult is like jsonbResult for the text of a json value.
 func rawResult(s string, ok, asText bool) (datum, error) {
 	switch {
 	case !ok:
@@ -266,7 +268,7 @@ func jsonbSetPath(ec *ctx, v types.JSONValue, path []string, depth int, repl typ
 			case edit == editDelete:
 				members = slices.Delete(members, i, i+1)
 			case edit == editInsertBefore || edit == editInsertAfter:
-				return nil, errArgument("cannot replace existing key").(*sqlstate.Error).WithHint("Try using the function jsonb_set to replace key value.")
+				return nil, errArgument("cannot replace existing key").WithHint("Try using the function jsonb_set to replace key value.")
 			default:
 				members[i].Value = repl
 			}
@@ -319,10 +321,14 @@ func jsonbSetPath(ec *ctx, v types.JSONValue, path []string, depth int, repl typ
 	return v, nil
 }
 
-func jsonbEditAt(ec *ctx, a, path datum, repl types.JSONValue, edit jsonbEdit, verb string) (datum, error) {
+// jsonbEditAt implements jsonb_set, jsonb_insert and the operator #-.
+func jsonbEditAt(ec *ctx, a, path datum, repl types.JSONValue, edit jsonbEdit) (datum, error) {
 	v := a.JSON()
-	if v.IsScalar() {
-		return null, errArgument("cannot %s", verb)
+	switch {
+	case v.IsScalar() && edit == editDelete:
+		return null, errArgument("cannot delete path in scalar")
+	case v.IsScalar():
+		return null, errArgument("cannot set path in scalar")
 	}
 	steps := path.Array().Elems
 	if len(path.Array().Dims) > 1 {
@@ -345,6 +351,7 @@ func jsonbEditAt(ec *ctx, a, path datum, repl types.JSONValue, edit jsonbEdit, v
 	return types.NewJSONB(out)
 }
 
+// stripNulls returns v without the object members whose value is null. Arrays keep their nulls.
 func stripNulls(ec *ctx, v types.JSONValue) (types.JSONValue, error) {
 	switch v.Kind() {
 	case types.JSONObject:
@@ -458,7 +465,7 @@ func buildObject(ec *ctx, c *expr.Call, a []datum, binary bool) (datum, error) {
 		fn = "jsonb_build_object()"
 	}
 	if len(vals)%2 != 0 {
-		return null, errArgument("argument list must have even number of elements").(*sqlstate.Error).
+		return null, errArgument("argument list must have even number of elements").
 			WithHint("The arguments of %s must consist of alternating keys and values.", fn)
 	}
 	var members []types.JSONMember
@@ -468,7 +475,7 @@ func buildObject(ec *ctx, c *expr.Call, a []datum, binary bool) (datum, error) {
 			if binary {
 				return null, errArgument("argument %d: key must not be null", i+1)
 			}
-			return null, errArgument("argument %d cannot be null", i+1).(*sqlstate.Error).WithHint("Object keys should be text.")
+			return null, errArgument("argument %d cannot be null", i+1).WithHint("Object keys should be text.")
 		}
 		if f := vals[i].Family(); f == types.FamArray || f == types.FamRecord || f == types.FamJSONB || ts[i].OID == types.OIDJSON {
 			return null, errArgument("key value must be scalar, not array, composite, or json")
@@ -500,6 +507,7 @@ func buildObject(ec *ctx, c *expr.Call, a []datum, binary bool) (datum, error) {
 	return types.NewBytes(append(buf, '}')), nil
 }
 
+// buildArray implements json_build_array, or jsonb_build_array if binary is set.
 func buildArray(ec *ctx, c *expr.Call, a []datum, binary bool) (datum, error) {
 	if c.Variadic && a[len(a)-1].IsNull() {
 		return null, nil
@@ -588,6 +596,7 @@ func asJSONB(ec *ctx, d datum) (types.JSONValue, error) {
 	return types.ParseLongJSONB(d.Str(), ec.Meter)
 }
 
+// jsonEach implements json_each and its variants. binary selects jsonb, and asText returns the values as the operator ->> does.
 func jsonEach(binary, asText bool) func(*ctx, *expr.Call, []datum) (expr.SetIter, error) {
 	return func(ec *ctx, c *expr.Call, a []datum) (expr.SetIter, error) {
 		if binary {
@@ -628,6 +637,7 @@ func jsonEach(binary, asText bool) func(*ctx, *expr.Call, []datum) (expr.SetIter
 	}
 }
 
+// jsonElements implements json_array_elements and its variants, like jsonEach.
 func jsonElements(binary, asText bool) func(*ctx, *expr.Call, []datum) (expr.SetIter, error) {
 	return func(ec *ctx, c *expr.Call, a []datum) (expr.SetIter, error) {
 		if binary {
@@ -671,6 +681,7 @@ func jsonElements(binary, asText bool) func(*ctx, *expr.Call, []datum) (expr.Set
 	}
 }
 
+// jsonKeys implements json_object_keys, or jsonb_object_keys if binary is set.
 func jsonKeys(binary bool) func(*ctx, *expr.Call, []datum) (expr.SetIter, error) {
 	return func(ec *ctx, c *expr.Call, a []datum) (expr.SetIter, error) {
 		kind := byte('"')
@@ -712,6 +723,7 @@ func jsonKeys(binary bool) func(*ctx, *expr.Call, []datum) (expr.SetIter, error)
 	}
 }
 
+// existsKey implements the operator ?. It finds a key of an object, a string in an array, or the string that v is.
 func existsKey(v types.JSONValue, key string) bool {
 	switch v.Kind() {
 	case types.JSONObject:
@@ -730,6 +742,7 @@ func existsKey(v types.JSONValue, key string) bool {
 	return false
 }
 
+// existsKeys implements the operator ?& if all is set, and otherwise ?|. It skips NULL keys.
 func existsKeys(all bool) func(*ctx, datum, datum) (datum, error) {
 	return func(ec *ctx, a, b datum) (datum, error) {
 		for _, e := range b.Array().Elems {
@@ -765,6 +778,12 @@ func jsonbArrayLength(_ *ctx, a datum) (datum, error) {
 	return null, errArgument("cannot get array length of a scalar")
 }
 
+// asValue gives the name value to the only column of a function.
+func asValue(f *expr.Function) *expr.Function {
+	f.RetFields = []types.Field{{Name: "value", Type: f.Ret}}
+	return f
+}
+
 // populating completes the definition of json_populate_record and similar functions. The variants for json have a third argument
 // without effect, for compatibility with old releases of PostgreSQL.
 func populating(binary bool, f *expr.Function) *expr.Function {
@@ -783,26 +802,28 @@ func jsonFunctions() []*expr.Function {
 	keyValue := func(v *types.T) []types.Field {
 		return []types.Field{{Name: "key", Type: text}, {Name: "value", Type: v}}
 	}
+	set := func(ec *ctx, a []datum, value types.JSONValue) (datum, error) {
+		if a[3].Bool() {
+			return jsonbEditAt(ec, a[0], a[1], value, editSet)
+		}
+		return jsonbEditAt(ec, a[0], a[1], value, editSetExisting)
+	}
 	lax := func(ec *ctx, a []datum) (datum, error) {
 		if a[0].IsNull() || a[1].IsNull() || a[3].IsNull() {
 			return null, nil
 		}
-		edit := editSet
-		if !a[3].Bool() {
-			edit = editSetExisting
-		}
 		if !a[2].IsNull() {
-			return jsonbEditAt(ec, a[0], a[1], a[2].JSON(), edit, "set path in scalar")
+			return set(ec, a, a[2].JSON())
 		}
 		switch a[4].Str() {
 		case "raise_exception":
-			return null, errf(sqlstate.NullValueNotAllowed, "JSON value must not be null").(*sqlstate.Error).
+			return null, errf(sqlstate.NullValueNotAllowed, "JSON value must not be null").
 				WithDetail("Exception was raised because null_value_treatment is \"raise_exception\".").
 				WithHint("To avoid, either change the null_value_treatment argument or ensure that an SQL NULL is not passed.")
 		case "use_json_null":
-			return jsonbEditAt(ec, a[0], a[1], types.JSONScalar(types.JSONNull), edit, "set path in scalar")
+			return set(ec, a, types.JSONScalar(types.JSONNull))
 		case "delete_key":
-			return jsonbEditAt(ec, a[0], a[1], nil, editDelete, "delete path in scalar")
+			return jsonbEditAt(ec, a[0], a[1], nil, editDelete)
 		case "return_target":
 			return a[0], nil
 		}
@@ -841,25 +862,9 @@ func jsonFunctions() []*expr.Function {
 		variadic(fn2("json_extract_path_text", text, json, textArray, jsonPath(true))),
 		variadic(fn2("jsonb_extract_path", jsonb, jsonb, textArray, jsonbPath(false))),
 		variadic(fn2("jsonb_extract_path_text", text, jsonb, textArray, jsonbPath(true))),
-		fn2("jsonb_object_field", jsonb, jsonb, text, jsonbField(false)), fn2("jsonb_object_field_text", text, jsonb, text, jsonbField(true)),
-		fn2("jsonb_array_element", jsonb, jsonb, int4, jsonbElement(false)), fn2("jsonb_array_element_text", text, jsonb, int4, jsonbElement(true)),
-		fn2("json_object_field", json, json, text, jsonField(false)), fn2("json_object_field_text", text, json, text, jsonField(true)),
-		fn2("json_array_element", json, json, int4, jsonElement(false)), fn2("json_array_element_text", text, json, int4, jsonElement(true)),
-		fn2("jsonb_concat", jsonb, jsonb, jsonb, jsonbConcat),
-		fn2("jsonb_contains", boolean, jsonb, jsonb, jsonbContains),
-		fn2("jsonb_exists", boolean, jsonb, text, func(_ *ctx, a, b datum) (datum, error) { return types.NewBool(existsKey(a.JSON(), b.Str())), nil }),
-		fn2("jsonb_delete", jsonb, jsonb, text, jsonbDeleteKey),
-		fn2("jsonb_delete", jsonb, jsonb, int4, jsonbDeleteIndex),
 		variadic(fn2("jsonb_delete", jsonb, jsonb, textArray, jsonbDeleteKeys)),
-		fn2("jsonb_delete_path", jsonb, jsonb, textArray, func(ec *ctx, a, b datum) (datum, error) {
-			return jsonbEditAt(ec, a, b, nil, editDelete, "delete path in scalar")
-		}),
 		defaults(named(fnN("jsonb_set", jsonb, args(jsonb, textArray, jsonb, boolean), func(ec *ctx, a []datum) (datum, error) {
-			edit := editSet
-			if !a[3].Bool() {
-				edit = editSetExisting
-			}
-			return jsonbEditAt(ec, a[0], a[1], a[2].JSON(), edit, "set path in scalar")
+			return set(ec, a, a[2].JSON())
 		}), "jsonb_in", "path", "replacement", "create_if_missing"), types.True),
 		nullable(defaults(named(fnN("jsonb_set_lax", jsonb, args(jsonb, textArray, jsonb, boolean, text), lax),
 			"jsonb_in", "path", "replacement", "create_if_missing", "null_value_treatment"), types.True, str("use_json_null"))),
@@ -868,7 +873,7 @@ func jsonFunctions() []*expr.Function {
 			if a[3].Bool() {
 				edit = editInsertAfter
 			}
-			return jsonbEditAt(ec, a[0], a[1], a[2].JSON(), edit, "set path in scalar")
+			return jsonbEditAt(ec, a[0], a[1], a[2].JSON(), edit)
 		}), "jsonb_in", "path", "replacement", "insert_after"), types.False),
 	}
 	for _, b := range []struct {
@@ -876,25 +881,19 @@ func jsonFunctions() []*expr.Function {
 		t      *types.T
 		binary bool
 	}{{"json", json, false}, {"jsonb", jsonb, true}} {
+		object := func(ec *ctx, c *expr.Call, a []datum) (datum, error) { return buildObject(ec, c, a, b.binary) }
+		array := func(ec *ctx, c *expr.Call, a []datum) (datum, error) { return buildArray(ec, c, a, b.binary) }
 		f = append(f,
-			stable(nullable(variadic(fnC(b.prefix+"_build_object", b.t, args(any_), func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-				return buildObject(ec, c, a, b.binary)
-			})))),
-			stable(nullable(fnC(b.prefix+"_build_object", b.t, nil, func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-				return buildObject(ec, c, a, b.binary)
-			}))),
-			stable(nullable(variadic(fnC(b.prefix+"_build_array", b.t, args(any_), func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-				return buildArray(ec, c, a, b.binary)
-			})))),
-			stable(nullable(fnC(b.prefix+"_build_array", b.t, nil, func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-				return buildArray(ec, c, a, b.binary)
-			}))),
+			stable(nullable(variadic(fnC(b.prefix+"_build_object", b.t, args(any_), object)))),
+			stable(nullable(fnC(b.prefix+"_build_object", b.t, nil, object))),
+			stable(nullable(variadic(fnC(b.prefix+"_build_array", b.t, args(any_), array)))),
+			stable(nullable(fnC(b.prefix+"_build_array", b.t, nil, array))),
 			fnN(b.prefix+"_object", b.t, args(textArray), func(_ *ctx, a []datum) (datum, error) { return objectOfText(a, b.binary) }),
 			fnN(b.prefix+"_object", b.t, args(textArray, textArray), func(_ *ctx, a []datum) (datum, error) { return objectOfText(a, b.binary) }),
 			setRecords(b.prefix+"_each", keyValue(b.t), args(b.t), jsonEach(b.binary, false)),
 			setRecords(b.prefix+"_each_text", keyValue(text), args(b.t), jsonEach(b.binary, true)),
-			setFn(b.prefix+"_array_elements", b.t, args(b.t), jsonElements(b.binary, false)),
-			setFn(b.prefix+"_array_elements_text", text, args(b.t), jsonElements(b.binary, true)),
+			asValue(setFn(b.prefix+"_array_elements", b.t, args(b.t), jsonElements(b.binary, false))),
+			asValue(setFn(b.prefix+"_array_elements_text", text, args(b.t), jsonElements(b.binary, true))),
 			setFn(b.prefix+"_object_keys", text, args(b.t), jsonKeys(b.binary)),
 			populating(b.binary, setFn(b.prefix+"_populate_recordset", anyelement, args(anyelement, b.t), func(ec *ctx, c *expr.Call, a []datum) (expr.SetIter, error) {
 				return populateSet(c.Fn.Name, c.T, a[0], a[1], ec, true)
@@ -924,12 +923,6 @@ func jsonFunctions() []*expr.Function {
 			})),
 		)
 	}
-	for _, fn := range f {
-		if strings.HasSuffix(fn.Name, "_elements") || strings.HasSuffix(fn.Name, "_elements_text") {
-			// The only OUT column has the name value.
-			fn.RetFields = []types.Field{{Name: "value", Type: fn.Ret}}
-		}
-	}
 	return f
 }
 
@@ -955,7 +948,7 @@ func jsonOperators() []*expr.Operator {
 		op2("-", jsonb, int4, jsonb, jsonbDeleteIndex),
 		op2("-", jsonb, textArray, jsonb, jsonbDeleteKeys),
 		op2("#-", jsonb, textArray, jsonb, func(ec *ctx, a, b datum) (datum, error) {
-			return jsonbEditAt(ec, a, b, nil, editDelete, "delete path in scalar")
+			return jsonbEditAt(ec, a, b, nil, editDelete)
 		}),
 	}
 }

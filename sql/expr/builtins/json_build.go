@@ -1,6 +1,8 @@
 package builtins
 
 import (
+	"strconv"
+
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/types"
@@ -24,10 +26,7 @@ func appendJSON(ec *ctx, dst []byte, t *types.T, d datum, pretty bool) ([]byte, 
 	}
 	switch d.Family() {
 	case types.FamBool:
-		if d.Bool() {
-			return append(dst, "true"...), nil
-		}
-		return append(dst, "false"...), nil
+		return strconv.AppendBool(dst, d.Bool()), nil
 	case types.FamArray:
 		return appendJSONArray(ec, dst, d.Array(), pretty)
 	case types.FamRecord:
@@ -142,7 +141,7 @@ func appendJSONRecord(ec *ctx, dst []byte, t *types.T, r *types.Record, pretty b
 
 // fieldOf returns the type and name of a record's field.
 func fieldOf(t *types.T, r *types.Record, i int) (*types.T, string) {
-	ft, fname := text, "f"+itoa(i+1)
+	ft, fname := text, "f"+strconv.Itoa(i+1)
 	if i < len(r.Types) {
 		ft = r.Types[i]
 	}
@@ -207,6 +206,7 @@ func toJSONB(ec *ctx, t *types.T, d datum) (types.JSONValue, error) {
 	return types.JSONFromString(s), err
 }
 
+// arrayToJSONB converts an array to nested JSON arrays, one level for each dimension.
 func arrayToJSONB(ec *ctx, a *types.Array) (types.JSONValue, error) {
 	if len(a.Elems) == 0 {
 		return types.JSONFromArray(nil), nil

@@ -1,6 +1,8 @@
 package builtins
 
 import (
+	"strconv"
+
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -76,7 +78,7 @@ func populate(ec *ctx, t *types.T, base datum, v jsonSource) (datum, error) {
 		if err != nil {
 			return null, err
 		}
-		r.Fields, r.Types, r.Names = append(r.Fields, d), append(r.Types, f.Type), append(r.Names, f.Name)
+		r.Append(f.Name, f.Type, d)
 	}
 	return types.NewRecordDatum(r), nil
 }
@@ -148,7 +150,7 @@ func (p *arrayPopulator) add(v jsonSource, depth int) error {
 	if len(p.out.Dims) == depth {
 		p.out.Dims = append(p.out.Dims, types.ArrayDim{Len: n, Lower: 1})
 	} else if p.out.Dims[depth].Len != n {
-		return errf(sqlstate.InvalidTextRepresentation, "malformed JSON array").(*sqlstate.Error).
+		return errf(sqlstate.InvalidTextRepresentation, "malformed JSON array").
 			WithDetail("Multidimensional arrays must have sub-arrays with matching dimensions.")
 	}
 	if p.ndims == 0 && (n == 0 || v.Elem(0).Kind() != types.JSONArray) {
@@ -173,10 +175,10 @@ func (p *arrayPopulator) add(v jsonSource, depth int) error {
 }
 
 func (p *arrayPopulator) errNoArray() error {
-	err := errf(sqlstate.InvalidTextRepresentation, "expected JSON array").(*sqlstate.Error)
+	err := errf(sqlstate.InvalidTextRepresentation, "expected JSON array")
 	place := ""
 	for _, i := range p.index {
-		place += "[" + itoa(i) + "]"
+		place += "[" + strconv.Itoa(i) + "]"
 	}
 	switch {
 	case place != "" && p.key != "":
@@ -236,7 +238,7 @@ func populateSet(fn string, t *types.T, base, d datum, ec *ctx, many bool) (expr
 }
 
 func errNoRowType(fn string) error {
-	return errf(sqlstate.FeatureNotSupported, "could not determine row type for result of %s", fn).(*sqlstate.Error).
+	return errf(sqlstate.FeatureNotSupported, "could not determine row type for result of %s", fn).
 		WithHint("Provide a non-null record argument, or call the function in the FROM clause using a column definition list.")
 }
 

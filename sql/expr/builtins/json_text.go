@@ -149,6 +149,7 @@ func rawGet(s, key string) (string, bool) {
 	}
 }
 
+// rawIndex returns an element of an array. A negative index counts from the end.
 func rawIndex(s string, i int) (string, bool) {
 	if jsonKind(s) != '[' {
 		return "", false

@@ -580,6 +580,7 @@ const (
 	pathBytesMax = 1 << 10
 )
 
+// compilePath returns the parsed form of a path, from the cache if possible.
 func compilePath(text string, m *types.Meter) (*jsonpath.Path, error) {
 	if len(text) > pathBytesMax {
 		return types.ParseJSONPath(text, m)

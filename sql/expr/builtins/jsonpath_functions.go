@@ -4,28 +4,34 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/jsonpath"
 )
 
 // pathCall is a call of a jsonpath function. Its arguments are the document and the path and, optionally, the variables and
 // whether to ignore errors in the data.
 type pathCall struct {
 	run    *pathRun
-	path   datum
+	path   *jsonpath.Path
 	silent bool
 }
 
 func newPathCall(ec *ctx, a []datum, tz bool) (*pathCall, error) {
 	r := &pathRun{ec: ec, tz: tz, root: pathItem{json: a[0].JSON()}, documents: 1}
 	r.current = r.root
-	c := &pathCall{run: r, path: a[1], silent: true}
+	c := &pathCall{run: r, silent: true}
 	if len(a) > 2 {
 		r.vars = a[2].JSON()
 		if r.vars.Kind() != types.JSONObject {
-			return nil, errArgument("\"vars\" argument is not an object").(*sqlstate.Error).
+			return nil, errArgument("\"vars\" argument is not an object").
 				WithDetail("Jsonpath parameters should be encoded as key-value pairs of \"vars\" object.")
 		}
 		r.documents, c.silent = 2, a[3].Bool()
 	}
+	path, err := compilePath(a[1].Str(), ec.Meter)
+	if err != nil {
+		return nil, err
+	}
+	c.path, r.lax = path, !path.Strict
 	return c, nil
 }
 
@@ -43,13 +49,8 @@ func (c *pathCall) hush(err error) (failed bool, _ error) {
 
 // items returns all results of the path.
 func (c *pathCall) items() ([]types.JSONValue, error) {
-	path, err := compilePath(c.path.Str(), c.run.ec.Meter)
-	if err != nil {
-		return nil, err
-	}
-	c.run.lax = !path.Strict
 	var found []types.JSONValue
-	_, err = c.hush(c.run.step(path.Root, c.run.root, c.run.lax, func(i pathItem) error {
+	_, err := c.hush(c.run.step(c.path.Root, c.run.root, c.run.lax, func(i pathItem) error {
 		if i.time != nil {
 			i.json = i.time.json(c.run.ec)
 		}
@@ -60,12 +61,7 @@ func (c *pathCall) items() ([]types.JSONValue, error) {
 }
 
 func (c *pathCall) exists() (datum, error) {
-	path, err := compilePath(c.path.Str(), c.run.ec.Meter)
-	if err != nil {
-		return null, err
-	}
-	c.run.lax = !path.Strict
-	found, err := c.run.exists(path.Root, c.run.root)
+	found, err := c.run.exists(c.path.Root, c.run.root)
 	if failed, err := c.hush(err); failed {
 		return null, err
 	}
@@ -149,27 +145,18 @@ func jsonPathFunctions() []*expr.Function {
 		}
 		out = append(out, query)
 	}
-	return append(out,
-		fn2("jsonb_path_exists_opr", boolean, jsonb, types.JSONPath, pathExists),
-		fn2("jsonb_path_match_opr", boolean, jsonb, types.JSONPath, pathMatch))
-}
-
-func pathExists(ec *ctx, a, b datum) (datum, error) {
-	c, err := newPathCall(ec, []datum{a, b}, false)
-	if err != nil {
-		return null, err
-	}
-	return c.exists()
-}
-
-func pathMatch(ec *ctx, a, b datum) (datum, error) {
-	c, err := newPathCall(ec, []datum{a, b}, false)
-	if err != nil {
-		return null, err
-	}
-	return c.match()
+	return out
 }
 
 func jsonPathOperators() []*expr.Operator {
-	return []*expr.Operator{op2("@?", jsonb, types.JSONPath, boolean, pathExists), op2("@@", jsonb, types.JSONPath, boolean, pathMatch)}
+	operator := func(name string, f func(*pathCall) (datum, error)) *expr.Operator {
+		return op2(name, jsonb, types.JSONPath, boolean, func(ec *ctx, a, b datum) (datum, error) {
+			c, err := newPathCall(ec, []datum{a, b}, false)
+			if err != nil {
+				return null, err
+			}
+			return f(c)
+		})
+	}
+	return []*expr.Operator{operator("@?", (*pathCall).exists), operator("@@", (*pathCall).match)}
 }

@@ -29,7 +29,7 @@ func (r *pathRun) parseTime(n *jsonpath.Node, s string) (*pathTime, error) {
 	}
 	m := isoTime.FindStringSubmatch(s)
 	if m == nil || s == "" || m[1] != "" && m[5] != "" && m[4] == "" {
-		return nil, softError{errf(sqlstate.InvalidJSONDatetime, "datetime format is not recognized: \"%s\"", s).(*sqlstate.Error).
+		return nil, softError{errf(sqlstate.InvalidJSONDatetime, "datetime format is not recognized: \"%s\"", s).
 			WithHint("Use a datetime template argument to specify the input data format.")}
 	}
 	t := timeType(m[1] != "", m[5] != "", m[9] != "")
@@ -56,6 +56,7 @@ func (r *pathRun) parseTime(n *jsonpath.Node, s string) (*pathTime, error) {
 	return out, nil
 }
 
+// timeType returns the type of a value with the given parts.
 func timeType(hasDate, hasTime, hasZone bool) *types.T {
 	switch {
 	case !hasTime:
@@ -156,7 +157,7 @@ func (r *pathRun) compareTimes(a, b *pathTime) (order int, ok bool, err error) {
 	}
 	for _, pair := range [][2]*pathTime{{a, b}, {b, a}} {
 		if !zoned(pair[0]) && !r.tz {
-			return 0, false, errf(sqlstate.FeatureNotSupported, "cannot convert value from %s to %s without time zone usage", pair[0].t.Name, pair[1].t.Name).(*sqlstate.Error).
+			return 0, false, errf(sqlstate.FeatureNotSupported, "cannot convert value from %s to %s without time zone usage", pair[0].t.Name, pair[1].t.Name).
 				WithHint("Use *_tz() function for time zone support.")
 		}
 	}

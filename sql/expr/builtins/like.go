@@ -101,14 +101,18 @@ func likeKernel(fold, not bool) expr.BatchFn {
 				match = func(s, _ string) (bool, error) { return m(s), nil }
 			}
 		}
-		return rowsOf(sel, n, func(i int) error {
+		for _, row := range expr.Selected(sel, n) {
+			i := int(row)
 			if out.HasNulls && out.Nulls.Get(i) {
-				return nil
+				continue
 			}
 			ok, err := match(a[0].Get(i).Str(), a[1].Get(i).Str())
 			out.Ints[i] = b2i(ok != not)
-			return err
-		})
+			if err != nil {
+				return err
+			}
+		}
+		return nil
 	}
 }
 

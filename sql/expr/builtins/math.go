@@ -187,6 +187,7 @@ func cotd(x float64) float64 {
 	return cosd(x)/sind(x) + 0
 }
 
+// gcdInt returns the greatest common divisor. It is negative only if the true result is 2^63.
 func gcdInt(a, b int64) int64 {
 	for b != 0 {
 		if b == -1 {
@@ -378,27 +379,29 @@ func gcdNumeric(a, b types.Numeric) (types.Numeric, error) {
 	return a.GCD(b), nil
 }
 
-func errBucketCount(n int64) error {
-	if n <= 0 {
+// checkBuckets checks the arguments of width_bucket: the number of buckets, whether any other argument is NaN, and whether the
+// bounds are infinite or equal.
+func checkBuckets(n int64, nan, infinite, equal bool) error {
+	switch {
+	case n <= 0:
 		return errf(sqlstate.InvalidArgForWidthBucket, "count must be greater than zero")
+	case nan:
+		return errf(sqlstate.InvalidArgForWidthBucket, "operand, lower bound, and upper bound cannot be NaN")
+	case infinite:
+		return errf(sqlstate.InvalidArgForWidthBucket, "lower and upper bounds must be finite")
+	case equal:
+		return errf(sqlstate.InvalidArgForWidthBucket, "lower bound cannot equal upper bound")
 	}
 	return nil
 }
 
+// widthBucketFloat returns the bucket of x among n equal ones from lo to hi. It is 0 before lo, and n+1 from hi on.
 func widthBucketFloat(x, lo, hi float64, n int64) (datum, error) {
-	if err := errBucketCount(n); err != nil {
+	err := checkBuckets(n, math.IsNaN(x) || math.IsNaN(lo) || math.IsNaN(hi), math.IsInf(lo, 0) || math.IsInf(hi, 0), lo == hi)
+	if err != nil {
 		return null, err
 	}
-	switch {
-	case math.IsNaN(x) || math.IsNaN(lo) || math.IsNaN(hi):
-		return null, errf(sqlstate.InvalidArgForWidthBucket, "operand, lower bound, and upper bound cannot be NaN")
-	case math.IsInf(lo, 0) || math.IsInf(hi, 0):
-		return null, errf(sqlstate.InvalidArgForWidthBucket, "lower and upper bounds must be finite")
-	case lo == hi:
-		return null, errf(sqlstate.InvalidArgForWidthBucket, "lower bound cannot equal upper bound")
-	}
-	reversed := lo > hi
-	if reversed {
+	if lo > hi {
 		x, lo, hi = -x, -lo, -hi
 	}
 	switch {
@@ -412,16 +415,9 @@ func widthBucketFloat(x, lo, hi float64, n int64) (datum, error) {
 
 func widthBucketNumeric(_ *ctx, a []datum) (datum, error) {
 	x, lo, hi, n := a[0].Numeric(), a[1].Numeric(), a[2].Numeric(), a[3].Int()
-	if err := errBucketCount(n); err != nil {
+	err := checkBuckets(n, x.IsNaN() || lo.IsNaN() || hi.IsNaN(), !lo.IsFinite() || !hi.IsFinite(), lo.Cmp(hi) == 0)
+	if err != nil {
 		return null, err
-	}
-	switch {
-	case x.IsNaN() || lo.IsNaN() || hi.IsNaN():
-		return null, errf(sqlstate.InvalidArgForWidthBucket, "operand, lower bound, and upper bound cannot be NaN")
-	case !lo.IsFinite() || !hi.IsFinite():
-		return null, errf(sqlstate.InvalidArgForWidthBucket, "lower and upper bounds must be finite")
-	case lo.Cmp(hi) == 0:
-		return null, errf(sqlstate.InvalidArgForWidthBucket, "lower bound cannot equal upper bound")
 	}
 	if lo.Cmp(hi) > 0 {
 		x, lo, hi = x.Neg(), lo.Neg(), hi.Neg()

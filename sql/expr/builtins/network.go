@@ -3,6 +3,7 @@ package builtins
 import (
 	"math/big"
 	"net/netip"
+	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
@@ -63,7 +64,7 @@ func networkFunctions() []*expr.Function {
 	}
 	return []*expr.Function{
 		addr1("host", text, func(a netip.Addr, _ int) datum { return str(addrText(a)) }),
-		addr1("text", text, func(a netip.Addr, n int) datum { return str(addrText(a) + "/" + itoa(n)) }),
+		addr1("text", text, func(a netip.Addr, n int) datum { return str(addrText(a) + "/" + strconv.Itoa(n)) }),
 		addr1("masklen", int4, func(_ netip.Addr, n int) datum { return types.NewInt(int64(n)) }),
 		addr1("family", int4, func(a netip.Addr, _ int) datum {
 			if a.Is4() {
@@ -92,7 +93,7 @@ func networkFunctions() []*expr.Function {
 			if addr.Is4() { // omit the octets after the prefix
 				s = strings.Join(strings.Split(s, ".")[:max((bits+7)/8, 1)], ".")
 			}
-			return str(s + "/" + itoa(bits)), nil
+			return str(s + "/" + strconv.Itoa(bits)), nil
 		}),
 		fn2("set_masklen", inet, inet, int4, setMask(inet)), fn2("set_masklen", cidr, cidr, int4, setMask(cidr)),
 		fn2("inet_same_family", boolean, inet, inet, func(_ *ctx, a, b datum) (datum, error) {

@@ -51,7 +51,7 @@ type dtParsed struct {
 	clock                                         types.Clock
 }
 
-func errTemplate(format string, a ...any) error {
+func errTemplate(format string, a ...any) *sqlstate.Error {
 	return errf(sqlstate.InvalidDatetimeFormat, format, a...)
 }
 
@@ -142,7 +142,7 @@ func parseByTemplate(m *types.Meter, text, f string, strict bool) (*dtParsed, er
 		default:
 			if c := conventionOf(r.tok.field); c != anyConvention {
 				if r.convention != anyConvention && r.convention != c {
-					return nil, errTemplate("invalid combination of date conventions").(*sqlstate.Error).
+					return nil, errTemplate("invalid combination of date conventions").
 						WithHint("Do not mix Gregorian and ISO week date conventions in a formatting template.")
 				}
 				r.convention = c
@@ -169,7 +169,7 @@ func parseByTemplate(m *types.Meter, text, f string, strict bool) (*dtParsed, er
 // set stores the value of a field. It returns an error if another field has set another value.
 func (r *dtReader) set(to *int, value int) error {
 	if *to != 0 && *to != value {
-		return errTemplate("conflicting values for \"%s\" field in formatting string", r.tok.spelled).(*sqlstate.Error).
+		return errTemplate("conflicting values for \"%s\" field in formatting string", r.tok.spelled).
 			WithDetail("This value contradicts a previous setting for the same field type.")
 	}
 	*to = value
@@ -212,20 +212,20 @@ func (r *dtReader) number(to *int, width int) (int, error) {
 		n = digits(r.rest)
 	} else {
 		if len(head) < width {
-			return 0, errTemplate("source string too short for \"%s\" formatting field", r.tok.spelled).(*sqlstate.Error).
+			return 0, errTemplate("source string too short for \"%s\" formatting field", r.tok.spelled).
 				WithDetail("Field requires %d characters, but only %d remain.", width, len(head)).WithHint(hint)
 		}
 		if n = digits(head); n > 0 && n < width {
-			return 0, errTemplate("invalid value \"%s\" for \"%s\"", head, r.tok.spelled).(*sqlstate.Error).
+			return 0, errTemplate("invalid value \"%s\" for \"%s\"", head, r.tok.spelled).
 				WithDetail("Field requires %d characters, but only %d could be parsed.", width, n).WithHint(hint)
 		}
 	}
 	if n == 0 {
-		return 0, errTemplate("invalid value \"%s\" for \"%s\"", head, r.tok.spelled).(*sqlstate.Error).WithDetail("Value must be an integer.")
+		return 0, errTemplate("invalid value \"%s\" for \"%s\"", head, r.tok.spelled).WithDetail("Value must be an integer.")
 	}
 	v, err := strconv.ParseInt(r.rest[:n], 10, 32)
 	if err != nil {
-		return 0, errf(sqlstate.DatetimeFieldOverflow, "value for \"%s\" in source string is out of range", r.tok.spelled).(*sqlstate.Error).
+		return 0, errf(sqlstate.DatetimeFieldOverflow, "value for \"%s\" in source string is out of range", r.tok.spelled).
 			WithDetail("Value must be in the range %d to %d.", math.MinInt32, math.MaxInt32)
 	}
 	r.rest = r.rest[n:]
@@ -241,7 +241,7 @@ func (r *dtReader) word(words []string) (int, error) {
 		}
 	}
 	found, _, _ := strings.Cut(r.rest, " ")
-	return 0, errTemplate("invalid value \"%s\" for \"%s\"", found, r.tok.spelled).(*sqlstate.Error).
+	return 0, errTemplate("invalid value \"%s\" for \"%s\"", found, r.tok.spelled).
 		WithDetail("The given value did not match any of the allowed values for this field.")
 }
 
@@ -445,7 +445,7 @@ func (p *dtParsed) complete() error {
 	if p.hour12 {
 		switch {
 		case c.Hour < 1 || c.Hour > 12:
-			return errTemplate("hour \"%d\" is invalid for the 12-hour clock", c.Hour).(*sqlstate.Error).
+			return errTemplate("hour \"%d\" is invalid for the 12-hour clock", c.Hour).
 				WithHint("Use the 24-hour clock, or give an hour between 1 and 12.")
 		case p.pm && c.Hour < 12:
 			c.Hour += 12

@@ -15,6 +15,7 @@ type reFlags struct {
 	global bool // flag g, for functions that support it
 }
 
+// parseFlags reads the flags of a call. fn is the name of the function, for the error if it does not allow the flag g.
 func parseFlags(s string, allowGlobal bool, fn string) (reFlags, error) {
 	var f reFlags
 	for _, c := range s {
@@ -50,6 +51,7 @@ var compiled = struct {
 	bytes   int
 }{entries: map[reKey]*regex.Regexp{}}
 
+// compile returns a compiled regular expression, from the cache if possible. A full cache is emptied.
 func compile(ec *ctx, pattern string, f regex.Flags) (*regex.Regexp, error) {
 	key := reKey{pattern, f}
 	compiled.mu.Lock()

@@ -23,8 +23,8 @@ func matchFn(fold, not bool) func(*ctx, datum, datum) (datum, error) {
 	}
 }
 
+// matchKernel returns the batch kernel of the operator ~ and its variants. It compiles a constant pattern once for each batch.
 func matchKernel(fold, not bool) expr.BatchFn {
-	slow := matchFn(fold, not)
 	return func(ec *ctx, a []*types.Vec, sel []uint16, n int, out *types.Vec) error {
 		var re *regex.Regexp
 		if a[1].Const {
@@ -34,19 +34,24 @@ func matchKernel(fold, not bool) expr.BatchFn {
 			}
 		}
 		interrupt := ec.Canceled
-		return rowsOf(sel, n, func(i int) error {
+		for _, row := range expr.Selected(sel, n) {
+			i := int(row)
 			if out.HasNulls && out.Nulls.Get(i) {
-				return nil
+				continue
 			}
-			if re != nil {
-				found, err := re.Match(a[0].Get(i).Str(), interrupt)
-				out.Ints[i] = b2i(found != not)
+			var err error
+			if !a[1].Const {
+				if re, err = compile(ec, a[1].Get(i).Str(), regex.Flags{Fold: fold}); err != nil {
+					return err
+				}
+			}
+			found, err := re.Match(a[0].Get(i).Str(), interrupt)
+			out.Ints[i] = b2i(found != not)
+			if err != nil {
 				return err
 			}
-			d, err := slow(ec, a[0].Get(i), a[1].Get(i))
-			out.Ints[i] = d.Int()
-			return err
-		})
+		}
+		return nil
 	}
 }
 
@@ -181,19 +186,25 @@ func splitRegexp(ec *ctx, re *regex.Regexp, s string) ([]datum, error) {
 	return append(out, str(s[last:])), cmp.Or(err, tooLarge)
 }
 
-// startAt converts an argument with a 1-based character position to a byte position.
-func startAt(s string, d datum, name string) (int, error) {
-	if d.Int() < 1 {
-		return 0, errArgument("invalid value for parameter \"%s\": %d", name, d.Int())
-	}
-	return charAt(s, int(min(d.Int()-1, int64(len(s))))), nil
+// startAt returns the byte position in the text a[0] for the optional argument a[i], which counts characters from 1.
+func startAt(a []datum, i int) (int, error) {
+	start, err := atLeast(a, i, "start", 1)
+	return charAt(a[0].Str(), start-1), err
 }
 
-func positive(d datum, name string, least int64) error {
-	if d.Int() < least {
-		return errArgument("invalid value for parameter \"%s\": %d", name, d.Int())
+// atLeast returns the optional integer argument a[i], which must not be less than least. Without the argument, it returns least.
+func atLeast(a []datum, i int, name string, least int) (int, error) {
+	if i >= len(a) {
+		return least, nil
 	}
-	return nil
+	if a[i].Int() < int64(least) {
+		return 0, errParameter(name, a[i])
+	}
+	return int(a[i].Int()), nil
+}
+
+func errParameter(name string, d datum) error {
+	return errArgument("invalid value for parameter \"%s\": %d", name, d.Int())
 }
 
 func regexpFunctions() []*expr.Function {
@@ -244,7 +255,7 @@ func regexpFunctions() []*expr.Function {
 		if err != nil {
 			return null, err
 		}
-		start, err := startAt(a[0].Str(), a[3], "start")
+		start, err := startAt(a, 3)
 		if err != nil {
 			return null, err
 		}
@@ -253,10 +264,9 @@ func regexpFunctions() []*expr.Function {
 			n = 0
 		}
 		if len(a) > 4 {
-			if err := positive(a[4], "n", 0); err != nil {
+			if n, err = atLeast(a, 4, "n", 0); err != nil {
 				return null, err
 			}
-			n = int(a[4].Int())
 		}
 		return regexpReplace(ec, re, a[0].Str(), a[2].Str(), start, n)
 	}
@@ -289,11 +299,9 @@ func regexpFunctions() []*expr.Function {
 		if err != nil {
 			return null, err
 		}
-		start := 0
-		if len(a) > 2 {
-			if start, err = startAt(a[0].Str(), a[2], "start"); err != nil {
-				return null, err
-			}
+		start, err := startAt(a, 2)
+		if err != nil {
+			return null, err
 		}
 		n := int64(0)
 		err = eachMatch(ec, re, a[0].Str(), start, func([]int) bool { n++; return true })
@@ -365,85 +373,51 @@ func hintMatches(err error) error {
 	return err
 }
 
-// findNth returns the n-th match at or after byte position start, or nil if there are fewer matches.
-func findNth(ec *ctx, re *regex.Regexp, s string, start, n int) (nth []int, err error) {
+// findGroup returns the byte positions of a group in the n-th match at or after byte position start. Group 0 is the whole match. The
+// result is nil if there is no such group.
+func findGroup(ec *ctx, re *regex.Regexp, s string, start, n, group int) (bounds []int, err error) {
 	err = eachMatch(ec, re, s, start, func(m []int) bool {
-		if n--; n == 0 {
-			nth = m
+		n--
+		if n == 0 && 2*group+1 < len(m) && m[2*group] >= 0 {
+			bounds = m[2*group:]
 		}
 		return n > 0
 	})
-	return nth, err
+	return bounds, err
 }
 
 // regexpInstr implements regexp_instr(string, pattern, start, N, endoption, flags, subexpr).
 func regexpInstr(ec *ctx, a []datum) (datum, error) {
 	re, _, err := reArgs(ec, "regexp_instr()", a, 1, 5, false)
-	if err != nil {
+	start, startErr := startAt(a, 2)
+	n, nErr := atLeast(a, 3, "n", 1)
+	end, endErr := atLeast(a, 4, "endoption", 0)
+	if end > 1 {
+		endErr = errParameter("endoption", a[4])
+	}
+	group, groupErr := atLeast(a, 6, "subexpr", 0)
+	if err := cmp.Or(err, startErr, nErr, endErr, groupErr); err != nil {
 		return null, err
 	}
-	s, start, n, end, sub := a[0].Str(), 0, 1, false, 0
-	if len(a) > 2 {
-		if start, err = startAt(s, a[2], "start"); err != nil {
-			return null, err
-		}
-	}
-	if len(a) > 3 {
-		if err := positive(a[3], "n", 1); err != nil {
-			return null, err
-		}
-		n = int(a[3].Int())
-	}
-	if len(a) > 4 {
-		if a[4].Int() != 0 && a[4].Int() != 1 {
-			return null, errArgument("invalid value for parameter \"%s\": %d", "endoption", a[4].Int())
-		}
-		end = a[4].Int() == 1
-	}
-	if len(a) > 6 {
-		if err := positive(a[6], "subexpr", 0); err != nil {
-			return null, err
-		}
-		sub = int(a[6].Int())
-	}
-	m, err := findNth(ec, re, s, start, n)
-	if m == nil || 2*sub+1 >= len(m) || m[2*sub] < 0 {
+	bounds, err := findGroup(ec, re, a[0].Str(), start, n, group)
+	if bounds == nil {
 		return types.NewInt(0), err
 	}
-	at := m[2*sub]
-	if end {
-		at = m[2*sub+1]
-	}
-	return types.NewInt(int64(charLen(s[:at])) + 1), nil
+	return types.NewInt(int64(charLen(a[0].Str()[:bounds[end]])) + 1), nil
 }
 
 // regexpSubstr implements regexp_substr(string, pattern, start, N, flags, subexpr).
 func regexpSubstr(ec *ctx, a []datum) (datum, error) {
 	re, _, err := reArgs(ec, "regexp_substr()", a, 1, 4, false)
-	if err != nil {
+	start, startErr := startAt(a, 2)
+	n, nErr := atLeast(a, 3, "n", 1)
+	group, groupErr := atLeast(a, 5, "subexpr", 0)
+	if err := cmp.Or(err, startErr, nErr, groupErr); err != nil {
 		return null, err
 	}
-	s, start, n, sub := a[0].Str(), 0, 1, 0
-	if len(a) > 2 {
-		if start, err = startAt(s, a[2], "start"); err != nil {
-			return null, err
-		}
-	}
-	if len(a) > 3 {
-		if err := positive(a[3], "n", 1); err != nil {
-			return null, err
-		}
-		n = int(a[3].Int())
-	}
-	if len(a) > 5 {
-		if err := positive(a[5], "subexpr", 0); err != nil {
-			return null, err
-		}
-		sub = int(a[5].Int())
-	}
-	m, err := findNth(ec, re, s, start, n)
-	if m == nil || 2*sub+1 >= len(m) || m[2*sub] < 0 {
+	bounds, err := findGroup(ec, re, a[0].Str(), start, n, group)
+	if bounds == nil {
 		return null, err
 	}
-	return str(s[m[2*sub]:m[2*sub+1]]), nil
+	return str(a[0].Str()[bounds[0]:bounds[1]]), nil
 }

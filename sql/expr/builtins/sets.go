@@ -128,6 +128,7 @@ func seriesNumeric(_ *ctx, _ *expr.Call, a []datum) (expr.SetIter, error) {
 	}), nil
 }
 
+// seriesTime implements generate_series for timestamps. Each value is the previous one plus the interval, so short months add up.
 func seriesTime(tz bool) func(*ctx, *expr.Call, []datum) (expr.SetIter, error) {
 	return func(ec *ctx, _ *expr.Call, a []datum) (expr.SetIter, error) {
 		at, stop, by := a[0].Int(), a[1].Int(), a[2].Interval()

@@ -8,9 +8,13 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// splitText splits a text as string_to_array does. If sep is NULL, it splits the text into characters. If sep is empty, it does
-// not split. Fields that equal nullText become NULL.
-func splitText(ec *ctx, s datum, sep, nullText datum) ([]datum, error) {
+// splitText splits a text as string_to_array(s, sep [, nullText]) does. If sep is NULL, it splits the text into characters. If sep is
+// empty, it does not split. Fields that equal nullText become NULL.
+func splitText(ec *ctx, a []datum) ([]datum, error) {
+	s, sep, nullText := a[0], a[1], null
+	if len(a) > 2 {
+		nullText = a[2]
+	}
 	rest, more := s.Str(), s.Str() != ""
 	var out []datum
 	for more {
@@ -47,22 +51,11 @@ func splitFunctions() []*expr.Function {
 		if a[0].IsNull() {
 			return null, nil
 		}
-		nullText := null
-		if len(a) > 2 {
-			nullText = a[2]
-		}
-		parts, err := splitText(ec, a[0], a[1], nullText)
+		parts, err := splitText(ec, a)
 		return types.NewArrayDatum(types.NewArray(text, parts)), err
 	}
 	toTable := func(ec *ctx, _ *expr.Call, a []datum) (expr.SetIter, error) {
-		if a[0].IsNull() {
-			return newSliceIter(nil), nil
-		}
-		nullText := null
-		if len(a) > 2 {
-			nullText = a[2]
-		}
-		parts, err := splitText(ec, a[0], a[1], nullText)
+		parts, err := splitText(ec, a)
 		return newSliceIter(parts), err
 	}
 	return []*expr.Function{

@@ -48,6 +48,20 @@ func stringFunctions() []*expr.Function {
 		}
 		return types.NewInt(int64(charLen(a.Str()[:i])) + 1), nil
 	}
+	md5Text := func(ec *ctx, a datum) (datum, error) {
+		h, err := sum(ec, md5.New(), a.Bytes())
+		return str(hex.EncodeToString(h)), err
+	}
+	quoteAny := func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
+		if a[0].IsNull() {
+			return str("NULL"), nil
+		}
+		s, err := castText(ec, c.Args[0].Type(), a[0])
+		if err != nil {
+			return null, err
+		}
+		return quotedDatum(ec, s)
+	}
 	f := []*expr.Function{
 		fn1("length", int4, text, length), fn1("length", int4, bpchar, bpLength), fn1("length", int4, bytea, octets),
 		fn1("textlen", int4, text, length), fn1("char_length", int4, text, length), fn1("char_length", int4, bpchar, bpLength),
@@ -155,43 +169,21 @@ func stringFunctions() []*expr.Function {
 		text1("quote_ident", quote.Ident), fn1("quote_literal", text, text, func(ec *ctx, a datum) (datum, error) {
 			return quotedDatum(ec, a.Str())
 		}),
-		stable(fnC("quote_literal", text, args(anyelement), func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-			s, err := castText(ec, c.Args[0].Type(), a[0])
-			if err != nil {
-				return null, err
-			}
-			return quotedDatum(ec, s)
-		})),
+		stable(fnC("quote_literal", text, args(anyelement), quoteAny)),
 		nullable(fn1("quote_nullable", text, text, func(ec *ctx, a datum) (datum, error) {
 			if a.IsNull() {
 				return str("NULL"), nil
 			}
 			return quotedDatum(ec, a.Str())
 		})),
-		stable(nullable(fnC("quote_nullable", text, args(anyelement), func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-			if a[0].IsNull() {
-				return str("NULL"), nil
-			}
-			s, err := castText(ec, c.Args[0].Type(), a[0])
-			if err != nil {
-				return null, err
-			}
-			return quotedDatum(ec, s)
-		}))),
+		stable(nullable(fnC("quote_nullable", text, args(anyelement), quoteAny))),
 		stable(nullable(variadic(fnC("concat", text, args(any_), concatAll)))),
 		stable(nullable(variadic(fnC("concat_ws", text, args(text, any_), concatWS)))),
 		stable(nullable(variadic(fnC("format", text, args(text, any_), formatString)))),
 		stable(nullable(fnC("format", text, args(text), formatString))),
 		nullable(variadic(fnC("num_nulls", int4, args(any_), countNulls(true)))),
 		nullable(variadic(fnC("num_nonnulls", int4, args(any_), countNulls(false)))),
-		fn1("md5", text, text, func(ec *ctx, a datum) (datum, error) {
-			h, err := sum(ec, md5.New(), a.Bytes())
-			return str(hex.EncodeToString(h)), err
-		}),
-		fn1("md5", text, bytea, func(ec *ctx, a datum) (datum, error) {
-			h, err := sum(ec, md5.New(), a.Bytes())
-			return str(hex.EncodeToString(h)), err
-		}),
+		fn1("md5", text, text, md5Text), fn1("md5", text, bytea, md5Text),
 		digest("sha224", sha256.New224),
 		digest("sha256", sha256.New),
 		digest("sha384", sha512.New384),

@@ -23,8 +23,6 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-func itoa(i int) string { return strconv.Itoa(i) }
-
 // text1 defines a function from text to text.
 func text1(name string, f func(string) string) *expr.Function {
 	return fn1(name, text, text, func(_ *ctx, a datum) (datum, error) { return str(f(a.Str())), nil })
@@ -82,47 +80,35 @@ func charLen(s string) int {
 // substring returns n characters of s, beginning at the 1-based position start. If hasLen is false, it returns the rest of the
 // text. Positions before the first character count towards n.
 func substring(s string, start int64, n int64, hasLen bool) (string, error) {
-	end := int64(1) << 40
-	if hasLen {
-		if n < 0 {
-			return "", errf(sqlstate.SubstringError, "negative substring length not allowed")
-		}
-		end = start + n
+	from, to, err := substringBounds(len(s), start, n, hasLen)
+	if from >= to {
+		return "", err
 	}
-	start = max(start, 1)
-	if end <= start {
-		return "", nil
-	}
-	isASCII := int64(len(s)) // if all characters are single bytes, character positions are byte positions
 	for i := range len(s) {
 		if s[i] >= utf8.RuneSelf {
-			isASCII = -1
-			break
+			rest := s[charAt(s, from):]
+			return rest[:charAt(rest, to-from)], nil
 		}
 	}
-	if isASCII >= 0 {
-		lo, hi := min(start-1, isASCII), min(end-1, isASCII)
-		return s[lo:hi], nil
-	}
-	lo := charAt(s, int(min(start-1, int64(len(s)))))
-	rest := s[lo:]
-	return rest[:charAt(rest, int(min(end-start, int64(len(rest)))))], nil
+	return s[from:to], nil // all characters are single bytes
 }
 
+// substrBytes is like substring for bytea.
 func substrBytes(b []byte, start, n int64, hasLen bool) ([]byte, error) {
-	end := int64(1) << 40
-	if hasLen {
-		if n < 0 {
-			return nil, errf(sqlstate.SubstringError, "negative substring length not allowed")
-		}
-		end = start + n
+	from, to, err := substringBounds(len(b), start, n, hasLen)
+	return b[from:to], err
+}
+
+// substringBounds converts the arguments of substring to positions from 0 to size.
+func substringBounds(size int, start, n int64, hasLen bool) (from, to int, err error) {
+	position := func(p int64) int { return int(min(max(p-1, 0), int64(size))) }
+	switch {
+	case !hasLen:
+		return position(start), size, nil
+	case n < 0:
+		return 0, 0, errf(sqlstate.SubstringError, "negative substring length not allowed")
 	}
-	start = max(start, 1)
-	size := int64(len(b))
-	if end <= start {
-		return nil, nil
-	}
-	return b[min(start-1, size):min(end-1, size)], nil
+	return position(start), position(start + n), nil
 }
 
 // initcap capitalises each word. Words are sequences of letters and digits.
@@ -166,6 +152,7 @@ func appendRepeated(ec *ctx, dst []byte, s string, n int) ([]byte, error) {
 	return dst, nil
 }
 
+// pad implements lpad and rpad. It cuts a text that has more than n characters.
 func pad(ec *ctx, s string, n int64, fill string, left bool) (datum, error) {
 	if n <= 0 {
 		return str(""), nil
@@ -248,6 +235,7 @@ func splitPart(ec *ctx, s, sep string, n int64) (string, error) {
 	}
 }
 
+// translate replaces each character in from by the one at the same position in to. It removes the character if to is shorter.
 func translate(ec *ctx, s, from, to string) (datum, error) {
 	m := make(map[rune]rune)
 	target := []rune(to)
@@ -273,6 +261,7 @@ func translate(ec *ctx, s, from, to string) (datum, error) {
 	return mapText(ec, s, func(piece string) string { return strings.Map(replace, piece) })
 }
 
+// overlay replaces n characters of s, beginning at the 1-based position from.
 func overlay(s, with string, from, n int64) (datum, error) {
 	if from <= 0 {
 		return null, errf(sqlstate.SubstringError, "negative substring length not allowed")
@@ -303,6 +292,7 @@ func overlayBytes(_ *ctx, a []datum) (datum, error) {
 	return types.NewBytes(longbytes.Concat(head, with, tail)), err
 }
 
+// encode implements encode(bytes, format).
 func encode(b []byte, format string) ([]byte, error) {
 	switch strings.ToLower(format) {
 	case "hex":
@@ -336,15 +326,18 @@ func encode(b []byte, format string) ([]byte, error) {
 	return nil, errArgument("unrecognized encoding: \"%s\"", format)
 }
 
+func dropSpace(r rune) rune {
+	if r == ' ' || r == '\n' || r == '\t' || r == '\r' {
+		return -1
+	}
+	return r
+}
+
+// decode implements decode(text, format).
 func decode(s, format string) ([]byte, error) {
 	switch strings.ToLower(format) {
 	case "hex":
-		clean := strings.Map(func(r rune) rune {
-			if r == ' ' || r == '\n' || r == '\t' || r == '\r' {
-				return -1
-			}
-			return r
-		}, s)
+		clean := strings.Map(dropSpace, s)
 		for _, r := range clean {
 			if !strings.ContainsRune("0123456789abcdefABCDEF", r) {
 				return nil, errArgument("invalid hexadecimal digit: \"%c\"", r)
@@ -356,12 +349,7 @@ func decode(s, format string) ([]byte, error) {
 		}
 		return b, nil
 	case "base64":
-		clean := strings.Map(func(r rune) rune {
-			if r == ' ' || r == '\n' || r == '\t' || r == '\r' {
-				return -1
-			}
-			return r
-		}, s)
+		clean := strings.Map(dropSpace, s)
 		b := make([]byte, base64.StdEncoding.DecodedLen(len(clean)))
 		n, err := base64.StdEncoding.Decode(b, str(clean).Bytes())
 		if err != nil {
@@ -389,6 +377,7 @@ func digest(name string, f func() hash.Hash) *expr.Function {
 	})
 }
 
+// sum returns the hash of b. It works in pieces, so that it can be interrupted.
 func sum(ec *ctx, h hash.Hash, b []byte) ([]byte, error) {
 	for piece := range slices.Chunk(b, pieceBytes) {
 		h.Write(piece)
@@ -597,7 +586,7 @@ func formatString(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 		i++
 		if verb != 's' && verb != 'I' && verb != 'L' {
 			r, _ := utf8.DecodeRuneInString(s[i-1:])
-			return null, errArgument("unrecognized format() type specifier \"%c\"", r).(*sqlstate.Error).
+			return null, errArgument("unrecognized format() type specifier \"%c\"", r).
 				WithHint("For a single \"%%\" use \"%%%%\".")
 		}
 		d, t, err := take(position)
@@ -643,39 +632,30 @@ func formatString(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 	return types.NewBytes(out), nil
 }
 
-func concatAll(ec *ctx, c *expr.Call, a []datum) (datum, error) {
+// concatAll implements concat.
+func concatAll(ec *ctx, c *expr.Call, a []datum) (datum, error) { return joinArgs(ec, c, a, 0, nil) }
+
+// concatWS implements concat_ws, whose first argument is the separator.
+func concatWS(ec *ctx, c *expr.Call, a []datum) (datum, error) {
+	if a[0].IsNull() {
+		return null, nil
+	}
+	return joinArgs(ec, c, a, 1, a[0].Bytes())
+}
+
+// joinArgs joins the texts of the arguments that begin with a[from]. It skips NULLs.
+func joinArgs(ec *ctx, c *expr.Call, a []datum, from int, separator []byte) (datum, error) {
 	if c.Variadic && a[len(a)-1].IsNull() {
 		return null, nil
 	}
 	var out []byte
-	err := c.EachArg(a, 0, func(t *types.T, d datum) error {
-		if d.IsNull() {
-			return nil
-		}
-		s, err := textForm(ec, t, d)
-		if err == nil {
-			err = checkSize(ec, int64(len(out)+len(s)))
-		}
-		if err == nil {
-			out = longbytes.AppendString(out, s)
-		}
-		return err
-	})
-	return types.NewBytes(out), err
-}
-
-func concatWS(ec *ctx, c *expr.Call, a []datum) (datum, error) {
-	if a[0].IsNull() || c.Variadic && a[len(a)-1].IsNull() {
-		return null, nil
-	}
-	var out []byte
 	first := true
-	err := c.EachArg(a, 1, func(t *types.T, d datum) error {
+	err := c.EachArg(a, from, func(t *types.T, d datum) error {
 		if d.IsNull() {
 			return nil
 		}
 		if !first {
-			out = longbytes.Append(out, a[0].Bytes())
+			out = longbytes.Append(out, separator)
 		}
 		first = false
 		s, err := textForm(ec, t, d)
@@ -783,9 +763,7 @@ var errUnicodeEscape = sqlstate.New(sqlstate.SyntaxError, "invalid Unicode escap
 
 // parseIdent splits a qualified name into its parts.
 func parseIdent(s string, strict bool) (datum, error) {
-	bad := func() (datum, error) {
-		return null, errArgument("string is not a valid identifier: \"%s\"", s)
-	}
+	bad := func() *sqlstate.Error { return errArgument("string is not a valid identifier: \"%s\"", s) }
 	var parts []datum
 	rest := strings.TrimLeft(s, " \t\n")
 	for {
@@ -795,8 +773,7 @@ func parseIdent(s string, strict bool) (datum, error) {
 			var b []byte
 			for {
 				if i >= len(rest) {
-					return null, sqlstate.New(sqlstate.InvalidParameterValue, "string is not a valid identifier: \"%s\"", s).
-						WithDetail("String has unclosed double quotes.")
+					return null, bad().WithDetail("String has unclosed double quotes.")
 				}
 				if rest[i] == '"' {
 					if i+1 < len(rest) && rest[i+1] == '"' {
@@ -809,7 +786,7 @@ func parseIdent(s string, strict bool) (datum, error) {
 				i++
 			}
 			if len(b) == 0 {
-				return bad()
+				return null, bad()
 			}
 			parts = append(parts, types.NewBytes(b))
 			rest = rest[i+1:]
@@ -819,14 +796,13 @@ func parseIdent(s string, strict bool) (datum, error) {
 				i++
 			}
 			if i == 0 {
-				_, err := bad()
 				switch {
 				case len(parts) > 0 && rest == "":
-					return null, err.(*sqlstate.Error).WithDetail("No valid identifier after \".\".")
+					return null, bad().WithDetail("No valid identifier after \".\".")
 				case strings.HasPrefix(rest, "."):
-					return null, err.(*sqlstate.Error).WithDetail("No valid identifier before \".\".")
+					return null, bad().WithDetail("No valid identifier before \".\".")
 				}
-				return null, err
+				return null, bad()
 			}
 			parts = append(parts, str(strings.ToLower(rest[:i])))
 			rest = rest[i:]
@@ -838,7 +814,7 @@ func parseIdent(s string, strict bool) (datum, error) {
 		rest = strings.TrimLeft(rest[1:], " \t\n")
 	}
 	if rest != "" && strict {
-		return bad()
+		return null, bad()
 	}
 	return types.NewArrayDatum(types.NewArray(text, parts)), nil
 }

@@ -2,10 +2,10 @@ package builtins
 
 import (
 	"context"
-	"iter"
 	"math"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/expr"
@@ -57,24 +57,6 @@ func settingFunctions() []*expr.Function {
 	}
 }
 
-// positions returns the selected rows, or all n rows if sel is nil.
-func positions(sel []uint16, n int) iter.Seq[int] {
-	return func(yield func(int) bool) {
-		if sel == nil {
-			for i := range n {
-				if !yield(i) {
-					return
-				}
-			}
-		}
-		for _, i := range sel {
-			if !yield(int(i)) {
-				return
-			}
-		}
-	}
-}
-
 // needSequences returns an error if sequences are not available.
 func needSequences(ec *ctx) error {
 	if ec.Sequences == nil {
@@ -114,7 +96,8 @@ func nextNumber(next func(expr.Sequences, context.Context, types.OID, []int64) e
 			}
 			return nil
 		}
-		for i := range positions(sel, n) {
+		for _, row := range expr.Selected(sel, n) {
+			i := int(row)
 			if seqs.IsNull(i) {
 				continue
 			}
@@ -152,7 +135,8 @@ func sequenceFunctions() []*expr.Function {
 	// If the sequence is the same for all rows, one call suffices, because nextval does not run between the rows of a batch.
 	currval.Batch = func(ec *ctx, args []*types.Vec, sel []uint16, n int, out *types.Vec) error {
 		var last datum
-		for i := range positions(sel, n) {
+		for _, row := range expr.Selected(sel, n) {
+			i := int(row)
 			if args[0].IsNull(i) {
 				continue
 			}
@@ -183,6 +167,7 @@ func sequenceFunctions() []*expr.Function {
 // sizeUnits are the units of pg_size_pretty.
 var sizeUnits = []string{"kB", "MB", "GB", "TB", "PB"}
 
+// sizePretty implements pg_size_pretty. It uses a larger unit from 10,240 on, and rounds half away from zero.
 func sizePretty(n int64) string {
 	abs := n
 	if n < 0 {
@@ -192,7 +177,7 @@ func sizePretty(n int64) string {
 		abs = math.MaxInt64
 	}
 	if abs < 10*1024 {
-		return itoa(int(n)) + " bytes"
+		return strconv.Itoa(int(n)) + " bytes"
 	}
 	// Keep one additional bit, so that the last division can round.
 	half := abs >> 9
@@ -204,13 +189,14 @@ func sizePretty(n int64) string {
 	if n < 0 {
 		v = -v
 	}
-	return itoa(int(v)) + " " + sizeUnits[i]
+	return strconv.Itoa(int(v)) + " " + sizeUnits[i]
 }
 
 var sizeSyntax = regexp.MustCompile(`^\s*([+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)\s*([a-zA-Z]*)\s*$`)
 
+// sizeBytes implements pg_size_bytes.
 func sizeBytes(s string) (int64, error) {
-	bad := errArgument("invalid size: \"%s\"", s).(*sqlstate.Error)
+	bad := errArgument("invalid size: \"%s\"", s)
 	if len(s) > types.LargeBytes { // the time of the conversion grows with the square of the length
 		return 0, bad
 	}
