@@ -83,26 +83,15 @@ func (s *userStates) Grow(n int) {
 
 func (s *userStates) AddBatch(ec *EvalContext, groups []uint32, args []*types.Vec, sel []uint16, n int) error {
 	row := make([]types.Datum, len(args))
-	add := func(i int) error {
+	for _, i := range Selected(sel, n) {
 		for k, v := range args {
-			row[k] = v.Get(i)
+			row[k] = v.Get(int(i))
 		}
 		group := 0
 		if groups != nil {
 			group = int(groups[i])
 		}
-		return s.Add(ec, group, row)
-	}
-	if sel == nil {
-		for i := range n {
-			if err := add(i); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	for _, i := range sel {
-		if err := add(int(i)); err != nil {
+		if err := s.Add(ec, group, row); err != nil {
 			return err
 		}
 	}
@@ -236,7 +225,7 @@ func (r *Registry) Find(name string, args []*types.T, opt CallOptions) (*Functio
 		return nil, ambiguous.function(name, args, CallOptions{})
 	}
 	if best == nil {
-		return nil, errNoFunction(r, name, args, opt)
+		return nil, errNoFunction(name, args, opt)
 	}
 	return best.fn, nil
 }

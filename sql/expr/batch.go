@@ -1,6 +1,8 @@
 package expr
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -78,6 +80,15 @@ func fill(out *types.Vec, t *types.T, in *types.Batch, d types.Datum) {
 	}
 }
 
+// evalOnce evaluates an expression that has the same value for all rows.
+func evalOnce(ec *EvalContext, e Expr, in *types.Batch, out *types.Vec) error {
+	d, err := e.Eval(ec, nil)
+	if err == nil {
+		fill(out, e.Type(), in, d)
+	}
+	return err
+}
+
 // testsOperand reports whether e is the condition of a simple CASE, or the part of it that contains the operand.
 func testsOperand(e Expr) bool {
 	switch e := e.(type) {
@@ -151,10 +162,8 @@ func columnsOf(e Expr) columnSet {
 func (s *columnSet) add(e Expr) {
 	switch e := e.(type) {
 	case *ColumnRef:
-		for _, o := range s.ordinals[:s.n] {
-			if o == e.Ordinal {
-				return
-			}
+		if slices.Contains(s.ordinals[:s.n], e.Ordinal) {
+			return
 		}
 		if s.n == len(s.ordinals) {
 			s.all = true
@@ -200,20 +209,12 @@ func (e *ColumnRef) EvalBatch(_ *EvalContext, in *types.Batch, out *types.Vec) e
 
 // EvalBatch implements Expr.
 func (e *OuterRef) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error {
-	d, err := e.Eval(ec, nil)
-	if err == nil {
-		fill(out, e.T, in, d)
-	}
-	return err
+	return evalOnce(ec, e, in, out)
 }
 
 // EvalBatch implements Expr.
 func (e *Param) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error {
-	d, err := e.Eval(ec, nil)
-	if err == nil {
-		fill(out, e.Type(), in, d)
-	}
-	return err
+	return evalOnce(ec, e, in, out)
 }
 
 // EvalBatch implements Expr.
@@ -234,11 +235,7 @@ const maxKernelArgs = 4
 func (e *Call) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error {
 	fn := e.Fn
 	if len(e.Args) == 0 && fn.Volatility != Volatile && fn.FnN != nil {
-		d, err := e.Eval(ec, nil)
-		if err == nil {
-			fill(out, e.T, in, d)
-		}
-		return err
+		return evalOnce(ec, e, in, out)
 	}
 	if len(e.Args) > maxKernelArgs || len(e.Args) == 0 || fn.Batch == nil && fn.Fn1 == nil && fn.Fn2 == nil {
 		return eachRow(ec, e, in, out)
@@ -460,9 +457,7 @@ func (e *Case) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error
 	}
 	open, arm := ec.borrowSel(), ec.borrowSel()
 	defer func() { ec.returnSel(open); ec.returnSel(arm) }()
-	for k, n := 0, in.Len(); k < n; k++ {
-		open = append(open, uint16(in.RowAt(k)))
-	}
+	open = append(open, Selected(in.Sel, in.N)...)
 	sub := ec.borrowView(in)
 	defer ec.returnView(sub)
 	copyArm := func(result Expr, sel []uint16) error {
@@ -524,9 +519,7 @@ func (e *Coalesce) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) e
 	prepare(out, e.T, in)
 	open := ec.borrowSel()
 	defer func() { ec.returnSel(open) }()
-	for k, n := 0, in.Len(); k < n; k++ {
-		open = append(open, uint16(in.RowAt(k)))
-	}
+	open = append(open, Selected(in.Sel, in.N)...)
 	sub := ec.borrowView(in)
 	defer ec.returnView(sub)
 	for _, a := range e.Args {

@@ -341,7 +341,7 @@ func (r *Registry) inConstants(s *types.Settings, arg Expr, list []Expr, not boo
 			return nil, nil
 		}
 	}
-	t, err := commonType("", typesOf(append([]Expr{arg}, list...)))
+	t, err := CommonTypeOf("", typesOf(append([]Expr{arg}, list...))...)
 	if err != nil || t == nil {
 		return nil, nil
 	}
@@ -504,12 +504,9 @@ func ScalarArrayOf(s *types.Settings, o *Operator, left, right Expr, all bool) (
 	if rightT.OID == types.OIDRecord {
 		rightT = elem
 	}
-	l, ok, err := Coerce(s, left, leftT, types.CastImplicit)
+	l, err := castIn(s, left, leftT, types.CastImplicit)
 	if err != nil {
 		return nil, err
-	}
-	if !ok {
-		return nil, errCannotCast(left.Type(), leftT)
 	}
 	at := types.ArrayOf(rightT)
 	if at == nil {
@@ -518,12 +515,9 @@ func ScalarArrayOf(s *types.Settings, o *Operator, left, right Expr, all bool) (
 	if right.Type().IsArray() && right.Type().Elem.OID == rightT.OID {
 		at = right.Type() // int2vector and oidvector keep their types
 	}
-	a, ok, err := Coerce(s, right, at, types.CastImplicit)
+	a, err := castIn(s, right, at, types.CastImplicit)
 	if err != nil {
 		return nil, err
-	}
-	if !ok {
-		return nil, errCannotCast(right.Type(), at)
 	}
 	return &ScalarArray{Left: l, Right: a, Op: o, All: all}, nil
 }
@@ -611,10 +605,7 @@ func NewSubscript(s *types.Settings, arg Expr, index []SubscriptIndex) (Expr, er
 	if at.Subscript() != nil {
 		return newExtensionSubscript(s, arg, index)
 	}
-	slice := false
-	for _, ix := range index {
-		slice = slice || ix.Slice
-	}
+	slice := slices.ContainsFunc(index, func(ix SubscriptIndex) bool { return ix.Slice })
 	out := make([]SubscriptIndex, len(index))
 	if at.OID == types.OIDJSONB {
 		if slice {

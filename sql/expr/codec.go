@@ -3,6 +3,7 @@ package expr
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/types"
@@ -59,13 +60,7 @@ func NewEncoder(r *Registry) *Encoder { return &Encoder{r: r, OK: true} }
 func (w *Encoder) Int(n int) { w.Buf = binary.AppendVarint(w.Buf, int64(n)) }
 
 // Bool appends a flag.
-func (w *Encoder) Bool(b bool) {
-	if b {
-		w.Buf = append(w.Buf, 1)
-	} else {
-		w.Buf = append(w.Buf, 0)
-	}
-}
+func (w *Encoder) Bool(b bool) { w.Buf = append(w.Buf, byte(b2i(b))) }
 
 // Bytes appends a byte string.
 func (w *Encoder) Bytes(b []byte) {
@@ -134,7 +129,7 @@ func oidOf(t *types.T) types.OID {
 // operator finds an operator by its declared types.
 func (r *Registry) operator(name string, left, right types.OID) *Operator {
 	for _, o := range r.operators[name] {
-		if oidOf(o.Left) == left && o.Right.OID == right {
+		if o.Takes(left, right) {
 			return o
 		}
 	}
@@ -148,17 +143,10 @@ func (r *Registry) operator(name string, left, right types.OID) *Operator {
 
 // function finds a function by its declared types.
 func (r *Registry) function(name string, args []types.OID) *Function {
-next:
 	for _, f := range r.functions[name] {
-		if len(f.Args) != len(args) {
-			continue
+		if slices.EqualFunc(f.Args, args, func(t *types.T, id types.OID) bool { return t.OID == id }) {
+			return f
 		}
-		for i, a := range f.Args {
-			if a.OID != args[i] {
-				continue next
-			}
-		}
-		return f
 	}
 	for _, ext := range r.Extensions {
 		if f := ext.function(name, args); f != nil {
@@ -207,10 +195,6 @@ func (w *Encoder) Expr(e Expr) {
 		w.datum(e.T, e.Value)
 	case *ColumnRef:
 		w.Buf = append(w.Buf, codeColumn)
-		if types.ByOID(e.T.OID) == nil {
-			w.OK = false
-			return
-		}
 		w.Type(e.T)
 		w.Int(e.Ordinal)
 	case *Call:
@@ -367,9 +351,7 @@ func (d *Decoder) datum(t *types.T) types.Datum {
 		return types.Null
 	}
 	v, err := ParseEncoded(t.WithTypmod(-1), b, d.s)
-	if err != nil {
-		d.in.Fail(err)
-	}
+	d.in.Fail(err)
 	return v.Clone()
 }
 

@@ -144,8 +144,6 @@ func coerceUnknown(s *types.Settings, e Expr, to *types.T, context types.CastCon
 			return e, true, nil
 		}
 		return Coerce(s, e, to, context)
-	case *Cast:
-		// The cast only changes the type label of an unknown value. Treat the value as text below.
 	}
 	if sub, ok := e.(*Subquery); ok && sub.T.OID == types.OIDUnknown {
 		n := *sub
@@ -229,7 +227,12 @@ func coerceArray(s *types.Settings, arr *ArrayExpr, to *types.T, context types.C
 
 // NewCast returns the explicit cast CAST(e AS to).
 func NewCast(s *types.Settings, e Expr, to *types.T) (Expr, error) {
-	c, ok, err := Coerce(s, e, to, types.CastExplicit)
+	return castIn(s, e, to, types.CastExplicit)
+}
+
+// castIn is like Coerce, but returns an error (42846) if the context allows no cast.
+func castIn(s *types.Settings, e Expr, to *types.T, context types.CastContext) (Expr, error) {
+	c, ok, err := Coerce(s, e, to, context)
 	if err != nil {
 		return nil, err
 	}
@@ -264,24 +267,21 @@ func NewAssignment(s *types.Settings, e Expr, to *types.T, column string) (Expr,
 
 // ToBool converts e to boolean. It is for clauses that require a boolean, such as "WHERE" or "AND".
 func ToBool(s *types.Settings, e Expr, clause string) (Expr, error) {
-	c, ok, err := Coerce(s, e, types.Bool, types.CastAssignment)
-	if err != nil {
-		return nil, err
-	}
-	if !ok {
-		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "argument of %s must be type boolean, not type %s", clause, e.Type().Plain())
-	}
-	return c, nil
+	return argumentOf(s, e, types.Bool, clause)
 }
 
 // ToInt8 converts e to bigint. It is for clauses such as "LIMIT" or "OFFSET".
 func ToInt8(s *types.Settings, e Expr, clause string) (Expr, error) {
-	c, ok, err := Coerce(s, e, types.Int8, types.CastAssignment)
+	return argumentOf(s, e, types.Int8, clause)
+}
+
+func argumentOf(s *types.Settings, e Expr, to *types.T, clause string) (Expr, error) {
+	c, ok, err := Coerce(s, e, to, types.CastAssignment)
 	if err != nil {
 		return nil, err
 	}
 	if !ok {
-		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "argument of %s must be type bigint, not type %s", clause, e.Type().Plain())
+		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "argument of %s must be type %s, not type %s", clause, to.Plain(), e.Type().Plain())
 	}
 	return c, nil
 }
@@ -302,11 +302,7 @@ func ToKnown(s *types.Settings, e Expr) Expr {
 // select_common_type does. If all types are unknown, it returns text. Error messages begin with context, such as "CASE", "UNION"
 // or "ARRAY".
 func CommonType(context string, exprs []Expr) (*types.T, error) {
-	ts := make([]*types.T, len(exprs))
-	for i, e := range exprs {
-		ts[i] = e.Type()
-	}
-	return commonType(context, ts)
+	return CommonTypeOf(context, typesOf(exprs)...)
 }
 
 // BranchError is an error of CommonType that one of the expressions causes.
@@ -321,10 +317,9 @@ func (e *BranchError) Error() string { return e.Err.Error() }
 // Unwrap returns Err.
 func (e *BranchError) Unwrap() error { return e.Err }
 
-// CommonTypeOf is like CommonType, but for the column types of set operations.
-func CommonTypeOf(context string, ts ...*types.T) (*types.T, error) { return commonType(context, ts) }
-
-func commonType(context string, ts []*types.T) (*types.T, error) {
+// CommonTypeOf is like CommonType, but for types. If context is empty
+// and there is no common type, it returns nil without an error.
+func CommonTypeOf(context string, ts ...*types.T) (*types.T, error) {
 	if slices.ContainsFunc(ts, (*types.T).IsDomain) && slices.ContainsFunc(ts, func(t *types.T) bool { return !t.Same(ts[0]) }) {
 		// If all types are the same domain, the result is this domain. Otherwise use the base types.
 		ts = slices.Clone(ts)

@@ -4,7 +4,7 @@
 //
 //  1. The binder converts the leaves of the syntax tree to Const, Param and
 //     ColumnRef nodes. It builds all other nodes through constructors: Registry.Call
-//     and Registry.Operator for functions and operators, and NewCase, NewCoalesce,
+//     and Registry.Operator for functions and operators, and NewCase, NewArray,
 //     NewCast and others for the rest. The constructors apply PostgreSQL's type
 //     conversion rules (chapter 10 of its manual). They choose among overloads, give
 //     types to unknown literals and parameters, and insert casts. Their errors (42883,

@@ -98,8 +98,7 @@ func errNotScalar(fn *Function) error {
 
 // Eval implements Expr.
 func (e *BoolOp) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
-	switch e.Op {
-	case Not:
+	if e.Op == Not {
 		d, err := e.Args[0].Eval(ec, row)
 		if err != nil || d.IsNull() {
 			return types.Null, err
@@ -419,11 +418,7 @@ func nestArrays(elem *types.T, parts []types.Datum) (types.Datum, error) {
 			out.Dims = append(out.Dims, dims...)
 			continue
 		}
-		ok := len(dims) == len(out.Dims)-1
-		for j := range dims {
-			ok = ok && dims[j] == out.Dims[j+1]
-		}
-		if !ok {
+		if !slices.Equal(dims, out.Dims[1:]) {
 			return types.Null, sqlstate.New(sqlstate.ArraySubscriptError, "multidimensional arrays must have array expressions with matching dimensions")
 		}
 	}

@@ -2,7 +2,6 @@ package expr
 
 import (
 	"bytes"
-	"cmp"
 	"math"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -128,14 +127,8 @@ func compareOrdered[E ordered](op CompareOp, a, b []E, aConst, bConst bool, sel 
 	if aConst {
 		step = 0
 	}
-	if sel != nil {
-		for _, i := range sel {
-			out[i] = b2i(holds(op, a[int(i)*step], b[int(i)*step]))
-		}
-		return
-	}
-	for i := range n {
-		out[i] = b2i(holds(op, a[i*step], b[i*step]))
+	for _, i := range Selected(sel, n) {
+		out[i] = b2i(holds(op, a[int(i)*step], b[int(i)*step]))
 	}
 }
 
@@ -162,42 +155,15 @@ func compareFloats(op CompareOp, a, b *types.Vec, sel []uint16, n int, out []int
 		compareOrdered(op, a.Floats, b.Floats, a.Const, b.Const, sel, n, out)
 		return
 	}
-	count := n
-	if sel != nil {
-		count = len(sel)
+	for _, row := range Selected(sel, n) {
+		i := int(row)
+		out[i] = b2i(op.Holds(types.CompareFloat(a.Floats[constIndex(a, i)], b.Floats[constIndex(b, i)])))
 	}
-	for k := range count {
-		i := k
-		if sel != nil {
-			i = int(sel[k])
-		}
-		out[i] = b2i(op.Holds(CompareFloat(a.Floats[constIndex(a, i)], b.Floats[constIndex(b, i)])))
-	}
-}
-
-// CompareFloat orders floats as PostgreSQL does.
-func CompareFloat(a, b float64) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	case a == b:
-		return 0
-	}
-	return -cmp.Compare(b2i(!math.IsNaN(a)), b2i(!math.IsNaN(b)))
 }
 
 func compareBytes(op CompareOp, a, b *types.Vec, sel []uint16, n int, out *types.Vec) {
-	count := n
-	if sel != nil {
-		count = len(sel)
-	}
-	for k := range count {
-		i := k
-		if sel != nil {
-			i = int(sel[k])
-		}
+	for _, row := range Selected(sel, n) {
+		i := int(row)
 		x, y := a.Bytes[constIndex(a, i)], b.Bytes[constIndex(b, i)]
 		switch op {
 		case CmpEQ:
@@ -318,15 +284,8 @@ func IntKernel(op ArithOp, lo, hi int64, overflow error) BatchFn {
 				z[i] = r
 			}
 		} else {
-			count := n
-			if sel != nil {
-				count = len(sel)
-			}
-			for k := range count {
-				i := k
-				if sel != nil {
-					i = int(sel[k])
-				}
+			for _, row := range Selected(sel, n) {
+				i := int(row)
 				r, ok := arith(op, a.Ints[i*as], b.Ints[i*bs])
 				bad = bad || !ok || r < lo || r > hi
 				out.Ints[i] = r
@@ -336,14 +295,8 @@ func IntKernel(op ArithOp, lo, hi int64, overflow error) BatchFn {
 			return nil
 		}
 		// Ignore rows that are NULL, as their values are unspecified.
-		for k, count := 0, n; k < count; k++ {
-			i := k
-			if sel != nil {
-				if k >= len(sel) {
-					break
-				}
-				i = int(sel[k])
-			}
+		for _, row := range Selected(sel, n) {
+			i := int(row)
 			if out.HasNulls && out.Nulls.Get(i) {
 				continue
 			}
@@ -377,16 +330,9 @@ func FloatKernel(op ArithOp, exact func(a, b float64) (float64, error)) BatchFn 
 	return func(_ *EvalContext, args []*types.Vec, sel []uint16, n int, out *types.Vec) error {
 		a, b := args[0], args[1]
 		as, bs := step(a), step(b)
-		count := n
-		if sel != nil {
-			count = len(sel)
-		}
 		single := out.T.OID == types.OIDFloat4
-		for k := range count {
-			i := k
-			if sel != nil {
-				i = int(sel[k])
-			}
+		for _, row := range Selected(sel, n) {
+			i := int(row)
 			x, y := a.Floats[i*as], b.Floats[i*bs]
 			var r float64
 			switch op {

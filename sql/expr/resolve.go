@@ -56,7 +56,7 @@ func (r *Registry) Call(s *types.Settings, name string, args []Expr, opt CallOpt
 		}
 	}
 	if best == nil {
-		return nil, errNoFunction(r, name, argTypes, opt)
+		return nil, errNoFunction(name, argTypes, opt)
 	}
 	return makeCall(s, best, args, opt)
 }
@@ -160,7 +160,7 @@ func dropShadowed(cands []candidate) []candidate {
 func layout(f *Function, n int, opt CallOptions) (candidate, bool) {
 	c := candidate{fn: f}
 	np := len(f.Args)
-	if named := countNamed(opt.ArgNames); named > 0 {
+	if slices.ContainsFunc(opt.ArgNames, func(name string) bool { return name != "" }) {
 		order := make([]int, n)
 		used := make([]bool, np)
 		for i := range n {
@@ -205,16 +205,6 @@ func layout(f *Function, n int, opt CallOptions) (candidate, bool) {
 	}
 	c.args = f.Args[:n]
 	return c, true
-}
-
-func countNamed(names []string) int {
-	n := 0
-	for _, s := range names {
-		if s != "" {
-			n++
-		}
-	}
-	return n
 }
 
 // variadicElem returns the type of each value for a variadic parameter.
@@ -358,13 +348,7 @@ func narrow(s *types.Settings, cands []candidate, args []*types.T) *candidate {
 	if len(cands) == 1 {
 		return &cands[0]
 	}
-	unknowns := 0
-	for _, t := range args {
-		if t.OID == types.OIDUnknown {
-			unknowns++
-		}
-	}
-	if unknowns == 0 {
+	if !slices.ContainsFunc(args, types.Unknown.Same) {
 		return nil
 	}
 	if kept := byUnknownCategory(cands, args); len(kept) == 1 {
@@ -387,10 +371,7 @@ func narrow(s *types.Settings, cands []candidate, args []*types.T) *candidate {
 	if known == nil {
 		return nil
 	}
-	assumed := make([]*types.T, len(args))
-	for i := range assumed {
-		assumed[i] = known
-	}
+	assumed := slices.Repeat([]*types.T{known}, len(args))
 	var only *candidate
 	for i := range cands {
 		if fitsAll(s, cands[i].args, assumed) == nil {
@@ -569,7 +550,7 @@ func resolveGenerics(params, args []*types.T) (generics, error) {
 		return g, unknownRange
 	}
 	if needCompat {
-		t, err := commonType("", compatible)
+		t, err := CommonTypeOf("", compatible...)
 		if err != nil || t == nil {
 			return g, sqlstate.New(sqlstate.DatatypeMismatch, "arguments of anycompatible family cannot be cast to a common type")
 		}
@@ -666,12 +647,9 @@ func makeCall(s *types.Settings, c *candidate, args []Expr, opt CallOptions) (Ex
 			coerced[i] = a
 			continue
 		}
-		e, ok, err := Coerce(s, a, to.WithTypmod(-1), types.CastImplicit)
+		e, err := castIn(s, a, to.WithTypmod(-1), types.CastImplicit)
 		if err != nil {
 			return nil, err
-		}
-		if !ok {
-			return nil, errCannotCast(a.Type(), to)
 		}
 		if e.Type().OID == types.OIDUnknown && to.OID == types.OIDAnyArray {
 			return nil, errUnknownGeneric
@@ -734,7 +712,7 @@ func (*resolveError) function(name string, args []*types.T, opt CallOptions) err
 		WithHint("Could not choose a best candidate function. You might need to add explicit type casts.")
 }
 
-func errNoFunction(r *Registry, name string, args []*types.T, opt CallOptions) error {
+func errNoFunction(name string, args []*types.T, opt CallOptions) error {
 	hint := "No function matches the given name and argument types. You might need to add explicit type casts."
 	if opt.OnlyAggregates {
 		hint = "No aggregate function matches the given name and argument types. Perhaps you misplaced ORDER BY; ORDER BY must appear after all regular arguments of the aggregate."

@@ -54,15 +54,15 @@ func New(code Code, format string, args ...any) *Error {
 	if len(args) == 0 {
 		return &Error{Code: code, Message: format}
 	}
-	return &Error{Code: code, Message: fmt.Sprintf(format, shorten(args)...)}
+	return &Error{Code: code, Message: fmt.Sprintf(format, shortenArgs(args)...)}
 }
 
 // argumentBytesMax is the maximum length of a value that a message quotes. Errors are copied, logged and sent, so they must be
 // short.
 const argumentBytesMax = 64 << 10
 
-// shorten cuts long strings among the arguments of a message.
-func shorten(args []any) []any {
+// shortenArgs cuts long strings among the arguments of a message.
+func shortenArgs(args []any) []any {
 	cloned := false
 	for i, a := range args {
 		if s, ok := a.(string); ok && len(s) > argumentBytesMax {
@@ -82,7 +82,7 @@ func Unsupported(format string, args ...any) *Error {
 
 // WithDetail sets the detail line and returns e.
 func (e *Error) WithDetail(format string, args ...any) *Error {
-	e.Detail = fmt.Sprintf(format, shorten(args)...)
+	e.Detail = fmt.Sprintf(format, shortenArgs(args)...)
 	return e
 }
 

@@ -16,7 +16,7 @@ func Compare(a, b Datum) int {
 	case FamInt, FamBool:
 		return cmpInt(a.n, b.Int())
 	case FamFloat:
-		return cmpFloat(a.Float(), b.Float())
+		return CompareFloat(a.Float(), b.Float())
 	case FamString:
 		return bytes.Compare(a.Bytes(), b.Bytes())
 	case FamNumeric:
@@ -159,7 +159,8 @@ func (t *T) ordered() bool {
 	return true
 }
 
-func cmpFloat(a, b float64) int {
+// CompareFloat is Compare for values of FamFloat.
+func CompareFloat(a, b float64) int {
 	switch {
 	case a < b:
 		return -1
