@@ -103,7 +103,8 @@ func quoteInPlace(dst []byte, start int, escape byte, m *Meter) []byte {
 		dst[to] = c
 		if c == '"' || c == '\\' {
 			to--
-			if dst[to] = escape; escape == 0 {
+			dst[to] = escape
+			if escape == 0 {
 				dst[to] = c
 			}
 		}

@@ -318,7 +318,8 @@ func parseIntervalClock(s string, typmod int32) (us int64, err error) {
 	var fields [3]int64
 	n := 0
 	for ; ; n++ {
-		if fields[n], s, err = leadingInt(s); err != nil || n > 0 && fields[n] > math.MaxInt32 {
+		fields[n], s, err = leadingInt(s)
+		if err != nil || n > 0 && fields[n] > math.MaxInt32 {
 			return 0, errIntervalField
 		}
 		if s == "" || s[0] != ':' || n == 2 {

@@ -88,7 +88,8 @@ func parseRange(t *T, text string, s *Settings) (Datum, error) {
 	var infinite [2]bool
 	for i := range bounds {
 		n := 0
-		if bounds[i], infinite[i], n = boundText(in); n < 0 {
+		bounds[i], infinite[i], n = boundText(in)
+		if n < 0 {
 			return refuse("Unexpected end of input.")
 		}
 		in = in[n:]

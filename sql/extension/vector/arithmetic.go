@@ -62,7 +62,8 @@ func (k dense) subvector(_ *expr.EvalContext, args []types.Datum) (types.Datum, 
 func (k dense) quantize(ec *expr.EvalContext, d types.Datum) (types.Datum, error) {
 	digits := make([]byte, k.dims(d.Bytes()))
 	for i := range digits {
-		if digits[i] = '0'; k.at(d.Bytes(), i) > 0 {
+		digits[i] = '0'
+		if k.at(d.Bytes(), i) > 0 {
 			digits[i] = '1'
 		}
 	}

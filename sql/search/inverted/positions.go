@@ -151,7 +151,8 @@ func FindText(query types.Datum) (TextSearch, error) {
 		return s, nil
 	}
 	var err error
-	if s.query, err = query.TSQuery(); s.query == nil || err != nil {
+	s.query, err = query.TSQuery()
+	if s.query == nil || err != nil {
 		return s, err
 	}
 	s.candidates = lexemeSearch(s.query).finish(0)

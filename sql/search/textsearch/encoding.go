@@ -154,10 +154,12 @@ func decodeNode(b string) (q *Query, rest string, err error) {
 		return q, rest, nil
 	}
 	q.Op = Op(^b[1])
-	if q.Right, rest, err = decodeNode(b[2:]); err != nil || q.Op == Not {
+	q.Right, rest, err = decodeNode(b[2:])
+	if err != nil || q.Op == Not {
 		return q, rest, err
 	}
-	if q.Left, rest, err = decodeNode(rest); err == nil && q.Op == Phrase {
+	q.Left, rest, err = decodeNode(rest)
+	if err == nil && q.Op == Phrase {
 		q.Distance = int(^readUint16(rest))
 		rest = rest[2:]
 	}
@@ -328,7 +330,8 @@ func (m *message) node(left *int) (*Query, error) {
 		return nil, m.Err()
 	}
 	var err error
-	if q.Right, err = m.node(left); err == nil && q.Op != Not {
+	q.Right, err = m.node(left)
+	if err == nil && q.Op != Not {
 		q.Left, err = m.node(left)
 	}
 	return q, err

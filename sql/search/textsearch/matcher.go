@@ -37,7 +37,8 @@ func NewMatcher(q *Query, step Step) *Matcher {
 
 // Matches reports whether an encoded document matches the query.
 func (m *Matcher) Matches(doc string) (bool, error) {
-	if m.err = m.decode(doc, false); m.err != nil {
+	m.err = m.decode(doc, false)
+	if m.err != nil {
 		return false, m.err
 	}
 	found := m.eval.matches(m.query)

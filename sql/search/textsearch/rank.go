@@ -126,7 +126,8 @@ func (m *Matcher) rankPairs(f Importance) (float32, error) {
 	found := m.found
 	for i, o := range m.operands {
 		for _, l := range m.doc.lexemes(o) {
-			if found[i] = l.Positions; len(l.Positions) == 0 {
+			found[i] = l.Positions
+			if len(l.Positions) == 0 {
 				found[i] = unknownPositions
 			}
 			for _, other := range found[:i] {

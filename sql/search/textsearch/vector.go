@@ -106,7 +106,8 @@ func NewVector(lexemes []Lexeme) (Vector, error) {
 	v := lexemes[:0]
 	for _, l := range lexemes {
 		if n := len(v); n > 0 && v[n-1].Word == l.Word {
-			if v[n-1].Positions = append(v[n-1].Positions, l.Positions...); len(v[n-1].Positions) > positionsBuffered {
+			v[n-1].Positions = append(v[n-1].Positions, l.Positions...)
+			if len(v[n-1].Positions) > positionsBuffered {
 				v[n-1].Positions = sortPositions(v[n-1].Positions)
 			}
 		} else {

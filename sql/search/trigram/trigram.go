@@ -65,7 +65,8 @@ func Each(text string, m Meter, f func(trigram string) error) error {
 			if seen[t] {
 				continue
 			}
-			if seen[t] = true; len(seen)%stepChars == 0 {
+			seen[t] = true
+			if len(seen)%stepChars == 0 {
 				if err := m.Room(int64(len(seen)) * distinctBytes); err != nil {
 					return err
 				}

@@ -77,8 +77,11 @@ func (r *ispellReader) rule(line string) error {
 	a := r.next
 	if rest, strips := strings.CutPrefix(change, "-"); !strips {
 		a.add = change
-	} else if a.strip, a.add, _ = strings.Cut(rest, ","); strings.HasPrefix(a.add, "-") {
-		a.add = ""
+	} else {
+		a.strip, a.add, _ = strings.Cut(rest, ",")
+		if strings.HasPrefix(a.add, "-") {
+			a.add = ""
+		}
 	}
 	if strings.ContainsFunc(a.strip+strings.TrimPrefix(a.add, "'"), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsMark(c) }) {
 		return errFile("syntax error")
