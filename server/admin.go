@@ -90,12 +90,19 @@ func (a *admin) handleDrain(ctx context.Context, req nodeRequest) (NodeState, er
 	return reply, err
 }
 
+// decommissionRequest asks to begin or to continue the decommission of a node.
+type decommissionRequest struct {
+	nodeRequest
+	// Begun means that the caller has begun the decommission. It is not begun again if somebody has taken it back.
+	Begun bool `json:"begun,omitempty"`
+}
+
 // handleDecommission starts to move all replicas away from a node. Callers repeat the call. When the node has no replicas left,
 // handleDecommission marks it as decommissioned.
 //
 // It refuses the decommission if the other nodes cannot take the replicas. If another node fails later, the decommission
 // continues. Replicas without another place then stay, and the reply says what is missing.
-func (a *admin) handleDecommission(ctx context.Context, req nodeRequest) (reply NodeState, err error) {
+func (a *admin) handleDecommission(ctx context.Context, req decommissionRequest) (reply NodeState, err error) {
 	id := req.Node
 	if id == 0 {
 		return reply, errors.New("name the node to decommission")
@@ -111,6 +118,9 @@ func (a *admin) handleDecommission(ctx context.Context, req nodeRequest) (reply 
 		return a.nodeState(ctx, id)
 	}
 	if rec.State != liveness.Decommissioning {
+		if req.Begun {
+			return reply, fmt.Errorf("the decommission of %s has been taken back", id)
+		}
 		obstacle := a.checkDecommission(rec.Store)
 		if obstacle == nil {
 			// Another node may be decommissioned at the same time. Write the state first and then check, so that each sees the

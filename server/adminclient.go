@@ -98,9 +98,15 @@ func (c *AdminClient) Drain(ctx context.Context, node uint32) (NodeState, error)
 	return adminCall[NodeState](ctx, c, callNodeDrain, nodeRequest{keys.NodeID(node)})
 }
 
-// Decommission starts or continues the decommission of a node. Callers repeat the call until State is "decommissioned".
+// Decommission starts or continues the decommission of a node. Callers then repeat ContinueDecommission until State is
+// "decommissioned".
 func (c *AdminClient) Decommission(ctx context.Context, node uint32) (NodeState, error) {
-	return adminCall[NodeState](ctx, c, callNodeDecommission, nodeRequest{keys.NodeID(node)})
+	return adminCall[NodeState](ctx, c, callNodeDecommission, decommissionRequest{nodeRequest{keys.NodeID(node)}, false})
+}
+
+// ContinueDecommission is like Decommission, but returns an error if the decommission has been taken back.
+func (c *AdminClient) ContinueDecommission(ctx context.Context, node uint32) (NodeState, error) {
+	return adminCall[NodeState](ctx, c, callNodeDecommission, decommissionRequest{nodeRequest{keys.NodeID(node)}, true})
 }
 
 // Recommission cancels a decommission that has not finished.

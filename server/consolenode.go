@@ -80,7 +80,7 @@ func (c consoleNode) Drain(ctx context.Context, node uint32) error {
 // Decommission implements console.Node.
 func (c consoleNode) Decommission(ctx context.Context, node uint32) error {
 	n, id := c.n, keys.NodeID(node)
-	if _, err := n.admin.handleDecommission(ctx, nodeRequest{id}); err != nil {
+	if _, err := n.admin.handleDecommission(ctx, decommissionRequest{nodeRequest: nodeRequest{id}}); err != nil {
 		return err
 	}
 	n.spawn(func(ctx context.Context) { n.admin.finishDecommission(ctx, id) })

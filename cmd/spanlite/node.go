@@ -128,8 +128,8 @@ cluster of two nodes, each range has one replica, which moves.`,
 
 func decommission(ctx context.Context, c *server.AdminClient, node uint32) error {
 	shown, waiting := -1, ""
-	for {
-		s, err := c.Decommission(ctx, node)
+	for call := c.Decommission; ; call = c.ContinueDecommission {
+		s, err := call(ctx, node)
 		if err != nil {
 			return err
 		}

@@ -116,6 +116,24 @@ func TestDecommission(t *testing.T) {
 	})
 }
 
+// TestDecommissionTakenBack checks that a command that waits for a decommission does not begin it again.
+func TestDecommissionTakenBack(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := Start(t, Options{Nodes: 4})
+		replicated(t, c, 1)
+		require.NoError(t, c.Admin(2, func(a *server.AdminClient) error {
+			state, err := a.Decommission(t.Context(), 1)
+			require.NoError(t, err)
+			require.Equal(t, "decommissioning", state.State)
+			_, err = a.Recommission(t.Context(), 1)
+			require.NoError(t, err)
+			_, err = a.ContinueDecommission(t.Context(), 1)
+			require.ErrorContains(t, err, "taken back")
+			return nil
+		}))
+	})
+}
+
 // TestTwoDecommissionsAtOnce requests two decommissions at the same time. At most one may begin.
 func TestTwoDecommissionsAtOnce(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
