@@ -171,6 +171,7 @@ func TestAuditLog(t *testing.T) {
 		"create table big as select i % 50000 x from generate_series(0, 50000) i", "create unique index concurrently on big (x)",
 		`do $$begin alter /* c */ role U&"\0065ve" password E'hu\x73h'; end$$`,
 		"create function f() returns void language sql as 'drop table a; drop table b'; create table a (); select f(); rollback",
+		`alter role eve SeT app.url TO "s3://key:hush@b"`, "prepare p as select N's3://key:hush@b' a", "create table e as execute p",
 		"set role eve", "drop table b", "do $$begin drop table d; exception when others then null; end$$",
 	} {
 		_ = c.exec(ctx, text) // the log has the outcome
@@ -205,6 +206,8 @@ func TestAuditLog(t *testing.T) {
 		"statement:ALTER ROLE eve password '********'", "commit:[11]",
 		"statement:CREATE FUNCTION f() returns void language sql AS 'drop table a; drop table b'", "statement:CREATE TABLE a ()",
 		"statement:DROP TABLE a", "statement:DROP TABLE b", "rollback:[12 13 14 15]",
+		`statement:ALTER ROLE eve set app.url TO "s3://key:********"`, "commit:[16]",
+		"statement:CREATE TABLE e AS execute p; SELECT 's3://key:********'::bpchar AS a", "commit:[17]",
 		"set role:eve", "statement refused:drop table b", "statement refused:do ?", "login refused:", "admin action:n1",
 	}, got)
 }

@@ -71,6 +71,7 @@ func (d *ddl) execute(st ast.Statement, args routine.Arguments) (session.Tag, er
 			if err != nil {
 				return tag, err
 			}
+			d.recorder.AuditWith(q)
 			filled := *c
 			filled.Query, st, args = q, &filled, own
 			if c.NoData {

@@ -97,7 +97,7 @@ func (s *Store) cleanRecords(ctx context.Context, h *handle) error {
 			continue // the next run removes the record
 		}
 		if err := concludeRecord(ctx, c.Sender, rec); err != nil {
-			return fmt.Errorf("settle the record of %s: %w", rec.Txn.ID.Short(), err)
+			return fmt.Errorf("finish the record of %s: %w", rec.Txn.ID.Short(), err)
 		}
 	}
 	return nil

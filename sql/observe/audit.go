@@ -52,6 +52,13 @@ func (r *Recorder) SwapUtility(text string) (outer string) {
 	return outer
 }
 
+// AuditWith adds a query that the running statement only names to its text in the log.
+func (r *Recorder) AuditWith(query ast.Statement) {
+	if r.node.cfg.Audit != nil {
+		r.trail.text += "; " + ast.Format(query)
+	}
+}
+
 // Audit logs the running statement, which takes effect when the transaction commits.
 func (r *Recorder) Audit(st ast.Statement) {
 	log := r.node.cfg.Audit
@@ -156,10 +163,13 @@ func auditText(st ast.Statement, text string) string {
 	case *ast.CreateChangefeed:
 		text = ast.Format(st) // the caller has redacted the tree
 	}
+	_, isSetting := st.(*ast.AlterSetting)
 	_, isCode := st.(*ast.CreateFunction) // all roles can read the body of a function
-	return parser.Canonical(text, st.Tag(), func(previous, value string) string {
+	return parser.Canonical(text, st.Tag(), func(previous, value string, isName bool) string {
+		// The value of an option or a setting may be written like a name.
+		isValue := !isName || previous == "=" || isSetting && (previous == "to" || previous == ",")
 		switch {
-		case isCode:
+		case isCode || !isValue:
 			return value
 		case secretAfter != "" && previous == secretAfter:
 			return hiddenPassword

@@ -42,9 +42,10 @@ func (x *interpreter) presentVariables(q *plpgsql.SQL) (ts []*types.T, values []
 
 // mayUse reports whether a statement contains a name, or a parameter's number.
 func mayUse(q *plpgsql.SQL, name string) bool {
+	const nameBytesMax = 63 // longer names are cut
 	tokens, err := parser.Tokens(q.Text)
 	return err != nil || slices.ContainsFunc(tokens, func(t parser.Token) bool {
-		return t.Text == name || t.Kind == parser.TokenOther && strings.HasPrefix(t.Text, "$")
+		return strings.EqualFold(t.Text, name) || len(t.Text) > nameBytesMax || t.Kind == parser.TokenOther && strings.HasPrefix(t.Text, "$")
 	})
 }
 
@@ -68,15 +69,22 @@ func (r *Runner) hasOutdatedFields(d types.Datum) bool {
 	return false
 }
 
-// update gives an outdated variable the present form of its type. If whole is set, the caller replaces the whole value, which
-// therefore need not fit.
-func (x *interpreter) update(v *variable, whole bool) error {
+// assignedType returns the type that a variable has after an assignment of its whole value.
+func (x *interpreter) assignedType(v *variable) *types.T {
+	if v.outdated && v.t != nil {
+		return x.presentType(v.t)
+	}
+	return v.t
+}
+
+// update gives an outdated variable the present form of its type, before a part of it is assigned.
+func (x *interpreter) update(v *variable) error {
 	if !v.outdated || v.t == nil {
 		return nil
 	}
 	now := x.presentType(v.t)
 	d, err := x.reshape(v.value, v.t, now)
-	if err != nil && !whole {
+	if err != nil {
 		return err
 	}
 	v.t, v.outdated = now, false

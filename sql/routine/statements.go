@@ -528,12 +528,9 @@ func (x *interpreter) assignRow(targets []plpgsql.Target, row types.Row, columns
 		if err != nil {
 			return err
 		}
-		if err := x.update(v, true); err != nil {
-			return err
-		}
 		if v.dynamic || v.t != nil && v.t.Family == types.FamRecord && !(len(columns) == 1 && columns[0].Type.Family == types.FamRecord) {
 			if !v.dynamic {
-				if err := x.checkFieldCount(sources, len(v.t.Fields)); err != nil {
+				if err := x.checkFieldCount(sources, len(x.assignedType(v).Fields)); err != nil {
 					return err
 				}
 			}

@@ -167,11 +167,16 @@ func (x *interpreter) set(v *variable, d types.Datum, from *types.T) error {
 		}
 		return x.store(v, d)
 	}
-	d, err := x.convert(d, from, v.t)
+	t := x.assignedType(v)
+	d, err := x.convert(d, from, t)
 	if err != nil {
 		return err
 	}
-	return x.store(v, d)
+	if err := x.store(v, d); err != nil {
+		return err
+	}
+	v.t, v.outdated = t, false
+	return nil
 }
 
 // largeValue is the minimum size in bytes of a value that is accounted for.
@@ -278,11 +283,11 @@ func (x *interpreter) assign(t *plpgsql.Target, d types.Datum, from *types.T) er
 }
 
 func (x *interpreter) assignPart(v *variable, path []plpgsql.Step, d types.Datum, from *types.T) error {
-	if err := x.update(v, len(path) == 0); err != nil {
-		return err
-	}
 	if len(path) == 0 {
 		return x.set(v, d, from)
+	}
+	if err := x.update(v); err != nil {
+		return err
 	}
 	if v.t == nil {
 		return unassigned(v)

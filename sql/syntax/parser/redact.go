@@ -22,9 +22,10 @@ func WithoutConstants(sql string, bytesMax int) string {
 }
 
 // Canonical returns a valid statement without comments, in a form in which a search finds it. Names and strings have no escapes.
-// Reserved keywords and those of the command tag are in upper case. Each string is replaced by the result of replace, which also gets
-// the preceding token in lower case.
-func Canonical(sql, tag string, replace func(previous, value string) string) string {
+// Reserved keywords and those of the command tag are in upper case, and other unquoted words in lower case.
+//
+// The content of each string and quoted name is replaced by the result of replace. previous is the preceding token in lower case.
+func Canonical(sql, tag string, replace func(previous, content string, isName bool) string) string {
 	tagWords := strings.Fields(strings.ToLower(tag))
 	var out strings.Builder
 	var prev token
@@ -33,15 +34,18 @@ func Canonical(sql, tag string, replace func(previous, value string) string) str
 		if prev.end > 0 && t.pos > prev.end {
 			out.WriteByte(' ')
 		}
+		previous := strings.ToLower(sql[prev.pos:prev.end])
 		switch {
-		case t.kind == tString:
-			out.WriteString(quote.Literal(replace(prev.text, t.text)))
-		case t.kind == tIdent && (!isName(&t, columnName) || slices.Contains(tagWords, t.text)):
-			out.WriteString(upper(t.text))
-		case t.kind == tQuoted, t.kind == tIdent && t.kw == noKeyword:
-			out.WriteString(quote.Ident(t.text))
-		default:
+		case t.kind == tString, t.kind == tNational:
+			out.WriteString(quote.Literal(replace(previous, t.text, false)))
+		case t.kind == tQuoted:
+			out.WriteString(quote.Ident(replace(previous, t.text, true)))
+		case t.kind != tIdent:
 			out.WriteString(sql[t.pos:t.end])
+		case !isName(&t, columnName) || slices.Contains(tagWords, t.text):
+			out.WriteString(upper(t.text))
+		default:
+			out.WriteString(t.text)
 		}
 	}
 	return out.String()
