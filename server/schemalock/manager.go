@@ -1,7 +1,6 @@
 package schemalock
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -115,5 +114,8 @@ func (m *Manager) Handle(ctx context.Context, name string, payload []byte) ([]by
 	if !ok {
 		return nil, fmt.Errorf("schemalock: unknown call %q", name)
 	}
-	return handle(cmp.Or(m, new(Manager)), ctx, payload)
+	if m == nil {
+		m = new(Manager)
+	}
+	return handle(m, ctx, payload)
 }

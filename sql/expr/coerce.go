@@ -317,8 +317,8 @@ func (e *BranchError) Error() string { return e.Err.Error() }
 // Unwrap returns Err.
 func (e *BranchError) Unwrap() error { return e.Err }
 
-// CommonTypeOf is like CommonType, but for types. If context is empty
-// and there is no common type, it returns nil without an error.
+// CommonTypeOf is like CommonType, but for types. If context is empty and there is no common type, it returns nil without an
+// error.
 func CommonTypeOf(context string, ts ...*types.T) (*types.T, error) {
 	if slices.ContainsFunc(ts, (*types.T).IsDomain) && slices.ContainsFunc(ts, func(t *types.T) bool { return !t.Same(ts[0]) }) {
 		// If all types are the same domain, the result is this domain. Otherwise use the base types.

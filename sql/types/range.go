@@ -47,7 +47,7 @@ func (of *RangeOf) MakeRange(r Range) (Range, error) {
 		return Range{Empty: true}, nil
 	}
 	r.LowerInc, r.UpperInc = r.LowerInc && !r.Lower.IsNull(), r.UpperInc && !r.Upper.IsNull()
-	if err := r.checkBounds(); r.Empty || err != nil || !of.Discrete {
+	if err := r.normalizeEmpty(); r.Empty || err != nil || !of.Discrete {
 		return r, err
 	}
 	var err error
@@ -61,11 +61,11 @@ func (of *RangeOf) MakeRange(r Range) (Range, error) {
 			return Range{}, err
 		}
 	}
-	return r, r.checkBounds()
+	return r, r.normalizeEmpty()
 }
 
-// checkBounds makes r empty if there is no value between its bounds. It returns an error if the bounds are in the wrong order.
-func (r *Range) checkBounds() error {
+// normalizeEmpty makes r empty if there is no value between its bounds. It returns an error if the bounds are in the wrong order.
+func (r *Range) normalizeEmpty() error {
 	if r.Lower.IsNull() || r.Upper.IsNull() {
 		return nil
 	}

@@ -31,8 +31,8 @@ func rowBound(or *expr.BoolOp, cond int, column func(expr.Expr) (int, bool), fix
 	for _, a := range or.Args[1:] {
 		found := false
 		for _, c := range expr.Conjuncts(a) {
-			eq, isCall := plan.Equality(c)
-			if !isCall {
+			eq, isEquality := plan.Equality(c)
+			if !isEquality {
 				continue
 			}
 			ord, is := column(eq.Args[0])

@@ -57,8 +57,8 @@ func (nz *normalizer) withColumn(e expr.Expr, from, to plan.ColID) expr.Expr {
 
 // equality returns the columns of a condition a = b.
 func equality(e expr.Expr) (a, b plan.ColID, ok bool) {
-	c, isCall := plan.Equality(e)
-	if !isCall {
+	c, isEquality := plan.Equality(e)
+	if !isEquality {
 		return 0, 0, false
 	}
 	l, lok := c.Args[0].(*expr.ColumnRef)
