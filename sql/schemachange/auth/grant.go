@@ -174,10 +174,8 @@ func languageGrants(x *change.Txn, name string) (catalog.ID, error) {
 	if err != nil || id != 0 {
 		return id, err
 	}
-	if l.ID, err = x.NewID(); err != nil {
-		return 0, err
-	}
-	return l.ID, x.Catalog.Put(x.Ctx, l)
+	err = x.PutNew(l)
+	return l.ID, err
 }
 
 // grantKind returns the kind of the objects that a statement names, and its name in messages.
@@ -309,7 +307,7 @@ func grantOn(x *change.Txn, d catalog.Descriptor, stmt *ast.Grant, c *grantChang
 			for _, n := range p.names {
 				i := slices.IndexFunc(all, func(c catalog.Column) bool { return c.Name == n.Text && !c.Dropped && !c.Hidden })
 				if i < 0 {
-					return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", n.Text, h.Name)
+					return change.ErrNoColumn(n.Text, h.Name)
 				}
 				columns[all[i].Num] |= p.bits
 			}
@@ -524,14 +522,7 @@ func AlterDefaultPrivileges(x *change.Txn, stmt *ast.AlterDefaultPrivileges) err
 	x.MarkAuthorized()
 	for _, role := range roles {
 		for _, place := range places {
-			d, err := x.Lock(place)
-			if err != nil {
-				return err
-			}
-			if err := changeDefaults(x, d, role, kind, stmt.Grant, edit); err != nil {
-				return err
-			}
-			if err := x.Catalog.Put(x.Ctx, d); err != nil {
+			if err := change.Edit(x, place, func(d catalog.Descriptor) error { return changeDefaults(x, d, role, kind, stmt.Grant, edit) }); err != nil {
 				return err
 			}
 		}
@@ -600,7 +591,7 @@ func ObjectID(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName) (catalog.ID,
 			return 0, err
 		}
 		if rel.DescKind() == catalog.KindVirtual {
-			return 0, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", n.Name)
+			return 0, change.ErrSystemCatalog(n.Name)
 		}
 		return rel.Head().ID, nil
 	case ast.ObjectSubscription:
@@ -642,7 +633,7 @@ func ObjectID(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName) (catalog.ID,
 		if t != nil {
 			return t.ID, nil
 		}
-		if b := types.ByName(name.Name); b != nil && (name.Schema == "" || name.Schema == catalog.PgCatalogName) {
+		if b := types.ByName(name.Name); b != nil && change.MayBeBuiltin(name.Schema) {
 			return 0, sqlstate.Unsupported("changing or commenting on built-in type %s", types.FormatType(b, -1, false))
 		}
 		return 0, sqlstate.New(sqlstate.UndefinedObject, "type %q does not exist", name.String())

@@ -34,7 +34,7 @@ func hasOption(opts []ast.Option, name string, on bool) bool {
 func checkRoleOptions(opts []ast.Option) error {
 	for i, o := range opts {
 		if slices.ContainsFunc(opts[:i], func(e ast.Option) bool { return e.Name == o.Name }) {
-			return sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options").At(int(o.Pos))
+			return change.ErrRedundantOptions().At(int(o.Pos))
 		}
 	}
 	return nil
@@ -65,11 +65,7 @@ func CreateRole(x *change.Txn, stmt *ast.CreateRole) error {
 		return err
 	}
 	if id != 0 {
-		if stmt.IfNotExists {
-			x.Notice(sqlstate.DuplicateObject, "role %q already exists, skipping", name)
-			return nil
-		}
-		return sqlstate.New(sqlstate.DuplicateObject, "role %q already exists", name)
+		return x.IfNotExists(stmt.IfNotExists, sqlstate.New(sqlstate.DuplicateObject, "role %q already exists", name))
 	}
 	r := &catalog.Role{Header: catalog.Header{Name: name}, Inherit: true, ConnLimit: -1, Login: strings.EqualFold(stmt.Keyword, "user")}
 	if r.ID, err = x.NewID(); err != nil {
@@ -556,25 +552,18 @@ func addMember(x *change.Txn, group, member catalog.ID, admin bool) error {
 
 // removeMember revokes a membership or, with adminOnly, only its admin option.
 func removeMember(x *change.Txn, group, member catalog.ID, adminOnly bool) error {
-	r, ok := x.Catalog.ByID(member).(*catalog.Role)
-	if !ok || !slices.ContainsFunc(r.MemberOf, func(m catalog.Membership) bool { return m.Role == group }) {
+	inGroup := func(m catalog.Membership) bool { return m.Role == group }
+	if r, ok := x.Catalog.ByID(member).(*catalog.Role); !ok || !slices.ContainsFunc(r.MemberOf, inGroup) {
 		x.Warning(sqlstate.Warning, "role %q is not a member of role %q", x.RoleName(member), x.RoleName(group))
 		return nil
 	}
-	d, err := x.Mutable(member)
-	if err != nil {
-		return err
-	}
-	r = d.(*catalog.Role)
-	for i := range r.MemberOf {
-		if r.MemberOf[i].Role == group && adminOnly {
+	return change.Update(x, member, func(r *catalog.Role) {
+		if !adminOnly {
+			r.MemberOf = slices.DeleteFunc(r.MemberOf, inGroup)
+		} else if i := slices.IndexFunc(r.MemberOf, inGroup); i >= 0 {
 			r.MemberOf[i].Admin = false
 		}
-	}
-	if !adminOnly {
-		r.MemberOf = slices.DeleteFunc(r.MemberOf, func(m catalog.Membership) bool { return m.Role == group })
-	}
-	return x.Catalog.Put(x.Ctx, r)
+	})
 }
 
 // membersOf returns the direct members of a role.

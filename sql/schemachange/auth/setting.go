@@ -40,21 +40,9 @@ func AlterSetting(x *change.Txn, stmt *ast.AlterSetting) error {
 	case database == 0:
 		return clusterSettings(x, stmt, func(c *catalog.Cluster) *[]catalog.Param { return &c.Settings })
 	}
-	if err := x.RequireOwner(x.Catalog.ByID(database)); err != nil {
-		return err
-	}
-	d, err := x.Lock(database)
-	if err != nil {
-		return err
-	}
-	was := d.Clone()
-	if err := x.ChangeSettings(stmt, &d.(*catalog.Database).Settings); err != nil {
-		return err
-	}
-	if err := tabledef.CheckPlacement(x, was, d); err != nil {
-		return err
-	}
-	return x.Catalog.Put(x.Ctx, d)
+	return change.EditOwned(x, x.Catalog.ByID(database), func(d catalog.Descriptor) error {
+		return changeWithPlacement(x, stmt, d, &d.(*catalog.Database).Settings)
+	})
 }
 
 func alterRoleSetting(x *change.Txn, stmt *ast.AlterSetting, database catalog.ID) error {
@@ -104,14 +92,19 @@ func clusterSettings(x *change.Txn, stmt *ast.AlterSetting, list func(*catalog.C
 	if !ok {
 		c = &catalog.Cluster{Header: catalog.Header{ID: catalog.ClusterSettings}}
 	}
-	was := c.Clone()
-	if err := x.ChangeSettings(stmt, list(c)); err != nil {
-		return err
-	}
-	if err := tabledef.CheckPlacement(x, was, c); err != nil {
+	if err := changeWithPlacement(x, stmt, c, list(c)); err != nil {
 		return err
 	}
 	return x.Catalog.Put(x.Ctx, c)
+}
+
+// changeWithPlacement changes a list of settings in d, which can be a part of its placement policy.
+func changeWithPlacement(x *change.Txn, stmt *ast.AlterSetting, d catalog.Descriptor, list *[]catalog.Param) error {
+	was := d.Clone()
+	if err := x.ChangeSettings(stmt, list); err != nil {
+		return err
+	}
+	return tabledef.CheckPlacement(x, was, d)
 }
 
 // AlterDatabase runs ALTER DATABASE with options.

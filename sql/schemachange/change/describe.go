@@ -31,7 +31,7 @@ func (x *Txn) ownsType(t *types.T) bool {
 	if d == nil {
 		return x.Superuser()
 	}
-	return x.Catalog.Rights().Owns(x.Session.UserID(), d.Head())
+	return x.Owns(d.Head())
 }
 
 // RequireCastOwner returns an error unless the role owns one of the types of a cast.

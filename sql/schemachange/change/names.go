@@ -50,6 +50,7 @@ func RequireKind(rel catalog.Relation, kind ast.ObjectKind) error {
 // NameText returns a name as the statement has written it, for messages.
 func NameText(n ast.ObjectName) string { return bind.ObjectName(n).String() }
 
+// Notice sends a NOTICE to the client.
 func (x *Txn) Notice(code sqlstate.Code, format string, args ...any) {
 	x.Tell("NOTICE", sqlstate.New(code, format, args...))
 }
@@ -58,6 +59,47 @@ func (x *Txn) Notice(code sqlstate.Code, format string, args ...any) {
 func (x *Txn) Tell(severity string, e *sqlstate.Error) {
 	e.Severity = severity
 	x.Session.Notice(e)
+}
+
+// IfExists returns the error for a missing object. If the statement has IF EXISTS, it sends a notice instead and returns nil.
+func (x *Txn) IfExists(given bool, missing *sqlstate.Error) error {
+	if !given {
+		return missing
+	}
+	x.Notice(sqlstate.SuccessfulCompletion, "%s, skipping", missing.Message)
+	return nil
+}
+
+// IfNotExists is like IfExists for an object that already exists. The notice has the code of the error.
+func (x *Txn) IfNotExists(given bool, duplicate *sqlstate.Error) error {
+	if !given {
+		return duplicate
+	}
+	x.Notice(duplicate.Code, "%s, skipping", duplicate.Message)
+	return nil
+}
+
+// Relation resolves the name of a relation. Its errors have no position, as in most DDL statements of PostgreSQL.
+func (x *Txn) Relation(n ast.ObjectName) (catalog.Relation, error) {
+	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(n))
+	return rel, WithoutPosition(err)
+}
+
+// MayBeBuiltin reports whether a name with the given schema, which may be empty, can be that of a built-in object.
+func MayBeBuiltin(schema string) bool { return schema == "" || schema == catalog.PgCatalogName }
+
+// ErrNoColumn is the error for an unknown column of a relation.
+func ErrNoColumn(column, relation string) *sqlstate.Error {
+	return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", column, relation)
+}
+
+// ClaimInDatabase locks the name of an object that is in no schema. what is the kind of the object, for the error if the name is taken.
+func (x *Txn) ClaimInDatabase(class catalog.NameClass, what, name string) error {
+	taken, err := x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, class, name)
+	if err == nil && taken != 0 {
+		err = sqlstate.New(sqlstate.DuplicateObject, "%s %q already exists", what, name)
+	}
+	return err
 }
 
 // TargetSchema returns the schema for a new object, and prevents the schema from being dropped.
@@ -107,11 +149,7 @@ func (x *Txn) ClaimName(schema catalog.ID, name string, ifNotExists bool) (bool,
 	if t, isType := x.Catalog.ByID(id).(*catalog.Type); isType && t.Composite == nil {
 		what, code = "type", sqlstate.DuplicateObject
 	}
-	if ifNotExists {
-		x.Notice(code, "%s %q already exists, skipping", what, name)
-		return false, nil
-	}
-	return false, sqlstate.New(code, "%s %q already exists", what, name)
+	return false, x.IfNotExists(ifNotExists, sqlstate.New(code, "%s %q already exists", what, name))
 }
 
 // MakeName joins the parts of a generated name. If the name is too long, it truncates the longer one of name1 and name2
@@ -277,10 +315,5 @@ func (x *Txn) RoleName(id catalog.ID) string {
 
 // SetName renames an object.
 func (x *Txn) SetName(id catalog.ID, name string) error {
-	d, err := x.Mutable(id)
-	if err != nil {
-		return err
-	}
-	d.Head().Name = name
-	return x.Catalog.Put(x.Ctx, d)
+	return Update(x, id, func(d catalog.Descriptor) { d.Head().Name = name })
 }

@@ -74,3 +74,8 @@ func OptionBool(o ast.Option) (bool, error) {
 	}
 	return false, sqlstate.New(sqlstate.SyntaxError, "%s requires a Boolean value", o.Name)
 }
+
+// ErrRedundantOptions is the error for an option that a statement has twice.
+func ErrRedundantOptions() *sqlstate.Error {
+	return sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options")
+}

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -18,10 +19,24 @@ import (
 // RequireOwner returns an error if the role does not have the rights of the owner.
 func (x *Txn) RequireOwner(d catalog.Descriptor) error {
 	x.MarkAuthorized()
-	if x.Catalog.Rights().Owns(x.Session.UserID(), d.Head()) {
+	if x.Owns(d.Head()) {
 		return nil
 	}
 	return catalog.MustOwn(d)
+}
+
+// Owns reports whether the role has the rights of the owner of an object. Unlike RequireOwner, it does not authorize the statement.
+func (x *Txn) Owns(h *catalog.Header) bool { return x.Catalog.Rights().Owns(x.Session.UserID(), h) }
+
+// Holds reports whether the role has a privilege on an object. Unlike Require, it does not authorize the statement.
+func (x *Txn) Holds(d catalog.Descriptor, privilege uint32) bool {
+	have, _ := x.Catalog.Rights().Privileges(x.Session.UserID(), d)
+	return have&privilege != 0
+}
+
+// ErrSystemCatalog is the error for a statement that would change a system relation.
+func ErrSystemCatalog(name string) error {
+	return Denied("permission denied: %q is a system catalog", name)
 }
 
 // RequireDropper is like RequireOwner, but also accepts the owner of the schema, who may drop the objects in it.
@@ -29,7 +44,7 @@ func (x *Txn) RequireDropper(d catalog.Descriptor) error {
 	if k, ok := d.(*catalog.Cast); ok {
 		return x.RequireCastOwner(x.Catalog.TypeByOID(types.OID(k.Source)), x.Catalog.TypeByOID(types.OID(k.Target)))
 	}
-	if sc, ok := x.Catalog.ByID(d.Head().Schema).(*catalog.Schema); ok && x.Catalog.Rights().Owns(x.Session.UserID(), &sc.Header) {
+	if sc, ok := x.Catalog.ByID(d.Head().Schema).(*catalog.Schema); ok && x.Owns(&sc.Header) {
 		x.MarkAuthorized()
 		return nil
 	}
@@ -79,7 +94,7 @@ func (x *Txn) columnType(n ast.ObjectName) (*types.T, error) {
 		x.Notice(sqlstate.SuccessfulCompletion, "type reference %s%%TYPE converted to %s", of, c.Type.Plain())
 		return c.Type, x.RequireType(c.Type)
 	}
-	return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", n.Name, rel.Head().Name)
+	return nil, ErrNoColumn(n.Name, rel.Head().Name)
 }
 
 // UsableColumns is like UsableType for the columns of a query's result.
@@ -99,10 +114,8 @@ func (x *Txn) RequireType(t *types.T) error {
 	if !ok {
 		d, ok = x.Catalog.Owner(id).(*catalog.Type) // the element type of an array, or the range type of a multirange
 	}
-	if ok {
-		if have, _ := x.Catalog.Rights().Privileges(x.Session.UserID(), d); have&catalog.PrivUsage == 0 {
-			return Denied("permission denied for type %s", x.Catalog.QualifiedName(x.Ctx, &d.Header))
-		}
+	if ok && !x.Holds(d, catalog.PrivUsage) {
+		return Denied("permission denied for type %s", x.Catalog.QualifiedName(x.Ctx, &d.Header))
 	}
 	return nil
 }
@@ -110,8 +123,7 @@ func (x *Txn) RequireType(t *types.T) error {
 // RequireReferences returns an error if the role may not reference a table in a foreign key. It needs the privilege REFERENCES on
 // the table or on each referenced column.
 func (x *Txn) RequireReferences(t *catalog.Table, k *ast.TableConstraint) error {
-	role := x.Session.UserID()
-	if have, _ := x.Catalog.Rights().Privileges(role, t); have&catalog.PrivReferences != 0 {
+	if x.Holds(t, catalog.PrivReferences) {
 		return nil
 	}
 	var nums []catalog.AttNum
@@ -126,7 +138,7 @@ func (x *Txn) RequireReferences(t *catalog.Table, k *ast.TableConstraint) error 
 		}
 	}
 	for _, num := range nums {
-		if have, _ := x.Catalog.Rights().ColumnPrivileges(role, t, num); have&catalog.PrivReferences == 0 {
+		if have, _ := x.Catalog.Rights().ColumnPrivileges(x.Session.UserID(), t, num); have&catalog.PrivReferences == 0 {
 			return catalog.PermissionDenied(t)
 		}
 	}
@@ -146,7 +158,7 @@ func (x *Txn) RequireNewOwner(d catalog.Descriptor, owner catalog.ID) error {
 	if err := x.RequireOwner(d); err != nil {
 		return err
 	}
-	if x.Catalog.Rights().IsSuperuser(x.Session.UserID()) || d.Head().OwnerID() == owner {
+	if x.Superuser() || d.Head().OwnerID() == owner {
 		return nil
 	}
 	if err := x.RequireMember(owner); err != nil {
@@ -231,11 +243,7 @@ func (x *Txn) CheckChanges(before map[catalog.ID]catalog.Descriptor) (err error)
 		return nil
 	}
 	x.Catalog.EachChange(func(was, is catalog.Descriptor) bool {
-		d := is
-		if d == nil {
-			d = was
-		}
-		id := d.Head().ID
+		id := cmp.Or(is, was).Head().ID
 		if earlier, ok := before[id]; ok {
 			if earlier == is {
 				return true

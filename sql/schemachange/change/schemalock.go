@@ -11,7 +11,6 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -214,18 +213,14 @@ func (x *Txn) CatchUp(now hlc.Timestamp) error {
 // ChangeWritten calls edit to edit the triggers, rules and defaults of a table or view. For a view, change receives a table
 // that stands for it.
 func (x *Txn) ChangeWritten(id catalog.ID, edit func(*catalog.Table) error) error {
-	d, err := x.Mutable(id)
-	if err != nil {
+	return Edit(x, id, func(d catalog.Descriptor) error {
+		t := catalog.Written(d)
+		err := edit(t)
+		if v, ok := d.(*catalog.View); ok {
+			v.Triggers, v.Rules = t.Triggers, t.Rules
+		}
 		return err
-	}
-	t := catalog.Written(d)
-	if err := edit(t); err != nil {
-		return err
-	}
-	if v, ok := d.(*catalog.View); ok {
-		v.Triggers, v.Rules = t.Triggers, t.Rules
-	}
-	return x.Catalog.Put(x.Ctx, d)
+	})
 }
 
 // WrittenRelation resolves a table or view and checks that the role owns it.
@@ -235,9 +230,9 @@ func (x *Txn) WrittenRelation(name ast.ObjectName) (catalog.Relation, error) {
 			return nil, err
 		}
 	}
-	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(name))
+	rel, err := x.Relation(name)
 	if err != nil {
-		return nil, WithoutPosition(err)
+		return nil, err
 	}
 	if catalog.Written(rel) == nil {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a table or view", rel.Head().Name)

@@ -46,10 +46,8 @@ func (x *Txn) tempSchema(n ast.ObjectName) (*catalog.Schema, error) {
 	if own != nil {
 		return own, nil
 	}
-	if db := x.Catalog.CurrentDatabase(); db != nil {
-		if have, _ := x.Catalog.Rights().Privileges(x.Session.UserID(), db); have&catalog.PrivTemporary == 0 {
-			return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to create temporary tables in database %q", db.Name)
-		}
+	if db := x.Catalog.CurrentDatabase(); db != nil && !x.Holds(db, catalog.PrivTemporary) {
+		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to create temporary tables in database %q", db.Name)
 	}
 	id, err := x.NewID()
 	if err != nil {

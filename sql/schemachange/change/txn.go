@@ -105,9 +105,7 @@ var Firings = map[string]catalog.Firing{
 
 // Warning sends a WARNING to the client.
 func (x *Txn) Warning(code sqlstate.Code, format string, args ...any) {
-	e := sqlstate.New(code, format, args...)
-	e.Severity = "WARNING"
-	x.Session.Notice(e)
+	x.Tell("WARNING", sqlstate.New(code, format, args...))
 }
 
 const (

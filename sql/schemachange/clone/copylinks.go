@@ -109,7 +109,7 @@ func (c *tableCopy) addForeignKey(from *catalog.Table, fk catalog.ForeignKey) (w
 		return "that table does not exist", nil
 	case ref == nil:
 		return `table "` + c.nameOf(fk.RefTable) + `" does not exist`, nil
-	case !c.chosen[from.ID] && !x.Catalog.Rights().Owns(x.Session.UserID(), &t.Header):
+	case !c.chosen[from.ID] && !x.Owns(&t.Header):
 		return "another role owns that table", nil
 	case !c.chosen[to.ID] && !c.mayReference(to, ref, fk.RefColumns):
 		return `the privilege REFERENCES on table "` + ref.Name + `" is missing`, nil
@@ -196,7 +196,7 @@ func (c *tableCopy) attach() error {
 		return nil
 	}
 	parent := c.tableFor(was)
-	if !c.past || c.renamed || parent == nil || parent.Lineage() != was.Lineage() || !x.Catalog.Rights().Owns(x.Session.UserID(), &parent.Header) {
+	if !c.past || c.renamed || parent == nil || parent.Lineage() != was.Lineage() || !x.Owns(&parent.Header) {
 		x.Notice(sqlstate.SuccessfulCompletion, "table %q is no longer a partition of %q", c.name, was.Name)
 		return nil
 	}

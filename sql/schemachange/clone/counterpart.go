@@ -149,7 +149,7 @@ func (c *tableCopy) mayBring(d catalog.Descriptor) bool {
 	if !c.past {
 		return true
 	}
-	if !c.dropped[h.ID] || !c.hasRole(h.Owner) || !x.Catalog.Rights().Owns(x.Session.UserID(), h) {
+	if !c.dropped[h.ID] || !c.hasRole(h.Owner) || !x.Owns(h) {
 		return false
 	}
 	if d.DescKind() == catalog.KindSchema {

@@ -38,7 +38,7 @@ func CreateBaseType(x *change.Txn, stmt *ast.CreateBaseType) error {
 	for i := range stmt.Options {
 		o := &stmt.Options[i]
 		if opts[o.Name] != nil {
-			return sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options")
+			return change.ErrRedundantOptions()
 		}
 		opts[o.Name] = o
 	}

@@ -118,11 +118,7 @@ func AlterComposite(x *change.Txn, stmt *ast.AlterComposite) error {
 func dropAttribute(x *change.Txn, t *catalog.Type, act *ast.AlterAction) error {
 	c := t.Attribute(act.Name)
 	if c == nil {
-		if act.IfExists {
-			x.Notice(sqlstate.SuccessfulCompletion, "column %q of relation %q does not exist, skipping", act.Name, t.Name)
-			return nil
-		}
-		return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", act.Name, t.Name)
+		return x.IfExists(act.IfExists, change.ErrNoColumn(act.Name, t.Name))
 	}
 	return forgetAttribute(x, t, c, act.Cascade)
 }
@@ -141,25 +137,19 @@ func forgetAttribute(x *change.Txn, t *catalog.Type, c *catalog.Column, cascade 
 
 // RemoveAttribute removes an attribute of a composite type or a constraint of a domain. The type itself stays.
 func RemoveAttribute(x *change.Txn, p change.Part) error {
-	d, err := x.Mutable(p.Obj.Head().ID)
-	if err != nil {
-		return err
-	}
-	t := d.(*catalog.Type)
-	if p.Kind == change.CheckPart {
-		t.Domain.Checks = slices.DeleteFunc(t.Domain.Checks, func(k catalog.Check) bool { return k.OID == p.ID })
-		return x.Catalog.Put(x.Ctx, t)
-	}
-	if err := forgetAttribute(x, t, &t.Composite.Columns[p.Column-1], true); err != nil {
-		return err
-	}
-	return x.Catalog.Put(x.Ctx, t)
+	return change.Edit(x, p.Obj.Head().ID, func(t *catalog.Type) error {
+		if p.Kind == change.CheckPart {
+			t.Domain.Checks = slices.DeleteFunc(t.Domain.Checks, func(k catalog.Check) bool { return k.OID == p.ID })
+			return nil
+		}
+		return forgetAttribute(x, t, &t.Composite.Columns[p.Column-1], true)
+	})
 }
 
 func attributeTypeChange(x *change.Txn, t *catalog.Type, act *ast.AlterAction) error {
 	c := t.Attribute(act.Name)
 	if c == nil {
-		return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", act.Name, t.Name)
+		return change.ErrNoColumn(act.Name, t.Name)
 	}
 	typ, err := attributeType(x, act.Type)
 	if err != nil {
@@ -192,11 +182,7 @@ func Retype(x *change.Txn) error {
 			return nil
 		}
 		for _, id := range users {
-			d, err := x.Mutable(id)
-			if err != nil {
-				return err
-			}
-			if err := x.Catalog.Put(x.Ctx, d); err != nil {
+			if err := x.Touch(id); err != nil {
 				return err
 			}
 		}
@@ -211,7 +197,7 @@ func CommentAttribute(x *change.Txn, stmt *ast.Comment, text string) error {
 	}
 	c := t.Attribute(stmt.Part)
 	if c == nil {
-		return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", stmt.Part, t.Name)
+		return change.ErrNoColumn(stmt.Part, t.Name)
 	}
 	c.Comment = text
 	return x.Catalog.Put(x.Ctx, t)

@@ -126,7 +126,7 @@ func MutableDomain(x *change.Txn, n ast.ObjectName) (*catalog.Type, error) {
 		return nil, err
 	}
 	if typ == nil {
-		if types.ByName(name.Name) != nil && (name.Schema == "" || name.Schema == catalog.PgCatalogName) {
+		if types.ByName(name.Name) != nil && change.MayBeBuiltin(name.Schema) {
 			return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not a domain", types.FormatType(types.ByName(name.Name), -1, false))
 		}
 		return nil, sqlstate.New(sqlstate.UndefinedObject, "type %q does not exist", name.String())
@@ -159,7 +159,7 @@ func AlterDomain(x *change.Txn, stmt *ast.AlterDomain) error {
 	find := func() int {
 		return slices.IndexFunc(d.Checks, func(k catalog.Check) bool { return k.Name == act.Name })
 	}
-	missing := func() error {
+	missing := func() *sqlstate.Error {
 		return sqlstate.New(sqlstate.UndefinedObject, "constraint %q of domain %q does not exist", act.Name, t.Name)
 	}
 	switch act.Kind {
@@ -201,11 +201,7 @@ func AlterDomain(x *change.Txn, stmt *ast.AlterDomain) error {
 	case ast.DropConstraint:
 		i := find()
 		if i < 0 {
-			if act.IfExists {
-				x.Notice(sqlstate.SuccessfulCompletion, "constraint %q of domain %q does not exist, skipping", act.Name, t.Name)
-				return nil
-			}
-			return missing()
+			return x.IfExists(act.IfExists, missing())
 		}
 		d.Checks = slices.Delete(d.Checks, i, i+1)
 	default:

@@ -33,10 +33,8 @@ func newType(x *change.Txn, name ast.ObjectName) (*catalog.Type, error) {
 		return nil, sqlstate.New(sqlstate.DuplicateObject, "type %q already exists", name.Name)
 	}
 	t := &catalog.Type{}
-	for _, id := range []*catalog.ID{&t.ID, &t.ArrayOID} {
-		if *id, err = x.NewID(); err != nil {
-			return nil, err
-		}
+	if err := x.NewIDs(&t.ID, &t.ArrayOID); err != nil {
+		return nil, err
 	}
 	t.Header = x.Header(t.ID, name.Name, schema)
 	return t, nil
@@ -151,11 +149,7 @@ func AlterEnum(x *change.Txn, stmt *ast.AlterEnum) error {
 		return x.Catalog.Put(x.Ctx, t)
 	}
 	if find(stmt.New) >= 0 {
-		if stmt.IfNotExists {
-			x.Notice(sqlstate.DuplicateObject, "enum label %q already exists, skipping", stmt.New)
-			return nil
-		}
-		return sqlstate.New(sqlstate.DuplicateObject, "enum label %q already exists", stmt.New)
+		return x.IfNotExists(stmt.IfNotExists, sqlstate.New(sqlstate.DuplicateObject, "enum label %q already exists", stmt.New))
 	}
 	at := len(t.Labels)
 	if stmt.Neighbour != "" {
@@ -244,10 +238,8 @@ func CreateRange(x *change.Txn, stmt *ast.CreateRange) error {
 		}
 		return e
 	}
-	for _, id := range []*catalog.ID{&t.Range.MultirangeOID, &t.Range.MultirangeArray} {
-		if *id, err = x.NewID(); err != nil {
-			return err
-		}
+	if err := x.NewIDs(&t.Range.MultirangeOID, &t.Range.MultirangeArray); err != nil {
+		return err
 	}
 	return x.Catalog.Put(x.Ctx, t)
 }

@@ -152,7 +152,7 @@ func borrowedAggregate(x *change.Txn, f *catalog.Function, opts aggregateOptions
 		}
 	}
 	builtin := func(o *ast.DefinitionItem) string {
-		if o == nil || o.Func.Schema != "" && o.Func.Schema != catalog.PgCatalogName {
+		if o == nil || !change.MayBeBuiltin(o.Func.Schema) {
 			return ""
 		}
 		return o.Func.Name
@@ -389,7 +389,7 @@ func aggregatePart(x *change.Txn, fn *expr.Function, args []*types.T) (catalog.I
 		}
 	}
 	if users {
-		if have, _ := x.Catalog.Rights().Privileges(x.Session.UserID(), f); have&catalog.PrivExecute == 0 {
+		if !x.Holds(f, catalog.PrivExecute) {
 			return 0, catalog.PermissionDenied(f)
 		}
 	}

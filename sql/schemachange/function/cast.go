@@ -80,10 +80,7 @@ func CreateCast(x *change.Txn, stmt *ast.CreateCast) error {
 	if err := x.LockDependencies(k); err != nil {
 		return err
 	}
-	if k.ID, err = x.NewID(); err != nil {
-		return err
-	}
-	return x.Catalog.Put(x.Ctx, k)
+	return x.PutNew(k)
 }
 
 // checkBinaryCast returns an error unless the values of two types have the same form.
@@ -171,9 +168,5 @@ func DroppedCast(x *change.Txn, stmt *ast.Drop) (catalog.Descriptor, error) {
 		}
 		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop cast from %s to %s because it is required by the database system", from.Plain(), to.Plain())
 	}
-	if stmt.IfExists {
-		x.Notice(sqlstate.SuccessfulCompletion, "cast from type %s to type %s does not exist, skipping", from.Plain(), to.Plain())
-		return nil, nil
-	}
-	return nil, sqlstate.New(sqlstate.UndefinedObject, "cast from type %s to type %s does not exist", from.Plain(), to.Plain())
+	return nil, x.IfExists(stmt.IfExists, sqlstate.New(sqlstate.UndefinedObject, "cast from type %s to type %s does not exist", from.Plain(), to.Plain()))
 }

@@ -90,7 +90,7 @@ func CreateEventTrigger(x *change.Txn, stmt *ast.CreateEventTrigger) error {
 		}
 		return sqlstate.New(sqlstate.FeatureNotSupported, "event triggers are not supported for %s", tag)
 	}
-	if err := claimEventTrigger(x, stmt.Name); err != nil {
+	if err := x.ClaimInDatabase(catalog.ClassEventTrigger, "event trigger", stmt.Name); err != nil {
 		return err
 	}
 	f, err := Resolve(x, ast.ObjectFunction, stmt.Function, ast.FuncArgs{Given: true})
@@ -104,19 +104,7 @@ func CreateEventTrigger(x *change.Txn, stmt *ast.CreateEventTrigger) error {
 		return err
 	}
 	g.Function = f.ID
-	if g.ID, err = x.NewID(); err != nil {
-		return err
-	}
-	return x.Catalog.Put(x.Ctx, g)
-}
-
-// claimEventTrigger returns an error if there is an event trigger with the name.
-func claimEventTrigger(x *change.Txn, name string) error {
-	taken, err := x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, catalog.ClassEventTrigger, name)
-	if err == nil && taken != 0 {
-		err = sqlstate.New(sqlstate.DuplicateObject, "event trigger %q already exists", name)
-	}
-	return err
+	return x.PutNew(g)
 }
 
 // AlterEventTrigger executes ALTER EVENT TRIGGER with ENABLE or DISABLE.
@@ -131,7 +119,7 @@ func AlterEventTrigger(x *change.Txn, stmt *ast.AlterEventTrigger) error {
 func RenameEventTrigger(x *change.Txn, stmt *ast.Rename) error {
 	return changeEventTrigger(x, stmt.Object.Name, func(g *catalog.EventTrigger) error {
 		g.Name = stmt.New
-		return claimEventTrigger(x, stmt.New)
+		return x.ClaimInDatabase(catalog.ClassEventTrigger, "event trigger", stmt.New)
 	})
 }
 
@@ -140,17 +128,12 @@ func changeEventTrigger(x *change.Txn, name string, edit func(*catalog.EventTrig
 	if err != nil {
 		return err
 	}
-	d, err := x.Lock(id)
-	if err != nil {
-		return err
-	}
-	if err := x.RequireOwner(d); err != nil {
-		return err
-	}
-	if err := edit(d.(*catalog.EventTrigger)); err != nil {
-		return err
-	}
-	return x.Catalog.Put(x.Ctx, d)
+	return change.Edit(x, id, func(g *catalog.EventTrigger) error {
+		if err := x.RequireOwner(g); err != nil {
+			return err
+		}
+		return edit(g)
+	})
 }
 
 // EventTrigger returns the ID of the event trigger with a name.

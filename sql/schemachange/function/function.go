@@ -131,10 +131,7 @@ func putFunction(x *change.Txn, f *catalog.Function, replace bool) error {
 		return err
 	}
 	if id == 0 {
-		if f.ID, err = x.NewID(); err != nil {
-			return err
-		}
-		return x.Catalog.Put(x.Ctx, f)
+		return x.PutNew(f)
 	}
 	if _, builtIn := x.Catalog.ByID(id).(*catalog.Extension); !replace || builtIn {
 		return ErrFunctionExists(f)
@@ -320,7 +317,7 @@ func functionOptions(x *change.Txn, f *catalog.Function, opts []ast.Option) erro
 	seen := map[string]bool{}
 	for _, o := range opts {
 		if seen[o.Name] && o.Name != "set" {
-			return sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options").At(int(o.Pos))
+			return change.ErrRedundantOptions().At(int(o.Pos))
 		}
 		seen[o.Name] = true
 		value := ""
@@ -594,7 +591,7 @@ func (e *BuiltinFunction) Unwrap() error { return e.refused }
 
 // builtin returns a BuiltinFunction error if a built-in function has the given name and types.
 func builtin(x *change.Txn, n ast.ObjectName, args []types.OID) error {
-	if n.Schema != "" && n.Schema != catalog.PgCatalogName {
+	if !change.MayBeBuiltin(n.Schema) {
 		return nil
 	}
 	for _, f := range x.Session.PlanContext().Registry.Functions(n.Name) {

@@ -315,7 +315,7 @@ func operatorGroup(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName, method 
 	switch err = cmp.Or(checkGroupMethod(method), err); {
 	case g != nil || err != nil:
 		return g, err
-	case (n.Schema == "" || n.Schema == catalog.PgCatalogName) && x.Node.Config.Postgres.HasObject(change.OnlyBuiltin[kind], n.Name):
+	case change.MayBeBuiltin(n.Schema) && x.Node.Config.Postgres.HasObject(change.OnlyBuiltin[kind], n.Name):
 		return nil, sqlstate.Unsupported("a change of built-in %s %s", what, n.Name)
 	}
 	return nil, sqlstate.New(sqlstate.UndefinedObject, "%s %q does not exist for access method %q", what, change.NameText(n), method)
@@ -327,18 +327,12 @@ func ChangeOperatorGroup(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName, m
 	if err != nil {
 		return err
 	}
-	if err := x.RequireOwner(found); err != nil {
-		return err
-	}
-	d, err := x.Lock(found.ID)
-	if err != nil {
-		return err
-	}
-	g := d.(*catalog.OperatorGroup)
-	if err := edit(g); err != nil {
-		return err
-	}
-	return putGroup(x, g)
+	return change.EditOwned(x, found, func(g *catalog.OperatorGroup) error {
+		if err := edit(g); err != nil {
+			return err
+		}
+		return x.LockDependencies(g)
+	})
 }
 
 // AlterOperatorGroup executes ALTER OPERATOR CLASS and ALTER OPERATOR FAMILY.

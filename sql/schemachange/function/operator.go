@@ -155,7 +155,7 @@ func operatorFunction(x *change.Txn, o *catalog.Operator, name ast.ObjectName) e
 
 // FunctionWith returns the function with exactly the given argument types, and its result type.
 func FunctionWith(x *change.Txn, name ast.ObjectName, args []types.OID) (id catalog.ID, result types.OID, err error) {
-	if name.Schema == "" || name.Schema == catalog.PgCatalogName {
+	if change.MayBeBuiltin(name.Schema) {
 		if id, result := x.Node.Config.Postgres.FunctionWith(name.Name, args); id != 0 {
 			return catalog.ID(id), result, nil
 		}
@@ -286,10 +286,8 @@ func relatedOperator(x *change.Txn, o *catalog.Operator, d *ast.DefinitionItem, 
 	if _, err := x.Catalog.OperatorTaken(x.Ctx, shell); err != nil {
 		return 0, err
 	}
-	if shell.ID, err = x.NewID(); err != nil {
-		return 0, err
-	}
-	return shell.ID, x.Catalog.Put(x.Ctx, shell)
+	err = x.PutNew(shell)
+	return shell.ID, err
 }
 
 // linkOperator makes o the commutator and negator of its own commutator and negator, unless they already have others.
@@ -341,7 +339,7 @@ func changeLinks(x *change.Txn, o *catalog.Operator, edit func(other *catalog.Op
 // operatorWith returns the operator with the given operand types. For a built-in operator, it only returns the ID. If there is no
 // operator, it returns nil and 0.
 func operatorWith(x *change.Txn, n ast.ObjectName, left, right catalog.ID) (*catalog.Operator, catalog.ID, error) {
-	if n.Schema == "" || n.Schema == catalog.PgCatalogName {
+	if change.MayBeBuiltin(n.Schema) {
 		if id := x.Node.Config.Postgres.OperatorWith(n.Name, types.OID(left), types.OID(right)); id != 0 {
 			return nil, catalog.ID(id), nil
 		}
@@ -437,17 +435,7 @@ func ChangeOperator(x *change.Txn, n ast.ObjectName, args ast.FuncArgs, edit fun
 	if err != nil {
 		return err
 	}
-	if err := x.RequireOwner(found); err != nil {
-		return err
-	}
-	d, err := x.Lock(found.ID)
-	if err != nil {
-		return err
-	}
-	if err := edit(d.(*catalog.Operator)); err != nil {
-		return err
-	}
-	return x.Catalog.Put(x.Ctx, d)
+	return change.EditOwned(x, found, edit)
 }
 
 // AlterOperator executes ALTER OPERATOR ... SET (...).

@@ -112,7 +112,7 @@ func invertedClass(x *change.Txn, method string, c *catalog.IndexColumn) (*inver
 
 // ChooseLayout decides whether a GiST index is inverted. This requires a class of package inverted for each column, and at least
 // one class that is not Scalar. Otherwise the index is stored as a B-tree.
-func ChooseLayout(x *change.Txn, ix *catalog.Index) {
+func ChooseLayout(ix *catalog.Index) {
 	ix.InvertedGiST = false
 	if ix.Method != catalog.MethodGiST || ix.Inverted() || ix.Constraint == catalog.ConstraintExclusion {
 		return
@@ -129,7 +129,7 @@ func ChooseLayout(x *change.Txn, ix *catalog.Index) {
 }
 
 // SetFormat enables the positions of lexemes and the interval trees of an index. The index must not have entries yet.
-func SetFormat(x *change.Txn, ix *catalog.Index) {
+func SetFormat(ix *catalog.Index) {
 	ix.Positions = inverted.CanHavePositions(ix)
 	ix.SetTrees()
 }

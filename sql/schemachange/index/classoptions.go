@@ -17,7 +17,7 @@ import (
 
 // setClassOptions checks the options of a column's operator class, such as gist_ltree_ops (siglen = 100). Like storage parameters, they
 // have no effect, and are kept for the catalogs and for dumps.
-func setClassOptions(x *change.Txn, method string, c *catalog.IndexColumn, el *ast.IndexElem) error {
+func setClassOptions(method string, c *catalog.IndexColumn, el *ast.IndexElem) error {
 	if len(el.OpOptions) == 0 || method == catalog.MethodBRIN {
 		return nil
 	}

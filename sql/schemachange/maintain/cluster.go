@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/table"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -25,9 +24,9 @@ func Cluster(x *change.Txn, stmt *ast.Cluster) error {
 	if stmt.Table.IsZero() {
 		return clusterAgain(x)
 	}
-	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(stmt.Table))
+	rel, err := x.Relation(stmt.Table)
 	if err != nil {
-		return change.WithoutPosition(err)
+		return err
 	}
 	t, ok := rel.(*catalog.Table)
 	if !ok {
@@ -66,7 +65,7 @@ func clusterAgain(x *change.Txn) error {
 	}
 	var targets []clusterTarget
 	for d := range x.Catalog.All {
-		if t, ok := d.(*catalog.Table); ok && t.Database == x.Catalog.CurrentDatabase().ID && x.Catalog.Rights().Owns(x.Session.UserID(), &t.Header) {
+		if t, ok := d.(*catalog.Table); ok && t.Database == x.Catalog.CurrentDatabase().ID && x.Owns(&t.Header) {
 			if ix := clusteredIndex(t); ix != nil {
 				targets = append(targets, clusterTarget{t.ID, ix.OID})
 			}
@@ -85,7 +84,7 @@ func clusterPartitions(x *change.Txn, t *catalog.Table, ix *catalog.Index) error
 				continue
 			}
 			parts = append(parts, px.OID)
-			if !part.Partitioned() && (x.Catalog.Rights().Owns(x.Session.UserID(), &part.Header) || x.Catalog.Rights().Owns(x.Session.UserID(), &x.Catalog.CurrentDatabase().Header)) {
+			if !part.Partitioned() && (x.Owns(&part.Header) || x.Owns(&x.Catalog.CurrentDatabase().Header)) {
 				targets = append(targets, clusterTarget{part.ID, px.OID})
 			}
 		}
@@ -130,10 +129,5 @@ func markClustered(x *change.Txn, id, index catalog.ID) error {
 			return nil
 		}
 	}
-	t, err := x.MutableTable(id)
-	if err != nil {
-		return err
-	}
-	table.SetClustered(t, index)
-	return x.Catalog.Put(x.Ctx, t)
+	return x.UpdateTable(id, func(t *catalog.Table) { table.SetClustered(t, index) })
 }

@@ -210,7 +210,7 @@ func rebuild(x *change.Txn, id catalog.ID, how reindexing, include func(*catalog
 				return err
 			}
 			ix.ID, ix.State = uint32(id), catalog.IndexPublic
-			index.SetFormat(x, ix)
+			index.SetFormat(ix)
 			anew = append(anew, ix)
 		}
 	}
@@ -276,7 +276,7 @@ func rebuildOnline(x *change.Txn, id catalog.ID, how reindexing, include func(*c
 			copied, c.ID = c.OID, uint32(c.OID)
 			c.Constraint, c.ConstraintOID, c.Deferrable, c.Deferred, c.Parent, c.Comment = 0, 0, false, false, 0, ""
 			c.Clustered, c.ReplicaIdentity = false, false
-			index.SetFormat(y, &c)
+			index.SetFormat(&c)
 			t.Indexes = append(t.Indexes, c)
 			return table.Attach(y, t, 0)
 		})

@@ -14,13 +14,6 @@ import (
 // dropBuiltin returns the error for DROP of an object whose kind is in OnlyBuiltin. It returns nil if the object does not exist and
 // the statement has IF EXISTS.
 func dropBuiltin(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) error {
-	skip := func(e *sqlstate.Error) error {
-		if !stmt.IfExists {
-			return e
-		}
-		x.Notice(sqlstate.SuccessfulCompletion, "%s, skipping", e.Message)
-		return nil
-	}
 	if stmt.Using != "" && !x.Node.Config.Postgres.HasObject("pg_am", stmt.Using) {
 		return sqlstate.New(sqlstate.UndefinedObject, "access method %q does not exist", stmt.Using)
 	}
@@ -30,7 +23,7 @@ func dropBuiltin(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) error {
 			return err
 		}
 		if sc == nil {
-			return skip(sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", n.Schema))
+			return x.IfExists(stmt.IfExists, sqlstate.New(sqlstate.InvalidSchemaName, "schema %q does not exist", n.Schema))
 		}
 	}
 	kind, code := strings.ToLower(stmt.Kind.String()), sqlstate.UndefinedObject
@@ -57,14 +50,14 @@ func dropBuiltin(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) error {
 	if stmt.Using != "" {
 		method = " for access method "
 	}
-	if c := change.OnlyBuiltin[stmt.Kind]; c != "" && (n.Schema == "" || n.Schema == catalog.PgCatalogName) && x.Node.Config.Postgres.HasObject(c, n.Name) {
+	if c := change.OnlyBuiltin[stmt.Kind]; c != "" && change.MayBeBuiltin(n.Schema) && x.Node.Config.Postgres.HasObject(c, n.Name) {
 		if !x.Superuser() {
 			return change.Denied("must be owner of %s %s", kind, n.Name)
 		}
 		return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s %s because it is required by the database system", kind, n.Name+method+stmt.Using)
 	}
 	if method != "" {
-		return skip(sqlstate.New(code, "%s %q does not exist%s%q", kind, change.NameText(n), method, stmt.Using))
+		return x.IfExists(stmt.IfExists, sqlstate.New(code, "%s %q does not exist%s%q", kind, change.NameText(n), method, stmt.Using))
 	}
-	return skip(sqlstate.New(code, "%s %q does not exist", kind, change.NameText(n)))
+	return x.IfExists(stmt.IfExists, sqlstate.New(code, "%s %q does not exist", kind, change.NameText(n)))
 }

@@ -77,7 +77,7 @@ func commentOn(x *change.Txn, stmt *ast.Comment) error {
 				return x.Catalog.Put(x.Ctx, d)
 			}
 		}
-		return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", stmt.Part, rel.Head().Name)
+		return change.ErrNoColumn(stmt.Part, rel.Head().Name)
 	case ast.ObjectDomainConstraint:
 		t, err := datatype.MutableDomain(x, stmt.Object)
 		if err != nil {

@@ -182,12 +182,9 @@ func unlinkTable(d *change.Dropper, obj catalog.Descriptor) error {
 	switch obj := obj.(type) {
 	case *catalog.Table:
 		if obj.Parent != 0 && !d.Seen[change.PartKey{ID: obj.Parent}] {
-			parent, err := d.Txn.MutableTable(obj.Parent)
-			if err != nil {
-				return err
-			}
-			parent.Partitioning.Partitions = slices.DeleteFunc(parent.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Table == id })
-			if err := d.Txn.Catalog.Put(d.Txn.Ctx, parent); err != nil {
+			if err := d.Txn.UpdateTable(obj.Parent, func(parent *catalog.Table) {
+				parent.Partitioning.Partitions = slices.DeleteFunc(parent.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Table == id })
+			}); err != nil {
 				return err
 			}
 		}
@@ -214,12 +211,9 @@ func unlinkTable(d *change.Dropper, obj catalog.Descriptor) error {
 		if d.Seen[change.PartKey{ID: r}] {
 			continue
 		}
-		ref, err := d.Txn.MutableTable(r)
-		if err != nil {
-			return err
-		}
-		ref.Inbound = slices.DeleteFunc(ref.Inbound, func(in catalog.InboundKey) bool { return in.Table == id })
-		if err := d.Txn.Catalog.Put(d.Txn.Ctx, ref); err != nil {
+		if err := d.Txn.UpdateTable(r, func(ref *catalog.Table) {
+			ref.Inbound = slices.DeleteFunc(ref.Inbound, func(in catalog.InboundKey) bool { return in.Table == id })
+		}); err != nil {
 			return err
 		}
 	}
@@ -247,12 +241,7 @@ func remove(d *change.Dropper, obj catalog.Descriptor) error {
 		}
 	}
 	if db := x.Catalog.CurrentDatabase(); db != nil && db.PublicSchema == id {
-		m, err := x.Catalog.Mutable(x.Ctx, db.ID)
-		if err != nil {
-			return err
-		}
-		m.(*catalog.Database).PublicSchema = 0
-		if err := x.Catalog.Put(x.Ctx, m); err != nil {
+		if err := change.Update(x, db.ID, func(db *catalog.Database) { db.PublicSchema = 0 }); err != nil {
 			return err
 		}
 	}

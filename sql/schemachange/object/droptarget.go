@@ -43,7 +43,7 @@ func findTarget(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descri
 			return nil, err
 		}
 		if sc == nil || n.Name == "pg_temp" { // pg_temp is an alias in all statements except DROP SCHEMA
-			return nil, missingTarget(x, stmt, name, sqlstate.InvalidSchemaName, "schema")
+			return nil, missing(x, stmt.IfExists, name, sqlstate.InvalidSchemaName, "schema")
 		}
 		if sc.ID == catalog.SchemaPgCatalog || sc.ID == catalog.SchemaInformationSchema {
 			return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop schema %s because it is required by the database system", sc.Name)
@@ -57,10 +57,10 @@ func findTarget(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descri
 			return nil, err
 		}
 		if t == nil {
-			if b := types.ByName(name.Name); b != nil && (name.Schema == "" || name.Schema == catalog.PgCatalogName) {
+			if b := types.ByName(name.Name); b != nil && change.MayBeBuiltin(name.Schema) {
 				return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop type %s because it is required by the database system", types.FormatType(b, -1, false))
 			}
-			return nil, missingTarget(x, stmt, name, sqlstate.UndefinedObject, "type")
+			return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, "type")
 		}
 		if stmt.Kind == ast.ObjectDomain && t.Domain == nil {
 			return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a domain", name.String())
@@ -77,7 +77,7 @@ func findTarget(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descri
 			return nil, err
 		}
 		if e == nil {
-			return nil, missingTarget(x, stmt, name, sqlstate.UndefinedObject, "extension")
+			return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, "extension")
 		}
 		return e, nil
 	case ast.ObjectEventTrigger:
@@ -86,7 +86,7 @@ func findTarget(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descri
 			return nil, err
 		}
 		if g == nil {
-			return nil, missingTarget(x, stmt, name, sqlstate.UndefinedObject, "event trigger")
+			return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, "event trigger")
 		}
 		return g, nil
 	case ast.ObjectPublication:
@@ -95,7 +95,7 @@ func findTarget(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descri
 			return nil, err
 		}
 		if p == nil {
-			return nil, missingTarget(x, stmt, name, sqlstate.UndefinedObject, "publication")
+			return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, "publication")
 		}
 		return p, nil
 	case ast.ObjectOperator:
@@ -119,7 +119,7 @@ func findTarget(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descri
 			x.Notice(sqlstate.SuccessfulCompletion, "schema %q does not exist, skipping", name.Schema)
 			return nil, nil
 		case sqlstate.CodeOf(err) == sqlstate.UndefinedObject:
-			return nil, missingTarget(x, stmt, name, sqlstate.UndefinedObject, kind.String())
+			return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, kind.String())
 		}
 		return d, err
 	}
@@ -145,13 +145,13 @@ func droppedRelation(x *change.Txn, stmt *ast.Drop, name catalog.Name) (catalog.
 		} else if t != nil {
 			return nil, table.WrongKind(name.Name, what, "type")
 		}
-		return nil, missingTarget(x, stmt, name, sqlstate.UndefinedTable, what)
+		return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedTable, what)
 	}
 	if got := catalog.KindName(rel); got != what {
 		return nil, table.WrongKind(name.Name, what, got)
 	}
 	if _, virtual := rel.(*catalog.Virtual); virtual {
-		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", name.Name)
+		return nil, change.ErrSystemCatalog(name.Name)
 	}
 	return rel, nil
 }
@@ -194,7 +194,7 @@ func droppedCollation(x *change.Txn, stmt *ast.Drop, name catalog.Name) (catalog
 	case err != nil:
 		return nil, change.WithoutPosition(err)
 	case c == nil && stmt.IfExists:
-		return nil, missingTarget(x, stmt, name, sqlstate.UndefinedObject, "collation")
+		return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, "collation")
 	case c == nil:
 		return nil, sqlstate.New(sqlstate.UndefinedObject, "collation %q for encoding \"UTF8\" does not exist", name.String())
 	case c.ID < catalog.FirstUserID:
@@ -206,11 +206,7 @@ func droppedCollation(x *change.Txn, stmt *ast.Drop, name catalog.Name) (catalog
 	return c, nil
 }
 
-// missingTarget returns the error for an object that does not exist. With IF EXISTS, it sends a notice and returns nil.
-func missingTarget(x *change.Txn, stmt *ast.Drop, name catalog.Name, code sqlstate.Code, what string) error {
-	if stmt.IfExists {
-		x.Notice(sqlstate.SuccessfulCompletion, "%s %q does not exist, skipping", what, name.String())
-		return nil
-	}
-	return sqlstate.New(code, "%s %q does not exist", what, name.String())
+// missing returns the error for an object that does not exist. With ifExists, it sends a notice and returns nil.
+func missing(x *change.Txn, ifExists bool, name catalog.Name, code sqlstate.Code, what string) error {
+	return x.IfExists(ifExists, sqlstate.New(code, "%s %q does not exist", what, name.String()))
 }

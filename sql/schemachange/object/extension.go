@@ -27,11 +27,8 @@ func CreateExtension(x *change.Txn, stmt *ast.CreateExtension) error {
 	if catalog.IsBuiltinExtension(stmt.Name) {
 		id = catalog.BuiltinExtensions[0].ID
 	}
-	if id != 0 && stmt.IfNotExists {
-		x.Notice(sqlstate.DuplicateObject, "extension %q already exists, skipping", stmt.Name)
-		return nil
-	} else if id != 0 {
-		return sqlstate.New(sqlstate.DuplicateObject, "extension %q already exists", stmt.Name)
+	if id != 0 {
+		return x.IfNotExists(stmt.IfNotExists, sqlstate.New(sqlstate.DuplicateObject, "extension %q already exists", stmt.Name))
 	}
 	if available.Untrusted && !x.Superuser() {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to create extension %q", stmt.Name).
@@ -57,10 +54,7 @@ func CreateExtension(x *change.Txn, stmt *ast.CreateExtension) error {
 	if o := operatorClash(x, e); o != nil {
 		return function.ErrOperatorExists(o)
 	}
-	if e.ID, err = x.NewID(); err != nil {
-		return err
-	}
-	if err := x.Catalog.Put(x.Ctx, e); err != nil {
+	if err := x.PutNew(e); err != nil {
 		return err
 	}
 	for _, d := range available.Dictionaries {

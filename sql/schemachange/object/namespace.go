@@ -45,17 +45,10 @@ func CreateSchema(x *change.Txn, stmt *ast.CreateSchema) error {
 		return err
 	}
 	if id != 0 || name == catalog.InformationSchemaName {
-		if stmt.IfNotExists {
-			x.Notice(sqlstate.DuplicateSchema, "schema %q already exists, skipping", name)
-			return nil
-		}
-		return sqlstate.New(sqlstate.DuplicateSchema, "schema %q already exists", name)
+		return x.IfNotExists(stmt.IfNotExists, sqlstate.New(sqlstate.DuplicateSchema, "schema %q already exists", name))
 	}
 	sc := &catalog.Schema{Header: catalog.Header{Name: name, Database: x.Catalog.Path.Database, Owner: owner}}
-	if sc.ID, err = x.NewID(); err != nil {
-		return err
-	}
-	if err := x.Catalog.Put(x.Ctx, sc); err != nil {
+	if err := x.PutNew(sc); err != nil {
 		return err
 	}
 	if len(stmt.Elements) == 0 {
@@ -145,11 +138,7 @@ func CreateDatabase(x *change.Txn, stmt *ast.CreateDatabase) error {
 		return err
 	}
 	if id != 0 {
-		if stmt.IfNotExists {
-			x.Notice(sqlstate.DuplicateDatabase, "database %q already exists, skipping", stmt.Name)
-			return nil
-		}
-		return sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", stmt.Name)
+		return x.IfNotExists(stmt.IfNotExists, sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", stmt.Name))
 	}
 	db := &catalog.Database{Header: catalog.Header{Name: stmt.Name, Owner: x.Session.UserID()}, ConnLimit: -1}
 	template := "template1"
@@ -195,11 +184,7 @@ func DropDatabase(x *change.Txn, stmt *ast.DropDatabase) error {
 		return err
 	}
 	if id == 0 {
-		if stmt.IfExists {
-			x.Notice(sqlstate.SuccessfulCompletion, "database %q does not exist, skipping", stmt.Name)
-			return nil
-		}
-		return sqlstate.New(sqlstate.InvalidCatalogName, "database %q does not exist", stmt.Name)
+		return x.IfExists(stmt.IfExists, sqlstate.New(sqlstate.InvalidCatalogName, "database %q does not exist", stmt.Name))
 	}
 	old := x.Catalog.ByID(id)
 	if old == nil {

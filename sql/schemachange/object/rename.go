@@ -22,13 +22,6 @@ import (
 // Rename runs ALTER ... RENAME.
 func Rename(x *change.Txn, stmt *ast.Rename) error {
 	name := bind.ObjectName(stmt.Object)
-	missing := func(code sqlstate.Code, what string) error {
-		if stmt.IfExists {
-			x.Notice(sqlstate.SuccessfulCompletion, "%s %q does not exist, skipping", what, name.String())
-			return nil
-		}
-		return sqlstate.New(code, "%s %q does not exist", what, name.String())
-	}
 	switch stmt.Kind {
 	case ast.ObjectTable, ast.ObjectView, ast.ObjectSequence, ast.ObjectMaterializedView, ast.ObjectIndex:
 		t, ix, err := x.Catalog.ResolveIndex(x.Ctx, name)
@@ -49,7 +42,7 @@ func Rename(x *change.Txn, stmt *ast.Rename) error {
 			if err := table.NotComposite(x, name, stmt.Kind); err != nil {
 				return err
 			}
-			return missing(sqlstate.UndefinedTable, "relation")
+			return missing(x, stmt.IfExists, name, sqlstate.UndefinedTable, "relation")
 		}
 		if stmt.Kind != ast.ObjectTable && stmt.Kind != ast.ObjectIndex { // ALTER TABLE also renames other kinds of relations
 			if err := change.RequireKind(rel, stmt.Kind); err != nil {
@@ -66,7 +59,7 @@ func Rename(x *change.Txn, stmt *ast.Rename) error {
 			return err
 		}
 		if rel == nil {
-			return missing(sqlstate.UndefinedTable, "relation")
+			return missing(x, stmt.IfExists, name, sqlstate.UndefinedTable, "relation")
 		}
 		if err := x.RequireOwner(rel); err != nil {
 			return err
@@ -86,7 +79,7 @@ func Rename(x *change.Txn, stmt *ast.Rename) error {
 		if oid, err := x.Catalog.LookupOID(x.Ctx, name); err != nil {
 			return err
 		} else if oid == 0 && stmt.IfExists {
-			return missing(sqlstate.UndefinedTable, "relation")
+			return missing(x, stmt.IfExists, name, sqlstate.UndefinedTable, "relation")
 		}
 		t, err := x.Catalog.ResolveTable(x.Ctx, name)
 		if err != nil {
@@ -153,7 +146,7 @@ func Rename(x *change.Txn, stmt *ast.Rename) error {
 			return err
 		}
 		if d == nil {
-			return missing(sqlstate.UndefinedObject, "type")
+			return missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, "type")
 		}
 		if err := x.RequireOwner(d); err != nil {
 			return err
@@ -169,7 +162,7 @@ func Rename(x *change.Txn, stmt *ast.Rename) error {
 func renameRelation(x *change.Txn, rel catalog.Relation, stmt *ast.Rename) error {
 	h := rel.Head()
 	if rel.DescKind() == catalog.KindVirtual {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", h.Name)
+		return change.ErrSystemCatalog(h.Name)
 	}
 	if err := x.RequireOwner(rel); err != nil {
 		return err
@@ -182,26 +175,18 @@ func renameRelation(x *change.Txn, rel catalog.Relation, stmt *ast.Rename) error
 	if _, err := x.ClaimName(h.Schema, stmt.New, false); err != nil {
 		return err
 	}
-	d, err := x.Mutable(h.ID)
-	if err != nil {
-		return err
-	}
-	d.Head().Name = stmt.New
-	return x.Catalog.Put(x.Ctx, d)
+	return x.SetName(h.ID, stmt.New)
 }
 
 func renameIndex(x *change.Txn, old *catalog.Table, oid catalog.ID, name string) error {
 	if _, err := x.ClaimName(old.Schema, name, false); err != nil {
 		return err
 	}
-	t, err := x.MutableTable(old.ID)
-	if err != nil {
-		return err
-	}
-	if ix := t.IndexByOID(oid); ix != nil {
-		ix.Name = name
-	}
-	return x.Catalog.Put(x.Ctx, t)
+	return x.UpdateTable(old.ID, func(t *catalog.Table) {
+		if ix := t.IndexByOID(oid); ix != nil {
+			ix.Name = name
+		}
+	})
 }
 
 // renameConstraints renames a constraint of a table. It also renames an inherited check constraint in the children.
@@ -293,11 +278,7 @@ func renameSchema(x *change.Txn, stmt *ast.Rename) error {
 	}
 	for _, id := range members {
 		if _, ok := x.Catalog.ByID(id).(*catalog.Type); ok { // a type contains the name of its schema (catalog.Type.SQLType)
-			d, err := x.Mutable(id)
-			if err != nil {
-				return err
-			}
-			if err := x.Catalog.Put(x.Ctx, d); err != nil {
+			if err := x.Touch(id); err != nil {
 				return err
 			}
 		}
@@ -324,8 +305,7 @@ func SetSchema(x *change.Txn, stmt *ast.AlterSchema) error {
 		if oid, err := x.Catalog.LookupOID(x.Ctx, name); err != nil {
 			return err
 		} else if oid == 0 {
-			x.Notice(sqlstate.SuccessfulCompletion, "relation %q does not exist, skipping", name.String())
-			return nil
+			return missing(x, true, name, sqlstate.UndefinedTable, "relation")
 		}
 	}
 	to, err := x.TargetSchema(ast.ObjectName{Pos: ast.NoPos, Schema: stmt.Schema, Name: stmt.Object.Name})
@@ -407,17 +387,10 @@ func SetSchema(x *change.Txn, stmt *ast.AlterSchema) error {
 		d.Head().Schema = to.ID
 		return x.Catalog.Put(x.Ctx, d)
 	}
-	id := target.Head().ID
-	if err := move(id); err != nil {
+	if err := move(target.Head().ID); err != nil {
 		return err
 	}
-	var owned []catalog.ID
-	for d := range x.Catalog.All {
-		if seq, ok := d.(*catalog.Sequence); ok && seq.OwnedBy.Table == id {
-			owned = append(owned, seq.ID)
-		}
-	}
-	for _, id := range owned {
+	for _, id := range tabledef.OwnedSequences(x, target.Head().ID) {
 		if err := move(id); err != nil {
 			return err
 		}

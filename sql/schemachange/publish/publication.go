@@ -22,7 +22,7 @@ func CreatePublication(x *change.Txn, stmt *ast.CreatePublication) error {
 	if stmt.AllTables && !x.Superuser() {
 		return change.Denied("must be superuser to create FOR ALL TABLES publication")
 	}
-	if err := claimPublication(x, stmt.Name); err != nil {
+	if err := x.ClaimInDatabase(catalog.ClassPublication, "publication", stmt.Name); err != nil {
 		return err
 	}
 	p := &catalog.Publication{
@@ -34,11 +34,7 @@ func CreatePublication(x *change.Txn, stmt *ast.CreatePublication) error {
 	if namesSchemas(stmt.Objects) && !x.Superuser() {
 		return change.Denied("must be superuser to create FOR TABLES IN SCHEMA publication")
 	}
-	var err error
-	if p.ID, err = x.NewID(); err != nil {
-		return err
-	}
-	if err := x.Catalog.Put(x.Ctx, p); err != nil {
+	if err := x.PutNew(p); err != nil {
 		return err
 	}
 	return changePublished(x, p, "ADD", stmt.Objects)
@@ -48,21 +44,12 @@ func namesSchemas(objects []ast.PublicationObject) bool {
 	return slices.ContainsFunc(objects, func(o ast.PublicationObject) bool { return o.Table == nil })
 }
 
-// claimPublication returns an error if there is a publication with the name.
-func claimPublication(x *change.Txn, name string) error {
-	taken, err := x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, catalog.ClassPublication, name)
-	if err == nil && taken != 0 {
-		err = sqlstate.New(sqlstate.DuplicateObject, "publication %q already exists", name)
-	}
-	return err
-}
-
 const viaRootOption = "publish_via_partition_root"
 
 func setPublicationOptions(p *catalog.Publication, options []ast.Option) (err error) {
 	for i, o := range options {
 		if slices.ContainsFunc(options[:i], func(earlier ast.Option) bool { return earlier.Name == o.Name }) {
-			return sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options").At(int(o.Pos))
+			return change.ErrRedundantOptions().At(int(o.Pos))
 		}
 		switch o.Name {
 		case "publish":
@@ -147,7 +134,7 @@ func checkViaRoot(x *change.Txn, p *catalog.Publication) error {
 func RenamePublication(x *change.Txn, stmt *ast.Rename) error {
 	return changePublication(x, stmt.Object.Name, func(p *catalog.Publication) error {
 		p.Name = stmt.New
-		return claimPublication(x, stmt.New)
+		return x.ClaimInDatabase(catalog.ClassPublication, "publication", stmt.New)
 	})
 }
 
@@ -156,17 +143,7 @@ func changePublication(x *change.Txn, name string, edit func(*catalog.Publicatio
 	if err != nil {
 		return err
 	}
-	if err := x.RequireOwner(old); err != nil {
-		return err
-	}
-	d, err := x.Lock(old.ID)
-	if err != nil {
-		return err
-	}
-	if err := edit(d.(*catalog.Publication)); err != nil {
-		return err
-	}
-	return x.Catalog.Put(x.Ctx, d)
+	return change.EditOwned(x, old, edit)
 }
 
 // Publication returns the publication with a name.

@@ -142,10 +142,7 @@ func addPublished(x *change.Txn, p *catalog.Publication, l listed) (err error) {
 			return err
 		}
 	}
-	if m.ID, err = x.NewID(); err != nil {
-		return err
-	}
-	return x.Catalog.Put(x.Ctx, m)
+	return x.PutNew(m)
 }
 
 // notPublishable returns the reason why a publication cannot contain a relation or schema, or "" if it can.
@@ -187,7 +184,7 @@ func columnList(x *change.Txn, p *catalog.Publication, t *catalog.Table, names [
 		case catalog.SystemColumn(n.Text) != nil:
 			return nil, sqlstate.New(sqlstate.InvalidColumnReference, "cannot use system column %q in publication column list", n.Text)
 		case !ok || c.Hidden:
-			return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", n.Text, t.Name)
+			return nil, change.ErrNoColumn(n.Text, t.Name)
 		case c.Generated != nil:
 			return nil, sqlstate.New(sqlstate.InvalidColumnReference, "cannot use generated column %q in publication column list", n.Text)
 		case slices.Contains(nums, c.Num):

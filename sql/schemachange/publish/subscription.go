@@ -33,7 +33,7 @@ func CreateSubscription(x *change.Txn, stmt *ast.CreateSubscription) error {
 		return change.Denied("must be superuser to create subscriptions")
 	}
 	x.MarkAuthorized()
-	if err := claimSubscription(x, stmt.Name); err != nil {
+	if err := x.ClaimInDatabase(catalog.ClassSubscription, "subscription", stmt.Name); err != nil {
 		return err
 	}
 	if err := subscription.CheckConnection(r.Connection); err != nil {
@@ -47,8 +47,8 @@ func CreateSubscription(x *change.Txn, stmt *ast.CreateSubscription) error {
 		return err
 	}
 	if !p.connect {
-		x.Tell("WARNING", sqlstate.New(sqlstate.Warning,
-			"tables were not subscribed, you will have to run ALTER SUBSCRIPTION ... REFRESH PUBLICATION to subscribe the tables"))
+		x.Warning(sqlstate.Warning,
+			"tables were not subscribed, you will have to run ALTER SUBSCRIPTION ... REFRESH PUBLICATION to subscribe the tables")
 		return nil
 	}
 	return withPublisher(x, sub, r, func(publisher *subscription.Publisher) error {
@@ -76,10 +76,7 @@ func addSubscription(x *change.Txn, name string, p *subscriptionParams) (sub *ca
 	if sub.Job, err = x.Session.Jobs().Create(x.Ctx, x.Catalog, spec); err != nil {
 		return nil, err
 	}
-	if sub.ID, err = x.NewID(); err != nil {
-		return nil, err
-	}
-	return sub, x.Catalog.Put(x.Ctx, sub)
+	return sub, x.PutNew(sub)
 }
 
 // outsideBlock returns an error if a statement needs its own transaction and does not have it.
@@ -88,14 +85,6 @@ func outsideBlock(x *change.Txn, needed bool, what string) error {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "%s cannot run inside a transaction block", what)
 	}
 	return nil
-}
-
-func claimSubscription(x *change.Txn, name string) error {
-	id, err := x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, catalog.ClassSubscription, name)
-	if err == nil && id != 0 {
-		err = sqlstate.New(sqlstate.DuplicateObject, "subscription %q already exists", name)
-	}
-	return err
 }
 
 // SubscriptionID returns the ID of the subscription with a name.
@@ -146,9 +135,9 @@ func subscribeTables(x *change.Txn, publisher *subscription.Publisher, sub *cata
 		return err
 	}
 	if names := `"` + strings.Join(missing, `", "`) + `"`; len(missing) == 1 {
-		x.Tell("WARNING", sqlstate.New(sqlstate.UndefinedObject, "publication %s does not exist on the publisher", names))
+		x.Warning(sqlstate.UndefinedObject, "publication %s does not exist on the publisher", names)
 	} else if len(missing) > 1 {
-		x.Tell("WARNING", sqlstate.New(sqlstate.UndefinedObject, "publications %s do not exist on the publisher", names))
+		x.Warning(sqlstate.UndefinedObject, "publications %s do not exist on the publisher", names)
 	}
 	names, err := publisher.Tables(x.Ctx, p.Publications)
 	if err != nil {
@@ -262,7 +251,7 @@ func RenameSubscription(x *change.Txn, stmt *ast.Rename) error {
 	if err != nil {
 		return err
 	}
-	if err := claimSubscription(x, stmt.New); err != nil {
+	if err := x.ClaimInDatabase(catalog.ClassSubscription, "subscription", stmt.New); err != nil {
 		return err
 	}
 	sub.Name = stmt.New
@@ -315,7 +304,7 @@ func dropSubscriptionSlot(x *change.Txn, sub *catalog.Subscription) error {
 		return err
 	}
 	if x.Session.Jobs().Foreign(j) {
-		x.Tell("WARNING", sqlstate.New(sqlstate.Warning, "replication slot %q was not dropped, because it belongs to another cluster", r.Slot))
+		x.Warning(sqlstate.Warning, "replication slot %q was not dropped, because it belongs to another cluster", r.Slot)
 		return nil
 	}
 	err = withPublisher(x, sub, r, func(publisher *subscription.Publisher) error {

@@ -33,7 +33,7 @@ func parseSubscriptionOptions(r *subscription.Record, opts []ast.Option, allowed
 		case !slices.Contains(allowed, o.Name) || o.Namespace != "":
 			return nil, sqlstate.New(sqlstate.SyntaxError, "unrecognized subscription parameter: %q", o.Name)
 		case p.has(o.Name):
-			return nil, sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options").At(o.Pos.Offset())
+			return nil, change.ErrRedundantOptions().At(o.Pos.Offset())
 		}
 		p.given = append(p.given, o.Name)
 		if err := p.set(o); err != nil {

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -28,18 +29,10 @@ func CreateCollation(x *change.Txn, stmt *ast.CreateCollation) error {
 	}
 	if taken != 0 {
 		name := takenCollation(x, taken, c)
-		if stmt.IfNotExists {
-			x.Notice(sqlstate.DuplicateObject, "collation %s already exists, skipping", name)
-			return nil
-		}
-		return sqlstate.New(sqlstate.DuplicateObject, "collation %s already exists", name)
+		return x.IfNotExists(stmt.IfNotExists, sqlstate.New(sqlstate.DuplicateObject, "collation %s already exists", name))
 	}
-	id, err := x.NewID()
-	if err != nil {
-		return err
-	}
-	c.Header = x.Header(id, stmt.Name.Name, schema)
-	return x.Catalog.Put(x.Ctx, c)
+	c.Header = x.Header(0, stmt.Name.Name, schema)
+	return x.PutNew(c)
 }
 
 // takenCollation describes the existing collation with the name of the new collation c, for messages. It includes the encoding if
@@ -62,7 +55,7 @@ func collationOptions(x *change.Txn, stmt *ast.CreateCollation) (*catalog.Collat
 			return nil, sqlstate.New(sqlstate.SyntaxError, "collation attribute %q not recognized", o.Name).At(int(o.Pos))
 		}
 		if _, ok := given[o.Name]; ok {
-			return nil, redundantOptions().At(int(o.Pos))
+			return nil, change.ErrRedundantOptions().At(int(o.Pos))
 		}
 		given[o.Name] = o
 	}
@@ -74,10 +67,10 @@ func collationOptions(x *change.Txn, stmt *ast.CreateCollation) (*catalog.Collat
 		return change.OptionText(given[name].Value)
 	}
 	if has("locale") && (has("lc_collate") || has("lc_ctype")) {
-		return nil, redundantOptions().WithDetail("LOCALE cannot be specified together with LC_COLLATE or LC_CTYPE.")
+		return nil, change.ErrRedundantOptions().WithDetail("LOCALE cannot be specified together with LC_COLLATE or LC_CTYPE.")
 	}
 	if has("from") && len(given) > 1 {
-		return nil, redundantOptions().WithDetail("FROM cannot be specified together with any other options.")
+		return nil, change.ErrRedundantOptions().WithDetail("FROM cannot be specified together with any other options.")
 	}
 	if from := stmt.From; has("from") || !from.IsZero() {
 		if from.IsZero() {
@@ -155,10 +148,6 @@ func OrderedByBytes(x *change.Txn, what string, t *types.T) error {
 	return nil
 }
 
-func redundantOptions() *sqlstate.Error {
-	return sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options")
-}
-
 // libcLocale reports whether the C library of every system has a locale. An empty name is the server's locale, which is C.
 func libcLocale(name string) bool {
 	switch strings.ToLower(strings.ReplaceAll(name, "-", "")) {
@@ -191,12 +180,7 @@ func RefreshCollation(x *change.Txn, stmt *ast.AlterCollation) error {
 		return nil
 	}
 	x.Notice(sqlstate.SuccessfulCompletion, "changing version from %s to %s", c.Release, now)
-	d, err := x.Lock(c.ID)
-	if err != nil {
-		return err
-	}
-	d.(*catalog.Collation).Release = now
-	return x.Catalog.Put(x.Ctx, d)
+	return change.Update(x, c.ID, func(c *catalog.Collation) { c.Release = now })
 }
 
 // RenameCollation executes ALTER COLLATION ... RENAME TO and SET SCHEMA. An empty name or schema stays the same.
@@ -241,16 +225,9 @@ func renameInSchema(x *change.Txn, d catalog.Descriptor, name, schema string, cl
 			return err
 		}
 	}
-	if name == "" {
-		name = h.Name
-	}
+	name = cmp.Or(name, h.Name)
 	if err := claim(to, name); err != nil {
 		return err
 	}
-	d, err := x.Lock(h.ID)
-	if err != nil {
-		return err
-	}
-	d.Head().Name, d.Head().Schema = name, to.ID
-	return x.Catalog.Put(x.Ctx, d)
+	return change.Update(x, h.ID, func(d catalog.Descriptor) { d.Head().Name, d.Head().Schema = name, to.ID })
 }

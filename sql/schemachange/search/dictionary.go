@@ -114,14 +114,10 @@ func CreateExtensionDictionary(x *change.Txn, e *catalog.Extension, schema *cata
 	if err := claimTextSearchName(x, catalog.KindTextSearchDict, schema, from.Name); err != nil {
 		return err
 	}
-	id, err := x.NewID()
-	if err != nil {
-		return err
-	}
-	d := &catalog.TextSearchDict{Header: x.Header(id, from.Name, schema), Template: catalog.ID(from.Template.OID),
+	d := &catalog.TextSearchDict{Header: x.Header(0, from.Name, schema), Template: catalog.ID(from.Template.OID),
 		Options: slices.Clone(from.Options), Extension: e.ID, Edition: catalog.DictionaryEdition}
 	d.Owner = catalog.RoleRoot
-	return x.Catalog.Put(x.Ctx, d)
+	return x.PutNew(d)
 }
 
 // MoveDictionaries moves the dictionaries that belong to an extension.
@@ -133,15 +129,10 @@ func MoveDictionaries(x *change.Txn, e *catalog.Extension, to *catalog.Schema) e
 		}
 	}
 	for _, id := range ids {
-		d, err := x.Lock(id)
-		if err != nil {
-			return err
-		}
-		if err := claimTextSearchName(x, catalog.KindTextSearchDict, to, d.Head().Name); err != nil {
-			return err
-		}
-		d.Head().Schema = to.ID
-		if err := x.Catalog.Put(x.Ctx, d); err != nil {
+		if err := change.Edit(x, id, func(d *catalog.TextSearchDict) error {
+			d.Schema = to.ID
+			return claimTextSearchName(x, catalog.KindTextSearchDict, to, d.Name)
+		}); err != nil {
 			return err
 		}
 	}

@@ -61,7 +61,7 @@ func nameOption(o ast.Option) ast.ObjectName {
 
 // builtinNamed reports whether a name is that of a built-in object, with or without the schema pg_catalog.
 func builtinNamed(n ast.ObjectName, name string) bool {
-	return n.Name == name && (n.Schema == "" || n.Schema == catalog.PgCatalogName)
+	return n.Name == name && change.MayBeBuiltin(n.Schema)
 }
 
 // CreateTextSearch executes CREATE TEXT SEARCH CONFIGURATION and DICTIONARY.
@@ -89,12 +89,8 @@ func CreateTextSearch(x *change.Txn, stmt *ast.CreateTextSearch) error {
 	if err := claimTextSearchName(x, kind, schema, stmt.Name.Name); err != nil {
 		return err
 	}
-	id, err := x.NewID()
-	if err != nil {
-		return err
-	}
-	*d.Head() = x.Header(id, stmt.Name.Name, schema)
-	return x.Catalog.Put(x.Ctx, d)
+	*d.Head() = x.Header(0, stmt.Name.Name, schema)
+	return x.PutNew(d)
 }
 
 func newTextSearchConfig(x *change.Txn, options []ast.Option) (catalog.Descriptor, error) {

@@ -72,7 +72,7 @@ func Alter(x *change.Txn, stmt *ast.AlterTable) error {
 		return change.WithoutPosition(catalog.UndefinedRelation(name))
 	}
 	if rel.DescKind() == catalog.KindVirtual {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", rel.Head().Name)
+		return change.ErrSystemCatalog(rel.Head().Name)
 	}
 	if err := x.RequireOwner(rel); err != nil {
 		return err

@@ -154,11 +154,11 @@ func init() {
 		},
 		ast.SetStorageOptions: {
 			name: "SET", on: onTable | onMaterialized | onView, pass: passOther,
-			check: checkSetOptions, apply: (*Alteration).alterOptions, recurse: noRecursion, applyOther: alterOptionsOfView,
+			check: checkSetOptions, apply: (*Alteration).alterOptions, recurse: noRecursion, applyOther: alterViewOptions,
 		},
 		ast.ResetStorageOptions: {
 			name: "RESET", on: onTable | onMaterialized | onView, pass: passOther,
-			apply: (*Alteration).alterOptions, recurse: noRecursion, applyOther: alterOptionsOfView,
+			apply: (*Alteration).alterOptions, recurse: noRecursion, applyOther: alterViewOptions,
 		},
 		ast.ChangeOwner: {
 			name: "OWNER TO", on: onTable | onMaterialized | onView | onSequence, pass: passOther,

@@ -37,7 +37,7 @@ func (a *Alteration) column(name string) (*catalog.Column, error) {
 	}
 	c, _, ok := a.T.ColumnByName(name)
 	if !ok || c.Hidden {
-		return nil, sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", name, a.T.Name)
+		return nil, change.ErrNoColumn(name, a.T.Name)
 	}
 	return c, nil
 }
@@ -364,10 +364,10 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 			if err := index.ResolveOpClass(x, ix.Method, k); err != nil {
 				return err
 			}
-			index.ChooseLayout(x, ix)
+			index.ChooseLayout(ix)
 		}
 		if ix.Uses(c.Num) {
-			index.SetFormat(x, ix)
+			index.SetFormat(ix)
 		}
 	}
 	if err := tabledef.RebindStatistics(x, t, c.Num); err != nil {
@@ -420,7 +420,7 @@ func alterViewDefault(x *change.Txn, view catalog.Relation, act *ast.AlterAction
 	return x.ChangeWritten(view.Head().ID, func(t *catalog.Table) error {
 		c, _, ok := t.ColumnByName(act.Name) // t has the columns of the view
 		if !ok {
-			return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", act.Name, t.Name)
+			return change.ErrNoColumn(act.Name, t.Name)
 		}
 		if act.Kind == ast.AlterColumnDropDefault {
 			c.Default, c.DefaultOID = nil, 0
@@ -488,11 +488,7 @@ func checkDropExpression(a *Alteration, act *ast.AlterAction, p position) error 
 // dropExpression executes DROP EXPRESSION.
 func (a *Alteration) dropExpression(c *catalog.Column, act *ast.AlterAction) error {
 	if c.Generated == nil {
-		if act.IfExists {
-			a.Txn.Notice(sqlstate.SuccessfulCompletion, "column %q of relation %q is not a stored generated column, skipping", c.Name, a.T.Name)
-			return nil
-		}
-		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is not a stored generated column", c.Name, a.T.Name)
+		return a.Txn.IfExists(act.IfExists, sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is not a stored generated column", c.Name, a.T.Name))
 	}
 	c.Generated, c.DefaultOID = nil, 0
 	return nil
@@ -522,11 +518,7 @@ func (a *Alteration) addIdentity(c *catalog.Column, act *ast.AlterAction) error 
 // dropIdentity executes DROP IDENTITY.
 func (a *Alteration) dropIdentity(c *catalog.Column, act *ast.AlterAction) error {
 	if c.Identity == 0 {
-		if act.IfExists {
-			a.Txn.Notice(sqlstate.SuccessfulCompletion, "column %q of relation %q is not an identity column, skipping", c.Name, a.T.Name)
-			return nil
-		}
-		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is not an identity column", c.Name, a.T.Name)
+		return a.Txn.IfExists(act.IfExists, sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is not an identity column", c.Name, a.T.Name))
 	}
 	if seq := a.Txn.Catalog.ByID(c.Sequence); seq != nil {
 		a.dropped = append(a.dropped, droppedSequence{seq: seq, what: a.Txn.Describe(seq)})
@@ -549,7 +541,7 @@ func (a *Alteration) setIdentity(c *catalog.Column, act *ast.AlterAction) error 
 			continue
 		}
 		if given {
-			return sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options")
+			return change.ErrRedundantOptions()
 		}
 		given = true
 		c.Identity = 'd'

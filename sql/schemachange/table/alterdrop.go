@@ -20,11 +20,7 @@ func (a *Alteration) dropColumn(act *ast.AlterAction) error {
 	}
 	c, _, ok := t.ColumnByName(act.Name)
 	if !ok || c.Hidden {
-		if act.IfExists {
-			x.Notice(sqlstate.SuccessfulCompletion, "column %q of relation %q does not exist, skipping", act.Name, t.Name)
-			return nil
-		}
-		return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", act.Name, t.Name)
+		return x.IfExists(act.IfExists, change.ErrNoColumn(act.Name, t.Name))
 	}
 	if t.TypeOID != 0 {
 		if err := NotInKeys(x, types.OID(t.TypeOID)); err != nil {
@@ -255,9 +251,5 @@ func (a *Alteration) dropConstraint(act *ast.AlterAction) error {
 			return a.DropForeignKey(&fk)
 		}
 	}
-	if act.IfExists {
-		a.Txn.Notice(sqlstate.SuccessfulCompletion, "constraint %q of relation %q does not exist, skipping", act.Name, t.Name)
-		return nil
-	}
-	return sqlstate.New(sqlstate.UndefinedObject, "constraint %q of relation %q does not exist", act.Name, t.Name)
+	return a.Txn.IfExists(act.IfExists, sqlstate.New(sqlstate.UndefinedObject, "constraint %q of relation %q does not exist", act.Name, t.Name))
 }

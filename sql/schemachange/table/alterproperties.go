@@ -52,10 +52,6 @@ func (a *Alteration) alterOptions(act *ast.AlterAction) error {
 	return tabledef.SetTableOptions(a.Txn, a.T, act)
 }
 
-func alterOptionsOfView(x *change.Txn, view catalog.Relation, act *ast.AlterAction) error {
-	return alterViewOptions(x, view.(*catalog.View), act)
-}
-
 // setLogged executes SET LOGGED and SET UNLOGGED.
 func (a *Alteration) setLogged(act *ast.AlterAction) error {
 	if err := mayChangeLogged(a.Txn, a.T); err != nil {
@@ -79,12 +75,7 @@ func setSequenceLogged(x *change.Txn, seq catalog.Relation, act *ast.AlterAction
 	if err := mayChangeLogged(x, seq); err != nil {
 		return err
 	}
-	d, err := x.Mutable(seq.Head().ID)
-	if err != nil {
-		return err
-	}
-	d.(*catalog.Sequence).Unlogged = act.Kind == ast.SetUnlogged
-	return x.Catalog.Put(x.Ctx, d)
+	return change.Update(x, seq.Head().ID, func(s *catalog.Sequence) { s.Unlogged = act.Kind == ast.SetUnlogged })
 }
 
 // mayChangeLogged returns an error if SET LOGGED and SET UNLOGGED are not possible.
@@ -226,17 +217,11 @@ func CheckOption(x *change.Txn, v *catalog.View) error {
 }
 
 // alterViewOptions executes ALTER VIEW ... SET and RESET of options.
-func alterViewOptions(x *change.Txn, v *catalog.View, act *ast.AlterAction) error {
-	m, err := x.Mutable(v.ID)
-	if err != nil {
-		return err
-	}
-	v = m.(*catalog.View)
-	if v.Options, err = tabledef.AlteredOptions(ViewOptions, v.Options, act); err != nil {
-		return err
-	}
-	if err := CheckOption(x, v); err != nil {
-		return err
-	}
-	return x.Catalog.Put(x.Ctx, v)
+func alterViewOptions(x *change.Txn, view catalog.Relation, act *ast.AlterAction) error {
+	return change.Edit(x, view.Head().ID, func(v *catalog.View) (err error) {
+		if v.Options, err = tabledef.AlteredOptions(ViewOptions, v.Options, act); err != nil {
+			return err
+		}
+		return CheckOption(x, v)
+	})
 }

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/index"
@@ -116,9 +115,9 @@ func defineIndex(x *change.Txn, stmt *ast.CreateIndex) (*catalog.Table, *catalog
 
 // tableToIndex resolves the table of a statement, and checks the privileges.
 func tableToIndex(x *change.Txn, stmt *ast.CreateIndex) (*catalog.Table, error) {
-	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(stmt.Table))
+	rel, err := x.Relation(stmt.Table)
 	if err != nil {
-		return nil, change.WithoutPosition(err)
+		return nil, err
 	}
 	t, ok := rel.(*catalog.Table)
 	if !ok {

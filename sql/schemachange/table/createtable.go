@@ -119,11 +119,8 @@ func Create(x *change.Txn, stmt *ast.CreateTable) error {
 // New returns a table without columns.
 func New(x *change.Txn, name string, schema *catalog.Schema) (*catalog.Table, error) {
 	t := &catalog.Table{Persistence: 'p'}
-	for _, id := range []*catalog.ID{&t.ID, &t.TypeOID, &t.TypeArray} {
-		var err error
-		if *id, err = x.NewID(); err != nil {
-			return nil, err
-		}
+	if err := x.NewIDs(&t.ID, &t.TypeOID, &t.TypeArray); err != nil {
+		return nil, err
 	}
 	t.Header = x.Header(t.ID, name, schema)
 	return t, nil

@@ -17,9 +17,9 @@ import (
 
 // inheritanceParent returns a table from which another table can inherit.
 func inheritanceParent(x *change.Txn, name ast.ObjectName, temporary bool) (*catalog.Table, error) {
-	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(name))
+	rel, err := x.Relation(name)
 	if err != nil {
-		return nil, change.WithoutPosition(err)
+		return nil, err
 	}
 	t, ok := rel.(*catalog.Table)
 	switch {
@@ -87,8 +87,7 @@ func inheritAll(x *change.Txn, t *catalog.Table, names []ast.ObjectName) (*merge
 				}
 				continue
 			}
-			var err error
-			if k.OID, err = x.NewID(); err != nil {
+			if err := x.NewIDs(&k.OID); err != nil {
 				return nil, err
 			}
 			k.NotLocal, k.NotValid, k.Comment = true, false, ""
@@ -109,8 +108,7 @@ func inheritColumn(x *change.Txn, t, p *catalog.Table, c *catalog.Column, m *mer
 		own.Num, own.Comment, own.Missing, own.Options, own.StatTarget, own.NotLocal = catalog.AttNum(len(t.Columns)+1), "", nil, nil, 0, true
 		own.DefaultOID = 0
 		if own.Default != nil || own.Generated != nil {
-			var err error
-			if own.DefaultOID, err = x.NewID(); err != nil {
+			if err := x.NewIDs(&own.DefaultOID); err != nil {
 				return err
 			}
 		}
@@ -180,13 +178,10 @@ func (m *mergedColumns) settled(t *catalog.Table) error {
 // joinParents adds a table to the lists of its parents.
 func joinParents(x *change.Txn, t *catalog.Table, parents []catalog.ID) error {
 	for _, id := range parents {
-		p, err := x.MutableTable(id)
-		if err != nil {
-			return err
-		}
-		at, _ := slices.BinarySearch(p.InheritedBy, t.ID)
-		p.InheritedBy = slices.Insert(p.InheritedBy, at, t.ID)
-		if err := x.Catalog.Put(x.Ctx, p); err != nil {
+		if err := x.UpdateTable(id, func(p *catalog.Table) {
+			at, _ := slices.BinarySearch(p.InheritedBy, t.ID)
+			p.InheritedBy = slices.Insert(p.InheritedBy, at, t.ID)
+		}); err != nil {
 			return err
 		}
 	}
@@ -195,12 +190,9 @@ func joinParents(x *change.Txn, t *catalog.Table, parents []catalog.ID) error {
 
 // LeaveParent removes a table from the list of a parent.
 func LeaveParent(x *change.Txn, id, parent catalog.ID) error {
-	p, err := x.MutableTable(parent)
-	if err != nil {
-		return err
-	}
-	p.InheritedBy = slices.DeleteFunc(p.InheritedBy, func(c catalog.ID) bool { return c == id })
-	return x.Catalog.Put(x.Ctx, p)
+	return x.UpdateTable(parent, func(p *catalog.Table) {
+		p.InheritedBy = slices.DeleteFunc(p.InheritedBy, func(c catalog.ID) bool { return c == id })
+	})
 }
 
 // changesParents returns an error if ALTER TABLE ... INHERIT and NO INHERIT are not possible.
@@ -300,19 +292,6 @@ func alterDescendants(x *change.Txn, stmt *ast.AlterTable, before *catalog.Table
 	return nil
 }
 
-// nowOwn calls mark, which marks a column or constraint of a table as its own.
-func nowOwn(x *change.Txn, id catalog.ID, mark func(t *catalog.Table)) error {
-	if _, err := x.Child(id, x.RequireOwner); err != nil {
-		return err
-	}
-	t, err := x.MutableTable(id)
-	if err != nil {
-		return err
-	}
-	mark(t)
-	return x.Catalog.Put(x.Ctx, t)
-}
-
 // inheritChecks adds the check constraints that the parents of a table have and the table lacks. root is the table that the
 // statement names, as it was before the statement.
 func inheritChecks(x *change.Txn, id catalog.ID, root *catalog.Table) error {
@@ -346,8 +325,7 @@ func inheritChecks(x *change.Txn, id catalog.ID, root *catalog.Table) error {
 			if change.ConstraintNamed(a.T, k.Name) {
 				return tabledef.DuplicateConstraint(a.T, k.Name)
 			}
-			var err error
-			if k.OID, err = x.NewID(); err != nil {
+			if err := x.NewIDs(&k.OID); err != nil {
 				return err
 			}
 			k.NotLocal, k.Comment = true, ""

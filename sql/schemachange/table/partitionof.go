@@ -17,9 +17,9 @@ import (
 
 // partitionParent returns the parent of a new partition, for modification.
 func partitionParent(x *change.Txn, name ast.ObjectName, temporary bool) (*catalog.Table, error) {
-	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(name))
+	rel, err := x.Relation(name)
 	if err != nil {
-		return nil, change.WithoutPosition(err)
+		return nil, err
 	}
 	t, ok := rel.(*catalog.Table)
 	if !ok || !t.Partitioned() {
@@ -55,8 +55,7 @@ func takeColumns(x *change.Txn, parent, t *catalog.Table) error {
 		}
 		own.DefaultOID = 0
 		if own.Default != nil || own.Generated != nil {
-			var err error
-			if own.DefaultOID, err = x.NewID(); err != nil {
+			if err := x.NewIDs(&own.DefaultOID); err != nil {
 				return err
 			}
 		}
@@ -275,9 +274,9 @@ func AttachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 	if !parent.Partitioned() {
 		return notPartitioned(parent)
 	}
-	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(act.Ref))
+	rel, err := x.Relation(act.Ref)
 	if err != nil {
-		return change.WithoutPosition(err)
+		return err
 	}
 	old, ok := rel.(*catalog.Table)
 	if !ok || old.Materialized() {

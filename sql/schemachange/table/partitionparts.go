@@ -120,8 +120,7 @@ func (a *Alteration) inherit(parent, before *catalog.Table) error {
 			t.Checks[i].Inherited = true
 			continue
 		}
-		var err error
-		if k.OID, err = x.NewID(); err != nil {
+		if err := x.NewIDs(&k.OID); err != nil {
 			return err
 		}
 		k.Expr, k.Inherited, k.Comment = *tabledef.Moved(&k.Expr, parent, t), true, ""
@@ -380,12 +379,9 @@ func renameTriggerParts(x *change.Txn, id, trigger catalog.ID, name string) erro
 
 // DropTriggerPart drops the part of a row trigger from a table and its partitions.
 func DropTriggerPart(x *change.Txn, id, trigger catalog.ID) error {
-	t, err := x.MutableTable(id)
-	if err != nil {
-		return err
-	}
-	t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return g.OID == trigger })
-	if err := x.Catalog.Put(x.Ctx, t); err != nil {
+	if err := x.UpdateTable(id, func(t *catalog.Table) {
+		t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return g.OID == trigger })
+	}); err != nil {
 		return err
 	}
 	return dropTriggerPartsOf(x, id, trigger)

@@ -56,5 +56,8 @@ func (r *recursion) disinherit(mark func(*catalog.Table)) error {
 	if !slices.Contains(r.child.InheritsFrom, r.before.ID) {
 		return nil
 	}
-	return nowOwn(r.x, r.child.ID, mark)
+	if _, err := r.x.Child(r.child.ID, r.x.RequireOwner); err != nil {
+		return err
+	}
+	return r.x.UpdateTable(r.child.ID, mark)
 }

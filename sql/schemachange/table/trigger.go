@@ -49,7 +49,7 @@ func CreateTrigger(x *change.Txn, stmt *ast.CreateTrigger) error {
 	for _, name := range stmt.Columns {
 		c, _, ok := old.ColumnByName(name)
 		if !ok {
-			return sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", name, old.Name)
+			return change.ErrNoColumn(name, old.Name)
 		}
 		if slices.Contains(g.Columns, c.Num) {
 			return sqlstate.New(sqlstate.DuplicateColumn, "column %q specified more than once", name)
@@ -104,9 +104,9 @@ func triggerConstraint(x *change.Txn, stmt *ast.CreateTrigger) (*catalog.Trigger
 	}
 	k := &catalog.TriggerConstraint{Deferrable: stmt.Constraint.Deferrable, Deferred: stmt.Constraint.Deferred}
 	if !stmt.From.IsZero() {
-		rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(stmt.From))
+		rel, err := x.Relation(stmt.From)
 		if err != nil {
-			return nil, change.WithoutPosition(err)
+			return nil, err
 		}
 		k.From = rel.Head().ID
 	}
@@ -185,12 +185,12 @@ func duplicateTrigger(t *catalog.Table, name string) error {
 
 // triggerTable resolves the table or view of a trigger.
 func triggerTable(x *change.Txn, name ast.ObjectName, when catalog.TriggerType) (*catalog.Table, error) {
-	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(name))
+	rel, err := x.Relation(name)
 	if err != nil {
-		return nil, change.WithoutPosition(err)
+		return nil, err
 	}
 	if rel.DescKind() == catalog.KindVirtual {
-		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", rel.Head().Name)
+		return nil, change.ErrSystemCatalog(rel.Head().Name)
 	}
 	t := catalog.Written(rel)
 	if t == nil || t.Materialized() {
@@ -228,7 +228,7 @@ func triggerFunction(x *change.Txn, name ast.ObjectName) (catalog.ID, error) {
 		if f.Result.OID != types.OIDTrigger {
 			return 0, sqlstate.New(sqlstate.InvalidObjectDefinition, "function %s must return type trigger", change.NameText(name))
 		}
-		if have, _ := x.Catalog.Rights().Privileges(x.Session.UserID(), f); have&catalog.PrivExecute == 0 {
+		if !x.Holds(f, catalog.PrivExecute) {
 			return 0, catalog.PermissionDenied(f)
 		}
 		return f.ID, nil

@@ -47,7 +47,7 @@ func AddColumn(x *change.Txn, t *catalog.Table, def *ast.ColumnDef, schema *cata
 	}
 	col := catalog.Column{Name: def.Name}
 	serial := SerialTypes[def.Type.Name.Name]
-	if serial != nil && (def.Type.Name.Schema == "" || def.Type.Name.Schema == catalog.PgCatalogName) {
+	if serial != nil && change.MayBeBuiltin(def.Type.Name.Schema) {
 		if len(def.Type.ArrayBounds) > 0 {
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "array of serial is not implemented").At(int(def.Type.Pos))
 		}

@@ -161,7 +161,7 @@ func minimumPlacement(x *change.Txn, ps *Placements, d catalog.Descriptor) chang
 	_, up := ownPlacement(d)
 	for up != 0 && up != catalog.ClusterSettings {
 		outer := ps.byID(up)
-		if outer != nil && !x.Catalog.Rights().Owns(x.Session.UserID(), outer.Head()) {
+		if outer != nil && !x.Owns(outer.Head()) {
 			return ps.OfID(up)
 		}
 		_, up = ownPlacement(outer)

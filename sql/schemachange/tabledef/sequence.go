@@ -40,7 +40,7 @@ func sequenceOptions(x *change.Txn, seq *catalog.Sequence, opts []ast.Option, cr
 	defaultMin, defaultMax := atMin || create, atMax || create
 	for _, o := range opts {
 		if given[o.Name] {
-			return nil, sqlstate.New(sqlstate.SyntaxError, "conflicting or redundant options").At(int(o.Pos))
+			return nil, change.ErrRedundantOptions().At(int(o.Pos))
 		}
 		given[o.Name] = true
 		switch o.Name {
@@ -266,7 +266,7 @@ func ownedBy(x *change.Txn, seq *catalog.Sequence, opts []ast.Option) (catalog.C
 		}
 		c, _, ok := t.ColumnByName(parts[n-1])
 		if !ok {
-			return catalog.ColumnRef{}, sqlstate.New(sqlstate.UndefinedColumn, "column %q of relation %q does not exist", parts[n-1], t.Name)
+			return catalog.ColumnRef{}, change.ErrNoColumn(parts[n-1], t.Name)
 		}
 		return catalog.ColumnRef{Table: t.ID, Column: c.Num}, nil
 	}
@@ -331,22 +331,20 @@ func PassOnSequences(x *change.Txn, table, owner catalog.ID) error {
 
 // ChangeOwnedSequences calls edit for the sequences that belong to a table's columns, and writes them.
 func ChangeOwnedSequences(x *change.Txn, table catalog.ID, edit func(*catalog.Sequence)) error {
-	var owned []catalog.ID
-	x.Catalog.All(func(d catalog.Descriptor) bool {
-		if q, ok := d.(*catalog.Sequence); ok && q.OwnedBy.Table == table {
-			owned = append(owned, q.ID)
-		}
-		return true
-	})
-	for _, id := range owned {
-		d, err := x.Lock(id)
-		if err != nil {
-			return err
-		}
-		edit(d.(*catalog.Sequence))
-		if err := x.Catalog.Put(x.Ctx, d); err != nil {
+	for _, id := range OwnedSequences(x, table) {
+		if err := change.Update(x, id, edit); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// OwnedSequences returns the sequences that belong to a table's columns.
+func OwnedSequences(x *change.Txn, table catalog.ID) (owned []catalog.ID) {
+	for d := range x.Catalog.All {
+		if seq, ok := d.(*catalog.Sequence); ok && seq.OwnedBy.Table == table {
+			owned = append(owned, seq.ID)
+		}
+	}
+	return owned
 }

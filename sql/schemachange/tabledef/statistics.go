@@ -43,11 +43,7 @@ func CreateStatistics(x *change.Txn, stmt *ast.CreateStatistics) error {
 	}
 	s := catalog.Statistics{Name: stmt.Name.Name, Schema: schema.ID}
 	if of, _ := FindStatistics(x, schema.ID, s.Name); of != nil {
-		if stmt.IfNotExists {
-			x.Notice(sqlstate.DuplicateObject, "statistics object %q already exists, skipping", s.Name)
-			return nil
-		}
-		return sqlstate.New(sqlstate.DuplicateObject, "statistics object %q already exists", s.Name)
+		return x.IfNotExists(stmt.IfNotExists, sqlstate.New(sqlstate.DuplicateObject, "statistics object %q already exists", s.Name))
 	}
 	if len(stmt.Exprs) > statisticsColumnsMax {
 		return sqlstate.New(sqlstate.TooManyColumns, "cannot have more than %d columns in statistics", statisticsColumnsMax)

@@ -28,15 +28,15 @@ func Policy(x *change.Txn, stmt *ast.CreatePolicy) error {
 	if err != nil {
 		return err
 	}
-	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(stmt.Table))
+	rel, err := x.Relation(stmt.Table)
 	if err != nil {
-		return change.WithoutPosition(err)
+		return err
 	}
 	if err := x.RequireOwner(rel); err != nil {
 		return err
 	}
 	if rel.DescKind() == catalog.KindVirtual {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: %q is a system catalog", rel.Head().Name)
+		return change.ErrSystemCatalog(rel.Head().Name)
 	}
 	old, ok := rel.(*catalog.Table)
 	if !ok || old.Materialized() {
@@ -107,10 +107,8 @@ func policyRoles(x *change.Txn, specs []ast.RoleSpec) ([]catalog.ID, error) {
 		}
 		if id == 0 {
 			if len(specs) > 1 {
-				e := sqlstate.New(sqlstate.InvalidParameterValue, "ignoring specified roles other than PUBLIC").
-					WithHint("All roles are members of the PUBLIC role.")
-				e.Severity = "WARNING"
-				x.Session.Notice(e)
+				x.Tell("WARNING", sqlstate.New(sqlstate.InvalidParameterValue, "ignoring specified roles other than PUBLIC").
+					WithHint("All roles are members of the PUBLIC role."))
 			}
 			return nil, nil
 		}
@@ -142,9 +140,9 @@ func policyCondition(x *change.Txn, t *catalog.Table, e ast.Expr) (*catalog.Expr
 
 // ChangePolicy calls edit for a policy that a statement names.
 func ChangePolicy(x *change.Txn, table ast.ObjectName, name string, edit func(*catalog.Table, *catalog.Policy) error) error {
-	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(table))
+	rel, err := x.Relation(table)
 	if err != nil {
-		return change.WithoutPosition(err)
+		return err
 	}
 	old, ok := rel.(*catalog.Table)
 	if !ok {

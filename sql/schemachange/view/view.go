@@ -172,10 +172,8 @@ func Create(x *change.Txn, stmt *ast.CreateView) error {
 		}
 		return x.Catalog.Put(x.Ctx, v)
 	}
-	for _, id := range []*catalog.ID{&v.ID, &v.TypeOID, &v.TypeArray} {
-		if *id, err = x.NewID(); err != nil {
-			return err
-		}
+	if err := x.NewIDs(&v.ID, &v.TypeOID, &v.TypeArray); err != nil {
+		return err
 	}
 	v.Header = x.Header(v.ID, stmt.Name.Name, schema)
 	return x.Catalog.Put(x.Ctx, v)

@@ -1,0 +1,62 @@
+package change
+
+import "github.com/spanlite/spanlite/sql/catalog"
+
+// Edit locks an object as Mutable does, calls edit for a copy, and writes the copy. D must be the type of the object.
+func Edit[D catalog.Descriptor](x *Txn, id catalog.ID, edit func(D) error) error {
+	d, err := x.Mutable(id)
+	if err != nil {
+		return err
+	}
+	if err := edit(d.(D)); err != nil {
+		return err
+	}
+	return x.Catalog.Put(x.Ctx, d)
+}
+
+// Update is like Edit for a change that cannot fail.
+func Update[D catalog.Descriptor](x *Txn, id catalog.ID, update func(D)) error {
+	return Edit(x, id, func(d D) error {
+		update(d)
+		return nil
+	})
+}
+
+// EditOwned is like Edit, but first checks that the role owns the object.
+func EditOwned[D catalog.Descriptor](x *Txn, d D, edit func(D) error) error {
+	if err := x.RequireOwner(d); err != nil {
+		return err
+	}
+	return Edit(x, d.Head().ID, edit)
+}
+
+// UpdateTable is like Update for a table. If the table no longer exists, the error is that of MutableTable.
+func (x *Txn) UpdateTable(id catalog.ID, update func(*catalog.Table)) error {
+	t, err := x.MutableTable(id)
+	if err != nil {
+		return err
+	}
+	update(t)
+	return x.Catalog.Put(x.Ctx, t)
+}
+
+// Touch writes an object again, so that it gets the present form of the types and names that it contains.
+func (x *Txn) Touch(id catalog.ID) error { return Update(x, id, func(catalog.Descriptor) {}) }
+
+// PutNew gives a new object an ID and writes it.
+func (x *Txn) PutNew(d catalog.Descriptor) error {
+	if err := x.NewIDs(&d.Head().ID); err != nil {
+		return err
+	}
+	return x.Catalog.Put(x.Ctx, d)
+}
+
+// NewIDs sets each of its arguments to a new OID.
+func (x *Txn) NewIDs(ids ...*catalog.ID) (err error) {
+	for _, id := range ids {
+		if *id, err = x.NewID(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
