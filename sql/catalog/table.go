@@ -616,6 +616,26 @@ func (t *Table) ForeignKeyByOID(oid ID) *ForeignKey {
 	return nil
 }
 
+// ForeignKeyByName returns the foreign key with a name, or nil.
+func (t *Table) ForeignKeyByName(name string) *ForeignKey {
+	for i := range t.ForeignKeys {
+		if t.ForeignKeys[i].Name == name {
+			return &t.ForeignKeys[i]
+		}
+	}
+	return nil
+}
+
+// CheckByName returns the check constraint with a name, or nil.
+func (t *Table) CheckByName(name string) *Check {
+	for i := range t.Checks {
+		if t.Checks[i].Name == name {
+			return &t.Checks[i]
+		}
+	}
+	return nil
+}
+
 // IndexSpan returns the span of an index's entries.
 func (t *Table) IndexSpan(x *Index) keys.Span {
 	p := keys.IndexPrefix(nil, uint32(t.ID), x.ID)

@@ -212,8 +212,13 @@ func (d *Dropper) dependentsOn(id catalog.ID, of Part) {
 			}
 		}
 	}
-	slices.SortStableFunc(found, NewestFirst)
-	for _, p := range found {
+	d.VisitAll(found)
+}
+
+// VisitAll sorts parts with NewestFirst, and visits them.
+func (d *Dropper) VisitAll(parts []Part) {
+	slices.SortStableFunc(parts, NewestFirst)
+	for _, p := range parts {
 		d.Visit(p)
 	}
 }

@@ -21,7 +21,7 @@ type Dropper struct {
 // Part is an object, or a component of an object that depends on another object, such as a column.
 type Part struct {
 	Obj  catalog.Descriptor
-	Kind partKind
+	Kind PartKind
 	// ID is the OID of the component, or of the object itself. Column is set for columns and defaults.
 	ID     catalog.ID
 	Column catalog.AttNum
@@ -47,15 +47,16 @@ const (
 
 // PartKey identifies a Part.
 type PartKey struct {
-	kind   partKind
+	kind   PartKind
 	ID     catalog.ID
 	Column catalog.AttNum
 }
 
-type partKind uint8
+// PartKind says which component of an object a Part is.
+type PartKind uint8
 
 const (
-	WholeObject partKind = iota
+	WholeObject PartKind = iota
 	ColumnPart
 	DefaultPart
 	CheckPart

@@ -220,8 +220,7 @@ func ConstraintNamed(t *catalog.Table, name string) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(t.Checks, func(c catalog.Check) bool { return c.Name == name }) ||
-		slices.ContainsFunc(t.ForeignKeys, func(f catalog.ForeignKey) bool { return f.Name == name })
+	return t.CheckByName(name) != nil || t.ForeignKeyByName(name) != nil
 }
 
 // DomainCheckNamed reports whether t is a domain that has a constraint with the name.

@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/table"
 	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -181,16 +182,7 @@ func (c *tableCopy) unlink(t *catalog.Table) {
 		p.Partitions = slices.DeleteFunc(p.Partitions, func(p catalog.Partition) bool { return outside(p.Table) })
 	}
 	if t.Parent != 0 && outside(t.Parent) {
-		t.Parent = 0
-		for ix := range t.AllIndexes {
-			ix.Parent = 0
-		}
-		for i := range t.Checks {
-			t.Checks[i].Inherited = false
-		}
-		for i := range t.ForeignKeys {
-			t.ForeignKeys[i].Parent = 0
-		}
+		table.ForgetParent(t)
 		for i := range t.Triggers {
 			t.Triggers[i].Parent = 0
 		}

@@ -235,8 +235,6 @@ func RenameAttribute(x *change.Txn, stmt *ast.Rename) error {
 // dropAttributeUsers drops the objects that depend on an attribute. Without cascade, it returns an error if there are any.
 func dropAttributeUsers(x *change.Txn, t *catalog.Type, c *catalog.Column, cascade bool) error {
 	d := x.NewDropper()
-	for _, p := range table.AttributeUsers(x, t, t.ID, c) {
-		d.Visit(p)
-	}
+	d.VisitAll(table.AttributeUsers(x, t, t.ID, c))
 	return d.Run(cascade, x.DescribeColumn(t, c.Name))
 }

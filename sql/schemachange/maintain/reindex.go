@@ -296,7 +296,7 @@ func rebuildOnline(x *change.Txn, id catalog.ID, how reindexing, include func(*c
 					return table.ErrIndexGone()
 				}
 				old.ID, old.Columns, old.Positions, old.State = c.ID, c.Columns, c.Positions, catalog.IndexPublic
-				t.Indexes = slices.DeleteFunc(t.Indexes, func(i catalog.Index) bool { return i.OID == copied })
+				table.RemovePart(t, change.IndexPart, copied)
 				return y.Catalog.Put(y.Ctx, t)
 			})
 		}

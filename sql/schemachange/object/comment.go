@@ -186,17 +186,13 @@ func commentConstraint(t *catalog.Table, name, text string) bool {
 		ix.ConstraintComment = text
 		return true
 	}
-	for i := range t.Checks {
-		if t.Checks[i].Name == name {
-			t.Checks[i].Comment = text
-			return true
-		}
+	if k := t.CheckByName(name); k != nil {
+		k.Comment = text
+		return true
 	}
-	for i := range t.ForeignKeys {
-		if t.ForeignKeys[i].Name == name {
-			t.ForeignKeys[i].Comment = text
-			return true
-		}
+	if fk := t.ForeignKeyByName(name); fk != nil {
+		fk.Comment = text
+		return true
 	}
 	return false
 }

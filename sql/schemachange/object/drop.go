@@ -140,8 +140,7 @@ func removePart(d *change.Dropper, p change.Part) error {
 				t.Column(p.Column).Default, t.Column(p.Column).DefaultOID = nil, 0
 				return nil
 			}
-			t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return g.OID == p.ID })
-			t.Rules = slices.DeleteFunc(t.Rules, func(r catalog.Rule) bool { return r.OID == p.ID })
+			table.RemovePart(t, p.Kind, p.ID)
 			return nil
 		})
 	}
@@ -149,28 +148,16 @@ func removePart(d *change.Dropper, p change.Part) error {
 	if err != nil {
 		return err
 	}
-	switch p.Kind {
-	case change.CheckPart:
-		t.Checks = slices.DeleteFunc(t.Checks, func(k catalog.Check) bool { return k.OID == p.ID })
-	case change.ForeignKeyPart:
-		fk := t.ForeignKeyByOID(p.ID)
-		if fk == nil {
-			return nil
-		}
-		if d.Seen[change.PartKey{ID: fk.RefTable}] {
-			t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return fk.OID == p.ID })
-			break
-		}
-		key := *fk // the referenced table remains, and only a partition of it is dropped
-		if err := (&table.Alteration{Txn: x, T: t}).DropForeignKey(&key); err != nil {
+	switch fk := t.ForeignKeyByOID(p.ID); {
+	case p.Kind == change.ForeignKeyPart && fk == nil:
+		return nil
+	case p.Kind == change.ForeignKeyPart && !d.Seen[change.PartKey{ID: fk.RefTable}]:
+		// The referenced table remains, and only a partition of it is dropped.
+		if err := table.DropForeignKey(x, t, *fk); err != nil {
 			return err
 		}
-	case change.StatisticsPart:
-		t.Statistics = slices.DeleteFunc(t.Statistics, func(s catalog.Statistics) bool { return s.OID == p.ID })
-	case change.PolicyPart:
-		t.Policies = slices.DeleteFunc(t.Policies, func(k catalog.Policy) bool { return k.OID == p.ID })
-	case change.IndexPart:
-		t.Indexes = slices.DeleteFunc(t.Indexes, func(ix catalog.Index) bool { return ix.OID == p.ID })
+	default:
+		table.RemovePart(t, p.Kind, p.ID)
 	}
 	return x.Catalog.Put(x.Ctx, t)
 }

@@ -191,8 +191,7 @@ func renameIndex(x *change.Txn, old *catalog.Table, oid catalog.ID, name string)
 
 // renameConstraints renames a constraint of a table. It also renames an inherited check constraint in the children.
 func renameConstraints(x *change.Txn, t *catalog.Table, stmt *ast.Rename) error {
-	i := slices.IndexFunc(t.Checks, func(k catalog.Check) bool { return k.Name == stmt.Old })
-	if i < 0 || t.Checks[i].NoInherit {
+	if k := t.CheckByName(stmt.Old); k == nil || k.NoInherit {
 		return renameConstraint(x, t, stmt.Old, stmt.New)
 	}
 	if stmt.Only && len(t.ChildrenOf()) > 0 {
@@ -228,19 +227,14 @@ func renameConstraint(x *change.Txn, old *catalog.Table, from, to string) error 
 	if change.ConstraintNamed(t, to) {
 		return tabledef.DuplicateConstraint(t, to)
 	}
-	for i := range t.Checks {
-		if t.Checks[i].Name == from {
-			t.Checks[i].Name = to
-			return x.Catalog.Put(x.Ctx, t)
-		}
+	if k := t.CheckByName(from); k != nil {
+		k.Name = to
+	} else if fk := t.ForeignKeyByName(from); fk != nil {
+		fk.Name = to
+	} else {
+		return sqlstate.New(sqlstate.UndefinedObject, "constraint %q for table %q does not exist", from, t.Name)
 	}
-	for i := range t.ForeignKeys {
-		if t.ForeignKeys[i].Name == from {
-			t.ForeignKeys[i].Name = to
-			return x.Catalog.Put(x.Ctx, t)
-		}
-	}
-	return sqlstate.New(sqlstate.UndefinedObject, "constraint %q for table %q does not exist", from, t.Name)
+	return x.Catalog.Put(x.Ctx, t)
 }
 
 func renameSchema(x *change.Txn, stmt *ast.Rename) error {

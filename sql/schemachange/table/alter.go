@@ -243,18 +243,24 @@ func (a *Alteration) finish() error {
 	return x.Catalog.Put(x.Ctx, t)
 }
 
+// verifyLater makes finish verify the rows against a check constraint.
+func (a *Alteration) verifyLater(name string) error {
+	a.check.Checks = append(a.check.Checks, backfill.Check{Name: name})
+	return a.rebind(&a.check.Checks[len(a.check.Checks)-1])
+}
+
+// rebind binds the condition of c over the present columns of the table. It does nothing if the constraint has been dropped.
 func (a *Alteration) rebind(c *backfill.Check) error {
-	for _, k := range a.T.Checks {
-		if k.Name == c.Name {
-			bound, err := a.Txn.BindStored(a.T, "check constraints", k.Expr.SQL)
-			if err != nil {
-				return err
-			}
-			c.Cond, err = expr.ToBool(a.Txn.Session.EvalContext().Settings, bound[0], "CHECK")
-			return err
-		}
+	k := a.T.CheckByName(c.Name)
+	if k == nil {
+		return nil
 	}
-	return nil
+	bound, err := a.Txn.BindStored(a.T, "check constraints", k.Expr.SQL)
+	if err != nil {
+		return err
+	}
+	c.Cond, err = expr.ToBool(a.Txn.Session.EvalContext().Settings, bound[0], "CHECK")
+	return err
 }
 
 // WrongKind is the error for a statement that names a relation of another kind.

@@ -182,11 +182,11 @@ func init() {
 		},
 		ast.ClusterOn: {
 			name: "CLUSTER ON", on: onTable | onMaterialized, pass: passOther, noSchemaLock: true,
-			check: checkClusterOn, apply: (*Alteration).setCluster, recurse: noRecursion,
+			check: checkClusterOn, apply: (*Alteration).clusterOn, recurse: noRecursion,
 		},
 		ast.SetWithoutCluster: {
 			name: "SET WITHOUT CLUSTER", on: onTable | onMaterialized, pass: passOther, noSchemaLock: true,
-			apply: (*Alteration).setCluster, recurse: noRecursion,
+			apply: (*Alteration).clusterOn, recurse: noRecursion,
 		},
 		ast.ReplicaIdentity: {
 			name: "REPLICA IDENTITY", on: onTable | onMaterialized, pass: passOther,
@@ -198,11 +198,11 @@ func init() {
 		},
 		ast.Inherit: {
 			name: "INHERIT", on: onTable, pass: passOther, notOnTyped: "change inheritance of",
-			apply: (*Alteration).inheritFrom, recurse: noRecursion,
+			apply: (*Alteration).addParent, recurse: noRecursion,
 		},
 		ast.NoInherit: {
 			name: "NO INHERIT", on: onTable, pass: passOther, notOnTyped: "change inheritance of",
-			apply: (*Alteration).noInherit, recurse: noRecursion,
+			apply: (*Alteration).dropParent, recurse: noRecursion,
 		},
 		ast.AttachPartition: {name: "ATTACH PARTITION", on: onTable, pass: passOther, runAlone: AttachPartition},
 		ast.DetachPartition: {name: "DETACH PARTITION", on: onTable, pass: passOther, runAlone: detachPartition},

@@ -68,10 +68,10 @@ func (a *Alteration) addColumn(act *ast.AlterAction) error {
 	if err != nil {
 		return err
 	}
-	t.Column(nc.Num).NotLocal = a.origin == FromParent && t.Parent == 0
-	col, _, _ := t.ColumnByName(act.Column.Name)
-	num := col.Num
-	if nc.Generated != nil || col.Default != nil || col.Type.HasConstraints() || col.Type.IsDomain() && col.Type.Domain.Default != "" {
+	col, num := t.Column(nc.Num), nc.Num
+	col.NotLocal = a.origin == FromParent && t.Parent == 0
+	evaluates := col.Default != nil || col.Type.HasConstraints() || col.Type.IsDomain() && col.Type.Domain.Default != ""
+	if nc.Generated != nil || evaluates {
 		if err := rowsNotStored(x, t); err != nil {
 			return err
 		}
@@ -83,7 +83,7 @@ func (a *Alteration) addColumn(act *ast.AlterAction) error {
 		}
 		a.rewrite, a.generated = true, append(a.generated, num)
 		a.reason |= catalog.RewriteDefault
-	case col.Default != nil || col.Type.HasConstraints() || col.Type.IsDomain() && col.Type.Domain.Default != "":
+	case evaluates:
 		sql := "NULL"
 		if col.Default != nil {
 			sql = col.Default.SQL
@@ -258,49 +258,10 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 				WithDetail("Column %q is used by generated column %q.", c.Name, k.Name)
 		}
 	}
-	for d := range x.Catalog.All {
-		if !change.DependsOnColumn(d, t.ID, c.Num) {
-			continue
-		}
-		if d.DescKind() == catalog.KindPublicationMember {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a publication WHERE clause").
-				WithDetail("%s depends on column %q", x.Describe(d), c.Name)
-		}
-		if f, ok := d.(*catalog.Function); ok {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a function or procedure").
-				WithDetail("function %s depends on column %q", x.Signature(f), c.Name)
-		}
-		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a view or rule").
-			WithDetail("rule _RETURN on %s depends on column %q", x.Describe(d), c.Name)
-	}
-	for d := range x.Catalog.All {
-		if other := catalog.Written(d); other != nil {
-			for i := range other.Rules {
-				if r := &other.Rules[i]; r.NeedsColumn(t.ID, c.Num) {
-					return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a view or rule").
-						WithDetail("rule %s on %s depends on column %q", r.Name, x.Describe(d), c.Name)
-				}
-			}
-		}
-	}
-	for i := range t.Triggers {
-		if g := &t.Triggers[i]; triggerNeeds(g, c.Num) {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used in a trigger definition").
-				WithDetail("trigger %s on %s depends on column %q", g.Name, x.Describe(t), c.Name)
-		}
-	}
-	for d := range x.Catalog.All {
-		if other, ok := d.(*catalog.Table); ok {
-			for i := range other.Policies {
-				if p := &other.Policies[i]; needsColumn(p, t.ID, c.Num) {
-					return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used in a policy definition").
-						WithDetail("policy %s on %s depends on column %q", p.Name, x.Describe(other), c.Name)
-				}
-			}
-		}
+	if users := columnUsers(x, t, c.Num, ""); len(users) > 0 {
+		return errColumnInUse(x, users[0], c.Name)
 	}
 	using := act.Using
-	kind := types.CastAssignment
 	switch using.(type) {
 	case nil:
 		using = &ast.ColumnRef{Pos: ast.NoPos, Parts: []string{c.Name}}
@@ -312,7 +273,7 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 		return err
 	}
 	s := x.Session.EvalContext().Settings
-	e, ok, err := expr.Coerce(s, bound, typ, kind)
+	e, ok, err := expr.Coerce(s, bound, typ, types.CastAssignment)
 	if err != nil {
 		return err
 	}
@@ -391,10 +352,33 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	return nil
 }
 
+// errColumnInUse is the error for a new type of a column on which user depends.
+func errColumnInUse(x *change.Txn, user change.Part, column string) error {
+	obj := x.Describe(user.Obj)
+	how, who := "by a view or rule", "rule _RETURN on "+obj
+	switch {
+	case user.Kind == change.RulePart:
+		who = "rule " + user.Name + " on " + obj
+	case user.Kind == change.TriggerPart:
+		how, who = "in a trigger definition", "trigger "+user.Name+" on "+obj
+	case user.Kind == change.PolicyPart:
+		how, who = "in a policy definition", "policy "+user.Name+" on "+obj
+	case user.Obj.DescKind() == catalog.KindPublicationMember:
+		how, who = "by a publication WHERE clause", obj
+	case user.Obj.DescKind() == catalog.KindFunction:
+		how, who = "by a function or procedure", obj
+	}
+	return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used %s", how).WithDetail("%s depends on column %q", who, column)
+}
+
+func (a *Alteration) errIdentity(c *catalog.Column) error {
+	return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is an identity column", c.Name, a.T.Name)
+}
+
 // setColumnDefault executes SET DEFAULT.
 func (a *Alteration) setColumnDefault(c *catalog.Column, act *ast.AlterAction) error {
 	if c.Identity != 0 {
-		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is an identity column", c.Name, a.T.Name)
+		return a.errIdentity(c)
 	}
 	if c.Generated != nil {
 		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is a generated column", c.Name, a.T.Name)
@@ -405,7 +389,7 @@ func (a *Alteration) setColumnDefault(c *catalog.Column, act *ast.AlterAction) e
 // dropColumnDefault executes DROP DEFAULT.
 func (a *Alteration) dropColumnDefault(c *catalog.Column, _ *ast.AlterAction) error {
 	if c.Identity != 0 {
-		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is an identity column", c.Name, a.T.Name)
+		return a.errIdentity(c)
 	}
 	if c.Generated != nil {
 		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is a generated column", c.Name, a.T.Name).
@@ -439,11 +423,16 @@ func checkSetNotNull(a *Alteration, act *ast.AlterAction, p position) error {
 
 // setNotNull executes SET NOT NULL.
 func (a *Alteration) setNotNull(c *catalog.Column, _ *ast.AlterAction) error {
+	a.requireNotNull(c)
+	return nil
+}
+
+// requireNotNull makes a column NOT NULL. If that is new, finish verifies the rows.
+func (a *Alteration) requireNotNull(c *catalog.Column) {
 	if !c.NotNull {
 		c.NotNull = true
 		a.check.NotNull = append(a.check.NotNull, c.Num)
 	}
-	return nil
 }
 
 func checkDropNotNull(a *Alteration, act *ast.AlterAction, p position) error {
@@ -461,14 +450,14 @@ func checkDropNotNull(a *Alteration, act *ast.AlterAction, p position) error {
 // dropNotNull executes DROP NOT NULL.
 func (a *Alteration) dropNotNull(c *catalog.Column, _ *ast.AlterAction) error {
 	if pk := a.T.PrimaryKey(); pk != nil && slices.ContainsFunc(pk.Columns, func(k catalog.IndexColumn) bool { return k.Num == c.Num }) {
-		return sqlstate.New(sqlstate.InvalidTableDefinition, "column %q is in a primary key", c.Name)
+		return invalidDefinition("column %q is in a primary key", c.Name)
 	}
 	if c.Identity != 0 {
-		return sqlstate.New(sqlstate.SyntaxError, "column %q of relation %q is an identity column", c.Name, a.T.Name)
+		return a.errIdentity(c)
 	}
 	for ix := range a.T.AllIndexes {
 		if ix.ReplicaIdentity && slices.ContainsFunc(ix.Columns, func(k catalog.IndexColumn) bool { return k.Num == c.Num }) {
-			return sqlstate.New(sqlstate.InvalidTableDefinition, "column %q is in index used as replica identity", c.Name)
+			return invalidDefinition("column %q is in index used as replica identity", c.Name)
 		}
 	}
 	c.NotNull = false
@@ -529,13 +518,12 @@ func (a *Alteration) dropIdentity(c *catalog.Column, act *ast.AlterAction) error
 
 // setIdentity changes an identity column: whether it is ALWAYS or BY DEFAULT, and the options of its sequence.
 func (a *Alteration) setIdentity(c *catalog.Column, act *ast.AlterAction) error {
-	opts := act.Options
 	if c.Identity == 0 {
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is not an identity column", c.Name, a.T.Name)
 	}
 	given := false
 	var rest []ast.Option
-	for _, o := range opts {
+	for _, o := range act.Options {
 		if o.Name != "always" {
 			rest = append(rest, o)
 			continue
@@ -606,7 +594,7 @@ func RenameColumns(x *change.Txn, t *catalog.Table, from, to string) error {
 	for _, c := range tree {
 		for _, p := range x.Catalog.ParentsOf(c) {
 			if _, _, ok := p.ColumnByName(from); ok && !slices.ContainsFunc(tree, func(t *catalog.Table) bool { return t.ID == p.ID }) {
-				return sqlstate.New(sqlstate.InvalidTableDefinition, "cannot rename inherited column %q", from)
+				return invalidDefinition("cannot rename inherited column %q", from)
 			}
 		}
 	}

@@ -57,8 +57,7 @@ func (a *Alteration) addConstraint(k *ast.TableConstraint) error {
 		if err != nil || k.NotValid {
 			return err
 		}
-		a.check.Checks = append(a.check.Checks, backfill.Check{Name: name})
-		return a.rebind(&a.check.Checks[len(a.check.Checks)-1])
+		return a.verifyLater(name)
 	case ast.ConstraintForeignKey:
 		a.references = append(a.references, k)
 	case ast.ConstraintExclude:
@@ -106,7 +105,7 @@ func (a *Alteration) cluster(pk catalog.Index) {
 
 func checkDropConstraint(a *Alteration, act *ast.AlterAction, p position) error {
 	t := a.T
-	isCheck := slices.ContainsFunc(t.Checks, func(k catalog.Check) bool { return k.Name == act.Name })
+	isCheck := t.CheckByName(act.Name) != nil
 	if p.child {
 		ix := t.IndexByName(act.Name)
 		if isCheck && a.Txn.Catalog.CheckParents(t, act.Name) > 0 || ix != nil && ix.Constraint != 0 && ix.Parent != 0 ||
@@ -138,14 +137,14 @@ func recurseDropConstraint(r *recursion, act *ast.AlterAction) (bool, error) {
 	if r.partitioned != nil {
 		return recurseToConstraintPart(r, act)
 	}
-	i := slices.IndexFunc(r.child.Checks, func(k catalog.Check) bool { return k.Name == act.Name })
+	own := r.child.CheckByName(act.Name)
 	switch {
-	case i < 0:
+	case own == nil:
 		return false, nil
 	case !r.stmt.Only:
-		return r.child.Checks[i].NotLocal && r.x.Catalog.CheckParents(r.child, act.Name) == 0, nil
+		return own.NotLocal && r.x.Catalog.CheckParents(r.child, act.Name) == 0, nil
 	case slices.ContainsFunc(r.before.Checks, func(k catalog.Check) bool { return k.Name == act.Name && !k.NoInherit }):
-		return false, r.disinherit(func(t *catalog.Table) { t.Checks[i].NotLocal = false })
+		return false, r.disinherit(func(t *catalog.Table) { t.CheckByName(act.Name).NotLocal = false })
 	}
 	return false, nil
 }
@@ -159,52 +158,45 @@ func checkValidate(a *Alteration, act *ast.AlterAction, p position) error {
 
 // validate executes VALIDATE CONSTRAINT.
 func (a *Alteration) validate(act *ast.AlterAction) error {
-	for i := range a.T.Checks {
-		if k := &a.T.Checks[i]; k.Name == act.Name {
-			if k.NotValid {
-				k.NotValid = false
-				a.check.Checks = append(a.check.Checks, backfill.Check{Name: k.Name})
-				return a.rebind(&a.check.Checks[len(a.check.Checks)-1])
-			}
-			return nil
-		}
+	switch k, fk := a.T.CheckByName(act.Name), a.T.ForeignKeyByName(act.Name); {
+	case k == nil && fk == nil:
+		return undefinedConstraint(a.T, act.Name)
+	case k != nil && k.NotValid:
+		k.NotValid = false
+		return a.verifyLater(k.Name)
+	case k == nil && fk.NotValid:
+		fk.NotValid = false
+		return backfill.ValidateForeignKey(a.Txn.Ctx, a.Txn.Rows(), a.old, fk)
 	}
-	for i := range a.T.ForeignKeys {
-		if fk := &a.T.ForeignKeys[i]; fk.Name == act.Name {
-			if fk.NotValid {
-				fk.NotValid = false
-				return backfill.ValidateForeignKey(a.Txn.Ctx, a.Txn.Rows(), a.old, fk)
-			}
-			return nil
-		}
-	}
-	return sqlstate.New(sqlstate.UndefinedObject, "constraint %q of relation %q does not exist", act.Name, a.T.Name)
+	return nil
+}
+
+func undefinedConstraint(t *catalog.Table, name string) *sqlstate.Error {
+	return sqlstate.New(sqlstate.UndefinedObject, "constraint %q of relation %q does not exist", name, t.Name)
 }
 
 func recurseValidate(r *recursion, act *ast.AlterAction) (bool, error) {
 	if r.partitioned != nil {
 		return recurseToConstraintPart(r, act)
 	}
-	return !r.stmt.Only && slices.ContainsFunc(r.child.Checks, func(k catalog.Check) bool { return k.Name == act.Name }), nil
+	return !r.stmt.Only && r.child.CheckByName(act.Name) != nil, nil
 }
 
 // alterConstraint executes ALTER CONSTRAINT, which changes when a foreign key is checked.
 func (a *Alteration) alterConstraint(act *ast.AlterAction) error {
 	t := a.T
-	for i := range t.ForeignKeys {
-		if fk := &t.ForeignKeys[i]; fk.Name == act.Name {
-			if up := a.Txn.Catalog.Table(t.Parent); fk.Parent != 0 && up != nil && a.origin != FromParent {
-				return sqlstate.New(sqlstate.InternalError, "cannot alter constraint %q on relation %q", fk.Name, t.Name).
-					WithDetail("Constraint %q is derived from constraint %q of relation %q.", fk.Name, up.ForeignKeyByOID(fk.Parent).Name, up.Name).
-					WithHint("You may alter the constraint it derives from instead.")
-			}
-			d := act.Table.Deferral
-			fk.Deferrable, fk.Deferred = d.Deferrable || d.Deferred, d.Deferred
-			return nil
+	if fk := t.ForeignKeyByName(act.Name); fk != nil {
+		if up := a.Txn.Catalog.Table(t.Parent); fk.Parent != 0 && up != nil && a.origin != FromParent {
+			return sqlstate.New(sqlstate.InternalError, "cannot alter constraint %q on relation %q", fk.Name, t.Name).
+				WithDetail("Constraint %q is derived from constraint %q of relation %q.", fk.Name, up.ForeignKeyByOID(fk.Parent).Name, up.Name).
+				WithHint("You may alter the constraint it derives from instead.")
 		}
+		d := act.Table.Deferral
+		fk.Deferrable, fk.Deferred = d.Deferrable || d.Deferred, d.Deferred
+		return nil
 	}
 	if change.ConstraintNamed(t, act.Name) {
 		return sqlstate.New(sqlstate.WrongObjectType, "constraint %q of relation %q is not a foreign key constraint", act.Name, t.Name)
 	}
-	return sqlstate.New(sqlstate.UndefinedObject, "constraint %q of relation %q does not exist", act.Name, t.Name)
+	return undefinedConstraint(t, act.Name)
 }

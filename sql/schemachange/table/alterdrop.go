@@ -28,36 +28,10 @@ func (a *Alteration) dropColumn(act *ast.AlterAction) error {
 		}
 	}
 	num, what := c.Num, "column "+c.Name+" of table "+x.Catalog.QualifiedName(x.Ctx, t.Head())
-	var users []change.Part
-	for d := range x.Catalog.All {
-		if change.DependsOnColumn(d, t.ID, num) {
-			users = append(users, change.Part{Obj: d, ID: d.Head().ID, On: what})
-		}
-	}
+	users := columnUsers(x, t, num, what)
 	for i := range t.Columns {
 		if g := &t.Columns[i]; g.Generated != nil && g.Num != num && slices.Contains(g.Generated.Columns, num) {
 			users = append(users, change.Part{Obj: t, Kind: change.ColumnPart, ID: t.ID, Column: g.Num, Name: g.Name, Order: g.DefaultOID, On: what})
-		}
-	}
-	for d := range x.Catalog.All {
-		if other := catalog.Written(d); other != nil {
-			for i := range other.Rules {
-				if r := &other.Rules[i]; r.NeedsColumn(t.ID, num) {
-					users = append(users, change.Part{Obj: d, Kind: change.RulePart, ID: r.OID, Name: r.Name, On: what})
-				}
-			}
-		}
-		if other, ok := d.(*catalog.Table); ok {
-			for i := range other.Policies {
-				if p := &other.Policies[i]; needsColumn(p, t.ID, num) {
-					users = append(users, change.Part{Obj: other, Kind: change.PolicyPart, ID: p.OID, Name: p.Name, On: what})
-				}
-			}
-		}
-	}
-	for i := range t.Triggers {
-		if g := &t.Triggers[i]; triggerNeeds(g, num) {
-			users = append(users, change.Part{Obj: t, Kind: change.TriggerPart, ID: g.OID, Name: g.Name, On: what})
 		}
 	}
 	for _, p := range AttributeUsers(x, t, t.TypeOID, c) {
@@ -65,11 +39,8 @@ func (a *Alteration) dropColumn(act *ast.AlterAction) error {
 			users = append(users, p)
 		}
 	}
-	slices.SortStableFunc(users, change.NewestFirst)
 	others := x.NewDropper()
-	for _, p := range users {
-		others.Visit(p)
-	}
+	others.VisitAll(users)
 	details, because := others.Reasons()
 	if len(details) > 0 && !act.Cascade {
 		return change.ErrDependents(what, details)
@@ -88,15 +59,8 @@ func (a *Alteration) dropColumn(act *ast.AlterAction) error {
 		return err
 	}
 	for _, p := range own {
-		switch p.Kind {
-		case change.PolicyPart:
-			t.Policies = slices.DeleteFunc(t.Policies, func(k catalog.Policy) bool { return k.OID == p.ID })
-			continue
-		case change.RulePart:
-			t.Rules = slices.DeleteFunc(t.Rules, func(r catalog.Rule) bool { return r.OID == p.ID })
-			continue
-		case change.TriggerPart:
-			t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return g.OID == p.ID })
+		if p.Kind == change.PolicyPart || p.Kind == change.RulePart || p.Kind == change.TriggerPart {
+			RemovePart(t, p.Kind, p.ID)
 			continue
 		}
 		if t.Column(p.Column).Dropped {
@@ -108,13 +72,10 @@ func (a *Alteration) dropColumn(act *ast.AlterAction) error {
 	}
 	for _, ix := range slices.Clone(t.Indexes) {
 		if ix.Uses(num) {
-			if err := dropReferences(x, t, ix.OID, what, what, act.Cascade); err != nil {
+			if err := dropKeyUsers(x, t, &ix, what, what, act.Cascade); err != nil {
 				return err
 			}
-			if err := dropKeyUsers(x, t, &ix, what, act.Cascade); err != nil {
-				return err
-			}
-			t.Indexes = slices.DeleteFunc(t.Indexes, func(i catalog.Index) bool { return i.OID == ix.OID })
+			RemovePart(t, change.IndexPart, ix.OID)
 		}
 	}
 	if !t.Primary.Hidden && t.Primary.Uses(num) {
@@ -125,7 +86,7 @@ func (a *Alteration) dropColumn(act *ast.AlterAction) error {
 	t.Checks = slices.DeleteFunc(t.Checks, func(k catalog.Check) bool { return slices.Contains(k.Expr.Columns, num) })
 	for _, fk := range slices.Clone(t.ForeignKeys) {
 		if slices.Contains(fk.Columns, num) {
-			if err := a.DropForeignKey(&fk); err != nil {
+			if err := DropForeignKey(x, t, fk); err != nil {
 				return err
 			}
 		}
@@ -143,6 +104,56 @@ func (a *Alteration) dropColumn(act *ast.AlterAction) error {
 	delete(a.compute, num)
 	a.check.NotNull = slices.DeleteFunc(a.check.NotNull, func(n catalog.AttNum) bool { return n == num })
 	return nil
+}
+
+// columnUsers returns the objects, rules, triggers and policies that depend on a column, in this order. on describes the column.
+func columnUsers(x *change.Txn, t *catalog.Table, num catalog.AttNum, on string) []change.Part {
+	var objects, rules, triggers, policies []change.Part
+	for d := range x.Catalog.All {
+		if change.DependsOnColumn(d, t.ID, num) {
+			objects = append(objects, change.Part{Obj: d, ID: d.Head().ID, On: on})
+		}
+		other := catalog.Written(d)
+		if other == nil {
+			continue
+		}
+		for _, r := range other.Rules {
+			if r.NeedsColumn(t.ID, num) {
+				rules = append(rules, change.Part{Obj: d, Kind: change.RulePart, ID: r.OID, Name: r.Name, On: on})
+			}
+		}
+		for _, p := range other.Policies {
+			if needsColumn(&p, t.ID, num) {
+				policies = append(policies, change.Part{Obj: d, Kind: change.PolicyPart, ID: p.OID, Name: p.Name, On: on})
+			}
+		}
+	}
+	for _, g := range t.Triggers {
+		if triggerNeeds(&g, num) {
+			triggers = append(triggers, change.Part{Obj: t, Kind: change.TriggerPart, ID: g.OID, Name: g.Name, On: on})
+		}
+	}
+	return slices.Concat(objects, rules, triggers, policies)
+}
+
+// RemovePart removes the component with an OID from t, and does nothing else. It ignores columns and defaults.
+func RemovePart(t *catalog.Table, kind change.PartKind, oid catalog.ID) {
+	switch kind {
+	case change.CheckPart:
+		t.Checks = slices.DeleteFunc(t.Checks, func(k catalog.Check) bool { return k.OID == oid })
+	case change.ForeignKeyPart:
+		t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return fk.OID == oid })
+	case change.IndexPart:
+		t.Indexes = slices.DeleteFunc(t.Indexes, func(ix catalog.Index) bool { return ix.OID == oid })
+	case change.PolicyPart:
+		t.Policies = slices.DeleteFunc(t.Policies, func(p catalog.Policy) bool { return p.OID == oid })
+	case change.RulePart:
+		t.Rules = slices.DeleteFunc(t.Rules, func(r catalog.Rule) bool { return r.OID == oid })
+	case change.StatisticsPart:
+		t.Statistics = slices.DeleteFunc(t.Statistics, func(s catalog.Statistics) bool { return s.OID == oid })
+	case change.TriggerPart:
+		t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return g.OID == oid })
+	}
 }
 
 // droppedSequence is a sequence that is dropped with its column or identity. what names the dropped object for messages.
@@ -166,10 +177,7 @@ func DroppedName(num catalog.AttNum) string {
 
 // dropPrimaryKey replaces the primary key by the hidden row ID. See dropReferences for what and on.
 func (a *Alteration) dropPrimaryKey(what, on string, cascade bool) error {
-	if err := dropReferences(a.Txn, a.T, a.T.Primary.OID, what, on, cascade); err != nil {
-		return err
-	}
-	if err := dropKeyUsers(a.Txn, a.T, &a.T.Primary, what, cascade); err != nil {
+	if err := dropKeyUsers(a.Txn, a.T, &a.T.Primary, what, on, cascade); err != nil {
 		return err
 	}
 	oid, err := a.Txn.NewID()
@@ -181,9 +189,12 @@ func (a *Alteration) dropPrimaryKey(what, on string, cascade bool) error {
 	return nil
 }
 
-// dropKeyUsers drops the objects that depend on a key of t. They group by the primary key and use other columns, or they name the
-// key in ON CONFLICT.
-func dropKeyUsers(x *change.Txn, t *catalog.Table, key *catalog.Index, what string, cascade bool) error {
+// dropKeyUsers drops the foreign keys that reference a key of t, and the other objects that depend on it. These group by the primary key
+// and use other columns, or they name the key in ON CONFLICT. See dropReferences for what and on.
+func dropKeyUsers(x *change.Txn, t *catalog.Table, key *catalog.Index, what, on string, cascade bool) error {
+	if err := dropReferences(x, t, key.OID, what, on, cascade); err != nil {
+		return err
+	}
 	var users []change.Part
 	add := func(p change.Part) {
 		p.On = what
@@ -196,30 +207,26 @@ func dropKeyUsers(x *change.Txn, t *catalog.Table, key *catalog.Index, what stri
 			change.WrittenParts(rel, key.ConstraintOID, add)
 		}
 	}
-	slices.SortStableFunc(users, change.NewestFirst)
 	drop := x.NewDropper()
-	for _, p := range users {
-		drop.Visit(p)
-	}
+	drop.VisitAll(users)
 	return drop.Run(cascade, what)
 }
 
-// DropForeignKey removes a foreign key from the table, and its counterpart from the referenced table.
-func (a *Alteration) DropForeignKey(fk *catalog.ForeignKey) error {
-	x, t := a.Txn, a.T
-	t.ForeignKeys = slices.DeleteFunc(t.ForeignKeys, func(f catalog.ForeignKey) bool { return f.OID == fk.OID })
-	ref := t
-	if fk.RefTable != t.ID {
-		var err error
-		if ref, err = x.MutableTable(fk.RefTable); err != nil {
-			return err
-		}
+// DropForeignKey removes a foreign key from t, and its counterpart from the referenced table. The caller writes t.
+func DropForeignKey(x *change.Txn, t *catalog.Table, fk catalog.ForeignKey) error {
+	RemovePart(t, change.ForeignKeyPart, fk.OID)
+	return updateLinked(x, t, fk.RefTable, func(ref *catalog.Table) {
+		ref.Inbound = slices.DeleteFunc(ref.Inbound, func(in catalog.InboundKey) bool { return in.Constraint == fk.OID })
+	})
+}
+
+// updateLinked changes the table at the other end of a foreign key of t. If that is t itself, it changes t in memory.
+func updateLinked(x *change.Txn, t *catalog.Table, other catalog.ID, update func(*catalog.Table)) error {
+	if other != t.ID {
+		return x.UpdateTable(other, update)
 	}
-	ref.Inbound = slices.DeleteFunc(ref.Inbound, func(in catalog.InboundKey) bool { return in.Constraint == fk.OID })
-	if ref == t {
-		return nil
-	}
-	return x.Catalog.Put(x.Ctx, ref)
+	update(t)
+	return nil
 }
 
 func (a *Alteration) dropConstraint(act *ast.AlterAction) error {
@@ -230,26 +237,19 @@ func (a *Alteration) dropConstraint(act *ast.AlterAction) error {
 	}
 	for _, ix := range t.Indexes {
 		if ix.Name == act.Name && ix.Constraint != 0 {
-			if err := dropReferences(a.Txn, t, ix.OID, what, a.Txn.DescribeIndex(t, &ix), act.Cascade); err != nil {
+			if err := dropKeyUsers(a.Txn, t, &ix, what, a.Txn.DescribeIndex(t, &ix), act.Cascade); err != nil {
 				return err
 			}
-			if err := dropKeyUsers(a.Txn, t, &ix, what, act.Cascade); err != nil {
-				return err
-			}
-			t.Indexes = slices.DeleteFunc(t.Indexes, func(i catalog.Index) bool { return i.OID == ix.OID })
+			RemovePart(t, change.IndexPart, ix.OID)
 			return nil
 		}
 	}
-	for i := range t.Checks {
-		if t.Checks[i].Name == act.Name {
-			t.Checks = slices.Delete(t.Checks, i, i+1)
-			return nil
-		}
+	if k := t.CheckByName(act.Name); k != nil {
+		RemovePart(t, change.CheckPart, k.OID)
+		return nil
 	}
-	for i := range t.ForeignKeys {
-		if fk := t.ForeignKeys[i]; fk.Name == act.Name {
-			return a.DropForeignKey(&fk)
-		}
+	if fk := t.ForeignKeyByName(act.Name); fk != nil {
+		return DropForeignKey(a.Txn, t, *fk)
 	}
-	return a.Txn.IfExists(act.IfExists, sqlstate.New(sqlstate.UndefinedObject, "constraint %q of relation %q does not exist", act.Name, t.Name))
+	return a.Txn.IfExists(act.IfExists, undefinedConstraint(t, act.Name))
 }

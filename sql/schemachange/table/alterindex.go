@@ -141,11 +141,11 @@ func Clusterable(x *change.Txn, t *catalog.Table, ix *catalog.Index) error {
 	return nil
 }
 
-// clusterOn executes ALTER TABLE ... CLUSTER ON, and SET WITHOUT CLUSTER if name is empty.
-func (a *Alteration) clusterOn(name string) error {
+// clusterOn executes ALTER TABLE ... CLUSTER ON, and SET WITHOUT CLUSTER if the action names no index.
+func (a *Alteration) clusterOn(act *ast.AlterAction) error {
 	oid := catalog.ID(0)
-	if name != "" {
-		ix, err := IndexOn(a.Txn, a.T, name)
+	if act.Value != "" {
+		ix, err := IndexOn(a.Txn, a.T, act.Value)
 		if err != nil {
 			return err
 		}

@@ -81,7 +81,7 @@ func setSequenceLogged(x *change.Txn, seq catalog.Relation, act *ast.AlterAction
 // mayChangeLogged returns an error if SET LOGGED and SET UNLOGGED are not possible.
 func mayChangeLogged(x *change.Txn, rel catalog.Relation) error {
 	if x.Catalog.IsTemporary(rel.Head().Schema) {
-		return sqlstate.New(sqlstate.InvalidTableDefinition, "cannot change logged status of table %q because it is temporary", rel.Head().Name)
+		return invalidDefinition("cannot change logged status of table %q because it is temporary", rel.Head().Name)
 	}
 	return nil
 }
@@ -91,14 +91,14 @@ func sameLogging(x *change.Txn, t *catalog.Table, unlogged bool) error {
 	if unlogged {
 		for _, in := range t.Inbound {
 			if from := x.Catalog.Table(in.Table); from != nil && from.ID != t.ID && from.Persistence != 'u' {
-				return sqlstate.New(sqlstate.InvalidTableDefinition, "could not change table %q to unlogged because it references logged table %q", t.Name, from.Name)
+				return invalidDefinition("could not change table %q to unlogged because it references logged table %q", t.Name, from.Name)
 			}
 		}
 		return nil
 	}
 	for _, fk := range t.ForeignKeys {
 		if ref := x.Catalog.Table(fk.RefTable); ref != nil && ref.ID != t.ID && ref.Persistence == 'u' {
-			return sqlstate.New(sqlstate.InvalidTableDefinition, "could not change table %q to logged because it references unlogged table %q", t.Name, ref.Name)
+			return invalidDefinition("could not change table %q to logged because it references unlogged table %q", t.Name, ref.Name)
 		}
 	}
 	return nil
@@ -111,9 +111,6 @@ func checkClusterOn(a *Alteration, _ *ast.AlterAction, _ position) error {
 	return nil
 }
 
-// setCluster executes CLUSTER ON, and SET WITHOUT CLUSTER, which names no index.
-func (a *Alteration) setCluster(act *ast.AlterAction) error { return a.clusterOn(act.Value) }
-
 func (a *Alteration) setTablespace(act *ast.AlterAction) error {
 	return change.CheckTablespace(act.Value)
 }
@@ -121,10 +118,6 @@ func (a *Alteration) setTablespace(act *ast.AlterAction) error {
 func (a *Alteration) refuseUnsupported(act *ast.AlterAction) error {
 	return change.UnsupportedAt(act.Pos, "this ALTER TABLE action")
 }
-
-func (a *Alteration) inheritFrom(act *ast.AlterAction) error { return a.addParent(act.Ref) }
-
-func (a *Alteration) noInherit(act *ast.AlterAction) error { return a.dropParent(act.Ref) }
 
 // setOfType executes OF and NOT OF.
 func (a *Alteration) setOfType(act *ast.AlterAction) error {
@@ -176,7 +169,7 @@ func (a *Alteration) switchTriggers(act *ast.AlterAction) error {
 	if act.Triggers == ast.UserTriggers {
 		return nil
 	}
-	if role, ok := a.Txn.Catalog.ByID(a.Txn.Session.UserID()).(*catalog.Role); !ok || !role.Superuser {
+	if !a.Txn.Superuser() {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: triggers of constraints are system triggers")
 	}
 	a.T.TriggersOff = act.Value == "disable"

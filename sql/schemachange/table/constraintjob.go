@@ -74,8 +74,7 @@ func validateConstraint(ctx context.Context, e *change.Node, j *job.Job, memory 
 			err = backfill.ValidateForeignKey(x.Ctx, x.Rows(), t, fk)
 		} else {
 			a := &Alteration{Txn: x, T: t, old: t}
-			a.check.Checks = []backfill.Check{{Name: check.Name}}
-			if err = a.rebind(&a.check.Checks[0]); err == nil {
+			if err = a.verifyLater(check.Name); err == nil {
 				err = backfill.Validate(x.Ctx, x.Rows(), t, &a.check)
 			}
 		}
@@ -95,15 +94,7 @@ func validateConstraint(ctx context.Context, e *change.Node, j *job.Job, memory 
 // markValid marks the constraint as valid. If the rows have been rewritten since they were verified, it returns without a change,
 // and the caller verifies them again.
 func markValid(ctx context.Context, e *change.Node, j *job.Job, was, refWas *catalog.Table) error {
-	return e.Transact(ctx, nil, func(x *change.Txn) error {
-		txn := x.Catalog.Txn()
-		if err := job.Lock(x.Ctx, txn, j); err != nil {
-			return err
-		}
-		t, err := x.LockTable(j.Table)
-		if err != nil {
-			return err
-		}
+	return runStep(ctx, e, j, func(x *change.Txn, t *catalog.Table) (err error) {
 		check, fk := constraintOf(t, j.Object)
 		switch {
 		case check != nil:
@@ -125,7 +116,7 @@ func markValid(ctx context.Context, e *change.Node, j *job.Job, was, refWas *cat
 		if !sameData(t, was) {
 			return nil
 		}
-		if err := txn.Delete(x.Ctx, j.Key()); err != nil {
+		if err := x.Catalog.Txn().Delete(x.Ctx, j.Key()); err != nil {
 			return err
 		}
 		return x.Catalog.Put(x.Ctx, t)
@@ -137,39 +128,17 @@ func sameData(a, b *catalog.Table) bool {
 	return a.Primary.ID == b.Primary.ID && slices.EqualFunc(a.Indexes, b.Indexes, func(x, y catalog.Index) bool { return x.ID == y.ID })
 }
 
-// removeConstraint drops a violated constraint if the job's statement added it. It also deletes the job.
-func removeConstraint(ctx context.Context, e *change.Node, j *job.Job) error {
-	return e.Transact(ctx, nil, func(x *change.Txn) error {
-		x = x.WithMode(change.Mode{NoSchemaLocks: true})
-		if err := job.Lock(x.Ctx, x.Catalog.Txn(), j); err != nil {
+// removeConstraint drops a violated constraint that the job's statement has added.
+func removeConstraint(x *change.Txn, t *catalog.Table, oid catalog.ID) error {
+	switch check, fk := constraintOf(t, oid); {
+	case check != nil && check.NotValid:
+		RemovePart(t, change.CheckPart, oid)
+	case fk != nil && fk.NotValid:
+		if err := DropForeignKey(x, t, *fk); err != nil {
 			return err
 		}
-		if err := x.Catalog.Txn().Delete(x.Ctx, j.Key()); err != nil {
-			return err
-		}
-		if j.Flags&job.Drop == 0 {
-			return nil
-		}
-		d, err := x.Catalog.Mutable(x.Ctx, j.Table)
-		if d == nil || err != nil {
-			return err
-		}
-		t, ok := d.(*catalog.Table)
-		if !ok {
-			return job.ErrMalformed
-		}
-		check, fk := constraintOf(t, j.Object)
-		switch {
-		case check != nil && check.NotValid:
-			t.Checks = slices.DeleteFunc(t.Checks, func(k catalog.Check) bool { return k.OID == j.Object })
-		case fk != nil && fk.NotValid:
-			gone := *fk
-			if err := (&Alteration{Txn: x, T: t}).DropForeignKey(&gone); err != nil {
-				return err
-			}
-		default:
-			return nil
-		}
-		return x.Catalog.Put(x.Ctx, t)
-	})
+	default:
+		return nil
+	}
+	return x.Catalog.Put(x.Ctx, t)
 }

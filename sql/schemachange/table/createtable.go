@@ -43,7 +43,6 @@ func Create(x *change.Txn, stmt *ast.CreateTable) error {
 	if t.Options, err = tabledef.NewTableOptions(x, stmt.With); err != nil {
 		return err
 	}
-	t.Persistence = 'p'
 	if stmt.Persistence == ast.Unlogged {
 		t.Persistence = 'u'
 	}
@@ -104,7 +103,7 @@ func Create(x *change.Txn, stmt *ast.CreateTable) error {
 			return err
 		}
 	}
-	if err := inherited.settled(t); err != nil {
+	if err := inherited.check(t); err != nil {
 		return err
 	}
 	if err := Finish(x, t, cols, constraints); err != nil {

@@ -181,16 +181,7 @@ func detach(x *change.Txn, parentID, id catalog.ID, pending bool) error {
 		return err
 	}
 	tabledef.KeepPlacement(x, t)
-	t.Parent = 0
-	for ix := range t.AllIndexes {
-		ix.Parent = 0
-	}
-	for i := range t.Checks {
-		t.Checks[i].Inherited = false
-	}
-	for i := range t.ForeignKeys {
-		t.ForeignKeys[i].Parent = 0
-	}
+	ForgetParent(t)
 	var triggers []catalog.ID
 	for _, g := range t.Triggers {
 		if g.Parent != 0 {
@@ -206,6 +197,20 @@ func detach(x *change.Txn, parentID, id catalog.ID, pending bool) error {
 		}
 	}
 	return nil
+}
+
+// ForgetParent makes the indexes and constraints of a former partition its own. The caller handles the parts of triggers.
+func ForgetParent(t *catalog.Table) {
+	t.Parent = 0
+	for ix := range t.AllIndexes {
+		ix.Parent = 0
+	}
+	for i := range t.Checks {
+		t.Checks[i].Inherited = false
+	}
+	for i := range t.ForeignKeys {
+		t.ForeignKeys[i].Parent = 0
+	}
 }
 
 // eachReference calls fn for the foreign keys that reference parent or one of its ancestors. from is a table with rows.

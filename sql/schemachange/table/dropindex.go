@@ -44,10 +44,8 @@ func DropIndexes(x *change.Txn, stmt *ast.Drop) error {
 		}
 		if ix.Parent != 0 {
 			whole := ix.Name
-			for px := range x.Catalog.Table(t.Parent).AllIndexes {
-				if px.OID == ix.Parent {
-					whole = px.Name
-				}
+			if px := x.Catalog.Table(t.Parent).IndexByOID(ix.Parent); px != nil {
+				whole = px.Name
 			}
 			return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop index %s because index %s requires it", ix.Name, whole).
 				WithHint("You can drop index %s instead.", whole)
@@ -63,7 +61,7 @@ func DropIndexes(x *change.Txn, stmt *ast.Drop) error {
 		if stmt.Concurrently && t.Partitioned() && t.Persistence != 't' {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot drop partitioned index %q concurrently", ix.Name)
 		}
-		t.Indexes = slices.DeleteFunc(t.Indexes, func(i catalog.Index) bool { return i.OID == oid })
+		RemovePart(t, change.IndexPart, oid)
 		if err := x.Catalog.Put(x.Ctx, t); err != nil {
 			return err
 		}
@@ -98,27 +96,10 @@ func dropReferences(x *change.Txn, t *catalog.Table, index catalog.ID, what, on 
 	}
 	x.NoteCascade(because)
 	for _, in := range doomed {
-		if err := removeForeignKey(x, t, in); err != nil {
+		t.Inbound = slices.DeleteFunc(t.Inbound, func(i catalog.InboundKey) bool { return i == in })
+		if err := updateLinked(x, t, in.Table, func(from *catalog.Table) { RemovePart(from, change.ForeignKeyPart, in.Constraint) }); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// removeForeignKey removes a foreign key that references t. If the key belongs to t itself, it changes t in memory. Otherwise it
-// writes the referencing table.
-func removeForeignKey(x *change.Txn, t *catalog.Table, in catalog.InboundKey) error {
-	t.Inbound = slices.DeleteFunc(t.Inbound, func(i catalog.InboundKey) bool { return i == in })
-	from := t
-	if in.Table != t.ID {
-		var err error
-		if from, err = x.MutableTable(in.Table); err != nil {
-			return err
-		}
-	}
-	from.ForeignKeys = slices.DeleteFunc(from.ForeignKeys, func(fk catalog.ForeignKey) bool { return fk.OID == in.Constraint })
-	if from == t {
-		return nil
-	}
-	return x.Catalog.Put(x.Ctx, from)
 }

@@ -2,7 +2,6 @@ package table
 
 import (
 	"context"
-	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
@@ -95,15 +94,7 @@ func fillIndex(ctx context.Context, e *change.Node, j *job.Job, memory change.Sh
 
 // advance moves the index from the given state to the next one. It does nothing if the index has another state.
 func advance(ctx context.Context, e *change.Node, j *job.Job, from catalog.IndexState) error {
-	return e.Transact(ctx, nil, func(x *change.Txn) error {
-		txn := x.Catalog.Txn()
-		if err := job.Lock(x.Ctx, txn, j); err != nil {
-			return err
-		}
-		t, err := x.LockTable(j.Table)
-		if err != nil {
-			return err
-		}
+	return runStep(ctx, e, j, func(x *change.Txn, t *catalog.Table) (err error) {
 		ix := t.IndexByOID(j.Object)
 		if ix == nil {
 			return ErrIndexGone()
@@ -116,7 +107,7 @@ func advance(ctx context.Context, e *change.Node, j *job.Job, from catalog.Index
 			ix.State = catalog.IndexWriteOnly
 		case catalog.IndexWriteOnly:
 			ix.State = catalog.IndexValidating
-			if err := txn.Put(x.Ctx, j.Key(), j.Encode()); err != nil {
+			if err := x.Catalog.Txn().Put(x.Ctx, j.Key(), j.Encode()); err != nil {
 				return err
 			}
 		case catalog.IndexValidating:
@@ -128,7 +119,7 @@ func advance(ctx context.Context, e *change.Node, j *job.Job, from catalog.Index
 					return err
 				}
 			}
-			if err := txn.Delete(x.Ctx, j.Key()); err != nil {
+			if err := x.Catalog.Txn().Delete(x.Ctx, j.Key()); err != nil {
 				return err
 			}
 		}
@@ -136,28 +127,12 @@ func advance(ctx context.Context, e *change.Node, j *job.Job, from catalog.Index
 	})
 }
 
-// removeIndex drops an index whose build has failed, and deletes the job. Writers with an older version of the table continue to
-// maintain the index, and nobody reads it.
-func removeIndex(ctx context.Context, e *change.Node, j *job.Job) error {
-	return e.Transact(ctx, nil, func(x *change.Txn) error {
-		if err := job.Lock(x.Ctx, x.Catalog.Txn(), j); err != nil {
-			return err
-		}
-		if err := x.Catalog.Txn().Delete(x.Ctx, j.Key()); err != nil {
-			return err
-		}
-		d, err := x.Catalog.Mutable(x.Ctx, j.Table)
-		if d == nil || err != nil {
-			return err
-		}
-		t, ok := d.(*catalog.Table)
-		if !ok {
-			return job.ErrMalformed
-		}
-		if ix := t.IndexByOID(j.Object); ix == nil || ix.State == catalog.IndexPublic {
-			return nil
-		}
-		t.Indexes = slices.DeleteFunc(t.Indexes, func(ix catalog.Index) bool { return ix.OID == j.Object })
-		return x.Catalog.Put(x.Ctx, t)
-	})
+// removeIndex drops an index whose build has failed. Writers with an older version of the table continue to maintain the index, and
+// nobody reads it.
+func removeIndex(x *change.Txn, t *catalog.Table, oid catalog.ID) error {
+	if ix := t.IndexByOID(oid); ix == nil || ix.State == catalog.IndexPublic {
+		return nil
+	}
+	RemovePart(t, change.IndexPart, oid)
+	return x.Catalog.Put(x.Ctx, t)
 }

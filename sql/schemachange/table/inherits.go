@@ -5,7 +5,6 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
-	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -42,16 +41,13 @@ func inheritedTwice(parent *catalog.Table) error {
 	return sqlstate.New(sqlstate.DuplicateTable, "relation %q would be inherited from more than once", parent.Name)
 }
 
-// mergedColumns are the inherited columns of a new table.
-type mergedColumns struct {
-	// conflicts are columns whose parents have different defaults or generation expressions. The new table has to declare its
-	// own.
-	conflicts map[string]*catalog.Expr
-}
+// conflicts has the columns of a new table whose parents have different defaults or generation expressions, with the first of these.
+// The new table has to declare its own.
+type conflicts map[string]*catalog.Expr
 
 // inheritAll copies the columns and check constraints of the parents to a new table.
-func inheritAll(x *change.Txn, t *catalog.Table, names []ast.ObjectName) (*mergedColumns, error) {
-	m := &mergedColumns{conflicts: map[string]*catalog.Expr{}}
+func inheritAll(x *change.Txn, t *catalog.Table, names []ast.ObjectName) (conflicts, error) {
+	m := conflicts{}
 	var parents []*catalog.Table
 	for _, n := range names {
 		p, err := inheritanceParent(x, n, t.Persistence == 't')
@@ -81,8 +77,8 @@ func inheritAll(x *change.Txn, t *catalog.Table, names []ast.ObjectName) (*merge
 				continue
 			}
 			k.Expr = *tabledef.Moved(&k.Expr, p, t)
-			if i := slices.IndexFunc(t.Checks, func(o catalog.Check) bool { return o.Name == k.Name }); i >= 0 {
-				if t.Checks[i].Expr.SQL != k.Expr.SQL {
+			if own := t.CheckByName(k.Name); own != nil {
+				if own.Expr.SQL != k.Expr.SQL {
 					return nil, sqlstate.New(sqlstate.DuplicateObject, "check constraint name %q appears multiple times but with different expressions", k.Name)
 				}
 				continue
@@ -98,22 +94,12 @@ func inheritAll(x *change.Txn, t *catalog.Table, names []ast.ObjectName) (*merge
 }
 
 // inheritColumn adds a column of a parent to a new table, or merges it with the column of an earlier parent.
-func inheritColumn(x *change.Txn, t, p *catalog.Table, c *catalog.Column, m *mergedColumns) error {
-	own := *c
-	if own.Identity != 0 { // identity is not inherited
-		own.Identity, own.Sequence, own.Default = 0, 0, nil
-	}
+func inheritColumn(x *change.Txn, t, p *catalog.Table, c *catalog.Column, m conflicts) error {
+	own := withoutIdentity(c)
 	have, _, ok := t.ColumnByName(c.Name)
 	if !ok {
-		own.Num, own.Comment, own.Missing, own.Options, own.StatTarget, own.NotLocal = catalog.AttNum(len(t.Columns)+1), "", nil, nil, 0, true
-		own.DefaultOID = 0
-		if own.Default != nil || own.Generated != nil {
-			if err := x.NewIDs(&own.DefaultOID); err != nil {
-				return err
-			}
-		}
-		t.Columns = append(t.Columns, own)
-		return nil
+		own.Options, own.StatTarget, own.NotLocal = nil, 0, true
+		return appendInherited(x, t, own)
 	}
 	x.Notice(sqlstate.SuccessfulCompletion, "merging multiple inherited definitions of column %q", c.Name)
 	if err := tabledef.SameColumnType(x, "inherited column", have, &own); err != nil {
@@ -129,19 +115,35 @@ func inheritColumn(x *change.Txn, t, p *catalog.Table, c *catalog.Column, m *mer
 	switch {
 	case own.Generated != nil:
 		if have.Generated.SQL != tabledef.Moved(own.Generated, p, t).SQL {
-			m.conflicts[c.Name] = have.Generated
+			m[c.Name] = have.Generated
 		}
 	case own.Default == nil:
 	case have.Default == nil:
 		have.Default = own.Default
-		var err error
-		if have.DefaultOID, err = x.NewID(); err != nil {
-			return err
-		}
+		return x.NewIDs(&have.DefaultOID)
 	case have.Default.SQL != own.Default.SQL:
-		m.conflicts[c.Name] = have.Default
+		m[c.Name] = have.Default
 	}
 	return nil
+}
+
+// withoutIdentity returns a column as a child inherits it. Identity values are generated only for rows inserted through the parent.
+func withoutIdentity(c *catalog.Column) catalog.Column {
+	own := *c
+	if own.Identity != 0 {
+		own.Identity, own.Sequence, own.Default = 0, 0, nil
+	}
+	return own
+}
+
+// appendInherited adds a copy of a parent's column to a new table.
+func appendInherited(x *change.Txn, t *catalog.Table, c catalog.Column) (err error) {
+	c.Num, c.Comment, c.Missing, c.DefaultOID = catalog.AttNum(len(t.Columns)+1), "", nil, 0
+	if c.Default != nil || c.Generated != nil {
+		c.DefaultOID, err = x.NewID()
+	}
+	t.Columns = append(t.Columns, c)
+	return err
 }
 
 // noteMerged announces that a new table declares a column which it also inherits. seq is the number of columns that were declared
@@ -158,10 +160,10 @@ func noteMerged(x *change.Txn, t *catalog.Table, name string, seq int) {
 	}
 }
 
-// settled returns an error if a new table inherits conflicting defaults and does not replace them.
-func (m *mergedColumns) settled(t *catalog.Table) error {
+// check returns an error if a new table inherits conflicting defaults and does not replace them.
+func (m conflicts) check(t *catalog.Table) error {
 	for _, c := range t.Live {
-		e := m.conflicts[c.Name]
+		e := m[c.Name]
 		switch {
 		case e == nil:
 		case c.Generated != nil && c.Generated == e:
@@ -207,12 +209,12 @@ func (a *Alteration) changesParents() error {
 }
 
 // addParent executes ALTER TABLE ... INHERIT.
-func (a *Alteration) addParent(name ast.ObjectName) error {
+func (a *Alteration) addParent(act *ast.AlterAction) error {
 	x, t := a.Txn, a.T
 	if err := a.changesParents(); err != nil {
 		return err
 	}
-	p, err := inheritanceParent(x, name, t.Persistence == 't')
+	p, err := inheritanceParent(x, act.Ref, t.Persistence == 't')
 	if err != nil {
 		return err
 	}
@@ -236,12 +238,12 @@ func (a *Alteration) addParent(name ast.ObjectName) error {
 }
 
 // dropParent executes ALTER TABLE ... NO INHERIT.
-func (a *Alteration) dropParent(name ast.ObjectName) error {
+func (a *Alteration) dropParent(act *ast.AlterAction) error {
 	x, t := a.Txn, a.T
 	if err := a.changesParents(); err != nil {
 		return err
 	}
-	p, err := x.Catalog.ResolveTable(x.Ctx, bind.ObjectName(name))
+	p, err := x.Catalog.ResolveTable(x.Ctx, bind.ObjectName(act.Ref))
 	if err != nil {
 		return change.WithoutPosition(err)
 	}
@@ -296,15 +298,11 @@ func alterDescendants(x *change.Txn, stmt *ast.AlterTable, before *catalog.Table
 // statement names, as it was before the statement.
 func inheritChecks(x *change.Txn, id catalog.ID, root *catalog.Table) error {
 	now := x.Catalog.Table(root.ID)
-	isNew := func(k catalog.Check) bool {
-		same := func(o catalog.Check) bool { return o.Name == k.Name }
-		return !slices.ContainsFunc(root.Checks, same) && slices.ContainsFunc(now.Checks, same)
-	}
 	var a *Alteration
 	for _, p := range x.Catalog.ParentsOf(x.Catalog.Table(id)) {
 		for _, k := range p.Checks {
-			if k.NoInherit || !isNew(k) {
-				continue
+			if k.NoInherit || root.CheckByName(k.Name) != nil || now.CheckByName(k.Name) == nil {
+				continue // the statement has not added it
 			}
 			if a == nil {
 				_, err := x.Child(id, x.RequireOwner)
@@ -316,8 +314,8 @@ func inheritChecks(x *change.Txn, id catalog.ID, root *catalog.Table) error {
 				}
 			}
 			k.Expr = *tabledef.Moved(&k.Expr, p, a.T)
-			if i := slices.IndexFunc(a.T.Checks, func(o catalog.Check) bool { return o.Name == k.Name }); i >= 0 {
-				if err := tabledef.MergeCheck(x, a.T, &a.T.Checks[i], &k, false); err != nil {
+			if own := a.T.CheckByName(k.Name); own != nil {
+				if err := tabledef.MergeCheck(x, a.T, own, &k, false); err != nil {
 					return err
 				}
 				continue
@@ -325,16 +323,9 @@ func inheritChecks(x *change.Txn, id catalog.ID, root *catalog.Table) error {
 			if change.ConstraintNamed(a.T, k.Name) {
 				return tabledef.DuplicateConstraint(a.T, k.Name)
 			}
-			if err := x.NewIDs(&k.OID); err != nil {
+			k.NotLocal = true
+			if err := a.addCheckCopy(k); err != nil {
 				return err
-			}
-			k.NotLocal, k.Comment = true, ""
-			a.T.Checks = append(a.T.Checks, k)
-			if !k.NotValid {
-				a.check.Checks = append(a.check.Checks, backfill.Check{Name: k.Name})
-				if err := a.rebind(&a.check.Checks[len(a.check.Checks)-1]); err != nil {
-					return err
-				}
 			}
 		}
 	}

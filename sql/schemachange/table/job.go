@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -42,10 +43,48 @@ func RunJob(ctx context.Context, e *change.Node, j *job.Job) error {
 	}
 	clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), CleanupTimeout)
 	defer cancel()
-	if uerr := undo(clean, e, j); uerr != nil && !errors.Is(uerr, job.ErrTaken) {
+	if uerr := undoJob(clean, e, j, undo); uerr != nil && !errors.Is(uerr, job.ErrTaken) {
 		e.Log.Warn("a failed schema change cannot be undone yet, so its incomplete index or constraint remains; the node retries", "job", j.ID, "table", j.Table, "object", j.Object, "error", uerr)
 	}
 	return err
+}
+
+// runStep calls step in a separate transaction, which has locked the job and the descriptor of its table.
+func runStep(ctx context.Context, e *change.Node, j *job.Job, step func(*change.Txn, *catalog.Table) error) error {
+	return e.Transact(ctx, nil, func(x *change.Txn) error {
+		if err := job.Lock(x.Ctx, x.Catalog.Txn(), j); err != nil {
+			return err
+		}
+		t, err := x.LockTable(j.Table)
+		if err != nil {
+			return err
+		}
+		return step(x, t)
+	})
+}
+
+// undoJob deletes a job that has failed. In the same transaction, remove removes the incomplete object, unless the table is gone.
+func undoJob(ctx context.Context, e *change.Node, j *job.Job, remove func(*change.Txn, *catalog.Table, catalog.ID) error) error {
+	return e.Transact(ctx, nil, func(x *change.Txn) error {
+		if err := job.Lock(x.Ctx, x.Catalog.Txn(), j); err != nil {
+			return err
+		}
+		if err := x.Catalog.Txn().Delete(x.Ctx, j.Key()); err != nil {
+			return err
+		}
+		if j.Kind == job.Constraint && j.Flags&job.Drop == 0 {
+			return nil // the constraint is older than the job
+		}
+		d, err := x.Catalog.Mutable(x.Ctx, j.Table)
+		if d == nil || err != nil {
+			return err
+		}
+		t, ok := d.(*catalog.Table)
+		if !ok {
+			return job.ErrMalformed
+		}
+		return remove(x.WithMode(change.Mode{NoSchemaLocks: true}), t, j.Object)
+	})
 }
 
 // afterStep handles the error of a step of a job. It returns more = true if the job continues with the next step, or repeats a

@@ -3,7 +3,6 @@ package table
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -88,11 +87,10 @@ func createIndexOnline(x *change.Txn, stmt *ast.CreateIndex) error {
 func Attach(x *change.Txn, t *catalog.Table, flags job.Flags) (*job.Job, error) {
 	ix := &t.Indexes[len(t.Indexes)-1]
 	ix.State = catalog.IndexDeleteOnly
-	j, err := x.Node.Queue.New(x.Ctx, job.Index)
+	j, err := newJob(x, job.Index, t, ix.OID, flags)
 	if err != nil {
 		return nil, err
 	}
-	j.Table, j.Object, j.Flags = t.ID, ix.OID, flags
 	return j, x.Catalog.Put(x.Ctx, t)
 }
 
@@ -112,7 +110,7 @@ func runsOnline(t *catalog.Table, act *ast.AlterAction) bool {
 			return !k.NotValid
 		case ast.ConstraintCheck:
 			// If a constraint with this name exists, the new one is merged with it or refused. Neither needs a validation.
-			merges := slices.ContainsFunc(t.Checks, func(o catalog.Check) bool { return o.Name == k.Name })
+			merges := t.CheckByName(k.Name) != nil
 			return !k.NotValid && !merges && len(t.InheritedBy) == 0
 		}
 	}
@@ -150,11 +148,11 @@ func alterOnline(x *change.Txn, stmt *ast.AlterTable, id catalog.ID) error {
 			if err != nil {
 				return nil, err
 			}
-			added := slices.IndexFunc(t.Checks, func(k catalog.Check) bool { return k.Name == name })
-			if err := jobMayValidate(y, t, &t.Checks[added]); err != nil {
+			added := t.CheckByName(name)
+			if err := jobMayValidate(y, t, added); err != nil {
 				return nil, err
 			}
-			oid = t.Checks[added].OID
+			oid = added.OID
 		default:
 			fk, err := tabledef.AddForeignKey(y, t, &k)
 			if err != nil {
@@ -162,11 +160,10 @@ func alterOnline(x *change.Txn, stmt *ast.AlterTable, id catalog.ID) error {
 			}
 			oid = fk.OID
 		}
-		j, err := y.Node.Queue.New(y.Ctx, job.Constraint)
+		j, err := newJob(y, job.Constraint, t, oid, job.Drop)
 		if err != nil {
 			return nil, err
 		}
-		j.Table, j.Object, j.Flags = t.ID, oid, job.Drop
 		return j, y.Catalog.Put(y.Ctx, t)
 	})
 	if err == change.ErrNeedsSession {
@@ -190,38 +187,30 @@ func jobMayValidate(x *change.Txn, t *catalog.Table, k *catalog.Check) error {
 
 // newValidation returns the job of VALIDATE CONSTRAINT, or nil if there is nothing to do.
 func newValidation(x *change.Txn, t *catalog.Table, name string) (*job.Job, error) {
-	var oid catalog.ID
-	valid, found := false, false
-	for i := range t.Checks {
-		if k := &t.Checks[i]; k.Name == name {
-			oid, valid, found = k.OID, !k.NotValid, true
-			if valid {
-				continue
-			}
-			if err := jobMayValidate(x, t, k); err != nil {
-				return nil, err
-			}
+	switch k, fk := t.CheckByName(name), t.ForeignKeyByName(name); {
+	case k != nil && k.NotValid:
+		if err := jobMayValidate(x, t, k); err != nil {
+			return nil, err
 		}
-	}
-	for i := range t.ForeignKeys {
-		if fk := &t.ForeignKeys[i]; fk.Name == name {
-			oid, valid, found = fk.OID, !fk.NotValid, true
-		}
-	}
-	if !found {
-		if ix := t.IndexByName(name); ix != nil && ix.Constraint != 0 {
-			return nil, sqlstate.New(sqlstate.WrongObjectType, "constraint %q of relation %q is not a foreign key or check constraint", name, t.Name)
-		}
-		return nil, sqlstate.New(sqlstate.UndefinedObject, "constraint %q of relation %q does not exist", name, t.Name)
-	}
-	if valid {
+		return newJob(x, job.Constraint, t, k.OID, 0)
+	case fk != nil && fk.NotValid:
+		return newJob(x, job.Constraint, t, fk.OID, 0)
+	case k != nil || fk != nil:
 		return nil, nil
 	}
-	j, err := x.Node.Queue.New(x.Ctx, job.Constraint)
+	if ix := t.IndexByName(name); ix != nil && ix.Constraint != 0 {
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "constraint %q of relation %q is not a foreign key or check constraint", name, t.Name)
+	}
+	return nil, undefinedConstraint(t, name)
+}
+
+// newJob returns a job for an index or constraint of t.
+func newJob(x *change.Txn, kind job.Kind, t *catalog.Table, object catalog.ID, flags job.Flags) (*job.Job, error) {
+	j, err := x.Node.Queue.New(x.Ctx, kind)
 	if err != nil {
 		return nil, err
 	}
-	j.Table, j.Object = t.ID, oid
+	j.Table, j.Object, j.Flags = t.ID, object, flags
 	return j, nil
 }
 

@@ -48,18 +48,9 @@ func samePersistence(verb string, parent *catalog.Table, temporary bool) error {
 // takeColumns copies the columns of the parent to a new partition.
 func takeColumns(x *change.Txn, parent, t *catalog.Table) error {
 	for _, c := range parent.Live {
-		own := *c
-		own.Num, own.Comment, own.Missing = catalog.AttNum(len(t.Columns)+1), "", nil
-		if own.Identity != 0 { // identity values are generated only for rows inserted through the parent
-			own.Identity, own.Sequence, own.Default = 0, 0, nil
+		if err := appendInherited(x, t, withoutIdentity(c)); err != nil {
+			return err
 		}
-		own.DefaultOID = 0
-		if own.Default != nil || own.Generated != nil {
-			if err := x.NewIDs(&own.DefaultOID); err != nil {
-				return err
-			}
-		}
-		t.Columns = append(t.Columns, own)
 	}
 	for i := range t.Columns {
 		t.Columns[i].Generated = tabledef.Moved(t.Columns[i].Generated, parent, t)
@@ -294,10 +285,9 @@ func AttachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction) error {
 	if old, err = x.LockTable(old.ID); err != nil {
 		return err
 	}
-	if old.Parent != 0 {
-		return sqlstate.New(sqlstate.WrongObjectType, "%q is already a partition", old.Name)
-	}
 	switch {
+	case old.Parent != 0:
+		return sqlstate.New(sqlstate.WrongObjectType, "%q is already a partition", old.Name)
 	case old.OfType != 0:
 		return sqlstate.New(sqlstate.WrongObjectType, "cannot attach a typed table as partition")
 	case len(old.InheritsFrom) > 0:
@@ -396,16 +386,16 @@ func hasAllOf(x *change.Txn, parent, t *catalog.Table) error {
 		}
 	}
 	for _, k := range parent.Checks {
-		i := slices.IndexFunc(t.Checks, func(o catalog.Check) bool { return o.Name == k.Name })
+		own := t.CheckByName(k.Name)
 		switch {
 		case k.NoInherit:
-		case i < 0:
+		case own == nil:
 			return sqlstate.New(sqlstate.DatatypeMismatch, "child table is missing constraint %q", k.Name)
-		case t.Checks[i].Expr.SQL != tabledef.Moved(&k.Expr, parent, t).SQL:
+		case own.Expr.SQL != tabledef.Moved(&k.Expr, parent, t).SQL:
 			return sqlstate.New(sqlstate.DatatypeMismatch, "child table %q has different definition for check constraint %q", t.Name, k.Name)
-		case t.Checks[i].NoInherit:
+		case own.NoInherit:
 			return sqlstate.New(sqlstate.InvalidObjectDefinition, "constraint %q conflicts with non-inherited constraint on child table %q", k.Name, t.Name)
-		case t.Checks[i].NotValid && !k.NotValid:
+		case own.NotValid && !k.NotValid:
 			return sqlstate.New(sqlstate.InvalidObjectDefinition, "constraint %q conflicts with NOT VALID constraint on child table %q", k.Name, t.Name)
 		}
 	}

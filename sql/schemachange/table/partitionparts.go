@@ -11,7 +11,6 @@ import (
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/index"
 	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
-	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
@@ -111,25 +110,18 @@ func (a *Alteration) inherit(parent, before *catalog.Table) error {
 	if err := a.inheritIndexes(parent, before); err != nil {
 		return err
 	}
-	x, t := a.Txn, a.T
+	t := a.T
 	for _, k := range parent.Checks {
 		if k.NoInherit {
 			continue
 		}
-		if i := slices.IndexFunc(t.Checks, func(o catalog.Check) bool { return o.Name == k.Name }); i >= 0 {
-			t.Checks[i].Inherited = true
+		if own := t.CheckByName(k.Name); own != nil {
+			own.Inherited = true
 			continue
 		}
-		if err := x.NewIDs(&k.OID); err != nil {
+		k.Expr, k.Inherited = *tabledef.Moved(&k.Expr, parent, t), true
+		if err := a.addCheckCopy(k); err != nil {
 			return err
-		}
-		k.Expr, k.Inherited, k.Comment = *tabledef.Moved(&k.Expr, parent, t), true, ""
-		t.Checks = append(t.Checks, k)
-		if !k.NotValid {
-			a.check.Checks = append(a.check.Checks, backfill.Check{Name: k.Name})
-			if err := a.rebind(&a.check.Checks[len(a.check.Checks)-1]); err != nil {
-				return err
-			}
 		}
 	}
 	if err := a.inheritTriggers(parent); err != nil {
@@ -139,6 +131,19 @@ func (a *Alteration) inherit(parent, before *catalog.Table) error {
 		a.inheritForeignKey(parent, fk)
 	}
 	return nil
+}
+
+// addCheckCopy adds a copy of a parent's check constraint, whose expression already refers to the table.
+func (a *Alteration) addCheckCopy(k catalog.Check) error {
+	if err := a.Txn.NewIDs(&k.OID); err != nil {
+		return err
+	}
+	k.Comment = ""
+	a.T.Checks = append(a.T.Checks, k)
+	if k.NotValid {
+		return nil
+	}
+	return a.verifyLater(k.Name)
 }
 
 func (a *Alteration) inheritIndexes(parent, before *catalog.Table) error {
@@ -157,18 +162,13 @@ func (a *Alteration) inheritIndexes(parent, before *catalog.Table) error {
 		}
 		if ix.Constraint == 'p' {
 			if t.PrimaryKey() != nil {
-				return sqlstate.New(sqlstate.InvalidTableDefinition, "multiple primary keys for table %q are not allowed", t.Name)
+				return tabledef.MultiplePrimaryKeys(t)
 			}
 			for _, k := range ix.Columns {
-				if c := t.Column(k.Num); !c.NotNull {
-					c.NotNull = true
-					a.check.NotNull = append(a.check.NotNull, c.Num)
-				}
+				a.requireNotNull(t.Column(k.Num))
 			}
 			if ix.CanCluster() {
-				t.Primary = *ix
-				t.Columns = slices.DeleteFunc(t.Columns, func(c catalog.Column) bool { return c.Num == catalog.RowIDNum })
-				a.rewrite = true
+				a.cluster(*ix)
 				continue
 			}
 		}
@@ -278,28 +278,18 @@ func (a *Alteration) inheritForeignKey(parent *catalog.Table, fk catalog.Foreign
 // addForeignKeyPart adds a partition's part of a foreign key. The rows of the partition have already been written.
 func (a *Alteration) addForeignKeyPart(fk catalog.ForeignKey) error {
 	x, t := a.Txn, a.T
-	var err error
-	if fk.OID, err = x.NewID(); err != nil {
+	if err := x.NewIDs(&fk.OID); err != nil {
 		return err
 	}
 	if change.ConstraintNamed(t, fk.Name) {
 		fk.Name = x.ChooseConstraintName(t, change.ColumnNames(t, fk.Columns), "fkey")
 	}
-	ref := t
-	if fk.RefTable != t.ID {
-		if ref, err = x.MutableTable(fk.RefTable); err != nil {
-			return err
-		}
-	}
 	t.ForeignKeys = append(t.ForeignKeys, fk)
-	ref.Inbound = append(ref.Inbound, catalog.InboundKey{Table: t.ID, Constraint: fk.OID})
-	if ref != t {
-		if err := x.Catalog.Put(x.Ctx, ref); err != nil {
-			return err
-		}
-	}
-	if fk.NotValid {
-		return nil
+	err := updateLinked(x, t, fk.RefTable, func(ref *catalog.Table) {
+		ref.Inbound = append(ref.Inbound, catalog.InboundKey{Table: t.ID, Constraint: fk.OID})
+	})
+	if err != nil || fk.NotValid {
+		return err
 	}
 	return backfill.ValidateForeignKey(x.Ctx, x.Rows(), t, &fk)
 }
@@ -379,9 +369,7 @@ func renameTriggerParts(x *change.Txn, id, trigger catalog.ID, name string) erro
 
 // DropTriggerPart drops the part of a row trigger from a table and its partitions.
 func DropTriggerPart(x *change.Txn, id, trigger catalog.ID) error {
-	if err := x.UpdateTable(id, func(t *catalog.Table) {
-		t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return g.OID == trigger })
-	}); err != nil {
+	if err := x.UpdateTable(id, func(t *catalog.Table) { RemovePart(t, change.TriggerPart, trigger) }); err != nil {
 		return err
 	}
 	return dropTriggerPartsOf(x, id, trigger)
@@ -430,19 +418,15 @@ func partConstraint(t, part *catalog.Table, name string) string {
 			}
 		}
 	}
-	for _, fk := range t.ForeignKeys {
-		if fk.Name == name {
-			for _, p := range part.ForeignKeys {
-				if p.Parent == fk.OID {
-					return p.Name
-				}
+	if fk := t.ForeignKeyByName(name); fk != nil {
+		for _, p := range part.ForeignKeys {
+			if p.Parent == fk.OID {
+				return p.Name
 			}
 		}
 	}
-	for _, k := range t.Checks {
-		if k.Name == name && slices.ContainsFunc(part.Checks, func(p catalog.Check) bool { return p.Name == name && p.Inherited }) {
-			return name
-		}
+	if own := part.CheckByName(name); own != nil && own.Inherited && t.CheckByName(name) != nil {
+		return name
 	}
 	return ""
 }
@@ -454,8 +438,8 @@ func (a *Alteration) partsNotNull(column string) error {
 	for _, p := range parts {
 		part := a.Txn.Catalog.Table(p.Table)
 		if c, _, ok := part.ColumnByName(column); ok && !c.NotNull {
-			return sqlstate.New(sqlstate.InvalidTableDefinition, "constraint must be added to child tables too").
-				WithDetail("Column %q of relation %q is not already NOT NULL.", column, part.Name).WithHint("Do not specify the ONLY keyword.")
+			return invalidDefinition("constraint must be added to child tables too").
+				WithDetail("Column %q of relation %q is not already NOT NULL.", column, part.Name).WithHint(hintWithoutOnly)
 		}
 	}
 	return nil

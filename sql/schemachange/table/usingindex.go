@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -30,8 +31,7 @@ func (a *Alteration) useIndex(k *ast.TableConstraint) error {
 	if k.Kind == ast.ConstraintPrimaryKey && t.PrimaryKey() != nil {
 		return tabledef.MultiplePrimaryKeys(t)
 	}
-	if slices.ContainsFunc(t.Checks, func(c catalog.Check) bool { return c.Name == ix.Name }) ||
-		slices.ContainsFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return fk.Name == ix.Name }) {
+	if t.CheckByName(ix.Name) != nil || t.ForeignKeyByName(ix.Name) != nil {
 		return tabledef.DuplicateConstraint(t, ix.Name)
 	}
 	if ix.ConstraintOID, err = x.NewID(); err != nil {
@@ -52,14 +52,11 @@ func (a *Alteration) useIndex(k *ast.TableConstraint) error {
 	}
 	ix.Constraint = 'p'
 	for _, key := range ix.Columns {
-		if c := t.Column(key.Num); !c.NotNull {
-			c.NotNull = true
-			a.check.NotNull = append(a.check.NotNull, c.Num)
-		}
+		a.requireNotNull(t.Column(key.Num))
 	}
 	if ix.CanCluster() {
 		pk := *ix
-		t.Indexes = slices.DeleteFunc(t.Indexes, func(i catalog.Index) bool { return i.OID == pk.OID })
+		RemovePart(t, change.IndexPart, pk.OID)
 		a.cluster(pk)
 	}
 	return nil

@@ -96,10 +96,7 @@ func AddKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
 	if err != nil {
 		return err
 	}
-	if ix.OID, err = x.NewID(); err != nil {
-		return err
-	}
-	if ix.ConstraintOID, err = x.NewID(); err != nil {
+	if err := x.NewIDs(&ix.OID, &ix.ConstraintOID); err != nil {
 		return err
 	}
 	ix.ID = uint32(ix.OID)
@@ -136,12 +133,11 @@ func AddCheck(x *change.Txn, t *catalog.Table, name string, e ast.Expr, noInheri
 		}
 		name = x.ChooseConstraintName(t, col, "check")
 	}
-	have := slices.IndexFunc(t.Checks, func(k catalog.Check) bool { return k.Name == name })
-	if have < 0 && change.ConstraintNamed(t, name) {
-		return "", DuplicateConstraint(t, name)
+	if have := t.CheckByName(name); have != nil {
+		return name, MergeCheck(x, t, have, &catalog.Check{Name: name, NoInherit: noInherit, NotValid: notValid, Expr: catalog.Expr{SQL: stored}}, true)
 	}
-	if have >= 0 {
-		return name, MergeCheck(x, t, &t.Checks[have], &catalog.Check{Name: name, NoInherit: noInherit, NotValid: notValid, Expr: catalog.Expr{SQL: stored}}, true)
+	if change.ConstraintNamed(t, name) {
+		return "", DuplicateConstraint(t, name)
 	}
 	oid, err := x.NewID()
 	if err != nil {
@@ -181,10 +177,8 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 	if err != nil {
 		return nil, err
 	}
-	ref, own := t, false
-	if r.Table.Schema == "" && r.Table.Name == t.Name || r.Table.Schema == x.Catalog.SchemaName(t.Schema) && r.Table.Name == t.Name {
-		own = true
-	} else {
+	ref := t
+	if r.Table.Name != t.Name || r.Table.Schema != "" && r.Table.Schema != x.Catalog.SchemaName(t.Schema) {
 		rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(r.Table))
 		if err != nil {
 			return nil, err
@@ -193,9 +187,7 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 		if !ok || rt.Materialized() {
 			return nil, sqlstate.New(sqlstate.WrongObjectType, "referenced relation %q is not a table", rel.Head().Name)
 		}
-		if rt.ID == t.ID {
-			own = true
-		} else {
+		if rt.ID != t.ID {
 			if err := x.RequireReferences(rt, k); err != nil {
 				return nil, err
 			}
@@ -236,13 +228,12 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 		if t.Column(n).Generated == nil {
 			continue
 		}
-		for _, on := range []struct {
-			event   string
-			invalid bool
-		}{{"ON UPDATE", fk.OnUpdate.Changes()}, {"ON DELETE", fk.OnDelete.Changes() && fk.OnDelete != catalog.FKCascade}} {
-			if on.invalid {
-				return nil, sqlstate.New(sqlstate.SyntaxError, "invalid %s action for foreign key constraint containing generated column", on.event)
-			}
+		const message = "invalid %s action for foreign key constraint containing generated column"
+		switch {
+		case fk.OnUpdate.Changes():
+			return nil, sqlstate.New(sqlstate.SyntaxError, message, "ON UPDATE")
+		case fk.OnDelete.Changes() && fk.OnDelete != catalog.FKCascade:
+			return nil, sqlstate.New(sqlstate.SyntaxError, message, "ON DELETE")
 		}
 	}
 	var target *catalog.Index
@@ -286,7 +277,7 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 	}
 	t.ForeignKeys = append(t.ForeignKeys, fk)
 	ref.Inbound = append(ref.Inbound, catalog.InboundKey{Table: t.ID, Constraint: fk.OID})
-	if !own {
+	if ref != t {
 		if err := x.Catalog.Put(x.Ctx, ref); err != nil {
 			return nil, err
 		}

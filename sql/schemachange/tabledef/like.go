@@ -147,8 +147,8 @@ func CopyLike(x *change.Txn, t *catalog.Table, elements []ast.TableElement) erro
 			}
 		}
 		for _, k := range src.Checks {
-			if i := slices.IndexFunc(t.Checks, func(o catalog.Check) bool { return o.Name == k.Name }); i >= 0 && included["comments"] && included["constraints"] {
-				t.Checks[i].Comment = k.Comment
+			if own := t.CheckByName(k.Name); own != nil && included["comments"] && included["constraints"] {
+				own.Comment = k.Comment
 			}
 		}
 		for _, s := range src.Statistics {
