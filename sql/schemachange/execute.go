@@ -105,7 +105,7 @@ func init() {
 	define(maintain.Truncate)
 
 	define(object.AlterOwner)
-	define(object.Comment)
+	defineWithoutPosition(object.Comment)
 	define(object.CreateDatabase)
 	define(object.CreateExtension)
 	define(object.CreateSchema)

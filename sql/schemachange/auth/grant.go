@@ -41,7 +41,7 @@ func Grant(x *change.Txn, stmt *ast.Grant) error {
 		}
 		return nil
 	}
-	targets, err := grantTargets(x, stmt)
+	targets, err := grantTargets(x, stmt, kind)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func checkGrantor(x *change.Txn, by *ast.RoleSpec) error {
 }
 
 // grantTargets returns the IDs of the objects that a statement names.
-func grantTargets(x *change.Txn, stmt *ast.Grant) ([]catalog.ID, error) {
+func grantTargets(x *change.Txn, stmt *ast.Grant, kind catalog.Kind) ([]catalog.ID, error) {
 	var targets []catalog.ID
 	for i, n := range stmt.On.Names {
 		if function.IsRoutine(stmt.On.Kind) && !stmt.On.AllInSchema {
@@ -111,7 +111,7 @@ func grantTargets(x *change.Txn, stmt *ast.Grant) ([]catalog.ID, error) {
 			continue
 		}
 		if !stmt.On.AllInSchema {
-			if kind, _ := grantKind(stmt.On.Kind); kind == catalog.KindType {
+			if kind == catalog.KindType {
 				t, err := x.Catalog.LookupType(x.Ctx, bind.ObjectName(n))
 				if err != nil {
 					return nil, err
@@ -145,7 +145,6 @@ func grantTargets(x *change.Txn, stmt *ast.Grant) ([]catalog.ID, error) {
 			return nil, err
 		}
 		for d := range x.Catalog.All {
-			kind, _ := grantKind(stmt.On.Kind)
 			if e, ok := d.(*catalog.Extension); ok && e.Schema == sc.ID {
 				targets = append(targets, function.GrantedFunctions(x, e, stmt.On.Kind)...)
 			}
@@ -230,7 +229,11 @@ func newGrantChange(x *change.Txn, stmt *ast.Grant, kind catalog.Kind, what stri
 			return nil, sqlstate.New(sqlstate.SyntaxError, "unrecognized privilege type \"%s\"", p.Name)
 		}
 		invalid := func(what string) error {
-			return sqlstate.New(sqlstate.InvalidGrantOperation, "invalid privilege type %s for %s", strings.ToUpper(privilegeName(bits, p.Name)), what)
+			name := p.Name
+			if bits == catalog.PrivTemporary {
+				name = "temporary" // the statement may have TEMP
+			}
+			return sqlstate.New(sqlstate.InvalidGrantOperation, "invalid privilege type %s for %s", strings.ToUpper(name), what)
 		}
 		if p.Columns == nil {
 			if bits == 0 || bits&^possible != 0 {
@@ -258,14 +261,6 @@ func newGrantChange(x *change.Txn, stmt *ast.Grant, kind catalog.Kind, what stri
 		c.grantees = append(c.grantees, id)
 	}
 	return c, nil
-}
-
-// privilegeName returns the full name of a privilege that was abbreviated in the statement.
-func privilegeName(bits uint32, written string) string {
-	if bits == catalog.PrivTemporary {
-		return "temporary"
-	}
-	return written
 }
 
 // grantOn changes the access control list of an object.
@@ -343,7 +338,7 @@ func changeGrants(x *change.Txn, d catalog.Descriptor, col *catalog.Column, bits
 		}
 		if have|grantable == 0 {
 			if col != nil {
-				return 0, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for column %q of relation %q", col.Name, h.Name)
+				return 0, change.Denied("permission denied for column %q of relation %q", col.Name, h.Name)
 			}
 			return 0, catalog.PermissionDenied(d)
 		}
@@ -597,11 +592,7 @@ func ObjectID(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName) (catalog.ID,
 	case ast.ObjectSubscription:
 		return publish.SubscriptionID(x, n.Name)
 	case ast.ObjectPublication:
-		p, err := publish.Publication(x, n.Name)
-		if err != nil {
-			return 0, err
-		}
-		return p.ID, nil
+		return idOf(publish.Publication(x, n.Name))
 	case ast.ObjectEventTrigger:
 		return function.EventTrigger(x, n.Name)
 	case ast.ObjectSchema:
@@ -610,21 +601,13 @@ func ObjectID(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName) (catalog.ID,
 			return 0, err
 		}
 		if sc.ID < catalog.FirstUserID && x.Catalog.Original(sc.ID) == nil {
-			return 0, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for schema %s", sc.Name)
+			return 0, change.Denied("permission denied for schema %s", sc.Name)
 		}
 		return sc.ID, nil
 	case ast.ObjectDatabase:
-		db, err := x.Catalog.Database(x.Ctx, n.Name)
-		if err != nil {
-			return 0, err
-		}
-		return db.ID, nil
+		return idOf(x.Catalog.Database(x.Ctx, n.Name))
 	case ast.ObjectRole:
-		r, err := x.Catalog.Role(x.Ctx, n.Name)
-		if err != nil {
-			return 0, err
-		}
-		return r.ID, nil
+		return idOf(x.Catalog.Role(x.Ctx, n.Name))
 	case ast.ObjectType, ast.ObjectDomain:
 		t, err := datatype.NamedType(x, name, false)
 		if err != nil {
@@ -637,8 +620,7 @@ func ObjectID(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName) (catalog.ID,
 			return 0, sqlstate.Unsupported("changing or commenting on built-in type %s", types.FormatType(b, -1, false))
 		}
 		return 0, sqlstate.New(sqlstate.UndefinedObject, "type %q does not exist", name.String())
-	}
-	if kind == ast.ObjectCollation {
+	case ast.ObjectCollation:
 		c, err := bind.LookupCollation(x.Ctx, x.Catalog, n)
 		if err != nil {
 			return 0, change.WithoutPosition(err)
@@ -650,23 +632,22 @@ func ObjectID(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName) (catalog.ID,
 			return 0, sqlstate.Unsupported("changing or commenting on the built-in collation %q", c.Name)
 		}
 		return c.ID, nil
-	}
-	if k := change.TextSearchKind(kind); k != 0 {
-		d, err := search.MutableTextSearch(x, k, n)
-		if err != nil {
-			return 0, err
-		}
-		return d.Head().ID, nil
-	}
-	if kind == ast.ObjectExtension {
+	case ast.ObjectTextSearchConfig, ast.ObjectTextSearchDict:
+		return idOf(search.MutableTextSearch(x, change.DescriptorKinds[kind], n))
+	case ast.ObjectExtension:
 		e, err := x.Catalog.LookupExtension(x.Ctx, n.Name)
 		if err == nil && e == nil {
 			err = sqlstate.New(sqlstate.UndefinedObject, "extension %q does not exist", n.Name)
 		}
-		if err != nil {
-			return 0, err
-		}
-		return e.ID, nil
+		return idOf(e, err)
 	}
 	return 0, change.UnsupportedAt(n.Pos, "a command for objects of kind %s", kind)
+}
+
+// idOf returns the ID of the result of a lookup.
+func idOf(d catalog.Descriptor, err error) (catalog.ID, error) {
+	if err != nil {
+		return 0, err
+	}
+	return d.Head().ID, nil
 }

@@ -162,17 +162,10 @@ func roleOptions(x *change.Txn, r *catalog.Role, opts []ast.Option) error {
 			return err
 		}
 	}
-	for _, m := range members {
-		if err := addMember(x, r.ID, m, false); err != nil {
-			return err
-		}
+	if err := changeMembers(x, addMember, r.ID, members, false); err != nil {
+		return err
 	}
-	for _, m := range admins {
-		if err := addMember(x, r.ID, m, true); err != nil {
-			return err
-		}
-	}
-	return nil
+	return changeMembers(x, addMember, r.ID, admins, true)
 }
 
 // connectionLimit returns the value of CONNECTION LIMIT. -1 means no limit.
@@ -280,7 +273,7 @@ func DropRole(x *change.Txn, stmt *ast.DropRole) error {
 		case x.Catalog.Rights().IsSuperuser(id) && !x.Superuser():
 			return change.Denied("must be superuser to drop superusers")
 		case id < catalog.FirstUserID:
-			return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop role %s because it is required by the database system", spec.Name)
+			return change.ErrBuiltin("role %s", spec.Name)
 		}
 		details, err := dependentOnRole(x, id)
 		if err != nil {
@@ -290,10 +283,8 @@ func DropRole(x *change.Txn, stmt *ast.DropRole) error {
 			return sqlstate.New(sqlstate.DependentObjectsStillExist, "role %q cannot be dropped because some objects depend on it", spec.Name).
 				WithDetail("%s", strings.Join(details, "\n"))
 		}
-		for _, m := range membersOf(x, id) {
-			if err := removeMember(x, id, m, false); err != nil {
-				return err
-			}
+		if err := changeMembers(x, removeMember, id, membersOf(x, id), false); err != nil {
+			return err
 		}
 		d, err := x.Mutable(id)
 		if err != nil {
@@ -413,9 +404,7 @@ func scramVerifier(password string) (string, error) {
 		password = prepared
 	}
 	var salt [16]byte
-	if _, err := rand.Read(salt[:]); err != nil {
-		return "", err
-	}
+	rand.Read(salt[:]) // never fails
 	salted, err := pbkdf2.Key(sha256.New, password, salt[:], scramIterations, sha256.Size)
 	if err != nil {
 		return "", err
@@ -472,6 +461,10 @@ func GrantRole(x *change.Txn, stmt *ast.GrantRole) error {
 	if err != nil {
 		return err
 	}
+	apply := addMember
+	if stmt.Revoke {
+		apply = removeMember
+	}
 	for _, g := range stmt.Granted {
 		group, err := x.Catalog.Role(x.Ctx, g.Text)
 		if err != nil {
@@ -480,15 +473,8 @@ func GrantRole(x *change.Txn, stmt *ast.GrantRole) error {
 		if err := requireRoleAdmin(x, group.ID); err != nil {
 			return err
 		}
-		for _, member := range members {
-			if stmt.Revoke {
-				err = removeMember(x, group.ID, member, stmt.AdminOption)
-			} else {
-				err = addMember(x, group.ID, member, stmt.AdminOption)
-			}
-			if err != nil {
-				return err
-			}
+		if err := changeMembers(x, apply, group.ID, members, stmt.AdminOption); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -507,13 +493,16 @@ func alterGroup(x *change.Txn, group catalog.ID, stmt *ast.AlterRole) error {
 	if err != nil {
 		return err
 	}
-	for _, m := range add {
-		if err := addMember(x, group, m, false); err != nil {
-			return err
-		}
+	if err := changeMembers(x, addMember, group, add, false); err != nil {
+		return err
 	}
-	for _, m := range drop {
-		if err := removeMember(x, group, m, false); err != nil {
+	return changeMembers(x, removeMember, group, drop, false)
+}
+
+// changeMembers calls apply, which is addMember or removeMember, for each member.
+func changeMembers(x *change.Txn, apply func(*change.Txn, catalog.ID, catalog.ID, bool) error, group catalog.ID, members []catalog.ID, admin bool) error {
+	for _, m := range members {
+		if err := apply(x, group, m, admin); err != nil {
 			return err
 		}
 	}

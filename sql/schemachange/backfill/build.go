@@ -195,7 +195,8 @@ func (r *Rewrite) converter(ctx context.Context, h BuildHost) func(old types.Row
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		ord, ok := r.Old.Ordinal(c.Num)
-		if from[i] = ord; !ok || c.Dropped || r.Compute[c.Num] != nil {
+		from[i] = ord
+		if !ok || c.Dropped || r.Compute[c.Num] != nil {
 			from[i] = -1
 		}
 	}

@@ -251,14 +251,12 @@ func ColumnsOf(t *catalog.Table, e expr.Expr) []catalog.AttNum {
 	var out []catalog.AttNum
 	expr.Walk(e, func(e expr.Expr) bool {
 		if r, ok := e.(*expr.ColumnRef); ok {
-			if num := t.Columns[r.Ordinal].Num; !slices.Contains(out, num) {
-				out = append(out, num)
-			}
+			out = append(out, t.Columns[r.Ordinal].Num)
 		}
 		return true
 	})
 	slices.Sort(out)
-	return out
+	return slices.Compact(out)
 }
 
 // RowExpr returns the descriptor of an expression over a row of t. stored and uses are the results of Analyze. The columns also come
@@ -341,8 +339,7 @@ func (x *Txn) SetDefault(col *catalog.Column, e ast.Expr) error {
 	if invalid != nil {
 		tree = ast.Encode(e) // the error of CheckDefault has precedence
 	}
-	err := x.CheckDefault(col, tree)
-	if err != nil {
+	if err := x.CheckDefault(col, tree); err != nil {
 		switch se, _ := err.(*sqlstate.Error); sqlstate.CodeOf(err) {
 		case sqlstate.WindowingError, sqlstate.GroupingError, sqlstate.FeatureNotSupported:
 			return se.At(int(e.Position()))
@@ -354,9 +351,7 @@ func (x *Txn) SetDefault(col *catalog.Column, e ast.Expr) error {
 	}
 	col.Default = &catalog.Expr{SQL: stored, DependsOn: DependOnAll(x.NamedIn(nil, stored), uses)}
 	if col.DefaultOID == 0 {
-		if col.DefaultOID, err = x.NewID(); err != nil {
-			return err
-		}
+		return x.NewIDs(&col.DefaultOID)
 	}
 	return nil
 }

@@ -30,10 +30,8 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) error 
 			e.Log.Warn("some nodes have not confirmed a schema change, so they may see it some seconds late", "error", err)
 		}
 	}
-	if jobs := e.Queue.Take(coll); len(jobs) > 0 {
-		if e.Ctx.Err() == nil {
-			e.Go(func() { e.finishJobs(jobs) })
-		}
+	if jobs := e.Queue.Take(coll); len(jobs) > 0 && e.Ctx.Err() == nil {
+		e.Go(func() { e.finishJobs(jobs) })
 	}
 	return nil
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -49,8 +48,7 @@ func (d *Dropper) collect() error {
 		if seq, ok := t.(*catalog.Sequence); ok && seq.Identity {
 			if owner := d.Txn.Catalog.Table(seq.OwnedBy.Table); owner != nil && !d.Seen[PartKey{ID: owner.ID}] {
 				col := owner.Column(seq.OwnedBy.Column)
-				return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s because column %s of table %s requires it", d.Txn.Describe(seq), col.Name, owner.Name).
-					WithHint("You can drop column %s of table %s instead.", col.Name, owner.Name)
+				return ErrRequiredBy(d.Txn.Describe(seq), "column "+col.Name+" of table "+owner.Name)
 			}
 		}
 		p := Part{Obj: t, ID: t.Head().ID, Silent: true}
@@ -137,9 +135,8 @@ func (d *Dropper) dependentsOn(id catalog.ID, of Part) {
 			if dict, ok := m.(*catalog.TextSearchDict); ok && dict.Extension != 0 {
 				add(Part{Obj: d.Txn.Catalog.ByID(dict.Extension), ID: dict.Extension})
 			} else if h.OwnedBy.Table == 0 { // owned sequences are dropped with their table
-				t, _ := m.(*catalog.Table)
-				up := (*catalog.Table)(nil)
-				if t != nil {
+				var up *catalog.Table
+				if t, ok := m.(*catalog.Table); ok {
 					up = d.Txn.Catalog.Table(t.Parent)
 				}
 				add(Part{Obj: m, ID: h.ID, Silent: up != nil && up.Schema == id})
@@ -152,13 +149,9 @@ func (d *Dropper) dependentsOn(id catalog.ID, of Part) {
 			continue
 		}
 		switch m := m.(type) {
-		case *catalog.Unreadable:
+		case *catalog.Unreadable, *catalog.Sequence:
 			if h.OwnedBy.Table == id {
-				add(Part{Obj: m, ID: m.ID, Silent: true})
-			}
-		case *catalog.Sequence:
-			if m.OwnedBy.Table == id {
-				add(Part{Obj: m, ID: m.ID, Silent: true})
+				add(Part{Obj: m, ID: h.ID, Silent: true})
 			}
 		case *catalog.Extension:
 			if e, ok := of.Obj.(*catalog.Extension); ok && e.ID == id && m.Requires(e) {
@@ -267,10 +260,7 @@ func (o typeIDs) of(t *types.T) typePart {
 }
 
 func (p *Part) sortID() catalog.ID {
-	if p.Order != 0 {
-		return p.Order
-	}
-	return p.ID
+	return cmp.Or(p.Order, p.ID)
 }
 
 // needs reports whether a stored expression depends on an object.

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -24,10 +25,7 @@ var OnlyBuiltin = map[ast.ObjectKind]string{
 
 // ownsType reports whether the role has the rights of the owner of a type. Built-in types belong to superusers.
 func (x *Txn) ownsType(t *types.T) bool {
-	d := x.Catalog.ByID(catalog.ID(t.OID))
-	if d == nil {
-		d = x.Catalog.Owner(catalog.ID(t.OID))
-	}
+	d := cmp.Or(x.Catalog.ByID(catalog.ID(t.OID)), x.Catalog.Owner(catalog.ID(t.OID)))
 	if d == nil {
 		return x.Superuser()
 	}
@@ -43,15 +41,12 @@ func (x *Txn) RequireCastOwner(from, to *types.T) error {
 	return Denied("must be owner of type %s or type %s", from.Plain(), to.Plain())
 }
 
-// describeCast returns the types of a cast for messages: "from text to mood".
-func (x *Txn) describeCast(k *catalog.Cast) string {
-	name := func(id catalog.ID) string {
-		if t := x.Catalog.TypeByOID(types.OID(id)); t != nil {
-			return t.Plain()
-		}
-		return "???"
+// typeName returns the name of a type for messages, or the text unknown if there is no type with the ID.
+func (x *Txn) typeName(id catalog.ID, unknown string) string {
+	if t := x.Catalog.TypeByOID(types.OID(id)); t != nil {
+		return t.Plain()
 	}
-	return "from " + name(k.Source) + " to " + name(k.Target)
+	return unknown
 }
 
 // DescribeIndex returns the name of an index of t for messages.
@@ -59,39 +54,29 @@ func (x *Txn) DescribeIndex(t *catalog.Table, ix *catalog.Index) string {
 	return "index " + x.Catalog.QualifiedName(x.Ctx, &catalog.Header{ID: ix.OID, Schema: t.Schema, Name: ix.Name})
 }
 
-// DescriptorKind returns the kind of the descriptors of a kind of object.
-func DescriptorKind(k ast.ObjectKind) catalog.Kind {
-	switch k {
-	case ast.ObjectSchema:
-		return catalog.KindSchema
-	case ast.ObjectTable, ast.ObjectMaterializedView:
-		return catalog.KindTable
-	case ast.ObjectView:
-		return catalog.KindView
-	case ast.ObjectSequence:
-		return catalog.KindSequence
-	case ast.ObjectType, ast.ObjectDomain:
-		return catalog.KindType
-	case ast.ObjectFunction, ast.ObjectProcedure, ast.ObjectRoutine, ast.ObjectAggregate:
-		return catalog.KindFunction
-	case ast.ObjectExtension:
-		return catalog.KindExtension
-	case ast.ObjectCollation:
-		return catalog.KindCollation
-	case ast.ObjectOperator:
-		return catalog.KindOperator
-	case ast.ObjectOperatorClass:
-		return catalog.KindOperatorClass
-	case ast.ObjectOperatorFamily:
-		return catalog.KindOperatorFamily
-	case ast.ObjectPublication:
-		return catalog.KindPublication
-	case ast.ObjectCast:
-		return catalog.KindCast
-	case ast.ObjectEventTrigger:
-		return catalog.KindEventTrigger
-	}
-	return TextSearchKind(k)
+// DescriptorKinds has the kind of the descriptors for each kind of object that DROP finds with a Dropper.
+var DescriptorKinds = map[ast.ObjectKind]catalog.Kind{
+	ast.ObjectSchema:           catalog.KindSchema,
+	ast.ObjectTable:            catalog.KindTable,
+	ast.ObjectMaterializedView: catalog.KindTable,
+	ast.ObjectView:             catalog.KindView,
+	ast.ObjectSequence:         catalog.KindSequence,
+	ast.ObjectType:             catalog.KindType,
+	ast.ObjectDomain:           catalog.KindType,
+	ast.ObjectFunction:         catalog.KindFunction,
+	ast.ObjectProcedure:        catalog.KindFunction,
+	ast.ObjectRoutine:          catalog.KindFunction,
+	ast.ObjectAggregate:        catalog.KindFunction,
+	ast.ObjectExtension:        catalog.KindExtension,
+	ast.ObjectCollation:        catalog.KindCollation,
+	ast.ObjectOperator:         catalog.KindOperator,
+	ast.ObjectOperatorClass:    catalog.KindOperatorClass,
+	ast.ObjectOperatorFamily:   catalog.KindOperatorFamily,
+	ast.ObjectPublication:      catalog.KindPublication,
+	ast.ObjectCast:             catalog.KindCast,
+	ast.ObjectEventTrigger:     catalog.KindEventTrigger,
+	ast.ObjectTextSearchConfig: catalog.KindTextSearchConfig,
+	ast.ObjectTextSearchDict:   catalog.KindTextSearchDict,
 }
 
 // DropsNothing reports whether DROP POLICY or DROP TRIGGER with IF EXISTS has nothing to do, because the table or the object on
@@ -126,31 +111,20 @@ func (x *Txn) ChecksBodies() bool {
 
 // Signature returns the name of a function with its input types: "f(integer,text)".
 func (x *Txn) Signature(f *catalog.Function) string {
-	var b strings.Builder
+	var names []string
+	for _, p := range f.Inputs() {
+		names = append(names, x.typeName(catalog.ID(p.Type.OID), ""))
+	}
+	s := quote.Ident(f.Name) + "(" + strings.Join(names, ",") + ")"
 	if found, err := x.Catalog.AllFunctions(x.Ctx, "", f.Name); err == nil && !slices.ContainsFunc(found, func(v *catalog.Function) bool { return v.ID == f.ID }) {
-		b.WriteString(quote.Ident(x.Catalog.SchemaName(f.Schema)) + ".")
+		return quote.Ident(x.Catalog.SchemaName(f.Schema)) + "." + s
 	}
-	b.WriteString(quote.Ident(f.Name) + "(")
-	for i, p := range f.Inputs() {
-		if i > 0 {
-			b.WriteByte(',')
-		}
-		if t := x.Catalog.TypeByOID(p.Type.OID); t != nil {
-			b.WriteString(t.Plain())
-		}
-	}
-	return b.String() + ")"
+	return s
 }
 
 // operatorSignature returns the name of an operator with its operand types: "+(integer,integer)".
 func (x *Txn) operatorSignature(o *catalog.Operator) string {
-	name := func(id catalog.ID) string {
-		if t := x.Catalog.TypeByOID(types.OID(id)); t != nil {
-			return t.Plain()
-		}
-		return "NONE"
-	}
-	s := o.Name + "(" + name(o.Left) + "," + name(o.Right) + ")"
+	s := o.Name + "(" + x.typeName(o.Left, "NONE") + "," + x.typeName(o.Right, "NONE") + ")"
 	if found, err := x.Catalog.AllOperators(x.Ctx, "", o.Name); err == nil && !slices.ContainsFunc(found, func(v *catalog.Operator) bool { return v.ID == o.ID }) {
 		return quote.Ident(x.Catalog.SchemaName(o.Schema)) + "." + s
 	}
@@ -172,7 +146,7 @@ func (x *Txn) requirePublisher(p *catalog.Publication, owner catalog.ID) error {
 	if x.Catalog.Rights().IsSuperuser(owner) {
 		return nil
 	}
-	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to change owner of publication %q", p.Name).
+	return Denied("permission denied to change owner of publication %q", p.Name).
 		WithHint("The owner of a FOR %s publication must be a superuser.", kind)
 }
 
@@ -188,17 +162,6 @@ func (x *Txn) describeMember(m *catalog.PublicationMember) string {
 	return strings.Join(words, " ")
 }
 
-// TextSearchKind returns the kind of descriptors for a kind of object, or 0 if it has nothing to do with full-text search.
-func TextSearchKind(kind ast.ObjectKind) catalog.Kind {
-	switch kind {
-	case ast.ObjectTextSearchConfig:
-		return catalog.KindTextSearchConfig
-	case ast.ObjectTextSearchDict:
-		return catalog.KindTextSearchDict
-	}
-	return 0
-}
-
 // Describe returns the name of an object for messages, as PostgreSQL's getObjectDescription does: "table t". Functions include
 // their parameter types.
 func (x *Txn) Describe(d catalog.Descriptor) string {
@@ -210,7 +173,7 @@ func (x *Txn) Describe(d catalog.Descriptor) string {
 	case *catalog.Operator:
 		return "operator " + x.operatorSignature(d)
 	case *catalog.Cast:
-		return "cast " + x.describeCast(d)
+		return "cast from " + x.typeName(d.Source, "???") + " to " + x.typeName(d.Target, "???")
 	case *catalog.OperatorGroup:
 		return d.DescKind().String() + " " + x.Catalog.QualifiedName(x.Ctx, &d.Header) + " for access method " + d.Method
 	case *catalog.PublicationMember:
@@ -229,4 +192,13 @@ func (x *Txn) DescribeColumn(of catalog.Descriptor, column string) string {
 		return "column " + column + " of composite type " + x.Catalog.QualifiedName(x.Ctx, t.Head())
 	}
 	return "column " + column + " of " + x.Describe(of)
+}
+
+// IsCode reports whether an object is a function or an operator.
+func IsCode(d catalog.Descriptor) bool {
+	switch d.(type) {
+	case *catalog.Function, *catalog.Operator:
+		return true
+	}
+	return false
 }

@@ -151,10 +151,20 @@ func (x *Txn) NoteCascade(because []string) {
 // ErrDependents returns the error for a DROP without CASCADE. name is the name of the object, or empty if the statement names
 // several.
 func ErrDependents(name string, details []string) error {
+	e := sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s because other objects depend on it", name)
 	if name == "" {
-		return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop desired object(s) because other objects depend on them").
-			WithDetail("%s", strings.Join(details, "\n")).WithHint("Use DROP ... CASCADE to drop the dependent objects too.")
+		e.Message = "cannot drop desired object(s) because other objects depend on them"
 	}
-	return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s because other objects depend on it", name).
-		WithDetail("%s", strings.Join(details, "\n")).WithHint("Use DROP ... CASCADE to drop the dependent objects too.")
+	return e.WithDetail("%s", strings.Join(details, "\n")).WithHint("Use DROP ... CASCADE to drop the dependent objects too.")
+}
+
+// ErrBuiltin is the error for a DROP that names a built-in object. The arguments describe the object.
+func ErrBuiltin(format string, args ...any) error {
+	return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop "+format+" because it is required by the database system", args...)
+}
+
+// ErrRequiredBy is the error for a DROP that names a part of another object. Both arguments are descriptions, such as "table t".
+func ErrRequiredBy(part, whole string) error {
+	return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s because %s requires it", part, whole).
+		WithHint("You can drop %s instead.", whole)
 }

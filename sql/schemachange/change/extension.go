@@ -63,9 +63,7 @@ func (x *Txn) ErrPartOfExtension(object catalog.Descriptor) error {
 	if err := x.RequireDropper(object); err != nil {
 		return err
 	}
-	extension := catalog.ExtensionWith(object.Head().ID)
-	return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s because extension %s requires it", x.Describe(object), extension).
-		WithHint("You can drop extension %s instead.", extension)
+	return ErrRequiredBy(x.Describe(object), "extension "+catalog.ExtensionWith(object.Head().ID))
 }
 
 // usedObjects returns the IDs of the objects of e on which stored objects depend.

@@ -32,7 +32,7 @@ func (e *Node) BeforeCommit(ctx context.Context, coll *catalog.Collection) error
 	}
 	spans := garbage(coll)
 	for _, t := range dropped {
-		spans = append(spans, t.Span())
+		spans = append(spans, t.(*catalog.Table).Span())
 	}
 	if len(spans) == 0 {
 		return nil
@@ -53,7 +53,7 @@ func (e *Node) dateNewIndexes(ctx context.Context, coll *catalog.Collection) err
 		return nil
 	}
 	var indexed []*catalog.Table
-	coll.EachChange(func(was, is catalog.Descriptor) bool {
+	for was, is := range coll.EachChange {
 		old, _ := was.(*catalog.Table)
 		t, _ := is.(*catalog.Table)
 		if old != nil && t != nil && old.Primary.ID == t.Primary.ID && slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool {
@@ -61,8 +61,7 @@ func (e *Node) dateNewIndexes(ctx context.Context, coll *catalog.Collection) err
 		}) {
 			indexed = append(indexed, t.Clone().(*catalog.Table))
 		}
-		return true
-	})
+	}
 	for _, t := range indexed {
 		t.ValidFrom = e.Config.DB.Now()
 		if err := coll.Put(ctx, t); err != nil {

@@ -104,10 +104,8 @@ func (x *Txn) ClaimInDatabase(class catalog.NameClass, what, name string) error 
 
 // TargetSchema returns the schema for a new object, and prevents the schema from being dropped.
 func (x *Txn) TargetSchema(n ast.ObjectName) (*catalog.Schema, error) {
-	if n.Catalog != "" {
-		if db := x.Catalog.CurrentDatabase(); db == nil || db.Name != n.Catalog {
-			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cross-database references are not implemented: %q", NameText(n)).At(int(n.Pos))
-		}
+	if err := x.CheckDatabase(n); err != nil {
+		return nil, err
 	}
 	if n.Schema == "pg_temp" {
 		return x.tempSchema(n)
@@ -125,7 +123,7 @@ func (x *Txn) TargetSchema(n ast.ObjectName) (*catalog.Schema, error) {
 		return nil, err
 	}
 	if sc.ID == catalog.SchemaPgCatalog || sc.ID == catalog.SchemaInformationSchema {
-		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to create %q", sc.Name+"."+n.Name).
+		return nil, Denied("permission denied to create %q", sc.Name+"."+n.Name).
 			WithDetail("System catalog modifications are currently disallowed.")
 	}
 	if err := x.Require(sc, catalog.PrivCreate); err != nil {
@@ -315,4 +313,12 @@ func (x *Txn) RoleName(id catalog.ID) string {
 // SetName renames an object.
 func (x *Txn) SetName(id catalog.ID, name string) error {
 	return Update(x, id, func(d catalog.Descriptor) { d.Head().Name = name })
+}
+
+// CheckDatabase returns an error if a name is qualified with another database than the current one.
+func (x *Txn) CheckDatabase(n ast.ObjectName) error {
+	if db := x.Catalog.CurrentDatabase(); n.Catalog != "" && (db == nil || db.Name != n.Catalog) {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cross-database references are not implemented: %q", NameText(n)).At(int(n.Pos))
+	}
+	return nil
 }

@@ -14,7 +14,7 @@ import (
 
 // A statement first checks the privileges on the objects that it names, so that a role without privileges cannot block a table
 // with a schema lock. The consequences of a permitted change, such as CASCADE, require no privileges, as in PostgreSQL. If a
-// statement has checked nothing, checkChanges returns an error for changes of objects that its role does not own.
+// statement has checked nothing, CheckChanges returns an error for changes of objects that its role does not own.
 
 // RequireOwner returns an error if the role does not have the rights of the owner.
 func (x *Txn) RequireOwner(d catalog.Descriptor) error {
@@ -97,16 +97,6 @@ func (x *Txn) columnType(n ast.ObjectName) (*types.T, error) {
 	return nil, ErrNoColumn(n.Name, rel.Head().Name)
 }
 
-// UsableColumns is like UsableType for the columns of a query's result.
-func (x *Txn) UsableColumns(cols []catalog.Column) error {
-	for _, c := range cols {
-		if err := x.RequireType(c.Type); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // RequireType checks the USAGE privilege on a type.
 func (x *Txn) RequireType(t *types.T) error {
 	id := catalog.ID(t.OID)
@@ -150,7 +140,7 @@ func (x *Txn) RequireMember(role catalog.ID) error {
 	if me := x.Session.UserID(); x.Catalog.Rights().IsSuperuser(me) || x.Catalog.Rights().IsMember(me, role) {
 		return nil
 	}
-	return sqlstate.New(sqlstate.InsufficientPrivilege, "must be member of role %q", x.RoleName(role))
+	return Denied("must be member of role %q", x.RoleName(role))
 }
 
 // RequireNewOwner returns an error if an object may not be given to a role.
@@ -212,7 +202,7 @@ func (x *Txn) RequireCreateDB(what string) error {
 	if me, ok := x.Catalog.ByID(x.Session.UserID()).(*catalog.Role); ok && (me.Superuser || me.CreateDB) {
 		return nil
 	}
-	return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to %s", what)
+	return Denied("permission denied to %s", what)
 }
 
 // RequireIndexOwner is like RequireOwner, but for an index, which belongs to the owner of its table.
@@ -220,7 +210,7 @@ func (x *Txn) RequireIndexOwner(t *catalog.Table, ix *catalog.Index) error {
 	if x.RequireOwner(t) == nil {
 		return nil
 	}
-	return sqlstate.New(sqlstate.InsufficientPrivilege, "must be owner of index %s", ix.Name)
+	return Denied("must be owner of index %s", ix.Name)
 }
 
 // RequireRoleComment returns an error if the user may not comment on a role.
@@ -278,14 +268,9 @@ func Changes(coll *catalog.Collection) map[catalog.ID]catalog.Descriptor {
 		return nil
 	}
 	m := map[catalog.ID]catalog.Descriptor{}
-	coll.EachChange(func(was, is catalog.Descriptor) bool {
-		if is != nil {
-			m[is.Head().ID] = is
-		} else {
-			m[was.Head().ID] = nil
-		}
-		return true
-	})
+	for was, is := range coll.EachChange {
+		m[cmp.Or(is, was).Head().ID] = is
+	}
 	return m
 }
 
@@ -326,7 +311,7 @@ func (x *Txn) SetOwner(id catalog.ID, owner ast.RoleSpec) error {
 		return err
 	}
 	if d.DescKind() == catalog.KindEventTrigger && !x.Catalog.Rights().IsSuperuser(role.ID) {
-		return Denied("permission denied to change owner of event trigger %q", d.Head().Name).(*sqlstate.Error).
+		return Denied("permission denied to change owner of event trigger %q", d.Head().Name).
 			WithHint("The owner of an event trigger must be a superuser.")
 	}
 	if err := x.PassOnSubscription(d, role.ID); err != nil {
@@ -374,7 +359,7 @@ func (x *Txn) Mutable(id catalog.ID) (catalog.Descriptor, error) {
 	return x.Lock(id)
 }
 
-// Lock is like mutable, but without the schema lock. It is sufficient for changes that do not affect running transactions, such
+// Lock is like Mutable, but without the schema lock. It is sufficient for changes that do not affect running transactions, such
 // as comments and privileges.
 func (x *Txn) Lock(id catalog.ID) (catalog.Descriptor, error) {
 	if e := x.Catalog.ExtensionOf(x.Ctx, id); e != nil && catalog.IsExtensionObject(id) {
@@ -416,7 +401,7 @@ func (x *Txn) RoleIDs(specs []ast.RoleSpec) ([]catalog.ID, error) {
 }
 
 // Denied returns 42501.
-func Denied(format string, args ...any) error {
+func Denied(format string, args ...any) *sqlstate.Error {
 	return sqlstate.New(sqlstate.InsufficientPrivilege, format, args...)
 }
 
@@ -436,7 +421,7 @@ func (x *Txn) PassOnSubscription(d catalog.Descriptor, owner catalog.ID) error {
 		return nil
 	}
 	if !x.Catalog.Rights().IsSuperuser(owner) || !x.Superuser() {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to change owner of subscription %q", sub.Name).
+		return Denied("permission denied to change owner of subscription %q", sub.Name).
 			WithHint("The owner of a subscription must be a superuser.")
 	}
 	return x.RestartSubscription(sub)

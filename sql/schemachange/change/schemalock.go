@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -43,7 +44,7 @@ func (x *Txn) MutableTable(id catalog.ID) (*catalog.Table, error) {
 		if cur != nil && cur.Version == t.Version && x.Catalog.Locks.SchemaLocked(cur) {
 			return t, nil
 		}
-		// A new version of the table was published after schemaLock returned. Lock that version.
+		// A new version of the table was published after SchemaLock returned. Lock that version.
 	}
 }
 
@@ -74,10 +75,7 @@ func (x *Txn) SchemaLock(id catalog.ID) error {
 	if _, err := x.LockTable(id); err != nil {
 		return err
 	}
-	wait := x.mode.LockWait
-	if wait == 0 {
-		wait = x.Catalog.Locks.Timeout
-	}
+	wait := cmp.Or(x.mode.LockWait, x.Catalog.Locks.Timeout)
 	ctx := x.Ctx
 	if wait > 0 {
 		var cancel context.CancelFunc
@@ -192,7 +190,7 @@ func schemaLockError(err error, t *catalog.Table, wait time.Duration) error {
 }
 
 // CatchUp moves the transaction's snapshot to now. Scans then see all rows that were committed before the schema lock was
-// acquired. At REPEATABLE READ, a transaction may have to keep its snapshot. catchUp then does nothing, because schema changes
+// acquired. At REPEATABLE READ, a transaction may have to keep its snapshot. CatchUp then does nothing, because schema changes
 // read the newest rows anyway (txn.Txn.Newest).
 func (x *Txn) CatchUp(now hlc.Timestamp) error {
 	txn := x.Catalog.Txn()
@@ -210,7 +208,7 @@ func (x *Txn) CatchUp(now hlc.Timestamp) error {
 	return nil
 }
 
-// ChangeWritten calls edit to edit the triggers, rules and defaults of a table or view. For a view, change receives a table
+// ChangeWritten calls edit to edit the triggers, rules and defaults of a table or view. For a view, edit receives a table
 // that stands for it.
 func (x *Txn) ChangeWritten(id catalog.ID, edit func(*catalog.Table) error) error {
 	return Edit(x, id, func(d catalog.Descriptor) error {

@@ -37,7 +37,7 @@ func (x *Txn) SchemaFor(p ast.Persistence, n ast.ObjectName) (*catalog.Schema, e
 // tempSchema returns the session's schema for temporary objects. It creates the schema if necessary.
 func (x *Txn) tempSchema(n ast.ObjectName) (*catalog.Schema, error) {
 	if x.Session.Restricted() {
-		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "cannot create temporary table within security-restricted operation")
+		return nil, Denied("cannot create temporary table within security-restricted operation")
 	}
 	own, _ := x.Catalog.ByID(x.Catalog.Path.TempSchema).(*catalog.Schema)
 	if n.Schema != "" && n.Schema != "pg_temp" && (own == nil || n.Schema != own.Name) {
@@ -47,7 +47,7 @@ func (x *Txn) tempSchema(n ast.ObjectName) (*catalog.Schema, error) {
 		return own, nil
 	}
 	if db := x.Catalog.CurrentDatabase(); db != nil && !x.Holds(db, catalog.PrivTemporary) {
-		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to create temporary tables in database %q", db.Name)
+		return nil, Denied("permission denied to create temporary tables in database %q", db.Name)
 	}
 	id, err := x.NewID()
 	if err != nil {
@@ -111,37 +111,35 @@ func (e *Node) DropTempSchema(ctx context.Context, j *job.Job) error {
 			return err
 		}
 		x.Catalog.Path.Database = sc.Head().Database
-		d := x.NewDropper()
-		d.Target(sc)
-		if err := d.FindDependents(); err != nil {
-			return err
-		}
-		return d.Run(true, "")
+		return x.dropWithDependents(sc)
 	})
 }
 
 // dropAtCommit drops the tables that the transaction has created with ON COMMIT DROP. It returns them, so that their rows can be
 // deleted.
-func (e *Node) dropAtCommit(ctx context.Context, coll *catalog.Collection) ([]*catalog.Table, error) {
-	var dropped []*catalog.Table
-	coll.EachChange(func(was, is catalog.Descriptor) bool {
+func (e *Node) dropAtCommit(ctx context.Context, coll *catalog.Collection) ([]catalog.Descriptor, error) {
+	var dropped []catalog.Descriptor
+	for _, is := range coll.EachChange {
 		if t, ok := is.(*catalog.Table); ok && t.OnCommit == catalog.OnCommitDrop {
 			dropped = append(dropped, t)
 		}
-		return true
-	})
+	}
 	if len(dropped) == 0 {
 		return nil, nil
 	}
-	x := e.NewTxn(ctx, e.work(ctx, 0).Session, coll)
+	return dropped, e.NewTxn(ctx, e.work(ctx, 0).Session, coll).dropWithDependents(dropped...)
+}
+
+// dropWithDependents drops objects as DROP ... CASCADE does. It checks no privileges.
+func (x *Txn) dropWithDependents(targets ...catalog.Descriptor) error {
 	d := x.NewDropper()
-	for _, t := range dropped {
+	for _, t := range targets {
 		d.Target(t)
 	}
 	if err := d.FindDependents(); err != nil {
-		return nil, err
+		return err
 	}
-	return dropped, d.Run(true, "")
+	return d.Run(true, "")
 }
 
 // EmptyTemp deletes all rows of a session's temporary tables with ON COMMIT DELETE ROWS. The session calls it between two

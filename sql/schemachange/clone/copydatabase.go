@@ -27,7 +27,7 @@ func CopyDatabase(x *change.Txn, template string, to *catalog.Database) error {
 		return sqlstate.New(sqlstate.InvalidCatalogName, "template database %q does not exist", template)
 	}
 	if !from.Template && !x.Superuser() && !x.Catalog.Rights().IsMember(x.Session.UserID(), from.Owner) {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to copy database %q", template)
+		return change.Denied("permission denied to copy database %q", template)
 	}
 	tabledef.CopyPlacement(from, to)
 	c := newCopy(x)

@@ -158,8 +158,7 @@ func (c *tableCopy) addForeignKey(from *catalog.Table, fk catalog.ForeignKey) (w
 // mayReference reports whether the user may reference columns of a table of the origin in its counterpart.
 func (c *tableCopy) mayReference(was, is *catalog.Table, nums []catalog.AttNum) bool {
 	nums, _ = c.columnsFor(was, is, nums)
-	whole, _ := c.x.Catalog.Rights().Privileges(c.x.Session.UserID(), is)
-	return whole&catalog.PrivReferences != 0 || len(nums) > 0 && !slices.ContainsFunc(nums, func(num catalog.AttNum) bool {
+	return c.x.Holds(is, catalog.PrivReferences) || len(nums) > 0 && !slices.ContainsFunc(nums, func(num catalog.AttNum) bool {
 		have, _ := c.x.Catalog.Rights().ColumnPrivileges(c.x.Session.UserID(), is, num)
 		return have&catalog.PrivReferences == 0
 	})

@@ -357,7 +357,7 @@ func (c *tableCopy) checkDomains(from, to *catalog.Table) error {
 	}
 	for _, ord := range ords {
 		if col := &to.Columns[ord]; c.missing[from.Owner] && col.Type.ContainsFunc(c.untrustedDomain) {
-			return sqlstate.New(sqlstate.InsufficientPrivilege, "cannot check the new constraints of the domain of column %q", col.Name).
+			return change.Denied("cannot check the new constraints of the domain of column %q", col.Name).
 				WithDetail("The table has a new owner, and code of another role would run with its rights.").
 				WithHint("Drop the new constraints, and add them again afterwards.")
 		}

@@ -133,12 +133,11 @@ func (c *tableCopy) lock(d catalog.Descriptor) catalog.Descriptor {
 func (c *tableCopy) mayBring(d catalog.Descriptor) bool {
 	x, h := c.x, d.Head()
 	switch d := d.(type) {
-	case *catalog.Type, *catalog.Function, *catalog.Collation, *catalog.Schema:
+	case *catalog.Type, *catalog.Function, *catalog.Collation, *catalog.Schema, *catalog.View:
 	case *catalog.Sequence:
 		if d.OwnedBy.Table != 0 {
 			return false
 		}
-	case *catalog.View:
 	case *catalog.Table:
 		if !c.past || !d.Materialized() && !c.belongs(d.ID) {
 			return false

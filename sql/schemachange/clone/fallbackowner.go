@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -28,19 +29,11 @@ func (m *foreignCopy) disarm(d catalog.Descriptor) {
 				m.disarmForeignKey(d, &d.ForeignKeys[i])
 			}
 		}
-		if d.Materialized() || slices.ContainsFunc(catalog.References(&d.Indexes), m.isCode) {
+		isCode := func(id catalog.ID) bool { return change.IsCode(m.catalog.ByID(id)) }
+		if d.Materialized() || slices.ContainsFunc(catalog.References(&d.Indexes), isCode) {
 			m.x.Notice(sqlstate.SuccessfulCompletion, "%s has code that REINDEX or REFRESH runs with the rights of role %q", named(d), m.x.RoleName(m.fallbackOwner))
 		}
 	}
-}
-
-// isCode reports whether an object of the origin is a function or an operator.
-func (m *foreignCopy) isCode(id catalog.ID) bool {
-	switch m.catalog.ByID(id).(type) {
-	case *catalog.Function, *catalog.Operator:
-		return true
-	}
-	return false
 }
 
 // disarmRelation removes the rules of a table or view, and the privileges of other roles than its owner.

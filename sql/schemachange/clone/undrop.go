@@ -169,8 +169,8 @@ func (m *foreignCopy) lockLineages(root *catalog.Table) error {
 
 // findDropped returns the most recently dropped table with a name that the user has owned.
 func findDropped(x *change.Txn, n ast.ObjectName) (*DroppedTable, error) {
-	if db := x.Catalog.CurrentDatabase(); n.Catalog != "" && (db == nil || db.Name != n.Catalog) {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "cross-database references are not implemented: %q", change.NameText(n)).At(int(n.Pos))
+	if err := x.CheckDatabase(n); err != nil {
+		return nil, err
 	}
 	schemas := schemasFor(n, x.Catalog.Path)
 	for was, is := range x.Catalog.EachChange {

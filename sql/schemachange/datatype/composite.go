@@ -67,11 +67,11 @@ func mutableComposite(x *change.Txn, n ast.ObjectName) (*catalog.Type, error) {
 		return nil, err
 	}
 	if old == nil {
-		if rel, err := x.Catalog.ResolveRelation(x.Ctx, name); err != nil {
-			return nil, change.WithoutPosition(err)
-		} else {
-			return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a composite type", rel.Head().Name)
+		rel, err := x.Relation(n)
+		if err != nil {
+			return nil, err
 		}
+		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a composite type", rel.Head().Name)
 	}
 	if err := x.RequireOwner(old); err != nil {
 		return nil, err

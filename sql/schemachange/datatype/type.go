@@ -68,8 +68,7 @@ func NamedType(x *change.Txn, name catalog.Name, drop bool) (*catalog.Type, erro
 	case owner == "":
 		return nil, nil
 	case drop:
-		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop type %s because %s requires it", what, owner).
-			WithHint("You can drop %s instead.", owner)
+		return nil, change.ErrRequiredBy("type "+what, owner)
 	case rel != nil:
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is a table's row type", what).WithHint("Use ALTER TABLE instead.")
 	}

@@ -1,7 +1,6 @@
 package function
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,10 +24,6 @@ func (o aggregateOptions) text(name string) string {
 		return change.OptionText(a.Value)
 	}
 	return ""
-}
-
-func badAggregate(format string, args ...any) *sqlstate.Error {
-	return sqlstate.New(sqlstate.InvalidFunctionDefinition, format, args...)
 }
 
 // CreateAggregate executes CREATE AGGREGATE.
@@ -60,7 +55,7 @@ func CreateAggregate(x *change.Txn, stmt *ast.CreateAggregate) error {
 	}
 	if opts["hypothetical"] != nil {
 		if a.Kind == 0 {
-			return badAggregate("only ordered-set aggregates can be hypothetical")
+			return badFunction("only ordered-set aggregates can be hypothetical")
 		}
 		a.Kind = 'h'
 	}
@@ -75,7 +70,7 @@ func CreateAggregate(x *change.Txn, stmt *ast.CreateAggregate) error {
 	if o := opts["sortop"]; o != nil {
 		in := f.InputTypes()
 		if len(in) != 1 {
-			return badAggregate("sort operator can only be specified for single-argument aggregates")
+			return badFunction("sort operator can only be specified for single-argument aggregates")
 		}
 		op, err := x.Session.PlanContext().Registry.FindOperator(opts.text("sortop"), in[0], in[0])
 		if err != nil {
@@ -111,7 +106,7 @@ func readAggregateOptions(x *change.Txn, items []ast.DefinitionItem) aggregateOp
 // ownAggregate completes an aggregate whose state is an ordinary value.
 func ownAggregate(x *change.Txn, f *catalog.Function, opts aggregateOptions, a *catalog.Aggregate) (err error) {
 	if opts["serialfunc"] != nil || opts["deserialfunc"] != nil {
-		return badAggregate("serialization functions may be specified only when the aggregate transition data type is internal")
+		return badFunction("serialization functions may be specified only when the aggregate transition data type is internal")
 	}
 	if a.Kind != 0 {
 		return sqlstate.Unsupported("an ordered-set aggregate with a state of type %s", a.Type.Plain())
@@ -134,7 +129,7 @@ func ownAggregate(x *change.Txn, f *catalog.Function, opts aggregateOptions, a *
 // aggregate, so the definition must have the functions and the parameters of that aggregate.
 func borrowedAggregate(x *change.Txn, f *catalog.Function, opts aggregateOptions, a *catalog.Aggregate) (err error) {
 	if (opts["serialfunc"] == nil) != (opts["deserialfunc"] == nil) {
-		return badAggregate("must specify both or neither of serialization and deserialization functions")
+		return badFunction("must specify both or neither of serialization and deserialization functions")
 	}
 	for _, part := range []struct {
 		option string
@@ -167,7 +162,8 @@ func borrowedAggregate(x *change.Txn, f *catalog.Function, opts aggregateOptions
 			WithDetail("Its functions and parameters must be those of a built-in aggregate.")
 	}
 	f.Result, a.Builtin, a.Step, a.Final = fn.Ret, of.Builtin, of.Step, of.Final
-	if err = opts.stateOptions("", &a.AggregateState); a.Kind != 0 && opts["finalfunc_modify"] == nil {
+	err = opts.stateOptions("", &a.AggregateState)
+	if a.Kind != 0 && opts["finalfunc_modify"] == nil {
 		a.FinalModify = 'w'
 	}
 	a.FinalExtra = of.FinalExtra
@@ -187,9 +183,9 @@ func aggregateParams(x *change.Txn, f *catalog.Function, stmt *ast.CreateAggrega
 	args, base := stmt.Args.Args, opts["basetype"]
 	switch {
 	case !stmt.Args.Given && base == nil:
-		return badAggregate("aggregate input type must be specified")
+		return badFunction("aggregate input type must be specified")
 	case stmt.Args.Given && base != nil:
-		return badAggregate("basetype is redundant with aggregate input type specification")
+		return badFunction("basetype is redundant with aggregate input type specification")
 	case !stmt.Args.Given:
 		if name := strings.ToLower(change.OptionText(base.Value)); base.Type == nil && (name == "any" || name == "\"any\"") {
 			return nil
@@ -203,10 +199,10 @@ func aggregateParams(x *change.Txn, f *catalog.Function, stmt *ast.CreateAggrega
 	}
 	for _, a := range args {
 		if a.Mode != ast.ArgIn && a.Mode != ast.ArgVariadic {
-			return badAggregate("aggregates cannot have output arguments")
+			return badFunction("aggregates cannot have output arguments")
 		}
 		if a.Type.SetOf {
-			return badAggregate("aggregates cannot accept set arguments")
+			return badFunction("aggregates cannot accept set arguments")
 		}
 	}
 	return functionParams(x, f, declaredArgs(args))
@@ -236,20 +232,20 @@ func DefinedType(x *change.Txn, o *ast.DefinitionItem) (*types.T, error) {
 // stateType returns the type of an aggregate's state. The names of the options begin with prefix, which is "m" for moving frames.
 func stateType(x *change.Txn, f *catalog.Function, opts aggregateOptions, prefix string) (*types.T, error) {
 	if opts[prefix+"stype"] == nil {
-		return nil, badAggregate("aggregate %sstype must be specified", prefix)
+		return nil, badFunction("aggregate %sstype must be specified", prefix)
 	}
 	if opts[prefix+"sfunc"] == nil {
-		return nil, badAggregate("aggregate %ssfunc must be specified", prefix)
+		return nil, badFunction("aggregate %ssfunc must be specified", prefix)
 	}
 	t, err := DefinedType(x, opts[prefix+"stype"])
 	if err != nil {
 		return nil, err
 	}
 	if e, ok := checkPolymorphicResult(f, t).(*sqlstate.Error); ok {
-		return nil, badAggregate("cannot determine transition data type").WithDetail("%s", e.Detail)
+		return nil, badFunction("cannot determine transition data type").WithDetail("%s", e.Detail)
 	}
 	if t.Kind == 'p' && !t.IsPolymorphic() && (t.OID != types.OIDInternal || prefix != "" || !x.Superuser()) {
-		return nil, badAggregate("aggregate transition data type cannot be %s", t.Plain())
+		return nil, badFunction("aggregate transition data type cannot be %s", t.Plain())
 	}
 	return t, nil
 }
@@ -292,7 +288,7 @@ func aggregateState(x *change.Txn, f *catalog.Function, opts aggregateOptions, p
 		return nil, err
 	}
 	if strict && !s.HasInitial && len(in) > 0 && !relabels(in[0], t) {
-		return nil, badAggregate("must not omit initial value when transition function is strict and transition type is not compatible with input type")
+		return nil, badFunction("must not omit initial value when transition function is strict and transition type is not compatible with input type")
 	}
 	if err := opts.stateOptions(prefix, s); err != nil {
 		return nil, err
@@ -318,10 +314,10 @@ func aggregateState(x *change.Txn, f *catalog.Function, opts aggregateOptions, p
 // movingAggregate reads the options for moving frames.
 func movingAggregate(x *change.Txn, f *catalog.Function, opts aggregateOptions, a *catalog.Aggregate) error {
 	if opts["minvfunc"] == nil {
-		return badAggregate("aggregate minvfunc must be specified when mstype is specified")
+		return badFunction("aggregate minvfunc must be specified when mstype is specified")
 	}
 	if opts["mstype"] == nil {
-		return badAggregate("aggregate msfunc must not be specified without mstype")
+		return badFunction("aggregate msfunc must not be specified without mstype")
 	}
 	t, err := stateType(x, f, opts, "m")
 	if err != nil {
@@ -333,7 +329,7 @@ func movingAggregate(x *change.Txn, f *catalog.Function, opts aggregateOptions, 
 		return err
 	}
 	if result.OID != f.Result.OID {
-		return badAggregate("moving-aggregate implementation returns type %s, but plain implementation returns type %s", result.Plain(), f.Result.Plain())
+		return badFunction("moving-aggregate implementation returns type %s, but plain implementation returns type %s", result.Plain(), f.Result.Plain())
 	}
 	args := append([]*types.T{t}, f.InputTypes()...)
 	var forward, inverse bool
@@ -341,7 +337,7 @@ func movingAggregate(x *change.Txn, f *catalog.Function, opts aggregateOptions, 
 		a.Inverse, err = aggregateFunction(x, opts["minvfunc"].Func, args, t, "inverse transition", &inverse)
 	}
 	if err == nil && forward != inverse {
-		return badAggregate("strictness of aggregate's forward and inverse transition functions must match")
+		return badFunction("strictness of aggregate's forward and inverse transition functions must match")
 	}
 	return err
 }
@@ -364,11 +360,7 @@ func aggregateFunction(x *change.Txn, name ast.ObjectName, args []*types.T, stat
 // aggregatePart returns the ID of a function that an aggregate uses. It returns an error if fn is a procedure, aggregate or
 // window function, if it returns a set, or if arguments of the types args need a conversion.
 func aggregatePart(x *change.Txn, fn *expr.Function, args []*types.T) (catalog.ID, error) {
-	var names []string
-	for _, t := range fn.Args {
-		names = append(names, t.Plain())
-	}
-	signature := fmt.Sprintf("%s(%s)", fn.Name, strings.Join(names, ", "))
+	signature := fn.Name + "(" + typeNames(fn.Args) + ")"
 	f, users := x.Catalog.Object(x.Ctx, catalog.ID(fn.OID)).(*catalog.Function)
 	switch {
 	case fn.Kind == expr.SetFunction:
@@ -388,10 +380,8 @@ func aggregatePart(x *change.Txn, fn *expr.Function, args []*types.T) (catalog.I
 			return 0, sqlstate.New(sqlstate.DatatypeMismatch, "function %s requires run-time type coercion", signature)
 		}
 	}
-	if users {
-		if !x.Holds(f, catalog.PrivExecute) {
-			return 0, catalog.PermissionDenied(f)
-		}
+	if users && !x.Holds(f, catalog.PrivExecute) {
+		return 0, catalog.PermissionDenied(f)
 	}
 	return catalog.ID(fn.OID), nil
 }

@@ -10,10 +10,6 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-func badCast(format string, args ...any) *sqlstate.Error {
-	return sqlstate.New(sqlstate.InvalidObjectDefinition, format, args...)
-}
-
 // castTypes resolves the source and target type of a cast.
 func castTypes(x *change.Txn, args ast.FuncArgs) (from, to *types.T, err error) {
 	if from, err = bind.ResolveType(x.Ctx, x.Catalog, args.Args[0].Type); err == nil {
@@ -28,13 +24,11 @@ func CreateCast(x *change.Txn, stmt *ast.CreateCast) error {
 	if err != nil {
 		return err
 	}
-	for _, t := range []struct {
-		what string
-		t    *types.T
-	}{{"source", from}, {"target", to}} {
-		if t.t.Kind == 'p' {
-			return sqlstate.New(sqlstate.WrongObjectType, "%s data type %s is a pseudo-type", t.what, t.t.Plain())
-		}
+	switch {
+	case from.Kind == 'p':
+		return sqlstate.New(sqlstate.WrongObjectType, "source data type %s is a pseudo-type", from.Plain())
+	case to.Kind == 'p':
+		return sqlstate.New(sqlstate.WrongObjectType, "target data type %s is a pseudo-type", to.Plain())
 	}
 	if err := x.RequireCastOwner(from, to); err != nil {
 		return err
@@ -66,7 +60,7 @@ func CreateCast(x *change.Txn, stmt *ast.CreateCast) error {
 	}
 	if from.OID == to.OID {
 		if args < 2 {
-			return badCast("source data type and target data type are the same")
+			return badObject("source data type and target data type are the same")
 		}
 		return sqlstate.Unsupported("a cast that applies a type modifier")
 	}
@@ -89,18 +83,18 @@ func checkBinaryCast(x *change.Txn, from, to *types.T) error {
 		return change.Denied("must be superuser to create a cast WITHOUT FUNCTION")
 	}
 	if from.Len != to.Len {
-		return badCast("source and target data types are not physically compatible")
+		return badObject("source and target data types are not physically compatible")
 	}
 	for _, t := range []*types.T{from, to} {
 		switch {
 		case t.IsDomain():
-			return badCast("domain data types must not be marked binary-compatible")
+			return badObject("domain data types must not be marked binary-compatible")
 		case t.Kind == 'c':
-			return badCast("composite data types are not binary-compatible")
+			return badObject("composite data types are not binary-compatible")
 		case t.IsEnum():
-			return badCast("enum data types are not binary-compatible")
+			return badObject("enum data types are not binary-compatible")
 		case t.IsArray():
-			return badCast("array data types are not binary-compatible")
+			return badObject("array data types are not binary-compatible")
 		}
 	}
 	if from.OID != to.OID && !expr.SameBits(from, to) {
@@ -125,23 +119,23 @@ func castFunction(x *change.Txn, k *catalog.Cast, stmt *ast.CreateCast, from, to
 	} else {
 		switch {
 		case f.Aggregate != nil || f.Procedure:
-			return 0, badCast("cast function must be a normal function")
+			return 0, badObject("cast function must be a normal function")
 		case f.ReturnsSet:
-			return 0, badCast("cast function must not return a set")
+			return 0, badObject("cast function must not return a set")
 		}
 		k.Function, args, result = f.ID, f.InputTypes(), f.Result
 	}
 	switch {
 	case len(args) < 1 || len(args) > 3:
-		return 0, badCast("cast function must take one to three arguments")
+		return 0, badObject("cast function must take one to three arguments")
 	case from.OID != args[0].OID && !relabels(from, args[0]):
-		return 0, badCast("argument of cast function must match or be binary-coercible from source data type")
+		return 0, badObject("argument of cast function must match or be binary-coercible from source data type")
 	case len(args) > 1 && args[1].OID != types.OIDInt4:
-		return 0, badCast("second argument of cast function must be type integer")
+		return 0, badObject("second argument of cast function must be type integer")
 	case len(args) > 2 && args[2].OID != types.OIDBool:
-		return 0, badCast("third argument of cast function must be type boolean")
+		return 0, badObject("third argument of cast function must be type boolean")
 	case result.OID != to.OID && !relabels(result, to):
-		return 0, badCast("return data type of cast function must match or be binary-coercible to target data type")
+		return 0, badObject("return data type of cast function must match or be binary-coercible to target data type")
 	}
 	return len(args), nil
 }
@@ -150,8 +144,7 @@ func castFunction(x *change.Txn, k *catalog.Cast, stmt *ast.CreateCast, from, to
 func DroppedCast(x *change.Txn, stmt *ast.Drop) (catalog.Descriptor, error) {
 	from, to, err := castTypes(x, stmt.Args[0])
 	if e, ok := change.WithoutPosition(err).(*sqlstate.Error); ok && stmt.IfExists && (e.Code == sqlstate.UndefinedObject || e.Code == sqlstate.InvalidSchemaName) {
-		x.Notice(sqlstate.SuccessfulCompletion, "%s, skipping", e.Message)
-		return nil, nil
+		return nil, x.IfExists(true, e)
 	}
 	if err != nil {
 		return nil, change.WithoutPosition(err)
@@ -166,7 +159,7 @@ func DroppedCast(x *change.Txn, stmt *ast.Drop) (catalog.Descriptor, error) {
 		if err := x.RequireCastOwner(from, to); err != nil {
 			return nil, err
 		}
-		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop cast from %s to %s because it is required by the database system", from.Plain(), to.Plain())
+		return nil, change.ErrBuiltin("cast from %s to %s", from.Plain(), to.Plain())
 	}
 	return nil, x.IfExists(stmt.IfExists, sqlstate.New(sqlstate.UndefinedObject, "cast from type %s to type %s does not exist", from.Plain(), to.Plain()))
 }

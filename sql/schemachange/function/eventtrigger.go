@@ -61,7 +61,7 @@ func EventTag(stmt ast.Statement) string {
 // CreateEventTrigger executes CREATE EVENT TRIGGER.
 func CreateEventTrigger(x *change.Txn, stmt *ast.CreateEventTrigger) error {
 	if !x.Superuser() {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to create event trigger %q", stmt.Name).
+		return change.Denied("permission denied to create event trigger %q", stmt.Name).
 			WithHint("Must be superuser to create an event trigger.")
 	}
 	g := &catalog.EventTrigger{Header: catalog.Header{Name: stmt.Name, Database: x.Catalog.Path.Database, Owner: x.Session.UserID()}, Event: stmt.Event}
@@ -95,7 +95,7 @@ func CreateEventTrigger(x *change.Txn, stmt *ast.CreateEventTrigger) error {
 	}
 	f, err := Resolve(x, ast.ObjectFunction, stmt.Function, ast.FuncArgs{Given: true})
 	if _, builtin := err.(*BuiltinFunction); builtin || err == nil && f.Result.OID != types.OIDEventTrigger {
-		return sqlstate.New(sqlstate.InvalidObjectDefinition, "function %s must return type event_trigger", change.NameText(stmt.Function))
+		return badObject("function %s must return type event_trigger", change.NameText(stmt.Function))
 	}
 	if err != nil {
 		return err
@@ -175,10 +175,9 @@ func FireDrop(x *change.Txn, stmt ast.Statement, before *catalog.Collection) err
 		}
 		ids, causes[key] = append(ids, p.Obj.Head().ID), p
 	}
-	x.Catalog.EachChange(func(was, is catalog.Descriptor) bool {
+	for was, is := range x.Catalog.EachChange {
 		others = append(others, cmp.Or(was, is).Head().ID)
-		return true
-	})
+	}
 	slices.Sort(others)
 	e := &catalog.Event{Name: change.ObjectDrop, Tag: x.Events.Tag, Before: before}
 	seen := map[catalog.Address]bool{}

@@ -15,6 +15,14 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
+func badFunction(format string, args ...any) *sqlstate.Error {
+	return sqlstate.New(sqlstate.InvalidFunctionDefinition, format, args...)
+}
+
+func badObject(format string, args ...any) *sqlstate.Error {
+	return sqlstate.New(sqlstate.InvalidObjectDefinition, format, args...)
+}
+
 // Create runs CREATE FUNCTION and CREATE PROCEDURE.
 func Create(x *change.Txn, stmt *ast.CreateFunction) error {
 	schema, err := x.TargetSchema(stmt.Name)
@@ -33,7 +41,7 @@ func Create(x *change.Txn, stmt *ast.CreateFunction) error {
 		}
 	}
 	if language == "" {
-		return sqlstate.New(sqlstate.InvalidFunctionDefinition, "no language specified")
+		return badFunction("no language specified")
 	}
 	if err := x.Catalog.CheckLanguage(x.Session.UserID(), language); err != nil {
 		return err
@@ -60,10 +68,10 @@ func Create(x *change.Txn, stmt *ast.CreateFunction) error {
 	}
 	if stmt.Return != nil || stmt.Atomic != nil {
 		if stmt.Body != "" {
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "duplicate function body specified")
+			return badFunction("duplicate function body specified")
 		}
 		if f.Language != catalog.LanguageSQL {
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "inline SQL function body only valid for language SQL")
+			return badFunction("inline SQL function body only valid for language SQL")
 		}
 		if err := functionBody(x, f, stmt); err != nil {
 			return err
@@ -150,18 +158,18 @@ func putFunction(x *change.Txn, f *catalog.Function, replace bool) error {
 	case old.ProKind() != f.ProKind() || old.Aggregate != nil && old.Aggregate.Kind != f.Aggregate.Kind:
 		return sqlstate.New(sqlstate.WrongObjectType, "cannot change routine kind").WithDetail("%q is %s.", f.Name, kindInWords[kind])
 	case old.Result.OID != f.Result.OID || old.ReturnsSet != f.ReturnsSet:
-		return sqlstate.New(sqlstate.InvalidFunctionDefinition, "cannot change return type of existing function").WithHint("%s", hint)
+		return badFunction("cannot change return type of existing function").WithHint("%s", hint)
 	case f.Result.OID == types.OIDRecord && !slices.EqualFunc(old.Outputs(), f.Outputs(), func(a, b catalog.FunctionParam) bool { return a.Name == b.Name && a.Type.OID == b.Type.OID }):
-		return sqlstate.New(sqlstate.InvalidFunctionDefinition, "cannot change return type of existing function").
+		return badFunction("cannot change return type of existing function").
 			WithDetail("Row type defined by OUT parameters is different.").WithHint("%s", hint)
 	}
 	now := f.Inputs()
 	for i, p := range old.Inputs() {
 		if p.Name != "" && p.Name != now[i].Name {
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "cannot change name of input parameter %q", p.Name).WithHint("%s", hint)
+			return badFunction("cannot change name of input parameter %q", p.Name).WithHint("%s", hint)
 		}
 		if p.Default != nil && now[i].Default == nil {
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "cannot remove parameter defaults from existing function").WithHint("%s", hint)
+			return badFunction("cannot remove parameter defaults from existing function").WithHint("%s", hint)
 		}
 	}
 	f.Header = *old.Head()
@@ -183,23 +191,23 @@ func functionParams(x *change.Txn, f *catalog.Function, args []ast.FuncArg) erro
 			// In SQL, the name of an input parameter can be that of an output column. In PL/pgSQL, both would be variables.
 			separate := f.Language == catalog.LanguageSQL && !(q.Input() && p.Input()) && !(q.Output() && p.Output())
 			if q.Name != "" && q.Name == p.Name && !separate {
-				return sqlstate.New(sqlstate.InvalidFunctionDefinition, "parameter name %q used more than once", p.Name)
+				return badFunction("parameter name %q used more than once", p.Name)
 			}
 		}
 		if p.Mode == 'v' && p.Type.Family != types.FamArray && p.Type.OID != types.OIDAny {
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "VARIADIC parameter must be an array")
+			return badFunction("VARIADIC parameter must be an array")
 		}
 		if slices.ContainsFunc(f.Params, func(q catalog.FunctionParam) bool { return q.Mode == 'v' }) {
 			if p.Input() {
-				return sqlstate.New(sqlstate.InvalidFunctionDefinition, "VARIADIC parameter must be the last input parameter")
+				return badFunction("VARIADIC parameter must be the last input parameter")
 			}
 			if f.Procedure {
-				return sqlstate.New(sqlstate.InvalidFunctionDefinition, "VARIADIC parameter must be the last parameter")
+				return badFunction("VARIADIC parameter must be the last parameter")
 			}
 		}
 		switch {
 		case a.Default != nil && !p.Input():
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "only input parameters can have default values")
+			return badFunction("only input parameters can have default values")
 		case a.Default != nil:
 			defaults = true
 			col := catalog.Column{Name: a.Name, Type: p.Type, DefaultOID: 1}
@@ -211,9 +219,9 @@ func functionParams(x *change.Txn, f *catalog.Function, args []ast.FuncArg) erro
 				p.Default = &catalog.Expr{SQL: ast.Encode(&ast.Null{})}
 			}
 		case defaults && p.Input():
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "input parameters after one with a default value must also have defaults")
+			return badFunction("input parameters after one with a default value must also have defaults")
 		case defaults && f.Procedure:
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "procedure OUT parameters cannot appear after one with a default value")
+			return badFunction("procedure OUT parameters cannot appear after one with a default value")
 		}
 		f.Params = append(f.Params, p)
 	}
@@ -226,7 +234,7 @@ func checkPseudoParams(f *catalog.Function) error {
 		switch {
 		case t.Kind != 'p' || t.IsPolymorphic():
 		case f.Language == catalog.LanguageSQL:
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "SQL functions cannot have arguments of type %s", t.Plain())
+			return badFunction("SQL functions cannot have arguments of type %s", t.Plain())
 		case f.Language == catalog.LanguagePLpgSQL && t.OID != types.OIDRecord:
 			return sqlstate.New(sqlstate.FeatureNotSupported, "PL/pgSQL functions cannot accept type %s", t.Plain())
 		}
@@ -259,7 +267,7 @@ func functionResult(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction
 	}
 	if stmt.Returns == nil {
 		if len(outputs) == 0 {
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "function result type must be specified")
+			return badFunction("function result type must be specified")
 		}
 		return nil
 	}
@@ -268,23 +276,23 @@ func functionResult(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction
 		return change.WithoutPosition(err)
 	}
 	if len(outputs) > 0 && result.OID != f.Result.OID {
-		return sqlstate.New(sqlstate.InvalidFunctionDefinition, "function result type must be %s because of OUT parameters", f.Result.Plain())
+		return badFunction("function result type must be %s because of OUT parameters", f.Result.Plain())
 	}
 	f.Result, f.ReturnsSet = result.WithTypmod(-1), stmt.Returns.SetOf
 	isTrigger := result.OID == types.OIDTrigger || result.OID == types.OIDEventTrigger
 	if f.Language == catalog.LanguagePLpgSQL && isTrigger {
 		if len(stmt.Args) > 0 && result.OID == types.OIDEventTrigger {
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "event trigger functions cannot have declared arguments")
+			return badFunction("event trigger functions cannot have declared arguments")
 		}
 		if len(stmt.Args) > 0 {
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "trigger functions cannot have declared arguments").
+			return badFunction("trigger functions cannot have declared arguments").
 				WithHint("The arguments of the trigger can be accessed through TG_NARGS and TG_ARGV instead.")
 		}
 		return nil
 	}
 	if f.Language != catalog.LanguageInternal && f.Language != catalog.LanguageC && (isTrigger || result.Kind == 'p' && !result.IsPolymorphic() && result.OID != types.OIDVoid && result.OID != types.OIDRecord) {
 		language := map[catalog.Language]string{catalog.LanguageSQL: "SQL", catalog.LanguagePLpgSQL: "PL/pgSQL"}[f.Language]
-		return sqlstate.New(sqlstate.InvalidFunctionDefinition, "%s functions cannot return type %s", language, result.Plain())
+		return badFunction("%s functions cannot return type %s", language, result.Plain())
 	}
 	return checkPolymorphicResult(f, result)
 }
@@ -308,7 +316,7 @@ func checkPolymorphicResult(f *catalog.Function, result *types.T) error {
 	case compatible(result):
 		needed = "anycompatible, anycompatiblearray, anycompatiblenonarray, anycompatiblerange, or anycompatiblemultirange"
 	}
-	return sqlstate.New(sqlstate.InvalidFunctionDefinition, "cannot determine result data type").
+	return badFunction("cannot determine result data type").
 		WithDetail("A result of type %s requires at least one input of type %s.", result.Plain(), needed)
 }
 
@@ -328,7 +336,7 @@ func functionOptions(x *change.Txn, f *catalog.Function, opts []ast.Option) erro
 		case "language":
 		case "link_symbol":
 			if f.Language != catalog.LanguageC {
-				return sqlstate.New(sqlstate.InvalidFunctionDefinition, "only one AS item needed for language %q", f.Language)
+				return badFunction("only one AS item needed for language %q", f.Language)
 			}
 			f.Body = value
 		case "volatility":
@@ -362,7 +370,7 @@ func functionOptions(x *change.Txn, f *catalog.Function, opts []ast.Option) erro
 		}
 	}
 	if f.Procedure && (f.Strict || f.Window || seen["volatility"]) {
-		return sqlstate.New(sqlstate.InvalidFunctionDefinition, "invalid attribute in procedure definition")
+		return badFunction("invalid attribute in procedure definition")
 	}
 	return nil
 }
@@ -385,7 +393,7 @@ func functionBody(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction) 
 		if polymorphic {
 			return nil // polymorphic types are known only when the function is called
 		}
-		if !x.ChecksBodies() {
+		if !x.ChecksBodies() { // the settings of the function may have turned it off
 			return nil
 		}
 		var err error
@@ -395,7 +403,7 @@ func functionBody(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction) 
 	}
 	if f.Standard != 0 {
 		if polymorphic {
-			return sqlstate.New(sqlstate.InvalidFunctionDefinition, "SQL function with unquoted function body cannot have polymorphic arguments")
+			return badFunction("SQL function with unquoted function body cannot have polymorphic arguments")
 		}
 		f.SearchPath = x.Catalog.Path.Schemas
 		defer func() { f.SearchPath = nil }() // the stored body has no names to resolve
@@ -438,7 +446,7 @@ func functionBody(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction) 
 		return nil
 	}
 	if last == nil || last.Result == nil {
-		return sqlstate.New(sqlstate.InvalidFunctionDefinition, "return type mismatch in function declared to return %s", f.Result.Plain()).
+		return badFunction("return type mismatch in function declared to return %s", f.Result.Plain()).
 			WithDetail("Function's final statement must be SELECT or INSERT/UPDATE/DELETE RETURNING.")
 	}
 	_, _, err := bind.RoutineCasts(x.Catalog, f, resultType(f), last.Result)
@@ -471,10 +479,7 @@ var kindInWords = map[string]string{"function": "a function", "procedure": "a pr
 
 // Resolve returns the function or procedure with a name and, if args are given, these parameter types.
 func Resolve(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName, args ast.FuncArgs) (*catalog.Function, error) {
-	found, err := x.Catalog.AllFunctions(x.Ctx, n.Schema, n.Name)
-	if err == nil && len(found) == 0 && n.Schema != "" {
-		_, err = x.Catalog.Schema(x.Ctx, n.Schema)
-	}
+	found, err := functionsNamed(x, n)
 	if err != nil {
 		return nil, err
 	}
@@ -505,10 +510,7 @@ func Resolve(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName, args ast.Func
 		return nil, err
 	}
 	want := typeOIDs(inputs)
-	var names []string
-	for _, t := range inputs {
-		names = append(names, t.Plain())
-	}
+	signature := change.NameText(n) + "(" + typeNames(inputs) + ")"
 	if kind == ast.ObjectProcedure || kind == ast.ObjectRoutine {
 		if f, err := procedureWith(found, args, want); f != nil || err != nil {
 			return f, err
@@ -518,7 +520,7 @@ func Resolve(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName, args ast.Func
 		if slices.EqualFunc(f.Inputs(), want, func(p catalog.FunctionParam, id types.OID) bool { return p.Type.OID == id }) {
 			if !fits(f) {
 				if kind == ast.ObjectAggregate {
-					return nil, sqlstate.New(sqlstate.WrongObjectType, "function %s(%s) is not an aggregate", change.NameText(n), strings.Join(names, ", "))
+					return nil, sqlstate.New(sqlstate.WrongObjectType, "function %s is not an aggregate", signature)
 				}
 				return nil, sqlstate.New(sqlstate.WrongObjectType, "%s is not a %s", x.Signature(f), what)
 			}
@@ -528,10 +530,28 @@ func Resolve(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName, args ast.Func
 	if err := builtin(x, n, want); err != nil {
 		return nil, err
 	}
-	if len(names) == 0 && kind == ast.ObjectAggregate {
+	if len(inputs) == 0 && kind == ast.ObjectAggregate {
 		return nil, sqlstate.New(sqlstate.UndefinedFunction, "aggregate %s(*) does not exist", change.NameText(n))
 	}
-	return nil, sqlstate.New(sqlstate.UndefinedFunction, "%s %s(%s) does not exist", what, change.NameText(n), strings.Join(names, ", "))
+	return nil, sqlstate.New(sqlstate.UndefinedFunction, "%s %s does not exist", what, signature)
+}
+
+// functionsNamed returns the functions with a name. It returns an error if the name has a schema that does not exist.
+func functionsNamed(x *change.Txn, n ast.ObjectName) ([]*catalog.Function, error) {
+	found, err := x.Catalog.AllFunctions(x.Ctx, n.Schema, n.Name)
+	if err == nil && len(found) == 0 && n.Schema != "" {
+		_, err = x.Catalog.Schema(x.Ctx, n.Schema)
+	}
+	return found, err
+}
+
+// typeNames returns a list of types for messages.
+func typeNames(list []*types.T) string {
+	var names []string
+	for _, t := range list {
+		names = append(names, t.Plain())
+	}
+	return strings.Join(names, ", ")
 }
 
 // argumentTypes returns the types of the input parameters in the signature of an existing function.
@@ -675,7 +695,7 @@ func routineType(x *change.Txn, f *catalog.Function, n *ast.TypeName, result boo
 	case shell == nil:
 		return nil, err
 	case f.Language == catalog.LanguageSQL:
-		return nil, sqlstate.New(sqlstate.InvalidFunctionDefinition, "SQL function cannot %s shell type %s", verb, shell.Plain())
+		return nil, badFunction("SQL function cannot %s shell type %s", verb, shell.Plain())
 	case f.Language == catalog.LanguagePLpgSQL:
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "PL/pgSQL functions cannot %s type %s", verb, shell.Plain())
 	case result:

@@ -1,6 +1,8 @@
 package function
 
 import (
+	"cmp"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -12,9 +14,7 @@ import (
 // (expr.Function.Symbol), with its own volatility or row type.
 func linkFunction(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction) error {
 	f.Library = stmt.Body
-	if f.Body == "" {
-		f.Body = f.Name // the default symbol
-	}
+	f.Body = cmp.Or(f.Body, f.Name) // the name is the default symbol
 	linked := x.Session.PlanContext().Registry.Linked(f.Library, f.Body, f.InputTypes())
 	if linked == nil || f.Window || !returnsLike(f, linked) {
 		return change.UnsupportedAt(stmt.Pos, "a function in language c")

@@ -29,10 +29,6 @@ func checkGroupMethod(method string) error {
 	return nil
 }
 
-func badMember(format string, args ...any) error {
-	return sqlstate.New(sqlstate.InvalidObjectDefinition, format, args...)
-}
-
 // CreateOperatorGroup executes CREATE OPERATOR CLASS and CREATE OPERATOR FAMILY.
 func CreateOperatorGroup(x *change.Txn, stmt *ast.CreateOperatorGroup) error {
 	schema, err := x.TargetSchema(stmt.Name)
@@ -40,7 +36,7 @@ func CreateOperatorGroup(x *change.Txn, stmt *ast.CreateOperatorGroup) error {
 		return err
 	}
 	if !x.Superuser() {
-		return change.Denied("must be superuser to create an %s", change.DescriptorKind(stmt.Kind))
+		return change.Denied("must be superuser to create an %s", change.DescriptorKinds[stmt.Kind])
 	}
 	g := &catalog.OperatorGroup{Header: x.Header(0, stmt.Name.Name, schema), Method: stmt.Using}
 	if stmt.Kind == ast.ObjectOperatorFamily {
@@ -175,7 +171,7 @@ func addMembers(x *change.Txn, g *catalog.OperatorGroup, items []ast.GroupMember
 		case err != nil:
 			return err
 		case slices.ContainsFunc(g.Members[old:], m.SamePlace):
-			return badMember("%s number %d for %s appears more than once", memberKind(m), m.Number, memberTypes(x, m))
+			return badObject("%s number %d for %s appears more than once", memberKind(m), m.Number, memberTypes(x, m))
 		case slices.ContainsFunc(others, m.SamePlace):
 			return sqlstate.New(sqlstate.DuplicateObject, "%s %d%s already exists in operator family %q", memberKind(m), m.Number, memberTypes(x, m), g.Name)
 		}
@@ -196,7 +192,7 @@ func setStorageType(x *change.Txn, g *catalog.OperatorGroup, name *ast.TypeName)
 	case err != nil || catalog.ID(t.OID) == g.Type:
 		return err
 	case g.Method == index.MethodBtree || g.Method == catalog.MethodHash:
-		return badMember("storage type cannot be different from data type for access method %q", g.Method)
+		return badObject("storage type cannot be different from data type for access method %q", g.Method)
 	}
 	g.Storage = catalog.ID(t.OID)
 	return nil
@@ -221,7 +217,7 @@ func memberPlace(x *change.Txn, g *catalog.OperatorGroup, item ast.GroupMember) 
 		limit = memberLimits[g.Method].functions
 	}
 	if item.Number < 1 || item.Number > limit {
-		return m, badMember("invalid %s number %d, must be between 1 and %d", memberKind(m), item.Number, limit)
+		return m, badObject("invalid %s number %d, must be between 1 and %d", memberKind(m), item.Number, limit)
 	}
 	if len(item.For.Args) > 2 {
 		return m, sqlstate.New(sqlstate.SyntaxError, "one or two argument types must be specified")
@@ -243,7 +239,7 @@ func memberOperator(x *change.Txn, g *catalog.OperatorGroup, m *catalog.Member, 
 		return sqlstate.New(sqlstate.SyntaxError, "operator argument types must be specified in ALTER OPERATOR FAMILY")
 	}
 	if m.Left == 0 || m.Right == 0 {
-		return badMember("index operators must be binary")
+		return badObject("index operators must be binary")
 	}
 	o, id, err := operatorWith(x, item.Name, m.Left, m.Right)
 	m.Object = id
@@ -254,7 +250,7 @@ func memberOperator(x *change.Txn, g *catalog.OperatorGroup, m *catalog.Member, 
 		return sqlstate.New(sqlstate.UndefinedFunction, "operator does not exist: %s %s %s",
 			x.Catalog.TypeByOID(types.OID(m.Left)).Plain(), change.NameText(item.Name), x.Catalog.TypeByOID(types.OID(m.Right)).Plain())
 	case o != nil && types.OID(o.Result) != types.OIDBool:
-		return badMember("index search operators must return boolean")
+		return badObject("index search operators must return boolean")
 	}
 	return nil
 }
@@ -288,10 +284,10 @@ func memberFunction(x *change.Txn, g *catalog.OperatorGroup, m *catalog.Member, 
 	left, right := g.Type, g.Type
 	if want, ok := supportSignatures[g.Method][m.Number]; ok {
 		if len(args) != want.args {
-			return badMember("%s must have %s", want.name, [...]string{1: "one argument", 2: "two arguments"}[want.args])
+			return badObject("%s must have %s", want.name, [...]string{1: "one argument", 2: "two arguments"}[want.args])
 		}
 		if result != want.result.OID {
-			return badMember("%s must return %s", want.name, want.result.Plain())
+			return badObject("%s must return %s", want.name, want.result.Plain())
 		}
 		left, right = catalog.ID(args[0].OID), catalog.ID(args[0].OID)
 		if g.Method == index.MethodBtree {
@@ -300,14 +296,14 @@ func memberFunction(x *change.Txn, g *catalog.OperatorGroup, m *catalog.Member, 
 	}
 	m.Left, m.Right = cmp.Or(m.Left, left), cmp.Or(m.Right, right)
 	if m.Left == 0 {
-		return badMember("associated data types must be specified for index support function")
+		return badObject("associated data types must be specified for index support function")
 	}
 	return nil
 }
 
 // operatorGroup returns the user-defined class or family with a name.
 func operatorGroup(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName, method string) (*catalog.OperatorGroup, error) {
-	what := change.DescriptorKind(kind)
+	what := change.DescriptorKinds[kind]
 	g, err := x.Catalog.LookupOperatorGroup(x.Ctx, what, n.Schema, n.Name, method)
 	if g == nil && err == nil {
 		g, err = x.Catalog.ExtensionOperatorGroup(x.Ctx, what, n.Schema, n.Name, method)
@@ -420,7 +416,7 @@ func SetKeyClass(x *change.Txn, strategy byte, k *catalog.IndexColumn, name ast.
 	members := familyMembers(x, g)
 	i := slices.IndexFunc(members, support.SamePlace)
 	if i < 0 {
-		return badMember("operator class %q of access method %s is missing support function %d for type %s", g.Name, g.Method, support.Number, k.Type.Plain())
+		return badObject("operator class %q of access method %s is missing support function %d for type %s", g.Name, g.Method, support.Number, k.Type.Plain())
 	}
 	k.OpClass, k.UserClass, k.Support = "", g.ID, members[i].Object
 	for _, id := range []catalog.ID{k.UserClass, k.Support} {

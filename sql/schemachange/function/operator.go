@@ -12,10 +12,6 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-func badOperator(format string, args ...any) *sqlstate.Error {
-	return sqlstate.New(sqlstate.InvalidFunctionDefinition, format, args...)
-}
-
 // CreateOperator executes CREATE OPERATOR.
 func CreateOperator(x *change.Txn, stmt *ast.CreateOperator) error {
 	schema, err := x.TargetSchema(stmt.Name)
@@ -38,7 +34,7 @@ func CreateOperator(x *change.Txn, stmt *ast.CreateOperator) error {
 	}
 	o := &catalog.Operator{Header: x.Header(0, stmt.Name.Name, schema)}
 	if opts["function"] == nil {
-		return badOperator("operator function must be specified")
+		return badFunction("operator function must be specified")
 	}
 	if o.Left, err = operandType(x, opts["leftarg"]); err != nil {
 		return err
@@ -48,9 +44,9 @@ func CreateOperator(x *change.Txn, stmt *ast.CreateOperator) error {
 	}
 	switch {
 	case o.Left == 0 && o.Right == 0:
-		return badOperator("operator argument types must be specified")
+		return badFunction("operator argument types must be specified")
 	case o.Right == 0:
-		return badOperator("operator right argument type must be specified").WithDetail("Postfix operators are not supported.")
+		return badFunction("operator right argument type must be specified").WithDetail("Postfix operators are not supported.")
 	}
 	if err := operatorFunction(x, o, opts["function"].Func); err != nil {
 		return err
@@ -77,10 +73,10 @@ func CreateOperator(x *change.Txn, stmt *ast.CreateOperator) error {
 	}
 	if taken == 0 {
 		o.ID, err = x.NewID()
-	} else if o.ID = taken; x.Catalog.OperatorByID(taken) == nil || x.Catalog.OperatorByID(taken).Function != 0 {
+	} else if shell := x.Catalog.OperatorByID(taken); shell == nil || shell.Function != 0 {
 		return ErrOperatorExists(o)
 	} else {
-		err = x.RequireOwner(x.Catalog.OperatorByID(taken))
+		o.ID, err = taken, x.RequireOwner(shell)
 	}
 	if err != nil {
 		return err
@@ -95,7 +91,7 @@ func CreateOperator(x *change.Txn, stmt *ast.CreateOperator) error {
 			return err
 		}
 		if o.Negator == o.ID {
-			return badOperator("operator cannot be its own negator or sort operator")
+			return badFunction("operator cannot be its own negator or sort operator")
 		}
 	}
 	if err := x.LockDependencies(o); err != nil {
@@ -113,7 +109,7 @@ func operandType(x *change.Txn, d *ast.DefinitionItem) (catalog.ID, error) {
 		return 0, nil
 	}
 	if d.Type != nil && d.Type.SetOf {
-		return 0, badOperator("SETOF type not allowed for operator argument")
+		return 0, badFunction("SETOF type not allowed for operator argument")
 	}
 	t, err := DefinedType(x, d)
 	if err != nil {
@@ -138,7 +134,7 @@ func operatorFunction(x *change.Txn, o *catalog.Operator, name ast.ObjectName) e
 	if f, ok := x.Catalog.Object(x.Ctx, id).(*catalog.Function); ok {
 		switch {
 		case f.Procedure || f.Aggregate != nil:
-			return badOperator("%s is not a function", x.Signature(f))
+			return badFunction("%s is not a function", x.Signature(f))
 		case f.ReturnsSet:
 			return sqlstate.Unsupported("an operator whose function returns a set")
 		}
@@ -160,10 +156,7 @@ func FunctionWith(x *change.Txn, name ast.ObjectName, args []types.OID) (id cata
 			return catalog.ID(id), result, nil
 		}
 	}
-	found, err := x.Catalog.AllFunctions(x.Ctx, name.Schema, name.Name)
-	if err == nil && len(found) == 0 && name.Schema != "" {
-		_, err = x.Catalog.Schema(x.Ctx, name.Schema)
-	}
+	found, err := functionsNamed(x, name)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -212,7 +205,7 @@ func estimator(x *change.Txn, what string, name ast.ObjectName, args []types.OID
 	case err != nil:
 		return 0, err
 	case result != types.OIDFloat8:
-		return 0, sqlstate.New(sqlstate.InvalidObjectDefinition, "%s estimator function %s must return type float8", what, change.NameText(name))
+		return 0, badObject("%s estimator function %s must return type float8", what, change.NameText(name))
 	case id >= catalog.FirstUserID && !x.Superuser():
 		return 0, change.Denied("must be superuser to specify a non-built-in %s estimator function", what)
 	}
@@ -224,27 +217,27 @@ func checkOperator(o *catalog.Operator, commutator, negator bool) error {
 	if o.Left == 0 {
 		switch {
 		case commutator:
-			return badOperator("only binary operators can have commutators")
+			return badFunction("only binary operators can have commutators")
 		case o.Join != 0:
-			return badOperator("only binary operators can have join selectivity")
+			return badFunction("only binary operators can have join selectivity")
 		case o.Merges:
-			return badOperator("only binary operators can merge join")
+			return badFunction("only binary operators can merge join")
 		case o.Hashes:
-			return badOperator("only binary operators can hash")
+			return badFunction("only binary operators can hash")
 		}
 	}
 	if types.OID(o.Result) != types.OIDBool {
 		switch {
 		case negator:
-			return badOperator("only boolean operators can have negators")
+			return badFunction("only boolean operators can have negators")
 		case o.Restrict != 0:
-			return badOperator("only boolean operators can have restriction selectivity")
+			return badFunction("only boolean operators can have restriction selectivity")
 		case o.Join != 0:
-			return badOperator("only boolean operators can have join selectivity")
+			return badFunction("only boolean operators can have join selectivity")
 		case o.Merges:
-			return badOperator("only boolean operators can merge join")
+			return badFunction("only boolean operators can merge join")
 		case o.Hashes:
-			return badOperator("only boolean operators can hash")
+			return badFunction("only boolean operators can hash")
 		}
 	}
 	return nil
@@ -372,7 +365,7 @@ func operandTypes(x *change.Txn, args ast.FuncArgs) (ids [2]catalog.ID, names [2
 }
 
 // builtinOperator is the error for a statement that would change a built-in operator.
-type builtinOperator struct{ signature, name string }
+type builtinOperator struct{ signature string }
 
 func (e *builtinOperator) Error() string { return e.Unwrap().Error() }
 
@@ -395,7 +388,7 @@ func Operator(x *change.Txn, n ast.ObjectName, args ast.FuncArgs) (*catalog.Oper
 	case id != 0 && !x.Superuser():
 		return nil, change.Denied("must be owner of operator %s", n.Name)
 	case id != 0:
-		return nil, &builtinOperator{signature: n.Name + "(" + names[0] + "," + names[1] + ")", name: n.Name}
+		return nil, &builtinOperator{signature: n.Name + "(" + names[0] + "," + names[1] + ")"}
 	case ids[1] == 0:
 		return nil, sqlstate.New(sqlstate.SyntaxError, "postfix operators are not supported")
 	}
@@ -405,10 +398,9 @@ func Operator(x *change.Txn, n ast.ObjectName, args ast.FuncArgs) (*catalog.Oper
 // DroppedOperator returns an operator that DROP names. It returns nil if the operator does not exist and the statement has IF
 // EXISTS.
 func DroppedOperator(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descriptor, error) {
-	i := slices.IndexFunc(stmt.Names, func(m ast.ObjectName) bool { return m == n })
-	o, err := Operator(x, n, stmt.Args[i])
+	o, err := Operator(x, n, stmt.Args[slices.Index(stmt.Names, n)])
 	if b, ok := err.(*builtinOperator); ok {
-		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop operator %s because it is required by the database system", b.signature)
+		return nil, change.ErrBuiltin("operator %s", b.signature)
 	}
 	if err == nil {
 		return o, nil

@@ -1,6 +1,8 @@
 package index
 
 import (
+	"cmp"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/catalog/system"
@@ -17,10 +19,7 @@ const MethodBtree = "btree"
 
 // MethodName returns the name of an access method as stored in catalog.Index.
 func MethodName(method string) string {
-	if method == "" {
-		return MethodBtree
-	}
-	return method
+	return cmp.Or(method, MethodBtree)
 }
 
 // CheckMethod returns an error if the access method does not support a clause of the statement.

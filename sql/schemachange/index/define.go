@@ -155,15 +155,6 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 	return ix, nil
 }
 
-// isCallable reports whether an ID belongs to a user-defined function or operator. The binder may inline their calls.
-func isCallable(x *change.Txn, id catalog.ID) bool {
-	switch x.Catalog.ByID(id).(type) {
-	case *catalog.Function, *catalog.Operator:
-		return true
-	}
-	return false
-}
-
 // Expression makes c a column of an index over an expression.
 func Expression(x *change.Txn, t *catalog.Table, c *catalog.IndexColumn, e ast.Expr) error {
 	bound, err := x.BindOver(t, "index expressions", e)
@@ -179,7 +170,8 @@ func Expression(x *change.Txn, t *catalog.Table, c *catalog.IndexColumn, e ast.E
 	if err != nil {
 		return err
 	}
-	if ref, ok := known.(*expr.ColumnRef); ok && !slices.ContainsFunc(uses, func(id catalog.ID) bool { return isCallable(x, id) }) { // such as date(d), if d is a date
+	// The binder may have inlined the call of a user-defined function or operator.
+	if ref, ok := known.(*expr.ColumnRef); ok && !slices.ContainsFunc(uses, func(id catalog.ID) bool { return change.IsCode(x.Catalog.ByID(id)) }) { // such as date(d), if d is a date
 		c.Num = t.Columns[ref.Ordinal].Num
 		return nil
 	}

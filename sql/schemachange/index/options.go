@@ -24,7 +24,7 @@ type StorageOption struct {
 	Staleness bool
 	// Toast means that the parameter also exists for TOAST tables, with the prefix "toast.".
 	Toast bool
-	// Placement means that the parameter is part of a placement policy. It does have an effect, and checkPlacement checks it.
+	// Placement means that the parameter is part of a placement policy. It does have an effect, and tabledef.CheckPlacement checks it.
 	Placement bool
 }
 

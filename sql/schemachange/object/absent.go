@@ -41,9 +41,7 @@ func dropBuiltin(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) error {
 		code = sqlstate.UndefinedTable
 	case ast.ObjectTextSearchTemplate:
 		if _, from, _ := x.Catalog.LookupTemplate(x.Ctx, bind.ObjectName(n)); from != 0 {
-			extension := x.Describe(x.Catalog.ByID(from))
-			return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s %s because %s requires it", kind, change.NameText(n), extension).
-				WithHint("You can drop %s instead.", extension)
+			return change.ErrRequiredBy(kind+" "+change.NameText(n), x.Describe(x.Catalog.ByID(from)))
 		}
 	}
 	method := ""
@@ -54,7 +52,7 @@ func dropBuiltin(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) error {
 		if !x.Superuser() {
 			return change.Denied("must be owner of %s %s", kind, n.Name)
 		}
-		return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s %s because it is required by the database system", kind, n.Name+method+stmt.Using)
+		return change.ErrBuiltin("%s %s", kind, n.Name+method+stmt.Using)
 	}
 	if method != "" {
 		return x.IfExists(stmt.IfExists, sqlstate.New(code, "%s %q does not exist%s%q", kind, change.NameText(n), method, stmt.Using))

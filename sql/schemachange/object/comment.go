@@ -16,10 +16,6 @@ import (
 
 // Comment executes COMMENT ON.
 func Comment(x *change.Txn, stmt *ast.Comment) error {
-	return change.WithoutPosition(commentOn(x, stmt))
-}
-
-func commentOn(x *change.Txn, stmt *ast.Comment) error {
 	text := ""
 	if stmt.Text != nil {
 		text = *stmt.Text
@@ -126,32 +122,20 @@ func commentOn(x *change.Txn, stmt *ast.Comment) error {
 			return sqlstate.New(sqlstate.UndefinedObject, "constraint %q for table %q does not exist", stmt.Part, t.Name)
 		}
 		return x.Catalog.Put(x.Ctx, t)
-	}
-	if stmt.Kind == ast.ObjectExtension && catalog.IsBuiltinExtension(name.Name) {
+	case ast.ObjectExtension:
+		if !catalog.IsBuiltinExtension(name.Name) {
+			break
+		}
 		if !x.Superuser() {
 			return change.Denied("must be owner of extension %s", name.Name)
 		}
 		return nil // dumps set the comment that the extension already has
-	}
-	if stmt.Kind == ast.ObjectOperatorClass || stmt.Kind == ast.ObjectOperatorFamily {
-		return function.ChangeOperatorGroup(x, stmt.Kind, stmt.Object, stmt.Part, func(g *catalog.OperatorGroup) error {
-			g.Comment = text
-			return nil
-		})
-	}
-	if stmt.Kind == ast.ObjectOperator {
-		return function.ChangeOperator(x, stmt.Object, stmt.Args, func(o *catalog.Operator) error {
-			o.Comment = text
-			return nil
-		})
-	}
-	if function.IsRoutine(stmt.Kind) {
-		return function.Change(x, stmt.Kind, stmt.Object, stmt.Args, func(f *catalog.Function) error {
-			f.Comment = text
-			return nil
-		})
-	}
-	switch stmt.Kind {
+	case ast.ObjectOperatorClass, ast.ObjectOperatorFamily:
+		return function.ChangeOperatorGroup(x, stmt.Kind, stmt.Object, stmt.Part, setComment[*catalog.OperatorGroup](text))
+	case ast.ObjectOperator:
+		return function.ChangeOperator(x, stmt.Object, stmt.Args, setComment[*catalog.Operator](text))
+	case ast.ObjectFunction, ast.ObjectProcedure, ast.ObjectRoutine, ast.ObjectAggregate:
+		return function.Change(x, stmt.Kind, stmt.Object, stmt.Args, setComment[*catalog.Function](text))
 	case ast.ObjectLanguage, ast.ObjectAccessMethod, ast.ObjectTablespace, ast.ObjectTextSearchParser,
 		ast.ObjectTextSearchTemplate, ast.ObjectConversion:
 		return sqlstate.Unsupported("COMMENT ON %s", stmt.Kind)
@@ -181,6 +165,14 @@ func commentOn(x *change.Txn, stmt *ast.Comment) error {
 	return x.Catalog.Put(x.Ctx, d)
 }
 
+// setComment returns a function that sets the comment of an object.
+func setComment[D catalog.Descriptor](text string) func(D) error {
+	return func(d D) error {
+		d.Head().Comment = text
+		return nil
+	}
+}
+
 func commentConstraint(t *catalog.Table, name, text string) bool {
 	if ix := t.IndexByName(name); ix != nil && ix.Constraint != 0 {
 		ix.ConstraintComment = text
@@ -204,15 +196,13 @@ func AlterOwner(x *change.Txn, stmt *ast.AlterOwner) error {
 		return tabledef.OwnStatistics(x, stmt)
 	case ast.ObjectLargeObject:
 		return auth.OwnLargeObject(x, stmt)
-	}
-	if function.IsRoutine(stmt.Kind) {
+	case ast.ObjectFunction, ast.ObjectProcedure, ast.ObjectRoutine, ast.ObjectAggregate:
 		f, err := function.Resolve(x, stmt.Kind, stmt.Object, ast.FuncArgs{Given: stmt.HasArgs, Args: stmt.Args})
 		if err != nil {
 			return err
 		}
 		return x.SetOwner(f.ID, stmt.Owner)
-	}
-	if stmt.Kind == ast.ObjectOperator {
+	case ast.ObjectOperator:
 		o, err := function.Operator(x, stmt.Object, ast.FuncArgs{Given: stmt.HasArgs, Args: stmt.Args})
 		if err != nil {
 			return err

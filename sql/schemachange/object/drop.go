@@ -42,7 +42,6 @@ func Drop(x *change.Txn, stmt *ast.Drop) error {
 		return tabledef.DropStatistics(x, stmt)
 	}
 	d := x.NewDropper()
-	var first catalog.Descriptor
 	for _, n := range stmt.Names {
 		obj, err := dropTarget(x, stmt, n)
 		if err != nil {
@@ -63,14 +62,12 @@ func Drop(x *change.Txn, stmt *ast.Drop) error {
 				return err
 			}
 		}
-		if first == nil {
-			first = obj
-		}
 		d.Target(obj)
 	}
-	if first == nil {
+	if len(d.Targets) == 0 {
 		return nil
 	}
+	first := d.Targets[0]
 	if err := d.FindDependents(); err != nil {
 		return err
 	}
@@ -210,11 +207,7 @@ func unlinkTable(d *change.Dropper, obj catalog.Descriptor) error {
 // mutable returns an object for removal, or nil if it is gone.
 func mutable(d *change.Dropper, obj catalog.Descriptor) (catalog.Descriptor, error) {
 	if _, ok := obj.(*catalog.Table); ok {
-		t, err := d.Txn.MutableTable(obj.Head().ID)
-		if t == nil || err != nil {
-			return nil, err
-		}
-		return t, nil
+		return d.Txn.MutableTable(obj.Head().ID)
 	}
 	return d.Txn.Catalog.Mutable(d.Txn.Ctx, obj.Head().ID)
 }

@@ -24,7 +24,7 @@ import (
 // exist and the statement has IF EXISTS.
 func dropTarget(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descriptor, error) {
 	d, err := findTarget(x, stmt, n)
-	if u, ok := errors.AsType[*catalog.Unreadable](err); ok && u.Name == n.Name && (u.Kind == 0 || u.Kind == change.DescriptorKind(stmt.Kind)) {
+	if u, ok := errors.AsType[*catalog.Unreadable](err); ok && u.Name == n.Name && (u.Kind == 0 || u.Kind == change.DescriptorKinds[stmt.Kind]) {
 		return u, nil
 	}
 	if err == nil && d != nil && catalog.IsExtensionObject(d.Head().ID) {
@@ -46,7 +46,7 @@ func findTarget(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descri
 			return nil, missing(x, stmt.IfExists, name, sqlstate.InvalidSchemaName, "schema")
 		}
 		if sc.ID == catalog.SchemaPgCatalog || sc.ID == catalog.SchemaInformationSchema {
-			return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop schema %s because it is required by the database system", sc.Name)
+			return nil, change.ErrBuiltin("schema %s", sc.Name)
 		}
 		return sc, nil
 	case ast.ObjectTable, ast.ObjectView, ast.ObjectSequence, ast.ObjectMaterializedView:
@@ -58,7 +58,7 @@ func findTarget(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descri
 		}
 		if t == nil {
 			if b := types.ByName(name.Name); b != nil && change.MayBeBuiltin(name.Schema) {
-				return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop type %s because it is required by the database system", types.FormatType(b, -1, false))
+				return nil, change.ErrBuiltin("type %s", types.FormatType(b, -1, false))
 			}
 			return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, "type")
 		}
@@ -70,41 +70,29 @@ func findTarget(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descri
 		return droppedRoutine(x, stmt, n)
 	case ast.ObjectExtension:
 		if catalog.IsBuiltinExtension(n.Name) {
-			return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop extension %s because it is required by the database system", n.Name)
+			return nil, change.ErrBuiltin("extension %s", n.Name)
 		}
-		e, err := x.Catalog.LookupExtension(x.Ctx, n.Name)
-		if err != nil {
-			return nil, err
+		if e, err := x.Catalog.LookupExtension(x.Ctx, n.Name); e != nil || err != nil {
+			return e, err
 		}
-		if e == nil {
-			return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, "extension")
-		}
-		return e, nil
+		return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, "extension")
 	case ast.ObjectEventTrigger:
-		g, err := x.Catalog.LookupEventTrigger(x.Ctx, n.Name)
-		if err != nil {
-			return nil, err
+		if g, err := x.Catalog.LookupEventTrigger(x.Ctx, n.Name); g != nil || err != nil {
+			return g, err
 		}
-		if g == nil {
-			return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, "event trigger")
-		}
-		return g, nil
+		return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, "event trigger")
 	case ast.ObjectPublication:
-		p, err := x.Catalog.LookupPublication(x.Ctx, n.Name)
-		if err != nil {
-			return nil, err
+		if p, err := x.Catalog.LookupPublication(x.Ctx, n.Name); p != nil || err != nil {
+			return p, err
 		}
-		if p == nil {
-			return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, "publication")
-		}
-		return p, nil
+		return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, "publication")
 	case ast.ObjectOperator:
 		return function.DroppedOperator(x, stmt, n)
 	case ast.ObjectOperatorClass, ast.ObjectOperatorFamily:
-		if g, err := x.Catalog.LookupOperatorGroup(x.Ctx, change.DescriptorKind(stmt.Kind), n.Schema, n.Name, stmt.Using); g != nil || err != nil {
+		if g, err := x.Catalog.LookupOperatorGroup(x.Ctx, change.DescriptorKinds[stmt.Kind], n.Schema, n.Name, stmt.Using); g != nil || err != nil {
 			return g, err
 		}
-		if g, err := x.Catalog.ExtensionOperatorGroup(x.Ctx, change.DescriptorKind(stmt.Kind), n.Schema, n.Name, stmt.Using); g != nil || err != nil {
+		if g, err := x.Catalog.ExtensionOperatorGroup(x.Ctx, change.DescriptorKinds[stmt.Kind], n.Schema, n.Name, stmt.Using); g != nil || err != nil {
 			return g, err
 		}
 	case ast.ObjectCast:
@@ -112,12 +100,11 @@ func findTarget(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descri
 	case ast.ObjectCollation:
 		return droppedCollation(x, stmt, name)
 	case ast.ObjectTextSearchConfig, ast.ObjectTextSearchDict:
-		kind := change.TextSearchKind(stmt.Kind)
+		kind := change.DescriptorKinds[stmt.Kind]
 		d, err := search.DropTextSearchTarget(x, kind, n)
 		switch {
 		case sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName && stmt.IfExists:
-			x.Notice(sqlstate.SuccessfulCompletion, "schema %q does not exist, skipping", name.Schema)
-			return nil, nil
+			return nil, missing(x, true, catalog.Name{Name: name.Schema}, sqlstate.InvalidSchemaName, "schema")
 		case sqlstate.CodeOf(err) == sqlstate.UndefinedObject:
 			return nil, missing(x, stmt.IfExists, name, sqlstate.UndefinedObject, kind.String())
 		}
@@ -160,12 +147,12 @@ func droppedRelation(x *change.Txn, stmt *ast.Drop, name catalog.Name) (catalog.
 func droppedRoutine(x *change.Txn, stmt *ast.Drop, n ast.ObjectName) (catalog.Descriptor, error) {
 	name := bind.ObjectName(n)
 	var args ast.FuncArgs
-	if i := slices.IndexFunc(stmt.Names, func(m ast.ObjectName) bool { return m == n }); i < len(stmt.Args) {
+	if i := slices.Index(stmt.Names, n); i < len(stmt.Args) {
 		args = stmt.Args[i]
 	}
 	f, err := function.Resolve(x, stmt.Kind, n, args)
 	if b, ok := errors.AsType[*function.BuiltinFunction](err); ok {
-		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop function %s because it is required by the database system", b.Signature)
+		return nil, change.ErrBuiltin("function %s", b.Signature)
 	}
 	if e, ok := change.WithoutPosition(err).(*sqlstate.Error); ok && (e.Code == sqlstate.UndefinedFunction || e.Code == sqlstate.UndefinedObject || e.Code == sqlstate.InvalidSchemaName) && stmt.IfExists {
 		if !args.Given && e.Code == sqlstate.UndefinedFunction {
@@ -189,8 +176,7 @@ func droppedCollation(x *change.Txn, stmt *ast.Drop, name catalog.Name) (catalog
 	c, err := x.Catalog.LookupCollation(x.Ctx, name)
 	switch {
 	case sqlstate.CodeOf(err) == sqlstate.InvalidSchemaName && stmt.IfExists:
-		x.Notice(sqlstate.SuccessfulCompletion, "schema %q does not exist, skipping", name.Schema)
-		return nil, nil
+		return nil, missing(x, true, catalog.Name{Name: name.Schema}, sqlstate.InvalidSchemaName, "schema")
 	case err != nil:
 		return nil, change.WithoutPosition(err)
 	case c == nil && stmt.IfExists:
@@ -201,7 +187,7 @@ func droppedCollation(x *change.Txn, stmt *ast.Drop, name catalog.Name) (catalog
 		if err := x.RequireOwner(c); err != nil {
 			return nil, err
 		}
-		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop collation %s because it is required by the database system", quote.Ident(c.Name))
+		return nil, change.ErrBuiltin("collation %s", quote.Ident(c.Name))
 	}
 	return c, nil
 }

@@ -31,11 +31,11 @@ func CreateExtension(x *change.Txn, stmt *ast.CreateExtension) error {
 		return x.IfNotExists(stmt.IfNotExists, sqlstate.New(sqlstate.DuplicateObject, "extension %q already exists", stmt.Name))
 	}
 	if available.Untrusted && !x.Superuser() {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to create extension %q", stmt.Name).
+		return change.Denied("permission denied to create extension %q", stmt.Name).
 			WithHint("Must be superuser to create this extension.")
 	}
 	if x.Require(x.Catalog.CurrentDatabase(), catalog.PrivCreate) != nil {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied to create extension %q", stmt.Name).
+		return change.Denied("permission denied to create extension %q", stmt.Name).
 			WithHint("Must have CREATE privilege on current database to create this extension.")
 	}
 	sc, err := extensionSchema(x, stmt, e)

@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -29,18 +30,12 @@ func CreateSchema(x *change.Txn, stmt *ast.CreateSchema) error {
 		if err != nil {
 			return err
 		}
-		if owner = role.ID; x.RequireMember(owner) != nil {
-			return x.RequireMember(owner)
+		if err := x.RequireMember(role.ID); err != nil {
+			return err
 		}
-		if name == "" {
-			name = role.Name
-		}
+		owner, name = role.ID, cmp.Or(name, role.Name)
 	}
-	if strings.HasPrefix(name, "pg_") {
-		return sqlstate.New(sqlstate.ReservedName, "unacceptable schema name %q", name).
-			WithDetail("The prefix \"pg_\" is reserved for system schemas.")
-	}
-	id, err := x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, catalog.ClassSchema, name)
+	id, err := lockSchemaName(x, name)
 	if err != nil {
 		return err
 	}
@@ -51,29 +46,20 @@ func CreateSchema(x *change.Txn, stmt *ast.CreateSchema) error {
 	if err := x.PutNew(sc); err != nil {
 		return err
 	}
-	if len(stmt.Elements) == 0 {
-		return nil
-	}
-	for _, el := range stmt.Elements {
-		if err := placeElement(el, name); err != nil {
-			return err
-		}
+	elements, err := placeElements(stmt.Elements, name)
+	if len(elements) == 0 || err != nil {
+		return err
 	}
 	// The elements are created in the new schema. The names that they use are looked up there first.
 	return x.Session.Within(sc, func() error {
-		for _, el := range elementOrder(stmt.Elements) {
-			if ix, ok := el.(*ast.CreateIndex); ok {
-				// Build the index in this transaction, because no other transaction sees the table yet.
-				err := index.CheckMethod(x, ix)
-				if err == nil {
-					err = table.CreateIndexLocked(x, ix)
-				}
-				if err != nil {
-					return err
-				}
-				continue
+		for _, el := range elements {
+			var err error
+			if ix, ok := el.(*ast.CreateIndex); !ok {
+				err = x.Execute(el)
+			} else if err = index.CheckMethod(x, ix); err == nil {
+				err = table.CreateIndexLocked(x, ix) // in this transaction, because no other one sees the table yet
 			}
-			if err := x.Execute(el); err != nil {
+			if err != nil {
 				return err
 			}
 		}
@@ -81,51 +67,42 @@ func CreateSchema(x *change.Txn, stmt *ast.CreateSchema) error {
 	})
 }
 
-// placeElement adds the name of the new schema to an element of CREATE SCHEMA. The element must not name another schema.
-func placeElement(el ast.Statement, schema string) error {
-	var n *ast.ObjectName
-	switch el := el.(type) {
-	case *ast.CreateSequence:
-		n = &el.Name
-	case *ast.CreateTable:
-		n = &el.Name
-	case *ast.CreateView:
-		n = &el.Name
-	case *ast.CreateIndex:
-		n = &el.Table
-	case *ast.CreateTrigger:
-		n = &el.Table
-	default:
-		return nil
+// lockSchemaName locks a new name for a schema. It returns the schema that has this name, or 0.
+func lockSchemaName(x *change.Txn, name string) (catalog.ID, error) {
+	if strings.HasPrefix(name, "pg_") {
+		return 0, sqlstate.New(sqlstate.ReservedName, "unacceptable schema name %q", name).
+			WithDetail("The prefix \"pg_\" is reserved for system schemas.")
 	}
-	if n.Schema != "" && n.Schema != schema {
-		return sqlstate.New(sqlstate.InvalidSchemaDefinition, "CREATE specifies a schema (%s) different from the one being created (%s)", n.Schema, schema)
-	}
-	n.Schema = schema
-	return nil
+	return x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, catalog.ClassSchema, name)
 }
 
-// elementOrder sorts the elements of CREATE SCHEMA as PostgreSQL does, so that they can refer to each other regardless of their
-// order in the statement.
-func elementOrder(elements []ast.Statement) []ast.Statement {
-	rank := func(s ast.Statement) int {
-		switch s.(type) {
+// placeElements adds the name of the new schema to the elements of CREATE SCHEMA. They must not name another schema. It returns them
+// in PostgreSQL's order, so that they can refer to each other regardless of their order in the statement.
+func placeElements(elements []ast.Statement, schema string) ([]ast.Statement, error) {
+	var sequences, tables, views, indexes, triggers, others []ast.Statement
+	for _, el := range elements {
+		var n *ast.ObjectName
+		switch el := el.(type) {
 		case *ast.CreateSequence:
-			return 0
+			n, sequences = &el.Name, append(sequences, el)
 		case *ast.CreateTable:
-			return 1
+			n, tables = &el.Name, append(tables, el)
 		case *ast.CreateView:
-			return 2
+			n, views = &el.Name, append(views, el)
 		case *ast.CreateIndex:
-			return 3
+			n, indexes = &el.Table, append(indexes, el)
 		case *ast.CreateTrigger:
-			return 4
+			n, triggers = &el.Table, append(triggers, el)
+		default:
+			others = append(others, el)
+			continue
 		}
-		return 5
+		if n.Schema != "" && n.Schema != schema {
+			return nil, sqlstate.New(sqlstate.InvalidSchemaDefinition, "CREATE specifies a schema (%s) different from the one being created (%s)", n.Schema, schema)
+		}
+		n.Schema = schema
 	}
-	ordered := slices.Clone(elements)
-	slices.SortStableFunc(ordered, func(a, b ast.Statement) int { return rank(a) - rank(b) })
-	return ordered
+	return slices.Concat(sequences, tables, views, indexes, triggers, others), nil
 }
 
 // CreateDatabase runs CREATE DATABASE.

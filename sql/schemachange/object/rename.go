@@ -2,7 +2,6 @@ package object
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
@@ -96,7 +95,7 @@ func Rename(x *change.Txn, stmt *ast.Rename) error {
 	case ast.ObjectCollation:
 		return search.RenameCollation(x, stmt.Object, stmt.New, "")
 	case ast.ObjectTextSearchConfig, ast.ObjectTextSearchDict:
-		return search.RenameTextSearch(x, change.TextSearchKind(stmt.Kind), stmt.Object, stmt.New, "")
+		return search.RenameTextSearch(x, change.DescriptorKinds[stmt.Kind], stmt.Object, stmt.New, "")
 	case ast.ObjectSubscription:
 		return publish.RenameSubscription(x, stmt)
 	case ast.ObjectRule:
@@ -250,11 +249,7 @@ func renameSchema(x *change.Txn, stmt *ast.Rename) error {
 			return err
 		}
 	}
-	if strings.HasPrefix(stmt.New, "pg_") {
-		return sqlstate.New(sqlstate.ReservedName, "unacceptable schema name %q", stmt.New).
-			WithDetail("The prefix \"pg_\" is reserved for system schemas.")
-	}
-	id, err := x.Catalog.LockName(x.Ctx, x.Catalog.Path.Database, catalog.ClassSchema, stmt.New)
+	id, err := lockSchemaName(x, stmt.New)
 	if err != nil {
 		return err
 	}
@@ -282,16 +277,14 @@ func renameSchema(x *change.Txn, stmt *ast.Rename) error {
 
 // SetSchema executes ALTER ... SET SCHEMA.
 func SetSchema(x *change.Txn, stmt *ast.AlterSchema) error {
-	if stmt.Kind == ast.ObjectStatistics {
+	switch stmt.Kind {
+	case ast.ObjectStatistics:
 		return tabledef.RenameStatistics(x, stmt.Object, "", stmt.Schema)
-	}
-	if stmt.Kind == ast.ObjectCollation {
+	case ast.ObjectCollation:
 		return search.RenameCollation(x, stmt.Object, "", stmt.Schema)
-	}
-	if kind := change.TextSearchKind(stmt.Kind); kind != 0 {
-		return search.RenameTextSearch(x, kind, stmt.Object, "", stmt.Schema)
-	}
-	if stmt.Kind == ast.ObjectExtension {
+	case ast.ObjectTextSearchConfig, ast.ObjectTextSearchDict:
+		return search.RenameTextSearch(x, change.DescriptorKinds[stmt.Kind], stmt.Object, "", stmt.Schema)
+	case ast.ObjectExtension:
 		return moveExtension(x, stmt)
 	}
 	name := bind.ObjectName(stmt.Object)
@@ -328,14 +321,8 @@ func SetSchema(x *change.Txn, stmt *ast.AlterSchema) error {
 			return sqlstate.New(sqlstate.UndefinedObject, "type %q does not exist", name.String())
 		}
 		target = t
-	} else {
-		rel, err := x.Catalog.LookupRelation(x.Ctx, name)
-		if err != nil {
-			return err
-		}
-		if rel != nil {
-			target = rel
-		}
+	} else if target, err = x.Catalog.LookupRelation(x.Ctx, name); err != nil {
+		return err
 	}
 	if target == nil {
 		if err := table.NotComposite(x, name, stmt.Kind); err != nil {

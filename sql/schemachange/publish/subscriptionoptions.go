@@ -52,7 +52,8 @@ func (p *subscriptionParams) set(o ast.Option) (err error) {
 		"binary": &p.Binary, "disable_on_error": &p.DisableOnError, "streaming": &unsupported, "two_phase": &unsupported,
 	}[o.Name]
 	if flag != nil {
-		if *flag, err = change.OptionBool(o); unsupported {
+		*flag, err = change.OptionBool(o)
+		if unsupported {
 			return sqlstate.Unsupported("the subscription parameter %s = true", o.Name).
 				WithHint("Without it, each transaction is applied when it has committed at the publisher.")
 		}

@@ -59,15 +59,10 @@ func nameOption(o ast.Option) ast.ObjectName {
 	return n
 }
 
-// builtinNamed reports whether a name is that of a built-in object, with or without the schema pg_catalog.
-func builtinNamed(n ast.ObjectName, name string) bool {
-	return n.Name == name && change.MayBeBuiltin(n.Schema)
-}
-
 // CreateTextSearch executes CREATE TEXT SEARCH CONFIGURATION and DICTIONARY.
 func CreateTextSearch(x *change.Txn, stmt *ast.CreateTextSearch) error {
-	kind := change.TextSearchKind(stmt.Kind)
-	if kind == 0 {
+	kind := change.DescriptorKinds[stmt.Kind]
+	if kind != catalog.KindTextSearchConfig && kind != catalog.KindTextSearchDict {
 		if !x.Superuser() {
 			return change.Denied("must be superuser to create %ss", strings.ToLower(stmt.Kind.String()))
 		}
@@ -100,7 +95,8 @@ func newTextSearchConfig(x *change.Txn, options []ast.Option) (catalog.Descripto
 		n := nameOption(o)
 		switch o.Name {
 		case "parser":
-			if parser = builtinNamed(n, "default"); !parser {
+			parser = true
+			if n.Name != "default" || !change.MayBeBuiltin(n.Schema) {
 				return nil, sqlstate.New(sqlstate.UndefinedObject, "text search parser %q does not exist", change.NameText(n))
 			}
 		case "copy":
@@ -210,12 +206,10 @@ func DropTextSearchTarget(x *change.Txn, kind catalog.Kind, n ast.ObjectName) (c
 		if err := x.RequireOwner(d); err != nil {
 			return nil, err
 		}
-		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s because it is required by the database system", x.Describe(d))
+		return nil, change.ErrBuiltin("%s", x.Describe(d))
 	}
 	if dict, ok := d.(*catalog.TextSearchDict); ok && dict.Extension != 0 {
-		extension := x.Describe(x.Catalog.ByID(dict.Extension))
-		return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop %s because %s requires it", x.Describe(d), extension).
-			WithHint("You can drop %s instead.", extension)
+		return nil, change.ErrRequiredBy(x.Describe(d), x.Describe(x.Catalog.ByID(dict.Extension)))
 	}
 	return d, nil
 }

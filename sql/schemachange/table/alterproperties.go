@@ -23,7 +23,7 @@ func (a *Alteration) changeOwner(act *ast.AlterAction) error {
 		return err
 	}
 	change.PassOn(&a.T.Header, role.ID)
-	return tabledef.PassOnSequences(a.Txn, a.T.ID, role.ID)
+	return tabledef.ChangeOwnedSequences(a.Txn, a.T.ID, func(seq *catalog.Sequence) { change.PassOn(&seq.Header, role.ID) })
 }
 
 func changeOtherOwner(x *change.Txn, rel catalog.Relation, act *ast.AlterAction) error {
@@ -170,7 +170,7 @@ func (a *Alteration) switchTriggers(act *ast.AlterAction) error {
 		return nil
 	}
 	if !a.Txn.Superuser() {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied: triggers of constraints are system triggers")
+		return change.Denied("permission denied: triggers of constraints are system triggers")
 	}
 	a.T.TriggersOff = act.Value == "disable"
 	return nil

@@ -47,12 +47,10 @@ func DropIndexes(x *change.Txn, stmt *ast.Drop) error {
 			if px := x.Catalog.Table(t.Parent).IndexByOID(ix.Parent); px != nil {
 				whole = px.Name
 			}
-			return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop index %s because index %s requires it", ix.Name, whole).
-				WithHint("You can drop index %s instead.", whole)
+			return change.ErrRequiredBy("index "+ix.Name, "index "+whole)
 		}
 		if ix.Constraint != 0 {
-			return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop index %s because constraint %s on table %s requires it", ix.Name, ix.Name, x.Catalog.QualifiedName(x.Ctx, t.Head())).
-				WithHint("You can drop constraint %s on table %s instead.", ix.Name, x.Catalog.QualifiedName(x.Ctx, t.Head()))
+			return change.ErrRequiredBy("index "+ix.Name, "constraint "+ix.Name+" on table "+x.Catalog.QualifiedName(x.Ctx, t.Head()))
 		}
 		what := x.DescribeIndex(t, ix)
 		if err := dropReferences(x, t, oid, what, what, stmt.Cascade); err != nil {

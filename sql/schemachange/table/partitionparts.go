@@ -194,7 +194,7 @@ func hasPart(t *catalog.Table, index catalog.ID) bool {
 func createPartitionedIndex(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) error {
 	var parts, made []*ast.CreateIndex
 	exists := false
-	err := x.InSeparateTxn(change.Mode{}, func(y *change.Txn) (err error) { // a transaction, because NewIndex allocates IDs
+	err := x.InSeparateTxn(change.Mode{}, func(y *change.Txn) (err error) { // a transaction, because index.New allocates IDs
 		if parts = nil; stmt.Name != "" {
 			if ok, err := y.ClaimName(t.Schema, stmt.Name, stmt.IfNotExists); !ok {
 				exists = true

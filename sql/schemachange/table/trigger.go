@@ -381,9 +381,8 @@ func DropTrigger(x *change.Txn, stmt *ast.Drop) error {
 	var gone, of catalog.ID
 	if err := ChangeTrigger(x, stmt.On, name, func(t *catalog.Table, g *catalog.Trigger) error {
 		if g.Parent != 0 {
-			up := x.Catalog.Table(t.Parent)
-			return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop trigger %s on table %s because trigger %s on table %s requires it", name, t.Name, name, up.Name).
-				WithHint("You can drop trigger %s on table %s instead.", name, up.Name)
+			on := "trigger " + name + " on table "
+			return change.ErrRequiredBy(on+t.Name, on+x.Catalog.Table(t.Parent).Name)
 		}
 		gone, of = g.OID, t.ID
 		t.Triggers = slices.DeleteFunc(t.Triggers, func(g catalog.Trigger) bool { return g.Name == name })

@@ -27,18 +27,14 @@ func typeOfTable(x *change.Txn, n *ast.TypeName) (*catalog.Type, error) {
 // typedElements returns the elements of a typed table: the attributes of the type, with the options that the statement gives
 // them, and the statement's constraints.
 func typedElements(x *change.Txn, of *catalog.Type, elements []ast.TableElement) ([]ast.TableElement, error) {
-	var out []ast.TableElement
+	out, err := tabledef.AttributeDefs(x, of)
+	if err != nil {
+		return nil, err
+	}
 	columns := map[string]*ast.ColumnDef{}
-	for _, c := range of.Composite.Columns {
-		if c.Dropped {
-			continue
-		}
-		def, err := tabledef.ColumnDef(x, nil, &c, nil)
-		if err != nil {
-			return nil, err
-		}
-		columns[c.Name] = def
-		out = append(out, def)
+	for _, el := range out {
+		def := el.(*ast.ColumnDef)
+		columns[def.Name] = def
 	}
 	given := map[string]bool{}
 	for _, el := range elements {

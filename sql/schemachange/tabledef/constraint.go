@@ -330,7 +330,7 @@ func KeyTypes(name string, from, to *catalog.Column) error {
 		WithDetail("Key columns %q and %q are of incompatible types: %s and %s.", from.Name, to.Name, from.Type.Plain(), to.Type.Plain())
 }
 
-// CheckKeyTypes calls keyTypes for all foreign keys that contain c, whose type has changed.
+// CheckKeyTypes calls KeyTypes for all foreign keys that contain c, whose type has changed.
 func CheckKeyTypes(x *change.Txn, t *catalog.Table, c *catalog.Column) error {
 	check := func(from *catalog.Table, fk *catalog.ForeignKey, to *catalog.Table) error {
 		for i, n := range fk.Columns {

@@ -15,7 +15,6 @@ import (
 
 // Like returns the columns and constraints of the table in a LIKE clause, as if they had been written in the statement.
 func Like(x *change.Txn, l *ast.LikeClause) ([]ast.TableElement, error) {
-	var out []ast.TableElement
 	if of, err := x.Catalog.LookupComposite(x.Ctx, bind.ObjectName(l.Table)); of != nil || err != nil {
 		if err == nil {
 			err = x.RequireType(x.Catalog.TypeByOID(types.OID(of.ID)))
@@ -23,17 +22,7 @@ func Like(x *change.Txn, l *ast.LikeClause) ([]ast.TableElement, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, c := range of.Composite.Columns {
-			if c.Dropped {
-				continue
-			}
-			def, err := ColumnDef(x, nil, &c, nil)
-			if err != nil {
-				return nil, err
-			}
-			out = append(out, def)
-		}
-		return out, nil
+		return AttributeDefs(x, of)
 	}
 	src, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(l.Table))
 	if err != nil {
@@ -48,12 +37,11 @@ func Like(x *change.Txn, l *ast.LikeClause) ([]ast.TableElement, error) {
 	}
 	included := includedBy(l)
 	t, isTable := src.(*catalog.Table)
-	names := map[catalog.AttNum]string{}
+	var out []ast.TableElement
 	for _, c := range src.Cols() {
 		if c.Dropped || c.Hidden {
 			continue
 		}
-		names[c.Num] = c.Name
 		def, err := ColumnDef(x, t, &c, included)
 		if err != nil {
 			return nil, err
@@ -91,15 +79,30 @@ func Like(x *change.Txn, l *ast.LikeClause) ([]ast.TableElement, error) {
 				k.Kind = ast.ConstraintPrimaryKey
 			}
 			for _, c := range ix.Columns {
-				k.Columns = append(k.Columns, ast.Name{Pos: ast.NoPos, Text: names[c.Num]})
+				k.Columns = append(k.Columns, ast.Name{Pos: ast.NoPos, Text: t.Column(c.Num).Name})
 			}
 			for _, n := range ix.Include {
-				k.Include = append(k.Include, ast.Name{Pos: ast.NoPos, Text: names[n]})
+				k.Include = append(k.Include, ast.Name{Pos: ast.NoPos, Text: t.Column(n).Name})
 			}
 			out = append(out, k)
 		}
 	}
 	return out, nil
+}
+
+// AttributeDefs returns the attributes of a composite type as definitions of columns.
+func AttributeDefs(x *change.Txn, of *catalog.Type) (defs []ast.TableElement, _ error) {
+	for _, c := range of.Composite.Columns {
+		if c.Dropped {
+			continue
+		}
+		def, err := ColumnDef(x, nil, &c, nil)
+		if err != nil {
+			return nil, err
+		}
+		defs = append(defs, def)
+	}
+	return defs, nil
 }
 
 // includedBy returns the properties that a LIKE clause copies.
@@ -242,36 +245,26 @@ func ColumnDef(x *change.Txn, t *catalog.Table, c *catalog.Column, included map[
 	if l := x.Catalog.CollationByID(c.Collation); l != nil {
 		def.Collation = ast.ObjectName{Pos: ast.NoPos, Schema: x.Catalog.SchemaName(l.Schema), Name: l.Name}
 	}
-	add := func(k ast.ConstraintKind, e *catalog.Expr) error {
-		cc := &ast.ColumnConstraint{Pos: ast.NoPos, Kind: k, Always: c.Identity == 'a'}
-		if e != nil {
-			var err error
-			if cc.Expr, err = x.StoredTree(t, e); err != nil {
-				return err
-			}
-		}
-		def.Constraints = append(def.Constraints, cc)
-		return nil
+	add := func(kind ast.ConstraintKind) *ast.ColumnConstraint {
+		k := &ast.ColumnConstraint{Pos: ast.NoPos, Kind: kind, Always: c.Identity == 'a'}
+		def.Constraints = append(def.Constraints, k)
+		return k
 	}
 	if c.NotNull {
-		err = add(ast.ConstraintNotNull, nil)
+		add(ast.ConstraintNotNull)
 	}
 	switch {
-	case err != nil:
 	case c.Identity != 0:
 		if included["identity"] {
-			err = add(ast.ConstraintIdentity, nil)
+			k := add(ast.ConstraintIdentity)
 			if seq, ok := x.Catalog.ByID(c.Sequence).(*catalog.Sequence); ok {
-				def.Constraints[len(def.Constraints)-1].Sequence = copiedOptions(seq)
+				k.Sequence = copiedOptions(seq)
 			}
 		}
 	case c.Default != nil && included["defaults"]:
-		err = add(ast.ConstraintDefault, c.Default)
+		add(ast.ConstraintDefault).Expr, err = x.StoredTree(t, c.Default)
 	case c.Generated != nil && included["generated"]:
-		err = add(ast.ConstraintGenerated, c.Generated)
+		add(ast.ConstraintGenerated).Expr, err = x.StoredTree(t, c.Generated)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return def, nil
+	return def, err
 }

@@ -285,8 +285,8 @@ func mutableSequence(x *change.Txn, name ast.ObjectName, ifExists bool) (*catalo
 		}
 		return nil, change.WithoutPosition(catalog.UndefinedRelation(bind.ObjectName(name)))
 	}
-	if _, ok := rel.(*catalog.Sequence); !ok {
-		return nil, sqlstate.New(sqlstate.WrongObjectType, "%q is not a sequence", rel.Head().Name)
+	if err := change.RequireKind(rel, ast.ObjectSequence); err != nil {
+		return nil, err
 	}
 	if err := x.RequireOwner(rel); err != nil {
 		return nil, err
@@ -322,11 +322,6 @@ func RestartSequence(x *change.Txn, seq *catalog.Sequence, next int64) error {
 	seq.Incarnation++
 	// Set the counter although it is new, because a transaction that rolled back may have used the same incarnation.
 	return x.Node.Set(x.Ctx, seq.ID, seq.Incarnation, next-seq.Increment)
-}
-
-// PassOnSequences changes the owner of the sequences that belong to a table's columns.
-func PassOnSequences(x *change.Txn, table, owner catalog.ID) error {
-	return ChangeOwnedSequences(x, table, func(seq *catalog.Sequence) { change.PassOn(&seq.Header, owner) })
 }
 
 // ChangeOwnedSequences calls edit for the sequences that belong to a table's columns, and writes them.

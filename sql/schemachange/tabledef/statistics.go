@@ -1,6 +1,7 @@
 package tabledef
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -18,11 +19,11 @@ const statisticsColumnsMax = 8
 
 // CreateStatistics executes CREATE STATISTICS.
 func CreateStatistics(x *change.Txn, stmt *ast.CreateStatistics) error {
-	if len(stmt.From) != 1 {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "only a single relation is allowed in CREATE STATISTICS")
+	var ref *ast.TableRef
+	if len(stmt.From) == 1 {
+		ref, _ = stmt.From[0].(*ast.TableRef)
 	}
-	ref, ok := stmt.From[0].(*ast.TableRef)
-	if !ok {
+	if ref == nil {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "only a single relation is allowed in CREATE STATISTICS")
 	}
 	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(ref.Name))
@@ -225,10 +226,7 @@ func DropStatistics(x *change.Txn, stmt *ast.Drop) error {
 // RenameStatistics changes the name or schema of a statistics object.
 func RenameStatistics(x *change.Txn, n ast.ObjectName, name, schema string) error {
 	return ChangeStatistics(x, n, func(s *catalog.Statistics) (bool, error) {
-		to := catalog.Statistics{Name: s.Name, Schema: s.Schema}
-		if name != "" {
-			to.Name = name
-		}
+		to := catalog.Statistics{Name: cmp.Or(name, s.Name), Schema: s.Schema}
 		if schema != "" {
 			sc, err := x.TargetSchema(ast.ObjectName{Pos: ast.NoPos, Schema: schema, Name: s.Name})
 			if err != nil {

@@ -330,8 +330,7 @@ func DropRule(x *change.Txn, stmt *ast.Drop) error {
 	name := stmt.Names[0].Name
 	if rel, err := x.WrittenRelation(stmt.On); err == nil && rel.RelKind() == 'v' && name == viewRule {
 		view := x.Describe(rel)
-		return sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot drop rule %s on %s because %s requires it", name, view, view).
-			WithHint("You can drop %s instead.", view)
+		return change.ErrRequiredBy("rule "+name+" on "+view, view)
 	}
 	if nothing, err := x.DropsNothing(stmt, func(t *catalog.Table) bool { return t.RuleByName(name) != nil }); nothing || err != nil {
 		return err

@@ -84,8 +84,9 @@ func bindQuery(x *change.Txn, q ast.Statement, names []ast.Name, view bool) (*bo
 	return out, nil
 }
 
-// checkResultColumns returns an error if a view or table cannot have the columns of a query's result.
-func checkResultColumns(cols []catalog.Column) error {
+// checkResultColumns returns an error if a view or table cannot have the columns of a query's result, or if the role may not use
+// their types.
+func checkResultColumns(x *change.Txn, cols []catalog.Column) error {
 	for i, c := range cols {
 		if slices.ContainsFunc(cols[i+1:], func(o catalog.Column) bool { return o.Name == c.Name }) {
 			return sqlstate.New(sqlstate.DuplicateColumn, "column %q specified more than once", c.Name)
@@ -96,6 +97,11 @@ func checkResultColumns(cols []catalog.Column) error {
 		}
 		if t.Kind == 'p' || t.IsArray() && t.Elem.Kind == 'p' {
 			return sqlstate.New(sqlstate.InvalidTableDefinition, "column %q has pseudo-type %s", c.Name, t.Plain())
+		}
+	}
+	for _, c := range cols {
+		if err := x.RequireType(c.Type); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -127,10 +133,7 @@ func Create(x *change.Txn, stmt *ast.CreateView) error {
 	if err != nil {
 		return change.WithoutPosition(err)
 	}
-	if err := checkResultColumns(q.cols); err != nil {
-		return err
-	}
-	if err := x.UsableColumns(q.cols); err != nil {
+	if err := checkResultColumns(x, q.cols); err != nil {
 		return err
 	}
 	v := &catalog.View{Columns: q.cols, Query: q.text, Options: change.Params(stmt.With), DependsOn: q.deps}
@@ -252,10 +255,7 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	if stmt.Materialized && bound.temporary {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "materialized views must not use temporary tables or views")
 	}
-	if err := checkResultColumns(bound.cols); err != nil {
-		return err
-	}
-	if err := x.UsableColumns(bound.cols); err != nil {
+	if err := checkResultColumns(x, bound.cols); err != nil {
 		return err
 	}
 	for _, c := range bound.cols {
