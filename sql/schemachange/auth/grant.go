@@ -517,7 +517,9 @@ func AlterDefaultPrivileges(x *change.Txn, stmt *ast.AlterDefaultPrivileges) err
 	x.MarkAuthorized()
 	for _, role := range roles {
 		for _, place := range places {
-			if err := change.Edit(x, place, func(d catalog.Descriptor) error { return changeDefaults(x, d, role, kind, stmt.Grant, edit) }); err != nil {
+			if err := change.Edit(x, place, func(d catalog.Descriptor) error {
+				return changeDefaults(x, d, role, kind, stmt.Grant, edit)
+			}); err != nil {
 				return err
 			}
 		}

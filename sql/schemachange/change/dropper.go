@@ -144,7 +144,8 @@ func (x *Txn) NoteCascade(because []string) {
 	if n := len(because); n == 1 {
 		x.Notice(sqlstate.SuccessfulCompletion, "%s", because[0])
 	} else if n > 1 {
-		x.Tell("NOTICE", sqlstate.New(sqlstate.SuccessfulCompletion, "drop cascades to %d other objects", n).WithDetail("%s", strings.Join(because, "\n")))
+		x.Tell("NOTICE", sqlstate.New(sqlstate.SuccessfulCompletion, "drop cascades to %d other objects", n).
+			WithDetail("%s", strings.Join(because, "\n")))
 	}
 }
 

@@ -161,5 +161,6 @@ func DroppedCast(x *change.Txn, stmt *ast.Drop) (catalog.Descriptor, error) {
 		}
 		return nil, change.ErrBuiltin("cast from %s to %s", from.Plain(), to.Plain())
 	}
-	return nil, x.IfExists(stmt.IfExists, sqlstate.New(sqlstate.UndefinedObject, "cast from type %s to type %s does not exist", from.Plain(), to.Plain()))
+	return nil, x.IfExists(stmt.IfExists,
+		sqlstate.New(sqlstate.UndefinedObject, "cast from type %s to type %s does not exist", from.Plain(), to.Plain()))
 }

@@ -170,8 +170,9 @@ func Expression(x *change.Txn, t *catalog.Table, c *catalog.IndexColumn, e ast.E
 	if err != nil {
 		return err
 	}
-	// The binder may have inlined the call of a user-defined function or operator.
-	if ref, ok := known.(*expr.ColumnRef); ok && !slices.ContainsFunc(uses, func(id catalog.ID) bool { return change.IsCode(x.Catalog.ByID(id)) }) { // such as date(d), if d is a date
+	// An expression such as date(d) can be bound to a plain column. An inlined user-defined function or operator does not count.
+	isCode := func(id catalog.ID) bool { return change.IsCode(x.Catalog.ByID(id)) }
+	if ref, ok := known.(*expr.ColumnRef); ok && !slices.ContainsFunc(uses, isCode) {
 		c.Num = t.Columns[ref.Ordinal].Num
 		return nil
 	}

@@ -477,7 +477,8 @@ func checkDropExpression(a *Alteration, act *ast.AlterAction, p position) error 
 // dropExpression executes DROP EXPRESSION.
 func (a *Alteration) dropExpression(c *catalog.Column, act *ast.AlterAction) error {
 	if c.Generated == nil {
-		return a.Txn.IfExists(act.IfExists, sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is not a stored generated column", c.Name, a.T.Name))
+		return a.Txn.IfExists(act.IfExists,
+			sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is not a stored generated column", c.Name, a.T.Name))
 	}
 	c.Generated, c.DefaultOID = nil, 0
 	return nil
@@ -507,7 +508,8 @@ func (a *Alteration) addIdentity(c *catalog.Column, act *ast.AlterAction) error 
 // dropIdentity executes DROP IDENTITY.
 func (a *Alteration) dropIdentity(c *catalog.Column, act *ast.AlterAction) error {
 	if c.Identity == 0 {
-		return a.Txn.IfExists(act.IfExists, sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is not an identity column", c.Name, a.T.Name))
+		return a.Txn.IfExists(act.IfExists,
+			sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is not an identity column", c.Name, a.T.Name))
 	}
 	if seq := a.Txn.Catalog.ByID(c.Sequence); seq != nil {
 		a.dropped = append(a.dropped, droppedSequence{seq: seq, what: a.Txn.Describe(seq)})

@@ -195,7 +195,8 @@ func createPartitionedIndex(x *change.Txn, t *catalog.Table, stmt *ast.CreateInd
 	var parts, made []*ast.CreateIndex
 	exists := false
 	err := x.InSeparateTxn(change.Mode{}, func(y *change.Txn) (err error) { // a transaction, because index.New allocates IDs
-		if parts = nil; stmt.Name != "" {
+		parts = nil
+		if stmt.Name != "" {
 			if ok, err := y.ClaimName(t.Schema, stmt.Name, stmt.IfNotExists); !ok {
 				exists = true
 				return err
