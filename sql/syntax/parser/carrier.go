@@ -115,6 +115,16 @@ func (p *parser) popFragment(outer *fragment) {
 	p.frag = outer
 }
 
+// rwComma consumes and writes a comma if it is next.
+func (p *parser) rwComma() bool {
+	if !p.isPunct(',') {
+		return false
+	}
+	p.emit(",", p.i)
+	p.i++
+	return true
+}
+
 // emit writes a piece of text that represents token tok.
 func (p *parser) emit(text string, tok int) {
 	f := p.frag

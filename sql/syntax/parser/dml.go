@@ -186,8 +186,7 @@ func (p *parser) targetFragment() []*ast.Target {
 func (p *parser) onConflict() *ast.OnConflict {
 	c := &ast.OnConflict{Pos: p.tokPos(p.i - 2)}
 	switch {
-	case p.isPunct('('):
-		p.i++
+	case p.acceptPunct('('):
 		c.Elems = p.indexElems()
 		p.expectPunct(')')
 		if p.accept(kwWhere) {
@@ -244,16 +243,12 @@ func (p *parser) rwAssignments(*dmlFragment) []*ast.Assignment {
 		} else {
 			a.Columns = []*ast.InsertColumn{p.insertColumn()}
 		}
-		if !p.acceptOp("=") {
-			p.fail()
-		}
+		p.expectOp("=")
 		p.rwExpr()
 		set = append(set, a)
-		if !p.isPunct(',') {
+		if !p.rwComma() {
 			return set
 		}
-		p.emit(",", p.i)
-		p.i++
 	}
 }
 

@@ -64,6 +64,14 @@ func (p *parser) simpleExpr() ast.Expr {
 	return p.leaf(p.i - 1)
 }
 
+// exprInParens parses an expression in parentheses.
+func (p *parser) exprInParens() ast.Expr {
+	p.expectPunct('(')
+	e := p.expr()
+	p.expectPunct(')')
+	return e
+}
+
 // exprList parses expressions separated by commas.
 func (p *parser) exprList() []ast.Expr {
 	var list []ast.Expr

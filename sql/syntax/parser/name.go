@@ -127,6 +127,30 @@ func (p *parser) names() []ast.Name {
 // nameList parses names in parentheses.
 func (p *parser) nameList() []ast.Name { return parenList(p, p.colID) }
 
+// optionalNameList parses a nameList if a parenthesis is next.
+func (p *parser) optionalNameList() []ast.Name {
+	if !p.isPunct('(') {
+		return nil
+	}
+	return p.nameList()
+}
+
+// nameAfter parses the keyword k and a name. It returns "" if k is not next.
+func (p *parser) nameAfter(k keyword) string {
+	if !p.accept(k) {
+		return ""
+	}
+	return p.colID().Text
+}
+
+// wordOrString parses a string or a word that is not reserved.
+func (p *parser) wordOrString() string {
+	if p.peek().kind == tString {
+		return p.stringConst()
+	}
+	return p.nonReserved().Text
+}
+
 // stringConst parses a string.
 func (p *parser) stringConst() string {
 	t := p.peek()

@@ -319,6 +319,21 @@ func (p *parser) expect(ks ...keyword) {
 	}
 }
 
+// either consumes one of the keywords a and b, and reports whether it was a.
+func (p *parser) either(a, b keyword) bool {
+	if p.accept(a) {
+		return true
+	}
+	p.expect(b)
+	return false
+}
+
+func (p *parser) expectOp(op string) {
+	if !p.acceptOp(op) {
+		p.fail()
+	}
+}
+
 func (p *parser) expectPunct(c tokenKind) {
 	if !p.acceptPunct(c) {
 		p.fail()

@@ -336,11 +336,9 @@ func (p *parser) rwExprList() int {
 		} else {
 			p.rwExpr()
 		}
-		if !p.isPunct(',') {
+		if !p.rwComma() {
 			return n
 		}
-		p.emit(",", p.i)
-		p.i++
 	}
 }
 
@@ -379,8 +377,7 @@ func (p *parser) rwLoosePostfix(m mark) {
 	for {
 		at := p.i
 		switch {
-		case p.is(kwCollate):
-			p.i++
+		case p.accept(kwCollate):
 			name := p.objectName()
 			p.insertCall(m, carrier{kind: cCollate, tok: int32(at), node: name})
 			p.emit(")", at)

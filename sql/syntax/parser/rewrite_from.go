@@ -10,13 +10,8 @@ import (
 // In the fragment, every explicit join has an ON clause, even CROSS and NATURAL joins. The grammar would otherwise change the
 // order of joins without a condition. The grammar has no FULL JOIN, so STRAIGHT_JOIN represents it.
 func (p *parser) rwFrom() {
-	for {
+	for more := true; more; more = p.rwComma() {
 		p.rwTableExpr()
-		if !p.isPunct(',') {
-			return
-		}
-		p.emit(",", p.i)
-		p.i++
 	}
 }
 
@@ -143,11 +138,9 @@ func (p *parser) rwTableFactor() {
 				item.ColumnDefs = p.columnTypes()
 			}
 			f.Funcs = append(f.Funcs, item)
-			if !p.isPunct(',') {
+			if !p.rwComma() {
 				break
 			}
-			p.emit(",", p.i)
-			p.i++
 		}
 		p.expectPunct(')')
 		p.emit(")", at)
@@ -210,8 +203,7 @@ func (p *parser) rwTableFunc() {
 }
 
 func (p *parser) rwFuncAlias(at int, f *ast.FuncTable) {
-	if p.is2(kwWith, kwOrdinality) {
-		p.i += 2
+	if p.accept2(kwWith, kwOrdinality) {
 		f.Ordinality = true
 	}
 	pos := p.pos()
@@ -250,9 +242,7 @@ func (p *parser) alias(a *ast.Alias) bool {
 		return false
 	}
 	*a = ast.Alias{Pos: pos, Name: p.colID().Text}
-	if p.isPunct('(') {
-		a.Columns = p.nameList()
-	}
+	a.Columns = p.optionalNameList()
 	return true
 }
 
@@ -282,9 +272,7 @@ func (p *parser) tableSample() *ast.TableSample {
 	s.Args = p.exprList()
 	p.expectPunct(')')
 	if p.accept(kwRepeatable) {
-		p.expectPunct('(')
-		s.Repeatable = p.expr()
-		p.expectPunct(')')
+		s.Repeatable = p.exprInParens()
 	}
 	return s
 }
@@ -296,9 +284,7 @@ func (p *parser) columnTypes() []ast.ColumnType {
 	for {
 		c := ast.ColumnType{Pos: p.pos(), Name: p.colID().Text}
 		c.Type = p.typeName()
-		if p.accept(kwCollate) {
-			c.Collation = p.objectName()
-		}
+		c.Collation = p.optionalCollation()
 		cols = append(cols, c)
 		if !p.acceptPunct(',') {
 			break

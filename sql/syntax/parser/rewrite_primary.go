@@ -257,8 +257,7 @@ func (p *parser) rwCall(name int, m mark) {
 		some = true
 	}
 	switch {
-	case p.isOp("*"):
-		p.i++
+	case p.acceptOp("*"):
 	case p.isPunct(')'):
 	default:
 		if !p.accept(kwAll) {
@@ -332,13 +331,8 @@ func (p *parser) rwArg() {
 
 func (p *parser) rwAggOrder(at int, within bool) {
 	p.emitCall(carrier{kind: cAggOrder, tok: int32(at), flag: within})
-	for {
+	for more := true; more; more = p.rwComma() {
 		p.rwSortItem(true)
-		if !p.isPunct(',') {
-			break
-		}
-		p.emit(",", p.i)
-		p.i++
 	}
 	p.emit(")", at)
 }
@@ -416,12 +410,8 @@ func (p *parser) rwArray(at int) {
 	p.emitCall(carrier{kind: cArray, tok: int32(at)})
 	p.i++
 	for first := true; !p.isPunct(']') || !first; first = false {
-		if !first {
-			if !p.isPunct(',') {
-				break
-			}
-			p.emit(",", p.i)
-			p.i++
+		if !first && !p.rwComma() {
+			break
 		}
 		if p.isPunct('[') {
 			p.rwArray(p.i)

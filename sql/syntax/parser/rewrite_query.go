@@ -149,11 +149,9 @@ func (p *parser) rwRows() {
 		p.rwExprList()
 		p.emit(")", p.i)
 		p.expectPunct(')')
-		if !p.isPunct(',') {
+		if !p.rwComma() {
 			return
 		}
-		p.emit(",", p.i)
-		p.i++
 	}
 }
 
@@ -225,11 +223,9 @@ func (p *parser) rwSelect() {
 				p.fail()
 			}
 			p.rwWindowSpec()
-			if !p.isPunct(',') {
+			if !p.rwComma() {
 				break
 			}
-			p.emit(",", p.i)
-			p.i++
 		}
 	}
 	if !from && behind != p.mark() {
@@ -286,11 +282,9 @@ func (p *parser) rwTargets() bool {
 	}
 	for {
 		p.rwTarget()
-		if !p.isPunct(',') {
+		if !p.rwComma() {
 			return true
 		}
-		p.emit(",", p.i)
-		p.i++
 	}
 }
 
@@ -336,13 +330,8 @@ func (p *parser) into() *ast.Into {
 
 // rwGroupItems writes the items of GROUP BY.
 func (p *parser) rwGroupItems() {
-	for {
+	for more := true; more; more = p.rwComma() {
 		p.rwGroupItem(false)
-		if !p.isPunct(',') {
-			return
-		}
-		p.emit(",", p.i)
-		p.i++
 	}
 }
 
@@ -372,13 +361,8 @@ func (p *parser) rwGroupItem(nested bool) {
 	p.deeper()
 	p.emitCall(c)
 	p.expectPunct('(')
-	for {
+	for more := true; more; more = p.rwComma() {
 		p.rwGroupItem(true)
-		if !p.isPunct(',') {
-			break
-		}
-		p.emit(",", p.i)
-		p.i++
 	}
 	p.emit(")", p.i)
 	p.expectPunct(')')
@@ -419,13 +403,8 @@ func (p *parser) rwWindowSpec() {
 }
 
 func (p *parser) rwSortItems() {
-	for {
+	for more := true; more; more = p.rwComma() {
 		p.rwSortItem(false)
-		if !p.isPunct(',') {
-			return
-		}
-		p.emit(",", p.i)
-		p.i++
 	}
 }
 
@@ -581,18 +560,14 @@ func (p *parser) rwTails() {
 			limited = true
 			begin()
 			p.i++
-			if !p.accept(kwFirst) {
-				p.expect(kwNext)
-			}
+			p.either(kwFirst, kwNext)
 			if p.is(kwRow) || p.is(kwRows) {
 				t.limit = &ast.Number{Pos: pos, Text: "1"}
 			} else {
 				operand(tailLimit)
 				p.rwSigned()
 			}
-			if !p.accept(kwRow) {
-				p.expect(kwRows)
-			}
+			p.either(kwRow, kwRows)
 			if !p.accept(kwOnly) {
 				p.expect(kwWith, kwTies)
 				t.withTies = true
@@ -664,22 +639,15 @@ func (p *parser) rwWith() {
 	if r := p.i; p.accept(kwRecursive) {
 		p.emit("RECURSIVE", r)
 	}
-	for {
+	for more := true; more; more = p.rwComma() {
 		p.rwCTE()
-		if !p.isPunct(',') {
-			return
-		}
-		p.emit(",", p.i)
-		p.i++
 	}
 }
 
 func (p *parser) rwCTE() {
 	at := p.i
 	cte := &ast.CTE{Pos: p.pos(), Name: p.colID().Text}
-	if p.isPunct('(') {
-		cte.Columns = p.nameList()
-	}
+	cte.Columns = p.optionalNameList()
 	p.expect(kwAs)
 	switch {
 	case p.accept(kwMaterialized):
@@ -711,10 +679,7 @@ func (p *parser) traversal(cte *ast.CTE) {
 	if p.is(kwSearch) {
 		s := &ast.Search{Pos: p.pos()}
 		p.i++
-		s.Breadth = p.accept(kwBreadth)
-		if !s.Breadth {
-			p.expect(kwDepth)
-		}
+		s.Breadth = p.either(kwBreadth, kwDepth)
 		p.expect(kwFirst, kwBy)
 		s.Columns = p.names()
 		p.expect(kwSet)

@@ -24,13 +24,8 @@ func (p *parser) copyStatement() ast.Statement {
 		p.expect(kwTo)
 	} else {
 		s.Table = &ast.TableRef{Pos: p.pos(), Name: p.objectName()}
-		if p.isPunct('(') {
-			s.Columns = p.nameList()
-		}
-		s.From = p.accept(kwFrom)
-		if !s.From {
-			p.expect(kwTo)
-		}
+		s.Columns = p.optionalNameList()
+		s.From = p.either(kwFrom, kwTo)
 	}
 	s.Program = p.accept(kwProgram)
 	switch {
@@ -46,13 +41,11 @@ func (p *parser) copyStatement() ast.Statement {
 		p.expect(kwDelimiters)
 		s.Options = append(s.Options, textOption(pos, "delimiter", p.stringConst()))
 	}
-	with := p.accept(kwWith)
+	p.accept(kwWith) // WITH alone is allowed
 	if p.isPunct('(') {
 		s.Options = append(s.Options, p.optionList(p.label, p.copyOptionValue)...)
 	} else {
-		n := len(s.Options)
 		p.oldCopyOptions(s)
-		_ = with && n == len(s.Options) // WITH alone is allowed
 	}
 	if p.is(kwWhere) {
 		if !s.From {
@@ -82,18 +75,10 @@ func (p *parser) oldCopyOptions(s *ast.Copy) {
 			add(textOption(pos, "format", "csv"))
 		case p.accept(kwHeader):
 			add(textOption(pos, "header", "true"))
-		case p.accept(kwDelimiter):
+		case p.accept(kwDelimiter), p.accept(kwNull), p.accept(kwQuote), p.accept(kwEscape):
+			name := keywords[p.toks[p.i-1].kw].word
 			p.accept(kwAs)
-			add(textOption(pos, "delimiter", p.stringConst()))
-		case p.accept(kwNull):
-			p.accept(kwAs)
-			add(textOption(pos, "null", p.stringConst()))
-		case p.accept(kwQuote):
-			p.accept(kwAs)
-			add(textOption(pos, "quote", p.stringConst()))
-		case p.accept(kwEscape):
-			p.accept(kwAs)
-			add(textOption(pos, "escape", p.stringConst()))
+			add(textOption(pos, name, p.stringConst()))
 		case p.accept(kwEncoding):
 			add(textOption(pos, "encoding", p.stringConst()))
 		case p.accept(kwForce):
@@ -127,8 +112,7 @@ func (p *parser) oldCopyOptions(s *ast.Copy) {
 func (p *parser) copyOptionValue() ast.Expr {
 	pos := p.pos()
 	switch {
-	case p.isOp("*"):
-		p.i++
+	case p.acceptOp("*"):
 		return &ast.Star{Pos: pos}
 	case p.acceptPunct('('):
 		row := &ast.Row{Pos: pos}

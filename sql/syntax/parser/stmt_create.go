@@ -23,17 +23,15 @@ func (p *parser) create() ast.Statement {
 		return p.createAggregate(pos, replace)
 	case kwRule:
 		return p.createRule(pos, replace)
-	case kwConstraint, kwTransform, kwLanguage, kwTrusted, kwProcedural:
-		if t.kw == kwConstraint {
-			if p.peekAt(1).kw != kwTrigger {
-				p.fail()
-			}
-			p.i++
-			return p.createTrigger(pos, replace, true)
+	case kwConstraint:
+		if p.peekAt(1).kw != kwTrigger {
+			p.fail()
 		}
-		if t.kw != kwTransform {
-			return p.createLanguage(pos, replace)
-		}
+		p.i++
+		return p.createTrigger(pos, replace, true)
+	case kwLanguage, kwTrusted, kwProcedural:
+		return p.createLanguage(pos, replace)
+	case kwTransform:
 		p.unsupported(pos, "CREATE %s", upper(t.text))
 	}
 	persistence := p.persistence()
@@ -44,17 +42,17 @@ func (p *parser) create() ast.Statement {
 		}
 		return p.createView(pos, true, persistence)
 	}
+	switch t.kw {
+	case kwTable:
+		return p.createTable(pos, persistence)
+	case kwSequence:
+		return p.createSequence(pos, persistence)
+	case kwView, kwRecursive:
+		return p.createView(pos, false, persistence)
+	case kwMaterialized:
+		return p.createMaterializedView(pos, persistence)
+	}
 	if persistence != ast.Permanent {
-		switch t.kw {
-		case kwTable:
-			return p.createTable(pos, persistence)
-		case kwSequence:
-			return p.createSequence(pos, persistence)
-		case kwView, kwRecursive:
-			return p.createView(pos, false, persistence)
-		case kwMaterialized:
-			return p.createMaterializedView(pos, persistence)
-		}
 		p.fail()
 	}
 	if t.kind == tIdent && t.text == "changefeed" { // not a keyword in PostgreSQL
@@ -62,14 +60,8 @@ func (p *parser) create() ast.Statement {
 		return p.createChangefeed(pos)
 	}
 	switch t.kw {
-	case kwTable:
-		return p.createTable(pos, persistence)
 	case kwUnique, kwIndex:
 		return p.createIndex(pos)
-	case kwSequence:
-		return p.createSequence(pos, persistence)
-	case kwMaterialized:
-		return p.createMaterializedView(pos, persistence)
 	case kwDatabase:
 		return p.createDatabase(pos)
 	case kwSchema:
@@ -128,9 +120,7 @@ func (p *parser) persistence() ast.Persistence {
 		return ast.Unlogged
 	case p.is(kwLocal) || p.is(kwGlobal):
 		p.i++
-		if !p.accept(kwTemporary) {
-			p.expect(kwTemp)
-		}
+		p.either(kwTemporary, kwTemp)
 		return ast.Temporary
 	}
 	return ast.Permanent
@@ -174,18 +164,12 @@ func (p *parser) createMaterializedView(pos ast.Pos, persistence ast.Persistence
 	p.expect(kwMaterialized, kwView)
 	s.IfNotExists = p.ifNotExists()
 	s.Name = p.objectName()
-	if p.isPunct('(') {
-		s.Columns = p.nameList()
-	}
-	if p.accept(kwUsing) {
-		s.Using = p.colID().Text
-	}
+	s.Columns = p.optionalNameList()
+	s.Using = p.nameAfter(kwUsing)
 	if p.accept(kwWith) {
 		s.With = p.relOptions()
 	}
-	if p.accept(kwTablespace) {
-		s.Space = p.colID().Text
-	}
+	s.Space = p.nameAfter(kwTablespace)
 	p.expect(kwAs)
 	s.Query = p.query()
 	s.NoData = p.noData()
@@ -437,23 +421,9 @@ func (p *parser) createStatistics(pos ast.Pos) ast.Statement {
 	p.expect(kwStatistics)
 	s.IfNotExists = p.ifNotExists()
 	s.Name = p.objectName()
-	if p.isPunct('(') {
-		s.Kinds = p.nameList()
-	}
+	s.Kinds = p.optionalNameList()
 	p.expect(kwOn)
-	for more := true; more; more = p.acceptPunct(',') {
-		e := &ast.IndexElem{Pos: p.pos()}
-		switch {
-		case p.acceptPunct('('):
-			e.Expr = p.expr()
-			p.expectPunct(')')
-		case p.isTableFunc():
-			e.Expr = p.funcExpr()
-		default:
-			e.Column = p.colID().Text
-		}
-		s.Exprs = append(s.Exprs, e)
-	}
+	s.Exprs = commaList(p, p.indexedValue)
 	p.expect(kwFrom)
 	for {
 		ref := p.relation()
@@ -467,10 +437,7 @@ func (p *parser) createStatistics(pos ast.Pos) ast.Statement {
 
 func (p *parser) createFunction(pos ast.Pos, replace bool) ast.Statement {
 	s := &ast.CreateFunction{Pos: pos, OrReplace: replace}
-	s.Procedure = p.accept(kwProcedure)
-	if !s.Procedure {
-		p.expect(kwFunction)
-	}
+	s.Procedure = p.either(kwProcedure, kwFunction)
 	s.Name = p.functionName()
 	s.Args = p.funcArgs(true)
 	if !s.Procedure && p.accept(kwReturns) {
@@ -565,10 +532,7 @@ func (p *parser) functionOption(s *ast.CreateFunction) bool {
 	}
 	switch {
 	case p.accept(kwLanguage):
-		if p.peek().kind == tString {
-			return add("language", p.stringConst())
-		}
-		return add("language", p.nonReserved().Text)
+		return add("language", p.wordOrString())
 	case p.accept(kwAs):
 		s.Body, s.BodyPos = p.codeConst()
 		if p.acceptPunct(',') {
@@ -583,8 +547,7 @@ func (p *parser) functionOption(s *ast.CreateFunction) bool {
 		return add("volatility", "volatile")
 	case p.accept(kwStrict):
 		return add("strict", "true")
-	case p.is2(kwReturns, kwNull):
-		p.i += 2
+	case p.accept2(kwReturns, kwNull):
 		p.expect(kwOn, kwNull, kwInput)
 		return add("strict", "true")
 	case p.accept(kwCalled):
@@ -705,9 +668,7 @@ func (p *parser) createRange(pos ast.Pos, name ast.ObjectName) ast.Statement {
 	p.expectPunct('(')
 	for {
 		o := ast.Option{Pos: p.pos(), Name: p.label().Text}
-		if !p.acceptOp("=") {
-			p.fail()
-		}
+		p.expectOp("=")
 		switch o.Name {
 		case "subtype":
 			s.Subtype = p.typeName()

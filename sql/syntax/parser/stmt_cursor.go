@@ -35,10 +35,7 @@ func (p *parser) declareCursor() ast.Statement {
 
 func (p *parser) fetch() ast.Statement {
 	s := &ast.Fetch{Pos: p.pos(), Count: 1}
-	s.Move = p.accept(kwMove)
-	if !s.Move {
-		p.expect(kwFetch)
-	}
+	s.Move = p.either(kwMove, kwFetch)
 	dir := func(d ast.FetchDirection, n int64) { s.Direction, s.Count = d, n }
 	switch t := p.peek(); {
 	case p.isFetchWord(kwNext):

@@ -19,9 +19,7 @@ func (p *parser) createEventTrigger(pos ast.Pos) ast.Statement {
 		}
 	}
 	p.expect(kwExecute)
-	if !p.accept(kwProcedure) {
-		p.expect(kwFunction)
-	}
+	p.either(kwProcedure, kwFunction)
 	s.Function = p.functionName()
 	p.expectPunct('(')
 	p.expectPunct(')')

@@ -17,24 +17,16 @@ func (p *parser) createIndex(pos ast.Pos) ast.Statement {
 	p.expect(kwOn)
 	ref := p.relation()
 	s.Table, s.Only = ref.Name, ref.Only
-	if p.accept(kwUsing) {
-		s.Method = p.colID().Text
-	}
-	p.expectPunct('(')
-	s.Elems = p.indexElems()
-	p.expectPunct(')')
+	s.Method = p.nameAfter(kwUsing)
+	s.Elems = parenList(p, p.indexElem)
 	if p.accept(kwInclude) {
-		p.expectPunct('(')
-		s.Include = p.indexElems()
-		p.expectPunct(')')
+		s.Include = parenList(p, p.indexElem)
 	}
 	s.NullsNotDistinct = p.nullsNotDistinct()
 	if p.accept(kwWith) {
 		s.With = p.relOptions()
 	}
-	if p.accept(kwTablespace) {
-		s.Space = p.colID().Text
-	}
+	s.Space = p.nameAfter(kwTablespace)
 	if p.accept(kwWhere) {
 		s.Where = p.expr()
 	}
@@ -52,8 +44,7 @@ func (p *parser) nullsNotDistinct() bool {
 }
 
 func (p *parser) ifNotExists() bool {
-	if p.is2(kwIf, kwNot) {
-		p.i += 2
+	if p.accept2(kwIf, kwNot) {
 		p.expect(kwExists)
 		return true
 	}
@@ -66,11 +57,11 @@ func (p *parser) indexElems() []*ast.IndexElem {
 	return commaList(p, p.indexElem)
 }
 
-func (p *parser) indexElem() *ast.IndexElem {
+// indexedValue parses the column or expression with which an element of an index or of extended statistics begins.
+func (p *parser) indexedValue() *ast.IndexElem {
 	e := &ast.IndexElem{Pos: p.pos()}
 	switch {
-	case p.isPunct('('):
-		p.i++
+	case p.acceptPunct('('):
 		e.Expr = p.expr()
 		p.expectPunct(')')
 	case p.isTableFunc():
@@ -78,9 +69,12 @@ func (p *parser) indexElem() *ast.IndexElem {
 	default:
 		e.Column = p.colID().Text
 	}
-	if p.accept(kwCollate) {
-		e.Collation = p.objectName()
-	}
+	return e
+}
+
+func (p *parser) indexElem() *ast.IndexElem {
+	e := p.indexedValue()
+	e.Collation = p.optionalCollation()
 	if t := p.peek(); isName(t, columnName) && t.kw != kwNulls && t.kw != kwAsc && t.kw != kwDesc {
 		e.OpClass = p.objectName()
 		if p.isPunct('(') {

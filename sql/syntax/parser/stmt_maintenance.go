@@ -65,9 +65,7 @@ func (p *parser) vacuum() ast.Statement {
 	}
 	for {
 		t := ast.VacuumTable{Pos: p.pos(), Name: p.objectName()}
-		if p.isPunct('(') {
-			t.Columns = p.nameList()
-		}
+		t.Columns = p.optionalNameList()
 		s.Tables = append(s.Tables, t)
 		if !p.acceptPunct(',') {
 			return s
@@ -167,11 +165,7 @@ func (p *parser) do() ast.Statement {
 	code := false
 	for !p.atEnd() {
 		if p.accept(kwLanguage) {
-			if p.peek().kind == tString {
-				s.Language = p.stringConst()
-			} else {
-				s.Language = p.nonReserved().Text
-			}
+			s.Language = p.wordOrString()
 			continue
 		}
 		pos := p.pos()

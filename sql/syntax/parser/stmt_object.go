@@ -5,101 +5,63 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
+// objectKinds has the kinds of objects by their first keyword. If second is set, that keyword must follow.
+var objectKinds = map[keyword]struct {
+	kind   ast.ObjectKind
+	second keyword
+}{
+	kwTable:        {kind: ast.ObjectTable},
+	kwIndex:        {kind: ast.ObjectIndex},
+	kwSequence:     {kind: ast.ObjectSequence},
+	kwView:         {kind: ast.ObjectView},
+	kwSchema:       {kind: ast.ObjectSchema},
+	kwDatabase:     {kind: ast.ObjectDatabase},
+	kwType:         {kind: ast.ObjectType},
+	kwDomain:       {kind: ast.ObjectDomain},
+	kwFunction:     {kind: ast.ObjectFunction},
+	kwProcedure:    {kind: ast.ObjectProcedure},
+	kwRoutine:      {kind: ast.ObjectRoutine},
+	kwAggregate:    {kind: ast.ObjectAggregate},
+	kwRole:         {kind: ast.ObjectRole},
+	kwUser:         {kind: ast.ObjectRole},
+	kwGroup:        {kind: ast.ObjectRole},
+	kwColumn:       {kind: ast.ObjectColumn},
+	kwConstraint:   {kind: ast.ObjectConstraint},
+	kwTrigger:      {kind: ast.ObjectTrigger},
+	kwRule:         {kind: ast.ObjectRule},
+	kwPolicy:       {kind: ast.ObjectPolicy},
+	kwExtension:    {kind: ast.ObjectExtension},
+	kwCollation:    {kind: ast.ObjectCollation},
+	kwConversion:   {kind: ast.ObjectConversion},
+	kwLanguage:     {kind: ast.ObjectLanguage},
+	kwTablespace:   {kind: ast.ObjectTablespace},
+	kwCast:         {kind: ast.ObjectCast},
+	kwStatistics:   {kind: ast.ObjectStatistics},
+	kwPublication:  {kind: ast.ObjectPublication},
+	kwSubscription: {kind: ast.ObjectSubscription},
+	kwServer:       {kind: ast.ObjectForeignServer},
+	kwOperator:     {kind: ast.ObjectOperator},
+	kwMaterialized: {kind: ast.ObjectMaterializedView, second: kwView},
+	kwProcedural:   {kind: ast.ObjectLanguage, second: kwLanguage},
+	kwEvent:        {kind: ast.ObjectEventTrigger, second: kwTrigger},
+	kwAccess:       {kind: ast.ObjectAccessMethod, second: kwMethod},
+	kwLarge:        {kind: ast.ObjectLargeObject, second: kwObject},
+}
+
 // objectKind parses the kind of object in DROP, ALTER and COMMENT ON. ok is false for an unknown kind.
 func (p *parser) objectKind() (kind ast.ObjectKind, ok bool) {
-	one := func(k ast.ObjectKind) (ast.ObjectKind, bool) {
-		p.i++
-		return k, true
-	}
-	two := func(second keyword, k ast.ObjectKind) (ast.ObjectKind, bool) {
-		p.i++
-		p.expect(second)
-		return k, true
-	}
-	switch p.peek().kw {
-	case kwTable:
-		return one(ast.ObjectTable)
-	case kwIndex:
-		return one(ast.ObjectIndex)
-	case kwSequence:
-		return one(ast.ObjectSequence)
-	case kwView:
-		return one(ast.ObjectView)
-	case kwMaterialized:
-		return two(kwView, ast.ObjectMaterializedView)
-	case kwSchema:
-		return one(ast.ObjectSchema)
-	case kwDatabase:
-		return one(ast.ObjectDatabase)
-	case kwType:
-		return one(ast.ObjectType)
-	case kwDomain:
-		return one(ast.ObjectDomain)
-	case kwFunction:
-		return one(ast.ObjectFunction)
-	case kwProcedure:
-		return one(ast.ObjectProcedure)
-	case kwRoutine:
-		return one(ast.ObjectRoutine)
-	case kwAggregate:
-		return one(ast.ObjectAggregate)
-	case kwOperator:
-		switch p.peekAt(1).kw {
-		case kwClass:
-			return two(kwClass, ast.ObjectOperatorClass)
-		case kwFamily:
-			return two(kwFamily, ast.ObjectOperatorFamily)
-		}
-		return one(ast.ObjectOperator)
-	case kwRole, kwUser, kwGroup:
-		return one(ast.ObjectRole)
-	case kwColumn:
-		return one(ast.ObjectColumn)
-	case kwConstraint:
-		return one(ast.ObjectConstraint)
-	case kwTrigger:
-		return one(ast.ObjectTrigger)
-	case kwRule:
-		return one(ast.ObjectRule)
-	case kwPolicy:
-		return one(ast.ObjectPolicy)
-	case kwExtension:
-		return one(ast.ObjectExtension)
-	case kwCollation:
-		return one(ast.ObjectCollation)
-	case kwConversion:
-		return one(ast.ObjectConversion)
-	case kwProcedural:
-		return two(kwLanguage, ast.ObjectLanguage)
-	case kwLanguage:
-		return one(ast.ObjectLanguage)
-	case kwTablespace:
-		return one(ast.ObjectTablespace)
-	case kwCast:
-		return one(ast.ObjectCast)
-	case kwStatistics:
-		return one(ast.ObjectStatistics)
-	case kwPublication:
-		return one(ast.ObjectPublication)
-	case kwSubscription:
-		return one(ast.ObjectSubscription)
-	case kwServer:
-		return one(ast.ObjectForeignServer)
-	case kwEvent:
-		return two(kwTrigger, ast.ObjectEventTrigger)
-	case kwAccess:
-		return two(kwMethod, ast.ObjectAccessMethod)
-	case kwLarge:
-		return two(kwObject, ast.ObjectLargeObject)
-	case kwForeign:
-		p.i++
+	switch {
+	case p.accept2(kwOperator, kwClass):
+		return ast.ObjectOperatorClass, true
+	case p.accept2(kwOperator, kwFamily):
+		return ast.ObjectOperatorFamily, true
+	case p.accept(kwForeign):
 		if p.accept(kwTable) {
 			return ast.ObjectForeignTable, true
 		}
 		p.expect(kwData, kwWrapper)
 		return ast.ObjectForeignDataWrapper, true
-	case kwText:
-		p.i++
+	case p.accept(kwText):
 		p.expect(kwSearch)
 		switch {
 		case p.accept(kwConfiguration):
@@ -112,7 +74,15 @@ func (p *parser) objectKind() (kind ast.ObjectKind, ok bool) {
 		p.expect(kwTemplate)
 		return ast.ObjectTextSearchTemplate, true
 	}
-	return 0, false
+	k, ok := objectKinds[p.peek().kw]
+	if !ok {
+		return 0, false
+	}
+	p.i++
+	if k.second != noKeyword {
+		p.expect(k.second)
+	}
+	return k.kind, true
 }
 
 func (p *parser) drop() ast.Statement {

@@ -50,20 +50,14 @@ func (p *parser) alterPolicy(pos ast.Pos) ast.Statement {
 
 // policyBody parses the optional clauses TO, USING and WITH CHECK.
 func (p *parser) policyBody(s *ast.CreatePolicy) {
-	condition := func() ast.Expr {
-		p.expectPunct('(')
-		e := p.expr()
-		p.expectPunct(')')
-		return e
-	}
 	if p.accept(kwTo) {
 		s.Roles = p.roleList()
 	}
 	if p.accept(kwUsing) {
-		s.Using = condition()
+		s.Using = p.exprInParens()
 	}
 	if p.accept(kwWith) {
 		p.expect(kwCheck)
-		s.Check = condition()
+		s.Check = p.exprInParens()
 	}
 }

@@ -74,13 +74,9 @@ func (p *parser) publicationObjects() (objects []ast.PublicationObject) {
 
 func (p *parser) publishedTable() ast.PublicationObject {
 	o := ast.PublicationObject{Pos: p.pos(), Table: p.relation()}
-	if p.isPunct('(') {
-		o.Columns = p.nameList()
-	}
+	o.Columns = p.optionalNameList()
 	if p.accept(kwWhere) {
-		p.expectPunct('(')
-		o.Where = p.expr()
-		p.expectPunct(')')
+		o.Where = p.exprInParens()
 	}
 	return o
 }

@@ -1,6 +1,8 @@
 package parser
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -104,9 +106,7 @@ func (p *parser) roleOptions(create bool) []ast.Option {
 			roles("role")
 		case create && t.kw == kwIn:
 			p.i++
-			if !p.accept(kwRole) {
-				p.expect(kwGroup)
-			}
+			p.either(kwRole, kwGroup)
 			roles("in_role")
 		default:
 			return opts
@@ -126,10 +126,7 @@ func (p *parser) reassign() ast.Statement {
 
 func (p *parser) grantOrRevoke() ast.Statement {
 	pos := p.pos()
-	revoke := p.accept(kwRevoke)
-	if !revoke {
-		p.expect(kwGrant)
-	}
+	revoke := p.either(kwRevoke, kwGrant)
 	s := p.privileges(pos, revoke)
 	if !p.is(kwOn) {
 		return p.grantRole(s)
@@ -143,18 +140,15 @@ func (p *parser) grantOrRevoke() ast.Statement {
 // privileges parses [GRANT OPTION FOR] and the list of privileges.
 func (p *parser) privileges(pos ast.Pos, revoke bool) *ast.Grant {
 	s := &ast.Grant{Pos: pos, Revoke: revoke}
-	if revoke && p.is2(kwGrant, kwOption) {
-		p.i += 2
+	if revoke && p.accept2(kwGrant, kwOption) {
 		p.expect(kwFor)
 		s.GrantOption = true
 	}
-	if revoke && p.is2(kwAdmin, kwOption) {
-		p.i += 2
+	if revoke && p.accept2(kwAdmin, kwOption) {
 		p.expect(kwFor)
 		s.GrantOption = true
 	}
-	if p.is(kwAll) {
-		p.i++
+	if p.accept(kwAll) {
 		p.accept(kwPrivileges)
 		if p.isPunct('(') {
 			s.Privileges = []ast.Privilege{{Pos: pos, Columns: p.nameList()}}
@@ -174,15 +168,16 @@ func (p *parser) privileges(pos ast.Pos, revoke bool) *ast.Grant {
 		default:
 			p.colID()
 		}
-		if p.isPunct('(') {
-			pr.Columns = p.nameList()
-		}
+		pr.Columns = p.optionalNameList()
 		s.Privileges = append(s.Privileges, pr)
 		if !p.acceptPunct(',') {
 			return s
 		}
 	}
 }
+
+// grantedKinds has the keywords other than TABLE that alone name a kind of object in GRANT.
+var grantedKinds = []keyword{kwSequence, kwFunction, kwProcedure, kwRoutine, kwDatabase, kwDomain, kwLanguage, kwSchema, kwTablespace, kwType}
 
 func (p *parser) grantTarget() ast.GrantTarget {
 	var g ast.GrantTarget
@@ -206,28 +201,10 @@ func (p *parser) grantTarget() ast.GrantTarget {
 		}
 		return g
 	}
-	switch {
+	switch k := p.peek().kw; {
 	case p.accept(kwTable):
-	case p.accept(kwSequence):
-		g.Kind = ast.ObjectSequence
-	case p.accept(kwFunction):
-		g.Kind = ast.ObjectFunction
-	case p.accept(kwProcedure):
-		g.Kind = ast.ObjectProcedure
-	case p.accept(kwRoutine):
-		g.Kind = ast.ObjectRoutine
-	case p.accept(kwDatabase):
-		g.Kind = ast.ObjectDatabase
-	case p.accept(kwDomain):
-		g.Kind = ast.ObjectDomain
-	case p.accept(kwLanguage):
-		g.Kind = ast.ObjectLanguage
-	case p.accept(kwSchema):
-		g.Kind = ast.ObjectSchema
-	case p.accept(kwTablespace):
-		g.Kind = ast.ObjectTablespace
-	case p.accept(kwType):
-		g.Kind = ast.ObjectType
+	case slices.Contains(grantedKinds, k):
+		g.Kind, _ = p.objectKind()
 	case p.accept2(kwLarge, kwObject):
 		g.Kind = ast.ObjectLargeObject
 		for {
@@ -282,8 +259,7 @@ func (p *parser) grantees(s *ast.Grant) {
 	}
 	p.accept(kwGroup)
 	s.Roles = p.roleList()
-	if !s.Revoke && p.is2(kwWith, kwGrant) {
-		p.i += 2
+	if !s.Revoke && p.accept2(kwWith, kwGrant) {
 		p.expect(kwOption)
 		s.GrantOption = true
 	}
@@ -319,8 +295,7 @@ func (p *parser) grantRole(g *ast.Grant) ast.Statement {
 		p.expect(kwTo)
 	}
 	s.Roles = p.roleList()
-	if !s.Revoke && p.is(kwWith) {
-		p.i++
+	if !s.Revoke && p.accept(kwWith) {
 		p.expect(kwAdmin, kwOption)
 		s.AdminOption = true
 	}
@@ -343,10 +318,7 @@ func (p *parser) alterDefaultPrivileges(pos ast.Pos) ast.Statement {
 			s.ForRoles = append(s.ForRoles, p.roleList()...)
 		default:
 			at := p.pos()
-			revoke := p.accept(kwRevoke)
-			if !revoke {
-				p.expect(kwGrant)
-			}
+			revoke := p.either(kwRevoke, kwGrant)
 			s.Grant = p.privileges(at, revoke)
 			p.expect(kwOn)
 			switch {

@@ -15,15 +15,11 @@ func (p *parser) set() ast.Statement {
 		if !p.accept(kwAll) {
 			s.Names = p.objectNames()
 		}
-		s.Deferred = p.accept(kwDeferred)
-		if !s.Deferred {
-			p.expect(kwImmediate)
-		}
+		s.Deferred = p.either(kwDeferred, kwImmediate)
 		return s
 	case p.is(kwTransaction):
 		return p.setTransaction(pos)
-	case p.is2(kwSession, kwCharacteristics):
-		p.i += 2
+	case p.accept2(kwSession, kwCharacteristics):
 		p.expect(kwAs, kwTransaction)
 		return &ast.SetTransaction{Pos: pos, Session: true, Modes: p.transactionModes(false)}
 	}
@@ -65,15 +61,8 @@ func (p *parser) setVariable() *ast.Set {
 	pos := p.pos()
 	s := &ast.Set{Pos: pos}
 	text := func(v string) []ast.Expr { return []ast.Expr{&ast.String{Pos: pos, Value: v}} }
-	nameOrString := func() string {
-		if p.peek().kind == tString {
-			return p.stringConst()
-		}
-		return p.nonReserved().Text
-	}
 	switch {
-	case p.is2(kwTime, kwZone):
-		p.i += 2
+	case p.accept2(kwTime, kwZone):
 		s.Name = "timezone"
 		p.zoneValue(s)
 		return s
@@ -93,7 +82,7 @@ func (p *parser) setVariable() *ast.Set {
 		if p.accept(kwNone) {
 			s.Values = text("none")
 		} else {
-			s.Values = text(nameOrString())
+			s.Values = text(p.wordOrString())
 		}
 		return s
 	case p.accept2(kwSession, kwAuthorization):
@@ -101,7 +90,7 @@ func (p *parser) setVariable() *ast.Set {
 		if p.accept(kwDefault) {
 			s.Default = true
 		} else {
-			s.Values = text(nameOrString())
+			s.Values = text(p.wordOrString())
 		}
 		return s
 	case p.is(kwSchema) && p.peekAt(1).kind == tString:
@@ -111,8 +100,7 @@ func (p *parser) setVariable() *ast.Set {
 		return s
 	case p.is(kwCatalog) && p.peekAt(1).kind == tString:
 		p.unsupported(pos, "SET CATALOG")
-	case p.is2(kwXml, kwOption):
-		p.i += 2
+	case p.accept2(kwXml, kwOption):
 		s.Name = "xmloption"
 		if !p.accept(kwDocument) {
 			p.expect(kwContent)
@@ -183,9 +171,6 @@ func (p *parser) zoneValue(s *ast.Set) {
 // variableName parses name or name.name.
 func (p *parser) variableName() string {
 	name := p.colID().Text
-	if !p.isPunct('.') {
-		return strings.ToLower(name)
-	}
 	for p.acceptPunct('.') {
 		name += "." + p.colID().Text
 	}
@@ -199,15 +184,14 @@ func (p *parser) reset() ast.Statement {
 	return s
 }
 
-// resetTarget parses the variable after RESET. It returns "" for ALL.
+// resetTarget parses the variable after RESET or SHOW. It returns "" for ALL.
 func (p *parser) resetTarget() string {
 	switch {
 	case p.accept(kwAll):
 		return ""
 	case p.accept2(kwTime, kwZone):
 		return "timezone"
-	case p.is2(kwTransaction, kwIsolation):
-		p.i += 2
+	case p.accept2(kwTransaction, kwIsolation):
 		p.expect(kwLevel)
 		return "transaction_isolation"
 	case p.accept2(kwSession, kwAuthorization):
@@ -217,21 +201,10 @@ func (p *parser) resetTarget() string {
 }
 
 func (p *parser) show() ast.Statement {
-	s := &ast.Show{Pos: p.pos()}
+	s := &ast.Show{Pos: p.pos(), Name: "all"}
 	p.expect(kwShow)
-	switch {
-	case p.accept(kwAll):
-		s.Name = "all"
-	case p.accept2(kwTime, kwZone):
-		s.Name = "timezone"
-	case p.is2(kwTransaction, kwIsolation):
-		p.i += 2
-		p.expect(kwLevel)
-		s.Name = "transaction_isolation"
-	case p.accept2(kwSession, kwAuthorization):
-		s.Name = "session_authorization"
-	default:
-		s.Name = p.variableName()
+	if !p.accept(kwAll) {
+		s.Name = p.resetTarget()
 	}
 	return s
 }

@@ -36,13 +36,9 @@ func (p *parser) createTable(pos ast.Pos, persistence ast.Persistence) ast.State
 	}
 	if p.accept2(kwPartition, kwBy) {
 		s.Partition = &ast.PartitionSpec{Pos: p.pos(), Strategy: p.colID().Text}
-		p.expectPunct('(')
-		s.Partition.Keys = p.indexElems()
-		p.expectPunct(')')
+		s.Partition.Keys = parenList(p, p.indexElem)
 	}
-	if p.accept(kwUsing) {
-		s.Using = p.colID().Text
-	}
+	s.Using = p.nameAfter(kwUsing)
 	s.With, s.OnCommit, s.Space = p.tableTail()
 	return s
 }
@@ -96,12 +92,8 @@ func (p *parser) isTableAs() bool {
 
 func (p *parser) createTableAs(pos ast.Pos, name ast.ObjectName, persistence ast.Persistence, ifNot bool) ast.Statement {
 	s := &ast.CreateTableAs{Pos: pos, Name: name, Persistence: persistence, IfNotExists: ifNot}
-	if p.isPunct('(') {
-		s.Columns = p.nameList()
-	}
-	if p.accept(kwUsing) {
-		s.Using = p.colID().Text
-	}
+	s.Columns = p.optionalNameList()
+	s.Using = p.nameAfter(kwUsing)
 	s.With, s.OnCommit, s.Space = p.tableTail()
 	p.expect(kwAs)
 	if p.is(kwExecute) {
@@ -211,9 +203,7 @@ func (p *parser) columnConstraint(c *ast.ColumnConstraint) bool {
 		c.Expr = p.bExpr()
 	case p.accept(kwCheck):
 		c.Kind = ast.ConstraintCheck
-		p.expectPunct('(')
-		c.Expr = p.expr()
-		p.expectPunct(')')
+		c.Expr = p.exprInParens()
 		c.NoInherit = p.accept2(kwNo, kwInherit)
 	case p.accept(kwUnique):
 		c.Kind = ast.ConstraintUnique
@@ -248,9 +238,7 @@ func (p *parser) columnConstraint(c *ast.ColumnConstraint) bool {
 		if !c.Always {
 			p.errorAt(c.Pos, sqlstate.SyntaxError, "for a generated column, GENERATED ALWAYS must be specified")
 		}
-		p.expectPunct('(')
-		c.Expr = p.expr()
-		p.expectPunct(')')
+		c.Expr = p.exprInParens()
 		p.expect(kwStored)
 	default:
 		return false
@@ -275,9 +263,7 @@ func (p *parser) references() *ast.References {
 	r := &ast.References{Pos: p.pos()}
 	p.expect(kwReferences)
 	r.Table = p.objectName()
-	if p.isPunct('(') {
-		r.Columns = p.nameList()
-	}
+	r.Columns = p.optionalNameList()
 	if p.accept(kwMatch) {
 		switch {
 		case p.accept(kwFull):
@@ -362,9 +348,7 @@ func (p *parser) tableConstraint() *ast.TableConstraint {
 	switch {
 	case p.accept(kwCheck):
 		c.Kind = ast.ConstraintCheck
-		p.expectPunct('(')
-		c.Expr = p.expr()
-		p.expectPunct(')')
+		c.Expr = p.exprInParens()
 	case p.is(kwUnique) || p.is(kwPrimary):
 		c.Kind = ast.ConstraintPrimaryKey
 		if p.accept(kwUnique) {
@@ -405,9 +389,7 @@ func (p *parser) tableConstraint() *ast.TableConstraint {
 		}
 		c.With, c.Space = p.indexParameters()
 		if p.accept(kwWhere) {
-			p.expectPunct('(')
-			c.Exclude.Where = p.expr()
-			p.expectPunct(')')
+			c.Exclude.Where = p.exprInParens()
 		}
 	default:
 		p.fail()

@@ -57,12 +57,9 @@ func (p *parser) chain() bool {
 	if !p.accept(kwAnd) {
 		return false
 	}
-	if p.accept(kwNo) {
-		p.expect(kwChain)
-		return false
-	}
+	no := p.accept(kwNo)
 	p.expect(kwChain)
-	return true
+	return !no
 }
 
 // transactionModes parses modes that are separated by commas or white space.
@@ -125,12 +122,10 @@ func (p *parser) lock() ast.Statement {
 			s.Mode = "ROW SHARE"
 		case p.accept2(kwRow, kwExclusive):
 			s.Mode = "ROW EXCLUSIVE"
-		case p.is2(kwShare, kwUpdate):
-			p.i += 2
+		case p.accept2(kwShare, kwUpdate):
 			p.expect(kwExclusive)
 			s.Mode = "SHARE UPDATE EXCLUSIVE"
-		case p.is2(kwShare, kwRow):
-			p.i += 2
+		case p.accept2(kwShare, kwRow):
 			p.expect(kwExclusive)
 			s.Mode = "SHARE ROW EXCLUSIVE"
 		case p.accept(kwShare):

@@ -64,20 +64,13 @@ func (p *parser) createTrigger(pos ast.Pos, replace, constraint bool) ast.Statem
 	}
 	if !constraint && p.accept(kwFor) {
 		p.accept(kwEach)
-		s.Row = p.accept(kwRow)
-		if !s.Row {
-			p.expect(kwStatement)
-		}
+		s.Row = p.either(kwRow, kwStatement)
 	}
 	if p.accept(kwWhen) {
-		p.expectPunct('(')
-		s.When = p.expr()
-		p.expectPunct(')')
+		s.When = p.exprInParens()
 	}
 	p.expect(kwExecute)
-	if !p.accept(kwProcedure) {
-		p.expect(kwFunction)
-	}
+	p.either(kwProcedure, kwFunction)
 	s.Function = p.functionName()
 	p.expectPunct('(')
 	for !p.acceptPunct(')') {
@@ -104,10 +97,7 @@ func (p *parser) transitionName() *ast.TransitionName {
 	if !n.New {
 		p.expect(kwOld)
 	}
-	n.Table = p.accept(kwTable)
-	if !n.Table {
-		p.expect(kwRow)
-	}
+	n.Table = p.either(kwTable, kwRow)
 	p.accept(kwAs)
 	n.Name = p.colID().Text
 	return n

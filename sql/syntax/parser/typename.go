@@ -132,12 +132,10 @@ func (p *parser) simpleTypeName() *ast.TypeName {
 				p.expectPunct(')')
 			}
 			name := t.text
-			if p.is2(kwWith, kwTime) {
-				p.i += 2
+			if p.accept2(kwWith, kwTime) {
 				p.expect(kwZone)
 				name += "tz"
-			} else if p.is2(kwWithout, kwTime) {
-				p.i += 2
+			} else if p.accept2(kwWithout, kwTime) {
 				p.expect(kwZone)
 			}
 			return set(name)

@@ -55,12 +55,11 @@ type (
 
 // scroll parses an optional SCROLL or NO SCROLL.
 func (p *parse) scroll() *bool {
-	yes, no := true, false
 	switch {
 	case p.accept("scroll"):
-		return &yes
+		return new(true)
 	case p.accept("no", "scroll"):
-		return &no
+		return new(false)
 	}
 	return nil
 }
@@ -92,8 +91,7 @@ func (p *parse) cursorDeclaration() *Cursor {
 	if !p.accept("for") {
 		p.expect("is")
 	}
-	from, to := p.span(";")
-	c.Query = p.sql(p.text[from:to], from)
+	c.Query = p.sqlUntil(";")
 	return c
 }
 
@@ -126,13 +124,7 @@ func (p *parse) open(line at) Stmt {
 	if !p.accept("for") {
 		panic(failure{sqlstate.New(sqlstate.SyntaxError, "syntax error, expected \"FOR\"").At(p.tok().Pos)})
 	}
-	if p.accept("execute") {
-		st.Query.Dynamic = p.expr(";", "using")
-		st.Query.Using = p.using(";")
-		return st
-	}
-	from, to := p.span(";")
-	st.Query.Static = p.sql(p.text[from:to], from)
+	st.Query = p.rows(";")
 	return st
 }
 

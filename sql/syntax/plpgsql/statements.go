@@ -81,8 +81,7 @@ func (p *parse) statement() Stmt {
 		p.i++
 		st = &Perform{line, p.expr(";")}
 	case "call":
-		from, to := p.span(";")
-		st = &Execute{at: line, Statement: Rows{Static: p.sql(p.text[from:to], from)}}
+		st = &Execute{at: line, Statement: Rows{Static: p.sqlUntil(";")}}
 	case "execute":
 		st = p.execute(line)
 	case "get":
@@ -255,9 +254,7 @@ func (p *parse) exit(line at) Stmt {
 
 // loopBody parses the statements after LOOP, and END LOOP with its optional label.
 func (p *parse) loopBody(label string) []Stmt {
-	if p.is("loop") { // for a plain LOOP, the caller has consumed this keyword
-		p.i++
-	}
+	p.accept("loop") // for a plain LOOP, the caller has consumed this keyword
 	defer p.enter(label, true)()
 	body := p.statements("end")
 	p.expect("end", "loop")
@@ -294,15 +291,23 @@ func (p *parse) forStatement(line at, label string) Stmt {
 	}
 	st := &ForRows{at: line, Label: label, Targets: p.targets()}
 	p.expect("in")
-	if p.accept("execute") {
-		st.Query.Dynamic = p.expr("loop", "using")
-		st.Query.Using = p.using("loop")
-	} else {
-		from, to := p.span("loop")
-		st.Query.Static = p.sql(p.text[from:to], from)
-	}
+	st.Query = p.rows("loop")
 	st.Body = p.loopBody(label)
 	return st
+}
+
+// rows parses a query, or EXECUTE with its arguments, up to end.
+func (p *parse) rows(end string) Rows {
+	if p.accept("execute") {
+		return Rows{Dynamic: p.expr(end, "using"), Using: p.using(end)}
+	}
+	return Rows{Static: p.sqlUntil(end)}
+}
+
+// sqlUntil parses an SQL statement up to end.
+func (p *parse) sqlUntil(end string) *SQL {
+	from, to := p.span(end)
+	return p.sql(p.text[from:to], from)
 }
 
 // rangeStart parses the text before "..". ok is false if LOOP comes first.
@@ -354,13 +359,7 @@ func (p *parse) returnStatement(line at) Stmt {
 	}
 	if p.accept("query") {
 		st := &ReturnQuery{at: line}
-		if p.accept("execute") {
-			st.Query.Dynamic = p.expr(";", "using")
-			st.Query.Using = p.using(";")
-			return st
-		}
-		from, to := p.span(";")
-		st.Query.Static = p.sql(p.text[from:to], from)
+		st.Query = p.rows(";")
 		return st
 	}
 	st := &Return{at: line, Next: p.accept("next")}
