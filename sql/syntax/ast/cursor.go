@@ -3,13 +3,12 @@ package ast
 // DeclareCursor is DECLARE name CURSOR FOR query. Scroll is nil if neither SCROLL nor NO SCROLL is given.
 type DeclareCursor struct {
 	Pos
-	Name       string
-	Binary     bool
-	Scroll     *bool
-	Asensitive bool
-	Insens     bool
-	Hold       bool
-	Query      *Select
+	Name   string
+	Binary bool
+	Scroll *bool
+	Insens bool
+	Hold   bool
+	Query  *Select
 }
 
 // FetchDirection is the direction of a FETCH or MOVE.

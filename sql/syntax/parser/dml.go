@@ -187,7 +187,7 @@ func (p *parser) onConflict() *ast.OnConflict {
 	c := &ast.OnConflict{Pos: p.tokPos(p.i - 2)}
 	switch {
 	case p.acceptPunct('('):
-		c.Elems = p.indexElems()
+		c.Elems = commaList(p, p.indexElem)
 		p.expectPunct(')')
 		if p.accept(kwWhere) {
 			c.Where = p.expr()

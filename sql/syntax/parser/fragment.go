@@ -74,13 +74,7 @@ func (p *parser) exprInParens() ast.Expr {
 
 // exprList parses expressions separated by commas.
 func (p *parser) exprList() []ast.Expr {
-	var list []ast.Expr
-	for {
-		list = append(list, p.expr())
-		if !p.acceptPunct(',') {
-			return list
-		}
-	}
+	return commaList(p, p.expr)
 }
 
 // query parses a query.

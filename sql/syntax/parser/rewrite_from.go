@@ -268,9 +268,7 @@ func (p *parser) tableSample() *ast.TableSample {
 	s := &ast.TableSample{Pos: p.pos()}
 	p.expect(kwTablesample)
 	s.Method = p.objectName()
-	p.expectPunct('(')
-	s.Args = p.exprList()
-	p.expectPunct(')')
+	s.Args = parenList(p, p.expr)
 	if p.accept(kwRepeatable) {
 		s.Repeatable = p.exprInParens()
 	}

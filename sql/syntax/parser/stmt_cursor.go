@@ -6,7 +6,6 @@ func (p *parser) declareCursor() ast.Statement {
 	s := &ast.DeclareCursor{Pos: p.pos()}
 	p.expect(kwDeclare)
 	s.Name = p.colID().Text
-	yes, no := true, false
 	for {
 		switch {
 		case p.accept(kwBinary):
@@ -14,11 +13,11 @@ func (p *parser) declareCursor() ast.Statement {
 		case p.accept(kwInsensitive):
 			s.Insens = true
 		case p.accept(kwAsensitive):
-			s.Asensitive = true
+			// ASENSITIVE is the default.
 		case p.accept(kwScroll):
-			s.Scroll = &yes
+			s.Scroll = new(true)
 		case p.accept2(kwNo, kwScroll):
-			s.Scroll = &no
+			s.Scroll = new(false)
 		default:
 			p.expect(kwCursor)
 			if p.accept2(kwWith, kwHold) {

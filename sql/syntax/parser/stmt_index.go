@@ -53,10 +53,6 @@ func (p *parser) ifNotExists() bool {
 
 func (p *parser) ifExists() bool { return p.accept2(kwIf, kwExists) }
 
-func (p *parser) indexElems() []*ast.IndexElem {
-	return commaList(p, p.indexElem)
-}
-
 // indexedValue parses the column or expression with which an element of an index or of extended statistics begins.
 func (p *parser) indexedValue() *ast.IndexElem {
 	e := &ast.IndexElem{Pos: p.pos()}

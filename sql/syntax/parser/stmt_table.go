@@ -1,6 +1,8 @@
 package parser
 
 import (
+	"cmp"
+
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -62,10 +64,7 @@ func (p *parser) tableTail() (with []ast.Option, onCommit ast.OnCommit, space st
 			onCommit = ast.OnCommitPreserveRows
 		}
 	}
-	if p.accept(kwTablespace) {
-		space = p.colID().Text
-	}
-	return with, onCommit, space
+	return with, onCommit, p.nameAfter(kwTablespace)
 }
 
 // isTableAs reports whether [(names)] ... AS follows CREATE TABLE name.
@@ -163,9 +162,7 @@ func (p *parser) columnConstraints(collation *ast.ObjectName) []*ast.ColumnConst
 			continue
 		}
 		c := &ast.ColumnConstraint{Pos: p.pos()}
-		if p.accept(kwConstraint) {
-			c.Name = p.colID().Text
-		}
+		c.Name = p.nameAfter(kwConstraint)
 		if p.columnConstraint(c) {
 			list = append(list, c)
 			continue
@@ -342,9 +339,7 @@ func (p *parser) deferral(d *ast.Deferral) bool {
 
 func (p *parser) tableConstraint() *ast.TableConstraint {
 	c := &ast.TableConstraint{Pos: p.pos()}
-	if p.accept(kwConstraint) {
-		c.Name = p.colID().Text
-	}
+	c.Name = p.nameAfter(kwConstraint)
 	switch {
 	case p.accept(kwCheck):
 		c.Kind = ast.ConstraintCheck
@@ -373,10 +368,7 @@ func (p *parser) tableConstraint() *ast.TableConstraint {
 		c.References = p.references()
 	case p.accept(kwExclude):
 		c.Kind = ast.ConstraintExclude
-		c.Exclude = &ast.Exclusion{Method: "btree"}
-		if p.accept(kwUsing) {
-			c.Exclude.Method = p.colID().Text
-		}
+		c.Exclude = &ast.Exclusion{Method: cmp.Or(p.nameAfter(kwUsing), "btree")}
 		p.expectPunct('(')
 		for more := true; more; more = p.acceptPunct(',') {
 			c.Exclude.Elems = append(c.Exclude.Elems, p.indexElem())
@@ -441,19 +433,13 @@ func (p *parser) partitionBound(b *ast.PartitionBound) {
 	}
 	p.expect(kwFor, kwValues)
 	b.Pos = p.pos()
-	list := func() []ast.Expr {
-		p.expectPunct('(')
-		l := p.exprList()
-		p.expectPunct(')')
-		return l
-	}
 	switch {
 	case p.accept(kwIn):
-		b.In = list()
+		b.In = parenList(p, p.expr)
 	case p.accept(kwFrom):
-		b.From = list()
+		b.From = parenList(p, p.expr)
 		p.expect(kwTo)
-		b.To = list()
+		b.To = parenList(p, p.expr)
 	default:
 		p.expect(kwWith)
 		p.expectPunct('(')

@@ -65,7 +65,6 @@ func (p *parser) chain() bool {
 // transactionModes parses modes that are separated by commas or white space.
 func (p *parser) transactionModes(optional bool) ast.TransactionModes {
 	var m ast.TransactionModes
-	yes, no := true, false
 	for n := 0; ; n++ {
 		comma := n > 0 && p.acceptPunct(',')
 		switch {
@@ -87,17 +86,12 @@ func (p *parser) transactionModes(optional bool) ast.TransactionModes {
 				m.Isolation = ast.Serializable
 			}
 		case p.accept(kwRead):
-			m.ReadOnly = &no
-			if p.accept(kwOnly) {
-				m.ReadOnly = &yes
-			} else {
-				p.expect(kwWrite)
-			}
+			m.ReadOnly = new(p.either(kwOnly, kwWrite))
 		case p.accept(kwDeferrable):
-			m.Deferrable = &yes
+			m.Deferrable = new(true)
 		case p.accept(kwNot):
 			p.expect(kwDeferrable)
-			m.Deferrable = &no
+			m.Deferrable = new(false)
 		case p.isAsOf():
 			m.AsOf = p.asOf()
 		default:

@@ -1,6 +1,8 @@
 package parser
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -26,10 +28,8 @@ func (p *parser) createTrigger(pos ast.Pos, replace, constraint bool) ast.Statem
 		switch t.kw {
 		case kwInsert, kwDelete, kwUpdate, kwTruncate:
 			p.i++
-			for _, e := range s.Events {
-				if e == t.text {
-					p.bail(sqlstate.New(sqlstate.SyntaxError, "duplicate trigger events specified at or near \"%s\"", p.src[t.pos:t.end]).At(int(t.pos)))
-				}
+			if slices.Contains(s.Events, t.text) {
+				p.errorAt(ast.Pos(t.pos), sqlstate.SyntaxError, "duplicate trigger events specified at or near \"%s\"", p.src[t.pos:t.end])
 			}
 			s.Events = append(s.Events, t.text)
 			if t.kw == kwUpdate && p.accept(kwOf) {
@@ -93,10 +93,7 @@ func (p *parser) createTrigger(pos ast.Pos, replace, constraint bool) ast.Statem
 }
 
 func (p *parser) transitionName() *ast.TransitionName {
-	n := &ast.TransitionName{Pos: p.pos(), New: p.accept(kwNew)}
-	if !n.New {
-		p.expect(kwOld)
-	}
+	n := &ast.TransitionName{Pos: p.pos(), New: p.either(kwNew, kwOld)}
 	n.Table = p.either(kwTable, kwRow)
 	p.accept(kwAs)
 	n.Name = p.colID().Text

@@ -174,9 +174,7 @@ func (p *parser) optTypeMods() []ast.Expr {
 // typeMods parses the modifiers in parentheses. As in PostgreSQL, the syntax allows any expression. A later check rejects
 // everything except constants and names.
 func (p *parser) typeMods() []ast.Expr {
-	p.expectPunct('(')
-	mods := p.exprList()
-	p.expectPunct(')')
+	mods := parenList(p, p.expr)
 	return mods
 }
 
