@@ -108,19 +108,10 @@ func checkNone(ctx context.Context, conn *pgx.Conn, condition, query string) err
 	return nil
 }
 
-// source is a pgx.CopyFromSource with count rows. row computes each of them.
-type source struct {
-	count, next int
-	row         func(i int) []any
-}
-
-func (s *source) Next() bool             { s.next++; return s.next <= s.count }
-func (s *source) Values() ([]any, error) { return s.row(s.next - 1), nil }
-func (s *source) Err() error             { return nil }
-
 // copyRows inserts count rows into a table with COPY.
 func copyRows(ctx context.Context, conn *pgx.Conn, table string, columns []string, count int, row func(i int) []any) error {
-	_, err := conn.CopyFrom(ctx, pgx.Identifier{table}, columns, &source{count: count, row: row})
+	rows := pgx.CopyFromSlice(count, func(i int) ([]any, error) { return row(i), nil })
+	_, err := conn.CopyFrom(ctx, pgx.Identifier{table}, columns, rows)
 	if err != nil {
 		return fmt.Errorf("load %s: %w", table, err)
 	}
