@@ -50,7 +50,8 @@ func readExplainOptions(st *ast.Explain) (*explainOptions, error) {
 		if err != nil {
 			return nil, err
 		}
-		if *target = b; b && o.Name == "wal" {
+		*target = b
+		if b && o.Name == "wal" {
 			return nil, sqlstate.Unsupported("EXPLAIN (WAL)").At(o.Pos.Offset())
 		}
 	}

@@ -117,7 +117,8 @@ func (all *preparedStatements) prepareText(name, text string, paramTypes []uint3
 	for _, oid := range paramTypes {
 		var t *types.T
 		if oid != 0 {
-			if t = typeByOID(all.state, types.OID(oid)); t == nil {
+			t = typeByOID(all.state, types.OID(oid))
+			if t == nil {
 				return sqlstate.New(sqlstate.UndefinedObject, "type with OID %d does not exist", oid)
 			}
 		}

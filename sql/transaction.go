@@ -468,7 +468,8 @@ func (b *block) endLeased(t *txn.Txn, end func() error) error {
 			return err
 		}
 		t.SetWindow(0, deadline)
-		if err = end(); !kv.IsLate(err) || !t.Open() || attempt == query.RetriesMax {
+		err = end()
+		if !kv.IsLate(err) || !t.Open() || attempt == query.RetriesMax {
 			return err
 		}
 		// The commit came too late for the deadline, for example because a range was unavailable. Try again with the renewed

@@ -123,7 +123,8 @@ func (r *Recorder) logDuration() {
 	m, l := &r.handling, &r.state.Vars.Log
 	start := r.activity.queryStart
 	if m.step == StepParse || m.step == StepBind {
-		if start = m.start; start.IsZero() {
+		start = m.start
+		if start.IsZero() {
 			return
 		}
 	}

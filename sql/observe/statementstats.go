@@ -147,7 +147,8 @@ func (r *statementRegistry) counter(key StatementKey, text string) *Counter {
 	text = strings.ToValidUTF8(strings.Clone(text[:min(len(text), statementTextMax)]), "")
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if c = r.counters[key]; c != nil {
+	c = r.counters[key]
+	if c != nil {
 		return c
 	}
 	if len(r.counters) >= statementsMax {

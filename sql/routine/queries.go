@@ -49,7 +49,8 @@ func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (Plan, []types.Datum,
 			continue
 		}
 		// Compare the shapes of row types, because each call and each assignment to a record creates a new types.T.
-		if same = v.t != nil && slot.types[i] != nil && v.t.SameShape(slot.types[i]); same {
+		same = v.t != nil && slot.types[i] != nil && v.t.SameShape(slot.types[i])
+		if same {
 			slot.types[i] = v.t
 		}
 	}

@@ -123,7 +123,8 @@ func (s *State) UpdateNested(ec *expr.EvalContext) {
 // WithRole returns a copy of f with another role and additional limits. Role 0 stands for the superuser catalog.RoleRoot.
 func (s *State) WithRole(role catalog.ID, more Limits, f Frame) Frame {
 	f.Limits |= more
-	if role = cmp.Or(role, catalog.RoleRoot); role == f.UserID {
+	role = cmp.Or(role, catalog.RoleRoot)
+	if role == f.UserID {
 		return f
 	}
 	f.User, f.UserID = "", noRole

@@ -150,7 +150,8 @@ func (s *State) PastTimestamp(d types.Datum, t *types.T, pos ast.Pos) (_ hlc.Tim
 		iv := d.Interval()
 		micros = now.Time().UnixMicro() + (int64(iv.Months)*30+int64(iv.Days))*24*3600*1e6 + iv.Micros
 	case types.TimestampTZ.OID:
-		if micros = d.Int(); micros != math.MaxInt64 && micros != math.MinInt64 {
+		micros = d.Int()
+		if micros != math.MaxInt64 && micros != math.MinInt64 {
 			micros -= types.UnixEpochMicros
 		}
 	case types.Timestamp.OID:

@@ -107,7 +107,8 @@ func SplitNames(s string) ([]string, bool) {
 			}
 			name, s = strings.ToLower(s[:i]), s[i:]
 		}
-		if names = append(names, name); len(names) > listNamesMax {
+		names = append(names, name)
+		if len(names) > listNamesMax {
 			return names, true
 		}
 		s = strings.TrimLeft(s, " \t\n\r")

@@ -83,19 +83,22 @@ func (u *Runner) constraintsNamed(name ast.ObjectName) ([]catalog.ID, error) {
 				if constraint != name.Name {
 					return
 				}
-				if found = true; deferrable {
+				found = true
+				if deferrable {
 					oids = append(oids, oid)
 				}
 			}
 			for i := range t.ForeignKeys {
 				fk := &t.ForeignKeys[i]
-				if note(fk.Name, fk.OID, fk.Deferrable); fk.Name == name.Name && fk.Deferrable {
+				note(fk.Name, fk.OID, fk.Deferrable)
+				if fk.Name == name.Name && fk.Deferrable {
 					oids = append(oids, constraintParts(coll, t, fk.OID)...)
 				}
 			}
 			for x := range t.AllIndexes {
 				if x.Constraint != 0 {
-					if note(x.Name, x.ConstraintOID, x.Deferrable); x.Name == name.Name && x.Deferrable {
+					note(x.Name, x.ConstraintOID, x.Deferrable)
+					if x.Name == name.Name && x.Deferrable {
 						oids = append(oids, constraintParts(coll, t, x.OID)...)
 					}
 				}

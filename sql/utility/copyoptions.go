@@ -55,7 +55,8 @@ func copyOptions(st *ast.Copy, coll *catalog.Collection, rel catalog.Relation, c
 		case "freeze":
 			// FREEZE has no effect, because committed rows are always visible to all. Only its conditions are checked.
 			var freeze bool
-			if freeze, err = session.OptionBool(o); freeze && rel != nil && st.From {
+			freeze, err = session.OptionBool(o)
+			if freeze && rel != nil && st.From {
 				err = mayFreeze(coll, rel)
 			}
 		case "delimiter":

@@ -63,10 +63,12 @@ func (l *relationLocker) lock(rel catalog.Relation, only bool, role catalog.ID) 
 		if err := l.u.Schema.LockTable(l.u.State.Ctx, coll, r.ID, l.st.Mode, l.st.NoWait); err != nil {
 			return err
 		}
-		if r, _ = coll.ByID(r.ID).(*catalog.View); r == nil { // the view may have changed during the wait
+		r, _ = coll.ByID(r.ID).(*catalog.View)
+		if r == nil { // the view may have changed during the wait
 			return sqlstate.New(sqlstate.UndefinedTable, "relation %q does not exist", rel.Head().Name)
 		}
-		if role = r.OwnerID(); r.IsSet("security_invoker") {
+		role = r.OwnerID()
+		if r.IsSet("security_invoker") {
 			role = l.u.State.UserID
 		}
 		for _, d := range r.DependsOn {

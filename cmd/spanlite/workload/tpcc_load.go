@@ -150,7 +150,8 @@ func (c *tpcc) loadOrders(ctx context.Context, conn *pgx.Conn, random *rand.Rand
 	order, line := 1, 0
 	if err := copyRows(ctx, conn, "order_line", []string{"ol_w_id", "ol_d_id", "ol_o_id", "ol_number", "ol_i_id", "ol_supply_w_id", "ol_delivery_d", "ol_quantity", "ol_amount", "ol_dist_info"},
 		all, func(int) []any {
-			if line++; line > lines[order-1] {
+			line++
+			if line > lines[order-1] {
 				order, line = order+1, 1
 			}
 			var date any

@@ -54,7 +54,8 @@ func (q Query) instructions(yield func(op byte, code []byte) bool) {
 	for _, program := cutField(q); len(program) > 0; {
 		var code []byte
 		op := program[0]
-		if program = program[1:]; op == opOperand {
+		program = program[1:]
+		if op == opOperand {
 			code, program = cutField(program)
 		}
 		if !yield(op, code) {
@@ -95,7 +96,8 @@ func (q Query) Search(find func(code []byte) inverted.Search) inverted.Search {
 	for op, code := range q.instructions {
 		switch top := len(stack) - 1; op {
 		case opOperand:
-			if operands++; operands > searchOperandsMax {
+			operands++
+			if operands > searchOperandsMax {
 				return inverted.Everything
 			}
 			stack = append(stack, find(code))

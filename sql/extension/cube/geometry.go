@@ -110,7 +110,8 @@ func (c Cube) Enlarge(radius float64, dimensions int) Cube {
 	}
 	return build(n, func(i int) (low, high float64) {
 		low, high = c.Bounds(i)
-		if low, high = low-radius, high+radius; low > high {
+		low, high = low-radius, high+radius
+		if low > high {
 			return (low + high) / 2, (low + high) / 2
 		}
 		return low, high

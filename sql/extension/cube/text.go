@@ -79,7 +79,8 @@ func (p *parser) corners() (first, second []string) {
 		return p.list(), nil
 	}
 	brackets := p.accept("[")
-	if first = p.corner(); brackets || p.token == "," {
+	first = p.corner()
+	if brackets || p.token == "," {
 		p.expect(",")
 		second = p.corner()
 	}
@@ -90,7 +91,8 @@ func (p *parser) corners() (first, second []string) {
 }
 
 func (p *parser) corner() []string {
-	if p.expect("("); p.accept(")") {
+	p.expect("(")
+	if p.accept(")") {
 		return []string{}
 	}
 	numbers := p.list()
@@ -186,7 +188,8 @@ func format(dst, value []byte) []byte {
 		}
 		dst = append(dst, ')')
 	}
-	if corner(0); !c.IsPoint() {
+	corner(0)
+	if !c.IsPoint() {
 		dst = append(dst, ',')
 		corner(c.Dimensions())
 	}
@@ -200,7 +203,8 @@ func receive(buf []byte, _ *types.Meter) ([]byte, error) {
 		if c.Dimensions() > dimensionsMax {
 			return nil, errTooLarge("cube dimension is too large")
 		}
-		if want += 8 * c.Dimensions(); !c.IsPoint() {
+		want += 8 * c.Dimensions()
+		if !c.IsPoint() {
 			want += 8 * c.Dimensions()
 		}
 	}

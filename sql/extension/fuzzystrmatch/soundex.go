@@ -11,7 +11,8 @@ func soundex(s string) string {
 		letter := upper(s[i])
 		sound := s[i] // as in PostgreSQL, a digit counts as the sound with its number
 		if 'A' <= letter && letter <= 'Z' {
-			if sound = sounds[letter-'A']; code == nil {
+			sound = sounds[letter-'A']
+			if code == nil {
 				code = append(code, letter)
 			} else if sound != previous && sound != '0' {
 				code = append(code, sound)

@@ -87,7 +87,8 @@ func (s *scanner) pair() (pair, error) {
 
 // word reads a key or a value. Without quotes, it has at least one character and ends before white space or the delimiter.
 func (s *scanner) word(delimiter byte) (word string, quoted bool, err error) {
-	if quoted = s.text[s.at] == '"'; quoted {
+	quoted = s.text[s.at] == '"'
+	if quoted {
 		s.at++
 	}
 	start, escaped := s.at, false
@@ -107,7 +108,8 @@ func (s *scanner) word(delimiter byte) (word string, quoted bool, err error) {
 			return "", false, err
 		}
 	}
-	if word = s.text[start:s.at]; escaped {
+	word = s.text[start:s.at]
+	if escaped {
 		word, err = unescape(word, s.meter)
 	}
 	if quoted && err == nil {

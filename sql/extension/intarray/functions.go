@@ -179,7 +179,8 @@ func subarray(ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 			end += length
 		}
 	}
-	if start = max(start, 0); start >= end {
+	start = max(start, 0)
+	if start >= end {
 		return arrayOf(ec, nil)
 	}
 	return arrayOf(ec, list[start:end])

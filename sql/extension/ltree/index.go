@@ -62,7 +62,8 @@ func arrayKeys(paths []types.Datum) (keys [][]byte) {
 		if d.IsNull() {
 			continue
 		}
-		if keys = pathOf(d).appendKeys(keys); len(keys) > arrayKeysMax {
+		keys = pathOf(d).appendKeys(keys)
+		if len(keys) > arrayKeysMax {
 			return [][]byte{{manyKind}}
 		}
 	}
@@ -130,7 +131,8 @@ func searchAny(op string, t *types.T, elems []types.Datum) inverted.Search {
 			return inverted.Everything // the operator reports the error
 		}
 		parts[i] = search(op, t, e)
-		if keys += parts[i].Keys(); keys > alternativeKeysMax {
+		keys += parts[i].Keys()
+		if keys > alternativeKeysMax {
 			return inverted.Everything
 		}
 	}
@@ -178,7 +180,8 @@ func (q pattern) search() inverted.Search {
 		for text := range fields(it.words, '|') {
 			alternatives = append(alternatives, wordOf(text).search())
 		}
-		if found = inverted.All(found, inverted.Any(alternatives...)); found.Keys() >= patternKeysMax {
+		found = inverted.All(found, inverted.Any(alternatives...))
+		if found.Keys() >= patternKeysMax {
 			break
 		}
 	}

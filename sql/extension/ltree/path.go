@@ -65,7 +65,8 @@ func fields(s string, separator byte) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for rest := s; rest != ""; {
 			var field string
-			if field, rest, _ = strings.Cut(rest, string(separator)); field != "" && !yield(field) {
+			field, rest, _ = strings.Cut(rest, string(separator))
+			if field != "" && !yield(field) {
 				return
 			}
 		}
@@ -157,7 +158,8 @@ func (p path) commonLevels(q path) (n int) {
 	for ; p != "" && q != ""; n++ {
 		var a, b string
 		a, p = p.cut()
-		if b, q = q.cut(); a != b {
+		b, q = q.cut()
+		if a != b {
 			break
 		}
 	}

@@ -71,7 +71,8 @@ func armorChecksum(meter *types.Meter, b []byte) (string, error) {
 		for _, c := range piece {
 			crc ^= uint32(c) << 16
 			for range 8 {
-				if crc <<= 1; crc&0x1000000 != 0 {
+				crc <<= 1
+				if crc&0x1000000 != 0 {
 					crc ^= 0x1864cfb
 				}
 			}

@@ -368,7 +368,8 @@ func pgpKeyID(ec *expr.EvalContext, a types.Datum) (types.Datum, error) {
 			name = "SYMKEY"
 		case p.Tag == pgpPublicSession:
 			id, err := recipient(p)
-			if name = fmt.Sprintf("%016X", id); id == 0 {
+			name = fmt.Sprintf("%016X", id)
+			if id == 0 {
 				name = "ANYKEY"
 			}
 			return err

@@ -37,7 +37,8 @@ func (k dense) multiply(x, y float32) (float32, error) {
 
 // result rounds the result of an operation and checks it for overflow.
 func (k dense) result(x float32) (float32, error) {
-	if x = k.round(x); isInf(x) {
+	x = k.round(x)
+	if isInf(x) {
 		return x, errOverflow
 	}
 	return x, nil

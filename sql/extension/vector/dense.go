@@ -113,7 +113,8 @@ func (k dense) parse(text string, m *types.Meter) ([]byte, error) {
 		if err != nil {
 			return err
 		}
-		if x = k.round(x); isInf(x) {
+		x = k.round(x)
+		if isInf(x) {
 			return k.errRange(token)
 		}
 		value = k.appendElement(value, x)

@@ -236,7 +236,8 @@ func parseAddress(line int, address string, fields *[][]Name) (p netip.Prefix, e
 			if one && ended {
 				return p, invalid(line, "invalid mask \"%s\"", mask)
 			}
-			if ended = !one; one {
+			ended = !one
+			if one {
 				bits++
 			}
 		}

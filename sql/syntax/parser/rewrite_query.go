@@ -440,8 +440,11 @@ func (p *parser) rwFrame() {
 			}
 			n |= 2
 		}
-	} else if frame.Short = true; p.rwBound(&frame.Start) {
-		n |= 1
+	} else {
+		frame.Short = true
+		if p.rwBound(&frame.Start) {
+			n |= 1
+		}
 	}
 	p.emit(")", p.i)
 	p.carriers[c].n = n

@@ -42,7 +42,8 @@ func (p *parser) alterSubscription(pos ast.Pos) ast.Statement {
 		s.Action = ast.SubscriptionDropPublication
 		s.Publications, s.Options = p.subscribedPublications()
 	default:
-		if p.expect(kwSet); p.isPunct('(') {
+		p.expect(kwSet)
+		if p.isPunct('(') {
 			s.Action, s.Options = ast.SubscriptionSet, p.relOptions()
 			break
 		}

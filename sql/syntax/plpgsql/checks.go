@@ -25,7 +25,8 @@ func CheckNamed(s Settings, name string) Check {
 	for _, setting := range [...]string{"plpgsql." + string(extraErrors), "plpgsql." + string(extraWarnings)} {
 		list, _ := s.Setting(setting)
 		for item := range strings.SplitSeq(list, ",") {
-			if item = strings.TrimSpace(item); strings.EqualFold(item, name) || strings.EqualFold(item, "all") {
+			item = strings.TrimSpace(item)
+			if strings.EqualFold(item, name) || strings.EqualFold(item, "all") {
 				return Check(strings.TrimPrefix(setting, "plpgsql."))
 			}
 		}
