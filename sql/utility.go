@@ -274,7 +274,7 @@ func (s *Session) discard(what string) error {
 	if what == "ALL" || what == "SEQUENCES" {
 		s.executor.ForgetSequences()
 	}
-	if what == "ALL" || what == "TEMP" || what == "TEMPORARY" {
+	if what == "ALL" || what == "TEMP" {
 		return s.ddl.dropTemporary()
 	}
 	return nil

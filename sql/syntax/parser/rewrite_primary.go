@@ -513,7 +513,7 @@ func (p *parser) rwInterval() bool {
 	p.i++
 	typ := &ast.TypeName{Pos: p.tokPos(at), Name: systemType("interval")}
 	if p.isPunct('(') {
-		typ.Mods = p.typeMods()
+		typ.Mods = parenList(p, p.expr)
 	}
 	t := p.peek()
 	if t.kind != tString {

@@ -82,20 +82,22 @@ func (s *scanner) peekAt(i int) byte {
 
 // fail records a lexical error and returns the token that represents it.
 func (s *scanner) fail(pos int, format string, args ...any) token {
-	s.err = sqlstate.New(sqlstate.SyntaxError, format, args...).At(pos)
+	return s.failWith(pos, sqlstate.New(sqlstate.SyntaxError, format, args...).At(pos))
+}
+
+// failWith is like fail for an error that is already made. pos is the start of the token.
+func (s *scanner) failWith(pos int, err *sqlstate.Error) token {
+	s.err = err
 	s.pos = len(s.src)
 	return token{kind: tError, pos: int32(pos), end: int32(len(s.src))}
 }
 
-// skipSpace skips white space and comments, and reports whether they contain a newline. ok is false for an unterminated comment.
-func (s *scanner) skipSpace() (newline, ok bool) {
+// skipSpace skips white space and comments. It returns false for an unterminated comment.
+func (s *scanner) skipSpace() bool {
 	for s.pos < len(s.src) {
 		c := s.src[s.pos]
 		switch {
 		case isSpace(c):
-			if c == '\n' || c == '\r' {
-				newline = true
-			}
 			s.pos++
 		case c == '-' && s.peekAt(s.pos+1) == '-':
 			s.pos += 2
@@ -109,7 +111,7 @@ func (s *scanner) skipSpace() (newline, ok bool) {
 			for depth > 0 {
 				if s.pos+1 >= len(s.src) {
 					s.pos = start
-					return newline, false
+					return false
 				}
 				switch {
 				case s.src[s.pos] == '/' && s.src[s.pos+1] == '*':
@@ -123,15 +125,15 @@ func (s *scanner) skipSpace() (newline, ok bool) {
 				}
 			}
 		default:
-			return newline, true
+			return true
 		}
 	}
-	return newline, true
+	return true
 }
 
 // next returns the next token. At the end of the text it returns tEOF.
 func (s *scanner) next() token {
-	if _, ok := s.skipSpace(); !ok {
+	if !s.skipSpace() {
 		return s.fail(s.pos, "unterminated /* comment at or near \"%s\"", s.src[s.pos:])
 	}
 	if s.pos >= len(s.src) {
@@ -336,9 +338,7 @@ func (s *scanner) str(start int, kind tokenKind, escapes bool) token {
 				b.WriteString(s.src[from:i])
 				n, err := s.escape(i, &b)
 				if err != nil {
-					s.err = err
-					s.pos = len(s.src)
-					return token{kind: tError, pos: int32(start), end: int32(len(s.src))}
+					return s.failWith(start, err)
 				}
 				i = n
 				from = i
@@ -347,39 +347,32 @@ func (s *scanner) str(start int, kind tokenKind, escapes bool) token {
 			i++
 		}
 		s.pos = i + 1
-		if b.Len() == 0 && simple == "" {
+		if b.Len() == 0 {
 			simple = s.src[from:i]
 		} else {
-			if simple != "" {
-				b.WriteString(simple)
-				simple = ""
-			}
 			b.WriteString(s.src[from:i])
 		}
 		end := s.pos
-		if newline, ok := s.skipBlank(); !ok || !newline || s.peekAt(s.pos) != '\'' {
+		if !s.skipBlank() || s.peekAt(s.pos) != '\'' {
 			s.pos = end
 			break
 		}
-		if simple != "" {
-			b.WriteString(simple)
-			simple = ""
-		}
+		b.WriteString(simple)
+		simple = ""
 	}
 	text := simple
 	if b.Len() > 0 {
 		text = b.String()
 	}
 	if escapes && !utf8.ValidString(text) {
-		s.err = sqlstate.From(sqlstate.CheckUTF8String(text))
-		s.pos = len(s.src)
-		return token{kind: tError, pos: int32(start), end: int32(len(s.src))}
+		return s.failWith(start, sqlstate.From(sqlstate.CheckUTF8String(text)))
 	}
 	return s.make(kind, start, text)
 }
 
-// skipBlank skips white space and -- comments between the pieces of a string. A /* comment is not allowed there.
-func (s *scanner) skipBlank() (newline, ok bool) {
+// skipBlank skips white space and -- comments between the pieces of a string. A /* comment is not allowed there. It reports
+// whether it has skipped a newline.
+func (s *scanner) skipBlank() (newline bool) {
 	for s.pos < len(s.src) {
 		c := s.src[s.pos]
 		switch {
@@ -393,10 +386,10 @@ func (s *scanner) skipBlank() (newline, ok bool) {
 				s.pos++
 			}
 		default:
-			return newline, true
+			return newline
 		}
 	}
-	return newline, true
+	return newline
 }
 
 // escape decodes the backslash sequence at i of an E'...' string into b. It returns the offset after the sequence.
@@ -517,9 +510,9 @@ func (s *scanner) unicode(start int, t token) token {
 	}
 	esc := byte('\\')
 	end := s.pos
-	if _, ok := s.skipSpace(); ok && isIdentStart(s.peekAt(s.pos)) {
+	if s.skipSpace() && isIdentStart(s.peekAt(s.pos)) {
 		if w := s.word(s.pos); w.kw == kwUescape {
-			if _, ok := s.skipSpace(); !ok || s.peekAt(s.pos) != '\'' {
+			if !s.skipSpace() || s.peekAt(s.pos) != '\'' {
 				return s.fail(s.pos, "UESCAPE must be followed by a simple string literal at or near \"%s\"", s.src[min(s.pos, len(s.src)):min(s.pos+1, len(s.src))])
 			}
 			at := s.pos
@@ -598,15 +591,12 @@ func (s *scanner) bits(start int, kind tokenKind) token {
 	}
 	for i := range len(t.text) {
 		c := t.text[i]
-		if kind == tBits && c != '0' && c != '1' {
-			s.err = sqlstate.New(sqlstate.InvalidTextRepresentation, "\"%c\" is not a valid binary digit", c).At(start)
-		} else if kind == tHex && hexValue(c) < 0 {
-			s.err = sqlstate.New(sqlstate.InvalidTextRepresentation, "\"%c\" is not a valid hexadecimal digit", c).At(start)
-		} else {
-			continue
+		switch {
+		case kind == tBits && c != '0' && c != '1':
+			return s.failWith(start, sqlstate.New(sqlstate.InvalidTextRepresentation, "\"%c\" is not a valid binary digit", c).At(start))
+		case kind == tHex && hexValue(c) < 0:
+			return s.failWith(start, sqlstate.New(sqlstate.InvalidTextRepresentation, "\"%c\" is not a valid hexadecimal digit", c).At(start))
 		}
-		s.pos = len(s.src)
-		return token{kind: tError, pos: int32(start), end: int32(len(s.src))}
 	}
 	return t
 }

@@ -113,6 +113,18 @@ func (p *parser) updateExtension(pos ast.Pos, name string) ast.Statement {
 	return s
 }
 
+// renameOrOwn parses RENAME TO or OWNER TO for an object that is in no schema. It returns nil if neither is next.
+func (p *parser) renameOrOwn(pos ast.Pos, kind ast.ObjectKind, name ast.Name) ast.Statement {
+	object := ast.ObjectName{Pos: name.Pos, Name: name.Text}
+	switch {
+	case p.accept2(kwRename, kwTo):
+		return &ast.Rename{Pos: pos, Kind: kind, Object: object, New: p.colID().Text}
+	case p.accept2(kwOwner, kwTo):
+		return &ast.AlterOwner{Pos: pos, Kind: kind, Object: object, Owner: p.roleSpec()}
+	}
+	return nil
+}
+
 func (p *parser) isMoveOrOwn() bool { return p.is2(kwSet, kwSchema) || p.is2(kwOwner, kwTo) }
 
 // moveOrOwn parses SET SCHEMA or OWNER TO.
@@ -231,12 +243,10 @@ func (p *parser) settingClause(s *ast.AlterSetting) {
 
 func (p *parser) alterDatabase(pos ast.Pos) ast.Statement {
 	name := p.colID()
-	object := ast.ObjectName{Pos: name.Pos, Name: name.Text}
+	if s := p.renameOrOwn(pos, ast.ObjectDatabase, name); s != nil {
+		return s
+	}
 	switch {
-	case p.accept2(kwRename, kwTo):
-		return &ast.Rename{Pos: pos, Kind: ast.ObjectDatabase, Object: object, New: p.colID().Text}
-	case p.accept2(kwOwner, kwTo):
-		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectDatabase, Object: object, Owner: p.roleSpec()}
 	case p.accept2(kwRefresh, kwCollation):
 		p.expect(kwVersion)
 		return &ast.AlterDatabase{Pos: pos, Name: name.Text, RefreshCollation: true}

@@ -14,11 +14,11 @@ func (p *parser) backupStatement() ast.Statement {
 			p.i++
 			p.expect(kwIn)
 		}
-		s.URL, s.Options = p.stringConst(), p.backupOptions()
+		s.URL, s.Options = p.stringConst(), p.withOptions()
 		return s
 	case p.is(kwShow) && p.isWordAt(1, "backups") && p.peekAt(2).kw == kwIn:
 		p.i += 3
-		return &ast.ShowBackups{Pos: pos, URL: p.stringConst(), Options: p.backupOptions()}
+		return &ast.ShowBackups{Pos: pos, URL: p.stringConst(), Options: p.withOptions()}
 	case p.is(kwCreate) && p.isWordAt(1, "schedule"):
 		p.i += 2
 		return p.createSchedule(pos)
@@ -50,15 +50,8 @@ func (p *parser) createSchedule(pos ast.Pos) ast.Statement {
 			p.failAt(p.i - 1)
 		}
 	}
-	s.Options = p.backupOptions()
+	s.Options = p.withOptions()
 	return s
-}
-
-func (p *parser) backupOptions() []ast.Option {
-	if !p.accept(kwWith) {
-		return nil
-	}
-	return p.relOptions()
 }
 
 // isWordAt reports whether the token n places ahead is a word without quotes.

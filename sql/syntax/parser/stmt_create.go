@@ -140,9 +140,7 @@ func (p *parser) createView(pos ast.Pos, replace bool, persistence ast.Persisten
 	} else if s.Recursive {
 		p.fail()
 	}
-	if p.accept(kwWith) {
-		s.With = p.relOptions()
-	}
+	s.With = p.withOptions()
 	p.expect(kwAs)
 	from := p.peek().pos
 	s.Query = p.query()
@@ -166,9 +164,7 @@ func (p *parser) createMaterializedView(pos ast.Pos, persistence ast.Persistence
 	s.Name = p.objectName()
 	s.Columns = p.optionalNameList()
 	s.Using = p.nameAfter(kwUsing)
-	if p.accept(kwWith) {
-		s.With = p.relOptions()
-	}
+	s.With = p.withOptions()
 	s.Space = p.nameAfter(kwTablespace)
 	p.expect(kwAs)
 	s.Query = p.query()

@@ -29,11 +29,8 @@ func (p *parser) createEventTrigger(pos ast.Pos) ast.Statement {
 // alterEventTrigger parses ALTER EVENT TRIGGER after the keywords.
 func (p *parser) alterEventTrigger(pos ast.Pos) ast.Statement {
 	name := p.colID()
-	if p.accept2(kwRename, kwTo) {
-		return &ast.Rename{Pos: pos, Kind: ast.ObjectEventTrigger, Object: ast.ObjectName{Pos: name.Pos, Name: name.Text}, New: p.colID().Text}
-	}
-	if p.accept2(kwOwner, kwTo) {
-		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectEventTrigger, Object: ast.ObjectName{Pos: name.Pos, Name: name.Text}, Owner: p.roleSpec()}
+	if s := p.renameOrOwn(pos, ast.ObjectEventTrigger, name); s != nil {
+		return s
 	}
 	s := &ast.AlterEventTrigger{Pos: pos, Name: name.Text, Firing: "disable"}
 	if !p.accept(kwDisable) {

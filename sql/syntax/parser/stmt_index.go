@@ -23,9 +23,7 @@ func (p *parser) createIndex(pos ast.Pos) ast.Statement {
 		s.Include = parenList(p, p.indexElem)
 	}
 	s.NullsNotDistinct = p.nullsNotDistinct()
-	if p.accept(kwWith) {
-		s.With = p.relOptions()
-	}
+	s.With = p.withOptions()
 	s.Space = p.nameAfter(kwTablespace)
 	if p.accept(kwWhere) {
 		s.Where = p.expr()
@@ -90,6 +88,14 @@ func (p *parser) indexElem() *ast.IndexElem {
 		e.Nulls = ast.NullsLast
 	}
 	return e
+}
+
+// withOptions parses WITH and relOptions, if WITH is next.
+func (p *parser) withOptions() []ast.Option {
+	if !p.accept(kwWith) {
+		return nil
+	}
+	return p.relOptions()
 }
 
 // relOptions parses (name [= value], namespace.name = value, ...).

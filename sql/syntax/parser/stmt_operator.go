@@ -28,9 +28,7 @@ func (p *parser) operatorName() ast.ObjectName {
 	name := ast.ObjectName{Pos: p.pos()}
 	for p.peek().kind != tOp {
 		name.Catalog, name.Schema = name.Schema, p.colID().Text
-		if !p.acceptPunct('.') {
-			p.fail()
-		}
+		p.expectPunct('.')
 	}
 	name.Name = p.peek().text
 	p.i++
@@ -65,9 +63,7 @@ func (p *parser) operatorArgs() ast.FuncArgs {
 
 // operatorDefinition parses the options of CREATE and ALTER OPERATOR.
 func (p *parser) operatorDefinition() []ast.DefinitionItem {
-	var items []ast.DefinitionItem
-	items = parenList(p, p.operatorOption)
-	return items
+	return parenList(p, p.operatorOption)
 }
 
 func (p *parser) operatorOption() ast.DefinitionItem {

@@ -14,21 +14,15 @@ func (p *parser) createPublication(pos ast.Pos) ast.Statement {
 			s.Objects = p.publicationObjects()
 		}
 	}
-	if p.accept(kwWith) {
-		s.Options = p.relOptions()
-	}
+	s.Options = p.withOptions()
 	return s
 }
 
 // alterPublication parses ALTER PUBLICATION after the keywords.
 func (p *parser) alterPublication(pos ast.Pos) ast.Statement {
 	name := p.colID()
-	object := ast.ObjectName{Pos: name.Pos, Name: name.Text}
-	if p.accept2(kwRename, kwTo) {
-		return &ast.Rename{Pos: pos, Kind: ast.ObjectPublication, Object: object, New: p.colID().Text}
-	}
-	if p.accept2(kwOwner, kwTo) {
-		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectPublication, Object: object, Owner: p.roleSpec()}
+	if s := p.renameOrOwn(pos, ast.ObjectPublication, name); s != nil {
+		return s
 	}
 	s := &ast.AlterPublication{Pos: pos, Name: name.Text, Action: upper(p.peek().text)}
 	if !p.accept(kwAdd) && !p.accept(kwDrop) {

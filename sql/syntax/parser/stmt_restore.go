@@ -43,8 +43,6 @@ func (p *parser) restore() ast.Statement {
 	if p.isAsOf() {
 		s.AsOf = p.asOf()
 	}
-	if p.accept(kwWith) {
-		s.Options = p.relOptions()
-	}
+	s.Options = p.withOptions()
 	return s
 }

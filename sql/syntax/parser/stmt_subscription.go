@@ -14,13 +14,11 @@ func (p *parser) createSubscription(pos ast.Pos) ast.Statement {
 // alterSubscription parses ALTER SUBSCRIPTION after the keywords.
 func (p *parser) alterSubscription(pos ast.Pos) ast.Statement {
 	name := p.colID()
-	object := ast.ObjectName{Pos: name.Pos, Name: name.Text}
+	if s := p.renameOrOwn(pos, ast.ObjectSubscription, name); s != nil {
+		return s
+	}
 	s := &ast.AlterSubscription{Pos: pos, Name: name.Text}
 	switch {
-	case p.accept2(kwRename, kwTo):
-		return &ast.Rename{Pos: pos, Kind: ast.ObjectSubscription, Object: object, New: p.colID().Text}
-	case p.accept2(kwOwner, kwTo):
-		return &ast.AlterOwner{Pos: pos, Kind: ast.ObjectSubscription, Object: object, Owner: p.roleSpec()}
 	case p.accept(kwEnable):
 		s.Action = ast.SubscriptionEnable
 	case p.accept(kwDisable):
@@ -32,9 +30,7 @@ func (p *parser) alterSubscription(pos ast.Pos) ast.Statement {
 	case p.accept(kwRefresh):
 		p.expect(kwPublication)
 		s.Action = ast.SubscriptionRefresh
-		if p.accept(kwWith) {
-			s.Options = p.relOptions()
-		}
+		s.Options = p.withOptions()
 	case p.accept(kwAdd):
 		s.Action = ast.SubscriptionAddPublication
 		s.Publications, s.Options = p.subscribedPublications()
@@ -59,8 +55,6 @@ func (p *parser) subscribedPublications() (names []string, opts []ast.Option) {
 	for _, n := range p.names() {
 		names = append(names, n.Text)
 	}
-	if p.accept(kwWith) {
-		opts = p.relOptions()
-	}
+	opts = p.withOptions()
 	return names, opts
 }

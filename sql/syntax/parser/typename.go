@@ -109,11 +109,7 @@ func (p *parser) simpleTypeName() *ast.TypeName {
 				p.expect(kwChar)
 			}
 			varying := t.kw == kwVarchar || p.accept(kwVarying)
-			var length []ast.Expr
-			if p.acceptPunct('(') {
-				length = []ast.Expr{&ast.Number{Pos: p.pos(), Text: strconv.Itoa(p.intConst())}}
-				p.expectPunct(')')
-			}
+			length := p.optPrecision()
 			if varying {
 				set("varchar")
 				typ.Mods = length
@@ -127,10 +123,7 @@ func (p *parser) simpleTypeName() *ast.TypeName {
 			return typ
 		case kwTime, kwTimestamp:
 			p.i++
-			if p.acceptPunct('(') {
-				typ.Mods = []ast.Expr{&ast.Number{Pos: p.pos(), Text: strconv.Itoa(p.intConst())}}
-				p.expectPunct(')')
-			}
+			typ.Mods = p.optPrecision()
 			name := t.text
 			if p.accept2(kwWith, kwTime) {
 				p.expect(kwZone)
@@ -142,12 +135,10 @@ func (p *parser) simpleTypeName() *ast.TypeName {
 		case kwInterval:
 			p.i++
 			set("interval")
-			if p.acceptPunct('(') {
-				typ.Mods = []ast.Expr{&ast.Number{Pos: p.pos(), Text: strconv.Itoa(p.intConst())}}
-				p.expectPunct(')')
-				return typ
+			typ.Mods = p.optPrecision()
+			if typ.Mods == nil {
+				p.intervalFields(typ)
 			}
-			p.intervalFields(typ)
 			return typ
 		}
 	}
@@ -164,29 +155,28 @@ func (p *parser) simpleTypeName() *ast.TypeName {
 	return typ
 }
 
+// optPrecision parses an optional integer in parentheses, as the only modifier of a type.
+func (p *parser) optPrecision() []ast.Expr {
+	if !p.acceptPunct('(') {
+		return nil
+	}
+	n := &ast.Number{Pos: p.pos(), Text: strconv.Itoa(p.intConst())}
+	p.expectPunct(')')
+	return []ast.Expr{n}
+}
+
+// optTypeMods parses optional modifiers in parentheses. As in PostgreSQL, the syntax allows any expression. A later check rejects
+// everything except constants and names.
 func (p *parser) optTypeMods() []ast.Expr {
 	if !p.isPunct('(') {
 		return nil
 	}
-	return p.typeMods()
-}
-
-// typeMods parses the modifiers in parentheses. As in PostgreSQL, the syntax allows any expression. A later check rejects
-// everything except constants and names.
-func (p *parser) typeMods() []ast.Expr {
-	mods := parenList(p, p.expr)
-	return mods
+	return parenList(p, p.expr)
 }
 
 // intervalFields parses year, day to second(3) and similar fields.
 func (p *parser) intervalFields(typ *ast.TypeName) {
 	t := p.peek()
-	seconds := func() {
-		if p.acceptPunct('(') {
-			typ.Mods = []ast.Expr{&ast.Number{Pos: p.pos(), Text: strconv.Itoa(p.intConst())}}
-			p.expectPunct(')')
-		}
-	}
 	to := func(kws ...keyword) {
 		typ.Fields = t.text
 		if !p.is(kwTo) {
@@ -197,7 +187,7 @@ func (p *parser) intervalFields(typ *ast.TypeName) {
 				p.i += 2
 				typ.Fields += " to " + keywords[k].word
 				if k == kwSecond {
-					seconds()
+					typ.Mods = p.optPrecision()
 				}
 				return
 			}
@@ -224,6 +214,6 @@ func (p *parser) intervalFields(typ *ast.TypeName) {
 	case kwSecond:
 		p.i++
 		typ.Fields = t.text
-		seconds()
+		typ.Mods = p.optPrecision()
 	}
 }
