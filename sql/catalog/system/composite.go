@@ -8,12 +8,12 @@ import (
 )
 
 // compositeTypes calls f for the composite types of the session's database that the reader may see.
-func compositeTypes(r *reader, f func(*catalog.Type) error) error {
-	return each(r, func(t *catalog.Type) error {
+func compositeTypes(r *reader, f func(*catalog.Type)) {
+	each(r, func(t *catalog.Type) {
 		if t.Composite == nil || !r.maySee(t) {
-			return nil
+			return
 		}
-		return f(t)
+		f(t)
 	})
 }
 
@@ -30,17 +30,14 @@ func extensionComposite(e *catalog.Extension, t *types.T) *catalog.Type {
 }
 
 // extensionComposites calls visit for the composite types of the database's extensions.
-func (r *reader) extensionComposites(visit func(catalog.Descriptor) error) error {
-	return r.extensions(func(e *catalog.Extension) error {
+func (r *reader) extensionComposites(visit func(catalog.Descriptor)) {
+	r.extensions(func(e *catalog.Extension) {
 		for _, t := range types.DefinedBy(e.Name) {
 			if t.Family != types.FamRecord {
 				continue
 			}
-			if err := visit(extensionComposite(e, t)); err != nil {
-				return err
-			}
+			visit(extensionComposite(e, t))
 		}
-		return nil
 	})
 }
 
@@ -59,19 +56,19 @@ func (r *reader) wantsExtensionComposites(idColumn, nameColumn string) bool {
 	return true
 }
 
-func isUserDefinedTypes(r *reader) error {
-	return compositeTypes(r, func(t *catalog.Type) error {
+func isUserDefinedTypes(r *reader) {
+	compositeTypes(r, func(t *catalog.Type) {
 		r.set("user_defined_type_catalog", catalogName(r))
 		r.set("user_defined_type_schema", text(r.cat.SchemaName(t.Schema)))
 		r.set("user_defined_type_name", text(t.Name))
 		r.set("user_defined_type_category", text("STRUCTURED"))
 		r.set("is_instantiable", yesNo(true))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func isAttributes(r *reader) error {
-	return compositeTypes(r, func(t *catalog.Type) error {
+func isAttributes(r *reader) {
+	compositeTypes(r, func(t *catalog.Type) {
 		for i := range t.Composite.Columns {
 			c := &t.Composite.Columns[i]
 			if c.Dropped {
@@ -86,10 +83,7 @@ func isAttributes(r *reader) error {
 			setType(r, c.Type, "attribute_udt")
 			r.set("dtd_identifier", text(itoa(int(c.Num))))
 			r.set("is_derived_reference_attribute", yesNo(false))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }

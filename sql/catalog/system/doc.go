@@ -19,6 +19,11 @@
 // catalog.Lookup. The relations about tables then visit only the matching descriptors, so the cost of \d does not depend on the
 // number of tables. Scan may return additional rows, because the caller filters them.
 //
+// # Errors
+//
+// The functions that compute rows return no errors. The reader of a scan keeps the first one (reader.fail), which Scan returns. The
+// loops over objects end with it, so a cancelled scan finishes at most the rows of the present object.
+//
 // # Related packages
 //
 // Functions that read the catalogs, such as pg_get_indexdef, are in package sysfunc.

@@ -2,6 +2,7 @@ package system
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/search/inverted"
@@ -10,19 +11,9 @@ import (
 )
 
 // eachWithExtensions is like each, but includes the objects of the database's extensions.
-func eachWithExtensions[T catalog.Descriptor](r *reader, f func(T) error) error {
-	err := r.extensions(func(e *catalog.Extension) error {
-		for _, d := range catalog.ObjectsOf[T](e, "") {
-			if err := f(d); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-	return each(r, f)
+func eachWithExtensions[T catalog.Descriptor](r *reader, f func(T)) {
+	r.extensions(func(e *catalog.Extension) { eachOf(r, slices.Values(catalog.ObjectsOf[T](e, "")), f) })
+	each(r, f)
 }
 
 // extensionClassOf is like opClassOf for the classes of extensions. It returns 0 if there is none.

@@ -115,18 +115,14 @@ type PreparedTransaction struct {
 	Owner, Database string
 }
 
-func pgPreparedXacts(r *reader) error {
-	h := r.host()
-	if h == nil {
-		return nil
-	}
-	return h.Prepared(func(p PreparedTransaction) error {
+func pgPreparedXacts(r *reader) {
+	eachOfHost(r, Host.Prepared, func(p PreparedTransaction) {
 		r.set("transaction", number(int64(p.XID)))
 		r.set("gid", text(p.GID))
 		r.set("prepared", timestamp(p.Prepared))
 		r.set("owner", text(p.Owner))
 		r.set("database", text(p.Database))
-		return r.emit()
+		r.emit()
 	})
 }
 
@@ -168,6 +164,13 @@ func (r *reader) host() Host {
 	return h
 }
 
+// eachOfHost calls f for the elements that a method of the host lists. There are none without a host.
+func eachOfHost[T any](r *reader, list func(Host, func(T) error) error, f func(T)) {
+	if h := r.host(); h != nil {
+		r.fail(list(h, callback(r, f)))
+	}
+}
+
 func timestamp(t time.Time) types.Datum {
 	if t.IsZero() {
 		return types.Null
@@ -175,12 +178,8 @@ func timestamp(t time.Time) types.Datum {
 	return types.NewInt(types.TimestampFromTime(t))
 }
 
-func pgSettings(r *reader) error {
-	h := r.host()
-	if h == nil {
-		return nil
-	}
-	return h.Settings(func(s Setting) error {
+func pgSettings(r *reader) {
+	eachOfHost(r, Host.Settings, func(s Setting) {
 		r.set("name", text(s.Name))
 		r.set("setting", text(s.Value))
 		r.set("unit", textOrNull(s.Unit))
@@ -197,16 +196,12 @@ func pgSettings(r *reader) error {
 		r.set("boot_val", text(s.Boot))
 		r.set("reset_val", text(s.Reset))
 		r.set("pending_restart", boolean(false))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgStatActivity(r *reader) error {
-	h := r.host()
-	if h == nil {
-		return nil
-	}
-	return h.Activity(func(a Activity) error {
+func pgStatActivity(r *reader) {
+	eachOfHost(r, Host.Activity, func(a Activity) {
 		r.set("datid", types.NewOID(types.OID(a.DatabaseID)))
 		r.set("datname", text(a.Database))
 		r.setClient(&a)
@@ -224,7 +219,7 @@ func pgStatActivity(r *reader) error {
 		if a.Replication {
 			r.set("backend_type", text("walsender"))
 		}
-		return r.emit()
+		r.emit()
 	})
 }
 
@@ -243,12 +238,8 @@ func (r *reader) setClient(a *Activity) {
 	r.set("backend_start", timestamp(a.BackendStart))
 }
 
-func pgPreparedStatements(r *reader) error {
-	h := r.host()
-	if h == nil {
-		return nil
-	}
-	return h.PreparedStatements(func(p PreparedStatement) error {
+func pgPreparedStatements(r *reader) {
+	eachOfHost(r, Host.PreparedStatements, func(p PreparedStatement) {
 		r.set("name", text(p.Name))
 		r.set("statement", text(p.Statement))
 		r.set("prepare_time", timestamp(p.PreparedAt))
@@ -260,22 +251,18 @@ func pgPreparedStatements(r *reader) error {
 		r.set("from_sql", boolean(p.FromSQL))
 		r.set("generic_plans", number(p.Executions-p.CustomPlans))
 		r.set("custom_plans", number(p.CustomPlans))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgCursors(r *reader) error {
-	h := r.host()
-	if h == nil {
-		return nil
-	}
-	return h.Cursors(func(c Cursor) error {
+func pgCursors(r *reader) {
+	eachOfHost(r, Host.Cursors, func(c Cursor) {
 		r.set("name", text(c.Name))
 		r.set("statement", text(c.Statement))
 		r.set("is_holdable", boolean(c.Holdable))
 		r.set("is_binary", boolean(c.Binary))
 		r.set("is_scrollable", boolean(c.Scrollable))
 		r.set("creation_time", timestamp(c.Created))
-		return r.emit()
+		r.emit()
 	})
 }

@@ -27,12 +27,12 @@ func catalogName(r *reader) types.Datum {
 	return types.Null
 }
 
-func isCatalogName(r *reader) error {
+func isCatalogName(r *reader) {
 	r.set("catalog_name", catalogName(r))
-	return r.emit()
+	r.emit()
 }
 
-func isSchemata(r *reader) error {
+func isSchemata(r *reader) {
 	for _, sc := range r.schemas() {
 		if !r.maySee(sc) {
 			continue
@@ -40,25 +40,22 @@ func isSchemata(r *reader) error {
 		r.set("catalog_name", catalogName(r))
 		r.set("schema_name", text(sc.Name))
 		r.set("schema_owner", text(roleName(r, sc.OwnerID())))
-		if err := r.emit(); err != nil {
-			return err
-		}
+		r.emit()
 	}
-	return nil
 }
 
 // visibleRelations calls f for the tables and views that the reader may see.
-func visibleRelations(r *reader, f func(catalog.Relation, *catalog.Header) error) error {
-	return r.relations("", "table_name", func(rel catalog.Relation) error {
+func visibleRelations(r *reader, f func(catalog.Relation, *catalog.Header)) {
+	r.relations("", "table_name", func(rel catalog.Relation) {
 		if k := rel.RelKind(); k != 'r' && k != 'p' && k != 'v' || !r.maySee(rel) {
-			return nil
+			return
 		}
-		return f(rel, rel.Head())
+		f(rel, rel.Head())
 	})
 }
 
-func isTables(r *reader) error {
-	return visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) error {
+func isTables(r *reader) {
+	visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) {
 		_, base := rel.(*catalog.Table)
 		r.set("table_catalog", catalogName(r))
 		r.set("table_schema", text(r.cat.SchemaName(h.Schema)))
@@ -79,16 +76,16 @@ func isTables(r *reader) error {
 			r.set("user_defined_type_schema", text(r.cat.SchemaName(of.Schema)))
 			r.set("user_defined_type_name", text(of.Name))
 		}
-		return r.emit()
+		r.emit()
 	})
 }
 
 // isColumnColumnUsage lists the columns that generated columns use.
-func isColumnColumnUsage(r *reader) error {
-	return visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) error {
+func isColumnColumnUsage(r *reader) {
+	visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) {
 		t, ok := rel.(*catalog.Table)
 		if !ok || !r.hasRightsOf(h.OwnerID()) {
-			return nil
+			return
 		}
 		for _, c := range t.Live {
 			if c.Generated == nil {
@@ -100,12 +97,9 @@ func isColumnColumnUsage(r *reader) error {
 				r.set("table_name", text(h.Name))
 				r.set("column_name", text(t.Column(num).Name))
 				r.set("dependent_column", text(c.Name))
-				if err := r.emit(); err != nil {
-					return err
-				}
+				r.emit()
 			}
 		}
-		return nil
 	})
 }
 
@@ -115,11 +109,11 @@ func (r *reader) supports(rel catalog.Relation, events catalog.TriggerType, cols
 	return r.definer().UpdatableEvents(r.ctx, r.cat, rel, false, cols)&events == events
 }
 
-func isViews(r *reader) error {
-	return r.relations("", "table_name", func(rel catalog.Relation) error {
+func isViews(r *reader) {
+	r.relations("", "table_name", func(rel catalog.Relation) {
 		v, ok := rel.(*catalog.View)
 		if !ok || !r.maySee(v) {
-			return nil
+			return
 		}
 		r.set("table_catalog", catalogName(r))
 		r.set("table_schema", text(r.cat.SchemaName(v.Schema)))
@@ -140,14 +134,14 @@ func isViews(r *reader) error {
 		r.set("is_trigger_updatable", yesNo(triggers&catalog.TriggerUpdate != 0))
 		r.set("is_trigger_deletable", yesNo(triggers&catalog.TriggerDelete != 0))
 		r.set("is_trigger_insertable_into", yesNo(triggers&catalog.TriggerInsert != 0))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func isSequences(r *reader) error {
-	return each(r, func(s *catalog.Sequence) error {
+func isSequences(r *reader) {
+	each(r, func(s *catalog.Sequence) {
 		if s.Identity || !r.maySee(s) {
-			return nil
+			return
 		}
 		r.set("sequence_catalog", catalogName(r))
 		r.set("sequence_schema", text(r.cat.SchemaName(s.Schema)))
@@ -161,12 +155,12 @@ func isSequences(r *reader) error {
 		r.set("maximum_value", text(itoa(int(s.Max))))
 		r.set("increment", text(itoa(int(s.Increment))))
 		r.set("cycle_option", yesNo(s.Cycle))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func isColumns(r *reader) error {
-	return visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) error {
+func isColumns(r *reader) {
+	visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) {
 		table, base := rel.(*catalog.Table)
 		cols := rel.Cols()
 		for i := range cols {
@@ -214,11 +208,8 @@ func isColumns(r *reader) error {
 				r.set("generation_expression", text(r.definer().Expr(r.ctx, r.cat, table, c.Generated.SQL, c.Type, false)))
 			}
 			r.set("is_updatable", yesNo(base || r.supports(rel, catalog.TriggerUpdate|catalog.TriggerDelete, c.Num)))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 
@@ -282,23 +273,23 @@ func setType(r *reader, t *types.T, prefix string) {
 }
 
 // domains calls f for the domains of the session's database.
-func domains(r *reader, f func(*catalog.Type) error) error {
-	return each(r, func(t *catalog.Type) error {
+func domains(r *reader, f func(*catalog.Type)) {
+	each(r, func(t *catalog.Type) {
 		if t.Domain == nil {
-			return nil
+			return
 		}
-		return f(t)
+		f(t)
 	})
 }
 
 // changeableTables calls f for the tables whose constraints the reader may see. nameColumn is the column with the table's name,
 // which the look-up may restrict.
-func (r *reader) changeableTables(nameColumn string, f func(*catalog.Table) error) error {
-	return r.tables("", nameColumn, func(t *catalog.Table) error {
+func (r *reader) changeableTables(nameColumn string, f func(*catalog.Table)) {
+	r.tables("", nameColumn, func(t *catalog.Table) {
 		if !r.mayChange(t) {
-			return nil
+			return
 		}
-		return f(t)
+		f(t)
 	})
 }
 
@@ -309,8 +300,8 @@ func (r *reader) mayChange(t *catalog.Table) bool {
 	return r.hasRightsOf(t.OwnerID()) || have&^catalog.PrivSelect != 0
 }
 
-func isDomains(r *reader) error {
-	return domains(r, func(t *catalog.Type) error {
+func isDomains(r *reader) {
+	domains(r, func(t *catalog.Type) {
 		r.set("domain_catalog", catalogName(r))
 		r.set("domain_schema", text(r.cat.SchemaName(t.Schema)))
 		r.set("domain_name", text(t.Name))
@@ -323,12 +314,12 @@ func isDomains(r *reader) error {
 			r.set("domain_default", text(r.definer().Expr(r.ctx, r.cat, nil, d.SQL, t.Domain.Base, false)))
 		}
 		r.set("dtd_identifier", text("1"))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func isDomainConstraints(r *reader) error {
-	return domains(r, func(t *catalog.Type) error {
+func isDomainConstraints(r *reader) {
+	domains(r, func(t *catalog.Type) {
 		for i := range t.Domain.Checks {
 			r.set("constraint_catalog", catalogName(r))
 			r.set("constraint_schema", text(r.cat.SchemaName(t.Schema)))
@@ -338,17 +329,14 @@ func isDomainConstraints(r *reader) error {
 			r.set("domain_name", text(t.Name))
 			r.set("is_deferrable", yesNo(false))
 			r.set("initially_deferred", yesNo(false))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 
 // eachConstraint calls f for every constraint of the session's database.
-func eachConstraint(r *reader, f func(k constraint) error) error {
-	return r.changeableTables("table_name", func(t *catalog.Table) error { return standardConstraints(t, f) })
+func eachConstraint(r *reader, f func(k constraint)) {
+	r.changeableTables("table_name", func(t *catalog.Table) { standardConstraints(t, f) })
 }
 
 // setConstraint sets the three columns that identify a constraint.
@@ -366,20 +354,20 @@ func setTable(r *reader, t *catalog.Table) {
 }
 
 // standardConstraints calls f for the constraints whose kinds are in the SQL standard.
-func standardConstraints(t *catalog.Table, f func(constraint) error) error {
-	return constraintsOf(t, func(k constraint) error {
+func standardConstraints(t *catalog.Table, f func(constraint)) {
+	constraintsOf(t, func(k constraint) {
 		if constraintTypes[k.kind] == "" {
-			return nil
+			return
 		}
-		return f(k)
+		f(k)
 	})
 }
 
 var constraintTypes = map[byte]string{'p': "PRIMARY KEY", 'u': "UNIQUE", 'c': "CHECK", 'f': "FOREIGN KEY"}
 
-func isTableConstraints(r *reader) error {
-	return r.changeableTables("table_name", func(t *catalog.Table) error {
-		emit := func(k *constraint, kind string) error {
+func isTableConstraints(r *reader) {
+	r.changeableTables("table_name", func(t *catalog.Table) {
+		emit := func(k *constraint, kind string) {
 			setConstraint(r, k)
 			setTable(r, t)
 			r.set("constraint_type", text(kind))
@@ -395,54 +383,47 @@ func isTableConstraints(r *reader) error {
 			if k.kind == 'u' {
 				r.set("nulls_distinct", yesNo(!k.index.NullsNotDistinct))
 			}
-			return r.emit()
+			r.emit()
 		}
-		if err := standardConstraints(t, func(k constraint) error { return emit(&k, constraintTypes[k.kind]) }); err != nil {
-			return err
-		}
-		return notNulls(t, func(name string, _ *catalog.Column) error {
-			return emit(&constraint{name: name, table: t, kind: 'n'}, "CHECK")
+		standardConstraints(t, func(k constraint) { emit(&k, constraintTypes[k.kind]) })
+		notNulls(t, func(name string, _ *catalog.Column) {
+			emit(&constraint{name: name, table: t, kind: 'n'}, "CHECK")
 		})
 	})
 }
 
 // notNulls calls f for the NOT NULL columns of a table. name is the name that information_schema gives to the constraint.
-func notNulls(t *catalog.Table, f func(name string, c *catalog.Column) error) error {
+func notNulls(t *catalog.Table, f func(name string, c *catalog.Column)) {
 	for _, c := range t.Live {
 		if !c.NotNull || c.Hidden {
 			continue
 		}
 		name := itoa(int(t.Schema)) + "_" + itoa(int(t.ID)) + "_" + itoa(int(c.Num)) + "_not_null"
-		if err := f(name, c); err != nil {
-			return err
-		}
+		f(name, c)
 	}
-	return nil
 }
 
-func isCheckConstraints(r *reader) error {
-	return r.tables("", "table_name", func(t *catalog.Table) error {
+func isCheckConstraints(r *reader) {
+	r.tables("", "table_name", func(t *catalog.Table) {
 		for i := range t.Checks {
 			k := constraint{name: t.Checks[i].Name, table: t}
 			setConstraint(r, &k)
 			r.set("check_clause", text("("+r.definer().Expr(r.ctx, r.cat, t, t.Checks[i].Expr.SQL, types.Bool, false)+")"))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return notNulls(t, func(name string, c *catalog.Column) error {
+		notNulls(t, func(name string, c *catalog.Column) {
 			setConstraint(r, &constraint{name: name, table: t})
 			r.set("check_clause", text(quote.Ident(c.Name)+" IS NOT NULL"))
-			return r.emit()
+			r.emit()
 		})
 	})
 }
 
-func isKeyColumnUsage(r *reader) error {
+func isKeyColumnUsage(r *reader) {
 	names, named := r.wantsNames("constraint_name")
-	return eachConstraint(r, func(k constraint) error {
+	eachConstraint(r, func(k constraint) {
 		if k.kind == 'c' || named && !slices.Contains(names, k.name) {
-			return nil
+			return
 		}
 		for i, num := range k.columns() {
 			c := k.table.Column(num)
@@ -456,11 +437,8 @@ func isKeyColumnUsage(r *reader) error {
 			if k.fk != nil {
 				r.set("position_in_unique_constraint", number(int64(positionInKey(r, k.fk, i))))
 			}
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 
@@ -479,7 +457,7 @@ func positionInKey(r *reader, fk *catalog.ForeignKey, i int) int {
 	return i + 1
 }
 
-func isConstraintColumnUsage(r *reader) error {
+func isConstraintColumnUsage(r *reader) {
 	// A foreign key is listed under the table that it references.
 	tables := map[catalog.ID]*catalog.Table{}
 	var order []*catalog.Table
@@ -489,31 +467,19 @@ func isConstraintColumnUsage(r *reader) error {
 			order = append(order, t)
 		}
 	}
-	err := r.tables("", "table_name", func(t *catalog.Table) error {
+	r.tables("", "table_name", func(t *catalog.Table) {
 		add(t)
 		for _, k := range t.Inbound {
 			add(r.cat.Table(k.Table))
 		}
-		return nil
 	})
-	if err != nil {
-		return err
-	}
-	visit := func(f func(constraint) error) error {
-		for _, t := range order {
-			if err := standardConstraints(t, f); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	return visit(func(k constraint) error {
+	emit := func(k constraint) {
 		t, nums := k.table, k.columns()
 		if k.fk != nil {
 			t, nums = r.cat.Table(k.fk.RefTable), k.fk.RefColumns
 		}
 		if t == nil {
-			return nil
+			return
 		}
 		for _, num := range nums {
 			c := t.Column(num)
@@ -523,22 +489,20 @@ func isConstraintColumnUsage(r *reader) error {
 			setConstraint(r, &k)
 			setTable(r, t)
 			r.set("column_name", text(c.Name))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
-	})
+	}
+	eachOf(r, slices.Values(order), func(t *catalog.Table) { standardConstraints(t, emit) })
 }
 
 var referentialActions = map[catalog.FKAction]string{
 	catalog.FKNoAction: "NO ACTION", catalog.FKRestrict: "RESTRICT", catalog.FKCascade: "CASCADE", catalog.FKSetNull: "SET NULL", catalog.FKSetDefault: "SET DEFAULT",
 }
 
-func isReferentialConstraints(r *reader) error {
-	return eachConstraint(r, func(k constraint) error {
+func isReferentialConstraints(r *reader) {
+	eachConstraint(r, func(k constraint) {
 		if k.fk == nil {
-			return nil
+			return
 		}
 		setConstraint(r, &k)
 		if ref := r.cat.Table(k.fk.RefTable); ref != nil {
@@ -554,6 +518,6 @@ func isReferentialConstraints(r *reader) error {
 		}
 		r.set("update_rule", text(referentialActions[k.fk.OnUpdate]))
 		r.set("delete_rule", text(referentialActions[k.fk.OnDelete]))
-		return r.emit()
+		r.emit()
 	})
 }

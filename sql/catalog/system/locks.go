@@ -40,12 +40,12 @@ type AdvisoryKey struct {
 // pgLocks lists table locks, advisory locks, the table locks of prepared transactions, and row locks for which others wait, with
 // their waiters. Row locks without waiters are only in the memory of the leaseholders and are not listed. PostgreSQL does not
 // list them either, because it stores them in tuples.
-func pgLocks(r *reader) error {
+func pgLocks(r *reader) {
 	l, ok := r.env.Host.(LockLister)
 	if !ok {
-		return nil
+		return
 	}
-	return l.Locks(r.ctx, func(k Lock) error {
+	r.fail(l.Locks(r.ctx, callback(r, func(k Lock) {
 		r.set("locktype", text("tuple"))
 		if k.Whole {
 			r.set("locktype", text("relation"))
@@ -70,6 +70,6 @@ func pgLocks(r *reader) error {
 		r.set("granted", boolean(k.Granted))
 		r.set("fastpath", boolean(false))
 		r.set("waitstart", timestamp(k.Since))
-		return r.emit()
-	})
+		r.emit()
+	})))
 }

@@ -118,8 +118,8 @@ func opClassOf(x *catalog.Index, name string, t *types.T) catalog.ID {
 }
 
 // extensionMethods emits the rows of pg_am for the extensions of the database.
-func extensionMethods(r *reader) error {
-	return r.extensions(func(e *catalog.Extension) error {
+func extensionMethods(r *reader) {
+	r.extensions(func(e *catalog.Extension) {
 		for _, method := range []string{catalog.MethodHNSW, catalog.MethodIVFFlat} {
 			if vectorindex.ExtensionOf(method) != e.Name {
 				continue
@@ -127,11 +127,8 @@ func extensionMethods(r *reader) error {
 			r.set("oid", oid(methodID(method)))
 			r.set("amname", text(method))
 			r.set("amtype", char('i'))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 
@@ -144,36 +141,36 @@ func groupRow(r *reader, prefix string, g *catalog.OperatorGroup) {
 	r.set(prefix+"owner", oid(g.OwnerID()))
 }
 
-func userOpClasses(r *reader) error {
-	return eachWithExtensions(r, func(g *catalog.OperatorGroup) error {
+func userOpClasses(r *reader) {
+	eachWithExtensions(r, func(g *catalog.OperatorGroup) {
 		if g.Family == 0 {
-			return nil
+			return
 		}
 		groupRow(r, "opc", g)
 		r.set("opcfamily", oid(g.Family))
 		r.set("opcintype", oid(g.Type))
 		r.set("opcdefault", boolean(g.Default))
 		r.set("opckeytype", oid(g.Storage))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func userOpFamilies(r *reader) error {
-	return eachWithExtensions(r, func(g *catalog.OperatorGroup) error {
+func userOpFamilies(r *reader) {
+	eachWithExtensions(r, func(g *catalog.OperatorGroup) {
 		if g.Family != 0 {
-			return nil
+			return
 		}
 		groupRow(r, "opf", g)
-		return r.emit()
+		r.emit()
 	})
 }
 
 // userMembers returns the rowsFunc for the user-defined rows of pg_amop or pg_amproc. The names of the columns begin with prefix.
 func userMembers(prefix string) rowsFunc {
-	return func(r *reader) error {
-		return eachMember(r, func(g *catalog.OperatorGroup, m *catalog.Member) error {
+	return func(r *reader) {
+		eachMember(r, func(g *catalog.OperatorGroup, m *catalog.Member) {
 			if m.Function != (prefix == "amproc") {
-				return nil
+				return
 			}
 			r.set("oid", oid(m.OID))
 			r.set(prefix+"family", oid(cmp.Or(g.Family, g.ID)))
@@ -182,24 +179,22 @@ func userMembers(prefix string) rowsFunc {
 			if m.Function {
 				r.set("amprocnum", number(int64(m.Number)))
 				r.set("amproc", oid(m.Object))
-				return r.emit()
+				r.emit()
+				return
 			}
 			r.set("amopstrategy", number(int64(m.Number)))
 			r.set("amoppurpose", char('s'))
 			r.set("amopopr", oid(m.Object))
 			r.set("amopmethod", oid(methodID(g.Method)))
-			return r.emit()
+			r.emit()
 		})
 	}
 }
 
-func eachMember(r *reader, fn func(*catalog.OperatorGroup, *catalog.Member) error) error {
-	return each(r, func(g *catalog.OperatorGroup) error {
+func eachMember(r *reader, fn func(*catalog.OperatorGroup, *catalog.Member)) {
+	each(r, func(g *catalog.OperatorGroup) {
 		for i := range g.Members {
-			if err := fn(g, &g.Members[i]); err != nil {
-				return err
-			}
+			fn(g, &g.Members[i])
 		}
-		return nil
 	})
 }

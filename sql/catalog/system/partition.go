@@ -160,10 +160,10 @@ func PartitionTree(c *catalog.Collection, id catalog.ID) []types.Row {
 	return out
 }
 
-func pgInherits(r *reader) error {
-	emit := func(id, parent catalog.ID, seq int) error {
+func pgInherits(r *reader) {
+	emit := func(id, parent catalog.ID, seq int) {
 		if parent == 0 {
-			return nil
+			return
 		}
 		r.set("inhrelid", oid(id))
 		r.set("inhparent", oid(parent))
@@ -172,31 +172,24 @@ func pgInherits(r *reader) error {
 			p := up.PartitionOf(id)
 			r.set("inhdetachpending", boolean(p != nil && p.Detaching))
 		}
-		return r.emit()
+		r.emit()
 	}
-	return r.tables("", "", func(t *catalog.Table) error {
-		if err := emit(t.ID, t.Parent, 1); err != nil {
-			return err
-		}
+	r.tables("", "", func(t *catalog.Table) {
+		emit(t.ID, t.Parent, 1)
 		for i, id := range t.InheritsFrom {
-			if err := emit(t.ID, id, i+1); err != nil {
-				return err
-			}
+			emit(t.ID, id, i+1)
 		}
 		for x := range t.AllIndexes {
-			if err := emit(x.OID, x.Parent, 1); err != nil {
-				return err
-			}
+			emit(x.OID, x.Parent, 1)
 		}
-		return nil
 	})
 }
 
-func pgPartitionedTable(r *reader) error {
-	return r.tables("partrelid", "", func(t *catalog.Table) error {
+func pgPartitionedTable(r *reader) {
+	r.tables("partrelid", "", func(t *catalog.Table) {
 		p := t.Partitioning
 		if p == nil {
-			return nil
+			return
 		}
 		var nums, classes, collations []types.Datum
 		var exprs []string
@@ -223,7 +216,7 @@ func pgPartitionedTable(r *reader) error {
 		if exprs != nil {
 			r.set("partexprs", text(strings.Join(exprs, ", ")))
 		}
-		return r.emit()
+		r.emit()
 	})
 }
 

@@ -11,14 +11,12 @@ import (
 var builtinAggregates = fromStatic(nil)
 
 // pgAggregate returns the built-in and user-defined aggregates.
-func pgAggregate(r *reader) error {
-	if err := builtinAggregates(r); err != nil {
-		return err
-	}
-	return eachWithExtensions(r, func(f *catalog.Function) error {
+func pgAggregate(r *reader) {
+	builtinAggregates(r)
+	eachWithExtensions(r, func(f *catalog.Function) {
 		a := f.Aggregate
 		if a == nil {
-			return nil
+			return
 		}
 		r.set("aggfnoid", oid(f.ID))
 		r.set("aggkind", char(cmp.Or(a.Kind, 'n')))
@@ -45,7 +43,7 @@ func pgAggregate(r *reader) error {
 		} else {
 			state("m", &catalog.AggregateState{Type: &types.T{}, FinalModify: 'r'})
 		}
-		return r.emit()
+		r.emit()
 	})
 }
 

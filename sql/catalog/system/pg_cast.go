@@ -7,17 +7,15 @@ import (
 var builtinCasts = fromStatic(nil)
 
 // pgCast returns the built-in and user-defined casts.
-func pgCast(r *reader) error {
-	if err := builtinCasts(r); err != nil {
-		return err
-	}
-	return eachWithExtensions(r, func(k *catalog.Cast) error {
+func pgCast(r *reader) {
+	builtinCasts(r)
+	eachWithExtensions(r, func(k *catalog.Cast) {
 		r.set("oid", oid(k.ID))
 		r.set("castsource", oid(k.Source))
 		r.set("casttarget", oid(k.Target))
 		r.set("castfunc", oid(k.Function))
 		r.set("castcontext", char(k.Context))
 		r.set("castmethod", char(k.Method))
-		return r.emit()
+		r.emit()
 	})
 }

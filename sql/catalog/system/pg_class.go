@@ -53,7 +53,7 @@ const (
 	classPgDefaultACL   catalog.ID = 826
 )
 
-func pgClass(r *reader) error {
+func pgClass(r *reader) {
 	ids, byID := r.wantsIDs("oid")
 	names, byName := r.wantsNames("relname")
 	wanted := func(id catalog.ID, name string) bool {
@@ -66,32 +66,27 @@ func pgClass(r *reader) error {
 		return true
 	}
 	if h := r.host(); h != nil && !byID && !byName {
-		if err := h.Statistics().LoadStatistics(r.ctx); err != nil {
-			return err
+		if r.fail(h.Statistics().LoadStatistics(r.ctx)) {
+			return
 		}
 	}
-	return r.classes("oid", "relname", func(rel catalog.Relation) error {
+	r.classes("oid", "relname", func(rel catalog.Relation) {
 		h := rel.Head()
 		if wanted(h.ID, h.Name) {
 			classRow(r, rel)
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
 		t, ok := rel.(*catalog.Table)
 		if !ok {
-			return nil
+			return
 		}
 		for x := range t.AllIndexes {
 			if x.Hidden || !wanted(x.OID, x.Name) {
 				continue
 			}
 			indexClassRow(r, t, x)
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 
@@ -338,17 +333,15 @@ func itoa(n int) string {
 	return string(types.AppendText(nil, types.Int8, types.NewInt(int64(n)), nil))
 }
 
-func pgAttribute(r *reader) error {
+func pgAttribute(r *reader) {
 	ids, byID := r.wantsIDs("attrelid")
-	return r.classes("attrelid", "", func(rel catalog.Relation) error {
+	r.classes("attrelid", "", func(rel catalog.Relation) {
 		h := rel.Head()
 		if !byID || contains(ids, h.ID) {
 			if _, ok := rel.(*catalog.Table); ok {
 				for i := range catalog.SystemColumns {
 					attributeRow(r, h.ID, h, &catalog.SystemColumns[len(catalog.SystemColumns)-1-i])
-					if err := r.emit(); err != nil {
-						return err
-					}
+					r.emit()
 				}
 			}
 			cols := rel.Cols()
@@ -363,14 +356,12 @@ func pgAttribute(r *reader) error {
 						r.set("attinhcount", number(int64(n)))
 					}
 				}
-				if err := r.emit(); err != nil {
-					return err
-				}
+				r.emit()
 			}
 		}
 		t, ok := rel.(*catalog.Table)
 		if !ok {
-			return nil
+			return
 		}
 		for x := range t.AllIndexes {
 			if x.Hidden || byID && !contains(ids, x.OID) {
@@ -379,12 +370,9 @@ func pgAttribute(r *reader) error {
 			cols := indexColumns(r.definer(), t, x)
 			for i := range cols {
 				attributeRow(r, x.OID, nil, &cols[i])
-				if err := r.emit(); err != nil {
-					return err
-				}
+				r.emit()
 			}
 		}
-		return nil
 	})
 }
 
@@ -430,8 +418,8 @@ func indexColumn(t *catalog.Table, x *catalog.Index, n int) catalog.Column {
 	return c
 }
 
-func pgAttrdef(r *reader) error {
-	return r.written("adrelid", "", func(t *catalog.Table) error {
+func pgAttrdef(r *reader) {
+	r.written("adrelid", "", func(t *catalog.Table) {
 		for i := range t.Columns {
 			c := &t.Columns[i]
 			e := c.Default
@@ -445,11 +433,8 @@ func pgAttrdef(r *reader) error {
 			r.set("adrelid", oid(t.ID))
 			r.set("adnum", number(int64(c.Num)))
 			r.set("adbin", text(e.SQL))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 
@@ -465,10 +450,10 @@ func hasTriggers(c *catalog.Collection, t *catalog.Table) bool {
 	})
 }
 
-func pgTables(r *reader) error {
-	return r.relations("", "tablename", func(rel catalog.Relation) error {
+func pgTables(r *reader) {
+	r.relations("", "tablename", func(rel catalog.Relation) {
 		if rel.RelKind() != 'r' && rel.RelKind() != 'p' {
-			return nil
+			return
 		}
 		h := rel.Head()
 		r.set("schemaname", text(r.cat.SchemaName(h.Schema)))
@@ -484,14 +469,14 @@ func pgTables(r *reader) error {
 			r.set("rowsecurity", boolean(t.RowSecurity))
 			r.set("hasindexes", boolean(!t.Primary.Hidden || len(t.Indexes) > 0))
 		}
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgViews(r *reader) error {
-	return r.relations("", "viewname", func(rel catalog.Relation) error {
+func pgViews(r *reader) {
+	r.relations("", "viewname", func(rel catalog.Relation) {
 		if rel.RelKind() != 'v' {
-			return nil
+			return
 		}
 		h := rel.Head()
 		r.set("schemaname", text(r.cat.SchemaName(h.Schema)))
@@ -500,15 +485,15 @@ func pgViews(r *reader) error {
 		if v, ok := rel.(*catalog.View); ok {
 			r.set("definition", text(r.definer().ViewQuery(r.ctx, r.cat, v, false)))
 		}
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgMatviews(r *reader) error {
-	return r.relations("", "", func(rel catalog.Relation) error {
+func pgMatviews(r *reader) {
+	r.relations("", "", func(rel catalog.Relation) {
 		t, ok := rel.(*catalog.Table)
 		if !ok || !t.Materialized() {
-			return nil
+			return
 		}
 		r.set("schemaname", text(r.cat.SchemaName(t.Schema)))
 		r.set("matviewname", text(t.Name))
@@ -516,15 +501,15 @@ func pgMatviews(r *reader) error {
 		r.set("hasindexes", boolean(len(t.Indexes) > 0))
 		r.set("ispopulated", boolean(t.Populated))
 		r.set("definition", text(r.definer().ViewQuery(r.ctx, r.cat, t.AsView(), false)))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgSequence(r *reader) error {
-	return r.relations("seqrelid", "", func(rel catalog.Relation) error {
+func pgSequence(r *reader) {
+	r.relations("seqrelid", "", func(rel catalog.Relation) {
 		s, ok := rel.(*catalog.Sequence)
 		if !ok {
-			return nil
+			return
 		}
 		r.set("seqrelid", oid(s.ID))
 		r.set("seqtypid", types.NewOID(s.Type.OID))
@@ -534,26 +519,23 @@ func pgSequence(r *reader) error {
 		r.set("seqmin", number(s.Min))
 		r.set("seqcache", number(s.Cache))
 		r.set("seqcycle", boolean(s.Cycle))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgSequences(r *reader) error {
+func pgSequences(r *reader) {
 	var readable []*catalog.Sequence
-	if err := each(r, func(s *catalog.Sequence) error {
+	each(r, func(s *catalog.Sequence) {
 		have, _ := r.cat.Rights().Privileges(r.cat.Path.Role, s)
 		if r.hasRightsOf(s.OwnerID()) || have&(catalog.PrivSelect|catalog.PrivUsage) != 0 {
 			readable = append(readable, s)
 		}
-		return nil
-	}); err != nil {
-		return err
-	}
+	})
 	last := make(map[catalog.ID]types.Datum)
 	if h := r.host(); h != nil {
 		rows, err := h.SequenceRows(r.ctx, readable)
-		if err != nil {
-			return err
+		if r.fail(err) {
+			return
 		}
 		for i, row := range rows {
 			if row[2].Bool() {
@@ -561,7 +543,7 @@ func pgSequences(r *reader) error {
 			}
 		}
 	}
-	return each(r, func(s *catalog.Sequence) error {
+	each(r, func(s *catalog.Sequence) {
 		r.set("last_value", last[s.ID])
 		r.set("schemaname", text(r.cat.SchemaName(s.Schema)))
 		r.set("sequencename", text(s.Name))
@@ -573,6 +555,6 @@ func pgSequences(r *reader) error {
 		r.set("increment_by", number(s.Increment))
 		r.set("cycle", types.NewBool(s.Cycle))
 		r.set("cache_size", number(s.Cache))
-		return r.emit()
+		r.emit()
 	})
 }

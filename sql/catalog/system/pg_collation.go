@@ -2,6 +2,7 @@ package system
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/quote"
@@ -12,23 +13,19 @@ import (
 const encodingUTF8 = 6
 
 // eachCollation calls f for the built-in collations and those of the session's database.
-func eachCollation(r *reader, f func(*catalog.Collation) error) error {
-	for _, c := range catalog.BuiltinCollations() {
-		if err := f(c); err != nil {
-			return err
-		}
-	}
-	return each(r, f)
+func eachCollation(r *reader, f func(*catalog.Collation)) {
+	eachOf(r, slices.Values(catalog.BuiltinCollations()), f)
+	each(r, f)
 }
 
-func pgCollation(r *reader) error {
+func pgCollation(r *reader) {
 	optional := func(s string) types.Datum {
 		if s == "" {
 			return types.Null
 		}
 		return text(s)
 	}
-	return eachCollation(r, func(c *catalog.Collation) error {
+	eachCollation(r, func(c *catalog.Collation) {
 		r.set("oid", oid(c.ID))
 		r.set("collname", text(c.Name))
 		r.set("collnamespace", oid(c.Schema))
@@ -43,7 +40,7 @@ func pgCollation(r *reader) error {
 		r.set("collctype", optional(c.Ctype))
 		r.set("colliculocale", optional(c.Locale))
 		r.set("collversion", optional(c.Release))
-		return r.emit()
+		r.emit()
 	})
 }
 
@@ -76,18 +73,18 @@ func setCollationOf(r *reader, t *types.T) {
 	}
 }
 
-func isCollations(r *reader) error {
-	return eachCollation(r, func(c *catalog.Collation) error {
+func isCollations(r *reader) {
+	eachCollation(r, func(c *catalog.Collation) {
 		setCollation(r, c)
 		r.set("pad_attribute", text("NO PAD"))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func isCollationCharacterSets(r *reader) error {
-	return eachCollation(r, func(c *catalog.Collation) error {
+func isCollationCharacterSets(r *reader) {
+	eachCollation(r, func(c *catalog.Collation) {
 		setCollation(r, c)
 		r.set("character_set_name", text("UTF8"))
-		return r.emit()
+		r.emit()
 	})
 }

@@ -20,35 +20,26 @@ type constraint struct {
 }
 
 // constraintsOf calls f for the constraints of a table, in the order of their OIDs.
-func constraintsOf(t *catalog.Table, f func(constraint) error) error {
+func constraintsOf(t *catalog.Table, f func(constraint)) {
 	for x := range t.AllIndexes {
 		if x.Constraint == 0 || x.Hidden {
 			continue
 		}
-		if err := f(constraint{oid: x.ConstraintOID, name: x.Name, kind: x.Constraint, table: t, index: x.AsDeclared()}); err != nil {
-			return err
-		}
+		f(constraint{oid: x.ConstraintOID, name: x.Name, kind: x.Constraint, table: t, index: x.AsDeclared()})
 	}
 	for i := range t.Checks {
 		k := &t.Checks[i]
-		if err := f(constraint{oid: k.OID, name: k.Name, kind: 'c', table: t, check: k}); err != nil {
-			return err
-		}
+		f(constraint{oid: k.OID, name: k.Name, kind: 'c', table: t, check: k})
 	}
 	for i := range t.ForeignKeys {
 		fk := &t.ForeignKeys[i]
-		if err := f(constraint{oid: fk.OID, name: fk.Name, kind: 'f', table: t, fk: fk}); err != nil {
-			return err
-		}
+		f(constraint{oid: fk.OID, name: fk.Name, kind: 'f', table: t, fk: fk})
 	}
 	for i := range t.Triggers {
 		if g := &t.Triggers[i]; g.Constraint != nil {
-			if err := f(constraint{oid: g.Constraint.OID, name: g.Name, kind: 't', table: t, trigger: g.Constraint}); err != nil {
-				return err
-			}
+			f(constraint{oid: g.Constraint.OID, name: g.Name, kind: 't', table: t, trigger: g.Constraint})
 		}
 	}
-	return nil
 }
 
 // columns returns the constrained columns.
@@ -116,16 +107,15 @@ func ConstraintDef(ctx context.Context, c *catalog.Collection, d Definer, id cat
 	if !isTable {
 		return "", false
 	}
-	_ = constraintsOf(t, func(k constraint) error {
+	constraintsOf(t, func(k constraint) {
 		if k.oid == id {
 			def, ok = k.definition(ctx, c, d, pretty), true
 		}
-		return nil
 	})
 	return def, ok
 }
 
-func pgConstraint(r *reader) error {
+func pgConstraint(r *reader) {
 	tables, byTable := r.wantsIDs("conrelid")
 	ids, byID := r.wantsIDs("oid")
 	refs, byRef := r.wantsIDs("confrelid")
@@ -136,32 +126,30 @@ func pgConstraint(r *reader) error {
 	case byID:
 		idColumn = "oid"
 	case byRef:
-		return inboundConstraints(r, refs)
+		inboundConstraints(r, refs)
+		return
 	}
 	if !byTable {
-		err := each(r, func(t *catalog.Type) error { return domainConstraints(r, t, ids, byID) })
-		if err != nil {
-			return err
-		}
+		each(r, func(t *catalog.Type) { domainConstraints(r, t, ids, byID) })
 	}
-	return r.tables(idColumn, "", func(t *catalog.Table) error {
+	r.tables(idColumn, "", func(t *catalog.Table) {
 		if byTable && !contains(tables, t.ID) {
-			return nil
+			return
 		}
-		return constraintsOf(t, func(k constraint) error {
+		constraintsOf(t, func(k constraint) {
 			if byID && !contains(ids, k.oid) {
-				return nil
+				return
 			}
 			constraintRow(r, &k)
-			return r.emit()
+			r.emit()
 		})
 	})
 }
 
 // domainConstraints emits the constraints of a domain. If byID is set, it omits those whose OID is not in ids.
-func domainConstraints(r *reader, t *catalog.Type, ids []catalog.ID, byID bool) error {
+func domainConstraints(r *reader, t *catalog.Type, ids []catalog.ID, byID bool) {
 	if t.Domain == nil {
-		return nil
+		return
 	}
 	for i := range t.Domain.Checks {
 		k := &t.Domain.Checks[i]
@@ -179,18 +167,15 @@ func domainConstraints(r *reader, t *catalog.Type, ids []catalog.ID, byID bool) 
 			r.set(c, char(' '))
 		}
 		r.set("conbin", text(k.Expr.SQL))
-		if err := r.emit(); err != nil {
-			return err
-		}
+		r.emit()
 	}
-	return nil
 }
 
 // inboundConstraints emits the foreign keys that reference the tables.
-func inboundConstraints(r *reader, refs []catalog.ID) error {
+func inboundConstraints(r *reader, refs []catalog.ID) {
 	for _, id := range refs {
 		t := r.cat.Table(id)
-		if t == nil {
+		if t == nil || r.err != nil {
 			continue
 		}
 		for _, in := range t.Inbound {
@@ -200,13 +185,10 @@ func inboundConstraints(r *reader, refs []catalog.ID) error {
 			}
 			if fk := from.ForeignKeyByOID(in.Constraint); fk != nil {
 				constraintRow(r, &constraint{oid: fk.OID, name: fk.Name, kind: 'f', table: from, fk: fk})
-				if err := r.emit(); err != nil {
-					return err
-				}
+				r.emit()
 			}
 		}
 	}
-	return nil
 }
 
 func constraintRow(r *reader, k *constraint) {

@@ -19,9 +19,9 @@ const (
 )
 
 // pgDepend returns the dependencies between the objects of a database. Dumps use them to create the objects in a valid order.
-func pgDepend(r *reader) error {
+func pgDepend(r *reader) {
 	w := &dependWriter{r: r}
-	err := r.extensions(func(e *catalog.Extension) error {
+	r.extensions(func(e *catalog.Extension) {
 		for _, t := range e.Templates() {
 			w.emit(classPgTSTemplate, catalog.ID(t.OID), classPgExtension, e.ID, 0, dependExtension)
 		}
@@ -31,30 +31,26 @@ func pgDepend(r *reader) error {
 		for _, d := range catalog.ObjectsOf[catalog.Descriptor](e, "") {
 			w.emit(classOf(d), d.Head().ID, classPgExtension, e.ID, 0, dependExtension)
 		}
-		return r.extensions(func(other *catalog.Extension) error {
+		r.extensions(func(other *catalog.Extension) {
 			if e.Requires(other) {
 				w.emit(classPgExtension, e.ID, classPgExtension, other.ID, 0, dependNormal)
 			}
-			return w.err
 		})
 	})
-	if err != nil {
-		return err
-	}
-	writeEach(w, func(d catalog.Descriptor) {
+	each(r, func(d catalog.Descriptor) {
 		if h := d.Head(); h.Schema != 0 {
 			w.emit(classOf(d), h.ID, classPgNamespace, h.Schema, 0, dependNormal)
 		}
 	})
-	writeEach(w, func(d catalog.Descriptor) {
+	each(r, func(d catalog.Descriptor) {
 		if user, ok := d.(catalog.Dependent); ok && d.DescKind() != catalog.KindFunction && d.DescKind() != catalog.KindPublicationMember {
 			w.uses(classOf(d), d.Head().ID, user.Dependencies())
 		}
 	})
-	writeEach(w, w.members)
-	writeEach(w, w.publicationMember)
-	writeEach(w, func(g *catalog.EventTrigger) { w.usesID(classPgEventTrigger, g.ID, g.Function) })
-	writeEach(w, func(d catalog.Descriptor) {
+	each(r, w.members)
+	each(r, w.publicationMember)
+	each(r, func(g *catalog.EventTrigger) { w.usesID(classPgEventTrigger, g.ID, g.Function) })
+	each(r, func(d catalog.Descriptor) {
 		switch d := d.(type) {
 		case *catalog.Function:
 			w.function(d)
@@ -62,8 +58,8 @@ func pgDepend(r *reader) error {
 			w.domain(d)
 		}
 	})
-	writeEach(w, w.types)
-	writeEach(w, func(d *catalog.TextSearchDict) {
+	each(r, w.types)
+	each(r, func(d *catalog.TextSearchDict) {
 		if d.Extension != 0 {
 			w.emit(classPgTSDict, d.ID, classPgExtension, d.Extension, 0, dependExtension)
 		}
@@ -74,56 +70,32 @@ func pgDepend(r *reader) error {
 			w.usesID(classPgTSDict, d.ID, d.Base)
 		}
 	})
-	writeEach(w, func(c *catalog.TextSearchConfig) {
+	each(r, func(c *catalog.TextSearchConfig) {
 		for _, id := range c.UserDictionaries() {
 			w.usesID(classPgTSConfig, c.ID, id)
 		}
 	})
-	if w.err != nil {
-		return w.err
-	}
-	return r.relations("", "", func(rel catalog.Relation) error {
-		w.relation(rel)
-		return w.err
-	})
+	r.relations("", "", w.relation)
 }
 
-// dependWriter emits the rows of pg_depend. It keeps the first error, and emits nothing after it.
-type dependWriter struct {
-	r   *reader
-	err error
-}
-
-// writeEach calls write for each object of type T in the database, until w has an error.
-func writeEach[T catalog.Descriptor](w *dependWriter, write func(T)) {
-	if w.err == nil {
-		w.err = each(w.r, func(d T) error {
-			write(d)
-			return w.err
-		})
-	}
-}
+// dependWriter emits the rows of pg_depend.
+type dependWriter struct{ r *reader }
 
 // emit makes obj depend on ref, or on its column refSub. class and refClass are their system catalogs.
 func (w *dependWriter) emit(class, obj, refClass, ref catalog.ID, refSub catalog.AttNum, kind byte) {
-	if w.err != nil {
-		return
-	}
 	w.r.set("classid", oid(class))
 	w.r.set("objid", oid(obj))
 	w.r.set("refclassid", oid(refClass))
 	w.r.set("refobjid", oid(ref))
 	w.r.set("refobjsubid", number(int64(refSub)))
 	w.r.set("deptype", char(kind))
-	w.err = w.r.emit()
+	w.r.emit()
 }
 
 // emitColumn makes a column of a relation depend on ref.
 func (w *dependWriter) emitColumn(relation catalog.ID, num catalog.AttNum, refClass, ref catalog.ID, kind byte) {
-	if w.err == nil {
-		w.r.set("objsubid", number(int64(num)))
-		w.emit(classPgClass, relation, refClass, ref, 0, kind)
-	}
+	w.r.set("objsubid", number(int64(num)))
+	w.emit(classPgClass, relation, refClass, ref, 0, kind)
 }
 
 // usesID makes obj depend on a whole object.
@@ -275,11 +247,7 @@ func (w *dependWriter) relation(rel catalog.Relation) {
 				w.index(d, x)
 			}
 		}
-		err := constraintsOf(d, func(k constraint) error {
-			w.constraint(d, k)
-			return w.err
-		})
-		w.err = cmp.Or(w.err, err)
+		constraintsOf(d, func(k constraint) { w.constraint(d, k) })
 	}
 }
 

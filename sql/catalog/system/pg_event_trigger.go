@@ -5,8 +5,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-func pgEventTrigger(r *reader) error {
-	return each(r, func(g *catalog.EventTrigger) error {
+func pgEventTrigger(r *reader) {
+	each(r, func(g *catalog.EventTrigger) {
 		r.set("oid", oid(g.ID))
 		r.set("evtname", text(g.Name))
 		r.set("evtevent", text(g.Event))
@@ -16,6 +16,6 @@ func pgEventTrigger(r *reader) error {
 		if g.Tags != nil {
 			r.set("evttags", types.NewTextArray(g.Tags))
 		}
-		return r.emit()
+		r.emit()
 	})
 }

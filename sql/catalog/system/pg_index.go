@@ -7,27 +7,24 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-func pgIndex(r *reader) error {
+func pgIndex(r *reader) {
 	ids, byTable := r.wantsIDs("indrelid")
 	xids, byIndex := r.wantsIDs("indexrelid")
 	idColumn := "indrelid"
 	if byIndex {
 		idColumn = "indexrelid"
 	}
-	return r.tables(idColumn, "", func(t *catalog.Table) error {
+	r.tables(idColumn, "", func(t *catalog.Table) {
 		if byTable && !contains(ids, t.ID) {
-			return nil
+			return
 		}
 		for x := range t.AllIndexes {
 			if x.Hidden || byIndex && !contains(xids, x.OID) {
 				continue
 			}
 			indexRow(r, t, x)
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 
@@ -84,8 +81,8 @@ func indexRow(r *reader, t *catalog.Table, x *catalog.Index) {
 	}
 }
 
-func pgIndexes(r *reader) error {
-	return r.tables("", "tablename", func(t *catalog.Table) error {
+func pgIndexes(r *reader) {
+	r.tables("", "tablename", func(t *catalog.Table) {
 		for x := range t.AllIndexes {
 			if x.Hidden {
 				continue
@@ -94,10 +91,7 @@ func pgIndexes(r *reader) error {
 			r.set("tablename", text(t.Name))
 			r.set("indexname", text(x.Name))
 			r.set("indexdef", text(IndexDef(r.ctx, r.cat, r.definer(), t, x, false)))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }

@@ -3,17 +3,14 @@ package system
 var languages staticRows
 
 // pgLanguage returns the built-in languages with the privileges that GRANT and REVOKE have changed.
-func pgLanguage(r *reader) error {
+func pgLanguage(r *reader) {
 	for _, row := range languages.load(r.rel) {
 		copy(r.row, row)
 		l, _, err := r.cat.Language(row[r.rel.ord["lanname"]].Str())
-		if err != nil {
-			return err
+		if r.fail(err) {
+			return
 		}
 		r.set("lanacl", aclOf(r, &l.Header))
-		if err := r.emit(); err != nil {
-			return err
-		}
+		r.emit()
 	}
-	return nil
 }

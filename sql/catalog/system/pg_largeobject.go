@@ -8,36 +8,42 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-func pgLargeobjectMetadata(r *reader) error {
-	return r.cat.LargeObjects().Visible(r.ctx, r.database(), func(o *catalog.LargeObject) error {
+func pgLargeobjectMetadata(r *reader) {
+	r.largeObjects(func(o *catalog.LargeObject) {
 		r.set("oid", oid(o.ID))
 		r.set("lomowner", oid(o.OwnerID()))
 		r.set("lomacl", aclOf(r, &o.Header))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgLargeobject(r *reader) error {
-	pages := func(o *catalog.LargeObject) error {
-		return r.cat.LargeObjects().Pages(r.ctx, o, func(page int64, data []byte) error {
+func pgLargeobject(r *reader) {
+	pages := func(o *catalog.LargeObject) {
+		r.fail(r.cat.LargeObjects().Pages(r.ctx, o, func(page int64, data []byte) error {
 			r.set("loid", oid(o.ID))
 			r.set("pageno", number(page))
 			r.set("data", types.NewBytes(slices.Clone(data)))
-			return r.emit()
-		})
+			r.emit()
+			return r.err
+		}))
 	}
-	ids, ok := r.wantsIDs("loid")
-	if !ok {
-		return r.cat.LargeObjects().Visible(r.ctx, r.database(), pages)
+	if ids, ok := r.wantsIDs("loid"); ok {
+		eachOf(r, slices.Values(ids), func(id catalog.ID) { r.largeObject(id, pages) })
+	} else {
+		r.largeObjects(pages)
 	}
-	for _, id := range ids {
-		o, err := r.cat.LargeObjects().Lookup(r.ctx, id, kv.LockNone)
-		if o != nil {
-			err = pages(o)
-		}
-		if err != nil {
-			return err
-		}
+}
+
+// largeObjects calls f for the large objects of the database.
+func (r *reader) largeObjects(f func(*catalog.LargeObject)) {
+	if r.err == nil {
+		r.fail(r.cat.LargeObjects().Visible(r.ctx, r.database(), callback(r, f)))
 	}
-	return nil
+}
+
+// largeObject calls f for the large object with an OID, if it exists.
+func (r *reader) largeObject(id catalog.ID, f func(*catalog.LargeObject)) {
+	if o, err := r.cat.LargeObjects().Lookup(r.ctx, id, kv.LockNone); !r.fail(err) && o != nil {
+		f(o)
+	}
 }

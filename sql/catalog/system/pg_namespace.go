@@ -1,28 +1,26 @@
 package system
 
 import (
-	"github.com/spanlite/spanlite/kv"
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 // This file contains the relations about schemas, databases and roles, and all comments.
 
-func pgNamespace(r *reader) error {
+func pgNamespace(r *reader) {
 	for _, sc := range r.schemas() {
 		r.set("oid", oid(sc.ID))
 		r.set("nspname", text(sc.Name))
 		r.set("nspowner", oid(sc.OwnerID()))
 		r.set("nspacl", aclOf(r, &sc.Header))
-		if err := r.emit(); err != nil {
-			return err
-		}
+		r.emit()
 	}
-	return nil
 }
 
 // pgInitPrivs returns the initial privileges of system objects. pg_dump omits these.
-func pgInitPrivs(r *reader) error {
+func pgInitPrivs(r *reader) {
 	for _, sc := range r.schemas() {
 		if sc.Name != catalog.PublicSchemaName && sc.ID != catalog.SchemaPgCatalog {
 			continue
@@ -33,15 +31,12 @@ func pgInitPrivs(r *reader) error {
 		r.set("objsubid", number(0))
 		r.set("privtype", char('i'))
 		r.set("initprivs", texts(types.Aclitem, []string{owner + "=UC/" + owner, "=U/" + owner}))
-		if err := r.emit(); err != nil {
-			return err
-		}
+		r.emit()
 	}
-	return nil
 }
 
-func pgDatabase(r *reader) error {
-	return each(r, func(d *catalog.Database) error {
+func pgDatabase(r *reader) {
+	each(r, func(d *catalog.Database) {
 		r.set("oid", oid(d.ID))
 		r.set("datname", text(d.Name))
 		r.set("datdba", oid(d.OwnerID()))
@@ -54,20 +49,17 @@ func pgDatabase(r *reader) error {
 		r.set("datcollate", text("C"))
 		r.set("datctype", text("C"))
 		r.set("datacl", aclOf(r, &d.Header))
-		return r.emit()
+		r.emit()
 	})
 }
 
 // each calls f for every descriptor of type T, except those of other databases.
-func each[T catalog.Descriptor](r *reader, f func(T) error) error {
-	var err error
-	r.cat.All(func(d catalog.Descriptor) bool {
+func each[T catalog.Descriptor](r *reader, f func(T)) {
+	eachOf(r, r.cat.All, func(d catalog.Descriptor) {
 		if t, ok := d.(T); ok && r.here(d) {
-			err = f(t)
+			f(t)
 		}
-		return err == nil
 	})
-	return err
 }
 
 // roleName returns a role's name.
@@ -94,36 +86,36 @@ func roleRow(r *reader, d *catalog.Role) {
 	}
 }
 
-func pgRoles(r *reader) error {
-	return eachRole(r, func(d *catalog.Role) error {
+func pgRoles(r *reader) {
+	eachRole(r, func(d *catalog.Role) {
 		roleRow(r, d)
 		r.set("rolpassword", text("********"))
 		r.set("rolconfig", settingTexts(d.Settings))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgAuthid(r *reader) error {
-	return eachRole(r, func(d *catalog.Role) error {
+func pgAuthid(r *reader) {
+	eachRole(r, func(d *catalog.Role) {
 		roleRow(r, d)
 		r.set("rolpassword", textOrNull(d.Password))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgShadow(r *reader) error {
-	return loginRoles(r, func(d *catalog.Role) types.Datum { return textOrNull(d.Password) })
+func pgShadow(r *reader) {
+	loginRoles(r, func(d *catalog.Role) types.Datum { return textOrNull(d.Password) })
 }
 
-func pgUser(r *reader) error {
-	return loginRoles(r, func(*catalog.Role) types.Datum { return text("********") })
+func pgUser(r *reader) {
+	loginRoles(r, func(*catalog.Role) types.Datum { return text("********") })
 }
 
 // loginRoles emits the rows of pg_shadow and pg_user.
-func loginRoles(r *reader, password func(*catalog.Role) types.Datum) error {
-	return each(r, func(d *catalog.Role) error {
+func loginRoles(r *reader, password func(*catalog.Role) types.Datum) {
+	each(r, func(d *catalog.Role) {
 		if !d.Login {
-			return nil
+			return
 		}
 		r.set("usename", text(d.Name))
 		r.set("usesysid", oid(d.ID))
@@ -136,22 +128,19 @@ func loginRoles(r *reader, password func(*catalog.Role) types.Datum) error {
 			r.set("valuntil", number(d.ValidUntil))
 		}
 		r.set("useconfig", settingTexts(d.Settings))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgAuthMembers(r *reader) error {
-	return eachRole(r, func(d *catalog.Role) error {
+func pgAuthMembers(r *reader) {
+	eachRole(r, func(d *catalog.Role) {
 		for _, m := range d.MemberOf {
 			r.set("roleid", oid(m.Role))
 			r.set("member", oid(d.ID))
 			r.set("grantor", oid(m.Grantor))
 			r.set("admin_option", boolean(m.Admin))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 
@@ -188,165 +177,111 @@ func aclText(r *reader, grants []catalog.Grant, column catalog.AttNum) types.Dat
 	return texts(types.Aclitem, items)
 }
 
-func pgDescription(r *reader) error {
-	if err := builtinDescriptions(r); err != nil {
-		return err
-	}
-	emit := func(obj, class catalog.ID, sub catalog.AttNum, comment string) error {
-		if comment == "" {
-			return nil
-		}
-		r.set("objoid", oid(obj))
-		r.set("classoid", oid(class))
-		r.set("objsubid", number(int64(sub)))
-		r.set("description", text(comment))
-		return r.emit()
+func pgDescription(r *reader) {
+	ids, byID := r.wantsIDs("objoid")
+	if !byID || len(ids) > 0 && ids[0] < catalog.FirstUserID {
+		builtinComments(r)
 	}
 	for _, e := range catalog.BuiltinExtensions {
-		if err := emit(e.ID, classPgExtension, 0, e.Comment); err != nil {
-			return err
+		r.comment(e.ID, classPgExtension, 0, e.Comment)
+	}
+	ofLargeObject := func(o *catalog.LargeObject) { r.comment(o.ID, classPgLargeobject, 0, o.Comment) }
+	if !byID {
+		each(r, r.comments)
+		r.largeObjects(ofLargeObject)
+		return
+	}
+	eachOf(r, slices.Values(ids), func(id catalog.ID) {
+		r.largeObject(id, ofLargeObject)
+		d := r.cat.Object(r.ctx, id)
+		if d == nil {
+			d = r.cat.Owner(id)
+		}
+		if d != nil && r.here(d) {
+			r.comments(d)
+		}
+	})
+}
+
+// comment emits a row of pg_description, unless the comment is empty.
+func (r *reader) comment(obj, class catalog.ID, sub catalog.AttNum, comment string) {
+	if comment == "" {
+		return
+	}
+	r.set("objoid", oid(obj))
+	r.set("classoid", oid(class))
+	r.set("objsubid", number(int64(sub)))
+	r.set("description", text(comment))
+	r.emit()
+}
+
+// comments emits the comments on an object and its parts.
+func (r *reader) comments(d catalog.Descriptor) {
+	switch d.(type) {
+	case *catalog.Schema, *catalog.Type, *catalog.Function, *catalog.Extension, *catalog.Collation, *catalog.TextSearchConfig,
+		*catalog.TextSearchDict, *catalog.Subscription, *catalog.Operator, *catalog.OperatorGroup, *catalog.Publication,
+		*catalog.EventTrigger, catalog.Relation:
+		r.comment(d.Head().ID, classOf(d), 0, d.Head().Comment)
+	}
+	columns := func(relation catalog.ID, cols []catalog.Column) {
+		for i := range cols {
+			r.comment(relation, classPgClass, cols[i].Num, cols[i].Comment)
 		}
 	}
-	var err error
-	visit := func(d catalog.Descriptor) bool {
-		h := d.Head()
-		if !r.here(d) {
-			return true
-		}
-		switch d := d.(type) {
-		case *catalog.Schema:
-			err = emit(h.ID, classPgNamespace, 0, h.Comment)
-		case *catalog.Type:
-			err = emit(h.ID, classPgType, 0, h.Comment)
-			for i := 0; d.Domain != nil && i < len(d.Domain.Checks) && err == nil; i++ {
-				err = emit(d.Domain.Checks[i].OID, classPgConstraint, 0, d.Domain.Checks[i].Comment)
-			}
-			if err != nil || d.Composite == nil {
-				break
-			}
-			for _, c := range d.Composite.Columns {
-				if err = emit(d.Composite.RelOID, classPgClass, c.Num, c.Comment); err != nil {
-					break
-				}
-			}
-		case *catalog.Function:
-			err = emit(h.ID, classPgProc, 0, h.Comment)
-		case *catalog.Extension:
-			err = emit(h.ID, classPgExtension, 0, h.Comment)
-			for i := 0; i < len(d.Altered) && err == nil; i++ {
-				err = emit(d.Altered[i].Function, classPgProc, 0, d.Altered[i].Comment)
-			}
-		case *catalog.Collation:
-			err = emit(h.ID, classPgCollation, 0, h.Comment)
-		case *catalog.TextSearchConfig:
-			err = emit(h.ID, classPgTSConfig, 0, h.Comment)
-		case *catalog.TextSearchDict:
-			err = emit(h.ID, classPgTSDict, 0, h.Comment)
-		case *catalog.Subscription, *catalog.Operator, *catalog.OperatorGroup, *catalog.Publication:
-			err = emit(h.ID, classOf(d), 0, h.Comment)
-		case *catalog.EventTrigger:
-			err = emit(h.ID, classPgEventTrigger, 0, h.Comment)
-		case catalog.Relation:
-			if err = emit(h.ID, classPgClass, 0, h.Comment); err != nil {
-				return false
-			}
-			for i := range d.Cols() {
-				c := &d.Cols()[i]
-				if err = emit(h.ID, classPgClass, c.Num, c.Comment); err != nil {
-					return false
-				}
-			}
-			if t := catalog.Written(d); t != nil {
-				err = tableComments(t, emit)
+	switch d := d.(type) {
+	case *catalog.Type:
+		if d.Domain != nil {
+			for _, k := range d.Domain.Checks {
+				r.comment(k.OID, classPgConstraint, 0, k.Comment)
 			}
 		}
-		return err == nil
-	}
-	ofLargeObject := func(o *catalog.LargeObject) error { return emit(o.ID, classPgLargeobject, 0, o.Comment) }
-	if ids, ok := r.wantsIDs("objoid"); ok {
-		for _, id := range ids {
-			if o, err := r.cat.LargeObjects().Lookup(r.ctx, id, kv.LockNone); err != nil {
-				return err
-			} else if o != nil {
-				if err := ofLargeObject(o); err != nil {
-					return err
-				}
-			}
-			d := r.cat.Object(r.ctx, id)
-			if d == nil {
-				d = r.cat.Owner(id)
-			}
-			if d != nil && !visit(d) {
-				return err
-			}
+		if d.Composite != nil {
+			columns(d.Composite.RelOID, d.Composite.Columns)
 		}
-		return err
+	case *catalog.Extension:
+		for _, a := range d.Altered {
+			r.comment(a.Function, classPgProc, 0, a.Comment)
+		}
+	case catalog.Relation:
+		columns(d.Head().ID, d.Cols())
+		if t := catalog.Written(d); t != nil {
+			r.tableComments(t)
+		}
 	}
-	if r.cat.All(visit); err != nil {
-		return err
-	}
-	return r.cat.LargeObjects().Visible(r.ctx, r.database(), ofLargeObject)
 }
 
 // builtinComments are the comments on PostgreSQL's own objects.
 var builtinComments = fromStatic(nil)
 
-// builtinDescriptions emits the comments on built-in objects. It returns early if the look-up is for user-defined objects.
-func builtinDescriptions(r *reader) error {
-	if ids, ok := r.wantsIDs("objoid"); ok && (len(ids) == 0 || ids[0] >= catalog.FirstUserID) {
-		return nil
-	}
-	return builtinComments(r)
-}
-
 // tableComments emits the comments on a table's indexes and constraints.
-func tableComments(t *catalog.Table, emit func(obj, class catalog.ID, sub catalog.AttNum, comment string) error) error {
+func (r *reader) tableComments(t *catalog.Table) {
 	for x := range t.AllIndexes {
-		if err := emit(x.OID, classPgClass, 0, x.Comment); err != nil {
-			return err
-		}
-		if err := emit(x.ConstraintOID, classPgConstraint, 0, x.ConstraintComment); err != nil {
-			return err
-		}
+		r.comment(x.OID, classPgClass, 0, x.Comment)
+		r.comment(x.ConstraintOID, classPgConstraint, 0, x.ConstraintComment)
 	}
 	for i := range t.Checks {
-		if err := emit(t.Checks[i].OID, classPgConstraint, 0, t.Checks[i].Comment); err != nil {
-			return err
-		}
+		r.comment(t.Checks[i].OID, classPgConstraint, 0, t.Checks[i].Comment)
 	}
 	for i := range t.ForeignKeys {
-		if err := emit(t.ForeignKeys[i].OID, classPgConstraint, 0, t.ForeignKeys[i].Comment); err != nil {
-			return err
-		}
+		r.comment(t.ForeignKeys[i].OID, classPgConstraint, 0, t.ForeignKeys[i].Comment)
 	}
 	for i := range t.Triggers {
-		if err := emit(t.Triggers[i].OID, classPgTrigger, 0, t.Triggers[i].Comment); err != nil {
-			return err
-		}
+		r.comment(t.Triggers[i].OID, classPgTrigger, 0, t.Triggers[i].Comment)
 	}
 	for i := range t.Statistics {
-		if err := emit(t.Statistics[i].OID, classPgStatisticExt, 0, t.Statistics[i].Comment); err != nil {
-			return err
-		}
+		r.comment(t.Statistics[i].OID, classPgStatisticExt, 0, t.Statistics[i].Comment)
 	}
 	for i := range t.Rules {
-		if err := emit(t.Rules[i].OID, classPgRewrite, 0, t.Rules[i].Comment); err != nil {
-			return err
-		}
+		r.comment(t.Rules[i].OID, classPgRewrite, 0, t.Rules[i].Comment)
 	}
 	for i := range t.Policies {
-		if err := emit(t.Policies[i].OID, classPgPolicy, 0, t.Policies[i].Comment); err != nil {
-			return err
-		}
+		r.comment(t.Policies[i].OID, classPgPolicy, 0, t.Policies[i].Comment)
 	}
-	return nil
 }
 
-func pgShdescription(r *reader) error {
-	var err error
-	r.cat.All(func(d catalog.Descriptor) bool {
-		h := d.Head()
-		class := catalog.ID(0)
+func pgShdescription(r *reader) {
+	each(r, func(d catalog.Descriptor) {
+		h, class := d.Head(), catalog.ID(0)
 		switch d.(type) {
 		case *catalog.Database:
 			class = classPgDatabase
@@ -354,13 +289,11 @@ func pgShdescription(r *reader) error {
 			class = classPgAuthid
 		}
 		if class == 0 || h.Comment == "" {
-			return true
+			return
 		}
 		r.set("objoid", oid(h.ID))
 		r.set("classoid", oid(class))
 		r.set("description", text(h.Comment))
-		err = r.emit()
-		return err == nil
+		r.emit()
 	})
-	return err
 }

@@ -48,11 +48,9 @@ func FunctionWith(name string, args []types.OID) (id, result types.OID) {
 var builtinOperators = fromStatic(nil)
 
 // pgOperator returns the built-in and user-defined operators.
-func pgOperator(r *reader) error {
-	if err := builtinOperators(r); err != nil {
-		return err
-	}
-	return eachWithExtensions(r, func(o *catalog.Operator) error {
+func pgOperator(r *reader) {
+	builtinOperators(r)
+	eachWithExtensions(r, func(o *catalog.Operator) {
 		r.set("oid", oid(o.ID))
 		r.set("oprname", text(o.Name))
 		r.set("oprnamespace", oid(o.Schema))
@@ -71,6 +69,6 @@ func pgOperator(r *reader) error {
 		r.set("oprcode", oid(o.Function))
 		r.set("oprrest", oid(o.Restrict))
 		r.set("oprjoin", oid(o.Join))
-		return r.emit()
+		r.emit()
 	})
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-func pgPolicy(r *reader) error {
-	return r.tables("polrelid", "", func(t *catalog.Table) error {
+func pgPolicy(r *reader) {
+	r.tables("polrelid", "", func(t *catalog.Table) {
 		for i := range t.Policies {
 			p := &t.Policies[i]
 			roles := []types.Datum{oid(0)}
@@ -30,18 +30,15 @@ func pgPolicy(r *reader) error {
 			if p.Check != nil {
 				r.set("polwithcheck", text(p.Check.SQL))
 			}
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 
 var policyCommands = map[byte]string{'*': "ALL", 'r': "SELECT", 'a': "INSERT", 'w': "UPDATE", 'd': "DELETE"}
 
-func pgPolicies(r *reader) error {
-	return r.tables("", "tablename", func(t *catalog.Table) error {
+func pgPolicies(r *reader) {
+	r.tables("", "tablename", func(t *catalog.Table) {
 		for i := range t.Policies {
 			p := &t.Policies[i]
 			names := []string{"public"}
@@ -71,10 +68,7 @@ func pgPolicies(r *reader) error {
 			if p.Check != nil {
 				r.set("with_check", text(r.definer().Expr(r.ctx, r.cat, t, p.Check.SQL, nil, false)))
 			}
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }

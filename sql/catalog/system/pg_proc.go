@@ -17,28 +17,24 @@ var builtinProcs = fromStatic(func(_ *reader, row types.Row) bool {
 })
 
 // pgProc returns the built-in and user-defined functions, and those of extensions.
-func pgProc(r *reader) error {
+func pgProc(r *reader) {
 	ids, byID := r.wantsIDs("oid")
 	if !byID || len(ids) == 0 || ids[0] < catalog.FirstUserID {
-		if err := builtinProcs(r); err != nil {
-			return err
-		}
+		builtinProcs(r)
 	}
-	emit := func(f *catalog.Function) error {
+	emit := func(f *catalog.Function) {
 		procRow(r, f)
-		return r.emit()
+		r.emit()
 	}
 	if !byID {
-		return eachWithExtensions(r, emit)
+		eachWithExtensions(r, emit)
+		return
 	}
-	for _, id := range ids {
+	eachOf(r, slices.Values(ids), func(id catalog.ID) {
 		if f, ok := r.cat.Object(r.ctx, id).(*catalog.Function); ok && r.here(f) {
-			if err := emit(f); err != nil {
-				return err
-			}
+			emit(f)
 		}
-	}
-	return nil
+	})
 }
 
 func procRow(r *reader, f *catalog.Function) {
@@ -124,14 +120,14 @@ func routineNames(r *reader, f *catalog.Function) {
 	r.set("specific_name", text(f.Name+"_"+itoa(int(f.ID))))
 }
 
-func isRoutines(r *reader) error {
-	return eachWithExtensions(r, func(f *catalog.Function) error {
+func isRoutines(r *reader) {
+	eachWithExtensions(r, func(f *catalog.Function) {
 		if f.Aggregate != nil {
-			return nil
+			return
 		}
 		f, err := r.cat.ResolveFunction(f)
-		if err != nil {
-			return err
+		if r.fail(err) {
+			return
 		}
 		routineNames(r, f)
 		r.set("routine_catalog", catalogName(r))
@@ -165,7 +161,7 @@ func isRoutines(r *reader) error {
 		if f.SecurityDefiner {
 			r.set("security_type", text("DEFINER"))
 		}
-		return r.emit()
+		r.emit()
 	})
 }
 
@@ -190,11 +186,11 @@ func setResultType(r *reader, t *types.T) {
 	r.set(prefix+"name", text(t.Name))
 }
 
-func isParameters(r *reader) error {
-	return eachWithExtensions(r, func(f *catalog.Function) error {
+func isParameters(r *reader) {
+	eachWithExtensions(r, func(f *catalog.Function) {
 		f, err := r.cat.ResolveFunction(f)
-		if err != nil {
-			return err
+		if r.fail(err) {
+			return
 		}
 		for i, p := range f.Params {
 			routineNames(r, f)
@@ -211,67 +207,58 @@ func isParameters(r *reader) error {
 			if p.Default != nil {
 				r.set("parameter_default", text(r.definer().Expr(r.ctx, r.cat, nil, p.Default.SQL, p.Type, false)))
 			}
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 
 // isRoutineUsage returns the rowsFunc of the view that lists the objects of one kind on which functions depend. The kind is routine,
 // sequence, table or column.
 func isRoutineUsage(kind string) rowsFunc {
-	return func(r *reader) error {
-		return each(r, func(f *catalog.Function) error {
+	return func(r *reader) {
+		each(r, func(f *catalog.Function) {
 			for _, dep := range f.Dependencies() {
 				if d := r.cat.ByID(dep.ID); d != nil && f.Aggregate == nil && r.hasRightsOf(d.Head().OwnerID()) {
-					if err := routineUsageRows(r, kind, f, d, dep.Columns); err != nil {
-						return err
-					}
+					routineUsageRows(r, kind, f, d, dep.Columns)
 				}
 			}
-			return nil
 		})
 	}
 }
 
-func routineUsageRows(r *reader, kind string, f *catalog.Function, used catalog.Descriptor, columns []catalog.AttNum) error {
+func routineUsageRows(r *reader, kind string, f *catalog.Function, used catalog.Descriptor, columns []catalog.AttNum) {
 	set := func(prefix string, h *catalog.Header, name string) {
 		r.set(prefix+"_catalog", catalogName(r))
 		r.set(prefix+"_schema", text(r.cat.SchemaName(h.Schema)))
 		r.set(prefix+"_name", text(name))
 	}
 	h := used.Head()
-	row := func(prefix, name, column string) error {
+	row := func(prefix, name, column string) {
 		routineNames(r, f)
 		set("routine", &f.Header, f.Name)
 		set(prefix, h, name)
 		if column != "" {
 			r.set("column_name", text(column))
 		}
-		return r.emit()
+		r.emit()
 	}
 	switch used.DescKind() {
 	case catalog.KindFunction:
 		if kind == "routine" {
-			return row(kind, h.Name+"_"+itoa(int(h.ID)), "")
+			row(kind, h.Name+"_"+itoa(int(h.ID)), "")
 		}
 	case catalog.KindSequence:
 		if kind == "sequence" {
-			return row(kind, h.Name, "")
+			row(kind, h.Name, "")
 		}
 	case catalog.KindTable, catalog.KindView:
 		if kind == "table" {
-			return row(kind, h.Name, "")
+			row(kind, h.Name, "")
 		}
 		for _, c := range used.(catalog.Relation).Cols() {
 			if kind == "column" && slices.Contains(columns, c.Num) {
-				if err := row("table", h.Name, c.Name); err != nil {
-					return err
-				}
+				row("table", h.Name, c.Name)
 			}
 		}
 	}
-	return nil
 }

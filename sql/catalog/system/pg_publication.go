@@ -13,8 +13,8 @@ const (
 	classPgPublicationNamespace catalog.ID = 6237
 )
 
-func pgPublication(r *reader) error {
-	return each(r, func(p *catalog.Publication) error {
+func pgPublication(r *reader) {
+	each(r, func(p *catalog.Publication) {
 		r.set("oid", oid(p.ID))
 		r.set("pubname", text(p.Name))
 		r.set("pubowner", oid(p.OwnerID()))
@@ -24,38 +24,38 @@ func pgPublication(r *reader) error {
 		r.set("pubdelete", boolean(p.Actions&catalog.ActionDelete != 0))
 		r.set("pubtruncate", boolean(p.Actions&catalog.ActionTruncate != 0))
 		r.set("pubviaroot", boolean(p.ViaRoot))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgPublicationRel(r *reader) error {
-	return each(r, func(m *catalog.PublicationMember) error {
+func pgPublicationRel(r *reader) {
+	each(r, func(m *catalog.PublicationMember) {
 		if m.OfSchema {
-			return nil
+			return
 		}
 		r.set("oid", oid(m.ID))
 		r.set("prpubid", oid(m.Publication))
 		r.set("prrelid", oid(m.Object))
 		r.set("prqual", storedFilter(m.Filter))
 		r.set("prattrs", columnVector(m.Columns))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgPublicationNamespace(r *reader) error {
-	return each(r, func(m *catalog.PublicationMember) error {
+func pgPublicationNamespace(r *reader) {
+	each(r, func(m *catalog.PublicationMember) {
 		if !m.OfSchema {
-			return nil
+			return
 		}
 		r.set("oid", oid(m.ID))
 		r.set("pnpubid", oid(m.Publication))
 		r.set("pnnspid", oid(m.Object))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgPublicationTables(r *reader) error {
-	return each(r, func(p *catalog.Publication) error {
+func pgPublicationTables(r *reader) {
+	each(r, func(p *catalog.Publication) {
 		for _, how := range r.cat.PublishedTables(p) {
 			var names []string
 			for _, c := range how.As.Live {
@@ -72,11 +72,8 @@ func pgPublicationTables(r *reader) error {
 			if how.Filter != nil {
 				r.set("rowfilter", text(r.definer().Expr(r.ctx, r.cat, how.As, how.Filter.SQL, nil, false)))
 			}
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 

@@ -31,12 +31,8 @@ func lsnOrNull(position uint64) types.Datum {
 	return number(int64(position))
 }
 
-func pgReplicationSlots(r *reader) error {
-	h := r.host()
-	if h == nil {
-		return nil
-	}
-	return h.ReplicationSlots(func(s ReplicationSlot) error {
+func pgReplicationSlots(r *reader) {
+	eachOfHost(r, Host.ReplicationSlots, func(s ReplicationSlot) {
 		r.set("slot_name", text(s.Name))
 		r.set("plugin", text(s.Plugin))
 		r.set("slot_type", text("logical"))
@@ -53,18 +49,14 @@ func pgReplicationSlots(r *reader) error {
 		r.set("confirmed_flush_lsn", lsnOrNull(s.Confirmed))
 		r.set("wal_status", text(s.Status))
 		r.set("two_phase", types.False)
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgStatReplication(r *reader) error {
-	h := r.host()
-	if h == nil {
-		return nil
-	}
-	return h.Activity(func(a Activity) error {
+func pgStatReplication(r *reader) {
+	eachOfHost(r, Host.Activity, func(a Activity) {
 		if !a.Replication {
-			return nil
+			return
 		}
 		r.setClient(&a)
 		if s := a.Sender; s != nil {
@@ -77,7 +69,7 @@ func pgStatReplication(r *reader) error {
 			r.set("sync_state", text("async"))
 			r.set("reply_time", timestamp(s.Replied))
 		}
-		return r.emit()
+		r.emit()
 	})
 }
 

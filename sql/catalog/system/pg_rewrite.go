@@ -27,8 +27,8 @@ func viewOf(d catalog.Descriptor) *catalog.View {
 }
 
 // pgRewrite returns the user-defined rules, and a rule for the query of each view, as in PostgreSQL.
-func pgRewrite(r *reader) error {
-	return r.relations("ev_class", "", func(rel catalog.Relation) error {
+func pgRewrite(r *reader) {
+	r.relations("ev_class", "", func(rel catalog.Relation) {
 		if v := viewOf(rel); v != nil {
 			r.set("oid", oid(v.ID))
 			r.set("rulename", text("_RETURN"))
@@ -38,19 +38,16 @@ func pgRewrite(r *reader) error {
 			r.set("is_instead", boolean(true))
 			r.set("ev_qual", text("<>"))
 			r.set("ev_action", text("<>"))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
 		if t := catalog.Written(rel); t != nil {
-			return userRules(r, t)
+			userRules(r, t)
 		}
-		return nil
 	})
 }
 
 // userRules emits the rules of a table or a view.
-func userRules(r *reader, t *catalog.Table) error {
+func userRules(r *reader, t *catalog.Table) {
 	for i := range t.Rules {
 		u := &t.Rules[i]
 		r.set("oid", oid(u.OID))
@@ -67,16 +64,13 @@ func userRules(r *reader, t *catalog.Table) error {
 		if len(u.Actions) > 0 {
 			r.set("ev_action", text(strings.Join(u.Actions, "; ")))
 		}
-		if err := r.emit(); err != nil {
-			return err
-		}
+		r.emit()
 	}
-	return nil
 }
 
 // pgRules returns the user-defined rules. It omits the queries of views, as PostgreSQL does.
-func pgRules(r *reader) error {
-	return r.written("", "tablename", func(t *catalog.Table) error {
+func pgRules(r *reader) {
+	r.written("", "tablename", func(t *catalog.Table) {
 		for i := range t.Rules {
 			def, ok := RuleDef(r.ctx, r.cat, r.definer(), t.Rules[i].OID, false)
 			if !ok {
@@ -86,11 +80,8 @@ func pgRules(r *reader) error {
 			r.set("tablename", text(t.Name))
 			r.set("rulename", text(t.Rules[i].Name))
 			r.set("definition", text(def))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -66,10 +67,10 @@ func (r *reader) classOfID(id catalog.ID) catalog.ID {
 
 // pgShdepend returns the dependencies on roles: of objects on their owners and on the roles in their access control lists, and of
 // policies on the roles to which they apply. As in PostgreSQL, predefined roles are not listed, because nobody can drop them.
-func pgShdepend(r *reader) error {
-	emit := func(database, class, obj catalog.ID, column catalog.AttNum, role catalog.ID, kind byte) error {
+func pgShdepend(r *reader) {
+	emit := func(database, class, obj catalog.ID, column catalog.AttNum, role catalog.ID, kind byte) {
 		if role < catalog.FirstUserID {
-			return nil
+			return
 		}
 		r.set("dbid", oid(database))
 		r.set("classid", oid(class))
@@ -78,12 +79,10 @@ func pgShdepend(r *reader) error {
 		r.set("refclassid", oid(classPgAuthid))
 		r.set("refobjid", oid(role))
 		r.set("deptype", char(kind))
-		return r.emit()
+		r.emit()
 	}
-	owned := func(database, class, obj, owner catalog.ID, grants []catalog.Grant) error {
-		if err := emit(database, class, obj, 0, owner, 'o'); err != nil {
-			return err
-		}
+	owned := func(database, class, obj, owner catalog.ID, grants []catalog.Grant) {
+		emit(database, class, obj, 0, owner, 'o')
 		type member struct {
 			role   catalog.ID
 			column catalog.AttNum
@@ -95,62 +94,39 @@ func pgShdepend(r *reader) error {
 					continue
 				}
 				members = append(members, m)
-				if err := emit(database, class, obj, m.column, m.role, 'a'); err != nil {
-					return err
-				}
+				emit(database, class, obj, m.column, m.role, 'a')
 			}
 		}
-		return nil
 	}
-	var err error
-	r.cat.All(func(d catalog.Descriptor) bool {
-		switch d.(type) {
+	eachOf(r, r.cat.All, func(d catalog.Descriptor) {
+		h := d.Head()
+		obj, grants := h.ID, h.Grants
+		switch d := d.(type) {
 		case *catalog.Role, *catalog.Cluster, *catalog.Cast:
-			return true
-		}
-		h, obj := d.Head(), d.Head().ID
-		if l, ok := d.(*catalog.LanguageGrants); ok {
-			obj = l.OID()
-		}
-		grants := h.Grants
-		if e, ok := d.(*catalog.Extension); ok {
+			return
+		case *catalog.LanguageGrants:
+			obj = d.OID()
+		case *catalog.Extension:
 			grants = nil // they belong to its functions
-			for _, a := range e.Altered {
-				if f := e.AlteredFunction(a.Function); f != nil && err == nil {
-					err = owned(h.Database, classPgProc, f.ID, f.Owner, f.Grants)
+			for _, a := range d.Altered {
+				if f := d.AlteredFunction(a.Function); f != nil {
+					owned(h.Database, classPgProc, f.ID, f.Owner, f.Grants)
 				}
 			}
 		}
-		if err == nil {
-			err = owned(h.Database, classOf(d), obj, h.OwnerID(), grants)
-		}
-		if err != nil {
-			return false
-		}
+		owned(h.Database, classOf(d), obj, h.OwnerID(), grants)
 		for _, g := range catalog.DefaultsOf(d) {
-			database := h.Database
-			if database == 0 {
-				database = h.ID
-			}
-			if err = owned(database, classPgDefaultACL, g.OID, g.Role, g.Grants); err != nil {
-				return false
-			}
+			owned(cmp.Or(h.Database, h.ID), classPgDefaultACL, g.OID, g.Role, g.Grants)
 		}
 		if t, ok := d.(*catalog.Table); ok {
 			for _, p := range t.Policies {
 				for _, role := range p.Roles {
-					if err = emit(h.Database, classPgPolicy, p.OID, 0, role, 'r'); err != nil {
-						return false
-					}
+					emit(h.Database, classPgPolicy, p.OID, 0, role, 'r')
 				}
 			}
 		}
-		return true
 	})
-	if err != nil {
-		return err
-	}
-	return r.cat.LargeObjects().Visible(r.ctx, r.database(), func(o *catalog.LargeObject) error {
-		return owned(r.database(), classPgLargeobject, o.ID, o.OwnerID(), o.Grants)
+	r.largeObjects(func(o *catalog.LargeObject) {
+		owned(r.database(), classPgLargeobject, o.ID, o.OwnerID(), o.Grants)
 	})
 }

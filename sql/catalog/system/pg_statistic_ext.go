@@ -9,8 +9,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-func pgStatisticExt(r *reader) error {
-	return r.tables("stxrelid", "", func(t *catalog.Table) error {
+func pgStatisticExt(r *reader) {
+	r.tables("stxrelid", "", func(t *catalog.Table) {
 		for i := range t.Statistics {
 			s := &t.Statistics[i]
 			r.set("oid", oid(s.OID))
@@ -36,11 +36,8 @@ func pgStatisticExt(r *reader) error {
 			}
 			r.set("stxkeys", vectorOf(types.Int2, keys))
 			r.set("stxkind", types.NewArrayDatum(types.NewArray(types.Char, kinds)))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 

@@ -8,20 +8,20 @@ import (
 
 // pgStats returns the planner's statistics about columns and indexed expressions. It includes only columns that the reader may see
 // in all rows.
-func pgStats(r *reader) error {
+func pgStats(r *reader) {
 	host := r.host()
 	if host == nil {
-		return nil
+		return
 	}
 	if _, one := r.wantsNames("tablename"); !one {
-		if err := host.Statistics().LoadStatistics(r.ctx); err != nil {
-			return err
+		if r.fail(host.Statistics().LoadStatistics(r.ctx)) {
+			return
 		}
 	}
-	return r.tables("", "tablename", func(t *catalog.Table) error {
+	r.tables("", "tablename", func(t *catalog.Table) {
 		known := host.Statistics().TableStatistics(r.ctx, t.ID)
 		if known == nil {
-			return nil
+			return
 		}
 		for i := range t.Columns {
 			c := &t.Columns[i]
@@ -29,34 +29,29 @@ func pgStats(r *reader) error {
 			if s == nil || c.Dropped || c.Hidden || !host.MayRead(t, c.Num) {
 				continue
 			}
-			if err := columnStatistics(r, t.Schema, t.Name, c, s, known.Rows); err != nil {
-				return err
-			}
+			columnStatistics(r, t.Schema, t.Name, c, s, known.Rows)
 		}
-		return expressionStatistics(r, t, known)
+		expressionStatistics(r, t, known)
 	})
 }
 
 // expressionStatistics emits the rows of a table's indexed expressions. As in PostgreSQL, only the owner sees them.
-func expressionStatistics(r *reader, t *catalog.Table, known *stats.Table) error {
+func expressionStatistics(r *reader, t *catalog.Table, known *stats.Table) {
 	if !r.cat.Rights().Owns(r.cat.Path.Role, &t.Header) || !r.host().MayRead(t, 0) {
-		return nil
+		return
 	}
 	for x := range t.AllIndexes {
 		keys := x.AsDeclared().Columns
 		for i := range keys {
 			if s := known.Expression(t, &keys[i]); s != nil && x.Predicate == nil {
-				if err := columnStatistics(r, t.Schema, x.Name, &indexColumns(r.definer(), t, x)[i], s, known.Rows); err != nil {
-					return err
-				}
+				columnStatistics(r, t.Schema, x.Name, &indexColumns(r.definer(), t, x)[i], s, known.Rows)
 			}
 		}
 	}
-	return nil
 }
 
 // columnStatistics emits the row of a column of a table or index.
-func columnStatistics(r *reader, schema catalog.ID, relation string, c *catalog.Column, s *stats.Column, rows float64) error {
+func columnStatistics(r *reader, schema catalog.ID, relation string, c *catalog.Column, s *stats.Column, rows float64) {
 	r.set("schemaname", text(r.cat.SchemaName(schema)))
 	r.set("tablename", text(relation))
 	r.set("attname", text(c.Name))
@@ -90,5 +85,5 @@ func columnStatistics(r *reader, schema catalog.ID, relation string, c *catalog.
 		r.set("most_common_freqs", types.NewArrayDatum(types.NewArray(types.Float4, freqs)))
 	}
 	r.set("histogram_bounds", array(s.Histogram))
-	return r.emit()
+	r.emit()
 }

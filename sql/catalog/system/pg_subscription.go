@@ -38,7 +38,7 @@ type SubscribedTable struct {
 }
 
 // emitSubscriptions emits a row for each subscription of the cluster. set sets its columns.
-func emitSubscriptions(r *reader, set func(*catalog.Subscription, *Subscription)) error {
+func emitSubscriptions(r *reader, set func(*catalog.Subscription, *Subscription)) {
 	read := func(context.Context, *catalog.Collection, *catalog.Subscription) (*Subscription, error) {
 		return new(Subscription), nil // pg_identify_object has no host, and needs only the name
 	}
@@ -51,20 +51,19 @@ func emitSubscriptions(r *reader, set func(*catalog.Subscription, *Subscription)
 			continue
 		}
 		s, err := read(r.ctx, r.cat, sub)
+		if r.fail(err) {
+			return
+		}
 		if s != nil {
 			r.set("subname", text(sub.Name))
 			set(sub, s)
-			err = r.emit()
-		}
-		if err != nil {
-			return err
+			r.emit()
 		}
 	}
-	return nil
 }
 
-func pgSubscription(r *reader) error {
-	return emitSubscriptions(r, func(sub *catalog.Subscription, s *Subscription) {
+func pgSubscription(r *reader) {
+	emitSubscriptions(r, func(sub *catalog.Subscription, s *Subscription) {
 		r.set("oid", oid(sub.ID))
 		r.set("subdbid", oid(sub.Database))
 		r.set("subskiplsn", number(int64(s.Skip)))
@@ -80,8 +79,8 @@ func pgSubscription(r *reader) error {
 	})
 }
 
-func pgStatSubscription(r *reader) error {
-	return emitSubscriptions(r, func(sub *catalog.Subscription, s *Subscription) {
+func pgStatSubscription(r *reader) {
+	emitSubscriptions(r, func(sub *catalog.Subscription, s *Subscription) {
 		r.set("subid", oid(sub.ID))
 		if !s.Enabled || s.PID == 0 {
 			return
@@ -97,23 +96,23 @@ func pgStatSubscription(r *reader) error {
 	})
 }
 
-func pgStatSubscriptionStats(r *reader) error {
-	return emitSubscriptions(r, func(sub *catalog.Subscription, s *Subscription) {
+func pgStatSubscriptionStats(r *reader) {
+	emitSubscriptions(r, func(sub *catalog.Subscription, s *Subscription) {
 		r.set("subid", oid(sub.ID))
 		r.set("apply_error_count", number(s.ApplyErrors))
 		r.set("sync_error_count", number(s.CopyErrors))
 	})
 }
 
-func pgSubscriptionRel(r *reader) error {
+func pgSubscriptionRel(r *reader) {
 	h, ok := r.env.Host.(SubscriptionHost)
 	if !ok {
-		return nil
+		return
 	}
-	return each(r, func(sub *catalog.Subscription) error {
+	each(r, func(sub *catalog.Subscription) {
 		tables, err := h.SubscribedTables(r.ctx, r.cat, sub)
-		if err != nil {
-			return err
+		if r.fail(err) {
+			return
 		}
 		slices.SortFunc(tables, func(a, b SubscribedTable) int { return cmp.Compare(a.ID, b.ID) })
 		for _, t := range tables {
@@ -128,10 +127,7 @@ func pgSubscriptionRel(r *reader) error {
 			if t.Since != 0 {
 				r.set("srsublsn", number(int64(t.Since)))
 			}
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // pgTrigger returns the user-defined triggers. Unlike PostgreSQL, Spanlite has no triggers for foreign keys.
-func pgTrigger(r *reader) error {
-	return r.written("tgrelid", "", func(t *catalog.Table) error {
+func pgTrigger(r *reader) {
+	r.written("tgrelid", "", func(t *catalog.Table) {
 		for i := range t.Triggers {
 			g := &t.Triggers[i]
 			r.set("oid", oid(g.OID))
@@ -47,11 +47,8 @@ func pgTrigger(r *reader) error {
 			if g.NewTable != "" {
 				r.set("tgnewtable", text(g.NewTable))
 			}
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 
@@ -137,10 +134,10 @@ func TriggerDef(ctx context.Context, c *catalog.Collection, d Definer, id catalo
 }
 
 // isTriggers returns a row for each event of a trigger.
-func isTriggers(r *reader) error {
-	return r.written("", "event_object_table", func(t *catalog.Table) error {
+func isTriggers(r *reader) {
+	r.written("", "event_object_table", func(t *catalog.Table) {
 		if !r.mayChange(t) {
-			return nil
+			return
 		}
 		for _, e := range catalog.TriggerEvents {
 			order := map[[2]string]int64{}
@@ -172,11 +169,8 @@ func isTriggers(r *reader) error {
 				if g.NewTable != "" {
 					r.set("action_reference_new_table", text(g.NewTable))
 				}
-				if err := r.emit(); err != nil {
-					return err
-				}
+				r.emit()
 			}
 		}
-		return nil
 	})
 }

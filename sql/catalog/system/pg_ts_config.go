@@ -6,47 +6,42 @@ import (
 )
 
 // eachTextSearch calls f for the built-in objects of type T and those of the session's database.
-func eachTextSearch[T catalog.Descriptor](r *reader, f func(T) error) error {
+func eachTextSearch[T catalog.Descriptor](r *reader, f func(T)) {
 	for _, d := range catalog.BuiltinTextSearch() {
 		if t, ok := d.(T); ok {
-			if err := f(t); err != nil {
-				return err
-			}
+			f(t)
 		}
 	}
-	return each(r, f)
+	each(r, f)
 }
 
-func pgTSConfig(r *reader) error {
-	return eachTextSearch(r, func(c *catalog.TextSearchConfig) error {
+func pgTSConfig(r *reader) {
+	eachTextSearch(r, func(c *catalog.TextSearchConfig) {
 		r.set("oid", oid(c.ID))
 		r.set("cfgname", text(c.Name))
 		r.set("cfgnamespace", oid(c.Schema))
 		r.set("cfgowner", oid(c.OwnerID()))
 		r.set("cfgparser", oid(catalog.TextSearchParserDefault))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgTSConfigMap(r *reader) error {
-	return eachTextSearch(r, func(c *catalog.TextSearchConfig) error {
+func pgTSConfigMap(r *reader) {
+	eachTextSearch(r, func(c *catalog.TextSearchConfig) {
 		for _, m := range c.Mappings {
 			for i, dict := range m.Dictionaries {
 				r.set("mapcfg", oid(c.ID))
 				r.set("maptokentype", number(int64(m.Type)))
 				r.set("mapseqno", number(int64(i+1)))
 				r.set("mapdict", oid(dict))
-				if err := r.emit(); err != nil {
-					return err
-				}
+				r.emit()
 			}
 		}
-		return nil
 	})
 }
 
-func pgTSDict(r *reader) error {
-	return eachTextSearch(r, func(d *catalog.TextSearchDict) error {
+func pgTSDict(r *reader) {
+	eachTextSearch(r, func(d *catalog.TextSearchDict) {
 		r.set("oid", oid(d.ID))
 		r.set("dictname", text(d.Name))
 		r.set("dictnamespace", oid(d.Schema))
@@ -55,23 +50,20 @@ func pgTSDict(r *reader) error {
 		if r.set("dictinitoption", types.Null); len(d.Options) > 0 {
 			r.set("dictinitoption", text(r.cat.OptionText(d)))
 		}
-		return r.emit()
+		r.emit()
 	})
 }
 
 // extensionTemplates writes the rows of pg_ts_template for the installed extensions.
-func extensionTemplates(r *reader) error {
-	return r.extensions(func(e *catalog.Extension) error {
+func extensionTemplates(r *reader) {
+	r.extensions(func(e *catalog.Extension) {
 		for _, t := range e.Templates() {
 			r.set("oid", oid(catalog.ID(t.OID)))
 			r.set("tmplname", text(t.Name))
 			r.set("tmplnamespace", oid(e.Schema))
 			r.set("tmplinit", oid(0))
 			r.set("tmpllexize", oid(0))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }

@@ -1,6 +1,8 @@
 package system
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -8,37 +10,30 @@ import (
 var builtinTypes = fromStatic(nil)
 
 // pgType returns the built-in and user-defined types, and the row types of relations.
-func pgType(r *reader) error {
-	if err := extensionTypes(r); err != nil {
-		return err
-	}
+func pgType(r *reader) {
+	extensionTypes(r)
 	if ids, ok := r.wantsIDs("oid"); ok {
 		if len(ids) == 0 {
-			return nil
+			return
 		}
 		if ids[0] < catalog.FirstUserID {
-			if err := builtinTypes(r); err != nil {
-				return err
-			}
+			builtinTypes(r)
 		}
-		return userTypes(r, func(id catalog.ID, _ string) bool { return contains(ids, id) }, ids)
+		userTypes(r, func(id catalog.ID, _ string) bool { return contains(ids, id) }, ids)
+		return
 	}
-	if err := builtinTypes(r); err != nil {
-		return err
-	}
+	builtinTypes(r)
 	names, byName := r.wantsNames("typname")
-	return userTypes(r, func(id catalog.ID, name string) bool { return !byName || contains(names, name) }, nil)
+	userTypes(r, func(id catalog.ID, name string) bool { return !byName || contains(names, name) }, nil)
 }
 
 // extensionTypes emits the types of the database's extensions.
-func extensionTypes(r *reader) error {
-	return r.extensions(func(e *catalog.Extension) error {
+func extensionTypes(r *reader) {
+	r.extensions(func(e *catalog.Extension) {
 		for _, t := range types.DefinedBy(e.Name) {
 			if t.Family == types.FamRecord {
 				c := extensionComposite(e, t)
-				if err := rowTypes(r, func(catalog.ID, string) bool { return true }, &c.Header, c.ID, c.ArrayOID, c.Composite.RelOID); err != nil {
-					return err
-				}
+				rowTypes(r, func(catalog.ID, string) bool { return true }, &c.Header, c.ID, c.ArrayOID, c.Composite.RelOID)
 				continue
 			}
 			typeRow(r, catalog.ID(t.OID), &e.Header, t.Name, 'b', t.Category, t.Len)
@@ -49,43 +44,36 @@ func extensionTypes(r *reader) error {
 				r.set("typtype", char('d'))
 				r.set("typbasetype", oid(catalog.ID(t.Domain.Base.OID)))
 			}
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 			arrayTypeRow(r, catalog.ID(t.ArrayOID), &e.Header, t.Name, catalog.ID(t.OID))
 			r.set("typcollation", types.NewOID(t.CollationOf()))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 
 // userTypes emits the types of the session's database for which wanted returns true. If ids is not nil, it visits only the
 // descriptors that contain these OIDs.
-func userTypes(r *reader, wanted func(catalog.ID, string) bool, ids []catalog.ID) error {
-	visit := func(d catalog.Descriptor) error {
-		if !r.here(d) {
-			return nil
-		}
+func userTypes(r *reader, wanted func(catalog.ID, string) bool, ids []catalog.ID) {
+	visit := func(d catalog.Descriptor) {
 		h := d.Head()
 		switch d := d.(type) {
 		case *catalog.Type:
 			if d.Composite != nil {
-				return rowTypes(r, wanted, h, d.ID, d.ArrayOID, d.Composite.RelOID)
+				rowTypes(r, wanted, h, d.ID, d.ArrayOID, d.Composite.RelOID)
+				return
 			}
 			if d.Range != nil {
-				return rangeTypes(r, wanted, d)
+				rangeTypes(r, wanted, d)
+				return
 			}
 			if d.Base != nil {
-				return baseTypes(r, wanted, d)
+				baseTypes(r, wanted, d)
+				return
 			}
 			if wanted(d.ID, d.Name) && d.Domain != nil {
 				domainRow(r, d)
-				if err := r.emit(); err != nil {
-					return err
-				}
+				r.emit()
 			} else if wanted(d.ID, d.Name) {
 				typeRow(r, d.ID, h, d.Name, 'e', types.CatEnum, 4)
 				r.set("typarray", oid(d.ArrayOID))
@@ -93,45 +81,33 @@ func userTypes(r *reader, wanted func(catalog.ID, string) bool, ids []catalog.ID
 				r.set("typoutput", oid(3505))
 				r.set("typreceive", oid(3532))
 				r.set("typsend", oid(3533))
-				if err := r.emit(); err != nil {
-					return err
-				}
+				r.emit()
 			}
 			if wanted(d.ArrayOID, "_"+d.Name) {
 				arrayTypeRow(r, d.ArrayOID, h, d.Name, d.ID)
 				r.set("typcollation", types.NewOID(d.SQLType().CollationOf()))
-				return r.emit()
+				r.emit()
 			}
 		case *catalog.Table:
-			return rowTypes(r, wanted, h, d.TypeOID, d.TypeArray, d.ID)
+			rowTypes(r, wanted, h, d.TypeOID, d.TypeArray, d.ID)
 		case *catalog.View:
-			return rowTypes(r, wanted, h, d.TypeOID, d.TypeArray, d.ID)
+			rowTypes(r, wanted, h, d.TypeOID, d.TypeArray, d.ID)
 		}
-		return nil
 	}
-	if ids != nil {
-		seen := map[catalog.ID]bool{}
-		for _, id := range ids {
-			d := r.unseen(id, seen)
-			if d == nil {
-				continue
-			}
-			if err := visit(d); err != nil {
-				return err
-			}
+	if ids == nil {
+		each(r, visit)
+		return
+	}
+	seen := map[catalog.ID]bool{}
+	eachOf(r, slices.Values(ids), func(id catalog.ID) {
+		if d := r.unseen(id, seen); d != nil && r.here(d) {
+			visit(d)
 		}
-		return nil
-	}
-	var err error
-	r.cat.All(func(d catalog.Descriptor) bool {
-		err = visit(d)
-		return err == nil
 	})
-	return err
 }
 
 // baseTypes emits a shell type, or a base type and its array.
-func baseTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type) error {
+func baseTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type) {
 	b := t.Base
 	if wanted(t.ID, t.Name) {
 		if b.Like == nil {
@@ -139,7 +115,8 @@ func baseTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type)
 			r.set("typisdefined", boolean(false))
 			r.set("typinput", oid(2398))
 			r.set("typoutput", oid(2399))
-			return r.emit()
+			r.emit()
+			return
 		}
 		typeRow(r, t.ID, &t.Header, t.Name, 'b', types.CatUser, int16(b.Length))
 		r.set("typarray", oid(t.ArrayOID))
@@ -150,19 +127,17 @@ func baseTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type)
 		r.set("typoutput", oid(b.Output))
 		r.set("typreceive", oid(b.Receive))
 		r.set("typsend", oid(b.Send))
-		if err := r.emit(); err != nil {
-			return err
-		}
+		r.emit()
 	}
 	if b.Like == nil || !wanted(t.ArrayOID, "_"+t.Name) {
-		return nil
+		return
 	}
 	arrayTypeRow(r, t.ArrayOID, &t.Header, t.Name, t.ID)
-	return r.emit()
+	r.emit()
 }
 
 // rangeTypes emits a range type, its multirange type and their arrays.
-func rangeTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type) error {
+func rangeTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type) {
 	for _, one := range []struct {
 		id, array catalog.ID
 		name      string
@@ -178,43 +153,36 @@ func rangeTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type
 			for i, column := range []string{"typinput", "typoutput", "typreceive", "typsend"} {
 				r.set(column, oid(io[i]))
 			}
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
 		if wanted(one.array, "_"+one.name) {
 			arrayTypeRow(r, one.array, &t.Header, one.name, one.id)
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
 	}
-	return nil
 }
 
 // pgRange returns the built-in and user-defined range types.
 func pgRange() rowsFunc {
 	builtin := fromStatic(nil)
-	return func(r *reader) error {
-		if err := builtin(r); err != nil {
-			return err
-		}
-		return each(r, func(t *catalog.Type) error {
+	return func(r *reader) {
+		builtin(r)
+		each(r, func(t *catalog.Type) {
 			if t.Range == nil {
-				return nil
+				return
 			}
 			r.set("rngtypid", oid(t.ID))
 			r.set("rngsubtype", oid(catalog.ID(t.Range.Subtype.OID)))
 			r.set("rngmultitypid", oid(t.Range.MultirangeOID))
 			r.set("rngcollation", types.NewOID(t.Range.Subtype.WithCollation(types.OID(t.Range.Collation)).CollationOf()))
 			r.set("rngsubopc", oid(opClassOf(&catalog.Index{}, "", t.Range.Subtype)))
-			return r.emit()
+			r.emit()
 		})
 	}
 }
 
 // rowTypes emits the row type of a relation and its array.
-func rowTypes(r *reader, wanted func(catalog.ID, string) bool, h *catalog.Header, rowType, array, relation catalog.ID) error {
+func rowTypes(r *reader, wanted func(catalog.ID, string) bool, h *catalog.Header, rowType, array, relation catalog.ID) {
 	if rowType != 0 && wanted(rowType, h.Name) {
 		typeRow(r, rowType, h, h.Name, 'c', types.CatComposite, -1)
 		r.set("typrelid", oid(relation))
@@ -223,15 +191,12 @@ func rowTypes(r *reader, wanted func(catalog.ID, string) bool, h *catalog.Header
 		r.set("typoutput", oid(2291))
 		r.set("typreceive", oid(2402))
 		r.set("typsend", oid(2403))
-		if err := r.emit(); err != nil {
-			return err
-		}
+		r.emit()
 	}
 	if array != 0 && wanted(array, "_"+h.Name) {
 		arrayTypeRow(r, array, h, h.Name, rowType)
-		return r.emit()
+		r.emit()
 	}
-	return nil
 }
 
 func typeRow(r *reader, id catalog.ID, h *catalog.Header, name string, kind, category byte, length int16) {
@@ -288,24 +253,18 @@ func arrayTypeRow(r *reader, id catalog.ID, h *catalog.Header, elem string, elem
 	r.set("typalign", char('i'))
 }
 
-func pgEnum(r *reader) error {
+func pgEnum(r *reader) {
 	ids, byID := r.wantsIDs("enumtypid")
-	var err error
-	r.cat.All(func(d catalog.Descriptor) bool {
-		t, ok := d.(*catalog.Type)
-		if !ok || !r.here(d) || byID && !contains(ids, t.ID) {
-			return true
+	each(r, func(t *catalog.Type) {
+		if byID && !contains(ids, t.ID) {
+			return
 		}
 		for _, l := range t.Labels {
 			r.set("oid", oid(l.OID))
 			r.set("enumtypid", oid(t.ID))
 			r.set("enumsortorder", float(float64(l.Order)/(1<<catalog.EnumLabelGap)))
 			r.set("enumlabel", text(l.Name))
-			if err = r.emit(); err != nil {
-				return false
-			}
+			r.emit()
 		}
-		return true
 	})
-	return err
 }

@@ -39,7 +39,7 @@ var privilegeTypes = []string{"INSERT", "SELECT", "UPDATE", "DELETE", "TRUNCATE"
 
 // eachGrant calls f for those privileges in a list that the reader may see. It first sets the columns grantor, grantee,
 // privilege_type and is_grantable.
-func eachGrant(r *reader, owner catalog.ID, list []catalog.Grant, enabled bool, f func(privilege uint32) error) error {
+func eachGrant(r *reader, owner catalog.ID, list []catalog.Grant, enabled bool, f func(privilege uint32)) {
 	for _, g := range list {
 		mine := r.hasRightsOf(g.Grantor) || g.Grantee != 0 && r.hasRightsOf(g.Grantee)
 		if !mine && (enabled || g.Grantee != 0) {
@@ -58,23 +58,20 @@ func eachGrant(r *reader, owner catalog.ID, list []catalog.Grant, enabled bool, 
 			r.set("grantee", text(grantee))
 			r.set("privilege_type", text(name))
 			r.set("is_grantable", yesNo(g.GrantOption&bit != 0 || g.Grantee != 0 && r.cat.Rights().HasRightsOf(g.Grantee, owner)))
-			if err := f(bit); err != nil {
-				return err
-			}
+			f(bit)
 		}
 	}
-	return nil
 }
 
-func isTablePrivileges(r *reader) error { return tablePrivileges(r, false) }
-func isRoleTableGrants(r *reader) error { return tablePrivileges(r, true) }
+func isTablePrivileges(r *reader) { tablePrivileges(r, false) }
+func isRoleTableGrants(r *reader) { tablePrivileges(r, true) }
 
-func tablePrivileges(r *reader, enabled bool) error {
-	return visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) error {
-		return eachGrant(r, h.OwnerID(), objectGrants(rel, 0), enabled, func(privilege uint32) error {
+func tablePrivileges(r *reader, enabled bool) {
+	visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) {
+		eachGrant(r, h.OwnerID(), objectGrants(rel, 0), enabled, func(privilege uint32) {
 			setRelation(r, h)
 			r.set("with_hierarchy", yesNo(privilege == catalog.PrivSelect))
-			return r.emit()
+			r.emit()
 		})
 	})
 }
@@ -97,27 +94,23 @@ func setRelation(r *reader, h *catalog.Header) {
 	r.set("table_name", text(h.Name))
 }
 
-func isColumnPrivileges(r *reader) error { return columnPrivileges(r, false) }
-func isRoleColumnGrants(r *reader) error { return columnPrivileges(r, true) }
+func isColumnPrivileges(r *reader) { columnPrivileges(r, false) }
+func isRoleColumnGrants(r *reader) { columnPrivileges(r, true) }
 
-func columnPrivileges(r *reader, enabled bool) error {
-	return visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) error {
+func columnPrivileges(r *reader, enabled bool) {
+	visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) {
 		whole := objectGrants(rel, 0)
 		for _, c := range rel.Cols() {
 			if c.Dropped || c.Hidden {
 				continue
 			}
 			list := mergeGrants(whole, objectGrants(rel, c.Num))
-			err := eachGrant(r, h.OwnerID(), list, enabled, func(uint32) error {
+			eachGrant(r, h.OwnerID(), list, enabled, func(uint32) {
 				setRelation(r, h)
 				r.set("column_name", text(c.Name))
-				return r.emit()
+				r.emit()
 			})
-			if err != nil {
-				return err
-			}
 		}
-		return nil
 	})
 }
 
@@ -141,59 +134,54 @@ func mergeGrants(table, column []catalog.Grant) []catalog.Grant {
 	return out
 }
 
-func isUsagePrivileges(r *reader) error { return usagePrivileges(r, false) }
-func isRoleUsageGrants(r *reader) error { return usagePrivileges(r, true) }
+func isUsagePrivileges(r *reader) { usagePrivileges(r, false) }
+func isRoleUsageGrants(r *reader) { usagePrivileges(r, true) }
 
-func usagePrivileges(r *reader, enabled bool) error {
-	return each(r, func(s *catalog.Sequence) error {
-		return eachGrant(r, s.OwnerID(), objectGrants(s, 0), enabled, func(privilege uint32) error {
+func usagePrivileges(r *reader, enabled bool) {
+	each(r, func(s *catalog.Sequence) {
+		eachGrant(r, s.OwnerID(), objectGrants(s, 0), enabled, func(privilege uint32) {
 			if privilege != catalog.PrivUsage {
-				return nil
+				return
 			}
 			r.set("object_catalog", catalogName(r))
 			r.set("object_schema", text(r.cat.SchemaName(s.Schema)))
 			r.set("object_name", text(s.Name))
 			r.set("object_type", text("SEQUENCE"))
-			return r.emit()
+			r.emit()
 		})
 	})
 }
 
-func isApplicableRoles(r *reader) error    { return applicableRoles(r, false) }
-func isAdministrableRoles(r *reader) error { return applicableRoles(r, true) }
+func isApplicableRoles(r *reader)    { applicableRoles(r, false) }
+func isAdministrableRoles(r *reader) { applicableRoles(r, true) }
 
-func applicableRoles(r *reader, adminOnly bool) error {
-	emit := func(member, group catalog.ID, admin bool) error {
+func applicableRoles(r *reader, adminOnly bool) {
+	emit := func(member, group catalog.ID, admin bool) {
 		if adminOnly && !admin || !r.hasRightsOf(member) {
-			return nil
+			return
 		}
 		r.set("grantee", text(roleName(r, member)))
 		r.set("role_name", text(roleName(r, group)))
 		r.set("is_grantable", yesNo(admin))
-		return r.emit()
+		r.emit()
 	}
 	if db := r.cat.CurrentDatabase(); db != nil {
-		if err := emit(db.OwnerID(), catalog.RoleDatabaseOwner, false); err != nil {
-			return err
-		}
+		emit(db.OwnerID(), catalog.RoleDatabaseOwner, false)
 	}
-	return eachRole(r, func(d *catalog.Role) error {
+	eachRole(r, func(d *catalog.Role) {
 		for _, m := range d.MemberOf {
-			if err := emit(d.ID, m.Role, m.Admin); err != nil {
-				return err
-			}
+			emit(d.ID, m.Role, m.Admin)
 		}
-		return nil
 	})
 }
 
-func isEnabledRoles(r *reader) error {
-	return eachRole(r, func(d *catalog.Role) error {
+func isEnabledRoles(r *reader) {
+	eachRole(r, func(d *catalog.Role) {
 		if !r.hasRightsOf(d.ID) {
-			return nil
+			return
 		}
 		r.set("role_name", text(d.Name))
-		return r.emit()
+		r.emit()
 	})
 }
 
@@ -209,64 +197,50 @@ func settingTexts(list []catalog.Param) types.Datum {
 	return texts(types.Text, items)
 }
 
-func pgDBRoleSetting(r *reader) error {
-	emit := func(database, role catalog.ID, list []catalog.Param) error {
+func pgDBRoleSetting(r *reader) {
+	emit := func(database, role catalog.ID, list []catalog.Param) {
 		if len(list) == 0 {
-			return nil
+			return
 		}
 		r.set("setdatabase", oid(database))
 		r.set("setrole", oid(role))
 		r.set("setconfig", settingTexts(list))
-		return r.emit()
+		r.emit()
 	}
 	if c, ok := r.cat.ByID(catalog.ClusterSettings).(*catalog.Cluster); ok {
-		if err := emit(0, 0, c.Settings); err != nil {
-			return err
-		}
+		emit(0, 0, c.Settings)
 	}
-	if err := each(r, func(d *catalog.Database) error { return emit(d.ID, 0, d.Settings) }); err != nil {
-		return err
-	}
-	return each(r, func(d *catalog.Role) error {
-		if err := emit(0, d.ID, d.Settings); err != nil {
-			return err
-		}
+	each(r, func(d *catalog.Database) { emit(d.ID, 0, d.Settings) })
+	each(r, func(d *catalog.Role) {
+		emit(0, d.ID, d.Settings)
 		for _, s := range d.DatabaseSettings {
-			if err := emit(s.Database, d.ID, s.Settings); err != nil {
-				return err
-			}
+			emit(s.Database, d.ID, s.Settings)
 		}
-		return nil
 	})
 }
 
-func pgDefaultACL(r *reader) error {
-	emit := func(schema catalog.ID, list []catalog.DefaultGrants) error {
+func pgDefaultACL(r *reader) {
+	emit := func(schema catalog.ID, list []catalog.DefaultGrants) {
 		for _, g := range list {
 			r.set("oid", oid(g.OID))
 			r.set("defaclrole", oid(g.Role))
 			r.set("defaclnamespace", oid(schema))
 			r.set("defaclobjtype", char(g.Kind))
 			r.set("defaclacl", aclText(r, g.Grants, 0))
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	}
 	if db := r.cat.CurrentDatabase(); db != nil {
-		if err := emit(0, db.Defaults); err != nil {
-			return err
-		}
+		emit(0, db.Defaults)
 	}
-	return each(r, func(d *catalog.Schema) error { return emit(d.ID, d.Defaults) })
+	each(r, func(d *catalog.Schema) { emit(d.ID, d.Defaults) })
 }
 
 // pgHBAFileRules returns the cluster's authentication rules, or the built-in ones if there are none.
-func pgHBAFileRules(r *reader) error {
+func pgHBAFileRules(r *reader) {
 	rules, err := hba.Parse(catalog.SystemSetting(r.cat.ByID(catalog.ClusterSettings), hba.Setting))
-	if err != nil {
-		return err // the rules were validated when they were set
+	if r.fail(err) { // the rules were validated when they were set
+		return
 	}
 	names := func(list []hba.Name) types.Datum {
 		out := make([]string, len(list))
@@ -285,9 +259,6 @@ func pgHBAFileRules(r *reader) error {
 		r.set("address", textOrNull(address))
 		r.set("netmask", textOrNull(mask))
 		r.set("auth_method", text(string(rule.Method)))
-		if err := r.emit(); err != nil {
-			return err
-		}
+		r.emit()
 	}
-	return nil
 }

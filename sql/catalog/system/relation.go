@@ -2,6 +2,7 @@ package system
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,7 +29,7 @@ type relation struct {
 }
 
 // rowsFunc computes the rows of a relation. For each row it calls r.set for the columns and then r.emit.
-type rowsFunc func(r *reader) error
+type rowsFunc func(r *reader)
 
 // source contains the function that computes a relation's rows, and the columns by which they can be looked up.
 type source struct {
@@ -86,7 +87,8 @@ func newRelation(d *definition, src source) *relation {
 		}
 		r := &reader{ctx: ctx, env: env, cat: env.Catalog, look: look, out: emit, rel: rel, row: make(types.Row, len(rel.zero))}
 		copy(r.row, rel.zero)
-		return src.rows(r)
+		src.rows(r)
+		return r.err
 	}
 	return rel
 }
@@ -141,6 +143,8 @@ type reader struct {
 	out  func(types.Row) error
 	rel  *relation
 	row  types.Row
+	// err is the first error of the scan. No row is emitted after it, and the loops over objects end.
+	err error
 }
 
 // set sets a column of the current row.
@@ -153,10 +157,37 @@ func (r *reader) set(column string, d types.Datum) {
 }
 
 // emit outputs the current row and starts the next one.
-func (r *reader) emit() error {
-	err := r.out(r.row)
+func (r *reader) emit() {
+	if r.err == nil {
+		r.err = r.out(r.row)
+	}
 	copy(r.row, r.rel.zero)
-	return err
+}
+
+// fail ends the scan with err, unless err is nil. It reports whether the scan has failed.
+func (r *reader) fail(err error) bool {
+	if r.err == nil {
+		r.err = err
+	}
+	return r.err != nil
+}
+
+// callback adapts f for a loop of another package, which then ends when the scan fails.
+func callback[T any](r *reader, f func(T)) func(T) error {
+	return func(v T) error {
+		f(v)
+		return r.err
+	}
+}
+
+// eachOf calls f for the elements of a sequence, until the scan fails.
+func eachOf[T any](r *reader, all iter.Seq[T], f func(T)) {
+	for v := range all {
+		if r.err != nil {
+			return
+		}
+		f(v)
+	}
 }
 
 // wants returns the values to which the look-up restricts a column. ok is false if it does not restrict the column.
@@ -202,31 +233,29 @@ func (r *reader) here(d catalog.Descriptor) bool {
 
 // relations calls f for the relations that can match the look-up. idColumn and nameColumn are the columns with their OIDs and
 // names, which the look-up may restrict. A table also matches by the OID or name of one of its indexes.
-func (r *reader) relations(idColumn, nameColumn string, f func(catalog.Relation) error) error {
-	return r.classes(idColumn, nameColumn, func(rel catalog.Relation) error {
+func (r *reader) relations(idColumn, nameColumn string, f func(catalog.Relation)) {
+	r.classes(idColumn, nameColumn, func(rel catalog.Relation) {
 		if rel.RelKind() == 'c' {
-			return nil
+			return
 		}
-		return f(rel)
+		f(rel)
 	})
 }
 
 // classes is like relations, but includes composite types, because pg_class contains them.
-func (r *reader) classes(idColumn, nameColumn string, f func(catalog.Relation) error) error {
-	visit := func(d catalog.Descriptor) error {
+func (r *reader) classes(idColumn, nameColumn string, f func(catalog.Relation)) {
+	visit := func(d catalog.Descriptor) {
 		if t, ok := d.(*catalog.Type); ok && t.Composite != nil {
 			d = t.Class()
 		}
 		rel, ok := d.(catalog.Relation)
 		if !ok || !r.here(d) {
-			return nil
+			return
 		}
-		return f(rel)
+		f(rel)
 	}
 	if r.wantsExtensionComposites(idColumn, nameColumn) {
-		if err := r.extensionComposites(visit); err != nil {
-			return err
-		}
+		r.extensionComposites(visit)
 	}
 	if idColumn != "" {
 		if ids, ok := r.wantsIDs(idColumn); ok {
@@ -236,59 +265,42 @@ func (r *reader) classes(idColumn, nameColumn string, f func(catalog.Relation) e
 				if _, isRelation := d.(catalog.Relation); !isRelation {
 					d = r.cat.Owner(id)
 				}
-				if d == nil || seen[d.Head().ID] {
+				if d == nil || seen[d.Head().ID] || r.err != nil {
 					continue
 				}
 				seen[d.Head().ID] = true
-				if err := visit(d); err != nil {
-					return err
-				}
+				visit(d)
 			}
-			return nil
+			return
 		}
 	}
 	if nameColumn != "" {
 		if names, ok := r.wantsNames(nameColumn); ok {
-			return r.named(names, visit)
+			r.named(names, visit)
+			return
 		}
 	}
-	var err error
-	r.cat.All(func(d catalog.Descriptor) bool {
-		err = visit(d)
-		return err == nil
-	})
-	if err != nil {
-		return err
-	}
-	r.cat.Source().Virtual().All(func(v *catalog.Virtual) bool {
-		err = visit(v)
-		return err == nil
-	})
-	return err
+	eachOf(r, r.cat.All, visit)
+	eachOf(r, r.cat.Source().Virtual().All, func(v *catalog.Virtual) { visit(v) })
 }
 
 // named calls f for the relations with one of the names, in any schema. For the name of an index, it calls f for the table.
-func (r *reader) named(names []string, f func(catalog.Descriptor) error) error {
+func (r *reader) named(names []string, f func(catalog.Descriptor)) {
 	seen := map[catalog.ID]bool{}
 	for _, sc := range r.schemas() {
 		for _, name := range names {
 			id, err := r.cat.OIDIn(r.ctx, sc, name)
-			if err != nil {
-				return err
+			if r.fail(err) {
+				return
 			}
 			if id == 0 {
 				continue
 			}
-			d := r.unseen(id, seen)
-			if d == nil {
-				continue
-			}
-			if err := f(d); err != nil {
-				return err
+			if d := r.unseen(id, seen); d != nil {
+				f(d)
 			}
 		}
 	}
-	return nil
 }
 
 // unseen returns the object with an OID, or the object that the OID is a part of. It returns nil if there is none, or if it is in
@@ -308,32 +320,27 @@ func (r *reader) unseen(oid catalog.ID, seen map[catalog.ID]bool) catalog.Descri
 // schemas returns the schemas of the session's database, with the built-in ones first.
 func (r *reader) schemas() []*catalog.Schema {
 	all := slices.Clone(catalog.BuiltinSchemas())
-	r.cat.All(func(d catalog.Descriptor) bool {
-		if sc, ok := d.(*catalog.Schema); ok && r.here(d) {
-			all = append(all, sc)
-		}
-		return true
-	})
+	each(r, func(sc *catalog.Schema) { all = append(all, sc) })
 	return all
 }
 
 // tables calls f for the tables that can match the look-up.
-func (r *reader) tables(idColumn, nameColumn string, f func(*catalog.Table) error) error {
-	return r.relations(idColumn, nameColumn, func(rel catalog.Relation) error {
+func (r *reader) tables(idColumn, nameColumn string, f func(*catalog.Table)) {
+	r.relations(idColumn, nameColumn, func(rel catalog.Relation) {
 		if t, ok := rel.(*catalog.Table); ok {
-			return f(t)
+			f(t)
+			return
 		}
-		return nil
 	})
 }
 
 // written is like tables, but includes views, because they can have triggers and rules.
-func (r *reader) written(idColumn, nameColumn string, f func(*catalog.Table) error) error {
-	return r.relations(idColumn, nameColumn, func(rel catalog.Relation) error {
+func (r *reader) written(idColumn, nameColumn string, f func(*catalog.Table)) {
+	r.relations(idColumn, nameColumn, func(rel catalog.Relation) {
 		if t := catalog.Written(rel); t != nil {
-			return f(t)
+			f(t)
+			return
 		}
-		return nil
 	})
 }
 

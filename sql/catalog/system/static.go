@@ -108,27 +108,25 @@ func (s *staticRows) load(rel *relation) []types.Row {
 // fromStatic returns a rowsFunc for rows in static.gz. If keep is not nil, it omits rows for which keep returns false.
 func fromStatic(keep func(r *reader, row types.Row) bool) rowsFunc {
 	var s staticRows
-	return func(r *reader) error {
+	return func(r *reader) {
 		for _, row := range s.load(r.rel) {
+			if r.err != nil {
+				return
+			}
 			if keep != nil && !keep(r, row) {
 				continue
 			}
 			copy(r.row, row)
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	}
 }
 
 // afterStatic returns a rowsFunc for the rows in static.gz, followed by those of user-defined objects.
 func afterStatic(users rowsFunc) rowsFunc {
 	builtin := fromStatic(nil)
-	return func(r *reader) error {
-		if err := builtin(r); err != nil {
-			return err
-		}
-		return users(r)
+	return func(r *reader) {
+		builtin(r)
+		users(r)
 	}
 }

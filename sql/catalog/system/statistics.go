@@ -1,6 +1,8 @@
 package system
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/types"
@@ -42,12 +44,12 @@ func (r *reader) setZero() {
 	}
 }
 
-func pgStatStatements(r *reader) error {
+func pgStatStatements(r *reader) {
 	h := r.host()
 	if h == nil {
-		return nil
+		return
 	}
-	return h.Statistics().StatementStatistics(func(s Statement) error {
+	r.fail(h.Statistics().StatementStatistics(callback(r, func(s Statement) {
 		r.setZero()
 		r.set("userid", oid(s.User))
 		r.set("dbid", oid(s.Database))
@@ -66,67 +68,51 @@ func pgStatStatements(r *reader) error {
 		r.set("stddev_exec_time", float(s.Deviation))
 		r.set("rows", number(s.Rows))
 		r.set("wal_bytes", types.NewNumeric(types.Numeric{}))
-		return r.emit()
-	})
+		r.emit()
+	})))
 }
 
 // extensions calls fn for the extensions of the database.
-func (r *reader) extensions(fn func(*catalog.Extension) error) error {
-	var err error
-	for _, e := range catalog.BuiltinExtensions {
-		if err = fn(e); err != nil {
-			return err
-		}
-	}
-	r.cat.All(func(d catalog.Descriptor) bool {
-		if e, ok := d.(*catalog.Extension); ok && r.here(d) && err == nil {
-			err = fn(e)
-		}
-		return err == nil
-	})
-	return err
+func (r *reader) extensions(fn func(*catalog.Extension)) {
+	eachOf(r, slices.Values(catalog.BuiltinExtensions), fn)
+	each(r, fn)
 }
 
-func pgExtension(r *reader) error {
-	return r.extensions(func(e *catalog.Extension) error {
+func pgExtension(r *reader) {
+	r.extensions(func(e *catalog.Extension) {
 		r.set("oid", oid(e.ID))
 		r.set("extname", text(e.Name))
 		r.set("extowner", oid(e.OwnerID()))
 		r.set("extnamespace", oid(e.Schema))
 		r.set("extversion", text(e.Release))
 		r.set("extrelocatable", boolean(!catalog.IsBuiltinExtension(e.Name)))
-		return r.emit()
+		r.emit()
 	})
 }
 
 // availableExtensions calls emit for each available extension. installed reports whether the database has it.
-func availableExtensions(r *reader, emit func(a *catalog.AvailableExtension, installed bool) error) error {
+func availableExtensions(r *reader, emit func(a *catalog.AvailableExtension, installed bool)) {
 	have := map[string]bool{}
-	if err := r.extensions(func(e *catalog.Extension) error { have[e.Name] = true; return nil }); err != nil {
-		return err
-	}
+	r.extensions(func(e *catalog.Extension) { have[e.Name] = true })
 	for _, a := range catalog.AvailableExtensions() {
 		r.set("name", text(a.Name))
 		r.set("comment", text(a.Comment))
-		if err := emit(&a, have[a.Name]); err != nil {
-			return err
-		}
+		emit(&a, have[a.Name])
 	}
-	return nil
 }
 
-func pgAvailableExtensions(r *reader) error {
-	return availableExtensions(r, func(a *catalog.AvailableExtension, installed bool) error {
+func pgAvailableExtensions(r *reader) {
+	availableExtensions(r, func(a *catalog.AvailableExtension, installed bool) {
 		r.set("default_version", text(a.Release))
 		if installed {
 			r.set("installed_version", text(a.Release))
 		}
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgAvailableExtensionVersions(r *reader) error {
-	return availableExtensions(r, func(a *catalog.AvailableExtension, installed bool) error {
+func pgAvailableExtensionVersions(r *reader) {
+	availableExtensions(r, func(a *catalog.AvailableExtension, installed bool) {
 		r.set("version", text(a.Release))
 		r.set("installed", boolean(installed))
 		r.set("superuser", boolean(true))
@@ -139,31 +125,31 @@ func pgAvailableExtensionVersions(r *reader) error {
 			}
 			r.set("requires", types.NewArrayDatum(types.NewArray(types.Name, names)))
 		}
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgStatStatementsInfo(r *reader) error {
+func pgStatStatementsInfo(r *reader) {
 	h := r.host()
 	if h == nil {
-		return nil
+		return
 	}
 	count, since := h.Statistics().StatementEvictions()
 	r.set("dealloc", number(count))
 	r.set("stats_reset", timestamp(since))
-	return r.emit()
+	r.emit()
 }
 
 // eachUsed calls f for each table of the database. It passes the table's usage counts, and those of all indexes.
-func eachUsed(r *reader, f func(*catalog.Table, stats.TableUsage, stats.IndexesUsage) error) error {
+func eachUsed(r *reader, f func(*catalog.Table, stats.TableUsage, stats.IndexesUsage)) {
 	h := r.host()
 	if h == nil {
-		return nil
+		return
 	}
 	u := h.Statistics().Usage()
 	indexes := u.ByIndex()
-	return r.tables("relid", "relname", func(t *catalog.Table) error {
-		return f(t, u.Tables[t.ID], indexes)
+	r.tables("relid", "relname", func(t *catalog.Table) {
+		f(t, u.Tables[t.ID], indexes)
 	})
 }
 
@@ -181,8 +167,8 @@ func micros(us int64) types.Datum {
 	return types.NewInt(us)
 }
 
-func pgStatTables(r *reader) error {
-	return eachUsed(r, func(t *catalog.Table, u stats.TableUsage, indexes stats.IndexesUsage) error {
+func pgStatTables(r *reader) {
+	eachUsed(r, func(t *catalog.Table, u stats.TableUsage, indexes stats.IndexesUsage) {
 		r.setZero()
 		r.setTable(t)
 		reads := indexes.Reads(t)
@@ -205,12 +191,12 @@ func pgStatTables(r *reader) error {
 		r.set("last_autoanalyze", micros(u.AutoAnalyzed))
 		r.set("analyze_count", number(u.Analyses))
 		r.set("autoanalyze_count", number(u.AutoAnalyses))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgStatIndexes(r *reader) error {
-	return eachUsed(r, func(t *catalog.Table, _ stats.TableUsage, indexes stats.IndexesUsage) error {
+func pgStatIndexes(r *reader) {
+	eachUsed(r, func(t *catalog.Table, _ stats.TableUsage, indexes stats.IndexesUsage) {
 		for x := range t.AllIndexes {
 			if x.Hidden {
 				continue
@@ -225,50 +211,48 @@ func pgStatIndexes(r *reader) error {
 				r.set("idx_tup_read", number(used.Rows))
 				r.set("idx_tup_fetch", number(used.Rows))
 			}
-			if err := r.emit(); err != nil {
-				return err
-			}
+			r.emit()
 		}
-		return nil
 	})
 }
 
-func pgStatioTables(r *reader) error {
-	return r.tables("relid", "relname", func(t *catalog.Table) error {
+func pgStatioTables(r *reader) {
+	r.tables("relid", "relname", func(t *catalog.Table) {
 		r.setZero()
 		r.setTable(t)
 		for _, c := range []string{"toast_blks_read", "toast_blks_hit", "tidx_blks_read", "tidx_blks_hit"} {
 			r.set(c, types.Null)
 		}
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgStatioSequences(r *reader) error {
-	return r.relations("relid", "relname", func(rel catalog.Relation) error {
+func pgStatioSequences(r *reader) {
+	r.relations("relid", "relname", func(rel catalog.Relation) {
 		if rel.RelKind() != 'S' {
-			return nil
+			return
 		}
 		r.setZero()
 		r.set("relid", oid(rel.Head().ID))
 		r.set("schemaname", text(r.cat.SchemaName(rel.Head().Schema)))
 		r.set("relname", text(rel.Head().Name))
-		return r.emit()
+		r.emit()
 	})
 }
 
-func pgStatDatabase(r *reader) error {
+func pgStatDatabase(r *reader) {
 	h := r.host()
 	if h == nil {
-		return nil
+		return
 	}
 	backends := map[catalog.ID]int64{}
-	if err := h.Activity(func(a Activity) error { backends[catalog.ID(a.DatabaseID)]++; return nil }); err != nil {
-		return err
+	eachOfHost(r, Host.Activity, func(a Activity) { backends[catalog.ID(a.DatabaseID)]++ })
+	if r.err != nil {
+		return
 	}
 	u := h.Statistics().Usage()
 	const msPerMicro = 1e-3
-	return each(r, func(d *catalog.Database) error {
+	each(r, func(d *catalog.Database) {
 		used := u.Databases[d.ID]
 		r.setZero()
 		r.set("datid", oid(d.ID))
@@ -287,6 +271,6 @@ func pgStatDatabase(r *reader) error {
 		r.set("active_time", float(float64(used.ActiveTime)*msPerMicro))
 		r.set("idle_in_transaction_time", float(float64(used.IdleInTxnTime)*msPerMicro))
 		r.set("sessions", number(used.Sessions))
-		return r.emit()
+		r.emit()
 	})
 }
