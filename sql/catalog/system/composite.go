@@ -2,6 +2,7 @@ package system
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
@@ -58,9 +59,7 @@ func (r *reader) wantsExtensionComposites(idColumn, nameColumn string) bool {
 
 func isUserDefinedTypes(r *reader) {
 	compositeTypes(r, func(t *catalog.Type) {
-		r.set("user_defined_type_catalog", catalogName(r))
-		r.set("user_defined_type_schema", text(r.cat.SchemaName(t.Schema)))
-		r.set("user_defined_type_name", text(t.Name))
+		r.setName("user_defined_type", t.Schema, t.Name)
 		r.set("user_defined_type_category", text("STRUCTURED"))
 		r.set("is_instantiable", yesNo(true))
 		r.emit()
@@ -74,14 +73,12 @@ func isAttributes(r *reader) {
 			if c.Dropped {
 				continue
 			}
-			r.set("udt_catalog", catalogName(r))
-			r.set("udt_schema", text(r.cat.SchemaName(t.Schema)))
-			r.set("udt_name", text(t.Name))
+			r.setName("udt", t.Schema, t.Name)
 			r.set("attribute_name", text(c.Name))
 			r.set("ordinal_position", number(int64(c.Num)))
 			r.set("is_nullable", yesNo(true))
 			setType(r, c.Type, "attribute_udt")
-			r.set("dtd_identifier", text(itoa(int(c.Num))))
+			r.set("dtd_identifier", text(strconv.Itoa(int(c.Num))))
 			r.set("is_derived_reference_attribute", yesNo(false))
 			r.emit()
 		}

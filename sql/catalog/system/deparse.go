@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -27,6 +28,14 @@ func columnList(t *catalog.Table, nums []catalog.AttNum) string {
 		names[i] = columnName(t, n)
 	}
 	return strings.Join(names, ", ")
+}
+
+// relationName returns the qualified name of a relation. If pretty is set, it omits the schema if the search path finds the relation.
+func relationName(ctx context.Context, c *catalog.Collection, h *catalog.Header, pretty bool) string {
+	if pretty {
+		return c.QualifiedName(ctx, h)
+	}
+	return c.FullName(h)
 }
 
 // IndexColumnDef returns the definition of the n-th column of an index, or "" if there is none. n starts at 1, and INCLUDE
@@ -102,14 +111,8 @@ func IndexDef(ctx context.Context, c *catalog.Collection, d Definer, t *catalog.
 	if x.Unique || x.Deferrable && x.Constraint != catalog.ConstraintExclusion {
 		b.WriteString("UNIQUE ")
 	}
-	method := x.Method
-	if method == "" {
-		method = "btree"
-	}
-	table := c.FullName(&t.Header)
-	if pretty {
-		table = c.QualifiedName(ctx, &t.Header)
-	}
+	method := cmp.Or(x.Method, "btree")
+	table := relationName(ctx, c, &t.Header, pretty)
 	if t.Partitioned() {
 		table = "ONLY " + table // the indexes of the partitions have their own definitions
 	}
@@ -197,11 +200,7 @@ func IndexConstraintDef(t *catalog.Table, x *catalog.Index) string {
 	if x.NullsNotDistinct {
 		b.WriteString("NULLS NOT DISTINCT ")
 	}
-	nums := make([]catalog.AttNum, len(x.Columns))
-	for i := range x.Columns {
-		nums[i] = x.Columns[i].Num
-	}
-	b.WriteString("(" + columnList(t, nums) + ")")
+	b.WriteString("(" + columnList(t, keyColumns(x)) + ")")
 	if len(x.Include) > 0 {
 		b.WriteString(" INCLUDE (" + columnList(t, x.Include) + ")")
 	}
@@ -213,10 +212,7 @@ func IndexConstraintDef(t *catalog.Table, x *catalog.Index) string {
 func ExclusionDef(ctx context.Context, c *catalog.Collection, d Definer, t *catalog.Table, x *catalog.Index, pretty bool) string {
 	x = x.AsDeclared()
 	var b strings.Builder
-	method := x.Method
-	if method == "" {
-		method = "btree"
-	}
+	method := cmp.Or(x.Method, "btree")
 	b.WriteString("EXCLUDE USING " + quote.Ident(method) + " (")
 	for i := range x.Columns {
 		if i > 0 {
@@ -252,7 +248,7 @@ func deferral(deferrable, deferred bool) string {
 }
 
 var fkActions = map[catalog.FKAction]string{
-	catalog.FKRestrict: "RESTRICT", catalog.FKCascade: "CASCADE", catalog.FKSetNull: "SET NULL", catalog.FKSetDefault: "SET DEFAULT",
+	catalog.FKNoAction: "NO ACTION", catalog.FKRestrict: "RESTRICT", catalog.FKCascade: "CASCADE", catalog.FKSetNull: "SET NULL", catalog.FKSetDefault: "SET DEFAULT",
 }
 
 // ForeignKeyDef returns the definition of a FOREIGN KEY constraint.
@@ -266,10 +262,10 @@ func ForeignKeyDef(ctx context.Context, c *catalog.Collection, t *catalog.Table,
 	if fk.MatchFull {
 		b.WriteString(" MATCH FULL")
 	}
-	if a := fkActions[fk.OnUpdate]; a != "" {
+	if a := fkActions[fk.OnUpdate]; a != "" && fk.OnUpdate != catalog.FKNoAction {
 		b.WriteString(" ON UPDATE " + a)
 	}
-	if a := fkActions[fk.OnDelete]; a != "" {
+	if a := fkActions[fk.OnDelete]; a != "" && fk.OnDelete != catalog.FKNoAction {
 		b.WriteString(" ON DELETE " + a)
 		if len(fk.SetColumns) > 0 {
 			b.WriteString(" (" + columnList(t, fk.SetColumns) + ")")

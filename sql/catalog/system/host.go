@@ -247,7 +247,7 @@ func pgPreparedStatements(r *reader) {
 		for i, t := range p.ParamTypes {
 			elems[i] = types.NewOID(t)
 		}
-		r.set("parameter_types", types.NewArrayDatum(types.NewArray(types.Regtype, elems)))
+		r.set("parameter_types", arrayOf(types.Regtype, elems))
 		r.set("from_sql", boolean(p.FromSQL))
 		r.set("generic_plans", number(p.Executions-p.CustomPlans))
 		r.set("custom_plans", number(p.CustomPlans))

@@ -3,6 +3,7 @@ package system
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -25,6 +26,13 @@ func catalogName(r *reader) types.Datum {
 		return text(db.Name)
 	}
 	return types.Null
+}
+
+// setName sets the three columns that identify an object, such as table_catalog, table_schema and table_name for the prefix table.
+func (r *reader) setName(prefix string, schema catalog.ID, name string) {
+	r.set(prefix+"_catalog", catalogName(r))
+	r.set(prefix+"_schema", text(r.cat.SchemaName(schema)))
+	r.set(prefix+"_name", text(name))
 }
 
 func isCatalogName(r *reader) {
@@ -57,9 +65,7 @@ func visibleRelations(r *reader, f func(catalog.Relation, *catalog.Header)) {
 func isTables(r *reader) {
 	visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) {
 		_, base := rel.(*catalog.Table)
-		r.set("table_catalog", catalogName(r))
-		r.set("table_schema", text(r.cat.SchemaName(h.Schema)))
-		r.set("table_name", text(h.Name))
+		r.setName("table", h.Schema, h.Name)
 		kind := "BASE TABLE"
 		if rel.RelKind() == 'v' {
 			kind = "VIEW"
@@ -72,9 +78,7 @@ func isTables(r *reader) {
 		if t, ok := rel.(*catalog.Table); ok && t.OfType != 0 {
 			of := r.cat.ByID(t.OfType).Head()
 			r.set("is_typed", yesNo(true))
-			r.set("user_defined_type_catalog", catalogName(r))
-			r.set("user_defined_type_schema", text(r.cat.SchemaName(of.Schema)))
-			r.set("user_defined_type_name", text(of.Name))
+			r.setName("user_defined_type", of.Schema, of.Name)
 		}
 		r.emit()
 	})
@@ -92,9 +96,7 @@ func isColumnColumnUsage(r *reader) {
 				continue
 			}
 			for _, num := range c.Generated.Columns {
-				r.set("table_catalog", catalogName(r))
-				r.set("table_schema", text(r.cat.SchemaName(h.Schema)))
-				r.set("table_name", text(h.Name))
+				r.setName("table", h.Schema, h.Name)
 				r.set("column_name", text(t.Column(num).Name))
 				r.set("dependent_column", text(c.Name))
 				r.emit()
@@ -115,9 +117,7 @@ func isViews(r *reader) {
 		if !ok || !r.maySee(v) {
 			return
 		}
-		r.set("table_catalog", catalogName(r))
-		r.set("table_schema", text(r.cat.SchemaName(v.Schema)))
-		r.set("table_name", text(v.Name))
+		r.setName("table", v.Schema, v.Name)
 		if r.hasRightsOf(v.OwnerID()) {
 			r.set("view_definition", text(r.definer().ViewQuery(r.ctx, r.cat, v, false)))
 		}
@@ -143,17 +143,15 @@ func isSequences(r *reader) {
 		if s.Identity || !r.maySee(s) {
 			return
 		}
-		r.set("sequence_catalog", catalogName(r))
-		r.set("sequence_schema", text(r.cat.SchemaName(s.Schema)))
-		r.set("sequence_name", text(s.Name))
+		r.setName("sequence", s.Schema, s.Name)
 		r.set("data_type", text(types.FormatType(s.Type, -1, false)))
 		r.set("numeric_precision", number(map[types.OID]int64{types.OIDInt2: 16, types.OIDInt4: 32, types.OIDInt8: 64}[s.Type.OID]))
 		r.set("numeric_precision_radix", number(2))
 		r.set("numeric_scale", number(0))
-		r.set("start_value", text(itoa(int(s.Start))))
-		r.set("minimum_value", text(itoa(int(s.Min))))
-		r.set("maximum_value", text(itoa(int(s.Max))))
-		r.set("increment", text(itoa(int(s.Increment))))
+		r.set("start_value", text(strconv.FormatInt(s.Start, 10)))
+		r.set("minimum_value", text(strconv.FormatInt(s.Min, 10)))
+		r.set("maximum_value", text(strconv.FormatInt(s.Max, 10)))
+		r.set("increment", text(strconv.FormatInt(s.Increment, 10)))
 		r.set("cycle_option", yesNo(s.Cycle))
 		r.emit()
 	})
@@ -175,18 +173,16 @@ func isColumns(r *reader) {
 				r.set("domain_name", text(t.Name))
 				t = t.Domain.Base
 			}
-			r.set("table_catalog", catalogName(r))
-			r.set("table_schema", text(r.cat.SchemaName(h.Schema)))
-			r.set("table_name", text(h.Name))
+			r.setName("table", h.Schema, h.Name)
 			r.set("column_name", text(c.Name))
 			r.set("ordinal_position", number(int64(c.Num)))
 			if c.Default != nil && c.Identity == 0 {
 				r.set("column_default", text(r.definer().Expr(r.ctx, r.cat, table, c.Default.SQL, c.Type, false)))
 			}
 			r.set("is_nullable", yesNo(!c.NotNull))
-			setTypeColumns(r, t)
+			setType(r, t, "udt")
 			setCollationOf(r, c.ValueType())
-			r.set("dtd_identifier", text(itoa(int(c.Num))))
+			r.set("dtd_identifier", text(strconv.Itoa(int(c.Num))))
 			r.set("is_self_referencing", yesNo(false))
 			r.set("is_identity", yesNo(c.Identity != 0))
 			switch c.Identity {
@@ -196,10 +192,10 @@ func isColumns(r *reader) {
 				r.set("identity_generation", text("BY DEFAULT"))
 			}
 			if s, ok := r.cat.ByID(c.Sequence).(*catalog.Sequence); ok && c.Identity != 0 {
-				r.set("identity_start", text(itoa(int(s.Start))))
-				r.set("identity_increment", text(itoa(int(s.Increment))))
-				r.set("identity_maximum", text(itoa(int(s.Max))))
-				r.set("identity_minimum", text(itoa(int(s.Min))))
+				r.set("identity_start", text(strconv.FormatInt(s.Start, 10)))
+				r.set("identity_increment", text(strconv.FormatInt(s.Increment, 10)))
+				r.set("identity_maximum", text(strconv.FormatInt(s.Max, 10)))
+				r.set("identity_minimum", text(strconv.FormatInt(s.Min, 10)))
 			}
 			r.set("identity_cycle", yesNo(false))
 			r.set("is_generated", text("NEVER"))
@@ -212,9 +208,6 @@ func isColumns(r *reader) {
 		}
 	})
 }
-
-// setTypeColumns sets the columns that describe a column's type.
-func setTypeColumns(r *reader, t *types.T) { setType(r, t, "udt") }
 
 // setType sets the columns that describe a type. prefix determines the columns for its name: udt stands for udt_catalog,
 // udt_schema and udt_name.
@@ -233,10 +226,7 @@ func setType(r *reader, t *types.T, prefix string) {
 	}
 	r.set("data_type", text(dataType))
 	r.set(prefix+"_catalog", catalogName(r))
-	if schema == "" {
-		schema = catalog.PgCatalogName
-	}
-	r.set(prefix+"_schema", text(schema))
+	r.set(prefix+"_schema", text(cmp.Or(schema, catalog.PgCatalogName)))
 	r.set(prefix+"_name", text(t.Name))
 	switch t.OID {
 	case types.OIDInt2, types.OIDInt4, types.OIDInt8:
@@ -302,10 +292,8 @@ func (r *reader) mayChange(t *catalog.Table) bool {
 
 func isDomains(r *reader) {
 	domains(r, func(t *catalog.Type) {
-		r.set("domain_catalog", catalogName(r))
-		r.set("domain_schema", text(r.cat.SchemaName(t.Schema)))
-		r.set("domain_name", text(t.Name))
-		setTypeColumns(r, t.Domain.Base)
+		r.setName("domain", t.Schema, t.Name)
+		setType(r, t.Domain.Base, "udt")
 		setCollationOf(r, t.SQLType())
 		if t.Domain.Base.IsArray() { // PostgreSQL names the element type only in this view
 			r.set("data_type", text(types.FormatType(t.Domain.Base, -1, false)))
@@ -321,12 +309,8 @@ func isDomains(r *reader) {
 func isDomainConstraints(r *reader) {
 	domains(r, func(t *catalog.Type) {
 		for i := range t.Domain.Checks {
-			r.set("constraint_catalog", catalogName(r))
-			r.set("constraint_schema", text(r.cat.SchemaName(t.Schema)))
-			r.set("constraint_name", text(t.Domain.Checks[i].Name))
-			r.set("domain_catalog", catalogName(r))
-			r.set("domain_schema", text(r.cat.SchemaName(t.Schema)))
-			r.set("domain_name", text(t.Name))
+			r.setName("constraint", t.Schema, t.Domain.Checks[i].Name)
+			r.setName("domain", t.Schema, t.Name)
 			r.set("is_deferrable", yesNo(false))
 			r.set("initially_deferred", yesNo(false))
 			r.emit()
@@ -337,20 +321,6 @@ func isDomainConstraints(r *reader) {
 // eachConstraint calls f for every constraint of the session's database.
 func eachConstraint(r *reader, f func(k constraint)) {
 	r.changeableTables("table_name", func(t *catalog.Table) { standardConstraints(t, f) })
-}
-
-// setConstraint sets the three columns that identify a constraint.
-func setConstraint(r *reader, k *constraint) {
-	r.set("constraint_catalog", catalogName(r))
-	r.set("constraint_schema", text(r.cat.SchemaName(k.table.Schema)))
-	r.set("constraint_name", text(k.name))
-}
-
-// setTable sets the three columns that identify a table.
-func setTable(r *reader, t *catalog.Table) {
-	r.set("table_catalog", catalogName(r))
-	r.set("table_schema", text(r.cat.SchemaName(t.Schema)))
-	r.set("table_name", text(t.Name))
 }
 
 // standardConstraints calls f for the constraints whose kinds are in the SQL standard.
@@ -368,8 +338,8 @@ var constraintTypes = map[byte]string{'p': "PRIMARY KEY", 'u': "UNIQUE", 'c': "C
 func isTableConstraints(r *reader) {
 	r.changeableTables("table_name", func(t *catalog.Table) {
 		emit := func(k *constraint, kind string) {
-			setConstraint(r, k)
-			setTable(r, t)
+			r.setName("constraint", k.table.Schema, k.name)
+			r.setName("table", t.Schema, t.Name)
 			r.set("constraint_type", text(kind))
 			deferrable, deferred := false, false
 			if k.index != nil {
@@ -398,7 +368,7 @@ func notNulls(t *catalog.Table, f func(name string, c *catalog.Column)) {
 		if !c.NotNull || c.Hidden {
 			continue
 		}
-		name := itoa(int(t.Schema)) + "_" + itoa(int(t.ID)) + "_" + itoa(int(c.Num)) + "_not_null"
+		name := strconv.Itoa(int(t.Schema)) + "_" + strconv.Itoa(int(t.ID)) + "_" + strconv.Itoa(int(c.Num)) + "_not_null"
 		f(name, c)
 	}
 }
@@ -406,13 +376,12 @@ func notNulls(t *catalog.Table, f func(name string, c *catalog.Column)) {
 func isCheckConstraints(r *reader) {
 	r.tables("", "table_name", func(t *catalog.Table) {
 		for i := range t.Checks {
-			k := constraint{name: t.Checks[i].Name, table: t}
-			setConstraint(r, &k)
+			r.setName("constraint", t.Schema, t.Checks[i].Name)
 			r.set("check_clause", text("("+r.definer().Expr(r.ctx, r.cat, t, t.Checks[i].Expr.SQL, types.Bool, false)+")"))
 			r.emit()
 		}
 		notNulls(t, func(name string, c *catalog.Column) {
-			setConstraint(r, &constraint{name: name, table: t})
+			r.setName("constraint", t.Schema, name)
 			r.set("check_clause", text(quote.Ident(c.Name)+" IS NOT NULL"))
 			r.emit()
 		})
@@ -430,8 +399,8 @@ func isKeyColumnUsage(r *reader) {
 			if c == nil {
 				continue
 			}
-			setConstraint(r, &k)
-			setTable(r, k.table)
+			r.setName("constraint", k.table.Schema, k.name)
+			r.setName("table", k.table.Schema, k.table.Name)
 			r.set("column_name", text(c.Name))
 			r.set("ordinal_position", number(int64(i+1)))
 			if k.fk != nil {
@@ -486,8 +455,8 @@ func isConstraintColumnUsage(r *reader) {
 			if c == nil {
 				continue
 			}
-			setConstraint(r, &k)
-			setTable(r, t)
+			r.setName("constraint", k.table.Schema, k.name)
+			r.setName("table", t.Schema, t.Name)
 			r.set("column_name", text(c.Name))
 			r.emit()
 		}
@@ -495,16 +464,12 @@ func isConstraintColumnUsage(r *reader) {
 	eachOf(r, slices.Values(order), func(t *catalog.Table) { standardConstraints(t, emit) })
 }
 
-var referentialActions = map[catalog.FKAction]string{
-	catalog.FKNoAction: "NO ACTION", catalog.FKRestrict: "RESTRICT", catalog.FKCascade: "CASCADE", catalog.FKSetNull: "SET NULL", catalog.FKSetDefault: "SET DEFAULT",
-}
-
 func isReferentialConstraints(r *reader) {
 	eachConstraint(r, func(k constraint) {
 		if k.fk == nil {
 			return
 		}
-		setConstraint(r, &k)
+		r.setName("constraint", k.table.Schema, k.name)
 		if ref := r.cat.Table(k.fk.RefTable); ref != nil {
 			r.set("unique_constraint_catalog", catalogName(r))
 			if x := ref.IndexByOID(k.fk.RefIndex); x != nil && x.Constraint != 0 {
@@ -516,8 +481,8 @@ func isReferentialConstraints(r *reader) {
 		if k.fk.MatchFull {
 			r.set("match_option", text("FULL"))
 		}
-		r.set("update_rule", text(referentialActions[k.fk.OnUpdate]))
-		r.set("delete_rule", text(referentialActions[k.fk.OnDelete]))
+		r.set("update_rule", text(fkActions[k.fk.OnUpdate]))
+		r.set("delete_rule", text(fkActions[k.fk.OnDelete]))
 		r.emit()
 	})
 }

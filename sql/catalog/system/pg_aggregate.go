@@ -8,11 +8,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-var builtinAggregates = fromStatic(nil)
-
-// pgAggregate returns the built-in and user-defined aggregates.
-func pgAggregate(r *reader) {
-	builtinAggregates(r)
+// userAggregates emits the user-defined aggregates.
+func userAggregates(r *reader) {
 	eachWithExtensions(r, func(f *catalog.Function) {
 		a := f.Aggregate
 		if a == nil {

@@ -4,11 +4,8 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
-var builtinCasts = fromStatic(nil)
-
-// pgCast returns the built-in and user-defined casts.
-func pgCast(r *reader) {
-	builtinCasts(r)
+// userCasts emits the user-defined casts.
+func userCasts(r *reader) {
 	eachWithExtensions(r, func(k *catalog.Cast) {
 		r.set("oid", oid(k.ID))
 		r.set("castsource", oid(k.Source))

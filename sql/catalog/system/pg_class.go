@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -59,9 +60,9 @@ func pgClass(r *reader) {
 	wanted := func(id catalog.ID, name string) bool {
 		switch {
 		case byID:
-			return contains(ids, id)
+			return slices.Contains(ids, id)
 		case byName:
-			return contains(names, name)
+			return slices.Contains(names, name)
 		}
 		return true
 	}
@@ -88,15 +89,6 @@ func pgClass(r *reader) {
 			r.emit()
 		}
 	})
-}
-
-func contains[T comparable](list []T, v T) bool {
-	for _, e := range list {
-		if e == v {
-			return true
-		}
-	}
-	return false
 }
 
 // classRow sets the columns of a relation's pg_class row.
@@ -245,10 +237,7 @@ func indexClassRow(r *reader, t *catalog.Table, x *catalog.Index) {
 		r.set("relfilenode", oid(0))
 		r.set("relhassubclass", boolean(len(partsOf(r.cat, x.OID)) > 0))
 	}
-	r.set("relpersistence", char('p'))
-	if t.Persistence != 0 {
-		r.set("relpersistence", char(t.Persistence))
-	}
+	r.set("relpersistence", char(cmp.Or(t.Persistence, 'p')))
 	r.set("relreplident", char('n'))
 	r.set("relispopulated", boolean(true))
 	r.set("relnatts", number(int64(len(x.Columns)+len(x.Include))))
@@ -261,17 +250,14 @@ func attributeRow(r *reader, relation catalog.ID, h *catalog.Header, c *catalog.
 	r.set("attrelid", oid(relation))
 	r.set("attname", text(c.Name))
 	r.set("attnum", number(int64(c.Num)))
-	r.set("attstattarget", number(-1))
-	if c.StatTarget != 0 {
-		r.set("attstattarget", number(int64(c.StatTarget)-1))
-	}
+	r.set("attstattarget", number(int64(c.StatTarget)-1))
 	r.set("attcacheoff", number(-1))
 	r.set("atttypmod", number(-1))
 	r.set("attislocal", boolean(true))
 	r.set("attstorage", char('p'))
 	r.set("attalign", char('i'))
 	if c.Dropped {
-		r.set("attname", text("........pg.dropped."+itoa(int(c.Num))+"........"))
+		r.set("attname", text("........pg.dropped."+strconv.Itoa(int(c.Num))+"........"))
 		r.set("attisdropped", boolean(true))
 		return
 	}
@@ -282,9 +268,7 @@ func attributeRow(r *reader, relation catalog.ID, h *catalog.Header, c *catalog.
 		r.set("attndims", number(1))
 	}
 	r.set("attbyval", boolean(t.Len > 0 && t.Len <= 8))
-	if align := typeAlign(t); align != 0 {
-		r.set("attalign", char(align))
-	}
+	r.set("attalign", char(typeAlign(t)))
 	r.set("attstorage", char(c.StorageMode()))
 	if c.Compression != 0 {
 		r.set("attcompression", char(c.Compression))
@@ -305,7 +289,7 @@ func attributeRow(r *reader, relation catalog.ID, h *catalog.Header, c *catalog.
 	r.set("attcollation", types.NewOID(c.ValueType().CollationOf()))
 	r.set("attoptions", optionsOf(c.Options))
 	if h != nil {
-		r.set("attacl", aclOfPart(r, h, c.Num))
+		r.set("attacl", aclText(r, h.Grants, c.Num))
 	}
 }
 
@@ -329,15 +313,11 @@ func typeAlign(t *types.T) byte {
 	return 'i'
 }
 
-func itoa(n int) string {
-	return string(types.AppendText(nil, types.Int8, types.NewInt(int64(n)), nil))
-}
-
 func pgAttribute(r *reader) {
 	ids, byID := r.wantsIDs("attrelid")
 	r.classes("attrelid", "", func(rel catalog.Relation) {
 		h := rel.Head()
-		if !byID || contains(ids, h.ID) {
+		if !byID || slices.Contains(ids, h.ID) {
 			if _, ok := rel.(*catalog.Table); ok {
 				for i := range catalog.SystemColumns {
 					attributeRow(r, h.ID, h, &catalog.SystemColumns[len(catalog.SystemColumns)-1-i])
@@ -364,7 +344,7 @@ func pgAttribute(r *reader) {
 			return
 		}
 		for x := range t.AllIndexes {
-			if x.Hidden || byID && !contains(ids, x.OID) {
+			if x.Hidden || byID && !slices.Contains(ids, x.OID) {
 				continue
 			}
 			cols := indexColumns(r.definer(), t, x)
@@ -388,7 +368,7 @@ func indexColumns(d Definer, t *catalog.Table, x *catalog.Index) []catalog.Colum
 		}
 		base := c.Name
 		for i := 1; slices.ContainsFunc(out, func(o catalog.Column) bool { return o.Name == c.Name }); i++ {
-			c.Name = base + itoa(i)
+			c.Name = base + strconv.Itoa(i)
 		}
 		out = append(out, c)
 	}
@@ -422,10 +402,7 @@ func pgAttrdef(r *reader) {
 	r.written("adrelid", "", func(t *catalog.Table) {
 		for i := range t.Columns {
 			c := &t.Columns[i]
-			e := c.Default
-			if c.Generated != nil {
-				e = c.Generated
-			}
+			e := cmp.Or(c.Generated, c.Default)
 			if e == nil || c.Dropped || c.Hidden || c.Identity != 0 {
 				continue
 			}

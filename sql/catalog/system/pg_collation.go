@@ -3,6 +3,7 @@ package system
 import (
 	"context"
 	"slices"
+	"strconv"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/quote"
@@ -19,12 +20,6 @@ func eachCollation(r *reader, f func(*catalog.Collation)) {
 }
 
 func pgCollation(r *reader) {
-	optional := func(s string) types.Datum {
-		if s == "" {
-			return types.Null
-		}
-		return text(s)
-	}
 	eachCollation(r, func(c *catalog.Collation) {
 		r.set("oid", oid(c.ID))
 		r.set("collname", text(c.Name))
@@ -36,10 +31,10 @@ func pgCollation(r *reader) {
 		if c.UTF8 {
 			r.set("collencoding", number(encodingUTF8))
 		}
-		r.set("collcollate", optional(c.Collate))
-		r.set("collctype", optional(c.Ctype))
-		r.set("colliculocale", optional(c.Locale))
-		r.set("collversion", optional(c.Release))
+		r.set("collcollate", textOrNull(c.Collate))
+		r.set("collctype", textOrNull(c.Ctype))
+		r.set("colliculocale", textOrNull(c.Locale))
+		r.set("collversion", textOrNull(c.Release))
 		r.emit()
 	})
 }
@@ -49,7 +44,7 @@ func pgCollation(r *reader) {
 func CollationName(ctx context.Context, c *catalog.Collection, id catalog.ID) string {
 	switch d := c.CollationByID(id); {
 	case d == nil:
-		return quote.Ident(itoa(int(id)))
+		return quote.Ident(strconv.Itoa(int(id)))
 	case id < catalog.FirstUserID:
 		return quote.Ident(d.Name)
 	default:
@@ -57,25 +52,18 @@ func CollationName(ctx context.Context, c *catalog.Collection, id catalog.ID) st
 	}
 }
 
-// setCollation sets the three columns of information_schema that identify a collation.
-func setCollation(r *reader, c *catalog.Collation) {
-	r.set("collation_catalog", catalogName(r))
-	r.set("collation_schema", text(r.cat.SchemaName(c.Schema)))
-	r.set("collation_name", text(c.Name))
-}
-
-// setCollationOf is like setCollation for the collation of a column or domain. The columns are NULL for the default collation.
+// setCollationOf sets the columns that identify the collation of a column or domain. The columns are NULL for the default collation.
 func setCollationOf(r *reader, t *types.T) {
 	if id := t.CollationOf(); id != types.CollationDefault {
 		if c := r.cat.CollationByID(catalog.ID(id)); c != nil {
-			setCollation(r, c)
+			r.setName("collation", c.Schema, c.Name)
 		}
 	}
 }
 
 func isCollations(r *reader) {
 	eachCollation(r, func(c *catalog.Collation) {
-		setCollation(r, c)
+		r.setName("collation", c.Schema, c.Name)
 		r.set("pad_attribute", text("NO PAD"))
 		r.emit()
 	})
@@ -83,7 +71,7 @@ func isCollations(r *reader) {
 
 func isCollationCharacterSets(r *reader) {
 	eachCollation(r, func(c *catalog.Collation) {
-		setCollation(r, c)
+		r.setName("collation", c.Schema, c.Name)
 		r.set("character_set_name", text("UTF8"))
 		r.emit()
 	})

@@ -2,6 +2,7 @@ package system
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
@@ -42,15 +43,20 @@ func constraintsOf(t *catalog.Table, f func(constraint)) {
 	}
 }
 
+// keyColumns returns the numbers of the key columns of an index. An expression has the number 0.
+func keyColumns(x *catalog.Index) []catalog.AttNum {
+	nums := make([]catalog.AttNum, len(x.Columns))
+	for i := range nums {
+		nums[i] = x.Columns[i].Num
+	}
+	return nums
+}
+
 // columns returns the constrained columns.
 func (k *constraint) columns() []catalog.AttNum {
 	switch {
 	case k.index != nil:
-		nums := make([]catalog.AttNum, len(k.index.Columns))
-		for i := range nums {
-			nums[i] = k.index.Columns[i].Num
-		}
-		return nums
+		return keyColumns(k.index)
 	case k.check != nil:
 		return k.check.Expr.Columns
 	case k.fk != nil:
@@ -133,11 +139,11 @@ func pgConstraint(r *reader) {
 		each(r, func(t *catalog.Type) { domainConstraints(r, t, ids, byID) })
 	}
 	r.tables(idColumn, "", func(t *catalog.Table) {
-		if byTable && !contains(tables, t.ID) {
+		if byTable && !slices.Contains(tables, t.ID) {
 			return
 		}
 		constraintsOf(t, func(k constraint) {
-			if byID && !contains(ids, k.oid) {
+			if byID && !slices.Contains(ids, k.oid) {
 				return
 			}
 			constraintRow(r, &k)
@@ -153,7 +159,7 @@ func domainConstraints(r *reader, t *catalog.Type, ids []catalog.ID, byID bool) 
 	}
 	for i := range t.Domain.Checks {
 		k := &t.Domain.Checks[i]
-		if byID && !contains(ids, k.OID) {
+		if byID && !slices.Contains(ids, k.OID) {
 			continue
 		}
 		r.set("oid", oid(k.OID))
@@ -227,7 +233,7 @@ func constraintRow(r *reader, k *constraint) {
 			for i, c := range k.index.Columns {
 				excludes = append(excludes, oid(comparison(c.Exclude, indexColumn(k.table, k.index, i+1).Type)))
 			}
-			r.set("conexclop", types.NewArrayDatum(types.NewArray(types.Oid, excludes)))
+			r.set("conexclop", arrayOf(types.Oid, excludes))
 		}
 	case k.check != nil:
 		r.set("connoinherit", boolean(k.check.NoInherit))
@@ -255,7 +261,7 @@ func constraintRow(r *reader, k *constraint) {
 			}
 		}
 		for _, name := range []string{"conpfeqop", "conppeqop", "conffeqop"} {
-			r.set(name, types.NewArrayDatum(types.NewArray(types.Oid, equal)))
+			r.set(name, arrayOf(types.Oid, equal))
 		}
 	}
 }

@@ -400,13 +400,10 @@ func usedColumns(key []catalog.IndexColumn, predicate *catalog.Expr) []catalog.A
 // typesOf returns the user-defined types of a function's parameters and result.
 func typesOf(f *catalog.Function) []catalog.ID {
 	var ids []catalog.ID
-	add := func(t *types.T) {
+	for _, t := range f.Types() {
 		if id := catalog.ID(t.OID); id >= catalog.FirstUserID && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
-	}
-	for _, t := range f.Types() {
-		add(t)
 	}
 	return ids
 }

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -15,11 +16,11 @@ func pgIndex(r *reader) {
 		idColumn = "indexrelid"
 	}
 	r.tables(idColumn, "", func(t *catalog.Table) {
-		if byTable && !contains(ids, t.ID) {
+		if byTable && !slices.Contains(ids, t.ID) {
 			return
 		}
 		for x := range t.AllIndexes {
-			if x.Hidden || byIndex && !contains(xids, x.OID) {
+			if x.Hidden || byIndex && !slices.Contains(xids, x.OID) {
 				continue
 			}
 			indexRow(r, t, x)
@@ -76,9 +77,7 @@ func indexRow(r *reader, t *catalog.Table, x *catalog.Index) {
 	if exprs != nil {
 		r.set("indexprs", text(strings.Join(exprs, ", ")))
 	}
-	if x.Predicate != nil {
-		r.set("indpred", text(x.Predicate.SQL))
-	}
+	r.set("indpred", storedExpr(x.Predicate))
 }
 
 func pgIndexes(r *reader) {

@@ -90,7 +90,7 @@ func pgRoles(r *reader) {
 	eachRole(r, func(d *catalog.Role) {
 		roleRow(r, d)
 		r.set("rolpassword", text("********"))
-		r.set("rolconfig", settingTexts(d.Settings))
+		r.set("rolconfig", optionsOf(d.Settings))
 		r.emit()
 	})
 }
@@ -127,7 +127,7 @@ func loginRoles(r *reader, password func(*catalog.Role) types.Datum) {
 		if d.ValidUntil != 0 {
 			r.set("valuntil", number(d.ValidUntil))
 		}
-		r.set("useconfig", settingTexts(d.Settings))
+		r.set("useconfig", optionsOf(d.Settings))
 		r.emit()
 	})
 }
@@ -146,12 +146,7 @@ func pgAuthMembers(r *reader) {
 
 // aclOf returns an object's access control list, or NULL if it is the default.
 func aclOf(r *reader, h *catalog.Header) types.Datum {
-	return aclOfPart(r, h, 0)
-}
-
-// aclOfPart is like aclOf, but for a column of the object, or for the object itself if column is 0.
-func aclOfPart(r *reader, h *catalog.Header, column catalog.AttNum) types.Datum {
-	return aclText(r, h.Grants, column)
+	return aclText(r, h.Grants, 0)
 }
 
 // aclText returns the entries of a list that apply to a column, or to the object itself if column is 0. It returns NULL if there
@@ -162,7 +157,8 @@ func aclText(r *reader, grants []catalog.Grant, column catalog.AttNum) types.Dat
 		if g.Column != column {
 			continue
 		}
-		if listed = true; g.Privileges == 0 {
+		listed = true
+		if g.Privileges == 0 {
 			continue
 		}
 		item := types.ACLItem{Grantor: roleName(r, g.Grantor), Privileges: g.Privileges, GrantOption: g.GrantOption}

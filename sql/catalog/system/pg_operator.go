@@ -2,7 +2,6 @@ package system
 
 import (
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -17,14 +16,10 @@ type operatorKey struct {
 
 // operators are the rows of pg_operator in PostgreSQL.
 var operators = sync.OnceValue(func() map[operatorKey]types.OID {
-	part := staticText()["pg_operator"]
-	at := func(column string) int { return slices.Index(part.columns, column) }
-	id, name, left, right := at("oid"), at("oprname"), at("oprleft"), at("oprright")
 	ids := map[operatorKey]types.OID{}
-	for line := range strings.SplitSeq(part.body, "\n") {
-		row := strings.Split(line, "\t")
-		ids[operatorKey{row[name], oidOf(row[left]), oidOf(row[right])}] = oidOf(row[id])
-	}
+	eachStatic("pg_operator", func(field func(string) string) {
+		ids[operatorKey{field("oprname"), oidOf(field("oprleft")), oidOf(field("oprright"))}] = oidOf(field("oid"))
+	})
 	return ids
 })
 
@@ -45,11 +40,8 @@ func FunctionWith(name string, args []types.OID) (id, result types.OID) {
 	return 0, 0
 }
 
-var builtinOperators = fromStatic(nil)
-
-// pgOperator returns the built-in and user-defined operators.
-func pgOperator(r *reader) {
-	builtinOperators(r)
+// userOperators emits the user-defined operators.
+func userOperators(r *reader) {
 	eachWithExtensions(r, func(o *catalog.Operator) {
 		r.set("oid", oid(o.ID))
 		r.set("oprname", text(o.Name))

@@ -23,13 +23,9 @@ func pgPolicy(r *reader) {
 			r.set("polrelid", oid(t.ID))
 			r.set("polcmd", char(p.Command))
 			r.set("polpermissive", boolean(!p.Restrictive))
-			r.set("polroles", types.NewArrayDatum(types.NewArray(types.Oid, roles)))
-			if p.Using != nil {
-				r.set("polqual", text(p.Using.SQL))
-			}
-			if p.Check != nil {
-				r.set("polwithcheck", text(p.Check.SQL))
-			}
+			r.set("polroles", arrayOf(types.Oid, roles))
+			r.set("polqual", storedExpr(p.Using))
+			r.set("polwithcheck", storedExpr(p.Check))
 			r.emit()
 		}
 	})
@@ -49,10 +45,6 @@ func pgPolicies(r *reader) {
 				names = append(names, roleName(r, id))
 			}
 			slices.Sort(names)
-			var roles []types.Datum
-			for _, n := range names {
-				roles = append(roles, text(n))
-			}
 			r.set("schemaname", text(r.cat.SchemaName(t.Schema)))
 			r.set("tablename", text(t.Name))
 			r.set("policyname", text(p.Name))
@@ -60,7 +52,7 @@ func pgPolicies(r *reader) {
 			if p.Restrictive {
 				r.set("permissive", text("RESTRICTIVE"))
 			}
-			r.set("roles", types.NewArrayDatum(types.NewArray(types.Name, roles)))
+			r.set("roles", texts(types.Name, names))
 			r.set("cmd", text(policyCommands[p.Command]))
 			if p.Using != nil {
 				r.set("qual", text(r.definer().Expr(r.ctx, r.cat, t, p.Using.SQL, nil, false)))

@@ -90,19 +90,13 @@ func procRow(r *reader, f *catalog.Function) {
 	r.set("pronargdefaults", number(int64(defaults)))
 	r.set("proargtypes", types.NewArrayDatum(types.NewVector(types.Oid, in)))
 	if out {
-		r.set("proallargtypes", types.NewArrayDatum(types.NewArray(types.Oid, all)))
-		r.set("proargmodes", types.NewArrayDatum(types.NewArray(types.Char, modes)))
+		r.set("proallargtypes", arrayOf(types.Oid, all))
+		r.set("proargmodes", arrayOf(types.Char, modes))
 	}
 	if named {
-		r.set("proargnames", types.NewArrayDatum(types.NewArray(types.Text, names)))
+		r.set("proargnames", arrayOf(types.Text, names))
 	}
-	if len(f.Settings) > 0 {
-		var config []types.Datum
-		for _, s := range f.Settings {
-			config = append(config, text(s.Name+"="+s.Value))
-		}
-		r.set("proconfig", types.NewArrayDatum(types.NewArray(types.Text, config)))
-	}
+	r.set("proconfig", optionsOf(f.Settings))
 	r.set("proacl", aclOf(r, &f.Header))
 }
 
@@ -113,12 +107,8 @@ func numberOr(s string, other float64) float64 {
 	return other
 }
 
-// routineNames sets the columns that identify a function in the views routines and parameters.
-func routineNames(r *reader, f *catalog.Function) {
-	r.set("specific_catalog", catalogName(r))
-	r.set("specific_schema", text(r.cat.SchemaName(f.Schema)))
-	r.set("specific_name", text(f.Name+"_"+itoa(int(f.ID))))
-}
+// specificName returns the name that distinguishes a function from its overloads in information_schema.
+func specificName(h *catalog.Header) string { return h.Name + "_" + strconv.Itoa(int(h.ID)) }
 
 func isRoutines(r *reader) {
 	eachWithExtensions(r, func(f *catalog.Function) {
@@ -129,10 +119,8 @@ func isRoutines(r *reader) {
 		if r.fail(err) {
 			return
 		}
-		routineNames(r, f)
-		r.set("routine_catalog", catalogName(r))
-		r.set("routine_schema", text(r.cat.SchemaName(f.Schema)))
-		r.set("routine_name", text(f.Name))
+		r.setName("specific", f.Schema, specificName(&f.Header))
+		r.setName("routine", f.Schema, f.Name)
 		if f.Procedure {
 			r.set("routine_type", text("PROCEDURE"))
 		} else {
@@ -174,10 +162,7 @@ func setResultType(r *reader, t *types.T) {
 		name = "USER-DEFINED"
 	}
 	r.set("data_type", text(name))
-	schema := t.Schema
-	if schema == "" {
-		schema = catalog.PgCatalogName
-	}
+	schema := cmp.Or(t.Schema, catalog.PgCatalogName)
 	prefix := "udt_"
 	if _, ok := r.rel.ord["type_udt_schema"]; ok {
 		prefix = "type_udt_"
@@ -193,17 +178,15 @@ func isParameters(r *reader) {
 			return
 		}
 		for i, p := range f.Params {
-			routineNames(r, f)
+			r.setName("specific", f.Schema, specificName(&f.Header))
 			r.set("ordinal_position", number(int64(i+1)))
 			r.set("parameter_mode", text(map[byte]string{'i': "IN", 'o': "OUT", 'b': "INOUT", 'v': "IN", 't': "OUT"}[p.Mode]))
 			r.set("is_result", yesNo(false))
 			r.set("as_locator", yesNo(false))
-			if p.Name != "" {
-				r.set("parameter_name", text(p.Name))
-			}
+			r.set("parameter_name", textOrNull(p.Name))
 			setResultType(r, p.Type)
 			r.set("udt_catalog", catalogName(r))
-			r.set("dtd_identifier", text(itoa(i+1)))
+			r.set("dtd_identifier", text(strconv.Itoa(i+1)))
 			if p.Default != nil {
 				r.set("parameter_default", text(r.definer().Expr(r.ctx, r.cat, nil, p.Default.SQL, p.Type, false)))
 			}
@@ -227,16 +210,11 @@ func isRoutineUsage(kind string) rowsFunc {
 }
 
 func routineUsageRows(r *reader, kind string, f *catalog.Function, used catalog.Descriptor, columns []catalog.AttNum) {
-	set := func(prefix string, h *catalog.Header, name string) {
-		r.set(prefix+"_catalog", catalogName(r))
-		r.set(prefix+"_schema", text(r.cat.SchemaName(h.Schema)))
-		r.set(prefix+"_name", text(name))
-	}
 	h := used.Head()
 	row := func(prefix, name, column string) {
-		routineNames(r, f)
-		set("routine", &f.Header, f.Name)
-		set(prefix, h, name)
+		r.setName("specific", f.Schema, specificName(&f.Header))
+		r.setName("routine", f.Schema, f.Name)
+		r.setName(prefix, h.Schema, name)
 		if column != "" {
 			r.set("column_name", text(column))
 		}
@@ -245,7 +223,7 @@ func routineUsageRows(r *reader, kind string, f *catalog.Function, used catalog.
 	switch used.DescKind() {
 	case catalog.KindFunction:
 		if kind == "routine" {
-			row(kind, h.Name+"_"+itoa(int(h.ID)), "")
+			row(kind, specificName(h), "")
 		}
 	case catalog.KindSequence:
 		if kind == "sequence" {

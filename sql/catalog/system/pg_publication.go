@@ -36,7 +36,7 @@ func pgPublicationRel(r *reader) {
 		r.set("oid", oid(m.ID))
 		r.set("prpubid", oid(m.Publication))
 		r.set("prrelid", oid(m.Object))
-		r.set("prqual", storedFilter(m.Filter))
+		r.set("prqual", storedExpr(m.Filter))
 		r.set("prattrs", columnVector(m.Columns))
 		r.emit()
 	})
@@ -80,12 +80,13 @@ func pgPublicationTables(r *reader) {
 // PublicationTables returns the rows of pg_get_publication_tables.
 func PublicationTables(c *catalog.Collection, p *catalog.Publication) (rows []types.Row) {
 	for _, how := range c.PublishedTables(p) {
-		rows = append(rows, types.Row{oid(how.As.ID), columnVector(how.Columns), storedFilter(how.Filter)})
+		rows = append(rows, types.Row{oid(how.As.ID), columnVector(how.Columns), storedExpr(how.Filter)})
 	}
 	return rows
 }
 
-func storedFilter(e *catalog.Expr) types.Datum {
+// storedExpr returns an expression in its stored form, or NULL for nil.
+func storedExpr(e *catalog.Expr) types.Datum {
 	if e == nil {
 		return types.Null
 	}
@@ -97,7 +98,7 @@ func columnVector(nums []catalog.AttNum) types.Datum {
 	if nums == nil {
 		return types.Null
 	}
-	return vectorOf(types.Int2, int2s(nums).Array().Elems)
+	return int2Vector(nums)
 }
 
 func (w *dependWriter) publicationMember(m *catalog.PublicationMember) {

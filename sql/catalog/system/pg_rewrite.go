@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/quote"
 )
 
 // ruleEvent returns pg_rewrite.ev_type.
@@ -95,10 +94,7 @@ func RuleDef(ctx context.Context, c *catalog.Collection, d Definer, id catalog.I
 		return "", false
 	}
 	t := catalog.Written(rel)
-	name := quote.Ident(t.Name)
-	if visible, err := c.Visible(ctx, t.ID); !pretty || err != nil || !visible {
-		name = quote.Ident(c.SchemaName(t.Schema)) + "." + name
-	}
+	name := relationName(ctx, c, &t.Header, pretty)
 	if t.ID == id {
 		return "CREATE RULE \"_RETURN\" AS\n    ON SELECT TO " + name + " DO INSTEAD " + d.ViewQuery(ctx, c, rel.(*catalog.View), pretty), true
 	}

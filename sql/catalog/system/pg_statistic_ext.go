@@ -19,10 +19,7 @@ func pgStatisticExt(r *reader) {
 			r.set("stxnamespace", oid(s.Schema))
 			r.set("stxowner", oid(t.OwnerID()))
 			r.set("stxstattarget", number(-1))
-			var keys, kinds []types.Datum
-			for _, n := range s.Columns {
-				keys = append(keys, number(int64(n)))
-			}
+			var kinds []types.Datum
 			for _, k := range []byte(s.Kinds) {
 				kinds = append(kinds, char(k))
 			}
@@ -34,8 +31,8 @@ func pgStatisticExt(r *reader) {
 				}
 				r.set("stxexprs", text(strings.Join(trees, ", ")))
 			}
-			r.set("stxkeys", vectorOf(types.Int2, keys))
-			r.set("stxkind", types.NewArrayDatum(types.NewArray(types.Char, kinds)))
+			r.set("stxkeys", int2Vector(s.Columns))
+			r.set("stxkind", arrayOf(types.Char, kinds))
 			r.emit()
 		}
 	})

@@ -74,7 +74,7 @@ func columnStatistics(r *reader, schema catalog.ID, relation string, c *catalog.
 		for i, v := range values {
 			texts[i] = text(types.TextOf(c.Type, v, types.DefaultSettings()))
 		}
-		return text(types.TextOf(types.ArrayOf(types.Text), types.NewArrayDatum(types.NewArray(types.Text, texts)), types.DefaultSettings()))
+		return text(types.TextOf(types.ArrayOf(types.Text), arrayOf(types.Text, texts), types.DefaultSettings()))
 	}
 	var common, freqs []types.Datum
 	for _, v := range s.Common {
@@ -82,7 +82,7 @@ func columnStatistics(r *reader, schema catalog.ID, relation string, c *catalog.
 	}
 	r.set("most_common_vals", array(common))
 	if freqs != nil {
-		r.set("most_common_freqs", types.NewArrayDatum(types.NewArray(types.Float4, freqs)))
+		r.set("most_common_freqs", arrayOf(types.Float4, freqs))
 	}
 	r.set("histogram_bounds", array(s.Histogram))
 	r.emit()

@@ -121,7 +121,8 @@ func pgSubscriptionRel(r *reader) {
 			}
 			r.set("srsubid", oid(sub.ID))
 			r.set("srrelid", oid(t.ID))
-			if r.set("srsubstate", char('i')); t.Ready {
+			r.set("srsubstate", char('i'))
+			if t.Ready {
 				r.set("srsubstate", char('r'))
 			}
 			if t.Since != 0 {

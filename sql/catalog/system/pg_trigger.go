@@ -27,26 +27,16 @@ func pgTrigger(r *reader) {
 				args = append(append(args, a...), 0)
 			}
 			r.set("tgargs", types.NewBytes(args))
-			nums := make([]types.Datum, len(g.Columns))
-			for j, n := range g.Columns {
-				nums[j] = types.NewInt(int64(n))
-			}
-			r.set("tgattr", vectorOf(types.Int2, nums))
-			if g.When != nil {
-				r.set("tgqual", text(g.When.SQL))
-			}
+			r.set("tgattr", int2Vector(g.Columns))
+			r.set("tgqual", storedExpr(g.When))
 			if k := g.Constraint; k != nil {
 				r.set("tgconstraint", oid(k.OID))
 				r.set("tgconstrrelid", oid(k.From))
 				r.set("tgdeferrable", boolean(k.Deferrable))
 				r.set("tginitdeferred", boolean(k.Deferred))
 			}
-			if g.OldTable != "" {
-				r.set("tgoldtable", text(g.OldTable))
-			}
-			if g.NewTable != "" {
-				r.set("tgnewtable", text(g.NewTable))
-			}
+			r.set("tgoldtable", textOrNull(g.OldTable))
+			r.set("tgnewtable", textOrNull(g.NewTable))
 			r.emit()
 		}
 	})
@@ -87,28 +77,18 @@ func TriggerDef(ctx context.Context, c *catalog.Collection, d Definer, id catalo
 			}
 			name := e.Name
 			if e.Type == catalog.TriggerUpdate && g.Columns != nil {
-				cols := make([]string, len(g.Columns))
-				for j, n := range g.Columns {
-					cols[j] = quote.Ident(t.Column(n).Name)
-				}
-				name += " OF " + strings.Join(cols, ", ")
+				name += " OF " + columnList(t, g.Columns)
 			}
 			events = append(events, name)
-		}
-		nameOf := func(rel *catalog.Header, short bool) string {
-			if visible, err := c.Visible(ctx, rel.ID); short && err == nil && visible {
-				return quote.Ident(rel.Name)
-			}
-			return quote.Ident(c.SchemaName(rel.Schema)) + "." + quote.Ident(rel.Name)
 		}
 		kind := "TRIGGER "
 		if g.Constraint != nil {
 			kind = "CONSTRAINT TRIGGER "
 		}
-		def = "CREATE " + kind + quote.Ident(g.Name) + " " + when + " " + strings.Join(events, " OR ") + " ON " + nameOf(&t.Header, pretty)
+		def = "CREATE " + kind + quote.Ident(g.Name) + " " + when + " " + strings.Join(events, " OR ") + " ON " + relationName(ctx, c, &t.Header, pretty)
 		if k := g.Constraint; k != nil {
 			if from, ok := c.ByID(k.From).(catalog.Relation); ok {
-				def += " FROM " + nameOf(from.Head(), true)
+				def += " FROM " + c.QualifiedName(ctx, from.Head())
 			}
 			if !k.Deferrable {
 				def += " NOT"
@@ -163,12 +143,8 @@ func isTriggers(r *reader) {
 				r.set("action_statement", text(triggerCall(r.ctx, r.cat, g)))
 				r.set("action_orientation", text(each))
 				r.set("action_timing", text(when))
-				if g.OldTable != "" {
-					r.set("action_reference_old_table", text(g.OldTable))
-				}
-				if g.NewTable != "" {
-					r.set("action_reference_new_table", text(g.NewTable))
-				}
+				r.set("action_reference_old_table", textOrNull(g.OldTable))
+				r.set("action_reference_new_table", textOrNull(g.NewTable))
 				r.emit()
 			}
 		}

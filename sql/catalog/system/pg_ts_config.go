@@ -1,9 +1,6 @@
 package system
 
-import (
-	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/types"
-)
+import "github.com/spanlite/spanlite/sql/catalog"
 
 // eachTextSearch calls f for the built-in objects of type T and those of the session's database.
 func eachTextSearch[T catalog.Descriptor](r *reader, f func(T)) {
@@ -47,7 +44,7 @@ func pgTSDict(r *reader) {
 		r.set("dictnamespace", oid(d.Schema))
 		r.set("dictowner", oid(d.OwnerID()))
 		r.set("dicttemplate", oid(d.Template))
-		if r.set("dictinitoption", types.Null); len(d.Options) > 0 {
+		if len(d.Options) > 0 {
 			r.set("dictinitoption", text(r.cat.OptionText(d)))
 		}
 		r.emit()

@@ -19,12 +19,12 @@ func pgType(r *reader) {
 		if ids[0] < catalog.FirstUserID {
 			builtinTypes(r)
 		}
-		userTypes(r, func(id catalog.ID, _ string) bool { return contains(ids, id) }, ids)
+		userTypes(r, func(id catalog.ID, _ string) bool { return slices.Contains(ids, id) }, ids)
 		return
 	}
 	builtinTypes(r)
 	names, byName := r.wantsNames("typname")
-	userTypes(r, func(id catalog.ID, name string) bool { return !byName || contains(names, name) }, nil)
+	userTypes(r, func(id catalog.ID, name string) bool { return !byName || slices.Contains(names, name) }, nil)
 }
 
 // extensionTypes emits the types of the database's extensions.
@@ -77,10 +77,7 @@ func userTypes(r *reader, wanted func(catalog.ID, string) bool, ids []catalog.ID
 			} else if wanted(d.ID, d.Name) {
 				typeRow(r, d.ID, h, d.Name, 'e', types.CatEnum, 4)
 				r.set("typarray", oid(d.ArrayOID))
-				r.set("typinput", oid(3504))
-				r.set("typoutput", oid(3505))
-				r.set("typreceive", oid(3532))
-				r.set("typsend", oid(3533))
+				setTypeFunctions(r, 3504, 3505, 3532, 3533)
 				r.emit()
 			}
 			if wanted(d.ArrayOID, "_"+d.Name) {
@@ -123,10 +120,7 @@ func baseTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type)
 		r.set("typbyval", boolean(b.ByValue))
 		r.set("typalign", char(b.Align))
 		r.set("typstorage", char(b.Storage))
-		r.set("typinput", oid(b.Input))
-		r.set("typoutput", oid(b.Output))
-		r.set("typreceive", oid(b.Receive))
-		r.set("typsend", oid(b.Send))
+		setTypeFunctions(r, b.Input, b.Output, b.Receive, b.Send)
 		r.emit()
 	}
 	if b.Like == nil || !wanted(t.ArrayOID, "_"+t.Name) {
@@ -146,12 +140,10 @@ func rangeTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type
 		if wanted(one.id, one.name) {
 			typeRow(r, one.id, &t.Header, one.name, one.kind, types.CatRange, -1)
 			r.set("typarray", oid(one.array))
-			io := []catalog.ID{3834, 3835, 3836, 3837}
 			if one.kind == 'm' {
-				io = []catalog.ID{4231, 4232, 4233, 4234}
-			}
-			for i, column := range []string{"typinput", "typoutput", "typreceive", "typsend"} {
-				r.set(column, oid(io[i]))
+				setTypeFunctions(r, 4231, 4232, 4233, 4234)
+			} else {
+				setTypeFunctions(r, 3834, 3835, 3836, 3837)
 			}
 			r.emit()
 		}
@@ -162,23 +154,19 @@ func rangeTypes(r *reader, wanted func(catalog.ID, string) bool, t *catalog.Type
 	}
 }
 
-// pgRange returns the built-in and user-defined range types.
-func pgRange() rowsFunc {
-	builtin := fromStatic(nil)
-	return func(r *reader) {
-		builtin(r)
-		each(r, func(t *catalog.Type) {
-			if t.Range == nil {
-				return
-			}
-			r.set("rngtypid", oid(t.ID))
-			r.set("rngsubtype", oid(catalog.ID(t.Range.Subtype.OID)))
-			r.set("rngmultitypid", oid(t.Range.MultirangeOID))
-			r.set("rngcollation", types.NewOID(t.Range.Subtype.WithCollation(types.OID(t.Range.Collation)).CollationOf()))
-			r.set("rngsubopc", oid(opClassOf(&catalog.Index{}, "", t.Range.Subtype)))
-			r.emit()
-		})
-	}
+// userRanges emits the user-defined range types.
+func userRanges(r *reader) {
+	each(r, func(t *catalog.Type) {
+		if t.Range == nil {
+			return
+		}
+		r.set("rngtypid", oid(t.ID))
+		r.set("rngsubtype", oid(catalog.ID(t.Range.Subtype.OID)))
+		r.set("rngmultitypid", oid(t.Range.MultirangeOID))
+		r.set("rngcollation", types.NewOID(t.Range.Subtype.WithCollation(types.OID(t.Range.Collation)).CollationOf()))
+		r.set("rngsubopc", oid(opClassOf(&catalog.Index{}, "", t.Range.Subtype)))
+		r.emit()
+	})
 }
 
 // rowTypes emits the row type of a relation and its array.
@@ -187,10 +175,7 @@ func rowTypes(r *reader, wanted func(catalog.ID, string) bool, h *catalog.Header
 		typeRow(r, rowType, h, h.Name, 'c', types.CatComposite, -1)
 		r.set("typrelid", oid(relation))
 		r.set("typarray", oid(array))
-		r.set("typinput", oid(2290))
-		r.set("typoutput", oid(2291))
-		r.set("typreceive", oid(2402))
-		r.set("typsend", oid(2403))
+		setTypeFunctions(r, 2290, 2291, 2402, 2403)
 		r.emit()
 	}
 	if array != 0 && wanted(array, "_"+h.Name) {
@@ -215,13 +200,19 @@ func typeRow(r *reader, id catalog.ID, h *catalog.Header, name string, kind, cat
 	r.set("typdelim", char(','))
 	r.set("typtypmod", number(-1))
 	r.set("typalign", char('i'))
-	if length < 0 {
-		r.set("typalign", char('d'))
-	}
 	r.set("typstorage", char('p'))
 	if length < 0 {
+		r.set("typalign", char('d'))
 		r.set("typstorage", char('x'))
 	}
+}
+
+// setTypeFunctions sets the functions that convert the values of a type from and to text and binary.
+func setTypeFunctions(r *reader, input, output, receive, send catalog.ID) {
+	r.set("typinput", oid(input))
+	r.set("typoutput", oid(output))
+	r.set("typreceive", oid(receive))
+	r.set("typsend", oid(send))
 }
 
 // domainRow sets the columns of a domain.
@@ -246,17 +237,14 @@ func arrayTypeRow(r *reader, id catalog.ID, h *catalog.Header, elem string, elem
 	typeRow(r, id, h, "_"+elem, 'b', types.CatArray, -1)
 	r.set("typelem", oid(elemID))
 	r.set("typsubscript", oid(6179))
-	r.set("typinput", oid(750))
-	r.set("typoutput", oid(751))
-	r.set("typreceive", oid(2400))
-	r.set("typsend", oid(2401))
+	setTypeFunctions(r, 750, 751, 2400, 2401)
 	r.set("typalign", char('i'))
 }
 
 func pgEnum(r *reader) {
 	ids, byID := r.wantsIDs("enumtypid")
 	each(r, func(t *catalog.Type) {
-		if byID && !contains(ids, t.ID) {
+		if byID && !slices.Contains(ids, t.ID) {
 			return
 		}
 		for _, l := range t.Labels {

@@ -69,7 +69,7 @@ func isRoleTableGrants(r *reader) { tablePrivileges(r, true) }
 func tablePrivileges(r *reader, enabled bool) {
 	visibleRelations(r, func(rel catalog.Relation, h *catalog.Header) {
 		eachGrant(r, h.OwnerID(), objectGrants(rel, 0), enabled, func(privilege uint32) {
-			setRelation(r, h)
+			r.setName("table", h.Schema, h.Name)
 			r.set("with_hierarchy", yesNo(privilege == catalog.PrivSelect))
 			r.emit()
 		})
@@ -87,13 +87,6 @@ func objectGrants(d catalog.Descriptor, column catalog.AttNum) []catalog.Grant {
 	return list
 }
 
-// setRelation sets the three columns that identify a relation.
-func setRelation(r *reader, h *catalog.Header) {
-	r.set("table_catalog", catalogName(r))
-	r.set("table_schema", text(r.cat.SchemaName(h.Schema)))
-	r.set("table_name", text(h.Name))
-}
-
 func isColumnPrivileges(r *reader) { columnPrivileges(r, false) }
 func isRoleColumnGrants(r *reader) { columnPrivileges(r, true) }
 
@@ -106,7 +99,7 @@ func columnPrivileges(r *reader, enabled bool) {
 			}
 			list := mergeGrants(whole, objectGrants(rel, c.Num))
 			eachGrant(r, h.OwnerID(), list, enabled, func(uint32) {
-				setRelation(r, h)
+				r.setName("table", h.Schema, h.Name)
 				r.set("column_name", text(c.Name))
 				r.emit()
 			})
@@ -143,9 +136,7 @@ func usagePrivileges(r *reader, enabled bool) {
 			if privilege != catalog.PrivUsage {
 				return
 			}
-			r.set("object_catalog", catalogName(r))
-			r.set("object_schema", text(r.cat.SchemaName(s.Schema)))
-			r.set("object_name", text(s.Name))
+			r.setName("object", s.Schema, s.Name)
 			r.set("object_type", text("SEQUENCE"))
 			r.emit()
 		})
@@ -185,18 +176,6 @@ func isEnabledRoles(r *reader) {
 	})
 }
 
-// settingTexts returns stored settings in the form name=value, or NULL if there are none.
-func settingTexts(list []catalog.Param) types.Datum {
-	if len(list) == 0 {
-		return types.Null
-	}
-	items := make([]string, len(list))
-	for i, p := range list {
-		items[i] = p.Name + "=" + p.Value
-	}
-	return texts(types.Text, items)
-}
-
 func pgDBRoleSetting(r *reader) {
 	emit := func(database, role catalog.ID, list []catalog.Param) {
 		if len(list) == 0 {
@@ -204,7 +183,7 @@ func pgDBRoleSetting(r *reader) {
 		}
 		r.set("setdatabase", oid(database))
 		r.set("setrole", oid(role))
-		r.set("setconfig", settingTexts(list))
+		r.set("setconfig", optionsOf(list))
 		r.emit()
 	}
 	if c, ok := r.cat.ByID(catalog.ClusterSettings).(*catalog.Cluster); ok {

@@ -59,16 +59,10 @@ func (u *UserFunction) Arguments(identity bool, typeName func(types.OID) string)
 
 // procs are the built-in functions by OID, from static.gz.
 var procs = sync.OnceValue(func() map[types.OID]*proc {
-	part := staticText()["pg_proc"]
-	at := map[string]int{}
-	for i, c := range part.columns {
-		at[c] = i
-	}
 	out := map[types.OID]*proc{}
-	for line := range strings.SplitSeq(part.body, "\n") {
-		f := strings.Split(line, "\t")
+	eachStatic("pg_proc", func(field func(string) string) {
 		get := func(column string) string {
-			if v := f[at[column]]; v != `\N` {
+			if v := field(column); v != `\N` {
 				return unescapeCopy.Replace(v)
 			}
 			return ""
@@ -80,7 +74,7 @@ var procs = sync.OnceValue(func() map[types.OID]*proc {
 		}
 		p.defaults, _ = strconv.Atoi(get("pronargdefaults"))
 		out[oidOf(get("oid"))] = p
-	}
+	})
 	return out
 })
 
@@ -223,23 +217,17 @@ func splitList(s string) []string {
 // builtinTypeNames are the names of PostgreSQL's types by OID, as format_type prints them. They include types that Spanlite does
 // not support, because signatures of functions contain them.
 var builtinTypeNames = sync.OnceValue(func() map[types.OID]string {
-	part := staticText()["pg_type"]
-	at := map[string]int{}
-	for i, c := range part.columns {
-		at[c] = i
-	}
 	out, elems := map[types.OID]string{}, map[types.OID]types.OID{}
-	for line := range strings.SplitSeq(part.body, "\n") {
-		f := strings.Split(line, "\t")
-		id, name := oidOf(f[at["oid"]]), f[at["typname"]]
+	eachStatic("pg_type", func(field func(string) string) {
+		id, name := oidOf(field("oid")), field("typname")
 		if name == "varbit" {
 			name = "bit varying"
 		}
 		out[id] = name
-		if elem := oidOf(f[at["typelem"]]); elem != 0 && strings.HasPrefix(name, "_") {
+		if elem := oidOf(field("typelem")); elem != 0 && strings.HasPrefix(name, "_") {
 			elems[id] = elem
 		}
-	}
+	})
 	for id, elem := range elems {
 		out[id] = out[elem] + "[]"
 	}
@@ -275,18 +263,12 @@ type commentKey struct{ object, class types.OID }
 
 // staticComments are the comments on built-in objects.
 var staticComments = sync.OnceValue(func() map[commentKey]string {
-	part := staticText()["pg_description"]
-	at := map[string]int{}
-	for i, c := range part.columns {
-		at[c] = i
-	}
 	out := map[commentKey]string{}
-	for line := range strings.SplitSeq(part.body, "\n") {
-		f := strings.Split(line, "\t")
-		if f[at["objsubid"]] == "0" {
-			out[commentKey{oidOf(f[at["objoid"]]), oidOf(f[at["classoid"]])}] = unescapeCopy.Replace(f[at["description"]])
+	eachStatic("pg_description", func(field func(string) string) {
+		if field("objsubid") == "0" {
+			out[commentKey{oidOf(field("objoid")), oidOf(field("classoid"))}] = unescapeCopy.Replace(field("description"))
 		}
-	}
+	})
 	return out
 })
 

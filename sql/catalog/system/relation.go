@@ -363,7 +363,16 @@ func int2s(nums []catalog.AttNum) types.Datum {
 	for i, n := range nums {
 		elems[i] = number(int64(n))
 	}
-	return types.NewArrayDatum(types.NewArray(types.Int2, elems))
+	return arrayOf(types.Int2, elems)
+}
+
+// int2Vector is like int2s, but returns an int2vector.
+func int2Vector(nums []catalog.AttNum) types.Datum {
+	return vectorOf(types.Int2, int2s(nums).Array().Elems)
+}
+
+func arrayOf(elem *types.T, elems []types.Datum) types.Datum {
+	return types.NewArrayDatum(types.NewArray(elem, elems))
 }
 
 // vectorOf returns an int2vector or oidvector. Its subscripts start at 0.
@@ -386,7 +395,7 @@ func texts(elem *types.T, ss []string) types.Datum {
 	return types.NewArrayDatum(types.NewArray(elem, elems))
 }
 
-// optionsOf returns reloptions as texts of the form name=value, or NULL if there are none.
+// optionsOf returns options or settings as texts of the form name=value, or NULL if there are none.
 func optionsOf(params []catalog.Param) types.Datum {
 	if len(params) == 0 {
 		return types.Null

@@ -109,7 +109,7 @@ func sources() map[string]source {
 		"pg_shdescription": {rows: pgShdescription},
 
 		"pg_type":      {rows: pgType, keys: []string{"oid", "typname"}},
-		"pg_aggregate": {rows: pgAggregate},
+		"pg_aggregate": {rows: afterStatic(userAggregates)},
 		"pg_proc":      {rows: pgProc, keys: []string{"oid", "proname"}},
 		"pg_enum":      {rows: pgEnum, keys: []string{"enumtypid"}},
 
@@ -148,8 +148,8 @@ func sources() map[string]source {
 		"pg_ts_config":                    {rows: pgTSConfig},
 		"pg_ts_config_map":                {rows: pgTSConfigMap},
 		"pg_ts_dict":                      {rows: pgTSDict},
-		"pg_operator":                     {rows: pgOperator},
-		"pg_cast":                         {rows: pgCast},
+		"pg_operator":                     {rows: afterStatic(userOperators)},
+		"pg_cast":                         {rows: afterStatic(userCasts)},
 		"pg_language":                     {rows: pgLanguage},
 		"pg_shdepend":                     {rows: pgShdepend},
 		"pg_available_extensions":         {rows: pgAvailableExtensions},
@@ -207,6 +207,6 @@ func sources() map[string]source {
 	m["pg_opfamily"] = source{rows: afterStatic(userOpFamilies)}
 	m["pg_amop"] = source{rows: afterStatic(userMembers("amop"))}
 	m["pg_amproc"] = source{rows: afterStatic(userMembers("amproc"))}
-	m["pg_range"] = source{rows: pgRange()}
+	m["pg_range"] = source{rows: afterStatic(userRanges)}
 	return m
 }

@@ -119,11 +119,7 @@ func pgAvailableExtensionVersions(r *reader) {
 		r.set("trusted", boolean(!a.Untrusted))
 		r.set("relocatable", boolean(true))
 		if a.Requires != nil {
-			var names []types.Datum
-			for _, name := range a.Requires {
-				names = append(names, text(name))
-			}
-			r.set("requires", types.NewArrayDatum(types.NewArray(types.Name, names)))
+			r.set("requires", texts(types.Name, a.Requires))
 		}
 		r.emit()
 	})
