@@ -90,7 +90,7 @@ func TestCommittedCycles(t *testing.T) {
 		create publication pub for all tables`))
 	byName := map[string]catalog.Descriptor{}
 	for d := range n.catalog.Snapshot().All {
-		byName[d.Head().Name] = d.Clone()
+		byName[d.Head().Name] = catalog.Clone(d)
 	}
 	a, b, p, q := byName["a"].(*catalog.Table), byName["b"].(*catalog.Table), byName["p"].(*catalog.Table), byName["q"].(*catalog.Table)
 	a.InheritsFrom, b.InheritedBy = []catalog.ID{b.ID}, []catalog.ID{a.ID}

@@ -21,9 +21,6 @@ type Cast struct {
 // DescKind returns KindCast.
 func (*Cast) DescKind() Kind { return KindCast }
 
-// Clone returns a modifiable deep copy.
-func (k *Cast) Clone() Descriptor { return clone(k) }
-
 // Types returns the source and the target type.
 func (k *Cast) Types() []ID { return []ID{k.Source, k.Target} }
 

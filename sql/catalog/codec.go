@@ -64,51 +64,8 @@ func DecodeDescriptor(b []byte) (Descriptor, error) {
 
 // newDescriptor returns an empty descriptor, or nil for a kind that is unknown or not stored.
 func newDescriptor(k Kind) Descriptor {
-	switch k {
-	case KindDatabase:
-		return new(Database)
-	case KindSchema:
-		return new(Schema)
-	case KindTable:
-		return new(Table)
-	case KindView:
-		return new(View)
-	case KindSequence:
-		return new(Sequence)
-	case KindType:
-		return new(Type)
-	case KindRole:
-		return new(Role)
-	case KindCluster:
-		return new(Cluster)
-	case KindFunction:
-		return new(Function)
-	case KindExtension:
-		return new(Extension)
-	case KindCollation:
-		return new(Collation)
-	case KindOperator:
-		return new(Operator)
-	case KindOperatorClass, KindOperatorFamily:
-		return new(OperatorGroup)
-	case KindSubscription:
-		return new(Subscription)
-	case KindCast:
-		return new(Cast)
-	case KindEventTrigger:
-		return new(EventTrigger)
-	case KindLanguage:
-		return new(LanguageGrants)
-	case KindPublication:
-		return new(Publication)
-	case KindPublicationMember:
-		return new(PublicationMember)
-	case KindLargeObject:
-		return new(LargeObject)
-	case KindTextSearchConfig:
-		return new(TextSearchConfig)
-	case KindTextSearchDict:
-		return new(TextSearchDict)
+	if t := kinds[k].stored; t != nil {
+		return reflect.New(t).Interface().(Descriptor)
 	}
 	return nil
 }
@@ -190,43 +147,20 @@ func unresolvedType(oid types.OID, typmod int32) *types.T {
 	return &types.T{OID: oid, Typmod: typmod, Family: types.FamInt}
 }
 
-func clone[T any, D interface {
-	*T
-	Descriptor
-}](src D) D {
-	dst := D(new(T))
-	codec.Copy(reflect.ValueOf(dst).Elem(), reflect.ValueOf(src).Elem())
+// Clone returns a modifiable deep copy of a descriptor. The copy of a table is not published, so it has no users and no caches. The
+// descriptors that are never stored are immutable, and Clone returns them unchanged.
+func Clone[D Descriptor](src D) D {
+	switch Descriptor(src).(type) {
+	case *Virtual, *Class, *Unreadable:
+		return src
+	}
+	from := reflect.ValueOf(src).Elem()
+	to := reflect.New(from.Type())
+	codec.Copy(to.Elem(), from)
+	dst := to.Interface().(D)
 	dst.Head().size = src.Head().size
+	if t, ok := Descriptor(src).(*Type); ok {
+		Descriptor(dst).(*Type).t = t.t
+	}
 	return dst
 }
-
-// Clone returns a modifiable deep copy.
-func (d *Database) Clone() Descriptor { return clone(d) }
-
-// Clone returns a modifiable deep copy.
-func (s *Schema) Clone() Descriptor { return clone(s) }
-
-// Clone returns a modifiable deep copy.
-func (r *Role) Clone() Descriptor { return clone(r) }
-
-// Clone returns a modifiable deep copy.
-func (c *Cluster) Clone() Descriptor { return clone(c) }
-
-// Clone returns a modifiable deep copy.
-func (t *Type) Clone() Descriptor {
-	u := clone(t)
-	u.t = t.t
-	return u
-}
-
-// Clone returns a modifiable deep copy.
-func (v *View) Clone() Descriptor { return clone(v) }
-
-// Clone returns a modifiable deep copy.
-func (s *Sequence) Clone() Descriptor { return clone(s) }
-
-// Clone returns a modifiable deep copy. The copy is not published, so it has no users and no caches.
-func (t *Table) Clone() Descriptor { return clone(t) }
-
-// Clone returns a deep copy.
-func (o *LargeObject) Clone() Descriptor { return clone(o) }

@@ -91,7 +91,7 @@ func TestDescriptorRoundTrip(t *testing.T) {
 		back, err := DecodeDescriptor(enc)
 		require.NoError(t, err, "seed %d", seed)
 		require.Equal(t, d, back, "seed %d", seed)
-		c := d.Clone()
+		c := Clone(d)
 		require.Equal(t, d, c, "seed %d", seed)
 		fillRandom(rng, reflect.ValueOf(c).Elem()) // overwrites everything that c refers to
 		require.Equal(t, enc, EncodeDescriptor(d), "seed %d: the copy shares memory", seed)

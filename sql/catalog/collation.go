@@ -50,9 +50,6 @@ const (
 // DescKind returns KindCollation.
 func (*Collation) DescKind() Kind { return KindCollation }
 
-// Clone implements Descriptor.
-func (c *Collation) Clone() Descriptor { return clone(c) }
-
 // ByBytes reports whether the collation orders texts by their bytes.
 func (c *Collation) ByBytes() bool { return c.Provider != CollationICU }
 

@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"cmp"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -54,54 +56,41 @@ const (
 	KindSubscription Kind = 22
 )
 
-// String returns the name of the kind in PostgreSQL's messages.
-func (k Kind) String() string {
-	switch k {
-	case KindDatabase:
-		return "database"
-	case KindSchema:
-		return "schema"
-	case KindTable, KindVirtual:
-		return "table"
-	case KindView:
-		return "view"
-	case KindSequence:
-		return "sequence"
-	case KindType:
-		return "type"
-	case KindRole:
-		return "role"
-	case KindFunction:
-		return "function"
-	case KindExtension:
-		return "extension"
-	case KindCollation:
-		return "collation"
-	case KindOperator:
-		return "operator"
-	case KindOperatorClass:
-		return "operator class"
-	case KindOperatorFamily:
-		return "operator family"
-	case KindSubscription:
-		return "subscription"
-	case KindCast:
-		return "cast"
-	case KindEventTrigger:
-		return "event trigger"
-	case KindPublication:
-		return "publication"
-	case KindLanguage:
-		return "language"
-	case KindLargeObject:
-		return "large object"
-	case KindTextSearchConfig:
-		return "text search configuration"
-	case KindTextSearchDict:
-		return "text search dictionary"
-	}
-	return "object"
+// kinds has the properties of each Kind.
+var kinds = map[Kind]struct {
+	// name is the name in PostgreSQL's messages.
+	name string
+	// stored is the struct type of the descriptor, or nil if the kind is not stored.
+	stored reflect.Type
+}{
+	KindDatabase:          {"database", reflect.TypeFor[Database]()},
+	KindSchema:            {"schema", reflect.TypeFor[Schema]()},
+	KindTable:             {"table", reflect.TypeFor[Table]()},
+	KindView:              {"view", reflect.TypeFor[View]()},
+	KindSequence:          {"sequence", reflect.TypeFor[Sequence]()},
+	KindType:              {"type", reflect.TypeFor[Type]()},
+	KindRole:              {"role", reflect.TypeFor[Role]()},
+	KindVirtual:           {"table", nil},
+	KindFunction:          {"function", reflect.TypeFor[Function]()},
+	KindExtension:         {"extension", reflect.TypeFor[Extension]()},
+	KindOperator:          {"operator", reflect.TypeFor[Operator]()},
+	KindCollation:         {"collation", reflect.TypeFor[Collation]()},
+	KindTextSearchConfig:  {"text search configuration", reflect.TypeFor[TextSearchConfig]()},
+	KindTextSearchDict:    {"text search dictionary", reflect.TypeFor[TextSearchDict]()},
+	KindLargeObject:       {"large object", reflect.TypeFor[LargeObject]()},
+	KindCluster:           {"object", reflect.TypeFor[Cluster]()},
+	KindCast:              {"cast", reflect.TypeFor[Cast]()},
+	KindEventTrigger:      {"event trigger", reflect.TypeFor[EventTrigger]()},
+	KindLanguage:          {"language", reflect.TypeFor[LanguageGrants]()},
+	KindOperatorClass:     {"operator class", reflect.TypeFor[OperatorGroup]()},
+	KindOperatorFamily:    {"operator family", reflect.TypeFor[OperatorGroup]()},
+	KindSubscription:      {"subscription", reflect.TypeFor[Subscription]()},
+	KindPublication:       {"publication", reflect.TypeFor[Publication]()},
+	KindPublicationMember: {"object", reflect.TypeFor[PublicationMember]()},
 }
+
+// String returns the name of the kind in PostgreSQL's messages.
+func (k Kind) String() string { return cmp.Or(kinds[k].name, "object") }
 
 // SystemSetting returns the value of a variable that ALTER SYSTEM has set, or "" if it has not.
 func SystemSetting(d Descriptor, name string) string {
@@ -123,8 +112,6 @@ type Descriptor interface {
 	Head() *Header
 	// DescKind returns the kind.
 	DescKind() Kind
-	// Clone returns a modifiable deep copy.
-	Clone() Descriptor
 }
 
 // Relation is a descriptor that can be used in FROM: *Table, *View, *Sequence or *Virtual. Relations, types and indexes of a

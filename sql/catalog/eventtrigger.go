@@ -20,9 +20,6 @@ type EventTrigger struct {
 // DescKind returns KindEventTrigger.
 func (*EventTrigger) DescKind() Kind { return KindEventTrigger }
 
-// Clone returns a modifiable deep copy.
-func (g *EventTrigger) Clone() Descriptor { return clone(g) }
-
 // Fires reports whether the trigger fires for an event of a command. replica says whether session_replication_role is replica.
 func (g *EventTrigger) Fires(event, tag string, replica bool) bool {
 	return g.Event == event && g.Firing.In(replica) && (g.Tags == nil || slices.Contains(g.Tags, tag))

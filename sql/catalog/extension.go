@@ -98,9 +98,6 @@ func (e *Extension) Requires(other *Extension) bool {
 // DescKind returns KindExtension.
 func (*Extension) DescKind() Kind { return KindExtension }
 
-// Clone implements Descriptor.
-func (e *Extension) Clone() Descriptor { return clone(e) }
-
 // LookupExtension returns the extension with the name in the current database, or nil if there is none.
 func (c *Collection) LookupExtension(ctx context.Context, name string) (*Extension, error) {
 	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, ClassExtension, name})

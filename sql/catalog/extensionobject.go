@@ -140,7 +140,7 @@ func (e *Extension) applyAltered(f *Function) {
 
 // place returns a copy of an object in the schema of e.
 func (e *Extension) place(object Descriptor) Descriptor {
-	d := object.Clone()
+	d := Clone(object)
 	h := d.Head()
 	h.Database = e.Database
 	if d.DescKind() != KindCast {

@@ -130,9 +130,6 @@ func (f *Function) Outputs() []FunctionParam {
 // DescKind returns KindFunction.
 func (*Function) DescKind() Kind { return KindFunction }
 
-// Clone returns a modifiable deep copy.
-func (f *Function) Clone() Descriptor { return clone(f) }
-
 // nameOfSignature returns the function name in a signatureKey.
 func nameOfSignature(key string) string {
 	name, _, _ := strings.Cut(key, "\x00")

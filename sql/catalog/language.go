@@ -11,9 +11,6 @@ type LanguageGrants struct {
 // DescKind returns KindLanguage.
 func (*LanguageGrants) DescKind() Kind { return KindLanguage }
 
-// Clone returns a modifiable deep copy.
-func (l *LanguageGrants) Clone() Descriptor { return clone(l) }
-
 // languages are the built-in languages. Only superusers can use the untrusted ones.
 var languages = []struct {
 	oid     ID

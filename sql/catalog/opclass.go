@@ -40,9 +40,6 @@ func (g *OperatorGroup) DescKind() Kind {
 	return KindOperatorClass
 }
 
-// Clone returns a modifiable deep copy.
-func (g *OperatorGroup) Clone() Descriptor { return clone(g) }
-
 // Types returns the types that the group and its members use. Some may be 0.
 func (g *OperatorGroup) Types() []ID {
 	ids := []ID{g.Type, g.Storage}

@@ -29,9 +29,6 @@ type Operator struct {
 // DescKind returns KindOperator.
 func (*Operator) DescKind() Kind { return KindOperator }
 
-// Clone returns a modifiable deep copy.
-func (o *Operator) Clone() Descriptor { return clone(o) }
-
 // Types returns the types of the operands and of the result. Some may be 0.
 func (o *Operator) Types() []ID { return []ID{o.Left, o.Right, o.Result} }
 

@@ -48,14 +48,8 @@ type PublicationMember struct {
 // DescKind returns KindPublication.
 func (*Publication) DescKind() Kind { return KindPublication }
 
-// Clone returns a modifiable deep copy.
-func (p *Publication) Clone() Descriptor { return clone(p) }
-
 // DescKind returns KindPublicationMember.
 func (*PublicationMember) DescKind() Kind { return KindPublicationMember }
-
-// Clone returns a modifiable deep copy.
-func (m *PublicationMember) Clone() Descriptor { return clone(m) }
 
 // Dependencies returns the publication, and the object with the columns that the member uses.
 func (m *PublicationMember) Dependencies() []Dependency {

@@ -29,7 +29,7 @@ func IDs(d Descriptor) func(yield func(ID) bool) {
 // Renumber returns a copy of a descriptor in which all IDs are replaced as specified in ids. This includes the IDs of parts and
 // of other objects. uses are the new IDs of the types that the copy needs. They must exist before Put.
 func Renumber(d Descriptor, ids map[ID]ID) (copied Descriptor, uses []ID) {
-	copied = d.Clone()
+	copied = Clone(d)
 	r := renumbering{replace: func(id ID) (ID, bool) {
 		to, ok := ids[id]
 		return to, ok

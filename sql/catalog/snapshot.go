@@ -60,8 +60,7 @@ func NewSnapshot() *Snapshot {
 // probe is a Descriptor with only an ID, for searching byID.
 type probe struct{ Header }
 
-func (*probe) DescKind() Kind    { return 0 }
-func (*probe) Clone() Descriptor { return nil }
+func (*probe) DescKind() Kind { return 0 }
 
 // ByID returns the descriptor with the ID, or nil if there is none.
 func (s *Snapshot) ByID(id ID) Descriptor {

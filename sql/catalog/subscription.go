@@ -17,9 +17,6 @@ const ClassSubscription NameClass = 'S'
 // DescKind returns KindSubscription.
 func (*Subscription) DescKind() Kind { return KindSubscription }
 
-// Clone returns a modifiable deep copy.
-func (s *Subscription) Clone() Descriptor { return clone(s) }
-
 // LookupSubscription returns the subscription with the name in the current database, or nil if there is none.
 func (c *Collection) LookupSubscription(ctx context.Context, name string) (*Subscription, error) {
 	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, ClassSubscription, name})

@@ -107,9 +107,6 @@ const (
 // DescKind returns KindTextSearchConfig.
 func (*TextSearchConfig) DescKind() Kind { return KindTextSearchConfig }
 
-// Clone implements Descriptor.
-func (c *TextSearchConfig) Clone() Descriptor { return clone(c) }
-
 // UserDictionaries returns the user-defined dictionaries of the configuration.
 func (c *TextSearchConfig) UserDictionaries() (ids []ID) {
 	for _, m := range c.Mappings {
@@ -124,9 +121,6 @@ func (c *TextSearchConfig) UserDictionaries() (ids []ID) {
 
 // DescKind returns KindTextSearchDict.
 func (*TextSearchDict) DescKind() Kind { return KindTextSearchDict }
-
-// Clone implements Descriptor.
-func (d *TextSearchDict) Clone() Descriptor { return clone(d) }
 
 // OptionText returns the options of a dictionary as CREATE TEXT SEARCH DICTIONARY accepts them. A user-defined base has its
 // present name and its schema, because dumps are restored without a search path.

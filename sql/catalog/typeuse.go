@@ -198,7 +198,7 @@ func (e *SnapshotEdit) resolveTypes() {
 			}
 		}
 		for _, d := range users {
-			e.Put(d.Clone())
+			e.Put(Clone(d))
 		}
 		more = len(users) > 0
 	}
@@ -445,9 +445,6 @@ func (*Class) RelKind() byte { return 'c' }
 
 // Cols returns the attributes.
 func (c *Class) Cols() []Column { return c.columns }
-
-// Clone returns c, because a Class is immutable.
-func (c *Class) Clone() Descriptor { return c }
 
 // LookupComposite returns the declared composite type with the name, or nil if the name refers to something else.
 func (c *Collection) LookupComposite(ctx context.Context, name Name) (*Type, error) {

@@ -30,9 +30,6 @@ type Unreadable struct {
 // DescKind returns the kind of the object.
 func (u *Unreadable) DescKind() Kind { return u.Kind }
 
-// Clone returns u, because it is immutable.
-func (u *Unreadable) Clone() Descriptor { return u }
-
 // Error implements error, so that u can be the cause of the error that Err returns.
 func (u *Unreadable) Error() string {
 	return fmt.Sprintf("%s %q (%d): %v", u.Kind, u.Name, u.ID, u.Cause)

@@ -59,9 +59,6 @@ func (v *Virtual) RelKind() byte { return v.Kind }
 // Cols returns the columns.
 func (v *Virtual) Cols() []Column { return v.Columns }
 
-// Clone returns v, because virtual relations are immutable.
-func (v *Virtual) Clone() Descriptor { return v }
-
 // VirtualSchemas provides the virtual relations. Package system implements it.
 type VirtualSchemas interface {
 	// Relation returns the virtual relation with the name in the schema.

@@ -28,7 +28,7 @@ func (c *Collection) Mutable(ctx context.Context, id ID) (Descriptor, error) {
 		if ch.desc == nil {
 			return nil, nil
 		}
-		return ch.desc.Clone(), nil
+		return Clone(ch.desc), nil
 	}
 	if c.txn == nil || c.historical != nil {
 		return nil, sqlstate.New(sqlstate.ReadOnlySQLTransaction, "cannot change the catalog in a read-only transaction")
@@ -424,7 +424,7 @@ func (c *Collection) Changes() []Change {
 	for id, ch := range c.changed {
 		switch {
 		case ch.desc != nil:
-			out = append(out, Change{ID: id, Desc: ch.desc.Clone()})
+			out = append(out, Change{ID: id, Desc: Clone(ch.desc)})
 		case ch.orig != nil:
 			out = append(out, Change{ID: id})
 		}

@@ -59,7 +59,7 @@ func (e *Node) dateNewIndexes(ctx context.Context, coll *catalog.Collection) err
 		if old != nil && t != nil && old.Primary.ID == t.Primary.ID && slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool {
 			return !slices.ContainsFunc(old.Indexes, func(y catalog.Index) bool { return x.ID == y.ID })
 		}) {
-			indexed = append(indexed, t.Clone().(*catalog.Table))
+			indexed = append(indexed, catalog.Clone(t))
 		}
 	}
 	for _, t := range indexed {

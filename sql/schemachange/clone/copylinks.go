@@ -144,7 +144,7 @@ func (c *tableCopy) addForeignKey(from *catalog.Table, fk catalog.ForeignKey) (w
 	if fk.OID, err = x.NewID(); err != nil {
 		return "", err
 	}
-	before := t.Clone().(*catalog.Table)
+	before := catalog.Clone(t)
 	t.ForeignKeys = append(t.ForeignKeys, fk)
 	ref.Inbound = append(ref.Inbound, catalog.InboundKey{Table: t.ID, Constraint: fk.OID})
 	for _, changed := range []*catalog.Table{t, ref} {

@@ -78,7 +78,7 @@ func (c *tableCopy) choose() error {
 	}
 	for i := range tables {
 		if t, ok := c.objects[i].(*catalog.Table); ok {
-			t = t.Clone().(*catalog.Table)
+			t = catalog.Clone(t)
 			c.objects[i] = t
 			c.unlink(t)
 			if err := c.prune(t); err != nil {
@@ -166,7 +166,7 @@ func (c *tableCopy) belongs(id catalog.ID) bool {
 
 // withoutPlace returns a clone of a descriptor that does not refer to schemas which the statement replaces.
 func (c *tableCopy) withoutPlace(d catalog.Descriptor) catalog.Descriptor {
-	if d = d.Clone(); c.moves(d.Head()) {
+	if d = catalog.Clone(d); c.moves(d.Head()) {
 		d.Head().Schema = 0
 	}
 	return d

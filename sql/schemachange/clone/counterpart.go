@@ -160,7 +160,7 @@ func (c *tableCopy) mayBring(d catalog.Descriptor) bool {
 // bring chooses an object if everything that it needs can be provided.
 func (c *tableCopy) bring(d catalog.Descriptor) bool {
 	id := d.Head().ID
-	bare := d.Clone() // adoptRoles handles the roles
+	bare := catalog.Clone(d) // adoptRoles handles the roles
 	bare.Head().Owner, bare.Head().Grants = 0, nil
 	catalog.SetDefaults(bare, nil)
 	c.chosen[id] = true
@@ -297,7 +297,7 @@ func (c *tableCopy) fits(was, is catalog.Descriptor) bool {
 
 // sameDefinition reports whether two objects differ only in their headers and IDs.
 func (c *tableCopy) sameDefinition(was, is catalog.Descriptor) bool {
-	was, is = was.Clone(), is.Clone()
+	was, is = catalog.Clone(was), catalog.Clone(is)
 	*was.Head(), *is.Head() = catalog.Header{}, catalog.Header{}
 	if c.lacks(was) != 0 {
 		return false

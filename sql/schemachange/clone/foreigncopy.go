@@ -134,7 +134,7 @@ func (m *foreignCopy) adoptRoles() error {
 		if err := m.adoptOwner(d); err != nil {
 			return err
 		}
-		m.objects[i] = d.Clone()
+		m.objects[i] = catalog.Clone(d)
 	}
 	for _, d := range m.objects {
 		h := d.Head()

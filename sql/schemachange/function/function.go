@@ -107,7 +107,7 @@ func Create(x *change.Txn, stmt *ast.CreateFunction) error {
 	if !x.ChecksBodies() {
 		return nil
 	}
-	return x.Session.With(f.Settings, func() error { return functionBody(x, f.Clone().(*catalog.Function), stmt) })
+	return x.Session.With(f.Settings, func() error { return functionBody(x, catalog.Clone(f), stmt) })
 }
 
 // functionSettings applies the SET and RESET clauses of a function.

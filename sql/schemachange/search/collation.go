@@ -83,7 +83,7 @@ func collationOptions(x *change.Txn, stmt *ast.CreateCollation) (*catalog.Collat
 		if c.Provider == catalog.CollationDefault {
 			return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "collation \"default\" cannot be copied")
 		}
-		c = c.Clone().(*catalog.Collation)
+		c = catalog.Clone(c)
 		c.Release = releaseOf(c)
 		return c, nil
 	}

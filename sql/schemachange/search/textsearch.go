@@ -113,7 +113,7 @@ func newTextSearchConfig(x *change.Txn, options []ast.Option) (catalog.Descripto
 	case parser && source != nil:
 		return nil, sqlstate.New(sqlstate.SyntaxError, "cannot specify both PARSER and COPY options")
 	case source != nil:
-		return source.Clone(), nil
+		return catalog.Clone(source), nil
 	case !parser:
 		return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "text search parser is required")
 	}

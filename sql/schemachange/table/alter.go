@@ -138,7 +138,7 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from origi
 			return err
 		}
 		if act.Kind == ast.DropConstraint { // later actions may use the constraint's name again
-			if err := x.Catalog.Put(x.Ctx, a.T.Clone()); err != nil {
+			if err := x.Catalog.Put(x.Ctx, catalog.Clone(a.T)); err != nil {
 				return err
 			}
 		}

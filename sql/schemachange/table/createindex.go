@@ -76,7 +76,7 @@ func buildIndex(x *change.Txn, stmt *ast.CreateIndex, built func(*catalog.Table)
 	if t == nil || err != nil {
 		return err
 	}
-	before := t.Clone().(*catalog.Table)
+	before := catalog.Clone(t)
 	before.Indexes = before.Indexes[:len(before.Indexes)-1]
 	if err := backfill.Build(x.Ctx, x.Rows(), t, ix); err != nil {
 		return err

@@ -224,7 +224,7 @@ func leavesDefault(x *change.Txn, parent, def *catalog.Table, at int) error {
 // list of partitions.
 func verifyPartition(x *change.Txn, parent, t *catalog.Table, p catalog.Partition, at int) error {
 	p.Table = t.ID
-	next := parent.Clone().(*catalog.Table)
+	next := catalog.Clone(parent)
 	next.Partitioning.Partitions = slices.Insert(next.Partitioning.Partitions, at, p)
 	return x.EachLeaf(t, func(leaf *catalog.Table) error { return VerifyBounds(x, next, t, leaf) })
 }

@@ -26,7 +26,7 @@ func alteration(x *change.Txn, id catalog.ID) (*Alteration, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Alteration{Txn: x, T: t, old: t.Clone().(*catalog.Table), compute: map[catalog.AttNum]expr.Expr{}}
+	a := &Alteration{Txn: x, T: t, old: catalog.Clone(t), compute: map[catalog.AttNum]expr.Expr{}}
 	a.schema, _ = x.Catalog.ByID(t.Schema).(*catalog.Schema)
 	return a, nil
 }
@@ -202,7 +202,7 @@ func createPartitionedIndex(x *change.Txn, t *catalog.Table, stmt *ast.CreateInd
 				return err
 			}
 		}
-		px, err := index.New(y, t.Clone().(*catalog.Table), stmt)
+		px, err := index.New(y, catalog.Clone(t), stmt)
 		if err != nil || stmt.Only {
 			return err
 		}

@@ -82,7 +82,7 @@ func AlteredOptions(known map[string]index.StorageOption, options []catalog.Para
 
 // SetTableOptions applies SET or RESET to the options of a table.
 func SetTableOptions(x *change.Txn, t *catalog.Table, act *ast.AlterAction) (err error) {
-	was := t.Clone()
+	was := catalog.Clone(t)
 	if t.Partitioned() { // its partitions inherit all of its options
 		if err := x.RequireChildren(x.Catalog.WithPartitions(t)[1:]); err != nil {
 			return err
