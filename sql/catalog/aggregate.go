@@ -1,10 +1,6 @@
 package catalog
 
-import (
-	"slices"
-
-	"github.com/spanlite/spanlite/sql/types"
-)
+import "github.com/spanlite/spanlite/sql/types"
 
 // Aggregate is the definition of a user-defined aggregate, as in pg_aggregate. Functions may be built-in or user-defined. 0 means
 // none.
@@ -45,23 +41,13 @@ type AggregateState struct {
 	HasInitial bool   `d:"8"`
 }
 
-// functions returns the functions that an aggregate uses.
-func (a *Aggregate) functions() []ID {
+// SetAggregate makes f an aggregate and sets its dependencies.
+func (f *Function) SetAggregate(a *Aggregate) {
 	ids := []ID{a.Step, a.Final, a.Combine, a.Inverse, a.Serial, a.Deserial}
 	if a.Moving != nil {
 		ids = append(ids, a.Moving.Step, a.Moving.Final)
 	}
-	return ids
-}
-
-// SetAggregate makes f an aggregate and sets its dependencies.
-func (f *Function) SetAggregate(a *Aggregate) {
-	f.Aggregate, f.DependsOn = a, nil
-	for _, id := range a.functions() {
-		if id >= FirstUserID && !slices.ContainsFunc(f.DependsOn, func(d Dependency) bool { return d.ID == id }) {
-			f.DependsOn = append(f.DependsOn, Dependency{ID: id})
-		}
-	}
+	f.Aggregate, f.DependsOn = a, dependOnObjects(ids...)
 }
 
 // Types returns all types in the definition of f: of its parameters, its result and an aggregate's states.

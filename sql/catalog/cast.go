@@ -41,12 +41,7 @@ func (c *Collection) CastTaken(ctx context.Context, source, target ID) (ID, erro
 
 // CastBetween returns the user-defined cast between two types. It returns nil if there is none.
 func (c *Collection) CastBetween(source, target ID) *Cast {
-	k := castKey(c.Path.Database, source, target)
-	t, ok := c.names[k]
-	if !ok {
-		t, _ = c.snapshot().name(k)
-	}
-	d, _ := c.ByID(t.id).(*Cast)
+	d, _ := c.known(castKey(c.Path.Database, source, target)).(*Cast)
 	return d
 }
 

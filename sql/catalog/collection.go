@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -258,9 +259,6 @@ func (c *Collection) present(d Descriptor) bool {
 // anywhere is like ByID, but finds objects of all databases.
 func (c *Collection) anywhere(id ID) Descriptor {
 	if ch, ok := c.changed[id]; ok {
-		if ch.desc == nil {
-			return nil
-		}
 		return ch.desc
 	}
 	if d := c.snapshot().ByID(id); d != nil {
@@ -315,35 +313,21 @@ func (c *Collection) All(yield func(Descriptor) bool) {
 		return
 	}
 	ids := slices.Sorted(maps.Keys(c.changed))
-	flush := func(below ID, all bool) bool {
-		for len(ids) > 0 && (all || ids[0] <= below) {
-			ch := c.changed[ids[0]]
-			ids = ids[1:]
-			if ch.desc != nil && !yield(ch.desc) {
+	// flush yields the changed descriptors with IDs up to last.
+	flush := func(last ID) bool {
+		for ; len(ids) > 0 && ids[0] <= last; ids = ids[1:] {
+			if d := c.changed[ids[0]].desc; d != nil && !yield(d) {
 				return false
 			}
 		}
 		return true
 	}
-	stopped := false
-	c.snapshot().All(func(d Descriptor) bool {
-		id := d.Head().ID
-		if !flush(id, false) {
-			stopped = true
-			return false
+	for d := range c.snapshot().All {
+		if id := d.Head().ID; !flush(id) || c.changed[id] == nil && !yield(d) {
+			return
 		}
-		if _, ok := c.changed[id]; ok {
-			return true
-		}
-		if !yield(d) {
-			stopped = true
-			return false
-		}
-		return true
-	})
-	if !stopped {
-		flush(0, true)
 	}
+	flush(math.MaxUint32)
 }
 
 // Release calls c.Locks.Release.

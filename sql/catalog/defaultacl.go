@@ -49,9 +49,6 @@ func (c *Collection) initialGrants(d Descriptor) []Grant {
 		return nil
 	}
 	find := func(in Descriptor) []Grant {
-		if in == nil {
-			return nil
-		}
 		for _, g := range DefaultsOf(in) {
 			if g.Role == h.OwnerID() && g.Kind == kind {
 				return g.Grants

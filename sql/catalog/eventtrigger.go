@@ -27,12 +27,7 @@ func (g *EventTrigger) Fires(event, tag string, replica bool) bool {
 
 // LookupEventTrigger returns the event trigger with the name in the current database, or nil if there is none.
 func (c *Collection) LookupEventTrigger(ctx context.Context, name string) (*EventTrigger, error) {
-	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, ClassEventTrigger, name})
-	if !ok || err != nil {
-		return nil, err
-	}
-	g, _ := c.ByID(t.id).(*EventTrigger)
-	return g, nil
+	return lookupAs[*EventTrigger](ctx, c, nameKey{c.Path.Database, ClassEventTrigger, name})
 }
 
 // EventTriggers returns the event triggers of the current database, in the order in which they fire.

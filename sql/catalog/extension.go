@@ -100,12 +100,7 @@ func (*Extension) DescKind() Kind { return KindExtension }
 
 // LookupExtension returns the extension with the name in the current database, or nil if there is none.
 func (c *Collection) LookupExtension(ctx context.Context, name string) (*Extension, error) {
-	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, ClassExtension, name})
-	if !ok || err != nil {
-		return nil, err
-	}
-	e, _ := c.ByID(t.id).(*Extension)
-	return e, nil
+	return lookupAs[*Extension](ctx, c, nameKey{c.Path.Database, ClassExtension, name})
 }
 
 // HasAlteredFunctions reports whether a statement may have changed a function of an extension in the database.

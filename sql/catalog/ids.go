@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"math"
 
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/unpack"
 )
 
 // IDs that this package assigns. If PostgreSQL has the same object, the ID is PostgreSQL's OID.
@@ -230,16 +232,10 @@ func (n nameTarget) encode() []byte {
 }
 
 func decodeNameTarget(b []byte) (nameTarget, error) {
-	if len(b) < 3 || b[0] != nameFormat {
+	in := unpack.NewReader(b, errDescriptor)
+	format, t := in.Uint(1), nameTarget{id: ID(in.Uvarint(math.MaxUint32)), table: ID(in.Uvarint(math.MaxUint32))}
+	if format != nameFormat || in.Err() != nil || in.Len() != 0 {
 		return nameTarget{}, fmt.Errorf("catalog: bad name entry %x", b)
 	}
-	id, n := binary.Uvarint(b[1:])
-	if n <= 0 {
-		return nameTarget{}, fmt.Errorf("catalog: bad name entry %x", b)
-	}
-	table, m := binary.Uvarint(b[1+n:])
-	if m <= 0 || 1+n+m != len(b) || id > 1<<32-1 || table > 1<<32-1 {
-		return nameTarget{}, fmt.Errorf("catalog: bad name entry %x", b)
-	}
-	return nameTarget{id: ID(id), table: ID(table)}, nil
+	return t, nil
 }

@@ -66,12 +66,7 @@ func ScanAll(ctx context.Context, txn Txn, span keys.Span, fn func(key, value []
 		if err != nil {
 			return err
 		}
-		for pos := 0; ; {
-			key, value, _, next, ok := rows.Next(pos)
-			if !ok {
-				break
-			}
-			pos = next
+		for key, value := range rows.Pairs {
 			if err := fn(key, value); err != nil {
 				return err
 			}

@@ -50,12 +50,7 @@ func (c *Collection) Language(name string) (grants *LanguageGrants, trusted bool
 		if l.name != name {
 			continue
 		}
-		k := nameKey{c.Path.Database, ClassLanguage, name}
-		t, ok := c.names[k]
-		if !ok {
-			t, _ = c.snapshot().name(k)
-		}
-		if g, ok := c.ByID(t.id).(*LanguageGrants); ok {
+		if g, ok := c.known(nameKey{c.Path.Database, ClassLanguage, name}).(*LanguageGrants); ok {
 			return g, l.trusted, nil
 		}
 		return &LanguageGrants{Header{Name: name, Database: c.Path.Database}}, l.trusted, nil

@@ -57,6 +57,24 @@ func (c *Collection) lookup(ctx context.Context, k nameKey) (nameTarget, bool, e
 	return t, ok, err
 }
 
+// lookupAs returns the object of type D with a name, or nil if there is none.
+func lookupAs[D Descriptor](ctx context.Context, c *Collection, k nameKey) (d D, err error) {
+	t, ok, err := c.lookup(ctx, k)
+	if ok && err == nil {
+		d, _ = c.ByID(t.id).(D)
+	}
+	return d, err
+}
+
+// known returns the object with a name, or nil. Unlike lookup, it does not read the key space.
+func (c *Collection) known(k nameKey) Descriptor {
+	t, changed := c.names[k]
+	if !changed {
+		t, _ = c.snapshot().name(k)
+	}
+	return c.ByID(t.id)
+}
+
 func (c *Collection) find(ctx context.Context, k nameKey) (nameTarget, bool, error) {
 	if t, ok := c.names[k]; ok {
 		return t, t.id != 0, nil
@@ -81,12 +99,8 @@ func (c *Collection) find(ctx context.Context, k nameKey) (nameTarget, bool, err
 
 // Database returns the database with the name. The error is 3D000 if there is none.
 func (c *Collection) Database(ctx context.Context, name string) (*Database, error) {
-	t, ok, err := c.lookup(ctx, nameKey{0, ClassDatabase, name})
-	if err != nil {
-		return nil, err
-	}
-	if db, isDB := c.ByID(t.id).(*Database); ok && isDB {
-		return db, nil
+	if db, err := lookupAs[*Database](ctx, c, nameKey{0, ClassDatabase, name}); db != nil || err != nil {
+		return db, err
 	}
 	return nil, sqlstate.New(sqlstate.InvalidCatalogName, "database %q does not exist", name)
 }
@@ -99,12 +113,8 @@ func (c *Collection) CurrentDatabase() *Database {
 
 // Role returns the role with the name. The error is 42704 if there is none.
 func (c *Collection) Role(ctx context.Context, name string) (*Role, error) {
-	t, ok, err := c.lookup(ctx, nameKey{0, classRole, name})
-	if err != nil {
-		return nil, err
-	}
-	if r, isRole := c.ByID(t.id).(*Role); ok && isRole {
-		return r, nil
+	if r, err := lookupAs[*Role](ctx, c, nameKey{0, classRole, name}); r != nil || err != nil {
+		return r, err
 	}
 	if r := predefinedRole(func(r *Role) bool { return r.Name == name }); r != nil {
 		return r, nil
@@ -123,12 +133,7 @@ func (c *Collection) LookupSchema(ctx context.Context, name string) (*Schema, er
 		sc, _ := c.ByID(c.Path.TempSchema).(*Schema)
 		return sc, nil
 	}
-	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, ClassSchema, name})
-	if err != nil || !ok {
-		return nil, err
-	}
-	sc, _ := c.ByID(t.id).(*Schema)
-	return sc, nil
+	return lookupAs[*Schema](ctx, c, nameKey{c.Path.Database, ClassSchema, name})
 }
 
 // Schema is like LookupSchema, but returns 3F000 if there is none.
@@ -227,7 +232,6 @@ func (c *Collection) lookupName(ctx context.Context, name Name) (nameTarget, *Vi
 				"cross-database references are not implemented: %q", name.String()).At(name.Offset)
 		}
 	}
-	var path []*Schema
 	if name.Schema != "" {
 		sc, err := c.LookupSchema(ctx, name.Schema)
 		if err != nil || sc == nil {
@@ -438,11 +442,8 @@ func (c *Collection) IsTemporary(schema ID) bool {
 
 // SchemaName returns the name of a schema, or "" if there is none with the ID.
 func (c *Collection) SchemaName(id ID) string {
-	switch id {
-	case SchemaPgCatalog:
-		return PgCatalogName
-	case SchemaInformationSchema:
-		return InformationSchemaName
+	if sc, ok := builtinSchema(id).(*Schema); ok {
+		return sc.Name
 	}
 	if sc, ok := c.anywhere(id).(*Schema); ok {
 		return sc.Name

@@ -1,15 +1,18 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/unpack"
 )
 
 // This file stores prepared transactions (PREPARE TRANSACTION) in the catalog. After PREPARE, no session counts as a user of the
@@ -148,39 +151,17 @@ func DecodePrepared(gid string, b []byte) (*Prepared, error) {
 	if b[0] != preparedFormat {
 		return nil, fmt.Errorf("catalog: prepared transaction %q has format %d, this release reads %d", gid, b[0], preparedFormat)
 	}
-	p := &Prepared{GID: gid, ID: kv.TxnID(b[1:17])}
-	p.Owner, p.Database = ID(binary.BigEndian.Uint32(b[17:])), ID(binary.BigEndian.Uint32(b[21:]))
-	p.At = time.UnixMicro(int64(binary.BigEndian.Uint64(b[25:])))
-	p.Changes = b[33] != 0
-	b = b[34:]
-	bad := false
-	// number reads the number of elements that follow. Each needs at least size bytes.
-	number := func(size int) int {
-		n, l := binary.Uvarint(b)
-		if l <= 0 || n > uint64((len(b)-l)/size) {
-			bad = true
-			return 0
-		}
-		b = b[l:]
-		return int(n)
+	in := unpack.NewReader(b[1:], errPrepared)
+	p := &Prepared{GID: gid, ID: kv.TxnID(in.Take(16)), Owner: ID(in.Uint(4)), Database: ID(in.Uint(4))}
+	p.At, p.Changes = time.UnixMicro(int64(in.Uint(8))), in.Uint(1) != 0
+	p.Anchor = slices.Clone(in.Bytes())
+	for range in.Uvarint(uint64(in.Len())) {
+		p.Tables = append(p.Tables, PreparedTable{ID: ID(in.Uint(4)), Version: uint32(in.Uint(4)), Mode: UseMode(in.Uint(1)), Keeps: TableHold(in.Uint(1))})
 	}
-	key := func() keys.Key {
-		n := number(1)
-		k := slices.Clone(b[:n])
-		b = b[n:]
-		return k
+	for range in.Uvarint(uint64(in.Len())) {
+		p.Marks = append(p.Marks, slices.Clone(in.Bytes()))
 	}
-	p.Anchor = key()
-	for range number(10) {
-		p.Tables = append(p.Tables, PreparedTable{
-			ID: ID(binary.BigEndian.Uint32(b)), Version: binary.BigEndian.Uint32(b[4:]), Mode: UseMode(b[8]), Keeps: TableHold(b[9]),
-		})
-		b = b[10:]
-	}
-	for range number(1) {
-		p.Marks = append(p.Marks, key())
-	}
-	if bad || len(b) != 0 {
+	if in.Err() != nil || in.Len() != 0 {
 		return nil, errPrepared
 	}
 	return p, nil
@@ -214,12 +195,7 @@ func PreparedTransactions(ctx context.Context, db DB) ([]*Prepared, error) {
 		if err := db.Send(ctx, &b); err != nil {
 			return nil, err
 		}
-		for pos := 0; ; {
-			key, value, _, next, ok := rows.Next(pos)
-			if !ok {
-				break
-			}
-			pos = next
+		for key, value := range rows.Pairs {
 			p, err := DecodePrepared(string(key[len(prefix):]), value)
 			if err != nil {
 				return nil, err
@@ -349,10 +325,5 @@ func (c *Collection) PreparedTables() []PreparedTable {
 			byID[id] = PreparedTable{ID: id}
 		}
 	}
-	out := make([]PreparedTable, 0, len(byID))
-	for _, t := range byID {
-		out = append(out, t)
-	}
-	slices.SortFunc(out, func(a, b PreparedTable) int { return int(a.ID) - int(b.ID) })
-	return out
+	return slices.SortedFunc(maps.Values(byID), func(a, b PreparedTable) int { return cmp.Compare(a.ID, b.ID) })
 }

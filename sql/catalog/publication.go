@@ -72,12 +72,7 @@ func memberKey(object, publication ID) nameKey {
 
 // LookupPublication returns the publication with the name in the current database, or nil if there is none.
 func (c *Collection) LookupPublication(ctx context.Context, name string) (*Publication, error) {
-	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, ClassPublication, name})
-	if !ok || err != nil {
-		return nil, err
-	}
-	p, _ := c.ByID(t.id).(*Publication)
-	return p, nil
+	return lookupAs[*Publication](ctx, c, nameKey{c.Path.Database, ClassPublication, name})
 }
 
 // UndefinedPublication returns the error for a publication that does not exist.
@@ -113,12 +108,7 @@ func ofClass[D Descriptor](c *Collection, database ID, class NameClass) (list []
 
 // Member returns the member that adds a table or schema to a publication, or nil if there is none.
 func (c *Collection) Member(p *Publication, object ID) *PublicationMember {
-	key := memberKey(object, p.ID)
-	t, changed := c.names[key]
-	if !changed {
-		t, _ = c.snapshot().name(key)
-	}
-	m, _ := c.ByID(t.id).(*PublicationMember)
+	m, _ := c.known(memberKey(object, p.ID)).(*PublicationMember)
 	return m
 }
 
@@ -154,7 +144,8 @@ func (c *Collection) Published(p *Publication, t *Table) (how Published, ok bool
 	how.As = t
 	for level, up := 0, t; up != nil; level, up = level+1, c.Table(up.Parent) {
 		if p.AllTables || c.Member(p, up.ID) != nil || c.Member(p, up.Schema) != nil {
-			if ok = true; p.ViaRoot {
+			ok = true
+			if p.ViaRoot {
 				how.As, how.Level = up, level
 			}
 		}

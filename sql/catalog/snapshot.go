@@ -235,7 +235,7 @@ func (e *SnapshotEdit) Finish(asOf hlc.Timestamp) *Snapshot {
 // namesOf returns the names of a descriptor and the OIDs of its parts.
 func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 	h := d.Head()
-	self := nameTarget{id: h.ID}
+	name := func(k nameKey) { names = append(names, nameItem{k, nameTarget{id: h.ID}}) }
 	part := func(id ID) {
 		if id != 0 {
 			parts = append(parts, id)
@@ -243,13 +243,13 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 	}
 	switch d := d.(type) {
 	case *Database:
-		names = append(names, nameItem{nameKey{0, ClassDatabase, h.Name}, self})
+		name(nameKey{0, ClassDatabase, h.Name})
 	case *Role:
-		names = append(names, nameItem{nameKey{0, classRole, h.Name}, self})
+		name(nameKey{0, classRole, h.Name})
 	case *Schema:
-		names = append(names, nameItem{nameKey{h.Database, ClassSchema, h.Name}, self})
+		name(nameKey{h.Database, ClassSchema, h.Name})
 	case *Table:
-		names = append(names, nameItem{nameKey{h.Schema, classRelation, h.Name}, self})
+		name(nameKey{h.Schema, classRelation, h.Name})
 		for x := range d.AllIndexes {
 			if !x.Hidden {
 				names = append(names, nameItem{nameKey{h.Schema, classRelation, x.Name}, nameTarget{x.OID, h.ID}})
@@ -284,7 +284,7 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 			part(d.Columns[i].DefaultOID)
 		}
 	case *View:
-		names = append(names, nameItem{nameKey{h.Schema, classRelation, h.Name}, self})
+		name(nameKey{h.Schema, classRelation, h.Name})
 		part(d.TypeOID)
 		part(d.TypeArray)
 		for i := range d.Columns {
@@ -297,40 +297,40 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 			part(d.Rules[i].OID)
 		}
 	case *Sequence:
-		names = append(names, nameItem{nameKey{h.Schema, classRelation, h.Name}, self})
+		name(nameKey{h.Schema, classRelation, h.Name})
 	case *Function:
-		names = append(names, nameItem{nameKey{h.Schema, classFunction, signatureKey(h.Name, d.Inputs())}, self})
+		name(nameKey{h.Schema, classFunction, signatureKey(h.Name, d.Inputs())})
 	case *Extension:
-		names = append(names, nameItem{nameKey{h.Database, ClassExtension, h.Name}, self})
+		name(nameKey{h.Database, ClassExtension, h.Name})
 	case *Collation:
-		names = append(names, nameItem{nameKey{h.Schema, ClassCollation, h.Name}, self})
+		name(nameKey{h.Schema, ClassCollation, h.Name})
 	case *TextSearchConfig:
-		names = append(names, nameItem{nameKey{h.Schema, classTextSearchConfig, h.Name}, self})
+		name(nameKey{h.Schema, classTextSearchConfig, h.Name})
 	case *TextSearchDict:
-		names = append(names, nameItem{nameKey{h.Schema, classTextSearchDict, h.Name}, self})
+		name(nameKey{h.Schema, classTextSearchDict, h.Name})
 	case *Operator:
-		names = append(names, nameItem{d.nameKey(), self})
+		name(d.nameKey())
 	case *OperatorGroup:
-		names = append(names, nameItem{groupKey(d.DescKind(), h.Schema, h.Name, d.Method), self})
+		name(groupKey(d.DescKind(), h.Schema, h.Name, d.Method))
 		for _, m := range d.Members {
 			part(m.OID)
 		}
 	case *Subscription:
-		names = append(names, nameItem{nameKey{h.Database, ClassSubscription, h.Name}, self})
+		name(nameKey{h.Database, ClassSubscription, h.Name})
 	case *Cast:
-		names = append(names, nameItem{castKey(h.Database, d.Source, d.Target), self})
+		name(castKey(h.Database, d.Source, d.Target))
 	case *EventTrigger:
-		names = append(names, nameItem{nameKey{h.Database, ClassEventTrigger, h.Name}, self})
+		name(nameKey{h.Database, ClassEventTrigger, h.Name})
 	case *LanguageGrants:
-		names = append(names, nameItem{nameKey{h.Database, ClassLanguage, h.Name}, self})
+		name(nameKey{h.Database, ClassLanguage, h.Name})
 	case *Publication:
-		names = append(names, nameItem{nameKey{h.Database, ClassPublication, h.Name}, self})
+		name(nameKey{h.Database, ClassPublication, h.Name})
 	case *PublicationMember:
-		names = append(names, nameItem{memberKey(d.Object, d.Publication), self})
+		name(memberKey(d.Object, d.Publication))
 	case *Unreadable:
 		return d.names, d.parts
 	case *Type:
-		names = append(names, nameItem{nameKey{h.Schema, classRelation, h.Name}, self})
+		name(nameKey{h.Schema, classRelation, h.Name})
 		part(d.ArrayOID)
 		for i := range d.Labels {
 			part(d.Labels[i].OID)

@@ -19,10 +19,5 @@ func (*Subscription) DescKind() Kind { return KindSubscription }
 
 // LookupSubscription returns the subscription with the name in the current database, or nil if there is none.
 func (c *Collection) LookupSubscription(ctx context.Context, name string) (*Subscription, error) {
-	t, ok, err := c.lookup(ctx, nameKey{c.Path.Database, ClassSubscription, name})
-	if !ok || err != nil {
-		return nil, err
-	}
-	s, _ := c.ByID(t.id).(*Subscription)
-	return s, nil
+	return lookupAs[*Subscription](ctx, c, nameKey{c.Path.Database, ClassSubscription, name})
 }

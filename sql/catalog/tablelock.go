@@ -97,7 +97,8 @@ func (l *tableLocks) admits(c *Collection, mode UseMode) bool {
 	return !slices.ContainsFunc(l.held, func(k *TableLock) bool { return k.collection != c && mode >= k.From })
 }
 
-func (l *tableLocks) settleLocked() {
+// updateBlockedLocked derives blockedFrom from the locks.
+func (l *tableLocks) updateBlockedLocked() {
 	open := useModes
 	for _, k := range l.held {
 		open = min(open, k.From)
@@ -114,7 +115,7 @@ func (t *Table) Lock(from UseMode, holder kv.TxnMeta, collection *Collection) *T
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.held = append(l.held, k)
-	l.settleLocked()
+	l.updateBlockedLocked()
 	return k
 }
 
@@ -126,7 +127,7 @@ func (t *Table) Unlock(k *TableLock) {
 	if i := slices.Index(l.held, k); i >= 0 {
 		l.held = slices.Delete(l.held, i, i+1)
 	}
-	l.settleLocked()
+	l.updateBlockedLocked()
 	l.signalLocked()
 }
 

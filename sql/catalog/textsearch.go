@@ -131,7 +131,7 @@ func (c *Collection) OptionText(d *TextSearchDict) string {
 			b.WriteString(", ")
 		}
 		if base := c.ByID(d.Base); base != nil && o.Name == BaseOption {
-			o.Value = quote.Ident(c.SchemaName(base.Head().Schema)) + "." + quote.Ident(base.Head().Name)
+			o.Value = c.FullName(base.Head())
 		}
 		b.WriteString(quote.Ident(o.Name) + " = ")
 		if _, err := strconv.ParseFloat(o.Value, 64); err == nil {
@@ -232,6 +232,7 @@ func (c *Collection) LookupTextSearch(ctx context.Context, kind Kind, name Name)
 	return d, err
 }
 
+// TextSearchClass returns the name space of configurations or dictionaries.
 func TextSearchClass(kind Kind) NameClass {
 	if kind == KindTextSearchConfig {
 		return classTextSearchConfig

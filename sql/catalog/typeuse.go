@@ -163,12 +163,15 @@ func (s *Snapshot) typeOwner(oid types.OID) Descriptor {
 }
 
 func (s *Snapshot) lookupType(oid types.OID) *types.T {
-	return typeOf(s.typeOwner(oid), ID(oid), func(id ID) string {
-		if sc, ok := s.ByID(id).(*Schema); ok {
-			return sc.Name
-		}
-		return ""
-	})
+	return typeOf(s.typeOwner(oid), ID(oid), s.schemaName)
+}
+
+// schemaName returns the name of a stored schema, or "" if there is none with the ID.
+func (s *Snapshot) schemaName(id ID) string {
+	if sc, ok := s.ByID(id).(*Schema); ok {
+		return sc.Name
+	}
+	return ""
 }
 
 // noteRowTypes updates rowTypeUsers. d is the new descriptor with this ID, or nil if it was removed.
@@ -232,11 +235,7 @@ func (e *SnapshotEdit) derive(id ID, done map[ID]bool) {
 		return
 	}
 	if t, ok := d.(*Type); ok {
-		schema := ""
-		if sc, ok := e.s.ByID(t.Schema).(*Schema); ok {
-			schema = sc.Name
-		}
-		t.t = t.makeSQLType(schema)
+		t.t = t.makeSQLType(e.s.schemaName(t.Schema))
 	}
 }
 

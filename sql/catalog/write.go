@@ -279,11 +279,7 @@ func (c *Collection) Remove(ctx context.Context, d Descriptor) error {
 }
 
 func (c *Collection) setChange(id ID, ch *change) {
-	if c.changed == nil {
-		c.changed = map[ID]*change{}
-		c.names = map[nameKey]nameTarget{}
-		c.parts = map[ID]ID{}
-	}
+	c.setChangeMaps()
 	c.changed[id] = ch
 	if ch.desc != nil {
 		ch.names, ch.parts = namesOf(ch.desc)
@@ -466,12 +462,7 @@ func LoadSnapshot(ctx context.Context, txn Txn) (*Snapshot, error) {
 	var unreadable []*Unreadable
 	err := ScanAll(ctx, txn, SystemSpan(sysDescriptors), func(key, value []byte) error {
 		id, _ := DescriptorOfKey(key)
-		d := decodeOrSalvage(id, value)
-		if u, ok := d.(*Unreadable); ok {
-			unreadable = append(unreadable, u)
-		} else {
-			e.Put(d)
-		}
+		unreadable = e.putRow(id, value, unreadable)
 		return nil
 	})
 	if err == nil {
@@ -481,6 +472,16 @@ func LoadSnapshot(ctx context.Context, txn Txn) (*Snapshot, error) {
 		return nil, err
 	}
 	return e.Finish(txn.ReadTimestamp()), nil
+}
+
+// putRow adds the descriptor in a row. If the row cannot be decoded, putRow appends to unreadable instead, for identify.
+func (e *SnapshotEdit) putRow(id ID, row []byte, unreadable []*Unreadable) []*Unreadable {
+	d := decodeOrSalvage(id, row)
+	if u, ok := d.(*Unreadable); ok {
+		return append(unreadable, u)
+	}
+	e.Put(d)
+	return unreadable
 }
 
 // UpdateSnapshot returns s with all changes that were committed up to the transaction's read timestamp, and the table versions
@@ -543,12 +544,7 @@ func UpdateSnapshot(ctx context.Context, txn Txn, s *Snapshot) (now *Snapshot, s
 		if t, ok := s.ByID(id).(*Table); ok {
 			superseded = append(superseded, t)
 		}
-		d := decodeOrSalvage(id, value)
-		if u, ok := d.(*Unreadable); ok {
-			unreadable = append(unreadable, u)
-		} else {
-			e.Put(d)
-		}
+		unreadable = e.putRow(id, value, unreadable)
 		return nil
 	})
 	if err != nil {

@@ -110,9 +110,8 @@ func (s *Store) Send(_ context.Context, b *kv.Batch) error {
 			s.data[string(op.Key)] = bytes.Clone(op.Value)
 		case kv.OpPutRows:
 			rows := kv.Rows{Buf: op.Value}
-			for pos := 0; pos < len(op.Value); {
-				key, value, _, next, _ := rows.Next(pos)
-				s.data[string(key)], pos = bytes.Clone(value), next
+			for key, value := range rows.Pairs {
+				s.data[string(key)] = bytes.Clone(value)
 			}
 		case kv.OpGet:
 			op.Value, op.Found = s.data[string(op.Key)]

@@ -208,10 +208,8 @@ func (e *encoder) elements(num uint64, v reflect.Value) {
 }
 
 func (c *Codec) numberOf(t reflect.Type) uint64 {
-	for i, n := range c.Nodes {
-		if n == t {
-			return uint64(i)
-		}
+	if i := slices.Index(c.Nodes, t); i >= 0 {
+		return uint64(i)
 	}
 	panic(fmt.Sprintf("fields: %s has no number", t))
 }

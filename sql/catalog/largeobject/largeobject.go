@@ -142,7 +142,7 @@ func (o *Object) load(ctx context.Context, w *window, offset, until int64) error
 		if err != nil {
 			return err
 		}
-		for key, value, _, next, ok := rows.Next(0); ok; key, value, _, next, ok = rows.Next(next) {
+		for key, value := range rows.Pairs {
 			if err := o.desc.EachPage(o.desc.ChunkOfKey(key), value, addPage); err != nil {
 				return err
 			}

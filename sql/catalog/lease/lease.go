@@ -62,6 +62,7 @@ package lease
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -149,12 +150,8 @@ const fullInterval = 30 * time.Second
 
 // Open reads the catalog and starts to keep it up to date. In a new cluster it first creates the catalog.
 func Open(ctx context.Context, cfg Config) (*Source, error) {
-	if cfg.PollInterval == 0 {
-		cfg.PollInterval = time.Second
-	}
-	if cfg.Duration == 0 {
-		cfg.Duration = 7 * time.Second
-	}
+	cfg.PollInterval = cmp.Or(cfg.PollInterval, time.Second)
+	cfg.Duration = cmp.Or(cfg.Duration, 7*time.Second)
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -715,12 +712,7 @@ func (s *Source) eachLease(ctx context.Context, f func(h Holder, ended bool)) er
 	if err := s.cfg.DB.Send(ctx, &b); err != nil {
 		return fmt.Errorf("read the catalog leases: %w", err)
 	}
-	for pos := 0; ; {
-		key, value, _, next, ok := rows.Next(pos)
-		if !ok {
-			return nil
-		}
-		pos = next
+	for key, value := range rows.Pairs {
 		r, ok := decodeRow(value)
 		if !ok || len(key) < 8 {
 			continue
@@ -728,4 +720,5 @@ func (s *Source) eachLease(ctx context.Context, f func(h Holder, ended bool)) er
 		node := keys.NodeID(binary.BigEndian.Uint64(key[len(key)-8:]))
 		f(Holder{Node: node, AsOf: r.asOf}, s.hasEnded(ctx, node, value, &r))
 	}
+	return nil
 }

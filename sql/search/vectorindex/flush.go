@@ -135,12 +135,7 @@ func (f *flush) readPage(ctx context.Context, lane int, end []byte) error {
 		return err
 	}
 	decoder, prefix := ix.logDecoder(), len(ix.laneKey(lane, nil))
-	for pos := 0; ; {
-		key, value, _, next, ok := page.Next(pos)
-		if !ok {
-			break
-		}
-		pos = next
+	for key, value := range page.Pairs {
 		if f.draft.full() {
 			resume = bytes.Clone(key)
 			break
