@@ -121,11 +121,7 @@ func decode(t *catalog.Table) (*Scheme, error) {
 		}
 		switch p.Strategy {
 		case catalog.PartitionByRange:
-			from, err := s.edges(part.From)
-			if err != nil {
-				return nil, err
-			}
-			to, err := s.edges(part.To)
+			from, to, err := s.bounds(part)
 			if err != nil {
 				return nil, err
 			}
@@ -148,6 +144,14 @@ func decode(t *catalog.Table) (*Scheme, error) {
 	}
 	slices.SortFunc(s.listed, func(a, b listedValue) int { return types.Compare(a.value, b.value) })
 	return s, nil
+}
+
+// bounds decodes the bounds of a range partition.
+func (s *Scheme) bounds(p *catalog.Partition) (from, to []edge, err error) {
+	if from, err = s.edges(p.From); err == nil {
+		to, err = s.edges(p.To)
+	}
+	return from, to, err
 }
 
 func (s *Scheme) edges(values []catalog.BoundValue) ([]edge, error) {
@@ -278,11 +282,7 @@ func (s *Scheme) place(p *catalog.Partition) (at int, clash *Clash, err error) {
 	}
 	switch s.strategy {
 	case catalog.PartitionByRange:
-		from, err := s.edges(p.From)
-		if err != nil {
-			return 0, nil, err
-		}
-		to, err := s.edges(p.To)
+		from, to, err := s.bounds(p)
 		if err != nil {
 			return 0, nil, err
 		}
@@ -373,11 +373,7 @@ func Empty(t *catalog.Table, p *catalog.Partition, functions Functions) (empty b
 	if err := s.resolve(t, functions); err != nil {
 		return false, 0, err
 	}
-	from, err := s.edges(p.From)
-	if err != nil {
-		return false, 0, err
-	}
-	to, err := s.edges(p.To)
+	from, to, err := s.bounds(p)
 	if err != nil || s.compareEdges(from, to) < 0 {
 		return false, 0, cmp.Or(err, s.failure)
 	}

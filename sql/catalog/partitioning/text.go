@@ -46,7 +46,7 @@ func ValueText(t *types.T, v *catalog.BoundValue, s *types.Settings) string {
 	text := types.TextOf(t, d, s)
 	switch {
 	case t.OID == types.OIDBool:
-		return map[bool]string{true: "true", false: "false"}[d.Bool()]
+		return strconv.FormatBool(d.Bool())
 	case t.OID == types.OIDInt4 && text[0] != '-', t.OID == types.OIDNumeric && text[0] >= '0' && text[0] <= '9' && strings.Contains(text, "."):
 		return text
 	}

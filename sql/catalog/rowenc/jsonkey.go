@@ -66,10 +66,7 @@ func appendJSONPart(dst []byte, v types.JSONValue) []byte {
 
 // skipJSON returns the length of the jsonb value at the start of b.
 func skipJSON(b []byte, desc bool) (int, error) {
-	flip := byte(0)
-	if desc {
-		flip = 0xff
-	}
+	flip := flipOf(desc)
 	at := 0
 	for parts := uint64(1); parts > 0; parts-- { // the parts that have not been read yet, including keys
 		if at >= len(b) {

@@ -150,6 +150,14 @@ func invert(b []byte) {
 	}
 }
 
+// flipOf returns the mask whose exclusive or restores a byte of a key column. The bytes of a descending column are inverted.
+func flipOf(desc bool) byte {
+	if desc {
+		return 0xff
+	}
+	return 0
+}
+
 func appendKeyValue(dst []byte, t *types.T, kind keyKind, d types.Datum) ([]byte, error) {
 	be := binary.BigEndian
 	switch kind {
@@ -397,10 +405,7 @@ func skipValue(b []byte, t *types.T, kind keyKind, desc bool) (int, error) {
 		if len(b) == 0 {
 			return 0, errTruncated
 		}
-		size := b[0]
-		if desc {
-			size = ^size
-		}
+		size := b[0] ^ flipOf(desc)
 		if size != 4 && size != 16 {
 			return 0, errTruncated
 		}
@@ -425,10 +430,7 @@ func skipValue(b []byte, t *types.T, kind keyKind, desc bool) (int, error) {
 }
 
 func skipEscaped(b []byte, desc bool) (int, error) {
-	zero, end := byte(0x00), byte(0x01)
-	if desc {
-		zero, end = 0xff, 0xfe
-	}
+	zero, end := flipOf(desc), 0x01^flipOf(desc)
 	for i := 0; ; {
 		j := bytes.IndexByte(b[i:], zero)
 		if j < 0 || i+j+1 >= len(b) {
@@ -445,17 +447,11 @@ func skipNumeric(b []byte, desc bool) (int, error) {
 	if len(b) == 0 {
 		return 0, errTruncated
 	}
-	class := b[0]
-	if desc {
-		class = ^class
-	}
+	class := b[0] ^ flipOf(desc)
 	if class != numPos && class != numNeg {
 		return 1, nil
 	}
-	end := byte(0)
-	if (class == numNeg) != desc {
-		end = 0xff
-	}
+	end := flipOf((class == numNeg) != desc)
 	if len(b) < 6 {
 		return 0, errTruncated
 	}
@@ -467,10 +463,7 @@ func skipNumeric(b []byte, desc bool) (int, error) {
 }
 
 func skipArray(b []byte, t *types.T, desc bool) (int, error) {
-	flip := byte(0)
-	if desc {
-		flip = 0xff
-	}
+	flip := flipOf(desc)
 	elem := kindOf(t.Elem)
 	for i := 0; i < len(b); {
 		switch b[i] ^ flip {
@@ -499,10 +492,7 @@ func skipArray(b []byte, t *types.T, desc bool) (int, error) {
 }
 
 func skipRecord(b []byte, t *types.T, desc bool) (int, error) {
-	flip := byte(0)
-	if desc {
-		flip = 0xff
-	}
+	flip := flipOf(desc)
 	at := 0
 	for _, f := range t.Fields {
 		if at >= len(b) {

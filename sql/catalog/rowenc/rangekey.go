@@ -45,10 +45,7 @@ func appendRangeEnd(dst []byte, subtype *types.T, d types.Datum, above bool) ([]
 
 // skipRanges returns the length of the range or multirange at the start of b.
 func skipRanges(b []byte, t *types.T, desc bool) (int, error) {
-	flip := byte(0)
-	if desc {
-		flip = 0xff
-	}
+	flip := flipOf(desc)
 	subtype := t.Ranges.Subtype
 	for at, ends := 0, 0; at < len(b); {
 		switch b[at] ^ flip {

@@ -3,6 +3,7 @@ package stats
 import (
 	"context"
 	"encoding/binary"
+	"maps"
 	"sync"
 	"sync/atomic"
 
@@ -168,11 +169,7 @@ func (c *Cache) Forget(id catalog.ID) {
 	for i := range c.indexes {
 		s := &c.indexes[i]
 		s.mu.Lock()
-		for x := range s.m {
-			if x.Table == id {
-				delete(s.m, x)
-			}
-		}
+		maps.DeleteFunc(s.m, func(x Index, _ *ScanActivity) bool { return x.Table == id })
 		s.mu.Unlock()
 	}
 }

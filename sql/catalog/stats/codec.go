@@ -2,10 +2,13 @@ package stats
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -93,21 +96,21 @@ func appendValue(dst []byte, t *types.T, d types.Datum) []byte {
 
 // Decode reads the stored form of a table's statistics.
 func Decode(table *catalog.Table, b []byte) (*Table, error) {
-	r := reader{b: b}
-	if v := r.bytes(1); v == nil || v[0] != codecVersion {
+	r := reader{unpack.NewReader(b, errMalformed)}
+	if r.Uint(1) != codecVersion {
 		return nil, fmt.Errorf("statistics of %q: unknown version", table.Name)
 	}
 	t := &Table{ID: table.ID, Columns: make(map[catalog.AttNum]*Column)}
 	t.Rows, t.AvgRowBytes = r.float(), r.float()
 	t.CollectedAt = int64(r.u64())
-	for range r.u16() {
+	for n := r.u16(); n > 0 && r.Err() == nil; n-- {
 		num := catalog.AttNum(int16(r.u16()))
 		c := &Column{NullFrac: r.float(), Distinct: r.float(), AvgWidth: r.float(), Correlation: r.float()}
 		col := table.Column(num)
 		ok := col != nil && !col.Dropped
 		value := func() types.Datum {
-			v := r.str()
-			if !ok || r.bad {
+			v := r.Bytes()
+			if !ok || r.Err() != nil {
 				return types.Null
 			}
 			d, err := types.ParseBinary(col.Type, slices.Clone(v), types.DefaultSettings())
@@ -117,98 +120,53 @@ func Decode(table *catalog.Table, b []byte) (*Table, error) {
 			}
 			return d
 		}
-		for range r.u16() {
-			f := r.float()
-			c.Common = append(c.Common, CommonValue{Freq: f, Value: value()})
-			if r.bad {
-				break
-			}
+		for n := r.u16(); n > 0 && r.Err() == nil; n-- {
+			c.Common = append(c.Common, CommonValue{Freq: r.float(), Value: value()})
 		}
-		for range r.u16() {
+		for n := r.u16(); n > 0 && r.Err() == nil; n-- {
 			c.Histogram = append(c.Histogram, value())
-			if r.bad {
-				break
-			}
-		}
-		if r.bad {
-			break
 		}
 		if ok {
 			c.Type, t.Columns[num] = col.Type, c
 		}
 	}
-	if len(r.b) > 0 {
+	if r.Len() > 0 {
 		r.groups(t)
 	}
-	for len(r.b) > 0 {
+	for r.Len() > 0 {
 		if num := catalog.AttNum(int16(r.u16())); num != 0 {
 			r.lexemes(t.Columns[num])
 		} else {
 			r.expression(t, table)
 		}
 	}
-	if r.bad || len(r.b) != 0 {
+	if r.Err() != nil {
 		return nil, fmt.Errorf("statistics of %q: malformed", table.Name)
 	}
 	return t, nil
 }
 
-// reader reads the stored form. bad is set if the input is too short.
-type reader struct {
-	b   []byte
-	bad bool
-}
+// reader reads the stored form, whose numbers are little-endian.
+type reader struct{ unpack.Reader }
 
-func (r *reader) bytes(n int) []byte {
-	if n < 0 || n > len(r.b) {
-		r.bad, r.b = true, nil
-		return nil
-	}
-	b := r.b[:n]
-	r.b = r.b[n:]
-	return b
-}
+var errMalformed = errors.New("malformed")
 
 // groups reads the statistics about combinations of columns.
 func (r *reader) groups(t *Table) {
 	columns := func() (nums []catalog.AttNum) {
-		for range r.u16() {
-			if nums = append(nums, catalog.AttNum(int16(r.u16()))); r.bad {
-				break
-			}
+		for n := r.u16(); n > 0 && r.Err() == nil; n-- {
+			nums = append(nums, catalog.AttNum(int16(r.u16())))
 		}
 		return nums
 	}
-	for n := r.u16(); n > 0 && !r.bad; n-- {
+	for n := r.u16(); n > 0 && r.Err() == nil; n-- {
 		t.Groups = append(t.Groups, Group{Columns: columns(), Distinct: r.float()})
 	}
-	for n := r.u16(); n > 0 && !r.bad; n-- {
+	for n := r.u16(); n > 0 && r.Err() == nil; n-- {
 		t.Dependencies = append(t.Dependencies, Dependency{From: columns(), To: catalog.AttNum(int16(r.u16())), Degree: r.float()})
 	}
 }
 
-func (r *reader) u16() uint16 {
-	if b := r.bytes(2); b != nil {
-		return binary.LittleEndian.Uint16(b)
-	}
-	return 0
-}
-
-func (r *reader) u64() uint64 {
-	if b := r.bytes(8); b != nil {
-		return binary.LittleEndian.Uint64(b)
-	}
-	return 0
-}
-
+func (r *reader) u16() uint16    { return bits.ReverseBytes16(uint16(r.Uint(2))) }
+func (r *reader) u64() uint64    { return bits.ReverseBytes64(r.Uint(8)) }
 func (r *reader) float() float64 { return math.Float64frombits(r.u64()) }
-
-func (r *reader) str() []byte {
-	n, k := binary.Uvarint(r.b)
-	if k <= 0 || n > uint64(len(r.b)-k) {
-		r.bad, r.b = true, nil
-		return nil
-	}
-	r.b = r.b[k:]
-	return r.bytes(int(n))
-}

@@ -52,11 +52,9 @@ type sampled struct {
 func NewCollector(t *catalog.Table, target int, seed uint64) *Collector {
 	c := &Collector{table: t, target: target, rnd: rand.New(rand.NewPCG(seed, uint64(t.ID)))}
 	largest := 1
-	for i := range t.Columns {
-		if !t.Columns[i].Dropped && !t.Columns[i].Hidden {
-			c.cols = append(c.cols, i)
-			largest = max(largest, c.targetOf(t.Columns[i].StatTarget))
-		}
+	for i, col := range t.Live {
+		c.cols = append(c.cols, i)
+		largest = max(largest, c.targetOf(col.StatTarget))
 	}
 	c.rows = sampleRowsPerTarget * largest
 	return c

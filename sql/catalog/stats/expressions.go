@@ -128,13 +128,13 @@ func (t *Table) appendExpressions(dst []byte) []byte {
 
 // expression reads the statistics of one expression. It ignores them if the table no longer has the expression.
 func (r *reader) expression(t *Table, table *catalog.Table) {
-	f, b := fingerprint(r.u64()), r.str()
+	f, b := fingerprint(r.u64()), r.Bytes()
 	for _, key := range Expressions(table) {
 		if fingerprintOf(table, key) != f {
 			continue
 		}
 		if one, err := Decode(oneColumn(key.Type), b); err != nil {
-			r.bad = true
+			r.Fail(err)
 		} else if c := one.Columns[1]; c != nil {
 			t.setExpression(f, c)
 		}

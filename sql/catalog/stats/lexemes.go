@@ -168,8 +168,8 @@ func (t *Table) appendLexemes(dst []byte, nums []catalog.AttNum) []byte {
 // lexemes reads the lexemes of one column. It ignores them if c is nil.
 func (r *reader) lexemes(c *Column) {
 	var common []Lexeme
-	for n := r.u16(); n > 0 && !r.bad; n-- {
-		common = append(common, Lexeme{Freq: r.float(), Word: string(r.str())})
+	for n := r.u16(); n > 0 && r.Err() == nil; n-- {
+		common = append(common, Lexeme{Freq: r.float(), Word: string(r.Bytes())})
 	}
 	if c != nil {
 		c.setLexemes(common)

@@ -93,11 +93,7 @@ func (c *Column) EqualRarest() float64 {
 // equalUncommon estimates the fraction of rows that have a value that is not among the common ones.
 func (c *Column) equalUncommon() float64 {
 	rest := 1 - c.NullFrac - c.commonFreq()
-	n := c.Distinct - float64(len(c.Common))
-	if n < 1 {
-		n = 1
-	}
-	return max(rest, 0) / n
+	return max(rest, 0) / max(c.Distinct-float64(len(c.Common)), 1)
 }
 
 // EqualUnknown estimates the fraction of rows in which the column equals an unknown value.
