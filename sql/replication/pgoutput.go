@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -157,11 +158,7 @@ func (p *pgoutput) selects(coll *catalog.Collection, t *catalog.Table) bool {
 func (p *pgoutput) route(coll *catalog.Collection, t *catalog.Table) (*route, error) {
 	if coll != p.coll {
 		p.coll, p.routes = coll, map[catalog.ID]*route{}
-		for id := range p.known {
-			if coll.Table(id) == nil {
-				delete(p.known, id)
-			}
-		}
+		maps.DeleteFunc(p.known, func(id catalog.ID, _ []byte) bool { return coll.Table(id) == nil })
 	}
 	if r, ok := p.routes[t.ID]; ok {
 		return r, nil

@@ -119,9 +119,9 @@ func (w *sender) run(ctx context.Context) error {
 	defer wg.Wait()
 	defer stop(nil)
 	wg.Go(func() { stop(w.receive()) })
-	wg.Go(func() { stop(w.keepAlive(ctx)) })
+	wg.Go(func() { stop(w.repeat(ctx, w.pinged, w.sendKeepAlive)) })
 	wg.Go(func() {
-		stop(w.watch(ctx))
+		stop(w.repeat(ctx, nil, w.checkSilence))
 		w.conn.Interrupt()
 	})
 	stop(w.follow(ctx))
@@ -204,47 +204,35 @@ func (w *sender) sendKeepAlive() error {
 	return w.conn.Flush()
 }
 
-// tick returns the interval of keep-alives and of the checks for the timeout.
-func (w *sender) tick() time.Duration {
-	if w.timeout == 0 {
-		return time.Second
+// repeat calls step regularly, and after each value from now. It returns when ctx ends or step fails.
+func (w *sender) repeat(ctx context.Context, now <-chan struct{}, step func() error) error {
+	interval := time.Second
+	if w.timeout != 0 {
+		interval = min(max(w.timeout/4, time.Millisecond), time.Second)
 	}
-	return min(max(w.timeout/4, time.Millisecond), time.Second)
-}
-
-func (w *sender) keepAlive(ctx context.Context) error {
-	ticker := time.NewTicker(w.tick())
+	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-ticker.C:
-		case <-w.pinged:
+		case <-now:
 		}
-		if err := w.sendKeepAlive(); err != nil {
+		if err := step(); err != nil {
 			return err
 		}
 	}
 }
 
-// watch returns when ctx ends, or when the consumer has been silent for too long.
-func (w *sender) watch(ctx context.Context) error {
-	ticker := time.NewTicker(w.tick())
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-ticker.C:
-		}
-		w.mu.Lock()
-		silence := time.Since(w.mu.heard)
-		w.mu.Unlock()
-		if w.timeout > 0 && silence > w.timeout {
-			return fatal(sqlstate.ConnectionFailure, "terminating walsender process due to replication timeout")
-		}
+// checkSilence returns an error if the consumer has been silent for too long.
+func (w *sender) checkSilence() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.timeout > 0 && time.Since(w.mu.heard) > w.timeout {
+		return fatal(sqlstate.ConnectionFailure, "terminating walsender process due to replication timeout")
 	}
+	return nil
 }
 
 func fatal(code sqlstate.Code, message string) error {

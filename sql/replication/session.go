@@ -72,7 +72,7 @@ func (s *Session) Create(ctx context.Context, c *CreateSlot) (slot.LSN, error) {
 		return 0, err
 	}
 	at := slot.After(now)
-	if err := s.settle(ctx, at); err != nil {
+	if err := s.closeHistory(ctx, at); err != nil {
 		return 0, err
 	}
 	l, err := s.cfg.Slots.Create(ctx, slot.Slot{Name: c.Name, Plugin: c.Plugin, Database: s.cfg.Database, Temporary: c.Temporary}, at, s.cfg.PID)
@@ -87,9 +87,9 @@ func (s *Session) Create(ctx context.Context, c *CreateSlot) (slot.LSN, error) {
 	return at, err
 }
 
-// settle ensures that no further transaction in the database commits before a position. It reads the history of all tables at one
+// closeHistory ensures that no further transaction in the database commits before a position. It reads the history of all tables at one
 // timestamp, which pushes their writers to later timestamps.
-func (s *Session) settle(ctx context.Context, at slot.LSN) error {
+func (s *Session) closeHistory(ctx context.Context, at slot.LSN) error {
 	all := func(*catalog.Collection, *catalog.Table) bool { return true }
 	_, err := s.stream(at-1, all).Read(ctx, at.Snapshot(), logical.Discard)
 	return err
@@ -149,7 +149,7 @@ func (s *Session) Advance(ctx context.Context, name string, to slot.LSN) (slot.L
 		case to < at.Confirmed:
 			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot advance replication slot to %s, minimum is %s", to, at.Confirmed)
 		case to > at.Needed:
-			if err := s.settle(ctx, to); err != nil {
+			if err := s.closeHistory(ctx, to); err != nil {
 				return err
 			}
 		}

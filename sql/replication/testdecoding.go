@@ -61,21 +61,17 @@ func (p *testDecoding) appendXID(dst []byte, ts hlc.Timestamp) []byte {
 	return fmt.Appendf(dst, " %d", rowenc.VersionXID(ts))
 }
 
-func qualified(coll *catalog.Collection, t *catalog.Table) string {
-	return quote.Ident(coll.SchemaName(t.Schema)) + "." + quote.Ident(t.Name)
-}
-
 func (p *testDecoding) truncate(d *decoder, tables []*catalog.Table) error {
 	names := make([]string, len(tables))
 	for i, t := range tables {
-		names[i] = qualified(d.coll, t)
+		names[i] = d.coll.FullName(&t.Header)
 	}
 	return d.emit(MessageChange, fmt.Appendf(d.buf, "table %s: TRUNCATE: (no-flags)", strings.Join(names, ", ")))
 }
 
 func (p *testDecoding) row(d *decoder, r logical.Row) (err error) {
 	t := r.Table
-	m := fmt.Appendf(d.buf, "table %s: ", qualified(d.coll, t))
+	m := fmt.Appendf(d.buf, "table %s: ", d.coll.FullName(&t.Header))
 	full := t.ReplicaIdentity == catalog.IdentityFull
 	switch {
 	case r.Old == nil:

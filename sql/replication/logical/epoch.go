@@ -52,7 +52,6 @@ func (s *Stream) newEpoch(since hlc.Timestamp, snapshot *catalog.Snapshot) *epoc
 			e.tables = append(e.tables, t)
 		}
 	}
-	slices.SortFunc(e.tables, func(a, b *catalog.Table) int { return compareID(a, b.ID) })
 	return e
 }
 

@@ -240,7 +240,8 @@ func (o *output) storedRowsOfKind(ctx context.Context, st *storedTable, k kind) 
 		}
 	}
 	emit := func(c change) error {
-		if st.has[c.kind()] = true; c.kind() != k {
+		st.has[c.kind()] = true
+		if c.kind() != k {
 			return nil
 		}
 		return o.row(&c)

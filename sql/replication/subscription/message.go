@@ -3,8 +3,11 @@ package subscription
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
+	"strings"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -86,46 +89,27 @@ const (
 )
 
 // decoder reads the parts of a message. After an error, it returns zero values.
-type decoder struct {
-	rest []byte
-	bad  bool
-}
+type decoder struct{ unpack.Reader }
 
-func (d *decoder) take(n int) []byte {
-	if n < 0 || n > len(d.rest) {
-		d.bad, d.rest = true, nil
-		return nil
-	}
-	b := d.rest[:n:n]
-	d.rest = d.rest[n:]
-	return b
-}
+var errMalformed = errors.New("malformed message")
 
-// number reads an integer of n bytes.
-func (d *decoder) number(n int) (v uint64) {
-	for _, b := range d.take(n) {
-		v = v<<8 | uint64(b)
-	}
-	return v
-}
-
-func (d *decoder) byte() byte { return byte(d.number(1)) }
+func (d *decoder) byte() byte { return byte(d.Uint(1)) }
 
 func (d *decoder) string() string {
-	s := d.take(bytes.IndexByte(d.rest, 0))
-	d.take(1)
+	s := d.Take(bytes.IndexByte(d.Rest(), 0))
+	d.Take(1)
 	return string(s)
 }
 
 func (d *decoder) time() time.Time {
-	return types.TimeFromTimestamp(int64(d.number(8)))
+	return types.TimeFromTimestamp(int64(d.Uint(8)))
 }
 
 // count reads a number of n bytes that counts the following elements.
 func (d *decoder) count(n int) int {
-	c := d.number(n)
-	if c > uint64(len(d.rest)) {
-		d.bad = true
+	c := d.Uint(n)
+	if c > uint64(d.Len()) {
+		d.Fail(errMalformed)
 		return 0
 	}
 	return int(c)
@@ -133,18 +117,18 @@ func (d *decoder) count(n int) int {
 
 // decode decodes the content of a CopyData message. The result refers to data.
 func decode(data []byte) (*message, error) {
-	d, m := &decoder{rest: data}, new(message)
+	d, m := &decoder{unpack.NewReader(data, errMalformed)}, new(message)
 	switch d.byte() {
 	case keepalive:
-		m.kind, m.lsn, m.sent, m.wantsReply = keepalive, LSN(d.number(8)), d.time(), d.byte() != 0
+		m.kind, m.lsn, m.sent, m.wantsReply = keepalive, LSN(d.Uint(8)), d.time(), d.byte() != 0
 	case 'w':
-		d.take(16) // positions that say nothing about transactions
+		d.Take(16) // positions that say nothing about transactions
 		m.sent, m.kind = d.time(), d.byte()
 		d.body(m)
 	default:
-		d.bad = true
+		d.Fail(errMalformed)
 	}
-	if d.bad {
+	if d.Err() != nil {
 		return nil, sqlstate.New(sqlstate.ProtocolViolation, "invalid logical replication message of type %q", m.kind)
 	}
 	m.size = int64(len(data) + messageOverhead + fieldOverhead*(len(m.old)+len(m.row)))
@@ -155,15 +139,15 @@ func decode(data []byte) (*message, error) {
 func (d *decoder) body(m *message) {
 	switch m.kind {
 	case beginMessage:
-		m.lsn = LSN(d.number(8))
+		m.lsn = LSN(d.Uint(8))
 	case commitMessage:
-		d.take(1 + 8) // flags, and the position that beginMessage had
-		m.lsn, m.committed = LSN(d.number(8)), d.time()
+		d.Take(1 + 8) // flags, and the position that beginMessage had
+		m.lsn, m.committed = LSN(d.Uint(8)), d.time()
 	case relationInfo:
-		m.relations, m.table = []uint32{uint32(d.number(4))}, d.table()
+		m.relations, m.table = []uint32{uint32(d.Uint(4))}, d.table()
 	case insertMessage, updateMessage, deleteMessage:
-		m.relations = []uint32{uint32(d.number(4))}
-		if m.kind == deleteMessage || m.kind == updateMessage && !bytes.HasPrefix(d.rest, []byte{'N'}) {
+		m.relations = []uint32{uint32(d.Uint(4))}
+		if m.kind == deleteMessage || m.kind == updateMessage && !bytes.HasPrefix(d.Rest(), []byte{'N'}) {
 			m.old = d.tuple("KO")
 		}
 		if m.kind != deleteMessage {
@@ -173,11 +157,11 @@ func (d *decoder) body(m *message) {
 		m.relations = make([]uint32, d.count(4))
 		m.restartIdentity = d.byte()&2 != 0
 		for i := range m.relations {
-			m.relations[i] = uint32(d.number(4))
+			m.relations[i] = uint32(d.Uint(4))
 		}
 	case typeInfo, originInfo: // values are converted to the types of the local columns
 	default:
-		d.bad = true
+		d.Fail(errMalformed)
 	}
 }
 
@@ -186,22 +170,25 @@ func (d *decoder) table() *remoteTable {
 	t.columns = make([]remoteColumn, d.count(2))
 	for i := range t.columns {
 		t.columns[i] = remoteColumn{key: d.byte()&1 != 0, name: d.string()}
-		d.take(4 + 4) // type and modifier
+		d.Take(4 + 4) // type and modifier
 	}
 	return t
 }
 
 // tuple reads a row that begins with one of the markers.
 func (d *decoder) tuple(markers string) []field {
-	d.bad = bytes.IndexByte([]byte(markers), d.byte()) < 0 || d.bad
+	if strings.IndexByte(markers, d.byte()) < 0 {
+		d.Fail(errMalformed)
+	}
 	row := make([]field, d.count(2))
 	for i := range row {
-		switch row[i].kind = d.byte(); row[i].kind {
+		row[i].kind = d.byte()
+		switch row[i].kind {
 		case textField, binaryField:
-			row[i].data = d.take(d.count(4))
+			row[i].data = d.Take(d.count(4))
 		case nullField, unchangedField:
 		default:
-			d.bad = true
+			d.Fail(errMalformed)
 		}
 	}
 	return row

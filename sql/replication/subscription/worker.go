@@ -152,7 +152,8 @@ func targetColumns(t *catalog.Table, name catalog.Name, published []string) ([]*
 	var missing []string
 	for i, column := range published {
 		c, _, ok := t.ColumnByName(column)
-		if columns[i] = c; !ok || c.Hidden || c.Generated != nil {
+		columns[i] = c
+		if !ok || c.Hidden || c.Generated != nil {
 			missing = append(missing, column)
 		}
 	}

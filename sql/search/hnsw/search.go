@@ -38,7 +38,8 @@ func (h *heap) push(m Match) {
 
 func (h *heap) pop() Match {
 	first, last := (*h)[0], (*h)[len(*h)-1]
-	if *h = (*h)[:len(*h)-1]; len(*h) > 0 {
+	*h = (*h)[:len(*h)-1]
+	if len(*h) > 0 {
 		h.replaceFirst(last)
 	}
 	return first

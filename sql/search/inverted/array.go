@@ -48,13 +48,7 @@ func elementKeys(t *types.T, d types.Datum) [][]byte {
 	return ks
 }
 
-func elementKey(t *types.T, e types.Datum) []byte {
-	k, err := rowenc.AppendKey(nil, t.Elem, e, false, false)
-	if err != nil {
-		panic("inverted: no operator class for type " + t.String()) // Takes rejects such types
-	}
-	return k
-}
+func elementKey(t *types.T, e types.Datum) []byte { return scalarKey(t.Elem, e) }
 
 func arraySearch(c Condition) Search {
 	op, t, arg := c.Op, c.Column, c.Arg

@@ -2,6 +2,7 @@ package ispell
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -48,12 +49,7 @@ func (r *ispellReader) line(line string) error {
 }
 
 func hasAnyPrefix(s string, prefixes ...string) bool {
-	for _, p := range prefixes {
-		if strings.HasPrefix(s, p) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(s, p) })
 }
 
 // flag reads the argument of the command flag. It returns false if the argument is not a single character.

@@ -2,6 +2,7 @@ package language
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -48,12 +49,7 @@ func ParseHeadlineOptions(text string) (*HeadlineOptions, error) {
 			}
 			*texts[key] = value
 		case key == "highlightall":
-			switch strings.ToLower(value) {
-			case "1", "on", "true", "t", "y", "yes":
-				o.HighlightAll = true
-			default:
-				o.HighlightAll = false
-			}
+			o.HighlightAll = slices.Contains([]string{"1", "on", "true", "t", "y", "yes"}, strings.ToLower(value))
 		default:
 			return nil, sqlstate.New(sqlstate.InvalidParameterValue, `unrecognized headline parameter: "%s"`, name)
 		}
@@ -498,7 +494,8 @@ func (h *headline) text() string {
 			inside = false
 			continue
 		case !inside:
-			if inside = true; fragments > 0 {
+			inside = true
+			if fragments > 0 {
 				b.WriteString(h.FragmentDelimiter)
 			}
 			fragments++
