@@ -22,7 +22,7 @@
 //
 //   - Commit and keep-alive messages name positions in windows that package logical has read, and such windows are final. A
 //     keep-alive in the middle of a transaction has an earlier position than this transaction.
-//   - A new slot, and one that pg_replication_slot_advance moves, first makes its position final (Session.settle). Otherwise a
+//   - A new slot, and one that pg_replication_slot_advance moves, first makes its position final (Session.closeHistory). Otherwise a
 //     transaction that began earlier could commit below the position after the call has returned.
 //   - The slot never moves beyond the position that was sent, whatever the consumer reports.
 //
