@@ -66,10 +66,8 @@ func pgClass(r *reader) {
 		}
 		return true
 	}
-	if h := r.host(); h != nil && !byID && !byName {
-		if r.fail(h.Statistics().LoadStatistics(r.ctx)) {
-			return
-		}
+	if h := r.host(); h != nil && !byID && !byName && r.fail(h.Statistics().LoadStatistics(r.ctx)) {
+		return
 	}
 	r.classes("oid", "relname", func(rel catalog.Relation) {
 		h := rel.Head()

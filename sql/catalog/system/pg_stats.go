@@ -13,10 +13,8 @@ func pgStats(r *reader) {
 	if host == nil {
 		return
 	}
-	if _, one := r.wantsNames("tablename"); !one {
-		if r.fail(host.Statistics().LoadStatistics(r.ctx)) {
-			return
-		}
+	if _, one := r.wantsNames("tablename"); !one && r.fail(host.Statistics().LoadStatistics(r.ctx)) {
+		return
 	}
 	r.tables("", "tablename", func(t *catalog.Table) {
 		known := host.Statistics().TableStatistics(r.ctx, t.ID)

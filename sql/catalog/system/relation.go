@@ -329,7 +329,6 @@ func (r *reader) tables(idColumn, nameColumn string, f func(*catalog.Table)) {
 	r.relations(idColumn, nameColumn, func(rel catalog.Relation) {
 		if t, ok := rel.(*catalog.Table); ok {
 			f(t)
-			return
 		}
 	})
 }
@@ -339,7 +338,6 @@ func (r *reader) written(idColumn, nameColumn string, f func(*catalog.Table)) {
 	r.relations(idColumn, nameColumn, func(rel catalog.Relation) {
 		if t := catalog.Written(rel); t != nil {
 			f(t)
-			return
 		}
 	})
 }
