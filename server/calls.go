@@ -149,7 +149,7 @@ func (n *Node) registerCalls() {
 			return n.schemaLocks.Load().Handle(ctx, name, payload)
 		})
 	}
-	handle(n, callNodeRecords, running(n, func(context.Context, none) ([]liveness.Record, error) { return n.nodeRecords(), nil }))
+	handle(n, callNodeRecords, running(n, func(context.Context, none) ([]liveness.Record, error) { return n.registry.Records(), nil }))
 	handle(n, callNodeStatus, running(n, noRequest(n.cluster.Nodes)))
 	handle(n, callJoinToken, func(context.Context, none) (string, error) {
 		token := n.JoinToken()

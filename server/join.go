@@ -165,14 +165,6 @@ func (n *Node) adoptPeers(peers []liveness.Record) {
 	}
 }
 
-// nodeRecords returns the records of all nodes that this one knows.
-func (n *Node) nodeRecords() (records []liveness.Record) {
-	for _, s := range n.registry.Snapshot() {
-		records = append(records, s.Record)
-	}
-	return records
-}
-
 // findPeers asks the join addresses for the nodes of the cluster. This is needed if the node was stopped after it had joined and
 // before it had stored the other nodes, or if all of them have new addresses.
 func (n *Node) findPeers(ctx context.Context) {

@@ -35,7 +35,7 @@ func (n *Node) listRanges(ctx context.Context) ([]ListedRange, error) {
 	if err != nil {
 		return nil, err
 	}
-	tables := n.namedTables()
+	tables := n.cluster.namedTables()
 	list := make([]ListedRange, len(ranges))
 	for i, r := range ranges {
 		list[i] = ListedRange{RangeInfo: r, From: KeyString(r.Start), To: KeyString(r.End), Tables: tablesBetween(tables, r.Start, r.End)}
@@ -55,11 +55,11 @@ type namedTable struct {
 }
 
 // namedTables returns the tables of all databases, ordered by id. It returns nil until the node has read the catalog.
-func (n *Node) namedTables() (tables []namedTable) {
-	if n.stage.Load() < stageSQL {
+func (c *cluster) namedTables() (tables []namedTable) {
+	if c.stage.Load() < stageSQL {
 		return nil
 	}
-	for d := range n.catalog.Snapshot().All {
+	for d := range c.catalog.Snapshot().All {
 		if t, ok := d.(*catalog.Table); ok {
 			tables = append(tables, namedTable{uint32(t.ID), t.Name})
 		}

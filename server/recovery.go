@@ -65,7 +65,7 @@ func (n *Node) handleRecoveryStart(_ context.Context, plan recovery.Plan) (none,
 }
 
 func (n *Node) handleSurvey(context.Context, none) (sv survey, err error) {
-	sv.Nodes, sv.Tables = n.nodeRecords(), n.namedTables()
+	sv.Nodes, sv.Tables = n.registry.Records(), n.cluster.namedTables()
 	sv.Survivor, err = n.store.Survey()
 	return sv, err
 }

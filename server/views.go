@@ -38,7 +38,7 @@ const (
 func (n *Node) clusterViews() []*catalog.Virtual {
 	c := &n.cluster
 	return []*catalog.Virtual{
-		c.nodesView(), n.rangesView(), c.jobsView(), c.droppedTablesView(), c.eventsView(), c.conflictsView(), c.statementsView(),
+		c.nodesView(), n.cluster.rangesView(), c.jobsView(), c.droppedTablesView(), c.eventsView(), c.conflictsView(), c.statementsView(),
 		featuresView(), c.placementView(), schedulesView(&n.backups), n.findingsView(), tablesView(), indexesView(),
 		c.historyView(), c.nodeHistoryView(), c.rangeHistoryView(),
 	}
@@ -64,7 +64,7 @@ func (c *cluster) nodesView() *catalog.Virtual {
 }
 
 // rangesView returns spanlite_ranges.
-func (n *Node) rangesView() *catalog.Virtual {
+func (c *cluster) rangesView() *catalog.Virtual {
 	v := view(rangesViewID, "spanlite_ranges",
 		column("range_id", types.Int8), column("start_key", types.Text), column("end_key", types.Text), column("table_name", types.Text),
 		column("leaseholder", types.Int8), column("replicas", types.ArrayOf(types.Int8)), column("learners", types.ArrayOf(types.Int8)),
@@ -74,12 +74,12 @@ func (n *Node) rangesView() *catalog.Virtual {
 		column("tables", types.ArrayOf(types.Text)))
 	v.Readers = catalog.RoleReadAllStats // it shows only the few keys at which ranges begin
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
-		list, err := n.cluster.Ranges(ctx)
+		list, err := c.Ranges(ctx)
 		if err != nil {
 			return err
 		}
-		snapshot := n.catalog.Snapshot()
-		tableOf, namer, tables := onlyTable(snapshot), keyname.New(snapshot), n.namedTables()
+		snapshot := c.catalog.Snapshot()
+		tableOf, namer, tables := onlyTable(snapshot), keyname.New(snapshot), c.namedTables()
 		return emitEach(emit, list, func(r *RangeInfo) types.Row {
 			return types.Row{
 				types.NewInt(int64(r.Range)), types.NewString(KeyString(r.Start)), types.NewString(KeyString(r.End)),

@@ -439,3 +439,11 @@ func (r *Registry) Snapshot() []Status {
 	}
 	return list
 }
+
+// Records returns the records of all nodes that the registry knows.
+func (r *Registry) Records() (records []Record) {
+	for _, s := range r.Snapshot() {
+		records = append(records, s.Record)
+	}
+	return records
+}

@@ -100,7 +100,7 @@ func clusterSettings(x *change.Txn, stmt *ast.AlterSetting, list func(*catalog.C
 
 // changeWithPlacement changes a list of settings in d, which can be a part of its placement policy.
 func changeWithPlacement(x *change.Txn, stmt *ast.AlterSetting, d catalog.Descriptor, list *[]catalog.Param) error {
-	was := d.Clone()
+	was := catalog.Clone(d)
 	if err := x.ChangeSettings(stmt, list); err != nil {
 		return err
 	}
