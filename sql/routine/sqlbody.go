@@ -102,6 +102,8 @@ func (r *Runner) runUtility(f *catalog.Function, c *expr.Call, s *parser.Stateme
 		return sqlstate.New(sqlstate.FeatureNotSupported, "%s is not allowed in an SQL function", st.Tag())
 	case *ast.Copy:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot COPY to/from client in an SQL function")
+	case *ast.DeclareCursor, *ast.Prepare:
+		s = &parser.Statement{AST: st, Text: f.Body} // PostgreSQL's views show the whole body as their source
 	}
 	defer r.host.EvalContext().Suspend()()
 	defer r.host.EnterBlock()()

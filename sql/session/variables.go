@@ -238,7 +238,8 @@ func (vs *Variables) setTransactionVariable(st *ast.Set) error {
 
 func (vs *Variables) assignTransactionVariable(name, value string, toDefault bool) error {
 	var m ast.TransactionModes
-	switch strings.ToLower(name) {
+	name = strings.ToLower(name)
+	switch name {
 	case "transaction_isolation":
 		if toDefault {
 			value = vs.state.Vars.DefaultIsolationName

@@ -138,6 +138,9 @@ func (b *binder) bindExpr(e ast.Expr) (expr.Expr, error) {
 		if err != nil {
 			return nil, err
 		}
+		if !t.Orderable() {
+			return nil, sqlstate.New(sqlstate.UndefinedFunction, "could not identify a comparison function for type %s", t.Plain())
+		}
 		return &expr.MinMax{Args: args, Greatest: !e.Least, T: t}, nil
 	case *ast.Grouping:
 		return b.groupingCall(e)

@@ -53,12 +53,13 @@ func ownedLargeObjects(x *change.Txn, role catalog.ID) (owned []*catalog.LargeOb
 
 // largeObjects returns the large objects of the current database for which f returns true.
 func largeObjects(x *change.Txn, f func(*catalog.LargeObject) bool) (found []*catalog.LargeObject, err error) {
-	return found, x.Catalog.LargeObjects().All(x.Ctx, x.Catalog.Path.Database, func(o *catalog.LargeObject) error {
+	err = x.Catalog.LargeObjects().All(x.Ctx, x.Catalog.Path.Database, func(o *catalog.LargeObject) error {
 		if f(o) {
 			found = append(found, o)
 		}
 		return nil
 	})
+	return found, err
 }
 
 // forgetLargeObjectGrants revokes the privileges of the roles on large objects.

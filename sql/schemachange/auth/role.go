@@ -223,8 +223,11 @@ func RenameRole(x *change.Txn, stmt *ast.Rename) error {
 	if err != nil {
 		return err
 	}
-	if role.ID == x.Session.UserID() {
+	switch role.ID {
+	case x.Session.SessionUserID():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "session user cannot be renamed")
+	case x.Session.UserID():
+		return sqlstate.New(sqlstate.FeatureNotSupported, "current user cannot be renamed")
 	}
 	for _, name := range []string{role.Name, stmt.New} {
 		if err := reservedRole(name); err != nil {

@@ -39,8 +39,7 @@ func CreateAggregate(x *change.Txn, stmt *ast.CreateAggregate) error {
 		return err
 	}
 	if p := opts.text("parallel"); p != "" {
-		i := strings.Index("safe restricted unsafe", p)
-		if i < 0 {
+		if p != "safe" && p != "restricted" && p != "unsafe" {
 			return sqlstate.New(sqlstate.SyntaxError, "parameter \"parallel\" must be SAFE, RESTRICTED, or UNSAFE")
 		}
 		f.Parallel = p[0]

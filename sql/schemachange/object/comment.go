@@ -42,7 +42,10 @@ func Comment(x *change.Txn, stmt *ast.Comment) error {
 		if err != nil {
 			return err
 		}
-		t.IndexByOID(ix.OID).Comment = text
+		if ix = t.IndexByOID(ix.OID); ix == nil { // dropped during the wait for the lock
+			return catalog.UndefinedRelation(name)
+		}
+		ix.Comment = text
 		return x.Catalog.Put(x.Ctx, t)
 	case ast.ObjectColumn:
 		if old, err := x.Catalog.LookupComposite(x.Ctx, name); err != nil || old != nil {

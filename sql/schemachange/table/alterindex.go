@@ -42,7 +42,9 @@ func alterIndex(x *change.Txn, stmt *ast.AlterTable) error {
 	if err != nil {
 		return err
 	}
-	ix = t.IndexByOID(ix.OID)
+	if ix = t.IndexByOID(ix.OID); ix == nil { // dropped during the wait for the lock
+		return change.WithoutPosition(catalog.UndefinedRelation(name))
+	}
 	for _, act := range stmt.Actions {
 		switch act.Kind {
 		case ast.SetStorageOptions, ast.ResetStorageOptions:
