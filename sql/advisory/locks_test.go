@@ -132,7 +132,7 @@ func TestUndo(t *testing.T) {
 		require.True(t, a.Undo(mark))
 		require.False(t, try(t, b, one, exclusive, forSession))
 		require.True(t, try(t, b, two, exclusive, forSession))
-		_, err := Functions["pg_advisory_unlock_all"](a, nil, nil)
+		_, err := Functions["pg_advisory_unlock_all() volatile returns void"](a, nil, nil)
 		require.NoError(t, err)
 		require.False(t, a.Undo(mark))
 	})
