@@ -12,6 +12,10 @@ SIM_TEST ?= TestRandom
 LINES =
 # The suites that take minutes each, or need other programs than Go.
 LONG_SUITES = clienttest crashtest difftest sim testcluster
+# The packages in which -short leaves something out.
+SHORTENED = $(sort $(dir $(shell grep -rl --include='*_test.go' 'testing.Short()' .)))
+# Like go test, and ends with each skipped test and its reason.
+TEST = $(GO) tool gotestsum --format pkgname --format-hide-empty-pkg --
 # Tests in a runtime whose choices the seed determines (spanlitetest/suite/sim/overlay).
 SEEDED_TEST = $(GO) run ./spanlitetest/suite/sim/overlay bin/overlay && $(GO) test -count=1 -timeout 0 -v -overlay bin/overlay/overlay.json
 
@@ -29,12 +33,12 @@ run: build        ## a node with its data in ./data
 deb: build        ## a Debian package for this machine's architecture, in ./bin (docs/install.md)
 	GO=$(GO) deploy/debian/build.sh bin/spanlite bin
 
-test:             ## the tests of each package, and the SQL logic tests
-	$(GO) test -timeout 30m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
+test:             ## the tests of each package, and the SQL logic tests; lists those that it leaves to test-long
+	$(TEST) -short -timeout 20m $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
 
 test-long:        ## the other suites: clusters, real processes, PostgreSQL and its clients; and the race detector below SQL
-	$(GO) test -timeout 40m $(LONG_SUITES:%=./spanlitetest/suite/%/...)
-	$(GO) test -race -short -timeout 20m ./raftgroup/... ./kv/... ./txn/... ./pgwire/...
+	$(TEST) -timeout 40m $(LONG_SUITES:%=./spanlitetest/suite/%/...) $(SHORTENED)
+	$(TEST) -race -short -timeout 20m ./raftgroup/... ./kv/... ./txn/... ./pgwire/...
 
 lint:             ## gofmt, vet, staticcheck
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi

@@ -259,7 +259,7 @@ func (f subject) measure(settings *types.Settings, args []expr.Expr) measurement
 // stay within the memory limit. New functions are tested automatically.
 func TestFunctionLimits(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes half a minute with the race detector")
+		t.Skip("takes half a minute")
 	}
 	large, small := largeTexts(), smallTexts()
 	settings := types.DefaultSettings()
