@@ -25,6 +25,7 @@ func TestGCPercent(t *testing.T) {
 
 // TestGCFollowsHeap checks that the percentage falls when a collection finds 300 MB of live data.
 func TestGCFollowsHeap(t *testing.T) {
+	t.Setenv("GOGC", "") // it would turn the tuner off
 	limit, percent := debug.SetMemoryLimit(-1), debug.SetGCPercent(100)
 	defer debug.SetMemoryLimit(limit)
 	defer debug.SetGCPercent(percent)

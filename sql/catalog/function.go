@@ -146,10 +146,17 @@ func signatureKey(name string, inputs []FunctionParam) string {
 	return string(b)
 }
 
-// FunctionTaken locks the signature of f. It returns the ID of the function in the same schema with this signature, or 0 if there
-// is none.
-func (c *Collection) FunctionTaken(ctx context.Context, f *Function) (ID, error) {
-	return c.lockName(ctx, nameKey{f.Schema, classFunction, signatureKey(f.Name, f.Inputs())})
+func (f *Function) nameKey() nameKey {
+	return nameKey{f.Schema, classFunction, signatureKey(f.Name, f.Inputs())}
+}
+
+// Overloaded is an object whose name alone does not identify it in its schema: a function, an operator, or an operator class or family.
+type Overloaded interface{ nameKey() nameKey }
+
+// SignatureTaken locks the name of an object together with its argument types or its access method. It returns the ID of the object
+// that has them, or 0 if there is none.
+func (c *Collection) SignatureTaken(ctx context.Context, d Overloaded) (ID, error) {
+	return c.lockName(ctx, d.nameKey())
 }
 
 // Functions returns the user-defined functions with a name and resolves their types. It searches the given schema or, if that is

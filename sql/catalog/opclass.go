@@ -66,10 +66,7 @@ func groupKey(kind Kind, schema ID, name, method string) nameKey {
 	return nameKey{schema, class, name + "\x00" + method}
 }
 
-// OperatorGroupTaken locks the name of g. It returns the ID of the group with the same kind, schema, name and method, or 0.
-func (c *Collection) OperatorGroupTaken(ctx context.Context, g *OperatorGroup) (ID, error) {
-	return c.lockName(ctx, groupKey(g.DescKind(), g.Schema, g.Name, g.Method))
-}
+func (g *OperatorGroup) nameKey() nameKey { return groupKey(g.DescKind(), g.Schema, g.Name, g.Method) }
 
 // LookupOperatorGroup returns the user-defined class or family of an access method with a name, or nil if there is none. It searches
 // the given schema or, if that is empty, the search path.

@@ -55,12 +55,6 @@ func (o *Operator) nameKey() nameKey {
 	return nameKey{o.Schema, classOperator, string(binary.BigEndian.AppendUint32(b, uint32(o.Right)))}
 }
 
-// OperatorTaken locks the name of o. It returns the ID of the operator in the same schema with the same name and operand types, or
-// 0 if there is none.
-func (c *Collection) OperatorTaken(ctx context.Context, o *Operator) (ID, error) {
-	return c.lockName(ctx, o.nameKey())
-}
-
 // Operators returns the user-defined operators with a name. It searches the given schema or, if that is empty, the search path. If
 // several operators have the same operand types, it returns the first.
 func (c *Collection) Operators(ctx context.Context, schema, name string) ([]*Operator, error) {

@@ -299,7 +299,7 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 	case *Sequence:
 		name(nameKey{h.Schema, classRelation, h.Name})
 	case *Function:
-		name(nameKey{h.Schema, classFunction, signatureKey(h.Name, d.Inputs())})
+		name(d.nameKey())
 	case *Extension:
 		name(nameKey{h.Database, ClassExtension, h.Name})
 	case *Collation:
@@ -311,7 +311,7 @@ func namesOf(d Descriptor) (names []nameItem, parts []ID) {
 	case *Operator:
 		name(d.nameKey())
 	case *OperatorGroup:
-		name(groupKey(d.DescKind(), h.Schema, h.Name, d.Method))
+		name(d.nameKey())
 		for _, m := range d.Members {
 			part(m.OID)
 		}

@@ -45,6 +45,9 @@ func TestLogic(t *testing.T) {
 	for _, path := range paths {
 		name := strings.TrimSuffix(filepath.Base(path), ".test")
 		for k, v := range variants() {
+			if !runsAt(t, path, v) {
+				continue
+			}
 			t.Run(name+"/"+v.protocol+"/"+v.level, func(t *testing.T) { runFile(t, config, path, fmt.Sprint(name, k), v, settings) })
 		}
 	}
@@ -158,10 +161,18 @@ type answer struct {
 	err     error
 }
 
+// runsAt reports whether a file is meant for the isolation level of a variant.
+func runsAt(t *testing.T, path string, v variant) bool {
+	directives, err := parseFile(path)
+	require.NoError(t, err)
+	first := directives[0].words
+	return first[0] != "level" || strings.ReplaceAll(first[1], "-", " ") == v.level
+}
+
 func runFile(t *testing.T, config func(string) *pgconn.Config, path, database string, v variant, settings string) {
 	directives, err := parseFile(path)
 	require.NoError(t, err)
-	if first := directives[0].words; first[0] == "level" && strings.ReplaceAll(first[1], "-", " ") != v.level {
+	if !runsAt(t, path, v) {
 		t.Skip("the file is about another isolation level")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), fileTimeout)

@@ -1,6 +1,7 @@
 package function
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -359,7 +360,7 @@ func aggregateFunction(x *change.Txn, name ast.ObjectName, args []*types.T, stat
 // aggregatePart returns the ID of a function that an aggregate uses. It returns an error if fn is a procedure, aggregate or
 // window function, if it returns a set, or if arguments of the types args need a conversion.
 func aggregatePart(x *change.Txn, fn *expr.Function, args []*types.T) (catalog.ID, error) {
-	signature := fn.Name + "(" + typeNames(fn.Args) + ")"
+	signature := fmt.Sprintf("%s(%s)", fn.Name, typeNames(fn.Args))
 	f, users := x.Catalog.Object(x.Ctx, catalog.ID(fn.OID)).(*catalog.Function)
 	switch {
 	case fn.Kind == expr.SetFunction:

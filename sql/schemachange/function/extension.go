@@ -21,7 +21,7 @@ func ExtensionHas(x *change.Txn, e *catalog.Extension, f *catalog.Function) bool
 
 // signatureTaken locks the signature of f. It returns the function or extension that has it in the schema of f, or 0.
 func signatureTaken(x *change.Txn, f *catalog.Function) (catalog.ID, error) {
-	if id, err := x.Catalog.FunctionTaken(x.Ctx, f); id != 0 || err != nil {
+	if id, err := x.Catalog.SignatureTaken(x.Ctx, f); id != 0 || err != nil {
 		return id, err
 	}
 	for name, functions := range x.Session.PlanContext().Registry.Extensions {
@@ -47,7 +47,7 @@ func HasOperator(x *change.Txn, extension string, o *catalog.Operator) bool {
 
 // operatorTaken is like signatureTaken for operators.
 func operatorTaken(x *change.Txn, o *catalog.Operator) (catalog.ID, error) {
-	if id, err := x.Catalog.OperatorTaken(x.Ctx, o); id != 0 || err != nil {
+	if id, err := x.Catalog.SignatureTaken(x.Ctx, o); id != 0 || err != nil {
 		return id, err
 	}
 	for name := range x.Session.PlanContext().Registry.Extensions {

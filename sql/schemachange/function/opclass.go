@@ -73,7 +73,7 @@ func putNewFamily(x *change.Txn, g *catalog.OperatorGroup) error {
 
 // claimGroup locks the name of a new group and sets its ID.
 func claimGroup(x *change.Txn, g *catalog.OperatorGroup) error {
-	taken, err := x.Catalog.OperatorGroupTaken(x.Ctx, g)
+	taken, err := x.Catalog.SignatureTaken(x.Ctx, g)
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func familyOfClass(x *change.Txn, class *catalog.OperatorGroup, name ast.ObjectN
 		return family.ID, nil
 	}
 	family := &catalog.OperatorGroup{Header: class.Header, Method: class.Method}
-	if id, err := x.Catalog.OperatorGroupTaken(x.Ctx, family); id != 0 || err != nil {
+	if id, err := x.Catalog.SignatureTaken(x.Ctx, family); id != 0 || err != nil {
 		return id, err
 	}
 	err := putNewFamily(x, family)
@@ -363,7 +363,7 @@ func moveGroup(x *change.Txn, g *catalog.OperatorGroup, schema, name string) err
 		return err
 	}
 	g.Schema, g.Name = to.ID, cmp.Or(name, g.Name)
-	taken, err := x.Catalog.OperatorGroupTaken(x.Ctx, g)
+	taken, err := x.Catalog.SignatureTaken(x.Ctx, g)
 	if err == nil && taken != 0 {
 		err = sqlstate.New(sqlstate.DuplicateObject, "%s %q for access method %q already exists in schema %q", g.DescKind(), g.Name, g.Method, to.Name)
 	}

@@ -276,7 +276,7 @@ func relatedOperator(x *change.Txn, o *catalog.Operator, d *ast.DefinitionItem, 
 	if shell.Name == o.Name && shell.Schema == o.Schema && left == o.Left && right == o.Right {
 		return o.ID, nil
 	}
-	if _, err := x.Catalog.OperatorTaken(x.Ctx, shell); err != nil {
+	if _, err := x.Catalog.SignatureTaken(x.Ctx, shell); err != nil {
 		return 0, err
 	}
 	err = x.PutNew(shell)

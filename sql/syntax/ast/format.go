@@ -2,7 +2,6 @@ package ast
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/quote"
@@ -78,8 +77,6 @@ func (f *formatter) wIf(cond bool, s string) {
 func (f *formatter) ident(s string) { f.w(quote.Ident(s)) }
 
 func (f *formatter) str(s string) { f.w(quote.Literal(s)) }
-
-func (f *formatter) int(n int64) { f.w(strconv.FormatInt(n, 10)) }
 
 func (f *formatter) name(n ObjectName) {
 	if n.Catalog != "" {
